@@ -157,7 +157,7 @@ func (d *Disk) fromContent(ctx context.Context, path string) {
 	}
 	if v, err := volume.Open(path); err == nil && v.Owner == "" {
 		d.Volume = &Volume{UUID: v.UUID, Label: v.Label, Cluster: v.ClusterName, Slots: v.MaxSlots, Global: v.GlobalHeartbeat,
-			Finished: finished(ctx, path), Beating: beating(device, v)}
+			Finished: !unfinished(ctx, path, device, v), Beating: beating(device, v)}
 	}
 }
 
@@ -180,11 +180,17 @@ func unclean(device *volume.Device) string {
 	return use
 }
 
-// finished reports whether a volume is complete: mkfs.ocfs2 writes its superblock early, and makes
-// lost+found last.
-func finished(ctx context.Context, path string) bool {
+// unfinished reports whether mkfs.ocfs2 was interrupted: it writes the superblock early, and lost+found last.
+// Such a volume is erased, so every doubt means no. People remove lost+found, for a database for example. And
+// debugfs.ocfs2 exits with 0 when it cannot read a volume.
+func unfinished(ctx context.Context, path string, device *volume.Device, v *volume.Volume) bool {
+	slots, err := volume.ReadSlots(device, v.Area)
+	if err != nil || slices.ContainsFunc(slots, func(s volume.Slot) bool { return s.Valid }) {
+		return false // a node has used it, and its journal may have files that the root directory does not show yet
+	}
 	out, err := exec.CommandContext(ctx, "debugfs.ocfs2", "-R", "ls /", path).Output()
-	return err != nil || strings.Contains(string(out), "lost+found")
+	entries := strings.Split(strings.TrimSpace(string(out)), "\n")
+	return err == nil && len(entries) == 2 && strings.HasSuffix(entries[0], " .") && strings.HasSuffix(entries[1], " ..")
 }
 
 // watched is how long two looks at the heartbeats are apart: more than two beats.
