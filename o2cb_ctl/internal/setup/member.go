@@ -225,7 +225,7 @@ func (s *session) lookAtVolume(ctx context.Context, m *members, n *node, mount s
 	}
 	n.facts.Disk, n.facts.Mount = facts.Disk, facts.Mount
 	r := request{cluster: s.r.cluster, disk: disk, mount: mount.Target}
-	n.checkMountPoint(r, found)
+	n.checkMountPoint(r, false, found)
 	if facts.Disk.Volume != nil && !slices.Contains(facts.Disk.Volume.Beating, m.own.number) && !facts.Disk.Volume.Global {
 		found.add(n.name, fmt.Sprintf("%s has a copy of the volume on %s: it does not show the heartbeat of %s", disk, mount.Target, m.own.name), "connect the shared disk")
 	}

@@ -41,8 +41,7 @@ func newPlan(r request, nodes []*node) (plan, error) {
 		if !slices.Contains(n.facts.Online, r.cluster) || n.facts.Boots != r.cluster || n.facts.Cluster != p.config {
 			p.join = append(p.join, n)
 		}
-		v := n.facts.Disk.Volume
-		p.format = p.format || !n.isOurs(r) || !v.Finished
+		p.format = p.format || n.needsVolume(r)
 		if n.facts.Mount.Device == "" || n.facts.Mount.Fstab == "" {
 			p.mount = append(p.mount, n)
 		}

@@ -45,7 +45,7 @@ func review(r request, nodes []*node) problems {
 	checkConfigurations(r, nodes, &found)
 	for _, n := range nodes {
 		n.checkMachine(r, nodes[0], &found)
-		n.checkMountPoint(r, &found)
+		n.checkMountPoint(r, n.needsVolume(r), &found)
 		n.checkDisk(r, nodes, &found)
 	}
 	return found
@@ -157,22 +157,25 @@ func (n *node) checkMachine(r request, first *node, found *problems) {
 	}
 }
 
-func (n *node) checkMountPoint(r request, found *problems) {
+// checkMountPoint looks at the folder and its line in fstab. A disk that is erased loses its UUID and label.
+func (n *node) checkMountPoint(r request, erased bool, found *problems) {
 	m := n.facts.Mount
 	switch {
-	case m.Device != "" && m.Type != "ocfs2":
+	case m.Device != "" && (m.Type != "ocfs2" || !slices.Contains(n.facts.Disk.Mounted, r.mount)):
 		found.add(n.name, fmt.Sprintf("%s is mounted on %s", m.Device, r.mount), "choose another folder with --mount")
 	case m.Device == "" && m.Entries > 0:
 		found.add(n.name, fmt.Sprintf("%s has %s, which the mount would hide", r.mount, cli.Plural(m.Entries, "file")), "move them, or choose another folder with --mount")
-	case m.Fstab != "" && !n.hasVolume(r, m.Fstab):
+	case m.Fstab != "" && m.Fstab != r.disk && (erased || !n.hasVolume(m.Fstab)):
 		found.add(n.name, fmt.Sprintf("/etc/fstab mounts %s on %s", m.Fstab, r.mount), "remove that line, or choose another folder with --mount")
+	case m.Fstab != "" && m.FstabType != "ocfs2":
+		found.add(n.name, fmt.Sprintf("/etc/fstab mounts %s as %s", m.Fstab, m.FstabType), "remove that line")
 	}
 }
 
 // hasVolume reports whether the first field of a line in fstab means the volume on the disk.
-func (n *node) hasVolume(r request, source string) bool {
+func (n *node) hasVolume(source string) bool {
 	v := n.facts.Disk.Volume
-	return source == r.disk || v != nil && strings.EqualFold(strings.ReplaceAll(strings.TrimPrefix(source, "UUID="), "-", ""), v.UUID)
+	return v != nil && (source == "LABEL="+v.Label || strings.EqualFold(strings.ReplaceAll(strings.TrimPrefix(source, "UUID="), "-", ""), v.UUID))
 }
 
 // isOurs reports whether the disk has a volume of this cluster already.
@@ -180,6 +183,9 @@ func (n *node) isOurs(r request) bool {
 	v := n.facts.Disk.Volume
 	return v != nil && v.Cluster == r.cluster
 }
+
+// needsVolume reports whether the disk has to be formatted.
+func (n *node) needsVolume(r request) bool { return !n.isOurs(r) || !n.facts.Disk.Volume.Finished }
 
 func (n *node) checkDisk(r request, nodes []*node, found *problems) {
 	d, first := n.facts.Disk, nodes[0].facts.Disk

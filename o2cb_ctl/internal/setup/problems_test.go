@@ -71,16 +71,22 @@ func TestProblems(t *testing.T) {
 		"no programs": {func(n []*node) {
 			n[0].facts.Missing, n[1].facts.Missing = []string{"mkfs.ocfs2"}, []string{"mkfs.ocfs2"}
 		}, "alpha,beta: has no mkfs.ocfs2"},
-		"another version":    {func(n []*node) { n[1].facts.Version = "0.1.0" }, "beta: has o2cb 0.1.0"},
-		"the port":           {func(n []*node) { n[1].facts.PortUser = "address in use" }, "beta: TCP port 7777 is in use"},
-		"another cluster":    {func(n []*node) { n[1].facts.Online = []string{"shop"} }, "beta: is in the cluster shop"},
-		"another file":       {func(n []*node) { n[1].facts.Cluster = theirs }, "beta: its /etc/ocfs2/cluster.conf has the cluster shop"},
-		"a misspelt file":    {func(n []*node) { n[1].facts.Cluster = "clutser:\n" }, "beta: its /etc/ocfs2/cluster.conf has errors"},
-		"several addresses":  {func(n []*node) { n[0].facts.Names = nil }, "beta: has several addresses: 198.51.100.2, 192.0.2.2; say which one the cluster uses: beta=198.51.100.2"},
-		"a wrong address":    {func(n []*node) { n[1].address = netip.MustParseAddr("192.0.2.9") }, "beta: has no address 192.0.2.9"},
-		"files in the way":   {func(n []*node) { n[1].facts.Mount.Entries = 2 }, "beta: /srv/data has 2 files, which the mount would hide"},
-		"another mount":      {func(n []*node) { n[1].facts.Mount = machine.MountPoint{Device: "/dev/sdc1", Type: "ext4"} }, "beta: /dev/sdc1 is mounted on /srv/data"},
-		"another fstab":      {func(n []*node) { n[1].facts.Mount.Fstab = "UUID=1" }, "beta: /etc/fstab mounts UUID=1 on /srv/data"},
+		"another version":      {func(n []*node) { n[1].facts.Version = "0.1.0" }, "beta: has o2cb 0.1.0"},
+		"the port":             {func(n []*node) { n[1].facts.PortUser = "address in use" }, "beta: TCP port 7777 is in use"},
+		"another cluster":      {func(n []*node) { n[1].facts.Online = []string{"shop"} }, "beta: is in the cluster shop"},
+		"another file":         {func(n []*node) { n[1].facts.Cluster = theirs }, "beta: its /etc/ocfs2/cluster.conf has the cluster shop"},
+		"a misspelt file":      {func(n []*node) { n[1].facts.Cluster = "clutser:\n" }, "beta: its /etc/ocfs2/cluster.conf has errors"},
+		"several addresses":    {func(n []*node) { n[0].facts.Names = nil }, "beta: has several addresses: 198.51.100.2, 192.0.2.2; say which one the cluster uses: beta=198.51.100.2"},
+		"a wrong address":      {func(n []*node) { n[1].address = netip.MustParseAddr("192.0.2.9") }, "beta: has no address 192.0.2.9"},
+		"files in the way":     {func(n []*node) { n[1].facts.Mount.Entries = 2 }, "beta: /srv/data has 2 files, which the mount would hide"},
+		"another mount":        {func(n []*node) { n[1].facts.Mount = machine.MountPoint{Device: "/dev/sdc1", Type: "ext4"} }, "beta: /dev/sdc1 is mounted on /srv/data"},
+		"another fstab":        {func(n []*node) { n[1].facts.Mount.Fstab = "UUID=1" }, "beta: /etc/fstab mounts UUID=1 on /srv/data"},
+		"another volume there": {func(n []*node) { n[1].facts.Mount = machine.MountPoint{Device: "/dev/sdc1", Type: "ocfs2"} }, "beta: /dev/sdc1 is mounted on /srv/data"},
+		"the old type":         {func(n []*node) { n[1].facts.Mount = machine.MountPoint{Fstab: "/dev/sdb1", FstabType: "ext4"} }, "beta: /etc/fstab mounts /dev/sdb1 as ext4"},
+		"the old UUID": {func(n []*node) {
+			ours(func(v *machine.Volume) { v.Cluster = "shop" })(n)
+			n[1].facts.Mount = machine.MountPoint{Fstab: "UUID=77d9", FstabType: "ocfs2"}
+		}, "beta: /etc/fstab mounts UUID=77d9 on /srv/data"},
 		"no disk":            {func(n []*node) { n[1].facts.Disk = machine.Disk{Error: "/dev/sdb1 does not exist"} }, "beta: /dev/sdb1 does not exist"},
 		"another size":       {func(n []*node) { n[1].facts.Disk.Size = 20e9 }, "beta: /dev/sdb1 has 20 GB, and on alpha it has 10 GB: it is another disk"},
 		"another identity":   {func(n []*node) { n[0].facts.Disk.Identity, n[1].facts.Disk.Identity = "naa.1", "naa.2" }, "it is another disk"},
@@ -121,6 +127,20 @@ func TestOwnVolume(t *testing.T) {
 		p, err := newPlan(r, nodes)
 		if len(found) > 0 || err != nil || p.format == finished {
 			t.Errorf("finished %v: %s, %+v, %v", finished, text(found), p, err)
+		}
+	}
+}
+
+// TestOwnFstab: a line that the guide has people write is not in the way.
+func TestOwnFstab(t *testing.T) {
+	for _, source := range []string{"/dev/sdb1", "UUID=77-d9", "LABEL=data"} {
+		nodes := bare()
+		for _, n := range nodes {
+			n.facts.Disk.Volume = &machine.Volume{UUID: "77D9", Label: "data", Cluster: "web", Slots: 8, Finished: true}
+			n.facts.Mount = machine.MountPoint{Fstab: source, FstabType: "ocfs2"}
+		}
+		if found := review(asked, nodes); len(found) > 0 {
+			t.Errorf("%s: %s", source, text(found))
 		}
 	}
 }

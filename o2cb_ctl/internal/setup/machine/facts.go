@@ -52,10 +52,11 @@ type Facts struct {
 
 // MountPoint is the folder where the volume is to be mounted.
 type MountPoint struct {
-	Device  string // that is mounted there; "": none
-	Type    string // of that file system
-	Entries int    // that a mount would hide
-	Fstab   string // the first field of its line in fstab
+	Device    string // that is mounted there; "": none
+	Type      string // of that file system
+	Entries   int    // that a mount would hide
+	Fstab     string // the first field of its line in fstab
+	FstabType string // the file system that this line names
 }
 
 // Port is where the nodes of a cluster reach each other.
@@ -154,7 +155,7 @@ func lookAtMountPoint(path string) (MountPoint, error) {
 	lines, err := fstab()
 	i := slices.IndexFunc(lines, func(line []string) bool { return line[1] == path })
 	if i >= 0 {
-		m.Fstab = lines[i][0]
+		m.Fstab, m.FstabType = lines[i][0], lines[i][2]
 	}
 	return m, err
 }
