@@ -44,12 +44,17 @@ func TestInterrupted(t *testing.T) {
 	beta.MustShell("umount /etc/ocfs2")
 
 	began := time.Now()
-	r := alpha.Shell(`for seconds in 2 4 6 8 12; do
-			timeout -s KILL $seconds ` + command + ` || echo "killed after $seconds s"
+	// The kill reaches the whole process group, as Ctrl-C does. On a busy machine a short step can pass unseen.
+	r := alpha.Shell(`for step in look meet start format beat mount; do
+			rm -f /tmp/status
+			setsid sh -c '` + command + `; echo $? >/tmp/status' &
+			until [ -s /tmp/status ] || pgrep -f "^[^ ]*o2cb_ctl init-[a-z]* $step" >/dev/null; do sleep 0.1; done
+			if [ -s /tmp/status ]; then grep -qx 0 /tmp/status || exit 1; else kill -KILL -$!; echo "killed at $step"; fi
+			wait
 		done
 		` + command)
 	t.Logf("%v:\n%s%s", time.Since(began).Round(time.Second/10), r.Stdout, r.Stderr)
-	if r.Status != 0 || !strings.Contains(r.Stdout, "killed after 4 s") {
+	if r.Status != 0 || !strings.Contains(r.Stdout, "killed at") {
 		t.Fatalf("status %d", r.Status)
 	}
 	alpha.WriteFile(mountAt+"/greeting", []byte("hello"), 0o644)
@@ -61,8 +66,26 @@ func TestInterrupted(t *testing.T) {
 			t.Errorf("%s has it %s times in fstab", n.Name(), lines)
 		}
 		n.MustRun("umount", mountAt)
+		rig.Await(t, n, "the unmount stops the heartbeat", "! ls -d /sys/kernel/config/cluster/web/heartbeat/*/", "o2cb_ctl heartbeat status; ps ax")
 	}
 	alpha.MustRun("fsck.ocfs2", "-fn", c.Disk(0))
+}
+
+// TestUnfinished: --erase erases what a killed mkfs.ocfs2 has left, and not a volume whose lost+found was removed.
+func TestUnfinished(t *testing.T) {
+	c := start(t, "alpha", "beta")
+	alpha := c.Node(0)
+	command := fmt.Sprintf("o2cb_ctl init web --local --disk %s --erase %[1]s --mount %s", c.Disk(0), mountAt)
+	// The limit for the size of its output kills mkfs.ocfs2 at the same place in every run.
+	const mkfs = "mkfs.ocfs2 -x -N 2 --cluster-stack=o2cb --cluster-name=web "
+	alpha.MustShell("place=$(" + mkfs + c.Disk(1) + " | grep -b 'Formatting Journals' | cut -d : -f 1); ! prlimit --fsize=$place " + mkfs + c.Disk(0) + " >/tmp/out")
+	if out := alpha.MustShell(command).Stdout; !strings.Contains(out, "an unfinished OCFS2 volume) and make a volume") {
+		t.Errorf("after a killed mkfs.ocfs2:\n%s", out)
+	}
+	alpha.MustShell("cd " + mountAt + " && rmdir lost+found && echo hello >greeting && cd / && umount " + mountAt + " && : >/etc/fstab")
+	if out := alpha.MustShell(command + " --dry-run").Stdout; strings.Contains(out, "ERASE") || !strings.Contains(out, "alpha: mount ") {
+		t.Errorf("without lost+found:\n%s", out)
+	}
 }
 
 // TestMembers: a third node comes, and goes, while the others write to the volume.

@@ -167,14 +167,14 @@ func compareDisks(ctx context.Context, r request, nodes []*node) (err error) {
 }
 
 // compareVolumes finds out whether the nodes have one disk with a volume, to which nothing may be
-// written: one node beats, and the others have to see that. done ends a heartbeat that it has started.
+// written: one node beats, and the others have to see that. done ends that heartbeat, unless a mount has taken it over.
 func compareVolumes(ctx context.Context, r request, nodes []*node) (done func(), err error) {
 	done = func() {}
 	witness := nodes[0]
 	if i := slices.IndexFunc(nodes, func(n *node) bool { return n.facts.Mount.Device != "" }); i >= 0 {
 		witness = nodes[i]
 	} else {
-		if err := do(ctx, []*node{witness}, machine.StepBeat, machine.Beating{Disk: r.disk}); err != nil {
+		if err := do(ctx, []*node{witness}, machine.StepBeat, machine.Beating{Cluster: r.cluster, Disk: r.disk}); err != nil {
 			return done, err
 		}
 		done = func() {

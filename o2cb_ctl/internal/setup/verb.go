@@ -148,7 +148,8 @@ func (s *session) run(ctx context.Context, args []string) error {
 	return s.change(ctx, p.steps(s.r, nodes), p.format, done, func() error { return p.run(ctx, s.r, nodes, s.say) })
 }
 
-// login opens the connections, one after the other: ssh and sudo may ask for something.
+// login opens the connections, one after the other: ssh and sudo may ask for something. Then it waits for
+// the steps of an interrupted command.
 func (s *session) login(ctx context.Context, shell *remote.Shell, nodes []*node) (found problems, err error) {
 	own, err := os.Hostname()
 	if err != nil {
@@ -166,7 +167,10 @@ func (s *session) login(ctx context.Context, shell *remote.Shell, nodes []*node)
 			return nil, err
 		}
 	}
-	return found, nil
+	if len(found) > 0 {
+		return found, nil
+	}
+	return nil, do(ctx, nodes, machine.StepSettle, struct{}{})
 }
 
 // look returns what is in the way on the nodes.

@@ -11,12 +11,11 @@ import (
 	"os/exec"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/o2cb-go/o2cb/init/clinit/unit"
-	"github.com/o2cb-go/o2cb/internal/patience"
-	"github.com/o2cb-go/o2cb/internal/reexec"
+	"github.com/o2cb-go/o2cb/libo2cb"
+	"github.com/o2cb-go/o2cb/libo2cb/heartbeat"
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/daemon"
@@ -67,10 +66,8 @@ type Formatting struct {
 
 // Format erases a disk and makes a volume on it. It returns the volume's UUID.
 func Format(ctx context.Context, f Formatting) (string, error) {
-	cmd := exec.CommandContext(ctx, "mkfs.ocfs2", "-q", "-x", "-N", fmt.Sprint(f.Slots), "-L", f.Label, "--cluster-stack=o2cb", "--cluster-name="+f.Cluster, f.Disk)
-	// Ctrl-C at the terminal is not for it: what it leaves unfinished looks like a volume.
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	if err := finish(cmd); err != nil {
+	err := run(ctx, "mkfs.ocfs2", "-q", "-x", "-N", fmt.Sprint(f.Slots), "-L", f.Label, "--cluster-stack=o2cb", "--cluster-name="+f.Cluster, f.Disk)
+	if err != nil {
 		return "", err
 	}
 	v, err := volume.Open(f.Disk)
@@ -82,17 +79,26 @@ func Format(ctx context.Context, f Formatting) (string, error) {
 
 // Beating is a heartbeat to start, or to stop.
 type Beating struct {
-	Disk string
-	Stop bool
+	Cluster, Disk string
+	Stop          bool
 }
 
-// Beat starts a heartbeat on a volume, or ends the one that an earlier call has started.
-func Beat(_ context.Context, b Beating) error {
-	action := "start"
+// Beat starts a heartbeat on a volume, or stops one that has no user. It is not counted as a user once this process has
+// ended. So a mount takes the heartbeat over and its unmount stops it, however often init was interrupted.
+func Beat(ctx context.Context, b Beating) error {
+	manager := libo2cb.New(libo2cb.Options{})
 	if b.Stop {
-		action = "stop"
+		_, users, err := manager.References(b.Disk)
+		if err == nil && users == 0 {
+			_, _, err = manager.StopHeartbeat(ctx, b.Disk)
+		}
+		return err
 	}
-	return finish(reexec.Command("o2cb_ctl heartbeat", action, b.Disk))
+	keeper, err := manager.Keeper()
+	if err == nil {
+		_, err = keeper.Start(ctx, heartbeat.Request{Cluster: b.Cluster, Device: b.Disk, Lifetime: heartbeat.ProcessBound})
+	}
+	return err
 }
 
 // Sight is a heartbeat to look for.
@@ -141,16 +147,6 @@ func Mount(ctx context.Context, m Mounting) error {
 	}
 	now, err := lookAtMountPoint(m.Path)
 	if err != nil || now.Device != "" {
-		return err
-	}
-	if run(ctx, "mount", m.Path) == nil {
-		return nil
-	}
-	// For a moment after a mount that was killed, the kernel refuses the next one.
-	if err := patience.Sleep(ctx, 3*time.Second); err != nil {
-		return err
-	}
-	if now, err = lookAtMountPoint(m.Path); err != nil || now.Device != "" {
 		return err
 	}
 	return run(ctx, "mount", m.Path)

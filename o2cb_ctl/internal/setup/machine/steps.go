@@ -14,35 +14,48 @@ type Step[Question, Answer any] struct{ Name string }
 
 // The steps.
 var (
+	StepSettle  = order("settle", Settle)
 	StepLook    = answer("look", Look)
 	StepMeet    = answer("meet", Meet)
 	StepMark    = answer("mark", Mark)
 	StepRestore = order("restore", Restore)
 	StepRead    = answer("read-mark", ReadMark)
-	StepStart   = order("start", Start)
-	StepFormat  = answer("format", Format)
-	StepBeat    = order("beat", Beat)
+	StepStart   = change(order("start", Start))
+	StepFormat  = change(answer("format", Format))
+	StepBeat    = change(order("beat", Beat))
 	StepSee     = answer("see", See)
-	StepMount   = order("mount", Mount)
+	StepMount   = change(order("mount", Mount))
 	StepWrite   = order("write", Write)
 	StepCheck   = order("check", Check)
 	StepFind    = answer("find", Find)
-	StepApply   = order("apply", Apply)
-	StepLeave   = order("leave", Leave)
+	StepApply   = change(order("apply", Apply))
+	StepLeave   = change(order("leave", Leave))
 )
 
-// steps are the functions by name.
-var steps = map[string]func(context.Context, json.RawMessage) (any, error){}
+// handler does a step.
+type handler struct {
+	do      func(context.Context, json.RawMessage) (any, error)
+	changes bool // it runs in changeJob
+}
+
+// steps are the handlers by name.
+var steps = map[string]handler{}
+
+// change marks a step that must not be cut short.
+func change[Q, A any](step Step[Q, A]) Step[Q, A] {
+	steps[step.Name] = handler{do: steps[step.Name].do, changes: true}
+	return step
+}
 
 // answer makes a step of a function.
 func answer[Q, A any](name string, do func(context.Context, Q) (A, error)) Step[Q, A] {
-	steps[name] = func(ctx context.Context, text json.RawMessage) (any, error) {
+	steps[name] = handler{do: func(ctx context.Context, text json.RawMessage) (any, error) {
 		var question Q
 		if err := json.Unmarshal(text, &question); err != nil {
 			return nil, err
 		}
 		return do(ctx, question)
-	}
+	}}
 	return Step[Q, A]{name}
 }
 
@@ -66,16 +79,32 @@ type Reply struct {
 
 // Serve does a step with the argument that in has, and writes a Reply.
 func Serve(ctx context.Context, name string, in io.Reader, out io.Writer) error {
-	do, ok := steps[name]
+	h, ok := steps[name]
 	if !ok {
 		return fmt.Errorf("there is no step %q", name)
+	}
+	if !h.changes {
+		return h.reply(ctx, in, out)
 	}
 	question, err := io.ReadAll(in)
 	if err != nil {
 		return err
 	}
+	reply, err := changeApart(ctx, name, question)
+	if err == nil {
+		_, err = out.Write(reply)
+	}
+	return err
+}
+
+// reply does the step in this process.
+func (h handler) reply(ctx context.Context, in io.Reader, out io.Writer) error {
+	question, err := io.ReadAll(in)
+	if err != nil {
+		return err
+	}
 	var reply Reply
-	result, err := do(ctx, question)
+	result, err := h.do(ctx, question)
 	if err == nil {
 		reply.Result, err = json.Marshal(result)
 	}
