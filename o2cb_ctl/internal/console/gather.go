@@ -10,8 +10,6 @@ import (
 	"slices"
 	"strings"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/o2cb-go/o2cb/init/clinit"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/doctor"
@@ -41,7 +39,7 @@ type later struct {
 }
 
 // look returns the state. It waits for no disk and for no other node.
-func look(ctx context.Context, env *front.Env) state {
+func look(ctx context.Context, env *front.Env, sizes *sizes) state {
 	var s state
 	s.host, _ = os.Hostname()
 	m := env.Manager(false)
@@ -57,7 +55,7 @@ func look(ctx context.Context, env *front.Env) state {
 		}
 	}
 	for _, mount := range status.Mounts {
-		s.volumes = append(s.volumes, line{mount.Target, mount.Source, used(mount.Target)})
+		s.volumes = append(s.volumes, line{mount.Target, mount.Source, sizes.of(mount.Target)})
 	}
 	s.groups = lookAtGroups()
 	if locks, err := m.Locks(ctx); err == nil {
@@ -76,15 +74,6 @@ func network(n libo2cb.NodeStatus) string {
 		return "connected"
 	}
 	return "not connected"
-}
-
-// used returns the size of a mounted volume and how full it is.
-func used(path string) string {
-	var st unix.Statfs_t
-	if err := unix.Statfs(path, &st); err != nil || st.Blocks == 0 {
-		return "not known"
-	}
-	return fmt.Sprintf("%s, %d %% used", cli.Size(st.Blocks*uint64(st.Bsize)), 100*(st.Blocks-st.Bfree)/st.Blocks)
 }
 
 func lookAtGroups() []line {

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	tea "charm.land/bubbletea/v2"
+
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 )
 
 // model is the screen and what a person has typed.
@@ -53,6 +55,9 @@ func (m *model) Update(msg tea.Msg) (tea.Model, tea.Cmd) {
 	case gathered:
 		m.now = state(msg)
 		if all := items(m.now); len(all) > 0 && !slices.Contains(all, m.at) {
+			if m.pending.key != "" && m.pending.needsName() { // the yes must not go to another line
+				m.pending, m.note = action{}, cli.Visible(m.at.name)+" is gone: nothing was changed"
+			}
 			m.at = all[0]
 		}
 		return m, tea.Tick(pause, func(time.Time) tea.Msg { return gathered(m.gather()) })

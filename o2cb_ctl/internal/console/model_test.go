@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	tea "charm.land/bubbletea/v2"
 	"github.com/charmbracelet/x/ansi"
@@ -166,4 +167,38 @@ func TestOrdinaryUser(t *testing.T) {
 			t.Errorf("ran %q", words)
 		}
 	}
+}
+
+// TestGoneWhileAsked: a question ends when its node is gone. The answer is not for the line that is selected next.
+func TestGoneWhileAsked(t *testing.T) {
+	m, ran := shown(t)
+	press(m, "down", "down", "d", "yes")
+	without := m.now
+	without.nodes = without.nodes[:2]
+	m.Update(gathered(without))
+	if !strings.Contains(m.text(), "gamma is gone") {
+		t.Errorf("the screen is\n%s", m.text())
+	}
+	if press(m, "enter"); len(*ran) > 0 {
+		t.Errorf("ran %q", *ran)
+	}
+}
+
+// TestHangingVolume: a volume that does not answer delays nothing, and is asked only once.
+func TestHangingVolume(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		answer, calls := make(chan struct{}), 0
+		s := newSizes(func(string) string { calls++; <-answer; return "1 GB" })
+		for range 3 {
+			got := s.of("/srv")
+			if synctest.Wait(); got != "…" || calls != 1 {
+				t.Errorf("%q after %d calls", got, calls)
+			}
+		}
+		close(answer)
+		synctest.Wait()
+		if got := s.of("/srv"); got != "1 GB" {
+			t.Errorf("after the answer: %q", got)
+		}
+	})
 }

@@ -36,9 +36,10 @@ Exit status:
 			if !env.Std.CanAsk() || !cli.MovesCursor(env.Std.Out) {
 				return cli.Instead(errors.New("console needs a terminal"), "for a script: o2cb_ctl status --json")
 			}
+			sizes := newSizes(used)
 			m := &model{
 				root:    os.Geteuid() == 0,
-				gather:  func() state { return look(cmd.Context(), env) },
+				gather:  func() state { return look(cmd.Context(), env, sizes) },
 				longer:  func() later { return lookLonger(cmd.Context(), env) },
 				execute: execute,
 			}
@@ -51,8 +52,9 @@ Exit status:
 // execute runs a program of this binary on the terminal and keeps what it printed until a person has
 // read it.
 func execute(words []string) tea.Cmd {
-	// The words are arguments of the shell, not part of its script.
-	const script = `echo "$ $*"
+	// The words are arguments of the shell, not part of its script. An ordinary user has no sbin in the path.
+	const script = `PATH=$PATH:/usr/local/sbin:/usr/sbin:/sbin
+echo "$ $*"
 "$@"
 echo
 printf "Press Enter to return: "
