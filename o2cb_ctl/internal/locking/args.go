@@ -44,10 +44,9 @@ func wantsValue(verb *cobra.Command, arg string) bool {
 	if name, long := strings.CutPrefix(arg, "--"); long {
 		return !strings.Contains(name, "=") && takesValue(verb.Flag(name))
 	}
-	for i, letter := range arg[1:] {
-		flag := verb.Flags().ShorthandLookup(string(letter))
-		if takesValue(flag) {
-			return i+len(string(letter)) == len(arg)-1 // else the rest is the value
+	for i := 1; i < len(arg); i++ { // by bytes: ShorthandLookup panics at a longer name
+		if takesValue(verb.Flags().ShorthandLookup(arg[i : i+1])) {
+			return i == len(arg)-1 // else the rest is the value
 		}
 	}
 	return false
