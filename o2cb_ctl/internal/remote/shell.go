@@ -51,7 +51,10 @@ func Open(std cli.Streams, ssh string) (*Shell, error) {
 	if err != nil {
 		return nil, err
 	}
-	words = append(words, "-o", "ControlMaster=auto", "-o", "ControlPath="+filepath.Join(folder, "%n"), "-o", "ControlPersist=60", "-o", "ConnectTimeout=20")
+	// A connection has to outlast a person who reads the plan, and mkfs.ocfs2 on another node: a later command cannot
+	// ask for the password. One to a machine that has lost its power ends after a minute.
+	words = append(words, "-o", "ControlMaster=auto", "-o", "ControlPath="+filepath.Join(folder, "%n"), "-o", "ControlPersist=30m",
+		"-o", "ConnectTimeout=20", "-o", "ServerAliveInterval=20")
 	if !std.CanAsk() {
 		words = append(words, "-o", "BatchMode=yes")
 	}
@@ -91,7 +94,7 @@ func (s *Shell) Login(ctx context.Context, name string, address netip.Addr) (*Ho
 	if address.IsValid() && !h.isKnown(ctx) {
 		h.options = []string{"-o", "HostName=" + address.String(), "-o", "HostKeyAlias=" + name}
 	}
-	out, wrong, err := h.output(h.ssh(ctx, name, started+"; sh -c "+Quote("id -u; LC_ALL=C sudo -n true 2>&1")))
+	out, wrong, err := h.output(h.ssh(ctx, name, started+"; sh -c "+Quote("id -u; "+trySudo)))
 	if out == "" {
 		fix := "try: ssh " + name + " true"
 		if os.Getenv("SUDO_USER") != "" {
@@ -124,11 +127,15 @@ func (s *Shell) Here(ctx context.Context, name string) (*Host, error) {
 	if os.Getuid() == 0 {
 		return h, nil
 	}
-	out, _, _ := h.output(exec.CommandContext(ctx, "sh", "-c", started+"; LC_ALL=C sudo -n true 2>&1"))
+	out, _, _ := h.output(exec.CommandContext(ctx, "sh", "-c", started+"; "+trySudo))
 	return h, h.become(ctx, "", out)
 }
 
-// become finds out how a command gets the rights of root, from what "sudo -n true" said.
+// trySudo prints why sudo does not work without a password. It prints nothing if sudo only warns, as it does
+// when the host name cannot be resolved.
+const trySudo = `said=$(LC_ALL=C sudo -n true 2>&1) || echo "${said:-sudo has failed}"`
+
+// become finds out how a command gets the rights of root, from what trySudo printed.
 func (h *Host) become(ctx context.Context, user, sudo string) error {
 	sudo = strings.TrimSpace(sudo)
 	switch {

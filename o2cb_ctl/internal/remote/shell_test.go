@@ -108,3 +108,14 @@ func TestNoSudo(t *testing.T) {
 		t.Errorf("%v", err)
 	}
 }
+
+// TestSudoWarns: a warning of sudo is not a refusal.
+func TestSudoWarns(t *testing.T) {
+	s, folder := dial(t, "1000")
+	if err := os.WriteFile(filepath.Join(folder, "sudo"), []byte("#!/bin/sh\necho 'sudo: unable to resolve host beta' >&2\n"), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := s.Login(t.Context(), "beta", netip.Addr{}); err != nil {
+		t.Error(err)
+	}
+}
