@@ -50,6 +50,18 @@ func TestRecords(t *testing.T) {
 	}
 }
 
+// TestTwoResets: the records of two boots have the same id, and stay two records.
+func TestTwoResets(t *testing.T) {
+	got := records(lay(t, map[string]string{
+		"sys/fs/pstore/dmesg-efi_pstore-179808500001001": "Panic#1 Part1\nb\n",
+		"sys/fs/pstore/dmesg-efi_pstore-179808500102001": "Panic#1 Part2\na\n",
+		"sys/fs/pstore/dmesg-efi_pstore-179809500001001": "Panic#1 Part1\nc\n",
+	}))
+	if len(got) != 2 || got[0].Text != "Panic#1 Part2\na\nPanic#1 Part1\nb\n" || got[1].Text != "Panic#1 Part1\nc\n" || got[1].Time.Unix() != 1798095000 {
+		t.Errorf("%q", got)
+	}
+}
+
 // TestMachine reads everything that a machine can have.
 func TestMachine(t *testing.T) {
 	root := lay(t, map[string]string{

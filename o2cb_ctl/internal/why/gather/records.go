@@ -51,20 +51,41 @@ func records(root string) []why.Record {
 			return nil
 		})
 	}
-	// The last part is the oldest: the kernel writes its log from the end.
+	return join(parts)
+}
+
+// sameRecord is how far apart in time the parts of a record can be.
+const sameRecord = 10 * time.Second
+
+// join puts the parts of each record together. The kernel counts its records from 1 at each boot, so the records of two
+// resets have the same id. They differ in time, and each has its own part 1.
+func join(parts []part) []why.Record {
 	slices.SortStableFunc(parts, func(a, b part) int {
-		return cmp.Or(cmp.Compare(a.folder, b.folder), strings.Compare(a.id, b.id), cmp.Compare(b.number, a.number))
+		return cmp.Or(cmp.Compare(a.folder, b.folder), strings.Compare(a.id, b.id), a.time.Compare(b.time))
 	})
 	var all []why.Record
-	for i, p := range parts {
-		if i > 0 && p.folder == parts[i-1].folder && p.id == parts[i-1].id {
-			all[len(all)-1].Text += p.text
-			continue
+	for len(parts) > 0 {
+		n := 1
+		for n < len(parts) && parts[n].continues(parts[:n]) {
+			n++
 		}
-		all = append(all, why.Record{Time: p.time, Text: p.text})
+		record := why.Record{Time: parts[0].time}
+		// The last part is the oldest: the kernel writes its log from the end.
+		slices.SortFunc(parts[:n], func(a, b part) int { return cmp.Compare(b.number, a.number) })
+		for _, p := range parts[:n] {
+			record.Text += p.text
+		}
+		all, parts = append(all, record), parts[n:]
 	}
 	slices.SortStableFunc(all, func(a, b why.Record) int { return a.Time.Compare(b.Time) })
 	return all
+}
+
+// continues reports whether a part belongs to the same record as the parts before it.
+func (p part) continues(before []part) bool {
+	last := before[len(before)-1]
+	return p.folder == last.folder && p.id == last.id && p.time.Sub(last.time) <= sameRecord &&
+		!slices.ContainsFunc(before, func(b part) bool { return b.number == p.number })
 }
 
 // readPart reads a file whose first line is "Panic#1 Part1".
