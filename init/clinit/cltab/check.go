@@ -12,6 +12,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode"
+	"unicode/utf8"
 )
 
 // Check is the mode of a line that asks again and again whether its group works. No file can have it:
@@ -50,12 +52,12 @@ func (p *parser) check(value string) error {
 	}
 	l := Line{Group: group, Mode: Check, Timeout: DefaultTimeout, StopWait: DefaultStopWait,
 		Watch: Watch{DefaultInterval, DefaultRetries, DefaultStartPeriod}, Pos: p.pos("")}
-	for strings.HasPrefix(value, "--") {
-		option, rest, _ := strings.Cut(value, " ")
+	for strings.HasPrefix(value, "-") {
+		option := strings.Fields(value)[0]
 		if !l.option(option) {
 			return errors.New(checkForm)
 		}
-		value = strings.Trim(rest, blanks)
+		value = strings.TrimSpace(value[len(option):])
 	}
 	kind, command, ok := checkCommand(value)
 	if !ok {
@@ -106,8 +108,10 @@ func checkCommand(text string) (kind, command string, ok bool) {
 	own := func(kind, address string) (string, string, bool) {
 		return kind, ownPrefix + strings.Join([]string{CheckProgram, kind, address}, " "), true
 	}
-	switch scheme, address, _ := strings.Cut(text, ":"); {
-	case text == "" || strings.HasPrefix(text, unitPrefix):
+	words := strings.Fields(text)
+	scheme, address, _ := strings.Cut(text, ":")
+	switch scheme = strings.ToLower(scheme); {
+	case len(words) == 0 || strings.HasPrefix(text, unitPrefix):
 		return "", "", false
 	case scheme == "http" || scheme == "https":
 		u, err := url.Parse(text)
@@ -125,14 +129,33 @@ func checkCommand(text string) (kind, command string, ok bool) {
 			return "", "", false
 		}
 		return own(CheckTCP, address)
+	case misspeltCheck(words[0]):
+		return "", "", false
 	}
-	kind = path.Base(strings.Fields(text)[0])
-	if strings.ContainsFunc(kind, func(r rune) bool {
+	kind = path.Base(words[0])
+	// The value of a variable can be a password.
+	if strings.Contains(words[0], "=") || strings.ContainsFunc(kind, func(r rune) bool {
 		return !strings.ContainsRune("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.", r)
 	}) {
 		kind = "command"
 	}
 	return kind, text, true
+}
+
+// misspeltCheck reports whether the first word of a command was meant as an address or an option: htp://…,
+// localhost:80, 5432, or a dash of a word processor. As a command it would fail, and restart a group that works.
+func misspeltCheck(word string) bool {
+	first, _ := utf8.DecodeRuneInString(word)
+	name, _, _ := strings.Cut(word, "/")
+	switch {
+	case unicode.Is(unicode.Pd, first):
+		return true
+	case name == ":" || strings.ContainsAny(name, `="'$(`): // the shell's own words
+		return false
+	case unicode.IsDigit(first) && strings.Trim(name, "0123456789.") == "":
+		return true
+	}
+	return strings.Contains(name, ":") || strings.EqualFold(name, "tcp") || name != "" && strings.HasPrefix(word, name+"//")
 }
 
 // addChecks makes lines of the checks, after those of their group.

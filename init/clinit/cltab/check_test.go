@@ -26,9 +26,20 @@ func TestCheck(t *testing.T) {
 	}
 	checkPrinted(t, table.String())
 	for _, wrong := range []string{"web=", "http://x/", "web=--interval=0 true", "web=--retries=0 true", "web=--fall=3 true", "web=--interval=5s", "web=tcp:http",
-		"web=http://", "web=http://x/ y", "web=unit:nginx.service"} {
+		"web=http://", "web=http://x/ y", "web=unit:nginx.service", "web=htp://x/", "web=http//x/", "web=localhost:80", "web=127.0.0.1/health", "web=5432",
+		"web=:80", "web=tcp 5432", "web=-interval=5s true", "web=\u2013interval=5s true", "web=--retries=1 \v"} {
 		if _, findings := Parse("cltab", group+":::check:"+wrong); len(findings.Errors()) != 1 || findings[0].Code != CodeValue || !strings.Contains(findings[0].Mend, "tcp:5432") {
 			t.Errorf("%s: %v", wrong, findings)
+		}
+	}
+}
+
+// TestCheckForms: letter case and tabs change nothing, and a command may have colons.
+func TestCheckForms(t *testing.T) {
+	for text, tag := range map[string]string{"HTTP://x/": "http", "TCP:80": "tcp", "--retries=1\ttcp:80": "tcp", "curl http://x/": "curl",
+		"PASSWORD=a:b/c ask": "command", "/opt/a:b/ask": "ask", "./ask": "ask", "7z t x": "7z"} {
+		if got := mustParse(t, "web:a:run:respawn:true\n:::check:web="+text).Group("web")[1].Tag; got != "check:"+tag {
+			t.Errorf("%s is read as %s", text, got)
 		}
 	}
 }
