@@ -214,6 +214,9 @@ func strike(t *testing.T, c *lab.Cluster, o outage, fix, back string) map[string
 	}
 	t.Logf("%s of %s: away: %s", o.name, here.Name(), strings.Join(told, ", "))
 	if o.fault == "" {
+		// The log shows which part of the time is the kernel's.
+		t.Logf("the power was cut at %.1f:\n%s", began, there.Shell(fmt.Sprintf(
+			"journalctl -q -b -o short-monotonic --since=-%.0fs _TRANSPORT=kernel + SYSLOG_IDENTIFIER=clinit", time.Since(struck).Seconds())).Stdout)
 		boot(t, here, "systemd")
 		await(t, here, back)
 	}
