@@ -88,11 +88,13 @@ func TestUnfinished(t *testing.T) {
 	}
 }
 
-// TestMembers: a third node comes, and goes, while the others write to the volume.
+// TestMembers: a third node comes, and goes, while the others write to the volume. Then it comes again, and is removed
+// right after a power cut. Only the first node has the cluster's timeouts at the beginning.
 func TestMembers(t *testing.T) {
 	c := start(t, "alpha", "beta", "gamma")
 	alpha, gamma := c.Node(0), c.Node(2)
 	rig.Trust(alpha, gamma)
+	alpha.MustRun("o2cb_ctl", "configure", "--no-start", "--heartbeat-threshold", "21")
 	alpha.MustShell(fmt.Sprintf("o2cb_ctl init web alpha beta --disk %s --erase %[1]s --mount %s --slots 3", c.Disk(0), mountAt))
 	writers := make([]*lab.Process, 2)
 	for i := range writers {
@@ -110,10 +112,19 @@ func TestMembers(t *testing.T) {
 	if r := alpha.Run("o2cb_ctl", "node", "add", "delta"); r.Status != 1 || !strings.Contains(r.Stderr, "delta: ssh cannot log in") {
 		t.Errorf("a machine that does not exist: %d, %s", r.Status, r.Stderr)
 	}
+	// After a failure on another node, the same command completes the work.
+	c.Node(1).MustShell("mount --bind -o ro /etc/ocfs2 /etc/ocfs2")
+	if r := alpha.Run("o2cb_ctl", "node", "remove", "gamma"); r.Status != 1 || !strings.Contains(r.Stderr, "type the same command again") {
+		t.Errorf("beta cannot write its file: %d, %s", r.Status, r.Stderr)
+	}
+	c.Node(1).MustRun("umount", "/etc/ocfs2")
 	typed("o2cb_ctl node remove")
 	if r := gamma.Shell("mountpoint " + mountAt + " || ls /sys/kernel/config/cluster/web || grep ocfs2 /etc/fstab"); r.Status == 0 {
 		t.Errorf("gamma still has %s", r.Stdout)
 	}
+	typed("o2cb_ctl node add")
+	gamma.PowerOff()
+	typed("o2cb_ctl node remove")
 	for i, w := range writers {
 		c.Node(i).MustRun("touch", "/tmp/stop")
 		if r := w.Wait(); r.Status != 0 {

@@ -48,7 +48,7 @@ Exit status:
 		Long: `remove is typed on another machine of the cluster. It moves the groups of clinit away
 from the machine, unmounts its volumes and stops the cluster there. Then it removes the
 machine from the configuration of the others. If the machine is off, remove waits until
-its heartbeat has ended.
+the cluster has declared it dead.
 
 Exit status:
   0  the machine is no longer in the cluster
@@ -72,10 +72,11 @@ func withSignals(do func(context.Context, string) error) func(*cobra.Command, []
 
 // members is the cluster of this machine.
 type members struct {
-	own    *node
-	all    []*node // own, too
-	file   *conf.File
-	mounts []stack.Mount
+	own     *node
+	all     []*node // own, too
+	file    *conf.File
+	running *cluster.Cluster
+	mounts  []stack.Mount
 }
 
 // members reads the cluster that this machine is in.
@@ -104,7 +105,7 @@ func (s *session) members(ctx context.Context) (*members, error) {
 	if c == nil {
 		return nil, fmt.Errorf("the cluster %s is online, but %s does not have it", running.Name, clusterFile)
 	}
-	m := &members{file: file, mounts: status.Mounts}
+	m := &members{file: file, running: running, mounts: status.Mounts}
 	for _, member := range c.Nodes {
 		n := &node{name: member.Name, number: member.Number, address: member.Address}
 		m.all = append(m.all, n)
@@ -129,6 +130,9 @@ func (s *session) addMember(ctx context.Context, word string) error {
 		return err
 	}
 	if i := find(m.all, n.name); i >= 0 {
+		if m.all[i] == m.own {
+			return fmt.Errorf("%s is this machine, which is in the cluster already: name the new one", n.name)
+		}
 		// From an earlier call that was interrupted.
 		n.number, n.address = m.all[i].number, m.all[i].address
 		m.all = slices.Delete(m.all, i, i+1)
@@ -195,6 +199,9 @@ func (s *session) lookAtNew(ctx context.Context, m *members, n *node) (problems,
 	}
 	chooseAddresses(all, &found)
 	n.checkMachine(s.r, m.own, &found)
+	if n.facts.Cluster != m.own.facts.Cluster {
+		n.readConfiguration(s.r, &found)
+	}
 	for _, mount := range m.mounts {
 		if err := s.lookAtVolume(ctx, m, n, mount, &found); err != nil {
 			return nil, err
@@ -238,7 +245,7 @@ func (s *session) join(ctx context.Context, m *members, n *node, text string) er
 	if err != nil {
 		return err
 	}
-	if err = do(ctx, []*node{n}, machine.StepStart, machine.Membership{Cluster: s.r.cluster, Config: text}); err != nil {
+	if err = do(ctx, []*node{n}, machine.StepStart, machine.Membership{Cluster: s.r.cluster, Config: text, Settings: m.own.facts.Settings}); err != nil {
 		return err
 	}
 	for _, mount := range m.mounts {

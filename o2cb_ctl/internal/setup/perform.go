@@ -107,7 +107,7 @@ func (p plan) run(ctx context.Context, r request, nodes []*node, say func(string
 		}
 	}
 	if len(p.join) > 0 {
-		err := do(ctx, p.join, machine.StepStart, machine.Membership{Cluster: r.cluster, Config: p.config})
+		err := do(ctx, p.join, machine.StepStart, machine.Membership{Cluster: r.cluster, Config: p.config, Settings: p.settings})
 		if err != nil {
 			return err
 		}

@@ -24,15 +24,18 @@ type Step struct {
 
 // plan is what is missing.
 type plan struct {
-	config string  // the text of cluster.conf
-	join   []*node // that are not in the cluster yet, or not at each boot
-	format bool
-	slots  int
-	mount  []*node // that do not have the volume mounted, or not at each boot
+	config   string  // the text of cluster.conf
+	settings string  // nodes with different timeouts do not connect
+	join     []*node // that are not in the cluster yet, or not at each boot
+	format   bool
+	slots    int
+	mount    []*node // that do not have the volume mounted, or not at each boot
 }
 
 func newPlan(r request, nodes []*node) (plan, error) {
-	p := plan{slots: r.slots}
+	// The timeouts of a node that is online cannot change.
+	online := slices.IndexFunc(nodes, func(n *node) bool { return slices.Contains(n.facts.Online, r.cluster) })
+	p := plan{slots: r.slots, settings: nodes[max(online, 0)].facts.Settings}
 	var err error
 	if p.config, err = configuration(r, nodes); err != nil {
 		return p, err

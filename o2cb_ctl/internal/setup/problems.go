@@ -88,20 +88,8 @@ func chooseAddresses(nodes []*node, found *problems) {
 // is from an earlier call, and keeps its numbers.
 func checkConfigurations(r request, nodes []*node, found *problems) {
 	for _, n := range nodes {
-		if strings.TrimSpace(n.facts.Cluster) == "" {
-			continue
-		}
-		file, findings := conf.Parse(clusterFile, []byte(n.facts.Cluster))
-		c := file.Cluster(r.cluster)
-		switch {
-		case len(findings.Errors()) > 0, len(file.Clusters()) == 0 && len(findings) > 0: // a misspelt "cluster:", say
-			found.add(n.name, "its /etc/ocfs2/cluster.conf has errors", "see them with: o2cb_ctl check")
-			continue
-		case len(file.Clusters()) == 0:
-			continue
-		case c == nil || len(file.Clusters()) > 1:
-			found.add(n.name, fmt.Sprintf("its /etc/ocfs2/cluster.conf has the cluster %s", file.Clusters()[0].Name),
-				"name that cluster, or remove the file if nothing uses it")
+		c := n.readConfiguration(r, found)
+		if c == nil {
 			continue
 		}
 		if len(c.Nodes) != len(nodes) {
@@ -117,6 +105,26 @@ func checkConfigurations(r request, nodes []*node, found *problems) {
 			member.number = there.Number
 		}
 	}
+}
+
+// readConfiguration returns the cluster as the node's file has it, or nil. The file will be replaced, so anything else
+// in it is a problem.
+func (n *node) readConfiguration(r request, found *problems) *cluster.Cluster {
+	if strings.TrimSpace(n.facts.Cluster) == "" {
+		return nil
+	}
+	file, findings := conf.Parse(clusterFile, []byte(n.facts.Cluster))
+	if len(findings.Errors()) > 0 || len(file.Clusters()) == 0 && len(findings) > 0 { // a misspelt "cluster:", say
+		found.add(n.name, "its /etc/ocfs2/cluster.conf has errors", "see them with: o2cb_ctl check")
+		return nil
+	}
+	for _, other := range file.Clusters() {
+		if other.Name != r.cluster {
+			found.add(n.name, "its /etc/ocfs2/cluster.conf has the cluster "+other.Name, "name that cluster, or remove the file if nothing uses it")
+			return nil
+		}
+	}
+	return file.Cluster(r.cluster)
 }
 
 func names(nodes []cluster.Node) string {

@@ -21,6 +21,11 @@ func (s *session) removeMember(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
+	inFile := find(m.all, name) >= 0
+	if left := m.running.Node(name); !inFile && left != nil {
+		// An earlier call has changed the file, and then failed.
+		m.all = append(m.all, &node{name: left.Name, number: left.Number, address: left.Address})
+	}
 	i := find(m.all, name)
 	switch {
 	case i < 0:
@@ -42,13 +47,15 @@ func (s *session) removeMember(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	if err := m.file.RemoveNode(s.r.cluster, gone.name); err != nil {
-		return err
+	if inFile {
+		if err := m.file.RemoveNode(s.r.cluster, gone.name); err != nil {
+			return err
+		}
 	}
 	text := string(m.file.Bytes())
 	first := Step{[]string{gone.name}, "unmount the volumes, and leave the cluster"}
 	if len(unreachable) > 0 {
-		first.Does = "cannot be reached: wait until its heartbeat has ended"
+		first.Does = "cannot be reached: wait until the cluster has declared it dead"
 	}
 	steps := []Step{first, {namesOf(rest), "remove " + gone.name + " from the running cluster " + s.r.cluster}}
 	return s.change(ctx, steps, false, gone.name+" is no longer in the cluster "+s.r.cluster, func() error {
@@ -60,7 +67,12 @@ func (s *session) removeMember(ctx context.Context, name string) error {
 		if err != nil {
 			return err
 		}
-		return s.apply(ctx, rest, text)
+		// This node is the last: as long as it has the machine, the same command can be typed again.
+		others := slices.DeleteFunc(rest, func(n *node) bool { return n == m.own })
+		if err := s.apply(ctx, others, text); err != nil {
+			return err
+		}
+		return s.apply(ctx, []*node{m.own}, text)
 	})
 }
 

@@ -25,11 +25,13 @@ import (
 type Membership struct {
 	Cluster string // its name
 	Config  string // the text of cluster.conf
+	// Settings are those that all nodes must have alike, as in [build.Config]. "" leaves them as they are.
+	Settings string
 }
 
 // Start writes the configuration and starts the cluster, now and at each boot.
 func Start(ctx context.Context, m Membership) error {
-	if err := configure(ctx, m.Config); err != nil {
+	if err := configure(ctx, m); err != nil {
 		return err
 	}
 	path, err := settings.Path("/")

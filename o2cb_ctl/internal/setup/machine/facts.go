@@ -45,6 +45,7 @@ type Facts struct {
 	PortUser  string                  // why port 7777 cannot be used; "" if it can
 	Online    []string                // the clusters in the kernel
 	Cluster   string                  // the text of cluster.conf
+	Settings  string                  // that all nodes must have alike
 	Boots     string                  // the cluster that starts at each boot
 	Disk      Disk
 	Mount     MountPoint
@@ -95,7 +96,7 @@ func Look(ctx context.Context, q Question) (Facts, error) {
 	if err != nil {
 		return f, err
 	}
-	f.Cluster = config.Cluster
+	f.Cluster, f.Settings = config.Cluster, config.Settings
 	if s, _, _, err := settings.LoadMachine("/"); err == nil && s.Enabled {
 		f.Boots = s.BootCluster
 	}

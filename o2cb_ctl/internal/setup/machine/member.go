@@ -3,6 +3,7 @@
 package machine
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,9 +11,13 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/o2cb-go/o2cb/init/clinit/build"
+	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/internal/reexec"
+	"github.com/o2cb-go/o2cb/libo2cb"
+	"github.com/o2cb-go/o2cb/libo2cb/plan"
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
 	"github.com/o2cb-go/o2cb/libo2cb/stack"
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
@@ -33,18 +38,42 @@ func Find(ctx context.Context, uuid string) (string, error) {
 
 // Apply gives a machine that is in the cluster another configuration, while the cluster runs.
 func Apply(ctx context.Context, m Membership) error {
-	if err := configure(ctx, m.Config); err != nil {
+	if err := configure(ctx, m); err != nil {
+		return err
+	}
+	if err := waitForDead(ctx, m.Cluster); err != nil {
 		return err
 	}
 	return finish(reexec.Command("o2cb_ctl apply", "--yes", m.Cluster))
 }
 
-func configure(ctx context.Context, text string) error {
+// waitForDead waits until the kernel has given up the nodes that the configuration removes. It stays connected to a
+// node that has lost its power for the dead time. A node that is connected for longer is alive, and apply says so.
+func waitForDead(ctx context.Context, name string) error {
+	manager := libo2cb.New(libo2cb.Options{})
+	began := time.Now()
+	for {
+		preview, err := manager.Plan(ctx, name)
+		if err != nil {
+			return err
+		}
+		p := preview.Plan
+		if !slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.Needs == plan.PeerDown }) ||
+			time.Since(began) > p.Have.Timing.DeadTime()+p.Have.Timing.IdleTimeout {
+			return nil
+		}
+		if err := patience.Sleep(ctx, time.Second); err != nil {
+			return err
+		}
+	}
+}
+
+func configure(ctx context.Context, m Membership) error {
 	config, err := build.Read("/")
 	if err != nil {
 		return err
 	}
-	config.Cluster = text
+	config.Cluster, config.Settings = m.Config, cmp.Or(m.Settings, config.Settings)
 	_, err = config.Write(ctx, "/")
 	return err
 }
