@@ -12,8 +12,10 @@ import (
 )
 
 // ordered has a database and a web server that needs it. Each writes down when it starts and stops.
-const ordered = `web:a:run,:respawn:echo +web >> SHARED/log; trap 'echo -web >> SHARED/log; exit' INT TERM; while :; do sleep 0.05; done
-db:a:run,:respawn:echo +db >> SHARED/log; trap 'echo -db >> SHARED/log; exit' INT TERM; while :; do sleep 0.05; done
+// The database has started only when it has done so: a busy machine is slow to run a new process.
+const ordered = `web:a:run,:respawn:trap 'echo -web >> SHARED/log; exit' INT TERM; echo +web >> SHARED/log; while :; do sleep 0.05; done
+db:a:run,:respawn:trap 'echo -db >> SHARED/log; exit' INT TERM; echo +db >> SHARED/log; touch DIR/up; while :; do sleep 0.05; done
+db:up:run,:wait:until rm DIR/up 2>/dev/null; do sleep 0.05; done
 :::after:web=db
 :::boot:web=run
 :::boot:db=run
@@ -96,11 +98,15 @@ func TestOrderOfSlowNodes(t *testing.T) {
 // TestOrderOfOwn: each node has a database of its own. Only the one next to the web server waits for that.
 func TestOrderOfOwn(t *testing.T) {
 	t.Parallel()
-	all, shared := servers(t, 2, ordered+":::cluster:web\n:::prefer:web=node0\n")
-	did(t, shared, "+db +db +web")
-	eventually(t, "the other node knows who has it", func() bool { return all[1].group("web").Cluster.There == "run DONE" })
-	all[1].tell("db", "stop", Done)
+	all, shared := servers(t, 2, strings.Replace(ordered, ":::boot:web=run", ":::cluster:web", 1))
+	did(t, shared, "+db +db")
+	do(t, all[0].client.Tell(all[0].context(), "web", "run"))
+	did(t, shared, "+web")
+	at := where(t, all, "run")
+	here, there := all[at], all[1-at]
+	eventually(t, "the other node knows who has it", func() bool { return there.group("web").Cluster.There == "run DONE" })
+	there.tell("db", "stop", Done)
 	did(t, shared, "-db")
-	all[0].tell("db", "stop", Done)
+	here.tell("db", "stop", Done)
 	did(t, shared, "-web -db")
 }
