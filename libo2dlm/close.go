@@ -43,7 +43,7 @@ func (d *Domain) close() (held []string) {
 		r.relent()
 		switch {
 		case r.lingering:
-			r.depart()
+			r.beginRelease()
 			lingering = append(lingering, r)
 		case r.cache != nil:
 			caches = append(caches, r.cache)

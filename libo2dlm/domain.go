@@ -229,7 +229,7 @@ func (d *Domain) enqueue(c call) (*waiter, *Hold, error) {
 			return nil, h, nil
 		}
 		r.disturbed() // it changes its level, for which it has to leave
-		r.depart()
+		r.beginRelease()
 		d.mu.Unlock()
 		r.giveUp()
 		d.mu.Lock()

@@ -105,8 +105,8 @@ func (r *resource) reuse(c call) *Hold {
 	return r.newHold()
 }
 
-// depart begins the end of a lock that lingers, which is giveUp. The caller holds Domain.mu.
-func (r *resource) depart() {
+// beginRelease begins the end of a lock that lingers, which is giveUp. The caller holds Domain.mu.
+func (r *resource) beginRelease() {
 	r.lingering, r.leaving = false, true
 	r.forgetLinger()
 }
@@ -120,7 +120,7 @@ func (r *resource) forgetLinger() {
 	}
 }
 
-// giveUp ends the hold of a lock that is departing.
+// giveUp ends the hold of a lock after beginRelease.
 func (r *resource) giveUp() {
 	r.domain.quiet(r)
 	mark, _ := r.grant.close() // it fails for a descriptor that the program has closed, and the lock is gone then
@@ -134,7 +134,7 @@ func (r *resource) unlinger() {
 	lingers := r.lingering
 	if lingers {
 		r.disturbed()
-		r.depart()
+		r.beginRelease()
 	}
 	r.domain.mu.Unlock()
 	if lingers {
@@ -154,7 +154,7 @@ func (d *Domain) sweep() {
 			r.forgetLinger() // it is held for long
 		default:
 			d.habits.of(&r.file).forget()
-			r.depart()
+			r.beginRelease()
 			unused = append(unused, r)
 		}
 	}
@@ -178,7 +178,7 @@ func (d *Domain) giveUpLingering(name string) {
 	}
 	lingers := r.lingering
 	if lingers {
-		r.depart()
+		r.beginRelease()
 	}
 	if r.gone == nil {
 		r.gone = make(chan struct{})

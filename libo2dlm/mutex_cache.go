@@ -90,12 +90,12 @@ func (m *Mutex) leave(h *Hold) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.hold == h {
-		m.depart()
+		m.beginRelease()
 	}
 }
 
-// depart makes the lock leave. The caller holds mu.
-func (m *Mutex) depart() {
+// beginRelease makes the lock leave. The caller holds mu.
+func (m *Mutex) beginRelease() {
 	m.freeze()
 	m.leaving = m.hold != nil
 	m.advance()
@@ -124,7 +124,7 @@ func (m *Mutex) tick(h *Hold) {
 	if uses := m.uses(); uses != m.seen || m.inUse() {
 		m.seen, m.usedAt = uses, time.Now()
 	} else if m.idle >= 0 && time.Since(m.usedAt) >= m.idle {
-		m.depart()
+		m.beginRelease()
 		return
 	}
 	m.timer.Reset(m.tickTime())
@@ -138,7 +138,7 @@ func (m *Mutex) close() bool {
 	m.closed = true
 	m.freeze()
 	m.fail(ErrClosed)
-	m.depart()
+	m.beginRelease()
 	return m.inUse()
 }
 
@@ -150,6 +150,6 @@ func (m *Mutex) letGoIdle() bool {
 	if m.first != nil || m.inUse() {
 		return false
 	}
-	m.depart()
+	m.beginRelease()
 	return m.hold == nil
 }

@@ -92,7 +92,7 @@ func (d *disk) watch(ctx context.Context) {
 			v, err = d.reopen(ctx, s)
 		}
 		if err == nil {
-			err = d.learn(ctx, v)
+			err = d.readIdentity(ctx, v)
 		} else {
 			pause = 12 * d.config.pace.look // the server has refused this one, and may write a line to its log for each
 		}
@@ -139,8 +139,8 @@ func (d *disk) reopen(ctx context.Context, s saved) (*view, error) {
 	return v, d.saved.limit(d.config.Root)
 }
 
-// learn reads what lies on the disk now.
-func (d *disk) learn(ctx context.Context, v *view) error {
+// readIdentity reads what lies on the disk now.
+func (d *disk) readIdentity(ctx context.Context, v *view) error {
 	if v == nil {
 		return nil
 	}

@@ -83,7 +83,7 @@ func Serve(in io.Reader, out io.Writer, lockFiles ...int) error {
 	case <-done:
 	case <-end.C:
 	}
-	s.tell(answer{Step: stepEnd})
+	s.send(answer{Step: stepEnd})
 	return nil
 }
 
@@ -110,14 +110,14 @@ type server struct {
 
 func (s *server) serve(r Request) {
 	if r.Leave {
-		s.tell(outcome(answer{Step: stepLeave}, s.domain.leave()))
+		s.send(outcome(answer{Step: stepLeave}, s.domain.leave()))
 		return
 	}
 	err := s.domain.join()
 	if err == nil && r.Record != nil {
 		err = s.domain.publish(r.Node, r.Record)
 	}
-	s.tell(outcome(answer{Step: stepPublish}, err))
+	s.send(outcome(answer{Step: stepPublish}, err))
 	if err == nil {
 		s.readAll(r.Ask)
 	}
@@ -135,7 +135,7 @@ func (s *server) readAll(nodes []int) {
 			defer func() { <-turns }()
 			block, err := s.domain.read(n)
 			a := answer{Step: stepRead, Node: n, Block: block, Absent: errors.Is(err, errAbsent)}
-			s.tell(outcome(a, err))
+			s.send(outcome(a, err))
 		})
 	}
 	all.Wait()
@@ -149,8 +149,8 @@ func outcome(a answer, err error) answer {
 	return a
 }
 
-// tell writes an answer. One that cannot be written is wanted by nobody.
-func (s *server) tell(a answer) {
+// send writes an answer. One that cannot be written is wanted by nobody.
+func (s *server) send(a answer) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.ended {

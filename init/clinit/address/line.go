@@ -68,7 +68,7 @@ func again(a netip.Addr, link *net.Interface) error {
 	if !has(link, a) {
 		return nil
 	}
-	return tell(a, link)
+	return notifyNeighbours(a, link)
 }
 
 // Take gives this machine an address, unless another machine answers for it, and tells the
@@ -82,7 +82,7 @@ func Drop(prefix netip.Prefix, link *net.Interface) error {
 
 // Announce tells the neighbours that the address is here now, and tells them again after 5 s.
 func Announce(ctx context.Context, a netip.Addr, link *net.Interface) error {
-	if err := tell(a, link); err != nil {
+	if err := notifyNeighbours(a, link); err != nil {
 		return err
 	}
 	select {
@@ -119,7 +119,7 @@ func add(prefix netip.Prefix, link *net.Interface) error {
 			return errors.Join(err, ip("address", "del", prefix.String(), "dev", link.Name))
 		}
 	}
-	if err := tell(prefix.Addr(), link); err != nil {
+	if err := notifyNeighbours(prefix.Addr(), link); err != nil {
 		fmt.Fprintln(os.Stderr, "address: the neighbours were not told:", err) // they find out by themselves
 		return nil
 	}

@@ -91,8 +91,8 @@ func vacant(a netip.Addr, link *net.Interface) error {
 	return nil
 }
 
-// tell tells the neighbours that the address is here now.
-func tell(a netip.Addr, link *net.Interface) error {
+// notifyNeighbours tells the neighbours that the address is here now.
+func notifyNeighbours(a netip.Addr, link *net.Interface) error {
 	if silent(link) {
 		return nil
 	}

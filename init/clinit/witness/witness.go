@@ -65,7 +65,7 @@ func (w *Witness) round(ctx context.Context, now time.Time) time.Duration {
 		w.renew(ctx, now)
 	}
 	if len(w.view.known) == 0 || w.view.cluster == nil {
-		w.tell(Report{DryRun: w.view.dryRun}, now)
+		w.publish(Report{DryRun: w.view.dryRun}, now)
 		return viewPause
 	}
 	r := Round{Began: now}
@@ -91,7 +91,7 @@ func (w *Witness) round(ctx context.Context, now time.Time) time.Duration {
 	r.Ended = time.Now()
 	verdict := w.judge.Hear(r)
 	report.Armed, report.Silent = w.judge.Armed(), w.judge.Silent()
-	w.tell(report, now)
+	w.publish(report, now)
 	w.judged(verdict)
 	return roundPause
 }
@@ -109,8 +109,8 @@ func (w *Witness) beating(ctx context.Context) []int {
 	return w.disks.beating(ctx)
 }
 
-// tell passes a report on if it says something new.
-func (w *Witness) tell(r Report, now time.Time) {
+// publish passes a report on if it says something new.
+func (w *Witness) publish(r Report, now time.Time) {
 	for i := range r.Known {
 		r.Known[i].Since = now
 		for _, h := range w.last.Known {

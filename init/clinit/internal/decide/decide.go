@@ -38,13 +38,13 @@ func Decide(f *Facts, m Memory) (Memory, Decision) {
 		m = m.works()
 	}
 	if l.Mine {
-		return hold(f, m)
+		return withLease(f, m)
 	}
-	return compete(f, m)
+	return withoutLease(f, m)
 }
 
-// hold is the decision of the node that has the lease.
-func hold(f *Facts, m Memory) (Memory, Decision) {
+// withLease is the decision of the node that has the lease.
+func withLease(f *Facts, m Memory) (Memory, Decision) {
 	g := &f.Here
 	m.Free, m.AskedBack = 0, !f.Member.Drained
 	if f.Lease.Lost {
@@ -251,8 +251,8 @@ func retry(f *Facts, m *Memory) time.Duration {
 	return time.Duration(looks) * f.Look
 }
 
-// compete is the decision of a node that does not have the lease.
-func compete(f *Facts, m Memory) (Memory, Decision) {
+// withoutLease is the decision of a node that does not have the lease.
+func withoutLease(f *Facts, m Memory) (Memory, Decision) {
 	g, l := &f.Here, &f.Lease
 	free := m.Free
 	m.Leaving, m.Free, m.Stays = Fine, 0, 0
@@ -318,7 +318,7 @@ func turn(f *Facts, m *Memory) time.Duration {
 	return time.Duration(looks) * f.Look
 }
 
-// awayFrom is compete while another node has the group. A node that has come back asks for it once,
+// awayFrom is withoutLease while another node has the group. A node that has come back asks for it once,
 // if it is preferred. own is what this node would do if the group were free.
 func awayFrom(f *Facts, m Memory, own Decision) (Memory, Decision) {
 	l, p := &f.Lease, &f.Table
