@@ -7,7 +7,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/o2cb-go/o2cb/tests/guide"
 	"github.com/o2cb-go/o2cb/tests/lab"
@@ -32,29 +31,38 @@ func start(t *testing.T, names ...string) *lab.Cluster {
 	return c
 }
 
+// killAtEachStep types a command until it ends by itself. It kills the command at each step that it has not seen
+// before, with its whole process group. On a busy machine a short step can pass unseen.
+func killAtEachStep(t *testing.T, n *lab.Node, command string) lab.Result {
+	t.Helper()
+	r := n.Shell(`rm -f /tmp/status; touch /tmp/seen
+		until [ -s /tmp/status ]; do
+			setsid sh -c '` + command + `; echo $? >/tmp/status' &
+			until [ -s /tmp/status ]; do
+				step=$(pgrep -a -g $! | grep -oE 'init-step (look|meet|start|format|beat|see|mount)' | grep -m 1 -vxFf /tmp/seen) || { sleep 0.2; continue; }
+				kill -KILL -$! && echo "killed at $step"
+				echo "$step" >>/tmp/seen
+				break
+			done
+			wait
+		done
+		exit $(cat /tmp/status)`)
+	t.Log(r.Stdout + r.Stderr)
+	return r
+}
+
 // TestInterrupted: after a full disk, and killed at any moment, the same command completes the work.
 func TestInterrupted(t *testing.T) {
 	c := start(t, "alpha", "beta")
 	alpha, beta := c.Node(0), c.Node(1)
 	command := fmt.Sprintf("o2cb_ctl init web alpha beta --disk %s --erase %[1]s --mount %s", c.Disk(0), mountAt)
 	beta.MustShell("mkdir -p /etc/ocfs2 && mount -t tmpfs -o size=4k none /etc/ocfs2 && head -c 4096 /dev/zero >/etc/ocfs2/full")
-	if r := alpha.Shell(command); r.Status != 1 || !strings.Contains(r.Stderr, "no space left on device") || !strings.Contains(r.Stderr, "type the same command again") {
+	if r := killAtEachStep(t, alpha, command); r.Status != 1 || !strings.Contains(r.Stderr, "no space left on device") || !strings.Contains(r.Stderr, "type the same command again") {
 		t.Errorf("with a full disk on beta: %d, %s%s", r.Status, r.Stdout, r.Stderr)
 	}
 	beta.MustShell("umount /etc/ocfs2")
 
-	began := time.Now()
-	// The kill reaches the whole process group, as Ctrl-C does. On a busy machine a short step can pass unseen.
-	r := alpha.Shell(`for step in look meet start format beat mount; do
-			rm -f /tmp/status
-			setsid sh -c '` + command + `; echo $? >/tmp/status' &
-			until [ -s /tmp/status ] || pgrep -f "^[^ ]*o2cb_ctl init-[a-z]* $step" >/dev/null; do sleep 0.1; done
-			if [ -s /tmp/status ]; then grep -qx 0 /tmp/status || exit 1; else kill -KILL -$!; echo "killed at $step"; fi
-			wait
-		done
-		` + command)
-	t.Logf("%v:\n%s%s", time.Since(began).Round(time.Second/10), r.Stdout, r.Stderr)
-	if r.Status != 0 || !strings.Contains(r.Stdout, "killed at") {
+	if r := killAtEachStep(t, alpha, command); r.Status != 0 || !strings.Contains(r.Stdout, "killed at") {
 		t.Fatalf("status %d", r.Status)
 	}
 	alpha.WriteFile(mountAt+"/greeting", []byte("hello"), 0o644)

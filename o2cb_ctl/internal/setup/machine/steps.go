@@ -16,7 +16,7 @@ type Step[Question, Answer any] struct{ Name string }
 var (
 	StepSettle  = order("settle", Settle)
 	StepLook    = answer("look", Look)
-	StepMeet    = answer("meet", Meet)
+	StepMeet    = change(answer("meet", Meet)) // it takes the port that the next look finds in use
 	StepMark    = answer("mark", Mark)
 	StepRestore = order("restore", Restore)
 	StepRead    = answer("read-mark", ReadMark)
