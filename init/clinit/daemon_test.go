@@ -405,3 +405,17 @@ func TestUnclear(t *testing.T) {
 	r.write(strings.ReplaceAll(r.file("cltab"), ":::clustr:db", ""))
 	r.tell("db", "run", Done)
 }
+
+// TestNewGroupInWrongTable: the answer says why a group that the file has is not known.
+func TestNewGroupInWrongTable(t *testing.T) {
+	t.Parallel()
+	const table = "web:a:run:once:true\n"
+	r := newRig(t, table)
+	r.start()
+	r.write(table + "db:a:run:once:true\n:::clsuter:db\n")
+	notice := ""
+	r.client.Notice = func(text string) { notice = text }
+	if err := r.client.Tell(r.context(), "db", "run"); !errors.As(err, new(*UnknownGroupError)) || !strings.Contains(notice, "clinit check") {
+		t.Errorf("%v, with the notice %q", err, notice)
+	}
+}

@@ -174,7 +174,9 @@ func (d *daemon) obey(r request) answer {
 	g, known := d.engine.Group(r.Group)
 	if !known || g.Final {
 		a := refuse(codeUnknown, &UnknownGroupError{r.Group})
-		a.Findings = done.Findings
+		if a.Findings = done.Findings; len(a.Findings) > 0 { // the file may have the group
+			a.Notice = "the table has errors, so its changes are not used; to see them: clinit check"
+		}
 		return a
 	}
 	if r.Level == "" {
