@@ -3,6 +3,7 @@
 package distributions
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -125,7 +126,7 @@ func together(t *testing.T, nodes []*lab.Node, script string) {
 	runs := make([]*lab.Process, len(nodes))
 	for i, n := range nodes {
 		// timeout(1) ends before the lab does, which could not say what went on.
-		runs[i] = n.Start(lab.Command{Args: []string{"timeout", "400", "bash", "-c", script}, Limit: patience})
+		runs[i] = n.Start(lab.Command{Args: []string{"timeout", fmt.Sprint((patience - time.Minute).Seconds()), "bash", "-c", script}, Limit: patience})
 	}
 	for i, p := range runs {
 		if r := p.Wait(); r.Status != 0 {

@@ -48,6 +48,14 @@ func TestForm(t *testing.T) {
 	await(t, here, `clstat | grep -q "/etc/cltab on node node1 is not as it is here: clbuild"`)
 	here.MustRun("clbuild", "--force")
 	await(t, here, "clstat") // it is healthy
+	there.MustShell("clbuild --undo && grep prefer /etc/cltab && clbuild --undo && ! grep prefer /etc/cltab")
+
+	here.MustRun("clform", "--noapps")
+	for _, n := range c.Nodes() {
+		await(t, n, "! pgrep -f '^sleep 1000000' && clstat --why web | grep -q clform")
+	}
+	here.MustRun("clform")
+	await(t, here, up+" || "+runs(there))
 
 	there.MustRun("clhalt")
 	await(t, here, up)
