@@ -121,11 +121,12 @@ compiled: build $(STATICCHECK)
 
 .PHONY: test
 test: ready ## everything that CI runs: check, the tests on real kernels, the demo (TESTS='^TestName$$': only those)
-# Not MAKE: where a line has it, make -n runs the line.
 ifdef TESTS
 	$(SUITE) -run '$(TESTS)' $(SUITED)
 else
-	$(SUITE) -beside 'make -C .. check-as-user' -beside '$(GO) run ./demo' $(SUITED)
+# Not beside the guests: the unit tests run the daemons with a tenth of their real waits.
+	@$(MAKE) --no-print-directory check-as-user
+	$(SUITE) -beside '$(GO) run ./demo' $(SUITED)
 endif
 
 .PHONY: lab-test
