@@ -46,6 +46,7 @@ func mistakes(c *lab.Cluster) []mistake {
 		{"another cluster's volume in use", gamma, conf("shop") + " && o2cb_ctl online && mkfs.ocfs2 -qx -N 2 -L theirs --cluster-stack=o2cb --cluster-name=shop " + disk + " && o2cb_ctl heartbeat start " + disk,
 			"", `has the volume "theirs" of the cluster shop, and node 1 there uses it now`, "o2cb_ctl heartbeat stop " + disk, "--dry-run"},
 
+		{"a firewall", beta, "ip rule add sport 7777 blackhole", "", "beta: does not answer alpha on " + beta.Addr() + ":7777\n      open TCP port 7777", "ip rule del sport 7777 blackhole", "--dry-run"},
 		{"a misspelt option", alpha, "", "", "--disc", "", "--dry-run --disc /dev/sdb"},
 		{"a name with a slash", alpha, "", "we/b alpha beta", `"we/b" cannot be the name of a cluster`, "", "--dry-run"},
 		{"a node twice", alpha, "", "web alpha ALPHA", "the node ALPHA is named twice", "", "--dry-run"},
