@@ -5,7 +5,6 @@ package owner
 import (
 	"regexp"
 	"strconv"
-	"strings"
 	"testing"
 	"time"
 
@@ -25,8 +24,7 @@ type split struct {
 func (s split) join(n *lab.Node) {
 	s.t.Helper()
 	tool := rig.Tool(s.t, "o2cb_ctl")
-	config, _, _ := strings.Cut(strings.Replace(rig.Config(s.Cluster), "node_count = 3", "node_count = 2", 1), "\nnode:\n\tcluster = web\n\tnumber = 2")
-	n.WriteFile(rig.ConfigPath, []byte(config), 0o644)
+	n.WriteFile(rig.ConfigPath, []byte(rig.ConfigOf(s.Nodes()[:2], 0)), 0o644)
 	n.MustRun(tool, "load")
 	n.MustRun(tool, "online", rig.Name)
 	rig.Hasten(n)

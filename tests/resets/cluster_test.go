@@ -39,11 +39,11 @@ func start(t *testing.T, tree string, k kind, options ...lab.Option) cluster {
 	c.Cluster = lab.Start(t, append(options, lab.Nodes(k.nodes), lab.Disk("data", "128M"), lab.KeepRoot("256M"))...)
 	c.victim, c.other = c.Node(k.victim), c.Node(1-k.victim)
 	settings := fmt.Sprintf("O2CB_ENABLED=true\nO2CB_BOOTCLUSTER=%s\nO2CB_HEARTBEAT_THRESHOLD=31\nO2CB_IDLE_TIMEOUT_MS=30000\nO2CB_KEEPALIVE_DELAY_MS=2000\nO2CB_RECONNECT_DELAY_MS=2000\n%s", rig.Name, k.settings(c))
-	for _, n := range c.Nodes() {
+	for _, n := range c.members() {
 		if n == c.victim {
 			rig.Alone(n)
 		}
-		n.WriteFile(rig.ConfigPath, []byte(rig.Config(c.Cluster)), 0o644)
+		n.WriteFile(rig.ConfigPath, []byte(rig.ConfigOf(c.members(), 0)), 0o644)
 		n.WriteFile("/etc/default/o2cb", []byte(settings), 0o644)
 		n.WriteFile("/etc/cltab", []byte(k.table), 0o644)
 		n.MustShell(`set -e
@@ -57,7 +57,7 @@ func start(t *testing.T, tree string, k kind, options ...lab.Option) cluster {
 		systemctl enable o2cb-cluster o2hbmonitor
 		sync`)
 	c.victim.PowerOff()
-	for _, n := range c.Nodes() {
+	for _, n := range c.members() {
 		if n != c.victim {
 			n.MustShell("mkdir -p /var/log && busybox syslogd -O /var/log/messages && busybox klogd && o2cb_ctl online " + rig.Name + " && o2hbmonitor -w 33")
 			rig.RemoteShell(n)
@@ -120,10 +120,7 @@ func addDisk(c *lab.Cluster) string {
 // join mounts the volume on all nodes.
 func (c cluster) join() {
 	c.t.Helper()
-	members := c.Nodes()[:2]
-	if !c.known {
-		members = c.Nodes()
-	}
+	members := c.members()
 	mounts := make([]*lab.Process, len(members))
 	for i, n := range members {
 		script := "mount -t ocfs2 " + c.Disk(0) + " " + mountAt
@@ -187,4 +184,12 @@ func parse(t *testing.T, r lab.Result) answer {
 func console(n *lab.Node) string {
 	text, _ := os.ReadFile(n.Console())
 	return string(text[max(0, len(text)-3000):])
+}
+
+// members returns the nodes of the cluster. A known connection must not be one of them.
+func (c cluster) members() []*lab.Node {
+	if c.known {
+		return c.Nodes()[:2]
+	}
+	return c.Nodes()
 }

@@ -3,6 +3,7 @@
 package resets
 
 import (
+	"strconv"
 	"testing"
 	"time"
 
@@ -107,7 +108,7 @@ func TestResets(t *testing.T) {
 					t.Fatalf("the node lives: %s", console(c.victim))
 				}
 				since("off")
-				c.await(c.other, "the node is given up", `o2cb_ctl status --no-peers --json | jq -e '[.cluster.nodes[] | select(.live)] | length == `+string(rune('0'+k.nodes-1))+`'`)
+				c.await(c.other, "the node is given up", `o2cb_ctl status --no-peers --json | jq -e '[.cluster.nodes[] | select(.live)] | length == `+strconv.Itoa(len(c.members())-1)+`'`)
 				since("given up")
 				if a := c.why(c.other, c.victim.Name(), "--no-peers", "--ssh", "false"); a.Cause != k.seen && !(k.race && a.Cause == silent) {
 					t.Errorf("seen by another node: %q, want %s\n%s", a.Cause, k.seen, a.all)

@@ -55,10 +55,13 @@ func repository() (string, error) {
 func Config(c *lab.Cluster) string { return ConfigFrom(c, 0) }
 
 // ConfigFrom is Config with another number for the first node.
-func ConfigFrom(c *lab.Cluster, first int) string {
+func ConfigFrom(c *lab.Cluster, first int) string { return ConfigOf(c.Nodes(), first) }
+
+// ConfigOf is ConfigFrom for some of the machines.
+func ConfigOf(nodes []*lab.Node, first int) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "cluster:\n\tname = %s\n\tnode_count = %d\n", Name, len(c.Nodes()))
-	for i, n := range c.Nodes() {
+	fmt.Fprintf(&b, "cluster:\n\tname = %s\n\tnode_count = %d\n", Name, len(nodes))
+	for i, n := range nodes {
 		fmt.Fprintf(&b, "\nnode:\n\tcluster = %s\n\tnumber = %d\n\tname = %s\n\tip_address = %s\n\tip_port = 7777\n",
 			Name, first+i, n.Name(), n.Addr())
 	}
