@@ -156,8 +156,8 @@ func answers(t testing.TB, d *domain, r Request) []answer {
 	var out bytes.Buffer
 	s := &server{domain: d, out: json.NewEncoder(&out)}
 	s.serve(r)
-	s.tell(answer{Step: stepEnd})
-	s.tell(answer{Step: stepRead, Node: 99}) // too late
+	s.send(answer{Step: stepEnd})
+	s.send(answer{Step: stepRead, Node: 99}) // too late
 	var all []answer
 	for lines := json.NewDecoder(&out); lines.More(); {
 		var a answer
