@@ -8,9 +8,9 @@ import (
 	"time"
 )
 
-// watched is a table whose check is a command of sim.
+// watched is a table whose check is a command of sim. Without the slash, end:0s:0 looks like a misspelt address.
 func watched(check string) string {
-	return "web:a:run,:respawn:stay\nweb:down:stop,:wait:end:0s:0\n:::check:web=--interval=10s --timeout=3s --retries=2 --start-period=20s " + check
+	return "web:a:run,:respawn:stay\nweb:down:stop,:wait:end:0s:0\n:::check:web=--interval=10s --timeout=3s --retries=2 --start-period=20s " + strings.Replace(check, "end:", "/end:", 1)
 }
 
 // TestCheck: a group is DONE when its check has passed, and FAILED when it has failed twice in a row.
