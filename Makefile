@@ -52,7 +52,8 @@ RACE     := $(if $(shell command -v gcc 2>/dev/null),-race)
 # It finds something only where goroutines start. The command's tests are scripts of many
 # processes, which it would slow down ten times.
 RACED     = $$($(GO) list $$(grep -rlE --include='*.go' --exclude='*_test.go' '\.Go\(|^[[:space:]]*go |AfterFunc\(' internal libo2cb libo2dlm init | sed 's|^|./|; s|/[^/]*$$||' | sort -u))
-RACING    = CGO_ENABLED=$(if $(RACE),1,0) $(GO) test $(RACE)
+# By default it has each process sleep for a second at its exit, and the tests start hundreds.
+RACING    = GORACE=atexit_sleep_ms=0 CGO_ENABLED=$(if $(RACE),1,0) $(GO) test $(RACE)
 STATICCHECK := .cache/bin/staticcheck
 # The tests that make test leaves out. They are checked like the others.
 TAGS     := distributions,kernels
@@ -76,7 +77,7 @@ check: $(STATICCHECK) ## vet, lint and unit tests: seconds, no root, no kernel
 	$(GO) -C tests vet -tags '$(TAGS)' ./...
 	$(STATICCHECK) ./...
 	cd tests && ../$(STATICCHECK) -tags '$(TAGS)' ./...
-	raced="$(RACED)" && $(RACING) -vet=off -parallel 8 $$raced && $(GO) test -vet=off $$($(GO) list ./... | grep -vxF "$$raced") # most wait most of the time
+	raced="$(RACED)" && $(RACING) -vet=off -p 4 -parallel 8 $$raced && $(GO) test -vet=off $$($(GO) list ./... | grep -vxF "$$raced") # most wait most of the time
 	$(GO) -C tests test -vet=off ./tree
 
 # Many contributors are ordinary users, while CI is root. A user in a namespace of its own
