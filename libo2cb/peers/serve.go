@@ -149,7 +149,7 @@ func outcome(a answer, err error) answer {
 	return a
 }
 
-// send writes an answer. One that cannot be written is wanted by nobody.
+// send writes an answer. If that fails, its reader has gone.
 func (s *server) send(a answer) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
