@@ -132,6 +132,7 @@ func (s *sight) add(l line, node, number string) bool {
 	case l.program != "":
 		return false
 	case e.kind == idle && e.node == node:
+		s.left = false // it has come back since
 		if s.silent.IsZero() {
 			s.silent, s.heard = l.at.clock, l.at.clock.Add(-e.after)
 		}
@@ -170,6 +171,8 @@ func (s *sight) addMonitored(l line, node, number string) bool {
 	switch {
 	case strings.HasPrefix(rest, "has left the heartbeat "):
 		s.left = true
+	case strings.HasPrefix(rest, "has written no heartbeat "):
+		s.left = false // it has come back since
 	case strings.HasPrefix(rest, "writes its heartbeat ") && strings.HasSuffix(rest, " again"):
 		if !s.beat.IsZero() {
 			s.pause = l.at.clock.Sub(s.beat)
