@@ -5,8 +5,6 @@
 package distributions
 
 import (
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -75,20 +73,6 @@ func TestWebGuide(t *testing.T) {
 			}
 		}
 	})
-}
-
-// groupsGuide returns the first table of docs/clinit.md, and the commands below it.
-func groupsGuide(t *testing.T) (table, commands string) {
-	t.Helper()
-	text, err := os.ReadFile(filepath.Join(repository, "docs/clinit.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	parts := strings.SplitN(string(text), "```", 5)
-	if len(parts) < 5 || !strings.Contains(parts[1], "unit:nginx.service") || !strings.HasPrefix(parts[3], "sh\n") {
-		t.Fatalf("docs/clinit.md does not begin with a table and its commands: %q", parts[1:])
-	}
-	return parts[1], strings.TrimPrefix(parts[3], "sh\n")
 }
 
 // TestGroups types the beginning of docs/clinit.md: clinit runs Debian's nginx, and PostgreSQL beside it, from "apt
