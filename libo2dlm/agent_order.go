@@ -17,8 +17,12 @@ func (d *Domain) order(ctx context.Context, o order, files ...int) (answer, erro
 	d.mu.Lock()
 	plain, closed := d.dir.threads == nil, d.closed
 	d.mu.Unlock()
-	if closed && o.Op != dropLease && !o.Nobody {
+	switch {
+	case o.Op == dropLease || o.Nobody: // an owner can always resign
+	case closed:
 		return answer{}, ErrClosed
+	case ctx.Err() != nil: // the agent would not know, and would carry the order out
+		return answer{}, ctx.Err()
 	}
 	if plain {
 		if closed { // an owner resigns, who needs the locks once more

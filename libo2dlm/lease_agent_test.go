@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"testing"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -143,5 +144,29 @@ func TestLeaseOfSetuidProgram(t *testing.T) {
 func TestLeaseAfterClose(t *testing.T) {
 	if left, err := libo2dlm.DeclineAfterClose(joinAgentNode(t, newMount(t), t.TempDir()), "r"); left || err != nil {
 		t.Errorf("an agent is left: %v; %v", left, err)
+	}
+}
+
+// A call whose context has ended says so, and must not have an effect all the same.
+func TestLeaseAfterItsContext(t *testing.T) {
+	d := joinAgentNode(t, newMount(t), t.TempDir())
+	l := d.Lease("r", quickly)
+	campaign(t, l, "first")
+	defer resign(t, l)
+	owner, err := l.Owner(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	expect(t, l.AskOwner(ended, owner), context.Canceled)
+	expect(t, l.Proclaim(ended, []byte("second")), context.Canceled)
+	select {
+	case <-l.Asked():
+		t.Error("the owner was asked to resign")
+	case <-time.After(20 * quickly.Poll):
+	}
+	if now, err := l.Owner(t.Context()); err != nil || string(now.Info) != "first" {
+		t.Errorf("the owner is %q, %v", now.Info, err)
 	}
 }
