@@ -60,7 +60,7 @@ func ourDeb(t *testing.T) string {
 }
 
 // contained is the shell script that runs a container with a layer over a clean root, and
-// that reboots it: contained LAYER ROOT BIND BOOTS PREPARE. PREPARE is a command that runs
+// that reboots it: contained LAYER ROOT BIND BOOTS PREPARE CGROUP…. PREPARE is a command that runs
 // before the first boot, or without one.
 const contained = `set -e
 mount --make-rprivate /
@@ -68,6 +68,8 @@ mount -t tmpfs none "$0"
 mkdir "$0/upper" "$0/work" "$0/root"
 mount -t overlay overlay -o "lowerdir=$1,upperdir=$0/upper,workdir=$0/work" "$0/root"
 layer=$0 bind=$2 boots=$3 prepare=$4
+shift 4
+for cgroup; do echo $$ >"$cgroup/cgroup.procs"; done
 # Containers of one name have one folder in /run.
 run() { systemd-nspawn --quiet --directory="$layer/root" --machine="root-$$" --hostname=root --register=no --keep-unit --private-network --bind="$bind:/test" "$@"; }
 [ -z "$prepare" ] || run /bin/bash -c "$prepare"
@@ -97,7 +99,8 @@ func contain(t *testing.T, root, prepare, script string, args ...string) string 
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, "unshare", "--mount", "sh", "-c", contained, t.TempDir(), rootOf(t, root), dir, boots, prepare)
+	shell := []string{"--mount", "sh", "-c", contained, t.TempDir(), rootOf(t, root), dir, boots, prepare}
+	cmd := exec.CommandContext(ctx, "unshare", append(shell, newCgroups(t)...)...)
 	// The container is a child of the shell, and would keep its output open.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
