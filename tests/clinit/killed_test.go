@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/init/clinit"
+	"github.com/o2cb-go/o2cb/tests/lab"
 )
 
 // killedTable has a process and a unit that stay, and lines that leave a mark. The server
@@ -44,7 +45,12 @@ func TestKilled(t *testing.T) {
 		n.WriteFile("/etc/systemd/system/clinit.service.d/mortal.conf", []byte(mortalUnit), 0o644)
 		n.WriteFile("/etc/systemd/system/sleeper.service", []byte("[Service]\nExecStart=/bin/sleep 100000\n"), 0o644)
 	})
-	r := n.RunSelf("sweep")
+	command, err := lab.Self("sweep")
+	if err != nil {
+		t.Fatal(err)
+	}
+	command.Limit = 2 * patience // so that an act that hangs is named first
+	r := n.RunCommand(command)
 	t.Log(r.Stdout)
 	if r.Status != 0 {
 		t.Fatal(r.Stderr, n.Shell("clstat --why; journalctl -b --no-pager -o short-precise | tail -n 150").Stdout)
@@ -70,13 +76,11 @@ var acts = []act{
 
 // sweep is TestKilled's part in the guest, where it starts no programs: that takes longest.
 func sweep([]string) int {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
-	defer cancel()
 	deaths := 0
 	for step, before := 1, -1; deaths > before; step++ {
 		before = deaths
 		for _, a := range acts {
-			died, err := a.play(ctx, step)
+			died, err := a.play(step)
 			deaths += died
 			if err != nil {
 				fmt.Fprintf(os.Stderr, "killed at step %d of %s: %v\n", step, a.what, err)
@@ -94,7 +98,9 @@ func sweep([]string) int {
 }
 
 // play has the daemon die at a step of an act, and returns how many have died.
-func (a act) play(ctx context.Context, step int) (int, error) {
+func (a act) play(step int) (int, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	defer cancel()
 	was := running()
 	err := errors.Join(os.WriteFile("/etc/cltab", []byte(killedTable+a.more), 0o644), os.WriteFile(fuse, fmt.Append(nil, step, 1+step%5), 0o644))
 	if err != nil {

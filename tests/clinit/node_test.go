@@ -7,14 +7,13 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/o2cb-go/o2cb/tests/lab"
 	"github.com/o2cb-go/o2cb/tests/rig"
 )
 
 // patience is a limit for a bug only: a machine that others use too may take minutes.
-const patience = 5 * time.Minute
+const patience = rig.Patience
 
 // node is a guest with the programs under test in their places.
 type node struct {

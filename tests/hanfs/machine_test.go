@@ -13,7 +13,7 @@ import (
 )
 
 // patience is a limit for a bug only: a machine that others use too may take minutes.
-const patience = 5 * time.Minute
+const patience = rig.Patience
 
 // address is that of the package, and settings are its file.
 const (

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/o2cb-go/o2cb/init/clnbd"
 	"github.com/o2cb-go/o2cb/tests/lab"
@@ -16,7 +15,7 @@ import (
 )
 
 // patience is a limit for a bug only: a machine that others use too may take minutes.
-const patience = 5 * time.Minute
+const patience = rig.Patience
 
 // device is that of the clients' disk, and image the server's file.
 const (

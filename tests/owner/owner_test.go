@@ -18,7 +18,7 @@ func TestMain(m *testing.M) {
 }
 
 // patience is a limit for a bug only.
-const patience = 5 * time.Minute
+const patience = rig.Patience
 
 // table has a process that claims a block of the shared disk, at two levels.
 const table = `web:claim:run,more:respawn:O2CB_LAB_ROLE=claim exec /usr/sbin/claim DISK NODE
