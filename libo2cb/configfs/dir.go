@@ -149,17 +149,8 @@ func writeValue(fd int, value string, write func(fd int, data []byte) (int, erro
 	return err
 }
 
-// set is write for an attribute that the kernel takes at once, and reads it
-// back from the same open file: [ErrIgnored] when it has another value then.
-func (d *dir) set(rel, value string) error {
-	fd, err := d.setOpen(rel, value)
-	if err == nil {
-		closeNow(fd)
-	}
-	return err
-}
-
-// setOpen is set, and leaves the attribute open unless it fails.
+// setOpen is write for an attribute that the kernel takes at once. It reads the value back from the
+// same open file, and fails with [ErrIgnored] if it differs. After a success the caller closes the file.
 func (d *dir) setOpen(rel, value string) (fd int, err error) {
 	fd, err = d.openat(d.fd, rel, unix.O_RDWR)
 	if err != nil {

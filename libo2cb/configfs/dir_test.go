@@ -20,19 +20,21 @@ func TestSetReadsBack(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer nodes.close()
-	if err := nodes.set("a/num", "8"); err != nil {
+	adding := &Nodes{group: nodes}
+	defer adding.settle()
+	if err := adding.set("a/num", "8"); err != nil {
 		t.Errorf("a value that stays: %v", err)
 	}
-	err = nodes.set("a/ipv4_port", "77")
+	err = adding.set("a/ipv4_port", "77")
 	var e *Error
 	if !errors.As(err, &e) || !errors.Is(err, ErrIgnored) || e.Op != "write" || e.Value != "77" ||
 		e.Path != filepath.Join(root, "cluster/web/node/a/ipv4_port") || !strings.Contains(e.Reason, "77\n8") {
 		t.Errorf("a value that does not stay: %#v, want ErrIgnored with path and values", err)
 	}
-	if err := nodes.set("a/missing", "1"); !errors.Is(err, unix.ENOENT) {
+	if err := adding.set("a/missing", "1"); !errors.Is(err, unix.ENOENT) {
 		t.Errorf("a missing attribute: %v, want ENOENT", err)
 	}
-	if err := nodes.set("a", "1"); !errors.Is(err, unix.EISDIR) {
+	if err := adding.set("a", "1"); !errors.Is(err, unix.EISDIR) {
 		t.Errorf("a directory: %v, want EISDIR", err)
 	}
 }
