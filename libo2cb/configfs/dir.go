@@ -151,8 +151,8 @@ func writeValue(fd int, value string, write func(fd int, data []byte) (int, erro
 
 // setOpen is write for an attribute that the kernel takes at once. It reads the value back from the
 // same open file, and fails with [ErrIgnored] if it differs. After a success the caller closes the file.
-func (d *dir) setOpen(rel, value string) (fd int, err error) {
-	fd, err = d.openat(d.fd, rel, unix.O_RDWR)
+func (d *dir) setOpen(rel, value string) (_ int, err error) {
+	fd, err := d.openat(d.fd, rel, unix.O_RDWR)
 	if err != nil {
 		return -1, newError("write", filepath.Join(d.path, rel), value, err)
 	}

@@ -4,6 +4,7 @@ package configfs
 
 import (
 	"errors"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -67,5 +68,21 @@ func TestInExplains(t *testing.T) {
 		if !errors.As(err, &e) || !errors.Is(err, unix.ENOENT) || e.Path != filepath.Join(root, step.path) || !strings.Contains(e.Reason, step.reason) {
 			t.Errorf("without %s: %v, want ENOENT of %s and %q", step.remove, err, step.path, step.reason)
 		}
+	}
+}
+
+func TestRefusedAttributeIsClosed(t *testing.T) {
+	// Like the kernel with a value that it refuses, a read-only file fails the write.
+	opened := -1
+	d := &dir{path: "node", openat: func(int, string, int) (fd int, err error) {
+		opened, err = unix.Open(os.DevNull, unix.O_RDONLY|unix.O_CLOEXEC, 0)
+		return opened, err
+	}}
+	if _, err := d.setOpen("a/num", "1"); !errors.Is(err, unix.EBADF) {
+		t.Fatalf("the write answers %v, want EBADF", err)
+	}
+	if _, err := unix.FcntlInt(uintptr(opened), unix.F_GETFD, 0); err == nil {
+		unix.Close(opened)
+		t.Error("the attribute is still open")
 	}
 }
