@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"path"
+	"slices"
 	"strings"
 
 	"golang.org/x/sys/unix"
@@ -79,104 +80,68 @@ func explain(op, base, value string, err error) (reason, fix string) {
 	if op != "write" {
 		return "", ""
 	}
-	switch base {
-	case "num":
-		return explainNumber(value, err)
-	case "ipv4_address":
-		return explainAddress(value, err)
-	case "ipv4_port":
-		return explainPort(value, err)
-	case "local":
-		return explainLocal(err)
-	case "idle_timeout_ms", "keepalive_delay_ms":
-		if errors.Is(err, unix.EINVAL) {
-			return "the kernel wants idle_timeout_ms above keepalive_delay_ms, both above 0, and no change while a peer is connected",
-				"take the cluster offline, or raise the idle timeout first and lower the keepalive delay first"
-		}
-	case "reconnect_delay_ms":
-		if errors.Is(err, unix.EINVAL) {
-			return "the delay must be a number above 0", ""
-		}
-	case "fence_method":
-		if errors.Is(err, unix.EINVAL) {
-			return "the kernel knows the methods reset and panic", ""
-		}
-	case "mode":
-		if errors.Is(err, unix.EINVAL) {
-			return "the kernel knows the modes local and global", ""
-		}
-	case "block_bytes", "start_block", "blocks", "dev":
-		return explainRegion(base, value, err)
+	return explainValue(base, value, err)
+}
+
+// explainValue says why the kernel refused the value of an attribute.
+func explainValue(attribute, value string, err error) (reason, fix string) {
+	is := func(name string, errnos ...error) bool {
+		return attribute == name && slices.ContainsFunc(errnos, func(errno error) bool { return errors.Is(err, errno) })
 	}
-	if errors.Is(err, unix.ENOENT) {
+	ofNode := slices.Contains([]string{"num", "ipv4_address", "ipv4_port", "local"}, attribute)
+	ofRegion := slices.Contains([]string{"block_bytes", "start_block", "blocks", "dev"}, attribute)
+	const addAgain = "remove the node and add it again"
+
+	switch {
+	case is("num", unix.EEXIST):
+		return "another node of the cluster has number " + value, "give one of the two another number"
+	case is("num", unix.ERANGE):
+		return "a node number is 0 to 254", "choose a free number in that range"
+	case is("num", unix.EBUSY):
+		return "the number of a node can be set once only", addAgain
+	case is("num", unix.EINVAL):
+		return "the number is set after port and address, once", ""
+
+	case is("ipv4_address", unix.EEXIST):
+		return "another node of the cluster has address " + value, "give one of the two another address"
+	case is("ipv4_address", unix.EBUSY):
+		return "the address of a node can be set once only", addAgain
+	case is("ipv4_address", unix.EINVAL, unix.ERANGE):
+		return "this is not an IPv4 address", "write it as four numbers with dots, like 10.0.0.1"
+
+	case is("ipv4_port", unix.EBUSY):
+		return "the port of a node can be set once only", addAgain
+	case is("ipv4_port", unix.EINVAL, unix.ERANGE):
+		return value + " is not a port from 1 to 65534", "choose one; 7777 is the custom"
+
+	// The value of local is always 1, so explainListen adds the words about the address.
+	case is("local", unix.EBUSY):
+		return "the cluster has a local node already, or the attribute was written before", "remove that node first"
+	case is("local", unix.EINVAL):
+		return "a node can be local only with port, address and number", ""
+
+	case is("idle_timeout_ms", unix.EINVAL), is("keepalive_delay_ms", unix.EINVAL):
+		return "the kernel wants idle_timeout_ms above keepalive_delay_ms, both above 0, and no change while a peer is connected",
+			"take the cluster offline, or raise the idle timeout first and lower the keepalive delay first"
+	case is("reconnect_delay_ms", unix.EINVAL):
+		return "the delay must be a number above 0", ""
+	case is("fence_method", unix.EINVAL):
+		return "the kernel knows the methods reset and panic", ""
+	case is("mode", unix.EINVAL):
+		return "the kernel knows the modes local and global", ""
+
+	case is("dev", unix.EINVAL):
+		return "the kernel refused the region: it needs a registered local node, block_bytes equal to the device's logical sector size, " +
+			"start_block above 0 and blocks from 1 to 255, on a block device", ""
+	case is("dev", unix.EIO):
+		return "the heartbeat did not become steady: the device cannot be read or written, another machine beats with this node's number, or a signal ended the wait", ""
+	case ofRegion && is(attribute, unix.EINVAL, unix.ERANGE, unix.EFBIG):
+		return value + " is not possible for " + attribute, ""
+
+	case !ofNode && !ofRegion && errors.Is(err, unix.ENOENT):
 		return "this kernel has no such attribute", ""
 	}
 	return "", ""
-}
-
-func explainNumber(value string, err error) (reason, fix string) {
-	switch {
-	case errors.Is(err, unix.EEXIST):
-		return "another node of the cluster has number " + value, "give one of the two another number"
-	case errors.Is(err, unix.ERANGE):
-		return "a node number is 0 to 254", "choose a free number in that range"
-	case errors.Is(err, unix.EBUSY):
-		return writeOnce("number")
-	case errors.Is(err, unix.EINVAL):
-		return "the number is set after port and address, once", ""
-	}
-	return "", ""
-}
-
-func explainAddress(value string, err error) (reason, fix string) {
-	switch {
-	case errors.Is(err, unix.EEXIST):
-		return "another node of the cluster has address " + value, "give one of the two another address"
-	case errors.Is(err, unix.EBUSY):
-		return writeOnce("address")
-	case errors.Is(err, unix.EINVAL), errors.Is(err, unix.ERANGE):
-		return "this is not an IPv4 address", "write it as four numbers with dots, like 10.0.0.1"
-	}
-	return "", ""
-}
-
-func explainPort(value string, err error) (reason, fix string) {
-	switch {
-	case errors.Is(err, unix.EBUSY):
-		return writeOnce("port")
-	case errors.Is(err, unix.EINVAL), errors.Is(err, unix.ERANGE):
-		return value + " is not a port from 1 to 65534", "choose one; 7777 is the custom"
-	}
-	return "", ""
-}
-
-// explainLocal explains what the attribute local answers. Its value is always
-// 1, so that the words about the address are added by AddNode, which knows it.
-func explainLocal(err error) (reason, fix string) {
-	switch {
-	case errors.Is(err, unix.EBUSY):
-		return "the cluster has a local node already, or the attribute was written before", "remove that node first"
-	case errors.Is(err, unix.EINVAL):
-		return "a node can be local only with port, address and number", ""
-	}
-	return "", ""
-}
-
-func explainRegion(base, value string, err error) (reason, fix string) {
-	switch {
-	case errors.Is(err, unix.EINVAL) && base == "dev":
-		return "the kernel refused the region: it needs a registered local node, block_bytes equal to the device's logical sector size, " +
-			"start_block above 0 and blocks from 1 to 255, on a block device", ""
-	case errors.Is(err, unix.EINVAL), errors.Is(err, unix.ERANGE), errors.Is(err, unix.EFBIG):
-		return value + " is not possible for " + base, ""
-	case errors.Is(err, unix.EIO) && base == "dev":
-		return "the heartbeat did not become steady: the device cannot be read or written, another machine beats with this node's number, or a signal ended the wait", ""
-	}
-	return "", ""
-}
-
-func writeOnce(what string) (reason, fix string) {
-	return "the " + what + " of a node can be set once only", "remove the node and add it again"
 }
 
 // withCleanup adds to err, in one line, what went wrong while what was half made
