@@ -3,14 +3,16 @@
 package configfs
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/netip"
-	"sort"
+	"slices"
 	"strconv"
 
-	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"golang.org/x/sys/unix"
+
+	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 )
 
 // AddNode registers a node, as [Nodes.Add] does.
@@ -114,7 +116,7 @@ func readNodes(d *dir) ([]cluster.Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	sort.SliceStable(nodes, func(i, j int) bool { return nodes[i].Number < nodes[j].Number })
+	slices.SortStableFunc(nodes, func(a, b cluster.Node) int { return cmp.Compare(a.Number, b.Number) })
 	return nodes, nil
 }
 

@@ -219,8 +219,5 @@ func readRegions(d *dir) ([]cluster.Region, error) {
 		regions = append(regions, cluster.Region{Name: name, Device: device})
 		return err
 	})
-	if err != nil {
-		return nil, err
-	}
-	return regions, nil
+	return regions, err
 }

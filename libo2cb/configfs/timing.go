@@ -6,11 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"time"
 
-	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"golang.org/x/sys/unix"
+
+	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 )
 
 // Timing returns the timing of a cluster. Reading needs no privilege.
@@ -124,8 +126,7 @@ func (c timingChange) apply(d *dir) error {
 }
 
 func undoTiming(d *dir, done []timingChange) error {
-	for i := len(done) - 1; i >= 0; i-- {
-		c := done[i]
+	for _, c := range slices.Backward(done) {
 		if err := (timingChange{name: c.name, was: c.to, to: c.was}).apply(d); err != nil {
 			return fmt.Errorf("setting the timing back: %w", err)
 		}

@@ -167,8 +167,7 @@ func (s Step) failedByRival(err error) bool {
 // undo undoes the steps in done, and adds the result to e.
 func undo(ctx context.Context, k Kernel, done []Step, e *ApplyError, observe func(Event) error) error {
 	ctx = context.WithoutCancel(ctx)
-	for i := len(done) - 1; i >= 0; i-- {
-		s := done[i]
+	for i, s := range slices.Backward(done) {
 		if back, ok := s.Undo(); ok {
 			_ = observe(Event{Undoing, i, s}) // no reason to stop half way
 			if err := back.do(ctx, k); err != nil {
@@ -188,8 +187,8 @@ func undo(ctx context.Context, k Kernel, done []Step, e *ApplyError, observe fun
 // what others have changed since. It ignores the end of its context, and stops at the first error.
 func Revert(ctx context.Context, k Kernel, steps []Step) (done []Step, err error) {
 	ctx = context.WithoutCancel(ctx)
-	for i := len(steps) - 1; i >= 0; i-- {
-		back, ok := steps[i].Undo()
+	for _, s := range slices.Backward(steps) {
+		back, ok := s.Undo()
 		if !ok {
 			continue
 		}

@@ -60,10 +60,7 @@ func (p *Plan) Consider(c Circumstances) {
 
 func (p *Plan) considerPeers(connected func(n cluster.Node) bool) {
 	var kept []cluster.Node
-	anyLive := false
-	for _, n := range p.Have.Nodes {
-		anyLive = anyLive || !n.Local && connected(n)
-	}
+	anyLive := slices.ContainsFunc(p.Have.Nodes, func(n cluster.Node) bool { return !n.Local && connected(n) })
 	for i := range p.Steps {
 		s := &p.Steps[i]
 		switch {

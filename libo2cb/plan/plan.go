@@ -3,6 +3,7 @@
 package plan
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -171,18 +172,11 @@ func toNothing(have *cluster.Cluster) (*Plan, error) {
 
 // add appends a step on the plan's cluster.
 func (p *Plan) add(s Step, l Label) {
-	s.Label, s.Cluster = l, p.name()
+	s.Label, s.Cluster = l, cmp.Or(p.Want, p.Have).Name
 	if l == NeedsOffline {
 		s.Needs = ClusterOffline
 	}
 	p.Steps = append(p.Steps, s)
-}
-
-func (p *Plan) name() string {
-	if p.Want != nil {
-		return p.Want.Name
-	}
-	return p.Have.Name
 }
 
 // addTiming adds the settings that change. It separates those that can change at any time from
@@ -271,16 +265,13 @@ func without(nodes, others []cluster.Node) []cluster.Node {
 
 // localLast returns the nodes in order, with the local one last.
 func localLast(nodes []cluster.Node) []cluster.Node {
-	sorted := slices.Clone(nodes)
-	slices.SortStableFunc(sorted, func(a, b cluster.Node) int {
-		switch {
-		case a.Local == b.Local:
-			return 0
-		case a.Local:
-			return 1
-		default:
-			return -1
+	var others, local []cluster.Node
+	for _, n := range nodes {
+		if n.Local {
+			local = append(local, n)
+		} else {
+			others = append(others, n)
 		}
-	})
-	return sorted
+	}
+	return append(others, local...)
 }

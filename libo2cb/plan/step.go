@@ -199,14 +199,12 @@ func (s Step) rest(is *cluster.Cluster) Step {
 	switch s.Kind {
 	case CreateCluster:
 		done = there
-	case RemoveCluster, SetMode, SetTiming, StopRegions:
+	case RemoveCluster, SetMode, SetTiming, StartRegions, StopRegions:
 		done = !there
 	case AddNode:
 		done = !there || is.Node(s.Node.Name) != nil
 	case RemoveNode:
 		done = !there || is.Node(s.Node.Name) == nil
-	case StartRegions:
-		done = !there
 	}
 	if there && (s.Kind == StartRegions || s.Kind == StopRegions) {
 		running := cluster.RegionNames(is.Regions)
