@@ -65,7 +65,9 @@ func readRegion(ctx context.Context, c *ClusterStatus, r *RegionStatus, reader f
 			int(silence.Round(time.Second).Seconds()), c.Timing.DeadTimeS)
 	}
 	if err == nil {
-		r.Problem = beat.Strangers(c.Name, numbers, has(c))
+		r.Problem = beat.Strangers(c.Name, numbers, func(number int) bool {
+			return slices.ContainsFunc(c.Nodes, func(n NodeStatus) bool { return n.Number == number })
+		})
 	}
 }
 
@@ -84,13 +86,6 @@ func freshIn(ctx context.Context, cmd *exec.Cmd) ([]int, error) {
 		}
 	}
 	return numbers, err
-}
-
-// has returns whether a cluster has a node of some number.
-func has(c *ClusterStatus) func(number int) bool {
-	return func(number int) bool {
-		return slices.ContainsFunc(c.Nodes, func(n NodeStatus) bool { return n.Number == number })
-	}
 }
 
 // markLive marks the nodes that beat somewhere as live, where the kernel did not

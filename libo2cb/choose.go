@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/o2cb-go/o2cb/internal/smallfile"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
@@ -106,10 +107,7 @@ func (m *Manager) wanted(name string) (*cluster.Cluster, conf.Findings, error) {
 		return nil, findings, err
 	}
 	c, err = m.markLocal(c)
-	if err != nil {
-		return nil, findings, err
-	}
-	return c, findings, nil
+	return c, findings, err
 }
 
 // choose returns the cluster of that name. Without a name it is the only one there
@@ -187,7 +185,7 @@ func (m *Manager) local(c *cluster.Cluster) (*cluster.Node, error) {
 		return n, nil
 	}
 	if name == "" {
-		hostname, err := m.hostname()
+		hostname, err := smallfile.Read(m.path("proc/sys/kernel/hostname")) // proc(5)
 		if err != nil {
 			return nil, fmt.Errorf("read the host name: %w", err)
 		}

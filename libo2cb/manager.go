@@ -13,7 +13,6 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/o2cb-go/o2cb/internal/silent"
-	"github.com/o2cb-go/o2cb/internal/smallfile"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/heartbeat"
 	"github.com/o2cb-go/o2cb/libo2cb/operation"
@@ -107,11 +106,6 @@ func New(o Options) *Manager {
 }
 
 func (m *Manager) path(rel string) string { return filepath.Join(m.root, rel) }
-
-// hostname returns the kernel's host name. proc(5).
-func (m *Manager) hostname() (string, error) {
-	return smallfile.Read(m.path("proc/sys/kernel/hostname"))
-}
 
 // hostAddresses returns the IPv4 addresses of this host's interfaces.
 func hostAddresses() ([]netip.Prefix, error) {

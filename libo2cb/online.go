@@ -4,6 +4,7 @@ package libo2cb
 
 import (
 	"context"
+	"slices"
 
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
@@ -32,12 +33,8 @@ type Report struct {
 
 // Changed reports whether anything was done at all.
 func (r Report) Changed() bool {
-	for _, a := range r.Stack {
-		if !a.Already {
-			return true
-		}
-	}
-	return len(r.Left)+len(r.Steps)+len(r.Completed) > 0
+	loaded := slices.ContainsFunc(r.Stack, func(a stack.Action) bool { return !a.Already })
+	return loaded || len(r.Left)+len(r.Steps)+len(r.Completed) > 0
 }
 
 // Online makes the kernel's cluster like the one called name in the

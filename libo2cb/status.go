@@ -170,12 +170,10 @@ func (m *Manager) clusterStatus(kernel *configfs.FS, have *cluster.Cluster, moun
 		case connected != nil:
 			node.Connected = contains(connected, n.Number)
 		case sockets != nil && len(have.Regions) > 0:
-			is := sockets.To(n, have)
-			node.Connected = &is
+			node.Connected = new(sockets.To(n, have))
 		}
 		if node.Connected != nil && *node.Connected && sockets.Silent(n, have) {
-			is := false
-			node.Connected = &is
+			node.Connected = new(false)
 		}
 		st.Nodes = append(st.Nodes, node)
 	}
@@ -186,8 +184,7 @@ func (m *Manager) clusterStatus(kernel *configfs.FS, have *cluster.Cluster, moun
 		}
 		region := RegionStatus{Name: r.Name, Device: r.Device, PID: pid, Beating: debugfs.Nodes(mount, "o2hb/"+r.Name+"/livenodes")}
 		if age, err := debugfs.Elapsed(mount, r.Name); err == nil {
-			ms := age.Milliseconds()
-			region.AgeMS = &ms
+			region.AgeMS = new(age.Milliseconds())
 		}
 		st.Regions = append(st.Regions, region)
 	}
@@ -210,6 +207,5 @@ func contains(list []int, n int) *bool {
 	if list == nil {
 		return nil
 	}
-	is := slices.Contains(list, n)
-	return &is
+	return new(slices.Contains(list, n))
 }

@@ -61,8 +61,11 @@ func (t Target) Below(root string) Target {
 	return t
 }
 
-// find returns the region, for which it reads the device.
-func (t Target) find() (string, error) {
+// RegionOf returns the region that target names: the UUID of the volume on a
+// device; or target itself when it is no device, as the kernel writes it when it is
+// a UUID, upper or lower case, with or without dashes.
+func RegionOf(target string) (string, error) {
+	t := targetOf(target)
 	if t.Device == "" {
 		return t.Region, nil
 	}
@@ -72,11 +75,6 @@ func (t Target) find() (string, error) {
 	}
 	return v.UUID, nil
 }
-
-// RegionOf returns the region that target names: the UUID of the volume on a
-// device; or target itself when it is no device, as the kernel writes it when it is
-// a UUID, upper or lower case, with or without dashes.
-func RegionOf(target string) (string, error) { return targetOf(target).find() }
 
 // targetOf is ParseTarget for a caller that may also mean a region that has no UUID
 // for its name, as nobody but a test makes one.

@@ -11,6 +11,7 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/configfs"
 	"github.com/o2cb-go/o2cb/libo2cb/heartbeat"
+	"github.com/o2cb-go/o2cb/libo2cb/peers"
 )
 
 // ErrRegionShared says that a region has other users. In global mode there should be one; more are
@@ -74,7 +75,9 @@ func (r *Runner) stopRegions(ctx context.Context, kernel *configfs.FS, clusterNa
 			return err
 		}
 	}
-	if err := r.withdraw(ctx); err != nil {
+	// The lock domain of package peers would keep the regions. The caller's lock keeps inquiries out,
+	// and the next one joins the domain again.
+	if err := r.Users.LeaveIdle(ctx, peers.DomainName); err != nil {
 		return err
 	}
 	stopped, err := r.Keeper(kernel, clusterName).StopAll(ctx, clusterName, names)

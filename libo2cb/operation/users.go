@@ -8,7 +8,6 @@ import (
 	"fmt"
 
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
-	"github.com/o2cb-go/o2cb/libo2cb/peers"
 	"github.com/o2cb-go/o2cb/libo2cb/usage"
 )
 
@@ -39,10 +38,4 @@ func (r *Runner) Vacate(ctx context.Context, clusterName string) error {
 		return fmt.Errorf("this is the last heartbeat of this node, without which the other nodes take over its locks, and %w", err)
 	}
 	return err
-}
-
-// withdraw leaves the lock domain of package peers, which would keep the regions in global mode.
-// The caller holds the lock that keeps inquiries out. The next inquiry joins the domain again.
-func (r *Runner) withdraw(ctx context.Context) error {
-	return r.Users.LeaveIdle(ctx, peers.DomainName)
 }
