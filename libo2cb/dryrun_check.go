@@ -53,24 +53,18 @@ func (m *Manager) checkRegions(ctx context.Context, c *cluster.Cluster) error {
 
 // CheckOffline reports who keeps the kernel's cluster from going offline, as
 // [Manager.Offline] does, and leaves everything as it is. Without a cluster it is nil.
-func (d *DryRun) CheckOffline(ctx context.Context) error {
-	m := d.manager
-	_, have, err := m.operations.Running()
+func (d *DryRun) CheckOffline(ctx context.Context) (err error) {
+	defer explain("offline", &err)
+	_, have, err := d.manager.operations.Running()
 	if err == nil && have != nil {
-		_, err = m.operations.CheckUsers(ctx, have)
+		_, err = d.manager.operations.CheckUsers(ctx, have)
 	}
-	if err != nil {
-		return fmt.Errorf("offline: %w", err)
-	}
-	return nil
+	return err
 }
 
 // CheckUnload reports who needs the stack although no cluster is online, and would keep
 // [Manager.Unload] from its end: see [stack.Stack.Needed].
-func (d *DryRun) CheckUnload(ctx context.Context) error {
-	m := d.manager
-	if err := m.stack.Needed(ctx); err != nil {
-		return fmt.Errorf("unload: %w", err)
-	}
-	return nil
+func (d *DryRun) CheckUnload(ctx context.Context) (err error) {
+	defer explain("unload", &err)
+	return d.manager.stack.Needed(ctx)
 }

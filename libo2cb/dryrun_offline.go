@@ -4,7 +4,6 @@ package libo2cb
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	"github.com/o2cb-go/o2cb/internal/procfs"
@@ -77,22 +76,17 @@ func (m *Manager) previewEvict(ctx context.Context, have *cluster.Cluster, ladde
 
 // Load returns what [Manager.Load] would do; see [stack.Stack.PreviewLoad].
 func (d *DryRun) Load(ctx context.Context) ([]stack.Action, error) {
-	m := d.manager
-	return m.stack.PreviewLoad(ctx)
+	return d.manager.stack.PreviewLoad(ctx)
 }
 
 // Unload returns what [Manager.Unload] would do; with vacated, once nobody uses the
 // cluster any more. See [stack.Stack.PreviewUnload].
-func (d *DryRun) Unload(ctx context.Context, vacated bool) (stack.Unloaded, error) {
-	m := d.manager
+func (d *DryRun) Unload(ctx context.Context, vacated bool) (_ stack.Unloaded, err error) {
+	defer explain("unload", &err)
 	if !vacated {
-		if err := m.checkProcesses(ctx); err != nil {
-			return stack.Unloaded{Actions: []stack.Action{}}, fmt.Errorf("unload: %w", err)
+		if err := d.manager.checkProcesses(ctx); err != nil {
+			return stack.Unloaded{Actions: []stack.Action{}}, err
 		}
 	}
-	unloaded, err := m.stack.PreviewUnload(vacated)
-	if err != nil {
-		err = fmt.Errorf("unload: %w", err)
-	}
-	return unloaded, err
+	return d.manager.stack.PreviewUnload(vacated)
 }
