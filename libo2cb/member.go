@@ -87,11 +87,7 @@ func (m *Manager) RemoveCluster(ctx context.Context, name string, commit func() 
 		if have == nil || have.Name != name {
 			return have, nil
 		}
-		idle, err := m.operations.CheckUsers(ctx, have)
-		if err != nil {
-			return nil, err
-		}
-		_, err = m.usage.Leave(ctx, idle)
+		_, err := m.leaveIdle(ctx, have)
 		return nil, err
 	}, commit)
 }

@@ -46,11 +46,8 @@ func (m *Manager) Offline(ctx context.Context, name string) (Report, error) {
 		if name != "" && name != have.Name {
 			return nil, &NotOnlineError{Name: name, Online: have.Name}
 		}
-		idle, err := m.operations.CheckUsers(ctx, have)
-		if err != nil {
-			return nil, err
-		}
-		if report.Left, err = m.usage.Leave(ctx, idle); err != nil {
+		var err error
+		if report.Left, err = m.leaveIdle(ctx, have); err != nil {
 			return nil, err
 		}
 		return plan.Between(have, nil)
@@ -60,4 +57,13 @@ func (m *Manager) Offline(ctx context.Context, name string) (Report, error) {
 		report.Steps = done.Plan.Steps
 	}
 	return report, m.operations.Failed("offline", err)
+}
+
+// leaveIdle fails if the cluster is in use. Otherwise it leaves its lock domains, and returns them.
+func (m *Manager) leaveIdle(ctx context.Context, have *cluster.Cluster) ([]string, error) {
+	idle, err := m.operations.CheckUsers(ctx, have)
+	if err != nil {
+		return nil, err
+	}
+	return m.usage.Leave(ctx, idle)
 }

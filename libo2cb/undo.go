@@ -76,7 +76,8 @@ func (d *DryRun) Undo(o UndoOptions) (_ *Undoing, err error) {
 	if err != nil {
 		return nil, err
 	}
-	return back.describe(have), nil
+	e := back.entry
+	return &Undoing{Operation: e.Operation, PID: e.PID, Begun: e.Begun, Steps: plan.Backwards(have, back.steps).Steps}, nil
 }
 
 // Undo leads the kernel's cluster back to what it was before the operation that
@@ -99,10 +100,10 @@ func (m *Manager) Undo(ctx context.Context) (report Report, err error) {
 		if err != nil {
 			return nil, err
 		}
-		if o.Seen != nil && (o.Seen.PID != back.pid || !o.Seen.Begun.Equal(back.begun)) {
-			return nil, fmt.Errorf("%s by process %d is not what was shown: %w", back.name, back.pid, plan.ErrStale)
+		if o.Seen != nil && (o.Seen.PID != back.entry.PID || !o.Seen.Begun.Equal(back.entry.Begun)) {
+			return nil, fmt.Errorf("%s by process %d is not what was shown: %w", back.entry.Operation, back.entry.PID, plan.ErrStale)
 		}
-		op.Name = "undo of " + back.name
+		op.Name = "undo of " + back.entry.Operation
 		return m.backwards(ctx, have, back, &report)
 	}
 	done, err := m.operations.Do(ctx, op)
@@ -116,21 +117,11 @@ func (m *Manager) Undo(ctx context.Context) (report Report, err error) {
 	return report, nil
 }
 
-// undone is an operation to be undone: its name, and the steps to be taken back,
+// undone is an operation to be undone: its journal entry, and the steps to be taken back,
 // which need not all stand.
 type undone struct {
-	name  string
-	pid   int
-	begun time.Time
+	entry plan.Entry
 	steps []plan.Step
-}
-
-func newUndone(e plan.Entry, steps []plan.Step) *undone {
-	return &undone{name: e.Operation, pid: e.PID, begun: e.Begun, steps: steps}
-}
-
-func (w *undone) describe(have *cluster.Cluster) *Undoing {
-	return &Undoing{Operation: w.name, PID: w.pid, Begun: w.begun, Steps: plan.Backwards(have, w.steps).Steps}
 }
 
 // undoable returns what is to be undone.
@@ -151,7 +142,7 @@ func (m *Manager) undoable(have *cluster.Cluster, o UndoOptions) (*undone, error
 		last = &i.Entry
 	case i.AllStand() && operation.Committed(i.Entry):
 	default:
-		return newUndone(i.Entry, i.Taken()), nil
+		return &undone{i.Entry, i.Taken()}, nil
 	}
 	switch {
 	case err != nil:
@@ -164,7 +155,7 @@ func (m *Manager) undoable(have *cluster.Cluster, o UndoOptions) (*undone, error
 	if failed := journal.LastFailure(); failed != nil && !o.Previous {
 		return nil, &FailedSinceError{Failed: *failed, Previous: last.Operation}
 	}
-	return newUndone(*last, last.Plan.Steps), nil
+	return &undone{*last, last.Plan.Steps}, nil
 }
 
 // backwards returns what takes the steps of an operation back: an operation like any other,
@@ -177,11 +168,8 @@ func (m *Manager) backwards(ctx context.Context, have *cluster.Cluster, back *un
 	if p.Want != nil || have == nil {
 		return p, nil
 	}
-	idle, err := m.operations.CheckUsers(ctx, have)
-	if err != nil {
-		return nil, err
-	}
-	report.Left, err = m.usage.Leave(ctx, idle)
+	var err error
+	report.Left, err = m.leaveIdle(ctx, have)
 	return p, err
 }
 
