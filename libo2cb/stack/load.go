@@ -254,9 +254,8 @@ func (l *loading) selectStack() error {
 
 // hasPlugin reports whether the kernel has the driver of the o2cb stack, as a module or built in.
 func (s *Stack) hasPlugin() (bool, error) {
-	loaded, err := s.exists("sys/module/ocfs2_stack_o2cb")
-	if err != nil || loaded {
-		return loaded, err
+	if there, err := s.exists("sys/module/ocfs2_stack_o2cb"); err != nil || there {
+		return there, err
 	}
 	plugins, err := s.plugins()
 	return slices.Contains(plugins, Label), err

@@ -84,6 +84,11 @@ func moduleNames(modules []module) []string {
 	return names
 }
 
+// loadedOf returns those of the names that are in modules.
+func loadedOf(modules []module, names []string) []string {
+	return slices.DeleteFunc(moduleNames(modules), func(name string) bool { return !slices.Contains(names, name) })
+}
+
 // stackModules returns the loaded modules of the stack, and all modules that came with them.
 func stackModules(modules []module) []string {
 	names := closure(modules, family())
@@ -97,12 +102,7 @@ func stackModules(modules []module) []string {
 
 // closure returns those of the given modules that are loaded, and all modules that they need.
 func closure(modules []module, names []string) []string {
-	var found []string
-	for _, m := range modules {
-		if slices.Contains(names, m.name) {
-			found = append(found, m.name)
-		}
-	}
+	found := loadedOf(modules, names)
 	for grown := true; grown; {
 		grown = false
 		for _, m := range modules {

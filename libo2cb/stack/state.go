@@ -114,12 +114,7 @@ func (r *reader) nodeManager() bool {
 func (r *reader) familyModules() []string {
 	modules, err := r.stack.modules()
 	r.keep(err)
-	names := []string{}
-	for _, m := range modules {
-		if slices.Contains(family(), m.name) {
-			names = append(names, m.name)
-		}
-	}
+	names := loadedOf(modules, family())
 	slices.Sort(names)
 	return names
 }

@@ -191,9 +191,7 @@ func (u *unloading) checkHeld() error {
 	} else if err != nil && !errors.Is(err, ErrNotMounted) {
 		return err
 	}
-	var e InUseError
-	for _, m := range modules {
-		ours := 0
+	return u.held(modules, func(m module) (ours int) {
 		if m.name == "ocfs2_dlmfs" {
 			ours = mounts // the mount itself, which goes first
 		}
@@ -202,15 +200,19 @@ func (u *unloading) checkHeld() error {
 				ours++
 			}
 		}
-		if slices.Contains(u.remove, m.name) && slices.Contains(family(), m.name) && m.refs > ours {
+		return ours
+	})
+}
+
+// held fails if a module of the stack that has to go has more references than expected. The error
+// names the processes that keep it.
+func (u *unloading) held(modules []module, expected func(module) int) error {
+	e := &InUseError{}
+	for _, m := range modules {
+		if slices.Contains(u.remove, m.name) && slices.Contains(family(), m.name) && m.refs > expected(m) {
 			e.Modules = append(e.Modules, m.name)
 		}
 	}
-	return u.held(&e)
-}
-
-// held returns e with the processes that keep its modules, or nil if it has no modules.
-func (u *unloading) held(e *InUseError) error {
 	if len(e.Modules) == 0 {
 		return nil
 	}
@@ -320,14 +322,8 @@ func (u *unloading) checkLeft() error {
 	if err != nil {
 		return err
 	}
-	var e InUseError
-	for _, m := range modules {
-		// A module that only these modules need goes with them.
-		if slices.Contains(u.remove, m.name) && slices.Contains(family(), m.name) && m.refs > len(m.by) {
-			e.Modules = append(e.Modules, m.name)
-		}
-	}
-	return u.held(&e)
+	// A module that only these modules need goes with them.
+	return u.held(modules, func(m module) int { return len(m.by) })
 }
 
 // restoreLabel selects the stack that was selected before, if its driver was there before and
