@@ -23,11 +23,14 @@ import (
 // no reason. It takes as long as [beat.Intruders]. The error is a [*Refusal], or that of
 // reading the device.
 func Watch(ctx context.Context, device io.ReaderAt, v *volume.Volume, c *cluster.Cluster) error {
-	own := slices.IndexFunc(c.Nodes, func(n cluster.Node) bool { return n.Local })
-	if own < 0 {
+	own := c.Local()
+	if own == nil {
 		return cluster.ErrNoLocalNode
 	}
-	watch := beat.Watch{Own: c.Nodes[own].Number, Known: known(c), Booted: booted()}
+	known := func(number int) bool {
+		return slices.ContainsFunc(c.Nodes, func(n cluster.Node) bool { return n.Number == number })
+	}
+	watch := beat.Watch{Own: own.Number, Known: known, Booted: booted()}
 	if running := c.Region(v.UUID); running != nil && running.Device != "" {
 		watch.Own = nobody
 	}
@@ -35,17 +38,11 @@ func Watch(ctx context.Context, device io.ReaderAt, v *volume.Volume, c *cluster
 	if err != nil || len(found) == 0 {
 		return err
 	}
-	return refuse(found, c.Nodes[own], v, c.Name)
+	return refuse(found, *own, v, c.Name)
 }
 
 // nobody is no node's number.
 const nobody = -1
-
-func known(c *cluster.Cluster) func(number int) bool {
-	return func(number int) bool {
-		return slices.ContainsFunc(c.Nodes, func(n cluster.Node) bool { return n.Number == number })
-	}
-}
 
 // refuse says what the intruders mean, the worst first.
 func refuse(found []beat.Intruder, own cluster.Node, v *volume.Volume, clusterName string) error {

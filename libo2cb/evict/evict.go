@@ -124,9 +124,6 @@ type user struct {
 
 func (s user) same(t user) bool { return s.pid == t.pid && s.start == t.start }
 
-// waiter returns the process in the form that a StuckError lists.
-func (s user) waiter() usage.Waiter { return usage.Waiter{PID: s.pid, Command: s.command} }
-
 // among returns the elements of all that are also in some. Their uses are the current ones.
 func among(some, all []user) (now []user) {
 	for _, a := range all {

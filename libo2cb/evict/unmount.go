@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -90,15 +91,10 @@ func (e *evicting) endNamespace(ctx context.Context, m procfs.Mount) error {
 // inside returns the processes in the namespace of a mount, if the mount is still there.
 func (e *evicting) inside(ctx context.Context, m procfs.Mount) ([]user, error) {
 	left, err := e.Users.Mounted(ctx)
-	if err != nil {
+	if err != nil || !slices.ContainsFunc(left, func(l procfs.Mount) bool { return l.ID == m.ID && l.Namespace == m.Namespace }) {
 		return nil, err
 	}
-	for _, l := range left {
-		if l.ID == m.ID && l.Namespace == m.Namespace {
-			return e.insideNow(ctx, m)
-		}
-	}
-	return nil, nil
+	return e.insideNow(ctx, m)
 }
 
 func (e *evicting) insideNow(ctx context.Context, m procfs.Mount) (found []user, err error) {

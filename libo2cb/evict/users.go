@@ -52,7 +52,7 @@ func (c *users) ask(ctx context.Context) ([]user, error) {
 	if err != nil {
 		return nil, err
 	}
-	asked := slices.DeleteFunc(slices.Clone(before), func(s user) bool { return len(s.locks) == 0 })
+	asked := holding(slices.Clone(before))
 	for _, s := range asked {
 		c.act(eviction(Ask, s, c.ladder.Ask))
 		c.touch(ctx, s.locks)
@@ -120,7 +120,7 @@ func (c *users) terminateAndKill(ctx context.Context, there []user) ([]user, err
 		if len(s.waits) > 0 {
 			e.Processes = append(e.Processes, s.waits...)
 		} else {
-			e.Processes = append(e.Processes, s.waiter())
+			e.Processes = append(e.Processes, usage.Waiter{PID: s.pid, Command: s.command})
 		}
 	}
 	return nil, e

@@ -6,7 +6,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"slices"
 	"strings"
 
 	"github.com/o2cb-go/o2cb/libo2cb/admission"
@@ -36,7 +35,7 @@ func check(r Request, v *volume.Volume, c *cluster.Cluster) error {
 		return refuse(ErrOtherCluster, "", "cluster %q", v.ClusterName)
 	case v.HeartbeatMode() != c.Mode():
 		return refuse(ErrMode, "tunefs.ocfs2 --update-cluster-stack adapts the volume", "the volume is made for %s heartbeat, the kernel runs %s", v.HeartbeatMode(), c.Mode())
-	case !slices.ContainsFunc(c.Nodes, func(n cluster.Node) bool { return n.Local }):
+	case c.Local() == nil:
 		return refuse(ErrNoLocalNode, "bring the cluster online first", "%d nodes, none of them local", len(c.Nodes))
 	}
 	return nil
@@ -121,8 +120,8 @@ func look(r Request, v *volume.Volume, p *volume.Place, c *cluster.Cluster) erro
 // then that this node can write its block: a start that fails for either leaves a
 // region that some kernels cannot remove.
 func admit(ctx context.Context, r Request, v *volume.Volume, c *cluster.Cluster, dev *os.File) error {
-	local := slices.IndexFunc(c.Nodes, func(n cluster.Node) bool { return n.Local })
-	if local < 0 {
+	local := c.Local()
+	if local == nil {
 		return startError(r, v.UUID, ErrNoLocalNode)
 	}
 	if !r.Trust {
@@ -130,7 +129,7 @@ func admit(ctx context.Context, r Request, v *volume.Volume, c *cluster.Cluster,
 			return err
 		}
 	}
-	if err := volume.Rewrite(dev, v.Area, c.Nodes[local].Number); err != nil {
+	if err := volume.Rewrite(dev, v.Area, local.Number); err != nil {
 		return startError(r, v.UUID, err)
 	}
 	return nil

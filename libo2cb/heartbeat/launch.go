@@ -151,13 +151,7 @@ func (l *launch) close() {
 
 // waiting returns the runs that have not begun.
 func (l *launch) waiting() []*run {
-	var runs []*run
-	for _, r := range l.runs {
-		if r.phase == Waiting {
-			runs = append(runs, r)
-		}
-	}
-	return runs
+	return slices.DeleteFunc(slices.Clone(l.runs), func(r *run) bool { return r.phase != Waiting })
 }
 
 // run starts the regions and waits until the kernel is done with every one of

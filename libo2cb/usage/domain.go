@@ -3,11 +3,11 @@
 package usage
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -125,10 +125,7 @@ func (v *View) domains(ctx context.Context, mounts *procfs.Mounts) ([]Domain, er
 			return !h.Locks() && slices.ContainsFunc(d.Holders, func(o Holder) bool { return o.PID == h.PID && o.Locks() })
 		})
 		slices.SortFunc(d.Holders, func(a, b Holder) int {
-			if a.PID != b.PID {
-				return a.PID - b.PID
-			}
-			return strings.Compare(a.Resource, b.Resource)
+			return cmp.Or(cmp.Compare(a.PID, b.PID), cmp.Compare(a.Resource, b.Resource))
 		})
 		all = append(all, *d)
 	}

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -159,7 +160,7 @@ func (v *View) Locks(ctx context.Context) (LockReport, error) {
 		return LockReport{}, err
 	}
 	r := LockReport{Domains: []LockDomain{}, DomainsChange: changing, Waiters: t.addWaiting(waiting)}
-	for _, domain := range t.names() {
+	for _, domain := range slices.Sorted(maps.Keys(t)) {
 		r.Domains = append(r.Domains, t.report(domain))
 	}
 	v.addJobs(&r)

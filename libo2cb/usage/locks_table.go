@@ -3,6 +3,7 @@
 package usage
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -45,8 +46,6 @@ func (t lockTable) resource(domain, name string) *lockState {
 	return locks[name]
 }
 
-func (t lockTable) names() []string { return slices.Sorted(maps.Keys(t)) }
-
 // ask notes a process that has a lock's file open as a mere place (O_PATH), which is how
 // package libo2dlm shows for what it waits.
 func (s *lockState) ask(pid int, command string) {
@@ -83,22 +82,14 @@ func (s *lockState) add(pid int, command string, l lock) {
 }
 
 func higher(a, b LockLevel) LockLevel {
-	if a == ExclusiveLock || b == ExclusiveLock {
-		return ExclusiveLock
+	if b == ExclusiveLock {
+		return b
 	}
-	if a == SharedLock || b == SharedLock {
-		return SharedLock
-	}
-	return ""
+	return cmp.Or(a, b)
 }
 
 // level is that at which the process holds or wants the lock.
-func (u lockUse) level() LockLevel {
-	if u.flocked != "" {
-		return u.flocked
-	}
-	return u.open
-}
+func (u lockUse) level() LockLevel { return cmp.Or(u.flocked, u.open) }
 
 // behind reports whether a process that has the lock open without the flock waits for
 // another one that has it.
