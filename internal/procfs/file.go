@@ -8,6 +8,8 @@ import (
 	"io/fs"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/o2cb-go/o2cb/internal/patience"
 )
 
 // file is an open file of /proc. An os.File costs five more system calls, with which Go finds out
@@ -15,15 +17,11 @@ import (
 type file int
 
 func open(path string) (file, error) {
-	for {
-		fd, err := unix.Open(path, unix.O_RDONLY|unix.O_CLOEXEC, 0)
-		if err == nil {
-			return file(fd), nil
-		}
-		if !errors.Is(err, unix.EINTR) {
-			return -1, &fs.PathError{Op: "open", Path: path, Err: err}
-		}
+	fd, err := patience.Uninterrupted(func() (int, error) { return unix.Open(path, unix.O_RDONLY|unix.O_CLOEXEC, 0) })
+	if err != nil {
+		return -1, &fs.PathError{Op: "open", Path: path, Err: err}
 	}
+	return file(fd), nil
 }
 
 // Read is that of an io.Reader.
@@ -66,10 +64,7 @@ func eachName(path string, do func(name string)) error {
 	defer f.Close()
 	buf := make([]byte, 8<<10)
 	for {
-		n, err := unix.ReadDirent(int(f), buf)
-		if errors.Is(err, unix.EINTR) {
-			continue
-		}
+		n, err := patience.Uninterrupted(func() (int, error) { return unix.ReadDirent(int(f), buf) })
 		if n <= 0 || err != nil {
 			return err
 		}

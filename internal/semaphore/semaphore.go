@@ -212,11 +212,8 @@ func ask(id, number, what int) (int, error) {
 
 // Remove destroys a set. A process that waits for it gets EIDRM.
 func Remove(id int) error {
-	_, _, errno := unix.Syscall6(unix.SYS_SEMCTL, uintptr(id), 0, remove, 0, 0, 0)
-	if errno != 0 {
-		return failed("semctl", errno)
-	}
-	return nil
+	_, err := ask(id, 0, remove)
+	return err
 }
 
 // Gone reports whether a set was removed: EIDRM while waiting for it, EINVAL when its

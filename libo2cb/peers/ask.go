@@ -89,7 +89,10 @@ func (a *Asker) Ask(ctx context.Context, r Request) (Reply, error) {
 	stop := context.AfterFunc(ctx, func() { _ = answers.SetReadDeadline(time.Now()) })
 	defer stop()
 	reply := collect(answers)
-	reap(child, ctx.Err() != nil)
+	if ctx.Err() != nil {
+		_ = child.Process.Kill()
+	}
+	go func() { _ = child.Wait() }() // a child that does not end is left behind
 	return reply, nil
 }
 
@@ -166,12 +169,4 @@ func collect(answers io.Reader) Reply {
 			reply.Records[a.Node] = a.Block
 		}
 	}
-}
-
-// reap waits for a child that ends, and leaves one behind that does not.
-func reap(child *exec.Cmd, late bool) {
-	if late {
-		_ = child.Process.Kill()
-	}
-	go func() { _ = child.Wait() }()
 }

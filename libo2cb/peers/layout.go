@@ -7,7 +7,6 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 
@@ -81,8 +80,7 @@ func digest(lines []string) Digest {
 	h := sha256.New()
 	for _, line := range lines {
 		// The length keeps the bounds of the lines apart. A hash does not fail.
-		_, _ = fmt.Fprintf(h, "%d ", len(line))
-		_, _ = io.WriteString(h, line)
+		_, _ = fmt.Fprintf(h, "%d %s", len(line), line)
 	}
 	var d Digest
 	copy(d[:], h.Sum(nil))

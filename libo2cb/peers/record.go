@@ -12,6 +12,8 @@ import (
 	"slices"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 )
 
@@ -145,10 +147,6 @@ func Decode(block []byte) (Record, error) {
 	copy(r.Layout.Regions[:], block[atRegions:])
 	copy(r.File[:], block[atFile:])
 	r.Layout.NodeCount, r.Layout.RegionCount = int(block[atNodeCount]), int(block[atRegionCount])
-	name := block[atName:atChecksum]
-	if end := bytes.IndexByte(name, 0); end >= 0 {
-		name = name[:end]
-	}
-	r.Layout.Name = string(name)
+	r.Layout.Name = unix.ByteSliceToString(block[atName:atChecksum])
 	return r, nil
 }

@@ -77,11 +77,9 @@ func Serve(in io.Reader, out io.Writer, lockFiles ...int) error {
 		defer close(done)
 		s.serve(r)
 	}()
-	end := time.NewTimer(time.Duration(r.Patience) * time.Millisecond)
-	defer end.Stop()
 	select {
 	case <-done:
-	case <-end.C:
+	case <-time.After(time.Duration(r.Patience) * time.Millisecond):
 	}
 	s.send(answer{Step: stepEnd})
 	return nil

@@ -6,9 +6,11 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
+	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
 
@@ -29,22 +31,17 @@ const (
 	maxSize = 64 << 10 // of the file, in bytes
 )
 
-// patience is how long a reset waits for the disk of the file.
-const patience = 500 * time.Millisecond
+// diskTime is how long a reset waits for the disk of the file.
+const diskTime = 500 * time.Millisecond
 
 // Keep adds a reason to a file. A disk that hangs holds it up for half a second only.
 func Keep(file, why string) error {
 	r := Reason{Time: time.Now().Round(time.Millisecond), Why: short(why)}
-	done := make(chan error, 1)
-	go func() {
-		done <- update(file, func(all []Reason) []Reason { return append(all, r) })
-	}()
-	select {
-	case err := <-done:
-		return err
-	case <-time.After(patience):
-		return fmt.Errorf("write %s: the disk does not answer", file)
-	}
+	late := fmt.Errorf("write %s: the disk does not answer", file)
+	_, err := patience.Do(context.Background(), diskTime, late, func() (struct{}, error) {
+		return struct{}{}, update(file, func(all []Reason) []Reason { return append(all, r) })
+	})
+	return err
 }
 
 // short returns a reason as one line that the kernel's log does not cut.
@@ -80,18 +77,12 @@ func News(file string) ([]Reason, error) {
 }
 
 func fresh(all []Reason) []Reason {
-	var news []Reason
-	for _, r := range all {
-		if !r.Logged {
-			news = append(news, r)
-		}
-	}
-	return news
+	return slices.DeleteFunc(slices.Clone(all), func(r Reason) bool { return r.Logged })
 }
 
 // update replaces the file.
 func update(file string, change func([]Reason) []Reason) error {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), diskTime)
 	defer cancel()
 	lock, err := textfile.Acquire(ctx, file)
 	if err != nil {
@@ -106,11 +97,9 @@ func update(file string, change func([]Reason) []Reason) error {
 	all = all[max(0, len(all)-most):]
 	var b strings.Builder
 	for _, r := range all {
-		line, err := json.Marshal(r)
-		if err != nil {
+		if err := json.NewEncoder(&b).Encode(r); err != nil {
 			return err
 		}
-		fmt.Fprintf(&b, "%s\n", line)
 	}
 	return lock.Replace(was, b.String())
 }
