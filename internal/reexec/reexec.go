@@ -9,6 +9,7 @@ package reexec
 
 import (
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -40,6 +41,17 @@ func Register(name string, job func(args []string) error) {
 // Command returns the command that runs this program for a job, or under another of its names.
 func Command(name string, args ...string) *exec.Cmd {
 	return &exec.Cmd{Path: Program, Args: append(strings.Fields(name), args...)}
+}
+
+// StartPiped starts a command with pipes to its standard input and output.
+func StartPiped(cmd *exec.Cmd) (in io.WriteCloser, out io.Reader, err error) {
+	if in, err = cmd.StdinPipe(); err != nil {
+		return nil, nil, err
+	}
+	if out, err = cmd.StdoutPipe(); err != nil {
+		return nil, nil, err
+	}
+	return in, out, cmd.Start()
 }
 
 // MoreRights reports whether the program runs with more rights than the user who has started it.

@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/o2cb-go/o2cb/internal/reexec"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 
@@ -51,15 +52,8 @@ type received struct {
 func StartBlockReader(child *exec.Cmd) (*BlockReader, error) {
 	child.Dir = "/"
 	child.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	questions, err := child.StdinPipe()
+	questions, output, err := reexec.StartPiped(child)
 	if err != nil {
-		return nil, fmt.Errorf("heartbeat: start a reader: %w", err)
-	}
-	output, err := child.StdoutPipe()
-	if err != nil {
-		return nil, fmt.Errorf("heartbeat: start a reader: %w", err)
-	}
-	if err := child.Start(); err != nil {
 		return nil, fmt.Errorf("heartbeat: start a reader: %w", err)
 	}
 	// One question, so at most one answer waits: nobody is held up by it.

@@ -122,14 +122,7 @@ func (s Starter) start(ctx context.Context, r startRequest, progress func([]hear
 	if lock := libo2cb.LockOf(ctx); lock != nil {
 		cmd.ExtraFiles = []*os.File{lock}
 	}
-	in, err := cmd.StdinPipe()
-	if err != nil {
-		return nil, fmt.Errorf("start a process that starts regions: %w", err)
-	}
-	out, err := cmd.StdoutPipe()
-	if err == nil {
-		err = cmd.Start()
-	}
+	in, out, err := reexec.StartPiped(cmd)
 	if err != nil {
 		return nil, fmt.Errorf("start a process that starts regions: %w", err)
 	}

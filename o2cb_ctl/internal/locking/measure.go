@@ -208,14 +208,7 @@ func startPeer(options *libo2dlm.JoinOptions, domain, resource string) (*peer, e
 	cmd := reexec.Command(benchPeer, options.Mount, strconv.FormatBool(options.SingleNode), domain, resource)
 	cmd.Stderr = os.Stderr
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // an interrupt reaches it through us
-	in, err := cmd.StdinPipe()
-	if err != nil {
-		return nil, fmt.Errorf("start another process: %w", err)
-	}
-	out, err := cmd.StdoutPipe()
-	if err == nil {
-		err = cmd.Start()
-	}
+	in, out, err := reexec.StartPiped(cmd)
 	if err != nil {
 		return nil, fmt.Errorf("start another process: %w", err)
 	}
