@@ -13,6 +13,7 @@ import (
 
 	"github.com/coreos/go-systemd/v22/journal"
 
+	"github.com/o2cb-go/o2cb/internal/smallfile"
 	"github.com/o2cb-go/o2cb/libo2cb/plan"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 )
@@ -71,8 +72,8 @@ func person() string {
 	}
 	id := strconv.Itoa(os.Getuid())
 	const nobody = "4294967295" // has logged in
-	if text, err := os.ReadFile("/proc/self/loginuid"); err == nil && strings.TrimSpace(string(text)) != nobody {
-		id = strings.TrimSpace(string(text))
+	if login, err := smallfile.Read("/proc/self/loginuid"); err == nil && login != nobody {
+		id = login
 	}
 	if u, err := user.LookupId(id); err == nil {
 		return u.Username

@@ -27,15 +27,12 @@ func (f *Force) add(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.BoolVar(&f.On, "force", false, "stop the processes that use the cluster, and unmount its volumes")
 	flags.DurationVar(&f.Grace, "grace", libo2cb.DefaultGrace, "how long a process has to end after SIGTERM, with --force")
-	previous := cmd.PreRunE
-	cmd.PreRunE = func(cmd *cobra.Command, args []string) error {
+	cmd.PreRunE = func(*cobra.Command, []string) error {
 		switch {
 		case flags.Changed("grace") && !f.On:
 			return errors.New("--grace is for --force")
 		case f.Grace < 0:
 			return fmt.Errorf("--grace %s: want a time of 0s or more", f.Grace)
-		case previous != nil:
-			return previous(cmd, args)
 		}
 		return nil
 	}
@@ -72,8 +69,7 @@ func (f *Force) agree(ctx context.Context, env *front.Env, c front.Caution, asJS
 func (f *Force) PreviewOffline(ctx context.Context, env *front.Env, name string) (ForcedOffline, error) {
 	var ladder *libo2cb.Ladder
 	if f.On {
-		l := libo2cb.NewLadder(f.Grace)
-		ladder = &l
+		ladder = new(libo2cb.NewLadder(f.Grace))
 	}
 	var done ForcedOffline
 	var err error

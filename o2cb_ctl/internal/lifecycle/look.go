@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/peers"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/child"
@@ -69,18 +70,16 @@ func askPeers(ctx context.Context, c *libo2cb.ClusterStatus, ask func(context.Co
 	if end, limited := ctx.Deadline(); limited {
 		options.Patience = (time.Until(end) * 9 / 10).Round(100 * time.Millisecond) // so that it has a moment to say who has not answered
 	}
-	asked, answer := make(chan peerAnswer, 1), make(chan peerAnswer, 1)
+	answer := make(chan peerAnswer, 1)
 	go func() {
-		report, err := ask(ctx, options)
-		asked <- peerAnswer{report, err}
-	}()
-	go func() {
-		select {
-		case a := <-asked:
-			answer <- a
-		case <-ctx.Done():
-			answer <- peerAnswer{report: unknown}
+		a, late := patience.Until(ctx, func() (peerAnswer, error) {
+			report, err := ask(ctx, options)
+			return peerAnswer{report, err}, nil
+		})
+		if late != nil {
+			a.report = unknown
 		}
+		answer <- a
 	}()
 	return answer
 }

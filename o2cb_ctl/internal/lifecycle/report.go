@@ -142,8 +142,8 @@ func (q *inquiry) report(ctx context.Context, name string) error {
 	return printUnasked(q.env.Std.Out, unasked)
 }
 
-// patience is how long one command may take: a disk may hang.
-const patience = "60"
+// commandTime is how long one command may take: a disk may hang.
+const commandTime = "60"
 
 // collect runs the commands on a node. One that fails says why in its file.
 func (q *inquiry) collect(ctx context.Context, node string) ([][]byte, error) {
@@ -161,7 +161,7 @@ func (q *inquiry) collect(ctx context.Context, node string) ([][]byte, error) {
 	files := make([][]byte, len(parts))
 	for i, p := range parts {
 		command := strings.NewReplacer("O2CB ", program+" ", "ROOT", root).Replace(p.command)
-		text, err := host.Run(ctx, nil, "timeout "+patience+" sh -c "+remote.Quote(command))
+		text, err := host.Run(ctx, nil, "timeout "+commandTime+" sh -c "+remote.Quote(command))
 		if err != nil && len(text) == 0 {
 			text = []byte(err.Error() + "\n")
 		}

@@ -199,23 +199,18 @@ func facts(n libo2cb.NodeStatus) []string {
 	if n.Local {
 		words = append(words, "this host")
 	}
-	for _, word := range []string{known(n.Live, "live", "no heartbeat"), known(n.Connected, "connected", "not connected")} {
-		if word != "" {
-			words = append(words, word)
+	add := func(fact *bool, yes, no string) {
+		switch {
+		case fact == nil:
+		case *fact:
+			words = append(words, yes)
+		default:
+			words = append(words, no)
 		}
 	}
+	add(n.Live, "live", "no heartbeat")
+	add(n.Connected, "connected", "not connected")
 	return words
-}
-
-func known(fact *bool, yes, no string) string {
-	switch {
-	case fact == nil:
-		return ""
-	case *fact:
-		return yes
-	default:
-		return no
-	}
 }
 
 func printRegions(w io.Writer, c *libo2cb.ClusterStatus) {

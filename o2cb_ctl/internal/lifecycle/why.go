@@ -69,7 +69,7 @@ Exit status:
 			if err != nil {
 				return err
 			}
-			return showWhy(env.Std.Out, report, asJSON)
+			return cli.Show(env.Std.Out, asJSON, report, printWhy)
 		},
 	}
 	flags := cmd.Flags()
@@ -103,19 +103,12 @@ func explainLog(out io.Writer, name, text string, asJSON bool) error {
 	if !found {
 		return cli.Instead(errors.New(name+" has no messages of a kernel"), "save the output of journalctl, dmesg or a serial console")
 	}
-	return showWhy(out, newReport(all, main), asJSON)
+	return cli.Show(out, asJSON, newReport(all, main), printWhy)
 }
 
 // newReport puts the answer first.
 func newReport(all []why.Verdict, main int) WhyReport {
 	return WhyReport{Verdict: all[main], Others: append(all[:main:main], all[main+1:]...), Unasked: []string{}}
-}
-
-func showWhy(out io.Writer, r WhyReport, asJSON bool) error {
-	if asJSON {
-		return cli.PrintJSON(out, r)
-	}
-	return printWhy(out, r)
 }
 
 // printWhy prints the answer, what shows it, and what to do.

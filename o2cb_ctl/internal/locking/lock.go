@@ -121,7 +121,7 @@ and 128 plus its number for a signal that ended COMMAND.`,
 			command := args[2:]
 			o.wanted.Job = cmp.Or(o.script, strings.Join(command, " "))
 			if len(command) == 0 {
-				command = []string{shell(), "-c", o.script}
+				command = []string{cmp.Or(os.Getenv("SHELL"), "/bin/sh"), "-c", o.script} // as with flock(1)
 			}
 			return lock(cmd.Context(), env, o, args[0], args[1], command)
 		},
@@ -135,14 +135,6 @@ and 128 plus its number for a signal that ended COMMAND.`,
 	flags.Lookup("once").NoOptDefVal = time.Minute.String()
 	exclude(cmd)
 	return cmd
-}
-
-// shell is what runs a script, as with flock(1).
-func shell() string {
-	if path := os.Getenv("SHELL"); path != "" {
-		return path
-	}
-	return "/bin/sh"
 }
 
 // addTo defines the flags of a request.
@@ -264,9 +256,7 @@ func (o lockOptions) explain(err error, signals chan os.Signal) error {
 	switch {
 	case errors.Is(err, context.Canceled):
 		status = statusOf(signals)
-	case errors.Is(err, libo2dlm.ErrBusy):
-		status = o.busyStatus
-	case errors.Is(err, context.DeadlineExceeded):
+	case errors.Is(err, libo2dlm.ErrBusy), errors.Is(err, context.DeadlineExceeded):
 		status = o.busyStatus
 	case errors.Is(err, libo2dlm.ErrName):
 		status = statusUsage
