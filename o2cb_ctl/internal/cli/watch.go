@@ -5,6 +5,7 @@ package cli
 import (
 	"context"
 	"io"
+	"strings"
 	"time"
 
 	"github.com/o2cb-go/o2cb/internal/patience"
@@ -40,4 +41,21 @@ func (s Streams) Watch(ctx context.Context, asJSON bool, look func() (string, er
 			return nil
 		}
 	}
+}
+
+// PrintOrWatch prints what look returns: once, or with watch as [Streams.Watch] does.
+func (s Streams) PrintOrWatch(ctx context.Context, watch, asJSON bool, look func(io.Writer) error) error {
+	render := func() (string, error) {
+		var text strings.Builder
+		err := look(&text)
+		return text.String(), err
+	}
+	if watch {
+		return s.Watch(ctx, asJSON, render)
+	}
+	text, err := render()
+	if err == nil {
+		_, err = io.WriteString(s.Out, text)
+	}
+	return err
 }

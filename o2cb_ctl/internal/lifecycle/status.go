@@ -3,7 +3,6 @@
 package lifecycle
 
 import (
-	"context"
 	"fmt"
 	"io"
 	"os"
@@ -51,25 +50,18 @@ Exit status:
 				return checkStatus(cmd.Context(), env)
 			}
 			var online bool
-			look := func() (text string, err error) {
-				online, text, err = statusText(cmd.Context(), env, !noPeers, asJSON)
-				return text, err
-			}
-			var err error
-			if watch {
-				err = env.Std.Watch(cmd.Context(), asJSON, look)
-			} else if text, failed := look(); failed != nil {
-				err = failed
-			} else {
-				_, err = io.WriteString(env.Std.Out, text)
-			}
-			switch {
-			case err != nil:
-				return err
-			case !online:
+			err := env.Std.PrintOrWatch(cmd.Context(), watch, asJSON, func(w io.Writer) error {
+				status, err := Status(cmd.Context(), env, !noPeers)
+				online = err == nil && status.Online
+				if err != nil {
+					return err
+				}
+				return cli.Show(w, asJSON, status, printStatus)
+			})
+			if err == nil && !online {
 				return cli.ExitStatus(StatusOffline)
 			}
-			return nil
+			return err
 		},
 	}
 	cmd.Flags().BoolVar(&asJSON, "json", false, "print JSON")
@@ -79,17 +71,6 @@ Exit status:
 	cmd.MarkFlagsMutuallyExclusive("check", "json")
 	cmd.MarkFlagsMutuallyExclusive("check", "watch")
 	return cmd
-}
-
-// statusText returns the status as it is printed, and whether a cluster is online.
-func statusText(ctx context.Context, env *front.Env, ask, asJSON bool) (online bool, text string, err error) {
-	status, err := Status(ctx, env, ask)
-	if err != nil {
-		return false, "", err
-	}
-	var out strings.Builder
-	err = cli.Show(&out, asJSON, status, printStatus)
-	return status.Online, out.String(), err
 }
 
 // StatusOffline is the LSB's status of a service that is not running.

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"strings"
 	"text/tabwriter"
 
 	"github.com/spf13/cobra"
@@ -48,22 +47,13 @@ Exit status:
   o2cb_ctl locks --json | jq '.domains[].resources[] | {name, waiters}'`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			look := func() (libo2cb.LockReport, error) { return locks(cmd.Context(), env, o, strings.Join(args, "")) }
-			if o.watch {
-				return env.Std.Watch(cmd.Context(), o.json, func() (string, error) {
-					var text strings.Builder
-					report, err := look()
-					if err == nil {
-						err = o.print(&text, report)
-					}
-					return text.String(), err
-				})
-			}
-			report, err := look()
-			if err != nil {
-				return err
-			}
-			return o.print(env.Std.Out, report)
+			return env.Std.PrintOrWatch(cmd.Context(), o.watch, o.json, func(w io.Writer) error {
+				report, err := locks(cmd.Context(), env, o, cli.Optional(args))
+				if err != nil {
+					return err
+				}
+				return cli.Show(w, o.json, report, printLocks)
+			})
 		},
 	}
 	flags := cmd.Flags()
@@ -83,10 +73,6 @@ func locks(ctx context.Context, env *front.Env, o locksOptions, domain string) (
 		report = report.Plain()
 	}
 	return report, err
-}
-
-func (o locksOptions) print(w io.Writer, report libo2cb.LockReport) error {
-	return cli.Show(w, o.json, report, printLocks)
 }
 
 // printLocks prints a row for each lock.
