@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"strconv"
 	"text/tabwriter"
@@ -68,9 +67,7 @@ Exit status:
 				return previewHeartbeat(cmd.Context(), env, args, false, asJSON)
 			}
 			if all {
-				ctx, stop := cli.CatchSignals(cmd.Context())
-				defer stop()
-				return regionsPrinter(env, asJSON)(env.Manager(false).StartRegions(ctx, "", nil))
+				return changeAll(cmd.Context(), env, env.Manager(false).StartRegions, asJSON)
 			}
 			return startHeartbeat(cmd.Context(), env, args[0])
 		},
@@ -96,29 +93,30 @@ func oneOrAll(all *bool) cobra.PositionalArgs {
 	}
 }
 
-// regionsPrinter returns what prints the outcome of a change of all regions.
-func regionsPrinter(env *front.Env, asJSON bool) func(libo2cb.RegionsReport, error) error {
-	return func(report libo2cb.RegionsReport, err error) error {
-		if err != nil {
-			return err
-		}
-		if asJSON {
-			return cli.PrintJSON(env.Std.Out, report)
-		}
-		w := env.Std.Out
-		for _, r := range report.Running {
-			if slices.Contains(report.Started, r.Name) {
-				cli.Printf(w, "Heartbeat of %s on %s: started\n", r.Name, r.Device)
-			}
-		}
-		for _, region := range report.Stopped {
-			cli.Printf(w, "Heartbeat of %s: stopped\n", region)
-		}
-		if len(report.Started)+len(report.Stopped) == 0 {
-			_, err = cli.Printf(w, "Heartbeat of cluster %s: nothing changed, %d regions run\n", report.Cluster, len(report.Running))
-		}
+// changeAll starts or stops all regions, and prints what it did.
+func changeAll(ctx context.Context, env *front.Env, change func(context.Context, string, []string) (libo2cb.RegionsReport, error), asJSON bool) error {
+	ctx, stop := cli.CatchSignals(ctx)
+	defer stop()
+	report, err := change(ctx, "", nil)
+	if err != nil {
 		return err
 	}
+	if asJSON {
+		return cli.PrintJSON(env.Std.Out, report)
+	}
+	w := env.Std.Out
+	for _, r := range report.Running {
+		if slices.Contains(report.Started, r.Name) {
+			cli.Printf(w, "Heartbeat of %s on %s: started\n", r.Name, r.Device)
+		}
+	}
+	for _, region := range report.Stopped {
+		cli.Printf(w, "Heartbeat of %s: stopped\n", region)
+	}
+	if len(report.Started)+len(report.Stopped) == 0 {
+		_, err = cli.Printf(w, "Heartbeat of cluster %s: nothing changed, %d regions run\n", report.Cluster, len(report.Running))
+	}
+	return err
 }
 
 func startHeartbeat(ctx context.Context, env *front.Env, operand string) error {
@@ -174,9 +172,7 @@ Exit status:
 				return previewHeartbeat(cmd.Context(), env, args, true, asJSON)
 			}
 			if all {
-				ctx, stop := cli.CatchSignals(cmd.Context())
-				defer stop()
-				return regionsPrinter(env, asJSON)(env.Manager(false).StopRegions(ctx, "", nil))
+				return changeAll(cmd.Context(), env, env.Manager(false).StopRegions, asJSON)
 			}
 			return stopHeartbeat(cmd.Context(), env, args[0])
 		},
@@ -255,35 +251,27 @@ Exit status:
   o2cb_ctl heartbeat status --json`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if asJSON {
-				return printHeartbeatsJSON(env)
-			}
-			return printHeartbeats(env, env.Std.Out)
+			return printHeartbeats(env, asJSON)
 		},
 	}
 	cmd.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 	return cmd
 }
 
-func printHeartbeatsJSON(env *front.Env) error {
+func printHeartbeats(env *front.Env, asJSON bool) error {
 	regions, err := env.Manager(false).Heartbeats()
-	if err != nil {
-		return err
-	}
-	return cli.PrintJSON(env.Std.Out, regions)
-}
-
-func printHeartbeats(env *front.Env, out io.Writer) error {
-	regions, err := env.Manager(false).Heartbeats()
-	hidden := errors.Is(err, unix.EACCES) && len(regions) > 0
+	hidden := !asJSON && errors.Is(err, unix.EACCES) && len(regions) > 0
 	if err != nil && !hidden {
 		return err
 	}
+	if asJSON {
+		return cli.PrintJSON(env.Std.Out, regions)
+	}
 	if len(regions) == 0 {
-		_, err = fmt.Fprintln(out, "no region runs")
+		_, err = fmt.Fprintln(env.Std.Out, "no region runs")
 		return err
 	}
-	w := tabwriter.NewWriter(out, 0, 8, 2, ' ', 0)
+	w := tabwriter.NewWriter(env.Std.Out, 0, 8, 2, ' ', 0)
 	fmt.Fprintln(w, "REGION\tDEVICE\tUSERS")
 	for _, r := range regions {
 		users := strconv.Itoa(r.References)
