@@ -138,10 +138,7 @@ func (s Starter) start(ctx context.Context, r startRequest, progress func([]hear
 		}
 		return nil, fmt.Errorf("the process that starts regions gave no answer: %w (%v)", err, waitErr)
 	}
-	if err := reply.Err(Reasons()...); err != nil {
-		return nil, err
-	}
-	return reply.Results, nil
+	return reply.Results, reply.Err(Reasons()...)
 }
 
 // listen hands on what a child says of its progress and returns its last word.

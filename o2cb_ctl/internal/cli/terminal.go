@@ -4,6 +4,7 @@ package cli
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -48,13 +49,10 @@ func (s Streams) AskText(ctx context.Context, question, suggestion string) (stri
 		question += " [" + suggestion + "]"
 	}
 	text, err := s.answer(ctx, question+": ")
-	switch {
-	case text != "":
-		return text, nil
-	case err != nil:
+	if text == "" && err != nil {
 		return "", err
 	}
-	return suggestion, nil
+	return cmp.Or(text, suggestion), nil
 }
 
 // IsTerminal reports whether a stream is a terminal, of whatever kind.

@@ -67,10 +67,10 @@ Exit status:
 			if asJSON {
 				return cli.PrintJSON(env.Std.Out, report)
 			}
-			unchanged, changed := outcome(report)
 			if report.LocalNode == "" {
-				unchanged, changed = "No cluster is online: nothing changed", "Cluster "+report.Cluster+" is offline"
+				return printOffline(env.Std.Out, report)
 			}
+			unchanged, changed := outcome(report)
 			return printReport(env.Std.Out, report, unchanged, changed)
 		},
 	}

@@ -261,11 +261,8 @@ func takeTurns(ctx context.Context, d *libo2dlm.Domain, resource string) error {
 			return err
 		}
 		ended := untilWanted(ctx, h)
-		if err := h.Release(); err != nil {
+		if err := h.Release(); err != nil || ended != nil {
 			return err
-		}
-		if ended != nil {
-			return nil
 		}
 	}
 }
