@@ -17,11 +17,7 @@ func Preview(ctx context.Context, o Options) ([]Eviction, error) {
 	if err := e.checkObstacles(ctx); err != nil {
 		return nil, err
 	}
-	found, err := e.find(ctx)
-	if err != nil {
-		return nil, err
-	}
-	captives, err := e.captives(ctx)
+	found, err := e.affected(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -33,7 +29,7 @@ func Preview(ctx context.Context, o Options) ([]Eviction, error) {
 	for _, s := range holding(slices.Clone(found)) {
 		all = append(all, eviction(Ask, s, o.Ladder.Ask))
 	}
-	for _, s := range append(found, captives...) {
+	for _, s := range found {
 		all = append(all, eviction(Terminate, s, o.Ladder.Terminate))
 	}
 	for _, v := range slices.Backward(users.Mounts) {

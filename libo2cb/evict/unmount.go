@@ -107,13 +107,17 @@ func (e *evicting) insideNow(ctx context.Context, m procfs.Mount) (found []user,
 	return e.identify(found), err
 }
 
-// captives returns the processes that must end before the volumes can be unmounted.
-func (e *evicting) captives(ctx context.Context) ([]user, error) {
+// affected returns the processes that use the cluster, and then those that must end before the
+// volumes can be unmounted.
+func (e *evicting) affected(ctx context.Context) ([]user, error) {
+	all, err := e.find(ctx)
+	if err != nil {
+		return nil, err
+	}
 	left, err := e.Users.Mounted(ctx)
 	if err != nil {
 		return nil, err
 	}
-	var all []user
 	for _, m := range left {
 		if !e.cannotUnmount(m) {
 			continue

@@ -16,15 +16,10 @@ import (
 
 // checkObstacles fails if something uses the cluster that Run does not end.
 func (e *evicting) checkObstacles(ctx context.Context) error {
-	found, err := e.find(ctx)
+	found, err := e.affected(ctx)
 	if err != nil {
 		return err
 	}
-	captives, err := e.captives(ctx)
-	if err != nil {
-		return err
-	}
-	found = append(found, captives...)
 	untouchable, err := e.untouchable(os.Getpid())
 	if err != nil {
 		return err
