@@ -52,10 +52,10 @@ Exit status:
 			var online bool
 			err := env.Std.PrintOrWatch(cmd.Context(), watch, asJSON, func(w io.Writer) error {
 				status, err := Status(cmd.Context(), env, !noPeers)
-				online = err == nil && status.Online
 				if err != nil {
 					return err
 				}
+				online = status.Online
 				return cli.Show(w, asJSON, status, printStatus)
 			})
 			if err == nil && !online {
