@@ -60,9 +60,22 @@ func readInTurn(device, region, purpose string) (*exec.Cmd, error) {
 	if err != nil || os.Geteuid() != 0 {
 		return cmd, err
 	}
-	if err := os.Mkdir(turnDir, 0o755); err != nil && !errors.Is(err, fs.ErrExist) {
+	if err := makePublic(turnDir); err != nil {
 		return nil, err
 	}
 	cmd.Args = append(cmd.Args, filepath.Join(turnDir, purpose+filepath.Base(region)))
 	return cmd, nil
+}
+
+// makePublic makes a directory if it is missing. All users can read it, whatever the umask: their
+// status looks for the journal there.
+func makePublic(dir string) error {
+	err := os.Mkdir(dir, 0o755)
+	if err == nil {
+		return os.Chmod(dir, 0o755)
+	}
+	if errors.Is(err, fs.ErrExist) {
+		return nil
+	}
+	return err
 }
