@@ -30,12 +30,9 @@ const HeartbeatControlUsage = `Usage: ocfs2_hb_ctl -S -d <device> <service>
        ocfs2_hb_ctl -h
 `
 
-// hbAction is what ocfs2_hb_ctl is asked to do: the last of the letters counts.
-type hbAction byte
-
 // heartbeatControl is one call of ocfs2_hb_ctl.
 type heartbeatControl struct {
-	action   hbAction
+	action   byte           // the letter of what to do; the last one takes precedence
 	target   libo2cb.Target // the device of -d, or the region of -u
 	priority int
 	service  string
@@ -63,7 +60,7 @@ func parseHeartbeatControl(args []string) (heartbeatControl, error) {
 		case "version":
 			c.action = 'V'
 		default:
-			c.action = hbAction(o.Name[0])
+			c.action = o.Name[0]
 		}
 	}
 	if c.action == 'h' || c.action == 'V' {

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/o2cb-go/o2cb/libo2cb"
+	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
@@ -133,15 +134,13 @@ func (o *o2cb) parse(args []string) (done bool, err error) {
 		return false, fmt.Errorf("no command given; see %s --help", o.program)
 	}
 	o.args = operands[1:]
+	var known []string
 	for _, verb := range Commands() {
 		if verb.Name == operands[0] {
 			o.verb = verb
 			o.say("Using config file '%s'", o.file())
 			return false, nil
 		}
-	}
-	var known []string
-	for _, verb := range Commands() {
 		known = append(known, verb.Name)
 	}
 	if says := cli.Meant(o.program, operands, known); strings.HasPrefix(says, "did you mean") {
@@ -197,6 +196,18 @@ func (o *o2cb) load() (*conf.File, error) {
 	return f, nil
 }
 
+// loadCluster returns a cluster that the configuration must have.
+func (o *o2cb) loadCluster(name string) (*cluster.Cluster, error) {
+	f, err := o.load()
+	if err != nil {
+		return nil, err
+	}
+	if c := f.Cluster(name); c != nil {
+		return c, nil
+	}
+	return nil, o.unknownCluster(name)
+}
+
 // edit changes the configuration, in one step and safe from other editors.
 func (o *o2cb) edit(ctx context.Context, change func(*conf.File) error) error {
 	if _, err := o.load(); err != nil {
@@ -213,8 +224,7 @@ func (o *o2cb) explain(err error) error {
 	}
 	switch {
 	case errors.Is(err, conf.ErrUnknownCluster):
-		f, _ := o.load()
-		return o.unknownCluster(f, o.args[0])
+		return o.unknownCluster(o.args[0])
 	case errors.Is(err, conf.ErrUnknownNode):
 		return fmt.Errorf("unknown node '%s'", e.Object)
 	case errors.Is(err, conf.ErrUnknownRegion):
@@ -230,13 +240,8 @@ func (o *o2cb) explain(err error) error {
 }
 
 // unknownCluster says that the file does not have a cluster, and which one was meant.
-func (o *o2cb) unknownCluster(f *conf.File, name string) error {
-	var known []string
-	if f != nil {
-		for _, c := range f.Clusters() {
-			known = append(known, c.Name)
-		}
-	}
+func (o *o2cb) unknownCluster(name string) error {
+	known, _ := o.Clusters()
 	if near := textfile.Nearest(name, known); near != "" {
 		return fmt.Errorf("unknown cluster '%s'; did you mean '%s'?", name, near)
 	}

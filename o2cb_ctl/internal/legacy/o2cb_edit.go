@@ -54,11 +54,14 @@ func (o *o2cb) removeCluster(ctx context.Context) error {
 	return o.change(ctx, func(f *conf.File) error { return f.RemoveCluster(name) }, "Removed cluster '%s'", name)
 }
 
-// newNode is what add-node is told of the node.
-type newNode struct{ ip, port, number string }
+// newNode has the options of add-node. Without --number, number is -1.
+type newNode struct {
+	ip           string
+	port, number int
+}
 
 func (o *o2cb) addNode(ctx context.Context) error {
-	var told newNode
+	given := newNode{port: cluster.DefaultPort, number: -1}
 	options, operands, err := getopt.Parse(o.args, "", map[string]bool{"ip": true, "port": true, "number": true})
 	if err != nil {
 		return fmt.Errorf("%w: %w", errO2CBUsage, err)
@@ -66,11 +69,11 @@ func (o *o2cb) addNode(ctx context.Context) error {
 	for _, each := range options {
 		switch each.Name {
 		case "ip":
-			told.ip = each.Value
+			given.ip = each.Value
 		case "port":
-			told.port, err = decimal("port", each.Value)
+			given.port, err = decimal("port", each.Value)
 		case "number":
-			told.number, err = decimal("node", each.Value)
+			given.number, err = decimal("node", each.Value)
 		}
 		if err != nil {
 			return err
@@ -86,15 +89,11 @@ func (o *o2cb) addNode(ctx context.Context) error {
 	if err := checkNewName(cluster.CheckNodeName(name)); err != nil {
 		return err
 	}
-	f, err := o.load()
-	if err != nil {
+	if _, err := o.loadCluster(of); err != nil {
 		return err
 	}
-	if f.Cluster(of) == nil {
-		return o.unknownCluster(f, of)
-	}
 	// Before the lock is taken: a name server may take its time.
-	address, err := told.address(ctx, name)
+	address, err := given.address(ctx, name)
 	if err != nil {
 		return err
 	}
@@ -102,33 +101,35 @@ func (o *o2cb) addNode(ctx context.Context) error {
 	var in *cluster.Cluster // as it is before
 	err = o.edit(ctx, func(f *conf.File) error {
 		if in = f.Cluster(of); in == nil {
-			return o.unknownCluster(f, of)
+			return o.unknownCluster(of)
 		}
 		var err error
-		if n, err = told.node(in, name, address); err != nil {
+		if n, err = given.node(in, name, address); err != nil {
 			return err
 		}
 		return f.AddNode(of, n)
 	})
-	if err == nil && told.number == "" {
+	if err != nil {
+		return err
+	}
+	if given.number < 0 {
 		warnOfZero(o.Std.Err, o.program, in, n)
 	}
-	if err == nil {
-		o.say("Added node '%s' in cluster '%s' having ip '%s', port '%d' and number '%d'", n.Name, of, n.Address, n.Port, n.Number)
-	}
-	return err
+	o.say("Added node '%s' in cluster '%s' having ip '%s', port '%d' and number '%d'", n.Name, of, n.Address, n.Port, n.Number)
+	return nil
 }
 
 // decimal refuses what the C program reads as something else than it looks like:
 // 010 as 8, 4294967299 as 3, -1 and nothing at all as a number of its own choice.
-func decimal(what, text string) (string, error) {
-	if n, err := strconv.ParseUint(text, 10, 31); err != nil || strconv.FormatUint(n, 10) != text {
-		return "", fmt.Errorf("%w: invalid %s number '%s': decimal digits without a leading 0", errO2CBUsage, what, text)
+func decimal(what, text string) (int, error) {
+	n, err := strconv.ParseUint(text, 10, 31)
+	if err != nil || strconv.FormatUint(n, 10) != text {
+		return 0, fmt.Errorf("%w: invalid %s number '%s': decimal digits without a leading 0", errO2CBUsage, what, text)
 	}
-	return text, nil
+	return int(n), nil
 }
 
-// address returns the address that is told, or the first one that the name has.
+// address returns the address of --ip, or the first one that the name has.
 func (t newNode) address(ctx context.Context, name string) (netip.Addr, error) {
 	if t.ip != "" {
 		address, err := netip.ParseAddr(t.ip)
@@ -158,26 +159,19 @@ func checkNewAddress(address netip.Addr) error {
 	return nil
 }
 
-// node fills in what is not told.
+// node checks the number of the node, or chooses one.
 func (t newNode) node(in *cluster.Cluster, name string, address netip.Addr) (cluster.Node, error) {
-	n := cluster.Node{Name: name, Address: address, Port: cluster.DefaultPort}
-	if t.number == "" {
-		number, free := in.FreeNumber()
-		if !free {
+	n := cluster.Node{Name: name, Address: address, Port: t.port, Number: t.number}
+	switch {
+	case n.Number < 0:
+		var free bool
+		if n.Number, free = in.FreeNumber(); !free {
 			return n, errors.New("cluster is full - No more nodes can be added to it")
 		}
-		n.Number = number
-	} else {
-		n.Number, _ = strconv.Atoi(t.number)
-		switch {
-		case n.Number > cluster.MaxNodeNumber:
-			return n, fmt.Errorf("nodenum should be >=0 and < %d but is %d", cluster.MaxNodes, n.Number)
-		case taken(in, n.Number):
-			return n, fmt.Errorf("choose another node number as '%d' is in use", n.Number)
-		}
-	}
-	if t.port != "" {
-		n.Port, _ = strconv.Atoi(t.port)
+	case n.Number > cluster.MaxNodeNumber:
+		return n, fmt.Errorf("nodenum should be >=0 and < %d but is %d", cluster.MaxNodes, n.Number)
+	case taken(in, n.Number):
+		return n, fmt.Errorf("choose another node number as '%d' is in use", n.Number)
 	}
 	return n, nil
 }

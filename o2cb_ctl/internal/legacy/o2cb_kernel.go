@@ -27,13 +27,9 @@ func (o *o2cb) checkStack(ctx context.Context) error {
 // described returns the argument, the name of a cluster, which the file must
 // describe and the selected stack be able to run.
 func (o *o2cb) described(ctx context.Context) (string, error) {
-	f, err := o.load()
-	if err != nil {
-		return "", err
-	}
 	name := o.args[0]
-	if f.Cluster(name) == nil {
-		return "", o.unknownCluster(f, name)
+	if _, err := o.loadCluster(name); err != nil {
+		return "", err
 	}
 	return name, o.checkStack(ctx)
 }
@@ -45,8 +41,7 @@ func (o *o2cb) registerCluster(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	report, err := o.Manager(true).Register(ctx, name)
-	return o.saySteps(report, err)
+	return o.saySteps(o.Manager(true).Register(ctx, name))
 }
 
 // unregisterCluster removes the kernel's cluster, whatever the file says.
@@ -56,8 +51,7 @@ func (o *o2cb) unregisterCluster(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	report, err := unregister(ctx, o.Manager(true), kernel)
-	return o.saySteps(report, err)
+	return o.saySteps(unregister(ctx, o.Manager(true), kernel))
 }
 
 // saySteps tells what was done, unless it failed.
@@ -141,16 +135,13 @@ func (o *o2cb) clusterStatus(ctx context.Context) error {
 		fmt.Fprintln(o.Std.Out, "offline")
 		return err
 	}
-	online := false
-	name := ""
-	if kernel != nil {
-		name = kernel.Name
-		online = clusterStatus(kernel) == statusOnline
+	if kernel == nil {
+		return o.printStatus("", false)
 	}
-	if len(o.args) > 0 && kernel != nil && o.args[0] != name {
-		name, online = o.args[0], false
+	if len(o.args) > 0 && o.args[0] != kernel.Name {
+		return o.printStatus(o.args[0], false)
 	}
-	return o.printStatus(name, online)
+	return o.printStatus(kernel.Name, clusterStatus(kernel) == statusOnline)
 }
 
 // printStatus prints the line that scripts look at, and turns the answer into

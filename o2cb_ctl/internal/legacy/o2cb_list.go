@@ -38,17 +38,12 @@ func (o *o2cb) listObjects(context.Context) error {
 	if err != nil {
 		return fmt.Errorf("%w: %w", errO2CBUsage, err)
 	}
-	o.args = operands
 	if len(operands) == 0 {
 		return errO2CBUsage
 	}
-	f, err := o.load()
+	c, err := o.loadCluster(operands[0])
 	if err != nil {
 		return err
-	}
-	c := f.Cluster(operands[0])
-	if c == nil {
-		return o.unknownCluster(f, operands[0])
 	}
 	region, node, whole := stanzaRegion, stanzaNode, stanzaCluster
 	if len(options) > 0 {
