@@ -10,9 +10,9 @@ import (
 	"os"
 	"syscall"
 
-	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
+	"github.com/o2cb-go/o2cb/libo2cb/plan"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 )
 
@@ -83,13 +83,18 @@ func (c *classic) loadWith(change func(*conf.File) error) (*conf.File, error) {
 	return f, change(f)
 }
 
-// kernelWith changes the kernel and the configuration, both or neither. install
-// makes the change in the kernel and calls what it is given before it ends.
-func (c *classic) kernelWith(ctx context.Context, f *conf.File, install func(*libo2cb.Manager, func() error) error) error {
+// kernelWith changes the kernel and the configuration, both or neither. install makes
+// the change in the kernel and calls save before it ends. If the kernel has changed,
+// kernelWith prints the object's name and what was done to it.
+func (c *classic) kernelWith(ctx context.Context, f *conf.File, name, done string, install func(save func() error) ([]plan.Step, error)) error {
 	if err := f.Findings().ErrPermissive(); err != nil {
 		return err
 	}
-	return install(c.Manager(true), func() error { return f.Save(ctx) })
+	steps, err := install(func() error { return f.Save(ctx) })
+	if len(steps) > 0 {
+		fmt.Fprintf(c.Std.Out, "%s %s %s\n", title(c.kind), name, done)
+	}
+	return err
 }
 
 // loadLikeC reads a file with the eyes of the C loader.

@@ -88,6 +88,11 @@ func (as attributes) listed() []string {
 	return names
 }
 
+// filter removes the objects that lack a value which is asked for.
+func (as attributes) filter(objects []object) []object {
+	return slices.DeleteFunc(objects, func(o object) bool { return !as.matches(o.describe(nil)) })
+}
+
 // matches reports whether a record has every value that is asked for.
 func (as attributes) matches(r record) bool {
 	for _, a := range as {

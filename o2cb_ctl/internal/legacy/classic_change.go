@@ -48,7 +48,7 @@ func (c *classic) changeClusters(ctx context.Context, objects []object) error {
 	}
 	if online != nil && !on { // under its old name
 		for _, o := range objects {
-			if err := c.switchCluster(ctx, o.cluster, false); err != nil {
+			if err := c.offline(ctx, o.cluster.Name); err != nil {
 				return err
 			}
 		}
@@ -58,7 +58,7 @@ func (c *classic) changeClusters(ctx context.Context, objects []object) error {
 			return err
 		}
 	}
-	if online == nil || !on {
+	if !on {
 		return nil
 	}
 	for _, o := range objects {
@@ -66,13 +66,12 @@ func (c *classic) changeClusters(ctx context.Context, objects []object) error {
 		if name != nil {
 			want.Name = name.value
 		}
-		err := c.switchCluster(ctx, &want, true)
+		err := c.online(ctx, &want)
 		if err != nil && name != nil {
 			back := c.edit(context.WithoutCancel(ctx), func(f *conf.File) error { return f.RenameCluster(want.Name, was) })
 			if back != nil {
 				err = fmt.Errorf("%w; then, while the old name was brought back: %w", err, back)
 			}
-			return err
 		}
 		if err != nil {
 			return err
@@ -118,23 +117,15 @@ func parseBool(a attribute) (bool, error) {
 	return false, refusalf(syscall.EINVAL, "invalid value for attribute %q: %q; say yes or no. Nothing was changed", a.name, a.value)
 }
 
-// switchCluster makes the kernel's cluster like the one of the file, or removes it.
-func (c *classic) switchCluster(ctx context.Context, want *cluster.Cluster, on bool) error {
+// offline removes the kernel's cluster if it has that name.
+func (c *classic) offline(ctx context.Context, name string) error {
 	m := c.Manager(true)
-	if !on {
-		kernel, err := m.Registered()
-		if err != nil || kernel == nil || kernel.Name != want.Name {
-			return err
-		}
-		_, err = unregister(ctx, m, kernel)
+	kernel, err := m.Registered()
+	if err != nil || kernel == nil || kernel.Name != name {
 		return err
 	}
-	report, err := m.Register(ctx, want.Name)
-	if err != nil {
-		return inKernel(err)
-	}
-	c.printAdded(want, report.Steps)
-	return nil
+	_, err = unregister(ctx, m, kernel)
+	return err
 }
 
 // unregister takes the kernel's cluster offline, but not while its global
@@ -147,10 +138,15 @@ func unregister(ctx context.Context, m *libo2cb.Manager, kernel *cluster.Cluster
 	return m.Offline(ctx, kernel.Name)
 }
 
-// printAdded says what is new in the kernel, in the order of the file.
-func (c *classic) printAdded(want *cluster.Cluster, steps []plan.Step) {
+// online makes the kernel's cluster like the one of the file. It prints what is new in
+// the kernel, in the order of the file.
+func (c *classic) online(ctx context.Context, want *cluster.Cluster) error {
+	report, err := c.Manager(true).Register(ctx, want.Name)
+	if err != nil {
+		return inKernel(err)
+	}
 	added := map[string]bool{}
-	for _, s := range steps {
+	for _, s := range report.Steps {
 		switch s.Kind {
 		case plan.CreateCluster:
 			fmt.Fprintf(c.Std.Out, "Cluster %s created\n", s.Cluster)
@@ -163,6 +159,7 @@ func (c *classic) printAdded(want *cluster.Cluster, steps []plan.Step) {
 			fmt.Fprintf(c.Std.Out, "Node %s added\n", n.Name)
 		}
 	}
+	return nil
 }
 
 // changeNodes sets attributes of nodes. The attribute cluster tells which nodes
@@ -194,18 +191,18 @@ func (c *classic) changeNodes(f *conf.File) error {
 
 // chooseNodes returns the nodes that are meant.
 func (c *classic) chooseNodes(f *conf.File, where attributes) ([]object, error) {
-	if len(c.objects) > 0 {
-		var nodes []object
-		for _, name := range c.objects {
-			o, err := c.one(f, name, where)
-			if err != nil {
-				return nil, err
-			}
-			nodes = append(nodes, o)
-		}
-		return nodes, nil
+	if len(c.objects) == 0 {
+		return where.filter(objectsOf(f, c.kind)), nil
 	}
-	return slices.DeleteFunc(objectsOf(f, c.kind), func(o object) bool { return !where.matches(o.describe(nil)) }), nil
+	var nodes []object
+	for _, name := range c.objects {
+		o, err := c.one(f, name, where)
+		if err != nil {
+			return nil, err
+		}
+		nodes = append(nodes, o)
+	}
+	return nodes, nil
 }
 
 // splitAttributes tells which attributes say where, and which are to be set; of

@@ -5,7 +5,6 @@ package legacy
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -59,13 +58,9 @@ func (c *classic) createClusters(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return c.kernelWith(ctx, f, func(m *libo2cb.Manager, save func() error) error {
-		steps, err := m.CreateCluster(ctx, c.objects[0], save)
-		if len(steps) > 0 {
-			fmt.Fprintf(c.Std.Out, "Cluster %s created\n", c.objects[0])
-		}
-		return inKernel(err)
-	})
+	return inKernel(c.kernelWith(ctx, f, c.objects[0], "created", func(save func() error) ([]plan.Step, error) {
+		return c.Manager(true).CreateCluster(ctx, c.objects[0], save)
+	}))
 }
 
 // inKernel gives a refused change of the kernel the status of the C program,
@@ -110,13 +105,10 @@ func (c *classic) createNode(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return warn(c.kernelWith(ctx, f, func(m *libo2cb.Manager, save func() error) error {
-		steps, err := m.AddNode(ctx, of, n, save)
-		if len(steps) > 0 {
-			fmt.Fprintf(c.Std.Out, "Node %s created\n", n.Name)
-		}
-		return inKernel(err)
-	}))
+	err = c.kernelWith(ctx, f, n.Name, "created", func(save func() error) ([]plan.Step, error) {
+		return c.Manager(true).AddNode(ctx, of, n, save)
+	})
+	return warn(inKernel(err))
 }
 
 // newNode reads the attributes of the new node, in the order of the C program.
@@ -248,11 +240,7 @@ func (c *classic) createRegions(ctx context.Context) error {
 	}
 	ctx, stop := cli.CatchSignals(ctx)
 	defer stop()
-	return c.kernelWith(ctx, f, func(m *libo2cb.Manager, save func() error) error {
-		steps, err := m.AddRegion(ctx, of, regions[0], save)
-		if len(steps) > 0 {
-			fmt.Fprintf(c.Std.Out, "Heartbeat region %s created\n", regions[0])
-		}
-		return inKernel(err)
-	})
+	return inKernel(c.kernelWith(ctx, f, regions[0], "created", func(save func() error) ([]plan.Step, error) {
+		return c.Manager(true).AddRegion(ctx, of, regions[0], save)
+	}))
 }

@@ -4,10 +4,8 @@ package legacy
 
 import (
 	"context"
-	"fmt"
 	"syscall"
 
-	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
 	"github.com/o2cb-go/o2cb/libo2cb/plan"
@@ -42,30 +40,21 @@ func (c *classic) deleteRunning(ctx context.Context) error {
 		return err
 	}
 	o := dropped[0]
-	return c.kernelWith(ctx, f, func(m *libo2cb.Manager, save func() error) error {
-		var steps []plan.Step
-		var err error
+	return c.kernelWith(ctx, f, o.name(), "deleted", func(save func() error) ([]plan.Step, error) {
+		m := c.Manager(true)
 		switch o.kind {
 		case cluster.KindNode:
-			steps, err = m.RemoveNode(ctx, o.cluster.Name, o.node.Name, save)
+			return m.RemoveNode(ctx, o.cluster.Name, o.node.Name, save)
 		case cluster.KindHeartbeat:
-			steps, err = m.RemoveRegion(ctx, o.cluster.Name, o.region.Name, save)
-		default:
-			steps, err = m.RemoveCluster(ctx, o.cluster.Name, save)
+			return m.RemoveRegion(ctx, o.cluster.Name, o.region.Name, save)
 		}
-		if len(steps) > 0 {
-			fmt.Fprintf(c.Std.Out, "%s %s deleted\n", title(o.kind), o.name())
-		}
-		return err
+		return m.RemoveCluster(ctx, o.cluster.Name, save)
 	})
 }
 
 // drop takes the objects out of a file and returns them.
 func (c *classic) drop(f *conf.File) ([]object, error) {
-	if err := c.guessKind(f); err != nil {
-		return nil, err
-	}
-	if err := c.attributes.check(c.kind); err != nil {
+	if err := c.checkKind(f); err != nil {
 		return nil, err
 	}
 	var dropped []object

@@ -17,10 +17,7 @@ func (c *classic) info() error {
 	if err != nil {
 		return err
 	}
-	if err := c.guessKind(f); err != nil {
-		return err
-	}
-	if err := c.attributes.check(c.kind); err != nil {
+	if err := c.checkKind(f); err != nil {
 		return err
 	}
 	kernel, err := c.Manager(true).Registered()

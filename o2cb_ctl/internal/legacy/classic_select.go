@@ -14,10 +14,7 @@ import (
 // or all of its type. Of names that mean nothing it returns the first as an
 // error, beside the objects before it.
 func (c *classic) choose(f *conf.File) ([]object, error) {
-	if err := c.guessKind(f); err != nil {
-		return nil, err
-	}
-	if err := c.attributes.check(c.kind); err != nil {
+	if err := c.checkKind(f); err != nil {
 		return nil, err
 	}
 	all := objectsOf(f, c.kind)
@@ -38,12 +35,7 @@ func (c *classic) choose(f *conf.File) ([]object, error) {
 // one returns the only object that a name means, with the attributes in where
 // to tell objects of one name apart.
 func (c *classic) one(f *conf.File, name string, where attributes) (object, error) {
-	var matching []object
-	for _, o := range called(objectsOf(f, c.kind), name) {
-		if where.matches(o.describe(nil)) {
-			matching = append(matching, o)
-		}
-	}
+	matching := where.filter(called(objectsOf(f, c.kind), name))
 	switch len(matching) {
 	case 0:
 		return object{}, refusalf(syscall.ENOENT, "%s %q does not exist", title(c.kind), name)
@@ -68,19 +60,19 @@ func (c *classic) loadAsked() (*conf.File, error) {
 	return c.load()
 }
 
-// guessKind takes the type from the first object when the command line has none:
-// a cluster's name, a node's name or number, or a region, in this order.
-func (c *classic) guessKind(f *conf.File) error {
-	if c.kind != "" {
-		return nil
-	}
+// checkKind refuses attributes that the type does not have. When the command line has no
+// type, it takes that from the first object: a cluster's name, a node's name or number, or
+// a region, in this order.
+func (c *classic) checkKind(f *conf.File) error {
 	for _, kind := range []cluster.Kind{cluster.KindCluster, cluster.KindNode, cluster.KindHeartbeat} {
-		if len(called(objectsOf(f, kind), c.objects[0])) > 0 {
+		if c.kind == "" && len(called(objectsOf(f, kind), c.objects[0])) > 0 {
 			c.kind = kind
-			return nil
 		}
 	}
-	return refusalf(syscall.ENOENT, "%s has no cluster, node or heartbeat region %q", c.file(), c.objects[0])
+	if c.kind == "" {
+		return refusalf(syscall.ENOENT, "%s has no cluster, node or heartbeat region %q", c.file(), c.objects[0])
+	}
+	return c.attributes.check(c.kind)
 }
 
 // objectsOf returns all objects of a kind in the order of the file.
