@@ -93,13 +93,13 @@ func (s *service) takeDown(by *lifecycle.Force) error {
 	if err != nil {
 		return err
 	}
-	domains, err := s.hasDomains()
+	before, err := s.Manager(true).Status(s.ctx)
 	if err != nil {
 		return err
 	}
 	switch {
 	case have == nil:
-		s.sayCleaned(domains)
+		s.sayCleaned(before)
 		return nil
 	case !s.concerns(have):
 		return nil
@@ -114,7 +114,7 @@ func (s *service) takeDown(by *lifecycle.Force) error {
 		s.say("Stopping O2CB cluster %s: Failed", have.Name)
 		return err
 	}
-	s.sayCleaned(domains)
+	s.sayCleaned(before)
 	if have.Mode() == cluster.GlobalHeartbeat && stopsRegions(done.Steps) {
 		s.say(`Stopping global heartbeat on cluster "%s": OK`, have.Name)
 	}
@@ -123,16 +123,10 @@ func (s *service) takeDown(by *lifecycle.Force) error {
 	return s.stopMonitor()
 }
 
-// hasDomains reports whether dlmfs is there, where lock domains are.
-func (s *service) hasDomains() (bool, error) {
-	status, err := s.Manager(true).Status(s.ctx)
-	return status.Stack.DLMFS != "", err
-}
-
 // sayCleaned prints the line about lock domains. There are none without a cluster;
-// the script says it whenever there could be.
-func (s *service) sayCleaned(domains bool) {
-	if domains {
+// the script prints it whenever dlmfs was mounted.
+func (s *service) sayCleaned(before libo2cb.Status) {
+	if before.Stack.DLMFS != "" {
 		s.say("Clean userdlm domains: OK")
 	}
 }

@@ -12,18 +12,6 @@ import (
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/lifecycle"
 )
 
-// preview prints the steps of an action that changes something. What would make the action
-// refuse is an error here too. Done is false for an action that only looks.
-func (s *service) preview(action string) (done bool, err error) {
-	switch action {
-	case "start", "enable", "online", "reload", "load":
-		return true, s.previewStart(action)
-	case "stop", "disable", "unload", "offline", "force-offline", "restart", "force-reload":
-		return true, s.previewStop(action)
-	}
-	return false, nil
-}
-
 func (s *service) previewStart(action string) error {
 	switch {
 	case action == "start" && !s.set.Enabled:

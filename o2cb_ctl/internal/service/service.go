@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -55,31 +56,37 @@ type service struct {
 	timing  cluster.Timing // what counts where the settings say nothing; zero for what the kernel has
 }
 
-// serviceActions returns what the init script can be told, in the order of its
-// usage, and what does it.
-func serviceActions() []struct {
+// action is something that the init script can be told to do.
+type action struct {
 	name string
 	do   func(*service) error
-} {
-	return []struct {
-		name string
-		do   func(*service) error
-	}{
-		{"start", (*service).start},
-		{"stop", (*service).stop},
-		{"restart", (*service).restart},
-		{"force-reload", (*service).restart},
-		{"reload", (*service).reload},
-		{"enable", (*service).enable},
-		{"disable", (*service).disable},
-		{"load", (*service).load},
-		{"unload", (*service).unload},
-		{"online", (*service).online},
-		{"offline", (*service).offline},
-		{"force-offline", (*service).forceOffline},
-		{"status", (*service).status},
-		{"online-status", (*service).onlineStatus},
-		{"is-enabled", (*service).isEnabled},
+	// preview prints the steps for --dry-run. What would make the action refuse is an error
+	// there too. It is nil for an action that only looks.
+	preview func(s *service, action string) error
+	// needsSettings is false for all that stops or only looks: what runs can be stopped,
+	// whatever a file has become since.
+	needsSettings bool
+}
+
+// serviceActions returns the actions in the order of the init script's usage.
+func serviceActions() []action {
+	start, stop := (*service).previewStart, (*service).previewStop
+	return []action{
+		{"start", (*service).start, start, true},
+		{"stop", (*service).stop, stop, false},
+		{"restart", (*service).restart, stop, true},
+		{"force-reload", (*service).restart, stop, true},
+		{"reload", (*service).reload, start, true},
+		{"enable", (*service).enable, start, true},
+		{"disable", (*service).disable, stop, true},
+		{"load", (*service).load, start, true},
+		{"unload", (*service).unload, stop, false},
+		{"online", (*service).online, start, true},
+		{"offline", (*service).offline, stop, false},
+		{"force-offline", (*service).forceOffline, stop, false},
+		{"status", (*service).status, nil, false},
+		{"online-status", (*service).onlineStatus, nil, false},
+		{"is-enabled", (*service).isEnabled, nil, false},
 	}
 }
 
@@ -139,11 +146,11 @@ Exit status:
 		Args:      cobra.RangeArgs(1, 2),
 		ValidArgs: serviceActionNames(),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			action := newServiceAction(cmd.Context(), env)
-			action.monitor = action.monitor && !noMonitor
-			action.wait = wait
-			action.dryRun = care.DryRun
-			return action.run(args[0], cli.Optional(args[1:]))
+			s := newServiceAction(cmd.Context(), env)
+			s.monitor = s.monitor && !noMonitor
+			s.wait = wait
+			s.dryRun = care.DryRun
+			return s.run(args[0], cli.Optional(args[1:]))
 		},
 	}
 	cmd.Flags().BoolVar(&noMonitor, "no-monitor", false, "do not start or stop o2hbmonitor")
@@ -153,41 +160,26 @@ Exit status:
 }
 
 // run does one action. A failure carries the exit status of an init script.
-func (s *service) run(action, clusterName string) error {
-	for _, a := range serviceActions() {
-		if a.name != action {
-			continue
-		}
-		if action == "is-enabled" {
-			return a.do(s)
-		}
-		err := s.read(clusterName)
-		if err != nil && !needsSettings(action) {
-			fmt.Fprintf(s.Std.Err, "o2cb_ctl: warning: %s continues without the settings: %s\n", action, cli.Visible(err.Error()))
-			s.set, s.named, s.cluster, err = &file.Settings{}, clusterName, clusterName, nil
-		}
-		looks := err == nil
-		if err == nil && s.dryRun {
-			var done bool
-			done, err = s.preview(action)
-			looks = err == nil && !done
-		}
-		if looks {
-			err = a.do(s)
-		}
-		return withServiceStatus(err)
+func (s *service) run(name, clusterName string) error {
+	i := slices.Index(serviceActionNames(), name)
+	if i < 0 {
+		return cli.BadUsage(fmt.Errorf("unknown action %q; one of %s", name, strings.Join(serviceActionNames(), ", ")))
 	}
-	return cli.BadUsage(fmt.Errorf("unknown action %q; one of %s", action, strings.Join(serviceActionNames(), ", ")))
-}
-
-// needsSettings reports whether an action depends on what the settings say. Nothing that
-// stops or only looks does: what runs can be stopped, whatever a file has become since.
-func needsSettings(action string) bool {
-	switch action {
-	case "stop", "unload", "offline", "force-offline", "status", "online-status":
-		return false
+	a := serviceActions()[i]
+	if name == "is-enabled" {
+		return a.do(s)
 	}
-	return true
+	if err := s.read(clusterName); err != nil {
+		if a.needsSettings {
+			return withServiceStatus(err)
+		}
+		fmt.Fprintf(s.Std.Err, "o2cb_ctl: warning: %s continues without the settings: %s\n", name, cli.Visible(err.Error()))
+		s.set, s.named, s.cluster = &file.Settings{}, clusterName, clusterName
+	}
+	if s.dryRun && a.preview != nil {
+		return withServiceStatus(a.preview(s, name))
+	}
+	return withServiceStatus(a.do(s))
 }
 
 // read reads the settings.
@@ -219,20 +211,15 @@ func (s *service) say(format string, args ...any) {
 
 // withServiceStatus gives a failure the exit status of an init script, unless it has one.
 func withServiceStatus(err error) error {
-	if err == nil || errors.As(err, new(cli.SilentError)) || errors.As(err, new(cli.StatusError)) {
-		return err
-	}
-	return cli.WithStatus(serviceStatus(err), err)
-}
-
-func serviceStatus(err error) int {
 	switch {
+	case err == nil, errors.As(err, new(cli.SilentError)), errors.As(err, new(cli.StatusError)):
+		return err
 	case os.Geteuid() != 0 && (errors.Is(err, unix.EACCES) || errors.Is(err, unix.EPERM)):
-		return servicePrivilege
+		return cli.WithStatus(servicePrivilege, err)
 	case isMisconfigured(err):
-		return serviceNotConfigured
+		return cli.WithStatus(serviceNotConfigured, err)
 	}
-	return serviceFailed
+	return cli.WithStatus(serviceFailed, err)
 }
 
 // isMisconfigured reports whether it is the files that have to be fixed.
