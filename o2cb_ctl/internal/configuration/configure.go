@@ -26,7 +26,7 @@ import (
 // newConfigure makes the verb configure. startBoot starts what the settings start at boot.
 func newConfigure(env *front.Env, startBoot func(context.Context, *front.Env) error) *cobra.Command {
 	c := configuration{Env: env, start: func(ctx context.Context) error { return startBoot(ctx, env) },
-		running: func(ctx context.Context) (libo2cb.Status, error) { return running(ctx, env) }}
+		running: func(ctx context.Context) (libo2cb.Status, error) { return env.Manager(false).Status(ctx) }}
 	cmd := &cobra.Command{
 		Use:   "configure",
 		Short: "Ask what starts at boot, and write the settings file",
@@ -152,16 +152,12 @@ func (c *configuration) run(ctx context.Context) error {
 		said = c.Std.Err
 	}
 	asked := !c.answered && c.answerFile == ""
-	answer := c.given
-	if asked && !c.care.DryRun {
-		if err := writable(path); err != nil { // before the questions, not after them
-			return err
-		}
-	}
+	var answers file.Answers
 	if asked {
-		answer = func(context.Context) (file.Answers, error) { return c.ask(said, path) }
+		answers, err = c.ask(said, path)
+	} else {
+		answers, err = c.given(ctx)
 	}
-	answers, err := answer(ctx)
 	if err != nil {
 		return err
 	}
@@ -193,6 +189,9 @@ func writable(path string) error {
 
 // ask holds the dialogue, unless no answer could fix what is wrong with the file.
 func (c *configuration) ask(said io.Writer, path string) (file.Answers, error) {
+	if err := writable(path); err != nil && !c.care.DryRun { // before the questions, not after them
+		return file.Answers{}, err
+	}
 	if err := file.Mendable(path, file.Asked()...); err != nil {
 		return file.Answers{}, front.Explain(c.Std.Err, err, true)
 	}

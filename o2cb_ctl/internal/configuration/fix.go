@@ -25,7 +25,7 @@ var errNotFixed = errors.New("nothing was changed; use --yes to write it without
 // spelled is a file whose text may be in another form than its plain one.
 type spelled struct {
 	name  string
-	look  func(name string, text []byte) (plain []byte, forms []string)
+	look  func(name string, text []byte) (plain []byte, findings []conf.Finding)
 	write func(context.Context, string) error
 }
 
@@ -67,24 +67,14 @@ func spelledFiles(env *front.Env, args []string) ([]spelled, error) {
 	return files, nil
 }
 
-func lookAtConfiguration(name string, text []byte) (plain []byte, forms []string) {
+func lookAtConfiguration(name string, text []byte) ([]byte, []conf.Finding) {
 	f, findings := conf.Parse(name, text)
-	for _, each := range findings {
-		if each.Code == conf.CodeForm {
-			forms = append(forms, fmt.Sprintf("%s: %s", each.Pos, each.Found))
-		}
-	}
-	return f.Plain(), forms
+	return f.Plain(), findings
 }
 
-func lookAtSettings(name string, text []byte) (plain []byte, forms []string) {
+func lookAtSettings(name string, text []byte) ([]byte, []conf.Finding) {
 	_, findings := file.Parse(name, text)
-	for _, each := range findings {
-		if each.Code == file.CodeForm {
-			forms = append(forms, fmt.Sprintf("%s:%d:%d: %s", each.File, each.Line, each.Column, each.Found))
-		}
-	}
-	return file.Plain(text), forms
+	return file.Plain(text), findings
 }
 
 // fixForm writes the plain form of one file.
@@ -93,13 +83,15 @@ func fixForm(ctx context.Context, env *front.Env, f spelled, yes bool) error {
 	if err != nil {
 		return fmt.Errorf("fix the form of a file: %w", err)
 	}
-	plain, forms := f.look(f.name, text)
+	plain, findings := f.look(f.name, text)
 	if bytes.Equal(text, plain) {
 		_, err := fmt.Fprintf(env.Std.Out, "%s: nothing to fix\n", f.name)
 		return err
 	}
-	for _, form := range forms {
-		fmt.Fprintln(env.Std.Out, form)
+	for _, each := range findings {
+		if each.Code == conf.CodeForm { // the settings have the same code
+			fmt.Fprintf(env.Std.Out, "%s: %s\n", each.Pos, each.Found)
+		}
 	}
 	decoded, _ := textfile.Decode(string(text)) // no terminal shows those differences
 	if _, err := env.Std.Out.Write(diff.Diff(f.name, []byte(decoded), f.name+" (fixed)", plain)); err != nil {

@@ -7,9 +7,7 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/o2cb-go/o2cb/libo2cb"
 	file "github.com/o2cb-go/o2cb/libo2cb/settings"
-	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/front"
 )
 
 // follow does what the settings ask for now that they are written, and reports whether
@@ -48,9 +46,4 @@ func (c *configuration) follow(ctx context.Context, said io.Writer, path string)
 		fmt.Fprintln(said, "The driver stays loaded: \"o2cb_ctl unload\" removes it")
 	}
 	return false, nil
-}
-
-// running returns what runs.
-func running(ctx context.Context, env *front.Env) (libo2cb.Status, error) {
-	return env.Manager(false).Status(ctx)
 }
