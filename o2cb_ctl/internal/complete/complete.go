@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -121,7 +122,6 @@ func Add(root *cobra.Command, env *front.Env) {
 		"lock":       {"mount": directories, "single-node": directories, "timeout": cobra.NoFileCompletions, "wait": cobra.NoFileCompletions, "conflict-exit-code": cobra.NoFileCompletions},
 		"lock-bench": {"mount": directories, "single-node": directories, "time": cobra.NoFileCompletions},
 		"export":     {"format": completeValue(env, words("json", "toml"))},
-		"import":     {"format": completeValue(env, words("json", "toml"))},
 		"configure": {
 			"cluster": completeValue(env, clusters), "node": completeValue(env, nodes),
 			"stack": completeValue(env, words("o2cb")), "fence-method": completeValue(env, words("reset", "panic")),
@@ -199,11 +199,5 @@ func completeValue(env *front.Env, from source) cobra.CompletionFunc {
 
 // startingWith returns the completions that begin with what was typed.
 func startingWith(prefix string, list []cobra.Completion) []cobra.Completion {
-	var fit []cobra.Completion
-	for _, c := range list {
-		if strings.HasPrefix(c, prefix) {
-			fit = append(fit, c)
-		}
-	}
-	return fit
+	return slices.DeleteFunc(slices.Clone(list), func(c cobra.Completion) bool { return !strings.HasPrefix(c, prefix) })
 }

@@ -44,7 +44,7 @@ func Historical(ctx context.Context, args []string, std cli.Streams) (served boo
 	case "ocfs2_hb_ctl":
 		from = t.heartbeatControl()
 	case "o2hbmonitor":
-		from = monitorOptions
+		from = words("-w\tpercentage", "-i\tstay in the foreground", "-v\tprint every region", "-V\tversion")
 	default:
 		if p, ok := programNamed(filepath.Base(args[0])); ok {
 			from = t.program(p)
@@ -109,20 +109,19 @@ func (t *typed) classic() source {
 			t.Config = o.Value
 		}
 	}
-	switch before := t.before(); letterBefore(before) {
+	switch letterBefore(t.before()) {
 	case "n":
 		return objects(operation, kind)
 	case "t":
 		return words("cluster", "node", "heartbeat")
 	case "a":
 		return attributeWords(kind, t.last)
-	default:
-		switch before {
-		case "--config", "--root":
-			return nil // a file, which the shell completes
-		case "--local-node":
-			return nodes
-		}
+	}
+	switch t.before() {
+	case "--config", "--root":
+		return nil // a file, which the shell completes
+	case "--local-node":
+		return nodes
 	}
 	return classicLetterWords(operation)
 }
@@ -252,11 +251,11 @@ func (t *typed) o2cbArguments(verb string, args []string) source {
 	}
 	switch verb {
 	case "remove-node":
-		return nodesOf(operands[0])
+		return inCluster(operands[0], nodes)
 	case "add-heartbeat":
 		return devices
 	case "remove-heartbeat":
-		return either(regionsOf(operands[0]), devices)
+		return either(inCluster(operands[0], regions), devices)
 	case "heartbeat-mode":
 		return words("local", "global")
 	}
@@ -275,9 +274,4 @@ func (t *typed) heartbeatControl() source {
 	}
 	return words("-S\tadd a user", "-K\tremove a user", "-I\tcount the users", "-P\tset the priority of the thread",
 		"-d\tdevice", "-u\tUUID", "-n\tpriority", "-h\tusage", "ocfs2\tthe service of a mount")
-}
-
-// monitorOptions are the options of o2hbmonitor.
-func monitorOptions(inventory) []cobra.Completion {
-	return []cobra.Completion{"-w\tpercentage", "-i\tstay in the foreground", "-v\tprint every region", "-V\tversion"}
 }

@@ -29,12 +29,12 @@ func Programs() []cli.Program {
 
 // programNamed returns one of them.
 func programNamed(name string) (cli.Program, bool) {
-	all := Programs()
-	i := slices.IndexFunc(all, func(p cli.Program) bool { return p.Name == name })
-	if i < 0 {
-		return cli.Program{}, false
+	for _, p := range Programs() {
+		if p.Name == name {
+			return p, true
+		}
 	}
-	return all[i], true
+	return cli.Program{}, false
 }
 
 // program completes what the forms and flags of a program describe.
@@ -118,23 +118,17 @@ func following(form, operands []string) []string {
 func operandSource(word, help string, operands []string, flags *pflag.FlagSet) source {
 	switch word {
 	case "GROUP":
-		return func(inventory) []cobra.Completion {
-			return inTime(func() []cobra.Completion { return groupNames(flags) })
-		}
+		return inTime(func() []cobra.Completion { return groupNames(flags) })
 	case "LEVEL":
 		group, _ := os.Hostname()
 		if len(operands) > 0 {
 			group = operands[len(operands)-1]
 		}
-		return func(inventory) []cobra.Completion {
-			return inTime(func() []cobra.Completion { return levels(flags, group) })
-		}
+		return inTime(func() []cobra.Completion { return levels(flags, group) })
 	case "NODE":
 		return nodes
 	case "DISK", "ID":
-		return func(inventory) []cobra.Completion {
-			return inTime(func() []cobra.Completion { return diskNames(flags, word == "ID") })
-		}
+		return inTime(func() []cobra.Completion { return diskNames(flags, word == "ID") })
 	}
 	if word == strings.ToUpper(word) {
 		return words()
@@ -146,10 +140,12 @@ func operandSource(word, help string, operands []string, flags *pflag.FlagSet) s
 	return words(verbs...)
 }
 
-// inTime returns what read returns, or nothing when a file server keeps it waiting.
-func inTime(read func() []cobra.Completion) []cobra.Completion {
-	list, _ := patience.Do(context.Background(), completionTime, context.DeadlineExceeded, func() ([]cobra.Completion, error) { return read(), nil })
-	return list
+// inTime offers what read returns, or nothing when a file server keeps it waiting.
+func inTime(read func() []cobra.Completion) source {
+	return func(inventory) []cobra.Completion {
+		list, _ := patience.Do(context.Background(), completionTime, context.DeadlineExceeded, func() ([]cobra.Completion, error) { return read(), nil })
+		return list
+	}
 }
 
 // valueOf returns the value of a flag that a program may not have.

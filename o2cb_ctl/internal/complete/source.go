@@ -80,9 +80,6 @@ func configured(ctx context.Context, env *front.Env) []*cluster.Cluster {
 	return f.Clusters()
 }
 
-// all returns the clusters of both, the file's first.
-func (inv inventory) all() []*cluster.Cluster { return slices.Concat(inv.file, inv.kernel) }
-
 // offer collects completions, each once and the first description of each.
 type offer struct {
 	seen map[string]bool
@@ -123,7 +120,7 @@ func clusters(inv inventory) []cobra.Completion {
 // nodes are the names of the nodes of all clusters.
 func nodes(inv inventory) []cobra.Completion {
 	var o offer
-	for _, c := range inv.all() {
+	for _, c := range slices.Concat(inv.file, inv.kernel) {
 		for _, n := range c.Nodes {
 			o.add(n.Name, fmt.Sprintf("node %d of cluster %s, %s", n.Number, c.Name, n.Address))
 		}
@@ -131,24 +128,14 @@ func nodes(inv inventory) []cobra.Completion {
 	return o.list
 }
 
-// nodesOf are those of the one cluster.
-func nodesOf(name string) source {
-	return func(inv inventory) []cobra.Completion {
-		return nodes(inv.only(name))
-	}
-}
-
-// regionsOf are the regions of the one cluster.
-func regionsOf(name string) source {
-	return func(inv inventory) []cobra.Completion {
-		return regions(inv.only(name))
-	}
-}
-
-// only returns what is known of one cluster.
-func (inv inventory) only(name string) inventory {
+// inCluster offers what a source has of one cluster.
+func inCluster(name string, from source) source {
 	other := func(c *cluster.Cluster) bool { return c.Name != name }
-	return inventory{root: inv.root, file: slices.DeleteFunc(slices.Clone(inv.file), other), kernel: slices.DeleteFunc(slices.Clone(inv.kernel), other)}
+	return func(inv inventory) []cobra.Completion {
+		inv.file = slices.DeleteFunc(slices.Clone(inv.file), other)
+		inv.kernel = slices.DeleteFunc(slices.Clone(inv.kernel), other)
+		return from(inv)
+	}
 }
 
 // lockNames returns the locks that this node knows, by domain. It has no context: it

@@ -28,9 +28,9 @@ func TestInventory(t *testing.T) {
 	}{
 		"clusters":        {clusters, "web live"},
 		"nodes":           {nodes, "alpha beta"},
-		"nodes of live":   {nodesOf("live"), ""},
+		"nodes of live":   {inCluster("live", nodes), ""},
 		"regions":         {regions, "R1 R3 R2"},
-		"regions of web":  {regionsOf("web"), "R1 R3 R2"},
+		"regions of web":  {inCluster("web", regions), "R1 R3 R2"},
 		"running regions": {runningRegions, "R1 /dev/sdb1 R3"},
 	} {
 		var names []string
