@@ -41,14 +41,7 @@ func (f *File) AddCluster(name string) error {
 		if f.clusterStanza(name) != nil {
 			return ErrClusterExists
 		}
-		return f.insert(nil, f.lastStanza(cluster.KindCluster), newStanza{
-			kind: cluster.KindCluster,
-			values: map[string]string{
-				cluster.AttributeName:          name,
-				cluster.AttributeHeartbeatMode: string(cluster.LocalHeartbeat),
-				cluster.AttributeNodeCount:     "0",
-			},
-		})
+		return f.insert(nil, f.lastStanza(cluster.KindCluster), stanzasOf(&cluster.Cluster{Name: name})[0])
 	})
 }
 
@@ -210,7 +203,7 @@ func (f *File) node(of, name string) (*stanza, error) {
 // clusterStanza returns the first stanza of a cluster, or nil.
 func (f *File) clusterStanza(name string) *stanza {
 	for _, s := range f.tree.stanzas {
-		if value, there := f.tree.attributeValue(s, cluster.AttributeName); s.kind == string(cluster.KindCluster) && there && value == name {
+		if f.tree.has(s, cluster.KindCluster, cluster.AttributeName, name) {
 			return s
 		}
 	}
@@ -221,7 +214,7 @@ func (f *File) clusterStanza(name string) *stanza {
 func (f *File) membersOf(of string) []*stanza {
 	var members []*stanza
 	for _, s := range f.tree.stanzas {
-		if f.tree.member(s, cluster.KindNode, of) || f.tree.member(s, cluster.KindHeartbeat, of) {
+		if f.tree.has(s, cluster.KindNode, cluster.AttributeCluster, of) || f.tree.has(s, cluster.KindHeartbeat, cluster.AttributeCluster, of) {
 			members = append(members, s)
 		}
 	}
@@ -231,7 +224,7 @@ func (f *File) membersOf(of string) []*stanza {
 // memberStanza returns the first stanza of a cluster's member with that value, or nil.
 func (f *File) memberStanza(kind cluster.Kind, of, attribute, value string) *stanza {
 	for _, s := range f.membersOf(of) {
-		if v, there := f.tree.attributeValue(s, attribute); s.kind == string(kind) && there && v == value {
+		if f.tree.has(s, kind, attribute, value) {
 			return s
 		}
 	}
@@ -258,7 +251,7 @@ func (f *File) correctNodeCount(of string) error {
 		}
 	}
 	s := f.clusterStanza(of)
-	if text, there := f.tree.attributeValue(s, cluster.AttributeNodeCount); there && text == strconv.Itoa(nodes) {
+	if f.tree.has(s, cluster.KindCluster, cluster.AttributeNodeCount, strconv.Itoa(nodes)) {
 		return nil
 	}
 	return f.set("", f.setting(s, cluster.AttributeNodeCount, strconv.Itoa(nodes)))

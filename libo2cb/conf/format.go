@@ -3,6 +3,7 @@
 package conf
 
 import (
+	"cmp"
 	"errors"
 	"math"
 	"reflect"
@@ -174,10 +175,7 @@ func (w *formatter) canonicalOrder() []*stanza {
 	slices.SortStableFunc(sorted, func(a, b *stanza) int {
 		groupA, ofA := order(a)
 		groupB, ofB := order(b)
-		if groupA != groupB {
-			return groupA - groupB
-		}
-		return ofA - ofB
+		return cmp.Or(groupA-groupB, ofA-ofB)
 	})
 	return sorted
 }

@@ -164,10 +164,8 @@ func (f *File) lastLine() int {
 
 // bodyEnd returns where the text ends for readers.
 func (f *File) bodyEnd() int {
-	if nul := strings.IndexByte(f.tree.text, 0); nul >= 0 {
-		return nul
-	}
-	return len(f.tree.text)
+	body, _, _ := strings.Cut(f.tree.text, "\x00")
+	return len(body)
 }
 
 // gapAbove returns the blank lines that separate a stanza from what stands above

@@ -32,18 +32,18 @@ func model(name string, t *tree) ([]*cluster.Cluster, Findings) {
 	m := &modeller{tree: t, name: name, adopted: map[*stanza]bool{}, members: map[string]map[string][]*stanza{
 		string(cluster.KindNode): {}, string(cluster.KindHeartbeat): {},
 	}}
-	heads := m.clusterStanzas()
-	m.collectMembers(heads)
-	m.placeStrays(heads)
+	heads, names := m.clusterStanzas()
+	m.collectMembers(names)
+	m.placeStrays(heads, names)
 	for _, s := range heads {
 		m.cluster(s)
 	}
 	return m.clusters, m.findings
 }
 
-// clusterStanzas returns the cluster stanzas that count, and checks the spelling of all stanzas.
-func (m *modeller) clusterStanzas() []*stanza {
-	var heads []*stanza
+// clusterStanzas returns the cluster stanzas that count, and the names of those that have
+// one. It checks the spelling of all stanzas.
+func (m *modeller) clusterStanzas() (heads []*stanza, names []string) {
 	first := map[string]int{}
 	for _, s := range m.stanzas {
 		m.checkSpelling(s)
@@ -62,17 +62,18 @@ func (m *modeller) clusterStanzas() []*stanza {
 		}
 		if there {
 			first[name] = m.lines[m.attribute(s, cluster.AttributeName)].number
+			names = append(names, name)
 		}
 		heads = append(heads, s)
 	}
-	return heads
+	return heads, names
 }
 
 // checkSpelling finds stanzas and attributes that nothing reads.
 func (m *modeller) checkSpelling(s *stanza) {
 	known := attributeNames(s.kind)
 	if known == nil {
-		m.add(m.headPos(s), cluster.Violation{
+		m.add(m.wordPos(s.head), cluster.Violation{
 			Code: CodeUnknownStanza, Severity: cluster.SeverityWarning,
 			Found:    fmt.Sprintf("unknown stanza %q, which is ignored", textfile.Excerpt(s.kind)),
 			Expected: "cluster, node or heartbeat",
@@ -114,12 +115,10 @@ func mendSpelling(word string, known []string) string {
 }
 
 // collectMembers finds the cluster of every node and heartbeat stanza.
-func (m *modeller) collectMembers(heads []*stanza) {
+func (m *modeller) collectMembers(names []string) {
 	known := map[string]bool{}
-	for _, s := range heads {
-		if name, there := m.attributeValue(s, cluster.AttributeName); there {
-			known[name] = true
-		}
+	for _, name := range names {
+		known[name] = true
 	}
 	for _, s := range m.stanzas {
 		of, isMember := m.members[s.kind]
@@ -309,5 +308,5 @@ func (r *clusterReader) subjectPos(subject cluster.Subject) Pos {
 	if at := r.attribute(s, subject.Attribute); at >= 0 {
 		return r.valuePos(at)
 	}
-	return r.headPos(s)
+	return r.wordPos(s.head)
 }

@@ -41,7 +41,7 @@ func (m *modeller) missing(s *stanza, attribute string, permissible bool) {
 			}
 		}
 	}
-	m.add(m.headPos(s), cluster.Violation{
+	m.add(m.wordPos(s.head), cluster.Violation{
 		Code: CodeMissingAttribute, Severity: cluster.SeverityError, Permissible: permissible,
 		Found:    fmt.Sprintf("a %s without %s", s.kind, attribute),
 		Expected: "each of " + strings.Join(required(s.kind), ", "),
@@ -57,8 +57,6 @@ func required(kind string) []string {
 func (m *modeller) add(at Pos, v cluster.Violation) {
 	m.findings = append(m.findings, v.At(at.File, at.Line, at.Column))
 }
-
-func (m *modeller) headPos(s *stanza) Pos { return m.wordPos(s.head) }
 
 func (m *modeller) wordPos(i int) Pos { return m.offsetPos(i, m.lines[i].wordStart) }
 

@@ -4,6 +4,7 @@ package conf
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
@@ -91,17 +92,11 @@ func (p *plain) rewrite() {
 
 // save returns the text in which comments stand above what they were behind.
 func (p *plain) save() string {
-	var out strings.Builder
-	for i, line := range p.lines {
-		if comment, there := p.comments[i]; there {
-			out.WriteString(comment + "\n")
-		}
-		out.WriteString(line)
-		if i < len(p.lines)-1 {
-			out.WriteByte('\n')
-		}
+	lines := slices.Clone(p.lines)
+	for i, comment := range p.comments {
+		lines[i] = comment + "\n" + lines[i]
 	}
-	return out.String()
+	return strings.Join(lines, "\n")
 }
 
 func (p *plain) warnings() Findings {

@@ -22,7 +22,7 @@ func (f *File) Put(c *cluster.Cluster) error {
 		}
 		have = &cluster.Cluster{Name: c.Name, HeartbeatMode: cluster.LocalHeartbeat}
 	}
-	have = &cluster.Cluster{Name: have.Name, HeartbeatMode: have.HeartbeatMode, Nodes: slices.Clone(have.Nodes), Regions: slices.Clone(have.Regions)}
+	// Each edit parses the text into new clusters, so have stays as it is.
 	if have.Mode() != c.Mode() {
 		if err := f.SetHeartbeatMode(c.Name, c.Mode()); err != nil {
 			return err
@@ -77,17 +77,10 @@ func (f *File) putNodes(have, want *cluster.Cluster) error {
 
 // putNode sets what differs of one node.
 func (f *File) putNode(of string, was, n cluster.Node) error {
-	for _, a := range []struct {
-		name    string
-		differs bool
-		value   string
-	}{
-		{cluster.AttributeNumber, was.Number != n.Number, strconv.Itoa(n.Number)},
-		{cluster.AttributeAddress, was.Address != n.Address, n.Address.String()},
-		{cluster.AttributePort, was.Port != n.Port, strconv.Itoa(n.Port)},
-	} {
-		if a.differs {
-			if err := f.SetNodeAttribute(of, n.Name, a.name, a.value); err != nil {
+	old, now := nodeStanza(of, was).values, nodeStanza(of, n).values
+	for _, name := range []string{cluster.AttributeNumber, cluster.AttributeAddress, cluster.AttributePort} {
+		if now[name] != old[name] {
+			if err := f.SetNodeAttribute(of, n.Name, name, now[name]); err != nil {
 				return err
 			}
 		}

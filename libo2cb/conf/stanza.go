@@ -133,10 +133,10 @@ func (t *tree) attributeValue(s *stanza, name string) (string, bool) {
 	return "", false
 }
 
-// member reports whether a stanza is of the kind and belongs to the cluster.
-func (t *tree) member(s *stanza, kind cluster.Kind, of string) bool {
-	name, there := t.attributeValue(s, cluster.AttributeCluster)
-	return s.kind == string(kind) && there && name == of
+// has reports whether a stanza is of the kind and gives an attribute that value.
+func (t *tree) has(s *stanza, kind cluster.Kind, attribute, value string) bool {
+	v, there := t.attributeValue(s, attribute)
+	return s.kind == string(kind) && there && v == value
 }
 
 // attributeNames returns the attributes that a kind of stanza can have, in the

@@ -18,15 +18,9 @@ import (
 // strays of the same name.
 
 // placeStrays reports the strays, and adds them to the clusters that were probably meant.
-func (m *modeller) placeStrays(heads []*stanza) {
+func (m *modeller) placeStrays(heads []*stanza, names []string) {
 	if len(m.strays) == 0 {
 		return
-	}
-	var names []string
-	for _, s := range heads {
-		if name, there := m.attributeValue(s, cluster.AttributeName); there {
-			names = append(names, name)
-		}
 	}
 	if len(names) == 1 && m.countsNodes(heads[0]) && m.memberless(names[0]) && m.allOfOne() {
 		m.misnamed(names[0])
