@@ -61,7 +61,7 @@ func (a Answers) Changes() []Change {
 		switch to := each.to.(type) {
 		case **bool:
 			if answered = *to != nil; answered {
-				value = boolean(**to)
+				value = strconv.FormatBool(**to)
 			}
 		case **string:
 			if answered = *to != nil; answered && (each.variable != BootCluster || **to != NoCluster) {

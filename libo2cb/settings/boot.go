@@ -20,18 +20,16 @@ func StartsAtBoot(path string) (bool, error) {
 		return false, &Error{Op: "read", Path: path, Err: err}
 	}
 	if len(text) <= MaxSize {
-		text = []byte(linesAbout(Enabled, path, string(text)))
+		text = []byte(linesAbout(Enabled, string(text)))
 	}
 	s, findings = Parse(path, text)
 	return s.Enabled, findings.ErrPermissive()
 }
 
 // linesAbout returns a text whose other lines are empty, so that numbers of lines stay.
-func linesAbout(variable, name, text string) string {
-	if plain, forms := toPlain(name, text); len(forms) > 0 {
-		text = plain
-	}
-	lines := strings.Split(text, "\n")
+func linesAbout(variable, text string) string {
+	plain, _ := toPlain("", text)
+	lines := strings.Split(plain, "\n")
 	for i, line := range lines {
 		if !strings.Contains(line, variable) {
 			lines[i] = ""

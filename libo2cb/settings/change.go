@@ -136,12 +136,15 @@ func (r *reader) place(variable string, lines []string) int {
 // quote writes a value as one word in the manner of another: bare, in single or in
 // double quotes, whichever the value allows.
 func quote(value, like string) (string, error) {
+	if strings.ContainsFunc(value, func(r rune) bool { return r < ' ' || r == 0x7f }) {
+		return "", errUnwritable
+	}
 	styles := []string{"", "'", `"`}
 	if like != "" && strings.Contains(`'"`, like[:1]) {
 		styles = slices.Insert(styles, 0, like[:1])
 	}
 	for _, mark := range styles {
-		if !fits(value, mark) {
+		if mark == "" && !bareWord().MatchString(value) {
 			continue
 		}
 		word := mark + value + mark
@@ -157,17 +160,3 @@ func quote(value, like string) (string, error) {
 
 // bareWord is what means itself to every shell.
 var bareWord = lazy.Regexp(`^[A-Za-z0-9_@%+=:,./-]*$`)
-
-// fits reports whether a value means itself between marks, or without.
-func fits(value, mark string) bool {
-	if strings.ContainsFunc(value, func(r rune) bool { return r < ' ' || r == 0x7f }) {
-		return false
-	}
-	switch mark {
-	case "'":
-		return !strings.Contains(value, "'")
-	case `"`:
-		return !strings.ContainsAny(value, "\"$\\`")
-	}
-	return bareWord().MatchString(value)
-}

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"io/fs"
 	"slices"
+	"strconv"
 
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
@@ -57,7 +58,6 @@ func Edit(ctx context.Context, path string, changes ...Change) (Edited, error) {
 	if err != nil {
 		return Edited{Path: target}, err
 	}
-	done.Path = target
 	return done, nil
 }
 
@@ -77,7 +77,6 @@ func Preview(path string, changes ...Change) (Edited, error) {
 		return Edited{Path: target}, err
 	}
 	_, done, err := editSnapshot(was, changes)
-	done.Path = target
 	return done, err
 }
 
@@ -88,13 +87,13 @@ func editSnapshot(was textfile.Snapshot, changes []Change) (after string, done E
 		text = Template()
 	}
 	after, done.Changed, done.Findings, err = edit(was.Path, text, changes)
-	done.Created = !was.There
+	done.Path, done.Created = was.Path, !was.There
 	return after, done, err
 }
 
 // EnableBoot sets O2CB_ENABLED in the settings file at path, as Edit does.
 func EnableBoot(ctx context.Context, path string, enabled bool) (Edited, error) {
-	return Edit(ctx, path, Change{Variable: Enabled, Value: boolean(enabled)})
+	return Edit(ctx, path, Change{Variable: Enabled, Value: strconv.FormatBool(enabled)})
 }
 
 // Mendable returns an *InvalidError with the errors of the file at path that no change
@@ -123,13 +122,6 @@ func Mendable(path string, variables ...string) error {
 // exampleValues may stand in any file.
 const exampleValues = "O2CB_ENABLED=true\nO2CB_STACK=o2cb\nO2CB_BOOTCLUSTER=web\nO2CB_NODE=alpha\nO2CB_FENCE_METHOD=reset\n" +
 	"O2CB_HEARTBEAT_THRESHOLD=31\nO2CB_IDLE_TIMEOUT_MS=30000\nO2CB_KEEPALIVE_DELAY_MS=2000\nO2CB_RECONNECT_DELAY_MS=2000\n"
-
-func boolean(b bool) string {
-	if b {
-		return "true"
-	}
-	return "false"
-}
 
 // edit returns the text with the changes, and the warnings about it.
 func edit(name, text string, changes []Change) (string, []Changed, Findings, error) {

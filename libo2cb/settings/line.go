@@ -12,6 +12,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/internal/lazy"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/tree"
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
 
@@ -36,7 +37,7 @@ type reader struct {
 func Parse(name string, text []byte) (*Settings, Findings) {
 	r := &reader{file: name}
 	if len(text) > MaxSize {
-		r.add(1, 1, fault(CodeFileTooLarge, fmt.Sprintf("a file of more than %d bytes", MaxSize),
+		r.add(1, 1, tree.Fault(CodeFileTooLarge, fmt.Sprintf("a file of more than %d bytes", MaxSize),
 			"a settings file", "check that this is the right file"))
 		return &Settings{}, r.findings
 	}
@@ -85,12 +86,12 @@ var (
 // line reads one line.
 func (r *reader) line(number int, line string) {
 	if i := strings.IndexByte(line, '\r'); i >= 0 {
-		r.add(number, i+1, fault(CodeCR, "a carriage return, which the shell takes for a part of the value",
+		r.add(number, i+1, tree.Fault(CodeCR, "a carriage return, which the shell takes for a part of the value",
 			"a plain value", "remove it"))
 		return
 	}
 	if i := strings.IndexByte(line, 0); i >= 0 {
-		r.add(number, i+1, fault(CodeNUL, "a NUL byte", "text", "remove it"))
+		r.add(number, i+1, tree.Fault(CodeNUL, "a NUL byte", "text", "remove it"))
 		return
 	}
 	if blankLine().MatchString(line) {
@@ -140,7 +141,7 @@ func (r *reader) noAssignment(number int, line string) {
 	if name, _, found := strings.Cut(text, "="); found && isName(strings.TrimRight(name, " \t")) {
 		fix = fmt.Sprintf("write %s=VALUE, without spaces around the =", strings.TrimRight(name, " \t"))
 	}
-	r.add(number, len(line)-len(text)+1, fault(CodeNoAssignment, fmt.Sprintf("%q", textfile.Excerpt(text)), "NAME=VALUE", fix))
+	r.add(number, len(line)-len(text)+1, tree.Fault(CodeNoAssignment, fmt.Sprintf("%q", textfile.Excerpt(text)), "NAME=VALUE", fix))
 }
 
 // isPlain reports whether a word can be typed after the sign as it is.
@@ -158,23 +159,19 @@ func refuse(name, raw string) cluster.Violation {
 	name = textfile.Excerpt(name)
 	open := singleQuoted().ReplaceAllString(raw, "")
 	if command := substitution().FindString(open); command != "" {
-		return fault(CodeCommandSubstitution, fmt.Sprintf("%s has %q, which the shell would run", name, textfile.Excerpt(command)),
+		return tree.Fault(CodeCommandSubstitution, fmt.Sprintf("%s has %q, which the shell would run", name, textfile.Excerpt(command)),
 			"a value: the file is read, and never run", "write what the command prints")
 	}
 	if variable := expansion().FindString(open); variable != "" {
-		return fault(CodeExpansion, fmt.Sprintf("%s has %q, which the shell would expand", name, textfile.Excerpt(variable)),
+		return tree.Fault(CodeExpansion, fmt.Sprintf("%s has %q, which the shell would expand", name, textfile.Excerpt(variable)),
 			"a value: the file is read, and never run", "write what it stands for, or put the value in single quotes if the $ is meant")
 	}
 	return shellSyntax(name, raw)
 }
 
 func shellSyntax(name, raw string) cluster.Violation {
-	return fault(CodeShellSyntax, fmt.Sprintf("%s has %q, which is not a plain value", textfile.Excerpt(name), textfile.Excerpt(raw)),
+	return tree.Fault(CodeShellSyntax, fmt.Sprintf("%s has %q, which is not a plain value", textfile.Excerpt(name), textfile.Excerpt(raw)),
 		"one assignment on a line, its value a word or a text in one pair of quotes", "write one word, or a text in one pair of quotes")
-}
-
-func fault(code cluster.Code, found, expected, fix string) cluster.Violation {
-	return cluster.Violation{Code: code, Severity: cluster.SeverityError, Found: found, Expected: expected, Mend: fix}
 }
 
 func (r *reader) add(line, column int, v cluster.Violation) {

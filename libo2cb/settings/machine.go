@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
@@ -67,7 +68,7 @@ func (s *Settings) against(other *Settings) (assignments []string) {
 func (s *Settings) value(variable string) string {
 	switch variable {
 	case Enabled:
-		return boolean(s.Enabled)
+		return strconv.FormatBool(s.Enabled)
 	case Stack:
 		return cmp.Or(s.Stack, usualStack)
 	case BootCluster:

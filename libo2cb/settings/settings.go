@@ -66,8 +66,7 @@ type Error struct {
 // Error returns operation, path and cause in one line.
 func (e *Error) Error() string {
 	cause := e.Err
-	var of *fs.PathError
-	if errors.As(e.Err, &of) {
+	if of, is := errors.AsType[*fs.PathError](e.Err); is {
 		cause = of.Err
 	}
 	return fmt.Sprintf("%s settings %s: %v", e.Op, e.Path, cause)

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/tree"
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
 
@@ -125,7 +126,7 @@ func isDecimal(text string) bool {
 // number reads a number; 0 when there is none that the kernel takes.
 func (r *reader) number(a assignment, s cluster.Setting) int {
 	if !isDecimal(a.value) {
-		r.report(a, fault(CodeNumberSyntax, fmt.Sprintf("%s is %q, which is not a decimal number", a.name, textfile.Excerpt(a.value)),
+		r.report(a, tree.Fault(CodeNumberSyntax, fmt.Sprintf("%s is %q, which is not a decimal number", a.name, textfile.Excerpt(a.value)),
 			"decimal digits without a leading zero", "write the number in decimal digits"))
 		return 0
 	}
@@ -152,7 +153,7 @@ func checkStack(label string) []cluster.Violation {
 	if len(label) == stackLabelLength && strings.TrimFunc(label, isPart) == "" {
 		return nil
 	}
-	return []cluster.Violation{fault(CodeStack, fmt.Sprintf("%s is %q", Stack, textfile.Excerpt(label)), "a label of four letters or digits", "write o2cb")}
+	return []cluster.Violation{tree.Fault(CodeStack, fmt.Sprintf("%s is %q", Stack, textfile.Excerpt(label)), "a label of four letters or digits", "write o2cb")}
 }
 
 // unknown reports a variable that looks as if it were one of ours.
