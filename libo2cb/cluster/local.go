@@ -75,24 +75,17 @@ func (c *Cluster) LocalNode(hostname string) (*Node, error) {
 	return nil, &LocalNodeError{Cluster: c.Name, Hostname: hostname, Nodes: matching, Err: ErrTwoLocalNodes}
 }
 
+// matchesHost compares as strncasecmp(3) does in the C locale: only ASCII has cases.
 func matchesHost(node, hostname string) bool {
-	if node == "" || len(hostname) < len(node) || !equalFoldASCII(hostname[:len(node)], node) {
+	if node == "" || len(hostname) < len(node) {
 		return false
 	}
-	return len(hostname) == len(node) || hostname[len(node)] == '.'
-}
-
-// equalFoldASCII compares as strcasecmp(3) does in the C locale.
-func equalFoldASCII(a, b string) bool {
-	if len(a) != len(b) {
-		return false
-	}
-	for i := range len(a) {
-		if lower(a[i]) != lower(b[i]) {
+	for i := range len(node) {
+		if lower(node[i]) != lower(hostname[i]) {
 			return false
 		}
 	}
-	return true
+	return len(hostname) == len(node) || hostname[len(node)] == '.'
 }
 
 func lower(c byte) byte {

@@ -80,7 +80,7 @@ func (o *opened) replace(text string) error {
 		return &Error{Op: "replace", Path: o.Path, Err: err}
 	}
 	if err := syncDirectory(filepath.Dir(o.Path)); err != nil {
-		return &Error{Op: "write", Path: o.Path, Err: errUnsynced(err)}
+		return &Error{Op: "write", Path: o.Path, Err: fmt.Errorf("the new text is in place, but may not survive a power cut: %w", err)}
 	}
 	return nil
 }
@@ -158,9 +158,4 @@ func syncDirectory(path string) error {
 		return err
 	}
 	return dir.Close()
-}
-
-// errUnsynced explains a failure after the rename.
-func errUnsynced(err error) error {
-	return fmt.Errorf("the new text is in place, but may not survive a power cut: %w", err)
 }
