@@ -3,7 +3,6 @@
 package volume
 
 import (
-	"encoding/binary"
 	"hash/crc32"
 	"math/bits"
 )
@@ -20,11 +19,11 @@ func verifyCheck(block []byte, at int) bool {
 	clear(field) // the check is computed over the block with a zeroed check
 	defer copy(field, stored[:])
 
-	crc := binary.LittleEndian.Uint32(stored[checkCRC:])
+	crc := u32(stored[:], checkCRC)
 	if metaCRC(block) == crc {
 		return true
 	}
-	fix := hamming(block) ^ uint32(binary.LittleEndian.Uint16(stored[checkECC:]))
+	fix := hamming(block) ^ uint32(u16(stored[:], checkECC))
 	flipCodeBit(block, fix)
 	return metaCRC(block) == crc
 }

@@ -28,12 +28,7 @@ func Open(path string) (*Volume, error) {
 		return nil, err
 	}
 	defer d.Close()
-	v, err := Read(d, d.sectorSize)
-	if err != nil {
-		return nil, withPath(err, path)
-	}
-	v.Device = path
-	return v, nil
+	return d.volume()
 }
 
 // Device is a block device or an image file opened for reading past the page
@@ -55,7 +50,7 @@ func OpenDevice(path string) (*Device, error) {
 	if err != nil {
 		return nil, &Error{Op: opOpen, Path: path, Block: NoBlock, Err: err}
 	}
-	sectorSize, direct, err := prepare(fd)
+	sectorSize, direct, err := prepare(fd, false)
 	if err != nil {
 		unix.Close(fd)
 		return nil, &Error{Op: opOpen, Path: path, Block: NoBlock, Err: err}
@@ -75,11 +70,16 @@ func ReadFile(f *os.File) (*Volume, error) {
 	if err != nil {
 		return nil, err
 	}
+	return d.volume()
+}
+
+// volume reads the volume on the device.
+func (d *Device) volume() (*Volume, error) {
 	v, err := Read(d, d.sectorSize)
 	if err != nil {
-		return nil, withPath(err, f.Name())
+		return nil, withPath(err, d.file.Name())
 	}
-	v.Device = f.Name()
+	v.Device = d.file.Name()
 	return v, nil
 }
 
@@ -95,7 +95,7 @@ func FileDevice(f *os.File) (*Device, error) {
 	}
 	d := &Device{file: f}
 	var failed error
-	if err := raw.Control(func(fd uintptr) { d.sectorSize, d.direct, failed = examine(int(fd)) }); err != nil {
+	if err := raw.Control(func(fd uintptr) { d.sectorSize, d.direct, failed = prepare(int(fd), true) }); err != nil {
 		return fail(err)
 	}
 	if failed != nil {
@@ -104,8 +104,9 @@ func FileDevice(f *os.File) (*Device, error) {
 	return d, nil
 }
 
-// prepare finds out what has been opened, and switches a block device to O_DIRECT.
-func prepare(fd int) (sector int, direct bool, err error) {
+// prepare finds out what has been opened, and switches a block device to O_DIRECT. With
+// needDirect, a block device that can only be read through the page cache is EINVAL.
+func prepare(fd int, needDirect bool) (sector int, direct bool, err error) {
 	sector, block, err := sectorSize(fd)
 	if err != nil || !block {
 		return sector, false, err
@@ -115,20 +116,10 @@ func prepare(fd int) (sector int, direct bool, err error) {
 	}
 	// F_SETFL keeps the descriptor, so that no other device can slip under the path.
 	_, err = unix.FcntlInt(uintptr(fd), unix.F_SETFL, unix.O_DIRECT)
+	if err != nil && needDirect {
+		return 0, false, unix.EINVAL
+	}
 	return sector, err == nil, nil
-}
-
-// examine is prepare for a descriptor that must not be read through the page cache.
-func examine(fd int) (sector int, direct bool, err error) {
-	sector, direct, err = prepare(fd)
-	if err != nil || direct {
-		return sector, direct, err
-	}
-	_, block, err := sectorSize(fd)
-	if err == nil && block {
-		err = unix.EINVAL
-	}
-	return sector, false, err
 }
 
 // sectorSize returns the logical sector size and whether fd is a block device.

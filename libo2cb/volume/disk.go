@@ -37,16 +37,12 @@ func (d *disk) read(n uint64, what string) ([]byte, error) {
 //
 // ocfs2_validate_inode_block in fs/ocfs2/inode.c.
 func (d *disk) readInode(n uint64, what string) ([]byte, error) {
-	op := "read " + what
-	inode, err := d.read(n, what)
+	inode, err := d.readVerified(n, what, inodeHead)
 	if err != nil {
 		return nil, err
 	}
-	if err := d.verify(inode, n, op, inodeHead); err != nil {
-		return nil, err
-	}
 	if u32(inode, inodeFlags)&inodeValid == 0 {
-		return nil, corrupt(op, n, "inode is not in use (flags %#x)", u32(inode, inodeFlags))
+		return nil, corrupt("read "+what, n, "inode is not in use (flags %#x)", u32(inode, inodeFlags))
 	}
 	return inode, nil
 }
@@ -62,21 +58,26 @@ var (
 	extentHead = head{"extent block", extentSignature, extentCheck, extentBlock, extentFSGeneration}
 )
 
-// verify finds out whether a block is one of that kind, of this volume, and whole.
-func (d *disk) verify(block []byte, n uint64, op string, h head) error {
+// readVerified returns block n if it is one of that kind, of this volume, and whole.
+func (d *disk) readVerified(n uint64, what string, h head) ([]byte, error) {
+	op := "read " + what
+	block, err := d.read(n, what)
+	if err != nil {
+		return nil, err
+	}
 	if d.metaECC && !verifyCheck(block, h.check) {
-		return corrupt(op, n, "block checksum does not match")
+		return nil, corrupt(op, n, "block checksum does not match")
 	}
 	if got := string(block[:len(h.signature)]); got != h.signature {
-		return corrupt(op, n, "signature %q instead of %q", got, h.signature)
+		return nil, corrupt(op, n, "signature %q instead of %q", got, h.signature)
 	}
 	if got := u64(block, h.block); got != n {
-		return corrupt(op, n, "%s says it is block %d", h.kind, got)
+		return nil, corrupt(op, n, "%s says it is block %d", h.kind, got)
 	}
 	if got := u32(block, h.generation); got != d.generation {
-		return corrupt(op, n, "generation %#x instead of the volume's %#x", got, d.generation)
+		return nil, corrupt(op, n, "generation %#x instead of the volume's %#x", got, d.generation)
 	}
-	return nil
+	return block, nil
 }
 
 // readFull fills p from offset; a device that ends too early gives io.ErrUnexpectedEOF.

@@ -50,8 +50,6 @@ type Error struct {
 // NoBlock is the Block of an Error that concerns no single block.
 const NoBlock = -1
 
-var _ error = (*Error)(nil)
-
 // Error returns one line: operation, device, block, what was found, cause.
 func (e *Error) Error() string {
 	s := "volume: " + e.Op

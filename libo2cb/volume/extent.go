@@ -58,15 +58,11 @@ func (d *disk) walk(node []byte, at int, n uint64, depth int, what string, budge
 //
 // ocfs2_validate_extent_block in fs/ocfs2/alloc.c.
 func (d *disk) descend(n uint64, depth int, what string, budget *int) ([]extent, error) {
-	op := "read " + what
 	if *budget--; *budget < 0 {
-		return nil, corrupt(op, n, "extent tree of more than %d blocks", maxExtentBlocks)
+		return nil, corrupt("read "+what, n, "extent tree of more than %d blocks", maxExtentBlocks)
 	}
-	block, err := d.read(n, what)
+	block, err := d.readVerified(n, what, extentHead)
 	if err != nil {
-		return nil, err
-	}
-	if err := d.verify(block, n, op, extentHead); err != nil {
 		return nil, err
 	}
 	return d.walk(block, extentList, n, depth, what, budget)

@@ -57,23 +57,24 @@ func (s *scan) find(ctx context.Context, uuid string) (*Volume, error) {
 }
 
 func (s *scan) findAll(ctx context.Context, uuids []string) ([]*Volume, error) {
-	m, err := s.list()
+	q, err := s.run(ctx, uuids)
 	if err != nil {
-		return nil, err
-	}
-	q := newLookup(m, uuids)
-	if err := s.run(ctx, q); err != nil {
 		return nil, err
 	}
 	return q.finish()
 }
 
 // run reads devices until all have answered, or long enough.
-func (s *scan) run(ctx context.Context, q *lookup) error {
+func (s *scan) run(ctx context.Context, uuids []string) (*lookup, error) {
+	m, err := s.list()
+	if err != nil {
+		return nil, err
+	}
+	q := newLookup(m, uuids)
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	devices := q.machine.readable()
-	results := s.start(ctx, q.machine, devices)
+	devices := m.readable()
+	results := s.start(ctx, m, devices)
 	limit := time.NewTimer(Patience)
 	defer limit.Stop()
 	settling := false
@@ -91,12 +92,12 @@ func (s *scan) run(ctx context.Context, q *lookup) error {
 				limit.Reset(findSettle)
 			}
 		case <-limit.C:
-			return nil
+			return q, nil
 		case <-ctx.Done():
-			return interrupted(ctx)
+			return nil, &Error{Op: "scan block devices", Block: NoBlock, Err: ctx.Err()}
 		}
 	}
-	return nil
+	return q, nil
 }
 
 // lookup is a search for volumes, with what is known so far.

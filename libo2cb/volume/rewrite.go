@@ -3,7 +3,6 @@
 package volume
 
 import (
-	"io"
 	"os"
 
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
@@ -22,10 +21,7 @@ func Rewrite(f *os.File, a cluster.Area, number int) error {
 	}
 	block := aligned(a.BlockBytes, a.BlockBytes)
 	at := int64(a.StartBlock+uint64(number)) * int64(a.BlockBytes)
-	if n, err := f.ReadAt(block, at); n < len(block) {
-		if err == io.EOF {
-			err = io.ErrUnexpectedEOF
-		}
+	if err := readFull(f, block, at); err != nil {
 		return fail("read", err)
 	}
 	if _, err := f.WriteAt(block, at); err != nil {

@@ -63,19 +63,15 @@ type probe struct {
 }
 
 func (s *scan) survey(ctx context.Context) (*Survey, error) {
-	m, err := s.list()
+	q, err := s.run(ctx, nil)
 	if err != nil {
 		return nil, err
 	}
-	q := newLookup(m, nil)
-	if err := s.run(ctx, q); err != nil {
-		return nil, err
-	}
 	survey := &Survey{}
-	for _, d := range m.readable() {
+	for _, d := range q.machine.readable() {
 		p := q.read(d)
 		if p.volume != nil {
-			p = usable(m, p, q.read)
+			p = usable(q.machine, p, q.read)
 		}
 		if p.volume != nil && p.device == d && !q.mirrors(d) {
 			survey.Volumes = append(survey.Volumes, p.volume)
@@ -148,10 +144,6 @@ func (s *scan) start(ctx context.Context, m *machine, devices []*blockDevice) <-
 		}
 	}()
 	return results
-}
-
-func interrupted(ctx context.Context) error {
-	return &Error{Op: "scan block devices", Block: NoBlock, Err: ctx.Err()}
 }
 
 // read reads one device. Neither another file system nor an empty drive is an error.

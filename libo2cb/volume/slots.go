@@ -3,6 +3,7 @@
 package volume
 
 import (
+	"bytes"
 	"fmt"
 	"hash/crc32"
 	"io"
@@ -59,28 +60,19 @@ func ReadSlots(r io.ReaderAt, a cluster.Area) ([]Slot, error) {
 	var slots []Slot
 	for i := range a.Blocks {
 		block := area[i*a.BlockBytes:][:a.BlockBytes]
-		if s, written := parseSlot(block); written {
-			s.Number = i
-			slots = append(slots, s)
+		if len(bytes.TrimLeft(block, "\x00")) == 0 {
+			continue // never written, although its checksum is valid
 		}
+		slots = append(slots, Slot{
+			Number:     i,
+			Node:       int(block[slotNode]),
+			Sequence:   u64(block, slotSequence),
+			Generation: u64(block, slotGeneration),
+			DeadTime:   time.Duration(u32(block, slotDeadMillis)) * time.Millisecond,
+			Valid:      slotCRC(block) == u32(block, slotChecksum),
+		})
 	}
 	return slots, nil
-}
-
-// parseSlot reads one block; written is false when it holds only zeros, whose
-// checksum is valid.
-func parseSlot(block []byte) (s Slot, written bool) {
-	for _, b := range block {
-		written = written || b != 0
-	}
-	s = Slot{
-		Node:       int(block[slotNode]),
-		Sequence:   u64(block, slotSequence),
-		Generation: u64(block, slotGeneration),
-		DeadTime:   time.Duration(u32(block, slotDeadMillis)) * time.Millisecond,
-		Valid:      slotCRC(block) == u32(block, slotChecksum),
-	}
-	return s, written
 }
 
 // slotCRC is the checksum of a heartbeat block: the kernel's crc32_le(0, block)

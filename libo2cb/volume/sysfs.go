@@ -211,11 +211,9 @@ func (m *machine) path(d *blockDevice) (string, error) {
 // search walks dev for a node with the number of d.
 func (m *machine) search(dev string, d *blockDevice) (string, error) {
 	var found string
-	err := filepath.WalkDir(dev, func(path string, entry fs.DirEntry, err error) error {
-		switch {
-		case err != nil:
-			return nil // an unreadable corner of /dev hides nothing that can be opened
-		case entry.IsDir():
+	// The walk cannot fail: an unreadable corner of /dev hides nothing that can be opened.
+	_ = filepath.WalkDir(dev, func(path string, entry fs.DirEntry, err error) error {
+		if err != nil || entry.IsDir() {
 			return nil
 		}
 		if rdev, err := m.stat(path); err == nil && rdev == d.number {
@@ -224,11 +222,8 @@ func (m *machine) search(dev string, d *blockDevice) (string, error) {
 		}
 		return nil
 	})
-	if err == nil && found == "" {
-		err = unix.ENOENT
-	}
-	if err != nil {
-		return "", &Error{Op: "find a node for", Path: d.name, Block: NoBlock, Found: "none below " + dev, Err: err}
+	if found == "" {
+		return "", &Error{Op: "find a node for", Path: d.name, Block: NoBlock, Found: "none below " + dev, Err: unix.ENOENT}
 	}
 	return found, nil
 }
