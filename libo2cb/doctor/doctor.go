@@ -5,11 +5,10 @@ package doctor
 import (
 	"cmp"
 	"context"
-	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 
+	"github.com/o2cb-go/o2cb/internal/smallfile"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 )
@@ -95,9 +94,14 @@ func (e *examination) path(rel string) string { return filepath.Join(e.root, rel
 
 // text returns a small file of the kernel without its newline, empty when it cannot be read.
 func (e *examination) text(rel string) string {
-	text, err := os.ReadFile(e.path(rel))
-	if err != nil {
-		return ""
+	text, _ := smallfile.Read(e.path(rel))
+	return text
+}
+
+// orOK returns the results of a check or, without any, one that says what is in order.
+func orOK(results []Result, check, found string) []Result {
+	if len(results) == 0 {
+		return []Result{{check, OK, found, ""}}
 	}
-	return strings.TrimSpace(string(text))
+	return results
 }

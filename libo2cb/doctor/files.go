@@ -88,8 +88,5 @@ func (e *examination) settings(context.Context) []Result {
 	if disabled && why.Code == settings.CodeDisabled {
 		results = append(results, Result{check, Warning, "the cluster does not start at boot: " + why.Found, why.Mend})
 	}
-	if len(results) == 0 {
-		results = []Result{{check, OK, "the cluster starts at boot", ""}}
-	}
-	return results
+	return orOK(results, check, "the cluster starts at boot")
 }

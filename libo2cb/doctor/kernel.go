@@ -42,10 +42,7 @@ func (e *examination) kernel(context.Context) []Result {
 	for _, f := range faults {
 		results = append(results, Result{check, Warning, f.Effect, f.Advice})
 	}
-	if len(results) == 0 {
-		results = []Result{{check, OK, "it has the drivers, and no known fault that concerns this cluster", ""}}
-	}
-	return results
+	return orOK(results, check, "it has the drivers, and no known fault that concerns this cluster")
 }
 
 // driver returns why the kernel's driver for the stack cannot be loaded; nothing when it is
@@ -90,10 +87,7 @@ func (e *examination) afterPanic(context.Context) []Result {
 		results = append(results, Result{check, Warning, "after a kernel oops this machine may keep sending heartbeats while it holds locks that other nodes are waiting for",
 			"kernel.panic_on_oops = 1 in a file of /etc/sysctl.d"})
 	}
-	if len(results) == 0 {
-		results = []Result{{check, OK, "a node whose kernel fails restarts", ""}}
-	}
-	return results
+	return orOK(results, check, "a node whose kernel fails restarts")
 }
 
 // lastWords asks whether the kernel can keep its last messages, which say why a node was reset. A

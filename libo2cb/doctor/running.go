@@ -31,10 +31,7 @@ func (e *examination) running(context.Context) []Result {
 		results = append(results, Result{check, Warning, fmt.Sprintf("%s was set to %s by hand, and is %s after the next start", u.Setting, u.Value, u.Next),
 			u.Variable + "=" + u.Value + " in the settings file"})
 	}
-	if len(results) == 0 {
-		results = []Result{{check, OK, c.Name + " is online, as the files say", ""}}
-	}
-	return results
+	return orOK(results, check, c.Name+" is online, as the files say")
 }
 
 // heartbeat asks whether the nodes beat where they should.
@@ -44,15 +41,10 @@ func (e *examination) heartbeat(context.Context) []Result {
 	if c == nil || !e.status.Online {
 		return nil
 	}
-	results := regions(c)
-	switch {
-	case len(results) > 0:
-	case len(c.Regions) == 0:
-		results = []Result{{check, OK, "none runs yet: the first mount starts one", ""}}
-	default:
-		results = []Result{{check, OK, fmt.Sprintf("%d running", len(c.Regions)), ""}}
+	if len(c.Regions) == 0 {
+		return []Result{{check, OK, "none runs yet: the first mount starts one", ""}}
 	}
-	return results
+	return orOK(regions(c), check, fmt.Sprintf("%d running", len(c.Regions)))
 }
 
 // nodes asks whether the other nodes run the same configuration.

@@ -31,10 +31,7 @@ func (e *examination) storage(context.Context) []Result {
 				fmt.Sprintf("%s, or O2CB_HEARTBEAT_THRESHOLD=%d in the settings of all nodes", l.fix, threshold(l.seconds))})
 		}
 	}
-	if len(results) == 0 {
-		results = []Result{{check, OK, fmt.Sprintf("a disk may be silent for %d s", c.Timing.DeadTimeS), ""}}
-	}
-	return results
+	return orOK(results, check, fmt.Sprintf("a disk may be silent for %d s", c.Timing.DeadTimeS))
 }
 
 // threshold returns the smallest dead_threshold with which a node lives longer without its disk:
