@@ -52,9 +52,13 @@ func (s *service) online() error {
 	}
 	if s.cluster == "" {
 		s.say("Cluster not known")
-		return cli.WithStatus(serviceNotConfigured, fmt.Errorf("name a cluster: o2cb_ctl service online CLUSTER, or put O2CB_BOOTCLUSTER into %s (o2cb_ctl configure)", s.from))
+		return s.errNoCluster()
 	}
 	return s.register()
+}
+
+func (s *service) errNoCluster() error {
+	return cli.WithStatus(serviceNotConfigured, fmt.Errorf("name a cluster: o2cb_ctl service online CLUSTER, or put O2CB_BOOTCLUSTER into %s (o2cb_ctl configure)", s.from))
 }
 
 // restart takes the cluster that runs offline and brings it back, whether or not a boot
@@ -96,6 +100,14 @@ func (s *service) checkReturn(name string) error {
 
 // reload brings what differs from the files into the running cluster.
 func (s *service) reload() error {
+	if err := s.chooseRunning(); err != nil {
+		return err
+	}
+	return s.register()
+}
+
+// chooseRunning makes the kernel's cluster the one to reload.
+func (s *service) chooseRunning() error {
 	have, err := s.Manager(true).Registered()
 	if err != nil {
 		return err
@@ -104,7 +116,7 @@ func (s *service) reload() error {
 		return cli.WithStatus(serviceNotRunning, errors.New("no cluster is online: there is nothing to reload; o2cb_ctl service start"))
 	}
 	s.cluster = have.Name
-	return s.register()
+	return nil
 }
 
 // register puts the cluster into the kernel and says so in the lines of the script.

@@ -18,6 +18,12 @@ func (s *service) previewStart(action string) error {
 		return s.start() // which starts nothing, and says why
 	case action == "enable" && !s.set.Enabled:
 		s.say("%s=true in %s", file.Enabled, s.from)
+	case action == "online" && s.cluster == "":
+		return s.errNoCluster()
+	case action == "reload":
+		if err := s.chooseRunning(); err != nil {
+			return err
+		}
 	}
 	if action == "load" || s.cluster == "" {
 		actions, err := s.DryRun(false).Load(s.ctx)

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/o2cb-go/o2cb/internal/fixture"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/front"
@@ -48,6 +49,19 @@ func TestAwaitDisks(t *testing.T) {
 		}
 		if waited := strings.Count(said.String(), "waiting up to"); waited != min(1, len(test.answer)-1) {
 			t.Errorf("%s: said %q", test.name, said.String())
+		}
+	}
+}
+
+// TestDryRunRefuses: without a cluster, a dry run fails with the status of the action.
+func TestDryRunRefuses(t *testing.T) {
+	for action, want := range map[string]int{"reload": serviceNotRunning, "online": serviceNotConfigured} {
+		var said bytes.Buffer
+		s := newServiceAction(t.Context(), &front.Env{Std: cli.Streams{Out: &said, Err: &said}, Root: fixture.Lay(t, fixture.Machine(), nil)})
+		s.dryRun = true
+		err := s.run(action, "")
+		if e, _ := errors.AsType[cli.StatusError](err); e.Status != want {
+			t.Errorf("%s: status %d (%v), want %d; it printed %q", action, e.Status, err, want, said.String())
 		}
 	}
 }
