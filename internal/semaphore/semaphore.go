@@ -116,6 +116,9 @@ func Own(ctx context.Context, key int32, count int) (id int, foreign *ForeignErr
 			return 0, nil, foreign
 		}
 	}
+	if foreign == nil {
+		return 0, nil, errors.New("another process makes and removes the set each time")
+	}
 	foreign.Err = errors.New("it is made again each time")
 	return 0, nil, foreign
 }
