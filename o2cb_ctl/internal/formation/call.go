@@ -52,8 +52,8 @@ func (c *call) start(args []string, do func() (int, error)) int {
 }
 
 // newCall returns a call of a program with the flags that all of this package have.
-func newCall(std cli.Streams, name, about, does string) call {
-	c := call{Program: cli.NewProgram(std, name, about, cli.Form{Help: does})}
+func newCall(std cli.Streams, name, about, does string) *call {
+	c := &call{Program: cli.NewProgram(std, name, about, cli.Form{Help: does})}
 	c.client.Notice = func(text string) { cli.Refuse(std.Err, name, text, 0) }
 	c.Flags.StringVar(&c.ssh, "ssh", "ssh", "`COMMAND` how to reach the other nodes")
 	return c

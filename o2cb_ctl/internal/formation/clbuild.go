@@ -16,7 +16,7 @@ import (
 
 // builder is one call of clbuild.
 type builder struct {
-	call
+	*call
 	verbose, undo, print, take bool
 	imported                   string
 }

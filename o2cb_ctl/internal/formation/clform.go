@@ -19,7 +19,7 @@ import (
 
 // form is one call of clform.
 type form struct {
-	call
+	*call
 	noapps, all bool
 	timeout     time.Duration
 }

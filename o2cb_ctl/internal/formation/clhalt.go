@@ -19,7 +19,7 @@ import (
 
 // halter is one call of clhalt.
 type halter struct {
-	call
+	*call
 	all bool
 }
 
