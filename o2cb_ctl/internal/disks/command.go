@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/o2cb-go/o2cb/init/clnbd"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
@@ -81,6 +82,9 @@ func (c *call) do(ctx context.Context, verb string, operands []string) (int, err
 
 // each starts or stops lines of the configuration, without an ID all of the kind.
 func (c *call) each(ctx context.Context, start bool, kind clnbd.Kind, ids []string) (int, error) {
+	if slices.Contains(ids, "") { // the supervisor would take it for all
+		return 0, cli.BadUsage(errors.New("an empty name"))
+	}
 	if len(ids) == 0 {
 		ids = []string{""}
 	}

@@ -59,3 +59,13 @@ func TestStart(t *testing.T) {
 		}
 	}
 }
+
+// TestEmptyID: a variable that a script has not set does not mean all disks.
+func TestEmptyID(t *testing.T) {
+	for _, args := range [][]string{{"detach", "--force", ""}, {"detach", "data", ""}, {"stop", "server", ""}, {"attach", ""}} {
+		var out bytes.Buffer
+		if status := Run(t.Context(), append([]string{"--dir", t.TempDir()}, args...), cli.Streams{Out: &out, Err: &out}); status != cli.StatusUsage {
+			t.Errorf("clnbd %q: status %d, %s", args, status, &out)
+		}
+	}
+}
