@@ -80,11 +80,6 @@ func (c *call) late(group string, err error) error {
 
 // target returns the group and the level of the operands, if any.
 func (c *call) target() (group, level string, err error) {
-	for _, arg := range c.args {
-		if arg == "" {
-			return "", "", cli.BadUsage(errors.New("an empty name"))
-		}
-	}
 	switch len(c.args) {
 	case 0:
 		return "", "", nil

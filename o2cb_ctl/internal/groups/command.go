@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/o2cb-go/o2cb/init/clinit"
@@ -66,6 +67,8 @@ func (c *call) run(ctx context.Context, worded bool) (int, error) {
 		return c.shutdown(ctx)
 	case verb == "check":
 		return c.check(ctx, c.args[1:])
+	case slices.Contains(c.args, ""):
+		return 0, cli.BadUsage(errors.New("an empty name"))
 	case clusterVerbs[verb] != (clusterVerb{}):
 		return c.cluster(ctx, verb)
 	case verb == "end" && len(c.args) == 1:

@@ -97,3 +97,14 @@ own:a:restart,status,run:respawn:exec sleep 1000
 		starts(c.started)
 	}
 }
+
+// TestEmptyNode: a variable that a script has not set does not mean this node, or any node.
+func TestEmptyNode(t *testing.T) {
+	dir := t.TempDir()
+	for _, args := range [][]string{{"drain", ""}, {"undrain", ""}, {"move", "web", ""}} {
+		var out strings.Builder
+		if status := Run(t.Context(), append([]string{"-c", filepath.Join(dir, "cltab"), "--dir", dir}, args...), cli.Streams{Out: &out, Err: &out}); status != cli.StatusUsage {
+			t.Errorf("clinit %q: status %d, %s", args, status, &out)
+		}
+	}
+}
