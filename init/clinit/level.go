@@ -18,6 +18,12 @@ import (
 // serviceWords are what people type to service managers. None of them means a stop.
 var serviceWords = []string{"restart", "status", "start", "reload", "force-reload", "try-restart"}
 
+// The verbs of clinit come first on its command line. After a group, or misspelt, they are read as a level.
+var (
+	groupVerbs = []string{"move", "freeze", "thaw", "clear"}
+	otherVerbs = []string{"check", "drain", "undrain", "help", "version"}
+)
+
 // checkLevel returns what to tell somebody who asks a group for a level that none of its lines
 // has. An error is that another word was meant, and nothing is to happen.
 func checkLevel(name string, lines []cltab.Line, level string) (notice string, err error) {
@@ -26,9 +32,14 @@ func checkLevel(name string, lines []cltab.Line, level string) (notice string, e
 		return "", nil
 	}
 	has := fmt.Sprintf("no line of group %s has the level %s; it has %s", name, textfile.Quote(level), strings.Join(levels, ", "))
-	if near := textfile.Nearest(level, append(slices.Clone(levels), serviceWords...)); near != "" {
-		if slices.Contains(levels, near) {
+	if near := textfile.Nearest(level, slices.Concat(levels, serviceWords, groupVerbs, otherVerbs)); near != "" {
+		switch {
+		case slices.Contains(levels, near):
 			return "", fmt.Errorf("%s. Did you mean clinit %s %s?", has, name, near)
+		case slices.Contains(groupVerbs, near):
+			return "", fmt.Errorf("%s. Did you mean clinit %s %s?", has, near, name)
+		case slices.Contains(otherVerbs, near):
+			return "", fmt.Errorf("%s. Did you mean clinit %s?", has, near)
 		}
 		return "", fmt.Errorf("%s. Type clinit %s LEVEL, clinit %s restart or clinit %s status", has, name, name, name)
 	}

@@ -18,6 +18,7 @@ func TestCheckLevel(t *testing.T) {
 		{"0", "all of the group stops", ""}, {"off", "it has run, test, 12, 1, 2, plan", ""}, {"halt", "stops", ""},
 		{"rnu", "", "clinit web run?"}, {"RUN", "", "clinit web run?"}, {"plna", "", "clinit web plan?"},
 		{"restart", "", "clinit web restart"}, {"statsu", "", "clinit web status"}, {"start", "", "clinit web LEVEL"}, {"reload", "", "clinit web restart"},
+		{"freeze", "", "clinit freeze web?"}, {"move", "", "clinit move web?"}, {"thwa", "", "clinit thaw web?"}, {"chek", "", "clinit check?"}, {"help", "", "clinit help?"},
 	} {
 		notice, err := checkLevel("web", table.Group("web"), c.level)
 		if (err != nil) != (c.refusal != "") || err != nil && !strings.Contains(err.Error(), c.refusal) || (notice != "") != (c.notice != "") || !strings.Contains(notice, c.notice) {
