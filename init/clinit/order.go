@@ -34,6 +34,18 @@ func (d *daemon) arrange() {
 	}
 }
 
+// unarrange frees the groups when the table has no order. The table before it may have had one.
+func (d *daemon) unarrange() {
+	if d.table.Ordered() {
+		return
+	}
+	d.ordering = false
+	for _, g := range d.engine.Groups() {
+		d.placement.Begins(g.Name, false)
+		d.engine.Arrange(g.Name, group.Order{})
+	}
+}
+
 func (d *daemon) frozen(name string) bool {
 	seen, is := d.placement.Group(name)
 	return is && seen.Wish.Frozen

@@ -110,3 +110,18 @@ func TestOrderOfOwn(t *testing.T) {
 	here.tell("db", "stop", Done)
 	did(t, shared, "-web -db")
 }
+
+// TestOrderRemoved: a group does not wait for another one when the table has lost its last order.
+func TestOrderRemoved(t *testing.T) {
+	t.Parallel()
+	const groups = "web:a:run:once:true\ndb:a:run:once:true\n"
+	r := newRig(t, groups+":::after:web=db\n")
+	r.start()
+	do(t, r.client.Tell(r.context(), "web", "run"))
+	r.write(groups)
+	do(t, r.client.Reread(r.context()))
+	if g := r.group("web"); g.State == Waiting {
+		t.Fatalf("it is %+v", g)
+	}
+	r.tell("web", "run", Done)
+}
