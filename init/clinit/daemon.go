@@ -236,16 +236,15 @@ func (d *daemon) do(what func()) bool {
 	}
 	select {
 	case <-did:
-		return true
 	case <-d.done:
-		return false
 	}
+	return closed(did) // the loop may have ended right after it
 }
 
-// ended reports whether the loop has ended.
-func (d *daemon) ended() bool {
+// closed reports whether a channel is closed.
+func closed(c <-chan struct{}) bool {
 	select {
-	case <-d.done:
+	case <-c:
 		return true
 	default:
 		return false

@@ -419,3 +419,19 @@ func TestNewGroupInWrongTable(t *testing.T) {
 		t.Errorf("%v, with the notice %q", err, notice)
 	}
 }
+
+// TestLastRequest: what the loop has done counts as done, also when the loop ends right after it. That
+// is what it does after a shutdown.
+func TestLastRequest(t *testing.T) {
+	for range 1000 {
+		d := newDaemon(Config{Dir: "unused"})
+		d.events = make(chan func())
+		go func() {
+			(<-d.events)()
+			close(d.done)
+		}()
+		if a := d.answer(request{Do: "reboot"}, nil); a.Code != codeRequest {
+			t.Fatalf("the answer is %+v", a)
+		}
+	}
+}

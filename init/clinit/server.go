@@ -63,7 +63,7 @@ func (d *daemon) converse(conn *net.UnixConn) {
 	in := bufio.NewReader(conn)
 	for {
 		_ = conn.SetReadDeadline(time.Now().Add(d.silence))
-		if d.ended() {
+		if closed(d.done) {
 			return
 		}
 		line, err := readLine(in)
@@ -120,32 +120,26 @@ func (d *daemon) answer(r request, conn *net.UnixConn) answer {
 			return refusal
 		}
 	}
-	reply := make(chan answer, 1)
+	var a answer
 	var shown chan struct{} // closed when the status has what the request changed; nil: it has
-	if !d.post(func() {
-		a := d.obey(r)
+	if !d.do(func() {
+		a = d.obey(r)
 		if d.dirty && !d.halting {
 			shown = d.changed
 		}
-		reply <- a
 	}) {
 		return refuse(codeHalting, ErrHalting)
 	}
-	select {
-	case a := <-reply:
-		if shown != nil {
-			select {
-			case <-shown:
-			case <-d.done:
-			}
+	if shown != nil {
+		select {
+		case <-shown:
+		case <-d.done:
 		}
-		if a.cluster {
-			return d.want(r, a)
-		}
-		return a
-	case <-d.done:
-		return refuse(codeHalting, ErrHalting)
 	}
+	if a.cluster {
+		return d.want(r, a)
+	}
+	return a
 }
 
 // obey is answer in the loop.

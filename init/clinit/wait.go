@@ -33,17 +33,12 @@ func (d *daemon) wait(r request, conn *net.UnixConn) answer {
 	w := waiting{request: r, since: time.Now(), began: time.Now()}
 	for {
 		var changed chan struct{}
-		reply := make(chan *answer, 1)
-		if !d.post(func() { changed = d.changed; reply <- d.look(&w) }) {
+		var a *answer
+		if !d.do(func() { changed, a = d.changed, d.look(&w) }) {
 			return refuse(codeHalting, ErrHalting)
 		}
-		select {
-		case a := <-reply:
-			if a != nil {
-				return *a
-			}
-		case <-d.done:
-			return refuse(codeHalting, ErrHalting)
+		if a != nil {
+			return *a
 		}
 		select {
 		case <-changed:
