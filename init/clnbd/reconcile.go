@@ -30,7 +30,11 @@ func (s *supervisor) reconcile(file *config.File) {
 			if !d.attached() {
 				left := d.snapshot()
 				_ = left.remove(s.config.Dir) // what there is of it
-				delete(s.disks, id)
+				if there {
+					s.add(line) // also if the request is for another line
+				} else {
+					delete(s.disks, id)
+				}
 				continue
 			}
 			d.start(d.parent)

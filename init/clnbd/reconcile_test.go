@@ -130,3 +130,20 @@ func TestChangedServer(t *testing.T) {
 		t.Errorf("clients: %q, %v", allowed, err)
 	}
 }
+
+// TestChangedOther: a disk that waits for its server takes its new line also when another line is started.
+func TestChangedOther(t *testing.T) {
+	b := newBench(t, "-r -i "+uuidOf(0xaa))
+	b.until(Refused, "")
+	line, err := os.ReadFile(b.config.File)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(b.config.File, []byte(strings.Replace(string(line), " -i "+uuidOf(0xaa), "", 1)), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	if r, err := b.client.Start(t.Context(), Servers, ""); err != nil || len(r.Disks) != 1 {
+		t.Fatalf("%+v, %v", r, err)
+	}
+	b.until(Attached, "")
+}
