@@ -6,6 +6,8 @@ import (
 	"os"
 	"strings"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 // Listener is what events can have besides: Said hears the last line that a command with Listen has
@@ -33,8 +35,7 @@ func listen() (*lastWords, *os.File, error) {
 		defer close(l.done)
 		for part := make([]byte, 4096); ; {
 			n, err := from.Read(part)
-			l.text = append(l.text, part[:n]...)
-			l.text = l.text[max(0, len(l.text)-2*maxSaid):]
+			l.keep(part[:n])
 			if err != nil {
 				return
 			}
@@ -43,11 +44,24 @@ func listen() (*lastWords, *os.File, error) {
 	return l, to, nil
 }
 
+func (l *lastWords) keep(part []byte) {
+	l.text = append(l.text, part...)
+	l.text = l.text[max(0, len(l.text)-2*maxSaid):]
+}
+
 // end returns the last line. What the command has left in the background is not waited for.
 func (l *lastWords) end() string {
 	const rest = 50 * time.Millisecond // what is in the pipe
 	_ = l.from.SetReadDeadline(time.Now().Add(rest))
 	<-l.done
+	if raw, err := l.from.SyscallConn(); err == nil { // a busy machine may not have run the reader in time
+		_ = raw.Control(func(fd uintptr) {
+			part := make([]byte, 64<<10) // as much as a pipe holds
+			if n, err := unix.Read(int(fd), part); err == nil {
+				l.keep(part[:n])
+			}
+		})
+	}
 	_ = l.from.Close()
 	lines := strings.Split(strings.TrimSpace(strings.ToValidUTF8(string(l.text), "?")), "\n")
 	last := []rune(strings.Map(plain, lines[len(lines)-1]))
