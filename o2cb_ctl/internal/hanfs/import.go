@@ -117,7 +117,9 @@ func (i *importer) take(name, value string) string {
 	case "PACKAGE_NAME":
 		i.name = value
 	case "NODE_NAME":
-		i.prefer = append(i.prefer, value)
+		if value != "*" { // any node
+			i.prefer = added(i.prefer, value)
+		}
 	case "MONITOR_INTERVAL":
 		i.interval = value
 	default:

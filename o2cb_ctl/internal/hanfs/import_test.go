@@ -77,3 +77,13 @@ func TestImport(t *testing.T) {
 		}
 	}
 }
+
+// TestImportNodes: the table names no node twice, which would be an error in it. A star is any node.
+func TestImportNodes(t *testing.T) {
+	if out, _, err := importFiles(t, []string{modular, "NODE_NAME beta\n"}, "--table"); err != nil || !strings.Contains(out, "=alpha,beta\n") {
+		t.Errorf("a node in two files: %s, %v", out, err)
+	}
+	if out, _, err := importFiles(t, []string{legacy, control, "node_name *\n"}, "--table"); err != nil || strings.Contains(out, "prefer") {
+		t.Errorf("any node: %s, %v", out, err)
+	}
+}
