@@ -12,84 +12,58 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/group"
 )
 
-// inCluster refuses a request that is about the cluster while this node is not in it.
-func (d *daemon) inCluster() (refusal *answer) {
-	joining := false
-	if !d.do(func() { joining = d.joining }) {
-		return refused(codeHalting, "%w", ErrHalting)
+// mayCommand refuses a request while this node is not in the cluster, or if it names a group or a node
+// that is not the cluster's.
+func (d *daemon) mayCommand(r request) error {
+	var joining, placed bool
+	if !d.do(func() {
+		joining = d.joining
+		_, placed = d.placement.Group(r.Group)
+	}) {
+		return ErrHalting
+	}
+	if !placed && slices.Contains([]string{"tell", "move", "freeze", "thaw"}, r.Do) {
+		return fmt.Errorf("group %s is not the cluster's: write :::cluster:%[1]s in %s", r.Group, d.Table)
 	}
 	err := errors.New("it has no groups of the cluster: write :::cluster:GROUP in " + d.Table)
 	if joining {
 		err = d.member.Wait(d.context)
 	}
 	if err != nil {
-		return refused(codeCluster, "this node has not joined the cluster: %w", err)
+		return fmt.Errorf("this node has not joined the cluster: %w", err)
+	}
+	if slices.Contains([]string{"move", "drain", "undrain"}, r.Do) {
+		return d.member.Knows(r.Node)
 	}
 	return nil
 }
 
-// ofCluster refuses a request for a group that is not the cluster's.
-func (d *daemon) ofCluster(name string) (refusal *answer) {
-	known := false
-	if !d.do(func() { _, known = d.placement.Group(name) }) {
-		return refused(codeHalting, "%w", ErrHalting)
-	}
-	if !known {
-		return refused(codeCluster, "group %s is not the cluster's: write :::cluster:%s in %s", name, name, d.Table)
-	}
-	return d.inCluster()
-}
-
-// move has a group leave the node that has it, for the node that r names if any.
-func (d *daemon) move(r request) answer {
-	if refusal := d.ofCluster(r.Group); refusal != nil {
-		return *refusal
-	}
-	if err := d.member.Knows(r.Node); err != nil {
+// command carries out a request for the cluster, and completes its answer.
+func (d *daemon) command(r request, a answer) answer {
+	err := d.mayCommand(r)
+	switch {
+	case errors.Is(err, ErrHalting):
+		return refuse(codeHalting, err)
+	case err != nil:
 		return refuse(codeCluster, err)
 	}
-	message, err := d.member.Move(d.context, r.Group, r.Node)
-	if err != nil {
-		return refuse(codeCluster, fmt.Errorf("group %s: %w", r.Group, err))
+	switch r.Do {
+	case "move":
+		if a.Message, err = d.member.Move(d.context, r.Group, r.Node); err != nil {
+			return refuse(codeCluster, fmt.Errorf("group %s: %w", r.Group, err))
+		}
+		return a
+	case "tell":
+		err = d.member.SetLevel(d.context, r.Group, r.Level)
+	case "freeze", "thaw":
+		err = d.member.Freeze(d.context, r.Group, r.Do == "freeze")
+	case "drain", "undrain":
+		err = d.member.Drain(d.context, r.Node, r.Do == "drain")
+	case "halt", "form":
+		err = d.member.Halt(d.context, r.Do == "halt")
 	}
-	return answer{Version: protocolVersion, OK: true, Message: message}
-}
-
-// want makes a level that of a group of the cluster.
-func (d *daemon) want(r request, a answer) answer {
-	if refusal := d.ofCluster(r.Group); refusal != nil {
-		return *refusal
-	}
-	return d.typed(a, d.member.SetLevel(d.context, r.Group, r.Level))
-}
-
-// freeze keeps all nodes from starting, stopping or moving a group, or ends that.
-func (d *daemon) freeze(r request) answer {
-	if refusal := d.ofCluster(r.Group); refusal != nil {
-		return *refusal
-	}
-	return d.typed(answer{Version: protocolVersion, OK: true}, d.member.Freeze(d.context, r.Group, r.Do == "freeze"))
-}
-
-// drain keeps a node from having groups of the cluster, also after a reboot, or ends that.
-func (d *daemon) drain(r request) answer {
-	if refusal := d.inCluster(); refusal != nil {
-		return *refusal
-	}
-	if err := d.member.Knows(r.Node); err != nil {
-		return refuse(codeCluster, err)
-	}
-	return d.typed(answer{Version: protocolVersion, OK: true}, d.member.Drain(d.context, r.Node, r.Do == "drain"))
-}
-
-// haltOrForm is for the whole cluster. After form this node waits for no other one any more.
-func (d *daemon) haltOrForm(r request) answer {
-	if refusal := d.inCluster(); refusal != nil {
-		return *refusal
-	}
-	a := d.typed(answer{Version: protocolVersion, OK: true}, d.member.Halt(d.context, r.Do == "halt"))
-	if a.OK && r.Do == "form" {
-		d.do(d.placement.Form)
+	if a = d.typed(a, err); a.OK && r.Do == "form" {
+		d.do(d.placement.Form) // this node waits for no other one any more
 	}
 	return a
 }

@@ -105,14 +105,8 @@ func (d *daemon) answer(r request, conn *net.UnixConn) answer {
 	switch r.Do {
 	case "wait", "moved", "drained":
 		return d.wait(r, conn)
-	case "move":
-		return d.move(r)
-	case "freeze", "thaw":
-		return d.freeze(r)
-	case "drain", "undrain":
-		return d.drain(r)
-	case "halt", "form":
-		return d.haltOrForm(r)
+	case "move", "freeze", "thaw", "drain", "undrain", "halt", "form":
+		return d.command(r, answer{Version: protocolVersion, OK: true})
 	case "clear":
 		return d.forgive(r)
 	case "tell":
@@ -137,7 +131,7 @@ func (d *daemon) answer(r request, conn *net.UnixConn) answer {
 		}
 	}
 	if a.cluster {
-		return d.want(r, a)
+		return d.command(r, a)
 	}
 	return a
 }

@@ -75,8 +75,7 @@ func (d *daemon) look(r *waiting) *answer {
 	}
 	g, known := d.engine.Group(r.Group)
 	if !known {
-		a := refuse(codeUnknown, &UnknownGroupError{r.Group})
-		return &a
+		return new(refuse(codeUnknown, &UnknownGroupError{r.Group}))
 	}
 	shown, state := d.shown(g)
 	if r.Do == "moved" {
@@ -213,6 +212,5 @@ func (d *daemon) emptied(node string, r *waiting) *answer {
 
 // refused is the answer to a wait for what cannot come about.
 func refused(code, format string, args ...any) *answer {
-	a := refuse(code, fmt.Errorf(format, args...))
-	return &a
+	return new(refuse(code, fmt.Errorf(format, args...)))
 }
