@@ -31,14 +31,12 @@ type Client struct {
 // it. The daemon reads the table first. Errors are ErrNoDaemon, ErrHalting, an
 // *UnknownGroupError, and a *TableError when it was done with the table from before.
 func (c *Client) Tell(ctx context.Context, group, level string) error {
-	_, err := c.call(ctx, request{Do: "tell", Group: group, Level: level})
-	return err
+	return c.send(ctx, request{Do: "tell", Group: group, Level: level})
 }
 
 // Reread has the daemon apply every change of its table. The errors are those of Tell.
 func (c *Client) Reread(ctx context.Context) error {
-	_, err := c.call(ctx, request{Do: "reread"})
-	return err
+	return c.send(ctx, request{Do: "reread"})
 }
 
 // Wait returns when a group has settled at a level that was asked for, with the state:
@@ -55,8 +53,7 @@ func (c *Client) Move(ctx context.Context, group string) error { return c.MoveTo
 // MoveTo is Move to a certain node. If that does not take the group within 20 seconds, any
 // other one may.
 func (c *Client) MoveTo(ctx context.Context, group, node string) error {
-	_, err := c.call(ctx, request{Do: "move", Group: group, Node: node})
-	return err
+	return c.send(ctx, request{Do: "move", Group: group, Node: node})
 }
 
 // Moved returns when a group of the cluster has settled on another node than from, which had it
@@ -69,54 +66,46 @@ func (c *Client) Moved(ctx context.Context, group, from string) (node string, st
 // Freeze keeps every node of the cluster from starting, stopping or moving a group, also when
 // its node dies, until Thaw.
 func (c *Client) Freeze(ctx context.Context, group string) error {
-	_, err := c.call(ctx, request{Do: "freeze", Group: group})
-	return err
+	return c.send(ctx, request{Do: "freeze", Group: group})
 }
 
 // Thaw ends Freeze.
 func (c *Client) Thaw(ctx context.Context, group string) error {
-	_, err := c.call(ctx, request{Do: "thaw", Group: group})
-	return err
+	return c.send(ctx, request{Do: "thaw", Group: group})
 }
 
 // Drain has all groups of the cluster leave a node, and keeps them from it until Undrain, also
 // after a reboot. "" is this node.
 func (c *Client) Drain(ctx context.Context, node string) error {
-	_, err := c.call(ctx, request{Do: "drain", Node: node})
-	return err
+	return c.send(ctx, request{Do: "drain", Node: node})
 }
 
 // Drained returns when a node that was told to Drain has no group of the cluster any more, or
 // with an error that names one that stays: ErrStuck if it could not be stopped. "" is this node.
 func (c *Client) Drained(ctx context.Context, node string) error {
-	_, err := c.call(ctx, request{Do: "drained", Node: node})
-	return err
+	return c.send(ctx, request{Do: "drained", Node: node})
 }
 
 // Undrain ends Drain.
 func (c *Client) Undrain(ctx context.Context, node string) error {
-	_, err := c.call(ctx, request{Do: "undrain", Node: node})
-	return err
+	return c.send(ctx, request{Do: "undrain", Node: node})
 }
 
 // Halt has all groups of the cluster stop, and keeps them from starting on any node until Form,
 // also after a reboot.
 func (c *Client) Halt(ctx context.Context) error {
-	_, err := c.call(ctx, request{Do: "halt"})
-	return err
+	return c.send(ctx, request{Do: "halt"})
 }
 
 // Form ends Halt, and has this node wait for no other one any more.
 func (c *Client) Form(ctx context.Context) error {
-	_, err := c.call(ctx, request{Do: "form"})
-	return err
+	return c.send(ctx, request{Do: "form"})
 }
 
 // Clear has this node forget that a group of the cluster has failed here. If the group could
 // not leave the node, its stop lines run again.
 func (c *Client) Clear(ctx context.Context, group string) error {
-	_, err := c.call(ctx, request{Do: "clear", Group: group})
-	return err
+	return c.send(ctx, request{Do: "clear", Group: group})
 }
 
 // Report asks the daemon how all groups are.
@@ -130,8 +119,7 @@ func (c *Client) Report(ctx context.Context) (Report, error) {
 
 // Shutdown has the daemon stop all groups and end, and returns at once. Gone waits for it.
 func (c *Client) Shutdown(ctx context.Context) error {
-	_, err := c.call(ctx, request{Do: "shutdown"})
-	return err
+	return c.send(ctx, request{Do: "shutdown"})
 }
 
 // Gone returns when the daemon has ended.
@@ -177,6 +165,12 @@ func (c *Client) dial(ctx context.Context) (net.Conn, error) {
 		return nil, fmt.Errorf("%s belongs to another user's program", config.Socket)
 	}
 	return conn, nil
+}
+
+// send is call for a request whose answer is only an error.
+func (c *Client) send(ctx context.Context, r request) error {
+	_, err := c.call(ctx, r)
+	return err
 }
 
 // call sends a request and returns the answer to it.

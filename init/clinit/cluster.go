@@ -3,6 +3,7 @@
 package clinit
 
 import (
+	"cmp"
 	"context"
 	"os"
 	"path/filepath"
@@ -44,9 +45,7 @@ func (c Config) inCluster() Config {
 			c.wishDir = filepath.Join(c.Dir, "wishes")
 		}
 	}
-	if c.poll == 0 {
-		c.poll = lookPause
-	}
+	c.poll = cmp.Or(c.poll, lookPause)
 	if c.node == "" {
 		c.node, _ = os.Hostname()
 	}

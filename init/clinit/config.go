@@ -72,12 +72,8 @@ func (c Config) complete() Config {
 
 // with applies the settings of a table.
 func (c Config) with(t *cltab.Table) Config {
-	if t.Socket != "" {
-		c.Socket = t.Socket
-	}
-	if t.Clstat != "" {
-		c.Status = t.Clstat
-	}
+	c.Socket = cmp.Or(t.Socket, c.Socket)
+	c.Status = cmp.Or(t.Clstat, c.Status)
 	return c
 }
 

@@ -66,17 +66,14 @@ func Run(ctx context.Context, c Config) error {
 		return err
 	}
 	d.watchNetwork()
-	served := make(chan struct{})
-	go func() {
-		defer close(served)
-		control.Serve(server, d.Log, d.converse)
-	}()
+	var serving sync.WaitGroup
+	serving.Go(func() { control.Serve(server, d.Log, d.converse) })
 	hooked := d.hook.call(d.Log)
 	err = d.loop(ctx)
 	close(d.done)
 	close(d.hook.changes)
 	_ = server.Close()
-	<-served
+	serving.Wait()
 	select {
 	case <-hooked:
 	case <-time.After(hookEnd):
@@ -114,13 +111,8 @@ func (d *daemon) loop(ctx context.Context) error {
 		select {
 		case do := <-d.events:
 			do()
-			for more := true; more; {
-				select {
-				case do := <-d.events:
-					do()
-				default:
-					more = false
-				}
+			for len(d.events) > 0 { // only the loop takes them
+				(<-d.events)()
 			}
 		case <-timer.C:
 		case <-d.heard:

@@ -60,13 +60,13 @@ func (d *daemon) converse(conn *net.UnixConn) {
 		case <-ended:
 		}
 	}()
-	in := bufio.NewReader(conn)
+	in := bufio.NewReaderSize(conn, maxRequest)
 	for {
 		_ = conn.SetReadDeadline(time.Now().Add(d.silence))
 		if closed(d.done) {
 			return
 		}
-		line, err := readLine(in)
+		line, err := in.ReadSlice('\n') // a longer line is an error
 		if errors.Is(err, io.EOF) && len(line) == 0 || errors.Is(err, os.ErrDeadlineExceeded) {
 			return
 		}
@@ -81,21 +81,6 @@ func (d *daemon) converse(conn *net.UnixConn) {
 		_ = conn.SetWriteDeadline(time.Now().Add(slowness))
 		if json.NewEncoder(conn).Encode(a) != nil || err != nil {
 			return
-		}
-	}
-}
-
-// readLine reads a line of at most maxRequest bytes.
-func readLine(in *bufio.Reader) ([]byte, error) {
-	var line []byte
-	for {
-		part, err := in.ReadSlice('\n')
-		line = append(line, part...)
-		if len(line) > maxRequest {
-			return line, errors.New("too long")
-		}
-		if !errors.Is(err, bufio.ErrBufferFull) {
-			return line, err
 		}
 	}
 }

@@ -3,6 +3,7 @@
 package clinit
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -185,11 +186,7 @@ func (d *daemon) publish() error {
 	r := d.report()
 	var b strings.Builder
 	for _, g := range r.Groups {
-		level := g.Level
-		if level == "" {
-			level = noLevel
-		}
-		fmt.Fprintln(&b, class, g.Name, level, g.State)
+		fmt.Fprintln(&b, class, g.Name, cmp.Or(g.Level, noLevel), g.State)
 	}
 	d.hook.announce(r, d.table.Hook, d.Log)
 	d.fresh = r.Time

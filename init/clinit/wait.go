@@ -131,10 +131,7 @@ func (d *daemon) steady(g engine.Group, r *waiting) bool {
 	if crashes, _ := d.engine.Restarted(g.Name, d.steadyFor); crashes > 0 || stood >= d.steadyFor {
 		return crashes == 0
 	}
-	checked := false
-	for _, l := range g.Runs {
-		checked = checked || l.Mode == string(cltab.Check)
-	}
+	checked := slices.ContainsFunc(g.Runs, func(l engine.Run) bool { return l.Mode == string(cltab.Check) })
 	return checked || !slices.ContainsFunc(g.Runs, func(l engine.Run) bool {
 		return l.Mode == string(cltab.Respawn) && time.Since(l.Since) < d.steadyFor
 	})
