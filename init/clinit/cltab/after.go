@@ -34,10 +34,7 @@ func (p *parser) order(value string) error {
 	}
 	for _, name := range append([]string{group}, first...) {
 		if !p.groups[name] {
-			fix := "write the name of a group"
-			if near := textfile.Nearest(name, p.table.Groups()); near != "" {
-				fix = "write " + near
-			}
+			fix := suggest("write %s", name, p.table.Groups(), "write the name of a group")
 			p.report(name, cluster.SeverityError, CodeSettingFor, "the unknown group "+textfile.Quote(name), "a group of the table", fix)
 			return nil
 		}
@@ -48,9 +45,6 @@ func (p *parser) order(value string) error {
 				"an order", "remove one of the settings after")
 			return nil
 		}
-	}
-	if p.table.after == nil {
-		p.table.after = make(map[string][]string)
 	}
 	p.table.after[group] = append(p.table.after[group], first...)
 	return nil

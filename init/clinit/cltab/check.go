@@ -72,9 +72,6 @@ func (p *parser) check(value string) error {
 		l.Tag = fmt.Sprintf("check:%s-%d", kind, n)
 	}
 	p.checks = append(p.checks, l)
-	if p.table.checked == nil {
-		p.table.checked = make(map[string]bool)
-	}
 	p.table.checked[group] = true
 	return nil
 }

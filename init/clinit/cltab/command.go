@@ -6,14 +6,13 @@ import (
 	"regexp"
 	"sync"
 
+	"github.com/o2cb-go/o2cb/internal/lazy"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
 
 // unitName is what can stand behind unit:, as systemd.unit(5) has the names.
-var unitName = sync.OnceValue(func() *regexp.Regexp {
-	return regexp.MustCompile(`^[-a-zA-Z0-9:_.\\]+(@[-a-zA-Z0-9:_.\\]*)?\.[a-z]+$`)
-})
+var unitName = lazy.Regexp(`^[-a-zA-Z0-9:_.\\]+(@[-a-zA-Z0-9:_.\\]*)?\.[a-z]+$`)
 
 // start begins a command within a shell's line.
 const start = `(?:^|[;&|(]|\s)(?:\S*/)?`

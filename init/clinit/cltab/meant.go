@@ -4,6 +4,7 @@ package cltab
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"unicode"
@@ -28,9 +29,7 @@ func (t *Table) Unclear(group string) string {
 // settingNames are the words that a setting can begin with.
 func settingNames() []string {
 	all := []string{"socket", "clstat", "log", "hook", "boot", "cluster", "address", "after", "check", "restarts", "timeout", "stopwait", "stop"}
-	for name := range policyForms {
-		all = append(all, name)
-	}
+	all = slices.AppendSeq(all, maps.Keys(policyForms))
 	slices.Sort(all)
 	return all
 }
@@ -43,10 +42,7 @@ func (p *parser) unknownSetting(s setting) {
 			return
 		}
 	}
-	fix := "remove it"
-	if near := textfile.Nearest(s.name, settingNames()); near != "" {
-		fix = "did you mean " + near + "?"
-	}
+	fix := suggest("did you mean %s?", s.name, settingNames(), "remove it")
 	p.report(s.name, cluster.SeverityWarning, CodeSetting, "the unknown setting "+textfile.Quote(s.name), "a setting of cltab(5)", fix)
 }
 
@@ -113,10 +109,15 @@ func (p *parser) reportUnclear(found, meant string, groups []string) {
 	list := strings.Join(groups, ",")
 	p.report("", cluster.SeverityError, CodeUnclear, found, meant, "write :::cluster:"+list+"; until then group "+list+" does not start")
 	p.Findings[len(p.Findings)-1].Permissible = true
-	if p.table.unclear == nil {
-		p.table.unclear = make(map[string]string)
-	}
 	for _, group := range groups {
 		p.table.unclear[group] = fmt.Sprintf("%s:%d has %s: write :::cluster:%s", p.Name, p.Number, found, list)
 	}
+}
+
+// suggest puts the word that was probably meant into a format. Without one it returns other advice.
+func suggest(format, word string, candidates []string, otherwise string) string {
+	if near := textfile.Nearest(word, candidates); near != "" {
+		return fmt.Sprintf(format, near)
+	}
+	return otherwise
 }

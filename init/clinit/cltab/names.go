@@ -42,10 +42,7 @@ func unknownName(l *conf.Lines, s setting, kind, name string, all []string) {
 	if slices.Contains(all, name) {
 		return
 	}
-	fix := "write one of " + strings.Join(all, ", ")
-	if near := textfile.Nearest(name, all); near != "" {
-		fix = "did you mean " + near + "?"
-	}
+	fix := suggest("did you mean %s?", name, all, "write one of "+strings.Join(all, ", "))
 	l.Note(max(strings.LastIndex(s.line, name), 0)+1, cluster.SeverityWarning, CodeNames, fmt.Sprintf("the unknown %s %s", kind, textfile.Quote(name)),
 		map[string]string{"node": "a node of the cluster", "interface": "an interface of this machine"}[kind], fix)
 }
@@ -68,10 +65,7 @@ func (p *parser) checkBoot() {
 		if levels == nil {
 			continue
 		}
-		fix := "write a level of the group"
-		if near := textfile.Nearest(level, levels); near != "" {
-			fix = "did you mean " + near + "?"
-		}
+		fix := suggest("did you mean %s?", level, levels, "write a level of the group")
 		p.line, p.Number = s.line, s.number
 		p.report(level, cluster.SeverityWarning, CodeLevels, fmt.Sprintf("the level %s at boot, which no line of group %s has", textfile.Quote(level), textfile.Quote(group)),
 			"a level at which the group runs", fix)

@@ -52,7 +52,9 @@ func Load(path string) (*Table, conf.Findings, error) {
 // Parse reads a table; name stands in the places of the findings. The table has what
 // could be read, and must not be run when the findings have errors.
 func Parse(name, text string) (*Table, conf.Findings) {
-	p := &parser{Lines: conf.Lines{Name: name}, table: &Table{name: name, Boot: make(map[string]string)}, first: make(map[[2]string]int),
+	table := &Table{name: name, Boot: make(map[string]string), policies: make(map[string]*Policy), restarts: make(map[string]Restarts),
+		checked: make(map[string]bool), after: make(map[string][]string), unclear: make(map[string]string)}
+	p := &parser{Lines: conf.Lines{Name: name}, table: table, first: make(map[[2]string]int),
 		kept: make(map[[2]string]int), groups: make(map[string]bool)}
 	p.Each(text, MaxSize, p.read)
 	p.apply()
@@ -152,11 +154,8 @@ func (p *parser) checkLine(l Line, mode string) bool {
 			"levels as characters (12) or as a list (start,run)", "put commas between the levels")
 	}
 	switch {
-	case !slices.Contains(modes, l.Mode):
-		fix := "use one of them"
-		if near := textfile.Nearest(strings.ToLower(mode), modeNames()); near != "" {
-			fix = "write " + near
-		}
+	case !slices.Contains(modes, string(l.Mode)):
+		fix := suggest("write %s", strings.ToLower(mode), modes, "use one of them")
 		p.report(mode, cluster.SeverityError, CodeMode, "the mode "+textfile.Quote(mode), "wait, once, respawn, off or test", fix)
 	case l.Command == "" && l.Mode != Off:
 		p.report("", cluster.SeverityError, CodeEmpty, "a line without a command", "group:tag:levels:mode:command", "write the command, or the mode off")

@@ -88,9 +88,6 @@ func (p *parser) policyOf(group string) *Policy {
 		p.report(group, cluster.SeverityWarning, CodeOwned, "a setting for groups of the cluster, and "+textfile.Quote(group)+" is a group of this node",
 			"a group in the setting cluster", "write :::cluster:"+group+", or remove the setting")
 	}
-	if p.table.policies == nil {
-		p.table.policies = make(map[string]*Policy)
-	}
 	if p.table.policies[group] == nil {
 		p.table.policies[group] = new(Policy)
 	}

@@ -52,9 +52,6 @@ func (p *parser) restart(value string) error {
 	if !p.groups[group] {
 		p.nobody("group", group)
 	}
-	if p.table.restarts == nil {
-		p.table.restarts = make(map[string]Restarts)
-	}
 	p.table.restarts[group] = Restarts{n, d}
 	return nil
 }

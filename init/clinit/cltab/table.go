@@ -26,15 +26,7 @@ const (
 	Test    Mode = "test"    // as Wait; another exit status than 0 makes the group FAILED
 )
 
-var modes = []Mode{Wait, Once, Respawn, Off, Test}
-
-func modeNames() []string {
-	names := make([]string, len(modes))
-	for i, m := range modes {
-		names[i] = string(m)
-	}
-	return names
-}
+var modes = []string{string(Wait), string(Once), string(Respawn), string(Off), string(Test)}
 
 // Levels is the levels column as it stands in the table: "12" is the levels 1, 2 and
 // 12; with a comma it is a list of names.

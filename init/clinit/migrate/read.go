@@ -6,10 +6,9 @@ import (
 	"errors"
 	"net/netip"
 	"path/filepath"
-	"regexp"
 	"strings"
-	"sync"
 
+	"github.com/o2cb-go/o2cb/internal/lazy"
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
 
@@ -47,15 +46,10 @@ const MaxSize = 1 << 20
 // ErrUnknown is that a text is none of those that Read knows.
 var ErrUnknown = errors.New("no file that can be imported: hactl, hanfs.conf, a package file of Serviceguard, clconf.xml or clstart.xml")
 
-// expression compiles a regular expression when it is first used.
-func expression(text string) func() *regexp.Regexp {
-	return sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(text) })
-}
-
 var (
-	shellValue  = expression(`^\s*(?:export\s+)?([A-Z][A-Z0-9_]*)(\[[0-9]+\])?=(.*)$`)
-	levelLine   = expression(`^\s*([^\s:#=]+)\s+([^\s:#=]+)\s*$`)
-	packageName = expression(`(?mi)^\s*(\S+/)?package_name\s+\S`)
+	shellValue  = lazy.Regexp(`^\s*(?:export\s+)?([A-Z][A-Z0-9_]*)(\[[0-9]+\])?=(.*)$`)
+	levelLine   = lazy.Regexp(`^\s*([^\s:#=]+)\s+([^\s:#=]+)\s*$`)
+	packageName = lazy.Regexp(`(?mi)^\s*(\S+/)?package_name\s+\S`)
 )
 
 // Read reads a file; what is in it tells which system has written it. name stands in the result.

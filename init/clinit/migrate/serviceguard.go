@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"net/netip"
 	"strings"
+
+	"github.com/o2cb-go/o2cb/internal/lazy"
 )
 
 // setting is a line of a package of Serviceguard.
@@ -13,7 +15,7 @@ type setting struct {
 	where, name, value, line string
 }
 
-var packageLine = expression(`^\s*([A-Za-z][A-Za-z0-9_/]*)(?:\[[0-9]+\])?\s+(\S.*)$`)
+var packageLine = lazy.Regexp(`^\s*([A-Za-z][A-Za-z0-9_/]*)(?:\[[0-9]+\])?\s+(\S.*)$`)
 
 // readServiceguard reads a package in either form: NAME VALUE, or the assignments of a shell.
 func readServiceguard(name, text string, networks []Network) *Result {
