@@ -51,7 +51,7 @@ func run(args []string) error {
 	}
 	switch args[0] {
 	case cltab.AddressAdd:
-		return add(prefix, link)
+		return Take(prefix, link)
 	case cltab.AddressRemove:
 		if !has(link, prefix.Addr()) {
 			return nil
@@ -70,10 +70,6 @@ func again(a netip.Addr, link *net.Interface) error {
 	}
 	return notifyNeighbours(a, link)
 }
-
-// Take gives this machine an address, unless another machine answers for it, and tells the
-// neighbours, who are told again a while after it has returned.
-func Take(prefix netip.Prefix, link *net.Interface) error { return add(prefix, link) }
 
 // Drop takes an address away from this machine, which need not have it.
 func Drop(prefix netip.Prefix, link *net.Interface) error {
@@ -96,13 +92,12 @@ func Announce(ctx context.Context, a netip.Addr, link *net.Interface) error {
 // announceAgain is when the neighbours are told a second time, in case that they missed it.
 const announceAgain = 5 * time.Second
 
-// add returns when the address can be used.
-func add(prefix netip.Prefix, link *net.Interface) error {
+// Take gives this machine an address, unless another machine answers for it, and returns when the
+// address can be used. It tells the neighbours, who are told again a while after it has returned.
+func Take(prefix netip.Prefix, link *net.Interface) error {
 	if !has(link, prefix.Addr()) {
-		if prefix.Addr().Is4() {
-			if err := vacant(prefix.Addr(), link); err != nil {
-				return err
-			}
+		if err := Free(prefix.Addr(), link); err != nil {
+			return err
 		}
 		arguments := []string{"address", "add", prefix.String(), "dev", link.Name}
 		if prefix.Addr().Is6() {

@@ -50,9 +50,10 @@ func silent(link *net.Interface) bool {
 	return len(link.HardwareAddr) != 6 || link.Flags&(net.FlagLoopback|net.FlagPointToPoint) != 0
 }
 
-// vacant asks the neighbours whether one of them has the address, as RFC 5227 does but quicker.
-func vacant(a netip.Addr, link *net.Interface) error {
-	if silent(link) {
+// Free returns an error if another machine on the link answers for an IPv4 address. It asks as RFC 5227
+// does, but quicker. The kernel asks for an IPv6 address by itself when it gets one.
+func Free(a netip.Addr, link *net.Interface) error {
+	if a.Is6() || silent(link) {
 		return nil
 	}
 	fd, all, err := speak(link)

@@ -129,21 +129,14 @@ func statusOf(state *os.ProcessState) int {
 }
 
 func cleaned(environment []string) []string {
-	var kept []string
-	for _, entry := range environment {
+	return slices.DeleteFunc(environment, func(entry string) bool {
 		name, _, _ := strings.Cut(entry, "=")
-		if !slices.Contains(private, name) {
-			kept = append(kept, entry)
-		}
-	}
-	return kept
+		return slices.Contains(private, name)
+	})
 }
 
 // writeFile puts a file in its place whole.
 func writeFile(path, text string) error {
-	if path == "" {
-		return errors.New("no path")
-	}
 	return smallfile.Write(path, []byte(text), 0o644)
 }
 

@@ -7,9 +7,9 @@ import (
 	"fmt"
 	"os"
 	"strconv"
-	"strings"
 
 	"github.com/o2cb-go/o2cb/init/clinit/internal/pidfd"
+	"github.com/o2cb-go/o2cb/internal/procfs"
 )
 
 // mainProcess is the first process of a run: the command's, or the helper that waits
@@ -32,18 +32,12 @@ func identify(pid int) (mainProcess, error) {
 
 // look returns a process that may have ended, if nobody has asked for its status yet.
 func look(pid int) (m mainProcess, ended bool, err error) {
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
+	stat, err := procfs.ReadStat(fmt.Sprintf("/proc/%d", pid))
 	if err != nil {
 		return m, true, errEnded
 	}
-	// The name, in parentheses, may have any character.
-	fields := strings.Fields(string(text[strings.LastIndexByte(string(text), ')')+1:]))
-	const state, start = 0, 19
-	if len(fields) <= start {
-		return m, true, errEnded
-	}
-	ticks, err := strconv.ParseUint(fields[start], 10, 64)
-	return mainProcess{pid, ticks}, fields[state] == "Z", err
+	ticks, err := strconv.ParseUint(stat.Start, 10, 64)
+	return mainProcess{pid, ticks}, stat.State == "Z", err
 }
 
 // String returns the form in which a helper writes it down.

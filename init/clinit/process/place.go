@@ -10,14 +10,14 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/moby/sys/mountinfo"
+	"golang.org/x/sys/unix"
 )
 
 // Place is where the processes of a daemon live.
@@ -195,12 +195,7 @@ func (p *Place) tidy(known []ID) {
 }
 
 func isKnown(name string, known []ID) bool {
-	for _, id := range known {
-		if name == id.String() {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(known, func(id ID) bool { return name == id.String() })
 }
 
 // ID names a run on this machine.

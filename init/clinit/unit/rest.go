@@ -48,11 +48,9 @@ func (r *run) rest(pause time.Duration) {
 	if time.Since(r.woken) < lag {
 		pause = min(pause, shortPause)
 	}
-	timer := time.NewTimer(pause)
-	defer timer.Stop()
 	select {
 	case <-r.wake:
 		r.woken = time.Now()
-	case <-timer.C:
+	case <-time.After(pause):
 	}
 }

@@ -3,7 +3,6 @@
 package witness
 
 import (
-	"context"
 	"errors"
 	"net"
 	"net/netip"
@@ -61,9 +60,7 @@ func ask(targets []target) map[target]bool {
 
 // dial reports whether a connection was made, or refused: that is an answer, too.
 func dial(t target, deadline time.Time) bool {
-	ctx, cancel := context.WithDeadline(context.Background(), deadline)
-	defer cancel()
-	conn, err := new(net.Dialer).DialContext(ctx, "tcp", netip.AddrPortFrom(t.address, t.port).String())
+	conn, err := (&net.Dialer{Deadline: deadline}).Dial("tcp", netip.AddrPortFrom(t.address, t.port).String())
 	if err != nil {
 		return errors.Is(err, unix.ECONNREFUSED)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
 )
@@ -51,9 +52,7 @@ func (w *Witness) Run(ctx context.Context) {
 	for {
 		began := time.Now()
 		pause := w.round(ctx, began)
-		select {
-		case <-time.After(pause - time.Since(began)):
-		case <-ctx.Done():
+		if patience.Sleep(ctx, pause-time.Since(began)) != nil {
 			return
 		}
 	}
@@ -69,16 +68,12 @@ func (w *Witness) round(ctx context.Context, now time.Time) time.Duration {
 		return viewPause
 	}
 	r := Round{Began: now}
-	heard := make(chan struct{})
-	var answered map[target]bool
-	go func() {
-		defer close(heard)
-		answered = ask(w.view.targets())
-	}()
+	heard := make(chan map[target]bool)
+	go func() { heard <- ask(w.view.targets()) }()
 	if !w.judge.Silent().IsZero() {
 		r.Beating = w.beating(ctx)
 	}
-	<-heard
+	answered := <-heard
 	report := Report{DryRun: w.view.dryRun}
 	for _, k := range w.view.known {
 		answers := answered[k.target]
