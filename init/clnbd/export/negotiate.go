@@ -3,7 +3,6 @@
 package export
 
 import (
-	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -87,32 +86,29 @@ func (e *Refused) Error() string {
 // Deadlines are those of the connection. What the server refuses, or says against the
 // protocol, is a *Refused.
 func Negotiate(conn io.ReadWriter, name string) (Export, error) {
-	return agree(conn, name, func(*negotiation) error { return nil })
+	return agree(conn, name, nil)
 }
 
 // NegotiateTLS is Negotiate over an encrypted connection. Once the server is ready for the handshake, it
 // calls encrypt, which makes it: conn then takes and returns plain data. A server without TLS is refused.
 func NegotiateTLS(conn io.ReadWriter, name string, encrypt func() error) (Export, error) {
-	return agree(conn, name, func(n *negotiation) error {
-		if err := n.startTLS(); err != nil {
-			return err
-		}
-		if err := encrypt(); err != nil {
-			return err
-		}
-		n.encrypted = true
-		return nil
-	})
+	return agree(conn, name, encrypt)
 }
 
-// agree calls prepare before it asks for a disk.
-func agree(conn io.ReadWriter, name string, prepare func(*negotiation) error) (Export, error) {
+// agree asks for a disk. With a nil encrypt the connection stays plain.
+func agree(conn io.ReadWriter, name string, encrypt func() error) (Export, error) {
 	n := &negotiation{conn: conn}
 	if err := n.greet(); err != nil {
 		return Export{}, err
 	}
-	if err := prepare(n); err != nil {
-		return Export{}, err
+	if encrypt != nil {
+		if err := n.startTLS(); err != nil {
+			return Export{}, err
+		}
+		if err := encrypt(); err != nil {
+			return Export{}, err
+		}
+		n.encrypted = true
 	}
 	e, err := n.choose(name)
 	var refused *Refused
@@ -157,24 +153,15 @@ func (n *negotiation) greet() error {
 		return &Refused{"the server speaks an old form of the protocol", "use nbd-server 3.10 or newer, nbdkit or qemu-nbd"}
 	}
 	n.pads = greeting.Flags&noZeroes == 0
-	return n.write(uint32(greeting.Flags & (fixedNewstyle | noZeroes)))
+	return binary.Write(n.conn, binary.BigEndian, uint32(greeting.Flags&(fixedNewstyle|noZeroes)))
 }
 
-// write sends values one after the other, in one piece.
-func (n *negotiation) write(values ...any) error {
-	var b bytes.Buffer
-	for _, v := range values {
-		if err := binary.Write(&b, binary.BigEndian, v); err != nil {
-			return err
-		}
-	}
-	_, err := n.conn.Write(b.Bytes())
-	return err
-}
-
-// ask sends an option.
+// ask sends an option, in one piece.
 func (n *negotiation) ask(option uint32, data []byte) error {
-	return n.write([]byte(magicOption), option, uint32(len(data)), data)
+	head := binary.BigEndian.AppendUint32([]byte(magicOption), option)
+	head = binary.BigEndian.AppendUint32(head, uint32(len(data)))
+	_, err := n.conn.Write(append(head, data...))
+	return err
 }
 
 // answer reads one reply to an option. An error of the server is a *Refused.
@@ -269,13 +256,10 @@ func (n *negotiation) list() ([]string, error) {
 // choose takes a disk. The server is then ready for reads and writes.
 func (n *negotiation) choose(name string) (Export, error) {
 	e := Export{Name: name, MinBlock: 1}
-	var b bytes.Buffer
-	for _, v := range []any{uint32(len(name)), []byte(name), uint16(1), uint16(infoBlockSize)} {
-		if err := binary.Write(&b, binary.BigEndian, v); err != nil {
-			return e, err
-		}
-	}
-	if err := n.ask(optGo, b.Bytes()); err != nil {
+	option := append(binary.BigEndian.AppendUint32(nil, uint32(len(name))), name...)
+	option = binary.BigEndian.AppendUint16(option, 1) // it asks for one more fact
+	option = binary.BigEndian.AppendUint16(option, infoBlockSize)
+	if err := n.ask(optGo, option); err != nil {
 		return e, err
 	}
 	told := false

@@ -167,13 +167,8 @@ func (k *Key) String() string {
 // Expires returns when the first of the certificates expires. No new connection succeeds after that. It is only for a
 // file with certificates.
 func (k *Key) Expires() time.Time {
-	first := k.own.Leaf.NotAfter
-	for _, c := range k.trusted {
-		if c.NotAfter.Before(first) {
-			first = c.NotAfter
-		}
-	}
-	return first
+	all := append([]*x509.Certificate{k.own.Leaf}, k.trusted...)
+	return slices.MinFunc(all, func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) }).NotAfter
 }
 
 // notice is how long before its end a certificate is warned of.

@@ -11,7 +11,6 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
-	"math/big"
 	"os"
 	"time"
 )
@@ -57,9 +56,6 @@ func generate(from, to time.Time) ([]byte, error) {
 		certificate *x509.Certificate
 		public      *ecdsa.PublicKey
 	}{{machine, &private.PublicKey}, {authority, &signer.PublicKey}} {
-		if c.certificate.SerialNumber, err = rand.Int(rand.Reader, new(big.Int).Lsh(big.NewInt(1), 126)); err != nil {
-			return nil, err
-		}
 		raw, err := x509.CreateCertificate(rand.Reader, c.certificate, authority, c.public, signer)
 		if err != nil {
 			return nil, fmt.Errorf("make a certificate: %w", err)

@@ -82,11 +82,7 @@ func install(conn *net.TCPConn, cipher uint16, sent, received []byte) error {
 // keys returns what the kernel needs for one direction in which nothing was sent yet: version, cipher, the
 // parts of key and nonce in the order of struct tls12_crypto_info_…, and the number of the next record.
 func (s suite) keys(secret []byte) ([]byte, error) {
-	key, err := s.expand(secret, "key", s.key)
-	if err != nil {
-		return nil, err
-	}
-	nonce, err := s.expand(secret, "iv", 12)
+	key, nonce, err := s.expand(secret)
 	if err != nil {
 		return nil, err
 	}
@@ -100,8 +96,12 @@ func (s suite) keys(secret []byte) ([]byte, error) {
 	return append(info, make([]byte, 8)...), nil
 }
 
-func (s suite) expand(secret []byte, label string, length int) ([]byte, error) {
-	return expand(s.hash, secret, label, nil, length)
+// expand returns the key and the nonce of one direction (RFC 8446, 7.3).
+func (s suite) expand(secret []byte) (key, nonce []byte, err error) {
+	if key, err = expand(s.hash, secret, "key", nil, s.key); err == nil {
+		nonce, err = expand(s.hash, secret, "iv", nil, 12)
+	}
+	return key, nonce, err
 }
 
 // expand is HKDF-Expand-Label (RFC 8446, 7.1).

@@ -3,6 +3,7 @@
 package ktls
 
 import (
+	"bytes"
 	"crypto/cipher"
 	"crypto/hkdf"
 	"crypto/hmac"
@@ -23,12 +24,7 @@ type direction struct {
 }
 
 func newDirection(secret []byte) (*direction, error) {
-	s := suites[offered]
-	key, err := s.expand(secret, "key", s.key)
-	if err != nil {
-		return nil, err
-	}
-	nonce, err := s.expand(secret, "iv", chacha20poly1305.NonceSize)
+	key, nonce, err := suites[offered].expand(secret)
 	if err != nil {
 		return nil, err
 	}
@@ -57,40 +53,32 @@ func (d *direction) open(record []byte) (kind byte, data []byte, err error) {
 	if data, err = d.Open(nil, d.number(), record[5:], record[:5]); err != nil {
 		return 0, nil, fmt.Errorf("decrypt the server's answer: %w", err)
 	}
-	for len(data) > 0 && data[len(data)-1] == 0 {
-		data = data[:len(data)-1]
-	}
+	data = bytes.TrimRight(data, "\x00")
 	if len(data) == 0 {
 		return 0, nil, errors.New("the server sends an empty TLS record")
 	}
 	return data[len(data)-1], data[:len(data)-1], nil
 }
 
-// extract is HKDF-Extract with SHA-256, which fails only for other hashes in FIPS mode.
-func extract(secret, salt []byte) []byte {
-	key, err := hkdf.Extract(sha256.New, secret, salt)
+// must is for HKDF with SHA-256, which fails only for other hashes in FIPS mode.
+func must(key []byte, err error) []byte {
 	if err != nil {
 		panic(err)
 	}
 	return key
 }
 
+// extract is HKDF-Extract with SHA-256.
+func extract(secret, salt []byte) []byte { return must(hkdf.Extract(sha256.New, secret, salt)) }
+
 // derive is Derive-Secret of RFC 8446, 7.1.
 func derive(secret []byte, label string, transcript hash.Hash) []byte {
-	key, err := expand(sha256.New, secret, label, transcript.Sum(nil), sha256.Size)
-	if err != nil {
-		panic(err)
-	}
-	return key
+	return must(expand(sha256.New, secret, label, transcript.Sum(nil), sha256.Size))
 }
 
 // verify proves to have a secret and to have seen all messages so far (RFC 8446, 4.4.4).
 func verify(secret []byte, transcript hash.Hash) []byte {
-	key, err := expand(sha256.New, secret, "finished", nil, sha256.Size)
-	if err != nil {
-		panic(err)
-	}
-	m := hmac.New(sha256.New, key)
+	m := hmac.New(sha256.New, must(expand(sha256.New, secret, "finished", nil, sha256.Size)))
 	m.Write(transcript.Sum(nil))
 	return m.Sum(nil)
 }
