@@ -89,14 +89,16 @@ func (d *disk) open(ctx context.Context, s *saved, limit time.Duration) *view {
 	return v
 }
 
-// connected notes that the kernel has a connection.
-func (d *disk) connected(s saved, o *offer, v *view) {
+// connected notes that the kernel has a connection, and returns how long it had none.
+func (d *disk) connected(s saved, o *offer, v *view) time.Duration {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	stall := time.Since(d.since)
 	d.view.close()
 	d.saved, d.socket, d.view, d.offered = s, o.socket, v, o.export.Flags
 	d.state, d.why, d.since = Attached, "", time.Now()
 	d.changed() // a program may format it before the device is watched
+	return stall
 }
 
 // limit has the kernel send no larger requests than the server takes, and remembers what it did before.

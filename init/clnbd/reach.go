@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"slices"
 	"time"
 
 	"github.com/o2cb-go/o2cb/init/clnbd/config"
@@ -51,7 +52,10 @@ func resolve(ctx context.Context, c config.Client, contact time.Duration) ([]net
 func (s *saved) reach(ctx context.Context, contact time.Duration) (*offer, error) {
 	var wrong error
 	for i, route := range s.Routes {
-		o, err := s.ask(ctx, route, contact)
+		conn, o, err := s.open(ctx, route, contact)
+		if err == nil {
+			o.socket, err = tcp.Take(conn)
+		}
 		if err == nil {
 			copy(s.Routes[1:i+1], s.Routes[:i])
 			s.Routes[0] = route
@@ -63,16 +67,6 @@ func (s *saved) reach(ctx context.Context, contact time.Duration) (*offer, error
 		}
 	}
 	return nil, wrong
-}
-
-// ask asks over one route.
-func (s *saved) ask(ctx context.Context, route netip.AddrPort, contact time.Duration) (*offer, error) {
-	conn, o, err := s.open(ctx, route, contact)
-	if err != nil {
-		return nil, err
-	}
-	o.socket, err = tcp.Take(conn)
-	return o, err
 }
 
 // open returns a connection over one route, on which the server gives the disk.
@@ -158,15 +152,10 @@ func local(conn net.Conn) bool {
 		return true
 	}
 	addresses, err := net.InterfaceAddrs()
-	if err != nil {
-		return false
-	}
-	for _, a := range addresses {
-		if n, ok := a.(*net.IPNet); ok && n.IP.Equal(remote.IP) {
-			return true
-		}
-	}
-	return false
+	return err == nil && slices.ContainsFunc(addresses, func(a net.Addr) bool {
+		n, ok := a.(*net.IPNet)
+		return ok && n.IP.Equal(remote.IP)
+	})
 }
 
 // reason shortens an error of the network to its cause.

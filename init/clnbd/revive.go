@@ -90,17 +90,9 @@ func (d *disk) reattach(ctx context.Context, old farewell) error {
 	if err := s.write(d.config.Dir); err != nil {
 		d.log.Error(err)
 	}
-	stall := time.Since(d.began()).Round(time.Second)
-	d.connected(s, o, v)
+	stall := d.connected(s, o, v).Round(time.Second)
 	d.log.Infof("the server is back, at %s, after %v", s.Routes[0], stall)
 	return nil
-}
-
-// began is when the connection died.
-func (d *disk) began() time.Time {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.since
 }
 
 // hand gives the kernel a socket. The driver says yes also while it has not noticed the end

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/o2cb-go/o2cb/internal/lazy"
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
 
@@ -73,12 +74,14 @@ func (p *parser) missing(kind word, fields []word, names []string, form string) 
 	p.wrong(at, CodeMissing, "a line without "+strings.Join(names[len(fields):], ", "), form, "add what is missing")
 }
 
+var (
+	idForm    = lazy.Regexp(`^[-\w][-\w.]{0,63}$`)
+	labelForm = lazy.Regexp(`^\w([-\w]{0,61}\w)?$`) // a part of the name of a host
+)
+
 // id checks a name, after which files are named and by which nbd-server knows the disk.
 func (p *parser) id(kind string, w word) string {
-	strange := strings.ContainsFunc(w.text, func(r rune) bool {
-		return !(r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("._-", r))
-	})
-	if strange || w.text == "" || w.text[0] == '.' || len(w.text) > 64 || w.text == "generic" {
+	if !idForm().MatchString(w.text) || w.text == "generic" {
 		p.wrong(w, CodeID, "the ID "+textfile.Quote(w.text), "up to 64 letters, digits, dots, hyphens and underscores, and not the word generic", "use another name")
 		return ""
 	}
@@ -136,13 +139,8 @@ func host(text string) bool {
 	}
 	numeric := true
 	for label := range strings.SplitSeq(strings.TrimSuffix(text, "."), ".") {
-		if label == "" || len(label) > 63 || label[0] == '-' || label[len(label)-1] == '-' {
+		if !labelForm().MatchString(label) {
 			return false
-		}
-		for _, r := range label {
-			if !(r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || r == '-' || r == '_') {
-				return false
-			}
 		}
 		numeric = strings.Trim(label, "0123456789") == ""
 	}

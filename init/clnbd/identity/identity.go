@@ -115,11 +115,8 @@ func Fetch(disk io.ReaderAt, size uint64) (Identity, error) {
 func Read(disk io.ReaderAt) (Identity, error) {
 	for _, f := range formats {
 		known, err := f.on(disk)
-		if err != nil {
-			return Identity{}, err
-		}
 		uuid := make([]byte, f.length)
-		if known {
+		if known { // then there was no error
 			known, err = read(disk, uuid, f.uuid)
 		}
 		if err != nil {
