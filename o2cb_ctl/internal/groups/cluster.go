@@ -5,6 +5,7 @@ package groups
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/o2cb-go/o2cb/init/clinit"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
@@ -32,13 +33,8 @@ func (c *call) cluster(ctx context.Context, verb string) (int, error) {
 		return 0, cli.BadUsage(fmt.Errorf("%s takes %s; for a group or level of that name type clinit -- %s", verb, v.takes, verb))
 	}
 	client := c.client()
-	first, second := "", ""
-	if len(args) > 0 {
-		first = args[0]
-	}
-	if len(args) > 1 {
-		second = args[1]
-	}
+	args = slices.Concat(args, []string{"", ""}) // an operand that is left out is empty
+	first, second := args[0], args[1]
 	switch verb {
 	case "move":
 		return c.move(ctx, client, first, second)

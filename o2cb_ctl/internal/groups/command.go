@@ -81,7 +81,7 @@ func (c *call) run(ctx context.Context, worded bool) (int, error) {
 		return cli.StatusDone, err
 	case verb == wordStatus && len(c.args) == 1:
 		return c.status(ctx), nil
-	case (verb == wordStatus || verb == wordRestart) && len(c.args) == 2 && !c.hasGroup(verb):
+	case (verb == wordStatus || verb == wordRestart) && len(c.args) == 2 && len(c.lines(verb)) == 0:
 		c.args = []string{c.args[1], verb}
 	case len(c.args) > 2:
 		return 0, cli.BadUsage(errors.New("more than a group and a level"))

@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/o2cb-go/o2cb/init/clinit"
@@ -33,7 +34,7 @@ func (c *call) word(ctx context.Context, group, word string) (status int, done b
 	if word != wordStatus && word != wordRestart {
 		return 0, false, nil
 	}
-	if table := c.table(); table != nil && hasLevel(table, group, word) {
+	if slices.ContainsFunc(c.lines(group), func(l cltab.Line) bool { return l.Own() == nil && l.Levels.Has(word) }) {
 		return 0, false, nil
 	}
 	if word == wordStatus {
@@ -110,27 +111,11 @@ func levelOf(r clinit.Report, group string) (string, error) {
 	return "", &clinit.UnknownGroupError{Group: group}
 }
 
-// table returns the table; nil: it cannot be read.
-func (c *call) table() *cltab.Table {
+// lines returns the lines of a group; none if the table cannot be read.
+func (c *call) lines(group string) []cltab.Line {
 	table, _, err := cltab.Load(cmp.Or(c.config.Table, cltab.DefaultPath))
 	if err != nil {
 		return nil
 	}
-	return table
-}
-
-// hasGroup reports whether the table has a group.
-func (c *call) hasGroup(name string) bool {
-	table := c.table()
-	return table != nil && len(table.Group(name)) > 0
-}
-
-// hasLevel reports whether a line of a group names a level.
-func hasLevel(table *cltab.Table, group, level string) bool {
-	for _, l := range table.Group(group) {
-		if l.Own() == nil && l.Levels.Has(level) {
-			return true
-		}
-	}
-	return false
+	return table.Group(group)
 }
