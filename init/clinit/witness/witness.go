@@ -47,7 +47,7 @@ const (
 
 // Run watches until ctx ends.
 func (w *Witness) Run(ctx context.Context) {
-	defer w.disks.close()
+	defer func() { w.disks.close() }() // they are opened later
 	w.recall()
 	for {
 		began := time.Now()
