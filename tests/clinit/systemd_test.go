@@ -105,6 +105,8 @@ func TestSystemd(t *testing.T) {
 	n.MustRun("systemctl", "restart", "clinit")
 	n.same(server, "after a restart")
 
+	n.stopsRemovedUnit()
+
 	gone := "! kill -0 $(cat /tmp/server) 2>/dev/null"
 	n.MustRun("systemctl", "stop", "clinit", "clinit-end")
 	n.await("all is stopped", gone)
@@ -126,6 +128,22 @@ func TestSystemd(t *testing.T) {
 	if got := n.read("/var/tmp/mark"); got != "active" {
 		t.Errorf("at poweroff the stop line saw the cluster %q", got)
 	}
+}
+
+// stopsRemovedUnit removes the file of a unit that runs, as the removal of its package can, and stops its group.
+func (n node) stopsRemovedUnit() {
+	n.t.Helper()
+	const file = "/etc/systemd/system/removed.service"
+	n.WriteFile(file, []byte("[Service]\nExecStart=/bin/sleep 200000\n"), 0o644)
+	n.table(systemdTable + "old:unit:run:respawn:unit:removed.service\n")
+	n.MustRun("systemctl", "daemon-reload")
+	n.tell(0, "--wait", "old", "run")
+	n.MustShell("rm " + file + " && systemctl daemon-reload")
+	n.tell(0, "--wait", "old", "0")
+	if r := n.Run("pgrep", "-fx", "/bin/sleep 200000"); r.Status != 1 {
+		n.t.Errorf("after its stop the unit has the process %s", r.Stdout)
+	}
+	n.table(systemdTable)
 }
 
 // same sees to it that a process goes on.

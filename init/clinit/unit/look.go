@@ -24,6 +24,9 @@ type state struct {
 	queued bool // a start or a stop waits for its turn
 }
 
+// errNoUnit comes with a valid state: a unit whose file was removed can still run.
+var errNoUnit = errors.New("there is no unit")
+
 // look asks systemd for the state of a unit.
 func (m *Manager) look(ctx context.Context, name string) (state, error) {
 	ctx, cancel := context.WithTimeout(ctx, callLimit)
@@ -46,7 +49,7 @@ func (m *Manager) look(ctx context.Context, name string) (state, error) {
 		s.queued = number != 0
 	}
 	if text("LoadState") == "not-found" {
-		return s, fmt.Errorf("there is no unit %s", name)
+		return s, fmt.Errorf("%w %s", errNoUnit, name)
 	}
 	return s, nil
 }
@@ -91,8 +94,8 @@ func (m *Manager) gone(ctx context.Context, name string) bool {
 func (m *Manager) remains(ctx context.Context, name string) (runs, stopping bool) {
 	for _, unit := range append(m.belonging(ctx, name), name) {
 		s, err := m.look(ctx, unit)
-		if err != nil {
-			continue // it does not exist
+		if err != nil && !errors.Is(err, errNoUnit) {
+			return true, true // without an answer from systemd, another node must not start it
 		}
 		active := s.active != "inactive" && s.active != "failed"
 		runs, stopping = runs || active || populated(s.cgroup), stopping || active

@@ -149,7 +149,7 @@ func (m *Manager) watch(ctx context.Context, r *run) {
 		m.mu.Unlock()
 		pause := longPause
 		switch {
-		case err != nil:
+		case err != nil && !(stopping && errors.Is(err, errNoUnit)):
 			m.log.Warnf("look at %s: %v", r.name, err)
 		case stopping:
 			runs, busy := m.remains(ctx, r.name)
