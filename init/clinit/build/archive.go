@@ -113,6 +113,23 @@ func Undo(ctx context.Context, root string) (string, error) {
 	return last, err
 }
 
+// Added returns the files of the configuration that an archive lacks and the machine has. Undo leaves them.
+func Added(root, archive string) ([]string, error) {
+	texts, err := unpack(archive)
+	if err != nil {
+		return nil, err
+	}
+	names, err := files(root)
+	var added []string
+	for _, name := range names {
+		_, kept := texts[name]
+		if _, missing := os.Stat(filepath.Join(root, name)); !kept && missing == nil {
+			added = append(added, filepath.Join(root, name))
+		}
+	}
+	return added, err
+}
+
 // unpack returns the texts of an archive by name.
 func unpack(path string) (map[string]string, error) {
 	f, err := os.Open(path)

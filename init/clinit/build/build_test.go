@@ -101,6 +101,9 @@ func TestSpread(t *testing.T) {
 	if s := text(t, there, "/etc/sysconfig/o2cb"); s != old {
 		t.Errorf("taken back they are\n%s", s)
 	}
+	if added, err := Added(there, archive); err != nil || len(added) != 1 || added[0] != filepath.Join(there, TableFile) {
+		t.Errorf("%q did not exist before (%v), want the table", added, err)
+	}
 	if _, err := Undo(t.Context(), there); err != nil {
 		t.Fatal(err)
 	}

@@ -51,17 +51,26 @@ func Build(ctx context.Context, args []string, std cli.Streams) int {
 		case b.take:
 			return cli.StatusDone, b.receive(ctx)
 		case b.undo:
-			archive, err := build.Undo(ctx, "/")
-			if err != nil {
-				return 0, err
-			}
-			fmt.Fprintln(std.Out, "put back:", archive)
-			return cli.StatusDone, b.reread(ctx)
+			return cli.StatusDone, b.putBack(ctx)
 		case b.Flags.Changed("import"):
 			return cli.StatusDone, b.adopt(ctx)
 		}
 		return b.spread(ctx)
 	})
+}
+
+// putBack restores what was replaced last.
+func (b *builder) putBack(ctx context.Context) error {
+	archive, err := build.Undo(ctx, "/")
+	if err != nil {
+		return err
+	}
+	fmt.Fprintln(b.Out, "put back:", archive)
+	added, err := build.Added("/", archive)
+	for _, file := range added {
+		fmt.Fprintf(b.Err, "%s: %s did not exist before, and stays; to remove it: rm %[2]s\n", Clbuild, file)
+	}
+	return errors.Join(err, b.reread(ctx))
 }
 
 // maxConfig is how many bytes a configuration may have on its way.
