@@ -2,8 +2,8 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # units.sh: what systemd makes of our units, with stand-ins for the programs that need a
-# kernel. A file in /run says of the cluster that it is on, of its disk that it is away, of
-# the settings that they are off, and of somebody that he is busy with it.
+# kernel. Files in /run say that the cluster is on, that the settings are off, and that a process
+# keeps the cluster busy. The cluster's disk is away until /run/disk exists.
 #
 # usage: units.sh prepare, before the first boot; units.sh, after it
 if [ "${1-}" = prepare ]; then
@@ -18,7 +18,7 @@ is-enabled) [ ! -e off ] ;;
 online-status) [ -e on ] ;;
 start)
 	[ ! -e off ] || exit 0
-	[ ! -e away ] || { echo "no block device carries the volume"; exit 150; }
+	[ -e disk ] || { echo "no block device carries the volume"; exit 150; }
 	touch on
 	;;
 stop)
@@ -37,8 +37,6 @@ stop) rm -f mounted ;;
 esac
 END
 	chmod +x /usr/sbin/o2cb_ctl /usr/sbin/o2hbmonitor
-	# The disk is away when the system boots.
-	echo 'f /run/away' >/usr/lib/tmpfiles.d/test.conf
 	mkdir -p /etc/systemd/system/o2cb-cluster-retry.service.d
 	printf '[Service]\nEnvironment=PAUSE=1\n' >/etc/systemd/system/o2cb-cluster-retry.service.d/test.conf
 	# On a busy system the cluster has failed again before the command that started it has ended.
@@ -52,17 +50,17 @@ is() { [ -e "/run/$1" ] && echo yes || echo no; }
 step() {
 	"$@" >/dev/null 2>&1
 	status=$?
-	sleep 1
+	while [ -n "$(systemctl list-jobs --no-legend)" ]; do sleep 0.1; done
 	row "$*" "$status" "$(is on)" "$(is mounted)" "$(systemctl is-active o2cb)" "$(systemctl is-active ocfs2)" "$(systemctl is-active o2hbmonitor)"
 }
-# until waits for a file.
+# await waits for a file.
 await() { until [ -e "$1" ]; do sleep 0.2; done; }
 
 # They were tried, and had no cluster.
 until systemctl --quiet is-failed ocfs2; do sleep 0.2; done
 row command status online mounted o2cb ocfs2 o2hbmonitor
 row 'boot without the disk' - "$(is on)" "$(is mounted)" - "$(systemctl is-active ocfs2)" "$(systemctl is-active o2hbmonitor)"
-rm /run/away
+touch /run/disk
 await /run/mounted
 until systemctl --quiet is-active o2hbmonitor; do sleep 0.2; done
 step true
