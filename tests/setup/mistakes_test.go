@@ -38,7 +38,7 @@ func mistakes(c *lab.Cluster) []mistake {
 		{"no such machine", alpha, "", "web alpha beto", "beto: ssh cannot log in", "", "--dry-run"},
 		{"not installed", beta, "mv /usr/sbin/o2cb_ctl /tmp", "", "beta: o2cb is not installed", "mv /tmp/o2cb_ctl /usr/sbin", "--dry-run"},
 		{"another host name", beta, "hostname db2", "", "beta: calls itself db2\n      type there: hostnamectl set-hostname beta", "hostname beta", "--dry-run"},
-		{"the port is taken", beta, "o2cb_ctl metrics --listen :7777 >/dev/null 2>&1 & echo $! >/tmp/server; sleep 1", "", "beta: TCP port 7777 is in use", "kill $(cat /tmp/server)", "--dry-run"},
+		{"the port is taken", beta, "o2cb_ctl metrics --listen :7777 >/dev/null 2>&1 & echo $! >/tmp/server; until ss -Hltn sport = 7777 | grep -q .; do sleep 0.1; done", "", "beta: TCP port 7777 is in use", "kill $(cat /tmp/server)", "--dry-run"},
 		{"files below the mount", beta, "mkdir -p " + mountAt + " && touch " + mountAt + "/x", "", "beta: " + mountAt + " has 1 file, which the mount would hide", "rm " + mountAt + "/x", "--dry-run"},
 		{"a disk that is mounted", beta, "mkfs.ext4 -q " + disk + " && mount -o ro " + disk + " /mnt", "", "is mounted on /mnt", "umount /mnt; wipefs -qa " + disk, "--dry-run"},
 		{"a disk that another machine has mounted", gamma, "mkfs.ext4 -q " + disk + " && mount " + disk + " /mnt", "", "another machine has it mounted", "umount /mnt; wipefs -qa " + disk, "--dry-run"},
