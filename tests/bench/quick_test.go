@@ -25,6 +25,10 @@ const quickUnit = 1000
 
 const quickRounds = 60
 
+// lingering is how often a round takes a lock that stays with the process. The lock may have left since the
+// round before, so the first few uses are slow. With a short round the median jumps between both cases.
+const lingering = 2000
+
 // The names of the ways to lock.
 const (
 	openClosed   = "open+close"
@@ -129,17 +133,17 @@ func compareQuick(args []string) (_ times, err error) {
 	}
 	turn := 0
 	ways := []way{
-		scaled(holdInline, 50, hold(context.Background(), only, resource, libo2dlm.Exclusive)),
+		scaled(holdInline, lingering, hold(context.Background(), only, resource, libo2dlm.Exclusive)),
 		scaled(openFlockClose, 50, repeat(func() error { return openClose(path, flock) })),
 		scaled(inC, 50, c.do),
 		scaled(openClosed, 50, repeat(func() error { return openClose(path, nothing) })),
-		scaled(holdCancel, 50, hold(ctx, only, "cancel", libo2dlm.Exclusive)),
-		scaled(holdTimer, 50, func(n int) error {
+		scaled(holdCancel, lingering, hold(ctx, only, "cancel", libo2dlm.Exclusive)),
+		scaled(holdTimer, lingering, func(n int) error {
 			defer time.AfterFunc(time.Hour, func() {}).Stop()
 			return hold(ctx, only, "cancel", libo2dlm.Exclusive)(n)
 		}),
-		scaled(holdShared, 50, hold(ctx, gated, "shared", libo2dlm.Shared)),
-		scaled(holdGated, 50, hold(ctx, gated, "gated", libo2dlm.Exclusive)),
+		scaled(holdShared, lingering, hold(ctx, gated, "shared", libo2dlm.Shared)),
+		scaled(holdGated, lingering, hold(ctx, gated, "gated", libo2dlm.Exclusive)),
 		scaled(bareHold, 50, repeat(func() error { return bare(marks, nil, path, libo2dlm.Exclusive) })),
 		scaled(bareGated, 50, repeat(func() error { return bare(marks, gate, path, libo2dlm.Exclusive) })),
 		scaled(farHold, 50, repeat(func() error {
@@ -149,8 +153,8 @@ func compareQuick(args []string) (_ times, err error) {
 		scaled(farGated, 50, repeat(func() error {
 			return elsewhere(ctx, func() error { return bare(marks, gate, path, libo2dlm.Exclusive) })
 		})),
-		scaled(plainGated, 50, hold(context.Background(), gated, "gated", libo2dlm.Exclusive)),
-		scaled(plainShared, 50, hold(context.Background(), gated, "shared", libo2dlm.Shared)),
+		scaled(plainGated, lingering, hold(context.Background(), gated, "gated", libo2dlm.Exclusive)),
+		scaled(plainShared, lingering, hold(context.Background(), gated, "shared", libo2dlm.Shared)),
 		scaled(holdTurns, 50, repeat(func() error { // by the time that one comes again it has left
 			turn++
 			return lockReleaseOf(ctx, gated, "turn"+strconv.Itoa(turn%64), libo2dlm.Exclusive)
