@@ -194,7 +194,11 @@ func strike(t *testing.T, c *lab.Cluster, o outage, fix, back string) map[string
 		if r.Status != 0 && fix != "" {
 			took[service] = never
 			told = append(told, fmt.Sprintf("%s until an administrator fixes it after %v", service, limit))
-			here.Shell(fix)
+			if o.fault == "" {
+				there.Shell(fix) // the other node is off
+			} else {
+				here.Shell(fix)
+			}
 			await(t, there, answers[service])
 			continue
 		}
