@@ -18,7 +18,7 @@ func (d *Domain) order(ctx context.Context, o order, files ...int) (answer, erro
 	plain, closed := d.dir.threads == nil, d.closed
 	d.mu.Unlock()
 	switch {
-	case o.Op == dropLease || o.Nobody: // an owner can always resign
+	case o.Op == dropLease || o.Nobody: // Resign has to work after Close, and after its context has ended
 	case closed:
 		return answer{}, ErrClosed
 	case ctx.Err() != nil: // the agent would not know, and would carry the order out

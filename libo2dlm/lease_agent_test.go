@@ -147,7 +147,7 @@ func TestLeaseAfterClose(t *testing.T) {
 	}
 }
 
-// A call whose context has ended says so, and must not have an effect all the same.
+// A call with a cancelled context returns its error and changes nothing.
 func TestLeaseAfterItsContext(t *testing.T) {
 	d := joinAgentNode(t, newMount(t), t.TempDir())
 	l := d.Lease("r", quickly)

@@ -71,8 +71,8 @@ func person() string {
 		return name
 	}
 	id := strconv.Itoa(os.Getuid())
-	const nobody = "4294967295" // has logged in
-	if login, err := smallfile.Read("/proc/self/loginuid"); err == nil && login != nobody {
+	const noLogin = "4294967295" // the loginuid of a process outside any login
+	if login, err := smallfile.Read("/proc/self/loginuid"); err == nil && login != noLogin {
 		id = login
 	}
 	if u, err := user.LookupId(id); err == nil {
