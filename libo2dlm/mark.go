@@ -4,7 +4,6 @@ package libo2dlm
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"sync/atomic"
 	"time"
@@ -12,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/internal/dlmfs"
+	"github.com/o2cb-go/o2cb/internal/smallfile"
 )
 
 // marksDirectory has a file for each domain, in which the processes of this node mark
@@ -37,11 +37,9 @@ type markFile struct {
 
 func openMarks(directory, domain string) (*marks, error) {
 	for _, dir := range []string{filepath.Dir(directory), directory} {
-		// Everybody may look, whatever the umask. What is there already stays as it is.
-		if os.Mkdir(dir, 0o755) == nil {
-			if err := os.Chmod(dir, 0o755); err != nil {
-				return nil, err
-			}
+		// If it cannot be made, the open below says so.
+		if made, err := smallfile.MakeDirectory(dir); made && err != nil {
+			return nil, err
 		}
 	}
 	dir, err := openPath(unix.AT_FDCWD, directory, 0)

@@ -65,3 +65,16 @@ func Directories(path string) ([]string, error) {
 	}
 	return names, nil
 }
+
+// MakeDirectory makes a directory that all users can read, whatever the umask. It does not change one
+// that exists. made is true if this call made it, even if the mode could not be set.
+func MakeDirectory(dir string) (made bool, err error) {
+	err = os.Mkdir(dir, 0o755)
+	if err == nil {
+		return true, os.Chmod(dir, 0o755)
+	}
+	if errors.Is(err, fs.ErrExist) {
+		return false, nil
+	}
+	return false, err
+}

@@ -36,3 +36,16 @@ func TestWrite(t *testing.T) {
 		t.Errorf("it has %q, %v", text, err)
 	}
 }
+
+func TestMakeDirectoryIgnoresTheUmask(t *testing.T) {
+	dir := t.TempDir() + "/o2cb"
+	defer unix.Umask(unix.Umask(0o077))
+	for range 2 {
+		if _, err := MakeDirectory(dir); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if info, err := os.Stat(dir); err != nil || info.Mode().Perm() != 0o755 {
+		t.Errorf("%+v, %v; want mode 0755", info, err)
+	}
+}

@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"time"
@@ -15,6 +14,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/internal/lockfile"
 	"github.com/o2cb-go/o2cb/internal/patience"
+	"github.com/o2cb-go/o2cb/internal/smallfile"
 )
 
 // Wait is how long Acquire waits for another editor when its context has no deadline.
@@ -57,14 +57,7 @@ func (l *Lock) Release() {
 
 // makeDirectory makes a directory that is missing.
 func makeDirectory(dir string) error {
-	err := os.Mkdir(dir, 0o755)
-	if errors.Is(err, fs.ErrExist) {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	if err := os.Chmod(dir, 0o755); err != nil { // whatever the umask: others read the file, too
+	if made, err := smallfile.MakeDirectory(dir); !made || err != nil {
 		return err
 	}
 	return syncDirectory(filepath.Dir(dir))

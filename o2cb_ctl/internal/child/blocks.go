@@ -5,12 +5,12 @@ package child
 import (
 	"context"
 	"errors"
-	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
 
 	"github.com/o2cb-go/o2cb/internal/reexec"
+	"github.com/o2cb-go/o2cb/internal/smallfile"
 	"github.com/o2cb-go/o2cb/libo2cb/beat"
 )
 
@@ -60,22 +60,9 @@ func readInTurn(device, region, purpose string) (*exec.Cmd, error) {
 	if err != nil || os.Geteuid() != 0 {
 		return cmd, err
 	}
-	if err := makePublic(turnDir); err != nil {
+	if _, err := smallfile.MakeDirectory(turnDir); err != nil { // other users look for the journal there
 		return nil, err
 	}
 	cmd.Args = append(cmd.Args, filepath.Join(turnDir, purpose+filepath.Base(region)))
 	return cmd, nil
-}
-
-// makePublic makes a directory if it is missing. All users can read it, whatever the umask: their
-// status looks for the journal there.
-func makePublic(dir string) error {
-	err := os.Mkdir(dir, 0o755)
-	if err == nil {
-		return os.Chmod(dir, 0o755)
-	}
-	if errors.Is(err, fs.ErrExist) {
-		return nil
-	}
-	return err
 }
