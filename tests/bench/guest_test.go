@@ -33,7 +33,7 @@ func TestMain(m *testing.M) {
 // BenchmarkGuest compares what needs a kernel with the cluster stack: on one
 // node that is online and beats.
 func BenchmarkGuest(b *testing.B) {
-	c := lab.Start(b, lab.Nodes(1), lab.Disk("data", "64M"))
+	c := lab.Start(b, lab.ExactTimers(), lab.Nodes(1), lab.Disk("data", "64M"))
 	rig.Online(b, c)
 	rig.Format(c)
 	rig.Heartbeat(b, c)
@@ -51,7 +51,7 @@ func BenchmarkGuest(b *testing.B) {
 // times what it costs elsewhere, so that the figures there are those of the sizes of
 // the programs and of nothing else.
 func BenchmarkCluster(b *testing.B) {
-	c := lab.Start(b, lab.Nodes(1), lab.QEMU())
+	c := lab.Start(b, lab.ExactTimers(), lab.Nodes(1), lab.QEMU())
 	rig.Configure(c)
 	rig.Load(b, c)
 	tool := rig.Tool(b, "o2cb_ctl")

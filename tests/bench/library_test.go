@@ -16,7 +16,7 @@ const theirs = "/opt/locks"
 // BenchmarkLibrary compares the lock library with that of ocfs2-tools, with the
 // system calls that it makes and with the locks of Go, on two nodes.
 func BenchmarkLibrary(b *testing.B) {
-	c := lab.Start(b, lab.Nodes(2), lab.Disk("data", "64M"), lab.Memory("512M"))
+	c := lab.Start(b, lab.ExactTimers(), lab.Nodes(2), lab.Disk("data", "64M"), lab.Memory("512M"))
 	rig.Online(b, c)
 	rig.Format(c)
 	rig.Heartbeat(b, c)
@@ -42,7 +42,7 @@ func BenchmarkLibrary(b *testing.B) {
 // BenchmarkDebian compares locks on nodes that run Debian's own kernel, where a program reads
 // the clock without a system call.
 func BenchmarkDebian(b *testing.B) {
-	c := lab.Start(b, lab.Nodes(2), lab.QEMU(), lab.Disk("data", "64M"), lab.Memory("512M"))
+	c := lab.Start(b, lab.ExactTimers(), lab.Nodes(2), lab.QEMU(), lab.Disk("data", "64M"), lab.Memory("512M"))
 	rig.Load(b, c)
 	rig.Online(b, c)
 	rig.Format(c)

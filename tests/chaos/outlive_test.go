@@ -92,7 +92,7 @@ func (l lines) Write(p []byte) (int, error) {
 // cluster returns three nodes whose heartbeat runs.
 func cluster(tb lab.TB) *lab.Cluster {
 	tb.Helper()
-	c := lab.Start(tb, lab.Nodes(3), lab.Disk("heartbeat", "64M"), lab.Disk("registers", "1M"))
+	c := lab.Start(tb, lab.Nodes(3), lab.ExactTimers(), lab.Disk("heartbeat", "64M"), lab.Disk("registers", "1M"))
 	rig.Load(tb, c)
 	rig.Online(tb, c)
 	rig.Format(c)

@@ -26,7 +26,7 @@ var besides = []struct{ name, prepare, start, own string }{
 // BenchmarkBeside compares clinit with runit and supervisord in one guest: the time until
 // 100 processes run, and the memory and processor time of the manager alone.
 func BenchmarkBeside(b *testing.B) {
-	c := lab.Start(b, lab.Nodes(1), lab.Memory("768M"), lab.BootLimit(patience), lab.RunLimit(patience))
+	c := lab.Start(b, lab.ExactTimers(), lab.Nodes(1), lab.Memory("768M"), lab.BootLimit(patience), lab.RunLimit(patience))
 	n := c.Node(0)
 	install(b, n)
 	for _, name := range []string{"runit", "supervisor", "python3-pkg-resources"} {

@@ -28,6 +28,18 @@ func TestNodes(t *testing.T) {
 	t.Run("crash", func(t *testing.T) { testCrash(t, c.Node(1)) })
 }
 
+// TestTimers: every program has the slack, whichever thread of the agent starts it.
+func TestTimers(t *testing.T) {
+	for want, options := range map[string][]lab.Option{"4000000\n": {}, "50000\n": {lab.ExactTimers()}} {
+		n := lab.Start(t, append(options, lab.Nodes(1))...).Node(0)
+		for range 10 {
+			if got := n.MustRun("cat", "/proc/self/timerslack_ns").Stdout; got != want {
+				t.Fatalf("the timer slack is %q ns, want %q", got, want)
+			}
+		}
+	}
+}
+
 // testSharedDisk writes on one node and reads on the other and on the host.
 func testSharedDisk(t *testing.T, c *lab.Cluster) {
 	if got, want := c.Disk(0)+" "+c.Disk(1), "/dev/ubda /dev/ubdb"; got != want {

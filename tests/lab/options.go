@@ -28,6 +28,7 @@ type config struct {
 	userland   string // directory of another root than the host's; "" for that
 	rootSize   int64  // bytes of the disk that keeps what a node writes to its root; 0: memory
 	lastWords  bool
+	timerSlack time.Duration
 }
 
 type diskSpec struct {
@@ -42,8 +43,13 @@ const maxNodes = 32
 // arch/um/drivers/ubd_kern.c).
 const maxDisks = 16
 
+// timerSlack is how late a timer of a guest's program may fire. The runtime of a Go program
+// wakes up every 20 µs while the program works, and each wake-up is expensive in a guest. With
+// this slack a short Go program needs a third less processor time on a busy host.
+const timerSlack = 4 * time.Millisecond
+
 func newConfig(options []Option) (*config, error) {
-	c := &config{nodes: 2, runLimit: 10 * time.Minute}
+	c := &config{nodes: 2, runLimit: 10 * time.Minute, timerSlack: timerSlack}
 	for _, o := range options {
 		if err := o(c); err != nil {
 			return nil, err
@@ -184,6 +190,15 @@ func LastWords() Option {
 func OlderKernel() Option {
 	return func(c *config) error {
 		c.older = true
+		return nil
+	}
+}
+
+// ExactTimers makes the timers of programs as exact as on a real machine. By default they may
+// fire 4 ms late. Use it to measure speed, and to test waits that are shorter than that.
+func ExactTimers() Option {
+	return func(c *config) error {
+		c.timerSlack = 0
 		return nil
 	}
 }

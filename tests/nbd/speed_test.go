@@ -18,7 +18,7 @@ import (
 // all data goes through. It is a part of make soak.
 func TestSpeed(t *testing.T) {
 	rounds := rig.Soak(t)
-	_, machines := start(t, 2, lab.QEMU(), lab.Memory("512M"))
+	_, machines := start(t, 2, lab.QEMU(), lab.ExactTimers(), lab.Memory("512M"))
 	client, server := machines[0], machines[1]
 	server.clnbd(0, "key", keyFile)
 	client.WriteFile(keyFile, []byte(server.MustRun("cat", keyFile).Stdout), 0o600)

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/o2cb-go/o2cb/tests/lab/internal/wire"
@@ -57,6 +58,9 @@ func live() error {
 		return err
 	}
 	out := wire.NewWriter(channel)
+	if err := setTimerSlack(conf.TimerSlack); err != nil {
+		return reportFailure(out, err)
+	}
 	host, release, err := setUp(conf)
 	if err != nil {
 		return reportFailure(out, err)
@@ -134,6 +138,15 @@ func setUp(conf *wire.Boot) (host *os.File, release string, err error) {
 		return nil, "", err
 	}
 	return host, release, nil
+}
+
+// setTimerSlack sets it for every thread, because a program inherits it from the thread that
+// starts it (PR_SET_TIMERSLACK in prctl(2)).
+func setTimerSlack(slack time.Duration) error {
+	if _, _, errno := syscall.AllThreadsSyscall(unix.SYS_PRCTL, unix.PR_SET_TIMERSLACK, uintptr(slack), 0); errno != 0 {
+		return fmt.Errorf("set the timer slack to %v: %w", slack, errno)
+	}
+	return nil
 }
 
 // logToConsole brings what the kernel says from now on to the console, which "quiet"
