@@ -19,7 +19,7 @@ var systemd = initSystem{
 	program: []string{"/lib/systemd/systemd"},
 	install: func(*testing.T, *lab.Node) {},
 	// "degraded" is when any unit has failed, which check looks at.
-	booted: `until case $(systemctl is-system-running --wait 2>/dev/null) in running|degraded) ;; *) false;; esac; do sleep 0.1; done`,
+	booted: `until case $(systemctl is-system-running --wait 2>/dev/null) in running|degraded) ;; *) false;; esac; do sleep 0.5; done`,
 	check:  checkUnits,
 	groups: "systemctl enable --now clinit",
 	again:  changePackage,

@@ -19,7 +19,7 @@ var sysvinit = initSystem{
 	program: []string{"/sbin/init"},
 	install: installSysvinit,
 	// rc.local is the last script of a boot.
-	booted:  "until [ -e /run/booted ]; do sleep 0.1; done",
+	booted:  "until [ -e /run/booted ]; do sleep 0.5; done",
 	check:   checkScripts,
 	groups:  "ln -s /usr/lib/o2cb/init/clinit /etc/init.d/clinit && update-rc.d clinit defaults && /etc/init.d/clinit start",
 	explain: "ls /etc/rc*.d; ps axf; dmesg | tail -n 50",

@@ -36,7 +36,7 @@ var inits = map[string]struct{ program, prepare, booted, reboot string }{
 	"systemd": {
 		program: "/lib/systemd/systemd",
 		prepare: quieten,
-		booted:  `until case $(systemctl is-system-running --wait 2>/dev/null) in running|degraded) ;; *) false;; esac; do sleep 0.1; done`,
+		booted:  `until case $(systemctl is-system-running --wait 2>/dev/null) in running|degraded) ;; *) false;; esac; do sleep 0.5; done`,
 		reboot:  "systemctl reboot",
 	},
 	"sysvinit": {
@@ -46,7 +46,7 @@ var inits = map[string]struct{ program, prepare, booted, reboot string }{
 			echo 'APT::Get::Assume-Yes "true"; APT::Install-Recommends "false";' >/etc/apt/apt.conf.d/99test
 			: >/etc/fstab`,
 		booted: `mkdir -p /run/sendsigs.omit.d && echo $PPID >/run/sendsigs.omit.d/lab
-			until [ -e /run/booted ]; do sleep 0.1; done`,
+			until [ -e /run/booted ]; do sleep 0.5; done`,
 		reboot: "shutdown -r now",
 	},
 }

@@ -23,7 +23,7 @@ func TestLiveChange(t *testing.T) {
 	e.register()
 	e.everywhere("Global heartbeat started\n", o2cb, "start-heartbeat", "web")
 	n.MustShell("mkdir /mnt/v && mount -t ocfs2 " + e.Disk(0) + " /mnt/v")
-	holder := n.Start(lab.Command{Args: []string{ctl, "lock", "dom", "res", "--", "sh", "-c", "echo locked; until test -e /tmp/end; do sleep 0.1; done"}})
+	holder := n.Start(lab.Command{Args: []string{ctl, "lock", "dom", "res", "--", "sh", "-c", "echo locked; until test -e /tmp/end; do sleep 0.5; done"}})
 	holder.WaitLine("locked")
 	conf := n.MustRun("cat", rig.ConfigPath).Stdout
 

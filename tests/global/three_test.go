@@ -76,7 +76,7 @@ func overlapping(t *testing.T, n *lab.Node, o2cb string, regions int) {
 		while kill -0 $pid 2>/dev/null; do
 			now=$(ls -l /proc/[0-9]*/fd 2>/dev/null | grep -c '` + directory + `/.*/dev$')
 			[ "$now" -gt "$most" ] && most=$now
-			sleep 0.1
+			sleep 0.5
 		done
 		wait $pid && echo "at once $most"`)
 	lines := strings.Split(r.Stdout, "\n")

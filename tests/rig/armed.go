@@ -17,6 +17,6 @@ func Armed(tb lab.TB, n *lab.Node) {
 		beat() { dd if=/dev/$(cat dev) bs=$(cat block_bytes) skip=$(($(cat start_block) + number)) count=1 iflag=direct 2>/dev/null | md5sum; }
 		for i in 1 2 3; do
 			last=$(beat)
-			until [ "$(beat)" != "$last" ]; do sleep 0.2; done
+			until [ "$(beat)" != "$last" ]; do sleep 0.5; done
 		done`, "dmesg | tail -n 20")
 }

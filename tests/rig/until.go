@@ -26,7 +26,7 @@ func Until(tb lab.TB, what string, done func() bool) {
 
 // HeartbeatsEnd is a script that waits until the kernel beats in no region any more. The thread of a start that was
 // killed ends at its next beat, and until then its region can be removed.
-const HeartbeatsEnd = "while grep -qs '^o2hb-' /proc/[0-9]*/comm; do sleep 0.1; done"
+const HeartbeatsEnd = "while grep -qs '^o2hb-' /proc/[0-9]*/comm; do sleep 0.5; done"
 
 // Await waits until a script ends with 0 on a node. If it has not within Patience the test fails,
 // with what the explaining script prints there. The pauses grow: a guest that asks all the time takes

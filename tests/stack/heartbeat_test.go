@@ -19,7 +19,7 @@ func TestStopKeepsWhatLocksNeed(t *testing.T) {
 	rig.Format(c)
 	rig.Heartbeat(t, c)
 	n := c.Node(0)
-	holder := n.Start(lab.Command{Args: []string{tool, "lock", "dom", "res", "--", "sh", "-c", "echo locked; until test -e /tmp/end; do sleep 0.1; done"}})
+	holder := n.Start(lab.Command{Args: []string{tool, "lock", "dom", "res", "--", "sh", "-c", "echo locked; until test -e /tmp/end; do sleep 0.5; done"}})
 	holder.WaitLine("locked")
 
 	for _, stop := range [][]string{
