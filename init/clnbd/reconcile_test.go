@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/o2cb-go/o2cb/init/clnbd/config"
@@ -50,6 +51,26 @@ func TestChangedDisk(t *testing.T) {
 			t.Errorf("%s: %+v, %v", text, r, err)
 		}
 	}
+}
+
+// TestRestartDuringRequest: a request waits for a disk without the supervisor's lock, while another one restarts
+// that disk. It is a test for the race detector.
+func TestRestartDuringRequest(t *testing.T) {
+	k := newFakeKernel(t)
+	c := Config{Dir: t.TempDir(), Root: k.root, open: func() (kernel, error) { return connection{k, make(chan struct{})}, nil }}
+	s := &supervisor{config: c.complete(), ctx: t.Context(), disks: map[string]*disk{}}
+	file, _ := config.Parse("clnbd.conf", "client data /dev/nbd0 127.0.0.1 1 -r")
+	begun, err := s.start(file, Request{})
+	if err != nil || len(begun) != 1 {
+		t.Fatalf("%d disks, %v", len(begun), err)
+	}
+	d := s.disks["data"]
+	var request sync.WaitGroup
+	request.Go(func() { settle(t.Context(), begun) })
+	d.stop()
+	d.start(d.parent)
+	request.Wait()
+	d.stop()
 }
 
 // TestConfirmed: when the server stops during a format, a person has to say that the disk is the right one. Its users

@@ -48,14 +48,18 @@ func (e *UnknownError) Error() string {
 	return fmt.Sprintf("no %s %s; %s names them all", cmp.Or(e.Kind, "client or server"), e.ID, e.File)
 }
 
-// start attaches disks and starts servers that do not run yet. It returns the disks that it
-// has begun to attach.
-func (s *supervisor) start(file *config.File, r Request) ([]*disk, error) {
+// firstAttempt has the channels of a disk as they were under the supervisor's lock. Another
+// request may restart the disk, which replaces done.
+type firstAttempt struct{ tried, done <-chan struct{} }
+
+// start attaches disks and starts servers that do not run yet. It returns the attempts that it
+// has begun.
+func (s *supervisor) start(file *config.File, r Request) ([]firstAttempt, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.reconcile(file)
 	found := r.ID == ""
-	var begun []*disk
+	var begun []firstAttempt
 	var missing error
 	for _, c := range file.Clients {
 		if !r.wants(Disks, c.ID) {
@@ -69,7 +73,8 @@ func (s *supervisor) start(file *config.File, r Request) ([]*disk, error) {
 			}
 			s.add(c)
 		}
-		begun = append(begun, s.disks[c.ID])
+		d := s.disks[c.ID]
+		begun = append(begun, firstAttempt{d.tried, d.done})
 	}
 	wrong := missing // the servers need no driver
 	for _, v := range file.Servers {
@@ -93,11 +98,11 @@ func (s *supervisor) start(file *config.File, r Request) ([]*disk, error) {
 }
 
 // settle waits until the first attempt of each disk has a result.
-func settle(ctx context.Context, disks []*disk) {
-	for _, d := range disks {
+func settle(ctx context.Context, attempts []firstAttempt) {
+	for _, a := range attempts {
 		select {
-		case <-d.tried:
-		case <-d.done:
+		case <-a.tried:
+		case <-a.done:
 		case <-ctx.Done():
 			return
 		}
