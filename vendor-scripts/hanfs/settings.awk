@@ -28,12 +28,21 @@ function check_export(text,   word, count, i) {
 		if (word[i] !~ /^[^()]+(\([^()]*\))?$/) mistake("EXPORT: \"" word[i] "\" is not a client with its options: write 192.0.2.0/24(rw), without a blank before the bracket")
 }
 
+# without_last_slash removes the slash that a shell's completion adds to the directory at the start of text.
+# exportfs(8) lists the directory without it.
+function without_last_slash(text,   path, rest) {
+	match(text, /^[^ \t]*/)
+	path = substr(text, 1, RLENGTH)
+	rest = substr(text, RLENGTH + 1)
+	if (path ~ /[^\/]/) sub(/\/+$/, "", path)
+	return path rest
+}
+
 function check_number(name, text, least) {
 	if (text !~ /^[0-9]+$/ || text + 0 < least) mistake(name "=" text " must be a number of at least " least)
 }
 
 {
-	sub(/\r$/, "")
 	if (NR == 1) sub(/^\357\273\277/, "")
 	gsub(/\302\240/, " ") # a blank that some editors type
 	sub(/^[ \t]+/, "")
@@ -55,6 +64,7 @@ function check_number(name, text, least) {
 	if (!at || name !~ /^[A-Z0-9_]+$/) { mistake("this is not NAME=VALUE"); next }
 	if (value == "") { mistake(name " has no value"); next }
 
+	if (name == "EXPORT" || name == "STATE") value = without_last_slash(value)
 	if (name == "ADDRESS") check_address(value)
 	else if (name == "EXPORT") check_export(value)
 	else if (name == "STATE") { if (value !~ /^\/[^ \t]+$/) mistake("STATE=" value " is not a directory: write its whole path, without blanks") }
