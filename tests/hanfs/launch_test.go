@@ -3,8 +3,10 @@
 package hanfs
 
 import (
+	"errors"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"testing"
@@ -33,6 +35,32 @@ func TestLaunch(t *testing.T) {
 		if works := err == nil; works != test.works || works == strings.Contains(string(out), "sleep does not work") {
 			t.Errorf("%s: %v, %s", test.daemon, err, out)
 		}
+	}
+}
+
+// TestFinishHalted: a stop ends a daemon that SIGSTOP has halted. It would keep its lock, so that no other
+// node could serve the package.
+func TestFinishHalted(t *testing.T) {
+	run := t.TempDir()
+	daemon := exec.Command("sleep", "3600")
+	if err := daemon.Start(); err != nil {
+		t.Fatal(err)
+	}
+	defer daemon.Process.Kill()
+	pid := daemon.Process.Pid
+	if err := errors.Join(
+		os.WriteFile(filepath.Join(run, "sleep"), []byte(strconv.Itoa(pid)), 0o644),
+		unix.Kill(pid, unix.SIGSTOP),
+		unix.Waitid(unix.P_PID, pid, new(unix.Siginfo), unix.WSTOPPED, nil),
+	); err != nil {
+		t.Fatal(err)
+	}
+	out, err := exec.Command("sh", "-c", `run=$0; . "$1"; ! alive sleep && finish sleep`, run, script(t)+"/process").CombinedOutput()
+	if err != nil {
+		t.Errorf("%v: %s", err, out)
+	}
+	if ended, err := unix.Wait4(pid, nil, unix.WNOHANG, nil); ended != pid {
+		t.Errorf("the daemon has not ended (%v)", err)
 	}
 }
 
