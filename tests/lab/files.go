@@ -23,7 +23,7 @@ func (n *Node) Push(hostPath, guestPath string) {
 }
 
 func (n *Node) push(hostPath, guestPath string) error {
-	path, err := filepath.Abs(hostPath)
+	path, err := withoutLinks(hostPath)
 	if err != nil {
 		return err
 	}
@@ -45,6 +45,16 @@ func (n *Node) push(hostPath, guestPath string) error {
 	}
 	_, err = n.transfer(c)
 	return err
+}
+
+// withoutLinks returns the name by which a guest finds a file of the host. It would follow an
+// absolute link into its own root.
+func withoutLinks(hostPath string) (string, error) {
+	path, err := filepath.Abs(hostPath)
+	if err != nil {
+		return "", err
+	}
+	return filepath.EvalSymlinks(path)
 }
 
 // WriteFile makes a file in the guest, as Push does.

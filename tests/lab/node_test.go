@@ -28,6 +28,20 @@ func TestNodes(t *testing.T) {
 	t.Run("crash", func(t *testing.T) { testCrash(t, c.Node(1)) })
 }
 
+// TestPushByLink: the name of a clone may have a link in it, which leads nowhere in the guest.
+func TestPushByLink(t *testing.T) {
+	dir := t.TempDir()
+	file, link := filepath.Join(dir, "file"), filepath.Join(dir, "link")
+	if err := errors.Join(os.WriteFile(file, []byte("text"), 0o644), os.Symlink(file, link)); err != nil {
+		t.Fatal(err)
+	}
+	n := lab.Start(t, lab.Nodes(1)).Node(0)
+	n.Push(link, "/opt/file")
+	if got := string(n.Pull("/opt/file")); got != "text" {
+		t.Errorf("the guest has %q", got)
+	}
+}
+
 // TestTimers: every program has the slack, whichever thread of the agent starts it.
 func TestTimers(t *testing.T) {
 	for want, options := range map[string][]lab.Option{"4000000\n": {}, "50000\n": {lab.ExactTimers()}} {

@@ -53,7 +53,8 @@ func ownHome() string {
 	if err != nil || !is {
 		return empty
 	}
-	return fmt.Sprintf("mkdir /run/old; mount --bind /root /run/old; %s\nmkdir -p '/root/%s'; mount --bind '/run/old/%s' '/root/%s'; umount /run/old", empty, below, below, below)
+	// Private, because systemd shares all mounts: the empty /root would cover /run/old too.
+	return fmt.Sprintf("mkdir /run/old; mount --bind --make-private /root /run/old; %s\nmkdir -p '/root/%s'; mount --bind '/run/old/%s' '/root/%s'; umount /run/old", empty, below, below, below)
 }
 
 // Trust lets root of one node into another one.
