@@ -108,7 +108,8 @@ func (q *qemu) program(h hardware) program {
 		"-kernel", q.kernel, "-initrd", h.initramfs,
 		// What protects nobody here and is slow to emulate: mitigations, the self-tests of
 		// ciphers, and the firmware's word on which device has which interrupt.
-		"-append", "console=ttyS0 quiet panic=-1 mitigations=off cryptomgr.notests acpi=noirq no_timer_check rdinit=/init",
+		// With random addresses QEMU would translate the C library anew for each program.
+		"-append", "console=ttyS0 quiet panic=-1 mitigations=off cryptomgr.notests acpi=noirq no_timer_check norandmaps rdinit=/init",
 		"-chardev", "stdio,id=console,signal=off", "-serial", "chardev:console",
 		"-device", "virtio-serial-pci",
 		"-chardev", fmt.Sprintf("socket,id=control,fd=%d", controlFD),
