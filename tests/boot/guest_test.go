@@ -47,7 +47,7 @@ func watch(args []string) int {
 	}
 }
 
-// write appends a number to a file, five times a second, each time safely on the disk:
+// write appends a number to a file, twice a second, each time safely on the disk:
 // write FILE. In the end it prints how many, and the longest time between two. It
 // fails if what is in the file then is not what it wrote.
 func write(args []string) int {
@@ -74,7 +74,7 @@ func writeUntilTold(path string) (count int, longest time.Duration, err error) {
 		select {
 		case <-told:
 			return count, longest, compare(path, count)
-		case <-time.After(200 * time.Millisecond):
+		case <-time.After(500 * time.Millisecond):
 		}
 		if _, err := fmt.Fprintln(f, count); err != nil {
 			return count, longest, err

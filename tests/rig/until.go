@@ -13,14 +13,16 @@ import (
 // what never happens takes so long.
 const Patience = 10 * time.Minute
 
-// Until waits for a condition, which it checks twice a second, and fails the test if it
-// is not fulfilled within Patience.
+// Until waits for a condition, and fails the test if it is not fulfilled within Patience. The
+// pauses grow as in Await.
 func Until(tb lab.TB, what string, done func() bool) {
 	tb.Helper()
-	for end := time.Now().Add(Patience); !done(); time.Sleep(500 * time.Millisecond) {
+	end := time.Now().Add(Patience)
+	for pause := 250 * time.Millisecond; !done(); pause = min(2*pause, 2*time.Second) {
 		if time.Now().After(end) {
 			tb.Fatalf("%v without: %s", Patience, what)
 		}
+		time.Sleep(pause)
 	}
 }
 
@@ -35,7 +37,7 @@ func Await(tb lab.TB, n *lab.Node, what, script, explain string) {
 	tb.Helper()
 	r := n.RunCommand(lab.Command{
 		Args: []string{"timeout", strconv.Itoa(int(Patience.Seconds())), "sh", "-c",
-			"pause=1; until { " + script + "; } >/dev/null 2>&1; do sleep 0.$pause; [ $pause = 9 ] || pause=$((pause + 1)); done"},
+			"set -- 0.2 0.3 0.5 1 1 2; until { " + script + "; } >/dev/null 2>&1; do sleep $1; [ $# = 1 ] || shift; done"},
 		Limit: 2 * Patience,
 	})
 	if r.Status != 0 {
