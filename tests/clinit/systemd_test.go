@@ -57,7 +57,6 @@ func (n node) dpkg(args ...string) {
 	n.t.Helper()
 	n.MustShell("mountpoint -q /var/lib/dpkg || mount --bind /opt/dpkg /var/lib/dpkg")
 	n.MustRunCommand(lab.Command{Args: append([]string{"dpkg", "--force-depends", "--force-confold", "--force-unsafe-io",
-		"--path-exclude=/usr/share/postgresql/*/man/man[37]/*",                                                     // its scripts start three programs for each page
 		"--path-exclude=/usr/share/locale/*", "--path-exclude=/usr/lib/postgresql/*/lib/bitcode/*"}, args...), Env: []string{"DEBIAN_FRONTEND=noninteractive"}})
 }
 

@@ -93,6 +93,8 @@ func TestPostgreSQL(t *testing.T) {
 		}
 		n.MustShell("rm -f /usr/bin/pg_config*") // of a host that has PostgreSQL, where they are in the way
 		n.dpkg("--unpack", "--recursive", "/opt/postgresql")
+		// The packages' scripts start three programs for each page of the manual that dpkg lists.
+		n.MustShell(`sed -i '\|/man/man[37]/|d' /var/lib/dpkg/info/postgresql*.list`)
 		for _, name := range strings.Fields(string(order)) { // one by one: of several, dpkg begins with those that lack nothing
 			n.dpkg("--configure", name)
 		}
