@@ -141,7 +141,7 @@ func tail(text string) string {
 // compares the state after each step with the table in testdata. The releases have the
 // same table: what is different between them is not for the administrator to see.
 func TestLife(t *testing.T) {
-	paths := []struct{ root, order string }{{"trixie-systemd", "together"}, {"trixie-systemd", "after"}}
+	paths := []struct{ root, order string }{{"trixie-systemd", "together"}}
 	if all {
 		paths = nil
 		for _, root := range []string{"bookworm-systemd", "trixie-systemd", "bookworm-sysvinit", "trixie-sysvinit"} {
@@ -152,9 +152,6 @@ func TestLife(t *testing.T) {
 	}
 	for _, path := range paths {
 		t.Run(path.root+"/"+path.order, func(t *testing.T) {
-			if !all {
-				t.Parallel()
-			}
 			_, init, _ := strings.Cut(path.root, "-")
 			got := contain(t, path.root, "", "life.sh", path.order)
 			if path.order == "released" {
