@@ -77,7 +77,16 @@ check: $(STATICCHECK) ## vet, lint and unit tests: seconds, no root, no kernel
 	$(GO) -C tests vet -tags '$(TAGS)' ./...
 	$(STATICCHECK) ./...
 	cd tests && ../$(STATICCHECK) -tags '$(TAGS)' ./...
-	raced="$(RACED)" && $(RACING) -vet=off -p 4 -parallel 8 $$raced && $(GO) test -vet=off $$($(GO) list ./... | grep -vxF "$$raced") # most wait most of the time
+	@$(MAKE) --no-print-directory --output-sync=target -j 2 unit-raced unit-plain
+
+# These wait most of the time, and the others use the processors meanwhile.
+.PHONY: unit-raced
+unit-raced:
+	$(RACING) -vet=off -p 4 -parallel 8 $(RACED)
+
+.PHONY: unit-plain
+unit-plain:
+	$(GO) test -vet=off $$($(GO) list ./... | grep -vxF "$(RACED)")
 	$(GO) -C tests test -vet=off ./tree
 
 # Many contributors are ordinary users, while CI is root. A user in a namespace of its own
