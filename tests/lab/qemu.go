@@ -108,7 +108,7 @@ func (q *qemu) program(h hardware) program {
 		"-kernel", q.kernel, "-initrd", h.initramfs,
 		// What protects nobody here and is slow to emulate: mitigations, the self-tests of
 		// ciphers, and the firmware's word on which device has which interrupt.
-		// With random addresses QEMU would translate the C library anew for each program.
+		// With random addresses QEMU would translate the C library again for each program.
 		"-append", "console=ttyS0 quiet panic=-1 mitigations=off cryptomgr.notests acpi=noirq no_timer_check norandmaps rdinit=/init",
 		"-chardev", "stdio,id=console,signal=off", "-serial", "chardev:console",
 		"-device", "virtio-serial-pci",
