@@ -26,6 +26,8 @@ func TestCancelWhileOpenBlocks(t *testing.T) {
 
 	ctx, cancel := context.WithCancel(t.Context())
 	got := lockLater(t, ctx, d, "r")
+	// A Lock that is cancelled while it is only queued makes no request.
+	eventually(t, "the request has begun", func() bool { return d.Requests() == 1 })
 	cancel()
 	o := <-got
 	if !errors.Is(o.err, context.Canceled) {
