@@ -22,7 +22,7 @@ const (
 	dropLease  = "drop"  // remove the file of Name, which is closed, unless something is Left; gets the mark
 	guardLease = "guard" // lock Name; gives all that holds it
 	probeLease = "probe" // does a living node guard Name?
-	sayWord    = "say"   // make Info, or that there is nobody, the word Name
+	sayWord    = "say"   // store Info as the value of the lock Name, or Clear that value
 	hearWord   = "hear"  // read it
 
 	// These have no answer.
@@ -36,7 +36,7 @@ type order struct {
 	Op      string
 	Name    []byte // of any bytes, which a JSON string has not
 	Info    []byte
-	Nobody  bool
+	Clear   bool // with sayWord: the lease has no owner
 	Refused bool
 	Left    bool
 	PassOn  bool          // the lease passes on when its owner's process ends
@@ -174,7 +174,7 @@ func (a *agent) say(ctx context.Context, o order) (answer, error) {
 		r.Token = h.Token()
 	}
 	value := append([]byte{}, o.Info...)
-	if o.Nobody {
+	if o.Clear {
 		value = nil
 	}
 	return r, errors.Join(h.setValue(value), h.Release())

@@ -18,7 +18,7 @@ func (d *Domain) order(ctx context.Context, o order, files ...int) (answer, erro
 	plain, closed := d.dir.threads == nil, d.closed
 	d.mu.Unlock()
 	switch {
-	case o.Op == dropLease || o.Nobody: // Resign has to work after Close, and after its context has ended
+	case o.Op == dropLease || o.Clear: // Resign sends these, and must work even after Close or a cancellation
 	case closed:
 		return answer{}, ErrClosed
 	case ctx.Err() != nil: // the agent would not know, and would carry the order out

@@ -191,7 +191,7 @@ func (l *Lease) Resign(ctx context.Context) error {
 	if !l.silent {
 		ctx, cancel := context.WithTimeout(ctx, tryLimit)
 		defer cancel()
-		_, err = l.domain.order(ctx, order{Op: sayWord, Name: []byte(l.word()), Nobody: true, Within: tryLimit})
+		_, err = l.domain.order(ctx, order{Op: sayWord, Name: []byte(l.word()), Clear: true, Within: tryLimit})
 	}
 	reexec.Close(o.guard)
 	o.ask() // who asked for it need not be told any more

@@ -18,11 +18,10 @@ var systemd = initSystem{
 	name:    "systemd",
 	program: []string{"/lib/systemd/systemd"},
 	install: func(*testing.T, *lab.Node) {},
-	// "degraded" is when any unit has failed, which check looks at.
-	booted: `until case $(systemctl is-system-running --wait 2>/dev/null) in running|degraded) ;; *) false;; esac; do sleep 0.5; done`,
-	check:  checkUnits,
-	groups: "systemctl enable --now clinit",
-	again:  changePackage,
+	booted:  rig.SystemdBooted,
+	check:   checkUnits,
+	groups:  "systemctl enable --now clinit",
+	again:   changePackage,
 	explain: `systemctl --failed; systemctl status --no-pager 'o2cb-*' srv.mount remote-fs-pre.target
 		journalctl --no-pager -b`,
 	reboot: []string{"systemctl", "reboot"},

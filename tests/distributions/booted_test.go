@@ -36,7 +36,7 @@ var inits = map[string]struct{ program, prepare, booted, reboot string }{
 	"systemd": {
 		program: "/lib/systemd/systemd",
 		prepare: quieten,
-		booted:  `until case $(systemctl is-system-running --wait 2>/dev/null) in running|degraded) ;; *) false;; esac; do sleep 0.5; done`,
+		booted:  rig.SystemdBooted,
 		reboot:  "systemctl reboot",
 	},
 	"sysvinit": {

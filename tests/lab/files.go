@@ -47,8 +47,8 @@ func (n *Node) push(hostPath, guestPath string) error {
 	return err
 }
 
-// withoutLinks returns the name by which a guest finds a file of the host. It would follow an
-// absolute link into its own root.
+// withoutLinks returns the name by which a guest finds a file of the host. The guest would
+// resolve an absolute link in its own root.
 func withoutLinks(hostPath string) (string, error) {
 	path, err := filepath.Abs(hostPath)
 	if err != nil {

@@ -102,7 +102,7 @@ func unpack(t *testing.T) string {
 func (c cluster) boot() {
 	c.t.Helper()
 	c.victim.BootInit("/lib/systemd/systemd")
-	c.victim.MustShell(`until case $(systemctl is-system-running --wait 2>/dev/null) in running|degraded) ;; *) false;; esac; do sleep 0.5; done`)
+	c.victim.MustShell(rig.SystemdBooted)
 	rig.RemoteShell(c.victim)
 	rig.Trust(c.other, c.victim)
 	rig.Trust(c.victim, c.other)

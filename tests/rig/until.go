@@ -30,6 +30,9 @@ func Until(tb lab.TB, what string, done func() bool) {
 // killed ends at its next beat, and until then its region can be removed.
 const HeartbeatsEnd = "while grep -qs '^o2hb-' /proc/[0-9]*/comm; do sleep 0.5; done"
 
+// SystemdBooted is a script that waits until systemd has finished the boot, even if a unit has failed.
+const SystemdBooted = `until case $(systemctl is-system-running --wait 2>/dev/null) in running|degraded) ;; *) false;; esac; do sleep 0.5; done`
+
 // Await waits until a script ends with 0 on a node. If it has not within Patience the test fails,
 // with what the explaining script prints there. The pauses grow: a guest that asks all the time takes
 // the processor from those that it waits for.
