@@ -4,8 +4,10 @@ package libo2dlm_test
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"strings"
 	"testing"
@@ -183,4 +185,19 @@ func blockOpens(tb testing.TB, mount, resource string) (unblock func()) {
 	}
 	tb.Cleanup(unblock)
 	return unblock
+}
+
+// awaitBlockedOpen waits until an open(2) sleeps on the lease of blockOpens. Until then a
+// cancellation can still drop the request. proc_locks(5) lists a waiter below its lease.
+func awaitBlockedOpen(tb testing.TB, mount, resource string) {
+	tb.Helper()
+	var file unix.Stat_t
+	if err := unix.Stat(filepath.Join(mount, domain, resource), &file); err != nil {
+		tb.Fatal(err)
+	}
+	waiter := regexp.MustCompile(fmt.Sprintf(`LEASE .*:%d .*\n\d+: +-> `, file.Ino))
+	eventually(tb, "the open blocks", func() bool {
+		locks, err := os.ReadFile("/proc/locks")
+		return err == nil && waiter.Match(locks)
+	})
 }

@@ -26,8 +26,7 @@ func TestCancelWhileOpenBlocks(t *testing.T) {
 
 	ctx, cancel := context.WithCancel(t.Context())
 	got := lockLater(t, ctx, d, "r")
-	// A Lock that is cancelled while it is only queued makes no request.
-	eventually(t, "the request has begun", func() bool { return d.Requests() == 1 })
+	awaitBlockedOpen(t, mount, "r")
 	cancel()
 	o := <-got
 	if !errors.Is(o.err, context.Canceled) {
@@ -261,6 +260,7 @@ func TestTryLockBesideAnAbandonedRequest(t *testing.T) {
 	blockOpens(t, mount, "r")
 	ctx, cancel := context.WithCancel(t.Context())
 	waiter := lockLater(t, ctx, d, "r")
+	awaitBlockedOpen(t, mount, "r")
 	eventually(t, "the request in the kernel", func() bool { return d.Requests() == 1 })
 	cancel()
 	<-waiter
