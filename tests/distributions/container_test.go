@@ -17,7 +17,7 @@ import (
 	"github.com/o2cb-go/o2cb/tests/rig"
 )
 
-var update = flag.Bool("update", false, "write the tables in testdata anew")
+var update = flag.Bool("update", false, "rewrite the tables in testdata")
 
 // all is set by "make distributions".
 var all = os.Getenv("O2CB_DISTRIBUTIONS") == "all"
@@ -89,7 +89,8 @@ func contain(t *testing.T, root, prepare, script string, args ...string) string 
 		copyFile(t, filepath.Join(repository, ".cache/released/o2cb.deb"), filepath.Join(dir, "released.deb"), 0o644)
 	}
 	copyFile(t, filepath.Join("testdata", script), filepath.Join(dir, script), 0o755)
-	call := fmt.Sprintf("timeout --kill-after=10 %.0f /test/%s %s >/test/out 2>/test/err || %s", (patience / 2).Seconds(), script, strings.Join(args, " "), stuck)
+	// timeout runs the script in the background, where the kernel stops apt if its input is the terminal.
+	call := fmt.Sprintf("timeout --kill-after=10 %.0f /test/%s %s </dev/null >/test/out 2>/test/err || %s", (patience / 2).Seconds(), script, strings.Join(args, " "), stuck)
 	boots := "1"
 	if strings.Contains(root, "-systemd") {
 		unit := "[Service]\nType=idle\nStandardOutput=null\nExecStart=/bin/bash -c '" + call + "; systemctl poweroff'\n"
@@ -176,7 +177,7 @@ func compare(t *testing.T, name, got string) {
 		t.Fatal(err)
 	}
 	if diff := rig.Changes(string(want), got); diff != "" {
-		t.Errorf("%s is not what happens (go test -update writes it anew):\n%s", file, diff)
+		t.Errorf("%s is not what happens (go test -update rewrites it):\n%s", file, diff)
 	}
 }
 
