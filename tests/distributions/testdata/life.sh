@@ -128,8 +128,8 @@ after | apt)
 *) step 'purge theirs' dpkg -P ocfs2-tools ;;
 esac
 [ "$1" = after ] || [ "$1" = apt ] || step 'purge ours' dpkg -P o2cb
-# The install says nothing of links that are right all the same.
-grep '^insserv: FATAL' /test/log >&3
+# Our scripts must not make insserv complain. Those of 0.1.0 did.
+sed '/^=== install 0.1.0/,/^=== /d' /test/log | grep '^insserv: FATAL' >&3
 rm -rf /etc/ocfs2
 files >/test/after
 echo 'left behind:' >&3
