@@ -108,7 +108,7 @@ else
 endif
 
 .PHONY: baseline
-baseline: ## at a release: write down anew what check holds the tree against (RELEASE=v0.2.0)
+baseline: ## at a release: record the interfaces that later versions must keep (RELEASE=v0.2.0)
 	@test -n '$(RELEASE)' || { echo 'which release? make baseline RELEASE=v0.2.0'; exit 1; }
 	RENEW_BASELINE='$(RELEASE)' $(GO) -C tests test -count=1 ./tree -run TestReleased
 	RENEW_BASELINE='$(RELEASE)' $(GO) test -count=1 ./o2cb_ctl -run TestReleased
