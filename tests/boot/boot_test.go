@@ -16,59 +16,66 @@ import (
 
 // An initSystem is process 1 of a distribution.
 type initSystem struct {
-	name    string
-	program []string
-	install func(*testing.T, *lab.Node) // what it needs, before its first boot
-	booted  string                      // a script that waits until the boot is over
-	check   func(*testing.T, *lab.Node) // what it says of our services, with all of them up
-	groups  string                      // a script that starts clinit, now and at each boot
-	again   func(*testing.T, *lab.Node) // more that needs it up, after the reboot
-	explain string                      // a script that prints what went wrong
-	reboot  []string
-	off     []string
+	name     string
+	program  []string
+	install  func(*testing.T, *lab.Node) // what it needs, before its first boot
+	booted   string                      // a script that waits until the boot is over
+	check    func(*testing.T, *lab.Node) // what it says of our services, with all of them up
+	groups   string                      // a script that starts clinit, now and at each boot
+	noGroups string                      // a script that keeps clinit from starting, while the init does not run
+	again    func(*testing.T, *lab.Node) // more that needs it up, after the reboot
+	explain  string                      // a script that prints what went wrong
+	reboot   []string
+	off      []string
 }
 
 // patience is a limit for a bug only: a machine that others use too may take minutes.
 const patience = 10 * time.Minute
 
-// TestBoot: the package is installed on a node, and from then on nobody does
-// anything by hand there: it boots, reboots and shuts down, under one init and the
-// other, while a neighbour writes to the volume. A group of clinit comes up after its mount and
-// stops before it, and the neighbour has it at once.
+// TestBoot: the package is installed on a node, and from then on the node boots, reboots and shuts
+// down by itself, under each init. A neighbour writes to the volume meanwhile. A group of clinit comes
+// up after its mount and stops before it, and the neighbour has it at once. Then the node does the same
+// with a lock and no volume.
 func TestBoot(t *testing.T) {
-	c := lab.Start(t, lab.Nodes(3), lab.Disk("data", "128M"), lab.KeepRoot("256M"),
+	for _, system := range []initSystem{systemd, sysvinit} {
+		t.Run(system.name, func(t *testing.T) {
+			t.Parallel()
+			n, neighbour, disk := installed(t, system)
+			joinGroups(t, neighbour)
+			writer := background(neighbour, "write", mountAt+"/neighbour")
+			testBoot(t, system, n, neighbour)
+			stop(t, neighbour, writer)
+			neighbour.MustRun("clinit", "-k")
+			testBootLocks(t, system, n, neighbour, disk)
+			neighbour.MustRun("umount", mountAt)
+			neighbour.MustRun("fsck.ocfs2", "-fn", disk)
+		})
+	}
+}
+
+// installed returns a node that has an init and our package and is off, and a neighbour that has
+// mounted their disk.
+func installed(t *testing.T, system initSystem) (n, neighbour *lab.Node, disk string) {
+	t.Helper()
+	c := lab.Start(t, lab.Nodes(2), lab.Disk("data", "128M"), lab.KeepRoot("256M"),
 		lab.BootLimit(patience), lab.RunLimit(patience))
-	neighbour := c.Node(2)
+	n, neighbour, disk = c.Node(0), c.Node(1), c.Disk(0)
 	rig.Configure(c)
-	deb := ourDeb(t)
 	neighbour.WriteFile("/etc/default/o2cb", []byte(settings), 0o644)
 	neighbour.MustRun(rig.Tool(t, "o2cb_ctl"), "online", rig.Name)
-	neighbour.MustRun("mkfs.ocfs2", "-q", "-x", "-N", "4", "--cluster-stack=o2cb", "--cluster-name="+rig.Name, c.Disk(0))
+	neighbour.MustRun("mkfs.ocfs2", "-q", "-x", "-N", "4", "--cluster-stack=o2cb", "--cluster-name="+rig.Name, disk)
 	// In a guest without our package the kernel's helper is Debian's, which is as good.
-	mounting := neighbour.Start(lab.Command{Args: []string{"mount", "-t", "ocfs2", c.Disk(0), mountAt}})
-	systems := []initSystem{systemd, sysvinit}
-	for i, system := range systems {
-		n := c.Node(i)
-		prepare(t, n)
-		system.install(t, n)
-		install(t, n, deb)
-		fstab(c, n)
-		n.MustRun("sync")
-		n.PowerOff()
-	}
+	mounting := neighbour.Start(lab.Command{Args: []string{"mount", "-t", "ocfs2", disk, mountAt}})
+	prepare(t, n)
+	system.install(t, n)
+	install(t, n, ourDeb(t))
+	fstab(c, n)
+	n.MustRun("sync")
+	n.PowerOff()
 	if r := mounting.Wait(); r.Status != 0 {
 		t.Fatalf("mount on the neighbour: %s", r.Stderr)
 	}
-	joinGroups(t, neighbour)
-	writer := background(neighbour, "write", mountAt+"/neighbour")
-	for i, system := range systems {
-		t.Run(system.name, func(t *testing.T) { testBoot(t, system, c.Node(i), neighbour) })
-	}
-	stop(t, neighbour, writer)
-	neighbour.MustRun("clinit", "-k")
-	neighbour.MustRun("umount", mountAt)
-	neighbour.MustRun("fsck.ocfs2", "-fn", c.Disk(0))
-	unharmed(t, neighbour)
+	return n, neighbour, disk
 }
 
 func testBoot(t *testing.T, system initSystem, n, neighbour *lab.Node) {

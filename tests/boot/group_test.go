@@ -22,11 +22,12 @@ web:up:run,:wait:echo "$(hostname) up" >> ` + mountAt + `/notes
 web:server:run,:respawn:` + server + `
 :::cluster:web
 :::boot:web=run
-:::prefer:web=node0,node1,node2
+:::prefer:web=node0,node1
 :::failback:web=yes
 `
 
-// joinGroups has a node that has no package run the group too.
+// joinGroups has a node that has no package offer to run the group too. It leaves the group to the
+// preferred node for a minute.
 func joinGroups(t *testing.T, n *lab.Node) {
 	t.Helper()
 	n.Push(rig.Tool(t, "o2cb_ctl"), "/opt/o2cb_ctl")
@@ -34,7 +35,6 @@ func joinGroups(t *testing.T, n *lab.Node) {
 	n.WriteFile("/etc/cltab", []byte(groupTable), 0o644)
 	n.MustRun("clinit", "check")
 	n.MustShell("setsid clinit -d >>/tmp/clinit.log 2>&1 </dev/null & until clinit -v; do sleep 0.1; done")
-	hasGroup(t, n)
 }
 
 // hasGroup waits until a node runs the group.

@@ -94,11 +94,8 @@ func ours(t *testing.T, n *lab.Node, want bool) {
 
 // state prints all that packages may put into the places of both, for comparison.
 func state(n *lab.Node) string {
-	return n.MustShell(`cd / && for f in usr/sbin/* etc/init.d/* etc/rc?.d/* etc/o2cb usr/share/man/man[578]/*; do
-			case ${f##*/} in *o2*|*ocfs2*) ;; *) continue;; esac
-			[ ! -d "$f" ] || { echo "$f/"; continue; }
-			echo "$f" $(readlink "$f" || md5sum < "$f")
-		done
+	return n.MustShell(`cd / && find usr/sbin etc/init.d etc/rc?.d etc/o2cb usr/share/man/man[578] -maxdepth 1 \
+			\( -name '*o2*' -o -name '*ocfs2*' \) -printf '%p %y %l\n' -type f -exec md5sum {} + 2>/dev/null | sort
 		dpkg --verify ocfs2-tools
 		dpkg-divert --list '*o2cb*'
 		md5sum etc/default/o2cb`).Stdout

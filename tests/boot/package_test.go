@@ -47,9 +47,7 @@ func TestPackages(t *testing.T) {
 
 func testDeb(t *testing.T, n *lab.Node) {
 	n.Push(ourDeb(t), "/opt/o2cb.deb")
-	r := n.RunCommand(lab.Command{
-		Args: []string{"lintian", "--fail-on", "error,warning", "--tag-display-limit", "0", "/opt/o2cb.deb"}})
-	if r.Status != 0 || r.Stdout != "" {
+	if r := lintian(t, n, "/opt/o2cb.deb"); r.Status != 0 || r.Stdout != "" {
 		t.Errorf("lintian: status %d: %s%s", r.Status, r.Stdout, r.Stderr)
 	}
 	list := n.MustShell("dpkg-deb --fsys-tarfile /opt/o2cb.deb | tar -t | sed 's|^\\.||; s|^/lib/|/usr/lib/|; s|/$||'").Stdout
@@ -57,6 +55,23 @@ func testDeb(t *testing.T, n *lab.Node) {
 	if strings.Contains(list, "/etc/") || strings.Contains(list, "sbin/ocfs2_hb_ctl\n") {
 		t.Errorf("it has files that dpkg would take away or keep at the wrong time:\n%s", list)
 	}
+}
+
+// lintian checks our package, which the node has as a file. An installed lintian runs on this machine, in a
+// quarter of the time. An ordinary user has it unpacked, and then it finds its parts only in a guest.
+func lintian(t *testing.T, n *lab.Node, file string) lab.Result {
+	t.Helper()
+	args := []string{"--no-cfg", "--fail-on", "error,warning", "--tag-display-limit", "0"}
+	if _, err := exec.LookPath("lintian"); err != nil {
+		return n.Run("lintian", append(args, file)...)
+	}
+	var stdout, stderr strings.Builder
+	cmd := exec.CommandContext(t.Context(), "lintian", append(args, ourDeb(t))...)
+	cmd.Stdout, cmd.Stderr = &stdout, &stderr
+	if err := cmd.Run(); cmd.ProcessState == nil {
+		t.Fatal(err)
+	}
+	return lab.Result{Stdout: stdout.String(), Stderr: stderr.String(), Status: cmd.ProcessState.ExitCode()}
 }
 
 func testRPM(t *testing.T, n *lab.Node) {

@@ -15,13 +15,14 @@ import (
 
 // systemd is Debian's own init.
 var systemd = initSystem{
-	name:    "systemd",
-	program: []string{"/lib/systemd/systemd"},
-	install: func(*testing.T, *lab.Node) {},
-	booted:  rig.SystemdBooted,
-	check:   checkUnits,
-	groups:  "systemctl enable --now clinit",
-	again:   changePackage,
+	name:     "systemd",
+	program:  []string{"/lib/systemd/systemd"},
+	install:  func(*testing.T, *lab.Node) {},
+	booted:   rig.SystemdBooted,
+	check:    checkUnits,
+	groups:   "systemctl enable --now clinit",
+	noGroups: "systemctl --root=/ disable clinit",
+	again:    changePackage,
 	explain: `systemctl --failed; systemctl status --no-pager 'o2cb-*' srv.mount remote-fs-pre.target
 		journalctl --no-pager -b`,
 	reboot: []string{"systemctl", "reboot"},

@@ -19,12 +19,13 @@ var sysvinit = initSystem{
 	program: []string{"/sbin/init"},
 	install: installSysvinit,
 	// rc.local is the last script of a boot.
-	booted:  "until [ -e /run/booted ]; do sleep 0.5; done",
-	check:   checkScripts,
-	groups:  "ln -s /usr/lib/o2cb/init/clinit /etc/init.d/clinit && update-rc.d clinit defaults && /etc/init.d/clinit start",
-	explain: "ls /etc/rc*.d; ps axf; dmesg | tail -n 50",
-	reboot:  []string{"shutdown", "-r", "now"},
-	off:     []string{"shutdown", "-h", "-P", "now"},
+	booted:   "until [ -e /run/booted ]; do sleep 0.5; done",
+	check:    checkScripts,
+	groups:   "ln -s /usr/lib/o2cb/init/clinit /etc/init.d/clinit && update-rc.d clinit defaults && /etc/init.d/clinit start",
+	noGroups: "update-rc.d -f clinit remove",
+	explain:  "ls /etc/rc*.d; ps axf; dmesg | tail -n 50",
+	reboot:   []string{"shutdown", "-r", "now"},
+	off:      []string{"shutdown", "-h", "-P", "now"},
 }
 
 func installSysvinit(t *testing.T, n *lab.Node) {
@@ -41,6 +42,8 @@ func installSysvinit(t *testing.T, n *lab.Node) {
 	n.MustShell(`set -e
 		# No terminals here for getty.
 		grep -v getty /usr/share/sysvinit/inittab > /etc/inittab
+		# These take half of a boot in a guest, and no script of ours depends on them.
+		rm /etc/rc?.d/*bootclean.sh /etc/rc?.d/*brightness /etc/rc?.d/*urandom /etc/rc?.d/*bootlogs
 		printf '#!/bin/sh\ntouch /run/booted\n' > /etc/rc.local
 		chmod +x /etc/rc.local`)
 }

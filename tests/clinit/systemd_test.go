@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/tests/lab"
+	"github.com/o2cb-go/o2cb/tests/rig"
 )
 
 // systemd boots Debian's systemd with the shipped units, and with what prepare has done
@@ -38,7 +39,8 @@ func systemd(t *testing.T, prepare func(node)) node {
 		# What a guest has no use for takes longest. logind waits for minutes for what it lacks.
 		systemctl mask systemd-logind getty.target systemd-udevd systemd-udevd-control.socket systemd-udevd-kernel.socket \
 			systemd-udev-trigger modprobe@.service systemd-modules-load kmod-static-nodes proc-sys-fs-binfmt_misc.automount \
-			systemd-binfmt systemd-sysusers systemd-sysctl systemd-update-utmp systemd-update-utmp-runlevel 2>/dev/null`)
+			systemd-binfmt systemd-sysusers systemd-sysctl systemd-update-utmp systemd-update-utmp-runlevel 2>/dev/null
+		` + rig.FewGenerators)
 	prepare(n)
 	n.MustShell("systemctl enable clinit; rm /usr/sbin/policy-rc.d; sync")
 	n.PowerOff()

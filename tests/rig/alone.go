@@ -22,8 +22,17 @@ func Alone(n *lab.Node) {
 		done
 		mkdir systemd-udev-trigger.service.d
 		printf '[Service]\nExecStart=\nExecStart=udevadm trigger --sysname-match=ubd* --sysname-match=vd* --action=add\n' >systemd-udev-trigger.service.d/disks.conf
-		: > /etc/machine-id`)
+		: > /etc/machine-id
+		` + FewGenerators)
 }
+
+// FewGenerators is a script that masks the generators that systemd has for other kinds of machines. They
+// take a third of each daemon-reload in a guest. The generators for fstab, for init scripts and of other
+// packages still run.
+const FewGenerators = `mkdir -p /etc/systemd/system-generators
+for name in cryptsetup debug getty gpt-auto hibernate-resume integritysetup rc-local run ssh system-update tpm2 veritysetup; do
+	ln -sf /dev/null /etc/systemd/system-generators/systemd-$name-generator
+done`
 
 // Bare makes a guest as bare as a new machine: nothing is in fstab, and no package of this host is
 // known to dpkg, which would read all their lists at each call. What a package needs is there all the

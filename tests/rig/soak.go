@@ -16,6 +16,9 @@ func Rounds(usual int) int {
 	return usual
 }
 
+// Soaking reports whether this is make soak, which has time for every case of a test.
+func Soaking() bool { return Rounds(0) > 0 }
+
 // Soak returns how many rounds make soak asks for, in O2CB_SOAK, and skips a test that is
 // for it alone.
 func Soak(tb testing.TB) int {
