@@ -52,13 +52,19 @@ func TestAttach(t *testing.T) {
 	}
 }
 
-// TestStockKernel: the kernel of Debian 12 does not load its driver by itself.
+// TestStockKernel: the kernel of Debian 12 does not load its driver by itself. It encrypts a connection, and
+// can reset one whose server hangs, which User Mode Linux cannot.
 func TestStockKernel(t *testing.T) {
 	_, machines := start(t, 1, lab.QEMU())
 	m := machines[0]
-	m.MustRun("truncate", "-s", "16M", image)
-	m.configure("server image 10809 "+image+" --allow 127.0.0.1", "client data "+device+" 127.0.0.1 10809 -r")
+	m.MustShell("head -c 1M /dev/urandom >" + image)
+	m.clnbd(0, "key", keyFile)
+	m.configure("server image 10809 "+image+" --allow 127.0.0.1 --tls "+keyFile, "client data "+device+" 127.0.0.1 10809 -r -t 5 --tls "+keyFile)
 	m.supervise()
 	m.await("the disk is attached", "clnbd status")
 	m.MustRun("cmp", image, device)
+	m.outlast(m)
+	if log := m.MustRun("cat", "/tmp/clnbd.log").Stdout; strings.Contains(log, "waiting until it ends by itself") {
+		t.Errorf("a connection was not reset: %s", log)
+	}
 }

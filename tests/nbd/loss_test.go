@@ -3,7 +3,6 @@
 package nbd
 
 import (
-	"os"
 	"strconv"
 	"strings"
 	"syscall"
@@ -75,7 +74,7 @@ func TestNoLostWrite(t *testing.T) {
 // loseNothing attaches the server's disk with options and lets the faults happen, with O2CB_SOAK all.
 func loseNothing(t *testing.T, c *lab.Cluster, client, server *machine, options string) {
 	t.Helper()
-	long := os.Getenv("O2CB_SOAK") != ""
+	long := rig.Soaking()
 	late := 15 * time.Second // the kernel gives a connection up long before
 	if long {
 		late = 2 * time.Minute

@@ -4,7 +4,6 @@ package nbd
 
 import (
 	"fmt"
-	"os"
 	"strings"
 	"syscall"
 	"testing"
@@ -19,7 +18,7 @@ import (
 // is not used instead: its memory can have old data. With O2CB_SOAK there are ten cuts.
 func TestPowerCut(t *testing.T) {
 	cuts := 1
-	if os.Getenv("O2CB_SOAK") != "" {
+	if rig.Soaking() {
 		cuts = 10
 	}
 	c, machines := start(t, 3, lab.Disk("data", "96M"))

@@ -3,7 +3,6 @@
 package nbd
 
 import (
-	"os"
 	"strconv"
 	"strings"
 	"syscall"
@@ -11,6 +10,7 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/tests/lab"
+	"github.com/o2cb-go/o2cb/tests/rig"
 )
 
 // TestSupervisor: its death changes nothing, the next one has its disks, it sleeps while all
@@ -54,7 +54,7 @@ func TestSupervisor(t *testing.T) {
 
 	t.Run("short memory", func(t *testing.T) {
 		length := 15 * time.Second
-		if os.Getenv("O2CB_SOAK") != "" {
+		if rig.Soaking() {
 			length = time.Hour
 		}
 		client.MustRun("mkfs.ext4", "-q", device)

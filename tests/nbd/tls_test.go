@@ -28,14 +28,29 @@ func (m *machine) encrypt(client *machine, resource string) {
 	m.await("the server runs", "clnbd status")
 }
 
-// TestTLS: a disk over an encrypted connection, on the kernel of Debian 12. It survives a dead network as
-// any other, and neither side continues without TLS.
+// outlast stops the server's process and reads from the disk. It returns the reader, which still waits, when
+// the client has given the connection up. The server's machine acknowledges all that arrives meanwhile.
+func (m *machine) outlast(server *machine) *lab.Process {
+	m.t.Helper()
+	server.MustRun("pkill", "-STOP", "-x", "nbd-server")
+	reader := m.Start(lab.Command{Args: []string{"dd", "if=" + device, "of=/dev/null", "bs=4096", "count=1", "iflag=direct"}})
+	m.await("the request takes too long", "grep -q 'the connection has died' /tmp/clnbd.log")
+	return reader
+}
+
+// TestTLS: a disk over an encrypted connection survives a server that hangs, and neither side continues
+// without TLS. make soak adds a dead network, and runs the kernel of Debian 12. On its emulated processor
+// nbd-server needs ten seconds for each handshake.
 func TestTLS(t *testing.T) {
-	c, machines := start(t, 2, lab.QEMU())
+	var kernel []lab.Option
+	if rig.Soaking() {
+		kernel = append(kernel, lab.QEMU())
+	}
+	c, machines := start(t, 2, kernel...)
 	client, server := machines[0], machines[1]
 	server.MustRun("truncate", "-s", "64M", image)
 	server.encrypt(client, image)
-	if os.Getenv("O2CB_SOAK") != "" {
+	if rig.Soaking() {
 		loseNothing(t, c, client, server, "-t 5 --tls "+keyFile)
 	} else {
 		client.attach(server, "-t 5 --tls "+keyFile)
@@ -43,16 +58,10 @@ func TestTLS(t *testing.T) {
 	if d := client.disk(); d.Cipher != "TLS_CHACHA20_POLY1305_SHA256" || d.Warning != "" {
 		t.Errorf("%+v", d)
 	}
-	// The server hangs, and its machine still acknowledges what arrives: this connection has to be reset.
-	server.MustRun("pkill", "-STOP", "-x", "nbd-server")
-	reader := client.Start(lab.Command{Args: []string{"dd", "if=" + device, "of=/dev/null", "bs=4096", "count=1", "iflag=direct"}})
-	client.await("the request takes too long", "grep -q 'took longer than\\|the connection has died' /tmp/clnbd.log")
+	reader := client.outlast(server)
 	server.MustRun("pkill", "-CONT", "-x", "nbd-server")
 	if r := reader.Wait(); r.Status != 0 {
 		t.Errorf("%s%s", r.Stderr, client.explain())
-	}
-	if log := client.MustRun("cat", "/tmp/clnbd.log").Stdout; strings.Contains(log, "waiting until it ends by itself") {
-		t.Errorf("a connection was not reset: %s", log)
 	}
 	before := client.disk().Reattached
 	client.MustRun("rm", keyFile) // as if it were on the disk that is away

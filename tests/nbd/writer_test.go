@@ -91,7 +91,7 @@ func overwrite(disk *os.File, at int64, end chan struct{}) (last uint64, longest
 		if got := binary.LittleEndian.Uint64(b); got != last && last > 0 {
 			return last, longest, fmt.Errorf("the block has %d, and %d was acknowledged", got, last)
 		}
-		time.Sleep(30 * time.Millisecond) // here, so that a fault meets a write
+		time.Sleep(100 * time.Millisecond) // here, so that a fault meets a write
 		binary.LittleEndian.PutUint64(b, last+1)
 		began := time.Now()
 		if _, err := disk.WriteAt(b, at); err != nil {
