@@ -10,7 +10,7 @@ import (
 // watchedTable has a service whose check fails while a file is there, one that another program stops, and a
 // timer whose job takes long.
 const watchedTable = `web:server:run,:respawn:unit:plain@web.service
-:::check:web=--interval=500ms --timeout=5s --retries=2 test ! -e /run/ill || { echo no answer; exit 1; }
+:::check:web=--interval=500ms --timeout=5s --retries=2 --start-period=5s test ! -e /run/ill || { echo no answer; exit 1; }
 :::restarts:web=2/1h
 own:server:run,:respawn:unit:plain@own.service
 job:timer:run,:respawn:unit:nightly.timer

@@ -24,17 +24,13 @@ func groupsGuide(t *testing.T) (table, commands string) {
 }
 
 // TestClinitGuide types the beginning of docs/clinit.md on a booted Debian 13, with its own apt, systemd and nginx. It
-// is the guide that CI has time for. "make distributions" types the others.
+// is the guide that CI has time for, because it needs no cluster and so runs in a container. "make distributions" types
+// the others.
 func TestClinitGuide(t *testing.T) {
 	table, commands := groupsGuide(t)
-	n := machines(t, "trixie-systemd-nginx", 1, "").Node(0)
-	n.MustShell(`set -e
-		export DEBIAN_FRONTEND=noninteractive
-		apt install nginx /root/o2cb_*.deb
-		systemctl disable --now nginx
-		mount --bind /srv /srv # the table asks for a mount`)
-	n.WriteFile("/etc/cltab", []byte(table), 0o644)
-	n.MustShell("set -e\n" + commands + "\n! pgrep -x nginx")
-	n.MustRun("clinit", "--wait", "web", "run")
-	await(t, n, `clstat && bash -c 'exec 3<>/dev/tcp/127.0.0.1/80 && echo GET / >&3 && grep nginx <&3'`)
+	prepare := "printf %s " + quote(table) + " >/root/table; printf %s " + quote(commands) + " >/root/commands"
+	const want = "installed: 0\ntyped: 0\nstopped: no nginx\nstarted: Welcome to nginx\n"
+	if got := contain(t, "trixie-systemd-nginx", prepare, "clinit.sh"); got != want {
+		t.Errorf("got\n%swant\n%s", got, want)
+	}
 }

@@ -4,6 +4,9 @@ package setup
 
 import (
 	"fmt"
+	"hash/crc32"
+	"io"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -72,14 +75,30 @@ func mistakes(c *lab.Cluster) []mistake {
 	}
 }
 
+// checksum reads a disk on the host, where that takes a tenth of a guest's time.
+func checksum(t *testing.T, file string) string {
+	t.Helper()
+	f, err := os.Open(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	sum := crc32.NewIEEE()
+	if _, err := io.Copy(sum, f); err != nil {
+		t.Fatal(err)
+	}
+	return fmt.Sprintf("disk %08x\n", sum.Sum32())
+}
+
 // TestMistakes: what is wrong is said before anything is changed, with what to do.
 func TestMistakes(t *testing.T) {
 	c := start(t, "alpha", "beta", "gamma")
 	alpha, beta, gamma := c.Node(0), c.Node(1), c.Node(2)
 	disk := c.Disk(0)
-	const files = "; ls /etc/ocfs2 /etc/default/o2cb"
+	const files = "ls /etc/ocfs2 /etc/default/o2cb"
 	untouched := func() string {
-		return alpha.MustShell("dd if="+disk+" iflag=direct bs=1M count=192 2>/dev/null | md5sum"+files+"; true").Stdout + beta.Shell("true"+files).Stdout
+		alpha.MustRun("blockdev", "--flushbufs", disk)
+		return checksum(t, c.DiskFile(0)) + alpha.Shell(files).Stdout + beta.Shell(files).Stdout
 	}
 	all := mistakes(c)
 	for _, m := range all[:min(rig.Rounds(10), len(all))] {

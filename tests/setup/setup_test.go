@@ -106,7 +106,7 @@ func TestMembers(t *testing.T) {
 	alpha.MustShell(fmt.Sprintf("o2cb_ctl init web alpha beta --disk %s --erase %[1]s --mount %s --slots 3", c.Disk(0), mountAt))
 	writers := make([]*lab.Process, 2)
 	for i := range writers {
-		writers[i] = c.Node(i).Start(lab.Command{Args: []string{"sh", "-c", "i=0 file=" + mountAt + "/$(hostname); while ! test -e /tmp/stop; do i=$((i + 1)); echo $i >>$file || exit 1; sync $file; sleep 0.5; done"}})
+		writers[i] = c.Node(i).Start(lab.Command{Args: []string{"sh", "-c", "i=0 file=" + mountAt + "/$(hostname); while ! test -e /tmp/stop; do i=$((i + 1)); echo $i >>$file || exit 1; sync $file; sleep 2; done"}})
 	}
 	typed := func(command string) {
 		words, err := guide.Shown("../..", "docs/operate.md", command)
