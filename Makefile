@@ -77,7 +77,7 @@ check: $(STATICCHECK) ## vet, lint and unit tests: seconds, no root, no kernel
 	$(GO) -C tests vet -tags '$(TAGS)' ./...
 	$(STATICCHECK) ./...
 	cd tests && ../$(STATICCHECK) -tags '$(TAGS)' ./...
-	@$(MAKE) --no-print-directory --output-sync=target -j 2 unit-raced unit-plain
+	@$(MAKE) --no-print-directory --output-sync=target $(if $(findstring jobserver,$(MAKEFLAGS)),,-j 2) unit-raced unit-plain
 
 # These wait most of the time, and the others use the processors meanwhile.
 .PHONY: unit-raced
@@ -120,24 +120,25 @@ LEFT_OUT  = $(if $(shell unshare --mount true 2>/dev/null && echo yes),,-e /dist
 SUITED    = $$($(GO) -C tests list ./... | grep -v -e '^$$' $(LEFT_OUT))
 
 # What waits for the network, beside what keeps the processors busy.
+BESIDE    = compiled
 .PHONY: ready
 ready: toolchain
-	@$(MAKE) --no-print-directory -o toolchain -j 2 packages compiled
+	@$(MAKE) --no-print-directory -o toolchain -j 2 packages $(BESIDE)
 	@$(MAKE) --no-print-directory dist
 
 .PHONY: compiled
 compiled: build $(STATICCHECK)
 	@$(SUITE) -list $(SUITED) >/dev/null
 
-.PHONY: test
-test: ready ## everything that CI runs: check, the tests on real kernels, the demo (TESTS='^TestName$$': only those)
-ifdef TESTS
-	$(SUITE) -run '$(TESTS)' $(SUITED)
-else
 # Not beside the guests: the unit tests run the daemons with a tenth of their real waits.
+.PHONY: checked
+checked: compiled
 	@$(MAKE) --no-print-directory check-as-user
-	$(SUITE) -beside '$(GO) run ./demo' $(SUITED)
-endif
+
+.PHONY: test
+test: BESIDE = $(if $(TESTS),compiled,checked)
+test: ready ## everything that CI runs: check, the tests on real kernels, the demo (TESTS='^TestName$$': only those)
+	$(SUITE) $(if $(TESTS),-run '$(TESTS)',-beside '$(GO) run ./demo') $(SUITED)
 
 .PHONY: lab-test
 lab-test: ready ## the tests that boot real kernels or run Debian's C tools
@@ -285,6 +286,13 @@ uninstall: ## remove what install has written: give it the same folders
 soak: soak-nodes
 soak-nodes: packages build dist
 	O2CB_SOAK=100 $(GO) -C tests test -count=1 -timeout 24h -v -run '^Test(BesideC|Cycles|Sequences|MountBombs)$$' ./plan ./disks ./users
+
+# make test has only some cases or rounds of these.
+.PHONY: soak-cases
+soak: soak-cases
+soak-cases: packages build dist
+	$(GO) test -count=1 -timeout 24h ./init/clinit/internal/simulator -run '^TestSeeds$$' -seeds 5000
+	O2CB_SOAK=40 $(GO) -C tests test -count=1 -timeout 24h -p 1 -v -run '^Test(Boot|FaultAtEveryCall|Mistakes|Nodes)$$' ./boot ./plan ./setup ./locks
 
 .PHONY: soak-cltab
 soak: soak-cltab

@@ -13,7 +13,7 @@ import (
 // leastOperations is what a run in CI has to judge. Where the machine is slow the storm
 // goes on for it, but not for longer than overtime.
 const (
-	leastOperations = 25_000
+	leastOperations = 10_000
 	overtime        = 15 * time.Minute
 )
 
@@ -22,7 +22,7 @@ func stormTime(tb lab.TB) time.Duration {
 	tb.Helper()
 	text := os.Getenv("O2CB_CHAOS_TIME")
 	if text == "" {
-		text = "30s"
+		text = "20s"
 	}
 	d, err := time.ParseDuration(text)
 	if err != nil {

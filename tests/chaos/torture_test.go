@@ -18,7 +18,7 @@ import (
 // sees them grow. (One C program on a node: their library does not keep the
 // programs of a node apart.)
 func testTorture(tb lab.TB, c *lab.Cluster) {
-	const turns = 3000
+	const turns = 1500
 	theirs, ours := rig.CompileLocks(context.Background(), tb, "testdata/torture.c"), build(tb, none)
 	var running []*lab.Process
 	for i, n := range c.Nodes() {

@@ -10,8 +10,11 @@ import (
 	"pgregory.net/rapid"
 )
 
-// Every run draws the same files, unless -rapid.seed=0 asks for others.
-func init() { _ = flag.Set("rapid.seed", "1") }
+// Every run draws the same fifty files. make fuzz draws others, and ten thousand.
+func init() {
+	_ = flag.Set("rapid.seed", "1")
+	_ = flag.Set("rapid.checks", "50")
+}
 
 // layout draws the blanks of a file.
 type layout struct{ t *rapid.T }

@@ -88,8 +88,8 @@ func testRefusals(t *testing.T, c *lab.Cluster) {
 // All nodes, two processes each, four goroutines each: no increment is lost, be it
 // through the gate or without.
 func testSum(t *testing.T, c *lab.Cluster) {
-	addUp(t, c, 3000, "sum only", "exclusive only")
-	addUp(t, c, 1500, "sum")
+	addUp(t, c, 600*rig.Rounds(1), "sum only", "exclusive only")
+	addUp(t, c, 300*rig.Rounds(1), "sum")
 }
 
 func addUp(t *testing.T, c *lab.Cluster, total int, resource string, how ...string) {

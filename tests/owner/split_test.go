@@ -97,7 +97,7 @@ func TestSplit(t *testing.T) {
 		t.Errorf("no word of the dead node: %s", healthy.MustRun("dmesg").Stdout)
 	}
 
-	if rig.Rounds(0) == 0 {
+	if !rig.Soaking() {
 		return // the rest is for make soak
 	}
 	back(broken)

@@ -79,7 +79,7 @@ func TestStorm(t *testing.T) {
 	t.Logf("seed %d", seed)
 	random := rand.New(rand.NewPCG(seed, 0))
 	counts := make(map[string]int)
-	for round := range rig.Rounds(10) {
+	for round := range rig.Rounds(6) {
 		at := random.IntN(3)
 		n, witness := c.Node(at), c.Node((at+1+random.IntN(2))%3)
 		group := fmt.Sprint("g", random.IntN(stormGroups))

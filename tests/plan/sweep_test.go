@@ -242,12 +242,19 @@ func kernel(state string) string {
 // lets each such call fail, and lets all fail from each on: after a kill, or when
 // even the undo fails, running again reaches the target, and until then plan says
 // that something is half done; after one failure all is as before.
+//
+// make test has each operation and each kind of fault at least once, and make soak all pairs.
 func TestFaultAtEveryCall(t *testing.T) {
-	for kind, names := range map[string][]string{
-		"kill": {"online", "offline", "apply", "add node", "remove node"},
-		"fail": {"online", "offline", "apply", "add node", "remove node"},
-		"dead": {"apply", "add node"},
-	} {
+	sweeps := map[string][]string{
+		"kill": {"online", "add node"},
+		"fail": {"offline", "apply", "remove node"},
+		"dead": {"apply"},
+	}
+	if rig.Soaking() {
+		all := []string{"online", "offline", "apply", "add node", "remove node"}
+		sweeps = map[string][]string{"kill": all, "fail": all, "dead": {"apply", "add node"}}
+	}
+	for kind, names := range sweeps {
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()
 			c := lab.Start(t, lab.Nodes(1), lab.RunLimit(20*time.Minute)) // some hundred runs, each traced
