@@ -119,11 +119,14 @@ SUITE     = $(GO) -C tests run ./suite -jobs $(JOBS)
 LEFT_OUT  = $(if $(shell unshare --mount true 2>/dev/null && echo yes),,-e /distributions) $(if $(TESTS),,-e /tree)
 SUITED    = $$($(GO) -C tests list ./... | grep -v -e '^$$' $(LEFT_OUT))
 
-# What waits for the network, beside what keeps the processors busy.
-BESIDE    = compiled
+# One job waits for the network, and two keep the processors busy.
 .PHONY: ready
 ready: toolchain
-	@$(MAKE) --no-print-directory -o toolchain -j 2 packages $(BESIDE)
+	@$(MAKE) --no-print-directory -o toolchain -j 3 packed $(BESIDE)
+
+# make dist leaves the rpm out until rpmbuild is installed.
+.PHONY: packed
+packed: packages compiled
 	@$(MAKE) --no-print-directory dist
 
 .PHONY: compiled
@@ -136,7 +139,7 @@ checked: compiled
 	@$(MAKE) --no-print-directory check-as-user
 
 .PHONY: test
-test: BESIDE = $(if $(TESTS),compiled,checked)
+test: BESIDE = $(if $(TESTS),,checked)
 test: ready ## everything that CI runs: check, the tests on real kernels, the demo (TESTS='^TestName$$': only those)
 	$(SUITE) $(if $(TESTS),-run '$(TESTS)',-beside '$(GO) run ./demo') $(SUITED)
 
@@ -292,7 +295,7 @@ soak-nodes: packages build dist
 soak: soak-cases
 soak-cases: packages build dist
 	$(GO) test -count=1 -timeout 24h ./init/clinit/internal/simulator -run '^TestSeeds$$' -seeds 5000
-	O2CB_SOAK=40 $(GO) -C tests test -count=1 -timeout 24h -p 1 -v -run '^Test(Boot|FaultAtEveryCall|Mistakes|Nodes)$$' ./boot ./plan ./setup ./locks
+	O2CB_SOAK=40 $(GO) -C tests test -count=1 -timeout 24h -p 1 -v -run '^Test(Boot|Init|FaultAtEveryCall|Mistakes|Nodes)$$' ./boot ./plan ./setup ./locks
 
 .PHONY: soak-cltab
 soak: soak-cltab
