@@ -20,7 +20,7 @@ func TestInit(t *testing.T) {
 	c := lab.Start(t, lab.Nodes(2), lab.Names("alpha", "beta"), lab.Disk("data", "256M"), lab.KeepRoot("256M"),
 		lab.BootLimit(patience), lab.RunLimit(patience))
 	alpha, beta := c.Node(0), c.Node(1)
-	inParallel(c, func(n *lab.Node) {
+	inParallel(c.Nodes(), func(n *lab.Node) {
 		prepare(t, n)
 		n.MustRun("rm", "/etc/default/o2cb")
 		install(t, n, ourDeb(t))
@@ -59,7 +59,11 @@ func TestInit(t *testing.T) {
 	if r := alpha.Run(command[0], append(command[1:], "--erase", c.Disk(0))...); r.Status != 0 || strings.Contains(r.Stdout, "Plan") {
 		t.Errorf("the same once more: %d, %s%s", r.Status, r.Stdout, r.Stderr)
 	}
-	inParallel(c, func(n *lab.Node) {
+	rebooted := []*lab.Node{beta} // which init has only reached over ssh
+	if rig.Soaking() {
+		rebooted = c.Nodes()
+	}
+	inParallel(rebooted, func(n *lab.Node) {
 		goOff(t, n, systemd.reboot)
 		bootUp(t, systemd, n)
 		if got := n.MustRun("cat", volumeAt+"/greeting").Stdout; got != "hello" {
@@ -68,9 +72,9 @@ func TestInit(t *testing.T) {
 	})
 }
 
-func inParallel(c *lab.Cluster, do func(*lab.Node)) {
+func inParallel(nodes []*lab.Node, do func(*lab.Node)) {
 	var wait sync.WaitGroup
-	for _, n := range c.Nodes() {
+	for _, n := range nodes {
 		wait.Go(func() { do(n) })
 	}
 	wait.Wait()

@@ -58,7 +58,7 @@ func checkUnits(t *testing.T, n *lab.Node) {
 	r = n.MustShell(`cp /etc/fstab /etc/fstab.old
 		printf '%s\n' '/dev/late /srv/it\040is\040late ocfs2 _netdev,noauto,x-systemd.wanted-by=dev-late.device 0 0' >>/etc/fstab
 		systemctl daemon-reload && systemctl show --property=After --value 'srv-it\x20is\x20late.mount'
-		mv /etc/fstab.old /etc/fstab && systemctl daemon-reload`)
+		mv /etc/fstab.old /etc/fstab`) // the next daemon-reload is below
 	if !strings.Contains(r.Stdout, "o2cb-cluster.service") {
 		t.Errorf("the mount of a late disk waits only for %s", r.Stdout)
 	}
@@ -101,9 +101,8 @@ func checkUnits(t *testing.T, n *lab.Node) {
 	})
 }
 
-// changePackage upgrades, removes and installs our package under a running systemd:
-// nothing of the cluster is stopped, and in the end the units are up. An upgrade leaves the group
-// as it is.
+// changePackage upgrades our package under a running systemd. Nothing of the cluster is stopped, the group
+// stays as it is, and in the end the units are up. make soak also removes the package and installs it again.
 func changePackage(t *testing.T, n *lab.Node) {
 	running := "grep " + mountAt + " /proc/self/mountinfo; ls -id /sys/kernel/config/cluster/" + rig.Name
 	before := n.MustShell(running).Stdout
@@ -112,11 +111,13 @@ func changePackage(t *testing.T, n *lab.Node) {
 	if now := n.MustRun("pgrep", "-fx", server).Stdout; now != group {
 		t.Errorf("after an upgrade the server is process %q, not %q", now, group)
 	}
-	dpkg(n, "--remove", "o2cb")
-	install(t, n, ourDeb(t))
-	n.MustRun("systemctl", "start", "clinit")
+	if rig.Soaking() {
+		dpkg(n, "--remove", "o2cb")
+		install(t, n, ourDeb(t))
+		n.MustRun("systemctl", "start", "clinit")
+	}
 	if after := n.MustShell(running).Stdout; after != before {
-		t.Errorf("an upgrade, a removal and an installation changed\n%s\nto\n%s", before, after)
+		t.Errorf("the package has changed\n%s\nto\n%s", before, after)
 	}
 	checkActive(t, n)
 }

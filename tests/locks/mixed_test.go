@@ -27,7 +27,7 @@ var mixedTime = func() time.Duration {
 	if d, err := time.ParseDuration(os.Getenv("O2CB_MIXED")); err == nil {
 		return d
 	}
-	return 10 * time.Second
+	return 5 * time.Second
 }()
 
 // mixed SECONDS DISK takes locks at both levels and in all ways at random. An

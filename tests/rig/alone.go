@@ -42,7 +42,8 @@ func Bare(n *lab.Node) {
 		: > /etc/fstab
 		rm -f /usr/sbin/policy-rc.d     # a host that is a container refuses to start services
 		cd /var/lib/dpkg
-		rm -rf info triggers diversions diversions-old statoverride
+		mv info "$(mktemp -u info.XXXXXX)" # quicker than to delete thousands of files
+		rm -rf triggers diversions diversions-old statoverride
 		mkdir info triggers
 		: > status
 		: > diversions

@@ -35,13 +35,17 @@ func start(t *testing.T, names ...string) *lab.Cluster {
 // before, with its whole process group. On a busy machine a short step can pass unseen.
 func killAtEachStep(t *testing.T, n *lab.Node, command string) lab.Result {
 	t.Helper()
-	r := n.Shell(`rm -f /tmp/status; touch /tmp/seen
+	r := n.Shell(`rm -f /tmp/status; mkdir -p /tmp/seen
 		until [ -s /tmp/status ]; do
 			setsid sh -c '` + command + `; echo $? >/tmp/status' &
 			until [ -s /tmp/status ]; do
-				step=$(pgrep -a -g $! | grep -oE 'init-step (look|meet|start|format|beat|see|mount)' | grep -m 1 -vxFf /tmp/seen) || { sleep 0.2; continue; }
+				running=$(pgrep -a -g $!) step=
+				for each in look meet start format beat see mount; do
+					case $running in *"init-step $each"*) [ -e /tmp/seen/$each ] || step=${step:-$each} ;; esac
+				done
+				[ "$step" ] || { sleep 0.2; continue; }
 				kill -KILL -$! && echo "killed at $step"
-				echo "$step" >>/tmp/seen
+				: >/tmp/seen/$step
 				break
 			done
 			wait

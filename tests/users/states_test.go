@@ -25,16 +25,19 @@ var states = []struct {
 	deeds []deed
 }{
 	{"none", nil},
-	{"semaphores", []deed{{before, false, "semaphores"}, {joined, false, "mutex"}}},
-	{"long-line", []deed{{before, false, "long-line"}}},
-	{"many-mounts", []deed{{before, false, "many-mounts"}}},
+	// None of these may make a difference, so one day is enough for all of them.
+	{"harmless", []deed{
+		{before, false, "semaphores"}, {joined, false, "mutex"},
+		{before, false, "long-line"},
+		{before, false, "many-mounts"},
+		{joined, false, "name"},
+		{before, true, "disown"}, {before, false, "hold"},
+	}},
 	{"open-domain", []deed{{joined, false, "open"}}},
 	{"passed-on", []deed{{before, true, "daemon"}, {joined, false, "pass"}}},
 	{"flock", []deed{{before, false, "flock"}, {joined, false, "flock"}}},
-	{"name", []deed{{joined, false, "name"}}},
 	{"full-run", []deed{{online, true, "fill"}}},
 	{"run-readonly", []deed{{online, true, "read-only"}}},
-	{"foreign-lock", []deed{{before, true, "disown"}, {before, false, "hold"}}},
 }
 
 // step is a moment, or a command and one that runs beside it. BIN stands for the folder

@@ -226,7 +226,8 @@ func isDir(path string) bool {
 // layer is the writable directory of the overlay of that name.
 func layer(name string) string { return filepath.Join(scratchDir, name, "upper") }
 
-// overlay mounts lower, the topmost first, below a writable layer of its own.
+// overlay mounts lower, the topmost first, below a writable layer of its own. With redirect_dir a
+// directory of the host can be renamed, and need not be copied.
 func overlay(name, target string, lower ...string) error {
 	work := filepath.Join(scratchDir, name, "work")
 	for _, dir := range []string{layer(name), work} {
@@ -234,7 +235,7 @@ func overlay(name, target string, lower ...string) error {
 			return err
 		}
 	}
-	return mount("lab", target, "overlay", 0, fmt.Sprintf("lowerdir=%s,upperdir=%s,workdir=%s",
+	return mount("lab", target, "overlay", 0, fmt.Sprintf("lowerdir=%s,upperdir=%s,workdir=%s,redirect_dir=on",
 		strings.Join(lower, ":"), layer(name), work))
 }
 
