@@ -25,8 +25,9 @@ DESTDIR  ?=
 FUZZTIME ?= 100000x
 BENCHTIME ?= 1s
 CHAOSTIME ?= 10m
-# How many lab tests run side by side at most; fewer do while the processors are busy.
-JOBS     ?= 12
+# How many lab tests run side by side at most; fewer do while the processors are busy. A guest that waits
+# for a processor still polls and beats, so too many tests on two processors only add work.
+JOBS     ?= $(if $(filter 1 2,$(shell nproc)),8,12)
 # The version that comes next; before it is tagged each commit is a snapshot, which sorts below it.
 NEXT     := 0.2.0
 ifndef VERSION
@@ -120,13 +121,10 @@ LEFT_OUT  = $(if $(shell unshare --mount true 2>/dev/null && echo yes),,-e /dist
 SUITED    = $$($(GO) -C tests list ./... | grep -v -e '^$$' $(LEFT_OUT))
 
 # One job waits for the network, and two keep the processors busy.
+BESIDE    = compiled
 .PHONY: ready
 ready: toolchain
-	@$(MAKE) --no-print-directory -o toolchain -j 3 packed $(BESIDE)
-
-# make dist leaves the rpm out until rpmbuild is installed.
-.PHONY: packed
-packed: packages compiled
+	@$(MAKE) --no-print-directory -o toolchain -j 3 packages $(BESIDE)
 	@$(MAKE) --no-print-directory dist
 
 .PHONY: compiled
@@ -139,7 +137,7 @@ checked: compiled
 	@$(MAKE) --no-print-directory check-as-user
 
 .PHONY: test
-test: BESIDE = $(if $(TESTS),,checked)
+test: BESIDE = $(if $(TESTS),compiled,checked)
 test: ready ## everything that CI runs: check, the tests on real kernels, the demo (TESTS='^TestName$$': only those)
 	$(SUITE) $(if $(TESTS),-run '$(TESTS)',-beside '$(GO) run ./demo') $(SUITED)
 

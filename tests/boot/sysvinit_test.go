@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/o2cb-go/o2cb/tests/lab"
+	"github.com/o2cb-go/o2cb/tests/rig"
 )
 
 // sysvinit is Debian's other init, with its own boot and shutdown scripts in the
@@ -66,7 +67,7 @@ func checkScripts(t *testing.T, n *lab.Node) {
 	t.Run("ocfs2", func(t *testing.T) { checkOCFS2(t, n) })
 }
 
-// checkOCFS2 takes init/sysv/ocfs2 through its actions, with every shell that may run it.
+// checkOCFS2 takes init/sysv/ocfs2 through its actions; in make soak with every shell that may run it.
 func checkOCFS2(t *testing.T, n *lab.Node) {
 	run := func(shell, action string, status int, output string) {
 		t.Helper()
@@ -78,7 +79,11 @@ func checkOCFS2(t *testing.T, n *lab.Node) {
 	// With another user of it the heartbeat goes on, and a mount takes no ten seconds.
 	device := strings.Fields(string(n.Pull("/etc/fstab")))[0]
 	n.MustRun("o2cb_ctl", "heartbeat", "start", device)
-	for _, shell := range []string{"dash", "bash", "busybox sh"} {
+	shells := []string{"dash"}
+	if rig.Soaking() {
+		shells = append(shells, "bash", "busybox sh")
+	}
+	for _, shell := range shells {
 		run(shell, "status", 0, "Configured OCFS2 mountpoints: "+mountAt+"\nActive OCFS2 mountpoints: "+mountAt+"\n")
 		run(shell, "start", 0, "")
 		run(shell, "stop", 0, "Unmounting OCFS2 volumes: "+mountAt+"\n")

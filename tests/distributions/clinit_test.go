@@ -30,7 +30,7 @@ func TestClinitGuide(t *testing.T) {
 	table, commands := groupsGuide(t)
 	prepare := "printf %s " + quote(table) + " >/root/table; printf %s " + quote(commands) + " >/root/commands"
 	const want = "installed: 0\ntyped: 0\nstopped: no nginx\nstarted: Welcome to nginx\n"
-	if got := contain(t, "trixie-systemd-nginx", prepare, "clinit.sh"); got != want {
+	if got := contain(t, "trixie-systemd", prepare, "clinit.sh"); got != want {
 		t.Errorf("got\n%swant\n%s", got, want)
 	}
 }

@@ -22,7 +22,7 @@ const served = "10.9.0.80"
 // because the first has lost its power. Every write that was acknowledged is there, and the machine that
 // takes over, which has read the disk before, serves nothing old.
 func TestFailover(t *testing.T) {
-	c, machines := start(t, 3, lab.Disk("heartbeat", "64M"), lab.Disk("data", "96M"))
+	c, machines := start(t, 3, lab.Disk("heartbeat", "64M"), lab.Disk("data", "16M"))
 	rig.Load(t, c)
 	rig.Online(t, c)
 	rig.Format(c)

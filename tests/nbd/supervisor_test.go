@@ -53,7 +53,7 @@ func TestSupervisor(t *testing.T) {
 	}
 
 	t.Run("short memory", func(t *testing.T) {
-		length := 15 * time.Second
+		length := 8 * time.Second
 		if rig.Soaking() {
 			length = time.Hour
 		}

@@ -4,7 +4,7 @@
 # clinit.sh: give clinit the table in /root/table and type /root/commands, in a container that has just booted.
 exec 3>&1 >/test/log 2>&1
 export DEBIAN_FRONTEND=noninteractive
-apt install -y --no-install-recommends nginx /test/o2cb.deb && systemctl disable --now nginx
+apt install -y --no-install-recommends nginx ocfs2-tools /test/o2cb.deb && systemctl disable --now nginx
 echo "installed: $?" >&3
 
 mount --bind /srv /srv # the table asks for a mount
