@@ -25,9 +25,8 @@ DESTDIR  ?=
 FUZZTIME ?= 100000x
 BENCHTIME ?= 1s
 CHAOSTIME ?= 10m
-# How many lab tests run side by side at most; fewer do while the processors are busy. A guest that waits
-# for a processor still polls and beats, so too many tests on two processors only add work.
-JOBS     ?= $(if $(filter 1 2,$(shell nproc)),8,12)
+# How many lab tests run side by side at most; fewer do while the processors are busy.
+JOBS     ?= 12
 # The version that comes next; before it is tagged each commit is a snapshot, which sorts below it.
 NEXT     := 0.2.0
 ifndef VERSION
@@ -293,7 +292,8 @@ soak-nodes: packages build dist
 soak: soak-cases
 soak-cases: packages build dist
 	$(GO) test -count=1 -timeout 24h ./init/clinit/internal/simulator -run '^TestSeeds$$' -seeds 5000
-	O2CB_SOAK=40 $(GO) -C tests test -count=1 -timeout 24h -p 1 -v -run '^Test(Boot|Init|FaultAtEveryCall|Mistakes|Nodes)$$' ./boot ./plan ./setup ./locks
+	O2CB_SOAK=40 $(GO) -C tests test -count=1 -timeout 24h -p 1 -v -run '^Test(Boot|Init|Broken|FaultAtEveryCall|Mistakes|Nodes|PostgreSQL|Records)$$' \
+		./boot ./chaos ./clinit ./locks ./plan ./resets ./setup
 
 .PHONY: soak-cltab
 soak: soak-cltab

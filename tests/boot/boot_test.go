@@ -35,7 +35,7 @@ const patience = 10 * time.Minute
 // TestBoot: the package is installed on a node, and from then on the node boots, reboots and shuts
 // down by itself, under each init. A neighbour writes to the volume meanwhile. A group of clinit comes
 // up after its mount and stops before it, and the neighbour has it at once. Then the node does the same
-// with a lock and no volume.
+// with a lock and no volume; under sysvinit only in make soak.
 func TestBoot(t *testing.T) {
 	for _, system := range []initSystem{systemd, sysvinit} {
 		t.Run(system.name, func(t *testing.T) {
@@ -46,7 +46,10 @@ func TestBoot(t *testing.T) {
 			testBoot(t, system, n, neighbour)
 			stop(t, neighbour, writer)
 			neighbour.MustRun("clinit", "-k")
-			testBootLocks(t, system, n, neighbour, disk)
+			if system.name == systemd.name || rig.Soaking() {
+				testBootLocks(t, system, n, neighbour, disk)
+			}
+			unharmed(t, neighbour)
 			neighbour.MustRun("umount", mountAt)
 			neighbour.MustRun("fsck.ocfs2", "-fn", disk)
 		})

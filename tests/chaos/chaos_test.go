@@ -10,6 +10,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/tests/chaos/history"
 	"github.com/o2cb-go/o2cb/tests/lab"
+	"github.com/o2cb-go/o2cb/tests/rig"
 )
 
 func TestMain(m *testing.M) { lab.Main(m, nil) }
@@ -24,9 +25,14 @@ func TestChaos(t *testing.T) {
 }
 
 // TestBroken shows that broken libraries are found out. Their nodes are not fit for
-// anything else afterwards.
+// anything else afterwards. make test has one library for each kind of finding, make soak all.
 func TestBroken(t *testing.T) {
+	shown := make(map[error]bool)
 	for _, f := range faults {
+		if shown[f.found] && !rig.Soaking() {
+			continue
+		}
+		shown[f.found] = true
 		t.Run(f.name, func(t *testing.T) {
 			outlive(t, func(tb lab.TB, c *lab.Cluster) { testBroken(tb, c, f.fault, f.found) })
 		})

@@ -22,7 +22,7 @@ func stormTime(tb lab.TB) time.Duration {
 	tb.Helper()
 	text := os.Getenv("O2CB_CHAOS_TIME")
 	if text == "" {
-		text = "20s"
+		text = "12s"
 	}
 	d, err := time.ParseDuration(text)
 	if err != nil {

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/o2cb-go/o2cb/tests/rig"
 )
 
 // active expects a state of a unit.
@@ -116,7 +118,9 @@ func TestPostgreSQL(t *testing.T) {
 	n.Run("systemctl", "start", server)
 	n.Run("systemctl", "restart", "postgresql")
 	n.Run("service", "postgresql", "start")
-	n.dpkg("--install", strings.TrimSpace(n.MustShell("ls /opt/postgresql/postgresql-[0-9]*").Stdout))
+	if rig.Soaking() { // TestNginx shows the same of its package
+		n.dpkg("--install", strings.TrimSpace(n.MustShell("ls /opt/postgresql/postgresql-[0-9]*").Stdout))
+	}
 	n.active(server, "inactive")
 
 	query := "setpriv --reuid postgres --regid postgres --clear-groups --inh-caps=-all env HOME=/ psql -Atc 'select 6*7'"

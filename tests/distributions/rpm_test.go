@@ -32,7 +32,11 @@ func TestRPM(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, vendor := range []string{"fedora", "suse", "oracle"} {
+	vendors := []string{"fedora"}
+	if all {
+		vendors = append(vendors, "suse", "oracle")
+	}
+	for _, vendor := range vendors {
 		t.Run(vendor, func(t *testing.T) { compare(t, "rpm-"+vendor+".txt", spoiling(t, "rpm.sh", vendor, rpm)) })
 	}
 }

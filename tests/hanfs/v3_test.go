@@ -56,7 +56,7 @@ func TestV3(t *testing.T) {
 			t.Errorf("after %s another client gets the lock of the second address's client", what)
 		}
 	}
-	for range rig.Rounds(2) {
+	for range rig.Rounds(1) {
 		here.MustRun("hanfs", "stop", "nfs")
 		there.MustRun("hanfs", "start", "nfs")
 		kept("a planned move")

@@ -29,10 +29,11 @@ func TestRecords(t *testing.T) {
 		}
 	}
 	rig.Armed(t, n)
-	for _, end := range []struct{ script, cause string }{
+	ends := []struct{ script, cause string }{
 		{"dmsetup suspend --nolockfs hb", "disk"},
-		{"echo c > /proc/sysrq-trigger", "panic"},
-	} {
+		{"echo c > /proc/sysrq-trigger", "panic"}, // in make soak
+	}
+	for _, end := range ends[:min(rig.Rounds(1), len(ends))] {
 		n.ExpectOff()
 		n.Start(lab.Command{Args: []string{"sh", "-c", end.script}})
 		<-n.Off()

@@ -17,6 +17,10 @@ const (
 	look = time.Second
 	// spareTime is the part of a processor that must have been idle meanwhile.
 	spareTime = 0.15
+	// From crowd tests on, crowdTime must have been idle. A guest that waits for a processor
+	// still polls and beats, so one test too many adds to the work of all.
+	crowd     = 8
+	crowdTime = 0.4
 	// spareMemory is what the nodes of one more test may take, in bytes.
 	spareMemory = 2 << 30
 )
@@ -28,8 +32,8 @@ type room struct {
 	idle  time.Duration // of all processors together, at that time
 }
 
-// left reports whether there has been room since the last call that said so.
-func (r *room) left() bool {
+// left reports whether there has been room beside the running tests since the last look.
+func (r *room) left(running int) bool {
 	took := time.Since(r.since)
 	if took < look {
 		return false
@@ -41,7 +45,11 @@ func (r *room) left() bool {
 	spare := (idle - r.idle).Seconds() / took.Seconds()
 	r.since, r.idle = time.Now(), idle
 	memory, err := availableMemory("/proc/meminfo")
-	return spare >= spareTime && err == nil && memory >= spareMemory
+	wanted := spareTime
+	if running >= crowd {
+		wanted = crowdTime
+	}
+	return spare >= wanted && err == nil && memory >= spareMemory
 }
 
 // idleTime returns how long the processors were idle since the machine started, or did

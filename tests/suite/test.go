@@ -74,7 +74,7 @@ func runAll(ctx context.Context, commands, tests []*test, jobs int, logs string)
 	}
 	var room room
 	for _, t := range longestFirst(tests) {
-		for running >= jobs || running >= always && !room.left() {
+		for running >= jobs || running >= always && !room.left(running) {
 			wait(time.After(time.Second))
 		}
 		if ctx.Err() != nil {

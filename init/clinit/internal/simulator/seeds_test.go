@@ -16,7 +16,7 @@ import (
 )
 
 var (
-	seeds  = flag.Uint64("seeds", 50, "how many clusters to play")
+	seeds  = flag.Uint64("seeds", 30, "how many clusters to play")
 	seed   = flag.Uint64("seed", 0, "play this cluster only")
 	days   = flag.Int("days", 10, "how long each of them lives")
 	gap    = flag.Duration("gap", 0, "mean time between two faults; 0: each cluster has its own")
