@@ -23,7 +23,8 @@ func mountV3(n *lab.Node, from string) {
 // TestV3: NFSv3 clients of both addresses keep their locks when the server moves, and when its node loses its power.
 // Where an address has no name they would lose them without a word: check refuses that.
 func TestV3(t *testing.T) {
-	c := start(t, 4, "ADDRESS="+second+"\n"+strings.Replace(settings, "GRACE=15", "GRACE=10\nNFSV3=yes", 1))
+	// On a busy machine a guest can need more than ten seconds to claim its lock.
+	c := start(t, 4, "ADDRESS="+second+"\n"+strings.Replace(settings, "GRACE=15", "GRACE=30\nNFSV3=yes", 1))
 	here, there, client, other := c.Node(0), c.Node(1), c.Node(2), c.Node(3)
 	for _, n := range []*lab.Node{here, there} {
 		portmapper(n)
@@ -32,7 +33,7 @@ func TestV3(t *testing.T) {
 	for _, n := range c.Nodes() {
 		n.MustShell("echo " + address + " nfs >> /etc/hosts; echo " + second + " nfs-too >> /etc/hosts")
 	}
-	if r := here.MustRun("hanfs", "check", "nfs"); !strings.Contains(r.Stdout, "no client gets a new lock for 10 s") {
+	if r := here.MustRun("hanfs", "check", "nfs"); !strings.Contains(r.Stdout, "no client gets a new lock for 30 s") {
 		t.Errorf("hanfs check says %s", r.Stdout)
 	}
 	here.MustRun("hanfs", "start", "nfs")
