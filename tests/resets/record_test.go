@@ -31,9 +31,12 @@ func TestRecords(t *testing.T) {
 	rig.Armed(t, n)
 	ends := []struct{ script, cause string }{
 		{"dmsetup suspend --nolockfs hb", "disk"},
-		{"echo c > /proc/sysrq-trigger", "panic"}, // in make soak
+		{"echo c > /proc/sysrq-trigger", "panic"},
 	}
-	for _, end := range ends[:min(rig.Rounds(1), len(ends))] {
+	if !rig.Soaking() {
+		ends = ends[:1]
+	}
+	for _, end := range ends {
 		n.ExpectOff()
 		n.Start(lab.Command{Args: []string{"sh", "-c", end.script}})
 		<-n.Off()
