@@ -55,7 +55,7 @@ func (a *agent) take(o order) (answer, error) {
 var errStays = fmt.Errorf("%w: the lease stays with the node of a process that has ended without Resign; see LeaseOptions.PassOn", ErrBusy)
 
 // open opens the file of a lease under a mark of its own. What is refused leaves the file
-// there: to make it anew asks all nodes, of which one may be dying. In a plain directory it returns
+// there: creating it again asks all nodes, of which one may be dying. In a plain directory it returns
 // the signature of the owner who refuses.
 func (a *agent) open(dir *directory, name *lockName) (files []int, owner []byte, err error) {
 	if dir.threads == nil {

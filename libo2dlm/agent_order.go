@@ -11,7 +11,7 @@ import (
 )
 
 // order has an agent carry out an order: one in this process in a plain directory, else a process
-// of its own, which is started anew if it has ended.
+// of its own, which is restarted if it has ended.
 func (d *Domain) order(ctx context.Context, o order, files ...int) (answer, error) {
 	o.PID = os.Getpid()
 	d.mu.Lock()

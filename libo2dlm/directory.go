@@ -57,7 +57,7 @@ func (dir *directory) unref() {
 	dir.marks.close()
 }
 
-// maxJoinAttempts is how often the domain's directory is made anew when others
+// maxJoinAttempts is how often the domain's directory is created again when others
 // remove it between our mkdir and our open.
 const maxJoinAttempts = 100
 

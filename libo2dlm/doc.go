@@ -122,7 +122,7 @@
 //   - The holder's process dies, however: the lock is free at once, for this node
 //     and the others. The value stays as it was last set.
 //   - The holder's node dies or is cut off: see Guarantees. Value and tokens
-//     start anew.
+//     start over.
 //   - The cluster is to be taken offline under a holder or a waiter: o2cb_ctl refuses.
 //     With --force it asks first, by touching the lock's file, which a Mutex obeys
 //     and Hold.Contended tells of.

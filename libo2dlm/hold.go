@@ -41,7 +41,7 @@ func (h *Hold) Release() error { return h.release(opRelease, nil) }
 // taken; a lock that is used in turn is quicker with Release.
 //
 // A lock that others of this node hold or wait for is only released, and so is one that
-// has given out tokens: they would start anew, and may be lower then. With the last node that
+// has given out tokens: they would start over, and could then be lower. With the last node that
 // knows the lock its value is gone.
 //
 // Where the kernel takes longer than a second to drop the lock, because a node

@@ -13,10 +13,10 @@ import (
 	"github.com/o2cb-go/o2cb/internal/dlmfs"
 )
 
-// Remove makes this node forget a lock that nobody on it holds or waits for:
-// other nodes see it as free at once, and its file is gone. What a Mutex of this
-// process only caches is let go first. With the last node that knows the lock its
-// value is gone, and its tokens start anew, see Token. A lock that is not there is no error.
+// Remove makes this node forget a lock that no process on it holds or waits for.
+// Other nodes see it as free at once, and its file is gone. If a Mutex of this process
+// only caches the lock, it is released first. When the last node forgets a lock, its value
+// is lost and its tokens start over, see Token. A lock that does not exist is not an error.
 //
 // ErrInUse says that somebody on this node holds the lock or waits for it, or that
 // the kernel has not answered within a second, because a node has just died; it
@@ -119,8 +119,7 @@ func (d *Domain) unlinkWithin(limit time.Duration, dir *directory, resource stri
 }
 
 // unlinkGate removes the gate of a lock. The request that got a hold may just be
-// leaving it; longer it is in use by somebody who asks for the lock anew, to whom
-// it is left.
+// leaving it. If it stays in use, a new request has it, and keeps it.
 func (d *Domain) unlinkGate(dir *directory, resource string) error {
 	for pause := firstPause; ; pause *= 2 {
 		err := d.unlink(dir, Gate(resource), Exclusive)

@@ -119,7 +119,7 @@ func (r *resource) admitShared() {
 }
 
 // leave ends one of the holds. The last one closes the descriptors, does then
-// what after says, which has to drop the mark, and requests the lock anew if there are
+// what after says, which has to drop the mark, and requests the lock again if there are
 // waiters.
 func (r *resource) leave(after func(mark)) error {
 	d := r.domain

@@ -94,7 +94,7 @@ func brokenFiles() []broken {
 }
 
 // notPlayed are limits of size, what a file cannot show, and the rules on answer files, which
-// are typed anew.
+// are typed again.
 var notPlayed = []cluster.Code{"file-too-large", "too-many-nodes", "too-many-regions", "address-invalid", "syntax-cr",
 	"syntax", "unknown-key", "type", "answer"}
 

@@ -46,7 +46,7 @@ func (d *daemon) claim() error {
 	return err
 }
 
-// begin continues where a killed daemon was, or starts anew.
+// begin continues with the state of a killed daemon, or starts with none.
 func (d *daemon) begin() error {
 	was, err := d.load()
 	if err != nil {

@@ -33,9 +33,9 @@ func TestMalformed(t *testing.T) {
 		if err := r.client.Tell(r.context(), "app", "1"); !errors.As(err, &wrong) || wrong.Findings[0].Mend == "" {
 			t.Errorf("%.60q: tell gives %v", c.Text, err)
 		}
-		anew := r.config
-		anew.Dir = t.TempDir()
-		if err := Run(r.context(), anew); !errors.As(err, new(*TableError)) {
+		fresh := r.config
+		fresh.Dir = t.TempDir()
+		if err := Run(r.context(), fresh); !errors.As(err, new(*TableError)) {
 			t.Errorf("%.60q: a new daemon gives %v", c.Text, err)
 		}
 	}

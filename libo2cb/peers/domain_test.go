@@ -96,7 +96,7 @@ func TestPublishAndRead(t *testing.T) {
 	}
 }
 
-// A record that is there already is not written: all readers would fetch it anew.
+// A record that is there already is not written: all readers would fetch it again.
 func TestPublishAgain(t *testing.T) {
 	d := plainDomain(t)
 	first, second := Record{Node: 0}.Encode(), Record{Node: 0, File: Digest{1}}.Encode()

@@ -10,7 +10,7 @@ import (
 	"github.com/o2cb-go/o2cb/internal/lockfile"
 )
 
-// TestLockFileReplaced takes the lock while its file is removed and made anew:
+// TestLockFileReplaced takes the lock while its file is removed and created again:
 // two editors must not hold locks on two files of one name.
 func TestLockFileReplaced(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "cluster.conf")
@@ -33,7 +33,7 @@ func TestLockFileReplaced(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	check("made anew", false)
+	check("created again", false)
 	for _, f := range []*os.File{held, other} {
 		if err := f.Close(); err != nil {
 			t.Error(err)

@@ -122,7 +122,7 @@ func ExampleCluster_LoseValue() {
 		value, err := m.Value()
 		switch {
 		case errors.Is(err, libo2dlm.ErrValueLost):
-			fmt.Println("start anew")
+			fmt.Println("start over")
 		case err != nil:
 			log.Fatal(err)
 		default:
@@ -137,8 +137,8 @@ func ExampleCluster_LoseValue() {
 		}
 	}
 	// Output:
-	// start anew
-	// start anew
+	// start over
+	// start over
 }
 
 // While a lock is stalled nobody is granted it, and a deadline must do.

@@ -169,7 +169,7 @@ func checkBelief(t *testing.T, n *lab.Node) {
 	before := made()
 	n.MustRun("/etc/init.d/o2cb", "try-restart")
 	if made() == before {
-		t.Error("try-restart of a cluster that is online did not start it anew")
+		t.Error("try-restart of a cluster that is online did not restart it")
 	}
 	n.MustRun("o2cb_ctl", "offline", rig.Name)
 	n.MustRun("/etc/init.d/o2cb", "condrestart") // of one that is not

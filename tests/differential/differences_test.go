@@ -42,7 +42,7 @@ func checkDifferences(t *testing.T, all []*line) {
 		t.Fatal(err)
 	}
 	if diff := rig.Changes(string(want), b.String()); diff != "" {
-		t.Errorf("%s is not what happens (go test -update writes it anew):\n%s", differencesFile, diff)
+		t.Errorf("%s is not what happens (go test -update rewrites it):\n%s", differencesFile, diff)
 	}
 }
 

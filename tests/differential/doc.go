@@ -9,6 +9,6 @@
 //
 // A difference that testdata/reasons.md does not explain fails, and so does one
 // that it explains and that is not there. What exactly both do where they
-// differ is in testdata/differences.txt; go test -update writes it anew, for
-// somebody to read what changed. It is the wrong place for what C cannot do at all.
+// differ is in testdata/differences.txt; go test -update rewrites it, so
+// that you can read what changed. It is the wrong place for what C cannot do at all.
 package differential

@@ -9,9 +9,8 @@ func beating() string {
 	return strings.Replace(global(), regionStanza("web", regionA), "", 1)
 }
 
-// livingGroups is the part of the table that starts from a cluster at work. What
-// changes the kernel stands behind what does not: after it a region has to be
-// started anew.
+// livingGroups is the part of the table that starts from a cluster at work. Lines that
+// change the kernel come last, because a region has to be restarted after them.
 func livingGroups() []group {
 	const look = `
 			o2cb cluster-status

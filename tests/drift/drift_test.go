@@ -110,7 +110,7 @@ func testList(t *testing.T, c *lab.Cluster) {
 	}
 }
 
-// testRefused has a node with another list come anew: the kernel does not let it
+// testRefused restarts a node with another list: the kernel does not let it
 // join any domain, and says so in its log only.
 func testRefused(t *testing.T, c *lab.Cluster) {
 	odd, tool := c.Node(2), rig.Tool(t, "o2cb_ctl")

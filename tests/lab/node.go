@@ -44,7 +44,7 @@ func address(i int) string { return fmt.Sprintf("10.9.0.%d", i+1) }
 func (n *Node) Console() string { return n.console }
 
 // Boot turns the node on again, with its disks as they were and everything else
-// anew, and waits until it can run commands. It fails the test if the node is on
+// reset, and waits until it can run commands. It fails the test if the node is on
 // or does not come up.
 func (n *Node) Boot() {
 	n.cluster.tb.Helper()

@@ -113,7 +113,7 @@ func (s *session) hello(release string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.release != "" {
-		return errors.New("the guest has started anew")
+		return errors.New("the guest has restarted")
 	}
 	s.release = release
 	close(s.ready)

@@ -17,7 +17,7 @@ import (
 // that they do not see each other's semaphore.
 //
 // The dead time is the usual minute: at half of it the kernel of a node that is
-// alone starts to count anew, so they are told to warn at a fifth.
+// alone restarts its count, so they are told to warn at a fifth.
 func TestStockKernel(t *testing.T) {
 	c := lab.Start(t, lab.QEMU(), lab.Nodes(1), lab.Disk("data", "64M"))
 	n := c.Node(0)

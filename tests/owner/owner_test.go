@@ -198,7 +198,7 @@ func await(t *testing.T, n *lab.Node, script string) {
 	rig.Await(t, n, "what the test waits for", script, "clstat --why; cat /tmp/clinit.log")
 }
 
-// runs waits until one of the nodes has started the group anew, and returns it.
+// runs waits until one of the nodes has started the group again, and returns it.
 func runs(t *testing.T, nodes ...*lab.Node) *lab.Node {
 	t.Helper()
 	for began := time.Now(); time.Since(began) < patience; time.Sleep(300 * time.Millisecond) {

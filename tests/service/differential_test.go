@@ -17,7 +17,7 @@ import (
 	"github.com/o2cb-go/o2cb/tests/rig"
 )
 
-var update = flag.Bool("update", false, "write what Debian's script does, and what differs, anew")
+var update = flag.Bool("update", false, "rewrite the records of Debian's script and of the differences")
 
 // outcome is what a call of a script came to.
 type outcome struct {
@@ -113,7 +113,7 @@ func compare(t *testing.T, theirs, ours map[string]outcome) {
 		}
 	}
 	if diff := rig.Changes(read(t, differencesFile), b.String()); diff != "" {
-		t.Errorf("%s is not what happens (go test -update writes it anew):\n%s", differencesFile, diff)
+		t.Errorf("%s is not what happens (go test -update rewrites it):\n%s", differencesFile, diff)
 	}
 	checkReasons(t, differ)
 }

@@ -72,7 +72,7 @@ func TestSession(t *testing.T) {
 		}
 	}
 	if diff := rig.Changes(read(t, file), r.Stdout); diff != "" {
-		t.Errorf("%s is not what is shown (go test -update writes it anew):\n%s", file, diff)
+		t.Errorf("%s is not what is shown (go test -update rewrites it):\n%s", file, diff)
 	}
 	rest := r.Stdout
 	for _, line := range readme {

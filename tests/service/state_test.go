@@ -106,7 +106,7 @@ func (h *host) enter(name string) {
 	h.in, h.looks = name, h.look()
 }
 
-// begin starts the node anew, which is sooner done than taking everything down. The C tools
+// begin restarts the node, which is faster than taking everything down. The C tools
 // look for regions on devices of few names, of which loop is one.
 func (h *host) begin() {
 	h.t.Helper()

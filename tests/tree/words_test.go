@@ -19,6 +19,7 @@ import (
 // "mend" in JSON and the field Mend.
 var refused = map[string]string{
 	`\bmend(s|ed|ing)?\b`:   "fix",
+	`\banew\b`:              "again, start over",
 	`\bwhoever\b`:           "the noun: the caller, the process, its users",
 	`\btells? whether\b`:    "reports whether",
 	`\bby halves\b`:         "half, or: was interrupted",
@@ -34,7 +35,7 @@ var releasedWords = regexp.MustCompile("json:\"mend\"|[\"`]mend[\"`]|\"mend\\\\?
 var idioms = map[string]string{
 	`\bgo(es)? on\b|\bon and on\b`:              "continue, keep",
 	`\b(no|some|any|every)body\b`:               "the noun: no process, another node, an administrator",
-	`\banew\b|\bfor ever\b|\bas ever\b`:         "again, for good, as before",
+	`\bfor ever\b|\bas ever\b`:                  "for good, as before",
 	`\ball the same\b`:                          "anyway",
 	`\b(is|are|was) none\b`:                     "is not valid, is not a …",
 	`\b(it|that|which) (is|are|was) no\b`:       "is not a",

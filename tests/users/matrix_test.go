@@ -21,7 +21,7 @@ import (
 
 const matrixFile = "testdata/matrix.txt"
 
-var update = flag.Bool("update", false, "write the table anew")
+var update = flag.Bool("update", false, "rewrite the table")
 
 // definition is a cluster for import.
 const definition = "version = 1\n\n[[clusters]]\nname = \"other\"\n"

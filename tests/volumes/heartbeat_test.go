@@ -183,7 +183,7 @@ func TestFormattedElsewhere(t *testing.T) {
 	g.Node(1).MustShell("dd if=/dev/zero of=" + disk + " bs=64k count=4 status=none; mkfs.ocfs2 -F -q -b 4096 -C 4K -N 4 -J size=4M --cluster-stack=o2cb --cluster-name=" + clusterName + " " + disk + " </dev/null")
 	other, err := volume.Open(g.DiskFile(0))
 	if err != nil || other.UUID == g.region {
-		t.Fatalf("the disk was not formatted anew: %+v, %v", other, err)
+		t.Fatalf("the disk was not reformatted: %+v, %v", other, err)
 	}
 	g.Node(0).MustShell("touch /tmp/formatted")
 	r := p.Wait()

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// Report is what a witness says of the network. It is made anew when something has changed.
+// Report is what a witness says of the network. Each change makes a new one.
 type Report struct {
 	Known  []Heard   `json:"known"`            // the known connections
 	DryRun bool      `json:"dryRun,omitempty"` // a verdict is only logged

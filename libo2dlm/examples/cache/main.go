@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 // Command cache serves a text that every node keeps in memory and that any node may
-// change. To read it costs nothing: the shared lock that is held says that nobody
-// changes it. Who wants to change it asks for the lock exclusively; the others learn
-// of that, release it, and load the text anew.
+// change. Reading costs nothing: while a node holds the shared lock, the text cannot
+// change. A node that wants to change it asks for the exclusive lock. The other nodes
+// are notified, release their locks, and reload the text.
 //
 //	cache -name alpha                    # on each node, as root: serve
 //	cache -set "new text"                # change it

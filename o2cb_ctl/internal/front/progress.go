@@ -26,12 +26,12 @@ func NewProgress(w io.Writer, what string) Progress {
 	return Progress{w, what}
 }
 
-// Show writes the line anew.
+// Show redraws the line.
 func (p Progress) Show(elapsed, expected time.Duration) {
 	fmt.Fprintf(p.w, "\r\x1b[K%s … %.0f s of about %.0f s", p.what, elapsed.Seconds(), expected.Seconds())
 }
 
-// showRegions writes the line anew for regions that start side by side, and takes
+// showRegions redraws the line for regions that start side by side, and takes
 // it away when none of them is under way any more.
 func (p Progress) showRegions(regions []heartbeat.Progress) {
 	var done int
