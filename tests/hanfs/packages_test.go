@@ -15,7 +15,7 @@ import (
 func TestPackages(t *testing.T) {
 	c := start(t, 4, strings.Replace(settings, "GRACE=15", "GRACE=10", 1))
 	here, there, client, other := c.Node(0), c.Node(1), c.Node(2), c.Node(3)
-	work := strings.NewReplacer(address, second, "/srv/data/home", "/srv/data/work", ".hanfs", ".work", "GRACE=15", withV3+"\nNAMESPACE=yes").Replace(settings)
+	work := strings.NewReplacer(address, second, "/srv/data/home", "/srv/data/work", ".hanfs", ".work", "GRACE=15", settingsV3+"\nNAMESPACE=yes").Replace(settings)
 	for _, n := range c.Nodes() {
 		portmapper(n)
 		n.MustShell("echo " + second + " work >> /etc/hosts")

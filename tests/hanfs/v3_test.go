@@ -14,8 +14,8 @@ import (
 // second is the other address of a package that has two.
 const second = "10.9.0.101"
 
-// withV3 are the settings for NFSv3 clients. On a busy machine a guest can need more than ten seconds to claim its lock.
-const withV3 = "GRACE=30\nNFSV3=yes"
+// settingsV3 are the settings for NFSv3 clients. On a busy machine a guest can need more than ten seconds to claim its lock.
+const settingsV3 = "GRACE=30\nNFSV3=yes"
 
 // mountV3 mounts the package on a client by the older protocol.
 func mountV3(n *lab.Node, from string) {
@@ -26,7 +26,7 @@ func mountV3(n *lab.Node, from string) {
 // TestV3: NFSv3 clients of both addresses keep their locks when the server moves, and when its node loses its power.
 // Where an address has no name they would lose them without a word: check refuses that.
 func TestV3(t *testing.T) {
-	c := start(t, 4, "ADDRESS="+second+"\n"+strings.Replace(settings, "GRACE=15", withV3, 1))
+	c := start(t, 4, "ADDRESS="+second+"\n"+strings.Replace(settings, "GRACE=15", settingsV3, 1))
 	here, there, client, other := c.Node(0), c.Node(1), c.Node(2), c.Node(3)
 	for _, n := range []*lab.Node{here, there} {
 		portmapper(n)

@@ -17,10 +17,10 @@ const (
 	look = time.Second
 	// spareTime is the part of a processor that must have been idle meanwhile.
 	spareTime = 0.15
-	// From crowd tests on, crowdTime must have been idle. A guest that waits for a processor
+	// With manyTests or more, moreSpareTime must have been idle. A guest that waits for a processor
 	// still polls and beats, so one test too many adds to the work of all.
-	crowd     = 8
-	crowdTime = 0.4
+	manyTests     = 8
+	moreSpareTime = 0.4
 	// spareMemory is what the nodes of one more test may take, in bytes.
 	spareMemory = 2 << 30
 )
@@ -46,8 +46,8 @@ func (r *room) left(running int) bool {
 	r.since, r.idle = time.Now(), idle
 	memory, err := availableMemory("/proc/meminfo")
 	wanted := spareTime
-	if running >= crowd {
-		wanted = crowdTime
+	if running >= manyTests {
+		wanted = moreSpareTime
 	}
 	return spare >= wanted && err == nil && memory >= spareMemory
 }
