@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from 8461857 by make baseline; DO NOT EDIT.
+// Code generated from c16a974 by make baseline; DO NOT EDIT.
 
 package released
 
@@ -37,8 +37,6 @@ func _(err error) {
 	case *libo2dlm.Error:
 	case *volume.Error:
 	case *beat.Error:
-	case *settings.ChangeError:
-	case *settings.Error:
 	case *admission.Refusal:
 	case *heartbeat.BusyError:
 	case *stack.ActiveStackError:
@@ -53,10 +51,13 @@ func _(err error) {
 	case *plan.OtherClusterError:
 	case *plan.RegionsError:
 	case *operation.NeedsOfflineError:
+	case *settings.ChangeError:
+	case *settings.Error:
 	case *libo2cb.ClusterDiffersError:
 	case *libo2cb.FailedSinceError:
 	case *libo2cb.LocalAddressError:
 	case *libo2cb.NotOnlineError:
+	case *libo2cb.OperationError:
 	case *libo2cb.TimingElsewhereError:
 	case *libo2cb.UnknownClusterError:
 	case *libo2cb.UnknownNodeError:

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from 8461857 by make baseline; DO NOT EDIT.
+// Code generated from c16a974 by make baseline; DO NOT EDIT.
 
 package released
 
@@ -13,5 +13,6 @@ import (
 
 var _ func(ctx context.Context, a netip.Addr, link *net.Interface) error = address.Announce
 var _ func(prefix netip.Prefix, link *net.Interface) error = address.Drop
+var _ func(a netip.Addr, link *net.Interface) error = address.Free
 var _ func() = address.Line
 var _ func(prefix netip.Prefix, link *net.Interface) error = address.Take

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from 8461857 by make baseline; DO NOT EDIT.
+// Code generated from c16a974 by make baseline; DO NOT EDIT.
 
 package released
 
@@ -51,3 +51,4 @@ var _ = func(v *board.Wishes) func(group string) bool { return v.Knows }
 var _ = func(v *board.Wishes) func(ctx context.Context, group string) (board.Wish, error) { return v.Look }
 var _ = func(v *board.Wishes) func(ctx context.Context, group string, level string) error { return v.Propose }
 var _ = func(v *board.Wishes) func(ctx context.Context, group string, level string) error { return v.Set }
+var _ = func(v *board.Wishes) func() error { return v.Unsaved }

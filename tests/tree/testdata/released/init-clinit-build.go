@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from 8461857 by make baseline; DO NOT EDIT.
+// Code generated from c16a974 by make baseline; DO NOT EDIT.
 
 package released
 
@@ -10,6 +10,8 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
 )
+
+var _ func(root string, archive string) ([]string, error) = build.Added
 
 const _ ownstring = build.ArchiveFolder
 
@@ -23,6 +25,7 @@ var _ = func(v *build.Config) (*int, build.Config) { return &v.Version, build.Co
 var _ = func(v *build.Config) (*string, build.Config) { return &v.Cluster, build.Config{Cluster: v.Cluster} }
 var _ = func(v *build.Config) (*string, build.Config) { return &v.Table, build.Config{Table: v.Table} }
 var _ = func(v *build.Config) (*string, build.Config) { return &v.Settings, build.Config{Settings: v.Settings} }
+var _ = func(v *build.Config) (*bool, build.Config) { return &v.Manual, build.Config{Manual: v.Manual} }
 var _ = func(v *build.Config) func(table []string, known []string) { return v.Add }
 var _ = func(v build.Config) func() conf.Findings { return v.Check }
 var _ = func(v build.Config) func(other build.Config, node string) []build.Difference { return v.Differences }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from 8461857 by make baseline; DO NOT EDIT.
+// Code generated from c16a974 by make baseline; DO NOT EDIT.
 
 package released
 
@@ -22,6 +22,22 @@ var _ = map[bool]string{false: `another value`, cltab.AddressProgram == "clinit-
 const _ ownstring = cltab.AddressRemove
 
 var _ = map[bool]string{false: `another value`, cltab.AddressRemove == "remove": `released`}
+
+const _ cltab.Mode = cltab.Check
+
+var _ = map[bool]string{false: `another value`, cltab.Check == "check": `released`}
+
+const _ ownstring = cltab.CheckHTTP
+
+var _ = map[bool]string{false: `another value`, cltab.CheckHTTP == "http": `released`}
+
+const _ ownstring = cltab.CheckProgram
+
+var _ = map[bool]string{false: `another value`, cltab.CheckProgram == "clinit-check": `released`}
+
+const _ ownstring = cltab.CheckTCP
+
+var _ = map[bool]string{false: `another value`, cltab.CheckTCP == "tcp": `released`}
 
 const _ cluster.Code = cltab.CodeComment
 
@@ -59,6 +75,10 @@ const _ cluster.Code = cltab.CodeName
 
 var _ = map[bool]string{false: `another value`, cltab.CodeName == "cltab-name": `released`}
 
+const _ cluster.Code = cltab.CodeNames
+
+var _ = map[bool]string{false: `another value`, cltab.CodeNames == "cltab-names": `released`}
+
 const _ cluster.Code = cltab.CodeOwned
 
 var _ = map[bool]string{false: `another value`, cltab.CodeOwned == "cltab-owned": `released`}
@@ -71,6 +91,10 @@ const _ cluster.Code = cltab.CodeSettingFor
 
 var _ = map[bool]string{false: `another value`, cltab.CodeSettingFor == "cltab-setting-of": `released`}
 
+const _ cluster.Code = cltab.CodeUnclear
+
+var _ = map[bool]string{false: `another value`, cltab.CodeUnclear == "cltab-unclear": `released`}
+
 const _ cluster.Code = cltab.CodeUnit
 
 var _ = map[bool]string{false: `another value`, cltab.CodeUnit == "cltab-unit": `released`}
@@ -79,12 +103,17 @@ const _ cluster.Code = cltab.CodeValue
 
 var _ = map[bool]string{false: `another value`, cltab.CodeValue == "cltab-value": `released`}
 
+const _ time.Duration = cltab.DefaultInterval
 const _ ownstring = cltab.DefaultPath
 
 var _ = map[bool]string{false: `another value`, cltab.DefaultPath == "/etc/cltab": `released`}
+var _ *cltab.Restarts = &cltab.DefaultRestarts
 
+const _ ownint = cltab.DefaultRetries
+const _ time.Duration = cltab.DefaultStartPeriod
 const _ time.Duration = cltab.DefaultStopWait
 const _ time.Duration = cltab.DefaultTestTimeout
+const _ time.Duration = cltab.DefaultTimeout
 const _ cltab.Levels = ``
 
 var _ = func(v cltab.Levels) func(level string) bool { return v.Has }
@@ -98,13 +127,16 @@ var _ = func(v *cltab.Line) (*string, cltab.Line) { return &v.Command, cltab.Lin
 var _ = func(v *cltab.Line) (*conf.Pos, cltab.Line) { return &v.Pos, cltab.Line{Pos: v.Pos} }
 var _ = func(v *cltab.Line) (*time.Duration, cltab.Line) { return &v.Timeout, cltab.Line{Timeout: v.Timeout} }
 var _ = func(v *cltab.Line) (*time.Duration, cltab.Line) { return &v.StopWait, cltab.Line{StopWait: v.StopWait} }
+var _ = func(v *cltab.Line) (*bool, cltab.Line) { return &v.UnitTime, cltab.Line{UnitTime: v.UnitTime} }
 var _ = func(v *cltab.Line) (*bool, cltab.Line) { return &v.StopMain, cltab.Line{StopMain: v.StopMain} }
+var _ = func(v *cltab.Line) (*cltab.Watch, cltab.Line) { return &v.Watch, cltab.Line{Watch: v.Watch} }
 var _ = func(v cltab.Line) func() []string { return v.Own }
 var _ = func(v cltab.Line) func(other cltab.Line) bool { return v.Same }
 var _ = func(v cltab.Line) func() string { return v.String }
 var _ = func(v cltab.Line) func() string { return v.Unit }
 var _ func(path string) (*cltab.Table, conf.Findings, error) = cltab.Load
 
+const _ ownint = cltab.MaxRestarts
 const _ ownint = cltab.MaxSize
 const _ cltab.Mode = ``
 const _ cltab.Mode = cltab.Off
@@ -124,10 +156,16 @@ var _ = func(v *cltab.Policy) (*[]string, cltab.Policy) {
 	return &v.Conflicts, cltab.Policy{Conflicts: v.Conflicts}
 }
 var _ = func(v *cltab.Policy) (*bool, cltab.Policy) { return &v.Reset, cltab.Policy{Reset: v.Reset} }
+var _ = func(v *cltab.Policy) (*bool, cltab.Policy) { return &v.Roams, cltab.Policy{Roams: v.Roams} }
 
 const _ cltab.Mode = cltab.Respawn
 
 var _ = map[bool]string{false: `another value`, cltab.Respawn == "respawn": `released`}
+var _ cltab.Restarts
+var _ = func(v *cltab.Restarts) (*int, cltab.Restarts) { return &v.Count, cltab.Restarts{Count: v.Count} }
+var _ = func(v *cltab.Restarts) (*time.Duration, cltab.Restarts) {
+	return &v.Within, cltab.Restarts{Within: v.Within}
+}
 var _ cltab.Table
 var _ = func(v *cltab.Table) (*[]cltab.Line, cltab.Table) { return &v.Lines, cltab.Table{Lines: v.Lines} }
 var _ = func(v *cltab.Table) (*string, cltab.Table) { return &v.Socket, cltab.Table{Socket: v.Socket} }
@@ -136,10 +174,16 @@ var _ = func(v *cltab.Table) (*string, cltab.Table) { return &v.Log, cltab.Table
 var _ = func(v *cltab.Table) (*string, cltab.Table) { return &v.Hook, cltab.Table{Hook: v.Hook} }
 var _ = func(v *cltab.Table) (*map[string]string, cltab.Table) { return &v.Boot, cltab.Table{Boot: v.Boot} }
 var _ = func(v *cltab.Table) (*[]string, cltab.Table) { return &v.Cluster, cltab.Table{Cluster: v.Cluster} }
+var _ = func(v *cltab.Table) func(group string) []string { return v.After }
+var _ = func(v *cltab.Table) func(nodes []string, interfaces []string) conf.Findings { return v.CheckNames }
+var _ = func(v *cltab.Table) func(group string) []string { return v.Followers }
 var _ = func(v *cltab.Table) func(name string) []cltab.Line { return v.Group }
 var _ = func(v *cltab.Table) func() []string { return v.Groups }
+var _ = func(v *cltab.Table) func() bool { return v.Ordered }
 var _ = func(v *cltab.Table) func(group string) cltab.Policy { return v.Policy }
+var _ = func(v *cltab.Table) func(group string) cltab.Restarts { return v.Restarts }
 var _ = func(v *cltab.Table) func() string { return v.String }
+var _ = func(v *cltab.Table) func(group string) string { return v.Unclear }
 
 const _ cltab.Mode = cltab.Test
 
@@ -148,3 +192,11 @@ var _ = map[bool]string{false: `another value`, cltab.Test == "test": `released`
 const _ cltab.Mode = cltab.Wait
 
 var _ = map[bool]string{false: `another value`, cltab.Wait == "wait": `released`}
+var _ cltab.Watch
+var _ = func(v *cltab.Watch) (*time.Duration, cltab.Watch) {
+	return &v.Interval, cltab.Watch{Interval: v.Interval}
+}
+var _ = func(v *cltab.Watch) (*int, cltab.Watch) { return &v.Retries, cltab.Watch{Retries: v.Retries} }
+var _ = func(v *cltab.Watch) (*time.Duration, cltab.Watch) {
+	return &v.StartPeriod, cltab.Watch{StartPeriod: v.StartPeriod}
+}

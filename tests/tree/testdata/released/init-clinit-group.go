@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from 8461857 by make baseline; DO NOT EDIT.
+// Code generated from c16a974 by make baseline; DO NOT EDIT.
 
 package released
 
@@ -29,6 +29,12 @@ var _ = map[bool]string{false: `another value`, group.Begun == "starting": `rele
 const _ group.Phase = group.BeingDone
 
 var _ = map[bool]string{false: `another value`, group.BeingDone == "stopping": `released`}
+var _ group.Check
+var _ = func(v *group.Check) (*time.Time, group.Check) { return &v.First, group.Check{First: v.First} }
+var _ = func(v *group.Check) (*bool, group.Check) { return &v.Passed, group.Check{Passed: v.Passed} }
+var _ = func(v *group.Check) (*bool, group.Check) { return &v.New, group.Check{New: v.New} }
+var _ = func(v *group.Check) (*int, group.Check) { return &v.Fails, group.Check{Fails: v.Fails} }
+var _ = func(v *group.Check) (*string, group.Check) { return &v.Said, group.Check{Said: v.Said} }
 
 const _ group.State = group.Checking
 
@@ -70,26 +76,53 @@ var _ = func(v *group.Group) (*bool, group.Group) { return &v.Final, group.Group
 var _ = func(v *group.Group) (*bool, group.Group) { return &v.Strict, group.Group{Strict: v.Strict} }
 var _ = func(v *group.Group) (*bool, group.Group) { return &v.Used, group.Group{Used: v.Used} }
 var _ = func(v *group.Group) (*string, group.Group) { return &v.Failed, group.Group{Failed: v.Failed} }
+var _ = func(v *group.Group) (*string, group.Group) { return &v.Back, group.Group{Back: v.Back} }
+var _ = func(v *group.Group) (*[]time.Time, group.Group) {
+	return &v.Restarts, group.Group{Restarts: v.Restarts}
+}
+var _ = func(v *group.Group) (*string, group.Group) { return &v.Cause, group.Group{Cause: v.Cause} }
+var _ = func(v *group.Group) (*bool, group.Group) { return &v.Edited, group.Group{Edited: v.Edited} }
+var _ = func(v *group.Group) (*bool, group.Group) { return &v.Worked, group.Group{Worked: v.Worked} }
+var _ = func(v *group.Group) (*time.Time, group.Group) { return &v.Relapsed, group.Group{Relapsed: v.Relapsed} }
+var _ = func(v *group.Group) (*group.Order, group.Group) { return &v.Order, group.Group{Order: v.Order} }
+var _ = func(v *group.Group) (*bool, group.Group) { return &v.Held, group.Group{Held: v.Held} }
 var _ = func(v *group.Group) func(now time.Time) { return v.Abort }
 var _ = func(v *group.Group) func() []group.Act { return v.Acts }
+var _ = func(v *group.Group) func(o group.Order, now time.Time) { return v.Arrange }
 var _ = func(v *group.Group) func(level string, now time.Time) { return v.Ask }
+var _ = func(v *group.Group) func() string { return v.Awaits }
 var _ = func(v *group.Group) func() string { return v.Broken }
 var _ = func(v *group.Group) func(now time.Time) { return v.Drop }
 var _ = func(v *group.Group) func() time.Time { return v.Due }
 var _ = func(v *group.Group) func(id uint64, now time.Time) { return v.Emptied }
 var _ = func(v *group.Group) func(id uint64, status int, left bool, now time.Time) { return v.Ended }
+var _ = func(v *group.Group) func(id uint64, status int, left bool) string { return v.Escapes }
 var _ = func(v *group.Group) func(now time.Time) { return v.Halt }
+var _ = func(v *group.Group) func(o group.Order) bool { return v.Heeds }
+var _ = func(v *group.Group) func(left bool) { return v.Hold }
+var _ = func(v *group.Group) func() string { return v.Ill }
+var _ = func(v *group.Group) func(id uint64) bool { return v.IsCheck }
 var _ = func(v *group.Group) func(id uint64, now time.Time) { return v.Lost }
 var _ = func(v *group.Group) func() bool { return v.Over }
 var _ = func(v *group.Group) func(lines []cltab.Line, now time.Time) { return v.Reread }
+var _ = func(v *group.Group) func(back string, now time.Time) { return v.Restart }
+var _ = func(v *group.Group) func(within time.Duration, now time.Time) int { return v.Restarted }
 var _ = func(v *group.Group) func(lines []cltab.Line, ids func() uint64) { return v.Resume }
+var _ = func(v *group.Group) func(id uint64, text string) { return v.Said }
 var _ = func(v *group.Group) func(id uint64, now time.Time) { return v.Started }
+var _ = func(v *group.Group) func(id uint64, now time.Time) { return v.Stays }
 var _ = func(v *group.Group) func(now time.Time) { return v.StopAgain }
+var _ = func(v *group.Group) func(id uint64, is bool) { return v.Stopped }
 var _ = func(v *group.Group) func(now time.Time) { return v.Tick }
+var _ = func(v *group.Group) func() group.View { return v.View }
 
 const _ group.State = group.Halting
 
 var _ = map[bool]string{false: `another value`, group.Halting == "HALTING": `released`}
+
+const _ group.Phase = group.Idle
+
+var _ = map[bool]string{false: `another value`, group.Idle == "idle": `released`}
 
 const _ group.Do = group.Interrupt
 
@@ -105,6 +138,12 @@ var _ = map[bool]string{false: `another value`, group.Late == "late": `released`
 var _ func(name string, lines []cltab.Line, ids func() uint64) *group.Group = group.New
 
 const _ group.Next = ``
+
+var _ group.Order
+var _ = func(v *group.Order) (*string, group.Order) { return &v.First, group.Order{First: v.First} }
+var _ = func(v *group.Order) (*bool, group.Order) { return &v.Gone, group.Order{Gone: v.Gone} }
+var _ = func(v *group.Order) (*string, group.Order) { return &v.Follower, group.Order{Follower: v.Follower} }
+
 const _ group.State = group.Passed
 
 var _ = map[bool]string{false: `another value`, group.Passed == "PASSED": `released`}
@@ -119,12 +158,16 @@ var _ = func(v *group.Run) (*cltab.Line, group.Run) { return &v.Line, group.Run{
 var _ = func(v *group.Run) (*group.Phase, group.Run) { return &v.Phase, group.Run{Phase: v.Phase} }
 var _ = func(v *group.Run) (*time.Time, group.Run) { return &v.Since, group.Run{Since: v.Since} }
 var _ = func(v *group.Run) (*bool, group.Run) { return &v.Repeat, group.Run{Repeat: v.Repeat} }
+var _ = func(v *group.Run) (*bool, group.Run) { return &v.Up, group.Run{Up: v.Up} }
 var _ = func(v *group.Run) (*int, group.Run) { return &v.Status, group.Run{Status: v.Status} }
 var _ = func(v *group.Run) (*bool, group.Run) { return &v.Left, group.Run{Left: v.Left} }
 var _ = func(v *group.Run) (*bool, group.Run) { return &v.Void, group.Run{Void: v.Void} }
 var _ = func(v *group.Run) (*int, group.Run) { return &v.Signals, group.Run{Signals: v.Signals} }
+var _ = func(v *group.Run) (*bool, group.Run) { return &v.Stays, group.Run{Stays: v.Stays} }
 var _ = func(v *group.Run) (*group.Next, group.Run) { return &v.Next, group.Run{Next: v.Next} }
 var _ = func(v *group.Run) (*int, group.Run) { return &v.Quick, group.Run{Quick: v.Quick} }
+var _ = func(v *group.Run) (*bool, group.Run) { return &v.Stopped, group.Run{Stopped: v.Stopped} }
+var _ = func(v *group.Run) (*group.Check, group.Run) { return &v.Check, group.Run{Check: v.Check} }
 
 const _ group.Phase = group.Running
 
@@ -162,6 +205,18 @@ var _ = map[bool]string{false: `another value`, group.Terminate == "SIGTERM": `r
 const _ ownstring = group.TestLevel
 
 var _ = map[bool]string{false: `another value`, group.TestLevel == "test": `released`}
+var _ group.View
+var _ = func(v *group.View) (*string, group.View) { return &v.Level, group.View{Level: v.Level} }
+var _ = func(v *group.View) (*bool, group.View) { return &v.Busy, group.View{Busy: v.Busy} }
+var _ = func(v *group.View) (*bool, group.View) { return &v.Ending, group.View{Ending: v.Ending} }
+var _ = func(v *group.View) (*bool, group.View) { return &v.Held, group.View{Held: v.Held} }
+var _ = func(v *group.View) (*string, group.View) { return &v.Broken, group.View{Broken: v.Broken} }
+var _ = func(v *group.View) (*string, group.View) { return &v.Ill, group.View{Ill: v.Ill} }
+var _ = func(v *group.View) (*bool, group.View) { return &v.Worked, group.View{Worked: v.Worked} }
+var _ = func(v *group.View) (*bool, group.View) { return &v.Used, group.View{Used: v.Used} }
+var _ = func(v *group.View) (*bool, group.View) { return &v.Stuck, group.View{Stuck: v.Stuck} }
+var _ = func(v group.View) func() bool { return v.Gone }
+var _ = func(v group.View) func() bool { return v.Occupies }
 
 const _ group.State = group.Waiting
 

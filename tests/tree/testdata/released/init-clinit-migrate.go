@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from 8461857 by make baseline; DO NOT EDIT.
+// Code generated from c16a974 by make baseline; DO NOT EDIT.
 
 package released
 
 import (
 	"github.com/o2cb-go/o2cb/init/clinit/migrate"
+	"net/netip"
 )
 
 var _ *error = &migrate.ErrUnknown
@@ -16,7 +17,15 @@ var _ = func(v *migrate.Left) (*string, migrate.Left) { return &v.Why, migrate.L
 
 const _ ownint = migrate.MaxSize
 
+var _ migrate.Network
+var _ = func(v *migrate.Network) (*netip.Prefix, migrate.Network) {
+	return &v.Prefix, migrate.Network{Prefix: v.Prefix}
+}
+var _ = func(v *migrate.Network) (*string, migrate.Network) {
+	return &v.Interface, migrate.Network{Interface: v.Interface}
+}
 var _ func(name string, saved string) (*migrate.Result, error) = migrate.Read
+var _ func(name string, saved string, networks []migrate.Network) (*migrate.Result, error) = migrate.ReadHere
 var _ migrate.Result
 var _ = func(v *migrate.Result) (*string, migrate.Result) { return &v.System, migrate.Result{System: v.System} }
 var _ = func(v *migrate.Result) (*[]string, migrate.Result) { return &v.Table, migrate.Result{Table: v.Table} }

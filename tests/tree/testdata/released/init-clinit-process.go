@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from 8461857 by make baseline; DO NOT EDIT.
+// Code generated from c16a974 by make baseline; DO NOT EDIT.
 
 package released
 
@@ -16,6 +16,7 @@ var _ = func(v *process.Command) (*string, process.Command) { return &v.Text, pr
 var _ = func(v *process.Command) (*[]string, process.Command) { return &v.Own, process.Command{Own: v.Own} }
 var _ = func(v *process.Command) (*bool, process.Command) { return &v.Hold, process.Command{Hold: v.Hold} }
 var _ = func(v *process.Command) (*bool, process.Command) { return &v.Again, process.Command{Again: v.Again} }
+var _ = func(v *process.Command) (*bool, process.Command) { return &v.Listen, process.Command{Listen: v.Listen} }
 var _ = func(v *process.Command) (*process.Output, process.Command) {
 	return &v.Output, process.Command{Output: v.Output}
 }
@@ -46,6 +47,12 @@ var _ = func(v *process.ID) (*string, process.ID) { return &v.Tag, process.ID{Ta
 var _ = func(v *process.ID) (*uint64, process.ID) { return &v.Number, process.ID{Number: v.Number} }
 var _ = func(v process.ID) func() string { return v.String }
 var _ func() = process.Line
+var _ interface {
+	Said(id process.ID, text string)
+} = process.Listener(nil)
+var _ process.Listener = (interface {
+	Said(id process.ID, text string)
+})(nil)
 var _ process.Output
 var _ = func(v *process.Output) (*string, process.Output) { return &v.Log, process.Output{Log: v.Log} }
 var _ = func(v *process.Output) (*bool, process.Output) { return &v.Journal, process.Output{Journal: v.Journal} }

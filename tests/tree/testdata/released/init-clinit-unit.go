@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from 8461857 by make baseline; DO NOT EDIT.
+// Code generated from c16a974 by make baseline; DO NOT EDIT.
 
 package released
 
@@ -31,3 +31,11 @@ var _ = func(v *unit.Manager) func(id process.ID, name string, kill bool, events
 	return v.Stop
 }
 var _ func(log logrus.FieldLogger) *unit.Manager = unit.New
+var _ interface {
+	Stopped(id process.ID, stopped bool)
+} = unit.Observer(nil)
+var _ unit.Observer = (interface {
+	Stopped(id process.ID, stopped bool)
+})(nil)
+var _ interface{ Stays(process.ID) } = unit.Patient(nil)
+var _ unit.Patient = (interface{ Stays(process.ID) })(nil)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from 8461857 by make baseline; DO NOT EDIT.
+// Code generated from c16a974 by make baseline; DO NOT EDIT.
 
 package released
 
@@ -60,6 +60,9 @@ var _ = func(v *witness.Witness) (*func() (known []settings.Connection, dryRun b
 }
 var _ = func(v *witness.Witness) (*func() *cluster.Cluster, witness.Witness) {
 	return &v.Cluster, witness.Witness{Cluster: v.Cluster}
+}
+var _ = func(v *witness.Witness) (*func(why string), witness.Witness) {
+	return &v.ResetFor, witness.Witness{ResetFor: v.ResetFor}
 }
 var _ = func(v *witness.Witness) (*func(), witness.Witness) { return &v.Reset, witness.Witness{Reset: v.Reset} }
 var _ = func(v *witness.Witness) (*func(witness.Report), witness.Witness) {

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from 8461857 by make baseline; DO NOT EDIT.
+// Code generated from c16a974 by make baseline; DO NOT EDIT.
 
 package released
 
 import (
 	"context"
 	"github.com/o2cb-go/o2cb/init/clinit"
+	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 	"github.com/o2cb-go/o2cb/init/clinit/group"
 	"github.com/o2cb-go/o2cb/init/clinit/witness"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
@@ -14,12 +15,17 @@ import (
 	"time"
 )
 
+var _ func(table *cltab.Table) conf.Findings = clinit.CheckNames
+
 const _ group.State = clinit.Checking
 
 var _ = map[bool]string{false: `another value`, clinit.Checking == "CHECKING": `released`}
 var _ clinit.Client
 var _ = func(v *clinit.Client) (*clinit.Config, clinit.Client) {
 	return &v.Config, clinit.Client{Config: v.Config}
+}
+var _ = func(v *clinit.Client) (*func(text string), clinit.Client) {
+	return &v.Notice, clinit.Client{Notice: v.Notice}
 }
 var _ = func(v *clinit.Client) func(ctx context.Context, group string) error { return v.Clear }
 var _ = func(v *clinit.Client) func(ctx context.Context, node string) error { return v.Drain }
@@ -60,6 +66,12 @@ var _ = func(v *clinit.ClusterReport) (*string, clinit.ClusterReport) {
 }
 var _ = func(v *clinit.ClusterReport) (*[]clinit.Event, clinit.ClusterReport) {
 	return &v.Story, clinit.ClusterReport{Story: v.Story}
+}
+var _ = func(v *clinit.ClusterReport) (*string, clinit.ClusterReport) {
+	return &v.State, clinit.ClusterReport{State: v.State}
+}
+var _ = func(v *clinit.ClusterReport) (*string, clinit.ClusterReport) {
+	return &v.Why, clinit.ClusterReport{Why: v.Why}
 }
 var _ clinit.Config
 var _ = func(v *clinit.Config) (*string, clinit.Config) { return &v.Table, clinit.Config{Table: v.Table} }
@@ -123,6 +135,12 @@ var _ = func(v *clinit.GroupReport) (*string, clinit.GroupReport) {
 var _ = func(v *clinit.GroupReport) (*string, clinit.GroupReport) {
 	return &v.Waits, clinit.GroupReport{Waits: v.Waits}
 }
+var _ = func(v *clinit.GroupReport) (*int, clinit.GroupReport) {
+	return &v.Restarts, clinit.GroupReport{Restarts: v.Restarts}
+}
+var _ = func(v *clinit.GroupReport) (*string, clinit.GroupReport) {
+	return &v.Cause, clinit.GroupReport{Cause: v.Cause}
+}
 var _ = func(v *clinit.GroupReport) (*bool, clinit.GroupReport) {
 	return &v.Nowhere, clinit.GroupReport{Nowhere: v.Nowhere}
 }
@@ -168,6 +186,18 @@ var _ = func(v *clinit.LineReport) (*int, clinit.LineReport) { return &v.Pid, cl
 var _ = func(v *clinit.LineReport) (*int, clinit.LineReport) {
 	return &v.Status, clinit.LineReport{Status: v.Status}
 }
+var _ = func(v *clinit.LineReport) (*string, clinit.LineReport) {
+	return &v.Stopped, clinit.LineReport{Stopped: v.Stopped}
+}
+var _ = func(v *clinit.LineReport) (*bool, clinit.LineReport) {
+	return &v.Passed, clinit.LineReport{Passed: v.Passed}
+}
+var _ = func(v *clinit.LineReport) (*int, clinit.LineReport) {
+	return &v.Failures, clinit.LineReport{Failures: v.Failures}
+}
+var _ = func(v *clinit.LineReport) (*string, clinit.LineReport) {
+	return &v.Output, clinit.LineReport{Output: v.Output}
+}
 var _ clinit.Membership
 var _ = func(v *clinit.Membership) (*bool, clinit.Membership) {
 	return &v.Formed, clinit.Membership{Formed: v.Formed}
@@ -180,6 +210,9 @@ var _ = func(v *clinit.Membership) (*[]string, clinit.Membership) {
 }
 var _ = func(v *clinit.Membership) (*[]string, clinit.Membership) {
 	return &v.Missing, clinit.Membership{Missing: v.Missing}
+}
+var _ = func(v *clinit.Membership) (*string, clinit.Membership) {
+	return &v.Unsaved, clinit.Membership{Unsaved: v.Unsaved}
 }
 var _ clinit.NodeReport
 var _ = func(v *clinit.NodeReport) (*string, clinit.NodeReport) {
@@ -209,6 +242,7 @@ var _ = func(v *clinit.Report) (*time.Time, clinit.Report) { return &v.Time, cli
 var _ = func(v *clinit.Report) (*int, clinit.Report) { return &v.Pid, clinit.Report{Pid: v.Pid} }
 var _ = func(v *clinit.Report) (*string, clinit.Report) { return &v.Table, clinit.Report{Table: v.Table} }
 var _ = func(v *clinit.Report) (*conf.Findings, clinit.Report) { return &v.Wrong, clinit.Report{Wrong: v.Wrong} }
+var _ = func(v *clinit.Report) (*bool, clinit.Report) { return &v.Unread, clinit.Report{Unread: v.Unread} }
 var _ = func(v *clinit.Report) (*bool, clinit.Report) { return &v.Halting, clinit.Report{Halting: v.Halting} }
 var _ = func(v *clinit.Report) (**witness.Report, clinit.Report) {
 	return &v.Network, clinit.Report{Network: v.Network}
@@ -222,6 +256,7 @@ var _ = func(v *clinit.Report) (*[]clinit.NodeReport, clinit.Report) {
 var _ = func(v *clinit.Report) (**clinit.Membership, clinit.Report) {
 	return &v.Cluster, clinit.Report{Cluster: v.Cluster}
 }
+var _ = func(v *clinit.Report) (*string, clinit.Report) { return &v.Full, clinit.Report{Full: v.Full} }
 var _ = func(v clinit.Report) func() (clinit.Health, []string) { return v.Health }
 var _ func(ctx context.Context, c clinit.Config) error = clinit.Run
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from 8461857 by make baseline; DO NOT EDIT.
+// Code generated from c16a974 by make baseline; DO NOT EDIT.
 
 package released
 
@@ -26,6 +26,7 @@ var _ = func(v *config.Client) (*time.Duration, config.Client) {
 	return &v.Timeout, config.Client{Timeout: v.Timeout}
 }
 var _ = func(v *config.Client) (*bool, config.Client) { return &v.ReadOnly, config.Client{ReadOnly: v.ReadOnly} }
+var _ = func(v *config.Client) (*string, config.Client) { return &v.TLS, config.Client{TLS: v.TLS} }
 var _ = func(v *config.Client) (*conf.Pos, config.Client) { return &v.Pos, config.Client{Pos: v.Pos} }
 var _ = func(v config.Client) func() string { return v.Path }
 var _ = func(v config.Client) func() string { return v.String }
@@ -50,6 +51,10 @@ const _ cluster.Code = config.CodeDuplicate
 
 var _ = map[bool]string{false: `another value`, config.CodeDuplicate == "clnbd-duplicate": `released`}
 
+const _ cluster.Code = config.CodeGroup
+
+var _ = map[bool]string{false: `another value`, config.CodeGroup == "clnbd-group": `released`}
+
 const _ cluster.Code = config.CodeID
 
 var _ = map[bool]string{false: `another value`, config.CodeID == "clnbd-id": `released`}
@@ -57,6 +62,10 @@ var _ = map[bool]string{false: `another value`, config.CodeID == "clnbd-id": `re
 const _ cluster.Code = config.CodeIgnored
 
 var _ = map[bool]string{false: `another value`, config.CodeIgnored == "clnbd-ignored": `released`}
+
+const _ cluster.Code = config.CodeKey
+
+var _ = map[bool]string{false: `another value`, config.CodeKey == "clnbd-key": `released`}
 
 const _ cluster.Code = config.CodeKind
 
@@ -123,6 +132,9 @@ var _ = func(v *config.Server) (*[]netip.Addr, config.Server) {
 	return &v.Listen, config.Server{Listen: v.Listen}
 }
 var _ = func(v *config.Server) (*bool, config.Server) { return &v.ReadOnly, config.Server{ReadOnly: v.ReadOnly} }
+var _ = func(v *config.Server) (*bool, config.Server) { return &v.Cache, config.Server{Cache: v.Cache} }
+var _ = func(v *config.Server) (*string, config.Server) { return &v.TLS, config.Server{TLS: v.TLS} }
+var _ = func(v *config.Server) (*string, config.Server) { return &v.Group, config.Server{Group: v.Group} }
 var _ = func(v *config.Server) (*conf.Pos, config.Server) { return &v.Pos, config.Server{Pos: v.Pos} }
 var _ = func(v config.Server) func() string { return v.String }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from 8461857 by make baseline; DO NOT EDIT.
+// Code generated from c16a974 by make baseline; DO NOT EDIT.
 
 package released
 
@@ -30,5 +30,7 @@ var _ = func(v *driver.Error) (*int, driver.Error) { return &v.Index, driver.Err
 var _ = func(v *driver.Error) (*error, driver.Error) { return &v.Err, driver.Error{Err: v.Err} }
 var _ = func(v *driver.Error) func() string { return v.Error }
 var _ = func(v *driver.Error) func() error { return v.Unwrap }
+var _ func(root string, index int) (int, error) = driver.Largest
+var _ func(root string, index int, bytes int) error = driver.Limit
 var _ func() (*driver.Driver, error) = driver.Open
 var _ func(root string, index int) (int, error) = driver.Waiting

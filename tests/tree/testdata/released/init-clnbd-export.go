@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from 8461857 by make baseline; DO NOT EDIT.
+// Code generated from c16a974 by make baseline; DO NOT EDIT.
 
 package released
 
@@ -19,6 +19,9 @@ var _ = func(v *export.Export) (*export.Flags, export.Export) { return &v.Flags,
 var _ = func(v *export.Export) (*uint32, export.Export) {
 	return &v.MinBlock, export.Export{MinBlock: v.MinBlock}
 }
+var _ = func(v *export.Export) (*uint32, export.Export) {
+	return &v.MaxBlock, export.Export{MaxBlock: v.MaxBlock}
+}
 
 const _ export.Flags = export.FUA
 const _ export.Flags = 0
@@ -30,8 +33,10 @@ const _ export.Flags = export.HasFlags
 const _ export.Flags = export.MultiConn
 
 var _ func(conn io.ReadWriter, name string) (export.Export, error) = export.Negotiate
+var _ func(conn io.ReadWriter, name string, encrypt func() error) (export.Export, error) = export.NegotiateTLS
 var _ func(conn io.ReadWriter, e export.Export) *export.Disk = export.NewDisk
 
+const _ ownint = export.Page
 const _ export.Flags = export.ReadOnly
 
 var _ export.Refused

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from 8461857 by make baseline; DO NOT EDIT.
+// Code generated from c16a974 by make baseline; DO NOT EDIT.
 
 package released
 
@@ -8,6 +8,8 @@ import (
 	"github.com/o2cb-go/o2cb/init/clnbd/identity"
 	"io"
 )
+
+var _ func(disk io.ReaderAt, size uint64) (identity.Identity, error) = identity.Fetch
 
 const _ ownint = identity.Head
 

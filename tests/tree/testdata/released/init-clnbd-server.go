@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from 8461857 by make baseline; DO NOT EDIT.
+// Code generated from c16a974 by make baseline; DO NOT EDIT.
 
 package released
 
@@ -10,4 +10,5 @@ import (
 )
 
 var _ func(s config.Server) string = server.Clients
+var _ func(text string) string = server.Resource
 var _ func(s config.Server, allow string) string = server.Text

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from 8461857 by make baseline; DO NOT EDIT.
+// Code generated from c16a974 by make baseline; DO NOT EDIT.
 
 package released
 
@@ -36,11 +36,17 @@ var _ = func(v tcp.Health) func() bool { return v.Slow }
 
 const _ tcp.State = tcp.LastAck
 
+var _ tcp.Machine
+var _ = func(v *tcp.Machine) (*netip.Addr, tcp.Machine) { return &v.Address, tcp.Machine{Address: v.Address} }
+var _ = func(v *tcp.Machine) (*int, tcp.Machine) { return &v.Link, tcp.Machine{Link: v.Link} }
+var _ = func(v *tcp.Machine) (*string, tcp.Machine) { return &v.Hardware, tcp.Machine{Hardware: v.Hardware} }
+var _ func(address netip.Addr) (tcp.Machine, error) = tcp.Neighbour
 var _ tcp.Socket
 var _ = func(v *tcp.Socket) func() error { return v.Close }
 var _ = func(v *tcp.Socket) func() tcp.Ends { return v.Ends }
 var _ = func(v *tcp.Socket) func() int { return v.FD }
 var _ = func(v *tcp.Socket) func() (tcp.Health, error) { return v.Health }
+var _ = func(v *tcp.Socket) func() error { return v.Prepare }
 var _ = func(v *tcp.Socket) func() error { return v.Reset }
 var _ = func(v *tcp.Socket) func() (bool, error) { return v.Taken }
 

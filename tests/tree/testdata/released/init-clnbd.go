@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from 8461857 by make baseline; DO NOT EDIT.
+// Code generated from c16a974 by make baseline; DO NOT EDIT.
 
 package released
 
@@ -25,6 +25,7 @@ var _ = map[bool]string{false: `another value`, clnbd.Attached == "attached": `r
 const _ clnbd.State = clnbd.Attaching
 
 var _ = map[bool]string{false: `another value`, clnbd.Attaching == "attaching": `released`}
+var _ func(file *config.File) conf.Findings = clnbd.CheckKeys
 var _ clnbd.Client
 var _ = func(v *clnbd.Client) (*clnbd.Config, clnbd.Client) { return &v.Config, clnbd.Client{Config: v.Config} }
 var _ = func(v *clnbd.Client) func(ctx context.Context, kind clnbd.Kind, id string) (clnbd.Report, error) {
@@ -70,6 +71,8 @@ var _ = func(v *clnbd.Disk) (*float64, clnbd.Disk) { return &v.Stall, clnbd.Disk
 var _ = func(v *clnbd.Disk) (*int, clnbd.Disk) { return &v.Reattached, clnbd.Disk{Reattached: v.Reattached} }
 var _ = func(v *clnbd.Disk) (*int, clnbd.Disk) { return &v.Resent, clnbd.Disk{Resent: v.Resent} }
 var _ = func(v *clnbd.Disk) (*string, clnbd.Disk) { return &v.Warning, clnbd.Disk{Warning: v.Warning} }
+var _ = func(v *clnbd.Disk) (*string, clnbd.Disk) { return &v.Cipher, clnbd.Disk{Cipher: v.Cipher} }
+var _ = func(v *clnbd.Disk) (*string, clnbd.Disk) { return &v.Outdated, clnbd.Disk{Outdated: v.Outdated} }
 var _ = func(v *clnbd.Disk) (**int, clnbd.Disk) { return &v.FenceIn, clnbd.Disk{FenceIn: v.FenceIn} }
 
 const _ clnbd.Kind = clnbd.Disks
@@ -112,6 +115,7 @@ const _ clnbd.State = clnbd.Running
 
 var _ = map[bool]string{false: `another value`, clnbd.Running == "running": `released`}
 var _ func(path string) error = clnbd.Servable
+var _ func(ctx context.Context, c clnbd.Config, id string) error = clnbd.Serve
 var _ clnbd.Server
 var _ = func(v *clnbd.Server) (*string, clnbd.Server) { return &v.ID, clnbd.Server{ID: v.ID} }
 var _ = func(v *clnbd.Server) (*int, clnbd.Server) { return &v.Port, clnbd.Server{Port: v.Port} }
@@ -119,6 +123,9 @@ var _ = func(v *clnbd.Server) (*string, clnbd.Server) { return &v.Resource, clnb
 var _ = func(v *clnbd.Server) (*clnbd.State, clnbd.Server) { return &v.State, clnbd.Server{State: v.State} }
 var _ = func(v *clnbd.Server) (*string, clnbd.Server) { return &v.Why, clnbd.Server{Why: v.Why} }
 var _ = func(v *clnbd.Server) (*int, clnbd.Server) { return &v.PID, clnbd.Server{PID: v.PID} }
+var _ = func(v *clnbd.Server) (*string, clnbd.Server) { return &v.Group, clnbd.Server{Group: v.Group} }
+var _ = func(v *clnbd.Server) (*string, clnbd.Server) { return &v.Warning, clnbd.Server{Warning: v.Warning} }
+var _ = func(v *clnbd.Server) (*string, clnbd.Server) { return &v.Outdated, clnbd.Server{Outdated: v.Outdated} }
 
 const _ clnbd.Kind = clnbd.Servers
 
@@ -127,6 +134,10 @@ var _ = map[bool]string{false: `another value`, clnbd.Servers == "server": `rele
 const _ clnbd.State = clnbd.Stalled
 
 var _ = map[bool]string{false: `another value`, clnbd.Stalled == "stalled": `released`}
+
+const _ clnbd.State = clnbd.Standby
+
+var _ = map[bool]string{false: `another value`, clnbd.Standby == "standby": `released`}
 
 const _ clnbd.State = ``
 

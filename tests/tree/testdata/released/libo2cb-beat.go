@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from 8461857 by make baseline; DO NOT EDIT.
+// Code generated from c16a974 by make baseline; DO NOT EDIT.
 
 package released
 
@@ -78,6 +78,10 @@ var _ = func(v *beat.Running) (*[]cluster.Region, beat.Running) {
 var _ = func(v *beat.Running) (*string, beat.Running) { return &v.DebugFS, beat.Running{DebugFS: v.DebugFS} }
 var _ = func(v *beat.Running) (*string, beat.Running) { return &v.Cluster, beat.Running{Cluster: v.Cluster} }
 var _ = func(v *beat.Running) (*[]int, beat.Running) { return &v.Nodes, beat.Running{Nodes: v.Nodes} }
+var _ = func(v *beat.Running) (*map[int]string, beat.Running) { return &v.Names, beat.Running{Names: v.Names} }
+var _ = func(v *beat.Running) (*time.Duration, beat.Running) {
+	return &v.IdleTimeout, beat.Running{IdleTimeout: v.IdleTimeout}
+}
 var _ beat.Seen
 var _ = func(v *beat.Seen) (*[]int, beat.Seen) { return &v.Beating, beat.Seen{Beating: v.Beating} }
 var _ = func(v *beat.Seen) (*[]int, beat.Seen) { return &v.Late, beat.Seen{Late: v.Late} }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from 8461857 by make baseline; DO NOT EDIT.
+// Code generated from c16a974 by make baseline; DO NOT EDIT.
 
 package released
 
@@ -59,6 +59,7 @@ var _ func(name string) []cluster.Violation = cluster.CheckNodeName
 var _ func(number int) []cluster.Violation = cluster.CheckNumber
 var _ func(port int) []cluster.Violation = cluster.CheckPort
 var _ func(name string) []cluster.Violation = cluster.CheckRegionName
+var _ func(name string, s cluster.Setting, n uint64) []cluster.Violation = cluster.CheckTimingAs
 var _ func(s cluster.Setting, n uint64) []cluster.Violation = cluster.CheckTimingNumber
 var _ cluster.Cluster
 var _ = func(v *cluster.Cluster) (*string, cluster.Cluster) { return &v.Name, cluster.Cluster{Name: v.Name} }
@@ -214,13 +215,20 @@ var _ = func(v *cluster.Finding) (*string, cluster.Finding) { return &v.Mend, cl
 var _ = func(v *cluster.Finding) (*bool, cluster.Finding) {
 	return &v.Permissible, cluster.Finding{Permissible: v.Permissible}
 }
+var _ = func(v *cluster.Finding) (*string, cluster.Finding) { return &v.Meant, cluster.Finding{Meant: v.Meant} }
+var _ = func(v *cluster.Finding) (*cluster.Pos, cluster.Finding) { return &v.Pos, cluster.Finding{Pos: v.Pos} }
 var _ = func(v cluster.Finding) func() ([]byte, error) { return v.MarshalJSON }
+var _ = func(v cluster.Finding) func() cluster.Finding { return v.Plain }
 var _ = func(v cluster.Finding) func() string { return v.String }
+var _ = func(v *cluster.Finding) func(text []byte) error { return v.UnmarshalJSON }
 var _ = func(v cluster.Findings) []cluster.Finding { return v }
 var _ = func(v []cluster.Finding) cluster.Findings { return v }
 var _ = func(v cluster.Findings) func() error { return v.Err }
 var _ = func(v cluster.Findings) func() error { return v.ErrPermissive }
+var _ = func(v cluster.Findings) func(before cluster.Findings) error { return v.ErrSince }
 var _ = func(v cluster.Findings) func() cluster.Findings { return v.Errors }
+var _ = func(v cluster.Findings) func() { return v.Sort }
+var _ = func(v cluster.Findings) func() cluster.Findings { return v.Warnings }
 
 const _ cluster.HeartbeatMode = cluster.GlobalHeartbeat
 
@@ -289,6 +297,11 @@ var _ = func(v *cluster.Node) (*int, cluster.Node) { return &v.Number, cluster.N
 var _ = func(v *cluster.Node) (*netip.Addr, cluster.Node) { return &v.Address, cluster.Node{Address: v.Address} }
 var _ = func(v *cluster.Node) (*int, cluster.Node) { return &v.Port, cluster.Node{Port: v.Port} }
 var _ = func(v *cluster.Node) (*bool, cluster.Node) { return &v.Local, cluster.Node{Local: v.Local} }
+var _ cluster.Pos
+var _ = func(v *cluster.Pos) (*string, cluster.Pos) { return &v.File, cluster.Pos{File: v.File} }
+var _ = func(v *cluster.Pos) (*int, cluster.Pos) { return &v.Line, cluster.Pos{Line: v.Line} }
+var _ = func(v *cluster.Pos) (*int, cluster.Pos) { return &v.Column, cluster.Pos{Column: v.Column} }
+var _ = func(v cluster.Pos) func() string { return v.String }
 
 const _ cluster.Setting = cluster.ReconnectDelay
 
@@ -296,6 +309,7 @@ var _ = map[bool]string{false: `another value`, cluster.ReconnectDelay == "recon
 var _ cluster.Region
 var _ = func(v *cluster.Region) (*string, cluster.Region) { return &v.Name, cluster.Region{Name: v.Name} }
 var _ = func(v *cluster.Region) (*string, cluster.Region) { return &v.Device, cluster.Region{Device: v.Device} }
+var _ func(regions []cluster.Region) []string = cluster.RegionNames
 
 const _ cluster.Setting = ``
 const _ cluster.Severity = ``
@@ -331,6 +345,7 @@ var _ = func(v *cluster.Timing) (*string, cluster.Timing) {
 	return &v.FenceMethod, cluster.Timing{FenceMethod: v.FenceMethod}
 }
 var _ = func(v cluster.Timing) func() []cluster.Violation { return v.Check }
+var _ = func(v cluster.Timing) func(name func(cluster.Setting) string) []cluster.Violation { return v.CheckAs }
 var _ = func(v cluster.Timing) func() time.Duration { return v.DeadTime }
 var _ = func(v cluster.Timing) func(s cluster.Setting) string { return v.Get }
 var _ = func(v cluster.Timing) func() ([]byte, error) { return v.MarshalJSON }
@@ -363,6 +378,9 @@ var _ = func(v *cluster.Violation) (*string, cluster.Violation) {
 }
 var _ = func(v *cluster.Violation) (**cluster.Subject, cluster.Violation) {
 	return &v.First, cluster.Violation{First: v.First}
+}
+var _ = func(v *cluster.Violation) (*string, cluster.Violation) {
+	return &v.Meant, cluster.Violation{Meant: v.Meant}
 }
 var _ = func(v cluster.Violation) func(file string, line int, column int) cluster.Finding { return v.At }
 var _ func(regions []cluster.Region, names []string) []cluster.Region = cluster.WithRegions

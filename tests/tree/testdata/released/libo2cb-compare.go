@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from 8461857 by make baseline; DO NOT EDIT.
+// Code generated from c16a974 by make baseline; DO NOT EDIT.
 
 package released
 
@@ -19,6 +19,7 @@ import (
 var _ func(root string) (all compare.Connections, known bool) = compare.Connected
 var _ = func(v compare.Connections) map[netip.Addr][]compare.Ports { return v }
 var _ = func(v map[netip.Addr][]compare.Ports) compare.Connections { return v }
+var _ = func(v compare.Connections) func(n cluster.Node, c *cluster.Cluster) bool { return v.Silent }
 var _ = func(v compare.Connections) func(n cluster.Node, c *cluster.Cluster) bool { return v.To }
 
 const _ time.Duration = compare.DefaultPatience
@@ -72,6 +73,7 @@ var _ = func(v *compare.Peer) (*string, compare.Peer) { return &v.Reason, compar
 var _ compare.Ports
 var _ = func(v *compare.Ports) (*int, compare.Ports) { return &v.Local, compare.Ports{Local: v.Local} }
 var _ = func(v *compare.Ports) (*int, compare.Ports) { return &v.Remote, compare.Ports{Remote: v.Remote} }
+var _ = func(v *compare.Ports) (*bool, compare.Ports) { return &v.Silent, compare.Ports{Silent: v.Silent} }
 var _ compare.Report
 var _ = func(v *compare.Report) (*bool, compare.Report) {
 	return &v.Published, compare.Report{Published: v.Published}

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from 8461857 by make baseline; DO NOT EDIT.
+// Code generated from c16a974 by make baseline; DO NOT EDIT.
 
 package released
 
@@ -107,6 +107,7 @@ var _ = func(v *conf.Error) func() string { return v.Error }
 var _ = func(v *conf.Error) func() error { return v.Unwrap }
 var _ conf.File
 var _ = func(v *conf.File) func(name string) error { return v.AddCluster }
+var _ = func(v *conf.File) func(all ...*cluster.Cluster) error { return v.AddClusters }
 var _ = func(v *conf.File) func(of string, n cluster.Node) error { return v.AddNode }
 var _ = func(v *conf.File) func(of string, region string) error { return v.AddRegion }
 var _ = func(v *conf.File) func() []byte { return v.Bytes }
@@ -130,10 +131,9 @@ var _ = func(v *conf.File) func(of string, name string, attribute string, value 
 	return v.SetNodeAttribute
 }
 var _ conf.Finding
-var _ = func(v *conf.Finding) (*conf.Pos, conf.Finding) { return &v.Pos, conf.Finding{Pos: v.Pos} }
-var _ = func(v *conf.Finding) *string { return &v.File }
-var _ = func(v *conf.Finding) *int { return &v.Line }
-var _ = func(v *conf.Finding) *int { return &v.Column }
+var _ = func(v *conf.Finding) (*string, conf.Finding) { return &v.File, conf.Finding{File: v.File} }
+var _ = func(v *conf.Finding) (*int, conf.Finding) { return &v.Line, conf.Finding{Line: v.Line} }
+var _ = func(v *conf.Finding) (*int, conf.Finding) { return &v.Column, conf.Finding{Column: v.Column} }
 var _ = func(v *conf.Finding) (*cluster.Severity, conf.Finding) {
 	return &v.Severity, conf.Finding{Severity: v.Severity}
 }
@@ -144,9 +144,12 @@ var _ = func(v *conf.Finding) (*string, conf.Finding) { return &v.Mend, conf.Fin
 var _ = func(v *conf.Finding) (*bool, conf.Finding) {
 	return &v.Permissible, conf.Finding{Permissible: v.Permissible}
 }
+var _ = func(v *conf.Finding) (*string, conf.Finding) { return &v.Meant, conf.Finding{Meant: v.Meant} }
+var _ = func(v *conf.Finding) (*cluster.Pos, conf.Finding) { return &v.Pos, conf.Finding{Pos: v.Pos} }
 var _ = func(v conf.Finding) func() ([]byte, error) { return v.MarshalJSON }
 var _ = func(v conf.Finding) func() cluster.Finding { return v.Plain }
 var _ = func(v conf.Finding) func() string { return v.String }
+var _ = func(v *conf.Finding) func(text []byte) error { return v.UnmarshalJSON }
 var _ = func(v conf.Findings) []conf.Finding { return v }
 var _ = func(v []conf.Finding) conf.Findings { return v }
 var _ = func(v conf.Findings) func() error { return v.Err }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from 8461857 by make baseline; DO NOT EDIT.
+// Code generated from c16a974 by make baseline; DO NOT EDIT.
 
 package released
 
@@ -29,6 +29,7 @@ var _ = func(v *doctor.Options) (*libo2cb.PeerOptions, doctor.Options) {
 var _ = func(v *doctor.Options) (*func(device string, region string) (*exec.Cmd, error), doctor.Options) {
 	return &v.Reader, doctor.Options{Reader: v.Reader}
 }
+var _ func(s libo2cb.Status) []doctor.Result = doctor.Problems
 var _ doctor.Report
 var _ = func(v *doctor.Report) (*int, doctor.Report) { return &v.Errors, doctor.Report{Errors: v.Errors} }
 var _ = func(v *doctor.Report) (*int, doctor.Report) { return &v.Warnings, doctor.Report{Warnings: v.Warnings} }
@@ -49,3 +50,4 @@ var _ = map[bool]string{false: `another value`, doctor.Unknown == "unknown": `re
 const _ doctor.State = doctor.Warning
 
 var _ = map[bool]string{false: `another value`, doctor.Warning == "warning": `released`}
+var _ func(results []doctor.Result) doctor.State = doctor.Worst

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from 8461857 by make baseline; DO NOT EDIT.
+// Code generated from c16a974 by make baseline; DO NOT EDIT.
 
 package released
 
@@ -237,6 +237,12 @@ var _ = func(v *heartbeat.Running) (*string, heartbeat.Running) {
 }
 var _ = func(v *heartbeat.Running) (*[]int, heartbeat.Running) {
 	return &v.Nodes, heartbeat.Running{Nodes: v.Nodes}
+}
+var _ = func(v *heartbeat.Running) (*map[int]string, heartbeat.Running) {
+	return &v.Names, heartbeat.Running{Names: v.Names}
+}
+var _ = func(v *heartbeat.Running) (*time.Duration, heartbeat.Running) {
+	return &v.IdleTimeout, heartbeat.Running{IdleTimeout: v.IdleTimeout}
 }
 var _ func(device string, region string, in io.Reader, out io.Writer) error = heartbeat.ServeBlocks
 var _ func(child *exec.Cmd) (*beat.BlockReader, error) = heartbeat.StartBlockReader

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from 8461857 by make baseline; DO NOT EDIT.
+// Code generated from c16a974 by make baseline; DO NOT EDIT.
 
 package released
 
@@ -69,4 +69,5 @@ var _ = func(v *kernelfault.Version) (*int, kernelfault.Version) {
 var _ = func(v *kernelfault.Version) (*int, kernelfault.Version) {
 	return &v.Patch, kernelfault.Version{Patch: v.Patch}
 }
+var _ = func(v kernelfault.Version) func(major int, minor int) bool { return v.AtLeast }
 var _ = func(v kernelfault.Version) func() string { return v.String }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from 8461857 by make baseline; DO NOT EDIT.
+// Code generated from c16a974 by make baseline; DO NOT EDIT.
 
 package released
 
@@ -57,6 +57,9 @@ var _ = func(v *operation.Operation) (*func() error, operation.Operation) {
 }
 var _ = func(v *operation.Operation) (*bool, operation.Operation) {
 	return &v.Load, operation.Operation{Load: v.Load}
+}
+var _ = func(v *operation.Operation) (*bool, operation.Operation) {
+	return &v.Settled, operation.Operation{Settled: v.Settled}
 }
 var _ = func(v *operation.Operation) (**cluster.Cluster, operation.Operation) {
 	return &v.Toward, operation.Operation{Toward: v.Toward}

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from 8461857 by make baseline; DO NOT EDIT.
+// Code generated from c16a974 by make baseline; DO NOT EDIT.
 
 package released
 
@@ -223,13 +223,24 @@ var _ = func(v *settings.Finding) (*string, settings.Finding) { return &v.Mend, 
 var _ = func(v *settings.Finding) (*bool, settings.Finding) {
 	return &v.Permissible, settings.Finding{Permissible: v.Permissible}
 }
+var _ = func(v *settings.Finding) (*string, settings.Finding) {
+	return &v.Meant, settings.Finding{Meant: v.Meant}
+}
+var _ = func(v *settings.Finding) (*cluster.Pos, settings.Finding) {
+	return &v.Pos, settings.Finding{Pos: v.Pos}
+}
 var _ = func(v settings.Finding) func() ([]byte, error) { return v.MarshalJSON }
+var _ = func(v settings.Finding) func() cluster.Finding { return v.Plain }
 var _ = func(v settings.Finding) func() string { return v.String }
+var _ = func(v *settings.Finding) func(text []byte) error { return v.UnmarshalJSON }
 var _ = func(v settings.Findings) []cluster.Finding { return v }
 var _ = func(v []cluster.Finding) settings.Findings { return v }
 var _ = func(v settings.Findings) func() error { return v.Err }
 var _ = func(v settings.Findings) func() error { return v.ErrPermissive }
+var _ = func(v settings.Findings) func(before cluster.Findings) error { return v.ErrSince }
 var _ = func(v settings.Findings) func() cluster.Findings { return v.Errors }
+var _ = func(v settings.Findings) func() { return v.Sort }
+var _ = func(v settings.Findings) func() cluster.Findings { return v.Warnings }
 
 const _ ownstring = settings.HeartbeatThreshold
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from 8461857 by make baseline; DO NOT EDIT.
+// Code generated from c16a974 by make baseline; DO NOT EDIT.
 
 package released
 
@@ -41,6 +41,7 @@ var _ = func(v *stack.InUseError) (*[]string, stack.InUseError) {
 	return &v.Holders, stack.InUseError{Holders: v.Holders}
 }
 var _ = func(v *stack.InUseError) func() string { return v.Error }
+var _ func(root string) string = stack.KernelPackage
 
 const _ ownstring = stack.Label
 

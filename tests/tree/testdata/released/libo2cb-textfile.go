@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from 8461857 by make baseline; DO NOT EDIT.
+// Code generated from c16a974 by make baseline; DO NOT EDIT.
 
 package released
 
@@ -12,6 +12,7 @@ import (
 
 var _ func(ctx context.Context, target string) (*textfile.Lock, error) = textfile.Acquire
 var _ func(saved string) (text string, forms textfile.Forms) = textfile.Decode
+var _ func(ctx context.Context, path string, most int, change func(textfile.Snapshot) (string, error)) (string, error) = textfile.Edit
 var _ *error = &textfile.ErrChanged
 var _ *error = &textfile.ErrLocked
 var _ *error = &textfile.ErrNoPath
@@ -44,6 +45,7 @@ var _ func(target string, most int) (textfile.Snapshot, error) = textfile.Read
 var _ func(path string) error = textfile.Rehearse
 var _ func(path string) (string, error) = textfile.Resolve
 var _ func(text string) bool = textfile.ReturnsAlone
+var _ func(text string, forms *textfile.Forms) string = textfile.Retyped
 var _ textfile.Snapshot
 var _ = func(v *textfile.Snapshot) (*string, textfile.Snapshot) {
 	return &v.Path, textfile.Snapshot{Path: v.Path}

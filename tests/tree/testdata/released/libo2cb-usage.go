@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from 8461857 by make baseline; DO NOT EDIT.
+// Code generated from c16a974 by make baseline; DO NOT EDIT.
 
 package released
 
@@ -18,6 +18,7 @@ var _ = func(v *usage.Domain) (*[]usage.Holder, usage.Domain) {
 	return &v.Holders, usage.Domain{Holders: v.Holders}
 }
 var _ = func(v *usage.Domain) (*string, usage.Domain) { return &v.Where, usage.Domain{Where: v.Where} }
+var _ = func(v *usage.Domain) (*bool, usage.Domain) { return &v.Unseen, usage.Domain{Unseen: v.Unseen} }
 var _ = func(v usage.Domain) func() bool { return v.Used }
 var _ *error = &usage.ErrDomainsChange
 
@@ -72,6 +73,10 @@ var _ = func(v *usage.LockHolder) (*usage.LockLevel, usage.LockHolder) {
 var _ = func(v *usage.LockHolder) (*bool, usage.LockHolder) {
 	return &v.Unguarded, usage.LockHolder{Unguarded: v.Unguarded}
 }
+var _ = func(v *usage.LockHolder) (*bool, usage.LockHolder) {
+	return &v.Cached, usage.LockHolder{Cached: v.Cached}
+}
+var _ = func(v usage.LockHolder) func() string { return v.String }
 
 const _ usage.LockLevel = ``
 
@@ -115,6 +120,7 @@ var _ = func(v *usage.LockWaiter) (*usage.LockLevel, usage.LockWaiter) {
 var _ = func(v *usage.LockWaiter) (*bool, usage.LockWaiter) {
 	return &v.Kernel, usage.LockWaiter{Kernel: v.Kernel}
 }
+var _ = func(v usage.LockWaiter) func() string { return v.String }
 var _ usage.Mount
 var _ = func(v *usage.Mount) (*string, usage.Mount) { return &v.Source, usage.Mount{Source: v.Source} }
 var _ = func(v *usage.Mount) (*string, usage.Mount) { return &v.Target, usage.Mount{Target: v.Target} }

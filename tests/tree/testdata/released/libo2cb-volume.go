@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from 8461857 by make baseline; DO NOT EDIT.
+// Code generated from c16a974 by make baseline; DO NOT EDIT.
 
 package released
 
@@ -60,6 +60,7 @@ var _ func(root string, path string) (*volume.Place, error) = volume.Locate
 
 const _ ownint = volume.NoBlock
 
+var _ func(root string, name string) (string, error) = volume.Node
 var _ func(path string) (*volume.Volume, error) = volume.Open
 var _ func(path string) (*volume.Device, error) = volume.OpenDevice
 

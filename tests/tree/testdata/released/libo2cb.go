@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from 8461857 by make baseline; DO NOT EDIT.
+// Code generated from c16a974 by make baseline; DO NOT EDIT.
 
 package released
 
@@ -32,6 +32,11 @@ const _ libo2cb.Act = ``
 const _ evict.Act = libo2cb.Ask
 
 var _ = map[bool]string{false: `another value`, libo2cb.Ask == "ask": `released`}
+
+const _ ownstring = libo2cb.BootHeartbeats
+
+var _ = map[bool]string{false: `another value`, libo2cb.BootHeartbeats == "heartbeats": `released`}
+var _ func(o libo2cb.Options, file *conf.File) error = libo2cb.CheckHost
 var _ libo2cb.ClusterDiffersError
 var _ = func(v *libo2cb.ClusterDiffersError) (*string, libo2cb.ClusterDiffersError) {
 	return &v.Config, libo2cb.ClusterDiffersError{Config: v.Config}
@@ -60,6 +65,10 @@ var _ = func(v *libo2cb.ClusterStatus) (*[]libo2cb.Unsaved, libo2cb.ClusterStatu
 	return &v.Unsaved, libo2cb.ClusterStatus{Unsaved: v.Unsaved}
 }
 
+const _ cluster.Code = libo2cb.CodeBootHeartbeat
+
+var _ = map[bool]string{false: `another value`, libo2cb.CodeBootHeartbeat == "boot-heartbeat": `released`}
+
 const _ ownstring = libo2cb.DefaultConfig
 
 var _ = map[bool]string{false: `another value`, libo2cb.DefaultConfig == "/etc/ocfs2/cluster.conf": `released`}
@@ -74,19 +83,20 @@ var _ = func(v *libo2cb.Domain) (*[]usage.Holder, libo2cb.Domain) {
 	return &v.Holders, libo2cb.Domain{Holders: v.Holders}
 }
 var _ = func(v *libo2cb.Domain) (*string, libo2cb.Domain) { return &v.Where, libo2cb.Domain{Where: v.Where} }
+var _ = func(v *libo2cb.Domain) (*bool, libo2cb.Domain) { return &v.Unseen, libo2cb.Domain{Unseen: v.Unseen} }
 var _ = func(v libo2cb.Domain) func() bool { return v.Used }
 var _ libo2cb.DryRun
 var _ = func(v *libo2cb.DryRun) func(ctx context.Context, device string) error { return v.CheckHeartbeat }
-var _ = func(v *libo2cb.DryRun) func(ctx context.Context) error { return v.CheckOffline }
+var _ = func(v *libo2cb.DryRun) func(ctx context.Context) (err error) { return v.CheckOffline }
 var _ = func(v *libo2cb.DryRun) func(ctx context.Context, name string) (*cluster.Cluster, error) {
 	return v.CheckOnline
 }
-var _ = func(v *libo2cb.DryRun) func(ctx context.Context) error { return v.CheckUnload }
+var _ = func(v *libo2cb.DryRun) func(ctx context.Context) (err error) { return v.CheckUnload }
 var _ = func(v *libo2cb.DryRun) func(ctx context.Context) ([]stack.Action, error) { return v.Load }
-var _ = func(v *libo2cb.DryRun) func(ctx context.Context, name string, ladder *libo2cb.Ladder) ([]libo2cb.Eviction, libo2cb.Report, error) {
+var _ = func(v *libo2cb.DryRun) func(ctx context.Context, name string, ladder *libo2cb.Ladder) (_ []libo2cb.Eviction, report libo2cb.Report, err error) {
 	return v.Offline
 }
-var _ = func(v *libo2cb.DryRun) func(ctx context.Context, stop bool) (libo2cb.RegionsReport, error) {
+var _ = func(v *libo2cb.DryRun) func(ctx context.Context, stop bool) (report libo2cb.RegionsReport, err error) {
 	return v.Regions
 }
 var _ = func(v *libo2cb.DryRun) func(ctx context.Context, target string) (libo2cb.Heartbeat, error) {
@@ -95,8 +105,8 @@ var _ = func(v *libo2cb.DryRun) func(ctx context.Context, target string) (libo2c
 var _ = func(v *libo2cb.DryRun) func(ctx context.Context, target string) (libo2cb.Heartbeat, error) {
 	return v.StopHeartbeat
 }
-var _ = func(v *libo2cb.DryRun) func(o libo2cb.UndoOptions) (*libo2cb.Undoing, error) { return v.Undo }
-var _ = func(v *libo2cb.DryRun) func(ctx context.Context, vacated bool) (stack.Unloaded, error) {
+var _ = func(v *libo2cb.DryRun) func(o libo2cb.UndoOptions) (_ *libo2cb.Undoing, err error) { return v.Undo }
+var _ = func(v *libo2cb.DryRun) func(ctx context.Context, vacated bool) (_ stack.Unloaded, err error) {
 	return v.Unload
 }
 var _ *error = &libo2cb.ErrDomainsChange
@@ -218,6 +228,7 @@ var _ = func(v *libo2cb.LocalAddressError) (*cluster.Node, libo2cb.LocalAddressE
 var _ = func(v *libo2cb.LocalAddressError) (*[]netip.Prefix, libo2cb.LocalAddressError) {
 	return &v.Hosts, libo2cb.LocalAddressError{Hosts: v.Hosts}
 }
+var _ = func(v *libo2cb.LocalAddressError) func() []string { return v.Addresses }
 var _ = func(v *libo2cb.LocalAddressError) func() string { return v.Error }
 var _ libo2cb.LockDomain
 var _ = func(v *libo2cb.LockDomain) (*string, libo2cb.LockDomain) {
@@ -240,6 +251,10 @@ var _ = func(v *libo2cb.LockHolder) (*usage.LockLevel, libo2cb.LockHolder) {
 var _ = func(v *libo2cb.LockHolder) (*bool, libo2cb.LockHolder) {
 	return &v.Unguarded, libo2cb.LockHolder{Unguarded: v.Unguarded}
 }
+var _ = func(v *libo2cb.LockHolder) (*bool, libo2cb.LockHolder) {
+	return &v.Cached, libo2cb.LockHolder{Cached: v.Cached}
+}
+var _ = func(v libo2cb.LockHolder) func() string { return v.String }
 
 const _ libo2cb.LockLevel = ``
 
@@ -289,6 +304,7 @@ var _ = func(v *libo2cb.LockWaiter) (*usage.LockLevel, libo2cb.LockWaiter) {
 var _ = func(v *libo2cb.LockWaiter) (*bool, libo2cb.LockWaiter) {
 	return &v.Kernel, libo2cb.LockWaiter{Kernel: v.Kernel}
 }
+var _ = func(v libo2cb.LockWaiter) func() string { return v.String }
 var _ libo2cb.Manager
 var _ = func(v *libo2cb.Manager) func(ctx context.Context, of string, n cluster.Node, commit func() error) ([]plan.Step, error) {
 	return v.AddNode
@@ -302,34 +318,38 @@ var _ = func(v *libo2cb.Manager) func(ctx context.Context, seen *libo2cb.Preview
 var _ = func(v *libo2cb.Manager) func(ctx context.Context, name string, commit func() error) ([]plan.Step, error) {
 	return v.CreateCluster
 }
-var _ = func(v *libo2cb.Manager) func(ctx context.Context, name string, ladder libo2cb.Ladder, observe func(libo2cb.Eviction)) ([]libo2cb.Eviction, error) {
+var _ = func(v *libo2cb.Manager) func(ctx context.Context, name string, ladder libo2cb.Ladder, observe func(libo2cb.Eviction)) (_ []libo2cb.Eviction, err error) {
 	return v.Evict
 }
-var _ = func(v *libo2cb.Manager) func(name string) (*definition.Definition, error) { return v.Export }
-var _ = func(v *libo2cb.Manager) func(name string) (*definition.Definition, error) { return v.ExportRunning }
+var _ = func(v *libo2cb.Manager) func(name string) (_ *definition.Definition, err error) { return v.Export }
+var _ = func(v *libo2cb.Manager) func(name string) (_ *definition.Definition, err error) {
+	return v.ExportRunning
+}
 var _ = func(v *libo2cb.Manager) func() ([]libo2cb.Heartbeat, error) { return v.Heartbeats }
-var _ = func(v *libo2cb.Manager) func(ctx context.Context, d *definition.Definition, o libo2cb.ImportOptions) (libo2cb.Import, error) {
+var _ = func(v *libo2cb.Manager) func(ctx context.Context, d *definition.Definition, o libo2cb.ImportOptions) (_ libo2cb.Import, err error) {
 	return v.Import
 }
 var _ = func(v *libo2cb.Manager) func() (*plan.Interrupted, error) { return v.Interrupted }
 var _ = func(v *libo2cb.Manager) func() (*heartbeat.Keeper, error) { return v.Keeper }
 var _ = func(v *libo2cb.Manager) func(ctx context.Context) ([]stack.Action, error) { return v.Load }
-var _ = func(v *libo2cb.Manager) func(ctx context.Context) (map[string][]string, error) { return v.LockNames }
-var _ = func(v *libo2cb.Manager) func(ctx context.Context) (libo2cb.LockReport, error) { return v.Locks }
+var _ = func(v *libo2cb.Manager) func(ctx context.Context) (_ map[string][]string, err error) {
+	return v.LockNames
+}
+var _ = func(v *libo2cb.Manager) func(ctx context.Context) (_ libo2cb.LockReport, err error) { return v.Locks }
 var _ = func(v *libo2cb.Manager) func(ctx context.Context, name string) (libo2cb.Report, error) {
 	return v.Offline
 }
 var _ = func(v *libo2cb.Manager) func(ctx context.Context, name string) (libo2cb.Report, error) {
 	return v.Online
 }
-var _ = func(v *libo2cb.Manager) func(ctx context.Context, o libo2cb.PeerOptions) (libo2cb.PeerReport, error) {
+var _ = func(v *libo2cb.Manager) func(ctx context.Context, o libo2cb.PeerOptions) (_ libo2cb.PeerReport, err error) {
 	return v.Peers
 }
-var _ = func(v *libo2cb.Manager) func(ctx context.Context, name string) (*libo2cb.Preview, error) {
+var _ = func(v *libo2cb.Manager) func(ctx context.Context, name string) (_ *libo2cb.Preview, err error) {
 	return v.Plan
 }
-var _ = func(v *libo2cb.Manager) func(target string, priority int) error { return v.PrioritizeHeartbeat }
-var _ = func(v *libo2cb.Manager) func(ctx context.Context, o libo2cb.PeerOptions) (libo2cb.PeerReport, error) {
+var _ = func(v *libo2cb.Manager) func(target string, priority int) (err error) { return v.PrioritizeHeartbeat }
+var _ = func(v *libo2cb.Manager) func(ctx context.Context, o libo2cb.PeerOptions) (_ libo2cb.PeerReport, err error) {
 	return v.Publish
 }
 var _ = func(v *libo2cb.Manager) func(target string) (region string, n int, err error) { return v.References }
@@ -352,14 +372,14 @@ var _ = func(v *libo2cb.Manager) func(ctx context.Context, target string, progre
 var _ = func(v *libo2cb.Manager) func(ctx context.Context, name string, regions []string) (libo2cb.RegionsReport, error) {
 	return v.StartRegions
 }
-var _ = func(v *libo2cb.Manager) func(ctx context.Context) (libo2cb.Status, error) { return v.Status }
+var _ = func(v *libo2cb.Manager) func(ctx context.Context) (st libo2cb.Status, err error) { return v.Status }
 var _ = func(v *libo2cb.Manager) func(ctx context.Context, target string) (region string, stopped bool, err error) {
 	return v.StopHeartbeat
 }
 var _ = func(v *libo2cb.Manager) func(ctx context.Context, name string, regions []string) (libo2cb.RegionsReport, error) {
 	return v.StopRegions
 }
-var _ = func(v *libo2cb.Manager) func(ctx context.Context) (libo2cb.Report, error) { return v.Undo }
+var _ = func(v *libo2cb.Manager) func(ctx context.Context) (report libo2cb.Report, err error) { return v.Undo }
 var _ = func(v *libo2cb.Manager) func(ctx context.Context) (stack.Unloaded, error) { return v.Unload }
 var _ libo2cb.NeedsOfflineError
 var _ = func(v *libo2cb.NeedsOfflineError) (*string, libo2cb.NeedsOfflineError) {
@@ -412,6 +432,15 @@ var _ = func(v *libo2cb.ObstacleError) (*[]usage.Obstacle, libo2cb.ObstacleError
 	return &v.Obstacles, libo2cb.ObstacleError{Obstacles: v.Obstacles}
 }
 var _ = func(v *libo2cb.ObstacleError) func() string { return v.Error }
+var _ libo2cb.OperationError
+var _ = func(v *libo2cb.OperationError) (*string, libo2cb.OperationError) {
+	return &v.Op, libo2cb.OperationError{Op: v.Op}
+}
+var _ = func(v *libo2cb.OperationError) (*error, libo2cb.OperationError) {
+	return &v.Err, libo2cb.OperationError{Err: v.Err}
+}
+var _ = func(v *libo2cb.OperationError) func() string { return v.Error }
+var _ = func(v *libo2cb.OperationError) func() error { return v.Unwrap }
 var _ libo2cb.Options
 var _ = func(v *libo2cb.Options) (*string, libo2cb.Options) { return &v.Root, libo2cb.Options{Root: v.Root} }
 var _ = func(v *libo2cb.Options) (*string, libo2cb.Options) {
@@ -522,6 +551,7 @@ var _ = func(v *libo2cb.Preview) (**libo2cb.PeerReport, libo2cb.Preview) {
 }
 var _ = func(v *libo2cb.Preview) func() *libo2cb.Preview { return v.Live }
 var _ func(ctx context.Context, c *libo2cb.ClusterStatus, reader func(device string, region string) (*exec.Cmd, error)) = libo2cb.ReadBeating
+var _ func(path string) ([]libo2cb.Target, cluster.Findings, error) = libo2cb.ReadBootHeartbeats
 var _ func(target string) (string, error) = libo2cb.RegionOf
 var _ libo2cb.RegionStatus
 var _ = func(v *libo2cb.RegionStatus) (*string, libo2cb.RegionStatus) {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from 8461857 by make baseline; DO NOT EDIT.
+// Code generated from c16a974 by make baseline; DO NOT EDIT.
 
 package released
 
@@ -41,6 +41,7 @@ var _ = func(v *libo2dlm.Domain) func(ctx context.Context, name string, n uint64
 	return v.Once
 }
 var _ = func(v *libo2dlm.Domain) func(resource string) error { return v.Remove }
+var _ = func(v *libo2dlm.Domain) func(name string, n int) *libo2dlm.Semaphore { return v.Semaphore }
 var _ = func(v *libo2dlm.Domain) func() libo2dlm.Stats { return v.Stats }
 var _ = func(v *libo2dlm.Domain) func(resource string, level libo2dlm.Level) (*libo2dlm.Hold, error) {
 	return v.TryLock
@@ -48,8 +49,10 @@ var _ = func(v *libo2dlm.Domain) func(resource string, level libo2dlm.Level) (*l
 var _ = func(v *libo2dlm.Domain) func(ctx context.Context, resource string, level libo2dlm.Level) (*libo2dlm.Hold, error) {
 	return v.TryLockContext
 }
+var _ *error = &libo2dlm.ErrAsked
 var _ *error = &libo2dlm.ErrBusy
 var _ *error = &libo2dlm.ErrClosed
+var _ *error = &libo2dlm.ErrCountAhead
 var _ *error = &libo2dlm.ErrDLMFS
 var _ *error = &libo2dlm.ErrForeignValue
 var _ *error = &libo2dlm.ErrInUse
@@ -124,14 +127,21 @@ var _ = func(v *libo2dlm.Lease) func(ctx context.Context, info []byte) error { r
 var _ = func(v *libo2dlm.Lease) func() libo2dlm.Left { return v.Left }
 var _ = func(v *libo2dlm.Lease) func() bool { return v.Owned }
 var _ = func(v *libo2dlm.Lease) func(ctx context.Context) (libo2dlm.Owner, error) { return v.Owner }
+var _ = func(v *libo2dlm.Lease) func() bool { return v.PassesOn }
 var _ = func(v *libo2dlm.Lease) func(ctx context.Context, info []byte) error { return v.Proclaim }
 var _ = func(v *libo2dlm.Lease) func(ctx context.Context) error { return v.Resign }
+var _ = func(v *libo2dlm.Lease) func(ctx context.Context, info []byte, work func(context.Context) error) error {
+	return v.Run
+}
 var _ = func(v *libo2dlm.Lease) func() (libo2dlm.Token, error) { return v.Token }
 var _ = func(v *libo2dlm.Lease) func(info []byte) (bool, error) { return v.Try }
 var _ = func(v *libo2dlm.Lease) func(ctx context.Context) iter.Seq2[libo2dlm.Owner, error] { return v.Watch }
 var _ libo2dlm.LeaseOptions
 var _ = func(v *libo2dlm.LeaseOptions) (*time.Duration, libo2dlm.LeaseOptions) {
 	return &v.Poll, libo2dlm.LeaseOptions{Poll: v.Poll}
+}
+var _ = func(v *libo2dlm.LeaseOptions) (*bool, libo2dlm.LeaseOptions) {
+	return &v.PassOn, libo2dlm.LeaseOptions{PassOn: v.PassOn}
 }
 
 const _ libo2dlm.Left = 0
@@ -151,6 +161,8 @@ var _ = func(v *libo2dlm.Mutex) func(ctx context.Context) error { return v.RLock
 var _ = func(v *libo2dlm.Mutex) func() { return v.RUnlock }
 var _ = func(v *libo2dlm.Mutex) func(p []byte) error { return v.SetValue }
 var _ = func(v *libo2dlm.Mutex) func() libo2dlm.Token { return v.Token }
+var _ = func(v *libo2dlm.Mutex) func() bool { return v.TryLock }
+var _ = func(v *libo2dlm.Mutex) func() bool { return v.TryRLock }
 var _ = func(v *libo2dlm.Mutex) func() { return v.Unlock }
 var _ = func(v *libo2dlm.Mutex) func() ([]byte, error) { return v.Value }
 var _ libo2dlm.MutexOptions
@@ -169,6 +181,11 @@ var _ = func(v *libo2dlm.Owner) (*[]byte, libo2dlm.Owner) { return &v.Info, libo
 var _ = func(v *libo2dlm.Owner) (*libo2dlm.Token, libo2dlm.Owner) {
 	return &v.Token, libo2dlm.Owner{Token: v.Token}
 }
+var _ libo2dlm.Permit
+var _ = func(v *libo2dlm.Permit) func() error { return v.Release }
+var _ libo2dlm.Semaphore
+var _ = func(v *libo2dlm.Semaphore) func(ctx context.Context) (*libo2dlm.Permit, error) { return v.Acquire }
+var _ = func(v *libo2dlm.Semaphore) func() (*libo2dlm.Permit, error) { return v.TryAcquire }
 
 const _ libo2dlm.Level = libo2dlm.Shared
 
