@@ -58,6 +58,7 @@ STATICCHECK := .cache/bin/staticcheck
 # The tests that make test leaves out. They are checked like the others.
 TAGS     := distributions,kernels
 FUZZ     := ./libo2cb/conf:FuzzParse ./libo2cb/conf:FuzzEdit ./libo2cb/volume:FuzzRead ./libo2cb/beat:FuzzBlocks ./libo2cb/settings:FuzzParse ./libo2cb/settings:FuzzEdit ./libo2cb/settings:FuzzReadAnswers ./libo2cb/settings:FuzzInterview ./libo2cb/definition:FuzzRead ./libo2cb/plan:FuzzJournal ./libo2cb/peers:FuzzDecode ./internal/procfs:FuzzInfo ./internal/procfs:FuzzMounts ./libo2cb/peers:FuzzRefusals ./libo2dlm:FuzzFrame
+FUZZ     += ./o2cb_ctl/internal/hanfs:FuzzConvertExport
 FUZZ     += ./init/clinit/cltab:FuzzParse ./o2cb_ctl/internal/why:FuzzExplain
 
 .DEFAULT_GOAL := help

@@ -3,7 +3,6 @@
 package hanfs
 
 import (
-	"cmp"
 	"fmt"
 	"os"
 	"path"
@@ -74,20 +73,36 @@ type importer struct {
 }
 
 // assignment is NAME[3]="value" of a shell or "path/NAME value" of a modular package.
-const assignment = `^(?:[\w/]*/)?([A-Za-z]\w*)(?:\[\w+\])?(?:=|\s+)(?:"([^"]*)"|'([^']*)'|(\S+))\s*(?:#.*)?$`
+const assignment = `^(?:[\w/]*/)?([A-Za-z]\w*)(\[\w+\])?(?:=|\s+)(?:"([^"]*)"|'([^']*)'|(\S+))\s*(?:#.*)?$`
 
 // read takes in a file. The lines of a program among the assignments are passed over.
 func (i *importer) read(file, text string) {
 	plain, _ := textfile.Decode(text)
+	var settings []setting
+	last := map[string]int{} // the line that sets an element of an array last
 	for number, line := range strings.Split(plain, "\n") {
-		m := i.line.FindStringSubmatch(strings.TrimSpace(textfile.PlainBlanks(line)))
-		if m == nil {
-			continue
-		}
-		if why := i.take(strings.ToUpper(m[1]), m[2]+m[3]+m[4]); why != "" {
-			i.notes = append(i.notes, fmt.Sprintf("%s:%d: %s is not taken over: %s", file, number+1, m[1], why))
+		if m := i.line.FindStringSubmatch(strings.TrimSpace(textfile.PlainBlanks(line))); m != nil {
+			settings = append(settings, setting{line: number + 1, name: m[1], index: m[2], value: m[3] + m[4] + m[5]})
+			last[m[1]+m[2]] = number + 1
 		}
 	}
+	for _, s := range settings {
+		var why string
+		if final := last[s.name+s.index]; s.name == "XFS" && s.index != "" && final != s.line {
+			why = fmt.Sprintf("line %d sets %s%s again", final, s.name, s.index)
+		} else {
+			why = i.take(strings.ToUpper(s.name), s.value)
+		}
+		if why != "" {
+			i.notes = append(i.notes, fmt.Sprintf("%s:%d: %s is not taken over: %s", file, s.line, s.name, why))
+		}
+	}
+}
+
+// setting is an assignment in a file of the toolkit.
+type setting struct {
+	line               int
+	name, index, value string
 }
 
 // dropped says why a setting has no place here.
@@ -111,7 +126,13 @@ const (
 func (i *importer) take(name, value string) string {
 	switch name {
 	case "XFS":
-		return i.export(value)
+		exports, err := convertExport(value)
+		if err != nil {
+			return err.Error()
+		}
+		for _, export := range exports {
+			i.exports = added(i.exports, export)
+		}
 	case "IP", "IP_ADDRESS":
 		i.addresses = added(i.addresses, value)
 	case "PACKAGE_NAME":
@@ -127,33 +148,6 @@ func (i *importer) take(name, value string) string {
 			return why
 		}
 		return "hanfs has no such setting"
-	}
-	return ""
-}
-
-// export takes over "-o OPTIONS CLIENT:DIRECTORY"; without a client everybody is one.
-func (i *importer) export(value string) string {
-	options := ""
-	words := strings.Fields(value)
-	if len(words) > 1 && words[0] == "-o" {
-		options, words = words[1], words[2:]
-	}
-	if len(words) == 0 {
-		return "it exports nothing"
-	}
-	for _, word := range words {
-		at := strings.Index(word, "/")
-		if at > 0 && !strings.HasSuffix(word[:at], ":") { // a network: 192.0.2.0/24:/srv
-			at = strings.LastIndex(word, ":/") + 1
-		}
-		if at < 0 || at == 0 && word[0] != '/' {
-			return fmt.Sprintf("%q does not name a directory", word)
-		}
-		client := cmp.Or(strings.TrimSuffix(word[:at], ":"), "*")
-		if options != "" {
-			client += "(" + options + ")"
-		}
-		i.exports = added(i.exports, word[at:]+" "+client)
 	}
 	return ""
 }

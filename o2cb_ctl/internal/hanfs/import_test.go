@@ -87,3 +87,23 @@ func TestImportNodes(t *testing.T) {
 		t.Errorf("any node: %s, %v", out, err)
 	}
 }
+
+// TestImportAccess: a line that cannot be converted exactly is left out with a note, because a part of it could give more access.
+func TestImportAccess(t *testing.T) {
+	for line, note := range map[string]string{
+		`XFS[1]="-o rw web:/srv/my /files"`:   "/files has no client",
+		`XFS[1]="web:/srv/b -o all_squash"`:   `"-o" does not name a directory`,
+		`XFS[1]="-o rw,access=web:db /srv/b"`: "the option access= does not exist",
+		`XFS[1]="-o rw #web:/srv/b"`:          "the character #",
+		`XFS[1]="-o rw $CLIENT:/srv/b"`:       "the character $",
+		`XFS[0]="-o rw *:/srv/a"`:             "line 2 sets XFS[0] again",
+	} {
+		out, notes, err := importFiles(t, []string{line + "\nXFS[0]='-o ro 2001:db8::/64:/srv/a'\nIP[0]=192.0.2.50\n"})
+		if err != nil || strings.Count(out, "EXPORT=") != 1 || !strings.Contains(out, `EXPORT="/srv/a 2001:db8::/64(ro)"`) {
+			t.Errorf("%s: %v, the settings are\n%s", line, err, out)
+		}
+		if !strings.HasPrefix(notes, "a:1: XFS is not taken over: ") || !strings.Contains(notes, note) {
+			t.Errorf("%s: want a note with %q, got %q", line, note, notes)
+		}
+	}
+}
