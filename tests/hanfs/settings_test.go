@@ -38,7 +38,7 @@ func shells(t *testing.T) map[string]*exec.Cmd {
 // TestSettings reads settings as editors save them, and all mistakes at once, in three shells.
 func TestSettings(t *testing.T) {
 	const plain = "# nfs\nADDRESS=192.0.2.8/24\nADDRESS=2001:db8::8/64@eth0\nEXPORT=\"/srv/a 192.0.2.0/24(rw,fsid=0) *(ro)\"\nEXPORT='/srv/b *'\nSTATE=/srv/state # here\nNFSV3=Yes\n"
-	const read = " 192.0.2.8/24 2001:db8::8/64@eth0|/srv/a 192.0.2.0/24(rw,fsid=0) *(ro)\n/srv/b *\n|/srv/state|20|yes|nfs\n"
+	const read = " 192.0.2.8/24 2001:db8::8/64@eth0|4 /srv/a 192.0.2.0/24(rw,fsid=0) *(ro)\n5 /srv/b *\n|/srv/state|20|yes|nfs\n"
 	wide := []byte{0xff, 0xfe}
 	for _, unit := range utf16.Encode([]rune(strings.ReplaceAll(plain, "\n", "\r\n"))) {
 		wide = binary.LittleEndian.AppendUint16(wide, unit)

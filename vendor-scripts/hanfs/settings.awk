@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # Read the settings of a package: NAME=VALUE as in a shell, each on a line. Print a name in lower
-# case and a value for each, or all mistakes, and end with 1.
+# case and a value for each, or all mistakes, and end with 1. The value of EXPORT follows the number of its line.
 
 function mistake(text) { wrong = wrong file ":" NR ": " text "\n" }
 
@@ -64,6 +64,7 @@ function check_number(name, text, least) {
 	if (!at || name !~ /^[A-Z0-9_]+$/) { mistake("this is not NAME=VALUE"); next }
 	if (value == "") { mistake(name " has no value"); next }
 
+	if (name == "EXPORT") sub(/[ \t]+(#.*)?$/, "", value) # a comment, as in exports(5)
 	if (name == "EXPORT" || name == "STATE") value = without_last_slash(value)
 	if (name == "ADDRESS") check_address(value)
 	else if (name == "EXPORT") check_export(value)
@@ -79,7 +80,7 @@ function check_number(name, text, least) {
 
 	if (name != "ADDRESS" && name != "EXPORT" && seen[name]) mistake(name " is already set in line " seen[name])
 	seen[name] = NR
-	result = result tolower(name) " " value "\n"
+	result = result tolower(name) " " (name == "EXPORT" ? NR " " : "") value "\n"
 }
 
 END {
