@@ -45,6 +45,10 @@ func typeNFSGuide(t *testing.T, root string, moves int) {
 	for _, b := range p.blocks[:3] {
 		p.typed(t, b)
 	}
+	for _, n := range servers {
+		const options = " --options sync,commit=1,barrier=1 /srv/data"
+		n.MustShell("findmnt --kernel" + options + " && findmnt --fstab" + options)
+	}
 	if alpha.Shell(serving).Status != 0 { // beta was quicker
 		alpha.MustRun("clinit", "--wait", "move", "nfs", alpha.Name())
 		await(t, alpha, serving)

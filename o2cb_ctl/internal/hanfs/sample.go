@@ -34,6 +34,8 @@ func (s server) settings() string {
 	b.WriteString(`
 # A directory on OCFS2 and who may mount it, as exports(5) has it. With fsid=0 NFSv4 clients
 # mount it as ADDRESS:/, and it is the only one.
+# Mount the volume with sync,commit=1,barrier=1 on every node. Without sync, a power cut loses
+# data that clients have written with fsync.
 `)
 	for _, e := range s.exports {
 		fmt.Fprintf(&b, "EXPORT=\"%s\"\n", e)
