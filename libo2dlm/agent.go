@@ -28,6 +28,7 @@ const (
 	// These have no answer.
 	settleLease  = "settle"  // Name has arrived, or has not (Refused)
 	entrustLease = "entrust" // Name is owned; gets lock and mark
+	cancelOrder  = "cancel"  // the caller has abandoned the order with this ID
 )
 
 // order is one of these.
@@ -45,6 +46,9 @@ type order struct {
 	PID     int           // of the process that is to own the lease
 	Within  time.Duration // when to give up waiting for a lock
 }
+
+// resigns reports whether the order is part of Resign, which must work even after Close or a cancellation.
+func (o order) resigns() bool { return o.Op == dropLease || o.Clear }
 
 // answer is what comes of an order.
 type answer struct {
@@ -168,6 +172,10 @@ func (a *agent) say(ctx context.Context, o order) (answer, error) {
 	h, err := a.domain.Lock(ctx, string(o.Name), Exclusive)
 	if err != nil {
 		return answer{}, err
+	}
+	// The caller may have resigned since, and the record may be the next owner's.
+	if err := ctx.Err(); err != nil && !o.Clear {
+		return answer{}, errors.Join(err, h.Release())
 	}
 	var r answer
 	if o.Fence {

@@ -123,28 +123,23 @@ func (p *agentProcess) call(ctx context.Context, o order, files []int) (answer, 
 		p.mu.Lock()
 		delete(p.calls, o.ID)
 		p.mu.Unlock()
+		if !o.resigns() {
+			_ = p.conn.Send(order{ID: o.ID, Op: cancelOrder}, nil) // an agent that has exited has nothing to cancel
+		}
 		return answer{}, ctx.Err()
 	}
 }
 
 // settle tells the agent whether a lease has arrived. After that, or when the agent was killed and
 // cannot give the lease back any more, the lease is this process's.
-func (p *agentProcess) settle(name []byte, arrived bool) error {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.closed {
-		return ErrClosed // the agent gives it back
-	}
+func (p *agentProcess) settle(name []byte, arrived bool) {
 	_ = p.conn.Send(order{Op: settleLease, Name: name, Refused: !arrived}, nil)
-	return nil
 }
 
 // entrust gives the agent copies of what holds a lease that is to pass on. It reports whether they
 // are on their way.
 func (p *agentProcess) entrust(name []byte, files []int) bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return !p.closed && p.conn.Send(order{Op: entrustLease, Name: name}, files) == nil
+	return p.conn.Send(order{Op: entrustLease, Name: name}, files) == nil
 }
 
 // end has the agent end when it has done what it was asked for.
@@ -153,6 +148,12 @@ func (p *agentProcess) end() {
 	defer p.mu.Unlock()
 	p.closed = true
 	_ = p.conn.CloseWrite()
+}
+
+func (p *agentProcess) isClosed() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.closed
 }
 
 func (p *agentProcess) lives() bool {

@@ -6,8 +6,6 @@ import (
 	"context"
 	"errors"
 	"os"
-
-	"github.com/o2cb-go/o2cb/internal/reexec"
 )
 
 // order has an agent carry out an order: one in this process in a plain directory, else a process
@@ -18,26 +16,14 @@ func (d *Domain) order(ctx context.Context, o order, files ...int) (answer, erro
 	plain, closed := d.dir.threads == nil, d.closed
 	d.mu.Unlock()
 	switch {
-	case o.Op == dropLease || o.Clear: // Resign sends these, and must work even after Close or a cancellation
+	case o.resigns():
 	case closed:
 		return answer{}, ErrClosed
 	case ctx.Err() != nil: // the agent would not know, and would carry the order out
 		return answer{}, ctx.Err()
 	}
 	if plain {
-		if closed { // an owner resigns, who needs the locks once more
-			again, err := Join(ctx, d.name, &JoinOptions{Mount: d.mount, SingleNode: true})
-			if err != nil {
-				return answer{}, err
-			}
-			defer again.Close()
-			d = again
-		}
-		a, err := newAgent(d)
-		if err != nil {
-			return answer{}, err
-		}
-		return a.do(ctx, o, files)
+		return d.orderPlain(ctx, o, files)
 	}
 	p, err := d.agentProcess()
 	if err != nil {
@@ -45,19 +31,42 @@ func (d *Domain) order(ctx context.Context, o order, files ...int) (answer, erro
 	}
 	r, err := p.call(ctx, o, files)
 	if o.Op == takeLease && (err == nil || errors.Is(err, errFilesLost)) {
-		if failed := p.settle(o.Name, err == nil); failed != nil {
-			reexec.Close(r.files)
-			return answer{}, failed
-		}
+		p.settle(o.Name, err == nil)
+	}
+	if err != nil && ctx.Err() == nil && p.isClosed() {
+		err = ErrClosed // Close has stopped the agent, which cancels its pending orders
 	}
 	r.from = p
 	return r, err
 }
 
+// orderPlain carries out an order in this process.
+func (d *Domain) orderPlain(ctx context.Context, o order, files []int) (answer, error) {
+	a, err := newAgent(d)
+	if err != nil {
+		return answer{}, err
+	}
+	r, err := a.do(ctx, o, files)
+	if !o.resigns() || !errors.Is(err, ErrClosed) {
+		return r, err
+	}
+	// Resign needs the locks once more, whether Close came before this order or during it.
+	if a.domain, err = Join(ctx, d.name, &JoinOptions{Mount: d.mount, SingleNode: true}); err != nil {
+		return answer{}, err
+	}
+	defer a.domain.Close()
+	return a.do(ctx, o, files)
+}
+
+// agentProcess returns the agent, and starts it if necessary. After Close only a claim keeps or
+// starts one. The check is made under agentMu, so a concurrent Close finds the new agent and stops it.
 func (d *Domain) agentProcess() (*agentProcess, error) {
 	d.agentMu.Lock()
 	defer d.agentMu.Unlock()
-	if d.agent != nil && d.agent.lives() {
+	switch {
+	case len(d.claims) == 0 && d.isClosed():
+		return nil, ErrClosed
+	case d.agent.lives():
 		return d.agent, nil
 	}
 	p, err := startAgent(d.mount, d.name)
@@ -67,24 +76,41 @@ func (d *Domain) agentProcess() (*agentProcess, error) {
 	return p, err
 }
 
-// own notes that this process owns a lease, unless the domain is closed.
-func (d *Domain) own(l *Lease) bool {
+// claim is a lease that this process requests or owns. It keeps the agent running after Close, because
+// only the agent can release a lease. Each request has its own claim: a Lease can be won again before
+// its last Resign has returned.
+type claim struct {
+	name  string
+	owned bool // guarded by Domain.agentMu
+}
+
+// claim registers a request for a lease, unless the domain is closed.
+func (d *Domain) claim(name string) (*claim, error) {
 	d.agentMu.Lock()
 	defer d.agentMu.Unlock()
 	if d.isClosed() {
-		return false
+		return nil, ErrClosed
 	}
-	if d.leases == nil {
-		d.leases = map[*Lease]struct{}{}
+	if d.claims == nil {
+		d.claims = map[*claim]struct{}{}
 	}
-	d.leases[l] = struct{}{}
-	return true
+	c := &claim{name: name}
+	d.claims[c] = struct{}{}
+	return c, nil
 }
 
-// disown notes that a lease was given up. The agent of a domain that is closed ends with the last one.
-func (d *Domain) disown(l *Lease) {
+// own notes that this process owns the claimed lease, unless the domain is closed.
+func (d *Domain) own(c *claim) bool {
 	d.agentMu.Lock()
-	delete(d.leases, l)
+	defer d.agentMu.Unlock()
+	c.owned = !d.isClosed()
+	return c.owned
+}
+
+// unclaim removes a claim. The agent of a closed domain stops with the last one.
+func (d *Domain) unclaim(c *claim) {
+	d.agentMu.Lock()
+	delete(d.claims, c)
 	d.agentMu.Unlock()
 	if d.isClosed() {
 		d.endAgent()
@@ -101,17 +127,19 @@ func (d *Domain) isClosed() bool {
 func (d *Domain) ownedLeases() (names []string) {
 	d.agentMu.Lock()
 	defer d.agentMu.Unlock()
-	for l := range d.leases {
-		names = append(names, l.name)
+	for c := range d.claims {
+		if c.owned {
+			names = append(names, c.name)
+		}
 	}
 	return names
 }
 
-// endAgent ends the agent, unless this process owns a lease, which it can resign only through it.
+// endAgent stops the agent of a closed domain, unless a claim still needs it.
 func (d *Domain) endAgent() {
 	d.agentMu.Lock()
 	defer d.agentMu.Unlock()
-	if d.agent != nil && len(d.leases) == 0 {
+	if d.agent != nil && len(d.claims) == 0 {
 		d.agent.end()
 		d.agent = nil
 	}

@@ -54,6 +54,7 @@ func serveAgent(mount, domain string) error {
 		return err
 	}
 	var all sync.WaitGroup
+	var pending sync.Map // the context.CancelFunc of each running order, by ID
 	for {
 		var o order
 		files, err := conn.Receive(&o)
@@ -71,8 +72,17 @@ func serveAgent(mount, domain string) error {
 		case entrustLease:
 			a.accept(string(o.Name), files)
 			continue
+		case cancelOrder:
+			if cancel, running := pending.Load(o.ID); running {
+				cancel.(context.CancelFunc)()
+			}
+			continue
 		}
+		ctx, cancel := context.WithCancel(ctx)
+		pending.Store(o.ID, cancel)
 		all.Go(func() {
+			defer pending.Delete(o.ID)
+			defer cancel()
 			defer reexec.Close(files)
 			a.answer(ctx, conn, o, files)
 		})

@@ -14,6 +14,9 @@ import (
 // called again after their release it returns nil, as it does when all is closed
 // already.
 //
+// The process that serves leases is told to exit, and no later call starts another. It stays
+// only until the leases that are owned, or being granted at that moment, have been released.
+//
 // The node stays in the domain, where other processes may need it, and keeps
 // caching its locks: the next Join is quick. It leaves when dlmfs is unmounted,
 // or when the lock files and the directory are removed by hand.

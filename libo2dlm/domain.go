@@ -48,8 +48,8 @@ type Domain struct {
 	lost    chan struct{} // nil when nobody has asked for it
 	regions string        // see regionDevices
 
-	leases  map[*Lease]struct{} // the owned ones, guarded by agentMu
-	agentMu sync.Mutex
+	agentMu sync.Mutex // taken after Lease.mu and before mu
+	claims  map[*claim]struct{}
 	agent   *agentProcess // of leases; nil before the first
 
 	watch     watch

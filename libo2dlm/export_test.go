@@ -115,21 +115,5 @@ func (l *Lease) EndProcess() {
 	o.stop()
 	<-o.done
 	reexec.Close(append(o.files, o.guard...))
-	l.domain.disown(l)
-}
-
-// DeclineAfterClose takes a lease, closes the domain, and gives the lease back, as a candidate does whose answer
-// comes late. It reports whether an agent is left.
-func DeclineAfterClose(d *Domain, name string) (left bool, err error) {
-	a, err := d.order(context.Background(), order{Op: takeLease, Name: []byte(name)})
-	if err != nil {
-		return false, err
-	}
-	if err := d.Close(); err != nil {
-		return false, err
-	}
-	d.Lease(name, nil).decline(a)
-	d.agentMu.Lock()
-	defer d.agentMu.Unlock()
-	return d.agent != nil, nil
+	l.domain.unclaim(o.claim)
 }

@@ -140,13 +140,6 @@ func TestLeaseOfSetuidProgram(t *testing.T) {
 	}
 }
 
-// A lease that comes when the domain is closed is given back, and the agent that does it ends.
-func TestLeaseAfterClose(t *testing.T) {
-	if left, err := libo2dlm.DeclineAfterClose(joinAgentNode(t, newMount(t), t.TempDir()), "r"); left || err != nil {
-		t.Errorf("an agent is left: %v; %v", left, err)
-	}
-}
-
 // A call with a cancelled context returns its error and changes nothing.
 func TestLeaseAfterItsContext(t *testing.T) {
 	d := joinAgentNode(t, newMount(t), t.TempDir())

@@ -23,6 +23,7 @@ const wordLimit = 5 * time.Second
 // ownership is what the owner has. What changes is guarded by Lease.mu, but for guard and
 // custodian, which keep has until it is done.
 type ownership struct {
+	claim  *claim
 	files  []int // lock and mark
 	left   Left
 	passOn bool
@@ -34,16 +35,18 @@ type ownership struct {
 
 	asked   chan struct{}
 	askOnce sync.Once
-	said    chan struct{} // closed when others have been told who the owner is, or could not be
+	said    chan struct{}   // closed when others have been told who the owner is, or could not be
+	writing chan struct{}   // a semaphore of one place, held while the owner's record is written
+	ctx     context.Context // cancelled by Resign
 	stop    context.CancelFunc
 	done    chan struct{} // closed when keep has ended
 }
 
 // begin starts the ownership of what was taken. The caller holds mu.
-func (l *Lease) begin(a answer, passOn bool) *ownership {
+func (l *Lease) begin(a answer, c *claim, passOn bool) *ownership {
 	ctx, stop := context.WithCancel(context.Background())
-	l.owned = &ownership{files: a.files, left: a.Left, passOn: passOn, info: l.info, custodian: a.from,
-		asked: make(chan struct{}), said: make(chan struct{}), stop: stop, done: make(chan struct{})}
+	l.owned = &ownership{claim: c, files: a.files, left: a.Left, passOn: passOn, info: l.info, custodian: a.from,
+		asked: make(chan struct{}), said: make(chan struct{}), writing: make(chan struct{}, 1), ctx: ctx, stop: stop, done: make(chan struct{})}
 	go l.keep(ctx, l.owned)
 	return l.owned
 }
@@ -184,9 +187,10 @@ func (l *Lease) Resign(ctx context.Context) error {
 		}
 		return nil
 	}
-	defer l.domain.disown(l)
+	defer l.domain.unclaim(o.claim)
 	o.stop()
 	<-o.done
+	o.writing <- struct{}{} // a running Proclaim was cancelled by stop, and must end before the record is cleared
 	var err error
 	if !l.silent {
 		ctx, cancel := context.WithTimeout(ctx, tryLimit)

@@ -84,31 +84,38 @@ func (l *Lease) ask(info []byte, passOn bool) (*leaseRequest, error) {
 	return l.asking, nil
 }
 
-// decline gives back a lease that came too late. If the domain has been closed, that may have
-// started another agent, which no other call would end.
-func (l *Lease) decline(a answer) {
+// decline releases a lease that was granted too late.
+func (l *Lease) decline(a answer, c *claim) {
 	_ = l.giveBack(a.files, a.Found)
-	if l.domain.isClosed() {
-		l.domain.endAgent()
-	}
+	l.domain.unclaim(c)
 }
 
-// request asks for the lease. What comes when nobody waits for it any more is given back, but
-// stays with the node if an owner before has left something here.
+// request asks for the lease. If no caller waits for it any more it is released, but it
+// stays with the node if a previous owner has left processes here.
 func (l *Lease) request(r *leaseRequest) {
 	l.mu.Lock()
 	o := order{Op: takeLease, Name: []byte(l.name), PassOn: r.passOn, Refuser: l.refuser}
 	l.mu.Unlock()
-	a, err := l.domain.order(context.Background(), o)
+	var a answer
+	c, err := l.domain.claim(l.name)
+	if err == nil {
+		if a, err = l.domain.order(context.Background(), o); err != nil {
+			l.domain.unclaim(c)
+		}
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if r.err = err; err != nil {
-		l.refuser = a.Found
-	} else if l.wanted && l.domain.own(l) {
-		r.won = l.begin(a, r.passOn)
-	} else {
+	switch {
+	case err != nil:
+		r.err, l.refuser = err, a.Found
+	case !l.wanted:
 		r.err = ErrBusy
-		go l.decline(a)
+		go l.decline(a, c)
+	case !l.domain.own(c):
+		r.err = ErrClosed
+		go l.decline(a, c)
+	default:
+		r.won = l.begin(a, c, r.passOn)
 	}
 	l.asking = nil
 	close(r.done)

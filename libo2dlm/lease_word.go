@@ -29,8 +29,18 @@ type Owner struct {
 // sayLimit is how long the owner waits for the lock of his word.
 const sayLimit = 10 * time.Second
 
-// say tells the others what is in the ownership. The first time it gets the token.
+// say writes the owner's record. The first time it gets the token. Calls take turns, so an older
+// record never replaces a newer one, and none is written after Resign.
 func (l *Lease) say(ctx context.Context, o *ownership) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(o.ctx, cancel)()
+	select {
+	case o.writing <- struct{}{}:
+		defer func() { <-o.writing }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
 	l.mu.Lock()
 	info, first := o.info, o.token == 0
 	l.mu.Unlock()
@@ -69,7 +79,11 @@ func (l *Lease) Proclaim(ctx context.Context, info []byte) error {
 	if o == nil {
 		return l.failed(ErrNoOwner)
 	}
-	return l.failed(l.say(ctx, o))
+	err := l.say(ctx, o)
+	if err != nil && o.ctx.Err() != nil {
+		err = ErrNoOwner // another goroutine has resigned
+	}
+	return l.failed(err)
 }
 
 func tokenBytes(t Token) []byte { return binary.LittleEndian.AppendUint64(nil, uint64(t)) }
