@@ -5,7 +5,6 @@ package member
 import (
 	"context"
 	"errors"
-	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -90,8 +89,9 @@ const startLimit = 10 * time.Second
 
 // guards are the locks of groups of its own that a node runs, or is about to start.
 type guards struct {
-	mu   sync.Mutex
-	held map[string]guard
+	mu     sync.Mutex
+	held   map[string]guard
+	closed bool // the session has ended: a lock taken now would never be released
 }
 
 type guard struct {
@@ -99,25 +99,42 @@ type guard struct {
 	since time.Time
 }
 
-func (g *guards) all() map[string]guard {
+// expire releases the locks of groups that do not run and are not about to start.
+func (g *guards) expire(running []string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return maps.Clone(g.held)
+	for name, h := range g.held {
+		if !slices.Contains(running, name) && time.Since(h.since) > startLimit {
+			_ = h.lock.Release()
+			delete(g.held, name)
+		}
+	}
 }
 
-func (g *guards) drop(name string) {
+// renew keeps the lock of a group, if it is held, for another startLimit.
+func (g *guards) renew(name string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if h, held := g.held[name]; held {
-		_ = h.lock.Release()
-		delete(g.held, name)
+		g.held[name] = guard{h.lock, time.Now()}
 	}
+}
+
+// close releases all locks.
+func (g *guards) close() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for _, h := range g.held {
+		_ = h.lock.Release()
+	}
+	g.held, g.closed = nil, true
 }
 
 // Guard keeps the cluster from running a group that this node is about to start as one of its own. It
 // reports whether the cluster has the group already. A node that is in no cluster has nothing to guard.
 func (m *Member) Guard(ctx context.Context, group string) (busy bool) {
 	if s := m.session(); s != nil {
+		s.guards.renew(group)         // the looker does not know yet that the group starts again
 		busy, _ = s.guard(ctx, group) // what cannot be asked now is found by the next look
 	}
 	return busy
@@ -126,7 +143,7 @@ func (m *Member) Guard(ctx context.Context, group string) (busy bool) {
 func (s *session) guard(ctx context.Context, group string) (busy bool, err error) {
 	s.guards.mu.Lock()
 	defer s.guards.mu.Unlock()
-	if _, held := s.guards.held[group]; held {
+	if _, held := s.guards.held[group]; held || s.guards.closed {
 		return false, nil
 	}
 	h, busy, err := takeSide(ctx, s.domain, group, libo2dlm.Shared)
@@ -142,11 +159,7 @@ func (s *session) guard(ctx context.Context, group string) (busy bool, err error
 // side holds the locks of the groups of its own that this node runs, and names those that the
 // cluster has.
 func (l *looker) side(running []string) {
-	for name, g := range l.guards.all() {
-		if !slices.Contains(running, name) && time.Since(g.since) > startLimit {
-			l.guards.drop(name)
-		}
-	}
+	l.guards.expire(running)
 	var clashes []string
 	for _, name := range running {
 		busy, err := l.guard(l.context, name)
@@ -164,9 +177,7 @@ func (l *looker) side(running []string) {
 
 // close gives the locks up.
 func (l *looker) close() {
-	for name := range l.guards.all() {
-		l.guards.drop(name)
-	}
+	l.guards.close()
 	if l.present != nil && l.present.Owned() {
 		ctx, cancel := context.WithTimeout(context.Background(), sideLimit)
 		defer cancel()
