@@ -36,6 +36,7 @@ type run struct {
 	id       process.ID
 	name     string
 	events   process.Events
+	starting sync.WaitGroup // the calls that start it
 	stopping bool
 	warned   bool // it was stopped by somebody else, and the log says so
 	started  bool
@@ -89,13 +90,18 @@ func (m *Manager) Adopt(id process.ID, name string, events process.Events) {
 }
 
 func (m *Manager) begin(r *run, start bool) {
+	if start {
+		r.starting.Add(1)
+	}
 	m.mu.Lock()
 	m.runs[r.id] = r
 	m.mu.Unlock()
 	go func() {
 		ctx := context.Background()
 		if start {
-			if err := m.start(ctx, r); err != nil {
+			err := m.start(ctx, r)
+			r.starting.Done()
+			if err != nil {
 				m.forget(r)
 				r.events.Failed(r.id, err)
 				r.events.Ended(r.id, 1, false)
@@ -251,6 +257,7 @@ func (m *Manager) Stop(id process.ID, name string, kill bool, events process.Eve
 		m.log.Errorf("%s could be started by others: %v", name, err)
 	}
 	go func() {
+		r.starting.Wait() // the unit's sockets have no condition, so a late start would leave them listening
 		ctx, cancel := context.WithTimeout(context.Background(), callLimit)
 		defer cancel()
 		if kill || !again {
