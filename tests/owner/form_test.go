@@ -22,7 +22,7 @@ func TestForm(t *testing.T) {
 
 	here.WriteFile(rig.ConfigPath, []byte(rig.Config(c)), 0o644)
 	here.WriteFile("/etc/default/o2cb", []byte("O2CB_ENABLED=true\nO2CB_BOOTCLUSTER="+rig.Name+"\nO2CB_HEARTBEAT_THRESHOLD=7\n"), 0o644)
-	here.WriteFile("/etc/cltab", []byte("web:a:run:respawn:exec sleep 1000000\n:::cluster:web\n:::boot:web=run\n"), 0o644)
+	here.WriteFile("/etc/cltab", []byte("web:a:run:respawn:exec sleep 1000000\n:::cluster:web\n:::boot:web=run\n"), 0o600)
 	for _, n := range c.Nodes() {
 		n.WriteFile("/etc/ocfs2/heartbeats", []byte(c.Disk(0)+"\n"), 0o644)
 	}
@@ -36,6 +36,10 @@ func TestForm(t *testing.T) {
 	if got := here.MustRun("clbuild").Stdout; got != "all nodes have the same configuration\n" {
 		t.Errorf("clbuild says %q", got)
 	}
+	const private = `test "$(stat -c %a /etc/cltab)" = 600`
+	there.MustShell(private + " && chmod 644 /etc/cltab")
+	here.MustRun("clbuild", "--force") // the text is the same, but the copy is exposed
+	there.MustShell(private)
 
 	if got := here.MustRun("clform", "--all").Stdout; got != "the cluster is formed: node0, node1\n" {
 		t.Errorf("clform says %q", got)

@@ -67,7 +67,11 @@ func add(archive *tar.Writer, root, name string) error {
 	if err != nil || !src.There {
 		return err
 	}
-	if err := archive.WriteHeader(&tar.Header{Name: name, Mode: 0o644, Size: int64(len(src.Text)), ModTime: time.Now()}); err != nil {
+	mode := int64(0o644)
+	if accessOf(root, filepath.Join(root, name)) == Private {
+		mode = 0o600
+	}
+	if err := archive.WriteHeader(&tar.Header{Name: name, Mode: mode, Size: int64(len(src.Text)), ModTime: time.Now()}); err != nil {
 		return err
 	}
 	_, err = io.WriteString(archive, src.Text)
@@ -103,12 +107,12 @@ func Undo(ctx context.Context, root string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	for name, text := range texts {
+	for name, f := range texts {
 		if !slices.Contains(names, name) {
 			err = errors.Join(err, fmt.Errorf("%s: %s is no file of the configuration", last, name))
 			continue
 		}
-		err = errors.Join(err, replace(ctx, filepath.Join(root, name), text))
+		err = errors.Join(err, replace(ctx, root, "/"+name, f.text, f.access))
 	}
 	return last, err
 }
@@ -130,14 +134,20 @@ func Added(root, archive string) ([]string, error) {
 	return added, err
 }
 
-// unpack returns the texts of an archive by name.
-func unpack(path string) (map[string]string, error) {
+// archived is a file in an archive. It is never known to be public: older versions archive every file with mode 0644.
+type archived struct {
+	text   string
+	access Access
+}
+
+// unpack returns the files of an archive by name.
+func unpack(path string) (map[string]archived, error) {
 	f, err := os.Open(path)
 	if err != nil {
 		return nil, err
 	}
 	defer f.Close()
-	texts := make(map[string]string)
+	texts := make(map[string]archived)
 	for archive := tar.NewReader(f); ; {
 		header, err := archive.Next()
 		if errors.Is(err, io.EOF) {
@@ -150,6 +160,10 @@ func unpack(path string) (map[string]string, error) {
 		if err != nil {
 			return nil, err
 		}
-		texts[header.Name] = string(text)
+		file := archived{text: string(text)}
+		if header.Mode&0o004 == 0 {
+			file.access = Private
+		}
+		texts[header.Name] = file
 	}
 }

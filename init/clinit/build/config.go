@@ -33,6 +33,10 @@ type Config struct {
 	Table    string `json:"table"`    // that of cltab; "": there is none
 	Settings string `json:"settings"` // NAME=VALUE, a line each
 
+	// Who may read cluster.conf and cltab.
+	ClusterAccess Access `json:"cluster_access,omitempty"`
+	TableAccess   Access `json:"table_access,omitempty"`
+
 	// Manual says that the cluster does not start at boot there: each node decides that itself.
 	Manual bool `json:"manual,omitempty"`
 }
@@ -44,14 +48,16 @@ const configVersion = 1
 func Read(root string) (Config, error) {
 	c := Config{Version: configVersion}
 	for _, f := range []struct {
-		name string
-		text *string
-	}{{ClusterFile, &c.Cluster}, {TableFile, &c.Table}} {
+		name   string
+		text   *string
+		access *Access
+	}{{ClusterFile, &c.Cluster, &c.ClusterAccess}, {TableFile, &c.Table, &c.TableAccess}} {
 		src, err := read(filepath.Join(root, f.name))
 		if err != nil {
 			return c, err
 		}
 		*f.text, _ = textfile.Decode(src.Text)
+		*f.access = accessOf(root, filepath.Join(root, f.name))
 	}
 	s, _, findings, err := settings.LoadMachine(root)
 	if err == nil {
@@ -119,15 +125,24 @@ type Difference struct {
 	Diff string // what would change on the other node, as diff -u has it
 }
 
-// Differences returns what is not the same on another node, of that name. What this one does not
-// have makes none.
+// Differences returns the files that differ on another node, which has that name. A file that this node
+// lacks makes no difference. A file that is private here and public there does.
 func (c Config) Differences(other Config, node string) []Difference {
 	var all []Difference
-	for _, f := range []struct{ name, here, there string }{
-		{ClusterFile, c.Cluster, other.Cluster}, {TableFile, c.Table, other.Table}, {SettingsName, c.Settings, other.Settings},
+	for _, f := range []struct {
+		name, here, there string
+		exposed           bool
+	}{
+		{ClusterFile, c.Cluster, other.Cluster, c.ClusterAccess == Private && other.ClusterAccess == Public},
+		{TableFile, c.Table, other.Table, c.TableAccess == Private && other.TableAccess == Public},
+		{SettingsName, c.Settings, other.Settings, false},
 	} {
-		if f.here != "" && f.here != f.there {
+		switch {
+		case f.here == "":
+		case f.here != f.there:
 			all = append(all, Difference{f.name, string(diff.Diff(node+":"+f.name, []byte(f.there), f.name, []byte(f.here)))})
+		case f.exposed:
+			all = append(all, Difference{f.name, fmt.Sprintf("every user can read %s:%s, which is private here\n", node, f.name)})
 		}
 	}
 	return all

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
@@ -14,7 +15,7 @@ import (
 
 // Write makes this the configuration of the machine below root, and keeps what was there in an
 // archive, whose path it returns; "" when nothing has changed. With errors in it nothing is
-// written. A file that is empty here is left alone there.
+// written. A file that is empty here is left alone there. A file that is private here becomes private there.
 func (c Config) Write(ctx context.Context, root string) (archive string, err error) {
 	if c.Version != configVersion {
 		return "", fmt.Errorf("a configuration of version %d, and this program knows %d: upgrade the older node", c.Version, configVersion)
@@ -40,14 +41,42 @@ func (c Config) Write(ctx context.Context, root string) (archive string, err err
 	if err == nil && c.Settings != now.Settings {
 		_, err = settings.Edit(ctx, path, changes...)
 	}
-	return archive, errors.Join(err, replace(ctx, filepath.Join(root, ClusterFile), c.Cluster), replace(ctx, filepath.Join(root, TableFile), c.Table))
+	return archive, errors.Join(err, replace(ctx, root, ClusterFile, c.Cluster, c.ClusterAccess), replace(ctx, root, TableFile, c.Table, c.TableAccess))
 }
 
-// replace gives a file another text.
-func replace(ctx context.Context, path, text string) error {
+// replace writes a file of the machine below root. A new table is private unless it is known to be public.
+func replace(ctx context.Context, root, name, text string, access Access) (err error) {
 	if text == "" {
 		return nil
 	}
-	_, err := textfile.Edit(ctx, path, maxSize, func(textfile.Snapshot) (string, error) { return text, nil })
-	return err
+	path, err := textfile.Resolve(filepath.Join(root, name))
+	if err != nil {
+		return &textfile.Error{Op: "write", Path: filepath.Join(root, name), Err: err}
+	}
+	lock, err := textfile.Acquire(ctx, path)
+	if err != nil {
+		return err
+	}
+	defer lock.Release()
+	was, err := textfile.Read(path, maxSize)
+	if err != nil {
+		return err
+	}
+	if access == Private || access != Public && name == TableFile && !was.There {
+		if err := restrict(path); err != nil {
+			return &textfile.Error{Op: "restrict", Path: path, Err: err}
+		}
+		if !was.There {
+			defer func() {
+				if err != nil {
+					_ = os.Remove(path) // it is empty
+				}
+			}()
+		}
+		was.There = true
+	}
+	if text == was.Text {
+		return nil
+	}
+	return lock.Replace(was, text)
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"os"
 	"strings"
 	"text/tabwriter"
 
@@ -100,6 +101,10 @@ func (b *builder) add(ctx context.Context, r *migrate.Result) error {
 		return err
 	}
 	config.Add(r.Table, r.Known)
+	if info, err := os.Stat(b.imported); err == nil && info.Mode()&0o004 == 0 && len(r.Table) > 0 {
+		fmt.Fprintf(b.Out, "%s is private, so %s will be private too\n", b.imported, build.TableFile)
+		config.TableAccess = build.Private
+	}
 	archive, err := config.Write(ctx, "/")
 	if err != nil {
 		return err

@@ -35,10 +35,13 @@ func (b *builder) spread(ctx context.Context) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	different, manual := make([]bool, len(nodes)), make([]bool, len(nodes))
+	different, manual, older := make([]bool, len(nodes)), make([]bool, len(nodes)), make([]bool, len(nodes))
 	text := make([]bytes.Buffer, len(nodes))
 	failed := b.each(nodes, func(i int, n cluster.Node) error {
 		there, err := b.fetch(ctx, n)
+		if older[i] = there.TableAccess == ""; older[i] && err == nil {
+			there, err = b.withAccess(ctx, n, config, there)
+		}
 		if err != nil {
 			return err
 		}
@@ -46,6 +49,9 @@ func (b *builder) spread(ctx context.Context) (int, error) {
 		for _, d := range config.Differences(there, n.Name) {
 			different[i] = true
 			fmt.Fprintf(&text[i], "%s: %s differs\n", n.Name, d.Name)
+			if slices.Contains(privateFiles(config), d.Name) {
+				fmt.Fprintf(&text[i], "%s: %s is private here, so the copy will be private too\n", n.Name, d.Name)
+			}
 			if b.verbose {
 				text[i].WriteString(d.Diff)
 			}
@@ -59,7 +65,7 @@ func (b *builder) spread(ctx context.Context) (int, error) {
 		if err := b.agree(ctx, "copy the configuration of this node there?"); err != nil {
 			return 0, err
 		}
-		failed += b.copy(ctx, config, nodes, different)
+		failed += b.copy(ctx, config, nodes, different, older)
 	}
 	if failed > 0 {
 		return cli.StatusRefused, nil
@@ -94,7 +100,7 @@ func (b *builder) fetch(ctx context.Context, n cluster.Node) (build.Config, erro
 }
 
 // copy gives the configuration to those nodes that have another one.
-func (b *builder) copy(ctx context.Context, config build.Config, nodes []cluster.Node, different []bool) (failed int) {
+func (b *builder) copy(ctx context.Context, config build.Config, nodes []cluster.Node, different, older []bool) (failed int) {
 	text, err := json.Marshal(config)
 	if err != nil {
 		fmt.Fprintln(b.Err, err)
@@ -103,6 +109,11 @@ func (b *builder) copy(ctx context.Context, config build.Config, nodes []cluster
 	return b.each(nodes, func(i int, n cluster.Node) error {
 		if !different[i] {
 			return nil
+		}
+		if older[i] {
+			if err := b.restrict(ctx, n, config); err != nil {
+				return err
+			}
 		}
 		_, err := b.remote(ctx, n, text, Clbuild+" --take")
 		return err

@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package access keeps the text of a private table, which may contain passwords, from other users.
+package access
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+)
+
+// Private reports whether some user who can reach the directory base cannot read the file at path.
+// A file that cannot be examined is private.
+func Private(path, base string) bool {
+	path, err := resolve(path)
+	if err != nil || !othersMay(path, 0o004) {
+		return true
+	}
+	if base, err = resolve(base); err != nil {
+		base = "/"
+	}
+	for dir := filepath.Dir(path); dir != "/" && !strings.HasPrefix(base+"/", dir+"/"); dir = filepath.Dir(dir) {
+		if !othersMay(dir, 0o001) {
+			return true
+		}
+	}
+	return false
+}
+
+// HideCommand returns a script for sh -c that runs command, and the environment that the script needs.
+// Every user can read the arguments of a process, but not its environment.
+func HideCommand(command string, env []string) (script string, withCommand []string) {
+	return `eval "unset CLINIT_COMMAND; $CLINIT_COMMAND"`, append(env, "CLINIT_COMMAND="+command)
+}
+
+func resolve(path string) (string, error) {
+	path, err := filepath.Abs(path)
+	if err != nil {
+		return "", err
+	}
+	return filepath.EvalSymlinks(path)
+}
+
+func othersMay(path string, permission os.FileMode) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.Mode()&permission != 0
+}
