@@ -12,7 +12,6 @@ import (
 
 	_ "github.com/o2cb-go/o2cb/init/clinit/address" // its job
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
-	_ "github.com/o2cb-go/o2cb/init/clinit/internal/probe" // its job
 	"github.com/o2cb-go/o2cb/init/clinit/witness"
 	"github.com/o2cb-go/o2cb/internal/reexec"
 	"github.com/o2cb-go/o2cb/internal/silent"

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/sirupsen/logrus"
+
+	"github.com/o2cb-go/o2cb/init/clinit/internal/access"
 )
 
 // Limits of the hook.
@@ -22,6 +24,7 @@ const (
 // change is what the hook hears of.
 type change struct {
 	command string
+	private bool // the table is
 	group   GroupStatus
 }
 
@@ -34,7 +37,7 @@ type hook struct {
 func newHook() hook { return hook{make(map[string]GroupStatus), make(chan change, hookQueue)} }
 
 // announce gives the changes since the last report to the hook.
-func (h *hook) announce(r Report, command string, log logrus.FieldLogger) {
+func (h *hook) announce(r Report, command string, private bool, log logrus.FieldLogger) {
 	for _, g := range r.Groups {
 		if h.known[g.Name] == g.GroupStatus {
 			continue
@@ -45,7 +48,7 @@ func (h *hook) announce(r Report, command string, log logrus.FieldLogger) {
 			continue
 		}
 		select {
-		case h.changes <- change{command, g.GroupStatus}:
+		case h.changes <- change{command, private, g.GroupStatus}:
 		default:
 			log.Warnf("the hook is too slow, and does not hear that group %s is %s", g.Name, g.State)
 		}
@@ -70,11 +73,16 @@ func (h *hook) call(log logrus.FieldLogger) <-chan struct{} {
 func (c change) tell() error {
 	ctx, cancel := context.WithTimeout(context.Background(), hookLimit)
 	defer cancel()
-	command := exec.CommandContext(ctx, "/bin/sh", "-c", c.command)
+	script, env := c.command, os.Environ()
+	if c.private {
+		script, env = access.HideCommand(script, env)
+	}
+	command := exec.CommandContext(ctx, "/bin/sh", "-c", script)
 	command.WaitDelay = time.Second // what it leaves in the background may hold its output
-	command.Env = append(os.Environ(), "CLINIT_GROUP="+c.group.Name, "CLINIT_LEVEL="+c.group.Level, "CLINIT_STATE="+string(c.group.State))
-	if out, err := command.CombinedOutput(); err != nil {
+	command.Env = append(env, "CLINIT_GROUP="+c.group.Name, "CLINIT_LEVEL="+c.group.Level, "CLINIT_STATE="+string(c.group.State))
+	out, err := command.CombinedOutput()
+	if err != nil && !c.private {
 		return fmt.Errorf("%w: %s", err, out)
 	}
-	return nil
+	return err
 }

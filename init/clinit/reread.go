@@ -37,9 +37,7 @@ func (d *daemon) reread() conf.Findings {
 	}
 	table, findings := cltab.Parse(d.Table, text)
 	t.read, t.wrong, d.dirty = text, findings.Errors(), true
-	for _, f := range slices.Concat(findings, CheckNames(table)) {
-		d.Log.Warn(f)
-	}
+	d.logFindings(table, findings)
 	if len(t.wrong) > 0 {
 		return t.wrong
 	}

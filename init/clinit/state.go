@@ -61,7 +61,7 @@ func (d *daemon) begin() error {
 	d.Config = d.with(d.table.Table)
 	d.halting = was.Halting
 	d.engine, err = engine.Open(engine.Options{Dir: filepath.Join(d.Dir, "runs"), Program: d.Program, Sessions: d.Sessions, Log: d.Log,
-		Post: d.post, Changed: d.change}, was.Record, d.table.Table)
+		Private: d.private, Post: d.post, Changed: d.change}, was.Record, d.table.Table)
 	if err != nil {
 		return err
 	}
@@ -111,9 +111,7 @@ func (d *daemon) firstTable(was *state) error {
 		return err
 	}
 	table, findings := cltab.Parse(d.Table, text)
-	for _, f := range slices.Concat(findings, CheckNames(table)) {
-		d.Log.Warn(f)
-	}
+	d.logFindings(table, findings)
 	if findings.ErrPermissive() != nil {
 		return &TableError{findings.Errors()}
 	}

@@ -10,7 +10,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
@@ -188,9 +187,10 @@ func (d *daemon) publish() error {
 	for _, g := range r.Groups {
 		fmt.Fprintln(&b, class, g.Name, cmp.Or(g.Level, noLevel), g.State)
 	}
-	d.hook.announce(r, d.table.Hook, d.Log)
+	private := d.private()
+	d.hook.announce(r, d.table.Hook, private, d.Log)
 	d.fresh = r.Time
-	if info, err := os.Stat(d.Table); err != nil || info.Mode()&0o004 == 0 {
+	if private {
 		r = r.withoutText()
 	}
 	text, err := json.Marshal(r)
@@ -207,24 +207,6 @@ func renew(path string, text []byte) error {
 		_ = os.Chtimes(path, outdated, outdated) // it need not be there
 	}
 	return err
-}
-
-// withoutText returns the report for a table that not every user may read: without the text of errors in
-// it, and without what its checks have said.
-func (r Report) withoutText() Report {
-	r.Wrong = slices.Clone(r.Wrong)
-	for i := range r.Wrong {
-		r.Wrong[i].Found = "an error"
-	}
-	r.Groups = slices.Clone(r.Groups)
-	for i := range r.Groups {
-		g := &r.Groups[i]
-		g.Lines = slices.Clone(g.Lines)
-		for l := range g.Lines {
-			g.Lines[l].Output = ""
-		}
-	}
-	return r
 }
 
 // ReadReport reads what the daemon of a Config has written about itself, without asking

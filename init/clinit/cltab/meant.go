@@ -110,7 +110,7 @@ func (p *parser) reportUnclear(found, meant string, groups []string) {
 	p.report("", cluster.SeverityError, CodeUnclear, found, meant, "write :::cluster:"+list+"; until then group "+list+" does not start")
 	p.Findings[len(p.Findings)-1].Permissible = true
 	for _, group := range groups {
-		p.table.unclear[group] = fmt.Sprintf("%s:%d has %s: write :::cluster:%s", p.Name, p.Number, found, list)
+		p.table.unclear[group] = fmt.Sprintf("%s:%d has a misspelt word: write :::cluster:%s", p.Name, p.Number, list) // every user can read this
 	}
 }
 

@@ -34,6 +34,15 @@ const (
 	CodeSettingFor cluster.Code = "cltab-setting-of" // a setting for a line or group that is not there
 )
 
+// Brief describes a finding by its place and code alone. It is for logs: the whole finding quotes the
+// table, which may contain passwords.
+func Brief(f conf.Finding) string {
+	if f.Line == 0 {
+		f.File, f.Line, f.Column = f.Pos.File, f.Pos.Line, f.Pos.Column
+	}
+	return fmt.Sprintf("%s:%d:%d: %s [%s]; for details type: clinit check", f.File, f.Line, f.Column, f.Severity, f.Code)
+}
+
 // blanks may stand round a field. A carriage return is what is left of a line end that
 // somebody has put blanks behind.
 const blanks = " \t\r"

@@ -9,7 +9,11 @@ import (
 	"slices"
 	"time"
 
+	"github.com/coreos/go-systemd/v22/journal"
+
 	"github.com/o2cb-go/o2cb/init/clinit"
+	"github.com/o2cb-go/o2cb/init/clinit/cltab"
+	"github.com/o2cb-go/o2cb/libo2cb/conf"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/daemon"
 )
@@ -89,12 +93,22 @@ func (c *call) run(ctx context.Context, worded bool) (int, error) {
 	return c.ask(ctx)
 }
 
+// printFindings prints the errors of a table. If the output goes to a log it does not quote the table.
+func (c *call) printFindings(findings conf.Findings, logged bool) {
+	for _, f := range findings {
+		if logged {
+			fmt.Fprintln(c.Err, cltab.Brief(f))
+		} else {
+			fmt.Fprintln(c.Err, f)
+		}
+	}
+}
+
 // fail prints an error and returns its exit status.
 func (c *call) fail(err error) int {
 	if wrong, is := errors.AsType[*clinit.TableError](err); is {
-		for _, f := range wrong.Findings {
-			fmt.Fprintln(c.Err, f)
-		}
+		inJournal, _ := journal.StderrIsJournalStream() // as in systemctl reload; after an error it is not
+		c.printFindings(wrong.Findings, inJournal)
 		return cli.StatusRefused
 	}
 	switch {

@@ -44,8 +44,8 @@ func (c *call) serve() (int, error) {
 		}
 	}()
 	err := clinit.Run(ctx, c.config)
-	if errors.As(err, new(*clinit.TableError)) {
-		c.fail(err)
+	if wrong, is := errors.AsType[*clinit.TableError](err); is {
+		c.printFindings(wrong.Findings, !c.CanAsk())
 		return statusTable, nil
 	}
 	return cli.StatusDone, c.withFolder(err, os.Geteuid())

@@ -22,6 +22,8 @@ type Options struct {
 	Sessions bool   // use sessions in place of cgroups
 	Log      logrus.FieldLogger
 
+	// Private reports whether the commands of the table and the output of its checks must be hidden.
+	Private func() bool
 	// Post has something done by the goroutine that calls the engine. It reports whether there is one.
 	Post func(func()) bool
 	// Changed is called by that goroutine when something has happened to a group.

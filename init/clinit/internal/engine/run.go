@@ -3,12 +3,15 @@
 package engine
 
 import (
+	"slices"
 	"time"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 	"github.com/o2cb-go/o2cb/init/clinit/group"
+	"github.com/o2cb-go/o2cb/init/clinit/internal/access"
+	"github.com/o2cb-go/o2cb/init/clinit/internal/probe"
 	"github.com/o2cb-go/o2cb/init/clinit/process"
 )
 
@@ -46,12 +49,12 @@ func (e *Engine) perform(name string, act group.Act) {
 	}
 	switch act.Do {
 	case group.Start:
-		e.place.Start(process.Command{
+		e.place.Start(e.conceal(line, process.Command{
 			ID: id, Text: line.Command, Own: line.Own(), Hold: line.Mode == cltab.Wait || line.Mode == cltab.Test,
 			Again: line.Mode == cltab.Respawn || line.Mode == cltab.Check, Listen: line.Mode == cltab.Check,
 			Output: process.Output{Log: e.output, Journal: process.HasJournal()},
 			Env:    []string{"CLINIT_GROUP=" + name, "CLINIT_TAG=" + line.Tag, "CLINIT_LEVEL=" + e.group(name).Level},
-		}, events{e})
+		}), events{e})
 	case group.Adopt:
 		e.place.Adopt(id, line.Mode == cltab.Respawn || line.Mode == cltab.Check, events{e})
 	case group.Interrupt:
@@ -64,6 +67,19 @@ func (e *Engine) perform(name string, act group.Act) {
 		}
 		e.place.Signal(id, unix.SIGKILL, false, events{e})
 	}
+}
+
+// conceal moves what may contain a password from the arguments of a command to its environment.
+func (e *Engine) conceal(line cltab.Line, c process.Command) process.Command {
+	switch {
+	case c.Own != nil:
+		c.Own, c.Env = probe.HideURL(c.Own, c.Env)
+	case line.StopMain:
+		// Under eval some shells fork where they would exec, and the signal would miss the program.
+	case e.Private():
+		c.Text, c.Env = access.HideCommand(c.Text, c.Env)
+	}
+	return c
 }
 
 // performUnit is perform for a unit of systemd, which has its own stop sequence.
@@ -125,7 +141,14 @@ func (e events) Ended(id process.ID, status int, left bool) {
 
 // Said implements process.Listener.
 func (e events) Said(id process.ID, text string) {
-	e.hear(id, func(g *group.Group, _ time.Time) { g.Said(id.Number, text) })
+	e.hear(id, func(g *group.Group, _ time.Time) {
+		// The checks of URLs and ports are clinit's own, and print no password.
+		own := slices.ContainsFunc(g.Runs, func(r *group.Run) bool { return r.ID == id.Number && r.Line.Own() != nil })
+		if !own && e.Private() {
+			text = ""
+		}
+		g.Said(id.Number, text)
+	})
 }
 
 // logCheck logs when a group works again, or does not any more. was is what Ill said before.

@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"os"
 
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 	"github.com/o2cb-go/o2cb/internal/reexec"
@@ -16,10 +17,28 @@ import (
 
 func init() { reexec.Register(cltab.CheckProgram, run) }
 
+// urlVariable has the URL that the argument fromVariable stands for.
+const (
+	urlVariable  = "CLINIT_CHECK_URL"
+	fromVariable = "-"
+)
+
+// HideURL moves the URL of a check from the program's arguments, which every user can read, to its
+// environment. Other command lines are returned as they are.
+func HideURL(argv, env []string) (newArgv, newEnv []string) {
+	if len(argv) != 3 || argv[0] != cltab.CheckProgram || argv[1] != cltab.CheckHTTP {
+		return argv, env
+	}
+	return []string{argv[0], argv[1], fromVariable}, append(env, urlVariable+"="+argv[2])
+}
+
 // run asks once. clinit ends it when it takes too long.
 func run(args []string) error {
 	if len(args) != 2 {
 		return errors.New("only clinit calls this program")
+	}
+	if args[1] == fromVariable {
+		args[1] = os.Getenv(urlVariable)
 	}
 	if args[0] == cltab.CheckHTTP {
 		return askHTTP(args[1])

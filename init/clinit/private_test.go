@@ -1,0 +1,124 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package clinit
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/sirupsen/logrus"
+)
+
+// logToFile makes the daemon log to the file "log" of the test.
+func (r *rig) logToFile() {
+	file, err := os.Create(filepath.Join(filepath.Dir(r.config.Table), "log"))
+	do(r.t, err)
+	r.t.Cleanup(func() { _ = file.Close() })
+	r.config.Log.(*logrus.Logger).SetOutput(file)
+}
+
+// newSecret returns a password that no other test has in a command line.
+func newSecret(t *testing.T) string { return fmt.Sprintf("%s%d", t.Name()[4:], os.Getpid()) }
+
+// inCommandLines returns the command line of a process that contains a text, or "".
+func inCommandLines(text string) string {
+	all, _ := filepath.Glob("/proc/[0-9]*/cmdline")
+	for _, path := range all {
+		if line, _ := os.ReadFile(path); strings.Contains(string(line), text) {
+			return string(line)
+		}
+	}
+	return ""
+}
+
+// The log has the place and the code of each error in the table, at the start and at a reload, but not its text.
+func TestLogQuotesNoTable(t *testing.T) {
+	t.Parallel()
+	const (
+		right = "web:a:run:once:true\n"
+		wrong = right + ":::check:web=postgres://app:SECRET@127.0.0.1/db\n:::check:web=--intervall=5s mysqladmin -pSECRET ping\n" +
+			"web:dump:once:mysqldump -pSECRET shop\n:::check web=ask -pSECRET host:3306\n"
+	)
+	r := newRig(t, wrong)
+	r.logToFile()
+	if err := Run(r.context(), r.config); !errors.As(err, new(*TableError)) {
+		t.Fatal(err)
+	}
+	r.write(right)
+	r.start()
+	r.write(wrong)
+	if err := r.client.Reread(r.context()); !strings.Contains(fmt.Sprint(err), "SECRET") {
+		t.Errorf("root is not shown the text: %v", err)
+	}
+	if log := r.file("log"); strings.Contains(log, "SECRET") || strings.Count(log, "cltab:4:1: error [cltab-fields]") != 2 {
+		t.Errorf("the log is\n%s", log)
+	}
+}
+
+// Nothing of a private table shows in the log, in the files that every user can read, or in ps.
+func TestPrivateTable(t *testing.T) {
+	t.Parallel()
+	for name, hide := range map[string]func(table string) error{
+		"by its mode": func(table string) error { return os.Chmod(table, 0o640) },
+		"by its directory": func(table string) error {
+			dir := filepath.Join(filepath.Dir(table), "closed")
+			return errors.Join(os.Mkdir(dir, 0o700), os.Rename(table, dir+"/cltab"), os.Symlink(dir+"/cltab", table))
+		},
+	} {
+		secret := newSecret(t)
+		t.Run(name, func(t *testing.T) {
+			r := newRig(t, strings.ReplaceAll(`web:a:run,:respawn:PASSWORD=SECRET sh -c 'echo "$PASSWORD$CLINIT_COMMAND" >DIR/got'; sleep 1000; true
+odd:a:run,:once:true
+:::check:web=--interval=20ms --retries=1 --start-period=0s test ! -e DIR/sick || { echo SECRET is wrong; exit 3; }
+:::restarts:web=1/1h
+:::hook:PASSWORD=SECRET; grep -ac "$PASSWORD" /proc/$$/cmdline >>DIR/hook; echo SECRET; exit 4
+:::cluster odd ask -pSECRET host:3306
+`, "SECRET", secret))
+			do(t, hide(r.config.Table))
+			r.logToFile()
+			r.start()
+			if err := r.client.Tell(r.context(), "web", "run"); !errors.As(err, new(*TableError)) {
+				t.Fatal(err)
+			}
+			r.await("got", secret)
+			eventually(t, "the check has passed", func() bool { return r.group("web").State == Done })
+			eventually(t, "the hook has failed", func() bool { return strings.Contains(r.file("log"), "exit status 4") })
+			if line := inCommandLines("PASSWORD=" + secret); line != "" || strings.Contains(r.file("hook"), "1") {
+				t.Errorf("ps shows the line %q; of the hook: %q", line, r.file("hook"))
+			}
+			touch(t, filepath.Dir(r.config.Table), "sick")
+			eventually(t, "the group was restarted", func() bool { return strings.Contains(r.file("run/report.json"), "failed 1 times") })
+			for _, file := range []string{"log", "run/report.json", "run/clstat"} {
+				if text := r.file(file); strings.Contains(text, secret) {
+					t.Errorf("%s has the password:\n%s", file, text)
+				}
+			}
+		})
+	}
+}
+
+// The URL of a check reaches the server, and does not show in ps.
+func TestCheckURLIsHidden(t *testing.T) {
+	t.Parallel()
+	secret, seen := newSecret(t), make(chan [2]string, 1)
+	server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, request *http.Request) {
+		_, password, _ := request.BasicAuth()
+		select {
+		case seen <- [2]string{password, inCommandLines(secret)}:
+		default:
+		}
+	}))
+	defer server.Close()
+	r := newRig(t, "web:a:run,:respawn:exec sleep 1000\n:::check:web=--timeout=1m "+strings.Replace(server.URL, "//", "//app:"+secret+"@", 1))
+	r.start()
+	r.tell("web", "run", Done)
+	if got := <-seen; got != [2]string{secret, ""} {
+		t.Errorf("the server got the password %q, and ps shows %q", got[0], got[1])
+	}
+}
