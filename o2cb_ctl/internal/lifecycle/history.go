@@ -35,7 +35,8 @@ func newHistory(env *front.Env) *cobra.Command {
 		Short: "Show what happened to the cluster, on all nodes",
 		Long: `history puts the logs of all nodes into one timeline: who changed the cluster and how,
 which nodes came and went, and what happened to disks, to the network, and to the groups
-of clinit. It leaves out everything else.
+of clinit. It leaves out everything else, also the text of /etc/cltab and the output of
+its commands, which may contain passwords.
 
 It asks the other nodes over ssh, and for no password. It changes nothing. Run it as root.
 
@@ -57,12 +58,7 @@ Exit status:
 			if len(ask.nodes) == 0 {
 				ask.nodes = []cluster.Node{{Name: ask.own}}
 			}
-			report := HistoryReport{Since: from, Events: []why.Happening{}, Unasked: []string{}}
-			for _, e := range why.Timeline(ask.views(ctx, "", ask.since(from))) {
-				if !e.Time.Before(from) {
-					report.Events = append(report.Events, e)
-				}
-			}
+			report := historyOf(from, ask.views(ctx, "", ask.since(from)))
 			report.Unasked = append(report.Unasked, ask.unasked...)
 			return cli.Show(env.Std.Out, asJSON, report, printHistory)
 		},
@@ -73,6 +69,17 @@ Exit status:
 	flags.BoolVar(&ask.alone, "no-peers", false, "do not ask the other nodes")
 	flags.BoolVar(&asJSON, "json", false, "print JSON")
 	return cmd
+}
+
+// historyOf returns the events in the logs of nodes from a time on.
+func historyOf(from time.Time, views []why.View) HistoryReport {
+	report := HistoryReport{Since: from, Events: []why.Happening{}, Unasked: []string{}}
+	for _, e := range why.Timeline(views) {
+		if !e.Time.Before(from) {
+			report.Events = append(report.Events, e)
+		}
+	}
+	return report
 }
 
 // parseSince reads a time ago, or a date with or without a time.

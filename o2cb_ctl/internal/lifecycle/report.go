@@ -24,25 +24,31 @@ import (
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/remote"
 )
 
-// part is a file of a report. No command of it prints what can have a password: the table of clinit and the
-// configuration of clnbd are left out.
+// part is a file of a report. The table of clinit and the configuration of clnbd may contain passwords,
+// so no part reads them, and the parts that may quote the table have a filter.
 type part struct {
 	name    string
 	what    string
-	command string // O2CB is this program, and ROOT the root of the machine
+	command string              // O2CB is this program, and ROOT the root of the machine
+	filter  func([]byte) []byte // nil: the output is kept as it is
 }
 
-var parts = []part{
-	{"versions.txt", "versions of this program, the kernel and the distribution", "O2CB --version && uname -a && cat ROOT/etc/os-release"},
-	{"cluster.conf", "the configuration of the cluster", "cat ROOT/etc/ocfs2/cluster.conf"},
-	{"settings.txt", "the settings O2CB_…", "grep -h ^O2CB_ ROOT/etc/default/o2cb ROOT/etc/sysconfig/o2cb"},
-	{"status.json", "what runs", "O2CB status --no-peers --json"},
-	{"doctor.json", "common problems", "O2CB doctor --no-peers --json"},
-	{"volumes.json", "the OCFS2 volumes, without their files", "O2CB volume --json"},
-	{"groups.json", "the state of clinit's groups", "clstat --json"},
-	{"why.json", "the last end of the node", "O2CB why --no-peers --json"},
-	{"history.json", "what the logs have about the cluster, of a week", "O2CB history --no-peers --since 7d --json"},
-	{"kernel.txt", "the kernel's log", "dmesg"},
+// partsOf returns the files of a report about a node.
+func partsOf(node string) []part {
+	week := time.Now().AddDate(0, 0, -7)
+	return []part{
+		{"versions.txt", "versions of this program, the kernel and the distribution", "O2CB --version && uname -a && cat ROOT/etc/os-release", nil},
+		{"cluster.conf", "the configuration of the cluster", "cat ROOT/etc/ocfs2/cluster.conf", nil},
+		{"settings.txt", "the settings O2CB_…", "grep -h ^O2CB_ ROOT/etc/default/o2cb ROOT/etc/sysconfig/o2cb", nil},
+		{"status.json", "what runs", "O2CB status --no-peers --json", nil},
+		{"doctor.json", "common problems", "O2CB doctor --no-peers --json", nil},
+		{"volumes.json", "the OCFS2 volumes, without their files", "O2CB volume --json", nil},
+		{"groups.json", "the state of clinit's groups", "clstat --json", redactGroups},
+		{"why.json", "the last end of the node", "O2CB why --no-peers --json", redactMessages},
+		{"history.json", "what the logs have about the cluster, of a week", fmt.Sprintf("O2CB %s --since %d", keptName, week.Unix()),
+			func(log []byte) []byte { return redactedHistory(node, week, log) }},
+		{"kernel.txt", "the kernel's log", "dmesg", nil},
+	}
 }
 
 func newSupportReport(env *front.Env) *cobra.Command {
@@ -54,9 +60,10 @@ func newSupportReport(env *front.Env) *cobra.Command {
 		Long: `report lists what it collects, and asks. Then it writes a compressed tar archive, with a
 folder for each node. FILE must not exist. By default its name has the date.
 
-The archive has names and addresses of the nodes, and the kernel's logs. It has no
-passwords: report does not read /etc/cltab and /etc/clnbd.conf. Only its owner can read
-the file.
+The archive has names and addresses of the nodes, and the kernel's logs with its command
+line. It has no passwords from /etc/cltab and /etc/clnbd.conf: report does not read them,
+and it omits messages that quote the table or the output of its commands. Only its owner
+can read the file.
 
 It asks the other nodes over ssh, and for no password. It changes nothing. Run it as root.
 
@@ -107,7 +114,7 @@ func (q *inquiry) asked() []string {
 func listParts(out io.Writer, nodes []string) error {
 	cli.Printf(out, "From %s:\n", strings.Join(nodes, ", "))
 	w := tabwriter.NewWriter(out, 0, 8, 2, ' ', 0)
-	for _, p := range parts {
+	for _, p := range partsOf("") {
 		fmt.Fprintf(w, "  %s\t%s\n", p.name, p.what)
 	}
 	return w.Flush()
@@ -158,12 +165,16 @@ func (q *inquiry) collect(ctx context.Context, node string) ([][]byte, error) {
 		root = remote.Quote(q.env.Root)
 		program += " --root " + root
 	}
+	parts := partsOf(node)
 	files := make([][]byte, len(parts))
 	for i, p := range parts {
 		command := strings.NewReplacer("O2CB ", program+" ", "ROOT", root).Replace(p.command)
 		text, err := host.Run(ctx, nil, "timeout "+commandTime+" sh -c "+remote.Quote(command))
 		if err != nil && len(text) == 0 {
 			text = []byte(err.Error() + "\n")
+		}
+		if p.filter != nil {
+			text = p.filter(text)
 		}
 		files[i] = text
 	}
@@ -174,6 +185,7 @@ func writeArchive(out io.Writer, nodes []string, found [][][]byte) error {
 	z := gzip.NewWriter(out)
 	t := tar.NewWriter(z)
 	for i, node := range nodes {
+		parts := partsOf(node)
 		for j, text := range found[i] {
 			head := &tar.Header{Name: "o2cb-report/" + node + "/" + parts[j].name, Mode: 0o600, Size: int64(len(text)), ModTime: time.Now()}
 			if err := t.WriteHeader(head); err != nil {

@@ -59,8 +59,12 @@ func happened(l line) string {
 		if slices.ContainsFunc(drivers, func(start string) bool { return strings.HasPrefix(message, start) }) {
 			return message
 		}
-	case "clinit", "clnbd":
-		return l.program + ": " + logged(l.text)
+	case "clinit":
+		if message := clinitMessage(l.text); message != "" {
+			return "clinit: " + message
+		}
+	case "clnbd":
+		return "clnbd: " + logged(l.text)
 	case "o2cb":
 		return l.text
 	case "o2cb_ctl":
