@@ -16,13 +16,13 @@ import (
 
 // isPublicCommand prints the path of a file if every user may read it.
 func isPublicCommand(path string) string {
-	return fmt.Sprintf("if [ -e %[1]s ]; then find -L %[1]s -prune -perm -004; fi", remote.Quote(path))
+	return fmt.Sprintf("[ ! -e %[1]s ] || find -L %[1]s -prune -perm -004", remote.Quote(path))
 }
 
 // restrictCommand makes a file private, and creates it if it is missing.
 func restrictCommand(path string) string {
-	return fmt.Sprintf(`if [ ! -e %[1]s ]; then mkdir -p "$(dirname %[1]s)" && umask 077 && : >>%[1]s; `+
-		`elif [ -n "$(%[2]s)" ]; then chmod go-rwx %[1]s; fi`, remote.Quote(path), isPublicCommand(path))
+	return fmt.Sprintf(`mkdir -p "$(dirname %[1]s)" && ([ -e %[1]s ] || (umask 077 && : >>%[1]s)) && `+
+		`([ -z "$(%[2]s)" ] || chmod go-rwx %[1]s)`, remote.Quote(path), isPublicCommand(path))
 }
 
 // privateFiles returns the paths of the files that have to be private on every node.

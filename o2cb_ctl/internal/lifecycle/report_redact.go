@@ -16,7 +16,7 @@ import (
 
 // jsonString matches a string of a JSON document. If it is the value of a key that holds text of cltab
 // or the output of a check, the first group has that key.
-var jsonString = lazy.Regexp(`("(?:found|expected|mend|fix|output)":\s*)?("(?:[^"\\]|\\.)*")`)
+var jsonString = lazy.Regexp(`((?:"found"|"expected"|"mend"|"fix"|"output"):\s*)?("(?:[^"\\]|\\.)*")`)
 
 // redactGroups is redactMessages for the output of clstat, and also omits the values of those keys.
 func redactGroups(text []byte) []byte { return redactJSON(text, true) }
