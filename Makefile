@@ -311,7 +311,7 @@ soak: soak-resets
 soak-resets: packages build dist
 	O2CB_SOAK=1 $(GO) -C tests test -count=1 -timeout 2h -parallel 6 -v -run '^TestResets$$' ./resets
 
-FUZZ     += ./init/clnbd/config:FuzzParse ./init/clnbd/export:FuzzNegotiate
+FUZZ     += ./init/clnbd/config:FuzzParse ./init/clnbd/export:FuzzNegotiate ./init/clnbd/internal/allow:FuzzParse
 
 .PHONY: soak-nbd
 soak: soak-nbd
