@@ -51,6 +51,10 @@ func (c Config) complete() Config {
 	c.File = cmp.Or(c.File, config.DefaultPath)
 	c.Dir = cmp.Or(c.Dir, DefaultDir)
 	c.Socket = cmp.Or(c.Socket, filepath.Join(c.Dir, "clnbd.s"))
+	// nbd-server changes to the root directory. The socket keeps the short path: it has only 108 bytes.
+	if dir, err := filepath.Abs(c.Dir); err == nil { // otherwise no server starts
+		c.Dir = dir
+	}
 	c.Root = cmp.Or(c.Root, "/")
 	c.Log = silent.Or(c.Log)
 	c.pace = cmp.Or(c.pace, usual)
@@ -83,10 +87,12 @@ type pace struct {
 	recheck time.Duration // between two looks at a server that has the wrong disk
 	contact time.Duration // for a route to answer, and for the server's answers beside their round trips
 	quiet   time.Duration // at least, from the end of a connection to the next one's begin
+	exit    time.Duration // for a killed process of nbd-server to exit
 }
 
 // usual is the pace of all but tests.
 //
 // The last packets of a connection that was reset may be on their way, and the server may be
 // about to write what they brought: two seconds were enough on a network that held them for one.
-var usual = pace{look: 5 * time.Second, retry: time.Second, recheck: 5 * time.Second, contact: 5 * time.Second, quiet: 2 * time.Second}
+var usual = pace{look: 5 * time.Second, retry: time.Second, recheck: 5 * time.Second, contact: 5 * time.Second, quiet: 2 * time.Second,
+	exit: 10 * time.Second}

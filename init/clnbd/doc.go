@@ -7,8 +7,8 @@
 //	err := clnbd.Run(ctx, clnbd.Config{})
 //	report, err := (&clnbd.Client{}).Start(ctx, clnbd.Disks, "data")
 //
-// A server that restarts costs its clients a wait and no I/O error. A write that was
-// acknowledged is never lost: the old connection delivers nothing more when the kernel gets
+// A server that restarts costs its clients a wait and no I/O error. The restart loses no
+// acknowledged write: the old connection delivers nothing more when the kernel gets
 // the new one, and what lies on the disk is compared before. The death of the supervisor
 // detaches nothing; the next one takes the disks over.
 //

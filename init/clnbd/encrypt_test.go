@@ -9,7 +9,6 @@ import (
 	"crypto/x509"
 	"encoding/pem"
 	"math/big"
-	"net/netip"
 	"os"
 	"path/filepath"
 	"strings"
@@ -86,25 +85,9 @@ func TestCheckKeys(t *testing.T) {
 func TestServerKey(t *testing.T) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "clnbd.key")
-	v := &server{config: Config{Root: dir, Dir: dir, File: "/etc/clnbd.conf"},
-		line: config.Server{ID: "data", Port: 10809, Resource: "/srv/data.img", Allow: []netip.Prefix{netip.MustParsePrefix("192.0.2.1/32")}, TLS: file}}
-	for name, text := range map[string]string{
-		"server-data.pid":  "123\n",
-		"server-data.conf": v.text(),
-		"proc/123/cmdline": "nbd-server\x00-C\x00" + v.path(".conf") + "\x00",
-	} {
-		path := filepath.Join(dir, name)
-		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
+	v := newRunningServer(t, "/srv/data.img --allow 192.0.2.1 --tls "+file).server
 	selfSigned(t, file, time.Now().AddDate(0, 0, 10))
-	if err := v.start(); err != nil {
-		t.Fatal(err)
-	}
+	v.compare()
 	if r := v.report(); r.Outdated != "" || !strings.HasPrefix(r.Warning, file+": its certificate expires on ") {
 		t.Errorf("%+v", r)
 	}
@@ -114,9 +97,7 @@ func TestServerKey(t *testing.T) {
 	if err := os.WriteFile(file, []byte("nothing"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := v.start(); err != nil {
-		t.Fatal(err)
-	}
+	v.compare()
 	if r := v.report(); !strings.Contains(r.Outdated, "there is no private key") || !strings.Contains(r.Outdated, "keeps its old key") || r.Warning == "" {
 		t.Errorf("%+v", r)
 	}
@@ -126,11 +107,16 @@ func TestServerKey(t *testing.T) {
 	if err := key.Make(file); err != nil {
 		t.Fatal(err)
 	}
-	if err := v.start(); err != nil {
-		t.Fatal(err)
-	}
+	v.compare()
 	if r := v.report(); r.Outdated != "" || r.Warning != "" {
 		t.Errorf("%+v", r)
+	}
+	// The key is renewed also while other settings wait for a restart.
+	v.line.Cache = true
+	selfSigned(t, file, time.Now().AddDate(0, 0, 10))
+	v.compare()
+	if r := v.report(); r.Warning == "" {
+		t.Errorf("the old key is still in use: %+v", r)
 	}
 }
 

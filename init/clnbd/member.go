@@ -4,6 +4,7 @@ package clnbd
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 
@@ -48,11 +49,12 @@ func Serve(ctx context.Context, c Config, id string) error {
 		return err
 	}
 	if err := s.start(); err != nil {
-		return err
+		return errors.Join(err, s.stop())
 	}
 	for patience.Sleep(ctx, c.pace.retry) == nil {
 		if s.running() == 0 {
-			return fmt.Errorf("server %s has ended by itself: see the system's log", id)
+			// The processes of its connections must not outlive the group.
+			return errors.Join(fmt.Errorf("server %s has ended by itself: see the system's log", id), s.stop())
 		}
 	}
 	return s.stop()

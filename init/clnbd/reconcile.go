@@ -4,6 +4,9 @@ package clnbd
 
 import (
 	"fmt"
+	"os"
+	"slices"
+	"strings"
 
 	"github.com/o2cb-go/o2cb/init/clnbd/config"
 	"github.com/o2cb-go/o2cb/init/clnbd/identity"
@@ -50,22 +53,33 @@ func (s *supervisor) reconcile(file *config.File) {
 			delete(s.lacking, id)
 		}
 	}
-	servers := make(map[string]bool)
-	for _, v := range file.Servers {
-		servers[v.ID] = true
-		if old := s.servers[v.ID]; old != nil {
-			old.line = v
-			old.compare()
+	s.reconcileServers(file)
+}
+
+// reconcileServers compares the servers with their lines. This includes those that an earlier supervisor
+// or a group has started, also if their line was removed since.
+func (s *supervisor) reconcileServers(file *config.File) {
+	entries, err := os.ReadDir(s.config.Dir)
+	if err != nil {
+		s.config.Log.Errorf("find the servers that run: %v", err)
+	}
+	for _, e := range entries {
+		name, ours := strings.CutPrefix(e.Name(), "server-")
+		id, conf := strings.CutSuffix(name, ".conf")
+		if v := (&server{line: config.Server{ID: id}, config: s.config}); ours && conf && s.servers[id] == nil && v.exists() {
+			v.recall()
+			s.servers[id] = v
 		}
 	}
 	for id, v := range s.servers {
-		switch {
-		case servers[id]:
-		case v.running() == 0:
+		i := slices.IndexFunc(file.Servers, func(line config.Server) bool { return line.ID == id })
+		if v.removed = i < 0; !v.removed {
+			v.line = file.Servers[i]
+		} else if !v.exists() {
 			delete(s.servers, id)
-		default:
-			v.outdated = fmt.Sprintf("%s has no line for this server any more: clnbd stop server %s ends it", s.config.File, id)
+			continue
 		}
+		v.compare()
 	}
 }
 

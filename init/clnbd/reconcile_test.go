@@ -3,15 +3,12 @@
 package clnbd
 
 import (
-	"net/netip"
 	"os"
-	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
 
 	"github.com/o2cb-go/o2cb/init/clnbd/config"
-	text "github.com/o2cb-go/o2cb/init/clnbd/server"
 )
 
 // TestChangedDisk: an attached disk keeps its line, and start says so. One that is not attached takes the
@@ -111,45 +108,6 @@ func TestConfirmed(t *testing.T) {
 		t.Error(w)
 	}
 	b.sockets(3)
-}
-
-// TestChangedServer: a server that runs keeps its settings until it starts again, and says so. Its list of
-// clients is renewed at once.
-func TestChangedServer(t *testing.T) {
-	root := t.TempDir()
-	v := &server{config: Config{Root: root, Dir: root, File: "/etc/clnbd.conf"},
-		line: config.Server{ID: "data", Port: 10809, Resource: "/srv/new.img", Allow: []netip.Prefix{netip.MustParsePrefix("192.0.2.1/32")}}}
-	old := v.line
-	old.Resource = "/tmp/core0"
-	write := func(name, text string) {
-		t.Helper()
-		path := filepath.Join(root, name)
-		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
-	write("server-data.pid", "123\n")
-	write("proc/123/cmdline", "nbd-server\x00-C\x00"+v.path(".conf")+"\x00")
-	firstRelease := strings.NewReplacer("sync = true\n", "", "virtstyle = none\n", "").Replace(text.Text(v.line, v.path(".allow")))
-	for _, c := range []struct{ served, resource, want string }{
-		{text.Text(old, v.path(".allow")), "/tmp/core0", "gives /tmp/core0: to use the line in /etc/clnbd.conf, type clnbd stop server data"},
-		{firstRelease, "/srv/new.img", "runs with older settings"},
-		{text.Text(v.line, v.path(".allow")), "/srv/new.img", ""},
-	} {
-		write("server-data.conf", c.served)
-		if err := v.start(); err != nil {
-			t.Fatal(err)
-		}
-		if r := v.report(); r.State != Running || r.Resource != c.resource || !strings.Contains(r.Outdated, c.want) || (c.want == "") != (r.Outdated == "") {
-			t.Errorf("%+v, want %q", r, c.want)
-		}
-	}
-	if allowed, err := os.ReadFile(v.path(".allow")); err != nil || string(allowed) != "192.0.2.1\n" {
-		t.Errorf("clients: %q, %v", allowed, err)
-	}
 }
 
 // TestChangedOther: a disk that waits for its server takes its new line also when another line is started.

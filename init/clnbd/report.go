@@ -53,6 +53,7 @@ type Server struct {
 	Group    string `json:"group,omitempty"` // the group of clinit that runs it
 	Warning  string `json:"warning,omitempty"`
 	Outdated string `json:"outdated,omitempty"` // it runs with other settings than the configuration's, and what to do
+	Exposed  string `json:"exposed,omitempty"`  // the access that it gives although the configuration does not
 }
 
 // Report is how everything is.

@@ -91,6 +91,11 @@ func (s *supervisor) start(file *config.File, r Request) ([]firstAttempt, error)
 			wrong = errors.Join(wrong, groupError(v))
 		}
 	}
+	for id, v := range s.servers {
+		if r.wants(Servers, id) {
+			wrong = errors.Join(wrong, v.unenforced)
+		}
+	}
 	if !found {
 		return nil, &UnknownError{r.Kind, r.ID, s.config.File}
 	}

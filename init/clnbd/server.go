@@ -10,13 +10,13 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"time"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/init/clnbd/config"
+	"github.com/o2cb-go/o2cb/init/clnbd/internal/process"
 	text "github.com/o2cb-go/o2cb/init/clnbd/server"
 )
 
@@ -29,7 +29,14 @@ type server struct {
 	why    string
 	tried  time.Time
 
-	outdated string // how to have it run with the line that the configuration has now
+	removed bool // its line is not in the configuration any more
+	stopped bool // a stop has left processes behind; tend must not start it again
+
+	outdated   string // how to have it run with the line that the configuration has now
+	excess     string // the access that its settings give and its line does not
+	unenforced error  // why clients that are not allowed may still have access
+
+	killed []process.Process // by the last enforce, so that each is logged once
 }
 
 // path returns that of a file of the server.
@@ -39,7 +46,8 @@ func (v *server) path(suffix string) string {
 
 // start runs the server, unless it runs.
 func (v *server) start() error {
-	if v.compare(); v.pid != 0 {
+	v.stopped = false
+	if v.running() != 0 {
 		return nil
 	}
 	v.tried = time.Now()
@@ -54,6 +62,13 @@ func (v *server) start() error {
 }
 
 func (v *server) run() error {
+	if !filepath.IsAbs(v.config.Dir) {
+		return fmt.Errorf("the current directory is unknown: give --dir an absolute path instead of %s", v.config.Dir)
+	}
+	v.pid, v.outdated, v.excess = 0, "", ""
+	if err := v.clear(); err != nil {
+		return err
+	}
 	if err := Servable(v.line.Resource); err != nil {
 		return err
 	}
@@ -61,9 +76,7 @@ func (v *server) run() error {
 	if err != nil {
 		return errors.New("nbd-server is not installed: apt-get install nbd-server")
 	}
-	allow := v.path(".allow")
-	v.outdated = ""
-	if err := os.WriteFile(allow, []byte(text.Clients(v.line)), 0o600); err != nil {
+	if err := v.writeList(text.Clients(v.line)); err != nil {
 		return err
 	}
 	if v.line.TLS != "" {
@@ -78,14 +91,35 @@ func (v *server) run() error {
 	if err != nil {
 		return fmt.Errorf("nbd-server: %w: %s", err, strings.TrimSpace(string(out)))
 	}
-	// It returns when it listens, and its process writes the number a moment later.
-	for range 50 {
-		if v.pid = v.running(); v.pid != 0 {
+	// The command returns before its process listens.
+	for i := 0; i < 500 && v.exists(); i++ {
+		if p, ok := v.first(); ok && p.Ready() {
+			v.pid = p.PID
+			v.enforce(v.config.pace.exit) // the list depends on the sockets that it could open
 			return nil
 		}
-		time.Sleep(100 * time.Millisecond)
+		time.Sleep(20 * time.Millisecond)
 	}
-	return fmt.Errorf("nbd-server has ended at once: another program may have port %d; see the system's log", v.line.Port)
+	return errors.Join(fmt.Errorf("nbd-server has ended at once: another program may have port %d; see the system's log", v.line.Port), v.clear())
+}
+
+// clear kills what an earlier first process has left in the way of a new one: processes that hold the
+// port, and all processes if the settings have changed. Other connections continue.
+func (v *server) clear() error {
+	if served, _ := v.served(); !sameSettings(served, v.text()) {
+		return v.killAll()
+	}
+	sockets, err := v.sockets()
+	if err != nil {
+		return err
+	}
+	var listeners []process.Process
+	for _, s := range sockets {
+		if s.Listening {
+			listeners = append(listeners, s.Process)
+		}
+	}
+	return v.kill(listeners, v.config.pace.exit)
 }
 
 // text returns the configuration of nbd-server, which gets a copy of the key file.
@@ -97,78 +131,31 @@ func (v *server) text() string {
 	return text.Text(line, v.path(".allow"))
 }
 
-// compare looks whether the server runs, and as its line says. Its clients are let in by the new line
-// at once. The rest is read by nbd-server when it starts, and its clients may be others than clnbd, which
-// do not survive a restart.
-func (v *server) compare() {
-	v.outdated = ""
-	if v.pid = v.running(); v.pid == 0 {
-		return
-	}
-	if served, err := os.ReadFile(v.path(".conf")); err != nil || string(served) != v.text() {
-		restart := fmt.Sprintf("clnbd stop server %s and clnbd start server %[1]s", v.line.ID)
-		if v.line.Group != "" {
-			restart = "clinit restart " + v.line.Group
-		}
-		v.outdated = fmt.Sprintf("this server runs with older settings and gives %s: to use the line in %s, type %s; its clients wait until then",
-			text.Resource(string(served)), v.config.File, restart)
-		return
-	}
-	if err := os.WriteFile(v.path(".allow"), []byte(text.Clients(v.line)), 0o600); err != nil {
-		v.outdated = err.Error()
-	}
-	if v.line.TLS == "" {
-		return
-	}
-	if err := copyServerKey(v.line.TLS, v.path(".key")); err != nil { // nbd-server reads it for each client
-		v.outdated = err.Error() + "; this server keeps its old key"
-	}
-}
-
-// running returns the number of the server's process, or 0.
-func (v *server) running() int {
-	number, err := os.ReadFile(v.path(".pid"))
-	if err != nil {
-		return 0
-	}
-	pid, err := strconv.Atoi(strings.TrimSpace(string(number)))
-	if err != nil || pid <= 0 {
-		return 0
-	}
-	// The number may be another program's by now.
-	line, err := os.ReadFile(filepath.Join(v.config.Root, "proc", strconv.Itoa(pid), "cmdline"))
-	if err != nil || !strings.Contains(string(line), v.path(".conf")) {
-		return 0
-	}
-	return pid
-}
-
-// stop ends the server. Its clients wait for it.
+// stop ends all processes of the server. Its clients wait for it.
 func (v *server) stop() error {
-	pid := v.running()
-	if pid == 0 {
-		_ = os.Remove(v.path(".key"))
-		return nil
-	}
-	if err := unix.Kill(pid, unix.SIGTERM); err != nil && !errors.Is(err, unix.ESRCH) {
+	v.stopped = true
+	if err := v.killAll(); err != nil {
+		v.why = err.Error()
 		return fmt.Errorf("stop server %s: %w", v.line.ID, err)
 	}
-	for range 100 {
-		if v.running() == 0 {
-			_ = os.Remove(v.path(".key")) // the next start copies it again
-			return nil
-		}
-		time.Sleep(100 * time.Millisecond)
-	}
-	return fmt.Errorf("server %s does not end: process %d", v.line.ID, pid)
+	_ = os.Remove(v.path(".pid")) // a stale one does no harm
+	_ = os.Remove(v.path(".key")) // the next start copies it again
+	return nil
 }
 
-// tend starts servers again that have died.
+// tend starts servers again that have died, and keeps their lists of clients in force.
 func (s *supervisor) tend() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, v := range s.servers {
-		if v.line.Group != "" || v.pid != 0 && unix.Kill(v.pid, 0) == nil || time.Since(v.tried) < s.config.pace.recheck {
+	for id, v := range s.servers {
+		if v.removed && !v.exists() {
+			delete(s.servers, id)
+			continue
+		}
+		if _, err := os.Stat(v.path(".allow")); v.unenforced != nil || err != nil && (v.pid != 0 || v.running() != 0) {
+			v.enforce(s.config.pace.retry / 10) // the disks of this machine wait for mu
+		}
+		if v.line.Group != "" || v.removed || v.stopped || v.pid != 0 && unix.Kill(v.pid, 0) == nil || time.Since(v.tried) < s.config.pace.recheck {
 			continue
 		}
 		before := v.why
@@ -181,6 +168,9 @@ func (s *supervisor) tend() {
 // report says how the server is.
 func (v *server) report() Server {
 	r := Server{ID: v.line.ID, Port: v.line.Port, Resource: v.line.Resource, State: Running, PID: v.running()}
+	if v.unenforced != nil {
+		r.Exposed = v.unenforced.Error()
+	}
 	if r.Group = v.line.Group; r.PID == 0 {
 		r.State, r.Why = Failed, v.why
 		if r.Group != "" {
@@ -188,10 +178,12 @@ func (v *server) report() Server {
 		}
 		return r
 	}
-	if served, err := os.ReadFile(v.path(".conf")); err == nil && v.outdated != "" {
-		r.Resource = text.Resource(string(served))
+	if r.PID == v.pid && v.outdated != "" { // otherwise its group has restarted it, with the new line
+		if served, err := v.served(); err == nil {
+			r.Resource = text.Resource(served)
+		}
+		r.Outdated, r.Exposed = v.outdated, strings.TrimSpace(v.excess+"\n"+r.Exposed)
 	}
-	r.Outdated = v.outdated
 	if v.line.TLS != "" {
 		r.Warning = expiry(v.line.TLS, v.path(".key"))
 	}

@@ -7,10 +7,11 @@ import (
 	"strings"
 
 	"github.com/o2cb-go/o2cb/init/clnbd/config"
+	"github.com/o2cb-go/o2cb/init/clnbd/internal/allow"
 )
 
-// Text returns the configuration for one disk. allow is the path of the file with Clients,
-// which has to be there before the server starts: without it everybody may connect.
+// Text returns the configuration for one disk. allow is the path of the file with Clients.
+// It must be absolute, because nbd-server changes to the root directory.
 func Text(s config.Server, allow string) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "# Written by clnbd, see clnbd.conf(5).\n[generic]\nport = %d\nlistenaddr = %s\nallowlist = true\n", s.Port, listen(s))
@@ -22,14 +23,20 @@ func Text(s config.Server, allow string) string {
 	}
 	// The client outlives a power cut of this machine and never sends an acknowledged write again. So a
 	// write has to be on the disk before its answer: flush protects only what the client has flushed.
+	// With sync, nbd-server drops the errors of its disk: see WRITE ERRORS in clnbd(8).
 	fmt.Fprintf(&b, "[%s]\nexportname = %s\nvirtstyle = none\nauthfile = %s\nflush = true\nfua = true\nsync = %t\nreadonly = %t\n",
 		s.ID, escape(s.Resource), escape(allow), !s.Cache, s.ReadOnly)
+	// nbd-server admits every client when it cannot open the list. It refuses a client when this shell
+	// command fails. The command is also a format of printf(3).
+	fmt.Fprintf(&b, "prerun = true <'%s'\n", escape(strings.NewReplacer("'", `'\''`, "%", "%%").Replace(allow)))
 	return b.String()
 }
 
 // escape writes a path as the file has it (GKeyFile of GLib). With another virtstyle than none a percent
 // sign would also have a meaning.
-func escape(path string) string { return strings.ReplaceAll(path, `\`, `\\`) }
+func escape(path string) string {
+	return strings.NewReplacer(`\`, `\\`, "\n", `\n`, "\r", `\r`).Replace(path)
+}
 
 // Resource returns the path that a configuration of Text serves; "" when it has none.
 func Resource(text string) string {
@@ -45,7 +52,7 @@ func Resource(text string) string {
 func listen(s config.Server) string {
 	var all []string
 	for _, a := range s.Listen {
-		all = append(all, a.String())
+		all = append(all, a.Unmap().String())
 	}
 	if len(all) > 0 {
 		return strings.Join(all, ", ")
@@ -59,11 +66,13 @@ func listen(s config.Server) string {
 	return "0.0.0.0"
 }
 
-// Clients returns who may connect, one in a line.
+// Clients returns who may connect, one in a line, for a server with the configuration of Text. If the
+// server is to listen on an IPv6 address, IPv4 clients are written as ::ffff:a.b.c.d. An IPv4 socket then
+// admits the single addresses of the list, but not its networks.
 func Clients(s config.Server) string {
-	var b strings.Builder
-	for _, p := range s.Allow {
-		fmt.Fprintln(&b, config.Address(p))
+	sockets := allow.IPv4
+	if strings.Contains(listen(s), ":") {
+		sockets = allow.IPv6
 	}
-	return b.String()
+	return allow.New(s.Allow).Text(sockets)
 }

@@ -30,6 +30,7 @@ flush = true
 fua = true
 sync = true
 readonly = false
+prerun = true <'/run/allow'
 `
 	if got := Text(f.Servers[0], "/run/allow"); got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
@@ -51,6 +52,9 @@ readonly = false
 	}
 	if got := Clients(f.Servers[0]); got != "192.0.2.1\n198.51.100.0/24\n" {
 		t.Errorf("clients %q", got)
+	}
+	if got := Clients(f.Servers[2]); got != "::ffff:192.0.2.1\n" {
+		t.Errorf("clients on an IPv6 socket: %q", got)
 	}
 	if got := listen(f.Servers[1]); got != "::, 0.0.0.0" {
 		t.Errorf("for clients with IPv6: %s", got)

@@ -19,7 +19,7 @@ const Clnbd = "clnbd"
 // Exit statuses.
 const (
 	statusNoSupervisor = 3
-	statusMissing      = 4  // a disk is not attached yet, or its server does not answer
+	statusMissing      = 4  // a disk or a server does not work as its line says
 	statusConfig       = 78 // of the supervisor: EX_CONFIG of sysexits.h, after which systemd does not start it again
 )
 
@@ -121,8 +121,10 @@ func (c *call) begun(r clnbd.Report, kind clnbd.Kind, id string) bool {
 		}
 	}
 	for _, s := range r.Servers {
-		if kind != clnbd.Disks && (id == "" || s.ID == id) && s.Outdated != "" {
-			wrong = append(wrong, s.ID+": "+s.Outdated)
+		for _, text := range []string{s.Exposed, s.Outdated} {
+			if kind != clnbd.Disks && (id == "" || s.ID == id) && text != "" {
+				wrong = append(wrong, s.ID+": "+text)
+			}
 		}
 	}
 	for _, line := range wrong {

@@ -26,7 +26,8 @@ func TestStart(t *testing.T) {
 	report := clnbd.Report{
 		Disks: []clnbd.Disk{{ID: "new", State: clnbd.Attached}, {ID: "away", State: clnbd.Attaching, Why: "no answer"},
 			{ID: "old", State: clnbd.Attached, Outdated: "type clnbd detach old"}},
-		Servers: []clnbd.Server{{ID: "data", State: clnbd.Running, Outdated: "type clnbd stop server data"}},
+		Servers: []clnbd.Server{{ID: "data", State: clnbd.Running, Outdated: "type clnbd stop server data"},
+			{ID: "open", State: clnbd.Running, Exposed: "it accepts writes"}},
 	}
 	go func() {
 		for {
@@ -51,6 +52,9 @@ func TestStart(t *testing.T) {
 		{"start client new", "", 0},
 		{"start", "clnbd: data: type clnbd stop server data\n", 4},
 		{"stop server data", "", 0},
+		{"start server open", "clnbd: open: it accepts writes\n", 4},
+		{"status data", "", 0},
+		{"status open", "", 4},
 	} {
 		var out, errs bytes.Buffer
 		status := Run(context.Background(), append([]string{"--dir", dir}, strings.Fields(c.args)...), cli.Streams{In: strings.NewReader(""), Out: &out, Err: &errs})

@@ -33,7 +33,7 @@ func (c *call) status(ctx context.Context, ids []string) (int, error) {
 	}
 	err = cli.Show(c.Out, c.json, r, printReport)
 	if slices.ContainsFunc(r.Disks, func(d clnbd.Disk) bool { return d.State != clnbd.Attached }) ||
-		slices.ContainsFunc(r.Servers, func(s clnbd.Server) bool { return s.State == clnbd.Failed }) {
+		slices.ContainsFunc(r.Servers, func(s clnbd.Server) bool { return s.State == clnbd.Failed || s.Exposed != "" }) {
 		return statusMissing, err
 	}
 	return cli.StatusDone, err
@@ -50,7 +50,7 @@ func printReport(out io.Writer, r clnbd.Report) error {
 	}
 	for _, s := range r.Servers {
 		fmt.Fprintf(t, "%s\t%s\t%s\tport %d\t\t\n", s.ID, s.Resource, s.State, s.Port)
-		notes = append(notes, note(s.Why)+note(s.Warning)+note(s.Outdated))
+		notes = append(notes, note(s.Why)+note(s.Warning)+note(s.Exposed)+note(s.Outdated))
 	}
 	if err := t.Flush(); err != nil {
 		return err

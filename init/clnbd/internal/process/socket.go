@@ -1,0 +1,103 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package process
+
+import (
+	"encoding/binary"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/o2cb-go/o2cb/internal/procfs"
+)
+
+// Socket is a TCP socket of a process.
+type Socket struct {
+	Process   Process
+	Listening bool
+	Local     netip.Addr // as the socket has it: ::ffff:a.b.c.d on an IPv6 socket
+	Client    netip.Addr // a.b.c.d for IPv4 on any socket; not valid if Listening
+}
+
+// listening is TCP_LISTEN of include/net/tcp_states.h, as /proc/net/tcp prints it.
+const listening = "0A"
+
+// Sockets returns the TCP sockets of these processes.
+func Sockets(all []Process) ([]Socket, error) {
+	var found []Socket
+	tables := make(map[string]map[string]Socket) // by network namespace
+	for _, p := range all {
+		for _, thread := range p.threads() {
+			links := descriptors(thread)
+			if len(links) == 0 { // the thread is exiting
+				continue
+			}
+			namespace, _ := os.Readlink(filepath.Join(thread, "ns/net")) // a kernel can lack namespaces
+			if len(tables[namespace]) == 0 {
+				table, err := readTables(thread)
+				if err != nil {
+					return nil, fmt.Errorf("list the connections of process %d: %w", p.PID, err)
+				}
+				tables[namespace] = table
+			}
+			for _, link := range links {
+				if s, ok := tables[namespace][link]; ok {
+					s.Process = p
+					found = append(found, s)
+				}
+			}
+			break // all threads have the same descriptors
+		}
+	}
+	return found, nil
+}
+
+// descriptors returns what a thread has open, such as "socket:[123]".
+func descriptors(thread string) []string {
+	var links []string
+	entries, _ := os.ReadDir(filepath.Join(thread, "fd")) // none if it has just exited
+	for _, e := range entries {
+		if link, err := os.Readlink(filepath.Join(thread, "fd", e.Name())); err == nil {
+			links = append(links, link)
+		}
+	}
+	return links
+}
+
+// readTables returns the TCP sockets of a thread's network namespace, by the text of their links.
+// See proc_pid_net(5).
+func readTables(thread string) (map[string]Socket, error) {
+	table := make(map[string]Socket)
+	for _, name := range []string{"net/tcp", "net/tcp6"} {
+		err := procfs.Lines(filepath.Join(thread, name), func(line []byte) bool {
+			if f := strings.Fields(string(line)); len(f) > 9 {
+				s := Socket{Local: address(f[1]), Listening: f[3] == listening}
+				if !s.Listening {
+					s.Client = address(f[2]).Unmap()
+				}
+				table["socket:["+f[9]+"]"] = s
+			}
+			return true
+		})
+		if err != nil && !errors.Is(err, fs.ErrNotExist) { // a kernel without IPv6, or a thread that has exited
+			return nil, err
+		}
+	}
+	return table, nil
+}
+
+// address reads the address of "0100007F:2A39". Each 32 bits are in the machine's byte order.
+func address(text string) netip.Addr {
+	digits, _, _ := strings.Cut(text, ":")
+	words, _ := hex.DecodeString(digits) // the titles give no address
+	for i := 0; i+4 <= len(words); i += 4 {
+		binary.NativeEndian.PutUint32(words[i:], binary.BigEndian.Uint32(words[i:]))
+	}
+	a, _ := netip.AddrFromSlice(words)
+	return a
+}
