@@ -28,7 +28,7 @@ func call[Q, A any](ctx context.Context, n *node, step machine.Step[Q, A], quest
 	if err != nil {
 		return answer, err
 	}
-	out, err := n.host.Run(ctx, text, n.host.Program()+" "+stepName+" "+step.Name)
+	out, err := n.ask(ctx, step.Name, text)
 	if exit, is := errors.AsType[*exec.ExitError](err); is && exit.ExitCode() == notFound {
 		return answer, fmt.Errorf("%s: o2cb is not installed there: install the package that this machine has", n.name)
 	}
@@ -116,7 +116,7 @@ func (p plan) run(ctx context.Context, r request, nodes []*node, say func(string
 	var uuid string
 	var err error
 	if p.format {
-		uuid, err = call(ctx, first, machine.StepFormat, machine.Formatting{Disk: r.disk, Label: filepath.Base(r.mount), Cluster: r.cluster, Slots: p.slots})
+		uuid, err = call(ctx, first, machine.StepFormat, machine.Formatting{Disk: r.disk, Label: p.label, Cluster: r.cluster, Slots: p.slots})
 		if err != nil {
 			return err
 		}
@@ -160,7 +160,7 @@ func compareDisks(ctx context.Context, r request, nodes []*node) (err error) {
 	return each(nodes[1:], func(n *node) error {
 		seen, err := call(ctx, n, machine.StepRead, r.disk)
 		if err == nil && seen != text {
-			err = fmt.Errorf("%s on %s is another disk than on %s: it does not show what %s wrote. Nothing was erased. Compare the disks: lsblk -o NAME,SIZE,WWN,SERIAL", r.disk, n.name, first.name, first.name)
+			err = fmt.Errorf("%s on %s is another disk than on %s: it does not show what %s wrote. Nothing was erased. To correct this, %s", r.disk, n.name, first.name, first.name, compare)
 		}
 		return err
 	})

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -29,13 +30,14 @@ type plan struct {
 	join     []*node // that are not in the cluster yet, or not at each boot
 	format   bool
 	slots    int
+	label    string
 	mount    []*node // that do not have the volume mounted, or not at each boot
 }
 
 func newPlan(r request, nodes []*node) (plan, error) {
 	// The timeouts of a node that is online cannot change.
 	online := slices.IndexFunc(nodes, func(n *node) bool { return slices.Contains(n.facts.Online, r.cluster) })
-	p := plan{slots: r.slots, settings: nodes[max(online, 0)].facts.Settings}
+	p := plan{slots: r.slots, label: label(r, nodes), settings: nodes[max(online, 0)].facts.Settings}
 	var err error
 	if p.config, err = configuration(r, nodes); err != nil {
 		return p, err
@@ -45,7 +47,7 @@ func newPlan(r request, nodes []*node) (plan, error) {
 			p.join = append(p.join, n)
 		}
 		p.format = p.format || n.needsVolume(r)
-		if n.facts.Mount.Device == "" || n.facts.Mount.Fstab == "" {
+		if n.facts.Mount.Device == "" || n.facts.Mount.Line == nil {
 			p.mount = append(p.mount, n)
 		}
 	}
@@ -54,6 +56,19 @@ func newPlan(r request, nodes []*node) (plan, error) {
 		p.slots = max(len(nodes)+1, int(min(8, nodes[0].facts.Disk.Size/(128<<20))))
 	}
 	return p, nil
+}
+
+// label returns the label of a new volume: the name of its mount point. If fstab names another disk by that label, the
+// next boot could mount the wrong one, so the label gets a number.
+func label(r request, nodes []*node) string {
+	const most = 60 // mkfs.ocfs2 accepts 63 bytes
+	name := filepath.Base(r.mount)
+	name = strings.ToValidUTF8(name[:min(len(name), most)], "")
+	label := name
+	for i := 2; slices.ContainsFunc(nodes, func(n *node) bool { return slices.Contains(n.facts.Labels, label) }); i++ {
+		label = fmt.Sprintf("%s-%d", name, i)
+	}
+	return label
 }
 
 // configuration returns the text of cluster.conf: the one that a node already has, or a new one.
@@ -90,11 +105,17 @@ func (p plan) steps(r request, nodes []*node) []Step {
 // content says what is on the disk that would be lost.
 func content(n *node) string {
 	d := n.facts.Disk
+	also := ""
+	if others := slices.DeleteFunc(slices.Clone(d.Content), func(c string) bool { return c == "ocfs2" }); len(others) > 0 {
+		also = ", and " + strings.Join(others, ", ")
+	}
 	switch {
+	case d.Error != "":
+		return "?"
 	case d.Volume != nil && !d.Volume.Finished:
-		return "an unfinished OCFS2 volume"
+		return "an unfinished OCFS2 volume" + also
 	case d.Volume != nil:
-		return fmt.Sprintf("the OCFS2 volume %q of the cluster %s", d.Volume.Label, cli.Dash(d.Volume.Cluster))
+		return fmt.Sprintf("the OCFS2 volume %q of the cluster %s%s", d.Volume.Label, cli.Dash(d.Volume.Cluster), also)
 	case len(d.Content) > 0:
 		return "it has " + strings.Join(d.Content, ", ")
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
 	"github.com/o2cb-go/o2cb/libo2cb/usage"
-	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/setup/machine"
 )
 
 const clusterFile = build.ClusterFile
@@ -45,7 +45,8 @@ func review(r request, nodes []*node) problems {
 	checkConfigurations(r, nodes, &found)
 	for _, n := range nodes {
 		n.checkMachine(r, nodes[0], &found)
-		n.checkMountPoint(r, n.needsVolume(r), &found)
+		n.checkMountPoint(r, "choose another folder with --mount", &found)
+		n.checkFstab(r, &found)
 		n.checkDisk(r, nodes, &found)
 	}
 	return found
@@ -151,6 +152,8 @@ func (n *node) checkMachine(r request, first *node, found *problems) {
 	}
 	if f.Version != first.facts.Version {
 		found.add(n.name, fmt.Sprintf("has o2cb %s, and %s has %s", f.Version, first.name, first.facts.Version), "install the same version on all nodes")
+	} else if f.Revision < machine.Revision {
+		found.add(n.name, "has an older o2cb than this machine", "install the same version on all nodes")
 	}
 	if skew := f.Clock.Sub(first.facts.Clock).Abs(); skew > mostSkew {
 		found.add(n.name, fmt.Sprintf("its clock differs from the clock of %s by %s", first.name, skew.Round(time.Second)), "switch on a time service, such as systemd-timesyncd")
@@ -162,84 +165,5 @@ func (n *node) checkMachine(r request, first *node, found *problems) {
 	}
 	if f.PortUser != "" && len(f.Online) == 0 {
 		found.add(n.name, "TCP port 7777 is in use", "see which program has it: ss -tlnp 'sport = :7777'")
-	}
-}
-
-// checkMountPoint looks at the folder and its line in fstab. A disk that is erased loses its UUID and label.
-func (n *node) checkMountPoint(r request, erased bool, found *problems) {
-	m := n.facts.Mount
-	switch {
-	case m.Device != "" && (m.Type != "ocfs2" || !slices.Contains(n.facts.Disk.Mounted, r.mount)):
-		found.add(n.name, fmt.Sprintf("%s is mounted on %s", m.Device, r.mount), "choose another folder with --mount")
-	case m.Device == "" && m.Entries > 0:
-		found.add(n.name, fmt.Sprintf("%s has %s, which the mount would hide", r.mount, cli.Plural(m.Entries, "file")), "move them, or choose another folder with --mount")
-	case m.Fstab != "" && m.Fstab != r.disk && (erased || !n.hasVolume(m.Fstab)):
-		found.add(n.name, fmt.Sprintf("/etc/fstab mounts %s on %s", m.Fstab, r.mount), "remove that line, or choose another folder with --mount")
-	case m.Fstab != "" && m.FstabType != "ocfs2":
-		found.add(n.name, fmt.Sprintf("/etc/fstab mounts %s as %s", m.Fstab, m.FstabType), "remove that line")
-	}
-}
-
-// hasVolume reports whether the first field of a line in fstab means the volume on the disk.
-func (n *node) hasVolume(source string) bool {
-	v := n.facts.Disk.Volume
-	return v != nil && (source == "LABEL="+v.Label || strings.EqualFold(strings.ReplaceAll(strings.TrimPrefix(source, "UUID="), "-", ""), v.UUID))
-}
-
-// isOurs reports whether the disk has a volume of this cluster already.
-func (n *node) isOurs(r request) bool {
-	v := n.facts.Disk.Volume
-	return v != nil && v.Cluster == r.cluster
-}
-
-// needsVolume reports whether the disk has to be formatted.
-func (n *node) needsVolume(r request) bool { return !n.isOurs(r) || !n.facts.Disk.Volume.Finished }
-
-func (n *node) checkDisk(r request, nodes []*node, found *problems) {
-	d, first := n.facts.Disk, nodes[0].facts.Disk
-	const compare = "compare the disks: lsblk -o NAME,SIZE,WWN,SERIAL"
-	switch {
-	case d.Error != "":
-		found.add(n.name, d.Error, "see its disks: lsblk")
-		return
-	case first.Error != "":
-	case d.Size != first.Size:
-		found.add(n.name, fmt.Sprintf("%s has %s, and on %s it has %s: it is another disk", r.disk, cli.Size(d.Size), nodes[0].name, cli.Size(first.Size)), compare)
-	case d.Identity != "" && first.Identity != "" && d.Identity != first.Identity:
-		found.add(n.name, fmt.Sprintf("%s is %s, and on %s it is %s: it is another disk", r.disk, d.Identity, nodes[0].name, first.Identity), compare)
-	case n.isOurs(r) && nodes[0].isOurs(r) && d.Volume.UUID != first.Volume.UUID, n.isOurs(r) != nodes[0].isOurs(r):
-		found.add(n.name, fmt.Sprintf("%s has another volume than on %s: it is another disk", r.disk, nodes[0].name), compare)
-	}
-	if d.ReadOnly {
-		found.add(n.name, r.disk+" cannot be written to", "all nodes need to write to the disk")
-	}
-	switch ours := n.isOurs(r); {
-	case len(d.Mounted) > 0 && !(ours && slices.Contains(d.Mounted, r.mount)):
-		found.add(n.name, fmt.Sprintf("%s is mounted on %s", r.disk, strings.Join(d.Mounted, ", ")), "name another disk, or unmount this one")
-	case len(d.UsedBy) > 0:
-		found.add(n.name, fmt.Sprintf("%s is used by %s", r.disk, strings.Join(d.UsedBy, ", ")), "name another disk; lsblk "+r.disk+" shows what is on it")
-	case d.Busy && !ours:
-		found.add(n.name, "a program uses "+r.disk, "see which: fuser -v "+r.disk)
-	case d.InUse != "":
-		found.add(n.name, fmt.Sprintf("%s has %s: %s", r.disk, strings.Join(d.Content, ", "), d.InUse), "unmount it there; if no machine uses it, type: wipefs -a "+r.disk)
-	case d.Volume != nil:
-		n.checkVolume(r, nodes, found)
-	}
-}
-
-func (n *node) checkVolume(r request, nodes []*node, found *problems) {
-	v := n.facts.Disk.Volume
-	strangers := slices.DeleteFunc(slices.Clone(v.Beating), func(number int) bool {
-		return n.isOurs(r) && slices.ContainsFunc(nodes, func(m *node) bool { return m.number == number && slices.Contains(m.facts.Online, r.cluster) })
-	})
-	switch {
-	case len(strangers) > 0:
-		found.add(n.name, fmt.Sprintf("%s has the volume %q of the cluster %s, and node %d there uses it now", r.disk, v.Label, cli.Dash(v.Cluster), strangers[0]),
-			"name another disk")
-	case n.isOurs(r) && v.Finished && v.Global:
-		found.add(n.name, r.disk+" has a volume for a global heartbeat", "add it by hand: man o2cb_ctl, heartbeat")
-	case n.isOurs(r) && v.Finished && v.Slots < len(nodes):
-		found.add(n.name, fmt.Sprintf("the volume on %s has only %s", r.disk, cli.Plural(v.Slots, "slot")),
-			fmt.Sprintf("unmount it on all nodes, then type: tunefs.ocfs2 -N %d %s", max(8, len(nodes)), r.disk))
 	}
 }

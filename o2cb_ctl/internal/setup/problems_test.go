@@ -17,12 +17,22 @@ func bare() []*node {
 	known := map[string][]netip.Addr{"alpha": {alpha}, "beta": {beta}}
 	disk := machine.Disk{Size: 10e9}
 	return []*node{
-		{name: "alpha", number: 1, facts: machine.Facts{Hostname: "alpha", Addresses: []netip.Addr{alpha}, Names: known, Disk: disk}},
-		{name: "beta", number: 2, facts: machine.Facts{Hostname: "beta.example.com", Addresses: []netip.Addr{netip.MustParseAddr("198.51.100.2"), beta}, Names: known, Disk: disk}},
+		{name: "alpha", number: 1, facts: machine.Facts{Revision: machine.Revision, Hostname: "alpha", Addresses: []netip.Addr{alpha}, Names: known, Disk: disk}},
+		{name: "beta", number: 2, facts: machine.Facts{Revision: machine.Revision, Hostname: "beta.example.com", Addresses: []netip.Addr{netip.MustParseAddr("198.51.100.2"), beta}, Names: known, Disk: disk}},
 	}
 }
 
 var asked = request{cluster: "web", disk: "/dev/sdb1", mount: "/srv/data"}
+
+// list gives a node a line in fstab that names the disk.
+func list(n *node, text string) {
+	fields := strings.Fields(text)
+	line := machine.Line{Source: fields[0], Target: fields[1], Type: fields[2], Options: fields[3]}
+	n.facts.Disk.Listed = append(n.facts.Disk.Listed, line)
+	if line.Target == asked.mount {
+		n.facts.Mount.Line = &line
+	}
+}
 
 // text returns the problems, a line each.
 func text(found problems) string {
@@ -80,13 +90,22 @@ func TestProblems(t *testing.T) {
 		"a wrong address":      {func(n []*node) { n[1].address = netip.MustParseAddr("192.0.2.9") }, "beta: has no address 192.0.2.9"},
 		"files in the way":     {func(n []*node) { n[1].facts.Mount.Entries = 2 }, "beta: /srv/data has 2 files, which the mount would hide"},
 		"another mount":        {func(n []*node) { n[1].facts.Mount = machine.MountPoint{Device: "/dev/sdc1", Type: "ext4"} }, "beta: /dev/sdc1 is mounted on /srv/data"},
-		"another fstab":        {func(n []*node) { n[1].facts.Mount.Fstab = "UUID=1" }, "beta: /etc/fstab mounts UUID=1 on /srv/data"},
+		"another fstab":        {func(n []*node) { n[1].facts.Mount.Line = &machine.Line{Source: "UUID=1"} }, "beta: /etc/fstab mounts UUID=1 on /srv/data"},
 		"another volume there": {func(n []*node) { n[1].facts.Mount = machine.MountPoint{Device: "/dev/sdc1", Type: "ocfs2"} }, "beta: /dev/sdc1 is mounted on /srv/data"},
-		"the old type":         {func(n []*node) { n[1].facts.Mount = machine.MountPoint{Fstab: "/dev/sdb1", FstabType: "ext4"} }, "beta: /etc/fstab mounts /dev/sdb1 as ext4"},
+		"the old type":         {func(n []*node) { list(n[1], "/dev/sdb1 /srv/data ext4 defaults") }, "beta: /etc/fstab mounts /dev/sdb1 as ext4"},
 		"the old UUID": {func(n []*node) {
 			ours(func(v *machine.Volume) { v.Cluster = "shop" })(n)
-			n[1].facts.Mount = machine.MountPoint{Fstab: "UUID=77d9", FstabType: "ocfs2"}
+			list(n[1], "UUID=77d9 /srv/data ocfs2 _netdev")
 		}, "beta: /etc/fstab mounts UUID=77d9 on /srv/data"},
+		"an older program":   {func(n []*node) { n[1].facts.Revision = 0 }, "beta: has an older o2cb"},
+		"listed elsewhere":   {func(n []*node) { list(n[1], "UUID=1 /old ext4 defaults") }, "beta: /etc/fstab mounts UUID=1 on /old, and that is /dev/sdb1"},
+		"listed as swap":     {func(n []*node) { list(n[1], "/dev/sdb1 none swap sw") }, "the next boot would fail; remove that line"},
+		"listed inside":      {func(n []*node) { n[1].facts.Disk.Hidden = []machine.Line{{Source: "/dev/vg/old"}} }, "may be inside /dev/sdb1"},
+		"noauto":             {func(n []*node) { list(n[1], "/dev/sdb1 /srv/data ocfs2 noauto") }, "beta: /etc/fstab has noauto for /srv/data"},
+		"a dangling link":    {func(n []*node) { n[1].facts.Mount.Error = "/srv is a symbolic link" }, "beta: /srv is a symbolic link"},
+		"one path":           {func(n []*node) { n[1].facts.Disk.Multipath = "/dev/mapper/a" }, "multipath device /dev/mapper/a; name that device"},
+		"half of a mirror":   {func(n []*node) { ours(func(*machine.Volume) {})(n); n[1].facts.Disk.Member = "linux_raid_member" }, "beta: /dev/sdb1 is part of a RAID"},
+		"an occupied slot":   {ours(func(v *machine.Volume) { v.Cluster, v.Occupied = "shop", true }), "another machine has it mounted"},
 		"no disk":            {func(n []*node) { n[1].facts.Disk = machine.Disk{Error: "/dev/sdb1 does not exist"} }, "beta: /dev/sdb1 does not exist"},
 		"another size":       {func(n []*node) { n[1].facts.Disk.Size = 20e9 }, "beta: /dev/sdb1 has 20 GB, and on alpha it has 10 GB: it is another disk"},
 		"another identity":   {func(n []*node) { n[0].facts.Disk.Identity, n[1].facts.Disk.Identity = "naa.1", "naa.2" }, "it is another disk"},
@@ -137,10 +156,34 @@ func TestOwnFstab(t *testing.T) {
 		nodes := bare()
 		for _, n := range nodes {
 			n.facts.Disk.Volume = &machine.Volume{UUID: "77D9", Label: "data", Cluster: "web", Slots: 8, Finished: true}
-			n.facts.Mount = machine.MountPoint{Fstab: source, FstabType: "ocfs2"}
+			list(n, source+" /srv/data ocfs2 _netdev")
 		}
 		if found := review(asked, nodes); len(found) > 0 {
 			t.Errorf("%s: %s", source, text(found))
+		}
+	}
+}
+
+// TestMountedThroughLink: a second call accepts the volume that the first has mounted.
+func TestMountedThroughLink(t *testing.T) {
+	nodes := bare()
+	for _, n := range nodes {
+		n.facts.Disk.Volume = &machine.Volume{UUID: "77D9", Cluster: "web", Slots: 8, Finished: true, Occupied: true}
+		n.facts.Disk.Mounted = []string{"/mnt/data"}
+		n.facts.Mount = machine.MountPoint{Real: "/mnt/data", Device: "/dev/sdb1", Type: "ocfs2", Entries: 3}
+		list(n, "/dev/sdb1 /srv/data ocfs2 noauto,x-systemd.wanted-by=dev-sdb1.device")
+	}
+	if found := review(asked, nodes); len(found) > 0 {
+		t.Error(text(found))
+	}
+}
+
+func TestLabel(t *testing.T) {
+	nodes := bare()
+	nodes[1].facts.Labels = []string{"data", "data-2"}
+	for mount, want := range map[string]string{"/srv/www": "www", "/srv/data": "data-3", "/x" + strings.Repeat("é", 40): "x" + strings.Repeat("é", 29)} {
+		if got := label(request{mount: mount}, nodes); got != want {
+			t.Errorf("%s gets the label %q, want %q", mount, got, want)
 		}
 	}
 }
@@ -172,6 +215,7 @@ func TestRequest(t *testing.T) {
 	for _, change := range []func(*request){
 		func(r *request) { r.disk = "" }, func(r *request) { r.disk = "sdb1" }, func(r *request) { r.mount = "/" },
 		func(r *request) { r.erase = "/dev/sdc1" }, func(r *request) { r.slots = 300 },
+		func(r *request) { r.mount = "/srv/a\nb" }, func(r *request) { r.mount = "/srv/data\r" }, func(r *request) { r.mount = "/srv/\xff" },
 	} {
 		r := asked
 		change(&r)

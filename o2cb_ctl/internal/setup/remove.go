@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -16,11 +17,7 @@ import (
 )
 
 // removeMember takes a machine out of the cluster of this one.
-func (s *session) removeMember(ctx context.Context, name string) error {
-	m, err := s.members(ctx)
-	if err != nil {
-		return err
-	}
+func (s *session) removeMember(ctx context.Context, m *members, name string) error {
 	inFile := find(m.all, name) >= 0
 	if left := m.running.Node(name); !inFile && left != nil {
 		// An earlier call has changed the file, and then failed.
@@ -35,15 +32,10 @@ func (s *session) removeMember(ctx context.Context, name string) error {
 	}
 	gone := m.all[i]
 	rest := slices.Delete(slices.Clone(m.all), i, i+1)
-	shell, err := remote.Open(s.env.Std, s.ssh)
-	if err != nil {
+	if err := s.refuse(s.login(ctx, rest)); err != nil {
 		return err
 	}
-	defer shell.Close()
-	if err := s.refuse(s.login(ctx, shell, rest)); err != nil {
-		return err
-	}
-	unreachable, err := s.login(ctx, shell, []*node{gone})
+	unreachable, err := s.login(ctx, []*node{gone})
 	if err != nil {
 		return err
 	}
@@ -56,13 +48,16 @@ func (s *session) removeMember(ctx context.Context, name string) error {
 	first := Step{[]string{gone.name}, "unmount the volumes, and leave the cluster"}
 	if len(unreachable) > 0 {
 		first.Does = "cannot be reached: wait until the cluster has declared it dead"
+		s.leave(gone, "It still has its cluster.conf, its lines in /etc/fstab and O2CB_ENABLED=true. If it boots with the shared disk, "+
+			"it mounts the volumes without the cluster and destroys files. Disconnect the disk from it, start it, and type there:",
+			"o2cb_ctl configure --no-start --enabled=false", disableInFstab(m), "mv "+clusterFile+" "+clusterFile+".removed")
 	}
 	steps := []Step{first, {namesOf(rest), "remove " + gone.name + " from the running cluster " + s.r.cluster}}
 	return s.change(ctx, steps, false, gone.name+" is no longer in the cluster "+s.r.cluster, func() error {
 		if len(unreachable) > 0 {
 			err = s.waitForSilence(ctx, m, gone)
 		} else {
-			err = do(ctx, []*node{gone}, machine.StepLeave, machine.Leaving{Cluster: s.r.cluster, Mounts: m.mounts})
+			err = s.stop(ctx, m, gone)
 		}
 		if err != nil {
 			return err
@@ -76,18 +71,45 @@ func (s *session) removeMember(ctx context.Context, name string) error {
 	})
 }
 
-// waitForSilence returns when a node writes no heartbeat any more.
-func (s *session) waitForSilence(ctx context.Context, m *members, gone *node) error {
+// stop has a machine leave the cluster.
+func (s *session) stop(ctx context.Context, m *members, gone *node) error {
+	left, err := call(ctx, gone, machine.StepLeave, machine.Leaving{Cluster: s.r.cluster, Mounts: m.mounts})
+	if err == nil && left.Revision < machine.Revision {
+		s.leave(gone, "Its older o2cb has removed only the mounted volumes from /etc/fstab. Before its next boot, disable the other volumes and the bind mounts:",
+			disableInFstab(m))
+	}
+	return err
+}
+
+// disableInFstab returns a command that turns the lines of all volumes, and of bind mounts from them, into comments.
+func disableInFstab(m *members) string {
+	patterns := []string{`\socfs2\s`}
 	for _, mount := range m.mounts {
+		folder := strings.NewReplacer(" ", `\\040`, "%", `\%`).Replace(regexp.QuoteMeta(mount.Target))
+		if pattern := `^\s*` + folder + `(/|\s)`; mount.Namespace == 0 && !slices.Contains(patterns, pattern) {
+			patterns = append(patterns, pattern)
+		}
+	}
+	return "sed -i -E " + remote.Quote(`\%`+strings.Join(patterns, "|")+`% s/^/#/`) + " /etc/fstab"
+}
+
+// waitForSilence returns when a node has stopped writing heartbeats.
+func (s *session) waitForSilence(ctx context.Context, m *members, gone *node) error {
+	var disks []string
+	for _, mount := range m.mounts {
+		disks = append(disks, mount.Source)
+	}
+	slices.Sort(disks)
+	for _, disk := range slices.Compact(disks) {
 		for {
-			beats, err := machine.See(ctx, machine.Sight{Disk: mount.Source, Number: gone.number})
+			beats, err := call(ctx, m.own, machine.StepSee, machine.Sight{Disk: disk, Number: gone.number})
 			if err != nil {
 				return err
 			}
 			if !beats {
 				break
 			}
-			s.say("%s still writes heartbeats to %s: it runs, but ssh does not reach it\n", gone.name, mount.Source)
+			s.say("%s still writes heartbeats to %s: it runs, but ssh does not reach it\n", gone.name, disk)
 			if err := patience.Sleep(ctx, 10*time.Second); err != nil {
 				return err
 			}

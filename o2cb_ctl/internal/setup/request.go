@@ -3,16 +3,18 @@
 package setup
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net/netip"
 	"path/filepath"
 	"slices"
 	"strings"
+	"unicode"
+	"unicode/utf8"
 
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
-	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/remote"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/setup/machine"
 )
 
@@ -22,6 +24,7 @@ type request struct {
 	disk    string
 	mount   string
 	erase   string // the disk that may be erased without a question
+	bind    bool   // mount is to show a folder of the volume
 	slots   int    // 0: chosen by the size of the disk
 }
 
@@ -30,7 +33,7 @@ type node struct {
 	name    string
 	address netip.Addr // as the command line has it, or as the others know it
 	number  int
-	host    *remote.Host
+	ask     func(ctx context.Context, step string, question []byte) (reply []byte, err error) // after the login
 	facts   machine.Facts
 }
 
@@ -95,6 +98,8 @@ func (r *request) check() error {
 		return cli.BadUsage(fmt.Errorf("--disk %s: write the whole path, such as /dev/sdb1", r.disk))
 	case !filepath.IsAbs(r.mount) || filepath.Clean(r.mount) == "/":
 		return cli.BadUsage(fmt.Errorf("--mount %s: write the whole path of a folder, such as /srv/data", r.mount))
+	case strings.ContainsFunc(r.mount, unicode.IsControl) || !utf8.ValidString(r.mount):
+		return cli.BadUsage(fmt.Errorf("--mount %q has a line break, another control character or invalid UTF-8: type the path again", r.mount))
 	case r.erase != "" && r.erase != r.disk:
 		return cli.BadUsage(fmt.Errorf("--erase %s: the disk is %s", r.erase, r.disk))
 	case r.slots < 0 || r.slots > 255:

@@ -6,18 +6,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"strings"
-	"text/tabwriter"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/front"
-	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/remote"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/setup/machine"
 )
 
@@ -41,14 +37,6 @@ func newStep(env *front.Env) *cobra.Command {
 	}
 }
 
-// Report is what init --json prints.
-type Report struct {
-	Cluster  string    `json:"cluster"`
-	Problems []Problem `json:"problems"` // what is in the way; if there is any, nothing was changed
-	Steps    []Step    `json:"steps"`    // what was missing
-	Done     bool      `json:"done"`     // the steps were taken
-}
-
 // session is one call of the verb.
 type session struct {
 	env   *front.Env
@@ -57,6 +45,9 @@ type session struct {
 	ssh   string
 	json  bool
 	local bool
+
+	connect   func(context.Context, *node) error // sets the node's ask
+	remaining []Task
 }
 
 func newInit(env *front.Env) *cobra.Command {
@@ -132,12 +123,12 @@ func (s *session) run(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	shell, err := remote.Open(s.env.Std, s.ssh)
-	if err != nil {
-		return err
-	}
-	defer shell.Close()
-	if err := s.refuse(s.look(ctx, shell, nodes)); err != nil {
+	return s.withShell(func() error { return s.initialize(ctx, nodes) })
+}
+
+// initialize looks at the nodes, and does what is missing.
+func (s *session) initialize(ctx context.Context, nodes []*node) error {
+	if err := s.refuse(s.look(ctx, nodes)); err != nil {
 		return err
 	}
 	p, err := newPlan(s.r, nodes)
@@ -148,34 +139,9 @@ func (s *session) run(ctx context.Context, args []string) error {
 	return s.change(ctx, p.steps(s.r, nodes), p.format, done, func() error { return p.run(ctx, s.r, nodes, s.say) })
 }
 
-// login opens the connections, one after the other: ssh and sudo may ask for something. Then it waits for
-// the steps of an interrupted command.
-func (s *session) login(ctx context.Context, shell *remote.Shell, nodes []*node) (found problems, err error) {
-	own, err := os.Hostname()
-	if err != nil {
-		return nil, err
-	}
-	for _, n := range nodes {
-		if _, other := (&cluster.Cluster{Nodes: []cluster.Node{{Name: n.name}}}).LocalNode(own); other == nil {
-			n.host, err = shell.Here(ctx, n.name)
-		} else {
-			n.host, err = shell.Login(ctx, n.name, n.address)
-		}
-		if refused, is := errors.AsType[*remote.LoginError](err); is {
-			found.add(n.name, refused.What, refused.Fix)
-		} else if err != nil {
-			return nil, err
-		}
-	}
-	if len(found) > 0 {
-		return found, nil
-	}
-	return nil, do(ctx, nodes, machine.StepSettle, struct{}{})
-}
-
 // look returns what is in the way on the nodes.
-func (s *session) look(ctx context.Context, shell *remote.Shell, nodes []*node) (problems, error) {
-	found, err := s.login(ctx, shell, nodes)
+func (s *session) look(ctx context.Context, nodes []*node) (problems, error) {
+	found, err := s.login(ctx, nodes)
 	if err != nil || len(found) > 0 {
 		return found, err
 	}
@@ -197,67 +163,4 @@ func (s *session) look(ctx context.Context, shell *remote.Shell, nodes []*node) 
 		err = meet(ctx, nodes, &found)
 	}
 	return found, err
-}
-
-// refuse prints what is in the way, if there is anything.
-func (s *session) refuse(found problems, err error) error {
-	if err != nil || len(found) == 0 {
-		return err
-	}
-	if s.json {
-		if err := cli.PrintJSON(s.env.Std.Out, Report{Cluster: s.r.cluster, Problems: found, Steps: []Step{}}); err != nil {
-			return err
-		}
-		return cli.ExitStatus(1)
-	}
-	fmt.Fprintf(s.env.Std.Err, "Nothing was changed: %s in the way.\n", cli.Plural(len(found), "problem")+map[bool]string{true: " is", false: " are"}[len(found) == 1])
-	for _, p := range found {
-		cli.Printf(s.env.Std.Err, "  %s: %s\n      %s\n", strings.Join(p.Nodes, ", "), p.What, p.Fix)
-	}
-	return cli.ExitStatus(1)
-}
-
-// again says how to complete what was begun.
-func again(err error) error {
-	return fmt.Errorf("%w; to complete the work, correct this and type the same command again", err)
-}
-
-// show prints the plan.
-func (s *session) show(steps []Step) {
-	if len(steps) > 0 {
-		s.say("Plan:\n")
-	}
-	for _, step := range steps {
-		s.say("  %s: %s\n", strings.Join(step.Nodes, ", "), step.Does)
-	}
-}
-
-// say prints what is not for programs.
-func (s *session) say(format string, args ...any) {
-	if !s.json {
-		cli.Printf(s.env.Std.Out, format, args...)
-	}
-}
-
-// report prints the end: a document, or a line.
-func (s *session) report(r Report, line string) error {
-	if s.json {
-		return cli.PrintJSON(s.env.Std.Out, r)
-	}
-	_, err := cli.PrintLine(s.env.Std.Out, line)
-	return err
-}
-
-// printNodes prints what the nodes have reported.
-func printNodes(out io.Writer, nodes []*node) error {
-	w := tabwriter.NewWriter(out, 0, 8, 2, ' ', 0)
-	fmt.Fprintln(w, "NODE\tADDRESS\tKERNEL\tDISK\tON THE DISK")
-	for _, n := range nodes {
-		address := "?"
-		if n.address.IsValid() {
-			address = n.address.String()
-		}
-		cli.Printf(w, "%s\t%s\t%s\t%s\t%s\n", n.name, address, n.facts.Kernel, cli.Size(n.facts.Disk.Size), content(n))
-	}
-	return w.Flush()
 }

@@ -33,7 +33,7 @@ func init() {
 		if len(args) != 1 || !steps[args[0]].changes {
 			return fmt.Errorf("there is no step %q", args)
 		}
-		return steps[args[0]].reply(context.Background(), os.Stdin, os.Stdout)
+		return steps[args[0]].reply(context.Background(), Local(), os.Stdin, os.Stdout)
 	})
 }
 
@@ -57,7 +57,7 @@ func changeApart(ctx context.Context, name string, question []byte) ([]byte, err
 }
 
 // Settle waits until a change that an interrupted command has begun on this machine is complete.
-func Settle(ctx context.Context, _ struct{}) error {
+func (*Machine) Settle(ctx context.Context, _ struct{}) error {
 	if _, err := os.Stat(changeLock); errors.Is(err, os.ErrNotExist) {
 		return nil
 	}

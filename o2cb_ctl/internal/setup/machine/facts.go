@@ -4,19 +4,12 @@ package machine
 
 import (
 	"context"
-	"errors"
-	"io/fs"
 	"net"
 	"net/netip"
 	"os"
 	"os/exec"
-	"path/filepath"
-	"slices"
-	"strings"
 	"sync"
 	"time"
-
-	"github.com/moby/sys/mountinfo"
 
 	"github.com/o2cb-go/o2cb/init/clinit/build"
 	"github.com/o2cb-go/o2cb/internal/smallfile"
@@ -29,12 +22,13 @@ import (
 type Question struct {
 	Nodes []string // the names of all nodes
 	Disk  string   // "": none
-	Mount string   // the mount point
+	Mount string   // the mount point; "": none
 }
 
 // Facts is what one machine reports.
 type Facts struct {
 	Version   string // of this program
+	Revision  int    // of its steps
 	Hostname  string
 	Kernel    string
 	Clock     time.Time
@@ -47,36 +41,28 @@ type Facts struct {
 	Cluster   string                  // the text of cluster.conf
 	Settings  string                  // that all nodes must have alike
 	Boots     string                  // the cluster that starts at each boot
+	Labels    []string                // by which fstab names disks
 	Disk      Disk
 	Mount     MountPoint
-}
-
-// MountPoint is the folder where the volume is to be mounted.
-type MountPoint struct {
-	Device    string // that is mounted there; "": none
-	Type      string // of that file system
-	Entries   int    // that a mount would hide
-	Fstab     string // the first field of its line in fstab
-	FstabType string // the file system that this line names
 }
 
 // Port is where the nodes of a cluster reach each other.
 const Port = "7777"
 
 // Look returns what this machine has.
-func Look(ctx context.Context, q Question) (Facts, error) {
-	f := Facts{Version: cli.Version(), Clock: time.Now(), Names: map[string][]netip.Addr{}}
+func (m *Machine) Look(ctx context.Context, q Question) (Facts, error) {
+	f := Facts{Version: cli.Version(), Revision: Revision, Clock: time.Now(), Names: map[string][]netip.Addr{}}
 	var err error
 	if f.Hostname, err = os.Hostname(); err != nil {
 		return f, err
 	}
-	if f.Kernel, err = smallfile.Read("/proc/sys/kernel/osrelease"); err != nil {
+	if f.Kernel, err = smallfile.Read(m.path("/proc/sys/kernel/osrelease")); err != nil {
 		return f, err
 	}
-	if exec.CommandContext(ctx, "modinfo", "ocfs2", "ocfs2_dlmfs", "ocfs2_stack_o2cb").Run() != nil {
-		f.NoOCFS2 = stack.KernelPackage("/")
+	if m.run(ctx, "modinfo", "ocfs2", "ocfs2_dlmfs", "ocfs2_stack_o2cb") != nil {
+		f.NoOCFS2 = stack.KernelPackage(m.root)
 	}
-	for _, program := range []string{"mkfs.ocfs2", "mount.ocfs2", "blkid"} {
+	for _, program := range []string{"mkfs.ocfs2", "mount.ocfs2", "debugfs.ocfs2", "wipefs", "findfs"} {
 		if _, err := exec.LookPath(program); err != nil {
 			f.Missing = append(f.Missing, program)
 		}
@@ -88,23 +74,34 @@ func Look(ctx context.Context, q Question) (Facts, error) {
 	} else {
 		_ = listener.Close()
 	}
-	clusters, _ := os.ReadDir("/sys/kernel/config/cluster")
+	clusters, _ := os.ReadDir(m.path("/sys/kernel/config/cluster"))
 	for _, c := range clusters {
 		f.Online = append(f.Online, c.Name())
 	}
-	config, err := build.Read("/")
+	config, err := build.Read(m.root)
 	if err != nil {
 		return f, err
 	}
 	f.Cluster, f.Settings = config.Cluster, config.Settings
-	if s, _, _, err := settings.LoadMachine("/"); err == nil && s.Enabled {
+	if s, _, _, err := settings.LoadMachine(m.root); err == nil && s.Enabled {
 		f.Boots = s.BootCluster
 	}
-	if q.Disk == "" {
+	if q.Disk != "" {
+		f.Disk = m.lookAtDisk(ctx, q.Disk)
+	}
+	if q.Mount == "" {
 		return f, nil
 	}
-	f.Disk = lookAtDisk(ctx, q.Disk)
-	f.Mount, err = lookAtMountPoint(q.Mount)
+	lines, err := m.fstab()
+	if err != nil {
+		return f, err
+	}
+	for _, l := range lines {
+		if name, value := l.tag(); name == "LABEL" {
+			f.Labels = append(f.Labels, value)
+		}
+	}
+	f.Mount, err = m.lookAtMountPoint(q.Mount)
 	return f, err
 }
 
@@ -137,56 +134,4 @@ func addresses() (found []netip.Addr) {
 		}
 	}
 	return found
-}
-
-func lookAtMountPoint(path string) (MountPoint, error) {
-	var m MountPoint
-	entries, err := os.ReadDir(path)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return m, err
-	}
-	m.Entries = len(entries)
-	mounts, err := mountinfo.GetMounts(mountinfo.SingleEntryFilter(path))
-	if err != nil {
-		return m, err
-	}
-	for _, mount := range mounts {
-		m.Device, m.Type = mount.Source, mount.FSType
-	}
-	lines, err := fstab()
-	i := slices.IndexFunc(lines, func(line []string) bool { return line[1] == path })
-	if i >= 0 {
-		m.Fstab, m.FstabType = lines[i][0], lines[i][2]
-	}
-	return m, err
-}
-
-// Blanks in a mount point are written as numbers: fstab(5).
-var (
-	escape   = strings.NewReplacer(" ", `\040`, "\t", `\011`, `\`, `\134`)
-	unescape = strings.NewReplacer(`\040`, " ", `\011`, "\t", `\134`, `\`)
-)
-
-// fstab returns the fields of its lines.
-func fstab() (lines [][]string, err error) {
-	text, err := os.ReadFile("/etc/fstab")
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
-	for line := range strings.Lines(string(text)) {
-		if fields := fieldsOf(line); fields != nil {
-			lines = append(lines, fields)
-		}
-	}
-	return lines, err
-}
-
-// fieldsOf returns the fields of a line in fstab: the device, the mount point, the type and more.
-func fieldsOf(line string) []string {
-	fields := strings.Fields(line)
-	if len(fields) < 3 || strings.HasPrefix(fields[0], "#") {
-		return nil
-	}
-	fields[1] = filepath.Clean(unescape.Replace(fields[1]))
-	return fields
 }

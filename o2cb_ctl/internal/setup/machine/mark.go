@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"os"
 
 	"golang.org/x/sys/unix"
 )
@@ -17,30 +18,30 @@ const markOffset = 1 << 20
 const markSize = 4096
 
 // Mark writes a text to the disk and returns what was there before.
-func Mark(_ context.Context, m Marked) (before []byte, err error) {
-	err = withBlock(m.Disk, unix.O_RDWR|unix.O_EXCL|unix.O_SYNC, func(fd int, block []byte) error {
+func (m *Machine) Mark(_ context.Context, mark Marked) (before []byte, err error) {
+	err = withBlock(m.path(mark.Disk), unix.O_RDWR|unix.O_EXCL|unix.O_SYNC, func(fd int, block []byte) error {
 		before = bytes.Clone(block)
 		clear(block)
-		copy(block, m.Text)
+		copy(block, mark.Text)
 		return write(fd, block)
 	})
 	return before, err
 }
 
 // Restore writes back what was there before Mark.
-func Restore(_ context.Context, m Marked) error {
-	if len(m.Before) != markSize {
-		return fmt.Errorf("%d bytes to write back, not %d", len(m.Before), markSize)
+func (m *Machine) Restore(_ context.Context, mark Marked) error {
+	if len(mark.Before) != markSize {
+		return fmt.Errorf("%d bytes to write back, not %d", len(mark.Before), markSize)
 	}
-	return withBlock(m.Disk, unix.O_RDWR|unix.O_EXCL|unix.O_SYNC, func(fd int, block []byte) error {
-		copy(block, m.Before)
+	return withBlock(m.path(mark.Disk), unix.O_RDWR|unix.O_EXCL|unix.O_SYNC, func(fd int, block []byte) error {
+		copy(block, mark.Before)
 		return write(fd, block)
 	})
 }
 
 // ReadMark returns the text that Mark has written, on this machine or another one.
-func ReadMark(_ context.Context, disk string) (text string, err error) {
-	err = withBlock(disk, unix.O_RDONLY, func(_ int, block []byte) error {
+func (m *Machine) ReadMark(_ context.Context, disk string) (text string, err error) {
+	err = withBlock(m.path(disk), unix.O_RDONLY, func(_ int, block []byte) error {
 		found, _, _ := bytes.Cut(block, []byte{0})
 		text = string(found)
 		return nil
@@ -58,7 +59,10 @@ func write(fd int, block []byte) error {
 
 // withBlock reads the block of the mark past the page cache.
 func withBlock(disk string, flags int, do func(fd int, block []byte) error) error {
-	fd, err := unix.Open(disk, flags|unix.O_DIRECT|unix.O_CLOEXEC, 0)
+	if info, err := os.Stat(disk); err != nil || !info.Mode().IsRegular() { // not every file system allows it for a file
+		flags |= unix.O_DIRECT
+	}
+	fd, err := unix.Open(disk, flags|unix.O_CLOEXEC, 0)
 	if err != nil {
 		return fmt.Errorf("%s: %w", disk, err)
 	}

@@ -25,7 +25,7 @@ const meetingTime = 10 * time.Second
 
 // Meet listens on the cluster's port and connects to the others. It returns why a node was not
 // reached, by name. It ends when all have reached each other, or after meetingTime.
-func Meet(ctx context.Context, m Meeting) (map[string]string, error) {
+func (*Machine) Meet(ctx context.Context, m Meeting) (map[string]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, meetingTime)
 	defer cancel()
 	var config net.ListenConfig

@@ -7,50 +7,46 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/o2cb-go/o2cb/init/clinit/build"
 	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/internal/reexec"
-	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/plan"
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
 	"github.com/o2cb-go/o2cb/libo2cb/stack"
-	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 
 // Find returns the disk with a volume.
-func Find(ctx context.Context, uuid string) (string, error) {
-	v, err := volume.Find(ctx, "/", uuid)
+func (m *Machine) Find(ctx context.Context, uuid string) (string, error) {
+	v, err := volume.Find(ctx, m.root, uuid)
 	if errors.Is(err, volume.ErrNotFound) {
 		return "", fmt.Errorf("no disk there has the volume %s: connect the shared disk first", uuid)
 	}
 	if err != nil {
 		return "", err
 	}
-	return v.Device, nil
+	return m.inside(v.Device), nil
 }
 
 // Apply gives a machine that is in the cluster another configuration, while the cluster runs.
-func Apply(ctx context.Context, m Membership) error {
-	if err := configure(ctx, m); err != nil {
+func (m *Machine) Apply(ctx context.Context, c Membership) error {
+	if err := m.configure(ctx, c); err != nil {
 		return err
 	}
-	if err := waitForDead(ctx, m.Cluster); err != nil {
+	if err := m.waitForDead(ctx, c.Cluster); err != nil {
 		return err
 	}
-	return finish(reexec.Command("o2cb_ctl apply", "--yes", m.Cluster))
+	_, err := m.execute(reexec.Command("o2cb_ctl apply", "--yes", c.Cluster))
+	return err
 }
 
 // waitForDead waits until the kernel has given up the nodes that the configuration removes. It stays connected to a
 // node that has lost its power for the dead time. A node that is connected for longer is alive, and apply says so.
-func waitForDead(ctx context.Context, name string) error {
-	manager := libo2cb.New(libo2cb.Options{})
+func (m *Machine) waitForDead(ctx context.Context, name string) error {
+	manager := m.manager()
 	began := time.Now()
 	for {
 		preview, err := manager.Plan(ctx, name)
@@ -68,62 +64,61 @@ func waitForDead(ctx context.Context, name string) error {
 	}
 }
 
-func configure(ctx context.Context, m Membership) error {
-	config, err := build.Read("/")
+func (m *Machine) configure(ctx context.Context, c Membership) error {
+	config, err := build.Read(m.root)
 	if err != nil {
 		return err
 	}
-	config.Cluster, config.Settings = m.Config, cmp.Or(m.Settings, config.Settings)
-	_, err = config.Write(ctx, "/")
+	config.Cluster, config.Settings = c.Config, cmp.Or(c.Settings, config.Settings)
+	_, err = config.Write(ctx, m.root)
 	return err
 }
 
-// Leaving is a cluster that a machine is to leave, with the volumes that it mounts at boot.
+// Leaving is a cluster that a machine is to leave, with the volumes that the caller has mounted.
 type Leaving struct {
 	Cluster string
 	Mounts  []stack.Mount
 }
 
+// Left is the answer of Leave.
+type Left struct{ Revision int }
+
 // Leave moves the groups of clinit to other nodes, unmounts the volumes and stops the cluster, now and
 // at each boot.
-func Leave(ctx context.Context, l Leaving) error {
-	if err := finish(reexec.Command("clhalt")); err != nil {
-		return err
+func (m *Machine) Leave(ctx context.Context, l Leaving) (Left, error) {
+	left := Left{Revision}
+	// The symbolic links on a volume can be resolved only while it is mounted.
+	lines, err := m.linesOfCluster(ctx, l)
+	if err != nil {
+		return left, err
 	}
-	if isOnline(l.Cluster) {
-		return errors.New("programs still use the cluster; to see which: o2cb_ctl status")
+	if _, err := m.execute(reexec.Command("clhalt")); err != nil {
+		return left, err
 	}
-	if err := removeFromFstab(ctx, l.Mounts); err != nil {
-		return err
+	if m.isOnline(l.Cluster) {
+		return left, errors.New("programs still use the cluster; to see which: o2cb_ctl status")
 	}
-	path, err := settings.Path("/")
+	if err := m.removeFromFstab(ctx, lines); err != nil {
+		return left, err
+	}
+	path, err := settings.Path(m.root)
 	if err == nil {
 		_, err = settings.EnableBoot(ctx, path, false)
 	}
-	return err
+	return left, err
 }
 
-// isOnline reports whether the kernel has a cluster.
-func isOnline(name string) bool {
-	_, err := os.Stat(filepath.Join("/sys/kernel/config/cluster", name))
-	return err == nil
-}
-
-func removeFromFstab(ctx context.Context, mounts []stack.Mount) error {
-	return editFstab(ctx, func(text string) string {
-		var kept strings.Builder
-		for line := range strings.Lines(text) {
-			fields := fieldsOf(line)
-			if fields == nil || !slices.ContainsFunc(mounts, func(m stack.Mount) bool { return m.Target == fields[1] && fields[2] == "ocfs2" }) {
-				kept.WriteString(line)
-			}
+// linesOfCluster returns the lines of fstab that would fail at a boot without the cluster.
+func (m *Machine) linesOfCluster(ctx context.Context, l Leaving) ([]Line, error) {
+	lines, err := m.fstab()
+	volumes := slices.DeleteFunc(slices.Clone(lines), func(line Line) bool {
+		if line.Type != "ocfs2" || line.IsBind() {
+			return true
 		}
-		return kept.String()
+		if v, err := volume.Open(m.path(m.device(ctx, line))); err == nil {
+			return !belongs(v, l.Cluster)
+		}
+		return !slices.ContainsFunc(l.Mounts, func(mount stack.Mount) bool { return m.real(mount.Target) == m.real(line.Target) })
 	})
-}
-
-// editFstab replaces the file as a whole.
-func editFstab(ctx context.Context, edit func(string) string) error {
-	_, err := textfile.Edit(ctx, "/etc/fstab", mostFstab, func(was textfile.Snapshot) (string, error) { return edit(was.Text), nil })
-	return err
+	return append(volumes, m.binds(lines, volumes)...), err
 }

@@ -9,32 +9,41 @@ import (
 	"io"
 )
 
-// Step is a function of this package that another machine can call by its name.
+// Step is a method of Machine that another machine can call by its name.
 type Step[Question, Answer any] struct{ Name string }
+
+// Revision grows when the steps learn something that callers rely on. The members of a running cluster may have an older
+// one, and ignore the fields that they do not know. A program that reports no revision has 0.
+const Revision = 1
 
 // The steps.
 var (
-	StepSettle  = order("settle", Settle)
-	StepLook    = answer("look", Look)
-	StepMeet    = change(answer("meet", Meet)) // it takes the port that the next look finds in use
-	StepMark    = answer("mark", Mark)
-	StepRestore = order("restore", Restore)
-	StepRead    = answer("read-mark", ReadMark)
-	StepStart   = change(order("start", Start))
-	StepFormat  = change(answer("format", Format))
-	StepBeat    = change(order("beat", Beat))
-	StepSee     = answer("see", See)
-	StepMount   = change(order("mount", Mount))
-	StepWrite   = order("write", Write)
-	StepCheck   = order("check", Check)
-	StepFind    = answer("find", Find)
-	StepApply   = change(order("apply", Apply))
-	StepLeave   = change(order("leave", Leave))
+	StepSettle  = order("settle", (*Machine).Settle)
+	StepLook    = answer("look", (*Machine).Look)
+	StepMeet    = change(answer("meet", (*Machine).Meet)) // it takes the port that the next look finds in use
+	StepMark    = answer("mark", (*Machine).Mark)
+	StepRestore = order("restore", (*Machine).Restore)
+	StepRead    = answer("read-mark", (*Machine).ReadMark)
+	StepStart   = change(order("start", (*Machine).Start))
+	StepFormat  = change(answer("format", (*Machine).Format))
+	StepBeat    = change(order("beat", (*Machine).Beat))
+	StepSee     = answer("see", (*Machine).See)
+	StepMount   = change(order("mount", (*Machine).Mount))
+	StepWrite   = order("write", (*Machine).Write)
+	StepCheck   = order("check", (*Machine).Check)
+	StepFind    = answer("find", (*Machine).Find)
+	StepApply   = change(order("apply", (*Machine).Apply))
+	StepLeave   = change(answer("leave", (*Machine).Leave))
+
+	// Since revision 1.
+	StepDescribe     = answer("describe", (*Machine).Describe)
+	StepLookAtClinit = answer("look-clinit", (*Machine).LookAtClinit)
+	StepSetUpClinit  = change(order("set-up-clinit", (*Machine).SetUpClinit))
 )
 
 // handler does a step.
 type handler struct {
-	do      func(context.Context, json.RawMessage) (any, error)
+	do      func(context.Context, *Machine, json.RawMessage) (any, error)
 	changes bool // it runs in changeJob
 }
 
@@ -48,20 +57,22 @@ func change[Q, A any](step Step[Q, A]) Step[Q, A] {
 }
 
 // answer makes a step of a function.
-func answer[Q, A any](name string, do func(context.Context, Q) (A, error)) Step[Q, A] {
-	steps[name] = handler{do: func(ctx context.Context, text json.RawMessage) (any, error) {
+func answer[Q, A any](name string, do func(*Machine, context.Context, Q) (A, error)) Step[Q, A] {
+	steps[name] = handler{do: func(ctx context.Context, m *Machine, text json.RawMessage) (any, error) {
 		var question Q
 		if err := json.Unmarshal(text, &question); err != nil {
 			return nil, err
 		}
-		return do(ctx, question)
+		return do(m, ctx, question)
 	}}
 	return Step[Q, A]{name}
 }
 
 // order is answer for a function that only does something.
-func order[Q any](name string, do func(context.Context, Q) error) Step[Q, struct{}] {
-	return answer(name, func(ctx context.Context, question Q) (struct{}, error) { return struct{}{}, do(ctx, question) })
+func order[Q any](name string, do func(*Machine, context.Context, Q) error) Step[Q, struct{}] {
+	return answer(name, func(m *Machine, ctx context.Context, question Q) (struct{}, error) {
+		return struct{}{}, do(m, ctx, question)
+	})
 }
 
 // Marked is the argument of StepMark and StepRestore.
@@ -84,7 +95,7 @@ func Serve(ctx context.Context, name string, in io.Reader, out io.Writer) error 
 		return fmt.Errorf("there is no step %q", name)
 	}
 	if !h.changes {
-		return h.reply(ctx, in, out)
+		return h.reply(ctx, Local(), in, out)
 	}
 	question, err := io.ReadAll(in)
 	if err != nil {
@@ -98,13 +109,13 @@ func Serve(ctx context.Context, name string, in io.Reader, out io.Writer) error 
 }
 
 // reply does the step in this process.
-func (h handler) reply(ctx context.Context, in io.Reader, out io.Writer) error {
+func (h handler) reply(ctx context.Context, m *Machine, in io.Reader, out io.Writer) error {
 	question, err := io.ReadAll(in)
 	if err != nil {
 		return err
 	}
 	var reply Reply
-	result, err := h.do(ctx, question)
+	result, err := h.do(ctx, m, question)
 	if err == nil {
 		reply.Result, err = json.Marshal(result)
 	}

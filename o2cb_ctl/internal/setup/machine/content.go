@@ -1,0 +1,165 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package machine
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/o2cb-go/o2cb/libo2cb/volume"
+)
+
+// Volume is an OCFS2 volume on the disk.
+type Volume struct {
+	UUID     string
+	Label    string
+	Cluster  string
+	Slots    int
+	Global   bool  // it needs a global heartbeat
+	Finished bool  // mkfs.ocfs2 was not interrupted
+	Occupied bool  // a node has it mounted, or did not unmount it
+	Beating  []int // the numbers of the nodes that use it now
+}
+
+// signature is a mark of a file system, a RAID or a partition table, as wipefs(8) lists it.
+type signature struct{ Type, UUID, Label, Usage string }
+
+// signatures lists all marks on a disk. blkid(8) prints nothing if there are several.
+func (m *Machine) signatures(ctx context.Context, disk string) ([]signature, error) {
+	out, err := m.output(ctx, "wipefs", "--json", "--output", "TYPE,UUID,LABEL,USAGE", m.path(disk))
+	if err != nil || strings.TrimSpace(out) == "" { // older versions print nothing for an empty disk
+		return nil, err
+	}
+	var list struct{ Signatures []signature }
+	if err := json.Unmarshal([]byte(out), &list); err != nil {
+		return nil, fmt.Errorf("read the output of wipefs %s: %w", disk, err)
+	}
+	return list.Signatures, nil
+}
+
+// dropCache empties this machine's cache of a disk. It may hold what was there before another machine wrote.
+func (m *Machine) dropCache(disk string) error {
+	f, err := os.Open(m.path(disk))
+	if err != nil {
+		return err
+	}
+	_, _ = unix.IoctlRetInt(int(f.Fd()), unix.BLKFLSBUF)
+	return f.Close()
+}
+
+// readContent reads what is on the disk.
+func (m *Machine) readContent(ctx context.Context, d *Disk, disk string) (err error) {
+	if len(d.Mounted) == 0 {
+		if err := m.dropCache(disk); err != nil {
+			return err
+		}
+	}
+	if fd, err := unix.Open(m.path(disk), unix.O_RDONLY|unix.O_EXCL|unix.O_CLOEXEC, 0); err == nil {
+		_ = unix.Close(fd)
+	} else {
+		d.Busy = errors.Is(err, unix.EBUSY)
+	}
+	if d.signatures, err = m.signatures(ctx, disk); err != nil {
+		return err
+	}
+	device, err := volume.OpenDevice(m.path(disk))
+	if err != nil {
+		return err
+	}
+	defer device.Close()
+	for _, s := range d.signatures {
+		name := s.Type
+		switch {
+		case strings.HasPrefix(s.Usage, "partition"):
+			name = "a partition table (" + s.Type + ")"
+		case strings.HasPrefix(s.Type, "ext"):
+			d.InUse = unclean(device)
+		case s.Usage == "raid" && s.Type != "LVM2_member":
+			d.Member = s.Type
+		}
+		if !slices.Contains(d.Content, name) {
+			d.Content = append(d.Content, name)
+		}
+	}
+	v, err := volume.Open(m.path(disk))
+	if err != nil {
+		return nil // it has no volume, or a damaged one that Content names
+	}
+	nodes := m.beating(device, v)
+	switch {
+	case v.Owner == "":
+		d.Volume = &Volume{UUID: v.UUID, Label: v.Label, Cluster: v.ClusterName, Slots: v.MaxSlots, Global: v.GlobalHeartbeat,
+			Finished: !m.unfinished(ctx, disk, device, v), Occupied: m.occupied(ctx, disk), Beating: nodes}
+	case len(nodes) > 0:
+		d.InUse = fmt.Sprintf("node %d of a cluster writes heartbeats to it", nodes[0])
+	}
+	return nil
+}
+
+// Unclean describes a file system whose superblock says that it is mounted.
+const Unclean = "another machine has it mounted, or it was not unmounted cleanly"
+
+// unclean reads the superblock of ext4, which has a flag while the file system is mounted anywhere.
+func unclean(device *volume.Device) string {
+	block := make([]byte, 4096)
+	if _, err := device.ReadAt(block, 0); err != nil {
+		return ""
+	}
+	super := block[1024:]
+	const needsRecovery = 0x4
+	if binary.LittleEndian.Uint32(super[0x60:])&needsRecovery == 0 {
+		return ""
+	}
+	if where, _, _ := bytes.Cut(super[0x88:0x88+64], []byte{0}); len(where) > 0 {
+		return Unclean + "; it was last mounted on " + string(where)
+	}
+	return Unclean
+}
+
+// occupied reports whether the slot map of a volume lists a node. That is the only trace of a mount without heartbeats on
+// the volume itself: with a global heartbeat, with another cluster stack, or without a cluster.
+func (m *Machine) occupied(ctx context.Context, disk string) bool {
+	out, _ := m.output(ctx, "debugfs.ocfs2", "-R", "slotmap", m.path(disk)) // no node can mount a volume without a slot map
+	_, rows, _ := strings.Cut(out, "Node#")
+	return strings.TrimSpace(rows) != ""
+}
+
+// unfinished reports whether mkfs.ocfs2 was interrupted: it writes the superblock early, and lost+found last.
+// Such a volume is erased, so every doubt means no. People remove lost+found, for a database for example. And
+// debugfs.ocfs2 exits with 0 when it cannot read a volume.
+func (m *Machine) unfinished(ctx context.Context, disk string, device *volume.Device, v *volume.Volume) bool {
+	slots, err := volume.ReadSlots(device, v.Area)
+	if err != nil || slices.ContainsFunc(slots, func(s volume.Slot) bool { return s.Valid }) {
+		return false // a node has used it, and its journal may have files that the root directory does not show yet
+	}
+	out, err := m.output(ctx, "debugfs.ocfs2", "-R", "ls /", m.path(disk))
+	entries := strings.Split(strings.TrimSpace(out), "\n")
+	return err == nil && len(entries) == 2 && strings.HasSuffix(entries[0], " .") && strings.HasSuffix(entries[1], " ..")
+}
+
+// watched is the time between two readings of the heartbeats: more than two intervals.
+const watched = 4500 * time.Millisecond
+
+// beating returns the nodes that write heartbeats to a volume now.
+func (m *Machine) beating(device *volume.Device, v *volume.Volume) []int {
+	before, err := volume.ReadSlots(device, v.Area)
+	if err != nil || !slices.ContainsFunc(before, func(s volume.Slot) bool { return s.Generation != 0 }) {
+		return nil
+	}
+	m.sleep(watched)
+	after, err := volume.ReadSlots(device, v.Area)
+	if err != nil {
+		return nil
+	}
+	return volume.Beating(before, after)
+}

@@ -1,0 +1,179 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package machine
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/o2cb-go/o2cb/libo2cb/textfile"
+	"github.com/o2cb-go/o2cb/libo2cb/volume"
+)
+
+// MountPoint is the folder where the volume is to be mounted.
+type MountPoint struct {
+	Error   string // why it cannot be used; "": it can
+	Real    string // its path without symbolic links
+	Device  string // that is mounted there; "": none
+	Type    string // of that file system
+	Entries int    // that a mount would hide
+	Line    *Line  // in fstab
+	// Fstab and FstabType repeat the source and the type of Line for callers of revision 0.
+	Fstab, FstabType string
+}
+
+func (m *Machine) lookAtMountPoint(path string) (MountPoint, error) {
+	p := MountPoint{Real: m.real(path)}
+	entries, err := os.ReadDir(m.path(path))
+	if errors.Is(err, fs.ErrNotExist) {
+		err = m.checkLinks(path)
+	}
+	if err != nil {
+		p.Error = err.Error()
+	}
+	p.Entries = len(entries)
+	mount, err := m.mountedOn(path)
+	if err != nil {
+		return p, err
+	}
+	if mount != nil {
+		p.Device, p.Type = mount.Source, mount.FSType
+	}
+	lines, err := m.fstab()
+	if p.Line = m.lineOf(lines, path); p.Line != nil {
+		p.Fstab, p.FstabType = p.Line.Source, p.Line.Type
+	} else if err := textfile.Rehearse(m.path(fstabFile)); err != nil {
+		p.Error = cmp.Or(p.Error, err.Error())
+	}
+	return p, err
+}
+
+// checkLinks finds a dangling symbolic link in a path. No folder can be made in its place.
+func (m *Machine) checkLinks(path string) error {
+	for ; !m.has(path) && path != filepath.Dir(path); path = filepath.Dir(path) {
+		if target, err := os.Readlink(m.path(path)); err == nil {
+			return fmt.Errorf("%s is a symbolic link to %s, which does not exist", path, target)
+		}
+	}
+	return nil
+}
+
+// Mounting is a volume, or a folder of one, that gets a line in fstab and is mounted.
+type Mounting struct {
+	Disk, UUID, Path string
+	// Like is the line of another node. Without it the line has the volume's UUID and the option _netdev.
+	Like *Line
+}
+
+// Mount mounts a volume and adds it to fstab. An existing line for the mount point stays, and its options apply. The
+// line is written last, so that the next boot does not mount what was refused here.
+func (m *Machine) Mount(ctx context.Context, w Mounting) error {
+	v, err := volume.Open(m.path(w.Disk))
+	if err != nil {
+		return err
+	}
+	if v.UUID != w.UUID {
+		return fmt.Errorf("%s has the volume %s here, not %s: it is another disk", w.Disk, v.UUID, w.UUID)
+	}
+	line, err := m.chooseLine(ctx, w)
+	if err != nil {
+		return err
+	}
+	mounted, err := m.mountedOn(w.Path)
+	if err != nil {
+		return err
+	}
+	switch {
+	case mounted == nil && line.Automatic():
+		err = m.mount(ctx, w.Disk, line)
+	case mounted == nil:
+		err = os.MkdirAll(m.path(w.Path), 0o755)
+	case !m.isMountOf(mounted, w.Disk) || line.IsBind() && !m.sameFolder(line.Source, w.Path):
+		err = fmt.Errorf("something other than %s is mounted on %s; unmount it", line.Source, w.Path)
+	}
+	if err != nil {
+		return err
+	}
+	if err := m.addToFstab(ctx, line); err != nil || !line.Automatic() {
+		return err
+	}
+	// systemd unmounts a disk that udev does not know.
+	if mounted, err = m.mountedOn(w.Path); err != nil {
+		return err
+	}
+	if mounted == nil || !m.isMountOf(mounted, w.Disk) {
+		return fmt.Errorf("%s is not mounted on %s; to see what is: findmnt %[2]s", w.Disk, w.Path)
+	}
+	return nil
+}
+
+func (m *Machine) sameFolder(a, b string) bool {
+	first, _ := os.Stat(m.path(a))
+	second, _ := os.Stat(m.path(b))
+	return os.SameFile(first, second) // false if one is nil
+}
+
+// chooseLine returns the line for fstab, after making sure that it leads to the disk.
+func (m *Machine) chooseLine(ctx context.Context, w Mounting) (Line, error) {
+	lines, err := m.fstab()
+	if err != nil {
+		return Line{}, err
+	}
+	existing := m.lineOf(lines, w.Path)
+	line := *cmp.Or(existing, w.Like, &Line{uuidSource(w.UUID), w.Path, "ocfs2", "_netdev"})
+	if line.IsBind() {
+		return line, nil
+	}
+	if err := m.dropCache(w.Disk); err != nil {
+		return line, err
+	}
+	m.tellUdev(ctx, w.Disk)
+	found := m.device(ctx, line)
+	if existing == nil && w.Like != nil && !m.sameDisk(found, w.Disk) { // the disk has another name here
+		line.Source = uuidSource(w.UUID)
+		found = m.device(ctx, line)
+	}
+	if !m.sameDisk(found, w.Disk) {
+		wrong := line.Source
+		line.Source = w.Disk
+		return line, fmt.Errorf("at boot %s would mean %s, not %s; use this line in /etc/fstab: %s", wrong, cmp.Or(found, "no disk"), w.Disk, line)
+	}
+	return line, nil
+}
+
+// mount runs mount(8) for a line that need not be in fstab yet.
+func (m *Machine) mount(ctx context.Context, disk string, l Line) error {
+	source := l.Source
+	if !l.IsBind() {
+		// A mount replays the journals of all nodes that it takes for dead. The mount.ocfs2 of ocfs2-tools does not check that.
+		if err := m.admit(ctx, m.path(disk)); err != nil {
+			return fmt.Errorf("%s was not mounted: %w", l.Target, err)
+		}
+		source = disk
+	}
+	if err := os.MkdirAll(m.path(l.Target), 0o755); err != nil {
+		return err
+	}
+	// mount(8) passes nofail to mount.ocfs2, which does not know it.
+	options := slices.DeleteFunc(strings.Split(l.Options, ","), func(option string) bool { return option == "nofail" })
+	return m.run(ctx, "mount", "-t", l.Type, "-o", cmp.Or(strings.Join(options, ","), "defaults"), m.path(source), m.path(l.Target))
+}
+
+// tellUdev has udev look at a disk again: it sees only what its own machine writes, and systemd waits
+// for a UUID that udev knows. mount(8) finds the volume without it, so a failure does no harm.
+func (m *Machine) tellUdev(ctx context.Context, disk string) {
+	if !m.has("/run/udev/control") {
+		return // udev does not run, and would never answer
+	}
+	ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
+	defer cancel()
+	_ = m.run(ctx, "udevadm", "trigger", "--action=change", "--settle", m.path(disk))
+}

@@ -1,0 +1,247 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package machine
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/o2cb-go/o2cb/libo2cb/stack"
+)
+
+// withVolume returns a machine whose disk has a volume of the cluster.
+func withVolume(t *testing.T) *fixture {
+	f := newFixture(t)
+	f.disk(sdb, ourImage)
+	f.reply("findfs "+ourTag, sdb+"\n")
+	f.reply("findfs LABEL=data", sdb+"\n")
+	return f
+}
+
+func TestMountPoint(t *testing.T) {
+	f := withVolume(t)
+	f.write("/mnt/data/file", "")
+	f.link("/srv", "/mnt")
+	f.link("/gone", "/nowhere")
+	f.mounted(sdb, "/srv/data")
+	f.write(fstabFile, "LABEL=data /mnt/data/ ocfs2 _netdev\n")
+	p, err := f.lookAtMountPoint("/srv/data")
+	if err != nil || p.Real != "/mnt/data" || p.Device != sdb || p.Entries != 1 || p.Line == nil || p.Fstab != "LABEL=data" {
+		t.Errorf("through a link: %+v, %v", p, err)
+	}
+	for path, want := range map[string]string{"/gone/data": "/gone is a symbolic link", "/srv/data/file": "not a directory", "/srv/new/data": ""} {
+		if p, err := f.lookAtMountPoint(path); err != nil || !strings.Contains(p.Error, want) || (p.Error == "") != (want == "") {
+			t.Errorf("%s: %+v, %v", path, p, err)
+		}
+	}
+}
+
+func TestMount(t *testing.T) {
+	like := func(source, options string) *Line { return &Line{source, "/srv", "ocfs2", options} }
+	for _, c := range []struct {
+		name, fstab   string
+		like          *Line
+		line, options string // that fstab and mount get
+	}{
+		{"the usual line", "", nil, ourTag + " /srv ocfs2 _netdev 0 0\n", "_netdev"},
+		{"an existing line", "LABEL=data /srv ocfs2 ro\n", like(sdb, "rw"), "", "ro"},
+		{"the same name", "", like(sdb, "nosuid,nofail"), sdb + " /srv ocfs2 nosuid,nofail 0 0\n", "nosuid"},
+		{"the name of another disk", "", like("/dev/sdc", "nodev"), ourTag + " /srv ocfs2 nodev 0 0\n", "nodev"},
+		{"noauto", "", like("LABEL=data", "noauto"), "LABEL=data /srv ocfs2 noauto 0 0\n", ""},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			f := withVolume(t)
+			f.disk("/dev/sdc", "")
+			f.write(fstabFile, c.fstab)
+			for range 2 {
+				f.must(f.Mount(t.Context(), Mounting{sdb, ourUUID, "/srv", c.like}))
+			}
+			if got := f.read(fstabFile); got != c.fstab+c.line || !f.has("/srv") {
+				t.Errorf("fstab has %q", got)
+			}
+			if c.options == "" {
+				f.ran()
+			} else {
+				f.ran("admit "+sdb, "mount -t ocfs2 -o "+c.options+" "+sdb+" /srv")
+			}
+		})
+	}
+}
+
+func TestMountBind(t *testing.T) {
+	f := withVolume(t)
+	bind := Mounting{sdb, ourUUID, "/var/www", &Line{"/srv/www", "/var/www", "none", "bind,ro"}}
+	f.must(f.Mount(t.Context(), bind))
+	f.ran("mount -t none -o bind,ro /srv/www /var/www")
+	if got := f.read(fstabFile); got != "/srv/www /var/www none bind,ro 0 0\n" {
+		t.Errorf("fstab has %q", got)
+	}
+}
+
+// TestMountRefuses: what cannot be mounted now gets no line that mounts it at the next boot.
+func TestMountRefuses(t *testing.T) {
+	for want, change := range map[string]func(*fixture, *Mounting){
+		"it is another disk": func(f *fixture, _ *Mounting) { f.image(sdb, "global-4096") },
+		"was not mounted: node 9": func(f *fixture, _ *Mounting) {
+			f.admit = func(context.Context, string) error { return errors.New("node 9 writes") }
+		},
+		"would mean /dev/sdc, not /dev/sdb": func(f *fixture, _ *Mounting) { f.disk("/dev/sdc", ourImage); f.reply("findfs "+ourTag, "/dev/sdc") },
+		"something other than /data/www": func(f *fixture, w *Mounting) { // the whole volume
+			f.mounted(sdb, "/srv")
+			w.Like = &Line{"/data/www", "/srv", "none", "bind"}
+		},
+	} {
+		f := withVolume(t)
+		w := Mounting{Disk: sdb, UUID: ourUUID, Path: "/srv"}
+		change(f, &w)
+		fails(t, f.Mount(t.Context(), w), want)
+		if f.ran(); f.read(fstabFile) != "" {
+			t.Errorf("%s: fstab has %q", want, f.read(fstabFile))
+		}
+	}
+	f := withVolume(t)
+	f.reply("mount ", "")
+	fails(t, f.Mount(t.Context(), Mounting{Disk: sdb, UUID: ourUUID, Path: "/srv"}), "/dev/sdb is not mounted on /srv")
+}
+
+// busyFstab has the lines of a member. Those of other file systems are marked "other".
+const busyFstab = `/dev/sda / ext4 other
+/var/www/img /img none bind
+/data/www /var/www none bind,ro
+LABEL=data /srv/data ocfs2 _netdev,nosuid 0 2
+/srv/database /db none bind,other
+/srv/data/a.conf /etc/a.conf none bind
+tmpfs /srv/data/tmp tmpfs other
+/dev/sdc /local ocfs2 other
+/local/x /x none bind,other
+/dev/sdb /spare ocfs2 noauto
+/dev/sdb /idle ocfs2 _netdev
+/dev/sdz /absent ocfs2 _netdev
+`
+
+func member(t *testing.T) *fixture {
+	f := withVolume(t)
+	f.disk("/dev/sdc", "local-2048")
+	f.write(fstabFile, busyFstab)
+	for _, name := range []string{"/srv/data/www/index.html", "/srv/data/a.conf", "/var/www/img/a.png"} {
+		f.write(name, "")
+	}
+	f.link("/data", "/srv/data")
+	for _, target := range []string{"/srv/data", "/var/www", "/by-hand"} {
+		f.mounted(sdb, target)
+	}
+	f.mounted("/dev/sdc", "/local")
+	return f
+}
+
+func TestDescribe(t *testing.T) {
+	f := member(t)
+	f.write("/etc/ocfs2/heartbeats", "# none\n")
+	s, err := f.Describe(t.Context(), "web")
+	f.must(err)
+	var got []string
+	for _, m := range s.Mounts {
+		got = append(got, m.Line.String())
+		if m.Disk != sdb || m.UUID != ourUUID || m.Slots != 2 {
+			t.Errorf("%+v", m)
+		}
+	}
+	for _, skipped := range s.Skipped {
+		got = append(got, fmt.Sprint(skipped))
+	}
+	want := []string{
+		"LABEL=data /srv/data ocfs2 _netdev,nosuid 0 0",
+		"/dev/sdb /spare ocfs2 noauto 0 0",
+		"/srv/data/www /var/www none bind,ro 0 0",
+		"/var/www/img /img none bind 0 0",
+		"{/local its volume does not belong to the cluster web}",
+		"{/idle it is not mounted}",
+		"{/absent its disk /dev/sdz is absent}",
+		"{/etc/a.conf its source /srv/data/a.conf is not a folder}",
+		"{/x it is a bind mount that needs /local}",
+		"{/srv/data/tmp it mounts another file system over a folder of /srv/data}",
+		"{/by-hand /etc/fstab has no line for it}",
+	}
+	if !slices.Equal(got, want) || s.Heartbeats {
+		t.Errorf("heartbeats %v, and\n%s", s.Heartbeats, strings.Join(got, "\n"))
+	}
+	f.write(fstabFile, "/dev/sdc /srv/data ocfs2 _netdev\n")
+	f.write("/etc/ocfs2/heartbeats", "/dev/sdb\n")
+	if s, err = f.Describe(t.Context(), "web"); err != nil || s.Mounts != nil || !s.Heartbeats || !strings.Contains(s.Skipped[0].Reason, "but /dev/sdb is mounted") {
+		t.Errorf("with a line for another disk: %+v, %v", s, err)
+	}
+}
+
+func TestLeave(t *testing.T) {
+	f := member(t)
+	f.write("/etc/default/o2cb", "O2CB_ENABLED=true\n")
+	f.mkdir("/sys/kernel/config/cluster/web")
+	leaving := Leaving{"web", []stack.Mount{{Target: "/absent"}}}
+	_, err := f.Leave(t.Context(), leaving)
+	if fails(t, err, "programs still use the cluster"); f.read(fstabFile) != busyFstab {
+		t.Error("fstab has changed while the cluster is online")
+	}
+	f.must(os.Remove(f.path("/sys/kernel/config/cluster/web")))
+	_, err = f.Leave(t.Context(), leaving)
+	f.must(err)
+	f.ran("clhalt", "clhalt")
+	for line := range strings.Lines(busyFstab) {
+		if kept := strings.Contains(f.read(fstabFile), line); kept != strings.Contains(line, "other") {
+			t.Errorf("%q: kept is %v", line, kept)
+		}
+	}
+	if got := f.read("/etc/default/o2cb"); got != "O2CB_ENABLED=false\n" {
+		t.Errorf("the settings are %q", got)
+	}
+}
+
+// TestCopyTable: a private table stays private, also where a file with a wider mode exists.
+func TestCopyTable(t *testing.T) {
+	const table = "web:a:run:once:PASSWORD=secret true\n"
+	from, to := newFixture(t), newFixture(t)
+	if c, err := from.LookAtClinit(t.Context(), struct{}{}); c != (Clinit{}) || err != nil {
+		t.Errorf("without a table: %+v, %v", c, err)
+	}
+	from.write("/etc/cltab", table)
+	from.write("/etc/rc2.d/S01clinit", "")
+	from.must(os.Chmod(from.path("/etc/cltab"), 0o600))
+	c, err := from.LookAtClinit(t.Context(), struct{}{})
+	if c != (Clinit{Table: table, Mode: 0o600, Enabled: true}) || err != nil {
+		t.Fatalf("%+v, %v", c, err)
+	}
+	to.write("/etc/cltab", "")
+	to.mkdir("/etc/init.d")
+	to.must(to.SetUpClinit(t.Context(), c))
+	to.ran("update-rc.d clinit defaults")
+	if info, err := os.Stat(to.path("/etc/cltab")); err != nil || info.Mode() != 0o600 || to.read("/etc/cltab") != table {
+		t.Errorf("the copy: %v, %v", info, err)
+	}
+
+	// The service starts, but no daemon answers.
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	to.mkdir("/run/systemd/system")
+	to.replies["/usr/lib/o2cb/init/clinit start"] = func([]string) (string, error) { cancel(); return "", nil }
+	c.Running = true
+	fails(t, to.SetUpClinit(ctx, c), "does not answer")
+	to.ran("systemctl --quiet enable clinit.service", "/usr/lib/o2cb/init/clinit start")
+}
+
+func TestStart(t *testing.T) {
+	const config = "cluster:\n\tname = web\n\tnode_count = 1\n\nnode:\n\tcluster = web\n\tnumber = 1\n\tname = alpha\n\tip_address = 192.0.2.1\n\tip_port = 7777\n"
+	f := newFixture(t)
+	f.write("/etc/default/o2cb", "")
+	f.mkdir("/etc/ocfs2")
+	membership := Membership{Cluster: "web", Config: config}
+	fails(t, f.Start(t.Context(), membership), "the cluster is not online")
+	f.mkdir("/sys/kernel/config/cluster/web")
+	f.must(f.Start(t.Context(), membership))
+	if got := f.read("/etc/default/o2cb"); !strings.Contains(got, "O2CB_ENABLED=true") || f.read("/etc/ocfs2/cluster.conf") != config {
+		t.Errorf("the settings are %q", got)
+	}
+}

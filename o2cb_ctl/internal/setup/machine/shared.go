@@ -1,0 +1,133 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package machine
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/o2cb-go/o2cb/libo2cb"
+	"github.com/o2cb-go/o2cb/libo2cb/volume"
+)
+
+// Shared is what a member of the cluster mounts, and so what a new node needs.
+type Shared struct {
+	Mounts  []SharedMount // in the order of mounting
+	Skipped []Skipped
+	// Heartbeats reports whether the member starts heartbeats at boot that belong to no mount.
+	Heartbeats bool
+}
+
+// SharedMount is a line of fstab for a volume of the cluster, or for a bind mount of one of its folders.
+type SharedMount struct {
+	Line       Line
+	Disk, UUID string // of the volume
+	Slots      int
+}
+
+// Skipped is a mount that a new node does not get.
+type Skipped struct{ Target, Reason string }
+
+// Describe returns the lines of fstab that use the volumes of a cluster. The mount table cannot replace them: it lacks
+// the options that matter at boot, and it shows a bind mount like a mount of the whole volume.
+func (m *Machine) Describe(ctx context.Context, cluster string) (s Shared, err error) {
+	lines, err := m.fstab()
+	if err != nil {
+		return s, err
+	}
+	var volumes, copied []Line
+	for _, l := range lines {
+		if l.IsBind() {
+			continue
+		}
+		mount, reason, err := m.describeVolume(ctx, cluster, l)
+		switch {
+		case err != nil:
+			return s, err
+		case reason != "":
+			s.Skipped, volumes = append(s.Skipped, Skipped{l.Target, reason}), append(volumes, l)
+		case mount != nil:
+			s.Mounts, volumes, copied = append(s.Mounts, *mount), append(volumes, l), append(copied, l)
+		}
+	}
+	for _, l := range m.binds(lines, volumes) {
+		others := slices.DeleteFunc(slices.Clone(lines), func(other Line) bool { return other == l })
+		holder, rest := m.holder(others, l.Source)
+		i := slices.Index(copied, *holder)
+		if i < 0 || l.Automatic() && !holder.Automatic() {
+			s.Skipped = append(s.Skipped, Skipped{l.Target, "it is a bind mount that needs " + holder.Target})
+			continue
+		}
+		if info, err := os.Stat(m.path(l.Source)); l.Automatic() && (err != nil || !info.IsDir()) {
+			s.Skipped = append(s.Skipped, Skipped{l.Target, "its source " + l.Source + " is not a folder"})
+			continue
+		}
+		// The new node may lack a symbolic link that the source uses here.
+		mount := s.Mounts[i]
+		mount.Line = Line{filepath.Join(holder.Target, rest), l.Target, l.Type, l.Options}
+		s.Mounts, copied = append(s.Mounts, mount), append(copied, l)
+	}
+	text, _ := os.ReadFile(m.path("/etc/ocfs2/" + libo2cb.BootHeartbeats))
+	for line := range strings.Lines(string(text)) {
+		line = strings.TrimSpace(line)
+		s.Heartbeats = s.Heartbeats || line != "" && line[0] != '#'
+	}
+	return s, m.describeRest(&s, lines, copied)
+}
+
+// describeVolume returns the volume of a line, or the reason to skip the line. It returns neither for another file system.
+func (m *Machine) describeVolume(ctx context.Context, cluster string, l Line) (_ *SharedMount, reason string, err error) {
+	mounted, err := m.mountedOn(l.Target)
+	if err != nil || l.Type != "ocfs2" && (mounted == nil || mounted.FSType != "ocfs2") { // the type may be "auto"
+		return nil, "", err
+	}
+	disk := m.device(ctx, l)
+	switch {
+	case mounted != nil && !m.isMountOf(mounted, disk):
+		return nil, fmt.Sprintf("/etc/fstab names %s, but %s is mounted there", l.Source, mounted.Source), nil
+	case disk == "":
+		return nil, "its disk " + l.Source + " is absent", nil
+	case mounted == nil && l.Automatic():
+		// Only a heartbeat proves that the new node has this disk and not a copy.
+		return nil, "it is not mounted", nil
+	}
+	v, err := volume.Open(m.path(disk))
+	switch {
+	case err != nil:
+		return nil, err.Error(), nil
+	case !belongs(v, cluster):
+		return nil, "its volume does not belong to the cluster " + cluster, nil
+	}
+	l.Type = "ocfs2"
+	return &SharedMount{Line: l, Disk: disk, UUID: v.UUID, Slots: v.MaxSlots}, "", nil
+}
+
+// belongs reports whether the nodes of a cluster can share a volume.
+func belongs(v *volume.Volume, cluster string) bool {
+	return v.Stack == "o2cb" && (v.ClusterName == "" || v.ClusterName == cluster)
+}
+
+// describeRest adds the mounts of volumes that fstab lacks, and the lines that cover a folder of a volume.
+func (m *Machine) describeRest(s *Shared, lines, copied []Line) error {
+	skip := func(target, reason string) {
+		if !slices.ContainsFunc(s.Skipped, func(s Skipped) bool { return m.real(s.Target) == m.real(target) }) {
+			s.Skipped = append(s.Skipped, Skipped{target, reason})
+		}
+	}
+	for _, l := range lines {
+		if holder, _ := m.holder(copied, l.Target); holder != nil && !slices.Contains(copied, l) {
+			skip(l.Target, "it mounts another file system over a folder of "+holder.Target)
+		}
+	}
+	mounts, err := m.mounts()
+	for _, mount := range mounts {
+		if mount.FSType == "ocfs2" && m.lineOf(copied, mount.Mountpoint) == nil {
+			skip(mount.Mountpoint, "/etc/fstab has no line for it")
+		}
+	}
+	return err
+}
