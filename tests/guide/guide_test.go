@@ -105,7 +105,14 @@ func typePages(t *testing.T, nodes int, pages ...string) {
 	}
 	for _, page := range pages {
 		for _, b := range blocks(t, page) {
+			replaces := page == "docs/operate.md" && strings.Contains(b.Text, "\nmount /srv/data\n")
+			if replaces { // people name a disk in several ways; tests/boot has the UUID that init writes
+				c.Node(1).MustShell("sed -i 's|^" + c.Disk(0) + " /srv/data |LABEL=data\t/srv/data/\t|' /etc/fstab && grep ^LABEL /etc/fstab")
+			}
 			run(t, page, b, strings.NewReplacer(names...).Replace(b.Text), places(c, b.Where))
+			if replaces {
+				checkReplaced(t, c)
+			}
 		}
 	}
 	for _, n := range c.Nodes() {
@@ -114,6 +121,16 @@ func typePages(t *testing.T, nodes int, pages ...string) {
 	for _, disk := range []string{c.Disk(0), c.Disk(1)} {
 		if c.Node(0).Shell("blkid -t TYPE=ocfs2 "+disk).Status == 0 {
 			c.Node(0).MustRun("fsck.ocfs2", "-fn", disk)
+		}
+	}
+}
+
+// checkReplaced makes sure that the first two nodes have mounted the second disk.
+func checkReplaced(t *testing.T, c *lab.Cluster) {
+	t.Helper()
+	for _, n := range c.Nodes()[:2] {
+		if got := n.MustRun("findmnt", "-no", "SOURCE", "/srv/data").Stdout; got != c.Disk(1)+"\n" {
+			t.Errorf("after the disk was replaced, %s has mounted %q, want %s", n.Name(), got, c.Disk(1))
 		}
 	}
 }
