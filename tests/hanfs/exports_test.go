@@ -33,6 +33,7 @@ func exportLines(t *testing.T, shell *exec.Cmd, values ...string) (string, bool)
 func TestExportLines(t *testing.T) {
 	// Clients have this number in their file handles, so it must never change.
 	const fsidOfA = ",fsid=59a5cbf5adaa5f70cab22ec1adec97e2"
+	const nested = " also reaches /srv/a/b with its options for /srv/a, if both are on one volume: to prevent that, move the directory out\n"
 	const restricted = " has less access than other clients, so the package does not start while that name cannot be resolved: write its address\n"
 	for name, shell := range shells(t) {
 		for _, test := range []struct{ values, want string }{
@@ -54,6 +55,9 @@ func TestExportLines(t *testing.T) {
 			{"/srv/a *(rw) one(rw,no_root_squash) 192.0.2.1(ro) two(ro) three(rw,all_squash)",
 				"/srv/a *(,rw+)\n/srv/a one(,rw,no_root_squash+)\n/srv/a 192.0.2.1(,ro+)\n/srv/a two(,ro+)\n/srv/a three(,rw,all_squash+)\n" +
 					"CONF:1: two" + restricted + "CONF:1: three" + restricted},
+			{"/srv/a one(rw) two(ro) three(ro)\n/srv/a/b one(ro,fsid=1) two(rw,fsid=1)\n/srv/ab four(fsid=2)",
+				"/srv/a one(,rw+)\n/srv/a two(,ro+)\n/srv/a three(,ro+)\n/srv/a/b one(,ro,fsid=1)\n/srv/a/b two(,rw,fsid=1)\n/srv/ab four(,fsid=2)\n" +
+					"CONF:2: one" + nested + "CONF:2: three" + nested},
 			{"/srv/a one(rw,async)", "/srv/a one(,rw,async+)\n" +
 				"CONF:1: with async, a power cut loses data that one has written with fsync: remove that option\n"},
 		} {

@@ -73,7 +73,9 @@ function prefix(text,   part, bits, size) {
 # contains reports whether both clients are networks, and the first includes all of the second.
 function contains(outer, inner) { return network[outer] != "" && index(network[inner], network[outer]) == 1 }
 
-function overlap(a, b) { return a == b || a == "*" || b == "*" || contains(a, b) || contains(b, a) }
+function includes(outer, inner) { return outer == inner || outer == "*" || contains(outer, inner) }
+
+function overlap(a, b) { return includes(a, b) || includes(b, a) }
 
 function check_client(name) {
 	if (name ~ /^-/) mistake("default options like " name " are not supported: write the options after each client, like 192.0.2.0/24(rw)")
@@ -123,15 +125,32 @@ function lacks(first, second, pattern,   option, i) {
 	return 0
 }
 
+# wider reports whether the options of entry a may allow something that the options of entry b do not.
+function wider(a, b) {
+	return lacks(options[a], options[b], "^(rw|no_root_squash|insecure)$") || lacks(options[b], options[a], "^(all_squash$|sec=|xprtsec=|anon)")
+}
+
 # restricted reports whether an entry is a host name that could get more access from another entry.
 function restricted(host,   other) {
 	if (client[host] ~ several || client[host] ~ /:|^[0-9.]+$/) return 0
-	for (other = 1; other <= entries; other++) {
-		if (directory[other] != directory[host] || client[other] !~ several) continue
-		if (lacks(options[other], options[host], "^(rw|no_root_squash|insecure)$") ||
-			lacks(options[host], options[other], "^(all_squash$|sec=|xprtsec=|anon)")) return 1
-	}
+	for (other = 1; other <= entries; other++)
+		if (directory[other] == directory[host] && client[other] ~ several && wider(other, host)) return 1
 	return 0
+}
+
+# granted reports whether a directory is exported to the client of an entry with at least the access of that entry.
+function granted(path, entry,   other) {
+	for (other = 1; other <= entries; other++)
+		if (directory[other] == path && includes(client[other], client[entry]) && !wider(entry, other)) return 1
+	return 0
+}
+
+# check_parents warns of clients that reach the directory of an entry from above. The server changes options only at a mount point.
+function check_parents(inner,   outer) {
+	for (outer = 1; outer <= entries; outer++)
+		if (index(directory[inner], directory[outer] "/") == 1 && !granted(directory[inner], outer))
+			warn(line[inner], client[outer] " also reaches " directory[inner] " with its options for " directory[outer] \
+				", if both are on one volume: to prevent that, move the directory out")
 }
 
 # compare warns if an earlier entry takes the clients of a later one.
@@ -162,6 +181,7 @@ END {
 			print "restricted", directory[late], client[late]
 			warn(line[late], client[late] " has less access than other clients, so the package does not start while that name cannot be resolved: write its address")
 		}
+		if (!checked[directory[late]]++) check_parents(late)
 		for (early = 1; early < late; early++) compare(early, late)
 		if ("," options[late] "," ~ /,async,/)
 			warn(line[late], "with async, a power cut loses data that " client[late] " has written with fsync: remove that option")
