@@ -49,11 +49,14 @@
 // yet declared dead, its locks are free when it is.
 //
 // A node that loses the cluster is reset by its own kernel (fenced), and its locks pass on
-// when the others have declared it dead. So with global heartbeat a lock is never lost
-// under a program that runs. In local mode the kernel stops the heartbeat with the last volume that
-// is unmounted, whatever locks are held: the other nodes take them over two seconds later
-// while their holders go on. A node whose programs lock keeps a heartbeat of its own
-// (o2cb_ctl heartbeat start DEVICE), or its programs listen to [Domain.Lost].
+// when the others have declared it dead. A running program can lose a lock in two cases:
+//
+//   - Its whole machine is paused for longer than the dead time, and then resumed. The node may
+//     never reset itself, and the program is not told. Power such a node off instead of resuming it.
+//   - The node has a local heartbeat and the C ocfs2_hb_ctl of ocfs2-tools, which stops the heartbeat
+//     at the last unmount even if locks are held. The other nodes take them over two seconds later.
+//     On such a node, keep a heartbeat running (ocfs2_hb_ctl -S -d DEVICE) or listen to [Domain.Lost].
+//     The ocfs2_hb_ctl of this project keeps the heartbeat while a lock is held.
 //
 // With T for the cluster's dead_threshold, the next holder gets a dead node's lock
 // (T - 1) x 2 to (T + 1) x 2 seconds after the death, when T readings of its
@@ -110,7 +113,8 @@
 //
 // What a holder sent before it died, to a disk or over the network, may arrive
 // after the next holder has started; no lock prevents that. On the disks of the
-// cluster the reset of the dead node does, because the lock passes on later. A
+// cluster the reset of the dead node does, because the lock passes on later. This does
+// not hold for a node that is resumed after a pause, see Guarantees. A
 // service elsewhere has to check [Hold.Token], a number that grows with each
 // exclusive holder, and refuse requests with a lower one than it has seen; the
 // example of Token shows such a service. A lock without a token that is checked at

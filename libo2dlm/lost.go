@@ -19,10 +19,11 @@ const (
 	lookForHeartbeat = 250 * time.Millisecond
 )
 
-// Lost returns a channel that is closed when the last heartbeat region of this node has been
-// stopped under it, as the umount of the last volume does in local mode: within two
-// seconds the other nodes take over what this one holds. A program that listens stops using its
-// locks then. It is closed with the Domain too.
+// Lost returns a channel that is closed when the last heartbeat region of this node has
+// stopped. In local mode the C ocfs2_hb_ctl of ocfs2-tools does that at the last unmount, even
+// if locks are held. The ocfs2_hb_ctl of this project does not. Within two seconds the other
+// nodes take over this node's locks, so a program that listens stops using them. The channel is
+// also closed when the Domain is.
 //
 // With global heartbeat the kernel keeps a region that locks need, so there is nothing to
 // lose, and nothing of the kind exists with SingleNode or over another stack than o2cb. A
