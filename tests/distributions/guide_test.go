@@ -15,8 +15,8 @@ import (
 	"github.com/o2cb-go/o2cb/tests/lab"
 )
 
-// TestGuide types docs/install.md, docs/security.md and docs/guide.md on a clean system, up to the
-// mounted volume. After a reboot the volume is mounted again.
+// TestGuide types docs/install.md, docs/guide.md up to the mounted volume, and docs/security.md on a clean
+// system. After a reboot the volume is mounted again, and an ordinary user gets a lock.
 func TestGuide(t *testing.T) {
 	roots := []string{"trixie-systemd"} // tests/boot does it on the other release
 	if all {
@@ -51,11 +51,6 @@ func typeGuide(t *testing.T, root string) {
 			typed("docs/install.md", b)
 		}
 	}
-	if name == "systemd" {
-		for _, b := range chapters(t, "docs/security.md", "## What is trusted") {
-			typed("docs/security.md", b)
-		}
-	}
 	for _, b := range chapters(t, "docs/guide.md", "## 6.") {
 		if b.Where != "on beta" {
 			typed("docs/guide.md", b)
@@ -69,10 +64,15 @@ func typeGuide(t *testing.T, root string) {
 		}
 	}
 	mounted("after the guide")
+	if name == "systemd" {
+		for _, b := range chapters(t, "docs/security.md", "## What is trusted") {
+			typed("docs/security.md", b)
+		}
+	}
 	reboot(t, n, name)
 	mounted("after a reboot")
-	if mode := strings.TrimSpace(n.MustRun("stat", "-c", "%a", "/dlm").Stdout); name == "systemd" && mode != "755" {
-		t.Errorf("docs/security.md leaves /dlm with mode %s", mode)
+	if name == "systemd" {
+		n.MustShell("systemctl is-system-running --wait; runuser -u shop -- /usr/sbin/o2cb_ctl lock shop test true")
 	}
 	for _, command := range []string{"dpkg -i /root/o2cb_*.deb", "apt-get install --reinstall ocfs2-tools", "dpkg -r o2cb", "dpkg -i /root/o2cb_*.deb"} {
 		n.MustShell("export DEBIAN_FRONTEND=noninteractive; " + command)

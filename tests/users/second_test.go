@@ -28,6 +28,8 @@ func TestUsers(t *testing.T) {
 		{"a lock behind an unmounted dlmfs", testUnmounted},
 		{"a lock in another root directory", testJail},
 		{"a domain that somebody has open", testOpenDomain},
+		{"the recipe for locks without root", testLocksWithoutRoot},
+		{"file locks on a volume", testFileLocks},
 		{"a lock in a container and the last umount", testContainer},
 		{"a volume that a user hides", testHidden},
 	} {
