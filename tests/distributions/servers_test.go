@@ -85,8 +85,9 @@ func TestGroups(t *testing.T) {
 			export DEBIAN_FRONTEND=noninteractive
 			apt install nginx postgresql curl /root/o2cb_*.deb
 			systemctl disable --now nginx postgresql
-			echo '/srv /srv none bind 0 0' >>/etc/fstab # the table asks for a mount
-			mount /srv`)
+			mkdir -p /srv/data
+			echo '/srv/data /srv/data none bind 0 0' >>/etc/fstab # the table asks for a mount
+			mount /srv/data`)
 		version := strings.TrimSpace(n.MustRun("ls", "/etc/postgresql").Stdout)
 		n.WriteFile("/etc/cltab", []byte(table+"db:postgres:run:respawn:unit:postgresql@"+version+"-main.service\n:::boot:db=run\n"), 0o644)
 		n.MustShell(commands + "\nclinit --wait web run && clinit --wait db run") // clstat ends with 1 while a group starts

@@ -7,7 +7,8 @@ export DEBIAN_FRONTEND=noninteractive
 apt install -y --no-install-recommends nginx ocfs2-tools /test/o2cb.deb && systemctl disable --now nginx
 echo "installed: $?" >&3
 
-mount --bind /srv /srv # the table asks for a mount
+mkdir -p /srv/data
+mount --bind /srv/data /srv/data # the table asks for a mount
 cp /root/table /etc/cltab
 bash -ex /root/commands
 echo "typed: $?" >&3
