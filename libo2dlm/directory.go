@@ -158,7 +158,7 @@ func mkdirError(err error, singleNode bool) error {
 		return fmt.Errorf("mkdir: %w: %w; type: o2cb_ctl online, and if that does not start one: "+
 			"o2cb_ctl heartbeat start DEVICE", err, ErrOffline)
 	case err == unix.EACCES || err == unix.EPERM:
-		return fmt.Errorf("mkdir: %w: joining a domain needs write permission in the mount point; type it as root, or have root create the domain for this user", err)
+		return fmt.Errorf("mkdir: %w: joining a domain needs write permission in the mount point, unless root has created the domain for this user", err)
 	case err == unix.ENOTCONN:
 		return fmt.Errorf("mkdir: %w: a node that is alive cannot be reached over the cluster's network "+
 			"or, with the stack pcmk, dlm_controld does not run", err)
