@@ -146,8 +146,20 @@ func TestRevoke(t *testing.T) {
 		t.Errorf("the removed client is connected: %t; the other one: %+v", connected(removed), d)
 	}
 
-	server.clnbd(0, "stop", "server", "data")
-	if r := server.Shell("pgrep -a -r D,R,S -x nbd-server"); r.Status != 1 || connected(kept) {
-		t.Errorf("after the stop: %s%s", r.Stdout, r.Stderr)
+	ended := func(when string) {
+		if r := server.Shell("pgrep -a -r D,R,S -x nbd-server"); r.Status != 1 {
+			t.Errorf("%s: %s%s", when, r.Stdout, r.Stderr)
+		}
 	}
+	server.clnbd(0, "stop", "server", "data")
+	ended("after the stop")
+
+	// Another node may serve the disk as soon as clnbd serve has exited.
+	allow(kept.Addr() + " --group disk")
+	server.WriteFile("/etc/cltab", []byte("disk:data:run,:respawn:clnbd serve data\n:::cluster:disk\n"), 0o644)
+	serve := server.Start(lab.Command{Args: []string{"env", "CLINIT_GROUP=disk", "clnbd", "serve", "data"}})
+	kept.await("the disk is attached again", "clnbd status && clnbd status --json | jq -e '.disks[0].reattached == 1'")
+	server.MustShell("kill -KILL $(cat /run/clnbd/server-data.pid)")
+	serve.Wait()
+	ended("after the death of a group's first process")
 }
