@@ -38,5 +38,6 @@ func sameDevice(p *volume.Place, running string) error {
 	}
 	return &Refusal{Err: ErrOtherDevice,
 		Found: fmt.Sprintf("region %s runs on %s, which is not %s but carries a volume with the same UUID", p.Volume.UUID, running, p.Volume.Device),
-		Fix:   "one of the two is a copy: detach it, or give it a UUID of its own (tunefs.ocfs2 -U)"}
+		Fix: "if " + running + " is a disk below DRBD or a RAID, restart the cluster on this node (service o2cb restart); " +
+			"otherwise one of the two is a copy: detach it, or give it a UUID of its own (tunefs.ocfs2 -U)"}
 }

@@ -36,7 +36,8 @@ func Open(path string) (*Volume, error) {
 type Device struct {
 	file       *os.File
 	sectorSize int
-	direct     bool // opened with O_DIRECT: buffer, offset and length must be aligned
+	size       int64 // in bytes
+	direct     bool  // opened with O_DIRECT: buffer, offset and length must be aligned
 }
 
 // OpenDevice opens path read-only. A regular file, and a device whose driver
@@ -50,12 +51,13 @@ func OpenDevice(path string) (*Device, error) {
 	if err != nil {
 		return nil, &Error{Op: opOpen, Path: path, Block: NoBlock, Err: err}
 	}
-	sectorSize, direct, err := prepare(fd, false)
-	if err != nil {
+	d := &Device{}
+	if err := d.prepare(fd, false); err != nil {
 		unix.Close(fd)
 		return nil, &Error{Op: opOpen, Path: path, Block: NoBlock, Err: err}
 	}
-	return &Device{file: os.NewFile(uintptr(fd), path), sectorSize: sectorSize, direct: direct}, nil
+	d.file = os.NewFile(uintptr(fd), path)
+	return d, nil
 }
 
 // ReadFile reads the volume on a block device or in an image file that is open
@@ -76,6 +78,9 @@ func ReadFile(f *os.File) (*Volume, error) {
 // volume reads the volume on the device.
 func (d *Device) volume() (*Volume, error) {
 	v, err := Read(d, d.sectorSize)
+	if err == nil && v.Owner == "" {
+		v.Owner, _, err = findReplica(d, d.size)
+	}
 	if err != nil {
 		return nil, withPath(err, d.file.Name())
 	}
@@ -95,7 +100,7 @@ func FileDevice(f *os.File) (*Device, error) {
 	}
 	d := &Device{file: f}
 	var failed error
-	if err := raw.Control(func(fd uintptr) { d.sectorSize, d.direct, failed = prepare(int(fd), true) }); err != nil {
+	if err := raw.Control(func(fd uintptr) { failed = d.prepare(int(fd), true) }); err != nil {
 		return fail(err)
 	}
 	if failed != nil {
@@ -106,36 +111,37 @@ func FileDevice(f *os.File) (*Device, error) {
 
 // prepare finds out what has been opened, and switches a block device to O_DIRECT. With
 // needDirect, a block device that can only be read through the page cache is EINVAL.
-func prepare(fd int, needDirect bool) (sector int, direct bool, err error) {
-	sector, block, err := sectorSize(fd)
-	if err != nil || !block {
-		return sector, false, err
+func (d *Device) prepare(fd int, needDirect bool) error {
+	var st unix.Stat_t
+	if err := unix.Fstat(fd, &st); err != nil {
+		return err
 	}
+	switch st.Mode & unix.S_IFMT {
+	case unix.S_IFREG:
+		d.sectorSize, d.size = imageSectorSize, st.Size
+		return nil
+	case unix.S_IFBLK:
+	default:
+		return unix.ENOTBLK
+	}
+	sector, err := unix.IoctlGetUint32(fd, unix.BLKSSZGET)
+	if err != nil {
+		return err
+	}
+	d.sectorSize = int(sector)
 	if !hasMedium(fd) {
-		return 0, false, unix.ENOMEDIUM
+		return unix.ENOMEDIUM
+	}
+	if _, _, errno := unix.Syscall(unix.SYS_IOCTL, uintptr(fd), unix.BLKGETSIZE64, uintptr(unsafe.Pointer(&d.size))); errno != 0 {
+		return errno
 	}
 	// F_SETFL keeps the descriptor, so that no other device can slip under the path.
 	_, err = unix.FcntlInt(uintptr(fd), unix.F_SETFL, unix.O_DIRECT)
 	if err != nil && needDirect {
-		return 0, false, unix.EINVAL
+		return unix.EINVAL
 	}
-	return sector, err == nil, nil
-}
-
-// sectorSize returns the logical sector size and whether fd is a block device.
-func sectorSize(fd int) (sector int, block bool, err error) {
-	var st unix.Stat_t
-	if err := unix.Fstat(fd, &st); err != nil {
-		return 0, false, err
-	}
-	switch st.Mode & unix.S_IFMT {
-	case unix.S_IFREG:
-		return imageSectorSize, false, nil
-	case unix.S_IFBLK:
-		n, err := unix.IoctlGetUint32(fd, unix.BLKSSZGET)
-		return int(n), true, err
-	}
-	return 0, false, unix.ENOTBLK
+	d.direct = err == nil
+	return nil
 }
 
 // hasMedium asks an optical drive whether a disc is in it; opened with O_NONBLOCK

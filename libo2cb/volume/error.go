@@ -30,8 +30,8 @@ var (
 	// the same volume.
 	ErrAmbiguous = errors.New("several block devices carry the volume")
 
-	// ErrOccupied says that something else uses the device: its OCFS2 superblock is a
-	// leftover, and whatever is written to the volume destroys what is there now.
+	// ErrOccupied says that something else uses the device. Its OCFS2 superblock is a
+	// leftover, or one copy below DRBD or a RAID. Writing to the volume destroys data.
 	ErrOccupied = errors.New("the device belongs to something else now")
 
 	// ErrNotFound says that no block device of this machine carries the volume.

@@ -4,7 +4,6 @@ package volume
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 
 	"golang.org/x/sys/unix"
@@ -19,7 +18,8 @@ type Place struct {
 	// an image file.
 	Device string
 	// Related are the short names of the device, of what it is built on and of what is
-	// built on it. A heartbeat on any of them reaches the same sectors.
+	// built on it. A heartbeat on any of them reaches the same sectors, so the disks below
+	// DRBD or a RAID are not related to the devices above.
 	Related []string
 	// ReadOnly names the device, this one or one below it, that takes no writes.
 	ReadOnly string
@@ -56,13 +56,17 @@ func (s *scan) locate(path string) (*Place, error) {
 	if named == nil {
 		return nil, &Error{Op: "use", Path: path, Block: NoBlock, Found: "sysfs does not list it, so it is not known what else uses it", Err: unix.ENODEV}
 	}
-	return m.place(probe{device: named, volume: v}, func(d *blockDevice) probe { return s.read(m, d) })
+	p := m.probe(named, v)
+	if p.err != nil {
+		return nil, p.err
+	}
+	return m.place(p, func(d *blockDevice) probe { return s.read(m, d) })
 }
 
 // imagePlace is the place of a volume in a file.
 func imagePlace(v *Volume) (*Place, error) {
 	if v.Owner != "" {
-		return nil, &Error{Op: "use", Path: v.Device, Block: NoBlock, Found: fmt.Sprintf("carries volume %s and is %s", v.UUID, v.Owner), Err: ErrOccupied}
+		return nil, occupiedError(v)
 	}
 	return &Place{Volume: v}, nil
 }
@@ -90,14 +94,14 @@ func (m *machine) place(named probe, read func(*blockDevice) probe) (*Place, err
 		}
 	}
 	place := &Place{Volume: top.volume, Device: top.device.name}
-	below := m.below(top.device)
+	same := m.sameSectors(top.device)
 	for _, d := range m.devices {
-		if slices.Contains(below, d) || slices.Contains(m.below(d), top.device) {
+		if slices.Contains(same, d) || slices.Contains(m.sameSectors(d), top.device) {
 			place.Related = append(place.Related, d.name)
 		}
 	}
 	slices.Sort(place.Related)
-	for _, d := range below {
+	for _, d := range m.below(top.device) {
 		if d.readOnly && place.ReadOnly == "" {
 			place.ReadOnly = d.name
 		}

@@ -104,7 +104,7 @@ func usable(m *machine, p probe, read func(*blockDevice) probe) probe {
 		return refuse(ErrOccupied, "is in use by %s, without that volume", strings.Join(users, ", "))
 	}
 	if p.volume.Owner != "" {
-		return refuse(ErrOccupied, "is %s", p.volume.Owner)
+		return probe{device: p.device, err: occupiedError(p.volume)}
 	}
 	return p
 }
@@ -153,12 +153,27 @@ func (s *scan) read(m *machine, d *blockDevice) probe {
 		p.err = &Error{Op: opOpen, Path: d.name, Block: NoBlock, Found: "device-mapper has suspended it (dmsetup resume)", Err: unix.EAGAIN}
 		return p
 	}
+	var v *Volume
 	path, err := m.path(d)
 	if err == nil {
-		p.volume, err = s.open(path)
+		v, err = s.open(path)
 	}
-	if err != nil && !errors.Is(err, ErrNotOCFS2) && !noMedium(err) {
+	if err == nil {
+		return m.probe(d, v)
+	}
+	if !errors.Is(err, ErrNotOCFS2) && !noMedium(err) {
 		p.err = err
 	}
 	return p
+}
+
+// probe adds to the volume that was read on d what only the disk below d shows.
+func (m *machine) probe(d *blockDevice, v *Volume) probe {
+	if v.Owner == "" {
+		var err error
+		if v.Owner, err = m.replicaBelow(d); err != nil {
+			return probe{device: d, err: err}
+		}
+	}
+	return probe{device: d, volume: v}
 }

@@ -273,6 +273,16 @@ func (m *machine) above(d *blockDevice) []*blockDevice {
 // below returns d and all that it is built on, the nearest first: what a partition is
 // on, the members of a RAID, the disk that a loop device shows.
 func (m *machine) below(d *blockDevice) []*blockDevice {
+	return m.descend(d, func(*blockDevice) bool { return false })
+}
+
+// sameSectors is below without the replicas of DRBD or a RAID.
+func (m *machine) sameSectors(d *blockDevice) []*blockDevice {
+	return m.descend(d, (*blockDevice).replicates)
+}
+
+// descend is below, but does not look under the devices for which last is true.
+func (m *machine) descend(d *blockDevice, last func(*blockDevice) bool) []*blockDevice {
 	found := []*blockDevice{d}
 	add := func(down *blockDevice) {
 		if down != nil && !slices.Contains(found, down) {
@@ -280,6 +290,9 @@ func (m *machine) below(d *blockDevice) []*blockDevice {
 		}
 	}
 	for i := 0; i < len(found); i++ {
+		if last(found[i]) {
+			continue
+		}
 		add(m.devices[found[i].parent])
 		for _, name := range found[i].slaves {
 			add(m.devices[name])

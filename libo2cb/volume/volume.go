@@ -42,7 +42,8 @@ type Volume struct {
 
 	// Owner is what claims the device beside the volume, "an LVM physical volume" for
 	// instance. mkfs.ocfs2 clears all such marks: the program that made this one came later, and
-	// the volume is a leftover. Empty for nobody.
+	// the volume is a leftover. Or the device is a disk below DRBD or a RAID, and has only one copy
+	// of the volume; [Read] cannot see that, because the mark is at the end. Empty for no owner.
 	Owner string `json:",omitempty"`
 }
 

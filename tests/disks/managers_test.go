@@ -19,22 +19,7 @@ func TestManagers(t *testing.T) {
 	rig.Load(t, c)
 	n := c.Node(0)
 	volumes := []string{format(t, c, 0, ""), format(t, c, 1, "")}
-	tools, err := filepath.Abs("../../.cache/managers")
-	if err == nil {
-		tools, err = filepath.EvalSymlinks(tools)
-	}
-	if err != nil {
-		t.Fatalf("%v: make packages", err)
-	}
-	manage := func(script string) {
-		t.Helper()
-		n.MustShell(`set -e; T='` + tools + `'; export PATH="$T/usr/sbin:$PATH" LD_LIBRARY_PATH="$T/lib/x86_64-linux-gnu:$T/usr/lib/x86_64-linux-gnu"
-			export LVM_SYSTEM_DIR=/tmp/lvm; mkdir -p /tmp/lvm /run/lock/lvm /run/lvm
-			# LVM knows no disks of User Mode Linux, and there is no udev.
-			echo 'devices { types = ["ubd", 16] use_devicesfile = 0 } activation { udev_sync = 0 udev_rules = 0 monitoring = 0 }' >/tmp/lvm/lvm.conf
-			` + script)
-	}
-	manage(`modprobe -a dm-mod md-mod raid1
+	manage(t, n, `modprobe -a dm-mod md-mod raid1
 		pvcreate -q -y -ff /dev/ubda && vgcreate -q vg /dev/ubda && lvcreate -q -y -W n -l 100%FREE -n lv vg
 		mdadm --create /dev/md0 --run --level=1 --raid-devices=2 --metadata=1.2 /dev/ubdb missing
 		mkfs.ext4 -q /dev/vg/lv; mkfs.ext4 -q /dev/md0`)
@@ -48,8 +33,25 @@ func TestManagers(t *testing.T) {
 		nothing(t, n)
 	}
 	try()
-	manage("vgchange -q -an vg; mdadm --stop /dev/md0")
+	manage(t, n, "vgchange -q -an vg; mdadm --stop /dev/md0")
 	try()
-	manage(`vgchange -q -ay vg; mdadm --assemble /dev/md0 --run /dev/ubdb
+	manage(t, n, `vgchange -q -ay vg; mdadm --assemble /dev/md0 --run /dev/ubdb
 		e2fsck -fn /dev/vg/lv; e2fsck -fn /dev/md0`)
+}
+
+// manage runs a script that uses the programs of LVM, md and DRBD.
+func manage(t *testing.T, n *lab.Node, script string) {
+	t.Helper()
+	tools, err := filepath.Abs("../../.cache/managers")
+	if err == nil {
+		tools, err = filepath.EvalSymlinks(tools)
+	}
+	if err != nil {
+		t.Fatalf("%v: make packages", err)
+	}
+	n.MustShell(`set -e; T='` + tools + `'; export PATH="$T/usr/sbin:$T/usr/lib/drbd:$PATH" LD_LIBRARY_PATH="$T/lib/x86_64-linux-gnu:$T/usr/lib/x86_64-linux-gnu"
+			export LVM_SYSTEM_DIR=/tmp/lvm; mkdir -p /tmp/lvm /run/lock/lvm /run/lvm
+			# LVM knows no disks of User Mode Linux, and there is no udev.
+			echo 'devices { types = ["ubd", 16] use_devicesfile = 0 } activation { udev_sync = 0 udev_rules = 0 monitoring = 0 }' >/tmp/lvm/lvm.conf
+			` + script)
 }

@@ -10,6 +10,8 @@ import (
 	"path/filepath"
 	"slices"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/heartbeat"
@@ -35,11 +37,12 @@ func (s *service) startHeartbeats(have *cluster.Cluster) error {
 	}
 	errs := []error{findings.Err()}
 	for _, target := range targets {
-		away := error(volume.ErrNotFound)
+		away := []error{volume.ErrNotFound}
 		if target.Device != "" {
-			away = fs.ErrNotExist
+			// A DRBD device exists before it is primary, and cannot be opened until then.
+			away = []error{fs.ErrNotExist, unix.EMEDIUMTYPE}
 		}
-		if err := s.awaitDisks(away, func() error { return s.keepHeartbeat(target) }); err != nil {
+		if err := s.awaitDisks(func() error { return s.keepHeartbeat(target) }, away...); err != nil {
 			s.say("Starting heartbeat on %s: Failed", target)
 			errs = append(errs, err)
 		}

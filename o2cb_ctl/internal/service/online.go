@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/o2cb-go/o2cb/internal/patience"
@@ -141,10 +142,10 @@ func (s *service) register() error {
 	options.Timing = s.timing
 	manager := libo2cb.New(options)
 	var report libo2cb.Report
-	err := s.awaitDisks(volume.ErrNotFound, func() (err error) {
+	err := s.awaitDisks(func() (err error) {
 		report, err = manager.Online(ctx, s.cluster)
 		return err
-	})
+	}, volume.ErrNotFound)
 	front.PrintWarnings(s.Std.Err, report.Findings)
 	front.PrintWarnings(s.Std.Err, report.SettingsFindings)
 	if err != nil {
@@ -173,14 +174,14 @@ func (s *service) checkRegions() error {
 	return nil
 }
 
-// awaitDisks calls start again while it fails with the error away, which says that a disk
+// awaitDisks calls start again while it fails with one of the errors away, which say that a disk
 // is not there, for the time that was asked for. Such a start has changed nothing: the
 // disks are looked for first.
-func (s *service) awaitDisks(away error, start func() error) error {
+func (s *service) awaitDisks(start func() error, away ...error) error {
 	end := time.Now().Add(s.wait)
 	for first := true; ; first = false {
 		err := start()
-		if s.wait == 0 || !errors.Is(err, away) {
+		if s.wait == 0 || !slices.ContainsFunc(away, func(e error) bool { return errors.Is(err, e) }) {
 			return err
 		}
 		if !time.Now().Before(end) {

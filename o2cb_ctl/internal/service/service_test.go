@@ -36,10 +36,10 @@ func TestAwaitDisks(t *testing.T) {
 		var said bytes.Buffer
 		s := &service{Env: &front.Env{Std: cli.Streams{Err: &said}}, ctx: t.Context(), wait: test.wait}
 		calls := 0
-		err := s.awaitDisks(volume.ErrNotFound, func() error {
+		err := s.awaitDisks(func() error {
 			calls++
 			return test.answer[calls-1]
-		})
+		}, volume.ErrNotFound)
 		status := 0
 		if e, is := errors.AsType[cli.StatusError](withServiceStatus(err)); is {
 			status = e.Status
