@@ -6,7 +6,7 @@
 // another machine has the same node number, either one destroys a file system.
 //
 // [Look] compares the device with the other devices of this machine. [Watch] reads which nodes
-// write to it. Both only read.
+// write to it, and [Confirm] reads that again after the start. All three only read.
 //
 // To learn which nodes are alive, use package beat.
 package admission

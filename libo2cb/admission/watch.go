@@ -23,6 +23,18 @@ import (
 // no reason. It takes as long as [beat.Intruders]. The error is a [*Refusal], or that of
 // reading the device.
 func Watch(ctx context.Context, device io.ReaderAt, v *volume.Volume, c *cluster.Cluster) error {
+	return judge(v, c, func(w beat.Watch) ([]beat.Intruder, error) { return beat.Intruders(ctx, device, v, w) })
+}
+
+// Confirm judges who has written to the region of v since a snapshot, which was taken before
+// this node started its heartbeat there. Two machines that start at the same moment both pass
+// [Watch], but they do not both pass Confirm. It does not wait. Errors are those of Watch.
+func Confirm(device io.ReaderAt, before *beat.Snapshot, v *volume.Volume, c *cluster.Cluster) error {
+	return judge(v, c, func(w beat.Watch) ([]beat.Intruder, error) { return before.Intruders(device, w) })
+}
+
+// judge refuses the intruders that find returns.
+func judge(v *volume.Volume, c *cluster.Cluster, find func(beat.Watch) ([]beat.Intruder, error)) error {
 	own := c.Local()
 	if own == nil {
 		return cluster.ErrNoLocalNode
@@ -34,7 +46,7 @@ func Watch(ctx context.Context, device io.ReaderAt, v *volume.Volume, c *cluster
 	if running := c.Region(v.UUID); running != nil && running.Device != "" {
 		watch.Own = nobody
 	}
-	found, err := beat.Intruders(ctx, device, v, watch)
+	found, err := find(watch)
 	if err != nil || len(found) == 0 {
 		return err
 	}
@@ -74,7 +86,7 @@ func otherNodes(numbers []int, v *volume.Volume, clusterName string) error {
 	}
 	return &Refusal{Err: ErrOtherNodes,
 		Found: fmt.Sprintf("%s to %s, and cluster %s has no node of %s", nodes, v.Device, clusterName, lacks),
-		Fix:   "another cluster uses the volume, or this node's cluster.conf lacks nodes"}
+		Fix:   "stop that machine if it was removed from the cluster or belongs to another one; otherwise add it to cluster.conf here, and type o2cb_ctl apply"}
 }
 
 // booted is when this machine started, by its own clock.

@@ -77,13 +77,18 @@ func (w Watch) candidates(r io.ReaderAt, v *volume.Volume) ([]candidate, error) 
 			return nil, err
 		}
 		for _, s := range slots {
-			allowed := area == v.Area && s.Number != w.Own && w.Known(s.Number)
-			if s.Valid && s.Generation != 0 && !allowed {
+			if w.suspect(s, area, v) {
 				all = append(all, candidate{area: area, slot: s, wait: w.patience(s, time.Now())})
 			}
 		}
 	}
 	return all, nil
+}
+
+// suspect reports whether a block is that of an intruder, if it is still being written.
+func (w Watch) suspect(s volume.Slot, area cluster.Area, v *volume.Volume) bool {
+	allowed := area == v.Area && s.Number != w.Own && w.Known(s.Number)
+	return s.Valid && s.Generation != 0 && !allowed
 }
 
 // patience is how long a block has to stand still for nobody to beat there.
@@ -133,4 +138,35 @@ func moved(r io.ReaderAt, candidates []candidate) ([]Intruder, error) {
 		}
 	}
 	return found, nil
+}
+
+// Snapshot is the heartbeat area of a volume at one moment, in each layout that it can have.
+type Snapshot struct {
+	volume *volume.Volume
+	slots  map[cluster.Area][]volume.Slot
+}
+
+// TakeSnapshot reads the heartbeat area of v from r. The error is an [*volume.Error].
+func TakeSnapshot(r io.ReaderAt, v *volume.Volume) (*Snapshot, error) {
+	s := &Snapshot{volume: v, slots: map[cluster.Area][]volume.Slot{}}
+	for _, area := range layouts(v) {
+		var err error
+		if s.slots[area], err = volume.ReadSlots(r, area); err != nil {
+			return nil, err
+		}
+	}
+	return s, nil
+}
+
+// Intruders reads the area again, and returns the intruders that have written to it since the
+// snapshot. It does not wait.
+func (s *Snapshot) Intruders(r io.ReaderAt, w Watch) ([]Intruder, error) {
+	candidates, err := w.candidates(r, s.volume)
+	var found []Intruder
+	for _, c := range candidates {
+		if !slices.Contains(s.slots[c.area], c.slot) {
+			found = append(found, Intruder{Number: c.slot.Number, BlockBytes: c.area.BlockBytes})
+		}
+	}
+	return found, err
 }

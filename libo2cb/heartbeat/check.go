@@ -4,11 +4,16 @@ package heartbeat
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"strings"
 
+	"golang.org/x/sys/unix"
+
+	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/libo2cb/admission"
+	"github.com/o2cb-go/o2cb/libo2cb/beat"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
@@ -76,7 +81,8 @@ func (k *Keeper) open(r *Request, c *cluster.Cluster, how int) (*os.File, *volum
 
 // Check reports why this node must not beat on a device, or mount the volume there, and
 // writes nothing. It asks what Start asks, also of a region that runs, but for whether the
-// block can be written. In global mode nobody beats on a volume: only its place is judged.
+// block can be written. In global mode it judges the place of the volume, and the regions that
+// run: these decide which nodes a mount takes for dead.
 func (k *Keeper) Check(ctx context.Context, r Request) error {
 	c, err := k.kernel.Cluster(r.Cluster)
 	if err != nil {
@@ -87,10 +93,52 @@ func (k *Keeper) Check(ctx context.Context, r Request) error {
 		return err
 	}
 	defer dev.Close()
-	if err := look(r, v, place, c); err != nil || c.Mode() == cluster.GlobalHeartbeat {
+	if err := look(r, v, place, c); err != nil {
 		return err
 	}
+	if c.Mode() == cluster.GlobalHeartbeat {
+		return k.checkGlobal(ctx, c)
+	}
 	return observe(ctx, r, v, c, dev)
+}
+
+// checkGlobal judges the running regions of a global heartbeat, side by side. A cluster survives
+// the loss of some of these disks, so one that cannot be read is no reason to refuse.
+func (k *Keeper) checkGlobal(ctx context.Context, c *cluster.Cluster) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	results := make(chan error, len(c.Regions))
+	for _, region := range c.Regions {
+		go func() { results <- k.checkRunning(ctx, c, region) }()
+	}
+	for range c.Regions {
+		if err := <-results; errors.As(err, new(*admission.Refusal)) || errors.Is(err, volume.ErrOccupied) {
+			return err
+		}
+	}
+	return ctx.Err()
+}
+
+// checkRunning judges one running region.
+func (k *Keeper) checkRunning(ctx context.Context, c *cluster.Cluster, region cluster.Region) error {
+	path, err := beat.DevicePath(k.root, region.Device)
+	if err != nil {
+		return err
+	}
+	r := Request{Cluster: c.Name, Device: path}
+	place, err := patience.Do(ctx, volume.Patience, unix.ETIMEDOUT, func() (*volume.Place, error) { return volume.Locate(k.root, path) })
+	if err != nil {
+		return startError(r, region.Name, err)
+	}
+	if err := look(r, place.Volume, place, c); err != nil {
+		return err
+	}
+	dev, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer dev.Close()
+	return observe(ctx, r, place.Volume, c, dev)
 }
 
 // observe makes sure that no other machine beats on the device, unless it may.
@@ -119,18 +167,44 @@ func look(r Request, v *volume.Volume, p *volume.Place, c *cluster.Cluster) erro
 // admit makes sure that nobody beats in a region that does not run who must not, and
 // then that this node can write its block: a start that fails for either leaves a
 // region that some kernels cannot remove.
-func admit(ctx context.Context, r Request, v *volume.Volume, c *cluster.Cluster, dev *os.File) error {
+func (r *candidate) admit(ctx context.Context, c *cluster.Cluster) error {
 	local := c.Local()
 	if local == nil {
-		return startError(r, v.UUID, ErrNoLocalNode)
+		return startError(r.Request, r.volume.UUID, ErrNoLocalNode)
 	}
 	if !r.Trust {
-		if err := observe(ctx, r, v, c, dev); err != nil {
-			return err
+		device, err := volume.FileDevice(r.dev)
+		if err == nil {
+			r.before, err = beat.TakeSnapshot(device, r.volume)
+		}
+		if err == nil {
+			err = admission.Watch(ctx, device, r.volume, c)
+		}
+		if err != nil {
+			return startError(r.Request, r.volume.UUID, err)
 		}
 	}
-	if err := volume.Rewrite(dev, v.Area, local.Number); err != nil {
-		return startError(r, v.UUID, err)
+	if err := volume.Rewrite(r.dev, r.volume.Area, local.Number); err != nil {
+		return startError(r.Request, r.volume.UUID, err)
+	}
+	return nil
+}
+
+// confirm makes sure that no intruder has started beside this node since it was admitted.
+func (k *Keeper) confirm(r candidate) error {
+	if r.before == nil {
+		return nil
+	}
+	device, err := volume.FileDevice(r.dev)
+	if err != nil {
+		return startError(r.Request, r.volume.UUID, err)
+	}
+	c, err := k.kernel.Cluster(r.Cluster) // with the region, and with nodes that were added meanwhile
+	if err == nil {
+		err = admission.Confirm(device, r.before, r.volume, c)
+	}
+	if err != nil {
+		return startError(r.Request, r.volume.UUID, err)
 	}
 	return nil
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/libo2cb/admission"
+	"github.com/o2cb-go/o2cb/libo2cb/beat"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
@@ -63,7 +64,8 @@ type Result struct {
 // that the kernel has a local node: ErrStack, ErrNoCluster, ErrOtherCluster,
 // ErrOtherVolume, ErrMode, ErrGlobal, ErrNoLocalNode; that this node may beat there,
 // with the reasons of package admission, which takes five seconds more after a crash;
-// and that it can write its block, see [volume.Rewrite]. Of a device that another one
+// and that it can write its block, see [volume.Rewrite]. If an intruder has appeared by the
+// time the region is steady, it stops the region again. Of a device that another one
 // with the same volume is built on, such as a path of a multipath device, it uses that
 // one. All errors are *Error.
 //
@@ -103,7 +105,8 @@ type candidate struct {
 	place    *volume.Place // nil when it is not known and trusted
 	dev      *os.File
 	guard    Guard
-	admitted bool // nobody beats there who must not, and this node can write
+	admitted bool           // nobody beats there who must not, and this node can write
+	before   *beat.Snapshot // of the region when this node was admitted; nil with Trust
 }
 
 // startIn does the work with the mutex of the region held, and releases it.
@@ -173,7 +176,7 @@ func (k *Keeper) startNew(ctx context.Context, s *set, r candidate, c *cluster.C
 	}
 	if !r.admitted {
 		done := make(chan error, 1)
-		go func() { done <- admit(ctx, r.Request, r.volume, c, r.dev) }()
+		go func() { done <- r.admit(ctx, c) }()
 		if err := watch(done, r.Progress, expected(c)); err != nil {
 			return err
 		}
@@ -189,7 +192,13 @@ func (k *Keeper) startNew(ctx context.Context, s *set, r candidate, c *cluster.C
 	if errors.Is(err, unix.EIO) && !r.Trust {
 		return k.explain(ctx, r, c, err)
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	if err := k.confirm(r); err != nil {
+		return withCleanup(err, k.remove(context.WithoutCancel(ctx), s, r.Cluster, r.volume.UUID, r.Lifetime))
+	}
+	return nil
 }
 
 // releaseEarly calls release as soon as the kernel has the region, and at the latest
