@@ -61,6 +61,7 @@ FUZZ     := ./libo2cb/conf:FuzzParse ./libo2cb/conf:FuzzEdit ./libo2cb/volume:Fu
 FUZZ     += ./o2cb_ctl/internal/hanfs:FuzzConvertExport
 FUZZ     += ./init/clinit/cltab:FuzzParse ./o2cb_ctl/internal/why:FuzzExplain ./o2cb_ctl/internal/why:FuzzRedact
 FUZZ     += ./o2cb_ctl/internal/setup/machine:FuzzFstab
+FUZZ     += ./o2cb_ctl/internal/mount:FuzzParse
 
 .DEFAULT_GOAL := help
 .PHONY: help
@@ -241,6 +242,7 @@ notices: program ## write the licences of what is linked into the binary to bin/
 install: program man completions notices ## install below PREFIX and SYSCONFDIR (DESTDIR, BINDIR, SBINDIR, SHAREDIR, DOCDIR, UNITDIR, GENERATORDIR, UDEVDIR, ZSHDIR)
 	install -D -m 0755 $(PROGRAM) '$(DESTDIR)$(SBINDIR)/o2cb_ctl'
 	for name in $(LINKS); do ln -sf o2cb_ctl '$(DESTDIR)$(SBINDIR)'/$$name; done
+	vendor-scripts/mount-helper take '$(SBINDIR)/o2cb_ctl' '$(DESTDIR)'
 # Ordinary users may ask clstat, and have no sbin in their path.
 	mkdir -p '$(DESTDIR)$(BINDIR)'
 	[ '$(BINDIR)' = '$(SBINDIR)' ] || ln -srf '$(DESTDIR)$(SBINDIR)/o2cb_ctl' '$(DESTDIR)$(BINDIR)/clstat'
@@ -281,6 +283,7 @@ install: program man completions notices ## install below PREFIX and SYSCONFDIR 
 # What install would write now, laid out elsewhere, is the list of what is to go.
 .PHONY: uninstall
 uninstall: ## remove what install has written: give it the same folders
+	@vendor-scripts/mount-helper give '$(SBINDIR)/o2cb_ctl' '$(DESTDIR)'
 	@list=$$(mktemp -d) && trap 'rm -rf "$$list"' EXIT && \
 		$(MAKE) -s --no-print-directory install DESTDIR="$$list" >/dev/null && vendor-scripts/uninstall "$$list" '$(DESTDIR)'
 

@@ -14,6 +14,7 @@ import (
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/groups"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/legacy"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/monitor"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/mount"
 )
 
 func main() {
@@ -29,6 +30,8 @@ func run(ctx context.Context, args []string, std cli.Streams) int {
 	switch filepath.Base(args[0]) {
 	case "ocfs2_hb_ctl":
 		return legacy.RunHeartbeatControl(ctx, args[1:], std)
+	case mount.Name:
+		return mount.Run(ctx, args[1:], std)
 	case "o2cb":
 		return legacy.RunO2CB(ctx, args, std)
 	case monitor.Name:

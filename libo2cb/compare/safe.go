@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/o2cb-go/o2cb/internal/mounthelper"
 	"github.com/o2cb-go/o2cb/internal/procfs"
 	"github.com/o2cb-go/o2cb/internal/smallfile"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
@@ -75,7 +76,8 @@ func DeviceNumber(root, name string) string {
 
 // mounting returns how many mounts are under way. mount.ocfs2 counts as a user
 // of the region before the volume shows up as mounted, and if the mount fails it
-// stops the region without asking anybody.
+// stops the region without asking anybody. Ours and the original, whose name has a suffix,
+// are one user each.
 func (q *Inquiry) mounting() int {
 	n := 0
 	// Only root mounts volumes; anybody can call a process so.
@@ -83,7 +85,7 @@ func (q *Inquiry) mounting() int {
 	_ = processes.Each(context.Background(), func(pid int) {
 		var owner unix.Stat_t
 		dir := processes.Process(pid)
-		if procfs.Command(dir) == "mount.ocfs2" && unix.Stat(dir, &owner) == nil && owner.Uid == uint32(os.Geteuid()) {
+		if strings.HasPrefix(procfs.Command(dir), mounthelper.Name) && unix.Stat(dir, &owner) == nil && owner.Uid == uint32(os.Geteuid()) {
 			n++
 		}
 	})

@@ -78,4 +78,8 @@ func TestMounting(t *testing.T) {
 	if n := q.mounting(); n != 1 {
 		t.Errorf("%d mounts are under way, want 1", n)
 	}
+	files["proc/16/comm"] = "mount.ocfs2.ocf\n" // the original program, below ours
+	if n := inquiry(t, files).mounting(); n != 2 {
+		t.Errorf("%d processes mount, want 2", n)
+	}
 }

@@ -5,6 +5,8 @@ package doctor
 import (
 	"context"
 	"fmt"
+
+	"github.com/o2cb-go/o2cb/internal/mounthelper"
 )
 
 // running asks whether the kernel runs what the files say.
@@ -45,6 +47,16 @@ func (e *examination) heartbeat(context.Context) []Result {
 		return []Result{{check, OK, "none runs yet: the first mount starts one", ""}}
 	}
 	return orOK(regions(c), check, fmt.Sprintf("%d running", len(c.Regions)))
+}
+
+// mounts warns if mount(8) does not run our mount.ocfs2.
+func (e *examination) mounts(context.Context) []Result {
+	if !mounthelper.Unchecked(e.root) {
+		return nil
+	}
+	return []Result{{"mounts", Warning,
+		mounthelper.Path + " is not the program of o2cb, so a mount does not check whether unknown nodes use the volume",
+		"install the package o2cb again, or type make install in its source"}}
 }
 
 // nodes asks whether the other nodes run the same configuration.

@@ -78,7 +78,7 @@ func dpkg(n *lab.Node, args ...string) lab.Result {
 // ours reports whether the names that scripts and the kernel call are this project's.
 func ours(t *testing.T, n *lab.Node, want bool) {
 	t.Helper()
-	for _, name := range []string{"/sbin/o2cb_ctl", "/sbin/o2cb", hbCtl, "/usr/sbin/o2hbmonitor"} {
+	for _, name := range []string{"/sbin/o2cb_ctl", "/sbin/o2cb", hbCtl, "/usr/sbin/o2hbmonitor", "/sbin/mount.ocfs2"} {
 		// The C programs are no Go programs.
 		r := n.Run("grep", "-q", "github.com/o2cb-go/o2cb", name)
 		if got := r.Status == 0; got != want || r.Status > 1 {

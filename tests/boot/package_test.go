@@ -17,7 +17,7 @@ import (
 // TestScripts: shellcheck has nothing to say about any script that people install.
 func TestScripts(t *testing.T) {
 	var scripts []string
-	for _, pattern := range []string{"init/sysv/*", "init/systemd/o2cb-generator", "vendor-scripts/stage", "vendor-scripts/version", "vendor-scripts/notices", "vendor-scripts/packages", "vendor-scripts/uninstall",
+	for _, pattern := range []string{"init/sysv/*", "init/systemd/o2cb-generator", "vendor-scripts/stage", "vendor-scripts/version", "vendor-scripts/notices", "vendor-scripts/packages", "vendor-scripts/uninstall", "vendor-scripts/mount-helper",
 		"vendor-scripts/deb/p*", "vendor-scripts/rpm/build", "vendor-scripts/rpm/names",
 		"tests/roots", "tests/fresh", "tests/packages", "tests/toolchain"} {
 		found, err := filepath.Glob(filepath.Join(root, pattern))
@@ -108,11 +108,14 @@ func hasAll(t *testing.T, list string, want []string) {
 func TestInstall(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "a root")
 	theirs := filepath.Join(dir, "conf/init.d/o2cb")
-	if err := os.MkdirAll(filepath.Dir(theirs), 0o755); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(theirs, []byte("theirs"), 0o755); err != nil {
-		t.Fatal(err)
+	helper := filepath.Join(dir, "sbin/mount.ocfs2")
+	for _, file := range []string{theirs, helper} {
+		if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.WriteFile(file, []byte("theirs"), 0o755); err != nil {
+			t.Fatal(err)
+		}
 	}
 	run := func(target string) string {
 		cmd := exec.CommandContext(t.Context(), "make", "-s", "-C", root, target,
@@ -125,13 +128,14 @@ func TestInstall(t *testing.T) {
 	}
 	out := run("install")
 	for file, want := range map[string]string{
-		"units/o2cb-cluster.service":                  "ExecStart=/opt/o2cb/sbin/o2cb_ctl service start --no-monitor",
+		"units/o2cb-cluster.service":                  "exec /opt/o2cb/sbin/o2cb_ctl service start --no-monitor",
 		"units/o2cb-volumes.service":                  "ExecStart=/opt/o2cb/lib/o2cb/init/ocfs2 start\n",
 		"generators/o2cb-generator":                   "units=/units\n",
 		"units/o2hbmonitor.service":                   "ExecStart=/opt/o2cb/sbin/o2hbmonitor -i --wait -w 33\n",
 		"rules/60-o2cb.rules":                         "echo /opt/o2cb/sbin/ocfs2_hb_ctl >",
 		"opt/o2cb/share/doc/o2cb/THIRD-PARTY-NOTICES": "github.com/spf13/cobra@",
 		"opt/o2cb/lib/o2cb/init/o2cb":                 "/opt/o2cb/sbin/o2cb_ctl",
+		"sbin/mount.ocfs2.ocfs2-tools":                "theirs",
 		"conf/init.d/o2cb":                            "theirs",
 	} {
 		text, err := os.ReadFile(filepath.Join(dir, file))
@@ -141,6 +145,9 @@ func TestInstall(t *testing.T) {
 	}
 	if to, err := os.Readlink(filepath.Join(dir, "conf/init.d/ocfs2")); to != "/opt/o2cb/lib/o2cb/init/ocfs2" {
 		t.Errorf("the link of ocfs2 leads to %q, %v", to, err)
+	}
+	if to, err := os.Readlink(helper); to != "/opt/o2cb/sbin/o2cb_ctl" {
+		t.Errorf("mount(8) runs %q, %v", to, err)
 	}
 	if !strings.Contains(out, "left alone: ") {
 		t.Errorf("install does not say what it left alone: %s", out)
@@ -157,8 +164,11 @@ func TestInstall(t *testing.T) {
 		}
 		return err
 	})
-	if err != nil || !slices.Equal(left, []string{theirs}) {
+	if err != nil || !slices.Equal(left, []string{theirs, helper}) {
 		t.Errorf("uninstall leaves %q, %v", left, err)
+	}
+	if text, err := os.ReadFile(helper); string(text) != "theirs" {
+		t.Errorf("uninstall does not restore mount.ocfs2: %v", err)
 	}
 }
 

@@ -92,8 +92,8 @@ func TestLiveUpgrade(t *testing.T) {
 		n.MustRun("umount", mountAt)
 		n.MustRun("/etc/init.d/o2cb", "offline", rig.Name)
 		watchers[i].Kill(syscall.SIGTERM)
-		if r := watchers[i].Wait(); strings.Contains(r.Stdout, "gone ocfs2_hb_ctl\n") || r.Stderr != "" {
-			t.Errorf("%s was without %s: %s%s", n.Name(), hbCtl, r.Stdout, r.Stderr)
+		if r := watchers[i].Wait(); strings.Contains(r.Stdout, "gone ocfs2_hb_ctl\n") || strings.Contains(r.Stdout, "gone mount.ocfs2\n") || r.Stderr != "" {
+			t.Errorf("%s was without %s or mount.ocfs2: %s%s", n.Name(), hbCtl, r.Stdout, r.Stderr)
 		}
 	}
 	c.Node(0).MustRun("fsck.ocfs2", "-fn", c.Disk(0))

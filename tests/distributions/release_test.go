@@ -50,3 +50,11 @@ func TestUpgrade(t *testing.T) {
 		})
 	}
 }
+
+// TestDowngrade: an older package, whose program cannot act as mount.ocfs2, gets the original back.
+func TestDowngrade(t *testing.T) {
+	const want = "ours: mount.ocfs2\nolder: original\ndiversions: 0\n"
+	if got := contain(t, "bookworm-systemd", "", "downgrade.sh"); got != want {
+		t.Errorf("got\n%swant\n%s", got, want)
+	}
+}

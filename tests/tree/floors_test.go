@@ -21,7 +21,7 @@ var floors = map[string][][]string{
 		{"child", "daemon", "remote"},
 		{"front", "why"},
 		{"failure"},
-		{"configuration", "lifecycle", "locking", "monitor", "volumes", "groups", "formation", "disks", "hanfs", "setup", "console"},
+		{"configuration", "lifecycle", "locking", "monitor", "mount", "volumes", "groups", "formation", "disks", "hanfs", "setup", "console"},
 		{"service", "legacy"}, // which do what several verbs do
 		{"complete"},
 	},

@@ -32,7 +32,7 @@ takes cluster-wide locks for programs.
 
 It stands in for o2cb_ctl, o2cb, ocfs2_hb_ctl, o2hbmonitor and the init
 scripts of ocfs2-tools, which stays installed beside it for mkfs.ocfs2,
-fsck.ocfs2 and mount.ocfs2.
+fsck.ocfs2 and mount.ocfs2. It checks each volume before that mounts it.
 
 %install
 mkdir -p %{buildroot}
@@ -58,6 +58,9 @@ if [ "$1" = 0 ]; then
 	helper=/proc/sys/fs/ocfs2/nm/hb_ctl_path
 	if grep -qs /usr/lib/o2cb/ $helper; then echo /sbin/ocfs2_hb_ctl >$helper || :; fi
 	/usr/lib/o2cb/names give || :
+elif /sbin/mount.ocfs2 --version 2>/dev/null | grep -q ^o2cb_ctl; then
+	# A downgrade to a program that does not know this name would make every mount fail.
+	/usr/lib/o2cb/mount-helper give /usr/lib/o2cb/sbin/o2cb_ctl || :
 fi
 
 %postun
@@ -107,6 +110,7 @@ systemctl --no-reload $volumes o2cb-volumes.service >/dev/null 2>&1 || :
 %dir /usr/lib/o2cb
 /usr/lib/o2cb/hanfs
 /usr/lib/o2cb/init
+/usr/lib/o2cb/mount-helper
 /usr/lib/o2cb/names
 /usr/lib/o2cb/sbin
 %doc /usr/lib/o2cb/man

@@ -12,6 +12,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/internal/reexec"
+	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/admission"
 	"github.com/o2cb-go/o2cb/libo2cb/heartbeat"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
@@ -26,7 +27,7 @@ func Reasons() []error {
 		heartbeat.ErrMode, heartbeat.ErrGlobal, heartbeat.ErrLocal, heartbeat.ErrTooManyRegions, heartbeat.ErrNoLocalNode,
 		heartbeat.ErrHalfStarted, heartbeat.ErrNotRunning,
 		admission.ErrNumberTaken, admission.ErrOtherNodes, admission.ErrOtherSectors, admission.ErrCached, admission.ErrReadOnly,
-		admission.ErrOtherDevice,
+		admission.ErrOtherDevice, libo2cb.ErrNoCluster, volume.ErrUnsupported,
 		libo2dlm.ErrBusy, libo2dlm.ErrName, libo2dlm.ErrOffline, libo2dlm.ErrNotDLMFS, libo2dlm.ErrDLMFS, libo2dlm.ErrTooManyWaiters}
 }
 

@@ -207,15 +207,15 @@ func newHeartbeatCheck(env *front.Env) *cobra.Command {
 		Short: "Check that a volume can be mounted here safely",
 		Long: `check makes the checks of start, and writes nothing. Does the disk belong to something
 else now? Does another machine use this node's number there? Do nodes use it that the
-cluster does not have? mount(8) does not check this; /etc/init.d/ocfs2 does, for each
-volume.
+cluster does not have? Each mount makes these checks. fsck.ocfs2 and tunefs.ocfs2 do
+not, so run check before them.
 
 If no cluster is online, check only makes sure that there is a volume, and says so.
 
 Exit status:
   0  the volume can be mounted
   1  do not mount it, or it is not there: the reason is printed`,
-		Example: `  o2cb_ctl heartbeat check /dev/sdb1 && mount /dev/sdb1 /srv`,
+		Example: `  o2cb_ctl heartbeat check /dev/sdb1 && fsck.ocfs2 /dev/sdb1`,
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			device := libo2cb.DeviceTarget(args[0]).Below(env.Root).Device
@@ -223,7 +223,7 @@ Exit status:
 			if err = errors.Join(append(problems, err)...); err != nil {
 				return err
 			}
-			err = env.DryRun(false).CheckHeartbeat(cmd.Context(), device)
+			err = child.CheckHeartbeat(cmd.Context(), env.Root, device)
 			switch {
 			case len(volumes) > 0 && volumes[0].LocalMount, errors.Is(err, heartbeat.ErrStack):
 				return nil // it needs no heartbeat of this cluster

@@ -75,6 +75,17 @@ step() {
 	"$@"
 	status=$?
 	row "$name" "$status" "$(whose /usr/sbin/o2cb_ctl)" "$(whose /sbin/ocfs2_hb_ctl)" "$(whose /etc/init.d/o2cb)" "$(meant o2cb)" "$(boots)" "$(failed)" "$(whole)"
+	check_helper
+}
+
+# check_helper complains unless mount.ocfs2 is ours with both packages, and otherwise as without ours.
+check_helper() {
+	want=none
+	[ ! -e /usr/sbin/mkfs.ocfs2 ] || want=theirs
+	[ $want = none ] || [ ! -e /usr/lib/systemd/system/o2cb-boot.service ] || want=ours
+	[ "$(whose /sbin/mount.ocfs2)" = $want ] || echo "mount.ocfs2 is $(whose /sbin/mount.ocfs2), not $want" >&3
+	[ $want = none ] || /sbin/mount.ocfs2 /dev/null /mnt -o trust-disks 2>&1 | grep -q 'while opening device' ||
+		echo 'mount.ocfs2 does not reach the original program' >&3
 }
 
 # files lists all that packages may leave behind.

@@ -53,7 +53,7 @@ for version in 1.8.7 1.8.8; do
 done
 
 # Nothing of Debian's, and the rule with which Fedora and RHEL end theirs.
-rm -f /usr/sbin/{o2cb,ocfs2_hb,o2hb,rco}* /usr/sbin/*.ocfs2-tools /etc/init.d/{o2cb,ocfs2} /usr/lib/systemd/system/o{2cb,cfs2}* /usr/share/man/man?/o{2,cfs2}*
+rm -f /usr/sbin/{o2cb,ocfs2_hb,o2hb,rco,mount.ocfs2}* /usr/sbin/*.ocfs2-tools /etc/init.d/{o2cb,ocfs2} /usr/lib/systemd/system/o{2cb,cfs2}* /usr/share/man/man?/o{2,cfs2}*
 mkdir -p /etc/sysconfig /usr/lib/systemd/system-preset
 rm -f /etc/sysconfig/o2cb /usr/lib/systemd/system-preset/*
 echo 'disable *' >/usr/lib/systemd/system-preset/99-default-disable.preset
@@ -79,6 +79,15 @@ step() {
 	row "$name" "$status" "$(whose /usr/sbin/o2cb_ctl)" "$(whose /sbin/ocfs2_hb_ctl)" "$(whose /usr/share/man/man8/o2cb.8.gz)" \
 		"$(whose /usr/sbin/o2cb.init)" "$(whose /usr/sbin/rco2cb)" "$(whose /usr/lib/systemd/system/o2cb.service)" "${word:-none}" \
 		"$(for p in $packages; do ! rpm -q $p >/dev/null || rpm -V --nodeps $p; done | wc -l)"
+	check_helper
+}
+# check_helper complains unless mount.ocfs2 is ours with both packages, and the original is kept.
+check_helper() {
+	want=none original=/sbin/mount.ocfs2
+	! rpm -q ocfs2-tools >/dev/null || want=theirs
+	[ $want = none ] || [ ! -e /usr/lib/o2cb/names ] || want=ours original=$original.ocfs2-tools
+	[ "$(whose /sbin/mount.ocfs2)" = $want ] || echo "mount.ocfs2 is $(whose /sbin/mount.ocfs2), not $want" >&3
+	[ $want = none ] || grep -q "^ocfs2-tools $(rpm -q --qf '%{VERSION}' ocfs2-tools) " $original || echo "$original is not the original" >&3
 }
 files() { for p in $packages; do echo "$work/$p-$1.rpm"; done; }
 

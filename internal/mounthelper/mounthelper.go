@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package mounthelper knows which program mount(8) runs for an OCFS2 volume, and where the
+// installation keeps the one of ocfs2-tools.
+package mounthelper
+
+import (
+	"os"
+	"path/filepath"
+)
+
+// Name is the name of the helper.
+const Name = "mount.ocfs2"
+
+// Path is where mount(8) looks for the helper. It does not search PATH.
+const Path = "/sbin/" + Name
+
+// Original returns the path of the helper of ocfs2-tools on the machine below root, if ours has
+// taken its name. Otherwise it returns "".
+func Original(root string) string {
+	// Debian's package uses the first name where ocfs2-tools has its programs in /usr/sbin.
+	for _, suffix := range []string{".usr.ocfs2-tools", ".ocfs2-tools"} {
+		path := filepath.Join(root, Path+suffix)
+		if info, err := os.Stat(path); err == nil && info.Mode().IsRegular() {
+			return path
+		}
+	}
+	return ""
+}
+
+// Unchecked reports whether mount(8) runs another helper than ours on the machine below root.
+func Unchecked(root string) bool {
+	target, err := filepath.EvalSymlinks(filepath.Join(root, Path))
+	return err == nil && filepath.Base(target) != "o2cb_ctl"
+}

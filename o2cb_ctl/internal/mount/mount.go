@@ -1,0 +1,135 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package mount
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os/exec"
+	"slices"
+	"syscall"
+	"time"
+
+	"github.com/o2cb-go/o2cb/internal/mounthelper"
+	"github.com/o2cb-go/o2cb/libo2cb"
+	"github.com/o2cb-go/o2cb/libo2cb/admission"
+	"github.com/o2cb-go/o2cb/libo2cb/stack"
+	"github.com/o2cb-go/o2cb/libo2cb/volume"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/child"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
+)
+
+// Name is the name of the program.
+const Name = mounthelper.Name
+
+const usage = `Usage: mount.ocfs2 DEVICE FOLDER [-nv] [-o OPTIONS]
+
+mount(8) runs this program for OCFS2 volumes. It makes the checks of
+"o2cb_ctl heartbeat check", and then runs the mount.ocfs2 of ocfs2-tools.
+The mount option ` + trustOption + ` skips the checks. See o2cb(7).
+`
+
+// failed is the exit status of the original program after any failure.
+const failed = 1
+
+// changeWait is how long a mount waits for a change of the cluster, such as its start.
+const changeWait = 5 * time.Minute
+
+// Run is the program.
+func Run(ctx context.Context, args []string, std cli.Streams) int {
+	l, err := parse(args)
+	switch {
+	case err != nil:
+		return cli.Refuse(std.Err, Name, err.Error()+"; see mount.ocfs2 --help", failed)
+	case l.help:
+		fmt.Fprint(std.Out, usage)
+		return 0
+	case l.version:
+		fmt.Fprintln(std.Out, Name, cli.Version())
+		return 0
+	}
+	original := mounthelper.Original("/")
+	if original == "" {
+		return cli.Refuse(std.Err, Name, "the mount.ocfs2 of ocfs2-tools is missing: install ocfs2-tools", failed)
+	}
+	ctx, stop := cli.CatchSignals(ctx)
+	defer stop()
+	if l.checked() {
+		release, err := admit(ctx, libo2cb.DeviceTarget(l.device).Device)
+		if err != nil {
+			return cli.Refuse(std.Err, Name, refusal(l, err), failed)
+		}
+		defer func() {
+			if err := release(); err != nil {
+				cli.Refuse(std.Err, Name, "warning: "+err.Error(), 0)
+			}
+		}()
+	}
+	return runOriginal(ctx, original, l.args(), std)
+}
+
+// admit makes the checks for the volume on a device. If its heartbeat does not run yet, admit
+// starts it, because only a node that writes heartbeats is seen by a machine that mounts at the
+// same moment. The original program then counts itself as a second user of that heartbeat, and
+// release removes the first.
+func admit(ctx context.Context, device string) (release func() error, err error) {
+	nothing := func() error { return nil }
+	volumes, problems, err := child.Survey(ctx, "/", []string{device})
+	if err = errors.Join(append(problems, err)...); err != nil {
+		return nil, err
+	}
+	v := volumes[0]
+	if v.Stack != stack.Label {
+		return nothing, nil // for one node, or for Pacemaker
+	}
+	m := libo2cb.New(libo2cb.Options{Starter: child.Starter{Root: "/"}, Wait: changeWait})
+	running, err := m.Heartbeats()
+	if err != nil {
+		return nil, err
+	}
+	runs := slices.ContainsFunc(running, func(h libo2cb.Heartbeat) bool { return h.Region == v.UUID && h.Device != "" })
+	if runs || v.GlobalHeartbeat {
+		return nothing, child.CheckHeartbeat(ctx, "/", device)
+	}
+	started, err := m.StartHeartbeat(ctx, device, nil)
+	if err != nil {
+		return nil, err
+	}
+	release = func() error {
+		_, _, err := m.StopHeartbeat(context.WithoutCancel(ctx), v.UUID)
+		return err
+	}
+	if !started.Started { // another process was faster, and may not have checked
+		if err := child.CheckHeartbeat(ctx, "/", device); err != nil {
+			return nil, errors.Join(err, release())
+		}
+	}
+	return release, nil
+}
+
+// refusal is the message for a mount that did not pass. It names the override only for the
+// reasons that an administrator can know better.
+func refusal(l line, err error) string {
+	message := fmt.Sprintf("%s is not mounted: %v", l.folder, err)
+	for _, reason := range []error{admission.ErrOtherNodes, admission.ErrCached, admission.ErrOtherDevice, volume.ErrOccupied, volume.ErrUnsupported} {
+		if errors.Is(err, reason) {
+			return message + ". The mount option " + trustOption + " skips this check, at the risk of the volume's data"
+		}
+	}
+	return message
+}
+
+// runOriginal runs the program of ocfs2-tools and returns its exit status. It is never killed: it
+// blocks signals while the kernel mounts, and must stop its heartbeat if that fails.
+func runOriginal(ctx context.Context, path string, args []string, std cli.Streams) int {
+	cmd := exec.CommandContext(ctx, path, args...)
+	cmd.Args[0] = Name
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = std.In, std.Out, std.Err
+	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
+	err := cmd.Run()
+	if cmd.ProcessState != nil && cmd.ProcessState.Exited() {
+		return cmd.ProcessState.ExitCode()
+	}
+	return cli.Refuse(std.Err, Name, fmt.Sprintf("run %s: %v", path, err), failed)
+}
