@@ -60,6 +60,19 @@ func boot(t *testing.T, n *lab.Node, name string) {
 	t.Logf("up after %v", time.Since(began).Round(time.Second))
 }
 
+// reboot has the init of a node start it again.
+func reboot(t *testing.T, n *lab.Node, name string) {
+	t.Helper()
+	n.ExpectOff()
+	n.Start(lab.Command{Args: []string{"sh", "-c", inits[name].reboot}})
+	select {
+	case <-n.Off():
+	case <-time.After(patience):
+		t.Fatalf("still on; its console: %s", n.Console())
+	}
+	boot(t, n, name)
+}
+
 // bootInit starts a node with an init.
 func bootInit(t *testing.T, n *lab.Node, name string) {
 	t.Helper()

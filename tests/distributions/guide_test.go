@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/o2cb-go/o2cb/tests/guide"
 	"github.com/o2cb-go/o2cb/tests/lab"
@@ -78,19 +77,6 @@ func typeGuide(t *testing.T, root string) {
 		n.MustShell("export DEBIAN_FRONTEND=noninteractive; " + command)
 		mounted("after " + command)
 	}
-}
-
-// reboot has the init of a node start it again.
-func reboot(t *testing.T, n *lab.Node, name string) {
-	t.Helper()
-	n.ExpectOff()
-	n.Start(lab.Command{Args: []string{"sh", "-c", inits[name].reboot}})
-	select {
-	case <-n.Off():
-	case <-time.After(patience):
-		t.Fatalf("still on; its console: %s", n.Console())
-	}
-	boot(t, n, name)
 }
 
 // chapters returns the blocks of a page before a heading.

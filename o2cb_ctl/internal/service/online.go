@@ -24,6 +24,9 @@ import (
 
 // start is what a boot does: nothing unless that is wanted. Then it says why.
 func (s *service) start() error {
+	if s.always {
+		return s.startAlways()
+	}
 	if !s.set.Enabled {
 		why, is, err := file.Disabled(s.Root)
 		if err == nil && is {
@@ -44,6 +47,33 @@ func (s *service) start() error {
 		return err // modules and file systems are what was asked for
 	}
 	return s.register()
+}
+
+// startAlways is what "systemctl start" does: it ends with a cluster online, or fails. It leaves
+// the settings alone, and warns if the next boot will not do the same.
+func (s *service) startAlways() error {
+	if err := s.defaultToRunning(); err != nil {
+		return err
+	}
+	if err := s.online(); err != nil {
+		return err
+	}
+	if why, is, err := file.Disabled(s.Root); err == nil && is {
+		s.sayWhy("warning: the next boot does not start the cluster", why)
+	}
+	return nil
+}
+
+// defaultToRunning chooses the kernel's cluster if no cluster is named.
+func (s *service) defaultToRunning() error {
+	if s.cluster != "" {
+		return nil
+	}
+	have, err := s.Manager(true).Registered()
+	if have != nil {
+		s.cluster = have.Name
+	}
+	return err
 }
 
 // online loads the stack and puts the cluster into the kernel.

@@ -13,6 +13,12 @@ import (
 )
 
 func (s *service) previewStart(action string) error {
+	if action == "start" && s.always {
+		if err := s.defaultToRunning(); err != nil {
+			return err
+		}
+		action = "online"
+	}
 	switch {
 	case action == "start" && !s.set.Enabled:
 		return s.start() // which starts nothing, and says why

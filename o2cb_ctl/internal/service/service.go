@@ -52,6 +52,7 @@ type service struct {
 	cluster string         // that one, or the boot cluster; empty for none
 	monitor bool           // whether o2hbmonitor goes with the cluster
 	wait    time.Duration  // for the disk of a heartbeat that is not there yet
+	always  bool           // start a cluster whatever O2CB_ENABLED is, or fail
 	dryRun  bool           // print the steps only
 	timing  cluster.Timing // what counts where the settings say nothing; zero for what the kernel has
 }
@@ -100,7 +101,7 @@ func serviceActionNames() []string {
 
 // New makes the verb service.
 func New(env *front.Env) *cobra.Command {
-	var noMonitor bool
+	var noMonitor, always bool
 	var care front.Caution
 	var wait time.Duration
 	cmd := &cobra.Command{
@@ -148,12 +149,13 @@ Exit status:
 		RunE: func(cmd *cobra.Command, args []string) error {
 			s := newServiceAction(cmd.Context(), env)
 			s.monitor = s.monitor && !noMonitor
-			s.wait = wait
+			s.wait, s.always = wait, always
 			s.dryRun = care.DryRun
 			return s.run(args[0], cli.Optional(args[1:]))
 		},
 	}
 	cmd.Flags().BoolVar(&noMonitor, "no-monitor", false, "do not start or stop o2hbmonitor")
+	cmd.Flags().BoolVar(&always, "always", false, "with start: also if O2CB_ENABLED is not true, and fail if no cluster is named")
 	care.AddDryRun(cmd.Flags())
 	cmd.Flags().DurationVar(&wait, "wait", 0, "`TIME` with start: wait this long for the disk of a heartbeat, such as 90s")
 	return cmd

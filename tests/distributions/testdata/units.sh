@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # units.sh: what systemd makes of our units, with stand-ins for the programs that need a
-# kernel. Files in /run say that the cluster is on, that the settings are off, and that a process
+# kernel. Files in /run say that the cluster is on, and that a process
 # keeps the cluster busy. The cluster's disk is away until /run/disk exists.
 #
 # usage: units.sh prepare, before the first boot; units.sh, after it
@@ -14,10 +14,9 @@ if [ "${1-}" = prepare ]; then
 #!/bin/sh
 cd /run
 case $2 in
-is-enabled) [ ! -e off ] ;;
+is-enabled) ;;
 online-status) [ -e on ] ;;
 start)
-	[ ! -e off ] || exit 0
 	[ -e disk ] || { echo "no block device carries the volume"; exit 150; }
 	touch on
 	;;
@@ -82,5 +81,3 @@ step systemctl stop ocfs2
 step touch /run/mounted
 step systemctl stop ocfs2
 step systemctl stop o2cb
-step touch /run/off
-step systemctl start o2cb

@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package distributions
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/o2cb-go/o2cb/tests/lab"
+	"github.com/o2cb-go/o2cb/tests/rig"
+)
+
+// TestVerbs types the verbs of systemctl on Debian 13, with the units of its ocfs2-tools and then with
+// ours. docs/compatibility.md explains where the two tables differ. A start that is typed brings the
+// cluster online although O2CB_ENABLED is false; an installation and a boot do not.
+func TestVerbs(t *testing.T) {
+	c := machines(t, "trixie-systemd", 1, rig.FewGenerators+"\napt-get install ocfs2-tools", lab.Disk("data", "64M"))
+	n := c.Node(0)
+	rig.Configure(c)
+	n.Push("testdata/verbs.sh", "/root/verbs.sh")
+	n.MustShell(`set -e
+		mkfs.ocfs2 -q -x -N 2 --cluster-stack=o2cb --cluster-name=` + rig.Name + " " + c.Disk(0) + `
+		mkdir /srv/data; echo ` + c.Disk(0) + ` /srv/data ocfs2 _netdev 0 0 >/etc/fstab; systemctl daemon-reload`)
+	const settings = `printf 'O2CB_ENABLED=false\nO2CB_BOOTCLUSTER=` + rig.Name + `\n' >/etc/default/o2cb`
+	const offline = "! test -e /sys/kernel/config/cluster/" + rig.Name
+
+	n.MustShell(settings)
+	compare(t, "verbs-theirs.txt", n.MustRun("bash", "/root/verbs.sh").Stdout)
+
+	n.MustShell(settings)
+	// The volume is not mounted, which fails the unit ocfs2.
+	if r := n.MustShell("dpkg --install /root/o2cb_*.deb && systemctl reset-failed && " + offline); !strings.Contains(r.Stderr, "the next boot does not start the cluster") {
+		t.Errorf("the installation does not warn that the enabled unit starts nothing:\n%s", r.Stderr)
+	}
+	n.MustShell("o2cb_ctl online && systemctl stop o2cb && " + offline)
+	compare(t, "verbs-ours.txt", n.MustRun("bash", "/root/verbs.sh").Stdout)
+	for _, says := range []string{"the next boot does not start the cluster", "name a cluster"} {
+		if r := n.MustRun("journalctl", "-b", "-u", "o2cb"); !strings.Contains(r.Stdout, says) {
+			t.Errorf("the journal does not say %q:\n%s", says, r.Stdout)
+		}
+	}
+
+	// At boot one unit requires the cluster. Another one types the start later, as cloud-init does.
+	n.MustShell(settings + `
+		: >/etc/fstab
+		cd /etc/systemd/system
+		printf '[Unit]\nRequires=o2cb.service\nAfter=o2cb.service\n[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=sh -c "` + offline + `"\n' >user.service
+		printf '[Unit]\nAfter=user.service o2cb-boot.service\n[Service]\nType=oneshot\nExecStart=systemctl start o2cb\n' >late.service
+		systemctl add-wants multi-user.target user.service late.service`)
+	reboot(t, n, "systemd")
+	if r := n.Shell("systemctl is-active user && systemctl is-system-running && o2cb_ctl service online-status"); r.Status != 0 {
+		t.Errorf("after the boot: %s%s", r.Stdout, n.Shell("systemctl --failed; journalctl -b -u o2cb -u user -u late").Stdout)
+	}
+}
