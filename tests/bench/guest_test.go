@@ -16,6 +16,7 @@ func TestMain(m *testing.M) {
 	lab.Main(m, map[string]func(args []string) int{
 		"lock":     role(compareLocks),
 		"volume":   role(compareVolume),
+		"mount":    role(compareMount),
 		"check":    role(compareCheck),
 		"register": role(compareRegister),
 		"add":      role(compareAdd),
