@@ -22,6 +22,7 @@ var sysvinit = initSystem{
 	// rc.local is the last script of a boot.
 	booted:   "until [ -e /run/booted ]; do sleep 0.5; done",
 	check:    checkScripts,
+	again:    checkLog,
 	groups:   "ln -s /usr/lib/o2cb/init/clinit /etc/init.d/clinit && update-rc.d clinit defaults && /etc/init.d/clinit start",
 	noGroups: "update-rc.d -f clinit remove",
 	explain:  "ls /etc/rc*.d; ps axf; dmesg | tail -n 50",
@@ -65,6 +66,13 @@ func checkScripts(t *testing.T, n *lab.Node) {
 		}
 	})
 	t.Run("ocfs2", func(t *testing.T) { checkOCFS2(t, n) })
+}
+
+// checkLog: other users cannot read the output of clinit's lines.
+func checkLog(t *testing.T, n *lab.Node) {
+	if mode := n.MustRun("stat", "-c", "%a", "/var/log/clinit.log").Stdout; mode != "640\n" {
+		t.Errorf("/var/log/clinit.log has the mode %q", mode)
+	}
 }
 
 // checkOCFS2 takes init/sysv/ocfs2 through its actions; in make soak with every shell that may run it.
