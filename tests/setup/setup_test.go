@@ -112,12 +112,14 @@ func TestMembers(t *testing.T) {
 	for i := range writers {
 		writers[i] = c.Node(i).Start(lab.Command{Args: []string{"sh", "-c", "i=0 file=" + mountAt + "/$(hostname); while ! test -e /tmp/stop; do i=$((i + 1)); echo $i >>$file || exit 1; sync $file; sleep 2; done"}})
 	}
-	typed := func(command string) {
+	typed := func(command string) string {
 		words, err := guide.Shown("../..", "docs/operate.md", command)
 		if err != nil {
 			t.Fatal(err)
 		}
-		t.Log(alpha.MustRun(words[0], words[1:]...).Stdout)
+		out := alpha.MustRun(words[0], words[1:]...).Stdout
+		t.Log(out)
+		return out
 	}
 	typed("o2cb_ctl node add")
 	gamma.MustShell("test -s " + mountAt + "/alpha && touch " + mountAt + "/gamma")
@@ -136,7 +138,9 @@ func TestMembers(t *testing.T) {
 	}
 	typed("o2cb_ctl node add")
 	gamma.PowerOff()
-	typed("o2cb_ctl node remove")
+	if out := typed("o2cb_ctl node remove"); !strings.Contains(out, "If it boots with the shared disk") {
+		t.Error("node remove does not warn of the machine that is off")
+	}
 	for i, w := range writers {
 		c.Node(i).MustRun("touch", "/tmp/stop")
 		if r := w.Wait(); r.Status != 0 {

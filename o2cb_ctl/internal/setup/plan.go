@@ -94,7 +94,7 @@ func (p plan) steps(r request, nodes []*node) []Step {
 		steps = append(steps, Step{namesOf(p.join), "join the cluster " + r.cluster + ", now and at each boot"})
 	}
 	if p.format {
-		steps = append(steps, Step{namesOf(nodes[:1]), fmt.Sprintf("ERASE %s (%s, %s) and make a volume for up to %d nodes", r.disk, cli.Size(nodes[0].facts.Disk.Size), content(nodes[0]), p.slots)})
+		steps = append(steps, Step{namesOf(nodes[:1]), fmt.Sprintf("ERASE %s (%s, %s) and make a volume for up to %s", r.disk, cli.Size(nodes[0].facts.Disk.Size), content(nodes[0]), cli.Plural(p.slots, "node"))})
 	}
 	if len(p.mount) > 0 {
 		steps = append(steps, Step{namesOf(p.mount), fmt.Sprintf("mount %s on %s, now and at each boot", r.disk, r.mount)})

@@ -98,7 +98,7 @@ func (n *node) checkDisk(r request, nodes []*node, found *problems) {
 		found.add(n.name, "a program uses "+r.disk, "see which: fuser -v "+r.disk)
 	case d.Member != "":
 		// Its content may look like a volume. And the device above it may be active on another machine.
-		found.add(n.name, fmt.Sprintf("%s is part of a RAID or of a replicated device (%s)", r.disk, d.Member),
+		found.add(n.name, fmt.Sprintf("%s is part of a RAID or of another device (%s)", r.disk, d.Member),
 			"name the device that is built on it, or another disk; if no machine uses it, type: wipefs -a "+r.disk)
 	case d.InUse != "":
 		found.add(n.name, fmt.Sprintf("%s has %s: %s", r.disk, strings.Join(d.Content, ", "), d.InUse), "unmount it there; if no machine uses it, type: wipefs -a "+r.disk)

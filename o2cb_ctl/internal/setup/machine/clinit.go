@@ -45,6 +45,9 @@ func (m *Machine) LookAtClinit(ctx context.Context, _ struct{}) (c Clinit, err e
 	if info.Sys().(*syscall.Stat_t).Gid != 0 { // the copy has the group root, which must not gain access
 		c.Mode = c.Mode&^0o070 | c.Mode&0o007<<3
 	}
+	if config.TableAccess == build.Private && c.Mode&0o004 != 0 { // only its folder protects it
+		c.Mode &^= 0o077
+	}
 	c.Running = m.askClinit(ctx) == nil
 	if m.hasSystemd() {
 		c.Enabled = m.run(ctx, "systemctl", "--quiet", "is-enabled", "clinit.service") == nil

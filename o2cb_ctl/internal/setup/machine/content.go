@@ -92,8 +92,11 @@ func (m *Machine) readContent(ctx context.Context, d *Disk, disk string) (err er
 		}
 	}
 	v, err := volume.Open(m.path(disk))
-	if err != nil {
-		return nil // it has no volume, or a damaged one that Content names
+	if err != nil { // it has no volume, a damaged one, or one with unknown features
+		if slices.Contains(d.Content, "ocfs2") && m.occupied(ctx, disk) {
+			d.InUse = Unclean
+		}
+		return nil
 	}
 	nodes := m.beating(device, v)
 	switch {
@@ -102,6 +105,9 @@ func (m *Machine) readContent(ctx context.Context, d *Disk, disk string) (err er
 			Finished: !m.unfinished(ctx, disk, device, v), Occupied: m.occupied(ctx, disk), Beating: nodes}
 	case len(nodes) > 0:
 		d.InUse = fmt.Sprintf("node %d of a cluster writes heartbeats to it", nodes[0])
+	case slices.Equal(d.Content, []string{"ocfs2"}):
+		// wipefs does not list the other mark. It may be a false one on a volume that is still needed.
+		d.Member = v.Owner
 	}
 	return nil
 }

@@ -28,7 +28,7 @@ type Disk struct {
 	Multipath string   // the multipath device of which it is one path
 	Busy      bool     // a program has opened it exclusively
 	Content   []string // what is on it: "ext4"
-	Member    string   // its signature, if it is part of a RAID or of a DRBD device: "linux_raid_member"
+	Member    string   // the mark of a RAID, of DRBD, or of another owner: "linux_raid_member"
 	InUse     string   // what its content says about another machine that uses it
 	Volume    *Volume  // if it is an OCFS2 volume
 	// Listed are the lines of fstab that name the disk or its content. Hidden are the lines whose device is absent and

@@ -14,13 +14,13 @@ func (f *fixture) raid(disk string) {
 	super := make([]byte, 64)
 	copy(super, "\xfc\x4e\x2b\xa9")
 	super[8] = 90
-	f.patch(disk, 4<<20-64<<10, super)
+	f.patch(disk, diskSize-64<<10, super)
 }
 
 func TestContent(t *testing.T) {
 	f := newFixture(t)
 	f.disk(sdb, "")
-	if d := f.lookAtDisk(t.Context(), sdb); d.Error != "" || d.Size != 4<<20 || d.Content != nil || d.Volume != nil {
+	if d := f.lookAtDisk(t.Context(), sdb); d.Error != "" || d.Size != diskSize || d.Content != nil || d.Volume != nil {
 		t.Errorf("an empty disk: %+v", d)
 	}
 	_, err := system(t, "mkswap", f.path(sdb))
@@ -177,6 +177,12 @@ func TestFormatRefuses(t *testing.T) {
 		"last mounted on /old": func(f *fixture) { f.ext4(sdb, "/old") },
 		"node 3 writes":        func(f *fixture) { f.image(sdb, ourImage); f.keepBeating(sdb, 3) },
 		"node 4 of a cluster":  func(f *fixture) { f.image(sdb, ourImage); f.patch(sdb, 0, []byte("XFSB")); f.keepBeating(sdb, 4) },
+		"an XFS file system":   func(f *fixture) { f.image(sdb, ourImage); f.patch(sdb, 0, []byte("XFSB")) }, // which wipefs does not list
+		"unmounted cleanly": func(f *fixture) { // a newer revision of the format
+			f.image(sdb, "classic-1024")
+			f.patch(sdb, 2048+0xc0, []byte{9})
+			f.reply("debugfs.ocfs2 -R slotmap", "\tSlot#   Node#\n\t    0       2\n")
+		},
 		"has it mounted": func(f *fixture) {
 			f.image(sdb, "global-4096")
 			f.reply("debugfs.ocfs2 -R slotmap", "\tSlot#   Node#\n\t    0       2\n")

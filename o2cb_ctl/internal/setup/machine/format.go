@@ -57,7 +57,7 @@ func (d Disk) checkUnused() error {
 	case d.Busy:
 		return errors.New("a program uses it")
 	case d.Member != "":
-		return errors.New("it has the signature " + d.Member)
+		return errors.New("it is marked as " + d.Member)
 	case d.InUse != "":
 		return errors.New(d.InUse)
 	case d.Volume != nil && len(d.Volume.Beating) > 0:

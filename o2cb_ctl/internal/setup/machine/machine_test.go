@@ -31,6 +31,9 @@ const (
 	sdb      = "/dev/sdb"
 )
 
+// diskSize is large enough for libblkid to look for OCFS2.
+const diskSize = 16 << 20
+
 // fixture is a machine in a folder. Its disks are files, on which the real wipefs runs. Other commands are recorded.
 type fixture struct {
 	*Machine
@@ -139,12 +142,12 @@ func (f *fixture) link(name, target string) {
 	f.must(os.Symlink(f.path(target), f.path(name)))
 }
 
-// disk adds a disk of 4 MiB, with an image of package volume or empty.
+// disk adds a disk, with an image of package volume or empty.
 func (f *fixture) disk(name, image string) {
 	f.write(name, "")
-	f.must(os.Truncate(f.path(name), 4<<20))
+	f.must(os.Truncate(f.path(name), diskSize))
 	f.disks = append(f.disks, name)
-	f.write("/sys/block/"+filepath.Base(name)+"/size", "8192\n")
+	f.write("/sys/block/"+filepath.Base(name)+"/size", "32768\n")
 	f.link("/sys/dev/block/"+f.number(name), "/sys/block/"+filepath.Base(name))
 	if image != "" {
 		f.image(name, image)

@@ -222,6 +222,15 @@ func TestCopyTable(t *testing.T) {
 		t.Errorf("the copy: %v, %v", info, err)
 	}
 
+	// A file in a private folder is private, whatever its own mode.
+	from.must(os.Remove(from.path("/etc/cltab")))
+	from.write("/private/cltab", table)
+	from.must(os.Chmod(from.path("/private"), 0o700))
+	from.link("/etc/cltab", "/private/cltab")
+	if c, err := from.LookAtClinit(t.Context(), struct{}{}); c.Mode != 0o600 || err != nil {
+		t.Errorf("through a link: %+v, %v", c, err)
+	}
+
 	// The service starts, but no daemon answers.
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
