@@ -102,20 +102,16 @@ func testUnknownWriter(t *testing.T, c *lab.Cluster, command string) {
 	}
 }
 
-// TestLargeDisk: a disk of more than 16 TiB needs a journal with 64-bit block numbers. The host's file system may not
-// allow a file of that size, so the disk is a sparse device: a snapshot of zeros. The whole mkfs.ocfs2 would take more
-// than ten minutes, so the test ends when it has accepted the disk.
+// TestLargeDisk: a disk of more than 16 TiB needs a journal with 64-bit block numbers. mkfs.ocfs2 checks that before it
+// writes. The whole run would take minutes, so the test ends when it has cleared the first and the last MiB.
 func TestLargeDisk(t *testing.T) {
-	c := lab.Start(t, lab.Nodes(1), lab.Names("alpha"), lab.Disk("written", "1G"), lab.BootLimit(rig.Patience), lab.RunLimit(rig.Patience))
+	c := lab.Start(t, lab.Nodes(1), lab.Names("alpha"), lab.Memory("768M"), lab.BootLimit(rig.Patience), lab.RunLimit(rig.Patience))
 	n := c.Node(0)
 	rig.Bare(n)
 	rig.Equip(t, n)
-	const sectors = "36507222016" // 17 TiB
-	n.MustShell("modprobe -a dm-zero dm-snapshot && " + mapDevice("zeros", "zeros", "0 "+sectors+" zero") + " && " +
-		mapDevice("large", "large", "0 "+sectors+" snapshot /dev/mapper/zeros "+c.Disk(0)+" N 8"))
-	// The status of a snapshot has the sectors in use. mkfs.ocfs2 checks the size before it writes.
-	r := n.Shell(`(o2cb_ctl init web --local --disk /dev/mapper/large --erase /dev/mapper/large >/tmp/out 2>&1; : >/tmp/ended) &
-		until [ "$(dmsetup status large | awk -F '[ /]' '{ print $4 }')" -gt 10000 ]; do
+	n.MustShell("modprobe loop && mount -t tmpfs -o size=8M none /mnt && truncate -s 17T /mnt/disk && losetup /dev/loop0 /mnt/disk")
+	r := n.Shell(`(o2cb_ctl init web --local --disk /dev/loop0 --erase /dev/loop0 >/tmp/out 2>&1; : >/tmp/ended) &
+		until [ "$(du -k /mnt/disk | cut -f 1)" -ge 2048 ]; do
 			[ ! -e /tmp/ended ] || { cat /tmp/out; exit 1; }
 			sleep 0.2
 		done`)
