@@ -33,7 +33,12 @@ func (v *server) compare() {
 		if v.line.Group != "" {
 			stop = "remove it from the group " + v.line.Group + " of clinit too"
 		}
-		v.outdated = fmt.Sprintf("%s has no line for this server any more, so it accepts no clients: %s", v.config.File, stop)
+		v.outdated = fmt.Sprintf("%s has no line for this server any more: %s", v.config.File, stop)
+		// The file may have been saved empty by mistake, and a node resets itself without its heartbeat disk.
+		v.excess = "this server still accepts the clients of its last line"
+		if list, err := v.inForce(); err == nil {
+			v.line.Allow = list
+		}
 	case !sameSettings(served, v.text()):
 		restart := fmt.Sprintf("clnbd stop server %s and clnbd start server %[1]s", v.line.ID)
 		if v.line.Group != "" {
@@ -112,16 +117,19 @@ func excess(served string, line config.Server) string {
 
 // allowed returns the clients that may use the server as it runs.
 func (v *server) allowed() allow.List {
-	if v.removed {
-		return nil
-	}
 	list := allow.New(v.line.Allow)
-	if served, err := v.served(); err == nil && v.excess != "" && !sameSettings(served, v.text()) {
+	if served, err := v.served(); err == nil && !v.removed && v.excess != "" && !sameSettings(served, v.text()) {
 		// A line with --tls and a wider list must not admit the new clients without TLS.
-		inForce, _ := os.ReadFile(v.path(".allow")) // without it no client is known to be allowed
-		return list.Intersect(allow.Parse(string(inForce)))
+		inForce, _ := v.inForce() // without it no client is known to be allowed
+		return list.Intersect(inForce)
 	}
 	return list
+}
+
+// inForce returns the list of clients that nbd-server reads.
+func (v *server) inForce() (allow.List, error) {
+	list, err := os.ReadFile(v.path(".allow"))
+	return allow.Parse(string(list)), err
 }
 
 // enforce writes the list of clients and ends the connections of all other clients. It waits for their

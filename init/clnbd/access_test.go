@@ -179,21 +179,27 @@ func TestChangedServer(t *testing.T) {
 	}
 }
 
-// TestRemovedServer: a server without a line serves no client, is reported, and is not started again.
+// TestRemovedServer: a file that was saved empty takes no disk away. A server without a line keeps its
+// clients, is reported, and is not started again.
 func TestRemovedServer(t *testing.T) {
 	const line = "server data 10809 /srv/x --allow 127.0.0.2"
 	for _, known := range []bool{true, false} { // to the supervisor, before the line was removed
 		r := newRunningServer(t, "/srv/x --allow 127.0.0.2")
 		client := r.connect("127.0.0.2")
 		if known {
-			r.apply(line)
+			r.apply(line + ",192.0.2.1 -r") // the added client has to wait for a restart
 		}
-		if got := r.apply(""); got.Port != 10809 || got.Resource != "/srv/x" || !strings.Contains(got.Outdated, "clnbd stop server data") || alive(client) {
+		got := r.apply("")
+		if got.Port != 10809 || got.Resource != "/srv/x" || !strings.Contains(got.Outdated, "clnbd stop server data") || got.Exposed == "" || !alive(client) {
 			t.Errorf("%+v; connection: %t", got, alive(client))
 		}
-		r.wantList("")
-		r.apply(line)
 		r.wantList("127.0.0.2\n")
+		r.must(os.Remove(r.path(".allow")))
+		r.supervisor.tend()
+		r.wantList("127.0.0.2\n")
+		if got := r.apply(line); got.Exposed != "" || got.Outdated != "" || !alive(client) {
+			t.Errorf("with its line again: %+v; connection: %t", got, alive(client))
+		}
 		r.apply("")
 		r.must(r.killAll())
 		if r.supervisor.tend(); len(r.supervisor.report().Servers) > 0 {
