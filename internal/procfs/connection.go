@@ -13,8 +13,9 @@ import (
 // Connection is one of TCP's, as the kernel lists it.
 type Connection struct {
 	Local, Remote netip.AddrPort
-	State         uint8 // include/net/tcp_states.h
-	Again         int   // how often the oldest data was sent again that is not acknowledged
+	State         uint8  // include/net/tcp_states.h
+	Again         int    // how often the oldest data was sent again that is not acknowledged
+	Inode         uint64 // of its socket: a descriptor links to "socket:[Inode]"
 }
 
 // Connections reads a list such as /proc/net/tcp. Its lines begin with a number, the two ends and the
@@ -33,6 +34,9 @@ func Connections(path string) (all []Connection, err error) {
 		if len(fields) > 6 {
 			again, _ := strconv.ParseUint(fields[6], 16, 31)
 			c.Again = int(again)
+		}
+		if len(fields) > 9 {
+			c.Inode, _ = strconv.ParseUint(fields[9], 10, 64)
 		}
 		all = append(all, c)
 		return true

@@ -15,7 +15,7 @@ func TestConnections(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "tcp")
 	err := os.WriteFile(path, []byte(`  sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt
    0: 0100000A:2A39 0200000A:C001 01 00000000:00000000
-   1: 0100000A:2A39 0300000A:C001 05 00000000:00000000 01:00000275 00000012
+   1: 0100000A:2A39 0300000A:C001 05 00000000:00000000 01:00000275 00000012     0        0 4711 1
    2: B80D0120000000000000000001000000:2A39 0000000000000000FFFF00000300000A:0016 08 0
    3: rubbish
 `), 0o600)
@@ -24,9 +24,9 @@ func TestConnections(t *testing.T) {
 	}
 	at := netip.MustParseAddrPort
 	want := []Connection{
-		{at("10.0.0.1:10809"), at("10.0.0.2:49153"), 1, 0},
-		{at("10.0.0.1:10809"), at("10.0.0.3:49153"), 5, 18},
-		{at("[2001:db8::1]:10809"), at("10.0.0.3:22"), 8, 0},
+		{at("10.0.0.1:10809"), at("10.0.0.2:49153"), 1, 0, 0},
+		{at("10.0.0.1:10809"), at("10.0.0.3:49153"), 5, 18, 4711},
+		{at("[2001:db8::1]:10809"), at("10.0.0.3:22"), 8, 0, 0},
 	}
 	if got, err := Connections(path); err != nil || !slices.Equal(got, want) {
 		t.Errorf("got %v, %v, want %v", got, err, want)

@@ -3,15 +3,14 @@
 package process
 
 import (
-	"encoding/binary"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"io/fs"
 	"net/netip"
 	"os"
 	"path/filepath"
-	"strings"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/internal/procfs"
 )
@@ -23,9 +22,6 @@ type Socket struct {
 	Local     netip.Addr // as the socket has it: ::ffff:a.b.c.d on an IPv6 socket
 	Client    netip.Addr // a.b.c.d for IPv4 on any socket; not valid if Listening
 }
-
-// listening is TCP_LISTEN of include/net/tcp_states.h, as /proc/net/tcp prints it.
-const listening = "0A"
 
 // Sockets returns the TCP sockets of these processes.
 func Sockets(all []Process) ([]Socket, error) {
@@ -74,30 +70,20 @@ func descriptors(thread string) []string {
 func readTables(thread string) (map[string]Socket, error) {
 	table := make(map[string]Socket)
 	for _, name := range []string{"net/tcp", "net/tcp6"} {
-		err := procfs.Lines(filepath.Join(thread, name), func(line []byte) bool {
-			if f := strings.Fields(string(line)); len(f) > 9 {
-				s := Socket{Local: address(f[1]), Listening: f[3] == listening}
-				if !s.Listening {
-					s.Client = address(f[2]).Unmap()
-				}
-				table["socket:["+f[9]+"]"] = s
-			}
-			return true
-		})
+		all, err := procfs.Connections(filepath.Join(thread, name))
 		if err != nil && !errors.Is(err, fs.ErrNotExist) { // a kernel without IPv6, or a thread that has exited
 			return nil, err
 		}
+		for _, c := range all {
+			s := Socket{Local: c.Local.Addr(), Listening: c.State == unix.BPF_TCP_LISTEN}
+			if name == "net/tcp6" {
+				s.Local = netip.AddrFrom16(s.Local.As16())
+			}
+			if !s.Listening {
+				s.Client = c.Remote.Addr()
+			}
+			table[fmt.Sprintf("socket:[%d]", c.Inode)] = s
+		}
 	}
 	return table, nil
-}
-
-// address reads the address of "0100007F:2A39". Each 32 bits are in the machine's byte order.
-func address(text string) netip.Addr {
-	digits, _, _ := strings.Cut(text, ":")
-	words, _ := hex.DecodeString(digits) // the titles give no address
-	for i := 0; i+4 <= len(words); i += 4 {
-		binary.NativeEndian.PutUint32(words[i:], binary.BigEndian.Uint32(words[i:]))
-	}
-	a, _ := netip.AddrFromSlice(words)
-	return a
 }
