@@ -68,7 +68,7 @@ func Run(ctx context.Context, c Config) error {
 	d.watchNetwork()
 	var serving sync.WaitGroup
 	serving.Go(func() { control.Serve(server, d.Log, d.converse) })
-	hooked := d.hook.call(d.Log)
+	hooked := d.hook.call(d.Config)
 	err = d.loop(ctx)
 	close(d.done)
 	close(d.hook.changes)

@@ -57,20 +57,27 @@ func (h *hook) announce(r Report, command string, private bool, log logrus.Field
 
 // call tells the hook of one change after the other. The channel that it returns is closed
 // when there are no more.
-func (h *hook) call(log logrus.FieldLogger) <-chan struct{} {
+func (h *hook) call(config Config) <-chan struct{} {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
 		for c := range h.changes {
-			if err := c.tell(); err != nil {
-				log.Warnf("the hook for group %s, %s: %v", c.group.Name, c.group.State, err)
+			out, err := c.tell()
+			if err == nil {
+				continue
 			}
+			if c.private {
+				saveOutput(config, c.group.Name, "hook", string(out))
+			} else {
+				err = fmt.Errorf("%w: %s", err, out)
+			}
+			config.Log.Warnf("the hook for group %s, %s: %v", c.group.Name, c.group.State, err)
 		}
 	}()
 	return done
 }
 
-func (c change) tell() error {
+func (c change) tell() (output []byte, err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), hookLimit)
 	defer cancel()
 	script, env := c.command, os.Environ()
@@ -80,9 +87,5 @@ func (c change) tell() error {
 	command := exec.CommandContext(ctx, "/bin/sh", "-c", script)
 	command.WaitDelay = time.Second // what it leaves in the background may hold its output
 	command.Env = append(env, "CLINIT_GROUP="+c.group.Name, "CLINIT_LEVEL="+c.group.Level, "CLINIT_STATE="+string(c.group.State))
-	out, err := command.CombinedOutput()
-	if err != nil && !c.private {
-		return fmt.Errorf("%w: %s", err, out)
-	}
-	return err
+	return command.CombinedOutput()
 }

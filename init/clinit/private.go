@@ -3,19 +3,39 @@
 package clinit
 
 import (
+	"net/url"
+	"os"
+	"path/filepath"
 	"slices"
 
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/access"
+	"github.com/o2cb-go/o2cb/internal/smallfile"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
 )
 
 // The commands of a table may contain passwords, and may print them. The log never quotes the table.
 // If the table is private, neither the report nor ps shows its text, and the output of its checks and
-// of its hook is discarded.
+// of its hook goes to files that only root can read.
 
 // private reports whether some users can read the daemon's report but not its table.
 func (d *daemon) private() bool { return access.Private(d.Table, d.Dir) }
+
+// saveOutput saves the output of a group's failed "check" or "hook", and logs the path when it creates the file.
+// Any goroutine may call it.
+func saveOutput(c Config, group, kind, text string) {
+	path := filepath.Join(c.Dir, "private", url.PathEscape(group)+"."+kind)
+	_, missing := os.Stat(path)
+	err := os.MkdirAll(filepath.Dir(path), 0o700)
+	if err == nil {
+		err = smallfile.Write(path, []byte(text), 0o600)
+	}
+	if err != nil {
+		c.Log.Warnf("save the output of the %s of group %s: %v", kind, group, err)
+	} else if missing != nil {
+		c.Log.Infof("the table is private, so the output of a failed %s of group %s is in %s", kind, group, path)
+	}
+}
 
 // logFindings logs the place and the code of each finding in a table.
 func (d *daemon) logFindings(table *cltab.Table, findings conf.Findings) {

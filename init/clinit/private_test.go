@@ -62,6 +62,7 @@ func TestLogQuotesNoTable(t *testing.T) {
 }
 
 // Nothing of a private table shows in the log, in the files that every user can read, or in ps.
+// Root can still read why a check or the hook has failed.
 func TestPrivateTable(t *testing.T) {
 	t.Parallel()
 	for name, hide := range map[string]func(table string) error{
@@ -94,6 +95,14 @@ odd:a:run,:once:true
 			}
 			touch(t, filepath.Dir(r.config.Table), "sick")
 			eventually(t, "the group was restarted", func() bool { return strings.Contains(r.file("run/report.json"), "failed 1 times") })
+			for file, want := range map[string]string{"run/private/web.check": secret + " is wrong", "run/private/web.hook": secret} {
+				eventually(t, "root can read the output in "+file, func() bool {
+					return strings.Contains(r.file(file), want) && strings.Contains(r.file("log"), file)
+				})
+				if info, err := os.Stat(filepath.Join(filepath.Dir(r.config.Table), file)); err != nil || info.Mode().Perm() != 0o600 {
+					t.Errorf("%s is not private: %v", file, err)
+				}
+			}
 			for _, file := range []string{"log", "run/report.json", "run/clstat"} {
 				if text := r.file(file); strings.Contains(text, secret) {
 					t.Errorf("%s has the password:\n%s", file, text)

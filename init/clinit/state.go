@@ -60,8 +60,9 @@ func (d *daemon) begin() error {
 	}
 	d.Config = d.with(d.table.Table)
 	d.halting = was.Halting
+	saveCheck := func(group, text string) { saveOutput(d.Config, group, "check", text) }
 	d.engine, err = engine.Open(engine.Options{Dir: filepath.Join(d.Dir, "runs"), Program: d.Program, Sessions: d.Sessions, Log: d.Log,
-		Private: d.private, Post: d.post, Changed: d.change}, was.Record, d.table.Table)
+		Private: d.private, SaveOutput: saveCheck, Post: d.post, Changed: d.change}, was.Record, d.table.Table)
 	if err != nil {
 		return err
 	}

@@ -24,6 +24,8 @@ type Options struct {
 
 	// Private reports whether the commands of the table and the output of its checks must be hidden.
 	Private func() bool
+	// SaveOutput gets the hidden output of a check that has failed.
+	SaveOutput func(group, text string)
 	// Post has something done by the goroutine that calls the engine. It reports whether there is one.
 	Post func(func()) bool
 	// Changed is called by that goroutine when something has happened to a group.
@@ -36,9 +38,10 @@ type Engine struct {
 	output string // the log of the table
 	groups []*group.Group
 	acts   []act
-	pids   map[uint64]int // main processes by run
-	last   uint64         // the last number of a run
-	past   []process.ID   // runs that are over, and not forgotten yet
+	pids   map[uint64]int    // main processes by run
+	hidden map[uint64]string // the output of checks by run, until their status is known
+	last   uint64            // the last number of a run
+	past   []process.ID      // runs that are over, and not forgotten yet
 	place  *process.Place
 	units  *unit.Manager
 }
@@ -66,7 +69,8 @@ const sweepLimit = 20 * time.Second
 
 // Open continues where the engine of a record was. It ends processes in its place that no record names.
 func Open(o Options, was Record, table *cltab.Table) (*Engine, error) {
-	e := &Engine{Options: o, output: table.Log, pids: make(map[uint64]int), last: was.Last, units: unit.New(o.Log)}
+	e := &Engine{Options: o, output: table.Log, pids: make(map[uint64]int), hidden: make(map[uint64]string),
+		last: was.Last, units: unit.New(o.Log)}
 	if err := os.MkdirAll(o.Dir, 0o755); err != nil {
 		return nil, err
 	}

@@ -126,6 +126,10 @@ func (e events) Ended(id process.ID, status int, left bool) {
 		if status != 0 && status != process.StatusUnknown && !check {
 			e.Log.Warnf("%s ended with status %d", id, status)
 		}
+		if text := e.hidden[id.Number]; text != "" && status != 0 {
+			e.SaveOutput(g.Name, id.Tag+": "+text+"\n")
+		}
+		delete(e.hidden, id.Number)
 		delete(e.pids, id.Number)
 		if !left {
 			e.past = append(e.past, id)
@@ -145,7 +149,7 @@ func (e events) Said(id process.ID, text string) {
 		// The checks of URLs and ports are clinit's own, and print no password.
 		own := slices.ContainsFunc(g.Runs, func(r *group.Run) bool { return r.ID == id.Number && r.Line.Own() != nil })
 		if !own && e.Private() {
-			text = ""
+			e.hidden[id.Number], text = text, ""
 		}
 		g.Said(id.Number, text)
 	})
