@@ -54,6 +54,15 @@ func changeAccess(t *testing.T, server, client *lab.Node, others string) {
 		client.MustShell(write)
 	}
 
+	// A name keeps its restriction while it cannot be resolved. In a namespace DNS is out of reach at every start.
+	export("10.9.0.0/24(rw,fsid=0) guest(ro,fsid=0)", work)
+	refused(t, server, "hanfs check nfs", "guest cannot be resolved")
+	server.MustShell("echo " + client.Addr() + " guest >>/etc/hosts && hanfs start nfs && sed -i /guest/d /etc/hosts && hanfs start nfs")
+	server.MustShell(`if [ -d /run/hanfs/.nfs.own ]; then nsenter -t $(cat /run/hanfs/nfs/rpc.mountd) -m -n exportfs -r; else exportfs -r; fi`)
+	refused(t, client, write, "Read-only file system")
+	export("10.9.0.0/24(rw,fsid=0)", work)
+	server.MustRun("hanfs", "start", "nfs")
+
 	// A file that is already open becomes read-only too.
 	writer := client.Start(lab.Command{Args: []string{"sh", "-c", `exec 3>/mnt/open; echo opened
 		until test -e /tmp/narrowed; do sleep 0.1; done; rm /tmp/narrowed; echo x | dd conv=fsync status=none >&3`}})
@@ -86,7 +95,7 @@ func changeAccess(t *testing.T, server, client *lab.Node, others string) {
 	client.MustRun("umount", "/mnt")
 
 	// An older version may have started the package with a line that is refused today.
-	server.MustShell(`echo 'EXPORT=/srv/data/home "node2"(rw)' >>/run/hanfs/nfs/settings && hanfs stop nfs`)
+	server.MustShell(`echo 'EXPORT="/srv/data/home #node2(rw)"' >>/run/hanfs/nfs/settings && hanfs stop nfs`)
 	m.Wait()
 	if r := server.Run("hanfs", "status", "nfs"); r.Status != 1 || r.Stdout != "nfs is not served here\n" {
 		t.Errorf("hanfs status after a stop: status %d: %s", r.Status, r.Stdout)

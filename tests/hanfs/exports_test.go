@@ -16,6 +16,12 @@ import (
 // If hanfs refuses them, it returns the mistakes and false.
 func exportLines(t *testing.T, shell *exec.Cmd, values ...string) (string, bool) {
 	t.Helper()
+	return withExports(t, shell, "parse_exports && export_lines && export_warnings", values...)
+}
+
+// withExports reads settings with the values of EXPORT lines, and then runs commands.
+func withExports(t *testing.T, shell *exec.Cmd, commands string, values ...string) (string, bool) {
+	t.Helper()
 	conf := filepath.Join(t.TempDir(), "nfs.conf")
 	text := "EXPORT='" + strings.Join(values, "'\nEXPORT='") + "'\nADDRESS=192.0.2.8\nSTATE=/srv/state\n"
 	if err := os.WriteFile(conf, []byte(text), 0o644); err != nil {
@@ -24,7 +30,7 @@ func exportLines(t *testing.T, shell *exec.Cmd, values ...string) (string, bool)
 	cmd := *shell
 	cmd.Args = append(append([]string(nil), shell.Args...), "-c", `set -u; parts=$1 conf=$2 package=nfs
 		. "$parts/settings"; . "$parts/exports"
-		read_settings && parse_exports && export_lines && export_warnings`, "sh", script(t), conf)
+		read_settings && `+commands, "sh", script(t), conf)
 	out, err := cmd.CombinedOutput()
 	return strings.ReplaceAll(string(out), conf, "CONF"), err == nil
 }
@@ -34,6 +40,7 @@ func TestExportLines(t *testing.T) {
 	// Clients have this number in their file handles, so it must never change.
 	const fsidOfA = ",fsid=59a5cbf5adaa5f70cab22ec1adec97e2"
 	const nested = " also reaches /srv/a/b with its options for /srv/a, if both are on one volume: to prevent that, move the directory out\n"
+	const notAddress = " is not an IP address: write four numbers without leading zeros, or a network like 192.0.2.0/24\n"
 	const restricted = " has less access than other clients, so the package does not start while that name cannot be resolved: write its address\n"
 	for name, shell := range shells(t) {
 		for _, test := range []struct{ values, want string }{
@@ -58,6 +65,16 @@ func TestExportLines(t *testing.T) {
 			{"/srv/a one(rw) two(ro) three(ro)\n/srv/a/b one(ro,fsid=1) two(rw,fsid=1)\n/srv/ab four(fsid=2)",
 				"/srv/a one(,rw+)\n/srv/a two(,ro+)\n/srv/a three(,ro+)\n/srv/a/b one(,ro,fsid=1)\n/srv/a/b two(,rw,fsid=1)\n/srv/ab four(,fsid=2)\n" +
 					"CONF:2: one" + nested + "CONF:2: three" + nested},
+			{`/srv/a "one"(rw,sec="sys") "*"`, "/srv/a one(,rw,sec=sys+)\n/srv/a *(+)\n"},
+			{"/srv/a @lab+2(mp=) [fe80::1%eth0] 10.0.0.0/255.0.255.0", "/srv/a @lab+2(,mp=+)\n/srv/a fe80::1%eth0(+)\n/srv/a 10.0.0.0/255.0.255.0(+)\n"},
+			// exportfs skips the first two, and the other clients must not lose the package for that.
+			{"/srv/a one,two 192.0.2.300 192.168.001.005", "/srv/a one,two(+)\n/srv/a 192.0.2.300(+)\n/srv/a 192.168.001.005(+)\n" +
+				"CONF:1: one,two is not a host name: separate clients with spaces, each with its own options\n" +
+				"CONF:1: 192.0.2.300" + notAddress + "CONF:1: 192.168.001.005" + notAddress},
+			{"/srv/a *(ro) one(rw,sec=sys) two(rw,sec=krb5:sys) three(rw,anonuid=33) four(rw,sec=krb5)",
+				"/srv/a *(,ro+)\n/srv/a one(,rw,sec=sys+)\n/srv/a two(,rw,sec=krb5:sys+)\n/srv/a three(,rw,anonuid=33+)\n/srv/a four(,rw,sec=krb5+)\n" +
+					"CONF:1: four" + restricted},
+			{"/srv/a *(rw,anonuid=0) one(rw)", "/srv/a *(,rw,anonuid=0+)\n/srv/a one(,rw+)\nCONF:1: one" + restricted},
 			{"/srv/a one(rw,async)", "/srv/a one(,rw,async+)\n" +
 				"CONF:1: with async, a power cut loses data that one has written with fsync: remove that option\n"},
 		} {
@@ -78,10 +95,11 @@ func TestExportMistakes(t *testing.T) {
 			"/srv/a one (rw)":           "without a blank before the bracket",
 			"/srv/a one\f(rw)":          "control character",
 			"/srv/a one\v(rw)":          "control character",
-			`/srv/a ""(rw)`:             `"" is not a client`,
+			`/srv/a ""(rw)`:             "is not a client",
 			`/srv/a \052(rw)`:           `\052 is not a client`,
 			`/srv/a one(rw) \`:          `\ is not a client`,
-			"/srv/a one,two(rw)":        "one,two is not a client",
+			`/srv/a "#one"(rw)`:         "#one is not a client",
+			`/srv/a "one two"(rw)`:      "is not a client",
 			`/srv/a\nb one(rw)`:         `/srv/a\nb has a quote or a backslash`,
 			`/srv/"a b" one(rw)`:        "has a quote or a backslash",
 			"/srv/a -rw,sync one":       "write the options after each client",
@@ -102,11 +120,20 @@ func TestExportMistakes(t *testing.T) {
 	}
 }
 
+// TestSettingsOfRunningPackage: stop and monitor can read a line that only an older version starts.
+func TestSettingsOfRunningPackage(t *testing.T) {
+	for _, value := range []string{"/srv/a #one(rw)", `/srv/a \052(rw)`, "/srv/a 192.0.2.010"} {
+		if got, ok := withExports(t, exec.Command("sh"), "trees", value); !ok || got != "/srv/a\n" {
+			t.Errorf("%s: %s", value, got)
+		}
+	}
+}
+
 // checkUnambiguous fails unless hanfs refuses a value, or gives exportfs only lines with one directory and one of the written clients.
 func checkUnambiguous(t *testing.T, value string) (accepted bool) {
 	t.Helper()
 	entry := regexp.MustCompile(`^/[^\x00- "\\]+ ([^\x00- "\\()#-][^\x00- "\\()]*)\([^\x00- "\\()]+\)\n$`)
-	noBrackets := strings.NewReplacer("[", "", "]", "", "\x00", "")
+	noBrackets := strings.NewReplacer("[", "", "]", "", `"`, "", "\x00", "")
 	got, ok := exportLines(t, exec.Command("sh"), value)
 	for line := range strings.Lines(got) {
 		if !ok || strings.HasPrefix(line, "CONF:") {

@@ -50,9 +50,8 @@ func TestSettings(t *testing.T) {
 		"CR":      {strings.ReplaceAll(plain, "\n", "\r"), read},
 		"slashes": {strings.NewReplacer("/srv/a", "/srv/a/", "/srv/state", "/srv/state//").Replace(plain), read},
 		"blanks":  {strings.NewReplacer("ADDRESS=", " Address\u00a0= ", "STATE", "\tstate").Replace(plain), read},
-		"wrong": {"ADDRESS=alpha\nADDRESS=300.0.2.8/24\nEXPORT=/srv/a\nEXPORT=\"/srv/a * (rw)\"\nGRACE=5\nFOO=1\nNFSV3=maybe\nEXPORT=\"/srv\nhello\n", `CONF:1: ADDRESS=alpha is not an IP address: write it like 192.0.2.9, 192.0.2.9/24 or 192.0.2.9/24@eth0
+		"wrong": {"ADDRESS=alpha\nADDRESS=300.0.2.8/24\n\nEXPORT=\"/srv/a * (rw)\"\nGRACE=5\nFOO=1\nNFSV3=maybe\nEXPORT=\"/srv\nhello\n", `CONF:1: ADDRESS=alpha is not an IP address: write it like 192.0.2.9, 192.0.2.9/24 or 192.0.2.9/24@eth0
 CONF:2: ADDRESS=300.0.2.8/24 is not an IP address: write it like 192.0.2.9, 192.0.2.9/24 or 192.0.2.9/24@eth0
-CONF:3: EXPORT=/srv/a names no client: write EXPORT="/srv/a 192.0.2.0/24(rw)", or *(rw) for everybody
 CONF:4: EXPORT: "(rw)" is not a client with its options: write 192.0.2.0/24(rw), without a blank before the bracket
 CONF:5: GRACE=5 must be a number of at least 10
 CONF:6: there is no setting FOO: ADDRESS, EXPORT, STATE, GRACE, NFSV3, NAMESPACE, SCOPE, THREADS, INTERVAL

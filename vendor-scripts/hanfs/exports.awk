@@ -4,16 +4,18 @@
 # where NUMBER is the line in the settings. The output has three kinds of lines:
 #
 #	entry DIRECTORY CLIENT OPTIONS
-#	restricted DIRECTORY HOST	a host name with less access than a network, wildcard or netgroup of the directory
+#	restricted DIRECTORY HOST OPTIONS	a host name with less access than a network, wildcard or netgroup of the directory
 #	warning TEXT
 #
 # If there are mistakes, print only those and end with 1.
 #
 # exportfs(8) parses the entries again, and exports a directory to every machine if it finds no client. So an entry has
 # none of the characters that are special to it: quotes, backslashes, control characters, and a leading # or -.
+#
+# A mistake keeps the package from every node. So a client that exportfs only skips is a warning.
 
 BEGIN {
-	flags = "ro|rw|secure|insecure|sync|async|nordirplus|security_label|sign_fh|hide|nohide|crossmnt|nocrossmnt|mountpoint|mp|" \
+	flags = "ro|rw|secure|insecure|sync|async|nordirplus|security_label|sign_fh|hide|nohide|crossmnt|nocrossmnt|(mountpoint|mp)=?|" \
 		"(no_)?(wdelay|root_squash|all_squash|subtree_check|auth_nlm|acl|pnfs)|(in)?secure_locks"
 	values = "anonuid|anongid|squash_uids|squash_gids|fsid|mountpoint|mp|refer|replicas|sec|xprtsec|reexport"
 	known = "^(" flags "|(" values ")=.+|[-0-9]+)$" # numbers continue the list of squash_uids
@@ -65,7 +67,7 @@ function prefix(text,   part, bits, size) {
 	bits = part[1] ~ /:/ ? ipv6(part[1]) : ipv4(part[1])
 	if (part[2] ~ /^[0-9]+$/) size = part[2] + 0
 	else if ((size = part[2] ~ /:/ ? ipv6(part[2]) : ipv4(part[2])) ~ /^(1+0*|0+)$/) size = index(size "0", "0") - 1
-	else return ""
+	else return bits != "" && size ~ /^1/ ? text : "" # a mask with gaps is comparable only with itself
 	if (bits == "" || size > length(bits)) return ""
 	return length(bits) ":" substr(bits, 1, size)
 }
@@ -77,11 +79,19 @@ function includes(outer, inner) { return outer == inner || outer == "*" || conta
 
 function overlap(a, b) { return includes(a, b) || includes(b, a) }
 
-function check_client(name) {
+# misread reports whether the C library reads digits and dots as another address: 192.0.2 as 192.0.0.2, and 010 as 8.
+function misread(name) { return name ~ /^[0-9]+(\.[0-9]+)?(\.[0-9]+)?$/ || "." name "." ~ /\.0+[1-7][0-7]+\./ }
+
+function check_client(name,   advice) {
 	if (name ~ /^-/) mistake("default options like " name " are not supported: write the options after each client, like 192.0.2.0/24(rw)")
-	else if (name !~ "^[][A-Za-z0-9_.:/*?@!^%-]+$") mistake(name " is not a client: write a name, an address or a network, without quotes and backslashes")
-	else if (name ~ /^[0-9.]+$/ && ipv4(name) == "") mistake(name " is not an IP address: write four numbers without leading zeros, or a network like 192.0.2.0/24")
-	else if (name ~ /\// && name !~ /^gss\// && (network[name] = prefix(name)) == "") mistake(name " is not a network: write it like 192.0.2.0/24 or 2001:db8::/64")
+	else if (name ~ /^$|^#|["\\]/) mistake((name == "" ? $field : name) " is not a client: write a name, an address or a network, without quotes and backslashes")
+	else if (name ~ /^[0-9.]+$/ && ipv4(name) == "") {
+		advice = name " is not an IP address: write four numbers without leading zeros, or a network like 192.0.2.0/24"
+		if (misread(name)) mistake(advice)
+		else warn($1, advice)
+	} else if (name ~ /\// && name !~ /^gss\//) {
+		if ((network[name] = prefix(name)) == "") mistake(name " is not a network: write it like 192.0.2.0/24 or 2001:db8::/64")
+	} else if (name ~ /[,;]/) warn($1, name " is not a host name: separate clients with spaces, each with its own options")
 }
 
 # checked_options returns a list of options without its empty elements.
@@ -97,12 +107,13 @@ function checked_options(text,   option, count, i, list) {
 
 # add appends an entry. The order matters: of two networks that match a machine, the first one applies.
 function add(word,   name, list, at) {
+	if (word ~ /^[^"]*("[^"]*"[^"]*)+$/) gsub(/"/, "", word) # as exportfs does
 	name = word
 	if (at = index(word, "(")) {
 		name = substr(word, 1, at - 1)
 		list = checked_options(substr(word, at + 1, length(word) - at - 1))
 	}
-	if (name ~ /^\[[0-9A-Fa-f.:]*:[0-9A-Fa-f.:]*(\/[0-9]+)?\](\/[0-9]+)?$/) gsub(/[][]/, "", name) # exportfs would read a wildcard
+	if (name ~ /:/) gsub(/[][]/, "", name) # exportfs would read an IPv6 address in brackets as a wildcard
 	check_client(name)
 	if (!(at = position[$2, name])) at = position[$2, name] = ++entries
 	else if (options[at] != list) warn($1, name " is listed twice for " $2 ", and only its last options apply (" list "): remove one of the two")
@@ -127,12 +138,16 @@ function lacks(first, second, pattern,   option, i) {
 
 # wider reports whether the options of entry a may allow something that the options of entry b do not.
 function wider(a, b) {
-	return lacks(options[a], options[b], "^(rw|no_root_squash|insecure)$") || lacks(options[b], options[a], "^(all_squash$|sec=|xprtsec=|anon)")
+	return lacks(options[a], options[b], "^(rw$|no_root_squash$|insecure$|anon)") || lacks(options[b], options[a], "^(all_squash$|xprtsec=)") ||
+		lacks(options[b], options[a], "^sec=") && !accepts_sys(options[b])
 }
+
+# accepts_sys reports whether one list of options applies to all flavors, and the default flavor is among them.
+function accepts_sys(list,   parts) { return split(list, parts, /(^|,)sec=/) == 2 && parts[2] ~ /^([^,]*:)?sys(:|,|$)/ }
 
 # restricted reports whether an entry is a host name that could get more access from another entry.
 function restricted(host,   other) {
-	if (client[host] ~ several || client[host] ~ /:|^[0-9.]+$/) return 0
+	if (client[host] ~ several || client[host] ~ /:/ || ipv4(client[host]) != "") return 0
 	for (other = 1; other <= entries; other++)
 		if (directory[other] == directory[host] && client[other] ~ several && wider(other, host)) return 1
 	return 0
@@ -167,6 +182,7 @@ NF {
 	gsub(/\t/, " ", text)
 	if (text ~ /[\001-\037\177]/) mistake("the line has a control character: type it again")
 	else if ($2 ~ /["\\]/) mistake($2 " has a quote or a backslash: export a directory without them")
+	else if (NF < 3) mistake($2 " names no client: write EXPORT=\"" $2 " 192.0.2.0/24(rw)\", or *(rw) for everybody")
 	else for (field = 3; field <= NF; field++) add($field)
 }
 
@@ -178,7 +194,7 @@ END {
 	for (late = 1; late <= entries; late++) {
 		print "entry", directory[late], client[late], options[late]
 		if (restricted(late)) {
-			print "restricted", directory[late], client[late]
+			print "restricted", directory[late], client[late], options[late]
 			warn(line[late], client[late] " has less access than other clients, so the package does not start while that name cannot be resolved: write its address")
 		}
 		if (!checked[directory[late]]++) check_parents(late)

@@ -23,7 +23,6 @@ function check_address(text,   part, count) {
 function check_export(text,   word, count, i) {
 	count = split(text, word, /[ \t]+/)
 	if (word[1] !~ /^\/./) mistake("EXPORT=" text " names no directory: write EXPORT=\"/srv/data/home 192.0.2.0/24(rw)\"")
-	else if (count < 2) mistake("EXPORT=" text " names no client: write EXPORT=\"" word[1] " 192.0.2.0/24(rw)\", or *(rw) for everybody")
 	for (i = 2; i <= count; i++)
 		if (word[i] !~ /^[^()]+(\([^()]*\))?$/) mistake("EXPORT: \"" word[i] "\" is not a client with its options: write 192.0.2.0/24(rw), without a blank before the bracket")
 }
