@@ -24,7 +24,7 @@ const (
 // change is what the hook hears of.
 type change struct {
 	command string
-	private bool // the table is
+	private bool // the table is private
 	group   GroupStatus
 }
 
