@@ -93,6 +93,10 @@ func checkConfigurations(r request, nodes []*node, found *problems) {
 		if c == nil {
 			continue
 		}
+		if c.Mode() == cluster.GlobalHeartbeat && n.needsVolume(r) { // mkfs.ocfs2 would refuse, after the disk was wiped
+			found.add(n.name, "the cluster "+r.cluster+" has a global heartbeat, and init makes volumes only for a local one",
+				"make the volume by hand: mkfs.ocfs2 --global-heartbeat")
+		}
 		if len(c.Nodes) != len(nodes) {
 			found.add(n.name, fmt.Sprintf("its /etc/ocfs2/cluster.conf has other nodes: %s", names(c.Nodes)), "name all of them, or add one with: o2cb_ctl node add")
 			continue

@@ -114,11 +114,16 @@ func TestProblems(t *testing.T) {
 		"partitions":         {func(n []*node) { n[1].facts.Disk.UsedBy = []string{"sdb1"} }, "beta: /dev/sdb1 is used by sdb1"},
 		"a program":          {func(n []*node) { n[1].facts.Disk.Busy = true }, "beta: a program uses /dev/sdb1"},
 		"ext4 elsewhere":     {func(n []*node) { n[1].facts.Disk.InUse = "another machine has it mounted" }, "another machine has it mounted; unmount it there"},
-		"a stranger beats":   {ours(func(v *machine.Volume) { v.Beating = []int{3} }), "node 3 there uses it now"},
+		"an unknown writer":  {ours(func(v *machine.Volume) { v.Beating = []int{3} }), "node 3 there uses it now"},
 		"another's volume":   {ours(func(v *machine.Volume) { v.Cluster, v.Beating = "shop", []int{1} }), "of the cluster shop, and node 1 there uses it now"},
 		"too few slots":      {ours(func(v *machine.Volume) { v.Slots = 1 }), "tunefs.ocfs2 -N 8 /dev/sdb1"},
 		"a global heartbeat": {ours(func(v *machine.Volume) { v.Global = true }), "a global heartbeat"},
-		"two volumes":        {func(n []*node) { ours(func(*machine.Volume) {})(n); n[1].facts.Disk.Volume.UUID = "88" }, "beta: /dev/sdb1 has another volume than on alpha"},
+		"a global cluster": {func(n []*node) {
+			review(asked, n)
+			text, _ := configuration(asked, n)
+			n[1].facts.Cluster = strings.Replace(text, "= local", "= global", 1) + "\nheartbeat:\n\tcluster = web\n\tregion = " + strings.Repeat("A", 32) + "\n"
+		}, "beta: the cluster web has a global heartbeat"},
+		"two volumes": {func(n []*node) { ours(func(*machine.Volume) {})(n); n[1].facts.Disk.Volume.UUID = "88" }, "beta: /dev/sdb1 has another volume than on alpha"},
 	} {
 		nodes := bare()
 		test.change(nodes)

@@ -27,7 +27,7 @@ type Volume struct {
 	Slots    int
 	Global   bool  // it needs a global heartbeat
 	Finished bool  // mkfs.ocfs2 was not interrupted
-	Occupied bool  // a node has it mounted, or did not unmount it
+	Occupied bool  // a node has it mounted or did not unmount it, or the slot map cannot be read
 	Beating  []int // the numbers of the nodes that use it now
 }
 
@@ -91,25 +91,39 @@ func (m *Machine) readContent(ctx context.Context, d *Disk, disk string) (err er
 			d.Content = append(d.Content, name)
 		}
 	}
+	m.readVolume(ctx, d, disk, device)
+	return nil
+}
+
+// readVolume reads the OCFS2 volume on the disk, if there is one, and looks for its users.
+func (m *Machine) readVolume(ctx context.Context, d *Disk, disk string, device *volume.Device) {
 	v, err := volume.Open(m.path(disk))
-	if err != nil { // it has no volume, a damaged one, or one with unknown features
-		if slices.Contains(d.Content, "ocfs2") && m.occupied(ctx, disk) {
+	if err != nil && !slices.Contains(d.Content, "ocfs2") {
+		return
+	}
+	occupied, known := m.readSlotMap(ctx, disk)
+	if err != nil {
+		if occupied {
 			d.InUse = Unclean
+		} else if !known && !errors.Is(err, volume.ErrCorrupt) { // a newer kernel may know its features
+			d.InUse = "its slot map cannot be read, so another machine may have it mounted"
 		}
-		return nil
+		return
 	}
 	nodes := m.beating(device, v)
 	switch {
 	case v.Owner == "":
+		finished := !m.unfinished(ctx, disk, device, v)
 		d.Volume = &Volume{UUID: v.UUID, Label: v.Label, Cluster: v.ClusterName, Slots: v.MaxSlots, Global: v.GlobalHeartbeat,
-			Finished: !m.unfinished(ctx, disk, device, v), Occupied: m.occupied(ctx, disk), Beating: nodes}
+			Finished: finished, Occupied: occupied || !known && finished && !v.HeartbeatDevice, Beating: nodes}
 	case len(nodes) > 0:
 		d.InUse = fmt.Sprintf("node %d of a cluster writes heartbeats to it", nodes[0])
+	case occupied:
+		d.InUse = Unclean
 	case slices.Equal(d.Content, []string{"ocfs2"}):
 		// wipefs does not list the other mark. It may be a false one on a volume that is still needed.
 		d.Member = v.Owner
 	}
-	return nil
 }
 
 // Unclean describes a file system whose superblock says that it is mounted.
@@ -132,12 +146,13 @@ func unclean(device *volume.Device) string {
 	return Unclean
 }
 
-// occupied reports whether the slot map of a volume lists a node. That is the only trace of a mount without heartbeats on
-// the volume itself: with a global heartbeat, with another cluster stack, or without a cluster.
-func (m *Machine) occupied(ctx context.Context, disk string) bool {
-	out, _ := m.output(ctx, "debugfs.ocfs2", "-R", "slotmap", m.path(disk)) // no node can mount a volume without a slot map
-	_, rows, _ := strings.Cut(out, "Node#")
-	return strings.TrimSpace(rows) != ""
+// readSlotMap reports whether the slot map of a volume lists a node. That is the only trace of a mount without heartbeats
+// on the volume itself: with a global heartbeat, with another cluster stack, or without a cluster.
+func (m *Machine) readSlotMap(ctx context.Context, disk string) (occupied, known bool) {
+	// debugfs.ocfs2 also exits with 0 when it cannot read the map. Only the heading shows success.
+	out, _ := m.output(ctx, "debugfs.ocfs2", "-R", "slotmap", m.path(disk))
+	_, rows, known := strings.Cut(out, "Node#")
+	return strings.TrimSpace(rows) != "", known
 }
 
 // unfinished reports whether mkfs.ocfs2 was interrupted: it writes the superblock early, and lost+found last.

@@ -142,7 +142,7 @@ func (m *Machine) findInFstab(ctx context.Context, d *Disk, path string) error {
 		case name != "" && !container: // it names the content of another disk, and findfs would read all disks
 		case m.sameDisk(m.device(ctx, l), path):
 			d.Listed = append(d.Listed, l)
-		case container && (name != "" || strings.HasPrefix(l.Source, "/dev/")) && l.Automatic() && !l.IsBind() && m.device(ctx, l) == "":
+		case container && (name != "" || strings.HasPrefix(l.Source, "/dev/")) && l.required() && !l.IsBind() && m.device(ctx, l) == "":
 			d.Hidden = append(d.Hidden, l)
 		}
 	}

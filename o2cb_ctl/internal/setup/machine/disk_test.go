@@ -85,7 +85,8 @@ func TestHidden(t *testing.T) {
 	f.disk(sdb, "")
 	f.disk("/dev/sda", "")
 	f.patch(sdb, 0, []byte("LUKS\xba\xbe\x00\x01"))
-	f.write(fstabFile, "/dev/sda / ext4 defaults\n/dev/mapper/old /old ext4 defaults\n/dev/sr0 /cd udf noauto\nproc /proc proc defaults\n")
+	f.write(fstabFile, "/dev/sda / ext4 defaults\n/dev/mapper/old /old ext4 defaults\n/dev/sr0 /cd udf noauto\nproc /proc proc defaults\n"+
+		"LABEL=usb /backup ext4 nofail\n/dev/sdu /stick vfat x-systemd.automount\n")
 	if d := f.lookAtDisk(t.Context(), sdb); len(d.Hidden) != 1 || d.Hidden[0].Target != "/old" {
 		t.Errorf("%+v", d)
 	}
@@ -183,6 +184,18 @@ func TestFormatRefuses(t *testing.T) {
 			f.patch(sdb, 2048+0xc0, []byte{9})
 			f.reply("debugfs.ocfs2 -R slotmap", "\tSlot#   Node#\n\t    0       2\n")
 		},
+		"slot map cannot be read": func(f *fixture) { // an unknown feature: debugfs.ocfs2 prints nothing, and exits with 0
+			f.image(sdb, "classic-1024")
+			f.patch(sdb, 2048+0xc0+0x23, []byte{0x80})
+		},
+		"another machine": func(f *fixture) { f.image(sdb, "global-4096") }, // debugfs.ocfs2 cannot read it
+		"or it was not": func(f *fixture) { // a partition table was written to a mounted volume
+			f.image(sdb, "global-4096")
+			f.patch(sdb, 446, make([]byte, 64))
+			f.patch(sdb, 446, []byte{0, 0, 0, 0, 0x83, 0, 0, 0, 0, 8, 0, 0, 0, 8, 0, 0})
+			f.patch(sdb, 510, []byte{0x55, 0xaa})
+			f.reply("debugfs.ocfs2 -R slotmap", "\tSlot#   Node#\n\t    0       2\n")
+		},
 		"has it mounted": func(f *fixture) {
 			f.image(sdb, "global-4096")
 			f.reply("debugfs.ocfs2 -R slotmap", "\tSlot#   Node#\n\t    0       2\n")
@@ -191,7 +204,9 @@ func TestFormatRefuses(t *testing.T) {
 		f := newFixture(t)
 		f.disk(sdb, "")
 		use(f)
-		_, err := f.Format(t.Context(), Formatting{sdb, "data", "web", 4})
+		_, err := f.Mark(t.Context(), Marked{Disk: sdb, Text: "hello"})
+		fails(t, err, want)
+		_, err = f.Format(t.Context(), Formatting{sdb, "data", "web", 4})
 		fails(t, err, want)
 		f.ran()
 	}

@@ -24,10 +24,10 @@ const journal32Limit = 16 << 40
 
 // Format erases a disk and makes a volume on it. It returns the volume's UUID.
 func (m *Machine) Format(ctx context.Context, f Formatting) (string, error) {
-	// The question may have been open for a long time. And after wipefs, mkfs.ocfs2 cannot check for users itself.
-	d := m.lookAtDisk(ctx, f.Disk)
-	if err := d.checkUnused(); err != nil {
-		return "", fmt.Errorf("%s was not erased: %w", f.Disk, err)
+	// After wipefs, mkfs.ocfs2 cannot check for users itself.
+	d, err := m.lookAtUnused(ctx, f.Disk)
+	if err != nil {
+		return "", err
 	}
 	// mkfs.ocfs2 refuses the volume of another cluster. It also leaves some signatures, which would hide the new UUID.
 	if err := m.run(ctx, "wipefs", "--all", "--quiet", m.path(f.Disk)); err != nil {
@@ -45,6 +45,15 @@ func (m *Machine) Format(ctx context.Context, f Formatting) (string, error) {
 		return "", err
 	}
 	return v.UUID, nil
+}
+
+// lookAtUnused reads a disk again before it is written to. It may have come into use while the question was open.
+func (m *Machine) lookAtUnused(ctx context.Context, disk string) (Disk, error) {
+	d := m.lookAtDisk(ctx, disk)
+	if err := d.checkUnused(); err != nil {
+		return d, fmt.Errorf("%s was not erased: %w", disk, err)
+	}
+	return d, nil
 }
 
 // checkUnused returns why the disk must not be erased.

@@ -70,6 +70,9 @@ func (l Line) Automatic() bool {
 	return !l.hasOption("noauto") || l.hasOption("x-systemd.automount", "x-systemd.wanted-by", "x-systemd.required-by")
 }
 
+// required reports whether a boot fails without the line's disk.
+func (l Line) required() bool { return l.Automatic() && !l.hasOption("nofail", "x-systemd.automount") }
+
 // tag returns the UUID or label by which the line names its disk: "LABEL" and "data", for example. A link below
 // /dev/disk counts too, because udev does not update it when another machine formats the disk.
 func (l Line) tag() (name, value string) {

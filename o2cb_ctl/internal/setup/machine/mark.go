@@ -18,7 +18,10 @@ const markOffset = 1 << 20
 const markSize = 4096
 
 // Mark writes a text to the disk and returns what was there before.
-func (m *Machine) Mark(_ context.Context, mark Marked) (before []byte, err error) {
+func (m *Machine) Mark(ctx context.Context, mark Marked) (before []byte, err error) {
+	if _, err := m.lookAtUnused(ctx, mark.Disk); err != nil {
+		return nil, err
+	}
 	err = withBlock(m.path(mark.Disk), unix.O_RDWR|unix.O_EXCL|unix.O_SYNC, func(fd int, block []byte) error {
 		before = bytes.Clone(block)
 		clear(block)
