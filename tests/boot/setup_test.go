@@ -116,20 +116,35 @@ func testFirstVolume(t *testing.T, c *lab.Cluster, command string) {
 	if r := alpha.Shell(command); r.Status != 0 || strings.Contains(r.Stdout, "Plan") {
 		t.Errorf("the same once more: %d, %s%s", r.Status, r.Stdout, r.Stderr)
 	}
+
+	// A dry run neither triggers an idle automount nor takes it for another file system.
+	alpha.MustShell("umount /srv/data && sed -i s/_netdev/_netdev,x-systemd.automount/ /etc/fstab && systemctl daemon-reload && systemctl start srv-data.automount")
+	alpha.MustShell(command + " --dry-run")
+	prints(t, alpha, "findmnt -rno TARGET -t ocfs2", "")
+	alpha.MustShell(command)
+	prints(t, alpha, "findmnt -rno TARGET -t ocfs2; cat /srv/data/beta", "/srv/data\nfrom beta\n")
+	alpha.MustShell("sed -i s/,x-systemd.automount// /etc/fstab && systemctl stop srv-data.automount && systemctl daemon-reload && systemctl start srv-data.mount")
 }
 
 // testNodeAdd: a new node gets the mount options, the bind mounts and the table of the member, and nothing else.
 func testNodeAdd(t *testing.T, c *lab.Cluster) {
 	alpha, gamma := c.Node(0), c.Node(2)
-	alpha.WriteFile("/etc/cltab", []byte("web:server:run,:respawn:PASSWORD=secret sleep 100000\n:::cluster:web\n"), 0o600)
+	const server = "#!/bin/sh\nexec sleep 100000\n"
+	alpha.WriteFile("/etc/cltab", []byte("web:server:run,:respawn:PASSWORD=secret server\n:::cluster:web\n"), 0o600)
 	alpha.MustShell(`set -e
 		mkdir -p /srv/data/www /srv/html /srv/by-hand
 		touch /srv/data/www/index.html
 		sed -i s/_netdev/_netdev,nosuid,nodev,noatime/ /etc/fstab
 		echo '/srv/data/www /srv/html none bind,ro,_netdev 0 0' >>/etc/fstab
 		mount /srv/html
-		mount --bind /srv/data/www /srv/by-hand
-		systemctl enable --now clinit`)
+		mount --bind /srv/data/www /srv/by-hand`)
+	alpha.WriteFile("/usr/bin/server", []byte(server), 0o755)
+	alpha.MustRun("systemctl", "enable", "--now", "clinit")
+	if out := alpha.MustRun("o2cb_ctl", "node", "add", "gamma").Stdout; !strings.Contains(out, "/etc/cltab needs server.") {
+		t.Errorf("node add does not name the missing program:\n%s", out)
+	}
+	prints(t, gamma, "systemctl is-active clinit; systemctl is-enabled clinit", "inactive\ndisabled\n")
+	gamma.WriteFile("/usr/bin/server", []byte(server), 0o755)
 	r := alpha.MustRun("o2cb_ctl", "node", "add", "gamma")
 	t.Log("\n" + r.Stdout)
 	if !strings.Contains(r.Stdout, "gamma: /srv/by-hand is not copied") {

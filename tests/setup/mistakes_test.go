@@ -58,7 +58,7 @@ func mistakes(c *lab.Cluster) []mistake {
 		{"a disk without its folder", alpha, "", "", "write the whole path, such as /dev/sdb1", "", "--dry-run --disk ubda --erase ubda"},
 		{"the root folder", alpha, "", "", "write the whole path of a folder, such as /srv/data", "", "--dry-run --mount /"},
 		{"another disk to erase", alpha, "", "", "--erase " + other + ": the disk is " + disk, "", "--dry-run --erase " + other},
-		{"an address of nobody", alpha, "", "web alpha beta=192.0.2.77", "beta: has no address 192.0.2.77", "", "--dry-run"},
+		{"an unknown address", alpha, "", "web alpha beta=192.0.2.77", "beta: has no address 192.0.2.77", "", "--dry-run"},
 		{"a disk that cannot be written to", beta, "blockdev --setro " + disk, "", disk + " cannot be written to", "blockdev --setrw " + disk, "--dry-run"},
 		{"a program of ocfs2-tools is missing", beta, "mv $(which mkfs.ocfs2) /tmp", "", "beta: has no mkfs.ocfs2\n      install the package ocfs2-tools", "mv /tmp/mkfs.ocfs2 /usr/sbin", "--dry-run"},
 		{"a kernel without OCFS2", beta, "mount -t tmpfs none /lib/modules", "", "has no modules for OCFS2", "umount /lib/modules", "--dry-run"},

@@ -104,7 +104,7 @@ func (s *session) lookAtNew(ctx context.Context, m *members, n *newcomer) (probl
 	if err := s.lookAtMounts(ctx, m, n, &found); err != nil {
 		return nil, err
 	}
-	err = s.lookAtClinit(ctx, m, n, &found)
+	err = s.lookAtClinit(ctx, m, n)
 	return found, err
 }
 
@@ -126,5 +126,5 @@ func (s *session) join(ctx context.Context, m *members, n *newcomer, text string
 	if n.clinit.Table == "" {
 		return nil
 	}
-	return do(ctx, alone, machine.StepSetUpClinit, n.clinit) // last, because its groups need the volumes
+	return s.setUpClinit(ctx, n) // last, because its groups need the volumes
 }

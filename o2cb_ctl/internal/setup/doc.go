@@ -7,5 +7,5 @@
 // shows the plan and asks (plan.go), and changes something only then (perform.go). Nothing is recorded
 // about the progress: each step does what is missing, so the same command line completes interrupted work.
 //
-// The verbs "node add" (add.go, inherit.go) and "node remove" (remove.go) work the same way.
+// The verbs "node add" (add.go, inherit.go, clinit.go) and "node remove" (remove.go) work the same way.
 package setup

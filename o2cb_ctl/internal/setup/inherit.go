@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/setup/machine"
 )
 
@@ -17,68 +18,79 @@ func (s *session) lookAtMounts(ctx context.Context, m *members, n *newcomer, fou
 	if err != nil {
 		return err
 	}
+	skip := func(target, reason string) {
+		s.leave(n.node, fmt.Sprintf("%s is not copied from %s: %s. Add it to /etc/fstab if %s needs it.", target, m.own.name, reason, n.name))
+	}
 	for _, skipped := range shared.Skipped {
-		s.leave(n.node, fmt.Sprintf("%s is not copied from %s: %s. Add it to /etc/fstab if %s needs it.", skipped.Target, m.own.name, skipped.Reason, n.name))
+		skip(skipped.Target, skipped.Reason)
 	}
 	if shared.Heartbeats {
 		s.leave(n.node, fmt.Sprintf("/etc/ocfs2/heartbeats is not copied from %s. Write it with the names that the disks have on %s.", m.own.name, n.name))
 	}
-	// Reading a disk takes seconds, so it is done once for each volume. A volume that cannot be used has no path.
-	paths, disks := map[string]string{}, map[string]machine.Disk{}
+	// Reading a disk takes seconds, so it is done once for each volume.
+	disks := map[string]foundDisk{}
 	for _, mount := range shared.Mounts {
-		if _, seen := paths[mount.UUID]; !seen {
-			if paths[mount.UUID], err = s.lookAtVolume(ctx, m, n, mount, found); err != nil {
+		disk, seen := disks[mount.UUID]
+		if !seen {
+			if disk, err = findVolume(ctx, n.node, mount.UUID); err != nil {
 				return err
 			}
-			disks[mount.UUID] = n.facts.Disk
+			disks[mount.UUID] = disk
 		}
-		if paths[mount.UUID] == "" {
+		if at, what, fix := s.checkShared(m, n, mount, disk); what != "" {
+			if !mount.Line.Automatic() { // the machine works without it
+				skip(mount.Line.Target, what)
+			} else if !disk.reported {
+				found.add(at.name, what, fix)
+				disk.reported = true
+				disks[mount.UUID] = disk
+			}
 			continue
 		}
 		facts, err := call(ctx, n.node, machine.StepLook, machine.Question{Mount: mount.Line.Target})
 		if err != nil {
 			return err
 		}
-		n.facts.Disk, n.facts.Mount = disks[mount.UUID], facts.Mount
-		n.mounts = append(n.mounts, s.chooseMount(m, n, mount, paths[mount.UUID], found))
+		n.facts.Disk, n.facts.Mount = disk.Disk, facts.Mount
+		n.mounts = append(n.mounts, s.chooseMount(m, n, mount, disk.path, found))
 	}
 	return nil
 }
 
-// lookAtVolume returns the disk on which the new machine has a volume, and reads that disk into its facts.
-func (s *session) lookAtVolume(ctx context.Context, m *members, n *newcomer, mount machine.SharedMount, found *problems) (string, error) {
-	target := mount.Line.Target
-	if mount.Slots <= len(m.all) {
-		found.add(m.own.name, fmt.Sprintf("the volume on %s can be mounted by %d nodes, and the cluster has as many", target, mount.Slots),
-			fmt.Sprintf("unmount it on all nodes, then type: tunefs.ocfs2 -N %d %s", max(8, len(m.all)+1), mount.Disk))
-		return "", nil
-	}
-	disk, err := call(ctx, n.node, machine.StepFind, mount.UUID)
+// foundDisk is the disk on which the new machine has a volume.
+type foundDisk struct {
+	machine.Disk
+	path     string
+	reported bool // its problem is in the list already
+}
+
+func findVolume(ctx context.Context, n *node, uuid string) (foundDisk, error) {
+	path, err := call(ctx, n, machine.StepFind, uuid)
 	if err != nil {
-		found.add(n.name, strings.TrimPrefix(err.Error(), n.name+": "), "see its disks: lsblk")
-		return "", nil
+		return foundDisk{Disk: machine.Disk{Error: strings.TrimPrefix(err.Error(), n.name+": ")}}, nil
 	}
-	facts, err := call(ctx, n.node, machine.StepLook, machine.Question{Disk: disk})
-	if err != nil {
-		return "", err
-	}
-	n.facts.Disk = facts.Disk
-	switch d := facts.Disk; {
+	facts, err := call(ctx, n, machine.StepLook, machine.Question{Disk: path})
+	return foundDisk{Disk: facts.Disk, path: path}, err
+}
+
+// checkShared returns what keeps the new machine from mounting a volume, and on which node. what is "" if nothing does.
+func (s *session) checkShared(m *members, n *newcomer, mount machine.SharedMount, d foundDisk) (at *node, what, fix string) {
+	switch target := mount.Line.Target; {
+	case mount.Slots <= len(m.all):
+		return m.own, fmt.Sprintf("the volume on %s has only %s", target, cli.Plural(mount.Slots, "slot")),
+			fmt.Sprintf("unmount it on all nodes, then type: tunefs.ocfs2 -N %d %s", max(8, len(m.all)+1), mount.Disk)
 	case d.Error != "":
-		found.add(n.name, d.Error, "see its disks: lsblk")
+		return n.node, d.Error, "see its disks: lsblk"
 	case d.Volume == nil || d.Member != "":
-		found.add(n.name, fmt.Sprintf("%s shows the volume on %s, but belongs to another device: it has %s", disk, target, strings.Join(d.Content, ", ")),
-			"start the device that is built on it")
-	case d.Volume.Global:
-		return disk, nil
+		return n.node, fmt.Sprintf("%s shows the volume on %s, but belongs to another device: it has %s", d.path, target, strings.Join(d.Content, ", ")),
+			"start the device that is built on it"
+	case d.Volume.Global: // it has no heartbeats to compare
 	case len(unknownWriters(d.Volume, s.r.cluster, append(slices.Clone(m.all), n.node))) > 0:
-		found.add(n.name, fmt.Sprintf("an unknown node writes heartbeats to the volume on %s", target), "find that machine and switch it off: o2cb_ctl status")
+		return n.node, fmt.Sprintf("an unknown node writes heartbeats to the volume on %s", target), "find that machine and switch it off: o2cb_ctl status"
 	case mount.Line.Automatic() && !slices.Contains(d.Volume.Beating, m.own.number):
-		found.add(n.name, fmt.Sprintf("%s has a copy of the volume on %s: it does not show the heartbeat of %s", disk, target, m.own.name), "connect the shared disk")
-	default:
-		return disk, nil
+		return n.node, fmt.Sprintf("%s has a copy of the volume on %s: it does not show the heartbeat of %s", d.path, target, m.own.name), "connect the shared disk"
 	}
-	return "", nil
+	return nil, "", ""
 }
 
 // chooseMount compares a member's line with what the new machine has at that mount point.
@@ -108,55 +120,4 @@ func describeMount(l machine.Line) string {
 		return fmt.Sprintf("add %s (%s) to /etc/fstab, without mounting it", what, l.Options)
 	}
 	return fmt.Sprintf("mount %s (%s), now and at each boot", what, l.Options)
-}
-
-// lookAtClinit chooses the member whose table and service the new machine copies. That is this machine, unless only
-// another member uses clinit.
-func (s *session) lookAtClinit(ctx context.Context, m *members, n *newcomer, found *problems) (err error) {
-	if n.clinit, err = call(ctx, m.own, machine.StepLookAtClinit, struct{}{}); err != nil {
-		return err
-	}
-	source := m.own
-	var older []*node
-	for _, member := range m.all {
-		if member == m.own || n.clinit.Running {
-			continue
-		}
-		if member.facts.Revision < machine.Revision {
-			older = append(older, member)
-			continue
-		}
-		c, err := call(ctx, member, machine.StepLookAtClinit, struct{}{})
-		if err != nil {
-			return err
-		}
-		if c.Running || c.Enabled && !n.clinit.Enabled {
-			source, n.clinit = member, c
-		}
-	}
-	if len(older) > 0 && !n.clinit.Running {
-		s.leave(n.node, fmt.Sprintf("The older o2cb on %s does not report whether clinit runs there. If it does, type on %s:", strings.Join(namesOf(older), ", "), n.name),
-			"scp -p "+older[0].name+":/etc/cltab /etc/cltab", "systemctl enable --now clinit")
-	}
-	if n.clinit.Table == "" {
-		return nil
-	}
-	there, err := call(ctx, n.node, machine.StepLookAtClinit, struct{}{})
-	if there.Table != "" && there.Table != n.clinit.Table {
-		found.add(n.name, "has another /etc/cltab than "+source.name, "move that file away, or make the two files equal")
-	}
-	return err
-}
-
-func describeClinit(c machine.Clinit) string {
-	does := fmt.Sprintf("get /etc/cltab (mode %04o)", uint32(c.Mode))
-	switch {
-	case c.Running && c.Enabled:
-		return does + ", and start clinit, now and at each boot"
-	case c.Running:
-		return does + ", and start clinit now, but not at boot"
-	case c.Enabled:
-		return does + ", and start clinit at each boot"
-	}
-	return does
 }

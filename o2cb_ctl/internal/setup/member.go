@@ -30,7 +30,7 @@ cluster on the new machine. The cluster is online all the time.
 
 The new machine gets this machine's lines of /etc/fstab for the shared volumes, with
 their options and bind mounts, and mounts them. It also gets /etc/cltab, and runs clinit
-if the others do. At the end add lists what it has not copied.
+if the others do. At the end the command lists what is still to do.
 
 Exit status:
   0  the machine is in the cluster

@@ -18,6 +18,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/o2cb-go/o2cb/init/clinit/build"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
 	"github.com/o2cb-go/o2cb/libo2cb/stack"
@@ -217,26 +218,42 @@ func (s *script) running(names ...string) *members {
 // TestAdd: the members know the new node before it starts, and clinit starts after the mounts.
 func TestAdd(t *testing.T) {
 	const joined = "apply alpha, apply beta, start gamma, mount gamma, mount gamma"
-	private := machine.Clinit{Table: "secret", Mode: 0o600, Running: true, Enabled: true}
+	private := machine.Clinit{Table: "secret", Access: build.Private, Running: true, Enabled: true}
+	local := machine.Clinit{Table: "db:server:run,:respawn:postgres\n:::boot:db=run\n", Running: true, Enabled: true}
 	for name, c := range map[string]struct {
 		change      func(*script)
 		steps, want string
 	}{
 		"without clinit": {func(*script) {}, joined, "mount /srv/data/www on /var/www (bind), now"},
-		"clinit here":    {func(s *script) { s.answers["look-clinit alpha"] = private }, joined + ", set-up-clinit gamma", "(mode 0600), and start clinit, now and"},
+		"clinit here":    {func(s *script) { s.answers["look-clinit alpha"] = private }, joined + ", set-up-clinit gamma", "(private), and start clinit, now and"},
 		"clinit on beta": {func(s *script) { s.answers["look-clinit beta"] = private }, joined + ", set-up-clinit gamma", success},
 		"an older member": {func(s *script) { s.facts["beta"].Revision = 0 }, joined,
 			"gamma: The older o2cb on beta does not report whether clinit runs"},
 		"an older new node": {func(s *script) { s.facts["gamma"].Revision = 0 }, "", "gamma: has an older o2cb"},
 		"another table": {func(s *script) {
 			s.answers["look-clinit alpha"], s.answers["look-clinit gamma"] = private, machine.Clinit{Table: "x"}
-		}, "",
-			"gamma: has another /etc/cltab than alpha"},
+		}, joined, "gamma: Its /etc/cltab differs from the one on alpha"},
+		"a group of one machine": {func(s *script) { s.answers["look-clinit alpha"] = local }, joined + ", set-up-clinit gamma",
+			"clinit was not started: the group db would run there too"},
+		"a group of all machines": {func(s *script) { s.answers["look-clinit alpha"], s.answers["look-clinit beta"] = local, local },
+			joined + ", set-up-clinit gamma", "and start clinit, now and"},
+		"missing programs": {func(s *script) {
+			s.answers["look-clinit alpha"], s.answers["set-up-clinit"] = private, []string{"nginx"}
+		}, joined + ", set-up-clinit gamma", "clinit was not started: /etc/cltab needs nginx"},
 		"files in the way":  {func(s *script) { s.facts["gamma"].Mount.Entries = 1 }, "", "would hide\n      move them\n"},
 		"an unknown writer": {func(s *script) { s.facts["gamma"].Disk.Volume.Beating = []int{1, 2, 3} }, "", "an unknown node writes heartbeats"},
 		"a copy":            {func(s *script) { s.facts["gamma"].Disk.Volume.Beating = nil }, "", "has a copy of the volume"},
 		"half of a mirror":  {func(s *script) { s.facts["gamma"].Disk.Member = "drbd" }, "", "belongs to another device"},
-		"a failed mount":    {func(s *script) { s.answers["mount"] = errors.New("no") }, strings.TrimSuffix(joined, ", mount gamma"), "same command again"},
+		"a spare volume that only alpha has": {func(s *script) {
+			shared := s.answers["describe"].(machine.Shared)
+			shared.Mounts = append(shared.Mounts, machine.SharedMount{Line: machine.Line{Target: "/backup", Options: "noauto"}, UUID: "88", Slots: 1})
+			s.answers["describe"] = shared
+		}, joined, "/backup is not copied from alpha"},
+		"a copy behind a noauto line": {func(s *script) {
+			s.answers["describe"].(machine.Shared).Mounts[0].Line.Options = "noauto"
+			s.facts["gamma"].Disk.Volume.Beating = nil
+		}, "", "has a copy of the volume"},
+		"a failed mount": {func(s *script) { s.answers["mount"] = errors.New("no") }, strings.TrimSuffix(joined, ", mount gamma"), "same command again"},
 		"the whole volume in place of a folder": {func(s *script) {
 			line := machine.Line{Source: "UUID=77d9", Type: "ocfs2"}
 			s.facts["gamma"].Mount.Line, s.facts["gamma"].Disk.Listed = &line, []machine.Line{line}

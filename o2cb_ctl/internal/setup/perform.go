@@ -166,8 +166,8 @@ func compareDisks(ctx context.Context, r request, nodes []*node) (err error) {
 	})
 }
 
-// compareVolumes finds out whether the nodes have one disk with a volume, to which nothing may be
-// written: one node beats, and the others have to see that. done ends that heartbeat, unless a mount has taken it over.
+// compareVolumes finds out whether the nodes share one disk, when it has a volume that must not get a mark. One node writes
+// heartbeats, and the others have to see them. done stops that heartbeat, unless a mount has taken it over.
 func compareVolumes(ctx context.Context, r request, nodes []*node) (done func(), err error) {
 	done = func() {}
 	witness := nodes[0]

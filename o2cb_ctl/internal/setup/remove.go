@@ -102,11 +102,11 @@ func (s *session) waitForSilence(ctx context.Context, m *members, gone *node) er
 	slices.Sort(disks)
 	for _, disk := range slices.Compact(disks) {
 		for {
-			beats, err := call(ctx, m.own, machine.StepSee, machine.Sight{Disk: disk, Number: gone.number})
+			alive, err := call(ctx, m.own, machine.StepSee, machine.Sight{Disk: disk, Number: gone.number})
 			if err != nil {
 				return err
 			}
-			if !beats {
+			if !alive {
 				break
 			}
 			s.say("%s still writes heartbeats to %s: it runs, but ssh does not reach it\n", gone.name, disk)

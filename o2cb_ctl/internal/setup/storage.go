@@ -109,13 +109,13 @@ func (n *node) checkDisk(r request, nodes []*node, found *problems) {
 
 func (n *node) checkVolume(r request, nodes []*node, found *problems) {
 	v := n.facts.Disk.Volume
-	strangers := v.Beating
+	writers := v.Beating
 	if n.isOurs(r) {
-		strangers = unknownWriters(v, r.cluster, nodes)
+		writers = unknownWriters(v, r.cluster, nodes)
 	}
 	switch {
-	case len(strangers) > 0:
-		found.add(n.name, fmt.Sprintf("%s has the volume %q of the cluster %s, and node %d there uses it now", r.disk, v.Label, cli.Dash(v.Cluster), strangers[0]),
+	case len(writers) > 0:
+		found.add(n.name, fmt.Sprintf("%s has the volume %q of the cluster %s, and node %d there uses it now", r.disk, v.Label, cli.Dash(v.Cluster), writers[0]),
 			"name another disk")
 	case n.needsVolume(r) && v.Occupied:
 		found.add(n.name, fmt.Sprintf("%s has the volume %q of the cluster %s: %s", r.disk, v.Label, cli.Dash(v.Cluster), machine.Unclean),

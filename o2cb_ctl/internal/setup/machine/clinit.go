@@ -6,48 +6,35 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"syscall"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/o2cb-go/o2cb/init/clinit"
 	"github.com/o2cb-go/o2cb/init/clinit/build"
+	"github.com/o2cb-go/o2cb/init/clinit/cltab"
+	"github.com/o2cb-go/o2cb/internal/lazy"
 	"github.com/o2cb-go/o2cb/internal/patience"
-	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
-
-const mostTable = 1 << 20
 
 // Clinit is how a machine runs clinit(8).
 type Clinit struct {
-	Table   string      // the text of cltab; "": there is none
-	Mode    fs.FileMode // for a copy of that file, which may hold passwords
+	Table   string       // the text of cltab; "": there is none
+	Access  build.Access // of that file, which may hold passwords
 	Running bool
 	Enabled bool // it starts at boot
 }
 
 // LookAtClinit returns the table and the state of the service.
 func (m *Machine) LookAtClinit(ctx context.Context, _ struct{}) (c Clinit, err error) {
-	info, err := os.Stat(m.path(build.TableFile))
-	if errors.Is(err, fs.ErrNotExist) {
-		return c, nil
-	} else if err != nil {
-		return c, err
-	}
 	config, err := build.Read(m.root)
-	if err != nil {
+	if err != nil || config.Table == "" {
 		return c, err
 	}
-	c.Table, c.Mode = config.Table, info.Mode().Perm()
-	if info.Sys().(*syscall.Stat_t).Gid != 0 { // the copy has the group root, which must not gain access
-		c.Mode = c.Mode&^0o070 | c.Mode&0o007<<3
-	}
-	if config.TableAccess == build.Private && c.Mode&0o004 != 0 { // only its folder protects it
-		c.Mode &^= 0o077
-	}
+	c.Table, c.Access = config.Table, config.TableAccess
 	c.Running = m.askClinit(ctx) == nil
 	if m.hasSystemd() {
 		c.Enabled = m.run(ctx, "systemctl", "--quiet", "is-enabled", "clinit.service") == nil
@@ -67,19 +54,54 @@ func (m *Machine) askClinit(ctx context.Context) error {
 	return err
 }
 
-// SetUpClinit writes the table, and enables and starts the service as on another machine.
-func (m *Machine) SetUpClinit(ctx context.Context, c Clinit) error {
-	if err := m.writeTable(ctx, c); err != nil {
-		return err
+// SetUpClinit writes the table, and enables and starts the service as on another machine. If programs or units of the
+// table are missing, it returns them and leaves the service alone: a group that moved here would stop working.
+func (m *Machine) SetUpClinit(ctx context.Context, c Clinit) (missing []string, err error) {
+	config, err := build.Read(m.root)
+	if err != nil {
+		return nil, err
+	}
+	config.Table, config.TableAccess = c.Table, c.Access
+	if _, err := config.Write(ctx, m.root); err != nil || !c.Enabled && !c.Running {
+		return nil, err
+	}
+	if missing = m.missingPrograms(ctx, c.Table); len(missing) > 0 {
+		return missing, nil
 	}
 	if c.Enabled {
-		if err := m.enableClinit(ctx); err != nil {
-			return err
+		err = m.enableClinit(ctx)
+	}
+	if c.Running && err == nil {
+		err = m.startClinit(ctx)
+	}
+	return nil, err
+}
+
+// firstProgram finds the program at the beginning of a simple command. It gives up at quotes, so that no part of a
+// password is taken for a program.
+var firstProgram = lazy.Regexp(`^\s*(?:\w+=[\w./:,@+-]*\s+)*(?:exec\s+)?([\w/][\w./+-]*)(?:\s|$)`)
+
+// missingPrograms returns the units of a table that this machine lacks, and the programs with which its commands begin.
+func (m *Machine) missingPrograms(ctx context.Context, text string) (missing []string) {
+	// The PATH of an ssh login may be shorter than the daemon's.
+	const find = `PATH=$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/sbin; command -v "$0"`
+	table, _ := cltab.Parse(build.TableFile, text)
+	for _, l := range table.Lines {
+		switch program := firstProgram().FindStringSubmatch(l.Command); {
+		case l.Mode == cltab.Off || l.Own() != nil:
+		case l.Unit() != "":
+			if state, _ := m.output(ctx, "systemctl", "show", "--property=LoadState", "--", l.Unit()); strings.TrimSpace(state) != "LoadState=loaded" {
+				missing = append(missing, l.Unit())
+			}
+		case program != nil && m.run(ctx, "sh", "-c", find, program[1]) != nil:
+			missing = append(missing, program[1])
 		}
 	}
-	if !c.Running {
-		return nil
-	}
+	slices.Sort(missing)
+	return slices.Compact(missing)
+}
+
+func (m *Machine) startClinit(ctx context.Context) error {
 	command, err := m.service("clinit", "start")
 	if err == nil {
 		err = m.run(ctx, command...)
@@ -97,20 +119,6 @@ func (m *Machine) SetUpClinit(ctx context.Context, c Clinit) error {
 			return fmt.Errorf("the service clinit has started, but it does not answer: %w", err)
 		}
 	}
-}
-
-// writeTable sets the mode before it writes the text.
-func (m *Machine) writeTable(ctx context.Context, c Clinit) error {
-	path := m.path(build.TableFile)
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE, 0o600)
-	if err != nil {
-		return err
-	}
-	if err := errors.Join(f.Chmod(c.Mode.Perm()), f.Close()); err != nil {
-		return err
-	}
-	_, err = textfile.Edit(ctx, path, mostTable, func(textfile.Snapshot) (string, error) { return c.Table, nil })
-	return err
 }
 
 func (m *Machine) enableClinit(ctx context.Context) error {

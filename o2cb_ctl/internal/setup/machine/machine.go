@@ -116,14 +116,26 @@ func (m *Machine) mounts() ([]*mountinfo.Info, error) {
 	return mountinfo.GetMountsFromReader(f, nil)
 }
 
-// mountedOn returns the topmost mount on a folder, or nil. An automount that has not been triggered does not count.
-func (m *Machine) mountedOn(folder string) (top *mountinfo.Info, err error) {
+// autofs is the type of an automount that has not been triggered.
+const autofs = "autofs"
+
+// topMount returns the topmost mount on a folder, or nil.
+func (m *Machine) topMount(folder string) (top *mountinfo.Info, err error) {
 	mounts, err := m.mounts()
 	folder = m.real(folder)
 	for _, mount := range mounts {
-		if mount.Mountpoint == folder && mount.FSType != "autofs" {
+		if mount.Mountpoint == folder && (top == nil || mount.FSType != autofs) {
 			top = mount
 		}
+	}
+	return top, err
+}
+
+// mountedOn is topMount, but an automount that has not been triggered does not count.
+func (m *Machine) mountedOn(folder string) (*mountinfo.Info, error) {
+	top, err := m.topMount(folder)
+	if top != nil && top.FSType == autofs {
+		top = nil
 	}
 	return top, err
 }

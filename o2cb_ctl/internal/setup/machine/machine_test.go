@@ -34,7 +34,7 @@ const (
 // diskSize is large enough for libblkid to look for OCFS2.
 const diskSize = 16 << 20
 
-// fixture is a machine in a folder. Its disks are files, on which the real wipefs runs. Other commands are recorded.
+// fixture is a machine in a folder. Its disks are files, on which the real wipefs runs. So does sh. Other commands are recorded.
 type fixture struct {
 	*Machine
 	t        *testing.T
@@ -81,7 +81,7 @@ func (f *fixture) must(err error) {
 
 func (f *fixture) record(cmd *exec.Cmd) ([]byte, error) {
 	line := strings.ReplaceAll(strings.Join(cmd.Args, " "), f.root, "")
-	if !slices.ContainsFunc([]string{"findfs", "debugfs", "wipefs --json"}, func(reads string) bool { return strings.HasPrefix(line, reads) }) {
+	if !slices.ContainsFunc([]string{"findfs", "debugfs", "wipefs --json", "sh -c"}, func(reads string) bool { return strings.HasPrefix(line, reads) }) {
 		f.commands = append(f.commands, line)
 	}
 	for prefix, reply := range f.replies {
@@ -90,7 +90,7 @@ func (f *fixture) record(cmd *exec.Cmd) ([]byte, error) {
 			return []byte(out), err
 		}
 	}
-	if cmd.Args[0] == "wipefs" {
+	if cmd.Args[0] == "wipefs" || cmd.Args[0] == "sh" {
 		return system(f.t, cmd.Args...)
 	}
 	return nil, nil

@@ -112,13 +112,14 @@ func (m *Machine) Leave(ctx context.Context, l Leaving) (Left, error) {
 func (m *Machine) linesOfCluster(ctx context.Context, l Leaving) ([]Line, error) {
 	lines, err := m.fstab()
 	volumes := slices.DeleteFunc(slices.Clone(lines), func(line Line) bool {
-		if line.Type != "ocfs2" || line.IsBind() {
+		if line.Type != "ocfs2" && line.Type != "auto" || line.IsBind() {
 			return true
 		}
 		if v, err := volume.Open(m.path(m.device(ctx, line))); err == nil {
 			return !belongs(v, l.Cluster)
 		}
-		return !slices.ContainsFunc(l.Mounts, func(mount stack.Mount) bool { return m.real(mount.Target) == m.real(line.Target) })
+		return line.Type == "auto" ||
+			!slices.ContainsFunc(l.Mounts, func(mount stack.Mount) bool { return m.real(mount.Target) == m.real(line.Target) })
 	})
 	return append(volumes, m.binds(lines, volumes)...), err
 }

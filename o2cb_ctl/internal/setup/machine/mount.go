@@ -32,20 +32,22 @@ type MountPoint struct {
 
 func (m *Machine) lookAtMountPoint(path string) (MountPoint, error) {
 	p := MountPoint{Real: m.real(path)}
-	entries, err := os.ReadDir(m.path(path))
-	if errors.Is(err, fs.ErrNotExist) {
-		err = m.checkLinks(path)
-	}
-	if err != nil {
-		p.Error = err.Error()
-	}
-	p.Entries = len(entries)
-	mount, err := m.mountedOn(path)
+	mount, err := m.topMount(path)
 	if err != nil {
 		return p, err
 	}
-	if mount != nil {
-		p.Device, p.Type = mount.Source, mount.FSType
+	if mount == nil || mount.FSType != autofs { // reading the folder would trigger the automount
+		entries, err := os.ReadDir(m.path(path))
+		if errors.Is(err, fs.ErrNotExist) {
+			err = m.checkLinks(path)
+		}
+		if err != nil {
+			p.Error = err.Error()
+		}
+		p.Entries = len(entries)
+		if mount != nil {
+			p.Device, p.Type = mount.Source, mount.FSType
+		}
 	}
 	lines, err := m.fstab()
 	if p.Line = m.lineOf(lines, path); p.Line != nil {

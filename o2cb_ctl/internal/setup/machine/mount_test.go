@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/o2cb-go/o2cb/init/clinit/build"
 	"github.com/o2cb-go/o2cb/libo2cb/stack"
 )
 
@@ -211,12 +212,14 @@ func TestCopyTable(t *testing.T) {
 	from.write("/etc/rc2.d/S01clinit", "")
 	from.must(os.Chmod(from.path("/etc/cltab"), 0o600))
 	c, err := from.LookAtClinit(t.Context(), struct{}{})
-	if c != (Clinit{Table: table, Mode: 0o600, Enabled: true}) || err != nil {
+	if c != (Clinit{Table: table, Access: build.Private, Enabled: true}) || err != nil {
 		t.Fatalf("%+v, %v", c, err)
 	}
 	to.write("/etc/cltab", "")
 	to.mkdir("/etc/init.d")
-	to.must(to.SetUpClinit(t.Context(), c))
+	to.write("/etc/ocfs2/cluster.conf", oneNode)
+	_, err = to.SetUpClinit(t.Context(), c)
+	to.must(err)
 	to.ran("update-rc.d clinit defaults")
 	if info, err := os.Stat(to.path("/etc/cltab")); err != nil || info.Mode() != 0o600 || to.read("/etc/cltab") != table {
 		t.Errorf("the copy: %v, %v", info, err)
@@ -227,7 +230,7 @@ func TestCopyTable(t *testing.T) {
 	from.write("/private/cltab", table)
 	from.must(os.Chmod(from.path("/private"), 0o700))
 	from.link("/etc/cltab", "/private/cltab")
-	if c, err := from.LookAtClinit(t.Context(), struct{}{}); c.Mode != 0o600 || err != nil {
+	if c, err := from.LookAtClinit(t.Context(), struct{}{}); c.Access != build.Private || err != nil {
 		t.Errorf("through a link: %+v, %v", c, err)
 	}
 
@@ -237,20 +240,106 @@ func TestCopyTable(t *testing.T) {
 	to.mkdir("/run/systemd/system")
 	to.replies["/usr/lib/o2cb/init/clinit start"] = func([]string) (string, error) { cancel(); return "", nil }
 	c.Running = true
-	fails(t, to.SetUpClinit(ctx, c), "does not answer")
+	_, err = to.SetUpClinit(ctx, c)
+	fails(t, err, "does not answer")
 	to.ran("systemctl --quiet enable clinit.service", "/usr/lib/o2cb/init/clinit start")
 }
 
+const oneNode = "cluster:\n\tname = web\n\tnode_count = 1\n\nnode:\n\tcluster = web\n\tnumber = 1\n\tname = alpha\n\tip_address = 192.0.2.1\n\tip_port = 7777\n"
+
+// TestMissingPrograms: clinit does not start on a machine that cannot run its groups.
+func TestMissingPrograms(t *testing.T) {
+	f := newFixture(t)
+	f.write("/etc/ocfs2/cluster.conf", oneNode)
+	c := Clinit{Running: true, Enabled: true, Table: `web:a:run,:respawn:PORT=80 exec no-such-server -f
+web:b:run,:once:cd /srv && ./start
+web:c:run,:once:PASSWORD='two words here' sleep 1
+web:d:run,:off:no-such-tool
+web:e:run,:once:/no/such/script
+web:f:run,:once:unit:no-such.service
+:::check:web=tcp:80
+`}
+	missing, err := f.SetUpClinit(t.Context(), c)
+	if got := strings.Join(missing, " "); got != "/no/such/script no-such-server no-such.service" || err != nil || f.read("/etc/cltab") != c.Table {
+		t.Errorf("%s, %v", got, err)
+	}
+	f.ran("systemctl show --property=LoadState -- no-such.service")
+}
+
 func TestStart(t *testing.T) {
-	const config = "cluster:\n\tname = web\n\tnode_count = 1\n\nnode:\n\tcluster = web\n\tnumber = 1\n\tname = alpha\n\tip_address = 192.0.2.1\n\tip_port = 7777\n"
 	f := newFixture(t)
 	f.write("/etc/default/o2cb", "")
 	f.mkdir("/etc/ocfs2")
-	membership := Membership{Cluster: "web", Config: config}
+	membership := Membership{Cluster: "web", Config: oneNode}
 	fails(t, f.Start(t.Context(), membership), "the cluster is not online")
 	f.mkdir("/sys/kernel/config/cluster/web")
 	f.must(f.Start(t.Context(), membership))
-	if got := f.read("/etc/default/o2cb"); !strings.Contains(got, "O2CB_ENABLED=true") || f.read("/etc/ocfs2/cluster.conf") != config {
+	if got := f.read("/etc/default/o2cb"); !strings.Contains(got, "O2CB_ENABLED=true") || f.read("/etc/ocfs2/cluster.conf") != oneNode {
 		t.Errorf("the settings are %q", got)
+	}
+}
+
+// targets returns the mount points that a new node gets, and then those that it does not get.
+func (f *fixture) targets() string {
+	s, err := f.Describe(f.t.Context(), "web")
+	f.must(err)
+	var all []string
+	for _, m := range s.Mounts {
+		all = append(all, m.Line.Target)
+	}
+	for _, skipped := range s.Skipped {
+		all = append(all, "not:"+skipped.Target)
+	}
+	return strings.Join(all, " ")
+}
+
+// TestDescribeOrder: systemd sorts the lines by their paths, so fstab may have an inner mount before the outer one.
+func TestDescribeOrder(t *testing.T) {
+	f := withVolume(t)
+	f.write(fstabFile, "/www/up/a /a none bind\n/srv/log /www/log none bind\n/dev/sdb /www/up ocfs2\n/srv/www /www none bind\n/dev/sdb /srv ocfs2\n")
+	for _, target := range []string{"/srv", "/www", "/www/up", "/www/log", "/a"} {
+		f.mounted(sdb, target)
+	}
+	for _, source := range []string{"/srv/www", "/srv/log", "/www/up/a"} {
+		f.mkdir(source)
+	}
+	if got := f.targets(); got != "/srv /www /www/up /a /www/log" {
+		t.Error(got)
+	}
+}
+
+// TestDescribeRemount: a mount that a second line makes read-only must not be writable on a new node.
+func TestDescribeRemount(t *testing.T) {
+	for _, source := range []string{"/srv/www", "/www", "none"} {
+		f := withVolume(t)
+		f.write(fstabFile, "/dev/sdb /srv ocfs2\n/srv/www /www none bind\n"+source+" /www none remount,bind,ro\n")
+		f.mounted(sdb, "/srv")
+		f.mkdir("/srv/www")
+		if got := f.targets(); got != "/srv not:/www" {
+			t.Errorf("%s: %s", source, got)
+		}
+	}
+}
+
+// TestAutomount: reading the folder of an idle automount would mount the volume, or fail on an empty disk.
+func TestAutomount(t *testing.T) {
+	f := withVolume(t)
+	f.write("/srv/file", "")
+	f.write("/proc/self/mountinfo", "29 1 0:40 / /srv rw - autofs systemd-1 rw\n")
+	if p, err := f.lookAtMountPoint("/srv"); err != nil || p != (MountPoint{Real: "/srv"}) {
+		t.Errorf("%+v, %v", p, err)
+	}
+}
+
+// TestLeaveAnyType: the type of a volume's line may be "auto".
+func TestLeaveAnyType(t *testing.T) {
+	const others = "/dev/sdc /old auto defaults\n/dev/sdz /usb auto noauto\n"
+	f := withVolume(t)
+	f.disk("/dev/sdc", "")
+	f.write("/etc/default/o2cb", "")
+	f.write(fstabFile, "LABEL=data /srv auto _netdev\n/srv/www /www none bind\n"+others)
+	_, err := f.Leave(t.Context(), Leaving{"web", []stack.Mount{{Target: "/srv"}, {Target: "/old"}}})
+	if got := f.read(fstabFile); got != others || err != nil {
+		t.Errorf("fstab has %q, %v", got, err)
 	}
 }

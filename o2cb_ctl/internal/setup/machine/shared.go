@@ -45,11 +45,15 @@ func (m *Machine) Describe(ctx context.Context, cluster string) (s Shared, err e
 			continue
 		}
 		mount, reason, err := m.describeVolume(ctx, cluster, l)
+		if mount != nil && m.sharesTarget(lines, l) {
+			reason = severalLines
+		}
 		switch {
 		case err != nil:
 			return s, err
 		case reason != "":
-			s.Skipped, volumes = append(s.Skipped, Skipped{l.Target, reason}), append(volumes, l)
+			m.skip(&s, l.Target, reason)
+			volumes = append(volumes, l)
 		case mount != nil:
 			s.Mounts, volumes, copied = append(s.Mounts, *mount), append(volumes, l), append(copied, l)
 		}
@@ -58,25 +62,62 @@ func (m *Machine) Describe(ctx context.Context, cluster string) (s Shared, err e
 		others := slices.DeleteFunc(slices.Clone(lines), func(other Line) bool { return other == l })
 		holder, rest := m.holder(others, l.Source)
 		i := slices.Index(copied, *holder)
-		if i < 0 || l.Automatic() && !holder.Automatic() {
-			s.Skipped = append(s.Skipped, Skipped{l.Target, "it is a bind mount that needs " + holder.Target})
-			continue
+		switch info, err := os.Stat(m.path(l.Source)); {
+		case m.sharesTarget(lines, l):
+			m.skip(&s, l.Target, severalLines)
+		case i < 0 || l.Automatic() && !holder.Automatic():
+			m.skip(&s, l.Target, "it is a bind mount that needs "+holder.Target)
+		case l.Automatic() && (err != nil || !info.IsDir()):
+			m.skip(&s, l.Target, "its source "+l.Source+" is not a folder")
+		default:
+			// The new node may lack a symbolic link that the source uses here.
+			mount := s.Mounts[i]
+			mount.Line = Line{filepath.Join(holder.Target, rest), l.Target, l.Type, l.Options}
+			s.Mounts, copied = append(s.Mounts, mount), append(copied, l)
 		}
-		if info, err := os.Stat(m.path(l.Source)); l.Automatic() && (err != nil || !info.IsDir()) {
-			s.Skipped = append(s.Skipped, Skipped{l.Target, "its source " + l.Source + " is not a folder"})
-			continue
-		}
-		// The new node may lack a symbolic link that the source uses here.
-		mount := s.Mounts[i]
-		mount.Line = Line{filepath.Join(holder.Target, rest), l.Target, l.Type, l.Options}
-		s.Mounts, copied = append(s.Mounts, mount), append(copied, l)
 	}
+	s.Mounts = m.sortMounts(s.Mounts)
 	text, _ := os.ReadFile(m.path("/etc/ocfs2/" + libo2cb.BootHeartbeats))
 	for line := range strings.Lines(string(text)) {
 		line = strings.TrimSpace(line)
 		s.Heartbeats = s.Heartbeats || line != "" && line[0] != '#'
 	}
 	return s, m.describeRest(&s, lines, copied)
+}
+
+// skip records the first reason why a mount point is not copied.
+func (m *Machine) skip(s *Shared, target, reason string) {
+	if !slices.ContainsFunc(s.Skipped, func(s Skipped) bool { return m.real(s.Target) == m.real(target) }) {
+		s.Skipped = append(s.Skipped, Skipped{target, reason})
+	}
+}
+
+const severalLines = "/etc/fstab has several lines for it"
+
+// sharesTarget reports whether a different line has the same mount point. A new node gets only one line for each, and
+// the other line may restrict access, as remount,bind,ro does.
+func (m *Machine) sharesTarget(lines []Line, l Line) bool {
+	return slices.ContainsFunc(lines, func(other Line) bool { return other != l && m.real(other.Target) == m.real(l.Target) })
+}
+
+// sortMounts puts each mount after the mounts that contain its mount point or its source, as systemd does at boot.
+func (m *Machine) sortMounts(pending []SharedMount) (sorted []SharedMount) {
+	contains := func(outer Line, path string) bool {
+		holder, _ := m.holder([]Line{outer}, path)
+		return holder != nil
+	}
+	ready := func(mount SharedMount) bool {
+		l := mount.Line
+		return !slices.ContainsFunc(pending, func(other SharedMount) bool {
+			return other.Line != l && (contains(other.Line, l.Target) || l.IsBind() && contains(other.Line, l.Source))
+		})
+	}
+	for len(pending) > 0 {
+		i := max(slices.IndexFunc(pending, ready), 0) // a cycle keeps its order
+		sorted = append(sorted, pending[i])
+		pending = slices.Delete(pending, i, i+1)
+	}
+	return sorted
 }
 
 // describeVolume returns the volume of a line, or the reason to skip the line. It returns neither for another file system.
@@ -113,20 +154,15 @@ func belongs(v *volume.Volume, cluster string) bool {
 
 // describeRest adds the mounts of volumes that fstab lacks, and the lines that cover a folder of a volume.
 func (m *Machine) describeRest(s *Shared, lines, copied []Line) error {
-	skip := func(target, reason string) {
-		if !slices.ContainsFunc(s.Skipped, func(s Skipped) bool { return m.real(s.Target) == m.real(target) }) {
-			s.Skipped = append(s.Skipped, Skipped{target, reason})
-		}
-	}
 	for _, l := range lines {
 		if holder, _ := m.holder(copied, l.Target); holder != nil && !slices.Contains(copied, l) {
-			skip(l.Target, "it mounts another file system over a folder of "+holder.Target)
+			m.skip(s, l.Target, "it mounts another file system over a folder of "+holder.Target)
 		}
 	}
 	mounts, err := m.mounts()
 	for _, mount := range mounts {
 		if mount.FSType == "ocfs2" && m.lineOf(copied, mount.Mountpoint) == nil {
-			skip(mount.Mountpoint, "/etc/fstab has no line for it")
+			m.skip(s, mount.Mountpoint, "/etc/fstab has no line for it")
 		}
 	}
 	return err

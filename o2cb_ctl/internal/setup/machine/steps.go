@@ -38,7 +38,7 @@ var (
 	// Since revision 1.
 	StepDescribe     = answer("describe", (*Machine).Describe)
 	StepLookAtClinit = answer("look-clinit", (*Machine).LookAtClinit)
-	StepSetUpClinit  = change(order("set-up-clinit", (*Machine).SetUpClinit))
+	StepSetUpClinit  = change(answer("set-up-clinit", (*Machine).SetUpClinit))
 )
 
 // handler does a step.
