@@ -38,7 +38,10 @@ func replicaNode(t *testing.T, create string) *lab.Node {
 func startWaits(t *testing.T, n *lab.Node, reason, up, device string) {
 	t.Helper()
 	start := n.Start(lab.Command{Args: []string{"sh", "-c", "RUNLEVEL=2 sh " + bin(t) + "/../init/sysv/o2cb start --no-monitor 2>/tmp/waits"}})
-	rig.Await(t, n, "the start waits", "grep -q 'waiting up to.*"+reason+"' /tmp/waits", "cat /tmp/waits")
+	rig.Await(t, n, "the start says something", "test -s /tmp/waits", "ps axf")
+	if said := n.MustRun("cat", "/tmp/waits").Stdout; !strings.Contains(said, "waiting up to") || !strings.Contains(said, reason) {
+		t.Fatalf("the start does not wait for %s: %s", reason, said)
+	}
 	manage(t, n, up)
 	if r := start.Wait(); r.Status != 0 || runsOn(n) != device {
 		t.Fatalf("the start ends with %d, and the heartbeat runs on %q: %s", r.Status, runsOn(n), n.MustRun("cat", "/tmp/waits").Stdout)
@@ -70,7 +73,9 @@ func TestReplicas(t *testing.T) {
 			manage(t, n, tt.down)
 
 			refused(t, n, []string{"/dev/ubda", tt.owner}, "o2cb_ctl online web", "o2cb add-heartbeat web /dev/ubda")
-			nothing(t, n)
+			if on := runsOn(n); on != "" {
+				t.Fatalf("a heartbeat runs on %s", on)
+			}
 			startWaits(t, n, tt.owner, tt.up, tt.device)
 			n.MustRun(tool, "heartbeat", "check", device)
 			n.MustRun(tool, "offline")
