@@ -79,7 +79,7 @@ func ReadFile(f *os.File) (*Volume, error) {
 func (d *Device) volume() (*Volume, error) {
 	v, err := Read(d, d.sectorSize)
 	if err == nil && v.Owner == "" {
-		v.Owner, _, err = findReplica(d, d.size)
+		v.Owner, _, err = findReplica(d, int64(v.Size()), d.size)
 	}
 	if err != nil {
 		return nil, withPath(err, d.file.Name())

@@ -25,10 +25,11 @@ const (
 const tailBytes = 128 << 10
 
 // findReplica looks for the metadata of DRBD or a RAID at the end of a device of size bytes. It
-// returns the owner and the offset of its metadata, or an empty owner.
+// returns the owner and the offset of its metadata, or an empty owner. The first used bytes are a
+// file system: a mark there is the content of a file.
 //
 // The places are those of libblkid in util-linux, libblkid/src/superblocks.
-func findReplica(r io.ReaderAt, size int64) (owner string, offset int64, err error) {
+func findReplica(r io.ReaderAt, used, size int64) (owner string, offset int64, err error) {
 	const (
 		mdMagic     = 0xa92b4efc
 		mdOwnSector = 144 // super_offset in struct mdp_superblock_1
@@ -36,13 +37,14 @@ func findReplica(r io.ReaderAt, size int64) (owner string, offset int64, err err
 		ddfMagic    = 0xde11de11
 	)
 	size &^= sysfsSector - 1
-	if size < tailBytes {
+	if size < tailBytes || size <= used {
 		return "", 0, nil
 	}
 	tail := make([]byte, tailBytes)
 	if err := readFull(r, tail, size-tailBytes); err != nil {
 		return "", 0, readError("read the end of", NoBlock, err)
 	}
+	clear(tail[:max(0, used-(size-tailBytes))])
 	from := func(offset int64) []byte { return tail[offset-(size-tailBytes):] }
 	big := binary.BigEndian.Uint32
 
@@ -84,7 +86,7 @@ func (m *machine) replicaBelow(d *blockDevice) (string, error) {
 		return "", nil // and a user may have the right to read only the partition
 	}
 	defer disk.Close()
-	owner, offset, err := findReplica(disk, disk.size)
+	owner, offset, err := findReplica(disk, 0, disk.size)
 	if err != nil || owner == "" {
 		return "", withPath(err, path)
 	}

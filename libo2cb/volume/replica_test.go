@@ -30,9 +30,16 @@ var replicaMarks = map[string]func(disk []byte){
 	"RAID DDF":      func(d []byte) { copy(d[len(d)-512:], "\xde\x11\xde\x11") },
 }
 
-// replica returns a disk that has data, a free end, and a mark.
-func replica(data []byte, mark string) []byte {
-	disk := append(bytes.Clone(data), make([]byte, 1<<20+512)...)
+// marked returns a disk with a volume, spare bytes after it, and a mark.
+func marked(t *testing.T, spare uint64, mark string) []byte {
+	t.Helper()
+	data := image(t, "metaecc-512")
+	v, err := Read(bytes.NewReader(data), 512)
+	if err != nil {
+		t.Fatal(err)
+	}
+	disk := make([]byte, v.Size()+spare)
+	copy(disk, data)
 	replicaMarks[mark](disk)
 	return disk
 }
@@ -42,15 +49,26 @@ func TestReplicaOfAnySize(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	for range 50 {
 		size := tailBytes + 512*random.IntN(1024)
-		if owner, _, err := findReplica(bytes.NewReader(make([]byte, size)), int64(size)); owner != "" || err != nil {
+		if owner, _, err := findReplica(bytes.NewReader(make([]byte, size)), 0, int64(size)); owner != "" || err != nil {
 			t.Fatalf("an empty disk of %d bytes is %q, %v", size, owner, err)
 		}
 		for name, mark := range replicaMarks {
 			disk := make([]byte, size)
 			mark(disk)
-			if owner, _, err := findReplica(bytes.NewReader(disk), int64(size)); !strings.Contains(owner, name[:4]) || err != nil {
+			if owner, _, err := findReplica(bytes.NewReader(disk), 0, int64(size)); !strings.Contains(owner, name[:4]) || err != nil {
 				t.Fatalf("%s on %d bytes is %q, %v", name, size, owner, err)
 			}
+		}
+	}
+}
+
+// A file in the last blocks of a volume may contain anything.
+func TestMarkInFile(t *testing.T) {
+	for name := range replicaMarks {
+		f := newFakeMachine(t)
+		f.disk("sda", marked(t, 0, name))
+		if _, err := f.scan().locate(filepath.Join(f.root, "dev/sda")); err != nil {
+			t.Errorf("%s: %v", name, err)
 		}
 	}
 }
@@ -61,7 +79,7 @@ func TestReplica(t *testing.T) {
 	for name := range replicaMarks {
 		t.Run(name, func(t *testing.T) {
 			f := newFakeMachine(t)
-			f.disk("sda", replica(data, name))
+			f.disk("sda", marked(t, 128<<10, name))
 			if _, err := f.scan().find(t.Context(), uuid); !errors.Is(err, ErrNotFound) || !strings.Contains(err.Error(), name[:4]) {
 				t.Errorf("Find: %v, want ErrNotFound with the owner", err)
 			}
@@ -88,7 +106,8 @@ func TestReplica(t *testing.T) {
 // belong to its last partition.
 func TestPartitionOfReplica(t *testing.T) {
 	data := image(t, "metaecc-512")
-	disk := replica(make([]byte, 1<<20), "RAID 0.90")
+	disk := make([]byte, 2<<20)
+	replicaMarks["RAID 0.90"](disk)
 	for lastPartition, want := range map[bool]error{false: ErrOccupied, true: nil} {
 		f := newFakeMachine(t)
 		f.disk("sda", disk)
