@@ -40,15 +40,21 @@ func TestVerbs(t *testing.T) {
 		}
 	}
 
-	// At boot one unit requires the cluster. Another one types the start later, as cloud-init does.
+	// At boot a unit requires the cluster.
 	n.MustShell(settings + `
 		: >/etc/fstab
 		cd /etc/systemd/system
-		printf '[Unit]\nRequires=o2cb.service\nAfter=o2cb.service\n[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=sh -c "` + offline + `"\n' >user.service
-		printf '[Unit]\nAfter=user.service o2cb-boot.service\n[Service]\nType=oneshot\nExecStart=systemctl start o2cb\n' >late.service
-		systemctl add-wants multi-user.target user.service late.service`)
+		printf '[Unit]\nRequires=o2cb.service\nAfter=o2cb.service\n[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=true\n' >user.service
+		systemctl add-wants multi-user.target user.service`)
 	reboot(t, n, "systemd")
-	if r := n.Shell("systemctl is-active user && systemctl is-system-running && o2cb_ctl service online-status"); r.Status != 0 {
-		t.Errorf("after the boot: %s%s", r.Stdout, n.Shell("systemctl --failed; journalctl -b -u o2cb -u user -u late").Stdout)
+	n.MustShell("systemctl is-active user && systemctl is-system-running && " + offline)
+
+	// A program types the start while the boot's own start still waits for the network.
+	n.MustShell(`cd /etc/systemd/system
+		printf '[Unit]\nAfter=o2cb-boot.service\nBefore=network-online.target\n[Service]\nType=oneshot\nExecStart=systemctl --no-block start o2cb\n' >early.service
+		systemctl add-wants multi-user.target early.service`)
+	reboot(t, n, "systemd")
+	if r := n.Shell("systemctl is-system-running && o2cb_ctl service online-status"); r.Status != 0 {
+		t.Errorf("after a start during the boot: %s%s", r.Stdout, n.Shell("systemctl --failed; journalctl -b -u o2cb -u early").Stdout)
 	}
 }
