@@ -7,14 +7,14 @@ import "errors"
 // Reasons why this node must not beat on a device; [volume.ErrOccupied] and
 // [volume.ErrAmbiguous] are others.
 var (
-	// ErrNumberTaken says that another machine beats with this node's number.
-	ErrNumberTaken = errors.New("another machine beats with this node's number")
+	// ErrNumberTaken says that another machine writes heartbeats with this node's number.
+	ErrNumberTaken = errors.New("this node's number is in use")
 
-	// ErrOtherNodes says that nodes beat there which this cluster does not have.
-	ErrOtherNodes = errors.New("nodes beat there that this cluster does not have")
+	// ErrOtherNodes says that nodes that this cluster does not have write heartbeats to the disk.
+	ErrOtherNodes = errors.New("unknown nodes use the disk")
 
-	// ErrOtherSectors says that a node beats there in blocks of another size.
-	ErrOtherSectors = errors.New("nodes beat there in blocks of another size")
+	// ErrOtherSectors says that a node writes its heartbeats in blocks of another size.
+	ErrOtherSectors = errors.New("the nodes see different sector sizes")
 
 	// ErrCached says that what this node writes stays in its own page cache.
 	ErrCached = errors.New("other nodes would not see this node's heartbeat")

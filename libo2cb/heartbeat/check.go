@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"strings"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -83,7 +84,12 @@ func (k *Keeper) open(r *Request, c *cluster.Cluster, how int) (*os.File, *volum
 // writes nothing. It asks what Start asks, also of a region that runs, but for whether the
 // block can be written. In global mode it judges the place of the volume, and the regions that
 // run: these decide which nodes a mount takes for dead.
-func (k *Keeper) Check(ctx context.Context, r Request) error {
+func (k *Keeper) Check(ctx context.Context, r Request) (err error) {
+	defer func() {
+		if e, is := errors.AsType[*Error](err); is {
+			e.Op = "check" // it shares its steps with Start
+		}
+	}()
 	c, err := k.kernel.Cluster(r.Cluster)
 	if err != nil {
 		return startError(r, "", err)
@@ -102,6 +108,9 @@ func (k *Keeper) Check(ctx context.Context, r Request) error {
 	return observe(ctx, r, v, c, dev)
 }
 
+// watchLimit ends the check of a region whose disk hangs. Any other check ends earlier.
+const watchLimit = 150 * time.Second
+
 // checkGlobal judges the running regions of a global heartbeat, side by side. A cluster survives
 // the loss of some of these disks, so one that cannot be read is no reason to refuse.
 func (k *Keeper) checkGlobal(ctx context.Context, c *cluster.Cluster) error {
@@ -109,7 +118,10 @@ func (k *Keeper) checkGlobal(ctx context.Context, c *cluster.Cluster) error {
 	defer cancel()
 	results := make(chan error, len(c.Regions))
 	for _, region := range c.Regions {
-		go func() { results <- k.checkRunning(ctx, c, region) }()
+		go func() {
+			_, err := patience.Do(ctx, watchLimit, unix.ETIMEDOUT, func() (struct{}, error) { return struct{}{}, k.checkRunning(ctx, c, region) })
+			results <- err
+		}()
 	}
 	for range c.Regions {
 		if err := <-results; errors.As(err, new(*admission.Refusal)) || errors.Is(err, volume.ErrOccupied) {

@@ -34,7 +34,7 @@ func TestGuard(t *testing.T) {
 	refused("systemctl status --no-pager --full srv.mount", unknown)
 	refused("systemctl status --no-pager --full ocfs2", unknown)
 	refused("mount "+mountAt, unknown)
-	refused("mount -o ro "+disk+" /mnt", "trust-disks")
+	refused("mount -o ro "+disk+" /mnt", unknown)
 	refused("/etc/init.d/ocfs2 start", unknown)
 	n.MustShell("echo " + disk + " /mnt ocfs2 _netdev,x-systemd.automount 0 0 >>/etc/fstab; systemctl daemon-reload; systemctl start mnt.automount")
 	refused("ls /mnt/; systemctl status --no-pager --full mnt.mount", unknown)
@@ -49,7 +49,14 @@ func TestGuard(t *testing.T) {
 	// A mount that the kernel refuses leaves no heartbeat.
 	refused("mount -o nonsense "+disk+" /mnt", "dmesg")
 
-	n.MustShell("systemctl daemon-reload; systemctl start srv.mount")
+	n.MustRun("mount", "--fake", mountAt)
+	unmounted(t, n)
+
+	// The checks may take longer than systemd's 90 seconds.
+	n.MustShell("sed -i s/_netdev/_netdev,nofail/ /etc/fstab; systemctl daemon-reload; systemctl start srv.mount")
+	if r := n.MustRun("systemctl", "show", "--property=TimeoutUSec", "srv.mount"); r.Stdout != "TimeoutUSec=5min\n" {
+		t.Errorf("srv.mount has %s", r.Stdout)
+	}
 	serves(t, systemd, n, neighbour)
 	n.MustRun("mount", "-o", "remount,noatime", mountAt)
 	n.MustRun("umount", mountAt)
@@ -59,7 +66,7 @@ func TestGuard(t *testing.T) {
 	neighbour.MustRun("umount", mountAt)
 
 	// The other nodes would not see the heartbeat on a loop device with a cache.
-	refused("mount -o loop "+disk+" /mnt", "page cache")
+	refused("mount -o loop "+disk+" /mnt", "trust-disks")
 	n.MustShell("mount -o loop,trust-disks " + disk + " /mnt && test -s /mnt/neighbour && umount /mnt")
 	if strings.Contains(console(t, n), "Begin replay journal") {
 		t.Errorf("a journal was replayed; the console: %s", n.Console())

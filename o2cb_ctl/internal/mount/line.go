@@ -18,8 +18,9 @@ const trustOption = "trust-disks"
 type line struct {
 	device, folder string
 	flags          []string // for the original program, without -o
-	options        []string // of -o, without trustOption
+	options        []string // of -o, those for the original program
 	trust          bool
+	fake           bool // mount -f, a dry run
 	help, version  bool
 }
 
@@ -38,6 +39,10 @@ func parse(args []string) (line, error) {
 			l.flags = append(l.flags, "-t", o.Value)
 		case "n", "v":
 			l.flags = append(l.flags, "-"+o.Name)
+		case "f":
+			l.fake = true
+		case "N":
+			return l, errors.New("mount --namespace is not supported: use nsenter")
 		case "h", "help":
 			l.help = true
 		case "V", "version":
@@ -45,7 +50,8 @@ func parse(args []string) (line, error) {
 		}
 	}
 	l.trust = slices.Contains(l.options, trustOption)
-	l.options = slices.DeleteFunc(l.options, func(o string) bool { return o == trustOption || o == "" })
+	// The original would hand nofail to the kernel, which refuses it.
+	l.options = slices.DeleteFunc(l.options, func(o string) bool { return o == trustOption || o == "nofail" || o == "" })
 	if l.help || l.version {
 		return l, nil
 	}

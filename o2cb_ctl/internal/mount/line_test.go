@@ -16,6 +16,7 @@ func TestParse(t *testing.T) {
 	}{
 		"/dev/sdb /srv": {"-- /dev/sdb /srv", true},
 		"/dev/sdb /srv -snv -o rw,_netdev -t ocfs2": {"-n -v -t ocfs2 -o rw,_netdev -- /dev/sdb /srv", true},
+		"/dev/sdb /srv -o rw,nofail":                {"-o rw -- /dev/sdb /srv", true},
 		"-o ro /dev/sdb /srv":                       {"-o ro -- /dev/sdb /srv", true},
 		"/dev/sdb /srv -o rw,trust-disks,noatime":   {"-o rw,noatime -- /dev/sdb /srv", false},
 		"/dev/sdb /srv -o trust-disks":              {"-- /dev/sdb /srv", false},
@@ -30,7 +31,7 @@ func TestParse(t *testing.T) {
 			t.Errorf("%s: %q, checked: %t, %v; want %+v", args, got, l.checked(), err, want)
 		}
 	}
-	for _, args := range []string{"", "/dev/sdb", "/dev/sdb /srv more", "/dev/sdb /srv -x", "/dev/sdb /srv -o"} {
+	for _, args := range []string{"", "/dev/sdb", "/dev/sdb /srv more", "/dev/sdb /srv -x", "/dev/sdb /srv -N /proc/1/ns/mnt", "/dev/sdb /srv -o"} {
 		if _, err := parse(strings.Fields(args)); err == nil {
 			t.Errorf("%q is accepted", args)
 		}

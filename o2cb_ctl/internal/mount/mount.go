@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os/exec"
 	"slices"
 	"syscall"
@@ -23,7 +24,7 @@ import (
 // Name is the name of the program.
 const Name = mounthelper.Name
 
-const usage = `Usage: mount.ocfs2 DEVICE FOLDER [-nv] [-o OPTIONS]
+const usage = `Usage: mount.ocfs2 DEVICE FOLDER [-fnv] [-o OPTIONS]
 
 mount(8) runs this program for OCFS2 volumes. It makes the checks of
 "o2cb_ctl heartbeat check", and then runs the mount.ocfs2 of ocfs2-tools.
@@ -35,6 +36,9 @@ const failed = 1
 
 // changeWait is how long a mount waits for a change of the cluster, such as its start.
 const changeWait = 5 * time.Minute
+
+// longWait is more than the checks and the start of a heartbeat take after an ordinary crash.
+const longWait = 25 * time.Second
 
 // Run is the program.
 func Run(ctx context.Context, args []string, std cli.Streams) int {
@@ -48,6 +52,8 @@ func Run(ctx context.Context, args []string, std cli.Streams) int {
 	case l.version:
 		fmt.Fprintln(std.Out, Name, cli.Version())
 		return 0
+	case l.fake: // the original would mount
+		return 0
 	}
 	original := mounthelper.Original("/")
 	if original == "" {
@@ -56,7 +62,7 @@ func Run(ctx context.Context, args []string, std cli.Streams) int {
 	ctx, stop := cli.CatchSignals(ctx)
 	defer stop()
 	if l.checked() {
-		release, err := admit(ctx, libo2cb.DeviceTarget(l.device).Device)
+		release, err := admit(ctx, libo2cb.DeviceTarget(l.device).Device, std.Err)
 		if err != nil {
 			return cli.Refuse(std.Err, Name, refusal(l, err), failed)
 		}
@@ -73,7 +79,10 @@ func Run(ctx context.Context, args []string, std cli.Streams) int {
 // starts it, because only a node that writes heartbeats is seen by a machine that mounts at the
 // same moment. The original program then counts itself as a second user of that heartbeat, and
 // release removes the first.
-func admit(ctx context.Context, device string) (release func() error, err error) {
+func admit(ctx context.Context, device string, stderr io.Writer) (release func() error, err error) {
+	defer time.AfterFunc(longWait, func() {
+		cli.Printf(stderr, "%s: still checking that no other machine uses %s; after a crash this can take two minutes if this machine's clock is wrong\n", Name, device)
+	}).Stop()
 	nothing := func() error { return nil }
 	volumes, problems, err := child.Survey(ctx, "/", []string{device})
 	if err = errors.Join(append(problems, err)...); err != nil {
@@ -108,11 +117,11 @@ func admit(ctx context.Context, device string) (release func() error, err error)
 	return release, nil
 }
 
-// refusal is the message for a mount that did not pass. It names the override only for the
-// reasons that an administrator can know better.
+// refusal is the message for a mount that did not pass. It offers the override only if
+// nothing shows that the mount would destroy data.
 func refusal(l line, err error) string {
 	message := fmt.Sprintf("%s is not mounted: %v", l.folder, err)
-	for _, reason := range []error{admission.ErrOtherNodes, admission.ErrCached, admission.ErrOtherDevice, volume.ErrOccupied, volume.ErrUnsupported} {
+	for _, reason := range []error{admission.ErrCached, volume.ErrUnsupported} {
 		if errors.Is(err, reason) {
 			return message + ". The mount option " + trustOption + " skips this check, at the risk of the volume's data"
 		}
