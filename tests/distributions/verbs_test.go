@@ -10,9 +10,9 @@ import (
 	"github.com/o2cb-go/o2cb/tests/rig"
 )
 
-// TestVerbs types the verbs of systemctl on Debian 13, with the units of its ocfs2-tools and then with
-// ours. docs/compatibility.md explains where the two tables differ. A start that is typed brings the
-// cluster online although O2CB_ENABLED is false; an installation and a boot do not.
+// TestVerbs types the verbs of systemctl on Debian 13, with our units, and in make distributions
+// with those of its ocfs2-tools too. docs/compatibility.md explains where the two tables differ.
+// A typed start brings the cluster online although O2CB_ENABLED is false. An installation and a boot do not.
 func TestVerbs(t *testing.T) {
 	c := machines(t, "trixie-systemd", 1, rig.FewGenerators+"\napt-get install ocfs2-tools", lab.Disk("data", "64M"))
 	n := c.Node(0)
@@ -24,10 +24,13 @@ func TestVerbs(t *testing.T) {
 	const settings = `printf 'O2CB_ENABLED=false\nO2CB_BOOTCLUSTER=` + rig.Name + `\n' >/etc/default/o2cb`
 	const offline = "! test -e /sys/kernel/config/cluster/" + rig.Name
 
-	n.MustShell(settings)
-	compare(t, "verbs-theirs.txt", n.MustRun("bash", "/root/verbs.sh").Stdout)
+	// No change of ours can alter this table.
+	if all || *update {
+		n.MustShell(settings)
+		compare(t, "verbs-theirs.txt", n.MustRun("bash", "/root/verbs.sh").Stdout)
+	}
 
-	n.MustShell(settings)
+	n.MustShell(settings + "; systemctl enable o2cb")
 	// The volume is not mounted, which fails the unit ocfs2.
 	if r := n.MustShell("dpkg --install /root/o2cb_*.deb && systemctl reset-failed && " + offline); !strings.Contains(r.Stderr, "the next boot does not start the cluster") {
 		t.Errorf("the installation does not warn that the enabled unit starts nothing:\n%s", r.Stderr)
