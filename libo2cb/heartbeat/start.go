@@ -105,7 +105,7 @@ type candidate struct {
 	place    *volume.Place // nil when it is not known and trusted
 	dev      *os.File
 	guard    Guard
-	admitted bool           // nobody beats there who must not, and this node can write
+	admitted bool           // no intruder writes heartbeats there, and this node can write
 	before   *beat.Snapshot // of the region when this node was admitted; nil with Trust
 }
 

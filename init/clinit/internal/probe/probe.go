@@ -17,7 +17,7 @@ import (
 
 func init() { reexec.Register(cltab.CheckProgram, run) }
 
-// urlVariable has the URL that the argument fromVariable stands for.
+// urlVariable holds the URL if the argument is fromVariable.
 const (
 	urlVariable  = "CLINIT_CHECK_URL"
 	fromVariable = "-"

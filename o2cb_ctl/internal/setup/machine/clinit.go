@@ -22,7 +22,7 @@ import (
 
 // Clinit is how a machine runs clinit(8).
 type Clinit struct {
-	Table   string       // the text of cltab; "": there is none
+	Table   string       // the text of cltab, or "" without a table
 	Access  build.Access // of that file, which may hold passwords
 	Running bool
 	Enabled bool // it starts at boot
