@@ -10,10 +10,9 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 
-	"github.com/o2cb-go/o2cb/internal/lazy"
+	"github.com/o2cb-go/o2cb/internal/procfs"
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
 
@@ -27,17 +26,7 @@ type Line struct {
 	Source, Target, Type, Options string
 }
 
-var (
-	escape  = strings.NewReplacer(" ", `\040`, "\t", `\011`, "\n", `\012`, "\r", `\015`, `\`, `\134`, "#", `\043`)
-	escaped = lazy.Regexp(`\\[0-3][0-7]{2}`)
-)
-
-func unescape(field string) string {
-	return escaped().ReplaceAllStringFunc(field, func(code string) string {
-		n, _ := strconv.ParseUint(code[1:], 8, 8)
-		return string([]byte{byte(n)})
-	})
-}
+var escape = strings.NewReplacer(" ", `\040`, "\t", `\011`, "\n", `\012`, "\r", `\015`, `\`, `\134`, "#", `\043`)
 
 // parseLine reads a line as mount(8) does. It returns false for a comment and for an incomplete line.
 func parseLine(text string) (Line, bool) {
@@ -46,6 +35,7 @@ func parseLine(text string) (Line, bool) {
 		return Line{}, false
 	}
 	fields = append(fields, "defaults")
+	unescape := procfs.Unescape // fstab has the escapes of the mount table
 	return Line{unescape(fields[0]), filepath.Clean(unescape(fields[1])), unescape(fields[2]), unescape(fields[3])}, true
 }
 

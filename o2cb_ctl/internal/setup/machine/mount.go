@@ -164,7 +164,7 @@ func (m *Machine) mount(ctx context.Context, disk string, l Line) error {
 	if err := os.MkdirAll(m.path(l.Target), 0o755); err != nil {
 		return err
 	}
-	// mount(8) passes nofail to mount.ocfs2, which does not know it.
+	// mount(8) passes nofail to its helper, and the mount.ocfs2 of ocfs2-tools does not know it.
 	options := slices.DeleteFunc(strings.Split(l.Options, ","), func(option string) bool { return option == "nofail" })
 	return m.run(ctx, "mount", "-t", l.Type, "-o", cmp.Or(strings.Join(options, ","), "defaults"), m.path(source), m.path(l.Target))
 }
