@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/o2cb-go/o2cb/tests/booted"
 )
 
 // groupsGuide returns the first table of docs/clinit.md, and the commands below it.
@@ -28,7 +30,7 @@ func groupsGuide(t *testing.T) (table, commands string) {
 // the others.
 func TestClinitGuide(t *testing.T) {
 	table, commands := groupsGuide(t)
-	prepare := "printf %s " + quote(table) + " >/root/table; printf %s " + quote(commands) + " >/root/commands"
+	prepare := "printf %s " + booted.Quote(table) + " >/root/table; printf %s " + booted.Quote(commands) + " >/root/commands"
 	const want = "installed: 0\ntyped: 0\nstopped: no nginx\nstarted: Welcome to nginx\n"
 	if got := contain(t, "trixie-systemd", prepare, "clinit.sh"); got != want {
 		t.Errorf("got\n%swant\n%s", got, want)

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/o2cb-go/o2cb/tests/booted"
 	"github.com/o2cb-go/o2cb/tests/rig"
 )
 
@@ -22,9 +23,9 @@ var update = flag.Bool("update", false, "rewrite the tables in testdata")
 // all is set by "make distributions".
 var all = os.Getenv("O2CB_DISTRIBUTIONS") == "all"
 
-// booted returns the roots with systemd. CI runs on Debian 12, and tests/boot installs the packages there, so that it
+// systemdRoots returns the roots with systemd. CI runs on Debian 12, and tests/boot installs the packages there, so that it
 // needs no root of that release here: to make one takes longer than the tests in it.
-func booted() []string {
+func systemdRoots() []string {
 	if all {
 		return []string{"bookworm-systemd", "trixie-systemd"}
 	}
@@ -32,32 +33,6 @@ func booted() []string {
 }
 
 const repository = "../.."
-
-// patience is a limit for a bug only: a machine that others use too may take minutes. A script has half of it.
-const patience = 20 * time.Minute
-
-// rootOf returns the clean root of a release with an init, which it makes if there is none.
-func rootOf(t *testing.T, name string) string {
-	t.Helper()
-	dir, err := filepath.Abs(filepath.Join(repository, ".cache/roots", name))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if out, err := exec.CommandContext(t.Context(), filepath.Join(repository, "tests/roots"), name).CombinedOutput(); err != nil {
-		t.Fatalf("tests/roots %s: %v\n%s", name, err, out)
-	}
-	return dir
-}
-
-// ourDeb returns the package of "make dist".
-func ourDeb(t *testing.T) string {
-	t.Helper()
-	found, err := filepath.Glob(filepath.Join(repository, "bin/dist/*.deb"))
-	if err != nil || len(found) != 1 {
-		t.Fatalf("%d packages in bin/dist (%v): make dist", len(found), err)
-	}
-	return found[0]
-}
 
 // contained is the shell script that runs a container with a layer over a clean root, and
 // that reboots it: contained LAYER ROOT BIND BOOTS PREPARE CGROUP…. PREPARE is a command that runs
@@ -84,23 +59,23 @@ const stuck = `{ [ $? != 124 ] || { systemctl list-jobs; systemctl --failed; jou
 func contain(t *testing.T, root, prepare, script string, args ...string) string {
 	t.Helper()
 	dir := t.TempDir()
-	copyFile(t, ourDeb(t), filepath.Join(dir, "o2cb.deb"), 0o644)
+	copyFile(t, booted.Deb(t), filepath.Join(dir, "o2cb.deb"), 0o644)
 	if all {
 		copyFile(t, filepath.Join(repository, ".cache/released/o2cb.deb"), filepath.Join(dir, "released.deb"), 0o644)
 	}
 	copyFile(t, filepath.Join("testdata", script), filepath.Join(dir, script), 0o755)
 	// timeout runs the script in the background, where the kernel stops apt if its input is the terminal.
-	call := fmt.Sprintf("timeout --kill-after=10 %.0f /test/%s %s </dev/null >/test/out 2>/test/err || %s", (patience / 2).Seconds(), script, strings.Join(args, " "), stuck)
+	call := fmt.Sprintf("timeout --kill-after=10 %.0f /test/%s %s </dev/null >/test/out 2>/test/err || %s", (booted.Patience / 2).Seconds(), script, strings.Join(args, " "), stuck)
 	boots := "1"
 	if strings.Contains(root, "-systemd") {
 		unit := "[Service]\nType=idle\nStandardOutput=null\nExecStart=/bin/bash -c '" + call + "; systemctl poweroff'\n"
-		prepare = "printf '%s' " + quote(unit) + " >/etc/systemd/system/o2cb-test.service\n" + prepare
+		prepare = "printf '%s' " + booted.Quote(unit) + " >/etc/systemd/system/o2cb-test.service\n" + prepare
 	} else {
 		boots, prepare = "0", prepare+"\n"+call
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), booted.Patience)
 	defer cancel()
-	shell := []string{"--mount", "sh", "-c", contained, t.TempDir(), rootOf(t, root), dir, boots, prepare}
+	shell := []string{"--mount", "sh", "-c", contained, t.TempDir(), booted.Root(t, root), dir, boots, prepare}
 	cmd := exec.CommandContext(ctx, "unshare", append(shell, newCgroups(t)...)...)
 	// The container is a child of the shell, and would keep its output open.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
@@ -117,9 +92,6 @@ func contain(t *testing.T, root, prepare, script string, args ...string) string 
 	}
 	return string(out)
 }
-
-// quote makes a text one word of a shell.
-func quote(text string) string { return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'" }
 
 func copyFile(t *testing.T, from, to string, mode os.FileMode) {
 	t.Helper()
@@ -197,7 +169,7 @@ ocfs2: active
 o2hbmonitor: inactive
 remote-fs-pre.target: active
 `
-	for _, root := range booted() {
+	for _, root := range systemdRoots() {
 		t.Run(root, func(t *testing.T) {
 			if got := contain(t, root, install, "boot.sh"); strings.ReplaceAll(got, " \n", "\n") != want {
 				t.Errorf("got\n%swant\n%s", got, want)
@@ -209,7 +181,7 @@ remote-fs-pre.target: active
 // TestUnits: start starts and stop stops, whatever systemd believes; a refused stop can be
 // tried again; and a disk that comes after the boot brings the cluster and the volumes.
 func TestUnits(t *testing.T) {
-	for _, root := range booted() {
+	for _, root := range systemdRoots() {
 		t.Run(root, func(t *testing.T) {
 			compare(t, "units.txt", contain(t, root, "/test/units.sh prepare", "units.sh"))
 		})

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/o2cb-go/o2cb/tests/booted"
 	"github.com/o2cb-go/o2cb/tests/guide"
 	"github.com/o2cb-go/o2cb/tests/lab"
 )
@@ -27,17 +28,17 @@ func TestGuide(t *testing.T) {
 }
 
 func typeGuide(t *testing.T, root string) {
-	c := lab.Start(t, lab.Nodes(1), lab.Userland(rootOf(t, root)), lab.Memory("512M"), lab.Disk("data", "128M"), lab.KeepRoot("1G"),
-		lab.BootLimit(patience), lab.RunLimit(patience))
+	c := lab.Start(t, lab.Nodes(1), lab.Userland(booted.Root(t, root)), lab.Memory("512M"), lab.Disk("data", "128M"), lab.KeepRoot("1G"),
+		lab.BootLimit(booted.Patience), lab.RunLimit(booted.Patience))
 	n := c.Node(0)
 	_, name, _ := strings.Cut(root, "-")
-	init := inits[name]
-	n.MustShell(init.prepare)
-	deb := ourDeb(t)
+	init := booted.Inits[name]
+	n.MustShell(init.Prepare)
+	deb := booted.Deb(t)
 	n.Push(deb, "/root/"+filepath.Base(deb))
 	n.MustShell("cd /root && sha256sum *.deb >SHA256SUMS && sync")
 	n.PowerOff()
-	boot(t, n, name)
+	booted.Boot(t, n, name)
 	names := strings.NewReplacer("alpha", n.Name(), "beta", "node1", "192.0.2.1", n.Addr(), "192.0.2.2", "10.9.0.2", "/dev/sdb1", c.Disk(0))
 	typed := func(page string, b guide.Block) {
 		t.Helper()
@@ -68,7 +69,7 @@ func typeGuide(t *testing.T, root string) {
 			typed("docs/security.md", b)
 		}
 	}
-	reboot(t, n, name)
+	booted.Reboot(t, n, name)
 	mounted("after a reboot")
 	if name == "systemd" {
 		n.MustShell("systemctl is-system-running --wait; runuser -u shop -- /usr/sbin/o2cb_ctl lock shop test true")

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/o2cb-go/o2cb/tests/booted"
 	"github.com/o2cb-go/o2cb/tests/lab"
 	"github.com/o2cb-go/o2cb/tests/rig"
 )
@@ -33,17 +34,17 @@ func TestNFSGuide(t *testing.T) {
 }
 
 func typeNFSGuide(t *testing.T, root string, moves int) {
-	c := machines(t, root, 3, "", lab.Disk("data", "256M"))
+	c := booted.Machines(t, root, 3, "", lab.Disk("data", "256M"))
 	alpha, beta, delta := c.Node(0), c.Node(1), c.Node(2)
 	servers := []*lab.Node{alpha, beta}
 	withVolume(t, c, servers)
-	p := read(t, "docs/hanfs.md", map[string][]*lab.Node{"on every node": servers, "on alpha": {alpha}, "on delta": {delta}},
+	p := booted.Read(t, "docs/hanfs.md", map[string][]*lab.Node{"on every node": servers, "on alpha": {alpha}, "on delta": {delta}},
 		"alpha", alpha.Name(), "beta", beta.Name(), "192.0.2.8", nfsAddress, "192.0.2.0/24", "10.9.0.0/24")
-	if len(p.blocks) != 5 {
-		t.Fatalf("%s has %d blocks", p.name, len(p.blocks))
+	if len(p.Blocks) != 5 {
+		t.Fatalf("%s has %d blocks", p.Name, len(p.Blocks))
 	}
-	for _, b := range p.blocks[:3] {
-		p.typed(t, b)
+	for _, b := range p.Blocks[:3] {
+		p.Type(t, b)
 	}
 	for _, n := range servers {
 		const options = " --options sync,commit=1,barrier=1 /srv/data"
@@ -51,7 +52,7 @@ func typeNFSGuide(t *testing.T, root string, moves int) {
 	}
 	if alpha.Shell(serving).Status != 0 { // beta was quicker
 		alpha.MustRun("clinit", "--wait", "move", "nfs", alpha.Name())
-		await(t, alpha, serving)
+		booted.Await(t, alpha, serving)
 	}
 	holder := delta.StartSelf("hold", "/home/shared/work")
 	holder.WaitLine("held")
@@ -60,15 +61,15 @@ func typeNFSGuide(t *testing.T, root string, moves int) {
 	// What monitor finds wrong has the package leave its node.
 	alpha.MustRun("pkill", "-KILL", "-x", "nfsdcld")
 	t.Logf("a dead daemon: the client waits for %s", strings.TrimPrefix(holder.WaitLine("stalled "), "stalled "))
-	await(t, beta, serving)
+	booted.Await(t, beta, serving)
 	alpha.MustRun("clinit", "clear", "nfs")
 	beta.MustRun("clinit", "--wait", "move", "nfs", alpha.Name())
 	holder.WaitLine("stalled ")
-	await(t, alpha, serving)
+	booted.Await(t, alpha, serving)
 
-	p.typed(t, p.blocks[3])
+	p.Type(t, p.Blocks[3])
 	t.Logf("move 1: clinit move: the client waits for %s", strings.TrimPrefix(holder.WaitLine("stalled "), "stalled "))
-	await(t, beta, serving)
+	booted.Await(t, beta, serving)
 	here, there := beta, alpha
 	for i := 2; i <= moves; i++ {
 		what := "clinit move"
@@ -79,12 +80,12 @@ func typeNFSGuide(t *testing.T, root string, moves int) {
 			here.MustRun("clinit", "--wait", "move", "nfs", there.Name())
 		}
 		t.Logf("move %d: %s: the client waits for %s", i, what, strings.TrimPrefix(holder.WaitLine("stalled "), "stalled "))
-		await(t, there, serving)
-		p.typed(t, p.blocks[4])
+		booted.Await(t, there, serving)
+		p.Type(t, p.Blocks[4])
 		delta.MustShell("flock --nonblock --conflict-exit-code 42 /home/shared/lock true; test $? = 42") // no other error
 		if what == "power cut" && i < moves {
-			boot(t, here, "systemd")
-			await(t, there, "! clstat | grep '"+here.Name()+" is not there'")
+			booted.Boot(t, here, "systemd")
+			booted.Await(t, there, "! clstat | grep '"+here.Name()+" is not there'")
 		}
 		here, there = there, here
 	}
@@ -105,9 +106,9 @@ func stays(t *testing.T, n *lab.Node) {
 	t.Helper()
 	n.MustShell("mount --bind /bin/false $(readlink -f $(command -v ip))")
 	n.MustRun("clinit", "drain")
-	await(t, n, `clstat nfs | grep -q STUCK && journalctl -b | grep -q "no other node may serve it: left are the address `+nfsAddress+`"`)
+	booted.Await(t, n, `clstat nfs | grep -q STUCK && journalctl -b | grep -q "no other node may serve it: left are the address `+nfsAddress+`"`)
 	n.MustShell("umount $(readlink -f $(command -v ip)) && clinit clear nfs")
-	await(t, n, "test ! -e /run/hanfs/nfs")
+	booted.Await(t, n, "test ! -e /run/hanfs/nfs")
 }
 
 // withVolume has the nodes come to where the guide begins: with a volume on /srv/data.
@@ -115,14 +116,14 @@ func withVolume(t *testing.T, c *lab.Cluster, nodes []*lab.Node) {
 	t.Helper()
 	began := time.Now()
 	rig.Configure(c)
-	together(t, nodes, `set -e
+	booted.Together(t, nodes, `set -e
 		export DEBIAN_FRONTEND=noninteractive
 		apt install ocfs2-tools /root/o2cb_*.deb
 		o2cb_ctl configure --no-start --enabled=true --cluster `+rig.Name+` --heartbeat-threshold 5
 		service o2cb start`)
 	nodes[0].MustRun("mkfs.ocfs2", "-q", "-x", "-N", "4", "--cluster-stack=o2cb", "--cluster-name="+rig.Name, c.Disk(0))
 	// cloud-init writes such options. At the next boot clinit must not start before the volume is there.
-	together(t, nodes, `set -e
+	booted.Together(t, nodes, `set -e
 		mkdir -p /srv/data
 		echo '`+c.Disk(0)+` /srv/data ocfs2 defaults,nofail,_netdev,comment=cloudconfig 0 2' >>/etc/fstab
 		service ocfs2 start

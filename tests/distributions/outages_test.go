@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/o2cb-go/o2cb/tests/booted"
 	"github.com/o2cb-go/o2cb/tests/lab"
 	"github.com/o2cb-go/o2cb/tests/rig"
 )
@@ -131,15 +132,15 @@ var outages = []outage{
 func TestOutages(t *testing.T) {
 	for name, m := range managers {
 		t.Run(name, func(t *testing.T) {
-			c := machines(t, "bookworm-systemd-pacemaker", 2, "", lab.Disk("data", "512M"), lab.KeepRoot("2G"))
+			c := booted.Machines(t, "bookworm-systemd-pacemaker", 2, "", lab.Disk("data", "512M"), lab.KeepRoot("2G"))
 			withVolume(t, c, c.Nodes())
-			together(t, c.Nodes(), prepared)
+			booted.Together(t, c.Nodes(), prepared)
 			c.Node(0).MustShell(shared)
-			together(t, c.Nodes(), m.every)
+			booted.Together(t, c.Nodes(), m.every)
 			c.Node(0).MustShell(m.first)
-			together(t, c.Nodes(), "sync") // the power is cut soon
+			booted.Together(t, c.Nodes(), "sync") // the power is cut soon
 			for service, ask := range answers {
-				await(t, c.Node(1), ask)
+				booted.Await(t, c.Node(1), ask)
 				t.Logf("%s runs under %s", service, name)
 			}
 			took := make(map[string][]time.Duration)
@@ -169,7 +170,7 @@ func strike(t *testing.T, c *lab.Cluster, o outage, fix, back string) map[string
 		return here.Shell("ip -o address | grep -q "+webAddress+"/ && ip -o address | grep -q "+dbAddress+"/").Status == 0
 	})
 	// The checks begin when a unit has started. One that hangs before has the time of its TimeoutStartSec.
-	await(t, here, `test "$(systemctl is-active postgresql@15-main)" != activating`)
+	booted.Await(t, here, `test "$(systemctl is-active postgresql@15-main)" != activating`)
 	const limit = 100 * time.Second
 	struck := time.Now()
 	if o.fault == "" {
@@ -199,7 +200,7 @@ func strike(t *testing.T, c *lab.Cluster, o outage, fix, back string) map[string
 			} else {
 				here.Shell(fix)
 			}
-			await(t, there, answers[service])
+			booted.Await(t, there, answers[service])
 			continue
 		}
 		if r.Status != 0 {
@@ -221,8 +222,8 @@ func strike(t *testing.T, c *lab.Cluster, o outage, fix, back string) map[string
 		// The log shows which part of the time is the kernel's.
 		t.Logf("the power was cut at %.1f:\n%s", began, there.Shell(fmt.Sprintf(
 			"journalctl -q -b -o short-monotonic --since=-%.0fs _TRANSPORT=kernel + SYSLOG_IDENTIFIER=clinit", time.Since(struck).Seconds())).Stdout)
-		boot(t, here, "systemd")
-		await(t, here, back)
+		booted.Boot(t, here, "systemd")
+		booted.Await(t, here, back)
 	}
 	return took
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/o2cb-go/o2cb/tests/booted"
 	"github.com/o2cb-go/o2cb/tests/lab"
 )
 
@@ -19,17 +20,17 @@ import (
 func TestPostgreSQLGuide(t *testing.T) {
 	versions := map[string]string{"bookworm-systemd-servers": "15", "trixie-systemd-servers": "17"}
 	each(t, func(t *testing.T, root string) {
-		c := machines(t, root, 2, "", lab.Disk("data", "512M"))
+		c := booted.Machines(t, root, 2, "", lab.Disk("data", "512M"))
 		alpha, beta := c.Node(0), c.Node(1)
 		places := map[string][]*lab.Node{"on every node": c.Nodes(), "on alpha": {alpha}, "on beta": {beta}}
 		for _, name := range []string{"docs/guide.md", "docs/postgresql.md"} {
-			p := read(t, name, places, "alpha", alpha.Name(), "beta", beta.Name(), "192.0.2.1", alpha.Addr(), "192.0.2.2", beta.Addr(),
+			p := booted.Read(t, name, places, "alpha", alpha.Name(), "beta", beta.Name(), "192.0.2.1", alpha.Addr(), "192.0.2.2", beta.Addr(),
 				"/dev/sdb1", c.Disk(0), "192.0.2.81", "10.9.0.81", "192.0.2.0/24", "10.9.0.0/24", "eth0", "vec0", "17", versions[root])
-			for i, b := range p.blocks {
-				if name == "docs/postgresql.md" && i == len(p.blocks)-1 {
+			for i, b := range p.Blocks {
+				if name == "docs/postgresql.md" && i == len(p.Blocks)-1 {
 					alpha.PowerOff()
 				}
-				p.typed(t, b)
+				p.Type(t, b)
 			}
 		}
 		if got := beta.MustRun("cat", "/root/typed").Stdout; !strings.Contains(got, "still here") {

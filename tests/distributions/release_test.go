@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/o2cb-go/o2cb/tests/booted"
 	"github.com/o2cb-go/o2cb/tests/lab"
 	"github.com/o2cb-go/o2cb/tests/rig"
 )
@@ -15,17 +16,17 @@ import (
 // TestNextRelease makes Debian 13 of Debian 12 while the cluster runs and its volume is
 // mounted. Both stay, and are there again after the reboot.
 func TestNextRelease(t *testing.T) {
-	c := lab.Start(t, lab.Nodes(1), lab.Userland(rootOf(t, "bookworm-systemd-trixie")), lab.Memory("768M"), lab.Disk("data", "128M"),
-		lab.KeepRoot("3G"), lab.BootLimit(patience), lab.RunLimit(3*patience))
+	c := lab.Start(t, lab.Nodes(1), lab.Userland(booted.Root(t, "bookworm-systemd-trixie")), lab.Memory("768M"), lab.Disk("data", "128M"),
+		lab.KeepRoot("3G"), lab.BootLimit(booted.Patience), lab.RunLimit(3*booted.Patience))
 	n := c.Node(0)
-	n.MustShell(inits["systemd"].prepare)
+	n.MustShell(booted.Inits["systemd"].Prepare)
 	rig.Configure(c)
-	n.Push(ourDeb(t), "/root/o2cb.deb")
+	n.Push(booted.Deb(t), "/root/o2cb.deb")
 	n.WriteFile("/etc/default/o2cb", []byte("O2CB_ENABLED=true\nO2CB_BOOTCLUSTER="+rig.Name+"\n"), 0o644)
 	n.MustRun("mkfs.ocfs2", "-q", "-x", "--cluster-stack=o2cb", "--cluster-name="+rig.Name, c.Disk(0))
 	n.MustShell("mkdir -p /srv/data; echo " + c.Disk(0) + " /srv/data ocfs2 _netdev 0 0 >/etc/fstab; sync")
 	n.PowerOff()
-	boot(t, n, "systemd")
+	booted.Boot(t, n, "systemd")
 	n.MustShell("dpkg --install /root/o2cb.deb && mountpoint /srv/data")
 
 	running := "grep /srv/data /proc/self/mountinfo; ls -id /sys/kernel/config/cluster/" + rig.Name
@@ -37,7 +38,7 @@ func TestNextRelease(t *testing.T) {
 	if r := n.MustShell("cat /etc/debian_version; systemctl show --property=Id --value o2cb"); !strings.HasPrefix(r.Stdout, "13") || !strings.Contains(r.Stdout, "o2cb-cluster.service") {
 		t.Errorf("version and unit are %q", r.Stdout)
 	}
-	reboot(t, n, "systemd")
+	booted.Reboot(t, n, "systemd")
 	n.MustShell("findmnt --types ocfs2 /srv/data && o2cb_ctl service online-status")
 }
 

@@ -7,6 +7,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
+
+	"github.com/o2cb-go/o2cb/tests/booted"
 )
 
 // spoil runs a script with this machine's own root below a layer that is thrown away:
@@ -57,7 +59,7 @@ func spoiling(t *testing.T, name string, args ...string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), booted.Patience)
 	defer cancel()
 	out, err := exec.CommandContext(ctx, "unshare", append([]string{"--mount", "sh", "-c", spoil, t.TempDir(), "bash", script}, args...)...).CombinedOutput()
 	if err != nil {

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/o2cb-go/o2cb/tests/booted"
 	"github.com/o2cb-go/o2cb/tests/lab"
 )
 
@@ -22,24 +23,24 @@ func each(t *testing.T, test func(*testing.T, string)) {
 // mounted again after one of a node.
 func TestDiskGuide(t *testing.T) {
 	each(t, func(t *testing.T, root string) {
-		c := machines(t, root, 3, "")
+		c := booted.Machines(t, root, 3, "")
 		alpha, beta, gamma := c.Node(0), c.Node(1), c.Node(2)
-		p := read(t, "docs/clnbd.md", map[string][]*lab.Node{"on gamma": {gamma}, "on every node": {alpha, beta}, "on alpha": {alpha}},
+		p := booted.Read(t, "docs/clnbd.md", map[string][]*lab.Node{"on gamma": {gamma}, "on every node": {alpha, beta}, "on alpha": {alpha}},
 			"alpha", alpha.Name(), "beta", beta.Name(), "gamma", gamma.Name(), "192.0.2.1", alpha.Addr(), "192.0.2.2", beta.Addr(), "192.0.2.9", gamma.Addr())
-		for _, b := range p.blocks {
-			p.typed(t, b)
+		for _, b := range p.Blocks {
+			p.Type(t, b)
 		}
 		alpha.MustShell("echo hello > /srv/data/greeting && sync /srv/data/greeting")
 		beta.MustShell("grep hello /srv/data/greeting")
 		gamma.PowerOff()
 		writer := alpha.Start(lab.Command{Args: []string{"sh", "-c", "echo again > /srv/data/greeting && sync /srv/data/greeting"}})
-		boot(t, gamma, "systemd")
+		booted.Boot(t, gamma, "systemd")
 		if r := writer.Wait(); r.Status != 0 {
 			t.Errorf("while gamma is away a write ends with %d: %s", r.Status, r.Stderr)
 		}
 		beta.MustShell("grep again /srv/data/greeting")
-		reboot(t, beta, "systemd")
-		await(t, beta, "grep again /srv/data/greeting")
+		booted.Reboot(t, beta, "systemd")
+		booted.Await(t, beta, "grep again /srv/data/greeting")
 	})
 }
 
@@ -47,7 +48,7 @@ func TestDiskGuide(t *testing.T) {
 func TestWebGuide(t *testing.T) {
 	each(t, func(t *testing.T, root string) {
 		// What the page takes for granted: curl, and a root that may come in from the other node.
-		c := machines(t, root, 2, `apt-get install openssh-server openssh-client curl >/dev/null
+		c := booted.Machines(t, root, 2, `apt-get install openssh-server openssh-client curl >/dev/null
 			mkdir -p -m 700 /root/.ssh
 			printf 'StrictHostKeyChecking accept-new\n' >/root/.ssh/config
 			[ -e /root/.ssh/id_ed25519 ] || ssh-keygen -q -t ed25519 -N '' -f /root/.ssh/id_ed25519`, lab.Disk("data", "128M"))
@@ -55,20 +56,20 @@ func TestWebGuide(t *testing.T) {
 		for _, pair := range [][2]*lab.Node{{alpha, beta}, {beta, alpha}} {
 			pair[1].WriteFile("/root/.ssh/authorized_keys", []byte(pair[0].MustRun("cat", "/root/.ssh/id_ed25519.pub").Stdout), 0o600)
 		}
-		p := read(t, "docs/web-server.md", map[string][]*lab.Node{"on every node": c.Nodes(), "on alpha": {alpha}, "on beta": {beta}},
+		p := booted.Read(t, "docs/web-server.md", map[string][]*lab.Node{"on every node": c.Nodes(), "on alpha": {alpha}, "on beta": {beta}},
 			"alpha", alpha.Name(), "beta", beta.Name(), "192.0.2.1", alpha.Addr(), "192.0.2.2", beta.Addr(), "192.0.2.80", "10.9.0.80",
 			"eth0", "vec0", "/dev/sdb1", c.Disk(0))
-		for i, b := range p.blocks {
-			if i == len(p.blocks)-1 {
+		for i, b := range p.Blocks {
+			if i == len(p.Blocks)-1 {
 				alpha.PowerOff()
 			}
-			p.typed(t, b)
+			p.Type(t, b)
 			if !strings.Contains(b.Text, "curl") {
 				continue
 			}
-			for _, n := range p.places[b.Where] {
+			for _, n := range p.Places[b.Where] {
 				if got := n.MustRun("cat", "/root/typed").Stdout; !strings.Contains(got, "still here") {
-					t.Errorf("%s:%d: the server says %q", p.name, b.Line, got)
+					t.Errorf("%s:%d: the server says %q", p.Name, b.Line, got)
 				}
 			}
 		}
@@ -80,7 +81,7 @@ func TestWebGuide(t *testing.T) {
 func TestGroups(t *testing.T) {
 	table, commands := groupsGuide(t)
 	each(t, func(t *testing.T, root string) {
-		n := machines(t, root, 1, "").Node(0)
+		n := booted.Machines(t, root, 1, "").Node(0)
 		n.MustShell(`set -e
 			export DEBIAN_FRONTEND=noninteractive
 			apt install nginx postgresql curl /root/o2cb_*.deb
@@ -93,7 +94,7 @@ func TestGroups(t *testing.T) {
 		n.MustShell(commands + "\nclinit --wait web run && clinit --wait db run") // clstat ends with 1 while a group starts
 		serves := func(when string) {
 			t.Helper()
-			await(t, n, "curl -fs http://127.0.0.1/ && runuser -u postgres -- psql -c 'select 1' && clstat")
+			booted.Await(t, n, "curl -fs http://127.0.0.1/ && runuser -u postgres -- psql -c 'select 1' && clstat")
 			t.Log(when + ": " + n.MustRun("clstat").Stdout)
 		}
 		serves("after the first start")
@@ -104,7 +105,7 @@ func TestGroups(t *testing.T) {
 			t.Errorf("after a stop there is %s", r.Stdout)
 		}
 		n.MustShell("sync")
-		reboot(t, n, "systemd")
+		booted.Reboot(t, n, "systemd")
 		serves("after a restart of the machine")
 	})
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/o2cb-go/o2cb/tests/booted"
 	"github.com/o2cb-go/o2cb/tests/guide"
 	"github.com/o2cb-go/o2cb/tests/lab"
 )
@@ -37,18 +38,18 @@ tar -C /root/image -c . | docker import -c 'CMD ["/bin/busybox", "httpd", "-f", 
 // TestServices types docs/services.md on two booted machines with the distribution's own packages. Each
 // service works, comes back after kill -9, and works on the other machine with the same data.
 func TestServices(t *testing.T) {
-	c := machines(t, "trixie-systemd-services", 2, plain+"apt-get install curl >/dev/null", lab.Disk("data", "1G"), lab.Memory("1G"), lab.KeepRoot("3G"))
+	c := booted.Machines(t, "trixie-systemd-services", 2, plain+"apt-get install curl >/dev/null", lab.Disk("data", "1G"), lab.Memory("1G"), lab.KeepRoot("3G"))
 	for _, n := range c.Nodes() {
 		n.Push("/bin/busybox", "/root/busybox")
 	}
 	withVolume(t, c, c.Nodes())
 	alpha, beta := c.Node(0), c.Node(1)
-	p := read(t, "docs/services.md", map[string][]*lab.Node{"on every node": c.Nodes(), "on alpha": {alpha}},
+	p := booted.Read(t, "docs/services.md", map[string][]*lab.Node{"on every node": c.Nodes(), "on alpha": {alpha}},
 		"192.0.2.11:80", "10.9.0.85:80", "192.0.2.", "10.9.0.", "eth0", "vec0", "docker compose -f /srv/data/shop/compose.yml pull", image)
 	for _, s := range services {
 		t.Run(s.chapter, func(t *testing.T) {
-			for _, b := range chapter(t, p.name, s.chapter) {
-				p.typed(t, b)
+			for _, b := range chapter(t, p.Name, s.chapter) {
+				p.Type(t, b)
 			}
 			here, there := alpha, beta
 			running := `clstat ` + s.group + ` | grep -q "^` + s.group + ` *run *DONE"`
@@ -58,8 +59,8 @@ func TestServices(t *testing.T) {
 			here.MustShell(s.write)
 			there.MustShell(s.read)
 			here.MustShell(s.kill)
-			await(t, there, s.read)
-			await(t, here, running)
+			booted.Await(t, there, s.read)
+			booted.Await(t, here, running)
 			here.MustRun("clinit", "--wait", "move", s.group, there.Name())
 			here.MustShell(s.read)
 			there.MustShell(running)

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/o2cb-go/o2cb/tests/booted"
 	"github.com/o2cb-go/o2cb/tests/guide"
 	"github.com/o2cb-go/o2cb/tests/lab"
 )
@@ -16,7 +17,7 @@ import (
 // other machine. The password is asked for once.
 func TestOrdinaryUser(t *testing.T) {
 	each(t, func(t *testing.T, root string) {
-		c := machines(t, root, 2, `apt-get install openssh-server openssh-client sudo ocfs2-tools /root/o2cb_*.deb >/dev/null
+		c := booted.Machines(t, root, 2, `apt-get install openssh-server openssh-client sudo ocfs2-tools /root/o2cb_*.deb >/dev/null
 			useradd -m -s /bin/bash ann && echo ann:secret | chpasswd && adduser ann sudo
 			sed -i '1i echo Welcome' /home/ann/.bashrc
 			runuser -u ann -- sh -c 'mkdir -m 700 ~/.ssh; printf "StrictHostKeyChecking accept-new\n" >~/.ssh/config; ssh-keygen -q -t ed25519 -N "" -f ~/.ssh/id_ed25519'`,
@@ -36,7 +37,7 @@ func TestOrdinaryUser(t *testing.T) {
 			(until grep -q 'Password of sudo' /tmp/shown; do sleep 0.2; done; echo secret; until [ -e /tmp/end ]; do sleep 0.2; done) |
 				script -qefc "sh /home/ann/init" /tmp/shown
 		`), 0o644)
-		r := alpha.RunCommand(lab.Command{Args: []string{"runuser", "-l", "ann", "-c", "bash /home/ann/type"}, Limit: patience})
+		r := alpha.RunCommand(lab.Command{Args: []string{"runuser", "-l", "ann", "-c", "bash /home/ann/type"}, Limit: booted.Patience})
 		if r.Status != 0 || strings.Count(r.Stdout, "Password of sudo") != 1 {
 			t.Errorf("status %d: %s%s", r.Status, r.Stdout, r.Stderr)
 		}

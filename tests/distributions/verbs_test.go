@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/o2cb-go/o2cb/tests/booted"
 	"github.com/o2cb-go/o2cb/tests/lab"
 	"github.com/o2cb-go/o2cb/tests/rig"
 )
@@ -14,7 +15,7 @@ import (
 // with those of its ocfs2-tools too. docs/compatibility.md explains where the two tables differ.
 // A typed start brings the cluster online although O2CB_ENABLED is false. An installation and a boot do not.
 func TestVerbs(t *testing.T) {
-	c := machines(t, "trixie-systemd", 1, rig.FewGenerators+"\napt-get install ocfs2-tools", lab.Disk("data", "64M"))
+	c := booted.Machines(t, "trixie-systemd", 1, rig.FewGenerators+"\napt-get install ocfs2-tools", lab.Disk("data", "64M"))
 	n := c.Node(0)
 	rig.Configure(c)
 	n.Push("testdata/verbs.sh", "/root/verbs.sh")
@@ -49,14 +50,14 @@ func TestVerbs(t *testing.T) {
 		cd /etc/systemd/system
 		printf '[Unit]\nRequires=o2cb.service\nAfter=o2cb.service\n[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=true\n' >user.service
 		systemctl add-wants multi-user.target user.service`)
-	reboot(t, n, "systemd")
+	booted.Reboot(t, n, "systemd")
 	n.MustShell("systemctl is-active user && systemctl is-system-running && " + offline)
 
 	// A program types the start while the boot's own start still waits for the network.
 	n.MustShell(`cd /etc/systemd/system
 		printf '[Unit]\nAfter=o2cb-boot.service\nBefore=network-online.target\n[Service]\nType=oneshot\nExecStart=systemctl --no-block start o2cb\n' >early.service
 		systemctl add-wants multi-user.target early.service`)
-	reboot(t, n, "systemd")
+	booted.Reboot(t, n, "systemd")
 	if r := n.Shell("systemctl is-system-running && o2cb_ctl service online-status"); r.Status != 0 {
 		t.Errorf("after a start during the boot: %s%s", r.Stdout, n.Shell("systemctl --failed; journalctl -b -u o2cb -u early").Stdout)
 	}

@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package booted
+
+import (
+	"os/exec"
+	"path/filepath"
+	"testing"
+	"time"
+)
+
+const repository = "../.."
+
+// Patience is a limit for a bug only: a machine that others use too may take minutes. A script has half of it.
+const Patience = 20 * time.Minute
+
+// Root returns the clean root of a release with an init, which it makes if there is none.
+func Root(t *testing.T, name string) string {
+	t.Helper()
+	dir, err := filepath.Abs(filepath.Join(repository, ".cache/roots", name))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if out, err := exec.CommandContext(t.Context(), filepath.Join(repository, "tests/roots"), name).CombinedOutput(); err != nil {
+		t.Fatalf("tests/roots %s: %v\n%s", name, err, out)
+	}
+	return dir
+}
+
+// Deb returns the package of "make dist".
+func Deb(t *testing.T) string {
+	t.Helper()
+	found, err := filepath.Glob(filepath.Join(repository, "bin/dist/*.deb"))
+	if err != nil || len(found) != 1 {
+		t.Fatalf("%d packages in bin/dist (%v): make dist", len(found), err)
+	}
+	return found[0]
+}
