@@ -25,7 +25,6 @@ func TestMountBesideDebian(t *testing.T) {
 		n.MustRun(o2cbCtl, "load")
 		online(t, n, "Cluster web is online\n")
 		want(t, n.Run("o2cb", "cluster-status"), 0, "Cluster 'web' is online")
-		rig.Hasten(n)
 	}
 	rig.Format(c)
 	mountAll(t, c)

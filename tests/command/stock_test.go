@@ -16,7 +16,7 @@ import (
 func TestStockKernel(t *testing.T) {
 	c := lab.Start(t, lab.QEMU(), lab.Processors(2), lab.Nodes(2), lab.Disk("data", "64M"))
 	o2cbCtl := rig.Tool(t, "o2cb_ctl")
-	rig.Online(t, c)
+	rig.OnlineWithDefaults(t, c)
 	rig.Format(c)
 	rig.Heartbeat(t, c)
 

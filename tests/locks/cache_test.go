@@ -3,7 +3,6 @@
 package locks
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -161,9 +160,6 @@ func turns(d *libo2dlm.Domain, args []string) error {
 // not run for a while, so that this shows in a longer time only.
 func testTurns(t *testing.T, c *lab.Cluster) {
 	lengths := []time.Duration{6 * time.Second, 20 * time.Second, time.Minute}
-	if long, err := time.ParseDuration(os.Getenv("O2CB_TURNS")); err == nil {
-		lengths = []time.Duration{long}
-	}
 	for _, length := range lengths {
 		had := takeTurns(t, c, length)
 		total := 0
@@ -267,10 +263,7 @@ func own(_ *libo2dlm.Domain, args []string) error {
 // Who waits for more distinct locks than may be waited for gets an error for the
 // rest, at once; the others are served when the holder releases.
 func testTooMany(t *testing.T, c *lab.Cluster) {
-	n, err := strconv.Atoi(cmp.Or(os.Getenv("O2CB_MANY"), "1000"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	const n = 1000
 	owner := c.Node(0).StartSelf("own", fmt.Sprint(n))
 	owner.WaitLine("held")
 	waiter := c.Node(1).StartSelf("many", fmt.Sprint(n))

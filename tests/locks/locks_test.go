@@ -18,21 +18,46 @@ import (
 // domain is the lock domain of all tests.
 const domain = "locks"
 
-// One cluster serves all: a heartbeat takes ten seconds to start. Each part has
-// resources of its own; the last one costs a node.
-func TestNodes(t *testing.T) {
-	c := lab.Start(t, lab.Nodes(3), lab.ExactTimers(), lab.Disk("heartbeat", "64M"), lab.Disk("counter", "1M"), lab.RunLimit(10*time.Minute+mixedTime+ungatedTime))
+// part is a subtest. Each has resources of its own.
+type part struct {
+	name string
+	test func(t *testing.T, c *lab.Cluster)
+}
+
+// boot starts three nodes and loads the stack.
+func boot(t *testing.T) *lab.Cluster {
+	t.Helper()
+	c := lab.Start(t, lab.Nodes(3), lab.ExactTimers(), lab.Disk("heartbeat", "64M"), lab.Disk("counter", "1M"), lab.RunLimit(10*time.Minute+mixedTime()))
 	rig.Load(t, c)
-	t.Run("offline", func(t *testing.T) { testOffline(t, c) })
-	rig.Online(t, c)
+	return c
+}
+
+// runParts starts the heartbeat of a cluster that is online, and runs the parts on it. They share
+// the cluster because a heartbeat takes ten seconds to start. A part that fails may leave locks
+// behind, so the remaining parts are skipped.
+func runParts(t *testing.T, c *lab.Cluster, parts []part) {
 	rig.Format(c)
 	rig.Heartbeat(t, c)
-	for _, part := range []struct {
-		name string
-		test func(t *testing.T, c *lab.Cluster)
-	}{
+	failed := ""
+	for _, p := range parts {
+		if !t.Run(p.name, func(t *testing.T) {
+			if failed != "" {
+				t.Skipf("%q has failed on this cluster", failed)
+			}
+			p.test(t, c)
+		}) {
+			failed = p.name
+		}
+	}
+}
+
+// TestBasics uses each kind of request once.
+func TestBasics(t *testing.T) {
+	c := boot(t)
+	t.Run("offline", func(t *testing.T) { testOffline(t, c) })
+	rig.OnlineWithDefaults(t, c)
+	runParts(t, c, []part{
 		{"refusals", testRefusals},
-		{"sum", testSum},
 		{"cancel", testCancel},
 		{"try", testTry},
 		{"shared", testShared},
@@ -42,35 +67,60 @@ func TestNodes(t *testing.T) {
 		{"processes of one node", testKnock},
 		{"touch", testTouch},
 		{"drop", testDrop},
+		{"rejoin", testRejoin},
+	})
+}
+
+// TestContention has many processes that want the same locks.
+func TestContention(t *testing.T) {
+	c := boot(t)
+	rig.OnlineWithDefaults(t, c)
+	runParts(t, c, []part{
+		{"sum", testSum},
 		{"many waiters", testManyWaiters},
 		{"too many waiters", testTooMany},
 		{"turns", testTurns},
 		{"mixed", testMixed},
+		{"unlink", testUnlink},
+	})
+}
+
+// TestKilledProcesses kills processes that hold a lock or wait for one.
+func TestKilledProcesses(t *testing.T) {
+	c := boot(t)
+	rig.OnlineWithDefaults(t, c)
+	runParts(t, c, []part{
 		{"kill on the same node", testKillSameNode},
 		{"kill on another node", testKillOtherNode},
 		{"kill a waiter", testKillWaiter},
 		{"kill who tries", testKillTrier},
 		{"kill who asks again", testKillAgain},
 		{"waiter beside a poll", testPolledWaiter},
+		{"offline under a waiter", testOfflineWaiter},
+	})
+}
+
+// TestLeases covers leases, leader election and the programs of the manual.
+func TestLeases(t *testing.T) {
+	c := boot(t)
+	rig.OnlineWithDefaults(t, c)
+	runParts(t, c, []part{
 		{"lease", testLease},
 		{"lease of two killed", testLeaseTwoKilled},
 		{"leaders", testLeaders},
 		{"page", testPage},
 		{"contenders", testContenders},
-		{"rejoin", testRejoin},
-		{"unlink", testUnlink},
-		{"offline under a waiter", testOfflineWaiter},
+	})
+}
+
+// TestFailedNodes loses one node and then another. It waits for the dead time, so its timeouts are short.
+func TestFailedNodes(t *testing.T) {
+	c := boot(t)
+	rig.Online(t, c)
+	runParts(t, c, []part{
 		{"power cut", testPowerCut},
 		{"partition", testPartition},
-	} {
-		if ungatedTime > 0 && part.name == "power cut" {
-			t.Run("ungated", func(t *testing.T) { testUngated(t, c) })
-			return
-		}
-		if !t.Run(part.name, func(t *testing.T) { part.test(t, c) }) {
-			t.FailNow()
-		}
-	}
+	})
 }
 
 // A node without cluster and heartbeat cannot join, and is told what to type.

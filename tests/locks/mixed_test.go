@@ -16,19 +16,14 @@ import (
 
 	"github.com/o2cb-go/o2cb/libo2dlm"
 	"github.com/o2cb-go/o2cb/tests/lab"
+	"github.com/o2cb-go/o2cb/tests/rig"
 )
 
 // mixedResources is how many locks the mixed requests are for.
 const mixedResources = 4
 
-// mixedTime is how long they go on. O2CB_MIXED, a duration such as 10m, makes it
-// longer, and the processes eight on each node if it is more than a minute.
-var mixedTime = func() time.Duration {
-	if d, err := time.ParseDuration(os.Getenv("O2CB_MIXED")); err == nil {
-		return d
-	}
-	return 5 * time.Second
-}()
+// mixedTime returns how long they go on. With more than a minute, as in make soak, each node has eight processes.
+func mixedTime() time.Duration { return time.Duration(rig.Rounds(1)) * 5 * time.Second }
 
 // mixed SECONDS DISK takes locks at both levels and in all ways at random. An
 // exclusive holder adds one to the lock's block of the disk, a shared one reads it
@@ -184,13 +179,13 @@ func mixedSum(t *testing.T, c *lab.Cluster) (sum int) {
 
 // Shared and exclusive requests of all nodes, several processes each, at random:
 // nobody gets stuck, nobody is where he must not be. Without the gate the kernels
-// hang each other, see testUngated.
+// hang each other, see TestUngated.
 func testMixed(t *testing.T, c *lab.Cluster) {
 	processes := 2
-	if mixedTime > time.Minute {
+	if mixedTime() > time.Minute {
 		processes = 8
 	}
-	seconds := int(mixedTime.Seconds())
+	seconds := int(mixedTime().Seconds())
 	var running []*lab.Process
 	for _, n := range c.Nodes() {
 		for range processes {

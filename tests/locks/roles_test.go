@@ -83,13 +83,19 @@ func joined(opts *libo2dlm.JoinOptions, args []string, play func(d *libo2dlm.Dom
 	return left(threads)
 }
 
-// left waits for requests that were abandoned, and returns an error if
-// goroutines, locks or threads are left.
+// leakTime is how long goroutines, threads and files may take to go after Close.
+const leakTime = 15 * time.Second
+
+// left returns an error if goroutines, locks or threads are left. An abandoned request stays in
+// the kernel until it is granted, so leakTime counts from the end of the last such request.
 func left(threads int) error {
-	for deadline := time.Now().Add(5 * time.Minute); ; time.Sleep(time.Millisecond) {
+	for deadline := time.Now().Add(leakTime); ; time.Sleep(time.Millisecond) {
 		err := goleak.Find()
 		if err == nil {
 			err = leftOpen(threads)
+		}
+		if err != nil && inUninterruptibleWait() {
+			deadline = time.Now().Add(leakTime)
 		}
 		if err == nil || time.Now().After(deadline) {
 			return err

@@ -16,16 +16,20 @@ import (
 
 	"github.com/o2cb-go/o2cb/libo2dlm"
 	"github.com/o2cb-go/o2cb/tests/lab"
+	"github.com/o2cb-go/o2cb/tests/rig"
 )
 
-// ungatedTime is for how long TestNodes tries to hang the kernels: not at all,
-// unless O2CB_UNGATED says so, as in 2m.
-var ungatedTime, _ = time.ParseDuration(os.Getenv("O2CB_UNGATED"))
+// ungatedTime is how long TestUngated tries to hang the kernels.
+const ungatedTime = 5 * time.Minute
 
-// What the gate is for: the same levels of the same number of locks, asked for
-// without it, hang the kernels of the nodes. How soon is a matter of luck, and the
-// nodes are of no use any more, so it is the last part and not of every run.
-func testUngated(t *testing.T, c *lab.Cluster) {
+// TestUngated shows why the gate exists: without it, shared and exclusive requests for the same
+// locks hang the kernels of the nodes. That can take minutes, so it runs only in make soak.
+func TestUngated(t *testing.T) {
+	rig.Soak(t)
+	c := boot(t)
+	rig.OnlineWithDefaults(t, c)
+	rig.Format(c)
+	rig.Heartbeat(t, c)
 	start := time.Now()
 	var running []*lab.Process
 	for _, n := range c.Nodes() {

@@ -23,7 +23,6 @@ func TestThirdNode(t *testing.T) {
 	for _, n := range pair {
 		n.WriteFile(rig.ConfigPath, []byte(config(2)), 0o644)
 		n.MustRun(tool, "apply", "--yes")
-		rig.Hasten(n)
 	}
 	rig.Format(c)
 	mount(t, c, first, second)
@@ -43,7 +42,6 @@ func TestThirdNode(t *testing.T) {
 			t.Fatalf("apply on %s: %s", n.Name(), r.Stderr)
 		}
 	}
-	rig.Hasten(third)
 	mount(t, c, third)
 	third.MustShell("echo hello > /mnt/volume/third; sync")
 	if got := first.MustRun("cat", "/mnt/volume/third").Stdout; got != "hello\n" {

@@ -83,13 +83,21 @@ func Load(tb lab.TB, c *lab.Cluster) {
 	}
 }
 
-// Online writes the file to every node, brings all of them online, and lowers
-// the timeouts.
-func Online(tb lab.TB, c *lab.Cluster) {
+// OnlineWithDefaults writes the file to every node and brings all of them online, with the
+// timeouts that users have. Such a node survives a host that stalls for some seconds.
+func OnlineWithDefaults(tb lab.TB, c *lab.Cluster) {
 	tb.Helper()
 	Configure(c)
 	for _, n := range c.Nodes() {
 		n.MustRun(Tool(tb, "o2cb_ctl"), "online", Name)
+	}
+}
+
+// Online is OnlineWithDefaults with short timeouts, for a test that waits until a node counts as dead.
+func Online(tb lab.TB, c *lab.Cluster) {
+	tb.Helper()
+	OnlineWithDefaults(tb, c)
+	for _, n := range c.Nodes() {
 		Hasten(n)
 	}
 }

@@ -8,10 +8,10 @@ import (
 	"testing"
 )
 
-// Rounds returns how many rounds make soak asks for, and else the usual number.
+// Rounds returns how many rounds make soak asks for, but never fewer than the usual number.
 func Rounds(usual int) int {
 	if n, err := strconv.Atoi(os.Getenv("O2CB_SOAK")); err == nil && n > 0 {
-		return n
+		return max(n, usual)
 	}
 	return usual
 }
@@ -25,7 +25,7 @@ func Soak(tb testing.TB) int {
 	tb.Helper()
 	n := Rounds(0)
 	if n == 0 {
-		tb.Skip("a part of make soak: O2CB_SOAK=1 runs a round of it")
+		tb.Skip("runs in make soak, or with O2CB_SOAK=1")
 	}
 	return n
 }

@@ -15,7 +15,7 @@ import (
 func TestStopKeepsWhatLocksNeed(t *testing.T) {
 	c := lab.Start(t, lab.Nodes(1), lab.Disk("data", "64M"))
 	tool := rig.Tool(t, "o2cb_ctl")
-	rig.Online(t, c)
+	rig.OnlineWithDefaults(t, c)
 	rig.Format(c)
 	rig.Heartbeat(t, c)
 	n := c.Node(0)
