@@ -12,7 +12,6 @@ import (
 	"os/exec"
 	"path"
 	"path/filepath"
-	"regexp"
 	"strings"
 )
 
@@ -41,7 +40,7 @@ func withoutBlanks() error {
 	return errors.Join(os.Chdir(dir), os.Setenv("PWD", dir))
 }
 
-// makePlaces empties the folder of the logs and makes what is missing.
+// makePlaces makes the folders that are missing.
 func makePlaces() (places, error) {
 	if err := withoutBlanks(); err != nil {
 		return places{}, err
@@ -55,16 +54,16 @@ func makePlaces() (places, error) {
 	}
 	cache := filepath.Join(filepath.Dir(tests), ".cache", "suite")
 	p := places{tests: tests, programs: filepath.Join(cache, "programs"), logs: cache}
-	old, err := filepath.Glob(filepath.Join(cache, "*.log"))
-	if err != nil {
-		return places{}, err
-	}
-	for _, log := range old {
-		if err := os.Remove(log); err != nil {
-			return places{}, err
-		}
-	}
 	return p, os.MkdirAll(p.programs, 0o755)
+}
+
+// removeLogs removes the logs of earlier runs.
+func (p places) removeLogs() error {
+	old, err := filepath.Glob(filepath.Join(p.logs, "*.log"))
+	for _, log := range old {
+		err = errors.Join(err, os.Remove(log))
+	}
+	return err
 }
 
 // testPackage is a package that has tests.
@@ -101,8 +100,8 @@ func build(ctx context.Context, to string, patterns []string) ([]*testPackage, e
 	return packages, err
 }
 
-// list returns the tests of the packages whose name matches.
-func list(ctx context.Context, packages []*testPackage, only *regexp.Regexp) ([]*test, error) {
+// list returns the tests of the packages, each to be run with the flags.
+func list(ctx context.Context, packages []*testPackage, flags []string) ([]*test, error) {
 	var tests []*test
 	for _, p := range packages {
 		names, err := output(ctx, p.dir, p.program, "-test.list", "^(Test|Example|Fuzz)")
@@ -110,9 +109,7 @@ func list(ctx context.Context, packages []*testPackage, only *regexp.Regexp) ([]
 			return nil, err
 		}
 		for name := range strings.Lines(names) {
-			if name = strings.TrimSuffix(name, "\n"); only.MatchString(name) {
-				tests = append(tests, newTest(p, name))
-			}
+			tests = append(tests, newTest(p, strings.TrimSuffix(name, "\n"), flags))
 		}
 	}
 	return tests, nil

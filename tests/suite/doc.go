@@ -4,16 +4,18 @@
 // its own and several side by side, the longest first. Most of them wait for heartbeats
 // most of the time, so that two processors serve many at once.
 //
-//	suite [-jobs N] [-run REGEXP] [-beside COMMAND]… [-record] [PACKAGE…]
-//	suite -list [-run REGEXP] [PACKAGE…]
+//	suite [FLAG…] [PACKAGE…]          the tests of the packages
+//	suite [FLAG…] -short              the tests in short.txt: make test
+//	suite [FLAG…] -rest [PACKAGE…]    all but those: make test-all
 //
-// A test that fails is shown at once. At the end there is a table of the packages with
-// their time and processor time, slowest first. What each test printed is kept in
-// .cache/suite of this repository, in PACKAGE.TEST.log.
+// "suite -h" lists the flags.
 //
-// A test that failed because a node reset itself on the busy machine runs once more at the
-// end, alone.
+// It prints a line for each test that ends. The last lines name each failed test and subtest
+// with its first messages. What each test printed is kept in .cache/suite of this repository,
+// in PACKAGE.TEST.log.
 //
-// A test may therefore not rely on another test of its package having run before.
+// Each test runs once. If a test fails only sometimes, the test or the product has a bug.
+//
+// A test may not rely on another test of its package having run before.
 // "go test" runs them as well, one package after the other.
 package main

@@ -4,11 +4,14 @@ package main
 
 import (
 	"context"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/o2cb-go/o2cb/tests/suite/results"
 )
 
 // TestRun: every test and command runs, one that fails is named, and the table counts
@@ -18,13 +21,13 @@ func TestRun(t *testing.T) {
 	fail := &test{pkg: "near", name: "TestFail", command: []string{"sh", "-c", "echo why; exit 3"}}
 	beside := &test{name: "true beside", command: []string{"true"}}
 	logs := t.TempDir()
-	runAll(context.Background(), []*test{beside}, []*test{work, fail}, 2, logs)
+	var out strings.Builder
+	report := results.New(&out, 3, "test", true)
+	runAll(context.Background(), []*test{beside}, []*test{work, fail}, 2, logs, report)
 
-	if err := verdict([]*test{beside, work}); err != nil {
-		t.Error(err)
-	}
-	if err := verdict([]*test{work, fail}); err == nil || !strings.Contains(err.Error(), "near.TestFail: exit status 3: see "+fail.log) {
-		t.Errorf("the verdict is %v", err)
+	want := "FAIL near.TestFail: exit status 3\n    why\n  log: " + fail.log + "\n\n2 passed, 1 failed"
+	if ok := report.Summary(); ok || !strings.Contains(out.String(), want) {
+		t.Errorf("success is %v after\n%s", ok, out.String())
 	}
 	if text, err := os.ReadFile(filepath.Join(logs, "near.TestFail.log")); err != nil || string(text) != "why\n" {
 		t.Errorf("the log has %q, %v", text, err)
@@ -34,7 +37,7 @@ func TestRun(t *testing.T) {
 	}
 	work.time, fail.time, beside.time, work.processor = 90*time.Second, 2*time.Second, 0, 40*time.Second
 	var table strings.Builder
-	printTable(&table, []*test{fail, beside, work}, 91*time.Second)
+	printTable(&table, []*test{fail, beside, work})
 	lines := strings.Split(table.String(), "\n")
 	if got := strings.Join(strings.Fields(lines[2]), " "); got != "90 s 40 s 1 far, TestWork 90 s" {
 		t.Errorf("the slowest package is %q in\n%s", got, table.String())
@@ -44,8 +47,8 @@ func TestRun(t *testing.T) {
 // TestOrder: what takes long starts first, and what is new counts as long.
 func TestOrder(t *testing.T) {
 	known := readRecord()
-	short := &test{pkg: "tree", name: "TestForbiddenImports"}
-	fresh := &test{pkg: "tree", name: "TestNobodyKnows"}
+	short := &test{pkg: "stack", name: "TestUpAndDown"}
+	fresh := &test{pkg: "stack", name: "TestNobodyKnows"}
 	long := &test{pkg: "service", name: "TestActions"}
 	if known[short.String()] >= unknown || known[long.String()] <= unknown {
 		t.Fatalf("the record has %v", known)
@@ -81,22 +84,41 @@ func TestInterrupted(t *testing.T) {
 			time.Sleep(time.Millisecond)
 		}
 	}()
-	runAll(ctx, nil, []*test{running, waiting}, 1, t.TempDir())
+	runAll(ctx, nil, []*test{running, waiting}, 1, t.TempDir(), results.New(io.Discard, 2, "test", true))
 	if running.err == nil || waiting.err != nil || waiting.log != "" {
 		t.Errorf("running: %v; waiting: %v, log %q", running.err, waiting.err, waiting.log)
 	}
 }
 
-// TestStarved: a test whose node fenced itself on the busy machine runs once more, alone; one
-// that fails so there too has failed, and so has any other.
-func TestStarved(t *testing.T) {
+// TestOutsideFirst: that test is the longest, and its nodes need the processors before they are busy.
+func TestOutsideFirst(t *testing.T) {
+	known := readRecord()
+	for name, seconds := range known {
+		if name != "outside.TestOutside" && seconds >= known["outside.TestOutside"] {
+			t.Errorf("%s starts before outside.TestOutside", name)
+		}
+	}
+}
+
+// TestNoSecondTry: a test that would pass the second time has failed, even if its node was fenced.
+func TestNoSecondTry(t *testing.T) {
 	mark := filepath.Join(t.TempDir(), "mark")
-	say := "echo '" + fenced + " to device ubda'; "
-	once := &test{pkg: "a", name: "TestOnce", command: []string{"sh", "-c", "test -e " + mark + " || { >" + mark + "; " + say + "exit 1; }"}}
-	twice := &test{pkg: "a", name: "TestTwice", command: []string{"sh", "-c", say + "exit 1"}}
-	other := &test{pkg: "a", name: "TestOther", command: []string{"sh", "-c", "echo run; exit 1"}}
-	runAll(t.Context(), nil, []*test{once, twice, other}, 3, t.TempDir())
-	if once.err != nil || twice.err == nil || other.err == nil {
-		t.Errorf("once: %v, twice: %v, other: %v", once.err, twice.err, other.err)
+	once := &test{pkg: "a", name: "TestOnce", command: []string{"sh", "-c", `test -e "$0" || { >"$0"; echo Heartbeat write timeout; exit 1; }`, mark}}
+	report := results.New(io.Discard, 1, "test", true)
+	runAll(t.Context(), nil, []*test{once}, 1, t.TempDir(), report)
+	if report.Summary() || once.err == nil {
+		t.Error("the test has passed")
+	}
+}
+
+// TestSplit: each test is either short or among the rest, and a name without a test is an error.
+func TestSplit(t *testing.T) {
+	a, b := &test{pkg: "a", name: "TestOne"}, &test{pkg: "b", name: "TestOne"}
+	short, rest, err := split([]*test{a, b}, shortNames("# a.TestOne\n\nb.TestOne  # why\r\n"))
+	if err != nil || len(short) != 1 || short[0] != b || len(rest) != 1 || rest[0] != a {
+		t.Errorf("short %v, rest %v, %v", short, rest, err)
+	}
+	if _, _, err := split([]*test{a, b}, []string{"a.TestOn"}); err == nil || !strings.Contains(err.Error(), "no test a.TestOn;") {
+		t.Errorf("a misspelt name: %v", err)
 	}
 }

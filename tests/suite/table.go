@@ -21,7 +21,7 @@ type row struct {
 }
 
 // printTable prints the packages, slowest first.
-func printTable(w io.Writer, tests []*test, took time.Duration) {
+func printTable(w io.Writer, tests []*test) {
 	rows := make(map[string]*row)
 	total := row{name: "all"}
 	for _, t := range tests {
@@ -48,7 +48,6 @@ func printTable(w io.Writer, tests []*test, took time.Duration) {
 			r.time.Seconds(), r.processor.Seconds(), r.tests, r.name, r.longest.name, r.longest.time.Seconds())
 	}
 	table.Flush()
-	fmt.Fprintf(w, "%d tests in %v\n", total.tests, took.Round(time.Second))
 }
 
 func (r *row) add(t *test) {

@@ -3,18 +3,16 @@
 package main
 
 import (
-	"bytes"
+	"cmp"
 	"context"
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"time"
-)
 
-// limit is how long one test may take. It is for a test that hangs, on any machine.
-const limit = 30 * time.Minute
+	"github.com/o2cb-go/o2cb/tests/suite/results"
+)
 
 // test is one top-level test, or a command that runs beside them, and how it went.
 type test struct {
@@ -36,16 +34,16 @@ func (t *test) String() string {
 	return t.pkg + "." + t.name
 }
 
-// newTest returns the test of a package, to be run as "go test" does.
-func newTest(p *testPackage, name string) *test {
-	return &test{pkg: p.name, name: name, dir: p.dir, command: []string{p.program,
-		"-test.run", "^" + name + "$", "-test.v", "-test.paniconexit0", "-test.timeout", limit.String()}}
+// newTest returns the test of a package, to be run as "go test" does, with more flags.
+func newTest(p *testPackage, name string, flags []string) *test {
+	command := []string{p.program, "-test.run", "^" + name + "$", "-test.v", "-test.paniconexit0"}
+	return &test{pkg: p.name, name: name, dir: p.dir, command: append(command, flags...)}
 }
 
 // runAll runs the commands, and the tests, the longest first, as many side by side as the
 // machine has room for. When ctx ends those that run are killed, no other begins, and the
 // failures that come of it are not shown.
-func runAll(ctx context.Context, commands, tests []*test, jobs int, logs string) {
+func runAll(ctx context.Context, commands, tests []*test, jobs int, logs string, report *results.Report) {
 	ended := make(chan *test)
 	running, beside := 0, 0 // tests and commands
 	wait := func(tick <-chan time.Time) {
@@ -63,7 +61,7 @@ func runAll(ctx context.Context, commands, tests []*test, jobs int, logs string)
 		go func() {
 			t.run(ctx, logs)
 			if ctx.Err() == nil {
-				t.report()
+				report.Add(t.result())
 			}
 			ended <- t
 		}()
@@ -86,27 +84,6 @@ func runAll(ctx context.Context, commands, tests []*test, jobs int, logs string)
 	for running+beside > 0 {
 		wait(nil)
 	}
-	for _, t := range tests {
-		if t.starved() && ctx.Err() == nil {
-			fmt.Printf("again, alone: %s: a node got no processor or disk in time\n", t)
-			t.run(ctx, logs)
-			t.report()
-		}
-	}
-}
-
-// fenced is what the kernel says when a node resets itself because its heartbeat does not
-// reach the disk (o2hb_write_timeout in fs/ocfs2/cluster/heartbeat.c).
-const fenced = "Heartbeat write timeout"
-
-// starved reports whether a test failed for want of a quiet machine: a node that died of it
-// would have lived alone.
-func (t *test) starved() bool {
-	if t.err == nil {
-		return false
-	}
-	text, err := os.ReadFile(t.log)
-	return err == nil && bytes.Contains(text, []byte(fenced))
 }
 
 // run runs the test.
@@ -132,21 +109,12 @@ func (t *test) run(ctx context.Context, logs string) {
 	}
 }
 
-// report prints a line with its time and processor time, and what the test said if it failed.
-func (t *test) report() {
-	if t.err == nil {
-		fmt.Printf("ok    %5.0f s  %4.0f s  %s\n", t.time.Seconds(), t.processor.Seconds(), t)
-		return
-	}
+// result returns how the test went, with the output from its log.
+func (t *test) result() results.Result {
+	output := &results.Output{Dir: t.dir}
 	text, err := os.ReadFile(t.log)
-	if err != nil {
-		text = []byte(err.Error() + "\n")
+	for line := range strings.Lines(string(text)) {
+		output.Add("", line)
 	}
-	var out bytes.Buffer
-	for line := range bytes.Lines(text) {
-		if !bytes.HasPrefix(line, []byte("=== ")) {
-			out.Write(line)
-		}
-	}
-	fmt.Printf("FAIL  %5.0f s  %4.0f s  %s: %v\n%s", t.time.Seconds(), t.processor.Seconds(), t, t.err, out.String())
+	return results.Result{Name: t.String(), Err: cmp.Or(t.err, err), Time: t.time, Processor: t.processor, Output: output, Log: t.log}
 }

@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package main
+
+import (
+	_ "embed"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+//go:embed short.txt
+var shortList string
+
+// shortNames returns the names in a list such as short.txt.
+func shortNames(list string) []string {
+	var names []string
+	for line := range strings.Lines(list) {
+		line, _, _ = strings.Cut(line, "#")
+		names = append(names, strings.Fields(line)...)
+	}
+	return names
+}
+
+// packagesOf returns the packages of the named tests, as patterns for go.
+func packagesOf(names []string) []string {
+	var patterns []string
+	for _, name := range names {
+		pkg, _, _ := strings.Cut(name, ".")
+		patterns = append(patterns, "./"+pkg)
+	}
+	return patterns
+}
+
+// split separates the named tests from the rest. Each name must be that of a test.
+func split(tests []*test, names []string) (short, rest []*test, err error) {
+	for _, name := range names {
+		if !slices.ContainsFunc(tests, func(t *test) bool { return t.String() == name }) {
+			return nil, nil, fmt.Errorf("there is no test %s; correct its line in tests/suite/short.txt", name)
+		}
+	}
+	for _, t := range tests {
+		if slices.Contains(names, t.String()) {
+			short = append(short, t)
+		} else {
+			rest = append(rest, t)
+		}
+	}
+	return short, rest, nil
+}
