@@ -25,6 +25,9 @@ DESTDIR  ?=
 FUZZTIME ?= 100000x
 BENCHTIME ?= 1s
 CHAOSTIME ?= 10m
+# How many rounds a test of random faults has in make soak.
+ROUNDS   ?= 40
+OUTSIDE  ?= -faults all -disks all
 # How many lab tests run side by side at most; fewer do while the processors are busy.
 JOBS     ?= 12
 # The version that comes next; before it is tagged each commit is a snapshot, which sorts below it.
@@ -47,26 +50,25 @@ LINKS    := o2cb ocfs2_hb_ctl o2hbmonitor clinit clstat clform clhalt clbuild cl
 CONFINED := $(foreach unit,cluster cluster-start cluster-stop volumes volumes-start volumes-stop,o2cb-$(unit).service)
 # Where the units and init scripts find the command, told by the places of a package.
 PLACES    = sed -e 's|/usr/sbin/|$(SBINDIR)/|g' -e 's|/usr/lib/o2cb/|$(LIBDIR)/|g' -e 's|/usr/lib/systemd/system$$|$(UNITDIR)|'
-# The race detector needs a C compiler.
-RACE     := $(if $(shell command -v gcc 2>/dev/null),-race)
-# It finds something only where goroutines start. The command's tests are scripts of many
-# processes, which it would slow down ten times.
-RACED     = $$($(GO) list $$(grep -rlE --include='*.go' --exclude='*_test.go' '\.Go\(|^[[:space:]]*go |AfterFunc\(' internal libo2cb libo2dlm init | sed 's|^|./|; s|/[^/]*$$||' | sort -u))
-# By default it has each process sleep for a second at its exit, and the tests start hundreds.
-RACING    = GORACE=atexit_sleep_ms=0 CGO_ENABLED=$(if $(RACE),1,0) $(GO) test $(RACE)
+# The race detector finds something only in packages that start goroutines.
+RACED     = $$($(GO) list $$(grep -rlE --include='*.go' --exclude='*_test.go' '\.Go\(|^[[:space:]]*go |AfterFunc\(' internal libo2cb libo2dlm init o2cb_ctl/internal | sed 's|^|./|; s|/[^/]*$$||' | sort -u))
+# The packages in tests that have unit tests. They belong to check.
+TOOLS     = /tests/(tree|suite|outside/history|outside/report)(/|$$)
+UNIT      = $(GO) -C tests run ./suite/unit
 STATICCHECK := .cache/bin/staticcheck
-# The tests that make test leaves out. They are checked like the others.
+# The tests that make test-all leaves out. They are checked like the others.
 TAGS     := distributions,kernels
 FUZZ     := ./libo2cb/conf:FuzzParse ./libo2cb/conf:FuzzEdit ./libo2cb/volume:FuzzRead ./libo2cb/beat:FuzzBlocks ./libo2cb/settings:FuzzParse ./libo2cb/settings:FuzzEdit ./libo2cb/settings:FuzzReadAnswers ./libo2cb/settings:FuzzInterview ./libo2cb/definition:FuzzRead ./libo2cb/plan:FuzzJournal ./libo2cb/peers:FuzzDecode ./internal/procfs:FuzzInfo ./internal/procfs:FuzzMounts ./libo2cb/peers:FuzzRefusals ./libo2dlm:FuzzFrame
 FUZZ     += ./o2cb_ctl/internal/hanfs:FuzzConvertExport
 FUZZ     += ./init/clinit/cltab:FuzzParse ./o2cb_ctl/internal/why:FuzzExplain ./o2cb_ctl/internal/why:FuzzRedact
 FUZZ     += ./o2cb_ctl/internal/setup/machine:FuzzFstab
 FUZZ     += ./o2cb_ctl/internal/mount:FuzzParse
+FUZZ     += ./init/clnbd/config:FuzzParse ./init/clnbd/export:FuzzNegotiate ./init/clnbd/internal/allow:FuzzParse
 
 .DEFAULT_GOAL := help
 .PHONY: help
 help: ## list the targets
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  %-11s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  %-13s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 .PHONY: build
 build: ## build bin/o2cb_ctl, one static binary, and the links for its other names
@@ -74,23 +76,22 @@ build: ## build bin/o2cb_ctl, one static binary, and the links for its other nam
 	@for name in $(LINKS); do ln -sf o2cb_ctl bin/$$name; done
 
 .PHONY: check
-check: $(STATICCHECK) ## vet, lint and unit tests: seconds, no root, no kernel
+check: $(STATICCHECK) ## vet, lint and unit tests: no root, no kernel
 	@unformatted=$$(gofmt -l internal libo2cb libo2dlm init o2cb_ctl tests); test -z "$$unformatted" || { echo "gofmt -w $$unformatted"; exit 1; }
 	$(GO) vet ./...
 	$(GO) -C tests vet -tags '$(TAGS)' ./...
 	$(STATICCHECK) ./...
 	cd tests && ../$(STATICCHECK) -tags '$(TAGS)' ./...
-	@$(MAKE) --no-print-directory --output-sync=target $(if $(findstring jobserver,$(MAKEFLAGS)),,-j 2) unit-raced unit-plain
+	@echo 'Unit tests:'
+	@$(UNIT) -race "$(RACED)" $$($(GO) list ./...) $$($(GO) -C tests list ./... | grep -E '$(TOOLS)')
 
-# These wait most of the time, and the others use the processors meanwhile.
-.PHONY: unit-raced
-unit-raced:
-	$(RACING) -vet=off -p 4 -parallel 8 $(RACED)
-
-.PHONY: unit-plain
-unit-plain:
-	$(GO) test -vet=off $$($(GO) list ./... | grep -vxF "$(RACED)")
-	$(GO) -C tests test -vet=off ./tree
+# A script that expects a command to fail does not notice a race in it, so the reports go to files.
+.PHONY: race
+race: ## the script tests of the command under the race detector
+	@echo 'The command under the race detector:'
+	@reports=$$(mktemp -d) && trap 'rm -rf "$$reports"' EXIT; \
+		GORACE="log_path='$$reports/race'" $(UNIT) -count 1 -race "$$($(GO) list ./o2cb_ctl)"; status=$$?; \
+		if grep -rh '' "$$reports"; then exit 1; fi; exit $$status
 
 # Many contributors are ordinary users, while CI is root. A user in a namespace of its own
 # leaves nothing behind. A plain container forbids that. What only root can test runs as root.
@@ -100,14 +101,15 @@ ROOTED    = $$(grep -rl --include='*_test.go' 'Geteuid() != 0' internal libo2cb 
 .PHONY: check-as-user
 check-as-user:
 ifneq ($(shell id -u),0)
-	$(MAKE) check
+	@$(MAKE) --no-print-directory check
 else ifneq ($(shell $(AS_USER) true 2>&1),)
 	@echo 'this container forbids new users: check runs as root'
-	$(MAKE) check
+	@$(MAKE) --no-print-directory check
 else
-	$(AS_USER) $(MAKE) check
-	$(GO) test -vet=off -run "$$(awk -F '[ (]' '/^func/ { name = $$2 } /Geteuid/ { print "^" name "$$" }' $(ROOTED) | paste -s -d '|')" \
-		$$(dirname $(ROOTED) | sort -u | sed 's|^|./|')
+	@$(AS_USER) $(MAKE) --no-print-directory check
+	@echo 'Unit tests that need root:'
+	@$(UNIT) -run "$$(awk -F '[ (]' '/^func/ { name = $$2 } /Geteuid/ { print "^" name "$$" }' $(ROOTED) | paste -s -d '|')" \
+		$$($(GO) list $$(dirname $(ROOTED) | sort -u | sed 's|^|./|'))
 endif
 
 .PHONY: baseline
@@ -117,42 +119,68 @@ baseline: ## at a release: record the interfaces that later versions must keep (
 	RENEW_BASELINE='$(RELEASE)' $(GO) test -count=1 ./o2cb_ctl -run TestReleased
 
 SUITE     = $(GO) -C tests run ./suite -jobs $(JOBS)
-# Clean roots of other releases, and containers, need mounts: an ordinary user and a plain
-# container have all but tests/distributions. tests/tree is part of check.
-LEFT_OUT  = $(if $(shell unshare --mount true 2>/dev/null && echo yes),,-e /distributions) $(if $(TESTS),,-e /tree)
-SUITED    = $$($(GO) -C tests list ./... | grep -v -e '^$$' $(LEFT_OUT))
+# These packages need root and mounts. An ordinary user and a plain container cannot run them.
+LEFT_OUT  = $(if $(shell unshare --mount true 2>/dev/null && echo yes),,distributions outside)
+SUITED    = $$($(GO) -C tests list ./... | grep -vE -e '^$$' $(if $(TESTS),,-e '$(TOOLS)') $(LEFT_OUT:%=-e '/tests/%$$'))
+SAY_LEFT_OUT = $(if $(LEFT_OUT),echo 'Left out because they need root and mounts: $(LEFT_OUT:%=tests/%)')
 
+.PHONY: test test-all
+ifdef TESTS
+test: packages build dist
+	@$(SAY_LEFT_OUT)
+	@$(SUITE) -run '$(value TESTS)' $(SUITED)
+
+test-all: test
+else
 # One job waits for the network, and two keep the processors busy.
-BESIDE    = compiled
-.PHONY: ready
-ready: toolchain
-	@$(MAKE) --no-print-directory -o toolchain -j 3 packages $(BESIDE)
-	@$(MAKE) --no-print-directory dist
+test: toolchain ## check, and one short case on real kernels for each subject (TESTS='^TestName$': only those tests, of all)
+	@$(MAKE) --no-print-directory -o toolchain -j 3 packages checked
+	@echo 'One case on real kernels for each subject:'
+	@$(SUITE) -short
 
-.PHONY: compiled
-compiled: build $(STATICCHECK)
-	@$(SUITE) -list $(SUITED) >/dev/null
+test-all: test ## test, and then the rest of what CI runs: all other tests on real kernels, and the demo
+	@$(MAKE) --no-print-directory race
+	@$(MAKE) --no-print-directory dist
+	@echo 'All other tests on real kernels:'
+	@$(SAY_LEFT_OUT)
+	@$(SUITE) -rest -beside '$(GO) run ./demo' $(SUITED)
+endif
 
 # Not beside the guests: the unit tests run the daemons with a tenth of their real waits.
 .PHONY: checked
-checked: compiled
+checked: build $(STATICCHECK)
+	@$(SUITE) -short -list >/dev/null
 	@$(MAKE) --no-print-directory check-as-user
 
-.PHONY: test
-test: BESIDE = $(if $(TESTS),compiled,checked)
-test: ready ## everything that CI runs: check, the tests on real kernels, the demo (TESTS='^TestName$$': only those)
-	$(SUITE) $(if $(TESTS),-run '$(TESTS)',-beside '$(GO) run ./demo') $(SUITED)
-
 .PHONY: lab-test
-lab-test: ready ## the tests that boot real kernels or run Debian's C tools
-	$(SUITE) $(SUITED)
+lab-test: packages build dist ## the tests that boot real kernels or run Debian's C tools, without check
+	@$(SAY_LEFT_OUT)
+	@$(SUITE) $(SUITED)
 
 .PHONY: smoke
 smoke: packages build dist ## the guide as it is typed, and two nodes up and down: three minutes
 	$(SUITE) -run '^Test(Pages|UpAndDown)$$' ./guide ./stack
 
-.PHONY: soak
-soak: chaos fuzz ## the long sweeps, for a night: none of them is part of test
+# The packages in which a test looks at O2CB_SOAK. A test with a build tag runs in the target for that tag.
+SOAKED    = $$(cd tests && grep -rlE --include='*_test.go' 'rig\.(Soak|Rounds)' . | xargs grep -L '^//go:build' | xargs dirname | sort -u)
+
+.PHONY: soak soak-lab soak-clinit
+soak: soak-lab soak-clinit chaos fuzz ## the long runs, for a night: soak-lab, soak-clinit, chaos and fuzz
+
+soak-lab: packages build dist ## all cases of the tests on real kernels, and ROUNDS of their random faults
+	@O2CB_SOAK=$(ROUNDS) $(SUITE) -jobs 3 -parallel 6 -timeout 5h $(SOAKED)
+
+soak-clinit: ## 5,000 simulated clusters, and ten million random tables
+	$(GO) test -count=1 -timeout 24h ./init/clinit/internal/simulator -run '^TestSeeds$$' -seeds 5000
+	$(GO) test -run '^$$' -fuzz '^FuzzParse$$' -fuzztime 10000000x ./init/clinit/cltab
+
+.PHONY: outside
+outside: packages build dist ## faults against a cluster as users have it, judged from outside (as root; OUTSIDE='-time 1h -disks iscsi')
+	$(GO) -C tests test -count=1 -timeout 24h -v ./outside -run '^TestOutside$$' $(OUTSIDE)
+
+.PHONY: vulncheck
+vulncheck: ## look for known vulnerabilities in the code that the product calls (asks vuln.go.dev)
+	$(GO) run golang.org/x/vuln/cmd/govulncheck@latest ./...
 
 .PHONY: old-kernel
 old-kernel: ## unit tests without the system calls that came after Linux 4.12
@@ -180,7 +208,7 @@ kernels: packages build ## a cluster's life on every kernel that Debian has, and
 	O2CB_LAB_PACKAGES=$(CURDIR)/.cache/releases/forky $(GO) -C tests test -count=1 -timeout 1h ./differential
 
 .PHONY: fuzz
-fuzz: ## search for inputs that break a parser, FUZZTIME for each: what is found goes to testdata, and check runs it (a count: at the end of a time Go sometimes reports its own deadline)
+fuzz: packages build ## search for inputs that break a parser, FUZZTIME for each: what is found goes to testdata, and check runs it (a count: at the end of a time Go sometimes reports its own deadline)
 	@for target in $(FUZZ); do \
 		echo "fuzz $$target"; \
 		$(GO) test -run '^$$' -fuzz "^$${target#*:}$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 1s $${target%:*} || exit 1; \
@@ -286,41 +314,6 @@ uninstall: ## remove what install has written: give it the same folders
 	@vendor-scripts/mount-helper give '$(SBINDIR)/o2cb_ctl' '$(DESTDIR)'
 	@list=$$(mktemp -d) && trap 'rm -rf "$$list"' EXIT && \
 		$(MAKE) -s --no-print-directory install DESTDIR="$$list" >/dev/null && vendor-scripts/uninstall "$$list" '$(DESTDIR)'
-
-.PHONY: soak-nodes
-soak: soak-nodes
-soak-nodes: packages build dist
-	O2CB_SOAK=100 $(GO) -C tests test -count=1 -timeout 24h -v -run '^Test(BesideC|Cycles|Sequences|MountBombs)$$' ./plan ./disks ./users
-
-# make test has only some cases or rounds of these.
-.PHONY: soak-cases
-soak: soak-cases
-soak-cases: packages build dist
-	$(GO) test -count=1 -timeout 24h ./init/clinit/internal/simulator -run '^TestSeeds$$' -seeds 5000
-	O2CB_SOAK=40 $(GO) -C tests test -count=1 -timeout 24h -p 1 -v -run '^Test(Boot|Init|Broken|FaultAtEveryCall|Mistakes|Nodes|PostgreSQL|Records)$$' \
-		./boot ./chaos ./clinit ./locks ./plan ./resets ./setup
-
-.PHONY: soak-cltab
-soak: soak-cltab
-soak-cltab:
-	$(GO) test -run '^$$' -fuzz '^FuzzParse$$' -fuzztime 10000000x ./init/clinit/cltab
-
-.PHONY: soak-groups
-soak: soak-groups
-soak-groups: build
-	O2CB_SOAK=100 $(GO) -C tests test -count=1 -timeout 24h -v -run '^Test(Storm|Split)$$' ./owner
-
-.PHONY: soak-resets
-soak: soak-resets
-soak-resets: packages build dist
-	O2CB_SOAK=1 $(GO) -C tests test -count=1 -timeout 2h -parallel 6 -v -run '^TestResets$$' ./resets
-
-FUZZ     += ./init/clnbd/config:FuzzParse ./init/clnbd/export:FuzzNegotiate ./init/clnbd/internal/allow:FuzzParse
-
-.PHONY: soak-nbd
-soak: soak-nbd
-soak-nbd: packages build dist
-	O2CB_SOAK=1 $(GO) -C tests test -count=1 -timeout 24h -v ./nbd
 
 # Debian's and rpm's versions have no hyphen.
 PACKAGE_VERSION = $(subst -,.,$(VERSION))

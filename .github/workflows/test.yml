@@ -16,7 +16,7 @@ concurrency:
 jobs:
   test:
     runs-on: ubuntu-latest
-    timeout-minutes: 90
+    timeout-minutes: 120
     container:
       image: golang:1.26-bookworm
       # The tests boot kernels, and install the packages on clean Debian systems.

@@ -25,7 +25,7 @@ func TestChaos(t *testing.T) {
 }
 
 // TestBroken shows that broken libraries are found out. Their nodes are not fit for
-// anything else afterwards. make test has one library for each kind of finding, make soak all.
+// anything else afterwards. make test-all has one library for each kind of finding, make soak all.
 func TestBroken(t *testing.T) {
 	shown := make(map[error]bool)
 	for _, f := range faults {

@@ -243,7 +243,7 @@ func kernel(state string) string {
 // even the undo fails, running again reaches the target, and until then plan says
 // that something is half done; after one failure all is as before.
 //
-// make test has each operation and each kind of fault at least once, and make soak all pairs.
+// make test-all has each operation and each kind of fault at least once, and make soak all pairs.
 func TestFaultAtEveryCall(t *testing.T) {
 	sweeps := map[string][]string{
 		"kill": {"online", "add node"},
