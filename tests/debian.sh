@@ -27,12 +27,14 @@ mkdir -p "$here/.cache"
 apt=$(without_blanks "$here/.cache")/apt
 lists=$apt/lists
 sources=
-private_apt() {
+apt_errors= # a file for apt's messages, instead of standard error
+private_apt() { (
 	mkdir -p "$lists/partial" "$apt/archives/partial"
+	[ -z "$apt_errors" ] || exec 2>>"$apt_errors"
 	# shellcheck disable=SC2086 # a list of options
-	apt-get -qq $sources -o "Dir::State::Lists=$lists" -o "Dir::Cache=$apt" \
+	exec apt-get -qq $sources -o "Dir::State::Lists=$lists" -o "Dir::Cache=$apt" \
 		-o APT::Sandbox::User= -o Debug::NoLocking=1 -o Acquire::Languages=none "$@"
-}
+) }
 
 apt_cache() {
 	# shellcheck disable=SC2086 # a list of options
@@ -45,6 +47,8 @@ from_release() {
 	mkdir -p "$lists"
 	echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] ${DEBIAN_MIRROR:-http://deb.debian.org/debian} $1 main" >"$apt/$1.list"
 	sources="-o Dir::Etc::SourceList=$apt/$1.list -o Dir::Etc::SourceParts=/dev/null -o Dir::Cache::pkgcache= -o Dir::Cache::srcpkgcache= -o Dir::State::status=/dev/null"
+	# By default, apt-get update succeeds although the only mirror does not answer.
+	sources="$sources -o APT::Update::Error-Mode=any"
 }
 
 # update fetches the package lists once per run.
@@ -83,7 +87,9 @@ with_progress() {
 # download fetches packages by name into the working directory, and says how large they are.
 # What a run that was cut short has fetched is not fetched again.
 download() {
-	uris=$(private_apt --print-uris download "$@") || fail "Debian has no such packages: $*" "$by_hand"
+	# In an empty directory: apt does not list the packages that are already there, and unpack needs all names.
+	mkdir -p "$apt/empty"
+	uris=$(cd "$apt/empty" && private_apt --print-uris download "$@") || fail "Debian has no such packages: $*" "$by_hand"
 	size=$(echo "$uris" | awk '{ bytes += $3 } END { printf "%.1f MB", bytes / 1e6 }')
 	more=
 	[ $# -eq 1 ] || more=" and $(($# - 1)) more"
@@ -107,9 +113,10 @@ unpack() {
 	merged_usr
 	for deb in $(echo "$uris" | awk '{ print $2 }'); do
 		# No pipe: it would hide a failure of its first part.
-		dpkg-deb --fsys-tarfile "$deb" >"$deb.tar" && tar -xf "$deb.tar" --keep-directory-symlink -C "$cache" ||
-			fail "cannot unpack $deb" "$by_hand"
+		dpkg-deb --fsys-tarfile "$deb" >"$deb.tar" && tar -xf "$deb.tar" --keep-directory-symlink -C "$cache" &&
+			unpacked=yes || unpacked=
 		rm -f "$deb" "$deb.tar"
+		[ -n "$unpacked" ] || fail "cannot unpack $deb" "$by_hand"
 	done
 	cd "$OLDPWD"
 }

@@ -3,7 +3,6 @@
 package main
 
 import (
-	"errors"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -59,15 +58,10 @@ func TestToolchain(t *testing.T) {
 // TestToolchainFirst: make demo and make test check the Go version before they fetch anything.
 func TestToolchainFirst(t *testing.T) {
 	dir := t.TempDir()
-	for name, text := range map[string]string{
+	write(t, dir, map[string]string{
 		"Makefile": read(t, "../../Makefile"), "go.mod": read(t, "../../go.mod"), "tests/toolchain": read(t, "../toolchain"),
 		"tests/packages": "#!/bin/sh\ntouch fetched\nexit 1\n",
-	} {
-		path := filepath.Join(dir, name)
-		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, []byte(text), 0o755)); err != nil {
-			t.Fatal(err)
-		}
-	}
+	})
 	fetches := func(target, version string) bool {
 		cmd := exec.CommandContext(t.Context(), "make", target, "VERSION=1", "GO="+fakeGo(t, version, "local"))
 		cmd.Dir = dir
