@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/tests/lab"
-	"github.com/o2cb-go/o2cb/tests/rig"
 )
 
 const root = "../.."
@@ -63,21 +62,10 @@ func TestPlaces(t *testing.T) {
 // patience only ends a test that hangs: on a busy machine a test may take minutes.
 const patience = 10 * time.Minute
 
-// prelude replaces what the lab lacks: an apt that installs the packages in the working directory
-// and, by name, those of the host, and the folders of cron and node_exporter.
+// prelude runs before each block. It creates the folders of cron and node_exporter, which the lab lacks.
 const prelude = `set -e
 mkdir -p /etc/cron.d /var/lib/prometheus/node-exporter
 export DEBIAN_FRONTEND=noninteractive
-apt() {
-	action=$1; shift
-	for package; do
-		case $action:$package in
-		install:*/*) dpkg --force-depends --install "$package" ;;
-		install:*) dpkg --force-depends --install /opt/"$package"_*.deb ;;
-		remove:*) dpkg --remove "$package" ;;
-		esac
-	done
-}
 cd /root
 `
 
@@ -93,9 +81,7 @@ func TestPages(t *testing.T) {
 func typePages(t *testing.T, nodes int, pages ...string) {
 	c := lab.Start(t, lab.Nodes(nodes), lab.Disk("data", "192M"), lab.Disk("larger", "256M"), lab.BootLimit(patience), lab.RunLimit(patience))
 	for _, n := range c.Nodes() {
-		push(t, n, "bin/dist/*.deb", "/root", "make dist")
-		push(t, n, ".cache/debs/ocfs2-tools_*.deb", "/opt", "make packages")
-		rig.Bare(n)
+		prepareApt(t, n)
 	}
 	names := []string{"/dev/sdb1", c.Disk(0),
 		// This file system is smaller than its disk, so that it can grow.
@@ -206,14 +192,4 @@ func checkStatus(t *testing.T, printed string) {
 	if plain(printed) != plain(shown) {
 		t.Errorf("docs/pictures/status.txt shows another status than\n%s", printed)
 	}
-}
-
-// push copies the only file of the host that matches a pattern.
-func push(t *testing.T, n *lab.Node, pattern, to, fix string) {
-	t.Helper()
-	found, err := filepath.Glob(filepath.Join(root, pattern))
-	if err != nil || len(found) != 1 {
-		t.Fatalf("%d files match %s (%v): %s", len(found), pattern, err, fix)
-	}
-	n.Push(found[0], filepath.Join(to, filepath.Base(found[0])))
 }
