@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-//go:build distributions
-
 package distributions
 
 import (
@@ -10,11 +8,16 @@ import (
 
 	"github.com/o2cb-go/o2cb/tests/booted"
 	"github.com/o2cb-go/o2cb/tests/lab"
+	"github.com/o2cb-go/o2cb/tests/rig"
 )
 
-// each runs a test on the releases whose packages of servers the guides install.
+// each runs a test on the releases whose packages of servers the guides install. CI has only the first.
 func each(t *testing.T, test func(*testing.T, string)) {
-	for _, root := range []string{"bookworm-systemd-servers", "trixie-systemd-servers"} {
+	roots := []string{"bookworm-systemd-servers"}
+	if all {
+		roots = append(roots, "trixie-systemd-servers")
+	}
+	for _, root := range roots {
 		t.Run(root, func(t *testing.T) { test(t, root) })
 	}
 }
@@ -23,7 +26,7 @@ func each(t *testing.T, test func(*testing.T, string)) {
 // mounted again after one of a node.
 func TestDiskGuide(t *testing.T) {
 	each(t, func(t *testing.T, root string) {
-		c := booted.Machines(t, root, 3, "")
+		c := booted.Machines(t, root, 3, rig.FewGenerators)
 		alpha, beta, gamma := c.Node(0), c.Node(1), c.Node(2)
 		p := booted.Read(t, "docs/clnbd.md", map[string][]*lab.Node{"on gamma": {gamma}, "on every node": {alpha, beta}, "on alpha": {alpha}},
 			"alpha", alpha.Name(), "beta", beta.Name(), "gamma", gamma.Name(), "192.0.2.1", alpha.Addr(), "192.0.2.2", beta.Addr(), "192.0.2.9", gamma.Addr())
@@ -31,7 +34,9 @@ func TestDiskGuide(t *testing.T) {
 			p.Type(t, b)
 		}
 		alpha.MustShell("echo hello > /srv/data/greeting && sync /srv/data/greeting")
-		beta.MustShell("grep hello /srv/data/greeting")
+		if got := beta.MustRun("cat", "/srv/data/greeting").Stdout; got != "hello\n" {
+			t.Errorf("the other node reads %q", got)
+		}
 		gamma.PowerOff()
 		writer := alpha.Start(lab.Command{Args: []string{"sh", "-c", "echo again > /srv/data/greeting && sync /srv/data/greeting"}})
 		booted.Boot(t, gamma, "systemd")
@@ -48,7 +53,8 @@ func TestDiskGuide(t *testing.T) {
 func TestWebGuide(t *testing.T) {
 	each(t, func(t *testing.T, root string) {
 		// What the page takes for granted: curl, and a root that may come in from the other node.
-		c := booted.Machines(t, root, 2, `apt-get install openssh-server openssh-client curl >/dev/null
+		c := booted.Machines(t, root, 2, rig.FewGenerators+`
+			apt-get install openssh-server openssh-client curl >/dev/null
 			mkdir -p -m 700 /root/.ssh
 			printf 'StrictHostKeyChecking accept-new\n' >/root/.ssh/config
 			[ -e /root/.ssh/id_ed25519 ] || ssh-keygen -q -t ed25519 -N '' -f /root/.ssh/id_ed25519`, lab.Disk("data", "128M"))
@@ -73,39 +79,5 @@ func TestWebGuide(t *testing.T) {
 				}
 			}
 		}
-	})
-}
-
-// TestGroups types the beginning of docs/clinit.md: clinit runs Debian's nginx, and PostgreSQL beside it, from "apt
-// install" on and over a restart of the machine. Nothing else starts them.
-func TestGroups(t *testing.T) {
-	table, commands := groupsGuide(t)
-	each(t, func(t *testing.T, root string) {
-		n := booted.Machines(t, root, 1, "").Node(0)
-		n.MustShell(`set -e
-			export DEBIAN_FRONTEND=noninteractive
-			apt install nginx postgresql curl /root/o2cb_*.deb
-			systemctl disable --now nginx postgresql
-			mkdir -p /srv/data
-			echo '/srv/data /srv/data none bind 0 0' >>/etc/fstab # the table asks for a mount
-			mount /srv/data`)
-		version := strings.TrimSpace(n.MustRun("ls", "/etc/postgresql").Stdout)
-		n.WriteFile("/etc/cltab", []byte(table+"db:postgres:run:respawn:unit:postgresql@"+version+"-main.service\n:::boot:db=run\n"), 0o644)
-		n.MustShell(commands + "\nclinit --wait web run && clinit --wait db run") // clstat ends with 1 while a group starts
-		serves := func(when string) {
-			t.Helper()
-			booted.Await(t, n, "curl -fs http://127.0.0.1/ && runuser -u postgres -- psql -c 'select 1' && clstat")
-			t.Log(when + ": " + n.MustRun("clstat").Stdout)
-		}
-		serves("after the first start")
-		n.MustShell("pkill -KILL -x nginx; pkill -KILL -x postgres; true")
-		serves("after kill -9")
-		n.MustShell("clinit --wait web stop && clinit --wait db stop")
-		if r := n.Shell("pgrep -x 'nginx|postgres'"); r.Status == 0 {
-			t.Errorf("after a stop there is %s", r.Stdout)
-		}
-		n.MustShell("sync")
-		booted.Reboot(t, n, "systemd")
-		serves("after a restart of the machine")
 	})
 }

@@ -5,6 +5,7 @@ package nbd
 import (
 	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -76,4 +77,16 @@ func TestFstabOfTheManual(t *testing.T) {
 			t.Errorf("%s has another line for fstab than %s", page, fstab)
 		}
 	}
+}
+
+const root = "../.."
+
+// push copies the one file of the host that matches a pattern.
+func push(t *testing.T, n *lab.Node, pattern, to, fix string) {
+	t.Helper()
+	found, err := filepath.Glob(filepath.Join(root, pattern))
+	if err != nil || len(found) != 1 {
+		t.Fatalf("%d files match %s (%v): %s", len(found), pattern, err, fix)
+	}
+	n.Push(found[0], filepath.Join(to, filepath.Base(found[0])))
 }
