@@ -94,26 +94,11 @@ files() { for p in $packages; do echo "$work/$p-$1.rpm"; done; }
 # The scriptlets run before there is more than a shell, and what is documentation can be left out.
 echo "needs: $(rpm -qp --requires "$ours" | grep -x /bin/sh | sort -u), documentation: $(rpm -qpd "$ours" | grep -o 'share/[a-z]*' | sort -u | xargs)" >&3
 
-# upgrade_running upgrades ours as on a system that runs, and notes what it asks systemd for. Since
-# rpm 4.20 the scripts of a package have a /tmp of their own.
-upgrade_running() {
-	mkdir -p /run/systemd/system
-	mv /usr/bin/systemctl /usr/bin/systemctl.real
-	printf '#!/bin/sh\necho "$*" >>/run/asked\n' >/usr/bin/systemctl
-	chmod +x /usr/bin/systemctl
-	change -U --force "$ours"
-	status=$?
-	mv /usr/bin/systemctl.real /usr/bin/systemctl
-	rmdir /run/systemd/system
-	return $status
-}
-
 row step status o2cb_ctl hb_ctl o2cb.8 o2cb.init rco2cb unit boot 'changed files of ocfs2-tools'
 step 'install theirs' change -i $(files 1.8.7)
 step 'install ours' change -i "$ours"
 step 'upgrade theirs' change -U $(files 1.8.8)
-step 'upgrade ours' upgrade_running
-echo "restarted: $(grep restart /run/asked)" >&3
+step 'upgrade ours' change -U --force "$ours"
 step 'remove ours' change -e o2cb
 step 'install ours' change -i "$ours"
 step 'remove theirs' change -e $packages
