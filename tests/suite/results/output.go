@@ -13,6 +13,7 @@ import (
 
 // The statuses of a test, as go test -v prints them. A test that has not ended has none.
 const (
+	passed  = "PASS"
 	failed  = "FAIL"
 	skipped = "SKIP"
 )
@@ -22,6 +23,7 @@ type Output struct {
 	Dir string // of the package's source files
 
 	lines   []string // all but those that only say which test runs
+	owners  []*test  // for each line, the test that printed it, if that is known
 	tests   []*test  // and subtests, in the order in which they started
 	byName  map[string]*test
 	current *test
@@ -53,14 +55,15 @@ func (o *Output) Add(name, line string) {
 		o.current, o.crashed = o.byName[m[2]], false
 		return
 	}
-	o.lines = append(o.lines, line)
+	o.lines, o.owners = append(o.lines, line), append(o.owners, nil)
+	owner := &o.owners[len(o.owners)-1]
 	if t := o.byName[name]; t != nil && t != o.current {
 		o.current, o.crashed = t, false
 	}
 	// A message may quote the output of other tests, which did not start here.
 	if m := endLine.FindStringSubmatch(line); m != nil && o.byName[m[2]] != nil {
 		o.current, o.crashed = o.byName[m[2]], false
-		o.current.status = m[1]
+		o.current.status, *owner = m[1], o.current
 		return
 	}
 	switch t := o.current; {
@@ -68,9 +71,15 @@ func (o *Output) Add(name, line string) {
 	case messageLine.MatchString(line), crashLine.MatchString(line) && !o.crashed:
 		o.crashed = crashLine.MatchString(line)
 		t.messages = append(t.messages, []string{line})
+		if !o.crashed {
+			*owner = t
+		}
 	case len(t.messages) > 0 && (o.crashed || strings.HasPrefix(line, "        ")):
 		last := &t.messages[len(t.messages)-1]
 		*last = append(*last, line)
+		if !o.crashed {
+			*owner = t
+		}
 	}
 }
 
@@ -80,6 +89,17 @@ func (o *Output) start(name string) {
 	}
 	o.byName[name] = &test{name: name}
 	o.tests = append(o.tests, o.byName[name])
+}
+
+// withoutPassed returns the lines, but for those of the tests that passed.
+func (o *Output) withoutPassed() []string {
+	var lines []string
+	for i, line := range o.lines {
+		if t := o.owners[i]; t == nil || t.status != passed {
+			lines = append(lines, line)
+		}
+	}
+	return lines
 }
 
 // withStatus returns the tests and subtests that ended with the status.

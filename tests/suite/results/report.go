@@ -79,13 +79,14 @@ func (r *Report) Add(result Result) {
 	}
 }
 
-// Logs prints the whole output of each program that failed. On a CI machine the files do not last.
+// Logs prints the output of each program that failed, without its tests that passed. A CI machine
+// does not keep the log files.
 func (r *Report) Logs() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, result := range r.results {
 		if result.Err != nil {
-			fmt.Fprintf(r.w, "\nThe output of %s:\n%s\n", result.Name, strings.Join(result.Output.lines, "\n"))
+			fmt.Fprintf(r.w, "\nThe output of %s:\n%s\n", result.Name, strings.Join(result.Output.withoutPassed(), "\n"))
 		}
 	}
 }
@@ -119,7 +120,7 @@ func (s *totals) add(result Result) {
 		case t.status == skipped:
 			s.skipped++
 		case strings.Contains(t.name, "/"):
-		case t.status == "PASS":
+		case t.status == passed:
 			s.passed++
 		default:
 			failures++
@@ -138,7 +139,7 @@ func (r *Report) explain(result Result) {
 	fmt.Fprintf(r.w, "\nFAIL %s: %v\n", result.Name, result.Err)
 	failures := result.Output.failures()
 	if len(failures) == 0 {
-		r.quote(result.Output.lines)
+		r.quote(result.Output.withoutPassed())
 	}
 	for _, t := range failures[:min(len(failures), maxTests)] {
 		fmt.Fprintf(r.w, "  %s\n", t.name)

@@ -101,3 +101,22 @@ func TestMissingResult(t *testing.T) {
 		t.Errorf("a run without its result has succeeded:\n%s", got.String())
 	}
 }
+
+// TestLogs: the output of a failure is complete, and that of the tests that passed is left out.
+func TestLogs(t *testing.T) {
+	var got strings.Builder
+	r := New(&got, 1, "package", false)
+	r.Add(Result{Name: "a", Err: errors.New("exit status 1"), Output: read(t, `=== RUN   TestA
+    a_test.go:1: harmless
+        and long
+--- PASS: TestA (0.00s)
+=== RUN   TestB
+    a_test.go:1: seed 7
+printed directly
+--- FAIL: TestB (0.00s)
+`)})
+	r.Logs()
+	if want := "The output of a:\n    a_test.go:1: seed 7\nprinted directly\n--- FAIL: TestB (0.00s)\n"; !strings.HasSuffix(got.String(), want) {
+		t.Errorf("got\n%s\nwant at the end\n%s", got.String(), want)
+	}
+}

@@ -82,5 +82,6 @@ func run(flags, raced, others []string) (bool, error) {
 	wg.Go(func() { raceErr = race.run(report, logs) })
 	err := errors.Join(plain.run(report, logs), tests.run(report, logs))
 	wg.Wait()
+	report.Logs()
 	return report.Summary(), errors.Join(err, raceErr)
 }
