@@ -91,7 +91,7 @@ race: ## the script tests of the command under the race detector
 	@echo 'The command under the race detector:'
 	@reports=$$(mktemp -d) && trap 'rm -rf "$$reports"' EXIT; \
 		GORACE="log_path='$$reports/race'" $(UNIT) -count 1 -race "$$($(GO) list ./o2cb_ctl)"; status=$$?; \
-		if grep -rh '' "$$reports"; then exit 1; fi; exit $$status
+		if grep -rh '' "$$reports"; then echo 'FAIL: the command has a data race'; exit 1; fi; exit $$status
 
 # Many contributors are ordinary users, while CI is root. A user in a namespace of its own
 # leaves nothing behind. A plain container forbids that. What only root can test runs as root.
