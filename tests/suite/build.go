@@ -81,23 +81,37 @@ func build(ctx context.Context, to string, patterns []string) ([]*testPackage, e
 		return nil, err
 	}
 	var packages []*testPackage
-	compile := []string{"test", "-c", "-vet=off", "-ldflags=-s -w", "-o", to + string(filepath.Separator)}
+	// Go names a program after the last element of its package's path. So the second package
+	// with such a name is compiled by a second call, into another folder.
+	var calls [][]string
+	seen := make(map[string]int)
 	for line := range strings.Lines(listing) {
 		fields := strings.SplitN(strings.TrimSuffix(line, "\n"), " ", 3)
 		if len(fields) < 3 {
 			continue
 		}
+		base := path.Base(fields[0])
+		n := seen[base]
+		seen[base]++
+		folder := filepath.Join(to, fmt.Sprint(n))
+		if n == len(calls) {
+			calls = append(calls, []string{"test", "-c", "-vet=off", "-ldflags=-s -w", "-o", folder + string(filepath.Separator)})
+		}
+		calls[n] = append(calls[n], fields[0])
 		packages = append(packages, &testPackage{
 			name: strings.TrimPrefix(fields[0], fields[1]+"/"), dir: fields[2],
-			program: filepath.Join(to, path.Base(fields[0])+".test"),
+			program: filepath.Join(folder, base+".test"),
 		})
-		compile = append(compile, fields[0])
 	}
 	if len(packages) == 0 {
 		return nil, fmt.Errorf("no tests in %s", strings.Join(patterns, " "))
 	}
-	_, err = output(ctx, "", "go", compile...)
-	return packages, err
+	for _, args := range calls {
+		if _, err := output(ctx, "", "go", args...); err != nil {
+			return nil, err
+		}
+	}
+	return packages, nil
 }
 
 // list returns the tests of the packages, each to be run with the flags.

@@ -4,6 +4,8 @@ package main
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -120,5 +122,27 @@ func TestSplit(t *testing.T) {
 	}
 	if _, _, err := split([]*test{a, b}, []string{"a.TestOn"}); err == nil || !strings.Contains(err.Error(), "no test a.TestOn;") {
 		t.Errorf("a misspelt name: %v", err)
+	}
+}
+
+// TestSameLastName: two packages whose paths end alike each run their own tests.
+func TestSameLastName(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for name, text := range map[string]string{
+		"go.mod":              "module m\ngo 1.26\n",
+		"a/history/h_test.go": "package history\nimport \"testing\"\nfunc TestA(*testing.T) {}\n",
+		"b/history/h_test.go": "package history\nimport \"testing\"\nfunc TestB(*testing.T) {}\n",
+	} {
+		if err := errors.Join(os.MkdirAll(filepath.Dir(name), 0o755), os.WriteFile(name, []byte(text), 0o644)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	packages, err := build(t.Context(), t.TempDir(), []string{"./..."})
+	if err != nil {
+		t.Fatal(err)
+	}
+	tests, err := list(t.Context(), packages, nil)
+	if got := fmt.Sprint(tests); err != nil || got != "[a/history.TestA b/history.TestB]" {
+		t.Errorf("the tests are %s, %v", got, err)
 	}
 }
