@@ -162,7 +162,7 @@ smoke: packages build dist ## the guide as it is typed, and two nodes up and dow
 	$(SUITE) -run '^Test(Pages|UpAndDown)$$' ./guide ./stack
 
 # The packages in which a test looks at O2CB_SOAK. A test with a build tag runs in the target for that tag.
-SOAKED    = $$(cd tests && grep -rlE --include='*_test.go' 'rig\.(Soak|Rounds)' . | xargs grep -L '^//go:build' | xargs dirname | sort -u)
+SOAKED    = $$(cd tests && grep -rlE --include='*_test.go' 'rig\.(Soak|Soaking|Rounds)[(]' . | xargs grep -L '^//go:build' | xargs dirname | sort -u)
 
 .PHONY: soak soak-lab soak-clinit
 soak: soak-lab soak-clinit chaos fuzz ## the long runs, for a night: soak-lab, soak-clinit, chaos and fuzz
