@@ -3,6 +3,8 @@
 package chaos
 
 import (
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -21,8 +23,8 @@ var shortcuts = []fault{
 	}},
 }
 
-// TestNeeded shows that gate and mark are needed: without one of them programs soon wait in
-// the kernel for ever, though nobody was killed and no node has died.
+// TestNeeded shows that the gate and the mark are needed. Without either, all locks soon hang
+// in the kernel, although no program was killed and no node has died.
 func TestNeeded(t *testing.T) {
 	rig.Soak(t)
 	for _, f := range shortcuts {
@@ -32,22 +34,33 @@ func TestNeeded(t *testing.T) {
 	}
 }
 
-// testStuck waits until nobody gets a lock any more.
+// testStuck waits until no program gets a lock. Programs that have failed get none either, and nor do
+// those on a stalled host. So the nodes must answer meanwhile, and have a thread that waits in the kernel.
 func testStuck(tb lab.TB, c *lab.Cluster, f fault) {
 	const (
 		patience = 10 * time.Minute
-		stuck    = 10 * time.Second
+		interval = 10 * time.Second
 	)
 	r := begin(tb, c, build(tb, f), f.name)
-	began := time.Now()
-	for last, since := 0, began; time.Since(began) < patience; time.Sleep(time.Second) {
-		switch n := r.recorded(); {
-		case n != last:
-			last, since = n, time.Now()
-		case time.Since(since) > stuck:
-			tb.Logf("stuck after %v and %d operations", since.Sub(began).Round(time.Second), n)
+	for began := time.Now(); time.Since(began) < patience; {
+		operations, waiting := r.recorded(), r.waitingThreads()
+		time.Sleep(interval)
+		still := slices.DeleteFunc(r.waitingThreads(), func(thread string) bool { return !slices.Contains(waiting, thread) })
+		if r.recorded() == operations && len(still) > 0 {
+			tb.Logf("stuck within %v, after %d operations:\n%s", time.Since(began).Round(time.Second), operations, strings.Join(still, "\n"))
 			return
 		}
 	}
-	tb.Errorf("%d operations in %v, and nobody is stuck", r.recorded(), patience)
+	tb.Errorf("%d operations on locks in %v, and the locks do not hang in the kernel", r.recorded(), patience)
+}
+
+// waitingThreads returns a line for each thread that is in an uninterruptible wait.
+func (r *run) waitingThreads() (threads []string) {
+	r.tb.Helper()
+	for _, g := range r.guests {
+		for line := range strings.Lines(g.node.MustRun(installed(r.worker), "waits").Stdout) {
+			threads = append(threads, g.node.Name()+": "+strings.TrimSpace(line))
+		}
+	}
+	return threads
 }

@@ -89,7 +89,8 @@ func (r *run) end() []error {
 	return wrong
 }
 
-// recorded returns how many operations the programs have sent so far.
+// recorded returns how many operations on locks the programs have sent so far. It leaves out
+// the leases: they use other resources, and keep changing owners while all locks hang.
 func (r *run) recorded() (n int) {
 	r.tb.Helper()
 	for _, g := range append(r.gone, r.guests...) {
@@ -98,7 +99,11 @@ func (r *run) recorded() (n int) {
 			if err != nil {
 				r.tb.Fatalf("%s: %v", g.node.Name(), err)
 			}
-			n += len(l.Ops)
+			for _, op := range l.Ops {
+				if op.How != history.Lease {
+					n++
+				}
+			}
 		}
 	}
 	return n
