@@ -4,6 +4,7 @@ package chaos
 
 import (
 	"bytes"
+	"fmt"
 	"os"
 	"strings"
 	"testing"
@@ -19,11 +20,12 @@ const crash = "requested ivmode. flags"
 // attempts is how many clusters a test gets when that happens, about once in fifty.
 const attempts = 3
 
-// outlive runs a test on a cluster of its own, and once more on another one when a
-// kernel has crashed in dlmfs. Nothing else is forgiven.
+// outlive runs a test on a cluster of its own, and again on a new one only if a kernel has
+// crashed in dlmfs. The lost attempt becomes a skipped subtest, because the report of a run
+// shows those, and does not show the log of a test that has passed.
 func outlive(t *testing.T, test func(tb lab.TB, c *lab.Cluster)) {
 	t.Helper()
-	for range attempts {
+	for i := range attempts {
 		passed, crashed := attempt(t, cluster, test)
 		switch {
 		case passed:
@@ -31,7 +33,9 @@ func outlive(t *testing.T, test func(tb lab.TB, c *lab.Cluster)) {
 		case !crashed:
 			t.FailNow()
 		}
-		t.Logf("a kernel has crashed in dlmfs (%q); once more", crash)
+		t.Run(fmt.Sprint("attempt ", i+1), func(t *testing.T) {
+			t.Skip("a kernel has crashed in dlmfs (fault 2 in docs/kernel-faults.md)")
+		})
 	}
 	t.Fatalf("a kernel has crashed in dlmfs on each of %d clusters", attempts)
 }
