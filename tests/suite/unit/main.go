@@ -32,7 +32,8 @@ func main() {
 	count := flag.String("count", "", "run each test `n` times, even if go test has its result")
 	race := flag.String("race", "", "run these `packages` under the race detector")
 	flag.Parse()
-	flags := []string{"-vet=off", "-timeout=20m", "-run=" + *only}
+	// -skip matches no test. It keeps go test from using a result of root for an ordinary user, or the reverse.
+	flags := []string{"-vet=off", "-timeout=20m", "-run=" + *only, fmt.Sprintf("-skip=^uid%d$", os.Geteuid())}
 	if *count != "" {
 		flags = append(flags, "-count="+*count)
 	}
