@@ -118,12 +118,17 @@ func build(ctx context.Context, to string, patterns []string) ([]*testPackage, e
 func list(ctx context.Context, packages []*testPackage, flags []string) ([]*test, error) {
 	var tests []*test
 	for _, p := range packages {
-		names, err := output(ctx, p.dir, p.program, "-test.list", "^(Test|Example|Fuzz)")
+		names, err := output(ctx, p.dir, p.program, "-test.list", ".")
 		if err != nil {
 			return nil, err
 		}
+		if names == "" {
+			return nil, fmt.Errorf("the package %s lists no test and no benchmark; check that its TestMain calls m.Run", p.name)
+		}
 		for name := range strings.Lines(names) {
-			tests = append(tests, newTest(p, strings.TrimSuffix(name, "\n"), flags))
+			if !strings.HasPrefix(name, "Benchmark") {
+				tests = append(tests, newTest(p, strings.TrimSuffix(name, "\n"), flags))
+			}
 		}
 	}
 	return tests, nil

@@ -15,6 +15,7 @@
 // in PACKAGE.TEST.log.
 //
 // Each test runs once. If a test fails only sometimes, the test or the product has a bug.
+// A program that exits with 0 without passing or skipping its test has failed.
 //
 // A test may not rely on another test of its package having run before.
 // "go test" runs them as well, one package after the other.

@@ -19,7 +19,7 @@ import (
 // TestRun: every test and command runs, one that fails is named, and the table counts
 // what their children used.
 func TestRun(t *testing.T) {
-	work := &test{pkg: "far", name: "TestWork", command: []string{"sh", "-c", "sh -c 'i=0; while [ $i -lt 100000 ]; do i=$((i+1)); done'"}}
+	work := &test{pkg: "far", name: "TestWork", command: []string{"sh", "-c", "sh -c 'i=0; while [ $i -lt 100000 ]; do i=$((i+1)); done'; echo '=== RUN TestWork'; echo '--- PASS: TestWork (0s)'"}}
 	fail := &test{pkg: "near", name: "TestFail", command: []string{"sh", "-c", "echo why; exit 3"}}
 	beside := &test{name: "true beside", command: []string{"true"}}
 	logs := t.TempDir()
@@ -127,22 +127,59 @@ func TestSplit(t *testing.T) {
 
 // TestSameLastName: two packages whose paths end alike each run their own tests.
 func TestSameLastName(t *testing.T) {
+	packages := compile(t, map[string]string{
+		"a/history": "func TestA(*testing.T) {}",
+		"b/history": "func TestB(*testing.T) {}",
+	})
+	tests, err := list(t.Context(), packages, nil)
+	if got := fmt.Sprint(tests); err != nil || got != "[a/history.TestA b/history.TestB]" {
+		t.Errorf("the tests are %s, %v", got, err)
+	}
+}
+
+// TestStatusZero: a program that exits with 0 has not passed unless its test has.
+func TestStatusZero(t *testing.T) {
+	const failing = "\nfunc TestA(t *testing.T) { t.Fail() }"
+	packages := compile(t, map[string]string{
+		"a": "func TestMain(*testing.M) {}" + failing,
+		"b": "func BenchmarkA(*testing.B) {}",
+		"c": "func TestMain(m *testing.M) { m.Run(); syscall.Exit(0) }" + failing,
+		"d": "func TestA(*testing.T) { syscall.Exit(0) }",
+		"e": "func TestMain(m *testing.M) { if syscall.Access(\"p_test.go\", 0) == nil { m.Run() } }" + failing,
+	})
+	if tests, err := list(t.Context(), packages[:1], nil); err == nil {
+		t.Errorf("a TestMain that returns early has the tests %v, and no error", tests)
+	}
+	tests, err := list(t.Context(), packages[1:], nil)
+	if got := fmt.Sprint(tests); err != nil || got != "[c.TestA d.TestA e.TestA]" {
+		t.Fatalf("the tests are %s, %v", got, err)
+	}
+	if err := os.Remove("e/p_test.go"); err != nil {
+		t.Fatal(err)
+	}
+	var out strings.Builder
+	report := results.New(&out, len(tests), "test", true)
+	runAll(t.Context(), nil, tests, 3, t.TempDir(), report)
+	if report.Summary() || !strings.Contains(out.String(), "0 passed, 3 failed") {
+		t.Errorf("want three failures, got\n%s", out.String())
+	}
+}
+
+// compile builds a module that has these functions in the tests of these packages, and makes it the working directory.
+func compile(t *testing.T, functions map[string]string) []*testPackage {
+	t.Helper()
 	t.Chdir(t.TempDir())
-	for name, text := range map[string]string{
-		"go.mod":              "module m\ngo 1.26\n",
-		"a/history/h_test.go": "package history\nimport \"testing\"\nfunc TestA(*testing.T) {}\n",
-		"b/history/h_test.go": "package history\nimport \"testing\"\nfunc TestB(*testing.T) {}\n",
-	} {
-		if err := errors.Join(os.MkdirAll(filepath.Dir(name), 0o755), os.WriteFile(name, []byte(text), 0o644)); err != nil {
-			t.Fatal(err)
-		}
+	err := os.WriteFile("go.mod", []byte("module m\ngo 1.26\n"), 0o644)
+	for dir, text := range functions {
+		text = "package p\nimport (\"syscall\"; \"testing\")\nvar _ syscall.Errno\n" + text
+		err = errors.Join(err, os.MkdirAll(dir, 0o755), os.WriteFile(filepath.Join(dir, "p_test.go"), []byte(text), 0o644))
+	}
+	if err != nil {
+		t.Fatal(err)
 	}
 	packages, err := build(t.Context(), t.TempDir(), []string{"./..."})
 	if err != nil {
 		t.Fatal(err)
 	}
-	tests, err := list(t.Context(), packages, nil)
-	if got := fmt.Sprint(tests); err != nil || got != "[a/history.TestA b/history.TestB]" {
-		t.Errorf("the tests are %s, %v", got, err)
-	}
+	return packages
 }

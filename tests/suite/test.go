@@ -116,5 +116,8 @@ func (t *test) result() results.Result {
 	for line := range strings.Lines(string(text)) {
 		output.Add("", line)
 	}
-	return results.Result{Name: t.String(), Err: cmp.Or(t.err, err), Time: t.time, Processor: t.processor, Output: output, Log: t.log}
+	if err = cmp.Or(t.err, err); err == nil && t.pkg != "" {
+		err = output.Check()
+	}
+	return results.Result{Name: t.String(), Err: err, Time: t.time, Processor: t.processor, Output: output, Log: t.log}
 }

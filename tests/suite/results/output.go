@@ -3,6 +3,8 @@
 package results
 
 import (
+	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -89,6 +91,20 @@ func (o *Output) start(name string) {
 	}
 	o.byName[name] = &test{name: name}
 	o.tests = append(o.tests, o.byName[name])
+}
+
+// Check returns an error unless tests have run, and each has passed or was skipped. The exit
+// status does not show this: a TestMain can return early or drop the status, and -run can match nothing.
+func (o *Output) Check() error {
+	if len(o.tests) == 0 {
+		return errors.New("the program succeeded, but ran no test")
+	}
+	for _, t := range o.tests {
+		if !strings.Contains(t.name, "/") && t.status != passed && t.status != skipped {
+			return fmt.Errorf("the program succeeded, but %s did not pass", t.name)
+		}
+	}
+	return nil
 }
 
 // withoutPassed returns the lines, but for those of the tests that passed.

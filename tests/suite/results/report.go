@@ -129,7 +129,7 @@ func (s *totals) add(result Result) {
 	switch {
 	case result.Err != nil: // a program can also fail before or after its tests
 		s.failed += max(failures, 1)
-	case len(result.Output.tests) == 0:
+	case len(result.Output.tests) == 0: // a command, such as the demo
 		s.passed++
 	}
 }

@@ -143,6 +143,8 @@ func (p *testPackage) result(e event, logs string) (results.Result, error) {
 		r.Err = errors.New("the build failed")
 	case e.Action == "fail":
 		r.Err = errors.New("tests failed")
+	default:
+		r.Err = p.output.Check()
 	}
 	var err error
 	r.Log, err = filepath.Abs(filepath.Join(logs, strings.ReplaceAll(r.Name, "/", ".")+".log"))

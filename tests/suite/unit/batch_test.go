@@ -11,7 +11,7 @@ import (
 	"github.com/o2cb-go/o2cb/tests/suite/results"
 )
 
-// TestBatch runs the real go test on packages that pass, fail, do not compile and have no tests.
+// TestBatch runs the real go test on packages that pass, fail, do not compile, run no test and have no tests.
 func TestBatch(t *testing.T) {
 	const head = "package p\nimport \"testing\"\n"
 	b := &batch{dir: t.TempDir(), flags: []string{"-vet=off"}, patterns: []string{"./..."}}
@@ -19,6 +19,7 @@ func TestBatch(t *testing.T) {
 		"go.mod":           "module m\ngo 1.26\n",
 		"empty/p.go":       "package p\n",
 		"good/p_test.go":   head + "func TestA(t *testing.T) {}\nfunc TestB(t *testing.T) { t.Skip(\"needs root\") }\n",
+		"early/p_test.go":  head + "func TestMain(*testing.M) {}\nfunc TestA(t *testing.T) {}\n",
 		"broken/p_test.go": head + "func TestA(t *testing.T) { misspelt() }\n",
 		"bad/p_test.go":    head + "func TestA(t *testing.T) {\nt.Run(\"b\", func(t *testing.T) {\nt.Log(\"noise\")\nt.Error(\"two holders\")\n})\n}\n",
 	} {
@@ -42,7 +43,7 @@ func TestBatch(t *testing.T) {
 		t.Error("a run with failures has succeeded")
 	}
 	for _, want := range []string{
-		"3/3", "TestB: needs root", "undefined: misspelt", "1 passed, 2 failed, 1 skipped",
+		"4/4", "TestB: needs root", "undefined: misspelt", "1 passed, 3 failed, 1 skipped", "FAIL m/early: the program succeeded, but ran no test",
 		"FAIL m/bad: tests failed\n  TestA/b\n    p_test.go:6: two holders\n  log: " + filepath.Join(logs, "m.bad.log"),
 	} {
 		if !strings.Contains(got.String(), want) {
