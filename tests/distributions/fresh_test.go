@@ -13,8 +13,11 @@ import (
 // TestDemo types the first command of the README where nothing is prepared but git, make and Go.
 func TestDemo(t *testing.T) { fresh(t, "The demo took", "demo", "root", "ann", "container") }
 
-// TestTest types the second one: half an hour for each.
-func TestTest(t *testing.T) { fresh(t, "tests in", "test", "root", "ann") }
+// TestTest types the second one.
+func TestTest(t *testing.T) { fresh(t, " passed, 0 failed", "test", "root") }
+
+// TestTestAll shows that an ordinary user can run make test and the other tests too. CI runs them only as root.
+func TestTestAll(t *testing.T) { fresh(t, " passed, 0 failed", "test-all", "ann") }
 
 // fresh makes a target for each user on each release, and wants a phrase of its output.
 func fresh(t *testing.T, want, target string, users ...string) {
