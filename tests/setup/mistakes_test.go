@@ -101,7 +101,10 @@ func TestMistakes(t *testing.T) {
 		return checksum(t, c.DiskFile(0)) + alpha.Shell(files).Stdout + beta.Shell(files).Stdout
 	}
 	all := mistakes(c)
-	for _, m := range all[:min(rig.Rounds(10), len(all))] {
+	if !rig.Soaking() {
+		all = all[:10]
+	}
+	for _, m := range all {
 		if m.before != "" {
 			m.node.MustShell(m.before)
 		}
