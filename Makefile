@@ -77,7 +77,8 @@ build: ## build bin/o2cb_ctl, one static binary, and the links for its other nam
 
 .PHONY: check
 check: $(STATICCHECK) ## vet, lint and unit tests: no root, no kernel
-	@unformatted=$$(gofmt -l internal libo2cb libo2dlm init o2cb_ctl tests); test -z "$$unformatted" || { echo "gofmt -w $$unformatted"; exit 1; }
+	@unformatted=$$("$$($(GO) env GOROOT)/bin/gofmt" -l internal libo2cb libo2dlm init o2cb_ctl tests) || exit 1; \
+		test -z "$$unformatted" || { echo "gofmt -w $$unformatted"; exit 1; }
 	$(GO) vet ./...
 	$(GO) -C tests vet -tags '$(TAGS)' ./...
 	$(STATICCHECK) ./...
@@ -96,7 +97,7 @@ race: ## the script tests of the command under the race detector
 # Many contributors are ordinary users, while CI is root. A user in a namespace of its own
 # leaves nothing behind. A plain container forbids that. What only root can test runs as root.
 AS_USER   = unshare --user --map-user=1000 --map-group=1000
-ROOTED    = $$(grep -rl --include='*_test.go' 'Geteuid() != 0' internal libo2cb libo2dlm init)
+ROOTED    = $$(grep -rl --include='*_test.go' 'Geteuid() != 0' internal libo2cb libo2dlm init o2cb_ctl)
 
 .PHONY: check-as-user
 check-as-user:
@@ -124,17 +125,23 @@ LEFT_OUT  = $(if $(shell unshare --mount true 2>/dev/null && echo yes),,distribu
 SUITED    = $$($(GO) -C tests list ./... | grep -vE -e '^$$' $(if $(TESTS),,-e '$(TOOLS)') $(LEFT_OUT:%=-e '/tests/%$$'))
 SAY_LEFT_OUT = $(if $(LEFT_OUT),echo 'Left out because they need root and mounts: $(LEFT_OUT:%=tests/%)')
 
+# In this order also under make -j: dist builds the .rpm only if packages has installed rpmbuild.
+.PHONY: ready
+ready: packages build
+	@$(MAKE) --no-print-directory -o build dist
+
 .PHONY: test test-all
 ifdef TESTS
-test: packages build dist
+test: ready
 	@$(SAY_LEFT_OUT)
 	@$(SUITE) -run '$(value TESTS)' $(SUITED)
 
 test-all: test
 else
-# One job waits for the network, and two keep the processors busy.
-test: toolchain ## check, and one short case on real kernels for each subject (TESTS='^TestName$': only those tests, of all)
-	@$(MAKE) --no-print-directory -o toolchain -j 3 packages checked
+# One job waits for the network, and two keep the processors busy. The unit tests continue after
+# a failed download, so its message is repeated below their results.
+test: toolchain ## check, and one short case on real kernels for each subject (TESTS='^TestName$': only the matching tests in tests/)
+	@$(MAKE) --no-print-directory -o toolchain -j 3 packages checked || { cat .cache/packages.error 2>/dev/null; exit 1; } >&2
 	@echo 'One case on real kernels for each subject:'
 	@$(SUITE) -short
 
@@ -142,8 +149,8 @@ test-all: test ## test, and then the rest of what CI runs: all other tests on re
 	@$(MAKE) --no-print-directory race
 	@$(MAKE) --no-print-directory dist
 	@echo 'All other tests on real kernels:'
-	@$(SAY_LEFT_OUT)
 	@$(SUITE) -rest -beside '$(GO) run ./demo' $(SUITED)
+	@$(SAY_LEFT_OUT)
 endif
 
 # Not beside the guests: the unit tests run the daemons with a tenth of their real waits.
@@ -153,12 +160,12 @@ checked: build $(STATICCHECK)
 	@$(MAKE) --no-print-directory check-as-user
 
 .PHONY: lab-test
-lab-test: packages build dist ## the tests that boot real kernels or run Debian's C tools, without check
-	@$(SAY_LEFT_OUT)
+lab-test: ready ## the tests that boot real kernels or run Debian's C tools, without check
 	@$(SUITE) $(SUITED)
+	@$(SAY_LEFT_OUT)
 
 .PHONY: smoke
-smoke: packages build dist ## the guide as it is typed, and two nodes up and down: three minutes
+smoke: ready ## the guide as it is typed, and two nodes up and down: three minutes
 	$(SUITE) -run '^Test(Pages|UpAndDown)$$' ./guide ./stack
 
 # The packages in which a test looks at O2CB_SOAK. A test with a build tag runs in the target for that tag.
@@ -167,7 +174,7 @@ SOAKED    = $$(cd tests && grep -rlE --include='*_test.go' 'rig\.(Soak|Soaking|R
 .PHONY: soak soak-lab soak-clinit
 soak: soak-lab soak-clinit chaos fuzz ## the long runs, for a night: soak-lab, soak-clinit, chaos and fuzz
 
-soak-lab: packages build dist ## all cases of the tests on real kernels, and ROUNDS of their random faults
+soak-lab: ready ## all cases of the tests on real kernels, and ROUNDS of their random faults
 	@O2CB_SOAK=$(ROUNDS) $(SUITE) -jobs 3 -parallel 6 -timeout 5h $(SOAKED)
 
 soak-clinit: ## 5,000 simulated clusters, and ten million random tables
@@ -185,10 +192,10 @@ vulncheck: ## look for known vulnerabilities in the code that the product calls 
 .PHONY: old-kernel
 old-kernel: ## unit tests without the system calls that came after Linux 4.12
 	$(GO) -C tests build -o ../bin/oldkernel ./oldkernel
-	$(GO) test -exec '$(CURDIR)/bin/oldkernel' ./libo2cb/... ./libo2dlm/...
+	$(GO) test -exec '"$(CURDIR)/bin/oldkernel"' ./libo2cb/... ./libo2dlm/...
 
 .PHONY: distributions
-distributions: packages build dist .cache/released/o2cb.deb ## install, upgrade, boot and remove the packages on clean systems, in every order (as root; four hours)
+distributions: ready .cache/released/o2cb.deb ## install, upgrade, boot and remove the packages on clean systems, in every order (as root; four hours)
 	O2CB_DISTRIBUTIONS=all $(GO) -C tests test -tags distributions -count=1 -timeout 6h -v ./distributions
 	O2CB_SOAK=10 $(GO) -C tests test -tags distributions -count=1 -timeout 1h -v -run '^Test(TwoProcessors|V3)$$' ./hanfs
 
@@ -203,9 +210,9 @@ distributions: packages build dist .cache/released/o2cb.deb ## install, upgrade,
 kernels: packages build ## a cluster's life on every kernel that Debian has, and all command lines beside its newest C tools (half an hour)
 	@for release in bookworm trixie forky; do \
 		tests/packages release $$release && \
-		O2CB_LAB_PACKAGES=$(CURDIR)/.cache/releases/$$release $(GO) -C tests test -tags kernels -count=1 -v ./kernels || exit 1; \
+		O2CB_LAB_PACKAGES='$(CURDIR)'/.cache/releases/$$release $(GO) -C tests test -tags kernels -count=1 -timeout 1h -v ./kernels || exit 1; \
 	done
-	O2CB_LAB_PACKAGES=$(CURDIR)/.cache/releases/forky $(GO) -C tests test -count=1 -timeout 1h ./differential
+	O2CB_LAB_PACKAGES='$(CURDIR)'/.cache/releases/forky $(GO) -C tests test -count=1 -timeout 1h ./differential
 
 .PHONY: fuzz
 fuzz: packages build ## search for inputs that break a parser, FUZZTIME for each: what is found goes to testdata, and check runs it (a count: at the end of a time Go sometimes reports its own deadline)

@@ -56,6 +56,9 @@ func TestWithoutTesting(t *testing.T) {
 			if err == nil || len(out) != 1 || !strings.Contains(out[0], c.reason) || !strings.Contains(out[0], "The tests need that kernel") {
 				t.Errorf("for the tests: got %v and %q, want a failure and one line with %q", err, out, c.reason)
 			}
+			if kept := read(t, filepath.Join(clone, ".cache/packages.error")); !strings.Contains(kept, c.reason) {
+				t.Errorf("make test would end with %q, want %q", kept, c.reason)
+			}
 			out, err = packages(t, clone, c.mirror, "demo")
 			if err != nil || len(out) != 1 || !strings.Contains(out[0], c.reason) || !strings.Contains(out[0], "Using this release's own") {
 				t.Fatalf("for the demo: got %v and %q, want success and one line with %q", err, out, c.reason)

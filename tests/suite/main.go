@@ -105,7 +105,7 @@ func choose(ctx context.Context, o *options, programs string) ([]*test, error) {
 	}
 	tests = slices.DeleteFunc(tests, func(t *test) bool { return !o.only.MatchString(t.name) })
 	if len(tests) == 0 {
-		return nil, fmt.Errorf("no test matches %q", o.only)
+		return nil, fmt.Errorf("no test in tests/ matches %q; name a top-level test without its package, such as TestBasics", o.only)
 	}
 	return tests, nil
 }

@@ -57,18 +57,65 @@ func builds(c constraint.Expr, tags []string) bool {
 	})
 }
 
+// wordsOf splits a command of the Makefile.
+func wordsOf(command string) []string {
+	return strings.Fields(strings.NewReplacer("'", "", "$$", "$").Replace(command))
+}
+
+// flagValue returns the word after a flag, or "".
+func flagValue(words []string, flag string) string {
+	if i := slices.Index(words, flag); i >= 0 && i+1 < len(words) {
+		return words[i+1]
+	}
+	return ""
+}
+
 // runs reports whether a command of the Makefile runs a test that has a build constraint.
 func runs(command string, c constraint.Expr, pkg, test string) bool {
-	words := strings.Fields(strings.NewReplacer("'", "", "$$", "$").Replace(command))
-	value := func(flag string) string {
-		if i := slices.Index(words, flag); i >= 0 && i+1 < len(words) {
-			return words[i+1]
-		}
-		return ""
-	}
-	matches, err := regexp.MatchString(value("-run"), test)
+	words := wordsOf(command)
+	matches, err := regexp.MatchString(flagValue(words, "-run"), test)
 	return err == nil && matches && slices.Contains(words, "test") && slices.Contains(words, pkg) &&
-		builds(c, strings.Split(value("-tags"), ","))
+		builds(c, strings.Split(flagValue(words, "-tags"), ","))
+}
+
+// TestPatternsMatch: go test succeeds if its -run matches nothing. So each package of a recipe with
+// -run has a test that matches, and each name in the pattern is that of a test.
+func TestPatternsMatch(t *testing.T) {
+	tests := make(map[string][]string) // by folder
+	function := regexp.MustCompile(`(?m)^func (Test\w+)\(`)
+	for _, file := range goFiles(t) {
+		if strings.HasSuffix(file, "_test.go") {
+			for _, m := range function.FindAllStringSubmatch(textOf(t, file), -1) {
+				tests[path.Dir(file)] = append(tests[path.Dir(file)], m[1])
+			}
+		}
+	}
+	for _, command := range recipes(t) {
+		words := wordsOf(command)
+		pattern := flagValue(words, "-run")
+		if !strings.Contains(pattern, "Test") {
+			continue
+		}
+		dir := flagValue(words, "-C")
+		if slices.Contains(words, "$(SUITE)") {
+			dir = "tests"
+		}
+		var candidates []string
+		for _, word := range words {
+			// go test itself fails for a package that does not exist.
+			if names, found := tests[path.Join(dir, word)]; found && strings.HasPrefix(word, "./") {
+				candidates = append(candidates, names...)
+				if !slices.ContainsFunc(names, regexp.MustCompile(pattern).MatchString) {
+					t.Errorf("Makefile: -run %s matches no test in %s", pattern, word)
+				}
+			}
+		}
+		for _, name := range regexp.MustCompile(`\w+`).FindAllString(pattern, -1) {
+			if len(candidates) > 0 && !slices.ContainsFunc(candidates, regexp.MustCompile(`^(Test)?`+name).MatchString) {
+				t.Errorf("Makefile: %s in -run %s is not the name of a test", name, pattern)
+			}
+		}
+	}
 }
 
 // notOptIn are variables that tests read, but that do not switch a test or a case on. Neither do
