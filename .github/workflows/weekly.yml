@@ -61,6 +61,9 @@ jobs:
           name: outside-${{ matrix.disks }}
           path: .cache/outside
           include-hidden-files: true
+      - name: Print the inputs that fuzzing has found
+        if: failure()
+        run: git ls-files -z --others --exclude-standard -- '*/testdata/fuzz/*' | xargs -0 -r tail -v -n +1
       - name: Keep the logs of a failure
         if: failure()
         uses: actions/upload-artifact@v4
