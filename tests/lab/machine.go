@@ -60,6 +60,7 @@ type hardware struct {
 	processors int
 	disks      []string // files that other guests have open too
 	root       string   // the file of a disk of its own, the last; "" without
+	clock      string   // the file with the nanoseconds that the guest's clock has missed; see Node.Freeze
 	lastWords  string   // the file of a store for the kernel's last messages; "" without
 }
 

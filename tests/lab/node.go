@@ -212,6 +212,10 @@ func (n *Node) hardware(init []string) (hardware, error) {
 		memoryDir:  c.memoryDir,
 		processors: c.config.processors,
 		disks:      c.disks,
+		clock:      n.clock(),
+	}
+	if err := os.WriteFile(h.clock, make([]byte, 8), 0o600); err != nil {
+		return hardware{}, err
 	}
 	if c.roots != nil {
 		h.root = c.roots[n.index]
