@@ -63,7 +63,7 @@ func (v *Verdict) Compare(views []View, number string) {
 	for _, view := range views {
 		s.use(view)
 		v.Evidence = append(v.Evidence, s.addBeats(view, number, v.at.clock)...)
-		for _, l := range view.lines() {
+		for _, l := range s.sinceReturn(view.lines(), v.Node, number, v.at.clock) {
 			after := l.at.clock.Sub(v.at.clock)
 			if after < -lead || after > 2*lead || !s.add(l, v.Node, number) {
 				continue
@@ -88,6 +88,21 @@ func (view View) lines() []line {
 	lines, _ := readLines(view.Journal)
 	for i := range lines {
 		lines[i].at.date(view.Now)
+	}
+	return lines
+}
+
+// sinceReturn drops the lines up to the node's last return before an end. They are about an earlier
+// end, or about a stall that the node survived.
+func (s *sight) sinceReturn(lines []line, node, number string, end time.Time) []line {
+	for i, l := range slices.Backward(lines) {
+		rest, _ := aboutNode(l, node, number)
+		rebooted := strings.HasPrefix(" "+rest, returned) && l.at.clock.Before(end)
+		// A paused node also writes again, just before its kernel resets it.
+		survived := writesAgain(rest) && end.Sub(l.at.clock) >= s.late
+		if rebooted || survived {
+			return lines[i+1:]
+		}
 	}
 	return lines
 }
@@ -159,12 +174,23 @@ func (s *sight) add(l line, node, number string) bool {
 // returned is what o2hbmonitor says of a node that is back. Its end can be hours ago.
 const returned = " was reset: it starts its heartbeat on "
 
-// addMonitored reads what o2hbmonitor logs about another node, which it calls by name or by number.
-func (s *sight) addMonitored(l line, node, number string) bool {
-	rest, is := strings.CutPrefix(l.text, "Node "+node+" ")
-	if !is {
-		rest, is = strings.CutPrefix(l.text, "Node "+number+" ")
+// aboutNode returns what o2hbmonitor says about another node, which it calls by name or by number.
+func aboutNode(l line, node, number string) (rest string, is bool) {
+	for _, name := range []string{node, number} {
+		if rest, is = strings.CutPrefix(l.text, "Node "+name+" "); is && l.program == "o2hbmonitor" {
+			return rest, true
+		}
 	}
+	return "", false
+}
+
+func writesAgain(rest string) bool {
+	return strings.HasPrefix(rest, "writes its heartbeat ") && strings.HasSuffix(rest, " again")
+}
+
+// addMonitored notes a line of o2hbmonitor, and reports whether it is about the node.
+func (s *sight) addMonitored(l line, node, number string) bool {
+	rest, is := aboutNode(l, node, number)
 	if !is {
 		return false
 	}
@@ -173,7 +199,7 @@ func (s *sight) addMonitored(l line, node, number string) bool {
 		s.left = true
 	case strings.HasPrefix(rest, "has written no heartbeat "):
 		s.left = false // it has come back since
-	case strings.HasPrefix(rest, "writes its heartbeat ") && strings.HasSuffix(rest, " again"):
+	case writesAgain(rest):
 		if !s.beat.IsZero() {
 			s.pause = l.at.clock.Sub(s.beat)
 		}

@@ -56,6 +56,21 @@ func TestTimeouts(t *testing.T) {
 	}
 }
 
+// TestSecondEnd: what the others logged about an earlier end or stall says nothing about this end.
+func TestSecondEnd(t *testing.T) {
+	back := said{440, "o2hbmonitor", "Node beta was reset: it starts its heartbeat on /dev/dm-0 again, and had not left. It wrote the last one at " + wrote(290)}
+	for name, views := range map[string][]View{
+		"power cut": sees(back),
+		"stall":     sees(said{380, "o2hbmonitor", "Node beta writes its heartbeat to /dev/dm-0 again"}),
+		"split":     sees(kernelSays(360, betaIdle), kernelSays(420, stays), back),
+	} {
+		v := answer(t, Machine{Name: "beta", Journal: journalOf(nil)})
+		if v.Compare(views, "1"); v.Cause != Silent {
+			t.Errorf("a power cut after a %s: %s", name, v.Summary)
+		}
+	}
+}
+
 func TestCompare(t *testing.T) {
 	for name, c := range neighbours {
 		if v, found := Seen("beta", "1", c.views); !found || v.Cause != c.alone || len(v.Evidence) == 0 || !strings.Contains(v.Fix+v.Summary, " ") {
