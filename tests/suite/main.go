@@ -96,9 +96,9 @@ func choose(ctx context.Context, o *options, programs string) ([]*test, error) {
 	switch {
 	case err != nil:
 	case o.short:
-		tests, _, err = split(tests, shortNames(shortList))
+		tests, err = named(tests, shortNames(shortList))
 	case o.rest:
-		_, tests, err = split(tests, shortNames(shortList))
+		tests = without(tests, shortNames(shortList))
 	}
 	if err != nil {
 		return nil, err

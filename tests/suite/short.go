@@ -32,19 +32,17 @@ func packagesOf(names []string) []string {
 	return patterns
 }
 
-// split separates the named tests from the rest. Each name must be that of a test.
-func split(tests []*test, names []string) (short, rest []*test, err error) {
+// named returns the tests with these names. Each name must belong to a test.
+func named(tests []*test, names []string) ([]*test, error) {
 	for _, name := range names {
 		if !slices.ContainsFunc(tests, func(t *test) bool { return t.String() == name }) {
-			return nil, nil, fmt.Errorf("there is no test %s; correct its line in tests/suite/short.txt", name)
+			return nil, fmt.Errorf("there is no test %s; correct its line in tests/suite/short.txt", name)
 		}
 	}
-	for _, t := range tests {
-		if slices.Contains(names, t.String()) {
-			short = append(short, t)
-		} else {
-			rest = append(rest, t)
-		}
-	}
-	return short, rest, nil
+	return slices.DeleteFunc(slices.Clone(tests), func(t *test) bool { return !slices.Contains(names, t.String()) }), nil
+}
+
+// without returns the tests that do not have one of these names.
+func without(tests []*test, names []string) []*test {
+	return slices.DeleteFunc(slices.Clone(tests), func(t *test) bool { return slices.Contains(names, t.String()) })
 }

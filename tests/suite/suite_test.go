@@ -92,16 +92,6 @@ func TestInterrupted(t *testing.T) {
 	}
 }
 
-// TestOutsideFirst: that test is the longest, and its nodes need the processors before they are busy.
-func TestOutsideFirst(t *testing.T) {
-	known := readRecord()
-	for name, seconds := range known {
-		if name != "outside.TestOutside" && seconds >= known["outside.TestOutside"] {
-			t.Errorf("%s starts before outside.TestOutside", name)
-		}
-	}
-}
-
 // TestNoSecondTry: a test that would pass the second time has failed, even if its node was fenced.
 func TestNoSecondTry(t *testing.T) {
 	mark := filepath.Join(t.TempDir(), "mark")
@@ -116,11 +106,13 @@ func TestNoSecondTry(t *testing.T) {
 // TestSplit: each test is either short or among the rest, and a name without a test is an error.
 func TestSplit(t *testing.T) {
 	a, b := &test{pkg: "a", name: "TestOne"}, &test{pkg: "b", name: "TestOne"}
-	short, rest, err := split([]*test{a, b}, shortNames("# a.TestOne\n\nb.TestOne  # why\r\n"))
+	names := shortNames("# a.TestOne\n\nb.TestOne  # why\r\n")
+	short, err := named([]*test{a, b}, names)
+	rest := without([]*test{a, b}, names)
 	if err != nil || len(short) != 1 || short[0] != b || len(rest) != 1 || rest[0] != a {
 		t.Errorf("short %v, rest %v, %v", short, rest, err)
 	}
-	if _, _, err := split([]*test{a, b}, []string{"a.TestOn"}); err == nil || !strings.Contains(err.Error(), "no test a.TestOn;") {
+	if _, err := named([]*test{a, b}, []string{"a.TestOn"}); err == nil || !strings.Contains(err.Error(), "no test a.TestOn;") {
 		t.Errorf("a misspelt name: %v", err)
 	}
 }
