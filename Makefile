@@ -124,6 +124,8 @@ SUITE     = $(GO) -C tests run ./suite -jobs $(JOBS)
 LEFT_OUT  = $(if $(shell unshare --mount true 2>/dev/null && echo yes),,distributions outside)
 SUITED    = $$($(GO) -C tests list ./... | grep -vE -e '^$$' $(if $(TESTS),,-e '$(TOOLS)') $(LEFT_OUT:%=-e '/tests/%$$'))
 SAY_LEFT_OUT = $(if $(LEFT_OUT),echo 'Left out because they need root and mounts: $(LEFT_OUT:%=tests/%)')
+# Its rules have time limits, which guests that wait for a processor would miss.
+OUTSIDE_ALONE = echo 'Three faults of the test from outside, alone (ten minutes):' && $(SUITE) -rest ./outside
 
 # In this order also under make -j: dist builds the .rpm only if packages has installed rpmbuild.
 .PHONY: ready
@@ -149,8 +151,8 @@ test-all: test ## test, and then the rest of what CI runs: all other tests on re
 	@$(MAKE) --no-print-directory race
 	@$(MAKE) --no-print-directory dist
 	@echo 'All other tests on real kernels:'
-	@$(SUITE) -rest -beside '$(GO) run ./demo' $(SUITED)
-	@$(SAY_LEFT_OUT)
+	@$(SUITE) -rest -beside '$(GO) run ./demo' $$(echo "$(SUITED)" | grep -v '/tests/outside$$')
+	@$(or $(SAY_LEFT_OUT),$(OUTSIDE_ALONE))
 endif
 
 # Not beside the guests: the unit tests run the daemons with a tenth of their real waits.
@@ -182,7 +184,7 @@ soak-clinit: ## 5,000 simulated clusters, and ten million random tables
 	$(GO) test -run '^$$' -fuzz '^FuzzParse$$' -fuzztime 10000000x ./init/clinit/cltab
 
 .PHONY: outside
-outside: packages build dist ## faults against a cluster as users have it, judged from outside (as root; OUTSIDE='-time 1h -disks iscsi')
+outside: ready ## faults against a cluster as users have it, judged from outside (as root; OUTSIDE='-time 1h -disks iscsi')
 	$(GO) -C tests test -count=1 -timeout 24h -v ./outside -run '^TestOutside$$' $(OUTSIDE)
 
 .PHONY: vulncheck

@@ -1,0 +1,262 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package outside
+
+import (
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/o2cb-go/o2cb/tests/lab"
+	"github.com/o2cb-go/o2cb/tests/outside/history"
+)
+
+// deadTime is the default: after it the cluster declares a silent node dead.
+const deadTime = time.Minute
+
+// The longest outages that the rules accept. docs/testing.md states them.
+const (
+	unnoticed  = 20 * time.Second
+	planned    = time.Minute
+	restarted  = 90 * time.Second
+	afterDeath = 150 * time.Second
+	afterBoot  = 4 * time.Minute
+)
+
+// fault is one case. inject returns when the fault is repaired.
+type fault struct {
+	name     string
+	disks    []string // nil for all
+	inject   func(scene)
+	outage   time.Duration
+	victims  func(scene) []*lab.Node // see history.Allowed for these four
+	restarts []string
+	causes   []string
+	clean    bool
+	// overwrites says that old files may be damaged, so that all are read again.
+	overwrites bool
+}
+
+func (f fault) suits(d disk) bool { return f.disks == nil || slices.Contains(f.disks, d.name) }
+
+func activeNode(s scene) []*lab.Node { return []*lab.Node{s.active} }
+func idleNode(s scene) []*lab.Node   { return []*lab.Node{s.idle} }
+func allNodes(s scene) []*lab.Node   { return s.nodes }
+
+var (
+	lostDisk    = []string{"disk", "fence", "panic"}
+	lostNetwork = []string{"network", "fence"}
+	wasPaused   = []string{"paused", "fence"}
+	networked   = []string{"iscsi", "clnbd"}
+)
+
+var faults = []fault{
+	{name: "cut-active", inject: func(s scene) { s.cutPower(s.active) }, outage: afterDeath, victims: activeNode},
+	{name: "cut-idle", inject: func(s scene) { s.cutPower(s.idle) }, outage: afterDeath, victims: idleNode},
+	{name: "cut-all", inject: scene.cutAll, outage: afterBoot, victims: allNodes},
+	{name: "cut-server", disks: []string{"clnbd"}, inject: scene.cutServer, outage: afterDeath, overwrites: true},
+	{name: "pause-short", inject: scene.pauseBriefly, outage: planned},
+	{name: "pause-jump", inject: func(s scene) { s.active.Pause(); s.resumeLate(s.active.Resume) }, outage: afterDeath, victims: activeNode, causes: wasPaused, overwrites: true},
+	{name: "pause-still", inject: func(s scene) { s.resumeLate(s.active.Freeze()) }, outage: afterDeath, victims: activeNode, causes: wasPaused, overwrites: true},
+	{name: "split-short", inject: func(s scene) { s.split(func() { s.sleep(15 * time.Second) }) }, outage: planned},
+	{name: "split-heals", inject: scene.splitAndHeal, outage: afterBoot, victims: activeNode, causes: lostNetwork},
+	{name: "split-stays", inject: scene.splitForLong, outage: afterBoot, victims: activeNode, causes: lostNetwork, overwrites: true},
+	{name: "disk-stall", inject: scene.stallDisk, outage: restarted},
+	{name: "disk-errors", disks: []string{"plain", "iscsi"}, inject: scene.failPath, outage: afterBoot, victims: activeNode, causes: lostDisk, overwrites: true},
+	{name: "disk-lost", disks: networked, inject: scene.cutPath, outage: afterBoot, victims: activeNode, causes: lostDisk},
+	{name: "server-errors", disks: networked, inject: scene.failServer, outage: afterBoot, victims: allNodes, causes: lostDisk, overwrites: true},
+	{name: "disk-full", inject: scene.fillVolume, outage: afterDeath, restarts: history.Services},
+	{name: "kill-clinit", inject: func(s scene) { s.signal("systemctl kill --kill-whom=main -s KILL clinit") }, outage: unnoticed},
+	{name: "stop-clinit", inject: func(s scene) { s.signal("systemctl kill --kill-whom=main -s STOP clinit") }, outage: unnoticed},
+	{name: "kill-db", inject: func(s scene) { s.signal("pkill -KILL -x postgres") }, outage: restarted, restarts: []string{history.DB}},
+	{name: "stop-web", inject: func(s scene) { s.signal("pkill -STOP -x web-server") }, outage: restarted, restarts: []string{history.Web}},
+	{name: "kill-attach", disks: networked, inject: scene.killAttach, outage: unnoticed},
+	{name: "reboot", inject: scene.reboot, outage: restarted, victims: activeNode, causes: []string{"reboot"}},
+	{name: "remove-add", inject: scene.removeAndAdd, outage: restarted, victims: activeNode, clean: true},
+	{name: "upgrade", inject: scene.downgradeAndUpgrade, outage: unnoticed},
+}
+
+// awaitRename returns when the NFS client has just been told that a rename is done. A power cut at that
+// moment shows whether it was true.
+func (s scene) awaitRename() {
+	renamer := []history.Client{{Name: history.NFSNames}}
+	for end := time.Now().Add(2 * time.Second); time.Now().Before(end) && !s.answered(renamer, 5*time.Millisecond); {
+		time.Sleep(time.Millisecond)
+	}
+}
+
+func (s scene) cutPower(n *lab.Node) {
+	s.awaitRename()
+	s.powerOff(n)
+	s.awaitTakeover(n)
+	s.powerOn(n)
+}
+
+func (s scene) cutAll() {
+	s.awaitRename()
+	s.powerOff(s.active, s.idle, s.third)
+	s.sleep(5 * time.Second)
+	s.powerOn(s.nodes...)
+}
+
+func (s scene) cutServer() {
+	s.note("power off the disk's server")
+	s.store.PowerOff()
+	s.sleep(20 * time.Second)
+	s.note("power on the disk's server")
+	s.bootStore()
+}
+
+// pauseBriefly is a snapshot that ends before any timeout of the cluster.
+func (s scene) pauseBriefly() {
+	s.active.Pause()
+	s.sleep(15 * time.Second)
+	s.active.Resume()
+}
+
+func (s scene) activeWentDown() bool { return s.ended[s.active] > 0 }
+
+// resumeLate resumes the paused node when the others have taken over.
+func (s scene) resumeLate(resume func()) {
+	s.awaitTakeover(s.active)
+	s.note("resume %s", s.active.Name())
+	resume()
+	if !s.wait(20*time.Second, s.activeWentDown) {
+		s.resetByHand(s.active, "reset", "still runs 20 s after it was resumed")
+	}
+}
+
+// split separates the active node from the other two. It still reaches the client and the disk.
+func (s scene) split(during func()) {
+	s.cluster.Cut(s.index(s.active), s.index(s.idle))
+	s.cluster.Cut(s.index(s.active), s.index(s.third))
+	during()
+	s.cluster.Heal()
+}
+
+func (s scene) index(n *lab.Node) int { return slices.Index(s.cluster.Nodes(), n) }
+
+func (s scene) splitAndHeal() {
+	s.split(func() { s.sleep(45 * time.Second) })
+	s.wait(deadTime, s.activeWentDown) // the kernel decides that long after the idle timeout
+}
+
+// splitForLong also lets the node boot while it is cut off.
+func (s scene) splitForLong() {
+	s.split(func() {
+		s.awaitTakeover(s.active)
+		s.sleep(30 * time.Second)
+	})
+	counter := []history.Client{{Name: history.Lock, Node: s.active.Name()}}
+	if !s.wait(deadTime, func() bool { return s.answered(counter, 2*time.Second) }) {
+		s.resetByHand(s.active, "join", "has not joined a minute after the network was repaired")
+	}
+}
+
+// stallDisk is a storage system that fails over: no node gets an answer, for less than the dead time.
+func (s scene) stallDisk() {
+	end := time.Now().Add(40 * time.Second)
+	for _, n := range s.withDisk() {
+		s.inject(n, "dmsetup suspend --nolockfs --noudevsync data")
+	}
+	s.sleep(time.Until(end))
+	for _, n := range s.withDisk() {
+		if s.ended[n] == 0 {
+			s.inject(n, "dmsetup resume --noudevsync data")
+		}
+	}
+}
+
+// awaitReset waits until the active node has reset itself, and repairs its disk before it boots.
+func (s scene) awaitReset(repair func()) {
+	s.keptOff[s.active] = true
+	reset := s.wait(2*deadTime, func() bool { return isOff(s.active) })
+	repair()
+	delete(s.keptOff, s.active)
+	if !reset {
+		s.resetByHand(s.active, "reset", "still runs two minutes after it lost its disk")
+	}
+	s.sleep(0)
+}
+
+// failPath makes all requests of the active node fail, until it boots.
+func (s scene) failPath() {
+	if s.store == nil {
+		s.note("the disk of %s returns errors", s.active.Name())
+		if _, err := s.try(s.active, time.Minute, loadTable(failing)); err != nil && !errors.Is(err, lab.ErrOff) {
+			s.t.Fatal(err)
+		}
+		if !s.activeWentDown() {
+			s.awaitReset(func() {})
+		}
+		return
+	}
+	link := portal + "/acls/" + iqn + ":" + s.active.Name() + "/lun_0/data"
+	s.inject(s.store, "rm "+link)
+	repair := func() { s.inject(s.store, "ln -s "+portal+"/lun/lun_0 "+link) }
+	if s.activeWentDown() {
+		repair()
+	} else {
+		s.awaitReset(repair)
+	}
+}
+
+func (s scene) cutPath() {
+	s.cluster.Cut(s.index(s.active), s.index(s.store))
+	s.awaitReset(s.cluster.Heal)
+}
+
+// failServer makes the disk of the server fail for five seconds.
+func (s scene) failServer() {
+	s.inject(s.store, loadTable(failing)+" && sleep 5 && "+loadTable(working))
+	s.sleep(10 * time.Second)
+}
+
+// fill runs on the node that writes, because each node reserves some space.
+const fill = `for size in 64M 4M 256K 4K; do while fallocate -l $size $(mktemp /srv/data/fill.XXXXXX); do :; done; done 2>/tmp/fill
+grep 'No space left' /tmp/fill`
+
+func (s scene) fillVolume() {
+	s.administer(s.active, "fill", fill)
+	s.sleep(20 * time.Second)
+	s.administer(s.active, "rm", "rm /srv/data/fill.*")
+}
+
+// signal leaves the product time to notice the signal, and to react wrongly.
+func (s scene) signal(command string) {
+	s.inject(s.active, command)
+	s.sleep(20 * time.Second)
+}
+
+func (s scene) killAttach() {
+	s.signal("pkill -KILL -x " + s.disk.daemon)
+	if s.disk.daemon == "iscsid" { // its unit has no Restart=
+		s.administer(s.active, "iscsid", "systemctl start iscsid")
+	}
+}
+
+func (s scene) reboot() {
+	s.note("%s: systemctl reboot", s.active.Name())
+	_, _ = s.try(s.active, time.Minute, "systemctl reboot") // the shutdown may end the command
+	if !s.wait(afterBoot, s.activeWentDown) {
+		s.resetByHand(s.active, "reboot", "has not finished its shutdown after four minutes")
+	}
+}
+
+func (s scene) removeAndAdd() {
+	s.administer(s.active, "counter", "systemctl stop counter")
+	s.administer(s.idle, "node-remove", "o2cb_ctl node remove --yes "+s.active.Name())
+	s.sleep(10 * time.Second)
+	s.administer(s.idle, "node-add", "o2cb_ctl node add --yes "+s.active.Name())
+	s.administer(s.active, "counter", "systemctl start counter")
+}
+
+// downgradeAndUpgrade installs the last release on one node after the other, and then the version under test.
+func (s scene) downgradeAndUpgrade() {
+	for _, deb := range []string{releasedPackage, "./o2cb_*.deb"} {
+		for _, n := range []*lab.Node{s.idle, s.active, s.third} {
+			s.administer(n, "apt", "apt install --reinstall --allow-downgrades "+deb)
+		}
+		s.sleep(10 * time.Second)
+	}
+}

@@ -1,0 +1,134 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package outside
+
+import (
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/o2cb-go/o2cb/tests/lab"
+	"github.com/o2cb-go/o2cb/tests/outside/history"
+	"github.com/o2cb-go/o2cb/tests/outside/report"
+)
+
+var (
+	faultsFlag = flag.String("faults", "kill-clinit,cut-idle,cut-active", "the faults, in order and separated by commas; all: each one, in an order from the seed")
+	disksFlag  = flag.String("disks", "iscsi", "the kinds of disks, separated by commas: plain, iscsi, clnbd, or all")
+	timeFlag   = flag.Duration("time", 0, "repeat the faults for this long on each disk")
+	seedFlag   = flag.Uint64("seed", 1, "chooses the nodes, the moments and the order of the faults")
+	commitFlag = flag.String("commit", "", "test the package and the guides of this commit, not those of the working tree")
+	reportFlag = flag.String("report", filepath.Join(repository, ".cache/outside"), "the folder for the records and the report")
+)
+
+const repository = "../.."
+
+func TestMain(m *testing.M) { lab.Main(m, nil) }
+
+func TestOutside(t *testing.T) {
+	known, err := history.ReadKnown("known.toml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	chosen := choose(t, "-faults", *faultsFlag, faults, func(f fault) string { return f.name })
+	chosenDisks := choose(t, "-disks", *disksFlag, disks, func(d disk) string { return d.name })
+	products := []product{productUnderTest(t)}
+	if slices.ContainsFunc(chosen, func(f fault) bool { return f.name == "upgrade" }) {
+		products = append(products, buildCommit(t, lastRelease))
+	}
+	var verdicts []history.Verdict
+	for _, d := range chosenDisks {
+		possible := slices.DeleteFunc(slices.Clone(chosen), func(f fault) bool { return !f.suits(d) })
+		if len(possible) == 0 {
+			continue
+		}
+		t.Run(d.name, func(t *testing.T) {
+			r := start(t, d, products, rand.New(rand.NewPCG(*seedFlag, 0)))
+			for f := range schedule(possible, r.random) {
+				v := known.Judge(r.runCase(f))
+				verdicts = append(verdicts, v)
+				if err := report.Write(*reportFlag, verdicts); err != nil {
+					t.Fatal(err)
+				}
+				logVerdict(t, v)
+				r.saveLogs(v, len(verdicts))
+			}
+		})
+	}
+	if len(verdicts) == 0 {
+		t.Fatalf("no case has finished; docs/testing.md says which faults suit which disks")
+	}
+	folder, _ := filepath.Abs(*reportFlag)
+	t.Logf("seed %d; the timeline and the records are in %s\n%s", *seedFlag, folder, report.Table(verdicts))
+}
+
+// choose returns the items that a flag names.
+func choose[T any](t *testing.T, flagName, value string, items []T, name func(T) string) []T {
+	if value == "all" {
+		return items
+	}
+	var names []string
+	for _, item := range items {
+		names = append(names, name(item))
+	}
+	var chosen []T
+	for word := range strings.SplitSeq(value, ",") {
+		i := slices.Index(names, strings.ToLower(strings.TrimSpace(word)))
+		if i < 0 {
+			t.Fatalf("%s has %q; use all, or some of %s", flagName, word, strings.Join(names, ","))
+		}
+		chosen = append(chosen, items[i])
+	}
+	return chosen
+}
+
+// schedule yields the faults once, or with -time until that is over.
+func schedule(round []fault, random *rand.Rand) func(func(fault) bool) {
+	return func(yield func(fault) bool) {
+		end := time.Now().Add(*timeFlag)
+		for {
+			if *faultsFlag == "all" {
+				random.Shuffle(len(round), func(i, j int) { round[i], round[j] = round[j], round[i] })
+			}
+			for _, f := range round {
+				if !yield(f) || *timeFlag > 0 && time.Now().After(end) {
+					return
+				}
+			}
+			if *timeFlag == 0 {
+				return
+			}
+		}
+	}
+}
+
+func logVerdict(t *testing.T, v history.Verdict) {
+	t.Logf("%s: %s", v.Fault, report.Word(v))
+	for _, violation := range v.Violations {
+		if !slices.Contains(v.New, violation) {
+			t.Logf("known: %s", violation)
+		}
+	}
+	for _, failure := range v.Failures() {
+		t.Error(failure)
+	}
+}
+
+// saveLogs keeps the logs of the nodes for a case with a violation. The next case may restore their disks.
+func (r *run) saveLogs(v history.Verdict, number int) {
+	if len(v.Violations) == 0 {
+		return
+	}
+	for _, n := range r.nodes {
+		log, _ := r.try(n, time.Minute, fmt.Sprintf("journalctl --no-pager -o short-precise --since=-%.0fs", (r.now()-v.Begin+time.Minute).Seconds()))
+		if err := os.WriteFile(filepath.Join(*reportFlag, report.Stem(v, number)+"."+n.Name()+".log"), []byte(log), 0o644); err != nil {
+			r.t.Fatal(err)
+		}
+	}
+}

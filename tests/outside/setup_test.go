@@ -1,0 +1,192 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package outside
+
+import (
+	"math/rand/v2"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/o2cb-go/o2cb/tests/booted"
+	"github.com/o2cb-go/o2cb/tests/lab"
+	"github.com/o2cb-go/o2cb/tests/rig"
+)
+
+const (
+	clientProgram   = "/usr/local/bin/outside-client"
+	releasedPackage = "/root/released.deb"
+)
+
+// start sets up a cluster with the first product, as the manual says, and starts the clients. The
+// second one is the last release, if a fault needs it.
+func start(t *testing.T, d disk, products []product, random *rand.Rand) *run {
+	r := &run{t: t, random: random, disk: d, product: products[0], began: time.Now(),
+		keptOff: make(map[*lab.Node]bool), ended: make(map[*lab.Node]int), bootedAt: make(map[*lab.Node]time.Time)}
+	t.Cleanup(r.readers.Wait) // after the lab has ended the guests
+	r.makeMachines()
+	if len(products) > 1 {
+		for _, n := range r.nodes {
+			n.Push(products[1].deb, releasedPackage)
+		}
+	}
+	r.note("attach the disk")
+	d.attach(r)
+	r.note("o2cb_ctl init")
+	booted.Together(t, r.nodes[:1], "o2cb_ctl init web alpha beta gamma --slots 4 --yes --disk "+d.device+" --erase "+d.device)
+	r.addServices()
+	r.note("save the disks")
+	booted.Together(t, r.machines(), "sync")
+	r.restore = r.cluster.Save()
+	for _, n := range r.nodes {
+		n.ExpectOff()
+		r.listen(n, "watch")
+	}
+	r.startClients()
+	return r
+}
+
+// machines returns the nodes, and the server of the disk if there is one.
+func (r *run) machines() []*lab.Node {
+	if r.store == nil {
+		return r.nodes
+	}
+	return append(slices.Clone(r.nodes), r.store)
+}
+
+// trustEachOther lets root log in on every node, as init and why need it.
+const trustEachOther = `mkdir -p -m 700 /root/.ssh && cd /root/.ssh
+cp id_ed25519.pub authorized_keys
+echo 'StrictHostKeyChecking accept-new' >config`
+
+// lighten masks units that came with the root's packages. It also removes apt's lists, because reading them takes
+// most of each call, and everything is installed.
+const lighten = `cd /etc/systemd/system && for unit in nfs-blkmap rpc-statd-notify e2scrub_reap; do ln -sf /dev/null $unit.service; done
+rm -f /var/lib/apt/lists/*_* /var/cache/apt/*.bin`
+
+func (r *run) makeMachines() {
+	t, hosts := r.t, []string{"alpha", "beta", "gamma", "delta"}
+	if r.disk.serve != nil {
+		hosts = append(hosts, "store")
+	}
+	r.cluster = lab.Start(t, lab.Nodes(len(hosts)), lab.Names(hosts...), lab.Userland(booted.Root(t, "bookworm-systemd-installed")),
+		lab.Memory("512M"), lab.Disk("data", diskSize), lab.KeepRoot("768M"), lab.BootLimit(booted.Patience), lab.RunLimit(booted.Patience))
+	all := r.cluster.Nodes()
+	r.nodes, r.client = all[:3:3], all[3]
+	if r.disk.serve != nil {
+		r.store = all[4]
+	}
+	program := buildClient(t)
+	r.client.MustShell("ssh-keygen -q -t ed25519 -N '' -f /tmp/key")
+	for _, n := range all {
+		n.Push(program, clientProgram)
+		n.Push(r.product.deb, "/root/"+filepath.Base(r.product.deb))
+		n.WriteFile("/root/.ssh/id_ed25519", r.client.Pull("/tmp/key"), 0o600)
+		n.WriteFile("/root/.ssh/id_ed25519.pub", r.client.Pull("/tmp/key.pub"), 0o644)
+	}
+	booted.Together(t, all, "set -e\n"+booted.Inits["systemd"].Prepare+"\n"+rig.FewGenerators+"\n"+lighten+"\n"+trustEachOther)
+	r.disk.prepare(r)
+	booted.Together(t, all, "sync")
+	r.note("boot")
+	for _, n := range r.machines() {
+		n.PowerOff()
+	}
+	r.bootStore()
+	for _, n := range r.nodes {
+		booted.PowerOn(t, n, "systemd")
+	}
+	booted.Together(t, r.nodes, rig.SystemdBooted)
+}
+
+func (r *run) bootStore() {
+	if r.store != nil {
+		r.disk.serve(r)
+	}
+}
+
+// page reads a guide of the version under test. names are replaced before the usual ones.
+func (r *run) page(name string, names ...string) *booted.Page {
+	places := map[string][]*lab.Node{"on every node": r.nodes, "on alpha": r.nodes[:1], "on gamma": {r.store}, "on delta": {r.client}}
+	return booted.Read(r.t, filepath.Join(r.product.docs, name), places, append(names,
+		"192.0.2.81", "10.9.0.81", "192.0.2.8", "10.9.0.100", "192.0.2.0/24", "10.9.0.0/24", "eth0", "vec0")...)
+}
+
+// typeBlocks types the blocks of a guide from one up to another, which is not typed.
+func (r *run) typeBlocks(p *booted.Page, from, to int) {
+	r.note("type %s", filepath.Base(p.Name))
+	for _, b := range p.Blocks[from:to] {
+		if p.Type(r.t, b); r.t.Failed() && r.restore == nil {
+			r.t.FailNow()
+		}
+	}
+}
+
+// webAndCounter has the table of docs/web-server.md, with a server that writes files.
+const webAndCounter = `set -e
+ln -s ` + clientProgram + ` /usr/local/bin/web-server
+cat >>/etc/cltab <<'END'
+web:disk:test:test:mountpoint -q /srv/data
+web:server:run,:respawn:/usr/local/bin/web-server serve
+:::cluster:web
+:::boot:web=run
+:::address:web=10.9.0.80/24@vec0
+:::check:web=http://10.9.0.80/
+END
+cat >/etc/systemd/system/counter.service <<'END'
+[Unit]
+After=o2cb.service
+RequiresMountsFor=/srv/data
+[Service]
+ExecStart=` + clientProgram + ` count
+Restart=always
+RestartSec=5
+[Install]
+WantedBy=srv-data.mount
+END
+systemctl --no-reload enable counter`
+
+func (r *run) addServices() {
+	t, alpha := r.t, r.nodes[:1]
+	booted.Together(t, alpha, "mkdir /srv/data/www && touch /srv/data/counter")
+	booted.Together(t, r.nodes, webAndCounter)
+	r.typeBlocks(r.page("postgresql.md", "17", "15"), 0, 6)
+	nfs := r.page("hanfs.md")
+	r.typeBlocks(nfs, 0, 1)
+	if *commitFlag != "" {
+		booted.Together(t, r.nodes, "clinit") // the guides of earlier versions do not reload the table
+	}
+	r.typeBlocks(nfs, 1, 2)
+	booted.Together(t, alpha, `set -e
+		clinit --wait web run
+		clinit --wait move db alpha
+		runuser -u postgres -- psql -c "alter user postgres password 'outside'" -c 'create table ledger (number bigint)'
+		dd if=/dev/zero of=/srv/data/home/records bs=1M count=4
+		chmod 666 /srv/data/home/records`)
+	booted.Together(t, r.nodes, "systemctl start counter")
+}
+
+// startClients forgets all earlier writes, and has the clients start with the number 1.
+func (r *run) startClients() {
+	r.earlier, r.unchecked = make(map[string][]string), make(map[string]int)
+	r.typeBlocks(r.page("hanfs.md"), 2, 3)
+	r.listen(r.client, "write")
+	var err error
+	if r.active, err = r.gather(); err != nil {
+		r.t.Fatalf("the new cluster does not become healthy: %v\n%s", err, r.describe())
+	}
+}
+
+// bootRestored starts all machines after restore.
+func (r *run) bootRestored() {
+	r.readers.Wait()
+	r.events = nil
+	r.cluster.Heal()
+	r.client.Boot()
+	r.bootStore()
+	r.powerOn(r.nodes...)
+	if !r.wait(booted.Patience, func() bool { return r.owner("nfs") != nil }) {
+		r.t.Fatalf("the NFS server does not start from the saved disks:\n%s", r.describe())
+	}
+	r.startClients()
+}
