@@ -50,10 +50,7 @@ func typeNFSGuide(t *testing.T, root string, moves int) {
 		const options = " --options sync,commit=1,barrier=1 /srv/data"
 		n.MustShell("findmnt --kernel" + options + " && findmnt --fstab" + options)
 	}
-	if alpha.Shell(serving).Status != 0 { // beta was quicker
-		alpha.MustRun("clinit", "--wait", "move", "nfs", alpha.Name())
-		booted.Await(t, alpha, serving)
-	}
+	booted.Await(t, alpha, serving)
 	holder := delta.StartSelf("hold", "/home/shared/work")
 	holder.WaitLine("held")
 	habits(t, alpha)

@@ -154,7 +154,9 @@ func (r *run) addServices() {
 	nfs := r.page("hanfs.md")
 	r.typeBlocks(nfs, 0, 1)
 	if *commitFlag != "" {
-		booted.Together(t, r.nodes, "clinit") // the guides of earlier versions do not reload the table
+		// The guides of earlier versions lack these commands.
+		booted.Together(t, r.nodes, "clinit")
+		booted.Together(t, alpha, "clinit --wait nfs run && clinit --wait move nfs alpha")
 	}
 	r.typeBlocks(nfs, 1, 2)
 	booted.Together(t, alpha, `set -e
