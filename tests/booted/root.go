@@ -14,7 +14,7 @@ const repository = "../.."
 // Patience is a limit for a bug only: a machine that others use too may take minutes. A script has half of it.
 const Patience = 20 * time.Minute
 
-// Root returns the clean root of a release with an init, which it makes if there is none.
+// Root returns the folder of a clean Debian root, such as trixie-systemd. It builds a missing root first.
 func Root(t *testing.T, name string) string {
 	t.Helper()
 	dir, err := filepath.Abs(filepath.Join(repository, ".cache/roots", name))

@@ -33,9 +33,9 @@ func loadTable(table string) string {
 type disk struct {
 	name    string
 	device  string     // on the nodes
-	daemon  string     // the process that keeps it attached; "" if there is none
+	daemon  string     // the process that keeps it attached; empty for a plain disk
 	prepare func(*run) // before the first boot
-	serve   func(*run) // boots the server; nil if there is none
+	serve   func(*run) // boots the server; nil for a plain disk
 	attach  func(*run) // after the first boot; it also installs the package
 }
 
