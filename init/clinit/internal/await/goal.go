@@ -11,6 +11,7 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/group"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/decide"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/engine"
+	"github.com/o2cb-go/o2cb/init/clinit/internal/guest"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/placement"
 )
 
@@ -118,6 +119,8 @@ func (w *Wait) outcome(g engine.Group, level string) *Result {
 		return nil // what that node has said last may not be true any more
 	case o.Old, settled && !w.surveyed():
 		return nil
+	case guest.Host(o.Trouble) != "" && !w.stays("away "+g.Name):
+		return nil // the daemon on the guest's host may be starting, and would take the group
 	case o.Trouble != "" && (settled || here && g.Awaits != "" || !here && failsEarly(state, o)):
 		return failed(o.Trouble)
 	case !settled:

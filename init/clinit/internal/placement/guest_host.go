@@ -7,6 +7,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 	"github.com/o2cb-go/o2cb/init/clinit/group"
+	"github.com/o2cb-go/o2cb/init/clinit/internal/decide"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/engine"
 )
 
@@ -37,6 +38,14 @@ func (p *Placement) StartedByHand(name string) bool {
 }
 
 func stopped(g engine.Group) bool { return g.Level == group.StopLevel && g.State == group.Done }
+
+// unfollowed describes a guest of this node that runs on a host whose daemon cannot take the lease, or returns "".
+func (p *Placement) unfollowed(name string) string {
+	if g := p.groups[name]; g != nil && g.decision.Why == decide.Unfollowed {
+		return p.whyGuest(g.decision)
+	}
+	return ""
+}
 
 // byHand describes a guest that runs on any node although its group is stopped on this one, or returns "".
 func (p *Placement) byHand(g engine.Group) string {

@@ -27,7 +27,7 @@ func (p *Placement) Outcome(g engine.Group) Outcome {
 		seen := p.view.Groups[g.Name]
 		return Outcome{seen.Trouble, !seen.Unsteady, seen.Crashes, seen.Follows != 0 && seen.Follows != mark(seen.Wish)}
 	}
-	return Outcome{cmp.Or(g.Trouble, p.blocked(g), p.byHand(g)), p.steady(g), g.Crashes, false}
+	return Outcome{cmp.Or(p.unfollowed(g.Name), g.Trouble, p.blocked(g), p.byHand(g)), p.steady(g), g.Crashes, false}
 }
 
 func (p *Placement) outcomeToTell(g engine.Group) Outcome {

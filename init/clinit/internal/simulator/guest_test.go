@@ -209,6 +209,7 @@ func (w *world) drain(i int, level string) {
 func TestGuest(t *testing.T) {
 	moved := await.Request{For: await.Moved, Group: "g0", Node: "node0"}
 	drained := await.Request{For: await.Drained, Node: "node0"}
+	run := await.Request{For: await.AtLevel, Group: "g0", Level: cltab.GuestLevel}
 	refused := func(t *testing.T, r await.Result, text string) {
 		t.Helper()
 		if r.Refusal != await.NotMigrated || !strings.Contains(r.Why, text) {
@@ -295,9 +296,27 @@ func TestGuest(t *testing.T) {
 			if w.pass(t, 5*time.Minute); w.host(0) != 2 || w.groups[0].lease.node != 0 {
 				t.Fatalf("the guest is on node %d, its lease on %d", w.host(0), w.groups[0].lease.node)
 			}
+			for waiter := range 2 {
+				if r := w.result(t, waiter, run); r.State != group.Failed || !strings.Contains(r.Why, "the guest runs on node2") {
+					t.Fatalf("the wait on node%d ends with %+v", waiter, r)
+				}
+			}
 			w.powerOff(2, "a power cut", day)
 			w.pass(t, 2*time.Minute)
 			w.expect(t, max(w.host(0), 0), 2)
+		},
+		"its host's daemon starts a little later than the others": func(t *testing.T, w *world) {
+			for _, waiter := range []int{0, 1} {
+				w.killDaemon(&w.nodes[2], time.Minute)
+				w.pass(t, 30*time.Second)
+				w.byHand(0, 2)
+				w.pass(t, 15*time.Second)
+				if r := w.result(t, waiter, run); r != (await.Result{State: group.Done, Node: "node2"}) {
+					t.Fatalf("the wait on node%d ends with %+v", waiter, r)
+				}
+				w.byHand(0, 0)
+				w.expect(t, 0, 1)
+			}
 		},
 		"by hand to a host without the hook": func(t *testing.T, w *world) {
 			w.nodes[2].noHook = true
