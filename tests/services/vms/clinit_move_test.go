@@ -22,21 +22,26 @@ type managed struct {
 // manage starts clinit with a guest on all hosts. Those in hooked get the libvirt hook first.
 func manage(t *testing.T, h *virt.Hosts, hooked []*lab.Node, edits ...string) managed {
 	g := managed{h.NewGuest(t, "vm1", edits...), h}
+	explainFailure(t, h.Nodes())
+	g.write("")
+	booted.Together(t, hooked, "o2cb_ctl libvirt enable")
+	booted.Together(t, h.Nodes(), "systemctl enable --now clinit && sync")
+	return g
+}
+
+// explainFailure logs the state and the journal of clinit if the test fails.
+func explainFailure(t *testing.T, nodes []*lab.Node) {
 	t.Cleanup(func() {
-		for _, n := range h.Nodes() {
-			if !t.Failed() {
-				break
-			}
-			if r, err := n.Launch(lab.Command{Args: []string{"sh", "-c", "clstat --why; journalctl --no-pager -n 80 -u clinit"}}); err == nil {
+		if !t.Failed() {
+			return
+		}
+		for _, n := range nodes {
+			if r, err := n.Launch(lab.Command{Args: []string{"sh", "-c", "clstat --why; journalctl --no-pager -n 400 -u clinit"}}); err == nil {
 				<-r.Done()
 				t.Logf("%s:\n%s", n.Name(), r.Stdout())
 			}
 		}
 	})
-	g.write("")
-	booted.Together(t, hooked, "o2cb_ctl libvirt enable")
-	booted.Together(t, h.Nodes(), "systemctl enable --now clinit && sync")
-	return g
 }
 
 func (g managed) write(options string) {

@@ -36,6 +36,7 @@ type pair struct {
 func newPair(t *testing.T, h *virt.Hosts, disk string) *pair {
 	p := &pair{T: t, both: h.Nodes()[:2], disk: disk, here: h.Node(0), there: h.Node(1),
 		guest: h.NewGuest(t, "vm1")}
+	explainFailure(t, p.both)
 	booted.Together(t, p.both, `set -e
 		o2cb_ctl libvirt enable
 		echo :::guest:vm1=`+p.guest.XML+` >/etc/cltab

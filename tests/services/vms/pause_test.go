@@ -22,7 +22,7 @@ func TestPauseWithFenceDevice(t *testing.T) {
 		d.Install(n)
 	}
 	p := newPair(t, h, h.Disk(0))
-	booted.Await(t, p.there, "o2cb_ctl fence | grep 'alpha.*ready'")
+	booted.Await(t, p.there, "o2cb_ctl fence | grep '"+p.here.Name()+".*ready'")
 	p.failOver("pause", (*lab.Node).Pause)
 	if device.IsOn(p.there) {
 		t.Error("the guest has restarted, and the paused host is still on")
