@@ -15,8 +15,8 @@
 // It also keeps the other nodes' journals out of the page cache, so that a replay reads them from the disk.
 //
 // The start of a heartbeat and mount.ocfs2 register this node's key. A program that calls mount(2) itself
-// calls [Join] and [Confirm] first. [Status] returns what the service reports. [Inspect], [AddKey],
-// [RemoveKey], [Reserve] and [Clear] are an administrator's commands.
+// calls [Join] and [Confirm] first, and needs the service too. [Status] returns what the service reports.
+// [Inspect], [AddKey], [RemoveKey], [Reserve] and [Clear] are an administrator's commands.
 //
 // All functions but Status need root. They can block for as long as a disk does not answer, except for
 // Status and Confirm.

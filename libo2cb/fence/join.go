@@ -17,9 +17,12 @@ var ErrFenced = errors.New("this node may not write to the disk")
 // has reserved them. It also removes the keys of this node's earlier boots. So call it only when no other
 // machine runs with this node's number: see package admission.
 //
+// Join also empties the device's page cache, so that a mount replays the journals of dead nodes from the disk.
+//
 // Join fails only if this cluster has reserved a disk, and it would refuse this node's writes. The service
 // reports all other problems.
 func Join(ctx context.Context, device string) error {
+	dropCache(device)
 	_, disks, err := disksBelow(device)
 	if err != nil {
 		return nil // it cannot be reserved

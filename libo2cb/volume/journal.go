@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// folioSize is the size of the largest unit in the page cache. The kernel drops only whole units.
+// folioSize is the size of the largest unit in the page cache, with pages of 4 KiB. The kernel drops only whole units.
 const folioSize = 2 << 20
 
 // DropJournals removes the journals of the nodes in the map from this machine's page cache. It skips the
@@ -18,17 +18,26 @@ const folioSize = 2 << 20
 // there, and lose committed writes. d must be the device of the map. Calls must not overlap.
 func (m *SlotMap) DropJournals(d *Device, except int) error {
 	slots, err := m.read(d)
+	if err != nil { // the journals of the earlier calls need no read
+		for _, extents := range m.journals {
+			err = errors.Join(err, m.drop(d, extents))
+		}
+		return err
+	}
 	for _, s := range slots {
-		if s.node == except {
-			continue
+		if s.node != except {
+			extents, failed := m.journal(d, s.number)
+			err = errors.Join(err, failed, m.drop(d, extents))
 		}
-		extents, failed := m.journal(d, s.number)
-		err = errors.Join(err, failed)
-		for _, e := range extents {
-			from, to := int64(e.block)*int64(m.blockSize), int64(e.block+e.blocks)*int64(m.blockSize)
-			from, to = from&^(folioSize-1), (to+folioSize-1)&^(folioSize-1)
-			err = errors.Join(err, os.NewSyscallError("fadvise", unix.Fadvise(int(d.file.Fd()), from, to-from, unix.FADV_DONTNEED)))
-		}
+	}
+	return err
+}
+
+func (m *SlotMap) drop(d *Device, extents []extent) (err error) {
+	for _, e := range extents {
+		from, to := int64(e.block)*int64(m.blockSize), int64(e.block+e.blocks)*int64(m.blockSize)
+		from, to = from&^(folioSize-1), (to+folioSize-1)&^(folioSize-1)
+		err = errors.Join(err, os.NewSyscallError("fadvise", unix.Fadvise(int(d.file.Fd()), from, to-from, unix.FADV_DONTNEED)))
 	}
 	return err
 }

@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package volume
+
+import (
+	"bytes"
+	"errors"
+	"os"
+	"path/filepath"
+	"testing"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
+)
+
+// cached reports whether the page at an offset of a file is in the page cache.
+func cached(t *testing.T, f *os.File, offset int64) bool {
+	t.Helper()
+	page, err := unix.Mmap(int(f.Fd()), offset&^int64(os.Getpagesize()-1), 1, unix.PROT_READ, unix.MAP_SHARED)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer unix.Munmap(page)
+	var state byte
+	if _, _, errno := unix.Syscall(unix.SYS_MINCORE, uintptr(unsafe.Pointer(&page[0])), 1, uintptr(unsafe.Pointer(&state))); errno != 0 {
+		t.Fatal(errno)
+	}
+	return state&1 != 0
+}
+
+// TestDropJournals has node 5 in slot 0 and node 6 in slot 1, and runs on node 5.
+func TestDropJournals(t *testing.T) {
+	data := append(image(t, "global-4096"), make([]byte, 32<<20)...)
+	m, err := FindSlotMap(bytes.NewReader(data))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for slot := range 2 {
+		putSlot(data[int(m.blocks[0])*m.blockSize+slot*m.slotSize:][:m.slotSize], 5+slot, true)
+	}
+	path := filepath.Join(t.TempDir(), "disk")
+	f, err := os.Create(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	fill := func() {
+		if _, err := f.WriteAt(data, 0); errors.Join(err, f.Sync()) != nil {
+			t.Fatal("cannot write the image:", err)
+		}
+	}
+	fill()
+	if err := unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED); err != nil || cached(t, f, 0) {
+		t.Skip("the temporary directory keeps its files in memory")
+	}
+	d, err := OpenDevice(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer d.Close()
+
+	fill()
+	if err := m.DropJournals(d, 5); err != nil || len(m.journals) != 1 || len(m.journals[1]) == 0 {
+		t.Fatalf("journals %v, %v; want that of slot 1", m.journals, err)
+	}
+	other := int64(m.journals[1][0].block) * int64(m.blockSize)
+	if cached(t, f, other) || !cached(t, f, int64(len(data)-1)) {
+		t.Error("the journal is still cached, or more than the journal was dropped")
+	}
+
+	fill()
+	m.blocks[0] = uint64(len(data)) // the map cannot be read
+	if err := m.DropJournals(d, 5); err == nil || cached(t, f, other) {
+		t.Errorf("after a failed read: %v, and the journal is cached: %v", err, cached(t, f, other))
+	}
+}
