@@ -94,6 +94,9 @@ func (p *pair) verify() {
 	p.here.MustRun("clinit", "--wait", "vm1", "stop")
 	p.guest.WantBoots(p.T, p.boots)
 	p.guest.Verify(p.T, p.here)
+	if r := p.here.MustRun("systemctl", "show", "--value", "-p", "NRestarts", "clinit"); r.Stdout != "0\n" {
+		p.Errorf("clinit has failed on the surviving host, and systemd has restarted it: NRestarts=%s", r.Stdout)
+	}
 }
 
 // fsck checks the volume. The other host must be off.
