@@ -46,5 +46,6 @@ func TestSomebodyElseBeats(t *testing.T) {
 	b.MustShell("! ls -d " + regions + "/*/ 2>/dev/null") // mount.ocfs2 leaves its semaphores
 	b.MustRun(rig.Tool(t, "o2cb_ctl"), "offline")
 
-	a.MustShell("cmp /etc/services /m/services && umount /m && fsck.ocfs2 -fn " + c.Disk(0))
+	a.MustShell("cmp /etc/services /m/services && umount /m")
+	rig.Undamaged(t, a, c.Disk(0))
 }

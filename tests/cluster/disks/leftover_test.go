@@ -32,7 +32,9 @@ func TestLeftover(t *testing.T) {
 		mkfs.ext4 -q /dev/mapper/lv`)
 	clean := func() {
 		t.Helper()
-		n.MustShell("fsck.ocfs2 -fn /dev/ubda1 && fsck.ocfs2 -fn /dev/ubdc1 && e2fsck -fn /dev/mapper/lv")
+		rig.Undamaged(t, n, "/dev/ubda1")
+		rig.Undamaged(t, n, "/dev/ubdc1")
+		n.MustShell("e2fsck -fn /dev/mapper/lv")
 	}
 	clean()
 

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/o2cb-go/o2cb/tests/harness/lab"
+	"github.com/o2cb-go/o2cb/tests/harness/rig"
 )
 
 // ledgerWriter appends records to a file, and prints each one that has reached the disk. It ends at the
@@ -80,9 +81,7 @@ func (s *site) checksum(disk int) [sha256.Size]byte {
 // expectClean runs fsck.ocfs2 on node a. No node may have the volume mounted.
 func (s *site) expectClean(device string) {
 	s.Helper()
-	if out := s.run(s.a, "fsck.ocfs2 -fn "+device); strings.Contains(out, "\n[") || !strings.Contains(out, "All passes succeeded") {
-		s.Errorf("fsck.ocfs2:\n%s", out)
-	}
+	rig.Undamaged(s, s.a, device)
 }
 
 // pauseAndFence freezes node b under a writer until node a has taken over, and thaws it. Both have a volume

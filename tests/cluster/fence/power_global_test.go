@@ -41,7 +41,9 @@ func globalHeartbeat(t *testing.T) {
 
 	r.step("a node that goes offline is not fenced")
 	calls := len(r.device.Calls("off"))
-	r.run(third, "umount /srv; fsck.ocfs2 -fn "+data+"; o2cb_ctl offline "+rig.Name)
+	r.run(third, "umount /srv")
+	rig.Undamaged(r, third, data)
+	r.run(third, "o2cb_ctl offline "+rig.Name)
 	r.expect(third, 124, "timeout 5 o2cb_ctl fence --on node1 || exit 124", "waiting the dead time of 60 s")
 	third.PowerOff()
 	time.Sleep(8 * time.Second)

@@ -165,7 +165,8 @@ func survivorDies(t *testing.T) {
 	r.awaitFenced(third, r.b)
 	r.awaitReplay(cut, 0, 1, third)
 	r.awaitReplay(cut, 1, 1, third)
-	r.run(third, "touch /srv/after; umount /srv; fsck.ocfs2 -fn "+r.lab.Disk(0))
+	r.run(third, "touch /srv/after; umount /srv")
+	rig.Undamaged(r, third, r.lab.Disk(0))
 }
 
 // largeSectors is the drill on a disk with sectors of 4 KiB, and the way back.

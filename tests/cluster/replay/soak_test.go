@@ -116,7 +116,7 @@ func (s *site) finish() {
 	s.t.Helper()
 	s.each(s.Nodes(), "umount $dir")
 	for v := range s.volumes {
-		s.Node(0).MustRun("fsck.ocfs2", "-fn", s.Disk(v))
+		rig.Undamaged(s.t, s.Node(0), s.Disk(v))
 	}
 	for _, n := range s.Nodes() {
 		n.MustRun("o2cb_ctl", "offline")

@@ -80,7 +80,7 @@ func TestInterrupted(t *testing.T) {
 		n.MustRun("umount", mountAt)
 		rig.Await(t, n, "the unmount stops the heartbeat", "! ls -d /sys/kernel/config/cluster/web/heartbeat/*/", "o2cb_ctl heartbeat status; ps ax")
 	}
-	alpha.MustRun("fsck.ocfs2", "-fn", c.Disk(0))
+	rig.Undamaged(t, alpha, c.Disk(0))
 }
 
 // TestUnfinished: --erase erases what a killed mkfs.ocfs2 has left, and not a volume whose lost+found was removed.

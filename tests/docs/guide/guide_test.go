@@ -14,6 +14,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/tests/harness/lab"
 	"github.com/o2cb-go/o2cb/tests/harness/repo"
+	"github.com/o2cb-go/o2cb/tests/harness/rig"
 )
 
 func TestMain(m *testing.M) { lab.Main(m, nil) }
@@ -105,7 +106,7 @@ func typePages(t *testing.T, nodes int, pages ...string) {
 	}
 	for _, disk := range []string{c.Disk(0), c.Disk(1)} {
 		if c.Node(0).Shell("blkid -t TYPE=ocfs2 "+disk).Status == 0 {
-			c.Node(0).MustRun("fsck.ocfs2", "-fn", disk)
+			rig.Undamaged(t, c.Node(0), disk)
 		}
 	}
 }

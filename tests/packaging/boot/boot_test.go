@@ -51,7 +51,7 @@ func TestBoot(t *testing.T) {
 			}
 			unharmed(t, neighbour)
 			neighbour.MustRun("umount", mountAt)
-			neighbour.MustRun("fsck.ocfs2", "-fn", disk)
+			rig.Undamaged(t, neighbour, disk)
 		})
 	}
 }

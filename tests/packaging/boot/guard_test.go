@@ -71,7 +71,7 @@ func TestGuard(t *testing.T) {
 	if strings.Contains(console(t, n), "Begin replay journal") {
 		t.Errorf("a journal was replayed; the console: %s", n.Console())
 	}
-	neighbour.MustRun("fsck.ocfs2", "-fn", disk)
+	rig.Undamaged(t, neighbour, disk)
 }
 
 // unmounted fails the test if the node has a volume mounted, or a heartbeat.

@@ -99,7 +99,7 @@ func TestLiveUpgrade(t *testing.T) {
 			t.Errorf("%s was without %s or mount.ocfs2: %s%s", n.Name(), hbCtl, r.Stdout, r.Stderr)
 		}
 	}
-	c.Node(0).MustRun("fsck.ocfs2", "-fn", c.Disk(0))
+	rig.Undamaged(t, c.Node(0), c.Disk(0))
 }
 
 // background starts a program of guest_test.go and waits until it works.

@@ -99,9 +99,10 @@ func (p *pair) verify() {
 	}
 }
 
-// fsck checks the volume. The other host must be off.
-func (p *pair) fsck() lab.Result {
-	return p.here.Shell("systemctl stop clinit && umount " + virt.Volume + " && fsck.ocfs2 -fn " + p.disk + " 2>&1")
+// unmount frees the volume for a check. The other host must be off.
+func (p *pair) unmount() {
+	p.Helper()
+	p.here.MustShell("systemctl stop clinit && umount " + virt.Volume)
 }
 
 // TestHostFailures cuts the power of the guest's host, and then pauses it past the dead time. The disk comes
@@ -129,8 +130,7 @@ func TestHostFailures(t *testing.T) {
 		p.failOver("pause", func(n *lab.Node) { thaw = n.Freeze() })
 		p.resume(thaw)
 		p.verify()
-		if r := p.fsck(); r.Status != 0 {
-			t.Errorf("fsck: status %d: %s%s", r.Status, r.Stdout, r.Stderr)
-		}
+		p.unmount()
+		rig.Undamaged(t, p.here, p.disk)
 	})
 }

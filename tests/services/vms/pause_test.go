@@ -28,9 +28,8 @@ func TestPauseWithFenceDevice(t *testing.T) {
 		t.Error("the guest has restarted, and the paused host is still on")
 	}
 	p.verify()
-	if r := p.fsck(); r.Status != 0 {
-		t.Errorf("fsck: status %d: %s%s", r.Status, r.Stdout, r.Stderr)
-	}
+	p.unmount()
+	rig.Undamaged(t, p.here, p.disk)
 }
 
 // TestPauseWithoutFencing resumes a host whose guest runs elsewhere. The host must reset itself. Whether it damages
@@ -45,6 +44,6 @@ func TestPauseWithoutFencing(t *testing.T) {
 	p.resume(thaw)
 	p.here.Run("clinit", "--wait", "vm1", "stop")
 	t.Logf("%+v", p.guest.Inspect(t, p.here))
-	r := p.fsck()
-	t.Logf("fsck: status %d: %s%s", r.Status, r.Stdout, r.Stderr)
+	p.unmount()
+	t.Logf("damage: %q", rig.Damage(p.here, p.disk))
 }
