@@ -183,7 +183,7 @@ func (o operator) takeApart() {
 	booted.Reboot(o.T, o.alpha, "systemd")
 	o.typeOn(o.both, "if grep ' ocfs2 ' /proc/mounts || ls -d /sys/kernel/config/cluster/*; then exit 1; fi\n"+
 		"systemctl --failed --no-legend | { ! grep -E 'o2|ocfs2|clinit|srv-'; }")
-	rig.Undamaged(o.T, o.both[0], "/dev/sdb1")
+	rig.Undamaged(o.T, o.alpha, o.names.Replace("/dev/sdb1"))
 	o.typeOn(o.both, "apt-get -qq remove o2cb >/dev/null")
 	o.typeOn(o.both[:1], "wipefs -a /dev/sdb1\nif blkid -p /dev/sdb1; then exit 1; fi")
 }
