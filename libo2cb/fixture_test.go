@@ -8,6 +8,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/internal/fixture"
 	"github.com/o2cb-go/o2cb/internal/procfs"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/regiontest"
 )
 
 const conf2 = fixture.Config
@@ -23,6 +24,7 @@ var (
 // has the address 10.0.0.1, and its root, which ROOT in a content stands for.
 func manager(t testing.TB, files map[string]string, o Options) (*Manager, string) {
 	t.Helper()
+	regiontest.ExpectNoSemaphores(t, regionB)
 	o.Root = fixture.Lay(t, files, fixture.Descriptors)
 	return manage(o), o.Root
 }

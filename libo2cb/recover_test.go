@@ -14,6 +14,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/heartbeat"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/regiontest"
 	"github.com/o2cb-go/o2cb/libo2cb/plan"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
@@ -73,38 +74,41 @@ func quietGlobal(t *testing.T) (*Manager, string, *easyStarter) {
 }
 
 func TestFirstRegionIsTakenBack(t *testing.T) {
+	region := regiontest.New(t)
 	m, _, _ := quietGlobal(t)
-	_, err := m.AddRegion(t.Context(), "web", regionB, func() error { return errors.New("disk full") })
-	says(t, err, "disk full", "could not be set back: stop heartbeat region "+regionB)
+	_, err := m.AddRegion(t.Context(), "web", region, func() error { return errors.New("disk full") })
+	says(t, err, "disk full", "could not be set back: stop heartbeat region "+region)
 	if i, err := m.Interrupted(); i == nil || err != nil {
 		t.Errorf("the region runs, and Interrupted() = %v, %v", i, err)
 	}
 }
 
 func TestForeignEditIsNoCommit(t *testing.T) {
+	region := regiontest.New(t)
 	m, _, _ := quietGlobal(t)
-	_, err := m.AddRegion(t.Context(), "web", regionB, func() error {
+	_, err := m.AddRegion(t.Context(), "web", region, func() error {
 		if err := os.WriteFile(m.config, []byte("# somebody's edit\n"+conf2), 0o644); err != nil {
 			t.Fatal(err)
 		}
 		return errors.New("the file changed")
 	})
-	says(t, err, "the file changed", "could not be set back: stop heartbeat region "+regionB)
+	says(t, err, "the file changed", "could not be set back: stop heartbeat region "+region)
 }
 
 // The way back is not cancelled.
 func TestCancelledStartIsTakenBack(t *testing.T) {
+	region := regiontest.New(t)
 	starter := &easyStarter{}
 	m, root := manager(t, globalMachine(), Options{Find: findAll, Starter: starter})
 	starter.root = root
 	ctx, cancel := context.WithCancelCause(t.Context())
 	starter.after = func() { cancel(errors.New("interrupted by hand")) }
-	text := conf2 + "heartbeat:\n\tcluster = web\n\tregion = " + regionB + "\n"
+	text := conf2 + "heartbeat:\n\tcluster = web\n\tregion = " + region + "\n"
 	if err := os.WriteFile(m.config, []byte(text), 0o644); err != nil {
 		t.Fatal(err)
 	}
 	_, err := m.StartRegions(ctx, "web", nil)
-	says(t, err, "interrupted by hand", "undoing failed (stop heartbeat region "+regionB+": ", "not empty")
+	says(t, err, "interrupted by hand", "undoing failed (stop heartbeat region "+region+": ", "not empty")
 }
 
 // cutShort leaves the note of an operation that set the reconnect delay to what it

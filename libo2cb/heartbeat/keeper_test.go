@@ -3,8 +3,6 @@
 package heartbeat
 
 import (
-	"crypto/rand"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"os"
@@ -20,6 +18,7 @@ import (
 	"github.com/o2cb-go/o2cb/internal/semaphore"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/imagetest"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/regiontest"
 )
 
 // fakeKernel is a kernel with one cluster, called web.
@@ -130,23 +129,6 @@ func (f *fakeKernel) regions() int {
 	return len(f.cluster.Regions)
 }
 
-// newRegion returns a region name that nothing else on this machine uses, and
-// removes its semaphores when the test ends.
-func newRegion(tb testing.TB) string {
-	tb.Helper()
-	raw := make([]byte, 16)
-	if _, err := rand.Read(raw); err != nil {
-		tb.Fatal(err)
-	}
-	region := strings.ToUpper(hex.EncodeToString(raw))
-	tb.Cleanup(func() {
-		if id, err := semaphore.Find(setKey(region)); err == nil {
-			_ = semaphore.Remove(id)
-		}
-	})
-	return region
-}
-
 // Offsets in the superblock of newVolume.
 const (
 	superblock = imagetest.Superblock
@@ -160,7 +142,7 @@ const (
 // by the caller, and returns its path and its region.
 func newVolume(tb testing.TB, change ...func(image []byte)) (device, region string) {
 	tb.Helper()
-	region = newRegion(tb)
+	region = regiontest.New(tb)
 	return imagetest.Write(tb, region, change...), region
 }
 
@@ -213,7 +195,7 @@ func TestRegionsWithoutRoot(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("only root can give up root's rights")
 	}
-	region := newRegion(t)
+	region := regiontest.New(t)
 	if _, _, err := semaphore.Own(t.Context(), setKey(region), semTotal); err != nil {
 		t.Fatal(err)
 	}
@@ -246,7 +228,7 @@ func asNobody(tb testing.TB, f func()) {
 }
 
 func TestReferencesLeaveNothing(t *testing.T) {
-	region := newRegion(t)
+	region := regiontest.New(t)
 	wantReferences(t, region, -1)
 	if key := fmt.Sprint(setKey(region)); slices.Contains(semaphoreKeys(t), key) {
 		t.Errorf("the question left the semaphore set %s behind", key)
@@ -259,7 +241,7 @@ func TestRegions(t *testing.T) {
 	if _, err := New(kernel, nil).Start(t.Context(), Request{Cluster: "web", Device: device}); err != nil {
 		t.Fatal(err)
 	}
-	byHand := cluster.Region{Name: newRegion(t), Device: "sdz"}
+	byHand := cluster.Region{Name: regiontest.New(t), Device: "sdz"}
 	kernel.cluster.Regions = append(kernel.cluster.Regions, byHand)
 	got, err := New(kernel, nil).Regions("web")
 	want := []RegionState{

@@ -11,10 +11,11 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/internal/semaphore"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/regiontest"
 )
 
 func TestLockMonitor(t *testing.T) {
-	key := setKey(newRegion(t)) // any other would meet a monitor of this machine
+	key := setKey(regiontest.New(t)) // any other would meet a monitor of this machine
 	exists := func() bool { return slices.Contains(semaphoreKeys(t), fmt.Sprint(key)) }
 	for range 2 {
 		unlock, err := lockMonitor(key, 0)
@@ -41,7 +42,7 @@ func TestLockMonitor(t *testing.T) {
 // A monitor that was killed leaves its semaphore at 0, as the C program does
 // whenever it ends.
 func TestLockMonitorLeftover(t *testing.T) {
-	key := setKey(newRegion(t))
+	key := setKey(regiontest.New(t))
 	if _, _, err := semaphore.Own(t.Context(), key, 1); err != nil {
 		t.Fatal(err)
 	}
@@ -55,7 +56,7 @@ func TestLockMonitorLeftover(t *testing.T) {
 }
 
 func TestAwaitMonitor(t *testing.T) {
-	key := setKey(newRegion(t))
+	key := setKey(regiontest.New(t))
 	unlock, err := lockMonitor(key, 0)
 	if err != nil {
 		t.Fatal(err)

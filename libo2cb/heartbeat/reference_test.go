@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/internal/semaphore"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/regiontest"
 )
 
 // holderVariable makes the test binary a process that holds something of the
@@ -77,7 +78,7 @@ func TestSetKey(t *testing.T) {
 // The kernel takes back what a killed process holds, other than what is
 // persistent, whatever thread of it had taken it.
 func TestKilledHolder(t *testing.T) {
-	region := newRegion(t)
+	region := regiontest.New(t)
 	kill := startHolder(t, region)
 	wantReferences(t, region, 2)
 	kill()
@@ -87,7 +88,7 @@ func TestKilledHolder(t *testing.T) {
 
 // A set that is removed while somebody waits for it is looked for again.
 func TestLockRemovedSet(t *testing.T) {
-	region := newRegion(t)
+	region := regiontest.New(t)
 	first, err := lockSet(t.Context(), region)
 	if err != nil {
 		t.Fatal(err)
@@ -141,7 +142,7 @@ func waitForWaiter(t *testing.T, s *set) {
 
 // Under the signals of Go's runtime no call gives up.
 func TestSemOpInterrupted(t *testing.T) {
-	region := newRegion(t)
+	region := regiontest.New(t)
 	s, err := lockSet(t.Context(), region)
 	if err != nil {
 		t.Fatal(err)

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/regiontest"
 
 	"github.com/o2cb-go/o2cb/internal/semaphore"
 )
@@ -63,7 +64,7 @@ func TestStopWithoutReferences(t *testing.T) {
 }
 
 func TestStopUncounted(t *testing.T) {
-	kernel, region := newFakeKernel(), newRegion(t)
+	kernel, region := newFakeKernel(), regiontest.New(t)
 	kernel.cluster.Regions = []cluster.Region{{Name: region, Device: "sda"}}
 	if stopped, err := New(kernel, nil).Stop(t.Context(), "web", region, Persistent); !stopped || err != nil {
 		t.Errorf("%t, %v", stopped, err)
@@ -72,7 +73,7 @@ func TestStopUncounted(t *testing.T) {
 }
 
 func TestStopNotRunning(t *testing.T) {
-	region := newRegion(t)
+	region := regiontest.New(t)
 	if _, err := New(newFakeKernel(), nil).Stop(t.Context(), "web", region, Persistent); !errors.Is(err, ErrNotRunning) {
 		t.Errorf("error %v, want ErrNotRunning", err)
 	}
