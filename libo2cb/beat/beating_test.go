@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/libo2cb/internal/imagetest"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/regiontest"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 
@@ -101,7 +102,7 @@ func TestBeating(t *testing.T) {
 	if got, err := Beating(t.Context(), readerChild(device, region)); err != nil || len(got) != 0 {
 		t.Errorf("beating %v, %v", got, err)
 	}
-	if got, err := Beating(t.Context(), readerChild(device, newRegion(t))); err == nil {
+	if got, err := Beating(t.Context(), readerChild(device, regiontest.New(t))); err == nil {
 		t.Errorf("another volume: %v", got)
 	}
 }

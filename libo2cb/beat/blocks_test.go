@@ -4,9 +4,7 @@ package beat
 
 import (
 	"bytes"
-	"crypto/rand"
 	"errors"
-	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -19,23 +17,15 @@ import (
 
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/imagetest"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/regiontest"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 
 // newVolume returns the image of a volume, and its region.
 func newVolume(tb testing.TB) (device, region string) {
 	tb.Helper()
-	region = newRegion(tb)
+	region = regiontest.New(tb)
 	return imagetest.Write(tb, region), region
-}
-
-func newRegion(tb testing.TB) string {
-	tb.Helper()
-	raw := make([]byte, 16)
-	if _, err := rand.Read(raw); err != nil {
-		tb.Fatal(err)
-	}
-	return fmt.Sprintf("%X", raw)
 }
 
 func slot(node int, sequence uint64) volume.Slot {
@@ -79,7 +69,7 @@ func TestOpenBlocksRefused(t *testing.T) {
 		device, region string
 		want           error
 	}{
-		{device, newRegion(t), ErrOtherVolume},
+		{device, regiontest.New(t), ErrOtherVolume},
 		{filepath.Join(dir, "missing"), region, unix.ENOENT},
 		{dir, region, unix.ENOTBLK},
 		{empty, region, volume.ErrNotOCFS2},
