@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from c16a974 by make baseline; DO NOT EDIT.
+// Code generated from e525375 by make baseline; DO NOT EDIT.
 
 package released
 
@@ -34,25 +34,25 @@ func _(err error) {
 	case *textfile.Error:
 	case *conf.EditError:
 	case *conf.InvalidError:
-	case *libo2dlm.Error:
 	case *volume.Error:
 	case *beat.Error:
 	case *admission.Refusal:
-	case *heartbeat.BusyError:
+	case *configfs.Error:
+	case *settings.ChangeError:
+	case *settings.Error:
 	case *stack.ActiveStackError:
 	case *stack.InUseError:
+	case *heartbeat.BusyError:
 	case *usage.InUseError:
 	case *usage.UnknownDomainError:
-	case *configfs.Error:
-	case *evict.EvictError:
-	case *evict.ObstacleError:
-	case *evict.StuckError:
 	case *plan.ApplyError:
 	case *plan.OtherClusterError:
 	case *plan.RegionsError:
 	case *operation.NeedsOfflineError:
-	case *settings.ChangeError:
-	case *settings.Error:
+	case *libo2dlm.Error:
+	case *evict.EvictError:
+	case *evict.ObstacleError:
+	case *evict.StuckError:
 	case *libo2cb.ClusterDiffersError:
 	case *libo2cb.FailedSinceError:
 	case *libo2cb.LocalAddressError:

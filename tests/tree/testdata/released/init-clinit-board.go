@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from c16a974 by make baseline; DO NOT EDIT.
+// Code generated from e525375 by make baseline; DO NOT EDIT.
 
 package released
 
@@ -45,6 +45,9 @@ var _ = func(v *board.Wishes) (*string, board.Wishes) { return &v.Dir, board.Wis
 var _ = func(v *board.Wishes) (*uint8, board.Wishes) { return &v.Node, board.Wishes{Node: v.Node} }
 var _ = func(v *board.Wishes) (*func(context.Context) error, board.Wishes) {
 	return &v.Ring, board.Wishes{Ring: v.Ring}
+}
+var _ = func(v *board.Wishes) (*func(ctx context.Context, group string) error, board.Wishes) {
+	return &v.Announce, board.Wishes{Announce: v.Announce}
 }
 var _ = func(v *board.Wishes) func(ctx context.Context, group string, frozen bool) error { return v.Freeze }
 var _ = func(v *board.Wishes) func(group string) bool { return v.Knows }

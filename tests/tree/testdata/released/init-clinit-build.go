@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from c16a974 by make baseline; DO NOT EDIT.
+// Code generated from e525375 by make baseline; DO NOT EDIT.
 
 package released
 
@@ -9,7 +9,10 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/build"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
+	"github.com/o2cb-go/o2cb/libo2cb/fencefile"
 )
+
+const _ build.Access = ``
 
 var _ func(root string, archive string) ([]string, error) = build.Added
 
@@ -25,6 +28,21 @@ var _ = func(v *build.Config) (*int, build.Config) { return &v.Version, build.Co
 var _ = func(v *build.Config) (*string, build.Config) { return &v.Cluster, build.Config{Cluster: v.Cluster} }
 var _ = func(v *build.Config) (*string, build.Config) { return &v.Table, build.Config{Table: v.Table} }
 var _ = func(v *build.Config) (*string, build.Config) { return &v.Settings, build.Config{Settings: v.Settings} }
+var _ = func(v *build.Config) (*build.Access, build.Config) {
+	return &v.ClusterAccess, build.Config{ClusterAccess: v.ClusterAccess}
+}
+var _ = func(v *build.Config) (*build.Access, build.Config) {
+	return &v.TableAccess, build.Config{TableAccess: v.TableAccess}
+}
+var _ = func(v *build.Config) (*string, build.Config) {
+	return &v.StorageFencing, build.Config{StorageFencing: v.StorageFencing}
+}
+var _ = func(v *build.Config) (*string, build.Config) {
+	return &v.FenceAfter, build.Config{FenceAfter: v.FenceAfter}
+}
+var _ = func(v *build.Config) (**fencefile.Folder, build.Config) {
+	return &v.Fence, build.Config{Fence: v.Fence}
+}
 var _ = func(v *build.Config) (*bool, build.Config) { return &v.Manual, build.Config{Manual: v.Manual} }
 var _ = func(v *build.Config) func(table []string, known []string) { return v.Add }
 var _ = func(v build.Config) func() conf.Findings { return v.Check }
@@ -36,6 +54,14 @@ var _ = func(v build.Config) func(ctx context.Context, root string) (archive str
 var _ build.Difference
 var _ = func(v *build.Difference) (*string, build.Difference) { return &v.Name, build.Difference{Name: v.Name} }
 var _ = func(v *build.Difference) (*string, build.Difference) { return &v.Diff, build.Difference{Diff: v.Diff} }
+
+const _ build.Access = build.Private
+
+var _ = map[bool]string{false: `another value`, build.Private == "private": `released`}
+
+const _ build.Access = build.Public
+
+var _ = map[bool]string{false: `another value`, build.Public == "public": `released`}
 var _ func(root string) (build.Config, error) = build.Read
 
 const _ ownstring = build.SettingsName

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from c16a974 by make baseline; DO NOT EDIT.
+// Code generated from e525375 by make baseline; DO NOT EDIT.
 
 package released
 
@@ -8,6 +8,7 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
+	"net/netip"
 	"time"
 )
 
@@ -22,6 +23,23 @@ var _ = map[bool]string{false: `another value`, cltab.AddressProgram == "clinit-
 const _ ownstring = cltab.AddressRemove
 
 var _ = map[bool]string{false: `another value`, cltab.AddressRemove == "remove": `released`}
+
+const _ ownstring = cltab.AgentMonitor
+
+var _ = map[bool]string{false: `another value`, cltab.AgentMonitor == "monitor": `released`}
+
+const _ ownstring = cltab.AgentProgram
+
+var _ = map[bool]string{false: `another value`, cltab.AgentProgram == "clinit-ocf": `released`}
+
+const _ ownstring = cltab.AgentStart
+
+var _ = map[bool]string{false: `another value`, cltab.AgentStart == "start": `released`}
+
+const _ ownstring = cltab.AgentStop
+
+var _ = map[bool]string{false: `another value`, cltab.AgentStop == "stop": `released`}
+var _ func(f conf.Finding) string = cltab.Brief
 
 const _ cltab.Mode = cltab.Check
 
@@ -38,6 +56,14 @@ var _ = map[bool]string{false: `another value`, cltab.CheckProgram == "clinit-ch
 const _ ownstring = cltab.CheckTCP
 
 var _ = map[bool]string{false: `another value`, cltab.CheckTCP == "tcp": `released`}
+
+const _ cluster.Code = cltab.CodeAddress
+
+var _ = map[bool]string{false: `another value`, cltab.CodeAddress == "cltab-address": `released`}
+
+const _ cluster.Code = cltab.CodeAgent
+
+var _ = map[bool]string{false: `another value`, cltab.CodeAgent == "cltab-agent": `released`}
 
 const _ cluster.Code = cltab.CodeComment
 
@@ -58,6 +84,10 @@ var _ = map[bool]string{false: `another value`, cltab.CodeEscapes == "cltab-esca
 const _ cluster.Code = cltab.CodeFields
 
 var _ = map[bool]string{false: `another value`, cltab.CodeFields == "cltab-fields": `released`}
+
+const _ cluster.Code = cltab.CodeGuest
+
+var _ = map[bool]string{false: `another value`, cltab.CodeGuest == "cltab-guest": `released`}
 
 const _ cluster.Code = cltab.CodeLevels
 
@@ -103,6 +133,7 @@ const _ cluster.Code = cltab.CodeValue
 
 var _ = map[bool]string{false: `another value`, cltab.CodeValue == "cltab-value": `released`}
 
+const _ time.Duration = cltab.DefaultAgentTimeout
 const _ time.Duration = cltab.DefaultInterval
 const _ ownstring = cltab.DefaultPath
 
@@ -114,6 +145,48 @@ const _ time.Duration = cltab.DefaultStartPeriod
 const _ time.Duration = cltab.DefaultStopWait
 const _ time.Duration = cltab.DefaultTestTimeout
 const _ time.Duration = cltab.DefaultTimeout
+
+var _ cltab.Guest
+var _ = func(v *cltab.Guest) (*string, cltab.Guest) { return &v.File, cltab.Guest{File: v.File} }
+var _ = func(v *cltab.Guest) (*string, cltab.Guest) { return &v.URI, cltab.Guest{URI: v.URI} }
+var _ = func(v *cltab.Guest) (*string, cltab.Guest) {
+	return &v.MigrateURI, cltab.Guest{MigrateURI: v.MigrateURI}
+}
+var _ = func(v *cltab.Guest) (*time.Duration, cltab.Guest) {
+	return &v.StopTimeout, cltab.Guest{StopTimeout: v.StopTimeout}
+}
+var _ = func(v *cltab.Guest) (*time.Duration, cltab.Guest) {
+	return &v.MigrateTimeout, cltab.Guest{MigrateTimeout: v.MigrateTimeout}
+}
+
+const _ ownstring = cltab.GuestCheck
+
+var _ = map[bool]string{false: `another value`, cltab.GuestCheck == "guest-check": `released`}
+
+const _ ownstring = cltab.GuestLevel
+
+var _ = map[bool]string{false: `another value`, cltab.GuestLevel == "run": `released`}
+
+const _ ownstring = cltab.GuestMigrate
+
+var _ = map[bool]string{false: `another value`, cltab.GuestMigrate == "guest-migrate": `released`}
+
+const _ ownstring = cltab.GuestProgram
+
+var _ = map[bool]string{false: `another value`, cltab.GuestProgram == "clinit-guest": `released`}
+
+const _ ownstring = cltab.GuestStart
+
+var _ = map[bool]string{false: `another value`, cltab.GuestStart == "guest-start": `released`}
+
+const _ ownstring = cltab.GuestStop
+
+var _ = map[bool]string{false: `another value`, cltab.GuestStop == "guest-stop": `released`}
+
+const _ ownstring = cltab.GuestTest
+
+var _ = map[bool]string{false: `another value`, cltab.GuestTest == "guest-test": `released`}
+
 const _ cltab.Levels = ``
 
 var _ = func(v cltab.Levels) func(level string) bool { return v.Has }
@@ -130,6 +203,11 @@ var _ = func(v *cltab.Line) (*time.Duration, cltab.Line) { return &v.StopWait, c
 var _ = func(v *cltab.Line) (*bool, cltab.Line) { return &v.UnitTime, cltab.Line{UnitTime: v.UnitTime} }
 var _ = func(v *cltab.Line) (*bool, cltab.Line) { return &v.StopMain, cltab.Line{StopMain: v.StopMain} }
 var _ = func(v *cltab.Line) (*cltab.Watch, cltab.Line) { return &v.Watch, cltab.Line{Watch: v.Watch} }
+var _ = func(v *cltab.Line) (*cltab.Guest, cltab.Line) { return &v.Guest, cltab.Line{Guest: v.Guest} }
+var _ = func(v cltab.Line) func() string { return v.Agent }
+var _ = func(v cltab.Line) func() bool { return v.Generated }
+var _ = func(v cltab.Line) func() string { return v.GuestAction }
+var _ = func(v cltab.Line) func(node string) cltab.Line { return v.Migration }
 var _ = func(v cltab.Line) func() []string { return v.Own }
 var _ = func(v cltab.Line) func(other cltab.Line) bool { return v.Same }
 var _ = func(v cltab.Line) func() string { return v.String }
@@ -157,6 +235,9 @@ var _ = func(v *cltab.Policy) (*[]string, cltab.Policy) {
 }
 var _ = func(v *cltab.Policy) (*bool, cltab.Policy) { return &v.Reset, cltab.Policy{Reset: v.Reset} }
 var _ = func(v *cltab.Policy) (*bool, cltab.Policy) { return &v.Roams, cltab.Policy{Roams: v.Roams} }
+var _ = func(v *cltab.Policy) (*string, cltab.Policy) { return &v.With, cltab.Policy{With: v.With} }
+var _ = func(v *cltab.Policy) (*[]string, cltab.Policy) { return &v.Only, cltab.Policy{Only: v.Only} }
+var _ = func(v cltab.Policy) func(node string) bool { return v.Allows }
 
 const _ cltab.Mode = cltab.Respawn
 
@@ -175,6 +256,7 @@ var _ = func(v *cltab.Table) (*string, cltab.Table) { return &v.Hook, cltab.Tabl
 var _ = func(v *cltab.Table) (*map[string]string, cltab.Table) { return &v.Boot, cltab.Table{Boot: v.Boot} }
 var _ = func(v *cltab.Table) (*[]string, cltab.Table) { return &v.Cluster, cltab.Table{Cluster: v.Cluster} }
 var _ = func(v *cltab.Table) func(group string) []string { return v.After }
+var _ = func(v *cltab.Table) func(nodes []netip.Addr) conf.Findings { return v.CheckAddresses }
 var _ = func(v *cltab.Table) func(nodes []string, interfaces []string) conf.Findings { return v.CheckNames }
 var _ = func(v *cltab.Table) func(group string) []string { return v.Followers }
 var _ = func(v *cltab.Table) func(name string) []cltab.Line { return v.Group }

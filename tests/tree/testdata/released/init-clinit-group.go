@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from c16a974 by make baseline; DO NOT EDIT.
+// Code generated from e525375 by make baseline; DO NOT EDIT.
 
 package released
 
@@ -34,6 +34,8 @@ var _ = func(v *group.Check) (*time.Time, group.Check) { return &v.First, group.
 var _ = func(v *group.Check) (*bool, group.Check) { return &v.Passed, group.Check{Passed: v.Passed} }
 var _ = func(v *group.Check) (*bool, group.Check) { return &v.New, group.Check{New: v.New} }
 var _ = func(v *group.Check) (*int, group.Check) { return &v.Fails, group.Check{Fails: v.Fails} }
+var _ = func(v *group.Check) (*int, group.Check) { return &v.Excused, group.Check{Excused: v.Excused} }
+var _ = func(v *group.Check) (*time.Time, group.Check) { return &v.Last, group.Check{Last: v.Last} }
 var _ = func(v *group.Check) (*string, group.Check) { return &v.Said, group.Check{Said: v.Said} }
 
 const _ group.State = group.Checking
@@ -76,6 +78,7 @@ var _ = func(v *group.Group) (*bool, group.Group) { return &v.Final, group.Group
 var _ = func(v *group.Group) (*bool, group.Group) { return &v.Strict, group.Group{Strict: v.Strict} }
 var _ = func(v *group.Group) (*bool, group.Group) { return &v.Used, group.Group{Used: v.Used} }
 var _ = func(v *group.Group) (*string, group.Group) { return &v.Failed, group.Group{Failed: v.Failed} }
+var _ = func(v *group.Group) (*[]cltab.Line, group.Group) { return &v.Last, group.Group{Last: v.Last} }
 var _ = func(v *group.Group) (*string, group.Group) { return &v.Back, group.Group{Back: v.Back} }
 var _ = func(v *group.Group) (*[]time.Time, group.Group) {
 	return &v.Restarts, group.Group{Restarts: v.Restarts}
@@ -84,36 +87,58 @@ var _ = func(v *group.Group) (*string, group.Group) { return &v.Cause, group.Gro
 var _ = func(v *group.Group) (*bool, group.Group) { return &v.Edited, group.Group{Edited: v.Edited} }
 var _ = func(v *group.Group) (*bool, group.Group) { return &v.Worked, group.Group{Worked: v.Worked} }
 var _ = func(v *group.Group) (*time.Time, group.Group) { return &v.Relapsed, group.Group{Relapsed: v.Relapsed} }
+var _ = func(v *group.Group) (*int, group.Group) { return &v.Crashes, group.Group{Crashes: v.Crashes} }
+var _ = func(v *group.Group) (*[]cltab.Line, group.Group) { return &v.Undo, group.Group{Undo: v.Undo} }
+var _ = func(v *group.Group) (*bool, group.Group) { return &v.Swept, group.Group{Swept: v.Swept} }
+var _ = func(v *group.Group) (*bool, group.Group) { return &v.Repairs, group.Group{Repairs: v.Repairs} }
 var _ = func(v *group.Group) (*group.Order, group.Group) { return &v.Order, group.Group{Order: v.Order} }
 var _ = func(v *group.Group) (*bool, group.Group) { return &v.Held, group.Group{Held: v.Held} }
+var _ = func(v *group.Group) (*group.Migration, group.Group) {
+	return &v.Migration, group.Group{Migration: v.Migration}
+}
+var _ = func(v *group.Group) (*string, group.Group) { return &v.Away, group.Group{Away: v.Away} }
+var _ = func(v *group.Group) (*bool, group.Group) { return &v.Aborted, group.Group{Aborted: v.Aborted} }
 var _ = func(v *group.Group) func(now time.Time) { return v.Abort }
 var _ = func(v *group.Group) func() []group.Act { return v.Acts }
 var _ = func(v *group.Group) func(o group.Order, now time.Time) { return v.Arrange }
 var _ = func(v *group.Group) func(level string, now time.Time) { return v.Ask }
 var _ = func(v *group.Group) func() string { return v.Awaits }
 var _ = func(v *group.Group) func() string { return v.Broken }
+var _ = func(v *group.Group) func(why string, now time.Time) { return v.CancelMigration }
 var _ = func(v *group.Group) func(now time.Time) { return v.Drop }
 var _ = func(v *group.Group) func() time.Time { return v.Due }
 var _ = func(v *group.Group) func(id uint64, now time.Time) { return v.Emptied }
 var _ = func(v *group.Group) func(id uint64, status int, left bool, now time.Time) { return v.Ended }
 var _ = func(v *group.Group) func(id uint64, status int, left bool) string { return v.Escapes }
+var _ = func(v *group.Group) func(id uint64, there bool) bool { return v.Found }
 var _ = func(v *group.Group) func(now time.Time) { return v.Halt }
 var _ = func(v *group.Group) func(o group.Order) bool { return v.Heeds }
 var _ = func(v *group.Group) func(left bool) { return v.Hold }
 var _ = func(v *group.Group) func() string { return v.Ill }
 var _ = func(v *group.Group) func(id uint64) bool { return v.IsCheck }
+var _ = func(v *group.Group) func() []*group.Run { return v.Lasting }
+var _ = func(v *group.Group) func(now time.Time) { return v.Leave }
 var _ = func(v *group.Group) func(id uint64, now time.Time) { return v.Lost }
+var _ = func(v *group.Group) func() ([]byte, error) { return v.MarshalJSON }
+var _ = func(v *group.Group) func(to string, now time.Time) { return v.Migrate }
+var _ = func(v *group.Group) func() []cltab.Line { return v.Misplaced }
+var _ = func(v *group.Group) func() string { return v.Missing }
 var _ = func(v *group.Group) func() bool { return v.Over }
+var _ = func(v *group.Group) func(now time.Time) (repaired bool) { return v.Repair }
 var _ = func(v *group.Group) func(lines []cltab.Line, now time.Time) { return v.Reread }
 var _ = func(v *group.Group) func(back string, now time.Time) { return v.Restart }
 var _ = func(v *group.Group) func(within time.Duration, now time.Time) int { return v.Restarted }
 var _ = func(v *group.Group) func(lines []cltab.Line, ids func() uint64) { return v.Resume }
 var _ = func(v *group.Group) func(id uint64, text string) { return v.Said }
+var _ = func(v *group.Group) func(stalls bool, now time.Time) { return v.Stall }
 var _ = func(v *group.Group) func(id uint64, now time.Time) { return v.Started }
+var _ = func(v *group.Group) func() time.Time { return v.Starts }
 var _ = func(v *group.Group) func(id uint64, now time.Time) { return v.Stays }
 var _ = func(v *group.Group) func(now time.Time) { return v.StopAgain }
 var _ = func(v *group.Group) func(id uint64, is bool) { return v.Stopped }
 var _ = func(v *group.Group) func(now time.Time) { return v.Tick }
+var _ = func(v *group.Group) func() string { return v.Trouble }
+var _ = func(v *group.Group) func(text []byte) error { return v.UnmarshalJSON }
 var _ = func(v *group.Group) func() group.View { return v.View }
 
 const _ group.State = group.Halting
@@ -135,6 +160,13 @@ var _ = map[bool]string{false: `another value`, group.Kill == "SIGKILL": `releas
 const _ group.Next = group.Late
 
 var _ = map[bool]string{false: `another value`, group.Late == "late": `released`}
+var _ group.Migration
+var _ = func(v *group.Migration) (*uint64, group.Migration) { return &v.ID, group.Migration{ID: v.ID} }
+var _ = func(v *group.Migration) (*string, group.Migration) { return &v.To, group.Migration{To: v.To} }
+var _ = func(v *group.Migration) (*bool, group.Migration) { return &v.Busy, group.Migration{Busy: v.Busy} }
+var _ = func(v *group.Migration) (*string, group.Migration) {
+	return &v.Failure, group.Migration{Failure: v.Failure}
+}
 var _ func(name string, lines []cltab.Line, ids func() uint64) *group.Group = group.New
 
 const _ group.Next = ``
@@ -167,11 +199,15 @@ var _ = func(v *group.Run) (*bool, group.Run) { return &v.Stays, group.Run{Stays
 var _ = func(v *group.Run) (*group.Next, group.Run) { return &v.Next, group.Run{Next: v.Next} }
 var _ = func(v *group.Run) (*int, group.Run) { return &v.Quick, group.Run{Quick: v.Quick} }
 var _ = func(v *group.Run) (*bool, group.Run) { return &v.Stopped, group.Run{Stopped: v.Stopped} }
+var _ = func(v *group.Run) (*time.Duration, group.Run) { return &v.Excused, group.Run{Excused: v.Excused} }
+var _ = func(v *group.Run) (*bool, group.Run) { return &v.Daemon, group.Run{Daemon: v.Daemon} }
+var _ = func(v *group.Run) (*bool, group.Run) { return &v.Vanished, group.Run{Vanished: v.Vanished} }
 var _ = func(v *group.Run) (*group.Check, group.Run) { return &v.Check, group.Run{Check: v.Check} }
 
 const _ group.Phase = group.Running
 
 var _ = map[bool]string{false: `another value`, group.Running == "running": `released`}
+var _ func(lines []cltab.Line, level string) bool = group.Serves
 
 const _ group.Do = group.Start
 
@@ -215,6 +251,12 @@ var _ = func(v *group.View) (*string, group.View) { return &v.Ill, group.View{Il
 var _ = func(v *group.View) (*bool, group.View) { return &v.Worked, group.View{Worked: v.Worked} }
 var _ = func(v *group.View) (*bool, group.View) { return &v.Used, group.View{Used: v.Used} }
 var _ = func(v *group.View) (*bool, group.View) { return &v.Stuck, group.View{Stuck: v.Stuck} }
+var _ = func(v *group.View) (*group.Migration, group.View) {
+	return &v.Migration, group.View{Migration: v.Migration}
+}
+var _ = func(v *group.View) (*bool, group.View) { return &v.Migrating, group.View{Migrating: v.Migrating} }
+var _ = func(v *group.View) (*bool, group.View) { return &v.Booting, group.View{Booting: v.Booting} }
+var _ = func(v *group.View) (*string, group.View) { return &v.Away, group.View{Away: v.Away} }
 var _ = func(v group.View) func() bool { return v.Gone }
 var _ = func(v group.View) func() bool { return v.Occupies }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from c16a974 by make baseline; DO NOT EDIT.
+// Code generated from e525375 by make baseline; DO NOT EDIT.
 
 package released
 
@@ -60,6 +60,7 @@ var _ process.Place
 var _ = func(v *process.Place) (*string, process.Place) { return &v.Cgroup, process.Place{Cgroup: v.Cgroup} }
 var _ = func(v *process.Place) func(id process.ID, again bool, events process.Events) { return v.Adopt }
 var _ = func(v *process.Place) func(id process.ID) { return v.Forget }
+var _ = func(v *process.Place) func(id process.ID) bool { return v.Runs }
 var _ = func(v *process.Place) func(id process.ID, signal unix.Signal, mainOnly bool, events process.Events) {
 	return v.Signal
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from c16a974 by make baseline; DO NOT EDIT.
+// Code generated from e525375 by make baseline; DO NOT EDIT.
 
 package released
 
@@ -9,10 +9,12 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 	"github.com/o2cb-go/o2cb/init/clinit/process"
 	"github.com/o2cb-go/o2cb/init/clinit/unit"
+	"github.com/o2cb-go/o2cb/libo2cb/conf"
 	"github.com/sirupsen/logrus"
 )
 
 var _ func(ctx context.Context, name string) error = unit.Check
+var _ func(ctx context.Context, table *cltab.Table) conf.Findings = unit.CheckTable
 
 const _ ownstring = unit.ConditionDir
 
@@ -24,6 +26,7 @@ const _ ownstring = unit.GeneratorName
 var _ = map[bool]string{false: `another value`, unit.GeneratorName == "clinit-generator": `released`}
 var _ func() bool = unit.HasSystemd
 var _ unit.Manager
+var _ = func(v *unit.Manager) func(ctx context.Context, names []string) ([]string, error) { return v.Active }
 var _ = func(v *unit.Manager) func(id process.ID, name string, events process.Events) { return v.Adopt }
 var _ = func(v *unit.Manager) func(ctx context.Context, name string) ([]string, error) { return v.Behind }
 var _ = func(v *unit.Manager) func(id process.ID, name string, events process.Events) { return v.Start }

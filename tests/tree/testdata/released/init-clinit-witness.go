@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from c16a974 by make baseline; DO NOT EDIT.
+// Code generated from e525375 by make baseline; DO NOT EDIT.
 
 package released
 
@@ -42,6 +42,7 @@ var _ = func(v *witness.Round) (*time.Time, witness.Round) { return &v.Began, wi
 var _ = func(v *witness.Round) (*time.Time, witness.Round) { return &v.Ended, witness.Round{Ended: v.Ended} }
 var _ = func(v *witness.Round) (*bool, witness.Round) { return &v.Known, witness.Round{Known: v.Known} }
 var _ = func(v *witness.Round) (*bool, witness.Round) { return &v.Peer, witness.Round{Peer: v.Peer} }
+var _ = func(v *witness.Round) (*time.Time, witness.Round) { return &v.Link, witness.Round{Link: v.Link} }
 var _ = func(v *witness.Round) (*[]int, witness.Round) { return &v.Beating, witness.Round{Beating: v.Beating} }
 var _ witness.Timing
 var _ = func(v *witness.Timing) (*time.Duration, witness.Timing) {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from c16a974 by make baseline; DO NOT EDIT.
+// Code generated from e525375 by make baseline; DO NOT EDIT.
 
 package released
 
@@ -15,6 +15,8 @@ import (
 	"time"
 )
 
+var _ func(ctx context.Context, table *cltab.Table) conf.Findings = clinit.CheckAgents
+var _ func(table *cltab.Table) conf.Findings = clinit.CheckGuests
 var _ func(table *cltab.Table) conf.Findings = clinit.CheckNames
 
 const _ group.State = clinit.Checking
@@ -42,6 +44,7 @@ var _ = func(v *clinit.Client) func(ctx context.Context, group string, from stri
 var _ = func(v *clinit.Client) func(ctx context.Context) (clinit.Report, error) { return v.Report }
 var _ = func(v *clinit.Client) func(ctx context.Context) error { return v.Reread }
 var _ = func(v *clinit.Client) func(ctx context.Context) error { return v.Shutdown }
+var _ = func(v *clinit.Client) func(ctx context.Context) error { return v.Stopped }
 var _ = func(v *clinit.Client) func(ctx context.Context, group string, level string) error { return v.Tell }
 var _ = func(v *clinit.Client) func(ctx context.Context, group string) error { return v.Thaw }
 var _ = func(v *clinit.Client) func(ctx context.Context, node string) error { return v.Undrain }
@@ -135,6 +138,9 @@ var _ = func(v *clinit.GroupReport) (*string, clinit.GroupReport) {
 var _ = func(v *clinit.GroupReport) (*string, clinit.GroupReport) {
 	return &v.Waits, clinit.GroupReport{Waits: v.Waits}
 }
+var _ = func(v *clinit.GroupReport) (*string, clinit.GroupReport) {
+	return &v.Trouble, clinit.GroupReport{Trouble: v.Trouble}
+}
 var _ = func(v *clinit.GroupReport) (*int, clinit.GroupReport) {
 	return &v.Restarts, clinit.GroupReport{Restarts: v.Restarts}
 }
@@ -211,6 +217,15 @@ var _ = func(v *clinit.Membership) (*[]string, clinit.Membership) {
 var _ = func(v *clinit.Membership) (*[]string, clinit.Membership) {
 	return &v.Missing, clinit.Membership{Missing: v.Missing}
 }
+var _ = func(v *clinit.Membership) (*[]string, clinit.Membership) {
+	return &v.Drained, clinit.Membership{Drained: v.Drained}
+}
+var _ = func(v *clinit.Membership) (*[]string, clinit.Membership) {
+	return &v.Hung, clinit.Membership{Hung: v.Hung}
+}
+var _ = func(v *clinit.Membership) (*bool, clinit.Membership) {
+	return &v.Stale, clinit.Membership{Stale: v.Stale}
+}
 var _ = func(v *clinit.Membership) (*string, clinit.Membership) {
 	return &v.Unsaved, clinit.Membership{Unsaved: v.Unsaved}
 }
@@ -255,6 +270,11 @@ var _ = func(v *clinit.Report) (*[]clinit.NodeReport, clinit.Report) {
 }
 var _ = func(v *clinit.Report) (**clinit.Membership, clinit.Report) {
 	return &v.Cluster, clinit.Report{Cluster: v.Cluster}
+}
+var _ = func(v *clinit.Report) (*string, clinit.Report) { return &v.Stall, clinit.Report{Stall: v.Stall} }
+var _ = func(v *clinit.Report) (*bool, clinit.Report) { return &v.Pulse, clinit.Report{Pulse: v.Pulse} }
+var _ = func(v *clinit.Report) (*time.Duration, clinit.Report) {
+	return &v.Silent, clinit.Report{Silent: v.Silent}
 }
 var _ = func(v *clinit.Report) (*string, clinit.Report) { return &v.Full, clinit.Report{Full: v.Full} }
 var _ = func(v clinit.Report) func() (clinit.Health, []string) { return v.Health }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from c16a974 by make baseline; DO NOT EDIT.
+// Code generated from e525375 by make baseline; DO NOT EDIT.
 
 package released
 
@@ -135,6 +135,9 @@ var _ = func(v *config.Server) (*bool, config.Server) { return &v.ReadOnly, conf
 var _ = func(v *config.Server) (*bool, config.Server) { return &v.Cache, config.Server{Cache: v.Cache} }
 var _ = func(v *config.Server) (*string, config.Server) { return &v.TLS, config.Server{TLS: v.TLS} }
 var _ = func(v *config.Server) (*string, config.Server) { return &v.Group, config.Server{Group: v.Group} }
+var _ = func(v *config.Server) (*string, config.Server) {
+	return &v.ReservationFile, config.Server{ReservationFile: v.ReservationFile}
+}
 var _ = func(v *config.Server) (*conf.Pos, config.Server) { return &v.Pos, config.Server{Pos: v.Pos} }
 var _ = func(v config.Server) func() string { return v.String }
 

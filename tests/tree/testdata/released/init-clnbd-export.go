@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from c16a974 by make baseline; DO NOT EDIT.
+// Code generated from e525375 by make baseline; DO NOT EDIT.
 
 package released
 
@@ -9,6 +9,7 @@ import (
 	"io"
 )
 
+var _ func(conn io.ReadWriter, encrypt func() error) (*export.Handshake, error) = export.Begin
 var _ export.Disk
 var _ = func(v *export.Disk) func() error { return v.Probe }
 var _ = func(v *export.Disk) func(p []byte, at int64) (int, error) { return v.ReadAt }
@@ -29,6 +30,13 @@ const _ export.Flags = 0
 var _ = func(v export.Flags) func() string { return v.String }
 
 const _ export.Flags = export.Flush
+
+var _ export.Handshake
+var _ = func(v *export.Handshake) func(name string) (export.Export, error) { return v.Choose }
+var _ = func(v *export.Handshake) func(option uint32, data []byte) (reply []byte, ok bool, err error) {
+	return v.Option
+}
+
 const _ export.Flags = export.HasFlags
 const _ export.Flags = export.MultiConn
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from c16a974 by make baseline; DO NOT EDIT.
+// Code generated from e525375 by make baseline; DO NOT EDIT.
 
 package released
 
@@ -13,6 +13,7 @@ import (
 var _ key.Key
 var _ = func(v *key.Key) func(names []string) *tls.Config { return v.Config }
 var _ = func(v *key.Key) func() time.Time { return v.Expires }
+var _ = func(v *key.Key) func() *tls.Config { return v.ServerConfig }
 var _ = func(v *key.Key) func() *key.Shared { return v.Shared }
 var _ = func(v *key.Key) func() string { return v.String }
 var _ = func(v *key.Key) func(now time.Time) string { return v.Warning }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from c16a974 by make baseline; DO NOT EDIT.
+// Code generated from e525375 by make baseline; DO NOT EDIT.
 
 package released
 
@@ -25,6 +25,7 @@ var _ = map[bool]string{false: `another value`, clnbd.Attached == "attached": `r
 const _ clnbd.State = clnbd.Attaching
 
 var _ = map[bool]string{false: `another value`, clnbd.Attaching == "attaching": `released`}
+var _ func(file *config.File) conf.Findings = clnbd.CheckImages
 var _ func(file *config.File) conf.Findings = clnbd.CheckKeys
 var _ clnbd.Client
 var _ = func(v *clnbd.Client) (*clnbd.Config, clnbd.Client) { return &v.Config, clnbd.Client{Config: v.Config} }
@@ -126,6 +127,10 @@ var _ = func(v *clnbd.Server) (*int, clnbd.Server) { return &v.PID, clnbd.Server
 var _ = func(v *clnbd.Server) (*string, clnbd.Server) { return &v.Group, clnbd.Server{Group: v.Group} }
 var _ = func(v *clnbd.Server) (*string, clnbd.Server) { return &v.Warning, clnbd.Server{Warning: v.Warning} }
 var _ = func(v *clnbd.Server) (*string, clnbd.Server) { return &v.Outdated, clnbd.Server{Outdated: v.Outdated} }
+var _ = func(v *clnbd.Server) (*string, clnbd.Server) { return &v.Exposed, clnbd.Server{Exposed: v.Exposed} }
+var _ = func(v *clnbd.Server) (*string, clnbd.Server) {
+	return &v.DiskError, clnbd.Server{DiskError: v.DiskError}
+}
 
 const _ clnbd.Kind = clnbd.Servers
 

@@ -1,17 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from c16a974 by make baseline; DO NOT EDIT.
+// Code generated from e525375 by make baseline; DO NOT EDIT.
 
 package released
 
 import (
 	"context"
 	"github.com/o2cb-go/o2cb/libo2cb/admission"
+	"github.com/o2cb-go/o2cb/libo2cb/beat"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 	"io"
 )
 
+var _ func(device io.ReaderAt, before *beat.Snapshot, v *volume.Volume, c *cluster.Cluster) error = admission.Confirm
 var _ *error = &admission.ErrCached
 var _ *error = &admission.ErrNumberTaken
 var _ *error = &admission.ErrOtherDevice

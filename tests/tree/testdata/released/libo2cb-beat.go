@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from c16a974 by make baseline; DO NOT EDIT.
+// Code generated from e525375 by make baseline; DO NOT EDIT.
 
 package released
 
@@ -86,8 +86,11 @@ var _ beat.Seen
 var _ = func(v *beat.Seen) (*[]int, beat.Seen) { return &v.Beating, beat.Seen{Beating: v.Beating} }
 var _ = func(v *beat.Seen) (*[]int, beat.Seen) { return &v.Late, beat.Seen{Late: v.Late} }
 var _ func(device string, region string, in io.Reader, out io.Writer) error = beat.ServeBlocks
+var _ beat.Snapshot
+var _ = func(v *beat.Snapshot) func(r io.ReaderAt, w beat.Watch) ([]beat.Intruder, error) { return v.Intruders }
 var _ func(child *exec.Cmd) (*beat.BlockReader, error) = beat.StartBlockReader
 var _ func(clusterName string, beating []int, has func(number int) bool) string = beat.Strangers
+var _ func(r io.ReaderAt, v *volume.Volume) (*beat.Snapshot, error) = beat.TakeSnapshot
 var _ func(ctx context.Context, path string) (*os.File, error) = beat.TakeTurn
 var _ beat.Watch
 var _ = func(v *beat.Watch) (*int, beat.Watch) { return &v.Own, beat.Watch{Own: v.Own} }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from c16a974 by make baseline; DO NOT EDIT.
+// Code generated from e525375 by make baseline; DO NOT EDIT.
 
 package released
 
@@ -8,6 +8,8 @@ import (
 	"context"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/doctor"
+	"github.com/o2cb-go/o2cb/libo2cb/fence"
+	"github.com/o2cb-go/o2cb/libo2cb/volume"
 	"os/exec"
 )
 
@@ -28,6 +30,15 @@ var _ = func(v *doctor.Options) (*libo2cb.PeerOptions, doctor.Options) {
 }
 var _ = func(v *doctor.Options) (*func(device string, region string) (*exec.Cmd, error), doctor.Options) {
 	return &v.Reader, doctor.Options{Reader: v.Reader}
+}
+var _ = func(v *doctor.Options) (*func(ctx context.Context, source string) (*volume.Volume, error), doctor.Options) {
+	return &v.CheckVolume, doctor.Options{CheckVolume: v.CheckVolume}
+}
+var _ = func(v *doctor.Options) (*func(ctx context.Context, node string) (fence.TestResult, error), doctor.Options) {
+	return &v.TestFenceDevice, doctor.Options{TestFenceDevice: v.TestFenceDevice}
+}
+var _ = func(v *doctor.Options) (*func(ctx context.Context, otherNodes []string) []doctor.Result, doctor.Options) {
+	return &v.CheckGuests, doctor.Options{CheckGuests: v.CheckGuests}
 }
 var _ func(s libo2cb.Status) []doctor.Result = doctor.Problems
 var _ doctor.Report

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from c16a974 by make baseline; DO NOT EDIT.
+// Code generated from e525375 by make baseline; DO NOT EDIT.
 
 package released
 
@@ -90,7 +90,7 @@ var _ heartbeat.Keeper
 var _ = func(v *heartbeat.Keeper) (*func(error), heartbeat.Keeper) {
 	return &v.Warn, heartbeat.Keeper{Warn: v.Warn}
 }
-var _ = func(v *heartbeat.Keeper) func(ctx context.Context, r heartbeat.Request) error { return v.Check }
+var _ = func(v *heartbeat.Keeper) func(ctx context.Context, r heartbeat.Request) (err error) { return v.Check }
 var _ = func(v *heartbeat.Keeper) func(share heartbeat.Guard, exclude heartbeat.Guard) *heartbeat.Keeper {
 	return v.Guarded
 }

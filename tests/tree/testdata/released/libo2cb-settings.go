@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from c16a974 by make baseline; DO NOT EDIT.
+// Code generated from e525375 by make baseline; DO NOT EDIT.
 
 package released
 
@@ -38,6 +38,15 @@ var _ = func(v *settings.Answers) (**string, settings.Answers) {
 var _ = func(v *settings.Answers) (**string, settings.Answers) { return &v.Node, settings.Answers{Node: v.Node} }
 var _ = func(v *settings.Answers) (**string, settings.Answers) {
 	return &v.KnownConnections, settings.Answers{KnownConnections: v.KnownConnections}
+}
+var _ = func(v *settings.Answers) (**bool, settings.Answers) {
+	return &v.StorageFencing, settings.Answers{StorageFencing: v.StorageFencing}
+}
+var _ = func(v *settings.Answers) (**string, settings.Answers) {
+	return &v.IfDeclaredDead, settings.Answers{IfDeclaredDead: v.IfDeclaredDead}
+}
+var _ = func(v *settings.Answers) (**string, settings.Answers) {
+	return &v.FenceAfter, settings.Answers{FenceAfter: v.FenceAfter}
 }
 var _ = func(v settings.Answers) func() []settings.Change { return v.Changes }
 var _ = func(v settings.Answers) func(other settings.Answers) settings.Answers { return v.Or }
@@ -105,6 +114,10 @@ const _ cluster.Code = settings.CodeExpansion
 
 var _ = map[bool]string{false: `another value`, settings.CodeExpansion == "variable-expansion": `released`}
 
+const _ cluster.Code = settings.CodeFencingValue
+
+var _ = map[bool]string{false: `another value`, settings.CodeFencingValue == "fencing-value": `released`}
+
 const _ cluster.Code = settings.CodeFileTooLarge
 
 var _ = map[bool]string{false: `another value`, settings.CodeFileTooLarge == "file-too-large": `released`}
@@ -149,6 +162,10 @@ const _ cluster.Code = settings.CodeUnknownCluster
 
 var _ = map[bool]string{false: `another value`, settings.CodeUnknownCluster == "unknown-cluster": `released`}
 
+const _ cluster.Code = settings.CodeUnknownGroup
+
+var _ = map[bool]string{false: `another value`, settings.CodeUnknownGroup == "unknown-group": `released`}
+
 const _ cluster.Code = settings.CodeUnknownKey
 
 var _ = map[bool]string{false: `another value`, settings.CodeUnknownKey == "unknown-key": `released`}
@@ -168,6 +185,10 @@ var _ = func(v *settings.Connection) (*int, settings.Connection) {
 	return &v.Port, settings.Connection{Port: v.Port}
 }
 var _ = func(v settings.Connection) func() string { return v.String }
+
+const _ ownstring = settings.DefaultFenceAfter
+
+var _ = map[bool]string{false: `another value`, settings.DefaultFenceAfter == "3": `released`}
 var _ func(root string) (why settings.Finding, is bool, err error) = settings.Disabled
 
 const _ ownstring = settings.DryRun
@@ -197,6 +218,10 @@ var _ = func(v *settings.Error) (*string, settings.Error) { return &v.Path, sett
 var _ = func(v *settings.Error) (*error, settings.Error) { return &v.Err, settings.Error{Err: v.Err} }
 var _ = func(v *settings.Error) func() string { return v.Error }
 var _ = func(v *settings.Error) func() error { return v.Unwrap }
+
+const _ ownstring = settings.FenceAfter
+
+var _ = map[bool]string{false: `another value`, settings.FenceAfter == "O2CB_FENCE_AFTER": `released`}
 
 const _ ownstring = settings.FenceMethod
 
@@ -249,6 +274,10 @@ var _ = map[bool]string{false: `another value`, settings.HeartbeatThreshold == "
 const _ ownstring = settings.IdleTimeoutMS
 
 var _ = map[bool]string{false: `another value`, settings.IdleTimeoutMS == "O2CB_IDLE_TIMEOUT_MS": `released`}
+
+const _ ownstring = settings.IfDeclaredDead
+
+var _ = map[bool]string{false: `another value`, settings.IfDeclaredDead == "O2CB_IF_DECLARED_DEAD": `released`}
 var _ func(root string, clusters []string) (settings.Findings, error) = settings.Inspect
 var _ settings.Interview
 var _ = func(v *settings.Interview) func(text string) (note string, err error) { return v.Answer }
@@ -275,10 +304,18 @@ var _ = map[bool]string{false: `another value`, settings.KnownConnections == "O2
 var _ func(path string) (*settings.Settings, settings.Findings, error) = settings.Load
 var _ func(root string) (s *settings.Settings, path string, findings settings.Findings, err error) = settings.LoadMachine
 
+const _ ownstring = settings.LockGroup
+
+var _ = map[bool]string{false: `another value`, settings.LockGroup == "O2CB_LOCK_GROUP": `released`}
+
 const _ ownint = settings.MaxAnswers
 const _ ownint = settings.MaxSize
 
 var _ func(path string, variables ...string) error = settings.Mendable
+
+const _ ownstring = settings.Never
+
+var _ = map[bool]string{false: `another value`, settings.Never == "never": `released`}
 var _ func(now settings.Settings) *settings.Interview = settings.NewInterview
 
 const _ ownstring = settings.NoCluster
@@ -298,6 +335,10 @@ var _ func(name string, text []byte) (settings.Answers, settings.Findings) = set
 const _ ownstring = settings.ReconnectDelayMS
 
 var _ = map[bool]string{false: `another value`, settings.ReconnectDelayMS == "O2CB_RECONNECT_DELAY_MS": `released`}
+
+const _ ownstring = settings.Reset
+
+var _ = map[bool]string{false: `another value`, settings.Reset == "reset": `released`}
 var _ settings.Settings
 var _ = func(v *settings.Settings) (*bool, settings.Settings) {
 	return &v.Enabled, settings.Settings{Enabled: v.Enabled}
@@ -329,6 +370,18 @@ var _ = func(v *settings.Settings) (*string, settings.Settings) {
 var _ = func(v *settings.Settings) (*string, settings.Settings) {
 	return &v.KnownConnections, settings.Settings{KnownConnections: v.KnownConnections}
 }
+var _ = func(v *settings.Settings) (*bool, settings.Settings) {
+	return &v.StorageFencing, settings.Settings{StorageFencing: v.StorageFencing}
+}
+var _ = func(v *settings.Settings) (*string, settings.Settings) {
+	return &v.IfDeclaredDead, settings.Settings{IfDeclaredDead: v.IfDeclaredDead}
+}
+var _ = func(v *settings.Settings) (*string, settings.Settings) {
+	return &v.FenceAfter, settings.Settings{FenceAfter: v.FenceAfter}
+}
+var _ = func(v *settings.Settings) (*string, settings.Settings) {
+	return &v.LockGroup, settings.Settings{LockGroup: v.LockGroup}
+}
 var _ = func(v *settings.Settings) func() (known []settings.Connection, dryRun bool) { return v.Known }
 var _ = func(v *settings.Settings) func() cluster.Timing { return v.Timing }
 
@@ -336,5 +389,13 @@ const _ ownstring = settings.Stack
 
 var _ = map[bool]string{false: `another value`, settings.Stack == "O2CB_STACK": `released`}
 var _ func(path string) (bool, error) = settings.StartsAtBoot
+
+const _ ownstring = settings.StorageFencing
+
+var _ = map[bool]string{false: `another value`, settings.StorageFencing == "O2CB_STORAGE_FENCING": `released`}
 var _ func() string = settings.Template
 var _ func(s cluster.Setting) string = settings.Variable
+
+const _ ownstring = settings.Warn
+
+var _ = map[bool]string{false: `another value`, settings.Warn == "warn": `released`}

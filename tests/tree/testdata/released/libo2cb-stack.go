@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from c16a974 by make baseline; DO NOT EDIT.
+// Code generated from e525375 by make baseline; DO NOT EDIT.
 
 package released
 
@@ -76,6 +76,14 @@ var _ = map[bool]string{false: `another value`, stack.RemoveModule == "remove mo
 const _ stack.Verb = stack.Select
 
 var _ = map[bool]string{false: `another value`, stack.Select == "select cluster stack": `released`}
+
+const _ stack.Verb = stack.SetLockGroup
+
+var _ = map[bool]string{false: `another value`, stack.SetLockGroup == "set lock group": `released`}
+
+const _ stack.Verb = stack.Skip
+
+var _ = map[bool]string{false: `another value`, stack.Skip == "skip": `released`}
 var _ stack.Stack
 var _ = func(v *stack.Stack) func() (string, error) { return v.ConfigFS }
 var _ = func(v *stack.Stack) func() (string, error) { return v.DLMFS }
@@ -89,6 +97,7 @@ var _ = func(v *stack.Stack) func(fstype string) ([]stack.Mount, error) { return
 var _ = func(v *stack.Stack) func(ctx context.Context) error { return v.Needed }
 var _ = func(v *stack.Stack) func(ctx context.Context) ([]stack.Action, error) { return v.PreviewLoad }
 var _ = func(v *stack.Stack) func(vacated bool) (stack.Unloaded, error) { return v.PreviewUnload }
+var _ = func(v *stack.Stack) func() (string, error) { return v.Selected }
 var _ = func(v *stack.Stack) func() (stack.State, error) { return v.State }
 var _ = func(v *stack.Stack) func(ctx context.Context, observe func(stack.Action)) (stack.Unloaded, error) {
 	return v.Unload

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from c16a974 by make baseline; DO NOT EDIT.
+// Code generated from e525375 by make baseline; DO NOT EDIT.
 
 package released
 
@@ -25,12 +25,14 @@ var _ *error = &usage.ErrDomainsChange
 const _ usage.LockLevel = usage.ExclusiveLock
 
 var _ = map[bool]string{false: `another value`, usage.ExclusiveLock == "exclusive": `released`}
+var _ func(err error) error = usage.ExplainLeave
 var _ usage.Holder
 var _ = func(v *usage.Holder) (*int, usage.Holder) { return &v.PID, usage.Holder{PID: v.PID} }
 var _ = func(v *usage.Holder) (*string, usage.Holder) { return &v.Command, usage.Holder{Command: v.Command} }
 var _ = func(v *usage.Holder) (*string, usage.Holder) { return &v.Resource, usage.Holder{Resource: v.Resource} }
 var _ = func(v *usage.Holder) (*string, usage.Holder) { return &v.Job, usage.Holder{Job: v.Job} }
 var _ = func(v usage.Holder) func() bool { return v.Locks }
+var _ = func(v usage.Holder) func() string { return v.Requested }
 var _ = func(v usage.Holder) func() string { return v.String }
 var _ usage.InUseError
 var _ = func(v *usage.InUseError) (*string, usage.InUseError) {
@@ -131,6 +133,7 @@ var _ = func(v *usage.Mount) (*int, usage.Mount) { return &v.ID, usage.Mount{ID:
 var _ = func(v *usage.Mount) (*int, usage.Mount) { return &v.Parent, usage.Mount{Parent: v.Parent} }
 var _ = func(v *usage.Mount) (*string, usage.Mount) { return &v.Device, usage.Mount{Device: v.Device} }
 var _ = func(v *usage.Mount) (*[]string, usage.Mount) { return &v.Options, usage.Mount{Options: v.Options} }
+var _ = func(v *usage.Mount) (*bool, usage.Mount) { return &v.ReadOnly, usage.Mount{ReadOnly: v.ReadOnly} }
 var _ = func(v *usage.Mount) (*string, usage.Mount) { return &v.Namespace, usage.Mount{Namespace: v.Namespace} }
 var _ = func(v *usage.Mount) (*int, usage.Mount) { return &v.PID, usage.Mount{PID: v.PID} }
 var _ func(root string, stack usage.Stack) *usage.View = usage.New

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from c16a974 by make baseline; DO NOT EDIT.
+// Code generated from e525375 by make baseline; DO NOT EDIT.
 
 package released
 
@@ -14,6 +14,11 @@ import (
 )
 
 var _ func(before []volume.Slot, after []volume.Slot) []int = volume.Beating
+
+const _ volume.Cause = 0
+const _ volume.Cause = volume.Command
+const _ volume.Cause = volume.Confirmed
+
 var _ volume.Device
 var _ = func(v *volume.Device) func() error { return v.Close }
 var _ = func(v *volume.Device) func(p []byte, offset int64) (int, error) { return v.ReadAt }
@@ -45,9 +50,17 @@ var _ = func(v *volume.Features) (*uint32, volume.Features) {
 	return &v.ROCompat, volume.Features{ROCompat: v.ROCompat}
 }
 var _ = func(v volume.Features) func(incompat uint32) bool { return v.Has }
+var _ volume.Fence
+var _ = func(v *volume.Fence) (*int, volume.Fence) { return &v.By, volume.Fence{By: v.By} }
+var _ = func(v *volume.Fence) (*int64, volume.Fence) { return &v.Time, volume.Fence{Time: v.Time} }
+var _ = func(v *volume.Fence) (*uint64, volume.Fence) {
+	return &v.Generation, volume.Fence{Generation: v.Generation}
+}
+var _ = func(v *volume.Fence) (*volume.Cause, volume.Fence) { return &v.Cause, volume.Fence{Cause: v.Cause} }
 var _ func(f *os.File) (*volume.Device, error) = volume.FileDevice
 var _ func(ctx context.Context, root string, uuid string) (*volume.Volume, error) = volume.Find
 var _ func(ctx context.Context, root string, uuids []string) ([]*volume.Volume, error) = volume.FindAll
+var _ func(r io.ReaderAt) (*volume.SlotMap, error) = volume.FindSlotMap
 
 const _ ownint = volume.IncompatClusterInfo
 const _ ownint = volume.IncompatHeartbeatDevice
@@ -79,6 +92,9 @@ var _ func(f *os.File) (*volume.Volume, error) = volume.ReadFile
 var _ func(r io.ReaderAt, a cluster.Area) ([]volume.Slot, error) = volume.ReadSlots
 var _ func(f *os.File, a cluster.Area, number int) error = volume.Rewrite
 var _ func(ctx context.Context, root string) (*volume.Survey, error) = volume.Scan
+
+const _ volume.Cause = volume.Silence
+
 var _ volume.Slot
 var _ = func(v *volume.Slot) (*int, volume.Slot) { return &v.Number, volume.Slot{Number: v.Number} }
 var _ = func(v *volume.Slot) (*int, volume.Slot) { return &v.Node, volume.Slot{Node: v.Node} }
@@ -90,6 +106,10 @@ var _ = func(v *volume.Slot) (*time.Duration, volume.Slot) {
 	return &v.DeadTime, volume.Slot{DeadTime: v.DeadTime}
 }
 var _ = func(v *volume.Slot) (*bool, volume.Slot) { return &v.Valid, volume.Slot{Valid: v.Valid} }
+var _ = func(v *volume.Slot) (*volume.Fence, volume.Slot) { return &v.Fence, volume.Slot{Fence: v.Fence} }
+var _ volume.SlotMap
+var _ = func(v *volume.SlotMap) func(d *volume.Device, except int) error { return v.DropJournals }
+var _ = func(v *volume.SlotMap) func(r io.ReaderAt) ([]int, error) { return v.Nodes }
 var _ volume.Survey
 var _ = func(v *volume.Survey) (*[]*volume.Volume, volume.Survey) {
 	return &v.Volumes, volume.Survey{Volumes: v.Volumes}

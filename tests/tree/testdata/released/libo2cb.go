@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from c16a974 by make baseline; DO NOT EDIT.
+// Code generated from e525375 by make baseline; DO NOT EDIT.
 
 package released
 
@@ -13,6 +13,7 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
 	"github.com/o2cb-go/o2cb/libo2cb/definition"
 	"github.com/o2cb-go/o2cb/libo2cb/evict"
+	"github.com/o2cb-go/o2cb/libo2cb/fence"
 	"github.com/o2cb-go/o2cb/libo2cb/heartbeat"
 	"github.com/o2cb-go/o2cb/libo2cb/kernelfault"
 	"github.com/o2cb-go/o2cb/libo2cb/peers"
@@ -172,6 +173,7 @@ var _ = func(v *libo2cb.Holder) (*string, libo2cb.Holder) {
 }
 var _ = func(v *libo2cb.Holder) (*string, libo2cb.Holder) { return &v.Job, libo2cb.Holder{Job: v.Job} }
 var _ = func(v libo2cb.Holder) func() bool { return v.Locks }
+var _ = func(v libo2cb.Holder) func() string { return v.Requested }
 var _ = func(v libo2cb.Holder) func() string { return v.String }
 var _ libo2cb.Import
 var _ = func(v *libo2cb.Import) (*string, libo2cb.Import) { return &v.Config, libo2cb.Import{Config: v.Config} }
@@ -230,6 +232,7 @@ var _ = func(v *libo2cb.LocalAddressError) (*[]netip.Prefix, libo2cb.LocalAddres
 }
 var _ = func(v *libo2cb.LocalAddressError) func() []string { return v.Addresses }
 var _ = func(v *libo2cb.LocalAddressError) func() string { return v.Error }
+var _ func(o libo2cb.Options) (*cluster.Node, error) = libo2cb.LocalNode
 var _ libo2cb.LockDomain
 var _ = func(v *libo2cb.LockDomain) (*string, libo2cb.LockDomain) {
 	return &v.Name, libo2cb.LockDomain{Name: v.Name}
@@ -446,6 +449,7 @@ var _ = func(v *libo2cb.Options) (*string, libo2cb.Options) { return &v.Root, li
 var _ = func(v *libo2cb.Options) (*string, libo2cb.Options) {
 	return &v.Config, libo2cb.Options{Config: v.Config}
 }
+var _ = func(v *libo2cb.Options) (**conf.File, libo2cb.Options) { return &v.File, libo2cb.Options{File: v.File} }
 var _ = func(v *libo2cb.Options) (*string, libo2cb.Options) {
 	return &v.LocalNode, libo2cb.Options{LocalNode: v.LocalNode}
 }
@@ -646,6 +650,9 @@ var _ = func(v *libo2cb.Status) (*bool, libo2cb.Status) {
 var _ = func(v *libo2cb.Status) (*[]stack.Mount, libo2cb.Status) {
 	return &v.Mounts, libo2cb.Status{Mounts: v.Mounts}
 }
+var _ = func(v *libo2cb.Status) (*[]libo2cb.VolumeStatus, libo2cb.Status) {
+	return &v.Volumes, libo2cb.Status{Volumes: v.Volumes}
+}
 var _ = func(v *libo2cb.Status) (**plan.Interrupted, libo2cb.Status) {
 	return &v.Interrupted, libo2cb.Status{Interrupted: v.Interrupted}
 }
@@ -654,6 +661,9 @@ var _ = func(v *libo2cb.Status) (**libo2cb.PeerReport, libo2cb.Status) {
 }
 var _ = func(v *libo2cb.Status) (*[]kernelfault.Fault, libo2cb.Status) {
 	return &v.KernelFaults, libo2cb.Status{KernelFaults: v.KernelFaults}
+}
+var _ = func(v *libo2cb.Status) (*fence.Report, libo2cb.Status) {
+	return &v.Fencing, libo2cb.Status{Fencing: v.Fencing}
 }
 
 const _ evict.Act = libo2cb.Stop
@@ -782,6 +792,48 @@ var _ = func(v *libo2cb.Volume) (*int, libo2cb.Volume) {
 }
 var _ = func(v *libo2cb.Volume) (*[]usage.VolumeUser, libo2cb.Volume) {
 	return &v.Users, libo2cb.Volume{Users: v.Users}
+}
+
+const _ libo2cb.VolumeState = libo2cb.VolumeFailed
+
+var _ = map[bool]string{false: `another value`, libo2cb.VolumeFailed == "failed": `released`}
+
+const _ libo2cb.VolumeState = libo2cb.VolumeMountedReadOnly
+
+var _ = map[bool]string{false: `another value`, libo2cb.VolumeMountedReadOnly == "mounted-read-only": `released`}
+
+const _ libo2cb.VolumeState = libo2cb.VolumeNotMounted
+
+var _ = map[bool]string{false: `another value`, libo2cb.VolumeNotMounted == "not-mounted": `released`}
+
+const _ libo2cb.VolumeState = libo2cb.VolumeOK
+
+var _ = map[bool]string{false: `another value`, libo2cb.VolumeOK == "ok": `released`}
+
+const _ libo2cb.VolumeState = libo2cb.VolumeReadOnly
+
+var _ = map[bool]string{false: `another value`, libo2cb.VolumeReadOnly == "read-only": `released`}
+
+const _ libo2cb.VolumeState = ``
+
+var _ libo2cb.VolumeStatus
+var _ = func(v *libo2cb.VolumeStatus) (*string, libo2cb.VolumeStatus) {
+	return &v.Source, libo2cb.VolumeStatus{Source: v.Source}
+}
+var _ = func(v *libo2cb.VolumeStatus) (*string, libo2cb.VolumeStatus) {
+	return &v.Target, libo2cb.VolumeStatus{Target: v.Target}
+}
+var _ = func(v *libo2cb.VolumeStatus) (*libo2cb.VolumeState, libo2cb.VolumeStatus) {
+	return &v.State, libo2cb.VolumeStatus{State: v.State}
+}
+var _ = func(v *libo2cb.VolumeStatus) (*bool, libo2cb.VolumeStatus) {
+	return &v.ReadOnly, libo2cb.VolumeStatus{ReadOnly: v.ReadOnly}
+}
+var _ = func(v *libo2cb.VolumeStatus) (*bool, libo2cb.VolumeStatus) {
+	return &v.WriteProtected, libo2cb.VolumeStatus{WriteProtected: v.WriteProtected}
+}
+var _ = func(v *libo2cb.VolumeStatus) (*string, libo2cb.VolumeStatus) {
+	return &v.Kernel, libo2cb.VolumeStatus{Kernel: v.Kernel}
 }
 var _ libo2cb.VolumeUser
 var _ = func(v *libo2cb.VolumeUser) (*int, libo2cb.VolumeUser) { return &v.PID, libo2cb.VolumeUser{PID: v.PID} }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from c16a974 by make baseline; DO NOT EDIT.
+// Code generated from e525375 by make baseline; DO NOT EDIT.
 
 package released
 
@@ -98,6 +98,9 @@ var _ = func(v *libo2dlm.JoinOptions) (*string, libo2dlm.JoinOptions) {
 	return &v.Mount, libo2dlm.JoinOptions{Mount: v.Mount}
 }
 var _ = func(v *libo2dlm.JoinOptions) (*bool, libo2dlm.JoinOptions) {
+	return &v.Fair, libo2dlm.JoinOptions{Fair: v.Fair}
+}
+var _ = func(v *libo2dlm.JoinOptions) (*bool, libo2dlm.JoinOptions) {
 	return &v.SingleNode, libo2dlm.JoinOptions{SingleNode: v.SingleNode}
 }
 var _ = func(v *libo2dlm.JoinOptions) (*bool, libo2dlm.JoinOptions) {
@@ -105,6 +108,9 @@ var _ = func(v *libo2dlm.JoinOptions) (*bool, libo2dlm.JoinOptions) {
 }
 var _ = func(v *libo2dlm.JoinOptions) (*time.Duration, libo2dlm.JoinOptions) {
 	return &v.TryGrace, libo2dlm.JoinOptions{TryGrace: v.TryGrace}
+}
+var _ = func(v *libo2dlm.JoinOptions) (*bool, libo2dlm.JoinOptions) {
+	return &v.NoCache, libo2dlm.JoinOptions{NoCache: v.NoCache}
 }
 var _ = func(v *libo2dlm.JoinOptions) (*func(libo2dlm.Leak), libo2dlm.JoinOptions) {
 	return &v.Leaked, libo2dlm.JoinOptions{Leaked: v.Leaked}
@@ -124,11 +130,13 @@ var _ = func(v *libo2dlm.Lease) func(ctx context.Context) error { return v.Ask }
 var _ = func(v *libo2dlm.Lease) func(ctx context.Context, o libo2dlm.Owner) error { return v.AskOwner }
 var _ = func(v *libo2dlm.Lease) func() <-chan struct{} { return v.Asked }
 var _ = func(v *libo2dlm.Lease) func(ctx context.Context, info []byte) error { return v.Campaign }
+var _ = func(v *libo2dlm.Lease) func(ctx context.Context) error { return v.CheckAsked }
 var _ = func(v *libo2dlm.Lease) func() libo2dlm.Left { return v.Left }
 var _ = func(v *libo2dlm.Lease) func() bool { return v.Owned }
 var _ = func(v *libo2dlm.Lease) func(ctx context.Context) (libo2dlm.Owner, error) { return v.Owner }
 var _ = func(v *libo2dlm.Lease) func() bool { return v.PassesOn }
 var _ = func(v *libo2dlm.Lease) func(ctx context.Context, info []byte) error { return v.Proclaim }
+var _ = func(v *libo2dlm.Lease) func(ctx context.Context) (libo2dlm.Owner, error) { return v.Record }
 var _ = func(v *libo2dlm.Lease) func(ctx context.Context) error { return v.Resign }
 var _ = func(v *libo2dlm.Lease) func(ctx context.Context, info []byte, work func(context.Context) error) error {
 	return v.Run
@@ -161,6 +169,7 @@ var _ = func(v *libo2dlm.Mutex) func(ctx context.Context) error { return v.RLock
 var _ = func(v *libo2dlm.Mutex) func() { return v.RUnlock }
 var _ = func(v *libo2dlm.Mutex) func(p []byte) error { return v.SetValue }
 var _ = func(v *libo2dlm.Mutex) func() libo2dlm.Token { return v.Token }
+var _ = func(v *libo2dlm.Mutex) func(level libo2dlm.Level) error { return v.Try }
 var _ = func(v *libo2dlm.Mutex) func() bool { return v.TryLock }
 var _ = func(v *libo2dlm.Mutex) func() bool { return v.TryRLock }
 var _ = func(v *libo2dlm.Mutex) func() { return v.Unlock }
