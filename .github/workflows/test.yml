@@ -24,7 +24,7 @@ jobs:
     steps:
       - uses: actions/checkout@v6
         with:
-          fetch-depth: 0 # the version of the packages comes from the tags
+          fetch-depth: 0 # the tests of upgrades build the last release
       - name: Test
         run: |
           git config --global --add safe.directory "$GITHUB_WORKSPACE"

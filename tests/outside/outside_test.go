@@ -49,7 +49,7 @@ func TestOutside(t *testing.T) {
 	chosenDisks := choose(t, "-disks", *disksFlag, disks, func(d disk) string { return d.name })
 	products := []product{productUnderTest(t)}
 	if slices.ContainsFunc(chosen, func(f fault) bool { return f.name == "upgrade" }) {
-		products = append(products, buildCommit(t, lastRelease))
+		products = append(products, lastRelease(t))
 	}
 	var verdicts []history.Verdict
 	for _, d := range chosenDisks {

@@ -11,10 +11,8 @@ import (
 
 	"github.com/o2cb-go/o2cb/tests/harness/booted"
 	"github.com/o2cb-go/o2cb/tests/harness/repo"
+	"github.com/o2cb-go/o2cb/tests/harness/rig"
 )
-
-// lastRelease is the commit from which the fault "upgrade" upgrades.
-const lastRelease = "c16a974"
 
 // product is a package, with the manual that belongs to it.
 type product struct {
@@ -23,7 +21,7 @@ type product struct {
 
 func productUnderTest(t *testing.T) product {
 	if *commitFlag != "" {
-		return buildCommit(t, *commitFlag)
+		return productAt(t, *commitFlag)
 	}
 	return newProduct(t, booted.Deb(t), repo.Path())
 }
@@ -36,37 +34,14 @@ func newProduct(t *testing.T, deb, tree string) product {
 	return product{deb, docs, strings.Split(filepath.Base(deb), "_")[1]}
 }
 
-// buildCommit builds the package of a commit, unless an earlier run has done so.
-func buildCommit(t *testing.T, commit string) product {
-	const script = `set -e
-hash=$(git rev-parse --short=7 --verify "$1^{commit}")
-tree=$PWD/.cache/commits/$hash
-mkdir -p .cache/commits
-exec 9>"$tree.lock" && flock 9
-if [ ! -e "$tree" ]; then
-	rm -rf "$tree.part" && mkdir "$tree.part"
-	git archive "$hash" | tar -x -C "$tree.part"
-	make -C "$tree.part" dist VERSION="0.1.0+g$hash" >&2
-	mv "$tree.part" "$tree"
-fi
-printf %s "$tree"`
-	cmd := exec.CommandContext(t.Context(), "sh", "-c", script, "sh", commit)
-	var log strings.Builder
-	cmd.Dir, cmd.Stderr = repo.Path(), &log
-	tree, err := cmd.Output()
-	if err != nil {
-		t.Fatalf("build commit %s (a shallow clone needs git fetch --unshallow): %v\n%s", commit, err, &log)
-	}
-	dist := filepath.Join(string(tree), "bin/dist")
-	files, _ := os.ReadDir(dist)
-	for _, file := range files {
-		if strings.HasSuffix(file.Name(), ".deb") {
-			return newProduct(t, filepath.Join(dist, file.Name()), string(tree))
-		}
-	}
-	t.Fatalf("%s has no package; delete %s", dist, tree)
-	return product{}
+// productAt returns the package and the manual of a commit.
+func productAt(t *testing.T, commit string) product {
+	release := rig.BuildRelease(t, commit)
+	return newProduct(t, release.Package(t, ".deb"), release.Tree)
 }
+
+// lastRelease returns the product from which the fault "upgrade" upgrades.
+func lastRelease(t *testing.T) product { return productAt(t, rig.LastRelease(t)) }
 
 func buildClient(t *testing.T) string {
 	program := filepath.Join(t.TempDir(), "client")

@@ -17,10 +17,11 @@ import (
 
 	"github.com/o2cb-go/o2cb/tests/harness/lab"
 	"github.com/o2cb-go/o2cb/tests/harness/repo"
+	"github.com/o2cb-go/o2cb/tests/harness/rig"
 )
 
 var (
-	commitFlag = flag.String("commit", "c16a974", "the commit that BenchmarkRelease compares the working tree with")
+	commitFlag = flag.String("commit", "", "the commit that BenchmarkRelease compares the working tree with (default: the last release)")
 	budgetFlag = flag.Duration("budget", 4*time.Minute+30*time.Second, "after this time, BenchmarkRelease stops repeating unclear rows")
 )
 
@@ -84,6 +85,9 @@ func releaseRows() (cluster, plain []*releaseRow) {
 // BenchmarkRelease compares the locks of the working tree with those of the last release. It fails
 // if a row is certainly more than 10 % slower.
 func BenchmarkRelease(b *testing.B) {
+	if *commitFlag == "" {
+		*commitFlag = rig.LastRelease(b)
+	}
 	start := time.Now()
 	programs := []string{buildWorker(b, "dlmworker"), buildWorkerAt(b, *commitFlag)}
 	cluster, plain := releaseRows()

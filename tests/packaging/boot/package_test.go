@@ -13,6 +13,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/tests/harness/lab"
 	"github.com/o2cb-go/o2cb/tests/harness/repo"
+	"github.com/o2cb-go/o2cb/tests/harness/rig"
 )
 
 // TestScripts: shellcheck has nothing to say about any script that people install.
@@ -39,10 +40,10 @@ func TestPackages(t *testing.T) {
 	c := lab.Start(t, lab.Nodes(1), lab.Memory("512M"), lab.BootLimit(patience), lab.RunLimit(patience))
 	n := c.Node(0)
 	t.Run("deb", func(t *testing.T) { testDeb(t, n) })
-	// An ordinary user has the programs of rpm unpacked, and rpmbuild looks for its parts in /usr.
-	if _, err := exec.LookPath("rpmbuild"); err == nil {
-		t.Run("rpm", func(t *testing.T) { testRPM(t, n) })
-	}
+	t.Run("rpm", func(t *testing.T) {
+		rig.NeedsRPM(t)
+		testRPM(t, n)
+	})
 }
 
 func testDeb(t *testing.T, n *lab.Node) {

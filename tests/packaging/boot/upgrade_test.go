@@ -13,10 +13,11 @@ import (
 	"github.com/o2cb-go/o2cb/tests/harness/rig"
 )
 
-// TestLiveUpgrade: two nodes run Debian's C tools and write to a volume. Our package
-// comes to one, then to the other, is upgraded, and goes again. Neither the mounts
+// TestLiveUpgrade: two nodes run Debian's C tools and write to a volume. One gets the last release,
+// and the other today's package. The first is upgraded, and both go back. Neither the mounts
 // nor the writers notice, and no name that the kernel calls is missing at any time.
 func TestLiveUpgrade(t *testing.T) {
+	released := rig.BuildRelease(t, rig.LastRelease(t)).Package(t, ".deb")
 	c := lab.Start(t, lab.Nodes(2), lab.Disk("data", "128M"), lab.BootLimit(patience), lab.RunLimit(patience))
 	rig.Configure(c)
 	for _, n := range c.Nodes() {
@@ -36,22 +37,25 @@ func TestLiveUpgrade(t *testing.T) {
 	mounts := mountsOf(c)
 
 	deb := ourDeb(t)
-	install(t, c.Node(0), deb)
+	install(t, c.Node(0), released)
 	ours(t, c.Node(0), true)
 	fenceProcess(t, c.Node(0))
-	alive(t, c, "with our package on one node")
+	alive(t, c, "with the last release on one node")
 	install(t, c.Node(1), deb)
 	ours(t, c.Node(1), true)
-	alive(t, c, "with our package on both")
+	alive(t, c, "with the last release and today's package")
+	restartsFence(t, c.Node(0), func() { install(t, c.Node(0), deb) })
+	ours(t, c.Node(0), true)
+	alive(t, c, "with today's package on both")
 
-	t.Run("upgrades", func(t *testing.T) {
+	t.Run("reinstallations", func(t *testing.T) {
 		n := c.Node(0)
 		during := state(n)
 		restartsFence(t, n, func() { install(t, n, deb) })
 		install(t, n, debianDeb(t, "ocfs2-tools"))
 		n.WriteFile("/etc/default/o2cb", []byte(settings), 0o644) // Debian's postinst wrote its own
 		if after := state(n); after != during {
-			t.Errorf("upgrades of both packages changed\n%s\nto\n%s", during, after)
+			t.Errorf("reinstalling both packages changed\n%s\nto\n%s", during, after)
 		}
 		ours(t, n, true)
 	})

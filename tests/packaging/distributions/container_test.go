@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/tests/harness/booted"
-	"github.com/o2cb-go/o2cb/tests/harness/repo"
 	"github.com/o2cb-go/o2cb/tests/harness/rig"
 )
 
@@ -60,7 +59,7 @@ func contain(t *testing.T, root, prepare, script string, args ...string) string 
 	dir := t.TempDir()
 	copyFile(t, booted.Deb(t), filepath.Join(dir, "o2cb.deb"), 0o644)
 	if all {
-		copyFile(t, repo.Path(".cache/released/o2cb.deb"), filepath.Join(dir, "released.deb"), 0o644)
+		copyFile(t, rig.BuildRelease(t, rig.FirstRelease(t)).Package(t, ".deb"), filepath.Join(dir, "released.deb"), 0o644)
 	}
 	copyFile(t, filepath.Join("testdata", script), filepath.Join(dir, script), 0o755)
 	// timeout runs the script in the background, where the kernel stops apt if its input is the terminal.

@@ -53,11 +53,13 @@ func TestRPM(t *testing.T) {
 	}
 }
 
-// TestRPMUpgrade: on a booted machine, an upgrade restarts the daemons and leaves the cluster and the volumes alone.
+// TestRPMUpgrade: on a booted machine, an upgrade from the last release restarts the daemons
+// and leaves the cluster and the volumes alone.
 func TestRPMUpgrade(t *testing.T) {
+	released := rig.BuildRelease(t, rig.LastRelease(t)).Package(t, ".rpm")
 	n := lab.Start(t, lab.Nodes(1), lab.Memory("512M"), lab.KeepRoot("512M"), lab.BootLimit(booted.Patience), lab.RunLimit(booted.Patience)).Node(0)
 	rig.Alone(n)
-	n.Push(ourRPM(t), "/opt/o2cb.rpm")
+	n.Push(released, "/opt/o2cb.rpm")
 	// This machine is a Debian, so rpm knows none of its packages.
 	const install = "rpm --dbpath /opt/rpm --nodeps --upgrade --force /opt/o2cb.rpm"
 	n.MustShell(`set -e
@@ -82,6 +84,7 @@ func TestRPMUpgrade(t *testing.T) {
 	for unit := range restarts {
 		before[unit] = invocation(unit)
 	}
+	n.Push(ourRPM(t), "/opt/o2cb.rpm")
 	n.MustShell(install)
 	for unit, want := range restarts {
 		if got := invocation(unit) != before[unit]; got != want {

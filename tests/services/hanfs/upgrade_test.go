@@ -3,13 +3,11 @@
 package hanfs
 
 import (
-	"os/exec"
 	"strings"
 	"syscall"
 	"testing"
 
 	"github.com/o2cb-go/o2cb/tests/harness/lab"
-	"github.com/o2cb-go/o2cb/tests/harness/repo"
 	"github.com/o2cb-go/o2cb/tests/harness/rig"
 )
 
@@ -26,37 +24,17 @@ INTERVAL=1
 // TestUpgrade: a node is upgraded while it serves, and the package then moves between it and a node with the old
 // version. The client keeps its NFSv3 and NFSv4 locks, its file handles and all that it wrote.
 func TestUpgrade(t *testing.T) {
-	commits := []string{"c16a974"}
-	if rig.Soaking() {
-		commits = append(commits, "8461857")
-	}
-	for _, commit := range commits {
-		t.Run(commit, func(t *testing.T) { upgrade(t, release(t, commit)) })
+	for _, commit := range rig.Releases(t) {
+		t.Run(commit, func(t *testing.T) { upgrade(t, rig.BuildRelease(t, commit)) })
 	}
 }
 
-// release returns a function that replaces hanfs on a node with the scripts of a commit. The soak also builds that
-// commit's o2cb_ctl, which the scripts call. CI must pass without the repository's history, and then uses today's hanfs.
-func release(t *testing.T, commit string) func(*lab.Node) {
-	if !rig.Soaking() && exec.Command("git", "cat-file", "-e", commit).Run() != nil {
-		t.Logf("this clone lacks commit %s, so the old version is today's: type git fetch --unshallow", commit)
-		return func(*lab.Node) {}
-	}
-	dir, binary := t.TempDir(), rig.Tool(t, "o2cb_ctl")
-	script := `git -C "$3" archive -o "$2/hanfs.tar" "$1:vendor-scripts/hanfs"`
-	if rig.Soaking() {
-		script += `; git -C "$3" archive "$1" | tar -x -C "$2"; CGO_ENABLED=0 go -C "$2" build -trimpath -o binary ./o2cb_ctl`
-		binary = dir + "/binary"
-	}
-	if out, err := exec.CommandContext(t.Context(), "sh", "-ec", script, "sh", commit, dir, repo.Path()).CombinedOutput(); err != nil {
-		t.Fatalf("get commit %s (a shallow clone needs git fetch --unshallow): %v\n%s", commit, err, out)
-	}
-	return func(n *lab.Node) {
-		n.Push(dir+"/hanfs.tar", "/tmp/hanfs.tar")
-		n.MustShell("rm -rf /usr/lib/o2cb/hanfs /usr/sbin/o2cb_ctl && mkdir -p /usr/lib/o2cb/hanfs")
-		n.Push(binary, "/usr/sbin/o2cb_ctl")
-		n.MustShell("tar -xf /tmp/hanfs.tar -C /usr/lib/o2cb/hanfs && ln -sfn /usr/lib/o2cb/hanfs/hanfs /usr/sbin/hanfs")
-	}
+// downgrade replaces hanfs on a node with that of a release. In older releases it is a script that calls o2cb_ctl.
+func downgrade(n *lab.Node, release rig.Release) {
+	n.MustShell("rm -rf /usr/lib/o2cb/hanfs /usr/sbin/o2cb_ctl")
+	n.Push(release.Program, "/usr/sbin/o2cb_ctl")
+	n.MustRun("cp", "-R", release.Tree+"/vendor-scripts/hanfs", "/usr/lib/o2cb/hanfs")
+	n.MustShell("[ ! -e /usr/lib/o2cb/hanfs/hanfs ] || ln -sfn /usr/lib/o2cb/hanfs/hanfs /usr/sbin/hanfs")
 }
 
 // appendNumbers appends 1, 2, 3… to a file that it keeps open, each with fsync, until /tmp/stop exists. It prints the last one.
@@ -69,15 +47,15 @@ until [ -e /tmp/stop ]; do
 done
 echo $i`
 
-func upgrade(t *testing.T, downgrade func(*lab.Node)) {
+func upgrade(t *testing.T, release rig.Release) {
 	c := start(t, 3, upgradeSettings)
 	upgraded, old, client := c.Node(0), c.Node(1), c.Node(2)
 	for _, n := range c.Nodes() {
 		portmapper(n)
 		n.MustShell("echo " + address + " nfs >> /etc/hosts")
 	}
-	downgrade(upgraded)
-	downgrade(old)
+	downgrade(upgraded, release)
+	downgrade(old, release)
 	upgraded.MustShell("mkdir /srv/data/work && hanfs start nfs && " + endGrace)
 	monitor := upgraded.Start(lab.Command{Args: []string{"hanfs", "monitor", "nfs"}})
 
@@ -106,7 +84,7 @@ func upgrade(t *testing.T, downgrade func(*lab.Node)) {
 	}
 	kept(upgraded, "the start")
 
-	// The package manager removes the scripts under the old monitor. clinit may then call each verb of the new version.
+	// The package manager removes the files under the old monitor. clinit may then call each verb of the new version.
 	upgraded.MustShell("rm -rf /usr/lib/o2cb/hanfs /usr/sbin/hanfs")
 	install(t, upgraded, upgradeSettings)
 	const daemon = "cat /run/hanfs/nfs/nfsdcld"

@@ -13,7 +13,11 @@ import (
 	"github.com/o2cb-go/o2cb/tests/harness/rig"
 )
 
-// The tests of this file need the history of the repository. They are a part of make soak.
+// runsNBDServer reports whether a release starts nbd-server. Later releases have their own server.
+func runsNBDServer(commit string) bool { return commit == "8461857" || commit == "c16a974" }
+
+// oldProgram is what clnbd status says of a server that has outlived an upgrade.
+const oldProgram = "still runs the program from before an upgrade"
 
 // use makes a binary the machine's clnbd, and restarts the supervisor as an upgrade of the package does.
 func (m *machine) use(binary string) {
@@ -48,36 +52,70 @@ func (m *machine) reattached(n int) {
 	m.await("the disk is attached again", fmt.Sprintf("clnbd status && clnbd status --json | jq -e '.disks[0].reattached >= %d'", n))
 }
 
-// TestUpgrade: clnbd and nbd-client write while the server and the client are upgraded, in both orders. Then
-// the server goes back to the old version.
+// TestUpgrade: a client writes while it and the server are upgraded, in both orders. Then the old version comes back.
 func TestUpgrade(t *testing.T) {
-	rig.Soak(t)
 	today := rig.Tool(t, "o2cb_ctl")
-	for _, commit := range []string{"c16a974", "8461857"} {
-		old := rig.BuildRelease(t, commit)
-		for _, first := range []string{"server", "client"} {
-			t.Run(commit+" "+first+" first", func(t *testing.T) {
-				upgrade(t, old, today, first == "server", commit == "c16a974" && first == "client")
-			})
+	for _, commit := range rig.Releases(t) {
+		old, run := rig.BuildRelease(t, commit).Program, upgrade
+		if runsNBDServer(commit) {
+			run = upgradeFromNBDServer
 		}
+		hasTLS := commit != "8461857"
+		t.Run(commit+" server first", func(t *testing.T) { run(t, old, today, true, false) })
+		t.Run(commit+" client first", func(t *testing.T) { run(t, old, today, false, hasTLS) })
 	}
 }
 
-func upgrade(t *testing.T, old, today string, serverFirst, encrypted bool) {
-	c, machines := start(t, 3, lab.Disk("data", "16M"))
-	client, foreign, server := machines[0], machines[1], machines[2]
+// startOld attaches a disk with the old program on both sides. tls is the option of their lines, or empty.
+func startOld(client, server *machine, disk, old string, encrypted bool) (tls string) {
+	client.t.Helper()
 	client.use(old)
 	server.use(old)
-	var tls string
 	if encrypted {
 		tls = " --tls " + keyFile
 		server.clnbd(0, "key", keyFile)
 		client.WriteFile(keyFile, []byte(server.MustRun("cat", keyFile).Stdout), 0o600)
 	}
-	server.configure("server data 10809 " + c.Disk(0) + " --allow 10.9.0.0/24" + tls)
+	server.configure("server data 10809 " + disk + " --allow 10.9.0.0/24" + tls)
 	server.supervise()
 	server.await("the server runs", "clnbd status")
 	client.attach(server, "-t 5"+tls)
+	return tls
+}
+
+// upgrade makes the client connect again after each step, so that both mixed pairs of versions negotiate.
+func upgrade(t *testing.T, old, today string, serverFirst, encrypted bool) {
+	c, machines := start(t, 2, lab.Disk("data", "16M"))
+	client, server := machines[0], machines[1]
+	startOld(client, server, c.Disk(0), old, encrypted)
+	end := client.write("0")
+	order := []*machine{client, server}
+	if serverFirst {
+		order = []*machine{server, client}
+	}
+	restarts := 0
+	for _, binary := range []string{today, old} {
+		for _, m := range order {
+			m.use(binary)
+			if m == server {
+				server.await("the new supervisor has adopted the server", "clnbd status | grep '"+oldProgram+"'")
+			}
+			client.await("the disk is attached", "clnbd status")
+			server.clnbd(0, "stop", "server", "data")
+			server.clnbd(0, "start", "server", "data")
+			restarts++
+			client.reattached(restarts)
+			time.Sleep(time.Second) // of writes
+		}
+	}
+	end()
+}
+
+// upgradeFromNBDServer also has a client with nbd-client, which keeps its process of nbd-server.
+func upgradeFromNBDServer(t *testing.T, old, today string, serverFirst, encrypted bool) {
+	c, machines := start(t, 3, lab.Disk("data", "16M"))
+	client, foreign, server := machines[0], machines[1], machines[2]
+	tls := startOld(client, server, c.Disk(0), old, encrypted)
 	endClient, endForeign := client.write("0"), func() {}
 	if !encrypted { // nbd-client lacks TLS 1.3, which the old server demands
 		foreign.MustRun("modprobe", "nbd")
@@ -107,7 +145,7 @@ func upgrade(t *testing.T, old, today string, serverFirst, encrypted bool) {
 	}
 
 	server.use(today)
-	if said := server.clnbd(0, "status"); !strings.Contains(said, "still runs the program from before an upgrade") {
+	if said := server.clnbd(0, "status"); !strings.Contains(said, oldProgram) {
 		t.Error(said)
 	}
 	server.use(old)
@@ -119,11 +157,21 @@ func upgrade(t *testing.T, old, today string, serverFirst, encrypted bool) {
 	endClient()
 }
 
-// TestUpgradeGroup: a group's server moves between a node with the last release and one with this version.
+// TestUpgradeGroup: a group's server moves between a node with a release and one with this version.
 // Then the first node is upgraded while it has the group.
 func TestUpgradeGroup(t *testing.T) {
-	rig.Soak(t)
-	release := rig.BuildRelease(t, "c16a974")
+	for _, commit := range rig.Releases(t) {
+		if commit != "8461857" { // which had no groups
+			t.Run(commit, func(t *testing.T) { upgradeGroup(t, commit) })
+		}
+	}
+}
+
+func upgradeGroup(t *testing.T, commit string) {
+	release, stale := rig.BuildRelease(t, commit).Program, oldProgram
+	if runsNBDServer(commit) {
+		stale = "this server is still nbd-server"
+	}
 	c, machines := start(t, 3, lab.Disk("heartbeat", "64M"), lab.Disk("data", "16M"))
 	rig.Load(t, c)
 	rig.OnlineWithDefaults(t, c)
@@ -153,7 +201,7 @@ func TestUpgradeGroup(t *testing.T) {
 	for i, from := range []*machine{old, today, old} {
 		if i == 2 {
 			old.use(rig.Tool(t, "o2cb_ctl"))
-			if said := old.clnbd(0, "status"); !strings.Contains(said, "this server is still nbd-server") {
+			if said := old.clnbd(0, "status"); !strings.Contains(said, stale) {
 				t.Error(said)
 			}
 		}

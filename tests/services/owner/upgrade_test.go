@@ -29,16 +29,10 @@ own:a:run,:respawn:echo own >> /tmp/starts; exec sleep 1000004
 :::boot:own=run
 `
 
-// TestUpgrade: the daemons are replaced one by one while groups run, and nothing restarts. The soak does that with
-// each release and back, which needs the history of the repository.
+// TestUpgrade: the daemons of a release are replaced one by one while groups run, and then go back. Nothing restarts.
 func TestUpgrade(t *testing.T) {
-	today := rig.Tool(t, "o2cb_ctl")
-	if !rig.Soaking() {
-		upgrade(t, today, today)
-		return
-	}
-	for _, commit := range []string{"c16a974", "8461857"} {
-		t.Run(commit, func(t *testing.T) { upgrade(t, rig.BuildRelease(t, commit), today) })
+	for _, commit := range rig.Releases(t) {
+		t.Run(commit, func(t *testing.T) { upgrade(t, rig.BuildRelease(t, commit).Program, rig.Tool(t, "o2cb_ctl")) })
 	}
 }
 

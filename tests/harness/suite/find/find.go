@@ -68,7 +68,7 @@ func (p Package) StartsGoroutines() bool {
 
 // Soaks reports whether a test of the package does more when O2CB_SOAK is set.
 func (p Package) Soaks() bool {
-	return slices.ContainsFunc(p.Tests, regexp.MustCompile(`rig\.(Soak|Soaking|Rounds)\(`).MatchString)
+	return slices.ContainsFunc(p.Tests, regexp.MustCompile(`rig\.(Soak|Soaking|Rounds|Releases)\(`).MatchString)
 }
 
 // InCheck reports whether a package in tests has unit tests, which belong to make check.
