@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+//go:build distributions
+
 package distributions
 
 import (
@@ -11,8 +13,8 @@ import (
 	"github.com/o2cb-go/o2cb/tests/harness/rig"
 )
 
-// TestVerbs types the verbs of systemctl on Debian 13, with our units, and in make distributions
-// with those of its ocfs2-tools too. docs/compatibility.md explains where the two tables differ.
+// TestVerbs types the verbs of systemctl on Debian 13, with our units and
+// with those of its ocfs2-tools. docs/compatibility.md explains where the two tables differ.
 // A typed start brings the cluster online although O2CB_ENABLED is false. An installation and a boot do not.
 func TestVerbs(t *testing.T) {
 	c := booted.Machines(t, "trixie-systemd", 1, rig.FewGenerators+"\napt-get install ocfs2-tools", lab.Disk("data", "64M"))
@@ -25,11 +27,8 @@ func TestVerbs(t *testing.T) {
 	const settings = `printf 'O2CB_ENABLED=false\nO2CB_BOOTCLUSTER=` + rig.Name + `\n' >/etc/default/o2cb`
 	const offline = "! test -e /sys/kernel/config/cluster/" + rig.Name
 
-	// No change of ours can alter this table.
-	if all || *update {
-		n.MustShell(settings)
-		compare(t, "verbs-theirs.txt", n.MustRun("bash", "/root/verbs.sh").Stdout)
-	}
+	n.MustShell(settings)
+	compare(t, "verbs-theirs.txt", n.MustRun("bash", "/root/verbs.sh").Stdout)
 
 	n.MustShell(settings + "; systemctl enable o2cb")
 	// The volume is not mounted, which fails the unit ocfs2.
