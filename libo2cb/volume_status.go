@@ -9,11 +9,11 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/o2cb-go/o2cb/internal/blockdev"
 	"github.com/o2cb-go/o2cb/internal/klog"
 	"github.com/o2cb-go/o2cb/internal/procfs"
 	"github.com/o2cb-go/o2cb/internal/smallfile"
 	"github.com/o2cb-go/o2cb/libo2cb/stack"
-	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
 
 // VolumeState says whether a volume works.
@@ -38,6 +38,13 @@ type VolumeStatus struct {
 	ReadOnly bool        `json:"read_only"`
 	// WriteProtected says that the disk of a read-only volume accepts no writes.
 	WriteProtected bool `json:"write_protected,omitempty"`
+	// Unflushed says that the volume is mounted without barrier=1 on a disk with a write cache. OCFS2 never
+	// flushes that cache, so a power cut of the disk can lose synced writes and damage the volume.
+	Unflushed bool `json:"unflushed,omitempty"`
+	// DiskBytes is the size of the disk of a mounted volume, as this node sees it.
+	DiskBytes uint64 `json:"disk_bytes,omitempty"`
+	// Bytes is the size of a mounted volume, if it could be read. Manager.Status reads no disk, and leaves it 0.
+	Bytes uint64 `json:"bytes,omitempty"`
 	// Kernel is the line of the kernel's log that explains the state. Reading the log may need root.
 	// Most messages of a failed mount name no device, so they can be about another volume.
 	Kernel string `json:"kernel,omitempty"`
@@ -71,11 +78,11 @@ func (m *Manager) volumes(elsewhere []stack.Mount) ([]VolumeStatus, error) {
 	lines := m.fstab()
 	served := map[string]bool{} // of several lines for one mount point, any may be the mounted one
 	for _, line := range lines {
-		target := m.resolve(line.target, table)
-		served[target] = served[target] || m.mountOf(table, target, m.diskAt(line.device())) >= 0
+		target := m.resolve(line.Target, table)
+		served[target] = served[target] || m.mountOf(table, target, m.diskAt(line.Device())) >= 0
 	}
 	for _, line := range lines {
-		target, d := m.resolve(line.target, table), m.diskAt(line.device())
+		target, d := m.resolve(line.Target, table), m.diskAt(line.Device())
 		i := m.mountOf(table, target, d)
 		if i < 0 && slices.ContainsFunc(table, func(t procfs.Mount) bool { return t.Target != "/" && procfs.Within(target, t.Target) }) {
 			// resolve has not followed the links in that file system, so only the disk identifies the mount.
@@ -83,13 +90,14 @@ func (m *Manager) volumes(elsewhere []stack.Mount) ([]VolumeStatus, error) {
 		}
 		switch {
 		case i >= 0:
-			add(table[i], line.wantsWrites())
-		case !line.automatic(systemd), find("autofs", target) >= 0, missing[target], served[target], line.probed && !m.holdsOCFS2(d):
+			add(table[i], line.WantsWrites())
+		case !line.Automatic(systemd), find("autofs", target) >= 0, missing[target], served[target],
+			line.Type != "ocfs2" && m.udevProperty(d.number, "ID_FS_TYPE") != "ocfs2":
 		case slices.ContainsFunc(elsewhere, func(e stack.Mount) bool { return e.Target == target }) && m.isSandboxed():
 		default:
 			missing[target] = true
-			found = append(found, VolumeStatus{Source: line.source, Target: line.target, State: VolumeNotMounted,
-				Kernel: mountFailure(log(), d, line.options)})
+			found = append(found, VolumeStatus{Source: line.Source, Target: line.Target, State: VolumeNotMounted,
+				Kernel: mountFailure(log(), d, line.OptionList())})
 		}
 	}
 	for _, mount := range table {
@@ -107,17 +115,9 @@ func (m *Manager) mountOf(table []procfs.Mount, target string, d disk) int {
 		if t.Type != "ocfs2" || t.Target != target {
 			return false
 		}
-		want, have := m.uuidOn(d.number), m.uuidOn(t.Device)
+		want, have := m.udevProperty(d.number, "ID_FS_UUID"), m.udevProperty(t.Device, "ID_FS_UUID")
 		return want == have || want == "" || have == ""
 	})
-}
-
-// uuidOn returns the UUID that udev has found on the disk with a device number, if any.
-func (m *Manager) uuidOn(number string) string {
-	text, _ := textfile.Text(m.path("run/udev/data/b"+number), maxFstab)
-	_, rest, _ := strings.Cut("\n"+text, "\nE:ID_FS_UUID=")
-	uuid, _, _ := strings.Cut(rest, "\n")
-	return uuid
 }
 
 // isSandboxed reports whether this process has another mount table than the machine, as a service may.
@@ -129,15 +129,14 @@ func (m *Manager) isSandboxed() bool {
 // mountedVolume returns the state of a mount. only says that no other volume is mounted.
 func (m *Manager) mountedVolume(mount procfs.Mount, wantsWrites, only bool, log []klog.Line) VolumeStatus {
 	v := VolumeStatus{Source: mount.Source, Target: mount.Target, State: VolumeOK, ReadOnly: slices.Contains(mount.Options, "ro")}
-	sysfs := m.path("sys/dev/block/" + mount.Device)
+	device := blockdev.ByNumber(m.root, mount.Device)
 	d := disk{name: filepath.Base(mount.Source), number: mount.Device}
-	if link, err := os.Readlink(sysfs); err == nil {
+	if link, err := os.Readlink(string(device)); err == nil {
 		d.name = filepath.Base(link)
 	}
-	if v.ReadOnly {
-		flag, _ := smallfile.Read(sysfs + "/ro")
-		v.WriteProtected = flag == "1"
-	}
+	v.WriteProtected = v.ReadOnly && device.ReadOnly()
+	v.Unflushed = !v.ReadOnly && !slices.Contains(mount.Options, "barrier=1") && device.HasWriteCache()
+	v.DiskBytes = device.Size()
 	if v.Kernel = errorSinceMount(log, d); v.Kernel == "" && only {
 		v.Kernel = checksumError(log)
 	}

@@ -7,8 +7,8 @@ import (
 
 	"github.com/o2cb-go/o2cb/init/hanfs/internal/exports"
 	"github.com/o2cb-go/o2cb/init/hanfs/internal/settings"
+	"github.com/o2cb-go/o2cb/internal/blockdev"
 	"github.com/o2cb-go/o2cb/internal/procfs"
-	"github.com/o2cb-go/o2cb/internal/smallfile"
 )
 
 const safeOptions = "sync,commit=1,barrier=1"
@@ -54,18 +54,10 @@ func (p *Package) powerCutRisk(m procfs.Mount) string {
 	switch {
 	case !slices.Contains(m.Options, "sync"):
 		return "without sync, so a power cut loses data that clients have written with fsync"
-	case !slices.Contains(m.Options, "barrier=1") && p.hasWriteCache(m.Device):
+	case !slices.Contains(m.Options, "barrier=1") && blockdev.ByNumber(p.root, m.Device).HasWriteCache():
 		return "without barrier=1, so a power cut of the disk loses the data in its write cache"
 	case !slices.Contains(m.Options, "commit=1"):
 		return "without commit=1, so a power cut loses more of the latest renames and new directories"
 	}
 	return ""
-}
-
-// hasWriteCache reports whether a disk needs flush requests. A partition has the queue of its disk.
-func (p *Package) hasWriteCache(device string) bool {
-	return slices.ContainsFunc([]string{"/queue", "/../queue"}, func(queue string) bool {
-		mode, _ := smallfile.Read(p.path("sys/dev/block", device) + queue + "/write_cache")
-		return mode == "write back"
-	})
 }

@@ -38,7 +38,7 @@ func (s *session) lookAtMounts(ctx context.Context, m *members, n *newcomer, fou
 			disks[mount.UUID] = disk
 		}
 		if at, what, fix := s.checkShared(m, n, mount, disk); what != "" {
-			if !mount.Line.Automatic() { // the machine works without it
+			if !mount.Line.Automatic(true) { // the machine works without it
 				skip(mount.Line.Target, what)
 			} else if !disk.reported {
 				found.add(at.name, what, fix)
@@ -90,7 +90,7 @@ func (s *session) checkShared(m *members, n *newcomer, mount machine.SharedMount
 	case d.Volume.Global: // it has no heartbeats to compare
 	case len(unknownWriters(d.Volume, s.r.cluster, append(slices.Clone(m.all), n.node))) > 0:
 		return n.node, fmt.Sprintf("an unknown node writes heartbeats to the volume on %s", target), "find that machine and switch it off: o2cb_ctl status"
-	case mount.Line.Automatic() && !slices.Contains(d.Volume.Beating, m.own.number):
+	case mount.Line.Automatic(true) && !slices.Contains(d.Volume.Beating, m.own.number):
 		return n.node, fmt.Sprintf("%s has a copy of the volume on %s: it does not show the heartbeat of %s", d.path, target, m.own.name), "connect the shared disk"
 	}
 	return nil, "", ""
@@ -119,7 +119,7 @@ func describeMount(l machine.Line) string {
 	if l.IsBind() {
 		what = l.Source + " on " + l.Target
 	}
-	if !l.Automatic() {
+	if !l.Automatic(true) {
 		return fmt.Sprintf("add %s (%s) to /etc/fstab, without mounting it", what, l.Options)
 	}
 	return fmt.Sprintf("mount %s (%s), now and at each boot", what, l.Options)

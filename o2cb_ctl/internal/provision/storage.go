@@ -42,7 +42,7 @@ func (n *node) checkMountPoint(r request, otherwise string, found *problems) {
 // emergency mode, without sshd.
 func (n *node) checkFstab(r request, found *problems) {
 	own, d := n.facts.Mount.Line, n.facts.Disk
-	if own != nil && own.Type == "ocfs2" && !own.Automatic() {
+	if own != nil && own.Type == "ocfs2" && !own.Automatic(!n.facts.Mount.NoSystemd) {
 		found.add(n.name, fmt.Sprintf("/etc/fstab has noauto for %s, so a boot would not mount it", r.mount), "remove that option, or the line")
 	}
 	if !n.needsVolume(r) {

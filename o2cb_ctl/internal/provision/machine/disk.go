@@ -135,7 +135,7 @@ func (m *Machine) findInFstab(ctx context.Context, d *Disk, path string) error {
 	lines, err := m.fstab()
 	container := slices.ContainsFunc(d.signatures, func(s signature) bool { return s.Type == "LVM2_member" || s.Usage == "crypto" })
 	for _, l := range lines {
-		name, value := l.tag()
+		name, value := l.Tag()
 		tagged := value != "" && slices.ContainsFunc(d.signatures, func(s signature) bool {
 			return name == "UUID" && strings.EqualFold(s.UUID, value) || name == "LABEL" && s.Label == value
 		})
@@ -145,7 +145,7 @@ func (m *Machine) findInFstab(ctx context.Context, d *Disk, path string) error {
 		case name != "" && !container: // it names the content of another disk, and findfs would read all disks
 		case m.sameDisk(m.device(ctx, l), path):
 			d.Listed = append(d.Listed, l)
-		case container && (name != "" || strings.HasPrefix(l.Source, "/dev/")) && l.required() && !l.IsBind() && m.device(ctx, l) == "":
+		case container && (name != "" || strings.HasPrefix(l.Source, "/dev/")) && l.Required() && !l.IsBind() && m.device(ctx, l) == "":
 			d.Hidden = append(d.Hidden, l)
 		}
 	}

@@ -102,7 +102,7 @@ func (m *Machine) Look(ctx context.Context, q Question) (Facts, error) {
 		return f, err
 	}
 	for _, l := range lines {
-		if name, value := l.tag(); name == "LABEL" {
+		if name, value := l.Tag(); name == "LABEL" {
 			f.Labels = append(f.Labels, value)
 		}
 	}

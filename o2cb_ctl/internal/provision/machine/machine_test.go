@@ -217,7 +217,7 @@ func (f *fixture) keepBeating(disk string, node int) {
 func (f *fixture) mounted(disk, target string) {
 	f.mkdir(target)
 	f.write("/proc/self/mountinfo", f.read("/proc/self/mountinfo")+
-		fmt.Sprintf("30 1 %s / %s rw - ocfs2 %s rw\n", f.number(disk), escape.Replace(f.real(target)), disk))
+		fmt.Sprintf("30 1 %s / %s rw - ocfs2 %s rw\n", f.number(disk), strings.ReplaceAll(f.real(target), " ", `\040`), disk))
 }
 
 // fails checks the text of an error.

@@ -115,7 +115,7 @@ func (m *Machine) Leave(ctx context.Context, l Leaving) (Left, error) {
 func (m *Machine) linesOfCluster(ctx context.Context, l Leaving) ([]Line, error) {
 	lines, err := m.fstab()
 	volumes := slices.DeleteFunc(slices.Clone(lines), func(line Line) bool {
-		if line.Type != "ocfs2" && line.Type != "auto" || line.IsBind() {
+		if !line.MayBeOCFS2() || line.IsBind() {
 			return true
 		}
 		if v, err := volume.Open(m.path(m.device(ctx, line))); err == nil {

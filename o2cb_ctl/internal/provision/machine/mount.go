@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/o2cb-go/o2cb/internal/fstab"
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
@@ -26,12 +27,14 @@ type MountPoint struct {
 	Type    string // of that file system
 	Entries int    // that a mount would hide
 	Line    *Line  // in fstab
+	// NoSystemd says that the x-systemd options of Line have no effect.
+	NoSystemd bool `json:",omitempty"`
 	// Fstab and FstabType repeat the source and the type of Line for callers of revision 0.
 	Fstab, FstabType string
 }
 
 func (m *Machine) lookAtMountPoint(path string) (MountPoint, error) {
-	p := MountPoint{Real: m.real(path)}
+	p := MountPoint{Real: m.real(path), NoSystemd: !m.hasSystemd()}
 	mount, err := m.topMount(path)
 	if err != nil {
 		return p, err
@@ -52,7 +55,7 @@ func (m *Machine) lookAtMountPoint(path string) (MountPoint, error) {
 	lines, err := m.fstab()
 	if p.Line = m.lineOf(lines, path); p.Line != nil {
 		p.Fstab, p.FstabType = p.Line.Source, p.Line.Type
-	} else if err := textfile.Rehearse(m.path(fstabFile)); err != nil {
+	} else if err := textfile.Rehearse(m.path(fstab.Path)); err != nil {
 		p.Error = cmp.Or(p.Error, err.Error())
 	}
 	return p, err
@@ -68,10 +71,13 @@ func (m *Machine) checkLinks(path string) error {
 	return nil
 }
 
+// defaultOptions has barrier=1 for the mount.ocfs2 of ocfs2-tools, which does not add it.
+const defaultOptions = "_netdev,barrier=1"
+
 // Mounting is a volume, or a folder of one, that gets a line in fstab and is mounted.
 type Mounting struct {
 	Disk, UUID, Path string
-	// Like is the line of another node. Without it the line has the volume's UUID and the option _netdev.
+	// Like is the line of another node. Without it the line has the volume's UUID and defaultOptions.
 	Like *Line
 }
 
@@ -94,7 +100,7 @@ func (m *Machine) Mount(ctx context.Context, w Mounting) error {
 		return err
 	}
 	switch {
-	case mounted == nil && line.Automatic():
+	case mounted == nil && line.Automatic(true):
 		err = m.mount(ctx, w.Disk, line)
 	case mounted == nil:
 		err = os.MkdirAll(m.path(w.Path), 0o755)
@@ -104,7 +110,7 @@ func (m *Machine) Mount(ctx context.Context, w Mounting) error {
 	if err != nil {
 		return err
 	}
-	if err := m.addToFstab(ctx, line); err != nil || !line.Automatic() {
+	if err := m.addToFstab(ctx, line); err != nil || !line.Automatic(true) {
 		return err
 	}
 	// systemd unmounts a disk that udev does not know.
@@ -130,7 +136,7 @@ func (m *Machine) chooseLine(ctx context.Context, w Mounting) (Line, error) {
 		return Line{}, err
 	}
 	existing := m.lineOf(lines, w.Path)
-	line := *cmp.Or(existing, w.Like, &Line{uuidSource(w.UUID), w.Path, "ocfs2", "_netdev"})
+	line := *cmp.Or(existing, w.Like, &Line{Source: uuidSource(w.UUID), Target: w.Path, Type: "ocfs2", Options: defaultOptions})
 	if line.IsBind() {
 		return line, nil
 	}
@@ -165,7 +171,7 @@ func (m *Machine) mount(ctx context.Context, disk string, l Line) error {
 		return err
 	}
 	// mount(8) passes nofail to its helper, and the mount.ocfs2 of ocfs2-tools does not know it.
-	options := slices.DeleteFunc(strings.Split(l.Options, ","), func(option string) bool { return option == "nofail" })
+	options := slices.DeleteFunc(l.OptionList(), func(option string) bool { return option == "nofail" })
 	return m.run(ctx, "mount", "-t", l.Type, "-o", cmp.Or(strings.Join(options, ","), "defaults"), m.path(source), m.path(l.Target))
 }
 

@@ -43,13 +43,15 @@ func TestMountPoint(t *testing.T) {
 }
 
 func TestMount(t *testing.T) {
-	like := func(source, options string) *Line { return &Line{source, "/srv", "ocfs2", options} }
+	like := func(source, options string) *Line {
+		return &Line{Source: source, Target: "/srv", Type: "ocfs2", Options: options}
+	}
 	for _, c := range []struct {
 		name, fstab   string
 		like          *Line
 		line, options string // that fstab and mount get
 	}{
-		{"the usual line", "", nil, ourTag + " /srv ocfs2 _netdev 0 0\n", "_netdev"},
+		{"the usual line", "", nil, ourTag + " /srv ocfs2 _netdev,barrier=1 0 0\n", "_netdev,barrier=1"},
 		{"an existing line", "LABEL=data /srv ocfs2 ro\n", like(sdb, "rw"), "", "ro"},
 		{"the same name", "", like(sdb, "nosuid,nofail"), sdb + " /srv ocfs2 nosuid,nofail 0 0\n", "nosuid"},
 		{"the name of another disk", "", like("/dev/sdc", "nodev"), ourTag + " /srv ocfs2 nodev 0 0\n", "nodev"},
@@ -76,7 +78,7 @@ func TestMount(t *testing.T) {
 
 func TestMountBind(t *testing.T) {
 	f := withVolume(t)
-	bind := Mounting{sdb, ourUUID, "/var/www", &Line{"/srv/www", "/var/www", "none", "bind,ro"}}
+	bind := Mounting{sdb, ourUUID, "/var/www", &Line{Source: "/srv/www", Target: "/var/www", Type: "none", Options: "bind,ro"}}
 	f.must(f.Mount(t.Context(), bind))
 	f.ran("mount -t none -o bind,ro /srv/www /var/www")
 	if got := f.read(fstabFile); got != "/srv/www /var/www none bind,ro 0 0\n" {
@@ -94,7 +96,7 @@ func TestMountRefuses(t *testing.T) {
 		"would mean /dev/sdc, not /dev/sdb": func(f *fixture, _ *Mounting) { f.disk("/dev/sdc", ourImage); f.reply("findfs "+ourTag, "/dev/sdc") },
 		"something other than /data/www": func(f *fixture, w *Mounting) { // the whole volume
 			f.mounted(sdb, "/srv")
-			w.Like = &Line{"/data/www", "/srv", "none", "bind"}
+			w.Like = &Line{Source: "/data/www", Target: "/srv", Type: "none", Options: "bind"}
 		},
 	} {
 		f := withVolume(t)
@@ -331,7 +333,7 @@ func TestAutomount(t *testing.T) {
 	f := withVolume(t)
 	f.write("/srv/file", "")
 	f.write("/proc/self/mountinfo", "29 1 0:40 / /srv rw - autofs systemd-1 rw\n")
-	if p, err := f.lookAtMountPoint("/srv"); err != nil || p != (MountPoint{Real: "/srv"}) {
+	if p, err := f.lookAtMountPoint("/srv"); err != nil || p != (MountPoint{Real: "/srv", NoSystemd: true}) {
 		t.Errorf("%+v, %v", p, err)
 	}
 }

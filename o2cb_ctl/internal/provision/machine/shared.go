@@ -67,14 +67,14 @@ func (m *Machine) Describe(ctx context.Context, cluster string) (s Shared, err e
 		switch info, err := os.Stat(m.path(l.Source)); {
 		case m.sharesTarget(lines, l):
 			m.skip(&s, l.Target, severalLines)
-		case i < 0 || l.Automatic() && !holder.Automatic():
+		case i < 0 || l.Automatic(true) && !holder.Automatic(true):
 			m.skip(&s, l.Target, "it is a bind mount that needs "+holder.Target)
-		case l.Automatic() && (err != nil || !info.IsDir()):
+		case l.Automatic(true) && (err != nil || !info.IsDir()):
 			m.skip(&s, l.Target, "its source "+l.Source+" is not a folder")
 		default:
 			// The new node may lack a symbolic link that the source uses here.
 			mount := s.Mounts[i]
-			mount.Line = Line{filepath.Join(holder.Target, rest), l.Target, l.Type, l.Options}
+			mount.Line = Line{Source: filepath.Join(holder.Target, rest), Target: l.Target, Type: l.Type, Options: l.Options}
 			s.Mounts, copied = append(s.Mounts, mount), append(copied, l)
 		}
 	}
@@ -134,7 +134,7 @@ func (m *Machine) describeVolume(ctx context.Context, cluster string, l Line) (_
 		return nil, fmt.Sprintf("/etc/fstab names %s, but %s is mounted there", l.Source, mounted.Source), nil
 	case disk == "":
 		return nil, "its disk " + l.Source + " is absent", nil
-	case mounted == nil && l.Automatic():
+	case mounted == nil && l.Automatic(true):
 		// Only a heartbeat proves that the new node has this disk and not a copy.
 		return nil, "it is not mounted", nil
 	}
