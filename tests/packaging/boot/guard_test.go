@@ -58,7 +58,18 @@ func TestGuard(t *testing.T) {
 		t.Errorf("srv.mount has %s", r.Stdout)
 	}
 	serves(t, systemd, n, neighbour)
-	n.MustRun("mount", "-o", "remount,noatime", mountAt)
+	// The line has no barrier=. The kernel forgets at a remount what that does not repeat.
+	for _, step := range []struct {
+		options string
+		flushes bool
+	}{{"", true}, {"remount,noatime", true}, {"remount,barrier=0", false}, {"remount", true}} {
+		if step.options != "" {
+			n.MustRun("mount", "-o", step.options, mountAt)
+		}
+		if has := n.MustRun("findmnt", "--raw", mountAt).Stdout; strings.Contains(has, "barrier=1") != step.flushes {
+			t.Errorf("after the options %q: %s", step.options, has)
+		}
+	}
 	n.MustRun("umount", mountAt)
 	unmounted(t, n)
 	stop(t, neighbour, writer)

@@ -52,6 +52,10 @@ func parse(args []string) (line, error) {
 	l.trust = slices.Contains(l.options, trustOption)
 	// The original would hand nofail to the kernel, which refuses it.
 	l.options = slices.DeleteFunc(l.options, func(o string) bool { return o == trustOption || o == "nofail" || o == "" })
+	// Without this option OCFS2 never flushes the disk's cache. A remount that lacks it switches it off.
+	if !slices.ContainsFunc(l.options, func(o string) bool { return strings.HasPrefix(o, "barrier=") }) {
+		l.options = append(l.options, "barrier=1")
+	}
 	if l.help || l.version {
 		return l, nil
 	}
@@ -74,9 +78,5 @@ func (l line) joins() bool {
 // args returns the arguments for the original program. They are written out again, so that it
 // cannot read another device from them than the one that was checked.
 func (l line) args() []string {
-	args := slices.Clone(l.flags)
-	if len(l.options) > 0 {
-		args = append(args, "-o", strings.Join(l.options, ","))
-	}
-	return append(args, "--", l.device, l.folder)
+	return append(slices.Clone(l.flags), "-o", strings.Join(l.options, ","), "--", l.device, l.folder)
 }

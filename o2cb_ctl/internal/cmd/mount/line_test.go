@@ -14,17 +14,18 @@ func TestParse(t *testing.T) {
 		args    string
 		checked bool
 	}{
-		"/dev/sdb /srv": {"-- /dev/sdb /srv", true},
-		"/dev/sdb /srv -snv -o rw,_netdev -t ocfs2": {"-n -v -t ocfs2 -o rw,_netdev -- /dev/sdb /srv", true},
-		"/dev/sdb /srv -o rw,nofail":                {"-o rw -- /dev/sdb /srv", true},
-		"-o ro /dev/sdb /srv":                       {"-o ro -- /dev/sdb /srv", true},
-		"/dev/sdb /srv -o rw,trust-disks,noatime":   {"-o rw,noatime -- /dev/sdb /srv", false},
-		"/dev/sdb /srv -o trust-disks":              {"-- /dev/sdb /srv", false},
-		"/dev/sdb /srv -o trust-disks=no":           {"-o trust-disks=no -- /dev/sdb /srv", true},
-		"/dev/sdb /srv -o rw,remount":               {"-o rw,remount -- /dev/sdb /srv", false},
-		"/dev/sdb /srv -o errors=remount-ro":        {"-o errors=remount-ro -- /dev/sdb /srv", true},
-		"/dev/sdb /srv -o remount -o rw":            {"-o rw -- /dev/sdb /srv", true},
-		"/dev/sdb /srv -o nocluster":                {"-o nocluster -- /dev/sdb /srv", false},
+		"/dev/sdb /srv": {"-o barrier=1 -- /dev/sdb /srv", true},
+		"/dev/sdb /srv -snv -o rw,_netdev -t ocfs2": {"-n -v -t ocfs2 -o rw,_netdev,barrier=1 -- /dev/sdb /srv", true},
+		"/dev/sdb /srv -o rw,nofail":                {"-o rw,barrier=1 -- /dev/sdb /srv", true},
+		"-o ro /dev/sdb /srv":                       {"-o ro,barrier=1 -- /dev/sdb /srv", true},
+		"/dev/sdb /srv -o rw,trust-disks,noatime":   {"-o rw,noatime,barrier=1 -- /dev/sdb /srv", false},
+		"/dev/sdb /srv -o trust-disks":              {"-o barrier=1 -- /dev/sdb /srv", false},
+		"/dev/sdb /srv -o trust-disks=no":           {"-o trust-disks=no,barrier=1 -- /dev/sdb /srv", true},
+		"/dev/sdb /srv -o rw,remount":               {"-o rw,remount,barrier=1 -- /dev/sdb /srv", false},
+		"/dev/sdb /srv -o errors=remount-ro":        {"-o errors=remount-ro,barrier=1 -- /dev/sdb /srv", true},
+		"/dev/sdb /srv -o remount -o rw":            {"-o rw,barrier=1 -- /dev/sdb /srv", true},
+		"/dev/sdb /srv -o rw,barrier=0":             {"-o rw,barrier=0 -- /dev/sdb /srv", true},
+		"/dev/sdb /srv -o nocluster":                {"-o nocluster,barrier=1 -- /dev/sdb /srv", false},
 	} {
 		l, err := parse(strings.Fields(args))
 		if got := strings.Join(l.args(), " "); err != nil || got != want.args || l.checked() != want.checked {

@@ -29,7 +29,8 @@ const usage = `Usage: mount.ocfs2 DEVICE FOLDER [-fnv] [-o OPTIONS]
 
 mount(8) runs this program for OCFS2 volumes. It makes the checks of
 "o2cb_ctl heartbeat check", and then runs the mount.ocfs2 of ocfs2-tools.
-The mount option ` + trustOption + ` skips the checks. See o2cb(7).
+The mount option ` + trustOption + ` skips the checks. It adds the option barrier=1,
+unless you give barrier=. See o2cb(7).
 `
 
 // failed is the exit status of the original program after any failure.
