@@ -56,6 +56,8 @@ type Options struct {
 	// [libo2cb.DryRun.CheckHeartbeat] if a cluster is online. It returns nil, nil for a source that is not a disk.
 	// When CheckVolume is nil, the disks of volumes that are not mounted are not read.
 	CheckVolume func(ctx context.Context, source string) (*volume.Volume, error)
+	// MeasureVolumes fills in Bytes of the mounted volumes. When it is nil, they are not compared with their disks.
+	MeasureVolumes func(ctx context.Context, volumes []libo2cb.VolumeStatus)
 	// TestFenceDevice is usually [fence.Test], which needs root. It is called for each node that has a fence file, in
 	// parallel and for at most 20 seconds. When it is nil, no agent runs, and the service's last check is reported.
 	TestFenceDevice func(ctx context.Context, node string) (fence.TestResult, error)

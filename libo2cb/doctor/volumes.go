@@ -36,6 +36,22 @@ func volumeProblems(s libo2cb.Status) []Result {
 		if v.State != libo2cb.VolumeOK && (s.Online || v.State != libo2cb.VolumeNotMounted) {
 			results = append(results, volumeResult(v))
 		}
+		results = append(results, diskRisks(v)...)
+	}
+	return results
+}
+
+// diskRisks returns how the disk of a mounted volume can lose data later, although the volume works now.
+func diskRisks(v libo2cb.VolumeStatus) (results []Result) {
+	if v.DiskBytes < v.Bytes {
+		results = append(results, Result{"volumes", Error,
+			fmt.Sprintf("%s has %d MiB, but its disk %s has only %d MiB on this node, so files beyond that give I/O errors here", v.Target, v.Bytes>>20, v.Source, v.DiskBytes>>20),
+			"make this node see the whole disk; for SCSI: echo 1 >/sys/block/DISK/device/rescan, then resize what is on top of it, such as multipath or a partition"})
+	}
+	if v.Unflushed {
+		results = append(results, Result{"volumes", Warning,
+			v.Target + " is mounted without barrier=1 and its disk has a write cache, so a power cut can lose synced writes and damage the volume",
+			"mount -o remount,barrier=1 " + shellWord(v.Target)})
 	}
 	return results
 }
@@ -77,10 +93,13 @@ func shellWord(path string) string {
 func (e *examination) volumes(ctx context.Context) []Result {
 	ctx, stop := context.WithTimeout(ctx, checkTime)
 	defer stop()
+	if e.MeasureVolumes != nil {
+		e.MeasureVolumes(ctx, e.status.Volumes)
+	}
 	results := make([][]Result, len(e.status.Volumes))
 	var checks sync.WaitGroup
 	for i, v := range e.status.Volumes {
-		results[i] = []Result{volumeResult(v)}
+		results[i] = append([]Result{volumeResult(v)}, diskRisks(v)...)
 		if v.State == libo2cb.VolumeNotMounted {
 			checks.Go(func() {
 				e.adviseMount(ctx, v, &results[i][0])

@@ -3,6 +3,7 @@
 package faults
 
 import (
+	"fmt"
 	"os"
 	"strings"
 	"testing"
@@ -51,12 +52,16 @@ func TestVolumeHealth(t *testing.T) {
 	says(doctor, 0, "is not mounted", "datavolume")
 
 	fstab(disk, "_netdev")
-	n.MustShell("mount /tmp/data && mkdir /tmp/data/d && echo x >/tmp/data/d/f")
+	n.MustShell("mount /tmp/data && mkdir /tmp/data/d && echo x >/tmp/data/d/f") // with the helper of ocfs2-tools
+	const flush = "mount -o remount,barrier=1 /tmp/data"
+	says(check, 1, "WARNING: /tmp/data is mounted without barrier=1", "fix: "+flush)
+	says(doctor, 0, "fix: "+flush)
+	n.MustShell(flush)
 	says(check, 0, "OK")
 	n.MustShell("mount -o remount,ro /tmp/data")
 	fstab(disk, "_netdev,ro")
 	says(check, 0, "OK")
-	fstab(disk, "_netdev")
+	fstab(disk, "_netdev,barrier=1")
 	says("/tmp/ocfs2 status", 0)
 	n.MustShell(`set -e
 		inode=$(stat -c %i /tmp/data/d/f)
@@ -71,4 +76,35 @@ func TestVolumeHealth(t *testing.T) {
 
 	n.MustShell("umount /tmp/data && mount /tmp/data")
 	says(check, 0, "OK") // the error belongs to the earlier mount
+}
+
+// TestDiskSmallerThanVolume enlarges a volume on one node, while the other one still sees the old size of the disk.
+func TestDiskSmallerThanVolume(t *testing.T) {
+	t.Parallel()
+	c := lab.Start(t, lab.Nodes(2), lab.Disk("data", "256M"))
+	tool := rig.Tool(t, "o2cb_ctl")
+	const disk = "/dev/mapper/data"
+	table := func(mib int) string { return fmt.Sprintf("--table '0 %d linear %s 0'", mib<<11, c.Disk(0)) }
+	grow := "dmsetup load data " + table(256) + " && dmsetup resume --noudevsync --nolockfs data"
+	rig.OnlineWithDefaults(t, c)
+	for _, n := range c.Nodes() {
+		n.MustShell("modprobe dm-mod; dmsetup create --noudevsync data " + table(128) + " && dmsetup mknodes")
+	}
+	grown, stale := c.Node(0), c.Node(1)
+	grown.MustShell("mkfs.ocfs2 -q -x -N 2 -b 4096 -J size=4M --cluster-stack=o2cb --cluster-name=" + rig.Name + " " + disk)
+	for _, n := range c.Nodes() {
+		n.MustShell("mkdir /tmp/data && mount -t ocfs2 -o barrier=1 " + disk + " /tmp/data")
+	}
+	check := tool + " status --check"
+	rig.Await(t, stale, "the node is healthy", check, check)
+
+	grown.MustShell(grow + " && tunefs.ocfs2 -S " + disk)
+	const problem = "/tmp/data has 256 MiB, but its disk /dev/mapper/data has only 128 MiB"
+	rig.Await(t, stale, "status reports the disk", check+" | grep '^CRITICAL: "+problem+"'", check)
+	if r := stale.Run(tool, "doctor"); r.Status != 1 || !strings.Contains(r.Stdout, problem) {
+		t.Errorf("doctor ends with %d:\n%s", r.Status, r.Stdout)
+	}
+	grown.MustShell(check)
+	stale.MustShell(grow)
+	stale.MustShell(check)
 }

@@ -46,7 +46,7 @@ Exit status:
 				o.Peers = child.PeerOptions()
 			}
 			if env.Root == "/" { // the disks are this machine's
-				o.Reader, o.CheckVolume = child.TurnReader, child.CheckVolume
+				o.Reader, o.CheckVolume, o.MeasureVolumes = child.TurnReader, child.CheckVolume, child.Measure
 				if os.Geteuid() == 0 {
 					o.TestFenceDevice = fence.Test
 				}

@@ -5,6 +5,7 @@ package inspect
 import (
 	"context"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/o2cb-go/o2cb/internal/patience"
@@ -31,7 +32,10 @@ func Status(ctx context.Context, env *front.Env, ask bool) (libo2cb.Status, erro
 		answer = askPeers(ctx, st.Cluster, m.Peers)
 	}
 	if env.Root == "/" { // the disks are this machine's
+		var sizes sync.WaitGroup
+		sizes.Go(func() { child.Measure(ctx, st.Volumes) })
 		libo2cb.ReadBeating(ctx, st.Cluster, child.TurnReader)
+		sizes.Wait()
 	}
 	if !ask {
 		return st, nil
