@@ -62,8 +62,14 @@ func (s *site) unpacked(name string) string {
 func (s *site) install(nodes ...*lab.Node) {
 	s.Helper()
 	s.each(nodes, `for name in o2cb_ctl o2cb ocfs2_hb_ctl; do ln -sf `+rig.Tool(s, "o2cb_ctl")+` /usr/sbin/$name; done
-		mv /sbin/mount.ocfs2 /sbin/mount.ocfs2.ocfs2-tools; ln -s o2cb_ctl /sbin/mount.ocfs2
-		mkdir -p /etc/ocfs2; echo '`+rig.ConfigOf(s.both, 0)+`' > `+rig.ConfigPath+`
+		mv /sbin/mount.ocfs2 /sbin/mount.ocfs2.ocfs2-tools; ln -s o2cb_ctl /sbin/mount.ocfs2`)
+	s.prepare(nodes...)
+}
+
+// prepare gives nodes the cluster's file and the initiator's programs.
+func (s *site) prepare(nodes ...*lab.Node) {
+	s.Helper()
+	s.each(nodes, `mkdir -p /etc/ocfs2; echo '`+rig.ConfigOf(s.both, 0)+`' > `+rig.ConfigPath+`
 		cd `+s.unpacked("initiator")+`
 		for file in usr/sbin/iscsi* usr/sbin/multipath* usr/bin/sg_persist usr/lib/lib*.so.* usr/lib/multipath usr/lib/*-linux-gnu/*; do
 			[ ! -e $file ] || [ -e /$file ] || echo $file
