@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/o2cb-go/o2cb/tests/harness/lab"
 	"github.com/o2cb-go/o2cb/tests/harness/repo"
 )
 
@@ -22,6 +23,15 @@ func Root(t *testing.T, name string) string {
 		t.Fatalf("tests/roots %s: %v\n%s", name, err, out)
 	}
 	return dir
+}
+
+// Kernel returns the option that boots the stock kernel of a release, such as trixie. It fetches a missing kernel first.
+func Kernel(t *testing.T, release string) lab.Option {
+	t.Helper()
+	if out, err := exec.CommandContext(t.Context(), repo.Path("tests/packages"), "release", release).CombinedOutput(); err != nil {
+		t.Fatalf("tests/packages release %s: %v\n%s", release, err, out)
+	}
+	return lab.KernelFrom(repo.Path(".cache/releases", release))
 }
 
 // Deb returns the package of "make dist".

@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"sync"
 	"time"
+
+	"github.com/o2cb-go/o2cb/tests/harness/lab/internal/wire"
 )
 
 // Cluster is a number of nodes with a network between them and disks that they
@@ -70,6 +72,9 @@ func newCluster(tb TB, options []Option) (*Cluster, error) {
 	}
 	tb.Cleanup(func() { os.RemoveAll(c.diskDir) }) // after the guests, which end in close
 	if c.disks, err = makeDisks(c.diskDir, conf.disks); err != nil {
+		return nil, err
+	}
+	if err := c.emptyCaches(); err != nil {
 		return nil, err
 	}
 	if c.roots, err = c.makeRoots(c.diskDir); err != nil {
@@ -222,6 +227,13 @@ func (c *Cluster) Disk(i int) string {
 		c.tb.Fatalf("lab: no disk %d: there are %d", i, len(c.disks))
 	}
 	return c.machine.disk(i)
+}
+
+// Interface returns the name of the network interface in a guest.
+func (c *Cluster) Interface() string {
+	var b wire.Boot
+	c.machine.describe(&b)
+	return b.Interface
 }
 
 // DiskFile returns the file on the host that is disk i. Writing to it is a fault

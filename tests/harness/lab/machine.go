@@ -51,18 +51,19 @@ type program struct {
 
 // hardware is one guest to be.
 type hardware struct {
-	name       string // unique among all guests of this machine
-	initramfs  string
-	dir        string // for files that the emulator wants to make
-	mac        string
-	memory     int64 // bytes
-	memoryDir  string
-	processors int
-	disks      []string // files that other guests have open too
-	root       string   // the file of a disk of its own, the last; "" without
-	clock      string   // the file with the nanoseconds that the guest's clock has missed; see Node.Freeze
-	monitor    string   // the socket of QEMU's monitor
-	lastWords  string   // the file of a store for the kernel's last messages; "" without
+	name         string // unique among all guests of this machine
+	initramfs    string
+	dir          string // for files that the emulator wants to make
+	mac          string
+	memory       int64 // bytes
+	memoryDir    string
+	processors   int
+	panicTimeout int      // kernel.panic
+	disks        []string // files that other guests have open too
+	root         string   // the file of a disk of its own, the last; "" without
+	clock        string   // the file with the nanoseconds that the guest's clock has missed; see Node.Freeze
+	monitor      string   // the socket of QEMU's monitor
+	lastWords    string   // the file of a store for the kernel's last messages; "" without
 }
 
 // writeInitramfs writes the agent, its modules and its orders.

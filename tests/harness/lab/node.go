@@ -205,16 +205,17 @@ func (n *Node) hardware(init []string) (hardware, error) {
 	}
 	c.machine.describe(b)
 	h := hardware{
-		name:       filepath.Base(c.dir) + "-" + n.name,
-		initramfs:  filepath.Join(c.dir, n.name+".cpio"),
-		dir:        c.dir,
-		mac:        fmt.Sprintf("% x", macOf(n.index)),
-		memory:     c.config.memory,
-		memoryDir:  c.memoryDir,
-		processors: c.config.processors,
-		disks:      c.disks,
-		clock:      n.clock(),
-		monitor:    n.monitor(),
+		name:         filepath.Base(c.dir) + "-" + n.name,
+		initramfs:    filepath.Join(c.dir, n.name+".cpio"),
+		dir:          c.dir,
+		mac:          fmt.Sprintf("% x", macOf(n.index)),
+		memory:       c.config.memory,
+		memoryDir:    c.memoryDir,
+		processors:   c.config.processors,
+		panicTimeout: c.config.panicTimeout,
+		disks:        c.disks,
+		clock:        n.clock(),
+		monitor:      n.monitor(),
 	}
 	if err := os.WriteFile(h.clock, make([]byte, 8), 0o600); err != nil {
 		return hardware{}, err

@@ -16,19 +16,22 @@ type Option func(*config) error
 
 // config is what Start makes; newConfig has the defaults.
 type config struct {
-	nodes      int
-	names      []string // of the first nodes; the others are node0, node1, …
-	disks      []diskSpec
-	memory     int64 // bytes a node
-	qemu       bool
-	older      bool
-	processors int
-	bootLimit  time.Duration
-	runLimit   time.Duration
-	userland   string // directory of another root than the host's; "" for that
-	rootSize   int64  // bytes of the disk that keeps what a node writes to its root; 0: memory
-	lastWords  bool
-	timerSlack time.Duration
+	nodes        int
+	names        []string // of the first nodes; the others are node0, node1, …
+	disks        []diskSpec
+	memory       int64 // bytes a node
+	qemu         bool
+	older        bool
+	processors   int
+	bootLimit    time.Duration
+	runLimit     time.Duration
+	userland     string // directory of another root than the host's; "" for that
+	rootSize     int64  // bytes of the disk that keeps what a node writes to its root; 0: memory
+	lastWords    bool
+	writeCache   bool
+	kernelDir    string // unpacked packages with the stock kernel; "" for the lab's own
+	panicTimeout int    // kernel.panic
+	timerSlack   time.Duration
 }
 
 type diskSpec struct {
@@ -49,7 +52,7 @@ const maxDisks = 16
 const timerSlack = 4 * time.Millisecond
 
 func newConfig(options []Option) (*config, error) {
-	c := &config{nodes: 2, runLimit: 10 * time.Minute, timerSlack: timerSlack}
+	c := &config{nodes: 2, runLimit: 10 * time.Minute, timerSlack: timerSlack, panicTimeout: -1}
 	for _, o := range options {
 		if err := o(c); err != nil {
 			return nil, err
@@ -72,6 +75,9 @@ func newConfig(options []Option) (*config, error) {
 	}
 	if c.lastWords && !c.qemu {
 		return nil, errors.New("last messages: User Mode Linux has no store for them, add lab.QEMU()")
+	}
+	if c.kernelDir != "" && (!c.qemu || c.userland == "") {
+		return nil, errors.New("the kernel of another release needs lab.QEMU() and lab.Userland()")
 	}
 	if c.processors == 0 {
 		c.processors = 1
@@ -114,6 +120,15 @@ func Disk(name, size string) Option {
 			return fmt.Errorf("disk %q: there can be %d", name, maxDisks)
 		}
 		c.disks = append(c.disks, diskSpec{name: name, size: n})
+		return nil
+	}
+}
+
+// WriteCache gives each shared disk a volatile write cache, which all nodes share. The guests see
+// "write back", and send flushes. Cluster.LoseCaches cuts its power.
+func WriteCache() Option {
+	return func(c *config) error {
+		c.writeCache = true
 		return nil
 	}
 }
@@ -172,6 +187,23 @@ func KeepRoot(size string) Option {
 func QEMU() Option {
 	return func(c *config) error {
 		c.qemu = true
+		return nil
+	}
+}
+
+// KernelFrom makes QEMU boot the stock kernel in a directory of "tests/packages release". It needs Userland.
+func KernelFrom(dir string) Option {
+	return func(c *config) (err error) {
+		c.kernelDir, err = filepath.Abs(dir)
+		return err
+	}
+}
+
+// NoPanicReboot leaves kernel.panic at 0, as Debian does. By default the lab sets it, so that a guest
+// goes off at a panic. User Mode Linux does that with any value.
+func NoPanicReboot() Option {
+	return func(c *config) error {
+		c.panicTimeout = 0
 		return nil
 	}
 }

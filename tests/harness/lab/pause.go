@@ -68,7 +68,7 @@ func addMissed(clock string, d time.Duration) error {
 }
 
 // WhilePaused pauses all nodes that are on, calls f, and resumes them. During f the disks are as a
-// power cut of all nodes would leave them.
+// power cut of all nodes would leave them, if the disks keep their own power.
 func (c *Cluster) WhilePaused(f func()) {
 	for _, n := range c.nodes {
 		if n.signal(unix.SIGSTOP) == nil {

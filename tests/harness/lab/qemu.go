@@ -30,12 +30,15 @@ const nineOptions = "trans=virtio,version=9p2000.L,msize=512000,cache=loose"
 
 // qemu runs nodes as the stock kernel in QEMU's software emulation.
 type qemu struct {
-	packages packages
-	emulator string
-	kernel   string
-	tree     string
-	load     []string
-	userland string // of the nodes; "" for the host's
+	packages  packages
+	emulator  string
+	kernel    string
+	tree      string
+	guestTree string // where a guest has the modules
+	env       []string
+	cacheMode string // of the shared disks
+	load      []string
+	userland  string // of the nodes; "" for the host's
 }
 
 // newQEMU finds the emulator, the stock kernel and its modules.
@@ -44,13 +47,17 @@ func newQEMU(p packages, conf *config) (*qemu, error) {
 	if err != nil {
 		return nil, err
 	}
-	kernels := p.glob("boot/vmlinuz-*-amd64")
+	source := p
+	if conf.kernelDir != "" {
+		source = packages{dir: conf.kernelDir}
+	}
+	kernels := source.glob("boot/vmlinuz-*-amd64")
 	if len(kernels) == 0 {
 		return nil, fmt.Errorf("no boot/vmlinuz-*-amd64: %s", fix)
 	}
 	kernel := kernels[0]
 	release := strings.TrimPrefix(filepath.Base(kernel), "vmlinuz-")
-	trees := p.glob(filepath.Join("lib/modules", release))
+	trees := source.glob(filepath.Join("lib/modules", release))
 	if len(trees) == 0 {
 		return nil, fmt.Errorf("modules of the kernel %s are not there: %s", release, fix)
 	}
@@ -68,7 +75,16 @@ func newQEMU(p packages, conf *config) (*qemu, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &qemu{packages: p, emulator: emulator, kernel: kernel, tree: trees[0], load: load, userland: conf.userland}, nil
+	q := &qemu{packages: p, emulator: emulator, kernel: kernel, tree: trees[0], guestTree: source.guestPath(trees[0]),
+		cacheMode: "writethrough", load: load, userland: conf.userland}
+	if conf.writeCache {
+		variable, err := preload(p, "cache")
+		if err != nil {
+			return nil, err
+		}
+		q.env, q.cacheMode = []string{variable}, "writeback"
+	}
+	return q, nil
 }
 
 // indexModules runs depmod over modules that were only unpacked: their package
@@ -109,7 +125,7 @@ func (q *qemu) program(h hardware) program {
 		// What protects nobody here and is slow to emulate: mitigations, the self-tests of
 		// ciphers, and the firmware's word on which device has which interrupt.
 		// With random addresses QEMU would translate the C library again for each program.
-		"-append", "console=ttyS0 quiet panic=-1 mitigations=off cryptomgr.notests acpi=noirq no_timer_check norandmaps rdinit=/init",
+		"-append", fmt.Sprintf("console=ttyS0 quiet panic=%d mitigations=off cryptomgr.notests acpi=noirq no_timer_check norandmaps net.ifnames=0 rdinit=/init", h.panicTimeout),
 		"-chardev", "stdio,id=console,signal=off", "-serial", "chardev:console",
 		"-device", "virtio-serial-pci",
 		"-chardev", fmt.Sprintf("socket,id=control,fd=%d", controlFD),
@@ -129,7 +145,7 @@ func (q *qemu) program(h hardware) program {
 		// Other guests have the file open too. A write is in the host's cache, which
 		// all of them share, when it returns.
 		args = append(args,
-			"-drive", fmt.Sprintf("if=none,id=disk%d,format=raw,cache=writethrough,file.locking=off,file=%s", i, escape(file)),
+			"-drive", fmt.Sprintf("if=none,id=disk%d,format=raw,cache=%s,file.locking=off,file=%s", i, q.cacheMode, escape(file)),
 			"-device", fmt.Sprintf("virtio-blk-pci,drive=disk%d,share-rw=on", i))
 	}
 	if h.root != "" {
@@ -145,7 +161,7 @@ func (q *qemu) program(h hardware) program {
 	if dir := filepath.Join(q.packages.dir, "usr/share"); q.packages.guestPath(q.emulator) != q.emulator {
 		args = append(args, "-L", filepath.Join(dir, "qemu"), "-L", filepath.Join(dir, "seabios"))
 	}
-	return program{path: q.emulator, args: args}
+	return program{path: q.emulator, args: args, env: q.env}
 }
 
 // nine gives a directory of the host to the guest, read-only, under a tag.
@@ -162,7 +178,7 @@ func escape(path string) string { return strings.ReplaceAll(path, ",", ",,") }
 func (q *qemu) describe(b *wire.Boot) {
 	b.Interface = "eth0"
 	b.Channel = qemuPort
-	b.ModuleTree = q.packages.guestPath(q.tree)
+	b.ModuleTree = q.guestTree
 	b.Host = wire.Source{Type: "9p", Tag: "host", Options: nineOptions}
 	if q.userland != "" {
 		b.Userland = &wire.Source{Type: "9p", Tag: "userland", Options: nineOptions}

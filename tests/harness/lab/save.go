@@ -25,6 +25,9 @@ func (c *Cluster) Save() (restore func()) {
 		for _, file := range files {
 			c.copyDisk(file+".saved", file)
 		}
+		if err := c.emptyCaches(); err != nil {
+			c.tb.Fatalf("lab: %v", err)
+		}
 	}
 }
 

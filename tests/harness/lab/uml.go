@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"github.com/o2cb-go/o2cb/tests/harness/lab/internal/wire"
-	"github.com/o2cb-go/o2cb/tests/harness/repo"
 )
 
 // uml runs nodes as User Mode Linux (Documentation/virt/uml/user_mode_linux_howto_v2.rst).
@@ -36,6 +35,16 @@ func newUML(p packages, conf *config) (*uml, error) {
 		return nil, err
 	}
 	u.packages, u.userland = p, conf.userland
+	// Without ptrace.c the kernel does not start on a processor with more registers than it knows.
+	libraries := []string{"ptrace"}
+	if conf.writeCache {
+		libraries = append(libraries, "cache")
+	}
+	variable, err := preload(p, libraries...)
+	if err != nil {
+		return nil, err
+	}
+	u.env = append(u.env, variable)
 	u.load, err = moduleFiles(u.tree, "overlay")
 	return u, err
 }
@@ -53,13 +62,9 @@ func newestUML(p packages) (*uml, error) {
 	if p.dir == "" || len(trees) != 1 {
 		return nil, fmt.Errorf("the newer User Mode Linux is not there: %s", fix)
 	}
-	ptrace, err := buildPtrace(p)
-	if err != nil {
-		return nil, err
-	}
 	return &uml{
 		kernel: filepath.Join(root, "usr/bin/linux.uml"), dir: root, tree: trees[0],
-		env:  []string{ptrace, "LD_LIBRARY_PATH=" + filepath.Join(root, "usr/lib", multiarch())},
+		env:  []string{"LD_LIBRARY_PATH=" + filepath.Join(root, "usr/lib", multiarch())},
 		args: []string{"seccomp=on"},
 	}, nil
 }
@@ -79,46 +84,7 @@ func installedUML(p packages) (*uml, error) {
 	if len(trees) == 0 {
 		return nil, fmt.Errorf("modules of the User Mode Linux kernel %s are not there: %s", release, fix)
 	}
-	ptrace, err := buildPtrace(p)
-	if err != nil {
-		return nil, err
-	}
-	return &uml{kernel: kernel, tree: trees[0], env: []string{ptrace}}, nil
-}
-
-// buildPtrace compiles the library without which User Mode Linux does not start
-// where the processor has more registers than it knows; see xstate/ptrace.c. It returns
-// the variable that has the kernel load it.
-func buildPtrace(p packages) (string, error) {
-	repository, err := repo.Find()
-	if err != nil {
-		return "", err
-	}
-	dir, err := cacheDir()
-	if err == nil && strings.ContainsAny(dir, " :") { // either ends a name in LD_PRELOAD
-		dir, err = userDir()
-	}
-	if err != nil {
-		return "", err
-	}
-	tests := filepath.Join(repository, "tests")
-	key, err := sourceKey(tests, "harness/lab/xstate/*.c")
-	if err != nil {
-		return "", err
-	}
-	library, err := buildOnce(filepath.Join(dir, "ptrace-"+key+".so"), func(file string) error {
-		tcc, err := p.program("tcc")
-		if err != nil {
-			return err
-		}
-		cmd := exec.Command(tcc, "-shared", "-nostdlib", "-o", file, "harness/lab/xstate/ptrace.c")
-		cmd.Dir, cmd.Env = tests, p.env(tcc)
-		if out, err := cmd.CombinedOutput(); err != nil {
-			return fmt.Errorf("%s: %w: %s", cmd, err, out)
-		}
-		return nil
-	})
-	return "LD_PRELOAD=" + library, err
+	return &uml{kernel: kernel, tree: trees[0]}, nil
 }
 
 func (u *uml) program(h hardware) program {
@@ -127,7 +93,7 @@ func (u *uml) program(h hardware) program {
 		// slash and is not in PATH, so the reset fails and the guest ends instead.
 		h.name,
 		fmt.Sprintf("mem=%dM", h.memory>>20),
-		"initrd=" + h.initramfs, "rdinit=/init", "quiet", "panic=-1",
+		"initrd=" + h.initramfs, "rdinit=/init", "quiet", fmt.Sprint("panic=", h.panicTimeout),
 		// Or the kernel measures at each start, for a second, which code is the quickest for a
 		// RAID 6 (the function is called so in 6.1 and in 7.2), and how long a loop takes.
 		"initcall_blacklist=raid6_select_algo,raid6_init", "lpj=30000000",
