@@ -48,7 +48,7 @@ jobs:
         timeout-minutes: 345 # leaves time to keep the logs
         env:
           TARGET: ${{ matrix.target }}
-          OUTSIDE: -faults all -disks ${{ matrix.disks }}
+          OUTSIDE: -faults all -disks ${{ matrix.disks }} -nfs
           DEBIAN_FRONTEND: noninteractive
         run: |
           git config --global --add safe.directory "$GITHUB_WORKSPACE"

@@ -118,7 +118,7 @@ func (r *run) prepare() scene {
 // gather moves all services to one node, and returns that node.
 func (r *run) gather() (*lab.Node, error) {
 	since, clients := r.now()-10*time.Second, r.clients()
-	if !r.wait(history.Rejoin, func() bool { return r.answered(clients, 2*time.Second) && r.owner(history.NFS) != nil }) {
+	if !r.wait(history.Rejoin, func() bool { return r.answered(clients, 2*time.Second) && r.owner(r.slowest()) != nil }) {
 		return nil, errors.New("a client gets no answer")
 	}
 	if !r.wait(30*time.Second, func() bool { return r.unhealthy(since) == nil }) {
@@ -127,8 +127,8 @@ func (r *run) gather() (*lab.Node, error) {
 			_, _ = r.try(n, time.Minute, "set +e; clinit clear web; clinit clear db; clinit clear nfs") // the next wait looks at the result
 		}
 	}
-	active := r.owner(history.NFS) // moving this one takes longest
-	for _, service := range history.Services {
+	active, services := r.owner(r.slowest()), r.running(history.Services...)
+	for _, service := range services {
 		if r.owner(service) != active {
 			r.note("move %s to %s", service, active.Name())
 			if _, err := r.try(active, 2*time.Minute, "clinit --wait move "+service+" "+active.Name()); err != nil {
@@ -140,7 +140,7 @@ func (r *run) gather() (*lab.Node, error) {
 	var err error
 	r.wait(time.Minute, func() bool {
 		switch {
-		case slices.ContainsFunc(history.Services, func(service string) bool { return r.owner(service) != active }):
+		case slices.ContainsFunc(services, func(service string) bool { return r.owner(service) != active }):
 			err = errors.New("the services do not stay on one node")
 		case !r.answered(clients, 2*time.Second):
 			err = errors.New("a client gets no answer after the moves")

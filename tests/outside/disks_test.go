@@ -20,10 +20,12 @@ const (
 	mapped = "/dev/mapper/data"
 )
 
-var (
-	working = fmt.Sprintf("0 %d linear /dev/ubda %d", 1<<30/512, diskOffset/512)
-	failing = fmt.Sprintf("0 %d error", 1<<30/512)
-)
+var failing = fmt.Sprintf("0 %d error", 1<<30/512)
+
+// working returns the table of mapped while it has no fault.
+func (r *run) working() string {
+	return fmt.Sprintf("0 %d linear %s %d", 1<<30/512, r.cluster.Disk(0), diskOffset/512)
+}
 
 func loadTable(table string) string {
 	return "dmsetup load data --table '" + table + "' && dmsetup resume --nolockfs --noudevsync data"
@@ -71,7 +73,7 @@ Before=sysinit.target
 Type=oneshot
 RemainAfterExit=yes
 ExecStart=modprobe dm-mod
-ExecStart=dmsetup create data --table "`+working+`"
+ExecStart=dmsetup create data --table "`+r.working()+`"
 END
 mkdir -p /etc/systemd/system/sysinit.target.wants
 ln -s ../disk.service /etc/systemd/system/sysinit.target.wants/`)
@@ -91,7 +93,7 @@ func serveISCSI(r *run) {
 	r.store.Boot()
 	r.store.MustShell(`set -e
 modprobe -a dm-mod configfs target_core_mod target_core_iblock iscsi_target_mod
-DM_DISABLE_UDEV=1 dmsetup create data --table '` + working + `'
+DM_DISABLE_UDEV=1 dmsetup create data --table '` + r.working() + `'
 mount -t configfs none /sys/kernel/config
 mkdir -p /etc/target/pr && echo /etc/target >/sys/kernel/config/target/dbroot
 disk=/sys/kernel/config/target/core/iblock_0/data

@@ -48,7 +48,7 @@ func (r *run) readBack(c *history.Case) {
 }
 
 // fsck checks a copy of the volume, so that the cluster can go on. The copy is what a power cut of all
-// machines would leave, so its journals are replayed first.
+// machines and of the disk would leave, so its journals are replayed first.
 func (r *run) fsck() string {
 	image := r.copyVolume()
 	defer os.Remove(image)
@@ -70,16 +70,13 @@ func (r *run) fsck() string {
 }
 
 func (r *run) copyVolume() string {
-	host := func(args ...string) {
-		if out, err := exec.CommandContext(r.t.Context(), args[0], args[1:]...).CombinedOutput(); err != nil {
-			r.t.Fatalf("%s: %v: %s", args, err, out)
-		}
-	}
 	disk := r.cluster.DiskFile(0)
-	// cp skips holes, which keeps the pause short.
-	r.cluster.WhilePaused(func() { host("cp", "--sparse=always", disk, disk+".copy") })
+	r.cluster.CopyAfterCut(0, disk+".copy", r.random)
 	defer os.Remove(disk + ".copy")
-	host("dd", "if="+disk+".copy", "of="+disk+".volume", fmt.Sprint("bs=", diskOffset), "skip=1", "conv=sparse")
+	dd := exec.CommandContext(r.t.Context(), "dd", "if="+disk+".copy", "of="+disk+".volume", fmt.Sprint("bs=", diskOffset), "skip=1", "conv=sparse")
+	if out, err := dd.CombinedOutput(); err != nil {
+		r.t.Fatalf("%s: %v: %s", dd, err, out)
+	}
 	return disk + ".volume"
 }
 

@@ -102,7 +102,7 @@ func chooseSetup(t *testing.T) (setup, manager) {
 	}
 	s, m := setup{}, clinit
 	if *pacemakerFlag {
-		s = setup{root: "bookworm-systemd-installed-agents-pacemaker", disk: chosen[0], fence: true, without: []string{history.Status, history.Clstat}}
+		s = setup{root: "systemd-installed-agents-pacemaker", disk: chosen[0], fence: true, without: []string{history.Status, history.Clstat}}
 		// Pacemaker starts dlm_controld itself, and must not start with the sample of Corosync's configuration.
 		s.masked = "o2cb ocfs2 dlm corosync pacemaker ssh"
 		m, clients = pacemaker, []string{history.Web}
@@ -120,8 +120,6 @@ func chooseSetup(t *testing.T) (setup, manager) {
 	}
 	return s, m
 }
-
-func (s series) has(client string) bool { return !slices.Contains(s.without, client) }
 
 func (s series) begin() {
 	s.setUp(s.run)

@@ -54,7 +54,7 @@ var (
 var faults = []fault{
 	{name: "cut-active", inject: func(s scene) { s.cutPower(s.active) }, outage: afterDeath, victims: activeNode},
 	{name: "cut-idle", inject: func(s scene) { s.cutPower(s.idle) }, outage: afterDeath, victims: idleNode},
-	{name: "cut-all", inject: scene.cutAll, outage: afterBoot, victims: allNodes},
+	{name: "cut-all", inject: scene.cutAll, outage: afterBoot, victims: allNodes, overwrites: true},
 	{name: "cut-server", disks: []string{"clnbd"}, inject: scene.cutServer, outage: afterDeath, overwrites: true},
 	{name: "pause-short", inject: scene.pauseBriefly, outage: planned},
 	{name: "pause-jump", inject: func(s scene) { s.active.Pause(); s.resumeLate(s.active.Resume) }, outage: afterDeath, victims: activeNode, causes: wasPaused, overwrites: true},
@@ -77,34 +77,47 @@ var faults = []fault{
 	{name: "upgrade", inject: scene.downgradeAndUpgrade, outage: unnoticed},
 }
 
-// awaitRename returns when the NFS client has just been told that a rename is done. A power cut at that
-// moment shows whether it was true.
-func (s scene) awaitRename() {
-	renamer := []history.Client{{Name: history.NFSNames}}
-	for end := time.Now().Add(2 * time.Second); time.Now().Before(end) && !s.answered(renamer, 5*time.Millisecond); {
+// awaitPromise returns when a client has just been told that a write is done: a rename over NFS, or else a
+// commit. A power cut at that moment shows whether it was true.
+func (s scene) awaitPromise() {
+	client := []history.Client{{Name: s.running(history.NFSNames, history.DB)[0]}}
+	for end := time.Now().Add(2 * time.Second); time.Now().Before(end) && !s.answered(client, 5*time.Millisecond); {
 		time.Sleep(time.Millisecond)
 	}
 }
 
 func (s scene) cutPower(n *lab.Node) {
-	s.awaitRename()
+	s.awaitPromise()
 	s.powerOff(n)
 	s.awaitTakeover(n)
 	s.powerOn(n)
 }
 
+// cutAll cuts the power of the nodes and of the storage.
 func (s scene) cutAll() {
-	s.awaitRename()
+	s.awaitPromise()
+	// Otherwise a machine that is still on could flush the cache.
+	for _, n := range s.machines() {
+		if !isOff(n) {
+			n.Pause()
+		}
+	}
 	s.powerOff(s.active, s.idle, s.third)
-	s.sleep(5 * time.Second)
+	s.cutStorage(5 * time.Second)
 	s.powerOn(s.nodes...)
 }
 
-func (s scene) cutServer() {
-	s.note("power off the disk's server")
-	s.store.PowerOff()
-	s.sleep(20 * time.Second)
-	s.note("power on the disk's server")
+func (s scene) cutServer() { s.cutStorage(20 * time.Second) }
+
+// cutStorage cuts the power of the disk, and of its server if it has one.
+func (s scene) cutStorage(duration time.Duration) {
+	s.note("power off the storage")
+	if s.store != nil {
+		s.store.PowerOff()
+	}
+	s.cluster.LoseCaches(s.random)
+	s.sleep(duration)
+	s.note("power on the storage")
 	s.bootStore()
 }
 
@@ -214,7 +227,7 @@ func (s scene) cutPath() {
 
 // failServer makes the disk of the server fail for five seconds.
 func (s scene) failServer() {
-	s.inject(s.store, loadTable(failing)+" && sleep 5 && "+loadTable(working))
+	s.inject(s.store, loadTable(failing)+" && sleep 5 && "+loadTable(s.working()))
 	s.sleep(10 * time.Second)
 }
 

@@ -37,7 +37,7 @@ func setUpClinit(r *run) {
 	t, alpha := r.t, r.nodes[:1]
 	r.formCluster()
 	booted.Together(t, alpha, "mkdir /srv/data/www && touch /srv/data/counter")
-	booted.Together(t, r.nodes, webServer+"\nsystemctl enable --now clinit\nclinit")
+	booted.Together(t, r.nodes, r.webServer()+"\nsystemctl enable --now clinit\nclinit")
 	booted.Together(t, alpha, "clinit --wait web run")
 	if len(r.running(history.NFS)) > 0 {
 		nfs := r.page("hanfs.md")
@@ -108,7 +108,7 @@ primitive dlm ocf:pacemaker:controld op monitor interval=60s timeout=60s op star
 primitive volume Filesystem params device=` + r.disk.device + ` directory=/srv/data fstype=ocfs2 op monitor interval=20s timeout=40s op start timeout=60s op stop timeout=60s
 group storage dlm volume
 clone storages storage meta interleave=true
-primitive address IPaddr2 params ip=10.9.0.80 cidr_netmask=24 nic=vec0 op monitor interval=10s
+primitive address IPaddr2 params ip=10.9.0.80 cidr_netmask=24 nic=` + r.cluster.Interface() + ` op monitor interval=10s
 primitive server anything params binfile=/usr/local/bin/web-server cmdline_options=serve op monitor interval=10s
 group web address server
 colocation with-storage inf: web storages

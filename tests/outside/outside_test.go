@@ -21,11 +21,14 @@ import (
 )
 
 var (
-	faultsFlag = flag.String("faults", "pause-still,cut-idle,cut-active", "the faults, in order and separated by commas; all: each one, in an order from the seed")
+	faultsFlag = flag.String("faults", "cut-all,pause-still", "the faults, in order and separated by commas; all: each one, in an order from the seed")
 	disksFlag  = flag.String("disks", "iscsi", "the kinds of disks, separated by commas: plain, iscsi, clnbd, or all")
 	timeFlag   = flag.Duration("time", 0, "repeat the faults for this long on each disk")
 	seedFlag   = flag.Uint64("seed", 1, "chooses the nodes, the moments and the order of the faults")
 	fenceFlag  = flag.Bool("fence", false, "give each node a fence device")
+	nfsFlag    = flag.Bool("nfs", false, "also type the NFS guide, whose mount options make the volume safer than init leaves it")
+	debianFlag = flag.String("debian", "12", "the release of Debian on the machines: 12 or 13")
+	stockFlag  = flag.Bool("stock-kernel", false, "boot that release's own kernel in QEMU, with two processors on each node")
 	commitFlag = flag.String("commit", "", "test the package and the guides of this commit, not those of the working tree")
 	reportFlag = flag.String("report", "", "the folder for the records and the report (default .cache/outside in the repository)")
 )

@@ -13,6 +13,7 @@ import (
 	"github.com/o2cb-go/o2cb/tests/harness/booted"
 	"github.com/o2cb-go/o2cb/tests/harness/lab"
 	"github.com/o2cb-go/o2cb/tests/harness/rig"
+	"github.com/o2cb-go/o2cb/tests/outside/history"
 )
 
 const (
@@ -22,8 +23,9 @@ const (
 
 // setup says which cluster a test wants.
 type setup struct {
-	size    int    // two or three nodes
-	root    string // of tests/roots
+	size    int // two or three nodes
+	debian  release
+	root    string // of tests/roots, without the release
 	disk    disk
 	product product
 	fence   bool     // each node has a fence device
@@ -31,8 +33,24 @@ type setup struct {
 	without []string // see history.Case
 }
 
+// release is a release of Debian.
+type release struct{ number, name, postgreSQL string }
+
+var releases = []release{{"12", "bookworm", "15"}, {"13", "trixie", "17"}}
+
+func chosenRelease(t *testing.T) release {
+	i := slices.IndexFunc(releases, func(r release) bool { return r.number == *debianFlag })
+	if i < 0 {
+		t.Fatalf("-debian is %q; use 12 or 13", *debianFlag)
+	}
+	return releases[i]
+}
+
+// has reports whether the cluster runs a client.
+func (s setup) has(client string) bool { return !slices.Contains(s.without, client) }
+
 func newSetup(d disk, p product) setup {
-	s := setup{size: 3, root: "bookworm-systemd-installed", disk: d, product: p, fence: *fenceFlag}
+	s := setup{size: 3, root: "systemd-installed", disk: d, product: p, fence: *fenceFlag}
 	if s.fence {
 		s.root += "-agents"
 	}
@@ -41,6 +59,7 @@ func newSetup(d disk, p product) setup {
 
 // boot starts the machines, and attaches the disk.
 func boot(t *testing.T, s setup, random *rand.Rand) *run {
+	s.debian = chosenRelease(t)
 	r := &run{setup: s, t: t, random: random, began: time.Now(), keptOff: make(map[*lab.Node]bool),
 		bootAt: make(map[*lab.Node]time.Time), ended: make(map[*lab.Node]int), bootedAt: make(map[*lab.Node]time.Time)}
 	t.Cleanup(r.readers.Wait) // after the lab has ended the guests
@@ -53,7 +72,7 @@ func boot(t *testing.T, s setup, random *rand.Rand) *run {
 // formCluster makes the cluster and its volume, as the manual says.
 func (r *run) formCluster() {
 	r.note("o2cb_ctl init")
-	booted.Together(r.t, r.nodes[:1], "o2cb_ctl init web "+strings.Join(names(r.nodes), " ")+" --slots 4 --yes --disk "+r.disk.device+" --erase "+r.disk.device)
+	booted.Together(r.t, r.nodes[:1], "o2cb_ctl init web "+strings.Join(names(r.nodes), " ")+" --yes --disk "+r.disk.device+" --erase "+r.disk.device)
 	if r.disk.fences && *commitFlag == "" {
 		booted.Together(r.t, r.nodes, "o2cb_ctl fence | grep protected")
 	}
@@ -72,7 +91,12 @@ func (r *run) watchNodes() {
 // start sets up a cluster with the first product, as the manual says, and starts the clients. The
 // second one is the last release, if a fault needs it.
 func start(t *testing.T, d disk, products []product, random *rand.Rand) *run {
-	r := boot(t, newSetup(d, products[0]), random)
+	s := newSetup(d, products[0])
+	if !*nfsFlag {
+		// The package's server would run on every node, which the rules count as several owners.
+		s.without, s.masked = []string{history.NFS, history.NFSNames}, "nfs-server"
+	}
+	r := boot(t, s, random)
 	if len(products) > 1 {
 		for _, n := range r.nodes {
 			n.Push(products[1].deb, releasedPackage)
@@ -111,8 +135,13 @@ func (r *run) makeMachines() {
 	if r.disk.serve != nil {
 		hosts = append(hosts, "store")
 	}
-	r.cluster = lab.Start(t, lab.Nodes(len(hosts)), lab.Names(hosts...), lab.Userland(booted.Root(t, r.root)),
-		lab.Memory("512M"), lab.Disk("data", diskSize), lab.KeepRoot("768M"), lab.BootLimit(booted.Patience), lab.RunLimit(booted.Patience))
+	options := []lab.Option{lab.Nodes(len(hosts)), lab.Names(hosts...), lab.Userland(booted.Root(t, r.debian.name+"-"+r.root)),
+		lab.Memory("512M"), lab.Disk("data", diskSize), lab.WriteCache(), lab.KeepRoot("768M"), lab.NoPanicReboot(),
+		lab.BootLimit(booted.Patience), lab.RunLimit(booted.Patience)}
+	if *stockFlag {
+		options = append(options, lab.QEMU(), lab.Processors(2), booted.Kernel(t, r.debian.name))
+	}
+	r.cluster = lab.Start(t, options...)
 	all := r.cluster.Nodes()
 	r.nodes, r.client = all[:r.size:r.size], all[r.size]
 	if r.disk.serve != nil {
@@ -153,7 +182,7 @@ func (r *run) bootStore() {
 func (r *run) page(name string, names ...string) *booted.Page {
 	places := map[string][]*lab.Node{"on every node": r.nodes, "on alpha": r.nodes[:1], "on gamma": {r.store}, "on delta": {r.client}}
 	return booted.Read(r.t, filepath.Join(r.product.docs, name), places, append(names,
-		"192.0.2.81", "10.9.0.81", "192.0.2.8", "10.9.0.100", "192.0.2.0/24", "10.9.0.0/24", "eth0", "vec0")...)
+		"192.0.2.81", "10.9.0.81", "192.0.2.8", "10.9.0.100", "192.0.2.0/24", "10.9.0.0/24", "eth0", r.cluster.Interface())...)
 }
 
 // typeBlocks types the blocks of a guide from one up to another, which is not typed.
@@ -166,17 +195,19 @@ func (r *run) typeBlocks(p *booted.Page, from, to int) {
 	}
 }
 
-// webServer has the table of docs/web-server.md, with a server that writes files.
-const webServer = `set -e
+// webServer returns a script with the table of docs/web-server.md, and a server that writes files.
+func (r *run) webServer() string {
+	return `set -e
 ln -s ` + clientProgram + ` /usr/local/bin/web-server
 cat >>/etc/cltab <<'END'
 web:disk:test:test:mountpoint -q /srv/data
 web:server:run,:respawn:/usr/local/bin/web-server serve
 :::cluster:web
 :::boot:web=run
-:::address:web=10.9.0.80/24@vec0
+:::address:web=10.9.0.80/24@` + r.cluster.Interface() + `
 :::check:web=http://10.9.0.80/
 END`
+}
 
 const counterUnit = `set -e
 cat >/etc/systemd/system/counter.service <<'END'
@@ -197,8 +228,20 @@ const makeRecords = "dd if=/dev/zero of=/srv/data/home/records bs=1M count=4 && 
 func (r *run) addServices() {
 	t, alpha := r.t, r.nodes[:1]
 	booted.Together(t, alpha, "mkdir /srv/data/www && touch /srv/data/counter")
-	booted.Together(t, r.nodes, webServer+"\n"+counterUnit)
-	r.typeBlocks(r.page("postgresql.md", "17", "15"), 0, 6)
+	booted.Together(t, r.nodes, r.webServer()+"\n"+counterUnit)
+	r.typeBlocks(r.page("postgresql.md", "17", r.debian.postgreSQL), 0, 6)
+	if r.has(history.NFS) {
+		r.addNFS()
+	}
+	booted.Together(t, alpha, `set -e
+		clinit --wait web run
+		clinit --wait move db alpha
+		runuser -u postgres -- psql -c "alter user postgres password 'outside'" -c 'create table ledger (number bigint)'`)
+	booted.Together(t, r.nodes, "systemctl start counter")
+}
+
+func (r *run) addNFS() {
+	t, alpha := r.t, r.nodes[:1]
 	nfs := r.page("hanfs.md")
 	r.typeBlocks(nfs, 0, 1)
 	if *commitFlag != "" {
@@ -207,18 +250,16 @@ func (r *run) addServices() {
 		booted.Together(t, alpha, "clinit --wait nfs run && clinit --wait move nfs alpha")
 	}
 	r.typeBlocks(nfs, 1, 2)
-	booted.Together(t, alpha, `set -e
-		clinit --wait web run
-		clinit --wait move db alpha
-		runuser -u postgres -- psql -c "alter user postgres password 'outside'" -c 'create table ledger (number bigint)'
-		`+makeRecords)
-	booted.Together(t, r.nodes, "systemctl start counter")
+	booted.Together(t, alpha, makeRecords)
 }
 
 // startClients forgets all earlier writes, and has the clients start with the number 1.
 func (r *run) startClients() {
 	r.earlier, r.unchecked = make(map[string][]string), make(map[string]int)
-	r.typeBlocks(r.page("hanfs.md"), 2, 3)
+	if r.has(history.NFS) {
+		r.typeBlocks(r.page("hanfs.md"), 2, 3)
+		r.listen(r.client, "files")
+	}
 	r.listen(r.client, "write")
 	var err error
 	if r.active, err = r.gather(); err != nil {
@@ -237,8 +278,8 @@ func (r *run) bootRestored() {
 	}
 	r.bootStore()
 	r.powerOn(r.nodes...)
-	if !r.wait(booted.Patience, func() bool { return r.owner("nfs") != nil }) {
-		r.t.Fatalf("the NFS server does not start from the saved disks:\n%s", r.describe())
+	if !r.wait(booted.Patience, func() bool { return r.owner(r.slowest()) != nil }) {
+		r.t.Fatalf("the services do not start from the saved disks:\n%s", r.describe())
 	}
 	r.startClients()
 }

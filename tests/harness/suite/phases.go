@@ -25,7 +25,7 @@ var needMounts = []string{"packaging/ansible", "packaging/distributions", "servi
 var alone = []struct{ name, title string }{
 	{"services/ocf", "Resource agents, alone: a busy machine makes their monitors time out:"},
 	{"services/vms", "Virtual machines, alone: on a busy machine, QEMU needs minutes to start in a node:"},
-	{"outside", "Three faults of the test from outside, alone (a quarter of an hour):"},
+	{"outside", "Two faults of the test from outside, alone (ten minutes):"},
 }
 
 // phases returns what the options ask for.

@@ -2,7 +2,8 @@
 
 // Command client is everything that tests/outside runs in its guests.
 //
-//	client write             on the client machine: use the three services
+//	client write             on the client machine: use the database and the web server
+//	client files             on the client machine: use the NFS server
 //	client pages             on the client machine: use only the web server, and retry at once
 //	client records           on the client machine: only overwrite records over NFS
 //	client rows              on the client machine: print the stored rows
@@ -11,7 +12,7 @@
 //	client watch             on a node: report what runs there
 //	client stored NAME FROM  on a node: print the stored writes of a client
 //
-// write, pages, records and watch print events of package history, one on a line. The host adds the time.
+// write, files, pages, records and watch print events of package history, one on a line. The host adds the time.
 package main
 
 import (
@@ -43,7 +44,8 @@ func main() {
 }
 
 func run(args []string) error {
-	roles := map[string]func() error{"write": write, "pages": probePages, "records": overwriteRecords,
+	roles := map[string]func() error{"write": together(writeRows, requestPages), "files": together(overwriteRecords, renameFiles),
+		"pages": probePages, "records": overwriteRecords,
 		"rows": printRows, "serve": serve, "count": count, "watch": watch}
 	switch {
 	case len(args) == 1 && roles[args[0]] != nil:
@@ -51,16 +53,18 @@ func run(args []string) error {
 	case len(args) == 3 && args[0] == "stored":
 		return printStored(args[1], args[2])
 	}
-	return errors.New("usage: client write | pages | records | rows | serve | count | watch | stored NAME FROM")
+	return errors.New("usage: client write | files | pages | records | rows | serve | count | watch | stored NAME FROM")
 }
 
-// write runs the clients until one of them cannot start.
-func write() error {
-	failed := make(chan error)
-	for _, client := range []func() error{writeRows, requestPages, overwriteRecords, renameFiles} {
-		go func() { failed <- client() }()
+// together returns a role that runs clients until one of them cannot start.
+func together(clients ...func() error) func() error {
+	return func() error {
+		failed := make(chan error)
+		for _, client := range clients {
+			go func() { failed <- client() }()
+		}
+		return <-failed
 	}
-	return <-failed
 }
 
 func encode(e history.Event) []byte {
