@@ -10,7 +10,9 @@ import (
 	"sync"
 
 	"github.com/o2cb-go/o2cb/internal/blockdev"
+	"github.com/o2cb-go/o2cb/internal/fstab"
 	"github.com/o2cb-go/o2cb/internal/klog"
+	"github.com/o2cb-go/o2cb/internal/latemount"
 	"github.com/o2cb-go/o2cb/internal/procfs"
 	"github.com/o2cb-go/o2cb/internal/smallfile"
 	"github.com/o2cb-go/o2cb/libo2cb/stack"
@@ -38,6 +40,8 @@ type VolumeStatus struct {
 	ReadOnly bool        `json:"read_only"`
 	// WriteProtected says that the disk of a read-only volume accepts no writes.
 	WriteProtected bool `json:"write_protected,omitempty"`
+	// MountsWhen is the event that a late mount waits for, such as "its disk arrives". Only root sees it.
+	MountsWhen string `json:"mounts_when,omitempty"`
 	// Unflushed says that the volume is mounted without barrier=1 on a disk with a write cache. OCFS2 never
 	// flushes that cache, so a power cut of the disk can lose synced writes and damage the volume.
 	Unflushed bool `json:"unflushed,omitempty"`
@@ -78,14 +82,14 @@ func (m *Manager) volumes(elsewhere []stack.Mount) ([]VolumeStatus, error) {
 	lines := m.fstab()
 	served := map[string]bool{} // of several lines for one mount point, any may be the mounted one
 	for _, line := range lines {
-		target := m.resolve(line.Target, table)
+		target := fstab.Resolve(m.root, line.Target, table)
 		served[target] = served[target] || m.mountOf(table, target, m.diskAt(line.Device())) >= 0
 	}
 	for _, line := range lines {
-		target, d := m.resolve(line.Target, table), m.diskAt(line.Device())
+		target, d := fstab.Resolve(m.root, line.Target, table), m.diskAt(line.Device())
 		i := m.mountOf(table, target, d)
 		if i < 0 && slices.ContainsFunc(table, func(t procfs.Mount) bool { return t.Target != "/" && procfs.Within(target, t.Target) }) {
-			// resolve has not followed the links in that file system, so only the disk identifies the mount.
+			// Resolve has not followed the links in that file system, so only the disk identifies the mount.
 			i = slices.IndexFunc(table, func(t procfs.Mount) bool { return t.Type == "ocfs2" && t.Device == d.number })
 		}
 		switch {
@@ -97,7 +101,7 @@ func (m *Manager) volumes(elsewhere []stack.Mount) ([]VolumeStatus, error) {
 		default:
 			missing[target] = true
 			found = append(found, VolumeStatus{Source: line.Source, Target: line.Target, State: VolumeNotMounted,
-				Kernel: mountFailure(log(), d, line.OptionList())})
+				Kernel: mountFailure(log(), d, line.OptionList()), MountsWhen: latemount.Point{Root: m.root, Path: target}.WaitsFor()})
 		}
 	}
 	for _, mount := range table {
@@ -159,7 +163,7 @@ func (m *Manager) diskAt(path string) disk {
 	if !strings.HasPrefix(path, "/dev/") {
 		return disk{}
 	}
-	name := filepath.Base(m.resolve(path, nil))
+	name := filepath.Base(fstab.Resolve(m.root, path, nil))
 	number, err := smallfile.Read(m.path("sys/class/block/" + name + "/dev"))
 	if err != nil {
 		return disk{}

@@ -28,6 +28,7 @@ import (
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cmd/lock"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cmd/service"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cmd/setup"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cmd/volumes"
 )
 
 // runVerbs is o2cb_ctl under its own name.
@@ -95,7 +96,7 @@ Manual: man o2cb_ctl`,
 	addGroup(root, "Heartbeat", append(heartbeat.Verbs(env), fence.Verbs(env)...)...)
 	addGroup(root, "Locks", lock.Verbs(env)...)
 	addGroup(root, "Services", append(hanfs.Verbs(), announce.New(), libvirt.New(env))...)
-	root.AddCommand(complete.New(env), newVersion(env))
+	root.AddCommand(complete.New(env), volumes.New(env), newVersion(env))
 	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error { return env.Limit(cmd) }
 	root.PersistentPostRun = func(cmd *cobra.Command, _ []string) { cluster.PublishAfter(env, cmd) }
 	complete.Add(root, env)

@@ -66,6 +66,9 @@ func volumeResult(v libo2cb.VolumeStatus) Result {
 		}
 	case v.State == libo2cb.VolumeNotMounted:
 		r.State, r.Found, r.Fix = Warning, r.Found+" is in fstab, but is not mounted", "o2cb_ctl doctor looks for the cause"
+		if v.MountsWhen != "" {
+			r.Found += "; it will be mounted when " + v.MountsWhen
+		}
 	case v.State == libo2cb.VolumeMountedReadOnly:
 		r.State, r.Found, r.Fix = Warning, r.Found+" is mounted read-only, but fstab asks for a writable volume", "mount -o remount,rw "+shellWord(v.Target)
 	case v.State == libo2cb.VolumeReadOnly && v.WriteProtected:

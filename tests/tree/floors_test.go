@@ -24,7 +24,7 @@ var floors = map[string][][]string{
 		{"cli/failure"},
 		{
 			"cmd/announce", "cmd/clform", "cmd/clinit", "cmd/clnbd", "cmd/cluster", "cmd/config", "cmd/console", "cmd/fence",
-			"cmd/hanfs", "cmd/heartbeat", "cmd/inspect", "cmd/libvirt", "cmd/lock", "cmd/mount", "cmd/o2hbmonitor", "cmd/setup",
+			"cmd/hanfs", "cmd/heartbeat", "cmd/inspect", "cmd/libvirt", "cmd/lock", "cmd/mount", "cmd/o2hbmonitor", "cmd/setup", "cmd/volumes",
 		},
 		{"cmd/service", "cmd/legacy"}, // which do what several verbs do
 		{"cmd/complete"},

@@ -20,7 +20,7 @@ import (
 // CheckVolume finds the volume that a source of fstab names on this machine, and makes the checks of a mount.
 // While no cluster is online it only finds the volume. For the folder of a bind mount it returns nil, nil.
 func CheckVolume(ctx context.Context, source string) (*volume.Volume, error) {
-	v, err := findSource(ctx, source)
+	v, err := FindSource(ctx, source)
 	if v == nil || v.Stack != stack.Label {
 		return v, err
 	}
@@ -31,7 +31,8 @@ func CheckVolume(ctx context.Context, source string) (*volume.Volume, error) {
 	return v, err
 }
 
-func findSource(ctx context.Context, source string) (*volume.Volume, error) {
+// FindSource finds the volume that a source of fstab names. For a folder it returns nil, nil.
+func FindSource(ctx context.Context, source string) (*volume.Volume, error) {
 	tag, value, _ := strings.Cut(source, "=")
 	value = strings.Trim(value, `"'`)
 	var devices []string // without any, all disks are read

@@ -23,6 +23,7 @@ func TestVolumeHealth(t *testing.T) {
 		t.Fatal(err)
 	}
 	n.WriteFile("/tmp/ocfs2", script, 0o755)
+	n.MustRun("ln", "-sf", tool, "/usr/local/sbin/o2cb_ctl")
 	says := func(command string, status int, words ...string) {
 		t.Helper()
 		r := n.Shell(command + " 2>&1")

@@ -60,9 +60,16 @@ func TestBoot(t *testing.T) {
 // mounted their disk.
 func installed(t *testing.T, system initSystem) (n, neighbour *lab.Node, disk string) {
 	t.Helper()
-	c := lab.Start(t, lab.Nodes(2), lab.Disk("data", "128M"), lab.KeepRoot("256M"),
+	c, n, neighbour := installedIn(t, system)
+	return n, neighbour, c.Disk(0)
+}
+
+// installedIn is installed for a test that needs the cluster.
+func installedIn(t *testing.T, system initSystem) (c *lab.Cluster, n, neighbour *lab.Node) {
+	t.Helper()
+	c = lab.Start(t, lab.Nodes(2), lab.Disk("data", "128M"), lab.KeepRoot("256M"),
 		lab.BootLimit(patience), lab.RunLimit(patience))
-	n, neighbour, disk = c.Node(0), c.Node(1), c.Disk(0)
+	n, neighbour, disk := c.Node(0), c.Node(1), c.Disk(0)
 	rig.Configure(c)
 	neighbour.WriteFile("/etc/default/o2cb", []byte(settings), 0o644)
 	neighbour.MustRun(rig.Tool(t, "o2cb_ctl"), "online", rig.Name)
@@ -78,7 +85,7 @@ func installed(t *testing.T, system initSystem) (n, neighbour *lab.Node, disk st
 	if r := mounting.Wait(); r.Status != 0 {
 		t.Fatalf("mount on the neighbour: %s", r.Stderr)
 	}
-	return n, neighbour, disk
+	return c, n, neighbour
 }
 
 func testBoot(t *testing.T, system initSystem, n, neighbour *lab.Node) {

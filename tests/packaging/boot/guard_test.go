@@ -33,6 +33,7 @@ func TestGuard(t *testing.T) {
 	const unknown = "node 1 writes to"
 	refused("systemctl status --no-pager --full srv.mount", unknown)
 	refused("systemctl status --no-pager --full ocfs2", unknown)
+	noLateMount(t, n)
 	refused("mount "+mountAt, unknown)
 	refused("mount -o ro "+disk+" /mnt", unknown)
 	refused("/etc/init.d/ocfs2 start", unknown)

@@ -96,7 +96,7 @@ func TestRPMUpgrade(t *testing.T) {
 // TestFstab: the init script asks mount(8) for what it and systemd would mount.
 func TestFstab(t *testing.T) {
 	script := repo.Path("init/sysv/ocfs2")
-	compare(t, "fstab.txt", spoiling(t, "fstab.sh", script))
+	compare(t, "fstab.txt", spoiling(t, "fstab.sh", script, repo.Path("bin/o2cb_ctl")))
 }
 
 // spoiling runs a script of testdata that may spoil the system, and returns what it prints.

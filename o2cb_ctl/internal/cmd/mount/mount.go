@@ -8,14 +8,18 @@ import (
 	"fmt"
 	"io"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"syscall"
 	"time"
 
+	"github.com/o2cb-go/o2cb/internal/fstab"
+	"github.com/o2cb-go/o2cb/internal/latemount"
 	"github.com/o2cb-go/o2cb/internal/mounthelper"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/admission"
 	"github.com/o2cb-go/o2cb/libo2cb/fence"
+	"github.com/o2cb-go/o2cb/libo2cb/heartbeat"
 	"github.com/o2cb-go/o2cb/libo2cb/stack"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/child"
@@ -64,10 +68,23 @@ func Run(ctx context.Context, args []string, std cli.Streams) int {
 	ctx, stop := cli.CatchSignals(ctx)
 	defer stop()
 	device := libo2cb.DeviceTarget(l.device).Device
+	folder, _ := filepath.Abs(l.folder)
+	point := latemount.Point{Root: "/", Path: fstab.Resolve("/", folder, nil)}
+	settle := func() {
+		if err := point.Settle(); err != nil {
+			cli.Refuse(std.Err, Name, "warning: "+err.Error(), 0)
+		}
+	}
+	refuse := func(err error) int {
+		if !isTransient(err) {
+			settle()
+		}
+		return cli.Refuse(std.Err, Name, refusal(l, err), failed)
+	}
 	if l.checked() {
 		release, err := admit(ctx, device, std.Err)
 		if err != nil {
-			return cli.Refuse(std.Err, Name, refusal(l, err), failed)
+			return refuse(err)
 		}
 		defer func() {
 			if err := release(); err != nil {
@@ -77,10 +94,27 @@ func Run(ctx context.Context, args []string, std cli.Streams) int {
 	}
 	if l.joins() {
 		if err := fenceFirst(ctx, device, l.checked(), std.Err); err != nil {
-			return cli.Refuse(std.Err, Name, refusal(l, err), failed)
+			return refuse(err)
 		}
 	}
-	return runOriginal(ctx, original, l.args(), std)
+	status := runOriginal(ctx, original, l.args(), std)
+	if status == 0 {
+		settle()
+	}
+	return status
+}
+
+// noVolumeError means that the device has no readable volume, as before a network disk is connected.
+type noVolumeError struct{ error }
+
+func (e noVolumeError) Unwrap() error { return e.error }
+
+// isTransient reports whether the checks could not be made, so that a late mount may make them again. Any
+// other error is a refusal. Its cause may only seem to go away, as when an unknown node is paused.
+func isTransient(err error) bool {
+	return errors.As(err, new(noVolumeError)) || errors.As(err, new(syscall.Errno)) ||
+		slices.ContainsFunc([]error{libo2cb.ErrNoCluster, heartbeat.ErrNoCluster, context.Canceled, context.DeadlineExceeded},
+			func(reason error) bool { return errors.Is(err, reason) })
 }
 
 // fenceFirst registers this node's key, and starts the service that watches the mount. With confirm, it also
@@ -110,7 +144,7 @@ func admit(ctx context.Context, device string, stderr io.Writer) (release func()
 	nothing := func() error { return nil }
 	volumes, problems, err := child.Survey(ctx, "/", []string{device})
 	if err = errors.Join(append(problems, err)...); err != nil {
-		return nil, err
+		return nil, noVolumeError{err}
 	}
 	v := volumes[0]
 	if v.Stack != stack.Label {

@@ -3,12 +3,12 @@
 #
 # fstab.sh: what /etc/init.d/ocfs2 start has mount(8) mount, which only pretends to.
 #
-# usage: fstab.sh SCRIPT, in a system that may be spoilt
+# usage: fstab.sh SCRIPT O2CB_CTL, in a system that may be spoilt
 mkdir -p /usr/local/sbin /real "/srv/with blank"
 ln -s /real /link
 : >/usr/local/sbin/mount.ocfs2
 printf '#!/bin/sh\nexec /bin/mount --fake --verbose --internal-only "$@"\n' >/usr/local/sbin/mount
-printf '#!/bin/sh\necho "checked $3" >&2\n' >/usr/local/sbin/o2cb_ctl
+printf '#!/bin/sh\n[ "$1" != ocfs2-step ] || exec %s "$@"\necho "checked $3" >&2\n' "$2" >/usr/local/sbin/o2cb_ctl
 chmod +x /usr/local/sbin/*
 cat >/etc/fstab <<'END'
 /dev/null /plain ocfs2 _netdev 0 0

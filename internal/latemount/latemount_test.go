@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package latemount
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+)
+
+func newRoot(t *testing.T) string {
+	root := t.TempDir()
+	if err := os.Mkdir(filepath.Join(root, "run"), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	return root
+}
+
+func TestSettle(t *testing.T) {
+	root := newRoot(t)
+	long, other := Point{root, strings.Repeat("/data", 100)}, Point{root, "/srv"}
+	if err := long.Settle(); err != nil || long.Pending() || !other.Pending() {
+		t.Errorf("%v; pending: %t, the other one: %t", err, long.Pending(), other.Pending())
+	}
+}
+
+// TestStop: a stop waits for an attempt that has begun, and no attempt begins after it.
+func TestStop(t *testing.T) {
+	p := Point{newRoot(t), "/srv"}
+	err := p.Attempt(t.Context(), func() error {
+		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+		defer cancel()
+		return Stop(ctx, p.Root)
+	})
+	if !errors.Is(err, context.DeadlineExceeded) {
+		t.Errorf("a stop during an attempt returns %v", err)
+	}
+	err = p.Attempt(t.Context(), func() error { return errors.New("an attempt follows the stop") })
+	if err = errors.Join(err, Stop(t.Context(), p.Root)); err != nil {
+		t.Error(err)
+	}
+}
+
+// TestWaitsFor: the text of a process that has ended promises nothing.
+func TestWaitsFor(t *testing.T) {
+	p := Point{newRoot(t), "/srv"}
+	claim, err := p.Claim()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := claim.WriteString("its disk arrives"); err != nil || p.WaitsFor() != "its disk arrives" {
+		t.Errorf("%q, %v", p.WaitsFor(), err)
+	}
+	claim.Close()
+	if got := p.WaitsFor(); got != "" {
+		t.Errorf("without a process: %q", got)
+	}
+}

@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package mount
+
+import (
+	"errors"
+	"fmt"
+	"syscall"
+	"testing"
+
+	"github.com/o2cb-go/o2cb/libo2cb"
+	"github.com/o2cb-go/o2cb/libo2cb/admission"
+	"github.com/o2cb-go/o2cb/libo2cb/volume"
+)
+
+// TestIsTransient: an error that is not known to be transient ends the late mount.
+func TestIsTransient(t *testing.T) {
+	for err, want := range map[error]bool{
+		noVolumeError{volume.ErrNotOCFS2}:                   true,
+		fmt.Errorf("read: %w", syscall.EIO):                 true,
+		libo2cb.ErrNoCluster:                                true,
+		&admission.Refusal{Err: admission.ErrOtherNodes}:    false,
+		&admission.Refusal{Err: admission.ErrNumberTaken}:   false,
+		volume.ErrOccupied:                                  false,
+		errors.New("a check that a later version may have"): false,
+	} {
+		if isTransient(err) != want {
+			t.Errorf("%v: transient is %t", err, !want)
+		}
+	}
+}
