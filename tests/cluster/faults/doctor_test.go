@@ -63,6 +63,30 @@ func TestDoctor(t *testing.T) {
 	says(1, "error kernel the kernel runs /sbin/nothing to stop a heartbeat after the last umount, and there is no such file")
 }
 
+// TestDoctorDataRisks mounts a volume with unsafe options, uses it in unsafe ways, and follows the fixes.
+func TestDoctorDataRisks(t *testing.T) {
+	t.Parallel()
+	c := lab.Start(t, lab.Nodes(1), lab.Disk("data", "64M"))
+	rig.Configure(c)
+	rig.Online(t, c)
+	rig.Format(c)
+	n, doctor := c.Node(0), rig.Tool(t, "o2cb_ctl")+" doctor --no-peers"
+	const options = "localflocks,data=writeback,coherency=buffered,errors=continue"
+	n.MustShell("modprobe ocfs2 && mkdir -p /mnt/data && mount -t ocfs2 -o barrier=1," + options + " " + c.Disk(0) + " /mnt/data")
+	// dd creates its file, and waits for input until the report is complete. Without true, the shell would close the pipe early.
+	report := n.MustShell("{ until [ -e /mnt/data/log ]; do sleep 0.1; done; " + doctor + " >/tmp/report; true; } | " +
+		"dd of=/mnt/data/log oflag=direct 3<" + c.Disk(0) + "; cat /tmp/report").Stdout
+	for _, want := range append(strings.Split(options, ","), `O_DIRECT: "/mnt/data/log"`, `splice: "`+c.Disk(0)) {
+		if !strings.Contains(report, want) {
+			t.Errorf("doctor does not say %q:\n%s", want, report)
+		}
+	}
+	n.MustShell("umount /mnt/data && mount -t ocfs2 -o barrier=1 " + c.Disk(0) + " /mnt/data")
+	if report := n.MustShell(doctor + " | grep '^[a-z]* *volumes'").Stdout; strings.Contains(report, "warning") {
+		t.Errorf("doctor warns after the fixes:\n%s", report)
+	}
+}
+
 // TestSilentNetwork cuts the network. The kernel calls the nodes connected until one
 // of them is dead, which takes a minute.
 func TestSilentNetwork(t *testing.T) {
