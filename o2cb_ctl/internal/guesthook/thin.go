@@ -12,7 +12,7 @@ import (
 )
 
 // thinDirect returns the guest's images on OCFS2 that have holes and use direct I/O. The kernel does not
-// commit such a write on fdatasync: see fault 14 in docs/kernel-faults.md.
+// commit such a write on fsync or fdatasync: see fault 14 in docs/kernel-faults.md.
 func (h Host) thinDirect(d guestlock.Domain) (paths []string) {
 	files, _ := h.Locate(d.Direct) // examine reports the same error
 	for _, f := range files {

@@ -6,7 +6,9 @@ package distributions
 
 import (
 	"os"
+	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/o2cb-go/o2cb/tests/docs/guide"
@@ -19,8 +21,7 @@ import (
 // the service on its node, one that reads it from the other node, and one that kills the service.
 var services = []struct{ chapter, group, write, read, kill string }{
 	{"MariaDB", "mariadb",
-		`mariadb -e "create database d; create table d.t select 'still here' as x; create user c identified by 'secret'; grant select on d.t to c" &&
-		mariadb -Ne "select @@innodb_data_file_buffering, @@innodb_log_file_buffering" | grep -P '^1\t1$'`,
+		`mariadb -e "create database d; create table d.t select 'still here' as x; create user c identified by 'secret'; grant select on d.t to c"`,
 		`mariadb -h 10.9.0.82 -u c -psecret -e 'select x from d.t' | grep 'still here'`, "pkill -KILL -x mariadbd"},
 	{"Samba", "samba", "echo 'still here' >/srv/data/documents/greeting",
 		`smbclient //10.9.0.84/documents -U anna%secret -c "get greeting -" | grep 'still here'`, "pkill -KILL -x smbd"},
@@ -65,8 +66,48 @@ func TestServices(t *testing.T) {
 			here.MustRun("clinit", "--wait", "move", s.group, there.Name())
 			here.MustShell(s.read)
 			there.MustShell(running)
+			switch s.group {
+			case "mariadb":
+				checkBuffered(t, there)
+			case "shop":
+				there.MustShell(`! clinit check | grep 'restart policy' && echo '    restart: always' >>/srv/data/shop/compose.yml &&
+					clinit check | grep 'restart policy' && sed -i '$d' /srv/data/shop/compose.yml`)
+			}
 		})
 	}
+}
+
+// checkBuffered checks that MariaDB has no file open with O_DIRECT, also after it has made a new redo log on the volume.
+// Without the guide's setting for the log it has one, and doctor reports that.
+func checkBuffered(t *testing.T, n *lab.Node) {
+	t.Helper()
+	expect := func(want string) {
+		t.Helper()
+		files := n.MustShell(`cd /proc/$(pgrep -x mariadbd) && for fd in $(ls fd); do
+			echo $(($(sed -n 's/^flags:\s*//p' fdinfo/$fd) & ` + strconv.Itoa(syscall.O_DIRECT) + `)) $(readlink fd/$fd); done`).Stdout
+		if !strings.Contains(files, "/srv/data/mysql/ib_logfile0") || !strings.Contains(files, "/srv/data/mysql/ibdata1") {
+			t.Fatalf("the redo log or the tables are not among the open files:\n%s", files)
+		}
+		var direct []string
+		for line := range strings.Lines(files) {
+			if flag, path, _ := strings.Cut(strings.TrimSpace(line), " "); flag != "0" {
+				direct = append(direct, path)
+			}
+		}
+		if got := strings.Join(direct, " "); got != want {
+			t.Errorf("open with O_DIRECT: %q, want %q", got, want)
+		}
+		report := n.Shell("o2cb_ctl doctor --no-peers").Stdout
+		if strings.Contains(report, "O_DIRECT") != (want != "") || !strings.Contains(report, want) {
+			t.Errorf("open with O_DIRECT: %q, but doctor says:\n%s", want, report)
+		}
+	}
+	const config, restart = " /etc/mysql/mariadb.conf.d/90-cluster.cnf", " && clinit --wait restart mariadb"
+	expect("")
+	n.MustShell("echo 'innodb_log_file_size = 128M' >>" + config + restart)
+	expect("")
+	n.MustShell("sed -i /innodb_log_file_buffering/d" + config + restart)
+	expect("/srv/data/mysql/ib_logfile0")
 }
 
 // chapter returns the blocks of a page below a heading.
