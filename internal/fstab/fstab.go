@@ -24,7 +24,18 @@ type Line struct {
 }
 
 // Parse reads a text as mount(8) does. It skips comments and incomplete lines.
-func Parse(text string) (lines []Line) {
+func Parse(text string) []Line {
+	lines, _ := parse(text)
+	return lines
+}
+
+// Checked returns the lines whose last field asks the boot to run fsck.
+func Checked(text string) []Line {
+	_, checked := parse(text)
+	return checked
+}
+
+func parse(text string) (lines, checked []Line) {
 	for text := range strings.Lines(strings.TrimPrefix(text, "\ufeff")) {
 		fields := strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune(" \t\r\n", r) })
 		if len(fields) < 3 || strings.HasPrefix(fields[0], "#") {
@@ -33,8 +44,11 @@ func Parse(text string) (lines []Line) {
 		fields = append(fields, "defaults")
 		unescape := procfs.Unescape // fstab has the escapes of the mount table
 		lines = append(lines, Line{unescape(fields[0]), filepath.Clean(unescape(fields[1])), unescape(fields[2]), unescape(fields[3])})
+		if len(fields) > 6 && strings.ContainsAny(fields[5], "123456789") {
+			checked = append(checked, lines[len(lines)-1])
+		}
 	}
-	return lines
+	return lines, checked
 }
 
 var escape = strings.NewReplacer(" ", `\040`, "\t", `\011`, "\n", `\012`, "\r", `\015`, `\`, `\134`, "#", `\043`)

@@ -12,7 +12,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/o2cb-go/o2cb/internal/fstab"
 	"github.com/o2cb-go/o2cb/internal/procfs"
+	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
 
 // maxListed limits the processes in one finding. A server can have hundreds.
@@ -38,6 +40,18 @@ func (e *examination) dataRisks(ctx context.Context) []Result {
 		}
 	}
 	return append(results, e.unsafeIO(ctx, mounts, disks)...)
+}
+
+// bootChecks finds the volumes for which the boot runs fsck.ocfs2. That program replays journals without the checks of a mount.
+func (e *examination) bootChecks(context.Context) (results []Result) {
+	text, _ := textfile.Text(e.path(fstab.Path), fstab.MaxSize)
+	for _, l := range fstab.Checked(text) {
+		if l.Type == "ocfs2" {
+			results = append(results, Result{"volumes", Warning, "each boot runs fsck.ocfs2 on " + l.Source + ", although other nodes may have it mounted",
+				"in /etc/fstab, write 0 into the last field of the line for " + l.Target})
+		}
+	}
+	return results
 }
 
 func unsafeOptions(m procfs.Mount) (results []Result) {

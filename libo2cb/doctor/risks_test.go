@@ -51,6 +51,12 @@ func TestUnsafeOptions(t *testing.T) {
 	}
 }
 
+func TestBootChecks(t *testing.T) {
+	e := withVolume(t, "rw")
+	write(t, e.root, "etc/fstab", "/dev/sda1 / ext4 defaults 0 1\n/dev/sdb1 /a ocfs2 _netdev 1 0\n/dev/sdc1 /b ocfs2 _netdev 1\n/dev/sdd1 /c ocfs2 _netdev 0 2\r\n")
+	expectWarning(t, e.bootChecks(t.Context()), "each boot runs fsck.ocfs2 on /dev/sdd1")
+}
+
 func TestUnsafeIO(t *testing.T) {
 	const directWrite = unix.O_RDWR | unix.O_DIRECT
 	for name, c := range map[string]struct {
