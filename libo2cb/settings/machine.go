@@ -5,7 +5,6 @@ package settings
 import (
 	"cmp"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -31,37 +30,35 @@ func LoadMachine(root string) (s *Settings, path string, findings Findings, err 
 	if s, findings, err = Load(path); err != nil {
 		return nil, path, nil, err
 	}
-	if other, second := unread(root, path); second != nil {
-		if against := second.against(s); len(against) > 0 {
-			v := warning(CodeUnreadFile, fmt.Sprintf("%s is used, and %s, which says %s, is ignored", path, other, strings.Join(against, ", ")),
-				"one settings file", "move what is wanted into the first, and remove the second")
-			findings = append(slices.Clone(findings), v.At(other, 1, 1))
-		}
+	if other, _, against := unread(root, path, s); len(against) > 0 {
+		// Debian's ocfs2-tools would create a removed file again with old values. From this line it learns the current ones.
+		v := warning(CodeUnreadFile, fmt.Sprintf("%s is used, and %s, which says %s, is ignored", path, other, strings.Join(against, ", ")),
+			"one settings file", fmt.Sprintf("move the values that you want into the first, then type: echo . %s >%s", path, other))
+		findings = append(slices.Clone(findings), v.At(other, 1, 1))
 	}
 	return s, path, findings, nil
 }
 
-// unread returns the settings file beside the one that is read, nil when there is none.
-func unread(root, path string) (other string, second *Settings) {
+// unread returns the settings file that is ignored in favour of path, or nil. against lists its assignments that
+// contradict the settings in use. Variables that it does not set are not listed: ocfs2-tools writes only those it knows.
+func unread(root, path string, used *Settings) (other string, second *Settings, against []string) {
 	other = filepath.Join(root, defaultFile)
-	if _, err := os.Stat(other); err != nil || other == path {
-		return "", nil
+	if other == path {
+		return "", nil, nil
 	}
-	second, _, err := Load(other)
+	text, err := read(other)
 	if err != nil {
-		return "", nil
+		return "", nil, nil
 	}
-	return other, second
-}
-
-// against lists the variables that come to something else than in other settings.
-func (s *Settings) against(other *Settings) (assignments []string) {
+	second, _ = Parse(other, text)
+	r := &reader{}
+	r.lines(string(Plain(text)))
 	for _, name := range variables() {
-		if value := s.value(name); value != other.value(name) {
-			assignments = append(assignments, name+"="+textfile.Excerpt(value))
+		if _, set := r.counts(name); set && second.value(name) != used.value(name) {
+			against = append(against, name+"="+textfile.Excerpt(second.value(name)))
 		}
 	}
-	return assignments
+	return other, second, against
 }
 
 // value returns what a variable comes to, which is the default where the file is silent.
@@ -120,7 +117,7 @@ func missing(root, variable string, has func(*Settings) bool, unwanted func(path
 	if err != nil || has(s) {
 		return Finding{}, false, err
 	}
-	_, second := unread(root, path)
+	_, second, _ := unread(root, path, s)
 	if why, found := explaining(findings, variable, second != nil && has(second)); found {
 		return why, true, nil
 	}

@@ -17,7 +17,7 @@ const maxJoinAttempts = 100
 
 // groupAdvice says how a user other than root gets permission to take locks.
 const groupAdvice = "to let a user take locks, root sets O2CB_LOCK_GROUP to one of the user's groups " +
-	"in /etc/default/o2cb or /etc/sysconfig/o2cb, and types: o2cb_ctl load"
+	"in /etc/sysconfig/o2cb (without that file, in /etc/default/o2cb), and types: o2cb_ctl load"
 
 // Open opens the domain's directory under mount, and creates it if it is missing. On dlmfs
 // the mkdir joins the domain, which takes seconds and cannot be interrupted.
