@@ -53,6 +53,7 @@ func (s *session) addMember(ctx context.Context, m *members, word string) error 
 		return err
 	}
 	steps := []Step{{namesOf(m.all), fmt.Sprintf("add %s, number %d, %s, to the running cluster %s", n.name, n.number, n.address, s.r.cluster)}}
+	steps = append(steps, describePreparations(newPreparation(s.r, n, m.own))...)
 	if step := inheritFencing(m.own, n); step != nil {
 		steps = append(steps, *step)
 	}
@@ -122,6 +123,9 @@ func (s *session) lookAtNew(ctx context.Context, m *members, n *newcomer) (probl
 func (s *session) join(ctx context.Context, m *members, n *newcomer, text string) error {
 	err := s.apply(ctx, m.all, text, "")
 	if err != nil {
+		return err
+	}
+	if err := s.prepare(ctx, newPreparation(s.r, n.node, m.own)); err != nil {
 		return err
 	}
 	alone := []*node{n.node}

@@ -115,6 +115,7 @@ func (c *convergence) converge(ctx context.Context) error {
 	} else if c.DryRun { // grow has listed these steps
 		isNew := func(n *node) bool { return slices.Contains(added, n) }
 		p.join = slices.DeleteFunc(p.join, isNew)
+		p.prepare = slices.DeleteFunc(p.prepare, func(p preparation) bool { return isNew(p.node) })
 		p.fencing.change = slices.DeleteFunc(p.fencing.change, isNew)
 		if c.nodes[0].facts.Mount.Line != nil {
 			p.mount = slices.DeleteFunc(p.mount, isNew)
@@ -126,9 +127,6 @@ func (c *convergence) converge(ctx context.Context) error {
 	}
 	if len(p.steps(c.r, c.nodes)) > 0 {
 		var found problems
-		if p.format && p.slots < len(c.nodes) {
-			found.add(c.nodes[0].name, fmt.Sprintf("a volume with %s is too small for %d nodes", cli.Plural(p.slots, "slot"), len(c.nodes)), "raise the number of slots")
-		}
 		if err := meet(ctx, c.r, c.nodes, &found); err != nil || len(found) > 0 {
 			return c.refuse(found, err)
 		}

@@ -45,11 +45,15 @@ func newFencingPlan(r request, nodes []*node) fencingPlan {
 // existingMember returns a node that is in the cluster already, or nil. It prefers one that has storage fencing on.
 func existingMember(r request, nodes []*node) (member *node) {
 	for _, n := range nodes {
-		if (slices.Contains(n.facts.Online, r.cluster) || n.facts.Boots == r.cluster) && (member == nil || n.usesStorageFencing()) {
+		if n.isMember(r) && (member == nil || n.usesStorageFencing()) {
 			member = n
 		}
 	}
 	return member
+}
+
+func (n *node) isMember(r request) bool {
+	return slices.Contains(n.facts.Online, r.cluster) || n.facts.Boots == r.cluster
 }
 
 func (n *node) usesStorageFencing() bool { return n.facts.Fencing != nil && n.facts.Fencing.Storage }

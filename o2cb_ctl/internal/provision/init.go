@@ -9,12 +9,13 @@ import (
 	"os"
 	"strings"
 
+	"github.com/o2cb-go/o2cb/libo2cb/conf"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision/machine"
 )
 
 // Init makes a cluster and mounts a shared volume on its nodes. args are the operands of the verb:
-// CLUSTER NODE[=ADDRESS]…. Without any, Init asks for them at a terminal.
+// CLUSTER NODE[=ADDRESS]…. Without nodes, Init reads them from cluster.conf, or asks at a terminal.
 func Init(ctx context.Context, o Options, i InitOptions, args []string) error {
 	s := &session{Options: o, local: i.Local, r: request{disk: i.Disk, mount: i.Mount, erase: i.Erase, slots: i.Slots, fencing: i.Fencing}}
 	return s.run(ctx, args)
@@ -35,8 +36,14 @@ func (s *session) run(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	if len(args) == 0 && !s.local && s.Std.CanAsk() {
-		if args, err = s.interview(ctx, own); err != nil {
+	ask := len(args) == 0 && !s.local && s.Std.CanAsk()
+	if len(args) < 2 && !s.local {
+		if args, err = completeOperands(clusterFile, args); err != nil {
+			return err
+		}
+	}
+	if ask && (len(args) == 0 || s.r.disk == "") {
+		if args, err = s.interview(ctx, own, args); err != nil {
 			return err
 		}
 	}
@@ -58,6 +65,21 @@ func (s *session) run(ctx context.Context, args []string) error {
 	return s.withShell(func() error { return s.initialize(ctx, nodes) })
 }
 
+// completeOperands returns the cluster of a cluster.conf and its nodes, unless args name another cluster.
+func completeOperands(path string, args []string) ([]string, error) {
+	text, _ := os.ReadFile(path) // without it, the caller asks for the operands
+	file, findings := conf.Parse(path, text)
+	clusters := file.Clusters()
+	if len(clusters) != 1 || len(args) > 0 && args[0] != clusters[0].Name {
+		return args, nil
+	}
+	args = []string{clusters[0].Name}
+	for _, n := range clusters[0].Nodes {
+		args = append(args, n.Name+"="+n.Address.String())
+	}
+	return args, findings.Err()
+}
+
 // initialize looks at the nodes, and does what is missing.
 func (s *session) initialize(ctx context.Context, nodes []*node) error {
 	if err := s.refuse(s.look(ctx, nodes)); err != nil {
@@ -74,7 +96,7 @@ func (s *session) initialize(ctx context.Context, nodes []*node) error {
 func (s *session) perform(ctx context.Context, p plan, nodes []*node) error {
 	done := s.r.mount + " is mounted on " + strings.Join(namesOf(nodes), ", ") + ", and will be after each boot"
 	return s.change(ctx, p.steps(s.r, nodes), p.format, done, func() error {
-		if err := p.run(ctx, s.r, nodes, s.say); err != nil || p.fencing.obstacle != "" {
+		if err := p.run(ctx, s, nodes); err != nil || p.fencing.obstacle != "" {
 			return err
 		}
 		return s.confirmProtection(ctx, nodes)

@@ -9,16 +9,19 @@ import (
 )
 
 // interview asks for what the command line does not have, and returns the operands.
-func (s *session) interview(ctx context.Context, own string) ([]string, error) {
+func (s *session) interview(ctx context.Context, own string, args []string) (_ []string, err error) {
 	std := s.Std
-	name, err := std.AskText(ctx, "Name of the cluster", "web")
-	if err != nil {
-		return nil, err
-	}
-	short, _, _ := strings.Cut(own, ".")
-	others, err := std.AskText(ctx, "Host names of the other machines, with spaces between them", "")
-	if err != nil {
-		return nil, err
+	if len(args) == 0 {
+		name, err := std.AskText(ctx, "Name of the cluster", "web")
+		if err != nil {
+			return nil, err
+		}
+		others, err := std.AskText(ctx, "Host names of the other machines, with spaces between them", "")
+		if err != nil {
+			return nil, err
+		}
+		short, _, _ := strings.Cut(own, ".")
+		args = append([]string{name, short}, strings.Fields(strings.ReplaceAll(others, ",", " "))...)
 	}
 	if s.r.disk == "" {
 		cmd := exec.CommandContext(ctx, "lsblk", "-p", "-o", "NAME,SIZE,TYPE,FSTYPE,MOUNTPOINT")
@@ -28,8 +31,6 @@ func (s *session) interview(ctx context.Context, own string) ([]string, error) {
 			return nil, err
 		}
 	}
-	if s.r.mount, err = std.AskText(ctx, "Where to mount it", s.r.mount); err != nil {
-		return nil, err
-	}
-	return append([]string{name, short}, strings.Fields(strings.ReplaceAll(others, ",", " "))...), nil
+	s.r.mount, err = std.AskText(ctx, "Where to mount it", s.r.mount)
+	return args, err
 }

@@ -101,8 +101,8 @@ func meet(ctx context.Context, r request, nodes []*node, found *problems) error 
 }
 
 // run does what is missing.
-func (p plan) run(ctx context.Context, r request, nodes []*node, say func(string, ...any)) error {
-	first := nodes[0]
+func (p plan) run(ctx context.Context, s *session, nodes []*node) error {
+	r, say, first := s.r, s.say, nodes[0]
 	if p.fencing.clear { // first, because compareDisks writes to the disk
 		if err := do(ctx, nodes[:1], machine.StepClearKeys, r.disk); err != nil {
 			return err
@@ -113,6 +113,9 @@ func (p plan) run(ctx context.Context, r request, nodes []*node, say func(string
 		if err := compareDisks(ctx, r, nodes); err != nil {
 			return err
 		}
+	}
+	if err := s.prepare(ctx, p.prepare...); err != nil {
+		return err
 	}
 	// Before the cluster starts: the next call takes the setting of an existing cluster as the administrator's choice.
 	if err := do(ctx, p.fencing.change, machine.StepSetFencing, machine.Fencing{Storage: p.fencing.on}); err != nil {

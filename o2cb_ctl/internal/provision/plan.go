@@ -32,12 +32,19 @@ type plan struct {
 	label    string
 	mount    []*node // that do not have the volume mounted, or not at each boot
 	fencing  fencingPlan
+	prepare  []preparation
 }
+
+const (
+	usualSlots = 8
+	// diskPerSlot limits the journals to about an eighth of a small disk, on which mkfs.ocfs2 gives each slot 64 MiB.
+	diskPerSlot = 500e6
+)
 
 func newPlan(r request, nodes []*node) (plan, error) {
 	// The timeouts of a node that is online cannot change.
-	online := slices.IndexFunc(nodes, func(n *node) bool { return slices.Contains(n.facts.Online, r.cluster) })
-	p := plan{slots: r.slots, label: label(r, nodes), settings: nodes[max(online, 0)].facts.Settings, fencing: newFencingPlan(r, nodes)}
+	model := nodes[max(slices.IndexFunc(nodes, func(n *node) bool { return slices.Contains(n.facts.Online, r.cluster) }), 0)]
+	p := plan{slots: r.slots, label: label(r, nodes), settings: model.facts.Settings, fencing: newFencingPlan(r, nodes)}
 	var err error
 	if p.config, err = configuration(r, nodes); err != nil {
 		return p, err
@@ -46,14 +53,17 @@ func newPlan(r request, nodes []*node) (plan, error) {
 		if !slices.Contains(n.facts.Online, r.cluster) || n.facts.Boots != r.cluster || n.facts.Cluster != p.config {
 			p.join = append(p.join, n)
 		}
+		// An unchanged play changes nothing on a member. Its other tasks may write the old settings file.
+		if !r.inventory || !n.isMember(r) || slices.Contains(p.fencing.change, n) {
+			p.prepare = append(p.prepare, newPreparation(r, n, model))
+		}
 		p.format = p.format || n.needsVolume(r)
 		if n.facts.Mount.Device == "" || n.facts.Mount.Line == nil {
 			p.mount = append(p.mount, n)
 		}
 	}
 	if p.slots == 0 {
-		// A slot takes 32 MB or more for its journal.
-		p.slots = max(len(nodes)+1, int(min(8, nodes[0].facts.Disk.Size/(128<<20))))
+		p.slots = max(len(nodes)+1, int(min(usualSlots, nodes[0].facts.Disk.Size/diskPerSlot)))
 	}
 	return p, nil
 }
@@ -93,6 +103,7 @@ func (p plan) steps(r request, nodes []*node) []Step {
 	if p.fencing.clear {
 		steps = append(steps, Step{namesOf(nodes[:1]), "remove the reservation and the keys that an earlier cluster has left on " + r.disk})
 	}
+	steps = append(steps, describePreparations(p.prepare...)...)
 	if fencing, changes := p.fencing.step(r, nodes); changes || p.format || len(p.join)+len(p.mount) > 0 {
 		steps = append(steps, fencing)
 	}
@@ -100,7 +111,11 @@ func (p plan) steps(r request, nodes []*node) []Step {
 		steps = append(steps, Step{namesOf(p.join), "join the cluster " + r.cluster + ", now and at each boot"})
 	}
 	if p.format {
-		steps = append(steps, Step{namesOf(nodes[:1]), fmt.Sprintf("ERASE %s (%s, %s) and make a volume for up to %s", r.disk, cli.Size(nodes[0].facts.Disk.Size), content(nodes[0]), cli.Plural(p.slots, "node"))})
+		does := fmt.Sprintf("ERASE %s (%s, %s) and make a volume for up to %s", r.disk, cli.Size(nodes[0].facts.Disk.Size), content(nodes[0]), cli.Plural(p.slots, "node"))
+		if r.slots == 0 && p.slots < usualSlots {
+			does += ", because the disk is small; --slots sets another number"
+		}
+		steps = append(steps, Step{namesOf(nodes[:1]), does})
 	}
 	if len(p.mount) > 0 {
 		steps = append(steps, Step{namesOf(p.mount), fmt.Sprintf("mount %s on %s, now and at each boot", r.disk, r.mount)})

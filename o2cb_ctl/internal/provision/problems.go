@@ -13,6 +13,7 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
 	"github.com/o2cb-go/o2cb/libo2cb/usage"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision/machine"
 )
 
@@ -50,6 +51,9 @@ func review(r request, nodes []*node) problems {
 		n.checkDisk(r, nodes, &found)
 	}
 	checkFencing(r, nodes, &found)
+	if r.slots > 0 && r.slots < len(nodes) && nodes[0].needsVolume(r) {
+		found.add(nodes[0].name, fmt.Sprintf("a volume with %s is too small for %d nodes", cli.Plural(r.slots, "slot"), len(nodes)), "raise --slots")
+	}
 	return found
 }
 

@@ -95,7 +95,7 @@ func TestMistakes(t *testing.T) {
 	c := start(t, "alpha", "beta", "gamma")
 	alpha, beta, gamma := c.Node(0), c.Node(1), c.Node(2)
 	disk := c.Disk(0)
-	const files = "ls /etc/ocfs2 /etc/default/o2cb"
+	const files = "ls /etc/ocfs2 /etc/default/o2cb /etc/sysconfig /etc/sysctl.d"
 	untouched := func() string {
 		alpha.MustRun("blockdev", "--flushbufs", disk)
 		return checksum(t, c.DiskFile(0)) + alpha.Shell(files).Stdout + beta.Shell(files).Stdout

@@ -126,7 +126,8 @@ func TestMembers(t *testing.T) {
 	if out := typed("o2cb_ctl node add"); strings.Contains(out, "Tr0ub4dor") {
 		t.Error("node add shows the password of a fence device")
 	}
-	gamma.MustShell("find /etc/ocfs2/fence/beta -perm 600 | xargs -r cat | grep Tr0ub4dor && grep ^O2CB_FENCE_AFTER=never /etc/default/o2cb")
+	gamma.MustShell("find /etc/ocfs2/fence/beta -perm 600 | xargs -r cat | grep Tr0ub4dor && grep ^O2CB_FENCE_AFTER=never /etc/sysconfig/o2cb")
+	gamma.MustShell("grep -x 1 /proc/sys/kernel/panic_on_oops")
 	gamma.MustShell("test -s " + mountAt + "/alpha && touch " + mountAt + "/gamma")
 	if r := alpha.Run("o2cb_ctl", "node", "add", "delta"); r.Status != 1 || !strings.Contains(r.Stderr, "delta: ssh cannot log in") {
 		t.Errorf("a machine that does not exist: %d, %s", r.Status, r.Stderr)
@@ -156,4 +157,12 @@ func TestMembers(t *testing.T) {
 			t.Errorf("%s knows the nodes %q", c.Node(i).Name(), nodes)
 		}
 	}
+
+	// For a second volume, init reads the cluster's name and its nodes from cluster.conf.
+	words, err := guide.Shown("docs/operate.md", "o2cb_ctl init", "/dev/sdd1", c.Disk(1))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Log(alpha.MustShell(strings.Join(words, " ") + " --erase " + c.Disk(1) + " && touch /srv/archive/new").Stdout)
+	c.Node(1).MustRun("ls", "/srv/archive/new")
 }

@@ -25,7 +25,7 @@ func TestTwoNodes(t *testing.T) {
 	s.play(`--limit alpha -e '{"o2cb_hosts": ["alpha"]}'`, 0, "make a volume")
 	booted.Together(t, s.Nodes()[:1], startWriter)
 	s.controller.shell(0, `printf '[web]\nbeta\nalpha\n' >inventory`+"\n"+strings.Split(s.blocks[tableBlock].Text, "ansible-playbook")[0])
-	s.changeFiles("add beta, number 2")
+	s.changeFiles("add beta, number 2", "kernel.panic_on_oops=1")
 	s.shared(s.Nodes())
 	booted.Together(t, s.Nodes()[:1], "systemctl is-active writer")
 }
@@ -64,7 +64,7 @@ func TestBareNodes(t *testing.T) {
 }
 
 // state prints what a play must not change unless it says so.
-const state = `cat /etc/fstab /etc/default/o2cb /etc/ocfs2/cluster.conf /etc/cltab 2>&1; stat -c '%n %y' /etc/fstab /etc/ocfs2/* 2>&1
+const state = `cat /etc/fstab /etc/default/o2cb /etc/sysconfig/o2cb /etc/sysctl.d/*o2cb* /etc/ocfs2/cluster.conf /etc/cltab 2>&1; stat -c '%n %y' /etc/fstab /etc/ocfs2/* 2>&1
 	dpkg -l o2cb ocfs2-tools 2>&1; ls -d /var/tmp/o2cb* /sys/kernel/config/cluster/*/node/* 2>&1; grep ocfs2 /proc/mounts; true`
 
 // untouched checks that do changes nothing on the nodes.

@@ -47,6 +47,9 @@ type Facts struct {
 	Power     bool                    // its version can switch nodes off
 	Disk      Disk
 	Mount     MountPoint
+
+	Unprepared Preparation // what it lacks; empty from a version without that step
+	NoSysctl   bool        // it has neither systemd nor sysctl(8), so a boot sets no sysctls
 }
 
 // Port is where the nodes of a cluster reach each other.
@@ -91,6 +94,8 @@ func (m *Machine) Look(ctx context.Context, q Question) (Facts, error) {
 	}
 	fencing := fence.Status(m.root)
 	f.Fencing = &Fencing{fencing.StorageFencing, fencing.IfDeclaredDead, fencing.FenceAfter}
+	_, err = exec.LookPath("sysctl")
+	f.Unprepared, f.NoSysctl = m.missingPreparation(), err != nil && !m.hasSystemd()
 	if q.Disk != "" {
 		f.Disk = m.lookAtDisk(ctx, q.Disk)
 	}

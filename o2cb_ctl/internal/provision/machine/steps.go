@@ -49,6 +49,9 @@ var (
 	StepLookAtPower = answer("look-power", (*Machine).LookAtPower)
 	StepSetPower    = change(order("set-power", (*Machine).SetPower))
 
+	// Only on machines that report Facts.Unprepared.
+	StepPrepare = change(order("prepare", (*Machine).Prepare))
+
 	// Only converge uses these, and it needs the same version on all nodes.
 	StepCompareFiles = answer("compare-files", (*Machine).CompareFiles)
 	StepSetTable     = change(order("set-table", (*Machine).SetTable))

@@ -22,7 +22,7 @@ argument_specs:
       o2cb_slots:
         type: int
         default: 0
-        description: How many nodes can mount a new volume. 0 means 8, fewer on a disk below 1 GB, and at least one spare slot.
+        description: How many nodes can mount a new volume. 0 means 8, fewer on a disk below 4 GB, and at least one spare slot.
       o2cb_hosts:
         type: list
         elements: str
