@@ -16,6 +16,8 @@
 //   - BenchmarkRelease (make bench-release) compares the working tree with the last release. It
 //     fails if a row is more than 10 % slower.
 //
+// BenchmarkBarrier compares a commit of PostgreSQL on OCFS2 with barrier=1, without it, and on ext4.
+//
 // # How to read the results
 //
 // The guests are slow, and not evenly so. In User Mode Linux a system call takes about 24 µs, and
