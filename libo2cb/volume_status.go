@@ -101,7 +101,7 @@ func (m *Manager) volumes(elsewhere []stack.Mount) ([]VolumeStatus, error) {
 		default:
 			missing[target] = true
 			found = append(found, VolumeStatus{Source: line.Source, Target: line.Target, State: VolumeNotMounted,
-				Kernel: mountFailure(log(), d, line.OptionList()), MountsWhen: latemount.Point{Root: m.root, Path: target}.WaitsFor()})
+				Kernel: mountFailure(log(), d, line.OptionList()), MountsWhen: latemount.MountPoint{Root: m.root, Path: target}.WaitsFor()})
 		}
 	}
 	for _, mount := range table {

@@ -4,8 +4,11 @@
 package blockdev
 
 import (
+	"fmt"
 	"path/filepath"
 	"strconv"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/internal/smallfile"
 )
@@ -16,6 +19,13 @@ type Device string
 // ByNumber returns the device with a number such as "8:1" on the machine at root.
 func ByNumber(root, number string) Device {
 	return Device(filepath.Join(root, "sys/dev/block", number))
+}
+
+// ByPath returns the device of a file such as /dev/sdb1. If there is none, its properties are unknown.
+func ByPath(path string) Device {
+	var st unix.Stat_t
+	_ = unix.Stat(path, &st) // no device has the number 0:0
+	return ByNumber("/", fmt.Sprintf("%d:%d", unix.Major(uint64(st.Rdev)), unix.Minor(uint64(st.Rdev))))
 }
 
 func (d Device) read(name string) string {

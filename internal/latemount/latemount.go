@@ -2,8 +2,8 @@
 
 // Package latemount records which volumes of fstab may still be mounted in the background.
 //
-// A mount point is pending from the boot until it is settled: by its first mount, by a refusal of
-// mount.ocfs2, or by a stop. It stays settled until the next boot, so no late mount follows an unmount.
+// The late mount of a mount point is pending from the boot until it is cancelled: by the first mount, by a
+// refusal of mount.ocfs2, or by a stop. It stays cancelled until the next boot, so it never follows an unmount.
 package latemount
 
 import (
@@ -23,16 +23,16 @@ import (
 
 const dir = "run/o2cb/mounts"
 
-// Point is a mount point, given by its path without symbolic links, on the machine at Root.
+// MountPoint is a mount point, given by its path without symbolic links, on the machine at Root.
 // The empty Path stands for all mount points.
-type Point struct{ Root, Path string }
+type MountPoint struct{ Root, Path string }
 
 // file names a file by a hash, because a path can be longer than a file name.
-func (p Point) file(kind string) string {
+func (p MountPoint) file(kind string) string {
 	return filepath.Join(p.Root, dir, fmt.Sprintf("%x.%s", sha256.Sum256([]byte(p.Path)), kind))
 }
 
-func (p Point) open(kind string) (*os.File, error) {
+func (p MountPoint) open(kind string) (*os.File, error) {
 	for _, dir := range []string{filepath.Dir(dir), dir} {
 		if _, err := smallfile.MakeDirectory(filepath.Join(p.Root, dir)); err != nil {
 			return nil, err
@@ -41,30 +41,38 @@ func (p Point) open(kind string) (*os.File, error) {
 	return lockfile.Open(p.file(kind))
 }
 
-// Settle ends the late mounts of p for this boot. It does not wait for an attempt that has begun.
-func (p Point) Settle() error {
-	f, err := p.open("settled")
+// Cancel ends the late mount of p for this boot. It does not wait for an attempt that has begun.
+func (p MountPoint) Cancel() error {
+	f, err := p.open("cancelled")
 	if err != nil {
 		return err
 	}
 	return f.Close()
 }
 
+// CancelAll is Cancel for all mount points. It leaves no file on a machine that has not tried to mount a volume.
+func CancelAll(root string) error {
+	if _, err := os.Stat(filepath.Join(root, dir)); err != nil {
+		return nil
+	}
+	return MountPoint{Root: root}.Cancel()
+}
+
 // Pending reports whether p may still be mounted late.
-func (p Point) Pending() bool {
-	_, own := os.Lstat(p.file("settled"))
-	_, all := os.Lstat(Point{Root: p.Root}.file("settled"))
+func (p MountPoint) Pending() bool {
+	_, own := os.Lstat(p.file("cancelled"))
+	_, all := os.Lstat(MountPoint{Root: p.Root}.file("cancelled"))
 	return errors.Is(own, fs.ErrNotExist) && errors.Is(all, fs.ErrNotExist)
 }
 
 // Claim makes the caller the only process that waits for p, until it closes the file. The caller
 // writes into the file what it waits for.
-func (p Point) Claim() (*os.File, error) {
+func (p MountPoint) Claim() (*os.File, error) {
 	return lockfile.Take(func() (*os.File, error) { return p.open("waiting") }, lockfile.LockSole)
 }
 
 // WaitsFor returns what the late mount of p waits for. It returns "" if there is none, or if the caller is not root.
-func (p Point) WaitsFor() string {
+func (p MountPoint) WaitsFor() string {
 	f, err := os.Open(p.file("waiting"))
 	if err != nil {
 		return ""
@@ -78,7 +86,7 @@ func (p Point) WaitsFor() string {
 }
 
 // Attempt calls mount if p is pending. [Stop] waits until it has returned.
-func (p Point) Attempt(ctx context.Context, mount func() error) error {
+func (p MountPoint) Attempt(ctx context.Context, mount func() error) error {
 	return withAttempts(ctx, p.Root, unix.LOCK_SH, func() error {
 		if !p.Pending() {
 			return nil
@@ -87,16 +95,16 @@ func (p Point) Attempt(ctx context.Context, mount func() error) error {
 	})
 }
 
-// Stop settles all mount points, and waits for the attempts that have begun.
+// Stop cancels all late mounts, and waits for the attempts that have begun.
 func Stop(ctx context.Context, root string) error {
-	if err := (Point{Root: root}).Settle(); err != nil {
+	if err := (MountPoint{Root: root}).Cancel(); err != nil {
 		return err
 	}
 	return withAttempts(ctx, root, unix.LOCK_EX, func() error { return nil })
 }
 
 func withAttempts(ctx context.Context, root string, how int, do func() error) error {
-	open := func() (*os.File, error) { return Point{Root: root}.open("attempts") }
+	open := func() (*os.File, error) { return MountPoint{Root: root}.open("attempts") }
 	f, err := lockfile.Take(open, func(f *os.File) error { return lockfile.Wait(ctx, f, how) })
 	if err != nil {
 		return err

@@ -20,17 +20,17 @@ func newRoot(t *testing.T) string {
 	return root
 }
 
-func TestSettle(t *testing.T) {
+func TestCancel(t *testing.T) {
 	root := newRoot(t)
-	long, other := Point{root, strings.Repeat("/data", 100)}, Point{root, "/srv"}
-	if err := long.Settle(); err != nil || long.Pending() || !other.Pending() {
+	long, other := MountPoint{root, strings.Repeat("/data", 100)}, MountPoint{root, "/srv"}
+	if err := long.Cancel(); err != nil || long.Pending() || !other.Pending() {
 		t.Errorf("%v; pending: %t, the other one: %t", err, long.Pending(), other.Pending())
 	}
 }
 
 // TestStop: a stop waits for an attempt that has begun, and no attempt begins after it.
 func TestStop(t *testing.T) {
-	p := Point{newRoot(t), "/srv"}
+	p := MountPoint{newRoot(t), "/srv"}
 	err := p.Attempt(t.Context(), func() error {
 		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 		defer cancel()
@@ -47,7 +47,7 @@ func TestStop(t *testing.T) {
 
 // TestWaitsFor: the text of a process that has ended promises nothing.
 func TestWaitsFor(t *testing.T) {
-	p := Point{newRoot(t), "/srv"}
+	p := MountPoint{newRoot(t), "/srv"}
 	claim, err := p.Claim()
 	if err != nil {
 		t.Fatal(err)

@@ -29,11 +29,11 @@ import (
 const checkTime = 20 * time.Second
 
 // volumeProblems returns what is wrong with the volumes of a status. While the cluster is offline, it
-// leaves out those that are not mounted.
+// leaves out those that are not mounted, unless a late mount waits.
 func volumeProblems(s libo2cb.Status) []Result {
 	var results []Result
 	for _, v := range s.Volumes {
-		if v.State != libo2cb.VolumeOK && (s.Online || v.State != libo2cb.VolumeNotMounted) {
+		if v.State != libo2cb.VolumeOK && (s.Online || v.State != libo2cb.VolumeNotMounted || v.MountsWhen != "") {
 			results = append(results, volumeResult(v))
 		}
 		results = append(results, diskRisks(v)...)

@@ -84,7 +84,9 @@ func follow(ctx context.Context, out io.ReadCloser, limit time.Duration, tell fu
 		err := lines.Decode(&p)
 		switch {
 		case ctx.Err() != nil:
-			return fmt.Errorf("a silent node is not fenced: %s; check the disk, and type: o2cb_ctl fence", cmp.Or(problem, "a disk does not answer"))
+			// The errno tells a late mount that it may try again.
+			return reexec.Failure{Errno: syscall.ETIMEDOUT,
+				Message: fmt.Sprintf("a silent node is not fenced: %s; check the disk, and type: o2cb_ctl fence", cmp.Or(problem, "a disk does not answer"))}.Err()
 		case err != nil:
 			return fmt.Errorf("the process that reads the disks gave no answer: %w", err)
 		case p.Done:

@@ -16,37 +16,61 @@ import (
 
 const readVolume = "o2cb_ctl read-volume"
 
-// measureLimit is how long status waits for a superblock.
-const measureLimit = 2 * time.Second
+// readLimit is how long status waits for a superblock.
+const readLimit = 2 * time.Second
 
 func init() {
-	register(readVolume, func(ctx context.Context, _ string, devices []string) (*volume.Volume, error) {
-		// Of many callers, only one hangs on a disk. Only root can take the lock.
-		ctx, stop := context.WithTimeout(ctx, measureLimit)
+	register(readVolume, func(ctx context.Context, _ string, devices []string) (Volume, error) {
+		// The lock lets at most one process block on a disk. Only root can take it.
+		ctx, stop := context.WithTimeout(ctx, readLimit)
 		defer stop()
 		if turn, err := beat.TakeTurn(ctx, filepath.Join(turnDir, "read-"+filepath.Base(devices[0]))); err == nil {
 			defer turn.Close()
 		} else if ctx.Err() != nil {
-			return nil, err
+			return Volume{}, err
 		}
-		return volume.Open(devices[0])
+		v, err := volume.Open(devices[0])
+		if err != nil {
+			return Volume{}, err
+		}
+		return Volume{v, isMountedAnywhere(v.Device)}, nil
 	})
 }
 
-// ReadVolume is [volume.Open] in a child process. It waits for a disk that hangs until ctx ends.
-func ReadVolume(ctx context.Context, device string) (*volume.Volume, error) {
-	return ask[*volume.Volume](ctx, "read "+device, readVolume, "/", []string{device})
+// Volume is a volume with the state of its slot map.
+type Volume struct {
+	*volume.Volume
+	Mounted bool // a node has mounted it, or has died with it mounted
 }
 
-// Beating is [beat.Beating] for a volume whose heartbeat need not run here.
-func Beating(ctx context.Context, v *volume.Volume) ([]int, error) {
+func isMountedAnywhere(device string) bool {
+	d, err := volume.OpenDevice(device)
+	if err != nil {
+		return false
+	}
+	defer d.Close()
+	slotMap, err := volume.FindSlotMap(d)
+	if err != nil {
+		return false
+	}
+	nodes, _ := slotMap.Nodes(d)
+	return len(nodes) > 0
+}
+
+// ReadVolume reads a volume in a child process. It waits for a disk that hangs until ctx ends.
+func ReadVolume(ctx context.Context, device string) (Volume, error) {
+	return ask[Volume](ctx, "read "+device, readVolume, "/", []string{device})
+}
+
+// HeartbeatingNodes is [beat.Beating] for a volume whose heartbeat need not run here.
+func HeartbeatingNodes(ctx context.Context, v *volume.Volume) ([]int, error) {
 	return beat.Beating(ctx, reexec.Command(readBlocks, v.Device, v.UUID))
 }
 
-// Measure fills in the sizes of this machine's mounted volumes whose disks answer. It reads the superblocks,
+// ReadSizes fills in the sizes of this machine's mounted volumes whose disks answer. It reads the superblocks,
 // because statfs(2) takes a cluster lock, and would keep the volume busy while it waits for a dead node.
-func Measure(ctx context.Context, volumes []libo2cb.VolumeStatus) {
-	ctx, stop := context.WithTimeout(ctx, measureLimit)
+func ReadSizes(ctx context.Context, volumes []libo2cb.VolumeStatus) {
+	ctx, stop := context.WithTimeout(ctx, readLimit)
 	defer stop()
 	var wait sync.WaitGroup
 	for i := range volumes {

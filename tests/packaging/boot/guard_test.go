@@ -32,7 +32,7 @@ func TestGuard(t *testing.T) {
 	bootUp(t, systemd, n)
 	const unknown = "node 1 writes to"
 	refused("systemctl status --no-pager --full srv.mount", unknown)
-	refused("systemctl status --no-pager --full ocfs2", unknown)
+	refused("systemctl status --no-pager --full ocfs2", "to see why: systemctl status "+mountAt)
 	noLateMount(t, n)
 	refused("mount "+mountAt, unknown)
 	refused("mount -o ro "+disk+" /mnt", unknown)

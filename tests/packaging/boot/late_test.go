@@ -13,8 +13,8 @@ import (
 // lateMounts lists the processes that wait to mount a volume.
 const lateMounts = "pgrep -af 'ocfs2-step [w]ait'"
 
-// TestLateMount boots a node that cannot reach its neighbour, and that lacks two more disks. Each volume is
-// mounted when its cause is gone, but not after an unmount or a stop.
+// TestLateMount boots a node that lacks its address, cannot reach its neighbour, and lacks three more disks. Each
+// volume is mounted when its cause is gone, but not after an unmount, a refusal or a stop.
 func TestLateMount(t *testing.T) {
 	for _, system := range []initSystem{systemd, sysvinit} {
 		t.Run(system.name, func(t *testing.T) {
@@ -22,14 +22,13 @@ func TestLateMount(t *testing.T) {
 			c, n, neighbour := installedIn(t, system)
 			n.Boot()
 			n.MustShell(`set -e
-				mkdir -p /late /stopped /www
-				for name in late stopped; do
-					truncate -s 32M /$name.img
-					mkfs.ocfs2 -q -x -F -M local -b 4096 -J size=4M -L $name /$name.img
-				done
+				mkdir -p /late /stopped /empty /www
+				truncate -s 32M /late.img /empty.img
+				mkfs.ocfs2 -q -x -F -M local -b 4096 -J size=4M -L late /late.img
 				cat >>/etc/fstab <<END
 LABEL=late /late ocfs2 _netdev,x-systemd.device-timeout=2s 0 0
 LABEL=stopped /stopped ocfs2 _netdev,nofail,x-systemd.device-timeout=2s 0 0
+/dev/loop5 /empty ocfs2 _netdev,nofail,x-systemd.device-timeout=2s 0 0
 ` + mountAt + `/www /www none bind,_netdev 0 0
 END
 				sync`)
@@ -39,33 +38,64 @@ END
 				t.Helper()
 				rig.Await(t, n, what, script, "o2cb_ctl status; "+lateMounts+"; "+system.explain)
 			}
+			waitsFor := func(path, event string) {
+				t.Helper()
+				await(path+" waits until "+event, "o2cb_ctl status | grep '"+path+" .* will be mounted when "+event+"'")
+			}
 
 			c.Cut(0, 1)
-			bootUp(t, system, n)
-			await("status names the neighbour", "o2cb_ctl status | grep '"+mountAt+" .* will be mounted when "+neighbour.Name()+" answers on TCP port 7777'")
-			await("status names the disk", "o2cb_ctl status | grep '/late .* will be mounted when its disk arrives'")
+			noAddress := system
+			noAddress.program = []string{"/bin/sh", "-c", "/sbin/ip -4 address flush dev " + c.Interface() + "; exec " + system.program[0]}
+			bootUp(t, noAddress, n)
+			waitsFor(mountAt, "the cluster is online")
+			n.MustRun("ip", "address", "add", n.Addr()+"/24", "dev", c.Interface())
+			waitsFor(mountAt, neighbour.Name()+" answers on TCP port 7777")
+			waitsFor("/late", "its disk arrives")
 			unmounted(t, n)
 
-			n.MustShell("modprobe loop; losetup --find /late.img")
-			await("the late disk is mounted", "findmnt --raw /late | grep barrier=1")
+			// The administrator unmounts the volume on all nodes that have it, as for fsck.ocfs2.
+			neighbour.MustRun("umount", mountAt)
+			waitsFor(mountAt, "another node has mounted it again")
 			c.Heal()
+			n.MustShell("modprobe loop; losetup /dev/loop4 /late.img && losetup /dev/loop5 /empty.img")
+			await("the late disk is mounted", "findmnt --raw /late | grep barrier=1")
+			n.MustShell("! mountpoint " + mountAt)
+			neighbour.MustRun("mount", "-t", "ocfs2", c.Disk(0), mountAt)
 			await("the volume and its bind mount are mounted", "test -e /www/index")
 			serves(t, system, n, neighbour)
-
-			n.MustRun("umount", "/late")
 			await("only the absent disk is waited for", "test \"$("+lateMounts+" | sed 's/.* //')\" = /stopped")
-			n.MustShell("service ocfs2 stop")
+
+			// Neither a stop nor a start of the cluster leads to another mount.
+			n.MustShell("umount /late /www " + mountAt + " && service o2cb stop")
 			await("the stop has ended the wait", "! "+lateMounts)
-			// Nor does a failed start begin to wait again.
-			n.Shell("sed -i '\\|" + mountAt + "|d' /etc/fstab; systemctl daemon-reload; losetup --detach-all; service ocfs2 start")
+			n.MustShell("service o2cb start; while systemctl list-jobs --no-legend | grep .; do sleep 0.2; done")
 			noLateMount(t, n)
 			unmounted(t, n)
 			if log := console(t, neighbour); strings.Contains(log, "Begin replay") || strings.Contains(log, "fencing") {
-				t.Errorf("the neighbour has not stayed out of it; its console: %s", neighbour.Console())
+				t.Errorf("the neighbour was affected; its console: %s", neighbour.Console())
 			}
 			neighbour.MustRun("umount", mountAt)
 			rig.Undamaged(t, neighbour, c.Disk(0))
 		})
+	}
+}
+
+// TestLateMountEnds: a stop of the service ocfs2 ends a late mount, and so does a version without late mounts.
+func TestLateMountEnds(t *testing.T) {
+	rig.Soak(t)
+	c, n, _ := installedIn(t, systemd)
+	for _, downgrade := range []bool{false, true} {
+		c.Cut(0, 1)
+		bootUp(t, systemd, n)
+		rig.Await(t, n, "the mount waits", "o2cb_ctl status | grep 'will be mounted when node1 answers'", systemd.explain)
+		if downgrade {
+			install(t, n, rig.BuildRelease(t, "e525375").Package(t, ".deb"))
+		}
+		n.MustShell("service ocfs2 stop")
+		c.Heal()
+		rig.Await(t, n, "the wait has ended", "! "+lateMounts, systemd.explain)
+		unmounted(t, n)
+		goOff(t, n, systemd.off)
 	}
 }
 

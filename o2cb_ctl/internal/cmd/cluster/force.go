@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/o2cb-go/o2cb/internal/latemount"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/stack"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
@@ -115,7 +116,9 @@ func (f *Force) Offline(ctx context.Context, env *front.Env, name string, asJSON
 	if done.Evicted, err = f.evict(ctx, env, manager, name, asJSON); err != nil {
 		return done, err
 	}
-	done.Report, err = manager.Offline(ctx, name)
+	if done.Report, err = manager.Offline(ctx, name); err == nil {
+		_ = latemount.CancelAll(env.Root) // their processes also notice that the cluster is offline
+	}
 	return done, err
 }
 

@@ -116,7 +116,7 @@ func lookAtLocks(report libo2cb.LockReport) (locks, clinitLocks []line) {
 // lookLonger reads the disks and asks the other nodes.
 func lookLonger(ctx context.Context, env *front.Env) later {
 	l := later{beats: map[string]string{}}
-	report, err := doctor.Examine(ctx, doctor.Options{System: env.Options(false), Reader: child.TurnReader, MeasureVolumes: child.Measure,
+	report, err := doctor.Examine(ctx, doctor.Options{System: env.Options(false), Reader: child.TurnReader, MeasureVolumes: child.ReadSizes,
 		CheckGuests: guesthook.New(env.Root).Examine})
 	if err != nil {
 		l.noticed = []line{{"doctor", err.Error(), ""}}

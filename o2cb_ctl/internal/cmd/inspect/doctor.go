@@ -46,7 +46,7 @@ Exit status:
 				o.Peers = child.PeerOptions()
 			}
 			if env.Root == "/" { // the disks are this machine's
-				o.Reader, o.CheckVolume, o.MeasureVolumes = child.TurnReader, child.CheckVolume, child.Measure
+				o.Reader, o.CheckVolume, o.MeasureVolumes = child.TurnReader, child.CheckVolume, child.ReadSizes
 				if os.Geteuid() == 0 {
 					o.TestFenceDevice = fence.Test
 				}

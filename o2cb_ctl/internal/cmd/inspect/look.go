@@ -33,7 +33,7 @@ func Status(ctx context.Context, env *front.Env, ask bool) (libo2cb.Status, erro
 	}
 	if env.Root == "/" { // the disks are this machine's
 		var sizes sync.WaitGroup
-		sizes.Go(func() { child.Measure(ctx, st.Volumes) })
+		sizes.Go(func() { child.ReadSizes(ctx, st.Volumes) })
 		libo2cb.ReadBeating(ctx, st.Cluster, child.TurnReader)
 		sizes.Wait()
 	}

@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/o2cb-go/o2cb/internal/blockdev"
 	"github.com/o2cb-go/o2cb/internal/fstab"
 	"github.com/o2cb-go/o2cb/internal/latemount"
 	"github.com/o2cb-go/o2cb/internal/mounthelper"
@@ -69,15 +70,15 @@ func Run(ctx context.Context, args []string, std cli.Streams) int {
 	defer stop()
 	device := libo2cb.DeviceTarget(l.device).Device
 	folder, _ := filepath.Abs(l.folder)
-	point := latemount.Point{Root: "/", Path: fstab.Resolve("/", folder, nil)}
-	settle := func() {
-		if err := point.Settle(); err != nil {
+	point := latemount.MountPoint{Root: "/", Path: fstab.Resolve("/", folder, nil)}
+	cancelLateMount := func() {
+		if err := point.Cancel(); err != nil {
 			cli.Refuse(std.Err, Name, "warning: "+err.Error(), 0)
 		}
 	}
 	refuse := func(err error) int {
-		if !isTransient(err) {
-			settle()
+		if !isTransient(err) && blockdev.ByPath(device).Size() > 0 { // a network disk is empty until it is connected
+			cancelLateMount()
 		}
 		return cli.Refuse(std.Err, Name, refusal(l, err), failed)
 	}
@@ -99,20 +100,15 @@ func Run(ctx context.Context, args []string, std cli.Streams) int {
 	}
 	status := runOriginal(ctx, original, l.args(), std)
 	if status == 0 {
-		settle()
+		cancelLateMount()
 	}
 	return status
 }
 
-// noVolumeError means that the device has no readable volume, as before a network disk is connected.
-type noVolumeError struct{ error }
-
-func (e noVolumeError) Unwrap() error { return e.error }
-
 // isTransient reports whether the checks could not be made, so that a late mount may make them again. Any
 // other error is a refusal. Its cause may only seem to go away, as when an unknown node is paused.
 func isTransient(err error) bool {
-	return errors.As(err, new(noVolumeError)) || errors.As(err, new(syscall.Errno)) ||
+	return errors.As(err, new(syscall.Errno)) ||
 		slices.ContainsFunc([]error{libo2cb.ErrNoCluster, heartbeat.ErrNoCluster, context.Canceled, context.DeadlineExceeded},
 			func(reason error) bool { return errors.Is(err, reason) })
 }
@@ -144,7 +140,7 @@ func admit(ctx context.Context, device string, stderr io.Writer) (release func()
 	nothing := func() error { return nil }
 	volumes, problems, err := child.Survey(ctx, "/", []string{device})
 	if err = errors.Join(append(problems, err)...); err != nil {
-		return nil, noVolumeError{err}
+		return nil, err
 	}
 	v := volumes[0]
 	if v.Stack != stack.Label {

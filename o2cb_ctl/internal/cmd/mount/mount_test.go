@@ -16,7 +16,7 @@ import (
 // TestIsTransient: an error that is not known to be transient ends the late mount.
 func TestIsTransient(t *testing.T) {
 	for err, want := range map[error]bool{
-		noVolumeError{volume.ErrNotOCFS2}:                   true,
+		volume.ErrNotOCFS2:                                  false,
 		fmt.Errorf("read: %w", syscall.EIO):                 true,
 		libo2cb.ErrNoCluster:                                true,
 		&admission.Refusal{Err: admission.ErrOtherNodes}:    false,

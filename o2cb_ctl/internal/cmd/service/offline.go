@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/o2cb-go/o2cb/internal/latemount"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/plan"
@@ -100,6 +101,7 @@ func (s *service) takeDown(by *clustercmd.Force) error {
 	switch {
 	case have == nil:
 		s.sayCleaned(before)
+		_ = latemount.CancelAll(s.Root) // one of them could start the cluster; only root can cancel them
 		return nil
 	case !s.concerns(have):
 		return nil

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"slices"
+	"syscall"
 	"time"
 
 	"github.com/o2cb-go/o2cb/internal/patience"
@@ -176,9 +177,13 @@ func (s *service) register() error {
 		report, err = manager.Online(ctx, s.cluster)
 		return err
 	}, volume.ErrNotFound)
+	// DHCP and NetworkManager set no address while the switch is off. The boot does not wait for it.
+	addressAbsent := s.wait > 0 && (errors.As(err, new(*libo2cb.LocalAddressError)) || errors.Is(err, syscall.EADDRNOTAVAIL))
 	front.PrintWarnings(s.Std.Err, report.Findings)
 	front.PrintWarnings(s.Std.Err, report.SettingsFindings)
-	if err != nil {
+	if addressAbsent {
+		return cli.WithStatus(serviceDiskAway, dialogue.fail(err))
+	} else if err != nil {
 		return dialogue.fail(err)
 	}
 	have, err := manager.Registered()

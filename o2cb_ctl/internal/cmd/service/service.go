@@ -33,8 +33,8 @@ const (
 	serviceNotConfigured = 6
 	serviceNotRunning    = 7
 
-	// Of start with --wait: the disk of a heartbeat has not come. The LSB leaves 150 to
-	// 199 to the program; o2cb-cluster.service tries again at this one.
+	// Of start with --wait: the disk of a heartbeat, or the node's address, has not come.
+	// The LSB leaves 150 to 199 to the program; o2cb-cluster.service tries again at this one.
 	serviceDiskAway = 150
 
 	// Of is-enabled, for systemd: 1 passes a unit over, this one fails it.
@@ -139,7 +139,7 @@ Exit status:
   4  not root
   6  not configured: no such cluster, or files with errors
   7  reload: no cluster is online
-  150  start --wait: the disk of a heartbeat has not appeared
+  150  start --wait: the disk of a heartbeat, or this node's address, has not appeared
   255  is-enabled: the settings cannot be read`,
 		Example: `  o2cb_ctl service start
   o2cb_ctl service online web

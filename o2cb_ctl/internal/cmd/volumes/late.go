@@ -3,6 +3,7 @@
 package volumes
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,12 +11,14 @@ import (
 	"math/rand/v2"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
 	"time"
 
 	units "github.com/coreos/go-systemd/v22/unit"
+	"github.com/sirupsen/logrus"
 
 	"github.com/o2cb-go/o2cb/init/clinit/unit"
 	"github.com/o2cb-go/o2cb/internal/fstab"
@@ -30,7 +33,7 @@ import (
 )
 
 const (
-	// The pause between two checks grows with the time that the volume has been away.
+	// The pause between two checks grows with the time that the volume has been unavailable.
 	shortestPause, longestPause = 2 * time.Second, 30 * time.Second
 	// maxAttempts limits the mounts that fail although nothing is missing. Each one writes heartbeats,
 	// and the living nodes count a node that does so in their quorum.
@@ -38,7 +41,7 @@ const (
 )
 
 // pendingLine returns the line of a mount point if its late mount is still wanted.
-func pendingLine(p latemount.Point, lines []fstab.Line) (fstab.Line, bool) {
+func pendingLine(p latemount.MountPoint, lines []fstab.Line) (fstab.Line, bool) {
 	i := slices.IndexFunc(lines, func(l fstab.Line) bool { return isVolume(l) && fstab.Resolve(p.Root, l.Target, nil) == p.Path })
 	// Only our mount.ocfs2 makes the checks, and records their result.
 	if i < 0 || !p.Pending() || isMounted(p.Path) || mounthelper.Original(p.Root) == "" || mounthelper.Unchecked(p.Root) {
@@ -54,7 +57,7 @@ func isMountedAtBoot(l fstab.Line) bool {
 }
 
 // missingVolume returns the mount point of a volume that l depends on, and that is not mounted. systemd
-// would mount that volume with l, although it may be settled.
+// would mount that volume with l, although its late mount may be cancelled.
 func missingVolume(lines []fstab.Line, l fstab.Line) string {
 	for _, v := range lines {
 		if isVolume(v) && dependsOn("/", l, v) && !isMounted(fstab.Resolve("/", v.Target, nil)) {
@@ -78,9 +81,9 @@ func startLateMounts(ctx context.Context, env *front.Env, lines []fstab.Line) er
 		if !isVolume(l) {
 			continue
 		}
-		p := latemount.Point{Root: env.Root, Path: fstab.Resolve(env.Root, l.Target, nil)}
+		p := latemount.MountPoint{Root: env.Root, Path: fstab.Resolve(env.Root, l.Target, nil)}
 		if isMounted(p.Path) {
-			errs = append(errs, p.Settle()) // an older mount.ocfs2 has not
+			errs = append(errs, p.Cancel()) // an older mount.ocfs2 does not record the mount
 		}
 		if _, wanted := pendingLine(p, lines); !wanted {
 			continue
@@ -96,78 +99,132 @@ func startLateMounts(ctx context.Context, env *front.Env, lines []fstab.Line) er
 	return errors.Join(errs...)
 }
 
-// mountLate mounts the volume of a mount point as soon as nothing is missing. It returns when the
-// mount point is settled, and settles it if it has to give up or is stopped.
+// mountLate mounts the volume of a mount point as soon as nothing is missing. It cancels the late mount
+// if it has to give up, or is stopped.
 func mountLate(ctx context.Context, env *front.Env, path string) error {
-	p := latemount.Point{Root: env.Root, Path: path}
+	p := latemount.MountPoint{Root: env.Root, Path: path}
 	claim, err := p.Claim()
 	if errors.Is(err, syscall.EWOULDBLOCK) {
-		return nil // another process waits already
+		return nil // another process is already waiting
 	} else if err != nil {
 		return err
 	}
 	defer claim.Close()
 	ctx, stop := cli.CatchSignals(ctx)
 	defer stop()
-	log := daemon.SystemLog("o2cb-mount", io.Discard)
-	needs, announced, attempts := &needs{env: env}, "", 0
-	for began := time.Now(); ; {
-		lines, _ := readFstab(env.Root) // the administrator may have removed the line
-		line, wanted := pendingLine(p, lines)
+	w := &waiter{point: p, claim: claim, log: daemon.SystemLog("o2cb-mount", io.Discard), needs: prerequisites{env: env},
+		startsCluster: !unit.HasSystemd() && os.Getenv("RUNLEVEL") != ""}
+	if err = w.wait(ctx); ctx.Err() != nil {
+		err = errors.New("the service was stopped")
+	}
+	if err != nil {
+		w.log.Warnf("the late mount of %s is cancelled: %v; to mount it: mount %[1]s", path, err)
+	}
+	if errors.Is(err, errDisabled) {
+		return nil // "systemctl start o2cb" continues the boot's work
+	}
+	return p.Cancel()
+}
+
+// waiter is the process that waits for one mount point.
+type waiter struct {
+	point         latemount.MountPoint
+	claim         *os.File
+	log           *logrus.Logger
+	needs         prerequisites
+	event         string // the last one that was announced
+	startsCluster bool   // in place of o2cb-cluster-retry.service
+}
+
+// wait returns nil when the volume is mounted, or the late mount is not wanted any more.
+func (w *waiter) wait(ctx context.Context) error {
+	w.announce("its disk answers")
+	for began, attempts := time.Now(), 0; ; {
+		lines, _ := readFstab(w.point.Root) // the administrator may have removed the line
+		line, wanted := pendingLine(w.point, lines)
 		if !wanted {
 			return nil
 		}
 		pause := min(max(time.Since(began)/20, shortestPause), longestPause)
-		event, err := needs.missing(ctx, lines, line)
-		if err == nil && event == "" && ctx.Err() == nil {
+		event, err := w.needs.missing(ctx, lines, line)
+		if err = cmp.Or(err, ctx.Err()); err != nil {
+			return err
+		}
+		if event == clusterOnline && w.startsCluster {
+			w.startsCluster = w.startCluster(ctx)
+		}
+		if event == "" {
 			// A signal does not end the attempt: the stop that sent it has to see the result.
-			failure := p.Attempt(ctx, func() error { return mount(context.WithoutCancel(ctx), lines, line) })
-			if attempts++; failure == nil {
-				return p.Settle()
-			} else if attempts == maxAttempts || !p.Pending() {
-				err = failure
-			} else {
-				log.Warnf("%s is not mounted: %v", path, failure)
-				// Two nodes that cannot reach each other both fail if they mount at the same time.
-				event, pause = "the next attempt succeeds", 15*time.Second+rand.N(time.Minute)
+			err := w.point.Attempt(ctx, func() error { return w.mount(context.WithoutCancel(ctx), lines, line) })
+			if attempts++; err == nil || attempts == maxAttempts || !w.point.Pending() {
+				return err
 			}
+			w.log.Warnf("%s is not mounted: %v", w.point.Path, err)
+			// Two nodes that cannot reach each other both fail if they mount at the same time.
+			event, pause = fmt.Sprintf("attempt %d of %d succeeds", attempts+1, maxAttempts), 15*time.Second+rand.N(time.Minute)
 		}
-		if err == nil && event != announced && ctx.Err() == nil {
-			announced = event
-			log.Infof("%s will be mounted when %s", path, event)
-			_ = os.WriteFile(claim.Name(), []byte(event), 0o600) // only status reads it
-		}
-		if err == nil {
-			err = patience.Sleep(ctx, pause)
-		}
-		if err != nil {
-			log.Warnf("the late mount of %s is given up: %v; to mount it: mount %[1]s", path, err)
-			return p.Settle()
+		w.announce(event)
+		if err := patience.Sleep(ctx, pause); err != nil {
+			return err
 		}
 	}
 }
 
+// announce tells status and the log what the mount waits for.
+func (w *waiter) announce(event string) {
+	if event != w.event {
+		w.event = event
+		w.log.Infof("%s will be mounted when %s", w.point.Path, event)
+		_ = os.WriteFile(w.claim.Name(), []byte(event), 0o600) // the mount does not depend on it
+	}
+}
+
+// startCluster repeats the boot's start of the cluster. It reports whether a disk or the node's address is still absent.
+func (w *waiter) startCluster(ctx context.Context) (again bool) {
+	const absent = 150
+	cmd := reexec.Command("o2cb_ctl", "service", "start", "--wait=1s")
+	_ = w.point.Attempt(ctx, cmd.Run) // the exit status says more
+	return cmd.ProcessState.ExitCode() == absent
+}
+
 // mount mounts a volume, and then the lines that could not be mounted without it.
-func mount(ctx context.Context, lines []fstab.Line, volume fstab.Line) error {
-	systemd := unit.HasSystemd()
-	for _, l := range withDependents("/", lines, volume) {
-		path := fstab.Resolve("/", l.Target, nil)
-		var err error
-		switch {
-		case !isMountedAtBoot(l), missingVolume(lines, l) != "":
-		case systemd: // it merges this with a job that the disk's arrival has started
-			err = run(ctx, "systemctl", "start", "--", units.UnitNamePathEscape(path)+".mount")
-		case run(ctx, "mountpoint", "-q", path) != nil:
-			err = run(ctx, "mount", path)
-		}
-		if err != nil {
-			return err
+func (w *waiter) mount(ctx context.Context, lines []fstab.Line, volume fstab.Line) error {
+	// The stops and the mount.ocfs2 of an older version cancel nothing.
+	if program, _ := filepath.EvalSymlinks(mounthelper.Path); run(ctx, program, verb, "list") != nil {
+		return errors.Join(errors.New("the installed version has no late mounts"), w.point.Cancel())
+	}
+	if hidden, _ := os.ReadDir(w.point.Path); len(hidden) > 0 {
+		w.log.Warnf("the late mount of %s hides files on the local disk, such as %q", w.point.Path, hidden[0].Name())
+	}
+	if err := mountLine(ctx, volume); err != nil {
+		return err
+	}
+	for _, l := range withDependents("/", lines, volume)[1:] {
+		if isMountedAtBoot(l) && missingVolume(lines, l) == "" {
+			if err := mountLine(ctx, l); err != nil {
+				w.log.Warnf("%s is not mounted: %v", l.Target, err)
+			}
 		}
 	}
-	if systemd { // the next start of the cluster would start a failed unit again, also after an unmount
-		_ = run(ctx, "systemctl", "reset-failed", "o2cb-volumes.service")
+	// With nothing left to mount, this only corrects the state of the unit.
+	left := slices.ContainsFunc(lines, func(l fstab.Line) bool {
+		return isVolume(l) && isMountedAtBoot(l) && !isMounted(fstab.Resolve("/", l.Target, nil))
+	})
+	if !left && unit.HasSystemd() && run(ctx, "systemctl", "is-failed", "o2cb-volumes.service") == nil {
+		_ = run(ctx, "systemctl", "--no-block", "--job-mode=ignore-requirements", "start", "o2cb-volumes.service")
 	}
 	return nil
+}
+
+func mountLine(ctx context.Context, l fstab.Line) error {
+	path := fstab.Resolve("/", l.Target, nil)
+	if unit.HasSystemd() { // it merges this with a job that the disk's arrival has started
+		return run(ctx, "systemctl", "start", "--", units.UnitNamePathEscape(path)+".mount")
+	}
+	if run(ctx, "mountpoint", "-q", path) == nil {
+		return nil
+	}
+	return run(ctx, "mount", path)
 }
 
 func run(ctx context.Context, program string, args ...string) error {

@@ -77,7 +77,7 @@ func dependsOn(root string, l, volume fstab.Line) bool {
 	return l.Target != volume.Target && inside(l.Target) || l.IsBind() && inside(l.Source)
 }
 
-// withDependents returns a volume, followed by the lines that depend on it and are no volumes.
+// withDependents returns a volume, followed by the lines that depend on it and are not volumes.
 func withDependents(root string, lines []fstab.Line, volume fstab.Line) []fstab.Line {
 	others := slices.DeleteFunc(slices.Clone(lines), func(l fstab.Line) bool { return isVolume(l) || !dependsOn(root, l, volume) })
 	return append([]fstab.Line{volume}, others...)

@@ -13,6 +13,8 @@ if [ "${1-}" = prepare ]; then
 	cat >/usr/sbin/o2cb_ctl <<'END'
 #!/bin/sh
 cd /run
+# A late mount ends with a start of the unit.
+[ "$1" != ocfs2-step ] || exec systemctl --no-block start o2cb-volumes
 case $2 in
 is-enabled) ;;
 online-status) [ -e on ] ;;
