@@ -139,7 +139,7 @@ Exit status:
   4  not root
   6  not configured: no such cluster, or files with errors
   7  reload: no cluster is online
-  150  start --wait: the disk of a heartbeat, or this node's address, has not appeared
+  150  start --wait: a heartbeat's disk or this node's address is absent
   255  is-enabled: the settings cannot be read`,
 		Example: `  o2cb_ctl service start
   o2cb_ctl service online web
