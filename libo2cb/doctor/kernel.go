@@ -14,6 +14,7 @@ import (
 	"github.com/o2cb-go/o2cb/internal/procfs"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/lastwords"
 	"github.com/o2cb-go/o2cb/libo2cb/kernelfault"
+	"github.com/o2cb-go/o2cb/libo2cb/settings"
 	"github.com/o2cb-go/o2cb/libo2cb/stack"
 )
 
@@ -79,13 +80,21 @@ func (e *examination) afterPanic(context.Context) []Result {
 		return nil
 	}
 	var results []Result
-	if restarts == "0" {
+	set := func(value string) string {
+		return "echo " + value + " >>/etc/sysctl.d/20-o2cb.conf && sysctl -w " + value
+	}
+	// With these settings the administrator wants to examine a failed node.
+	examined := e.status.Fencing.IfDeclaredDead == settings.Warn || e.status.Cluster != nil && e.status.Cluster.Timing.FenceMethod == "panic"
+	if restarts == "0" && !examined {
 		results = append(results, Result{check, Warning, "this machine does not restart after a kernel panic",
-			"kernel.panic = 30 in a file of /etc/sysctl.d"})
+			set("kernel.panic=30")})
 	}
 	if stops == "0" {
 		results = append(results, Result{check, Warning, "after a kernel oops this machine may keep sending heartbeats while it holds locks that other nodes are waiting for",
-			"kernel.panic_on_oops = 1 in a file of /etc/sysctl.d"})
+			set("kernel.panic_on_oops=1")})
+	}
+	if restarts == "0" {
+		return results
 	}
 	return orOK(results, check, "a node whose kernel fails restarts")
 }

@@ -28,3 +28,13 @@ func TestLastWords(t *testing.T) {
 		}
 	}
 }
+
+// TestPanicForExamination: an administrator who wants to examine a failed node is not told to let it restart.
+func TestPanicForExamination(t *testing.T) {
+	e := &examination{root: t.TempDir()}
+	write(t, e.root, "proc/sys/kernel/panic", "0\n")
+	write(t, e.root, "proc/sys/kernel/panic_on_oops", "1\n")
+	expectWarning(t, e.afterPanic(t.Context()), "does not restart")
+	e.status.Fencing.IfDeclaredDead = "warn"
+	expectWarning(t, e.afterPanic(t.Context()), "")
+}
