@@ -63,6 +63,7 @@ func testAfterInit(t *testing.T, root string) {
 		t.Errorf("a second run has a plan:\n%s", out)
 	}
 	typed("o2cb_ctl configure --no-start --storage-fencing; apt-get -qq install --reinstall ocfs2-tools; grep dpkg-reconfigure /etc/default/o2cb")
+	typed("o2cb_ctl configure --no-start --reconnect-delay-ms 2500 --fence-after never")
 	inForce("after an upgrade of ocfs2-tools")
 	booted.Reboot(t, n, name)
 	typed("findmnt /srv/data; "+sysctls, "\n30\n1\n")
@@ -70,13 +71,17 @@ func testAfterInit(t *testing.T, root string) {
 
 	out := typed("sed -i s/THRESHOLD=21/THRESHOLD=61/ /etc/default/o2cb; dpkg-reconfigure ocfs2-tools; o2cb_ctl doctor || true",
 		"/etc/default/o2cb, which says O2CB_HEARTBEAT_THRESHOLD=61, is ignored")
-	_, fix, _ := strings.Cut(out, "then type: echo")
+	_, fix, _ := strings.Cut(out, "then type: cp")
 	fix, _, _ = strings.Cut(fix, "\n")
-	typed("echo" + fix + "; dpkg-reconfigure ocfs2-tools")
+	typed("cp" + fix + "; dpkg-reconfigure ocfs2-tools")
 	inForce("after the fix")
 
 	typed("apt-get -qq remove o2cb")
 	booted.Reboot(t, n, name)
 	typed("findmnt /srv/data; cat /sys/kernel/config/cluster/web/heartbeat/dead_threshold", "\n21\n")
+	typed("service ocfs2 stop; service o2cb stop; dpkg --install /root/o2cb_*.deb; grep ^O2CB_FENCE_AFTER /etc/sysconfig/o2cb", "O2CB_FENCE_AFTER=never")
+	typed(`rm /etc/sysctl.d/20-o2cb.conf; sysctl kernel.panic=0 kernel.panic_on_oops=0
+		o2cb_ctl doctor | sed -n 's/^ *fix: \(echo kernel.*\)/\1/p' | sh -e; cat /etc/sysctl.d/20-o2cb.conf; `+sysctls,
+		"kernel.panic=30\nkernel.panic_on_oops=1\n30\n1\n")
 	typed("apt-get -qq purge ocfs2-tools; grep THRESHOLD=21 /etc/sysconfig/o2cb")
 }
