@@ -201,5 +201,5 @@ func (e *examination) fenceSetting() []Result {
 	}
 	return []Result{r, {fencingCheck, Warning,
 		fmt.Sprintf("the next upgrade of ocfs2-tools erases %s=%s from /etc/default/o2cb; this node then switches nodes off after %s s of silence", settings.FenceAfter, after, settings.DefaultFenceAfter),
-		"mkdir -p /etc/sysconfig && cp -n /etc/default/o2cb /etc/sysconfig && echo . /etc/sysconfig/o2cb >/etc/default/o2cb"}}
+		"mkdir -p /etc/sysconfig && cp -n /etc/default/o2cb /etc/sysconfig"}}
 }

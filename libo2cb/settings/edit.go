@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
@@ -45,6 +46,8 @@ type Changed struct {
 // links, and preserves the owner, mode and extended attributes. Its failures are of type
 // *textfile.Error. Edit waits for another editor until ctx ends, or for textfile.Wait if ctx has no
 // deadline.
+//
+// If path is etc/sysconfig/o2cb, the values in etc/default/o2cb that were the same are changed too.
 func Edit(ctx context.Context, path string, changes ...Change) (Edited, error) {
 	for _, c := range changes {
 		if err := c.Check(); err != nil {
@@ -59,7 +62,30 @@ func Edit(ctx context.Context, path string, changes ...Change) (Edited, error) {
 	if err != nil {
 		return Edited{Path: target}, err
 	}
+	if root, is := strings.CutSuffix(path, sysconfigFile); is {
+		updateIgnored(ctx, root+defaultFile, done.Changed)
+	}
 	return done, nil
+}
+
+// updateIgnored repeats changes in the ignored settings file, where it had the same old values. So the
+// files differ only after an edit by hand, which [LoadMachine] reports. It reports a failure here too.
+func updateIgnored(ctx context.Context, path string, changed []Changed) {
+	text, err := read(path)
+	if err != nil {
+		return
+	}
+	r := &reader{}
+	r.lines(string(Plain(text)))
+	var changes []Change
+	for _, c := range changed {
+		if a, set := r.counts(c.Variable); set && a.value == c.Was {
+			changes = append(changes, Change{Variable: c.Variable, Value: c.Is})
+		}
+	}
+	if len(changes) > 0 {
+		_, _ = Edit(ctx, path, changes...)
+	}
 }
 
 // Preview returns what Edit would do, and takes no lock.

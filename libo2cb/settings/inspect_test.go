@@ -26,7 +26,7 @@ func TestInspect(t *testing.T) {
 		{"a lock group", "", "O2CB_LOCK_GROUP=shop\n", nil, nil, ""},
 		{"a lock group by number", "", "O2CB_LOCK_GROUP=4711\n", nil, nil, ""},
 		{"an unknown lock group", "", good + "O2CB_LOCK_GROUP=shpo\n", []string{"web"}, []string{"3:1 unknown-group?"}, "create the group"},
-		{"a second file", "O2CB_ENABLED=false\n", good, []string{"web"}, []string{"1:1 unread-file?"}, "then type: echo . "},
+		{"a second file", "O2CB_ENABLED=false\n", good, []string{"web"}, []string{"1:1 unread-file?"}, "then type: cp "},
 		{"a second file from ocfs2-tools", good + "O2CB_STORAGE_FENCING=true\n", good, []string{"web"}, nil, ""},
 		{"a second file that resets a value", good + "O2CB_NODE=alpha\n", "O2CB_NODE=\n", []string{"web"}, []string{"1:1 unread-file?"}, ""},
 		{"a second file that says the same", good, "# again\n" + good, []string{"web"}, nil, ""},

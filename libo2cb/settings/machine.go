@@ -31,9 +31,9 @@ func LoadMachine(root string) (s *Settings, path string, findings Findings, err 
 		return nil, path, nil, err
 	}
 	if other, _, against := unread(root, path, s); len(against) > 0 {
-		// Debian's ocfs2-tools would create a removed file again with old values. From this line it learns the current ones.
+		// Debian's ocfs2-tools would create a removed file again, with old values.
 		v := warning(CodeUnreadFile, fmt.Sprintf("%s is used, and %s, which says %s, is ignored", path, other, strings.Join(against, ", ")),
-			"one settings file", fmt.Sprintf("move the values that you want into the first, then type: echo . %s >%s", path, other))
+			"one settings file", fmt.Sprintf("move the values that you want into %s, then type: cp %[1]s %s", path, other))
 		findings = append(slices.Clone(findings), v.At(other, 1, 1))
 	}
 	return s, path, findings, nil

@@ -37,7 +37,7 @@ type plan struct {
 
 const (
 	usualSlots = 8
-	// diskPerSlot limits the journals to about an eighth of a small disk, on which mkfs.ocfs2 gives each slot 64 MiB.
+	// diskPerSlot limits the journals to about an eighth of a small disk, on which mkfs.ocfs2 gives each slot up to 64 MiB.
 	diskPerSlot = 500e6
 )
 
@@ -53,8 +53,8 @@ func newPlan(r request, nodes []*node) (plan, error) {
 		if !slices.Contains(n.facts.Online, r.cluster) || n.facts.Boots != r.cluster || n.facts.Cluster != p.config {
 			p.join = append(p.join, n)
 		}
-		// An unchanged play changes nothing on a member. Its other tasks may write the old settings file.
-		if !r.inventory || !n.isMember(r) || slices.Contains(p.fencing.change, n) {
+		// The scripts and plays of a member may write the old settings file.
+		if !n.isMember(r) || slices.Contains(p.fencing.change, n) {
 			p.prepare = append(p.prepare, newPreparation(r, n, model))
 		}
 		p.format = p.format || n.needsVolume(r)

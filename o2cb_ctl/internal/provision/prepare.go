@@ -34,7 +34,7 @@ func newPreparation(r request, n, model *node) preparation {
 	return p
 }
 
-// describePreparations returns one step for all nodes that get the same.
+// describePreparations merges identical steps of several nodes.
 func describePreparations(all ...preparation) (steps []Step) {
 	add := func(n *node, does string) {
 		if i := slices.IndexFunc(steps, func(s Step) bool { return s.Does == does }); i >= 0 {

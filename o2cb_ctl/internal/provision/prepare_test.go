@@ -24,7 +24,6 @@ func TestInitPrepares(t *testing.T) {
 		"alpha, beta: move the settings to /etc/sysconfig/o2cb":                         func(*script) {},
 		"  beta: set kernel.panic_on_oops=1 in":                                         func(s *script) { delete(s.facts["beta"].Unprepared.Sysctls, "kernel.panic") },
 		"alpha, beta: set kernel.panic_on_oops=1 in":                                    func(s *script) { s.facts["alpha"].Settings = "O2CB_FENCE_METHOD=panic\n" },
-		"  beta: set kernel.panic=30":                                                   func(s *script) { s.facts["alpha"].Boots = "web" },
 		"Install the package procps":                                                    func(s *script) { s.facts["beta"].NoSysctl = true },
 	} {
 		s := newScript(t)
@@ -33,6 +32,15 @@ func TestInitPrepares(t *testing.T) {
 		change(s)
 		s.check(s.init(), strings.Replace(complete, "start alpha", "prepare alpha, prepare beta, start alpha", 1), want, success)
 	}
+}
+
+// TestInitLeavesMembersAlone: a script that runs again, or adds a volume, finds its settings where they were.
+func TestInitLeavesMembersAlone(t *testing.T) {
+	s := newScript(t)
+	s.r.erase = s.r.disk
+	s.unprepared()
+	s.facts["alpha"].Boots = "web"
+	s.check(s.init(), strings.Replace(complete, "start alpha", "prepare beta, start alpha", 1), "  beta: set kernel.panic=30", "  beta: move the settings")
 }
 
 // TestConvergePreparesOnlyNewNodes: after an upgrade, an unchanged play changes nothing.

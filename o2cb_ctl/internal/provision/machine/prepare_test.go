@@ -64,9 +64,17 @@ func TestPrepare(t *testing.T) {
 		if got := f.read(SettingsFile); got != want {
 			t.Errorf("%q has become %q", old, got)
 		}
+		_, err := settings.Edit(t.Context(), f.path(SettingsFile), settings.Change{Variable: settings.Node, Value: "beta"},
+			settings.Change{Variable: settings.Enabled, Value: "true"})
+		f.must(err) // and the old file follows
 		if _, path, findings, err := settings.LoadMachine(f.root); path != f.path(SettingsFile) || err != nil ||
 			slices.ContainsFunc(findings, func(f settings.Finding) bool { return f.Code == settings.CodeUnreadFile }) {
 			t.Errorf("%s is used: %v, %v", path, findings, err)
+		}
+		f.write(debianSettings, strings.Replace(f.read(debianSettings), "=beta", "=gamma", 1))
+		if _, _, findings, _ := settings.LoadMachine(f.root); strings.Contains(old, "alpha") &&
+			!slices.ContainsFunc(findings, func(f settings.Finding) bool { return f.Code == settings.CodeUnreadFile }) {
+			t.Errorf("an edit of the old file is not reported: %v", findings)
 		}
 		if got := f.read(SysctlFile) + f.read("/proc/sys/kernel/panic") + f.read("/proc/sys/kernel/panic_on_oops"); !strings.HasSuffix(got, "\nkernel.panic = 30\nkernel.panic_on_oops = 1\n30\n1\n") {
 			t.Errorf("the file and the running values are %q", got)
