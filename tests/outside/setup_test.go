@@ -92,6 +92,9 @@ func (r *run) watchNodes() {
 // second one is the last release, if a fault needs it.
 func start(t *testing.T, d disk, products []product, random *rand.Rand) *run {
 	s := newSetup(d, products[0])
+	if *stockFlag {
+		s.size = 2 // each emulated machine needs a processor of the host
+	}
 	if !*nfsFlag {
 		// The package's server would run on every node, which the rules count as several owners.
 		s.without, s.masked = []string{history.NFS, history.NFSNames}, "nfs-server"
