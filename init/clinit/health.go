@@ -121,6 +121,12 @@ func (g GroupReport) there() State {
 	return State(state)
 }
 
+// ownerHasNotStarted reports whether a group should run and has an owner, which has not reported any state of it yet.
+func (g GroupReport) ownerHasNotStarted() bool {
+	c := g.Cluster
+	return c != nil && g.State == Configured && c.Node != "" && c.There == "" && c.Wanted != "" && c.Wanted != group.StopLevel
+}
+
 func (g GroupReport) stateAndNode() string {
 	if state := g.there(); state != "" {
 		return string(state) + " on " + g.Cluster.Node
@@ -164,7 +170,7 @@ func (g GroupReport) Why() []string {
 	}
 	if g.Trouble != "" {
 		add("%s", g.Trouble)
-	} else if state := g.there(); state != "" && !state.Settled() {
+	} else if state := g.there(); state != "" && !state.Settled() || g.ownerHasNotStarted() {
 		add("on its way to level %s", g.Cluster.Wanted)
 	}
 	if g.Cluster != nil && g.Cluster.Frozen && !g.Nowhere { // else Waits has it

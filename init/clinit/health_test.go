@@ -70,3 +70,16 @@ func TestFullRun(t *testing.T) {
 		t.Errorf("with room again: %s, %q", health, why)
 	}
 }
+
+// TestOwnerHasNotStarted: after a boot, a node has the lease of a group for a while before it reports a state.
+func TestOwnerHasNotStarted(t *testing.T) {
+	for _, c := range []struct {
+		wanted, there string
+		want          Health
+	}{{"run", "", Degraded}, {"run", "run DONE", Healthy}, {"stop", "", Healthy}} {
+		g := GroupReport{GroupStatus: GroupStatus{State: Configured}, Cluster: &ClusterReport{Node: "alpha", Wanted: c.wanted, There: c.there}}
+		if got := g.Health(); got != c.want {
+			t.Errorf("%+v: %s: %q", c, got, g.Why())
+		}
+	}
+}
