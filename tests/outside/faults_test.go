@@ -77,10 +77,10 @@ var faults = []fault{
 	{name: "upgrade", inject: scene.downgradeAndUpgrade, outage: unnoticed},
 }
 
-// awaitPromise returns when a client has just been told that a write is done: a rename over NFS, or else a
-// commit. A power cut at that moment shows whether it was true.
+// awaitPromise returns when a client has just been told that a write is done: a rename over NFS, a commit or a
+// file. A power cut at that moment shows whether it was true.
 func (s scene) awaitPromise() {
-	client := []history.Client{{Name: s.running(history.NFSNames, history.DB)[0]}}
+	client := []history.Client{{Name: s.running(history.NFSNames, history.DB, history.Web)[0]}}
 	for end := time.Now().Add(2 * time.Second); time.Now().Before(end) && !s.answered(client, 5*time.Millisecond); {
 		time.Sleep(time.Millisecond)
 	}

@@ -92,12 +92,13 @@ func (r *run) watchNodes() {
 // second one is the last release, if a fault needs it.
 func start(t *testing.T, d disk, products []product, random *rand.Rand) *run {
 	s := newSetup(d, products[0])
-	if *stockFlag {
-		s.size = 2 // each emulated machine needs a processor of the host
-	}
 	if !*nfsFlag {
 		// The package's server would run on every node, which the rules count as several owners.
 		s.without, s.masked = []string{history.NFS, history.NFSNames}, "nfs-server"
+	}
+	if *stockFlag {
+		// Each emulated machine needs a processor of the host, and PostgreSQL alone takes a minute to start.
+		s.size, s.without, s.masked = 2, append(s.without, history.DB), s.masked+" postgresql postgresql@"
 	}
 	r := boot(t, s, random)
 	if len(products) > 1 {
@@ -232,14 +233,20 @@ func (r *run) addServices() {
 	t, alpha := r.t, r.nodes[:1]
 	booted.Together(t, alpha, "mkdir /srv/data/www && touch /srv/data/counter")
 	booted.Together(t, r.nodes, r.webServer()+"\n"+counterUnit)
-	r.typeBlocks(r.page("postgresql.md", "17", r.debian.postgreSQL), 0, 6)
+	if r.has(history.DB) {
+		r.typeBlocks(r.page("postgresql.md", "17", r.debian.postgreSQL), 0, 6)
+	} else {
+		booted.Together(t, r.nodes, "systemctl daemon-reload && systemctl enable --now clinit")
+	}
 	if r.has(history.NFS) {
 		r.addNFS()
 	}
-	booted.Together(t, alpha, `set -e
-		clinit --wait web run
-		clinit --wait move db alpha
-		runuser -u postgres -- psql -c "alter user postgres password 'outside'" -c 'create table ledger (number bigint)'`)
+	booted.Together(t, alpha, "clinit --wait web run")
+	if r.has(history.DB) {
+		booted.Together(t, alpha, `set -e
+			clinit --wait move db alpha
+			runuser -u postgres -- psql -c "alter user postgres password 'outside'" -c 'create table ledger (number bigint)'`)
+	}
 	booted.Together(t, r.nodes, "systemctl start counter")
 }
 
