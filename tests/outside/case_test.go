@@ -99,7 +99,7 @@ func (r *run) cut(c *history.Case) {
 // scene is the cluster just before a fault.
 type scene struct {
 	*run
-	idle, third *lab.Node // the nodes that are not active
+	idle, third *lab.Node // the nodes that are not active; the same one in a cluster of two
 	delay       time.Duration
 }
 
@@ -111,8 +111,8 @@ func (r *run) prepare() scene {
 		r.bootRestored()
 	}
 	others := slices.DeleteFunc(slices.Clone(r.nodes), func(n *lab.Node) bool { return n == r.active })
-	idle := r.random.IntN(2)
-	return scene{r, others[idle], others[1-idle], time.Duration(r.random.Int64N(int64(5 * time.Second)))}
+	idle := r.random.IntN(len(others))
+	return scene{r, others[idle], others[len(others)-1-idle], time.Duration(r.random.Int64N(int64(5 * time.Second)))}
 }
 
 // gather moves all services to one node, and returns that node.
