@@ -56,7 +56,7 @@ func TestDevices(t *testing.T) {
 
 	alpha.MustShell("sed -i 's|^UUID=[^ ]*|/dev/mapper/of-alpha|; s/_netdev/_netdev,nofail,nosuid/' /etc/fstab")
 	t.Log(alpha.MustRun("o2cb_ctl", "node", "add", "gamma").Stdout)
-	if got := gamma.MustShell("cut -c -5 /etc/fstab; cut -d ' ' -f 4 /etc/fstab; cat " + mountAt + "/greeting").Stdout; got != "UUID=\n_netdev,nofail,nosuid\nhello\n" {
+	if got := gamma.MustShell("cut -c -5 /etc/fstab; cut -d ' ' -f 4 /etc/fstab; cat " + mountAt + "/greeting").Stdout; got != "UUID=\n_netdev,nofail,nosuid,barrier=1\nhello\n" {
 		t.Errorf("gamma has\n%s", got)
 	}
 	testUnknownWriter(t, c, command(link))
