@@ -17,7 +17,7 @@ import (
 
 // fstab is what the manual says, and settings have the cluster start at boot.
 const (
-	fstab    = device + " /srv/data ocfs2 _netdev,noauto,x-systemd.wanted-by=dev-nbd0.device 0 0\n"
+	fstab    = device + " /srv/data ocfs2 _netdev,barrier=1,noauto,x-systemd.wanted-by=dev-nbd0.device 0 0\n"
 	settings = "O2CB_ENABLED=true\nO2CB_BOOTCLUSTER=" + rig.Name + "\n"
 )
 
