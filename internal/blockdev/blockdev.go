@@ -21,7 +21,7 @@ func ByNumber(root, number string) Device {
 	return Device(filepath.Join(root, "sys/dev/block", number))
 }
 
-// ByPath returns the device of a file such as /dev/sdb1. If there is none, its properties are unknown.
+// ByPath returns the device of a file such as /dev/sdb1. If the file is missing, its properties are unknown.
 func ByPath(path string) Device {
 	var st unix.Stat_t
 	_ = unix.Stat(path, &st) // no device has the number 0:0

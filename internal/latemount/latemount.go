@@ -24,7 +24,7 @@ import (
 const dir = "run/o2cb/mounts"
 
 // MountPoint is a mount point, given by its path without symbolic links, on the machine at Root.
-// The empty Path stands for all mount points.
+// The empty Path means all mount points.
 type MountPoint struct{ Root, Path string }
 
 // file names a file by a hash, because a path can be longer than a file name.
@@ -71,7 +71,7 @@ func (p MountPoint) Claim() (*os.File, error) {
 	return lockfile.Take(func() (*os.File, error) { return p.open("waiting") }, lockfile.LockSole)
 }
 
-// WaitsFor returns what the late mount of p waits for. It returns "" if there is none, or if the caller is not root.
+// WaitsFor returns what the late mount of p waits for. It returns "" if no process waits, or if the caller is not root.
 func (p MountPoint) WaitsFor() string {
 	f, err := os.Open(p.file("waiting"))
 	if err != nil {
