@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/libo2cb/fence"
-	"github.com/o2cb-go/o2cb/libo2cb/internal/power"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fenceagent"
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
 )
 
@@ -78,7 +78,7 @@ func failedDevices(f fence.Report) []Result {
 // deviceFailure is a warning, because the kernel's timeout still applies.
 func deviceFailure(node, problem string) Result {
 	return Result{fencingCheck, Warning, "this node cannot switch " + node + " off, so a failover takes the dead time: " + problem,
-		"check the device and " + power.Dir + "/" + node + ", then type o2cb_ctl fence --test " + node}
+		"check the device and " + fenceagent.Dir + "/" + node + ", then type o2cb_ctl fence --test " + node}
 }
 
 // fenceDevices checks whether this node can switch the others off. It says nothing about a cluster without fence devices.
@@ -95,7 +95,7 @@ func (e *examination) fenceDevices(ctx context.Context) []Result {
 	results = append(results, e.testDevices(ctx, with)...)
 	for _, node := range without {
 		results = append(results, Result{fencingCheck, Warning, node + " has no fence device, although other nodes have one; a failover from it takes the dead time",
-			"write " + power.Dir + "/" + node + " on every node, then type o2cb_ctl fence --test " + node})
+			"write " + fenceagent.Dir + "/" + node + " on every node, then type o2cb_ctl fence --test " + node})
 	}
 	if e.status.Online && !f.Running {
 		results = append(results, Result{fencingCheck, Warning, "the service o2cb-fence does not run, so this node does not switch a dead node off", startFence})
@@ -116,7 +116,7 @@ func (e *examination) fenceFiles() (with, without []string, unreadable bool) {
 		}
 	}
 	for _, node := range nodes {
-		_, err := os.Lstat(e.path(power.Dir + "/" + node))
+		_, err := os.Lstat(e.path(fenceagent.Dir + "/" + node))
 		_, listed := deviceOf(e.status.Fencing, node)
 		switch {
 		case err == nil || listed:

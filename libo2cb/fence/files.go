@@ -8,12 +8,12 @@ import (
 	"io/fs"
 
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
-	"github.com/o2cb-go/o2cb/libo2cb/internal/power"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fenceagent"
 )
 
-// fenceFile is a node's file in power.Dir. It has a device or an error.
+// fenceFile is a node's file in fenceagent.Dir. It has a device or an error.
 type fenceFile struct {
-	device *power.Device
+	device *fenceagent.Device
 	err    error
 }
 
@@ -27,9 +27,9 @@ func (f fenceFile) same(other fenceFile) bool {
 // loadFiles reads the files of a cluster's nodes, by their numbers. Two files that name the same machine are
 // both errors: one of them would switch the wrong node off.
 func loadFiles(c *cluster.Cluster) map[int]fenceFile {
-	files, devices := map[int]fenceFile{}, map[int]*power.Device{}
+	files, devices := map[int]fenceFile{}, map[int]*fenceagent.Device{}
 	for _, n := range c.Nodes {
-		d, err := power.Load("/", n.Name)
+		d, err := fenceagent.Load("/", n.Name)
 		if errors.Is(err, fs.ErrNotExist) {
 			continue
 		}

@@ -15,7 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
-	"github.com/o2cb-go/o2cb/libo2cb/internal/power"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fenceagent"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 
@@ -92,14 +92,14 @@ func TestFailureSaysWhetherTheNodeIsOff(t *testing.T) {
 	} {
 		root := t.TempDir()
 		for name, text := range map[string]string{
-			power.Dir + "/beta":    "agent=fence_test\n",
-			"/usr/sbin/fence_test": "#!/bin/sh\nread -r line\ncase $line in *metadata) echo '" + metadata + "' ;; *) " + off + " ;; esac\n",
+			fenceagent.Dir + "/beta": "agent=fence_test\n",
+			"/usr/sbin/fence_test":   "#!/bin/sh\nread -r line\ncase $line in *metadata) echo '" + metadata + "' ;; *) " + off + " ;; esac\n",
 		} {
 			if err := errors.Join(os.MkdirAll(filepath.Dir(root+name), 0o700), os.WriteFile(root+name, []byte(text), 0o700)); err != nil {
 				t.Fatal(err)
 			}
 		}
-		d, err := power.Load(root, "beta")
+		d, err := fenceagent.Load(root, "beta")
 		if err == nil {
 			err = d.Check(t.Context())
 		}

@@ -58,6 +58,8 @@ type Device struct {
 	Agent   string      `json:"agent"` // empty if the node's file has an error
 	State   DeviceState `json:"state"` // ready, unchecked or failed
 	Problem string      `json:"problem,omitempty"`
+	// DrillPending is set until a command has switched the running node off with this address and plug.
+	DrillPending bool `json:"drill_pending,omitempty"`
 }
 
 // DeviceState says whether a node can be switched off.

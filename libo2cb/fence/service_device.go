@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/internal/patience"
-	"github.com/o2cb-go/o2cb/libo2cb/internal/power"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fenceagent"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/suspect"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
@@ -58,7 +58,7 @@ func (s *service) watchDevice(ctx context.Context, p peer) {
 	}
 }
 
-func (s *service) checkDevice(ctx context.Context, d *power.Device) (on bool, err error) {
+func (s *service) checkDevice(ctx context.Context, d *fenceagent.Device) (on bool, err error) {
 	select {
 	case s.checks <- struct{}{}:
 		defer func() { <-s.checks }()
@@ -78,7 +78,7 @@ func (s *service) beatsAfter(ctx context.Context, node int, off time.Time) bool 
 		judged(s.heartbeats, func(j *suspect.Judge) bool { return j.LastBeat(node).After(off.Add(settleTime)) })
 }
 
-func errSaysOff(d *power.Device, node string) error {
+func errSaysOff(d *fenceagent.Device, node string) error {
 	return fmt.Errorf("%s reports that %s is off, but it is running; correct the plug or the address in %s", d.Agent, node, d.Path)
 }
 

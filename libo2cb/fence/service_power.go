@@ -14,8 +14,8 @@ import (
 
 	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fenceagent"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/hbblock"
-	"github.com/o2cb-go/o2cb/libo2cb/internal/power"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/suspect"
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
@@ -30,7 +30,7 @@ const (
 // peer is a node with a usable file. A changed file makes another peer, so its device is checked again.
 type peer struct {
 	number int
-	device *power.Device
+	device *fenceagent.Device
 }
 
 // powerState is what the service knows about the device of a peer.

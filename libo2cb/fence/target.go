@@ -15,8 +15,8 @@ import (
 	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/configfs"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fenceagent"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/hbblock"
-	"github.com/o2cb-go/o2cb/libo2cb/internal/power"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/suspect"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
@@ -67,13 +67,13 @@ func findOther(name string) (*target, error) {
 type noFile string
 
 func (node noFile) Error() string {
-	return fmt.Sprintf("%s has no fence device: %s does not exist; see o2cb-fence(5)", string(node), filepath.Join(power.Dir, string(node)))
+	return fmt.Sprintf("%s has no fence device: %s does not exist; see o2cb-fence(5)", string(node), filepath.Join(fenceagent.Dir, string(node)))
 }
 
 func (noFile) Is(target error) bool { return target == fs.ErrNotExist }
 
 // device returns the node's device, which has passed its check.
-func (t *target) device(ctx context.Context) (*power.Device, error) {
+func (t *target) device(ctx context.Context) (*fenceagent.Device, error) {
 	c := t.cluster
 	if c == nil {
 		c = &cluster.Cluster{Nodes: []cluster.Node{t.node}}

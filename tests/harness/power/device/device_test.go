@@ -63,7 +63,7 @@ func TestRedfish(t *testing.T) {
 
 // The unit tests skip these cases if the agents have not been fetched yet, which is so in a new clone.
 func TestMetadataOfDebiansAgents(t *testing.T) {
-	cmd := exec.CommandContext(t.Context(), "go", "test", "-count=1", "-v", "-run", "^TestDebiansAgents", "./libo2cb/internal/power")
+	cmd := exec.CommandContext(t.Context(), "go", "test", "-count=1", "-v", "-run", "^TestDebiansAgents", "./libo2cb/internal/fenceagent")
 	cmd.Dir = repo.Path()
 	if out, err := cmd.CombinedOutput(); err != nil || !strings.Contains(string(out), "--- PASS") {
 		t.Errorf("%v\n%s", err, out)

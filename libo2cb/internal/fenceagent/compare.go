@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package power
+package fenceagent
 
 import (
 	"cmp"
+	"crypto/sha256"
+	"fmt"
 	"maps"
 	"path/filepath"
 	"slices"
@@ -57,4 +59,11 @@ func (d *Device) target() (device map[string]string, plugs []string) {
 		return isTuning(key) || isCredential(key) || oneOf(key, "plug plug_separator username ssh_options command_prompt pve_node vmtype")
 	})
 	return device, plugs
+}
+
+// Target returns a digest of what identifies the machine. It changes with the address and the plugs, and not with a password.
+func (d *Device) Target() string {
+	device, plugs := d.target()
+	slices.Sort(plugs)
+	return fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%q %q", device, plugs)))
 }

@@ -1,0 +1,99 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package liveness tracks the heartbeat blocks of a region from one reading to the next. It is the one place that says
+// when a node has written a heartbeat. Its users decide what a silence means.
+//
+// It touches neither disk nor clock. All times are from the reader's monotonic clock.
+package liveness
+
+import (
+	"slices"
+	"time"
+
+	"github.com/o2cb-go/o2cb/libo2cb/volume"
+)
+
+// Interval is how often a node writes its block: O2HB_REGION_TIMEOUT_MS in fs/ocfs2/cluster/heartbeat.h.
+const Interval = 2 * time.Second
+
+// Block is the state of one node's heartbeat block.
+type Block struct {
+	// Slot is the last valid content. Like the kernel, the tracker ignores a block with a wrong checksum. It also
+	// ignores one that names another writer.
+	volume.Slot
+	Changed time.Time // the end of the first reading with this content
+	// Seen is set if the content has changed during the watch. The first reading of a block proves
+	// nothing, because the block can be years old.
+	Seen bool
+	// Damaged is when an invalid content was first read, unless a valid change came later. A node may be writing it.
+	Damaged time.Time
+
+	last volume.Slot // as read, valid or not
+}
+
+// Beating reports whether the node was seen to write the block, and the heartbeat has not ended.
+func (b Block) Beating() bool { return b.Seen && b.Generation != 0 }
+
+// Fenced reports whether another node has ended the heartbeat.
+func (b Block) Fenced() bool { return b.Fence != volume.Fence{} }
+
+// Stopped reports whether the node has ended the heartbeat itself, as it does at an unmount.
+func (b Block) Stopped() bool { return b.Valid && b.Generation == 0 && !b.Fenced() }
+
+// Region tracks one heartbeat area. The zero value has seen nothing. It is not safe for concurrent use.
+type Region struct {
+	Blocks       map[int]Block // by the node's number, without the blocks that were never written
+	Began, Ended time.Time     // the last reading; zero before the first
+
+	own []time.Time // when the last heartbeats of this node were first read
+}
+
+// Observe takes a successful reading, with the times of its start and end. me is the number of this node.
+func (r *Region) Observe(me int, slots []volume.Slot, began, ended time.Time) {
+	if r.Blocks == nil {
+		r.Blocks = map[int]Block{}
+	}
+	r.Began, r.Ended = began, ended
+	for _, s := range slots {
+		b, known := r.Blocks[s.Number]
+		switch {
+		case known && s == b.last:
+			continue
+		case !s.Valid || s.Node != s.Number:
+			if b.Number, b.Damaged = s.Number, ended; !known {
+				b.Changed = ended
+			}
+		case s != b.Slot:
+			b = Block{Slot: s, Changed: ended, Seen: known}
+			if s.Number == me && b.Beating() {
+				r.own = append(r.own[max(len(r.own)-2*int(s.DeadTime/Interval)-8, 0):], ended)
+			}
+		}
+		b.last = s
+		r.Blocks[s.Number] = b
+	}
+}
+
+// OwnBeat returns when a new heartbeat of this node was last read, or the zero time.
+func (r *Region) OwnBeat() time.Time {
+	if len(r.own) == 0 {
+		return time.Time{}
+	}
+	return r.own[len(r.own)-1]
+}
+
+// BeatsSince returns how many heartbeats of this node were read after a time. The kernel measures a silence in the same
+// way, so it does not grow during a stall of the disk or a pause of this node. The count stops above twice the dead time.
+func (r *Region) BeatsSince(t time.Time) int {
+	if i := slices.IndexFunc(r.own, t.Before); i >= 0 {
+		return len(r.own) - i
+	}
+	return 0
+}
+
+// WallTime returns the time of a heartbeat by the writer's wall clock. That clock can be wrong and can step, so no
+// rule that protects data may depend on it.
+func WallTime(s volume.Slot) time.Time {
+	const last = 1 << 37 // JSON cannot express a year after 9999
+	return time.Unix(int64(min(s.Sequence, last)), 0)
+}
