@@ -12,6 +12,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/o2cb-go/o2cb/internal/logtext"
 	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/debugfs"
@@ -186,7 +187,7 @@ func (m *Monitor) start(r cluster.Region) (blockSource, error) {
 func (m *Monitor) report(r cluster.Region, l latency, warn, dead time.Duration) {
 	w := m.regions[r.Name]
 	w.trouble = m.complain(l.problem, w.trouble, "the heartbeat of this node is not seen: ")
-	line := fmt.Sprintf("Last ping %d msecs ago on /dev/%s, %s", l.elapsed.Milliseconds(), r.Device, r.Name)
+	line := logtext.LastPing.With(l.elapsed.Milliseconds(), r.Device, r.Name)
 	if m.options.Verbose != nil {
 		// Nobody may be reading any more; the log is what counts.
 		_, _ = fmt.Fprintln(m.options.Verbose, line)
@@ -195,12 +196,12 @@ func (m *Monitor) report(r cluster.Region, l latency, warn, dead time.Duration) 
 	case l.elapsed >= warn:
 		log := m.options.Log.WithFields(map[string]any{"event": "late", "region": r.Name, "device": r.Device, "critical": true})
 		if w.late == 0 {
-			log.Warnf("This node may reset itself after %.0f s without a heartbeat on /dev/%s", dead.Seconds(), r.Device)
+			log.Warn(logtext.MayReset.With(dead.Round(time.Second).Seconds(), r.Device))
 		}
 		log.Warn(line)
 		w.late = l.elapsed
 	case w.late > 0:
-		m.options.Log.Infof("Ping is back on /dev/%s, %s, after more than %d msecs", r.Device, r.Name, w.late.Milliseconds())
+		m.options.Log.Info(logtext.PingIsBack.With(r.Device, r.Name, w.late.Milliseconds()))
 		w.late = 0
 	}
 }

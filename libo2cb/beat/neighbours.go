@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/o2cb-go/o2cb/internal/logtext"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
@@ -100,14 +101,14 @@ func (m *Monitor) logNeighbour(what change, node string, r cluster.Region, last 
 	at := last.Local().Format(time.DateTime)
 	switch what {
 	case silent:
-		log.Warnf("Node %s has written no heartbeat to /dev/%s since %s", node, r.Device, at)
+		log.Warn(logtext.NodeSilent.With(node, r.Device, at))
 	case resumed:
-		log.Infof("Node %s writes its heartbeat to /dev/%s again", node, r.Device)
+		log.Info(logtext.NodeResumed.With(node, r.Device))
 	case left:
-		log.Infof("Node %s has left the heartbeat on /dev/%s in order", node, r.Device)
+		log.Info(logtext.NodeLeft.With(node, r.Device))
 	case fenced:
-		log.Warnf("Node %s was fenced: another node has ended its heartbeat on /dev/%s. It wrote the last one at %s", node, r.Device, at)
+		log.Warn(logtext.NodeFenced.With(node, r.Device, at))
 	case returned:
-		log.Warnf("Node %s was reset: it starts its heartbeat on /dev/%s again, and had not left. It wrote the last one at %s", node, r.Device, at)
+		log.Warn(logtext.NodeReset.With(node, r.Device, at))
 	}
 }

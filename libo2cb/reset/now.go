@@ -6,6 +6,8 @@ import (
 	"os"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/o2cb-go/o2cb/internal/logtext"
 )
 
 // Now resets this machine without stopping programs or writing data. It only writes the reason to
@@ -13,7 +15,7 @@ import (
 func Now(why string) {
 	// 10 is the facility user with the level crit.
 	if log, err := os.OpenFile("/dev/kmsg", os.O_WRONLY, 0); err == nil {
-		_, _ = log.WriteString("<10>o2cb: this node resets itself: " + short(why) + "\n") // the reset matters more
+		_, _ = log.WriteString("<10>o2cb: " + logtext.Resets.With(short(why)) + "\n") // the reset matters more
 		_ = log.Close()
 	}
 	// reboot(2) waits until each driver has shut down its device: a disk that hangs would keep this

@@ -5,6 +5,7 @@ package witness
 import (
 	"time"
 
+	"github.com/o2cb-go/o2cb/internal/logtext"
 	"github.com/o2cb-go/o2cb/libo2cb/reset"
 )
 
@@ -29,7 +30,7 @@ func (w *Witness) recall() {
 	}
 	news, err := reset.News(w.Note)
 	for _, r := range news {
-		w.Log.Warnf("this node has reset itself at %s: %s", r.Time.Local().Format(time.DateTime), r.Why)
+		w.Log.Warn(logtext.HasReset.With(r.Time.Local().Format(time.DateTime), r.Why))
 	}
 	if err != nil {
 		w.Log.Warnf("read why this node has reset itself: %v", err)

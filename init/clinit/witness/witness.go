@@ -8,6 +8,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/o2cb-go/o2cb/internal/logtext"
 	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
@@ -150,7 +151,7 @@ func (w *Witness) judged(v Verdict) {
 		w.disks.close()
 		w.disks, w.said = nil, ""
 	case v.Reset && !w.view.dryRun:
-		w.Log.Errorf("this node resets itself: %s", v.Why)
+		w.Log.Error(logtext.Resets.With(v.Why))
 		w.reset(v.Why)
 	case v.Reset && w.said != would:
 		w.Log.Errorf("this node would reset itself, but for %s: %s", settings.DryRun, v.Why)

@@ -5,23 +5,19 @@ package postmortem
 import (
 	"strings"
 	"time"
+
+	"github.com/o2cb-go/o2cb/internal/logtext"
 )
 
 // fenceService is the name of the service o2cb-fence in a log.
 const fenceService = "o2cb-fence"
-
-// The reasons for which o2cb-fence resets a node begin with these words.
-const (
-	declaredDead = "the cluster has declared it dead: "
-	lostKey      = declaredDead + "another node has removed its key "
-)
 
 // refusalTime is how long before its end a fenced node has last tried to write. Its heartbeat tries every 2 s.
 const refusalTime = 30 * time.Second
 
 // resetFor takes over the reason for which clinit or o2cb-fence has reset the node.
 func (v *Verdict) resetFor(reason string) {
-	if strings.HasPrefix(reason, declaredDead) {
+	if logtext.DeclaredDead.Matches(reason) {
 		v.Cause, v.dead = Fence, reason
 		return
 	}
@@ -34,7 +30,7 @@ func (b *boot) fencedByOthers(v *Verdict, end moment) {
 	if v.Cause != Paused && v.Cause != Disk && v.Cause != Fence && v.Cause != Network && v.Cause != Panic {
 		return
 	}
-	if reset := latest(b.events, end, time.Minute, asked); reset != nil && strings.HasPrefix(reset.detail, declaredDead) {
+	if reset := latest(b.events, end, time.Minute, asked); reset != nil && logtext.DeclaredDead.Matches(reset.detail) {
 		v.dead = reset.detail
 	}
 	unrelated := v.Cause == Network || v.Cause == Panic && (strings.HasPrefix(v.reason, outOfMemory) || v.reason == crashedByHand)
@@ -50,11 +46,6 @@ func (b *boot) fencedByOthers(v *Verdict, end moment) {
 func isConflict(text string) bool {
 	return strings.HasPrefix(text, "Write error -52 ") || strings.Contains(text, "critical nexus error") || strings.Contains(text, "reservation conflict") ||
 		strings.HasSuffix(text, ": Other side returned error (1)")
-}
-
-// fences reports whether a line of o2cb-fence says that it has fenced a node.
-func (l line) fences(node, number string) bool {
-	return strings.HasPrefix(l.text, "fenced node "+node+": ") || strings.HasPrefix(l.text, "fenced node "+number+": ")
 }
 
 const (
@@ -87,7 +78,7 @@ func (v *Verdict) describeDead(name, at, byKernel string) {
 		v.Fix += " If it was not paused, its disk may have stalled. " + checkDisk
 	}
 	// Another disk may have refused a write, so a replayed journal outweighs a conflict.
-	if strings.HasPrefix(v.dead, lostKey) || v.dead == "" && v.refused {
+	if evidence := logtext.DeclaredDead.Parse(v.dead); evidence != nil && logtext.KeyRemoved.Matches(evidence[0]) || v.dead == "" && v.refused {
 		v.Summary += ". The disk refused its writes"
 		return
 	}

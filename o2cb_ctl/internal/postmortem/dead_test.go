@@ -10,6 +10,7 @@ import (
 )
 
 const (
+	own        = "this node resets itself: "
 	replayed   = "the cluster has declared it dead: another node has replayed its journal on sdb1"
 	keyRemoved = "the cluster has declared it dead: another node has removed its key from sdb"
 	betaFenced = "fenced node beta: it cannot write to sdb any more"

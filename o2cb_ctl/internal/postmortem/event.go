@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/o2cb-go/o2cb/internal/logtext"
 	"github.com/o2cb-go/o2cb/libo2cb/fence"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/postmortem/catalog"
 )
@@ -145,37 +146,33 @@ func cutSource(text string) (function, message string) {
 	return function, strings.TrimPrefix(message, "ERROR: ")
 }
 
-// own is how the messages of reset.Now begin.
-const own = "this node resets itself: "
+// witnessReset is logtext.HasReset in the words of the first release.
+const witnessReset logtext.Sentence = "the witness has reset this node at %s: %s"
 
 // readOwn reads what the programs of this project say. clinit logs in the form of logfmt.
 func (e *event) readOwn() {
-	if why, is := strings.CutPrefix(e.text, own); is {
-		e.kind, e.detail = asked, why
+	if values := logtext.Resets.Parse(e.text); values != nil {
+		e.kind, e.detail = asked, values[0]
 		return
 	}
 	_, message, _ := strings.Cut(e.text, ` msg="`)
-	for _, start := range []string{"this node has reset itself at ", "the witness has reset this node at "} {
-		at, is := strings.CutPrefix(message, start)
-		if is && len(at) > len(time.DateTime)+2 {
-			e.kind, e.detail = recalled, strings.TrimSuffix(at[len(time.DateTime)+2:], `"`)
-			e.told, _ = time.Parse(time.DateTime, at[:len(time.DateTime)])
+	for _, s := range []logtext.Sentence{logtext.HasReset, witnessReset} {
+		if values := s.Parse(message); values != nil {
+			e.kind, e.detail = recalled, strings.TrimSuffix(values[1], `"`)
+			e.told, _ = time.Parse(time.DateTime, values[0])
 		}
 	}
 }
 
-// readMonitor reads "Last ping 30020 msecs ago on /dev/dm-0, 4D8A…" and "Ping is back on …".
+// readMonitor reads what o2hbmonitor says about this node.
 func (e *event) readMonitor() {
-	words := strings.Fields(e.text)
-	switch {
-	case strings.HasPrefix(e.text, "Ping is back on "):
+	if logtext.PingIsBack.About(e.text) {
 		e.kind = beating
-	case strings.HasPrefix(e.text, "This node may reset itself after ") && len(words) == 13:
+	} else if values := logtext.MayReset.Parse(e.text); values != nil {
 		e.kind = limit
-		e.after, _ = time.ParseDuration(words[6] + words[7])
-	case strings.HasPrefix(e.text, "Last ping ") && len(words) == 8:
-		e.kind, e.after = late, milliseconds(words[2])
-		e.device, e.region = strings.TrimSuffix(strings.TrimPrefix(words[6], "/dev/"), ","), words[7]
+		e.after, _ = time.ParseDuration(values[0] + "s")
+	} else if values := logtext.LastPing.Parse(e.text); values != nil {
+		e.kind, e.after, e.device, e.region = late, milliseconds(values[0]), values[1], values[2]
 	}
 }
 

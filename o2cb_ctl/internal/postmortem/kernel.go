@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/o2cb-go/o2cb/internal/logtext"
 )
 
 // panics is how the kernel's last message begins.
@@ -61,9 +63,9 @@ func (e *event) readKernel() {
 		e.kind = turnedOff
 	case t == "sysrq: Resetting", t == "SysRq : Resetting", t == "sysrq: SysRq : Resetting", t == "sysrq: Power Off", t == "SysRq : Power Off":
 		e.kind = triggered
-	case strings.HasPrefix(t, "o2cb: "+own), strings.HasPrefix(t, "clinit: "+own):
+	case ("o2cb: " + logtext.Resets).Matches(t), ("clinit: " + logtext.Resets).Matches(t):
 		e.kind = asked
-		_, e.detail, _ = strings.Cut(t, own)
+		e.detail = ("%s: " + logtext.Resets).Parse(t)[1]
 	case strings.HasPrefix(t, "o2hb: all nodes hb write hung"), strings.HasPrefix(t, "o2hb: negotiate timeout approved"):
 		e.kind = beating // the kernel spares them all, and waits again
 	case strings.HasPrefix(t, "o2hb: receive negotiate timeout message from node "):

@@ -141,7 +141,7 @@ func TestSenders(t *testing.T) {
 		"Dec 24 04:00:00 192.0.2.2 o2net: x\nDec 24 04:00:00 192.0.2.2 sd 0:0:0:0: offline":           {"192.0.2.2", "", "sd 0:0:0:0: offline"},
 		"[    1.000000] beta kernel: x\n[    2.000000] beta sudo: y":                                  {"beta", "sudo", "y"},
 		"Dec 24 04:00:00 beta logger: Oracle CSSD failure":                                            {"beta", "logger", "Oracle CSSD failure"},
-		"Dec 24 04:00:00 o2hbmonitor: Ping is back on sdb":                                            {"", "o2hbmonitor", "Ping is back on sdb"},
+		"Dec 24 04:00:00 o2hbmonitor: Ping is back on /dev/sdb":                                       {"", "o2hbmonitor", "Ping is back on /dev/sdb"},
 		"[Thu Dec 24 04:00:00 2026] Hardware watchdog: x":                                             {"", "", "Hardware watchdog: x"},
 		"Dec 24 04:00:00 ---[ end " + panics + "x ]---":                                               {"", "", "---[ end " + panics + "x ]---"},
 	} {

@@ -5,9 +5,9 @@ package postmortem
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"time"
 
+	"github.com/o2cb-go/o2cb/internal/logtext"
 	"github.com/o2cb-go/o2cb/libo2cb/fence"
 )
 
@@ -52,10 +52,10 @@ func (m Machine) Explain() []Verdict {
 	}
 	for _, r := range m.Reasons {
 		from := "clinit"
-		if strings.HasPrefix(r.Text, declaredDead) {
+		if logtext.DeclaredDead.Matches(r.Text) {
 			from = fenceService
 		}
-		all = keep(all, r.Time, []line{{at: moment{uptime: 0}, program: "o2cb", text: own + r.Text}}, from)
+		all = keep(all, r.Time, []line{{at: moment{uptime: 0}, program: "o2cb", text: logtext.Resets.With(r.Text)}}, from)
 	}
 	for _, f := range m.Fences {
 		all = keep(all, f.LastBeat, []line{{at: moment{uptime: 0}, program: "o2cb", text: f.String()}}, ownBlock)

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/o2cb-go/o2cb/internal/logtext"
 	"github.com/o2cb-go/o2cb/libo2cb/fence"
 )
 
@@ -30,24 +31,21 @@ func (e *event) readPowerOff(l line) {
 	default:
 		return
 	}
-	head, how, _ := strings.Cut(text, ": ")
-	node, ofOther := strings.CutPrefix(head, "fenced node ")
-	at, ofThis := strings.CutPrefix(head, "this node was fenced at ")
-	if !ofOther && !ofThis {
+	ofOther, ofThis := logtext.Fenced.Parse(text), logtext.WasFenced.Parse(text)
+	if ofOther == nil && ofThis == nil {
 		return
 	}
-	by, _ := firstWord(strings.TrimPrefix(how, "an administrator on "))
-	for _, cause := range []string{bySilence, byCommand, byConfirmation, "unknown"} {
-		f := fence.Event{By: by, Cause: cause}
-		if howFenced(f) != strings.TrimSpace(how) {
+	values := slices.Concat(ofOther, ofThis)
+	for cause, how := range logtext.HowFenced() {
+		by := how.Parse(values[1])
+		if by == nil {
 			continue
 		}
-		if ofOther {
-			f.Node, f.Time = node, l.at.clock
-			e.kind, e.text, e.node, e.fence = fencedOther, text, node, &f
-		} else if told, err := time.Parse(time.RFC3339, at); err == nil {
-			f.Time = told
-			e.kind, e.text, e.fence = wasFenced, text, &f
+		if ofOther != nil {
+			e.kind, e.text, e.node = fencedOther, text, values[0]
+			e.fence = &fence.Event{Node: e.node, By: by[0], Time: l.at.clock, Cause: cause}
+		} else if told, err := time.Parse(time.RFC3339, values[0]); err == nil {
+			e.kind, e.text, e.fence = wasFenced, text, &fence.Event{By: by[0], Time: told, Cause: cause}
 		}
 	}
 }
@@ -135,10 +133,10 @@ func (v *Verdict) describeFenced(name, at string) {
 	}
 }
 
-// isAboutSuspect reports whether a line of o2cb-fence says that it suspects a node, or that a fence of it has failed.
-func (l line) isAboutSuspect(node string) bool {
-	return startsWithAny(l.text, "suspects node "+node+": ", "dry run: would switch node "+node+" off", "cannot switch node "+node+" off: ",
-		"has switched node "+node+" off, but ", "node "+node+" was declared dead, and ")
+// isAboutFence reports whether a line of o2cb-fence says that it suspects a node, has fenced it, or has failed to.
+func (l line) isAboutFence(node, number string) bool {
+	return slices.ContainsFunc([]logtext.Sentence{logtext.Fenced, logtext.Suspects, logtext.DryRun, logtext.PowerOffFailed, logtext.DeclaringFailed, logtext.StillWrites},
+		func(s logtext.Sentence) bool { return s.About(l.text, node, number) })
 }
 
 // fenceOf returns the line that says that one of some nodes was fenced near a moment.

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"time"
+
+	"github.com/o2cb-go/o2cb/internal/logtext"
 )
 
 // Gap returns how long after [Verdict.When] the node can have ended. An idle node logs nothing for hours, so
@@ -42,11 +44,11 @@ func (view View) lastSign(node, number string, from, until time.Time) time.Time 
 	for _, l := range view.lines() {
 		var s sight
 		s.use(view)
-		rest, _ := aboutNode(l, node, number)
+		resumed := l.program == "o2hbmonitor" && logtext.NodeResumed.About(l.text, node, number)
 		e, _ := eventOf(l)
 		switch about := s.add(l, node, number); {
 		case l.at.clock.Before(from):
-		case l.at.clock.Before(until) && (writesAgain(rest) || e.kind == connected && e.node == node):
+		case l.at.clock.Before(until) && (resumed || e.kind == connected && e.node == node):
 			beat, heard, idled = time.Time{}, time.Time{}, time.Time{} // it has survived that
 		case !about:
 		case s.beat.After(from) && s.beat.Before(until):

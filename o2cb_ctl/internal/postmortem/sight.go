@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/o2cb-go/o2cb/internal/logtext"
 	"github.com/o2cb-go/o2cb/libo2cb/fence"
 )
 
@@ -46,7 +47,7 @@ func (s *sight) add(l line, node, number string) bool {
 	case l.program == "o2hbmonitor":
 		return s.addMonitored(l, node, number)
 	case l.program == fenceService:
-		return l.fences(node, number) || l.isAboutSuspect(node) // evidence only: a node without power is fenced too
+		return l.isAboutFence(node, number) // evidence only: a node without power is fenced too
 	case l.program != "":
 		return false
 	case e.kind == idle && e.node == node:
@@ -74,48 +75,28 @@ func (s *sight) add(l line, node, number string) bool {
 	return true
 }
 
-// returned is what o2hbmonitor says of a node that is back. Its end can be hours ago.
-const returned = " was reset: it starts its heartbeat on "
-
-// aboutNode returns what o2hbmonitor says about another node, which it calls by name or by number.
-func aboutNode(l line, node, number string) (rest string, is bool) {
-	for _, name := range []string{node, number} {
-		if rest, is = strings.CutPrefix(l.text, "Node "+name+" "); is && l.program == "o2hbmonitor" {
-			return rest, true
-		}
-	}
-	return "", false
-}
-
-func writesAgain(rest string) bool {
-	return strings.HasPrefix(rest, "writes its heartbeat ") && strings.HasSuffix(rest, " again")
-}
-
-// addMonitored notes a line of o2hbmonitor, and reports whether it is about the node.
+// addMonitored notes a line of o2hbmonitor, and reports whether it is about the node. That program calls a node by
+// its name or by its number.
 func (s *sight) addMonitored(l line, node, number string) bool {
-	rest, is := aboutNode(l, node, number)
-	if !is {
-		return false
-	}
 	switch {
-	case strings.HasPrefix(rest, "has left the heartbeat "):
+	case logtext.NodeLeft.About(l.text, node, number):
 		s.left = true
-	case strings.HasPrefix(rest, "has written no heartbeat "):
+	case logtext.NodeSilent.About(l.text, node, number):
 		s.left = false // it has come back since
-	case strings.HasPrefix(" "+rest, returned):
+	case logtext.NodeReset.About(l.text, node, number):
 		s.left, s.back = false, true
-	case writesAgain(rest):
+	case logtext.NodeResumed.About(l.text, node, number):
 		if !s.beat.IsZero() {
 			s.pause = l.at.clock.Sub(s.beat)
 		}
 		s.beat = l.at.clock
+	case !logtext.NodeFenced.About(l.text, node, number):
+		return false
 	}
-	if len(rest) > len(time.DateTime) {
-		if at, err := time.Parse(time.DateTime, rest[len(rest)-len(time.DateTime):]); err == nil {
-			// The time zone is that of the other node. The line follows soon.
-			const zone = 15 * time.Minute // zones differ by a multiple of this
-			s.beat = l.at.clock.Add(-((l.at.clock.Sub(at)%zone + zone) % zone).Truncate(time.Second))
-		}
+	if at, err := time.Parse(time.DateTime, l.text[max(0, len(l.text)-len(time.DateTime)):]); err == nil {
+		// The time zone is that of the other node. The line follows soon.
+		const zone = 15 * time.Minute // zones differ by a multiple of this
+		s.beat = l.at.clock.Add(-((l.at.clock.Sub(at)%zone + zone) % zone).Truncate(time.Second))
 	}
 	return true
 }

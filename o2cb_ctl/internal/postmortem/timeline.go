@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/o2cb-go/o2cb/internal/logtext"
 )
 
 // Happening is something that happened to a cluster, as one of its nodes has logged it.
@@ -31,7 +33,7 @@ func Timeline(views []View) []Happening {
 				continue
 			}
 			// A fence is logged to syslog and to the kernel's log.
-			if strings.HasPrefix(text, fenceService+": fenced node ") &&
+			if (fenceService + ": " + logtext.Fenced).Matches(text) &&
 				slices.ContainsFunc(own, func(h Happening) bool { return h.Text == text && l.at.clock.Sub(h.last).Abs() < 5*time.Second }) {
 				continue
 			}
@@ -99,7 +101,7 @@ func happened(l line) string {
 	case "o2cb":
 		return l.text
 	case "o2cb_ctl":
-		if strings.Contains(l.text, " changed the cluster with ") {
+		if logtext.Changed.Matches(l.text) {
 			return l.text
 		}
 	case "o2hbmonitor":

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/o2cb-go/o2cb/internal/logtext"
 	"github.com/o2cb-go/o2cb/libo2cb/fence"
 )
 
@@ -88,11 +89,10 @@ func (view View) lines() []line {
 // end, or about a stall that the node survived.
 func (s *sight) sinceReturn(lines []line, node, number string, end time.Time) []line {
 	for i, l := range slices.Backward(lines) {
-		rest, _ := aboutNode(l, node, number)
-		rebooted := strings.HasPrefix(" "+rest, returned) && l.at.clock.Before(end)
+		rebooted := logtext.NodeReset.About(l.text, node, number) && l.at.clock.Before(end)
 		// A paused node also writes again, just before its kernel resets it.
-		survived := writesAgain(rest) && end.Sub(l.at.clock) >= s.late
-		if rebooted || survived {
+		survived := logtext.NodeResumed.About(l.text, node, number) && end.Sub(l.at.clock) >= s.late
+		if l.program == "o2hbmonitor" && (rebooted || survived) {
 			return lines[i+1:]
 		}
 	}
@@ -131,8 +131,8 @@ func alike(a, b string) bool { return withoutAge(a) == withoutAge(b) }
 // node 1 from domain clinit".
 func withoutAge(text string) string {
 	text, _, _ = strings.Cut(text, " from domain ")
-	if rest, is := strings.CutPrefix(text, "Last ping "); is {
-		_, text, _ = strings.Cut(rest, " ")
+	if values := logtext.LastPing.Parse(text); values != nil {
+		return logtext.LastPing.With("", values[1], values[2])
 	}
 	return text
 }
@@ -189,7 +189,7 @@ func Seen(node, number string, views []View) (v Verdict, found bool) {
 			if before := l.at.clock.Add(-2 * lead); s.gone.Before(before) && s.silent.Before(before) {
 				now = sight{idle: s.idle, late: s.late} // s is of an older end
 			}
-			if l.program != fenceService && now.add(l, node, number) && !strings.Contains(l.text, returned) {
+			if l.program != fenceService && now.add(l, node, number) && !logtext.NodeReset.About(l.text, node, number) { // that end can be hours ago
 				s = now
 			}
 		}

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/o2cb-go/o2cb/internal/logtext"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/postmortem/catalog"
 )
 
@@ -162,7 +163,7 @@ func (v *Verdict) network() string {
 }
 
 func (v *Verdict) clinitFix() string {
-	if strings.Contains(v.reason, "could not leave") || strings.Contains(v.reason, "could not be stopped") {
+	if logtext.GroupStuck.Matches(v.reason) {
 		return "Find out what the processes of the group waited for. Without onstuck=reset in cltab the group stays where it is."
 	}
 	return checkNetwork

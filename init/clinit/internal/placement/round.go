@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/init/clinit/internal/decide"
+	"github.com/o2cb-go/o2cb/internal/logtext"
 )
 
 // Prepare decides about each group, and has the engine do its part. Perform has the member do the rest
@@ -131,7 +132,7 @@ func (p *Placement) Perform() {
 			if !g.reset {
 				g.reset = true
 				p.Log.Errorf("group %s: this node resets itself, so that another one can have it", name)
-				p.Reset("group " + name + " could not leave it: " + p.stuckSince(name))
+				p.Reset(logtext.GroupStuck.With(name, p.stuckSince(name)))
 			}
 		}
 	}

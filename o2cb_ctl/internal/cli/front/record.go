@@ -13,6 +13,7 @@ import (
 
 	"github.com/coreos/go-systemd/v22/journal"
 
+	"github.com/o2cb-go/o2cb/internal/logtext"
 	"github.com/o2cb-go/o2cb/internal/smallfile"
 	"github.com/o2cb-go/o2cb/libo2cb/plan"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
@@ -44,7 +45,7 @@ func (c changes) line(who, command string) string {
 	if more := len(c) - shown; more > 0 {
 		steps = append(steps, fmt.Sprintf("and %d more", more))
 	}
-	return cli.Visible(fmt.Sprintf("%s changed the cluster with %q: %s", who, command, strings.Join(steps, "; ")))
+	return cli.Visible(logtext.Changed.With(who, strconv.Quote(command), strings.Join(steps, "; ")))
 }
 
 // LogChanges writes to the log of this machine what a command that succeeded has changed in its kernel.
