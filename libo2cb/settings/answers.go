@@ -23,6 +23,7 @@ type Answers struct {
 	StorageFencing     *bool
 	IfDeclaredDead     *string // empty means Reset
 	FenceAfter         *string // empty means DefaultFenceAfter
+	FenceRestart       *bool
 }
 
 // NoCluster is the answer that clears the cluster to start at boot, as in the dialogue
@@ -42,7 +43,7 @@ func (a *Answers) all() []answer {
 		{HeartbeatThreshold, &a.HeartbeatThreshold}, {IdleTimeoutMS, &a.IdleTimeoutMS},
 		{KeepaliveDelayMS, &a.KeepaliveDelayMS}, {ReconnectDelayMS, &a.ReconnectDelayMS},
 		{FenceMethod, &a.FenceMethod}, {Node, &a.Node}, {KnownConnections, &a.KnownConnections},
-		{StorageFencing, &a.StorageFencing}, {IfDeclaredDead, &a.IfDeclaredDead}, {FenceAfter, &a.FenceAfter},
+		{StorageFencing, &a.StorageFencing}, {IfDeclaredDead, &a.IfDeclaredDead}, {FenceAfter, &a.FenceAfter}, {FenceRestart, &a.FenceRestart},
 	}
 }
 

@@ -26,7 +26,7 @@ func someValues(variable string) []string {
 		return []string{"reset", "warn", ""}
 	case FenceAfter:
 		return []string{"10", "dry-run", "never", ""}
-	case Enabled, StorageFencing:
+	case Enabled, StorageFencing, FenceRestart:
 		return []string{"true", "false", ""}
 	case Stack:
 		return []string{"o2cb", "pcmk", ""}
@@ -142,6 +142,8 @@ func setField(t *testing.T, s *Settings, c Change) {
 		s.IfDeclaredDead = value.IfDeclaredDead
 	case FenceAfter:
 		s.FenceAfter = value.FenceAfter
+	case FenceRestart:
+		s.FenceRestart = value.FenceRestart
 	case LockGroup:
 		s.LockGroup = value.LockGroup
 	default:

@@ -12,8 +12,8 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
 
-// CodeFencingValue reports an unknown value of O2CB_STORAGE_FENCING, O2CB_IF_DECLARED_DEAD or
-// O2CB_FENCE_AFTER.
+// CodeFencingValue reports an unknown value of O2CB_STORAGE_FENCING, O2CB_IF_DECLARED_DEAD,
+// O2CB_FENCE_AFTER or O2CB_FENCE_RESTART.
 const CodeFencingValue cluster.Code = "fencing-value"
 
 // The values of O2CB_IF_DECLARED_DEAD.
@@ -31,7 +31,7 @@ const (
 // The range of O2CB_FENCE_AFTER in seconds. A node writes a heartbeat every 2 s.
 const minFenceAfter, maxFenceAfter = 3, 600
 
-func (r *reader) storageFencing(a assignment) bool {
+func (r *reader) fencingSwitch(a assignment) bool {
 	switch strings.ToLower(strings.TrimSpace(a.value)) {
 	case "true", "yes", "on", "1":
 		return true

@@ -15,6 +15,9 @@ func TestFencingValues(t *testing.T) {
 		{StorageFencing, []string{"true", "yes", "On", "TRUE", "1", `" yes "`}, Settings{StorageFencing: true}, true},
 		{StorageFencing, []string{"false", "No", "off", "0", "", "''"}, Settings{}, true},
 		{StorageFencing, []string{"ture", "y", "2", "scsi"}, Settings{}, false},
+		{FenceRestart, []string{"true", "Yes"}, Settings{FenceRestart: true}, true},
+		{FenceRestart, []string{"false", ""}, Settings{}, true},
+		{FenceRestart, []string{"ture", "60", "always"}, Settings{}, false},
 		{IfDeclaredDead, []string{"reset", "Reset", "'RESET '"}, Settings{IfDeclaredDead: Reset}, true},
 		{IfDeclaredDead, []string{"warn", "WARN"}, Settings{IfDeclaredDead: Warn}, true},
 		{IfDeclaredDead, []string{""}, Settings{}, true},
@@ -35,7 +38,8 @@ func TestFencingValues(t *testing.T) {
 				for _, f := range findings {
 					reported = reported || f.Code == CodeFencingValue
 				}
-				if s.StorageFencing != test.want.StorageFencing || s.IfDeclaredDead != test.want.IfDeclaredDead || s.FenceAfter != test.want.FenceAfter || reported == test.known {
+				if s.StorageFencing != test.want.StorageFencing || s.IfDeclaredDead != test.want.IfDeclaredDead || s.FenceAfter != test.want.FenceAfter ||
+					s.FenceRestart != test.want.FenceRestart || reported == test.known {
 					t.Errorf("%q: %+v, %v", text, s, findings)
 				}
 			}

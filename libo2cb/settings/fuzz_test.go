@@ -73,6 +73,9 @@ func print(s *Settings) string {
 	if s.StorageFencing {
 		set(StorageFencing, "true")
 	}
+	if s.FenceRestart {
+		set(FenceRestart, "true")
+	}
 	set(IfDeclaredDead, s.IfDeclaredDead)
 	set(FenceAfter, s.FenceAfter)
 	set(LockGroup, s.LockGroup)

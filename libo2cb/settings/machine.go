@@ -78,6 +78,8 @@ func (s *Settings) value(variable string) string {
 		return s.LockGroup
 	case StorageFencing:
 		return strconv.FormatBool(s.StorageFencing)
+	case FenceRestart:
+		return strconv.FormatBool(s.FenceRestart)
 	case IfDeclaredDead:
 		return cmp.Or(s.IfDeclaredDead, Reset)
 	case FenceAfter:

@@ -43,6 +43,7 @@ type Settings struct {
 	StorageFencing bool   // O2CB_STORAGE_FENCING: reserve the shared disks; see package fence
 	IfDeclaredDead string // O2CB_IF_DECLARED_DEAD: [Reset], also when empty, or [Warn]
 	FenceAfter     string // O2CB_FENCE_AFTER: a number of seconds, [DryRun] or [Never]; empty means [DefaultFenceAfter]
+	FenceRestart   bool   // O2CB_FENCE_RESTART: switch a node on again after an automatic fence
 
 	LockGroup string // O2CB_LOCK_GROUP: name or number of the group that may take locks besides root
 }

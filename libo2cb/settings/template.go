@@ -67,6 +67,11 @@ O2CB_IF_DECLARED_DEAD=
 # With never, only "o2cb_ctl fence NODE" switches a node off. Set it on all nodes.
 O2CB_FENCE_AFTER=
 
+# true: after this node has switched a silent node off, it switches it on again when the
+# dead time has passed. It does so only if storage fencing protects all its disks, and at
+# most once an hour for each node. Set it on all nodes.
+O2CB_FENCE_RESTART=
+
 # Group, by name or number, whose members may take cluster locks besides root. For one
 # user, name that user's own group. "o2cb_ctl load" applies a change. Empty: only root.
 O2CB_LOCK_GROUP=

@@ -30,13 +30,14 @@ const (
 	StorageFencing     = "O2CB_STORAGE_FENCING"
 	IfDeclaredDead     = "O2CB_IF_DECLARED_DEAD"
 	FenceAfter         = "O2CB_FENCE_AFTER"
+	FenceRestart       = "O2CB_FENCE_RESTART"
 	LockGroup          = "O2CB_LOCK_GROUP"
 )
 
 // variables returns all of them, those of the init script first, in its order.
 func variables() []string {
 	return []string{Enabled, Stack, BootCluster, HeartbeatThreshold, IdleTimeoutMS, KeepaliveDelayMS, ReconnectDelayMS, FenceMethod, Node, KnownConnections,
-		StorageFencing, IfDeclaredDead, FenceAfter, LockGroup}
+		StorageFencing, IfDeclaredDead, FenceAfter, FenceRestart, LockGroup}
 }
 
 // Variable returns the variable that holds a setting of the timing: O2CB_IDLE_TIMEOUT_MS for idle_timeout_ms.
@@ -104,11 +105,13 @@ func (r *reader) variable(s *Settings, a assignment) {
 		_, _, wrong := parseKnown(a.value)
 		r.report(a, wrong...)
 	case StorageFencing:
-		s.StorageFencing = r.storageFencing(a)
+		s.StorageFencing = r.fencingSwitch(a)
 	case IfDeclaredDead:
 		s.IfDeclaredDead = r.ifDeclaredDead(a)
 	case FenceAfter:
 		s.FenceAfter = r.fenceAfter(a)
+	case FenceRestart:
+		s.FenceRestart = r.fencingSwitch(a)
 	case LockGroup:
 		s.LockGroup = a.value
 	case FenceMethod:

@@ -44,8 +44,10 @@ type Config struct {
 	// refuse a variable that they do not know. They send "", which leaves the setting as it is.
 	StorageFencing string `json:"storage_fencing,omitempty"`
 
-	// FenceAfter is O2CB_FENCE_AFTER, with its default filled in. Older versions send "", as for StorageFencing.
-	FenceAfter string `json:"fence_after,omitempty"`
+	// FenceAfter and FenceRestart are O2CB_FENCE_AFTER and O2CB_FENCE_RESTART, with their defaults filled in. Older
+	// versions send "", as for StorageFencing.
+	FenceAfter   string `json:"fence_after,omitempty"`
+	FenceRestart string `json:"fence_restart,omitempty"`
 
 	// Fence holds the files of the fence devices, including their passwords. Read leaves it nil,
 	// and older versions do not send it. The files are then neither compared nor written.
@@ -83,7 +85,7 @@ func Read(root string) (Config, error) {
 		return c, err
 	}
 	c.Manual, c.StorageFencing = !s.Enabled, strconv.FormatBool(s.StorageFencing)
-	c.FenceAfter = cmp.Or(s.FenceAfter, settings.DefaultFenceAfter)
+	c.FenceAfter, c.FenceRestart = cmp.Or(s.FenceAfter, settings.DefaultFenceAfter), strconv.FormatBool(s.FenceRestart)
 	for _, change := range common(s) {
 		c.Settings += change.Variable + "=" + change.Value + "\n"
 	}
@@ -126,6 +128,7 @@ func (c Config) newerSettings(other Config) []newerSetting {
 	return slices.DeleteFunc([]newerSetting{
 		{settings.StorageFencing, c.StorageFencing, other.StorageFencing},
 		{settings.FenceAfter, c.FenceAfter, other.FenceAfter},
+		{settings.FenceRestart, c.FenceRestart, other.FenceRestart},
 	}, func(s newerSetting) bool { return s.here == "" || s.there == "" })
 }
 
@@ -172,8 +175,8 @@ type Difference struct {
 // that differ.
 //
 // A file that c lacks is ignored. A file differs if it is private in c and public in other, and so
-// does a fence file that only other has. StorageFencing, FenceAfter and Fence are compared only if
-// both configurations include them.
+// does a fence file that only other has. StorageFencing, FenceAfter, FenceRestart and Fence are
+// compared only if both configurations include them.
 func (c Config) Differences(other Config, node string) []Difference {
 	var all []Difference
 	for _, f := range []struct {

@@ -219,9 +219,10 @@ func TestConvergeSetsFiles(t *testing.T) {
 	p := newPlay(t, "alpha", "beta")
 	p.running("alpha", "beta")
 	p.desired.Cltab, p.desired.FenceAfter = "web:sleep:run,:respawn:sleep 9", "10s"
+	p.desired.FenceRestart = new(true)
 	p.desired.Nodes[0].FenceDevice = map[string]string{"agent": "fence_pve", "password": "secret"}
 	p.answers["compare-files beta"] = machine.Comparison{Stopped: true, Power: []build.Difference{{Diff: "differs"}}}
-	p.check(p.run(), "set-power beta, set-table beta", "O2CB_FENCE_AFTER=10 ", "fence --test")
+	p.check(p.run(), "set-power beta, set-table beta", "O2CB_FENCE_AFTER=10 and O2CB_FENCE_RESTART=true ", "fence --test")
 	if strings.Contains(p.out.String(), "secret") {
 		t.Errorf("the outcome has the password: %s", &p.out)
 	}

@@ -37,6 +37,7 @@ type Desired struct {
 	Slots          int           `json:"slots,omitempty"`           // of a new volume; by default chosen as by init
 	StorageFencing *bool         `json:"storage_fencing,omitempty"` // as init --storage-fencing
 	FenceAfter     string        `json:"fence_after,omitempty"`     // O2CB_FENCE_AFTER; by default it is left alone
+	FenceRestart   *bool         `json:"fence_restart,omitempty"`   // O2CB_FENCE_RESTART; by default it is left alone
 	Cltab          string        `json:"cltab,omitempty"`           // the text of /etc/cltab; by default it is left alone
 	CltabPrivate   bool          `json:"cltab_private,omitempty"`   // only root may read the table, and no difference shows it
 	DryRun         bool          `json:"dry_run,omitempty"`         // report the steps, and change nothing
@@ -116,6 +117,9 @@ func (d Desired) files() (f machine.Files, err error) {
 		// A node reports 10s as 10.
 		s, _ := settings.Parse(settings.FenceAfter, fmt.Appendf(nil, "%s=%q", settings.FenceAfter, d.FenceAfter))
 		f.Power.After = s.FenceAfter
+	}
+	if d.FenceRestart != nil {
+		f.Power.Restart = fmt.Sprint(*d.FenceRestart)
 	}
 	f.Power.Files = map[string][]byte{}
 	for i, n := range d.Nodes {

@@ -68,7 +68,7 @@ func (c *convergence) setFiles(ctx context.Context) error {
 	}
 	return c.change(ctx, steps, false, "", func() error {
 		err := each(power, func(n *node) error {
-			_, err := call(ctx, n, machine.StepSetPower, machine.Power{Files: c.files.Power.Files, After: c.fenceAfter(n)})
+			_, err := call(ctx, n, machine.StepSetPower, machine.Power{Files: c.files.Power.Files, After: c.fenceAfter(n), Restart: c.files.Power.Restart})
 			return err
 		})
 		if err != nil {

@@ -12,13 +12,13 @@ import (
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision/machine"
 )
 
-// lookAtPower finds the fence files and the setting that the new machine gets from this one.
+// lookAtPower finds the fence files and the settings that the new machine gets from this one.
 func (s *session) lookAtPower(ctx context.Context, m *members, n *newcomer) error {
 	if !m.own.facts.Power || s.ownPower {
 		return nil
 	}
 	p, err := call(ctx, m.own, machine.StepLookAtPower, append(namesOf(m.all), n.name))
-	if err != nil || len(p.Files) == 0 && p.After == settings.DefaultFenceAfter {
+	if err != nil || len(p.Files) == 0 && p.After == settings.DefaultFenceAfter && p.Restart != "true" {
 		return err
 	}
 	if !n.facts.Power {
@@ -41,6 +41,9 @@ func (s *session) lookAtPower(ctx context.Context, m *members, n *newcomer) erro
 
 func describePower(p machine.Power) string {
 	does := "get " + settings.FenceAfter + "=" + p.After
+	if p.Restart != "" {
+		does += " and " + settings.FenceRestart + "=" + p.Restart
+	}
 	if len(p.Files) > 0 {
 		does += " and the files in " + fencefile.Dir
 	}

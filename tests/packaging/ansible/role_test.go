@@ -141,8 +141,8 @@ func (s *site) changeFiles(want ...string) {
 		n.WriteFile("/usr/local/sbin/fence_test", []byte(agent), 0o755)
 	}
 	s.controller.shell(0, `sed -i 's,/srv/data/clock,/srv/data/clock2,' group_vars/web.yml
-		echo 'o2cb_fence_after: never' >>group_vars/web.yml`)
-	out := s.play("--diff -vvv", 0, "O2CB_FENCE_AFTER=never", "/etc/ocfs2/fence/beta")
+		printf 'o2cb_fence_after: never\no2cb_fence_restart: true\n' >>group_vars/web.yml`)
+	out := s.play("--diff -vvv", 0, "O2CB_FENCE_AFTER=never", "O2CB_FENCE_RESTART=true", "/etc/ocfs2/fence/beta")
 	s.expect(out, want...)
 	if strings.Contains(out, "cr#et") {
 		s.t.Error("the output shows the password")

@@ -55,6 +55,7 @@ give. An answer file is TOML with any of these keys:
   storage_fencing = true
   if_declared_dead = "reset"
   fence_after = "dry-run"      # or seconds, or "never"
+  fence_restart = true
 
 If a key is unknown or a value is not valid, nothing is written. Options override
 the file.
@@ -141,6 +142,7 @@ func (c *configuration) add(flags *pflag.FlagSet) {
 	boolean("storage-fencing", "take a dead node's right to write to the shared disks away; --storage-fencing=false: do not", &c.answers.StorageFencing)
 	text("if-declared-dead", "`ACTION` what this node does when it finds that it was declared dead: reset or warn", &c.answers.IfDeclaredDead)
 	text("fence-after", "`SECONDS` silence until a node with a fence device is switched off: 3 to 600, dry-run or never", &c.answers.FenceAfter)
+	boolean("fence-restart", "switch a node on again after an automatic fence; --fence-restart=false: do not", &c.answers.FenceRestart)
 	flags.StringVar(&c.answerFile, "answers", "", "read the answers from a TOML `file` (- for standard input)")
 	flags.BoolVar(&c.noStart, "no-start", false, "write the file, and start nothing")
 	c.care.AddDryRun(flags)

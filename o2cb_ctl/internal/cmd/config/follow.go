@@ -58,6 +58,6 @@ func (c *configuration) follow(ctx context.Context, said io.Writer, path string)
 // onlyFencing reports whether the options set nothing but the fencing, which needs no start and no apply.
 func (c *configuration) onlyFencing() bool {
 	others := c.answers
-	others.StorageFencing, others.IfDeclaredDead, others.FenceAfter = nil, nil, nil
+	others.StorageFencing, others.IfDeclaredDead, others.FenceAfter, others.FenceRestart = nil, nil, nil, nil
 	return c.answered && c.answerFile == "" && others == file.Answers{}
 }

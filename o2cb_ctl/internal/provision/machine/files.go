@@ -51,7 +51,7 @@ func (m *Machine) CompareFiles(ctx context.Context, f Files) (c Comparison, err 
 		return c, err
 	}
 	want := now
-	want.FenceAfter = f.Power.After
+	want.FenceAfter, want.FenceRestart = f.Power.After, f.Power.Restart
 	want.Fence = &fencefile.Folder{Exists: true, Files: f.Power.Files}
 	maps.DeleteFunc(now.Fence.Files, func(name string, _ []byte) bool { return f.Power.Files[name] == nil }) // SetPower keeps them
 	c.Power = want.Differences(now, f.Node)

@@ -52,7 +52,7 @@ func TestCompareFilesAfterSetPower(t *testing.T) {
 	f := newFixture(t)
 	f.write("/etc/default/o2cb", "O2CB_ENABLED=true\n")
 	f.write("/etc/ocfs2/fence/other", "agent=fence_pve\n")
-	want := Files{Node: "alpha", Power: Power{map[string][]byte{"beta": []byte("agent=fence_pve\n")}, "never"}}
+	want := Files{Node: "alpha", Power: Power{map[string][]byte{"beta": []byte("agent=fence_pve\n")}, "never", "true"}}
 	for _, differences := range []int{2, 0} {
 		if c, err := f.CompareFiles(t.Context(), want); err != nil || len(c.Power) != differences || c.PowerError != "" {
 			t.Fatalf("%+v, %v; want %d differences", c, err, differences)

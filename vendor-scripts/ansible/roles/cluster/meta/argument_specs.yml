@@ -60,3 +60,6 @@ argument_specs:
         type: str
         default: ""
         description: O2CB_FENCE_AFTER, which is a number of seconds, dry-run or never. By default it is left alone.
+      o2cb_fence_restart:
+        type: bool
+        description: O2CB_FENCE_RESTART. True switches a node on again after an automatic fence. By default it is left alone.

@@ -2,6 +2,7 @@
 ---
 # See "converge" in o2cb_ctl(8). The input and the output can contain passwords, so main.yml reports the failures.
 # The filter bool would take y for false, although the check of the role's arguments accepts it as true.
+# An older o2cb_ctl refuses the key fence_restart, so it is only sent if the variable is set.
 - name: Run o2cb_ctl converge
   ansible.builtin.command:
     argv: ["{{ __o2cb_program.stdout | default('o2cb_ctl') }}", converge]
@@ -18,7 +19,8 @@
           'fence_after': o2cb_fence_after | string,
           'cltab': o2cb_cltab,
           'cltab_private': o2cb_cltab_private is truthy(convert_bool=true),
-          'dry_run': __o2cb_check | bool},
+          'dry_run': __o2cb_check | bool
+        } | combine({} if o2cb_fence_restart | default(none) is none else {'fence_restart': o2cb_fence_restart is truthy(convert_bool=true)}),
         'previous': __o2cb_results | selectattr('stdout', 'defined') | map(attribute='stdout') | map('from_json') | list
       } | to_json }}
   register: __o2cb_round
