@@ -10,6 +10,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/liveness"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 
@@ -92,12 +93,12 @@ func (w Watch) suspect(s volume.Slot, area cluster.Area, v *volume.Volume) bool 
 	return s.Valid && s.Generation != 0 && !allowed
 }
 
-// patience is how long a block has to stand still for nobody to beat there.
+// patience is how long a block must stay unchanged to count as abandoned. The wall clock can only extend that time.
 func (w Watch) patience(s volume.Slot, now time.Time) time.Duration {
-	written := time.Unix(int64(min(s.Sequence, 1<<40)), 0)
+	written := liveness.WallTime(s)
 	dead := min(s.DeadTime, longestDeadTime)
 	age := now.Sub(written)
-	if age > dead || written.Before(w.Booted) {
+	if age > dead || s.Number == w.Own && written.Before(w.Booted) {
 		return watchTime
 	}
 	return max(watchTime, dead-max(age, 0))

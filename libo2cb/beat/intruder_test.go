@@ -13,6 +13,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/imagetest"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/liveness"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 
@@ -55,15 +56,16 @@ func TestIntruders(t *testing.T) {
 		want   []Intruder
 		took   time.Duration // at most
 	}{
-		"a node of the cluster":      {number: 2, period: beatTime, took: 0},
-		"its own number":             {number: 1, period: beatTime, want: []Intruder{{1, 512}}, took: beatTime + watchPause},
-		"an unknown number":          {number: 7, period: beatTime, want: []Intruder{{7, 512}}, took: beatTime + watchPause},
-		"its own number, left":       {number: 1, left: true, took: 0},
-		"its own last life":          {number: 1, age: 20 * time.Second, took: watchTime},
-		"a node that died long ago":  {number: 7, age: time.Hour, took: watchTime},
-		"a node that died just now":  {number: 7, age: 3 * time.Second, took: dead - 2*time.Second + watchPause},
-		"beats that a disk holds up": {number: 7, period: 8 * time.Second, want: []Intruder{{7, 512}}, took: 8*time.Second + watchPause},
-		"a clock an hour behind":     {number: 7, age: time.Hour, period: beatTime, want: []Intruder{{7, 512}}, took: beatTime + watchPause},
+		"a node of the cluster":         {number: 2, period: liveness.Interval, took: 0},
+		"its own number":                {number: 1, period: liveness.Interval, want: []Intruder{{1, 512}}, took: liveness.Interval + watchPause},
+		"an unknown number":             {number: 7, period: liveness.Interval, want: []Intruder{{7, 512}}, took: liveness.Interval + watchPause},
+		"its own number, left":          {number: 1, left: true, took: 0},
+		"its own last life":             {number: 1, age: 20 * time.Second, took: watchTime},
+		"a node that died long ago":     {number: 7, age: time.Hour, took: watchTime},
+		"a node that died just now":     {number: 7, age: 3 * time.Second, took: dead - 2*time.Second + watchPause},
+		"beats that a disk holds up":    {number: 7, period: 8 * time.Second, want: []Intruder{{7, 512}}, took: 8*time.Second + watchPause},
+		"slow, and its clock is behind": {number: 7, age: 20 * time.Second, period: 8 * time.Second, want: []Intruder{{7, 512}}, took: 8*time.Second + watchPause},
+		"a clock an hour behind":        {number: 7, age: time.Hour, period: liveness.Interval, want: []Intruder{{7, 512}}, took: liveness.Interval + watchPause},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := openRegion(t)
@@ -111,7 +113,7 @@ func TestIntrudersOtherSectors(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := volume.Slot{Number: 2, Node: 2, Generation: 9, Sequence: 100}
 		imagetest.BeatIn(t, r.path, other, s)
-		time.AfterFunc(beatTime, func() {
+		time.AfterFunc(liveness.Interval, func() {
 			s.Sequence++
 			imagetest.BeatIn(t, r.path, other, s)
 		})
