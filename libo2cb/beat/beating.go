@@ -3,24 +3,22 @@
 package beat
 
 import (
+	"cmp"
 	"context"
 	"os/exec"
 	"slices"
 	"time"
 
 	"github.com/o2cb-go/o2cb/internal/patience"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/liveness"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 
-// beatTime is how often a node writes its block. O2HB_REGION_TIMEOUT_MS in
-// fs/ocfs2/cluster/heartbeat.h.
-const beatTime = 2 * time.Second
-
-// How long blocks are watched for a change, and how often. A beat begins beatTime
+// How long blocks are watched for a change, and how often. A heartbeat begins one interval
 // after the last one and takes as long as the disk does.
 const (
-	watchTime  = 2*beatTime + time.Second
-	watchPause = beatTime / 8
+	watchTime  = 2*liveness.Interval + time.Second
+	watchPause = liveness.Interval / 8
 )
 
 // Beating returns the numbers of the nodes whose heartbeat blocks in a region change, in ascending
@@ -57,25 +55,20 @@ func Look(ctx context.Context, child *exec.Cmd) (Seen, error) {
 // Fresh reports whether a node seems to be alive: its last heartbeat, by its own clock, is more
 // recent than its dead time.
 func Fresh(s volume.Slot, now time.Time) bool {
-	return s.Valid && s.Generation != 0 && now.Sub(time.Unix(int64(min(s.Sequence, 1<<40)), 0)) < s.DeadTime
+	return s.Valid && s.Generation != 0 && now.Sub(liveness.WallTime(s)) < s.DeadTime
 }
 
-// watchBlocks compares a first reading with later ones.
+// watchBlocks reads until each running heartbeat has changed, at least twice and at most for watchTime.
 func watchBlocks(ctx context.Context, read func(context.Context) (Reading, error)) (Seen, error) {
-	first, err := read(ctx)
-	if err != nil {
-		return Seen{}, err
-	}
-	for {
-		if patience.Sleep(ctx, watchPause) != nil {
-			return Seen{}, ctx.Err()
-		}
+	var region liveness.Region
+	for first := (time.Time{}); ; {
 		now, err := read(ctx)
 		if err != nil {
 			return Seen{}, err
 		}
-		nodes := volume.Beating(first.Slots, now.Slots)
-		if len(nodes) == members(now.Slots) || now.At.Sub(first.At) >= watchTime {
+		region.Observe(-1, now.Slots, now.At, now.At)
+		first = cmp.Or(first, now.At)
+		if nodes, all := writersSince(&region, first); all && now.At.After(first) || now.At.Sub(first) >= watchTime {
 			seen := Seen{Beating: nodes}
 			for _, s := range now.Slots {
 				if !slices.Contains(nodes, s.Number) && Fresh(s, now.At) {
@@ -84,16 +77,23 @@ func watchBlocks(ctx context.Context, read func(context.Context) (Reading, error
 			}
 			return seen, nil
 		}
+		if patience.Sleep(ctx, watchPause) != nil {
+			return Seen{}, ctx.Err()
+		}
 	}
 }
 
-// members counts the nodes that did not leave the region in order.
-func members(slots []volume.Slot) int {
-	n := 0
-	for _, s := range slots {
-		if s.Valid && s.Generation != 0 && s.Node == s.Number {
-			n++
+// writersSince returns the nodes that were seen to write a heartbeat after a time, in ascending order. all reports
+// whether every other heartbeat has ended.
+func writersSince(r *liveness.Region, t time.Time) (nodes []int, all bool) {
+	all = true
+	for node, b := range r.Blocks {
+		if b.Generation != 0 && !b.Prior.IsZero() && b.Changed.After(t) {
+			nodes = append(nodes, node)
+		} else if b.Generation != 0 {
+			all = false
 		}
 	}
-	return n
+	slices.Sort(nodes)
+	return nodes, all
 }

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/libo2cb/internal/imagetest"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/liveness"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/regiontest"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
@@ -33,7 +34,7 @@ func (d *disk) Read(ctx context.Context) (Reading, error) {
 	now := time.Now()
 	var slots []volume.Slot
 	for _, n := range d.alive {
-		slots = append(slots, slot(n, uint64(now.Truncate(beatTime).Unix())))
+		slots = append(slots, slot(n, uint64(now.Truncate(liveness.Interval).Unix())))
 	}
 	for _, n := range d.dead {
 		slots = append(slots, slot(n, 946600000))
@@ -55,8 +56,8 @@ func TestWatchBlocks(t *testing.T) {
 		want []int
 		most time.Duration
 	}{
-		{"all beat", &disk{alive: []int{0, 3}}, []int{0, 3}, beatTime + watchPause},
-		{"one left in order", &disk{alive: []int{3}, left: []int{0}}, []int{3}, beatTime + watchPause},
+		{"all beat", &disk{alive: []int{0, 3}}, []int{0, 3}, liveness.Interval + watchPause},
+		{"one left in order", &disk{alive: []int{3}, left: []int{0}}, []int{3}, liveness.Interval + watchPause},
 		{"one died", &disk{alive: []int{3}, dead: []int{0}}, []int{3}, watchTime + watchPause},
 		{"nobody ever", &disk{}, nil, watchPause},
 	} {
@@ -84,7 +85,7 @@ func TestWatchBlocksFails(t *testing.T) {
 		var hung disk
 		hung.hangs.Store(true)
 		for _, d := range []*disk{&hung, {dead: []int{1}}} {
-			ctx, stop := context.WithTimeout(t.Context(), beatTime)
+			ctx, stop := context.WithTimeout(t.Context(), liveness.Interval)
 			if got, err := watchBlocks(ctx, d.Read); !errors.Is(err, context.DeadlineExceeded) {
 				t.Errorf("until the deadline: %v, %v", got, err)
 			}

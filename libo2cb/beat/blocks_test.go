@@ -17,6 +17,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/imagetest"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/liveness"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/regiontest"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
@@ -153,12 +154,12 @@ func FuzzBlocks(f *testing.F) {
 				t.Errorf("%+v: the kernel writes the same is %v", s, same)
 			}
 		}
-		var old age
-		for _, s := range slots {
-			at := time.Unix(1700000000, 0)
-			old.note(s, at)
-			if e := old.elapsed(at, at); e < 0 {
-				t.Errorf("%+v is %v old", s, e)
+		var region liveness.Region
+		at := time.Unix(1700000000, 0)
+		region.Observe(0, slots, at, at)
+		for _, b := range region.Blocks {
+			if writtenAt(b).After(at) {
+				t.Errorf("%+v was written after it was read", b)
 			}
 		}
 	})

@@ -3,47 +3,19 @@
 package beat
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
 
-	"github.com/o2cb-go/o2cb/libo2cb/volume"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/liveness"
 )
 
-// age follows the block of one node through several readings, to tell when it
-// was written last. Its sequence is the writer's clock in whole seconds, so that
-// the age can be too high by a second, and clocks are set: from the second reading
-// on the time between two readings bounds what the clock says.
-type age struct {
-	sequence, generation uint64
-	wrote                time.Time // of the last beat
-	last                 time.Time // of the last reading
-	doubtful             bool      // wrote is the clock's word only, and hard to believe
-}
-
-// note takes the node's own block as it was read at a time.
-func (a *age) note(s volume.Slot, at time.Time) {
-	first := a.last.IsZero()
-	switch {
-	case first || s.Sequence != a.sequence || s.Generation != a.generation:
-		old := max(0, at.Round(0).Sub(time.Unix(int64(s.Sequence), 0)))
-		if !first {
-			old = min(old, at.Sub(a.last))
-		}
-		a.wrote, a.doubtful = at.Add(-old), first && old > watchTime
-	default:
-		a.doubtful = false // it is that old: it does not change
-	}
-	a.sequence, a.generation, a.last = s.Sequence, s.Generation, at
-}
-
-// elapsed is the time since the last beat, or since begin when nothing is known
-// that is worth more.
-func (a *age) elapsed(begin, now time.Time) time.Duration {
-	if a.last.IsZero() || a.doubtful {
-		return now.Sub(begin)
-	}
-	return now.Sub(a.wrote)
+// writtenAt estimates when a block was written. The writer's clock counts whole seconds and can step, so the readings
+// before and after the change limit the result.
+func writtenAt(b liveness.Block) time.Time {
+	age := max(0, b.Changed.Sub(liveness.WallTime(b.Slot)))
+	return b.Changed.Add(-min(age, b.Changed.Sub(b.Prior)))
 }
 
 // blockSource is what a meter reads; *BlockReader is one.
@@ -60,25 +32,19 @@ type meter struct {
 	start  func() (blockSource, error)
 	now    func() time.Time
 	source blockSource
-	begin  time.Time
-	age    age
-
-	latest  Reading
-	before  Reading // with which the next one is compared
-	beating []int   // who beat between the last two that were
+	region liveness.Region
+	wrote  time.Time // this node's last heartbeat; until that is known, the first measurement
 }
 
 // measure returns the time since the last beat. A problem is why the disk could
 // not be read; not having answered in time is none.
 func (m *meter) measure(ctx context.Context) (elapsed time.Duration, problem error) {
-	if m.begin.IsZero() {
-		m.begin = m.now()
-	}
+	m.wrote = cmp.Or(m.wrote, m.now())
 	problem = m.read(ctx)
 	if ctx.Err() != nil && errors.Is(problem, ctx.Err()) {
 		problem = nil
 	}
-	return m.age.elapsed(m.begin, m.now()), problem
+	return m.now().Sub(m.wrote), problem
 }
 
 // read takes one reading, with a new child if the last one has ended.
@@ -97,13 +63,11 @@ func (m *meter) read(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	m.latest = r
-	m.follow(r)
-	for _, s := range r.Slots {
-		// One that left in order, generation 0, is from an earlier life of the region.
-		if s.Number == m.node && s.Valid && s.Generation != 0 {
-			m.age.note(s, r.At)
-		}
+	first := m.region.Ended.IsZero()
+	m.region.Observe(m.node, r.Slots, r.At, r.At)
+	// A block that looks old at the first reading may only show that the clock has stepped.
+	if own := m.region.Blocks[m.node]; own.Generation != 0 && (!first || r.At.Sub(writtenAt(own)) <= watchTime) {
+		m.wrote = writtenAt(own)
 	}
 	return nil
 }

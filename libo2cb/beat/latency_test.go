@@ -14,6 +14,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/libo2cb/internal/debugfs"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/liveness"
+	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 
 // elapsedFile writes what debugfs says of a region.
@@ -68,20 +70,22 @@ func TestAge(t *testing.T) {
 		"set back, then it stopped":  {{0, time.Hour, 0}, {10 * time.Second, time.Hour, 10 * time.Second}},
 		"a sequence that is no time": {{0, -1 << 62, 0}, {2 * time.Second, 1 << 62, 0}},
 	} {
-		var a age
+		var now Reading
+		m := &meter{node: 1, now: func() time.Time { return now.At }, source: fixedReading{&now}}
 		for i, r := range readings {
-			at := begin.Add(r.at)
-			a.note(slot(1, uint64(begin.Unix()+int64(r.sequence/time.Second))), at)
-			if got := a.elapsed(begin, at); got != r.want {
+			now = Reading{At: begin.Add(r.at), Slots: []volume.Slot{slot(1, uint64(begin.Unix()+int64(r.sequence/time.Second)))}}
+			if got, _ := m.measure(t.Context()); got != r.want {
 				t.Errorf("%s, reading %d: %v, want %v", name, i, got, r.want)
 			}
 		}
 	}
-	var never age
-	if got := never.elapsed(begin, begin.Add(time.Minute)); got != time.Minute {
-		t.Errorf("never read: %v, want the time since it was asked for", got)
-	}
 }
+
+// fixedReading is a disk that returns what the test has set.
+type fixedReading struct{ *Reading }
+
+func (f fixedReading) Read(context.Context) (Reading, error) { return *f.Reading, nil }
+func (fixedReading) Close()                                  {}
 
 // newMeter measures node 1 on d in a bubble.
 func newMeter(d *disk) *meter {
@@ -101,9 +105,9 @@ func TestMeter(t *testing.T) {
 				t.Errorf("%v, problem %v; want %v to %v and %v", got, problem, least, most, want)
 			}
 		}
-		measure(nil, 0, beatTime)
+		measure(nil, 0, liveness.Interval)
 		time.Sleep(10 * time.Second)
-		measure(nil, 0, beatTime)
+		measure(nil, 0, liveness.Interval)
 
 		d.hangs.Store(true) // not even reading comes back
 		for range 3 {
@@ -112,7 +116,7 @@ func TestMeter(t *testing.T) {
 		}
 		measure(nil, 30*time.Second, 33*time.Second)
 		d.hangs.Store(false)
-		measure(nil, 0, beatTime)
+		measure(nil, 0, liveness.Interval)
 
 		d.failure = unix.EIO // reading fails
 		time.Sleep(10 * time.Second)
@@ -123,7 +127,7 @@ func TestMeter(t *testing.T) {
 			t.Error("the child that ended is kept")
 		}
 		d.failure = nil
-		measure(nil, 0, beatTime)
+		measure(nil, 0, liveness.Interval)
 
 		d.alive = []int{0} // reading works, the kernel writes no more
 		time.Sleep(10 * time.Second)

@@ -81,8 +81,7 @@ type watched struct {
 
 	strangers string // what was said of them
 
-	neighbours map[int]*neighbour // by number
-	seen       time.Time          // of the last reading that they were compared with
+	neighbours map[int]neighbour // by number
 }
 
 // latency is the result of looking at a region.
@@ -147,7 +146,7 @@ func (m *Monitor) measure(ctx context.Context, running *Running) []latency {
 		}
 		w := m.regions[r.Name]
 		if w == nil {
-			w = &watched{device: r.Device, neighbours: map[int]*neighbour{}}
+			w = &watched{device: r.Device, neighbours: map[int]neighbour{}}
 			m.regions[r.Name] = w
 		}
 		wait.Go(func() { found[i] = m.measureOne(ctx, running, r, w) })

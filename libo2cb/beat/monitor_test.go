@@ -49,7 +49,7 @@ func newWatchedDisk() *watchedDisk {
 
 // useDisk makes the monitor know its region, so that a disk answers and no child.
 func (w *watchedDisk) useDisk() {
-	w.regions["R"] = &watched{device: "sda1", meter: newMeter(w.disk), neighbours: map[int]*neighbour{}}
+	w.regions["R"] = &watched{device: "sda1", meter: newMeter(w.disk), neighbours: map[int]neighbour{}}
 }
 
 // said returns what was logged since the last call.

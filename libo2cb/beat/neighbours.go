@@ -5,19 +5,16 @@ package beat
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/o2cb-go/o2cb/internal/logtext"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
-	"github.com/o2cb-go/o2cb/libo2cb/volume"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/liveness"
 )
 
 // neighbour is what a monitor has seen of another node in a region.
 type neighbour struct {
-	age
-	beats  bool // it was seen to write
-	still  bool // the last reading showed the same as the one before
+	liveness.Block
 	silent bool // the log says so
 }
 
@@ -34,34 +31,23 @@ const (
 	returned change = "node-reset"  // it writes again, and had not left before
 )
 
-// see takes a block as it was read at a time. A node is silent after patience.
-func (n *neighbour) see(s volume.Slot, at time.Time, patience time.Duration) change {
+// see takes the node's block after a reading at a time. A node is silent after patience.
+func (n *neighbour) see(b liveness.Block, at time.Time, patience time.Duration) change {
 	before := *n
-	first := n.last.IsZero()
-	changed := s.Sequence != n.sequence || s.Generation != n.generation
-	n.still = !first && !changed && (before.still || at.Sub(n.last) >= watchTime)
-	n.note(s, at)
+	n.Block, n.silent = b, n.silent && b.Slot == before.Slot
 	switch {
-	case first:
-		return noChange
-	case s.Generation == 0:
-		n.beats, n.silent = false, false
-		if before.generation != 0 && s.Fence != (volume.Fence{}) {
-			return fenced
-		}
-		if before.generation != 0 && before.beats {
-			return left
-		}
-	case changed:
-		n.beats, n.silent = true, false
-		switch {
-		// Between two readings a node can leave and join again, but not a node that was still.
-		case before.still && before.generation != 0 && before.generation != s.Generation:
-			return returned
-		case before.silent:
-			return resumed
-		}
-	case n.beats && !n.silent && at.Sub(n.wrote) >= patience:
+	case before.Generation == 0:
+	case b.Fenced():
+		return fenced
+	case b.Stopped() && before.Beating():
+		return left
+	case b.Stopped():
+	// Between two readings a node can leave and join again, but not one that had stopped writing.
+	case b.Generation != before.Generation && b.Prior.Sub(before.Changed) >= watchTime:
+		return returned
+	case before.silent && !n.silent:
+		return resumed
+	case b.Slot == before.Slot && b.Beating() && !n.silent && at.Sub(writtenAt(b)) >= patience:
 		n.silent = true
 		return silent
 	}
@@ -72,26 +58,19 @@ func (n *neighbour) see(s volume.Slot, at time.Time, patience time.Duration) cha
 // only until they mount again, and no other log has it.
 func (m *Monitor) reportNeighbours(r cluster.Region, running *Running, patience time.Duration) {
 	w := m.regions[r.Name]
-	if w.meter == nil || w.meter.latest.At.Equal(w.seen) {
+	if w.meter == nil {
 		return
 	}
-	w.seen = w.meter.latest.At
-	for _, s := range w.meter.latest.Slots {
-		if !s.Valid || s.Node != s.Number || s.Number == running.Node || !slices.Contains(running.Nodes, s.Number) {
-			continue
+	for _, node := range running.Nodes {
+		n, b := w.neighbours[node], w.meter.region.Blocks[node]
+		last := writtenAt(n.Block)
+		if b.Fenced() { // the monitor may have started after the last heartbeat
+			last = liveness.WallTime(b.Slot)
 		}
-		n := w.neighbours[s.Number]
-		if n == nil {
-			n = &neighbour{}
-			w.neighbours[s.Number] = n
+		if what := n.see(b, w.meter.region.Ended, patience); what != noChange && node != running.Node {
+			m.logNeighbour(what, cmp.Or(running.Names[node], fmt.Sprint(node)), r, last)
 		}
-		last := n.wrote
-		if s.Fence != (volume.Fence{}) { // the monitor may have started after the last heartbeat
-			last = time.Unix(int64(min(s.Sequence, 1<<37)), 0)
-		}
-		if what := n.see(s, w.seen, patience); what != noChange {
-			m.logNeighbour(what, cmp.Or(running.Names[s.Number], fmt.Sprint(s.Number)), r, last)
-		}
+		w.neighbours[node] = n
 	}
 }
 

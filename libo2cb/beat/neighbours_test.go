@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/o2cb-go/o2cb/libo2cb/internal/liveness"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 
@@ -36,6 +37,7 @@ func TestNeighbour(t *testing.T) {
 		"it was dead, and returns":      {"xxxxxx2222", "node-reset"},
 	} {
 		var n neighbour
+		var region liveness.Region
 		var got []string
 		slot := volume.Slot{Valid: true, Generation: 1}
 		for i, b := range c.blocks {
@@ -47,9 +49,10 @@ func TestNeighbour(t *testing.T) {
 			case '.':
 				slot.Generation = 0
 			default:
-				slot.Generation, slot.Sequence = uint64(b-'0'), uint64(at.Unix())
+				slot = volume.Slot{Valid: true, Generation: uint64(b - '0'), Sequence: uint64(at.Unix())}
 			}
-			if what := n.see(slot, at, 25*time.Second); what != noChange {
+			region.Observe(1, []volume.Slot{slot}, at, at)
+			if what := n.see(region.Blocks[0], at, 25*time.Second); what != noChange {
 				got = append(got, string(what))
 			}
 		}
@@ -73,11 +76,9 @@ func TestMonitorNeighbours(t *testing.T) {
 		}
 		rounds(time.Minute)
 		w.wantSaid(t)
-		w.disk.alive, w.disk.left = []int{1}, []int{3}
+		w.disk.alive, w.disk.left = []int{1, 2}, []int{3}
 		rounds(time.Minute)
 		w.wantSaid(t, "info Node 3 has left the heartbeat on /dev/sda1 in order")
-		w.disk.alive = []int{1, 2}
-		rounds(time.Minute)
 		w.disk.alive, w.disk.dead = []int{1}, []int{2}
 		stopped := time.Now().Add(-slowPoll).Local().Format(time.DateTime)
 		rounds(time.Minute)

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
-	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 
 // Strangers describes the nodes that write heartbeats to a region but are not in its cluster, or
@@ -24,24 +23,14 @@ func Strangers(clusterName string, beating []int, has func(number int) bool) str
 		clusterName, numbers)
 }
 
-// follow takes a reading of who beats in a region. It compares those that are more than two
-// beats apart.
-func (m *meter) follow(r Reading) {
-	switch {
-	case m.before.At.IsZero():
-		m.before = r
-	case r.At.Sub(m.before.At) >= watchTime:
-		m.beating, m.before = volume.Beating(m.before.Slots, r.Slots), r
-	}
-}
-
 // reportStrangers logs which nodes beat in a region and must not, once.
 func (m *Monitor) reportStrangers(r cluster.Region, running *Running) {
 	w := m.regions[r.Name]
 	if w.meter == nil || len(running.Nodes) == 0 {
 		return
 	}
-	found := Strangers(running.Cluster, w.meter.beating, func(number int) bool { return slices.Contains(running.Nodes, number) })
+	beating, _ := writersSince(&w.meter.region, w.meter.region.Ended.Add(-watchTime))
+	found := Strangers(running.Cluster, beating, func(number int) bool { return slices.Contains(running.Nodes, number) })
 	if found != "" && found != w.strangers {
 		m.options.Log.Warnf("Region %s on /dev/%s: %s", r.Name, r.Device, found)
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/libo2cb/beat"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/liveness"
 	"github.com/o2cb-go/o2cb/libo2cb/peers"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
@@ -17,10 +18,6 @@ import (
 // beatPatience is how long the disks may take to say what they know of the peers that did
 // not answer.
 const beatPatience = time.Second
-
-// beatTime is how often a node writes its block. O2HB_REGION_TIMEOUT_MS in
-// fs/ocfs2/cluster/heartbeat.h.
-const beatTime = 2 * time.Second
 
 func unanswered(p Peer) bool { return p.State == Unknown }
 
@@ -55,7 +52,7 @@ func (q *Inquiry) beating() map[int]volume.Slot {
 // compareBeat compares what a node writes into its block with what this one has. Old
 // kernels do not write it.
 func (q *Inquiry) compareBeat(p *Peer, s volume.Slot) {
-	own, theirs := q.own.Timing.Get(cluster.DeadThreshold), strconv.Itoa(int(s.DeadTime/beatTime))
+	own, theirs := q.own.Timing.Get(cluster.DeadThreshold), strconv.Itoa(int(s.DeadTime/liveness.Interval))
 	if s.DeadTime == 0 || own == "" || own == theirs {
 		return
 	}

@@ -10,11 +10,10 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
-	"github.com/o2cb-go/o2cb/libo2cb/volume"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/liveness"
 )
 
 const (
-	beatTime  = 2 * time.Second         // between two heartbeats of a node
 	tolerance = 1500 * time.Millisecond // for a heartbeat or a keepalive message that is late
 	slowRead  = 3 * time.Second         // after which a disk counts as stalled
 	linger    = 15 * time.Second        // for services to catch up after a stall
@@ -69,16 +68,16 @@ type episode struct{ first, last time.Time }
 
 // writer is one node's heartbeat in one region, from its start to its stop.
 type writer struct {
-	block   volume.Slot
-	silence time.Duration // since the block changed
-	alive   bool          // there is evidence that the block is not left over from an earlier crash
-	linked  bool          // the node was connected
-	cut     time.Duration // since its connection was closed
+	generation uint64
+	silence    time.Duration // since the block changed
+	alive      bool          // there is evidence that the block is not left over from an earlier crash
+	linked     bool          // the node was connected
+	cut        time.Duration // since its connection was closed
 }
 
 // history is what the rule remembers of one disk.
 type history struct {
-	read    time.Time // the last successful reading
+	liveness.Region
 	writers map[int]*writer
 }
 
@@ -129,23 +128,23 @@ func (r *rule) causes(s sample) []cause {
 		cut[node] = silentLink(node)
 	}
 	// The kernel declares a node dead after dead_threshold readings without a change, and it reads every 2 s.
-	dead := s.cluster.Timing.DeadTime() + 2*beatTime
+	dead := s.cluster.Timing.DeadTime() + 2*liveness.Interval
 	known := r.disks
 	r.disks = map[disk]*history{}
 	for _, d := range s.disks {
-		h := cmp.Or(known[d.Disk], &history{})
+		h := cmp.Or(known[d.Disk], &history{writers: map[int]*writer{}})
 		r.disks[d.Disk] = h
 		h.update(d, s)
 		// A disk that has never been read may only lack a device node or a permission.
-		stalled := d.Pending >= slowRead || d.Failed && !h.read.IsZero()
+		stalled := d.Pending >= slowRead || d.Failed && !h.Ended.IsZero()
 		for node, w := range h.writers {
-			switch late := w.silence >= beatTime+tolerance; {
+			switch late := w.silence >= liveness.Interval+tolerance; {
 			case !w.alive:
 			case node == s.cluster.Local().Number:
 				stalled = stalled || late
 			case w.silence < dead || silentLink(node): // the kernel closes the connection of a dead node
 				mute[node] = mute[node] || late
-				cut[node] = cut[node] || w.cut >= beatTime+tolerance || late && w.cut > 0
+				cut[node] = cut[node] || w.cut >= liveness.Interval+tolerance || late && w.cut > 0
 			}
 		}
 		if own := h.writers[s.cluster.Local().Number]; stalled && own != nil && own.alive && s.cluster.Mode() != cluster.GlobalHeartbeat {
@@ -175,24 +174,22 @@ func (h *history) update(d diskState, s sample) {
 	if !d.Read {
 		return
 	}
-	first, step := h.read.IsZero(), min(s.at.Sub(h.read), maxStep)
-	known := h.writers
-	h.read, h.writers = s.at, map[int]*writer{}
-	for _, b := range d.Slots {
-		w := known[b.Number]
-		_, connected := s.links[b.Number]
+	me, first, step := s.cluster.Local().Number, h.Ended.IsZero(), min(s.at.Sub(h.Ended), maxStep)
+	h.Observe(me, d.Slots, s.at, s.at)
+	for node, b := range h.Blocks {
+		w := h.writers[node]
+		_, connected := s.links[node]
 		switch {
-		case !b.Valid && w != nil: // read during a write
-			w.silence += step
-		case !b.Valid || b.Generation == 0: // the node has stopped its heartbeat cleanly
+		case b.Generation == 0:
+			delete(h.writers, node)
 			continue
-		case w == nil || w.block.Generation != b.Generation:
-			// A watch can begin during a stall. The sequence number is the time of the heartbeat.
-			age := s.at.Sub(time.Unix(int64(min(b.Sequence, 1<<40)), 0)).Abs()
-			member := connected || b.Number == s.cluster.Local().Number
-			w = &writer{block: b, alive: !first || member && age < s.cluster.Timing.DeadTime()}
-		case w.block.Sequence != b.Sequence:
-			w.block, w.silence, w.alive = b, 0, true
+		case w == nil || w.generation != b.Generation:
+			// A watch can begin during a stall.
+			recent := s.at.Sub(liveness.WallTime(b.Slot)).Abs() < s.cluster.Timing.DeadTime()
+			w = &writer{generation: b.Generation, alive: !first || recent && (connected || node == me)}
+			h.writers[node] = w
+		case b.Changed.Equal(s.at):
+			w.silence, w.alive = 0, true
 		default:
 			w.silence += step
 		}
@@ -201,6 +198,5 @@ func (h *history) update(d diskState, s sample) {
 		} else if w.linked && s.links != nil {
 			w.cut += step
 		}
-		h.writers[b.Number] = w
 	}
 }

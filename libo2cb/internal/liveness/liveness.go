@@ -22,6 +22,7 @@ type Block struct {
 	// ignores one that names another writer.
 	volume.Slot
 	Changed time.Time // the end of the first reading with this content
+	Prior   time.Time // the start of the reading before that one; zero if there was none
 	// Seen is set if the content has changed during the watch. The first reading of a block proves
 	// nothing, because the block can be years old.
 	Seen bool
@@ -53,6 +54,7 @@ func (r *Region) Observe(me int, slots []volume.Slot, began, ended time.Time) {
 	if r.Blocks == nil {
 		r.Blocks = map[int]Block{}
 	}
+	prior := r.Began
 	r.Began, r.Ended = began, ended
 	for _, s := range slots {
 		b, known := r.Blocks[s.Number]
@@ -64,7 +66,7 @@ func (r *Region) Observe(me int, slots []volume.Slot, began, ended time.Time) {
 				b.Changed = ended
 			}
 		case s != b.Slot:
-			b = Block{Slot: s, Changed: ended, Seen: known}
+			b = Block{Slot: s, Changed: ended, Prior: prior, Seen: known}
 			if s.Number == me && b.Beating() {
 				r.own = append(r.own[max(len(r.own)-2*int(s.DeadTime/Interval)-8, 0):], ended)
 			}
