@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package ping sends ICMP echo requests. It needs CAP_NET_RAW.
+// Package ping sends ICMP echo requests, and carries short messages in them. It needs CAP_NET_RAW.
 package ping
 
 import (
+	"context"
 	"encoding/binary"
 	"errors"
 	"math/rand/v2"
@@ -95,4 +96,42 @@ func (f family) answer(packet []byte, id int, secret []byte) (int, bool) {
 		return 0, false
 	}
 	return echo.Seq, true
+}
+
+// Post sends a message to an IPv4 address in an echo request, so that it needs no port in a firewall. It may get lost.
+func Post(to netip.Addr, message []byte) error {
+	f := families()[0]
+	conn, err := icmp.ListenPacket(f.network, f.any)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	packet, err := (&icmp.Message{Type: f.request, Body: &icmp.Echo{Data: message}}).Marshal(nil)
+	if err == nil {
+		_, err = conn.WriteTo(packet, &net.IPAddr{IP: to.AsSlice()})
+	}
+	return err
+}
+
+// Receive calls got with the data of each IPv4 echo request. It returns nil when ctx ends.
+func Receive(ctx context.Context, got func(message []byte)) error {
+	f := families()[0]
+	conn, err := icmp.ListenPacket(f.network, f.any)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
+	for buffer := make([]byte, 1500); ; {
+		const header = 8
+		n, _, err := conn.ReadFrom(buffer)
+		switch {
+		case ctx.Err() != nil:
+			return nil
+		case err != nil:
+			return err
+		case n > header && buffer[0] == byte(ipv4.ICMPTypeEcho):
+			got(buffer[header:n])
+		}
+	}
 }

@@ -4,20 +4,14 @@ package fence
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"time"
 
-	"github.com/o2cb-go/o2cb/internal/patience"
-	"github.com/o2cb-go/o2cb/libo2cb/internal/suspect"
-	"github.com/o2cb-go/o2cb/libo2cb/volume"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/power"
 )
 
 // ErrRunning means that a node that should be off writes heartbeats or answers pings.
-var ErrRunning = errors.New("the node is running")
-
-// confirmTime is how long ConfirmOff watches a node. Unlike PowerOff, it has no report of a device.
-const confirmTime = 5 * time.Second
+var ErrRunning = power.ErrRunning
 
 // TestResult is what a fence device has reported.
 type TestResult struct {
@@ -32,26 +26,9 @@ type TestResult struct {
 //
 // The error wraps fs.ErrNotExist if the node has no file. The cluster need not be online.
 func Test(ctx context.Context, node string) (r TestResult, err error) {
-	t, err := findTarget(node)
-	if err != nil {
-		return r, err
-	}
-	d, err := t.device(ctx)
-	if err != nil {
-		return r, err
-	}
-	began := time.Now()
-	r.On, err = d.Status(ctx)
-	r.Agent, r.Took = d.Agent, time.Since(began)
-	if err != nil || r.On || t.cluster == nil {
-		return r, err
-	}
-	if t.node.Local {
-		return r, errSaysOff(d, t.node.Name)
-	}
-	defer t.watch(ctx)()
-	if err = t.standStill(ctx, time.Now(), suspect.After); errors.Is(err, ErrRunning) {
-		err = errSaysOff(d, t.node.Name)
+	c, err := power.Find(host.Linux("/"), node, nil)
+	if err == nil {
+		r.Agent, r.On, r.Took, err = c.Test(ctx)
 	}
 	return r, err
 }
@@ -59,29 +36,14 @@ func Test(ctx context.Context, node string) (r TestResult, err error) {
 // PowerOff switches another node off through its fence device, verifies that its heartbeats have
 // stopped, and ends them on the disks. All kernels then recover the node at once. It stays off
 // until PowerOn. tell receives progress messages, and may be nil.
+//
+// If the node was running, that is recorded as a drill: see [Device].
 func PowerOff(ctx context.Context, node string, tell func(string)) error {
-	t, err := findOther(node)
+	c, err := power.Find(host.Linux("/"), node, tell)
 	if err != nil {
 		return err
 	}
-	d, err := t.device(ctx)
-	if err != nil {
-		return err
-	}
-	defer t.watch(ctx)()
-	defer announceCommand(runDir, t.node.Number)()
-	if err := d.Off(ctx); err != nil {
-		return err
-	}
-	say(tell, d.Agent+" reports that "+t.node.Name+" is off")
-	err = t.standStill(ctx, time.Now(), suspect.After)
-	if errors.Is(err, ErrRunning) {
-		return fmt.Errorf("%w; %s may have switched another machine off, so check the plug or the address in %s", err, d.Agent, d.Path)
-	}
-	if err != nil {
-		return err
-	}
-	return t.declare(ctx, volume.Command, tell)
+	return c.Off(ctx)
 }
 
 // ConfirmOff is like PowerOff, but uses no device. It is for a node that an administrator has
@@ -90,53 +52,48 @@ func PowerOff(ctx context.Context, node string, tell func(string)) error {
 //
 // A machine that is only paused or cut off passes that test. If it runs again, it can destroy the volumes.
 func ConfirmOff(ctx context.Context, node string, tell func(string)) error {
-	t, err := findOther(node)
+	c, err := power.Find(host.Linux("/"), node, tell)
 	if err != nil {
 		return err
 	}
-	if !t.hasRegions() {
-		return fmt.Errorf("this node runs no heartbeat, so it cannot declare %s dead; use a node that has the volumes mounted", t.node.Name)
-	}
-	defer t.watch(ctx)()
-	if err := t.standStill(ctx, time.Time{}, confirmTime); err != nil {
-		return err
-	}
-	return t.declare(ctx, volume.Confirmed, tell)
+	return c.ConfirmOff(ctx)
 }
 
 // PowerOn switches a node on through its fence device. It first waits until the dead time has
 // passed since the node's fence or its last heartbeat, because a write of the fence that is still
-// in flight would affect the new boot. If no disk of this node has a heartbeat of that node, it
+// in flight would affect the new boot. If the service has not seen a heartbeat block of that node, it
 // waits the whole dead time. The cluster need not be online. changed is false if the machine was
 // already on.
 func PowerOn(ctx context.Context, node string, tell func(string)) (changed bool, err error) {
-	t, err := findTarget(node)
-	if err != nil {
-		return false, err
-	}
-	d, err := t.device(ctx)
-	if err != nil {
-		return false, err
-	}
-	if on, err := d.Status(ctx); on || err != nil {
-		return false, err
-	}
-	read := func() (map[string]volume.Slot, error) { return t.readBlocks(ctx) }
-	if err := awaitRest(read, t.deadTime(), func(wait time.Duration, known bool) error {
-		if known {
-			say(tell, fmt.Sprintf("waiting %.0f s, until the dead time has passed since %s went off", wait.Seconds(), t.node.Name))
-		} else {
-			say(tell, fmt.Sprintf("waiting the dead time of %.0f s, because no disk of this node shows when %s went off", wait.Seconds(), t.node.Name))
-		}
-		return patience.Sleep(ctx, wait)
-	}); err != nil {
-		return false, err
-	}
-	return true, d.On(ctx)
+	return powerOn(ctx, host.Linux("/"), node, tell)
 }
 
-func say(tell func(string), text string) {
-	if tell != nil {
-		tell(text)
+func powerOn(ctx context.Context, m host.Machine, node string, tell func(string)) (changed bool, err error) {
+	c, err := power.Find(m, node, tell)
+	if err != nil {
+		return false, err
 	}
+	return c.On(ctx, func() (time.Time, bool) {
+		until, known := loadReport(m.Root).RestUntil[node]
+		return until, known
+	})
+}
+
+// NodesWithDevice returns the nodes of the online cluster that have a file in /etc/ocfs2/fence, whether or not it is valid,
+// and those that have none.
+func NodesWithDevice() (with, without []string, err error) {
+	m := host.Linux("/")
+	c, err := m.Cluster()
+	if err != nil {
+		return nil, nil, err
+	}
+	files := m.FenceFiles(c)
+	for _, n := range c.Nodes {
+		if _, found := files[n.Number]; found {
+			with = append(with, n.Name)
+		} else {
+			without = append(without, n.Name)
+		}
+	}
+	return with, without, nil
 }

@@ -10,11 +10,13 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"time"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/internal/smallfile"
-	"github.com/o2cb-go/o2cb/libo2cb/internal/suspect"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/keys"
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
 )
 
@@ -29,6 +31,8 @@ type Report struct {
 	Overdue []int `json:"overdue,omitempty"`
 	// FenceAfter is the setting: a number of seconds, dry-run or never.
 	FenceAfter string `json:"fence_after"`
+	// FenceRestart is the setting: a node is switched on again after an automatic fence.
+	FenceRestart bool `json:"fence_restart,omitempty"`
 	// Devices has the fence device of each other node that has a file. Only the service lists them.
 	Devices []Device `json:"fence_devices,omitempty"`
 	// Fenced are the nodes whose heartbeat a fence has ended, until they write one again.
@@ -86,7 +90,7 @@ type Disk struct {
 }
 
 const (
-	reportFile = runDir + "/report.json"
+	reportFile = host.RunDir + "/report.json"
 	// The service writes its report at least every refreshTime seconds. After staleTime it counts as hanging.
 	refreshTime = 5
 	staleTime   = 20
@@ -97,57 +101,53 @@ type savedReport struct {
 	Report
 	PID    int     `json:"pid"`
 	Uptime float64 `json:"uptime"`
+	// RestUntil is when each node with a fence device may be switched on, by the machine's monotonic clock.
+	RestUntil map[string]time.Time `json:"rest_until,omitempty"`
 }
 
 // Status returns the state of fencing on the machine below root, which is usually "/". It reads no disk,
 // and needs no privilege.
 func Status(root string) Report {
-	var saved savedReport
-	text, err := os.ReadFile(filepath.Join(root, reportFile))
-	r := Report{Disks: []Disk{}}
-	if err == nil && json.Unmarshal(text, &saved) == nil && saved.current(root) {
-		r = saved.Report
-	}
-	set, err := readSettings(root)
-	if err == nil {
+	m, r := host.Machine{Root: root}, loadReport(root).Report
+	if set, err := m.Settings(); err == nil {
 		r.follow(set)
 	} else if !r.Running {
 		r.follow(&settings.Settings{})
 	}
 	if !r.Running {
-		r.Disks = unwatched(root)
+		r.Disks = []Disk{}
+		for _, name := range keys.Reserved(m) {
+			r.Disks = append(r.Disks, Disk{Name: name, Devices: []string{}, State: Protected, Keys: []string{}, Missing: []string{},
+				Problem: "the service o2cb-fence does not run, so this node cannot fence a dead node"})
+		}
 	}
 	return r
 }
 
-// unwatched returns the disks that were reserved when this node last looked.
-func unwatched(root string) []Disk {
-	disks := []Disk{}
-	for _, file := range recordFiles(root) {
-		if r, err := recordFile(file).load(); err == nil && r.Reserved {
-			disks = append(disks, Disk{Name: r.Disk, Devices: []string{}, State: Protected, Keys: []string{}, Missing: []string{},
-				Problem: "the service o2cb-fence does not run, so this node cannot fence a dead node"})
-		}
+// loadReport returns the zero value unless the service runs.
+func loadReport(root string) (saved savedReport) {
+	text, err := os.ReadFile(filepath.Join(root, reportFile))
+	if err != nil || json.Unmarshal(text, &saved) != nil || uptime(root)-saved.Uptime >= staleTime ||
+		filepath.Clean(root) == "/" && (saved.PID <= 0 || errors.Is(unix.Kill(saved.PID, 0), unix.ESRCH)) {
+		return savedReport{}
+	}
+	return saved
+}
+
+func disksOf(reports []keys.Report) (disks []Disk) {
+	for _, d := range reports {
+		disks = append(disks, Disk{d.Name, d.Devices, State(d.State), d.Keys, d.Missing, d.Problem, d.Losses})
 	}
 	return disks
 }
 
 func (r *Report) follow(set *settings.Settings) {
-	r.StorageFencing, r.IfDeclaredDead = set.StorageFencing, settings.Reset
-	r.FenceAfter = cmp.Or(set.FenceAfter, strconv.Itoa(int(suspect.After.Seconds())))
+	r.StorageFencing, r.FenceRestart, r.IfDeclaredDead = set.StorageFencing, set.FenceRestart, settings.Reset
+	r.FenceAfter = cmp.Or(set.FenceAfter, settings.DefaultFenceAfter)
 	if set.IfDeclaredDead == settings.Warn {
 		r.IfDeclaredDead = settings.Warn
 	}
 }
-
-func (s savedReport) current(root string) bool {
-	if filepath.Clean(root) == "/" && !processExists(s.PID) {
-		return false
-	}
-	return uptime(root)-s.Uptime < staleTime
-}
-
-func processExists(pid int) bool { return pid > 0 && !errors.Is(unix.Kill(pid, 0), unix.ESRCH) }
 
 // uptime returns the seconds since the boot, or 0.
 func uptime(root string) float64 {

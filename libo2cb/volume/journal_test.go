@@ -60,10 +60,10 @@ func TestDropJournals(t *testing.T) {
 	defer d.Close()
 
 	fill()
-	if err := m.DropJournals(d, 5); err != nil || len(m.journals) != 1 || len(m.journals[1]) == 0 {
+	if err := m.DropJournals(d, 5); err != nil || len(m.journals) != 1 || len(m.journals[1].extents) == 0 {
 		t.Fatalf("journals %v, %v; want that of slot 1", m.journals, err)
 	}
-	other := int64(m.journals[1][0].block) * int64(m.blockSize)
+	other := int64(m.journals[1].extents[0].block) * int64(m.blockSize)
 	if cached(t, f, other) || !cached(t, f, int64(len(data)-1)) {
 		t.Error("the journal is still cached, or more than the journal was dropped")
 	}

@@ -35,6 +35,7 @@ const (
 	inodeFSGeneration = 0x60 // i_fs_generation, u32
 	inodeDynFeatures  = 0x76 // i_dyn_features, u16
 	inodeCheck        = 0x80 // i_check
+	inodeRecoveries   = 0xbc // id1.journal1.ij_recovery_generation, u32
 	inodeBody         = 0xc0 // id2
 
 	inodeValid       = 0x0001 // OCFS2_VALID_FL

@@ -26,7 +26,7 @@ type SlotMap struct {
 	blockSize int
 	slots     int
 	slotSize  int
-	journals  map[int][]extent // by slot; filled as they are needed
+	journals  map[int]journal // by slot; filled as they are needed
 }
 
 // FindSlotMap locates the slot map on r, which is the whole device. It returns the same errors as [Read].

@@ -41,6 +41,8 @@ type Fence struct {
 	Time       int64  // by that node's clock, in seconds since 1970
 	Generation uint64 // the generation that was ended; never 0
 	Cause      Cause
+	// Drill is a digest of the fence device's address and plug, if a command has switched the running node off with them.
+	Drill uint64 `json:",omitzero"`
 }
 
 // Cause says why a node was fenced. A later version can write other values.
@@ -83,7 +85,7 @@ func ReadSlots(r io.ReaderAt, a cluster.Area) ([]Slot, error) {
 			Generation: u64(block, hbblock.Generation),
 			DeadTime:   time.Duration(u32(block, hbblock.DeadMillis)) * time.Millisecond,
 			Valid:      hbblock.Valid(block),
-			Fence:      Fence{note.By, note.Time, note.Generation, Cause(note.Cause)},
+			Fence:      Fence{note.By, note.Time, note.Generation, Cause(note.Cause), note.Drill},
 		})
 	}
 	return slots, nil

@@ -5,6 +5,7 @@ package fenceagent
 import (
 	"cmp"
 	"crypto/sha256"
+	"encoding/binary"
 	"fmt"
 	"maps"
 	"path/filepath"
@@ -62,8 +63,9 @@ func (d *Device) target() (device map[string]string, plugs []string) {
 }
 
 // Target returns a digest of what identifies the machine. It changes with the address and the plugs, and not with a password.
-func (d *Device) Target() string {
+func (d *Device) Target() uint64 {
 	device, plugs := d.target()
 	slices.Sort(plugs)
-	return fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%q %q", device, plugs)))
+	digest := sha256.Sum256(fmt.Appendf(nil, "%q %q", device, plugs))
+	return binary.BigEndian.Uint64(digest[:])
 }

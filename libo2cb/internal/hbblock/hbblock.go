@@ -28,6 +28,7 @@ const (
 	noteTime       = 0x50 // u64
 	noteBy         = 0x58 // u8
 	noteCause      = 0x59 // u8
+	noteDrill      = 0x60 // u64
 )
 
 var order = binary.LittleEndian
@@ -38,6 +39,7 @@ type Note struct {
 	Time       int64
 	Generation uint64
 	Cause      uint8
+	Drill      uint64
 }
 
 // CRC returns the checksum of a block: the kernel's crc32_le(0, block) over the whole block with a
@@ -60,7 +62,8 @@ func ReadNote(block []byte) Note {
 	if !bytes.HasPrefix(block[noteMagic:], []byte(magic)) || ended == 0 || order.Uint64(block[Generation:]) != 0 || !Valid(block) {
 		return Note{}
 	}
-	return Note{By: int(block[noteBy]), Time: int64(order.Uint64(block[noteTime:])), Generation: ended, Cause: block[noteCause]}
+	return Note{By: int(block[noteBy]), Time: int64(order.Uint64(block[noteTime:])), Generation: ended, Cause: block[noteCause],
+		Drill: order.Uint64(block[noteDrill:])}
 }
 
 // End changes a block so that every kernel declares its node dead at the next reading. It keeps the
@@ -70,6 +73,7 @@ func End(block []byte, n Note) {
 	order.PutUint64(block[noteGeneration:], n.Generation)
 	order.PutUint64(block[noteTime:], uint64(n.Time))
 	block[noteBy], block[noteCause] = byte(n.By), n.Cause
+	order.PutUint64(block[noteDrill:], n.Drill)
 	order.PutUint64(block[Generation:], 0)
 	order.PutUint32(block[Checksum:], CRC(block))
 }

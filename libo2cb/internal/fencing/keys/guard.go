@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package fence
+package keys
 
 import (
 	"cmp"
@@ -10,27 +10,115 @@ import (
 	"slices"
 	"time"
 
+	"github.com/o2cb-go/o2cb/internal/logtext"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/reservation"
 )
 
-// backend is a shared disk that can refuse the writes of a node. [reservation.Disk] describes the methods.
-type backend interface {
-	Paths() []string
-	Read() (reservation.State, error)
-	Register(key uint64) (paths []string, err error)
-	AddPaths(key uint64, registered []string) ([]string, error)
-	Holds(key uint64) bool
-	Reserve(key uint64) error
-	Preempt(own, other uint64) error
+// facts are what a node knows about one disk.
+type facts struct {
+	me    int
+	nodes []int // all nodes of the cluster
+
+	keys      []key // of this cluster
+	foreign   []key
+	reserved  bool
+	otherType bool
+
+	own         key  // that this node has registered since its boot; 0 for none
+	wasReserved bool // while this node had a key
+	// inherited is a key under which this machine uses the disk, and that is not in its record. It is from
+	// an earlier boot, or from a mount in a container.
+	inherited key
+
+	wanted   bool // the setting is on, and the disk is suitable
+	mounted  bool // a volume on the disk is mounted here
+	inUse    bool // a volume is mounted there, or a heartbeat runs
+	depends  bool // this node has used the disk under its key, and still does
+	admitted bool // no other running machine has this node's number
+
+	dead []key // the keys of the nodes that the cluster is about to recover, or has
+	// users are the living nodes that use the disk. They are known only some seconds after a reservation
+	// was lost, when all nodes have had time to register again.
+	users      []int
+	usersKnown bool
 }
+
+type verb int
+
+const (
+	none     verb = iota
+	register      // a new key
+	adopt         // an inherited key
+	forget        // this node's key, which the disk no longer has
+	reserve
+	preempt
+	selfReset
+)
+
+type action struct {
+	verb verb
+	key  key // for adopt and preempt
+}
+
+// next returns what a node has to do about a disk.
+func next(f facts) action {
+	if !f.hasKey() {
+		return withoutKey(f)
+	}
+	for _, k := range f.keys {
+		// A hypervisor may have started this node a second time while the first one is only paused.
+		earlier := f.admitted && k.node() == f.me && k != f.own
+		if earlier || f.protected() && slices.Contains(f.dead, k) {
+			return action{preempt, k}
+		}
+	}
+	if !f.reserved && f.wanted && len(f.foreign) == 0 && f.mayReserve() {
+		return action{verb: reserve}
+	}
+	return action{}
+}
+
+// withoutKey is next for a node that has no key on the disk.
+func withoutKey(f facts) action {
+	switch {
+	case f.protected() && f.own != 0 && f.depends:
+		return action{verb: selfReset}
+	case f.inherited != 0:
+		return action{adopt, f.inherited}
+	case f.protected() && f.own != 0 && f.mounted:
+		return action{verb: selfReset}
+	case f.reserved && (f.mounted || f.inUse && f.own != 0): // it may have been fenced before the service began
+	case f.reserved && !f.protected():
+	case f.reserved:
+		return action{verb: register} // whatever the setting is: the node cannot write without a key
+	case f.wanted && len(f.foreign) == 0:
+		return action{verb: register}
+	case keyOf(f.keys, f.me) != 0:
+		return action{verb: register} // the other nodes take that key as this node's consent to a reservation
+	case f.own != 0:
+		return action{verb: forget}
+	}
+	return action{}
+}
+
+// protected reports whether this cluster has reserved the disk.
+func (f facts) protected() bool { return f.reserved && !f.otherType && len(f.keys) > 0 }
+
+// mayReserve reports whether a reservation would lock no node out. The first one waits for all nodes of the
+// cluster, because a node without a key may run a version that cannot register.
+func (f facts) mayReserve() bool {
+	return len(keyless(f.nodes, f.keys)) == 0 || f.wasReserved && f.usersKnown && len(keyless(f.users, f.keys)) == 0
+}
+
+func (f facts) hasKey() bool { return slices.Contains(f.keys, f.own) }
 
 // guard collects the facts about one disk, and does what [next] says.
 type guard struct {
-	name  string
-	disk  backend
-	store store
-	tell  func(event string) // after each change of the disk
+	host.Machine
+	disk host.Disk
+	tell func(event string) // after each change of the disk; may be nil
 
 	hadKey    bool      // the guard has seen this node's key on the disk
 	lostSince time.Time // zero unless the reservation is lost
@@ -39,12 +127,10 @@ type guard struct {
 
 // situation is what the caller knows. The functions are called only if their answer matters.
 type situation struct {
-	now      time.Time
 	cluster  *cluster.Cluster
 	enabled  bool
 	admitted bool
-	suitable func() error
-	use      func() (mounted, inUse bool)
+	suitable func() error // nil: ask the disk
 
 	// These are nil if the caller does not watch the heartbeats.
 	dead  func([]key) []key
@@ -67,12 +153,13 @@ const (
 
 // step acts until nothing is left to do. It reads the disk after each action, and trusts only that.
 func (g *guard) step(ctx context.Context, s situation) (o outcome, err error) {
-	unlock, err := g.store.lock(ctx)
+	store := recordOf(g.Machine, g.disk)
+	unlock, err := store.lock(ctx)
 	if err != nil {
 		return o, err
 	}
 	defer unlock()
-	r, err := g.store.load()
+	r, err := store.load()
 	if err != nil {
 		return o, err
 	}
@@ -81,7 +168,7 @@ func (g *guard) step(ctx context.Context, s situation) (o outcome, err error) {
 	for range maxActions {
 		seen, err := g.look(s, r)
 		if g.hadKey && r.Reserved && errors.Is(err, reservation.ErrUnsupported) {
-			g.noteLoss(s.now) // a server of another kind has taken the disk over
+			g.noteLoss() // a server of another kind has taken the disk over
 			return outcome{facts: facts{wasReserved: true}}, err
 		}
 		if err != nil {
@@ -106,7 +193,7 @@ func (g *guard) step(ctx context.Context, s situation) (o outcome, err error) {
 		r.Reserved = o.wasReserved
 		last, failure = a, g.perform(a, s, &r)
 	}
-	return o, fmt.Errorf("the keys of %s keep changing", g.name)
+	return o, fmt.Errorf("the keys of %s keep changing", g.disk.Name)
 }
 
 func (g *guard) look(s situation, r record) (o outcome, err error) {
@@ -114,13 +201,13 @@ func (g *guard) look(s situation, r record) (o outcome, err error) {
 	if err != nil {
 		return o, err
 	}
-	o.facts = facts{me: s.cluster.Local().Number, nodes: numbers(s.cluster), reserved: state.Reserved, otherType: state.OtherType,
+	o.facts = facts{me: s.cluster.Local().Number, nodes: host.Numbers(s.cluster), reserved: state.Reserved, otherType: state.OtherType,
 		own: r.Key, wasReserved: r.Reserved, admitted: s.admitted}
 	o.keys, o.foreign = sortKeys(state.Keys, idOf(s.cluster.Name))
 	if slices.Contains(o.keys, r.Key) {
 		g.hadKey = true
 	} else if len(state.Keys) > 0 || r.Key != 0 {
-		mounted, inUse := s.use()
+		mounted, inUse := useOf(g.Machine, g.disk)
 		// No service watches an unused disk, so it may have been cleared on purpose.
 		o.wasReserved = o.wasReserved && inUse
 		o.mounted, o.inUse, o.depends = mounted, inUse, inUse && g.hadKey
@@ -129,6 +216,9 @@ func (g *guard) look(s situation, r record) (o outcome, err error) {
 		}
 	}
 	if s.enabled && !o.reserved {
+		if s.suitable == nil {
+			s.suitable = func() error { return checkSuitable(g.Machine, g.disk, s.cluster.Name, "") }
+		}
 		o.refusal = s.suitable()
 		o.wanted = o.refusal == nil
 	}
@@ -139,16 +229,18 @@ func (g *guard) look(s situation, r record) (o outcome, err error) {
 	case o.reserved || !o.wasReserved:
 		g.lostSince = time.Time{}
 	case g.lostSince.IsZero():
-		g.noteLoss(s.now)
-	case s.users != nil && s.now.Sub(g.lostSince) >= graceTime:
+		g.noteLoss()
+	case s.users != nil && g.Since(g.lostSince) >= graceTime:
 		o.users, o.usersKnown = s.users()
 	}
 	return o, nil
 }
 
-func (g *guard) noteLoss(now time.Time) {
+func (g *guard) save(r record) error { return recordOf(g.Machine, g.disk).save(r) }
+
+func (g *guard) noteLoss() {
 	if g.lostSince.IsZero() {
-		g.lostSince = now
+		g.lostSince = g.Now()
 		g.losses++
 	}
 }
@@ -166,16 +258,16 @@ func (g *guard) perform(a action, s situation, r *record) (err error) {
 		*r = record{Key: a.key, Reserved: r.Reserved}
 	case register:
 		// The old record goes first. If this process died, a record of the replaced key would look like a fence.
-		if err := g.store.save(record{}); err != nil {
+		if err := g.save(record{}); err != nil {
 			return err
 		}
-		*r, g.hadKey = record{Key: idOf(s.cluster.Name).key(s.cluster.Local().Number, s.now), Reserved: r.Reserved}, false
+		*r, g.hadKey = record{Key: idOf(s.cluster.Name).key(s.cluster.Local().Number, g.Wall()), Reserved: r.Reserved}, false
 		if r.Paths, err = g.disk.Register(uint64(r.Key)); err != nil {
 			r.Key = 0
 			return err
 		}
 	}
-	return g.store.save(*r)
+	return g.save(*r)
 }
 
 var errNoKey = errors.New("this node has no key; reboot it")
@@ -183,7 +275,7 @@ var errNoKey = errors.New("this node has no key; reboot it")
 // ignored returns the error for an action that the disk has accepted and not carried out.
 func (g *guard) ignored(a action) error {
 	what := map[verb]string{register: "keep this node's key", reserve: "keep the reservation", preempt: "remove key " + a.key.String()}
-	return fmt.Errorf("%s does not %s", g.name, what[a.verb])
+	return fmt.Errorf("%s does not %s", g.disk.Name, what[a.verb])
 }
 
 // announce tells what an action has done.
@@ -191,11 +283,11 @@ func (g *guard) announce(s situation, done action) {
 	switch {
 	case g.tell == nil:
 	case done.verb == register:
-		g.tell("registered this node's key on " + g.name)
+		g.tell("registered this node's key on " + g.disk.Name)
 	case done.verb == reserve:
-		g.tell("reserved " + g.name)
+		g.tell("reserved " + g.disk.Name)
 	case done.verb == preempt:
-		g.tell(fmt.Sprintf("fenced node %s: it cannot write to %s any more", nodeName(s.cluster, done.key.node()), g.name))
+		g.tell(logtext.CannotWrite.With(host.Name(s.cluster, done.key.node()), g.disk.Name))
 	}
 }
 
@@ -205,7 +297,7 @@ func (g *guard) maintain(f facts, r record) (err error) {
 		return nil
 	}
 	was := r
-	r.Disk, r.Reserved = g.name, r.Reserved || f.protected()
+	r.Disk, r.Reserved = g.disk.Name, r.Reserved || f.protected()
 	if len(missingPaths(g.disk, r)) > 0 {
 		r.Paths, err = g.disk.AddPaths(uint64(r.Key), r.Paths)
 		if missing := len(missingPaths(g.disk, r)); err == nil && missing > 0 {
@@ -216,12 +308,12 @@ func (g *guard) maintain(f facts, r record) (err error) {
 		}
 	}
 	if r.Disk != was.Disk || r.Reserved != was.Reserved || !slices.Equal(r.Paths, was.Paths) {
-		err = errors.Join(err, g.store.save(r))
+		err = errors.Join(err, g.save(r))
 	}
 	return err
 }
 
-func missingPaths(d backend, r record) []string {
+func missingPaths(d host.Disk, r record) []string {
 	return slices.DeleteFunc(d.Paths(), func(p string) bool { return slices.Contains(r.Paths, p) })
 }
 

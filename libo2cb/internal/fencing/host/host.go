@@ -1,0 +1,200 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package host is the machine on which fencing runs: its root, its clock, its kernel, its disks and its network.
+// The other packages of fencing reach the system only through a [Machine], so that a test can simulate a cluster.
+package host
+
+import (
+	"context"
+	"errors"
+	"net/netip"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/o2cb-go/o2cb/libo2cb/cluster"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/reservation"
+	"github.com/o2cb-go/o2cb/libo2cb/settings"
+	"github.com/o2cb-go/o2cb/libo2cb/volume"
+)
+
+// RunDir has the files of fencing that a boot removes.
+const RunDir = "/run/o2cb-fence"
+
+// ErrOffline is the error of [System.Cluster] on a machine without a cluster.
+var ErrOffline = errors.New("no cluster is online on this node; to start it: o2cb_ctl online")
+
+// Machine is a system, and the folder below which its files are.
+type Machine struct {
+	System
+	Root string
+}
+
+// System is all that fencing needs besides files. Devices have the kernel's names: sdb1, dm-3.
+type System interface {
+	Now() time.Time  // by a monotonic clock that all processes of the machine share
+	Wall() time.Time // for messages and for the names of keys; no rule that protects data reads it
+	Sleep(ctx context.Context, d time.Duration) error
+
+	Cluster() (*cluster.Cluster, error) // with its timing and a local node
+	Changed(c *cluster.Cluster) bool    // a node or a region has come or gone
+	Runs(c *cluster.Cluster, region string) bool
+	Mounts() []Mount
+	Lasts(m Mount) bool
+	FollowLog(ctx context.Context, line func(string)) error // the kernel's log
+	Reset(why string)
+
+	Below(device string) ([]Disk, error)
+	Volume(device string) (Volume, error)
+	FenceFiles(c *cluster.Cluster) map[int]FenceFile // by the node's number
+
+	Links(c *cluster.Cluster) (map[int]time.Duration, error) // how long each o2net connection has had no data
+	Ping(to []netip.Addr, limit time.Duration, answered func(netip.Addr)) error
+	Send(to netip.Addr, message []byte) error
+	Receive(ctx context.Context, got func(message []byte)) error
+}
+
+// Mount is one mount of a volume, from after it has taken a slot until before it frees the slot.
+type Mount struct {
+	Device string
+	Inode  uint64 // of its folder in sysfs; the next mount gets another one
+}
+
+// Disk is a whole disk that may have reservations.
+type Disk struct {
+	ID, Name string
+	Reservations
+}
+
+// Reservations has the methods of [reservation.Disk].
+type Reservations interface {
+	Paths() []string
+	Contents() []string
+	Check() error
+	Read() (reservation.State, error)
+	Register(key uint64) (paths []string, err error)
+	AddPaths(key uint64, registered []string) ([]string, error)
+	Unregister(key uint64)
+	Holds(key uint64) bool
+	Reserve(key uint64) error
+	Preempt(own, other uint64) error
+	Clear(key uint64) error
+}
+
+// Volume is an OCFS2 volume. Its methods bypass the page cache, and block while the disk does. Calls must not overlap.
+type Volume interface {
+	Superblock() *volume.Volume
+	Heartbeats(nodes int) ([]volume.Slot, error)
+	// EditBlock reads a node's heartbeat block, and writes it if edit returns true.
+	EditBlock(node int, edit func(raw []byte) bool) error
+	Slots(node int) (nodes []int, slot int, replays uint32, err error) // see [volume.SlotMap.Journal]
+	DropJournals(except int) error
+	Demote(m Mount, global bool) error // see package superblock
+}
+
+// FenceFile is the file of a node's fence device. It has a device or an error.
+type FenceFile struct {
+	Device      // stays the same while the file does
+	Path, Agent string
+	Target      uint64 // a digest of the address and the plug
+	Err         error
+}
+
+// Device has the methods of a device of package fenceagent.
+type Device interface {
+	Check(ctx context.Context) error
+	Status(ctx context.Context) (on bool, err error)
+	Off(ctx context.Context) error
+	On(ctx context.Context) error
+}
+
+// Path returns the path of a file of the machine.
+func (m Machine) Path(names ...string) string { return filepath.Join(m.Root, filepath.Join(names...)) }
+
+// Since returns the time since t by the machine's clock.
+func (m Machine) Since(t time.Time) time.Duration { return m.Now().Sub(t) }
+
+// Every is a loop that runs at once, and then after each pause until ctx ends.
+func (m Machine) Every(ctx context.Context, pause time.Duration) func(yield func() bool) {
+	return func(yield func() bool) {
+		for wait := time.Duration(0); m.Sleep(ctx, wait) == nil && ctx.Err() == nil && yield(); wait = pause {
+		}
+	}
+}
+
+// Settings reads the settings. An error in a variable does not matter.
+func (m Machine) Settings() (*settings.Settings, error) {
+	path, err := settings.Path(m.Root)
+	if err != nil {
+		return nil, err
+	}
+	s, _, err := settings.Load(path)
+	return s, err
+}
+
+// Regions returns the running regions of a cluster, with the names of their devices as sysfs writes them: cciss!c0d0.
+func Regions(c *cluster.Cluster) (running []cluster.Region) {
+	for _, r := range c.Regions {
+		if r.Device != "" {
+			running = append(running, cluster.Region{Name: r.Name, Device: strings.ReplaceAll(r.Device, "/", "!")})
+		}
+	}
+	return running
+}
+
+// Numbers returns the numbers of a cluster's nodes.
+func Numbers(c *cluster.Cluster) (all []int) {
+	for _, n := range c.Nodes {
+		all = append(all, n.Number)
+	}
+	return all
+}
+
+// Names returns the names of some nodes. See [Name].
+func Names(c *cluster.Cluster, nodes []int) []string {
+	names := []string{}
+	for _, n := range nodes {
+		names = append(names, Name(c, n))
+	}
+	return names
+}
+
+// Name returns the name of a node, or its number if the cluster does not have it. c may be nil.
+func Name(c *cluster.Cluster, number int) string {
+	if c != nil {
+		if i := slices.Index(Numbers(c), number); i >= 0 {
+			return c.Nodes[i].Name
+		}
+	}
+	return strconv.Itoa(number)
+}
+
+// Log takes the messages of the service. Its methods must not block.
+type Log interface {
+	Warnf(format string, args ...any)
+	Errorf(format string, args ...any)
+}
+
+// Workers are goroutines, one for each job. They are cancelled and never waited for, because their disks may hang.
+type Workers[Job comparable] map[Job]context.CancelFunc
+
+// Match starts and cancels goroutines until each job has one. It returns the cancelled jobs.
+func (w Workers[Job]) Match(ctx context.Context, jobs []Job, work func(context.Context, Job)) (cancelled []Job) {
+	for job, cancel := range w {
+		if !slices.Contains(jobs, job) {
+			cancel()
+			delete(w, job)
+			cancelled = append(cancelled, job)
+		}
+	}
+	for _, job := range jobs {
+		if w[job] == nil {
+			ctx, cancel := context.WithCancel(ctx)
+			w[job] = cancel
+			go work(ctx, job)
+		}
+	}
+	return cancelled
+}

@@ -1,0 +1,284 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package host
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/o2cb-go/o2cb/internal/klog"
+	"github.com/o2cb-go/o2cb/internal/patience"
+	"github.com/o2cb-go/o2cb/internal/ping"
+	"github.com/o2cb-go/o2cb/internal/procfs"
+	"github.com/o2cb-go/o2cb/internal/smallfile"
+	"github.com/o2cb-go/o2cb/libo2cb/cluster"
+	"github.com/o2cb-go/o2cb/libo2cb/configfs"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fenceagent"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/o2net"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/reservation"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/superblock"
+	"github.com/o2cb-go/o2cb/libo2cb/kernelfault"
+	"github.com/o2cb-go/o2cb/libo2cb/reset"
+	"github.com/o2cb-go/o2cb/libo2cb/stack"
+	"github.com/o2cb-go/o2cb/libo2cb/volume"
+)
+
+// mountsDir has a folder for each mounted volume, in any mount namespace, with the name of its device.
+const mountsDir = "sys/fs/ocfs2"
+
+type linux struct {
+	root     string
+	configFS atomic.Value               // its mount point, as Cluster has found it
+	devices  map[int]*fenceagent.Device // of the last call of FenceFiles
+	// lateRemoval is set before Linux 4.17, which frees a mount's slot first and removes its folder afterwards.
+	lateRemoval bool
+}
+
+// Linux returns the real machine. root is usually "/".
+func Linux(root string) Machine {
+	kernel, err := kernelfault.Running(root)
+	return Machine{&linux{root: root, lateRemoval: err != nil || !kernel.Version.AtLeast(4, 17)}, root}
+}
+
+// Now counts the time of a suspend too, so that a proof expires during one.
+func (*linux) Now() time.Time {
+	var now unix.Timespec
+	_ = unix.ClockGettime(unix.CLOCK_BOOTTIME, &now) // every supported kernel has it
+	return time.Unix(now.Unix())
+}
+
+func (*linux) Wall() time.Time                                  { return time.Now() }
+func (*linux) Sleep(ctx context.Context, d time.Duration) error { return patience.Sleep(ctx, d) }
+
+func (l *linux) Cluster() (c *cluster.Cluster, err error) {
+	var names []string
+	mountPoint, err := stack.New(l.root, nil).ConfigFS()
+	kernel := configfs.New(mountPoint)
+	if err == nil {
+		names, err = kernel.Clusters()
+	}
+	if errors.Is(err, stack.ErrNotMounted) || errors.Is(err, fs.ErrNotExist) || err == nil && len(names) == 0 {
+		return nil, ErrOffline
+	}
+	if err == nil {
+		c, err = kernel.Cluster(names[0])
+	}
+	if err == nil {
+		c.Timing, err = kernel.Timing(c.Name)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if c.Local() == nil {
+		return nil, ErrOffline
+	}
+	c.Timing = c.Timing.Or(cluster.DefaultTiming())
+	l.configFS.Store(mountPoint)
+	return c, nil
+}
+
+func (l *linux) Changed(c *cluster.Cluster) bool {
+	now, err := configfs.New(l.configFS.Load().(string)).Outline(c.Name)
+	return err != nil || len(now.Nodes) != len(c.Nodes) || !slices.Equal(now.Regions, c.Regions)
+}
+
+func (l *linux) Runs(c *cluster.Cluster, region string) bool {
+	_, err := os.Stat(filepath.Join(l.configFS.Load().(string), "cluster", c.Name, "heartbeat", region))
+	return err == nil
+}
+
+func (l *linux) Mounts() (all []Mount) {
+	devices, _ := smallfile.Directories(filepath.Join(l.root, mountsDir)) // it is missing until the first mount
+	for _, device := range devices {
+		if m := l.mountOf(device); m.Inode != 0 {
+			all = append(all, m)
+		}
+	}
+	return all
+}
+
+func (l *linux) mountOf(device string) Mount {
+	info, err := os.Stat(filepath.Join(l.root, mountsDir, device))
+	if err != nil {
+		return Mount{}
+	}
+	return Mount{device, uint64(info.Sys().(*syscall.Stat_t).Ino)}
+}
+
+func (l *linux) Lasts(m Mount) bool {
+	if exists := l.mountOf(m.Device) == m; !exists || !l.lateRemoval {
+		return exists
+	}
+	number, _ := smallfile.Read(filepath.Join(l.root, "sys/class/block", m.Device, "dev"))
+	mounts, _ := procfs.New(l.root).Here("ocfs2") // a mount leaves this table before it frees its slot
+	return slices.ContainsFunc(mounts, func(m procfs.Mount) bool { return m.Device == number })
+}
+
+func (l *linux) FollowLog(ctx context.Context, line func(string)) error {
+	return klog.Follow(ctx, filepath.Join(l.root, "dev/kmsg"), func(l klog.Line) { line(l.Text) })
+}
+
+func (*linux) Reset(why string) {
+	_ = reset.Keep(reset.DefaultFile, why) // the kernel's log gets the reason too
+	reset.Now(why)
+}
+
+func (l *linux) Below(device string) (disks []Disk, err error) {
+	below, err := reservation.Below(l.root, device)
+	for _, d := range below {
+		disks = append(disks, Disk{d.ID, d.Name, d})
+	}
+	return disks, err
+}
+
+// FenceFiles takes two files that name the same machine for errors: one of them would switch the wrong node off.
+func (l *linux) FenceFiles(c *cluster.Cluster) map[int]FenceFile {
+	files, devices := map[int]FenceFile{}, map[int]*fenceagent.Device{}
+	for _, n := range c.Nodes {
+		d, err := fenceagent.Load(l.root, n.Name)
+		if err != nil {
+			if !errors.Is(err, fs.ErrNotExist) {
+				files[n.Number] = FenceFile{Err: err}
+			}
+			continue
+		}
+		if old := l.devices[n.Number]; d.Same(old) {
+			d = old
+		}
+		files[n.Number] = FenceFile{Device: d, Path: d.Path, Agent: d.Agent, Target: d.Target()}
+		for _, m := range c.Nodes {
+			if other := devices[m.Number]; other.SameTarget(d) {
+				twice := FenceFile{Err: fmt.Errorf("%s and %s name the same machine; correct the plug or the address in one of them", other.Path, d.Path)}
+				files[n.Number], files[m.Number] = twice, twice
+			}
+		}
+		devices[n.Number] = d
+	}
+	l.devices = devices
+	return files
+}
+
+func (*linux) Links(c *cluster.Cluster) (map[int]time.Duration, error) { return o2net.Silences(c) }
+func (*linux) Send(to netip.Addr, message []byte) error                { return ping.Post(to, message) }
+func (*linux) Receive(ctx context.Context, got func([]byte)) error     { return ping.Receive(ctx, got) }
+
+func (*linux) Ping(to []netip.Addr, limit time.Duration, answered func(netip.Addr)) error {
+	return ping.Send(to, time.Now().Add(limit), answered)
+}
+
+// diskVolume opens its device for each call. A descriptor that stays open would make lvchange and drbdadm fail
+// after an unmount.
+type diskVolume struct {
+	root, path string
+	super      *volume.Volume
+	slotMap    *volume.SlotMap // found at its first use
+}
+
+func (l *linux) Volume(device string) (Volume, error) {
+	path, err := volume.Node(l.root, device)
+	if err != nil {
+		return nil, fmt.Errorf("find %s in /dev: %w", device, err)
+	}
+	v := &diskVolume{root: l.root, path: path}
+	return v, v.open(func(d *volume.Device) (err error) {
+		v.super, err = volume.Read(d, d.SectorSize())
+		return err
+	})
+}
+
+func (v *diskVolume) open(use func(*volume.Device) error) error {
+	d, err := volume.OpenDevice(v.path)
+	if err != nil {
+		return err
+	}
+	defer d.Close()
+	return use(d)
+}
+
+func (v *diskVolume) openSlotMap(use func(*volume.Device) error) error {
+	return v.open(func(d *volume.Device) (err error) {
+		if v.slotMap == nil {
+			if v.slotMap, err = volume.FindSlotMap(d); err != nil {
+				return err
+			}
+		}
+		return use(d)
+	})
+}
+
+func (v *diskVolume) Superblock() *volume.Volume { return v.super }
+
+func (v *diskVolume) Heartbeats(nodes int) (blocks []volume.Slot, err error) {
+	area := v.super.Area
+	area.Blocks = min(area.Blocks, nodes)
+	err = v.open(func(d *volume.Device) (err error) {
+		blocks, err = volume.ReadSlots(d, area)
+		return err
+	})
+	return blocks, err
+}
+
+func (v *diskVolume) Slots(node int) (nodes []int, slot int, replays uint32, err error) {
+	err = v.openSlotMap(func(d *volume.Device) (err error) {
+		nodes, slot, replays, err = v.slotMap.Journal(d, node)
+		return err
+	})
+	return nodes, slot, replays, err
+}
+
+func (v *diskVolume) DropJournals(except int) error {
+	return v.openSlotMap(func(d *volume.Device) error { return v.slotMap.DropJournals(d, except) })
+}
+
+func (v *diskVolume) Demote(m Mount, global bool) error {
+	return superblock.Demote(superblock.Mount{UUID: v.super.UUID, Folder: filepath.Join(v.root, mountsDir, m.Device), Inode: m.Inode, Global: global})
+}
+
+// directWrite bypasses the page cache, in which one page holds the blocks of eight nodes.
+const directWrite = os.O_RDWR | unix.O_DIRECT | unix.O_DSYNC
+
+func (v *diskVolume) EditBlock(node int, edit func([]byte) bool) error {
+	area := v.super.Area
+	if node >= area.Blocks {
+		return fmt.Errorf("%s has no heartbeat block for node %d", v.path, node)
+	}
+	f, err := os.OpenFile(v.path, directWrite, 0)
+	if err != nil {
+		return err
+	}
+	defer f.Close() // O_DSYNC has reported all errors
+	aligned, err := unix.Mmap(-1, 0, area.BlockBytes, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_ANON|unix.MAP_PRIVATE)
+	if err != nil {
+		return err
+	}
+	defer unix.Munmap(aligned)
+	offset := (int64(area.StartBlock) + int64(node)) * int64(area.BlockBytes)
+	if _, err = f.ReadAt(aligned, offset); err == nil && edit(aligned) {
+		_, err = f.WriteAt(aligned, offset)
+	}
+	return err
+}
+
+// DeviceName returns the kernel's name of the block device at a path.
+func (m Machine) DeviceName(path string) (string, error) {
+	var st unix.Stat_t
+	if err := unix.Stat(path, &st); err != nil {
+		return "", &fs.PathError{Op: "stat", Path: path, Err: err}
+	}
+	if st.Mode&unix.S_IFMT != unix.S_IFBLK {
+		return "", fmt.Errorf("%s: %w", path, unix.ENOTBLK)
+	}
+	target, err := os.Readlink(m.Path(fmt.Sprintf("sys/dev/block/%d:%d", unix.Major(uint64(st.Rdev)), unix.Minor(uint64(st.Rdev)))))
+	return filepath.Base(target), err
+}

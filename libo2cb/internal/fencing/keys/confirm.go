@@ -1,0 +1,209 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package keys
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/o2cb-go/o2cb/libo2cb/cluster"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/watch"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/liveness"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/reservation"
+)
+
+// ErrFenced means that a disk is reserved and this node cannot get a key.
+var ErrFenced = errors.New("this node may not write to the disk")
+
+func enabled(m host.Machine) bool {
+	set, err := m.Settings()
+	return err == nil && set.StorageFencing
+}
+
+// Join registers this node's key on the disks below a device, and removes the keys of its earlier boots.
+func Join(ctx context.Context, m host.Machine, device string) error {
+	c, err := m.Cluster()
+	if err != nil {
+		return nil // the heartbeat and the mount will fail, and say why
+	}
+	for _, disk := range disksOf(m, []string{device}).disks {
+		// A mount must not get past a fence, even if the service has not noticed it yet.
+		o, err := (&guard{Machine: m, disk: disk, hadKey: true}).step(ctx, situation{cluster: c, enabled: enabled(m), admitted: true})
+		if err := cmp.Or(ctx.Err(), o.lockedOut(disk, err)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// lockedOut returns the error for a disk that would refuse this node's writes. failure is the step's error.
+func (o outcome) lockedOut(disk host.Disk, failure error) error {
+	switch {
+	case !o.protected() || o.hasKey() && (failure == nil || errors.As(failure, new(*pathError))):
+		return nil
+	case o.hasKey(): // an earlier boot of this node may be paused, and can still write
+		return fmt.Errorf("%w; to switch storage fencing off, see o2cb_ctl fence --help", failure)
+	case o.fenced:
+		return fmt.Errorf("%w: another node has removed its key from %s; reboot this node", ErrFenced, disk.Name)
+	case failure == nil:
+		failure = errNoKey
+	}
+	return fmt.Errorf("%w: %s is reserved: %w", ErrFenced, disk.Name, failure)
+}
+
+// remove removes the keys that dead chooses from a disk. It fails unless they are gone, or the disk is not protected.
+func (g *guard) remove(ctx context.Context, c *cluster.Cluster, dead func([]key) []key) (outcome, error) {
+	o, err := g.step(ctx, situation{cluster: c, enabled: enabled(g.Machine), dead: dead})
+	if o.fenced {
+		return o, o.lockedOut(g.disk, err)
+	}
+	if errors.As(err, new(*pathError)) || !o.protected() && errors.Is(err, reservation.ErrUnsupported) {
+		return o, nil
+	}
+	return o, err
+}
+
+// Remove removes a node's keys from the disks that this node uses, as long as off is true. After a disk has
+// hung, they may be those of its next boot.
+func Remove(ctx context.Context, m host.Machine, c *cluster.Cluster, node int, off func() bool, tell func(string)) error {
+	for _, disk := range disksOf(m, append(usedDevices(m, c), PendingMounts(m)...)).disks {
+		if r, err := recordOf(m, disk).load(); err == nil && !r.Reserved {
+			continue
+		}
+		_, err := (&guard{Machine: m, disk: disk, hadKey: true, tell: tell}).remove(ctx, c, func(keys []key) []key {
+			return slices.DeleteFunc(slices.Clone(keys), func(k key) bool { return k.node() != node || !off() })
+		})
+		if err != nil {
+			return fmt.Errorf("remove its key from %s: %w", disk.Name, err)
+		}
+	}
+	return nil
+}
+
+const (
+	// readLimit is how long Confirm waits for the first reading of a region. A global heartbeat can
+	// have a disk that never answers.
+	readLimit = 5 * time.Second
+	// reviveTime is how long the kernel takes to see that a silent node is alive.
+	reviveTime = leastBeats * liveness.Interval
+	// quietTime is longer than a healthy node ever keeps Confirm waiting.
+	quietTime = reviveTime + 2*liveness.Interval
+)
+
+// Unconnected returns the other nodes whose o2net connection receives no data. The kernel replays no journal of the rest.
+func Unconnected(m host.Machine, c *cluster.Cluster) []int {
+	links, _ := m.Links(c) // without them the heartbeats decide
+	return slices.DeleteFunc(host.Numbers(c), func(node int) bool {
+		idle, connected := links[node]
+		return node == c.Local().Number || connected && watch.LinkIsActive(c, idle)
+	})
+}
+
+// confirmation is the work of Confirm on one disk.
+type confirmation struct {
+	guard
+	silences  *silences
+	began     time.Time
+	suspected map[key]time.Time // when the node of each key was last silent
+}
+
+// Confirm waits until no silent node has a key on the reserved disks below a device, or below all mounted volumes if
+// device is empty. After each round it calls say, with what it waits for and with the problem of a disk.
+func Confirm(ctx context.Context, m host.Machine, device string, say func(news, problem string)) error {
+	c, err := m.Cluster()
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	devices := []string{device}
+	if device == "" {
+		devices = mountedDevices(m)
+	}
+	w := watch.New(ctx, m, c)
+	var open []*confirmation
+	for _, disk := range disksOf(m, devices).disks {
+		if r, err := recordOf(m, disk).load(); err != nil || r.Key != 0 {
+			g := guard{Machine: m, disk: disk, hadKey: true, tell: func(event string) { say(event, "") }}
+			open = append(open, &confirmation{g, newSilences(w, disk), m.Now(), map[key]time.Time{}})
+		}
+	}
+	for pause := 5 * time.Millisecond; len(open) > 0; pause = min(2*pause, watch.QuickPause) {
+		if err := m.Sleep(ctx, pause); err != nil {
+			return err
+		}
+		var news, problem string
+		for _, f := range slices.Clone(open) {
+			waiting, err := f.round(ctx, c, device)
+			switch {
+			case errors.Is(err, ErrFenced):
+				return err
+			case err != nil:
+				problem = err.Error()
+			case len(waiting) == 0:
+				open = slices.DeleteFunc(open, func(other *confirmation) bool { return other == f })
+			case m.Since(f.began) >= quietTime:
+				news = "waiting until " + host.Name(c, waiting[0]) + " writes a heartbeat, or can be fenced after the dead time"
+			}
+		}
+		say(news, problem)
+	}
+	return nil
+}
+
+// round fences the nodes whose time is over, and returns those for which the caller has to wait.
+func (f *confirmation) round(ctx context.Context, c *cluster.Cluster, device string) (waiting []int, err error) {
+	if !watch.Ask(f.silences.Watcher, f.informed) {
+		return nil, errors.New("the heartbeats cannot be read")
+	}
+	if device != "" {
+		v, err := f.Volume(device)
+		if err == nil {
+			f.silences.slotMap, _, _, err = v.Slots(-1)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	unconnected := Unconnected(f.Machine, c)
+	silent := func(node int) bool {
+		return slices.Contains(unconnected, node) && watch.Ask(f.silences.Watcher, func(v *watch.View) bool {
+			s, found := f.silences.of(v, node)
+			return found && !s.writing()
+		})
+	}
+	if len(f.suspected) == 0 && !slices.ContainsFunc(unconnected, silent) {
+		return nil, nil // even if the disk has failed
+	}
+	o, err := f.remove(ctx, c, func(keys []key) []key { return f.silences.dead(keys, true) })
+	if err != nil || !o.protected() {
+		if err == nil && enabled(f.Machine) {
+			f.tell(f.disk.Name + " is not reserved, so no silent node is fenced there; see o2cb_ctl fence")
+		}
+		return nil, err
+	}
+	for _, k := range o.keys {
+		if silent(k.node()) {
+			f.suspected[k] = f.Now()
+		}
+		if f.Since(f.suspected[k]) < reviveTime && slices.Contains(unconnected, k.node()) {
+			waiting = append(waiting, k.node())
+		}
+	}
+	return waiting, nil
+}
+
+// informed reports whether enough regions have been read to know which nodes are silent on the disk.
+func (f *confirmation) informed(v *watch.View) bool {
+	var read, unread, unreadHere bool
+	for id, r := range v.Running {
+		read, unread = read || !r.Ended.IsZero(), unread || r.Ended.IsZero()
+		unreadHere = unreadHere || r.Ended.IsZero() && slices.Contains(f.silences.volumes, id.Device)
+	}
+	return !unread || f.Since(f.began) >= readLimit && read && (!unreadHere || v.Cluster.Mode() == cluster.GlobalHeartbeat)
+}

@@ -1,0 +1,163 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package keys is storage fencing. Each node registers a key on the shared disks, which refuse the writes of a machine
+// without one. Two rules say when another node removes it (silence.go):
+//
+//   - A silent node loses its key on a disk before another node replays its journal there.
+//   - A node keeps its key while it writes a heartbeat anywhere on that disk, or in a region that this node runs.
+//
+// The [Service] applies them to the disks in use, and [Confirm] to a volume that is about to be mounted.
+package keys
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/o2cb-go/o2cb/internal/lockfile"
+	"github.com/o2cb-go/o2cb/internal/smallfile"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
+)
+
+// key is a reservation key. From the highest byte down it has keyMark, two bytes of the CRC-32 of the
+// cluster's name, the node's number, and four bytes with the time of the registration. The time makes each
+// boot's key different, so a late fence cannot hit the node after its next boot.
+//
+// Other versions read these keys, so the layout never changes.
+type key uint64
+
+const (
+	keyMark = 0xcb
+	// maintenance is the node number in the key of a machine that only runs fsck.ocfs2 or mkfs.ocfs2.
+	maintenance = 255
+)
+
+// clusterID is the upper three bytes of a key.
+type clusterID uint32
+
+func idOf(clusterName string) clusterID {
+	return keyMark<<16 | clusterID(crc32.ChecksumIEEE([]byte(clusterName))&0xffff)
+}
+
+func (c clusterID) key(node int, now time.Time) key {
+	return key(c)<<40 | key(node)<<32 | key(uint32(now.Unix()))
+}
+
+func (k key) cluster() clusterID { return clusterID(k >> 40) }
+func (k key) node() int          { return int(k >> 32 & 0xff) }
+func (k key) marked() bool       { return k>>56 == keyMark }
+func (k key) String() string     { return fmt.Sprintf("%#016x", uint64(k)) }
+
+// sortKeys returns the distinct keys of a cluster, and the others. The kernel leaves the key 0 on an NVMe
+// disk when another program unregisters through it.
+func sortKeys(all []uint64, c clusterID) (own, foreign []key) {
+	for _, raw := range slices.Compact(slices.Sorted(slices.Values(all))) {
+		if k := key(raw); k.cluster() == c {
+			own = append(own, k)
+		} else if k != 0 {
+			foreign = append(foreign, k)
+		}
+	}
+	return own, foreign
+}
+
+// keyOf returns the last key of a node, or 0.
+func keyOf(keys []key, node int) key {
+	for _, k := range slices.Backward(keys) {
+		if k.node() == node {
+			return k
+		}
+	}
+	return 0
+}
+
+// keyless returns those of the nodes that have no key.
+func keyless(nodes []int, keys []key) []int {
+	return slices.DeleteFunc(slices.Clone(nodes), func(n int) bool { return keyOf(keys, n) != 0 })
+}
+
+// record is what this node has done to a disk since its boot.
+type record struct {
+	Disk     string   `json:"disk"`
+	Key      key      `json:"key"`
+	Paths    []string `json:"paths"`    // that have the key
+	Reserved bool     `json:"reserved"` // the disk has been reserved while this node had a key
+}
+
+// recordFile keeps a disk's record. Its lock orders the service, mounts and commands.
+type recordFile string
+
+const recordSuffix = ".key"
+
+func recordOf(m host.Machine, disk host.Disk) recordFile {
+	hash := sha256.Sum256([]byte(disk.ID)) // a WWID can have any characters
+	return recordFile(m.Path(host.RunDir, fmt.Sprintf("%x%s", hash[:12], recordSuffix)))
+}
+
+func recordFiles(m host.Machine) []string {
+	found, _ := filepath.Glob(m.Path(host.RunDir, "*"+recordSuffix))
+	return found
+}
+
+// Registered reports whether this node has registered a key on any disk.
+func Registered(m host.Machine) bool { return len(recordFiles(m)) > 0 }
+
+// Reserved returns the names of the disks that were reserved when this node last looked.
+func Reserved(m host.Machine) (names []string) {
+	for _, file := range recordFiles(m) {
+		if r, err := recordFile(file).load(); err == nil && r.Reserved {
+			names = append(names, r.Disk)
+		}
+	}
+	return names
+}
+
+func (f recordFile) lock(ctx context.Context) (unlock func(), err error) {
+	if _, err := smallfile.MakeDirectory(filepath.Dir(string(f))); err != nil {
+		return nil, err
+	}
+	open := func() (*os.File, error) { return lockfile.Open(string(f) + ".lock") }
+	held, err := lockfile.Take(open, func(l *os.File) error { return lockfile.Wait(ctx, l, unix.LOCK_EX) })
+	if err != nil {
+		return nil, err
+	}
+	return func() { _ = held.Close() }, nil
+}
+
+func (f recordFile) load() (r record, err error) {
+	text, err := os.ReadFile(string(f))
+	if errors.Is(err, fs.ErrNotExist) {
+		return r, nil
+	}
+	if err == nil {
+		err = json.Unmarshal(text, &r)
+	}
+	if err != nil {
+		return record{}, fmt.Errorf("read %s: %w", f, err)
+	}
+	return r, nil
+}
+
+func (f recordFile) save(r record) error {
+	if r.Key == 0 {
+		if err := os.Remove(string(f)); !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+		return nil
+	}
+	text, err := json.Marshal(r)
+	if err != nil {
+		return err
+	}
+	return smallfile.Write(string(f), text, 0o644)
+}

@@ -1,0 +1,297 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package keys
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/o2cb-go/o2cb/internal/smallfile"
+	"github.com/o2cb-go/o2cb/libo2cb/cluster"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/watch"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/reservation"
+	"github.com/o2cb-go/o2cb/libo2cb/settings"
+)
+
+// Report is the state of one disk. Package fence describes the fields and the states.
+type Report struct {
+	Name, State, Problem   string
+	Devices, Keys, Missing []string
+	Losses                 int
+}
+
+// The states of a disk.
+const (
+	Protected   = "protected"
+	Waiting     = "waiting"
+	Lost        = "lost"
+	Off         = "off"
+	Unsupported = "unsupported"
+	Failed      = "failed"
+)
+
+const (
+	// idleTime is the time between two checks of a disk that takes no part in storage fencing.
+	idleTime = time.Minute
+	// checkTime is for how long it is remembered whether a disk is suitable.
+	checkTime = 15 * time.Second
+	// retryTime spares a disk that fails. It does not apply to a disk that is reserved.
+	retryTime = 5 * time.Second
+	// duePause is how often a guard asks whether a key has expired. That reads no disk.
+	duePause = 200 * time.Millisecond
+)
+
+// Service guards the disks that this node uses. Each has its own goroutine, because it may hang.
+type Service struct {
+	*watch.Watcher
+	log host.Log
+	// OnLostKey is called when another node has removed this node's key from a disk. Set it before Follow.
+	OnLostKey func(disk string)
+
+	mu       sync.Mutex // guards the rest
+	guards   host.Workers[string]
+	settings *settings.Settings
+	storage  storage
+	states   map[string]diskState // by the disk's ID
+}
+
+type diskState struct {
+	report Report
+	fenced map[int][]uint64 // see [Service.Fenced]
+}
+
+// New returns a service that guards no disk yet.
+func New(w *watch.Watcher, log host.Log) *Service {
+	return &Service{Watcher: w, log: log, guards: host.Workers[string]{}, states: map[string]diskState{}}
+}
+
+// Follow takes the settings, and finds the disks that this node uses now. Their guards run until ctx ends.
+func (s *Service) Follow(ctx context.Context, set *settings.Settings) {
+	found := disksOf(s.Machine, append(usedDevices(s.Machine, s.Online()), PendingMounts(s.Machine)...))
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.settings, s.storage = set, found
+	for _, gone := range s.guards.Match(ctx, slices.Collect(maps.Keys(found.devices)), s.guard) {
+		delete(s.states, gone)
+		s.Include(gone, nil)
+	}
+}
+
+// Reports returns the state of each disk, by name.
+func (s *Service) Reports() (all []Report) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, state := range s.states {
+		all = append(all, state.report)
+	}
+	for device, why := range s.storage.others {
+		all = append(all, unusable(device, why))
+	}
+	slices.SortFunc(all, func(a, b Report) int { return strings.Compare(a.Name, b.Name) })
+	return all
+}
+
+// AllProtected reports whether this node uses some disks, and all of them refuse the writes of a dead node.
+func (s *Service) AllProtected() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.guards) > 0 && len(s.storage.others) == 0 && !slices.ContainsFunc(s.storage.disks, func(d host.Disk) bool {
+		return s.states[d.ID].report.State != Protected
+	})
+}
+
+// Fenced returns the heartbeat generations of each node that is dead, and has no key on a protected disk.
+func (s *Service) Fenced() map[int][]uint64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	all := map[int][]uint64{}
+	for _, state := range s.states {
+		for node, generations := range state.fenced {
+			all[node] = append(all[node], generations...)
+		}
+	}
+	return all
+}
+
+// LockedOut returns the name of a disk below a device if all of them have lost this node's key, or else "".
+func LockedOut(m host.Machine, device string) (name string) {
+	for _, disk := range disksOf(m, []string{device}).disks {
+		r, _ := recordOf(m, disk).load()
+		if r.Key == 0 {
+			return ""
+		}
+		if state, err := disk.Read(); err != nil || !state.Reserved || slices.Contains(state.Keys, uint64(r.Key)) {
+			return ""
+		}
+		name = disk.Name
+	}
+	return name
+}
+
+// guard guards a disk until ctx ends.
+func (s *Service) guard(ctx context.Context, id string) {
+	g := &guard{Machine: s.Machine, tell: func(event string) { s.log.Warnf("%s", event) }}
+	var silent *silences
+	var last Report
+	var wasEnabled, wasDue bool
+	var next, checked time.Time
+	var suitable func() error
+	for range s.Every(ctx, duePause) {
+		s.mu.Lock()
+		set, devices, disks := s.settings, s.storage.devices[id], s.storage.disks
+		s.mu.Unlock()
+		i := slices.IndexFunc(disks, func(d host.Disk) bool { return d.ID == id })
+		if i < 0 {
+			return
+		}
+		if silent == nil {
+			g.disk, silent = disks[i], newSilences(s.Watcher, disks[i])
+		}
+		due := watch.Ask(s.Watcher, silent.due) && last.State == Protected
+		enabled, changed := set.StorageFencing, set.StorageFencing != wasEnabled || !slices.Equal(devices, last.Devices)
+		if !changed && (!due || wasDue) && s.Now().Before(next) {
+			continue
+		}
+		if !slices.Equal(disks[i].Paths(), g.disk.Paths()) { // otherwise it remembers which path works
+			g.disk = disks[i]
+		}
+		c, losses := s.Online(), g.losses
+		if changed || due || s.Since(checked) >= checkTime {
+			suitable, checked = sync.OnceValue(func() error { return checkSuitable(s.Machine, g.disk, c.Name, "") }), s.Now()
+			silent.volumes = append(g.disk.Contents(), devices...)
+		}
+		o, err := g.step(ctx, situation{cluster: c, enabled: enabled, suitable: suitable,
+			dead:  func(keys []key) []key { return silent.dead(keys, !g.lostSince.IsZero()) },
+			users: func() ([]int, bool) { return s.users(ctx, g.disk, silent) }})
+		if o.fenced && ctx.Err() == nil {
+			s.OnLostKey(g.disk.Name)
+		}
+		if !enabled && !o.reserved && err == nil {
+			o.refusal = suitable() // doctor says whether the disk could be protected
+		}
+		d := describe(o, err, c, enabled || last.State == Protected, enabled)
+		if !enabled {
+			g.losses = losses // the administrator has cleared the disk
+		}
+		d.Name, d.Devices, d.Losses = g.disk.Name, devices, g.losses
+		s.logChange(last, d, set)
+		s.save(ctx, id, d, keyless(o.nodes, o.keys), silent)
+		last, wasEnabled, wasDue, next = d, enabled, due, s.Now().Add(watch.CalmPause-duePause/2)
+		switch {
+		case !enabled && !o.hasKey() && (d.State == Off || d.State == Unsupported):
+			next = s.Now().Add(idleTime)
+		case !g.hadKey && (d.State == Failed || d.State == Unsupported):
+			next = s.Now().Add(retryTime)
+		}
+	}
+}
+
+func (s *Service) save(ctx context.Context, id string, d Report, keyless []int, silent *silences) {
+	state := diskState{d, map[int][]uint64{}}
+	s.Look(func(v *watch.View) {
+		for _, node := range keyless {
+			if found, gone := silent.gone(v, node); gone && d.State == Protected {
+				state.fenced[node] = found.generations
+			}
+		}
+	})
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if ctx.Err() == nil {
+		s.states[id] = state
+	}
+}
+
+// users returns the nodes that may still use a volume on a disk.
+func (s *Service) users(ctx context.Context, disk host.Disk, silent *silences) (nodes []int, known bool) {
+	nodes, err := usersOn(ctx, s.Machine, disk, 0)
+	s.Look(func(v *watch.View) {
+		silent.slotMap = nodes // so a node counts that has only used a volume on which this node runs no heartbeat
+		nodes = slices.DeleteFunc(slices.Clone(nodes), func(node int) bool { _, gone := silent.gone(v, node); return gone })
+		silent.slotMap = nil
+	})
+	return nodes, err == nil
+}
+
+func (s *Service) logChange(last, d Report, set *settings.Settings) {
+	if d.Losses > last.Losses {
+		s.log.Errorf("%s has lost its reservation; until it is reserved again, a dead node can write to it", d.Name)
+	}
+	if d.Problem != "" && d.Problem != last.Problem && (set.StorageFencing || d.State != Unsupported) {
+		s.log.Warnf("%s: %s", d.Name, d.Problem)
+	}
+	// OCFS2 panics at its first refused write, which is often before the service can reset the node, and by default
+	// Linux then stays down. With these two settings the administrator wants to see such a node.
+	if d.State == Protected && last.State != Protected && set.FenceMethod != "panic" && set.IfDeclaredDead != settings.Warn {
+		setting := s.Path("proc/sys/kernel/panic")
+		if now, _ := smallfile.Read(setting); now == "0" && smallfile.Set(setting, "10") == nil {
+			s.log.Warnf("set kernel.panic to 10, so that this node restarts if a fence makes its kernel panic")
+		}
+	}
+}
+
+// describe turns the result of a guard's step into a report. expected says that the disk should take part.
+func describe(o outcome, err error, c *cluster.Cluster, expected, enabled bool) Report {
+	d := Report{Keys: keyNames(c, o.keys, o.foreign), Missing: host.Names(c, keyless(o.nodes, o.keys))}
+	switch {
+	case o.fenced:
+		d.State, err = Failed, errors.New("another node has removed this node's key; reboot this node")
+	case o.reserved && !o.protected():
+		d.State, err = Unsupported, errors.New("another program or cluster has reserved it")
+	case o.reserved && o.hasKey():
+		d.State = Protected
+	case o.reserved && err == nil:
+		d.State, err = Failed, errNoKey
+	case errors.Is(err, reservation.ErrUnsupported) && o.wasReserved && enabled:
+		d.State = Lost
+	case errors.Is(err, reservation.ErrUnsupported), err != nil && !expected && !o.reserved && !o.wasReserved:
+		d.State = Unsupported
+	case err != nil && !errors.As(err, new(*pathError)):
+		d.State = Failed
+	case o.refusal != nil && (errors.Is(o.refusal, reservation.ErrUnsupported) || !enabled):
+		d.State, err = Unsupported, o.refusal
+	case o.refusal != nil:
+		d.State, err = Failed, o.refusal
+	case len(o.foreign) > 0:
+		d.State, err = Unsupported, errForeignKeys
+	case !enabled:
+		d.State = Off
+	case o.wasReserved:
+		d.State = Lost
+	default:
+		d.State = Waiting
+	}
+	if err != nil {
+		d.Problem = err.Error()
+	}
+	return d
+}
+
+var errForeignKeys = errors.New("it has keys of another program or cluster; if they are stale, remove them with the options --clear and --force of o2cb_ctl fence")
+
+// unusable is the report for a device that has no disks with reservations.
+func unusable(device string, why error) Report {
+	return Report{Name: device, Devices: []string{device}, State: Unsupported, Keys: []string{}, Missing: []string{}, Problem: why.Error()}
+}
+
+func keyNames(c *cluster.Cluster, keys, foreign []key) []string {
+	names := []string{}
+	for _, k := range keys {
+		if k.node() == maintenance {
+			names = append(names, "maintenance")
+		} else {
+			names = append(names, host.Name(c, k.node()))
+		}
+	}
+	names = slices.Compact(names)
+	for _, k := range foreign {
+		names = append(names, k.String())
+	}
+	return names
+}

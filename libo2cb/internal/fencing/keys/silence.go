@@ -1,0 +1,173 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package keys
+
+import (
+	"slices"
+	"time"
+
+	"github.com/o2cb-go/o2cb/libo2cb/cluster"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/watch"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/liveness"
+)
+
+// leastBeats is how many heartbeats of this node it takes to see one of every working node. Two heartbeats of one
+// node can fall between two of another.
+const leastBeats = 3
+
+// silences decides which keys of one disk belong to silent nodes.
+//
+// Like the kernel, it counts this node's own heartbeats and not seconds. So a disk that stalls for all
+// nodes, or a pause of this node, fences no other node.
+type silences struct {
+	*watch.Watcher
+	id      string
+	volumes []string // all devices on the disk
+	slotMap []int    // of a volume that is about to be mounted
+
+	registered map[key]time.Time // when each key was first read; zero for those of the first reading
+	signs      map[int]time.Time // when each node was last seen to write
+	linked     map[int]bool      // the node has had a connection during a silence that began before the watch
+	included   time.Time         // since when the disk's other volumes are read, or zero
+}
+
+func newSilences(w *watch.Watcher, disk host.Disk) *silences {
+	return &silences{Watcher: w, id: disk.ID, volumes: disk.Contents(), signs: map[int]time.Time{}, linked: map[int]bool{}}
+}
+
+// silence is the state of a node for which the kernel may start a recovery on the disk.
+type silence struct {
+	regions     []*watch.Region // in which it has not stopped its heartbeat
+	generations []uint64        // of those heartbeats
+	beats       int             // of this node, since that one was seen to write or the watch began
+	seen        bool            // it was seen to write
+	fenced      time.Time       // when the note of a fence appeared, unless the node has written since
+}
+
+func (s silence) beatsSince(t time.Time) (most int) {
+	for _, r := range s.regions {
+		most = max(most, r.BeatsSince(t))
+	}
+	return most
+}
+
+// writing reports whether the node was seen to write, and has not missed a heartbeat since.
+func (s silence) writing() bool { return s.seen && s.beats <= 1 }
+
+// of returns the silence of a node. found is false if it has left nothing to recover on the disk. The blocks on other disks
+// do not count for that, unless they are those of a global heartbeat: a snapshot has a copy of a block, which never changes.
+func (d *silences) of(v *watch.View, node int) (s silence, found bool) {
+	for id, r := range v.Regions {
+		if b := r.Blocks[node]; b.Seen && !b.Fenced() && (id.Name != "" || slices.Contains(d.volumes, id.Device)) {
+			d.signs[node] = watch.Latest(d.signs[node], b.Changed)
+		}
+	}
+	var began time.Time
+	for id, r := range v.Running {
+		b, written := r.Blocks[node]
+		if v.Cluster.Mode() != cluster.GlobalHeartbeat && !slices.Contains(d.volumes, id.Device) {
+			continue
+		}
+		if !written || b.Stopped() {
+			if !slices.Contains(d.slotMap, node) {
+				continue
+			}
+			b.Changed = watch.Latest(b.Changed, d.included)
+		}
+		if s.regions = append(s.regions, r); len(s.regions) == 1 || b.Changed.Before(began) {
+			began = b.Changed
+		}
+		if b.Generation != 0 && r.BeatsSince(b.Changed) >= leastBeats {
+			s.generations = append(s.generations, b.Generation)
+		}
+		if b.Seen && b.Fenced() && b.Changed.After(d.signs[node]) {
+			s.fenced = watch.Latest(s.fenced, b.Changed)
+		}
+	}
+	s.beats, s.seen = s.beatsSince(watch.Latest(began, d.signs[node])), !d.signs[node].IsZero()
+	return s, node != v.Me && len(s.regions) > 0
+}
+
+// expired reports whether the kernel is about to declare a node dead, or has. registered is when its key appeared.
+func (d *silences) expired(v *watch.View, node int, registered time.Time, links map[int]time.Duration) bool {
+	s, found := d.of(v, node)
+	limit := limit(v)
+	idle, connected := links[node]
+	d.linked[node] = !s.seen && (d.linked[node] || connected)
+	switch {
+	case !found:
+		return false
+	case s.fenced.After(registered):
+		return true
+	case len(d.otherVolumes(v.Cluster)) > 0 && (d.included.IsZero() || s.beatsSince(d.included) < leastBeats):
+		return false
+	case !registered.IsZero(): // a node that boots registers its key before its first heartbeat
+		return s.beats >= limit && s.beatsSince(registered) >= max(limit-2, leastBeats)
+	}
+	// If the silence began before the watch, the connection knows its length. The kernel closes it at its verdict.
+	late := d.linked[node] && links != nil && (!connected || idle >= time.Duration(limit)*liveness.Interval)
+	return s.beats >= limit || late && s.beats >= leastBeats
+}
+
+// otherVolumes returns the devices of the disk on which only other nodes may write heartbeats.
+func (d *silences) otherVolumes(c *cluster.Cluster) []string {
+	return slices.DeleteFunc(slices.Clone(d.volumes), func(device string) bool {
+		return c.Mode() == cluster.GlobalHeartbeat || slices.ContainsFunc(host.Regions(c), func(r cluster.Region) bool { return r.Device == device })
+	})
+}
+
+// limit is the number of missed heartbeats after which a key is removed: two to four seconds before the kernel's verdict.
+func limit(v *watch.View) int { return max(v.Threshold()-1, leastBeats) }
+
+// dead takes a reading of the disk's keys, and returns those to remove now. With all, it has the disk's other volumes
+// read even if no node is silent.
+func (d *silences) dead(keys []key, all bool) (dead []key) {
+	now, known := d.Now(), d.registered
+	d.registered = map[key]time.Time{}
+	for _, k := range keys {
+		since, found := known[k]
+		if !found && known != nil {
+			since = now
+		}
+		d.registered[k] = since
+	}
+	var unseen bool
+	d.Look(func(v *watch.View) {
+		for _, k := range keys {
+			s, found := d.of(v, k.node())
+			all = all || found && s.beatsSince(v.LastBeat(k.node())) > 1
+			unseen = unseen || found && !s.seen
+		}
+	})
+	if !all && !unseen {
+		d.Include(d.id, nil)
+		d.included = time.Time{}
+	} else if d.Include(d.id, d.otherVolumes(d.Online())); d.included.IsZero() {
+		d.included = now
+	}
+	var links map[int]time.Duration
+	if unseen {
+		links, _ = d.Links(d.Online())
+	}
+	d.Look(func(v *watch.View) {
+		dead = slices.DeleteFunc(slices.Clone(keys), func(k key) bool { return !d.expired(v, k.node(), d.registered[k], links) })
+	})
+	return dead
+}
+
+// due reports whether a key of the last reading has expired since.
+func (d *silences) due(v *watch.View) bool {
+	for k, since := range d.registered {
+		if d.expired(v, k.node(), since, nil) {
+			return true
+		}
+	}
+	return false
+}
+
+// gone reports whether a node has written no heartbeat for the dead time, or was fenced.
+func (d *silences) gone(v *watch.View, node int) (s silence, gone bool) {
+	s, found := d.of(v, node)
+	return s, found && (s.beats >= limit(v) || !s.fenced.IsZero())
+}

@@ -1,0 +1,181 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package power
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/o2cb-go/o2cb/internal/logtext"
+	"github.com/o2cb-go/o2cb/internal/smallfile"
+	"github.com/o2cb-go/o2cb/libo2cb/cluster"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/keys"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/hbblock"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/liveness"
+	"github.com/o2cb-go/o2cb/libo2cb/volume"
+)
+
+// proofLife is for how long a node is known to be off. No machine boots and starts a heartbeat in that time.
+const proofLife = 5 * time.Second
+
+// proof says that a node was off at some time. Ending the heartbeat of a living node gives two nodes the same
+// lock, so nothing but a proof leads to that write.
+type proof struct {
+	host.Machine
+	node   int
+	at     time.Time
+	blocks map[cluster.Region]liveness.Block // as read before the proof
+	note   volume.Fence                      // without the generation
+}
+
+var (
+	errExpired  = errors.New("the disks took too long, and the node may have been started again")
+	errChanged  = errors.New("it has written a heartbeat in the meantime")
+	errAnswered = errors.New("it has answered a ping in the meantime")
+	errSentData = errors.New("it has sent data to this node in the meantime")
+)
+
+func (p proof) valid() bool { return p.Since(p.at) <= proofLife }
+
+// declare makes every kernel declare a node dead, and returns how many heartbeats it has ended. It writes no block unless all
+// are unchanged. It blocks while a disk does.
+func (p proof) declare(ctx context.Context, c *cluster.Cluster, tell func(string)) (ended int, err error) {
+	volumes := map[cluster.Region]host.Volume{}
+	for id := range p.blocks {
+		v, err := p.Volume(id.Device)
+		if err == nil && v.Superblock().UUID != id.Name {
+			err = fmt.Errorf("%s does not have region %s any more", id.Device, id.Name)
+		}
+		var now volume.Slot
+		if err == nil {
+			now, err = p.read(v)
+		}
+		if err == nil {
+			_, err = p.toEnd(ctx, id, now)
+		}
+		if volumes[id] = v; err != nil {
+			return 0, err
+		}
+	}
+	// The kernels replay the journal right after the write. This keeps the volumes safe if a fence device was wrong.
+	if err := keys.Remove(ctx, p.Machine, c, p.node, p.valid, tell); err != nil {
+		return 0, err
+	}
+	for id, v := range volumes {
+		written, err := p.end(ctx, id, v)
+		if written {
+			ended++
+		}
+		if err != nil {
+			return ended, err
+		}
+	}
+	return ended, nil
+}
+
+// end writes the note into one block, and reads it back.
+func (p proof) end(ctx context.Context, id cluster.Region, v host.Volume) (written bool, err error) {
+	var before volume.Slot
+	var generation uint64
+	failed := v.EditBlock(p.node, func(raw []byte) bool {
+		before = slotOf(raw, p.node)
+		if generation, err = p.toEnd(ctx, id, before); generation != 0 {
+			hbblock.End(raw, hbblock.Note{By: p.note.By, Time: p.note.Time, Generation: generation, Cause: uint8(p.note.Cause), Drill: p.note.Drill})
+		}
+		return generation != 0
+	})
+	if failed != nil || generation == 0 {
+		return false, cmp.Or(failed, err)
+	}
+	switch now, err := p.read(v); {
+	case err != nil:
+		return true, err
+	case now == before:
+		return true, fmt.Errorf("the disk of region %s has lost the write", id.Name)
+	case now.Generation != 0:
+		return true, errChanged
+	}
+	return true, nil
+}
+
+// toEnd returns the generation that the proof allows to end in a block, or 0.
+func (p proof) toEnd(ctx context.Context, id cluster.Region, now volume.Slot) (uint64, error) {
+	was := p.blocks[id].Slot
+	switch {
+	case ctx.Err() != nil:
+		return 0, ctx.Err()
+	case !p.valid():
+		return 0, errExpired
+	case now.Fence.Cause == volume.Silence && p.note.Cause != volume.Silence && now.Sequence == was.Sequence:
+		return now.Fence.Generation, nil // the command's note keeps the other node from switching it on again
+	case now.Valid && now.Generation == 0:
+		return 0, nil
+	case !now.Valid || now.Node != p.node:
+		return 0, fmt.Errorf("its heartbeat block in region %s is damaged", id.Name)
+	case now != was:
+		return 0, errChanged
+	}
+	return now.Generation, nil
+}
+
+func (p proof) read(v host.Volume) (volume.Slot, error) {
+	blocks, err := v.Heartbeats(p.node + 1)
+	if i := slices.IndexFunc(blocks, func(b volume.Slot) bool { return b.Number == p.node }); i >= 0 {
+		return blocks[i], err
+	}
+	return volume.Slot{}, err
+}
+
+// slotOf decodes one block.
+func slotOf(raw []byte, node int) (slot volume.Slot) {
+	slots, _ := volume.ReadSlots(bytes.NewReader(slices.Repeat(raw, 2)), cluster.Area{StartBlock: 1, Blocks: 1, BlockBytes: len(raw)})
+	if len(slots) > 0 {
+		slot = slots[0]
+	}
+	slot.Number = node
+	return slot
+}
+
+// Cause returns the word for the cause of a fence.
+func Cause(f volume.Fence) string {
+	return cmp.Or(map[volume.Cause]string{volume.Silence: "silence", volume.Command: "command", volume.Confirmed: "confirmed"}[f.Cause], "unknown")
+}
+
+// sentence returns a fence as it appears in the logs.
+func sentence(c *cluster.Cluster, node int, f volume.Fence) string {
+	return logtext.Fenced.With(host.Name(c, node), logtext.HowFenced()[Cause(f)].With(host.Name(c, f.By)))
+}
+
+// logToKernel puts the fence beside the kernel's messages about the recovery.
+func (p proof) logToKernel(c *cluster.Cluster) {
+	const userWarning = "<12>"
+	_ = smallfile.Set(p.Path("dev/kmsg"), userWarning+"o2cb-fence: "+sentence(c, p.node, p.note)+"\n") // the system log has it too
+}
+
+// What this node knows about the devices of the others survives a boot. Each record is a number in its own file.
+const (
+	recordDir     = "var/lib/clinit/fence"
+	drillRecord   = ".drill"   // the target with which a command has switched the running node off
+	restartRecord = ".restart" // when this node last switched it on, in Unix seconds
+)
+
+func readRecord(m host.Machine, node, kind string) uint64 {
+	text, _ := smallfile.Read(m.Path(recordDir, node+kind))
+	value, _ := strconv.ParseUint(text, 10, 64)
+	return value
+}
+
+func writeRecord(m host.Machine, node, kind string, value uint64) error {
+	if err := os.MkdirAll(m.Path(recordDir), 0o755); err != nil {
+		return err
+	}
+	return smallfile.Commit(m.Path(recordDir, node+kind), m.Path(recordDir), fmt.Appendln(nil, value), 0o644)
+}

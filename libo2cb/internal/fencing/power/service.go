@@ -1,0 +1,432 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package power
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/o2cb-go/o2cb/internal/logtext"
+	"github.com/o2cb-go/o2cb/libo2cb/cluster"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/watch"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/liveness"
+	"github.com/o2cb-go/o2cb/libo2cb/settings"
+	"github.com/o2cb-go/o2cb/libo2cb/volume"
+)
+
+const (
+	judgePause = 100 * time.Millisecond
+	// offRetry is the pause after an attempt that has failed.
+	offRetry = 5 * time.Second
+	// The times between two checks of a fence device.
+	goodDevicePause = 10 * time.Minute
+	badDevicePause  = 30 * time.Second
+	// settleTime is how long after a power-off a heartbeat that was under way can still appear on the disk.
+	settleTime = 2 * liveness.Interval
+	// restartPause is the least time between two automatic starts of a node.
+	restartPause = time.Hour
+)
+
+// Report is the state of a node's fence device. Package fence describes the fields.
+type Report struct {
+	Node, Agent, State, Problem string
+	DrillPending                bool
+	Suspect                     bool
+}
+
+// The states of a fence device.
+const (
+	Ready     = "ready"
+	Unchecked = "unchecked"
+	Failed    = "failed"
+)
+
+// Service checks the fence devices of the other nodes, and uses them on a suspicion.
+type Service struct {
+	*watch.Watcher
+	log       host.Log
+	protected func() bool   // all disks of this node are
+	checks    chan struct{} // limits the agents that check a device at once
+	workers   host.Workers[*peer]
+	pinger    host.Workers[bool]
+
+	mu       sync.Mutex // guards the rest, and the state of each peer
+	settings *settings.Settings
+	peers    map[int]*peer // by the node's number
+}
+
+// peer is a node with a file. A changed file makes another peer, so its device is checked again.
+type peer struct {
+	host.FenceFile
+	number int
+	name   string
+	state  peerState
+}
+
+type peerState struct {
+	trusted bool  // the device has reported that the machine is on, and has not been caught in a false report
+	lied    bool  // it has reported the machine off while that ran; only a changed file or a restart clears this
+	err     error // of the last check or attempt
+	problem string
+	suspect bool
+	drilled bool
+}
+
+// New returns a service that knows no device yet. It logs the fences of all nodes until ctx ends.
+func New(ctx context.Context, w *watch.Watcher, log host.Log, protected func() bool) *Service {
+	s := &Service{Watcher: w, log: log, protected: protected, checks: make(chan struct{}, 4), workers: host.Workers[*peer]{}, pinger: host.Workers[bool]{}}
+	go s.watchNotes(ctx)
+	return s
+}
+
+// Follow takes the settings, and reads the files of the devices. It reports whether another node has one.
+func (s *Service) Follow(ctx context.Context, set *settings.Settings) bool {
+	c := s.Online()
+	files := s.FenceFiles(c)
+	delete(files, c.Local().Number)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	known := s.peers
+	s.settings, s.peers = set, map[int]*peer{}
+	var usable []*peer
+	for number, f := range files {
+		p := known[number]
+		if p == nil || p.Device != f.Device || fmt.Sprint(p.Err) != fmt.Sprint(f.Err) {
+			if p = (&peer{FenceFile: f, number: number, name: host.Name(c, number)}); f.Err != nil {
+				s.unusable(p, f.Err)
+			}
+		}
+		if s.peers[number] = p; f.Err == nil {
+			usable = append(usable, p)
+		}
+	}
+	s.workers.Match(ctx, usable, func(ctx context.Context, p *peer) {
+		go s.watchDevice(ctx, p)
+		s.watchPeer(ctx, p)
+	})
+	var pings []bool
+	if len(usable) > 0 && set.FenceAfter != settings.Never {
+		pings = []bool{true}
+	}
+	s.pinger.Match(ctx, pings, func(ctx context.Context, _ bool) { s.Ping(ctx) })
+	return len(files) > 0
+}
+
+func (s *Service) unusable(p *peer, err error) {
+	s.log.Warnf("cannot use the fence device of node %s: %v", p.name, err)
+}
+
+// change changes the state of a peer. It returns that and the settings.
+func (s *Service) change(p *peer, do func(*peerState)) (peerState, *settings.Settings) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if do != nil {
+		do(&p.state)
+	}
+	return p.state, s.settings
+}
+
+// Reports returns the state of each device, by the number of its node.
+func (s *Service) Reports() (all []Report) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, number := range slices.Sorted(maps.Keys(s.peers)) {
+		p := s.peers[number]
+		r := Report{p.name, p.Agent, Failed, p.state.problem, p.Err == nil && !p.state.drilled, p.state.suspect}
+		switch err := cmp.Or(p.Err, p.state.err); {
+		case err != nil:
+			r.Problem = err.Error()
+		case r.Problem != "":
+		case p.state.trusted:
+			r.State = Ready
+		default:
+			r.State = Unchecked
+		}
+		all = append(all, r)
+	}
+	return all
+}
+
+// delayOf returns the time in O2CB_FENCE_AFTER, and whether a suspect may be switched off.
+func delayOf(set *settings.Settings) (after time.Duration, act bool) {
+	seconds, err := strconv.Atoi(cmp.Or(set.FenceAfter, settings.DefaultFenceAfter))
+	return time.Duration(seconds) * time.Second, err == nil
+}
+
+// watchPeer switches a node off when the rule suspects it, until ctx ends.
+func (s *Service) watchPeer(ctx context.Context, p *peer) {
+	r := &rule{node: p.number}
+	var surveyed *cluster.Cluster
+	var retry, linkRead time.Time
+	for range s.Every(ctx, judgePause) {
+		before, set := s.change(p, nil)
+		c, now := s.Online(), s.Now()
+		if c != surveyed {
+			surveyed, r.replicated = c, slices.ContainsFunc(host.Regions(c), func(r cluster.Region) bool { return onDRBD(s.Machine, r.Device) })
+		}
+		var act, suspected, unanswered bool
+		var beat time.Time
+		var blocks map[cluster.Region]liveness.Block
+		var problem string
+		r.after, act = delayOf(set)
+		s.Look(func(v *watch.View) {
+			if set.FenceAfter == settings.Never {
+				return
+			}
+			beat, problem = v.LastBeat(p.number), r.problem(v)
+			unanswered = now.Sub(v.Answered[p.number]) > netSilence && now.Sub(beat) < c.Timing.DeadTime()
+			if suspected = r.silent(v, now); suspected {
+				blocks = v.Blocks(p.number)
+			}
+		})
+		// The list of connections is slow on a busy server.
+		if age := now.Sub(linkRead); suspected || age >= goodDevicePause || age >= time.Second && (unanswered || r.linkErr != nil) {
+			linkRead, suspected = now, !r.connected(s.Machine, c) && suspected && !commandRuns(s.Machine, p.number)
+		}
+		state, _ := s.change(p, func(state *peerState) { state.suspect, state.problem = suspected, problem })
+		if suspected && !before.suspect {
+			s.log.Warnf("%s", logtext.Suspects.With(p.name, fmt.Sprintf("%.1f", now.Sub(beat).Seconds())))
+			if !act {
+				s.log.Warnf("%s", logtext.DryRun.With(p.name))
+			}
+		}
+		if !suspected || !act || now.Before(retry) {
+			continue
+		}
+		failure, err := logtext.PowerOffFailed, errors.New("its fence device has not passed the check; type: o2cb_ctl fence --test "+p.name)
+		if state.trusted {
+			if err = s.switchOff(ctx, p, *r, now); err == nil {
+				failure, err = logtext.DeclaringFailed, s.declare(ctx, p, blocks, now)
+			}
+		}
+		if retry = s.Now().Add(offRetry); err != nil && ctx.Err() == nil {
+			s.log.Warnf("%s", failure.With(p.name, err))
+		}
+	}
+}
+
+// switchOff calls the agent. That can take long, or have a delay. A node that comes back in that time is spared if possible.
+func (s *Service) switchOff(ctx context.Context, p *peer, r rule, began time.Time) error {
+	agent, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	go func() {
+		for s.Sleep(agent, judgePause) == nil {
+			_, set := s.change(p, nil)
+			beat := watch.Ask(s.Watcher, func(v *watch.View) time.Time { return v.LastBeat(p.number) })
+			switch _, act := delayOf(set); {
+			case !act:
+				cancel(fmt.Errorf("%s is %s now", settings.FenceAfter, set.FenceAfter))
+			case beat.After(began):
+				cancel(errChanged)
+			case s.answeredAfter(p, began): // a node that boots answers pings long before it writes a heartbeat
+				cancel(errAnswered)
+			case r.connected(s.Machine, s.Online()):
+				cancel(cmp.Or(r.linkErr, errSentData))
+			}
+		}
+	}()
+	err := p.Off(agent)
+	if err != nil && agent.Err() != nil {
+		return context.Cause(agent)
+	} else if err != nil {
+		s.change(p, func(state *peerState) { state.err = err })
+	}
+	return err
+}
+
+func (s *Service) answeredAfter(p *peer, t time.Time) bool {
+	return watch.Ask(s.Watcher, func(v *watch.View) bool { return v.Answered[p.number].After(t) })
+}
+
+// declare declares a node dead that the agent has just switched off. blocks and suspected are from before that.
+func (s *Service) declare(ctx context.Context, p *peer, blocks map[cluster.Region]liveness.Block, suspected time.Time) error {
+	c := s.Online()
+	off := proof{s.Machine, p.number, s.Now(), blocks, volume.Fence{By: c.Local().Number, Time: s.Wall().Unix(), Cause: volume.Silence}}
+	go s.watchReturn(ctx, p, off)
+	if s.answeredAfter(p, suspected) {
+		return errAnswered // if it is off now, the next attempt succeeds
+	}
+	s.Look(func(v *watch.View) {
+		if noted, found := v.LastFence(p.number); found && noted.Seen { // this completes the fence of a node with other disks
+			off.note = noted.Fence
+		}
+	})
+	ended, err := off.declare(ctx, c, func(event string) { s.log.Warnf("%s", event) })
+	if ended > 0 {
+		go off.logToKernel(c)
+	}
+	return err
+}
+
+// watchReturn stops trusting a device if the node that it has switched off continues one of its heartbeats.
+// After a boot the node has other generations.
+func (s *Service) watchReturn(ctx context.Context, p *peer, off proof) {
+	for range s.Every(ctx, watch.QuickPause) {
+		var same, back bool
+		s.Look(func(v *watch.View) {
+			back = v.LastBeat(p.number).After(off.at.Add(settleTime))
+			for id, b := range v.Blocks(p.number) {
+				same = same || back && b.Generation != 0 && b.Generation == off.blocks[id].Generation && b.Sequence != off.blocks[id].Sequence
+			}
+		})
+		if same {
+			err := errSaysOff(p.FenceFile, p.name)
+			s.change(p, func(state *peerState) { state.trusted, state.lied, state.err = false, true, err })
+			s.unusable(p, err)
+		}
+		if back {
+			return
+		}
+	}
+}
+
+func errSaysOff(f host.FenceFile, node string) error {
+	return fmt.Errorf("%s reports that %s is off, but it is running; correct the plug or the address in %s", f.Agent, node, f.Path)
+}
+
+// watchDevice checks the fence device of a node until ctx ends. The check runs here, because a command
+// that an administrator types has neither this service's environment nor its limits.
+func (s *Service) watchDevice(ctx context.Context, p *peer) {
+	var checked, saidOff time.Time
+	var handled volume.Fence
+	beatsAfter := func(off time.Time) bool {
+		return watch.Ask(s.Watcher, func(v *watch.View) bool { return v.LastBeat(p.number).After(off.Add(settleTime)) })
+	}
+	for range s.Every(ctx, watch.CalmPause) {
+		drilled := readRecord(s.Machine, p.name, drillRecord) == p.Target
+		state, set := s.change(p, func(state *peerState) { state.drilled = drilled })
+		if note := watch.Ask(s.Watcher, func(v *watch.View) volume.Fence { return s.ownFence(v, p.number) }); note != handled && note.Generation != 0 {
+			if handled = note; set.FenceRestart {
+				s.restart(ctx, p, state)
+			}
+		}
+		wait := goodDevicePause
+		if state.err != nil {
+			wait = badDevicePause
+		}
+		if state.lied || !checked.IsZero() && s.Since(checked) < wait && (saidOff.IsZero() || !beatsAfter(saidOff)) {
+			continue
+		}
+		on, err := s.checkDevice(ctx, p)
+		wrong := false
+		if checked, saidOff = s.Now(), (time.Time{}); err == nil && !on {
+			saidOff = checked
+			if wrong = s.Sleep(ctx, settleTime+After) == nil && beatsAfter(checked); wrong {
+				saidOff, err = time.Time{}, errSaysOff(p.FenceFile, p.name)
+			}
+		}
+		if err != nil && ctx.Err() == nil && fmt.Sprint(state.err) != err.Error() {
+			s.unusable(p, err)
+		}
+		// A device that fails now and then is still worth trying when its node dies.
+		s.change(p, func(state *peerState) {
+			if !state.lied {
+				state.trusted, state.err = state.trusted && !wrong || on && err == nil, err
+			}
+		})
+	}
+}
+
+func (s *Service) checkDevice(ctx context.Context, p *peer) (on bool, err error) {
+	select {
+	case s.checks <- struct{}{}:
+		defer func() { <-s.checks }()
+	case <-ctx.Done():
+		return false, ctx.Err()
+	}
+	if err := p.Check(ctx); err != nil {
+		return false, err
+	}
+	return p.Status(ctx)
+}
+
+// ownFence returns the note of this node's automatic fence of another, once that node may boot again.
+func (s *Service) ownFence(v *watch.View, node int) volume.Fence {
+	noted, found := v.LastFence(node)
+	if until, _ := RestUntil(v, node); !found || !noted.Seen || noted.Fence.By != v.Me || noted.Fence.Cause != volume.Silence || s.Now().Before(until) {
+		return volume.Fence{}
+	}
+	noted.Fence.Generation = 1 // it differs between the regions
+	return noted.Fence
+}
+
+// RestUntil returns when a node that is off may boot: the dead time after its fence or its last heartbeat. A write of the
+// fence that is still in flight would otherwise end the new boot's heartbeat. known is false if no region has a block of the node.
+func RestUntil(v *watch.View, node int) (until time.Time, known bool) {
+	for _, b := range v.Blocks(node) {
+		if known = true; !b.Stopped() {
+			until = watch.Latest(until, b.Changed.Add(v.Cluster.Timing.DeadTime()))
+		}
+	}
+	return until, known
+}
+
+// restart switches a node on after an automatic fence. The record is written first, so that no failure allows a second try.
+func (s *Service) restart(ctx context.Context, p *peer, state peerState) {
+	now := s.Wall()
+	var err error
+	switch last := time.Unix(int64(readRecord(s.Machine, p.name, restartRecord)), 0); {
+	case !state.trusted:
+		err = errors.New("its fence device has failed")
+	case commandRuns(s.Machine, p.number):
+		err = errors.New("an administrator is fencing it")
+	case !s.protected():
+		err = errors.New("not all disks are protected by storage fencing")
+	case now.Sub(last).Abs() < restartPause:
+		err = errors.New("it was switched on less than an hour ago")
+	default:
+		if err = writeRecord(s.Machine, p.name, restartRecord, uint64(now.Unix())); err == nil {
+			err = p.On(ctx)
+		}
+	}
+	if err != nil {
+		s.log.Warnf("leaves node %s off: %v; to start it: o2cb_ctl fence --on %s", p.name, err, p.name)
+		return
+	}
+	s.log.Warnf("has switched node %s on again, because O2CB_FENCE_RESTART is set", p.name)
+}
+
+// watchNotes logs the fences of other nodes, and records their drills. It runs with or without a fence device.
+func (s *Service) watchNotes(ctx context.Context) {
+	logged := map[string]bool{}
+	ended := map[uint64]bool{} // generations
+	for range s.Every(ctx, watch.QuickPause) {
+		drills := map[string]uint64{}
+		s.Look(func(v *watch.View) {
+			for _, r := range v.Running {
+				for node, b := range r.Blocks {
+					if node == v.Me || !b.Fenced() && !ended[b.Generation] {
+						continue
+					}
+					name := host.Name(v.Cluster, node)
+					if !b.Fenced() {
+						delete(ended, b.Generation)
+						s.log.Errorf("%s", logtext.StillWrites.With(name))
+						continue
+					}
+					ended[b.Fence.Generation] = true
+					if id := fmt.Sprint(node, b.Fence.By, b.Fence.Time, b.Fence.Cause); b.Seen && !logged[id] {
+						logged[id], drills[name] = true, b.Fence.Drill
+						s.log.Warnf("%s", sentence(v.Cluster, node, b.Fence))
+					}
+				}
+			}
+		})
+		for name, target := range drills {
+			if target == 0 {
+				continue
+			}
+			if err := writeRecord(s.Machine, name, drillRecord, target); err != nil {
+				s.log.Warnf("cannot record the drill of node %s: %v", name, err)
+			}
+		}
+	}
+}

@@ -1,0 +1,135 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package power switches a silent node off through its fence device, and then ends its heartbeats on the disks. The
+// kernels then recover it without waiting for the dead time.
+//
+// The [Service] does that on a suspicion (suspect.go), and a [Command] for an administrator. Both need a proof (proof.go).
+package power
+
+import (
+	"io/fs"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/o2cb-go/o2cb/libo2cb/cluster"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/watch"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/liveness"
+)
+
+// The numbers of the rule.
+const (
+	// After is the shortest silence on the disk that is suspect. A heartbeat is due every 2 to 2.1 seconds.
+	After = 3 * time.Second
+
+	netSilence = time.Second             // four pings
+	overdue    = 2500 * time.Millisecond // this node's heartbeat has reached the disk after the other one's was due
+	rankDelay  = 5 * time.Second         // for each node that gets to act first
+	copyDelay  = 15 * time.Second        // for a suspect that gets to act first, whose stall may have been longer
+	muteTime   = 5 * time.Second         // in which a node sends data, and answers no ping
+)
+
+// rule decides whether a node looks dead, long before the kernel's dead time is over. A suspicion is not proof. Its
+// only use is to switch the node off.
+type rule struct {
+	node  int
+	after time.Duration // a smaller value than the constant After has no effect
+	// replicated says that each node has its own copy of the disk. In a split both then take the other one
+	// for silent, so a suspect with a lower number gets 15 seconds to act first.
+	replicated bool
+
+	data    time.Time // when the node last sent data over its o2net connection
+	linkErr error
+}
+
+// silent reports whether a node has stopped answering and writing. That takes all of this:
+//
+//   - The node was seen to write heartbeats, and has answered pings for as long as it was connected.
+//   - It has answered no ping for a second.
+//   - It has written to no region for the rule's time, while this node's own heartbeats reached the disks.
+//   - This node has had no trouble with a disk, or has waited as long again as that lasted.
+//   - Each answering node with a lower number has had five seconds to act, unless one has fenced it.
+//   - The kernel's dead time is not over. After that a fence gains nothing.
+func (r *rule) silent(v *watch.View, now time.Time) bool {
+	longer := max(r.after-After, 0) + r.delay(v, now)
+	answered, beat := v.Answered[r.node], v.LastBeat(r.node)
+	if noted, found := v.LastFence(r.node); found && noted.Seen {
+		longer = 0
+	}
+	if beat.IsZero() || answered.IsZero() || r.data.Sub(answered) > muteTime || now.Sub(v.LastPing) > watch.SlowReading ||
+		v.LastPing.Sub(watch.Latest(answered, v.FirstPing)) < netSilence+longer {
+		return false
+	}
+	for _, region := range v.Running {
+		if !now.After(region.NotBefore.Add(longer)) {
+			return false
+		}
+	}
+	return still(v, r.node, time.Time{}, now, After+longer) && now.Sub(beat) < v.Cluster.Timing.DeadTime()+liveness.Interval
+}
+
+// connected reads the o2net connections, and reports whether the node's may still receive data. That vetoes a suspicion.
+func (r *rule) connected(m host.Machine, c *cluster.Cluster) bool {
+	now := m.Now()
+	links, err := m.Links(c)
+	idle, found := links[r.node]
+	if r.linkErr = err; found {
+		r.data = now.Add(-idle)
+	}
+	return err != nil || found && watch.LinkIsActive(c, idle)
+}
+
+// problem returns why the rule cannot suspect a node that runs, or "".
+func (r *rule) problem(v *watch.View) string {
+	answered, heard := v.Answered[r.node], r.data
+	if answered.IsZero() {
+		heard = v.LastBeat(r.node)
+	}
+	switch {
+	case r.linkErr != nil:
+		return "this node fences no node automatically: " + r.linkErr.Error() + "; type: modprobe tcp_diag"
+	case heard.Sub(watch.Latest(answered, v.FirstPing)) <= muteTime:
+		return ""
+	case v.PingErr != nil:
+		return "this node cannot send pings, so it fences no node automatically: " + v.PingErr.Error()
+	}
+	return host.Name(v.Cluster, r.node) + " answers no ping, so it is not fenced automatically; allow ICMP echo between the nodes"
+}
+
+// delay returns the time for the nodes that act before this one.
+func (r *rule) delay(v *watch.View, now time.Time) (delay time.Duration) {
+	for node, answered := range v.Answered {
+		switch {
+		case node >= v.Me:
+		case node == r.node && r.replicated:
+			delay += copyDelay
+		case node != r.node && now.Sub(answered) < netSilence:
+			delay += rankDelay
+		}
+	}
+	return delay
+}
+
+// still reports whether a node has written to no region for some time, which began at from or later, while
+// this node read and wrote the regions on time. The node need not have been seen alive.
+func still(v *watch.View, node int, from, now time.Time, length time.Duration) bool {
+	for _, r := range v.Running {
+		if r.OwnBeat().IsZero() || now.Sub(r.Ended) >= watch.SlowReading || now.Sub(r.OwnBeat()) >= watch.LateBeat {
+			return false
+		}
+		b, written := r.Blocks[node]
+		ended := b.Valid && b.Generation == 0 && b.Damaged.IsZero()
+		if since := watch.Latest(b.Changed, b.Damaged, r.Recovered, from); written && !ended && (r.OwnBeat().Sub(since) < overdue || r.Began.Sub(since) < length) {
+			return false
+		}
+	}
+	return true
+}
+
+// onDRBD reports whether a device is one of DRBD, or lies on one.
+func onDRBD(m host.Machine, device string) bool {
+	below, _ := os.ReadDir(m.Path("sys/class/block", device, "slaves"))
+	return strings.HasPrefix(device, "drbd") || slices.ContainsFunc(below, func(e fs.DirEntry) bool { return onDRBD(m, e.Name()) })
+}

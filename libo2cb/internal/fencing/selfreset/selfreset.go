@@ -1,0 +1,306 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package selfreset resets a node that the cluster has declared dead, and that runs again after a pause. The evidence is a
+// lost key, a replayed journal, an ended heartbeat, or a notice over the network, whichever comes first.
+package selfreset
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/binary"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/o2cb-go/o2cb/internal/logtext"
+	"github.com/o2cb-go/o2cb/internal/patience"
+	"github.com/o2cb-go/o2cb/libo2cb/cluster"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/keys"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/watch"
+	"github.com/o2cb-go/o2cb/libo2cb/settings"
+	"github.com/o2cb-go/o2cb/libo2cb/stack"
+)
+
+// Service collects the evidence against this node, and tells the nodes that are fenced.
+type Service struct {
+	*watch.Watcher
+	log    host.Log
+	keys   *keys.Service
+	mounts host.Workers[host.Mount]
+
+	mu        sync.Mutex // guards the rest
+	reset     bool       // the setting
+	demote    bool
+	resetting bool
+	evidence  string
+}
+
+// New returns a service that runs until ctx ends. It only warns until the first call of Follow.
+func New(ctx context.Context, w *watch.Watcher, log host.Log, disks *keys.Service) *Service {
+	s := &Service{Watcher: w, log: log, keys: disks, mounts: host.Workers[host.Mount]{}}
+	disks.OnLostKey = func(disk string) { s.declaredDead(logtext.KeyRemoved.With(disk)) }
+	go s.watchKernelLog(ctx)
+	go s.receiveNotices(ctx)
+	go s.watchBlocks(ctx)
+	return s
+}
+
+// Follow takes the settings and the mounts. demote says that a failover is fast enough to gain from package superblock.
+func (s *Service) Follow(ctx context.Context, set *settings.Settings, mounts []host.Mount, demote bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.reset, s.demote = set.IfDeclaredDead != settings.Warn, demote
+	s.mounts.Match(ctx, mounts, s.watchMount)
+}
+
+// Evidence returns why this node counts as dead, or "".
+func (s *Service) Evidence() string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.evidence
+}
+
+func (s *Service) declaredDead(evidence string) {
+	s.mu.Lock()
+	reset, first := s.reset && !s.resetting, s.evidence == ""
+	s.evidence, s.resetting = cmp.Or(s.evidence, evidence), s.resetting || reset
+	s.mu.Unlock()
+	why := logtext.DeclaredDead.With(evidence)
+	if reset {
+		s.Reset(why)
+	}
+	if first {
+		s.log.Errorf("this node still runs, but %s; power it off now, and check the volumes with fsck.ocfs2", why)
+	}
+}
+
+// wrote returns the running region in which this node was seen to write a generation. The first reading of a
+// region does not count, because it can show the block of an earlier boot.
+func (s *Service) wrote(generation uint64) (id cluster.Region, found bool) {
+	s.Look(func(v *watch.View) {
+		for region, r := range v.Running {
+			if generation != 0 && r.OwnGeneration == generation {
+				id, found = region, true
+			}
+		}
+	})
+	return id, found
+}
+
+// A resumed node may need seconds to read its disks again, as for a new login of iSCSI. So the other nodes also
+// tell it over the network. A notice has noticeMark, the sender's number, and the fenced generations of the node's
+// heartbeats. Those are random numbers from the disks, so a notice cannot be forged or hit the node's next boot.
+//
+// Other versions read it, so the layout never changes.
+const (
+	noticeMark     = "o2cb-fenced\x01"
+	maxGenerations = 128 // in one packet
+)
+
+// watchBlocks looks for the note of a fence in this node's blocks, and sends the notices.
+func (s *Service) watchBlocks(ctx context.Context) {
+	for range s.Every(ctx, watch.QuickPause) {
+		fenced, c := s.keys.Fenced(), s.Online()
+		var ended string
+		s.Look(func(v *watch.View) {
+			for id, r := range v.Running {
+				for node, b := range r.Blocks {
+					switch {
+					case !b.Fenced():
+					case node != v.Me && !v.LastBeat(node).After(b.Changed):
+						fenced[node] = append(fenced[node], b.Fence.Generation)
+					case node == v.Me && r.OwnGeneration != 0:
+						ended = id.Device
+					}
+				}
+			}
+		})
+		if ended != "" {
+			s.declaredDead(logtext.HeartbeatEnded.With(ended))
+		}
+		for _, n := range c.Nodes {
+			for generations := range slices.Chunk(fenced[n.Number], maxGenerations) {
+				notice, _ := binary.Append(append([]byte(noticeMark), byte(c.Local().Number)), binary.BigEndian, generations)
+				_ = s.Send(n.Address, notice) // the node is usually off
+			}
+		}
+	}
+}
+
+func (s *Service) receiveNotices(ctx context.Context) {
+	err := s.Receive(ctx, func(message []byte) {
+		message, found := bytes.CutPrefix(message, []byte(noticeMark))
+		for i := 1; found && i+8 <= len(message); i += 8 {
+			if _, own := s.wrote(binary.BigEndian.Uint64(message[i:])); !own {
+				continue
+			}
+			evidence := logtext.FenceNotice.With(host.Name(s.Online(), int(message[0])))
+			if disks := s.keys.Reports(); s.keys.AllProtected() { // so it has done no damage, and why must not advise a repair
+				evidence = logtext.KeyRemoved.With(disks[0].Name)
+			}
+			s.declaredDead(evidence)
+		}
+	})
+	if err != nil {
+		s.log.Warnf("cannot receive ICMP, so this node may notice late that it was fenced: %v", err)
+	}
+}
+
+// watchKernelLog resets this node if its kernel finds that a fence has ended its heartbeat. The kernel
+// overwrites the note at once, so watchBlocks may never see it.
+func (s *Service) watchKernelLog(ctx context.Context) {
+	err := s.FollowLog(ctx, func(line string) {
+		if device, generation, ok := endedHeartbeat(line); ok {
+			if _, own := s.wrote(generation); own {
+				s.declaredDead(logtext.HeartbeatEnded.With(device))
+			}
+		}
+	})
+	if err != nil {
+		s.log.Warnf("cannot read the kernel's log, so this node may not notice that it was fenced: %v", err)
+	}
+}
+
+// endedHeartbeat parses the message of o2hb_check_own_slot in fs/ocfs2/cluster/heartbeat.c. It accepts only a
+// block of this node whose generation was cleared. The caller must know that the expected generation was
+// on the disk before, because the kernel logs the same after its first write has failed.
+func endedHeartbeat(line string) (device string, expected uint64, ok bool) {
+	place, text, found := strings.Cut(line, " ERROR: Heartbeat generation mismatch on device (")
+	if !found || !strings.HasPrefix(place, "(o2hb-") || !strings.Contains(place, "):o2hb_check_own_slot:") || strings.Contains(place, " ") {
+		return "", 0, false
+	}
+	device, text, _ = strings.Cut(text, "): ")
+	var me, writer int
+	var sequence, generation, onDisk uint64
+	_, err := fmt.Sscanf(text, "expected(%d:0x%x, 0x%x), ondisk(%d:0x%x, 0x%x)", &me, &expected, &sequence, &writer, &generation, &onDisk)
+	return device, expected, err == nil && me == writer && generation == 0 && onDisk != 0
+}
+
+const (
+	// slotPause is the time between two readings of a slot map, and so about how long a resumed node can write.
+	slotPause = 200 * time.Millisecond
+	// keyLimit is how long a reset waits to learn whether the node has lost its keys too.
+	keyLimit = 100 * time.Millisecond
+	// settledReadings is how many equal readings of a slot map precede a demotion. By then the mount or the
+	// recovery has normally ended, and a short mount is left alone.
+	settledReadings = int(time.Second / slotPause)
+	// dropFailures is how many drops in a row fail before a warning. One can meet an inode that another node is writing.
+	dropFailures = 10
+)
+
+// journal identifies the state of this node's journal. A replay frees its slot and raises its recovery generation. Only the
+// latter lasts if the node boots again, and an image of its old memory is restored after that.
+type journal struct {
+	slot       int // -1 for none, as on a read-only device
+	generation uint32
+}
+
+// watchMount watches a mount until ctx ends, or until another node has replayed its journal.
+func (s *Service) watchMount(ctx context.Context, m host.Mount) {
+	v := s.openMount(ctx, m)
+	if v == nil || v.Superblock().Stack != stack.Label {
+		return
+	}
+	me, own := s.Online().Local().Number, journal{slot: -1}
+	read := func(v host.Volume) (nodes []int, j journal, ok bool) {
+		if !s.Lasts(m) {
+			return nil, j, false
+		}
+		nodes, slot, generation, err := v.Slots(me)
+		return nodes, journal{slot, generation}, err == nil
+	}
+	demotions := make(chan struct{}, 1)
+	go s.dropJournals(ctx, m, me)
+	go s.demoteOnRequest(ctx, m, v, demotions)
+	var last []int
+	settled := 0
+	for range s.Every(ctx, slotPause) {
+		nodes, now, ok := read(v)
+		if !ok {
+			continue
+		}
+		if own.slot < 0 {
+			own = now
+		}
+		if now != own && s.replayed(ctx, m, v, func(v host.Volume) bool { _, again, ok := read(v); return ok && again != own }) {
+			return
+		}
+		// A mount and a recovery leave the superblock's lock with some node, and both change the slot map.
+		s.mu.Lock()
+		if settled++; !s.demote || !slices.Equal(nodes, last) {
+			last, settled = nodes, 0
+		}
+		s.mu.Unlock()
+		if settled == settledReadings && len(nodes) > 1 && now.slot >= 0 && len(demotions) == 0 {
+			demotions <- struct{}{}
+		}
+	}
+}
+
+// replayed makes sure that the device still holds the mounted volume, and then declares this node dead.
+func (s *Service) replayed(ctx context.Context, m host.Mount, was host.Volume, changed func(host.Volume) bool) bool {
+	v, err := s.Volume(m.Device)
+	if err != nil || v.Superblock().UUID != was.Superblock().UUID || !changed(v) || !s.Lasts(m) {
+		return false
+	}
+	// If it has lost its keys too, it has done no damage, and why must not advise a repair.
+	evidence := logtext.JournalReplayed.With(m.Device)
+	if disk, _ := patience.Do(ctx, keyLimit, context.DeadlineExceeded, func() (string, error) { return keys.LockedOut(s.Machine, m.Device), nil }); disk != "" {
+		evidence = logtext.KeyRemoved.With(disk)
+	}
+	s.declaredDead(evidence)
+	return true
+}
+
+// openMount returns nil if ctx ends first.
+func (s *Service) openMount(ctx context.Context, m host.Mount) host.Volume {
+	said := false
+	for range s.Every(ctx, watch.CalmPause) {
+		v, err := s.Volume(m.Device)
+		if err == nil {
+			_, _, _, err = v.Slots(-1)
+		}
+		if err == nil {
+			return v
+		}
+		if !said && s.Lasts(m) {
+			s.log.Warnf("cannot watch the slot map of %s: %v", m.Device, err)
+		}
+		said = true
+	}
+	return nil
+}
+
+// demoteOnRequest has its own goroutine, because a demotion can block.
+func (s *Service) demoteOnRequest(ctx context.Context, m host.Mount, v host.Volume, requests <-chan struct{}) {
+	for said := false; ; {
+		select {
+		case <-requests:
+		case <-ctx.Done():
+			return
+		}
+		if err := v.Demote(m, s.Online().Mode() == cluster.GlobalHeartbeat); err != nil && !said && ctx.Err() == nil {
+			said = true
+			s.log.Warnf("the next recovery of %s may take 12 seconds longer: cannot demote the lock of its superblock: %v", m.Device, err)
+		}
+	}
+}
+
+// dropJournals keeps the other nodes' journals out of the page cache until ctx ends: see fault 15 in
+// docs/kernel-faults.md. One drop after a node's last write is enough. No replay begins before that drop, because even a
+// fence needs three seconds of silence.
+func (s *Service) dropJournals(ctx context.Context, m host.Mount, me int) {
+	v, failures := s.openMount(ctx, m), 0
+	for range s.Every(ctx, watch.CalmPause) {
+		err := v.DropJournals(me)
+		if failures++; err == nil {
+			failures = 0
+		} else if failures == dropFailures && ctx.Err() == nil {
+			s.log.Warnf("a recovery of %s may lose writes: cannot drop its journals from the page cache: %v", m.Device, err)
+		}
+	}
+}
