@@ -3,6 +3,7 @@
 package fenceagent
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -11,6 +12,10 @@ import (
 	"path/filepath"
 	"strings"
 	"syscall"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
 
 // Dir has one file for each node that can be switched off. The file has the node's name.
@@ -25,7 +30,10 @@ func Load(root, node string) (*Device, error) {
 	if node == "" || node == "." || node == ".." || strings.ContainsAny(node, "/\x00") {
 		return nil, fmt.Errorf("no file in %s can have the name %q: %w", Dir, node, fs.ErrNotExist)
 	}
-	root = filepath.Join("/", absolute(root))
+	root, err := filepath.Abs(cmp.Or(root, "/")) // agents run in another working directory
+	if err != nil {
+		return nil, fmt.Errorf("find the root directory: %v", err) // not ErrNotExist
+	}
 	path := filepath.Join(root, Dir, node)
 	saved, err := readPrivate(root, path)
 	if err != nil {
@@ -37,14 +45,6 @@ func Load(root, node string) (*Device, error) {
 	}
 	d.root = root
 	return d, nil
-}
-
-// absolute is needed because agents run in another working directory.
-func absolute(root string) string {
-	if path, err := filepath.Abs(root); err == nil && root != "" {
-		return path
-	}
-	return root
 }
 
 // readPrivate reads a file that only root can read or replace.
@@ -99,4 +99,125 @@ func checkWriters(root, path string) error {
 func trustedOwner(root string, info fs.FileInfo) bool {
 	stat, ok := info.Sys().(*syscall.Stat_t)
 	return ok && (stat.Uid == 0 || root != "/" && int(stat.Uid) == os.Geteuid())
+}
+
+// parameter is a line name=value. Messages name it by its line: a password on a line of its own can look like a name.
+type parameter struct {
+	name, value string
+	line        int
+}
+
+// key returns the name in the form in which names are compared.
+func (p parameter) key() string { return keyOf(p.name) }
+
+// lines returns the lines of a file as an editor has saved it.
+func lines(saved string) []string {
+	text, _ := textfile.Decode(saved)
+	if textfile.ReturnsAlone(text) {
+		text = strings.ReplaceAll(text, "\r", "\n")
+	}
+	return strings.Split(strings.TrimSuffix(text, "\n"), "\n")
+}
+
+// parse reads the text of a node's file.
+func parse(path, saved string) (*Device, error) {
+	d := &Device{Path: path}
+	seen := map[string]int{}
+	for i, line := range lines(saved) {
+		p, err := parseLine(line)
+		p.line = i + 1
+		switch key := p.key(); {
+		case err != nil:
+			return nil, d.errorAt(p, "%v", err)
+		case p.name == "":
+			continue
+		case seen[key] != 0:
+			return nil, d.errorAt(p, "line %d sets the same parameter; remove one of the two lines", seen[key])
+		case key == "action":
+			return nil, d.errorAt(p, "the file must not choose the action, because a reboot is no proof; remove the line")
+		case key != "agent":
+			d.parameters = append(d.parameters, p)
+		case !isAgent(p.value):
+			return nil, d.errorAt(p, "the agent's name must begin with fence_, as in agent=fence_pve or agent=/opt/bin/fence_pve")
+		default:
+			d.Agent = p.value
+		}
+		seen[p.key()] = p.line
+	}
+	if d.Agent == "" {
+		return nil, fmt.Errorf("%s names no fence agent; add a line such as agent=fence_pve (see man 5 o2cb-fence)", path)
+	}
+	return d, nil
+}
+
+// errorAt returns an error about a line of the file.
+func (d *Device) errorAt(p parameter, format string, args ...any) error {
+	return fmt.Errorf("%s:%d: %s", d.Path, p.line, fmt.Sprintf(format, args...))
+}
+
+// parseLine returns no name for a comment or an empty line. Its errors do not quote the line.
+func parseLine(line string) (parameter, error) {
+	if plain := strings.TrimSpace(textfile.PlainBlanks(line)); plain == "" || plain[0] == '#' {
+		return parameter{}, nil
+	}
+	if !utf8.ValidString(line) {
+		return parameter{}, errors.New("the line is not valid UTF-8; save the file as UTF-8")
+	}
+	// An agent takes a carriage return for the end of a line, and so would read a second parameter.
+	if strings.ContainsFunc(strings.TrimSpace(line), func(r rune) bool { return r != '\t' && unicode.IsControl(r) }) {
+		return parameter{}, errors.New("the line contains a control character; type it again")
+	}
+	name, value, found := strings.Cut(line, "=")
+	name = strings.TrimPrefix(strings.TrimSpace(textfile.PlainBlanks(name)), "--") // as on the agent's command line
+	if !found || !isWord(name) {
+		return parameter{}, errors.New("the line does not have the form name=value")
+	}
+	value, err := unquote(value)
+	return parameter{name: name, value: value}, err
+}
+
+// unquote returns the value that the text after the equals sign stands for. There are no escapes.
+func unquote(text string) (string, error) {
+	value := strings.TrimSpace(text)
+	first, _ := utf8.DecodeRuneInString(value)
+	switch {
+	case first == '"' || first == '\'':
+		if len(value) < 2 || value[len(value)-1] != value[0] {
+			return "", errors.New("the value begins with a quote but does not end with it; put quotes around the whole value, and a comment on its own line")
+		}
+		value = value[1 : len(value)-1]
+	case strings.ContainsRune("“”„‘’", first):
+		return "", errors.New(`the value begins with a typographic quote; use " instead`)
+	case strings.Contains(text, " #") || strings.Contains(text, "\t#"):
+		return "", errors.New("# after a space can be a comment or part of the value; put the comment on its own line, or the value in quotes")
+	}
+	if value == "" {
+		return "", errors.New("the value is empty; fill it in, or remove the line")
+	}
+	return value, nil
+}
+
+// inputLine returns a parameter as an agent reads it. Agents remove spaces at the end of a line and one pair of
+// double quotes. Some that are written in C keep the quotes, so quotes are added only where they are needed.
+func inputLine(name, value string) string {
+	if value != strings.TrimSpace(value) || strings.HasPrefix(value, `"`) && strings.HasSuffix(value, `"`) {
+		value = `"` + value + `"`
+	}
+	return name + "=" + value + "\n"
+}
+
+// isWord reports whether a text can be the name of a parameter or of an agent.
+func isWord(text string) bool {
+	return text != "" && len(text) <= 64 && !strings.ContainsFunc(text, func(r rune) bool {
+		return r > unicode.MaxASCII || !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("_-.", r)
+	})
+}
+
+// isAgent requires the usual prefix: with agent=poweroff, the request for metadata would switch this machine off.
+func isAgent(value string) bool {
+	name := value
+	if filepath.IsAbs(value) && value == filepath.Clean(value) {
+		name = filepath.Base(value)
+	}
+	return isWord(name) && strings.HasPrefix(name, "fence_")
 }

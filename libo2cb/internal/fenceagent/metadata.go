@@ -3,6 +3,7 @@
 package fenceagent
 
 import (
+	"cmp"
 	"encoding/xml"
 	"errors"
 	"fmt"
@@ -93,31 +94,14 @@ func (m *metadata) key(p *declared) string {
 
 // nearest returns the parameter that a misspelt name probably means, or "".
 func (m *metadata) nearest(name string) string {
-	for _, deprecated := range []bool{false, true} {
-		for part := range slices.Chunk(m.Parameters, 64) { // the limit of Nearest
-			var names []string
-			for _, p := range part {
-				if isSet(p.Deprecated) == deprecated && keyOf(p.Name) != "action" {
-					names = append(names, p.Name)
-				}
-			}
-			if near := textfile.Nearest(name, names); near != "" {
-				return near
-			}
+	var names []string
+	for _, p := range m.Parameters {
+		if !isSet(p.Deprecated) && keyOf(p.Name) != "action" {
+			names = append(names, p.Name)
 		}
 	}
-	switch spelling(name) {
-	case "user":
-		name = "username"
-	case "host", "hostname", "address":
-		name = "ip"
-	case "vm", "vmid", "outlet":
-		name = "plug"
-	}
-	if p := m.find(name); p != nil {
-		return p.Name
-	}
-	return ""
+	synonyms := map[string]string{"user": "username", "host": "ip", "hostname": "ip", "address": "ip", "vm": "plug", "vmid": "plug", "outlet": "plug"}
+	return textfile.Nearest(cmp.Or(synonyms[spelling(name)], name), names)
 }
 
 // checkValue checks a value against the parameter's type. The error does not contain the value.
@@ -126,11 +110,10 @@ func (p *declared) checkValue(value string) error {
 	for _, option := range p.Content.Options {
 		options = append(options, option.Value)
 	}
-	_, isBoolean := boolean(value)
 	_, notNumber := strconv.ParseInt(value, 10, 32)
 	_, notSeconds := strconv.ParseUint(value, 10, 16)
 	switch kind := p.Content.Type; {
-	case kind == "boolean" && !isBoolean:
+	case kind == "boolean" && !isOn(value) && !isOff(value):
 		return errors.New(p.Name + " must be 1 or 0")
 	case kind == "integer" && notNumber != nil:
 		return errors.New(p.Name + " must be a whole number")
