@@ -3,7 +3,9 @@
 package fenceagent
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -15,8 +17,35 @@ import (
 // checked is what a passed check leaves for the calls of the agent.
 type checked struct {
 	program string
-	input   string            // the parameters, as the agent reads them
+	lines   []parameter       // those that the agent gets, with the names that it declares
 	values  map[string]string // by key, with the agent's defaults
+}
+
+// input returns the parameters for one outlet, as the agent reads them.
+func (c *checked) input(plug string, withDelay bool) (input string) {
+	for _, p := range c.lines {
+		if p.key == "plug" {
+			p.value = plug
+		}
+		if p.key != "delay" || withDelay {
+			input += inputLine(p.name, p.value)
+		}
+	}
+	return input
+}
+
+// hints returns the possible causes of a failure that an agent does not name.
+func (c *checked) hints(r *result) (hints string) {
+	for _, p := range c.lines {
+		if p.oddity != "" {
+			hints += fmt.Sprintf("; the value in line %d includes %s, so remove that unless it is intended", p.line, p.oddity)
+		}
+	}
+	verifies := (isOn(c.values["ssl"]) || isOn(c.values["ssl_secure"])) && !isOn(c.values["ssl_insecure"])
+	if text := string(r.stderr.text); verifies && (strings.Contains(text, "Unable to connect") || strings.Contains(text, "SSLError")) {
+		hints += "; if this node does not trust the device's certificate, install it, or add the line ssl_insecure=1"
+	}
+	return hints
 }
 
 // Check finds the agent, asks it for its metadata, and compares the file with it. It does not contact the device.
@@ -40,38 +69,30 @@ func (d *Device) check(ctx context.Context) (*checked, error) {
 	if target, err := filepath.EvalSymlinks(program); err == nil && refusedAgent(filepath.Base(target)) != "" {
 		return nil, d.refuse(refusedAgent(filepath.Base(target)))
 	}
-	r, err := d.run(ctx, program, "metadata", "", baseLimit)
+	r, err := d.run(ctx, &checked{program: program}, "metadata", "", baseLimit)
 	if err != nil {
 		return nil, err
-	}
-	if r.status != 0 {
-		return nil, d.failure(r)
 	}
 	m, err := parseMetadata(string(r.stdout.text))
 	if err != nil {
 		return nil, fmt.Errorf("%s is not a fence agent: it prints no valid metadata (%v)", program, err)
 	}
-	c, err := d.match(m)
-	if err != nil {
-		return nil, err
-	}
-	c.program = program
-	return c, nil
+	return d.match(program, m)
 }
 
 func (d *Device) refuse(why string) error {
-	return fmt.Errorf("%s: %s %s, so it cannot prove that a node is off; use the agent of a hypervisor, a cloud, a power strip or a management controller",
-		d.Path, d.name(), why)
+	fix := "use the agent of a hypervisor, a cloud, a power strip or a management controller"
+	if oneOf(d.name(), "fence_scsi fence_mpath fence_nvme") {
+		fix = "storage fencing replaces it: remove the file, and type on every node: o2cb_ctl configure --storage-fencing"
+	}
+	return fmt.Errorf("%s: %s %s, so it cannot prove that a node is off; %s", d.Path, d.name(), why, fix)
 }
 
 // findProgram returns the path of the agent. It does not use PATH, so that the service and a command run the same one.
 func (d *Device) findProgram() (string, error) {
 	paths := []string{d.Agent}
 	if !filepath.IsAbs(d.Agent) {
-		paths = nil
-		for _, dir := range []string{"/usr/sbin", "/sbin", "/usr/local/sbin"} {
-			paths = append(paths, filepath.Join(d.root, dir, d.Agent))
-		}
+		paths = []string{filepath.Join(d.root, "usr/sbin", d.Agent), filepath.Join(d.root, "sbin", d.Agent), filepath.Join(d.root, "usr/local/sbin", d.Agent)}
 	}
 	for _, path := range paths {
 		info, err := os.Stat(path)
@@ -96,29 +117,29 @@ func (d *Device) findProgram() (string, error) {
 
 // match compares the file with the metadata. Unlike Pacemaker it adds neither nodename nor a plug: fence_pve takes
 // nodename for the hypervisor's host, and a machine that merely has the node's name may be another one.
-func (d *Device) match(m *metadata) (*checked, error) {
+func (d *Device) match(program string, m *metadata) (*checked, error) {
 	if why := m.refusal(); why != "" {
 		return nil, d.refuse(why)
 	}
-	c := &checked{values: map[string]string{}}
+	c := &checked{program: program, values: map[string]string{}}
 	given := map[string]parameter{}
 	for _, p := range d.parameters {
 		declaration := m.find(p.name)
 		if declaration == nil {
 			return nil, d.unknownName(m, p)
 		}
-		key := m.key(declaration)
-		if first, twice := given[key]; twice {
-			return nil, d.errorAt(p, "line %d sets the same parameter; remove one of the two lines", first.line)
+		p.name, p.key = declaration.Name, m.key(declaration)
+		if first, twice := given[p.key]; twice {
+			return nil, d.duplicate(p, first.line)
 		}
-		if err := d.checkParameter(m, declaration, p); err != nil {
-			return nil, err
+		if err := cmp.Or(m.checkParameter(p), declaration.checkValue(p.value)); err != nil {
+			return nil, d.errorAt(p, "%v", err)
 		}
-		given[key], c.values[key] = p, p.value
+		given[p.key], c.values[p.key] = p, p.value
 		// Most agents only test whether a flag is present: for them missing_as_off=0 and ssl_insecure=0 mean yes.
-		_, dangerous := refusedValue(key, "1")
+		_, dangerous := refusedValue(p.key, "1")
 		if isFlag := declaration.Content.Type == "boolean" || dangerous != ""; !isFlag || !isOff(p.value) || isSet(declaration.Content.Default) {
-			c.input += inputLine(declaration.Name, p.value)
+			c.lines = append(c.lines, p)
 		}
 	}
 	for i := range m.Parameters {
@@ -139,21 +160,20 @@ func (d *Device) match(m *metadata) (*checked, error) {
 			return nil, d.missing(p.Name)
 		}
 	}
-	return c, d.checkAddress(m, given)
+	if err := d.checkAddress(m, given); err != nil {
+		return nil, err
+	}
+	return c, nil
 }
 
-func (d *Device) checkParameter(m *metadata, declaration *declared, p parameter) error {
-	key := m.key(declaration)
-	if why, fix := refusedValue(key, p.value); why != "" {
-		return d.errorAt(p, "%s; %s", why, fix)
+func (m *metadata) checkParameter(p parameter) error {
+	if why, fix := refusedValue(p.key, p.value); why != "" {
+		return errors.New(why + "; " + fix)
 	}
 	for i, word := range strings.Fields(p.value) {
-		if name, _, found := strings.Cut(word, "="); found && i > 0 && isPublic(key) && m.find(name) != nil {
-			return d.errorAt(p, "the line has several parameters; write each on its own line")
+		if name, _, found := strings.Cut(word, "="); found && i > 0 && isPublic(p.key) && m.find(name) != nil {
+			return errors.New("the line has several parameters; write each on its own line")
 		}
-	}
-	if err := declaration.checkValue(p.value); err != nil {
-		return d.errorAt(p, "%v", err)
 	}
 	return nil
 }
@@ -161,15 +181,12 @@ func (d *Device) checkParameter(m *metadata, declaration *declared, p parameter)
 // checkAddress checks the agents of management controllers, which serve one machine. Their metadata requires no
 // address, and declares a plug that they ignore.
 func (d *Device) checkAddress(m *metadata, given map[string]parameter) error {
-	if m.find("port_as_ip") == nil {
-		return nil
-	}
 	plug, hasPlug := given["plug"]
 	switch {
-	case hasPlug && isOn(given["port_as_ip"].value):
+	case m.find("port_as_ip") == nil, hasPlug && isOn(given["port_as_ip"].value):
 	case given["ip"].value == "" && given["target"].value == "":
 		return d.missing("ip")
-	case hasPlug && !oneOf(m.Name, "fence_powerman fence_vmware"): // these two do use it
+	case hasPlug && m.ignoresPlug():
 		return d.errorAt(plug, "%s ignores %s and switches the machine at the address in ip; remove the line (a TCP or UDP port is ipport)",
 			d.name(), plug.name)
 	}
@@ -182,8 +199,12 @@ func (d *Device) missing(name string) error {
 
 // unknownName does not repeat the name, which may be a password. An agent would only warn, and use its default.
 func (d *Device) unknownName(m *metadata, p parameter) error {
-	if strings.HasPrefix(p.key(), "pcmk_") {
-		return d.errorAt(p, "names that begin with pcmk_ are for Pacemaker; remove the line, and name the machine with plug= or a delay with delay=")
+	if strings.HasPrefix(p.key, "pcmk_") {
+		machine := "plug"
+		if m.ignoresPlug() {
+			machine = "ip"
+		}
+		return d.errorAt(p, "names that begin with pcmk_ are for Pacemaker; remove the line, and name the machine with %s= or a delay with delay=", machine)
 	}
 	if near := m.nearest(p.name); near != "" {
 		return d.errorAt(p, "%s has no parameter of this name; did you mean %s?", d.name(), near)

@@ -3,9 +3,10 @@
 package fenceagent
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -40,38 +41,62 @@ func TestDebiansAgents(t *testing.T) {
 	_, refused, _ := strings.Cut(string(page), "These agents are refused")
 	refused, _, _ = strings.Cut(refused, "These parameters are refused")
 	for name, m := range debiansAgents(t) {
-		text := "agent=" + name + "\n"
-		for _, p := range m.Parameters {
-			switch {
-			case p.Name == "method":
-				text += "method=onoff\n"
-			case p.Name == "ip", isSet(p.Required) && !isSet(p.Deprecated) && p.Content.Default == "" && p.Name != "action":
-				text += p.Name + "=1\n"
-			}
-		}
-		d, err := parse(name, text)
-		must(t, err)
-		if _, err := d.match(m); (err != nil) != strings.Contains(refused, "**"+name+"**") {
+		if err := matchText(t, m, minimalFile(name, m)); (err != nil) != strings.Contains(refused, "**"+name+"**") {
 			t.Errorf("%s: the manual differs from the result: %v", name, err)
 		}
 	}
 }
 
-func TestDebiansAgentsTakeTheExamples(t *testing.T) {
-	agents := debiansAgents(t)
+// The advice for a name of Pacemaker leads to a file that the agent's check accepts.
+func TestDebiansAgentsTakeTheAdvice(t *testing.T) {
+	advice := regexp.MustCompile(`name the machine with (\w+)= or a delay with delay=`)
+	for name, m := range debiansAgents(t) {
+		text := minimalFile(name, m)
+		if matchText(t, m, text) != nil {
+			continue
+		}
+		found := advice.FindStringSubmatch(fmt.Sprint(matchText(t, m, text+"pcmk_host_list=beta\n")))
+		if found == nil {
+			t.Fatalf("%s: no advice", name)
+		}
+		if !strings.Contains(text, "\n"+found[1]+"=") {
+			text += found[1] + "=1\n"
+		}
+		if err := matchText(t, m, text+"delay=5\n"); err != nil {
+			t.Error(err)
+		}
+	}
+}
+
+// tests/cluster/agents runs the other examples. This agent would contact Amazon.
+func TestDebiansAgentsTakeTheCloudExample(t *testing.T) {
+	m := debiansAgents(t)["fence_aws"]
 	page, err := os.ReadFile("../../../docs/man/o2cb-fence.5.md")
 	must(t, err)
-	examples := slices.DeleteFunc(strings.Split(string(page), "```\n"), func(part string) bool { return !strings.HasPrefix(part, "agent=") })
-	if len(examples) == 0 {
-		t.Fatal("the manual has no examples")
+	example := regexp.MustCompile("agent=fence_aws\n[^`]*").Find(page)
+	if m == nil || example == nil {
+		t.Fatal("Debian or the manual has no fence_aws")
 	}
-	for _, example := range examples {
-		d, err := parse("example", example)
-		must(t, err)
-		if agents[d.Agent] == nil {
-			t.Fatalf("Debian has no %s", d.Agent)
+	must(t, matchText(t, m, string(example)))
+}
+
+// minimalFile returns a file with the parameters that an agent requires.
+func minimalFile(name string, m *metadata) string {
+	text := "agent=" + name + "\n"
+	for _, p := range m.Parameters {
+		switch {
+		case p.Name == "method":
+			text += "method=onoff\n"
+		case p.Name == "ip", isSet(p.Required) && !isSet(p.Deprecated) && p.Content.Default == "" && p.Name != "action":
+			text += p.Name + "=1\n"
 		}
-		_, err = d.match(agents[d.Agent])
-		wantError(t, err, "")
 	}
+	return text
+}
+
+func matchText(t *testing.T, m *metadata, text string) error {
+	d, err := parse(m.Name, text)
+	must(t, err)
+	_, err = d.match("", m)
+	return err
 }

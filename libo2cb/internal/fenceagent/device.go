@@ -31,61 +31,77 @@ func (d *Device) String() string { return d.name() + " in " + d.Path }
 
 func (d *Device) name() string { return filepath.Base(d.Agent) }
 
-// statusOff is the exit status with which the action status says "off".
-const statusOff = 2
-
-// Status asks the device whether the machine is on.
+// Status asks the device about each outlet. The machine is on if any of them is.
 func (d *Device) Status(ctx context.Context) (on bool, err error) {
-	r, err := d.call(ctx, "status")
-	switch {
-	case err != nil:
-		return false, err
-	case r.status == 0 && !r.stdout.hasLine("Status: OFF"):
-		return true, nil
-	// A shell or an interpreter that cannot run the agent also exits with 2, but complains.
-	case r.status == statusOff && (r.stdout.hasLine("Status: OFF") || len(r.stderr.text) == 0 && !r.stdout.hasLine("Status: ON")):
-		return false, nil
-	}
-	return false, d.failure(r)
-}
-
-// Off switches the machine off. It returns nil only if the device has reported afterwards that the machine is off.
-// That includes a machine that was off before, so a wrong plug can look like success: see [Device.Status].
-func (d *Device) Off(ctx context.Context) error { return d.set(ctx, "off", "OFF") }
-
-// On switches the machine on. It returns nil only if the device has reported afterwards that the machine is on.
-func (d *Device) On(ctx context.Context) error { return d.set(ctx, "on", "ON") }
-
-func (d *Device) set(ctx context.Context, action, state string) error {
-	r, err := d.call(ctx, action)
-	switch {
-	case err != nil:
+	err = d.eachOutlet(func(c *checked, plug string, _ int) error {
+		r, err := d.run(ctx, c, "status", c.input(plug, true), c.limit("status"))
+		on = on || err == nil && !r.off
 		return err
-	case r.status != 0:
-		return d.failure(r)
-	case r.stdout.hasLine("Success: Powered "+state) || r.stdout.hasLine("Success: Already "+state):
-		return nil // the library of the agents prints this after it has read the state; a second call would delay the failover
-	}
-	on, err := d.Status(ctx)
-	if err == nil && on != (action == "on") {
-		err = fmt.Errorf("%s reported success, but its device says that the machine is not %s", d.name(), action)
-	}
-	return err
+	})
+	return on && err == nil, err
 }
 
-func (d *Device) call(ctx context.Context, action string) (*result, error) {
+// Off switches the machine off. It returns nil only if the device has reported afterwards that each outlet is off.
+// That includes a machine that was off before, so a wrong plug can look like success: see [Device.Status].
+func (d *Device) Off(ctx context.Context) error { return d.set(ctx, "off") }
+
+// On switches the machine on. It returns nil only if the device has reported afterwards that each outlet is on.
+// If only some outlets are off, it switches those on.
+func (d *Device) On(ctx context.Context) error { return d.set(ctx, "on") }
+
+func (d *Device) set(ctx context.Context, action string) error {
+	confirmed, state := false, strings.ToUpper(action)
+	err := d.eachOutlet(func(c *checked, plug string, i int) error {
+		r, err := d.run(ctx, c, action, c.input(plug, i == 0), c.limit(action))
+		// The agents' library prints this after it has read the state, and a second call would delay the failover.
+		// Several outlets are read again, because they must be off at the same time.
+		confirmed = err == nil && i == 0 && (r.stdout.hasLine("Success: Powered "+state) || r.stdout.hasLine("Success: Already "+state))
+		return err
+	})
+	if err != nil || confirmed {
+		return err
+	}
+	return d.eachOutlet(func(c *checked, plug string, _ int) error {
+		r, err := d.run(ctx, c, "status", c.input(plug, true), c.limit("status"))
+		if err == nil && r.off != (action == "off") {
+			err = fmt.Errorf("%s reported success, but its device says that the machine is not %s", d.name(), action)
+		}
+		return err
+	})
+}
+
+// eachOutlet calls do for one outlet after another, until it fails. Agents accept a list, but fence_apc_snmp and others
+// then switch only its first outlet. Many power strips allow only one session at a time.
+func (d *Device) eachOutlet(do func(c *checked, plug string, i int) error) error {
 	c := d.checked.Load()
 	if c == nil {
-		return nil, fmt.Errorf("%s has not passed its check", d.Path)
+		return fmt.Errorf("%s has not passed its check", d.Path)
 	}
-	return d.run(ctx, c.program, action, c.input, c.limit(action))
+	plugs := slices.DeleteFunc(splitPlugs(c.values), func(plug string) bool { return plug == "" })
+	if len(plugs) < 2 {
+		return do(c, c.values["plug"], 0)
+	}
+	for i, plug := range plugs {
+		if err := do(c, plug, i); err != nil {
+			return fmt.Errorf("plug %s: %w", plug, err)
+		}
+	}
+	return nil
+}
+
+// splitPlugs returns the entries of the parameter plug. A machine with two power supplies has two.
+func splitPlugs(values map[string]string) (plugs []string) {
+	for plug := range strings.SplitSeq(values["plug"], cmp.Or(values["plug_separator"], ",")) {
+		plugs = append(plugs, strings.TrimSpace(plug))
+	}
+	return plugs
 }
 
 // values returns the parameters by their keys.
 func (d *Device) values() map[string]string {
 	values := map[string]string{}
 	for _, p := range d.parameters {
-		values[p.key()] = p.value
+		values[p.key] = p.value
 	}
 	return values
 }
@@ -110,15 +126,13 @@ func (d *Device) SameTarget(other *Device) bool {
 		slices.ContainsFunc(plugs, func(plug string) bool { return slices.Contains(otherPlugs, plug) })
 }
 
-// target returns what identifies the device, and its plugs: a machine with two power supplies has two.
+// target returns what identifies the device, and its plugs.
 func (d *Device) target() (device map[string]string, plugs []string) {
 	device = d.values()
 	if isOn(device["port_as_ip"]) && device["plug"] != "" {
 		device["ip"], device["plug"] = device["plug"], ""
 	}
-	for plug := range strings.SplitSeq(device["plug"], cmp.Or(device["plug_separator"], ",")) {
-		plugs = append(plugs, strings.TrimSpace(plug))
-	}
+	plugs = splitPlugs(device)
 	if device["ip"] == "" { // otherwise the address decides: many agents are one program with several names
 		device["agent"] = filepath.Base(d.Agent)
 	}

@@ -3,6 +3,7 @@
 package fenceagent
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"os"
@@ -22,6 +23,7 @@ const testMetadata = `<?xml version="1.0" ?>
 <parameter name="plug" required="1" obsoletes="port"/><parameter name="port" required="1" deprecated="1"/>
 <parameter name="password" obsoletes="passwd"/><parameter name="passwd" deprecated="1"/>
 <parameter name="page" obsoletes="hidden_page"/><parameter name="hidden_page" deprecated="1"/>
+<parameter name="plug_separator"><content default=","/></parameter><parameter name="username"/>
 <parameter name="method"><content type="select" default="onoff"><option value="onoff"/><option value="cycle"/></content></parameter>
 <parameter name="missing_as_off"><content type="boolean"/></parameter>
 <parameter name="ssl_insecure"><content type="boolean"/></parameter>
@@ -142,6 +144,85 @@ func TestOffNeedsProof(t *testing.T) {
 	}
 }
 
+// strip is an agent that keeps the state of each outlet in a file. Outlet "stuck" stays on although the agent reports
+// success, and outlet "broken" fails.
+const strip = `*)
+	action=$(echo "$input" | sed -n 's/^action=//p') plug=$(echo "$input" | sed -n 's/^plug=//p;s/^port=//p')
+	echo "$action $plug" $(echo "$input" | grep ^delay=) >>"$0.calls"
+	case $action.$plug in
+	*.broken) exit 1 ;;
+	status.*) [ ! -e "$0.$plug" ] || exit 2 ;;
+	off.stuck) echo Success: Powered OFF ;;
+	off.*) touch "$0.$plug"; echo Success: Powered OFF ;;
+	on.*) rm -f "$0.$plug"; echo Success: Powered ON ;;
+	esac ;;`
+
+func TestOffSwitchesAndReadsEachOutlet(t *testing.T) {
+	for _, c := range []struct{ lines, calls, want string }{
+		{"plug=3\ndelay=5", "off 3 delay=5", ""},
+		{"plug=3,4\ndelay=5", "off 3 delay=5|off 4|status 3 delay=5|status 4 delay=5", ""},
+		{"port=3, 4,", "off 3|off 4|status 3|status 4", ""},
+		{"plug=a,b+c\nplug_separator=+", "off a,b|off c|status a,b|status c", ""},
+		{"plug=3,stuck", "off 3|off stuck|status 3|status stuck", "plug stuck: fence_x reported success, but"},
+		{"plug=broken,4", "off broken", "plug broken: fence_x, action off: exit status 1"},
+	} {
+		d, program := newDevice(t, c.lines, testMetadata, strip)
+		must(t, d.Check(t.Context()))
+		wantError(t, d.Off(t.Context()), c.want)
+		if calls, _ := os.ReadFile(program + ".calls"); string(calls) != strings.ReplaceAll(c.calls, "|", "\n")+"\n" {
+			t.Errorf("%q: the calls are %q", c.lines, calls)
+		}
+	}
+}
+
+func TestAMachineWithOneLiveOutletIsOn(t *testing.T) {
+	for _, off := range []string{"", "3", "4", "3 4"} {
+		d, program := newDevice(t, "plug=3,4", testMetadata, strip)
+		must(t, d.Check(t.Context()))
+		for plug := range strings.FieldsSeq(off) {
+			must(t, os.WriteFile(program+"."+plug, nil, 0o600))
+		}
+		if on, err := d.Status(t.Context()); err != nil || on != (off != "3 4") {
+			t.Errorf("with %q off: on is %t, %v", off, on, err)
+		}
+		must(t, d.On(t.Context()))
+		if left, _ := filepath.Glob(program + ".[34]"); len(left) > 0 {
+			t.Errorf("with %q off, On has left %v", off, left)
+		}
+	}
+	d, _ := newDevice(t, "plug=3,broken", testMetadata, strip)
+	must(t, d.Check(t.Context()))
+	_, err := d.Status(t.Context())
+	wantError(t, err, "plug broken")
+}
+
+// Each form may be a real password. So it reaches the agent unchanged, and only a failure names it.
+func TestAFailureNamesAnOddValue(t *testing.T) {
+	for _, c := range []struct{ line, value, want string }{
+		{`password="` + secret + `" # was "old"`, secret + `" # was "old`, "a comment"},
+		{"password=" + secret + "\u00a0# old", secret + "\u00a0# old", "a comment"},
+		{"password=" + secret + " ; old", secret + " ; old", "a comment"},
+		{"password=" + secret + "\u200b", secret + "\u200b", "an invisible character"},
+		{"plug=«101»", "«101»", "a kind of quote"},
+		{"username=fence@pve delay=5", "fence@pve delay=5", "a second parameter"},
+		{`password="` + secret + ` ; #1"`, secret + " ; #1", ""},
+		{"password=" + secret + "#;a=b c", secret + "#;a=b c", ""},
+	} {
+		name, _, _ := strings.Cut(c.line, "=")
+		d, program := newDevice(t, c.line, strings.ReplaceAll(testMetadata, `required="1"`, ""), "on) exit 1 ;;")
+		must(t, d.Check(t.Context()))
+		_, err := d.Status(t.Context())
+		if input, _ := os.ReadFile(program + ".input"); err != nil || !strings.HasSuffix(string(input), name+"="+c.value+"\n") {
+			t.Errorf("%q: the agent has read %q: %v", c.line, input, err)
+		}
+		err = d.On(t.Context())
+		wantError(t, err, cmp.Or(c.want, "exit status 1"))
+		if strings.Contains(err.Error(), "line 2") != (c.want != "") {
+			t.Errorf("%q: %v", c.line, err)
+		}
+	}
+}
+
 func TestConcurrentUse(t *testing.T) {
 	d, _ := checkedDevice(t, "")
 	var group sync.WaitGroup
@@ -171,7 +252,7 @@ func TestCancelKillsTheProcessGroup(t *testing.T) {
 	wantError(t, err, "EOF")
 	wantError(t, d.Check(ctx), "canceled")
 	wantError(t, d.On(t.Context()), "") // the interrupted check has changed nothing
-	_, err = d.run(t.Context(), program, "off", "", 50*time.Millisecond)
+	_, err = d.run(t.Context(), d.checked.Load(), "off", "", 50*time.Millisecond)
 	wantError(t, err, "no answer within")
 }
 

@@ -15,6 +15,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/o2cb-go/o2cb/internal/lazy"
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
 
@@ -66,12 +67,10 @@ func readPrivate(root, path string) (string, error) {
 		return "", err
 	case !info.Mode().IsRegular():
 		return "", fmt.Errorf("%s is not a regular file", path)
-	case !trustedOwner(root, info):
-		return "", fmt.Errorf("%s does not belong to root; type chown root: %[1]s", path)
 	case info.Mode().Perm()&0o077 != 0:
 		return "", fmt.Errorf("%s has mode %04o, but it can contain a password; type chmod 600 %[1]s", path, info.Mode().Perm())
 	}
-	if err := checkWriters(root, filepath.Dir(path)); err != nil {
+	if err := cmp.Or(checkOwner(root, path, info), checkWriters(root, filepath.Dir(path))); err != nil {
 		return "", err
 	}
 	saved, err := io.ReadAll(io.LimitReader(file, MaxFile+1))
@@ -87,28 +86,27 @@ func checkWriters(root, path string) error {
 	switch {
 	case err != nil:
 		return fmt.Errorf("cannot check who may change %s: %v", path, errors.Unwrap(err)) // not ErrNotExist: see Load
-	case !trustedOwner(root, info):
-		return fmt.Errorf("%s does not belong to root; type chown root: %[1]s", path)
 	case info.Mode().Perm()&0o022 != 0:
 		return fmt.Errorf("users other than root can change %s; type chmod go-w %[1]s", path)
 	}
-	return nil
+	return checkOwner(root, path, info)
 }
 
-// trustedOwner reports whether a file belongs to root. In a test's directory it may belong to the current user.
-func trustedOwner(root string, info fs.FileInfo) bool {
-	stat, ok := info.Sys().(*syscall.Stat_t)
-	return ok && (stat.Uid == 0 || root != "/" && int(stat.Uid) == os.Geteuid())
+// checkOwner fails unless a file belongs to root. In a test's directory it may belong to the current user.
+func checkOwner(root, path string, info fs.FileInfo) error {
+	if uid := info.Sys().(*syscall.Stat_t).Uid; uid != 0 && (root == "/" || int(uid) != os.Geteuid()) {
+		return fmt.Errorf("%s does not belong to root; type chown root: %[1]s", path)
+	}
+	return nil
 }
 
 // parameter is a line name=value. Messages name it by its line: a password on a line of its own can look like a name.
 type parameter struct {
 	name, value string
+	key         string // the name in the form in which names are compared
 	line        int
+	oddity      string // a part of the value that may be a mistake, or ""
 }
-
-// key returns the name in the form in which names are compared.
-func (p parameter) key() string { return keyOf(p.name) }
 
 // lines returns the lines of a file as an editor has saved it.
 func lines(saved string) []string {
@@ -126,23 +124,26 @@ func parse(path, saved string) (*Device, error) {
 	for i, line := range lines(saved) {
 		p, err := parseLine(line)
 		p.line = i + 1
-		switch key := p.key(); {
+		switch {
 		case err != nil:
 			return nil, d.errorAt(p, "%v", err)
 		case p.name == "":
 			continue
-		case seen[key] != 0:
-			return nil, d.errorAt(p, "line %d sets the same parameter; remove one of the two lines", seen[key])
-		case key == "action":
+		case seen[p.key] != 0:
+			return nil, d.duplicate(p, seen[p.key])
+		case p.key == "action":
 			return nil, d.errorAt(p, "the file must not choose the action, because a reboot is no proof; remove the line")
-		case key != "agent":
+		case p.key != "agent":
 			d.parameters = append(d.parameters, p)
+		case !isAgent(p.value) && strings.Contains(p.value, "external/"):
+			return nil, d.errorAt(p, "the plugins of cluster-glue do not work here; use fence_virsh for external/libvirt, fence_ipmilan for external/ipmi "+
+				"or fence_vmware_rest for external/vcenter, with the parameters in man 5 o2cb-fence")
 		case !isAgent(p.value):
 			return nil, d.errorAt(p, "the agent's name must begin with fence_, as in agent=fence_pve or agent=/opt/bin/fence_pve")
 		default:
 			d.Agent = p.value
 		}
-		seen[p.key()] = p.line
+		seen[p.key] = p.line
 	}
 	if d.Agent == "" {
 		return nil, fmt.Errorf("%s names no fence agent; add a line such as agent=fence_pve (see man 5 o2cb-fence)", path)
@@ -153,6 +154,17 @@ func parse(path, saved string) (*Device, error) {
 // errorAt returns an error about a line of the file.
 func (d *Device) errorAt(p parameter, format string, args ...any) error {
 	return fmt.Errorf("%s:%d: %s", d.Path, p.line, fmt.Sprintf(format, args...))
+}
+
+// duplicate returns the error for a repeated parameter. The lines may describe a second power strip: without them,
+// the first strip would report a running machine as off.
+func (d *Device) duplicate(p parameter, first int) error {
+	fix := "remove one of the two lines"
+	if oneOf(p.key, "agent ip plug") {
+		fix = "a node has only one fence device, which must cut all its power: list the outlets of one power strip as in plug=3,4, " +
+			"and for a machine on two strips use its management controller"
+	}
+	return d.errorAt(p, "line %d sets the same parameter; %s", first, fix)
 }
 
 // parseLine returns no name for a comment or an empty line. Its errors do not quote the line.
@@ -169,11 +181,28 @@ func parseLine(line string) (parameter, error) {
 	}
 	name, value, found := strings.Cut(line, "=")
 	name = strings.TrimPrefix(strings.TrimSpace(textfile.PlainBlanks(name)), "--") // as on the agent's command line
-	if !found || !isWord(name) {
+	if !found || !validName().MatchString(name) || len(name) > 64 {
 		return parameter{}, errors.New("the line does not have the form name=value")
 	}
-	value, err := unquote(value)
-	return parameter{name: name, value: value}, err
+	unquoted, err := unquote(value)
+	return parameter{name: name, key: keyOf(name), value: unquoted, oddity: oddity(strings.TrimSpace(value))}, err
+}
+
+// trailingText matches a comment or a second parameter after a value, with or without quotes.
+var trailingText = lazy.Regexp(`^([^"'].*|["'].*["'])[\s\p{Zs}]+([#;]|//|[\w-]+=)`)
+
+// oddity describes what looks like a mistake in the text after the equals sign. A password can look the same, so
+// the file is accepted, and the description appears only if the agent fails.
+func oddity(text string) string {
+	switch {
+	case trailingText().MatchString(text):
+		return "text that looks like a comment or a second parameter"
+	case strings.ContainsFunc(text, func(r rune) bool { return unicode.Is(unicode.Cf, r) }):
+		return "an invisible character"
+	case strings.IndexAny(text, "«»‹›`") == 0:
+		return "a kind of quote that is not removed"
+	}
+	return ""
 }
 
 // unquote returns the value that the text after the equals sign stands for. There are no escapes.
@@ -206,12 +235,8 @@ func inputLine(name, value string) string {
 	return name + "=" + value + "\n"
 }
 
-// isWord reports whether a text can be the name of a parameter or of an agent.
-func isWord(text string) bool {
-	return text != "" && len(text) <= 64 && !strings.ContainsFunc(text, func(r rune) bool {
-		return r > unicode.MaxASCII || !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("_-.", r)
-	})
-}
+// validName matches the name of a parameter or of an agent.
+var validName = lazy.Regexp(`^[\w.-]+$`)
 
 // isAgent requires the usual prefix: with agent=poweroff, the request for metadata would switch this machine off.
 func isAgent(value string) bool {
@@ -219,5 +244,5 @@ func isAgent(value string) bool {
 	if filepath.IsAbs(value) && value == filepath.Clean(value) {
 		name = filepath.Base(value)
 	}
-	return isWord(name) && strings.HasPrefix(name, "fence_")
+	return validName().MatchString(name) && strings.HasPrefix(name, "fence_")
 }

@@ -75,6 +75,7 @@ func TestFaultsOfTheText(t *testing.T) {
 		secret + "=":                             "f:2: the value is empty",
 		`plug=""`:                                "the value is empty",
 		"passwd=a\nPassword=" + secret:           "f:3: line 2 sets the same",
+		"ip=a\nplug=3\nip=b\nplug=3":             "f:4: line 2 sets the same parameter; a node has only one fence device",
 		"agent=fence_y":                          "line 1 sets the same",
 		"action = status":                        "must not choose the action",
 		"--Option=reboot":                        "must not choose the action",
@@ -95,7 +96,11 @@ func TestFaultsOfTheText(t *testing.T) {
 		_, err := parse("f", "agent="+agent)
 		wantError(t, err, "must begin with fence_")
 	}
-	_, err := parse("f", "")
+	_, err := parse("f", "agent=external/libvirt")
+	wantError(t, err, "fence_virsh for external/libvirt")
+	_, err = parse("f", "agent=/opt/external/fence_x")
+	wantError(t, err, "")
+	_, err = parse("f", "")
 	wantError(t, err, "names no fence agent")
 }
 
@@ -132,7 +137,7 @@ func TestAnyFormGivesTheSameDevice(t *testing.T) {
 			saved = string(wide)
 		}
 		d, err := parse("f", saved)
-		want := &Device{Agent: "fence_x", parameters: []parameter{{name: "ip", value: "192.0.2.9"}, {name: "password", value: password}}}
+		want := &Device{Agent: "fence_x", parameters: []parameter{{key: "ip", value: "192.0.2.9"}, {key: "password", value: password}}}
 		if err != nil || !d.Same(want) {
 			t.Fatalf("%q: %v", saved, err)
 		}
@@ -190,11 +195,11 @@ func FuzzParse(f *testing.F) {
 		if !d.Same(d) || !d.SameTarget(d) {
 			t.Error("the file differs from itself")
 		}
-		c, err := d.match(m)
+		c, err := d.match("", m)
 		if err != nil {
 			return
 		}
-		for line := range strings.Lines(c.input) {
+		for line := range strings.Lines(c.input(c.values["plug"], true)) {
 			name, _, _ := strings.Cut(line, "=")
 			if why, _ := refusedValue(keyOf(name), agentReads(line)); why != "" && !strings.Contains(described, "obsoletes") ||
 				keyOf(name) == "action" || m.find(name) == nil || strings.Contains(line, "\r") {

@@ -72,6 +72,11 @@ func (m *metadata) refusal() string {
 	return ""
 }
 
+// ignoresPlug reports whether the agent is that of a management controller. Two other agents have port_as_ip too.
+func (m *metadata) ignoresPlug() bool {
+	return m.find("port_as_ip") != nil && !oneOf(m.Name, "fence_powerman fence_vmware")
+}
+
 func isSet(attribute string) bool { return attribute != "" && !isOff(attribute) }
 
 // find returns the declaration of a name, or nil. It prefers the exact name to another spelling or an alias.

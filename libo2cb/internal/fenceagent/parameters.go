@@ -60,7 +60,7 @@ func Redact(saved string) string {
 	var out strings.Builder
 	for _, line := range lines(saved) {
 		p, err := parseLine(line)
-		switch key := p.key(); {
+		switch key := p.key; {
 		case strings.TrimSpace(line) == "":
 		case err != nil:
 			fmt.Fprintf(&out, "# (left out: %v)", err)

@@ -4,6 +4,7 @@ package fenceagent
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,24 +25,33 @@ import (
 
 // result is what an agent has answered.
 type result struct {
-	action         string
-	status         int
+	off            bool // the answer to the action status
 	stdout, stderr output
+}
+
+// accept reports whether an exit status is a valid answer. For the action status, 2 means "off". A shell or an
+// interpreter that cannot run the agent also exits with 2, but complains.
+func (r *result) accept(action string, status int) bool {
+	saysOff := action == "status" && r.stdout.hasLine("Status: OFF")
+	r.off = action == "status" && status == 2 && (saysOff || len(r.stderr.text) == 0 && !r.stdout.hasLine("Status: ON"))
+	return r.off || status == 0 && !saysOff
 }
 
 const (
 	// pipeGrace is how long to wait for the end of the output: a process that the agent has left may keep it open.
 	pipeGrace = time.Second
 	// killGrace is how long to wait for a killed agent, which may hang in the kernel.
-	killGrace = 2 * time.Second
+	killGrace  = 2 * time.Second
+	maxOutput  = 256 << 10 // of each stream; the largest metadata has 20 KiB
+	maxMessage = 300       // characters of the output in an error
 )
 
-// run calls an agent. It fails unless the agent exits by itself.
-func (d *Device) run(ctx context.Context, program, action, input string, limit time.Duration) (*result, error) {
+// run calls an agent. It fails unless the agent exits by itself, and its answer is valid.
+func (d *Device) run(ctx context.Context, c *checked, action, input string, limit time.Duration) (*result, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("no answer within %.0f s", limit.Seconds()))
 	defer cancel()
-	r := &result{action: action}
-	cmd := agentCommand(ctx, program)
+	r := new(result)
+	cmd := agentCommand(ctx, c.program)
 	cmd.Stdout, cmd.Stderr = &r.stdout, &r.stderr
 	done := make(chan error, 1)
 	go func() { done <- execute(cmd, action, input) }()
@@ -58,15 +68,14 @@ func (d *Device) run(ctx context.Context, program, action, input string, limit t
 	switch {
 	case ctx.Err() != nil:
 		err = context.Cause(ctx)
-	case cmd.ProcessState != nil && cmd.ProcessState.Exited():
-		r.status = cmd.ProcessState.ExitCode()
+	case cmd.ProcessState != nil && r.accept(action, cmd.ProcessState.ExitCode()):
 		return r, nil
 	case errors.Is(err, fs.ErrNotExist):
-		err = fmt.Errorf("%s or the interpreter in its first line is missing", program)
+		err = fmt.Errorf("%s or the interpreter in its first line is missing", c.program)
 	case errors.Is(err, syscall.ENOEXEC):
-		err = fmt.Errorf("%s has no #! line at its beginning", program)
+		err = fmt.Errorf("%s has no #! line at its beginning", c.program)
 	}
-	return nil, fmt.Errorf("%s, action %s: %w%s", d.name(), action, err, d.lastWords(r))
+	return nil, fmt.Errorf("%s, action %s: %w%s%s", d.name(), action, cmp.Or(err, errors.New("exit status 0")), d.lastWords(r), c.hints(r))
 }
 
 // agentCommand has no arguments, because every user can read a command line.
@@ -113,11 +122,6 @@ func dropPriority(pid int, urgent bool) {
 	}
 }
 
-const (
-	maxOutput  = 256 << 10 // of each stream; the largest metadata has 20 KiB
-	maxMessage = 300       // characters of the output in an error
-)
-
 // output keeps the beginning of what an agent prints.
 type output struct {
 	text []byte
@@ -136,17 +140,7 @@ func (o *output) Write(text []byte) (int, error) {
 }
 
 func (o *output) hasLine(want string) bool {
-	for line := range bytes.Lines(o.text) {
-		if string(bytes.TrimSpace(line)) == want {
-			return true
-		}
-	}
-	return false
-}
-
-// failure returns the error for an agent that has not answered as it should.
-func (d *Device) failure(r *result) error {
-	return fmt.Errorf("%s, action %s: exit status %d%s", d.name(), r.action, r.status, d.lastWords(r))
+	return slices.ContainsFunc(strings.Split(string(o.text), "\n"), func(line string) bool { return strings.TrimSpace(line) == want })
 }
 
 // lastWords returns a colon and the line of the output that most likely has the cause, without secrets, or "".
