@@ -99,6 +99,10 @@ func (p kernelPath) change(request uintptr, argument unsafe.Pointer) error {
 				return ErrConflict
 			}
 		}
+		if request == iocRegister && !p.nvme && status&0xff == scsiCheckCondition {
+			return fmt.Errorf("the disk answers with status %#x; it may be unable to store keys (APTPL): "+
+				"on a Linux target (LIO), create the folder pr below its dbroot, usually /etc/target/pr", status)
+		}
 		return fmt.Errorf("the disk answers with status %#x", status)
 	})
 }

@@ -17,6 +17,7 @@ const (
 	scsiCapabilities    = 2
 	scsiAllRegistrants  = 7
 
+	scsiCheckCondition = 0x02 // a status
 	scsiConflict       = 0x18 // a status
 	scsiIllegalRequest = 5    // a sense key
 	scsiUnitAttention  = 6    // a sense key
