@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/libo2cb/fence"
-	"github.com/o2cb-go/o2cb/libo2cb/internal/fenceagent"
+	"github.com/o2cb-go/o2cb/libo2cb/fencefile"
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
 )
 
@@ -78,7 +78,7 @@ func failedDevices(f fence.Report) []Result {
 // deviceFailure is a warning, because the kernel's timeout still applies.
 func deviceFailure(node, problem string) Result {
 	return Result{fencingCheck, Warning, "this node cannot switch " + node + " off, so a failover takes the dead time: " + problem,
-		"check the device and " + fenceagent.Dir + "/" + node + ", then type o2cb_ctl fence --test " + node}
+		"check the device and " + fencefile.Dir + "/" + node + ", then type o2cb_ctl fence --test " + node}
 }
 
 // fenceDevices checks whether this node can switch the others off. It says nothing about a cluster without fence devices.
@@ -89,13 +89,24 @@ func (e *examination) fenceDevices(ctx context.Context) []Result {
 	if unreadable && len(f.Devices) == 0 {
 		return append(results, Result{fencingCheck, Unknown, "which nodes have a fence device", "run as root"})
 	}
+	folder, _ := fencefile.Read(e.root) // nil without root
+	for _, name := range folder.Misnamed(slices.Concat(with, without)) {
+		results = append(results, Result{fencingCheck, Warning, fencefile.Dir + "/" + name + " is ignored, because no node has this name",
+			"if it describes a fence device, rename it to the name of its node: " + strings.Join(without, " or ")})
+	}
 	if len(with) == 0 {
 		return results
 	}
 	results = append(results, e.testDevices(ctx, with)...)
+	for _, d := range f.Devices {
+		if d.DrillPending && d.State != fence.DeviceFailed && !isFenced(f, d.Node) {
+			results = append(results, Result{fencingCheck, Warning, "the fence device of " + d.Node + " has not been proven: no drill has shown that it switches the right machine off",
+				fmt.Sprintf("type o2cb_ctl fence %s, then o2cb_ctl fence --on %[1]s; this switches %[1]s off without a shutdown, so move its services first", d.Node)})
+		}
+	}
 	for _, node := range without {
 		results = append(results, Result{fencingCheck, Warning, node + " has no fence device, although other nodes have one; a failover from it takes the dead time",
-			"write " + fenceagent.Dir + "/" + node + " on every node, then type o2cb_ctl fence --test " + node})
+			"write " + fencefile.Dir + "/" + node + " on every node, then type o2cb_ctl fence --test " + node})
 	}
 	if e.status.Online && !f.Running {
 		results = append(results, Result{fencingCheck, Warning, "the service o2cb-fence does not run, so this node does not switch a dead node off", startFence})
@@ -116,7 +127,7 @@ func (e *examination) fenceFiles() (with, without []string, unreadable bool) {
 		}
 	}
 	for _, node := range nodes {
-		_, err := os.Lstat(e.path(fenceagent.Dir + "/" + node))
+		_, err := os.Lstat(e.path(fencefile.Dir + "/" + node))
 		_, listed := deviceOf(e.status.Fencing, node)
 		switch {
 		case err == nil || listed:
@@ -169,10 +180,7 @@ func (e *examination) testDevice(ctx context.Context, node string) Result {
 		return Result{fencingCheck, Warning, "the fence device of " + node + " answers now, but has failed the last check of the service: " + d.Problem,
 			"the service repeats its check; journalctl -t o2cb-fence shows the result"}
 	}
-	state := "off"
-	if r.On {
-		state = "on"
-	}
+	state := map[bool]string{true: "on", false: "off"}[r.On]
 	return Result{fencingCheck, OK, fmt.Sprintf("%s says that %s is %s (%.1f s)", r.Agent, node, state, r.Took.Seconds()), ""}
 }
 

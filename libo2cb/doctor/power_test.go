@@ -19,6 +19,7 @@ import (
 func TestFenceDevices(t *testing.T) {
 	const alpha, beta, debian, rewritten = "etc/ocfs2/fence/alpha", "etc/ocfs2/fence/beta", "var/lib/dpkg/info/ocfs2-tools.postinst", "etc/default/o2cb"
 	failed := []fence.Device{{Node: "beta", State: fence.DeviceFailed, Problem: "no route"}}
+	unproven := []fence.Device{{Node: "beta", State: fence.DeviceReady, DrillPending: true}}
 	for name, test := range map[string]struct {
 		files   []string
 		report  fence.Report
@@ -29,6 +30,9 @@ func TestFenceDevices(t *testing.T) {
 		"no devices":     {[]string{debian, rewritten}, fence.Report{FenceAfter: "never"}, "fail", OK, "[]"},
 		"all is well":    {[]string{alpha, beta, debian, rewritten}, fence.Report{}, "on", OK, "fence_pve says that beta is on"},
 		"a file missing": {[]string{beta}, fence.Report{}, "on", Warning, "alpha has no fence device"},
+		"misnamed":       {[]string{alpha + ".conf", beta + ".conf"}, fence.Report{}, "on", Warning, "/etc/ocfs2/fence/beta.conf is ignored"},
+		"a key file":     {[]string{alpha, beta, beta + ".key"}, fence.Report{}, "on", OK, "beta is on"},
+		"no drill":       {[]string{alpha, beta}, fence.Report{Devices: unproven}, "on", Warning, "o2cb_ctl fence beta, then o2cb_ctl fence --on beta"},
 		"a failure":      {[]string{alpha, beta}, fence.Report{}, "fail", Warning, "beta fails its test: wrong password"},
 		"they hang":      {[]string{alpha, beta}, fence.Report{}, "hang", Warning, "beta fails its test: no answer within 20 s"},
 		"only by hand":   {[]string{alpha, beta}, fence.Report{Devices: failed}, "on", Warning, "failed the last check of the service: no route"},
@@ -67,5 +71,18 @@ func TestFenceDevices(t *testing.T) {
 				t.Errorf("%s: %v, want %s with %q", name, got, test.state, test.want)
 			}
 		})
+	}
+}
+
+// A drill needs a running node and a device that works.
+func TestNoDrillForAFailedDeviceOrAFencedNode(t *testing.T) {
+	for name, report := range map[string]fence.Report{
+		"failed": {Devices: []fence.Device{{Node: "beta", State: fence.DeviceFailed, DrillPending: true}}},
+		"fenced": {Devices: []fence.Device{{Node: "beta", State: fence.DeviceReady, DrillPending: true}}, Fenced: []fence.Event{{Node: "beta"}}},
+	} {
+		e := &examination{root: t.TempDir(), status: libo2cb.Status{Fencing: report, Cluster: &libo2cb.ClusterStatus{Nodes: []libo2cb.NodeStatus{{Name: "beta"}}}}}
+		if got := fmt.Sprint(e.fenceDevices(t.Context())); strings.Contains(got, "drill") {
+			t.Errorf("%s: %s", name, got)
+		}
 	}
 }

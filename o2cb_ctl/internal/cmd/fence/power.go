@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"path"
+	"slices"
 	"strings"
 	"text/tabwriter"
 	"time"
@@ -58,17 +59,21 @@ func (c *command) ask(ctx context.Context, question, arguments string) error {
 
 // testDevices tests the device of one node, or of each node that has a file.
 func (c *command) testDevices(ctx context.Context, node string) error {
-	nodes, without := []string{node}, []string(nil)
-	if node == "" {
-		var err error
-		if nodes, without, err = fence.NodesWithDevice(); err != nil {
-			return err
-		}
+	nodes, without, err := fence.NodesWithDevice() // fails offline, where one node can still be tested
+	folder, _ := fencefile.Read("/")
+	for _, name := range folder.Misnamed(slices.Concat(nodes, without)) {
+		cli.Printf(c.Std.Out, "%s is ignored, because no node has this name; if it describes a fence device, rename it to %s\n",
+			path.Join(fencefile.Dir, name), strings.Join(without, " or "))
+	}
+	if node != "" {
+		nodes, without = []string{node}, nil
+	} else if err != nil {
+		return err
 	}
 	if len(nodes) == 0 {
 		return errors.New("no node has a fence device; see o2cb-fence(5)")
 	}
-	for _, node := range without { // its file may have a wrong name
+	for _, node := range without {
 		cli.Printf(c.Std.Out, "%s: no fence device, because %s does not exist\n", node, path.Join(fencefile.Dir, node))
 	}
 	var failed []string
@@ -103,9 +108,9 @@ func printPower(out io.Writer, r fence.Report) error {
 		return nil
 	}
 	w := tabwriter.NewWriter(out, 0, 8, 2, ' ', 0)
-	fmt.Fprintln(w, "\nNODE\tAGENT\tSTATE")
+	fmt.Fprintln(w, "\nNODE\tAGENT\tSTATE\tDRILL")
 	for _, d := range r.Devices {
-		cli.Printf(w, "%s\t%s\t%s\n", d.Node, cli.Dash(d.Agent), d.State)
+		cli.Printf(w, "%s\t%s\t%s\t%s\n", d.Node, cli.Dash(d.Agent), d.State, map[bool]string{true: "pending", false: "-"}[d.DrillPending])
 	}
 	if err := w.Flush(); err != nil {
 		return err
