@@ -43,20 +43,25 @@ func NewRedfish(tb lab.TB, server *lab.Node, nodes ...*lab.Node) *Device {
 	return d
 }
 
-// linkAgents puts the agent and the Python that tests/packages has unpacked where their packages would.
+// linkAgents puts an agent and the Python that tests/packages has unpacked where their packages would.
 const linkAgents = `set -e
 [ -e "$1/.unpacked" ] || { echo "$1 is missing: make packages"; exit 1; }
-for path in bin/python3 sbin/fence_redfish share/fence; do rm -rf /usr/$path; ln -s "$1/usr/$path" /usr/$path; done
+for path in bin/python3 share/fence; do rm -rf /usr/$path; ln -s "$1/usr/$path" /usr/$path; done
 for library in "$1"/usr/lib/x86_64-linux-gnu/*.so.*; do
 	[ ! -e "$library" ] || [ -e "/usr/lib/x86_64-linux-gnu/${library##*/}" ] || ln -sf "$library" /usr/lib/x86_64-linux-gnu/
 done
 # It has to belong to root, also if another user has unpacked it.
-rm /usr/sbin/fence_redfish; install -m 755 "$1/usr/sbin/fence_redfish" /usr/sbin/`
+rm -f "/usr/sbin/$2"; install -m 755 "$1/usr/sbin/$2" /usr/sbin/`
+
+// InstallAgent installs one of Debian's fence agents in a guest.
+func InstallAgent(n *lab.Node, name string) {
+	n.MustRun("sh", "-c", linkAgents, "sh", repo.Path(".cache/fence"), name)
+}
 
 func (d *Device) installRedfish(n *lab.Node) {
 	d.tb.Helper()
 	if n.Shell("test -x /usr/sbin/fence_redfish").Status != 0 {
-		n.MustRun("sh", "-c", linkAgents, "sh", repo.Path(".cache/fence"))
+		InstallAgent(n, "fence_redfish")
 	}
 }
 
