@@ -189,7 +189,8 @@ func (s *Service) watchPeer(ctx context.Context, p *peer) {
 		})
 		// The list of connections is slow on a busy server.
 		if age := now.Sub(linkRead); suspected || age >= goodDevicePause || age >= time.Second && (unanswered || r.linkErr != nil) {
-			linkRead, suspected = now, !r.connected(s.Machine, c) && suspected && !commandRuns(s.Machine, p.number)
+			exists, active := r.link(s.Machine, c)
+			linkRead, suspected = now, suspected && exists && !active && !commandRuns(s.Machine, p.number)
 		}
 		state, _ := s.change(p, func(state *peerState) { state.suspect, state.problem = suspected, problem })
 		if suspected && !before.suspect {
@@ -221,6 +222,7 @@ func (s *Service) switchOff(ctx context.Context, p *peer, r rule, began time.Tim
 		for s.Sleep(agent, judgePause) == nil {
 			_, set := s.change(p, nil)
 			beat := watch.Ask(s.Watcher, func(v *watch.View) time.Time { return v.LastBeat(p.number) })
+			_, active := r.link(s.Machine, s.Online())
 			switch _, act := delayOf(set); {
 			case !act:
 				cancel(fmt.Errorf("%s is %s now", settings.FenceAfter, set.FenceAfter))
@@ -228,8 +230,8 @@ func (s *Service) switchOff(ctx context.Context, p *peer, r rule, began time.Tim
 				cancel(errChanged)
 			case s.answeredAfter(p, began): // a node that boots answers pings long before it writes a heartbeat
 				cancel(errAnswered)
-			case r.connected(s.Machine, s.Online()):
-				cancel(cmp.Or(r.linkErr, errSentData))
+			case active:
+				cancel(errSentData)
 			}
 		}
 	}()
@@ -301,7 +303,7 @@ func (s *Service) watchDevice(ctx context.Context, p *peer) {
 		return watch.Ask(s.Watcher, func(v *watch.View) bool { return v.LastBeat(p.number).After(off.Add(settleTime)) })
 	}
 	for range s.Every(ctx, watch.CalmPause) {
-		drilled := readRecord(s.Machine, p.name, drillRecord) == p.Target
+		drilled := s.drilled(p)
 		state, set := s.change(p, func(state *peerState) { state.drilled = drilled })
 		if note := watch.Ask(s.Watcher, func(v *watch.View) volume.Fence { return s.ownFence(v, p.number) }); note != handled && note.Generation != 0 {
 			if handled = note; set.FenceRestart {
@@ -333,6 +335,13 @@ func (s *Service) watchDevice(ctx context.Context, p *peer) {
 			}
 		})
 	}
+}
+
+// drilled reports whether the device has passed its drill. The note of a fence tells the nodes that did not run the command.
+func (s *Service) drilled(p *peer) bool {
+	noted := watch.Ask(s.Watcher, func(v *watch.View) volume.Fence { b, _ := v.LastFence(p.number); return b.Fence })
+	return readRecord(s.Machine, p.name, drillRecord) == p.Target ||
+		noted.Drill == p.Target && writeRecord(s.Machine, p.name, drillRecord, p.Target) == nil
 }
 
 func (s *Service) checkDevice(ctx context.Context, p *peer) (on bool, err error) {
@@ -394,12 +403,11 @@ func (s *Service) restart(ctx context.Context, p *peer, state peerState) {
 	s.log.Warnf("has switched node %s on again, because O2CB_FENCE_RESTART is set", p.name)
 }
 
-// watchNotes logs the fences of other nodes, and records their drills. It runs with or without a fence device.
+// watchNotes logs the fences of other nodes. It runs with or without a fence device.
 func (s *Service) watchNotes(ctx context.Context) {
 	logged := map[string]bool{}
 	ended := map[uint64]bool{} // generations
 	for range s.Every(ctx, watch.QuickPause) {
-		drills := map[string]uint64{}
 		s.Look(func(v *watch.View) {
 			for _, r := range v.Running {
 				for node, b := range r.Blocks {
@@ -414,19 +422,11 @@ func (s *Service) watchNotes(ctx context.Context) {
 					}
 					ended[b.Fence.Generation] = true
 					if id := fmt.Sprint(node, b.Fence.By, b.Fence.Time, b.Fence.Cause); b.Seen && !logged[id] {
-						logged[id], drills[name] = true, b.Fence.Drill
+						logged[id] = true
 						s.log.Warnf("%s", sentence(v.Cluster, node, b.Fence))
 					}
 				}
 			}
 		})
-		for name, target := range drills {
-			if target == 0 {
-				continue
-			}
-			if err := writeRecord(s.Machine, name, drillRecord, target); err != nil {
-				s.log.Warnf("cannot record the drill of node %s: %v", name, err)
-			}
-		}
 	}
 }

@@ -70,15 +70,16 @@ func (r *rule) silent(v *watch.View, now time.Time) bool {
 	return still(v, r.node, time.Time{}, now, After+longer) && now.Sub(beat) < v.Cluster.Timing.DeadTime()+liveness.Interval
 }
 
-// connected reads the o2net connections, and reports whether the node's may still receive data. That vetoes a suspicion.
-func (r *rule) connected(m host.Machine, c *cluster.Cluster) bool {
+// link reads the node's o2net connection. Data on it vetoes a suspicion. So does its absence: a node that has closed
+// it was running then, and lost pings alone prove nothing.
+func (r *rule) link(m host.Machine, c *cluster.Cluster) (exists, active bool) {
 	now := m.Now()
 	links, err := m.Links(c)
-	idle, found := links[r.node]
-	if r.linkErr = err; found {
+	idle, exists := links[r.node]
+	if r.linkErr = err; exists {
 		r.data = now.Add(-idle)
 	}
-	return err != nil || found && watch.LinkIsActive(c, idle)
+	return exists, exists && watch.LinkIsActive(c, idle)
 }
 
 // problem returns why the rule cannot suspect a node that runs, or "".

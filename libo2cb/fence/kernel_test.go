@@ -1,0 +1,390 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package fence
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/o2cb-go/o2cb/internal/smallfile"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/keys"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/liveness"
+	"github.com/o2cb-go/o2cb/libo2cb/volume"
+)
+
+// boot is one boot of a node, with a model of its kernel: o2hb_check_slot in fs/ocfs2/cluster/heartbeat.c, the
+// keepalive messages of o2net, and the replay of journals.
+type boot struct {
+	*node
+	w      *world
+	ctx    context.Context
+	cancel func()
+	root   string
+	random *rand.Rand
+
+	off      bool
+	resumed  chan struct{} // nil unless it is paused
+	frozenAt time.Time     // zero unless its clocks stand still
+	booted   time.Time
+	zero     time.Time     // of its monotonic clock
+	skew     time.Duration // of its wall clock
+	stalled  time.Time     // until then its disks do not answer
+
+	regions   map[string]*region // by device
+	mounts    map[string]uint64  // the inode, by device
+	mounting  string
+	links     map[int]*link
+	lastData  time.Time // that it has sent
+	service   *process
+	log       []string
+	demotions int
+
+	declaredDead bool   // it has lost a key or a journal, or a fence has ended its heartbeat
+	refused      bool   // a disk has refused its heartbeat
+	reason       string // of a reset by the service
+}
+
+type region struct {
+	generation uint64
+	peers      map[int]*sample
+	wrote      time.Duration // the uptime at its last successful write
+}
+
+type sample struct {
+	sequence, generation uint64
+	equal, changed       int
+	live                 bool
+}
+
+type link struct {
+	peer *boot
+	data time.Time
+}
+
+// powerOn boots a node with a wall clock that is wrong by up to an hour.
+func (w *world) powerOn(n *node) *boot {
+	seed, skew := w.random.Uint64(), w.between(-time.Hour, time.Hour)
+	return get(w, func() *boot { return w.newBoot(n, seed, skew) })
+}
+
+func (w *world) newBoot(n *node, seed uint64, skew time.Duration) *boot {
+	w.note("%s boots", n.name)
+	b := &boot{node: n, w: w, root: filepath.Join(n.dir, fmt.Sprint(len(n.boots))), random: rand.New(rand.NewPCG(seed, 1)), booted: time.Now(), zero: time.Now(), skew: skew,
+		regions: map[string]*region{}, mounts: map[string]uint64{}, links: map[int]*link{}}
+	b.ctx, b.cancel = context.WithCancel(context.Background())
+	n.boot, n.boots = b, append(n.boots, b)
+	if err := errors.Join(os.MkdirAll(b.root+host.RunDir, 0o755), os.MkdirAll(b.root+"/etc/default", 0o755), os.MkdirAll(n.dir+"/var", 0o755),
+		os.Symlink(n.dir+"/var", b.root+"/var"), os.WriteFile(b.root+"/etc/default/o2cb", []byte(n.settings), 0o644)); err != nil {
+		w.t.Error(err)
+	}
+	go b.keepAlive(time.Duration(b.random.Int64N(int64(keepalive))))
+	return b
+}
+
+func (b *boot) configure(settings string) {
+	b.w.do(func() { b.settings = settings })
+	b.w.expect(smallfile.Write(b.root+"/etc/default/o2cb", []byte(settings), 0o644) == nil, "write the settings")
+}
+
+func (b *boot) runs() bool { return !b.off && b.resumed == nil }
+
+// stop ends the boot. The caller holds mu.
+func (b *boot) stop() {
+	b.off = true
+	b.cancel()
+}
+
+func (b *boot) powerCut() { b.w.do(func() { b.w.note("%s loses its power", b.name); b.stop() }) }
+
+// pause stops the machine. After resume its clocks have either stood still or jumped, and its disks may need a new login.
+func (b *boot) pause(still bool) (resume func(login time.Duration)) {
+	b.w.do(func() {
+		b.w.note("%s is paused; its clock stands still: %t", b.name, still)
+		if b.resumed = make(chan struct{}); still {
+			b.frozenAt = time.Now()
+		}
+	})
+	return func(login time.Duration) {
+		b.w.do(func() {
+			b.w.note("%s resumes", b.name)
+			if still {
+				b.zero = b.zero.Add(time.Since(b.frozenAt))
+			}
+			close(b.resumed)
+			b.resumed, b.frozenAt, b.stalled = nil, time.Time{}, time.Now().Add(login)
+		})
+	}
+}
+
+func (b *boot) stall(length time.Duration) {
+	b.w.do(func() { b.w.note("the disks of %s stall for %v", b.name, length); b.stalled = time.Now().Add(length) })
+}
+
+func (b *boot) stepClock(by time.Duration) {
+	b.w.do(func() { b.w.note("the clock of %s steps by %v", b.name, by); b.skew += by })
+}
+
+func (b *boot) uptime() time.Duration { return cmp.Or(b.frozenAt, time.Now()).Sub(b.zero) }
+func (b *boot) wall() time.Time       { return b.booted.Add(b.uptime() + b.skew) }
+
+// keepAlive is o2net. A connection exists while each kernel takes the other node for alive.
+func (b *boot) keepAlive(phase time.Duration) {
+	p := b.process()
+	for pause := phase; p.Sleep(b.ctx, pause) == nil; pause = keepalive {
+		b.w.do(func() {
+			for _, n := range b.w.nodes {
+				other := n.boot
+				if n == b.node || other == nil || !other.runs() || b.w.split || !other.live(b.number) {
+					continue
+				}
+				if l := other.links[b.number]; l != nil && l.peer != b {
+					delete(other.links, b.number) // the new boot has reset the connection
+				}
+				if b.live(n.number) {
+					other.links[b.number], b.lastData = &link{b, time.Now()}, time.Now()
+				}
+			}
+		})
+	}
+}
+
+func (b *boot) live(node int) bool {
+	for _, r := range b.regions {
+		if s := r.peers[node]; s != nil && s.live {
+			return true
+		}
+	}
+	return false
+}
+
+// startRegion starts a heartbeat, and waits until it is steady.
+func (b *boot) startRegion(device string) error {
+	p, r := b.process(), &region{peers: map[int]*sample{}}
+	if err := keys.Join(b.ctx, p.machine(), device); err != nil {
+		return err
+	}
+	v := get(b.w, func() *ocfs2 {
+		r.generation, r.wrote, b.regions[device] = b.random.Uint64()|1, b.uptime(), r
+		return b.w.volumes[device]
+	})
+	go func() {
+		for running := true; running; {
+			p.io(v.disk)
+			var pause time.Duration
+			b.w.do(func() {
+				if running = b.regions[device] == r; running {
+					b.heartbeat(v, r)
+				}
+				pause = liveness.Interval + time.Duration(b.random.Int64N(int64(20*time.Millisecond)))
+			})
+			_ = p.Sleep(b.ctx, pause)
+		}
+	}()
+	go func() { // the write timeout
+		for p.Sleep(b.ctx, time.Second) == nil && get(b.w, func() bool { return b.regions[device] == r }) {
+			b.w.do(func() {
+				if b.uptime()-r.wrote > deadTime+3*time.Second { // the timer can lose the race with a resumed program
+					b.w.note("the kernel of %s resets it", b.name)
+					b.stop()
+				}
+			})
+		}
+	}()
+	return p.Sleep(b.ctx, 2*liveness.Interval+100*time.Millisecond)
+}
+
+// heartbeat is one pass of a region's thread.
+func (b *boot) heartbeat(v *ocfs2, r *region) {
+	for node, block := range v.blocks {
+		s := r.peers[node]
+		if node == b.number {
+			if block.Generation != r.generation && s != nil {
+				b.log = append(b.log, fmt.Sprintf("(o2hb-1,1,0):o2hb_check_own_slot:1 ERROR: Heartbeat generation mismatch on device (%s): expected(%d:%#x, 0x1), ondisk(%d:%#x, %#x)",
+					v.device, node, r.generation, node, block.Generation, block.Sequence))
+			}
+			continue
+		}
+		if s == nil {
+			r.peers[node] = &sample{sequence: block.Sequence, generation: block.Generation}
+			continue
+		}
+		if s.equal++; block.Sequence != s.sequence {
+			s.equal, s.changed = 0, s.changed+1
+		}
+		dead := s.live && (s.equal >= threshold || block.Generation != s.generation)
+		if s.sequence, s.generation = block.Sequence, block.Generation; dead {
+			s.live, s.changed = false, 0
+			b.nodeDown(node)
+		}
+		s.live = s.live || s.changed >= 2 && block.Generation != 0
+	}
+	if !v.disk.accepts(b.number) {
+		b.refused = true
+		return
+	}
+	r.peers[b.number], r.wrote, v.written[b.number] = &sample{}, b.uptime(), time.Now()
+	v.blocks[b.number] = volume.Slot{Number: b.number, Node: b.number, Sequence: uint64(b.wall().Unix()), Generation: r.generation,
+		DeadTime: threshold * liveness.Interval, Valid: true}
+}
+
+// nodeDown recovers a node that is dead in all regions. The lock manager needs a moment first.
+func (b *boot) nodeDown(node int) {
+	if b.live(node) {
+		return
+	}
+	b.w.note("the kernel of %s declares node%d dead", b.name, node)
+	delete(b.links, node)
+	for device := range b.mounts {
+		v, delay := b.w.volumes[device], 600*time.Millisecond+time.Duration(b.random.Int64N(int64(4*time.Second)))
+		for slot, owner := range v.slots {
+			if owner != nil && owner.number == node {
+				go func() {
+					p := b.process()
+					_ = p.Sleep(b.ctx, delay)
+					p.io(v.disk)
+					b.w.do(func() {
+						if v.slots[slot] == owner && b.mounts[device] != 0 && v.disk.accepts(b.number) {
+							b.replay(v, slot)
+						}
+					})
+				}()
+			}
+		}
+	}
+}
+
+func (b *boot) replay(v *ocfs2, slot int) {
+	owner := v.slots[slot]
+	b.w.note("%s replays the journal of %s on %s", b.name, owner.name, v.device)
+	if owner.node != b.node {
+		b.w.checkReplay(b, owner, v.disk)
+	}
+	owner.declaredDead, v.slots[slot] = true, nil
+	v.replays[slot]++
+}
+
+// stopRegion stops a heartbeat. After an aborted start the kernel leaves the generation on the disk.
+func (b *boot) stopRegion(device string, cleanly bool) {
+	b.w.do(func() {
+		v := b.w.volumes[device]
+		delete(b.regions, device)
+		if block := v.blocks[b.number]; cleanly && b.runs() && v.disk.accepts(b.number) {
+			block.Generation, v.written[b.number] = 0, time.Now()
+			v.blocks[b.number] = block
+		}
+		for node, l := range b.links {
+			if !b.live(node) {
+				delete(b.links, node)
+				delete(l.peer.links, b.number)
+			}
+		}
+	})
+}
+
+// bringUp starts the service, and the global heartbeat on sda, and mounts some volumes.
+func (b *boot) bringUp(devices ...string) {
+	time.Sleep(10 * time.Second)
+	b.startService()
+	if b.w.global {
+		b.check(b.startRegion("sda"))
+	}
+	for _, device := range devices {
+		b.check(b.mount(device))
+	}
+}
+
+func (b *boot) check(err error) {
+	b.w.do(func() {
+		if err != nil && !b.off {
+			b.w.violation("%s: %v", b.name, err)
+		}
+	})
+}
+
+// mount does what mount.ocfs2 and the kernel do.
+func (b *boot) mount(device string) error {
+	p, w := b.process(), b.w
+	w.do(func() { w.note("%s begins to mount %s", b.name, device) })
+	var err error
+	if w.global {
+		err = keys.AnnounceMount(p.machine(), device)
+	} else {
+		err = b.startRegion(device)
+	}
+	if err = cmp.Or(err, keys.Join(b.ctx, p.machine(), device)); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(b.ctx, deadTime+failureLimit)
+	defer cancel()
+	if err := keys.Confirm(ctx, p.machine(), device, func(news, _ string) {
+		if strings.HasPrefix(news, "fenced") {
+			p.Warnf("mount: %s", news)
+		}
+	}); err != nil {
+		return err
+	}
+	for !get(w, func() bool { return b.join(w.volumes[device]) }) {
+		_ = p.Sleep(b.ctx, 700*time.Millisecond)
+	}
+	return nil
+}
+
+// join takes a slot, and replays the journals whose owners are not in the lock domain. It fails while a node
+// that the kernel takes for alive does not answer.
+func (b *boot) join(v *ocfs2) bool {
+	for _, n := range b.w.nodes {
+		if l := b.links[n.number]; b.live(n.number) && (l == nil || !l.peer.runs() || b.w.split) {
+			return false
+		}
+	}
+	b.mounting = v.device
+	for slot, owner := range v.slots {
+		if owner != nil && (b.links[owner.number] == nil || b.links[owner.number].peer != owner) {
+			b.replay(v, slot)
+		}
+	}
+	b.w.note("%s has mounted %s", b.name, v.device)
+	b.mounting, b.mounts[v.device], v.slots[slices.Index(v.slots[:], nil)] = "", b.random.Uint64()|1, b
+	return true
+}
+
+func (b *boot) unmount(device string) {
+	b.w.do(func() {
+		b.w.note("%s unmounts %s", b.name, device)
+		v := b.w.volumes[device]
+		delete(b.mounts, device)
+		v.slots[slices.Index(v.slots[:], b)] = nil
+	})
+	if !b.w.global {
+		b.stopRegion(device, true)
+	}
+}
+
+func (b *boot) stopService() {
+	b.w.do(func() {
+		if b.service != nil {
+			b.w.note("the service of %s ends", b.name)
+			b.service.kill()
+			b.service = nil
+		}
+	})
+	_ = os.Remove(b.root + reportFile)
+}
+
+func (b *boot) startService() {
+	b.stopService()
+	p := b.process()
+	b.w.do(func() { b.service = p })
+	go serve(p.ctx, p.machine(), p)
+}
+
+func (b *boot) status() Report { return Status(b.root) }

@@ -1,0 +1,272 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package fence
+
+import (
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/keys"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/watch"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/liveness"
+	"github.com/o2cb-go/o2cb/libo2cb/volume"
+)
+
+// The simulation runs the real service, mounts and commands on several nodes, under the fake time of package synctest.
+// This file has what the nodes share, and checks the rules. kernel_test.go models the kernel, and system_test.go
+// is the interface to both. The faults come from the seed. The order of goroutines that wake at the same instant does not.
+
+const (
+	threshold = 31
+	deadTime  = (threshold - 1) * liveness.Interval
+	keepalive = 2 * time.Second
+)
+
+type world struct {
+	t      *testing.T
+	random *rand.Rand // for the test's own goroutine
+	began  time.Time
+	global bool
+
+	mu      sync.Mutex // guards all state of the simulation; never held during a wait
+	nodes   []*node
+	disks   []*disk
+	volumes map[string]*ocfs2 // by device
+	split   bool
+	story   []string
+}
+
+// node is a machine. Its fields last over a boot.
+type node struct {
+	number   int
+	name     string
+	dir      string
+	boot     *boot // the last one
+	boots    []*boot
+	settings string
+
+	plug        int  // the node that its fence file names; -1 without a file
+	lying       bool // its device reports "off", and switches nothing
+	dropsPings  float64
+	provenOff   time.Time // when a device or an administrator last said so
+	switchedOff int
+	switchedOn  int
+}
+
+type disk struct {
+	name     string
+	plain    bool // it has no reservations
+	reserved bool
+	keys     map[int]registration // by node
+	stalled  time.Time            // until then, for all nodes
+	failure  error                // of each command
+}
+
+type registration struct {
+	key uint64
+	by  *boot
+	at  time.Time
+}
+
+// ocfs2 is a volume.
+type ocfs2 struct {
+	device, uuid string
+	disk         *disk
+	blocks       map[int]volume.Slot
+	written      map[int]time.Time // when each node sent its last heartbeat
+	slots        [4]*boot
+	replays      [4]uint32
+	writeDelay   time.Duration // of the next note
+}
+
+// simulate runs each variant of a scenario with its own seed. O2CB_SOAK says how many seeds each one gets.
+func simulate(t *testing.T, variants int, scenario func(w *world, variant int)) {
+	t.Parallel()
+	rounds, _ := strconv.Atoi(os.Getenv("O2CB_SOAK"))
+	for seed := range variants * max(rounds, 1) {
+		t.Run(strconv.Itoa(seed), func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				w := &world{t: t, random: rand.New(rand.NewPCG(uint64(seed), 0)), began: time.Now(), volumes: map[string]*ocfs2{}}
+				defer w.end()
+				scenario(w, seed%variants)
+			})
+		})
+	}
+}
+
+func (w *world) end() {
+	w.do(func() {
+		for _, n := range w.nodes {
+			for _, b := range n.boots {
+				b.stop()
+			}
+		}
+	})
+	time.Sleep(time.Hour)
+	if w.t.Failed() {
+		w.t.Log("\n" + strings.Join(w.story[max(0, len(w.story)-70):], "\n"))
+	}
+}
+
+func (w *world) do(change func()) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	change()
+}
+
+func get[T any](w *world, value func() T) (result T) {
+	w.do(func() { result = value() })
+	return result
+}
+
+// note adds to the story. The caller holds mu.
+func (w *world) note(format string, args ...any) {
+	if !w.t.Failed() {
+		w.story = append(w.story, fmt.Sprintf("%7.2f ", time.Since(w.began).Seconds())+fmt.Sprintf(format, args...))
+	}
+}
+
+func (w *world) violation(format string, args ...any) {
+	w.note("VIOLATION: "+format, args...)
+	w.t.Errorf(format, args...)
+}
+
+func (w *world) expect(ok bool, format string, args ...any) {
+	w.t.Helper()
+	if !ok {
+		w.t.Fatalf("%.2f s: %s", time.Since(w.began).Seconds(), fmt.Sprintf(format, args...))
+	}
+}
+
+// await waits for a condition, which runs with mu locked.
+func (w *world) await(limit time.Duration, what string, done func() bool) {
+	w.t.Helper()
+	for end := time.Now().Add(limit); !get(w, done); time.Sleep(50 * time.Millisecond) {
+		w.expect(time.Now().Before(end), "after %v, still waiting until %s", limit, what)
+	}
+}
+
+func (w *world) between(from, to time.Duration) time.Duration {
+	return from + time.Duration(w.random.Int64N(int64(to-from)))
+}
+
+func (w *world) chance(oneIn int) bool { return w.random.IntN(oneIn) == 0 }
+
+// build makes the nodes and the disks. A device's name begins with that of its disk. Those of "vd" have no reservations.
+func (w *world) build(nodes int, fenceDevices bool, devices ...string) {
+	for i := range nodes {
+		n := &node{number: i, name: fmt.Sprint("node", i), dir: w.t.TempDir(), plug: -1, settings: "O2CB_STORAGE_FENCING=true\n"}
+		if w.nodes = append(w.nodes, n); fenceDevices {
+			n.plug = i
+		}
+	}
+	for _, device := range devices {
+		w.format(device)
+	}
+}
+
+func (w *world) format(device string) *ocfs2 {
+	i := slices.IndexFunc(w.disks, func(d *disk) bool { return d.name == device[:3] })
+	if i < 0 {
+		i, w.disks = len(w.disks), append(w.disks, &disk{name: device[:3], plain: device[:2] == "vd", keys: map[int]registration{}})
+	}
+	w.volumes[device] = &ocfs2{device: device, uuid: "UUID-" + device, disk: w.disks[i], blocks: map[int]volume.Slot{}, written: map[int]time.Time{}}
+	return w.volumes[device]
+}
+
+// clone copies a volume and gives it another UUID, as tunefs.ocfs2 --cloned-volume does to a snapshot.
+func (w *world) clone(from, to string) {
+	w.do(func() {
+		w.note("%s is a clone of %s", to, from)
+		v := w.format(to)
+		v.blocks = maps.Clone(w.volumes[from].blocks)
+	})
+}
+
+// start boots all nodes, has each mount some volumes, and waits until the disks are reserved.
+func (w *world) start(mounts func(n *node) []string) {
+	var all sync.WaitGroup
+	for _, n := range w.nodes {
+		w.powerOn(n)
+	}
+	for _, n := range w.nodes {
+		b, devices := n.boot, mounts(n)
+		for _, device := range slices.Sorted(maps.Keys(w.volumes)) { // as after an earlier mount
+			w.expect(keys.Join(b.ctx, b.process().machine(), device) == nil, "join %s", device)
+		}
+		all.Go(func() { b.bringUp(devices...) })
+		time.Sleep(w.between(0, 3*time.Second))
+	}
+	all.Wait()
+	time.Sleep(10 * time.Second)
+}
+
+func only(devices ...string) func(*node) []string { return func(*node) []string { return devices } }
+
+func (d *disk) accepts(node int) bool { return !d.reserved || d.keys[node].key != 0 }
+
+func (w *world) loseKeys(d *disk) {
+	w.do(func() {
+		w.note("%s loses its keys", d.name)
+		d.keys, d.reserved = map[int]registration{}, false
+	})
+}
+
+// lastHeartbeat returns when a node last wrote a heartbeat on a disk, or a global one.
+func (w *world) lastHeartbeat(node int, d *disk) (last time.Time) {
+	for _, v := range w.volumes {
+		if v.disk == d || w.global {
+			last = watch.Latest(last, v.written[node])
+		}
+	}
+	return last
+}
+
+// checkReplay is the first rule: on a protected disk, a silent node loses its key before another node replays its journal.
+func (w *world) checkReplay(by, owner *boot, d *disk) {
+	n := owner.node
+	if !d.reserved || d.keys[n.number].by != owner || n.boot != owner && !n.boot.off && by.links[n.number] != nil {
+		return
+	}
+	// The kernel does not wait for the service. One that has missed the beginning of a silence needs three heartbeats,
+	// and a connection that fell silent at the same time. Otherwise it fences within a dead time of its own.
+	last := w.lastHeartbeat(n.number, d)
+	missed := by.service == nil || by.service.began.After(last.Add(-3*time.Second))
+	if by.mounting == "" && missed && (by.service == nil || time.Since(by.service.began) < 17*time.Second || owner.lastData.After(last.Add(3*time.Second))) {
+		w.note("excused: the service of %s started late", by.name)
+		return
+	}
+	w.violation("rule 1: %s replays a journal of %s, which still has its key on %s", by.name, n.name, d.name)
+}
+
+// checkRemoval is the second rule: a node keeps its key while it writes a heartbeat anywhere on that disk, or a global one.
+func (w *world) checkRemoval(by *boot, n *node, d *disk) {
+	last := watch.Latest(w.lastHeartbeat(n.number, d), d.keys[n.number].at)
+	if by.node != n && time.Since(last) < deadTime-7*time.Second && !n.provenOff.After(last) {
+		w.violation("rule 2: %s removes the key of %s from %s, %v after its last heartbeat", by.name, n.name, d.name, time.Since(last))
+	}
+}
+
+// checkPowerOff is the third rule: no suspicion switches off a node from which o2net still receives data.
+func (w *world) checkPowerOff(by *process, n *node) {
+	if l := by.links[n.number]; by == by.service && l != nil && time.Since(l.data) <= keepalive && time.Since(l.data) > 200*time.Millisecond && l.peer.runs() {
+		w.violation("rule 3: %s switches %s off, %v after it has sent data", by.name, n.name, time.Since(l.data))
+	}
+}
+
+// checkReset: the service resets only a node that was fenced or recovered.
+func (w *world) checkReset(b *boot, why string) {
+	if !b.declaredDead {
+		w.violation("%s resets itself without a cause: %s", b.name, why)
+	}
+}
