@@ -362,7 +362,9 @@ func (b *boot) unmount(device string) {
 		b.w.note("%s unmounts %s", b.name, device)
 		v := b.w.volumes[device]
 		delete(b.mounts, device)
-		v.slots[slices.Index(v.slots[:], b)] = nil
+		if i := slices.Index(v.slots[:], b); i >= 0 {
+			v.slots[i] = nil
+		}
 	})
 	if !b.w.global {
 		b.stopRegion(device, true)

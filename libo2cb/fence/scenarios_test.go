@@ -178,6 +178,21 @@ func TestBootAtTheFence(t *testing.T) {
 	})
 }
 
+// TestKeyOfTheNextBoot: a crash has left a heartbeat on one volume. The node keeps its new key after it has unmounted the other.
+func TestKeyOfTheNextBoot(t *testing.T) {
+	simulate(t, 2, func(w *world, variant int) {
+		w.build(2, false, "sda1", "sda2")
+		w.start(only("sda1", "sda2"))
+		w.nodes[1].boot.powerCut()
+		time.Sleep(time.Duration(variant) * deadTime)
+		b := w.powerOn(w.nodes[1])
+		b.bringUp("sda1")
+		b.unmount("sda1")
+		time.Sleep(2 * deadTime)
+		w.expect(w.hasKey(b, 0), "the key is gone")
+	})
+}
+
 // TestSwitchOn: no node is locked out, whatever the order is, and while one runs no service.
 func TestSwitchOn(t *testing.T) {
 	simulate(t, 2, func(w *world, _ int) {
@@ -418,7 +433,8 @@ func TestDrill(t *testing.T) {
 		pending(true, "at first")
 		if variant == 0 {
 			b.powerCut()
-			time.Sleep(10 * time.Second)
+		} else if variant == 1 {
+			w.do(func() { b.dropsPings = 1 })
 		}
 		w.expect(c.command(b.node).Off(c.ctx) == nil, "fence") // node0 is often faster
 		a.startService()

@@ -74,3 +74,23 @@ func TestDropJournals(t *testing.T) {
 		t.Errorf("after a failed read: %v, and the journal is cached: %v", err, cached(t, f, other))
 	}
 }
+
+// TestRecoveryGeneration has node 6 in slot 1.
+func TestRecoveryGeneration(t *testing.T) {
+	data := append(image(t, "global-4096"), make([]byte, 32<<20)...)
+	r := bytes.NewReader(data)
+	m, err := FindSlotMap(r)
+	if err != nil {
+		t.Fatal(err)
+	}
+	putSlot(data[int(m.blocks[0])*m.blockSize+m.slotSize:][:m.slotSize], 6, true)
+	for want := range uint32(2) {
+		if nodes, slot, generation, err := m.Journal(r, 6); len(nodes) != 1 || slot != 1 || generation != want || err != nil {
+			t.Fatal(nodes, slot, generation, err)
+		}
+		data[int(m.journals[1].inode)*m.blockSize+inodeRecoveries]++
+	}
+	if nodes, slot, _, err := m.Journal(r, 5); len(nodes) != 1 || slot != -1 || err != nil {
+		t.Error(nodes, slot, err)
+	}
+}

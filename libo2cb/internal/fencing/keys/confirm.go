@@ -171,13 +171,13 @@ func (f *confirmation) round(ctx context.Context, c *cluster.Cluster, device str
 		}
 	}
 	unconnected := Unconnected(f.Machine, c)
-	silent := func(node int) bool {
+	silent := func(node int, absent time.Time) bool {
 		return slices.Contains(unconnected, node) && watch.Ask(f.silences.Watcher, func(v *watch.View) bool {
-			s, found := f.silences.of(v, node)
+			s, found := f.silences.of(v, node, absent)
 			return found && !s.writing()
 		})
 	}
-	if len(f.suspected) == 0 && !slices.ContainsFunc(unconnected, silent) {
+	if len(f.suspected) == 0 && !slices.ContainsFunc(unconnected, func(node int) bool { return silent(node, time.Time{}) }) {
 		return nil, nil // even if the disk has failed
 	}
 	o, err := f.remove(ctx, c, func(keys []key) []key { return f.silences.dead(keys, true) })
@@ -188,7 +188,7 @@ func (f *confirmation) round(ctx context.Context, c *cluster.Cluster, device str
 		return nil, err
 	}
 	for _, k := range o.keys {
-		if silent(k.node()) {
+		if silent(k.node(), f.silences.absent[k]) {
 			f.suspected[k] = f.Now()
 		}
 		if f.Since(f.suspected[k]) < reviveTime && slices.Contains(unconnected, k.node()) {

@@ -26,14 +26,16 @@ type silences struct {
 	volumes []string // all devices on the disk
 	slotMap []int    // of a volume that is about to be mounted
 
-	registered map[key]time.Time // when each key was first read; zero for those of the first reading
-	signs      map[int]time.Time // when each node was last seen to write
-	linked     map[int]bool      // the node has had a connection during a silence that began before the watch
-	included   time.Time         // since when the disk's other volumes are read, or zero
+	keys     []key // of the last reading
+	read     time.Time
+	absent   map[key]time.Time // the reading before each key first appeared; zero for those of the first one
+	signs    map[int]time.Time // when each node was last seen to write
+	linked   map[int]bool      // the node has had a connection during a silence that began before the watch
+	included time.Time         // since when the disk's other volumes are read, or zero
 }
 
 func newSilences(w *watch.Watcher, disk host.Disk) *silences {
-	return &silences{Watcher: w, id: disk.ID, volumes: disk.Contents(), signs: map[int]time.Time{}, linked: map[int]bool{}}
+	return &silences{Watcher: w, id: disk.ID, volumes: disk.Contents(), absent: map[key]time.Time{}, signs: map[int]time.Time{}, linked: map[int]bool{}}
 }
 
 // silence is the state of a node for which the kernel may start a recovery on the disk.
@@ -57,7 +59,8 @@ func (s silence) writing() bool { return s.seen && s.beats <= 1 }
 
 // of returns the silence of a node. found is false if it has left nothing to recover on the disk. The blocks on other disks
 // do not count for that, unless they are those of a global heartbeat: a snapshot has a copy of a block, which never changes.
-func (d *silences) of(v *watch.View, node int) (s silence, found bool) {
+// Nor does a block count that had stood still before a time at which the node's key was absent. It is from an earlier boot.
+func (d *silences) of(v *watch.View, node int, absent time.Time) (s silence, found bool) {
 	for id, r := range v.Regions {
 		if b := r.Blocks[node]; b.Seen && !b.Fenced() && (id.Name != "" || slices.Contains(d.volumes, id.Device)) {
 			d.signs[node] = watch.Latest(d.signs[node], b.Changed)
@@ -75,6 +78,9 @@ func (d *silences) of(v *watch.View, node int) (s silence, found bool) {
 			}
 			b.Changed = watch.Latest(b.Changed, d.included)
 		}
+		if absent.Sub(b.Changed) > leastBeats*liveness.Interval {
+			continue
+		}
 		if s.regions = append(s.regions, r); len(s.regions) == 1 || b.Changed.Before(began) {
 			began = b.Changed
 		}
@@ -89,21 +95,19 @@ func (d *silences) of(v *watch.View, node int) (s silence, found bool) {
 	return s, node != v.Me && len(s.regions) > 0
 }
 
-// expired reports whether the kernel is about to declare a node dead, or has. registered is when its key appeared.
-func (d *silences) expired(v *watch.View, node int, registered time.Time, links map[int]time.Duration) bool {
-	s, found := d.of(v, node)
-	limit := limit(v)
+// expired reports whether the kernel is about to declare the node of a key dead, or has.
+func (d *silences) expired(v *watch.View, k key, links map[int]time.Duration) bool {
+	node, limit := k.node(), limit(v)
+	s, found := d.of(v, node, d.absent[k])
 	idle, connected := links[node]
 	d.linked[node] = !s.seen && (d.linked[node] || connected)
 	switch {
 	case !found:
 		return false
-	case s.fenced.After(registered):
+	case s.fenced.After(d.absent[k]):
 		return true
 	case len(d.otherVolumes(v.Cluster)) > 0 && (d.included.IsZero() || s.beatsSince(d.included) < leastBeats):
 		return false
-	case !registered.IsZero(): // a node that boots registers its key before its first heartbeat
-		return s.beats >= limit && s.beatsSince(registered) >= max(limit-2, leastBeats)
 	}
 	// If the silence began before the watch, the connection knows its length. The kernel closes it at its verdict.
 	late := d.linked[node] && links != nil && (!connected || idle >= time.Duration(limit)*liveness.Interval)
@@ -123,19 +127,16 @@ func limit(v *watch.View) int { return max(v.Threshold()-1, leastBeats) }
 // dead takes a reading of the disk's keys, and returns those to remove now. With all, it has the disk's other volumes
 // read even if no node is silent.
 func (d *silences) dead(keys []key, all bool) (dead []key) {
-	now, known := d.Now(), d.registered
-	d.registered = map[key]time.Time{}
 	for _, k := range keys {
-		since, found := known[k]
-		if !found && known != nil {
-			since = now
+		if _, known := d.absent[k]; !known {
+			d.absent[k] = d.read
 		}
-		d.registered[k] = since
 	}
+	d.keys, d.read = keys, d.Now()
 	var unseen bool
 	d.Look(func(v *watch.View) {
 		for _, k := range keys {
-			s, found := d.of(v, k.node())
+			s, found := d.of(v, k.node(), d.absent[k])
 			all = all || found && s.beatsSince(v.LastBeat(k.node())) > 1
 			unseen = unseen || found && !s.seen
 		}
@@ -144,30 +145,25 @@ func (d *silences) dead(keys []key, all bool) (dead []key) {
 		d.Include(d.id, nil)
 		d.included = time.Time{}
 	} else if d.Include(d.id, d.otherVolumes(d.Online())); d.included.IsZero() {
-		d.included = now
+		d.included = d.read
 	}
 	var links map[int]time.Duration
 	if unseen {
 		links, _ = d.Links(d.Online())
 	}
 	d.Look(func(v *watch.View) {
-		dead = slices.DeleteFunc(slices.Clone(keys), func(k key) bool { return !d.expired(v, k.node(), d.registered[k], links) })
+		dead = slices.DeleteFunc(slices.Clone(keys), func(k key) bool { return !d.expired(v, k, links) })
 	})
 	return dead
 }
 
 // due reports whether a key of the last reading has expired since.
 func (d *silences) due(v *watch.View) bool {
-	for k, since := range d.registered {
-		if d.expired(v, k.node(), since, nil) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(d.keys, func(k key) bool { return d.expired(v, k, nil) })
 }
 
 // gone reports whether a node has written no heartbeat for the dead time, or was fenced.
 func (d *silences) gone(v *watch.View, node int) (s silence, gone bool) {
-	s, found := d.of(v, node)
+	s, found := d.of(v, node, time.Time{})
 	return s, found && (s.beats >= limit(v) || !s.fenced.IsZero())
 }

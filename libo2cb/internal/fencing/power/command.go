@@ -129,7 +129,17 @@ func (c *Command) Off(ctx context.Context) error {
 		return err
 	}
 	defer announceCommand(c.Machine, c.node.Number)()
-	ran := !slices.Contains(keys.Unconnected(c.Machine, c.cluster), c.node.Number)
+	ran := func(v *watch.View) bool {
+		return !v.Answered[c.node.Number].IsZero() || !v.LastBeat(c.node.Number).IsZero()
+	}
+	if readRecord(c.Machine, c.node.Name, drillRecord) != d.Target { // a node that drops pings needs a moment to show that it runs
+		for began := c.Now(); !watch.Ask(w, ran) && c.Since(began) < After && !slices.Contains(keys.Unconnected(c.Machine, c.cluster), c.node.Number); {
+			if err := c.Sleep(ctx, judgePause); err != nil {
+				return err
+			}
+		}
+	}
+	drill := watch.Ask(w, ran)
 	if err := d.Off(ctx); err != nil {
 		return err
 	}
@@ -140,7 +150,7 @@ func (c *Command) Off(ctx context.Context) error {
 	} else if err != nil {
 		return err
 	}
-	if ran || watch.Ask(w, func(v *watch.View) bool { return !v.Answered[c.node.Number].IsZero() }) {
+	if drill {
 		p.note.Drill = d.Target
 	}
 	if err := c.declare(ctx, p, volume.Command); err != nil || p.note.Drill == 0 {

@@ -53,21 +53,24 @@ type rule struct {
 //   - Each answering node with a lower number has had five seconds to act, unless one has fenced it.
 //   - The kernel's dead time is not over. After that a fence gains nothing.
 func (r *rule) silent(v *watch.View, now time.Time) bool {
-	longer := max(r.after-After, 0) + r.delay(v, now)
-	answered, beat := v.Answered[r.node], v.LastBeat(r.node)
+	answered := v.Answered[r.node]
+	unanswered := v.LastPing.Sub(watch.Latest(answered, v.FirstPing))
+	if unanswered < netSilence || answered.IsZero() || r.data.Sub(answered) > muteTime || now.Sub(v.LastPing) > watch.SlowReading {
+		return false
+	}
+	longer, beat := max(r.after-After, 0)+r.delay(v, now), v.LastBeat(r.node)
+	if beat.IsZero() {
+		return false
+	}
 	if noted, found := v.LastFence(r.node); found && noted.Seen {
 		longer = 0
-	}
-	if beat.IsZero() || answered.IsZero() || r.data.Sub(answered) > muteTime || now.Sub(v.LastPing) > watch.SlowReading ||
-		v.LastPing.Sub(watch.Latest(answered, v.FirstPing)) < netSilence+longer {
-		return false
 	}
 	for _, region := range v.Running {
 		if !now.After(region.NotBefore.Add(longer)) {
 			return false
 		}
 	}
-	return still(v, r.node, time.Time{}, now, After+longer) && now.Sub(beat) < v.Cluster.Timing.DeadTime()+liveness.Interval
+	return unanswered >= netSilence+longer && still(v, r.node, time.Time{}, now, After+longer) && now.Sub(beat) < v.Cluster.Timing.DeadTime()+liveness.Interval
 }
 
 // link reads the node's o2net connection. Data on it vetoes a suspicion. So does its absence: a node that has closed

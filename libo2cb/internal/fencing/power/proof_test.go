@@ -1,0 +1,131 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package power
+
+import (
+	"errors"
+	"os"
+	"slices"
+	"strconv"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/o2cb-go/o2cb/internal/fixture"
+	"github.com/o2cb-go/o2cb/libo2cb/cluster"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/imagetest"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/liveness"
+	"github.com/o2cb-go/o2cb/libo2cb/volume"
+)
+
+// memory is a machine whose volumes have only the block of node 1.
+type memory struct {
+	host.System
+	now     time.Time
+	volumes map[string]*memoryVolume
+	onKeys  func() // runs where the keys are removed
+}
+
+type memoryVolume struct {
+	host.Volume
+	name    string
+	raw     []byte
+	writes  int
+	readErr error
+	forgets bool
+}
+
+func (m *memory) Now() time.Time                          { return m.now }
+func (m *memory) Volume(name string) (host.Volume, error) { return m.volumes[name], nil }
+func (m *memory) Mounts() []host.Mount                    { m.onKeys(); return nil }
+
+func (v *memoryVolume) Superblock() *volume.Volume { return &volume.Volume{UUID: v.name} }
+
+func (v *memoryVolume) Heartbeats(int) ([]volume.Slot, error) {
+	return []volume.Slot{slotOf(v.raw, 1)}, v.readErr
+}
+
+func (v *memoryVolume) EditBlock(_ int, edit func([]byte) bool) error {
+	if raw := slices.Clone(v.raw); edit(raw) {
+		if v.writes++; !v.forgets {
+			v.raw = raw
+		}
+	}
+	return nil
+}
+
+func (v *memoryVolume) beat(sequence, generation uint64) {
+	v.raw = imagetest.Block(volume.Slot{Node: 1, Sequence: sequence, Generation: generation, Valid: true}, 4096)
+}
+
+// provenOff returns a proof for two regions, and a function that declares the node dead.
+func provenOff(t *testing.T) (m *memory, last *memoryVolume, declare func() (int, error)) {
+	m = &memory{volumes: map[string]*memoryVolume{"R": {name: "R"}, "S": {name: "S"}}, onKeys: func() {}}
+	p := proof{host.Machine{System: m, Root: t.TempDir()}, 1, m.now, map[cluster.Region]liveness.Block{}, volume.Fence{By: 2, Time: 105, Cause: volume.Command, Drill: 9}}
+	for name, v := range m.volumes {
+		v.beat(101, 8)
+		p.blocks[region(name)] = liveness.Block{Slot: slotOf(v.raw, 1)}
+	}
+	return m, m.volumes["S"], func() (int, error) { return p.declare(t.Context(), &cluster.Cluster{}, nil) }
+}
+
+func TestEndKeepsTheSequence(t *testing.T) {
+	_, last, declare := provenOff(t)
+	for _, want := range []int{2, 0} {
+		if ended, err := declare(); ended != want || err != nil {
+			t.Fatal(ended, err)
+		}
+	}
+	want := volume.Slot{Number: 1, Node: 1, Sequence: 101, Valid: true, Fence: volume.Fence{By: 2, Time: 105, Generation: 8, Cause: volume.Command, Drill: 9}}
+	if got := slotOf(last.raw, 1); got != want || last.writes != 1 {
+		t.Errorf("%+v after %d writes", got, last.writes)
+	}
+}
+
+func TestEndWritesNothing(t *testing.T) {
+	for name, spoil := range map[string]func(m *memory, last *memoryVolume){
+		"a heartbeat in one region": func(_ *memory, v *memoryVolume) { v.beat(103, 8) },
+		"a new boot":                func(_ *memory, v *memoryVolume) { v.beat(101, 9) },
+		"an old proof":              func(m *memory, _ *memoryVolume) { m.now = m.now.Add(proofLife + time.Second) },
+		"a disk that fails":         func(_ *memory, v *memoryVolume) { v.readErr = unix.EIO },
+		"a damaged block":           func(_ *memory, v *memoryVolume) { v.raw[200]++ },
+		"another volume":            func(_ *memory, v *memoryVolume) { v.name = "T" },
+		"keys that take too long":   func(m *memory, _ *memoryVolume) { m.onKeys = func() { m.now = m.now.Add(time.Minute) } },
+	} {
+		m, last, declare := provenOff(t)
+		spoil(m, last)
+		if _, err := declare(); err == nil || m.volumes["R"].writes+last.writes > 0 {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
+func TestEndReadsAgain(t *testing.T) {
+	m, last, declare := provenOff(t)
+	m.onKeys = func() { last.beat(102, 8) }
+	if _, err := declare(); !errors.Is(err, errChanged) || last.writes > 0 {
+		t.Errorf("a heartbeat while the keys were removed: %v", err)
+	}
+	_, last, declare = provenOff(t)
+	last.forgets = true
+	if _, err := declare(); err == nil {
+		t.Error("a lost write counts as success")
+	}
+}
+
+func TestKilledCommandDoesNotStopFencing(t *testing.T) {
+	m := host.Machine{Root: t.TempDir()}
+	fixture.Write(t, m.Root, map[string]string{host.RunDir + "/1.command": strconv.Itoa(os.Getpid())})
+	if commandRuns(m, 1) {
+		t.Error("a file that was left over counts as a command")
+	}
+	done := announceCommand(m, 1)
+	if !commandRuns(m, 1) || commandRuns(m, 2) {
+		t.Error("the command for node 1 is not recognised")
+	}
+	if done(); commandRuns(m, 1) {
+		t.Error("the command has ended, but still counts")
+	}
+}
