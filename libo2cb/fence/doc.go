@@ -5,7 +5,7 @@
 //
 // [Serve] is the service o2cb-fence. It does three things:
 //
-//   - It resets this node when another one has replayed its journal. That limits the damage to a moment.
+//   - It resets this node when another one has fenced it or replayed its journal. That limits the damage to a moment.
 //   - With O2CB_STORAGE_FENCING, it removes a silent node's key from the shared disks, shortly before the
 //     kernel declares that node dead. The disks then refuse its writes, so there is no damage.
 //   - If a silent node has a fence device, it switches that node off, and ends its heartbeat on the disks.
