@@ -4,10 +4,17 @@
 package o2net
 
 import (
+	"fmt"
+	"net/netip"
+	"os"
 	"path/filepath"
-	"slices"
+	"time"
+
+	"github.com/mdlayher/netlink"
+	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/internal/procfs"
+	"github.com/o2cb-go/o2cb/internal/sockdiag"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 )
 
@@ -32,9 +39,51 @@ func IsLink(local, remote int, n cluster.Node, c *cluster.Cluster) bool {
 	return remote == n.Port || own != nil && local == own.Port
 }
 
-// Connected reports whether a list has the node manager's connection to node n.
-func Connected(list []procfs.Connection, n cluster.Node, c *cluster.Cluster) bool {
-	return slices.ContainsFunc(list, func(l procfs.Connection) bool {
-		return l.State == Established && l.Remote.Addr() == n.Address && IsLink(int(l.Local.Port()), int(l.Remote.Port()), n, c)
-	})
+// Silences returns, by node number, how long ago each connected node sent its last data. It asks
+// sock_diag(7), because /proc/net/tcp does not have that time.
+func Silences(c *cluster.Cluster) (map[int]time.Duration, error) {
+	silences := map[int]time.Duration{}
+	var config netlink.Config // the node manager's sockets are in the network namespace of the first process
+	if first, err := os.Open("/proc/1/ns/net"); err == nil {
+		defer first.Close()
+		theirs, _ := first.Stat()
+		if ours, err := os.Stat("/proc/self/ns/net"); err == nil && !os.SameFile(ours, theirs) {
+			config.NetNS = int(first.Fd())
+		}
+	}
+	for p := range linkPorts(c) {
+		query := sockdiag.Query{Local: netip.AddrPortFrom(netip.Addr{}, uint16(p.local)), Remote: netip.AddrPortFrom(netip.Addr{}, uint16(p.remote)), States: 1 << Established}
+		sockets, err := query.Send(&config, unix.SOCK_DIAG_BY_FAMILY, netlink.Dump)
+		if err != nil {
+			return nil, fmt.Errorf("list the cluster's connections: %w", err)
+		}
+		for _, s := range sockets {
+			address, silence := netip.AddrFrom4([4]byte(s.Remote[:])), time.Duration(s.Info.Last_data_recv)*time.Millisecond
+			for _, n := range c.Nodes {
+				if least, seen := silences[n.Number]; !n.Local && n.Address == address && (!seen || silence < least) {
+					silences[n.Number] = silence
+				}
+			}
+		}
+	}
+	return silences, nil
+}
+
+// ports selects connections. Zero matches any port.
+type ports struct{ local, remote int }
+
+// linkPorts returns the ports of this node's connections. The node with the higher number connects to the other.
+func linkPorts(c *cluster.Cluster) map[ports]bool {
+	all := map[ports]bool{}
+	own := c.Local()
+	for _, n := range c.Nodes {
+		switch {
+		case own == nil || n.Local || n.Port == 0:
+		case n.Number < own.Number:
+			all[ports{remote: n.Port}] = true
+		default:
+			all[ports{local: own.Port}] = true
+		}
+	}
+	return all
 }

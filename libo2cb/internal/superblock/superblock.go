@@ -1,11 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 
+// Package superblock shortens the replay of a dead node's journal by up to 12 seconds.
+//
+// A replay needs two cluster locks: that of the superblock, and then that of the dead node's journal. The
+// node that last mounted or recovered the volume still caches the first one exclusively. So it requests the
+// second one before the lock manager has recovered, and the kernel lets such a request for a new lock sleep
+// for 12 seconds (docs/kernel-faults.md, fault 13). A node without the exclusive lock waits for the superblock
+// instead, and that wait ends with the lock manager's recovery.
+//
+// [Demote] requests the superblock's lock in shared mode through dlmfs, and releases it at once. The node that
+// caches it then converts it down. That is an ordinary request, and it changes nothing on the disk.
 package superblock
 
 import (
 	"context"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"os"
 	"strconv"
 	"syscall"
@@ -16,6 +27,7 @@ import (
 	"github.com/o2cb-go/o2cb/internal/dlmfs"
 	"github.com/o2cb-go/o2cb/internal/procfs"
 	"github.com/o2cb-go/o2cb/internal/reexec"
+	"github.com/o2cb-go/o2cb/internal/semaphore"
 )
 
 // lockName is the name of the superblock's lock: type S, block 2, generation 0. See ocfs2_build_lock_name
@@ -137,4 +149,36 @@ func privateDLMFS() (root int, err error) {
 		return -1, fmt.Errorf("mount a private dlmfs: %w", err)
 	}
 	return root, nil
+}
+
+// mutexLimit is how long holdHeartbeat waits for a process that starts or stops the region.
+const mutexLimit = time.Minute
+
+// holdHeartbeat keeps a local heartbeat from being stopped, until release is called or this process ends.
+//
+// An unmount stops the heartbeat even if dlmfs still has the volume's domain. The other nodes would then
+// evict this one, which could never leave the domain. But ocfs2_hb_ctl, ours and that of ocfs2-tools, first
+// takes the region's mutex (see reference.go in package heartbeat), and umount waits for it. A descriptor of
+// the mount would make umount fail instead.
+func holdHeartbeat(region string) (release func(), err error) {
+	const mutex = 0
+	id, err := semaphore.Find(int32(crc32.ChecksumIEEE([]byte(region))))
+	trusted := false
+	if err == nil {
+		trusted, err = semaphore.Trusted(id)
+	}
+	if err == nil && !trusted {
+		err = errors.New("another user can change them")
+	}
+	if err == nil {
+		err = semaphore.Do(id, mutexLimit,
+			semaphore.Change{Number: mutex, By: 0, Flags: semaphore.Undo},
+			semaphore.Change{Number: mutex, By: 1, Flags: semaphore.Undo})
+	}
+	if err != nil {
+		return nil, fmt.Errorf("the semaphores of heartbeat region %s: %w", region, err)
+	}
+	return func() {
+		_ = semaphore.Do(id, mutexLimit, semaphore.Change{Number: mutex, By: -1, Flags: semaphore.Undo}) // or the exit does
+	}, nil
 }
