@@ -11,6 +11,7 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/internal/member"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/placement"
 	"github.com/o2cb-go/o2cb/init/clinit/owner"
+	"github.com/o2cb-go/o2cb/internal/procfs"
 	"github.com/o2cb-go/o2cb/libo2cb/fence"
 	"github.com/o2cb-go/o2cb/libo2cb/reset"
 	"github.com/o2cb-go/o2cb/libo2cb/stall"
@@ -86,7 +87,7 @@ func (d *daemon) setUpCluster(was map[string]placement.Record) {
 			}
 		}})
 	d.placement = placement.New(placement.Options{Node: d.node, Table: d.Table, Look: d.poll, Steady: d.steadyFor, Log: d.Log, Engine: d.engine, Member: d.member,
-		Now: time.Now, Uptime: placement.SinceBoot, Reset: d.reset, Changed: d.change}, was)
+		Now: time.Now, Uptime: procfs.SinceBoot, Reset: d.reset, Changed: d.change}, was)
 	if d.halting {
 		d.placement.End()
 	}

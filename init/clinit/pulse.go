@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/o2cb-go/o2cb/init/clinit/internal/placement"
+	"github.com/o2cb-go/o2cb/internal/procfs"
 )
 
 // pulseEvery is how often the loop shows that it runs, by the time of its report. It counts as hung
@@ -20,7 +20,7 @@ const (
 // pulse is when the loop has last shown that, since the boot. Any goroutine may read it.
 type pulse struct{ last atomic.Int64 }
 
-func (p *pulse) age() time.Duration { return placement.SinceBoot() - time.Duration(p.last.Load()) }
+func (p *pulse) age() time.Duration { return procfs.SinceBoot() - time.Duration(p.last.Load()) }
 
 func (p *pulse) alive() bool { return p.age() < 2*pulseEvery }
 
@@ -29,7 +29,7 @@ func (d *daemon) showPulse(now time.Time) {
 	if d.pulse.age() < pulseEvery {
 		return
 	}
-	d.pulse.last.Store(int64(placement.SinceBoot()))
+	d.pulse.last.Store(int64(procfs.SinceBoot()))
 	if d.published {
 		_ = os.Chtimes(d.reportPath(), now, now) // the next report replaces one that is missing
 	}

@@ -19,6 +19,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -190,4 +191,11 @@ func (f FS) Knows(fstype string) bool {
 		return !known
 	})
 	return err != nil || known
+}
+
+// SinceBoot returns this machine's uptime, including the time of a suspend. A step of the wall clock does not change it.
+func SinceBoot() time.Duration {
+	var now unix.Timespec
+	_ = unix.ClockGettime(unix.CLOCK_BOOTTIME, &now) // it fails only for an unknown clock
+	return time.Duration(now.Nano())
 }

@@ -11,8 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"golang.org/x/sys/unix"
-
+	"github.com/o2cb-go/o2cb/internal/procfs"
 	"github.com/o2cb-go/o2cb/libo2cb/beat"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
@@ -43,7 +42,7 @@ func judge(v *volume.Volume, c *cluster.Cluster, find func(beat.Watch) ([]beat.I
 	known := func(number int) bool {
 		return slices.ContainsFunc(c.Nodes, func(n cluster.Node) bool { return n.Number == number })
 	}
-	watch := beat.Watch{Own: own.Number, Known: known, Booted: booted()}
+	watch := beat.Watch{Own: own.Number, Known: known, Booted: time.Now().Add(-procfs.SinceBoot())}
 	if running := c.Region(v.UUID); running != nil && running.Device != "" {
 		watch.Own = nobody
 	}
@@ -88,13 +87,4 @@ func otherNodes(numbers []int, v *volume.Volume, clusterName string) error {
 	return &Refusal{Err: ErrOtherNodes,
 		Found: fmt.Sprintf("%s to %s, and cluster %s has no node of %s", nodes, v.Device, clusterName, lacks),
 		Fix:   "stop that machine if it was removed from the cluster or belongs to another one; otherwise add it to cluster.conf here, and type o2cb_ctl apply"}
-}
-
-// booted is when this machine started, by its own clock.
-func booted() time.Time {
-	var since unix.Timespec
-	if err := unix.ClockGettime(unix.CLOCK_BOOTTIME, &since); err != nil {
-		return time.Time{}
-	}
-	return time.Now().Add(-time.Duration(since.Nano()))
 }

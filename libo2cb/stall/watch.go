@@ -18,6 +18,7 @@ package stall
 
 import (
 	"context"
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -28,9 +29,8 @@ import (
 	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/internal/procfs"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
-	"github.com/o2cb-go/o2cb/libo2cb/configfs"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/o2net"
-	"github.com/o2cb-go/o2cb/libo2cb/stack"
 )
 
 // How often Watch takes a sample, and how often it looks for new nodes and disks.
@@ -100,27 +100,13 @@ type layout struct {
 
 // readLayout reads the kernel's cluster and its disks. It blocks while a heartbeat region starts.
 func readLayout(root string) (layout, error) {
-	mountPoint, err := stack.New(root, nil).ConfigFS()
-	if err != nil {
+	c, mountPoint, err := host.Online(root)
+	if errors.Is(err, host.ErrOffline) {
 		return layout{}, nil
-	}
-	kernel := configfs.New(mountPoint)
-	names, _ := kernel.Clusters() // fails without the node manager
-	if len(names) == 0 {
-		return layout{}, nil
-	}
-	c, err := kernel.Cluster(names[0])
-	if err != nil || c.Local() == nil {
+	} else if err != nil {
 		return layout{}, err
 	}
-	if c.Timing, err = kernel.Timing(c.Name); err != nil {
-		return layout{}, err
-	}
-	l := layout{cluster: c, request: request{Disks: disksOf(c, root, mountPoint)}}
-	for _, n := range c.Nodes {
-		l.request.Blocks = max(l.request.Blocks, n.Number+1)
-	}
-	return l, nil
+	return layout{c, request{disksOf(c, root, mountPoint), slices.Max(host.Numbers(c)) + 1}}, nil
 }
 
 // disksOf returns the disks of the running regions, and those of the other mounted volumes.

@@ -5,8 +5,6 @@ package placement
 import (
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/o2cb-go/o2cb/init/clinit/internal/decide"
 )
 
@@ -40,14 +38,3 @@ type Event struct {
 	Time time.Time `json:"time"`
 	What string    `json:"what"`
 }
-
-// SinceBoot is the real clock for Options.Uptime.
-func SinceBoot() time.Duration {
-	var now unix.Timespec
-	if err := unix.ClockGettime(unix.CLOCK_BOOTTIME, &now); err != nil {
-		return time.Since(started) // no kernel lacks it
-	}
-	return time.Duration(now.Nano())
-}
-
-var started = time.Now()

@@ -52,40 +52,43 @@ func Linux(root string) Machine {
 }
 
 // Now counts the time of a suspend too, so that a proof expires during one.
-func (*linux) Now() time.Time {
-	var now unix.Timespec
-	_ = unix.ClockGettime(unix.CLOCK_BOOTTIME, &now) // every supported kernel has it
-	return time.Unix(now.Unix())
-}
+func (*linux) Now() time.Time { return time.Unix(0, int64(procfs.SinceBoot())) }
 
 func (*linux) Wall() time.Time                                  { return time.Now() }
 func (*linux) Sleep(ctx context.Context, d time.Duration) error { return patience.Sleep(ctx, d) }
 
-func (l *linux) Cluster() (c *cluster.Cluster, err error) {
+func (l *linux) Cluster() (*cluster.Cluster, error) {
+	c, mountPoint, err := Online(l.root)
+	if err == nil {
+		l.configFS.Store(mountPoint)
+	}
+	return c, err
+}
+
+// Online returns the kernel's cluster with its timing, and where configfs is mounted. It blocks while a region starts.
+func Online(root string) (c *cluster.Cluster, mountPoint string, err error) {
 	var names []string
-	mountPoint, err := stack.New(l.root, nil).ConfigFS()
+	mountPoint, err = stack.New(root, nil).ConfigFS()
 	kernel := configfs.New(mountPoint)
 	if err == nil {
 		names, err = kernel.Clusters()
 	}
 	if errors.Is(err, stack.ErrNotMounted) || errors.Is(err, fs.ErrNotExist) || err == nil && len(names) == 0 {
-		return nil, ErrOffline
+		return nil, "", ErrOffline
 	}
 	if err == nil {
 		c, err = kernel.Cluster(names[0])
 	}
-	if err == nil {
+	if err == nil && c.Local() == nil {
+		err = ErrOffline
+	} else if err == nil {
 		c.Timing, err = kernel.Timing(c.Name)
+		c.Timing = c.Timing.Or(cluster.DefaultTiming())
 	}
 	if err != nil {
-		return nil, err
+		return nil, "", err
 	}
-	if c.Local() == nil {
-		return nil, ErrOffline
-	}
-	c.Timing = c.Timing.Or(cluster.DefaultTiming())
-	l.configFS.Store(mountPoint)
-	return c, nil
+	return c, mountPoint, nil
 }
 
 func (l *linux) Changed(c *cluster.Cluster) bool {

@@ -12,9 +12,8 @@ import (
 	"path/filepath"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/o2cb-go/o2cb/internal/dlmfs"
+	"github.com/o2cb-go/o2cb/internal/procfs"
 	"github.com/o2cb-go/o2cb/internal/smallfile"
 	"github.com/o2cb-go/o2cb/libo2dlm"
 )
@@ -117,7 +116,7 @@ func (c recordCopy) load() (block []byte, age time.Duration) {
 	if err != nil || len(data) != dlmfs.BlockSize+8 {
 		return nil, 0
 	}
-	return data[:dlmfs.BlockSize], max(0, sinceBoot()-time.Duration(binary.LittleEndian.Uint64(data[dlmfs.BlockSize:])))
+	return data[:dlmfs.BlockSize], max(0, procfs.SinceBoot()-time.Duration(binary.LittleEndian.Uint64(data[dlmfs.BlockSize:])))
 }
 
 // save replaces the copy. A job must also run if /run is full or read-only, so errors are ignored.
@@ -129,13 +128,7 @@ func (c recordCopy) save(block []byte) {
 	for _, dir := range []string{filepath.Dir(filepath.Dir(domain)), filepath.Dir(domain), domain} {
 		_, _ = smallfile.MakeDirectory(dir)
 	}
-	if smallfile.Write(string(c), binary.LittleEndian.AppendUint64(bytes.Clone(block), uint64(sinceBoot())), 0o600) != nil {
+	if smallfile.Write(string(c), binary.LittleEndian.AppendUint64(bytes.Clone(block), uint64(procfs.SinceBoot())), 0o600) != nil {
 		_ = os.Remove(string(c)) // a stale copy could skip a run
 	}
-}
-
-func sinceBoot() time.Duration {
-	var now unix.Timespec
-	_ = unix.ClockGettime(unix.CLOCK_BOOTTIME, &now) // it fails only for an unknown clock
-	return time.Duration(now.Nano())
 }
