@@ -278,7 +278,7 @@ func (b *boot) stopRegion(device string, cleanly bool) {
 		v := b.w.volumes[device]
 		delete(b.regions, device)
 		if block := v.blocks[b.number]; cleanly && b.runs() && v.disk.accepts(b.number) {
-			block.Generation, v.written[b.number] = 0, time.Now()
+			block.Generation, v.written[b.number] = 0, time.Time{}
 			v.blocks[b.number] = block
 		}
 		for node, l := range b.links {
@@ -323,7 +323,7 @@ func (b *boot) mount(device string) error {
 	if err = cmp.Or(err, keys.Join(b.ctx, p.machine(), device)); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(b.ctx, deadTime+failureLimit)
+	ctx, cancel := context.WithTimeout(b.ctx, 2*deadTime+failureLimit)
 	defer cancel()
 	if err := keys.Confirm(ctx, p.machine(), device, func(news, _ string) {
 		if strings.HasPrefix(news, "fenced") {

@@ -152,7 +152,7 @@ func Confirm(ctx context.Context, device string, tell func(string)) error {
 		_ = child.Process.Kill() // it may have ended
 		go child.Wait()
 	}()
-	ctx, cancel := context.WithTimeout(ctx, c.Timing.DeadTime()+failureLimit)
+	ctx, cancel := context.WithTimeout(ctx, 2*c.Timing.DeadTime()+failureLimit) // a node can die during the wait
 	defer cancel()
 	return follow(ctx, out, failureLimit, tell)
 }

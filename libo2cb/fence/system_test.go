@@ -297,7 +297,7 @@ func (p path) Clear(key uint64) error {
 
 func (p path) Contents() []string {
 	return get(p.w, func() []string {
-		return slices.DeleteFunc(slices.Sorted(maps.Keys(p.w.volumes)), func(device string) bool { return p.w.volumes[device].disk != p.disk })
+		return slices.DeleteFunc(slices.Sorted(maps.Keys(p.w.volumes)), func(device string) bool { return p.w.volumes[device].disk != p.disk || p.inactive == device })
 	})
 }
 

@@ -53,6 +53,7 @@ type node struct {
 	boot     *boot // the last one
 	boots    []*boot
 	settings string
+	inactive string // a logical volume that is not active here
 
 	plug        int  // the node that its fence file names; -1 without a file
 	lying       bool // its device reports "off", and switches nothing

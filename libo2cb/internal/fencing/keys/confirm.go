@@ -174,7 +174,8 @@ func (f *confirmation) round(ctx context.Context, c *cluster.Cluster, device str
 	silent := func(node int, absent time.Time) bool {
 		return slices.Contains(unconnected, node) && watch.Ask(f.silences.Watcher, func(v *watch.View) bool {
 			s, found := f.silences.of(v, node, absent)
-			return found && !s.writing()
+			// A node that writes elsewhere keeps its key, so its journal has to wait for its reset.
+			return found && (!s.seen || s.beats > 1 || s.stalled && slices.Contains(f.silences.slotMap, node))
 		})
 	}
 	if len(f.suspected) == 0 && !slices.ContainsFunc(unconnected, func(node int) bool { return silent(node, time.Time{}) }) {

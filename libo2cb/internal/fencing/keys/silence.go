@@ -3,6 +3,7 @@
 package keys
 
 import (
+	"net/netip"
 	"slices"
 	"time"
 
@@ -28,23 +29,31 @@ type silences struct {
 
 	keys     []key // of the last reading
 	read     time.Time
-	absent   map[key]time.Time // the reading before each key first appeared; zero for those of the first one
-	signs    map[int]time.Time // when each node was last seen to write
-	linked   map[int]bool      // the node has had a connection during a silence that began before the watch
-	included time.Time         // since when the disk's other volumes are read, or zero
+	absent   map[key]time.Time   // the reading before each key first appeared; zero for those of the first one
+	wrote    map[place]time.Time // the last heartbeats on the disk; the view forgets them when this node mounts or unmounts
+	linked   map[int]bool        // the node has had a connection during a silence that began before the watch
+	included time.Time           // since when the disk's other volumes are read, or zero
+}
+
+type place struct {
+	node   int
+	device string
 }
 
 func newSilences(w *watch.Watcher, disk host.Disk) *silences {
-	return &silences{Watcher: w, id: disk.ID, volumes: disk.Contents(), absent: map[key]time.Time{}, signs: map[int]time.Time{}, linked: map[int]bool{}}
+	return &silences{Watcher: w, id: disk.ID, volumes: disk.Contents(), absent: map[key]time.Time{}, wrote: map[place]time.Time{}, linked: map[int]bool{}}
 }
 
 // silence is the state of a node for which the kernel may start a recovery on the disk.
 type silence struct {
 	regions     []*watch.Region // in which it has not stopped its heartbeat
-	generations []uint64        // of those heartbeats
-	beats       int             // of this node, since that one was seen to write or the watch began
-	seen        bool            // it was seen to write
-	fenced      time.Time       // when the note of a fence appeared, unless the node has written since
+	generations []uint64        // of those heartbeats, if they were seen to run: a snapshot has the generation of the original
+	// beats counts the heartbeats of this node, since that one was seen to write or the watch began.
+	// beatsHere ignores what it writes to other disks.
+	beats, beatsHere int
+	seen             bool      // it was seen to write a heartbeat that has not ended
+	stalled          bool      // one of its heartbeats stands still, and its kernel may not have reset it yet
+	fenced           time.Time // when the note of a fence appeared, unless the node has written since
 }
 
 func (s silence) beatsSince(t time.Time) (most int) {
@@ -54,44 +63,53 @@ func (s silence) beatsSince(t time.Time) (most int) {
 	return most
 }
 
-// writing reports whether the node was seen to write, and has not missed a heartbeat since.
-func (s silence) writing() bool { return s.seen && s.beats <= 1 }
-
 // of returns the silence of a node. found is false if it has left nothing to recover on the disk. The blocks on other disks
 // do not count for that, unless they are those of a global heartbeat: a snapshot has a copy of a block, which never changes.
 // Nor does a block count that had stood still before a time at which the node's key was absent. It is from an earlier boot.
 func (d *silences) of(v *watch.View, node int, absent time.Time) (s silence, found bool) {
+	global := v.Cluster.Mode() == cluster.GlobalHeartbeat
+	var began, here, elsewhere time.Time
 	for id, r := range v.Regions {
-		if b := r.Blocks[node]; b.Seen && !b.Fenced() && (id.Name != "" || slices.Contains(d.volumes, id.Device)) {
-			d.signs[node] = watch.Latest(d.signs[node], b.Changed)
+		b, onDisk := r.Blocks[node], slices.Contains(d.volumes, id.Device)
+		if onDisk && b.Beating() {
+			d.wrote[place{node, id.Device}] = b.Changed
+		} else if b.Valid && b.Generation == 0 {
+			delete(d.wrote, place{node, id.Device})
 		}
-	}
-	var began time.Time
-	for id, r := range v.Running {
-		b, written := r.Blocks[node]
-		if v.Cluster.Mode() != cluster.GlobalHeartbeat && !slices.Contains(d.volumes, id.Device) {
-			continue
+		if b.Seen && b.Fenced() {
+			s.fenced = watch.Latest(s.fenced, b.Changed)
 		}
-		if !written || b.Stopped() {
-			if !slices.Contains(d.slotMap, node) {
+		if id.Name != "" && b.Beating() {
+			elsewhere = watch.Latest(elsewhere, b.Changed)
+		}
+		if b.Changed.IsZero() || b.Stopped() {
+			if b.Changed = watch.Latest(b.Changed, d.included); !slices.Contains(d.slotMap, node) {
 				continue
 			}
-			b.Changed = watch.Latest(b.Changed, d.included)
 		}
-		if absent.Sub(b.Changed) > leastBeats*liveness.Interval {
+		if id.Name == "" || !onDisk && !global || absent.Sub(b.Changed) > leastBeats*liveness.Interval {
 			continue
 		}
 		if s.regions = append(s.regions, r); len(s.regions) == 1 || b.Changed.Before(began) {
 			began = b.Changed
 		}
-		if b.Generation != 0 && r.BeatsSince(b.Changed) >= leastBeats {
+		missed := r.BeatsSince(b.Changed)
+		s.stalled = s.stalled || b.Generation != 0 && (missed > 1 || !b.Seen) && missed <= v.Threshold()
+		if b.Beating() && missed >= leastBeats {
 			s.generations = append(s.generations, b.Generation)
 		}
-		if b.Seen && b.Fenced() && b.Changed.After(d.signs[node]) {
-			s.fenced = watch.Latest(s.fenced, b.Changed)
-		}
 	}
-	s.beats, s.seen = s.beatsSince(watch.Latest(began, d.signs[node])), !d.signs[node].IsZero()
+	for _, device := range d.volumes {
+		here = watch.Latest(here, d.wrote[place{node, device}])
+	}
+	last := watch.Latest(here, elsewhere)
+	if global {
+		here = last
+	}
+	if !s.fenced.After(last) {
+		s.fenced = time.Time{}
+	}
+	s.beats, s.beatsHere, s.seen = s.beatsSince(watch.Latest(began, last)), s.beatsSince(watch.Latest(began, here)), !last.IsZero()
 	return s, node != v.Me && len(s.regions) > 0
 }
 
@@ -151,10 +169,30 @@ func (d *silences) dead(keys []key, all bool) (dead []key) {
 	if unseen {
 		links, _ = d.Links(d.Online())
 	}
-	d.Look(func(v *watch.View) {
-		dead = slices.DeleteFunc(slices.Clone(keys), func(k key) bool { return !d.expired(v, k, links) })
-	})
+	for _, k := range keys {
+		var s silence
+		expired := watch.Ask(d.Watcher, func(v *watch.View) bool {
+			s, _ = d.of(v, k.node(), d.absent[k])
+			return d.expired(v, k, links)
+		})
+		if expired && !s.seen && s.fenced.IsZero() && d.answers(k.node()) {
+			d.absent[k] = d.read
+		} else if expired {
+			dead = append(dead, k)
+		}
+	}
 	return dead
+}
+
+// answers pings a node that was never seen to write. If it runs, the heartbeat is from an earlier boot, or its kernel would
+// have reset it. It may now use a logical volume that is not active here.
+func (d *silences) answers(node int) (answered bool) {
+	for _, n := range d.Online().Nodes {
+		if n.Number == node {
+			_ = d.Machine.Ping([]netip.Addr{n.Address}, watch.QuickPause, func(netip.Addr) { answered = true }) // in doubt it is fenced
+		}
+	}
+	return answered
 }
 
 // due reports whether a key of the last reading has expired since.
@@ -162,8 +200,8 @@ func (d *silences) due(v *watch.View) bool {
 	return slices.ContainsFunc(d.keys, func(k key) bool { return d.expired(v, k, nil) })
 }
 
-// gone reports whether a node has written no heartbeat for the dead time, or was fenced.
+// gone reports whether a node has written no heartbeat to the disk for the dead time, or was fenced.
 func (d *silences) gone(v *watch.View, node int) (s silence, gone bool) {
 	s, found := d.of(v, node, time.Time{})
-	return s, found && (s.beats >= limit(v) || !s.fenced.IsZero())
+	return s, found && (s.beatsHere >= limit(v) || !s.fenced.IsZero())
 }

@@ -264,7 +264,7 @@ func (c *Command) declare(ctx context.Context, p proof, cause volume.Cause) erro
 	case len(host.Regions(c.cluster)) > 0:
 		c.tell("the heartbeats of " + c.node.Name + " have ended already on the disks of this node")
 	default:
-		c.tell("this node runs no heartbeat, so it has not declared " + c.node.Name + " dead")
+		c.tell("this node runs no heartbeat, so it has not declared " + c.node.Name + " dead; another node may fence it as silent, and switch it on again")
 	}
 	return nil
 }

@@ -164,7 +164,7 @@ func (p proof) logToKernel(c *cluster.Cluster) {
 const (
 	recordDir     = "var/lib/clinit/fence"
 	drillRecord   = ".drill"   // the target with which a command has switched the running node off
-	restartRecord = ".restart" // when this node last switched it on, in Unix seconds
+	restartRecord = ".restart" // the time of the last fence after which this node switched it on
 )
 
 func readRecord(m host.Machine, node, kind string) uint64 {

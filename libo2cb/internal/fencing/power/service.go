@@ -31,8 +31,10 @@ const (
 	badDevicePause  = 30 * time.Second
 	// settleTime is how long after a power-off a heartbeat that was under way can still appear on the disk.
 	settleTime = 2 * liveness.Interval
-	// restartPause is the least time between two automatic starts of a node.
+	// restartPause is the least time between two fences after which a node is started automatically.
 	restartPause = time.Hour
+	// restartLimit is for how long that is tried. Later an administrator may be working on the machine.
+	restartLimit = 10 * time.Minute
 )
 
 // Report is the state of a node's fence device. Package fence describes the fields.
@@ -297,17 +299,23 @@ func errSaysOff(f host.FenceFile, node string) error {
 // watchDevice checks the fence device of a node until ctx ends. The check runs here, because a command
 // that an administrator types has neither this service's environment nor its limits.
 func (s *Service) watchDevice(ctx context.Context, p *peer) {
-	var checked, saidOff time.Time
-	var handled volume.Fence
+	var checked, saidOff, restarted, tried time.Time
+	var refusal string
 	beatsAfter := func(off time.Time) bool {
 		return watch.Ask(s.Watcher, func(v *watch.View) bool { return v.LastBeat(p.number).After(off.Add(settleTime)) })
 	}
 	for range s.Every(ctx, watch.CalmPause) {
 		drilled := s.drilled(p)
 		state, set := s.change(p, func(state *peerState) { state.drilled = drilled })
-		if note := watch.Ask(s.Watcher, func(v *watch.View) volume.Fence { return s.ownFence(v, p.number) }); note != handled && note.Generation != 0 {
-			if handled = note; set.FenceRestart {
-				s.restart(ctx, p, state)
+		if fenced := watch.Ask(s.Watcher, func(v *watch.View) time.Time { return s.ownFence(v, p.number) }); set.FenceRestart &&
+			!fenced.IsZero() && !fenced.Equal(restarted) && !checked.IsZero() && s.Since(tried) >= badDevicePause {
+			err := s.restart(ctx, p, state, fenced)
+			if tried = s.Now(); err == nil {
+				restarted = fenced
+				s.log.Warnf("has switched node %s on again, because O2CB_FENCE_RESTART is set", p.name)
+			} else if why := fmt.Sprint(fenced, err); why != refusal {
+				refusal = why
+				s.log.Warnf("leaves node %s off: %v; to start it: o2cb_ctl fence --on %s", p.name, err, p.name)
 			}
 		}
 		wait := goodDevicePause
@@ -357,14 +365,15 @@ func (s *Service) checkDevice(ctx context.Context, p *peer) (on bool, err error)
 	return p.Status(ctx)
 }
 
-// ownFence returns the note of this node's automatic fence of another, once that node may boot again.
-func (s *Service) ownFence(v *watch.View, node int) volume.Fence {
+// ownFence returns the time of this node's automatic fence of another, while that node may be started. Otherwise it is zero.
+func (s *Service) ownFence(v *watch.View, node int) time.Time {
 	noted, found := v.LastFence(node)
-	if until, _ := RestUntil(v, node); !found || !noted.Seen || noted.Fence.By != v.Me || noted.Fence.Cause != volume.Silence || s.Now().Before(until) {
-		return volume.Fence{}
+	until, _ := RestUntil(v, node)
+	if at := time.Unix(noted.Fence.Time, 0); found && noted.Fence.By == v.Me && noted.Fence.Cause == volume.Silence && !s.Now().Before(until) &&
+		(noted.Seen && s.Since(until) < restartLimit || s.Wall().Sub(at).Abs() < restartLimit) {
+		return at
 	}
-	noted.Fence.Generation = 1 // it differs between the regions
-	return noted.Fence
+	return time.Time{}
 }
 
 // RestUntil returns when a node that is off may boot: the dead time after its fence or its last heartbeat. A write of the
@@ -378,52 +387,43 @@ func RestUntil(v *watch.View, node int) (until time.Time, known bool) {
 	return until, known
 }
 
-// restart switches a node on after an automatic fence. The record is written first, so that no failure allows a second try.
-func (s *Service) restart(ctx context.Context, p *peer, state peerState) {
-	now := s.Wall()
-	var err error
+// restart switches a node on after an automatic fence. It writes the record first, so that the limit holds after any failure.
+func (s *Service) restart(ctx context.Context, p *peer, state peerState, fenced time.Time) error {
 	switch last := time.Unix(int64(readRecord(s.Machine, p.name, restartRecord)), 0); {
-	case !state.trusted:
-		err = errors.New("its fence device has failed")
+	case state.lied:
+		return state.err
 	case commandRuns(s.Machine, p.number):
-		err = errors.New("an administrator is fencing it")
+		return errors.New("an administrator is fencing it")
 	case !s.protected():
-		err = errors.New("not all disks are protected by storage fencing")
-	case now.Sub(last).Abs() < restartPause:
-		err = errors.New("it was switched on less than an hour ago")
-	default:
-		if err = writeRecord(s.Machine, p.name, restartRecord, uint64(now.Unix())); err == nil {
-			err = p.On(ctx)
-		}
+		return errors.New("not all disks are protected by storage fencing")
+	case !fenced.Equal(last) && fenced.Sub(last).Abs() < restartPause:
+		return errors.New("it was switched on less than an hour ago")
 	}
-	if err != nil {
-		s.log.Warnf("leaves node %s off: %v; to start it: o2cb_ctl fence --on %s", p.name, err, p.name)
-		return
+	if err := writeRecord(s.Machine, p.name, restartRecord, uint64(fenced.Unix())); err != nil {
+		return err
 	}
-	s.log.Warnf("has switched node %s on again, because O2CB_FENCE_RESTART is set", p.name)
+	return p.On(ctx)
 }
 
 // watchNotes logs the fences of other nodes. It runs with or without a fence device.
 func (s *Service) watchNotes(ctx context.Context) {
-	logged := map[string]bool{}
-	ended := map[uint64]bool{} // generations
+	ended, logged := map[uint64]bool{}, map[string]bool{}
+	once := func(id ...any) (first bool) {
+		first, logged[fmt.Sprint(id...)] = !logged[fmt.Sprint(id...)], true
+		return first
+	}
 	for range s.Every(ctx, watch.QuickPause) {
 		s.Look(func(v *watch.View) {
 			for _, r := range v.Running {
 				for node, b := range r.Blocks {
-					if node == v.Me || !b.Fenced() && !ended[b.Generation] {
-						continue
-					}
-					name := host.Name(v.Cluster, node)
-					if !b.Fenced() {
-						delete(ended, b.Generation)
-						s.log.Errorf("%s", logtext.StillWrites.With(name))
-						continue
-					}
-					ended[b.Fence.Generation] = true
-					if id := fmt.Sprint(node, b.Fence.By, b.Fence.Time, b.Fence.Cause); b.Seen && !logged[id] {
-						logged[id] = true
-						s.log.Warnf("%s", sentence(v.Cluster, node, b.Fence))
+					switch f := b.Fence; {
+					case node == v.Me:
+					case b.Fenced():
+						if ended[f.Generation] = true; b.Seen && once(node, f.By, f.Time, f.Cause) {
+							s.log.Warnf("%s", sentence(v.Cluster, node, f))
+						}
+					case b.Beating() && ended[b.Generation] && once(b.Generation):
+						s.log.Errorf("%s", logtext.StillWrites.With(host.Name(v.Cluster, node)))
 					}
 				}
 			}

@@ -16,7 +16,6 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/watch"
-	"github.com/o2cb-go/o2cb/libo2cb/internal/liveness"
 )
 
 // The numbers of the rule.
@@ -70,7 +69,7 @@ func (r *rule) silent(v *watch.View, now time.Time) bool {
 			return false
 		}
 	}
-	return unanswered >= netSilence+longer && still(v, r.node, time.Time{}, now, After+longer) && now.Sub(beat) < v.Cluster.Timing.DeadTime()+liveness.Interval
+	return unanswered >= netSilence+longer && still(v, r.node, time.Time{}, now, After+longer) && now.Sub(beat) < v.Cluster.Timing.DeadTime()
 }
 
 // link reads the node's o2net connection. Data on it vetoes a suspicion. So does its absence: a node that has closed
