@@ -252,7 +252,8 @@ func (b *boot) nodeDown(node int) {
 					_ = p.Sleep(b.ctx, delay)
 					p.io(v.disk)
 					b.w.do(func() {
-						if v.slots[slot] == owner && b.mounts[device] != 0 && v.disk.accepts(b.number) {
+						locked := owner.runs() && time.Since(b.w.lastHeartbeat(node, v.disk)) < 3*time.Second && owner.booted.After(b.booted) // by its next boot
+						if v.slots[slot] == owner && !locked && b.mounts[device] != 0 && v.disk.accepts(b.number) {
 							b.replay(v, slot)
 						}
 					})

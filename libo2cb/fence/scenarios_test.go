@@ -189,6 +189,10 @@ func TestKeyOfTheNextBoot(t *testing.T) {
 		b.bringUp("sda1")
 		b.unmount("sda1")
 		time.Sleep(2 * deadTime)
+		a, began := w.nodes[0].boot, time.Now()
+		a.unmount("sda1")
+		a.check(a.mount("sda1"))
+		w.expect(time.Since(began) < 10*time.Second, "the mount has waited")
 		w.expect(w.hasKey(b, 0), "the key is gone")
 	})
 }

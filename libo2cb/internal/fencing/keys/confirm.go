@@ -189,7 +189,8 @@ func (f *confirmation) round(ctx context.Context, c *cluster.Cluster, device str
 		return nil, err
 	}
 	for _, k := range o.keys {
-		if silent(k.node(), f.silences.absent[k]) {
+		// A node without a slot has no journal to replay. It matters only if it is paused.
+		if silent(k.node(), f.silences.absent[k]) && (slices.Contains(f.silences.slotMap, k.node()) || !f.silences.answers(k.node())) {
 			f.suspected[k] = f.Now()
 		}
 		if f.Since(f.suspected[k]) < reviveTime && slices.Contains(unconnected, k.node()) {

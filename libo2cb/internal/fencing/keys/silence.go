@@ -175,6 +175,8 @@ func (d *silences) dead(keys []key, all bool) (dead []key) {
 			s, _ = d.of(v, k.node(), d.absent[k])
 			return d.expired(v, k, links)
 		})
+		// If a node runs that was never seen to write, the heartbeat is from an earlier boot, or its kernel would
+		// have reset it. It may now use a logical volume that is not active here.
 		if expired && !s.seen && s.fenced.IsZero() && d.answers(k.node()) {
 			d.absent[k] = d.read
 		} else if expired {
@@ -184,8 +186,7 @@ func (d *silences) dead(keys []key, all bool) (dead []key) {
 	return dead
 }
 
-// answers pings a node that was never seen to write. If it runs, the heartbeat is from an earlier boot, or its kernel would
-// have reset it. It may now use a logical volume that is not active here.
+// answers pings a node.
 func (d *silences) answers(node int) (answered bool) {
 	for _, n := range d.Online().Nodes {
 		if n.Number == node {
