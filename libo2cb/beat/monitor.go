@@ -3,7 +3,9 @@
 package beat
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os/exec"
@@ -16,6 +18,7 @@ import (
 	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/debugfs"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/liveness"
 )
 
 // How often a Monitor looks. The C program o2hbmonitor has the same values.
@@ -228,5 +231,73 @@ func (w *watched) close() {
 	if w.meter != nil {
 		w.meter.close()
 		w.meter = nil
+	}
+}
+
+// writtenAt estimates when a block was written. The writer's clock counts whole seconds and can step, so the readings
+// before and after the change limit the result.
+func writtenAt(b liveness.Block) time.Time {
+	age := max(0, b.Changed.Sub(liveness.WallTime(b.Slot)))
+	return b.Changed.Add(-min(age, b.Changed.Sub(b.Prior)))
+}
+
+// blockSource is what a meter reads; *BlockReader is one.
+type blockSource interface {
+	Read(ctx context.Context) (Reading, error)
+	Close()
+}
+
+// meter measures on the disk how long ago this node wrote its block of a region.
+// When the disk does not answer, that takes no more time than the context of a
+// measurement has, and the age grows on.
+type meter struct {
+	node   int
+	start  func() (blockSource, error)
+	now    func() time.Time
+	source blockSource
+	region liveness.Region
+	wrote  time.Time // this node's last heartbeat; until that is known, the first measurement
+}
+
+// measure returns the time since the last beat. A problem is why the disk could
+// not be read; not having answered in time is none.
+func (m *meter) measure(ctx context.Context) (elapsed time.Duration, problem error) {
+	m.wrote = cmp.Or(m.wrote, m.now())
+	problem = m.read(ctx)
+	if ctx.Err() != nil && errors.Is(problem, ctx.Err()) {
+		problem = nil
+	}
+	return m.now().Sub(m.wrote), problem
+}
+
+// read takes one reading, with a new child if the last one has ended.
+func (m *meter) read(ctx context.Context) error {
+	if m.source == nil {
+		source, err := m.start()
+		if err != nil {
+			return err
+		}
+		m.source = source
+	}
+	r, err := m.source.Read(ctx)
+	if errors.Is(err, ErrReaderEnded) {
+		m.close()
+	}
+	if err != nil {
+		return err
+	}
+	first := m.region.Ended.IsZero()
+	m.region.Observe(m.node, r.Slots, r.At, r.At)
+	// A block that looks old at the first reading may only show that the clock has stepped.
+	if own := m.region.Blocks[m.node]; own.Generation != 0 && (!first || r.At.Sub(writtenAt(own)) <= watchTime) {
+		m.wrote = writtenAt(own)
+	}
+	return nil
+}
+
+func (m *meter) close() {
+	if m.source != nil {
+		m.source.Close()
+		m.source = nil
 	}
 }

@@ -3,12 +3,20 @@
 package doctor
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
+	"os"
 	"slices"
+	"strconv"
 	"strings"
+	"sync"
+	"time"
 
 	"github.com/o2cb-go/o2cb/libo2cb/fence"
+	"github.com/o2cb-go/o2cb/libo2cb/fencefile"
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
 )
 
@@ -134,4 +142,196 @@ func diskFencing(d fence.Disk, enabled bool) Result {
 		return result(Warning, d.Name+" is not reserved yet, because it has no key of "+missing, addKeys)
 	}
 	return result(Warning, d.Name+" is not reserved yet", "wait some seconds, then type o2cb_ctl fence")
+}
+
+// deviceTime limits the test of the fence devices. They are tested in parallel.
+const deviceTime = 20 * time.Second
+
+// fencedNodes returns the nodes that were fenced or are suspected.
+func fencedNodes(f fence.Report) []Result {
+	var results []Result
+	for _, e := range f.Fenced {
+		_, how, _ := strings.Cut(e.String(), ": ")
+		fix := "start " + e.Node + " again"
+		if _, has := deviceOf(f, e.Node); has {
+			fix = "o2cb_ctl fence --on " + e.Node
+		}
+		results = append(results, Result{fencingCheck, Warning, fmt.Sprintf("%s was fenced at %s: %s", e.Node, e.Time.Local().Format(time.DateTime), how),
+			fix + "; if it is running, start its cluster and mount its volumes"})
+	}
+	for _, node := range f.Suspects {
+		if isFenced(f, node) {
+			continue
+		}
+		found := node + " writes no heartbeat and answers no ping"
+		if f.FenceAfter == settings.DryRun {
+			found += "; it is not switched off, because " + settings.FenceAfter + " is " + settings.DryRun
+		}
+		fix := "if you have seen that it is off: o2cb_ctl fence --confirm-off " + node
+		if d, has := deviceOf(f, node); has && d.State != fence.DeviceFailed {
+			fix = "o2cb_ctl fence " + node + " switches it off"
+		}
+		results = append(results, Result{fencingCheck, Warning, found, fix})
+	}
+	return results
+}
+
+func isFenced(f fence.Report, node string) bool {
+	return slices.ContainsFunc(f.Fenced, func(e fence.Event) bool { return e.Node == node })
+}
+
+func deviceOf(f fence.Report, node string) (fence.Device, bool) {
+	i := slices.IndexFunc(f.Devices, func(d fence.Device) bool { return d.Node == node })
+	if i < 0 {
+		return fence.Device{}, false
+	}
+	return f.Devices[i], true
+}
+
+// failedDevices returns the fence devices that have failed the service's check.
+func failedDevices(f fence.Report) []Result {
+	var results []Result
+	for _, d := range f.Devices {
+		if d.State == fence.DeviceFailed {
+			results = append(results, deviceFailure(d.Node, d.Problem))
+		}
+	}
+	return results
+}
+
+// deviceFailure is a warning, because the kernel's timeout still applies.
+func deviceFailure(node, problem string) Result {
+	return Result{fencingCheck, Warning, "this node cannot switch " + node + " off, so a failover takes the dead time: " + problem,
+		"check the device and " + fencefile.Dir + "/" + node + ", then type o2cb_ctl fence --test " + node}
+}
+
+// fenceDevices checks whether this node can switch the others off. It says nothing about a cluster without fence devices.
+func (e *examination) fenceDevices(ctx context.Context) []Result {
+	f := e.status.Fencing
+	results := fencedNodes(f)
+	with, without, unreadable := e.fenceFiles()
+	if unreadable && len(f.Devices) == 0 {
+		return append(results, Result{fencingCheck, Unknown, "which nodes have a fence device", "run as root"})
+	}
+	folder, _ := fencefile.Read(e.root) // nil without root
+	for _, name := range folder.Misnamed(slices.Concat(with, without)) {
+		results = append(results, Result{fencingCheck, Warning, fencefile.Dir + "/" + name + " is ignored, because no node has this name",
+			"if it describes a fence device, rename it to the name of its node: " + strings.Join(without, " or ")})
+	}
+	if len(with) == 0 {
+		return results
+	}
+	results = append(results, e.testDevices(ctx, with)...)
+	for _, d := range f.Devices {
+		if d.DrillPending && d.State != fence.DeviceFailed && !isFenced(f, d.Node) {
+			results = append(results, Result{fencingCheck, Warning, "the fence device of " + d.Node + " has not been proven: no drill has shown that it switches the right machine off",
+				fmt.Sprintf("type o2cb_ctl fence %s, then o2cb_ctl fence --on %[1]s; this switches %[1]s off without a shutdown, so move its services first", d.Node)})
+		}
+	}
+	for _, node := range without {
+		results = append(results, Result{fencingCheck, Warning, node + " has no fence device, although other nodes have one; a failover from it takes the dead time",
+			"write " + fencefile.Dir + "/" + node + " on every node, then type o2cb_ctl fence --test " + node})
+	}
+	if e.status.Online && !f.Running {
+		results = append(results, Result{fencingCheck, Warning, "the service o2cb-fence does not run, so this node does not switch a dead node off", startFence})
+	}
+	return append(results, e.fenceSetting()...)
+}
+
+// fenceFiles returns the nodes with and without a fence file.
+func (e *examination) fenceFiles() (with, without []string, unreadable bool) {
+	var nodes []string
+	if c := e.status.Cluster; c != nil {
+		for _, n := range c.Nodes {
+			nodes = append(nodes, n.Name)
+		}
+	} else if e.wanted != nil {
+		for _, n := range e.wanted.Nodes {
+			nodes = append(nodes, n.Name)
+		}
+	}
+	for _, node := range nodes {
+		_, err := os.Lstat(e.path(fencefile.Dir + "/" + node))
+		_, listed := deviceOf(e.status.Fencing, node)
+		switch {
+		case err == nil || listed:
+			with = append(with, node)
+		case errors.Is(err, fs.ErrPermission):
+			unreadable = true
+		default:
+			without = append(without, node)
+		}
+	}
+	return with, without, unreadable
+}
+
+// testDevices asks the devices of some nodes. Without Options.TestFenceDevice it reports what the service has found.
+func (e *examination) testDevices(ctx context.Context, nodes []string) []Result {
+	f := e.status.Fencing
+	if e.TestFenceDevice == nil {
+		results := failedDevices(f)
+		for _, d := range f.Devices {
+			if d.State == fence.DeviceUnchecked && !isFenced(f, d.Node) {
+				results = append(results, Result{fencingCheck, Unknown, "whether the fence device of " + d.Node + " works", "as root, type o2cb_ctl fence --test " + d.Node})
+			}
+		}
+		return results
+	}
+	ctx, cancel := context.WithTimeout(ctx, deviceTime)
+	defer cancel()
+	results := make([]Result, len(nodes))
+	var tests sync.WaitGroup
+	for i, node := range nodes {
+		tests.Go(func() { results[i] = e.testDevice(ctx, node) })
+	}
+	tests.Wait()
+	return results
+}
+
+func (e *examination) testDevice(ctx context.Context, node string) Result {
+	r, err := e.TestFenceDevice(ctx, node)
+	if err != nil {
+		problem := err.Error()
+		if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+			problem = fmt.Sprintf("no answer within %.0f s", deviceTime.Seconds())
+		}
+		failure := deviceFailure(node, problem)
+		failure.Found = "the fence device of " + node + " fails its test: " + problem
+		return failure
+	}
+	// The service runs the agent with fewer privileges, and may have met a failure that has ended since.
+	if d, _ := deviceOf(e.status.Fencing, node); d.State == fence.DeviceFailed {
+		return Result{fencingCheck, Warning, "the fence device of " + node + " answers now, but has failed the last check of the service: " + d.Problem,
+			"the service repeats its check; journalctl -t o2cb-fence shows the result"}
+	}
+	state := map[bool]string{true: "on", false: "off"}[r.On]
+	return Result{fencingCheck, OK, fmt.Sprintf("%s says that %s is %s (%.1f s)", r.Agent, node, state, r.Took.Seconds()), ""}
+}
+
+// fenceSetting says what O2CB_FENCE_AFTER means, and warns if an upgrade would erase it.
+func (e *examination) fenceSetting() []Result {
+	after := cmp.Or(e.status.Fencing.FenceAfter, settings.DefaultFenceAfter)
+	r := Result{fencingCheck, OK, "a node with a fence device is switched off after " + after + " s of silence", ""}
+	if seconds, _ := strconv.Atoi(after); e.status.Cluster != nil && 0 < e.status.Cluster.Timing.DeadTimeS && e.status.Cluster.Timing.DeadTimeS <= seconds {
+		r = Result{fencingCheck, Warning,
+			fmt.Sprintf("no node is switched off automatically, because %s=%s is not below the dead time of %d s", settings.FenceAfter, after, e.status.Cluster.Timing.DeadTimeS),
+			"choose a lower value or never, and type on every node: o2cb_ctl configure --fence-after VALUE"}
+	}
+	switch after {
+	case settings.DryRun:
+		r = Result{fencingCheck, Warning, "automatic fencing is a dry run: this node only logs that it would switch a node off",
+			"if o2cb_ctl history shows no false alarm, type on every node: o2cb_ctl configure --fence-after " + settings.DefaultFenceAfter}
+	case settings.Never:
+		r.Found = "automatic fencing is off: a node is only switched off on command"
+	case settings.DefaultFenceAfter:
+		return []Result{r}
+	}
+	// The postinst script of Debian's ocfs2-tools rewrites /etc/default/o2cb with the variables that it knows.
+	path, _ := settings.Path(e.root)
+	if _, err := os.Stat(e.path("var/lib/dpkg/info/ocfs2-tools.postinst")); err != nil || path != e.path("etc/default/o2cb") {
+		return []Result{r}
+	}
+	return []Result{r, {fencingCheck, Warning,
+		fmt.Sprintf("the next upgrade of ocfs2-tools erases %s=%s from /etc/default/o2cb; this node then switches nodes off after %s s of silence", settings.FenceAfter, after, settings.DefaultFenceAfter),
+		"mkdir -p /etc/sysconfig && cp -n /etc/default/o2cb /etc/sysconfig"}}
 }

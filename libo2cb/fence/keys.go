@@ -9,12 +9,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
+	"path/filepath"
 	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
 
+	"github.com/o2cb-go/o2cb/internal/blockdev"
 	"github.com/o2cb-go/o2cb/internal/reexec"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
@@ -47,9 +50,13 @@ func Join(ctx context.Context, device string) error {
 
 // findDevice returns this machine, and the kernel's name of the block device at a path.
 func findDevice(path string) (m host.Machine, name string, err error) {
-	m = host.Linux("/")
-	name, err = m.DeviceName(path)
-	return m, name, err
+	info, err := os.Stat(path)
+	if err == nil && info.Mode().Type() != fs.ModeDevice {
+		err = fmt.Errorf("%s: %w", path, unix.ENOTBLK)
+	} else if err == nil {
+		name, err = os.Readlink(string(blockdev.ByPath(path)))
+	}
+	return host.Linux("/"), filepath.Base(name), err
 }
 
 // Inspect reads the keys of the disks below a block device. It changes nothing, and needs neither a cluster
@@ -129,7 +136,7 @@ func Confirm(ctx context.Context, device string, tell func(string)) error {
 		return err
 	}
 	if device != "" {
-		if name, err = m.DeviceName(device); err != nil {
+		if _, name, err = findDevice(device); err != nil {
 			return nil // it cannot be reserved
 		}
 		if c.Mode() == cluster.GlobalHeartbeat {

@@ -3,10 +3,12 @@
 package postmortem
 
 import (
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/o2cb-go/o2cb/internal/logtext"
+	"github.com/o2cb-go/o2cb/libo2cb/fence"
 )
 
 // fenceService is the name of the service o2cb-fence in a log.
@@ -85,4 +87,154 @@ func (v *Verdict) describeDead(name, at, byKernel string) {
 	// A fenced node can notice its replayed journal before it misses its key.
 	v.Summary += ". Acknowledged writes may be lost on any node, unless storage fencing protected the disk"
 	v.Fix = checkVolume + v.Fix + useFencing
+}
+
+// The values of fence.Event.Cause.
+const (
+	bySilence      = "silence"
+	byCommand      = "command"
+	byConfirmation = "confirmed"
+)
+
+// ownBlock is where a fenced node finds the evidence after its next boot.
+const ownBlock = "its heartbeat block"
+
+// readPowerOff reads the lines of fence.Event and fence.PastEvent. Both are also written to the kernel's log.
+func (e *event) readPowerOff(l line) {
+	text := l.text
+	switch l.program {
+	case "":
+		text = strings.TrimPrefix(strings.TrimPrefix(text, fenceService+": "), "o2cb: ")
+	case fenceService, "o2cb":
+	default:
+		return
+	}
+	ofOther, ofThis := logtext.Fenced.Parse(text), logtext.WasFenced.Parse(text)
+	if ofOther == nil && ofThis == nil {
+		return
+	}
+	values := slices.Concat(ofOther, ofThis)
+	for cause, how := range logtext.HowFenced() {
+		by := how.Parse(values[1])
+		if by == nil {
+			continue
+		}
+		if ofOther != nil {
+			e.kind, e.text, e.node = fencedOther, text, values[0]
+			e.fence = &fence.Event{Node: e.node, By: by[0], Time: l.at.clock, Cause: cause}
+		} else if told, err := time.Parse(time.RFC3339, values[0]); err == nil {
+			e.kind, e.text, e.fence = wasFenced, text, &fence.Event{By: by[0], Time: told, Cause: cause}
+		}
+	}
+}
+
+// howFenced returns words like "alpha switched it off because it was silent".
+func howFenced(f fence.Event) string {
+	_, how, _ := strings.Cut(f.String(), ": ")
+	return how
+}
+
+// ownFence returns the note that the node has found in its heartbeat block after this boot.
+func (b *boot) ownFence() *event {
+	if i := slices.IndexFunc(b.events, func(e event) bool { return e.kind == wasFenced && e.from == ownBlock }); i >= 0 {
+		return &b.events[i]
+	}
+	if b.next == nil {
+		return nil
+	}
+	for i, e := range b.next.events {
+		if e.kind != wasFenced || e.from != "" {
+			continue
+		}
+		// A volume that is mounted rarely can have the note of a much earlier boot.
+		if local, _ := time.Parse(time.DateTime, e.fence.Time.Format(time.DateTime)); b.endedAt(local) {
+			return &b.next.events[i]
+		}
+	}
+	return nil
+}
+
+// addOwnFence adds that note to the verdict.
+func (b *boot) addOwnFence(v *Verdict) {
+	e := b.ownFence()
+	if e == nil {
+		return
+	}
+	if v.located = e.from == ownBlock; v.located { // the event has the time of the last heartbeat
+		v.Evidence = append(v.Evidence, Evidence{e.at.stamp(), "last heartbeat", ownBlock})
+	}
+	f := *e.fence
+	f.Node = b.host
+	v.Evidence = append(v.Evidence, Evidence{moment{clock: f.Time, uptime: -1}.stamp(), howFenced(f), ownBlock})
+	if !b.last.clock.IsZero() && b.last.clock.Year() > 1 {
+		slices.SortStableFunc(v.Evidence, func(a, b Evidence) int { return strings.Compare(a.Time, b.Time) })
+	}
+	v.setFenced(f)
+}
+
+// canBeFencedAt reports whether a fence that another node saw belongs to this run, and not to the one before or after.
+func (v *Verdict) canBeFencedAt(at time.Time) bool {
+	const clockError = 10 * time.Second
+	if v.boot != nil && v.boot.next != nil && !v.boot.next.first.clock.IsZero() && at.Sub(v.boot.next.first.clock) > clockError {
+		return false
+	}
+	return v.Cause != Reboot && v.at.clock.Sub(at) <= clockError
+}
+
+// setFenced notes a fence. Only a command to a running node is the cause of its end. A silent node may have been dead already.
+func (v *Verdict) setFenced(f fence.Event) {
+	v.Fenced = &f
+	if f.Cause == byCommand && v.Cause == Silent && (v.located || v.away) && f.Time.Sub(v.at.clock) < time.Minute {
+		v.Cause, v.Certain = Forced, true
+	}
+}
+
+// describeFenced adds the fence to the summary and the fix, or replaces them if nothing else is known.
+func (v *Verdict) describeFenced(name, at string) {
+	f := *v.Fenced
+	fenced := "was fenced" + when(moment{clock: f.Time, uptime: -1}) + ": " + howFenced(f)
+	switch {
+	case f.Cause == byCommand && v.Cause == Forced && v.boot.end() < 0:
+		v.Summary, v.Fix = name+" "+fenced, ""
+	case f.Cause != byConfirmation && v.Cause == Silent && v.warning == nil:
+		v.Summary = name + " " + fenced + ". Its last sign of life was" + at +
+			". It may have been dead already: no log shows whether it had crashed, lost its power, been paused, or lost both its network and its disk"
+		v.Fix = checkPower
+		if f.Cause == bySilence {
+			v.Fix += " If it was only paused, raise O2CB_FENCE_AFTER on all nodes."
+		}
+	default:
+		v.Summary += ". It " + fenced
+	}
+	if v.away && f.Cause != byConfirmation {
+		v.Fix = strings.TrimSpace(v.Fix + " If it is still off, type: o2cb_ctl fence --on " + name)
+	}
+}
+
+// isAboutFence reports whether a line of o2cb-fence says that it suspects a node, has fenced it, or has failed to.
+func (l line) isAboutFence(node, number string) bool {
+	return slices.ContainsFunc([]logtext.Sentence{logtext.Fenced, logtext.Suspects, logtext.DryRun, logtext.PowerOffFailed, logtext.DeclaringFailed, logtext.StillWrites},
+		func(s logtext.Sentence) bool { return s.About(l.text, node, number) })
+}
+
+// fenceOf returns the line that says that one of some nodes was fenced near a moment.
+func (b *boot) fenceOf(nodes []string, at moment) *event {
+	for i, e := range slices.Backward(b.events) {
+		if passed, known := at.since(e.at); e.kind == fencedOther && slices.Contains(nodes, e.node) && (!known || passed.Abs() < time.Minute) {
+			return &b.events[i]
+		}
+	}
+	return nil
+}
+
+// sawFence describes the fence of another node.
+func (b *boot) sawFence(e event) *subject {
+	f := &subject{e.at, e.node + " was fenced" + when(e.at) + ": " + howFenced(*e.fence), "When it runs again, type o2cb_ctl why there.", true}
+	if e.fence.Cause != byCommand {
+		f.summary += ". This log does not show what had happened to it"
+	}
+	if e.fence.Cause != byConfirmation {
+		f.fix += " If it is still off, type: o2cb_ctl fence --on " + e.node
+	}
+	return f
 }

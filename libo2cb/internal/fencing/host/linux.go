@@ -248,15 +248,13 @@ func (v *diskVolume) Demote(m Mount, global bool) error {
 	return superblock.Demote(superblock.Mount{UUID: v.super.UUID, Folder: filepath.Join(v.root, mountsDir, m.Device), Inode: m.Inode, Global: global})
 }
 
-// directWrite bypasses the page cache, in which one page holds the blocks of eight nodes.
-const directWrite = os.O_RDWR | unix.O_DIRECT | unix.O_DSYNC
-
+// EditBlock bypasses the page cache, in which one page holds the blocks of eight nodes.
 func (v *diskVolume) EditBlock(node int, edit func([]byte) bool) error {
 	area := v.super.Area
 	if node >= area.Blocks {
 		return fmt.Errorf("%s has no heartbeat block for node %d", v.path, node)
 	}
-	f, err := os.OpenFile(v.path, directWrite, 0)
+	f, err := os.OpenFile(v.path, os.O_RDWR|unix.O_DIRECT|unix.O_DSYNC, 0)
 	if err != nil {
 		return err
 	}
@@ -271,17 +269,4 @@ func (v *diskVolume) EditBlock(node int, edit func([]byte) bool) error {
 		_, err = f.WriteAt(aligned, offset)
 	}
 	return err
-}
-
-// DeviceName returns the kernel's name of the block device at a path.
-func (m Machine) DeviceName(path string) (string, error) {
-	var st unix.Stat_t
-	if err := unix.Stat(path, &st); err != nil {
-		return "", &fs.PathError{Op: "stat", Path: path, Err: err}
-	}
-	if st.Mode&unix.S_IFMT != unix.S_IFBLK {
-		return "", fmt.Errorf("%s: %w", path, unix.ENOTBLK)
-	}
-	target, err := os.Readlink(m.Path(fmt.Sprintf("sys/dev/block/%d:%d", unix.Major(uint64(st.Rdev)), unix.Minor(uint64(st.Rdev)))))
-	return filepath.Base(target), err
 }
