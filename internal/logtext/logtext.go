@@ -39,6 +39,8 @@ const (
 	DryRun          Sentence = "dry run: would switch node %s off"
 	PowerOffFailed  Sentence = "cannot switch node %s off: %s; the kernel's timeout applies"
 	DeclaringFailed Sentence = "has switched node %s off, but cannot declare it dead: %s; the kernel's timeout applies"
+	Restarted       Sentence = "has switched node %s on again, because O2CB_FENCE_RESTART is set"
+	LeftOff         Sentence = "leaves node %s off: %s; to start it: o2cb_ctl fence --on %s"
 	StillWrites     Sentence = "node %s was declared dead, and writes heartbeats again: its fence device has not switched it off"
 )
 

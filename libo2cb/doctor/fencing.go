@@ -201,8 +201,11 @@ func failedDevices(f fence.Report) []Result {
 
 // deviceFailure is a warning, because the kernel's timeout still applies.
 func deviceFailure(node, problem string) Result {
-	return Result{fencingCheck, Warning, "this node cannot switch " + node + " off, so a failover takes the dead time: " + problem,
-		"check the device and " + fencefile.Dir + "/" + node + ", then type o2cb_ctl fence --test " + node}
+	fix := "check the device and " + fencefile.Dir + "/" + node + ", then type o2cb_ctl fence --test " + node
+	if found, advice, has := strings.Cut(problem, "automatically; "); has { // the network is at fault, and not the device
+		problem, fix = found+"automatically", advice
+	}
+	return Result{fencingCheck, Warning, "this node cannot switch " + node + " off, so a failover takes the dead time: " + problem, fix}
 }
 
 // fenceDevices checks whether this node can switch the others off. It says nothing about a cluster without fence devices.

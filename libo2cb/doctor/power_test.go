@@ -74,6 +74,12 @@ func TestFenceDevices(t *testing.T) {
 	}
 }
 
+func TestAdviceForDroppedPings(t *testing.T) {
+	if r := deviceFailure("beta", "beta answers no ping, so it is not fenced automatically; allow ICMP echo"); r.Fix != "allow ICMP echo" {
+		t.Errorf("%+v", r)
+	}
+}
+
 // A drill needs a running node and a device that works.
 func TestNoDrillForAFailedDeviceOrAFencedNode(t *testing.T) {
 	for name, report := range map[string]fence.Report{

@@ -348,7 +348,7 @@ func TestDroppedPings(t *testing.T) {
 		time.Sleep(time.Duration(variant) * time.Second)
 		b.stall(20 * time.Second)
 		time.Sleep(10 * time.Second)
-		w.expect(strings.Contains(a.status().Devices[0].Problem, "answers no ping"), "%+v", a.status())
+		w.expect(strings.Contains(a.status().Devices[0].Problem, "answers no ping") && a.logged("allow ICMP echo"), "%+v", a.status())
 		time.Sleep(deadTime)
 		w.do(func() { b.dropsPings = 0 })
 		time.Sleep(3 * time.Second)
@@ -441,6 +441,8 @@ func TestDrill(t *testing.T) {
 			w.do(func() { b.dropsPings = 1 })
 		}
 		w.expect(c.command(b.node).Off(c.ctx) == nil, "fence") // node0 is often faster
+		time.Sleep(time.Second)
+		w.expect(variant == 0 || !c.logged("suspects node"), "the node of the command has a suspicion")
 		a.startService()
 		pending(variant == 0, "after the command")
 		time.Sleep(2 * deadTime)

@@ -261,6 +261,7 @@ func (c *Command) declare(ctx context.Context, p proof, cause volume.Cause) erro
 	case ended > 0:
 		p.logToKernel(c.cluster)
 		c.tell(sentence(c.cluster, p.node, p.note))
+		_ = c.Sleep(ctx, 2*watch.QuickPause) // the service would suspect the node until it has read the note
 	case len(host.Regions(c.cluster)) > 0:
 		c.tell("the heartbeats of " + c.node.Name + " have ended already on the disks of this node")
 	default:

@@ -195,6 +195,9 @@ func (s *Service) watchPeer(ctx context.Context, p *peer) {
 			linkRead, suspected = now, suspected && exists && !active && !commandRuns(s.Machine, p.number)
 		}
 		state, _ := s.change(p, func(state *peerState) { state.suspect, state.problem = suspected, problem })
+		if problem != before.problem {
+			s.log.Warnf("%s", cmp.Or(problem, "the problem with the automatic fencing of node "+p.name+" has ended"))
+		}
 		if suspected && !before.suspect {
 			s.log.Warnf("%s", logtext.Suspects.With(p.name, fmt.Sprintf("%.1f", now.Sub(beat).Seconds())))
 			if !act {
@@ -312,10 +315,10 @@ func (s *Service) watchDevice(ctx context.Context, p *peer) {
 			err := s.restart(ctx, p, state, fenced)
 			if tried = s.Now(); err == nil {
 				restarted = fenced
-				s.log.Warnf("has switched node %s on again, because O2CB_FENCE_RESTART is set", p.name)
+				s.log.Warnf("%s", logtext.Restarted.With(p.name))
 			} else if why := fmt.Sprint(fenced, err); why != refusal {
 				refusal = why
-				s.log.Warnf("leaves node %s off: %v; to start it: o2cb_ctl fence --on %s", p.name, err, p.name)
+				s.log.Warnf("%s", logtext.LeftOff.With(p.name, err, p.name))
 			}
 		}
 		wait := goodDevicePause

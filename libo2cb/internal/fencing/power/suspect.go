@@ -92,7 +92,7 @@ func (r *rule) problem(v *watch.View) string {
 	}
 	switch {
 	case r.linkErr != nil:
-		return "this node fences no node automatically: " + r.linkErr.Error() + "; type: modprobe tcp_diag"
+		return r.linkErr.Error() + ", so no node is fenced automatically; type: modprobe tcp_diag"
 	case heard.Sub(watch.Latest(answered, v.FirstPing)) <= muteTime:
 		return ""
 	case v.PingErr != nil:

@@ -153,7 +153,7 @@ func (v *View) Pinged(now time.Time) {
 
 // LinkIsActive reports whether an o2net connection with this silence still receives data. An idle one has keepalive messages.
 func LinkIsActive(c *cluster.Cluster, silence time.Duration) bool {
-	return silence < c.Timing.KeepaliveDelay+500*time.Millisecond
+	return silence < c.Timing.KeepaliveDelay+max(500*time.Millisecond, c.Timing.KeepaliveDelay/8) // a timer can be that late
 }
 
 // Latest returns the latest of some times.

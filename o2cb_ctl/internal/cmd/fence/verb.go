@@ -218,7 +218,7 @@ func printReport(w io.Writer, r fence.Report) error {
 		cli.Printf(w, "Switch off after  %s\n", describeAfter(r.FenceAfter))
 	}
 	if len(r.Devices) > 0 && r.FenceRestart {
-		cli.Printf(w, "Switch on again   after an automatic fence, if all disks are protected\n")
+		cli.Printf(w, "Switch on again   after an automatic fence, if all disks are protected; at most once an hour\n")
 	}
 	if r.DeclaredDead != "" {
 		cli.Printf(w, "Declared dead     %s; power this node off now\n", r.DeclaredDead)
