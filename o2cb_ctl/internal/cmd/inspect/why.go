@@ -68,7 +68,7 @@ Exit status:
 		},
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&log, "log", "", "read this `FILE`, or standard input if it is -")
+	flags.StringVar(&log, "log", "", "read this `file`, or standard input if it is -")
 	peers.add(flags)
 	flags.BoolVar(&asJSON, "json", false, "print JSON")
 	return cmd
