@@ -211,10 +211,11 @@ func (v *Verdict) describeFenced(name, at string) {
 	}
 }
 
-// isAboutFence reports whether a line of o2cb-fence says that it suspects a node, has fenced it, or has failed to.
+// isAboutFence reports whether a line of o2cb-fence says that it suspects a node, has fenced it, has failed to,
+// or has decided whether to switch it on again.
 func (l line) isAboutFence(node, number string) bool {
-	return slices.ContainsFunc([]logtext.Sentence{logtext.Fenced, logtext.Suspects, logtext.DryRun, logtext.PowerOffFailed, logtext.DeclaringFailed, logtext.StillWrites},
-		func(s logtext.Sentence) bool { return s.About(l.text, node, number) })
+	return slices.ContainsFunc([]logtext.Sentence{logtext.Fenced, logtext.Suspects, logtext.DryRun, logtext.PowerOffFailed, logtext.DeclaringFailed, logtext.StillWrites,
+		logtext.Restarted, logtext.LeftOff}, func(s logtext.Sentence) bool { return s.About(l.text, node, number) })
 }
 
 // fenceOf returns the line that says that one of some nodes was fenced near a moment.

@@ -67,6 +67,8 @@ func TestOwnSentences(t *testing.T) {
 		{fenceService, "cannot switch node beta off: timeout; the kernel's timeout applies", logtext.PowerOffFailed.With("beta", "timeout"), isEvidence},
 		{fenceService, "has switched node beta off, but cannot declare it dead: timeout; the kernel's timeout applies", logtext.DeclaringFailed.With("beta", "timeout"), isEvidence},
 		{fenceService, "node beta was declared dead, and writes heartbeats again: its fence device has not switched it off", logtext.StillWrites.With("beta"), isEvidence},
+		{fenceService, "", logtext.Restarted.With("beta"), isEvidence},
+		{fenceService, "", logtext.LeftOff.With("beta", "it was switched on less than an hour ago", "beta"), isEvidence},
 
 		{"o2hbmonitor", "Last ping 30020 msecs ago on /dev/dm-0, AB12", logtext.LastPing.With(30020, "dm-0", "AB12"),
 			means(func(e event) bool {

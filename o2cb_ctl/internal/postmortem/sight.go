@@ -14,6 +14,7 @@ import (
 // sight is what the other nodes saw of an end.
 type sight struct {
 	back     bool          // it has booted since, and had not left
+	rejoined bool          // it has connected since
 	beat     time.Time     // the last heartbeat on the disk
 	pause    time.Duration // before that one, if it was long
 	heard    time.Time     // when the node was certainly alive, because its connection was
@@ -50,6 +51,9 @@ func (s *sight) add(l line, node, number string) bool {
 		return l.isAboutFence(node, number) // evidence only: a node without power is fenced too
 	case l.program != "":
 		return false
+	case e.kind == connected && e.node == node:
+		s.left = false
+		return false // no evidence of an end
 	case e.kind == idle && e.node == node:
 		s.left = false // it has come back since
 		if s.silent.IsZero() {
@@ -67,7 +71,7 @@ func (s *sight) add(l line, node, number string) bool {
 		s.hung = false // the kernel spares them
 	case strings.HasPrefix(l.text, "o2hb: receive negotiate timeout message from node "+number+" "):
 		s.hung = true
-	case strings.HasPrefix(l.text, "o2net: Connection to node "+node+" ") && strings.HasSuffix(l.text, "shutdown, state 8"):
+	case e.kind == closed && e.node == node:
 		s.left = !s.back // after its boot, its first connection can end like this too
 	default:
 		return false

@@ -3,6 +3,7 @@
 package postmortem
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -44,8 +45,8 @@ func (v *Verdict) Compare(views []View, number string) {
 	var s sight
 	for _, view := range views {
 		s.use(view)
-		v.Evidence = append(v.Evidence, s.addBeats(view, number, v.at.clock)...)
-		for _, l := range s.sinceReturn(view.lines(), v.Node, number, v.at.clock) {
+		v.Evidence = append(v.Evidence, s.addBeats(view, v, number)...)
+		for _, l := range s.aboutEnd(view.lines(), v, number) {
 			after := l.at.clock.Sub(v.at.clock)
 			if after < -lead || after > 2*lead || !s.add(l, v.Node, number) {
 				continue
@@ -85,29 +86,45 @@ func (view View) lines() []line {
 	return lines
 }
 
-// sinceReturn drops the lines up to the node's last return before an end. They are about an earlier
-// end, or about a stall that the node survived.
-func (s *sight) sinceReturn(lines []line, node, number string, end time.Time) []line {
-	for i, l := range slices.Backward(lines) {
-		rebooted := logtext.NodeReset.About(l.text, node, number) && l.at.clock.Before(end)
+// aboutEnd drops the lines about an earlier end of the node, a stall that it survived, and its next boot.
+func (s *sight) aboutEnd(lines []line, v *Verdict, number string) (kept []line) {
+	var rejoined time.Time
+	for _, l := range lines {
+		e, _ := eventOf(l)
+		age, joins := v.at.clock.Sub(l.at.clock), e.kind == connected && e.node == v.Node
+		rebooted := l.program == "o2hbmonitor" && logtext.NodeReset.About(l.text, v.Node, number)
 		// A paused node also writes again, just before its kernel resets it.
-		survived := logtext.NodeResumed.About(l.text, node, number) && end.Sub(l.at.clock) >= s.late
-		if l.program == "o2hbmonitor" && (rebooted || survived) {
-			return lines[i+1:]
+		survived := l.program == "o2hbmonitor" && logtext.NodeResumed.About(l.text, v.Node, number) && age >= s.late
+		switch {
+		case survived, (joins || rebooted) && age >= 0:
+			kept = nil
+		case joins && l.at.clock.After(v.nextBoot(runningAge)): // a node can also connect in the seconds that its own log has lost
+			rejoined = cmp.Or(rejoined, l.at.clock)
+		case e.kind == closed && l.at.clock.After(v.nextBoot(lost)): // a refused connection, which is not logged as connected
+		case rejoined.IsZero(), rebooted && l.at.clock.Sub(rejoined) < s.late: // o2hbmonitor can be slower than o2net
+			kept = append(kept, l)
 		}
 	}
-	return lines
+	return kept
+}
+
+// nextBoot returns when the node started again. If that is unknown, it assumes a downtime.
+func (v *Verdict) nextBoot(downtime time.Duration) time.Time {
+	if v.boot != nil && v.boot.next != nil && v.boot.next.first.clock.After(v.at.clock) {
+		return v.boot.next.first.clock
+	}
+	return v.at.clock.Add(downtime)
 }
 
 // runningAge is the age up to which a heartbeat is from a node that runs now, and so from its next boot.
 const runningAge = 6 * time.Second
 
 // addBeats notes the last heartbeat of a node, unless it is of another time.
-func (s *sight) addBeats(view View, number string, end time.Time) []Evidence {
-	var found []Evidence
+func (s *sight) addBeats(view View, v *Verdict, number string) (found []Evidence) {
+	end := v.at.clock
 	for _, b := range view.Beats {
 		running := !b.Left && b.Fenced == nil && view.Now.Sub(b.Time).Abs() < runningAge && b.Time.Sub(end) > runningAge
-		if strconv.Itoa(b.Number) != number || b.Time.Sub(end).Abs() > lead || running {
+		if strconv.Itoa(b.Number) != number || b.Time.Sub(end).Abs() > lead || b.Time.After(v.nextBoot(lead)) || running {
 			continue
 		}
 		if b.Fenced != nil {
@@ -185,8 +202,10 @@ func Seen(node, number string, views []View) (v Verdict, found bool) {
 		var s sight
 		s.use(view)
 		for _, l := range view.lines() {
-			now := s
-			if before := l.at.clock.Add(-2 * lead); s.gone.Before(before) && s.silent.Before(before) {
+			e, _ := eventOf(l)
+			s.rejoined = s.rejoined || e.kind == connected && e.node == node
+			now, endsAgain := s, s.rejoined && (e.kind == idle || e.kind == parted)
+			if before := l.at.clock.Add(-2 * lead); endsAgain || s.gone.Before(before) && s.silent.Before(before) {
 				now = sight{idle: s.idle, late: s.late} // s is of an older end
 			}
 			if l.program != fenceService && now.add(l, node, number) && !logtext.NodeReset.About(l.text, node, number) { // that end can be hours ago

@@ -3,9 +3,12 @@
 package postmortem
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/o2cb-go/o2cb/internal/logtext"
 )
 
 // sees writes what node alpha logs about node beta, which has the number 1.
@@ -106,5 +109,53 @@ func TestBackSoon(t *testing.T) {
 	v.at = moment{clock: moments(500), uptime: -1}
 	if v.Compare(views, "1"); v.Cause != Silent {
 		t.Errorf("%s: %s", v.Cause, v.Summary)
+	}
+}
+
+const (
+	betaJoins  = "o2net: Accepted connection from node beta (num 1) at 192.0.2.2:7777"
+	betaCloses = "o2net: Connection to node beta (num 1) at 192.0.2.2:7777 shutdown, state 8"
+)
+
+// TestOtherBoots: the log of beta ends after 500 s, and beta starts again after 550 s.
+func TestOtherBoots(t *testing.T) {
+	fenced := func(at float64) said {
+		return said{at, fenceService, "fenced node beta: alpha switched it off because it was silent"}
+	}
+	lastBeat := said{506, "o2hbmonitor", logtext.NodeFenced.With("beta", "sda", wrote(500))}
+	unmounted := sees()
+	unmounted[0].Beats = []Beat{{Number: 1, Device: "sda", Time: moments(590), Left: true}}
+	for name, c := range map[string]struct {
+		views    []View
+		cause    Cause
+		evidence []float64 // the times of what alpha adds
+	}{
+		"the next boot unmounts": {sees(fenced(505), lastBeat, kernelSays(506, betaGone), kernelSays(570, betaJoins), kernelSays(583, betaCloses), kernelSays(583, betaGone)),
+			Silent, []float64{505, 506, 506}},
+		"the next boot leaves the heartbeat": {unmounted, Silent, nil},
+		"the next boot is refused":           {sees(kernelSays(562, betaCloses)), Silent, nil},
+		"mounted again":                      {sees(kernelSays(487, betaCloses), kernelSays(487, betaGone), kernelSays(491, betaJoins)), Silent, nil},
+		"mounted again after its last line":  {sees(kernelSays(505, betaCloses), kernelSays(509, betaJoins)), Silent, []float64{505}},
+		"fenced twice":                       {sees(fenced(395), kernelSays(396, betaDead), kernelSays(450, betaJoins), fenced(505), lastBeat), Silent, []float64{505, 506}},
+		"o2hbmonitor is slower than o2net": {sees(kernelSays(520, betaDead), kernelSays(570, betaJoins), said{571, "o2hbmonitor", logtext.NodeReset.With("beta", "sda", wrote(540))}),
+			Paused, []float64{520, 571}},
+	} {
+		v := Verdict{Node: "beta", Cause: Silent}
+		v.located, v.at = true, moment{clock: moments(500), uptime: -1}
+		v.boot = &boot{next: &boot{first: moment{clock: moments(550), uptime: -1}}}
+		v.Compare(c.views, "1")
+		if v.Cause != c.cause || v.left || !slices.EqualFunc(v.Evidence, c.evidence, func(e Evidence, at float64) bool {
+			return e.Time == moment{clock: moments(at), uptime: -1}.stamp()
+		}) {
+			t.Errorf("%s: %s\n%v", name, v.Summary, v.Evidence)
+		}
+	}
+}
+
+// TestSeenTwice: a node that cannot be asked has ended twice within minutes. The verdict is about the last end.
+func TestSeenTwice(t *testing.T) {
+	v, _ := Seen("beta", "1", sees(kernelSays(400, betaIdle), kernelSays(430, betaGone), kernelSays(460, betaJoins), kernelSays(530, betaIdle)))
+	if !v.When().Equal(moments(500)) {
+		t.Error(v.Summary)
 	}
 }
