@@ -53,6 +53,10 @@ func restartsFence(t *testing.T, n *lab.Node, upgrade func()) {
 
 // checkFenceUnit: systemd restarts a killed service, and has no job for it at a shutdown.
 func checkFenceUnit(t *testing.T, n *lab.Node) {
+	// The service demotes a lock only if another node has a fence file. With a missing agent, it fences no node.
+	n.MustShell(`set -e; umask 077; mkdir /etc/ocfs2/fence; cd /etc/ocfs2/fence
+		for node in $(ls /sys/kernel/config/cluster/*/node); do printf 'agent=fence_missing\nplug=%s\n' $node >$node; done`)
+	defer n.MustRun("rm", "-r", "/etc/ocfs2/fence")
 	killed := fenceProcess(t, n)
 	n.MustRun("kill", "-KILL", killed)
 	rig.Await(t, n, "o2cb-fence comes back", "! kill -0 "+killed+` && o2cb_ctl fence --json | grep '"running": *true'`, "systemctl status "+fenceUnit)
