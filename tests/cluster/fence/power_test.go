@@ -80,6 +80,7 @@ func TestLyingDevice(t *testing.T) {
 	r.expectUntouched(1)
 
 	r.step("a device that lies")
+	r.lab.Cut(0, 1) // the survivor's notice would come first
 	r.device.Set(r.b, device.Lie)
 	r.awaitFenced(r.a, r.b)
 	r.b.ExpectOff()
@@ -281,5 +282,7 @@ func slowerAndOff(t *testing.T) {
 		t.Errorf("recovered after %v", took)
 	}
 	r.expectCalls("off", 0)
-	r.expect(r.a, 124, "umount /srv; timeout 5 o2cb_ctl fence --on node1 || exit 124", "waiting the dead time of 60 s")
+	r.run(r.a, "umount /srv")
+	r.awaitReport(r.a, r.lab.Disk(0), "no such disk") // until then, the service still knows when the node went off
+	r.expect(r.a, 124, "timeout 5 o2cb_ctl fence --on node1 || exit 124", "waiting the dead time of 60 s")
 }
