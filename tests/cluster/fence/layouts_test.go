@@ -10,10 +10,14 @@ import (
 	"github.com/o2cb-go/o2cb/tests/harness/lab"
 )
 
-// partition writes a table with two partitions of 48 MiB to one of the lab's disks.
+// The first partition's offset, and the size of each, in bytes.
+const partitionStart, partitionSize = 1 << 20, 48 << 20
+
+// partition writes a table with two partitions to one of the lab's disks.
 func (s *site) partition(disk int) {
 	s.Helper()
-	const first, length, entries, entrySize, linux = 2048, 48 << 11, 446, 16, 0x83
+	const first, length, entries, entrySize, linux = partitionStart / 512, partitionSize / 512, 446, 16, 0x83
+	s.volumeStart = map[int]int64{disk: partitionStart}
 	table := make([]byte, 512)
 	for i := range 2 {
 		entry := table[entries+i*entrySize:]

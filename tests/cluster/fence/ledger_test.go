@@ -94,16 +94,7 @@ func (s *site) pauseAndFence(device, want string, whenFrozen ...func()) []*ledge
 	for _, do := range whenFrozen {
 		do()
 	}
-	const replayed = "dmesg | grep -q 'Begin replay journal'"
-	s.await(s.a, want, func() string {
-		// In this order, a slow poll cannot make a later replay look early.
-		early := s.a.Shell(replayed).Status == 0
-		keys := s.owners(s.a, device)
-		if early && !strings.HasPrefix(keys, want) {
-			s.Fatalf("the journal was replayed before the fence\n%s", s.a.Shell(explain).Stdout)
-		}
-		return keys
-	})
+	s.awaitFenceBeforeReplay(device, want)
 	s.step("its key is gone")
 	survivor := s.startWriter(s.a, "/srv/ledger", "survivor")
 	s.run(s.a, replayed)
@@ -117,4 +108,21 @@ func (s *site) pauseAndFence(device, want string, whenFrozen ...func()) []*ledge
 	survivor.stop()
 	s.expectKeys(s.a, device, want)
 	return []*ledgerWriter{victim, survivor}
+}
+
+// replayed succeeds if the kernel has begun a recovery.
+const replayed = "dmesg | grep -q 'Begin replay journal'"
+
+// awaitFenceBeforeReplay waits until the device has the keys in want. Node a must not replay a journal before that.
+func (s *site) awaitFenceBeforeReplay(device, want string) {
+	s.Helper()
+	s.await(s.a, want, func() string {
+		// In this order, a slow poll cannot make a later replay look early.
+		early := s.a.Shell(replayed).Status == 0
+		keys := s.owners(s.a, device)
+		if early && !strings.HasPrefix(keys, want) {
+			s.Fatalf("the journal was replayed before the fence\n%s", s.a.Shell(explain).Stdout)
+		}
+		return keys
+	})
 }

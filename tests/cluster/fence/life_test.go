@@ -54,6 +54,29 @@ func TestStorageFencing(t *testing.T) {
 	s.step("done")
 }
 
+// protectISCSI mounts a new volume on both nodes, on the first disk of the server, and waits for the reservation.
+func (s *site) protectISCSI() {
+	s.Helper()
+	s.login(0, 0, plainDisk, s.both...)
+	s.online(true, s.both...)
+	s.run(s.a, makeVolume+plainDisk)
+	s.each(s.both, mountPlain)
+	for _, n := range s.both {
+		s.awaitReport(n, plainDisk, protectedForBoth)
+	}
+}
+
+// rejoin boots a node, and mounts the volume of protectISCSI there.
+func (s *site) rejoin(n *lab.Node) {
+	s.Helper()
+	s.bootWithDisk(n)
+	s.online(true, n)
+	s.run(n, mountPlain)
+	for _, n := range s.both {
+		s.awaitReport(n, plainDisk, protectedForBoth)
+	}
+}
+
 func (s *site) bootWithDisk(n *lab.Node) {
 	s.Helper()
 	s.reboot(n)

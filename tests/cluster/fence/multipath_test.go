@@ -3,10 +3,12 @@
 package fence
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
 	"github.com/o2cb-go/o2cb/tests/harness/lab"
+	"github.com/o2cb-go/o2cb/tests/harness/rig"
 )
 
 const mapDevice = "/dev/mapper/data"
@@ -19,18 +21,24 @@ func configureMultipath(defaults, ofMap string) string {
 		`
 }
 
-// TestMultipath uses the real multipathd. Each write takes the next path, so it fails on a path without a key.
-func TestMultipath(t *testing.T) {
-	t.Parallel()
+// newMultipathSite has a disk with two paths. defaults is a line for that section of multipath.conf.
+func newMultipathSite(t *testing.T, defaults string) *site {
 	s := newSite(t, lab.Disk("data", "64M"))
 	s.each(s.both, "modprobe -a dm-multipath dm-round-robin dm-service-time; /lib/systemd/systemd-udevd --daemon 2> /tmp/udev.log")
 	s.serveISCSI(1)
 	s.login(0, 0, "/dev/sda", s.both...)
 	s.login(0, 1, "/dev/sdb", s.both...)
-	s.each(s.both, configureMultipath("", "")+"udevadm settle; setsid multipathd -d > /tmp/multipathd.log 2>&1 < /dev/null &")
+	s.each(s.both, configureMultipath(defaults, "")+"udevadm settle; setsid multipathd -d > /tmp/multipathd.log 2>&1 < /dev/null &")
 	for _, n := range s.both {
 		s.awaitPaths(n, "sda active sdb active")
 	}
+	return s
+}
+
+// TestMultipath uses the real multipathd. Each write takes the next path, so it fails on a path without a key.
+func TestMultipath(t *testing.T) {
+	t.Parallel()
+	s := newMultipathSite(t, "")
 	s.step(strings.SplitN(s.run(s.a, "multipath -h 2>&1 || true"), "\n", 2)[0])
 	s.online(true, s.both...)
 	s.run(s.a, "udevadm settle; "+makeVolume+mapDevice)
@@ -80,6 +88,36 @@ func TestMultipath(t *testing.T) {
 	s.run(s.a, "umount /srv")
 	s.expectClean(mapDevice)
 	s.step("done")
+}
+
+// TestKeysLostWithoutPath has the target lose its keys while one path of a node is away. That node must not take
+// the missing key for a fence.
+func TestKeysLostWithoutPath(t *testing.T) {
+	rig.Soak(t)
+	t.Parallel()
+	s := newMultipathSite(t, "reservation_key file")
+	s.usualTimeouts = true // a heartbeat can wait for the path
+	s.online(true, s.both...)
+	s.run(s.a, "udevadm settle; "+makeVolume+mapDevice)
+	s.each(s.both, "mount -t ocfs2 "+mapDevice+" /srv")
+	s.awaitReport(s.a, mapDevice, protectedForBoth)
+	writer := s.startWriter(s.b, "/srv/b", "b")
+	keys, _ := s.keys(s.a, "/dev/sda")
+
+	s.step("the path is away")
+	s.run(s.b, "ip route add blackhole "+portals[1])
+	s.run(s.a, fmt.Sprintf("sg_persist -n --out --clear --param-rk=%#x /dev/sda", keys[0]))
+	s.awaitKeys(s.a, "/dev/sda", "reserved")
+
+	s.step("the path is back")
+	s.run(s.b, "ip route del blackhole "+portals[1])
+	s.awaitKeys(s.a, "/dev/sda", "reserved [0 0 1 1]")
+	for _, n := range s.both {
+		s.awaitReport(n, mapDevice, "protected keys=node0,node1 missing= losses=1 problem=.")
+	}
+	s.awaitPaths(s.b, "sda active sdb active")
+	writer.stop()
+	s.expectRecords(s.a, writer)
 }
 
 // awaitPaths waits until the device mapper's paths begin like this: "sda active sdb failed".

@@ -3,18 +3,13 @@
 package fence
 
 import (
-	"encoding/json"
 	"fmt"
-	"os"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/o2cb-go/o2cb/libo2cb/fence"
-	"github.com/o2cb-go/o2cb/libo2cb/volume"
 	"github.com/o2cb-go/o2cb/tests/harness/lab"
 	"github.com/o2cb-go/o2cb/tests/harness/power/device"
-	"github.com/o2cb-go/o2cb/tests/harness/rig"
 )
 
 // rack is a site whose nodes have a fence device, and the default timeouts.
@@ -58,14 +53,6 @@ func (r *rack) start() {
 	r.awaitReady(r.both...)
 }
 
-func (r *rack) report(n *lab.Node) (report fence.Report) {
-	r.Helper()
-	if err := json.Unmarshal([]byte(n.MustRun("o2cb_ctl", "fence", "--json").Stdout), &report); err != nil {
-		r.Fatal(err)
-	}
-	return report
-}
-
 // awaitReady waits until nodes have checked the devices, and have seen the heartbeats of the others.
 func (r *rack) awaitReady(nodes ...*lab.Node) {
 	r.Helper()
@@ -77,36 +64,7 @@ func (r *rack) awaitReady(nodes ...*lab.Node) {
 			return states
 		})
 	}
-	for range 2 {
-		was := r.block(0, 1)
-		rig.Until(r, "a heartbeat", func() bool { return r.block(0, 1) != was })
-	}
-}
-
-// block reads a node's heartbeat block from the file of a disk.
-func (r *rack) block(disk, node int) volume.Slot { return r.blockOfSize(disk, node, 512) }
-
-func (r *rack) blockOfSize(disk, node, sector int) volume.Slot {
-	r.Helper()
-	f, err := os.Open(r.lab.DiskFile(disk))
-	if err != nil {
-		r.Fatal(err)
-	}
-	defer f.Close()
-	v, err := volume.Read(f, sector)
-	if err != nil {
-		r.Fatal(err)
-	}
-	blocks, err := volume.ReadSlots(f, v.Area)
-	if err != nil {
-		r.Fatal(err)
-	}
-	for _, b := range blocks {
-		if b.Number == node {
-			return b
-		}
-	}
-	return volume.Slot{}
+	r.awaitHeartbeats(0, 1, 2)
 }
 
 // awaitFenced waits until a survivor reports the fence of a node, and returns the event as a line.
@@ -121,24 +79,6 @@ func (r *rack) awaitFenced(survivor, victim *lab.Node) (line string) {
 		return line
 	})
 	return line
-}
-
-// awaitReplay waits until a survivor's kernel has recovered a node on some volumes, and returns how long that
-// took since a time.
-func (r *rack) awaitReplay(since time.Time, node, volumes int, survivors ...*lab.Node) time.Duration {
-	r.Helper()
-	r.await(survivors[0], "done", func() string {
-		log := ""
-		for _, n := range survivors {
-			log += n.MustRun("dmesg").Stdout
-		}
-		if strings.Count(log, fmt.Sprintf("End replay journal (node %d,", node)) >= volumes {
-			return "done"
-		}
-		return ""
-	})
-	r.Logf("node %d was recovered after %.1f s", node, time.Since(since).Seconds())
-	return time.Since(since)
 }
 
 // awaitSuspect waits until a node suspects another one.

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -28,6 +29,12 @@ type site struct {
 	began        time.Time
 	// usualTimeouts leaves the cluster's timeouts at their defaults.
 	usualTimeouts bool
+	// threshold replaces rig.DeadThreshold, unless it is 0.
+	threshold int
+	// programs has the o2cb_ctl of each node that runs another version.
+	programs map[*lab.Node]string
+	// volumeStart has the offset of the volume whose heartbeats the test reads, for each disk with partitions.
+	volumeStart map[int]int64
 	// keyFile is the reservation file of clnbd on the server.
 	keyFile string
 	// tlsKey encrypts the connections of clnbd. It may be nil.
@@ -61,9 +68,26 @@ func (s *site) unpacked(name string) string {
 // install gives nodes that have just booted the product, with its mount.ocfs2, and the initiator's programs.
 func (s *site) install(nodes ...*lab.Node) {
 	s.Helper()
-	s.each(nodes, `for name in o2cb_ctl o2cb ocfs2_hb_ctl; do ln -sf `+rig.Tool(s, "o2cb_ctl")+` /usr/sbin/$name; done
-		mv /sbin/mount.ocfs2 /sbin/mount.ocfs2.ocfs2-tools; ln -s o2cb_ctl /sbin/mount.ocfs2`)
+	for _, n := range nodes {
+		s.link(n)
+	}
+	s.each(nodes, "mv /sbin/mount.ocfs2 /sbin/mount.ocfs2.ocfs2-tools; ln -s o2cb_ctl /sbin/mount.ocfs2")
 	s.prepare(nodes...)
+}
+
+func (s *site) link(n *lab.Node) {
+	s.Helper()
+	s.run(n, "for name in o2cb_ctl o2cb ocfs2_hb_ctl; do ln -sf "+cmp.Or(s.programs[n], rig.Tool(s, "o2cb_ctl"))+" /usr/sbin/$name; done")
+}
+
+// useRelease gives nodes the last release, also after a boot. Their cluster must not be online yet.
+func (s *site) useRelease(nodes ...*lab.Node) {
+	s.Helper()
+	s.programs = map[*lab.Node]string{}
+	for _, n := range nodes {
+		s.programs[n] = rig.BuildRelease(s, rig.LastRelease(s)).Program
+		s.link(n)
+	}
 }
 
 // prepare gives nodes the cluster's file and the initiator's programs.
@@ -83,6 +107,9 @@ func (s *site) online(fencing bool, nodes ...*lab.Node) {
 	for _, n := range nodes {
 		if !s.usualTimeouts {
 			rig.Hasten(n)
+		}
+		if s.threshold != 0 {
+			s.run(n, fmt.Sprintf("echo %d > /sys/kernel/config/cluster/%s/heartbeat/dead_threshold", s.threshold, rig.Name))
 		}
 	}
 }
@@ -141,16 +168,20 @@ func (s *site) await(n *lab.Node, want string, get func() string) {
 	}
 }
 
+func (s *site) report(n *lab.Node) (report fence.Report) {
+	s.Helper()
+	if err := json.Unmarshal([]byte(n.MustRun("o2cb_ctl", "fence", "--json").Stdout), &report); err != nil {
+		s.Fatal(err)
+	}
+	return report
+}
+
 // awaitReport waits until the service reports a disk like this: "waiting keys=node0 missing=node1 losses=0 problem=".
 // want may stop early.
 func (s *site) awaitReport(n *lab.Node, disk, want string) {
 	s.Helper()
 	s.await(n, want, func() string {
-		var report fence.Report
-		if err := json.Unmarshal([]byte(n.MustRun("o2cb_ctl", "fence", "--json").Stdout), &report); err != nil {
-			s.Fatal(err)
-		}
-		for _, d := range report.Disks {
+		for _, d := range s.report(n).Disks {
 			if d.Name == filepath.Base(disk) {
 				return fmt.Sprintf("%s keys=%s missing=%s losses=%d problem=%s.", d.State, strings.Join(d.Keys, ","), strings.Join(d.Missing, ","), d.Losses, d.Problem)
 			}
@@ -187,7 +218,41 @@ func (s *site) awaitReset(n *lab.Node) string {
 			why = strings.TrimSpace(line)
 		}
 	}
-	s.Logf("%s is off after %.1f s: %s", n.Name(), time.Since(began).Seconds(), cmp.Or(why, "its console does not say why"))
+	s.Logf("%s is off after %.2f s: %s", n.Name(), time.Since(began).Seconds(), cmp.Or(why, "its console does not say why"))
+	return why
+}
+
+// awaitReplay waits until a survivor's kernel has recovered a node on some volumes, and returns how long that
+// took since a time.
+func (s *site) awaitReplay(since time.Time, node, volumes int, survivors ...*lab.Node) time.Duration {
+	s.Helper()
+	s.await(survivors[0], "done", func() string {
+		log := ""
+		for _, n := range survivors {
+			log += n.MustRun("dmesg").Stdout
+		}
+		if strings.Count(log, fmt.Sprintf("End replay journal (node %d,", node)) >= volumes {
+			return "done"
+		}
+		return ""
+	})
+	s.Logf("node %d was recovered after %.1f s", node, time.Since(since).Seconds())
+	return time.Since(since)
+}
+
+// expectQuickReset thaws a node, and returns the console's line that says why the service has reset it.
+func (s *site) expectQuickReset(n *lab.Node, thaw func()) string {
+	s.Helper()
+	thaw()
+	thawed := time.Now()
+	why := s.awaitReset(n)
+	// A busy host delays the guest, so only a soak run has the limit.
+	if took := time.Since(thawed); took > time.Second && rig.Soaking() {
+		s.Errorf("%s ran for %v, which is more than a second", n.Name(), took)
+	}
+	if !strings.Contains(why, "declared it dead") {
+		s.Errorf("the service has not reset %s", n.Name())
+	}
 	return why
 }
 
@@ -197,3 +262,6 @@ func (s *site) reboot(n *lab.Node) {
 	n.Reboot()
 	s.install(n)
 }
+
+// is turns a condition into a text for await.
+func is(condition bool) string { return strconv.FormatBool(condition) }
