@@ -27,6 +27,7 @@ const (
 	KeyRemoved      Sentence = "another node has removed its key from %s"    // disk
 	JournalReplayed Sentence = "another node has replayed its journal on %s" // device
 	HeartbeatEnded  Sentence = "another node has ended its heartbeat on %s"  // device
+	PartlyFenced    Sentence = "another node has fenced it on %s, but not all its disks are protected"
 	FenceNotice     Sentence = "node %s has reported over the network that it has fenced this node"
 )
 

@@ -98,6 +98,20 @@ func TestNotice(t *testing.T) {
 	})
 }
 
+// TestLostKeyWithPlainDisk: why may conclude that all writes were refused only if all disks were protected.
+func TestLostKeyWithPlainDisk(t *testing.T) {
+	simulate(t, 2, func(w *world, variant int) {
+		devices := []string{"sda", "vda"}[:1+variant]
+		w.build(2, false, devices...)
+		w.start(only(devices...))
+		b := w.nodes[1].boot
+		w.do(func() { w.disks[0].failure = unix.EIO })
+		time.Sleep(2 * time.Second)
+		w.do(func() { b.declaredDead, w.disks[0].failure = true, nil; delete(w.disks[0].keys, 1) })
+		b.awaitReset(2*time.Second, []logtext.Sentence{logtext.KeyRemoved, logtext.PartlyFenced}[variant].With("sda"))
+	})
+}
+
 // TestRestoredImage: the node has booted and mounted again, so the slot map has its number.
 func TestRestoredImage(t *testing.T) {
 	simulate(t, 2, func(w *world, _ int) {

@@ -89,7 +89,7 @@ func serve(ctx context.Context, m host.Machine, log host.Log) {
 			if round = 0; s == nil {
 				s = &service{Watcher: watch.New(ctx, m, c), log: log}
 				s.keys = keys.New(s.Watcher, log)
-				s.power, s.selfReset = power.New(ctx, s.Watcher, log, s.keys.AllProtected), selfreset.New(ctx, s.Watcher, log, s.keys)
+				s.power, s.selfReset = power.New(ctx, s.Watcher, log, func() bool { return s.keys.AllProtected(false) }), selfreset.New(ctx, s.Watcher, log, s.keys)
 			}
 			s.Follow(c)
 			s.selfReset.Follow(ctx, set, mounts, s.power.Follow(ctx, set))

@@ -62,8 +62,9 @@ type Service struct {
 }
 
 type diskState struct {
-	report Report
-	fenced map[int][]uint64 // see [Service.Fenced]
+	report   Report
+	reserved bool
+	fenced   map[int][]uint64 // see [Service.Fenced]
 }
 
 // New returns a service that guards no disk yet.
@@ -98,11 +99,12 @@ func (s *Service) Reports() (all []Report) {
 }
 
 // AllProtected reports whether this node uses some disks, and all of them refuse the writes of a dead node.
-func (s *Service) AllProtected() bool {
+// With orFailed, a disk counts that was protected until its keys could not be read.
+func (s *Service) AllProtected(orFailed bool) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return len(s.guards) > 0 && len(s.storage.others) == 0 && !slices.ContainsFunc(s.storage.disks, func(d host.Disk) bool {
-		return s.states[d.ID].report.State != Protected
+		return s.states[d.ID].report.State != Protected && (!orFailed || !s.states[d.ID].reserved)
 	})
 }
 
@@ -193,7 +195,7 @@ func (s *Service) guard(ctx context.Context, id string) {
 }
 
 func (s *Service) save(ctx context.Context, id string, d Report, keyless []int, silent *silences) {
-	state := diskState{d, map[int][]uint64{}}
+	state := diskState{report: d, fenced: map[int][]uint64{}}
 	s.Look(func(v *watch.View) {
 		for _, node := range keyless {
 			if found, gone := silent.gone(v, node); gone && d.State == Protected {
@@ -203,7 +205,7 @@ func (s *Service) save(ctx context.Context, id string, d Report, keyless []int, 
 	})
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if ctx.Err() == nil {
+	if state.reserved = d.State == Protected || d.State == Failed && s.states[id].reserved; ctx.Err() == nil {
 		s.states[id] = state
 	}
 }

@@ -42,7 +42,9 @@ type Service struct {
 // New returns a service that runs until ctx ends. It only warns until the first call of Follow.
 func New(ctx context.Context, w *watch.Watcher, log host.Log, disks *keys.Service) *Service {
 	s := &Service{Watcher: w, log: log, keys: disks, mounts: host.Workers[host.Mount]{}}
-	disks.OnLostKey = func(disk string) { s.declaredDead(logtext.KeyRemoved.With(disk)) }
+	disks.OnLostKey = func(disk string) {
+		s.declaredDead(map[bool]logtext.Sentence{true: logtext.KeyRemoved, false: logtext.PartlyFenced}[disks.AllProtected(true)].With(disk))
+	}
 	go s.watchKernelLog(ctx)
 	go s.receiveNotices(ctx)
 	go s.watchBlocks(ctx)
@@ -139,7 +141,7 @@ func (s *Service) receiveNotices(ctx context.Context) {
 				continue
 			}
 			evidence := logtext.FenceNotice.With(host.Name(s.Online(), int(message[0])))
-			if disks := s.keys.Reports(); s.keys.AllProtected() { // so it has done no damage, and why must not advise a repair
+			if disks := s.keys.Reports(); s.keys.AllProtected(true) { // so it has done no damage, and why must not advise a repair
 				evidence = logtext.KeyRemoved.With(disks[0].Name)
 			}
 			s.declaredDead(evidence)
