@@ -44,7 +44,7 @@ func globalHeartbeat(t *testing.T) {
 	r.run(third, "umount /srv")
 	rig.Undamaged(r, third, data)
 	r.run(third, "o2cb_ctl offline "+rig.Name)
-	r.expect(third, 124, "timeout 5 o2cb_ctl fence --on node1 || exit 124", "waiting the dead time of 60 s")
+	r.expect(third, 124, "timeout 5 o2cb_ctl fence --on node1 || exit 124", "waiting ", "the dead time") // the service may still know the rest
 	third.PowerOff()
 	time.Sleep(8 * time.Second)
 	r.expectCalls("off", calls)

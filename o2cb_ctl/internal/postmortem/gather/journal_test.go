@@ -61,7 +61,7 @@ func TestFlood(t *testing.T) {
 		entries = append(entries, firewall)
 	}
 	root := realJournal(t, append(entries, kernel+"o2net: newest", program(0, "watchdog-mux")+"client watchdog expired",
-		program(0, "o2cb_ctl")+"ann changed the cluster with x", program(65534, "o2cb_ctl")+"forged changed the cluster with x",
+		program(0, "o2cb_ctl")+"ann changed the cluster with x: y", program(65534, "o2cb_ctl")+"forged changed the cluster with x: y",
 		program(1000, "sbd")+"forged", program(1000, "kernel")+"Kernel panic - not syncing: forged")...)
 	want := map[string]bool{"oldest": true, "ocfs2_read_blocks": true, "Begin recovery": true, "newest": true, "ann changed": true, "forged": false}
 	view, err := Since(t.Context(), root, time.Unix(epoch, 0))
