@@ -154,7 +154,7 @@ func StartBlockReader(child *exec.Cmd) (*BlockReader, error) {
 	if err != nil {
 		return nil, fmt.Errorf("heartbeat: start a reader: %w", err)
 	}
-	// One question, so at most one answer waits: nobody is held up by it.
+	// Only one request is open at a time, so a send of its answer never blocks.
 	r := &BlockReader{questions: questions, answers: make(chan received, 1), child: child}
 	go func() {
 		r.receive(output)

@@ -259,8 +259,8 @@ type meter struct {
 	wrote  time.Time // this node's last heartbeat; until that is known, the first measurement
 }
 
-// measure returns the time since the last beat. A problem is why the disk could
-// not be read; not having answered in time is none.
+// measure returns the time since the last heartbeat. problem is the error of a
+// failed read. A read that is only slow is not an error.
 func (m *meter) measure(ctx context.Context) (elapsed time.Duration, problem error) {
 	m.wrote = cmp.Or(m.wrote, m.now())
 	problem = m.read(ctx)

@@ -63,7 +63,7 @@ func TestInactiveVolume(t *testing.T) {
 	})
 }
 
-// The heartbeat of node1 on sda1 stands still (a suspended logical volume), and that on sda2 goes on.
+// sda1 is a suspended logical volume on node1, which keeps writing heartbeats to sda2.
 func TestSuspendedVolume(t *testing.T) {
 	simulate(t, 1, func(w *world, _ int) {
 		w.build(2, false, "sda1", "sda2")

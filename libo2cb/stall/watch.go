@@ -92,7 +92,7 @@ func followLayout(ctx context.Context, current *atomic.Pointer[layout]) {
 // c is the cluster as the kernel has it. The kernel needs sock_diag(7) for TCP, which is the module tcp_diag.
 func Silences(c *cluster.Cluster) (map[int]time.Duration, error) { return o2net.Silences(c) }
 
-// layout is what there is to watch. The zero value stands for a machine without a cluster.
+// layout is the cluster and the disks to watch. It is zero on a machine without a cluster.
 type layout struct {
 	cluster *cluster.Cluster
 	request request

@@ -205,7 +205,7 @@ func oddity(text string) string {
 	return ""
 }
 
-// unquote returns the value that the text after the equals sign stands for. There are no escapes.
+// unquote parses the text after the equals sign. There are no escapes.
 func unquote(text string) (string, error) {
 	value := strings.TrimSpace(text)
 	first, _ := utf8.DecodeRuneInString(value)

@@ -32,7 +32,7 @@ const (
 	password = "secret"
 )
 
-// mock stands in for the device of an agent.
+// mock simulates the device of an agent.
 type mock struct {
 	https bool
 	start func(n *lab.Node, e example)
@@ -47,7 +47,7 @@ var mocks = map[string]mock{
 	"fence_ipmilan":     {false, startIPMI},
 }
 
-// startLibvirt starts the real sshd. A script stands in for virsh.
+// startLibvirt starts the real sshd. A script replaces virsh.
 func startLibvirt(n *lab.Node, e example) {
 	n.WriteFile("/usr/bin/virsh", []byte(`#!/bin/sh
 [ -e `+outlets+`"$2" ] || { echo "error: failed to get domain '$2'"; exit 1; }
