@@ -18,7 +18,7 @@ import (
 // sees them grow. (One C program on a node: their library does not keep the
 // programs of a node apart.)
 func testTorture(tb lab.TB, c *lab.Cluster) {
-	const turns = 1500
+	const turns, rounds = 1500, 15
 	theirs, ours := rig.CompileLocks(context.Background(), tb, "testdata/torture.c"), build(tb, none)
 	var running []*lab.Process
 	for i, n := range c.Nodes() {
@@ -27,7 +27,7 @@ func testTorture(tb lab.TB, c *lab.Cluster) {
 			program, args = theirs, []string{installed(theirs)}
 		}
 		n.Push(program, installed(program))
-		running = append(running, n.Start(lab.Command{Args: append(args, "torture", "lock", fmt.Sprint(turns))}))
+		running = append(running, n.Start(lab.Command{Args: append(args, "torture", "lock", fmt.Sprint(turns), fmt.Sprint(len(c.Nodes())))}))
 	}
 	// Nobody leaves before all are done: when the node that masters a lock leaves while others
 	// only ask for it, its value is lost (dlm_prepare_lvb_for_migration in
@@ -67,10 +67,8 @@ func testTorture(tb lab.TB, c *lab.Cluster) {
 		}
 	}
 	tb.Logf("%d turns; the lock changed nodes %d times", len(seen), changes)
-	// One after the other they would have changed it once each. How much oftener they do
-	// is for the machine to say: a node that has the lock uses it until the other's
-	// request arrives.
-	if changes < 2*len(running) {
+	// On a fast machine a program could end before the next one starts, so they wait for each other after each round.
+	if changes < rounds*(len(running)-1) {
 		tb.Errorf("the lock changed nodes only %d times: the programs did not run side by side", changes)
 	}
 }

@@ -24,7 +24,7 @@ const usage = `usage: worker clock
          answers each byte of standard input with a reading of the clock
        worker waits
          prints who of this guest waits for what nothing can end
-       worker torture DOMAIN LOCK TIMES
+       worker torture DOMAIN LOCK TIMES PROGRAMS
          takes a lock that it shares with programs in C
        worker use PROCESS DOMAIN DISK RESOURCES GOROUTINES
          uses locks until SIGTERM; PROCESS is a number that no other program has`
@@ -36,7 +36,7 @@ func main() {
 		err = answerClock()
 	case len(args) == 1 && args[0] == "waits":
 		err = showWaits()
-	case len(args) == 4 && args[0] == "torture":
+	case len(args) == 5 && args[0] == "torture":
 		err = torture(args[1:])
 	case len(args) == 6 && args[0] == "use":
 		err = use(args[1:])
