@@ -23,6 +23,9 @@ type ClusterReport struct {
 
 	State string `json:"state,omitempty"` // this node's placement state for the group; see clinit.md
 	Why   string `json:"why,omitempty"`   // the reason for State, if it needs one
+
+	Standby []string `json:"standby,omitempty"` // the nodes that could take the group over
+	Limited bool     `json:"limited,omitempty"` // only one node may run the group, so it needs no standby
 }
 
 // Event is an entry in the history of a cluster group, as observed by this node.

@@ -29,75 +29,127 @@ func (h Health) String() string { return [...]string{"healthy", "degraded", "dow
 // silentAfter is when a daemon that renews its status every 40 s counts as hung.
 const silentAfter = 2*refresh + 10*time.Second
 
-// Health returns the overall health and the problems that lower it, worst first.
-func (r Report) Health() (Health, []string) {
-	var reasons [Down + 1][]string
-	add := func(h Health, format string, args ...any) {
-		reasons[h] = append(reasons[h], fmt.Sprintf(format, args...))
+// Problem is something that lowers the health.
+type Problem struct {
+	Health Health
+	Text   string
+	Fix    string   // what to type; empty if nothing is known, or if Text says it
+	Groups []string // the groups that it concerns
+	Absent string   // the node whose clinit is not in the cluster, if that is the cause
+	Own    bool     // it concerns this node alone, so the other nodes do not report it
+}
+
+// String returns the text and the fix.
+func (p Problem) String() string {
+	if p.Fix == "" {
+		return p.Text
 	}
+	return p.Text + "; fix: " + p.Fix
+}
+
+// Health returns the overall health and the problems that lower it, worst first.
+func (r Report) Health() (health Health, reasons []string) {
+	for _, p := range r.Problems() {
+		health, reasons = max(health, p.Health), append(reasons, p.String())
+	}
+	return health, reasons
+}
+
+// Problems returns what lowers the health, worst first.
+func (r Report) Problems() []Problem {
+	var all []Problem
 	for _, g := range r.Groups {
 		for _, why := range g.Why() {
-			add(g.Health(), "group %s is %s: %s", g.Name, g.stateAndNode(), why)
+			all = append(all, Problem{Health: g.Health(), Text: fmt.Sprintf("group %s is %s: %s", g.Name, g.stateAndNode(), why), Groups: []string{g.Name}, Own: g.Cluster == nil})
 		}
+	}
+	all = slices.Concat(all, r.ownProblems(), r.clusterProblems())
+	slices.SortStableFunc(all, func(a, b Problem) int { return cmp.Compare(b.Health, a.Health) })
+	return all
+}
+
+// ownProblems returns the problems of this daemon.
+func (r Report) ownProblems() (all []Problem) {
+	add := func(fix, format string, args ...any) {
+		all = append(all, Problem{Health: Degraded, Text: fmt.Sprintf(format, args...), Fix: fix, Own: true})
 	}
 	if r.Full != "" {
-		add(Degraded, "the daemon cannot write to %s, so this is how it was at %s: df %[1]s", r.Full, r.Time.Format(time.TimeOnly))
+		add("make room there; df "+r.Full, "the daemon cannot write to %s, so this is how it was at %s", r.Full, r.Time.Format(time.TimeOnly))
 	} else if age := time.Since(r.Time); age > silentAfter || r.Silent > 0 {
-		add(Degraded, "the daemon, process %d, has said nothing for %v: it is stopped or hangs, so restart it", r.Pid, cmp.Or(r.Silent, age).Round(time.Second))
+		add("restart it", "the daemon, process %d, has said nothing for %v: it is stopped or hangs", r.Pid, cmp.Or(r.Silent, age).Round(time.Second))
 	}
 	if r.Stall != "" {
-		add(Degraded, "services may have to wait, and their checks do not count: %s", r.Stall)
+		add("", "services may have to wait, and their checks do not count: %s", r.Stall)
 	}
-	if c := r.Cluster; c != nil {
-		for _, node := range c.Hung {
-			add(Degraded, "clinit on node %s is stopped or hangs, and does not watch its groups: restart it there", node)
-		}
-		if c.Stale && r.Stall == "" {
-			add(Degraded, "the lock manager does not answer, so what is said of other nodes may be old: o2cb_ctl status. "+
-				"If all nodes are alive, clinit on another node is stopped or hangs with a lock: type clstat there")
-		}
+	if c := r.Cluster; c != nil && c.Stale && r.Stall == "" {
+		add("if all nodes are alive, clinit on another node is stopped or hangs with a lock: type clstat there", "the lock manager does not answer, so what is said of other nodes may be old")
 	}
 	if len(r.Wrong) > 0 {
-		add(Degraded, "%s has errors, so the last correct table is used: clinit check", r.Table)
+		add("clinit check", "%s has errors, so the last correct table is used", r.Table)
 	}
 	if r.Unread {
-		add(Degraded, "%s has changed and was not read: clinit", r.Table)
-	}
-	if c := r.Cluster; c != nil && c.Halted {
-		add(Degraded, "the cluster is halted: clform")
+		add("type clinit, which reads it", "%s has changed and was not read", r.Table)
 	}
 	if c := r.Cluster; c != nil && c.Unsaved != "" {
-		add(Degraded, "this node follows what is typed for the cluster, but cannot store it for a reboot: %s", c.Unsaved)
-	}
-	if c := r.Cluster; c != nil && c.Formed {
-		for _, node := range c.Missing {
-			add(Degraded, "node %s is not there", node)
-		}
-	}
-	for _, n := range r.Nodes {
-		for _, file := range n.Differs {
-			add(Degraded, "%s on node %s is not as it is here: clbuild", file, n.Name)
-		}
+		add("", "this node follows what is typed for the cluster, but cannot store it for a reboot: %s", c.Unsaved)
 	}
 	if r.Network != nil {
 		for _, h := range r.Network.Known {
 			if !h.Answers {
-				add(Degraded, "known connection %s has not answered since %s", h.Name, h.Since.Format(time.DateTime))
+				add("", "known connection %s has not answered since %s", h.Name, h.Since.Format(time.DateTime))
 			}
 		}
 	}
 	if r.Halting {
-		add(Degraded, "all groups are being stopped")
+		add("", "all groups are being stopped")
 	}
-	verdict := Healthy
-	var all []string
-	for h := Down; h > Healthy; h-- {
-		all = append(all, reasons[h]...)
-		if verdict == Healthy && len(reasons[h]) > 0 {
-			verdict = h
+	return all
+}
+
+// clusterProblems returns the problems of the other daemons, and of all together.
+func (r Report) clusterProblems() (all []Problem) {
+	if c := r.Cluster; c != nil {
+		for _, node := range c.Hung {
+			all = append(all, Problem{Health: Degraded, Text: "clinit on node " + node + " is stopped or hangs, and does not watch its groups", Fix: "restart it there"})
+		}
+		if c.Halted {
+			all = append(all, Problem{Health: Degraded, Text: "the cluster is halted", Fix: "clform"})
+		}
+		for _, node := range c.Missing {
+			if c.Formed {
+				all = append(all, Problem{Health: Degraded, Text: "node " + node + " is not there", Absent: node})
+			}
 		}
 	}
-	return verdict, all
+	for _, n := range r.Nodes {
+		for _, file := range n.Differs {
+			all = append(all, Problem{Health: Degraded, Text: "node " + n.Name + " differs from this one in " + file, Fix: "on the node with the right files, type clbuild"})
+		}
+	}
+	return all
+}
+
+// Summary returns the state of the group in the whole cluster, in one usual word: running, stopped,
+// starting, stopping, waiting, failed or stuck. A group of the cluster has the same word on every node.
+func (g GroupReport) Summary() string {
+	level, state := g.Level, g.State
+	if there := g.there(); there != "" {
+		level, _, _ = strings.Cut(g.Cluster.There, " ")
+		state = there
+	}
+	switch {
+	case g.ownerHasNotStarted():
+		return "starting"
+	case state == Failed || state == Stuck || state == Waiting:
+		return strings.ToLower(string(state))
+	case state == Stopping || state == Halting:
+		return "stopping"
+	case state == Configured || level == group.StopLevel && state.Settled():
+		return "stopped"
+	case state.Settled() && level != group.TestLevel:
+		return "running"
+	}
+	return "starting"
 }
 
 // Health returns the health of the group.

@@ -132,6 +132,8 @@ type GroupReport struct {
 	Restarts int    `json:"restarts,omitempty"` // the number of recent restarts after a failure
 	Cause    string `json:"cause,omitempty"`    // the cause of the last restart
 
+	Addresses []string `json:"addresses,omitempty"` // the addresses that move with the group
+
 	Nowhere bool           `json:"nowhere,omitempty"` // the group should run, but no cluster node owns it
 	Cluster *ClusterReport `json:"cluster,omitempty"` // set only for a cluster group
 }

@@ -22,6 +22,7 @@ type Node struct {
 	Connections string    `json:"connections"`       // how many of its known connections answer: 1/2
 	Differs     []string  `json:"differs,omitempty"` // the files that have another text there
 	Heard       time.Time `json:"heard"`             // when it has said something, by the clock of this node
+	Volumes     []string  `json:"volumes"`           // the mount points of its OCFS2 volumes; null if it does not tell them
 }
 
 // cardLooks is how often a node renews its card, in looks at what the cluster wants.
