@@ -58,6 +58,11 @@ type Server struct {
 	DiskError string `json:"disk_error,omitempty"` // describes failed requests to the server's disk, and the fix
 }
 
+// Unwell reports whether the server needs an administrator.
+func (s Server) Unwell() bool {
+	return s.State == Failed || s.State == Stalled || s.Exposed != "" || s.DiskError != ""
+}
+
 // Report is the state of all disks and servers.
 type Report struct {
 	Disks   []Disk   `json:"disks"`

@@ -33,15 +33,10 @@ func (c *call) status(ctx context.Context, ids []string) (int, error) {
 	}
 	err = cli.Show(c.Out, c.json, r, printReport)
 	if slices.ContainsFunc(r.Disks, func(d clnbd.Disk) bool { return d.State != clnbd.Attached }) ||
-		slices.ContainsFunc(r.Servers, unwell) {
+		slices.ContainsFunc(r.Servers, clnbd.Server.Unwell) {
 		return statusMissing, err
 	}
 	return cli.StatusDone, err
-}
-
-// unwell reports whether a server needs a person.
-func unwell(s clnbd.Server) bool {
-	return s.State == clnbd.Failed || s.State == clnbd.Stalled || s.Exposed != "" || s.DiskError != ""
 }
 
 // printReport prints a report as text: a line for each, and below it what stands against it.

@@ -11,6 +11,7 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/doctor"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli/front"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/verdict"
 )
 
 // verdicts are the words for people, by the worst problem.
@@ -45,7 +46,7 @@ var services = map[doctor.State]struct {
 // checkStatus prints one line for a monitoring system, and returns the exit status that it expects.
 // It does not ask the other nodes, because it has to answer at once.
 func checkStatus(ctx context.Context, env *front.Env) error {
-	st, err := Status(ctx, env, false)
+	st, err := verdict.Status(ctx, verdict.Options{System: env.Options(false)})
 	state, text := doctor.OK, ""
 	switch problems := doctor.Problems(st); {
 	case err != nil:

@@ -18,6 +18,7 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/metrics"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli/front"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/verdict"
 )
 
 func newMetrics(env *front.Env) *cobra.Command {
@@ -51,7 +52,7 @@ Exit status:
 }
 
 func writeMetrics(ctx context.Context, env *front.Env, out io.Writer) error {
-	status, err := Status(ctx, env, false)
+	status, err := verdict.Status(ctx, verdict.Options{System: env.Options(false)})
 	if err != nil {
 		return err
 	}

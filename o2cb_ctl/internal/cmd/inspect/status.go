@@ -18,6 +18,7 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/usage"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli/front"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/verdict"
 )
 
 func newStatus(env *front.Env) *cobra.Command {
@@ -53,7 +54,7 @@ Exit status:
 			}
 			var online bool
 			err := env.Std.PrintOrWatch(cmd.Context(), watch, asJSON, func(w io.Writer) error {
-				status, err := Status(cmd.Context(), env, !noPeers)
+				status, err := verdict.Status(cmd.Context(), verdict.Options{System: env.Options(false), Peers: !noPeers})
 				if err != nil {
 					return err
 				}

@@ -11,12 +11,13 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/peers"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cmd/inspect"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/verdict"
 )
 
 // status prints what is loaded, whether the cluster is online, and who beats. Its
 // exit status says whether the cluster is online.
 func (s *service) status() error {
-	st, err := inspect.Status(s.ctx, s.Env, false)
+	st, err := verdict.Status(s.ctx, verdict.Options{System: s.Env.Options(false)})
 	if err != nil {
 		return err
 	}

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package inspect
+package verdict
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -12,12 +13,19 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/peers"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/child"
-	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli/front"
 )
 
-// Status returns what runs, and how it compares with the other nodes if asked to.
-func Status(ctx context.Context, env *front.Env, ask bool) (libo2cb.Status, error) {
-	m := env.Manager(false)
+// Options say which machine to look at, and how far.
+type Options struct {
+	System libo2cb.Options
+	Peers  bool // compare the configuration with the other nodes
+}
+
+func (o Options) root() string { return cmp.Or(o.System.Root, "/") }
+
+// Status returns what runs in the kernel, with the facts that need a disk or another node.
+func Status(ctx context.Context, o Options) (libo2cb.Status, error) {
+	m := libo2cb.New(o.System)
 	st, err := m.Status(ctx)
 	if err != nil || st.Cluster == nil {
 		return st, err
@@ -28,16 +36,16 @@ func Status(ctx context.Context, env *front.Env, ask bool) (libo2cb.Status, erro
 		defer stop()
 	}
 	var answer <-chan peerAnswer
-	if ask {
+	if o.Peers {
 		answer = askPeers(ctx, st.Cluster, m.Peers)
 	}
-	if env.Root == "/" { // the disks are this machine's
+	if o.root() == "/" { // the disks are this machine's
 		var sizes sync.WaitGroup
 		sizes.Go(func() { child.ReadSizes(ctx, st.Volumes) })
 		libo2cb.ReadBeating(ctx, st.Cluster, child.TurnReader)
 		sizes.Wait()
 	}
-	if !ask {
+	if !o.Peers {
 		return st, nil
 	}
 	a := <-answer

@@ -1,0 +1,113 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package verdict
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"sync"
+
+	"github.com/o2cb-go/o2cb/init/clinit"
+	"github.com/o2cb-go/o2cb/init/clinit/cltab"
+	"github.com/o2cb-go/o2cb/init/clnbd"
+	"github.com/o2cb-go/o2cb/init/clnbd/config"
+	"github.com/o2cb-go/o2cb/internal/patience"
+	"github.com/o2cb-go/o2cb/libo2cb"
+	"github.com/o2cb-go/o2cb/libo2cb/fencefile"
+)
+
+// facts are what a verdict is based on.
+type facts struct {
+	status    libo2cb.Status
+	differs   bool              // the running cluster is not what the files describe
+	devices   map[string]string // the kernel's name of the disk of each mounted volume, by mount point
+	ownDevice bool              // this node has a fence file
+	clinit    daemon[clinit.Report]
+	problems  []clinit.Problem // of clinit's report
+	table     *cltab.Table     // nil if it cannot be read, or is not needed
+	clnbd     daemon[clnbd.Report]
+}
+
+// daemon is what is known of clinit or clnbd on this node.
+type daemon[Report any] struct {
+	service
+	report *Report
+	err    error // why there is no report, although the daemon may run
+}
+
+// Take looks at the cluster and gives the verdict. It changes nothing, and touches no volume. If the kernel
+// says which nodes are live, it waits less than a second for disks, daemons and other nodes.
+func Take(ctx context.Context, o Options) (Cluster, error) {
+	var f facts
+	var others sync.WaitGroup
+	others.Go(func() { f.readClinit(o.root()) })
+	others.Go(func() { f.askClnbd(ctx, o.root()) })
+	others.Go(func() { f.differs = differs(ctx, libo2cb.New(o.System)) })
+	status, err := Status(ctx, o)
+	others.Wait()
+	if err != nil {
+		return Cluster{}, err
+	}
+	f.status, f.devices = status, map[string]string{}
+	for _, m := range status.Mounts {
+		if path, err := filepath.EvalSymlinks(filepath.Join(o.root(), m.Source)); err == nil {
+			f.devices[m.Target] = filepath.Base(path)
+		}
+	}
+	if status.Cluster != nil {
+		for _, n := range status.Cluster.Nodes {
+			f.ownDevice = f.ownDevice || n.Local && exists(filepath.Join(o.root(), fencefile.Dir, n.Name))
+		}
+	}
+	return judge(f), nil
+}
+
+func exists(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
+}
+
+// differs reports whether o2cb_ctl apply has work to do. Files with errors are left to doctor.
+func differs(ctx context.Context, m *libo2cb.Manager) bool {
+	ctx, stop := context.WithTimeout(ctx, lookTime)
+	defer stop()
+	preview, err := patience.Until(ctx, func() (*libo2cb.Preview, error) { return m.Plan(ctx, "") })
+	return err == nil && !preview.Plan.Empty()
+}
+
+func (f *facts) readClinit(root string) {
+	d := &f.clinit
+	d.service = findService(root, "clinit")
+	switch report, err := clinit.ReadReport(clinit.Config{Dir: filepath.Join(root, clinit.DefaultDir)}); {
+	case err == nil:
+		d.report, f.problems = &report, report.Problems()
+	case errors.Is(err, clinit.ErrNoDaemon):
+		d.stopped = true
+	default:
+		d.err = err
+	}
+	if d.stopped || d.disabled {
+		f.table, _, _ = cltab.Load(filepath.Join(root, cltab.DefaultPath)) // only root can read a private table
+		d.needed = f.table != nil && len(f.table.Cluster)+len(f.table.Boot) > 0
+	}
+}
+
+func (f *facts) askClnbd(ctx context.Context, root string) {
+	ctx, stop := context.WithTimeout(ctx, lookTime)
+	defer stop()
+	d := &f.clnbd
+	d.service = findService(root, "clnbd")
+	client := clnbd.Client{Config: clnbd.Config{Dir: filepath.Join(root, clnbd.DefaultDir)}}
+	switch report, err := client.Status(ctx); {
+	case err == nil:
+		d.report = &report
+	case errors.Is(err, clnbd.ErrNoSupervisor):
+		d.stopped = true
+	case !errors.Is(err, clnbd.ErrNotRoot):
+		d.err = err
+	}
+	file, _, err := config.Load(filepath.Join(root, config.DefaultPath))
+	d.needed = err == nil && len(file.Clients)+len(file.Servers) > 0
+}

@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package verdict
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/o2cb-go/o2cb/init/clinit"
+	"github.com/o2cb-go/o2cb/init/clnbd"
+	"github.com/o2cb-go/o2cb/libo2cb"
+	"github.com/o2cb-go/o2cb/libo2cb/doctor"
+)
+
+// Word is a verdict.
+type Word string
+
+// The verdicts.
+const (
+	Healthy  Word = "healthy"
+	NotKnown Word = "not known" // no problem was found, but a check could not be made
+	Degraded Word = "degraded"  // it works, but needs attention, or might not survive the loss of a node
+	Down     Word = "down"      // a requested group does not run
+	InDanger Word = "in danger" // this node may reset itself, or fencing, a volume or a disk has failed
+	Offline  Word = "offline"   // no cluster is online on this node
+)
+
+// Words lists the verdicts from best to worst.
+func Words() []Word { return []Word{Healthy, NotKnown, Degraded, Down, InDanger, Offline} }
+
+// Compare is positive if w is worse than other, and negative if it is better.
+func (w Word) Compare(other Word) int {
+	return cmp.Compare(slices.Index(Words(), w), slices.Index(Words(), other))
+}
+
+// Cluster is the whole cluster, as this node sees it. Its JSON form is stable: fields are added, not renamed.
+type Cluster struct {
+	Verdict  Word      `json:"verdict"`  // healthy, not known, degraded, down, in danger or offline
+	Problems []Problem `json:"problems"` // worst first
+	Nodes    []Node    `json:"nodes"`    // empty while no cluster is online
+	Groups   []Group   `json:"groups"`   // the groups of clinit, including guests and NFS packages
+	// Clnbd has the disks and servers of clnbd. It is missing if clnbd does not run, or if the user is not root.
+	Clnbd *clnbd.Report `json:"clnbd,omitempty"`
+	libo2cb.Status
+
+	// Clinit is the report of this node's clinit, or nil if there is none.
+	Clinit *clinit.Report `json:"-"`
+}
+
+// Problem is one reason why the cluster is not healthy.
+type Problem struct {
+	doctor.Result
+	// Own is true if only this node reports the problem, and false if the other nodes report it too.
+	Own    bool     `json:"own"`
+	Node   string   `json:"node,omitempty"`   // the other node that it concerns
+	Groups []string `json:"groups,omitempty"` // the groups that it concerns
+}
+
+// The checks that this package adds to those of package doctor.
+const (
+	groupsCheck = "groups"
+	disksCheck  = "clnbd"
+)
+
+// Word returns the verdict on an online cluster that has only this problem.
+func (p Problem) Word() Word {
+	switch {
+	case p.State == doctor.Unknown:
+		return NotKnown
+	case p.State == doctor.Warning:
+		return Degraded
+	case p.Check == groupsCheck:
+		return Down
+	}
+	return InDanger
+}
+
+func ownProblem(check string, state doctor.State, found, fix string) Problem {
+	return Problem{Result: doctor.Result{Check: check, State: state, Found: found, Fix: fix}, Own: true}
+}
+
+// judge gives the verdict. It looks at nothing but the facts.
+func judge(f facts) Cluster {
+	c := Cluster{Verdict: Healthy, Status: f.status, Clinit: f.clinit.report, Clnbd: f.clnbd.report, Nodes: f.nodes(), Groups: f.groups()}
+	c.Problems = f.withGroupProblems(f.kernelProblems(c.Nodes), c.Nodes)
+	c.Problems = append(c.Problems, f.diskProblems()...)
+	slices.SortStableFunc(c.Problems, func(a, b Problem) int { return b.Word().Compare(a.Word()) })
+	switch {
+	case !c.Online:
+		c.Verdict = Offline
+	case len(c.Problems) > 0:
+		c.Verdict = c.Problems[0].Word()
+	}
+	return c
+}
