@@ -13,9 +13,21 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// TestConsole opens the console on a terminal, and leaves the terminal as it was. The machine has no
-// cluster.
+// TestConsole opens the console on a terminal, and leaves the terminal as it was.
 func TestConsole(t *testing.T) {
+	openConsole(t, t.TempDir(), "no cluster")
+
+	root := onlineMachine(t)
+	report := `{"time": "2999-01-01T00:00:00Z", "pid": 1, "groups": [{"name": "web", "level": "run", "state": "FAILED", "trouble": "its disk is full"}]}`
+	if err := errors.Join(os.MkdirAll(root+"/run/clinit", 0o755), os.WriteFile(root+"/run/clinit/report.json", []byte(report), 0o644)); err != nil {
+		t.Fatal(err)
+	}
+	openConsole(t, root, "down")
+}
+
+// openConsole waits until the console of a machine shows a text, and closes it.
+func openConsole(t *testing.T, root, text string) {
+	t.Helper()
 	keyboard, terminal := openTerminal(t)
 	if err := unix.IoctlSetWinsize(int(terminal.Fd()), unix.TIOCSWINSZ, &unix.Winsize{Row: 24, Col: 80}); err != nil {
 		t.Fatal(err)
@@ -24,14 +36,14 @@ func TestConsole(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	cmd := exec.CommandContext(t.Context(), "o2cb_ctl", "--root", t.TempDir(), "console")
+	cmd := exec.CommandContext(t.Context(), "o2cb_ctl", "--root", root, "console")
 	cmd.Env = append(os.Environ(), "TERM=xterm")
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = terminal, terminal, terminal
 	cmd.SysProcAttr = &unix.SysProcAttr{Setsid: true, Setctty: true}
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	readUpTo(t, bufio.NewReader(keyboard), "no cluster")
+	readUpTo(t, bufio.NewReader(keyboard), text)
 	if _, err := io.WriteString(keyboard, "q"); err != nil {
 		t.Fatal(err)
 	}

@@ -21,7 +21,6 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/definition"
-	"github.com/o2cb-go/o2cb/libo2cb/doctor"
 	"github.com/o2cb-go/o2cb/libo2cb/fence"
 	"github.com/o2cb-go/o2cb/libo2cb/plan"
 	"github.com/o2cb-go/o2cb/libo2cb/stack"
@@ -30,10 +29,12 @@ import (
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cmd/config"
 	fencecmd "github.com/o2cb-go/o2cb/o2cb_ctl/internal/cmd/fence"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cmd/heartbeat"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cmd/inspect"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cmd/libvirt"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cmd/lock"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/postmortem/inquiry"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/verdict"
 )
 
 const schemaFolder = "../docs/schema"
@@ -57,8 +58,8 @@ func outputs() map[string]struct {
 		"online":           {"online, apply and undo --json: what was done", libo2cb.Report{}},
 		"offline":          {"offline --json: what was done", clustercmd.ForcedOffline{}},
 		"plan":             {"plan --json: what apply would do", libo2cb.Preview{}},
-		"status":           {"status --json: what runs", libo2cb.Status{}},
-		"doctor":           {"doctor --json: what commonly breaks a cluster, and how to fix it", doctor.Report{}},
+		"status":           {"status --json: the verdict, its problems, and what runs", verdict.Cluster{}},
+		"doctor":           {"doctor --json: what commonly breaks a cluster, and how to fix it", inspect.DoctorReport{}},
 		"fence":            {"fence --json: what the service o2cb-fence reports", fence.Report{}},
 		"fence-disk":       {"fence --disk --json: the keys of the disks below a device", fencecmd.DiskReport{}},
 		"why":              {"why --json: why a node rebooted", inquiry.WhyReport{}},

@@ -4,6 +4,25 @@
 groups:
   - name: o2cb
     rules:
+      # These two follow the first line of o2cb_ctl status, so they cover faults that have no alert of their own.
+      - alert: O2CBStatusCritical
+        expr: sum by (job, instance) (o2cb_verdict{verdict=~"down|in danger"}) == 1
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'A group is down, or {{ $labels.instance }} is in danger'
+          fix: 'Run o2cb_ctl status on {{ $labels.instance }}'
+
+      - alert: O2CBStatusDegraded
+        expr: o2cb_verdict{verdict="degraded"} == 1
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The cluster is degraded, as {{ $labels.instance }} sees it'
+          fix: 'Run o2cb_ctl status on {{ $labels.instance }}'
+
       - alert: O2CBHeartbeatLate
         expr: o2cb_heartbeat_age_seconds > on (job, instance) group_left () (o2cb_dead_time_seconds / 3)
         labels:
@@ -45,6 +64,23 @@ groups:
         annotations:
           summary: 'The volume {{ $labels.mountpoint }} is in the fstab of {{ $labels.instance }}, but is not mounted, or only for reading'
           fix: 'Run o2cb_ctl doctor on {{ $labels.instance }}'
+
+      - alert: O2CBDiskTooSmall
+        expr: o2cb_volume_disk_too_small == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: 'The volume {{ $labels.mountpoint }} is larger than its disk is on {{ $labels.instance }}, so files can give I/O errors there'
+          fix: 'Run o2cb_ctl status on {{ $labels.instance }}'
+
+      - alert: O2CBVolumeUnflushed
+        expr: o2cb_volume_unflushed == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} has mounted {{ $labels.mountpoint }} without barrier=1, so a power cut can lose synced writes'
+          fix: 'Run mount -o remount,barrier=1 {{ $labels.mountpoint }} there'
 
       - alert: O2CBDeclaredDead
         expr: o2cb_declared_dead == 1
@@ -167,6 +203,15 @@ groups:
           summary: 'The group {{ $labels.group }} of clinit is degraded'
           fix: 'Run clstat on a node of the cluster'
 
+      - alert: O2CBNoStandby
+        expr: max by (job, group) (o2cb_group_standbys) == 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'No node could take the group {{ $labels.group }} over'
+          fix: 'Run o2cb_ctl status on a node of the cluster'
+
       - alert: O2CBTimeoutsDiffer
         expr: max by (job) (o2cb_dead_time_seconds) != min by (job) (o2cb_dead_time_seconds)
         for: 5m
@@ -192,7 +237,7 @@ groups:
           severity: info
         annotations:
           summary: 'The next start of {{ $labels.instance }} forgets {{ $value }} values that were set by hand'
-          fix: 'Run o2cb_ctl status there: it names the settings that keep them'
+          fix: 'Run o2cb_ctl status --details there: it names the settings that keep them'
 
       - alert: O2CBKernelFault
         expr: o2cb_kernel_faults > 0

@@ -44,6 +44,16 @@ func (t *Text) volumes(all []libo2cb.VolumeStatus) {
 			add(truth(v.State == state), "mountpoint", v.Target, "state", string(state))
 		}
 	}
+	add = t.Gauge("o2cb_volume_unflushed", "Whether the volume is mounted without barrier=1 on a disk with a write cache.")
+	for _, v := range all {
+		add(truth(v.Unflushed), "mountpoint", v.Target)
+	}
+	add = t.Gauge("o2cb_volume_disk_too_small", "Whether the volume is larger than its disk is on this node.")
+	for _, v := range all {
+		if v.Bytes > 0 {
+			add(truth(v.DiskBytes < v.Bytes), "mountpoint", v.Target)
+		}
+	}
 }
 
 // nodes writes what is known of each node.

@@ -64,6 +64,9 @@ func (h Holder) Locks() bool { return h.Resource != "" }
 // only that lock's gate.
 func (h Holder) String() string { return listHolders([]Holder{h}) }
 
+// Processes describes the holders of the domain. It names each process once, with all its locks.
+func (d Domain) Processes() string { return listHolders(d.Holders) }
+
 // listPatience is how long the list of domains may take: it takes the kernel
 // microseconds, or as long as a join or leave.
 const listPatience = time.Second

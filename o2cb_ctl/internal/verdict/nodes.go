@@ -35,6 +35,14 @@ const (
 	unknown     = "not known"
 )
 
+// String returns the state for people.
+func (n Node) String() string {
+	if n.Drained {
+		return n.State + ", drained"
+	}
+	return n.State
+}
+
 // isLost reports whether the kernel or the fence service has a reason why the node takes no part in the cluster.
 func (n Node) isLost() bool { return n.State != up && n.State != unknown }
 

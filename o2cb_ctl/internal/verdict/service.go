@@ -22,7 +22,7 @@ type service struct {
 // findService reads the links of the init system, because systemctl would take longer than the whole verdict.
 // With an unknown init system, a service never counts as disabled.
 func findService(root, name string) service {
-	s := service{name: name, start: name + " -d"}
+	s := service{name: name, start: "setsid -f " + name + " -d"}
 	lacks := func(pattern string) bool {
 		links, _ := filepath.Glob(filepath.Join(root, pattern))
 		return len(links) == 0

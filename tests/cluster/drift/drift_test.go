@@ -41,11 +41,11 @@ func testSame(t *testing.T, c *lab.Cluster) {
 	if r := status(t, n, "--no-peers"); r.Reason != "nobody was asked" {
 		t.Errorf("with --no-peers: %+v", r)
 	}
-	text := n.MustRun(rig.Tool(t, "o2cb_ctl"), "status").Stdout
+	text := n.MustRun(rig.Tool(t, "o2cb_ctl"), "status", "--details").Stdout
 	if !strings.Contains(text, "node1  same configuration\n") || strings.Contains(text, "o2cb-peers") {
 		t.Errorf("status says %s", text)
 	}
-	nobody := n.MustRun("setpriv", "--reuid=65534", "--clear-groups", rig.Tool(t, "o2cb_ctl"), "status").Stdout
+	nobody := n.MustRun("setpriv", "--reuid=65534", "--clear-groups", rig.Tool(t, "o2cb_ctl"), "status", "--details").Stdout
 	if !strings.Contains(nobody, "configuration unknown: only root may ask") {
 		t.Errorf("status of nobody says %s", nobody)
 	}

@@ -54,7 +54,7 @@ func TestDoctor(t *testing.T) {
 		return strings.Contains(n.Run(tool, "doctor").Stdout, "connected to node1")
 	})
 	checks(0, "OK: cluster web is online\n")
-	if text := n.MustRun(tool, "status").Stdout; !strings.HasPrefix(text, "healthy\nStack ") {
+	if text := n.MustRun(tool, "status").Stdout; !strings.HasPrefix(text, "healthy\n\nNODE ") {
 		t.Errorf("status does not begin with healthy:\n%s", text)
 	}
 	peer.MustShell("echo 1500 > /sys/kernel/config/cluster/web/reconnect_delay_ms && " + tool + " status")

@@ -46,7 +46,7 @@ func live(t *testing.T, options ...lab.Option) {
 	}
 
 	for _, n := range c.Nodes() {
-		if status := text(n, tool, "status"); !strings.Contains(status, "web") {
+		if status := text(n, tool, "status", "--details"); !strings.Contains(status, "web") {
 			t.Errorf("status of %s:\n%s", n.Name(), status)
 		}
 		n.MustRun("umount", "/mnt/volume")

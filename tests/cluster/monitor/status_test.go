@@ -52,7 +52,7 @@ func TestStatusAnswers(t *testing.T) {
 		` + rig.Tool(t, "o2hbmonitor") + ` -w 33
 		until ` + rig.Tool(t, "clinit") + ` -v; do sleep 0.1; done
 		killall -STOP clinit o2hbmonitor`)
-	answers("daemons are stopped", "healthy\n")
+	answers("daemons are stopped", "\nnode0 ") // the verdict changes when clinit has been silent for some seconds
 
 	c.Cut(0, 1)
 	rig.Until(t, "the lost connection", func() bool {

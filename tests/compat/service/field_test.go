@@ -41,7 +41,7 @@ func fieldCases() []fieldCase {
 			eval "$(echo "$said" | grep -o 'sysctl -w kernel.sem="[^"]*"')" >/dev/null
 			ocfs2_hb_ctl -S -d /dev/ubda o2cb; echo $?; ocfs2_hb_ctl -K -d /dev/ubda o2cb; echo $?
 			echo "$was" >/proc/sys/kernel/sem`, "(?m)^1 .*semaphore.*sysctl -w kernel.sem.*\n0\n0\n$"},
-		{"who is alive without a heartbeat", "o2cb_ctl status 2>&1 | grep -o 'liveness unknown: no heartbeat is running'", "liveness"},
+		{"who is alive without a heartbeat", "o2cb_ctl status --details 2>&1 | grep -o 'liveness unknown: no heartbeat is running'", "liveness"},
 	}
 }
 

@@ -34,19 +34,20 @@ func healthy(own, other string) libo2cb.Status {
 
 // cluster is what both nodes report. A nil status is a node that is down.
 type cluster struct {
-	alpha, beta *libo2cb.Status
-	group       string
+	alpha, beta    *libo2cb.Status
+	group, verdict string
+	standbys       int
 }
 
 func fine() cluster {
-	return cluster{known(healthy("alpha", "beta")), known(healthy("beta", "alpha")), "0"}
+	return cluster{known(healthy("alpha", "beta")), known(healthy("beta", "alpha")), "0", "healthy", 1}
 }
 
 func (c cluster) reports() map[string]string {
 	all := map[string]string{}
 	for name, status := range map[string]*libo2cb.Status{"alpha:9877": c.alpha, "beta:9877": c.beta} {
 		if status != nil {
-			all[name] = report(*status, c.group)
+			all[name] = c.report(*status)
 		}
 	}
 	return all
@@ -76,6 +77,13 @@ var faults = map[string]struct {
 	"a value set by hand":      {func(c *cluster) { c.beta.Cluster.Unsaved = make([]libo2cb.Unsaved, 1) }, 24 * time.Hour, []string{"O2CBUnsavedValues"}},
 	"a kernel with a fault":    {func(c *cluster) { c.beta.KernelFaults = make([]kernelfault.Fault, 1) }, time.Hour, []string{"O2CBKernelFault"}},
 
+	"the verdict down":      {func(c *cluster) { c.verdict = "down" }, 2 * time.Minute, []string{"O2CBStatusCritical"}},
+	"the verdict in danger": {func(c *cluster) { c.verdict = "in danger" }, 2 * time.Minute, []string{"O2CBStatusCritical"}},
+	"the verdict degraded":  {func(c *cluster) { c.verdict = "degraded" }, 15 * time.Minute, []string{"O2CBStatusDegraded"}},
+	"no standby":            {func(c *cluster) { c.standbys = 0 }, 5 * time.Minute, []string{"O2CBNoStandby"}},
+
+	"a small disk":       {func(c *cluster) { c.beta.Volumes[0].Bytes, c.beta.Volumes[0].DiskBytes = 2, 1 }, 0, []string{"O2CBDiskTooSmall"}},
+	"no barrier":         {func(c *cluster) { c.beta.Volumes[0].Unflushed = true }, 5 * time.Minute, []string{"O2CBVolumeUnflushed"}},
 	"a damaged volume":   {func(c *cluster) { c.beta.Volumes[0].State = libo2cb.VolumeFailed }, 0, []string{"O2CBVolumeFailed"}},
 	"a read-only volume": {func(c *cluster) { c.beta.Volumes[0].State = libo2cb.VolumeReadOnly }, 0, []string{"O2CBVolumeFailed"}},
 	"a read-only mount":  {func(c *cluster) { c.beta.Volumes[0].State = libo2cb.VolumeMountedReadOnly }, 5 * time.Minute, []string{"O2CBVolumeNotMounted"}},

@@ -4,6 +4,7 @@ package monitoring
 
 import (
 	"encoding/json"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -76,13 +77,17 @@ func (s series) add(nodes map[string]string, times int) {
 	}
 }
 
-// report writes the metrics of a node, with those of the groups of clinit.
-func report(s libo2cb.Status, group string) string {
+// report writes the metrics of a node, with those of the verdict and of the groups of clinit.
+func (c cluster) report(s libo2cb.Status) string {
 	var text metrics.Text
 	text.Status(s)
 	var out strings.Builder
 	_, _ = text.WriteTo(&out) // a strings.Builder takes all
-	return out.String() + "o2cb_groups_health " + group + "\n" + `o2cb_group_health{group="shop",node="alpha"} ` + group + "\n"
+	for _, word := range []string{"healthy", "degraded", "down", "in danger"} {
+		fmt.Fprintf(&out, "o2cb_verdict{verdict=%q} %d\n", word, map[bool]int{true: 1}[word == c.verdict])
+	}
+	fmt.Fprintf(&out, "o2cb_groups_health %s\no2cb_group_health{group=\"shop\",node=\"alpha\"} %[1]s\no2cb_group_standbys{group=\"shop\"} %d\n", c.group, c.standbys)
+	return out.String()
 }
 
 // The files of "promtool test rules".

@@ -80,7 +80,7 @@ func (s *story) heartbeat(c *lab.Cluster) {
 		s.command(n, "o2cb_ctl", "heartbeat", "start", c.Disk(0))
 	}
 	rig.Heartbeat(s.tb, c)
-	s.must(c.Node(0), "status")
+	s.must(c.Node(0), "status", "--details")
 }
 
 func (s *story) count(c *lab.Cluster) {

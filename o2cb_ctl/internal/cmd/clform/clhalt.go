@@ -114,7 +114,7 @@ func checkLeft(st libo2cb.Status) error {
 	if len(users) == 0 {
 		return errors.New("the services have stopped, but this node is still in the cluster; to leave it: o2cb_ctl offline")
 	}
-	return fmt.Errorf("this node has not left, because programs still use the cluster: %s. To see which: o2cb_ctl status. To stop them and leave: o2cb_ctl offline --force",
+	return fmt.Errorf("this node has not left, because programs still use the cluster: %s. To see which: o2cb_ctl status --details. To stop them and leave: o2cb_ctl offline --force",
 		strings.Join(users, ", "))
 }
 

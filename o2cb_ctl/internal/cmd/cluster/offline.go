@@ -36,7 +36,7 @@ between two steps.
 Exit status:
   0  offline, or nothing was online
   1  refused or failed`,
-		Example: `  o2cb_ctl status          # who uses it?
+		Example: `  o2cb_ctl status --details              # who uses it?
   umount -a -t ocfs2
   o2cb_ctl offline
   o2cb_ctl offline --force --dry-run     # which processes would it stop?

@@ -14,16 +14,17 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/owner"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/doctor"
-	"github.com/o2cb-go/o2cb/libo2cb/fence"
 	"github.com/o2cb-go/o2cb/libo2cb/usage"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/child"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli/front"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/guesthook"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/verdict"
 )
 
 // state is what the kernel and clinit say at once.
 type state struct {
+	known   bool // false until the first look has ended
 	host    string
 	cluster string // "": none is online
 	nodes   []line
@@ -37,15 +38,32 @@ type state struct {
 // line is a row of a table. Its first cell is the name of the thing.
 type line []string
 
-// later is what takes seconds to find out.
+// later is what takes seconds to find out. A field is nil until its first result has arrived.
 type later struct {
-	beats   map[string]string // by the name of the node
-	noticed []line            // what the doctor has found, and the fix
+	judged   *verdict.Cluster
+	examined []doctor.Result
+}
+
+// noticed returns the problems of the verdict, and then what else the doctor has found.
+func (l later) noticed() (lines []line) {
+	var problems []verdict.Problem
+	if l.judged != nil {
+		problems = l.judged.Problems
+	}
+	for _, p := range problems {
+		lines = append(lines, line{p.Check, p.Found, p.Fix})
+	}
+	for _, r := range l.examined {
+		if (r.State == doctor.Error || r.State == doctor.Warning) && !slices.ContainsFunc(problems, func(p verdict.Problem) bool { return p.Matches(r) }) {
+			lines = append(lines, line{r.Check, r.Found, r.Fix})
+		}
+	}
+	return lines
 }
 
 // look returns the state. It waits for no disk and for no other node.
 func look(ctx context.Context, env *front.Env, sizes *sizes) state {
-	var s state
+	s := state{known: true}
 	s.host, _ = os.Hostname()
 	m := env.Manager(false)
 	status, err := m.Status(ctx)
@@ -62,7 +80,7 @@ func look(ctx context.Context, env *front.Env, sizes *sizes) state {
 	for _, mount := range status.Mounts {
 		s.volumes = append(s.volumes, line{mount.Target, mount.Source, sizes.of(mount.Target)})
 	}
-	s.groups = lookAtGroups()
+	s.groups = lookAtGroups(env)
 	if locks, err := m.Locks(ctx); err == nil {
 		s.locks, s.clinitLocks = lookAtLocks(locks)
 	}
@@ -81,8 +99,8 @@ func network(n libo2cb.NodeStatus) string {
 	return "not connected"
 }
 
-func lookAtGroups() []line {
-	report, err := clinit.ReadReport(clinit.Config{})
+func lookAtGroups(env *front.Env) []line {
+	report, err := clinit.ReadReport(clinit.Config{Dir: env.Path(clinit.DefaultDir)})
 	if errors.Is(err, clinit.ErrNoDaemon) {
 		return nil
 	}
@@ -95,7 +113,7 @@ func lookAtGroups() []line {
 		if g.Cluster != nil {
 			where = cli.Dash(g.Cluster.Node)
 		}
-		groups = append(groups, line{g.Name, cli.Dash(g.Level), string(g.State), where, strings.Join(g.Why(), "; ")})
+		groups = append(groups, line{g.Name, g.Summary(), where, strings.Join(g.Why(), "; ")})
 	}
 	return groups
 }
@@ -113,40 +131,18 @@ func lookAtLocks(report libo2cb.LockReport) (locks, clinitLocks []line) {
 	return locks, clinitLocks
 }
 
-// lookLonger reads the disks and asks the other nodes.
-func lookLonger(ctx context.Context, env *front.Env) later {
-	l := later{beats: map[string]string{}}
-	report, err := doctor.Examine(ctx, doctor.Options{System: env.Options(false), Reader: child.TurnReader, MeasureVolumes: child.ReadSizes,
-		CheckGuests: guesthook.New(env.Root).Examine})
-	if err != nil {
-		l.noticed = []line{{"doctor", err.Error(), ""}}
+// judge returns the verdict. It reads the disks, but does not ask the other nodes.
+func judge(ctx context.Context, env *front.Env) verdict.Cluster {
+	c, err := verdict.Take(ctx, verdict.Options{System: env.Options(false)})
+	if err != nil { // look shows it
+		c.Verdict = verdict.NotKnown
 	}
-	for _, r := range report.Results {
-		if r.State == doctor.Error || r.State == doctor.Warning {
-			l.noticed = append(l.noticed, line{r.Check, r.Found, r.Fix})
-		}
-	}
-	status, err := env.Manager(false).Status(ctx)
-	if err != nil || status.Cluster == nil {
-		return l
-	}
-	libo2cb.ReadBeating(ctx, status.Cluster, child.TurnReader)
-	for _, n := range status.Cluster.Nodes {
-		late := slices.ContainsFunc(status.Cluster.Regions, func(r libo2cb.RegionStatus) bool { return slices.Contains(r.Late, n.Number) })
-		switch {
-		case slices.ContainsFunc(status.Fencing.Fenced, func(e fence.Event) bool { return e.Node == n.Name }):
-			l.beats[n.Name] = "fenced"
-		case slices.Contains(status.Fencing.Suspects, n.Name):
-			l.beats[n.Name] = "suspected"
-		case n.Live == nil:
-			l.beats[n.Name] = "not known"
-		case late:
-			l.beats[n.Name] = "late"
-		case *n.Live:
-			l.beats[n.Name] = "alive"
-		default:
-			l.beats[n.Name] = "no heartbeat"
-		}
-	}
-	return l
+	return c
+}
+
+// examine makes the checks of doctor.
+func examine(ctx context.Context, env *front.Env) []doctor.Result {
+	report, _ := doctor.Examine(ctx, doctor.Options{System: env.Options(false), Reader: child.TurnReader, MeasureVolumes: child.ReadSizes,
+		CheckGuests: guesthook.New(env.Root).Examine}) // it fails only when the console closes
+	return report.Results
 }

@@ -10,16 +10,18 @@ import (
 
 	tea "charm.land/bubbletea/v2"
 
+	"github.com/o2cb-go/o2cb/libo2cb/doctor"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/verdict"
 )
 
 // model is the screen and what a person has typed.
 type model struct {
 	width, height int
 	now           state
-	later         *later // nil: not known yet
-	at            item   // the selected line
-	root          bool   // this user may change something
+	later         later
+	at            item // the selected line
+	root          bool // this user may change something
 	help          bool
 	allLocks      bool // also those of clinit
 	scrolled      int  // by how many lines the view has moved away from the selected line
@@ -29,25 +31,29 @@ type model struct {
 	note    string // the last line but one
 
 	gather  func() state
-	longer  func() later
+	judge   func() verdict.Cluster
+	examine func() []doctor.Result
 	execute func([]string) tea.Cmd // runs a command on the whole terminal
 }
 
 // Messages.
 type (
 	gathered state
-	waited   later
+	judged   verdict.Cluster
+	examined []doctor.Result
 	finished struct{ err error }
 )
 
 // pause is the time between two looks.
 const (
-	pause       = time.Second
-	pauseLonger = 10 * time.Second
+	pause        = time.Second
+	pauseJudge   = 2 * time.Second
+	pauseExamine = 10 * time.Second
 )
 
 func (m *model) Init() tea.Cmd {
-	return tea.Batch(func() tea.Msg { return gathered(m.gather()) }, func() tea.Msg { return waited(m.longer()) })
+	return tea.Batch(func() tea.Msg { return gathered(m.gather()) }, func() tea.Msg { return judged(m.judge()) },
+		func() tea.Msg { return examined(m.examine()) })
 }
 
 func (m *model) Update(msg tea.Msg) (tea.Model, tea.Cmd) {
@@ -63,10 +69,12 @@ func (m *model) Update(msg tea.Msg) (tea.Model, tea.Cmd) {
 			m.at = all[0]
 		}
 		return m, tea.Tick(pause, func(time.Time) tea.Msg { return gathered(m.gather()) })
-	case waited:
-		l := later(msg)
-		m.later = &l
-		return m, tea.Tick(pauseLonger, func(time.Time) tea.Msg { return waited(m.longer()) })
+	case judged:
+		m.later.judged = new(verdict.Cluster(msg))
+		return m, tea.Tick(pauseJudge, func(time.Time) tea.Msg { return judged(m.judge()) })
+	case examined:
+		m.later.examined = msg
+		return m, tea.Tick(pauseExamine, func(time.Time) tea.Msg { return examined(m.examine()) })
 	case finished:
 		m.note = ""
 		if msg.err != nil {
@@ -208,12 +216,15 @@ func (m *model) text() string {
 	if m.width == 0 || m.height == 0 {
 		return ""
 	}
-	title := m.now.host + ": no cluster"
-	if m.now.cluster != "" {
-		title = fmt.Sprintf("%s: cluster %s, %d nodes", m.now.host, m.now.cluster, len(m.now.nodes))
+	word := "…"
+	if m.later.judged != nil {
+		word = string(m.later.judged.Verdict)
 	}
-	if m.later == nil {
-		title += " …"
+	title := word
+	if m.now.cluster != "" {
+		title = fmt.Sprintf("%s: cluster %s, %d nodes, %s", m.now.host, m.now.cluster, len(m.now.nodes), word)
+	} else if m.now.known {
+		title = m.now.host + ": no cluster, " + word
 	}
 	foot := []string{m.note, "↑↓ select   ? all keys   q quit"}
 	if a := m.pending; a.key != "" {

@@ -12,22 +12,27 @@ import (
 
 	tea "charm.land/bubbletea/v2"
 	"github.com/charmbracelet/x/ansi"
+
+	"github.com/o2cb-go/o2cb/libo2cb/doctor"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/verdict"
 )
 
 // shown returns a console of three nodes, and the commands that it runs.
 func shown(t *testing.T) (*model, *[][]string) {
 	t.Helper()
 	var ran [][]string
+	gone := doctor.Result{Check: "network", State: doctor.Warning, Found: "gamma has no heartbeat: it is down, offline or has nothing mounted", Fix: "o2cb_ctl doctor on gamma"}
 	m := &model{root: true, execute: func(words []string) tea.Cmd { ran = append(ran, words); return nil }}
 	for _, msg := range []tea.Msg{
 		tea.WindowSizeMsg{Width: 80, Height: 24},
-		gathered{host: "alpha", cluster: "web",
+		gathered{known: true, host: "alpha", cluster: "web",
 			nodes:   []line{{"alpha", "192.0.2.1:7777", "…", "this machine"}, {"beta", "192.0.2.2:7777", "…", "connected"}, {"gamma", "192.0.2.3:7777", "…", "not connected"}},
 			volumes: []line{{"/srv/data", "/dev/sdb1", "500 GB, 28 % used"}},
-			groups:  []line{{"db", "run", "DONE", "alpha", ""}, {"web", "run", "DONE", "beta", "frozen: clinit thaw web"}},
+			groups:  []line{{"db", "running", "alpha", ""}, {"web", "running", "beta", ""}},
 			locks:   []line{{"jobs/nightly", "backup (4711)", "-"}}},
-		waited{beats: map[string]string{"alpha": "alive", "beta": "alive", "gamma": "no heartbeat"},
-			noticed: []line{{"panic", "after a kernel fault this machine keeps its locks", "kernel.panic_on_oops = 1 in /etc/sysctl.d"}}},
+		judged{Verdict: verdict.Degraded, Problems: []verdict.Problem{{Result: gone}},
+			Nodes: []verdict.Node{{Name: "alpha", State: "up"}, {Name: "beta", State: "up"}, {Name: "gamma", State: "no heartbeat"}}},
+		examined{{Check: "kernel", State: doctor.OK, Found: "it has the drivers"}, gone},
 	} {
 		m.Update(msg)
 	}
@@ -74,6 +79,24 @@ func TestScreens(t *testing.T) {
 		if got != string(want) {
 			t.Errorf("%s is now\n%s", path, got)
 		}
+	}
+}
+
+// TestFirstFrame: before its first look, the console says nothing about the cluster.
+func TestFirstFrame(t *testing.T) {
+	m := &model{}
+	m.Update(tea.WindowSizeMsg{Width: 80, Height: 24})
+	if text := m.text(); strings.Contains(text, "no cluster") || !strings.Contains(text, "q quit") {
+		t.Errorf("the first frame is\n%s", text)
+	}
+}
+
+// TestNoticedOrder: the problems of the verdict come before the other findings of doctor.
+func TestNoticedOrder(t *testing.T) {
+	m, _ := shown(t)
+	m.Update(append(examined{{Check: "panic", State: doctor.Warning, Found: "it does not restart"}}, m.later.examined...))
+	if lines := m.later.noticed(); len(lines) != 2 || lines[0][0] != "network" || lines[1][0] != "panic" {
+		t.Errorf("%q", lines)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/charmbracelet/x/ansi"
 
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/verdict"
 )
 
 // item is a line that can be selected.
@@ -28,24 +29,26 @@ type table struct {
 }
 
 // tables returns the parts of the screen, from the top.
-func tables(s state, l *later) []table {
-	beating := make([]line, len(s.nodes))
+func tables(s state, l later) []table {
+	if !s.known {
+		return nil
+	}
+	members := make([]line, len(s.nodes))
 	for i, n := range s.nodes {
-		beating[i] = slices.Clone(n)
-		if l != nil && len(n) > 2 {
-			beating[i][2] = cli.Dash(l.beats[n[0]])
+		members[i] = slices.Clone(n)
+		if l.judged != nil && len(n) > 2 {
+			if j := slices.IndexFunc(l.judged.Nodes, func(o verdict.Node) bool { return o.Name == n[0] }); j >= 0 {
+				members[i][2] = l.judged.Nodes[j].String()
+			}
 		}
 	}
-	all := []table{
-		{nodes, line{"NODE", "ADDRESS", "HEARTBEAT", "NETWORK"}, beating, "no cluster is online on this machine: o2cb_ctl online, or o2cb_ctl init"},
+	return []table{
+		{nodes, line{"NODE", "ADDRESS", "STATE", "NETWORK"}, members, "no cluster is online on this machine: o2cb_ctl online, or o2cb_ctl init"},
 		{volumes, line{"VOLUME", "DISK", "SIZE"}, s.volumes, ""},
-		{groups, line{"GROUP", "LEVEL", "STATE", "NODE", "NOTE"}, s.groups, ""},
+		{groups, line{"GROUP", "STATE", "ON", "NOTE"}, s.groups, ""},
 		{locks, line{"LOCK", "HOLDER", "WAITING"}, s.locks, ""},
+		{noticed, line{"NOTICED"}, l.noticed(), ""},
 	}
-	if l != nil {
-		all = append(all, table{noticed, line{"NOTICED"}, l.noticed, ""})
-	}
-	return all
 }
 
 // items returns what can be selected, from the top.

@@ -11,8 +11,10 @@ import (
 	tea "charm.land/bubbletea/v2"
 	"github.com/spf13/cobra"
 
+	"github.com/o2cb-go/o2cb/libo2cb/doctor"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli/front"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/verdict"
 )
 
 // Verbs returns the verb console.
@@ -40,7 +42,8 @@ Exit status:
 			m := &model{
 				root:    os.Geteuid() == 0,
 				gather:  func() state { return look(cmd.Context(), env, sizes) },
-				longer:  func() later { return lookLonger(cmd.Context(), env) },
+				judge:   func() verdict.Cluster { return judge(cmd.Context(), env) },
+				examine: func() []doctor.Result { return examine(cmd.Context(), env) },
 				execute: execute,
 			}
 			_, err := tea.NewProgram(m, tea.WithContext(cmd.Context()), tea.WithInput(env.Std.In), tea.WithOutput(env.Std.Out)).Run()

@@ -3,18 +3,23 @@
 package inspect
 
 import (
+	"context"
 	"io"
 	"os"
+	"slices"
 	"text/tabwriter"
+	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/libo2cb/doctor"
 	"github.com/o2cb-go/o2cb/libo2cb/fence"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/child"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli/front"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/guesthook"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/verdict"
 )
 
 func newDoctor(env *front.Env) *cobra.Command {
@@ -27,6 +32,9 @@ cluster, the heartbeat and its disks, fencing, the network to the other nodes, a
 whether they run the same configuration. It also finds libvirt guests that can be started
 on two hosts. It prints a fix with each problem, and changes nothing. It takes some
 seconds. As root it sees more.
+
+It also lists all problems that status finds, such as a group that is down or has
+no standby, and repeats the verdict of status.
 
 For a volume of fstab that is not mounted, it makes the checks of a mount, and quotes
 the kernel.
@@ -55,8 +63,10 @@ Exit status:
 			if err != nil {
 				return err
 			}
-			err = cli.Show(env.Std.Out, asJSON, report, printExamination)
-			if err == nil && report.Errors > 0 {
+			c := settledVerdict(cmd.Context(), verdict.Options{System: o.System, Peers: !noPeers})
+			all := DoctorReport{c.Verdict, c.AddTo(report)}
+			err = cli.Show(env.Std.Out, asJSON, all, printExamination)
+			if err == nil && all.Errors > 0 {
 				return cli.ExitStatus(1)
 			}
 			return err
@@ -67,8 +77,30 @@ Exit status:
 	return cmd
 }
 
+// DoctorReport is what doctor --json prints.
+type DoctorReport struct {
+	Verdict verdict.Word `json:"verdict"` // the first line of status; the deeper checks of doctor do not change it
+	doctor.Report
+}
+
+// settleTime is how long doctor waits for a node to take a group that has none. Scripts run doctor right after a start.
+const settleTime = 10 * time.Second
+
+func settledVerdict(ctx context.Context, o verdict.Options) verdict.Cluster {
+	for began := time.Now(); ; {
+		c, err := verdict.Take(ctx, o)
+		if err != nil { // the examination reports it
+			return verdict.Cluster{Verdict: verdict.NotKnown}
+		}
+		waits := c.Verdict == verdict.Down && slices.ContainsFunc(c.Groups, func(g verdict.Group) bool { return g.State == "waiting" })
+		if !waits || time.Since(began) > settleTime || patience.Sleep(ctx, time.Second) != nil {
+			return c
+		}
+	}
+}
+
 // printExamination prints a row for each result, its fix below it, and sums them up.
-func printExamination(out io.Writer, report doctor.Report) error {
+func printExamination(out io.Writer, report DoctorReport) error {
 	w := tabwriter.NewWriter(out, 0, 8, 2, ' ', 0)
 	for _, r := range report.Results {
 		cli.Printf(w, "%s\t%s\t%s\n", string(r.State), r.Check, r.Found)
@@ -79,6 +111,7 @@ func printExamination(out io.Writer, report doctor.Report) error {
 	if err := w.Flush(); err != nil {
 		return err
 	}
+	cli.Printf(out, "status: %s\n", string(report.Verdict))
 	_, err := cli.PrintLine(out, cli.Verdict(report.Errors, report.Warnings))
 	return err
 }

@@ -14,7 +14,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/o2cb-go/o2cb/init/clinit"
 	"github.com/o2cb-go/o2cb/libo2cb/metrics"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli/front"
@@ -26,10 +25,10 @@ func newMetrics(env *front.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "metrics",
 		Short: "Print the state of this node for Prometheus, or serve it",
-		Long: `metrics prints the state of this node in the text format of Prometheus: whether a
-cluster is online, which nodes are live and connected, the age of the heartbeat, what
-is in danger, and the state of storage fencing and of the groups of clinit. It does not
-ask other nodes. It leaves out what it cannot see: only root sees which nodes are live.
+		Long: `metrics prints the state of this node in the text format of Prometheus: the verdict
+of status, which nodes are live and connected, the age of the heartbeat, and the
+state of volumes, storage fencing and the groups of clinit. It does not ask other
+nodes. It leaves out what it cannot see: only root sees which nodes are live.
 
 With --listen it serves current metrics at /metrics until it is stopped. Anyone who
 can reach the address can read them: there is no password.
@@ -52,29 +51,40 @@ Exit status:
 }
 
 func writeMetrics(ctx context.Context, env *front.Env, out io.Writer) error {
-	status, err := verdict.Status(ctx, verdict.Options{System: env.Options(false)})
+	c, err := verdict.Take(ctx, verdict.Options{System: env.Options(false)})
 	if err != nil {
 		return err
 	}
 	var text metrics.Text
-	text.Status(status)
-	report, err := clinit.ReadReport(clinit.Config{Dir: env.Path("/run/clinit")})
-	switch {
-	case err == nil:
-		addGroups(&text, report)
-	case !errors.Is(err, clinit.ErrNoDaemon):
-		return err
-	}
+	addVerdict(&text, c)
+	text.Status(c.Status)
 	_, err = text.WriteTo(out)
 	return err
 }
 
-// addGroups adds what clstat tells of clinit's groups.
-func addGroups(text *metrics.Text, r clinit.Report) {
-	health, _ := r.Health()
+// addVerdict adds the verdict, and the state of clinit's groups.
+func addVerdict(text *metrics.Text, c verdict.Cluster) {
+	add := text.Gauge("o2cb_verdict", "The first line of o2cb_ctl status: 1 for that verdict, 0 for the others.")
+	for _, word := range verdict.Words() {
+		is := 0.0
+		if word == c.Verdict {
+			is = 1
+		}
+		add(is, "verdict", string(word))
+	}
+	add = text.Gauge("o2cb_group_standbys", "Nodes that could take a running group over. A group that is limited to one node is left out.")
+	for _, g := range c.Groups {
+		if g.NeedsStandby() {
+			add(float64(len(g.Standby)), "group", g.Name)
+		}
+	}
+	if c.Clinit == nil {
+		return
+	}
+	health, _ := c.Clinit.Health()
 	text.Gauge("o2cb_groups_health", "Of all groups of clinit: 0 healthy, 1 degraded, 2 down; clstat says why.")(float64(health))
-	add := text.Gauge("o2cb_group_health", "Of a group: 0 healthy, 1 degraded, 2 down; with the node that has it.")
-	for _, g := range r.Groups {
+	add = text.Gauge("o2cb_group_health", "Of a group: 0 healthy, 1 degraded, 2 down; with the node that has it.")
+	for _, g := range c.Clinit.Groups {
 		add(float64(g.Health()), "group", g.Name, "node", g.Node)
 	}
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/metrics"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli/front"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/verdict"
 )
 
 // TestServeMetrics: a scrape gets the text, what is no scrape is refused, and the end of the
@@ -73,10 +74,10 @@ func TestServeMetrics(t *testing.T) {
 // TestMetricsOfGroups: of each group of clinit there is how it is, and who has it.
 func TestMetricsOfGroups(t *testing.T) {
 	var text metrics.Text
-	addGroups(&text, clinit.Report{Time: time.Now(), Groups: []clinit.GroupReport{
+	addVerdict(&text, verdict.Cluster{Clinit: &clinit.Report{Time: time.Now(), Groups: []clinit.GroupReport{
 		{GroupStatus: clinit.GroupStatus{Name: "web", State: clinit.Done}, Node: "beta"},
 		{GroupStatus: clinit.GroupStatus{Name: "db", State: clinit.Configured}, Nowhere: true, Waits: "no node takes it"},
-	}})
+	}}})
 	var out strings.Builder
 	if _, err := text.WriteTo(&out); err != nil {
 		t.Fatal(err)
@@ -95,10 +96,10 @@ func TestMonitoringNames(t *testing.T) {
 	text.Status(libo2cb.Status{Cluster: &libo2cb.ClusterStatus{
 		Nodes:   []libo2cb.NodeStatus{{Live: &yes, Connected: &yes}},
 		Regions: []libo2cb.RegionStatus{{AgeMS: new(int64), Beating: []int{1}}},
-	}, Domains: []libo2cb.Domain{{Name: "jobs"}}, Volumes: make([]libo2cb.VolumeStatus, 1),
+	}, Domains: []libo2cb.Domain{{Name: "jobs"}}, Volumes: []libo2cb.VolumeStatus{{Bytes: 1}},
 		Fencing: fence.Report{Running: true, Disks: make([]fence.Disk, 1),
 			Devices: make([]fence.Device, 1), Fenced: make([]fence.Event, 1), Suspects: []string{"beta"}}})
-	addGroups(&text, clinit.Report{Groups: make([]clinit.GroupReport, 1)})
+	addVerdict(&text, verdict.Cluster{Groups: []verdict.Group{{State: "running"}}, Clinit: &clinit.Report{Groups: make([]clinit.GroupReport, 1)}})
 	var there strings.Builder
 	if _, err := text.WriteTo(&there); err != nil {
 		t.Fatal(err)

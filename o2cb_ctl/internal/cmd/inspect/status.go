@@ -4,32 +4,28 @@ package inspect
 
 import (
 	"cmp"
-	"fmt"
 	"io"
-	"os"
 	"strings"
 	"text/tabwriter"
 
 	"github.com/spf13/cobra"
 
-	"github.com/o2cb-go/o2cb/libo2cb"
-	"github.com/o2cb-go/o2cb/libo2cb/fence"
-	"github.com/o2cb-go/o2cb/libo2cb/peers"
-	"github.com/o2cb-go/o2cb/libo2cb/usage"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli/front"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/verdict"
 )
 
 func newStatus(env *front.Env) *cobra.Command {
-	var asJSON, noPeers, watch, check bool
+	var asJSON, noPeers, watch, check, details bool
 	cmd := &cobra.Command{
 		Use:   "status",
-		Short: "Show the cluster: nodes, heartbeat, lock domains, mounts",
-		Long: `status begins with one word: healthy, degraded, in danger (this node may reset
-itself, or fencing or a volume has failed), offline, or not known. Then it lists the
-problems with their fixes, and what runs. It changes and loads nothing. Only root sees
-which nodes are live, and all lock holders.
+		Short: "Show the cluster: its health, nodes, volumes and groups",
+		Long: `status begins with one word: healthy, degraded (it works, but needs attention),
+down (a group does not run), in danger (this node may reset itself, or fencing, a
+volume or a disk has failed), offline, or not known. Then it lists the problems
+with their fixes, the nodes, the groups of clinit and the disks of clnbd.
+--details adds heartbeats, timeouts, lock holders and mounts. status changes and
+loads nothing. Only root sees which nodes are live, and all lock holders.
 
 As root, on a node with a heartbeat, it also compares its configuration with the
 other nodes. For this, the node publishes its configuration in the lock domain
@@ -42,11 +38,11 @@ their statuses. Run it as root.
 Exit status:
   0  a cluster is online on this node, or with --check: healthy
   1  failure, or with --check: degraded
-  2  with --check: in danger, or offline
+  2  with --check: down, in danger, or offline
   3  no cluster is online, or with --check: not known`,
 		Example: `  o2cb_ctl status
   sudo o2cb_ctl status --check
-  o2cb_ctl status --json | jq '.cluster.nodes[] | {name, live}'`,
+  o2cb_ctl status --json | jq '.verdict, .problems[].found'`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if check {
@@ -54,12 +50,12 @@ Exit status:
 			}
 			var online bool
 			err := env.Std.PrintOrWatch(cmd.Context(), watch, asJSON, func(w io.Writer) error {
-				status, err := verdict.Status(cmd.Context(), verdict.Options{System: env.Options(false), Peers: !noPeers})
+				c, err := verdict.Take(cmd.Context(), verdict.Options{System: env.Options(false), Peers: !noPeers})
 				if err != nil {
 					return err
 				}
-				online = status.Online
-				return cli.Show(w, asJSON, status, printStatus)
+				online = c.Online
+				return cli.Show(w, asJSON, c, func(w io.Writer, c verdict.Cluster) error { return printStatus(w, c, details) })
 			})
 			if err == nil && !online {
 				return cli.ExitStatus(StatusOffline)
@@ -68,187 +64,79 @@ Exit status:
 		},
 	}
 	cmd.Flags().BoolVar(&asJSON, "json", false, "print JSON")
+	cmd.Flags().BoolVar(&details, "details", false, "print all problems, heartbeats, timeouts, lock holders and mounts")
 	cmd.Flags().BoolVar(&watch, "watch", false, "print again whenever something has changed")
 	cmd.Flags().BoolVar(&noPeers, "no-peers", false, "do not ask the other nodes for their configuration")
 	cmd.Flags().BoolVar(&check, "check", false, "print one line for Nagios, and exit with its statuses")
 	cmd.MarkFlagsMutuallyExclusive("check", "json")
 	cmd.MarkFlagsMutuallyExclusive("check", "watch")
+	cmd.MarkFlagsMutuallyExclusive("check", "details")
 	return cmd
 }
 
 // StatusOffline is the LSB's status of a service that is not running.
 const StatusOffline = 3
 
-// printStatus prints the status for people.
-func printStatus(out io.Writer, st libo2cb.Status) error {
-	printVerdict(out, st)
+// mostProblems is how many problems fit on a screen with their fixes.
+const mostProblems = 8
+
+// printStatus prints the verdict, the problems and the tables.
+func printStatus(out io.Writer, c verdict.Cluster, details bool) error {
+	cli.Printf(out, "%s\n", string(c.Verdict))
+	for i, p := range c.Problems {
+		if more := len(c.Problems) - i; i == mostProblems && more > 1 && !details {
+			cli.Printf(out, "  and %d more: o2cb_ctl status --details\n", more)
+			break
+		}
+		cli.Printf(out, "  %s\n", p.Found)
+		if p.Fix != "" {
+			cli.Printf(out, "  fix: %s\n", p.Fix)
+		}
+	}
 	w := tabwriter.NewWriter(out, 0, 8, 2, ' ', 0)
-	printStack(w, st)
-	if c := st.Cluster; c != nil {
-		printCluster(w, c, st.Online)
-		printNodes(w, c.Nodes)
-		printRegions(w, c)
-		printDisks(w, st.Fencing.Disks)
-		printFenceDevices(w, c.Nodes, st.Fencing)
-	} else {
-		cli.Printf(w, "Cluster\tnone in the kernel\n")
-	}
-	switch {
-	case st.Interrupted == nil:
-	case st.Interrupted.Unreadable != "":
-		cli.Printf(w, "Note\t%s\n", st.Interrupted)
-	default:
-		cli.Printf(w, "Half done\t%s; o2cb_ctl apply completes it, o2cb_ctl undo takes it back\n", st.Interrupted)
-	}
-	if st.DomainsChange {
-		cli.Printf(w, "Lock domains\tnot known: one is being joined or left\n")
-	}
-	for _, fault := range st.KernelFaults {
-		fmt.Fprintf(w, "Kernel\t%s\n", fault)
-	}
-	printPeers(w, st.Peers)
-	for _, d := range st.Domains {
-		if d.Name == peers.DomainName && len(d.Holders) == 0 {
-			continue // ours, and in nobody's way
+	printNodeTable(w, c.Nodes)
+	printGroupTable(w, c.Groups)
+	if r := c.Clnbd; r != nil && len(r.Disks)+len(r.Servers) > 0 {
+		cli.Printf(w, "\nCLNBD\tSTATE\tDISK\tCONNECTION\n")
+		for _, d := range r.Disks {
+			cli.Printf(w, "%s\t%s\t%s\t%s\n", d.ID, string(d.State), d.Device, cli.Dash(d.Route))
 		}
-		cli.Printf(w, "Lock domain\t%s: %s\n", d.Name, holders(d))
-	}
-	for _, m := range st.Mounts {
-		if m.Namespace != 0 {
-			cli.Printf(w, "Mounted\t%s on %s in the mount namespace of process %d\n", m.Source, m.Target, m.Namespace)
-			continue
+		for _, s := range r.Servers {
+			cli.Printf(w, "%s\t%s\t%s\tserver on port %d\n", s.ID, string(s.State), s.Resource, s.Port)
 		}
-		cli.Printf(w, "Mounted\t%s on %s\n", m.Source, m.Target)
 	}
-	return w.Flush()
+	if err := w.Flush(); err != nil || !details {
+		return err
+	}
+	cli.Printf(out, "\n")
+	return printDetails(out, c.Status)
 }
 
-func printStack(w io.Writer, st libo2cb.Status) {
-	switch {
-	case !st.Stack.Ready():
-		cli.Printf(w, "Stack\tnot loaded (o2cb_ctl load)\n")
-	case st.Stack.DLMFS == "":
-		cli.Printf(w, "Stack\t%s, configfs on %s, dlmfs not mounted (o2cb_ctl load)\n", st.Stack.ClusterStack, st.Stack.ConfigFS)
-	default:
-		cli.Printf(w, "Stack\t%s, configfs on %s, dlmfs on %s\n", st.Stack.ClusterStack, st.Stack.ConfigFS, st.Stack.DLMFS)
+func printNodeTable(w io.Writer, nodes []verdict.Node) {
+	if len(nodes) > 0 {
+		cli.Printf(w, "\nNODE\tSTATE\tVOLUMES\tFENCING\n")
 	}
-}
-
-func printCluster(w io.Writer, c *libo2cb.ClusterStatus, online bool) {
-	state := "online"
-	if !online {
-		state = "offline"
-	}
-	cli.Printf(w, "Cluster\t%s, %s, %s heartbeat\n", c.Name, state, c.HeartbeatMode)
-	t := c.Timing
-	cli.Printf(w, "Timing\ta node counts as dead after %d s without heartbeat, a connection after %g s of silence\n",
-		t.DeadTimeS, float64(t.IdleTimeoutMS)/1000)
-	if t.FenceMethod != "" { // old kernels have none
-		cli.Printf(w, "Fencing\t%s, when this node loses the cluster\n", t.FenceMethod)
-	}
-	for _, u := range c.Unsaved {
-		cli.Printf(w, "Set by hand\t%s\n", u)
-	}
-}
-
-// printNodes prints a row for each node, its parts aligned among themselves.
-func printNodes(w io.Writer, nodes []libo2cb.NodeStatus) {
-	names, addresses := 0, 0
 	for _, n := range nodes {
-		names = max(names, len(n.Name))
-		addresses = max(addresses, len(endpoint(n)))
-	}
-	unknown := false
-	for _, n := range nodes {
-		row := fmt.Sprintf("%-*s  %-*s  %s", names, n.Name, addresses, endpoint(n), strings.Join(facts(n), ", "))
-		cli.Printf(w, "Node %d\t%s\n", n.Number, strings.TrimRight(row, " "))
-		unknown = unknown || n.Live == nil
-	}
-	if unknown {
-		cli.Printf(w, "\t%s\n", whyUnknown(os.Geteuid()))
-	}
-}
-
-// whyUnknown says why it is not known which nodes are live.
-func whyUnknown(uid int) string {
-	if uid == 0 {
-		return "liveness unknown: no heartbeat is running, or its disk cannot be read"
-	}
-	return "liveness unknown: run as root to see it"
-}
-
-func endpoint(n libo2cb.NodeStatus) string { return fmt.Sprintf("%s:%d", n.Address, n.Port) }
-
-// facts says what is known of a node.
-func facts(n libo2cb.NodeStatus) []string {
-	var words []string
-	if n.Local {
-		words = append(words, "this host")
-	}
-	add := func(fact *bool, yes, no string) {
-		switch {
-		case fact == nil:
-		case *fact:
-			words = append(words, yes)
-		default:
-			words = append(words, no)
+		volumes := cmp.Or(verdict.Some(n.Volumes), "none")
+		if n.Volumes == nil {
+			volumes = "?"
 		}
+		cli.Printf(w, "%s\t%s\t%s\t%s\n", n.Name, n, volumes, cmp.Or(strings.Join(n.Fencing, ", "), "self"))
 	}
-	add(n.Live, "live", "no heartbeat")
-	add(n.Connected, "connected", "not connected")
-	return words
 }
 
-func printRegions(w io.Writer, c *libo2cb.ClusterStatus) {
-	if len(c.Regions) == 0 {
-		cli.Printf(w, "Heartbeat\tno region runs\n")
+func printGroupTable(w io.Writer, groups []verdict.Group) {
+	if len(groups) > 0 {
+		cli.Printf(w, "\nGROUP\tSTATE\tON\tSTANDBY\tADDRESS\n")
 	}
-	for _, r := range c.Regions {
-		cli.Printf(w, "Heartbeat\t%s on %s\n", r.Name, deviceOf(r))
-		if r.Problem != "" {
-			cli.Printf(w, "Danger\t%s\n", r.Problem)
+	for _, g := range groups {
+		node, standby := g.Node, verdict.Some(g.Standby)
+		if g.Local {
+			node = "this node"
 		}
-	}
-}
-
-// printDisks prints the state of storage fencing on each disk. The problems above have the details.
-func printDisks(w io.Writer, disks []fence.Disk) {
-	words := map[fence.State]string{
-		fence.Protected:   "protected by storage fencing",
-		fence.Waiting:     "not reserved yet",
-		fence.Lost:        "has lost its reservation",
-		fence.Off:         "storage fencing is off",
-		fence.Unsupported: "storage fencing is not possible",
-		fence.Failed:      "storage fencing has failed",
-	}
-	for _, d := range disks {
-		text := cmp.Or(words[d.State], string(d.State))
-		if len(d.Keys) > 0 {
-			text += "; keys: " + strings.Join(d.Keys, ", ")
+		if g.NeedsStandby() {
+			standby = cmp.Or(standby, "none")
 		}
-		cli.Printf(w, "Disk\t%s: %s\n", d.Name, text)
+		cli.Printf(w, "%s\t%s\t%s\t%s\t%s\n", g.Name, g.State, cli.Dash(node), cli.Dash(standby), cli.Dash(strings.Join(g.Addresses, ", ")))
 	}
-}
-
-func deviceOf(r libo2cb.RegionStatus) string {
-	if r.Device == "" {
-		return "no device yet"
-	}
-	if r.Beating == nil {
-		return r.Device
-	}
-	if len(r.Beating) == 0 {
-		return r.Device + ", no node is seen to beat there"
-	}
-	return fmt.Sprintf("%s, nodes %s beat there", r.Device, strings.Trim(fmt.Sprint(r.Beating), "[]"))
-}
-
-func holders(d libo2cb.Domain) string {
-	if d.Where != "" {
-		return "joined through " + d.Where
-	}
-	if len(d.Holders) == 0 {
-		return "joined, no lock open that may be seen here"
-	}
-	return usage.List(d.Holders)
 }

@@ -21,6 +21,14 @@ var jsonString = lazy.Regexp(`((?:"found"|"expected"|"mend"|"fix"|"output"):\s*)
 // redactGroups is redactMessages for the output of clstat, and also omits the values of those keys.
 func redactGroups(text []byte) []byte { return redactJSON(text, true) }
 
+// groupProblem matches a problem of the groups in the JSON of status and doctor. The first group is what precedes its text.
+var groupProblem = lazy.Regexp(`("check":\s*"groups",\s*"state":\s*"\w+",\s*"found":\s*)"(?:[^"\\]|\\.)*"`)
+
+// redactProblems omits those texts, because they can quote the output of a command. groups.json has their facts.
+func redactProblems(text []byte) []byte {
+	return groupProblem().ReplaceAll(text, []byte(`$1"`+postmortem.Omitted+`"`))
+}
+
 // redactMessages applies [postmortem.Redact] to each string of a JSON document.
 func redactMessages(text []byte) []byte { return redactJSON(text, false) }
 

@@ -99,7 +99,7 @@ func (m *Machine) Leave(ctx context.Context, l Leaving) (Left, error) {
 		return left, err
 	}
 	if m.isOnline(l.Cluster) {
-		return left, errors.New("programs still use the cluster; to see which: o2cb_ctl status")
+		return left, errors.New("programs still use the cluster; to see which: o2cb_ctl status --details")
 	}
 	if err := m.removeFromFstab(ctx, lines); err != nil {
 		return left, err

@@ -1,0 +1,190 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package inspect
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"text/tabwriter"
+
+	"github.com/o2cb-go/o2cb/libo2cb"
+	"github.com/o2cb-go/o2cb/libo2cb/fence"
+	"github.com/o2cb-go/o2cb/libo2cb/peers"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
+)
+
+// printDetails prints what runs in the kernel.
+func printDetails(out io.Writer, st libo2cb.Status) error {
+	w := tabwriter.NewWriter(out, 0, 8, 2, ' ', 0)
+	printStack(w, st)
+	if c := st.Cluster; c != nil {
+		printCluster(w, c, st.Online)
+		printNodes(w, c.Nodes)
+		printRegions(w, c)
+		printDisks(w, st.Fencing.Disks)
+		printFenceDevices(w, c.Nodes, st.Fencing)
+	} else {
+		cli.Printf(w, "Cluster\tnone in the kernel\n")
+	}
+	switch {
+	case st.Interrupted == nil:
+	case st.Interrupted.Unreadable != "":
+		cli.Printf(w, "Note\t%s\n", st.Interrupted)
+	default:
+		cli.Printf(w, "Half done\t%s; o2cb_ctl apply completes it, o2cb_ctl undo takes it back\n", st.Interrupted)
+	}
+	if st.DomainsChange {
+		cli.Printf(w, "Lock domains\tnot known: one is being joined or left\n")
+	}
+	for _, fault := range st.KernelFaults {
+		fmt.Fprintf(w, "Kernel\t%s\n", fault)
+	}
+	printPeers(w, st.Peers)
+	for _, d := range st.Domains {
+		if d.Name == peers.DomainName && len(d.Holders) == 0 {
+			continue // ours, and in nobody's way
+		}
+		cli.Printf(w, "Lock domain\t%s: %s\n", d.Name, holders(d))
+	}
+	for _, m := range st.Mounts {
+		if m.Namespace != 0 {
+			cli.Printf(w, "Mounted\t%s on %s in the mount namespace of process %d\n", m.Source, m.Target, m.Namespace)
+			continue
+		}
+		cli.Printf(w, "Mounted\t%s on %s\n", m.Source, m.Target)
+	}
+	return w.Flush()
+}
+
+func printStack(w io.Writer, st libo2cb.Status) {
+	switch {
+	case !st.Stack.Ready():
+		cli.Printf(w, "Stack\tnot loaded (o2cb_ctl load)\n")
+	case st.Stack.DLMFS == "":
+		cli.Printf(w, "Stack\t%s, configfs on %s, dlmfs not mounted (o2cb_ctl load)\n", st.Stack.ClusterStack, st.Stack.ConfigFS)
+	default:
+		cli.Printf(w, "Stack\t%s, configfs on %s, dlmfs on %s\n", st.Stack.ClusterStack, st.Stack.ConfigFS, st.Stack.DLMFS)
+	}
+}
+
+func printCluster(w io.Writer, c *libo2cb.ClusterStatus, online bool) {
+	state := "online"
+	if !online {
+		state = "offline"
+	}
+	cli.Printf(w, "Cluster\t%s, %s, %s heartbeat\n", c.Name, state, c.HeartbeatMode)
+	t := c.Timing
+	cli.Printf(w, "Timing\ta node counts as dead after %d s without heartbeat, a connection after %g s of silence\n",
+		t.DeadTimeS, float64(t.IdleTimeoutMS)/1000)
+	if t.FenceMethod != "" { // old kernels have none
+		cli.Printf(w, "Fencing\t%s, when this node loses the cluster\n", t.FenceMethod)
+	}
+	for _, u := range c.Unsaved {
+		cli.Printf(w, "Set by hand\t%s\n", u)
+	}
+}
+
+// printNodes prints a row for each node, its parts aligned among themselves.
+func printNodes(w io.Writer, nodes []libo2cb.NodeStatus) {
+	names, addresses := 0, 0
+	for _, n := range nodes {
+		names = max(names, len(n.Name))
+		addresses = max(addresses, len(endpoint(n)))
+	}
+	unknown := false
+	for _, n := range nodes {
+		row := fmt.Sprintf("%-*s  %-*s  %s", names, n.Name, addresses, endpoint(n), strings.Join(facts(n), ", "))
+		cli.Printf(w, "Node %d\t%s\n", n.Number, strings.TrimRight(row, " "))
+		unknown = unknown || n.Live == nil
+	}
+	if unknown {
+		cli.Printf(w, "\t%s\n", whyUnknown(os.Geteuid()))
+	}
+}
+
+// whyUnknown says why it is not known which nodes are live.
+func whyUnknown(uid int) string {
+	if uid == 0 {
+		return "liveness unknown: no heartbeat is running, or its disk cannot be read"
+	}
+	return "liveness unknown: run as root to see it"
+}
+
+func endpoint(n libo2cb.NodeStatus) string { return fmt.Sprintf("%s:%d", n.Address, n.Port) }
+
+// facts says what is known of a node.
+func facts(n libo2cb.NodeStatus) []string {
+	var words []string
+	if n.Local {
+		words = append(words, "this host")
+	}
+	add := func(fact *bool, yes, no string) {
+		switch {
+		case fact == nil:
+		case *fact:
+			words = append(words, yes)
+		default:
+			words = append(words, no)
+		}
+	}
+	add(n.Live, "live", "no heartbeat")
+	add(n.Connected, "connected", "not connected")
+	return words
+}
+
+func printRegions(w io.Writer, c *libo2cb.ClusterStatus) {
+	if len(c.Regions) == 0 {
+		cli.Printf(w, "Heartbeat\tno region runs\n")
+	}
+	for _, r := range c.Regions {
+		cli.Printf(w, "Heartbeat\t%s on %s\n", r.Name, deviceOf(r))
+		if r.Problem != "" {
+			cli.Printf(w, "Danger\t%s\n", r.Problem)
+		}
+	}
+}
+
+// printDisks prints the state of storage fencing on each disk. The problems above have the details.
+func printDisks(w io.Writer, disks []fence.Disk) {
+	words := map[fence.State]string{
+		fence.Protected:   "protected by storage fencing",
+		fence.Waiting:     "not reserved yet",
+		fence.Lost:        "has lost its reservation",
+		fence.Off:         "storage fencing is off",
+		fence.Unsupported: "storage fencing is not possible",
+		fence.Failed:      "storage fencing has failed",
+	}
+	for _, d := range disks {
+		text := cmp.Or(words[d.State], string(d.State))
+		if len(d.Keys) > 0 {
+			text += "; keys: " + strings.Join(d.Keys, ", ")
+		}
+		cli.Printf(w, "Disk\t%s: %s\n", d.Name, text)
+	}
+}
+
+func deviceOf(r libo2cb.RegionStatus) string {
+	if r.Device == "" {
+		return "no device yet"
+	}
+	if r.Beating == nil {
+		return r.Device
+	}
+	if len(r.Beating) == 0 {
+		return r.Device + ", no node is seen to beat there"
+	}
+	return fmt.Sprintf("%s, nodes %s beat there", r.Device, strings.Trim(fmt.Sprint(r.Beating), "[]"))
+}
+
+func holders(d libo2cb.Domain) string {
+	if d.Where != "" {
+		return "joined through " + d.Where
+	}
+	if len(d.Holders) == 0 {
+		return "joined, no lock open that may be seen here"
+	}
+	return d.Processes()
+}
