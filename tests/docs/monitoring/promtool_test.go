@@ -48,11 +48,12 @@ func (s series) add(nodes map[string]string, times int) {
 	}
 	for instance, text := range nodes {
 		for line := range strings.Lines(text) {
-			name, value, found := strings.Cut(strings.TrimSpace(line), " ")
-			if strings.HasPrefix(line, "#") || !found {
+			space := strings.LastIndex(line, " ") // a label can have spaces too
+			if strings.HasPrefix(line, "#") || space < 0 {
 				continue
 			}
-			name, labels, _ := strings.Cut(strings.TrimSuffix(name, "}"), "{")
+			value := strings.TrimSpace(line[space:])
+			name, labels, _ := strings.Cut(strings.TrimSuffix(line[:space], "}"), "{")
 			if labels != "" {
 				labels += ","
 			}

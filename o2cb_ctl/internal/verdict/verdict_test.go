@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package verdict
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/o2cb-go/o2cb/init/clinit"
+	"github.com/o2cb-go/o2cb/init/clnbd"
+	"github.com/o2cb-go/o2cb/libo2cb"
+	"github.com/o2cb-go/o2cb/libo2cb/cluster"
+	"github.com/o2cb-go/o2cb/libo2cb/doctor"
+	"github.com/o2cb-go/o2cb/libo2cb/fence"
+)
+
+// pair is a healthy cluster of alpha and beta, as alpha sees it.
+func pair() facts {
+	f := facts{devices: map[string]string{"/srv": "dm-0"}, status: libo2cb.Status{Online: true,
+		Volumes: []libo2cb.VolumeStatus{{Source: "/dev/mapper/data", Target: "/srv", State: libo2cb.VolumeOK}},
+		Cluster: &libo2cb.ClusterStatus{HeartbeatMode: cluster.LocalHeartbeat,
+			Nodes:   []libo2cb.NodeStatus{{Name: "alpha", Number: 1, Local: true}, {Name: "beta", Number: 2, Live: new(true), Connected: new(true)}},
+			Regions: []libo2cb.RegionStatus{{Device: "dm-0", Beating: []int{1, 2}}}}}}
+	f.clinit.report, f.clinit.start = &clinit.Report{}, "start clinit"
+	return f
+}
+
+// TestAbsentClinit: one cause gives one problem, with the fix that fits the state of the node.
+func TestAbsentClinit(t *testing.T) {
+	for name, c := range map[string]struct {
+		change     func(*libo2cb.Status)
+		state, fix string
+	}{
+		"live":   {func(*libo2cb.Status) {}, up, "on beta, type: start clinit"},
+		"down":   {func(s *libo2cb.Status) { s.Cluster.Nodes[1].Live = new(false) }, noHeartbeat, "doctor on beta"},
+		"fenced": {func(s *libo2cb.Status) { s.Fencing.Fenced = []fence.Event{{Node: "beta", By: "alpha"}} }, fenced, "start beta again"},
+		"silent": {func(s *libo2cb.Status) { s.Fencing.Suspects = []string{"beta"} }, suspected, "--confirm-off beta"},
+	} {
+		f := pair()
+		f.problems = []clinit.Problem{{Health: clinit.Degraded, Text: "web has no standby", Groups: []string{"web"}, Absent: "beta"}}
+		c.change(&f.status)
+		got := judge(f)
+		if len(got.Problems) != 1 || got.Verdict != Degraded || got.Nodes[1].State != c.state {
+			t.Fatalf("%s: %s, %+v, %+v", name, got.Verdict, got.Nodes, got.Problems)
+		}
+		if p := got.Problems[0]; p.Own || p.Node != "beta" || !strings.Contains(p.Found, "web") || !strings.Contains(p.Fix, c.fix) {
+			t.Errorf("%s: %+v", name, p)
+		}
+		examined := doctor.Problems(f.status)
+		if all := got.AddTo(doctor.Report{Results: examined, Warnings: len(examined)}); all.Warnings != 1 || len(all.Results) != 1 || all.Results[0] != got.Problems[0].Result {
+			t.Errorf("%s: doctor has %+v", name, all)
+		}
+	}
+}
+
+// TestVolumesOfOthers: what this node cannot know of another one stays unknown.
+func TestVolumesOfOthers(t *testing.T) {
+	for name, c := range map[string]struct {
+		change func(*facts)
+		want   []string
+	}{
+		"its heartbeat":    {func(*facts) {}, []string{"/srv"}},
+		"global heartbeat": {func(f *facts) { f.status.Cluster.HeartbeatMode = cluster.GlobalHeartbeat }, nil},
+		"another disk":     {func(f *facts) { f.devices["/srv"] = "dm-1" }, nil},
+		"its clinit": {func(f *facts) {
+			f.clinit.report = &clinit.Report{Cluster: &clinit.Membership{Here: []string{"beta"}}, Nodes: []clinit.NodeReport{{Name: "beta", Volumes: []string{}}}}
+		}, []string{}},
+	} {
+		f := pair()
+		c.change(&f)
+		if got := judge(f).Nodes[1].Volumes; !slices.Equal(got, c.want) || (got == nil) != (c.want == nil) {
+			t.Errorf("%s: %#v", name, got)
+		}
+	}
+}
+
+func TestClnbd(t *testing.T) {
+	for _, c := range []struct {
+		disk   clnbd.State
+		server clnbd.Server
+		want   Word
+	}{
+		{clnbd.Attached, clnbd.Server{State: clnbd.Standby}, Healthy},
+		{clnbd.Attaching, clnbd.Server{State: clnbd.Running}, Degraded},
+		{clnbd.Refused, clnbd.Server{State: clnbd.Running}, InDanger},
+		{clnbd.Attached, clnbd.Server{State: clnbd.Running, Exposed: "192.0.2.9 still has access"}, Degraded},
+		{clnbd.Attached, clnbd.Server{State: clnbd.Failed}, InDanger},
+	} {
+		f := pair()
+		f.clnbd.report = &clnbd.Report{Disks: []clnbd.Disk{{State: c.disk}}, Servers: []clnbd.Server{c.server}}
+		if got := judge(f); got.Verdict != c.want || slices.ContainsFunc(got.Problems, func(p Problem) bool { return !p.Own }) {
+			t.Errorf("%+v: %s, %+v", c, got.Verdict, got.Problems)
+		}
+	}
+}
