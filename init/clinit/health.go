@@ -240,7 +240,7 @@ func (g GroupReport) Why() []string {
 				add("%s", l.checked())
 			}
 		case l.Phase == group.Resting:
-			add("line %s ended too often too soon and rests for a minute", l.Tag)
+			add("line %s ended too often too soon and rests for a minute%s", l.Tag, strings.TrimSuffix(": "+l.Output, ": "))
 		case l.Phase == group.BeingDone:
 			add("line %s is being stopped since %s", l.Tag, l.Since.Format(time.TimeOnly))
 		case l.Phase == group.Finished && l.Status == group.StatusLate && (l.Mode == "test" || l.Mode == "wait"):

@@ -15,15 +15,15 @@ import (
 )
 
 // The commands of a table may contain passwords, and may print them. The log never quotes the table.
-// If the table is private, neither the report nor ps shows its text, and the output of its checks and
+// If the table is private, neither the report nor ps shows its text, and the output of its lines and
 // of its hook goes to files that only root can read.
 
 // private reports whether some users can read the daemon's report but not its table.
 func (d *daemon) private() bool { return access.Private(d.Table, d.Dir) }
 
-// saveOutput saves the output of a group's failed "check" or "hook", and logs the path when it creates the file.
-// Any goroutine may call it.
-func saveOutput(c Config, group, kind, text string) {
+// saveOutput saves the output of a group's failed "check", "line" or "hook", and returns the file's path. It logs the
+// path when it creates the file. Any goroutine may call it.
+func saveOutput(c Config, group, kind, text string) string {
 	path := filepath.Join(c.Dir, "private", url.PathEscape(group)+"."+kind)
 	_, missing := os.Stat(path)
 	err := os.MkdirAll(filepath.Dir(path), 0o700)
@@ -35,6 +35,7 @@ func saveOutput(c Config, group, kind, text string) {
 	} else if missing != nil {
 		c.Log.Infof("the table is private, so the output of a failed %s of group %s is in %s", kind, group, path)
 	}
+	return path
 }
 
 // logFindings logs the place and the code of each finding in a table.

@@ -62,12 +62,12 @@ func (d *daemon) begin() error {
 	}
 	d.Config = d.with(d.table.Table)
 	d.halting = was.Halting
-	saveCheck := func(group, text string) { saveOutput(d.Config, group, "check", text) }
+	save := func(group, kind, text string) string { return saveOutput(d.Config, group, kind, text) }
 	host, err := engine.OpenHost(engine.HostOptions{Dir: filepath.Join(d.Dir, "runs"), Program: d.Program, Sessions: d.Sessions, Log: d.Log, Private: d.private}, was.Record)
 	if err != nil {
 		return err
 	}
-	d.engine = engine.New(engine.Options{Log: d.Log, Now: time.Now, Private: d.private, SaveOutput: saveCheck, Post: d.post, Changed: d.change}, host, was.Record, d.table.Table)
+	d.engine = engine.New(engine.Options{Log: d.Log, Now: time.Now, Private: d.private, SaveOutput: save, Post: d.post, Changed: d.change}, host, was.Record, d.table.Table)
 	d.setUpCluster(was.Owned)
 	for _, g := range d.engine.Groups() {
 		d.hook.known[g.Name] = GroupStatus{g.Name, g.Shown, g.State} // the daemon before has said it

@@ -19,7 +19,7 @@ type Check struct {
 	Fails   int       // consecutive failures
 	Excused int       `json:",omitempty"` // further failures that occurred during a cluster stall
 	Last    time.Time `json:",omitzero"`  // the time of the last failure
-	Said    string    // the end of the output of a failed check
+	Said    string    // the last message of a failed check or line
 }
 
 // firstPause lies between two checks until the first one has passed.
@@ -106,9 +106,9 @@ func (g *Group) answered(r *Run, status int, now time.Time) {
 	}
 }
 
-// Said records the end of a check's output, or the result of a guest's line. Call it before Ended.
+// Said records the last message of a check or of a failed line, or the result of a guest's line. Call it before Ended.
 func (g *Group) Said(id uint64, text string) {
-	if r := g.run(id); r != nil && (isCheck(r.Line) || r.Line.GuestAction() != "") {
+	if r := g.run(id); r != nil {
 		r.Check.Said = text
 	}
 }

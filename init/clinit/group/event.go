@@ -55,7 +55,7 @@ func (g *Group) Ended(id uint64, status int, left bool, now time.Time) {
 		}
 	case r.Line.Mode == cltab.Respawn && !r.Void:
 		if r.Status = status; status > 0 {
-			g.failed(fmt.Sprintf("line %s ended with status %d", r.Line.Tag, status), now)
+			g.failed(fmt.Sprintf("line %s ended with status %d", r.Line.Tag, status)+r.message(), now)
 		} else if status == 0 && left {
 			g.failed("line "+r.Line.Tag+" "+background, now)
 		}

@@ -206,7 +206,7 @@ func (g *Group) Broken() string {
 		switch {
 		case !g.wants(r) || g.Level == StopLevel:
 		case r.Phase == Resting:
-			return "line " + r.Line.Tag + " ends again and again"
+			return "line " + r.Line.Tag + " ends again and again" + r.message()
 		case r.failed():
 			return r.failure()
 		}

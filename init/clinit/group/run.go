@@ -82,9 +82,17 @@ func (r *Run) failure() string {
 	case r.Line.GuestAction() != "" && r.Check.Said != "":
 		return "line " + r.Line.Tag + " failed: " + r.Check.Said
 	case r.Line.Agent() != "":
-		return fmt.Sprintf("line %s ended with status %d (%s)", r.Line.Tag, r.Status, ocf.Meaning(r.Status))
+		return fmt.Sprintf("line %s ended with status %d (%s)", r.Line.Tag, r.Status, ocf.Meaning(r.Status)) + r.message()
 	}
-	return fmt.Sprintf("line %s ended with status %d", r.Line.Tag, r.Status)
+	return fmt.Sprintf("line %s ended with status %d", r.Line.Tag, r.Status) + r.message()
+}
+
+// message returns the last message of a failed line, to be appended to a sentence about the failure.
+func (r *Run) message() string {
+	if r.Check.Said == "" {
+		return ""
+	}
+	return ": " + r.Check.Said
 }
 
 // stuck reports whether nothing more is tried to end the run. A check that does not end holds nothing up

@@ -28,7 +28,7 @@ type Place struct {
 	shared bool   // an earlier version may have put runs of another daemon into the same cgroup
 
 	mu       sync.Mutex
-	starting map[ID]chan struct{} // closed when the run has begun
+	starting map[ID]*start
 	stopping map[ID]*stop
 }
 
@@ -39,7 +39,7 @@ const defaultMount = "/sys/fs/cgroup"
 // The helper is the program own, which must import this package. Helpers write to dir, which must
 // exist.
 func Sessions(dir, own string) *Place {
-	return &Place{dir: dir, own: own, starting: make(map[ID]chan struct{}), stopping: make(map[ID]*stop)}
+	return &Place{dir: dir, own: own, starting: make(map[ID]*start), stopping: make(map[ID]*stop)}
 }
 
 // Find is like Sessions, but uses a cgroup for each run. If a daemon was killed, earlier is the

@@ -3,6 +3,7 @@
 package process
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"os/signal"
@@ -152,4 +153,35 @@ func TestAdopt(t *testing.T) {
 
 	second.Adopt(ID{"web", "never", 3}, false, heard)
 	heard.expect(t, "lost")
+}
+
+// TestStopBeforeStart: a stop removes the cgroup of a run that has not entered it yet. That is no failure of the line.
+func TestStopBeforeStart(t *testing.T) {
+	dir := t.TempDir()
+	own, _ := os.Executable()
+	// The helper begins when the stop is over. A directory is enough for a cgroup that no process enters.
+	slow := fmt.Sprintf("#!/bin/sh\nuntil test -e %[1]s/go; do sleep 0.01; done\nPATH=%[1]s exec %s\n", dir, HelperName)
+	if err := errors.Join(os.WriteFile(dir+"/slow", []byte(slow), 0o755), os.Symlink(own, dir+"/"+HelperName)); err != nil {
+		t.Fatal(err)
+	}
+	p, heard := Sessions(dir, dir+"/slow"), make(ear, 9)
+	p.Cgroup = dir
+	run := command("true", false, "")
+	p.Start(run, heard)
+	pending := p.starting[run.ID]
+	p.Signal(run.ID, unix.SIGINT, false, heard)
+	heard.expect(t, "emptied")
+	if err := os.WriteFile(dir+"/go", nil, 0o644); err != nil {
+		t.Fatal(err)
+	}
+	<-pending.done
+
+	// Without a stop, a start that fails is reported.
+	other := make(ear, 9)
+	p.own = dir + "/missing"
+	p.Start(run, other)
+	other.expect(t, "failed: ", "ended 126")
+	if len(heard) > 0 {
+		t.Errorf("after the stop: %s", <-heard)
+	}
 }

@@ -4,18 +4,17 @@ package process
 
 import (
 	"os"
-	"strings"
+	"slices"
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/o2cb-go/o2cb/init/clinit/internal/lastmessage"
 )
 
-// Listener is an optional interface of an Events value. For a Command with Listen set, Said
-// receives the last line of output before Ended is called.
+// Listener is an optional interface of an Events value. For a Command with Listen set, or a failed one
+// with Explain set, Said receives the last message before Ended is called.
 type Listener interface{ Said(id ID, text string) }
-
-// maxSaid is how many bytes of it are kept.
-const maxSaid = 200
 
 // lastWords reads what a command writes, and keeps the end.
 type lastWords struct {
@@ -46,7 +45,7 @@ func listen() (*lastWords, *os.File, error) {
 
 func (l *lastWords) keep(part []byte) {
 	l.text = append(l.text, part...)
-	l.text = l.text[max(0, len(l.text)-2*maxSaid):]
+	l.text = l.text[max(0, len(l.text)-2*lastmessage.MaxLength):]
 }
 
 // end returns the last line. What the command has left in the background is not waited for.
@@ -63,15 +62,26 @@ func (l *lastWords) end() string {
 		})
 	}
 	_ = l.from.Close()
-	lines := strings.Split(strings.TrimSpace(strings.ToValidUTF8(string(l.text), "?")), "\n")
-	last := []rune(strings.Map(plain, lines[len(lines)-1]))
-	return strings.TrimSpace(string(last[:min(len(last), maxSaid)]))
+	return lastmessage.Line(string(l.text))
 }
 
-// plain replaces what could change the terminal of those who read it.
-func plain(r rune) rune {
-	if r < ' ' || r >= 0x7f && r < 0xa0 {
-		return ' '
+// explain tells a Listener why a command has failed. Its argument log is the command's log file, if this daemon
+// has opened it.
+func (p *Place) explain(c Command, log *os.File, status int, events Events) {
+	const bySignal, tick = 128, 10 * time.Millisecond
+	listener, ok := events.(Listener)
+	// A command that was killed has not said why.
+	killed := slices.Contains([]unix.Signal{unix.SIGINT, unix.SIGTERM, unix.SIGKILL}, unix.Signal(status-bySignal))
+	p.mu.Lock()
+	stopped := p.stopping[c.ID] != nil
+	p.mu.Unlock()
+	switch main, err := readMain(p.file(c.ID, "pid")); {
+	case !ok || !c.Explain || status <= 0 || killed || stopped:
+	case log != nil:
+		listener.Said(c.ID, lastmessage.File(log))
+	case c.Output.Log != "":
+		listener.Said(c.ID, "see "+c.Output.Log)
+	case c.Output.Journal && err == nil && p.Cgroup != "": // a daemon without cgroups is usually not root's, and cannot read it
+		listener.Said(c.ID, lastmessage.Journal("SYSLOG_IDENTIFIER="+c.name(), time.Duration(main.start)*tick, "see journalctl -t "+c.name()))
 	}
-	return r
 }

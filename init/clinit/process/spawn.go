@@ -39,10 +39,9 @@ func (p *Place) spawn(c Command) (*os.Process, error) {
 	}
 	defer null.Close()
 	files := []*os.File{null, os.Stdout, os.Stderr}
-	out, err := c.Output.open(c.ID.Group + "." + c.ID.Tag)
 	if c.to != nil {
 		files = []*os.File{null, c.to, c.to}
-	} else if err != nil {
+	} else if out, err := c.Output.open(c.name()); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 	} else if out != nil {
 		defer out.Close()

@@ -24,14 +24,15 @@ type Events interface {
 
 // Command describes a run to start.
 type Command struct {
-	ID     ID
-	Text   string   // for /bin/sh
-	Own    []string // replaces Text: the name and arguments of a program built into the helper
-	Hold   bool     // keep the exit status in a file, so that it outlives the daemon
-	Again  bool     // the command is restarted whenever it exits
-	Listen bool     // send the output to the Listener instead of Output
-	Output Output
-	Env    []string // added to the daemon's environment
+	ID      ID
+	Text    string   // for /bin/sh
+	Own     []string // replaces Text: the name and arguments of a program built into the helper
+	Hold    bool     // keep the exit status in a file, so that it outlives the daemon
+	Again   bool     // the command is restarted whenever it exits
+	Listen  bool     // send the output to the Listener instead of Output
+	Explain bool     // after a failure, read the last message back from Output for the Listener
+	Output  Output
+	Env     []string // added to the daemon's environment
 
 	to *os.File // in place of Output
 }
@@ -42,12 +43,21 @@ const StatusUnknown = -1
 // statusNotStarted is that of a command that could not be run, as shells have it.
 const statusNotStarted = 126
 
+// name is the identifier of the command's output in the journal.
+func (c Command) name() string { return c.ID.Group + "." + c.ID.Tag }
+
+// start is a run that is being started.
+type start struct {
+	done     chan struct{}
+	canceled bool // Signal was called; guarded by the mutex of the Place
+}
+
 // Start starts a run and returns at once. It reports progress to events. A later Signal reaches the
-// run even if it is still starting.
+// run even if it is still starting. If that prevents the start, Emptied is the only event.
 func (p *Place) Start(c Command, events Events) {
-	begun := make(chan struct{})
+	pending := &start{done: make(chan struct{})}
 	p.mu.Lock()
-	p.starting[c.ID] = begun
+	p.starting[c.ID] = pending
 	p.mu.Unlock()
 	var err error
 	if p.Cgroup != "" {
@@ -56,28 +66,36 @@ func (p *Place) Start(c Command, events Events) {
 	go func() {
 		var process *os.Process
 		var words *lastWords
+		var log *os.File
 		if err == nil && c.Listen {
-			if words, c.to, err = listen(); err == nil {
-				c.Output = Output{}
-			}
+			words, c.to, err = listen()
+		} else if c.Explain && c.Output.Log != "" {
+			log, _ = c.Output.open(c.name()) // launch tries again, and reports the error
+			c.to = log
 		}
 		if err == nil {
 			process, err = p.launch(c)
 		}
-		_ = c.to.Close() // an error for nil
-		said := func() {
-			if l, ok := events.(Listener); ok && words != nil {
-				l.Said(c.ID, words.end())
+		said := func() {}
+		if l, ok := events.(Listener); words != nil {
+			_ = c.to.Close()
+			if ok {
+				said = func() { l.Said(c.ID, words.end()) }
 			}
 		}
 		p.mu.Lock()
 		delete(p.starting, c.ID)
+		canceled := pending.canceled
 		p.mu.Unlock()
-		close(begun)
+		close(pending.done)
 		if err != nil {
 			said()
-			events.Failed(c.ID, err)
-			events.Ended(c.ID, statusNotStarted, !p.box(c.ID).remove())
+			_ = log.Close() // an error for nil
+			// A stop removes the cgroup if it is still empty, and the kernel then refuses the start with ENOENT.
+			if !canceled {
+				events.Failed(c.ID, err)
+				events.Ended(c.ID, statusNotStarted, !p.box(c.ID).remove())
+			}
 			return
 		}
 		events.Started(c.ID, process.Pid)
@@ -91,7 +109,7 @@ func (p *Place) Start(c Command, events Events) {
 			status = statusOf(state)
 		}
 		said()
-		p.ended(c.ID, status, events)
+		p.ended(c, log, status, events)
 	}()
 }
 
@@ -108,7 +126,10 @@ func (p *Place) launch(c Command) (*os.Process, error) {
 
 // help has the helper start the command.
 func (p *Place) help(c Command) (*os.Process, error) {
-	s := spec{Pid: p.file(c.ID, "pid"), Output: c.Output, Name: c.ID.Group + "." + c.ID.Tag, Command: c.Text, Own: c.Own}
+	s := spec{Pid: p.file(c.ID, "pid"), Output: c.Output, Name: c.name(), Command: c.Text, Own: c.Own}
+	if c.to != nil {
+		s.Output = Output{}
+	}
 	if c.Hold {
 		s.Status = p.file(c.ID, "status")
 	}
@@ -149,22 +170,30 @@ func (p *Place) help(c Command) (*os.Process, error) {
 	return process, nil
 }
 
-// ended reports the end of a main process.
-func (p *Place) ended(id ID, status int, events Events) {
-	if text, err := os.ReadFile(p.file(id, "status")); err == nil {
+// ended reports the end of a main process, and closes its log, which may be nil.
+func (p *Place) ended(c Command, log *os.File, status int, events Events) {
+	if text, err := os.ReadFile(p.file(c.ID, "status")); err == nil {
 		if kept, err := strconv.Atoi(string(text)); err == nil {
 			status = kept
 		}
 	}
-	events.Ended(id, status, !p.box(id).remove())
+	p.explain(c, log, status, events)
+	_ = log.Close()
+	events.Ended(c.ID, status, !p.box(c.ID).remove())
 }
 
 // Adopt finds a run that a previous daemon started. The argument again is the Again field of the
 // run's Command.
 func (p *Place) Adopt(id ID, again bool, events Events) {
+	p.Resume(Command{ID: id, Again: again}, events)
+}
+
+// Resume is Adopt for a caller that has the run's Command, so that a failure can be explained.
+func (p *Place) Resume(c Command, events Events) {
 	go func() {
+		id := c.ID
 		main, err := readMain(p.file(id, "pid"))
-		if errors.Is(err, os.ErrNotExist) && again {
+		if errors.Is(err, os.ErrNotExist) && c.Again {
 			main, err = p.recall(id)
 		}
 		if errors.Is(err, os.ErrNotExist) && claim(p.file(id, "pid"), "0 0\n") == nil {
@@ -182,7 +211,7 @@ func (p *Place) Adopt(id ID, again bool, events Events) {
 			events.Started(id, main.pid)
 			main.wait()
 		}
-		p.ended(id, StatusUnknown, events)
+		p.ended(c, nil, StatusUnknown, events)
 	}()
 }
 

@@ -21,14 +21,17 @@ func (p *Place) Signal(id ID, signal unix.Signal, mainOnly bool, events Events) 
 		s = new(stop)
 		p.stopping[id] = s
 	}
-	begun := p.starting[id]
+	pending := p.starting[id]
+	if pending != nil {
+		pending.canceled = true
+	}
 	p.mu.Unlock()
 	if signal == unix.SIGKILL {
 		s.killing.Store(true)
 	}
 	go func() {
-		if begun != nil && p.Cgroup == "" {
-			<-begun // a session has no place that could be taken away before
+		if pending != nil && p.Cgroup == "" {
+			<-pending.done // a session has no place that could be taken away before
 		}
 		p.send(id, signal, mainOnly)
 		if !known {

@@ -3,6 +3,7 @@
 package unit
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +15,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/o2cb-go/o2cb/init/clinit/internal/lastmessage"
 )
 
 // state is how systemd sees a unit. The names of properties are those of org.freedesktop.systemd1(5).
@@ -31,6 +34,7 @@ type state struct {
 	allowed  bool // clinit has started it for a line
 
 	changed  time.Duration // when its state last changed, on the monotonic clock
+	began    time.Duration // when it was last started, likewise
 	timeout  time.Duration // TimeoutStopSec; 0: none
 	signal   unix.Signal   // KillSignal
 	mainOnly bool          // KillMode sends that signal to the main process only
@@ -63,6 +67,15 @@ func is(name string, types ...string) bool {
 }
 
 var errNoUnit = errors.New("there is no unit")
+
+// failure returns the last message of a failed unit. If it did not exit by itself, systemd's result says more.
+func (s state) failure() string {
+	see := "see journalctl -u " + s.name
+	if s.result != "exit-code" {
+		return fmt.Sprintf("%s has failed (%s); %s", s.name, s.result, see)
+	}
+	return cmp.Or(lastmessage.Journal("_SYSTEMD_UNIT="+s.name, s.began, see), see)
+}
 
 // exists returns an error for a unit without a file.
 func (s state) exists() error {
@@ -110,7 +123,7 @@ func stateOf(all map[string]any) state {
 		cgroup: text("ControlGroup"), kind: text("Type"), pid: int(pid), stays: flag("RemainAfterExit"),
 		changed: duration("StateChangeTimestampMonotonic"), timeout: max(duration("TimeoutStopUSec"), duration("TimeoutUSec")),
 		signal: unix.Signal(signal), mainOnly: text("KillMode") != "control-group", refuses: flag("RefuseManualStop"),
-		unneeded: flag("StopWhenUnneeded"), related: make(map[string][]string)}
+		began: duration("InactiveExitTimestampMonotonic"), unneeded: flag("StopWhenUnneeded"), related: make(map[string][]string)}
 	if job, ok := all["Job"].([]any); ok && len(job) > 0 {
 		number, _ := job[0].(uint32)
 		s.queued = number != 0

@@ -197,6 +197,9 @@ func (m *Manager) watch(ctx context.Context, r *run) (left bool, err error) {
 			}
 		case now.active == "failed":
 			m.log.Warnf("%s has failed (%s)", now.name, now.result)
+			if l, ok := r.events.(process.Listener); ok {
+				l.Said(r.id, now.failure())
+			}
 			return !m.gone(ctx, r.name), nil
 		case now.active == "inactive" && now.name == g.unit(r.name).name && !r.started && !now.queued && time.Since(began) > longPause:
 			return !m.gone(ctx, r.name), errors.New(now.name + " did not start; systemctl status says why")

@@ -18,12 +18,13 @@ var (
 	// misspelt matches the quoted word in the reason why a group with a misspelt setting does not start.
 	misspelt = lazy.Regexp(`(:\d+ has the unknown (?:setting|group)) "(?:[^"\\]|\\.)*"`)
 
-	// output matches a message that ends with what a check or the hook has printed.
+	// output matches a message that ends with what a line, a check or the hook has printed.
 	output = lazy.Regexp(`(?s)^(.*?(?:check:\S+ (?:has failed|has not passed yet|failed)(?: \d+ times)?|` +
+		`line \S+ (?:failed|ended with status \d+(?: \([^)]*\))?|ends again and again|ended too often[a-z ]*)|` +
 		`the hook for group \S+, \S+: (?:exit status \d+|signal: [a-z ]+|[^:]*)): )(.*)$`)
 
-	// harmless matches the reasons for a failed check that clinit words itself.
-	harmless = lazy.Regexp(`^(?:status \d+|no answer within [\d.hms]+|it got no answer in time|[45]\d\d(?: [A-Z][a-z]+)+|` +
+	// harmless matches the reasons for a failure that clinit words itself.
+	harmless = lazy.Regexp(`^(?:clinit clear \S+|it timed out|status \d+|no answer within [\d.hms]+|it got no answer in time|[45]\d\d(?: [A-Z][a-z]+)+|` +
 		`(?:clinit-check: )?dial tcp (?:[\d.]+|\[[\da-f:]+\]):\d+: connect: [a-z ]+)(?:: clinit clear \S+)?$`)
 )
 

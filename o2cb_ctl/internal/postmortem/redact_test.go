@@ -19,8 +19,13 @@ func TestRedact(t *testing.T) {
 		"group web is CHECKING: check:ask has not passed yet: SECRET":                                              "group web is CHECKING: check:ask has not passed yet: (omitted)",
 		"check:ask-2 has failed: status 1: SECRET":                                                                 "check:ask-2 has failed: (omitted)",
 		"the hook for group web, DONE: exit status 1: one\nSECRET\n":                                               "the hook for group web, DONE: exit status 1: (omitted)",
+		"it leaves this node: line a ended with status 1: SECRET, after 3 restarts":                                "it leaves this node: line a ended with status 1: (omitted)",
+		"line db ended with status 1 (generic error): SECRET":                                                      "line db ended with status 1 (generic error): (omitted)",
+		"line a ends again and again: SECRET":                                                                      "line a ends again and again: (omitted)",
+		"line a failed: SECRET":                                                                                    "line a failed: (omitted)",
 
 		// These stay as they are.
+		"line a ended with status 1: clinit clear web":                                          "",
 		"the hook for group web, DONE: exit status 1":                                           "",
 		"group web is restarted: check:http failed 3 times: 503 Service Unavailable":            "",
 		"check:tcp has failed 2 times: dial tcp 127.0.0.1:80: connect: connection refused":      "",

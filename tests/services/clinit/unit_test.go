@@ -35,7 +35,8 @@ func TestNginx(t *testing.T) {
 			n.dpkg("--install", "/opt/"+name+".deb")
 		}
 		n.MustShell("sed -i '/\\[::\\]/d' /etc/nginx/sites-available/default") // the guest may have no IPv6
-		n.table("web:nginx:run:respawn:unit:nginx.service\ndb:slow:run:respawn:unit:slow.service\n")
+		n.table("web:nginx:run:respawn:unit:nginx.service\ndb:slow:run:respawn:unit:slow.service\n" +
+			"plain:nginx:run:wait:touch /tmp/waits; until test -e /tmp/go; do sleep 0.1; done; nginx\n")
 		n.WriteFile("/etc/systemd/system/slow.service", []byte(slow), 0o644)
 		n.WriteFile("/lib/systemd/system/o2cb-stand-in.service", []byte(standIn), 0o644)
 		n.WriteFile("/etc/systemd/system/nginx.service.d/mark.conf",
@@ -63,6 +64,7 @@ func TestNginx(t *testing.T) {
 	n.await("nginx is started again", "p=$("+main+"); test $p != 0 -a $p != "+strings.TrimSpace(before))
 	n.tell(0, "web", "0", "--wait")
 	n.active("nginx", "inactive")
+	n.showsMessages()
 	n.tell(0, "web", "run", "--wait")
 
 	n.tell(0, "--wait", "db", "stop")
@@ -76,6 +78,27 @@ func TestNginx(t *testing.T) {
 	if got := n.read("/var/tmp/mark"); got != "active" {
 		t.Errorf("at poweroff nginx saw the cluster %q", got)
 	}
+}
+
+// showsMessages breaks nginx's configuration. The unit shows nginx's message, and so does a command that has outlived
+// its daemon. Each is repeated, because on a busy machine clinit does not wait for the journal.
+func (n node) showsMessages() {
+	const message = ` | grep 'line nginx.*emerg.*unknown directive "lisen"'`
+	n.WriteFile("/etc/nginx/conf.d/typo.conf", []byte("lisen 80;\n"), 0o644)
+	n.await("--wait shows the unit's message", "clinit --wait web 0; clinit --wait web run 2>&1"+message)
+	n.tell(0, "web", "0", "--wait")
+	n.tell(0, "plain", "run")
+	n.await("the command runs", "test -e /tmp/waits")
+	n.kill()
+	n.MustRun("touch", "/tmp/go")
+	n.await("the command fails", "clstat --why plain | grep -E 'line nginx (failed|ended)'")
+	said := n.Run("clstat", "--why", "plain").Stdout
+	if n.t.Log(said); !strings.Contains(said, `"lisen"`) && !strings.Contains(said, "see journalctl -t plain.nginx") {
+		n.t.Error("clstat has no message of a line that the last daemon started")
+	}
+	n.await("clstat shows the command's message", "clinit --wait plain 0; clinit --wait plain run; clstat --why plain"+message)
+	n.tell(0, "plain", "0", "--wait")
+	n.MustRun("rm", "/etc/nginx/conf.d/typo.conf")
 }
 
 // TestPostgreSQL: the unit postgresql.service of Debian has no processes, and the one that has

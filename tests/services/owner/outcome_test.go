@@ -110,3 +110,20 @@ web:down:stop,:wait:sleep 1
 	await(t, a, "grep -q ' db stop STARTING' /run/clinit/clstat")
 	endsWith(t, a, "clinit --wait drain", 4, "db is STUCK")
 }
+
+// TestLeavesDuringRestart: a group leaves at the moment at which its line is started again. The log blames the line,
+// with its message, and has no error about the start that was canceled.
+func TestLeavesDuringRestart(t *testing.T) {
+	c := start(t, 2, `:::log:/tmp/lines.log
+web:a:run,:respawn:sleep 1.1; echo no database; exit 1
+:::cluster:web
+:::restarts:web=1/1h
+`)
+	c.Node(0).MustRun("clinit", "web", "run")
+	for _, n := range c.Nodes() {
+		await(t, n, "grep 'web leaves this node.*line a ended with status 1: no database' /tmp/clinit.log")
+	}
+	for _, n := range c.Nodes() {
+		endsWith(t, n, "grep -E 'could not be started|status 126' /tmp/clinit.log", 1, "")
+	}
+}

@@ -18,10 +18,10 @@ type Options struct {
 	Log logrus.FieldLogger
 	Now func() time.Time
 
-	// Private reports whether the output of the checks must be hidden.
+	// Private reports whether the output of the lines must be hidden.
 	Private func() bool
-	// SaveOutput gets the hidden output of a check that has failed.
-	SaveOutput func(group, text string)
+	// SaveOutput gets the hidden output of a "check" or "line" that has failed, and returns the path of its file.
+	SaveOutput func(group, kind, text string) string
 	// Post has something done by the goroutine that calls the engine. It reports whether there is one.
 	Post func(func()) bool
 	// Changed is called by that goroutine when something has happened to a group.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 	"github.com/o2cb-go/o2cb/init/clinit/group"
+	"github.com/o2cb-go/o2cb/init/clinit/internal/lastmessage"
 	"github.com/o2cb-go/o2cb/init/clinit/process"
 )
 
@@ -105,7 +106,7 @@ func (e events) Ended(id process.ID, status int, left bool) {
 			e.Log.Warnf("%s ended with status %d", id, status)
 		}
 		if text := e.hidden[id.Number]; text != "" && status != 0 {
-			e.SaveOutput(g.Name, id.Tag+": "+text+"\n")
+			e.SaveOutput(g.Name, "check", id.Tag+": "+text+"\n")
 		}
 		delete(e.hidden, id.Number)
 		delete(e.pids, id.Number)
@@ -128,8 +129,12 @@ func (e events) Said(id process.ID, text string) {
 	e.hear(id, func(g *group.Group, _ time.Time) {
 		// The checks of URLs and ports are clinit's own, and print no password. A resource agent may.
 		own := slices.ContainsFunc(g.Runs, func(r *group.Run) bool { return r.ID == id.Number && r.Line.Own() != nil && r.Line.Agent() == "" })
-		if !own && e.Private() {
+		switch {
+		case own || text == "" || !e.Private():
+		case g.IsCheck(id.Number):
 			e.hidden[id.Number], text = text, ""
+		default:
+			text = "see " + e.SaveOutput(g.Name, "line", id.Tag+": "+text+"\n")
 		}
 		g.Said(id.Number, text)
 	})
@@ -174,4 +179,5 @@ func (e events) Lost(id process.ID) {
 // Failed implements process.Events.
 func (e events) Failed(id process.ID, err error) {
 	e.Log.Errorf("%s could not be started: %v", id, err)
+	e.Said(id, lastmessage.Line(err.Error()))
 }
