@@ -38,6 +38,8 @@ type VolumeStatus struct {
 	Target   string      `json:"target"` // the mount point
 	State    VolumeState `json:"state"`  // ok, not-mounted, mounted-read-only, read-only or failed
 	ReadOnly bool        `json:"read_only"`
+	// InFstab says that fstab asks the boot to mount the volume.
+	InFstab bool `json:"in_fstab,omitempty"`
 	// WriteProtected says that the disk of a read-only volume accepts no writes.
 	WriteProtected bool `json:"write_protected,omitempty"`
 	// MountsWhen is the event that a late mount waits for, such as "its disk arrives". Only root sees it.
@@ -72,10 +74,11 @@ func (m *Manager) volumes(elsewhere []stack.Mount) ([]VolumeStatus, error) {
 	only := func(mount procfs.Mount) bool {
 		return len(elsewhere) == 0 && !slices.ContainsFunc(table, func(t procfs.Mount) bool { return t.Type == "ocfs2" && t.Device != mount.Device })
 	}
-	add := func(mount procfs.Mount, wantsWrites bool) {
+	add := func(mount procfs.Mount, wantsWrites, inFstab bool) {
 		if !seen[mount.Device] { // a bind mount is no further volume
 			seen[mount.Device] = true
 			found = append(found, m.mountedVolume(mount, wantsWrites, only(mount), log()))
+			found[len(found)-1].InFstab = inFstab
 		}
 	}
 	missing := map[string]bool{}
@@ -94,19 +97,19 @@ func (m *Manager) volumes(elsewhere []stack.Mount) ([]VolumeStatus, error) {
 		}
 		switch {
 		case i >= 0:
-			add(table[i], line.WantsWrites())
+			add(table[i], line.WantsWrites(), line.Automatic(systemd))
 		case !line.Automatic(systemd), find("autofs", target) >= 0, missing[target], served[target],
 			line.Type != "ocfs2" && m.udevProperty(d.number, "ID_FS_TYPE") != "ocfs2":
 		case slices.ContainsFunc(elsewhere, func(e stack.Mount) bool { return e.Target == target }) && m.isSandboxed():
 		default:
 			missing[target] = true
-			found = append(found, VolumeStatus{Source: line.Source, Target: line.Target, State: VolumeNotMounted,
+			found = append(found, VolumeStatus{Source: line.Source, Target: line.Target, State: VolumeNotMounted, InFstab: true,
 				Kernel: mountFailure(log(), d, line.OptionList()), MountsWhen: latemount.MountPoint{Root: m.root, Path: target}.WaitsFor()})
 		}
 	}
 	for _, mount := range table {
 		if mount.Type == "ocfs2" {
-			add(mount, false)
+			add(mount, false, false)
 		}
 	}
 	return found, nil

@@ -9,6 +9,7 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/group"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/decide"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/engine"
+	"github.com/o2cb-go/o2cb/init/clinit/internal/member"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/placement"
 )
 
@@ -26,7 +27,16 @@ type ClusterReport struct {
 
 	Standby []string `json:"standby,omitempty"` // the nodes that could take the group over
 	Limited bool     `json:"limited,omitempty"` // only one node may run the group, so it needs no standby
+
+	Obstacles []Obstacle `json:"obstacles,omitempty"` // why other nodes could not take it over
+	Failover  *Failover  `json:"failover,omitempty"`  // set if its owner has got it without a command
+
+	Problems []string `json:"problems,omitempty"` // what its owner on another node reports
+	Down     bool     `json:"down,omitempty"`     // these keep it from working, or its owner tries it again after a failure
 }
+
+// Failover describes a move that no command has asked for.
+type Failover = member.Failover
 
 // Event is an entry in the history of a cluster group, as observed by this node.
 type Event = placement.Event
@@ -39,6 +49,18 @@ func (d *daemon) reportPlaced(r *GroupReport, failed string) {
 	}
 	c := &ClusterReport{Node: g.Holder, There: g.There, Wanted: g.Wish.Level, Frozen: g.Wish.Frozen, Story: g.Story, State: string(g.State), Why: g.Why}
 	r.Cluster, r.Node = c, c.Node
+	c.Limited, c.Problems, c.Down = d.placement.Limited(r.Name), g.Troubles.Why, g.Troubles.Down
+	if !g.Mine && (r.Trouble != g.Trouble || r.State != Configured) {
+		c.Problems, c.Down = nil, false // this node has its own trouble with the group
+	}
+	c.Down = c.Down || g.Retried && r.Summary() != "running" // so that it is not down and degraded by turns
+	ready, blocked := d.placement.Standby(r.Name)
+	for _, b := range blocked {
+		c.Obstacles = append(c.Obstacles, Obstacle{b.Node, b.What, b.Fix, b.Absent})
+	}
+	if c.Standby = ready; g.Failover.From != "" {
+		c.Failover = &g.Failover
+	}
 	if failed != "" {
 		r.Waits = failed + ". When nothing of it is left here: clinit clear " + r.Name
 	}
@@ -56,12 +78,8 @@ func (d *daemon) reportPlaced(r *GroupReport, failed string) {
 	v := d.placement.View()
 	switch {
 	case d.halting:
-	case g.Reason == decide.Unable:
-		r.Waits = c.Why
 	case v.Joined.IsZero():
-		r.State, r.Waits = Waiting, "this node is not in the cluster: o2cb_ctl status"
-	case g.Reason == decide.IsBarred:
-		r.Waits = c.Why
+		r.State, r.Waits = Waiting, notJoined
 	case v.Halted:
 	case !g.Known:
 		r.Waits = "this node has not read the group's state in the cluster yet"
@@ -74,6 +92,38 @@ func (d *daemon) reportPlaced(r *GroupReport, failed string) {
 	if r.State == Configured {
 		r.Wanted = r.Level // what is wanted is wanted elsewhere
 	}
+}
+
+// notJoined is why the groups of the cluster wait on a node that is not in it.
+const notJoined = "this node is not in the cluster: o2cb_ctl status"
+
+// troubles returns the problems of the cluster's groups on this node, for the other nodes.
+func (d *daemon) troubles(r Report) map[string]member.Trouble {
+	if d.private() {
+		r = r.withoutText()
+	}
+	all := make(map[string]member.Trouble)
+	for _, g := range r.Groups {
+		// The others know by themselves that it is on its way.
+		if why := g.Why(); g.Cluster != nil && g.Node == d.node && len(why) > 0 && (g.State.Settled() || g.Health() == Down) {
+			all[g.Name] = member.Trouble{Says: g.Level + " " + string(g.State), Down: g.Health() == Down, Why: why}
+		}
+	}
+	return all
+}
+
+// nodeReports returns what the other nodes say of themselves.
+func nodeReports(v member.View) []NodeReport {
+	nodes := slices.Clone(v.Nodes)
+	for i, n := range nodes {
+		if b := v.Bulletins[n.Name]; b != nil && b.Volumes != nil && slices.Contains(v.Here, n.Name) {
+			nodes[i].Volumes = []string{}
+			for _, volume := range b.Volumes {
+				nodes[i].Volumes = append(nodes[i].Volumes, volume.Path)
+			}
+		}
+	}
+	return nodes
 }
 
 // trouble says what is wrong with a group that its lines in the report do not show.

@@ -121,6 +121,7 @@ func (d *daemon) forgive(r request) answer {
 			a = refuse(codeCluster, fmt.Errorf("group %s is not the cluster's", r.Group))
 			return
 		}
+		d.checkAgain()
 		g, _ := d.engine.Group(r.Group)
 		seen, _ := d.placement.Group(r.Group)
 		if _, state := d.placement.Shown(g); !seen.Mine && (state == Stuck || state == Failed) && seen.Holder != "" {

@@ -31,6 +31,7 @@ type daemon struct {
 
 	joining      bool          // the member runs
 	heard        chan struct{} // it knows something new
+	recheck      chan struct{} // asks for the checks of a standby
 	joined       sync.WaitGroup
 	context      context.Context // ends when the daemon has no more use for the cluster
 	leaveCluster context.CancelFunc
@@ -99,7 +100,7 @@ func Run(ctx context.Context, c Config) error {
 
 func newDaemon(c Config) *daemon {
 	d := &daemon{Config: c.complete().inCluster(), events: make(chan func(), 64), done: make(chan struct{}),
-		changed: make(chan struct{}), heard: make(chan struct{}, 1), hook: newHook()}
+		changed: make(chan struct{}), heard: make(chan struct{}, 1), recheck: make(chan struct{}, 1), hook: newHook()}
 	d.context, d.leaveCluster = context.WithCancel(context.Background())
 	return d
 }
@@ -204,8 +205,10 @@ func (d *daemon) settle() {
 	}
 	d.engine.Perform()
 	d.placement.Perform()
+	r := d.report()
+	d.placement.Report(d.troubles(r))
 	d.placement.Tell()
-	if err := d.publish(); err != nil {
+	if err := d.publish(r); err != nil {
 		d.Log.Errorf("write the status: %v", err)
 	}
 	d.dirty = false

@@ -58,12 +58,21 @@ func (r Report) Health() (health Health, reasons []string) {
 // Problems returns what lowers the health, worst first.
 func (r Report) Problems() []Problem {
 	var all []Problem
+	var outside []string
 	for _, g := range r.Groups {
+		if why := g.Why(); len(why) == 1 && why[0] == notJoined {
+			outside = append(outside, g.Name)
+			continue
+		}
 		for _, why := range g.Why() {
-			all = append(all, Problem{Health: g.Health(), Text: fmt.Sprintf("group %s is %s: %s", g.Name, g.stateAndNode(), why), Groups: []string{g.Name}, Own: g.Cluster == nil})
+			all = append(all, Problem{Health: g.Health(), Text: fmt.Sprintf("group %s is %s: %s", g.Name, g.Where(), why), Groups: []string{g.Name}, Own: g.Cluster == nil})
 		}
 	}
-	all = slices.Concat(all, r.ownProblems(), r.clusterProblems())
+	if len(outside) > 0 {
+		all = append(all, Problem{Health: Degraded, Text: "this node is not in the cluster, so it cannot run " + list(outside),
+			Fix: "start the cluster and mount its volumes; o2cb_ctl doctor says what is missing", Groups: outside, Own: true})
+	}
+	all = slices.Concat(all, r.ownProblems(), r.clusterProblems(), r.standbyProblems())
 	slices.SortStableFunc(all, func(a, b Problem) int { return cmp.Compare(b.Health, a.Health) })
 	return all
 }
@@ -115,11 +124,6 @@ func (r Report) clusterProblems() (all []Problem) {
 		if c.Halted {
 			all = append(all, Problem{Health: Degraded, Text: "the cluster is halted", Fix: "clform"})
 		}
-		for _, node := range c.Missing {
-			if c.Formed {
-				all = append(all, Problem{Health: Degraded, Text: "node " + node + " is not there", Absent: node})
-			}
-		}
 	}
 	for _, n := range r.Nodes {
 		for _, file := range n.Differs {
@@ -157,6 +161,10 @@ func (g GroupReport) Health() Health {
 	switch {
 	case len(g.Why()) == 0:
 		return Healthy
+	case g.Cluster != nil && g.Cluster.Problems != nil && !g.Cluster.Down:
+		return Degraded
+	case g.Cluster != nil && g.Cluster.Down:
+		return Down
 	case g.State == Failed || g.State == Stuck || g.Nowhere || g.Trouble != "", slices.ContainsFunc(g.Lines, func(l LineReport) bool { return l.Stopped != "" || l.Phase == group.Resting }):
 		return Down
 	default:
@@ -179,11 +187,13 @@ func (g GroupReport) ownerHasNotStarted() bool {
 	return c != nil && g.State == Configured && c.Node != "" && c.There == "" && c.Wanted != "" && c.Wanted != group.StopLevel
 }
 
-func (g GroupReport) stateAndNode() string {
-	if state := g.there(); state != "" {
-		return string(state) + " on " + g.Cluster.Node
+// Where returns the summary with the node, such as "running on beta".
+func (g GroupReport) Where() string {
+	summary := g.Summary()
+	if g.Cluster == nil || g.Cluster.Node == "" || summary == "stopped" {
+		return summary
 	}
-	return string(g.State)
+	return summary + " on " + g.Cluster.Node
 }
 
 // manyRestarts is how many restarts are more than an accident.
@@ -215,6 +225,9 @@ func (l LineReport) checked() string {
 
 // Why lists the group's problems. The list is empty if the group is healthy.
 func (g GroupReport) Why() []string {
+	if g.Cluster != nil && g.Cluster.Problems != nil {
+		return g.Cluster.Problems
+	}
 	var why []string
 	add := func(format string, args ...any) { why = append(why, fmt.Sprintf(format, args...)) }
 	if g.Waits != "" {
@@ -254,7 +267,7 @@ func (g GroupReport) Why() []string {
 		}
 	}
 	if len(why) == 0 && g.State != Configured && !g.State.Settled() {
-		add("on its way to level %s", g.Wanted)
+		add("on its way to level %s", cmp.Or(g.Wanted, group.StopLevel))
 	}
 	return why
 }

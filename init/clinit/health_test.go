@@ -23,7 +23,7 @@ func TestHealth(t *testing.T) {
 		{"frozen", Report{Groups: []GroupReport{{GroupStatus: status, Cluster: &ClusterReport{Frozen: true}}}}, Degraded, "clinit thaw web"},
 		{"a unit was stopped", Report{Groups: []GroupReport{{GroupStatus: status, Lines: []LineReport{{Tag: "a", Stopped: "nginx.service"}}}}}, Down, "systemctl start nginx.service"},
 		{"a stopped daemon holds a lock", Report{Cluster: &Membership{Stale: true}}, Degraded, "clinit on another node is stopped or hangs"},
-		{"an edited table", Report{Unread: true, Table: "/etc/cltab"}, Degraded, "/etc/cltab has changed and was not read: clinit"},
+		{"an edited table", Report{Unread: true, Table: "/etc/cltab"}, Degraded, "/etc/cltab has changed and was not read; fix: type clinit"},
 		{"a program that does not exist", Report{Groups: []GroupReport{{GroupStatus: status, Lines: []LineReport{{Tag: "a", Mode: "respawn", Phase: "resting"}}}}}, Down, "line a ended too often"},
 		{"restarts", Report{Groups: []GroupReport{{GroupStatus: status, Restarts: 4, Cause: "line a ended with status 1"}}}, Degraded, "restarted 4 times: line a ended with status 1"},
 	} {
@@ -59,7 +59,7 @@ func TestFullRun(t *testing.T) {
 	r.tell("web", "run", Done)
 	old, err := ReadReport(r.config)
 	do(t, err)
-	if health, why := old.Health(); health != Degraded || len(why) != 1 || !strings.HasSuffix(why[0], ": df "+r.config.Dir) {
+	if health, why := old.Health(); health != Degraded || len(why) != 1 || !strings.HasSuffix(why[0], " df "+r.config.Dir) {
 		t.Errorf("with a full disk: %s, %q", health, why)
 	}
 	do(t, os.Remove(report+".new"))

@@ -33,7 +33,7 @@ func TestDrift(t *testing.T) {
 	}
 	eventually(t, "all is well", says(""))
 	edit(table + ":::prefer:web=node1\n")
-	eventually(t, "the difference is named", says("/etc/cltab on node node1 is not as it is here"))
+	eventually(t, "the difference is named", says("node node1 differs from this one in /etc/cltab"))
 	edit("# mine\n" + table)
 	eventually(t, "a comment makes none", says(""))
 	all[1].stop(nil)

@@ -75,5 +75,7 @@ func (d *daemon) follow() {
 	if d.placement.Follow(d.table.Table, d.table.text) && !d.joining {
 		d.joining = true
 		d.joined.Go(func() { d.member.Run(d.context) })
+		d.watchStandby()
 	}
+	d.checkAgain()
 }

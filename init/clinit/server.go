@@ -145,6 +145,7 @@ func (d *daemon) obey(r request) answer {
 	}
 	done.Findings = d.reread()
 	if r.Do == "reread" {
+		d.checkAgain()
 		return done
 	}
 	g, known := d.engine.Group(r.Group)

@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -113,6 +114,7 @@ type Membership struct {
 	Halted  bool     `json:"halted,omitempty"`  // all cluster groups are halted
 	Here    []string `json:"here"`              // the nodes that are present
 	Missing []string `json:"missing,omitempty"` // the nodes that are absent
+	Unused  []string `json:"unused,omitempty"`  // absent nodes that no group may use
 	Drained []string `json:"drained,omitempty"` // nodes that take no groups
 	Hung    []string `json:"hung,omitempty"`    // nodes whose daemon is stopped or hangs
 	Stale   bool     `json:"stale,omitempty"`   // the lock manager does not respond, so the fields may be out of date
@@ -158,13 +160,16 @@ func (d *daemon) reportPath() string { return filepath.Join(d.Dir, "report.json"
 func (d *daemon) report() Report {
 	v := d.placement.View()
 	r := Report{Version: protocolVersion, Time: time.Now(), Pid: os.Getpid(), Table: d.Table,
-		Wrong: append(conf.Findings{}, d.table.wrong...), Unread: d.table.unread, Halting: d.halting, Groups: []GroupReport{}, Nodes: v.Nodes,
+		Wrong: append(conf.Findings{}, d.table.wrong...), Unread: d.table.unread, Halting: d.halting, Groups: []GroupReport{}, Nodes: nodeReports(v),
 		Stall: d.placement.Stalled(), Pulse: true}
 	if !v.Joined.IsZero() && v.All != nil {
 		r.Cluster = &Membership{Formed: d.placement.Formed(), Halted: v.Halted, Here: v.Here, Missing: v.Missing(), Hung: v.Hung, Stale: v.Stale}
 		if r.Cluster.Drained = v.OthersDrained; v.Drained {
 			r.Cluster.Drained = append([]string{d.node}, v.OthersDrained...)
 		}
+		r.Cluster.Unused = slices.DeleteFunc(v.Missing(), func(node string) bool {
+			return slices.ContainsFunc(d.table.Cluster, func(name string) bool { return d.table.Policy(name).Allows(node) })
+		})
 		if v.Unsaved != nil {
 			r.Cluster.Unsaved = v.Unsaved.Error()
 		}
@@ -183,6 +188,12 @@ func (d *daemon) report() Report {
 		if g.State == group.Done {
 			report.Waits = strayLevel(g.Name, d.placement.Lines(g.Name), g.Wanted)
 		}
+		for _, l := range d.placement.Lines(g.Name) {
+			if prefix, _ := l.Address(); prefix != "" {
+				address, _, _ := strings.Cut(prefix, "/")
+				report.Addresses = append(report.Addresses, address)
+			}
+		}
 		report.Trouble = d.trouble(g)
 		d.reportPlaced(&report, g.Failed)
 		report.Restarts, report.Cause = d.engine.Restarted(g.Name, d.table.Restarts(g.Name).Within)
@@ -195,8 +206,7 @@ func (d *daemon) report() Report {
 }
 
 // publish writes the status file and the report.
-func (d *daemon) publish() error {
-	r := d.report()
+func (d *daemon) publish(r Report) error {
 	var b strings.Builder
 	for _, g := range r.Groups {
 		fmt.Fprintln(&b, class, g.Name, cmp.Or(g.Level, noLevel), g.State)

@@ -33,8 +33,28 @@ func (p *Package) Check() error {
 	return p.check(s, list, resolveHosts(list, false))
 }
 
+// Ready is like Check, but prints nothing, and also fails if this node cannot resolve the name of a client. After a
+// move to this node, that client would lose its access.
+func (p *Package) Ready() error {
+	s, list, err := p.load()
+	if err != nil {
+		return err
+	}
+	hosts := resolveHosts(list, true)
+	for _, host := range list.Hosts() {
+		if len(hosts.addresses[host]) == 0 && !host.Restricted {
+			hosts.problems = append(hosts.problems, "the NFS client "+host.Name+" cannot be resolved: add it to DNS or /etc/hosts, or write its address in EXPORT")
+		}
+	}
+	return p.problems(s, hosts)
+}
+
+func (p *Package) problems(s *settings.Settings, hosts resolved) error {
+	return p.refuse(p.checkPrograms(s), p.checkOtherServers(s), p.checkDirectories(s), checkAddresses(s), checkNames(s), hosts.problems)
+}
+
 func (p *Package) check(s *settings.Settings, list *exports.List, hosts resolved) error {
-	err := p.refuse(p.checkPrograms(s), p.checkOtherServers(s), p.checkDirectories(s), checkAddresses(s), checkNames(s), hosts.problems)
+	err := p.problems(s, hosts)
 	p.warnOfOtherPackages(s)
 	p.warnOfRisks(s, list)
 	p.warnOfChanges(s, list)

@@ -35,6 +35,14 @@ const (
 	AddressRemove  = "remove"
 )
 
+// Address returns the address that the line adds, with its prefix length, and the interface. Both are empty for other lines.
+func (l Line) Address() (prefix, link string) {
+	if words := l.Own(); len(words) == 4 && words[0] == AddressProgram && words[1] == AddressAdd {
+		return words[2], words[3]
+	}
+	return "", ""
+}
+
 // moving is an address that moves with a group.
 type moving struct {
 	group  string

@@ -3,6 +3,7 @@
 package cltab
 
 import (
+	"path/filepath"
 	"regexp"
 	"strings"
 	"sync"
@@ -14,6 +15,32 @@ import (
 
 // unitName is what can stand behind unit:, as systemd.unit(5) has the names.
 var unitName = lazy.Regexp(`^[-a-zA-Z0-9:_.\\]+(@[-a-zA-Z0-9:_.\\]*)?\.[a-z]+$`)
+
+// firstProgram finds the program at the beginning of a simple command. It gives up at quotes, so that no part of a
+// password is taken for a program.
+var firstProgram = lazy.Regexp(`^\s*(?:\w+=[\w./:,@+-]*\s+)*(?:exec\s+)?(/[\w./+-]+|\w[\w.+-]*)(?:\s+[^\s(]|\s*$)`)
+
+// Program returns the program with which the line's command begins, or "" if that is not certain or if the command
+// can succeed without it.
+func (l Line) Program() string {
+	match := firstProgram().FindStringSubmatch(l.Command)
+	if match == nil || strings.Contains(l.Command, "||") || strings.Contains(match[0], "PATH=") {
+		return ""
+	}
+	return match[1]
+}
+
+var mountTest = lazy.Regexp(`^\s*(?:/\S*/)?mountpoint\s+(?:-q\s+)?(/[\w./+@-]*)\s*$`)
+
+// MountPoint returns the path that the line tests with mountpoint(1) before its group starts, or "".
+func (l Line) MountPoint() string {
+	if l.Mode == Test && l.Levels.Has("test") {
+		if match := mountTest().FindStringSubmatch(l.Command); match != nil {
+			return filepath.Clean(match[1])
+		}
+	}
+	return ""
+}
 
 // start begins a command within a shell's line.
 const start = `(?:^|[;&|(]|\s)(?:\S*/)?`

@@ -27,6 +27,7 @@ const (
 	CodeComment    cluster.Code = "cltab-comment"    // an indented comment
 	CodeUnit       cluster.Code = "cltab-unit"       // not the name of a unit that can run
 	CodeEscapes    cluster.Code = "cltab-escapes"    // a command whose processes clinit cannot stop
+	CodeMissing    cluster.Code = "cltab-missing"    // a program or a file that this machine lacks
 	CodeSetting    cluster.Code = "cltab-setting"    // an unknown setting
 	CodeValue      cluster.Code = "cltab-value"      // an invalid value for a setting
 	CodeUnclear    cluster.Code = "cltab-unclear"    // a misspelt word that would let a group run on every node

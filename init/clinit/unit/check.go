@@ -7,6 +7,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
+	"os"
 	"slices"
 	"strings"
 
@@ -103,6 +105,13 @@ func warning(found, expected, fix string) conf.Finding {
 	return f
 }
 
+// absent is only a warning, because another line may mount or create the file.
+func absent(found, expected, fix string) conf.Finding {
+	f := warning(found, expected, fix)
+	f.Code = cltab.CodeMissing
+	return f
+}
+
 // check returns the findings of one unit. named has all units of the table.
 func (g *graph) check(name string, named map[string]bool) conf.Findings {
 	s := g.unit(name)
@@ -113,6 +122,15 @@ func (g *graph) check(name string, named map[string]bool) conf.Findings {
 		return conf.Findings{refusal(err.Error(), "a unit that has processes", "name it as the command")}
 	}
 	var findings conf.Findings
+	if s.masked {
+		findings = append(findings, absent(name+" is masked", "a unit that can start", "type systemctl unmask "+name))
+	}
+	for _, file := range s.files {
+		if _, err := os.Stat(file); errors.Is(err, fs.ErrNotExist) {
+			findings = append(findings, absent(file+" is missing", "what "+name+" needs", "install what the unit "+name+" needs"))
+			break
+		}
+	}
 	if f, found := g.cycle(name); found {
 		findings = append(findings, f)
 	}

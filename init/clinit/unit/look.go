@@ -23,6 +23,7 @@ import (
 type state struct {
 	name     string // not an alias
 	missing  bool   // it has no file; it can still run
+	masked   bool
 	active   string // ActiveState
 	result   string
 	cgroup   string
@@ -42,6 +43,7 @@ type state struct {
 	unneeded bool          // StopWhenUnneeded
 	system   bool          // it is a part of the operating system
 
+	files   []string            // the programs that it starts, and the paths that it asserts
 	related map[string][]string // its dependencies, by property
 }
 
@@ -119,7 +121,8 @@ func stateOf(all map[string]any) state {
 	}
 	pid, _ := all["MainPID"].(uint32)
 	signal, _ := all["KillSignal"].(int32)
-	s := state{name: text("Id"), missing: text("LoadState") == "not-found", active: text("ActiveState"), result: text("Result"),
+	s := state{name: text("Id"), missing: text("LoadState") == "not-found", masked: text("LoadState") == "masked",
+		active: text("ActiveState"), result: text("Result"),
 		cgroup: text("ControlGroup"), kind: text("Type"), pid: int(pid), stays: flag("RemainAfterExit"),
 		changed: duration("StateChangeTimestampMonotonic"), timeout: max(duration("TimeoutStopUSec"), duration("TimeoutUSec")),
 		signal: unix.Signal(signal), mainOnly: text("KillMode") != "control-group", refuses: flag("RefuseManualStop"),
@@ -133,10 +136,41 @@ func stateOf(all map[string]any) state {
 			s.related[key] = list
 		}
 	}
+	s.files = filesOf(all)
 	// Systemd's own targets, the services of the early boot, and those that the message bus starts on demand.
 	s.system = slices.Contains(s.related["Documentation"], "man:systemd.special(7)") ||
 		!is(s.name, "target") && !flag("DefaultDependencies") || text("BusName") != ""
 	return s
+}
+
+// filesOf returns the files without which a unit cannot start. See org.freedesktop.systemd1(5) for the tuples.
+func filesOf(all map[string]any) (files []string) {
+	for _, key := range []string{"ExecStartPre", "ExecStart", "Asserts", "Conditions"} {
+		tuples, _ := all[key].([][]any)
+		for _, t := range tuples {
+			if len(t) < 4 {
+				continue
+			}
+			first, _ := t[0].(string)
+			switch path, _ := t[3].(string); {
+			case strings.HasPrefix(key, "Exec") && (t[2] == false || key == "ExecStart"): // t[2]: a failure is ignored
+				files = append(files, first)
+			case strings.HasSuffix(first, "PathExists") && t[1] == false && t[2] == false: // neither alternative nor negated
+				files = append(files, path)
+			}
+		}
+	}
+	if root, _ := all["RootDirectory"].(string); root != "" || all["RootImage"] != nil && all["RootImage"] != "" {
+		return nil
+	}
+	// Debian's template comes with postgresql-common, which does not include the server.
+	id, _ := all["Id"].(string)
+	if instance, is := strings.CutPrefix(id, "postgresql@"); is && slices.Contains(files, "/usr/bin/pg_ctlcluster") {
+		version, _, _ := strings.Cut(instance, "-")
+		files = slices.Insert(files, 0, "/usr/lib/postgresql/"+version+"/bin/postgres")
+	}
+	// Another line may create a file below /run.
+	return slices.DeleteFunc(files, func(path string) bool { return !filepath.IsAbs(path) || strings.HasPrefix(path, "/run/") })
 }
 
 // monotonic returns the time on the clock of state.changed.

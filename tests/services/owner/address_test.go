@@ -14,7 +14,7 @@ func TestAddress(t *testing.T) {
 	c := start(t, 3, "web:a:run,:respawn:exec sleep 1000000\n:::cluster:web\n:::boot:web=run\n:::address:web="+address+"/24@LINK\n:::address:web=2001:db8::9/64@LINK\n")
 	client := c.Node(2)
 	client.MustRun("clinit", "drain")
-	await(t, client, `clstat web | grep -q "on node[01]: run DONE"`)
+	await(t, client, `clstat web | grep -q "running on node[01]"`)
 	client.MustShell("ip address add 192.0.2.1/24 dev " + link(client))
 	// Nobody listens on the port: a refusal is an answer.
 	await(t, client, "timeout 5 bash -c ': < /dev/tcp/"+address+"/9' 2>&1 | grep -q refused")

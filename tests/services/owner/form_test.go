@@ -44,12 +44,12 @@ func TestForm(t *testing.T) {
 	if got := here.MustRun("clform", "--all").Stdout; got != "the cluster is formed: node0, node1\n" {
 		t.Errorf("clform says %q", got)
 	}
-	runs := func(n *lab.Node) string { return `clstat | grep -q "^web.*, on ` + n.Name() + `: run DONE"` }
+	runs := func(n *lab.Node) string { return `clstat | grep -q "^web.*running on ` + n.Name() + `"` }
 	const up = `clstat | grep -q "^web *run *DONE"`
 	await(t, here, up+" || "+runs(there))
 
 	there.MustShell("echo :::prefer:web=node1 >> /etc/cltab && clinit")
-	await(t, here, `clstat | grep -q "/etc/cltab on node node1 is not as it is here: clbuild"`)
+	await(t, here, `clstat | grep -q "node node1 differs from this one in /etc/cltab; fix: .*clbuild"`)
 	here.MustRun("clbuild", "--force")
 	await(t, here, "clstat") // it is healthy
 	there.MustShell("clbuild --undo && grep prefer /etc/cltab && clbuild --undo && ! grep prefer /etc/cltab")

@@ -43,7 +43,7 @@ func sleeperOnNode0(t *testing.T, c *lab.Cluster) (here, there *lab.Node) {
 	here, there = c.Node(0), c.Node(1)
 	await(t, here, sleeperRuns+" || { clinit --wait move web node0; false; }")
 	await(t, here, "clstat")
-	await(t, there, `clstat && clstat web | grep -q "on node0: run DONE"`)
+	await(t, there, `clstat && clstat web | grep -q "running on node0"`)
 	return here, there
 }
 
@@ -108,6 +108,6 @@ func TestReturningDaemon(t *testing.T) {
 	here, _ := sleeperOnNode0(t, bootPair(t, func(*lab.Node) {}))
 	here.MustShell("clinit --wait move web && clinit -k --wait")
 	daemon(here)
-	await(t, here, `clstat web | grep -q "on node1: run DONE"`)
+	await(t, here, `clstat web | grep -q "running on node1"`)
 	here.MustShell("clinit --wait move web node0")
 }

@@ -19,7 +19,7 @@ func TestNoNewLock(t *testing.T) {
 	c := start(t, 2, table)
 	victim, survivor := c.Node(0), c.Node(1)
 	await(t, victim, sleeperRuns+" || { clinit --wait move web node0; false; }")
-	await(t, survivor, `clstat web | grep -q "on node0: run DONE"`)
+	await(t, survivor, `clstat web | grep -q "running on node0"`)
 	survivor.MustRun("sleep", "13")
 	victim.PowerOff()
 	survivor.MustShell("until pgrep -f '^sleep 1000000'; do sleep 0.2; done; echo 'the group runs' >/dev/kmsg")

@@ -179,7 +179,7 @@ func failed(f *Facts, m Memory, cause string) (Memory, string) {
 	}
 	m.Tries++
 	m.Failures = append(recent, f.Now)
-	m.Cause, m.Leaving = cause, HasFailed
+	m.Cause, m.Leaving, m.Failed = cause, HasFailed, true
 	m.Barred = f.Table.Failures > 0 && len(m.Failures) >= f.Table.Failures
 	return m, cause
 }
@@ -212,6 +212,7 @@ func raise(f *Facts, m *Memory) Decision {
 	case g.Level == next && g.Busy:
 		return Decision{State: Starting}
 	case g.Level == next:
+		m.Failed = m.Failed && (next == group.StopLevel || !g.Worked)
 		return Decision{State: Running, Arrived: arrived}
 	case f.Evicting: // a start would race with that stop
 		return Decision{State: Cleaning, Why: HasStray, Detail: f.Stray}

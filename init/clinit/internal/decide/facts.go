@@ -25,6 +25,8 @@ type Facts struct {
 	Stray     string // a unit or an address of the group that is here and must not be; "": none
 	Evicting  bool   // that is being removed
 	Leader    Leader
+	Unready   bool   // the checks of a standby have found that this machine lacks something, or have no result yet
+	Outranked bool   // they have found something, and another node is ready
 	Pinned    bool   // a group that runs with this one is frozen on this node
 	Companion string // a group that runs with this one, and is still here; "": none
 	Guest     Guest
@@ -109,6 +111,7 @@ type Memory struct {
 	Failures  []time.Duration `json:",omitempty"` // when it has failed here
 	Cause     string          `json:",omitempty"` // what has failed last
 	Tries     int             `json:",omitempty"` // how often it has failed here in a row
+	Failed    bool            `json:",omitempty"` // it has failed here, and has not run here since
 	Barred    bool            `json:",omitempty"` // it has failed too often: somebody has to clear it
 	Fruitless bool            `json:",omitempty"` // its checks have failed here, and it has worked on no node since
 	Returns   int             `json:",omitempty"` // how often it had to come back meanwhile
@@ -125,7 +128,7 @@ type Memory struct {
 // Clear forgets that the group has failed here.
 func (m Memory) Clear() Memory {
 	m.AskedBack = m.AskedBack && len(m.Failures) == 0 // it was not asked back because of them
-	m.Failures, m.Barred = nil, false
+	m.Failures, m.Barred, m.Failed = nil, false, false
 	if m.Leaving != HasFailed { // else it still explains why the group leaves
 		m.Cause = ""
 	}

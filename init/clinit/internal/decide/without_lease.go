@@ -61,7 +61,7 @@ func withoutLease(f *Facts, m Memory) (Memory, Decision) {
 }
 
 // turn returns how long other nodes come first when the group is free. One where its checks have failed
-// comes last.
+// comes late, and one that lacks something comes last.
 func turn(f *Facts, m *Memory) time.Duration {
 	if f.Lease.Target == f.Node || f.Leader.Here {
 		return 0
@@ -78,14 +78,17 @@ func turn(f *Facts, m *Memory) time.Duration {
 	if m.Fruitless && !f.Member.Alone {
 		looks += turnLooks * (len(f.Table.Prefer) + 1)
 	}
+	if f.Outranked {
+		looks += 2 * turnLooks * (len(f.Table.Prefer) + 1)
+	}
 	return time.Duration(looks) * f.Look
 }
 
 // awayFrom is withoutLease while another node has the group. A node that has come back asks for it once,
-// if it is preferred. own is what this node would do if the group were free.
+// if it is preferred and ready. own is what this node would do if the group were free.
 func awayFrom(f *Facts, m Memory, own Decision) (Memory, Decision) {
 	l, p := &f.Lease, &f.Table
-	if f.Wish.Known && !m.AskedBack && !f.Member.Drained {
+	if f.Wish.Known && !m.AskedBack && !f.Member.Drained && !f.Unready {
 		back := p.Failback && (l.Target == "" || l.Target == f.Node) && len(m.Failures) == 0 && p.rank(f.Node) < p.rank(l.Holder)
 		m.AskedBack = !back || l.Target == f.Node // it is on its way
 		if back && own.State == Asking && l.Target == "" && !(p.Roams && f.Member.CutOff) {

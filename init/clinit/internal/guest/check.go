@@ -3,11 +3,13 @@
 package guest
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 	"github.com/o2cb-go/o2cb/internal/guestlock"
@@ -74,10 +76,18 @@ func Check(root, node string, table *cltab.Table) (findings conf.Findings) {
 					Severity: severity, Code: cltab.CodeGuest, Found: m.found, Expected: m.expected, Mend: m.fix})
 			}
 		}
+		lacks := func(found, expected, fix string) {
+			findings = append(findings, cluster.Violation{Severity: cluster.SeverityWarning, Code: cltab.CodeMissing, Found: found, Expected: expected, Mend: fix}.At(l.Pos.File, l.Pos.Line, l.Pos.Column))
+		}
 		if d, wrong := load(l.Group, l.Guest.File); wrong != nil {
 			report(cluster.SeverityError, wrong)
 		} else {
 			report(cluster.SeverityError, unshared(locks, d))
+			for _, image := range slices.Concat(d.Writable, d.Backing) {
+				if _, err := os.Stat(locks.Path(image)); errors.Is(err, fs.ErrNotExist) {
+					lacks(cmp.Or(locks.Path(image), "the storage pool "+image.Pool)+" is missing", "each image of "+l.Group, "mount its volume, or move the image to an OCFS2 volume and correct "+l.Guest.File)
+				}
+			}
 		}
 		if _, err := os.Lstat(filepath.Join(root, "etc/libvirt/qemu/autostart", l.Group+".xml")); err == nil {
 			report(cluster.SeverityWarning, &mistake{"libvirt starts " + l.Group + " at boot", "a guest that only clinit starts", "run virsh autostart --disable " + l.Group})

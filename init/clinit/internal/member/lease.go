@@ -78,6 +78,7 @@ func (m *Member) Ask(group string) {
 	go func() {
 		defer s.calls.Done()
 		lease := s.lease(group)
+		_, record := lease.Record(s.context) // Resign clears it
 		owned, err := lease.Try([]byte(m.Node))
 		if !owned {
 			s.doubted.add(group) // another node has it, and may not have rung
@@ -95,7 +96,7 @@ func (m *Member) Ask(group string) {
 		if lease.Left() != libo2dlm.LeftProcesses { // otherwise the group already runs here
 			m.awaitFence(s.context, group)
 		}
-		m.won(s, group, lease)
+		m.won(s, group, lease, !errors.Is(record, libo2dlm.ErrNoOwner))
 	}()
 }
 
@@ -117,7 +118,7 @@ func (m *Member) fail(group string, err error) {
 
 // won completes a lease: a move may have been typed since this node has looked, and another node
 // may run a group of its own by that name.
-func (m *Member) won(s *session, group string, lease *libo2dlm.Lease) {
+func (m *Member) won(s *session, group string, lease *libo2dlm.Lease, abandoned bool) {
 	complain := func(err error) {
 		if err != nil && s.context.Err() == nil {
 			m.Log.Warnf("group %s: %v", group, err)
@@ -133,7 +134,7 @@ func (m *Member) won(s *session, group string, lease *libo2dlm.Lease) {
 		m.holds[group] = h
 		g := v.Groups[group]
 		g.Mine, g.Busy, g.Asked, g.Lost = true, false, false, s.context.Err() != nil
-		g.Left, g.Side = lease.Left() == libo2dlm.LeftProcesses, busy
+		g.Left, g.Side, g.Abandoned = lease.Left() == libo2dlm.LeftProcesses, busy, abandoned
 		g.setHolder(m.Node, false)
 		if unheard == nil {
 			g.Target = m.names.resolve(target)

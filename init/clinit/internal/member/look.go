@@ -43,6 +43,9 @@ type looker struct {
 	changed bool            // a daemon has come or gone since all groups were read
 
 	regrouped int // the look that has found that last
+
+	shared *Bulletin // the last one that the courier was told of
+	repost bool
 }
 
 func newLooker(m *Member, s *session) *looker {
@@ -105,7 +108,21 @@ func (l *looker) look(p Plan) {
 		l.exchange(p)
 	}
 	l.refresh(p, nodes || !l.snapshot().Read)
+	l.share(p.Bulletin, nodes)
 	l.looked.touch()
+}
+
+// share has the courier work if this node's bulletin is new, or those of the others may be. The notes are written
+// again after a daemon has come or gone (see repeat), and each minute.
+func (l *looker) share(b *Bulletin, nodes bool) {
+	since := l.looks - l.regrouped
+	l.repost = l.repost || since == 1 || since == 2*slowLooks || l.looks%cardLooks == 0
+	if l.present == nil || !nodes && !l.repost && b == l.shared {
+		return
+	}
+	if token, _ := l.present.Token(); l.dispatch(errand{token, l.repost}) {
+		l.shared, l.repost = b, false
+	}
 }
 
 func (l *looker) complain(what string, err error) {

@@ -70,6 +70,8 @@ type session struct {
 	unrung  nameSet // rings that have failed
 	doubted nameSet // groups that the next look reads without a ring
 
+	errands chan errand // for the courier
+
 	watchers         sync.WaitGroup
 	watched          atomic.Pointer[map[string]peer] // the other nodes that are there
 	suspects         suspects
@@ -78,7 +80,7 @@ type session struct {
 
 func (m *Member) newSession(ctx context.Context, domain *libo2dlm.Domain) *session {
 	m.names.update(m.Nodes())
-	s := &session{domain: domain, context: ctx}
+	s := &session{domain: domain, context: ctx, errands: make(chan errand, 1)}
 	s.wishes = &board.Wishes{Domain: domain, Dir: m.Dir, Node: m.number(), Announce: s.announce}
 	s.watched.Store(new(map[string]peer))
 	s.looked.touch()
@@ -93,6 +95,8 @@ type Plan struct {
 	Table  string             // the text of the table
 	Known  int                // known connections, and how many of them answer
 	Answer int
+
+	Bulletin *Bulletin
 
 	Ordered bool // View has to have Told
 }
@@ -185,6 +189,7 @@ func (m *Member) belong(ctx context.Context, domain *libo2dlm.Domain, joined fun
 	m.change(func(v *View) { *v = View{Joined: time.Now(), Groups: v.Groups, Nodes: v.Nodes}; m.now = s })
 	joined()
 	m.watch(s)
+	s.watchers.Go((&courier{Member: m, session: s, heads: make(map[string]string)}).run)
 	newLooker(m, s).run()
 	s.watchers.Wait()
 	if ctx.Err() == nil {

@@ -33,6 +33,8 @@ type View struct {
 	Clashes []string          // groups of this node alone that the cluster has, too
 	Unsaved error             // why commands are not stored on this node
 
+	Bulletins map[string]*Bulletin // of the other nodes
+
 	drain, halt decide.Wish // what Drained and Halted come from
 }
 
@@ -79,6 +81,8 @@ type Group struct {
 	// Of a libvirt guest.
 	Offers  string // see OfferList; a text, so that groups can be compared
 	Failure string // when and why its last migration failed
+
+	Abandoned bool // its last owner has not given it up, but has died
 
 	Mine   bool   // this daemon has its lease
 	Left   bool   // a daemon that died here had it before

@@ -21,7 +21,7 @@ func (p *Placement) facts(name string) decide.Facts {
 	here := p.here(name)
 	f := decide.Facts{
 		Now: p.Uptime(), Look: p.Look, Pause: owner.DefaultPause, Node: p.Node,
-		Table: decide.Policy{Has: p.index.cluster[name] && len(p.Lines(name)) > 0, Unable: g.Unable, Prefer: policy.Prefer,
+		Table: decide.Policy{Has: p.index.cluster[name] && len(p.Lines(name)) > 0, Unable: p.unable(name), Prefer: policy.Prefer,
 			Failback: policy.Failback, Failures: policy.Failures, Within: policy.Within, Reset: policy.Reset, Roams: policy.Roams},
 		Here: here.View, Guest: p.guest(name), Stray: here.Stray, Evicting: here.Evicting, Leader: p.leader(policy.With), Companion: p.companion(name), Pinned: p.Pinned(name) != "",
 		Wish: decide.Wanted{Known: g.Known && v.Read, Level: g.Wish.Level, Frozen: g.Wish.Frozen},
@@ -36,15 +36,22 @@ func (p *Placement) facts(name string) decide.Facts {
 	allowed := p.table.Restarts(name)
 	f.Table.Restarts = allowed.Count
 	f.Restarts, f.Cause = p.Engine.Restarted(name, allowed.Within)
-	if !p.Engine.Complete() {
-		f.Table.Unable = "without cgroup2 a stop could leave processes here: this node never runs it"
-	}
+	unready := !g.Mine && p.unready(name)
+	f.Unready, f.Outranked = unready || p.checks.Pending, unready && g.Holder == "" && p.betterNode(name)
 	for _, other := range policy.Conflicts {
 		if p.here(other).Occupies() {
 			f.Rival = other
 		}
 	}
 	return f
+}
+
+// unable returns why this node cannot run a group at all, or "".
+func (p *Placement) unable(name string) string {
+	if !p.Engine.Complete() {
+		return "without cgroup2 a stop could leave processes here: this node never runs it"
+	}
+	return p.view.Groups[name].Unable
 }
 
 // isolatedLooks is how long all known connections are silent before a group leaves because of that.
@@ -104,12 +111,15 @@ type index struct {
 	cluster    map[string]bool
 	guests     map[string]bool
 	companions map[string][]string // the groups that run with a group
+
+	testsMounts map[string]bool // the groups that test their own mount points
 }
 
 func indexOf(t *cltab.Table) index {
-	x := index{make(map[string][]cltab.Line), make(map[string]bool), make(map[string]bool), make(map[string][]string)}
+	x := index{make(map[string][]cltab.Line), make(map[string]bool), make(map[string]bool), make(map[string][]string), make(map[string]bool)}
 	for _, l := range t.Lines {
 		x.lines[l.Group] = append(x.lines[l.Group], l)
+		x.testsMounts[l.Group] = x.testsMounts[l.Group] || l.MountPoint() != ""
 		if l.GuestAction() != "" {
 			x.guests[l.Group] = true
 		}

@@ -62,6 +62,10 @@ type Placement struct {
 	evicts   bool        // a stray is to be removed
 	tending  bool        // the other nodes are soon to be told something that time alone brings
 	formed   time.Time   // View.Joined of the cluster in which this node waits for no other one
+
+	checks   Checks
+	troubles map[string]member.Trouble // of the groups here, for the other nodes
+	posted   *member.Bulletin
 }
 
 // placed is a group of the cluster.
@@ -78,6 +82,11 @@ type placed struct {
 	turn           uint64       // the number of that news
 	offer          string       // see member.Planned
 	begins         bool         // they are told that it starts, although it still waits
+
+	last      string    // its last owner; another node until this one knows why it has got the group
+	arrived   time.Time // when this node last saw it elsewhere or free
+	commanded bool      // it was told to move then
+	failover  member.Failover
 }
 
 // New continues with the groups of a record.

@@ -39,6 +39,7 @@ func (p *Placement) place() {
 		}
 		g, seen := p.groups[name], p.view.Groups[name]
 		p.note(name)
+		p.noteFailover(name)
 		p.endGuest(name)
 		if g.decision.Do == decide.GiveUp && seen.Mine {
 			continue // Perform has not done it yet. Memory says that it is done, so it would not be decided again

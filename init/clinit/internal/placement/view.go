@@ -4,6 +4,7 @@ package placement
 
 import (
 	"fmt"
+	"reflect"
 	"slices"
 
 	"github.com/o2cb-go/o2cb/init/clinit/group"
@@ -19,6 +20,10 @@ type Group struct {
 	Reason decide.Reason
 	Why    string // the reason for people; "": there is nothing to explain
 	Story  []Event
+
+	Failover member.Failover // how its owner has got it; zero after a command
+	Retried  bool            // it has failed on its owner, and has not run there since
+	Troubles member.Trouble  // what its owner on another node reports
 }
 
 // Group returns a group of the cluster. is reports whether it is one.
@@ -27,7 +32,14 @@ func (p *Placement) Group(name string) (seen Group, is bool) {
 	if g == nil {
 		return Group{}, false
 	}
-	return Group{p.view.Groups[name], g.decision.State, g.decision.Why, p.why(name, g.decision), slices.Clone(g.Story)}, true
+	seen = Group{Group: p.view.Groups[name], State: g.decision.State, Reason: g.decision.Why, Why: p.why(name, g.decision), Story: slices.Clone(g.Story), Failover: g.failover}
+	seen.Retried = p.wanted(name) && p.obstacleOn(seen.Holder, name).Left
+	if b := p.view.Bulletins[seen.Holder]; b != nil && !seen.Mine {
+		if seen.Failover = b.Failovers[name]; b.Troubles[name].Says == seen.There {
+			seen.Troubles = b.Troubles[name]
+		}
+	}
+	return seen, true
 }
 
 // View returns what the member knew when the groups were decided about last.
@@ -38,6 +50,9 @@ func (p *Placement) Network() witness.Report { return p.network }
 
 // Formed reports whether this node waits for no other one.
 func (p *Placement) Formed() bool { return p.formed == p.view.Joined }
+
+// Report sets what Tell says about the problems of the groups on this node.
+func (p *Placement) Report(troubles map[string]member.Trouble) { p.troubles = troubles }
 
 // Tell has the member tell the other nodes how this one is.
 func (p *Placement) Tell() {
@@ -69,6 +84,10 @@ func (p *Placement) Tell() {
 			plan.Own = append(plan.Own, g.Name)
 		}
 	}
+	if b := p.bulletin(); !reflect.DeepEqual(b, p.posted) {
+		p.posted = b
+	}
+	plan.Bulletin = p.posted
 	p.Member.Follow(plan)
 }
 

@@ -132,13 +132,13 @@ func (s *stat) table(out io.Writer, r statReport) error {
 		fmt.Fprintln(out, " ", reason)
 	}
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "GROUP\tLEVEL\tSTATE")
+	fmt.Fprintln(w, "GROUP\tLEVEL\tHERE\tSTATE")
 	for _, g := range r.Groups {
 		level := cli.Dash(g.Level)
 		if g.Wanted != g.Level {
 			level += " → " + g.Wanted
 		}
-		fmt.Fprintf(w, "%s\t%s\t%s%s\n", g.Name, level, g.State, elsewhere(g))
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s%s\n", g.Name, level, g.State, g.Where(), otherLevel(g))
 		if s.why {
 			explain(w, g)
 		}
@@ -152,16 +152,14 @@ func (s *stat) table(out io.Writer, r statReport) error {
 	return w.Flush()
 }
 
-// elsewhere says which other node has a group.
-func elsewhere(g clinit.GroupReport) string {
-	c := g.Cluster
-	switch {
-	case c == nil || c.Node == "" || g.State != clinit.Configured:
-		return ""
-	case c.There == "":
-		return ", on " + c.Node
+// otherLevel names the level of a group on another node, unless it is a usual one.
+func otherLevel(g clinit.GroupReport) string {
+	if g.Cluster != nil {
+		if level, _, _ := strings.Cut(g.Cluster.There, " "); !slices.Contains([]string{"", "run", "stop", "test"}, level) {
+			return " at level " + level
+		}
 	}
-	return fmt.Sprintf(", on %s: %s", c.Node, c.There)
+	return ""
 }
 
 // explain prints the lines of a group, and why it is here or is not.

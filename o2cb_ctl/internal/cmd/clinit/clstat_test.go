@@ -46,10 +46,10 @@ func TestStat(t *testing.T) {
 		status int
 		want   []string
 	}{
-		{elsewhere, 0, []string{"healthy\n", "web    -      CONFIGURED, on node1: run DONE\n", "not here: this node is drained", "2030-01-02 03:04:05 node1 has it"}},
-		{leaving, 1, []string{"HALTING\n  leaving: it was told to move\n"}},
-		{nowhere, 2, []string{"down\n", "group db is WAITING: no node runs it"}},
-		{stuck, 2, []string{"down\n", "group mail is STUCK: the stop line address ended with status 1"}},
+		{elsewhere, 0, []string{"healthy\n", "web    -      CONFIGURED  running on node1\n", "not here: this node is drained", "2030-01-02 03:04:05 node1 has it"}},
+		{leaving, 1, []string{"HALTING  stopping on node0\n  leaving: it was told to move\n"}},
+		{nowhere, 2, []string{"down\n", "group db is waiting: no node runs it"}},
+		{stuck, 2, []string{"down\n", "group mail is stuck: the stop line address ended with status 1"}},
 	} {
 		var out, errs strings.Builder
 		got := Stat(t.Context(), []string{"--why", "--dir", reported(t, c.group)}, cli.Streams{Out: &out, Err: &errs})

@@ -16,7 +16,6 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit"
 	"github.com/o2cb-go/o2cb/init/clinit/build"
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
-	"github.com/o2cb-go/o2cb/internal/lazy"
 	"github.com/o2cb-go/o2cb/internal/patience"
 )
 
@@ -72,24 +71,20 @@ func (m *Machine) SetUpClinit(ctx context.Context, c Clinit) (missing []string, 
 	return nil, err
 }
 
-// firstProgram finds the program at the beginning of a simple command. It gives up at quotes, so that no part of a
-// password is taken for a program.
-var firstProgram = lazy.Regexp(`^\s*(?:\w+=[\w./:,@+-]*\s+)*(?:exec\s+)?([\w/][\w./+-]*)(?:\s|$)`)
-
 // missingPrograms returns the units of a table that this machine lacks, and the programs with which its commands begin.
 func (m *Machine) missingPrograms(ctx context.Context, text string) (missing []string) {
 	// The PATH of an ssh login may be shorter than the daemon's.
 	const find = `PATH=$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/sbin; command -v "$0"`
 	table, _ := cltab.Parse(build.TableFile, text)
 	for _, l := range table.Lines {
-		switch program := firstProgram().FindStringSubmatch(l.Command); {
+		switch program := l.Program(); {
 		case l.Mode == cltab.Off || l.Own() != nil:
 		case l.Unit() != "":
 			if state, _ := m.output(ctx, "systemctl", "show", "--property=LoadState", "--", l.Unit()); strings.TrimSpace(state) != "LoadState=loaded" {
 				missing = append(missing, l.Unit())
 			}
-		case program != nil && m.run(ctx, "sh", "-c", find, program[1]) != nil:
-			missing = append(missing, program[1])
+		case program != "" && m.run(ctx, "sh", "-c", find, program) != nil:
+			missing = append(missing, program)
 		}
 	}
 	slices.Sort(missing)

@@ -1,0 +1,188 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package member
+
+import (
+	"bytes"
+	"compress/flate"
+	"encoding/binary"
+	"encoding/json"
+	"hash/crc32"
+	"io"
+	"maps"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/o2cb-go/o2cb/init/clinit/board"
+	"github.com/o2cb-go/o2cb/libo2dlm"
+)
+
+// Bulletin is what a daemon tells the others so that all give the same report. It never changes once it is shared.
+// Older daemons have none.
+type Bulletin struct {
+	Obstacles map[string]Obstacle `json:",omitempty"` // why it could not take a group over
+	Troubles  map[string]Trouble  `json:",omitempty"` // of its own groups
+	Failovers map[string]Failover `json:",omitempty"` // how it got them
+	Volumes   []Volume            // nil: not known yet
+}
+
+// Obstacle is why a node could not run a group. Both texts name the node.
+type Obstacle struct {
+	What, Fix string
+	Left      bool `json:",omitempty"` // it has made the group leave that node
+}
+
+// Unmounted is the obstacle of a missing mount.
+func Unmounted(path, node string) Obstacle {
+	return Obstacle{What: path + " is not mounted on " + node, Fix: "on " + node + ", put it into /etc/fstab if it is not there, and type mount " + path}
+}
+
+// Trouble is what is wrong with a group on its node.
+type Trouble struct {
+	Says string // the level and state for which this holds
+	Down bool
+	Why  []string
+}
+
+// Failover describes a move that no command has asked for.
+type Failover struct {
+	From string    `json:"from"`
+	Why  string    `json:"why"`
+	Time time.Time `json:"time"` // by the clock of the new owner
+}
+
+// Volume is a mounted OCFS2 volume.
+type Volume struct {
+	Path  string
+	Fstab bool `json:",omitempty"` // the boot mounts it
+}
+
+// A bulletin is compressed JSON in a row of notes. The head note has the token of the daemon's presence, the checksum
+// and the number of the other notes. It is written last.
+const (
+	headSize = 8 + 4 + 1
+	maxParts = 128
+	maxText  = 4 << 20 // before compression
+)
+
+func headNote(node string) string { return libo2dlm.Name("b." + node) }
+func partNote(node string, part int) string {
+	return libo2dlm.Name("b" + strconv.Itoa(part) + "." + node)
+}
+
+// encode leaves details out of a bulletin that is too large.
+func (b Bulletin) encode(node string) []byte {
+	var packed bytes.Buffer
+	w, _ := flate.NewWriter(&packed, flate.BestCompression) // the level is valid
+	_ = json.NewEncoder(w).Encode(b)                        // it has only plain types
+	_ = w.Close()
+	brief := Obstacle{What: node + " has many problems", Fix: "on " + node + ", type clstat"}
+	switch {
+	case packed.Len() <= maxParts*board.MaxNote:
+		return packed.Bytes()
+	case b.Troubles != nil || b.Failovers != nil:
+		b.Troubles, b.Failovers = nil, nil
+	case b.Obstacles[""] != brief:
+		b.Obstacles = map[string]Obstacle{"": brief}
+	default:
+		b.Volumes = nil
+	}
+	return b.encode(node)
+}
+
+func decodeBulletin(packed []byte) (*Bulletin, error) {
+	b := new(Bulletin)
+	return b, json.NewDecoder(io.LimitReader(flate.NewReader(bytes.NewReader(packed)), maxText)).Decode(b)
+}
+
+// courier writes this daemon's bulletin and reads those of the others. It has its own goroutine, because the
+// first use of a lock can block while a node is dying, and that must not delay a failover.
+type courier struct {
+	*Member
+	*session
+	posted *Bulletin
+	heads  map[string]string // of the bulletins in the view, by node
+}
+
+// errand is what the looker asks of the courier.
+type errand struct {
+	token libo2dlm.Token // of this daemon's presence
+	again bool           // the notes may have been lost
+}
+
+// dispatch has the courier look, unless it is busy. It reports whether it did.
+func (s *session) dispatch(e errand) bool {
+	select {
+	case s.errands <- e:
+		return true
+	default:
+		return false
+	}
+}
+
+func (c *courier) run() {
+	for {
+		select {
+		case e := <-c.errands:
+			if b := c.planned().Bulletin; b != nil && e.token != 0 && (e.again || b != c.posted) {
+				if c.post(e.token, b) != nil {
+					b = nil // the next errand repeats it
+				}
+				c.posted = b
+			}
+			c.collect()
+		case <-c.context.Done():
+			return
+		}
+	}
+}
+
+func (c *courier) post(token libo2dlm.Token, b *Bulletin) error {
+	packed, parts := b.encode(c.Node), 0
+	for part := range slices.Chunk(packed, board.MaxNote) {
+		if err := board.Say(c.context, c.domain, partNote(c.Node, parts), string(part)); err != nil {
+			return err
+		}
+		parts++
+	}
+	head := binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64(nil, uint64(token)), crc32.ChecksumIEEE(packed))
+	if err := board.Say(c.context, c.domain, headNote(c.Node), string(append(head, byte(parts)))); err != nil {
+		return err
+	}
+	if b == c.posted {
+		return nil
+	}
+	return c.ring(c.context, nodesTopic)
+}
+
+// collect reads the bulletins that have changed. One that is lost or half written leaves the last one in the view.
+// So does a dead node: its volumes still tell what its groups need.
+func (c *courier) collect() {
+	all := maps.Clone(c.snapshot().Bulletins)
+	if all == nil {
+		all = make(map[string]*Bulletin)
+	}
+	for node, p := range *c.watched.Load() {
+		prefix := string(binary.BigEndian.AppendUint64(nil, uint64(p.token)))
+		if was := c.heads[node]; p.token != 0 && (len(was) != headSize || was[:8] != prefix) {
+			delete(all, node) // it was from another daemon
+		}
+		if !p.pulses || c.suspects.has(node) {
+			continue
+		}
+		head, _ := board.Hear(c.context, c.domain, headNote(p.name)) // the looker reports a domain that fails
+		if len(head) != headSize || head[:8] != prefix || head == c.heads[node] {
+			continue
+		}
+		var packed []byte
+		for part := range int(head[12]) {
+			text, _ := board.Hear(c.context, c.domain, partNote(p.name, part))
+			packed = append(packed, text...)
+		}
+		if b, err := decodeBulletin(packed); err == nil && crc32.ChecksumIEEE(packed) == binary.BigEndian.Uint32([]byte(head[8:])) {
+			all[node], c.heads[node] = b, head
+		}
+	}
+	c.change(func(v *View) { v.Bulletins = all })
+}

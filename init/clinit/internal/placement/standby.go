@@ -1,0 +1,212 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package placement
+
+import (
+	"cmp"
+	"fmt"
+	"reflect"
+	"slices"
+
+	"github.com/o2cb-go/o2cb/init/clinit/group"
+	"github.com/o2cb-go/o2cb/init/clinit/internal/member"
+)
+
+// Checks is what this node has found out about its own machine.
+type Checks struct {
+	Pending   bool                       // there is no result yet
+	Obstacles map[string]member.Obstacle // by group; that of "" concerns all groups
+	Volumes   []member.Volume
+}
+
+// Checked replaces the result of the checks.
+func (p *Placement) Checked(c Checks) {
+	if !reflect.DeepEqual(c, p.checks) {
+		p.checks = c
+		p.Changed()
+	}
+}
+
+// family returns a group, and the groups that are to run and would move together with it.
+func (p *Placement) family(name string) []string {
+	root := name
+	for p.table.Policy(root).With != "" {
+		root = p.table.Policy(root).With
+	}
+	return append([]string{name}, slices.DeleteFunc(append(p.Companions(root), root), func(other string) bool { return other == name || !p.wanted(other) })...)
+}
+
+// wanted reports whether a group of the cluster is to run.
+func (p *Placement) wanted(name string) bool {
+	level := p.view.Groups[name].Wish.Level
+	return level != "" && level != group.StopLevel && !p.view.Halted
+}
+
+// lacking returns what the machine lacks for a group. Unless the group tests its own mount points, it needs the volumes
+// that its last owner mounts at boot: they may be missing from this node's fstab.
+func (p *Placement) lacking(name string) member.Obstacle {
+	if o := cmp.Or(p.checks.Obstacles[name], p.checks.Obstacles[""]); o.What != "" || p.groups[name] == nil {
+		return o
+	}
+	if b := p.view.Bulletins[p.groups[name].last]; b != nil && p.checks.Volumes != nil && !p.index.testsMounts[name] {
+		for _, v := range b.Volumes {
+			if v.Fstab && !slices.ContainsFunc(p.checks.Volumes, func(own member.Volume) bool { return own.Path == v.Path }) {
+				return member.Unmounted(v.Path, p.Node)
+			}
+		}
+	}
+	return member.Obstacle{}
+}
+
+// unready reports whether the machine lacks something for a group, or for one that moves with it.
+func (p *Placement) unready(name string) bool {
+	return slices.ContainsFunc(p.family(name), func(other string) bool { return p.lacking(other).What != "" })
+}
+
+// obstacle returns why this node could not take a group over, as far as only this node can know it.
+func (p *Placement) obstacle(name string) member.Obstacle {
+	g, on := p.groups[name], "on "+p.Node+", "
+	switch unable := p.unable(name); {
+	case g == nil:
+		return member.Obstacle{}
+	case unable != "":
+		return member.Obstacle{What: on + unable, Fix: on + "type clstat --why " + name}
+	case g.Memory.Barred || g.Memory.Failed:
+		o := p.lacking(name)
+		if o.Left = true; o.What == "" {
+			o.What, o.Fix = fmt.Sprintf("%s has failed on %s: %s", name, p.Node, g.Memory.Cause), on+"correct the cause, and type clinit clear "+name
+		}
+		return o
+	case p.table.Policy(name).Roams && p.network.CutOff():
+		return member.Obstacle{What: "no known connection answers " + p.Node, Fix: "check the network of " + p.Node, Left: true}
+	}
+	return p.lacking(name)
+}
+
+// bulletin returns what the other nodes need for their reports.
+func (p *Placement) bulletin() *member.Bulletin {
+	b := &member.Bulletin{Obstacles: make(map[string]member.Obstacle), Troubles: p.troubles, Failovers: make(map[string]member.Failover), Volumes: p.checks.Volumes}
+	for name, g := range p.groups {
+		if o := p.obstacle(name); o.What != "" && p.table.Policy(name).Allows(p.Node) {
+			b.Obstacles[name] = o
+		}
+		if g.failover.From != "" {
+			b.Failovers[name] = g.failover
+		}
+	}
+	return b
+}
+
+// failoverLooks is for how long a new owner waits to hear why the last one has given the group up.
+const failoverLooks = 10
+
+// noteFailover records that this node has got a group without a command.
+func (p *Placement) noteFailover(name string) {
+	g, seen := p.groups[name], p.view.Groups[name]
+	if !seen.Mine {
+		g.failover, g.arrived = member.Failover{}, p.Now()
+		if g.commanded = seen.Target != ""; seen.Holder != "" {
+			g.last = seen.Holder
+		}
+		return
+	}
+	if g.last == "" || g.last == p.Node || g.failover.From != "" {
+		return
+	}
+	why := ""
+	if o := p.obstacleOn(g.last, name); seen.Abandoned {
+		why = g.last + " has died, or has lost the cluster"
+	} else if o.Left && !g.commanded {
+		why = o.What
+	}
+	if why != "" {
+		g.failover = member.Failover{From: g.last, Why: why, Time: p.Now()}
+		p.Changed()
+	}
+	if why != "" || p.Now().Sub(g.arrived) > failoverLooks*p.Look {
+		g.last = p.Node
+	}
+}
+
+// obstacleOn returns what a node says against taking a group over, or one that moves with it.
+func (p *Placement) obstacleOn(node, name string) member.Obstacle {
+	for _, other := range p.family(name) {
+		var o member.Obstacle
+		if node == p.Node {
+			o = p.obstacle(other)
+		} else if b := p.view.Bulletins[node]; b != nil {
+			o = cmp.Or(b.Obstacles[other], b.Obstacles[""])
+		}
+		if o.What != "" {
+			return o
+		}
+	}
+	return member.Obstacle{}
+}
+
+// Blocked is a node that may run a group, but could not take it over now.
+type Blocked struct {
+	member.Obstacle
+	Node   string
+	Absent bool // its daemon is not in the cluster
+}
+
+// Standby returns the nodes that could take a group over, and those that should but could not. Every node gives the
+// same answer. Both lists are empty for a group that is not to run.
+func (p *Placement) Standby(name string) (ready []string, blocked []Blocked) {
+	v := &p.view
+	if !p.wanted(name) || p.frozen(name) || p.Limited(name) {
+		return nil, nil
+	}
+	var rivals []Blocked
+	for _, node := range v.All {
+		own := node == p.Node
+		switch o := p.obstacleOn(node, name); {
+		case node == v.Groups[name].Holder || !p.allows(name, node):
+		case !slices.Contains(v.Here, node):
+			blocked = append(blocked, Blocked{member.Obstacle{What: "node " + node + " is not there", Fix: "start " + node + ", and clinit on it"}, node, true})
+		case slices.Contains(v.Hung, node): // it has its own entry in the report
+		case own && v.Drained || slices.Contains(v.OthersDrained, node):
+			blocked = append(blocked, Blocked{member.Obstacle{What: node + " is drained", Fix: "clinit undrain " + node}, node, false})
+		case o.What != "":
+			blocked = append(blocked, Blocked{o, node, false})
+		default:
+			if rival := p.rivalOn(node, name); rival == "" {
+				ready = append(ready, node)
+			} else {
+				rivals = append(rivals, Blocked{member.Obstacle{What: node + " has the conflicting group " + rival, Fix: "add a node, or remove the setting conflicts"}, node, false})
+			}
+		}
+	}
+	if len(ready) == 0 && len(blocked) == 0 { // otherwise a conflict is what the table asks for
+		blocked = rivals
+	}
+	return ready, blocked
+}
+
+// rivalOn returns a group on a node that must not run together with this one.
+func (p *Placement) rivalOn(node, name string) string {
+	for _, other := range p.family(name) {
+		for _, rival := range p.table.Policy(other).Conflicts {
+			if p.wanted(rival) && p.view.Groups[rival].Holder == node {
+				return rival
+			}
+		}
+	}
+	return ""
+}
+
+func (p *Placement) allows(name, node string) bool {
+	return !slices.ContainsFunc(p.family(name), func(other string) bool { return !p.table.Policy(other).Allows(node) })
+}
+
+// Limited reports whether only one node of the cluster may run a group.
+func (p *Placement) Limited(name string) bool {
+	return len(slices.DeleteFunc(slices.Clone(p.view.All), func(node string) bool { return !p.allows(name, node) })) == 1
+}
+
+// betterNode reports whether another node could take a group over.
+func (p *Placement) betterNode(name string) bool {
+	ready, _ := p.Standby(name)
+	return len(ready) > 0
+}

@@ -1,0 +1,183 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package standby
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/o2cb-go/o2cb/init/clinit/cltab"
+	"github.com/o2cb-go/o2cb/init/clinit/internal/guest"
+	"github.com/o2cb-go/o2cb/init/clinit/internal/member"
+	"github.com/o2cb-go/o2cb/init/clinit/internal/ocf"
+	"github.com/o2cb-go/o2cb/init/clinit/unit"
+	"github.com/o2cb-go/o2cb/init/hanfs"
+	"github.com/o2cb-go/o2cb/internal/guestlock"
+	"github.com/o2cb-go/o2cb/internal/lazy"
+	"github.com/o2cb-go/o2cb/libo2cb"
+	"github.com/o2cb-go/o2cb/libo2cb/cluster"
+	"github.com/o2cb-go/o2cb/libo2cb/conf"
+)
+
+// Request says what to check.
+type Request struct {
+	Node    string
+	Path    string // of the table
+	Text    string // of the table that is in use
+	Private bool   // the result must not quote the table
+}
+
+// Result is what the checks have found.
+type Result struct {
+	Obstacles map[string]member.Obstacle // the first one of each group
+	Volumes   []member.Volume
+}
+
+// Check runs all checks for the groups of the cluster that the node may run.
+func Check(ctx context.Context, r Request) Result {
+	table, _ := cltab.Parse(r.Path, r.Text)
+	c := checker{r, Result{Obstacles: make(map[string]member.Obstacle), Volumes: []member.Volume{}}}
+	own := *table
+	own.Lines = slices.DeleteFunc(slices.Clone(table.Lines), func(l cltab.Line) bool {
+		return l.Mode == cltab.Off || !slices.Contains(table.Cluster, l.Group) || !table.Policy(l.Group).Allows(r.Node)
+	})
+	// A missing volume comes first, because it explains missing files.
+	c.volumes(ctx, &own)
+	c.add(&own, slices.Concat(Programs(ctx, r.Node, &own), interfaces(&own), units(ctx, &own), ocf.Check(ctx, ocf.Root(), r.Node, &own), guest.Check("/", r.Node, &own)))
+	c.packages(&own)
+	c.libvirt(ctx, &own)
+	return c.Result
+}
+
+type checker struct {
+	Request
+	Result
+}
+
+// block records an obstacle, unless the group has one.
+func (c *checker) block(group, what, fix string) {
+	if _, has := c.Obstacles[group]; !has {
+		c.Obstacles[group] = member.Obstacle{What: what, Fix: fix}
+	}
+}
+
+// add records the findings that would make a start fail.
+func (c *checker) add(table *cltab.Table, findings conf.Findings) {
+	for _, f := range findings {
+		at := slices.IndexFunc(table.Lines, func(l cltab.Line) bool { return l.Pos.Line == f.Line })
+		switch {
+		case at < 0 || f.Severity != cluster.SeverityError && f.Code != cltab.CodeMissing:
+		case f.Code == cltab.CodeMissing && comesLater(table, table.Lines[at].Group, f.Found): // it begins with the path
+		case c.Private:
+			c.block(table.Lines[at].Group, fmt.Sprintf("%s lacks what %s:%d needs", c.Node, c.Path, f.Line), "on "+c.Node+", type clinit check")
+		case f.Code == cltab.CodeMissing:
+			c.block(table.Lines[at].Group, f.Found+" on "+c.Node, "on "+c.Node+", "+f.Mend)
+		default:
+			c.block(table.Lines[at].Group, fmt.Sprintf("on %s, %s:%d: %s", c.Node, c.Path, f.Line, f.Found), "on "+c.Node+", "+f.Mend)
+		}
+	}
+}
+
+// volumes checks the mount points that a group tests. A group that tests none needs all OCFS2 volumes of fstab.
+func (c *checker) volumes(ctx context.Context, table *cltab.Table) {
+	status, _ := libo2cb.New(libo2cb.Options{}).Status(ctx) // without it, no volume is known
+	broken := make(map[string]member.Obstacle)
+	var all []string
+	for _, v := range status.Volumes {
+		target := filepath.Clean(v.Target)
+		switch v.State {
+		case libo2cb.VolumeOK:
+		case libo2cb.VolumeNotMounted:
+			broken[target] = member.Unmounted(target, c.Node)
+		default:
+			broken[target] = member.Obstacle{What: fmt.Sprintf("%s is %s on %s", target, v.State, c.Node), Fix: "on " + c.Node + ", type o2cb_ctl doctor"}
+		}
+		if v.State != libo2cb.VolumeNotMounted {
+			c.Volumes = append(c.Volumes, member.Volume{Path: target, Fstab: v.InFstab})
+		}
+		if v.InFstab {
+			all = append(all, target)
+		}
+	}
+	for _, group := range table.Groups() {
+		var paths []string
+		for _, l := range table.Group(group) {
+			path := l.MountPoint()
+			if path == "" {
+				continue
+			}
+			paths = append(paths, path)
+			if _, known := broken[path]; !known && exec.CommandContext(ctx, "mountpoint", "-q", "--", path).Run() != nil {
+				broken[path] = member.Unmounted(path, c.Node)
+			}
+		}
+		if len(paths) == 0 {
+			paths = all
+		} else if mountsItself(table, group) {
+			continue
+		}
+		for _, path := range paths {
+			if o, is := broken[path]; is {
+				c.block(group, o.What, o.Fix)
+			}
+		}
+	}
+}
+
+// units checks the units of the table, as far as this process can.
+func units(ctx context.Context, table *cltab.Table) (findings conf.Findings) {
+	if !unit.HasSystemd() {
+		for _, l := range table.Lines {
+			if l.Unit() != "" {
+				findings = append(findings, missing(l, "systemd", "boot with systemd, or name other nodes in :::only:"+l.Group+"="))
+			}
+		}
+	} else if os.Geteuid() == 0 {
+		findings = unit.CheckTable(ctx, table)
+	}
+	return findings
+}
+
+// libvirt checks that this node could start any guest.
+func (c *checker) libvirt(ctx context.Context, table *cltab.Table) {
+	for _, l := range table.Lines {
+		switch {
+		case l.GuestAction() != cltab.GuestStart:
+		case !installed(ctx, "virsh"):
+			c.block(l.Group, "virsh is missing on "+c.Node, "on "+c.Node+", install libvirt and QEMU")
+		case !guestlock.New("/").Enabled():
+			c.block(l.Group, c.Node+" has no libvirt hook", "on "+c.Node+", type o2cb_ctl libvirt enable")
+		}
+	}
+}
+
+var startsPackage = lazy.Regexp(`^\s*(?:exec\s+)?(?:/\S*/)?(?:o2cb_ctl\s+)?hanfs\s+start\s+(?:--force\s+)?([\w.-]+)`)
+
+// packages makes the checks of hanfs for the NFS packages that the table starts.
+func (c *checker) packages(table *cltab.Table) {
+	for _, l := range table.Lines {
+		match := startsPackage().FindStringSubmatch(l.Command)
+		if _, blocked := c.Obstacles[l.Group]; match == nil || blocked || mountsItself(table, l.Group) {
+			continue
+		}
+		p, err := hanfs.New(match[1], io.Discard, func(string) {})
+		if err == nil {
+			err = p.Ready()
+		}
+		if err != nil {
+			first, _, _ := strings.Cut(strings.TrimPrefix(err.Error(), match[1]+": "), "\n")
+			what, fix, _ := strings.Cut(first, ": ")
+			if !strings.HasPrefix(err.Error(), match[1]+": ") { // an error in the package's file
+				what, fix = first, ""
+			}
+			c.block(l.Group, "on "+c.Node+", "+what, "on "+c.Node+", "+cmp.Or(fix, "type hanfs check "+match[1]))
+		}
+	}
+}

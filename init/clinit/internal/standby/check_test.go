@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package standby
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/o2cb-go/o2cb/init/clinit/internal/member"
+)
+
+func TestCheck(t *testing.T) {
+	t.Setenv("OCF_ROOT", t.TempDir())
+	for _, c := range []struct{ name, lines, what, fix string }{
+		{"all is there", "web:a:run,:respawn:while sleep 1; do :; done\nweb:t:test:test:mountpoint -q /\n:::address:web=192.0.2.9/24@lo", "", ""},
+		{"a program", "web:a:run,:respawn:A=1 exec no-such-server -x", "no-such-server is missing on beta", "on beta, install what the line web:a needs"},
+		{"a path", "web:a:stop,:wait:/opt/no/such stop", "/opt/no/such is missing on beta", "web:a"},
+		{"a file that cannot be executed", "web:a:run,:respawn:/etc/passwd", "/etc/passwd is missing on beta", "web:a"},
+		{"an optional program", "web:a:run,:wait:no-such-server || true", "", ""},
+		{"a function", "web:a:run,:wait:serve () { true; }; serve", "", ""},
+		{"its own PATH", "web:a:run,:wait:PATH=/opt/bin no-such-server", "", ""},
+		{"a line that is off", "web:a:run,:off:no-such-server", "", ""},
+		{"a node that must not run it", "web:a:run,:respawn:no-such-server\n:::only:web=alpha", "", ""},
+		{"a group of this node", "web:a:run,:once:true\nown:a:run,:respawn:no-such-server", "", ""},
+		{"a program on the group's own disk", "web:m:run,:wait:mount /dev/sdc1 /srv/web\nweb:a:run,:respawn:/srv/web/bin/server", "", ""},
+		{"or on that of its leader", "db:m:run,:wait:mount /srv/db\nweb:a:run,:respawn:/srv/db/server\n:::cluster:db\n:::with:web=db", "", ""},
+		{"but not in /usr", "web:m:run,:wait:mount /srv/web\nweb:a:run,:respawn:/usr/bin/no-such", "/usr/bin/no-such is missing on beta", "web:a"},
+		{"a mount explains a missing program", "web:a:run,:respawn:/etc/ssl/server\nweb:t:test:test:mountpoint -q /etc/ssl/", "/etc/ssl is not mounted on beta", "type mount /etc/ssl"},
+		{"an interface", "web:a:run,:once:true\n:::address:web=192.0.2.9/24@nosuch0", "the interface nosuch0 is missing on beta", "address of group web"},
+		{"an agent", "web:a:run,:ocf:heartbeat:Dummy", "on beta, cltab:1: the agent heartbeat:Dummy, which is not installed", "resource-agents"},
+		{"a guest", ":::guest:web=/no/such.xml", "/no/such.xml does not exist", "mount its volume"},
+		{"an NFS package", "web:a:run,:wait:/bin/sh -c true\nweb:b:run,:wait:hanfs start no-such-package || true", "no-such-package.conf", "on beta, "},
+	} {
+		found := Check(t.Context(), Request{Node: "beta", Path: "cltab", Text: c.lines + "\n:::cluster:web\n"}).Obstacles
+		if o := found["web"]; (len(found) == 0) != (c.what == "") || !strings.Contains(o.What, c.what) || !strings.Contains(o.Fix, c.fix) {
+			t.Errorf("%s: %+v, want %q and %q", c.name, found, c.what, c.fix)
+		}
+	}
+}
+
+// TestPrivate: every user can read the report, so it must not quote a private table.
+func TestPrivate(t *testing.T) {
+	found := Check(t.Context(), Request{Node: "beta", Path: "cltab", Text: "web:a:run,:respawn:/opt/secret/server\n:::cluster:web\n", Private: true})
+	if want := (member.Obstacle{What: "beta lacks what cltab:1 needs", Fix: "on beta, type clinit check"}); found.Obstacles["web"] != want {
+		t.Errorf("%+v", found.Obstacles)
+	}
+}

@@ -1,0 +1,83 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package standby
+
+import (
+	"context"
+	"net"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/o2cb-go/o2cb/init/clinit/cltab"
+	"github.com/o2cb-go/o2cb/libo2cb/cluster"
+	"github.com/o2cb-go/o2cb/libo2cb/conf"
+)
+
+// Programs warns of the programs that the lines need and this machine lacks. It skips the groups that the node must not run.
+func Programs(ctx context.Context, node string, table *cltab.Table) (findings conf.Findings) {
+	has := make(map[string]bool)
+	for _, l := range table.Lines {
+		program := l.Program()
+		if program == "" || l.Mode == cltab.Off || !table.Policy(l.Group).Allows(node) {
+			continue
+		}
+		if _, asked := has[program]; !asked {
+			has[program] = installed(ctx, program)
+		}
+		if !has[program] && !comesLater(table, l.Group, program) {
+			findings = append(findings, missing(l, program, "install what the line "+l.Group+":"+l.Tag+" needs"))
+		}
+	}
+	return findings
+}
+
+// installed reports whether the shell finds a program, or has a command of that name.
+func installed(ctx context.Context, program string) bool {
+	if _, err := exec.LookPath(program); err == nil || filepath.IsAbs(program) {
+		return err == nil
+	}
+	// The PATH of a login may be shorter than the daemon's.
+	const find = `PATH=$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/sbin; command -v "$0"`
+	return exec.CommandContext(ctx, "/bin/sh", "-c", find, program).Run() == nil || ctx.Err() != nil
+}
+
+// comesLater reports whether a file may be on a file system that the group mounts.
+func comesLater(table *cltab.Table, group, path string) bool {
+	system := func(dir string) bool { return strings.HasPrefix(path, dir) }
+	return filepath.IsAbs(path) && !slices.ContainsFunc([]string{"/usr/bin/", "/usr/sbin/", "/usr/lib/", "/bin/", "/sbin/"}, system) && mountsItself(table, group)
+}
+
+// mountsItself reports whether a group mounts a file system, or follows a group that does. A standby lacks those files.
+func mountsItself(table *cltab.Table, group string) bool {
+	groups := []string{group}
+	for i := 0; i < len(groups); i++ {
+		for _, next := range append([]string{table.Policy(groups[i]).With}, table.After(groups[i])...) {
+			if next != "" && !slices.Contains(groups, next) {
+				groups = append(groups, next)
+			}
+		}
+	}
+	return slices.ContainsFunc(table.Lines, func(l cltab.Line) bool {
+		return slices.Contains(groups, l.Group) && (strings.HasSuffix(l.Agent(), ":Filesystem") || strings.HasSuffix(l.Unit(), ".mount") ||
+			slices.ContainsFunc(strings.Fields(l.Command), func(word string) bool { return filepath.Base(word) == "mount" }))
+	})
+}
+
+// interfaces warns of the addresses whose interface this machine lacks.
+func interfaces(table *cltab.Table) (findings conf.Findings) {
+	for _, l := range table.Lines {
+		if _, link := l.Address(); link != "" {
+			if _, err := net.InterfaceByName(link); err != nil {
+				findings = append(findings, missing(l, "the interface "+link, "give the interface this name, or correct the address of group "+l.Group))
+			}
+		}
+	}
+	return findings
+}
+
+func missing(l cltab.Line, what, fix string) conf.Finding {
+	return cluster.Violation{Severity: cluster.SeverityWarning, Code: cltab.CodeMissing, Found: what + " is missing",
+		Expected: "it on each node that may run the group", Mend: fix}.At(l.Pos.File, l.Pos.Line, l.Pos.Column)
+}

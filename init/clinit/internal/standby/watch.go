@@ -1,0 +1,114 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package standby
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/o2cb-go/o2cb/init/clinit/internal/member"
+	"github.com/o2cb-go/o2cb/internal/procfs"
+	"github.com/o2cb-go/o2cb/internal/reexec"
+)
+
+const job = "clinit-standby"
+
+const (
+	timeLimit    = time.Minute
+	readyPause   = 3 * time.Minute  // between two checks that find nothing
+	unreadyPause = 15 * time.Second // after a check that has found something, so that a repair shows soon
+	mountPause   = 5 * time.Second  // between two readings of the mount table
+)
+
+func init() {
+	reexec.Serve(job, nil, func([]string) (Result, error) {
+		var r Request // the table can have passwords, so it is no argument
+		if err := json.NewDecoder(os.Stdin).Decode(&r); err != nil {
+			return Result{}, err
+		}
+		ctx, cancel := context.WithTimeout(context.Background(), timeLimit)
+		defer cancel()
+		return Check(ctx, r), nil
+	})
+}
+
+// Watcher runs the checks again and again.
+type Watcher struct {
+	Program string          // imports this package
+	Again   <-chan struct{} // asks for a check now
+
+	// Next returns what to check, or false while the cluster stalls or has no groups.
+	Next func() (Request, bool)
+	// Tell gets each result. If the checks themselves have failed, it has an obstacle for the group "".
+	Tell func(Request, Result)
+}
+
+// Watch checks when it is asked to, when a volume is mounted or unmounted, and every few minutes, until ctx ends.
+func (w Watcher) Watch(ctx context.Context) {
+	var due time.Time
+	var mounted []string
+	var child *exec.Cmd
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-w.Again:
+			due = time.Time{}
+		case <-time.After(mountPause):
+		}
+		if now := mountedVolumes(); !slices.Equal(now, mounted) {
+			mounted, due = now, time.Time{}
+		}
+		// A child that hangs in the kernel outlives its kill, and the next one would hang too.
+		if time.Now().Before(due) || child != nil && child.Process != nil && child.Process.Signal(syscall.Signal(0)) == nil {
+			continue
+		}
+		r, ok := w.Next()
+		if !ok {
+			continue
+		}
+		began, cmd := time.Now(), w.command(r)
+		result, err := ask(ctx, cmd)
+		if child = nil; err != nil {
+			child = cmd
+			if _, ok := w.Next(); !ok {
+				continue // the cause is the cluster, not this node
+			}
+			result.Obstacles = map[string]member.Obstacle{"": {What: fmt.Sprintf("the checks on %s have failed: %v", r.Node, err), Fix: "on " + r.Node + ", type clinit check"}}
+		}
+		w.Tell(r, result)
+		if due = time.Now().Add(readyPause); len(result.Obstacles) > 0 {
+			due = time.Now().Add(min(max(unreadyPause, 20*time.Since(began)), readyPause))
+		}
+	}
+}
+
+func (w Watcher) command(r Request) *exec.Cmd {
+	text, _ := json.Marshal(r) // it has only plain types
+	cmd := reexec.Command(job)
+	cmd.Path, cmd.Stdin = w.Program, bytes.NewReader(text)
+	cmd.Env = slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "NOTIFY_SOCKET=") })
+	return cmd
+}
+
+func ask(ctx context.Context, cmd *exec.Cmd) (Result, error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, timeLimit, fmt.Errorf("no result within %v", timeLimit))
+	defer cancel()
+	return reexec.Ask[Result](ctx, cmd, nil)
+}
+
+func mountedVolumes() (volumes []string) {
+	mounts, _ := procfs.New("/").Here("ocfs2") // the checks would fail too
+	for _, m := range mounts {
+		volumes = append(volumes, fmt.Sprint(m.Target, m.ReadOnly, slices.Contains(m.Options, "ro")))
+	}
+	return volumes
+}
