@@ -24,6 +24,7 @@ type Answers struct {
 	IfDeclaredDead     *string // empty means Reset
 	FenceAfter         *string // empty means DefaultFenceAfter
 	FenceRestart       *bool
+	Notify             *string // empty means no messages
 }
 
 // NoCluster is the answer that clears the cluster to start at boot, as in the dialogue
@@ -44,6 +45,7 @@ func (a *Answers) all() []answer {
 		{KeepaliveDelayMS, &a.KeepaliveDelayMS}, {ReconnectDelayMS, &a.ReconnectDelayMS},
 		{FenceMethod, &a.FenceMethod}, {Node, &a.Node}, {KnownConnections, &a.KnownConnections},
 		{StorageFencing, &a.StorageFencing}, {IfDeclaredDead, &a.IfDeclaredDead}, {FenceAfter, &a.FenceAfter}, {FenceRestart, &a.FenceRestart},
+		{Notify, &a.Notify},
 	}
 }
 

@@ -49,7 +49,7 @@ func (c Change) Check() error {
 	_, findings := Parse(c.Variable, []byte(c.Variable+"="+word))
 	for _, f := range findings {
 		// What counts as false, or not at all, nobody sets on purpose.
-		if f.Severity == cluster.SeverityError && f.Code != cluster.CodeKeepaliveIdle || f.Code == CodeBoolean || f.Code == CodeKnownConnection || f.Code == CodeFencingValue {
+		if f.Severity == cluster.SeverityError && f.Code != cluster.CodeKeepaliveIdle || f.Code == CodeBoolean || f.Code == CodeKnownConnection || f.Code == CodeFencingValue || f.Code == CodeRecipient {
 			refused.Found, refused.Expected, refused.Mend = f.Found, f.Expected, f.Mend
 			return refused
 		}

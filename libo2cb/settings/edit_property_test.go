@@ -36,6 +36,8 @@ func someValues(variable string) []string {
 		return []string{"web", "a-b_c", "node7", ""}
 	case KnownConnections:
 		return []string{"192.0.2.1", "tcp:gate:53", ""}
+	case Notify:
+		return []string{"a@example.org", "/bin/page", ""}
 	case KeepaliveDelayMS:
 		return []string{"1000", "1500", ""}
 	}
@@ -146,6 +148,8 @@ func setField(t *testing.T, s *Settings, c Change) {
 		s.FenceRestart = value.FenceRestart
 	case LockGroup:
 		s.LockGroup = value.LockGroup
+	case Notify:
+		s.Notify = value.Notify
 	default:
 		t.Fatalf("%s has no field", c.Variable)
 	}

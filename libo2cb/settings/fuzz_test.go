@@ -79,6 +79,9 @@ func print(s *Settings) string {
 	set(IfDeclaredDead, s.IfDeclaredDead)
 	set(FenceAfter, s.FenceAfter)
 	set(LockGroup, s.LockGroup)
+	if word, err := quote(s.Notify, ""); err == nil {
+		set(Notify, word)
+	}
 	timing := s.Timing()
 	set(Stack, s.Stack)
 	set(BootCluster, s.BootCluster)

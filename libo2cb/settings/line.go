@@ -109,7 +109,10 @@ func (r *reader) line(number int, line string) {
 	name, raw := line[parts[2]:parts[3]], line[parts[4]:parts[5]]
 	column := parts[4] + 1
 	word := plainValue().FindStringSubmatch(raw)
-	if word == nil {
+	if word == nil && name == Notify { // such as a URL without quotes, which must neither be shown nor stop a boot
+		r.assignments = append(r.assignments, assignment{name: name, value: "not a plain value", line: number, column: column, raw: raw})
+		return
+	} else if word == nil {
 		r.add(number, column, refuse(name, raw))
 		r.refused = append(r.refused, assignment{name: name, line: number, column: column, raw: raw, refused: true})
 		return

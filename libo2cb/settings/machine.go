@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/o2cb-go/o2cb/internal/recipient"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
@@ -76,6 +77,8 @@ func (s *Settings) value(variable string) string {
 		return s.KnownConnections
 	case LockGroup:
 		return s.LockGroup
+	case Notify:
+		return recipient.Redact(s.Notify)
 	case StorageFencing:
 		return strconv.FormatBool(s.StorageFencing)
 	case FenceRestart:

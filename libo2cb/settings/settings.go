@@ -46,6 +46,7 @@ type Settings struct {
 	FenceRestart   bool   // O2CB_FENCE_RESTART: switch a node on again after an automatic fence
 
 	LockGroup string // O2CB_LOCK_GROUP: name or number of the group that may take locks besides root
+	Notify    string // O2CB_NOTIFY, unparsed: who is told about changes of the cluster; it may be a secret URL
 }
 
 // Timing returns the settings for the kernel as a cluster.Timing.

@@ -75,4 +75,9 @@ O2CB_FENCE_RESTART=
 # Group, by name or number, whose members may take cluster locks besides root. For one
 # user, name that user's own group. "o2cb_ctl load" applies a change. Empty: only root.
 O2CB_LOCK_GROUP=
+
+# Who is told when the cluster's state changes: mail addresses, the URL of a webhook, the
+# path of a command, or file:PATH for a file with a secret URL. Set it on all nodes, and
+# try it with "o2cb_ctl configure --notify-test".
+O2CB_NOTIFY=
 `

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/o2cb-go/o2cb/internal/recipient"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/tree"
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
@@ -32,12 +33,13 @@ const (
 	FenceAfter         = "O2CB_FENCE_AFTER"
 	FenceRestart       = "O2CB_FENCE_RESTART"
 	LockGroup          = "O2CB_LOCK_GROUP"
+	Notify             = "O2CB_NOTIFY"
 )
 
 // variables returns all of them, those of the init script first, in its order.
 func variables() []string {
 	return []string{Enabled, Stack, BootCluster, HeartbeatThreshold, IdleTimeoutMS, KeepaliveDelayMS, ReconnectDelayMS, FenceMethod, Node, KnownConnections,
-		StorageFencing, IfDeclaredDead, FenceAfter, FenceRestart, LockGroup}
+		StorageFencing, IfDeclaredDead, FenceAfter, FenceRestart, LockGroup, Notify}
 }
 
 // Variable returns the variable that holds a setting of the timing: O2CB_IDLE_TIMEOUT_MS for idle_timeout_ms.
@@ -114,6 +116,12 @@ func (r *reader) variable(s *Settings, a assignment) {
 		s.FenceRestart = r.fencingSwitch(a)
 	case LockGroup:
 		s.LockGroup = a.value
+	case Notify:
+		s.Notify = a.value
+		if _, valid := recipient.Parse(a.value); !valid { // the value is not quoted, because it may be a secret
+			r.report(a, warning(CodeRecipient, Notify+" is not valid, so no message can be sent", recipient.Forms,
+				"o2cb_ctl configure --notify ADDRESS"))
+		}
 	case FenceMethod:
 		s.FenceMethod = a.value
 	case HeartbeatThreshold:

@@ -20,6 +20,7 @@ var floors = map[string][][]string{
 		{"cli", "cli/getopt"}, // any program of this binary
 		{"child", "daemon", "ssh"},
 		{"guesthook", "postmortem", "provision", "supervise", "verdict"}, // logic, which knows no flags
+		{"notify"}, // uses the verdict
 		{"cli/front"},
 		{"cli/failure"},
 		{

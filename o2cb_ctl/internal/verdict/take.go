@@ -14,8 +14,10 @@ import (
 	"github.com/o2cb-go/o2cb/init/clnbd"
 	"github.com/o2cb-go/o2cb/init/clnbd/config"
 	"github.com/o2cb-go/o2cb/internal/patience"
+	"github.com/o2cb-go/o2cb/internal/recipient"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/fencefile"
+	"github.com/o2cb-go/o2cb/libo2cb/settings"
 )
 
 // facts are what a verdict is based on.
@@ -24,6 +26,7 @@ type facts struct {
 	differs   bool              // the running cluster is not what the files describe
 	devices   map[string]string // the kernel's name of the disk of each mounted volume, by mount point
 	ownDevice bool              // this node has a fence file
+	notify    error             // why the messages of O2CB_NOTIFY do not arrive
 	clinit    daemon[clinit.Report]
 	problems  []clinit.Problem // of clinit's report
 	table     *cltab.Table     // nil if it cannot be read, or is not needed
@@ -45,6 +48,9 @@ func Take(ctx context.Context, o Options) (Cluster, error) {
 	others.Go(func() { f.readClinit(o.root()) })
 	others.Go(func() { f.askClnbd(ctx, o.root()) })
 	others.Go(func() { f.differs = differs(ctx, libo2cb.New(o.System)) })
+	if s, _, _, err := settings.LoadMachine(o.root()); err == nil && s.Notify != "" {
+		f.notify = recipient.Check(o.root(), s.Notify)
+	}
 	status, err := Status(ctx, o)
 	others.Wait()
 	if err != nil {

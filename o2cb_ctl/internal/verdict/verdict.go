@@ -8,6 +8,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/init/clinit"
 	"github.com/o2cb-go/o2cb/init/clnbd"
+	"github.com/o2cb-go/o2cb/internal/recipient"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/doctor"
 )
@@ -60,6 +61,7 @@ type Problem struct {
 const (
 	groupsCheck = "groups"
 	disksCheck  = "clnbd"
+	NotifyCheck = "notify"
 )
 
 // Word returns the verdict on an online cluster that has only this problem.
@@ -84,6 +86,9 @@ func judge(f facts) Cluster {
 	c := Cluster{Verdict: Healthy, Status: f.status, Clinit: f.clinit.report, Clnbd: f.clnbd.report, Nodes: f.nodes(), Groups: f.groups()}
 	c.Problems = f.withGroupProblems(f.kernelProblems(c.Nodes), c.Nodes)
 	c.Problems = append(c.Problems, f.diskProblems()...)
+	if f.notify != nil {
+		c.Problems = append(c.Problems, ownProblem(NotifyCheck, doctor.Warning, "this node cannot send messages: "+f.notify.Error(), recipient.Fix))
+	}
 	slices.SortStableFunc(c.Problems, func(a, b Problem) int { return b.Word().Compare(a.Word()) })
 	switch {
 	case !c.Online:

@@ -15,12 +15,14 @@ import (
 	"github.com/spf13/pflag"
 	"golang.org/x/sys/unix"
 
+	"github.com/o2cb-go/o2cb/internal/recipient"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	file "github.com/o2cb-go/o2cb/libo2cb/settings"
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli/failure"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli/front"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/notify"
 )
 
 // newConfigure makes the verb configure. startBoot starts what the settings start at boot.
@@ -56,6 +58,7 @@ give. An answer file is TOML with any of these keys:
   if_declared_dead = "reset"
   fence_after = "dry-run"      # or seconds, or "never"
   fence_restart = true
+  notify = "ops@example.org"   # or a URL, or the path of a command
 
 If a key is unknown or a value is not valid, nothing is written. Options override
 the file.
@@ -65,6 +68,7 @@ Exit status:
   1  refused or failed; the message says whether the file was written`,
 		Example: `  o2cb_ctl configure
   o2cb_ctl configure --enabled --cluster web
+  o2cb_ctl configure --notify ops@example.org --notify-test
   o2cb_ctl configure --answers web.toml --no-start --json`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -87,6 +91,7 @@ type configuration struct {
 	answered   bool         // there is such an option
 	answerFile string
 	noStart    bool
+	notifyTest bool
 	care       front.Caution
 	asJSON     bool
 	stackFirst bool // at a terminal
@@ -143,6 +148,8 @@ func (c *configuration) add(flags *pflag.FlagSet) {
 	text("if-declared-dead", "`ACTION` what this node does when it finds that it was declared dead: reset or warn", &c.answers.IfDeclaredDead)
 	text("fence-after", "`SECONDS` silence until a node with a fence device is switched off: 3 to 600, dry-run or never", &c.answers.FenceAfter)
 	boolean("fence-restart", "switch a node on again after an automatic fence; --fence-restart=false: do not", &c.answers.FenceRestart)
+	text("notify", "`RECIPIENT` who is told about changes: mail addresses, a URL, a command or file:PATH", &c.answers.Notify)
+	flags.BoolVar(&c.notifyTest, "notify-test", false, "send a test message to that recipient")
 	flags.StringVar(&c.answerFile, "answers", "", "read the answers from a TOML `file` (- for standard input)")
 	flags.BoolVar(&c.noStart, "no-start", false, "write the file, and start nothing")
 	c.care.AddDryRun(flags)
@@ -163,6 +170,11 @@ func (c *configuration) run(ctx context.Context) error {
 		said = c.Std.Err
 	}
 	asked := !c.answered && c.answerFile == ""
+	if c.notifyTest && (c.Root != "/" || c.care.DryRun || c.asJSON && asked) {
+		return cli.BadUsage(errors.New("--notify-test sends a real message from this machine: leave out --root, --dry-run and --json"))
+	} else if c.notifyTest && asked {
+		return testMessage(ctx, said)
+	}
 	var answers file.Answers
 	if asked {
 		answers, err = c.ask(said, path)
@@ -183,10 +195,32 @@ func (c *configuration) run(ctx context.Context) error {
 		printChanged(said, done)
 	}
 	started, err := c.follow(ctx, said, path)
+	if err == nil && c.notifyTest {
+		err = testMessage(ctx, said)
+	}
 	if c.asJSON {
 		return cli.PrintDone(c.Std.Out, ConfigureReport{done, started}, err)
 	}
 	return err
+}
+
+func testMessage(ctx context.Context, said io.Writer) error {
+	to, err := notify.Test(ctx)
+	if err != nil {
+		return fmt.Errorf("send a test message: %w", err)
+	}
+	_, err = fmt.Fprintf(said, "A test message was sent to %s. Check that it arrives.\n", to)
+	return err
+}
+
+// withoutSecrets replaces the URL of a webhook with its host.
+func withoutSecrets(done file.Edited, err error) (file.Edited, error) {
+	for i, c := range done.Changed {
+		if c.Variable == file.Notify {
+			done.Changed[i].Was, done.Changed[i].Is = recipient.Redact(c.Was), recipient.Redact(c.Is)
+		}
+	}
+	return done, err
 }
 
 // writable returns why this process may not replace a file.
@@ -244,7 +278,7 @@ func (c *configuration) given(ctx context.Context) (file.Answers, error) {
 
 // preview says what would change in the settings file.
 func (c *configuration) preview(said io.Writer, path string, answers file.Answers) error {
-	done, err := file.Preview(path, answers.Changes()...)
+	done, err := withoutSecrets(file.Preview(path, answers.Changes()...))
 	if err != nil {
 		return front.Explain(c.Std.Err, err, true)
 	}
@@ -261,7 +295,7 @@ func (c *configuration) preview(said io.Writer, path string, answers file.Answer
 // write puts the answers into the settings file, and says so in the words of the C init script.
 func (c *configuration) write(ctx context.Context, said io.Writer, path string, answers file.Answers) (file.Edited, error) {
 	fmt.Fprint(said, "Writing O2CB configuration: ")
-	done, err := file.Edit(ctx, path, answers.Changes()...)
+	done, err := withoutSecrets(file.Edit(ctx, path, answers.Changes()...))
 	if err != nil {
 		fmt.Fprintln(said, "Failed")
 		return done, front.Explain(c.Std.Err, err, true)

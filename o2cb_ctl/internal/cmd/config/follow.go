@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 
+	"github.com/o2cb-go/o2cb/internal/recipient"
 	file "github.com/o2cb-go/o2cb/libo2cb/settings"
 )
 
@@ -20,6 +21,13 @@ func (c *configuration) follow(ctx context.Context, said io.Writer, path string)
 	now, _, err := file.Load(path)
 	if err != nil {
 		return false, err
+	}
+	if c.answerFile == "" && c.answers.Notify != nil && c.answers == (file.Answers{Notify: c.answers.Notify}) {
+		fmt.Fprintln(said, "The service o2cb-fence reads this within five seconds. Set it on every node: a dead node sends nothing.")
+		if to, _ := recipient.Parse(now.Notify); to.URL != nil {
+			fmt.Fprintf(said, "All users can read the URL in %s. To keep it secret, put it in a file of root, and use --notify file:PATH\n", path)
+		}
+		return false, nil
 	}
 	if c.onlyFencing() {
 		fmt.Fprintln(said, "The service o2cb-fence reads this within five seconds; to see the result: o2cb_ctl fence")
@@ -58,6 +66,6 @@ func (c *configuration) follow(ctx context.Context, said io.Writer, path string)
 // onlyFencing reports whether the options set nothing but the fencing, which needs no start and no apply.
 func (c *configuration) onlyFencing() bool {
 	others := c.answers
-	others.StorageFencing, others.IfDeclaredDead, others.FenceAfter, others.FenceRestart = nil, nil, nil, nil
+	others.StorageFencing, others.IfDeclaredDead, others.FenceAfter, others.FenceRestart, others.Notify = nil, nil, nil, nil, nil
 	return c.answered && c.answerFile == "" && others == file.Answers{}
 }

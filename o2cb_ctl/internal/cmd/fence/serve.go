@@ -17,6 +17,7 @@ import (
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/child"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/daemon"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/notify"
 )
 
 // statusOffline tells systemd not to restart the service.
@@ -33,6 +34,7 @@ func serve(ctx context.Context, stderr io.Writer) error {
 	if !cli.IsTerminal(stderr) {
 		stderr = io.Discard
 	}
+	go notify.Watch(ctx, daemon.SystemLog("o2cb-notify", stderr))
 	if err := fence.Serve(ctx, daemon.SystemLog(child.FenceService, stderr)); err != nil || ctx.Err() != nil {
 		return err
 	}

@@ -33,7 +33,7 @@ func partsOf(node string) []part {
 	return []part{
 		{"versions.txt", "versions of this program, the kernel and the distribution", "O2CB --version && uname -a && cat ROOT/etc/os-release", nil},
 		{"cluster.conf", "the configuration of the cluster", "cat ROOT/etc/ocfs2/cluster.conf", nil},
-		{"settings.txt", "the settings O2CB_…", "grep -H ^O2CB_ ROOT/etc/default/o2cb ROOT/etc/sysconfig/o2cb", nil},
+		{"settings.txt", "the settings O2CB_…", "grep -H ^O2CB_ ROOT/etc/default/o2cb ROOT/etc/sysconfig/o2cb", redactSettings},
 		{"fence.txt", "the files of the fence devices, without passwords and comments", fenceFilesCommand, redactFenceFiles},
 		{"status.json", "what runs", "O2CB status --no-peers --json", redactProblems},
 		{"doctor.json", "common problems", "O2CB doctor --no-peers --json", redactProblems},

@@ -18,6 +18,14 @@ import (
 // or the output of a check, the first group has that key.
 var jsonString = lazy.Regexp(`((?:"found"|"expected"|"mend"|"fix"|"output"):\s*)?("(?:[^"\\]|\\.)*")`)
 
+// notifySetting matches the value of O2CB_NOTIFY, also under a misspelt name, and any URL.
+var notifySetting = lazy.Regexp(`(?i)(O2CB_NOTI\w*=|https?://).*`)
+
+// redactSettings omits the recipient of messages, because the URL of a webhook is a secret.
+func redactSettings(text []byte) []byte {
+	return notifySetting().ReplaceAll(text, []byte("${1}"+postmortem.Omitted))
+}
+
 // redactGroups is redactMessages for the output of clstat, and also omits the values of those keys.
 func redactGroups(text []byte) []byte { return redactJSON(text, true) }
 

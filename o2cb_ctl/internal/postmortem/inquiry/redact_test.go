@@ -30,3 +30,10 @@ func TestReportFilters(t *testing.T) {
 		}
 	}
 }
+
+func TestRedactSettings(t *testing.T) {
+	got := string(redactSettings([]byte("o2cb:O2CB_NOTIFY=chat/secret\no2cb:O2CB_WEBHOOK='https://chat/secret'\no2cb:O2CB_NODE=alpha\n")))
+	if strings.Contains(got, "secret") || !strings.Contains(got, "O2CB_NOTIFY=") || !strings.Contains(got, "O2CB_NODE=alpha") {
+		t.Error(got)
+	}
+}

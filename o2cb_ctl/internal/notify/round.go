@@ -1,0 +1,117 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package notify
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/o2cb-go/o2cb/init/clinit/unit"
+	"github.com/o2cb-go/o2cb/internal/recipient"
+	"github.com/o2cb-go/o2cb/internal/reexec"
+	"github.com/o2cb-go/o2cb/internal/smallfile"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/verdict"
+)
+
+// roundJob reads a state, or null after a start, and writes a result.
+const roundJob = "o2cb_ctl notify-round"
+
+// toldFile keeps state.Told, so that the all-clear also follows a reboot.
+const toldFile = "/var/lib/clinit/told"
+
+// result is the answer of a round.
+type result struct {
+	State json.RawMessage
+	Wait  time.Duration // until the next round, unless something changes
+	Log   string
+}
+
+func init() {
+	reexec.Register(roundJob, func([]string) error {
+		// The priority of fencing is inherited. This process leads its own group, so the call covers all threads.
+		_ = unix.Setpriority(unix.PRIO_PGRP, 0, 0)
+		_ = smallfile.Set("/proc/self/oom_score_adj", "0")
+		var s *state
+		if err := json.NewDecoder(os.Stdin).Decode(&s); err != nil {
+			return err
+		}
+		first := s == nil
+		if first {
+			s = newState(condition{Word: verdict.Healthy}, uptime())
+			if text, err := os.ReadFile(toldFile); err == nil {
+				_ = json.Unmarshal(text, &s.Told) // a damaged file causes a duplicate at worst
+			}
+		}
+		before := s.Told
+		r := s.round(context.Background())
+		r.State, _ = json.Marshal(s) // it has only plain types
+		if err := json.NewEncoder(os.Stdout).Encode(r); err != nil || !first && before.equal(s.Told) {
+			return err
+		}
+		// This comes after the answer, because the disk may be full or hang.
+		text, _ := json.Marshal(s.Told)
+		_, _ = smallfile.MakeDirectory(filepath.Dir(toldFile))
+		return smallfile.Commit(toldFile, "", text, 0o644)
+	})
+}
+
+// round takes the verdict, and sends a message if one is due.
+func (s *state) round(ctx context.Context) result {
+	c, err := verdict.Take(ctx, verdict.Options{Peers: true})
+	if err != nil || !c.Online { // the cluster is changing
+		return result{Wait: settleTime}
+	}
+	c = withoutOwnFailure(c)
+	o := observationOf(c)
+	o.busy = o.busy || (s.hasNews() || !o.equal(s.Told)) && shuttingDown(ctx)
+	now := uptime()
+	due, news := s.observe(o, now)
+	if !news {
+		return result{Wait: idleTime}
+	} else if due > now {
+		return result{Wait: min(due-now, idleTime)}
+	}
+
+	exchange := func(next []byte) []byte {
+		if c.Peers == nil || !c.Peers.Published { // this node is not in the domain, or its locks hang
+			return nil
+		}
+		return exchangeReceipt(ctx, c.Stack.DLMFS, next)
+	}
+	value := setting()
+	resolved, _, _ := recipient.Resolve("/", value) // send reports the error
+	m := compose(c, s, time.Now())
+	switch sent, err := s.tell(fmt.Sprint(resolved), now, exchange, func() error { return send(ctx, value, m) }); {
+	case err != nil:
+		return result{Wait: minRetry, Log: fmt.Sprintf("cannot send the message %q, and will retry: %v", m.Subject, err)}
+	case sent:
+		return result{Wait: idleTime, Log: "sent to " + recipient.Redact(value) + ": " + m.Subject}
+	}
+	return result{Wait: idleTime, Log: "another node has sent a message, so this one does not send: " + m.Subject}
+}
+
+// shuttingDown reports whether systemd is stopping this machine, which causes problems that are no news.
+func shuttingDown(ctx context.Context) bool {
+	if !unit.HasSystemd() {
+		return false
+	}
+	ctx, stop := context.WithTimeout(ctx, lockLimit)
+	defer stop()
+	out, _ := exec.CommandContext(ctx, "systemctl", "is-system-running").Output() // it fails for all states but one
+	return strings.TrimSpace(string(out)) == "stopping"
+}
+
+// uptime reads the monotonic clock, which all processes of a boot share.
+func uptime() time.Duration {
+	var t unix.Timespec
+	_ = unix.ClockGettime(unix.CLOCK_MONOTONIC, &t) // it cannot fail
+	return time.Duration(t.Nano())
+}

@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package notify
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/o2cb-go/o2cb/tests/harness/lab"
+	"github.com/o2cb-go/o2cb/tests/harness/rig"
+)
+
+// TestPowerCut: the node that would send dies. One of the other two tells that, and in make soak also the recovery.
+func TestPowerCut(t *testing.T) {
+	c := lab.Start(t, lab.Nodes(3), lab.Names("alpha", "beta", "gamma"), lab.Disk("data", "192M"))
+	alpha, gamma, all := c.Node(0), c.Node(2), c.Nodes()
+	url, inbox := startWebhook(t, gamma)
+	start := func(nodes []*lab.Node) {
+		var starts []*lab.Process
+		for _, n := range nodes {
+			rig.Equip(t, n)
+			n.WriteFile(rig.ConfigPath, []byte(rig.Config(c)), 0o644)
+			n.WriteFile("/etc/cltab", []byte(table), 0o644)
+			starts = append(starts, n.Start(lab.Command{Args: []string{"sh", "-ec", `
+				o2cb_ctl configure --no-start --heartbeat-threshold 7 --idle-timeout-ms 8000 --keepalive-delay-ms 1000
+				o2cb_ctl online web; mkdir -p /srv/data; mount -t ocfs2 -o barrier=1 ` + c.Disk(0) + ` /srv/data; o2cb_ctl fence --start
+				setsid clinit -d >/tmp/clinit.log 2>&1 </dev/null &`}}))
+		}
+		for _, p := range starts {
+			if r := p.Wait(); r.Status != 0 {
+				t.Fatalf("start: %+v", r)
+			}
+		}
+		t.Log("mounted at", time.Now().Format(time.TimeOnly))
+		awaitHealthy(t, all)
+		t.Log("healthy at", time.Now().Format(time.TimeOnly))
+	}
+	rig.Format(c)
+	start(all)
+
+	// A failed delivery shows in the verdict without its secret, until the fix is typed.
+	alpha.WriteFile("/etc/ocfs2/webhook", []byte(url+hookPath+"-mistyped\n"), 0o600)
+	failed := alpha.Shell("o2cb_ctl configure --notify file:/etc/ocfs2/webhook --notify-test")
+	status := alpha.Shell("o2cb_ctl status; o2cb_ctl status --json").Stdout
+	const fix = "o2cb_ctl configure --notify-test"
+	if failed.Status != 1 || !strings.Contains(failed.Stderr, "status 404") || !strings.HasPrefix(status, "degraded") ||
+		!strings.Contains(status, fix) || strings.Contains(failed.Stderr+status, "SECRET") {
+		t.Fatalf("with a wrong URL: %+v\n%s", failed, status)
+	}
+	alpha.WriteFile("/etc/ocfs2/webhook", []byte(url+hookPath+"\n"), 0o600)
+	alpha.MustShell(fix)
+	awaitHealthy(t, all[:1])
+	for _, n := range all[1:] {
+		if r := n.MustRun("o2cb_ctl", "configure", "--notify", url+hookPath); strings.Contains(r.Stdout+r.Stderr, "SECRET") {
+			t.Errorf("configure shows the secret: %+v", r)
+		}
+	}
+	r := reader{T: t, inbox: inbox}
+	r.expect(all, "healthy", "test message of o2cb from alpha")
+
+	alpha.MustShell("clinit --wait move web beta && clinit --wait move web alpha") // no news
+	for _, n := range all {
+		rig.Await(t, n, "web is on alpha", `clstat --json | grep -q '"node": *"alpha"'`, "clstat")
+	}
+	alpha.PowerOff()
+	t.Log("power cut at", time.Now().Format(time.TimeOnly))
+	r.expect(all[1:], "node alpha", "cluster web is degraded", "node alpha has stopped writing heartbeats", "group web has moved from alpha to", "fix: ")
+	if rig.Soaking() {
+		alpha.Boot()
+		start(all[:1])
+		r.expect(all[1:], "healthy", "cluster web is healthy again")
+	}
+
+	// The lock with the receipt does not keep a node in the cluster.
+	gamma.MustShell("clhalt && o2cb_ctl status | grep ^offline")
+}
