@@ -16,6 +16,7 @@ import (
 	"github.com/o2cb-go/o2cb/init/clnbd/export"
 	"github.com/o2cb-go/o2cb/init/clnbd/key"
 	"github.com/o2cb-go/o2cb/init/clnbd/ktls"
+	"github.com/o2cb-go/o2cb/internal/shellword"
 	"github.com/o2cb-go/o2cb/internal/smallfile"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
@@ -116,14 +117,14 @@ func CheckKeys(file *config.File) conf.Findings {
 		k, err := key.Load(path)
 		switch {
 		case errors.Is(missing, fs.ErrNotExist):
-			f.Found, f.Mend = "no key file "+path, "copy it from another machine, or make the first one with clnbd key "+path
+			f.Found, f.Mend = "no key file "+path, "copy it from another machine, or make the first one with clnbd key "+shellword.Quote(path)
 		case errors.Is(err, fs.ErrPermission):
 			f.Severity, f.Found, f.Mend = cluster.SeverityWarning, "a key file that only root can read, and that was not checked", "type sudo clnbd check"
 		case err != nil:
 			f.Found, f.Mend = err.Error(), "correct it, or copy the file from another machine"
 		case server && k.Shared() != nil:
 			f.Found, f.Expected = "the shared key "+path, "a key file with certificates, since clnbd's server cannot use shared keys"
-			f.Mend = "make one with clnbd key, for all machines"
+			f.Mend = "make a new file with clnbd key FILE, copy it to all machines, and name it after --tls"
 		case missing != nil:
 			f.Found, f.Mend = missing.Error(), "correct it, or copy the file from another machine"
 		default:
@@ -149,9 +150,9 @@ func keyWarnings(at conf.Pos, path string, info fs.FileInfo, k *key.Key) conf.Fi
 	}
 	switch mode := info.Mode().Perm(); {
 	case mode&0o006 != 0: // as scp leaves it
-		warn("the key file "+path+", which every user of this machine can "+permission(mode), "a file for root only", "type chmod 600 "+path)
+		warn("the key file "+path+", which every user of this machine can "+permission(mode), "a file for root only", "type chmod 600 "+shellword.Quote(path))
 	case mode&0o060 != 0:
-		warn("the key file "+path+", which the members of its group can "+permission(mode>>3), "a file for root only", "type chmod 600 "+path)
+		warn("the key file "+path+", which the members of its group can "+permission(mode>>3), "a file for root only", "type chmod 600 "+shellword.Quote(path))
 	}
 	if w := k.Warning(time.Now()); w != "" {
 		warn(path+": "+w, "a certificate that is valid for 30 days or longer", "write a new one into the file and type clnbd start")

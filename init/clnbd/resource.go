@@ -8,12 +8,12 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"strings"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/init/clnbd/config"
 	"github.com/o2cb-go/o2cb/init/clnbd/internal/nbdserver"
+	"github.com/o2cb-go/o2cb/internal/shellword"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
 )
@@ -69,7 +69,7 @@ func foreignFormat(path string) error {
 }
 
 func rawAdvice(path string) string {
-	return fmt.Sprintf("if it is a raw disk to which a client wrote that header, type setfattr -n %s -v raw '%s'", formatAttribute, strings.ReplaceAll(path, "'", `'\''`))
+	return fmt.Sprintf("if it is a raw disk to which a client wrote that header, type setfattr -n %s -v raw %s", formatAttribute, shellword.Quote(path))
 }
 
 // markedRaw reports whether an image has the mark, and whether its file system can store one.

@@ -20,7 +20,7 @@ func (c *Cluster) checkDuplicateNodes() []Violation {
 	for i, n := range c.Nodes {
 		if was, twice := names[n.Name]; twice && n.Name != "" {
 			found = append(found, duplicate(CodeDuplicateName, Subject{KindNode, i, AttributeName}, was,
-				fmt.Sprintf("node name %q appears twice", shorten(n.Name)), "rename one of the two nodes, or remove it"))
+				fmt.Sprintf("node name %q appears twice", shorten(n.Name)), "rename one of the two nodes, or remove it and lower the node_count of cluster.conf"))
 		} else {
 			names[n.Name] = i
 		}
@@ -41,7 +41,7 @@ func (c *Cluster) checkDuplicateNodes() []Violation {
 		found = append(found, Violation{
 			Subject: Subject{KindNode, MaxNodes, AttributeName}, Code: CodeTooManyNodes, Severity: SeverityError,
 			Found:    fmt.Sprintf("%d nodes: this one is the first too many", len(c.Nodes)),
-			Expected: fmt.Sprintf("at most %d", MaxNodes), Mend: "remove nodes",
+			Expected: fmt.Sprintf("at most %d", MaxNodes), Mend: "remove nodes, and lower the node_count of cluster.conf",
 		})
 	}
 	return found

@@ -198,7 +198,7 @@ func TestStrays(t *testing.T) {
 func TestMendsSuggestTheNearestWord(t *testing.T) {
 	for _, test := range []struct{ text, fix string }{
 		{"nod:\n", "write node"},
-		{"router:\n", "remove it, or make it a comment"},
+		{"router:\n", "remove it with its attributes"},
 		{web + "\tnodecount = 1\n", "write node_count"},
 		{"cluster:\n\tname = web\n\tnode_count = 2\n" + member("web") + strings.NewReplacer("= a\n", "= b\n", "= 1\n", "= 2\n", "2.1\n", "2.2\n").Replace(member("wep")), `write "web"`},
 		{web + member("storage"), "correct the name, or add the cluster"},

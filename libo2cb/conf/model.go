@@ -77,7 +77,7 @@ func (m *modeller) checkSpelling(s *stanza) {
 			Code: CodeUnknownStanza, Severity: cluster.SeverityWarning,
 			Found:    fmt.Sprintf("unknown stanza %q, which is ignored", textfile.Excerpt(s.kind)),
 			Expected: "cluster, node or heartbeat",
-			Mend:     mendSpelling(s.kind, stanzaNames()),
+			Mend:     mendSpelling(s.kind, stanzaNames(), "remove it with its attributes"),
 		})
 		return
 	}
@@ -97,7 +97,7 @@ func (m *modeller) checkSpelling(s *stanza) {
 				Code: CodeUnknownAttribute, Severity: cluster.SeverityWarning,
 				Found:    fmt.Sprintf("unknown attribute %q, which is ignored", textfile.Excerpt(name)),
 				Expected: "one of " + strings.Join(known, ", "),
-				Mend:     mendSpelling(name, known),
+				Mend:     mendSpelling(name, known, "remove it, or put # in the first column"),
 			})
 		case was > 0:
 			m.add(m.wordPos(i), cluster.Violation{
@@ -109,11 +109,11 @@ func (m *modeller) checkSpelling(s *stanza) {
 	}
 }
 
-func mendSpelling(word string, known []string) string {
+func mendSpelling(word string, known []string, otherwise string) string {
 	if best := textfile.Nearest(word, known); best != "" {
 		return "write " + best
 	}
-	return "remove it, or make it a comment"
+	return otherwise
 }
 
 // collectMembers finds the cluster of every node and heartbeat stanza.

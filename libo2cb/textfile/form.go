@@ -5,6 +5,8 @@ package textfile
 import (
 	"fmt"
 	"strings"
+
+	"github.com/o2cb-go/o2cb/internal/shellword"
 )
 
 // Form describes a deviation from plain text that people or editors produce, and where it first occurs.
@@ -48,8 +50,5 @@ func FixForms(name string) string {
 	if name == "" || strings.Contains(name, " ") && !strings.Contains(name, "/") {
 		return "o2cb_ctl fmt FILE prints the plain form"
 	}
-	if strings.ContainsAny(name, " \t'\"\\$&;|<>()*?[]~`#!") {
-		name = "'" + strings.ReplaceAll(name, "'", `'\''`) + "'"
-	}
-	return "o2cb_ctl fmt --fix " + name
+	return "o2cb_ctl fmt --fix " + shellword.Quote(name)
 }

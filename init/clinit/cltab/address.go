@@ -66,7 +66,8 @@ func (p *parser) address(value string) error {
 		return nil
 	}
 	if slices.ContainsFunc(p.moving, func(m moving) bool { return m.group == group && m.prefix.Addr() == prefix.Addr() }) {
-		return errors.New("an address once")
+		p.report(text, cluster.SeverityError, CodeValue, "the address "+prefix.Addr().String()+" a second time", "an address once", "remove this line")
+		return nil
 	}
 	if device, _, alias := strings.Cut(link, ":"); alias {
 		p.report(link, cluster.SeverityWarning, CodeValue, "the alias "+textfile.Quote(link)+", which ip(8) does not know", "an interface", "write "+device)

@@ -34,8 +34,7 @@ func (p *parser) order(value string) error {
 	}
 	for _, name := range append([]string{group}, first...) {
 		if !p.groups[name] {
-			fix := suggest("write %s", name, p.table.Groups(), "write the name of a group")
-			p.report(name, cluster.SeverityError, CodeSettingFor, "the unknown group "+textfile.Quote(name), "a group of the table", fix)
+			p.unknownPartner(name, group)
 			return nil
 		}
 	}

@@ -181,7 +181,7 @@ func (p *parser) readParameter(r *resource, w word) bool {
 	case twice:
 		p.wrongAgent(w.source, "the parameter "+textfile.Quote(name)+" a second time", "each parameter once", "remove one of them")
 	case name == checkLevel:
-		p.wrongAgent(w.source, checkLevel+" as a parameter", "an option", "write --depth=10")
+		p.wrongAgent(w.source, checkLevel+" as a parameter", "an option", "write --depth instead of "+checkLevel)
 	default:
 		r.parameters[name] = value
 		p.checkValue(name, value, w)

@@ -48,6 +48,9 @@ const start = `(?:^|[;&|(]|\s)(?:\S*/)?`
 // engines run containers below a daemon of their own.
 const engines = `(?:docker|podman|nerdctl)`
 
+// asUnit names the mode too, because a line of mode wait cannot have a unit.
+const asUnit = "write respawn:unit:NAME.service as the mode and the command"
+
 // An escape is a command that puts what it starts into another cgroup, where a stop of
 // the line does not reach it.
 type escape struct {
@@ -59,11 +62,11 @@ type escape struct {
 // escapes are compiled when a table is read, and not at the start of every command.
 var escapes = sync.OnceValue(func() []escape {
 	return []escape{
-		{regexp.MustCompile(start + `systemctl\s(?:.*\s)?(?:re)?start\s`), "systemctl start", "write unit:NAME.service as the command"},
-		{regexp.MustCompile(start + `service\s+\S+\s+(?:re)?start\b`), "service NAME start", "write unit:NAME.service as the command"},
+		{regexp.MustCompile(start + `systemctl\s(?:.*\s)?(?:re)?start\s`), "systemctl start", asUnit},
+		{regexp.MustCompile(start + `service\s+\S+\s+(?:re)?start\b`), "service NAME start", asUnit},
 		{regexp.MustCompile(start + `systemd-run\s`), "systemd-run", "write the command without it"},
 		{regexp.MustCompile(start + `su\s`), "su", "write runuser -u USER -- COMMAND, or setpriv"},
-		{regexp.MustCompile(start + `runuser\s+(?:\S+\s+)*?(?:-|-l|--login)\s`), "runuser -l", "write runuser -u USER -- COMMAND, or setpriv"},
+		{regexp.MustCompile(start + `runuser\s+(?:(?:-?[^-\s]\S*|--\S+)\s+)*?(?:-|-l|--login)\s`), "runuser -l", "write runuser -u USER -- COMMAND, or setpriv"},
 	}
 })
 
@@ -76,7 +79,7 @@ func (p *parser) checkCommand(l Line) {
 		p.report(l.Command, cluster.SeverityWarning, CodeAgent, "a resource agent as a command for the shell", "the mode ocf", "write ocf instead of "+string(l.Mode))
 	}
 	if l.Mode != Off && strings.HasPrefix(l.Command, "systemd:") {
-		p.report(l.Command, cluster.SeverityWarning, CodeUnit, "a resource of Pacemaker as a command for the shell", "unit:NAME.service", "write unit: instead of systemd:, and the unit's whole name")
+		p.report(l.Command, cluster.SeverityWarning, CodeUnit, "a resource of Pacemaker as a command for the shell", "unit:NAME.service", asUnit)
 	}
 	if unit := l.Unit(); unit != "" || l.Command == unitPrefix {
 		switch {
@@ -105,12 +108,12 @@ var managers = sync.OnceValue(func() []escape {
 	const fix = "add a line for the level stop that ends it: GROUP:TAG:stop,:wait:"
 	compose := "(?:" + engines + `\s+(?:\S+\s+)*?compose|(?:docker|podman)-compose)`
 	return []escape{
-		{regexp.MustCompile(start + `(?:invoke-rc\.d|rc-service)\s+\S+\s+(?:re)?start\b`), "an init script", "write unit:NAME.service as the command"},
-		{regexp.MustCompile(`/etc/(?:rc\.d/)?init\.d/\S+\s+(?:re)?start\b`), "an init script", "write unit:NAME.service as the command"},
-		{regexp.MustCompile(start + `pg_ctlcluster\s(?:.*\s)?(?:re)?start\s`), "pg_ctlcluster", "write unit:postgresql@VERSION-NAME.service as the command"},
+		{regexp.MustCompile(start + `(?:invoke-rc\.d|rc-service)\s+\S+\s+(?:re)?start\b`), "an init script", asUnit},
+		{regexp.MustCompile(`/etc/(?:rc\.d/)?init\.d/\S+\s+(?:re)?start\b`), "an init script", asUnit},
+		{regexp.MustCompile(start + `pg_ctlcluster\s(?:.*\s)?(?:re)?start\s`), "pg_ctlcluster", "write respawn:unit:postgresql@VERSION-NAME.service as the mode and the command"},
 		{regexp.MustCompile(start + engines + `\s+(?:container\s+)?run\s(?:.*\s)?(?:-\w*d\w*|--detach)\s`), "docker run -d", "write the command without -d, in a respawn line; or " + fix + "docker stop NAME"},
-		{regexp.MustCompile(start + compose + `\s(?:.*\s)?up\s(?:.*\s)?(?:-\w*d\w*|--detach|--wait)\s`), "docker compose up -d", fix + "docker compose down"},
-		{regexp.MustCompile(start + compose + `\s(?:.*\s)?(?:re)?start\s`), "docker compose start", fix + "docker compose stop"},
+		{regexp.MustCompile(start + compose + `\s(?:.*\s)?up\s(?:.*\s)?(?:-\w*d\w*|--detach|--wait)\s`), "docker compose up -d", fix + "docker compose -f FILE down"},
+		{regexp.MustCompile(start + compose + `\s(?:.*\s)?(?:re)?start\s`), "docker compose start", fix + "docker compose -f FILE stop"},
 		{regexp.MustCompile(start + engines + `\s+(?:container\s+)?(?:re)?start\s`), "docker start", fix + "docker stop NAME"},
 		{regexp.MustCompile(start + `(?:lxc-start|(?:lxc|incus|virsh|machinectl|supervisorctl|sv|pct|qm)\s+(?:\S+\s+)*?(?:re)?start)\s`), "a command of another manager", fix + "COMMAND"},
 	}

@@ -45,7 +45,7 @@ func restricts(setting string) bool { return setting == "only" || setting == "wi
 func (p *parser) unknownSetting(s setting) {
 	if meansCluster(s) {
 		if groups := p.groupsIn(s.name + ":" + s.value); len(groups) > 0 {
-			p.reportUnclear("the unknown setting "+textfile.Quote(s.name), "cluster", groups)
+			p.reportUnclear("the unknown setting "+textfile.Quote(s.name), "cluster", groups, groups)
 			return
 		}
 	}
@@ -98,7 +98,24 @@ func (p *parser) groupsIn(text string) []string {
 
 // unknownMember reports a name in the setting cluster that no group has. It may be a misspelt group,
 // which would then run on every node.
-func (p *parser) unknownMember(name string) {
+func (p *parser) unknownMember(m setting) {
+	meant := slices.DeleteFunc(p.meantGroups(m.name), func(group string) bool { return slices.Contains(p.table.Cluster, group) })
+	if len(meant) == 0 {
+		p.nobody("group", m.name)
+		return
+	}
+	var whole []string // the fix replaces the line, so it has to keep the line's other groups
+	for name := range strings.SplitSeq(m.value, ",") {
+		whole = append(whole, p.meantGroups(name)...)
+	}
+	p.reportUnclear("the unknown group "+textfile.Quote(m.name)+" in the setting cluster", strings.Join(meant, ","), meant, whole)
+}
+
+// meantGroups returns the groups that a name in the setting cluster probably stands for.
+func (p *parser) meantGroups(name string) []string {
+	if name = strings.Trim(name, blanks); p.groups[name] {
+		return []string{name}
+	}
 	meant := p.groupsIn(name)
 	if len(meant) == 0 {
 		var all []string
@@ -112,22 +129,25 @@ func (p *parser) unknownMember(name string) {
 			meant = []string{near}
 		}
 	}
-	meant = slices.DeleteFunc(meant, func(group string) bool { return slices.Contains(p.table.Cluster, group) })
-	if len(meant) == 0 {
-		p.nobody("group", name)
-		return
-	}
-	p.reportUnclear("the unknown group "+textfile.Quote(name)+" in the setting cluster", strings.Join(meant, ","), meant)
+	return meant
 }
 
-// reportUnclear reports a misspelt word and keeps the groups from starting that it is about.
-func (p *parser) reportUnclear(found, meant string, groups []string) {
-	list := strings.Join(groups, ",")
-	p.report("", cluster.SeverityError, CodeUnclear, found, meant, "write :::cluster:"+list+"; until then group "+list+" does not start")
+// reportUnclear reports a misspelt word and keeps the groups from starting that it is about. whole has
+// all groups of the corrected line.
+func (p *parser) reportUnclear(found, meant string, groups, whole []string) {
+	list := strings.Join(whole, ",")
+	p.report("", cluster.SeverityError, CodeUnclear, found, meant, "write :::cluster:"+list+"; until then group "+strings.Join(groups, ",")+" does not start")
 	p.Findings[len(p.Findings)-1].Permissible = true
 	for _, group := range groups {
 		p.table.unclear[group] = fmt.Sprintf("%s:%d has a misspelt word: write :::cluster:%s", p.Name, p.Number, list) // every user can read this
 	}
+}
+
+// unknownPartner reports a name in the setting after or with that no group has. A group cannot be its own partner.
+func (p *parser) unknownPartner(name, partner string) {
+	others := slices.DeleteFunc(p.table.Groups(), func(group string) bool { return group == partner })
+	p.report(name, cluster.SeverityError, CodeSettingFor, "the unknown group "+textfile.Quote(name), "a group of the table",
+		suggest("write %s", name, others, "write the name of a group"))
 }
 
 // suggest puts the word that was probably meant into a format. Without one it returns other advice.

@@ -297,7 +297,7 @@ func TestUnclear(t *testing.T) {
 		":::cluster:DB", ":::cluster:db;mail", ":::cluster:web1,\"db\""} {
 		table, findings := Parse("cltab", lines+line)
 		errs := findings.Errors()
-		if len(errs) != 1 || errs[0].Code != CodeUnclear || errs[0].Line != 4 || !strings.Contains(errs[0].Mend, ":::cluster:db") || findings.ErrPermissive() != nil {
+		if len(errs) != 1 || errs[0].Code != CodeUnclear || errs[0].Line != 4 || !strings.Contains(errs[0].Mend, "db; until then group db ") || findings.ErrPermissive() != nil {
 			t.Errorf("%s: %v", line, findings)
 		}
 		if table.Unclear("db") == "" || table.Unclear("web") != "" || table.Unclear("web1") != "" {

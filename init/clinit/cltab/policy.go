@@ -110,7 +110,7 @@ func (p *parser) policyOf(group string) *Policy {
 		p.nobody("group", group)
 	case !slices.Contains(p.table.Cluster, group):
 		p.report(group, cluster.SeverityWarning, CodeOwned, "a setting for groups of the cluster, and "+textfile.Quote(group)+" is a group of this node",
-			"a group in the setting cluster", "write :::cluster:"+group+", or remove the setting")
+			"a group in the setting cluster", "add the line :::cluster:"+group+", or remove the setting")
 	}
 	if p.table.policies[group] == nil {
 		p.table.policies[group] = new(Policy)

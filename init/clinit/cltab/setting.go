@@ -52,7 +52,7 @@ func (p *parser) apply() {
 		}
 		for _, m := range p.strangers {
 			p.line, p.Number = m.line, m.number
-			p.unknownMember(m.name)
+			p.unknownMember(m)
 		}
 		p.strangers = nil
 	}
@@ -165,7 +165,7 @@ func (p *parser) cluster(value string) error {
 				fmt.Sprintf("a name of at most %d bytes without / and =", maxOwnedGroup), "give the group another name")
 			continue
 		case !p.groups[name]:
-			p.strangers = append(p.strangers, setting{name: name, line: p.line, number: p.Number})
+			p.strangers = append(p.strangers, setting{name: name, value: value, line: p.line, number: p.Number})
 		}
 		for _, l := range p.table.Group(name) {
 			if slices.ContainsFunc(l.Levels.Names(), func(level string) bool { return len(level) > maxOwnedLevel }) {

@@ -18,11 +18,11 @@ func (p *parser) colocate(group string, leaders []string) {
 	}
 	switch policy := t.policies[group]; {
 	case !p.groups[leader]:
-		refuse(leader, CodeSettingFor, "the unknown group "+textfile.Quote(leader), "a group of the table", suggest("write %s", leader, t.Groups(), "write the name of a group"))
+		p.unknownPartner(leader, group)
 	case len(leaders) > 1 || policy.With != "" && policy.With != leader:
 		refuse(leaders[len(leaders)-1], CodeValue, "a second group for "+textfile.Quote(group)+" to run with", "one group", "write a chain: :::with:A=B and :::with:B=C")
 	case !slices.Contains(t.Cluster, leader):
-		refuse(leader, CodeOwned, "the group "+textfile.Quote(leader)+", which runs on every node", "a group in the setting cluster", "write :::cluster:"+leader+", or remove the setting")
+		refuse(leader, CodeOwned, "the group "+textfile.Quote(leader)+", which runs on every node", "a group in the setting cluster", "add the line :::cluster:"+leader+", or remove the setting")
 	case slices.Contains(t.chain(leader), group):
 		refuse(leader, CodeValue, "the groups "+textfile.Quote(group)+" and "+textfile.Quote(leader)+" that follow each other", "one group that chooses the node", "remove one of the settings with")
 	case slices.Contains(t.Cluster, group): // otherwise policyOf has warned
@@ -82,9 +82,9 @@ func (p *parser) checkPreferences() {
 		if at := slices.IndexFunc(policy.Prefer, func(node string) bool { return !policy.Allows(node) }); at >= 0 {
 			p.report(policy.Prefer[at], cluster.SeverityWarning, CodeValue, "the node "+textfile.Quote(policy.Prefer[at])+", which the setting only excludes",
 				"a node that may run the group", "remove the node, or add it to the setting only")
-		} else if policy.With != "" {
+		} else if chain := p.table.chain(group); len(chain) > 1 {
 			p.report(group, cluster.SeverityWarning, CodeValue, "a preferred node for "+textfile.Quote(group)+", which runs with another group",
-				"the group that chooses the node", "write the setting for group "+policy.With)
+				"the group that chooses the node", "write the setting for group "+chain[len(chain)-1])
 		}
 	}
 }

@@ -16,7 +16,7 @@ func TestWith(t *testing.T) {
 		t.Errorf("%v; %+v, %+v", findings, table.Policy("web"), table.Policy("fs"))
 	}
 	for settings, want := range map[string]string{
-		":::with:web=webb":                              "write web",
+		":::with:web=webb":                              "write the name of a group",
 		":::with:web=local":                             ":::cluster:local",
 		":::with:web=db,fs":                             "chain",
 		":::with:web=db\n:::with:web=fs":                "chain",

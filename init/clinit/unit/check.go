@@ -119,7 +119,7 @@ func (g *graph) check(name string, named map[string]bool) conf.Findings {
 		return conf.Findings{refusal(err.Error(), "a unit that this machine has", "install it, or write its name as systemctl list-unit-files prints it")}
 	}
 	if err := hollow(name, g.behind(name)); err != nil {
-		return conf.Findings{refusal(err.Error(), "a unit that has processes", "name it as the command")}
+		return conf.Findings{refusal(err.Error(), "a unit that has processes", "write unit:"+strings.Join(g.behind(name), " or unit:")+" as the command")}
 	}
 	var findings conf.Findings
 	if s.masked {
@@ -136,7 +136,7 @@ func (g *graph) check(name string, named map[string]bool) conf.Findings {
 	}
 	if s.refuses {
 		findings = append(findings, warning(name+" has RefuseManualStop=yes, so clinit can end it only with signals",
-			"a unit that systemctl can stop", "set RefuseManualStop=no with systemctl edit "+name))
+			"a unit that systemctl can stop", "add RefuseManualStop=no to its section [Unit] with systemctl edit "+name))
 	}
 	return append(findings, g.leftRunning(name, named)...)
 }

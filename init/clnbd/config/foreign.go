@@ -53,7 +53,11 @@ func fromTab(words []word) string {
 		}
 	}
 	device := "/dev/" + strings.TrimPrefix(words[0].text, "/dev/")
-	return fmt.Sprintf("client %s %s %s %s -N %s%s%s", export, device, words[1].text, port, quote(export), options, secret)
+	id := export
+	if !idForm().MatchString(id) { // the name of an export is often a path
+		id = strings.TrimPrefix(device, "/dev/")
+	}
+	return fmt.Sprintf("client %s %s %s %s -N %s%s%s", id, device, words[1].text, port, quote(export), options, secret)
 }
 
 // dashes are the characters that word processors and web pages make of hyphens.

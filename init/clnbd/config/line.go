@@ -122,7 +122,7 @@ func (p *parser) routes(w word) []string {
 	var routes []string
 	for _, route := range list(w) {
 		if !host(route.text) {
-			p.wrong(route, CodeAddress, "the address "+textfile.Quote(route.text), "an address or a name, several of one server between commas", "write it without port and spaces")
+			p.wrong(route, CodeAddress, "the address "+textfile.Quote(route.text), "an address or a name, several of one server between commas", "correct it; the port is the next field")
 			continue
 		}
 		routes = append(routes, route.text)

@@ -35,7 +35,9 @@ type option struct {
 // earlyAcknowledgement is ENBD's -a.
 const earlyAcknowledgement = "remove it: a write counts as done only when the server has it, or a crash loses it"
 
-const wantsTLS = "write --tls /etc/clnbd.key, a file for all machines that clnbd key /etc/clnbd.key makes"
+const wantsTLS = "remove all options for TLS and write --tls /etc/clnbd.key once; make that file with clnbd key /etc/clnbd.key, and copy it to all machines"
+
+const joinDisks = "join the disks by LVM or mdadm, name the result, and remove the option"
 
 var clientOptions = []option{
 	{short: "-N", long: "--export", also: "name", valued: true, client: func(p *parser, c *Client, value word) {
@@ -47,7 +49,7 @@ var clientOptions = []option{
 	{short: "-i", long: "--identity", valued: true, client: func(p *parser, c *Client, value word) {
 		if !identity.Is(value.text) {
 			p.warn(value, CodeIgnored, "the identity "+textfile.Quote(value.text)+", which is not a UUID and is not used", "the UUID of the data, as blkid prints it",
-				"remove it: clnbd notices another disk by its data")
+				"remove the option and its value: clnbd notices another disk by its data")
 			return
 		}
 		c.Identity = value.text
@@ -66,7 +68,7 @@ var clientOptions = []option{
 	{short: "-n", also: "C connections", valued: true, number: true, client: func(p *parser, _ *Client, value word) {
 		if value.text != "1" && value.text != "" { // without a value it is nbd-client's -nofork
 			p.warn(value, CodeIgnored, textfile.Quote(value.text)+" connections, which are read as 1", "one: a write that waits in a second one can overwrite a later write",
-				"remove -n; name the server's other addresses as further routes")
+				"remove the option and its value; name the server's other addresses as further routes")
 		}
 	}},
 	{short: "-a", refused: earlyAcknowledgement},
@@ -77,7 +79,7 @@ var clientOptions = []option{
 			p.wrong(value, CodeRefused, "the option -x of nbd-client", "a line without it", wantsTLS)
 			return
 		}
-		p.warn(value, CodeIgnored, "the option -x of ENBD, which is not used", "none: clnbd tries without end", "remove it")
+		p.warn(value, CodeIgnored, "the option -x of ENBD, which is not used", "none: clnbd tries without end", "remove the option and its value")
 	}},
 	{short: "-s", refused: wantsTLS},
 	{short: "-c", valued: true, refused: wantsTLS},
@@ -106,7 +108,11 @@ var serverOptions = []option{
 				prefix, err = address.Prefix(address.BitLen())
 			}
 			if err != nil || prefix.Masked() != prefix {
-				p.wrong(w, CodeAddress, "the client "+textfile.Quote(w.text), "an address, or a network such as 192.0.2.0/24", "correct it")
+				fix := "correct it"
+				if err == nil {
+					fix = fmt.Sprintf("write %s for that machine, or %s for its whole network", prefix.Addr(), prefix.Masked())
+				}
+				p.wrong(w, CodeAddress, "the client "+textfile.Quote(w.text), "an address, or a network such as 192.0.2.0/24", fix)
 				continue
 			}
 			s.Allow = append(s.Allow, prefix)
@@ -140,15 +146,15 @@ var serverOptions = []option{
 	{short: "-h", valued: true, ignored: "the kernel caches the image"},
 	{short: "-w", valued: true, ignored: "the driver orders the writes"},
 	{short: "-a", refused: earlyAcknowledgement},
-	{short: "-s", valued: true, refused: "give the image its size with truncate -s"},
-	{short: "-l", valued: true, refused: "join the disks by LVM or mdadm, and name the result"},
+	{short: "-s", valued: true, refused: "remove the option and its value; give a new image its size with truncate -s"},
+	{short: "-l", valued: true, refused: joinDisks},
 	{long: "--sync", also: "flush fua", of: nbdServer, ignored: "it is always on, but for --cache"},
 	{long: "--max-connections", also: "maxconnections M", valued: true, of: nbdServer, ignored: "a client needs a second connection after a failure of the network"},
-	{long: "--authfile", also: "authorize-file", valued: true, of: nbdServer, refused: "write the addresses into the line: --allow ADDRESS,ADDRESS"},
+	{long: "--authfile", also: "authorize-file", valued: true, of: nbdServer, refused: "write the addresses into the line instead: --allow ADDRESS,ADDRESS"},
 	{long: "--force-tls", also: "forcetls force_tls", of: nbdServer, refused: wantsTLS},
 	{long: "--certfile", also: "keyfile cacertfile tlsprio", valued: true, of: nbdServer, refused: wantsTLS},
 	{long: "--copy-on-write", also: "copyonwrite c", of: nbdServer, refused: "remove it: each client would have a disk of its own; use -r for a disk that is only read"},
-	{long: "--multi-file", also: "multifile m", of: nbdServer, refused: "join the disks by LVM or mdadm, and name the result"},
+	{long: "--multi-file", also: "multifile m", of: nbdServer, refused: joinDisks},
 }
 
 // options reads the options of a line.
@@ -165,7 +171,7 @@ func (p *parser) options(words []word, known []option, apply func(option, word))
 			}
 			continue
 		case !o.valued && attached:
-			p.wrong(w, CodeValue, "a value for "+o.name(), "none", "remove it")
+			p.wrong(w, CodeValue, "a value for "+o.name(), "none", "remove the = and the value")
 			continue
 		case o.number && !attached && (i+1 == len(words) || strings.Trim(words[i+1].text, "0123456789") != ""):
 			value = word{"", w.column}
@@ -178,7 +184,7 @@ func (p *parser) options(words []word, known []option, apply func(option, word))
 		}
 		switch {
 		case o.ignored != "":
-			p.warn(w, CodeIgnored, "the option "+o.typed(w)+" of "+o.program()+", which is not used", "none: "+o.ignored, "remove it")
+			p.warn(w, CodeIgnored, "the option "+o.typed(w)+" of "+o.program()+", which is not used", "none: "+o.ignored, o.removal(value))
 		case o.refused != "":
 			p.wrong(w, CodeRefused, "the option "+o.typed(w)+" of "+o.program(), "a line without it", o.refused)
 		case seen[o.name()]:
@@ -193,6 +199,14 @@ func (p *parser) options(words []word, known []option, apply func(option, word))
 func (o *option) name() string { return cmp.Or(o.short, o.long) }
 
 func (o *option) program() string { return cmp.Or(o.of, "ENBD") }
+
+// removal says how to remove the option. Its value alone would be an error.
+func (o *option) removal(value word) string {
+	if value.text != "" {
+		return "remove the option and its value"
+	}
+	return "remove it"
+}
 
 // typed returns the name by which a word has named the option.
 func (o *option) typed(w word) string {
@@ -247,5 +261,11 @@ func (p *parser) unknown(w word, known []option) {
 			}
 		}
 	}
-	p.wrong(w, CodeOption, "the option "+textfile.Quote(w.text), strings.Join(names, ", "), nearest(w.text, meant, "remove it"))
+	name, _, _ := strings.Cut(w.text, "=")
+	fix := "remove it, with its value if it has one"
+	near := textfile.Nearest(strings.ToLower(name), meant)
+	if o, _, _ := find(known, word{text: near}); o != nil && o.ignored == "" {
+		fix = cmp.Or(o.refused, "write "+near)
+	}
+	p.wrong(w, CodeOption, "the option "+textfile.Quote(w.text), strings.Join(names, ", "), fix)
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 	"github.com/o2cb-go/o2cb/internal/guestlock"
+	"github.com/o2cb-go/o2cb/internal/shellword"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
 )
@@ -25,7 +26,8 @@ func (m *mistake) Error() string { return m.found + ": " + m.fix }
 // load reads the definition of a guest.
 func load(name, file string) (guestlock.Domain, *mistake) {
 	const expected = "the XML definition of a libvirt guest"
-	write := fmt.Sprintf("virsh dumpxml --inactive --security-info %s >%s", name, file)
+	// The definition may have a password. The file may be its only copy, so a virsh that fails must not empty it.
+	write := fmt.Sprintf("(umask 077; virsh dumpxml --inactive --security-info %s >%s.new && mv %[2]s.new %[2]s)", shellword.Quote(name), shellword.Quote(file))
 	if info, err := os.Stat(file); err == nil && (!info.Mode().IsRegular() || info.Size() > maxDefinition) {
 		return guestlock.Domain{}, &mistake{file + " is not a small regular file", expected, "name the XML file, not the image"}
 	}

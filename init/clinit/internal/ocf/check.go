@@ -128,7 +128,7 @@ func (c *checker) compare() {
 	}
 	for _, d := range c.metadata.Parameters {
 		if isTrue(d.Required) && d.Content.Default == "" && d.Deprecated == nil && !known[d.Name] {
-			c.report(cluster.SeverityError, fmt.Sprintf("%s without its required parameter %s", c.agent, d.Name), "a value for it", "add "+d.Name+"=VALUE")
+			c.report(cluster.SeverityError, fmt.Sprintf("%s without its required parameter %s", c.agent, d.Name), "a value for it", "give it a value: "+d.Name+"=VALUE")
 		}
 	}
 }

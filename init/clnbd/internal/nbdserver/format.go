@@ -12,6 +12,8 @@ import (
 	"path/filepath"
 	"strings"
 	"syscall"
+
+	"github.com/o2cb-go/o2cb/internal/shellword"
 )
 
 // format is a kind of image that has metadata of its own.
@@ -79,13 +81,5 @@ func Check(path string) error {
 		raw += ".raw"
 	}
 	return fmt.Errorf("%s is a %s image, and clnbd serves only raw images; convert it with qemu-img convert -f %s -O raw %s %s",
-		path, found.name, found.qemu, shellWord(path), shellWord(raw))
-}
-
-// shellWord quotes a path for a shell if that is needed.
-func shellWord(path string) string {
-	if !strings.ContainsAny(path, " \t\n'\"\\$`&|;<>()*?[]{}#~!") {
-		return path
-	}
-	return "'" + strings.ReplaceAll(path, "'", `'\''`) + "'"
+		path, found.name, found.qemu, shellword.Quote(path), shellword.Quote(raw))
 }

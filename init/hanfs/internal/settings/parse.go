@@ -104,11 +104,13 @@ func (p *parser) set(name, value string) bool {
 			p.fail("SCOPE=%s is not a valid name: use at most 64 letters, digits, - and .", value)
 		}
 	case "GRACE":
-		p.Grace = p.number(name, value, 10)
+		if p.Grace = decimal(value); p.Grace < 10 {
+			p.fail("GRACE=%s must be a number of at least 10; write GRACE=%d", value, SafeGrace)
+		}
 	case "INTERVAL":
-		p.Interval = p.number(name, value, 1)
+		p.Interval = p.number(name, value)
 	case "THREADS":
-		p.Threads = p.number(name, value, 1)
+		p.Threads = p.number(name, value)
 	case "NFSV3":
 		p.NFSv3 = p.yes(name, value)
 	case "NAMESPACE":
@@ -135,10 +137,10 @@ func (p *parser) export(value string) {
 	p.Exports = append(p.Exports, e)
 }
 
-func (p *parser) number(name, value string, least int) int {
+func (p *parser) number(name, value string) int {
 	n := decimal(value)
-	if n < least {
-		p.fail("%s=%s must be a number of at least %d", name, value, least)
+	if n < 1 {
+		p.fail("%s=%s must be a number of at least 1", name, value)
 	}
 	return n
 }

@@ -46,7 +46,14 @@ func checkGroups(servers []config.Server, table *cltab.Table) conf.Findings {
 			return l.Group == s.Group && strings.Contains(l.Command+" ", "serve "+s.ID+" ")
 		}) {
 			f.Found, f.Expected = "a server that its group "+s.Group+" does not start", "a line of the group"
-			f.Mend = fmt.Sprintf("add to %s on every node: %s:%s:run,:respawn:clnbd serve %s", cltab.DefaultPath, s.Group, s.ID, s.ID)
+			tag := s.ID
+			if slices.ContainsFunc(table.Group(s.Group), func(l cltab.Line) bool { return l.Tag == tag }) {
+				tag = "serve-" + tag
+			}
+			f.Mend = fmt.Sprintf("add to %s on every node: %s:%s:run,:respawn:clnbd serve %s", cltab.DefaultPath, s.Group, tag, s.ID)
+			if table.Boot[s.Group] == "" {
+				f.Mend += ", and the line :::boot:" + s.Group + "=run"
+			}
 			found = append(found, f)
 		}
 	}

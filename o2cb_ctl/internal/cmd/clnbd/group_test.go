@@ -26,7 +26,7 @@ func TestCheckGroups(t *testing.T) {
 			continue
 		}
 		for i, f := range found {
-			if !strings.HasSuffix(f.Mend, want[i]) || f.Pos.Line != 1 {
+			if !strings.Contains(f.Mend, want[i]) || f.Pos.Line != 1 {
 				t.Errorf("%q: %v, want %s", text, f, want[i])
 			}
 		}
@@ -46,6 +46,22 @@ func TestMayServe(t *testing.T) {
 		err := mayServe(file.Servers, test.id, test.group, table)
 		if (err == nil) != (test.want == "") || err != nil && !strings.Contains(err.Error(), test.want) {
 			t.Errorf("%s in the group %q: %v", test.id, test.group, err)
+		}
+	}
+}
+
+// TestFixesOfGroups adds the lines that the fixes name. Then the table is valid, and starts the server at boot.
+func TestFixesOfGroups(t *testing.T) {
+	file, _ := config.Parse("clnbd.conf", "server data 10809 /dev/sdb1 --allow 192.0.2.1 --group disk")
+	for _, text := range []string{"", "disk:data:run,:wait:mdadm --assemble --scan"} {
+		table, _ := cltab.Parse("cltab", text)
+		for _, f := range checkGroups(file.Servers, table) {
+			_, lines, _ := strings.Cut(f.Mend, "on every node: ")
+			text += "\n" + strings.ReplaceAll(lines, ", and the line ", "\n")
+		}
+		table, findings := cltab.Parse("cltab", text)
+		if findings = append(findings, checkGroups(file.Servers, table)...); len(findings) > 0 || table.Boot["disk"] != "run" {
+			t.Errorf("%s\n%v", text, findings)
 		}
 	}
 }
