@@ -206,3 +206,16 @@ func TestRenewedKey(t *testing.T) {
 		t.Errorf("left: %v, %v", left, err)
 	}
 }
+
+func TestRenewedCertificate(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "key")
+	file, _ := config.Parse("clnbd.conf", "client data /dev/nbd0 192.0.2.9 10809 --tls "+path)
+	selfSigned(t, path, time.Now().AddDate(0, 0, 10))
+	if findings := CheckKeys(file); len(findings) != 1 || !strings.HasPrefix(findings[0].Mend, "write a new one into the file") {
+		t.Fatal(findings)
+	}
+	selfSigned(t, path, time.Now().AddDate(1, 0, 0))
+	if findings := CheckKeys(file); len(findings) > 0 {
+		t.Error(findings)
+	}
+}

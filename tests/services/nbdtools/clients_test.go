@@ -171,5 +171,6 @@ func TestOtherFormats(t *testing.T) {
 		if !bytes.HasPrefix(must(os.ReadFile(converted)), data) { // a VHD is rounded up
 			t.Errorf("%s: the converted image has wrong data", format)
 		}
+		run(t, "clnbd", "check", "-c", write(t, conf, []byte("server data 10809 "+converted+" --allow 127.0.0.1\n")))
 	}
 }
