@@ -29,18 +29,25 @@ func clinitCheckers() []checker {
 		untested: map[string]string{"type apt install resource-agents": "it needs Debian's archive, which the lab's machines cannot reach"},
 	}, {
 		name: "containers", sources: []string{"o2cb_ctl/internal/cmd/clinit/containers.go"}, command: "clinit check --json cltab",
-		prepare: `shop() { printf '%s\n' "shop:up:run,:respawn:$1" :::cluster:shop >cltab; }`, machines: []machineCase{
+		// With env before it, the machine need not have Docker.
+		prepare: `shop() { printf '%s\n' "shop:up:run,:respawn:env $1" :::cluster:shop >cltab; }`, machines: []machineCase{
 			{`shop 'docker run --restart=always nginx'`, `remove (--restart),`, `sed -i "s/$1=always//" cltab`},
 			{`shop "docker compose -f $ROOT/c.yml up"; printf 'services:\n web:\n  restart: always\n' >c.yml`, `remove the lines with (\S+) from`, `sed -i "/$1/d" c.yml`},
 		},
 	}, {
+		name: "programs", sources: []string{"init/clinit/internal/standby/programs.go"}, command: "clinit check --json cltab", machines: []machineCase{
+			{`echo "web:a:run,:respawn:$ROOT/server" >cltab`, `install what the line web:a needs`, `cp /bin/true server`},
+		},
+		untested: map[string]string{"give the interface this name": "only a standby reports it; the fix of clinit check for it is followed"},
+	}, {
 		name: "units", sources: []string{"init/clinit/unit/check.go", "o2cb_ctl/internal/cmd/clinit/units.go"},
-		elsewhere: map[string]string{"install it": units, "write unit:": units, "add RefuseManualStop": units, "take %s out of After=": units,
+		elsewhere: map[string]string{"install it": units, "install what the unit": units, "type systemctl unmask": units, "write unit:": units, "add RefuseManualStop": units, "take %s out of After=": units,
 			"if it belongs to the group": units, "remove one of the two lines": units},
 		untested: map[string]string{"see systemctl status": "it only says where to look when systemd does not answer"},
 	}, {
 		name: "guests", sources: []string{"init/clinit/internal/guest/check.go"},
-		elsewhere: map[string]string{"name the XML file": libvirt, "mount its volume": libvirt, "correct it, or type": libvirt, "use the same name": libvirt,
+		elsewhere: map[string]string{"name the XML file": libvirt, "mount its volume, correct": libvirt, "mount its volume, or move": libvirt,
+			"correct it, or type": libvirt, "use the same name": libvirt,
 			"add a line <uuid>": libvirt, "mount the volume": libvirt, "make the file readable": libvirt,
 			"run virsh autostart": libvirt, "run o2cb_ctl libvirt enable": libvirt},
 		untested: map[string]string{"check the volume": "it only says where to look when a volume fails"},

@@ -22,9 +22,11 @@ func TestFixesOfUnits(t *testing.T) {
 			"refuses.service":  "[Unit]\nRefuseManualStop=yes\n" + sleeper,
 			"follower.service": "[Unit]\nAfter=clinit.service\n" + sleeper,
 			"cyclic.service":   "[Unit]\nAfter=follower.service\n" + sleeper,
+			"absent.service":   "[Service]\nExecStart=/opt/server\n",
 			"shop.target":      "[Unit]\nWants=server.service\n",
 		})
-		n.MustRun("systemctl", "enable", "server")
+		n.WriteFile("/lib/systemd/system/masked.service", []byte(sleeper), 0o644)
+		n.MustShell("systemctl enable server && systemctl mask masked")
 	})
 	follow := func(check, fix, script string) {
 		t.Helper()
@@ -43,6 +45,8 @@ func TestFixesOfUnits(t *testing.T) {
 	for _, c := range []struct{ unit, fix, script string }{
 		{"plane.service", `install it, or write its name as (.*) prints it`, `sed -i "s/plane.service/$($1 | grep -o '^plain\S*')/" /tmp/cltab`},
 		{"hollow.service", `write (\S+) as the command`, `sed -i "s/unit:.*/$1/" /tmp/cltab`},
+		{"masked.service", `type (.*) \[`, `$1`},
+		{"absent.service", `install what the unit`, `cp /bin/true /opt/server`},
 		{"refuses.service", `add (\S+) to its section \[Unit\] with (systemctl edit \S+)`, edit},
 		{"shop.target", `if it belongs to the group, add (\S+) to its section \[Unit\] with (systemctl edit \S+)`, edit},
 		{"cyclic.service", `take (\S+) out of After= in the file of (\S+),`, `sed -i "/^After=/s/$1//" /etc/systemd/system/$2; systemctl daemon-reload`},

@@ -29,9 +29,10 @@ func TestFixesOfGuests(t *testing.T) {
 		{"sed -i 's|<name>vm1|<name>vm2|' $xml", `use the same name`, "sed -i 's|<name>vm2|<name>vm1|' $xml"},
 		{"sed -i /uuid/d $xml", `add a line (<uuid>)…(</uuid>)`, `sed -i "/<name>/a$1$(cat /proc/sys/kernel/random/uuid)$2" $xml`},
 		{`mv $image /var/tmp/image; sed -i "s|$image|/var/tmp/image|" $xml`, `mount the volume, or move the image there`, `mv /var/tmp/image $image; sed -i "s|/var/tmp/image|$image|" $xml`},
-		{"sed -i '$d' $xml", "correct it" + dump, typed},
+		{"mv $image /var/tmp/image", `mount its volume, or move the image to an OCFS2 volume`, "mv /var/tmp/image $image"},
+		{"sed -i '\\|</domain>|d' $xml", "correct it" + dump, typed},
 		// Where libvirt does not know the guest, the file is its only definition.
-		{"virsh undefine vm1; sed -i '$d' $xml", "correct it" + dump, `if eval "$1"; then false; fi; echo '</domain>' >>$xml`},
+		{"virsh undefine vm1; sed -i '\\|</domain>|d' $xml", "correct it" + dump, `if eval "$1"; then false; fi; echo '</domain>' >>$xml`},
 	} {
 		n.MustShell(paths + c.provoke)
 		out := n.Run("clinit", "check").Stdout
