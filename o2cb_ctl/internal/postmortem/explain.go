@@ -50,6 +50,10 @@ func (b *boot) explain() Verdict {
 	if v.subject != nil {
 		at = v.subject.at
 	}
+	v.onset = b.onset(at, cmp.Or(v.warning, latest(b.events, at, lead, idle)))
+	if v.onset != nil && v.warning != nil && v.warning.kind == idle {
+		v.warning = nil // a node that fell silent later is not to blame
+	}
 	v.Evidence = b.evidence(&v, at)
 	b.addOwnFence(&v)
 	v.describe()

@@ -115,7 +115,7 @@ func keep(all []*boot, end time.Time, lines []line, from string) []*boot {
 			l.at = moment{clock: end.Add(l.at.uptime - uptime), uptime: -1} // the journal has no uptime
 		}
 		e, matters := eventOf(l)
-		if e.from = from; matters && e.kind != booted && (!l.at.known() || end.Sub(l.at.clock) < lead) {
+		if e.from = from; matters && e.kind != booted && (!l.at.known() || end.Sub(l.at.clock) < lead || e.isTrouble()) {
 			b.add(l, e, matters)
 		}
 	}

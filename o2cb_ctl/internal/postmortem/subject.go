@@ -155,6 +155,8 @@ func (b *boot) stayed(i int) *subject {
 		f.summary += ". " + b.sawFence(*fenced).summary
 	case slices.ContainsFunc(recent, func(e event) bool { return e.kind == peerHung && e.number == death.number }):
 		f.summary += ". That node had reported that its heartbeat disk did not answer"
+	case silent && len(names) > 1:
+		f.summary += ". They had stopped answering on the network. This log does not show whether the nodes or the network failed first"
 	case silent:
 		f.summary += ". It had stopped answering on the network. This log does not show whether the node or the network failed first"
 	default:

@@ -113,9 +113,11 @@ var aboutOthers = []kind{parted, evicted, replaying, peerHung, shot, fencedOther
 // maxNoted is how many different messages of other trouble a verdict quotes.
 const maxNoted = 8
 
-// evidence quotes the events of the minutes around a moment, each kind once for each disk and node.
+// evidence quotes the events of the minutes around a moment, each kind once for each disk and node, and the first of
+// other trouble.
 func (b *boot) evidence(v *Verdict, end moment) []Evidence {
-	quotes := []Evidence{}
+	quotes := b.firstTroubles(end, isEarlier)
+	v.troubled = len(quotes) > 0
 	seen := map[string]bool{}
 	events := b.events
 	if b.isRecalled() {
@@ -138,6 +140,9 @@ func (b *boot) evidence(v *Verdict, end moment) []Evidence {
 			others++
 		}
 		quotes = append(quotes, Evidence{e.at.stamp(), strings.TrimSpace(e.text), e.from})
+	}
+	if v.subject != nil {
+		quotes = append(quotes, b.firstTroubles(end, isLater)...)
 	}
 	if b.next != nil && !b.next.first.clock.IsZero() {
 		quotes = append(quotes, Evidence{b.next.first.stamp(), "the node started again", ""})

@@ -42,6 +42,8 @@ type facts struct {
 	byHand   bool         // sysrq has caused the panic
 	trouble  catalog.Kind // that came before a panic or an oops
 	warning  *event       // shortly before an end without a reason
+	onset    *event       // trouble that began before the end and lasts
+	troubled bool         // the evidence has trouble from before the last minutes
 	subject  *subject     // of a log without an end
 }
 
@@ -96,7 +98,7 @@ func (v *Verdict) describe() {
 		v.describeExternal(name, at)
 	case Reboot:
 		v.Summary = fmt.Sprintf("%s was shut down in order%s. Nothing failed", name, at)
-		if v.warning != nil && v.warning.weight() > 2 && v.warning.entry.Kind != catalog.Network { // a shutdown stops the network
+		if v.troubled || v.warning != nil && v.warning.weight() > 2 && v.warning.entry.Kind != catalog.Network { // a shutdown stops the network
 			v.Summary = fmt.Sprintf("%s was shut down in order%s. It had logged trouble before", name, at)
 		}
 		if v.away {
@@ -110,6 +112,9 @@ func (v *Verdict) describe() {
 	}
 	if v.Fenced != nil {
 		v.describeFenced(name, at)
+	}
+	if v.onset != nil {
+		v.describeOnset()
 	}
 	v.Summary += "."
 }
@@ -210,6 +215,9 @@ func (v *Verdict) silent(name, at string) {
 		v.Fix += others + nextTime
 	}
 	v.Summary = fmt.Sprintf("%s ended%s without a word: %s", name, at, causes)
+	if v.onset != nil {
+		v.Summary = fmt.Sprintf("%s ended%s, and its log does not say why", name, at)
+	}
 	if v.warning != nil && !v.left && !v.fine && v.warning.entry.Kind != catalog.Peer {
 		entry := v.warning.meaning()
 		v.Summary = fmt.Sprintf("%s ended%s, and its log does not say why. Its last lines report trouble", name, at)
