@@ -49,7 +49,7 @@ func TestOwnSentences(t *testing.T) {
 			dead(logtext.HeartbeatEnded.With("sdb")), mayHaveLost},
 		{"o2cb", "", dead(logtext.FenceNotice.With("alpha")), mayHaveLost},
 		{"o2cb", "this node resets itself: group web could not leave it: a process hangs",
-			logtext.Resets.With(logtext.GroupStuck.With("web", "a process hangs")), resets("a process hangs", "onstuck=reset")},
+			logtext.Resets.With(logtext.GroupStuck.With("web", "a process hangs")), resets("a process hangs", ":::onstuck:GROUP=reset")},
 		{"clinit", `level=warning msg="this node has reset itself at 2026-12-24 04:00:00: a: b"`, `level=warning msg="` + logtext.HasReset.With(at, "a: b") + `"`,
 			means(func(e event) bool {
 				return e.kind == recalled && e.detail == "a: b" && e.told.Format(time.DateTime) == at

@@ -49,7 +49,7 @@ type facts struct {
 
 const (
 	checkDisk    = "Check the path from this node to the disk: dmesg, multipath -ll."
-	raise        = " If your storage pauses during a failover, raise O2CB_HEARTBEAT_THRESHOLD on all nodes."
+	raise        = " If your storage pauses during a failover, raise O2CB_HEARTBEAT_THRESHOLD while all nodes are stopped: see operate.md#change-a-timeout."
 	checkNetwork = "Check the cable, the switch and the firewall of this node."
 	checkPower   = "Look at the log of the management board (ipmitool sel list) or of the hypervisor."
 	checkOthers  = " Look at the logs of the other nodes at that time."
@@ -81,7 +81,7 @@ func (v *Verdict) describe() {
 			v.Fix = checkDisk
 		}
 	case Network:
-		v.Summary, v.Fix = fence+v.network(), checkNetwork+" The setting O2CB_KNOWN_CONNECTIONS lets the node stay that still reaches the network."
+		v.Summary, v.Fix = fence+v.network(), checkNetwork+" With O2CB_KNOWN_CONNECTIONS set and clinit running, the node that still reaches the network survives."
 	case Fence, Paused:
 		if v.Cause == Paused || v.dead != "" || v.refused {
 			v.describeDead(name, at, fence)
@@ -106,7 +106,7 @@ func (v *Verdict) describe() {
 		}
 	case Forced:
 		v.Summary = fmt.Sprintf("%s was restarted or switched off by a person or a program%s. The log does not show a shutdown in order before it", name, at)
-		v.Fix = "Look for reboot -f, for Alt+SysRq+B and for clinit at that time: last -x, /var/lib/clinit/verdict."
+		v.Fix = "Look for reboot -f, for Alt+SysRq+B and for clinit at that time: read the end of that boot's log, and /var/lib/clinit/verdict."
 	case Silent:
 		v.silent(name, at)
 	}
@@ -169,7 +169,7 @@ func (v *Verdict) network() string {
 
 func (v *Verdict) clinitFix() string {
 	if logtext.GroupStuck.Matches(v.reason) {
-		return "Find out what the processes of the group waited for. Without onstuck=reset in cltab the group stays where it is."
+		return "Find out what the processes of the group waited for. Without :::onstuck:GROUP=reset in cltab the group stays where it is."
 	}
 	return checkNetwork
 }

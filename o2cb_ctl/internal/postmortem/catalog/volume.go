@@ -6,7 +6,7 @@ package catalog
 var mountRules = []rule{
 	{anywhere, "no free slots available", Mount,
 		"Other nodes use all slots of the volume.",
-		"Add slots with tunefs.ocfs2 -N, or unmount the volume on another node."},
+		"Unmount the volume on another node, or unmount it on all nodes and add slots with tunefs.ocfs2 -N."},
 	{ours, "lready allocated to this node", Info,
 		"This node still had a slot, because it did not unmount the volume last time.", ""},
 	{ours, "was not unmounted cleanly|quota recovery on device|ing quota recovery", Info,
