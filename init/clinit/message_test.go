@@ -63,3 +63,16 @@ func TestPrivateTableHidesMessages(t *testing.T) {
 		}
 	}
 }
+
+// A line that clinit stops ends with the status of the signal. That is not worth a warning.
+func TestStopIsNoFailure(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, "web:a:run:respawn:exec sleep 1000\nweb:b:stop:wait:exit 3\n")
+	r.logToFile()
+	r.start()
+	r.tell("web", "run", Done)
+	r.tell("web", "stop", Failed)
+	if log := r.file("log"); strings.Count(log, "ended with status") != 1 || !strings.Contains(log, "ended with status 3") {
+		t.Errorf("the log is\n%s", log)
+	}
+}

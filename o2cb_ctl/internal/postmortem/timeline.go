@@ -15,7 +15,7 @@ import (
 type Happening struct {
 	Time  time.Time `json:"time"`
 	Node  string    `json:"node"`            // that has logged it
-	Text  string    `json:"text"`            // in the words of the log
+	Text  string    `json:"text"`            // in the words of the log, unless it is a routine event
 	Times int       `json:"times,omitempty"` // how often, if more than once in two minutes
 
 	last time.Time // of the repeated ones
@@ -28,7 +28,7 @@ func Timeline(views []View) []Happening {
 	for _, view := range views {
 		var own []Happening
 		for _, l := range view.lines() {
-			text := happened(l)
+			text := reword(happened(l))
 			if text == "" || l.at.clock.IsZero() {
 				continue
 			}
@@ -40,7 +40,9 @@ func Timeline(views []View) []Happening {
 			// Two or three warnings often take turns.
 			recent := own[max(0, len(own)-4):]
 			if i := slices.IndexFunc(recent, func(h Happening) bool { return alike(h.Text, text) && l.at.clock.Sub(h.last) < lead }); i >= 0 {
-				recent[i].Times, recent[i].last = max(recent[i].Times, 1)+1, l.at.clock
+				if recent[i].last = l.at.clock; text != shutsDown {
+					recent[i].Times = max(recent[i].Times, 1) + 1
+				}
 				continue
 			}
 			own = append(own, Happening{Time: l.at.clock, Node: view.Node, Text: text, last: l.at.clock})
@@ -110,7 +112,7 @@ func happened(l line) string {
 		}
 	case "systemd-shutdown", "systemd-shutdow", "init", "shutdown": // log daemons also stop when they are restarted
 		if matters {
-			return "the machine shuts down"
+			return shutsDown
 		}
 	}
 	return ""

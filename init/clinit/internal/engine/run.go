@@ -102,7 +102,8 @@ func (e events) Started(id process.ID, pid int) {
 func (e events) Ended(id process.ID, status int, left bool) {
 	e.hear(id, func(g *group.Group, now time.Time) {
 		check := g.IsCheck(id.Number)
-		if status != 0 && status != process.StatusUnknown && !check {
+		unexpected := slices.ContainsFunc(g.Runs, func(r *group.Run) bool { return r.ID == id.Number && r.Phase != group.BeingDone })
+		if status != 0 && status != process.StatusUnknown && !check && unexpected {
 			e.Log.Warnf("%s ended with status %d", id, status)
 		}
 		if text := e.hidden[id.Number]; text != "" && status != 0 {
