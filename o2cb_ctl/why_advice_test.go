@@ -33,7 +33,7 @@ func TestAdviceOfWhy(t *testing.T) {
 	} {
 		found := 0
 		for _, m := range messages(t) {
-			if !strings.Contains(m.where, "/postmortem/") {
+			if !strings.Contains(m.where, "/postmortem/") || strings.Contains(m.where, "/redact") { // those have patterns, not advice
 				continue
 			}
 			for _, name := range regexp.MustCompile(pattern).FindAllString(m.text, -1) {
