@@ -4,6 +4,7 @@ package operation
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/o2cb-go/o2cb/libo2cb/plan"
@@ -26,6 +27,8 @@ func (e *NeedsOfflineError) Error() string {
 	}
 	why, fix := "it needs to be offline", fmt.Sprintf("o2cb_ctl offline %s, then online again", e.Cluster)
 	switch {
+	case slices.ContainsFunc(e.Steps, plan.Step.AllNodes):
+		fix = "nodes that differ in this do not connect, so change it on all nodes together: o2cb_ctl offline " + e.Cluster + " on each, then o2cb_ctl online on each"
 	case len(needs) == 1 && needs[plan.PeerDown]:
 		why, fix = "that node is connected", "take the node offline there first"
 	case len(needs) == 1 && needs[plan.Unmount]:

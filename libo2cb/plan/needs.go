@@ -79,4 +79,9 @@ func conflicts(n cluster.Node, kept []cluster.Node) bool {
 	return slices.ContainsFunc(kept, func(k cluster.Node) bool { return n.Name == k.Name || n.Number == k.Number || n.Address == k.Address })
 }
 
+// AllNodes reports whether the step changes something in which the nodes must agree to connect to each other.
+func (s Step) AllNodes() bool {
+	return s.Kind == SetMode || s.Kind == SetTiming && (s.Timing.DeadThreshold != 0 || s.Timing.IdleTimeout != 0 || s.Timing.KeepaliveDelay != 0)
+}
+
 func (s *Step) need(n Need) { s.Label, s.Needs = NeedsOffline, n }

@@ -157,13 +157,17 @@ func labelWord(s plan.Step) string {
 func nextCommand(p *libo2cb.Preview) string {
 	offline := len(p.Plan.Offline())
 	waiting := !slices.ContainsFunc(p.Plan.Offline(), func(s plan.Step) bool { return s.Needs == plan.ClusterOffline })
+	restart := fmt.Sprintf("o2cb_ctl offline %s && o2cb_ctl online %[1]s", p.Cluster)
+	if slices.ContainsFunc(p.Plan.Offline(), plan.Step.AllNodes) {
+		restart = "on all nodes together, o2cb_ctl offline " + p.Cluster + " on each, then o2cb_ctl online on each"
+	}
 	switch {
 	case offline == 0:
 		return "To make these changes: o2cb_ctl apply"
 	case waiting:
 		return "Live changes only: o2cb_ctl apply --live. All changes, once the peer is down or the volumes are unmounted: o2cb_ctl apply"
 	case offline == len(p.Plan.Steps):
-		return fmt.Sprintf("To make these changes: o2cb_ctl offline %s && o2cb_ctl online %[1]s", p.Cluster)
+		return "To make these changes: " + restart
 	}
-	return fmt.Sprintf("Live changes only: o2cb_ctl apply --live. All changes: o2cb_ctl offline %s && o2cb_ctl online %[1]s", p.Cluster)
+	return "Live changes only: o2cb_ctl apply --live. All changes: " + restart
 }
