@@ -64,6 +64,8 @@ type Device struct {
 	Problem string      `json:"problem,omitempty"`
 	// DrillPending is set until a command has switched the running node off with this address and plug.
 	DrillPending bool `json:"drill_pending,omitempty"`
+	// LeftOff says why this node has not switched the fenced node on again, although FenceRestart is set.
+	LeftOff string `json:"left_off,omitempty"`
 }
 
 // DeviceState says whether a node can be switched off.

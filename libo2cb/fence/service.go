@@ -104,7 +104,7 @@ func (s *service) publish(set *settings.Settings) {
 	r := Report{Running: true, DeclaredDead: s.selfReset.Evidence(), Disks: append([]Disk{}, disksOf(s.keys.Reports())...)}
 	r.follow(set)
 	for _, d := range s.power.Reports() {
-		if r.Devices = append(r.Devices, Device{d.Node, d.Agent, DeviceState(d.State), d.Problem, d.DrillPending}); d.Suspect {
+		if r.Devices = append(r.Devices, Device{d.Node, d.Agent, DeviceState(d.State), d.Problem, d.DrillPending, d.LeftOff}); d.Suspect {
 			r.Suspects = append(r.Suspects, d.Node)
 		}
 	}

@@ -39,9 +39,9 @@ const (
 
 // Report is the state of a node's fence device. Package fence describes the fields.
 type Report struct {
-	Node, Agent, State, Problem string
-	DrillPending                bool
-	Suspect                     bool
+	Node, Agent, State, Problem, LeftOff string
+	DrillPending                         bool
+	Suspect                              bool
 }
 
 // The states of a fence device.
@@ -78,6 +78,7 @@ type peerState struct {
 	lied    bool  // it has reported the machine off while that ran; only a changed file or a restart clears this
 	err     error // of the last check or attempt
 	problem string
+	leftOff string // why the machine was not switched on after this node's last fence of it
 	suspect bool
 	drilled bool
 }
@@ -142,7 +143,7 @@ func (s *Service) Reports() (all []Report) {
 	defer s.mu.Unlock()
 	for _, number := range slices.Sorted(maps.Keys(s.peers)) {
 		p := s.peers[number]
-		r := Report{p.name, p.Agent, Failed, p.state.problem, p.Err == nil && !p.state.drilled, p.state.suspect}
+		r := Report{p.name, p.Agent, Failed, p.state.problem, p.state.leftOff, p.Err == nil && !p.state.drilled, p.state.suspect}
 		switch err := cmp.Or(p.Err, p.state.err); {
 		case err != nil:
 			r.Problem = err.Error()
@@ -309,15 +310,22 @@ func (s *Service) watchDevice(ctx context.Context, p *peer) {
 	}
 	for range s.Every(ctx, watch.CalmPause) {
 		drilled := s.drilled(p)
-		state, set := s.change(p, func(state *peerState) { state.drilled = drilled })
+		fencedNow := watch.Ask(s.Watcher, func(v *watch.View) bool { _, found := v.LastFence(p.number); return found })
+		state, set := s.change(p, func(state *peerState) {
+			if state.drilled = drilled; !fencedNow {
+				state.leftOff = ""
+			}
+		})
 		if fenced := watch.Ask(s.Watcher, func(v *watch.View) time.Time { return s.ownFence(v, p.number) }); set.FenceRestart &&
 			!fenced.IsZero() && !fenced.Equal(restarted) && !checked.IsZero() && s.Since(tried) >= badDevicePause {
 			err := s.restart(ctx, p, state, fenced)
 			if tried = s.Now(); err == nil {
 				restarted = fenced
+				s.change(p, func(state *peerState) { state.leftOff = "" })
 				s.log.Warnf("%s", logtext.Restarted.With(p.name))
 			} else if why := fmt.Sprint(fenced, err); why != refusal {
 				refusal = why
+				s.change(p, func(state *peerState) { state.leftOff = err.Error() })
 				s.log.Warnf("%s", logtext.LeftOff.With(p.name, err, p.name))
 			}
 		}
