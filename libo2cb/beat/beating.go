@@ -40,6 +40,8 @@ type Seen struct {
 	// their dead time. On a busy disk a heartbeat can take that long. The age is based on each
 	// node's own clock.
 	Late []int
+	// OtherSectors are the nodes with a recent heartbeat in blocks of another size.
+	OtherSectors []Intruder
 }
 
 // Look is like Beating, but also returns the nodes that may be alive.
@@ -61,15 +63,16 @@ func Fresh(s volume.Slot, now time.Time) bool {
 // watchBlocks reads until each running heartbeat has changed, at least twice and at most for watchTime.
 func watchBlocks(ctx context.Context, read func(context.Context) (Reading, error)) (Seen, error) {
 	var region liveness.Region
+	var others []Intruder
 	for first := (time.Time{}); ; {
 		now, err := read(ctx)
 		if err != nil {
 			return Seen{}, err
 		}
 		region.Observe(-1, now.Slots, now.At, now.At)
-		first = cmp.Or(first, now.At)
+		first, others = cmp.Or(first, now.At), append(others, now.OtherSectors...)
 		if nodes, all := writersSince(&region, first); all && now.At.After(first) || now.At.Sub(first) >= watchTime {
-			seen := Seen{Beating: nodes}
+			seen := Seen{Beating: nodes, OtherSectors: others}
 			for _, s := range now.Slots {
 				if !slices.Contains(nodes, s.Number) && Fresh(s, now.At) {
 					seen.Late = append(seen.Late, s.Number)

@@ -19,7 +19,6 @@ import (
 
 	"github.com/o2cb-go/o2cb/internal/lockfile"
 	"github.com/o2cb-go/o2cb/internal/reexec"
-	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 
@@ -36,7 +35,7 @@ type Blocks struct {
 	device *volume.Device
 	path   string
 	region string
-	area   cluster.Area
+	volume *volume.Volume
 }
 
 // OpenBlocks opens the blocks of a region for reading. The region's name is the UUID of the volume
@@ -57,17 +56,31 @@ func OpenBlocks(device, region string) (*Blocks, error) {
 		d.Close()
 		return nil, blocksError(region, device, err)
 	}
-	return &Blocks{device: d, path: device, region: region, area: v.Area}, nil
+	return &Blocks{device: d, path: device, region: region, volume: v}, nil
 }
 
 // Read returns the current blocks by ascending node number. It omits blocks that were never
 // written. The error is an *Error that wraps the errno.
 func (b *Blocks) Read() ([]volume.Slot, error) {
-	slots, err := volume.ReadSlots(b.device, b.area)
+	slots, err := volume.ReadSlots(b.device, b.volume.Area)
 	if err != nil {
 		return nil, blocksError(b.region, b.path, err)
 	}
 	return slots, nil
+}
+
+// otherSectors returns the nodes that seem to write heartbeats in blocks of another size. It ignores errors, because
+// Read reports those of the disk.
+func (b *Blocks) otherSectors() (found []Intruder) {
+	for _, area := range layouts(b.volume)[1:] {
+		slots, _ := volume.ReadSlots(b.device, area)
+		for _, s := range slots {
+			if Fresh(s, time.Now()) {
+				found = append(found, Intruder{Number: s.Number, BlockBytes: area.BlockBytes})
+			}
+		}
+	}
+	return found
 }
 
 // Close closes the device.
@@ -79,7 +92,8 @@ func blocksError(region, device string, err error) error {
 
 // answer is one reading on its way from the child, a line of JSON.
 type answer struct {
-	Slots []volume.Slot `json:"slots,omitempty"`
+	Slots        []volume.Slot `json:"slots,omitempty"`
+	OtherSectors []Intruder    `json:"other_sectors,omitempty"`
 	reexec.Failure
 }
 
@@ -100,9 +114,12 @@ func ServeBlocks(device, region string, in io.Reader, out io.Writer) error {
 	questions := bufio.NewScanner(in)
 	for questions.Scan() {
 		var slots []volume.Slot
+		var others []Intruder
 		var err error
 		if blocks == nil {
-			blocks, err = OpenBlocks(device, region)
+			if blocks, err = OpenBlocks(device, region); err == nil {
+				others = blocks.otherSectors()
+			}
 		}
 		if err == nil {
 			slots, err = blocks.Read()
@@ -111,7 +128,7 @@ func ServeBlocks(device, region string, in io.Reader, out io.Writer) error {
 			blocks.Close()
 			blocks = nil
 		}
-		if err := encoder.Encode(answer{slots, reexec.Describe(err)}); err != nil {
+		if err := encoder.Encode(answer{slots, others, reexec.Describe(err)}); err != nil {
 			return err
 		}
 	}
@@ -125,6 +142,8 @@ var ErrReaderEnded = errors.New("the process that reads the disk has ended")
 type Reading struct {
 	Slots []volume.Slot
 	At    time.Time // when the read completed
+	// OtherSectors are the nodes with a recent heartbeat in blocks of another size. Only the first reading has them.
+	OtherSectors []Intruder
 }
 
 // BlockReader reads the blocks of one region in a child process, so that an unresponsive disk
@@ -200,7 +219,7 @@ func (r *BlockReader) Read(ctx context.Context) (Reading, error) {
 			return Reading{}, fmt.Errorf("heartbeat: %w", ErrReaderEnded)
 		}
 		r.asked = false
-		return Reading{Slots: a.Slots, At: a.at}, a.Err()
+		return Reading{Slots: a.Slots, At: a.at, OtherSectors: a.OtherSectors}, a.Err()
 	case <-ctx.Done():
 		return Reading{}, ctx.Err()
 	}
