@@ -16,17 +16,18 @@ func (q *Inquiry) compare(p *Peer, reply peers.Reply) {
 	block, answered := reply.Records[p.Number]
 	switch {
 	case reply.Absent[p.Number]:
-		p.Reason = "no configuration received: the node may be down, have no heartbeat, or not run this o2cb_ctl"
+		p.Reason = "not compared yet; o2cb_ctl status on " + p.Name + " publishes its configuration"
 	case reply.Errors[p.Number] != nil:
 		p.Reason = reply.Errors[p.Number].Error()
 	case !answered:
+		p.TimedOut = true
 		p.Reason = fmt.Sprintf("no answer within %s: a node has died, perhaps this one, and is not yet declared dead", q.Patience)
 	default:
-		q.compareRecord(p, block)
+		q.compareRecord(p, block, reply.Fencing[p.Number])
 	}
 }
 
-func (q *Inquiry) compareRecord(p *Peer, block []byte) {
+func (q *Inquiry) compareRecord(p *Peer, block, fencing []byte) {
 	theirs, err := peers.Decode(block)
 	switch {
 	case errors.Is(err, peers.ErrEmpty):
@@ -37,7 +38,8 @@ func (q *Inquiry) compareRecord(p *Peer, block []byte) {
 		p.Reason = fmt.Sprintf("the record belongs to node %d", theirs.Node)
 	default:
 		p.State = Same
-		if p.Differences = append(p.Differences, peers.Compare(q.own, theirs)...); len(p.Differences) > 0 {
+		p.Differences = append(p.Differences, peers.Compare(q.own, theirs)...)
+		if p.Differences = append(p.Differences, q.compareFencing(p.Number, fencing)...); len(p.Differences) > 0 {
 			p.State = Differs
 		}
 	}

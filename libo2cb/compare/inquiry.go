@@ -34,6 +34,7 @@ type Inquiry struct {
 
 	cluster *cluster.Cluster // nil for none
 	own     peers.Record
+	fencing []byte // this node's
 	report  *Report
 }
 
@@ -83,6 +84,7 @@ func (q *Inquiry) run(ctx context.Context) {
 		q.report.Reason = err.Error()
 		for i := range q.report.Peers {
 			q.report.Peers[i].Reason = "no node was asked: " + err.Error()
+			q.report.Peers[i].TimedOut = ctx.Err() != nil || errors.Is(err, peers.ErrNoAnswer)
 		}
 	}
 	q.addRefusals(q.beating())
@@ -92,6 +94,11 @@ func (q *Inquiry) run(ctx context.Context) {
 // changes as long as it lives: none pulls the heartbeat away under it, and none
 // is refused because of it.
 func (q *Inquiry) ask(ctx context.Context) error {
+	if q.OnlyIfJoined {
+		if joined, err := q.Users.Joined(ctx, peers.DomainName); !joined {
+			return cmp.Or(err, errNotJoined)
+		}
+	}
 	if err := q.reach(ctx); err != nil {
 		return err
 	}
@@ -131,7 +138,8 @@ func (q *Inquiry) ask(ctx context.Context) error {
 		}
 	}
 	record := q.own.Encode()
-	request.Record = record[:]
+	q.fencing = q.readFencing()
+	request.Record, request.Fencing = record[:], q.fencing
 	for _, p := range q.report.Peers {
 		request.Ask = append(request.Ask, p.Number)
 	}

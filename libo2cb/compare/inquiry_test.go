@@ -51,7 +51,7 @@ func TestCompareReply(t *testing.T) {
 		reason string
 	}{
 		{Same, ""}, {Differs, ""}, {Unknown, "lost with a node that died"}, {Unknown, "not a record"},
-		{Unknown, "belongs to node 1"}, {Unknown, "no configuration received"}, {Unknown, "permission denied"}, {Unknown, "no answer within 5s"},
+		{Unknown, "belongs to node 1"}, {Unknown, "not compared yet"}, {Unknown, "permission denied"}, {Unknown, "no answer within 5s"},
 	} {
 		if got[i].State != want.state || !strings.Contains(got[i].Reason, want.reason) || want.reason == "" && got[i].Reason != "" {
 			t.Errorf("node %d: %+v, want %+v", i+1, got[i], want)

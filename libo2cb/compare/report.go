@@ -28,6 +28,8 @@ type Peer struct {
 	State       State              `json:"state"`
 	Differences []peers.Difference `json:"differences"`      // what differs, as far as it is known
 	Reason      string             `json:"reason,omitempty"` // why the state is unknown, or how it is known without a reply
+	// TimedOut reports that the state is unknown only because the time was up.
+	TimedOut bool `json:"-"`
 }
 
 // Report is the result of comparing the configurations of the nodes.
@@ -47,6 +49,9 @@ type Options struct {
 	Args []string
 	// Patience is how long to wait for replies. Zero means DefaultPatience.
 	Patience time.Duration
+	// OnlyIfJoined keeps this node from joining the lock domain. A program that runs unattended should
+	// set it, because nodes that share no heartbeat region would each form a domain of the same name.
+	OnlyIfJoined bool
 	// Blocks reads the heartbeat blocks of a region, in a process that may hang. It is used to find
 	// out whether a disconnected node is alive. Without it this node may have to wait a minute for
 	// such a node, and the cluster cannot go offline during that time.

@@ -24,6 +24,7 @@ var (
 	errNotOnline   = errors.New("no cluster is online")
 	errNoLocalNode = errors.New("this host is no registered node of the cluster")
 	errNoHeartbeat = errors.New("no heartbeat runs on this node")
+	errNotJoined   = errors.New("not compared yet; to compare, type: o2cb_ctl status")
 	errUnguarded   = errors.New("with the C ocfs2_hb_ctl the last umount would stop the heartbeat; " +
 		"to compare, type: o2cb_ctl heartbeat start DEVICE")
 )

@@ -50,6 +50,8 @@ type Reply struct {
 	Records map[int][]byte
 	Absent  map[int]bool
 	Errors  map[int]error
+	// Fencing holds Request.Fencing of the nodes in Records. It is all zeros for a node that has published none.
+	Fencing map[int][]byte
 }
 
 const (
@@ -150,7 +152,7 @@ func requestPipe(r Request) (*os.File, error) {
 
 // collect reads answers until the last one, or until no more come.
 func collect(answers io.Reader) Reply {
-	reply := Reply{Publish: ErrNoAnswer, Records: map[int][]byte{}, Absent: map[int]bool{}, Errors: map[int]error{}}
+	reply := Reply{Publish: ErrNoAnswer, Records: map[int][]byte{}, Absent: map[int]bool{}, Errors: map[int]error{}, Fencing: map[int][]byte{}}
 	for lines := json.NewDecoder(answers); ; {
 		var a answer
 		if lines.Decode(&a) != nil || a.Step == stepEnd {
@@ -164,7 +166,7 @@ func collect(answers io.Reader) Reply {
 		case a.Message != "":
 			reply.Errors[a.Node] = a.Err()
 		default:
-			reply.Records[a.Node] = a.Block
+			reply.Records[a.Node], reply.Fencing[a.Node] = a.Block, a.Fencing
 		}
 	}
 }

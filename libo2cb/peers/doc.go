@@ -3,9 +3,9 @@
 // Package peers finds the nodes of a running cluster whose configuration differs. It uses the lock
 // manager (DLM) that the nodes share, and needs no network connection and no daemon.
 //
-// Every node joins the lock domain [DomainName] on dlmfs and keeps two locks in it. The value block
-// of "node-N" is the [Record] of node N. Node N caches the lock "here-N" as long as it is in the
-// domain. A non-blocking request detects that, and the record of a node that has left is ignored.
+// Every node joins the lock domain [DomainName] on dlmfs and keeps three locks in it. The value block
+// of "node-N" is the [Record] of node N, and "fencing-N" holds its settings of fencing. Node N caches
+// the lock "here-N" as long as it is in the domain. A non-blocking request detects that, and the record of a node that has left is ignored.
 // All requests are exclusive, because nodes that mix shared and exclusive requests can deadlock in
 // the kernel (seen on Linux 6.1).
 //

@@ -38,6 +38,7 @@ func newDomain(mount string) *domain {
 }
 
 func recordLock(node int) string   { return "node-" + strconv.Itoa(node) }
+func fencingLock(node int) string  { return "fencing-" + strconv.Itoa(node) }
 func presenceLock(node int) string { return "here-" + strconv.Itoa(node) }
 
 // join joins the domain, or finds it joined.
@@ -90,10 +91,6 @@ func (d *domain) write(lock string, data []byte) error {
 
 // read returns the value block of another node, and errAbsent when it is not in
 // the domain.
-//
-// It gives up at once whatever it took, by unlink. A record that stayed with the
-// reader would be lost with it; back at the lock's master, which is its owner
-// unless somebody asked before it first came, it is not.
 func (d *domain) read(node int) ([]byte, error) {
 	here, err := d.isHere(node)
 	if err != nil {
@@ -102,7 +99,12 @@ func (d *domain) read(node int) ([]byte, error) {
 	if !here {
 		return nil, errAbsent
 	}
-	lock := recordLock(node)
+	return d.fetch(recordLock(node))
+}
+
+// fetch returns the value of a lock, and then unlinks the lock. That returns the value to the
+// lock's master, which is usually its owner. A value that stayed with the reader would be lost with it.
+func (d *domain) fetch(lock string) ([]byte, error) {
 	fd, err := d.open(lock, 0)
 	if err != nil {
 		return nil, err

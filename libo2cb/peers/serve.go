@@ -23,7 +23,9 @@ type Request struct {
 	Mount  string `json:"mount"`            // the mount point of dlmfs
 	Node   int    `json:"node"`             // the number of this node
 	Record []byte `json:"record,omitempty"` // what to publish
-	Ask    []int  `json:"ask,omitempty"`    // the numbers of the nodes whose records are wanted
+	// Fencing is published in a second lock, because a Record fills its value block.
+	Fencing []byte `json:"fencing,omitempty"`
+	Ask     []int  `json:"ask,omitempty"` // the numbers of the nodes whose records are wanted
 	// Leave makes the child leave the domain and do nothing else.
 	Leave bool `json:"leave,omitempty"`
 	// Patience is the time limit in milliseconds. Ask sets it.
@@ -42,10 +44,11 @@ const (
 
 // answer is what a child tells of one step, a line of JSON each.
 type answer struct {
-	Step   step   `json:"step"`
-	Node   int    `json:"node,omitempty"`
-	Block  []byte `json:"block,omitempty"`
-	Absent bool   `json:"absent,omitempty"`
+	Step    step   `json:"step"`
+	Node    int    `json:"node,omitempty"`
+	Block   []byte `json:"block,omitempty"`
+	Fencing []byte `json:"fencing,omitempty"`
+	Absent  bool   `json:"absent,omitempty"`
 	reexec.Failure
 }
 
@@ -110,6 +113,9 @@ func (s *server) serve(r Request) {
 		return
 	}
 	err := s.domain.join()
+	if err == nil && r.Fencing != nil {
+		err = s.domain.write(fencingLock(r.Node), r.Fencing)
+	}
 	if err == nil && r.Record != nil {
 		err = s.domain.publish(r.Node, r.Record)
 	}
@@ -131,6 +137,9 @@ func (s *server) readAll(nodes []int) {
 			defer func() { <-turns }()
 			block, err := s.domain.read(n)
 			a := answer{Step: stepRead, Node: n, Block: block, Absent: errors.Is(err, errAbsent)}
+			if err == nil {
+				a.Fencing, err = s.domain.fetch(fencingLock(n))
+			}
 			s.send(outcome(a, err))
 		})
 	}

@@ -49,7 +49,7 @@ func testSame(t *testing.T, c *lab.Cluster) {
 	if !strings.Contains(nobody, "configuration unknown: only root may ask") {
 		t.Errorf("status of nobody says %s", nobody)
 	}
-	if holders := n.MustShell("cd /dlm/o2cb-peers && ls").Stdout; holders != "here-0\nnode-0\n" {
+	if holders := n.MustShell("cd /dlm/o2cb-peers && ls").Stdout; holders != "fencing-0\nhere-0\nnode-0\n" {
 		t.Errorf("after a status there are the locks %q", holders)
 	}
 }
@@ -105,7 +105,7 @@ func testList(t *testing.T, c *lab.Cluster) {
 	if p := r.of("node0"); p.State != "differs" || !strings.HasPrefix(p.value("nodes"), "3 nodes") {
 		t.Errorf("node2 says of node0 %+v", p)
 	}
-	if p := r.of("node9"); p.State != "unknown" || !strings.Contains(p.Reason, "no configuration received") {
+	if p := r.of("node9"); p.State != "unknown" || !strings.Contains(p.Reason, "not compared yet") {
 		t.Errorf("node2 says of the node that is not there %+v", p)
 	}
 }
@@ -155,7 +155,7 @@ func testPowerCut(t *testing.T, c *lab.Cluster) {
 	}
 	t.Logf("right after the power cut: %+v", r)
 	r = eventually(t, n, "node1 has left, node2 is the same", func(r report) bool {
-		return strings.Contains(r.of("node1").Reason, "no configuration received") && r.of("node2").State == "same"
+		return strings.Contains(r.of("node1").Reason, "not compared yet") && r.of("node2").State == "same"
 	})
 	if !r.Published {
 		t.Errorf("after the recovery %+v", r)
