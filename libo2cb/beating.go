@@ -46,15 +46,11 @@ func readRegion(ctx context.Context, c *ClusterStatus, r *RegionStatus, reader f
 	if err != nil {
 		return
 	}
-	numbers := r.Beating
-	if r.Beating == nil {
-		var seen beat.Seen
-		if seen, err = beat.Look(ctx, cmd); err == nil {
-			r.Beating, r.Late = append([]int{}, seen.Beating...), seen.Late
-			numbers = r.Beating
-		}
-	} else {
-		numbers, err = freshIn(ctx, cmd)
+	var seen beat.Seen
+	if r.Beating != nil {
+		seen, err = freshIn(ctx, cmd)
+	} else if seen, err = beat.Look(ctx, cmd); err == nil {
+		r.Beating, r.Late = append([]int{}, seen.Beating...), seen.Late
 	}
 	if silence := time.Since(began); errors.Is(err, context.DeadlineExceeded) {
 		if r.AgeMS != nil { // the kernel knows it better than a short look
@@ -67,27 +63,39 @@ func readRegion(ctx context.Context, c *ClusterStatus, r *RegionStatus, reader f
 			int(silence.Round(time.Second).Seconds()), c.Timing.DeadTimeS)
 	}
 	if err == nil {
-		r.Problem = beat.Strangers(c.Name, numbers, func(number int) bool {
+		r.Problem = beat.Strangers(c.Name, seen.Beating, func(number int) bool {
 			return slices.ContainsFunc(c.Nodes, func(n NodeStatus) bool { return n.Number == number })
 		})
+	}
+	for _, other := range seen.OtherSectors {
+		if slices.Contains(r.Beating, other.Number) {
+			continue // it has crashed, and returned with the right disk
+		}
+		name := fmt.Sprint("node ", other.Number)
+		if i := slices.IndexFunc(c.Nodes, func(n NodeStatus) bool { return n.Number == other.Number }); i >= 0 {
+			name = c.Nodes[i].Name
+		}
+		r.OtherSectors = append(r.OtherSectors, other.Number)
+		r.Problem = fmt.Sprintf("%s writes heartbeats in sectors of %d bytes, and this node's disk has another size. "+
+			"The nodes do not see each other, and damage the volume if both mount it", name, other.BlockBytes)
 	}
 }
 
 // freshIn returns the nodes that seem to beat, from one reading.
-func freshIn(ctx context.Context, cmd *exec.Cmd) ([]int, error) {
+func freshIn(ctx context.Context, cmd *exec.Cmd) (beat.Seen, error) {
 	reader, err := beat.StartBlockReader(cmd)
 	if err != nil {
-		return nil, err
+		return beat.Seen{}, err
 	}
 	defer reader.Close()
 	reading, err := reader.Read(ctx)
-	var numbers []int
+	seen := beat.Seen{OtherSectors: reading.OtherSectors}
 	for _, s := range reading.Slots {
 		if beat.Fresh(s, reading.At) {
-			numbers = append(numbers, s.Number)
+			seen.Beating = append(seen.Beating, s.Number)
 		}
 	}
-	return numbers, err
+	return seen, err
 }
 
 // markLive marks the nodes that beat somewhere as live, where the kernel did not

@@ -38,6 +38,8 @@ func (e *UnknownClusterError) Unwrap() error {
 // Error returns one line that includes the fix.
 func (e *UnknownClusterError) Error() string {
 	switch {
+	case e.Missing && strings.HasSuffix(e.Config, DefaultConfig):
+		return e.Config + " does not exist; to set up a cluster, type: o2cb_ctl init"
 	case e.Missing:
 		return fmt.Sprintf("%s does not exist; make it with: o2cb add-cluster NAME", e.Config)
 	case len(e.Known) == 0:

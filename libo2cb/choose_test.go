@@ -108,7 +108,7 @@ func TestMissingConfiguration(t *testing.T) {
 		there bool
 		says  string
 	}{
-		{missing, false, "cluster.conf does not exist; make it with: o2cb add-cluster NAME"},
+		{missing, false, "cluster.conf does not exist; to set up a cluster, type: o2cb_ctl init"},
 		{empty, true, "has no cluster"},
 	} {
 		_, planned := test.m.Plan(t.Context(), "web")

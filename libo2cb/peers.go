@@ -4,11 +4,15 @@ package libo2cb
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"os"
+	"path/filepath"
+	"slices"
 
 	"golang.org/x/sys/unix"
 
+	"github.com/o2cb-go/o2cb/internal/smallfile"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/compare"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
@@ -48,17 +52,52 @@ const DefaultPatience = compare.DefaultPatience
 // longer holds.
 //
 // Changes of the cluster are blocked during the query. Peers returns within PeerOptions.Patience
-// plus one second, even if the kernel hangs.
+// plus one second, even if the kernel hangs. It saves the nodes that differ for [Status].Differing.
+// Such a node keeps its saved result if it does not answer in time, or if the caller is not root.
 func (m *Manager) Peers(ctx context.Context, o PeerOptions) (_ PeerReport, err error) {
 	defer explain("ask the other nodes", &err)
-	return m.peers(ctx, o, true)
+	report, err := m.peers(ctx, o, true)
+	if err != nil {
+		return report, err
+	}
+	for _, saved := range m.differing() {
+		i := slices.IndexFunc(report.Peers, func(p Peer) bool { return p.Name == saved.Name })
+		if i >= 0 && report.Peers[i].State == PeerUnknown && (report.Peers[i].TimedOut || os.Geteuid() != 0) {
+			report.Peers[i] = saved
+		}
+	}
+	m.saveDiffering(report.Peers)
+	return report, nil
 }
 
 // Publish is like [Manager.Peers], but only publishes this node's running configuration. It does
-// not query the other nodes, so the report has no peers.
+// not query the other nodes, so the report has no peers. It discards the result of the last comparison.
 func (m *Manager) Publish(ctx context.Context, o PeerOptions) (_ PeerReport, err error) {
 	defer explain("publish the configuration", &err)
+	m.saveDiffering(nil)
 	return m.peers(ctx, o, false)
+}
+
+// differingFile holds the peers that differed in the last comparison.
+const differingFile = "run/o2cb/differing.json"
+
+// saveDiffering ignores errors: only root can write the file, and the caller has its result anyway.
+func (m *Manager) saveDiffering(all []Peer) {
+	path := filepath.Join(m.root, differingFile)
+	differing := slices.DeleteFunc(slices.Clone(all), func(p Peer) bool { return p.State != PeerDiffers })
+	if len(differing) == 0 {
+		_ = os.Remove(path)
+		return
+	}
+	text, _ := json.Marshal(differing) // it has only plain types
+	_ = smallfile.Write(path, text, 0o644)
+}
+
+func (m *Manager) differing() (saved []Peer) {
+	if text, err := os.ReadFile(filepath.Join(m.root, differingFile)); err != nil || json.Unmarshal(text, &saved) != nil {
+		return nil
+	}
+	return saved
 }
 
 func (m *Manager) peers(ctx context.Context, o PeerOptions, ask bool) (PeerReport, error) {

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -52,5 +53,28 @@ func TestPeersFromTheDisk(t *testing.T) {
 		if value != tt.value || p.State != state || p.Reason == "" || len(p.Differences) > 1 {
 			t.Errorf("%s: %+v, want %q", name, p, tt.value)
 		}
+	}
+}
+
+// TestSavedComparison: Status reports the last comparison, until this node publishes a change.
+func TestSavedComparison(t *testing.T) {
+	files := onlineMachine()
+	files["run/o2cb/peers"] = ""
+	m, _ := guarded(t, files)
+	o := noChild()
+	o.Blocks = func(context.Context, cluster.Region) ([]volume.Slot, error) {
+		return []volume.Slot{{Number: 1, Node: 1, Sequence: uint64(time.Now().Unix()), Generation: 7, DeadTime: time.Hour, Valid: true}}, nil
+	}
+	for want, call := range []func(context.Context, PeerOptions) (PeerReport, error){m.Publish, m.Peers, m.Publish} {
+		if _, err := call(t.Context(), o); err != nil {
+			t.Fatal(err)
+		}
+		if st, err := m.Status(t.Context()); err != nil || len(st.Differing) != want%2 {
+			t.Errorf("after call %d: %+v, %v", want, st.Differing, err)
+		}
+	}
+	o.OnlyIfJoined = true
+	if r, err := m.Peers(t.Context(), o); err != nil || !strings.Contains(r.Reason, "not compared yet") {
+		t.Errorf("a node that has not joined: %+v, %v", r, err)
 	}
 }

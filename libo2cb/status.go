@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"net/netip"
+	"os"
 	"slices"
 
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
@@ -38,10 +39,14 @@ type Status struct {
 	Interrupted *plan.Interrupted `json:"interrupted"`
 	// Peers is the result of [Manager.Peers], or null if it was not called.
 	Peers *PeerReport `json:"peers"`
+	// Differing are the nodes whose configuration differed when root last called [Manager.Peers].
+	Differing []Peer `json:"differing,omitempty"`
 	// KernelFaults are the faults of the running kernel that can hang or fence this cluster.
 	KernelFaults []kernelfault.Fault `json:"kernel_faults"`
 	// Fencing says whether a node that was declared dead can still write.
 	Fencing fence.Report `json:"fencing"`
+	// Unconfigured reports that the configuration file does not exist, as on a new machine.
+	Unconfigured bool `json:"unconfigured,omitempty"`
 }
 
 // ClusterStatus describes the kernel's cluster.
@@ -93,8 +98,10 @@ type RegionStatus struct {
 	// Late lists the numbers of nodes whose heartbeat was not seen but that may still be alive,
 	// because their last heartbeat is more recent than the dead time.
 	Late []int `json:"late,omitempty"`
-	// Problem describes a danger to the heartbeat or its users: a disk that does not respond, or
-	// nodes that are not in the cluster.
+	// OtherSectors lists the numbers of nodes that write heartbeats with another sector size.
+	OtherSectors []int `json:"other_sectors,omitempty"`
+	// Problem describes a danger to the heartbeat or its users: a disk that does not respond,
+	// nodes that are not in the cluster, or nodes with another sector size.
 	Problem string `json:"problem,omitempty"`
 }
 
@@ -105,6 +112,8 @@ func (m *Manager) Status(ctx context.Context) (st Status, err error) {
 	defer explain("status", &err)
 	st = Status{Domains: []Domain{}, Mounts: []stack.Mount{}, Volumes: []VolumeStatus{},
 		KernelFaults: []kernelfault.Fault{}, Fencing: fence.Status(m.root)}
+	_, err = os.Stat(m.config)
+	st.Unconfigured = errors.Is(err, os.ErrNotExist)
 	if st.Stack, err = m.stack.State(); err != nil {
 		return st, err
 	}
@@ -134,7 +143,7 @@ func (m *Manager) Status(ctx context.Context) (st Status, err error) {
 	if err != nil || have == nil {
 		return st, err
 	}
-	st.Online = isOnline(have)
+	st.Online, st.Differing = isOnline(have), m.differing()
 	if st.Cluster, err = m.clusterStatus(kernel, have, st.Stack.DebugFS); err != nil {
 		return st, err
 	}

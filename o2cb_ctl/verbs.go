@@ -46,7 +46,7 @@ func runVerbs(ctx context.Context, args []string, std cli.Streams) int {
 	root.SetArgs(args)
 	defer env.Close()
 	if verb, err := root.ExecuteContextC(ctx); err != nil {
-		return failure.Print(env, verb, args, explainUnknown(root, args, err))
+		return failure.Print(env, verb, args, env.SuggestInit(explainUnknown(root, args, err)))
 	}
 	env.LogChanges()
 	return 0
@@ -57,15 +57,19 @@ func newRoot(env *front.Env) *cobra.Command {
 	root := cli.NewRoot(env.Std, &cobra.Command{
 		Use:   "o2cb_ctl",
 		Short: "Bring an O2CB cluster online and run programs under its locks",
-		Long: `o2cb_ctl turns /etc/ocfs2/cluster.conf into a running O2CB cluster, the cluster
-stack of the OCFS2 file system, and runs programs under cluster-wide locks.
+		Long: `o2cb_ctl sets up and runs an O2CB cluster, the cluster stack of the OCFS2 file
+system, and runs programs under cluster-wide locks.
 
-From a file to a mounted volume:
+To set up a cluster with a shared volume, type on one of the new machines:
+
+  o2cb_ctl init                ask for the nodes and the disk, then set up all
+  o2cb_ctl status              show what runs
+
+If you already have /etc/ocfs2/cluster.conf, on each node:
 
   o2cb_ctl check               find errors in the file
   o2cb_ctl online              load the modules, start the cluster
   mount -t ocfs2 /dev/… /mnt   starts the heartbeat of the volume, too
-  o2cb_ctl status              show what runs
 
 After a change of the file, on each node:
 

@@ -72,7 +72,7 @@ func TestStorage(t *testing.T) {
 				t.Errorf("dead after %d s: %q, want %q", c.deadTime, warnings[i].Found, want)
 			}
 		}
-		if c.deadTime == 60 && !strings.HasSuffix(warnings[0].Fix, "O2CB_HEARTBEAT_THRESHOLD=62 in the settings of all nodes") {
+		if c.deadTime == 60 && !strings.HasSuffix(warnings[0].Fix, "O2CB_HEARTBEAT_THRESHOLD=62 and restart the cluster, on all nodes together") {
 			t.Errorf("the fix is %q", warnings[0].Fix) // (62 - 1) x 2 = 122 s
 		}
 	}

@@ -153,8 +153,12 @@ func fencedNodes(f fence.Report) []Result {
 	for _, e := range f.Fenced {
 		_, how, _ := strings.Cut(e.String(), ": ")
 		fix := "start " + e.Node + " again"
-		if _, has := deviceOf(f, e.Node); has {
+		d, has := deviceOf(f, e.Node)
+		if has {
 			fix = "o2cb_ctl fence --on " + e.Node
+		}
+		if d.LeftOff != "" {
+			how += "; it was left off despite " + settings.FenceRestart + ": " + d.LeftOff
 		}
 		results = append(results, Result{fencingCheck, Warning, fmt.Sprintf("%s was fenced at %s: %s", e.Node, e.Time.Local().Format(time.DateTime), how),
 			fix + "; if it is running, start its cluster and mount its volumes"})
@@ -257,7 +261,7 @@ func (e *examination) fenceFiles() (with, without []string, unreadable bool) {
 		_, err := os.Lstat(e.path(fencefile.Dir + "/" + node))
 		_, listed := deviceOf(e.status.Fencing, node)
 		switch {
-		case err == nil || listed:
+		case err == nil || listed && !errors.Is(err, fs.ErrNotExist): // the service lists a removed file for some seconds
 			with = append(with, node)
 		case errors.Is(err, fs.ErrPermission):
 			unreadable = true

@@ -86,6 +86,9 @@ func (e *examination) settings(context.Context) []Result {
 		results = append(results, about(check, f))
 	}
 	if disabled && why.Code == settings.CodeDisabled {
+		if e.status.Unconfigured {
+			why.Mend = startCluster(e.status)
+		}
 		results = append(results, Result{check, Warning, "the cluster does not start at boot: " + why.Found, why.Mend})
 	}
 	return orOK(results, check, "the cluster starts at boot")

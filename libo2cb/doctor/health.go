@@ -9,7 +9,9 @@ import (
 	"strings"
 
 	"github.com/o2cb-go/o2cb/libo2cb"
+	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/fence"
+	"github.com/o2cb-go/o2cb/libo2cb/settings"
 )
 
 // Problems returns the problems of the running cluster and its volumes, worst first, followed by
@@ -18,19 +20,27 @@ import (
 func Problems(s libo2cb.Status) []Result {
 	c := s.Cluster
 	if c == nil || !s.Online {
-		return slices.Concat(declaredDead(s.Fencing), []Result{{"cluster", Error, "no cluster is online on this node", "o2cb_ctl online"}}, volumeProblems(s), interrupted(s))
+		return slices.Concat(declaredDead(s.Fencing), []Result{{"cluster", Error, "no cluster is online on this node", startCluster(s)}}, volumeProblems(s), interrupted(s))
 	}
 	found := slices.Concat(declaredDead(s.Fencing), interrupted(s), regions(c), volumeProblems(s), fencedNodes(s.Fencing), failedDevices(s.Fencing))
 	if len(c.Regions) > 0 {
 		found = append(found, connections(c, s.Fencing)...)
 	}
 	found = append(found, storageFencing(s.Fencing)...)
-	if s.Peers != nil { // a node with the C tools never answers
-		found = append(found, slices.DeleteFunc(compared(*s.Peers), func(r Result) bool { return r.State == Unknown })...)
-	}
+	peers := cmp.Or(s.Peers, &libo2cb.PeerReport{Peers: s.Differing})
+	// Unknown is no problem here, because a node with the C tools never answers.
+	found = append(found, slices.DeleteFunc(compared(*peers), func(r Result) bool { return r.State == Unknown })...)
 	found = slices.DeleteFunc(found, func(r Result) bool { return r.State == OK })
 	slices.SortStableFunc(found, func(a, b Result) int { return cmp.Compare(gravity[b.State], gravity[a.State]) })
 	return found
+}
+
+// startCluster returns the command that brings a cluster online on this machine.
+func startCluster(s libo2cb.Status) string {
+	if s.Unconfigured {
+		return "o2cb_ctl init"
+	}
+	return "o2cb_ctl online"
 }
 
 // gravity orders the states.
@@ -65,6 +75,9 @@ func regions(c *libo2cb.ClusterStatus) []Result {
 	var results []Result
 	for _, r := range c.Regions {
 		switch {
+		case len(r.OtherSectors) > 0:
+			results = append(results, Result{check, Error, fmt.Sprintf("%s on %s: %s", r.Name, r.Device, r.Problem),
+				"unmount the volume on all nodes now, give them disks with the same sector size (blockdev --getss), and check the volume with fsck.ocfs2 -f"})
 		case r.Problem != "":
 			results = append(results, Result{check, Error, fmt.Sprintf("%s on %s: %s", r.Name, r.Device, r.Problem), ""})
 		case r.AgeMS != nil && *r.AgeMS/1000 > int64(c.Timing.DeadTimeS)/3:
@@ -85,16 +98,17 @@ func connections(c *libo2cb.ClusterStatus, f fence.Report) []Result {
 		late := slices.ContainsFunc(c.Regions, func(r libo2cb.RegionStatus) bool { return slices.Contains(r.Late, n.Number) })
 		switch {
 		case n.Local:
+		case slices.ContainsFunc(c.Regions, func(r libo2cb.RegionStatus) bool { return slices.Contains(r.OtherSectors, n.Number) }): // regions says more
 		case isFenced(f, n.Name) || slices.Contains(f.Suspects, n.Name): // fencedNodes says more
 		case n.Live != nil && !*n.Live:
-			results = append(results, Result{check, Warning, n.Name + " has no heartbeat: it is down, offline or has nothing mounted", "o2cb_ctl doctor on " + n.Name})
+			results = append(results, Result{check, Warning, n.Name + " has no heartbeat: it is down, offline or has nothing mounted", lookAt(n.Name)})
 		case n.Connected != nil && *n.Connected && slices.Contains(f.Overdue, n.Number):
 			results = append(results, Result{"heartbeat", Warning, fmt.Sprintf("%s is connected, but has stopped writing heartbeats to a disk; volumes and locks can block for %d s", n.Name, c.Timing.DeadTimeS),
 				"check the path from " + n.Name + " to the disk"})
 		case n.Connected != nil && *n.Connected:
 			linked = append(linked, n.Name)
 		case n.Live == nil && late:
-			results = append(results, Result{check, Warning, fmt.Sprintf("%s is late with its heartbeat; after %d s it counts as dead", n.Name, c.Timing.DeadTimeS), "o2cb_ctl doctor on " + n.Name})
+			results = append(results, Result{check, Warning, fmt.Sprintf("%s is late with its heartbeat; after %d s it counts as dead", n.Name, c.Timing.DeadTimeS), lookAt(n.Name)})
 		case n.Live == nil || n.Connected == nil:
 			unknown = append(unknown, n.Name)
 		default:
@@ -110,6 +124,10 @@ func connections(c *libo2cb.ClusterStatus, f fence.Report) []Result {
 	return results
 }
 
+func lookAt(node string) string {
+	return "start " + node + " if it is off; if it is running, type there: o2cb_ctl doctor"
+}
+
 // compared returns which nodes run the same configuration.
 func compared(report libo2cb.PeerReport) []Result {
 	const check = "nodes"
@@ -120,12 +138,16 @@ func compared(report libo2cb.PeerReport) []Result {
 		case libo2cb.PeerSame:
 			same = append(same, p.Name)
 		case libo2cb.PeerDiffers:
+			fix := "type clbuild on the node whose files are right, then o2cb_ctl apply on each node"
 			differences := make([]string, len(p.Differences))
 			for i, d := range p.Differences {
 				differences[i] = d.String()
+				// apply keeps a value that was set by hand, unless the settings have one.
+				if setting := cluster.Setting(d.Setting); slices.Contains(cluster.TimingSettings(), setting) {
+					fix = "write the same " + settings.Variable(setting) + " into the settings file of every node, then type o2cb_ctl apply on each"
+				}
 			}
-			results = append(results, Result{check, Warning, p.Name + " runs a different configuration: " + strings.Join(differences, "; "),
-				"give both nodes the same files, then o2cb_ctl apply on each"})
+			results = append(results, Result{check, Warning, p.Name + " runs a different configuration: " + strings.Join(differences, "; "), fix})
 		default:
 			results = append(results, Result{check, Unknown, "the configuration of " + p.Name + ": " + p.Reason, ""})
 		}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/doctor"
+	"github.com/o2cb-go/o2cb/libo2cb/fence"
 	"github.com/o2cb-go/o2cb/libo2cb/plan"
 )
 
@@ -64,6 +65,26 @@ func TestProblems(t *testing.T) {
 		}
 		if (test.want == "") != (len(problems) == 0) || len(problems) > 0 && !strings.HasPrefix(problems[0].Found, test.want) {
 			t.Errorf("%s: %v, want %q first", name, problems, test.want)
+		}
+	}
+}
+
+// TestProblemsOfOtherNodes covers the causes that replace "has no heartbeat", and the saved comparison.
+func TestProblemsOfOtherNodes(t *testing.T) {
+	for want, change := range map[string]func(*libo2cb.Status){
+		"blockdev --getss": func(s *libo2cb.Status) { s.Cluster.Regions[0].OtherSectors = []int{1} },
+		"left off despite O2CB_FENCE_RESTART: too early": func(s *libo2cb.Status) {
+			s.Fencing = fence.Report{Fenced: []fence.Event{{Node: "beta"}}, Devices: []fence.Device{{Node: "beta", LeftOff: "too early"}}}
+		},
+		"type clbuild": func(s *libo2cb.Status) {
+			s.Cluster.Regions, s.Differing = nil, []libo2cb.Peer{{Name: "beta", State: libo2cb.PeerDiffers}}
+		},
+	} {
+		s := libo2cb.Status{Online: true, Cluster: &libo2cb.ClusterStatus{
+			Nodes: []libo2cb.NodeStatus{{Name: "beta", Number: 1, Live: new(false)}}, Regions: []libo2cb.RegionStatus{{}}}}
+		change(&s)
+		if got := doctor.Problems(s); len(got) != 1 || !strings.Contains(got[0].Found+got[0].Fix, want) {
+			t.Errorf("%+v, want one problem with %q", got, want)
 		}
 	}
 }

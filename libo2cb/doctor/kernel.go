@@ -113,6 +113,6 @@ func (e *examination) lastWords(context.Context) []Result {
 		}
 		return []Result{{check, OK, "the kernel keeps its last messages in " + store + " while the cluster is online", ""}}
 	}
-	return []Result{{check, OK, "this machine has no place (pstore) for the kernel's last messages, which say why it was reset",
-		"save what its serial console prints, or start it with UEFI. kdump saves the reason of a kernel panic only"}}
+	return []Result{{check, OK, "this machine has no place (pstore) for the kernel's last messages, which say why it was reset; " +
+		"a log of its serial console or a start with UEFI would keep them", ""}}
 }

@@ -18,7 +18,7 @@ func (e *examination) running(context.Context) []Result {
 	results := interrupted(e.status)
 	c := e.status.Cluster
 	if c == nil || !e.status.Online {
-		return append(results, Result{check, Warning, "no cluster is online", "o2cb_ctl online"})
+		return append(results, Result{check, Warning, "no cluster is online", startCluster(e.status)})
 	}
 	if e.preview != nil {
 		for _, region := range e.preview.Broken {
@@ -31,7 +31,7 @@ func (e *examination) running(context.Context) []Result {
 	}
 	for _, u := range c.Unsaved {
 		results = append(results, Result{check, Warning, fmt.Sprintf("%s was set to %s by hand, and is %s after the next start", u.Setting, u.Value, u.Next),
-			u.Variable + "=" + u.Value + " in the settings file"})
+			"write " + u.Variable + "=" + u.Value + " into the settings file of every node"})
 	}
 	return orOK(results, check, c.Name+" is online, as the files say")
 }

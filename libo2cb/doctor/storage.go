@@ -22,13 +22,13 @@ func (e *examination) storage(context.Context) []Result {
 	}
 	var results []Result
 	for _, r := range c.Regions {
-		for _, l := range e.limits(r.Device) {
+		for _, l := range e.limits(r.Device, max(c.Timing.DeadTimeS/2, 1)) {
 			if l.seconds < c.Timing.DeadTimeS {
 				continue
 			}
 			results = append(results, Result{check, Warning,
 				fmt.Sprintf("%s: %s for %d s, and this node resets itself after %d s without a heartbeat", r.Device, l.what, l.seconds, c.Timing.DeadTimeS),
-				fmt.Sprintf("%s, or O2CB_HEARTBEAT_THRESHOLD=%d in the settings of all nodes", l.fix, threshold(l.seconds))})
+				fmt.Sprintf("%s; or set O2CB_HEARTBEAT_THRESHOLD=%d and restart the cluster, on all nodes together", l.fix, threshold(l.seconds))})
 		}
 	}
 	return orOK(results, check, fmt.Sprintf("a disk may be silent for %d s", c.Timing.DeadTimeS))
@@ -45,8 +45,8 @@ type limit struct {
 	fix     string
 }
 
-// limits returns those of a block device and of all that it is built on.
-func (e *examination) limits(device string) []limit {
+// limits returns those of a block device and of all that it is built on. Their fixes set them to safe seconds.
+func (e *examination) limits(device string, safe int) []limit {
 	if device == "" {
 		return nil
 	}
@@ -58,12 +58,12 @@ func (e *examination) limits(device string) []limit {
 	var found []limit
 	parts, _ := os.ReadDir(filepath.Join(at, "slaves"))
 	for _, p := range parts {
-		found = append(found, e.limits(p.Name())...)
+		found = append(found, e.limits(p.Name(), safe)...)
 	}
 	disk, name, _ := strings.Cut(at, "/block/")
 	if seconds := number(filepath.Join(disk, "timeout")); seconds > 0 {
 		found = append(found, limit{"the kernel waits for a lost request", seconds,
-			fmt.Sprintf("a lower number in /sys/class/block/%s/device/timeout", strings.Split(name, "/")[0])})
+			fmt.Sprintf("echo %d >/sys/class/block/%s/device/timeout, and keep that with a udev rule", safe, strings.Split(name, "/")[0])})
 	}
 	for dir := disk; len(dir) > 1; dir = filepath.Dir(dir) {
 		session := filepath.Base(dir)
@@ -71,8 +71,9 @@ func (e *examination) limits(device string) []limit {
 			continue
 		}
 		if seconds := number(e.path(filepath.Join("sys/class/iscsi_session", session, "recovery_tmo"))); seconds > 0 {
+			// A change of iscsid.conf reaches neither the session nor a target that was discovered before.
 			found = append(found, limit{"iSCSI keeps requests while its connection is broken", seconds,
-				"a lower node.session.timeo.replacement_timeout in /etc/iscsi/iscsid.conf"})
+				fmt.Sprintf("echo %d >/sys/class/iscsi_session/%s/recovery_tmo && iscsiadm -m node -o update -n node.session.timeo.replacement_timeout -v %[1]d", safe, session)})
 		}
 	}
 	return found

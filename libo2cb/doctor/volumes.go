@@ -159,7 +159,7 @@ func (e *examination) mountable(ctx context.Context, v libo2cb.VolumeStatus) []R
 	if found != nil && len(problems) == 0 && e.wanted != nil && found.Stack == stack.Label && found.MaxSlots < len(e.wanted.Nodes) {
 		nodes := len(e.wanted.Nodes)
 		results = append(results, Result{check, Warning, fmt.Sprintf("%s has slots for only %d of the %d nodes", v.Target, found.MaxSlots, nodes),
-			fmt.Sprintf("tunefs.ocfs2 -N %d %s", nodes, found.Device)})
+			fmt.Sprintf("unmount the volume on all nodes, then type: tunefs.ocfs2 -N %d %s", nodes, found.Device)})
 	}
 	return results
 }

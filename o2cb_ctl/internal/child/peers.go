@@ -30,6 +30,13 @@ func PeerOptions() libo2cb.PeerOptions {
 	return libo2cb.PeerOptions{Path: reexec.Program, Args: reexec.Command(askPeers).Args, Blocks: remember(blocksOf)}
 }
 
+// Republish shows the other nodes a change of this node's files, if it has published its configuration before.
+func Republish(ctx context.Context, m *libo2cb.Manager) {
+	o := PeerOptions()
+	o.OnlyIfJoined = true
+	_, _ = m.Publish(ctx, o) // the next status publishes again
+}
+
 // remember has a region read once where it is asked for twice in a second: each reading is a process.
 func remember(read func(context.Context, cluster.Region) ([]volume.Slot, error)) func(context.Context, cluster.Region) ([]volume.Slot, error) {
 	type reading struct {

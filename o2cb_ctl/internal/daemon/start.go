@@ -5,6 +5,7 @@
 package daemon
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -13,7 +14,9 @@ import (
 	"github.com/coreos/go-systemd/v22/daemon"
 	"github.com/sirupsen/logrus"
 
+	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 	"github.com/o2cb-go/o2cb/init/clinit/unit"
+	"github.com/o2cb-go/o2cb/libo2cb"
 )
 
 // Command returns what starts or stops a service of this machine.
@@ -56,5 +59,13 @@ func NotRunning(err error, name, paths string) error {
 	if paths != "" || missing != nil {
 		return fmt.Errorf("%w; to start it: %s -d%s", err, name, paths)
 	}
+	if name == "clinit" && isMissing(cltab.DefaultPath) && isMissing(libo2cb.DefaultConfig) {
+		return fmt.Errorf("%w; this machine has no cluster yet, so begin with: o2cb_ctl init", err)
+	}
 	return fmt.Errorf("%w; to start it: %s", err, strings.Join(words, " "))
+}
+
+func isMissing(path string) bool {
+	_, err := os.Stat(path)
+	return errors.Is(err, os.ErrNotExist)
 }

@@ -62,7 +62,7 @@ func (f facts) withGroupProblems(all []Problem, nodes []Node) []Problem {
 		} else if i := slices.IndexFunc(all, func(o Problem) bool { return o.Node == found.Absent && o.Check != groupsCheck }); i < 0 {
 			p.Fix = "on " + found.Absent + ", type: " + f.clinit.start
 			if !slices.ContainsFunc(nodes, func(n Node) bool { return n.Name == found.Absent && n.State == up }) {
-				p.Fix = "o2cb_ctl doctor on " + found.Absent
+				p.Fix = "start " + found.Absent + " if it is off; if it is running, type there: o2cb_ctl doctor"
 			}
 			all = append(all, p)
 		} else if len(found.Groups) > 0 {

@@ -19,6 +19,8 @@ import (
 type Options struct {
 	System libo2cb.Options
 	Peers  bool // compare the configuration with the other nodes
+	// Recheck repeats the last comparison if it has found a difference, which may have been repaired on another node.
+	Recheck bool
 }
 
 func (o Options) root() string { return cmp.Or(o.System.Root, "/") }
@@ -36,8 +38,11 @@ func Status(ctx context.Context, o Options) (libo2cb.Status, error) {
 		defer stop()
 	}
 	var answer <-chan peerAnswer
-	if o.Peers {
-		answer = askPeers(ctx, st.Cluster, m.Peers)
+	if o.Peers || o.Recheck && len(st.Differing) > 0 {
+		answer = askPeers(ctx, st.Cluster, func(ctx context.Context, options libo2cb.PeerOptions) (libo2cb.PeerReport, error) {
+			options.OnlyIfJoined = !o.Peers
+			return m.Peers(ctx, options)
+		})
 	}
 	if o.root() == "/" { // the disks are this machine's
 		var sizes sync.WaitGroup
@@ -45,7 +50,7 @@ func Status(ctx context.Context, o Options) (libo2cb.Status, error) {
 		libo2cb.ReadBeating(ctx, st.Cluster, child.TurnReader)
 		sizes.Wait()
 	}
-	if !o.Peers {
+	if answer == nil {
 		return st, nil
 	}
 	a := <-answer

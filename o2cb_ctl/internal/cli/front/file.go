@@ -9,6 +9,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"strings"
 
 	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/libo2cb"
@@ -59,6 +60,16 @@ func Unread(name string, args []string, err error) error {
 		return cli.Reworded((&libo2cb.UnknownClusterError{Config: name, Missing: true}).Error(), err)
 	}
 	return fmt.Errorf("read cluster configuration: %w", err)
+}
+
+// SuggestInit rewords an error that advises "o2cb_ctl online" on a machine that has no cluster to bring online.
+func (env *Env) SuggestInit(err error) error {
+	const online = "o2cb_ctl online"
+	if _, unread := os.Stat(env.Path(libo2cb.DefaultConfig)); !errors.Is(unread, fs.ErrNotExist) || env.Config != libo2cb.DefaultConfig ||
+		!strings.Contains(err.Error(), " is online") || !strings.Contains(err.Error(), online) {
+		return err
+	}
+	return cli.Reworded(strings.Replace(err.Error(), online, "o2cb_ctl init", 1), err)
 }
 
 // ReadUntil opens and reads a source until its end or that of ctx: a pipe may

@@ -13,6 +13,8 @@ import (
 
 	"github.com/o2cb-go/o2cb/init/clinit"
 	"github.com/o2cb-go/o2cb/init/clinit/build"
+	"github.com/o2cb-go/o2cb/libo2cb"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/child"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 )
 
@@ -100,8 +102,9 @@ func (b *builder) receive(ctx context.Context) error {
 	return b.reread(ctx)
 }
 
-// reread has the daemon of this node apply the table, if one runs.
+// reread publishes the new files, and has the daemon of this node apply the table, if one runs.
 func (b *builder) reread(ctx context.Context) error {
+	child.Republish(ctx, libo2cb.New(libo2cb.Options{}))
 	err := b.client.Reread(ctx)
 	if errors.Is(err, clinit.ErrNoDaemon) {
 		return nil

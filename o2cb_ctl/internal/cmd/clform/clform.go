@@ -54,6 +54,9 @@ func Form(ctx context.Context, args []string, std cli.Streams) int {
 }
 
 func (f *form) run(ctx context.Context) (int, error) {
+	if err := needCluster(); err != nil {
+		return 0, err
+	}
 	if !f.all {
 		return cli.StatusDone, f.here(ctx)
 	}

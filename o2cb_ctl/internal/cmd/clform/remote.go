@@ -10,10 +10,19 @@ import (
 	"sync"
 
 	"github.com/o2cb-go/o2cb/init/clinit/build"
+	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/ssh"
 )
+
+// needCluster refuses a machine that has no cluster.conf yet.
+func needCluster() error {
+	if _, err := os.Stat(libo2cb.DefaultConfig); errors.Is(err, os.ErrNotExist) {
+		return &libo2cb.UnknownClusterError{Config: libo2cb.DefaultConfig, Missing: true}
+	}
+	return nil
+}
 
 // others returns the other nodes of the cluster of this machine, and connects to them.
 func (c *call) others(ctx context.Context, config build.Config) ([]cluster.Node, error) {

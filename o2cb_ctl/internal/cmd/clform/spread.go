@@ -11,8 +11,10 @@ import (
 	"slices"
 
 	"github.com/o2cb-go/o2cb/init/clinit/build"
+	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/child"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 )
 
@@ -21,6 +23,9 @@ var errDifferent = errors.New("nothing was copied; clbuild --force does not ask"
 
 // spread compares the nodes, and copies what differs.
 func (b *builder) spread(ctx context.Context) (int, error) {
+	if err := needCluster(); err != nil {
+		return 0, err
+	}
 	config, err := readWithFence()
 	if err != nil {
 		return 0, err
@@ -78,6 +83,7 @@ func (b *builder) spread(ctx context.Context) (int, error) {
 	if failed > 0 {
 		return cli.StatusRefused, nil
 	}
+	child.Republish(ctx, libo2cb.New(libo2cb.Options{}))
 	fmt.Fprintln(b.Out, "all nodes have the same configuration")
 	for i, n := range nodes {
 		if manual[i] && !config.Manual {

@@ -17,6 +17,9 @@ func PublishAfter(env *front.Env, cmd *cobra.Command) {
 	if dryRun, err := cmd.Flags().GetBool("dry-run"); err == nil && dryRun {
 		return
 	}
+	if cmd.CommandPath() == "o2cb_ctl configure" {
+		child.Republish(cmd.Context(), env.Manager(false))
+	}
 	changing := []string{"o2cb_ctl online", "o2cb_ctl apply", "o2cb_ctl undo", "o2cb_ctl import", "o2cb_ctl heartbeat start", "o2cb_ctl heartbeat stop"}
 	if slices.Contains(changing, cmd.CommandPath()) {
 		_, _ = env.Manager(false).Publish(cmd.Context(), child.PeerOptions())

@@ -21,9 +21,8 @@ var services = map[verdict.Word]struct {
 }
 
 // checkStatus prints one line for a monitoring system, and returns the exit status that it expects.
-// It does not ask the other nodes, because it has to answer at once.
 func checkStatus(ctx context.Context, env *front.Env) error {
-	c, err := verdict.Take(ctx, verdict.Options{System: env.Options(false)})
+	c, err := verdict.Take(ctx, verdict.Options{System: env.Options(false), Recheck: true})
 	var text string
 	switch {
 	case err != nil:

@@ -25,6 +25,7 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/child"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli/front"
 )
 
 // Name is the name of the program.
@@ -80,7 +81,8 @@ func Run(ctx context.Context, args []string, std cli.Streams) int {
 		if !isTransient(err) && blockdev.ByPath(device).Size() > 0 { // a network disk is empty until it is connected
 			cancelLateMount()
 		}
-		return cli.Refuse(std.Err, Name, refusal(l, err), failed)
+		env := front.Env{Root: "/", Config: libo2cb.DefaultConfig}
+		return cli.Refuse(std.Err, Name, refusal(l, env.SuggestInit(err)), failed)
 	}
 	if l.checked() {
 		release, err := admit(ctx, device, std.Err)

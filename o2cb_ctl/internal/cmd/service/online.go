@@ -31,6 +31,9 @@ func (s *service) start() error {
 	if !s.set.Enabled {
 		why, is, err := file.Disabled(s.Root)
 		if err == nil && is {
+			if _, err := os.Stat(s.Path(s.Config)); errors.Is(err, os.ErrNotExist) {
+				why.Mend = "o2cb_ctl init"
+			}
 			s.sayWhy("nothing was started", why)
 		}
 		return err

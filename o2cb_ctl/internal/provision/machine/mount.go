@@ -17,6 +17,7 @@ import (
 	"github.com/o2cb-go/o2cb/internal/fstab"
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/child"
 )
 
 // MountPoint is the folder where the volume is to be mounted.
@@ -119,6 +120,9 @@ func (m *Machine) Mount(ctx context.Context, w Mounting) error {
 	}
 	if mounted == nil || !m.isMountOf(mounted, w.Disk) {
 		return fmt.Errorf("%s is not mounted on %s; to see what is: findmnt %[2]s", w.Disk, w.Path)
+	}
+	if m.root == "/" { // the first status on another node can then compare the two
+		_, _ = m.manager().Publish(ctx, child.PeerOptions())
 	}
 	return nil
 }

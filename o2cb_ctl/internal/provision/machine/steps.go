@@ -7,6 +7,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/child"
 )
 
 // Step is a method of Machine that another machine can call by its name.
@@ -134,6 +136,9 @@ func (h handler) reply(ctx context.Context, m *Machine, in io.Reader, out io.Wri
 	}
 	var reply Reply
 	result, err := h.do(ctx, m, question)
+	if err == nil && h.changes {
+		child.Republish(ctx, m.manager())
+	}
 	if err == nil {
 		reply.Result, err = json.Marshal(result)
 	}
