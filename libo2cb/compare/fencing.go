@@ -22,7 +22,8 @@ type fencing struct {
 	Storage, Restart bool
 	After            [10]byte // the value of O2CB_FENCE_AFTER
 	Files            [32]byte // a bit for each node that has a fence file
-	_                [16]byte
+	Notify           bool     // O2CB_NOTIFY is set; its value may be secret
+	_                [15]byte
 }
 
 const fencingMagic = "o2cf"
@@ -34,7 +35,7 @@ func (q *Inquiry) readFencing() []byte {
 	if err != nil {
 		return block
 	}
-	f := fencing{Magic: [4]byte([]byte(fencingMagic)), Storage: s.StorageFencing, Restart: s.FenceRestart}
+	f := fencing{Magic: [4]byte([]byte(fencingMagic)), Storage: s.StorageFencing, Restart: s.FenceRestart, Notify: s.Notify != ""}
 	if copy(f.After[:], s.FenceAfter) == 0 {
 		copy(f.After[:], settings.DefaultFenceAfter)
 	}
@@ -70,6 +71,7 @@ func (q *Inquiry) compareFencing(peer int, block []byte) (found []peers.Differen
 	add(settings.FenceAfter, unix.ByteSliceToString(own.After[:]), unix.ByteSliceToString(theirs.After[:]))
 	add(settings.FenceRestart, strconv.FormatBool(own.Restart), strconv.FormatBool(theirs.Restart))
 	words := map[bool]string{true: "present", false: "missing"}
+	add(settings.Notify, words[own.Notify], words[theirs.Notify])
 	for _, n := range q.cluster.Nodes {
 		// A node does not need its own file.
 		if here, there := own.hasFile(n.Number), theirs.hasFile(n.Number); !here && !n.Local || !there && n.Number != peer {

@@ -45,7 +45,9 @@ func TestCompareFencing(t *testing.T) {
 		"missing here": {inquiryOn(t, "", "alpha", "gamma"), inquiryOn(t, "", all...), "[/etc/ocfs2/fence/beta is present there and missing here]"},
 		"settings": {inquiryOn(t, ""), inquiryOn(t, "O2CB_STORAGE_FENCING=true\nO2CB_FENCE_AFTER=dry-run\nO2CB_FENCE_RESTART=true\n"),
 			"[O2CB_STORAGE_FENCING is true there and false here O2CB_FENCE_AFTER is dry-run there and 3 here O2CB_FENCE_RESTART is true there and false here]"},
-		"an older peer": {inquiryOn(t, "O2CB_STORAGE_FENCING=true\n", all...), &Inquiry{fencing: make([]byte, peers.RecordSize)}, "[]"},
+		"no recipient":      {inquiryOn(t, "O2CB_NOTIFY=root\n"), inquiryOn(t, ""), "[O2CB_NOTIFY is missing there and present here]"},
+		"another recipient": {inquiryOn(t, "O2CB_NOTIFY=root\n"), inquiryOn(t, "O2CB_NOTIFY=ops\n"), "[]"},
+		"an older peer":     {inquiryOn(t, "O2CB_STORAGE_FENCING=true\n", all...), &Inquiry{fencing: make([]byte, peers.RecordSize)}, "[]"},
 	} {
 		if got := fmt.Sprint(c.own.compareFencing(1, c.beta.fencing)); got != c.want {
 			t.Errorf("%s: %s, want %s", name, got, c.want)

@@ -203,10 +203,13 @@ func failedDevices(f fence.Report) []Result {
 	return results
 }
 
+// networkFault precedes the advice in a device's problem if the network is at fault, and not the device.
+const networkFault = "automatically; "
+
 // deviceFailure is a warning, because the kernel's timeout still applies.
 func deviceFailure(node, problem string) Result {
 	fix := "check the device and " + fencefile.Dir + "/" + node + ", then type o2cb_ctl fence --test " + node
-	if found, advice, has := strings.Cut(problem, "automatically; "); has { // the network is at fault, and not the device
+	if found, advice, has := strings.Cut(problem, networkFault); has {
 		problem, fix = found+"automatically", advice
 	}
 	return Result{fencingCheck, Warning, "this node cannot switch " + node + " off, so a failover takes the dead time: " + problem, fix}
@@ -307,7 +310,9 @@ func (e *examination) testDevice(ctx context.Context, node string) Result {
 		return failure
 	}
 	// The service runs the agent with fewer privileges, and may have met a failure that has ended since.
-	if d, _ := deviceOf(e.status.Fencing, node); d.State == fence.DeviceFailed {
+	if d, _ := deviceOf(e.status.Fencing, node); strings.Contains(d.Problem, networkFault) {
+		return deviceFailure(node, d.Problem)
+	} else if d.State == fence.DeviceFailed {
 		return Result{fencingCheck, Warning, "the fence device of " + node + " answers now, but has failed the last check of the service: " + d.Problem,
 			"the service repeats its check; journalctl -t o2cb-fence shows the result"}
 	}

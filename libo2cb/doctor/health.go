@@ -142,6 +142,9 @@ func compared(report libo2cb.PeerReport) []Result {
 			differences := make([]string, len(p.Differences))
 			for i, d := range p.Differences {
 				differences[i] = d.String()
+				if d.Setting == settings.Notify && len(p.Differences) == 1 { // clbuild does not copy it
+					fix = "on the node that lacks it, type: o2cb_ctl configure --notify RECIPIENT"
+				}
 				// apply keeps a value that was set by hand, unless the settings have one.
 				if setting := cluster.Setting(d.Setting); slices.Contains(cluster.TimingSettings(), setting) {
 					fix = "write the same " + settings.Variable(setting) + " into the settings file of every node, then type o2cb_ctl apply on each"

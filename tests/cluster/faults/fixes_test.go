@@ -104,6 +104,11 @@ func TestFixesOfVolume(t *testing.T) {
 	n.MustShell("mount -o remount,ro /tmp/data")
 	d.Follow("fstab asks for a writable volume", wholeFix)
 
+	n.MustShell("mount -o remount,ro /tmp/data && blockdev --setro " + disk)
+	d.Advice("its disk is write-protected", `^(make the disk writable, then unmount the volume and mount it again)$`)
+	n.MustShell("blockdev --setrw " + disk + " && umount /tmp/data && mount /tmp/data && touch /tmp/data/new")
+	d.Gone("read-only")
+
 	n.MustShell("pkill -x o2cb-fence")
 	d.Follow("would not notice that the cluster has declared it dead", wholeFix)
 
@@ -120,11 +125,6 @@ func TestFixesOfVolume(t *testing.T) {
 	d.Advice("storage fencing is not possible", `^(unmount the volumes and type o2cb_ctl offline)`)
 	n.MustShell("umount /tmp/data && o2cb_ctl heartbeat stop " + disk + " && o2cb_ctl offline")
 	d.Gone("storage fencing is not possible")
-
-	n.MustShell("o2cb_ctl online && blockdev --setro " + disk + " && mount -o ro,trust-disks /tmp/data")
-	d.Advice("its disk is write-protected", `^(make the disk writable, then unmount the volume and mount it again)$`)
-	n.MustShell("blockdev --setrw " + disk + " && umount /tmp/data && mount /tmp/data && touch /tmp/data/new")
-	d.Gone("read-only")
 }
 
 // TestFixesOfPeer follows the fixes of doctor for a node that is off, cut off, or without its disk.

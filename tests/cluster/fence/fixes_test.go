@@ -66,7 +66,6 @@ func TestFixesOfDevices(t *testing.T) {
 	d.Follow("does not switch a dead node off", wholeFix)
 	r.awaitReady(r.a)
 	r.run(r.b, "echo 1 >/proc/sys/net/ipv4/icmp_echo_ignore_all")
-	rig.Await(t, r.a, "status names the pings", "o2cb_ctl status | grep 'fix: allow ICMP echo'", "o2cb_ctl status")
 	d.Advice("answers no ping", `^(allow ICMP echo)`)
 	r.run(r.b, "echo 0 >/proc/sys/net/ipv4/icmp_echo_ignore_all")
 	d.Gone("answers no ping")

@@ -52,6 +52,7 @@ func TestMailAndWebhook(t *testing.T) {
 	if err != nil || len(lines) != 4 {
 		t.Fatalf("got %q and %v, want a command for mail and three for a webhook", lines, err)
 	}
+	booted.Together(t, both, strings.TrimSuffix(lines[0], " --notify-test")) // a node that lacks the setting is a problem
 	url, hookInbox := startWebhook(t, beta)
 	for _, recipient := range []struct {
 		commands string

@@ -38,6 +38,11 @@ func TestPowerCut(t *testing.T) {
 	}
 	rig.Format(c)
 	start(all)
+	for _, n := range all[1:] {
+		if r := n.MustRun("o2cb_ctl", "configure", "--notify", url+hookPath); strings.Contains(r.Stdout+r.Stderr, "SECRET") {
+			t.Errorf("configure shows the secret: %+v", r)
+		}
+	}
 
 	// A failed delivery shows in the verdict without its secret, until the fix is typed.
 	alpha.WriteFile("/etc/ocfs2/webhook", []byte(url+hookPath+"-mistyped\n"), 0o600)
@@ -51,11 +56,6 @@ func TestPowerCut(t *testing.T) {
 	alpha.WriteFile("/etc/ocfs2/webhook", []byte(url+hookPath+"\n"), 0o600)
 	alpha.MustShell(fix)
 	awaitHealthy(t, all[:1])
-	for _, n := range all[1:] {
-		if r := n.MustRun("o2cb_ctl", "configure", "--notify", url+hookPath); strings.Contains(r.Stdout+r.Stderr, "SECRET") {
-			t.Errorf("configure shows the secret: %+v", r)
-		}
-	}
 	r := reader{T: t, inbox: inbox}
 	r.expect(all, "healthy", "test message of o2cb from alpha")
 
@@ -68,6 +68,7 @@ func TestPowerCut(t *testing.T) {
 	r.expect(all[1:], "node alpha", "cluster web is degraded", "node alpha has stopped writing heartbeats", "group web has moved from alpha to", "fix: ")
 	if rig.Soaking() {
 		alpha.Boot()
+		alpha.MustRun(rig.Tool(t, "o2cb_ctl"), "configure", "--notify", url+hookPath) // the guest has lost its files
 		start(all[:1])
 		r.expect(all[1:], "healthy", "cluster web is healthy again")
 	}

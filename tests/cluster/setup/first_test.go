@@ -57,6 +57,11 @@ func TestNewMachine(t *testing.T) {
 	rig.Await(t, alpha, "the nodes are the same again", "o2cb_ctl doctor | grep 'the same configuration runs on beta'", "o2cb_ctl doctor")
 	alpha.MustShell("! " + nobody + "o2cb_ctl status | grep 'different configuration'")
 
+	const recipient = "/bin/true"
+	beta.MustShell("o2cb_ctl configure --notify " + recipient)
+	alpha.MustShell(doctor.Advice("O2CB_NOTIFY is present there and missing here", `type: (.+) RECIPIENT$`) + " " + recipient)
+	doctor.Gone("different configuration")
+
 	beta.MustShell("echo 1500 >/sys/kernel/config/cluster/web/reconnect_delay_ms; o2cb_ctl doctor >/dev/null; true")
 	variable := doctor.Advice("reconnect_delay_ms is 1500 there", `^write the same (\S+) into the settings file of every node, then type o2cb_ctl apply`)
 	for _, n := range c.Nodes() {
