@@ -84,7 +84,7 @@ func (r Report) ownProblems() (all []Problem) {
 	}
 	if r.Full != "" {
 		add("make room there; df "+r.Full, "the daemon cannot write to %s, so this is how it was at %s", r.Full, r.Time.Format(time.TimeOnly))
-	} else if age := time.Since(r.Time); age > silentAfter || r.Silent > 0 {
+	} else if age := time.Since(r.Time); !r.Pulse && age > silentAfter || r.Silent > 0 { // the pulse follows a step of the clock sooner
 		add("restart it", "the daemon, process %d, has said nothing for %v: it is stopped or hangs", r.Pid, cmp.Or(r.Silent, age).Round(time.Second))
 	}
 	if r.Stall != "" {

@@ -3,6 +3,7 @@
 package clinit
 
 import (
+	"cmp"
 	"os"
 	"path/filepath"
 	"strings"
@@ -25,9 +26,10 @@ func TestHealth(t *testing.T) {
 		{"a stopped daemon holds a lock", Report{Cluster: &Membership{Stale: true}}, Degraded, "clinit on another node is stopped or hangs"},
 		{"an edited table", Report{Unread: true, Table: "/etc/cltab"}, Degraded, "/etc/cltab has changed and was not read; fix: type clinit"},
 		{"a program that does not exist", Report{Groups: []GroupReport{{GroupStatus: status, Lines: []LineReport{{Tag: "a", Mode: "respawn", Phase: "resting"}}}}}, Down, "line a ended too often"},
+		{"the clock has stepped", Report{Pulse: true, Time: time.Unix(1, 0)}, Healthy, ""},
 		{"restarts", Report{Groups: []GroupReport{{GroupStatus: status, Restarts: 4, Cause: "line a ended with status 1"}}}, Degraded, "restarted 4 times: line a ended with status 1"},
 	} {
-		c.report.Time = time.Now()
+		c.report.Time = cmp.Or(c.report.Time, time.Now())
 		health, why := c.report.Health()
 		if health != c.health || len(why) > 1 || !strings.Contains(strings.Join(why, ""), c.want) {
 			t.Errorf("%s: %s, %q, want %s, %q", c.name, health, why, c.health, c.want)

@@ -34,7 +34,7 @@ func (d *daemon) watchStandby() {
 	w := standby.Watcher{Program: d.Program, Again: d.recheck,
 		Next: func() (r standby.Request, ok bool) {
 			d.do(func() {
-				r = standby.Request{Node: d.node, Path: d.Table, Text: d.table.text, Private: d.private()}
+				r = standby.Request{Node: d.node, Path: d.Table, Text: d.table.text, Private: d.private(), Levels: d.placement.Levels()}
 				ok = !d.halting && len(d.table.Cluster) > 0 && d.placement.Stalled() == ""
 			})
 			return r, ok

@@ -47,9 +47,10 @@ func TestStandby(t *testing.T) {
 	eventually(t, "the group runs", all[0].runsAt("run"))
 	allReport(t, all)
 	for _, r := range all {
-		if g := r.group("web"); g.Where() != "running on node0" || !slices.Equal(g.Cluster.Standby, []string{"node1"}) {
-			t.Errorf("%s: %s, standby %v", r.config.node, g.Where(), g.Cluster.Standby)
-		}
+		eventually(t, "the standby is known", func() bool {
+			g := r.group("web")
+			return g.Where() == "running on node0" && slices.Equal(g.Cluster.Standby, []string{"node1"})
+		})
 	}
 
 	do(t, all[0].client.Drain(all[0].context(), "node1"))
@@ -59,7 +60,7 @@ func TestStandby(t *testing.T) {
 
 	path, install := withProgram(t, all[1])
 	for _, r := range all {
-		r.write(preferred + "web:dump:backup,:once:" + path + " --all\n")
+		r.write(preferred + "web:dump:stop,:once:" + path + " --all\n")
 		do(t, r.client.Reread(r.context()))
 	}
 	allReport(t, all, "web has no standby: "+path+" is missing on node1; fix: on node1, install what the line web:dump needs")
@@ -78,9 +79,7 @@ func TestNoStandbyNeeded(t *testing.T) {
 	all := nodes(t, filepath.Join(t.TempDir(), "dlm"), 2, preferred+":::only:web=node0\nold:a:run,:respawn:/no/such/program\n:::cluster:old\n:::boot:old=stop\n:::only:old=node0\n")
 	eventually(t, "the group runs", all[0].runsAt("run"))
 	allReport(t, all)
-	if c := all[1].group("web").Cluster; !c.Limited || c.Standby != nil {
-		t.Errorf("limited: %t, standby: %v", c.Limited, c.Standby)
-	}
+	eventually(t, "it is limited", func() bool { c := all[1].group("web").Cluster; return c != nil && c.Limited && c.Standby == nil })
 	all[1].stop(nil)
 	eventually(t, "the other node is missed", func() bool {
 		r, err := ReadReport(all[0].config)
@@ -89,16 +88,56 @@ func TestNoStandbyNeeded(t *testing.T) {
 	allReport(t, all[:1])
 }
 
+// TestMisspeltStandby: a slip in the setting only does not pass for a group that is limited to one node.
+func TestMisspeltStandby(t *testing.T) {
+	t.Parallel()
+	all := nodes(t, filepath.Join(t.TempDir(), "dlm"), 2, preferred+":::only:web=node0,nodel\n")
+	for _, r := range all {
+		allReport(t, []*rig{r}, "web has no standby: the setting only names nodel, which is not a node of the cluster; fix: correct the name in "+r.config.Table+" on all nodes")
+	}
+	for _, r := range all {
+		r.write(preferred + ":::only:web=node0,node1\n")
+		do(t, r.client.Reread(r.context()))
+	}
+	allReport(t, all)
+}
+
+// TestRunEndsFailure: a node on which a group has failed is a standby again once the group has run there.
+func TestRunEndsFailure(t *testing.T) {
+	t.Parallel()
+	mount := filepath.Join(t.TempDir(), "dlm")
+	all := nodes(t, mount, 2, preferred+"web:b:run,:wait:! mkdir SHARED/failed 2>/dev/null\n")
+	var first, second *rig
+	eventually(t, "it fails once, and moves", func() bool {
+		for i, r := range all {
+			if c := r.group("web").Cluster; r.runsAt("run")() && c != nil && len(c.Obstacles) == 1 {
+				first, second = all[1-i], r
+			}
+		}
+		return first != nil
+	})
+	second.stop(nil)
+	eventually(t, "it runs where it has failed", first.runsAt("run"))
+	second.start()
+	allReport(t, all)
+	do(t, first.client.MoveTo(first.context(), "web", second.config.node))
+	eventually(t, "it has moved", second.runsAt("run"))
+	allReport(t, all)
+}
+
 // TestReadyNodeFirst: a group skips a preferred node that lacks a program, and still takes it when it is the last one.
 func TestReadyNodeFirst(t *testing.T) {
 	t.Parallel()
 	table := strings.Replace(preferred, "node0", "node0,node1,node2", 1)
 	all := nodes(t, filepath.Join(t.TempDir(), "dlm"), 3, table)
 	eventually(t, "the group runs", all[0].runsAt("run"))
-	all[1].write(table + "web:dump:backup,:once:/no/such/program\n")
+	all[1].write(table + "web:dump:stop,:once:/no/such/program 2>/dev/null\n")
 	do(t, all[1].client.Reread(all[1].context()))
 	for _, r := range all {
-		eventually(t, "only node2 is ready", func() bool { return slices.Equal(r.group("web").Cluster.Standby, []string{"node2"}) })
+		eventually(t, "only node2 is ready", func() bool {
+			c := r.group("web").Cluster
+			return c != nil && slices.Equal(c.Standby, []string{"node2"})
+		})
 	}
 	all[0].stop(nil)
 	if at := where(t, all[1:], "run") + 1; at != 2 {
@@ -128,7 +167,7 @@ func TestFailedStandby(t *testing.T) {
 	for _, r := range all {
 		eventually(t, "the failover is known", func() bool {
 			c := r.group("web").Cluster
-			return c.Failover != nil && c.Failover.From == "node0" && strings.HasPrefix(c.Failover.Why, "web has failed on node0: ") &&
+			return c != nil && c.Failover != nil && c.Failover.From == "node0" && strings.HasPrefix(c.Failover.Why, "web has failed on node0: ") &&
 				len(c.Obstacles) == 1 && strings.HasSuffix(c.Obstacles[0].Fix, "clinit clear web")
 		})
 	}

@@ -18,6 +18,7 @@ const (
 	retryLooks = 60  // a node tries again after a failure
 	rowLooks   = 600 // a failure after so long is the first one again
 	stayLooks  = 600 // a group that no node got to work stays where it has come back to; then twice as long, and so on
+	backLooks  = 600 // a node that has joined and is not ready after so long asks for no group back
 	firstLooks = 2   // a node that is alone tries again, then after twice the time, and so on
 )
 
@@ -212,7 +213,7 @@ func raise(f *Facts, m *Memory) Decision {
 	case g.Level == next && g.Busy:
 		return Decision{State: Starting}
 	case g.Level == next:
-		m.Failed = m.Failed && (next == group.StopLevel || !g.Worked)
+		m.Failed = m.Failed && next == group.StopLevel
 		return Decision{State: Running, Arrived: arrived}
 	case f.Evicting: // a start would race with that stop
 		return Decision{State: Cleaning, Why: HasStray, Detail: f.Stray}

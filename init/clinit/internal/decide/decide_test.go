@@ -47,6 +47,9 @@ func TestDecide(t *testing.T) {
 			f.Member.Joined, f.Member.Lost = false, true
 		}, Leaving, ClusterLost, Kill, 0},
 		{"it comes back", func(f *Facts, _ *Memory) { f.Lease.Holder, f.Table.Prefer, f.Table.Failback = "b", []string{"a"}, true }, Elsewhere, HasOwner, Pull, 0},
+		{"it comes back, and lacks a program", func(f *Facts, _ *Memory) {
+			f.Lease.Holder, f.Table.Prefer, f.Table.Failback, f.Unready = "b", []string{"a"}, true, true
+		}, Elsewhere, HasOwner, Nothing, 0},
 		{"the record of a frozen group is lost", func(f *Facts, _ *Memory) { mine(f, ""); f.Here.Used, f.Wish.Frozen = true, true }, Held, IsFrozen, Nothing, 0},
 		{"the lease is new", func(f *Facts, _ *Memory) { mine(f, "") }, Cleaning, Fine, Bring, 0},
 		{"stopped, and wanted", func(f *Facts, _ *Memory) { mine(f, "stop") }, Testing, Fine, Bring, 0},
@@ -103,5 +106,18 @@ func TestClearKeepsCause(t *testing.T) {
 	m := Memory{Leaving: HasFailed, Cause: "line a timed out", Failures: []time.Duration{time.Second}, Barred: true}.Clear()
 	if m.Cause == "" || m.Barred || len(m.Failures) > 0 {
 		t.Errorf("%+v", m)
+	}
+}
+
+// TestLateRepair: a preferred node takes its group back if it becomes ready soon after it has joined, but not days later.
+func TestLateRepair(t *testing.T) {
+	for wait, want := range map[time.Duration]Do{time.Minute: Pull, time.Hour: Nothing} {
+		f := Facts{Now: wait, Look: time.Second, Node: "a", Unready: true, Table: Policy{Has: true, Prefer: []string{"a"}, Failback: true},
+			Wish: Wanted{Known: true, Level: "run"}, Lease: Lease{Holder: "b"}, Member: Member{Joined: true, Formed: true}}
+		m, _ := Decide(&f, Memory{})
+		f.Unready = false
+		if _, d := Decide(&f, m); d.Do != want {
+			t.Errorf("repaired after %v: %q, want %q", wait, d.Do, want)
+		}
 	}
 }

@@ -25,7 +25,8 @@ type Facts struct {
 	Stray     string // a unit or an address of the group that is here and must not be; "": none
 	Evicting  bool   // that is being removed
 	Leader    Leader
-	Unready   bool   // the checks of a standby have found that this machine lacks something, or have no result yet
+	Unready   bool   // the checks of a standby have found that this machine lacks something
+	Unchecked bool   // they have no result yet
 	Outranked bool   // they have found something, and another node is ready
 	Pinned    bool   // a group that runs with this one is frozen on this node
 	Companion string // a group that runs with this one, and is still here; "": none

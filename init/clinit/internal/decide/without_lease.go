@@ -88,7 +88,10 @@ func turn(f *Facts, m *Memory) time.Duration {
 // if it is preferred and ready. own is what this node would do if the group were free.
 func awayFrom(f *Facts, m Memory, own Decision) (Memory, Decision) {
 	l, p := &f.Lease, &f.Table
-	if f.Wish.Known && !m.AskedBack && !f.Member.Drained && !f.Unready {
+	if f.Unready && f.Now > f.Member.Forms+backLooks*f.Look {
+		m.AskedBack = true // a repair days later must not move a running service
+	}
+	if f.Wish.Known && !m.AskedBack && !f.Member.Drained && !f.Unready && !f.Unchecked {
 		back := p.Failback && (l.Target == "" || l.Target == f.Node) && len(m.Failures) == 0 && p.rank(f.Node) < p.rank(l.Holder)
 		m.AskedBack = !back || l.Target == f.Node // it is on its way
 		if back && own.State == Asking && l.Target == "" && !(p.Roams && f.Member.CutOff) {

@@ -36,8 +36,8 @@ func (p *Placement) facts(name string) decide.Facts {
 	allowed := p.table.Restarts(name)
 	f.Table.Restarts = allowed.Count
 	f.Restarts, f.Cause = p.Engine.Restarted(name, allowed.Within)
-	unready := !g.Mine && p.unready(name)
-	f.Unready, f.Outranked = unready || p.checks.Pending, unready && g.Holder == "" && p.betterNode(name)
+	f.Unready, f.Unchecked = !g.Mine && p.unready(name), p.checks.Pending
+	f.Outranked = f.Unready && g.Holder == "" && p.betterNode(name)
 	for _, other := range policy.Conflicts {
 		if p.here(other).Occupies() {
 			f.Rival = other

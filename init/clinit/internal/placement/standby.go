@@ -36,6 +36,17 @@ func (p *Placement) family(name string) []string {
 	return append([]string{name}, slices.DeleteFunc(append(p.Companions(root), root), func(other string) bool { return other == name || !p.wanted(other) })...)
 }
 
+// Levels returns the level of each group of the cluster that is to run.
+func (p *Placement) Levels() map[string]string {
+	levels := make(map[string]string)
+	for name := range p.groups {
+		if p.wanted(name) {
+			levels[name] = p.view.Groups[name].Wish.Level
+		}
+	}
+	return levels
+}
+
 // wanted reports whether a group of the cluster is to run.
 func (p *Placement) wanted(name string) bool {
 	level := p.view.Groups[name].Wish.Level
@@ -98,7 +109,7 @@ func (p *Placement) bulletin() *member.Bulletin {
 }
 
 // failoverLooks is for how long a new owner waits to hear why the last one has given the group up.
-const failoverLooks = 10
+const failoverLooks = 60
 
 // noteFailover records that this node has got a group without a command.
 func (p *Placement) noteFailover(name string) {
@@ -178,6 +189,9 @@ func (p *Placement) Standby(name string) (ready []string, blocked []Blocked) {
 			}
 		}
 	}
+	if node := p.stranger(name); node != "" {
+		blocked = append(blocked, Blocked{member.Obstacle{What: "the setting only names " + node + ", which is not a node of the cluster", Fix: "correct the name in " + p.Table + " on all nodes"}, node, false})
+	}
 	if len(ready) == 0 && len(blocked) == 0 { // otherwise a conflict is what the table asks for
 		blocked = rivals
 	}
@@ -200,9 +214,21 @@ func (p *Placement) allows(name, node string) bool {
 	return !slices.ContainsFunc(p.family(name), func(other string) bool { return !p.table.Policy(other).Allows(node) })
 }
 
+// stranger returns a name in the setting only that no node has. It may be a misspelt standby.
+func (p *Placement) stranger(name string) string {
+	for _, other := range p.family(name) {
+		for _, node := range p.table.Policy(other).Only {
+			if p.view.All != nil && !hasNode(p.view.All, node) {
+				return node
+			}
+		}
+	}
+	return ""
+}
+
 // Limited reports whether only one node of the cluster may run a group.
 func (p *Placement) Limited(name string) bool {
-	return len(slices.DeleteFunc(slices.Clone(p.view.All), func(node string) bool { return !p.allows(name, node) })) == 1
+	return p.stranger(name) == "" && len(slices.DeleteFunc(slices.Clone(p.view.All), func(node string) bool { return !p.allows(name, node) })) == 1
 }
 
 // betterNode reports whether another node could take a group over.

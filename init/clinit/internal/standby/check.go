@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
+	"github.com/o2cb-go/o2cb/init/clinit/group"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/guest"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/member"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/ocf"
@@ -32,6 +33,8 @@ type Request struct {
 	Path    string // of the table
 	Text    string // of the table that is in use
 	Private bool   // the result must not quote the table
+
+	Levels map[string]string // of the groups that are to run
 }
 
 // Result is what the checks have found.
@@ -46,7 +49,9 @@ func Check(ctx context.Context, r Request) Result {
 	c := checker{r, Result{Obstacles: make(map[string]member.Obstacle), Volumes: []member.Volume{}}}
 	own := *table
 	own.Lines = slices.DeleteFunc(slices.Clone(table.Lines), func(l cltab.Line) bool {
-		return l.Mode == cltab.Off || !slices.Contains(table.Cluster, l.Group) || !table.Policy(l.Group).Allows(r.Node)
+		level := cmp.Or(r.Levels[l.Group], table.Boot[l.Group])
+		needed := level == "" || level == group.StopLevel || slices.ContainsFunc([]string{level, group.StopLevel, group.TestLevel}, l.Levels.Has)
+		return !needed || l.Mode == cltab.Off || !slices.Contains(table.Cluster, l.Group) || !table.Policy(l.Group).Allows(r.Node)
 	})
 	// A missing volume comes first, because it explains missing files.
 	c.volumes(ctx, &own)
@@ -62,10 +67,15 @@ type checker struct {
 }
 
 // block records an obstacle, unless the group has one.
-func (c *checker) block(group, what, fix string) {
-	if _, has := c.Obstacles[group]; !has {
-		c.Obstacles[group] = member.Obstacle{What: what, Fix: fix}
+func (c *checker) block(name, what, fix string) {
+	if _, has := c.Obstacles[name]; !has {
+		c.Obstacles[name] = member.Obstacle{What: what, Fix: fix}
 	}
+}
+
+// lacksLine names an obstacle without a word of the table.
+func (c *checker) lacksLine(number int) string {
+	return fmt.Sprintf("%s lacks what %s:%d needs", c.Node, c.Path, number)
 }
 
 // add records the findings that would make a start fail.
@@ -76,7 +86,7 @@ func (c *checker) add(table *cltab.Table, findings conf.Findings) {
 		case at < 0 || f.Severity != cluster.SeverityError && f.Code != cltab.CodeMissing:
 		case f.Code == cltab.CodeMissing && comesLater(table, table.Lines[at].Group, f.Found): // it begins with the path
 		case c.Private:
-			c.block(table.Lines[at].Group, fmt.Sprintf("%s lacks what %s:%d needs", c.Node, c.Path, f.Line), "on "+c.Node+", type clinit check")
+			c.block(table.Lines[at].Group, c.lacksLine(f.Line), "on "+c.Node+", type clinit check")
 		case f.Code == cltab.CodeMissing:
 			c.block(table.Lines[at].Group, f.Found+" on "+c.Node, "on "+c.Node+", "+f.Mend)
 		default:
@@ -106,26 +116,23 @@ func (c *checker) volumes(ctx context.Context, table *cltab.Table) {
 			all = append(all, target)
 		}
 	}
-	for _, group := range table.Groups() {
-		var paths []string
-		for _, l := range table.Group(group) {
-			path := l.MountPoint()
-			if path == "" {
-				continue
-			}
-			paths = append(paths, path)
-			if _, known := broken[path]; !known && exec.CommandContext(ctx, "mountpoint", "-q", "--", path).Run() != nil {
-				broken[path] = member.Unmounted(path, c.Node)
+	for _, name := range table.Groups() {
+		tests := slices.DeleteFunc(table.Group(name), func(l cltab.Line) bool { return l.MountPoint() == "" })
+		for _, l := range tests {
+			switch o, known := broken[l.MountPoint()]; {
+			case known:
+				c.block(name, o.What, o.Fix)
+			case exec.CommandContext(ctx, "mountpoint", "-q", "--", l.MountPoint()).Run() == nil, mounts(table, name, true):
+			case c.Private:
+				c.block(name, c.lacksLine(l.Pos.Line), "on "+c.Node+", mount the path of that line")
+			default:
+				o = member.Unmounted(l.MountPoint(), c.Node)
+				c.block(name, o.What, o.Fix)
 			}
 		}
-		if len(paths) == 0 {
-			paths = all
-		} else if mountsItself(table, group) {
-			continue
-		}
-		for _, path := range paths {
-			if o, is := broken[path]; is {
-				c.block(group, o.What, o.Fix)
+		for _, path := range all {
+			if o, is := broken[path]; is && len(tests) == 0 {
+				c.block(name, o.What, o.Fix)
 			}
 		}
 	}
@@ -164,7 +171,7 @@ var startsPackage = lazy.Regexp(`^\s*(?:exec\s+)?(?:/\S*/)?(?:o2cb_ctl\s+)?hanfs
 func (c *checker) packages(table *cltab.Table) {
 	for _, l := range table.Lines {
 		match := startsPackage().FindStringSubmatch(l.Command)
-		if _, blocked := c.Obstacles[l.Group]; match == nil || blocked || mountsItself(table, l.Group) {
+		if _, blocked := c.Obstacles[l.Group]; match == nil || blocked || mounts(table, l.Group, false) {
 			continue
 		}
 		p, err := hanfs.New(match[1], io.Discard, func(string) {})

@@ -5,8 +5,6 @@ package standby
 import (
 	"strings"
 	"testing"
-
-	"github.com/o2cb-go/o2cb/init/clinit/internal/member"
 )
 
 func TestCheck(t *testing.T) {
@@ -26,6 +24,9 @@ func TestCheck(t *testing.T) {
 		{"or on that of its leader", "db:m:run,:wait:mount /srv/db\nweb:a:run,:respawn:/srv/db/server\n:::cluster:db\n:::with:web=db", "", ""},
 		{"but not in /usr", "web:m:run,:wait:mount /srv/web\nweb:a:run,:respawn:/usr/bin/no-such", "/usr/bin/no-such is missing on beta", "web:a"},
 		{"a mount explains a missing program", "web:a:run,:respawn:/etc/ssl/server\nweb:t:test:test:mountpoint -q /etc/ssl/", "/etc/ssl is not mounted on beta", "type mount /etc/ssl"},
+		{"a mount after the test", "web:m:run,:wait:mount --bind /etc/ssl/x /var/www\nweb:t:test:test:mountpoint -q /etc/ssl", "/etc/ssl is not mounted on beta", "mount"},
+		{"a mount of the leader", "db:m:run,:wait:mount /etc/ssl\nweb:t:test:test:mountpoint -q /etc/ssl\n:::cluster:db\n:::with:web=db", "", ""},
+		{"a level that is not in use", "web:a:run,:once:true\nweb:b:backup,:once:no-such-server\n:::boot:web=run", "", ""},
 		{"an interface", "web:a:run,:once:true\n:::address:web=192.0.2.9/24@nosuch0", "the interface nosuch0 is missing on beta", "address of group web"},
 		{"an agent", "web:a:run,:ocf:heartbeat:Dummy", "on beta, cltab:1: the agent heartbeat:Dummy, which is not installed", "resource-agents"},
 		{"a guest", ":::guest:web=/no/such.xml", "/no/such.xml does not exist", "mount its volume"},
@@ -40,8 +41,10 @@ func TestCheck(t *testing.T) {
 
 // TestPrivate: every user can read the report, so it must not quote a private table.
 func TestPrivate(t *testing.T) {
-	found := Check(t.Context(), Request{Node: "beta", Path: "cltab", Text: "web:a:run,:respawn:/opt/secret/server\n:::cluster:web\n", Private: true})
-	if want := (member.Obstacle{What: "beta lacks what cltab:1 needs", Fix: "on beta, type clinit check"}); found.Obstacles["web"] != want {
-		t.Errorf("%+v", found.Obstacles)
+	for _, line := range []string{"web:a:run,:respawn:/opt/secret/server", "web:a:test:test:mountpoint -q /srv/secret"} {
+		o := Check(t.Context(), Request{Node: "beta", Path: "cltab", Text: line + "\n:::cluster:web\n", Private: true}).Obstacles["web"]
+		if o.What != "beta lacks what cltab:1 needs" || strings.Contains(o.Fix, "secret") {
+			t.Errorf("%s: %+v", line, o)
+		}
 	}
 }

@@ -46,11 +46,12 @@ func installed(ctx context.Context, program string) bool {
 // comesLater reports whether a file may be on a file system that the group mounts.
 func comesLater(table *cltab.Table, group, path string) bool {
 	system := func(dir string) bool { return strings.HasPrefix(path, dir) }
-	return filepath.IsAbs(path) && !slices.ContainsFunc([]string{"/usr/bin/", "/usr/sbin/", "/usr/lib/", "/bin/", "/sbin/"}, system) && mountsItself(table, group)
+	return filepath.IsAbs(path) && !slices.ContainsFunc([]string{"/usr/bin/", "/usr/sbin/", "/usr/lib/", "/bin/", "/sbin/"}, system) && mounts(table, group, false)
 }
 
-// mountsItself reports whether a group mounts a file system, or follows a group that does. A standby lacks those files.
-func mountsItself(table *cltab.Table, group string) bool {
+// mounts reports whether a group mounts a file system, or follows a group that does. A standby lacks those files.
+// With early, only mounts count that precede the group's tests.
+func mounts(table *cltab.Table, group string, early bool) bool {
 	groups := []string{group}
 	for i := 0; i < len(groups); i++ {
 		for _, next := range append([]string{table.Policy(groups[i]).With}, table.After(groups[i])...) {
@@ -60,6 +61,9 @@ func mountsItself(table *cltab.Table, group string) bool {
 		}
 	}
 	return slices.ContainsFunc(table.Lines, func(l cltab.Line) bool {
+		if early && l.Group == group && !l.Levels.Has("test") {
+			return false
+		}
 		return slices.Contains(groups, l.Group) && (strings.HasSuffix(l.Agent(), ":Filesystem") || strings.HasSuffix(l.Unit(), ".mount") ||
 			slices.ContainsFunc(strings.Fields(l.Command), func(word string) bool { return filepath.Base(word) == "mount" }))
 	})
