@@ -70,7 +70,11 @@ func (v *Verdict) describeOnset() {
 		entry = catalog.Entry{Meaning: "The kernel had a fault.", Fix: updateKernel}
 	}
 	v.Summary += ". " + cmp.Or(v.Node, "This node") + " had trouble of its own before," + when(v.onset.at) + ". " + sentence(entry.Meaning)
-	if !strings.Contains(v.Fix, entry.Fix) {
+	switch {
+	case strings.Contains(v.Fix, entry.Fix):
+	case v.Cause == Silent: // nothing better is known
+		v.Fix = strings.TrimSpace(entry.Fix + " " + v.Fix)
+	default:
 		v.Fix = strings.TrimSpace(v.Fix + " " + entry.Fix)
 	}
 }

@@ -86,7 +86,7 @@ func TestHangBeforeDeaths(t *testing.T) {
 			}
 			v := verdict(t, stamped(time.DateTime)(log))
 			began := start.Add(time.Duration(first) * time.Second).Format(time.DateTime)
-			if !strings.Contains(v.Summary, began+". A process hung") || !strings.Contains(v.Fix, checkHung) || !quoted(v, isIdle) || !quoted(v, gamma) ||
+			if !strings.Contains(v.Summary, began+". A process hung") || !strings.HasPrefix(v.Fix, checkHung) || !quoted(v, isIdle) || !quoted(v, gamma) ||
 				boots && strings.Contains(v.Summary+v.Fix, "gamma") {
 				t.Errorf("%s\n%v\n%s", v.Summary, v.Evidence, v.Fix)
 			}

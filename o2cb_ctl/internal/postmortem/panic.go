@@ -21,7 +21,7 @@ const (
 	checkDamage  = "Unmount the volume on all nodes, and check it with fsck.ocfs2 -f."
 	checkMemory  = "Find out which program used the memory: the kernel lists the processes in its log."
 	checkLockup  = "The call trace in the log shows where. In a virtual machine, check first whether the host was overloaded."
-	checkHung    = "The call trace in the log shows what it waited for: often a disk, or a lock that another node holds."
+	checkHung    = "The call trace in the log shows what the process waited for: often a disk, or a lock that another node holds."
 	byHand       = "Someone pressed Alt+SysRq+C or wrote c to /proc/sysrq-trigger."
 )
 
