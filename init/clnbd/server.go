@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/o2cb-go/o2cb/init/clnbd/config"
@@ -228,4 +230,150 @@ func suffix(cause string) string {
 		return ""
 	}
 	return ": " + cause
+}
+
+// report says how the server is.
+func (v *server) report() Server {
+	r := Server{ID: v.line.ID, Port: v.line.Port, Resource: v.line.Resource, Group: v.line.Group, State: Running, PID: v.running()}
+	if v.unenforced != nil {
+		r.Exposed = v.unenforced.Error()
+	}
+	if r.PID == 0 {
+		r.State, r.Why, r.Warning = Failed, v.why, v.oldWarning()
+		if r.Group != "" {
+			r.State = Standby
+		}
+		return r
+	}
+	if r.PID == v.pid { // otherwise its group has restarted it, with the new line
+		r.Outdated, r.Exposed = v.outdated, lines(v.excess, r.Exposed)
+	}
+	served := v.recorded()
+	if v.files.pid() != 0 {
+		a, err := v.files.ask(serverRequest{Do: "status", Timeout: v.config.pace.retry}, v.config.pace.contact)
+		if err != nil {
+			r.State, r.Why = Stalled, fmt.Sprintf("%v; check whether it is stopped, or whether %s hangs", err, served.Resource)
+		} else {
+			served, r.DiskError = a.Line, a.DiskError
+		}
+		if a.Replaced {
+			r.Exposed = lines(r.Exposed, fmt.Sprintf("%s was replaced or removed, and this server still writes to the old disk: move that one back, or type %s",
+				served.Resource, v.restartCommand()))
+		}
+	}
+	r.Port, r.Resource = served.Port, served.Resource
+	r.Warning = lines(v.oldWarning(), v.programWarning(r.PID))
+	if served.TLS != "" && v.line.TLS != "" {
+		r.Warning = lines(r.Warning, expiry(v.line.TLS, v.files.path(".key")))
+	}
+	return r
+}
+
+// acknowledge has the server forget the errors of its disk.
+func (v *server) acknowledge() {
+	if v.files.pid() != 0 {
+		_, _ = v.files.ask(serverRequest{Do: "acknowledge"}, v.config.pace.contact) // otherwise the report still shows them
+	}
+}
+
+// programWarning says that a process still runs the program from before an upgrade; "" if it does not.
+func (v *server) programWarning(pid int) string {
+	if v.files.pid() != pid || !replaced(v.config.Root, pid) {
+		return ""
+	}
+	advice := v.restartCommand()
+	if v.line.Group == "" && replaced(v.config.Root, os.Getpid()) { // it would start its own program again
+		advice = fmt.Sprintf("kill -USR1 %d, start the supervisor again, and type %s", os.Getpid(), advice)
+	}
+	return "this server still runs the program from before an upgrade: to use the new one, type " + advice + "; " + restartCost
+}
+
+// restartCost is what a person has to know before a restart.
+const restartCost = "clients with clnbd then wait, and other clients get I/O errors"
+
+func (v *server) restartCommand() string {
+	if v.line.Group != "" {
+		return "clinit restart " + v.line.Group
+	}
+	return fmt.Sprintf("clnbd stop server %s and clnbd start server %[1]s", v.line.ID)
+}
+
+// lines joins the texts that are not empty.
+func lines(all ...string) string {
+	return strings.Join(slices.DeleteFunc(all, func(text string) bool { return text == "" }), "\n")
+}
+
+// Earlier versions ran nbd-server. Our server takes its port at once. The state of a connection cannot be
+// moved to another process, so the connections of clients that run clnbd are ended, and these connect again.
+// All other connections continue: nbd-client and qemu do not survive the loss of one.
+
+// takeOver starts the server beside the connections of nbd-server, with the settings that these have.
+func (v *server) takeOver() error {
+	line := v.recorded()
+	line.Allow = v.allowed(line)
+	return v.started(line, v.replaceListener(line))
+}
+
+func (v *server) replaceListener(line config.Server) error {
+	// nbd-server keeps its port if our server could not start.
+	if err := servable(line.Resource, true); err != nil {
+		return err
+	}
+	disk, err := openDisk(line, true)
+	if err != nil {
+		return err
+	}
+	_ = disk.Close() // nothing was written
+	markRaw(line)
+	if err := v.old.ReleasePort(v.config.pace.exit); err != nil {
+		return err
+	}
+	if err := v.record(line); err != nil {
+		return err
+	}
+	_ = os.Remove(v.files.path(".allow")) // only the first process has read it
+	return v.files.spawn(v.config.pace, v.exited)
+}
+
+// moveClients ends the connections to nbd-server of the clients that are known to connect again.
+func (v *server) moveClients() {
+	if v.stopped || !v.oldExists() {
+		return
+	}
+	clients, _ := v.census.Sample(v.old, v.files.pid()) // after an error they stay, and the report names them
+	for _, client := range clients {
+		v.config.Log.Infof("server %s moves %s from nbd-server to its own process", v.line.ID, client)
+		// Until a process has ended, the client still has its connection.
+		if err := v.old.Disconnect(client, v.config.pace.retry); err != nil {
+			v.config.Log.Warn(err)
+		}
+	}
+	if len(clients) > 0 {
+		if _, err := v.files.ask(serverRequest{Do: "sync"}, v.config.pace.contact); err != nil {
+			v.config.Log.Warnf("server %s: %v", v.line.ID, err)
+		}
+	}
+}
+
+// oldWarning says what nbd-server still serves; "" if nothing.
+func (v *server) oldWarning() string {
+	if !v.oldExists() {
+		return ""
+	}
+	const harm = "it can hide write errors of the disk, and cannot fence a node"
+	if v.old.PID() != 0 && v.line.Group != "" {
+		return fmt.Sprintf("this server is still nbd-server from before an upgrade: %s; the next move of the group replaces it, and so does %s", harm, v.restartCommand())
+	}
+	if v.old.PID() != 0 {
+		return fmt.Sprintf("this server is still nbd-server from before an upgrade: %s; it could not be replaced%s", harm, suffix(v.why))
+	}
+	var clients []string
+	for _, address := range v.old.Clients() {
+		clients = append(clients, address.String())
+	}
+	if len(clients) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("nbd-server from before an upgrade still serves %s: %s\nto end it, type %s; %s",
+		strings.Join(clients, ", "), harm, v.restartCommand(), restartCost)
 }

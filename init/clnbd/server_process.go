@@ -14,6 +14,7 @@ import (
 	"os"
 	"os/signal"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -264,4 +265,107 @@ func diskError(line config.Server, s nbdserver.Status, acknowledged uint64) stri
 		return text + "; writes in the cache are lost, and every flush fails: repair the disk, restart the server, and check the file system"
 	}
 	return text + "; repair the disk, then type clnbd start server to clear this message"
+}
+
+// covers reports whether a socket on one address also accepts the connections to another.
+func covers(socket, address netip.Addr) bool {
+	socket, address = socket.Unmap(), address.Unmap()
+	return socket == address || socket.IsUnspecified() && (socket.Is6() || address.Is4())
+}
+
+// listenAddresses returns the addresses on which a server needs a socket, sorted. The kernel refuses
+// a socket that another one covers.
+func listenAddresses(line config.Server) []netip.Addr {
+	if len(line.Listen) == 0 {
+		return []netip.Addr{netip.IPv6Unspecified()}
+	}
+	var all []netip.Addr
+	for _, a := range line.Listen {
+		if !slices.ContainsFunc(line.Listen, func(b netip.Addr) bool { return covers(b, a) && !covers(a, b) }) {
+			all = append(all, a.Unmap())
+		}
+	}
+	slices.SortFunc(all, netip.Addr.Compare)
+	return slices.Compact(all)
+}
+
+// listenAll opens the sockets of a server.
+func listenAll(line config.Server) ([]net.Listener, error) {
+	var all []net.Listener
+	for _, address := range listenAddresses(line) {
+		l, err := listenOn(netip.AddrPortFrom(address, uint16(line.Port)))
+		if err != nil {
+			for _, l := range all {
+				_ = l.Close() // it had no client yet
+			}
+			return nil, err
+		}
+		all = append(all, l)
+	}
+	return all, nil
+}
+
+func listenOn(at netip.AddrPort) (net.Listener, error) {
+	network, address := "tcp", at.String()
+	if at.Addr().Is4() {
+		network = "tcp4"
+	} else if at.Addr().IsUnspecified() {
+		address = fmt.Sprintf(":%d", at.Port()) // this form works on a machine without IPv6 too
+	}
+	var c net.ListenConfig
+	c.SetMultipathTCP(false)
+	l, err := c.Listen(context.Background(), network, address)
+	// A process that was killed releases its port a moment after its lock.
+	for deadline := time.Now().Add(time.Second); errors.Is(err, unix.EADDRINUSE) && time.Now().Before(deadline); {
+		time.Sleep(20 * time.Millisecond)
+		l, err = c.Listen(context.Background(), network, address)
+	}
+	switch {
+	case errors.Is(err, unix.EADDRINUSE):
+		return nil, fmt.Errorf("another program has port %d: stop it, or choose another port; ss -ltnp names it", at.Port())
+	case errors.Is(err, unix.EADDRNOTAVAIL):
+		return nil, fmt.Errorf("this machine does not have the address %s: correct --listen", at.Addr())
+	}
+	return l, err
+}
+
+// logLine is a line of a server's log on its way to the supervisor.
+type logLine struct {
+	Level logrus.Level `json:"level"`
+	Text  string       `json:"text"`
+}
+
+// maxLogLines is how many lines a server keeps while no supervisor fetches them.
+const maxLogLines = 200
+
+// logBuffer keeps the newest lines of a server's log. The server cannot write to the supervisor's log
+// itself, because it outlives the supervisor.
+type logBuffer struct {
+	mu    sync.Mutex
+	lines []logLine
+}
+
+func (b *logBuffer) logger() *logrus.Logger {
+	log := logrus.New()
+	log.SetOutput(io.Discard)
+	log.AddHook(b)
+	return log
+}
+
+func (b *logBuffer) Levels() []logrus.Level { return logrus.AllLevels }
+
+func (b *logBuffer) Fire(e *logrus.Entry) error {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.lines = append(b.lines[max(0, len(b.lines)+1-maxLogLines):], logLine{e.Level, e.Message})
+	return nil
+}
+
+// take returns the lines and forgets them.
+func (b *logBuffer) take() []logLine {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	lines := b.lines
+	b.lines = nil
+	return lines
 }

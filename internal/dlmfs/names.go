@@ -53,3 +53,7 @@ func hashedName(prefix, lock string, length int) string {
 func IsGate(lock string) bool {
 	return strings.HasPrefix(lock, GatePrefix) || strings.HasPrefix(lock, longGatePrefix)
 }
+
+// Waiting is the prefix of an empty memfd's name. The rest of the name is "DOMAIN/LOCK". A request
+// shows in this way in which queue it waits, if this node has no file of the lock yet.
+const Waiting = "o2cb-wait "

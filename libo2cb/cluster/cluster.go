@@ -5,6 +5,7 @@ package cluster
 import (
 	"cmp"
 	"net/netip"
+	"slices"
 )
 
 // Cluster is one O2CB cluster: its members and its heartbeat.
@@ -66,4 +67,56 @@ func (c *Cluster) Node(name string) *Node {
 		}
 	}
 	return nil
+}
+
+// Region returns the heartbeat region called name, or nil.
+func (c *Cluster) Region(name string) *Region {
+	for i := range c.Regions {
+		if c.Regions[i].Name == name {
+			return &c.Regions[i]
+		}
+	}
+	return nil
+}
+
+// RegionNames returns the names of regions, sorted.
+func RegionNames(regions []Region) []string {
+	var names []string
+	for _, r := range regions {
+		names = append(names, r.Name)
+	}
+	slices.Sort(names)
+	return names
+}
+
+// WithRegions returns a copy of regions with a new region for each name that is missing from it.
+func WithRegions(regions []Region, names []string) []Region {
+	all := slices.Clone(regions)
+	for _, name := range names {
+		if !slices.ContainsFunc(all, func(r Region) bool { return r.Name == name }) {
+			all = append(all, Region{Name: name})
+		}
+	}
+	return all
+}
+
+// WithoutRegions returns the regions that are not listed in names. The result is never nil.
+func WithoutRegions(regions []Region, names []string) []Region {
+	rest := []Region{}
+	for _, r := range regions {
+		if !slices.Contains(names, r.Name) {
+			rest = append(rest, r)
+		}
+	}
+	return rest
+}
+
+// Area is the location of a heartbeat region on its device. Node n owns the block StartBlock+n.
+//
+// The fields are the attributes of a region in configfs (o2hb_region in
+// fs/ocfs2/cluster/heartbeat.c).
+type Area struct {
+	BlockBytes int    `json:"block_bytes"` // the device's logical sector size: 512, 1024, 2048 or 4096
+	StartBlock uint64 `json:"start_block"` // in units of BlockBytes; the kernel refuses 0
+	Blocks     int    `json:"blocks"`      // 1..MaxNodes
 }

@@ -12,6 +12,8 @@ import (
 	"path/filepath"
 	"strconv"
 	"time"
+
+	"github.com/o2cb-go/o2cb/internal/diskfull"
 )
 
 // Journal records the progress of an [Apply] on disk, so that the next process can recover after a
@@ -289,4 +291,85 @@ func (i *Interrupted) follow(e Event) {
 	if e.Phase == Done {
 		i.Standing++
 	}
+}
+
+// unlessFull ignores an error of writing the journal if the disk is full or read-only and the
+// operation can do without a journal. A node must be able to go offline then. An incomplete journal
+// would mislead, so it is removed if possible.
+func (j *Journal) unlessFull(err error) error {
+	if !diskfull.Is(err) || !j.dispensable {
+		return err
+	}
+	j.lost = err
+	j.Close()
+	_ = os.Remove(j.path + ".new")
+	_ = os.Remove(j.path)
+	return nil
+}
+
+// Lost returns the error that kept the current operation from being journalled, or nil. Such an
+// operation cannot be undone later.
+func (j *Journal) Lost() error { return j.lost }
+
+// Failure identifies an operation that failed and changed nothing, or whose steps are not kept.
+type Failure struct {
+	Operation string    `json:"operation"`
+	PID       int       `json:"pid"`
+	Time      time.Time `json:"time"`
+	Boot      string    `json:"boot"`
+}
+
+// Suffixes of the files next to the journal, each of which names an operation.
+const (
+	failedNote = ".failed"
+	filedNote  = ".filed"
+)
+
+// Fail records that an operation failed and changed nothing. Until ClearFailure, the operation that
+// Last returns is not the latest one. If there is no room for the record, Last returns nil.
+func (j *Journal) Fail(f Failure) error { return j.name(failedNote, f) }
+
+// ClearFailure removes the record of Fail, after another operation has succeeded.
+func (j *Journal) ClearFailure() error { return j.unname(failedNote) }
+
+// LastFailure returns the record of Fail, or nil if there is none or it cannot be read.
+func (j *Journal) LastFailure() *Failure { return j.named(failedNote) }
+
+// NoteFiled records an operation that also changed a file. Last does not return such an operation.
+// The record stays until ClearFiled.
+func (j *Journal) NoteFiled(f Failure) error { return j.name(filedNote, f) }
+
+// ClearFiled removes the record of NoteFiled, when Last has a newer operation.
+func (j *Journal) ClearFiled() error { return j.unname(filedNote) }
+
+// LastFiled returns the record of NoteFiled, or nil if there is none or it cannot be read.
+func (j *Journal) LastFiled() *Failure { return j.named(filedNote) }
+
+func (j *Journal) name(ending string, f Failure) error {
+	f.Boot = j.boot
+	text, err := json.Marshal(f)
+	if err == nil {
+		err = os.WriteFile(j.path+ending, append(text, '\n'), 0o644)
+	}
+	if diskfull.Is(err) {
+		err = errors.Join(err, j.Forget())
+	}
+	if err != nil {
+		return fmt.Errorf("note an operation: %w", err)
+	}
+	return nil
+}
+
+func (j *Journal) unname(ending string) error { return NewJournal(j.path+ending, j.boot).End() }
+
+func (j *Journal) named(ending string) *Failure {
+	text, err := os.ReadFile(j.path + ending)
+	if err != nil {
+		return nil
+	}
+	var f Failure
+	if err := json.Unmarshal(text, &f); err != nil || f.Boot != j.boot || f.Operation == "" {
+		return nil
+	}
+	return &f
 }

@@ -5,13 +5,21 @@ package stack
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
+	"runtime"
+	"slices"
 	"strings"
+	"time"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/internal/patience"
-	"golang.org/x/sys/unix"
+	"github.com/o2cb-go/o2cb/internal/smallfile"
 )
 
 // system is the part of the kernel's interface that is not files.
@@ -127,3 +135,120 @@ func (h host) findModprobe() (string, error) {
 	}
 	return program, nil
 }
+
+// The module configfs frees its inodes in RCU callbacks that run its own code. Unlike file systems
+// with an inode cache, it does not wait for them when it is removed: see configfs_free_inode and
+// configfs_exit in fs/configfs/mount.c. Removing the node manager queues such callbacks. If
+// configfs is removed right after it, they jump to memory that has been freed. Linux 6.1 with one
+// processor hung that way about once in thirty tries. So the callbacks have to finish before
+// configfs is removed.
+
+// afterGrace is for kernels of one processor (tiny RCU). There a grace period takes no time, and
+// the callbacks need a task switch and a soft interrupt to run.
+const afterGrace = 50 * time.Millisecond
+
+// settle waits until the RCU callbacks that the calling thread queued have run, if the thread has
+// stayed on one processor. membarrier(2) waits for a grace period with a callback of its own, and
+// each processor runs its callbacks in order.
+func (host) settle() error {
+	const global = 1 // MEMBARRIER_CMD_GLOBAL in linux/membarrier.h, kernel 4.3
+	_, _, errno := unix.Syscall(unix.SYS_MEMBARRIER, global, 0, 0)
+	// ENOSYS: the kernel was built without it. EINVAL: nohz_full. The pause has to be enough then.
+	if errno != 0 && errno != unix.ENOSYS && errno != unix.EINVAL {
+		return fmt.Errorf("membarrier: %w", errno)
+	}
+	time.Sleep(afterGrace)
+	return nil
+}
+
+// onOneProcessor runs do on a thread that stays on one processor. If the machine has more
+// processors than a CPU set holds, it does not bind the thread, and the pause has to be enough.
+func (host) onOneProcessor(do func() error) error {
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	var was, one unix.CPUSet
+	if err := unix.SchedGetaffinity(0, &was); errors.Is(err, unix.EINVAL) {
+		return do()
+	} else if err != nil {
+		return fmt.Errorf("read the processors of the thread: %w", err)
+	}
+	var cpu uint32
+	if _, _, errno := unix.RawSyscall(unix.SYS_GETCPU, uintptr(unsafe.Pointer(&cpu)), 0, 0); errno != 0 {
+		return fmt.Errorf("getcpu: %w", errno)
+	}
+	one.Set(int(cpu))
+	if err := unix.SchedSetaffinity(0, &one); err != nil {
+		return fmt.Errorf("keep the thread on processor %d: %w", cpu, err)
+	}
+	err := do()
+	return errors.Join(err, unix.SchedSetaffinity(0, &was))
+}
+
+// missing says how this machine gets a module that its running kernel lacks: from a package, whose
+// name depends on the distribution, or by a reboot, if an upgrade has removed the modules of the
+// running kernel.
+func (h host) missing() string {
+	release, err := smallfile.Read(filepath.Join(h.root, "proc/sys/kernel/osrelease"))
+	if err != nil || release == "" {
+		return "install the kernel package that has OCFS2"
+	}
+	there := slices.ContainsFunc([]string{"lib/modules", "usr/lib/modules"}, func(dir string) bool {
+		_, err := os.Stat(filepath.Join(h.root, dir, release))
+		return err == nil
+	})
+	if !there {
+		return fmt.Sprintf("the modules of the running kernel, %s, are not in /lib/modules: after an upgrade of the kernel reboot; in a container load them on its host", release)
+	}
+	return h.kernelPackage(release)
+}
+
+// kernelPackage names the package that has OCFS2 for a kernel. docs/install.md has the
+// same list.
+func (h host) kernelPackage(release string) string {
+	ids := h.distribution()
+	flavour := release[strings.LastIndex(release, "-")+1:]
+	is := func(id string) bool { return slices.Contains(ids, id) }
+	switch {
+	case is("ubuntu"):
+		return "apt install linux-modules-extra-" + release
+	case is("debian") && strings.Contains(release, "-cloud-"):
+		return fmt.Sprintf("Debian's kernels for clouds have no OCFS2: apt install linux-image-%s, and reboot into that", flavour)
+	case is("debian"):
+		return "apt install --reinstall linux-image-" + release
+	case is("ol") && strings.Contains(release, "uek"):
+		return "dnf install kernel-uek-modules-" + release
+	case is("ol"):
+		return "Oracle's other kernel has OCFS2: dnf install kernel-uek kernel-uek-modules, and reboot into that"
+	case is("fedora") && !is("rhel") && !is("centos"):
+		return "dnf provides '*/ocfs2.ko*' names the package to install"
+	case is("rhel"), is("centos"):
+		return "the kernels of RHEL are built without OCFS2: it takes another kernel"
+	case is("sles"):
+		return "the High Availability Extension has OCFS2: zypper install ocfs2-kmp-default"
+	case is("suse"), is("opensuse"):
+		return "zypper install kernel-default, and reboot into that"
+	}
+	return "install the kernel package that has OCFS2"
+}
+
+// distribution returns the names of this distribution and of those that it is based on, as in
+// os-release(5).
+func (h host) distribution() (ids []string) {
+	for _, name := range []string{"etc/os-release", "usr/lib/os-release"} {
+		text, err := os.ReadFile(filepath.Join(h.root, name))
+		if err != nil {
+			continue
+		}
+		for line := range strings.Lines(string(text)) {
+			key, value, _ := strings.Cut(strings.TrimSpace(line), "=")
+			if key == "ID" || key == "ID_LIKE" {
+				ids = append(ids, strings.Fields(strings.Trim(value, `"'`))...)
+			}
+		}
+		return ids
+	}
+	return nil
+}
+
+// KernelPackage describes how to install the OCFS2 kernel modules on the machine at root.
+func KernelPackage(root string) string { return host{root: root}.missing() }

@@ -2,7 +2,15 @@
 
 package textfile
 
-import "context"
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"golang.org/x/sys/unix"
+)
 
 // Edit locks and reads the file at path, which may have up to most bytes, and calls change with its
 // content. If the returned text differs, Edit replaces the file. It returns the path with symbolic
@@ -26,4 +34,60 @@ func Edit(ctx context.Context, path string, most int, change func(Snapshot) (str
 		err = lock.Replace(was, text)
 	}
 	return target, err
+}
+
+// Rehearse tests whether the file at path can be replaced: the disk must be writable and have free
+// space, and nothing may pin the file in place. Call it before work that depends on the
+// replacement. It leaves no files. The error is an *Error that names the cause, because the errno
+// alone does not distinguish a mount point from a file in use.
+func Rehearse(path string) error {
+	target, err := filepath.EvalSymlinks(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		target, err = path, nil
+	}
+	if err != nil {
+		return &Error{Op: "write", Path: path, Err: err}
+	}
+	if err := pinned(target); err != nil {
+		return err
+	}
+	dir := filepath.Dir(target)
+	if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) {
+		return nil // it will be made
+	}
+	temp, err := os.CreateTemp(dir, tempPrefix(target)+"*"+tempSuffix)
+	if err != nil {
+		return &Error{Op: "write", Path: target, Err: err}
+	}
+	_, err = temp.Write(make([]byte, os.Getpagesize()))
+	if err = errors.Join(err, temp.Close(), os.Remove(temp.Name())); err != nil {
+		return &Error{Op: "write", Path: target, Err: err}
+	}
+	return nil
+}
+
+// pinned returns what keeps a file from being replaced, nil for nothing that is known.
+// statx(2).
+func pinned(path string) error {
+	for _, look := range []struct {
+		path string
+		flag uint64
+		err  error
+		fix  string
+	}{
+		{path, unix.STATX_ATTR_MOUNT_ROOT, unix.EBUSY, "the file itself is a mount point, as containers have it: edit it where it is mounted from, or mount its directory"},
+		{path, unix.STATX_ATTR_IMMUTABLE, unix.EPERM, "the file is immutable: chattr -i " + path},
+		{path, unix.STATX_ATTR_APPEND, unix.EPERM, "the file is append-only: chattr -a " + path},
+		{filepath.Dir(path), unix.STATX_ATTR_IMMUTABLE, unix.EPERM, "its directory is immutable: chattr -i " + filepath.Dir(path)},
+		{filepath.Dir(path), unix.STATX_ATTR_APPEND, unix.EPERM, "its directory is append-only: chattr -a " + filepath.Dir(path)},
+	} {
+		var st unix.Statx_t
+		if err := unix.Statx(unix.AT_FDCWD, look.path, 0, 0, &st); err != nil {
+			continue // a file that is not there, or a kernel before 4.11
+		}
+		if st.Attributes&look.flag != 0 {
+			return &Error{Op: "replace", Path: path, Err: look.err, Mend: look.fix}
+		}
+	}
+	return nil
 }

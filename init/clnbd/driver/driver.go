@@ -1,11 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 
+// Package driver attaches sockets to the kernel's nbd driver as disks, using netlink and sysfs.
+//
+// Callers must guard against two properties of the driver (drivers/block/nbd.c): it does not check
+// the identity of the data, and it accepts a new size under a mounted file system.
 package driver
 
 import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -175,3 +180,41 @@ func (e *Error) Error() string {
 
 // Unwrap returns the cause.
 func (e *Error) Unwrap() error { return e.Err }
+
+// listen joins the group to which the driver tells of dead connections.
+func listen(family genetlink.Family) (*genetlink.Conn, error) {
+	at := slices.IndexFunc(family.Groups, func(g genetlink.MulticastGroup) bool { return g.Name == deadGroup })
+	if at < 0 {
+		return nil, fmt.Errorf("the nbd driver has no group %s", deadGroup)
+	}
+	conn, err := genetlink.Dial(nil)
+	if err != nil {
+		return nil, fmt.Errorf("open netlink: %w", err)
+	}
+	if err := conn.JoinGroup(family.Groups[at].ID); err != nil {
+		return nil, errors.Join(fmt.Errorf("listen to the nbd driver: %w", err), conn.Close())
+	}
+	return conn, nil
+}
+
+// Dead waits until the connection of a disk fails, and returns the disk's index. It returns an
+// error after Close, and if notifications were lost.
+func (d *Driver) Dead() (int, error) {
+	for {
+		messages, _, err := d.dead.Receive()
+		if err != nil {
+			return 0, err
+		}
+		for _, m := range messages {
+			a, err := netlink.NewAttributeDecoder(m.Data)
+			if err != nil {
+				continue
+			}
+			for a.Next() {
+				if a.Type() == attributeIndex {
+					return int(a.Uint32()), nil
+				}
+			}
+		}
+	}
+}

@@ -1,5 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
+// Package key creates and reads the key file with which machines authenticate each other on
+// encrypted connections. The file holds a private key, its certificate, and the certificates of the
+// trusted authorities, all in PEM format:
+//
+//	err := key.Make("/etc/clnbd.key") // once; every machine gets a copy
+//	k, err := key.Load("/etc/clnbd.key")
+//	err = ktls.Client(conn, k.Config([]string{"gamma"}))
 package key
 
 import (
@@ -228,4 +235,14 @@ func (k *Key) verify(sent []*x509.Certificate, names []string) error {
 		return nil
 	}
 	return fmt.Errorf("the server's certificate is for another machine, not for %s", strings.Join(names, " or "))
+}
+
+// ServerConfig returns the TLS configuration of a server that accepts clients certified by the
+// file's authorities. The file must have certificates.
+func (k *Key) ServerConfig() *tls.Config {
+	authorities := x509.NewCertPool()
+	for _, c := range k.trusted {
+		authorities.AddCert(c)
+	}
+	return &tls.Config{Certificates: []tls.Certificate{k.own}, ClientAuth: tls.RequireAndVerifyClientCert, ClientCAs: authorities}
 }

@@ -4,10 +4,15 @@ package cli
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
 
 // setHelp gives a command and its subcommands the help that the programs of this binary share.
@@ -89,4 +94,144 @@ func verbUsage(cmd *cobra.Command) string {
 		fmt.Fprintf(&b, "\nHelp for a command: %s COMMAND --help\n", cmd.CommandPath())
 	}
 	return b.String()
+}
+
+// Columns is how wide a help text is at most: a terminal as it opens.
+const Columns = 80
+
+// Options returns the lines that explain flags.
+func Options(flags *pflag.FlagSet) string {
+	var rows [][2]string
+	flags.VisitAll(func(f *pflag.Flag) {
+		if f.Hidden {
+			return
+		}
+		name := "    --" + f.Name
+		if f.Shorthand != "" {
+			name = "-" + f.Shorthand + ", --" + f.Name
+		}
+		value, usage := OptionValue(f)
+		switch {
+		case value == "":
+		case f.NoOptDefVal != "":
+			name += "[=" + value + "]"
+		default:
+			name += " " + value
+		}
+		if f.DefValue != "" && f.NoOptDefVal == "" && !zero[f.DefValue] {
+			usage += "; default: " + f.DefValue
+		}
+		if f.Name == "help" {
+			usage = "print this help"
+		}
+		rows = append(rows, [2]string{name, usage})
+	})
+	return Table(rows)
+}
+
+// zero are default values that mean none.
+var zero = map[string]bool{"0": true, "0s": true, "[]": true, "false": true}
+
+// OptionValue returns the placeholder for the value of a flag, in capitals as in the synopsis,
+// and what the flag does. The placeholder is the word in backquotes. It is part of the sentence,
+// unless it is written in capitals. A switch has none.
+func OptionValue(f *pflag.Flag) (value, usage string) {
+	before, rest, _ := strings.Cut(f.Usage, "`")
+	name, after, quoted := strings.Cut(rest, "`")
+	switch {
+	case quoted && name == strings.ToUpper(name):
+		return name, strings.TrimSpace(before + after)
+	case quoted:
+		return strings.ToUpper(name), before + name + after
+	}
+	if kind := f.Value.Type(); kind != "bool" && kind != "boolfunc" {
+		return "VALUE", f.Usage
+	}
+	return "", f.Usage
+}
+
+// widestName is how much of a line the first column of a table may take.
+const widestName = 32
+
+// Table returns rows of a name and what it means, in two columns that fit into [Columns].
+func Table(rows [][2]string) string { return columns(rows, 0) }
+
+// columns is [Table] with a first column of at least width.
+func columns(rows [][2]string, width int) string {
+	const indent, gap = 2, 2
+	for _, row := range rows {
+		if n := utf8.RuneCountInString(row[0]); n <= widestName {
+			width = max(width, n)
+		}
+	}
+	start := indent + width + gap
+	var b strings.Builder
+	for _, row := range rows {
+		name := row[0]
+		fill := start - indent - utf8.RuneCountInString(name)
+		if fill < gap { // too long for its column
+			fmt.Fprintf(&b, "  %s\n", name)
+			name, fill = "", start-indent
+		}
+		lines := wrap(row[1], Columns-start)
+		fmt.Fprintln(&b, strings.TrimRight("  "+name+strings.Repeat(" ", fill)+lines[0], " "))
+		for _, line := range lines[1:] {
+			fmt.Fprintln(&b, strings.Repeat(" ", start)+line)
+		}
+	}
+	return b.String()
+}
+
+// wrap breaks a text into lines of at most width columns.
+func wrap(text string, width int) []string {
+	lines := []string{""}
+	for word := range strings.FieldsSeq(text) {
+		last := &lines[len(lines)-1]
+		switch {
+		case *last == "":
+			*last = word
+		case utf8.RuneCountInString(*last)+1+utf8.RuneCountInString(word) <= width:
+			*last += " " + word
+		default:
+			lines = append(lines, word)
+		}
+	}
+	return lines
+}
+
+// explainOption makes an error of pflag a [UsageError] that names the flag that was probably
+// meant, or says where the flags are listed.
+func explainOption(flags *pflag.FlagSet, program string, err error) error {
+	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok {
+		name := unknown.GetSpecifiedName()
+		var known []string
+		flags.VisitAll(func(f *pflag.Flag) {
+			if !f.Hidden {
+				known = append(known, f.Name)
+			}
+		})
+		if near := textfile.Nearest(name, known); near != "" && len(name) > 1 {
+			return Instead(err, "did you mean --"+near+"?")
+		}
+	}
+	return Instead(err, seeHelp(program))
+}
+
+// seeHelp says where the right command line is.
+func seeHelp(program string) string { return "see " + program + " --help" }
+
+// PathOptions returns the flags that were given and name a file or a directory, each with a space before it.
+func PathOptions(flags *pflag.FlagSet) (options string) {
+	flags.Visit(func(f *pflag.Flag) {
+		if NamesPath(f) {
+			options += fmt.Sprintf(" --%s=%s", f.Name, f.Value)
+		}
+	})
+	return options
+}
+
+// NamesPath reports whether the value of a flag is a file or a directory.
+func NamesPath(f *pflag.Flag) bool {
+	value, _ := OptionValue(f)
+	return value == "FILE" || value == "PATH" || value == "DIR"
 }

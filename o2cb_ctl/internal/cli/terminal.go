@@ -17,6 +17,12 @@ import (
 	"github.com/o2cb-go/o2cb/internal/patience"
 )
 
+// Streams are standard input, output and error; a test has its own.
+type Streams struct {
+	In       io.Reader
+	Out, Err io.Writer
+}
+
 // CanAsk reports whether a person sits at a terminal: questions go to standard
 // error, and answers come from standard input.
 func (s Streams) CanAsk() bool { return IsTerminal(s.In) && IsTerminal(s.Err) }
@@ -76,3 +82,30 @@ var ErrRefused = errors.New("nothing was changed")
 
 // DryRunDone ends what a dry run prints.
 const DryRunDone = "Dry run: nothing was changed"
+
+// AskSecret asks for a password at the terminal, which does not show it.
+func (s Streams) AskSecret(ctx context.Context, question string) (string, error) {
+	file, ok := s.In.(*os.File)
+	if !ok {
+		return "", errors.New("standard input is not a terminal")
+	}
+	fd := int(file.Fd())
+	shown, err := unix.IoctlGetTermios(fd, unix.TCGETS)
+	if err != nil {
+		return "", err
+	}
+	hidden := *shown
+	hidden.Lflag &^= unix.ECHO
+	if err := unix.IoctlSetTermios(fd, unix.TCSETS, &hidden); err != nil {
+		return "", err
+	}
+	defer func() {
+		_ = unix.IoctlSetTermios(fd, unix.TCSETS, shown)
+		fmt.Fprintln(s.Err)
+	}()
+	fmt.Fprint(s.Err, question)
+	return patience.Until(ctx, func() (string, error) {
+		line, _ := bufio.NewReader(file).ReadString('\n')
+		return strings.TrimRight(line, "\r\n"), nil
+	})
+}

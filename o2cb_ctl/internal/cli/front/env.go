@@ -1,12 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 
+// Package front is what the verbs of o2cb_ctl share: the flags that name a machine, its
+// files and its node, and through them libo2cb's front door, [libo2cb.Manager]; the flags of
+// verbs that change something or wait; and how refused files are explained.
+//
+// A program that does not control the cluster needs package cli only.
 package front
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"path/filepath"
+	"strconv"
+	"time"
 
 	"github.com/sirupsen/logrus"
+	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"github.com/o2cb-go/o2cb/libo2cb"
@@ -75,3 +85,88 @@ func (env *Env) Options(permissive bool) libo2cb.Options {
 	}
 	return options
 }
+
+// Caution is the flags --dry-run and --yes of the verbs that change something.
+type Caution struct{ DryRun, Yes bool }
+
+// AddDryRun adds the flag of the verbs that never ask.
+func (c *Caution) AddDryRun(flags *pflag.FlagSet) {
+	flags.BoolVar(&c.DryRun, "dry-run", false, "print the steps, and do nothing")
+}
+
+// Add adds both flags.
+func (c *Caution) Add(flags *pflag.FlagSet) {
+	c.AddDryRun(flags)
+	flags.BoolVarP(&c.Yes, "yes", "y", false, "do not ask")
+}
+
+// PrintDryRun prints the steps that would be taken, or that there is nothing to do.
+func (env *Env) PrintDryRun(steps, nothing string) error {
+	if steps == "" {
+		_, err := cli.PrintLine(env.Std.Out, nothing)
+		return err
+	}
+	_, err := fmt.Fprint(env.Std.Out, steps, cli.DryRunDone, "\n")
+	return err
+}
+
+// AddTimeout adds the flag of the verbs that wait: for another change of the cluster, for
+// the kernel, for disks. [Env.Limit] obeys it.
+func (env *Env) AddTimeout(flags *pflag.FlagSet) {
+	flags.Var(&env.Timeout, "timeout", "give up after this `time` (30, 0.5, 5m), and undo the steps so far")
+}
+
+// Limit ends the context of a verb when its --timeout is over.
+func (env *Env) Limit(cmd *cobra.Command) error {
+	if !env.Timeout.Given {
+		return nil
+	}
+	if env.Timeout.Duration <= 0 {
+		return cli.BadUsage(fmt.Errorf("--timeout %s: want a time of more than 0", &env.Timeout))
+	}
+	env.limited, env.endLimit = context.WithTimeout(cmd.Context(), env.Timeout.Duration)
+	cmd.SetContext(env.limited)
+	return nil
+}
+
+// Close releases what [Env.Limit] holds.
+func (env *Env) Close() {
+	if env.endLimit != nil {
+		env.endLimit()
+	}
+}
+
+// TimeIsUp reports whether --timeout ended the verb.
+func (env *Env) TimeIsUp() bool {
+	return env.limited != nil && errors.Is(env.limited.Err(), context.DeadlineExceeded)
+}
+
+// Wait is a time to wait for: seconds, as flock(1) takes them, or with a unit.
+type Wait struct {
+	time.Duration
+	Given bool
+}
+
+// Set reads it.
+func (w *Wait) Set(text string) error {
+	d, err := time.ParseDuration(text)
+	if seconds, failed := strconv.ParseFloat(text, 64); failed == nil {
+		d, err = time.ParseDuration(strconv.FormatFloat(seconds, 'f', -1, 64) + "s")
+	}
+	if err != nil {
+		return errors.New("want seconds, or a number with a unit, such as 30, 0.5 or 5m")
+	}
+	*w = Wait{d, true}
+	return nil
+}
+
+// String returns it with its unit, empty when it was not set.
+func (w *Wait) String() string {
+	if !w.Given {
+		return ""
+	}
+	return w.Duration.String()
+}
+
+// Type names it in usage messages.
+func (w *Wait) Type() string { return "time" }

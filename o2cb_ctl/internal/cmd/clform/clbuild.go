@@ -3,17 +3,21 @@
 package clform
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/spf13/cobra"
 
 	"github.com/o2cb-go/o2cb/init/clinit"
 	"github.com/o2cb-go/o2cb/init/clinit/build"
 	"github.com/o2cb-go/o2cb/libo2cb"
+	"github.com/o2cb-go/o2cb/libo2cb/cluster"
+	"github.com/o2cb-go/o2cb/libo2cb/settings"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/child"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 )
@@ -110,4 +114,137 @@ func (b *builder) reread(ctx context.Context) error {
 		return nil
 	}
 	return err
+}
+
+// errDifferent is that somebody does not want the nodes to be the same.
+var errDifferent = errors.New("nothing was copied; clbuild --force does not ask")
+
+// spread compares the nodes, and copies what differs.
+func (b *builder) spread(ctx context.Context) (int, error) {
+	if err := needCluster(); err != nil {
+		return 0, err
+	}
+	config, err := readWithFence()
+	if err != nil {
+		return 0, err
+	}
+	findings := config.Check()
+	for _, f := range findings {
+		fmt.Fprintln(b.Err, f)
+	}
+	if len(findings.Errors()) > 0 {
+		return 0, errors.New("the configuration of this node has errors, and is copied nowhere")
+	}
+	if err := checkFence(config); err != nil {
+		return 0, err
+	}
+	nodes, err := b.others(ctx, config)
+	if err != nil {
+		return 0, err
+	}
+	different, manual, older := make([]bool, len(nodes)), make([]bool, len(nodes)), make([]bool, len(nodes))
+	text := make([]bytes.Buffer, len(nodes))
+	failed := b.each(nodes, func(i int, n cluster.Node) error {
+		there, err := b.fetch(ctx, n)
+		if older[i] = there.TableAccess == ""; older[i] && err == nil {
+			there, err = b.withAccess(ctx, n, config, there)
+		}
+		if err != nil {
+			return err
+		}
+		manual[i] = there.Manual
+		if config.StorageFencing == "true" && there.StorageFencing == "" {
+			fmt.Fprintf(&text[i], "%s: its older o2cb has no storage fencing, so %s is not copied; upgrade it, and run clbuild again\n", n.Name, settings.StorageFencing)
+		}
+		for _, d := range config.Differences(there, n.Name) {
+			different[i] = true
+			fmt.Fprintf(&text[i], "%s: %s differs\n", n.Name, d.Name)
+			if slices.Contains(privateFiles(config), d.Name) {
+				fmt.Fprintf(&text[i], "%s: %s is private here, so the copy will be private too\n", n.Name, d.Name)
+			}
+			if b.verbose {
+				text[i].WriteString(d.Diff)
+			}
+		}
+		explainFence(&text[i], n.Name, config, there)
+		return nil
+	})
+	for i := range text {
+		_, _ = text[i].WriteTo(b.Out)
+	}
+	if slices.Contains(different, true) {
+		if err := b.agree(ctx, "copy the configuration of this node there?"); err != nil {
+			return 0, err
+		}
+		failed += b.copy(ctx, config, nodes, different, older)
+	}
+	if failed > 0 {
+		return cli.StatusRefused, nil
+	}
+	child.Republish(ctx, libo2cb.New(libo2cb.Options{}))
+	fmt.Fprintln(b.Out, "all nodes have the same configuration")
+	for i, n := range nodes {
+		if manual[i] && !config.Manual {
+			fmt.Fprintf(b.Out, "%s does not start the cluster at boot; to change that, type there: o2cb_ctl configure --no-start --enabled=true\n", n.Name)
+		}
+	}
+	return cli.StatusDone, nil
+}
+
+// agree asks, unless --force has answered.
+func (b *builder) agree(ctx context.Context, question string) error {
+	switch {
+	case b.force:
+		return nil
+	case !b.CanAsk():
+		return errDifferent
+	}
+	return b.Ask(ctx, question, errDifferent)
+}
+
+func (b *builder) fetch(ctx context.Context, n cluster.Node) (build.Config, error) {
+	var there build.Config
+	text, err := b.remote(ctx, n, nil, Clbuild+" --print")
+	if err == nil {
+		err = json.Unmarshal(text, &there)
+	}
+	return there, err
+}
+
+// copy gives the configuration to those nodes that have another one.
+func (b *builder) copy(ctx context.Context, config build.Config, nodes []cluster.Node, different, older []bool) (failed int) {
+	text, err := json.Marshal(config)
+	if err != nil {
+		fmt.Fprintln(b.Err, err)
+		return 1
+	}
+	return b.each(nodes, func(i int, n cluster.Node) error {
+		if !different[i] {
+			return nil
+		}
+		if older[i] {
+			if err := b.restrict(ctx, n, config); err != nil {
+				return err
+			}
+		}
+		if _, err := b.remote(ctx, n, text, Clbuild+" --take"); err != nil {
+			return err
+		}
+		there, err := b.fetch(ctx, n)
+		if err != nil {
+			return err
+		}
+		return checkCopied(config, there)
+	})
+}
+
+// checkCopied returns an error if a node does not have the files that it was sent.
+func checkCopied(sent, there build.Config) error {
+	for _, d := range sent.Differences(there, "") {
+		// An older node ignores the settings that it does not know.
+		if d.Name != build.SettingsName {
+			return fmt.Errorf("%s still differs after the copy; to see how: clbuild --verbose", d.Name)
+		}
+	}
+	return nil
 }

@@ -8,12 +8,16 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"strings"
 	"syscall"
 
+	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
 	"github.com/o2cb-go/o2cb/libo2cb/plan"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli/front"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli/getopt"
 )
 
 // RunClassic is o2cb_ctl with the historical options.
@@ -120,4 +124,136 @@ func refusedByC(f conf.Finding) bool {
 		return false
 	}
 	return !f.Permissible
+}
+
+// classicUsage is the usage of the C program o2cb_ctl.
+const classicUsage = `Usage: o2cb_ctl -C -n <object> -t <type> [-i] [-a <attribute> ] ...
+       o2cb_ctl -D -n <object> [-u]
+       o2cb_ctl -I [-o|-z] [-n <object>] [-t <type>] [-a <attribute>] ...
+       o2cb_ctl -H [-n <object>] [-t <type>] [-a <attribute>] ...
+       o2cb_ctl -h
+       o2cb_ctl -V
+`
+
+// classicHelp is what -h prints: the usage of the C program, and where our verbs are.
+const classicHelp = classicUsage + `
+The C program has the same options. For the commands, such as check, online,
+status and lock, see o2cb_ctl --help
+`
+
+// ClassicLetters are the options of the C program, as getopt(3) has them.
+const ClassicLetters = "hVCDIHiuozn:t:a:"
+
+// ClassicLong are its long options, and those of ours that name another system.
+// That they take an argument is what the values say.
+func ClassicLong() map[string]bool {
+	return map[string]bool{"help": false, "version": false, "root": true, "config": true, "local-node": true}
+}
+
+// classic is one call of o2cb_ctl with the historical options.
+type classic struct {
+	front.Env
+	operation  string // one of the letters C, D, I, H; h and V for the usage and the version
+	objects    []string
+	kind       cluster.Kind // empty when it is to be guessed from the objects
+	attributes attributes
+	flags      map[string]bool // of the letters i, u, o, z
+}
+
+// IsHistorical reports whether a command line is one of the C program o2cb_ctl: a letter
+// comes before any verb of ours.
+func IsHistorical(args []string) bool {
+	for len(args) > 0 {
+		name, isLong := strings.CutPrefix(args[0], "--")
+		name, _, hasValue := strings.Cut(name, "=")
+		if !isLong || !ClassicLong()[name] {
+			return len(args[0]) > 1 && args[0][0] == '-' && !isLong
+		}
+		args = args[1:]
+		if !hasValue && len(args) > 0 {
+			args = args[1:]
+		}
+	}
+	return false
+}
+
+// parseClassic reads the command line as the C program does: the first mistake counts.
+func parseClassic(args []string, std cli.Streams) (*classic, error) {
+	c := &classic{Env: front.Env{Std: std, Root: "/", Config: libo2cb.DefaultConfig}, flags: map[string]bool{}}
+	options, operands, wrong := getopt.Parse(args, ClassicLetters, ClassicLong())
+	for _, o := range options {
+		if err := c.take(o); err != nil {
+			return nil, err
+		}
+		if c.operation == "h" || c.operation == "V" {
+			return c, nil
+		}
+	}
+	if wrong != nil {
+		return nil, misuse{refusal{syscall.EINVAL, wrong}}
+	}
+	if len(operands) > 0 {
+		return nil, misusef(syscall.E2BIG, "extraneous arguments: %q", strings.Join(operands, " "))
+	}
+	return c, c.checkFlags()
+}
+
+// take notes one option.
+func (c *classic) take(o getopt.Option) error {
+	if strings.Contains(ClassicLetters, o.Name+":") && o.Value == "" {
+		return misusef(syscall.EINVAL, "argument to '-%s' cannot be empty", o.Name)
+	}
+	switch o.Name {
+	case "h", "help":
+		c.operation = "h"
+	case "V", "version":
+		c.operation = "V"
+	case "C", "D", "I", "H":
+		if c.operation != "" {
+			return misusef(syscall.EINVAL, "-%s and -%s exclude each other", c.operation, o.Name)
+		}
+		c.operation = o.Name
+	case "n":
+		c.objects = append(c.objects, o.Value)
+	case "t":
+		return c.takeKind(o.Value)
+	case "a":
+		a, err := parseAttribute(o.Value)
+		c.attributes = append(c.attributes, a)
+		return err
+	case "root":
+		c.Root = o.Value
+	case "config":
+		c.Config = o.Value
+	case "local-node":
+		c.LocalNode = o.Value
+	default:
+		c.flags[o.Name] = true
+	}
+	return nil
+}
+
+func (c *classic) takeKind(name string) error {
+	switch kind := cluster.Kind(name); kind {
+	case cluster.KindCluster, cluster.KindNode, cluster.KindHeartbeat:
+		c.kind = kind
+		return nil
+	}
+	return misusef(syscall.EINVAL, "object type %q is invalid: cluster, node or heartbeat", name)
+}
+
+// checkFlags refuses the letters that do not go with the operation.
+func (c *classic) checkFlags() error {
+	for _, flag := range []struct{ letter, operation string }{{"u", "D"}, {"i", "C"}, {"z", "I"}, {"o", "I"}} {
+		if c.flags[flag.letter] && c.operation != flag.operation {
+			return misusef(syscall.EINVAL, "argument '-%s' is not valid for this operation, only for -%s", flag.letter, flag.operation)
+		}
+	}
+	if c.flags["z"] && c.flags["o"] {
+		return misusef(syscall.EINVAL, "cannot specify '-z' and '-o' at the same time")
+	}
+	if c.operation == "" {
+		return misusef(syscall.EINVAL, "you must specify an operation: -C, -D, -I or -H")
+	}
+	return nil
 }

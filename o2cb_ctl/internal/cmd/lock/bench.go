@@ -3,15 +3,24 @@
 package lock
 
 import (
+	"bufio"
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
 	"slices"
+	"strconv"
+	"syscall"
 	"text/tabwriter"
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
+	"github.com/o2cb-go/o2cb/internal/reexec"
 	"github.com/o2cb-go/o2cb/libo2dlm"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli/front"
@@ -145,4 +154,249 @@ func perSecond(ns int64) string {
 		return "-"
 	}
 	return fmt.Sprint(int64(time.Second) / ns)
+}
+
+// benchPeer is the job of the other process that a lock is handed over to. It wants the options of
+// Join, the domain and the lock.
+const benchPeer = "o2cb_ctl bench-lock-peer"
+
+// benchPlace is where to measure.
+type benchPlace struct {
+	Domain            string
+	mount, singleNode string
+}
+
+func (p *benchPlace) addTo(flags *pflag.FlagSet) {
+	flags.StringVar(&p.mount, "mount", libo2dlm.DefaultMount, "`directory` on which dlmfs is mounted")
+	flags.StringVar(&p.singleNode, "single-node", "", "measure in this plain `directory` instead: this node only, no cluster")
+}
+
+// options are those by which the domain is joined.
+func (p *benchPlace) options(env *front.Env) *libo2dlm.JoinOptions {
+	if p.singleNode != "" {
+		return &libo2dlm.JoinOptions{Mount: env.Path(p.singleNode), SingleNode: true}
+	}
+	return &libo2dlm.JoinOptions{Mount: env.Path(p.mount)}
+}
+
+// bench is a measurement that is under way.
+type bench struct {
+	domain   *libo2dlm.Domain
+	duration time.Duration
+	resource string // beginning of the names of its locks
+}
+
+// measure measures everything, one after the other.
+func (o *benchOptions) measure(ctx context.Context, env *front.Env) (BenchReport, error) {
+	options := o.wanted.options(env)
+	report := BenchReport{Domain: o.wanted.Domain, Path: filepath.Join(options.Mount, o.wanted.Domain)}
+	d, err := libo2dlm.Join(ctx, o.wanted.Domain, options)
+	if err != nil {
+		return report, err
+	}
+	defer d.Close()
+	b := &bench{domain: d, duration: o.duration, resource: "bench-" + strconv.Itoa(os.Getpid())}
+	defer b.cleanUp()
+	for _, m := range []struct {
+		name, what string
+		measure    func(context.Context) (*samples, error)
+	}{
+		{"hold-exclusive", "lock and release, exclusive", b.holds(libo2dlm.Exclusive)},
+		{"hold-shared", "lock and release, shared", b.holds(libo2dlm.Shared)},
+		{"mutex-cached", "lock and unlock a cached Mutex", b.mutex(write)},
+		{"mutex-cached-read", "the same for reading", b.mutex(read)},
+		{"hand-over", "hand over to another process here", func(ctx context.Context) (*samples, error) { return b.handOver(ctx, env, o.wanted) }},
+	} {
+		times, err := m.measure(ctx)
+		if err != nil {
+			return report, fmt.Errorf("%s: %w", m.what, err)
+		}
+		report.Results = append(report.Results, times.result(m.name, m.what))
+	}
+	return report, nil
+}
+
+// cleanUp removes the locks. One that others have come to use stays.
+func (b *bench) cleanUp() {
+	for _, suffix := range []string{suffixHold, suffixMutex, suffixHandOver} {
+		_ = b.domain.Remove(b.resource + suffix)
+	}
+}
+
+const (
+	suffixHold     = "h"
+	suffixMutex    = "m"
+	suffixHandOver = "o"
+)
+
+// repeat times batches until the time is over or ctx ends.
+func (b *bench) repeat(ctx context.Context, batch int, do func() error) (*samples, error) {
+	s := &samples{batch: batch}
+	for s.total < b.duration {
+		if err := ctx.Err(); err != nil {
+			return nil, err
+		}
+		begin := time.Now()
+		for range batch {
+			if err := do(); err != nil {
+				return nil, err
+			}
+		}
+		s.add(time.Since(begin))
+	}
+	return s, nil
+}
+
+func (b *bench) holds(level libo2dlm.Level) func(context.Context) (*samples, error) {
+	return func(ctx context.Context) (*samples, error) {
+		return b.repeat(ctx, 1, func() error {
+			h, err := b.domain.Lock(ctx, b.resource+suffixHold, level)
+			if err != nil {
+				return err
+			}
+			return h.Release()
+		})
+	}
+}
+
+// mutexBatch operations take some microseconds, which a clock can tell.
+const mutexBatch = 100
+
+func write(ctx context.Context, m *libo2dlm.Mutex) error {
+	if err := m.Lock(ctx); err != nil {
+		return err
+	}
+	m.Unlock()
+	return nil
+}
+
+func read(ctx context.Context, m *libo2dlm.Mutex) error {
+	if err := m.RLock(ctx); err != nil {
+		return err
+	}
+	m.RUnlock()
+	return nil
+}
+
+func (b *bench) mutex(use func(context.Context, *libo2dlm.Mutex) error) func(context.Context) (*samples, error) {
+	return func(ctx context.Context) (*samples, error) {
+		m := b.domain.Mutex(b.resource+suffixMutex, nil)
+		if err := use(ctx, m); err != nil { // fetch it
+			return nil, err
+		}
+		defer func() { _ = b.domain.Remove(b.resource + suffixMutex) }()
+		return b.repeat(ctx, mutexBatch, func() error { return use(ctx, m) })
+	}
+}
+
+// handOver passes a lock to and fro between this process and a child. A sample is
+// from the release here to the next grant here: two hand-overs.
+func (b *bench) handOver(ctx context.Context, env *front.Env, place benchPlace) (*samples, error) {
+	other, err := startPeer(place.options(env), place.Domain, b.resource+suffixHandOver)
+	if err != nil {
+		return nil, err
+	}
+	times := &samples{batch: 2}
+	err = b.passOn(ctx, times)
+	return times, errors.Join(err, other.end())
+}
+
+func (b *bench) passOn(ctx context.Context, times *samples) error {
+	h, err := b.domain.Lock(ctx, b.resource+suffixHandOver, libo2dlm.Exclusive)
+	if err != nil {
+		return err
+	}
+	for times.total < b.duration {
+		if err := untilWanted(ctx, h); err != nil {
+			return errors.Join(err, h.Release())
+		}
+		begin := time.Now()
+		if err := h.Release(); err != nil {
+			return err
+		}
+		if h, err = b.domain.Lock(ctx, b.resource+suffixHandOver, libo2dlm.Exclusive); err != nil {
+			return err
+		}
+		times.add(time.Since(begin))
+	}
+	return h.Release()
+}
+
+func untilWanted(ctx context.Context, h *libo2dlm.Hold) error {
+	select {
+	case <-h.Contended():
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// peer is the other process.
+type peer struct {
+	cmd *exec.Cmd
+	in  io.Closer
+}
+
+// startPeer starts it and waits until it has joined the domain.
+func startPeer(options *libo2dlm.JoinOptions, domain, resource string) (*peer, error) {
+	cmd := reexec.Command(benchPeer, options.Mount, strconv.FormatBool(options.SingleNode), domain, resource)
+	cmd.Stderr = os.Stderr
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // an interrupt reaches it through us
+	in, out, err := reexec.StartPiped(cmd)
+	if err != nil {
+		return nil, fmt.Errorf("start another process: %w", err)
+	}
+	p := &peer{cmd, in}
+	if _, err := bufio.NewReader(out).ReadString('\n'); err != nil {
+		return nil, errors.Join(fmt.Errorf("the other process ended: %w", err), p.end())
+	}
+	return p, nil
+}
+
+// end has the other process end.
+func (p *peer) end() error {
+	_ = p.in.Close()
+	if err := p.cmd.Wait(); err != nil {
+		return fmt.Errorf("the other process: %w", err)
+	}
+	return nil
+}
+
+// The other process takes the lock and passes it on when it is wanted, again and again, until its standard
+// input ends.
+func init() {
+	reexec.Register(benchPeer, func(args []string) error {
+		if len(args) != 4 {
+			return errors.New("only o2cb_ctl lock-bench calls this program")
+		}
+		ctx, cancel := context.WithCancel(context.Background())
+		defer cancel()
+		d, err := libo2dlm.Join(ctx, args[2], &libo2dlm.JoinOptions{Mount: args[0], SingleNode: args[1] == "true"})
+		if err != nil {
+			return err
+		}
+		defer d.Close()
+		fmt.Println("joined")
+		go func() {
+			_, _ = io.Copy(io.Discard, os.Stdin)
+			cancel()
+		}()
+		return takeTurns(ctx, d, args[3])
+	})
+}
+
+func takeTurns(ctx context.Context, d *libo2dlm.Domain, resource string) error {
+	for {
+		h, err := d.Lock(ctx, resource, libo2dlm.Exclusive)
+		if errors.Is(err, context.Canceled) {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		ended := untilWanted(ctx, h)
+		if err := h.Release(); err != nil || ended != nil {
+			return err
+		}
+	}
 }

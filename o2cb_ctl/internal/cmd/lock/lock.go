@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -302,3 +303,47 @@ func exitWith(status int, err error) error {
 	}
 	return nil
 }
+
+// lockVerb is the name of the verb that runs a command.
+const lockVerb = "lock"
+
+// SeparateCommand returns the arguments of o2cb_ctl with "--" in front of the command that is to run
+// under a lock, if nobody has typed it: as with flock(1), what follows the command's name is for the command.
+func SeparateCommand(root *cobra.Command, args []string) []string {
+	verb, _, err := root.Find(args)
+	if err != nil || verb.Name() != lockVerb {
+		return args
+	}
+	const command = 3 // behind the verb, the domain and the resource
+	names := 0
+	for i := 0; i < len(args); i++ {
+		switch arg := args[i]; {
+		case arg == "--":
+			return args
+		case len(arg) > 1 && arg[0] == '-':
+			if wantsValue(verb, arg) {
+				i++
+			}
+		case names == command:
+			return slices.Insert(slices.Clone(args), i, "--")
+		default:
+			names++
+		}
+	}
+	return args
+}
+
+// wantsValue reports whether the value of an option is the next argument.
+func wantsValue(verb *cobra.Command, arg string) bool {
+	if name, long := strings.CutPrefix(arg, "--"); long {
+		return !strings.Contains(name, "=") && takesValue(verb.Flag(name))
+	}
+	for i := 1; i < len(arg); i++ { // by bytes: ShorthandLookup panics at a longer name
+		if takesValue(verb.Flags().ShorthandLookup(arg[i : i+1])) {
+			return i == len(arg)-1 // else the rest is the value
+		}
+	}
+	return false
+}
+
+func takesValue(flag *pflag.Flag) bool { return flag != nil && flag.NoOptDefVal == "" }

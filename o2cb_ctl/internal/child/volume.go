@@ -1,0 +1,164 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package child
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/o2cb-go/o2cb/internal/reexec"
+	"github.com/o2cb-go/o2cb/libo2cb"
+	"github.com/o2cb-go/o2cb/libo2cb/beat"
+	"github.com/o2cb-go/o2cb/libo2cb/heartbeat"
+	"github.com/o2cb-go/o2cb/libo2cb/stack"
+	"github.com/o2cb-go/o2cb/libo2cb/volume"
+)
+
+const readVolume = "o2cb_ctl read-volume"
+
+// readLimit is how long status waits for a superblock.
+const readLimit = 2 * time.Second
+
+func init() {
+	register(readVolume, func(ctx context.Context, _ string, devices []string) (Volume, error) {
+		// The lock lets at most one process block on a disk. Only root can take it.
+		ctx, stop := context.WithTimeout(ctx, readLimit)
+		defer stop()
+		if turn, err := beat.TakeTurn(ctx, filepath.Join(turnDir, "read-"+filepath.Base(devices[0]))); err == nil {
+			defer turn.Close()
+		} else if ctx.Err() != nil {
+			return Volume{}, err
+		}
+		v, err := volume.Open(devices[0])
+		if err != nil {
+			return Volume{}, err
+		}
+		return Volume{v, isMountedAnywhere(v.Device)}, nil
+	})
+}
+
+// Volume is a volume with the state of its slot map.
+type Volume struct {
+	*volume.Volume
+	Mounted bool // a node has mounted it, or has died with it mounted
+}
+
+func isMountedAnywhere(device string) bool {
+	d, err := volume.OpenDevice(device)
+	if err != nil {
+		return false
+	}
+	defer d.Close()
+	slotMap, err := volume.FindSlotMap(d)
+	if err != nil {
+		return false
+	}
+	nodes, _ := slotMap.Nodes(d)
+	return len(nodes) > 0
+}
+
+// ReadVolume reads a volume in a child process. It waits for a disk that hangs until ctx ends.
+func ReadVolume(ctx context.Context, device string) (Volume, error) {
+	return ask[Volume](ctx, "read "+device, readVolume, "/", []string{device})
+}
+
+// HeartbeatingNodes is [beat.Beating] for a volume whose heartbeat need not run here.
+func HeartbeatingNodes(ctx context.Context, v *volume.Volume) ([]int, error) {
+	return beat.Beating(ctx, reexec.Command(readBlocks, v.Device, v.UUID))
+}
+
+// ReadSizes fills in the sizes of this machine's mounted volumes whose disks answer. It reads the superblocks,
+// because statfs(2) takes a cluster lock, and would keep the volume busy while it waits for a dead node.
+func ReadSizes(ctx context.Context, volumes []libo2cb.VolumeStatus) {
+	ctx, stop := context.WithTimeout(ctx, readLimit)
+	defer stop()
+	var wait sync.WaitGroup
+	for i := range volumes {
+		if v := &volumes[i]; v.DiskBytes > 0 {
+			wait.Go(func() {
+				if read, err := ReadVolume(ctx, v.Source); err == nil {
+					v.Bytes = read.Size()
+				}
+			})
+		}
+	}
+	wait.Wait()
+}
+
+// CheckVolume finds the volume that a source of fstab names on this machine, and makes the checks of a mount.
+// While no cluster is online it only finds the volume. For the folder of a bind mount it returns nil, nil.
+func CheckVolume(ctx context.Context, source string) (*volume.Volume, error) {
+	v, err := FindSource(ctx, source)
+	if v == nil || v.Stack != stack.Label {
+		return v, err
+	}
+	err = CheckHeartbeat(ctx, "/", v.Device)
+	if errors.Is(err, heartbeat.ErrNoCluster) || errors.Is(err, libo2cb.ErrNoCluster) {
+		err = nil
+	}
+	return v, err
+}
+
+// FindSource finds the volume that a source of fstab names. For a folder it returns nil, nil.
+func FindSource(ctx context.Context, source string) (*volume.Volume, error) {
+	tag, value, _ := strings.Cut(source, "=")
+	value = strings.Trim(value, `"'`)
+	var devices []string // without any, all disks are read
+	switch {
+	case tag == "UUID", tag == "LABEL":
+	case tag == "PARTUUID", tag == "PARTLABEL":
+		devices = []string{"/dev/disk/by-" + strings.ToLower(tag) + "/" + value}
+	case strings.HasPrefix(source, "/dev/"):
+		devices = []string{source}
+	default:
+		return nil, nil
+	}
+	if os.Geteuid() != 0 {
+		return nil, unix.EACCES
+	}
+	volumes, problems, err := Survey(ctx, "/", devices)
+	if err != nil {
+		return nil, err
+	}
+	for _, v := range volumes {
+		if devices != nil || tag == "LABEL" && v.Label == value || tag == "UUID" && v.UUID == libo2cb.RegionTarget(value).Region {
+			return v, nil
+		}
+	}
+	if devices != nil {
+		return nil, errors.Join(problems...)
+	}
+	return nil, fmt.Errorf("no disk that answers has a volume with %s; o2cb_ctl volume shows the volumes of this machine", source)
+}
+
+const findVolumes = "o2cb_ctl find-volumes"
+
+func init() { register(findVolumes, volume.FindAll) }
+
+// FindVolumes is [volume.FindAll] in a child process.
+func FindVolumes(ctx context.Context, root string, uuids []string) ([]*volume.Volume, error) {
+	if len(uuids) == 0 {
+		return nil, nil
+	}
+	return ask[[]*volume.Volume](ctx, "look for volumes", findVolumes, root, uuids)
+}
+
+// RegionOn returns the region of a target. Of a device it first makes sure that it
+// answers, before any lock is taken.
+func RegionOn(ctx context.Context, target libo2cb.Target) (string, error) {
+	if target.Device == "" {
+		return target.Region, nil
+	}
+	if err := Answers(ctx, target.Device); err != nil {
+		return "", err
+	}
+	return libo2cb.RegionOf(target.Device)
+}
