@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/o2cb-go/o2cb/internal/dlmfs"
 	"github.com/o2cb-go/o2cb/libo2dlm"
 )
 
@@ -78,7 +79,7 @@ func (c *Cluster) Stall(domain, resource string) (resume func(), err error) {
 		if err != nil {
 			return fail("open", err)
 		}
-		if err := retryEINTR(func() error { return unix.Flock(fd, unix.LOCK_EX) }); err != nil {
+		if err := dlmfs.Retry(func() error { return unix.Flock(fd, unix.LOCK_EX) }); err != nil {
 			unix.Close(fd)
 			return fail("flock", err)
 		}

@@ -163,15 +163,6 @@ func (r *Request) Cancel() {
 	<-r.done
 }
 
-// retryEINTR calls f again for as long as it fails with EINTR.
-func retryEINTR(f func() error) error {
-	for {
-		if err := f(); err != unix.EINTR {
-			return err
-		}
-	}
-}
-
 // closeOnce returns a function that closes a descriptor when it is first called.
 func closeOnce(fd int) func() {
 	return sync.OnceFunc(func() { unix.Close(fd) })
