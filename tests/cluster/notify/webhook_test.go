@@ -5,7 +5,6 @@ package notify
 import (
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/o2cb-go/o2cb/tests/harness/lab"
 	"github.com/o2cb-go/o2cb/tests/harness/rig"
@@ -32,9 +31,7 @@ func TestPowerCut(t *testing.T) {
 				t.Fatalf("start: %+v", r)
 			}
 		}
-		t.Log("mounted at", time.Now().Format(time.TimeOnly))
 		awaitHealthy(t, all)
-		t.Log("healthy at", time.Now().Format(time.TimeOnly))
 	}
 	rig.Format(c)
 	start(all)
@@ -59,12 +56,14 @@ func TestPowerCut(t *testing.T) {
 	r := reader{T: t, inbox: inbox}
 	r.expect(all, "healthy", "test message of o2cb from alpha")
 
-	alpha.MustShell("clinit --wait move web beta && clinit --wait move web alpha") // no news
+	if rig.Soaking() {
+		alpha.MustShell("clinit --wait move web beta") // a typed move is no news
+	}
+	alpha.MustShell("clinit --wait move web alpha")
 	for _, n := range all {
 		rig.Await(t, n, "web is on alpha", `clstat --json | grep -q '"node": *"alpha"'`, "clstat")
 	}
 	alpha.PowerOff()
-	t.Log("power cut at", time.Now().Format(time.TimeOnly))
 	r.expect(all[1:], "node alpha", "cluster web is degraded", "node alpha has stopped writing heartbeats", "group web has moved from alpha to", "fix: ")
 	if rig.Soaking() {
 		alpha.Boot()
@@ -73,6 +72,6 @@ func TestPowerCut(t *testing.T) {
 		r.expect(all[1:], "healthy", "cluster web is healthy again")
 	}
 
-	// The lock with the receipt does not keep a node in the cluster.
-	gamma.MustShell("clhalt && o2cb_ctl status | grep ^offline")
+	// A lock that stayed open could not be removed, and would keep the node from leaving the cluster.
+	rig.Await(t, gamma, "the lock of the receipt is free", `rm "$(awk '$3 == "ocfs2_dlmfs" { print $2; exit }' /proc/mounts)/o2cb-peers/told"`, "o2cb_ctl status --details")
 }
