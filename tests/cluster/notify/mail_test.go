@@ -25,6 +25,7 @@ cat >>/etc/exim4/update-exim4.conf.conf <<END
 dc_eximconfig_configtype=$kind dc_other_hostnames=$domains dc_local_interfaces=0.0.0.0 dc_smarthost=10.9.0.2 dc_minimaldns=true
 END
 echo "$(hostname).test" >/etc/mailname
+echo "REMOTE_SMTP_SMARTHOST_HOSTS_AVOID_TLS = *" >/etc/exim4/exim4.conf.localmacros
 update-exim4.conf
 useradd ops`
 
@@ -41,7 +42,7 @@ func TestMailAndWebhook(t *testing.T) {
 		n.WriteFile(rig.ConfigPath, []byte(rig.Config(c)), 0o644)
 		n.WriteFile("/etc/cltab", []byte(table), 0o644)
 	}
-	booted.Together(t, both, `set -e; mkdir -p /etc/sysconfig /srv/data; cp /etc/default/o2cb /etc/sysconfig
+	booted.Together(t, both, `set -e; mkdir -p /etc/sysconfig /srv/data
 		o2cb_ctl configure --enabled --cluster web; systemctl enable o2cb-cluster o2cb-volumes; systemctl start o2cb-cluster`)
 	rig.Format(c)
 	booted.Together(t, both, "set -e; echo '"+c.Disk(0)+" /srv/data ocfs2 _netdev,nofail 0 0' >>/etc/fstab\n"+
@@ -66,7 +67,7 @@ func TestMailAndWebhook(t *testing.T) {
 			n.MustShell("set -e\n" + recipient.commands)
 			r.expect([]*lab.Node{n}, "healthy", "test message of o2cb from "+n.Name())
 		}
-		alpha.MustShell("clinit --wait move web alpha && sync")
+		alpha.MustShell(moveToAlpha + " && sync")
 		booted.Await(t, beta, `clstat --json | grep -q '"node": *"alpha"'`)
 		alpha.PowerOff()
 		r.expect(both[1:], "node alpha", "cluster web is degraded", "group web has moved from alpha to beta", "fix: ")

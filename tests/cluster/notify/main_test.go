@@ -23,6 +23,9 @@ const (
 	table    = "web:sleep:run,:respawn:sleep infinity\n:::boot:web=run\n:::cluster:web\n:::prefer:web=alpha\n"
 )
 
+// moveToAlpha is typed on alpha, which may have the group already.
+const moveToAlpha = "{ pgrep -fx 'sleep infinity' || clinit --wait move web alpha; }"
+
 // webhook is the role of a server that appends each request to hookLog.
 func webhook([]string) int {
 	log, err := os.OpenFile(hookLog, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o644)

@@ -59,7 +59,7 @@ func TestPowerCut(t *testing.T) {
 	if rig.Soaking() {
 		alpha.MustShell("clinit --wait move web beta") // a typed move is no news
 	}
-	alpha.MustShell("clinit --wait move web alpha")
+	alpha.MustShell(moveToAlpha)
 	for _, n := range all {
 		rig.Await(t, n, "web is on alpha", `clstat --json | grep -q '"node": *"alpha"'`, "clstat")
 	}
