@@ -4,8 +4,15 @@ package hanfs
 
 import (
 	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
 
 	"github.com/o2cb-go/o2cb/init/hanfs/internal/exports"
+	"github.com/o2cb-go/o2cb/init/hanfs/internal/nfsd"
+	"github.com/o2cb-go/o2cb/init/hanfs/internal/state"
+	"github.com/o2cb-go/o2cb/internal/smallfile"
 )
 
 // Status prints whether the package is served on this node, and its exports. It reports whether the
@@ -39,4 +46,63 @@ func (p *Package) workingExports() (table exports.Table, err error) {
 	}
 	err = p.inside(func() (err error) { table, err = activeTable(); return err })
 	return table, err
+}
+
+// Clients prints which machines have mounted the package, and which files they have open or locked.
+func (p *Package) Clients() error {
+	s, err := p.servedSettings()
+	if err != nil {
+		return err
+	}
+	var text strings.Builder
+	for _, c := range p.v4Clients() {
+		fmt.Fprintln(&text, c.Address, c.Name)
+		for _, file := range c.Files() {
+			fmt.Fprintln(&text, " ", file)
+		}
+	}
+	if s.NFSv3 {
+		holders, err := state.Dir(s.State).Holders()
+		if err != nil {
+			return err
+		}
+		for _, name := range holders {
+			fmt.Fprintln(&text, name, "NFSv3, with locks")
+		}
+	}
+	_, err = io.WriteString(p.out, text.String())
+	return err
+}
+
+func (p *Package) v4Clients() []nfsd.Client {
+	if n := p.namespace(); n.Exists() {
+		return n.Server().Clients()
+	}
+	return nfsd.Server{Control: p.path(nfsd.Proc)}.Clients() // the first release has no second mount
+}
+
+// warnOfTwins logs when two machines have one name. The server takes them for one client, and each ends
+// the other's locks.
+func (p *Package) warnOfTwins() {
+	before, _ := os.ReadFile(p.run("names")) // missing at first
+	known := map[string][]string{}
+	for line := range strings.Lines(string(before)) {
+		address, name, _ := strings.Cut(strings.TrimSuffix(line, "\n"), " ")
+		known[name] = append(known[name], address)
+	}
+	lines := before
+	for _, c := range p.v4Clients() {
+		others := known[c.Name]
+		if slices.Contains(others, c.Address) {
+			continue
+		}
+		if len(others) > 0 {
+			p.logf("%s: %s and %s both call themselves %s, and end each other's locks: set nfs4_unique_id of the module nfs on one of them",
+				p.name, c.Address, strings.Join(others, ", "), c.Name)
+		}
+		known[c.Name], lines = append(others, c.Address), fmt.Appendln(lines, c.Address, c.Name)
+	}
+	if len(lines) > len(before) {
+		_ = smallfile.Write(p.run("names"), lines, 0o644) // the package may have been stopped
+	}
 }

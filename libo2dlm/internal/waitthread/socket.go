@@ -5,6 +5,7 @@ package waitthread
 import (
 	"fmt"
 	"sync"
+	"unsafe"
 
 	"golang.org/x/sys/unix"
 
@@ -85,4 +86,80 @@ func (s *fdSocket) copyTo(t *Thread, fd int) (threadFD int, err error) {
 		return lockfd.None, fmt.Errorf("pass a descriptor to a thread: recvmsg: %w", err)
 	}
 	return fds[0], nil
+}
+
+// message is a reusable buffer that passes one or two descriptors over a socket (SCM_RIGHTS in
+// unix(7)). Every handover of a lock needs one message, so it does not allocate and makes raw
+// system calls, which bypass Go's scheduler. That is safe because neither call blocks: the socket
+// is empty before a send, and has a message before a receive.
+type message struct {
+	header  unix.Msghdr
+	data    unix.Iovec
+	count   byte // the number of descriptors; it is the payload, which must not be empty
+	size    int  // the size of the descriptors in control, in bytes
+	control []byte
+}
+
+func newMessage() *message {
+	m := &message{control: make([]byte, unix.CmsgSpace(8))}
+	m.data.Base = &m.count
+	m.data.SetLen(1)
+	m.header.Iov = &m.data
+	m.header.SetIovlen(1)
+	m.header.Control = &m.control[0]
+	return m
+}
+
+// rights returns the header of the control message and its descriptors.
+func (m *message) rights() (*unix.Cmsghdr, *[2]int32) {
+	return (*unix.Cmsghdr)(unsafe.Pointer(&m.control[0])), (*[2]int32)(unsafe.Pointer(&m.control[unix.CmsgLen(0)]))
+}
+
+// send sends fds[0], and fds[1] unless it is lockfd.None.
+func (m *message) send(socket int, fds [2]int) error {
+	head, content := m.rights()
+	head.Level, head.Type = unix.SOL_SOCKET, unix.SCM_RIGHTS
+	*content = [2]int32{int32(fds[0]), int32(fds[1])}
+	m.count, m.size = 1, 4
+	if fds[1] != lockfd.None {
+		m.count, m.size = 2, 8
+	}
+	head.SetLen(unix.CmsgLen(m.size))
+	return m.call(unix.SYS_SENDMSG, socket, 0)
+}
+
+// receive returns the descriptors of the next message. If the receiver's table is full, the kernel
+// drops descriptors without an error. receive detects that and returns unix.EMFILE.
+func (m *message) receive(socket int) (fds [2]int, err error) {
+	fds = [2]int{lockfd.None, lockfd.None}
+	m.size = 8
+	if err := m.call(unix.SYS_RECVMSG, socket, unix.MSG_CMSG_CLOEXEC); err != nil {
+		return fds, err
+	}
+	head, content := m.rights()
+	got := 0
+	if int(m.header.Controllen) >= unix.CmsgLen(4) && head.Type == unix.SCM_RIGHTS {
+		got = (int(head.Len) - unix.CmsgLen(0)) / 4
+	}
+	for i := range got {
+		fds[i] = int(content[i])
+	}
+	if got < int(m.count) {
+		for _, fd := range fds[:got] {
+			_ = dlmfs.Close(fd)
+		}
+		return [2]int{lockfd.None, lockfd.None}, unix.EMFILE
+	}
+	return fds, nil
+}
+
+func (m *message) call(trap uintptr, socket, flags int) error {
+	return dlmfs.Retry(func() error {
+		m.header.SetControllen(unix.CmsgSpace(m.size))
+		_, _, errno := unix.RawSyscall(trap, uintptr(socket), uintptr(unsafe.Pointer(&m.header)), uintptr(flags))
+		if errno != 0 {
+			return errno
+		}
+		return nil
+	})
 }

@@ -160,3 +160,17 @@ func listen(out io.Reader, progress func([]heartbeat.Progress)) (startReply, err
 		}
 	}
 }
+
+const checkHeartbeat = "o2cb_ctl check-heartbeat"
+
+func init() {
+	register(checkHeartbeat, func(ctx context.Context, root string, devices []string) (struct{}, error) {
+		return struct{}{}, libo2cb.NewDryRun(libo2cb.Options{Root: root}).CheckHeartbeat(ctx, devices[0])
+	})
+}
+
+// CheckHeartbeat is [libo2cb.DryRun.CheckHeartbeat] in a child process.
+func CheckHeartbeat(ctx context.Context, root, device string) error {
+	_, err := ask[struct{}](ctx, "check "+device, checkHeartbeat, root, []string{device})
+	return err
+}

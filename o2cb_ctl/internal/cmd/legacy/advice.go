@@ -5,6 +5,7 @@ package legacy
 import (
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 
@@ -77,4 +78,15 @@ func refusedEdit(path string, err error) error {
 func withoutLine(found string) string {
 	found, _, _ = strings.Cut(found, " (first on line ")
 	return found
+}
+
+// warnOfZero warns when the C program's rule has given a new node the number 0. In is the
+// cluster without the node.
+func warnOfZero(w io.Writer, program string, in *cluster.Cluster, n cluster.Node) {
+	if n.Number != 0 {
+		return
+	}
+	number, _ := (&cluster.Cluster{Nodes: append(in.Nodes[:len(in.Nodes):len(in.Nodes)], n)}).FreeNumber()
+	fmt.Fprintf(w, "%s: warning: node %s has the number 0, with which Linux 5.8 to 5.18 hangs at the second mount; to change it: o2cb_ctl -H -t node -n %s -a number=%d\n",
+		program, n.Name, n.Name, number)
 }
