@@ -15,6 +15,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/fence"
 	"github.com/o2cb-go/o2cb/libo2cb/fencefile"
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
@@ -38,10 +39,7 @@ func (e *examination) fencing(context.Context) []Result {
 		return results
 	}
 	results = append(results, storageFencing(f)...)
-	if !f.Running && !f.StorageFencing && len(e.status.Mounts) > 0 {
-		results = append(results, Result{fencingCheck, Warning,
-			"the service o2cb-fence does not run, so this node would not notice that the cluster has declared it dead", startFence})
-	}
+	results = append(results, stoppedService(e.status)...)
 	var protected []string
 	var exposed []fence.Disk
 	for _, d := range f.Disks {
@@ -82,6 +80,15 @@ func (e *examination) withoutStorageFencing(disks []fence.Disk) []Result {
 		results = append(results, r)
 	}
 	return results
+}
+
+// stoppedService reports that o2cb-fence does not run although it has work. With storage fencing, storageFencing says more.
+func stoppedService(s libo2cb.Status) []Result {
+	if f := s.Fencing; f.Running || f.StorageFencing || len(f.Disks) > 0 || len(s.Mounts) == 0 {
+		return nil
+	}
+	return []Result{{fencingCheck, Warning,
+		"the service o2cb-fence does not run, so this node fences no node, sends no message, and would not notice that the cluster has declared it dead", startFence}}
 }
 
 func declaredDead(f fence.Report) []Result {

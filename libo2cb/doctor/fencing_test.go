@@ -30,7 +30,7 @@ func TestFencing(t *testing.T) {
 		"off":                 {disk(off, fence.Off, ""), OK, OK, Warning, "60 s and then resumed, it can damage the data on mpatha on every node, type: o2cb_ctl configure --storage-fencing"},
 		"just switched off":   {disk(off, fence.Lost, ""), OK, OK, Warning, "paused for more than 60 s"},
 		"off, not possible":   {disk(off, fence.Unsupported, "no WWID"), OK, OK, Warning, "not possible: no WWID unmount the volumes"},
-		"off, no service":     {fence.Report{}, OK, Warning, Warning, "o2cb_ctl fence --start"},
+		"off, no service":     {fence.Report{}, Warning, Warning, Warning, "o2cb_ctl fence --start"},
 		"off, no key":         {disk(off, fence.Failed, "no key"), Warning, Warning, Warning, "may refuse this node's writes: no key"},
 		"no service":          {fence.Report{StorageFencing: true}, Error, Error, Error, "o2cb_ctl fence --start"},
 		"lost":                {disk(on, fence.Lost, ""), Error, Error, Error, "o2cb_ctl fence --reserve /dev/dm-3"},

@@ -26,7 +26,7 @@ func Problems(s libo2cb.Status) []Result {
 	if len(c.Regions) > 0 {
 		found = append(found, connections(c, s.Fencing)...)
 	}
-	found = append(found, storageFencing(s.Fencing)...)
+	found = slices.Concat(found, storageFencing(s.Fencing), stoppedService(s))
 	peers := cmp.Or(s.Peers, &libo2cb.PeerReport{Peers: s.Differing})
 	// Unknown is no problem here, because a node with the C tools never answers.
 	found = append(found, slices.DeleteFunc(compared(*peers), func(r Result) bool { return r.State == Unknown })...)

@@ -56,7 +56,7 @@ type observation struct {
 
 // state is what a node remembers between rounds. Times are those of the monotonic clock, and 0 means never.
 type state struct {
-	Told    condition         // only this survives a restart
+	Told    condition         // only this and Events survive a restart
 	Events  map[string]string // the texts of the events that have not been told, by subject
 	Receipt []byte            // the last one that this node has read or written
 

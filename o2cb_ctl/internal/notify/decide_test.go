@@ -46,7 +46,7 @@ func newWorld(nodes int) *world {
 }
 
 func (w *world) boot(i int) {
-	w.nodes[i].state, w.nodes[i].dead = *newState(w.nodes[i].Told, w.now), false
+	w.nodes[i].state, w.nodes[i].dead = *restore(w.nodes[i].saved(), w.now), false
 }
 
 func (w *world) observation(i int) observation {
@@ -260,4 +260,27 @@ func TestRandomFaults(t *testing.T) {
 			t.Errorf("seed %d: the cluster is %s, and the messages are %q", seed, want, w.inbox)
 		}
 	}
+}
+
+// TestNoAllClearOverOwnTrouble: the last message does not say healthy while a node is in danger.
+func TestNoAllClearOverOwnTrouble(t *testing.T) {
+	w := newWorld(2)
+	w.expect(t, time.Minute)
+	w.nodes[1].own = []string{"in danger: check volumes"}
+	w.expect(t, time.Minute, "1: in danger []")
+	w.problems = []string{"degraded: web"}
+	w.run(10 * time.Minute)
+	w.problems, w.inbox = nil, nil
+	w.expect(t, 10*time.Minute, "0: healthy []", "1: in danger []")
+}
+
+// TestEventSurvivesRestart: a move that could not be told is still told after a restart of the service.
+func TestEventSurvivesRestart(t *testing.T) {
+	w := newWorld(1)
+	w.expect(t, time.Minute)
+	w.nodes[0].cannotSend, w.web = true, fact{"1 0", "moved"}
+	w.expect(t, time.Minute)
+	w.nodes[0].cannotSend = false
+	w.boot(0)
+	w.expect(t, time.Minute, "0: healthy [group web]")
 }

@@ -5,6 +5,7 @@ package notify
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/o2cb-go/o2cb/libo2cb"
@@ -46,14 +47,15 @@ func observationOf(c verdict.Cluster) observation {
 func conditionOf(c verdict.Cluster) condition {
 	keys := map[bool][]string{}
 	for _, p := range c.Problems {
-		subjects := []string{"check " + p.Check}
+		subjects, kind := []string{"check " + p.Check}, p.Fix // unlike the text, the fix does not change with time
 		if p.Node != "" {
-			subjects = []string{"node " + p.Node}
+			subjects, kind = []string{"node " + p.Node}, ""
 		} else if len(p.Groups) > 0 {
 			subjects = p.Groups
 		}
+		own := p.Own && p.Check != "nodes" && p.Check != "cluster" // a change of the files usually concerns all nodes
 		for _, subject := range subjects {
-			keys[p.Own] = append(keys[p.Own], string(p.Word())+": "+subject)
+			keys[own] = append(keys[own], strings.TrimSpace(string(p.Word())+": "+subject+" "+kind))
 		}
 	}
 	sorted := func(own bool) []string { return slices.Compact(slices.Sorted(slices.Values(keys[own]))) }

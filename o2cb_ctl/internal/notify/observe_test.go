@@ -10,6 +10,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/init/clinit"
 	"github.com/o2cb-go/o2cb/libo2cb"
+	"github.com/o2cb-go/o2cb/libo2cb/doctor"
 	"github.com/o2cb-go/o2cb/libo2cb/fence"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/verdict"
 )
@@ -45,5 +46,21 @@ func TestEvents(t *testing.T) {
 		if got := compose(c, &running, time.Now()).Events; !slices.EqualFunc(got, test.want, strings.HasPrefix) || o.busy != test.busy || len(booted.Events) > 0 {
 			t.Errorf("%s: got %q, busy %v, and %q after a boot", name, got, o.busy, booted.Events)
 		}
+	}
+}
+
+// TestKeys: a second problem of a group is news, and a change of the files is the same news on all nodes.
+func TestKeys(t *testing.T) {
+	problem := func(check, found, fix string, own bool, groups ...string) verdict.Problem {
+		return verdict.Problem{Result: doctor.Result{Check: check, State: doctor.Warning, Found: found, Fix: fix}, Own: own, Groups: groups}
+	}
+	of := func(all ...verdict.Problem) condition { return conditionOf(verdict.Cluster{Problems: all}) }
+	drained := problem("groups", "web has no standby", "clinit undrain beta", false, "web")
+	once, often := problem("groups", "the check has failed", "", false, "web"), problem("groups", "the check has failed 9 times", "", false, "web")
+	if of(drained).equal(of(drained, once)) || !of(drained, once).equal(of(drained, often)) {
+		t.Errorf("%v, %v, %v", of(drained), of(drained, once), of(drained, often))
+	}
+	if c := of(problem("nodes", "beta runs a different configuration", "clbuild", true)); len(c.Own) > 0 {
+		t.Errorf("each node would report the difference: %v", c)
 	}
 }

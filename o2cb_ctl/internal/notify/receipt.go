@@ -39,6 +39,9 @@ func (s *state) newReceipt(to string) []byte {
 
 // coveredBy reports whether the message of a receipt had all the news of s.
 func (s *state) coveredBy(receipt []byte, to string) bool {
+	if len(s.Last.Own) > 0 && len(s.Last.Shared) == 0 {
+		return false // that message was an all-clear
+	}
 	size := partSize
 	if len(s.Events) > 0 {
 		size += partSize

@@ -3,6 +3,7 @@
 package notify
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -18,14 +19,20 @@ import (
 	"github.com/o2cb-go/o2cb/internal/recipient"
 	"github.com/o2cb-go/o2cb/internal/reexec"
 	"github.com/o2cb-go/o2cb/internal/smallfile"
+	"github.com/o2cb-go/o2cb/libo2cb/fence"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/verdict"
 )
 
 // roundJob reads a state, or null after a start, and writes a result.
 const roundJob = "o2cb_ctl notify-round"
 
-// toldFile keeps state.Told, so that the all-clear also follows a reboot.
+// toldFile keeps a record, so that the all-clear also follows a reboot, and a restart loses no event.
 const toldFile = "/var/lib/clinit/told"
+
+type record struct {
+	condition
+	Events map[string]string `json:",omitempty"`
+}
 
 // result is the answer of a round.
 type result struct {
@@ -45,28 +52,43 @@ func init() {
 		}
 		first := s == nil
 		if first {
-			s = newState(condition{Word: verdict.Healthy}, uptime())
-			if text, err := os.ReadFile(toldFile); err == nil {
-				_ = json.Unmarshal(text, &s.Told) // a damaged file causes a duplicate at worst
-			}
+			text, _ := os.ReadFile(toldFile)
+			s = restore(text, uptime())
 		}
-		before := s.Told
+		before := s.saved()
 		r := s.round(context.Background())
 		r.State, _ = json.Marshal(s) // it has only plain types
-		if err := json.NewEncoder(os.Stdout).Encode(r); err != nil || !first && before.equal(s.Told) {
+		if err := json.NewEncoder(os.Stdout).Encode(r); err != nil || !first && bytes.Equal(before, s.saved()) {
 			return err
 		}
 		// This comes after the answer, because the disk may be full or hang.
-		text, _ := json.Marshal(s.Told)
 		_, _ = smallfile.MakeDirectory(filepath.Dir(toldFile))
-		return smallfile.Commit(toldFile, "", text, 0o644)
+		return smallfile.Commit(toldFile, "", s.saved(), 0o644)
 	})
+}
+
+// saved returns the text of toldFile.
+func (s *state) saved() []byte {
+	text, _ := json.Marshal(record{s.Told, s.Events}) // it has only plain types
+	return text
+}
+
+// restore returns the state after a start. A missing or damaged file causes a duplicate at worst.
+func restore(text []byte, now time.Duration) *state {
+	r := record{condition: condition{Word: verdict.Healthy}}
+	_ = json.Unmarshal(text, &r)
+	s := newState(r.condition, now)
+	s.Events = r.Events
+	return s
 }
 
 // round takes the verdict, and sends a message if one is due.
 func (s *state) round(ctx context.Context) result {
-	c, err := verdict.Take(ctx, verdict.Options{Peers: true})
-	if err != nil || !c.Online { // the cluster is changing
+	// While a node is dying, a call to the lock manager hangs, and would keep this node from going offline.
+	c, err := verdict.Take(ctx, verdict.Options{Peers: len(fence.Status("/").Overdue) == 0})
+	if err != nil {
+		return result{Wait: idleTime, Log: fmt.Sprintf("cannot check whether a message is due: %v", err)}
+	} else if !c.Online { // the cluster is changing
 		return result{Wait: settleTime}
 	}
 	c = withoutOwnFailure(c)
