@@ -43,7 +43,7 @@ func TestFixesOfUnits(t *testing.T) {
 	// systemctl edit wants a terminal, and its editor gets the path of the drop-in.
 	const edit = `printf '[Unit]\n%s\n' "$1" >/tmp/drop-in; SYSTEMD_EDITOR='cp /tmp/drop-in' script -qec "$2" /dev/null`
 	for _, c := range []struct{ unit, fix, script string }{
-		{"plane.service", `install it, or write its name as (.*) prints it`, `sed -i "s/plane.service/$($1 | grep -o '^plain\S*')/" /tmp/cltab`},
+		{"plane.service", `install it, or write its name as (.*) prints it`, `listed=$($1 --no-legend 'pla?n.*'); sed -i "s/plane.service/${listed%% *}/" /tmp/cltab`},
 		{"hollow.service", `write (\S+) as the command`, `sed -i "s/unit:.*/$1/" /tmp/cltab`},
 		{"masked.service", `type (.*) \[`, `$1`},
 		{"absent.service", `install what the unit`, `cp /bin/true /opt/server`},
