@@ -43,7 +43,8 @@ func (c *Client) Status(ctx context.Context) (Report, error) {
 }
 
 func (c *Client) ask(ctx context.Context, r Request) (Report, error) {
-	conn, err := new(net.Dialer).DialContext(ctx, "unix", c.Config.complete().Socket)
+	// This never blocks. With ctx, a timeout on a busy machine would hide that there is no supervisor.
+	conn, err := net.Dial("unix", c.Config.complete().Socket)
 	switch {
 	case errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ECONNREFUSED):
 		return Report{}, ErrNoSupervisor
@@ -53,6 +54,9 @@ func (c *Client) ask(ctx context.Context, r Request) (Report, error) {
 		return Report{}, err
 	}
 	defer conn.Close()
+	if err := ctx.Err(); err != nil {
+		return Report{}, err
+	}
 	var a Answer
 	if err := control.Ask(ctx, conn, r, &a); err != nil {
 		return Report{}, fmt.Errorf("ask the supervisor: %w", err)
