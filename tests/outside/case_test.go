@@ -202,6 +202,9 @@ func (r *run) settle(repaired time.Duration) {
 		if !r.answered(clients, 4*time.Second) || since == 0 {
 			since = r.now()
 		}
+		if r.now()-since >= steady && r.clearFailures(since) {
+			since = r.now()
+		}
 		return r.now()-since >= steady && r.unhealthy(repaired) == nil || r.now()-since >= saysHealthy
 	})
 }

@@ -36,6 +36,7 @@ type fault struct {
 	fenced   bool
 	// overwrites says that old files may be damaged, so that all are read again.
 	overwrites bool
+	then       string // the fault that always follows
 }
 
 func (f fault) suits(d disk) bool { return f.disks == nil || slices.Contains(f.disks, d.name) }
@@ -74,6 +75,7 @@ var faults = []fault{
 	{name: "kill-attach", disks: networked, inject: scene.killAttach, outage: unnoticed},
 	{name: "reboot", inject: scene.reboot, outage: restarted, victims: activeNode, causes: []string{"reboot"}},
 	{name: "remove-add", inject: scene.removeAndAdd, outage: restarted, victims: activeNode, clean: true},
+	{name: "standby", inject: scene.breakStandbys, outage: unnoticed, victims: standbyNodes, clean: true, then: "cut-active"},
 	{name: "upgrade", inject: scene.downgradeAndUpgrade, outage: unnoticed},
 }
 

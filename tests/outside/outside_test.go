@@ -109,7 +109,8 @@ func schedule(round []fault, random *rand.Rand) func(func(fault) bool) {
 				random.Shuffle(len(round), func(i, j int) { round[i], round[j] = round[j], round[i] })
 			}
 			for _, f := range round {
-				if !yield(f) || *timeFlag > 0 && time.Now().After(end) {
+				next := slices.IndexFunc(faults, func(other fault) bool { return other.name == f.then })
+				if !yield(f) || next >= 0 && !yield(faults[next]) || *timeFlag > 0 && time.Now().After(end) {
 					return
 				}
 			}

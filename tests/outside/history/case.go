@@ -89,6 +89,7 @@ type Case struct {
 	Why      []Why
 	Commands []Trouble // commands of the manual that failed
 	Manual   []Trouble // nodes whose power the test had to cut
+	Standby  []Trouble // defects of a standby that status did not name, or still named after their repair
 }
 
 // Running returns those of some clients, services or commands that the cluster runs.

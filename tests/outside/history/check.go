@@ -118,6 +118,9 @@ func (k *checker) troubles() {
 	for _, t := range k.Commands {
 		k.report("command", t.Subject, "%s", t.Text)
 	}
+	for _, t := range k.Standby {
+		k.report("standby", t.Subject, "%s", t.Text)
+	}
 	for _, t := range k.Manual {
 		k.report("manual", t.Subject, "%s", t.Text)
 	}

@@ -117,7 +117,13 @@ func TestCheck(t *testing.T) {
 		"a slow failover":            {func(c *Case) { c.Allowed.Outage = at(60) }, []string{"answer/db", "answer/web", "answer/nfs", "answer/nfs-names", "answer/lock"}},
 		"a service that stays off":   {edit(Ack, "delta", 120, 140, silence(NFS)), []string{"answer/nfs"}},
 		"a node that stays away":     {edit(Ack, "alpha", 120, 140, silence(Lock)), []string{"answer/lock"}},
-		"healthy in an outage":       {edit(Says, "beta", 60, 61, healthy), []string{"health/clstat", "health/status"}},
+		"healthy in an outage":       {edit(Says, "beta", 60, 61, healthy), []string{"health/status", "health/clstat"}},
+		"healthy without a service": {func(c *Case) {
+			edit(Ack, "delta", 80, 140, silence(Web))(c)
+			edit(Says, "beta", 80, 135, func(e *Event) { e.Healthy = e.Subject == Status })(c)
+			edit(Says, "alpha", 80, 135, func(e *Event) { e.Healthy = false })(c)
+		}, []string{"answer/web", "health/status"}},
+		"a defect that is not named": {func(c *Case) { c.Standby = []Trouble{{"drain", "healthy"}} }, []string{"standby/drain"}},
 		"healthy at its start":       {edit(Says, "beta", 10, 50, healthy), nil},
 		"healthy at its end":         {edit(Says, "beta", 75, 80, healthy), nil},
 		"never healthy again":        {edit(Says, "beta", 130, 140, func(e *Event) { e.Healthy = e.Subject == Status }), []string{"recovery/clstat"}},

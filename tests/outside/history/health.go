@@ -22,13 +22,10 @@ const (
 	stale = 30 * time.Second
 )
 
-// health compares clstat with the clients of the services, and status with the counter of its node.
+// health compares the verdict of status with all clients. A counter says something only about its own node, and
+// nothing about clstat, which covers only the groups.
 func (k *checker) health() {
 	for _, client := range k.Clients() {
-		command := Clstat
-		if client.Name == Lock {
-			command = Status
-		}
 		if k.Allowed.Clean && slices.Contains(k.Allowed.Nodes, client.Node) {
 			continue // the test has stopped this counter
 		}
@@ -36,8 +33,8 @@ func (k *checker) health() {
 			for e := range k.Of(Says) {
 				since := max(o.From, k.booted(e.Node, e.At)) // a node needs time to notice, too
 				during := e.At-e.Took >= since+lasting && e.At <= o.To-reconnect
-				if e.Healthy && during && e.Subject == command && (client.Node == "" || client.Node == e.Node) {
-					k.report("health", command, "it said healthy on %s when %s had had no answer for %.0f s", e.Node, client, (e.At - o.From).Seconds())
+				if e.Healthy && during && (client.Name != Lock || e.Subject == Status && client.Node == e.Node) {
+					k.report("health", e.Subject, "it said healthy on %s when %s had had no answer for %.0f s", e.Node, client, (e.At - o.From).Seconds())
 				}
 			}
 		}
