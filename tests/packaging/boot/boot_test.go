@@ -22,6 +22,7 @@ type initSystem struct {
 	booted   string                      // a script that waits until the boot is over
 	check    func(*testing.T, *lab.Node) // what it says of our services, with all of them up
 	groups   string                      // a script that starts clinit, now and at each boot
+	disable  string                      // a command that disables the service whose name follows
 	noGroups string                      // a script that keeps clinit from starting, while the init does not run
 	again    func(*testing.T, *lab.Node) // more that needs it up, after the reboot
 	explain  string                      // a script that prints what went wrong
@@ -93,7 +94,7 @@ func testBoot(t *testing.T, system initSystem, n, neighbour *lab.Node) {
 	serves(t, system, n, neighbour)
 	system.check(t, n)
 	n.WriteFile("/etc/cltab", []byte(groupTable), 0o644)
-	n.MustShell(system.groups)
+	followAdvice(t, system, n)
 	hasGroup(t, n)
 	n.MustShell("echo O2CB_LOCK_GROUP=nogroup >>/etc/default/o2cb")
 

@@ -37,6 +37,19 @@ func joinGroups(t *testing.T, n *lab.Node) {
 	n.MustShell("setsid clinit -d >>/tmp/clinit.log 2>&1 </dev/null & until clinit -v; do sleep 0.1; done")
 }
 
+// followAdvice starts and enables clinit and clnbd with the commands that status prints.
+func followAdvice(t *testing.T, system initSystem, n *lab.Node) {
+	t.Helper()
+	n.MustShell("truncate -s 1M /root/image && echo server image 10809 /root/image --allow 127.0.0.1 >/etc/clnbd.conf")
+	for _, service := range []string{"clnbd", "clinit"} {
+		rig.TypeFix(t, n, service+" does not run")
+		rig.AwaitRepair(t, n, service+" is not enabled")
+		n.MustShell(system.disable + service)
+		rig.TypeFix(t, n, service+" is not enabled")
+	}
+	n.MustShell("service clnbd stop && rm /etc/clnbd.conf /root/image && " + system.disable + "clnbd")
+}
+
 // hasGroup waits until a node runs the group.
 func hasGroup(t *testing.T, n *lab.Node) {
 	t.Helper()

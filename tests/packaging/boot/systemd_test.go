@@ -21,6 +21,7 @@ var systemd = initSystem{
 	booted:   rig.SystemdBooted,
 	check:    checkUnits,
 	groups:   "systemctl enable --now clinit",
+	disable:  "systemctl disable ",
 	noGroups: "systemctl --root=/ disable clinit",
 	again:    changePackage,
 	explain: `systemctl --failed; systemctl status --no-pager 'o2cb-*' srv.mount remote-fs-pre.target

@@ -46,6 +46,9 @@ func TestDiskError(t *testing.T) {
 		if said := server.clnbd(4, "status"); !strings.Contains(said, "/dev/mapper/thin has failed requests") {
 			t.Errorf("with %q, the server's status is %s", option, said)
 		}
+		if said := server.Run(rig.Tool(t, "o2cb_ctl"), "status").Stdout; !strings.Contains(said, "/dev/mapper/thin has failed requests") {
+			t.Errorf("with %q, o2cb_ctl status says %s", option, said)
+		}
 		server.clnbd(0, "stop")
 	}
 }

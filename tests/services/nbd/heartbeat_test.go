@@ -110,6 +110,9 @@ func TestHeartbeat(t *testing.T) {
 	if said := nodes[0].clnbd(4, "status"); !strings.Contains(said, "stalled") || !strings.Contains(said, "unless all nodes wait") {
 		t.Errorf("in the outage status says %s", said)
 	}
+	if said := nodes[0].Run(rig.Tool(t, "o2cb_ctl"), "status").Stdout; !strings.HasPrefix(said, "in danger\n") || !strings.Contains(said, "disk data ("+device+") is stalled") {
+		t.Errorf("in the outage o2cb_ctl status says %s", said)
+	}
 	server.Boot()
 	server.install()
 	serve()
