@@ -135,7 +135,7 @@ func (f facts) kernelProblems(nodes []Node) []Problem {
 		}
 		all = append(all, p)
 	}
-	if f.differs && f.status.Online && f.status.Interrupted == nil {
+	if f.differs {
 		all = append(all, ownProblem("cluster", doctor.Warning, "the running cluster differs from the files", "o2cb_ctl plan, then o2cb_ctl apply"))
 	}
 	return all

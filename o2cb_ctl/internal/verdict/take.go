@@ -47,7 +47,6 @@ func Take(ctx context.Context, o Options) (Cluster, error) {
 	var others sync.WaitGroup
 	others.Go(func() { f.readClinit(o.root()) })
 	others.Go(func() { f.askClnbd(ctx, o.root()) })
-	others.Go(func() { f.differs = differs(ctx, libo2cb.New(o.System)) })
 	if s, _, _, err := settings.LoadMachine(o.root()); err == nil && s.Notify != "" {
 		f.notify = recipient.Check(o.root(), s.Notify)
 	}
@@ -62,7 +61,8 @@ func Take(ctx context.Context, o Options) (Cluster, error) {
 			f.devices[m.Target] = filepath.Base(path)
 		}
 	}
-	if status.Cluster != nil {
+	if status.Online {
+		f.differs = status.Interrupted == nil && differs(ctx, libo2cb.New(o.System), status.Cluster.Name)
 		for _, n := range status.Cluster.Nodes {
 			f.ownDevice = f.ownDevice || n.Local && exists(filepath.Join(o.root(), fencefile.Dir, n.Name))
 		}
@@ -76,10 +76,10 @@ func exists(path string) bool {
 }
 
 // differs reports whether o2cb_ctl apply has work to do. Files with errors are left to doctor.
-func differs(ctx context.Context, m *libo2cb.Manager) bool {
+func differs(ctx context.Context, m *libo2cb.Manager, cluster string) bool {
 	ctx, stop := context.WithTimeout(ctx, lookTime)
 	defer stop()
-	preview, err := patience.Until(ctx, func() (*libo2cb.Preview, error) { return m.Plan(ctx, "") })
+	preview, err := patience.Until(ctx, func() (*libo2cb.Preview, error) { return m.Plan(ctx, cluster) })
 	return err == nil && !preview.Plan.Empty()
 }
 
