@@ -47,7 +47,7 @@ func (f facts) groups() []Group {
 }
 
 // withGroupProblems adds the problems of clinit to those of the kernel. A lost node gives one problem, not two.
-func (f facts) withGroupProblems(all []Problem, nodes []Node) []Problem {
+func (f facts) withGroupProblems(all []Problem, c Cluster) []Problem {
 	all = append(all, f.clinit.problems(groupsCheck, "it cannot run the groups of /etc/cltab")...)
 	if err := f.clinit.err; err != nil {
 		all = append(all, ownProblem(groupsCheck, doctor.Unknown, "the state of the groups: "+err.Error(), ""))
@@ -59,18 +59,32 @@ func (f facts) withGroupProblems(all []Problem, nodes []Node) []Problem {
 		}
 		if found.Absent == "" {
 			all = append(all, p)
-		} else if i := slices.IndexFunc(all, func(o Problem) bool { return o.Node == found.Absent && o.Check != groupsCheck }); i < 0 {
-			p.Fix = "on " + found.Absent + ", type: " + f.clinit.start
-			if !slices.ContainsFunc(nodes, func(n Node) bool { return n.Name == found.Absent && n.State == up }) {
-				p.Fix = "start " + found.Absent + " if it is off; if it is running, type there: o2cb_ctl doctor"
-			}
-			all = append(all, p)
-		} else if len(found.Groups) > 0 {
-			all[i].Found += "; without a standby: " + Some(found.Groups)
-			all[i].Groups = found.Groups
+			continue
 		}
+		if i := slices.IndexFunc(all, func(o Problem) bool { return o.Node == found.Absent && o.Check != groupsCheck }); i >= 0 {
+			all[i].addGroups(found.Groups, c.Groups)
+			continue
+		}
+		if slices.ContainsFunc(c.Nodes, func(n Node) bool { return n.Name == found.Absent && n.State == up }) {
+			p.Fix = "on " + found.Absent + ", type: " + f.clinit.start
+		}
+		all = append(all, p)
 	}
 	return all
+}
+
+// addGroups notes which groups a lost node cannot take over, and names those that have no other standby.
+func (p *Problem) addGroups(names []string, groups []Group) {
+	p.Groups = append(p.Groups, names...)
+	var exposed []string
+	for _, g := range groups {
+		if g.NeedsStandby() && len(g.Standby) == 0 && slices.Contains(names, g.Name) {
+			exposed = append(exposed, g.Name)
+		}
+	}
+	if len(exposed) > 0 {
+		p.Found += "; there is no standby for " + Some(exposed)
+	}
 }
 
 // waitsForNodes reports whether the groups only wait for the cluster to form. That is part of every start, and ends by itself.

@@ -84,7 +84,7 @@ func ownProblem(check string, state doctor.State, found, fix string) Problem {
 // judge gives the verdict. It looks at nothing but the facts.
 func judge(f facts) Cluster {
 	c := Cluster{Verdict: Healthy, Status: f.status, Clinit: f.clinit.report, Clnbd: f.clnbd.report, Nodes: f.nodes(), Groups: f.groups()}
-	c.Problems = f.withGroupProblems(f.kernelProblems(c.Nodes), c.Nodes)
+	c.Problems = f.withGroupProblems(f.kernelProblems(c.Nodes), c)
 	c.Problems = append(c.Problems, f.diskProblems()...)
 	if f.notify != nil {
 		c.Problems = append(c.Problems, ownProblem(NotifyCheck, doctor.Warning, "this node cannot send messages: "+f.notify.Error(), recipient.Fix))

@@ -38,13 +38,17 @@ func TestAbsentClinit(t *testing.T) {
 		"silent": {func(s *libo2cb.Status) { s.Fencing.Suspects = []string{"beta"} }, suspected, "--confirm-off beta"},
 	} {
 		f := pair()
-		f.problems = []clinit.Problem{{Health: clinit.Degraded, Text: "web has no standby", Groups: []string{"web"}, Absent: "beta"}}
+		f.problems = []clinit.Problem{{Health: clinit.Degraded, Text: "web has no standby", Groups: []string{"web", "mail"}, Absent: "beta"}}
+		running := func(name string, standby ...string) clinit.GroupReport {
+			return clinit.GroupReport{GroupStatus: clinit.GroupStatus{Name: name, Level: "run", State: clinit.Done}, Cluster: &clinit.ClusterReport{Node: "alpha", Standby: standby}}
+		}
+		f.clinit.report.Groups = []clinit.GroupReport{running("web"), running("mail", "gamma")}
 		c.change(&f.status)
 		got := judge(f)
 		if len(got.Problems) != 1 || got.Verdict != Degraded || got.Nodes[1].State != c.state {
 			t.Fatalf("%s: %s, %+v, %+v", name, got.Verdict, got.Nodes, got.Problems)
 		}
-		if p := got.Problems[0]; p.Own || p.Node != "beta" || !strings.Contains(p.Found, "web") || !strings.Contains(p.Fix, c.fix) {
+		if p := got.Problems[0]; p.Own || p.Node != "beta" || !strings.Contains(p.Found, "web") || strings.Contains(p.Found, "mail") || !strings.Contains(p.Fix, c.fix) {
 			t.Errorf("%s: %+v", name, p)
 		}
 		examined := doctor.Problems(f.status)

@@ -21,7 +21,6 @@ type initSystem struct {
 	install  func(*testing.T, *lab.Node) // what it needs, before its first boot
 	booted   string                      // a script that waits until the boot is over
 	check    func(*testing.T, *lab.Node) // what it says of our services, with all of them up
-	groups   string                      // a script that starts clinit, now and at each boot
 	disable  string                      // a command that disables the service whose name follows
 	noGroups string                      // a script that keeps clinit from starting, while the init does not run
 	again    func(*testing.T, *lab.Node) // more that needs it up, after the reboot

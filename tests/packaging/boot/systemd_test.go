@@ -20,7 +20,6 @@ var systemd = initSystem{
 	install:  func(*testing.T, *lab.Node) {},
 	booted:   rig.SystemdBooted,
 	check:    checkUnits,
-	groups:   "systemctl enable --now clinit",
 	disable:  "systemctl disable ",
 	noGroups: "systemctl --root=/ disable clinit",
 	again:    changePackage,

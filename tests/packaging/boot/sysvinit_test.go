@@ -23,7 +23,6 @@ var sysvinit = initSystem{
 	booted:   "until [ -e /run/booted ]; do sleep 0.5; done",
 	check:    checkScripts,
 	again:    checkLog,
-	groups:   "ln -s /usr/lib/o2cb/init/clinit /etc/init.d/clinit && update-rc.d clinit defaults && /etc/init.d/clinit start",
 	disable:  "disable() { update-rc.d $1 disable; }; disable ",
 	noGroups: "update-rc.d -f clinit remove",
 	explain:  "ls /etc/rc*.d; ps axf; dmesg | tail -n 50",
