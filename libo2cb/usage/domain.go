@@ -95,14 +95,26 @@ func (v *View) Look(ctx context.Context) ([]Domain, []stack.Mount, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	var elsewhere []stack.Mount
+	domains, err := v.domains(ctx, mounts, likelyFiles)
+	return domains, elsewhere(mounts), err
+}
+
+// Elsewhere returns only the volumes of [View.Look]. It examines no open files.
+func (v *View) Elsewhere(ctx context.Context) ([]stack.Mount, error) {
+	mounts, err := v.mounts(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return elsewhere(mounts), nil
+}
+
+func elsewhere(mounts *procfs.Mounts) (found []stack.Mount) {
 	for _, m := range primary(clustered(mounts)) {
 		if m.PID != 0 {
-			elsewhere = append(elsewhere, stack.Mount{Source: m.Source, Target: m.Target, Type: m.Type, Namespace: m.PID})
+			found = append(found, stack.Mount{Source: m.Source, Target: m.Target, Type: m.Type, Namespace: m.PID})
 		}
 	}
-	domains, err := v.domains(ctx, mounts, likelyFiles)
-	return domains, elsewhere, err
+	return found
 }
 
 // search says which open files are examined.

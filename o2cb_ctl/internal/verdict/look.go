@@ -21,6 +21,7 @@ type Options struct {
 	Peers  bool // compare the configuration with the other nodes
 	// Recheck repeats the last comparison if it has found a difference, which may have been repaired on another node.
 	Recheck bool
+	Locks  bool // list the lock domains and their holders; the verdict does not depend on them
 }
 
 func (o Options) root() string { return cmp.Or(o.System.Root, "/") }
@@ -28,7 +29,11 @@ func (o Options) root() string { return cmp.Or(o.System.Root, "/") }
 // Status returns what runs in the kernel, with the facts that need a disk or another node.
 func Status(ctx context.Context, o Options) (libo2cb.Status, error) {
 	m := libo2cb.New(o.System)
-	st, err := m.Status(ctx)
+	read := m.StatusWithoutLocks
+	if o.Locks {
+		read = m.Status
+	}
+	st, err := read(ctx)
 	if err != nil || st.Cluster == nil {
 		return st, err
 	}

@@ -86,6 +86,7 @@ func TestStatusOfManyGroups(t *testing.T) {
 		// The blocks must outlast a slow machine: a node is dead after an hour.
 		mounts = append(mounts, node.Start(lab.Command{Args: []string{"sh", "-ec", fmt.Sprintf(`cd /sys/kernel/config/cluster/web
 			echo 1801 >heartbeat/dead_threshold; echo 3600000 >idle_timeout_ms
+			mount -t debugfs none /sys/kernel/debug # as systemd does; without it, status has to watch the disk
 			modprobe dm-mod; dmsetup create data --noudevsync --table "0 $(blockdev --getsz %[1]s) linear %[1]s 0"; dmsetup mknodes
 			mkdir -p /srv/data; mount -t ocfs2 -o barrier=1 /dev/dm-0 /srv/data`, c.Disk(0))}}))
 	}

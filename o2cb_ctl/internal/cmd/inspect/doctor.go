@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/o2cb-go/o2cb/init/clinit"
 	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/libo2cb/doctor"
 	"github.com/o2cb-go/o2cb/libo2cb/fence"
@@ -92,11 +93,15 @@ func settledVerdict(ctx context.Context, o verdict.Options) verdict.Cluster {
 		if err != nil { // the examination reports it
 			return verdict.Cluster{Verdict: verdict.NotKnown}
 		}
-		waits := c.Verdict == verdict.Down && slices.ContainsFunc(c.Groups, func(g verdict.Group) bool { return g.State == "waiting" })
-		if !waits || time.Since(began) > settleTime || patience.Sleep(ctx, time.Second) != nil {
+		if c.Verdict != verdict.Down || !slices.ContainsFunc(c.Clinit.Groups, aboutToStart) || time.Since(began) > settleTime || patience.Sleep(ctx, time.Second) != nil {
 			return c
 		}
 	}
+}
+
+// aboutToStart reports whether a group has no node, although there may be one that can take it.
+func aboutToStart(g clinit.GroupReport) bool {
+	return g.Nowhere && g.Cluster != nil && (len(g.Cluster.Standby) > 0 || len(g.Cluster.Obstacles) == 0)
 }
 
 // printExamination prints a row for each result, its fix below it, and sums them up.
