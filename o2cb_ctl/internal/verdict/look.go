@@ -21,7 +21,8 @@ type Options struct {
 	Peers  bool // compare the configuration with the other nodes
 	// Recheck repeats the last comparison if it has found a difference, which may have been repaired on another node.
 	Recheck bool
-	Locks  bool // list the lock domains and their holders; the verdict does not depend on them
+	// Details lists the lock domains, and watches the disks even if the verdict does not need it.
+	Details bool
 }
 
 func (o Options) root() string { return cmp.Or(o.System.Root, "/") }
@@ -30,7 +31,7 @@ func (o Options) root() string { return cmp.Or(o.System.Root, "/") }
 func Status(ctx context.Context, o Options) (libo2cb.Status, error) {
 	m := libo2cb.New(o.System)
 	read := m.StatusWithoutLocks
-	if o.Locks {
+	if o.Details {
 		read = m.Status
 	}
 	st, err := read(ctx)
@@ -52,7 +53,9 @@ func Status(ctx context.Context, o Options) (libo2cb.Status, error) {
 	if o.root() == "/" { // the disks are this machine's
 		var sizes sync.WaitGroup
 		sizes.Go(func() { child.ReadSizes(ctx, st.Volumes) })
-		libo2cb.ReadBeating(ctx, st.Cluster, child.TurnReader)
+		if o.Details || !inferBeating(ctx, st.Cluster) {
+			libo2cb.ReadBeating(ctx, st.Cluster, child.TurnReader)
+		}
 		sizes.Wait()
 	}
 	if answer == nil {
@@ -71,6 +74,31 @@ const lookTime = 900 * time.Millisecond
 // watched for some seconds.
 func kernelSays(c *libo2cb.ClusterStatus) bool {
 	return !slices.ContainsFunc(c.Regions, func(r libo2cb.RegionStatus) bool { return r.Device != "" && r.Beating == nil })
+}
+
+// inferBeating saves the seconds of watching a disk where debugfs is missing. The kernel connects only to nodes that
+// it counts as alive, so with one region all connected nodes beat there. One reading then checks the disk.
+// It reports false, and changes nothing, unless all is well.
+func inferBeating(ctx context.Context, c *libo2cb.ClusterStatus) bool {
+	if kernelSays(c) || len(c.Regions) != 1 {
+		return false
+	}
+	inferred := *c
+	inferred.Nodes, inferred.Regions = slices.Clone(c.Nodes), slices.Clone(c.Regions)
+	region := &inferred.Regions[0]
+	for _, n := range c.Nodes {
+		if !n.Local && (n.Connected == nil || !*n.Connected) {
+			return false
+		}
+		region.Beating = append(region.Beating, n.Number)
+	}
+	ctx, stop := context.WithTimeout(ctx, lookTime)
+	defer stop()
+	if libo2cb.ReadBeating(ctx, &inferred, child.TurnReader); region.Problem != "" {
+		return false
+	}
+	*c = inferred
+	return true
 }
 
 type peerAnswer struct {

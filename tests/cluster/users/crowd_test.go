@@ -61,6 +61,9 @@ func measure(args []string) int {
 	for _, verb := range []string{"status", "locks"} {
 		began := time.Now()
 		cmd := exec.Command(args[0], verb)
+		if verb == "status" {
+			cmd.Args = append(cmd.Args, "--details") // only these need the open files
+		}
 		err := cmd.Run()
 		c := cost{Took: time.Since(began), Error: text(err)}
 		if usage, ok := cmd.ProcessState.SysUsage().(*syscall.Rusage); ok {

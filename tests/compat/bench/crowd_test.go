@@ -18,7 +18,7 @@ done
 until [ "$(ls /tmp/app | grep -c ready)" = 20 ]; do sleep 0.2; done`
 
 // BenchmarkOpenFiles measures the commands that monitoring calls, on a node with 10,000 open files.
-// No heartbeat runs: User Mode Linux has no debugfs, so status would watch the disk for two seconds.
+// No heartbeat runs: User Mode Linux has no debugfs, so status --details would watch the disk for two seconds.
 func BenchmarkOpenFiles(b *testing.B) {
 	c := lab.Start(b, lab.Nodes(1))
 	n := c.Node(0)
@@ -36,7 +36,7 @@ func BenchmarkOpenFiles(b *testing.B) {
 	for b.Loop() {
 		our = milliseconds(rig.Tool(b, "o2cb") + " cluster-status")
 		their = milliseconds("o2cb cluster-status")
-		status = milliseconds(rig.Tool(b, "o2cb_ctl") + " status")
+		status = milliseconds(rig.Tool(b, "o2cb_ctl") + " status --details")
 	}
 	b.ReportMetric(our, "cluster-status-ms")
 	b.ReportMetric(our/their, "cluster-status/C")

@@ -4,6 +4,7 @@ package owner
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -86,7 +87,6 @@ func TestStatusOfManyGroups(t *testing.T) {
 		// The blocks must outlast a slow machine: a node is dead after an hour.
 		mounts = append(mounts, node.Start(lab.Command{Args: []string{"sh", "-ec", fmt.Sprintf(`cd /sys/kernel/config/cluster/web
 			echo 1801 >heartbeat/dead_threshold; echo 3600000 >idle_timeout_ms
-			mount -t debugfs none /sys/kernel/debug # as systemd does; without it, status has to watch the disk
 			modprobe dm-mod; dmsetup create data --noudevsync --table "0 $(blockdev --getsz %[1]s) linear %[1]s 0"; dmsetup mknodes
 			mkdir -p /srv/data; mount -t ocfs2 -o barrier=1 /dev/dm-0 /srv/data`, c.Disk(0))}}))
 	}
@@ -120,7 +120,7 @@ func TestStatusOfManyGroups(t *testing.T) {
 
 	c.Node(2).MustShell("echo x >/srv/data/dead") // it keeps the file's lock
 	c.Node(2).PowerOff()
-	whileBlocked("dead", "^node2 +(unreachable|suspected)", "in danger")
+	whileBlocked("dead", "^node2 +(late|unreachable|suspected)", "degraded|in danger") // only debugfs shows that it still counts as alive
 }
 
 // timeStatus logs how long status takes, checks its verdict, and returns its output.
@@ -133,7 +133,7 @@ func timeStatus(t *testing.T, n *lab.Node, verdict string) (text string) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if text, times = r.Stdout, append(times, time.Duration(ns).Round(time.Millisecond)); strings.HasPrefix(text, verdict+"\n") {
+		if text, times = r.Stdout, append(times, time.Duration(ns).Round(time.Millisecond)); regexp.MustCompile("^("+verdict+")\n").MatchString(text) {
 			verdict = ""
 		}
 	}

@@ -51,7 +51,7 @@ Exit status:
 }
 
 func writeMetrics(ctx context.Context, env *front.Env, out io.Writer) error {
-	c, err := verdict.Take(ctx, verdict.Options{System: env.Options(false), Recheck: true, Locks: true})
+	c, err := verdict.Take(ctx, verdict.Options{System: env.Options(false), Recheck: true, Details: true})
 	if err != nil {
 		return err
 	}

@@ -50,7 +50,7 @@ Exit status:
 			}
 			var online bool
 			err := env.Std.PrintOrWatch(cmd.Context(), watch, asJSON, func(w io.Writer) error {
-				c, err := verdict.Take(cmd.Context(), verdict.Options{System: env.Options(false), Peers: !noPeers, Locks: details || asJSON})
+				c, err := verdict.Take(cmd.Context(), verdict.Options{System: env.Options(false), Peers: !noPeers, Details: details || asJSON})
 				if err != nil {
 					return err
 				}

@@ -17,7 +17,7 @@ import (
 // status prints what is loaded, whether the cluster is online, and who beats. Its
 // exit status says whether the cluster is online.
 func (s *service) status() error {
-	st, err := verdict.Status(s.ctx, verdict.Options{System: s.Env.Options(false), Locks: true})
+	st, err := verdict.Status(s.ctx, verdict.Options{System: s.Env.Options(false), Details: true})
 	if err != nil {
 		return err
 	}
