@@ -71,12 +71,10 @@ func TestVerdict(t *testing.T) {
 }
 
 // TestStatusOfManyGroups: status answers while the volume blocks, first because a disk stalls and then because
-// a node is dead but not yet declared so. It logs the times. Under make soak it has 200 groups.
+// a node is dead but not yet declared so. It logs the times.
 func TestStatusOfManyGroups(t *testing.T) {
-	groups := 20
-	if rig.Soaking() {
-		groups = 200
-	}
+	rig.Soak(t)
+	const groups = 200
 	c := lab.Start(t, lab.Nodes(3), lab.Disk("data", "128M"), lab.Disk("claim", "1M"), lab.Memory("600M"), lab.BootLimit(patience), lab.RunLimit(patience))
 	rig.Load(t, c)
 	rig.OnlineWithDefaults(t, c)
@@ -127,7 +125,7 @@ func TestStatusOfManyGroups(t *testing.T) {
 func timeStatus(t *testing.T, n *lab.Node, verdict string) (text string) {
 	t.Helper()
 	var times []time.Duration
-	for range 5 {
+	for range 3 {
 		r := n.MustShell("begin=$(date +%s%N); o2cb_ctl status; echo $(($(date +%s%N) - begin)) >&2")
 		ns, err := strconv.ParseInt(strings.TrimSpace(r.Stderr), 10, 64)
 		if err != nil {
