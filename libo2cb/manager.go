@@ -65,6 +65,9 @@ type Options struct {
 	// Wait is how long a change waits for other processes' changes before it fails with ErrLocked.
 	// Zero means LockWait.
 	Wait time.Duration
+	// SkipLocks makes [Manager.Status] leave out the lock domains, and the kernel faults that concern them.
+	// It is then faster on a node with many open files, and waits for no domain.
+	SkipLocks bool
 	// Logger receives a debug message for each change. If it is nil, nothing is logged.
 	Logger logrus.FieldLogger
 }
@@ -77,6 +80,7 @@ type Manager struct {
 	file       *conf.File
 	localNode  string
 	permissive bool
+	skipLocks  bool
 	defaults   cluster.Timing
 	takesBack  UndoOptions
 	absent     bool // the kernel's cluster is to be thought away, see [DryRun.CheckOnline]
@@ -89,7 +93,7 @@ type Manager struct {
 
 // New returns a Manager. It does not access the system.
 func New(o Options) *Manager {
-	m := &Manager{root: "/", config: o.Config, file: o.File, localNode: o.LocalNode, permissive: o.Permissive, defaults: o.Timing, takesBack: o.Undo, log: o.Logger, addresses: hostAddresses}
+	m := &Manager{root: "/", config: o.Config, file: o.File, localNode: o.LocalNode, permissive: o.Permissive, skipLocks: o.SkipLocks, defaults: o.Timing, takesBack: o.Undo, log: o.Logger, addresses: hostAddresses}
 	if o.Root != "" {
 		m.root = filepath.Clean(o.Root)
 	}

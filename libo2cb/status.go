@@ -108,18 +108,7 @@ type RegionStatus struct {
 // Status returns the running state. It changes and loads nothing, needs no privilege, and works on
 // a machine without the stack. It waits at most a second for a lock domain that is being joined or
 // left. It then abandons a goroutine that stays in the kernel until that has finished.
-func (m *Manager) Status(ctx context.Context) (Status, error) { return m.status(ctx, m.usage.Look) }
-
-// StatusWithoutLocks is [Manager.Status] without the lock domains and the kernel faults that concern them.
-// It is faster on a node with many processes, and waits for no domain.
-func (m *Manager) StatusWithoutLocks(ctx context.Context) (Status, error) {
-	return m.status(ctx, func(ctx context.Context) ([]Domain, []stack.Mount, error) {
-		mounts, err := m.usage.Elsewhere(ctx)
-		return nil, mounts, err
-	})
-}
-
-func (m *Manager) status(ctx context.Context, look func(context.Context) ([]Domain, []stack.Mount, error)) (st Status, err error) {
+func (m *Manager) Status(ctx context.Context) (st Status, err error) {
 	defer explain("status", &err)
 	st = Status{Domains: []Domain{}, Mounts: []stack.Mount{}, Volumes: []VolumeStatus{},
 		KernelFaults: []kernelfault.Fault{}, Fencing: fence.Status(m.root)}
@@ -133,7 +122,13 @@ func (m *Manager) status(ctx context.Context, look func(context.Context) ([]Doma
 		return st, err
 	}
 	st.Mounts = append(st.Mounts, mounts...)
-	domains, elsewhere, err := look(ctx)
+	var domains []Domain
+	var elsewhere []stack.Mount
+	if m.skipLocks {
+		elsewhere, err = m.usage.Elsewhere(ctx)
+	} else {
+		domains, elsewhere, err = m.usage.Look(ctx)
+	}
 	st.Mounts = append(st.Mounts, elsewhere...)
 	st.DomainsChange = errors.Is(err, ErrDomainsChange)
 	if err != nil && !st.DomainsChange {

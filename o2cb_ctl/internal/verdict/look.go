@@ -29,12 +29,9 @@ func (o Options) root() string { return cmp.Or(o.System.Root, "/") }
 
 // Status returns what runs in the kernel, with the facts that need a disk or another node.
 func Status(ctx context.Context, o Options) (libo2cb.Status, error) {
+	o.System.SkipLocks = !o.Details
 	m := libo2cb.New(o.System)
-	read := m.StatusWithoutLocks
-	if o.Details {
-		read = m.Status
-	}
-	st, err := read(ctx)
+	st, err := m.Status(ctx)
 	if err != nil || st.Cluster == nil {
 		return st, err
 	}
