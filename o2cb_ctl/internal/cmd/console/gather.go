@@ -131,9 +131,9 @@ func lookAtLocks(report libo2cb.LockReport) (locks, clinitLocks []line) {
 	return locks, clinitLocks
 }
 
-// judge returns the verdict. It reads the disks, but does not ask the other nodes.
+// judge returns the verdict. It reads the disks, and asks the other nodes only after a difference.
 func judge(ctx context.Context, env *front.Env) verdict.Cluster {
-	c, err := verdict.Take(ctx, verdict.Options{System: env.Options(false)})
+	c, err := verdict.Take(ctx, verdict.Options{System: env.Options(false), Recheck: true})
 	if err != nil { // look shows it
 		c.Verdict = verdict.NotKnown
 	}
