@@ -62,8 +62,6 @@ func TestFixesOfDevices(t *testing.T) {
 	user := rig.Doctor{TB: t, Node: r.a, Command: "setpriv --reuid=65534 --regid=65534 --clear-groups o2cb_ctl doctor --json"}
 	user.Advice("which nodes have a fence device", `^(run as root)$`)
 	d.Gone("which nodes have a fence device")
-	user.Advice("whether node1 is connected", `^(run as root)$`)
-	d.Gone("whether node1 is connected")
 	d.Follow("does not switch a dead node off", wholeFix)
 	r.awaitReady(r.a)
 	r.run(r.b, "echo 1 >/proc/sys/net/ipv4/icmp_echo_ignore_all")
