@@ -3,6 +3,8 @@
 package agent
 
 import (
+	"context"
+
 	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/internal/dlmfs"
@@ -11,7 +13,21 @@ import (
 )
 
 // probe implements OpProbe. When in doubt it reports that the lease is owned.
-func (s *Server) probe(req Request) (owned bool, err error) {
+func (s *Server) probe(ctx context.Context, req Request) (owned bool, err error) {
+	// A probe hangs while the master of the lock is dying, and its caller then sends the next one.
+	for done := make(chan struct{}); ; {
+		earlier, running := s.probes.LoadOrStore(string(req.Name), done)
+		if !running {
+			defer close(done)
+			defer s.probes.Delete(string(req.Name))
+			break
+		}
+		select {
+		case <-earlier.(chan struct{}):
+		case <-ctx.Done():
+			return true, ctx.Err()
+		}
+	}
 	dir, err := s.domain.AcquireDir()
 	if err != nil {
 		return false, err
@@ -30,7 +46,7 @@ func probeGuard(dir *lockdir.Dir, guard string) (owned bool, err error) {
 	}
 	var name lockfd.Name
 	name.Set(guard)
-	c, err := dir.Claims.Take(lockfd.OffsetOf(&name))
+	c, err := dir.Claims.TakePrivate(lockfd.OffsetOf(&name)) // this process may be requesting the guard
 	if err != nil {
 		return true, nil // a process of this node has it
 	}

@@ -31,7 +31,8 @@ type Locks interface {
 // Server executes requests. It is safe for concurrent use.
 type Server struct {
 	domain Locks
-	bootID string // of this node's running kernel
+	bootID string   // of this node's running kernel
+	probes sync.Map // a channel for each running probe, by guard; it is closed at the end
 
 	mu      sync.Mutex
 	custody map[string]*custody // by lease name
@@ -65,7 +66,7 @@ func (s *Server) Do(ctx context.Context, req Request, files []int) (resp Respons
 		resp.FDs, err = s.domain.Guard(ctx, name)
 		return resp, err
 	case OpProbe:
-		resp.Owned, err = s.probe(req)
+		resp.Owned, err = s.probe(ctx, req)
 		return resp, err
 	case OpWrite:
 		value := append([]byte{}, req.Info...) // not nil, even if it is empty

@@ -127,3 +127,20 @@ func TestNoClaimFile(t *testing.T) {
 		}
 	}
 }
+
+// TestProbeBesideOwnRequest: a probe stays out of the kernel while this process requests the same lock. If that request
+// were refused, the kernel would never wake the probe.
+func TestProbeBesideOwnRequest(t *testing.T) {
+	s, dir := newTestServer(t, t.TempDir())
+	var name lockfd.Name
+	name.Set("web.alive")
+	c, err := dir.Claims.Take(lockfd.OffsetOf(&name))
+	must(t, err)
+	if owned, err := s.probe(t.Context(), Request{Name: []byte("web.alive")}); !owned || err != nil {
+		t.Errorf("beside a request: %t, %v", owned, err)
+	}
+	c.Drop()
+	if owned, err := s.probe(t.Context(), Request{Name: []byte("web.alive")}); owned || err != nil {
+		t.Errorf("after it: %t, %v", owned, err)
+	}
+}

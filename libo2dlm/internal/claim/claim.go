@@ -48,6 +48,20 @@ func (t *Table) Take(at lockfd.Offset) (Claim, error) {
 	return Claim{t.File, at}, nil
 }
 
+// TakePrivate is like Take, but also conflicts with the claims of this process.
+func (t *Table) TakePrivate(at lockfd.Offset) (Claim, error) {
+	fd, err := t.Open()
+	if err != nil {
+		return Claim{}, err
+	}
+	c := Adopt(fd, at)
+	if err := c.Convert(lockfd.Exclusive); err != nil {
+		c.Drop()
+		return Claim{}, err
+	}
+	return c, nil
+}
+
 // TakeSoon retries Take for about four milliseconds. That outlasts a process that has the
 // claim only for one nonblocking request. It sleeps first, so call it after Take has failed.
 func (t *Table) TakeSoon(at lockfd.Offset) (Claim, error) {

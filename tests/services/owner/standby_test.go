@@ -62,6 +62,10 @@ func TestStandby(t *testing.T) {
 		t.Errorf("the node without the program has taken the group:\n%s", log)
 	}
 
+	for _, n := range []*lab.Node{second, third} { // probes that met in the kernel while node0 was dying would still sleep
+		await(t, n, `! grep -q '^State:.D' /proc/$(pgrep -x libo2dlm-agent)/task/*/status`)
+	}
+
 	t.Log("the repair is noticed without a command")
 	second.MustShell(server)
 	await(t, third, `clstat --json | jq -e '.groups[0].cluster.standby == ["node1"] or .groups[0].cluster.node == "node1"'`)
