@@ -144,6 +144,8 @@ func (g GroupReport) Summary() string {
 	switch {
 	case g.ownerHasNotStarted():
 		return "starting"
+	case state == Configured && g.Waits != "":
+		return "waiting"
 	case state == Failed || state == Stuck || state == Waiting:
 		return strings.ToLower(string(state))
 	case state == Stopping || state == Halting:

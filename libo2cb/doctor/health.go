@@ -116,7 +116,7 @@ func connections(c *libo2cb.ClusterStatus, f fence.Report) []Result {
 		}
 	}
 	if len(unknown) > 0 {
-		results = append(results, Result{check, Unknown, "whether " + strings.Join(unknown, ", ") + " is connected", "run as root"})
+		results = append(results, Result{check, Unknown, "whether " + strings.Join(unknown, ", ") + " is connected", "run as root; if you are root, the disk was slow: try again"})
 	}
 	if len(linked) > 0 {
 		results = append(results, Result{check, OK, "connected to " + strings.Join(linked, ", "), ""})

@@ -65,7 +65,7 @@ func volumeResult(v libo2cb.VolumeStatus) Result {
 			r.Found += " read-only"
 		}
 	case v.State == libo2cb.VolumeNotMounted:
-		r.State, r.Found, r.Fix = Warning, r.Found+" is in fstab, but is not mounted", "o2cb_ctl doctor looks for the cause"
+		r.State, r.Found, r.Fix = Warning, r.Found+" is in fstab, but is not mounted", "mount "+shellWord(v.Target)+"; if that fails, o2cb_ctl doctor looks for the cause"
 		if v.MountsWhen != "" {
 			r.Found += "; it will be mounted when " + v.MountsWhen
 		}

@@ -19,7 +19,6 @@ import (
 	"github.com/o2cb-go/o2cb/internal/recipient"
 	"github.com/o2cb-go/o2cb/internal/reexec"
 	"github.com/o2cb-go/o2cb/internal/smallfile"
-	"github.com/o2cb-go/o2cb/libo2cb/fence"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/verdict"
 )
 
@@ -84,8 +83,7 @@ func restore(text []byte, now time.Duration) *state {
 
 // round takes the verdict, and sends a message if one is due.
 func (s *state) round(ctx context.Context) result {
-	// While a node is dying, a call to the lock manager hangs, and would keep this node from going offline.
-	c, err := verdict.Take(ctx, verdict.Options{Peers: len(fence.Status("/").Overdue) == 0})
+	c, err := verdict.Take(ctx, verdict.Options{Peers: true, Unattended: true})
 	if err != nil {
 		return result{Wait: idleTime, Log: fmt.Sprintf("cannot check whether a message is due: %v", err)}
 	} else if !c.Online { // the cluster is changing

@@ -66,6 +66,7 @@ func (f facts) withGroupProblems(all []Problem, c Cluster) []Problem {
 			continue
 		}
 		if slices.ContainsFunc(c.Nodes, func(n Node) bool { return n.Name == found.Absent && n.State == up }) {
+			p.Found = strings.Replace(p.Found, "node "+found.Absent+" is not there", "clinit does not run on "+found.Absent, 1)
 			p.Fix = "on " + found.Absent + ", type: " + f.clinit.start
 		}
 		all = append(all, p)

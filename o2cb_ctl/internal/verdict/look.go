@@ -21,11 +21,23 @@ type Options struct {
 	Peers  bool // compare the configuration with the other nodes
 	// Recheck repeats the last comparison if it has found a difference, which may have been repaired on another node.
 	Recheck bool
+	// Unattended limits Peers for a caller that no administrator watches. While a node is dying it asks none, because
+	// that call would hang, and keep this node from going offline. It joins the lock domain only if all nodes are connected.
+	Unattended bool
 	// Details lists the lock domains, and watches the disks even if the verdict does not need it.
 	Details bool
 }
 
 func (o Options) root() string { return cmp.Or(o.System.Root, "/") }
+
+// asks reports whether to ask the other nodes, and whether this node may join the lock domain for that.
+func (o Options) asks(st libo2cb.Status) (ask, join bool) {
+	if o.Peers && !o.Unattended {
+		return true, true
+	}
+	apart := slices.ContainsFunc(st.Cluster.Nodes, func(n libo2cb.NodeStatus) bool { return !n.Local && (n.Connected == nil || !*n.Connected) })
+	return (o.Peers || o.Recheck && len(st.Differing) > 0) && len(st.Fencing.Overdue) == 0, o.Peers && !apart
+}
 
 // Status returns what runs in the kernel, with the facts that need a disk or another node.
 func Status(ctx context.Context, o Options) (libo2cb.Status, error) {
@@ -41,9 +53,9 @@ func Status(ctx context.Context, o Options) (libo2cb.Status, error) {
 		defer stop()
 	}
 	var answer <-chan peerAnswer
-	if o.Peers || o.Recheck && len(st.Differing) > 0 {
-		answer = askPeers(ctx, st.Cluster, func(ctx context.Context, options libo2cb.PeerOptions) (libo2cb.PeerReport, error) {
-			options.OnlyIfJoined = !o.Peers
+	if ask, join := o.asks(st); ask {
+		answer = askPeers(ctx, st.Cluster, st.Differing, func(ctx context.Context, options libo2cb.PeerOptions) (libo2cb.PeerReport, error) {
+			options.OnlyIfJoined = !join
 			return m.Peers(ctx, options)
 		})
 	}
@@ -104,11 +116,13 @@ type peerAnswer struct {
 }
 
 // askPeers has the configurations compared while the caller does something else. An answer comes when ctx ends
-// at the latest.
-func askPeers(ctx context.Context, c *libo2cb.ClusterStatus, ask func(context.Context, libo2cb.PeerOptions) (libo2cb.PeerReport, error)) <-chan peerAnswer {
+// at the latest. A node that is known to differ still does if the answer is late.
+func askPeers(ctx context.Context, c *libo2cb.ClusterStatus, differing []libo2cb.Peer, ask func(context.Context, libo2cb.PeerOptions) (libo2cb.PeerReport, error)) <-chan peerAnswer {
 	unknown := libo2cb.PeerReport{Peers: []libo2cb.Peer{}}
 	for _, n := range c.Nodes {
-		if !n.Local {
+		if i := slices.IndexFunc(differing, func(p libo2cb.Peer) bool { return p.Name == n.Name }); i >= 0 {
+			unknown.Peers = append(unknown.Peers, differing[i])
+		} else if !n.Local {
 			unknown.Peers = append(unknown.Peers, libo2cb.Peer{Name: n.Name, Number: n.Number, State: libo2cb.PeerUnknown,
 				Differences: []peers.Difference{}, Reason: "no answer in time"})
 		}

@@ -15,7 +15,7 @@ func TestAskPeers(t *testing.T) {
 	defer close(hangs)
 	ctx, stop := context.WithCancel(t.Context())
 	c := &libo2cb.ClusterStatus{Nodes: []libo2cb.NodeStatus{{Name: "alpha", Local: true}, {Name: "beta", Number: 2}}}
-	answer := askPeers(ctx, c, func(context.Context, libo2cb.PeerOptions) (libo2cb.PeerReport, error) {
+	answer := askPeers(ctx, c, nil, func(context.Context, libo2cb.PeerOptions) (libo2cb.PeerReport, error) {
 		<-hangs
 		return libo2cb.PeerReport{}, nil
 	})
@@ -23,5 +23,22 @@ func TestAskPeers(t *testing.T) {
 	a := <-answer
 	if a.err != nil || len(a.report.Peers) != 1 || a.report.Peers[0].Name != "beta" || a.report.Peers[0].State != libo2cb.PeerUnknown || a.report.Peers[0].Reason == "" {
 		t.Errorf("%+v", a)
+	}
+}
+
+// TestUnattended: a caller that no administrator watches never waits for a dying node, and forms no lock domain of its own.
+func TestUnattended(t *testing.T) {
+	o := Options{Peers: true, Unattended: true}
+	st := libo2cb.Status{Cluster: &libo2cb.ClusterStatus{Nodes: []libo2cb.NodeStatus{{Local: true}, {Number: 1, Connected: new(true)}}}}
+	if ask, join := o.asks(st); !ask || !join {
+		t.Errorf("all nodes are connected: %t, %t", ask, join)
+	}
+	st.Cluster.Nodes[1].Connected = new(false)
+	if ask, join := o.asks(st); !ask || join {
+		t.Errorf("a node is not connected: %t, %t", ask, join)
+	}
+	st.Fencing.Overdue = []int{1}
+	if ask, _ := o.asks(st); ask {
+		t.Error("it asks while a node is dying")
 	}
 }

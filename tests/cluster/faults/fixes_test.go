@@ -91,7 +91,7 @@ func TestFixesOfVolume(t *testing.T) {
 
 	d.Follow("has slots for only 1 of the 2 nodes", `then type: (.+)`)
 	n.MustShell("o2cb_ctl heartbeat start " + disk) // so that no mount has to wait for it
-	n.MustShell("o2cb_ctl status | grep 'fix: o2cb_ctl doctor looks for the cause'")
+	n.MustShell("o2cb_ctl status | grep 'fix: mount .*o2cb_ctl doctor looks for the cause'")
 	d.Follow("its mount point does not exist", wholeFix)
 	d.Gone("is not mounted")
 	n.MustShell("umount /tmp/data")

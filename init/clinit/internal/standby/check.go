@@ -97,7 +97,7 @@ func (c *checker) add(table *cltab.Table, findings conf.Findings) {
 
 // volumes checks the mount points that a group tests. A group that tests none needs all OCFS2 volumes of fstab.
 func (c *checker) volumes(ctx context.Context, table *cltab.Table) {
-	status, _ := libo2cb.New(libo2cb.Options{}).Status(ctx) // without it, no volume is known
+	status, _ := libo2cb.New(libo2cb.Options{SkipLocks: true}).Status(ctx) // without it, no volume is known
 	broken := make(map[string]member.Obstacle)
 	var all []string
 	for _, v := range status.Volumes {
