@@ -56,7 +56,7 @@ func (d *daemon) reportPlaced(r *GroupReport, failed string) {
 	c.Down = c.Down || g.Retried && r.Summary() != "running" // so that it is not down and degraded by turns
 	ready, blocked := d.placement.Standby(r.Name)
 	for _, b := range blocked {
-		c.Obstacles = append(c.Obstacles, Obstacle{b.Node, b.What, b.Fix, b.Absent})
+		c.Obstacles = append(c.Obstacles, Obstacle{b.Node, b.What, b.Fix, b.Absent, b.Left})
 	}
 	if c.Standby = ready; g.Failover.From != "" {
 		c.Failover = &g.Failover

@@ -144,6 +144,8 @@ func (g GroupReport) Summary() string {
 	switch {
 	case g.ownerHasNotStarted():
 		return "starting"
+	case g.Nowhere && g.Cluster != nil && slices.ContainsFunc(g.Cluster.Obstacles, func(o Obstacle) bool { return o.Left }):
+		return "failed"
 	case state == Configured && g.Waits != "":
 		return "waiting"
 	case state == Failed || state == Stuck || state == Waiting:

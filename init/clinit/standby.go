@@ -26,6 +26,7 @@ type Obstacle struct {
 	What   string `json:"what"`
 	Fix    string `json:"fix"`
 	Absent bool   `json:"absent,omitempty"` // the node's daemon is not in the cluster
+	Left   bool   `json:"left,omitempty"`   // the group has left the node because of it
 }
 
 // watchStandby has this node check that it could run the groups of the cluster.

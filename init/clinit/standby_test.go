@@ -202,7 +202,10 @@ func TestDownEverywhere(t *testing.T) {
 	mount := filepath.Join(t.TempDir(), "dlm")
 	all := nodes(t, mount, 2, "web:a:run,:wait:test -e SHARED/hang && exec sleep 1000\n:::cluster:web\n:::boot:web=run\n")
 	for _, r := range all {
-		eventually(t, "it has failed on both", func() bool { c := r.group("web").Cluster; return c != nil && len(c.Obstacles) == 2 })
+		eventually(t, "it has failed on both", func() bool {
+			g := r.group("web")
+			return g.Cluster != nil && len(g.Cluster.Obstacles) == 2 && g.Summary() == "failed"
+		})
 	}
 	do(t, os.WriteFile(filepath.Join(filepath.Dir(mount), "hang"), nil, 0o644))
 	for _, r := range all {
