@@ -50,7 +50,7 @@ func TestMailAndWebhook(t *testing.T) {
 	awaitHealthy(t, both)
 
 	lines, err := guide.Section("docs/operate.md", "Be told")
-	if err != nil || len(lines) != 4 {
+	if err != nil || len(lines) < 4 { // the example of a message follows
 		t.Fatalf("got %q and %v, want a command for mail and three for a webhook", lines, err)
 	}
 	booted.Together(t, both, strings.TrimSuffix(lines[0], " --notify-test")) // a node that lacks the setting is a problem
@@ -60,7 +60,7 @@ func TestMailAndWebhook(t *testing.T) {
 		inbox    func() []string
 	}{
 		{lines[0], func() []string { return mailbox(t, beta) }},
-		{strings.Replace(strings.Join(lines[1:], "\n"), "https://chat.example.org", url, 1), hookInbox},
+		{strings.Replace(strings.Join(lines[1:4], "\n"), "https://chat.example.org", url, 1), hookInbox},
 	} {
 		r := reader{T: t, inbox: recipient.inbox}
 		for _, n := range both {
