@@ -104,8 +104,9 @@ func (d *daemon) troubles(r Report) map[string]member.Trouble {
 	}
 	all := make(map[string]member.Trouble)
 	for _, g := range r.Groups {
+		failing := slices.ContainsFunc(g.Lines, func(l LineReport) bool { return l.Failures > 0 })
 		// The others know by themselves that it is on its way.
-		if why := g.Why(); g.Cluster != nil && g.Node == d.node && len(why) > 0 && (g.State.Settled() || g.Health() == Down) {
+		if why := g.Why(); g.Cluster != nil && g.Node == d.node && len(why) > 0 && (g.State.Settled() || failing || g.Health() == Down) {
 			all[g.Name] = member.Trouble{Says: g.Level + " " + string(g.State), Down: g.Health() == Down, Why: why}
 		}
 	}

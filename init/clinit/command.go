@@ -12,6 +12,7 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/board"
 	"github.com/o2cb-go/o2cb/init/clinit/group"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/decide"
+	"github.com/o2cb-go/o2cb/init/clinit/internal/placement"
 )
 
 // mayCommand refuses a request while this node is not in the cluster, or if it names a group or a node
@@ -126,6 +127,10 @@ func (d *daemon) forgive(r request) answer {
 		seen, _ := d.placement.Group(r.Group)
 		if _, state := d.placement.Shown(g); !seen.Mine && (state == Stuck || state == Failed) && seen.Holder != "" {
 			a.Notice = fmt.Sprintf("group %s is %s on %s: type this command there", r.Group, state, seen.Holder)
+		}
+		_, blocked := d.placement.Standby(r.Group)
+		if i := slices.IndexFunc(blocked, func(b placement.Blocked) bool { return b.Left && b.Node != d.node }); i >= 0 && a.Notice == "" {
+			a.Notice = fmt.Sprintf("group %s has failed on %s: to clear that, type this command there", r.Group, blocked[i].Node)
 		}
 	}) {
 		return refuse(codeHalting, ErrHalting)

@@ -171,6 +171,8 @@ func (g GroupReport) Health() Health {
 		return Down
 	case g.State == Failed || g.State == Stuck || g.Nowhere || g.Trouble != "", slices.ContainsFunc(g.Lines, func(l LineReport) bool { return l.Stopped != "" || l.Phase == group.Resting }):
 		return Down
+	case g.Restarts > 0 && (g.State == Starting || g.State == Checking) && g.Wanted != group.StopLevel: // it has not worked since
+		return Down
 	default:
 		return Degraded
 	}

@@ -27,6 +27,7 @@ func TestHealth(t *testing.T) {
 		{"an edited table", Report{Unread: true, Table: "/etc/cltab"}, Degraded, "/etc/cltab has changed and was not read; fix: type clinit"},
 		{"a program that does not exist", Report{Groups: []GroupReport{{GroupStatus: status, Lines: []LineReport{{Tag: "a", Mode: "respawn", Phase: "resting"}}}}}, Down, "line a ended too often"},
 		{"the clock has stepped", Report{Pulse: true, Time: time.Unix(1, 0)}, Healthy, ""},
+		{"no check has passed since a restart", Report{Groups: []GroupReport{{GroupStatus: GroupStatus{"web", "run", Checking}, Restarts: 1, Cause: "403"}}}, Down, "restarted: 403"},
 		{"restarts", Report{Groups: []GroupReport{{GroupStatus: status, Restarts: 4, Cause: "line a ended with status 1"}}}, Degraded, "restarted 4 times: line a ended with status 1"},
 	} {
 		c.report.Time = cmp.Or(c.report.Time, time.Now())

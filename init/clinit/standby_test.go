@@ -171,6 +171,11 @@ func TestFailedStandby(t *testing.T) {
 				len(c.Obstacles) == 1 && strings.HasSuffix(c.Obstacles[0].Fix, "clinit clear web")
 		})
 	}
+	notice := ""
+	wrong := Client{Config: all[1].config, Notice: func(text string) { notice = text }}
+	if do(t, wrong.Clear(all[1].context(), "web")); !strings.Contains(notice, "has failed on node0") {
+		t.Errorf("clear on the other node says %q", notice)
+	}
 	do(t, all[0].client.Clear(all[0].context(), "web"))
 	allReport(t, all)
 	do(t, all[0].client.MoveTo(all[0].context(), "web", "node0"))

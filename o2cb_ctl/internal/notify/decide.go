@@ -59,6 +59,7 @@ type state struct {
 	Told    condition         // only this and Events survive a restart
 	Events  map[string]string // the texts of the events that have not been told, by subject
 	Receipt []byte            // the last one that this node has read or written
+	Skimmed []byte            // the last one that it has compared only with its events
 
 	Last   condition
 	Values map[string]string // of the facts

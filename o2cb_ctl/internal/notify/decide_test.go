@@ -85,6 +85,7 @@ func (w *world) run(d time.Duration) {
 				continue
 			}
 			if due, news := n.observe(w.observation(i), w.now); !news || due > w.now {
+				n.dropTold("ops", w.exchange)
 				continue
 			}
 			_, _ = n.tell("ops", w.now, w.exchange, func() error {
@@ -283,4 +284,14 @@ func TestEventSurvivesRestart(t *testing.T) {
 	w.nodes[0].cannotSend = false
 	w.boot(0)
 	w.expect(t, time.Minute, "0: healthy [group web]")
+}
+
+// TestOldEvent: a node whose turn is delayed by further changes does not repeat a move that another node has told.
+func TestOldEvent(t *testing.T) {
+	w := newWorld(2)
+	w.expect(t, time.Minute)
+	w.web = fact{"1 0", "moved"}
+	w.expect(t, 20*time.Second, "0: healthy [group web]")
+	w.problems = []string{"degraded: web"}
+	w.expect(t, 10*time.Minute, "0: degraded []")
 }

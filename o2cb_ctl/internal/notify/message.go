@@ -51,7 +51,11 @@ func compose(c verdict.Cluster, s *state, now time.Time) message {
 	if c.Verdict == verdict.Healthy {
 		headline += " again"
 	}
-	m.Subject = oneLine(strings.Join(slices.Concat([]string{headline}, m.Events, reasons)[:min(2, 1+len(m.Events)+len(reasons))], ": "), 120)
+	parts := slices.Concat([]string{headline}, m.Events, reasons)
+	if c.Verdict.Compare(verdict.Down) >= 0 { // a move is not the news while the group runs nowhere
+		parts = append([]string{headline}, reasons...)
+	}
+	m.Subject = oneLine(strings.Join(parts[:min(2, len(parts))], ": "), 120)
 	m.Text = headline + "\n" + section("What happened", m.Events) + section("Problems", problems)
 	if !s.Novel && s.Count+1 >= freeMessages {
 		m.Text += "\nThe state keeps changing, so further messages about these problems come less often.\n"

@@ -33,7 +33,7 @@ const (
 // newReceipt returns the receipt for sending the news of s to a recipient.
 func (s *state) newReceipt(to string) []byte {
 	problems := sha256.Sum256(fmt.Appendf(nil, "%q %q", to, s.Last.Shared))
-	events := sha256.Sum256(fmt.Appendf(nil, "%q", slices.Sorted(maps.Keys(s.Events))))
+	events := sha256.Sum256(fmt.Appendf(nil, "%q %q", to, slices.Sorted(maps.Keys(s.Events))))
 	return slices.Concat(problems[:partSize], events[:partSize], []byte{byte(min(s.Count+1, 255))}, []byte(rand.Text()+rand.Text()))[:peers.RecordSize]
 }
 
@@ -47,6 +47,18 @@ func (s *state) coveredBy(receipt []byte, to string) bool {
 		size += partSize
 	}
 	return slices.Equal(s.Last.Own, s.Told.Own) && bytes.HasPrefix(receipt, s.newReceipt(to)[:size])
+}
+
+// dropTold forgets the events if another node has just told them. By this node's turn, a later message may have replaced that receipt.
+func (s *state) dropTold(to string, exchange func(next []byte) []byte) {
+	if len(s.Events) == 0 {
+		return
+	}
+	if r := exchange(nil); len(r) > atCount && !bytes.Equal(r, s.Receipt) && !bytes.Equal(r, s.Skimmed) {
+		if s.Skimmed = r; bytes.Equal(r[partSize:atCount], s.newReceipt(to)[partSize:atCount]) {
+			s.Events = nil
+		}
+	}
 }
 
 // exchangeReceipt returns the cluster's receipt, and replaces it unless next is nil. It returns nil if the lock

@@ -96,8 +96,6 @@ func (s *state) round(ctx context.Context) result {
 	due, news := s.observe(o, now)
 	if !news {
 		return result{Wait: idleTime}
-	} else if due > now {
-		return result{Wait: min(due-now, idleTime)}
 	}
 
 	exchange := func(next []byte) []byte {
@@ -108,6 +106,10 @@ func (s *state) round(ctx context.Context) result {
 	}
 	value := setting()
 	resolved, _, _ := recipient.Resolve("/", value) // send reports the error
+	if due > now {
+		s.dropTold(fmt.Sprint(resolved), exchange)
+		return result{Wait: min(due-now, idleTime)}
+	}
 	m := compose(c, s, time.Now())
 	switch sent, err := s.tell(fmt.Sprint(resolved), now, exchange, func() error { return send(ctx, value, m) }); {
 	case err != nil:
