@@ -58,7 +58,7 @@ web:down:stop,:wait:test ! -e /tmp/busy
 	a.MustShell("touch /tmp/busy")
 	for _, n := range []*lab.Node{b, a} {
 		endsWith(t, n, "clinit --wait shop stop", 4, "the stop line down ended with status 1")
-		endsWith(t, n, "clstat shop", 2, "FAILED")
+		endsWith(t, n, "clstat shop", 2, "failed on node0")
 	}
 	endsWith(t, b, "clinit --wait drain node0", 4, "clinit clear shop")
 	a.MustShell("rm /tmp/busy && clinit clear shop && clinit --wait drain && ! test -e /tmp/containers && clinit undrain")
