@@ -65,7 +65,7 @@ func (r Report) Problems() []Problem {
 			continue
 		}
 		for _, why := range g.Why() {
-			all = append(all, Problem{Health: g.Health(), Text: fmt.Sprintf("group %s is %s: %s", g.Name, g.Where(), why), Groups: []string{g.Name}, Own: g.Cluster == nil})
+			all = append(all, Problem{Health: g.Health(), Text: fmt.Sprintf("group %s %s: %s", g.Name, strings.Replace("is "+g.Where(), "is failed", "has failed", 1), why), Groups: []string{g.Name}, Own: g.Cluster == nil})
 		}
 	}
 	if len(outside) > 0 {

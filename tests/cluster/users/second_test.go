@@ -113,7 +113,7 @@ func testOpenDomain(t *testing.T, c *lab.Cluster) {
 	if r := n.Shell(user + "sh -c 'cd /dlm/seen || exec 3</dlm/seen'"); r.Status == 0 {
 		t.Error("a user has the directory of a domain open")
 	}
-	if out := n.MustShell(user + rig.Tool(t, "o2cb_ctl") + " status").Stdout; !strings.Contains(out, "seen") {
+	if out := n.MustShell(user + rig.Tool(t, "o2cb_ctl") + " status --details").Stdout; !strings.Contains(out, "seen") {
 		t.Errorf("status of a user does not name the domain: %s", out)
 	}
 	n.MustShell(user + rig.Tool(t, "o2cb_ctl") + " locks")

@@ -39,7 +39,7 @@ func TestUnitOnOneNode(t *testing.T) {
 	b.MustRun("systemctl", "start", "db", "shop.target")
 	join(a)
 	join(b)
-	b.await("the group runs", `clstat db | grep "run *DONE"`)
+	b.await("the group runs", `clstat db | grep "running on"`)
 	b.tell(0, "--wait", "drain")
 	b.await("the units that ran before clinit are stopped", down)
 	a.await("the group runs here", up)

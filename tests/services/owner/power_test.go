@@ -33,7 +33,7 @@ func TestPowerReturns(t *testing.T) {
 		install(t, c, n, table)
 	}
 	left := c.Node(1)
-	await(t, left, `clstat web | grep -q "run *DONE"`)
+	await(t, left, `clstat web | grep -q "running on"`)
 	left.MustRun("clinit", "--wait", "web", "more")
 	lostRecord(t, c.Node(0), left)
 
