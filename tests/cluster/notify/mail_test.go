@@ -27,7 +27,7 @@ END
 echo "$(hostname).test" >/etc/mailname
 echo "REMOTE_SMTP_SMARTHOST_HOSTS_AVOID_TLS = *" >/etc/exim4/exim4.conf.localmacros
 update-exim4.conf
-useradd ops`
+useradd -m ops`
 
 // TestMailAndWebhook types "Be told" of docs/operate.md on machines with systemd and the default timeouts.
 func TestMailAndWebhook(t *testing.T) {
