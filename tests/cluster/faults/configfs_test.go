@@ -103,7 +103,7 @@ func TestConfigFS(t *testing.T) {
 		for _, command := range []string{"offline", "online", "load", "unload", "apply --yes", "undo", "offline --force"} {
 			m.refuse(nobody+m.tool+" "+command, "permission denied", "run the command as root")
 		}
-		if r := m.Shell(nobody + m.tool + " status"); r.Status != 0 || !strings.Contains(r.Stdout, "web, online") {
+		if r := m.Shell(nobody + m.tool + " status --details"); r.Status != 0 || !strings.Contains(r.Stdout, "web, online") {
 			t.Errorf("status: %d, %s%s", r.Status, r.Stdout, r.Stderr)
 		}
 	})
