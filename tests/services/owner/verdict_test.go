@@ -131,7 +131,7 @@ func timeStatus(t *testing.T, n *lab.Node, verdict string) (text string) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if text, times = r.Stdout, append(times, time.Duration(ns).Round(time.Millisecond)); regexp.MustCompile("^("+verdict+")\n").MatchString(text) {
+		if text, times = r.Stdout, append(times, time.Duration(ns).Round(time.Millisecond)); regexp.MustCompile("^(" + verdict + ")\n").MatchString(text) {
 			verdict = ""
 		}
 	}
