@@ -28,6 +28,17 @@ func allReport(t *testing.T, all []*rig, want ...string) {
 	}
 }
 
+// runOnFirst waits until all nodes know that web runs on the first one. On a busy machine another one can be quicker.
+func runOnFirst(t *testing.T, all []*rig) {
+	t.Helper()
+	if where(t, all, "run") != 0 {
+		eventually(t, "the move is accepted", func() bool { return all[0].client.MoveTo(all[0].context(), "web", "node0") == nil })
+	}
+	for _, r := range all {
+		eventually(t, "the group runs on node0", func() bool { return r.group("web").Where() == "running on node0" })
+	}
+}
+
 // withProgram gives a node a table whose group runs a program that only this node has, or lacks.
 func withProgram(t *testing.T, r *rig) (path string, install func()) {
 	t.Helper()
@@ -44,7 +55,7 @@ const preferred = "web:a:run,:respawn:sleep 1000\n:::cluster:web\n:::boot:web=ru
 func TestStandby(t *testing.T) {
 	t.Parallel()
 	all := nodes(t, filepath.Join(t.TempDir(), "dlm"), 2, preferred)
-	eventually(t, "the group runs", all[0].runsAt("run"))
+	runOnFirst(t, all)
 	allReport(t, all)
 	for _, r := range all {
 		eventually(t, "the standby is known", func() bool {
@@ -77,7 +88,7 @@ func TestStandby(t *testing.T) {
 func TestNoStandbyNeeded(t *testing.T) {
 	t.Parallel()
 	all := nodes(t, filepath.Join(t.TempDir(), "dlm"), 2, preferred+":::only:web=node0\nold:a:run,:respawn:/no/such/program\n:::cluster:old\n:::boot:old=stop\n:::only:old=node0\n")
-	eventually(t, "the group runs", all[0].runsAt("run"))
+	runOnFirst(t, all)
 	allReport(t, all)
 	eventually(t, "it is limited", func() bool { c := all[1].group("web").Cluster; return c != nil && c.Limited && c.Standby == nil })
 	all[1].stop(nil)
@@ -128,9 +139,9 @@ func TestRunEndsFailure(t *testing.T) {
 // TestReadyNodeFirst: a group skips a preferred node that lacks a program, and still takes it when it is the last one.
 func TestReadyNodeFirst(t *testing.T) {
 	t.Parallel()
-	table := strings.Replace(preferred, "node0", "node0,node1,node2", 1)
+	table := strings.Replace(preferred, "node0", "node0,node1,node2,a,b,c,d,e,f,g,h,i,j,k,l", 1) // each name lengthens the head start of a ready node
 	all := nodes(t, filepath.Join(t.TempDir(), "dlm"), 3, table)
-	eventually(t, "the group runs", all[0].runsAt("run"))
+	runOnFirst(t, all)
 	all[1].write(table + "web:dump:stop,:once:/no/such/program 2>/dev/null\n")
 	do(t, all[1].client.Reread(all[1].context()))
 	for _, r := range all {
@@ -160,7 +171,7 @@ func TestFailedStandby(t *testing.T) {
 		return fmt.Sprintf("%s:::restarts:web=0/1m\n:::check:web=--interval=100ms --retries=%d ! rm %s 2>/dev/null\n", preferred, retries, broken)
 	}
 	all := nodes(t, mount, 2, check(1))
-	eventually(t, "the group runs", all[0].runsAt("run"))
+	runOnFirst(t, all)
 	allReport(t, all)
 	do(t, os.WriteFile(broken, nil, 0o644))
 	eventually(t, "the group has moved", all[1].runsAt("run"))
@@ -190,7 +201,7 @@ func TestSameTrouble(t *testing.T) {
 	t.Parallel()
 	mount := filepath.Join(t.TempDir(), "dlm")
 	all := nodes(t, mount, 2, preferred+":::check:web=--interval=1s --retries=1000 test ! -e SHARED/broken\n")
-	eventually(t, "the group runs", all[0].runsAt("run"))
+	runOnFirst(t, all)
 	allReport(t, all)
 	do(t, os.WriteFile(filepath.Join(filepath.Dir(mount), "broken"), nil, 0o644))
 	for _, r := range all {

@@ -38,7 +38,7 @@ func TestStandby(t *testing.T) {
 
 	t.Log("a volume that is not in the standby's fstab, and one that is only unmounted")
 	const unmounted = "node1 cannot take over web: /srv/data is not mounted on node1; fix: on node1, put it into /etc/fstab if it is not there, and type mount /srv/data"
-	await(t, first, sleeperRuns)
+	await(t, first, sleeperRuns+" || { clinit --wait move web node0; false; }")
 	allSay(unmounted, c.Nodes()...)
 	second.MustShell(fstab + " && mount /srv/data")
 	allSay("", c.Nodes()...)
@@ -53,6 +53,7 @@ func TestStandby(t *testing.T) {
 	second.MustShell("rm /opt/server && clinit")
 	allSay("node1 cannot take over web: "+missing, c.Nodes()...)
 
+	second.MustShell(": > /tmp/clinit.log")
 	first.PowerOff()
 	await(t, third, sleeperRuns)
 	for _, n := range []*lab.Node{second, third} {

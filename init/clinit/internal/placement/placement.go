@@ -83,10 +83,9 @@ type placed struct {
 	offer          string       // see member.Planned
 	begins         bool         // they are told that it starts, although it still waits
 
-	last      string    // its last owner; another node until this one knows why it has got the group
-	arrived   time.Time // when this node last saw it elsewhere or free
-	commanded bool      // it was told to move then
-	failover  member.Failover
+	last     string    // its last owner; another node until this one knows why it has got the group
+	arrived  time.Time // when this node last saw it elsewhere or free
+	failover member.Failover
 }
 
 // New continues with the groups of a record.

@@ -116,7 +116,7 @@ func (p *Placement) noteFailover(name string) {
 	g, seen := p.groups[name], p.view.Groups[name]
 	if !seen.Mine {
 		g.failover, g.arrived = member.Failover{}, p.Now()
-		if g.commanded = seen.Target != ""; seen.Holder != "" {
+		if seen.Holder != "" {
 			g.last = seen.Holder
 		}
 		return
@@ -127,7 +127,7 @@ func (p *Placement) noteFailover(name string) {
 	why := ""
 	if o := p.obstacleOn(g.last, name); seen.Abandoned {
 		why = g.last + " has died, or has lost the cluster"
-	} else if o.Left && !g.commanded {
+	} else if o.Left {
 		why = o.What
 	}
 	if why != "" {
