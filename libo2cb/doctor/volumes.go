@@ -10,7 +10,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -18,6 +17,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/internal/mounthelper"
 	"github.com/o2cb-go/o2cb/internal/procfs"
+	"github.com/o2cb-go/o2cb/internal/shellword"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/heartbeat"
@@ -51,7 +51,7 @@ func diskRisks(v libo2cb.VolumeStatus) (results []Result) {
 	if v.Unflushed {
 		results = append(results, Result{"volumes", Warning,
 			v.Target + " is mounted without barrier=1 and its disk has a write cache, so a power cut can lose synced writes and damage the volume",
-			"mount -o remount,barrier=1 " + shellWord(v.Target)})
+			"mount -o remount,barrier=1 " + shellword.Quote(v.Target)})
 	}
 	return results
 }
@@ -65,12 +65,12 @@ func volumeResult(v libo2cb.VolumeStatus) Result {
 			r.Found += " read-only"
 		}
 	case v.State == libo2cb.VolumeNotMounted:
-		r.State, r.Found, r.Fix = Warning, r.Found+" is in fstab, but is not mounted", "mount "+shellWord(v.Target)+"; if that fails, o2cb_ctl doctor looks for the cause"
+		r.State, r.Found, r.Fix = Warning, r.Found+" is in fstab, but is not mounted", "mount "+shellword.Quote(v.Target)+"; if that fails, o2cb_ctl doctor looks for the cause"
 		if v.MountsWhen != "" {
 			r.Found += "; it will be mounted when " + v.MountsWhen
 		}
 	case v.State == libo2cb.VolumeMountedReadOnly:
-		r.State, r.Found, r.Fix = Warning, r.Found+" is mounted read-only, but fstab asks for a writable volume", "mount -o remount,rw "+shellWord(v.Target)
+		r.State, r.Found, r.Fix = Warning, r.Found+" is mounted read-only, but fstab asks for a writable volume", "mount -o remount,rw "+shellword.Quote(v.Target)
 	case v.State == libo2cb.VolumeReadOnly && v.WriteProtected:
 		r.Found, r.Fix = r.Found+" is read-only, because its disk is write-protected", "make the disk writable, then unmount the volume and mount it again"
 	case v.ReadOnly:
@@ -82,14 +82,6 @@ func volumeResult(v libo2cb.VolumeStatus) Result {
 		r.Found += `; the kernel logged "` + v.Kernel + `"`
 	}
 	return r
-}
-
-// shellWord quotes a path if a shell would split or expand it.
-func shellWord(path string) string {
-	if !strings.ContainsAny(path, " \t\n'\"\\$`&;|<>()*?[{!") {
-		return path
-	}
-	return "'" + strings.ReplaceAll(path, "'", `'\''`) + "'"
 }
 
 // volumes reports each volume. For one that is not mounted it makes the checks of a mount.
@@ -116,7 +108,7 @@ func (e *examination) volumes(ctx context.Context) []Result {
 
 // adviseMount adds the state of the mount point to the result for a volume that is not mounted, and says what to type.
 func (e *examination) adviseMount(ctx context.Context, v libo2cb.VolumeStatus, r *Result) {
-	target := shellWord(v.Target)
+	target := shellword.Quote(v.Target)
 	r.Fix = "mount " + target
 	for _, other := range e.status.Volumes {
 		same, mounted := filepath.Clean(other.Target) == filepath.Clean(v.Target), other.State != libo2cb.VolumeNotMounted

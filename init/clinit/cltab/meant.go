@@ -111,7 +111,7 @@ func (p *parser) unknownMember(m setting) {
 	p.reportUnclear("the unknown group "+textfile.Quote(m.name)+" in the setting cluster", strings.Join(meant, ","), meant, whole)
 }
 
-// meantGroups returns the groups that a name in the setting cluster probably stands for.
+// meantGroups returns the groups that a misspelt name in the setting cluster probably means.
 func (p *parser) meantGroups(name string) []string {
 	if name = strings.Trim(name, blanks); p.groups[name] {
 		return []string{name}
