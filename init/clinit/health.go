@@ -47,9 +47,13 @@ func (p Problem) String() string {
 	return p.Text + "; fix: " + p.Fix
 }
 
-// Health returns the overall health and the problems that lower it, worst first.
+// Health returns the overall health and the problems that lower it, worst first. While the cluster forms, it leaves out the
+// nodes that have not joined yet: scripts start the daemons together, and ask at once.
 func (r Report) Health() (health Health, reasons []string) {
 	for _, p := range r.Problems() {
+		if p.Absent != "" && r.Cluster != nil && !r.Cluster.Formed {
+			continue
+		}
 		health, reasons = max(health, p.Health), append(reasons, p.String())
 	}
 	return health, reasons

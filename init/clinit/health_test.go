@@ -86,3 +86,14 @@ func TestOwnerHasNotStarted(t *testing.T) {
 		}
 	}
 }
+
+// TestForming: clstat does not miss a node in the first minute, but the verdict on the whole cluster does.
+func TestForming(t *testing.T) {
+	web := GroupReport{GroupStatus: GroupStatus{"web", "run", Done}, Cluster: &ClusterReport{Node: "alpha", Obstacles: []Obstacle{{Node: "beta", Absent: true}}}}
+	for formed, want := range map[bool]Health{false: Healthy, true: Degraded} {
+		r := Report{Time: time.Now(), Groups: []GroupReport{web}, Cluster: &Membership{Formed: formed}}
+		if health, _ := r.Health(); health != want || len(r.Problems()) != 1 {
+			t.Errorf("formed %t: %s, %v", formed, health, r.Problems())
+		}
+	}
+}
