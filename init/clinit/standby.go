@@ -3,22 +3,13 @@
 package clinit
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"strings"
 
-	"github.com/o2cb-go/o2cb/init/clinit/cltab"
-	"github.com/o2cb-go/o2cb/init/clinit/internal/member"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/placement"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/standby"
-	"github.com/o2cb-go/o2cb/libo2cb/conf"
 )
-
-// CheckPrograms warns of the programs that a table needs and this machine lacks.
-func CheckPrograms(ctx context.Context, table *cltab.Table) conf.Findings {
-	return standby.Programs(ctx, member.NodeName(), table)
-}
 
 // Obstacle is why a node could not take a group over.
 type Obstacle struct {

@@ -36,6 +36,8 @@ type Package struct {
 	root string
 	out  io.Writer
 	log  func(message string)
+
+	proposed string // settings in place of the file
 }
 
 var validName = lazy.Regexp(`^[A-Za-z0-9_][-A-Za-z0-9_.]*$`)
@@ -48,6 +50,9 @@ func New(name string, out io.Writer, log func(message string)) (*Package, error)
 	}
 	return &Package{name: name, root: "/", out: out, log: log}, nil
 }
+
+// Propose makes Check and Ready use settings that are not in the package's file yet. With an empty text they use the file.
+func (p *Package) Propose(settings string) { p.proposed = settings }
 
 func (p *Package) logf(format string, args ...any) { p.log(fmt.Sprintf(format, args...)) }
 
@@ -136,6 +141,9 @@ func lock(path string, limit time.Duration) (*os.File, error) {
 // load reads the current settings.
 func (p *Package) load() (*settings.Settings, *exports.List, error) {
 	s, err := settings.Load(p.settingsFile(), p.name)
+	if p.proposed != "" {
+		s, err = settings.Parse(p.settingsFile(), p.name, p.proposed)
+	}
 	if err != nil {
 		return nil, nil, err
 	}

@@ -35,6 +35,8 @@ type Request struct {
 	Private bool   // the result must not quote the table
 
 	Levels map[string]string // of the groups that are to run
+
+	Packages map[string]string `json:",omitempty"` // settings of NFS packages, in place of their files
 }
 
 // Result is what the checks have found.
@@ -176,6 +178,7 @@ func (c *checker) packages(table *cltab.Table) {
 		}
 		p, err := hanfs.New(match[1], io.Discard, func(string) {})
 		if err == nil {
+			p.Propose(c.Packages[match[1]])
 			err = p.Ready()
 		}
 		if err != nil {

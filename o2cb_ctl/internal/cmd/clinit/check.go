@@ -7,7 +7,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"slices"
 
 	"github.com/o2cb-go/o2cb/init/clinit"
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
@@ -36,8 +35,7 @@ func (c *call) check(ctx context.Context, files []string) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	findings = slices.Concat(findings, clinit.CheckNames(table), checkUnits(ctx, table), checkContainers(table), clinit.CheckPrograms(ctx, table),
-		clinit.CheckAgents(ctx, table), clinit.CheckGuests(table))
+	findings = append(findings, clinit.Check(ctx, table)...)
 	r := report{len(findings.Errors()), len(findings.Warnings()), append(conf.Findings{}, findings...), append([]string{}, table.Groups()...)}
 	err = cli.Show(c.Out, c.json, r, func(w io.Writer, r report) error {
 		return cli.PrintChecked(w, name, findings, r.Errors, r.Warnings, cli.Plural(len(r.Groups), "group"), cli.Plural(countLines(table), "line"))

@@ -17,6 +17,7 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/build"
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 	"github.com/o2cb-go/o2cb/internal/patience"
+	"github.com/o2cb-go/o2cb/libo2cb/conf"
 )
 
 // Clinit is how a machine runs clinit(8).
@@ -25,6 +26,55 @@ type Clinit struct {
 	Access  build.Access // of that file, which may hold passwords
 	Running bool
 	Enabled bool // it starts at boot
+
+	Packages map[string]string `json:",omitempty"` // the texts of the files in /etc/hanfs, by the names of the NFS packages
+}
+
+// TableCheck is the answer of CheckTable.
+type TableCheck struct {
+	Findings  conf.Findings              // those of clinit check
+	Obstacles map[string]clinit.Obstacle // why the machine could not run a cluster group, by group
+}
+
+// CheckTable checks a table and the NFS packages that the machine is about to get.
+func (m *Machine) CheckTable(ctx context.Context, c Clinit) (TableCheck, error) {
+	table, findings := cltab.Parse(build.TableFile, c.Table)
+	return TableCheck{append(findings, clinit.Check(ctx, table)...), clinit.CheckStandby(ctx, c.Table, c.Packages)}, nil
+}
+
+// writeTable writes the table. Nothing uses it yet.
+func (m *Machine) writeTable(ctx context.Context, c Clinit) error {
+	config, err := build.Read(m.root)
+	if err != nil {
+		return err
+	}
+	config.Table, config.TableAccess = c.Table, c.Access
+	_, err = config.Write(ctx, m.root)
+	return err
+}
+
+// UseTable makes systemd and a running daemon use the table, and enables and starts the service if c says so.
+func (m *Machine) UseTable(ctx context.Context, c Clinit) (err error) {
+	if m.hasSystemd() { // the generator keeps systemd from starting the table's units
+		err = m.run(ctx, "systemctl", "daemon-reload")
+	}
+	if c.Enabled && err == nil {
+		err = m.enableClinit(ctx)
+	}
+	if c.Running && err == nil {
+		err = m.startClinit(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	if err := m.client().Reread(ctx); !errors.Is(err, clinit.ErrNoDaemon) {
+		return err
+	}
+	return nil
+}
+
+func (m *Machine) client() *clinit.Client {
+	return &clinit.Client{Config: clinit.Config{Table: m.path(build.TableFile), Dir: m.path("/run/clinit")}}
 }
 
 // LookAtClinit returns the table and the state of the service.
@@ -43,32 +93,20 @@ func (m *Machine) LookAtClinit(ctx context.Context, _ struct{}) (c Clinit, err e
 func (m *Machine) askClinit(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
 	defer cancel()
-	client := clinit.Client{Config: clinit.Config{Table: m.path(build.TableFile), Dir: m.path("/run/clinit")}}
-	_, err := client.Report(ctx)
+	_, err := m.client().Report(ctx)
 	return err
 }
 
 // SetUpClinit writes the table, and enables and starts the service as on another machine. If programs or units of the
 // table are missing, it returns them and leaves the service alone: a group that moved here would stop working.
 func (m *Machine) SetUpClinit(ctx context.Context, c Clinit) (missing []string, err error) {
-	config, err := build.Read(m.root)
-	if err != nil {
-		return nil, err
-	}
-	config.Table, config.TableAccess = c.Table, c.Access
-	if _, err := config.Write(ctx, m.root); err != nil || !c.Enabled && !c.Running {
+	if err := m.writeTable(ctx, c); err != nil || !c.Enabled && !c.Running {
 		return nil, err
 	}
 	if missing = m.missingPrograms(ctx, c.Table); len(missing) > 0 {
 		return missing, nil
 	}
-	if c.Enabled {
-		err = m.enableClinit(ctx)
-	}
-	if c.Running && err == nil {
-		err = m.startClinit(ctx)
-	}
-	return nil, err
+	return nil, m.UseTable(ctx, c)
 }
 
 // missingPrograms returns the units of a table that this machine lacks, and the programs with which its commands begin.

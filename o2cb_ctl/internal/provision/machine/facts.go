@@ -45,6 +45,7 @@ type Facts struct {
 	Labels    []string                // by which fstab names disks
 	Fencing   *Fencing                // nil from a version without fencing
 	Power     bool                    // its version can switch nodes off
+	Services  bool                    // its version can check a table and add a service
 	Disk      Disk
 	Mount     MountPoint
 
@@ -57,7 +58,7 @@ const Port = "7777"
 
 // Look returns what this machine has.
 func (m *Machine) Look(ctx context.Context, q Question) (Facts, error) {
-	f := Facts{Version: cli.Version(), Revision: Revision, Power: true, Clock: time.Now(), Names: map[string][]netip.Addr{}}
+	f := Facts{Version: cli.Version(), Revision: Revision, Power: true, Services: true, Clock: time.Now(), Names: map[string][]netip.Addr{}}
 	var err error
 	if f.Hostname, err = os.Hostname(); err != nil {
 		return f, err

@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/o2cb-go/o2cb/init/clinit"
 	"github.com/o2cb-go/o2cb/init/clinit/build"
 	"github.com/o2cb-go/o2cb/libo2cb/fencefile"
 )
@@ -88,9 +87,6 @@ func (m *Machine) SetTable(ctx context.Context, c Clinit) error {
 		return fmt.Errorf("%s was not written: it needs %s", build.TableFile, strings.Join(missing, ", "))
 	}
 	c.Enabled, c.Running = true, true
-	if _, err := m.SetUpClinit(ctx, c); err != nil {
-		return err
-	}
-	client := clinit.Client{Config: clinit.Config{Table: m.path(build.TableFile), Dir: m.path("/run/clinit")}}
-	return client.Reread(ctx)
+	_, err := m.SetUpClinit(ctx, c)
+	return err
 }

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -207,14 +208,14 @@ func TestLeave(t *testing.T) {
 func TestCopyTable(t *testing.T) {
 	const table = "web:a:run:once:PASSWORD=secret true\n"
 	from, to := newFixture(t), newFixture(t)
-	if c, err := from.LookAtClinit(t.Context(), struct{}{}); c != (Clinit{}) || err != nil {
+	if c, err := from.LookAtClinit(t.Context(), struct{}{}); c.Table != "" || c.Running || c.Enabled || err != nil {
 		t.Errorf("without a table: %+v, %v", c, err)
 	}
 	from.write("/etc/cltab", table)
 	from.write("/etc/rc2.d/S01clinit", "")
 	from.must(os.Chmod(from.path("/etc/cltab"), 0o600))
 	c, err := from.LookAtClinit(t.Context(), struct{}{})
-	if c != (Clinit{Table: table, Access: build.Private, Enabled: true}) || err != nil {
+	if !reflect.DeepEqual(c, Clinit{Table: table, Access: build.Private, Enabled: true}) || err != nil {
 		t.Fatalf("%+v, %v", c, err)
 	}
 	to.write("/etc/cltab", "")
@@ -249,7 +250,7 @@ func TestCopyTable(t *testing.T) {
 	c.Running = true
 	_, err = to.SetUpClinit(ctx, c)
 	fails(t, err, "does not answer")
-	to.ran("systemctl --quiet enable clinit.service", "systemctl --quiet is-enabled clinit.service", "/usr/lib/o2cb/init/clinit start")
+	to.ran("systemctl daemon-reload", "systemctl --quiet enable clinit.service", "systemctl --quiet is-enabled clinit.service", "/usr/lib/o2cb/init/clinit start")
 }
 
 const oneNode = "cluster:\n\tname = web\n\tnode_count = 1\n\nnode:\n\tcluster = web\n\tnumber = 1\n\tname = alpha\n\tip_address = 192.0.2.1\n\tip_port = 7777\n"

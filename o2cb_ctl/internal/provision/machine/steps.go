@@ -54,6 +54,10 @@ var (
 	// Only on machines that report Facts.Unprepared.
 	StepPrepare = change(order("prepare", (*Machine).Prepare))
 
+	// Only on machines that report Facts.Services.
+	StepCheckTable = answer("check-table", (*Machine).CheckTable)
+	StepUseTable   = change(order("use-table", (*Machine).UseTable))
+
 	// Only converge uses these, and it needs the same version on all nodes.
 	StepCompareFiles = answer("compare-files", (*Machine).CompareFiles)
 	StepSetTable     = change(order("set-table", (*Machine).SetTable))

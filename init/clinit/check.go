@@ -1,0 +1,125 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package clinit
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"net/netip"
+	"os"
+	"regexp"
+	"slices"
+	"strconv"
+
+	"github.com/o2cb-go/o2cb/init/clinit/cltab"
+	"github.com/o2cb-go/o2cb/init/clinit/internal/member"
+	"github.com/o2cb-go/o2cb/init/clinit/internal/standby"
+	"github.com/o2cb-go/o2cb/init/clinit/unit"
+	"github.com/o2cb-go/o2cb/libo2cb/cluster"
+	"github.com/o2cb-go/o2cb/libo2cb/conf"
+)
+
+// Check compares a table with this machine: its names, units, containers, programs, agents and guests.
+// Together with the findings of the parser, that is what "clinit check" prints.
+func Check(ctx context.Context, table *cltab.Table) conf.Findings {
+	return slices.Concat(CheckNames(table), checkUnits(ctx, table), checkContainers(table), standby.Programs(ctx, member.NodeName(), table),
+		CheckAgents(ctx, table), CheckGuests(table))
+}
+
+// CheckStandby returns what would keep this node from running the cluster groups of a table, by the names of the groups.
+// packages has the texts to use in place of the files in /etc/hanfs, by the names of the NFS packages.
+func CheckStandby(ctx context.Context, table string, packages map[string]string) map[string]Obstacle {
+	node, all := member.NodeName(), make(map[string]Obstacle)
+	for group, o := range standby.Check(ctx, standby.Request{Node: node, Path: cltab.DefaultPath, Text: table, Packages: packages}).Obstacles {
+		all[group] = Obstacle{Node: node, What: o.What, Fix: o.Fix}
+	}
+	return all
+}
+
+// CheckNames warns about nodes and interfaces in a table that do not exist in the cluster or on
+// this machine. It also reports addresses that cannot move.
+func CheckNames(table *cltab.Table) conf.Findings {
+	var nodes, links []string
+	var addresses []netip.Addr
+	if file, _, err := conf.Load(member.ClusterFile); err == nil {
+		for _, c := range file.Clusters() {
+			for _, n := range c.Nodes {
+				nodes, addresses = append(nodes, n.Name), append(addresses, n.Address)
+			}
+		}
+	}
+	if all, err := net.Interfaces(); err == nil {
+		for _, link := range all {
+			links = append(links, link.Name)
+		}
+	}
+	return append(table.CheckNames(nodes, links), table.CheckAddresses(addresses)...)
+}
+
+// checkUnits returns what is wrong with the units of a table. Only root can ask systemd about them.
+func checkUnits(ctx context.Context, table *cltab.Table) conf.Findings {
+	findings := sharedUnits(table)
+	if os.Geteuid() == 0 && unit.HasSystemd() {
+		findings = append(findings, unit.CheckTable(ctx, table)...)
+	}
+	cluster.Findings(findings).Sort()
+	return findings
+}
+
+// sharedUnits warns of a unit in two groups.
+func sharedUnits(table *cltab.Table) conf.Findings {
+	var findings conf.Findings
+	first := make(map[string]cltab.Line)
+	for _, l := range table.Lines {
+		if l.Unit() == "" || l.Mode == cltab.Off {
+			continue
+		}
+		other, seen := first[l.Unit()]
+		if !seen {
+			first[l.Unit()] = l
+		} else if other.Group != l.Group {
+			findings = append(findings, cluster.Violation{Severity: cluster.SeverityWarning, Code: cltab.CodeUnit,
+				Found:    fmt.Sprintf("the unit %s, which group %s has in line %d; stopping either group stops it", l.Unit(), other.Group, other.Pos.Line),
+				Expected: "a unit in one group only", Mend: "remove one of the two lines"}.At(l.Pos.File, l.Pos.Line, l.Pos.Column))
+		}
+	}
+	return findings
+}
+
+// checkContainers warns of restart policies in cluster groups. After a crash, Docker starts such a
+// container at boot, while another node runs it on the same data.
+func checkContainers(table *cltab.Table) (findings conf.Findings) {
+	const policy = `["']?(?:always|unless-stopped|on-failure)`
+	var (
+		run         = regexp.MustCompile(`\bdocker\s.*\s--restart[= ]` + policy)
+		composeUp   = regexp.MustCompile(`\bdocker[ -]compose\s.*\bup\b`)
+		composeFile = regexp.MustCompile(`\s(?:-f|--file)[= ]+["']?(/[^\s"']+)`)
+		restart     = regexp.MustCompile(`(?m)^\s+restart:\s*` + policy)
+	)
+	for _, l := range table.Lines {
+		if l.Mode == cltab.Off || !slices.Contains(table.Cluster, l.Group) {
+			continue
+		}
+		warn := func(where, fix string) {
+			findings = append(findings, cluster.Violation{Severity: cluster.SeverityWarning, Code: cltab.CodeEscapes,
+				Found:    "a restart policy in " + where + ", so Docker can start the container at boot while another node runs it",
+				Expected: "a container that only clinit starts", Mend: fix + ", and restart the group"}.At(l.Pos.File, l.Pos.Line, l.Pos.Column))
+		}
+		if run.MatchString(l.Command) {
+			warn("the command", "remove --restart")
+		}
+		if !composeUp.MatchString(l.Command) {
+			continue
+		}
+		for _, match := range composeFile.FindAllStringSubmatch(l.Command, -1) {
+			if info, err := os.Stat(match[1]); err != nil || !info.Mode().IsRegular() || info.Size() > cltab.MaxSize {
+				continue
+			}
+			if text, _ := os.ReadFile(match[1]); restart.Match(text) {
+				warn(strconv.Quote(match[1]), "remove the lines with restart: from that file")
+			}
+		}
+	}
+	return findings
+}
