@@ -114,6 +114,7 @@ systemctl --no-reload $volumes o2cb-volumes.service >/dev/null 2>&1 || :
 %files
 %license /usr/share/licenses/o2cb
 %doc /usr/share/doc/o2cb
+%dir /etc/hanfs
 %dir /usr/share/o2cb
 /usr/share/o2cb/o2cb.sysconfig
 %dir /usr/lib/o2cb

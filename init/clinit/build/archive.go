@@ -33,6 +33,9 @@ func files(root string) ([]string, error) {
 	}
 	rel, err := filepath.Rel(root, path)
 	names := []string{ClusterFile[1:], TableFile[1:], rel}
+	for _, name := range nfsNames(root) {
+		names = append(names, nfsPath(name)[1:])
+	}
 	// Write has read the folder if it is going to change it.
 	if folder, unreadable := fencefile.Read(root); unreadable == nil {
 		for _, name := range slices.Sorted(maps.Keys(folder.Files)) {
@@ -122,7 +125,7 @@ func Undo(ctx context.Context, root string) (string, error) {
 			err = errors.Join(err, fencefile.Write(root, node, []byte(f.text)))
 			continue
 		}
-		if !slices.Contains(names, name) {
+		if _, isNFS := nfsName("/" + name); !isNFS && !slices.Contains(names, name) {
 			err = errors.Join(err, fmt.Errorf("%s: %s is no file of the configuration", last, name))
 			continue
 		}

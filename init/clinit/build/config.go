@@ -27,7 +27,7 @@ const (
 	SettingsName = "settings"
 )
 
-const maxSize = 1 << 20
+const maxSize = 4 << 20
 
 // Config is the configuration that must be equal on all nodes of a cluster.
 type Config struct {
@@ -52,6 +52,13 @@ type Config struct {
 	// Fence holds the files of the fence devices, including their passwords. Read leaves it nil,
 	// and older versions do not send it. The files are then neither compared nor written.
 	Fence *fencefile.Folder `json:"fence,omitempty"`
+
+	// NFS holds the files in /etc/hanfs, by the names of their packages. Read leaves it nil, as it does Fence;
+	// see ReadPackages. A file that only the other node has is no difference, and stays.
+	NFS *map[string]struct {
+		Text   []byte // not a string, because the name of a directory need not be UTF-8
+		Access Access
+	} `json:"nfs,omitempty"`
 
 	// Manual reports that the source machine does not start the cluster at boot. Each node decides
 	// that for itself.
@@ -171,27 +178,30 @@ type Difference struct {
 	Diff string // what would change on the other node, in the format of diff -u
 }
 
+// pair is the text of a file on two nodes.
+type pair struct {
+	name, here, there       string
+	hereAccess, thereAccess Access
+}
+
 // Differences compares c with other, the configuration of the named node, and returns the files
 // that differ.
 //
 // A file that c lacks is ignored. A file differs if it is private in c and public in other, and so
-// does a fence file that only other has. StorageFencing, FenceAfter, FenceRestart and Fence are
+// does a fence file that only other has. StorageFencing, FenceAfter, FenceRestart, Fence and NFS are
 // compared only if both configurations include them.
 func (c Config) Differences(other Config, node string) []Difference {
 	var all []Difference
-	for _, f := range []struct {
-		name, here, there string
-		exposed           bool
-	}{
-		{ClusterFile, c.Cluster, other.Cluster, c.ClusterAccess == Private && other.ClusterAccess == Public},
-		{TableFile, c.Table, other.Table, c.TableAccess == Private && other.TableAccess == Public},
-		{SettingsName, c.settingsFor(other), other.settingsFor(c), false},
-	} {
+	for _, f := range append([]pair{
+		{ClusterFile, c.Cluster, other.Cluster, c.ClusterAccess, other.ClusterAccess},
+		{TableFile, c.Table, other.Table, c.TableAccess, other.TableAccess},
+		{SettingsName, c.settingsFor(other), other.settingsFor(c), "", ""},
+	}, c.nfsPairs(other)...) {
 		switch {
 		case f.here == "":
 		case f.here != f.there:
 			all = append(all, Difference{f.name, string(diff.Diff(node+":"+f.name, []byte(f.there), f.name, []byte(f.here)))})
-		case f.exposed:
+		case f.hereAccess == Private && f.thereAccess == Public:
 			all = append(all, Difference{f.name, fmt.Sprintf("every user can read %s:%s, which is private here\n", node, f.name)})
 		}
 	}

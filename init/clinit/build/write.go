@@ -27,6 +27,9 @@ func (c Config) Write(ctx context.Context, root string) (archive string, err err
 	if err == nil && c.Fence != nil {
 		now.Fence, err = fencefile.Read(root)
 	}
+	if err == nil && c.NFS != nil {
+		err = now.ReadPackages(root)
+	}
 	if err != nil {
 		return "", err
 	}
@@ -42,6 +45,9 @@ func (c Config) Write(ctx context.Context, root string) (archive string, err err
 	}
 	if archive, err = keep(root); err != nil {
 		return "", fmt.Errorf("keep the old configuration: %w", err)
+	}
+	if err := c.writeNFS(ctx, root, now); err != nil { // before the table, whose groups need them
+		return archive, err
 	}
 	path, err := settings.Path(root)
 	if err == nil && c.settingsFor(now) != now.settingsFor(c) {
@@ -59,6 +65,9 @@ func replace(ctx context.Context, root, name, text string, access Access) (err e
 		return nil
 	}
 	path, err := textfile.Resolve(filepath.Join(root, name))
+	if err == nil && filepath.Dir(name) == nfsFolder {
+		err = os.MkdirAll(filepath.Join(root, nfsFolder), 0o755)
+	}
 	if err != nil {
 		return &textfile.Error{Op: "write", Path: filepath.Join(root, name), Err: err}
 	}

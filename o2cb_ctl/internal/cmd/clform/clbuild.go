@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"path"
 	"slices"
 
@@ -64,7 +65,7 @@ func Build(ctx context.Context, args []string, std cli.Streams) int {
 func (b *builder) run(ctx context.Context) (int, error) {
 	switch {
 	case b.print:
-		config, err := readWithFence()
+		config, err := readAll()
 		if err != nil {
 			return 0, err
 		}
@@ -126,7 +127,7 @@ func (b *builder) spread(ctx context.Context) (int, error) {
 	if err := needCluster(); err != nil {
 		return 0, err
 	}
-	config, err := readWithFence()
+	config, err := readAll()
 	if err != nil {
 		return 0, err
 	}
@@ -169,6 +170,7 @@ func (b *builder) spread(ctx context.Context) (int, error) {
 			}
 		}
 		explainFence(&text[i], n.Name, config, there)
+		explainNFS(&text[i], n.Name, config, there)
 		return nil
 	})
 	for i := range text {
@@ -251,11 +253,14 @@ func checkCopied(sent, there build.Config) error {
 	return nil
 }
 
-// readWithFence returns this node's configuration with its fence files.
-func readWithFence() (build.Config, error) {
+// readAll returns this node's configuration with its fence files and NFS packages.
+func readAll() (build.Config, error) {
 	config, err := build.Read("/")
 	if err == nil {
 		config.Fence, err = fencefile.Read("/")
+	}
+	if err == nil {
+		err = config.ReadPackages("/")
 	}
 	return config, err
 }
@@ -284,6 +289,18 @@ func explainFence(out io.Writer, node string, here, there build.Config) {
 	for _, name := range here.Fence.Changes(there.Fence) {
 		if _, found := here.Fence.Files[name]; !found {
 			fmt.Fprintf(out, "%s: %s does not exist here, so it will be removed there\n", node, path.Join(fencefile.Dir, name))
+		}
+	}
+}
+
+// explainNFS says why the NFS packages of a node will stay different.
+func explainNFS(out io.Writer, node string, here, there build.Config) {
+	if there.NFS == nil && len(here.Packages()) > 0 {
+		fmt.Fprintf(out, "%s: its older o2cb does not take the files in /etc/hanfs; copy them with scp -p, or upgrade it and run clbuild again\n", node)
+	}
+	for _, name := range slices.Sorted(maps.Keys(there.Packages())) {
+		if _, found := (*here.NFS)[name]; !found {
+			fmt.Fprintf(out, "%s: /etc/hanfs/%s.conf does not exist here, and stays there; copy it to this node, or remove it there when the package has stopped\n", node, name)
 		}
 	}
 }

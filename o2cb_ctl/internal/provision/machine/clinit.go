@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -28,6 +29,7 @@ type Clinit struct {
 	Enabled bool // it starts at boot
 
 	Packages map[string]string `json:",omitempty"` // the texts of the files in /etc/hanfs, by the names of the NFS packages
+	Private  []string          `json:",omitempty"` // the packages whose files not every user can read
 }
 
 // TableCheck is the answer of CheckTable.
@@ -42,14 +44,26 @@ func (m *Machine) CheckTable(ctx context.Context, c Clinit) (TableCheck, error) 
 	return TableCheck{append(findings, clinit.Check(ctx, table)...), clinit.CheckStandby(ctx, c.Table, c.Packages)}, nil
 }
 
-// writeTable writes the table. Nothing uses it yet.
+// addTo returns a configuration with the table and the NFS packages of c.
+func (c Clinit) addTo(config build.Config) build.Config {
+	config.Table, config.TableAccess, config.NFS = c.Table, c.Access, nil
+	for name, text := range c.Packages {
+		access := build.Public
+		if slices.Contains(c.Private, name) {
+			access = build.Private
+		}
+		config.SetPackage(name, text, access)
+	}
+	return config
+}
+
+// writeTable writes the NFS packages of c, and then the table. Other packages stay. Nothing uses the files yet.
 func (m *Machine) writeTable(ctx context.Context, c Clinit) error {
 	config, err := build.Read(m.root)
 	if err != nil {
 		return err
 	}
-	config.Table, config.TableAccess = c.Table, c.Access
-	_, err = config.Write(ctx, m.root)
+	_, err = c.addTo(config).Write(ctx, m.root)
 	return err
 }
 
@@ -77,11 +91,23 @@ func (m *Machine) client() *clinit.Client {
 	return &clinit.Client{Config: clinit.Config{Table: m.path(build.TableFile), Dir: m.path("/run/clinit")}}
 }
 
-// LookAtClinit returns the table and the state of the service.
+// LookAtClinit returns the table, the NFS packages and the state of the service.
 func (m *Machine) LookAtClinit(ctx context.Context, _ struct{}) (c Clinit, err error) {
 	config, err := build.Read(m.root)
-	if err != nil || config.Table == "" {
+	if err == nil {
+		err = config.ReadPackages(m.root)
+	}
+	if err != nil {
 		return c, err
+	}
+	c.Packages = config.Packages()
+	for _, name := range slices.Sorted(maps.Keys(c.Packages)) {
+		if (*config.NFS)[name].Access == build.Private {
+			c.Private = append(c.Private, name)
+		}
+	}
+	if config.Table == "" {
+		return c, nil
 	}
 	c.Table, c.Access = config.Table, config.TableAccess
 	c.Running = m.askClinit(ctx) == nil
