@@ -37,6 +37,7 @@ func clinitCheckers() []checker {
 	}, {
 		name: "programs", sources: []string{"init/clinit/internal/standby/programs.go"}, command: "clinit check --json cltab", machines: []machineCase{
 			{`echo "web:a:run,:respawn:$ROOT/server" >cltab`, `install what the line web:a needs`, `cp /bin/true server`},
+			{`printf '%s\n' web:a::once:true :::service:web :::address:web=203.0.113.9 >cltab`, `connect this machine .* as ADDRESS/LENGTH@INTERFACE`, `sed -i 's|113.9|&/24@lo|' cltab`},
 		},
 		untested: map[string]string{"give the interface this name": "only a standby reports it; the fix of clinit check for it is followed"},
 	}, {
@@ -70,7 +71,8 @@ func lineCases() []textCase {
 		{"note", `add what is missing, or make it a comment with #`, "note", "#note"},
 		{"web::1:once:true", `name its tag`, "::", ":a:"},
 		{"my web:a:1:once:true", `remove them`, " ", ""},
-		{"web:a::once:true", `write one`, "::", ":run,:"},
+		{"web:a::once:true", `add the line (\S+) to run`, "", "$1"},
+		{"web:a::once:true", `add the line .* or write a level`, "::", ":run,:"},
 		{"web:a:run up:once:true", `put commas between the levels`, " ", ","},
 		{"web:a:1:respwan:true", `write (\w+)`, "respwan", "$1"},
 		{"web:a:1:always:true", `use one of them`, "always", "respawn"},
@@ -116,7 +118,10 @@ func settingCases() []textCase {
 		{local + "boot:web", form + `=LEVEL`, ":::boot:web", "${1}web=run"},
 		{local + "cluster:web,", form + `,GROUP`, ":::cluster:web,", "${1}web,db"},
 		{local + "after:web", form + `=GROUP`, ":::after:web", "${1}web=db"},
-		{local + "address:web=x", form + `(.*)`, ":::address:web=x", "${1}web$2"},
+		{local + "address:web=x", form + `(\S+) or`, ":::address:web=x", "${1}web$2"},
+		{local + "address:web=x", form + `\S+ or GROUP(.*)`, ":::address:web=x", "${1}web$2"},
+		{"web:a::once:true\n:::servcie:web", `write (\S+);`, ":::servcie:web", "$1"},
+		{"web:a::once:true\n:::service:wbe", `write (\S+);`, ":::service:wbe", "$1"},
 		{local + "restarts:web=x", form + `(.*)`, ":::restarts:web=x", "${1}web$2"},
 		{local + "check:web=5432", form + `(=\S+), GROUP(=\S+) or .*before that (.*)`, ":::check:web=5432", "${1}web$2\n${1}web$3\n${1}web=$4 true"},
 		{local + "timeout:web=x", form + `/TAG(.*)`, ":::timeout:web=x", "${1}web/a$2"},

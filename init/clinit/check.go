@@ -20,11 +20,12 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
 )
 
-// Check compares a table with this machine: its names, units, containers, programs, agents and guests.
+// Check compares a table with this machine: its names, units, containers, programs, networks, agents and guests.
 // Together with the findings of the parser, that is what "clinit check" prints.
 func Check(ctx context.Context, table *cltab.Table) conf.Findings {
-	return slices.Concat(CheckNames(table), checkUnits(ctx, table), checkContainers(table), standby.Programs(ctx, member.NodeName(), table),
-		CheckAgents(ctx, table), CheckGuests(table))
+	node := member.NodeName()
+	return slices.Concat(CheckNames(table), checkUnits(ctx, table), checkContainers(table), standby.Programs(ctx, node, table),
+		standby.Networks(node, table), CheckAgents(ctx, table), CheckGuests(table))
 }
 
 // CheckStandby returns what would keep this node from running the cluster groups of a table, by the names of the groups.

@@ -89,6 +89,7 @@ func ReadStatus(path string) (Status, error) {
 // Report is the full state that a daemon publishes. Every user may read it, so it contains no commands.
 type Report struct {
 	Version int             `json:"version"`
+	Syntax  int             `json:"syntax,omitempty"` // what the daemon understands of cltab(5): 1 and above have the setting service
 	Time    time.Time       `json:"time"`
 	Pid     int             `json:"pid"`
 	Table   string          `json:"table"`
@@ -159,7 +160,7 @@ func (d *daemon) reportPath() string { return filepath.Join(d.Dir, "report.json"
 
 func (d *daemon) report() Report {
 	v := d.placement.View()
-	r := Report{Version: protocolVersion, Time: time.Now(), Pid: os.Getpid(), Table: d.Table,
+	r := Report{Version: protocolVersion, Syntax: 1, Time: time.Now(), Pid: os.Getpid(), Table: d.Table,
 		Wrong: append(conf.Findings{}, d.table.wrong...), Unread: d.table.unread, Halting: d.halting, Groups: []GroupReport{}, Nodes: nodeReports(v),
 		Stall: d.placement.Stalled(), Pulse: true}
 	if !v.Joined.IsZero() && v.All != nil {

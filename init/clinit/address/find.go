@@ -3,6 +3,7 @@
 package address
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -20,13 +21,23 @@ var (
 
 // Find returns an address with its prefix length, and the interface that has it. The text has the
 // form ADDRESS[/LENGTH][@INTERFACE].
-func Find(text string) (netip.Prefix, *net.Interface, error) { return find(text, false) }
+func Find(text string) (netip.Prefix, *net.Interface, error) {
+	wanted, links, err := search(text)
+	if err != nil {
+		return wanted, nil, err
+	}
+	all, err := networks(wanted.Addr(), links)
+	if at := slices.IndexFunc(all, func(n network) bool { return n.own.Addr() == wanted.Addr() }); at >= 0 {
+		return all[at].own, all[at].link, nil
+	}
+	return wanted, nil, cmp.Or(err, fmt.Errorf("%s: %w", wanted.Addr(), ErrNotHere))
+}
 
-// Locate is like Find, for an address that this machine is about to take. A missing LENGTH or
-// INTERFACE is copied from another address in the same network. Like Take, it refuses the address
-// of a node.
+// Locate is like Find, for an address that this machine is about to take. A missing INTERFACE is that of
+// the kernel's route to the address, and a missing LENGTH is that of the interface's network. Locate refuses an
+// address that is behind a gateway. Like Take, it refuses the address of a node.
 func Locate(text string) (netip.Prefix, *net.Interface, error) {
-	prefix, link, err := find(text, true)
+	prefix, link, err := locate(text)
 	if err == nil {
 		err = refuseNode(prefix.Addr())
 	}
@@ -52,49 +63,90 @@ func parse(text string) (netip.Prefix, error) {
 	return netip.PrefixFrom(a, 0), nil
 }
 
-// find returns the interface that has an address. If near is set, one that has another address of that
-// network will do.
-func find(text string, near bool) (netip.Prefix, *net.Interface, error) {
+// search returns the address in a text, and the interfaces that the text allows.
+func search(text string) (netip.Prefix, []net.Interface, error) {
 	text, name, _ := strings.Cut(text, "@")
 	wanted, err := parse(text)
 	if err != nil {
 		return wanted, nil, err
 	}
 	links, err := net.Interfaces()
-	if err != nil {
-		return wanted, nil, err
-	}
-	var found netip.Prefix
-	var neighbour *net.Interface
+	return wanted, slices.DeleteFunc(links, func(l net.Interface) bool { return name != "" && l.Name != name }), err
+}
+
+// network is an address or a route of an interface.
+type network struct {
+	own  netip.Prefix
+	link *net.Interface
+}
+
+// networks returns the addresses of the interfaces whose network contains a.
+func networks(a netip.Addr, links []net.Interface) (found []network, err error) {
 	for _, link := range links {
-		if name != "" && link.Name != name {
-			continue
-		}
-		if name != "" && near && wanted.Bits() > 0 {
-			return wanted, &link, nil
-		}
-		addresses, err := link.Addrs()
+		all, err := prefixes(&link)
 		if err != nil {
-			return wanted, nil, err
+			return nil, err
 		}
-		for _, one := range addresses {
-			own, err := netip.ParsePrefix(one.String())
-			switch {
-			case err != nil:
-			case own.Addr() == wanted.Addr():
-				return own, &link, nil
-			case near && neighbour == nil && own.Contains(wanted.Addr()) && (wanted.Bits() == 0 || wanted.Bits() == own.Bits()):
-				found, neighbour = netip.PrefixFrom(wanted.Addr(), own.Bits()), &link
+		for _, own := range all {
+			if own.Contains(a) {
+				found = append(found, network{own, &link})
 			}
 		}
 	}
+	return found, nil
+}
+
+func locate(text string) (netip.Prefix, *net.Interface, error) {
+	wanted, links, err := search(text)
+	_, name, _ := strings.Cut(text, "@")
 	switch {
-	case neighbour != nil:
-		return found, neighbour, nil
-	case near && name != "" && !slices.ContainsFunc(links, func(l net.Interface) bool { return l.Name == name }):
+	case err != nil:
+		return wanted, nil, err
+	case name != "" && len(links) == 0:
 		return wanted, nil, fmt.Errorf("%s: this machine has no interface %s: ip link lists them", wanted.Addr(), name)
-	case near:
-		return wanted, nil, fmt.Errorf("%s: no interface has another address of its network: write it like 192.0.2.9/24@eth0", wanted.Addr())
+	case name != "" && wanted.Bits() > 0:
+		return wanted, &links[0], nil
 	}
-	return wanted, nil, fmt.Errorf("%s: %w", wanted.Addr(), ErrNotHere)
+	all, err := networks(wanted.Addr(), links)
+	if err != nil {
+		return wanted, nil, err
+	}
+	return choose(wanted, links, all, routeTo(wanted.Addr()))
+}
+
+// choose returns the best of the networks that contain an address. A network counts without a route too:
+// with policy routing, the main table may not have one.
+func choose(wanted netip.Prefix, links []net.Interface, all []network, r route) (netip.Prefix, *net.Interface, error) {
+	a := wanted.Addr()
+	if at := slices.IndexFunc(all, func(n network) bool { return n.own.Addr() == a }); at >= 0 {
+		return all[at].own, all[at].link, nil
+	}
+	routed := func(n network) bool { return n.link.Index == r.link && !r.gateway && r.bits > 0 }
+	for _, link := range links {
+		// An interface can have a route to a network without an address in it, as after DHCPv6.
+		if n := (network{netip.PrefixFrom(a, r.bits), &link}); routed(n) && !slices.ContainsFunc(all, routed) {
+			all = append(all, n)
+		}
+	}
+	rank := func(n network) int {
+		rank := n.own.Bits()
+		if routed(n) {
+			rank += 1000
+		}
+		if n.own.Bits() == wanted.Bits() {
+			rank += 2000
+		}
+		return rank
+	}
+	if len(all) > 0 {
+		best := slices.MaxFunc(all, func(x, y network) int { return rank(x) - rank(y) })
+		if !r.gateway || r.bits <= best.own.Bits() {
+			return netip.PrefixFrom(a, cmp.Or(wanted.Bits(), best.own.Bits())), best.link, nil
+		}
+	}
+	why := "no interface is in its network"
+	if r.gateway {
+		why = "this machine reaches it only through a gateway"
+	}
+	return wanted, nil, fmt.Errorf("%s: %s: choose an address in a network that ip address lists, or write it like %[1]s/%[3]d@eth0", a, why, min(a.BitLen()-8, 64))
 }

@@ -35,26 +35,24 @@ func init() {
 // Deprecated: a program that imports this package changes addresses without it.
 func Line() {}
 
+// run has the arguments ACTION ADDRESS[/LENGTH] [INTERFACE].
 func run(args []string) error {
-	if len(args) != 3 {
+	if len(args) != 2 && len(args) != 3 {
 		return errors.New("only clinit calls this program")
 	}
-	prefix, err := netip.ParsePrefix(args[1])
+	if args[0] == cltab.AddressRemove {
+		prefix, err := parse(args[1])
+		if err != nil {
+			return err
+		}
+		return removeFrom(strings.Join(args[2:], ""), prefix.Addr())
+	}
+	prefix, link, err := Locate(strings.Join(args[1:], "@"))
 	if err != nil {
 		return err
 	}
-	link, err := net.InterfaceByName(args[2])
-	if err != nil && args[0] == cltab.AddressRemove {
-		return nil // the address has gone with it
-	}
-	if err != nil {
-		return fmt.Errorf("%s: %w", args[2], err)
-	}
-	switch args[0] {
-	case cltab.AddressAdd:
+	if args[0] == cltab.AddressAdd {
 		return Take(prefix, link)
-	case cltab.AddressRemove:
-		return remove("/", prefix.Addr(), link)
 	}
 	late := time.After(announceAgain)
 	defend(prefix.Addr(), link)
@@ -72,9 +70,10 @@ func again(a netip.Addr, link *net.Interface) error {
 }
 
 // Drop removes an address from this machine. It is not an error if the address is absent. Drop
-// removes no other address, and never this node's address in cluster.conf.
+// removes no other address, and never this node's address in cluster.conf. A link without a name
+// stands for all interfaces.
 func Drop(prefix netip.Prefix, link *net.Interface) error {
-	return run([]string{cltab.AddressRemove, prefix.String(), link.Name})
+	return removeFrom(link.Name, prefix.Addr())
 }
 
 // Announce notifies the neighbours that the address is now on this machine, and repeats the

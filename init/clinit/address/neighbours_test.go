@@ -23,8 +23,9 @@ func TestPacket(t *testing.T) {
 func TestWrong(t *testing.T) {
 	for args, want := range map[string]string{
 		"add":                              "only clinit",
-		"add 192.0.2.9 nowhere0":           "no '/'",
+		"add 192.0.2.9 nowhere0":           "no interface nowhere0",
 		"add 192.0.2.9/24 nowhere0":        "nowhere0",
+		"remove 2001:db8:dead::9":          "",
 		"remove 192.0.2.9/24 nowhere0":     "",
 		"remove 2001:db8::9/64 nowhere0":   "",
 		"announce 2001:db8::9/64 nowhere0": "nowhere0",

@@ -3,6 +3,7 @@
 package address
 
 import (
+	"errors"
 	"fmt"
 	"net"
 	"net/netip"
@@ -16,6 +17,18 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/configfs"
 	"github.com/o2cb-go/o2cb/libo2cb/operation"
 )
+
+// removeFrom takes an address off the named interface, or off all of them if the name is empty. It asks for no route,
+// because the route may have gone or changed since the address was added.
+func removeFrom(name string, a netip.Addr) error {
+	links, err := net.Interfaces()
+	for _, link := range links {
+		if name == "" || link.Name == name {
+			err = errors.Join(err, remove("/", a, &link))
+		}
+	}
+	return err
+}
 
 // remove takes an address off an interface, whatever the length of its prefix is there.
 func remove(root string, a netip.Addr, link *net.Interface) error {

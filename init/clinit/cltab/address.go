@@ -28,16 +28,17 @@ func (l Line) Own() []string {
 }
 
 // AddressProgram is the built-in program that adds or removes an address. Its arguments are the
-// action, the address and the interface.
+// action, the address, and the interface if the table names one.
 const (
 	AddressProgram = "clinit-address"
 	AddressAdd     = "add"
 	AddressRemove  = "remove"
 )
 
-// Address returns the address that the line adds, with its prefix length, and the interface. Both are empty for other lines.
+// Address returns the address that the line adds, with the prefix length and the interface that the table names, if any.
+// Both are empty for other lines.
 func (l Line) Address() (prefix, link string) {
-	if words := l.Own(); len(words) == 4 && words[0] == AddressProgram && words[1] == AddressAdd {
+	if words := append(l.Own(), ""); len(words) >= 4 && words[0] == AddressProgram && words[1] == AddressAdd {
 		return words[2], words[3]
 	}
 	return "", ""
@@ -46,34 +47,49 @@ func (l Line) Address() (prefix, link string) {
 // moving is an address that moves with a group.
 type moving struct {
 	group  string
-	prefix netip.Prefix
-	link   string
+	addr   netip.Addr
+	prefix string // the address, with its prefix length if the table has one
+	link   string // empty if each node finds it from its routes
 	pos    conf.Pos
 }
 
-const addressForm = "GROUP=192.0.2.9/24@eth0"
+const addressForm = "GROUP=192.0.2.9 or GROUP=192.0.2.9/24@eth0"
+
+// readAddress reads GROUP=ADDRESS[/LENGTH][@INTERFACE].
+func readAddress(value string) (m moving, ok bool) {
+	m.group, value, ok = cut(value)
+	text, link, named := strings.Cut(value, "@")
+	if prefix, err := netip.ParsePrefix(text); err == nil {
+		m.addr, m.prefix = prefix.Addr(), prefix.String()
+	} else if a, err := netip.ParseAddr(text); err == nil && a.Zone() == "" {
+		m.addr, m.prefix = a, a.String()
+	}
+	if m.link = link; !named { // no route tells the interface of a link-local address
+		return m, ok && m.addr.IsGlobalUnicast()
+	}
+	return m, ok && m.addr.IsValid() && link != "" && printable(link) && !strings.Contains(link, "/")
+}
 
 // address notes an address for a group.
 func (p *parser) address(value string) error {
-	group, value, ok := cut(value)
-	text, link, both := strings.Cut(value, "@")
-	prefix, err := netip.ParsePrefix(text)
-	if !ok || !both || err != nil || link == "" || !printable(link) || strings.Contains(link, "/") {
+	m, ok := readAddress(value)
+	if !ok {
 		return errors.New(addressForm)
 	}
-	if !p.groups[group] {
-		p.nobody("group", group)
+	if !p.groups[m.group] {
+		p.nobody("group", m.group)
 		return nil
 	}
-	if slices.ContainsFunc(p.moving, func(m moving) bool { return m.group == group && m.prefix.Addr() == prefix.Addr() }) {
-		p.report(text, cluster.SeverityError, CodeValue, "the address "+prefix.Addr().String()+" a second time", "an address once", "remove this line")
+	if slices.ContainsFunc(p.moving, func(other moving) bool { return other.group == m.group && other.addr == m.addr }) {
+		p.report(m.prefix, cluster.SeverityError, CodeValue, "the address "+m.addr.String()+" a second time", "an address once", "remove this line")
 		return nil
 	}
-	if device, _, alias := strings.Cut(link, ":"); alias {
-		p.report(link, cluster.SeverityWarning, CodeValue, "the alias "+textfile.Quote(link)+", which ip(8) does not know", "an interface", "write "+device)
-		link = device
+	if device, _, alias := strings.Cut(m.link, ":"); alias {
+		p.report(m.link, cluster.SeverityWarning, CodeValue, "the alias "+textfile.Quote(m.link)+", which ip(8) does not know", "an interface", "write "+device)
+		m.link = device
 	}
-	p.moving = append(p.moving, moving{group, prefix, link, p.pos("")})
+	m.pos = p.pos("")
+	p.moving = append(p.moving, m)
 	return nil
 }
 
@@ -86,16 +102,14 @@ func (t *Table) CheckAddresses(nodes []netip.Addr) conf.Findings {
 	l := conf.Lines{Name: t.name}
 	var earlier []moving
 	for _, s := range t.settings {
-		group, value, _ := cut(s.value)
-		text, link, _ := strings.Cut(value, "@")
-		prefix, err := netip.ParsePrefix(text)
-		if s.name != "address" || err != nil {
+		own, ok := readAddress(s.value)
+		if s.name != "address" || !ok {
 			continue
 		}
-		l.Number = s.number
-		a, column := prefix.Addr(), max(strings.LastIndex(s.line, text), 0)+1
+		l.Number, own.pos.Line = s.number, s.number
+		group, a, column := own.group, own.addr, max(strings.LastIndex(s.line, own.prefix), 0)+1
 		other := slices.IndexFunc(earlier, func(m moving) bool {
-			return m.group != group && m.prefix.Addr() == a && (m.link == link || !a.IsLinkLocalUnicast())
+			return m.group != group && m.addr == a && (m.link == own.link || !a.IsLinkLocalUnicast())
 		})
 		switch {
 		case slices.Contains(nodes, a):
@@ -106,7 +120,7 @@ func (t *Table) CheckAddresses(nodes []netip.Addr) conf.Findings {
 			l.Note(column, cluster.SeverityError, CodeAddress, fmt.Sprintf("the address %s, which group %s has in line %d", a, m.group, m.pos.Line),
 				"an address in one group only", fmt.Sprintf("give group %s another address, or move its lines into group %s", group, m.group))
 		}
-		earlier = append(earlier, moving{group, prefix, link, conf.Pos{Line: s.number}})
+		earlier = append(earlier, own)
 	}
 	return l.Sorted()
 }
@@ -118,8 +132,8 @@ func (p *parser) addAddresses() {
 		levels, first, last := p.runLevels(m.group)
 		list := strings.Join(levels, ",") + ","
 		line := func(tag, what string, levels Levels, mode Mode) Line {
-			return Line{Group: m.group, Tag: tag + ":" + m.prefix.Addr().String(), Levels: levels, Mode: mode, Pos: m.pos,
-				Command: ownPrefix + strings.Join([]string{AddressProgram, what, m.prefix.String(), m.link}, " "),
+			return Line{Group: m.group, Tag: tag + ":" + m.addr.String(), Levels: levels, Mode: mode, Pos: m.pos,
+				Command: ownPrefix + strings.TrimSpace(strings.Join([]string{AddressProgram, what, m.prefix, m.link}, " ")),
 				Timeout: DefaultTestTimeout, StopWait: DefaultStopWait}
 		}
 		p.table.Lines = slices.Insert(p.table.Lines, last+1, line("no-address", AddressRemove, Levels(allBut+list), Wait))

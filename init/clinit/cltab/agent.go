@@ -64,7 +64,7 @@ func (l Line) Agent() string {
 	return ""
 }
 
-// Generated reports whether Parse added the line: for an address, for a check, or to monitor or
+// Generated reports whether Parse added the line: for an address, a check or the volumes, or to monitor or
 // stop a resource agent or a guest. The line that starts one of these counts as a line of the file.
 func (l Line) Generated() bool {
 	return l.Mode == Check || l.Own() != nil && l.GuestAction() != GuestStart && (l.Agent() == "" || l.Own()[1] != AgentStart)

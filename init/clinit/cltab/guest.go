@@ -63,6 +63,8 @@ func (l Line) GuestAction() string {
 	return action
 }
 
+func ofGuest(l Line) bool { return l.GuestAction() != "" }
+
 // Migration returns the line that migrates the guest of l to a node. No table contains it.
 func (l Line) Migration(node string) Line {
 	l = l.guestLine(GuestMigrate, GuestLevel+",", Once, 0)
@@ -110,7 +112,7 @@ func (p *parser) addGuest(l Line) {
 		check,
 		l.guestLine(GuestStop, allBut+run+"test", Wait, l.Guest.StopTimeout+guestMargin))
 	p.groups[l.Group], p.table.checked[l.Group], p.table.Boot[l.Group] = true, true, GuestLevel
-	_ = p.cluster(l.Group) // the name is printable; a long one becomes a finding
+	_ = p.cluster(setting{value: l.Group}) // the name is printable; a long one becomes a finding
 }
 
 func (p *parser) wrongGuest(at, found, expected, fix string) {

@@ -14,9 +14,15 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
 
-// The setting cluster keeps a group from running on two nodes. A misspelt one must not give the
-// group to every node, so these groups do not start until the line is corrected. The rest of the
-// table is used: it was before.
+// clusterWords are the settings that keep a group from running on two nodes. A misspelt one must not give the
+// group to every node, so these groups do not start until the line is corrected. The rest of the table is used.
+var clusterWords = []string{"cluster", "service"}
+
+// stranger is a name in one of these settings that no group has.
+type stranger struct {
+	setting
+	group string
+}
 
 // Unclear returns the reason why the daemon must not start a group: a line of the table was
 // probably meant to make it a cluster group. It returns "" for all other groups.
@@ -29,7 +35,7 @@ func (t *Table) Unclear(group string) string {
 
 // settingNames are the words that a setting can begin with.
 func settingNames() []string {
-	all := []string{"socket", "clstat", "log", "hook", "boot", "cluster", "guest", "address", "after", "check", "restarts", "timeout", "stopwait", "stop"}
+	all := []string{"socket", "clstat", "log", "hook", "boot", "cluster", "service", "guest", "address", "after", "check", "restarts", "timeout", "stopwait", "stop"}
 	all = slices.AppendSeq(all, maps.Keys(policyForms))
 	slices.Sort(all)
 	return all
@@ -43,9 +49,9 @@ func restricts(setting string) bool { return setting == "only" || setting == "wi
 
 // unknownSetting reports a setting that this package does not know.
 func (p *parser) unknownSetting(s setting) {
-	if meansCluster(s) {
+	if word := meantSetting(s, clusterWords); word != "" {
 		if groups := p.groupsIn(s.name + ":" + s.value); len(groups) > 0 {
-			p.reportUnclear("the unknown setting "+textfile.Quote(s.name), "cluster", groups, groups)
+			p.reportUnclear(word, "the unknown setting "+textfile.Quote(s.name), word, groups, groups)
 			return
 		}
 	}
@@ -62,15 +68,19 @@ func (p *parser) unknownSetting(s setting) {
 	p.report(s.name, severity, CodeSetting, "the unknown setting "+textfile.Quote(s.name), "a setting of cltab(5)", fix)
 }
 
-// meansCluster reports whether somebody wanted to write the setting cluster.
-func meansCluster(s setting) bool {
-	const word = "cluster"
+// meantSetting returns the word that an unknown setting was probably meant to be, or "".
+func meantSetting(s setting, words []string) string {
 	name := letters(s.name)
 	if name == "" { // one colon too many
 		name, _, _ = strings.Cut(s.value, ":")
 		name = letters(name)
 	}
-	return strings.HasPrefix(name, word[:5]) || textfile.Nearest(name, []string{word}) != ""
+	for _, word := range words {
+		if strings.HasPrefix(name, word[:min(5, len(word))]) {
+			return word
+		}
+	}
+	return textfile.Nearest(name, words)
 }
 
 // letters returns the ASCII letters of a word in lower case: no editor adds or changes them by itself.
@@ -96,22 +106,22 @@ func (p *parser) groupsIn(text string) []string {
 	return found
 }
 
-// unknownMember reports a name in the setting cluster that no group has. It may be a misspelt group,
+// unknownMember reports a name in the setting cluster or service that no group has. It may be a misspelt group,
 // which would then run on every node.
-func (p *parser) unknownMember(m setting) {
-	meant := slices.DeleteFunc(p.meantGroups(m.name), func(group string) bool { return slices.Contains(p.table.Cluster, group) })
+func (p *parser) unknownMember(m stranger) {
+	meant := slices.DeleteFunc(p.meantGroups(m.group), func(group string) bool { return slices.Contains(p.table.Cluster, group) })
 	if len(meant) == 0 {
-		p.nobody("group", m.name)
+		p.nobody("group", m.group)
 		return
 	}
 	var whole []string // the fix replaces the line, so it has to keep the line's other groups
 	for name := range strings.SplitSeq(m.value, ",") {
 		whole = append(whole, p.meantGroups(name)...)
 	}
-	p.reportUnclear("the unknown group "+textfile.Quote(m.name)+" in the setting cluster", strings.Join(meant, ","), meant, whole)
+	p.reportUnclear(m.name, "the unknown group "+textfile.Quote(m.group)+" in the setting "+m.name, strings.Join(meant, ","), meant, whole)
 }
 
-// meantGroups returns the groups that a misspelt name in the setting cluster probably means.
+// meantGroups returns the groups that a misspelt name in the setting cluster or service probably means.
 func (p *parser) meantGroups(name string) []string {
 	if name = strings.Trim(name, blanks); p.groups[name] {
 		return []string{name}
@@ -132,14 +142,17 @@ func (p *parser) meantGroups(name string) []string {
 	return meant
 }
 
-// reportUnclear reports a misspelt word and keeps the groups from starting that it is about. whole has
-// all groups of the corrected line.
-func (p *parser) reportUnclear(found, meant string, groups, whole []string) {
-	list := strings.Join(whole, ",")
-	p.report("", cluster.SeverityError, CodeUnclear, found, meant, "write :::cluster:"+list+"; until then group "+strings.Join(groups, ",")+" does not start")
+// reportUnclear reports a misspelt word, and keeps the groups of its line from starting. The corrected line is
+// the setting word with the groups of whole.
+func (p *parser) reportUnclear(word, found, meant string, groups, whole []string) {
+	line := ":::" + word + ":" + strings.Join(whole, ",")
+	p.report("", cluster.SeverityError, CodeUnclear, found, meant, "write "+line+"; until then group "+strings.Join(groups, ",")+" does not start")
 	p.Findings[len(p.Findings)-1].Permissible = true
 	for _, group := range groups {
-		p.table.unclear[group] = fmt.Sprintf("%s:%d has a misspelt word: write :::cluster:%s", p.Name, p.Number, list) // every user can read this
+		p.table.unclear[group] = fmt.Sprintf("%s:%d has a misspelt word: write %s", p.Name, p.Number, line) // every user can read this
+		if word == "service" && p.table.Boot[group] == "" && p.table.Unclear(group) != "" {
+			p.table.Boot[group] = ServiceLevel // so the status shows that it should run
+		}
 	}
 }
 

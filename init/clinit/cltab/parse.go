@@ -66,15 +66,17 @@ func Parse(name, text string) (*Table, conf.Findings) {
 		checked: make(map[string]bool), after: make(map[string][]string), unclear: make(map[string]string),
 		resources: make(map[[2]string]*resource)}
 	p := &parser{Lines: conf.Lines{Name: name}, table: table, first: make(map[[2]string]int),
-		kept: make(map[[2]string]int), groups: make(map[string]bool), instances: make(map[string][2]string)}
+		kept: make(map[[2]string]int), groups: make(map[string]bool), services: make(map[string]conf.Pos), instances: make(map[string][2]string)}
 	p.Each(text, MaxSize, p.read)
 	p.addGuests()
 	p.apply()
+	p.defaultLevels()
 	p.checkBoot()
 	p.checkContainers()
 	p.addAgents()
 	p.addChecks()
 	p.addAddresses()
+	p.addVolumes()
 	return p.table, p.Sorted()
 }
 
@@ -89,7 +91,8 @@ type parser struct {
 	checks []Line
 
 	instances map[string][2]string // group and tag by the name that a resource has for its agent
-	strangers []setting            // names in the setting cluster that no group has
+	services  map[string]conf.Pos  // the setting service of a group
+	strangers []stranger
 }
 
 // report notes something wrong at a part of the current line.
@@ -168,10 +171,7 @@ func (p *parser) checkLine(l Line, mode string) {
 				"a name without spaces and control characters", "remove them")
 		}
 	}
-	switch {
-	case len(l.Levels.Names()) == 0:
-		p.report("", cluster.SeverityWarning, CodeLevels, "a line without a level, which never runs", "at least one level", "write one, or remove the line")
-	case slices.ContainsFunc(l.Levels.Names(), func(name string) bool { return !printable(name) }):
+	if slices.ContainsFunc(l.Levels.Names(), func(name string) bool { return !printable(name) }) {
 		p.report(string(l.Levels), cluster.SeverityWarning, CodeLevels, "a space in the levels "+textfile.Quote(string(l.Levels)),
 			"levels as characters (12) or as a list (start,run)", "put commas between the levels")
 	}

@@ -173,7 +173,7 @@ func TestAddress(t *testing.T) {
 	if lines[0].Own() == nil || lines[1].Own() == nil || lines[5].Own() == nil || lines[6].Own() == nil {
 		t.Errorf("the addresses are not first and last: %q", lines)
 	}
-	for _, wrong := range []string{"web=192.0.2.9@eth0", "web=192.0.2.9/24", "web=192.0.2.9/33@eth0", "192.0.2.9/24@eth0"} {
+	for _, wrong := range []string{"web=192.0.2.9@", "web=192.0.2", "web=fe80::9", "web=fe80::9%eth0", "web=127.0.0.1", "web=0.0.0.0", "web=192.0.2.9/33@eth0", "192.0.2.9/24@eth0"} {
 		_, findings := Parse("cltab", "web:a:1:once:true\n:::address:"+wrong)
 		if errs := findings.Errors(); len(errs) != 1 || errs[0].Code != CodeValue {
 			t.Errorf("%s: %v", wrong, findings)
@@ -245,7 +245,7 @@ func TestPrinted(t *testing.T) {
 	for range 2000 {
 		var b strings.Builder
 		for range random.IntN(8) {
-			b.WriteString(pick("", "#c", " ", "web:", ":::boot:web=1", ":::log:/x"))
+			b.WriteString(pick("", "#c", " ", "web:", ":::boot:web=1", ":::log:/x", ":::service:web\nweb:", ":::address:web=192.0.2.9\nweb:", ":::servce:web\nweb:"))
 			b.WriteString(pick("a:", "b:", "c:d:", ":") + pick("1:", "run,x:", ":") + pick("wait:", "test:", "off:", "once:") + pick("true", "a:b:c", "", "unit:x.service") + "\n")
 		}
 		checkPrinted(t, b.String())
@@ -270,6 +270,7 @@ func FuzzParse(f *testing.F) {
 	f.Add(sample)
 	f.Add(sample + ":::check:web=--interval=1s tcp:5432\n:::check:web=true\n:::after:web=db\n:::restarts:db=3/1h\n:::address:web=192.0.2.9/24@eth0:1\n:::cluster:web\n:::onisolated:web=move\n")
 	f.Add(sample + ":::check:web=CMD [\"curl\", \"a b\"]\n:::check:web='tcp:80'\ndb:fs:1:ocf:heartbeat:Dummy a='b c'\n:::timeout:db/fs=9\n")
+	f.Add(short)
 	for _, c := range malformed.Tables() {
 		if len(c.Text) < 1000 {
 			f.Add(c.Text)

@@ -42,7 +42,7 @@ func (p *parser) setting(text string) {
 func (p *parser) apply() {
 	for _, first := range []bool{true, false} { // the others need to know which groups are the cluster's
 		for _, s := range p.table.settings {
-			if (s.name == "cluster") != first {
+			if slices.Contains(clusterWords, s.name) != first {
 				continue
 			}
 			p.line, p.Number = s.line, s.number
@@ -84,13 +84,15 @@ func (p *parser) applyOne(s setting) error {
 		if !p.groups[group] {
 			p.nobody("group", group)
 		}
-		if level != GuestLevel && level != "stop" && slices.ContainsFunc(t.Group(group), func(l Line) bool { return l.GuestAction() != "" }) {
+		if level != GuestLevel && level != "stop" && slices.ContainsFunc(t.Group(group), ofGuest) {
 			return errors.New(group + "=run or " + group + "=stop") // any other level would shut down a guest that runs already
 		}
 		t.Boot[group] = level
 		return nil
 	case "cluster":
-		return p.cluster(s.value)
+		return p.cluster(s)
+	case "service":
+		return p.service(s)
 	case "guest": // see addGuests
 		return nil
 	case "address":
@@ -154,8 +156,8 @@ const (
 )
 
 // cluster gives groups to the cluster.
-func (p *parser) cluster(value string) error {
-	for name := range strings.SplitSeq(value, ",") {
+func (p *parser) cluster(s setting) error {
+	for name := range strings.SplitSeq(s.value, ",") {
 		name = strings.Trim(name, blanks)
 		switch {
 		case name == "" || !printable(name):
@@ -165,7 +167,7 @@ func (p *parser) cluster(value string) error {
 				fmt.Sprintf("a name of at most %d bytes without / and =", maxOwnedGroup), "give the group another name")
 			continue
 		case !p.groups[name]:
-			p.strangers = append(p.strangers, setting{name: name, value: value, line: p.line, number: p.Number})
+			p.strangers = append(p.strangers, stranger{s, name})
 		}
 		for _, l := range p.table.Group(name) {
 			if slices.ContainsFunc(l.Levels.Names(), func(level string) bool { return len(level) > maxOwnedLevel }) {

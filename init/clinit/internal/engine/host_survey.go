@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/netip"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/o2cb-go/o2cb/init/clinit/address"
@@ -34,8 +35,8 @@ func (h *host) Survey(all []Resource, done func([]Presence)) {
 		}
 		found, links := make([]Presence, len(all)), make(links)
 		for i, r := range all {
-			if prefix, link, is := addressOf(r.Line); is {
-				found[i] = links.have(link, prefix.Addr())
+			if a, link, is := addressOf(r.Line); is {
+				found[i] = links.have(link, a)
 			} else if r.Line.Unit() == "" {
 				found[i] = presence(h.place.Runs(r.ID))
 			} else if err == nil {
@@ -53,14 +54,12 @@ func presence(there bool) Presence {
 	return Absent
 }
 
-// addressOf returns the address that a line adds.
-func addressOf(l cltab.Line) (prefix netip.Prefix, link string, is bool) {
-	own := l.Own()
-	if len(own) != 4 || own[0] != cltab.AddressProgram || own[1] != cltab.AddressAdd {
-		return prefix, "", false
-	}
-	prefix, err := netip.ParsePrefix(own[2])
-	return prefix, own[3], err == nil
+// addressOf returns the address that a line adds. An empty link stands for any interface.
+func addressOf(l cltab.Line) (a netip.Addr, link string, is bool) {
+	prefix, link := l.Address()
+	text, _, _ := strings.Cut(prefix, "/")
+	a, err := netip.ParseAddr(text)
+	return a, link, err == nil
 }
 
 // links has the addresses of the interfaces that were asked for. nil stands for an error.
@@ -82,17 +81,18 @@ func addressesOf(name string) map[netip.Addr]bool {
 		return nil
 	}
 	has := make(map[netip.Addr]bool)
-	at := slices.IndexFunc(all, func(link net.Interface) bool { return link.Name == name })
-	if at < 0 {
-		return has
-	}
-	list, err := all[at].Addrs()
-	if err != nil {
-		return nil
-	}
-	for _, one := range list {
-		if p, err := netip.ParsePrefix(one.String()); err == nil {
-			has[p.Addr()] = true
+	for _, link := range all {
+		if name != "" && link.Name != name {
+			continue
+		}
+		list, err := link.Addrs()
+		if err != nil {
+			return nil
+		}
+		for _, one := range list {
+			if p, err := netip.ParsePrefix(one.String()); err == nil {
+				has[p.Addr()] = true
+			}
 		}
 	}
 	return has
@@ -110,12 +110,8 @@ func (h *host) Evict(all []Resource, done func()) {
 }
 
 func (h *host) evict(r Resource) error {
-	if prefix, name, is := addressOf(r.Line); is {
-		link, err := net.InterfaceByName(name)
-		if err != nil {
-			return err
-		}
-		return address.Drop(prefix, link)
+	if a, name, is := addressOf(r.Line); is {
+		return address.Drop(netip.PrefixFrom(a, a.BitLen()), &net.Interface{Name: name})
 	}
 	name := r.Line.Unit()
 	ended := stopWatch{make(chan error, 1), func() { h.evicting.Delete(name) }}

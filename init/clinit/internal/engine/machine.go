@@ -56,8 +56,8 @@ type Resource struct {
 
 // Name returns the unit or the address, and "" for processes.
 func (r Resource) Name() string {
-	if prefix, _, is := addressOf(r.Line); is {
-		return "the address " + prefix.Addr().String()
+	if a, _, is := addressOf(r.Line); is {
+		return "the address " + a.String()
 	}
 	return r.Line.Unit()
 }

@@ -111,15 +111,12 @@ type index struct {
 	cluster    map[string]bool
 	guests     map[string]bool
 	companions map[string][]string // the groups that run with a group
-
-	testsMounts map[string]bool // the groups that test their own mount points
 }
 
 func indexOf(t *cltab.Table) index {
-	x := index{make(map[string][]cltab.Line), make(map[string]bool), make(map[string]bool), make(map[string][]string), make(map[string]bool)}
+	x := index{make(map[string][]cltab.Line), make(map[string]bool), make(map[string]bool), make(map[string][]string)}
 	for _, l := range t.Lines {
 		x.lines[l.Group] = append(x.lines[l.Group], l)
-		x.testsMounts[l.Group] = x.testsMounts[l.Group] || l.MountPoint() != ""
 		if l.GuestAction() != "" {
 			x.guests[l.Group] = true
 		}

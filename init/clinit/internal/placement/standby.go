@@ -7,7 +7,9 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"strings"
 
+	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 	"github.com/o2cb-go/o2cb/init/clinit/group"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/member"
 )
@@ -19,11 +21,19 @@ type Checks struct {
 	Volumes   []member.Volume
 }
 
-// Checked replaces the result of the checks.
+// Checked replaces the result of the checks. A service that has failed for lack of a volume is cleared once the
+// volume is mounted: a late mount at boot must neither delay it nor need an administrator.
 func (p *Placement) Checked(c Checks) {
 	if !reflect.DeepEqual(c, p.checks) {
 		p.checks = c
 		p.Changed()
+	}
+	for _, name := range p.names() {
+		if g := p.groups[name]; g.Memory.Failed && strings.HasPrefix(g.Memory.Cause, "line "+cltab.VolumesTag+" ") && !c.Pending && p.lacking(name).What == "" {
+			g.Memory = g.Memory.Clear()
+			p.add(g, "its volumes are mounted now")
+			p.Changed()
+		}
 	}
 }
 
@@ -59,7 +69,7 @@ func (p *Placement) lacking(name string) member.Obstacle {
 	if o := cmp.Or(p.checks.Obstacles[name], p.checks.Obstacles[""]); o.What != "" || p.groups[name] == nil {
 		return o
 	}
-	if b := p.view.Bulletins[p.groups[name].last]; b != nil && p.checks.Volumes != nil && !p.index.testsMounts[name] {
+	if b := p.view.Bulletins[p.groups[name].last]; b != nil && p.checks.Volumes != nil && cltab.NeedsAllVolumes(p.Lines(name)) {
 		for _, v := range b.Volumes {
 			if v.Fstab && !slices.ContainsFunc(p.checks.Volumes, func(own member.Volume) bool { return own.Path == v.Path }) {
 				return member.Unmounted(v.Path, p.Node)

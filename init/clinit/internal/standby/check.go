@@ -8,8 +8,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -22,7 +20,6 @@ import (
 	"github.com/o2cb-go/o2cb/init/hanfs"
 	"github.com/o2cb-go/o2cb/internal/guestlock"
 	"github.com/o2cb-go/o2cb/internal/lazy"
-	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
 )
@@ -57,7 +54,7 @@ func Check(ctx context.Context, r Request) Result {
 	})
 	// A missing volume comes first, because it explains missing files.
 	c.volumes(ctx, &own)
-	c.add(&own, slices.Concat(Programs(ctx, r.Node, &own), interfaces(&own), units(ctx, &own), ocf.Check(ctx, ocf.Root(), r.Node, &own), guest.Check("/", r.Node, &own)))
+	c.add(&own, slices.Concat(Programs(ctx, r.Node, &own), interfaces(&own), Networks(r.Node, &own), units(ctx, &own), ocf.Check(ctx, ocf.Root(), r.Node, &own), guest.Check("/", r.Node, &own)))
 	c.packages(&own)
 	c.libvirt(ctx, &own)
 	return c.Result
@@ -93,49 +90,6 @@ func (c *checker) add(table *cltab.Table, findings conf.Findings) {
 			c.block(table.Lines[at].Group, f.Found+" on "+c.Node, "on "+c.Node+", "+f.Mend)
 		default:
 			c.block(table.Lines[at].Group, fmt.Sprintf("on %s, %s:%d: %s", c.Node, c.Path, f.Line, f.Found), "on "+c.Node+", "+f.Mend)
-		}
-	}
-}
-
-// volumes checks the mount points that a group tests. A group that tests none needs all OCFS2 volumes of fstab.
-func (c *checker) volumes(ctx context.Context, table *cltab.Table) {
-	status, _ := libo2cb.New(libo2cb.Options{SkipLocks: true}).Status(ctx) // without it, no volume is known
-	broken := make(map[string]member.Obstacle)
-	var all []string
-	for _, v := range status.Volumes {
-		target := filepath.Clean(v.Target)
-		switch v.State {
-		case libo2cb.VolumeOK:
-		case libo2cb.VolumeNotMounted:
-			broken[target] = member.Unmounted(target, c.Node)
-		default:
-			broken[target] = member.Obstacle{What: fmt.Sprintf("%s is %s on %s", target, v.State, c.Node), Fix: "on " + c.Node + ", type o2cb_ctl doctor"}
-		}
-		if v.State != libo2cb.VolumeNotMounted {
-			c.Volumes = append(c.Volumes, member.Volume{Path: target, Fstab: v.InFstab})
-		}
-		if v.InFstab {
-			all = append(all, target)
-		}
-	}
-	for _, name := range table.Groups() {
-		tests := slices.DeleteFunc(table.Group(name), func(l cltab.Line) bool { return l.MountPoint() == "" })
-		for _, l := range tests {
-			switch o, known := broken[l.MountPoint()]; {
-			case known:
-				c.block(name, o.What, o.Fix)
-			case exec.CommandContext(ctx, "mountpoint", "-q", "--", l.MountPoint()).Run() == nil, mounts(table, name, true):
-			case c.Private:
-				c.block(name, c.lacksLine(l.Pos.Line), "on "+c.Node+", mount the path of that line")
-			default:
-				o = member.Unmounted(l.MountPoint(), c.Node)
-				c.block(name, o.What, o.Fix)
-			}
-		}
-		for _, path := range all {
-			if o, is := broken[path]; is && len(tests) == 0 {
-				c.block(name, o.What, o.Fix)
-			}
 		}
 	}
 }

@@ -28,6 +28,7 @@ func TestCheck(t *testing.T) {
 		{"a mount of the leader", "db:m:run,:wait:mount /etc/ssl\nweb:t:test:test:mountpoint -q /etc/ssl\n:::cluster:db\n:::with:web=db", "", ""},
 		{"a level that is not in use", "web:a:run,:once:true\nweb:b:backup,:once:no-such-server\n:::boot:web=run", "", ""},
 		{"an interface", "web:a:run,:once:true\n:::address:web=192.0.2.9/24@nosuch0", "the interface nosuch0 is missing on beta", "address of group web"},
+		{"a network", "web:a:run,:once:true\n:::address:web=2001:db8:dead::9", "an interface in the network of 2001:db8:dead::9 is missing on beta", "address of group web"},
 		{"an agent", "web:a:run,:ocf:heartbeat:Dummy", "on beta, cltab:1: the agent heartbeat:Dummy, which is not installed", "resource-agents"},
 		{"a guest", ":::guest:web=/no/such.xml", "/no/such.xml does not exist", "mount its volume"},
 		{"an NFS package", "web:a:run,:wait:/bin/sh -c true\nweb:b:run,:wait:hanfs start no-such-package || true", "no-such-package.conf", "on beta, "},

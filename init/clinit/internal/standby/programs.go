@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/o2cb-go/o2cb/init/clinit/address"
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
@@ -75,6 +76,19 @@ func interfaces(table *cltab.Table) (findings conf.Findings) {
 		if _, link := l.Address(); link != "" {
 			if _, err := net.InterfaceByName(link); err != nil {
 				findings = append(findings, missing(l, "the interface "+link, "give the interface this name, or correct the address of group "+l.Group))
+			}
+		}
+	}
+	return findings
+}
+
+// Networks warns of the addresses for which this machine cannot find the interface or the prefix length.
+func Networks(node string, table *cltab.Table) (findings conf.Findings) {
+	for _, l := range table.Lines {
+		if prefix, name := l.Address(); prefix != "" && table.Policy(l.Group).Allows(node) && (name == "" || !strings.Contains(prefix, "/")) {
+			if _, link, _ := address.Locate(prefix + "@" + name); link == nil {
+				findings = append(findings, missing(l, "an interface in the network of "+prefix,
+					"connect this machine to that network, or write the address of group "+l.Group+" as ADDRESS/LENGTH@INTERFACE"))
 			}
 		}
 	}

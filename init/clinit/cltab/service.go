@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package cltab
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/o2cb-go/o2cb/libo2cb/cluster"
+	"github.com/o2cb-go/o2cb/libo2cb/conf"
+)
+
+// ServiceLevel is the level at which a group of the setting "service" runs, unless the table names another one.
+const ServiceLevel = "run"
+
+// VolumesProgram is the built-in program that fails unless all OCFS2 volumes of fstab are mounted.
+// VolumesTag is the tag of its line.
+const (
+	VolumesProgram = "clinit-volumes"
+	VolumesTag     = "volumes:fstab"
+)
+
+// NeedsAllVolumes reports whether a cluster group with these lines needs all OCFS2 volumes of fstab.
+// A group that tests its own mount points needs only those.
+func NeedsAllVolumes(lines []Line) bool {
+	return !slices.ContainsFunc(lines, func(l Line) bool { return l.MountPoint() != "" })
+}
+
+// service applies the setting service. It runs before the setting boot, which overrides it.
+func (p *parser) service(s setting) error {
+	for name := range strings.SplitSeq(s.value, ",") {
+		if name = strings.Trim(name, blanks); p.groups[name] {
+			p.services[name], p.table.Boot[name] = p.pos(""), ServiceLevel
+		}
+	}
+	return p.cluster(s)
+}
+
+// defaultLevels gives the lines of a service their level, and warns of the other lines without one.
+func (p *parser) defaultLevels() {
+	for i := range p.table.Lines {
+		switch l := &p.table.Lines[i]; {
+		case len(l.Levels.Names()) > 0:
+		case p.services[l.Group] != conf.Pos{}:
+			l.Levels = ServiceLevel + ","
+		case p.table.unclear[l.Group] == "": // otherwise the misspelt setting is the cause
+			p.Number = l.Pos.Line
+			p.Note(1, cluster.SeverityWarning, CodeLevels, "a line without a level, which never runs", "a level, or a group in the setting service",
+				"add the line :::service:"+l.Group+" to run the group on one node of the cluster, or write a level")
+		}
+	}
+}
+
+// addVolumes puts the test of the volumes before the lines of each service. It also has the levels at which the
+// service runs, because a start that has waited for another group does not pass the level test again.
+func (p *parser) addVolumes() {
+	for _, name := range p.table.Cluster {
+		pos, is := p.services[name]
+		if !is {
+			continue
+		}
+		if lines := p.table.Group(name); NeedsAllVolumes(lines) && !slices.ContainsFunc(lines, ofGuest) { // a guest tests its own images
+			levels, first, _ := p.runLevels(name)
+			p.table.Lines = slices.Insert(p.table.Lines, first, Line{Group: name, Tag: VolumesTag, Levels: Levels(strings.Join(append(levels, "test,"), ",")),
+				Mode: Test, Command: ownPrefix + VolumesProgram, Pos: pos, Timeout: DefaultTestTimeout, StopWait: DefaultStopWait})
+		}
+	}
+}
