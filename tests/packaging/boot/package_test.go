@@ -52,8 +52,8 @@ func testDeb(t *testing.T, n *lab.Node) {
 		t.Errorf("lintian: status %d: %s%s", r.Status, r.Stdout, r.Stderr)
 	}
 	list := n.MustShell("dpkg-deb --fsys-tarfile /opt/o2cb.deb | tar -t | sed 's|^\\.||; s|^/lib/|/usr/lib/|; s|/$||'").Stdout
-	hasAll(t, list, contents(t))
-	if strings.Contains(list, "/etc/") || strings.Contains(list, "sbin/ocfs2_hb_ctl\n") {
+	hasAll(t, list, append(contents(t), "/etc/hanfs"))
+	if strings.Contains(strings.Replace(list, "/etc/hanfs\n", "", 1), "/etc/") || strings.Contains(list, "sbin/ocfs2_hb_ctl\n") {
 		t.Errorf("it has files that dpkg would take away or keep at the wrong time:\n%s", list)
 	}
 }
@@ -88,7 +88,7 @@ func testRPM(t *testing.T, n *lab.Node) {
 	if r := n.MustRun("rpm", "--query", "--docfiles", "--package", "/opt/o2cb.rpm"); !strings.Contains(r.Stdout, "guide.md\n") {
 		t.Errorf("its documentation: %q", r.Stdout)
 	}
-	if strings.Contains(list, "/etc/") || strings.Contains(list, "/usr/sbin/") {
+	if strings.Contains(strings.Replace(list, "/etc/hanfs\n", "", 1), "/etc/") || strings.Contains(list, "/usr/sbin/") {
 		t.Errorf("it has files that ocfs2-tools has too:\n%s", list)
 	}
 }
