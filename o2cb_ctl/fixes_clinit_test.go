@@ -28,9 +28,15 @@ func clinitCheckers() []checker {
 		name: "agents", sources: []string{"init/clinit/internal/ocf/*.go"}, command: "clinit check --json cltab", prepare: installAgents, machines: installedAgentCases(),
 		untested: map[string]string{"type apt install resource-agents": "it needs Debian's archive, which the lab's machines cannot reach"},
 	}, {
+		name: "lint", sources: []string{"init/clinit/internal/lint/*.go"}, command: "clinit check --json cltab", machines: lintCases(),
+		prepare: installAgents + `
+agent heartbeat/ethmonitor ''
+agent heartbeat/mysql "<parameters><parameter name='replication_user'/></parameters>"
+table() { printf '%s\n' "$@" >cltab; }`,
+	}, {
 		name: "containers", sources: []string{"o2cb_ctl/internal/cmd/clinit/containers.go"}, command: "clinit check --json cltab",
 		// With env before it, the machine need not have Docker.
-		prepare: `shop() { printf '%s\n' "shop:up:run,:respawn:env $1" :::cluster:shop >cltab; }`, machines: []machineCase{
+		prepare: `shop() { printf '%s\n' "shop:up:run,:respawn:env $1" :::service:shop >cltab; }`, machines: []machineCase{
 			{`shop 'docker run --restart=always nginx'`, `remove (--restart),`, `sed -i "s/$1=always//" cltab`},
 			{`shop "docker compose -f $ROOT/c.yml up"; printf 'services:\n web:\n  restart: always\n' >c.yml`, `remove the lines with (\S+) from`, `sed -i "/$1/d" c.yml`},
 		},
@@ -134,7 +140,11 @@ func settingCases() []textCase {
 
 		{local + "colour:red", `remove it`, ":::colour:red", ""},
 		{local + "boto:web=run", `did you mean (\w+)`, "boto", "$1"},
-		{shared + "colocation:web=db", `did you mean (\w+)`, "colocation", "$1"},
+		{shared + "colocation:web=db", `write (\S+)`, ":::colocation:web=db", "$1"},
+		{shared + "only:web,db=beta", `write (\S+) and (\S+)`, ":::only:web,db=beta", "$1\n$2"},
+		{local + "local:web\n:::cluster:web", `remove it from this line`, "local:web", "local:db"},
+		{"web:a:start,:once:true\n:::service:web", `leave the level of that line empty`, "start,", ""},
+		{"web:a:start,:once:true\n:::service:web", `leave .* add the line (\S+)LEVEL`, "", "${1}start"},
 		{local + "vm:vm1=/srv/vm1.xml", `did you mean (guest)`, ":vm:", ":$1:"},
 		{local + "clsuter:web,db", `write (\S+);`, ":::clsuter:web,db", "$1"},
 		// The setting prefer draws a warning unless its group is still in the cluster.
@@ -179,6 +189,25 @@ func settingCases() []textCase {
 		{":::guest:vm1=/srv/vm1.xml --uri=x", `write (\S+);`, "--uri=x", "$1"},
 		{":::guest:vm1=/srv/vm1.xml --migrate-uri=x", `write (\S+);`, "--migrate-uri=x", "$1"},
 		{":::guest:vm1=/srv/vm1.xml\n:::boot:vm1=3", `write (\S+) or`, ":::boot:vm1=3", "$1"},
+	}
+}
+
+func lintCases() []machineCase {
+	const (
+		ext4   = `table 'db:fs:run,:wait:mount -t ext4 /dev/sdc1 /srv/db'`
+		noBoot = `table db:a:run,:once:true :::cluster:db`
+		lone   = `table db:a:rnu,:once:true db:b:run,:once:true`
+		add    = `echo "$1" >>cltab`
+	)
+	return []machineCase{
+		{ext4, `add the line (\S+) to run it on one node`, add},
+		{ext4, `add the line .*, or (\S+) if no other machine`, add},
+		{noBoot, `add the line (\S+) with`, add},
+		{noBoot, `add the line .*, or (\S+) if you start`, add},
+		{lone, `write (\w+) instead`, `sed -i "s/rnu/$1/" cltab`},
+		{lone, `write .* confirm it with the line (\S+)`, add},
+		{`table db:a:run,:once:true db:net:run,:ocf:heartbeat:ethmonitor`, `remove the line`, `sed -i 2d cltab`},
+		{`line 'heartbeat:mysql replication_user=copy'`, `remove (\w+),`, `sed -i "s/$1=copy//" cltab`},
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"strconv"
 
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
+	"github.com/o2cb-go/o2cb/init/clinit/internal/lint"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/member"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/standby"
 	"github.com/o2cb-go/o2cb/init/clinit/unit"
@@ -20,12 +21,12 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
 )
 
-// Check compares a table with this machine: its names, units, containers, programs, networks, agents and guests.
+// Check looks for what was probably not meant, and compares the table with this machine: its names, units, containers, programs, networks, agents and guests.
 // Together with the findings of the parser, that is what "clinit check" prints.
 func Check(ctx context.Context, table *cltab.Table) conf.Findings {
 	node := member.NodeName()
-	return slices.Concat(CheckNames(table), checkUnits(ctx, table), checkContainers(table), standby.Programs(ctx, node, table),
-		standby.Networks(node, table), CheckAgents(ctx, table), CheckGuests(table))
+	return slices.Concat(lint.Check("/", table), CheckNames(table), checkUnits(ctx, table), checkContainers(table),
+		standby.Programs(ctx, node, table), standby.Networks(node, table), CheckAgents(ctx, table), CheckGuests(table))
 }
 
 // CheckStandby returns what would keep this node from running the cluster groups of a table, by the names of the groups.

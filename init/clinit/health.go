@@ -100,6 +100,13 @@ func (r Report) ownProblems() (all []Problem) {
 	if len(r.Wrong) > 0 {
 		add("clinit check", "%s has errors, so the last correct table is used", r.Table)
 	}
+	if len(r.Warnings) > 0 {
+		more := ""
+		if len(r.Warnings) > 1 {
+			more = fmt.Sprintf(" (and %d more)", len(r.Warnings)-1)
+		}
+		add("clinit check", "line %d of %s has %s%s", r.Warnings[0].Line, r.Table, r.Warnings[0].Found, more)
+	}
 	if r.Unread {
 		add("type clinit, which reads it", "%s has changed and was not read", r.Table)
 	}

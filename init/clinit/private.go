@@ -48,10 +48,12 @@ func (d *daemon) logFindings(table *cltab.Table, findings conf.Findings) {
 // withoutText returns the report for a private table: without the text of errors in it, and without
 // the output of its checks.
 func (r Report) withoutText() Report {
-	r.Wrong = slices.Clone(r.Wrong)
-	for i := range r.Wrong {
-		f := &r.Wrong[i]
-		f.Found, f.Expected, f.Mend = "an error", "a valid line", "clinit check"
+	r.Wrong, r.Warnings = slices.Clone(r.Wrong), slices.Clone(r.Warnings)
+	for what, findings := range map[string]conf.Findings{"an error": r.Wrong, "a probable mistake": r.Warnings} {
+		for i := range findings {
+			f := &findings[i]
+			f.Found, f.Expected, f.Mend = what, "a valid line", "clinit check"
+		}
 	}
 	r.Groups = slices.Clone(r.Groups)
 	for i := range r.Groups {

@@ -8,6 +8,7 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 	"github.com/o2cb-go/o2cb/init/clinit/group"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/engine"
+	"github.com/o2cb-go/o2cb/init/clinit/internal/lint"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
@@ -15,12 +16,13 @@ import (
 // source is the table that is used, and what was read last: that can have mistakes.
 type source struct {
 	*cltab.Table
-	text    string        // of the table that is used
-	read    string        // the text that was read last
-	unread  bool          // the file had another one when it was looked at
-	wrong   conf.Findings // the errors in it
-	recheck bool          // they are about agents or guests, and can end without a change of the text
-	vetted  vetted
+	text     string        // of the table that is used
+	read     string        // the text that was read last
+	unread   bool          // the file had another one when it was looked at
+	wrong    conf.Findings // the errors in it
+	warnings conf.Findings // what was probably not meant in the table that is used
+	recheck  bool          // they are about agents or guests, and can end without a change of the text
+	vetted   vetted
 }
 
 // reread applies the table if it has changed. With mistakes in it, the one from before
@@ -38,7 +40,7 @@ func (d *daemon) reread() conf.Findings {
 		return t.wrong
 	}
 	table, findings := cltab.Parse(d.Table, text)
-	t.read, t.wrong, d.dirty = text, findings.Errors(), true
+	t.read, t.wrong, d.dirty = text, errorsOf(findings), true
 	if t.recheck = false; len(t.wrong) == 0 {
 		t.wrong = slices.Concat(d.wrongAgents(table, text), droppedGuests(t.Table, table, d.placement.GuestRuns))
 		t.recheck, findings = len(t.wrong) > 0, append(findings, t.wrong...)
@@ -60,6 +62,25 @@ func (d *daemon) reread() conf.Findings {
 	return nil
 }
 
+// errorsOf returns the findings that keep a table from replacing the one in use.
+func errorsOf(findings conf.Findings) conf.Findings {
+	return slices.DeleteFunc(findings.Errors(), func(f conf.Finding) bool { return f.Code == cltab.CodePlacement })
+}
+
+// warnings returns what was probably not meant in the table that is used. A cluster group needs no level at boot
+// once a level was typed for it, because the cluster remembers that.
+func (d *daemon) warnings() conf.Findings {
+	return slices.DeleteFunc(slices.Clone(d.table.warnings), func(f conf.Finding) bool {
+		return f.Code == cltab.CodeBoot && !slices.ContainsFunc(d.table.Lines, func(l cltab.Line) bool {
+			if l.Pos.Line != f.Line {
+				return false
+			}
+			g, _ := d.placement.Group(l.Group)
+			return g.Known && g.Wish.Level == ""
+		})
+	})
+}
+
 // compare notes whether the file has changed since it was read. An administrator may have forgotten to
 // tell the daemon, or has told the one on another node only.
 func (d *daemon) compare() {
@@ -72,6 +93,11 @@ func runs(g engine.Group) bool { return g.Level != "" && g.Level != group.StopLe
 
 // follow gives all parts the table.
 func (d *daemon) follow() {
+	found := lint.Check("/", d.table.Table)
+	for _, f := range found {
+		d.Log.Warn(cltab.Brief(f))
+	}
+	d.table.warnings = slices.Concat(d.table.Ignored, found)
 	if d.placement.Follow(d.table.Table, d.table.text) && !d.joining {
 		d.joining = true
 		d.joined.Go(func() { d.member.Run(d.context) })

@@ -3,6 +3,8 @@
 package clinit
 
 import (
+	"fmt"
+	"os"
 	"path/filepath"
 	"testing"
 )
@@ -34,5 +36,34 @@ func TestOnlyComments(t *testing.T) {
 	all[1].stop(nil)
 	allReport(t, all[:1])
 	all[1].start()
+	allReport(t, all)
+}
+
+// TestSlips: the daemon uses a table with a slip, at its start and after an edit, and is not healthy until it is corrected.
+func TestSlips(t *testing.T) {
+	t.Parallel()
+	const lines = "web:a:run,:respawn:sleep 1000\n:::cluster:web\n"
+	all := nodes(t, filepath.Join(t.TempDir(), "dlm"), 1, lines+":::only:web,db=node1\n")
+	r := all[0]
+	use := func(table string) {
+		r.write(table)
+		do(t, r.client.Reread(r.context()))
+	}
+	problem := func(line int, what string) string {
+		return fmt.Sprintf("line %d of %s has %s; fix: clinit check", line, r.config.Table, what)
+	}
+	const rule = "a rule that clinit does not understand and ignores"
+	allReport(t, all, problem(3, rule+" (and 1 more)"))
+	r.tell("web", "run", Done) // the cluster remembers that, so the level at boot is not missed
+	allReport(t, all, problem(3, rule))
+	use(lines)
+	allReport(t, all)
+	use(lines + "\n:::colocation:web=db\n")
+	allReport(t, all, problem(4, rule))
+
+	do(t, os.Chmod(r.config.Table, 0o600))
+	use(lines + "secret:fs:run,:wait:mount -t ext4 /dev/sdc1 /srv\n")
+	allReport(t, all, problem(3, "a probable mistake"))
+	use(lines + "secret:fs:run,:wait:mount -t ext4 /dev/sdc1 /srv\n:::local:secret\n")
 	allReport(t, all)
 }

@@ -119,7 +119,7 @@ func (d *daemon) firstTable(was *state) error {
 	if findings.ErrPermissive() != nil {
 		return &TableError{findings.Errors()}
 	}
-	d.table = source{Table: table, text: text, read: text, wrong: findings.Errors()}
+	d.table = source{Table: table, text: text, read: text, wrong: errorsOf(findings)}
 	return nil
 }
 

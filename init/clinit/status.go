@@ -88,22 +88,23 @@ func ReadStatus(path string) (Status, error) {
 
 // Report is the full state that a daemon publishes. Every user may read it, so it contains no commands.
 type Report struct {
-	Version int             `json:"version"`
-	Syntax  int             `json:"syntax,omitempty"` // what the daemon understands of cltab(5): 1 and above have the setting service
-	Time    time.Time       `json:"time"`
-	Pid     int             `json:"pid"`
-	Table   string          `json:"table"`
-	Wrong   conf.Findings   `json:"mistakes"`         // errors in the table; the last valid table stays in effect
-	Unread  bool            `json:"unread,omitempty"` // the table has changed since it was read
-	Halting bool            `json:"halting"`
-	Network *witness.Report `json:"network,omitempty"` // the state of the known connections; nil if none are probed
-	Groups  []GroupReport   `json:"groups"`
-	Nodes   []NodeReport    `json:"nodes,omitempty"`   // the other cluster nodes that have reported
-	Cluster *Membership     `json:"cluster,omitempty"` // nil if this node is not in a cluster
-	Stall   string          `json:"stall,omitempty"`   // why volumes and locks may block; failed checks do not count during a stall
-	Pulse   bool            `json:"pulse,omitempty"`   // the daemon updates the report's modification time every few seconds
-	Silent  time.Duration   `json:"-"`                 // the time since that update, if the daemon is stopped or hangs
-	Full    string          `json:"full,omitempty"`    // a directory that the daemon cannot write to; the other fields date from Time
+	Version  int             `json:"version"`
+	Syntax   int             `json:"syntax,omitempty"` // what the daemon understands of cltab(5): 1 and above have the setting service
+	Time     time.Time       `json:"time"`
+	Pid      int             `json:"pid"`
+	Table    string          `json:"table"`
+	Wrong    conf.Findings   `json:"mistakes"`           // errors in the table; the last valid table stays in effect
+	Warnings conf.Findings   `json:"warnings,omitempty"` // lines of the table in use that were probably not meant as they are
+	Unread   bool            `json:"unread,omitempty"`   // the table has changed since it was read
+	Halting  bool            `json:"halting"`
+	Network  *witness.Report `json:"network,omitempty"` // the state of the known connections; nil if none are probed
+	Groups   []GroupReport   `json:"groups"`
+	Nodes    []NodeReport    `json:"nodes,omitempty"`   // the other cluster nodes that have reported
+	Cluster  *Membership     `json:"cluster,omitempty"` // nil if this node is not in a cluster
+	Stall    string          `json:"stall,omitempty"`   // why volumes and locks may block; failed checks do not count during a stall
+	Pulse    bool            `json:"pulse,omitempty"`   // the daemon updates the report's modification time every few seconds
+	Silent   time.Duration   `json:"-"`                 // the time since that update, if the daemon is stopped or hangs
+	Full     string          `json:"full,omitempty"`    // a directory that the daemon cannot write to; the other fields date from Time
 }
 
 // NodeReport is the state that another cluster node publishes.
@@ -162,7 +163,7 @@ func (d *daemon) report() Report {
 	v := d.placement.View()
 	r := Report{Version: protocolVersion, Syntax: 1, Time: time.Now(), Pid: os.Getpid(), Table: d.Table,
 		Wrong: append(conf.Findings{}, d.table.wrong...), Unread: d.table.unread, Halting: d.halting, Groups: []GroupReport{}, Nodes: nodeReports(v),
-		Stall: d.placement.Stalled(), Pulse: true}
+		Warnings: d.warnings(), Stall: d.placement.Stalled(), Pulse: true}
 	if !v.Joined.IsZero() && v.All != nil {
 		r.Cluster = &Membership{Formed: d.placement.Formed(), Halted: v.Halted, Here: v.Here, Missing: v.Missing(), Hung: v.Hung, Stale: v.Stale}
 		if r.Cluster.Drained = v.OthersDrained; v.Drained {

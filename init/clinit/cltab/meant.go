@@ -35,7 +35,7 @@ func (t *Table) Unclear(group string) string {
 
 // settingNames are the words that a setting can begin with.
 func settingNames() []string {
-	all := []string{"socket", "clstat", "log", "hook", "boot", "cluster", "service", "guest", "address", "after", "check", "restarts", "timeout", "stopwait", "stop"}
+	all := []string{"socket", "clstat", "log", "hook", "boot", "cluster", "service", "local", "guest", "address", "after", "check", "restarts", "timeout", "stopwait", "stop"}
 	all = slices.AppendSeq(all, maps.Keys(policyForms))
 	slices.Sort(all)
 	return all
@@ -61,11 +61,35 @@ func (p *parser) unknownSetting(s setting) {
 	}
 	if group, _, _ := cut(s.value); restricts(near) && slices.Contains(p.table.Cluster, group) {
 		severity = cluster.SeverityError
+	} else if word := cmp.Or(pacemakerWords[s.name], meantSetting(s, []string{"only", "with"})); word != "" && p.misreadRule(s, word) {
+		return
 	}
 	if (near == "" || near == "guest") && meansGuest(s) {
 		fix = "did you mean guest?"
 	}
 	p.report(s.name, severity, CodeSetting, "the unknown setting "+textfile.Quote(s.name), "a setting of cltab(5)", fix)
+	p.ignored()
+}
+
+// misreadRule reports a line that was meant as the setting word, if it names a cluster group. The daemon
+// ignores the line and uses the rest of the table, because such a table may be in use already.
+func (p *parser) misreadRule(s setting, word string) bool {
+	left, right, _ := strings.Cut(s.value, "=")
+	value := cmp.Or(strings.Join(namesIn(right), ","), "NAME")
+	var lines []string
+	for _, group := range p.groupsIn(left) {
+		if slices.Contains(p.table.Cluster, group) {
+			lines = append(lines, ":::"+word+":"+group+"="+value)
+		}
+	}
+	if lines == nil {
+		return false
+	}
+	p.report("", cluster.SeverityError, CodePlacement, "a rule that clinit does not understand and ignores", ":::"+word+":GROUP=… for one group",
+		"write "+strings.Join(lines, " and "))
+	p.Findings[len(p.Findings)-1].Permissible = true
+	p.ignored()
+	return true
 }
 
 // meantSetting returns the word that an unknown setting was probably meant to be, or "".
@@ -93,12 +117,17 @@ func letters(word string) string {
 	}, word)
 }
 
-// groupsIn returns the groups of the table that a text names, whatever separates them.
+// namesIn returns the names in a text, whatever separates them.
+func namesIn(text string) []string {
+	return strings.FieldsFunc(text, func(r rune) bool {
+		return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("-_.@", r)
+	})
+}
+
+// groupsIn returns the groups of the table that a text names.
 func (p *parser) groupsIn(text string) []string {
 	var found []string
-	for _, word := range strings.FieldsFunc(text, func(r rune) bool {
-		return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("-_.@", r)
-	}) {
+	for _, word := range namesIn(text) {
 		if p.groups[word] && !slices.Contains(found, word) {
 			found = append(found, word)
 		}

@@ -32,6 +32,9 @@ const (
 	CodeValue      cluster.Code = "cltab-value"      // an invalid value for a setting
 	CodeUnclear    cluster.Code = "cltab-unclear"    // a misspelt word that would let a group run on every node
 	CodeOwned      cluster.Code = "cltab-owned"      // a setting that applies only to cluster groups
+	CodePlacement  cluster.Code = "cltab-placement"  // a rule for the place or order of a group that is not understood, and is ignored
+	CodeEverywhere cluster.Code = "cltab-everywhere" // a file system or an address that each node would take
+	CodeBoot       cluster.Code = "cltab-boot"       // a cluster group without a level at boot
 	CodeSettingFor cluster.Code = "cltab-setting-of" // a setting for a line or group that does not exist
 )
 
@@ -99,6 +102,9 @@ type parser struct {
 func (p *parser) report(at string, severity cluster.Severity, code cluster.Code, found, expected, fix string) {
 	p.Note(p.pos(at).Column, severity, code, found, expected, fix)
 }
+
+// ignored adds the last finding to Table.Ignored.
+func (p *parser) ignored() { p.table.Ignored = append(p.table.Ignored, p.Findings[len(p.Findings)-1]) }
 
 // pos returns the place of a part, which is a slice of the current line.
 func (p *parser) pos(part string) conf.Pos {

@@ -245,7 +245,7 @@ func TestPrinted(t *testing.T) {
 	for range 2000 {
 		var b strings.Builder
 		for range random.IntN(8) {
-			b.WriteString(pick("", "#c", " ", "web:", ":::boot:web=1", ":::log:/x", ":::service:web\nweb:", ":::address:web=192.0.2.9\nweb:", ":::servce:web\nweb:"))
+			b.WriteString(pick("", "#c", " ", "web:", ":::boot:web=1", ":::log:/x", ":::service:web\nweb:", ":::address:web=192.0.2.9\nweb:", ":::servce:web\nweb:", ":::local:web\nweb:", ":::service:web\n:::only:web,x=a\nweb:"))
 			b.WriteString(pick("a:", "b:", "c:d:", ":") + pick("1:", "run,x:", ":") + pick("wait:", "test:", "off:", "once:") + pick("true", "a:b:c", "", "unit:x.service") + "\n")
 		}
 		checkPrinted(t, b.String())
@@ -259,7 +259,8 @@ func checkPrinted(t *testing.T, text string) {
 	for i := range again.Lines {
 		again.Lines[i].Pos = table.Lines[i].Pos
 	}
-	if !reflect.DeepEqual(table.Lines, again.Lines) || !reflect.DeepEqual(table.Boot, again.Boot) || again.String() != table.String() {
+	if !reflect.DeepEqual(table.Lines, again.Lines) || !reflect.DeepEqual(table.Boot, again.Boot) ||
+		!slices.Equal(table.Cluster, again.Cluster) || !slices.Equal(table.Local, again.Local) || again.String() != table.String() {
 		t.Fatalf("%q\nreads as %+v\nprinted  %+v", text, table, again)
 	}
 }
@@ -271,6 +272,7 @@ func FuzzParse(f *testing.F) {
 	f.Add(sample + ":::check:web=--interval=1s tcp:5432\n:::check:web=true\n:::after:web=db\n:::restarts:db=3/1h\n:::address:web=192.0.2.9/24@eth0:1\n:::cluster:web\n:::onisolated:web=move\n")
 	f.Add(sample + ":::check:web=CMD [\"curl\", \"a b\"]\n:::check:web='tcp:80'\ndb:fs:1:ocf:heartbeat:Dummy a='b c'\n:::timeout:db/fs=9\n")
 	f.Add(short)
+	f.Add(short + "db:a::once:true\n:::local:db,site\n::::only:site,db=a\n:::colocation:site\n:::servce:db\n:::address:db=2001:db8::9@eth0\n")
 	for _, c := range malformed.Tables() {
 		if len(c.Text) < 1000 {
 			f.Add(c.Text)

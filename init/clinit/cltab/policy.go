@@ -54,6 +54,11 @@ func (p *parser) policy(s setting) error {
 			p.report(group, cluster.SeverityError, CodeSettingFor, "the unknown group "+textfile.Quote(group), "a group of the table", "write "+near+", or remove the setting")
 			return nil
 		}
+		if !p.misreadRule(s, s.name) {
+			p.nobody("group", group)
+			p.ignored()
+		}
+		return nil
 	}
 	to := p.policyOf(group)
 	switch s.name {
@@ -111,6 +116,7 @@ func (p *parser) policyOf(group string) *Policy {
 	case !slices.Contains(p.table.Cluster, group):
 		p.report(group, cluster.SeverityWarning, CodeOwned, "a setting for groups of the cluster, and "+textfile.Quote(group)+" is a group of this node",
 			"a group in the setting cluster", "add the line :::cluster:"+group+", or remove the setting")
+		p.ignored()
 	}
 	if p.table.policies[group] == nil {
 		p.table.policies[group] = new(Policy)

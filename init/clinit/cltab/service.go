@@ -36,7 +36,8 @@ func (p *parser) service(s setting) error {
 	return p.cluster(s)
 }
 
-// defaultLevels gives the lines of a service their level, and warns of the other lines without one.
+// defaultLevels gives the lines of a service their level, and warns of the other lines without one. It also warns
+// of a service that would start nothing.
 func (p *parser) defaultLevels() {
 	for i := range p.table.Lines {
 		switch l := &p.table.Lines[i]; {
@@ -47,6 +48,30 @@ func (p *parser) defaultLevels() {
 			p.Number = l.Pos.Line
 			p.Note(1, cluster.SeverityWarning, CodeLevels, "a line without a level, which never runs", "a level, or a group in the setting service",
 				"add the line :::service:"+l.Group+" to run the group on one node of the cluster, or write a level")
+			if l.Mode != Off {
+				p.ignored()
+			}
+		}
+	}
+	for name, pos := range p.services {
+		if p.table.Boot[name] == ServiceLevel && !slices.ContainsFunc(p.table.Group(name), func(l Line) bool { return l.Levels.Has(ServiceLevel) }) {
+			p.Number = pos.Line
+			p.Note(1, cluster.SeverityWarning, CodeLevels, "the service "+name+" without a line of the level run", "a line that starts it",
+				"leave the level of that line empty, or add the line :::boot:"+name+"=LEVEL")
+		}
+	}
+}
+
+// local applies the setting local.
+func (p *parser) local(value string) {
+	for name := range strings.SplitSeq(value, ",") {
+		switch name = strings.Trim(name, blanks); {
+		case !p.groups[name]:
+			p.nobody("group", name)
+		case slices.Contains(p.table.Cluster, name):
+			p.report(name, cluster.SeverityWarning, CodeValue, "the cluster group "+name+" in the setting local", "a group that runs on each node", "remove it from this line")
+		default:
+			p.table.Local = append(p.table.Local, name)
 		}
 	}
 }

@@ -93,6 +93,9 @@ func (p *parser) applyOne(s setting) error {
 		return p.cluster(s)
 	case "service":
 		return p.service(s)
+	case "local":
+		p.local(s.value)
+		return nil
 	case "guest": // see addGuests
 		return nil
 	case "address":

@@ -35,9 +35,41 @@ func TestWith(t *testing.T) {
 }
 
 func TestIgnoredSettings(t *testing.T) {
-	for _, settings := range []string{":::colocation:web=db", ":::with:web=db\n:::prefer:web=a", ":::prefer:db=a\n:::with:web=db\n:::only:web=b"} {
+	for _, settings := range []string{":::colocation:local=db", ":::only:gone=a", ":::with:gone=db", ":::with:web=db\n:::prefer:web=a", ":::prefer:db=a\n:::with:web=db\n:::only:web=b"} {
 		if _, findings := Parse("cltab", three+settings); len(findings) != 1 || len(findings.Warnings()) != 1 {
 			t.Errorf("%q: %v, want a warning", settings, findings)
+		}
+	}
+}
+
+// TestMisreadRule: a rule for a cluster group that is not understood is an error with the right lines as its fix.
+// The daemon still uses the table.
+func TestMisreadRule(t *testing.T) {
+	for line, want := range map[string]string{
+		":::only:web,db=beta":     ":::only:web=beta and :::only:db=beta",
+		":::with:x,web=db":        ":::with:web=db",
+		"::::only:db=alpha":       ":::only:db=alpha",
+		`:::only:"db=alpha,beta"`: ":::only:db=alpha,beta",
+		":::colocation:web=db":    ":::with:web=db",
+		":::location:web=alpha":   ":::prefer:web=alpha",
+		":::only\u00a0:db=alpha":  ":::only:db=alpha",
+		":::only:db\u00a0=alpha":  ":::only:db=alpha",
+	} {
+		table, findings := Parse("cltab", three+line)
+		if errs := findings.Errors(); len(findings) != 1 || len(errs) != 1 || errs[0].Code != CodePlacement || errs[0].Mend != "write "+want ||
+			findings.ErrPermissive() != nil || len(table.Ignored) != 1 {
+			t.Errorf("%q: %v", line, findings)
+		}
+		mustParse(t, three+strings.ReplaceAll(want, " and ", "\n"))
+	}
+}
+
+// TestIgnored: what the daemon shows as a problem, and what only the check mentions.
+func TestIgnored(t *testing.T) {
+	for line, want := range map[string]int{":::only:local=a": 1, ":::prefer:local=a": 1, ":::only:bd=a": 1, ":::chekc:web=true": 1, "web:b::once:true": 1,
+		"web:b::off:": 0, " # note": 0, ":::boot:gone=run": 0, ":::boot:local=0": 0, ":::local:gone": 0, ":::local:web": 0} {
+		if table, findings := Parse("cltab", three+line); len(findings.Warnings()) != 1 || len(table.Ignored) != want {
+			t.Errorf("%q: %v, ignored %v", line, findings, table.Ignored)
 		}
 	}
 }

@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-
-	"github.com/o2cb-go/o2cb/init/clinit/group"
 )
 
 // readLevels reads hactl of OpenMosix::HA: a group and its level on each line, of which the last
@@ -35,9 +33,7 @@ func readLevels(name, text string) *Result {
 		r.Table = append(r.Table, ":::cluster:"+strings.Join(groups, ","))
 	}
 	for _, g := range groups {
-		if levels[g] != group.StopLevel {
-			r.Table = append(r.Table, ":::boot:"+g+"="+levels[g])
-		}
+		r.Table = append(r.Table, ":::boot:"+g+"="+levels[g])
 	}
 	return r
 }

@@ -23,7 +23,7 @@ func TestRead(t *testing.T) {
 		left       []string // where: what
 	}{
 		{"hactl", "# group   level\nmail      start\nweb       3\nweb 4 more\n  # indented\nbatch     stop\nalone\n", "OpenMosix::HA",
-			[]string{":::cluster:mail,web,batch", ":::boot:mail=start", ":::boot:web=4"}, nil, nil, []string{"hactl:7: alone"}},
+			[]string{":::cluster:mail,web,batch", ":::boot:mail=start", ":::boot:web=4", ":::boot:batch=stop"}, nil, nil, []string{"hactl:7: alone"}},
 		{"clconf.xml", "<?xml version=\"1.0\" encoding=\"ISO-8859-1\"?>\n<root><!-- ours --><global port=\"9900\"/>\n\t<net_known_connections>\n\t192.0.2.1\n\t192.0.2.999\n\t192.0.2.254 </net_known_connections><a><b>c</b></a></root>",
 			"Linuxha.net", nil, []string{"192.0.2.1", "192.0.2.254"}, nil,
 			[]string{"clconf.xml /root/global/@port: 9900", "clconf.xml /root/net_known_connections: 192.0.2.999", "clconf.xml /root/a/b: c"}},
@@ -86,7 +86,7 @@ func TestApplication(t *testing.T) {
 // TestSamples: a whole file of each system. What is not taken is listed, and nothing is forgotten.
 func TestSamples(t *testing.T) {
 	for name, want := range map[string]struct{ taken, left int }{
-		"hactl": {3, 0}, "clconf.xml": {2, 1}, "clstart.xml": {0, 4}, "hanfs.conf": {2, 7}, "nfs-package.conf": {4, 14},
+		"hactl": {4, 0}, "clconf.xml": {2, 1}, "clstart.xml": {0, 4}, "hanfs.conf": {2, 7}, "nfs-package.conf": {4, 14},
 	} {
 		text, err := os.ReadFile(filepath.Join("testdata", name))
 		if err != nil {

@@ -114,6 +114,8 @@ func (r *Result) packages(all []setting) {
 	}
 	if starts != nil && strings.EqualFold(starts.value, "yes") {
 		r.Table = append(r.Table, ":::boot:"+group+"=run")
+	} else if starts != nil {
+		r.Table = append(r.Table, ":::boot:"+group+"=stop")
 	}
 }
 

@@ -33,6 +33,7 @@ a:c:1:ocf:heartbeat:nginx --depth=10 status10url=http://127.0.0.1/
 a:d:1:ocf:heartbeat:exportfs clientspec=* directory=/srv fsid=1 wait_for_leasetime_on_stop=true
 a:e:1:ocf:heartbeat:symlink link=/etc/cron.d/db target=/srv/db/cron
 a:f:1:ocf:heartbeat:Filesystem device=/dev/x directory=/srv fstype=xfs force_unmount=safe run_fsck=no
+:::local:a
 `), 0o644)
 	if r := n.Run("clinit", "check", "/tmp/right"); !strings.HasPrefix(r.Stdout, "/tmp/right: ok") {
 		t.Errorf("clinit check of a correct table: %s%s", r.Stdout, r.Stderr)
@@ -41,6 +42,7 @@ a:f:1:ocf:heartbeat:Filesystem device=/dev/x directory=/srv fstype=xfs force_unm
 	daemon(t, n, `one:dummy:run,:ocf:heartbeat:Dummy --interval=1s
 one:fs:run,:ocf:heartbeat:Filesystem device=none directory="/srv/tmp" fstype=tmpfs options='size=1m,mode=700'
 bad:fs:run,:ocf:heartbeat:Filesystem device=/dev/nowhere directory=/srv/bad fstype=ext4
+:::local:bad
 `)
 	const state = "/run/resource-agents/Dummy-one.dummy.state"
 	must(t, n, "clinit --wait one run; test -e "+state+"; findmnt /srv/tmp | grep mode=700; rm "+state)

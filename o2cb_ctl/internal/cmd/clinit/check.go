@@ -6,7 +6,9 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
+	"io/fs"
 
 	"github.com/o2cb-go/o2cb/init/clinit"
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
@@ -32,6 +34,9 @@ func (c *call) check(ctx context.Context, files []string) (int, error) {
 		name = files[0]
 	}
 	table, findings, err := cli.Load(c.Streams, name, cltab.MaxSize, cltab.Load, cltab.Parse)
+	if errors.Is(err, fs.ErrNotExist) && name == cltab.DefaultPath {
+		return 0, fmt.Errorf("%w; to create it with a first service, type clinit add NAME --unit UNIT", err)
+	}
 	if err != nil {
 		return 0, err
 	}

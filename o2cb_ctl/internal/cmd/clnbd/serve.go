@@ -27,8 +27,8 @@ func (c *call) serveOne(ctx context.Context, operands []string) (int, error) {
 	if err != nil {
 		return 0, fmt.Errorf("a server with a group is started by clinit: %w", err)
 	}
-	if findings.Err() != nil {
-		return 0, findings.Err()
+	if err := findings.ErrPermissive(); err != nil { // clinit runs a table with the other errors
+		return 0, err
 	}
 	if file, _, err := config.Load(c.file()); err == nil {
 		if err := mayServe(file.Servers, operands[0], os.Getenv("CLINIT_GROUP"), table); err != nil {
