@@ -3,6 +3,7 @@
 package owner
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -20,6 +21,10 @@ func TestAddressesStayInPlace(t *testing.T) {
 		two             = lines + ":::address:web=" + web + "/24@LINK\n:::address:db=" + db + "/24@LINK\n"
 	)
 	c := lab.Start(t, lab.Nodes(2), lab.Disk("heartbeat", "64M"), lab.Disk("claim", "1M"), lab.BootLimit(patience), lab.RunLimit(patience))
+	// The lab's interface cannot be brought up again, and Linux before 6.2 renames only one that is down.
+	if r := c.Node(1).Run("ip", "link", "set", link(c.Node(1)), "name", "lan7"); r.Status != 0 {
+		t.Logf("both interfaces have the same name: %s", r.Stderr)
+	}
 	rig.Load(t, c)
 	rig.OnlineWithDefaults(t, c)
 	rig.Format(c)
@@ -27,7 +32,6 @@ func TestAddressesStayInPlace(t *testing.T) {
 	a, b := c.Node(0), c.Node(1)
 	install(t, c, a, two)
 	install(t, c, b, two)
-	has := func(address string) string { return "ip -o address show to " + address + " | grep -q ." }
 	write := func(n *lab.Node, file, table string) {
 		n.WriteFile(file, []byte(strings.ReplaceAll(table, "LINK", link(n))), 0o644)
 	}
@@ -74,4 +78,56 @@ func TestAddressesStayInPlace(t *testing.T) {
 	}
 	a.MustRun("clinit", "--wait", "own", "stop")
 	a.MustShell(has(a.Addr()))
+
+	began = time.Now()
+	testService(t, c, a, b)
+	t.Logf("the cases of a service took %v", time.Since(began))
+}
+
+// has is a script that succeeds if the node has an address.
+func has(address string) string { return "ip -o address show to " + address + " | grep -q ." }
+
+// testService: a service waits for its volume, and each node finds the interface of its addresses. The nodes
+// have different names for that interface.
+func testService(t *testing.T, c *lab.Cluster, a, b *lab.Node) {
+	const v4, v6 = "10.9.0.80", "2001:db8::80"
+	const none = "! ip -o address | grep -e " + v4 + " -e " + v6
+	both := func(n *lab.Node) string {
+		return "ip -o address show dev " + link(n) + " | grep -c -e ' " + v4 + "/24 ' -e ' " + v6 + "/64 ' | grep -x 2"
+	}
+	for i, n := range c.Nodes() {
+		n.MustShell(fmt.Sprintf("ip address add 2001:db8::%d/64 dev %s nodad && mkdir -p /srv/data && echo '%s /srv/data ocfs2 _netdev 0 0' >>/etc/fstab", i+1, link(n), c.Disk(0)))
+		n.WriteFile("/etc/cltab", []byte(":::log:/tmp/lines.log\n:::service:site\nsite:a::respawn:touch /tmp/started; exec sleep 1000003\n:::address:site="+v4+"\n:::address:site="+v6+"\n"), 0o644)
+		n.MustShell("clinit check | grep ': ok' && clinit")
+	}
+
+	t.Log("no node has the volume")
+	for _, n := range c.Nodes() {
+		await(t, n, "grep 'site leaves this node.*line volumes:fstab .*: /srv/data is not mounted' /tmp/clinit.log")
+		n.MustShell("test ! -e /tmp/started && " + none)
+	}
+	b.MustRun("mount", "/srv/data")
+	began := time.Now()
+	await(t, b, "test -e /tmp/started && "+both(b))
+	t.Logf("the service runs %v after the mount", time.Since(began))
+	a.MustShell("test ! -e /tmp/started && mount /srv/data")
+
+	t.Log("a lost address, a stray one, and a move")
+	a.MustShell(none + " && ip address add " + v4 + "/32 dev lo")
+	b.MustRun("ip", "address", "del", v4+"/24", "dev", link(b))
+	await(t, b, both(b))
+	await(t, a, none+" && clstat") // the failure for lack of the volume is forgotten
+	a.MustShell("clinit --wait move site " + a.Name() + " && " + both(a))
+	b.MustShell(none)
+
+	t.Log("a stop after the interface has lost its own address")
+	a.MustShell("ip address del 2001:db8::1/64 dev " + link(a) + " && clinit --wait site stop && " + none)
+	endsWith(t, a, "clinit check", 0, "an interface in the network of "+v6+" is missing")
+
+	t.Log("the routes decide")
+	b.MustShell("ip route add 10.9.0.128/25 via " + a.Addr() + " && ip route add 2001:db8:1::/48 via 2001:db8::1 && ip route add 203.0.113.0/26 dev " + link(b))
+	for _, behind := range []string{"10.9.0.200", "2001:db8:1::9"} {
+		endsWith(t, b, "o2cb_ctl announce --take "+behind, 1, "only through a gateway")
+	}
+	b.MustShell("o2cb_ctl announce --take 203.0.113.9 >/dev/null && ip -o address show dev " + link(b) + " | grep 203.0.113.9/26")
 }

@@ -35,7 +35,7 @@ func (c *call) check(ctx context.Context, files []string) (int, error) {
 	}
 	table, findings, err := cli.Load(c.Streams, name, cltab.MaxSize, cltab.Load, cltab.Parse)
 	if errors.Is(err, fs.ErrNotExist) && name == cltab.DefaultPath {
-		return 0, fmt.Errorf("%w; to create it with a first service, type clinit add NAME --unit UNIT", err)
+		return 0, fmt.Errorf("%w; clinit add creates it with your first service", err)
 	}
 	if err != nil {
 		return 0, err
