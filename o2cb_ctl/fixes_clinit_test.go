@@ -34,7 +34,8 @@ agent heartbeat/ethmonitor ''
 agent heartbeat/mysql "<parameters><parameter name='replication_user'/></parameters>"
 table() { printf '%s\n' "$@" >cltab; }`,
 	}, {
-		name: "containers", sources: []string{"o2cb_ctl/internal/cmd/clinit/containers.go"}, command: "clinit check --json cltab",
+		name: "containers", sources: []string{"init/clinit/check.go"}, command: "clinit check --json cltab",
+		elsewhere: map[string]string{"remove one of the two lines": units},
 		// With env before it, the machine need not have Docker.
 		prepare: `shop() { printf '%s\n' "shop:up:run,:respawn:env $1" :::service:shop >cltab; }`, machines: []machineCase{
 			{`shop 'docker run --restart=always nginx'`, `remove (--restart),`, `sed -i "s/$1=always//" cltab`},
@@ -47,9 +48,9 @@ table() { printf '%s\n' "$@" >cltab; }`,
 		},
 		untested: map[string]string{"give the interface this name": "only a standby reports it; the fix of clinit check for it is followed"},
 	}, {
-		name: "units", sources: []string{"init/clinit/unit/check.go", "o2cb_ctl/internal/cmd/clinit/units.go"},
+		name: "units", sources: []string{"init/clinit/unit/check.go"},
 		elsewhere: map[string]string{"install it": units, "install what the unit": units, "type systemctl unmask": units, "write unit:": units, "add RefuseManualStop": units, "take %s out of After=": units,
-			"if it belongs to the group": units, "remove one of the two lines": units},
+			"if it belongs to the group": units},
 		untested: map[string]string{"see systemctl status": "it only says where to look when systemd does not answer"},
 	}, {
 		name: "guests", sources: []string{"init/clinit/internal/guest/check.go"},

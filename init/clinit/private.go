@@ -49,7 +49,7 @@ func (d *daemon) logFindings(table *cltab.Table, findings conf.Findings) {
 // the output of its checks.
 func (r Report) withoutText() Report {
 	r.Wrong, r.Warnings = slices.Clone(r.Wrong), slices.Clone(r.Warnings)
-	for what, findings := range map[string]conf.Findings{"an error": r.Wrong, "a probable mistake": r.Warnings} {
+	for what, findings := range map[string]conf.Findings{"an error": r.Wrong, "a probable error": r.Warnings} {
 		for i := range findings {
 			f := &findings[i]
 			f.Found, f.Expected, f.Mend = what, "a valid line", "clinit check"

@@ -63,7 +63,7 @@ func TestSlips(t *testing.T) {
 
 	do(t, os.Chmod(r.config.Table, 0o600))
 	use(lines + "secret:fs:run,:wait:mount -t ext4 /dev/sdc1 /srv\n")
-	allReport(t, all, problem(3, "a probable mistake"))
+	allReport(t, all, problem(3, "a probable error"))
 	use(lines + "secret:fs:run,:wait:mount -t ext4 /dev/sdc1 /srv\n:::local:secret\n")
 	allReport(t, all)
 }

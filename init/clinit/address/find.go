@@ -33,9 +33,9 @@ func Find(text string) (netip.Prefix, *net.Interface, error) {
 	return wanted, nil, cmp.Or(err, fmt.Errorf("%s: %w", wanted.Addr(), ErrNotHere))
 }
 
-// Locate is like Find, for an address that this machine is about to take. A missing INTERFACE is that of
-// the kernel's route to the address, and a missing LENGTH is that of the interface's network. Locate refuses an
-// address that is behind a gateway. Like Take, it refuses the address of a node.
+// Locate is like Find, for an address that this machine is about to take. If the text has no INTERFACE, Locate uses
+// the interface of the kernel's route to the address. If it has no LENGTH, Locate uses the length of the interface's
+// network. It refuses an address that is only reachable through a gateway. Like Take, it refuses the address of a node.
 func Locate(text string) (netip.Prefix, *net.Interface, error) {
 	prefix, link, err := locate(text)
 	if err == nil {

@@ -139,7 +139,8 @@ func TestRevoke(t *testing.T) {
 
 	// Another node may serve the disk as soon as clnbd serve has exited.
 	allow(kept.Addr() + " --group disk")
-	server.WriteFile("/etc/cltab", []byte("disk:data:run,:respawn:clnbd serve data\n:::cluster:disk\n"), 0o644)
+	// clinit runs a table with a rule that it does not understand, so clnbd serve has to accept that too.
+	server.WriteFile("/etc/cltab", []byte("disk:data:run,:respawn:clnbd serve data\n:::cluster:disk\n:::only:disk,web=node0\n"), 0o644)
 	serve := server.Start(lab.Command{Args: []string{"env", "CLINIT_GROUP=disk", "clnbd", "serve", "data"}})
 	kept.await("the disk is attached again", "clnbd status && clnbd status --json | jq -e '.disks[0].reattached == 1'")
 	serve.Kill(syscall.SIGKILL)
