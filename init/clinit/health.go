@@ -101,11 +101,14 @@ func (r Report) ownProblems() (all []Problem) {
 		add("clinit check", "%s has errors, so the last correct table is used", r.Table)
 	}
 	if len(r.Warnings) > 0 {
-		more := ""
-		if len(r.Warnings) > 1 {
-			more = fmt.Sprintf(" (and %d more)", len(r.Warnings)-1)
+		first := r.Warnings[0]
+		if first.Code == cltab.CodeSetting { // it can quote any text, and problems go into reports for support
+			first.Found = "an unknown setting"
 		}
-		add("clinit check", "line %d of %s has %s%s", r.Warnings[0].Line, r.Table, r.Warnings[0].Found, more)
+		if len(r.Warnings) > 1 {
+			first.Found += fmt.Sprintf(" (and %d more)", len(r.Warnings)-1)
+		}
+		add("clinit check", "line %d of %s has %s", first.Line, r.Table, first.Found)
 	}
 	if r.Unread {
 		add("type clinit, which reads it", "%s has changed and was not read", r.Table)

@@ -60,6 +60,8 @@ func TestSlips(t *testing.T) {
 	allReport(t, all)
 	use(lines + "\n:::colocation:web=db\n")
 	allReport(t, all, problem(4, rule))
+	use(lines + ":::chekc -psecret:web\n")
+	allReport(t, all, problem(3, "an unknown setting"))
 
 	do(t, os.Chmod(r.config.Table, 0o600))
 	use(lines + "secret:fs:run,:wait:mount -t ext4 /dev/sdc1 /srv\n")

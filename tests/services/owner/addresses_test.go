@@ -113,7 +113,7 @@ func testService(t *testing.T, c *lab.Cluster, a, b *lab.Node) {
 	a.MustShell("test ! -e /tmp/started && mount /srv/data")
 
 	t.Log("a lost address, a stray one, and a move")
-	a.MustShell(none + " && ip address add " + v4 + "/32 dev lo")
+	a.MustShell(none + " && ip address add " + v6 + "/128 dev lo") // not the lost one: the node would answer for it, and prevent the repair
 	b.MustRun("ip", "address", "del", v4+"/24", "dev", link(b))
 	await(t, b, both(b))
 	await(t, a, none+" && clstat") // the failure for lack of the volume is forgotten
