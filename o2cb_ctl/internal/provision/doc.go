@@ -9,6 +9,8 @@
 //
 // [AddNode] (add.go, inherit.go, clinit.go, power.go) and [RemoveNode] (remove.go) work the same way.
 //
+// [AddService] and [RemoveService] (service*.go) do so for a group of clinit. Package service edits the table.
+//
 // [Converge] (converge.go, desired.go, divide.go, files.go) combines Init and AddNode for a tool such as Ansible. That tool
 // carries the answers between the nodes, in place of ssh (relay.go).
 package provision

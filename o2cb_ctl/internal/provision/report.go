@@ -3,6 +3,7 @@
 package provision
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -88,7 +89,11 @@ func (s *session) show(steps []Step) {
 		s.say("Plan:\n")
 	}
 	for _, step := range steps {
-		s.say("  %s: %s\n", strings.Join(step.Nodes, ", "), step.Does)
+		lines := strings.Split(step.Does, "\n")
+		s.say("  %s: %s\n", strings.Join(step.Nodes, ", "), lines[0])
+		for _, line := range lines[1:] {
+			s.say("      %s\n", line)
+		}
 	}
 }
 
@@ -108,7 +113,7 @@ func (s *session) report(r Report, line string) error {
 	if s.JSON {
 		return cli.PrintJSON(s.Std.Out, r)
 	}
-	_, err := cli.PrintLine(s.Std.Out, line)
+	_, err := cli.PrintLine(s.Std.Out, cmp.Or(line, s.result))
 	if len(r.Remaining) > 0 {
 		s.say("Still to do:\n")
 	}

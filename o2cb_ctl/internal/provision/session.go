@@ -33,6 +33,7 @@ type session struct {
 
 	connect   func(context.Context, *node) error // sets the node's ask
 	remaining []Task
+	result    string // the last line of the output, if the plan cannot know it
 
 	// Only [Converge] sets these.
 	outcome            *Outcome // collects the reports, which are then not printed

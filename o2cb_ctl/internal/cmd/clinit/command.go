@@ -17,6 +17,7 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/daemon"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision"
 )
 
 // Names of the programs.
@@ -45,6 +46,7 @@ type call struct {
 	json    bool
 	waits   bool
 	wait    time.Duration // 0: without a limit
+	edit    editFlags
 }
 
 // Run is the program clinit. It returns the exit status.
@@ -59,7 +61,12 @@ func (c *call) run(ctx context.Context, worded bool) (int, error) {
 	if worded && len(c.args) > 0 {
 		verb = c.args[0]
 	}
+	edits, err := c.edits(verb)
 	switch {
+	case err != nil:
+		return 0, err
+	case edits:
+		return cli.StatusDone, c.editTable(ctx, verb)
 	case c.daemon || c.kill:
 		if len(c.args) > 0 || c.daemon && c.kill {
 			return 0, cli.BadUsage(errors.New("-d and -k take no arguments, and not each other"))
@@ -112,7 +119,7 @@ func (c *call) fail(err error) int {
 	switch {
 	case errors.Is(err, clinit.ErrNoDaemon):
 		return cli.Fail(c.cmd, daemon.NotRunning(err, Clinit, cli.PathOptions(c.cmd.Flags())), statusNoDaemon)
-	case errors.Is(err, clinit.ErrStuck):
+	case errors.Is(err, clinit.ErrStuck), errors.Is(err, provision.ErrGroupFailed):
 		return cli.Fail(c.cmd, err, statusFailed)
 	case errors.Is(err, context.DeadlineExceeded):
 		return cli.Fail(c.cmd, err, statusLate)

@@ -21,10 +21,15 @@ func Programs() []*cobra.Command {
 func newCall(std cli.Streams) *call {
 	c := &call{Streams: std}
 	c.cmd = cli.NewProgram(std, &cobra.Command{
-		Use:  Clinit,
-		Long: "clinit starts, stops and watches groups of services: on this machine, or on one node of the cluster at a time.",
+		Use: Clinit,
+		Long: `clinit starts, stops and watches groups of services: on this machine, or on one node of the cluster at a time.
+This makes nginx survive its node:
+
+  clinit add site --unit nginx --address 192.0.2.80 --check http://192.0.2.80/`,
 		Annotations: map[string]string{
 			cli.Forms: strings.Join([]string{
+				"clinit add NAME           run a service on one node of the cluster at a time",
+				"clinit remove GROUP       stop a group, and delete it from all tables",
 				"clinit GROUP LEVEL        bring a group to a level",
 				"clinit LEVEL              the same for the group named like this host",
 				"clinit                    read the table again and apply its changes",
@@ -45,7 +50,7 @@ func newCall(std cli.Streams) *call {
 1  refused or failed
 2  wrong command line
 3  the daemon does not run
-4  with --wait: the group has failed or could not stop
+4  with --wait or add: the group has failed or could not stop
 5  with --wait: the time is up`,
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -59,10 +64,11 @@ func newCall(std cli.Streams) *call {
 	f.BoolVarP(&c.verbose, "verbose", "v", false, "print the state of all groups; alone, do nothing else")
 	f.DurationVar(&c.wait, "wait", 0, "`TIME` return when the group has settled (with move: on another node), the node is empty (with drain), the daemon has ended (with -k), or after this time")
 	f.Lookup("wait").NoOptDefVal = "0s"
-	f.BoolVar(&c.json, "json", false, "with check: print JSON")
+	f.BoolVar(&c.json, "json", false, "with check, add and remove: print JSON")
 	f.StringVarP(&c.config.Table, "cltab", "c", "", "`FILE` the table; default: "+cltab.DefaultPath)
 	f.StringVarP(&c.config.Socket, "socket", "s", "", "`PATH` the daemon's socket, unless the table names one")
 	f.StringVar(&c.config.Dir, "dir", "", "`DIR` the daemon's files; default: /run/clinit")
+	c.edit.add(f)
 	return c
 }
 

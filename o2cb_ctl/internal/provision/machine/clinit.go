@@ -214,6 +214,11 @@ func (m *Machine) isEnabled(ctx context.Context, name string) bool {
 	if m.hasSystemd() {
 		return m.run(ctx, "systemctl", "--quiet", "is-enabled", name+".service") == nil
 	}
-	links, _ := filepath.Glob(m.path("/etc/rc[2-5].d/S*" + name))
+	return m.hasStartLink(name)
+}
+
+// hasStartLink reports whether an init script starts at boot.
+func (m *Machine) hasStartLink(name string) bool {
+	links, _ := filepath.Glob(m.path("/etc/rc[2-5].d/S[0-9][0-9]" + name))
 	return len(links) > 0
 }

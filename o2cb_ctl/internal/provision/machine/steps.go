@@ -58,6 +58,16 @@ var (
 	StepCheckTable = answer("check-table", (*Machine).CheckTable)
 	StepUseTable   = change(order("use-table", (*Machine).UseTable))
 
+	StepLookAtDaemon  = answer("look-daemon", (*Machine).LookAtDaemon)
+	StepLookAtService = answer("look-service", (*Machine).LookAtService)
+	StepDisableUnits  = change(order("disable-units", (*Machine).DisableUnits))
+	StepMaskUnits     = change(answer("mask-units", (*Machine).MaskUnits))
+	StepEditTable     = change(order("edit-table", (*Machine).EditTable))
+	StepClearGroup    = order("clear-group", (*Machine).ClearGroup)
+	StepSetLevel      = answer("set-level", (*Machine).SetLevel)
+	StepAwaitHealth   = answer("await-health", (*Machine).AwaitHealth)
+	StepFindLocalData = answer("find-local-data", (*Machine).FindLocalData)
+
 	// Only converge uses these, and it needs the same version on all nodes.
 	StepCompareFiles = answer("compare-files", (*Machine).CompareFiles)
 	StepSetTable     = change(order("set-table", (*Machine).SetTable))

@@ -1,0 +1,119 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package clinit
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+
+	"github.com/spf13/pflag"
+
+	"github.com/o2cb-go/o2cb/init/clinit"
+	"github.com/o2cb-go/o2cb/libo2cb"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision/machine"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision/service"
+)
+
+const (
+	wordAdd    = "add"
+	wordRemove = "remove"
+)
+
+// editFlags are the flags of add and remove.
+type editFlags struct {
+	provision.Options
+	service []service.Option
+}
+
+// serviceFlags describe a service. All but --guest, --with and --prefer can be repeated.
+var serviceFlags = [][2]string{
+	{"unit", "`NAME` add: a systemd unit to run"},
+	{"command", "`COMMAND` add: a server that stays in the foreground"},
+	{"start", "`COMMAND` add: a command that starts the service, and ends"},
+	{"stop", "`COMMAND` add: a command that stops it"},
+	{"agent", "`AGENT` add: an OCF resource agent, with its parameters"},
+	{"guest", "`FILE` add: the definition of a libvirt guest"},
+	{"address", "`ADDRESS` add: an unused IP address that moves with the service"},
+	{"check", "`CHECK` add: a URL, tcp:PORT or a command that shows that the service works"},
+	{"test", "`COMMAND` add: what has to pass on a node before the service starts there"},
+	{"volume", "`DIR` add: a mount point that it needs; default: all OCFS2 volumes of fstab"},
+	{"after", "`GROUP` add: start it after this group"},
+	{"with", "`GROUP` add: run it on the node of this group"},
+	{"only", "`NODES` add: the only nodes that may run it"},
+	{"prefer", "`NODES` add: its preferred nodes"},
+}
+
+func (e *editFlags) add(f *pflag.FlagSet) {
+	for _, flag := range serviceFlags {
+		f.Func(flag[0], flag[1], func(value string) error {
+			e.service = append(e.service, service.Option{Name: flag[0], Value: value})
+			return nil
+		})
+	}
+	f.BoolFunc("nfs", "add: the NFS package /etc/hanfs/NAME.conf", func(value string) error {
+		if value != "true" {
+			return errors.New("it takes no value")
+		}
+		e.service = append(e.service, service.Option{Name: "nfs", Value: value})
+		return nil
+	})
+	f.BoolVar(&e.DryRun, "dry-run", false, "add, remove: print the plan with its lines, and do nothing")
+	f.BoolVarP(&e.Yes, "yes", "y", false, "add, remove: do not ask")
+	f.StringVar(&e.SSH, "ssh", "ssh", "`COMMAND` add, remove: how to reach the other nodes")
+}
+
+// edits reports whether the call is an add or a remove. Both words can also name a group of an older table, or a level
+// of the group that is named like this host. Then only a flag makes them verbs.
+func (c *call) edits(verb string) (bool, error) {
+	flagged := len(c.edit.service) > 0 || slices.ContainsFunc([]string{"dry-run", "yes", "ssh"}, c.cmd.Flags().Changed)
+	isVerb := (verb == wordAdd || verb == wordRemove) && !c.daemon && !c.kill
+	otherDaemon := c.config.Table != "" || c.config.Socket != "" || c.config.Dir != ""
+	switch {
+	case flagged && !isVerb:
+		return false, cli.BadUsage(errors.New("these flags are for add and remove: clinit add NAME --unit UNIT"))
+	case flagged && otherDaemon:
+		return false, cli.BadUsage(errors.New(verb + " changes /etc/cltab on all nodes: omit --cltab, --socket and --dir"))
+	case flagged || !isVerb || otherDaemon:
+		return flagged, nil
+	}
+	group := verb
+	if len(c.args) == 1 {
+		group, _ = os.Hostname() // without it, no group has the name
+	}
+	report, _ := clinit.ReadReport(c.config) // the daemon may use an earlier table
+	_, known := machine.GroupOf(&report, group)
+	return !known && len(c.lines(group)) == 0, nil
+}
+
+// editTable carries out add or remove.
+func (c *call) editTable(ctx context.Context, verb string) error {
+	if len(c.args) != 2 {
+		return cli.BadUsage(fmt.Errorf("%s takes one name; put a command with spaces in quotes, as in: clinit add site --command 'server --port 80'", verb))
+	}
+	ctx, stop := cli.CatchSignals(ctx)
+	defer stop()
+	ctx, cancel := c.limited(ctx)
+	defer cancel()
+	name, manager := c.args[1], libo2cb.New(libo2cb.Options{SkipLocks: true})
+	c.edit.Std, c.edit.JSON = c.Streams, c.json
+	var err error
+	switch {
+	case verb == wordRemove && len(c.edit.service) > 0:
+		return cli.BadUsage(errors.New("remove takes the whole group: omit --" + c.edit.service[0].Name))
+	case verb == wordRemove:
+		err = provision.RemoveService(ctx, c.edit.Options, manager, name)
+	case clusterVerbs[name] != clusterVerb{} || slices.Contains([]string{wordAdd, wordRemove, wordStatus, wordRestart, "check"}, name):
+		return cli.BadUsage(errors.New(name + " is a verb of clinit: give the service another name"))
+	default:
+		err = provision.AddService(ctx, c.edit.Options, manager, service.Spec{Name: name, Options: c.edit.service})
+	}
+	if err != nil && ctx.Err() != nil {
+		return fmt.Errorf("%s was interrupted (%w); to complete it, type the same command again", verb, ctx.Err())
+	}
+	return err
+}

@@ -1,0 +1,199 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package machine
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/o2cb-go/o2cb/init/clinit"
+	"github.com/o2cb-go/o2cb/init/clinit/address"
+	"github.com/o2cb-go/o2cb/init/clinit/build"
+	"github.com/o2cb-go/o2cb/init/clinit/cltab"
+	"github.com/o2cb-go/o2cb/internal/patience"
+	"github.com/o2cb-go/o2cb/internal/procfs"
+)
+
+// Service says what a machine is to report about a group that is added or removed.
+type Service struct {
+	Units     []string
+	Addresses []string // as in the setting address
+	Probe     []string // those of them that no machine may have yet
+	Tests     []string // commands that have to pass
+}
+
+// ServiceFacts is the answer of LookAtService.
+type ServiceFacts struct {
+	Units      []Unit
+	Interfaces []string // for each address, such as "192.0.2.80/24 on eth0"
+	Obstacles  []clinit.Obstacle
+}
+
+// LookAtService returns what a machine has of a service, and what is in its way there.
+func (m *Machine) LookAtService(ctx context.Context, s Service) (f ServiceFacts, err error) {
+	for _, name := range s.Units {
+		u, err := m.lookAtUnit(ctx, name)
+		if err != nil {
+			return f, err
+		}
+		m.lookAtAccount(ctx, &u)
+		f.Units = append(f.Units, u)
+	}
+	for _, text := range s.Addresses {
+		prefix, link, err := address.Locate(text)
+		if err == nil && slices.Contains(s.Probe, text) {
+			err = checkUnused(ctx, prefix.Addr(), link)
+		}
+		if err != nil {
+			f.Obstacles = append(f.Obstacles, clinit.Obstacle{What: err.Error(), Fix: "choose an unused address in a network of the nodes"})
+			continue
+		}
+		f.Interfaces = append(f.Interfaces, prefix.String()+" on "+link.Name)
+	}
+	for _, test := range s.Tests {
+		limited, cancel := context.WithTimeout(ctx, cltab.DefaultTestTimeout)
+		if err := m.run(limited, "/bin/sh", "-c", test); err != nil {
+			f.Obstacles = append(f.Obstacles, clinit.Obstacle{What: "the test fails: " + strings.TrimSuffix(strings.TrimPrefix(err.Error(), "/bin/sh -c "), ": "),
+				Fix: "prepare the node until that command passes there"})
+		}
+		cancel()
+	}
+	return f, nil
+}
+
+// checkUnused returns an error if this or another machine has an address.
+func checkUnused(ctx context.Context, a netip.Addr, link *net.Interface) error {
+	if _, own, err := address.Find(a.String()); err == nil {
+		return fmt.Errorf("it has %s already, on %s", a, own.Name)
+	}
+	if a.Is4() {
+		return address.Free(a, link)
+	}
+	// IPv6 has no probe for an address that the sender lacks, but any answer to a connection shows an owner.
+	conn, err := (&net.Dialer{Timeout: 2 * time.Second}).DialContext(ctx, "tcp", netip.AddrPortFrom(a, 22).String())
+	if err == nil {
+		_ = conn.Close()
+	} else if !errors.Is(err, syscall.ECONNREFUSED) {
+		return nil
+	}
+	return fmt.Errorf("another machine on %s has %s", link.Name, a)
+}
+
+// Edit is a change of the table.
+type Edit struct {
+	Was string // the text that the plan was made for
+	To  Clinit
+}
+
+// EditTable writes the table, unless it has changed since the plan was made.
+func (m *Machine) EditTable(ctx context.Context, e Edit) error {
+	now, err := build.Read(m.root)
+	if err != nil {
+		return err
+	}
+	if now.Table != e.Was && now.Table != e.To.Table {
+		return errors.New(build.TableFile + " has changed since the plan was shown")
+	}
+	return m.writeTable(ctx, e.To)
+}
+
+// ClearGroup forgets that a cluster group has failed on this machine.
+func (m *Machine) ClearGroup(ctx context.Context, group string) error {
+	return m.client().Clear(ctx, group)
+}
+
+// Level is a level for a group.
+type Level struct{ Group, Level string }
+
+// SetLevel brings a group to a level, and waits until it has settled. It returns why the group has failed, or "".
+func (m *Machine) SetLevel(ctx context.Context, l Level) (failure string, err error) {
+	client := m.client()
+	if err := client.Tell(ctx, l.Group, l.Level); err != nil {
+		return "", err
+	}
+	client.Notice = func(text string) { failure = text }
+	state, err := client.Wait(ctx, l.Group, l.Level)
+	if state != clinit.Failed && state != clinit.Stuck {
+		return "", err
+	}
+	g, _ := GroupOf(m.report(), l.Group)
+	return cmp.Or(failure, fmt.Sprintf("group %s is %s: %s", l.Group, g.Where(), strings.Join(g.Why(), "; "))), nil
+}
+
+// LookAtDaemon returns the daemon's status, or nil if none runs.
+func (m *Machine) LookAtDaemon(context.Context, struct{}) (*clinit.Report, error) {
+	return m.report(), nil
+}
+
+func (m *Machine) report() *clinit.Report {
+	r, err := clinit.ReadReport(m.client().Config)
+	if err != nil {
+		return nil
+	}
+	return &r
+}
+
+// GroupOf returns a group of a report, which may be nil.
+func GroupOf(r *clinit.Report, name string) (clinit.GroupReport, bool) {
+	if r != nil {
+		if at := slices.IndexFunc(r.Groups, func(g clinit.GroupReport) bool { return g.Name == name }); at >= 0 {
+			return r.Groups[at], true
+		}
+	}
+	return clinit.GroupReport{}, false
+}
+
+// AwaitHealth waits a while for the other nodes to report that they stand by for a group, and returns the last status.
+func (m *Machine) AwaitHealth(ctx context.Context, group string) (*clinit.Report, error) {
+	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
+	defer cancel()
+	for {
+		r := m.report()
+		if r != nil {
+			g, found := GroupOf(r, group)
+			settled := !found || g.Cluster == nil || g.Cluster.Limited || len(g.Cluster.Standby) > 0
+			differs := slices.ContainsFunc(r.Nodes, func(n clinit.NodeReport) bool { return len(n.Differs) > 0 })
+			if settled && !differs && !slices.ContainsFunc(r.Problems(), func(p clinit.Problem) bool { return slices.Contains(p.Groups, group) }) {
+				return r, nil
+			}
+		}
+		if patience.Sleep(ctx, 200*time.Millisecond) != nil {
+			return r, nil
+		}
+	}
+}
+
+// FindLocalData returns a directory on a local disk in which the main processes of a group seem to keep data, or "".
+func (m *Machine) FindLocalData(ctx context.Context, group string) (dir string, err error) {
+	g, _ := GroupOf(m.report(), group)
+	local := func(path string) bool {
+		var fs syscall.Statfs_t
+		const ext, xfs, btrfs, zfs = 0xef53, 0x58465342, 0x9123683e, 0x2fc12fc1
+		return !slices.ContainsFunc([]string{"/var/log", "/var/cache", "/var/tmp", "/tmp"}, func(dir string) bool { return procfs.Within(path, dir) }) &&
+			syscall.Statfs(path, &fs) == nil && slices.Contains([]uint32{ext, xfs, btrfs, zfs}, uint32(fs.Type))
+	}
+	err = procfs.New(m.root).Programs(ctx, func(p procfs.Program) {
+		if !slices.ContainsFunc(g.Lines, func(l clinit.LineReport) bool { return l.Pid == p.PID }) {
+			return
+		}
+		if cwd, _ := os.Readlink(p.Dir + "/cwd"); procfs.Within(cwd, "/var/lib") && local(cwd) {
+			dir = cwd
+		}
+		p.Descriptors(func(d procfs.Descriptor) {
+			if dir == "" && d.Info.Flags&syscall.O_ACCMODE != syscall.O_RDONLY && local(d.Path) {
+				dir = filepath.Dir(d.Path)
+			}
+		})
+	})
+	return dir, err
+}

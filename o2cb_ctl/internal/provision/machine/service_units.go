@@ -1,0 +1,131 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package machine
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/o2cb-go/o2cb/init/clinit/unit"
+)
+
+// Unit describes a systemd unit that a table names.
+type Unit struct {
+	Name    string   // as the table has it
+	ID      string   // as systemd has it; it differs for an alias
+	Enabled []string // the unit and its triggers, as far as they start at boot
+	Active  []string // the same, as far as they run without clinit
+	User    string   // the account of its processes, unless that is root or dynamic
+	UID     string
+	Owns    string // a file of that account on a shared volume, if there is one near the top
+}
+
+// properties returns properties of a unit by their names.
+func (m *Machine) properties(ctx context.Context, name, list string) (map[string]string, error) {
+	out, err := m.output(ctx, "systemctl", "show", "--property="+list, "--", name)
+	all := map[string]string{}
+	for line := range strings.Lines(out) {
+		key, value, _ := strings.Cut(strings.TrimSpace(line), "=")
+		all[key] = value
+	}
+	return all, err
+}
+
+// lookAtUnit returns how systemd would start a unit by itself. Its triggers are sockets, timers and paths.
+func (m *Machine) lookAtUnit(ctx context.Context, name string) (Unit, error) {
+	u := Unit{Name: name, ID: name}
+	if !m.hasSystemd() || strings.Contains(name, "@.") { // the check of the table reports both
+		return u, nil
+	}
+	p, err := m.properties(ctx, name, "Id,TriggeredBy,User,DynamicUser")
+	if err != nil {
+		return u, err
+	}
+	if u.ID = p["Id"]; p["User"] != "root" && p["DynamicUser"] != "yes" {
+		u.User = p["User"]
+	}
+	for _, one := range append(strings.Fields(p["TriggeredBy"]), name) {
+		state, err := m.properties(ctx, one, "UnitFileState,ActiveState")
+		if err != nil {
+			return u, err
+		}
+		// A unit that was generated from an init script does not report whether it is enabled.
+		if s := state["UnitFileState"]; s == "enabled" || s == "generated" && m.hasStartLink(strings.TrimSuffix(one, ".service")) {
+			u.Enabled = append(u.Enabled, one)
+		}
+		if isActive(state) && !m.has(filepath.Join(unit.ConditionDir, one)) && !m.has(filepath.Join(unit.ConditionDir, name)) {
+			u.Active = append(u.Active, one)
+		}
+	}
+	return u, nil
+}
+
+func isActive(properties map[string]string) bool {
+	return !slices.Contains([]string{"inactive", "failed", ""}, properties["ActiveState"])
+}
+
+// lookAtAccount finds the number of a unit's account, and a file that it owns on a volume.
+func (m *Machine) lookAtAccount(ctx context.Context, u *Unit) {
+	if u.User == "" {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	uid, _ := m.output(ctx, "id", "-u", "--", u.User) // without the account it stays empty
+	mounts, _ := m.mounts()
+	u.UID = strings.TrimSpace(uid)
+	for _, mount := range mounts {
+		if mount.FSType == "ocfs2" && u.UID != "" && u.Owns == "" {
+			found, _ := m.output(ctx, "find", mount.Mountpoint, "-xdev", "-maxdepth", "3", "-uid", u.UID, "-print", "-quit")
+			u.Owns = strings.TrimSpace(found)
+		}
+	}
+}
+
+// DisableUnits keeps systemd from starting units by itself, and stops those that run without clinit.
+func (m *Machine) DisableUnits(ctx context.Context, names []string) error {
+	for _, name := range names {
+		u, err := m.lookAtUnit(ctx, name)
+		if err == nil && len(u.Enabled) > 0 {
+			err = m.run(ctx, append([]string{"systemctl", "--quiet", "disable", "--"}, u.Enabled...)...)
+		}
+		if err == nil && len(u.Active) > 0 {
+			err = m.run(ctx, append([]string{"systemctl", "stop", "--"}, u.Active...)...)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// MaskUnits disables units that are about to leave the table, and so lose their guard. It masks and returns those
+// that another unit would still start, as Debian's postgresql.service does with each database.
+func (m *Machine) MaskUnits(ctx context.Context, names []string) (masked []string, err error) {
+	if err := m.DisableUnits(ctx, names); err != nil || !m.hasSystemd() {
+		return nil, err
+	}
+	for _, name := range names {
+		p, err := m.properties(ctx, name, "LoadState,WantedBy,RequiredBy,UpheldBy,BoundBy")
+		if err != nil {
+			return masked, err
+		}
+		starters := strings.Fields(p["WantedBy"] + " " + p["RequiredBy"] + " " + p["UpheldBy"] + " " + p["BoundBy"])
+		at := slices.IndexFunc(starters, func(other string) bool {
+			state, err := m.properties(ctx, other, "UnitFileState,ActiveState")
+			return err != nil || isActive(state) || state["UnitFileState"] == "enabled"
+		})
+		if p["LoadState"] != "loaded" || at < 0 {
+			continue
+		}
+		if err := m.run(ctx, "systemctl", "--quiet", "mask", "--", name); err != nil {
+			return masked, fmt.Errorf("%s would start %s on every node, so take that dependency out of it: %w", starters[at], name, err)
+		}
+		masked = append(masked, name)
+	}
+	return masked, nil
+}

@@ -1,0 +1,163 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package provision
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/o2cb-go/o2cb/init/clinit"
+	"github.com/o2cb-go/o2cb/init/clinit/build"
+	"github.com/o2cb-go/o2cb/init/clinit/cltab"
+	"github.com/o2cb-go/o2cb/libo2cb"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision/machine"
+)
+
+// ErrGroupFailed means that a group is in the table, but has not started or not stopped.
+var ErrGroupFailed = errors.New("the group has failed")
+
+type groupError struct{ error }
+
+func (groupError) Is(target error) bool { return target == ErrGroupFailed }
+
+// editor adds a group to the tables of all nodes, or removes it. Each node keeps its own text with its comments.
+type editor struct {
+	*session
+	*members
+	group  string
+	tables map[*node]*table
+}
+
+// table is the state of clinit on one node, and its next table.
+type table struct {
+	machine.Clinit
+	Report *clinit.Report // nil without a daemon
+	next   machine.Clinit
+	facts  machine.ServiceFacts
+}
+
+// edit logs in on all nodes, reads their tables, and calls do if nothing is in the way.
+func edit(ctx context.Context, o Options, manager *libo2cb.Manager, group string, do func(*editor) error) (err error) {
+	e := &editor{session: &session{Options: o}, group: group, tables: map[*node]*table{}}
+	if e.members, err = e.session.members(ctx, manager); err != nil {
+		return err
+	}
+	return e.withShell(func() error {
+		if err := e.refuse(e.lookAtTables(ctx)); err != nil {
+			return err
+		}
+		return do(e)
+	})
+}
+
+func (e *editor) lookAtTables(ctx context.Context) (problems, error) {
+	found, err := e.login(ctx, e.all)
+	if err != nil || len(found) > 0 {
+		return found, err
+	}
+	for _, n := range e.all {
+		e.tables[n] = new(table)
+	}
+	err = each(e.all, func(n *node) (err error) {
+		if n.facts, err = call(ctx, n, machine.StepLook, machine.Question{}); err != nil || !n.facts.Services {
+			return err
+		}
+		if e.tables[n].Clinit, err = call(ctx, n, machine.StepLookAtClinit, struct{}{}); err == nil {
+			e.tables[n].Report, err = call(ctx, n, machine.StepLookAtDaemon, struct{}{})
+		}
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	for _, n := range e.all {
+		switch t := e.tables[n]; {
+		case !n.facts.Services:
+			found.add(n.name, "it has the older o2cb "+n.facts.Version, "install the package that this machine has")
+		case t.Report != nil && t.Report.Syntax == 0:
+			found.add(n.name, "an older clinit still runs there", "type there: systemctl restart clinit")
+		case t.Report != nil && t.Table != "" && !t.Running:
+			found.add(n.name, "clinit does not answer", "type there: systemctl restart clinit")
+		case !slices.Contains(n.facts.Online, e.r.cluster):
+			found.add(n.name, "the cluster is offline there", "type there: clform")
+		}
+	}
+	return found, nil
+}
+
+// checkUnread refuses an edit by hand that the daemon has not read: the next reload would apply it too, without a plan.
+// unfinished is that the edit is from an interrupted call.
+func (e *editor) checkUnread(n *node, unfinished bool, found *problems) {
+	if r := e.tables[n].Report; r != nil && r.Unread && !unfinished {
+		found.add(n.name, build.TableFile+" was edited, and clinit has not read it", "type clbuild on the node with the right table")
+	}
+}
+
+// where returns the nodes whose table meets a condition.
+func (e *editor) where(condition func(*table) bool) []*node {
+	return slices.DeleteFunc(slices.Clone(e.all), func(n *node) bool { return !condition(e.tables[n]) })
+}
+
+// units returns the units of the group in a table.
+func (e *editor) units(text string) (all []string) {
+	parsed, _ := cltab.Parse(build.TableFile, text)
+	for _, l := range parsed.Group(e.group) {
+		if l.Unit() != "" && !slices.Contains(all, l.Unit()) {
+			all = append(all, l.Unit())
+		}
+	}
+	return all
+}
+
+// write gives each node its next table, and makes it use that. The first node is written alone, so that of two
+// commands at the same time one fails before it has written a table.
+func (e *editor) write(ctx context.Context, start bool) error {
+	for _, nodes := range [][]*node{e.all[:1], e.all[1:]} {
+		err := each(nodes, func(n *node) error {
+			_, err := call(ctx, n, machine.StepEditTable, machine.Edit{Was: e.tables[n].Table, To: e.tables[n].next})
+			return err
+		})
+		if err != nil {
+			return fmt.Errorf("%w. The nodes may have different tables now", err)
+		}
+	}
+	return do(ctx, e.all, machine.StepUseTable, machine.Clinit{Enabled: start, Running: start})
+}
+
+// setLevel has a node bring the group to a level.
+func (e *editor) setLevel(ctx context.Context, n *node, level string) error {
+	failure, err := call(ctx, n, machine.StepSetLevel, machine.Level{Group: e.group, Level: level})
+	if failure != "" {
+		return groupError{errors.New(failure)}
+	}
+	return err
+}
+
+// addStep adds a step to a plan, or its node to an equal step.
+func addStep(steps []Step, n *node, does string, lines ...string) []Step {
+	does = strings.Join(append([]string{does}, lines...), "\n")
+	at := slices.IndexFunc(steps, func(s Step) bool { return s.Does == does })
+	if at < 0 {
+		return append(steps, Step{Nodes: []string{n.name}, Does: does})
+	}
+	steps[at].Nodes = append(steps[at].Nodes, n.name)
+	return steps
+}
+
+// unitSteps adds the steps that take the units away from systemd.
+func (e *editor) unitSteps(steps []Step) []Step {
+	for _, n := range e.all {
+		for _, u := range e.tables[n].facts.Units {
+			if len(u.Enabled) > 0 {
+				steps = addStep(steps, n, "disable "+strings.Join(u.Enabled, " and ")+" in systemd")
+			}
+			if len(u.Active) > 0 {
+				steps = addStep(steps, n, "stop "+strings.Join(u.Active, " and "))
+			}
+		}
+	}
+	return steps
+}

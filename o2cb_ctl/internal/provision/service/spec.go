@@ -1,0 +1,172 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package service turns the options of "clinit add" into lines of cltab(5), and edits the text of a table.
+package service
+
+import (
+	"errors"
+	"fmt"
+	"net/netip"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/o2cb-go/o2cb/internal/lazy"
+	"github.com/o2cb-go/o2cb/internal/shellword"
+)
+
+// Option is a flag of "clinit add" without its dashes, and the flag's value.
+type Option struct{ Name, Value string }
+
+// Spec describes a service.
+type Spec struct {
+	Name    string
+	Options []Option // in the order of the command line, which is the order of the start
+}
+
+// Values returns the values of an option.
+func (s Spec) Values(name string) (all []string) {
+	for _, o := range s.Options {
+		if o.Name == name {
+			all = append(all, strings.TrimSpace(o.Value))
+		}
+	}
+	return all
+}
+
+// Has reports whether the service has one of the options.
+func (s Spec) Has(names ...string) bool {
+	return slices.ContainsFunc(s.Options, func(o Option) bool { return slices.Contains(names, o.Name) })
+}
+
+var (
+	validName  = lazy.Regexp(`^[\pL\pN_][\pL\pM\pN_.-]*$`)
+	unitSuffix = lazy.Regexp(`\.(service|socket|target|timer|path|mount|automount|swap|slice|scope|device)$`)
+	notInTag   = lazy.Regexp(`[^\pL\pN_.@-]+`)
+)
+
+// Lines returns the lines of the table. The table's parser finds the errors that Lines does not.
+func (s Spec) Lines() ([]string, error) {
+	if err := s.check(); err != nil {
+		return nil, err
+	}
+	w := writer{group: s.Name, tags: map[string]bool{}}
+	for _, o := range s.Options {
+		if err := w.option(o.Name, strings.TrimSpace(o.Value)); err != nil {
+			return nil, err
+		}
+	}
+	first := ":::service:" + s.Name
+	if s.Has("guest") {
+		first = ":::guest:" + s.Name + "=" + s.Values("guest")[0]
+	}
+	return slices.Concat([]string{first}, w.lines, w.settings), nil
+}
+
+func (s Spec) check() error {
+	const maxName = 23
+	if !validName().MatchString(s.Name) || len(s.Name) > maxName {
+		return fmt.Errorf("%q cannot be the name of a service: use at most %d letters, digits, - and _", s.Name, maxName)
+	}
+	for i, o := range s.Options {
+		switch {
+		case strings.TrimSpace(o.Value) == "":
+			return fmt.Errorf("--%s is empty", o.Name)
+		case strings.ContainsFunc(o.Value, func(r rune) bool { return unicode.IsControl(r) && r != '\t' }) || !utf8.ValidString(o.Value):
+			return fmt.Errorf("--%s has a line break, another control character or invalid UTF-8: put longer commands into a script", o.Name)
+		case slices.Contains(s.Options[:i], o):
+			return fmt.Errorf("--%s %s is given twice", o.Name, o.Value)
+		case slices.Contains([]string{"guest", "with", "prefer"}, o.Name) && len(s.Values(o.Name)) > 1:
+			return fmt.Errorf("--%s is given twice", o.Name)
+		}
+	}
+	runs := s.Has("unit", "command", "agent", "start", "nfs")
+	switch {
+	case s.Has("guest") && (runs || s.Has("stop", "test", "volume")):
+		return errors.New("a guest has no other lines: add them as a second service with --with " + s.Name)
+	case !runs && !s.Has("guest"):
+		return errors.New("what is " + s.Name + " to run? Add --unit, --command, --agent, --guest or --nfs")
+	case s.Has("nfs") && s.Has("address"):
+		return errors.New("--nfs takes its address from ADDRESS in /etc/hanfs/" + s.Name + ".conf: omit --address")
+	}
+	return nil
+}
+
+// writer collects the lines of one group.
+type writer struct {
+	group           string
+	lines, settings []string
+	tags            map[string]bool // in use
+}
+
+// line adds a line. Its tag is made of the first word of name. Every user sees the tag, so a variable is not used.
+func (w *writer) line(name, levels, mode, command string) {
+	word, _, _ := strings.Cut(name, " ")
+	base := notInTag().ReplaceAllString(path.Base(word), "")
+	if base == "" || strings.Contains(word, "=") {
+		base = "command"
+	}
+	tag := base
+	for n := 2; w.tags[tag]; n++ {
+		tag = base + "-" + strconv.Itoa(n)
+	}
+	w.tags[tag] = true
+	w.lines = append(w.lines, strings.Join([]string{w.group, tag, levels, mode, command}, ":"))
+}
+
+func (w *writer) option(name, value string) error {
+	switch name {
+	case "guest":
+	case "unit":
+		if strings.ContainsAny(value, " ,/") {
+			return fmt.Errorf("--unit %s: write the name of one unit, and repeat --unit for the next", value)
+		}
+		if !unitSuffix().MatchString(value) {
+			value += ".service"
+		}
+		w.line(strings.TrimSuffix(value, ".service"), "", "respawn", "unit:"+value)
+	case "command":
+		w.line(value, "", "respawn", value)
+	case "start":
+		w.line("start", "", "wait", value)
+	case "stop":
+		w.line("stop", "stop,", "wait", value)
+	case "test":
+		w.line("test", "test,", "test", value)
+	case "volume":
+		if !path.IsAbs(value) {
+			return fmt.Errorf("--volume %s: write the whole path of the mount point, such as /srv/data", value)
+		}
+		w.line("volume", "test,", "test", "mountpoint -q "+shellword.Quote(path.Clean(value)))
+	case "agent":
+		value = strings.TrimPrefix(value, "ocf:")
+		agent, _, _ := strings.Cut(value, " ")
+		if !strings.Contains(agent, ":") {
+			value = "heartbeat:" + value
+		}
+		w.line(strings.ToLower(agent[strings.LastIndex(agent, ":")+1:]), "", "ocf", value)
+	case "nfs":
+		w.line("check", "test,", "test", "hanfs check "+w.group)
+		w.line("serve", "", "wait", "hanfs start "+w.group)
+		w.line("watch", "", "respawn", "hanfs monitor "+w.group)
+		w.line("leave", "stop,", "wait", "hanfs stop "+w.group)
+	case "address":
+		text, _, _ := strings.Cut(value, "@")
+		text, _, _ = strings.Cut(text, "/")
+		if _, err := netip.ParseAddr(text); err != nil {
+			return fmt.Errorf("--address %s: write an unused IP address, such as 192.0.2.80", value)
+		}
+		fallthrough
+	default:
+		w.settings = append(w.settings, ":::"+name+":"+w.group+"="+value)
+	}
+	return nil
+}
+
+var secret = lazy.Regexp(`(?i)(pass|pwd|secret|token|credential)\w*=|--pass\w* |://[^/\s]*:[^/\s]*@`)
+
+// HasSecret reports whether a line seems to contain a password.
+func HasSecret(line string) bool { return secret().MatchString(line) }

@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package service
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+)
+
+// heading begins a new table. It also remains of a table that has lost its last line, because an empty file is never copied.
+const heading = "# The groups of clinit: see cltab(5). After an edit, type clbuild.\n"
+
+// Split returns the lines of a table that belong to a group, and the table without them. Comments and all other lines
+// stay as they are. A setting that lists several groups loses only this one.
+func Split(table, group string) (own []string, rest string) {
+	var b strings.Builder
+	for line := range strings.Lines(table) {
+		kept, belongs := without(line, group)
+		if belongs {
+			own = append(own, strings.TrimSpace(line))
+		}
+		b.WriteString(kept)
+	}
+	if rest = b.String(); strings.TrimSpace(rest) == "" && len(own) > 0 {
+		rest = heading
+	}
+	return own, rest
+}
+
+// without returns what remains of a line without a group, and reports whether the line names the group.
+func without(line, group string) (kept string, belongs bool) {
+	text := strings.TrimSpace(line)
+	setting, isSetting := strings.CutPrefix(text, ":::")
+	if !isSetting {
+		if first, _, _ := strings.Cut(text, ":"); strings.TrimSpace(first) == group && !strings.HasPrefix(text, "#") {
+			return "", true
+		}
+		return line, false
+	}
+	name, value, _ := strings.Cut(setting, ":")
+	least := 1 // groups that the list needs
+	switch strings.ToLower(strings.TrimSpace(name)) {
+	case "socket", "clstat", "log", "hook":
+		return line, false
+	case "conflicts":
+		least = 2
+	case "cluster", "service":
+	default: // GROUP=VALUE or GROUP/TAG=VALUE
+		value, _, _ = strings.Cut(value, "=")
+		value, _, _ = strings.Cut(value, "/")
+	}
+	groups := strings.Split(value, ",")
+	others := slices.DeleteFunc(slices.Clone(groups), func(one string) bool { return strings.TrimSpace(one) == group })
+	switch {
+	case len(others) == len(groups):
+		return line, false
+	case len(others) < least:
+		return "", true
+	}
+	at := strings.Index(line, ":::") + len(":::"+name+":")
+	return line[:at] + strings.Join(others, ",") + line[at+len(value):], true
+}
+
+// Append adds lines to a table.
+func Append(table string, lines []string) string {
+	if len(lines) == 0 {
+		return table
+	}
+	return strings.TrimSuffix(cmp.Or(table, heading), "\n") + "\n" + strings.Join(lines, "\n") + "\n"
+}
+
+// Entries returns the lines of a table without comments, empty lines and extra spaces.
+func Entries(table string) (all []string) {
+	for line := range strings.Lines(table) {
+		if words := strings.Fields(line); len(words) > 0 && !strings.HasPrefix(words[0], "#") {
+			all = append(all, strings.Join(words, " "))
+		}
+	}
+	return all
+}
+
+// Missing returns the wanted lines that a group still lacks. A group that exists can only get further settings, and only
+// if it has no other lines. Otherwise ok is false.
+func Missing(own, wanted []string) (missing []string, ok bool) {
+	missing = slices.DeleteFunc(slices.Clone(wanted), func(line string) bool { return slices.Contains(own, line) })
+	if len(own) == 0 || len(missing) == 0 {
+		return missing, true
+	}
+	changed := slices.ContainsFunc(own, func(line string) bool { return !slices.Contains(wanted, line) })
+	return missing, !changed && !slices.ContainsFunc(missing, func(line string) bool { return !strings.HasPrefix(line, ":::") })
+}

@@ -1,0 +1,125 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package provision
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/o2cb-go/o2cb/init/clinit/build"
+	"github.com/o2cb-go/o2cb/init/clinit/cltab"
+	"github.com/o2cb-go/o2cb/libo2cb"
+	"github.com/o2cb-go/o2cb/libo2cb/textfile"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision/machine"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision/service"
+)
+
+// RemoveService stops a group, and deletes its lines from the tables of all nodes.
+//
+// The table keeps systemd from starting the group's units. So they are disabled before their lines go.
+func RemoveService(ctx context.Context, o Options, manager *libo2cb.Manager, group string) error {
+	return edit(ctx, o, manager, group, func(e *editor) error {
+		if err := e.refuse(e.lookAtRemoval(ctx)); err != nil {
+			return err
+		}
+		return e.change(ctx, e.removalSteps(), false, group+" is stopped, and no table has it", func() error { return e.remove(ctx) })
+	})
+}
+
+// has reports whether a node's table has the group, and knows whether its daemon has.
+func (e *editor) has(t *table) bool { return t.next.Table != t.Table }
+
+func (e *editor) knows(t *table) bool {
+	_, known := machine.GroupOf(t.Report, e.group)
+	return known
+}
+
+// removedUnits returns the group's units in any node's table.
+func (e *editor) removedUnits() (all []string) {
+	for _, n := range e.all {
+		all = append(all, e.units(e.tables[n].Table)...)
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
+}
+
+func (e *editor) lookAtRemoval(ctx context.Context) (found problems, err error) {
+	for _, n := range e.all {
+		t := e.tables[n]
+		t.next.Access = t.Access
+		_, t.next.Table = service.Split(t.Table, e.group)
+		e.checkUnread(n, !e.has(t) && e.knows(t), &found)
+		before, _ := cltab.Parse(build.TableFile, t.Table)
+		for _, other := range before.Groups() {
+			if before.Policy(other).With == e.group || slices.Contains(before.After(other), e.group) {
+				found.add(n.name, "group "+other+" needs group "+e.group, "first type clinit remove "+other+", or delete its setting after or with and type clbuild")
+			}
+		}
+		g, _ := machine.GroupOf(t.Report, e.group)
+		switch _, findings := cltab.Parse(build.TableFile, t.next.Table); {
+		case len(found) > 0:
+		case findings.Err() != nil:
+			found.add(n.name, build.TableFile+" has errors in other lines", "clinit check shows them; correct them, and type clbuild")
+		case g.Cluster != nil && g.Cluster.Frozen:
+			found.add(n.name, "group "+e.group+" is frozen, so it cannot stop", "clinit thaw "+e.group)
+		}
+	}
+	if len(e.where(e.has)) == 0 && len(e.where(e.knows)) == 0 {
+		table, _ := cltab.Parse(build.TableFile, e.tables[e.own].Table)
+		if near := textfile.Nearest(e.group, table.Groups()); near != "" {
+			return nil, fmt.Errorf("no node has a group %s; did you mean %s?", e.group, near) //nolint:staticcheck // a question
+		}
+		return nil, fmt.Errorf("no node has a group %s; clstat lists the groups", e.group)
+	}
+	return found, each(e.all, func(n *node) (err error) {
+		e.tables[n].facts, err = call(ctx, n, machine.StepLookAtService, machine.Service{Units: e.removedUnits()})
+		return err
+	})
+}
+
+// stoppers returns the nodes that can be told to stop the group.
+func (e *editor) stoppers() []*node {
+	return e.where(func(t *table) bool { return e.has(t) && e.knows(t) })
+}
+
+func (e *editor) removalSteps() []Step {
+	steps := []Step{}
+	for _, n := range e.stoppers() {
+		steps = addStep(steps, n, "stop "+e.group)
+	}
+	steps = e.unitSteps(steps)
+	for _, n := range e.all {
+		if lines, _ := service.Split(e.tables[n].Table, e.group); len(lines) > 0 {
+			steps = addStep(steps, n, "take "+e.group+" out of "+build.TableFile+":", lines...)
+		} else {
+			steps = addStep(steps, n, "read "+build.TableFile+" again")
+		}
+	}
+	return steps
+}
+
+func (e *editor) remove(ctx context.Context) error {
+	// Each node waits for itself, because a group that is not the cluster's may run on all of them.
+	if err := each(e.stoppers(), func(n *node) error { return e.setLevel(ctx, n, "stop") }); err != nil {
+		return err
+	}
+	masked := make([][]string, len(e.all))
+	err := each(e.all, func(n *node) (err error) {
+		masked[slices.Index(e.all, n)], err = call(ctx, n, machine.StepMaskUnits, e.removedUnits())
+		return err
+	})
+	for i, n := range e.all {
+		if units := strings.Join(masked[i], " "); units != "" {
+			e.leave(n, "Another unit would have started "+units+" on every node, so it is masked. Before you use it again, type:", "systemctl unmask "+units)
+		}
+	}
+	if err == nil {
+		err = e.write(ctx, false)
+	}
+	if err == nil && e.tables[e.own].Running {
+		_, err = call(ctx, e.own, machine.StepAwaitHealth, e.group)
+	}
+	return err
+}

@@ -1,0 +1,186 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package boot
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/o2cb-go/o2cb/tests/harness/lab"
+	"github.com/o2cb-go/o2cb/tests/harness/rig"
+)
+
+const addSite = "clinit add site --unit site --address 10.9.0.80 --check 'test -e /srv/data/up'"
+
+// installUnit starts a unit now and at each boot, as Debian's packages do. more has further lines of its service.
+func installUnit(n *lab.Node, name, more string) {
+	n.MustShell("mkdir -p /usr/local/lib/systemd/system")
+	n.WriteFile("/usr/local/lib/systemd/system/"+name+".service",
+		[]byte("[Service]\nExecStart=/bin/sleep infinity\n"+more+"\n[Install]\nWantedBy=multi-user.target\n"), 0o644)
+	n.MustShell("systemctl daemon-reload && systemctl -q enable --now " + name)
+}
+
+// killer is a program for --ssh. It kills the command that has called it when that reaches a step on the other node.
+const killer = `#!/bin/sh
+case "$*" in *"init-step $STEP"*) kill -KILL 0 ;; esac
+exec ssh "$@"
+`
+
+// TestAddService: clinit add refuses what would not work, survives a kill at each step, and remove leaves nothing
+// that would start on all nodes.
+func TestAddService(t *testing.T) {
+	c := lab.Start(t, lab.Nodes(2), lab.Names("alpha", "beta"), lab.Disk("data", "256M"),
+		lab.KeepRoot("256M"), lab.BootLimit(patience), lab.RunLimit(patience))
+	alpha, beta := c.Node(0), c.Node(1)
+	inParallel(c.Nodes(), func(n *lab.Node) {
+		prepare(t, n)
+		n.MustRun("rm", "/etc/default/o2cb")
+		install(t, n, ourDeb(t))
+		n.MustRun("sync")
+		n.PowerOff()
+		bootUp(t, systemd, n)
+		rig.RemoteShell(n)
+	})
+	rig.Trust(alpha, beta)
+	rig.Trust(beta, alpha)
+	refuses(t, alpha, addSite, "o2cb_ctl init")
+	alpha.MustShell("o2cb_ctl init web alpha beta --disk " + c.Disk(0) + " --erase " + c.Disk(0) + " && touch /srv/data/up")
+	alpha.WriteFile("/usr/local/bin/killer", []byte(killer), 0o755)
+
+	testAddRefusals(t, alpha, beta)
+	testAddKilled(t, alpha, beta)
+	testSecondService(t, alpha, beta)
+	testRemoveService(t, alpha, beta)
+}
+
+// says runs a command that has to end with a status and to print some texts.
+func says(t *testing.T, n *lab.Node, command string, status int, wants ...string) {
+	t.Helper()
+	r := n.Shell(command)
+	t.Logf("%s# %s\n%s%s", n.Name(), command, r.Stdout, r.Stderr)
+	if r.Status != status {
+		t.Fatalf("status %d, want %d\n%s", r.Status, status, n.Shell("clstat --why; journalctl --no-pager -n 40 -u clinit").Stdout)
+	}
+	for _, want := range wants {
+		if !strings.Contains(r.Stdout+r.Stderr, want) {
+			t.Errorf("%s does not print %q", command, want)
+		}
+	}
+}
+
+// runsOn returns the nodes on which a unit is active.
+func runsOn(unit string, nodes ...*lab.Node) (found []*lab.Node) {
+	for _, n := range nodes {
+		if n.Run("systemctl", "-q", "is-active", unit).Status == 0 {
+			found = append(found, n)
+		}
+	}
+	return found
+}
+
+func testAddRefusals(t *testing.T, alpha, beta *lab.Node) {
+	installUnit(alpha, "site", "User=site")
+	says(t, alpha, addSite, 1, "beta: there is no unit site.service")
+	installUnit(beta, "site", "User=site")
+
+	alpha.MustShell("useradd -u 901 site && mkdir /srv/data/www && chown site /srv/data/www && systemctl restart site")
+	beta.MustShell("useradd -u 902 site && ip address add 10.9.0.80/24 dev vec0")
+	says(t, alpha, addSite+" --test 'test -e /etc/site.conf'", 1, "alpha: another machine", "beta: it has 10.9.0.80 already",
+		"beta: the user site has the number 902 there, and 901 on alpha", "alpha, beta: the test fails")
+	beta.MustShell("usermod -u 901 site && systemctl restart site && ip address del 10.9.0.80/24 dev vec0")
+
+	says(t, alpha, addSite+" --ssh 'ssh -p 1'", 1, "beta: ssh cannot log in")
+	beta.MustShell("echo 'other:x:run,:respawn:sleep 1000' >/etc/cltab")
+	says(t, alpha, addSite, 1, "beta: its /etc/cltab differs from the one on alpha")
+	beta.MustShell("echo '# A comment of beta' >/etc/cltab")
+
+	says(t, alpha, addSite+" --dry-run", 0, "alpha, beta: stop site.service", "\n      :::service:site\n", "10.9.0.80/24 on vec0")
+	prints(t, alpha, "ls /etc/cltab; systemctl is-enabled site", "enabled\n")
+	if len(runsOn("site", alpha, beta)) != 2 {
+		t.Error("a refusal or the dry run has stopped the unit")
+	}
+}
+
+// killAt kills a command at a step, and waits until the changes that it has begun are complete.
+func killAt(t *testing.T, n *lab.Node, step, command string) {
+	t.Helper()
+	says(t, n, "STEP="+step+" setsid -w sh -c \""+command+" --ssh killer\"; test $? != 0 && echo {} | o2cb_ctl init-step settle", 0, "Plan:")
+}
+
+// differs waits until the verdict of each node shows that the work is not complete.
+func differs(t *testing.T, nodes ...*lab.Node) {
+	t.Helper()
+	for _, n := range nodes {
+		rig.Await(t, n, "a verdict that names the table or clinit", "! o2cb_ctl status --check >/tmp/verdict && grep -E 'cltab|clinit' /tmp/verdict", "o2cb_ctl status")
+	}
+}
+
+func testAddKilled(t *testing.T, alpha, beta *lab.Node) {
+	killAt(t, alpha, "disable-units", addSite)
+	prints(t, alpha, "ls /etc/cltab", "") // beta's unit still runs, so no table may start another
+	for _, step := range []string{"edit-table", "use-table"} {
+		killAt(t, alpha, step, addSite)
+		if on := runsOn("site", alpha, beta); len(on) > 1 {
+			t.Fatalf("killed at %s, the unit runs on both nodes", step)
+		}
+		differs(t, alpha, beta)
+	}
+	// The check fails, so the command is still waiting when it is killed.
+	says(t, alpha, "rm /srv/data/up; setsid "+addSite+` >/tmp/out 2>&1 &
+		until pgrep -g $! -f 'init-step set-leve[l]' >/dev/null; do sleep 0.2; done; kill -KILL -$!; touch /srv/data/up`, 0)
+	says(t, beta, addSite, 0, "can take it over")
+	on := runsOn("site", alpha, beta)
+	if len(on) != 1 {
+		t.Fatalf("the unit runs on %d nodes", len(on))
+	}
+	for _, n := range []*lab.Node{alpha, beta} {
+		prints(t, n, "systemctl is-enabled site clinit; grep -c service:site /etc/cltab; stat -c %a /etc/cltab", "disabled\nenabled\n1\n644\n")
+		rig.Await(t, n, "the verdict", "o2cb_ctl status --check", "o2cb_ctl status")
+	}
+	prints(t, beta, "head -n 1 /etc/cltab", "# A comment of beta\n")
+
+	const pid = "systemctl show -p MainPID site"
+	before := on[0].MustShell(pid).Stdout
+	if out := alpha.MustShell(addSite).Stdout; strings.Contains(out, "Plan") {
+		t.Errorf("the same command once more has a plan:\n%s", out)
+	}
+	prints(t, on[0], pid, before)
+	says(t, alpha, "clinit add site --command 'sleep 1000'", 1, "has a group site with other lines")
+	says(t, alpha, "clinit add copy --unit site", 1, "group site has site.service already")
+}
+
+// testSecondService: while one service runs, another one is added to one table only, fails, and is repaired.
+func testSecondService(t *testing.T, alpha, beta *lab.Node) {
+	const add = "clinit add job --unit job --after site"
+	for _, n := range []*lab.Node{alpha, beta} {
+		n.MustShell("mkdir /var/lib/job && touch /srv/data/job")
+		installUnit(n, "job", "ExecStartPre=/usr/bin/test -e /srv/data/job")
+		// Like a database of Debian, it starts with another unit.
+		n.MustShell("systemctl -q add-wants sysinit.target job --runtime")
+	}
+	alpha.MustShell("rm /srv/data/job")
+	killAt(t, alpha, "edit-table", add)
+	differs(t, alpha, beta)
+	says(t, beta, "clinit add third --command 'sleep 1000'", 1, "differs from the one on beta")
+	says(t, alpha, add, 4, "group job", "type the same command again")
+	alpha.MustShell("touch /srv/data/job")
+	says(t, alpha, add, 0, "job runs on", "can take it over")
+	says(t, alpha, "clinit remove site", 1, "group job needs group site")
+}
+
+func testRemoveService(t *testing.T, alpha, beta *lab.Node) {
+	killAt(t, alpha, "edit-table", "clinit remove job")
+	says(t, beta, "clinit remove job", 0)
+	says(t, alpha, "clinit remove stie", 1, "did you mean site?")
+	says(t, alpha, "clinit remove site", 0)
+	for _, n := range []*lab.Node{alpha, beta} {
+		prints(t, n, "systemctl is-enabled site job; systemctl is-active site job; grep -vc '^#' /etc/cltab; ip address | grep 10.9.0.80",
+			"disabled\nmasked\ninactive\ninactive\n0\n")
+		rig.Await(t, n, "the verdict", "o2cb_ctl status --check", "o2cb_ctl status")
+	}
+	prints(t, beta, "cat /etc/cltab", "# A comment of beta\n")
+
+	// The cluster remembers that the group was stopped.
+	says(t, alpha, "clinit add site --command 'PASSWORD=secret sleep 1000' --only beta", 0, "site runs on beta")
+	prints(t, alpha, "stat -c %a /etc/cltab", "600\n")
+}
