@@ -123,7 +123,7 @@ func testAddKilled(t *testing.T, alpha, beta *lab.Node) {
 		if on := runsOn("site", alpha, beta); len(on) > 1 {
 			t.Fatalf("killed at %s, the unit runs on both nodes", step)
 		}
-		differs(t, alpha, beta)
+		differs(t, alpha) // beta may have no table yet, and then knows of no service
 	}
 	// The check fails, so the command is still waiting when it is killed.
 	says(t, alpha, "rm /srv/data/up; setsid "+addSite+` >/tmp/out 2>&1 &
