@@ -25,8 +25,8 @@ import (
 // Together with the findings of the parser, that is what "clinit check" prints.
 func Check(ctx context.Context, table *cltab.Table) conf.Findings {
 	node := member.NodeName()
-	return slices.Concat(lint.Check("/", table), CheckNames(table), checkUnits(ctx, table), checkContainers(table),
-		standby.Programs(ctx, node, table), standby.Networks(node, table), CheckAgents(ctx, table), CheckGuests(table))
+	return standby.Relevant(node, table, slices.Concat(lint.Check("/", table), CheckNames(table), checkUnits(ctx, table), checkContainers(table),
+		standby.Programs(ctx, node, table), standby.Networks(node, table), CheckAgents(ctx, table), CheckGuests(table)))
 }
 
 // CheckStandby returns what would keep this node from running the cluster groups of a table, by the names of the groups.

@@ -11,6 +11,38 @@ import (
 	"github.com/o2cb-go/o2cb/init/hanfs/internal/state"
 )
 
+// Preview checks the settings, logs their risks, and compares them with those that this node serves. It reports
+// whether Update would change the exports, and returns the changed settings that need a restart.
+func (p *Package) Preview() (exportsChange bool, restart []string, err error) {
+	s, list, err := p.load()
+	if err != nil {
+		return false, nil, err
+	}
+	p.warnOfRisks(s, list)
+	if !p.served() {
+		return false, nil, nil
+	}
+	started, err := p.startSettings()
+	if err != nil {
+		return false, nil, err
+	}
+	return p.exportsChanged(started, list), s.NeedRestart(started), nil
+}
+
+// Update applies the EXPORT lines if the package is served here. Unlike Start, it never starts the package.
+func (p *Package) Update() error {
+	held, err := lock(p.lockFile(), lockLimit)
+	if err != nil {
+		return err
+	}
+	defer held.Close()
+	active, err := p.activeSettings()
+	if err != nil || !p.served() {
+		return err
+	}
+	return p.update(active, false)
+}
+
 // update applies the EXPORT lines to a package that is being served. Clients keep their locks.
 func (p *Package) update(active *settings.Settings, force bool) error {
 	s, list, err := p.load()

@@ -13,6 +13,7 @@ import (
 	"github.com/rogpeppe/go-internal/diff"
 
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
+	"github.com/o2cb-go/o2cb/internal/recipient"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
 	"github.com/o2cb-go/o2cb/libo2cb/fencefile"
@@ -49,6 +50,10 @@ type Config struct {
 	FenceAfter   string `json:"fence_after,omitempty"`
 	FenceRestart string `json:"fence_restart,omitempty"`
 
+	// Notify is O2CB_NOTIFY, which may be a secret URL, or "none" without a valid value. Older versions send "".
+	// Neither of these two replaces the value of another node.
+	Notify string `json:"notify,omitempty"`
+
 	// Fence holds the files of the fence devices, including their passwords. Read leaves it nil,
 	// and older versions do not send it. The files are then neither compared nor written.
 	Fence *fencefile.Folder `json:"fence,omitempty"`
@@ -71,7 +76,7 @@ const configVersion = 1
 // Read returns the configuration of the machine whose root directory is root. A missing file is
 // treated as empty.
 func Read(root string) (Config, error) {
-	c := Config{Version: configVersion}
+	c := Config{Version: configVersion, Notify: "none"}
 	for _, f := range []struct {
 		name   string
 		text   *string
@@ -93,6 +98,9 @@ func Read(root string) (Config, error) {
 	}
 	c.Manual, c.StorageFencing = !s.Enabled, strconv.FormatBool(s.StorageFencing)
 	c.FenceAfter, c.FenceRestart = cmp.Or(s.FenceAfter, settings.DefaultFenceAfter), strconv.FormatBool(s.FenceRestart)
+	if _, valid := recipient.Parse(s.Notify); valid {
+		c.Notify = s.Notify
+	}
 	for _, change := range common(s) {
 		c.Settings += change.Variable + "=" + change.Value + "\n"
 	}
@@ -139,6 +147,14 @@ func (c Config) newerSettings(other Config) []newerSetting {
 	}, func(s newerSetting) bool { return s.here == "" || s.there == "" })
 }
 
+// Notifies reports whether c names a recipient for messages.
+func (c Config) Notifies() bool { return c.Notify != "" && c.Notify != "none" }
+
+// notifyDiffers reports whether other has to get the recipient of c.
+func (c Config) notifyDiffers(other Config) bool {
+	return c.Notifies() && other.Notify != "" && other.Notify != c.Notify
+}
+
 // changes returns the settings that a node with the configuration now has to write.
 func (c Config) changes(now Config) ([]settings.Change, error) {
 	text := c.Settings
@@ -146,6 +162,9 @@ func (c Config) changes(now Config) ([]settings.Change, error) {
 		if s.here != s.there { // a file without the variable stays without it
 			text += s.name + "=" + s.here + "\n"
 		}
+	}
+	if c.notifyDiffers(now) {
+		text += settings.Notify + "=" + c.Notify + "\n"
 	}
 	var all []settings.Change
 	for line := range strings.Lines(text) {
@@ -188,8 +207,8 @@ type pair struct {
 // that differ.
 //
 // A file that c lacks is ignored. A file differs if it is private in c and public in other, and so
-// does a fence file that only other has. StorageFencing, FenceAfter, FenceRestart, Fence and NFS are
-// compared only if both configurations include them.
+// does a fence file that only other has. StorageFencing, FenceAfter, FenceRestart, Notify, Fence
+// and NFS are compared only if both configurations include them.
 func (c Config) Differences(other Config, node string) []Difference {
 	var all []Difference
 	for _, f := range append([]pair{
@@ -204,6 +223,9 @@ func (c Config) Differences(other Config, node string) []Difference {
 		case f.hereAccess == Private && f.thereAccess == Public:
 			all = append(all, Difference{f.name, fmt.Sprintf("every user can read %s:%s, which is private here\n", node, f.name)})
 		}
+	}
+	if c.notifyDiffers(other) {
+		all = append(all, Difference{settings.Notify, fmt.Sprintf("%s:%s becomes %s\n", node, settings.Notify, recipient.Redact(c.Notify))})
 	}
 	return append(all, c.fenceDifferences(other, node)...)
 }

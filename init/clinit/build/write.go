@@ -50,7 +50,7 @@ func (c Config) Write(ctx context.Context, root string) (archive string, err err
 		return archive, err
 	}
 	path, err := settings.Path(root)
-	if err == nil && c.settingsFor(now) != now.settingsFor(c) {
+	if err == nil && (c.settingsFor(now) != now.settingsFor(c) || c.notifyDiffers(now)) {
 		_, err = settings.Edit(ctx, path, changes...)
 	}
 	if err == nil { // with the old O2CB_FENCE_AFTER, a new file could switch a node off

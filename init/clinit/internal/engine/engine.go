@@ -125,14 +125,7 @@ func (e *Engine) Follow(table *cltab.Table) {
 	}
 	e.Survey()
 	for _, g := range e.groups {
-		switch _, there := lines[g.Name]; {
-		case there:
-			g.Reread(lines[g.Name], now)
-		case g.Strict:
-			g.Leave(now)
-		default:
-			g.Drop(now)
-		}
+		g.Follow(lines[g.Name], now)
 	}
 	for _, name := range names {
 		if e.group(name) == nil {

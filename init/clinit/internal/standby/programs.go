@@ -44,6 +44,22 @@ func installed(ctx context.Context, program string) bool {
 	return exec.CommandContext(ctx, "/bin/sh", "-c", find, program).Run() == nil || ctx.Err() != nil
 }
 
+// Relevant removes the findings about units that the node never starts, and about files that a mount may still bring.
+func Relevant(node string, table *cltab.Table, findings conf.Findings) conf.Findings {
+	return slices.DeleteFunc(findings, func(f conf.Finding) bool {
+		return slices.ContainsFunc(table.Lines, func(l cltab.Line) bool {
+			switch unused := l.Mode == cltab.Off || !table.Policy(l.Group).Allows(node); {
+			case l.Pos.Line != f.Line:
+				return false
+			case f.Code == cltab.CodeMissing:
+				return unused || comesLater(table, l.Group, f.Found) // it begins with the path
+			default:
+				return unused && f.Code == cltab.CodeUnit
+			}
+		})
+	})
+}
+
 // comesLater reports whether a file may be on a file system that the group mounts.
 func comesLater(table *cltab.Table, group, path string) bool {
 	system := func(dir string) bool { return strings.HasPrefix(path, dir) }

@@ -1,0 +1,157 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package clinit
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/o2cb-go/o2cb/init/clinit/cltab"
+	"github.com/o2cb-go/o2cb/init/clinit/group"
+	"github.com/o2cb-go/o2cb/init/clinit/internal/member"
+	"github.com/o2cb-go/o2cb/libo2cb/conf"
+)
+
+// Preview is what a daemon would do with another table.
+type Preview struct {
+	Running bool          // a daemon runs; otherwise only Units is set
+	Changed bool          // the table differs from the one that the daemon uses
+	Effects []string      // a sentence for each group that would stop, start or move
+	Refused conf.Findings // why the daemon would keep its table
+	Units   []string      // the units that the daemon's table lacks
+}
+
+// PreviewTable compares the text of a table with the one that the daemon uses, which may be older than the file.
+// It reads the daemon's state and sends no request, so it changes nothing. Only the daemon's user and root can call it.
+func PreviewTable(c Config, text string) (p Preview, err error) {
+	d := daemon{Config: c.complete()}
+	was, err := d.load()
+	if err != nil {
+		return p, err
+	}
+	was = cmp.Or(was, new(state))
+	e := edit{node: cmp.Or(c.node, member.NodeName()), running: make(map[string]string)}
+	e.old, _ = cltab.Parse(d.Table, was.Table)
+	e.next, _ = cltab.Parse(d.Table, text)
+	for _, l := range e.next.Lines {
+		same := func(old cltab.Line) bool { return old.Unit() == l.Unit() }
+		if l.Unit() != "" && !slices.ContainsFunc(e.old.Lines, same) && !slices.Contains(p.Units, l.Unit()) {
+			p.Units = append(p.Units, l.Unit())
+		}
+	}
+	report, err := ReadReport(c)
+	if p.Running = err == nil; !p.Running || text == was.Table || text == "" {
+		return p, nil
+	}
+	e.readReport(report)
+	for _, g := range was.Groups {
+		g.Resume(e.old.Group(g.Name), func() uint64 { was.Last++; return was.Last })
+		if group.Serves(g.Lines, g.Level) && !g.Ending && !g.Final {
+			e.follow(g)
+		}
+	}
+	e.followers()
+	p.Changed, p.Effects = true, e.effects
+	p.Refused = droppedGuests(e.old, e.next, func(name string) bool { return e.running[name] != "" })
+	return p, nil
+}
+
+// edit works out the effects of a new table on one node.
+type edit struct {
+	node      string
+	old, next *cltab.Table
+	running   map[string]string // the node of each group that offers its service
+	pausing   []string          // the groups whose followers have to stop
+	effects   []string
+}
+
+func (e *edit) note(name, format string, args ...any) {
+	e.effects = append(e.effects, "group "+name+" "+fmt.Sprintf(format, args...))
+}
+
+// readReport finds the groups that run, and the cluster groups that get their first level from the new table.
+func (e *edit) readReport(r Report) {
+	var wanted []string
+	for _, g := range r.Groups {
+		level, node := g.Level, e.node
+		if c := g.Cluster; c != nil && c.There != "" {
+			level, _, _ = strings.Cut(c.There, " ")
+			node = c.Node
+		}
+		if group.Serves(e.old.Group(g.Name), level) {
+			e.running[g.Name] = node
+		}
+		if g.Cluster != nil && cmp.Or(g.Cluster.Wanted, e.old.Boot[g.Name]) != "" {
+			wanted = append(wanted, g.Name)
+		}
+	}
+	for _, name := range e.next.Cluster {
+		if group.Serves(e.next.Group(name), e.next.Boot[name]) && !slices.Contains(wanted, name) && (r.Cluster == nil || !r.Cluster.Halted) {
+			e.note(name, "starts on one node")
+		}
+	}
+}
+
+// follow notes what happens to a group that runs here.
+func (e *edit) follow(g *group.Group) {
+	name, policy := g.Name, e.next.Policy(g.Name)
+	stops, starts := g.Preview(e.next.Group(name), time.Now())
+	wasCluster, isCluster := slices.Contains(e.old.Cluster, name), slices.Contains(e.next.Cluster, name)
+	missing := slices.IndexFunc(e.next.After(name), func(first string) bool {
+		return e.running[first] == "" && !slices.Contains(e.old.After(name), first)
+	})
+	switch leader := e.running[policy.With]; {
+	case g.Ending || g.Final || wasCluster != isCluster || !group.Serves(g.Lines, cmp.Or(g.Back, g.Level)):
+		e.note(name, "stops")
+	case isCluster && (!policy.Allows(e.node) || leader != "" && leader != e.node):
+		e.note(name, "moves to another node")
+	case missing >= 0:
+		e.note(name, "stops until %s runs", e.next.After(name)[missing])
+	case g.Back != "":
+		e.note(name, "restarts")
+	default:
+		if len(stops)+len(starts) > 0 {
+			e.note(name, "%s", describeLines(stops, starts))
+		}
+		if g.State != Stopping {
+			return
+		}
+	}
+	e.pausing = append(e.pausing, name)
+}
+
+// followers notes the groups that stop because they come after a group that does.
+func (e *edit) followers() {
+	for i := 0; i < len(e.pausing); i++ {
+		for _, name := range e.next.Followers(e.pausing[i]) {
+			if e.running[name] != "" && !slices.Contains(e.pausing, name) {
+				e.note(name, "stops until %s runs", e.pausing[i])
+				e.pausing = append(e.pausing, name)
+			}
+		}
+	}
+}
+
+// describeLines names lines by their tags, because their commands can have passwords.
+func describeLines(stops, starts []cltab.Line) string {
+	var all []string
+	for i, l := range slices.Concat(stops, starts) {
+		sameTag := func(other cltab.Line) bool { return other.Tag == l.Tag }
+		what := "line " + l.Tag
+		if address, is := strings.CutPrefix(l.Tag, "address:"); is {
+			what = "address " + address
+		}
+		switch both := slices.ContainsFunc(stops, sameTag) && slices.ContainsFunc(starts, sameTag); {
+		case both && i < len(stops):
+			all = append(all, "restarts "+what)
+		case i < len(stops):
+			all = append(all, "stops "+what)
+		case !both:
+			all = append(all, "starts "+what)
+		}
+	}
+	return strings.Join(all, ", ")
+}
