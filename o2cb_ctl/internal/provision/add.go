@@ -7,9 +7,12 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
+	"github.com/o2cb-go/o2cb/internal/recipient"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
+	"github.com/o2cb-go/o2cb/libo2cb/settings"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision/machine"
 )
 
@@ -19,6 +22,8 @@ type newcomer struct {
 	mounts []machine.Mounting
 	clinit machine.Clinit
 	power  *machine.Power // nil: nothing to copy
+	units  []string       // that only clinit may start
+	notify string         // O2CB_NOTIFY; "": nothing to copy
 }
 
 // addMember brings a machine into the cluster of this one.
@@ -42,6 +47,11 @@ func (s *session) addMember(ctx context.Context, m *members, word string) error 
 	}
 	added := &newcomer{node: n}
 	found, err := s.login(ctx, append(slices.Clone(m.all), n))
+	for i, p := range found {
+		if at := find(m.all, p.Nodes[0]); at >= 0 && m.all[at] != m.own {
+			found[i].Fix += "; if it is gone for good, first type: o2cb_ctl node remove " + p.Nodes[0]
+		}
+	}
 	if err == nil && len(found) == 0 {
 		found, err = s.lookAtNew(ctx, m, added)
 	}
@@ -60,11 +70,17 @@ func (s *session) addMember(ctx context.Context, m *members, word string) error 
 	if added.power != nil {
 		steps = append(steps, Step{[]string{n.name}, describePower(*added.power)})
 	}
+	if added.notify != "" {
+		steps = append(steps, Step{[]string{n.name}, "get " + settings.Notify + "=" + recipient.Redact(added.notify)})
+	}
+	if len(added.units) > 0 {
+		steps = append(steps, Step{[]string{n.name}, "stop and disable " + strings.Join(added.units, ", ") + ", which only clinit may start"})
+	}
 	steps = append(steps, Step{[]string{n.name}, "join the cluster, now and at each boot"})
 	for _, mount := range added.mounts {
 		steps = append(steps, Step{[]string{n.name}, describeMount(*mount.Like)})
 	}
-	if added.clinit.Table != "" {
+	if added.clinit.Table != "" || len(added.clinit.Packages) > 0 {
 		steps = append(steps, Step{[]string{n.name}, describeClinit(added.clinit)})
 	}
 	return s.change(ctx, steps, false, n.name+" is in the cluster "+s.r.cluster, func() error { return s.join(ctx, m, added, text) })
@@ -115,6 +131,7 @@ func (s *session) lookAtNew(ctx context.Context, m *members, n *newcomer) (probl
 	if err := s.lookAtPower(ctx, m, n); err != nil {
 		return nil, err
 	}
+	s.lookAtNotify(m, n)
 	err = s.lookAtClinit(ctx, m, n)
 	return found, err
 }
@@ -139,7 +156,13 @@ func (s *session) join(ctx context.Context, m *members, n *newcomer, text string
 			return err
 		}
 	}
-	if err = do(ctx, alone, machine.StepStart, machine.Membership{Cluster: s.r.cluster, Config: text, Settings: m.own.facts.Settings}); err != nil {
+	// A server that was just installed runs already. With the volume mounted, it could write to the data of the one in the cluster.
+	if len(n.units) > 0 {
+		if err := do(ctx, alone, machine.StepDisableUnits, n.units); err != nil {
+			return err
+		}
+	}
+	if err = do(ctx, alone, machine.StepStart, machine.Membership{Cluster: s.r.cluster, Config: text, Settings: m.own.facts.Settings, Notify: n.notify}); err != nil {
 		return err
 	}
 	for _, mount := range n.mounts {
@@ -147,7 +170,7 @@ func (s *session) join(ctx context.Context, m *members, n *newcomer, text string
 			return err
 		}
 	}
-	if n.clinit.Table == "" {
+	if n.clinit.Table == "" && len(n.clinit.Packages) == 0 {
 		return nil
 	}
 	return s.setUpClinit(ctx, n) // last, because its groups need the volumes

@@ -3,6 +3,7 @@
 package provision
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -19,9 +20,6 @@ const startClinit = "systemctl enable --now clinit"
 // lookAtClinit chooses the member whose table and service the new machine copies. That is this machine, unless only
 // another member uses clinit.
 func (s *session) lookAtClinit(ctx context.Context, m *members, n *newcomer) error {
-	if s.ownTable {
-		return nil
-	}
 	var older []*node
 	states := map[*node]machine.Clinit{}
 	for _, member := range m.all {
@@ -39,18 +37,25 @@ func (s *session) lookAtClinit(ctx context.Context, m *members, n *newcomer) err
 		}
 	}
 	c := states[source]
-	if len(older) > 0 && !c.Running {
+	s.lookAtUnits(n, cmp.Or(s.ownTable, c.Table))
+	if s.ownTable != "" {
+		c.Table, c.Running, c.Enabled = "", false, false
+	} else if len(older) > 0 && !c.Running {
 		s.leave(n.node, fmt.Sprintf("The older o2cb on %s does not report whether clinit runs there. If it does, type on %s:", strings.Join(namesOf(older), ", "), n.name),
 			"scp -p "+older[0].name+":/etc/cltab /etc/cltab", startClinit)
 	}
-	if c.Table == "" {
+	if c.Table == "" && len(c.Packages) == 0 {
 		return nil
 	}
 	there, err := call(ctx, n.node, machine.StepLookAtClinit, struct{}{})
 	if err != nil {
 		return err
 	}
-	if there.Table != "" && there.Table != c.Table {
+	if len(c.Packages) > 0 && !n.facts.Services || c.Table != "" && !source.facts.Services && strings.Contains(c.Table, "hanfs") {
+		c.Packages = nil
+		s.leave(n.node, "An older o2cb does not copy the files of NFS packages. Type there:", "scp -rp "+source.name+":/etc/hanfs /etc")
+	}
+	if c.Table != "" && there.Table != "" && there.Table != c.Table {
 		s.leave(n.node, fmt.Sprintf("Its /etc/cltab differs from the one on %s. It was kept, and clinit was left as it is. "+
 			"If %s is to run the groups of the cluster, add them to its table, and type there:", source.name, n.name), startClinit)
 		return nil
@@ -68,6 +73,20 @@ func (s *session) lookAtClinit(ctx context.Context, m *members, n *newcomer) err
 	return nil
 }
 
+// lookAtUnits finds the units that the new machine has to take away from systemd.
+func (s *session) lookAtUnits(n *newcomer, text string) {
+	table, _ := cltab.Parse(build.TableFile, text)
+	for _, l := range table.Lines {
+		if l.Unit() != "" && !slices.Contains(n.units, l.Unit()) {
+			n.units = append(n.units, l.Unit())
+		}
+	}
+	if len(n.units) > 0 && !n.facts.Services {
+		s.leave(n.node, "Its older o2cb does not take the units of the table away from systemd. Type there:", "systemctl disable --now "+strings.Join(n.units, " "))
+		n.units = nil
+	}
+}
+
 // localGroup returns a group that starts at boot on every machine with this table, or "".
 func localGroup(text string) string {
 	table, _ := cltab.Parse(build.TableFile, text)
@@ -83,15 +102,36 @@ func localGroup(text string) string {
 func (s *session) setUpClinit(ctx context.Context, n *newcomer) error {
 	missing, err := call(ctx, n.node, machine.StepSetUpClinit, n.clinit)
 	if len(missing) > 0 {
-		s.leave(n.node, fmt.Sprintf("clinit was not started: /etc/cltab needs %s. Install what is missing, and type there:", strings.Join(missing, ", ")), startClinit)
+		s.leave(n.node, "clinit was not started, because the machine lacks what /etc/cltab needs: "+strings.Join(missing, ". ")+". Correct that, and type there:", startClinit)
 	}
+	if err != nil || len(missing) > 0 || !n.facts.Services || n.clinit.Table == "" || n.clinit.Access == build.Private { // the notes quote it
+		return err
+	}
+	check, err := call(ctx, n.node, machine.StepCheckTable, n.clinit)
+	s.leaveNotes(n.node, check.Notes)
 	return err
+}
+
+// leaveNotes reports the warnings about a table. A warning that several nodes have is listed once.
+func (s *session) leaveNotes(n *node, notes []machine.Note) {
+	for _, note := range notes {
+		if at := slices.IndexFunc(s.remaining, func(t Task) bool { return t.What == note.String() }); at < 0 {
+			s.leave(n, note.String())
+		} else if t := &s.remaining[at]; !slices.Contains(t.Nodes, n.name) {
+			t.Nodes = append(t.Nodes, n.name)
+		}
+	}
 }
 
 func describeClinit(c machine.Clinit) string {
 	does := "get /etc/cltab"
 	if c.Access == build.Private {
 		does += " (private)"
+	}
+	if c.Table == "" {
+		return "get the files in /etc/hanfs"
+	} else if len(c.Packages) > 0 {
+		does += " and the files in /etc/hanfs"
 	}
 	switch {
 	case c.Running && c.Enabled:

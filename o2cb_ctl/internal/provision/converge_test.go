@@ -155,13 +155,19 @@ func TestConvergeChangesNothing(t *testing.T) {
 		"make a volume":                  func(p *play) { p.desired.DryRun = true },
 		"Problems:[] Steps:[] Diffs:[] ": func(p *play) { p.running("beta", "alpha") },
 		"so it was not checked":          func(p *play) { p.running("beta", "alpha"); p.desired.Nodes[0].Absent = true },
-		"o2cb_ctl node remove gamma":     func(p *play) { p.running("alpha", "beta", "gamma") },
-		"the cltab needs nginx":          func(p *play) { p.answers["compare-files"] = machine.Comparison{Missing: []string{"nginx"}} },
-		"too small for 2 nodes":          func(p *play) { p.desired.Slots = 1 },
-		"name the node n1 (in Ansible":   func(p *play) { p.facts["beta"].Hostname = "n1.example.com" },
-		"(in Ansible: o2cb_address)":     func(p *play) { p.desired.Nodes[0].Address = "192.0.2.9" },
-		"names no agent":                 func(p *play) { p.answers["compare-files"] = machine.Comparison{PowerError: "names no agent"} },
-		"has the address 192.0.2.1 in":   func(p *play) { p.running("alpha", "beta"); p.desired.Nodes[0].Address = "192.0.2.9" },
+		"[beta] What:This node took no": func(p *play) { // the caller knows it by another name
+			p.running("alpha", "beta")
+			p.desired.Nodes[1] = DesiredNode{Name: "host2", Absent: true}
+		},
+		"o2cb_ctl node remove gamma": func(p *play) { p.running("alpha", "beta", "gamma") },
+		"nginx is missing": func(p *play) {
+			p.answers["compare-files"] = machine.Comparison{Notes: []machine.Note{{What: "nginx is missing", Blocks: true}}}
+		},
+		"too small for 2 nodes":        func(p *play) { p.desired.Slots = 1 },
+		"name the node n1 (in Ansible": func(p *play) { p.facts["beta"].Hostname = "n1.example.com" },
+		"(in Ansible: o2cb_address)":   func(p *play) { p.desired.Nodes[0].Address = "192.0.2.9" },
+		"names no agent":               func(p *play) { p.answers["compare-files"] = machine.Comparison{PowerError: "names no agent"} },
+		"has the address 192.0.2.1 in": func(p *play) { p.running("alpha", "beta"); p.desired.Nodes[0].Address = "192.0.2.9" },
 	} {
 		p := newPlay(t, "alpha", "beta")
 		prepare(p)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/init/clinit/build"
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
+	"github.com/o2cb-go/o2cb/init/hanfs"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
@@ -30,17 +31,18 @@ type Input struct {
 
 // Desired describes a cluster with one shared volume.
 type Desired struct {
-	Cluster        string        `json:"cluster"`
-	Nodes          []DesiredNode `json:"nodes"` // all members
-	Disk           string        `json:"disk"`
-	Mount          string        `json:"mount"`
-	Slots          int           `json:"slots,omitempty"`           // of a new volume; by default chosen as by init
-	StorageFencing *bool         `json:"storage_fencing,omitempty"` // as init --storage-fencing
-	FenceAfter     string        `json:"fence_after,omitempty"`     // O2CB_FENCE_AFTER; by default it is left alone
-	FenceRestart   *bool         `json:"fence_restart,omitempty"`   // O2CB_FENCE_RESTART; by default it is left alone
-	Cltab          string        `json:"cltab,omitempty"`           // the text of /etc/cltab; by default it is left alone
-	CltabPrivate   bool          `json:"cltab_private,omitempty"`   // only root may read the table, and no difference shows it
-	DryRun         bool          `json:"dry_run,omitempty"`         // report the steps, and change nothing
+	Cluster        string            `json:"cluster"`
+	Nodes          []DesiredNode     `json:"nodes"` // all members
+	Disk           string            `json:"disk"`
+	Mount          string            `json:"mount"`
+	Slots          int               `json:"slots,omitempty"`           // of a new volume; by default chosen as by init
+	StorageFencing *bool             `json:"storage_fencing,omitempty"` // as init --storage-fencing
+	FenceAfter     string            `json:"fence_after,omitempty"`     // O2CB_FENCE_AFTER; by default it is left alone
+	FenceRestart   *bool             `json:"fence_restart,omitempty"`   // O2CB_FENCE_RESTART; by default it is left alone
+	Cltab          string            `json:"cltab,omitempty"`           // the text of /etc/cltab; by default it is left alone
+	CltabPrivate   bool              `json:"cltab_private,omitempty"`   // only root may read the table, and no difference shows it
+	NFSPackages    map[string]string `json:"nfs_packages,omitempty"`    // the texts of files in /etc/hanfs, by the names of their packages; needs Cltab
+	DryRun         bool              `json:"dry_run,omitempty"`         // report the steps, and change nothing
 }
 
 // DesiredNode is a member of the cluster.
@@ -110,6 +112,15 @@ func (d Desired) files() (f machine.Files, err error) {
 			return f, fmt.Errorf("the cltab has errors: %w", findings.Err())
 		}
 	}
+	if len(d.NFSPackages) > 0 && f.Clinit.Table == "" {
+		return f, errors.New("the NFS packages need a cltab that starts them")
+	}
+	for name := range d.NFSPackages {
+		if _, err := hanfs.New(name, nil, nil); err != nil {
+			return f, err
+		}
+	}
+	f.Clinit.Packages = d.NFSPackages
 	if d.FenceAfter != "" {
 		if err := (settings.Change{Variable: settings.FenceAfter, Value: d.FenceAfter}).Check(); err != nil {
 			return f, err

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
@@ -51,8 +52,16 @@ func (c *convergence) divide(found *problems) (m *members, added []*node) {
 	for _, n := range all {
 		n.number = -1
 	}
+	isUnknown := func(n *node) bool {
+		return !slices.ContainsFunc(existing.Nodes, func(member cluster.Node) bool { return strings.EqualFold(member.Name, n.name) })
+	}
 	for _, member := range existing.Nodes {
 		i := find(all, member.Name)
+		// The caller may know an absent node only by another name. That is harmless, because nothing changes without it.
+		if at := slices.IndexFunc(c.r.absent, isUnknown); i < 0 && at >= 0 {
+			i = len(c.nodes) + at
+			all[i].name, all[i].address = member.Name, member.Address
+		}
 		if i < 0 {
 			found.add(member.Name, "is in the cluster "+c.r.cluster+", but not in the list of nodes",
 				"add it to the list; or, to remove it, type on another node: o2cb_ctl node remove "+member.Name)

@@ -20,12 +20,15 @@ func (c *convergence) checkFiles(found *problems) {
 		if text := n.files.PowerError; text != "" {
 			found.add(n.name, text, "correct the fence device; see: man o2cb-fence")
 		}
-		// The volume may not be mounted yet. And in a dry run, the caller has not installed its programs either.
-		missing := slices.DeleteFunc(slices.Clone(n.files.Missing), func(program string) bool { return strings.HasPrefix(program, c.r.mount+"/") })
-		if what := "the cltab needs " + strings.Join(missing, ", "); len(missing) > 0 && c.DryRun {
-			c.leave(n, "Install first what is missing: "+what+".")
-		} else if len(missing) > 0 {
-			found.add(n.name, what, "install what is missing")
+		for _, note := range n.files.Notes {
+			switch {
+			case !note.Blocks:
+			case strings.HasPrefix(note.Program, c.r.mount+"/"), note.Guest && n.facts.Mount.Device == "": // SetTable checks these after the mount
+			case c.DryRun: // the caller has not installed its programs
+				c.leaveNotes(n, []machine.Note{note})
+			default:
+				found.add(n.name, note.What, note.Fix)
+			}
 		}
 	}
 }
@@ -74,7 +77,14 @@ func (c *convergence) setFiles(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		return do(ctx, table, machine.StepSetTable, c.files.Clinit)
+		err = each(table, func(n *node) (err error) {
+			n.files.Notes, err = call(ctx, n, machine.StepSetTable, c.files.Clinit)
+			return err
+		})
+		for _, n := range table {
+			c.leaveNotes(n, n.files.Notes)
+		}
+		return err
 	})
 }
 

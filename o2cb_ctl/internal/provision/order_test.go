@@ -238,7 +238,22 @@ func TestAdd(t *testing.T) {
 			joined + ", set-up-clinit gamma", "and start clinit, now and"},
 		"missing programs": {func(s *script) {
 			s.answers["look-clinit alpha"], s.answers["set-up-clinit"] = private, []string{"nginx"}
-		}, joined + ", set-up-clinit gamma", "clinit was not started: /etc/cltab needs nginx"},
+		}, joined + ", set-up-clinit gamma", "clinit was not started, because the machine lacks what /etc/cltab needs: nginx"},
+		"units": {func(s *script) {
+			s.facts["gamma"].Services = true
+			s.answers["look-clinit alpha"] = machine.Clinit{Table: "db:a::respawn:unit:db.service\n:::service:db\n", Running: true}
+			s.answers["check-table"] = machine.TableCheck{Notes: []machine.Note{{What: "it has no libvirt hook"}}}
+		}, strings.Replace(joined, "start", "disable-units gamma, start", 1) + ", set-up-clinit gamma, check-table gamma", "gamma: it has no libvirt hook"},
+		"NFS packages without a table": {func(s *script) {
+			s.facts["gamma"].Services, s.answers["look-clinit alpha"] = true, machine.Clinit{Packages: map[string]string{"home": "x"}}
+		}, joined + ", set-up-clinit gamma", "get the files in /etc/hanfs"},
+		"NFS packages for an older node": {func(s *script) {
+			s.answers["look-clinit alpha"] = machine.Clinit{Packages: map[string]string{"home": "x"}}
+		}, joined, "scp -rp alpha:/etc/hanfs /etc"},
+		"a webhook": {func(s *script) {
+			s.facts["beta"].Notify, s.facts["gamma"].Notify = "https://chat.example.org/SECRET", "none"
+		}, joined, "get O2CB_NOTIFY=https://chat.example.org/...\n"},
+		"a dead member":     {func(s *script) { s.off = "beta" }, "", "first type: o2cb_ctl node remove beta"},
 		"files in the way":  {func(s *script) { s.facts["gamma"].Mount.Entries = 1 }, "", "would hide\n      move them\n"},
 		"an unknown writer": {func(s *script) { s.facts["gamma"].Disk.Volume.Beating = []int{1, 2, 3} }, "", "an unknown node writes heartbeats"},
 		"a copy":            {func(s *script) { s.facts["gamma"].Disk.Volume.Beating = nil }, "", "has a copy of the volume"},

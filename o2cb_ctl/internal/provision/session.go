@@ -36,8 +36,9 @@ type session struct {
 	result    string // the last line of the output, if the plan cannot know it
 
 	// Only [Converge] sets these.
-	outcome            *Outcome // collects the reports, which are then not printed
-	ownTable, ownPower bool     // a new node gets these from the caller, and not from a member
+	outcome  *Outcome // collects the reports, which are then not printed
+	ownTable string   // the table that a new node gets from the caller, and not from a member
+	ownPower bool     // the same holds for the fence files
 }
 
 // withShell calls do with a session that reaches the other nodes over ssh.

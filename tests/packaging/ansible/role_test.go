@@ -141,7 +141,8 @@ func (s *site) changeFiles(want ...string) {
 		n.WriteFile("/usr/local/sbin/fence_test", []byte(agent), 0o755)
 	}
 	s.controller.shell(0, `sed -i 's,/srv/data/clock,/srv/data/clock2,' group_vars/web.yml
-		printf 'o2cb_fence_after: never\no2cb_fence_restart: true\n' >>group_vars/web.yml`)
+		printf 'o2cb_fence_after: never\no2cb_fence_restart: true\n' >>group_vars/web.yml
+		printf '%s\n' o2cb_nfs_packages: '  spare: "ADDRESS=192.0.2.8"' >>group_vars/web.yml`)
 	out := s.play("--diff -vvv", 0, "O2CB_FENCE_AFTER=never", "O2CB_FENCE_RESTART=true", "/etc/ocfs2/fence/beta")
 	s.expect(out, want...)
 	if strings.Contains(out, "cr#et") {
@@ -149,7 +150,7 @@ func (s *site) changeFiles(want ...string) {
 	}
 	booted.Await(s.t, s.Node(0), "test -s /srv/data/clock2")
 	booted.Together(s.t, s.Nodes(), `cd /etc/ocfs2/fence && [ "$(stat -c %a . beta | xargs)" = "700 600" ] && grep -F `+booted.Quote(password)+` beta &&
-		! journalctl | grep 'cr#et' && systemctl is-enabled clinit`)
+		! journalctl | grep 'cr#et' && systemctl is-enabled clinit && grep ADDRESS /etc/hanfs/spare.conf`)
 	s.untouched(s.Nodes(), state, func() { s.unchanged(s.play("", 0)) })
 }
 

@@ -20,6 +20,7 @@ type Membership struct {
 	Config  string // the text of cluster.conf
 	// Settings are those that all nodes must have alike, as in [build.Config]. "" leaves them as they are.
 	Settings string
+	Notify   string `json:",omitempty"` // O2CB_NOTIFY; "" leaves it as it is
 	// Removed is a node that has left the cluster. Its fence file is removed, so that no later node of that name inherits it.
 	Removed string `json:",omitempty"`
 }

@@ -6,19 +6,18 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/o2cb-go/o2cb/init/clinit"
 	"github.com/o2cb-go/o2cb/init/clinit/build"
-	"github.com/o2cb-go/o2cb/init/clinit/cltab"
+	"github.com/o2cb-go/o2cb/init/hanfs"
 	"github.com/o2cb-go/o2cb/internal/patience"
-	"github.com/o2cb-go/o2cb/libo2cb/conf"
 )
 
 // Clinit is how a machine runs clinit(8).
@@ -30,18 +29,6 @@ type Clinit struct {
 
 	Packages map[string]string `json:",omitempty"` // the texts of the files in /etc/hanfs, by the names of the NFS packages
 	Private  []string          `json:",omitempty"` // the packages whose files not every user can read
-}
-
-// TableCheck is the answer of CheckTable.
-type TableCheck struct {
-	Findings  conf.Findings              // those of clinit check
-	Obstacles map[string]clinit.Obstacle // why the machine could not run a cluster group, by group
-}
-
-// CheckTable checks a table and the NFS packages that the machine is about to get.
-func (m *Machine) CheckTable(ctx context.Context, c Clinit) (TableCheck, error) {
-	table, findings := cltab.Parse(build.TableFile, c.Table)
-	return TableCheck{append(findings, clinit.Check(ctx, table)...), clinit.CheckStandby(ctx, c.Table, c.Packages)}, nil
 }
 
 // addTo returns a configuration with the table and the NFS packages of c.
@@ -67,7 +54,8 @@ func (m *Machine) writeTable(ctx context.Context, c Clinit) error {
 	return err
 }
 
-// UseTable makes systemd and a running daemon use the table, and enables and starts the service if c says so.
+// UseTable makes systemd and a running daemon use the table, and applies the changed exports of the NFS packages that
+// are served here. It enables and starts the service if c says so.
 func (m *Machine) UseTable(ctx context.Context, c Clinit) (err error) {
 	if m.hasSystemd() { // the generator keeps systemd from starting the table's units
 		err = m.run(ctx, "systemctl", "daemon-reload")
@@ -81,10 +69,19 @@ func (m *Machine) UseTable(ctx context.Context, c Clinit) (err error) {
 	if err != nil {
 		return err
 	}
-	if err := m.client().Reread(ctx); !errors.Is(err, clinit.ErrNoDaemon) {
-		return err
+	if err = m.client().Reread(ctx); errors.Is(err, clinit.ErrNoDaemon) {
+		err = nil
 	}
-	return nil
+	var config build.Config
+	err = errors.Join(err, config.ReadPackages(m.root))
+	for name := range config.Packages() {
+		if p, invalid := hanfs.New(name, io.Discard, func(string) {}); invalid == nil {
+			if changed, _, _ := p.Preview(); changed { // the check has reported its errors
+				err = errors.Join(err, p.Update())
+			}
+		}
+	}
+	return err
 }
 
 func (m *Machine) client() *clinit.Client {
@@ -123,36 +120,20 @@ func (m *Machine) askClinit(ctx context.Context) error {
 	return err
 }
 
-// SetUpClinit writes the table, and enables and starts the service as on another machine. If programs or units of the
-// table are missing, it returns them and leaves the service alone: a group that moved here would stop working.
+// SetUpClinit writes the table, and enables and starts the service as on another machine. If the machine lacks something
+// that the table needs, it returns that and does not start the service: a group that moved here would stop working.
 func (m *Machine) SetUpClinit(ctx context.Context, c Clinit) (missing []string, err error) {
-	if err := m.writeTable(ctx, c); err != nil || !c.Enabled && !c.Running {
+	if err := m.writeTable(ctx, c); err != nil {
 		return nil, err
 	}
-	if missing = m.missingPrograms(ctx, c.Table); len(missing) > 0 {
-		return missing, nil
-	}
-	return nil, m.UseTable(ctx, c)
-}
-
-// missingPrograms returns the units of a table that this machine lacks, and the programs with which its commands begin.
-func (m *Machine) missingPrograms(ctx context.Context, text string) (missing []string) {
-	// The PATH of an ssh login may be shorter than the daemon's.
-	const find = `PATH=$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/sbin; command -v "$0"`
-	table, _ := cltab.Parse(build.TableFile, text)
-	for _, l := range table.Lines {
-		switch program := l.Program(); {
-		case l.Mode == cltab.Off || l.Own() != nil:
-		case l.Unit() != "":
-			if state, _ := m.output(ctx, "systemctl", "show", "--property=LoadState", "--", l.Unit()); strings.TrimSpace(state) != "LoadState=loaded" {
-				missing = append(missing, l.Unit())
+	if c.Enabled || c.Running {
+		for _, note := range m.publicNotes(ctx, c) {
+			if note.Blocks {
+				missing, c.Enabled, c.Running = append(missing, note.String()), false, false
 			}
-		case program != "" && m.run(ctx, "sh", "-c", find, program) != nil:
-			missing = append(missing, program)
 		}
 	}
-	slices.Sort(missing)
-	return slices.Compact(missing)
+	return missing, m.UseTable(ctx, c)
 }
 
 func (m *Machine) startClinit(ctx context.Context) error {

@@ -41,6 +41,7 @@ type Facts struct {
 	Online    []string                // the clusters in the kernel
 	Cluster   string                  // the text of cluster.conf
 	Settings  string                  // that all nodes must have alike
+	Notify    string                  // as in [build.Config]
 	Boots     string                  // the cluster that starts at each boot
 	Labels    []string                // by which fstab names disks
 	Fencing   *Fencing                // nil from a version without fencing
@@ -89,7 +90,7 @@ func (m *Machine) Look(ctx context.Context, q Question) (Facts, error) {
 	if err != nil {
 		return f, err
 	}
-	f.Cluster, f.Settings = config.Cluster, config.Settings
+	f.Cluster, f.Settings, f.Notify = config.Cluster, config.Settings, config.Notify
 	if s, _, _, err := settings.LoadMachine(m.root); err == nil && s.Enabled {
 		f.Boots = s.BootCluster
 	}

@@ -24,27 +24,28 @@ type Files struct {
 
 // Comparison is the answer of CompareFiles. It contains no secrets.
 type Comparison struct {
-	Table, Power []build.Difference
-	Stopped      bool     // clinit does not run, or does not start at boot
-	Missing      []string // programs and units that the table needs
-	PowerError   string   // why the fence files cannot be used
+	Table, Power []build.Difference // Table includes the NFS packages
+	Stopped      bool               // clinit does not run, or does not start at boot
+	Notes        []Note             // what the check of the table has found
+	PowerError   string             // why the fence files cannot be used
 }
 
 // CompareFiles checks files, and compares them with those of the machine.
 func (m *Machine) CompareFiles(ctx context.Context, f Files) (c Comparison, err error) {
 	now, err := build.Read(m.root)
+	if err == nil {
+		err = now.ReadPackages(m.root)
+	}
 	if err != nil {
 		return c, err
 	}
 	if f.Clinit.Table != "" {
-		want := now
-		want.Table, want.TableAccess = f.Clinit.Table, f.Clinit.Access
-		c.Table = want.Differences(now, f.Node)
-		if len(c.Table) > 0 && (want.TableAccess == build.Private || now.TableAccess == build.Private) {
+		c.Table = f.Clinit.addTo(now).Differences(now, f.Node)
+		if len(c.Table) > 0 && c.Table[0].Name == build.TableFile && (f.Clinit.Access == build.Private || now.TableAccess == build.Private) {
 			c.Table[0].Diff = fmt.Sprintf("%s:%s changes; it is private, so its lines are not shown\n", f.Node, build.TableFile)
 		}
 		c.Stopped = m.askClinit(ctx) != nil || !m.isEnabled(ctx, "clinit")
-		c.Missing = m.missingPrograms(ctx, f.Clinit.Table)
+		c.Notes = m.publicNotes(ctx, f.Clinit)
 	}
 	if now.Fence, err = fencefile.Read(m.root); err != nil {
 		return c, err
@@ -81,12 +82,33 @@ func checkFenceFiles(files map[string][]byte) error {
 	return nil
 }
 
-// SetTable writes the table and makes clinit use it, now and at each boot.
-func (m *Machine) SetTable(ctx context.Context, c Clinit) error {
-	if missing := m.missingPrograms(ctx, c.Table); len(missing) > 0 {
-		return fmt.Errorf("%s was not written: it needs %s", build.TableFile, strings.Join(missing, ", "))
+// publicNotes returns the notes about a table for a log. Those about a private table do not quote it.
+func (m *Machine) publicNotes(ctx context.Context, c Clinit) []Note {
+	check, err := m.CheckTable(ctx, c)
+	if err != nil {
+		return []Note{{What: err.Error(), Error: true, Blocks: true}}
 	}
-	c.Enabled, c.Running = true, true
-	_, err := m.SetUpClinit(ctx, c)
-	return err
+	notes := check.Notes
+	for i, note := range notes {
+		if c.Access == build.Private {
+			notes[i].What = "the check of the private cltab has a finding"
+			notes[i].Fix = "to see it, save the table in a file there and type: clinit check FILE"
+			if place, _, _ := strings.Cut(note.What, " "); strings.HasPrefix(place, build.TableFile+":") {
+				notes[i].What = place + " " + notes[i].What
+			}
+		}
+	}
+	return notes
+}
+
+// SetTable checks the table, writes it, and makes clinit use it, now and at each boot. It returns the warnings.
+func (m *Machine) SetTable(ctx context.Context, c Clinit) ([]Note, error) {
+	notes := m.publicNotes(ctx, c)
+	if at := slices.IndexFunc(notes, func(n Note) bool { return n.Blocks }); at >= 0 {
+		return nil, fmt.Errorf("%s was not written: %s", build.TableFile, notes[at])
+	}
+	if err := m.writeTable(ctx, c); err != nil {
+		return nil, err
+	}
+	return notes, m.UseTable(ctx, Clinit{Enabled: true, Running: true})
 }

@@ -62,3 +62,26 @@ func TestCompareFilesAfterSetPower(t *testing.T) {
 		}
 	}
 }
+
+// TestCheckPackages: an error counts only in a package that the table starts.
+func TestCheckPackages(t *testing.T) {
+	c := Clinit{Table: "nfs:a:run,:wait:/bin/echo hanfs start home\n", Packages: map[string]string{"home": "EXPROT=/srv\n", "spare": "EXPROT=/srv\n"}}
+	check, err := newFixture(t).CheckTable(t.Context(), c)
+	if err != nil || len(check.Notes) < 2 {
+		t.Fatalf("%+v, %v", check, err)
+	}
+	for _, note := range check.Notes {
+		if note.Error != strings.Contains(note.What, "home.conf") {
+			t.Errorf("%+v", note)
+		}
+	}
+}
+
+// TestSetTable: a table with an error is not written, and the refusal does not quote a private one.
+func TestSetTable(t *testing.T) {
+	f := newFixture(t)
+	_, err := f.SetTable(t.Context(), Clinit{Table: "a:b:run,:once:/no/such/secret\n", Access: build.Private})
+	if fails(t, err, "was not written: /etc/cltab:1:"); strings.Contains(err.Error(), "secret") || f.has("/etc/cltab") {
+		t.Error(err)
+	}
+}

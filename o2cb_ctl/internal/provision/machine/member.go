@@ -70,7 +70,7 @@ func (m *Machine) configure(ctx context.Context, c Membership) error {
 	if err != nil {
 		return err
 	}
-	config.Cluster, config.Settings = c.Config, cmp.Or(c.Settings, config.Settings)
+	config.Cluster, config.Settings, config.Notify = c.Config, cmp.Or(c.Settings, config.Settings), c.Notify
 	if _, err := config.Write(ctx, m.root); err != nil || c.Removed == "" {
 		return err
 	}

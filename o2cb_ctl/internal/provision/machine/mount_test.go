@@ -264,14 +264,27 @@ web:b:run,:once:cd /srv && ./start
 web:c:run,:once:PASSWORD='two words here' sleep 1
 web:d:run,:off:no-such-tool
 web:e:run,:once:/no/such/script
-web:f:run,:once:unit:no-such.service
+web:f:run,:ocf:heartbeat:NoSuchAgent devise=/dev/sdc1
 :::check:web=tcp:80
+:::guest:vm1=/no/such.xml
+away:a:run,:once:no-such-program
+away:b:run,:once:unit:no-such.service
+db:fs:run,:wait:mount /dev/sdc1 /srv/db
+db:a:run,:respawn:/srv/db/server
+:::cluster:web,away,db
+:::only:away=another-node
 `}
 	missing, err := f.SetUpClinit(t.Context(), c)
-	if got := strings.Join(missing, " "); got != "/no/such/script no-such-server no-such.service" || err != nil || f.read("/etc/cltab") != c.Table {
+	got := strings.Join(missing, "\n")
+	if len(missing) != 4 || err != nil || f.read("/etc/cltab") != c.Table {
 		t.Errorf("%s, %v", got, err)
 	}
-	f.ran("systemctl show --property=LoadState -- no-such.service")
+	for _, want := range []string{":1: no-such-server is missing", ":5: /no/such/script is missing", ":6: the agent heartbeat:NoSuchAgent", ":8: /no/such.xml does not exist"} {
+		if !strings.Contains(got, want) {
+			t.Errorf("%q is not in:\n%s", want, got)
+		}
+	}
+	f.ran()
 }
 
 func TestStart(t *testing.T) {

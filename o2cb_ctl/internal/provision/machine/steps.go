@@ -70,7 +70,7 @@ var (
 
 	// Only converge uses these, and it needs the same version on all nodes.
 	StepCompareFiles = answer("compare-files", (*Machine).CompareFiles)
-	StepSetTable     = change(order("set-table", (*Machine).SetTable))
+	StepSetTable     = change(answer("set-table", (*Machine).SetTable))
 )
 
 // handler does a step.

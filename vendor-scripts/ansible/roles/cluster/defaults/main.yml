@@ -8,4 +8,5 @@ o2cb_package_file: ""
 o2cb_package: o2cb
 o2cb_cltab: ""
 o2cb_cltab_private: false
+o2cb_nfs_packages: {}
 o2cb_fence_after: ""

@@ -49,6 +49,10 @@ argument_specs:
         type: bool
         default: false
         description: The table has passwords. Only root can read it, and --diff does not show it.
+      o2cb_nfs_packages:
+        type: dict
+        default: {}
+        description: The texts of the files in /etc/hanfs, by the names of their packages. Needs o2cb_cltab. No file is removed.
       o2cb_storage_fencing:
         type: bool
         description: True requires storage fencing, and false leaves it off. By default, a new cluster uses it if the disk supports it.

@@ -1,0 +1,188 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package machine
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/o2cb-go/o2cb/init/clinit"
+	"github.com/o2cb-go/o2cb/init/clinit/build"
+	"github.com/o2cb-go/o2cb/init/clinit/cltab"
+	"github.com/o2cb-go/o2cb/init/hanfs"
+	"github.com/o2cb-go/o2cb/internal/recipient"
+	"github.com/o2cb-go/o2cb/libo2cb/cluster"
+	"github.com/o2cb-go/o2cb/libo2cb/conf"
+	"github.com/o2cb-go/o2cb/libo2cb/plan"
+	"github.com/o2cb-go/o2cb/libo2cb/settings"
+)
+
+// Note is an error or a warning about a configuration. It does not name the machine, so that equal notes can be merged.
+type Note struct {
+	What, Fix string
+	Error     bool `json:",omitempty"`
+	Blocks    bool `json:",omitempty"` // an error, or a missing program: clinit should not start on the machine
+
+	Program string `json:",omitempty"` // that is missing
+	Guest   bool   `json:",omitempty"` // it is about a guest, whose files are on a volume
+}
+
+func (n Note) String() string { return strings.TrimSuffix(n.What+"; "+n.Fix, "; ") }
+
+// TableCheck is the answer of CheckTable.
+type TableCheck struct {
+	Findings  conf.Findings              // those of clinit check
+	Obstacles map[string]clinit.Obstacle // why the machine could not run a cluster group, by group
+
+	Notes   []Note   // both of these, and what hanfs and systemd say
+	Effects []string // what the files would stop, start or change
+	Tasks   []string // what is left to do when they are in use
+	Pending bool     // the daemon or an NFS server uses other settings
+	Running bool     // the daemon
+}
+
+// CheckTable checks a table and the NFS packages that the machine is about to get. It changes nothing.
+func (m *Machine) CheckTable(ctx context.Context, c Clinit) (t TableCheck, err error) {
+	table, findings := cltab.Parse(build.TableFile, c.Table)
+	preview, err := clinit.PreviewTable(m.client().Config, c.Table)
+	if err != nil {
+		return t, err
+	}
+	t = TableCheck{Findings: append(findings, clinit.Check(ctx, table)...), Obstacles: clinit.CheckStandby(ctx, c.Table, c.Packages),
+		Effects: preview.Effects, Pending: preview.Changed, Running: preview.Running}
+	t.noteFindings(table, slices.Concat(t.Findings, preview.Refused))
+	for _, name := range slices.Sorted(maps.Keys(c.Packages)) {
+		t.checkPackage(table, name, c.Packages[name])
+	}
+	t.noteObstacles()
+	for _, name := range preview.Units {
+		u, err := m.lookAtUnit(ctx, name)
+		if err != nil {
+			continue // Findings has what systemd does not answer
+		}
+		if all := slices.Compact(slices.Sorted(slices.Values(append(u.Enabled, u.Active...)))); len(all) > 0 {
+			t.Notes = append(t.Notes, Note{What: name + " is enabled or running under systemd, but only clinit may start it",
+				Fix: "type there: systemctl disable --now " + strings.Join(all, " ")})
+		}
+	}
+	return t, nil
+}
+
+func (t *TableCheck) noteFindings(table *cltab.Table, findings conf.Findings) {
+	for _, f := range findings {
+		note := Note{What: fmt.Sprintf("%s:%d: %s", f.File, f.Line, f.Found), Fix: f.Mend, Error: f.Severity == cluster.SeverityError}
+		for _, l := range table.Lines {
+			if l.Pos.Line == f.Line && f.Found == l.Program()+" is missing" {
+				note.Program = l.Program()
+			}
+		}
+		note.Blocks, note.Guest = note.Error || note.Program != "", f.Code == cltab.CodeGuest
+		t.Notes = append(t.Notes, note)
+	}
+}
+
+// noteObstacles adds the obstacles that no note has yet.
+func (t *TableCheck) noteObstacles() {
+	for _, group := range slices.Sorted(maps.Keys(t.Obstacles)) {
+		o := t.Obstacles[group]
+		anonymous := strings.NewReplacer("on "+o.Node+", ", "", " on "+o.Node, "", o.Node+" has ", "it has ")
+		what := anonymous.Replace(o.What)
+		if !slices.ContainsFunc(t.Notes, func(n Note) bool { return strings.Contains(n.What, what) }) {
+			t.Notes = append(t.Notes, Note{What: "cannot run group " + group + ": " + what, Fix: anonymous.Replace(o.Fix), Blocks: what == "systemd is missing"})
+		}
+	}
+}
+
+// checkPackage checks the settings of an NFS package. Their errors count only if the table starts it.
+func (t *TableCheck) checkPackage(table *cltab.Table, name, text string) {
+	at := slices.IndexFunc(table.Lines, func(l cltab.Line) bool {
+		return strings.Contains(l.Command, "hanfs") && slices.Contains(strings.Fields(l.Command), name)
+	})
+	p, err := hanfs.New(name, io.Discard, func(warning string) { t.Notes = append(t.Notes, Note{What: warning}) })
+	var exports bool
+	var restart []string
+	if err == nil {
+		p.Propose(text)
+		exports, restart, err = p.Preview()
+	}
+	if err != nil {
+		for line := range strings.SplitSeq(err.Error(), "\n") {
+			t.Notes = append(t.Notes, Note{What: line, Error: at >= 0, Blocks: at >= 0})
+		}
+	}
+	if exports {
+		t.Pending, t.Effects = true, append(t.Effects, "the NFS package "+name+" gets its new exports, and keeps running")
+	}
+	if len(restart) > 0 {
+		command := "hanfs stop " + name + " && hanfs start " + name
+		if at >= 0 {
+			command = "clinit restart " + table.Lines[at].Group
+		}
+		t.Tasks = append(t.Tasks, fmt.Sprintf("the NFS package %s is served with its old %s; type there: %s", name, strings.Join(restart, ", "), command))
+	}
+}
+
+// ApplyTask is left to do after a change of cluster.conf or the timeouts.
+const ApplyTask = "the running cluster does not use the new cluster.conf or timeouts yet; type there: o2cb_ctl apply"
+
+// CheckConfig is CheckTable for the whole configuration that clbuild is about to write.
+func (m *Machine) CheckConfig(ctx context.Context, c build.Config) (TableCheck, error) {
+	now, err := build.Read(m.root)
+	if err == nil {
+		err = now.ReadPackages(m.root)
+	}
+	if err != nil {
+		return TableCheck{}, err
+	}
+	// The machine keeps the files that c lacks, and uses them at the reload.
+	for name, text := range c.Packages() {
+		now.SetPackage(name, text, "")
+	}
+	files := Clinit{Table: cmp.Or(c.Table, now.Table), Packages: now.Packages()}
+	t, err := m.CheckTable(ctx, files)
+	if err != nil {
+		return t, err
+	}
+	if _, _, err := recipient.Resolve(m.root, c.Notify); c.Notifies() && err != nil {
+		t.Notes = append(t.Notes, Note{What: "cannot send messages: " + err.Error(), Fix: recipient.Fix})
+	}
+	if m.needsApply(c) {
+		t.Tasks = append(t.Tasks, ApplyTask)
+	}
+	if table, _ := cltab.Parse(build.TableFile, files.Table); len(table.Cluster) > 0 {
+		switch {
+		case m.hasSystemd() && (!t.Running || !m.isEnabled(ctx, "clinit")):
+			t.Tasks = append(t.Tasks, "clinit does not run, or does not start at boot; type there: systemctl enable --now clinit")
+		case !t.Running:
+			t.Tasks = append(t.Tasks, "clinit does not run; type there: clform")
+		case !m.isEnabled(ctx, "clinit"):
+			t.Tasks = append(t.Tasks, "clinit does not start at boot; type there: ln -s /usr/lib/o2cb/init/clinit /etc/init.d/; update-rc.d clinit defaults")
+		}
+	}
+	return t, nil
+}
+
+// needsApply reports whether the kernel has a cluster that differs from a configuration.
+func (m *Machine) needsApply(c build.Config) bool {
+	have, err := m.manager().Registered()
+	if err != nil || have == nil {
+		return false
+	}
+	file, _ := conf.Parse(build.ClusterFile, []byte(c.Cluster))
+	want := file.Cluster(have.Name)
+	if want == nil {
+		return true
+	}
+	s, _ := settings.Parse(build.SettingsName, []byte(c.Settings))
+	want.Timing = s.Timing()
+	for i, n := range want.Nodes {
+		want.Nodes[i].Local = have.Local() != nil && have.Local().Name == n.Name
+	}
+	p, err := plan.Between(have, want)
+	return err != nil || len(p.Steps) > 0
+}
