@@ -29,7 +29,7 @@ func TestForm(t *testing.T) {
 	there.WriteFile("/etc/default/o2cb", []byte("O2CB_ENABLED=true\n"), 0o644)
 	rig.Format(c)
 
-	if r := here.Run("clbuild"); r.Status != 1 || !strings.Contains(r.Stdout, "node1: /etc/cltab differs") || !strings.Contains(r.Stderr, "clbuild --force") {
+	if r := here.Run("clbuild"); r.Status != 1 || !strings.Contains(r.Stdout, "node1: /etc/cltab differs") || !strings.Contains(r.Stderr, "clbuild --yes") {
 		t.Errorf("clbuild: %d, %s%s", r.Status, r.Stdout, r.Stderr)
 	}
 	here.MustRun("clbuild", "--force")
@@ -54,9 +54,29 @@ func TestForm(t *testing.T) {
 	await(t, here, "clstat") // it is healthy
 	there.MustShell("clbuild --undo && grep prefer /etc/cltab && clbuild --undo && ! grep prefer /etc/cltab")
 
+	const pid = "pgrep -f '^sleep 100000[01]$' || true"
+	pids := func() string { return here.MustShell(pid).Stdout + there.MustShell(pid).Stdout }
+	before := pids()
+	here.MustShell("sed -i s/1000000/1000001/ /etc/cltab")
+	if r := here.MustRun("clbuild", "--dry-run"); !strings.Contains(r.Stdout, "group web restarts line a") || strings.Contains(r.Stderr, "o2cb_ctl apply") {
+		t.Errorf("a dry run: %s%s", r.Stdout, r.Stderr)
+	}
+	r := here.Shell("echo web:b:run,:ocf:heartbeat:NoSuchAgent >>/etc/cltab; clbuild --yes")
+	if r.Status != 1 || !strings.Contains(r.Stderr, "node0, node1: error: /etc/cltab:4: the agent") || pids() != before {
+		t.Errorf("an error: %d, %s%s", r.Status, r.Stdout, r.Stderr)
+	}
+	// The files are equal, and no daemon has read them.
+	for _, n := range c.Nodes() {
+		n.MustShell("sed -i '/NoSuchAgent/d; s/1000000/1000001/' /etc/cltab")
+	}
+	here.MustRun("clbuild", "--yes")
+	for _, n := range c.Nodes() {
+		n.MustShell("grep -q 1000001 /run/clinit/state")
+	}
+
 	here.MustRun("clform", "--noapps")
 	for _, n := range c.Nodes() {
-		await(t, n, "! pgrep -f '^sleep 1000000' && clstat --why web | grep -q clform")
+		await(t, n, "! pgrep -f '^sleep 1000001' && clstat --why web | grep -q clform")
 	}
 	here.MustRun("clform")
 	await(t, here, up+" || "+runs(there))
@@ -75,7 +95,7 @@ func TestForm(t *testing.T) {
 		t.Errorf("clhalt --all: %d, %s%s", r.Status, r.Stdout, r.Stderr)
 	}
 	for _, n := range c.Nodes() {
-		if r := n.Shell("pgrep -f '^sleep 1000000' || ls /sys/kernel/config/cluster/*/node"); r.Status == 0 {
+		if r := n.Shell("pgrep -f '^sleep 1000001' || ls /sys/kernel/config/cluster/*/node"); r.Status == 0 {
 			t.Errorf("%s after clhalt --all: %s", n.Name(), r.Stdout)
 		}
 	}

@@ -38,6 +38,7 @@ type call struct {
 	ssh    string
 	shell  *ssh.Shell
 	logins map[int]login // by the number of the node
+	own    cluster.Node  // set by others
 	force  bool
 	client clinit.Client
 }
@@ -124,6 +125,7 @@ func (c *call) others(ctx context.Context, config build.Config) ([]cluster.Node,
 	if err != nil {
 		return nil, err
 	}
+	c.own = *own
 	var rest []cluster.Node
 	for _, n := range nodes {
 		if n.Number != own.Number {

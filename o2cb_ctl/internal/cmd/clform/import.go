@@ -114,5 +114,5 @@ func (b *builder) add(ctx context.Context, r *migrate.Result) error {
 		return err
 	}
 	fmt.Fprintln(b.Out, "written; clbuild --undo takes it back")
-	return b.reread(ctx)
+	return b.reload(ctx)
 }

@@ -1,0 +1,287 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package clform
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/o2cb-go/o2cb/init/clinit/build"
+	"github.com/o2cb-go/o2cb/internal/patience"
+	"github.com/o2cb-go/o2cb/libo2cb"
+	"github.com/o2cb-go/o2cb/libo2cb/cluster"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/child"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision/machine"
+)
+
+// target is a node that is to use the configuration of this one. This node is a target too.
+type target struct {
+	cluster.Node
+	own      bool
+	there    build.Config // what it has
+	reached  bool
+	differs  bool
+	done     bool // it has the configuration, and has reloaded it
+	compared bytes.Buffer
+	check    machine.TableCheck
+}
+
+// older reports whether the node's clbuild can neither check a configuration nor reload systemd.
+func (t *target) older() bool { return t.there.NFS == nil }
+
+// spread checks the configuration on all nodes, asks, copies it, and reloads it.
+func (b *builder) spread(ctx context.Context) (int, error) {
+	config, err := b.readChecked()
+	if err != nil {
+		return 0, err
+	}
+	others, err := b.others(ctx, config)
+	if err != nil {
+		return 0, err
+	}
+	nodes := append([]cluster.Node{b.own}, others...)
+	all := make([]*target, len(nodes))
+	failed := b.each(nodes, func(i int, n cluster.Node) error {
+		all[i] = &target{Node: n, own: i == 0}
+		return b.look(ctx, all[i], config)
+	})
+	b.show(all)
+	differs := slices.ContainsFunc(all, func(t *target) bool { return t.differs })
+	pending := namesOf(all, func(t *target) bool { return t.check.Pending })
+	wrong := namesOf(all, func(t *target) bool {
+		return slices.ContainsFunc(t.check.Notes, func(n machine.Note) bool { return n.Error })
+	})
+	switch unattended := !b.force && !b.yes && !b.CanAsk(); {
+	case unattended && !differs && !b.dryRun: // a script that only compares
+		if pending != "" {
+			fmt.Fprintf(b.Err, "%s: the files are not in use yet; to reload them: clbuild --yes\n", pending)
+		}
+	case wrong != "" && !b.force:
+		return 0, fmt.Errorf("nothing was changed, because of the errors on %s; %w", wrong, errForce)
+	case b.dryRun:
+		printMerged(b.Err, all, "afterwards: ", func(t *target) []string { return t.check.Tasks })
+		fmt.Fprintln(b.Out, cli.DryRunDone)
+		return min(failed, cli.StatusRefused), nil
+	default:
+		if differs || pending != "" {
+			if err := b.agree(ctx, "use the configuration of this node on all nodes?"); err != nil {
+				return 0, err
+			}
+		}
+		agreed := differs || pending != "" || b.force || b.yes
+		failed += b.each(nodes, func(i int, _ cluster.Node) error { return b.apply(ctx, all[i], config, agreed) })
+		if failed > 0 {
+			fmt.Fprintf(b.Err, "%s: not done on %s; done on %s. Correct that, and type the same command again\n", Clbuild,
+				namesOf(all, func(t *target) bool { return !t.done }), cmp.Or(namesOf(all, func(t *target) bool { return t.done }), "no node"))
+		}
+	}
+	printMerged(b.Err, all, "still to do: ", func(t *target) []string { return t.check.Tasks })
+	if failed > 0 {
+		return cli.StatusRefused, nil
+	}
+	child.Republish(ctx, libo2cb.New(libo2cb.Options{}))
+	fmt.Fprintln(b.Out, "all nodes have the same configuration")
+	for _, t := range all {
+		if t.there.Manual && !config.Manual {
+			fmt.Fprintf(b.Out, "%s does not start the cluster at boot; to change that, type there: o2cb_ctl configure --no-start --enabled=true\n", t.Name)
+		}
+	}
+	return cli.StatusDone, nil
+}
+
+// readChecked returns this node's configuration, unless it has errors that no node could accept.
+func (b *builder) readChecked() (config build.Config, err error) {
+	if err = needCluster(); err == nil {
+		config, err = readAll()
+	}
+	if err != nil {
+		return config, err
+	}
+	findings := config.Check()
+	for _, f := range findings {
+		if f.File != build.TableFile || findings.Err() != nil { // the nodes report the table's warnings
+			fmt.Fprintln(b.Err, f)
+		}
+	}
+	if findings.Err() != nil {
+		return config, errors.New("the configuration of this node has errors, and is copied nowhere")
+	}
+	return config, checkFence(config)
+}
+
+// look compares a node's configuration with this one's, and has the node check the new one.
+func (b *builder) look(ctx context.Context, t *target, config build.Config) (err error) {
+	if t.there = config; !t.own {
+		if t.there, err = b.fetch(ctx, t.Node); err == nil && t.there.TableAccess == "" {
+			t.there, err = b.withAccess(ctx, t.Node, config, t.there)
+		}
+		if err != nil {
+			return err
+		}
+		t.compare(config, b.verbose)
+	}
+	switch t.reached = true; {
+	case t.own && os.Geteuid() != 0:
+		t.check.Notes = []machine.Note{{What: "only root can check and reload this node", Fix: "type: sudo clbuild"}}
+	case t.older():
+		t.check.Notes = []machine.Note{{What: "its older o2cb cannot check the files, or say which groups restart", Fix: "type there afterwards: clinit check"}}
+		if t.there.Cluster != config.Cluster || t.there.Settings != config.Settings {
+			t.check.Tasks = []string{machine.ApplyTask}
+		}
+	default:
+		if t.check, err = b.check(ctx, t, config); err != nil {
+			t.check.Notes = []machine.Note{{What: "the check has failed: " + err.Error(), Error: true}}
+		}
+	}
+	return nil
+}
+
+// checkLimit ends a check that hangs on a volume. The node may need the new configuration to recover.
+const checkLimit = 2 * time.Minute
+
+func (b *builder) check(ctx context.Context, t *target, config build.Config) (machine.TableCheck, error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, checkLimit, fmt.Errorf("no result within %v", checkLimit))
+	defer cancel()
+	return patience.Until(ctx, func() (check machine.TableCheck, err error) {
+		if t.own {
+			return machine.Local().CheckConfig(ctx, config)
+		}
+		text, err := b.send(ctx, t, config, "--examine")
+		if err == nil {
+			err = json.Unmarshal(text, &check)
+		}
+		return check, err
+	})
+}
+
+// show prints the differences, the errors and warnings, and what the change would do.
+func (b *builder) show(all []*target) {
+	for _, t := range all {
+		_, _ = t.compared.WriteTo(b.Out)
+	}
+	for _, severity := range []string{"warning: ", "error: "} {
+		printMerged(b.Err, all, severity, func(t *target) (lines []string) {
+			for _, note := range t.check.Notes {
+				if note.Error == (severity == "error: ") {
+					lines = append(lines, note.String())
+				}
+			}
+			return lines
+		})
+	}
+	printMerged(b.Out, all, "", func(t *target) []string {
+		if t.check.Pending && len(t.check.Effects) == 0 {
+			return []string{"clinit reads the new table; no group stops or starts there"}
+		}
+		return t.check.Effects
+	})
+}
+
+// printMerged prints each line once, after the names of the nodes that have it.
+func printMerged(w io.Writer, all []*target, label string, linesOf func(*target) []string) {
+	printed := map[string]bool{}
+	for _, t := range all {
+		for _, line := range linesOf(t) {
+			if !printed[line] {
+				cli.Printf(w, "%s: %s%s\n", namesOf(all, func(t *target) bool { return slices.Contains(linesOf(t), line) }), label, line)
+			}
+			printed[line] = true
+		}
+	}
+}
+
+func namesOf(all []*target, include func(*target) bool) string {
+	var names []string
+	for _, t := range all {
+		if include(t) {
+			names = append(names, t.Name)
+		}
+	}
+	return strings.Join(names, ", ")
+}
+
+// apply gives a node the configuration, and has it reload. An older node may have a table that its daemon has
+// not read, so it reloads only if the user has agreed.
+func (b *builder) apply(ctx context.Context, t *target, config build.Config, agreed bool) (err error) {
+	switch {
+	case !t.reached:
+		return nil
+	case t.own && os.Geteuid() != 0, t.older() && !agreed:
+	case t.own:
+		err = notReloaded(b.reload(ctx))
+	default:
+		err = b.copy(ctx, t, config)
+	}
+	t.done = err == nil
+	return err
+}
+
+func (b *builder) copy(ctx context.Context, t *target, config build.Config) error {
+	if t.older() { // the oldest versions ignore the access of files
+		if err := b.restrict(ctx, t.Node, config); err != nil {
+			return err
+		}
+	}
+	_, taken := b.send(ctx, t, config, "--take")
+	if taken == nil && t.older() {
+		_, taken = b.remote(ctx, t.Node, nil, "[ ! -d /run/systemd/system ] || systemctl daemon-reload")
+	}
+	there, err := b.fetch(ctx, t.Node)
+	if err != nil {
+		return fmt.Errorf("it is not known which files it has: %w", cmp.Or(taken, err))
+	}
+	if err := checkCopied(config, there); err != nil {
+		return errors.Join(taken, err)
+	}
+	return notReloaded(taken)
+}
+
+func notReloaded(err error) error {
+	if err != nil {
+		return fmt.Errorf("it has the new files, but does not use all of them: %w", err)
+	}
+	return nil
+}
+
+// checkCopied returns an error if a node does not have the files that it was sent.
+func checkCopied(sent, there build.Config) error {
+	var names []string
+	for _, d := range sent.Differences(there, "") {
+		// An older node ignores the settings that it does not know.
+		if d.Name != build.SettingsName {
+			names = append(names, d.Name)
+		}
+	}
+	if len(names) > 0 {
+		return fmt.Errorf("it still differs in %s; to see how: clbuild --verbose --dry-run", strings.Join(names, ", "))
+	}
+	return nil
+}
+
+func (b *builder) fetch(ctx context.Context, n cluster.Node) (build.Config, error) {
+	var there build.Config
+	text, err := b.remote(ctx, n, nil, Clbuild+" --print")
+	if err == nil {
+		err = json.Unmarshal(text, &there)
+	}
+	return there, err
+}
+
+// send runs clbuild on a node, with a configuration on its standard input.
+func (b *builder) send(ctx context.Context, t *target, config build.Config, option string) ([]byte, error) {
+	text, err := json.Marshal(config)
+	if err != nil {
+		return nil, err
+	}
+	return b.remote(ctx, t.Node, text, Clbuild+" "+option)
+}
