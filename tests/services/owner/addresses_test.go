@@ -112,10 +112,14 @@ func testService(t *testing.T, c *lab.Cluster, a, b *lab.Node) {
 	t.Logf("the service runs %v after the mount", time.Since(began))
 	a.MustShell("test ! -e /tmp/started && mount /srv/data")
 
-	t.Log("a lost address, a stray one, and a move")
-	a.MustShell(none + " && ip address add " + v6 + "/128 dev lo") // not the lost one: the node would answer for it, and prevent the repair
-	b.MustRun("ip", "address", "del", v4+"/24", "dev", link(b))
-	await(t, b, both(b))
+	if rig.Soaking() {
+		t.Log("a lost address and a stray one")
+		a.MustShell(none + " && ip address add " + v6 + "/128 dev lo") // not the lost one: the node would answer for it, and prevent the repair
+		b.MustRun("ip", "address", "del", v4+"/24", "dev", link(b))
+		await(t, b, both(b))
+	}
+
+	t.Log("a move")
 	await(t, a, none+" && clstat") // the failure for lack of the volume is forgotten
 	a.MustShell("clinit --wait move site " + a.Name() + " && " + both(a))
 	b.MustShell(none)
@@ -129,5 +133,5 @@ func testService(t *testing.T, c *lab.Cluster, a, b *lab.Node) {
 	for _, behind := range []string{"10.9.0.200", "2001:db8:1::9"} {
 		endsWith(t, b, "o2cb_ctl announce --take "+behind, 1, "only through a gateway")
 	}
-	b.MustShell("o2cb_ctl announce --take 203.0.113.9 >/dev/null && ip -o address show dev " + link(b) + " | grep 203.0.113.9/26")
+	b.MustShell("o2cb_ctl announce --take 203.0.113.9 >/tmp/announce.log 2>&1 && ip -o address show dev " + link(b) + " | grep 203.0.113.9/26")
 }
