@@ -28,7 +28,7 @@ func TestUnitsOfOtherNodes(t *testing.T) {
 	const text = "web:a:run,:respawn:unit:o2cb-test.service\ndb:a:run,:respawn:unit:o2cb-test.service\n:::cluster:web,db\n"
 	for only, want := range map[string]bool{"": true, ":::only:db=another-node\n": false} {
 		table, _ := cltab.Parse("cltab", text+only)
-		if got := Check(t.Context(), table); slices.ContainsFunc(got, func(f conf.Finding) bool { return f.Line == 2 }) != want {
+		if got := Check(t.Context(), table); slices.ContainsFunc(got, func(f conf.Finding) bool { return f.Line == 2 && f.Code == cltab.CodeUnit }) != want {
 			t.Errorf("with %q: %v", only, got)
 		}
 	}
