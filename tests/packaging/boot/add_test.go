@@ -5,6 +5,7 @@ package boot
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/o2cb-go/o2cb/tests/harness/lab"
 	"github.com/o2cb-go/o2cb/tests/harness/rig"
@@ -56,8 +57,9 @@ func TestAddService(t *testing.T) {
 // says runs a command that has to end with a status and to print some texts.
 func says(t *testing.T, n *lab.Node, command string, status int, wants ...string) {
 	t.Helper()
+	began := time.Now()
 	r := n.Shell(command)
-	t.Logf("%s# %s\n%s%s", n.Name(), command, r.Stdout, r.Stderr)
+	t.Logf("%s# %s\n%s%s(%v)", n.Name(), command, r.Stdout, r.Stderr, time.Since(began).Round(time.Second))
 	if r.Status != status {
 		t.Fatalf("status %d, want %d\n%s", r.Status, status, n.Shell("clstat --why; journalctl --no-pager -n 40 -u clinit").Stdout)
 	}
@@ -85,7 +87,7 @@ func testAddRefusals(t *testing.T, alpha, beta *lab.Node) {
 
 	alpha.MustShell("useradd -u 901 site && mkdir /srv/data/www && chown site /srv/data/www && systemctl restart site")
 	beta.MustShell("useradd -u 902 site && ip address add 10.9.0.80/24 dev vec0")
-	says(t, alpha, addSite+" --test 'test -e /etc/site.conf'", 1, "alpha: another machine", "beta: it has 10.9.0.80 already",
+	says(t, alpha, addSite+" --test 'test -e /etc/site.conf'", 1, "alpha: 10.9.0.80 answers on vec0", "beta: it has 10.9.0.80 already",
 		"beta: the user site has the number 902 there, and 901 on alpha", "alpha, beta: the test fails")
 	beta.MustShell("usermod -u 901 site && systemctl restart site && ip address del 10.9.0.80/24 dev vec0")
 

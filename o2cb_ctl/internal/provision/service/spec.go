@@ -61,7 +61,7 @@ func (s Spec) Lines() ([]string, error) {
 	}
 	first := ":::service:" + s.Name
 	if s.Has("guest") {
-		first = ":::guest:" + s.Name + "=" + s.Values("guest")[0]
+		first = ":::guest:" + s.Name + "=" + shellword.Quote(s.Values("guest")[0])
 	}
 	return slices.Concat([]string{first}, w.lines, w.settings), nil
 }

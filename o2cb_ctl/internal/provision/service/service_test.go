@@ -1,0 +1,168 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package service
+
+import (
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/o2cb-go/o2cb/init/clinit/cltab"
+)
+
+// spec takes pairs of an option and its value.
+func spec(name string, words ...string) Spec {
+	s := Spec{Name: name}
+	for pair := range slices.Chunk(words, 2) {
+		s.Options = append(s.Options, Option{pair[0], pair[1]})
+	}
+	return s
+}
+
+const other = "# The database\ndb:server:run,:respawn:server --name site\n:::cluster:db\n:::boot:db=run\n:::hook:site=1 logger\n"
+
+// TestLines: each kind of service gives a cluster group that starts at boot, and no finding.
+func TestLines(t *testing.T) {
+	for want, s := range map[string]Spec{
+		":::service:site|site:nginx::respawn:unit:nginx.service|:::address:site=192.0.2.80|:::check:site=http://192.0.2.80/": spec("site",
+			"address", " 192.0.2.80 ", "unit", "nginx", "check", "http://192.0.2.80/"),
+		":::service:site|site:filesystem::ocf:heartbeat:Filesystem device=/dev/sdc1 directory=/srv/db fstype=ext4|site:php8.4-fpm::respawn:unit:php8.4-fpm.service|" +
+			"site:dummy::ocf:pacemaker:Dummy|site:b.timer::respawn:unit:b.timer": spec("site",
+			"agent", "Filesystem device=/dev/sdc1 directory=/srv/db fstype=ext4", "unit", "php8.4-fpm", "agent", "ocf:pacemaker:Dummy", "unit", "b.timer"),
+		":::service:site|site:command::respawn:PW='a b' run|site:run::respawn:/opt/run a:b|site:run-2::respawn:run # c|:::after:site=db|:::with:site=db": spec("site",
+			"command", "PW='a b' run", "command", "/opt/run a:b", "command", "run # c", "after", "db", "with", "db"),
+		":::service:site|site:start::wait:up|site:stop:stop,:wait:down|site:test:test,:test:true|site:volume:test,:test:mountpoint -q '/srv/my data'|:::only:site=a,b": spec("site",
+			"start", "up", "stop", "down", "test", "true", "volume", "/srv/my data/", "only", "a,b"),
+		":::guest:site='/srv/data/my vm.xml'|:::prefer:site=beta": spec("site", "guest", "/srv/data/my vm.xml", "prefer", "beta"),
+		":::service:site|site:check:test,:test:hanfs check site|site:serve::wait:hanfs start site|site:watch::respawn:hanfs monitor site|" +
+			"site:leave:stop,:wait:hanfs stop site": spec("site", "nfs", "true"),
+	} {
+		lines, err := s.Lines()
+		if got := strings.Join(lines, "|"); got != want || err != nil {
+			t.Errorf("got  %s, %v\nwant %s", got, err, want)
+		}
+		table, findings := cltab.Parse("cltab", Append(other, lines))
+		if len(findings) > 0 || !slices.Contains(table.Cluster, "site") || table.Boot["site"] != "run" {
+			t.Errorf("%s: %v, cluster %v, boot %v", want, findings, table.Cluster, table.Boot)
+		}
+	}
+}
+
+func TestWrongOptions(t *testing.T) {
+	for want, s := range map[string]Spec{
+		"cannot be the name":    spec("a:b", "unit", "a"),
+		"at most 23":            spec(strings.Repeat("a", 24), "unit", "a"),
+		"--unit is empty":       spec("a", "unit", " "),
+		"has a line break":      spec("a", "command", "true\n:::hook:false"),
+		"--unit a is given":     spec("a", "unit", "a", "unit", "a"),
+		"--with is given twice": spec("a", "unit", "a", "with", "b", "with", "c"),
+		"repeat --unit":         spec("a", "unit", "a,b"),
+		"no other lines":        spec("a", "guest", "/a.xml", "unit", "b"),
+		"what is a to run":      spec("a", "address", "192.0.2.80"),
+		"omit --address":        spec("a", "nfs", "true", "address", "192.0.2.80"),
+		"an unused IP address":  spec("a", "unit", "a", "address", "www.example.org"),
+		"the whole path":        spec("a", "unit", "a", "volume", "data"),
+	} {
+		if lines, err := s.Lines(); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%v: got %q and %v, want %s", s, lines, err, want)
+		}
+	}
+}
+
+func TestSplit(t *testing.T) {
+	const table = `# site:a:run,:once:true
+site2:a:run,:once:true
+ site : a:run,:once:true
+:::cluster:db, site,site2
+:::SERVICE:site
+:::conflicts:site,db
+:::conflicts:db,site,site2
+:::timeout:site/a=5
+:::check:db=grep site=,site
+:::prefer:db=site
+:::hook:site=1
+:::boot: site =run`
+	const want = `# site:a:run,:once:true
+site2:a:run,:once:true
+:::cluster:db,site2
+:::conflicts:db,site2
+:::check:db=grep site=,site
+:::prefer:db=site
+:::hook:site=1
+`
+	if own, rest := Split(table, "site"); rest != want || len(own) != 7 {
+		t.Errorf("got %q and\n%s", own, rest)
+	}
+	if _, rest := Split("site:a:run,:once:true\n", "site"); rest != heading {
+		t.Errorf("the last group leaves %q", rest)
+	}
+}
+
+func TestMissing(t *testing.T) {
+	for _, c := range []struct {
+		own, wanted, missing string
+		ok                   bool
+	}{
+		{"", "a :::b", "a :::b", true},
+		{"a :::b :::own", "a :::b", "", true},
+		{"a", "a :::b", ":::b", true},
+		{"a :::wrong", "a :::b", ":::b", false},
+		{"a", "first a", "first", false},
+	} {
+		missing, ok := Missing(strings.Fields(c.own), strings.Fields(c.wanted))
+		if strings.Join(missing, " ") != c.missing || ok != c.ok {
+			t.Errorf("%+v: got %q, %v", c, missing, ok)
+		}
+	}
+}
+
+func TestHasSecret(t *testing.T) {
+	for line, want := range map[string]bool{"PGPASSWORD=x psql": true, "mysql --password x": true, "http://ann:x@host/": true,
+		"http://192.0.2.80:8080/a@b": false, "unit:passenger.service": false, "smbclient --no-pass --list=127.0.0.1": false} {
+		if HasSecret(line) != want {
+			t.Errorf("%s: got %v", line, !want)
+		}
+	}
+}
+
+// checkRoundTrip adds a service to a table and removes it again. No value may reach another group.
+func checkRoundTrip(t *testing.T, s Spec) {
+	t.Helper()
+	lines, err := s.Lines()
+	if err != nil || s.Name == "db" {
+		return
+	}
+	text := Append(other, lines)
+	if own, rest := Split(text, s.Name); rest != other || !slices.Equal(own, lines) {
+		t.Fatalf("%q: got %q and\n%s", s, own, rest)
+	}
+	table, _ := cltab.Parse("cltab", text)
+	if groups := slices.DeleteFunc(table.Groups(), func(g string) bool { return g == s.Name }); !slices.Equal(groups, []string{"db"}) {
+		t.Fatalf("%q: the groups are %q", s, groups)
+	}
+}
+
+var optionNames = strings.Fields("unit command start stop agent guest nfs address check test volume after with only prefer")
+
+func TestRoundTrip(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	pieces := []string{"a", "db", ":", ":::", "=", ",", "/", " ", "#", "'", "\t", "\n", "\r", "\u00a0", "\u2028", "é", "192.0.2.80"}
+	text := func() (s string) {
+		for range 1 + random.IntN(4) {
+			s += pieces[random.IntN(len(pieces))]
+		}
+		return s
+	}
+	for range 5000 {
+		name := []string{"site", text()}[random.IntN(2)]
+		checkRoundTrip(t, spec(name, optionNames[random.IntN(len(optionNames))], text(), optionNames[random.IntN(len(optionNames))], text()))
+	}
+}
+
+func FuzzRoundTrip(f *testing.F) {
+	f.Add("site", uint8(0), "nginx", uint8(7), "192.0.2.80/24@eth0")
+	f.Fuzz(func(t *testing.T, name string, a uint8, first string, b uint8, second string) {
+		checkRoundTrip(t, spec(name, optionNames[int(a)%len(optionNames)], first, optionNames[int(b)%len(optionNames)], second))
+	})
+}
