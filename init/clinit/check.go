@@ -30,10 +30,11 @@ func Check(ctx context.Context, table *cltab.Table) conf.Findings {
 }
 
 // CheckStandby returns what would keep this node from running the cluster groups of a table, by the names of the groups.
-// packages has the texts to use in place of the files in /etc/hanfs, by the names of the NFS packages.
-func CheckStandby(ctx context.Context, table string, packages map[string]string) map[string]Obstacle {
+// packages has the texts to use in place of the files in /etc/hanfs, by the names of the NFS packages. checked is the
+// result of Check for that table.
+func CheckStandby(ctx context.Context, table string, packages map[string]string, checked conf.Findings) map[string]Obstacle {
 	node, all := member.NodeName(), make(map[string]Obstacle)
-	for group, o := range standby.Check(ctx, standby.Request{Node: node, Path: cltab.DefaultPath, Text: table, Packages: packages}).Obstacles {
+	for group, o := range standby.Check(ctx, standby.Request{Node: node, Path: cltab.DefaultPath, Text: table, Packages: packages, Checked: &checked}).Obstacles {
 		all[group] = Obstacle{Node: node, What: o.What, Fix: o.Fix}
 	}
 	return all

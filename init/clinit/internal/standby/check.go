@@ -34,6 +34,7 @@ type Request struct {
 	Levels map[string]string // of the groups that are to run
 
 	Packages map[string]string `json:",omitempty"` // settings of NFS packages, in place of their files
+	Checked  *conf.Findings    `json:"-"`          // what clinit check has just found, so that systemd and the agents are not asked again
 }
 
 // Result is what the checks have found.
@@ -54,7 +55,10 @@ func Check(ctx context.Context, r Request) Result {
 	})
 	// A missing volume comes first, because it explains missing files.
 	c.volumes(ctx, &own)
-	c.add(&own, slices.Concat(Programs(ctx, r.Node, &own), interfaces(&own), Networks(r.Node, &own), units(ctx, &own), ocf.Check(ctx, ocf.Root(), r.Node, &own), guest.Check("/", r.Node, &own)))
+	if r.Checked == nil {
+		r.Checked = new(slices.Concat(Programs(ctx, r.Node, &own), Networks(r.Node, &own), units(ctx, &own), ocf.Check(ctx, ocf.Root(), r.Node, &own), guest.Check("/", r.Node, &own)))
+	}
+	c.add(&own, slices.Concat(systemd(&own), interfaces(&own), *r.Checked))
 	c.packages(&own)
 	c.libvirt(ctx, &own)
 	return c.Result
@@ -94,18 +98,22 @@ func (c *checker) add(table *cltab.Table, findings conf.Findings) {
 	}
 }
 
-// units checks the units of the table, as far as this process can.
-func units(ctx context.Context, table *cltab.Table) (findings conf.Findings) {
-	if !unit.HasSystemd() {
-		for _, l := range table.Lines {
-			if l.Unit() != "" {
-				findings = append(findings, missing(l, "systemd", "boot with systemd, or name other nodes in :::only:"+l.Group+"="))
-			}
+// systemd warns of the units of the table on a machine without systemd.
+func systemd(table *cltab.Table) (findings conf.Findings) {
+	for _, l := range table.Lines {
+		if l.Unit() != "" && !unit.HasSystemd() {
+			findings = append(findings, missing(l, "systemd", "boot with systemd, or name other nodes in :::only:"+l.Group+"="))
 		}
-	} else if os.Geteuid() == 0 {
-		findings = unit.CheckTable(ctx, table)
 	}
 	return findings
+}
+
+// units checks the units of the table, as far as this process can.
+func units(ctx context.Context, table *cltab.Table) conf.Findings {
+	if !unit.HasSystemd() || os.Geteuid() != 0 {
+		return nil
+	}
+	return unit.CheckTable(ctx, table)
 }
 
 // libvirt checks that this node could start any guest.

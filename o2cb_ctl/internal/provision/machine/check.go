@@ -53,7 +53,8 @@ func (m *Machine) CheckTable(ctx context.Context, c Clinit) (t TableCheck, err e
 	if err != nil {
 		return t, err
 	}
-	t = TableCheck{Findings: append(findings, clinit.Check(ctx, table)...), Obstacles: clinit.CheckStandby(ctx, c.Table, c.Packages),
+	checked := clinit.Check(ctx, table)
+	t = TableCheck{Findings: append(findings, checked...), Obstacles: clinit.CheckStandby(ctx, c.Table, c.Packages, checked),
 		Effects: preview.Effects, Pending: preview.Changed, Running: preview.Running}
 	t.noteFindings(table, slices.Concat(t.Findings, preview.Refused))
 	for _, name := range slices.Sorted(maps.Keys(c.Packages)) {
