@@ -19,6 +19,11 @@ func CheckAgents(ctx context.Context, table *cltab.Table) conf.Findings {
 	return ocf.Check(ctx, ocf.Root(), member.NodeName(), table)
 }
 
+// AgentActive reports whether the OCF resource that a line starts is active on this machine already.
+func AgentActive(ctx context.Context, l cltab.Line) bool {
+	return l.Agent() != "" && !l.Generated() && ocf.Active(ctx, ocf.Root(), l)
+}
+
 // vetted is what the agents have said about a text of the table.
 type vetted struct {
 	text  string

@@ -17,11 +17,12 @@ import (
 
 // Preview is what a daemon would do with another table.
 type Preview struct {
-	Running bool          // a daemon runs; otherwise only Units is set
+	Running bool          // a daemon runs; otherwise only Units and Left are set
 	Changed bool          // the table differs from the one that the daemon uses
 	Effects []string      // a sentence for each group that would stop, start or move
 	Refused conf.Findings // why the daemon would keep its table
 	Units   []string      // the units that the daemon's table lacks
+	Left    []string      // the groups that a daemon has left running when it ended
 }
 
 // PreviewTable compares the text of a table with the one that the daemon uses, which may be older than the file.
@@ -43,6 +44,11 @@ func PreviewTable(c Config, text string) (p Preview, err error) {
 		}
 	}
 	report, err := ReadReport(c)
+	for _, g := range was.Groups {
+		if err != nil && g.Level != "" && g.Level != group.StopLevel {
+			p.Left = append(p.Left, g.Name)
+		}
+	}
 	if p.Running = err == nil; !p.Running || text == was.Table || text == "" {
 		return p, nil
 	}

@@ -37,6 +37,7 @@ type table struct {
 	Report *clinit.Report // nil without a daemon
 	next   machine.Clinit
 	facts  machine.ServiceFacts
+	check  machine.TableCheck // of the next table
 }
 
 // edit logs in on all nodes, reads their tables, and calls do if nothing is in the way.
@@ -127,13 +128,58 @@ func (e *editor) write(ctx context.Context, start bool) error {
 	return do(ctx, e.all, machine.StepUseTable, machine.Clinit{Enabled: start, Running: start})
 }
 
+// lookAtNext has each node check its next table, and answer a question about the service.
+func (e *editor) lookAtNext(ctx context.Context, question func(*node) machine.Service) error {
+	return each(e.all, func(n *node) (err error) {
+		t := e.tables[n]
+		if t.facts, err = call(ctx, n, machine.StepLookAtService, question(n)); err == nil {
+			t.check, err = call(ctx, n, machine.StepCheckTable, t.next)
+		}
+		return err
+	})
+}
+
+// state returns the group as its node sees it, or else any daemon, and that node. Without a daemon that knows it, the node is nil.
+func (e *editor) state() (g clinit.GroupReport, at *node) {
+	for _, n := range e.all {
+		if seen, known := machine.GroupOf(e.tables[n].Report, e.group); known && (at == nil || seen.Node == n.name || seen.Node == "" && seen.State == clinit.Failed) {
+			g, at = seen, n
+		}
+	}
+	return g, at
+}
+
 // setLevel has a node bring the group to a level.
-func (e *editor) setLevel(ctx context.Context, n *node, level string) error {
-	failure, err := call(ctx, n, machine.StepSetLevel, machine.Level{Group: e.group, Level: level})
+func (e *editor) setLevel(ctx context.Context, n *node, l machine.Level) error {
+	failure, err := call(ctx, n, machine.StepSetLevel, l)
 	if failure != "" {
 		return groupError{errors.New(failure)}
 	}
 	return err
+}
+
+// stop stops the group. If an earlier stop has failed, it is repeated.
+func (e *editor) stop(ctx context.Context, nodes ...*node) error {
+	g, _ := e.state()
+	err := each(nodes, func(n *node) error {
+		return e.setLevel(ctx, n, machine.Level{Group: e.group, Level: "stop", Clear: g.Cluster != nil})
+	})
+	if errors.Is(err, ErrGroupFailed) {
+		return fmt.Errorf("%w. If a stop line is wrong, edit %s and type clbuild", err, build.TableFile)
+	}
+	return err
+}
+
+// effectSteps adds what the next table does to other groups, and to this one if it keeps running.
+func (e *editor) effectSteps(steps []Step, own bool) []Step {
+	for _, n := range e.all {
+		for _, effect := range e.tables[n].check.Effects {
+			if own || !strings.HasPrefix(effect, "group "+e.group+" ") {
+				steps = addStep(steps, n, effect)
+			}
+		}
+	}
+	return steps
 }
 
 // addStep adds a step to a plan, or its node to an equal step.

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/o2cb-go/o2cb/init/clinit"
 	"github.com/o2cb-go/o2cb/init/clinit/build"
@@ -65,27 +66,33 @@ func (a *addition) look(ctx context.Context) (found problems, err error) {
 	if !a.spec.Has("after", "with") { // otherwise a test may need the other group
 		question.Tests = a.spec.Values("test")
 	}
-	checks := make([]machine.TableCheck, len(a.all))
-	err = each(a.all, func(n *node) (err error) {
-		t, q := a.tables[n], question
+	if a.isNew() {
+		question.New = strings.Join(a.lines, "\n")
+	}
+	err = a.lookAtNext(ctx, func(n *node) machine.Service {
 		if !a.allows(n) {
-			q = machine.Service{Units: q.Units}
+			return machine.Service{Units: question.Units, New: question.New}
 		}
-		if t.facts, err = call(ctx, n, machine.StepLookAtService, q); err == nil {
-			checks[slices.Index(a.all, n)], err = call(ctx, n, machine.StepCheckTable, t.next)
-		}
-		return err
+		return question
 	})
 	if err != nil {
 		return nil, err
 	}
-	for i, n := range a.all {
+	for _, n := range a.all {
+		for _, o := range a.tables[n].facts.Obstacles {
+			found.add(n.name, o.What, o.Fix)
+		}
 		if a.allows(n) {
-			a.checkNode(n, checks[i], &found)
+			a.checkNode(n, &found)
 		}
 	}
 	a.checkAccounts(&found)
 	return found, nil
+}
+
+// isNew reports whether no node has the group yet.
+func (a *addition) isNew() bool {
+	return !slices.ContainsFunc(a.all, func(n *node) bool { return len(a.missing[n]) < len(a.lines) })
 }
 
 func (a *addition) allows(n *node) bool { return a.parsed.Policy(a.group).Allows(n.name) }
@@ -134,7 +141,7 @@ func (a *addition) checkTable(found *problems) {
 	text := a.tables[a.own].next.Table
 	parsed, findings := cltab.Parse(build.TableFile, text)
 	a.parsed = parsed
-	for _, f := range findings {
+	for _, f := range append(findings, parsed.CheckNames(namesOf(a.all), nil)...) {
 		if line := lineOf(text, f.Line); slices.Contains(a.lines, line) {
 			found.add(a.own.name, f.Found+", in the line "+line, asOption.Replace(f.Mend))
 		} else if f.Severity == cluster.SeverityError {
@@ -162,18 +169,15 @@ func lineOf(text string, number int) string {
 }
 
 // checkNode reports why a node could not run the group. Lesser warnings become tasks.
-func (a *addition) checkNode(n *node, check machine.TableCheck, found *problems) {
-	t, before := a.tables[n], len(*found)
-	for _, o := range t.facts.Obstacles {
-		found.add(n.name, o.What, o.Fix)
-	}
+func (a *addition) checkNode(n *node, found *problems) {
+	t := a.tables[n]
 	blocked := len(t.facts.Obstacles) > 0
 	for _, u := range t.facts.Units {
 		if u.ID != u.Name { // disabling it would remove the alias
 			found.add(n.name, u.Name+" is only another name of "+u.ID, "write --unit "+u.ID)
 		}
 	}
-	for _, f := range check.Findings {
+	for _, f := range t.check.Findings {
 		switch {
 		case !slices.Contains(a.lines, lineOf(t.next.Table, f.Line)):
 		case f.Severity == cluster.SeverityError || f.Code == cltab.CodeEscapes || f.Code == cltab.CodeNames:
@@ -183,7 +187,17 @@ func (a *addition) checkNode(n *node, check machine.TableCheck, found *problems)
 			a.leave(n, f.Found+": "+f.Mend)
 		}
 	}
-	if o, is := check.Obstacles[a.group]; is && !blocked && len(*found) == before {
+	for _, note := range t.check.Notes {
+		what, fix, _ := strings.Cut(strings.TrimPrefix(note.What, a.group+": "), ": ")
+		switch {
+		case note.Package != a.group:
+		case strings.Contains(what, "power cut") && strings.Contains(what, " data "):
+			found.add(n.name, what, fix)
+		default:
+			a.leave(n, note.What)
+		}
+	}
+	if o, is := t.check.Obstacles[a.group]; is && !blocked {
 		here := strings.NewReplacer("on "+n.name+", ", "", " on "+n.name, "")
 		found.add(n.name, here.Replace(o.What), here.Replace(o.Fix))
 	}
@@ -210,24 +224,22 @@ func (a *addition) checkAccounts(found *problems) {
 	}
 }
 
-// state returns the group as some daemon sees it.
-func (a *addition) state() (g clinit.GroupReport) {
-	for _, n := range a.all {
-		if seen, known := machine.GroupOf(a.tables[n].Report, a.group); known && (g.Name == "" || seen.Node == n.name) {
-			g = seen
-		}
-	}
-	return g
-}
-
 // hasFailed reports whether an earlier start of the group has not worked. The user may have corrected the cause since.
 func (a *addition) hasFailed() bool {
-	g := a.state()
-	return g.Name != "" && g.Health() == clinit.Down
+	g, at := a.state()
+	return at != nil && g.Health() == clinit.Down
+}
+
+// stopNodes returns the nodes that run the stop commands before the group is added.
+func (a *addition) stopNodes() []*node {
+	return slices.DeleteFunc(slices.Clone(a.all), func(n *node) bool { return !a.isNew() || !a.spec.Has("stop") || !a.allows(n) })
 }
 
 func (a *addition) steps() []Step {
 	steps := a.unitSteps([]Step{})
+	for _, n := range a.stopNodes() {
+		steps = addStep(steps, n, "stop a copy that runs already, with the command of --stop")
+	}
 	for _, n := range a.all {
 		t := a.tables[n]
 		if text, is := t.next.Packages[a.group]; is && text != t.Packages[a.group] {
@@ -245,9 +257,10 @@ func (a *addition) steps() []Step {
 	for _, n := range a.where(func(t *table) bool { return !t.Running || !t.Enabled }) {
 		steps = addStep(steps, n, "start clinit, now and at each boot")
 	}
-	if a.state().Summary() == "running" && !a.hasFailed() {
-		return steps
+	if g, _ := a.state(); g.Summary() == "running" && !a.hasFailed() {
+		return a.effectSteps(steps, true)
 	}
+	steps = a.effectSteps(steps, false)
 	for _, n := range a.all {
 		does := "be ready to run " + a.group
 		if where := a.tables[n].facts.Interfaces; len(where) > 0 {
@@ -264,37 +277,81 @@ func (a *addition) perform(ctx context.Context) error {
 	if err := do(ctx, a.all, machine.StepDisableUnits, a.units(a.tables[a.own].next.Table)); err != nil {
 		return err
 	}
+	if err := do(ctx, a.stopNodes(), machine.StepRunStops, a.spec.Values("stop")); err != nil {
+		return err
+	}
 	if err := a.write(ctx, true); err != nil {
 		return err
 	}
-	if a.hasFailed() {
-		if err := a.setLevel(ctx, a.own, "stop"); err != nil {
+	if _, at := a.state(); a.hasFailed() {
+		if err := a.stop(ctx, at); err != nil {
 			return err
 		}
 		if err := do(ctx, a.all, machine.StepClearGroup, a.group); err != nil {
 			return err
 		}
 	}
-	a.say("Waiting for %s to start…\n", a.group)
-	if err := a.setLevel(ctx, a.own, cltab.GuestLevel); errors.Is(err, ErrGroupFailed) {
-		return fmt.Errorf("%w. It stays in the table until: clinit remove %s", err, a.group)
-	} else if err != nil {
-		return err
+	err := a.start(ctx)
+	if err == nil {
+		err = a.review(ctx)
 	}
-	return a.review(ctx)
+	if errors.Is(err, ErrGroupFailed) {
+		return fmt.Errorf("%w. It stays in the table until: clinit remove %s", err, a.group)
+	}
+	return err
+}
+
+// start starts the group, and says from time to time what it waits for.
+func (a *addition) start(ctx context.Context) error {
+	a.say("Waiting for %s to start\n", a.group)
+	done := make(chan error, 1)
+	go func() { done <- a.setLevel(ctx, a.own, machine.Level{Group: a.group, Level: "run"}) }()
+	for said := ""; ; {
+		select {
+		case err := <-done:
+			return err
+		case <-time.After(20 * time.Second):
+		}
+		g, _, _ := a.current(ctx) // the wait reports what fails
+		why := strings.Join(g.Why(), "; ")
+		if strings.Contains(why, "line start runs") {
+			why += "; a server that stays in the foreground needs --command, and not --start"
+		}
+		if why != "" && why != said {
+			a.say("  %s\n", why)
+		}
+		said = why
+	}
+}
+
+// current returns the group as its node sees it now, and that node.
+func (a *addition) current(ctx context.Context) (g clinit.GroupReport, at *node, err error) {
+	err = each(a.all, func(n *node) (err error) {
+		a.tables[n].Report, err = call(ctx, n, machine.StepLookAtDaemon, struct{}{})
+		return err
+	})
+	g, at = a.state()
+	return g, at, err
 }
 
 // review says where the group runs, and what would keep it from surviving its node.
 func (a *addition) review(ctx context.Context) error {
 	report, err := call(ctx, a.own, machine.StepAwaitHealth, a.group)
-	g, found := machine.GroupOf(report, a.group)
-	at := find(a.all, g.Node)
-	if err != nil || !found || at < 0 {
-		return cmp.Or(err, error(groupError{errors.New("group " + a.group + " has started, but no node has it now: see clstat --why " + a.group)}))
+	if err != nil {
+		return err
+	}
+	g, at, err := a.current(ctx)
+	if err != nil {
+		return err
+	}
+	// A check that was added to a running group does not fail it.
+	unchecked := slices.ContainsFunc(g.Lines, func(l clinit.LineReport) bool { return l.Mode == string(cltab.Check) && !l.Passed })
+	if report == nil || g.Cluster == nil || g.Summary() != "running" || g.Health() == clinit.Down || unchecked {
+		return groupError{fmt.Errorf("group %s is %s: %s", a.group, g.Where(), strings.Join(g.Why(), "; "))}
 	}
 	a.result = a.group + " runs on " + g.Node
-	if standby := g.Cluster.Standby; len(standby) > 0 {
-		a.result += ", and " + strings.Join(standby, " or ") + " can take it over"
+	if seen, _ := machine.GroupOf(report, a.group); seen.Cluster != nil && len(seen.Cluster.Standby) > 0 {
+		a.result += ", and " + strings.Join(seen.Cluster.Standby, " or ") + " can take it over"
 	}
 	for _, p := range report.Problems() {
 		if slices.Contains(p.Groups, a.group) {
@@ -304,9 +361,9 @@ func (a *addition) review(ctx context.Context) error {
 	if a.spec.Has("agent", "guest", "nfs") { // their data may be on a disk that moves with them
 		return nil
 	}
-	dir, err := call(ctx, a.all[at], machine.StepFindLocalData, a.group)
+	dir, err := call(ctx, at, machine.StepFindLocalData, a.group)
 	if dir != "" {
-		a.leave(a.all[at], fmt.Sprintf("%s keeps files in %s, which the other nodes do not have. If it needs them after a failover, move them to a shared volume.", a.group, dir))
+		a.leave(at, fmt.Sprintf("%s keeps files in %s, which the other nodes do not have. If it needs them after a failover, move them to a shared volume.", a.group, dir))
 	}
 	return err
 }

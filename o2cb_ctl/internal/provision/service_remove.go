@@ -73,15 +73,23 @@ func (e *editor) lookAtRemoval(ctx context.Context) (found problems, err error) 
 		}
 		return nil, fmt.Errorf("no node has a group %s; clstat lists the groups", e.group)
 	}
-	return found, each(e.all, func(n *node) (err error) {
-		e.tables[n].facts, err = call(ctx, n, machine.StepLookAtService, machine.Service{Units: e.removedUnits()})
-		return err
-	})
+	if len(found) > 0 {
+		return found, nil
+	}
+	err = e.lookAtNext(ctx, func(*node) machine.Service { return machine.Service{Units: e.removedUnits()} })
+	for _, n := range e.where(func(t *table) bool { return slices.Contains(t.check.Left, e.group) }) {
+		found.add(n.name, "group "+e.group+" runs there without clinit, so it cannot be stopped", "type there: clform")
+	}
+	return found, err
 }
 
-// stoppers returns the nodes that can be told to stop the group.
+// stoppers returns the nodes that are told to stop the group. A local group may run on all of them.
 func (e *editor) stoppers() []*node {
-	return e.where(func(t *table) bool { return e.has(t) && e.knows(t) })
+	nodes := e.where(func(t *table) bool { return e.has(t) && e.knows(t) })
+	if g, at := e.state(); g.Cluster != nil && slices.Contains(nodes, at) {
+		return []*node{at}
+	}
+	return nodes
 }
 
 func (e *editor) removalSteps() []Step {
@@ -89,7 +97,7 @@ func (e *editor) removalSteps() []Step {
 	for _, n := range e.stoppers() {
 		steps = addStep(steps, n, "stop "+e.group)
 	}
-	steps = e.unitSteps(steps)
+	steps = e.effectSteps(e.unitSteps(steps), false)
 	for _, n := range e.all {
 		if lines, _ := service.Split(e.tables[n].Table, e.group); len(lines) > 0 {
 			steps = addStep(steps, n, "take "+e.group+" out of "+build.TableFile+":", lines...)
@@ -101,8 +109,7 @@ func (e *editor) removalSteps() []Step {
 }
 
 func (e *editor) remove(ctx context.Context) error {
-	// Each node waits for itself, because a group that is not the cluster's may run on all of them.
-	if err := each(e.stoppers(), func(n *node) error { return e.setLevel(ctx, n, "stop") }); err != nil {
+	if err := e.stop(ctx, e.stoppers()...); err != nil {
 		return err
 	}
 	masked := make([][]string, len(e.all))

@@ -13,12 +13,15 @@ import (
 
 const addSite = "clinit add site --unit site --address 10.9.0.80 --check 'test -e /srv/data/up'"
 
+// siteUnit is outside the directories of systemd, so "systemctl disable" would remove it.
+const siteUnit = "/opt/site.service"
+
 // installUnit starts a unit now and at each boot, as Debian's packages do. more has further lines of its service.
-func installUnit(n *lab.Node, name, more string) {
-	n.MustShell("mkdir -p /usr/local/lib/systemd/system")
-	n.WriteFile("/usr/local/lib/systemd/system/"+name+".service",
+func installUnit(n *lab.Node, path, more string) {
+	n.MustShell("mkdir -p /usr/local/lib/systemd/system /opt")
+	n.WriteFile(path,
 		[]byte("[Service]\nExecStart=/bin/sleep infinity\n"+more+"\n[Install]\nWantedBy=multi-user.target\n"), 0o644)
-	n.MustShell("systemctl daemon-reload && systemctl -q enable --now " + name)
+	n.MustShell("systemctl daemon-reload && systemctl -q enable --now " + path)
 }
 
 // killer is a program for --ssh. It kills the command that has called it when that reaches a step on the other node.
@@ -30,7 +33,7 @@ exec ssh "$@"
 // TestAddService: clinit add refuses what would not work, survives a kill at each step, and remove leaves nothing
 // that would start on all nodes.
 func TestAddService(t *testing.T) {
-	c := lab.Start(t, lab.Nodes(2), lab.Names("alpha", "beta"), lab.Disk("data", "256M"),
+	c := lab.Start(t, lab.Nodes(2), lab.Names("alpha", "beta"), lab.Disk("data", "256M"), lab.Disk("spare", "16M"),
 		lab.KeepRoot("256M"), lab.BootLimit(patience), lab.RunLimit(patience))
 	alpha, beta := c.Node(0), c.Node(1)
 	inParallel(c.Nodes(), func(n *lab.Node) {
@@ -48,7 +51,7 @@ func TestAddService(t *testing.T) {
 	alpha.MustShell("o2cb_ctl init web alpha beta --disk " + c.Disk(0) + " --erase " + c.Disk(0) + " && touch /srv/data/up")
 	alpha.WriteFile("/usr/local/bin/killer", []byte(killer), 0o755)
 
-	testAddRefusals(t, alpha, beta)
+	testAddRefusals(t, alpha, beta, c.Disk(1))
 	testAddKilled(t, alpha, beta)
 	testSecondService(t, alpha, beta)
 	testRemoveService(t, alpha, beta)
@@ -80,17 +83,22 @@ func runsOn(unit string, nodes ...*lab.Node) (found []*lab.Node) {
 	return found
 }
 
-func testAddRefusals(t *testing.T, alpha, beta *lab.Node) {
-	installUnit(alpha, "site", "User=site")
+func testAddRefusals(t *testing.T, alpha, beta *lab.Node, spare string) {
+	installUnit(alpha, siteUnit, "User=site")
 	says(t, alpha, addSite, 1, "beta: there is no unit site.service")
-	installUnit(beta, "site", "User=site")
+	installUnit(beta, siteUnit, "User=site")
 
 	alpha.MustShell("useradd -u 901 site && mkdir /srv/data/www && chown site /srv/data/www && systemctl restart site")
 	beta.MustShell("useradd -u 902 site && ip address add 10.9.0.80/24 dev vec0")
 	says(t, alpha, addSite+" --test 'test -e /etc/site.conf'", 1, "alpha: 10.9.0.80 answers on vec0", "beta: it has 10.9.0.80 already",
-		"beta: the user site has the number 902 there, and 901 on alpha", "alpha, beta: the test fails")
+		"beta: the user site has the number 902 there, and 901 on alpha", `alpha, beta: the test "test -e /etc/site.conf" has failed`)
 	beta.MustShell("usermod -u 901 site && systemctl restart site && ip address del 10.9.0.80/24 dev vec0")
 
+	beta.MustShell("mkfs.ext4 -q " + spare + " && mount " + spare + " /mnt")
+	says(t, alpha, "clinit add db --agent 'Filesystem device="+spare+" directory=/srv/db fstype=ext4'", 1, "beta: the resource of heartbeat:Filesystem is in use")
+	beta.MustShell("umount /mnt")
+
+	says(t, alpha, addSite+" --only bta", 1, "did you mean beta?")
 	says(t, alpha, addSite+" --ssh 'ssh -p 1'", 1, "beta: ssh cannot log in")
 	beta.MustShell("echo 'other:x:run,:respawn:sleep 1000' >/etc/cltab")
 	says(t, alpha, addSite, 1, "beta: its /etc/cltab differs from the one on alpha")
@@ -109,12 +117,10 @@ func killAt(t *testing.T, n *lab.Node, step, command string) {
 	says(t, n, "STEP="+step+" setsid -w sh -c \""+command+" --ssh killer\"; test $? != 0 && echo {} | o2cb_ctl init-step settle", 0, "Plan:")
 }
 
-// differs waits until the verdict of each node shows that the work is not complete.
-func differs(t *testing.T, nodes ...*lab.Node) {
+// differs waits until the verdict of a node with the new table shows that the work is not complete.
+func differs(t *testing.T, n *lab.Node) {
 	t.Helper()
-	for _, n := range nodes {
-		rig.Await(t, n, "a verdict that names the table or clinit", "! o2cb_ctl status --check >/tmp/verdict && grep -E 'cltab|clinit' /tmp/verdict", "o2cb_ctl status")
-	}
+	rig.Await(t, n, "a verdict that names the table or clinit", "! o2cb_ctl status --check >/tmp/verdict && grep -E 'cltab|clinit' /tmp/verdict", "o2cb_ctl status")
 }
 
 func testAddKilled(t *testing.T, alpha, beta *lab.Node) {
@@ -125,7 +131,7 @@ func testAddKilled(t *testing.T, alpha, beta *lab.Node) {
 		if on := runsOn("site", alpha, beta); len(on) > 1 {
 			t.Fatalf("killed at %s, the unit runs on both nodes", step)
 		}
-		differs(t, alpha) // beta may have no table yet, and then knows of no service
+		differs(t, alpha)
 	}
 	// The check fails, so the command is still waiting when it is killed.
 	says(t, alpha, "rm /srv/data/up; setsid "+addSite+` >/tmp/out 2>&1 &
@@ -136,7 +142,7 @@ func testAddKilled(t *testing.T, alpha, beta *lab.Node) {
 		t.Fatalf("the unit runs on %d nodes", len(on))
 	}
 	for _, n := range []*lab.Node{alpha, beta} {
-		prints(t, n, "systemctl is-enabled site clinit; grep -c service:site /etc/cltab; stat -c %a /etc/cltab", "disabled\nenabled\n1\n644\n")
+		prints(t, n, "systemctl is-enabled site clinit; grep -c service:site /etc/cltab; stat -c %a /etc/cltab", "linked\nenabled\n1\n644\n")
 		rig.Await(t, n, "the verdict", "o2cb_ctl status --check", "o2cb_ctl status")
 	}
 	prints(t, beta, "head -n 1 /etc/cltab", "# A comment of beta\n")
@@ -155,14 +161,14 @@ func testAddKilled(t *testing.T, alpha, beta *lab.Node) {
 func testSecondService(t *testing.T, alpha, beta *lab.Node) {
 	const add = "clinit add job --unit job --after site"
 	for _, n := range []*lab.Node{alpha, beta} {
-		n.MustShell("mkdir /var/lib/job && touch /srv/data/job")
-		installUnit(n, "job", "ExecStartPre=/usr/bin/test -e /srv/data/job")
+		n.MustShell("touch /srv/data/job")
+		installUnit(n, "/usr/local/lib/systemd/system/job.service", "ExecStartPre=/usr/bin/test -e /srv/data/job")
 		// Like a database of Debian, it starts with another unit.
 		n.MustShell("systemctl -q add-wants sysinit.target job --runtime")
 	}
 	alpha.MustShell("rm /srv/data/job")
 	killAt(t, alpha, "edit-table", add)
-	differs(t, alpha, beta)
+	differs(t, alpha)
 	says(t, beta, "clinit add third --command 'sleep 1000'", 1, "differs from the one on beta")
 	says(t, alpha, add, 4, "group job", "type the same command again")
 	alpha.MustShell("touch /srv/data/job")
@@ -177,12 +183,27 @@ func testRemoveService(t *testing.T, alpha, beta *lab.Node) {
 	says(t, alpha, "clinit remove site", 0)
 	for _, n := range []*lab.Node{alpha, beta} {
 		prints(t, n, "systemctl is-enabled site job; systemctl is-active site job; grep -vc '^#' /etc/cltab; ip address | grep 10.9.0.80",
-			"disabled\nmasked\ninactive\ninactive\n0\n")
+			"linked\nmasked\ninactive\ninactive\n0\n")
 		rig.Await(t, n, "the verdict", "o2cb_ctl status --check", "o2cb_ctl status")
 	}
 	prints(t, beta, "cat /etc/cltab", "# A comment of beta\n")
 
+	testStuckService(t, alpha, beta)
+
 	// The cluster remembers that the group was stopped.
 	says(t, alpha, "clinit add site --command 'PASSWORD=secret sleep 1000' --only beta", 0, "site runs on beta")
 	prints(t, alpha, "stat -c %a /etc/cltab", "600\n")
+}
+
+// testStuckService: a wrong stop command never gets into a table. One that fails later is repeated by the next remove.
+func testStuckService(t *testing.T, alpha, beta *lab.Node) {
+	const add = "clinit add box --start true --stop 'test -e /srv/data/stops'"
+	says(t, alpha, add, 1, "also when the service does not run")
+	prints(t, alpha, "grep -c box /etc/cltab", "0\n")
+	says(t, alpha, "touch /srv/data/stops && "+add, 0)
+	if rig.Soaking() { // it waits half a minute
+		says(t, alpha, add+" --check false", 4, "has failed")
+	}
+	says(t, alpha, "rm /srv/data/stops && clinit remove box", 4, "If a stop line is wrong")
+	says(t, beta, "touch /srv/data/stops && clinit remove box", 0)
 }

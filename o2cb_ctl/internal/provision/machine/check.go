@@ -29,6 +29,7 @@ type Note struct {
 	Blocks    bool `json:",omitempty"` // an error, or a missing program: clinit should not start on the machine
 
 	Program string `json:",omitempty"` // that is missing
+	Package string `json:",omitempty"` // the NFS package that hanfs warns of
 	Guest   bool   `json:",omitempty"` // it is about a guest, whose files are on a volume
 }
 
@@ -44,6 +45,7 @@ type TableCheck struct {
 	Tasks   []string // what is left to do when they are in use
 	Pending bool     // the daemon or an NFS server uses other settings
 	Running bool     // the daemon
+	Left    []string // the groups that run without it
 }
 
 // CheckTable checks a table and the NFS packages that the machine is about to get. It changes nothing.
@@ -55,7 +57,7 @@ func (m *Machine) CheckTable(ctx context.Context, c Clinit) (t TableCheck, err e
 	}
 	checked := clinit.Check(ctx, table)
 	t = TableCheck{Findings: append(findings, checked...), Obstacles: clinit.CheckStandby(ctx, c.Table, c.Packages, checked),
-		Effects: preview.Effects, Pending: preview.Changed, Running: preview.Running}
+		Effects: preview.Effects, Pending: preview.Changed, Running: preview.Running, Left: preview.Left}
 	t.noteFindings(table, slices.Concat(t.Findings, preview.Refused))
 	for _, name := range slices.Sorted(maps.Keys(c.Packages)) {
 		t.checkPackage(table, name, c.Packages[name])
@@ -104,7 +106,7 @@ func (t *TableCheck) checkPackage(table *cltab.Table, name, text string) {
 	at := slices.IndexFunc(table.Lines, func(l cltab.Line) bool {
 		return strings.Contains(l.Command, "hanfs") && slices.Contains(strings.Fields(l.Command), name)
 	})
-	p, err := hanfs.New(name, io.Discard, func(warning string) { t.Notes = append(t.Notes, Note{What: warning}) })
+	p, err := hanfs.New(name, io.Discard, func(warning string) { t.Notes = append(t.Notes, Note{What: warning, Package: name}) })
 	var exports bool
 	var restart []string
 	if err == nil {

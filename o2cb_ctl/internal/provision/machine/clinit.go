@@ -14,6 +14,8 @@ import (
 	"slices"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/o2cb-go/o2cb/init/clinit"
 	"github.com/o2cb-go/o2cb/init/clinit/build"
 	"github.com/o2cb-go/o2cb/init/hanfs"
@@ -157,6 +159,7 @@ func (m *Machine) startClinit(ctx context.Context) error {
 }
 
 func (m *Machine) enableClinit(ctx context.Context) error {
+	defer m.syncEtc()
 	if m.hasSystemd() {
 		return m.enableUnit(ctx, "clinit")
 	}
@@ -179,6 +182,14 @@ func (m *Machine) enableClinit(ctx context.Context) error {
 		return errors.New("the service clinit is disabled, and would not start at boot; type: update-rc.d clinit enable, or: chkconfig clinit on")
 	}
 	return err
+}
+
+// syncEtc makes the links of enabled services survive a power cut.
+func (m *Machine) syncEtc() {
+	if etc, err := os.Open(m.path("/etc")); err == nil {
+		_ = unix.Syncfs(int(etc.Fd())) // the kernel writes them within seconds anyway
+		_ = etc.Close()
+	}
 }
 
 // enableUnit makes systemd start a service at boot.

@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -30,6 +31,7 @@ type Service struct {
 	Addresses []string // as in the setting address
 	Probe     []string // those of them that no machine may have yet
 	Tests     []string // commands that have to pass
+	New       string   // the lines of the group, unless a table has it already; none of its resources may be active
 }
 
 // ServiceFacts is the answer of LookAtService.
@@ -61,14 +63,42 @@ func (m *Machine) LookAtService(ctx context.Context, s Service) (f ServiceFacts,
 		f.Interfaces = append(f.Interfaces, prefix.String()+" on "+link.Name)
 	}
 	for _, test := range s.Tests {
-		limited, cancel := context.WithTimeout(ctx, cltab.DefaultTestTimeout)
-		if err := m.run(limited, "/bin/sh", "-c", test); err != nil {
-			f.Obstacles = append(f.Obstacles, clinit.Obstacle{What: "the test fails: " + strings.TrimSuffix(strings.TrimPrefix(err.Error(), "/bin/sh -c "), ": "),
-				Fix: "prepare the node until that command passes there"})
+		if err := m.shell(ctx, test, cltab.DefaultTestTimeout); err != nil {
+			f.Obstacles = append(f.Obstacles, clinit.Obstacle{What: "the test " + err.Error(), Fix: "prepare the node until that command passes there"})
 		}
-		cancel()
+	}
+	table, _ := cltab.Parse(build.TableFile, s.New)
+	for _, l := range table.Lines {
+		if clinit.AgentActive(ctx, l) {
+			f.Obstacles = append(f.Obstacles, clinit.Obstacle{What: "the resource of " + l.Agent() + " is in use, and a second node could start it too",
+				Fix: "stop or unmount it there, and keep it from starting at boot"})
+		}
 	}
 	return f, nil
+}
+
+// shell runs a command of a table. Its text may have a password, so it is not among the arguments, which every user sees.
+func (m *Machine) shell(ctx context.Context, command string, limit time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, "/bin/sh", "-c", `eval "$CLINIT_COMMAND"`)
+	cmd.Dir, cmd.Env, cmd.WaitDelay = "/", append(os.Environ(), "CLINIT_COMMAND="+command), time.Second
+	out, err := cmd.CombinedOutput()
+	if err == nil || errors.Is(err, exec.ErrWaitDelay) {
+		return nil
+	}
+	lines := strings.Split(strings.TrimSpace(string(out)), "\n")
+	return fmt.Errorf("%q has failed: %s", command, cmp.Or(lines[len(lines)-1], err.Error()))
+}
+
+// RunStops runs the stop commands of a new group. That ends a copy which was started by hand, and shows that the commands work.
+func (m *Machine) RunStops(ctx context.Context, commands []string) error {
+	for _, command := range commands {
+		if err := m.shell(ctx, command, 5*time.Minute); err != nil {
+			return fmt.Errorf("%w. It has to succeed in the directory /, and also when the service does not run", err)
+		}
+	}
+	return nil
 }
 
 // checkUnused returns an error if this or another machine has an address.
@@ -113,13 +143,21 @@ func (m *Machine) ClearGroup(ctx context.Context, group string) error {
 }
 
 // Level is a level for a group.
-type Level struct{ Group, Level string }
+type Level struct {
+	Group, Level string
+	Clear        bool // repeat the stop lines if they have failed on this machine before
+}
 
 // SetLevel brings a group to a level, and waits until it has settled. It returns why the group has failed, or "".
 func (m *Machine) SetLevel(ctx context.Context, l Level) (failure string, err error) {
 	client := m.client()
 	if err := client.Tell(ctx, l.Group, l.Level); err != nil {
 		return "", err
+	}
+	if l.Clear {
+		if err := client.Clear(ctx, l.Group); err != nil {
+			return "", err
+		}
 	}
 	client.Notice = func(text string) { failure = text }
 	state, err := client.Wait(ctx, l.Group, l.Level)

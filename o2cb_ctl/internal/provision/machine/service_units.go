@@ -4,7 +4,9 @@ package machine
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -90,17 +92,28 @@ func (m *Machine) lookAtAccount(ctx context.Context, u *Unit) {
 func (m *Machine) DisableUnits(ctx context.Context, names []string) error {
 	for _, name := range names {
 		u, err := m.lookAtUnit(ctx, name)
-		if err == nil && len(u.Enabled) > 0 {
-			err = m.run(ctx, append([]string{"systemctl", "--quiet", "disable", "--"}, u.Enabled...)...)
-		}
 		if err == nil && len(u.Active) > 0 {
 			err = m.run(ctx, append([]string{"systemctl", "stop", "--"}, u.Active...)...)
+		}
+		for _, one := range u.Enabled {
+			err = errors.Join(err, m.disable(ctx, one))
 		}
 		if err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// disable disables a unit. systemctl also removes the link to a unit whose file is outside systemd's directories, so that is put back.
+func (m *Machine) disable(ctx context.Context, name string) error {
+	link := m.path("/etc/systemd/system/" + name)
+	target, notLinked := os.Readlink(link)
+	err := m.run(ctx, "systemctl", "--quiet", "--no-reload", "disable", "--", name)
+	if _, gone := os.Lstat(link); notLinked == nil && gone != nil {
+		err = errors.Join(err, os.Symlink(target, link))
+	}
+	return errors.Join(err, m.run(ctx, "systemctl", "daemon-reload"))
 }
 
 // MaskUnits disables units that are about to leave the table, and so lose their guard. It masks and returns those

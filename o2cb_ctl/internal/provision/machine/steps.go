@@ -62,6 +62,7 @@ var (
 	StepLookAtService = answer("look-service", (*Machine).LookAtService)
 	StepDisableUnits  = change(order("disable-units", (*Machine).DisableUnits))
 	StepMaskUnits     = change(answer("mask-units", (*Machine).MaskUnits))
+	StepRunStops      = change(order("run-stops", (*Machine).RunStops))
 	StepEditTable     = change(order("edit-table", (*Machine).EditTable))
 	StepClearGroup    = order("clear-group", (*Machine).ClearGroup)
 	StepSetLevel      = answer("set-level", (*Machine).SetLevel)
