@@ -11,6 +11,7 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/group"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/decide"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/engine"
+	"github.com/o2cb-go/o2cb/init/clinit/internal/guest"
 )
 
 // Outcome is how a group works on the node that has it.
@@ -26,6 +27,9 @@ func (p *Placement) Outcome(g engine.Group) Outcome {
 	if p.remote(g.Name) {
 		seen := p.view.Groups[g.Name]
 		return Outcome{seen.Trouble, !seen.Unsteady, seen.Crashes, seen.Follows != 0 && seen.Follows != mark(seen.Wish)}
+	}
+	if g.Trouble != "" && g.Away != "" { // the check fails only until the lease has followed the guest
+		g.Trouble = guest.RunsOn(g.Away)
 	}
 	return Outcome{cmp.Or(p.unfollowed(g.Name), g.Trouble, p.blocked(g), p.byHand(g)), p.steady(g), g.Crashes, false}
 }

@@ -306,7 +306,8 @@ func TestGuest(t *testing.T) {
 			w.expect(t, max(w.host(0), 0), 2)
 		},
 		"its host's daemon starts a little later than the others": func(t *testing.T, w *world) {
-			for _, waiter := range []int{0, 1} {
+			for round := range 40 { // in some of them, the wait looks while the lease passes to that host
+				waiter := round % 2
 				w.killDaemon(&w.nodes[2], time.Minute)
 				w.pass(t, 30*time.Second)
 				w.byHand(0, 2)
