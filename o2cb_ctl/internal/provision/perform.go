@@ -4,6 +4,7 @@ package provision
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -63,7 +64,14 @@ func each(nodes []*node, do func(*node) error) error {
 		wait.Go(func() { errs[i] = do(n) })
 	}
 	wait.Wait()
-	return errors.Join(errs...)
+	var all error
+	for _, err := range errs {
+		if all != nil && err != nil {
+			err = fmt.Errorf("%w; %w", all, err) // a message has one line
+		}
+		all = cmp.Or(err, all)
+	}
+	return all
 }
 
 // meet has the nodes that are not in a cluster reach each other on the cluster's port: the kernel's

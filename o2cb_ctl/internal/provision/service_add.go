@@ -309,6 +309,11 @@ func (a *addition) start(ctx context.Context) error {
 	for said := ""; ; {
 		select {
 		case err := <-done:
+			if errors.Is(err, ErrGroupFailed) { // only the group's own node has the messages of its lines
+				if g, _, _ := a.current(ctx); g.Cause != "" && !strings.Contains(err.Error(), g.Cause) {
+					err = fmt.Errorf("%w: %s", err, g.Cause)
+				}
+			}
 			return err
 		case <-time.After(20 * time.Second):
 		}

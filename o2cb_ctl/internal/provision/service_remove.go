@@ -98,6 +98,9 @@ func (e *editor) removalSteps() []Step {
 		steps = addStep(steps, n, "stop "+e.group)
 	}
 	steps = e.effectSteps(e.unitSteps(steps), false)
+	if units := e.removedUnits(); len(units) > 0 {
+		steps = append(steps, Step{namesOf(e.all), "leave " + strings.Join(units, " and ") + " disabled, or masked if another unit would start it"})
+	}
 	for _, n := range e.all {
 		if lines, _ := service.Split(e.tables[n].Table, e.group); len(lines) > 0 {
 			steps = addStep(steps, n, "take "+e.group+" out of "+build.TableFile+":", lines...)
@@ -119,7 +122,7 @@ func (e *editor) remove(ctx context.Context) error {
 	})
 	for i, n := range e.all {
 		if units := strings.Join(masked[i], " "); units != "" {
-			e.leave(n, "Another unit would have started "+units+" on every node, so it is masked. Before you use it again, type:", "systemctl unmask "+units)
+			e.leave(n, units+" is masked, so that no other unit starts it on every node. Before you use it again, type:", "systemctl unmask "+units)
 		}
 	}
 	if err == nil {

@@ -40,7 +40,7 @@ func TestAddService(t *testing.T) {
 		prepare(t, n)
 		n.MustRun("rm", "/etc/default/o2cb")
 		install(t, n, ourDeb(t))
-		n.MustRun("sync")
+		n.MustShell(rig.FewGenerators + "\nsync")
 		n.PowerOff()
 		bootUp(t, systemd, n)
 		rig.RemoteShell(n)
@@ -53,7 +53,10 @@ func TestAddService(t *testing.T) {
 
 	testAddRefusals(t, alpha, beta, c.Disk(1))
 	testAddKilled(t, alpha, beta)
-	testSecondService(t, alpha, beta)
+	if rig.Soaking() {
+		testSecondService(t, alpha, beta)
+		testStuckService(t, alpha, beta)
+	}
 	testRemoveService(t, alpha, beta)
 }
 
@@ -157,7 +160,7 @@ func testAddKilled(t *testing.T, alpha, beta *lab.Node) {
 	says(t, alpha, "clinit add copy --unit site", 1, "group site has site.service already")
 }
 
-// testSecondService: while one service runs, another one is added to one table only, fails, and is repaired.
+// testSecondService: while one service runs, another one is added to one table only, fails, is repaired, and is removed.
 func testSecondService(t *testing.T, alpha, beta *lab.Node) {
 	const add = "clinit add job --unit job --after site"
 	for _, n := range []*lab.Node{alpha, beta} {
@@ -170,25 +173,27 @@ func testSecondService(t *testing.T, alpha, beta *lab.Node) {
 	killAt(t, alpha, "edit-table", add)
 	differs(t, alpha)
 	says(t, beta, "clinit add third --command 'sleep 1000'", 1, "differs from the one on beta")
-	says(t, alpha, add, 4, "group job", "type the same command again")
+	says(t, alpha, add, 4, "group job", "job.service", "type the same command again")
 	alpha.MustShell("touch /srv/data/job")
 	says(t, alpha, add, 0, "job runs on", "can take it over")
 	says(t, alpha, "clinit remove site", 1, "group job needs group site")
+
+	killAt(t, alpha, "edit-table", "clinit remove job")
+	says(t, beta, "clinit remove job", 0, "systemctl unmask job.service")
+	for _, n := range []*lab.Node{alpha, beta} {
+		prints(t, n, "systemctl is-enabled job; systemctl is-active job; grep -c job /etc/cltab", "masked\ninactive\n0\n")
+	}
 }
 
 func testRemoveService(t *testing.T, alpha, beta *lab.Node) {
-	killAt(t, alpha, "edit-table", "clinit remove job")
-	says(t, beta, "clinit remove job", 0)
 	says(t, alpha, "clinit remove stie", 1, "did you mean site?")
 	says(t, alpha, "clinit remove site", 0)
 	for _, n := range []*lab.Node{alpha, beta} {
-		prints(t, n, "systemctl is-enabled site job; systemctl is-active site job; grep -vc '^#' /etc/cltab; ip address | grep 10.9.0.80",
-			"linked\nmasked\ninactive\ninactive\n0\n")
+		prints(t, n, "systemctl is-enabled site; systemctl is-active site; grep -vc '^#' /etc/cltab; ip address | grep 10.9.0.80",
+			"linked\ninactive\n0\n")
 		rig.Await(t, n, "the verdict", "o2cb_ctl status --check", "o2cb_ctl status")
 	}
 	prints(t, beta, "cat /etc/cltab", "# A comment of beta\n")
-
-	testStuckService(t, alpha, beta)
 
 	// The cluster remembers that the group was stopped.
 	says(t, alpha, "clinit add site --command 'PASSWORD=secret sleep 1000' --only beta", 0, "site runs on beta")
@@ -201,9 +206,7 @@ func testStuckService(t *testing.T, alpha, beta *lab.Node) {
 	says(t, alpha, add, 1, "also when the service does not run")
 	prints(t, alpha, "grep -c box /etc/cltab", "0\n")
 	says(t, alpha, "touch /srv/data/stops && "+add, 0)
-	if rig.Soaking() { // it waits half a minute
-		says(t, alpha, add+" --check false", 4, "has failed")
-	}
+	says(t, alpha, add+" --check false", 4, "check:false has not passed")
 	says(t, alpha, "rm /srv/data/stops && clinit remove box", 4, "If a stop line is wrong")
 	says(t, beta, "touch /srv/data/stops && clinit remove box", 0)
 }

@@ -132,6 +132,9 @@ func (m *Machine) MaskUnits(ctx context.Context, names []string) (masked []strin
 			state, err := m.properties(ctx, other, "UnitFileState,ActiveState")
 			return err != nil || isActive(state) || state["UnitFileState"] == "enabled"
 		})
+		if p["LoadState"] == "masked" { // perhaps by an interrupted call
+			masked = append(masked, name)
+		}
 		if p["LoadState"] != "loaded" || at < 0 {
 			continue
 		}
