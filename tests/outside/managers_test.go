@@ -34,16 +34,12 @@ var clinit = manager{
 }
 
 func setUpClinit(r *run) {
-	t, alpha := r.t, r.nodes[:1]
+	t := r.t
 	r.formCluster()
-	booted.Together(t, alpha, "mkdir /srv/data/www && touch /srv/data/counter")
-	booted.Together(t, r.nodes, r.webServer()+"\nsystemctl enable --now clinit\nclinit")
-	booted.Together(t, alpha, "clinit --wait web run")
+	r.addWebServer()
 	if len(r.running(history.NFS)) > 0 {
-		nfs := r.page("hanfs.md")
-		r.typeBlocks(nfs, 0, 2)
-		booted.Together(t, alpha, makeRecords)
-		r.typeBlocks(nfs, 2, 3)
+		r.addNFS()
+		r.typeBlocks(r.page("hanfs.md"), 2, 3)
 	}
 	if len(r.running(history.Lock)) > 0 {
 		booted.Together(t, r.nodes, counterUnit+"\nsystemctl daemon-reload\nsystemctl start counter")

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/o2cb-go/o2cb/tests/docs/guide"
 	"github.com/o2cb-go/o2cb/tests/harness/booted"
 	"github.com/o2cb-go/o2cb/tests/harness/lab"
 	"github.com/o2cb-go/o2cb/tests/harness/rig"
@@ -124,11 +125,6 @@ func (r *run) machines() []*lab.Node {
 	return append(slices.Clone(r.nodes), r.store)
 }
 
-// trustEachOther lets root log in on every node, as init and why need it.
-const trustEachOther = `mkdir -p -m 700 /root/.ssh && cd /root/.ssh
-cp id_ed25519.pub authorized_keys
-echo 'StrictHostKeyChecking accept-new' >config`
-
 // lighten masks units that came with the root's packages. It also removes apt's lists, because reading them takes
 // most of each call, and everything is installed.
 const lighten = `cd /etc/systemd/system && for unit in nfs-blkmap rpc-statd-notify e2scrub_reap; do ln -sf /dev/null $unit.service; done
@@ -152,16 +148,14 @@ func (r *run) makeMachines() {
 		r.store = all[r.size+1]
 	}
 	program := buildClient(t)
-	r.client.MustShell("ssh-keygen -q -t ed25519 -N '' -f /tmp/key")
+	booted.Trust(t, all)
 	for _, n := range all {
 		n.Push(program, clientProgram)
 		if r.product.deb != "" {
 			n.Push(r.product.deb, "/root/"+filepath.Base(r.product.deb))
 		}
-		n.WriteFile("/root/.ssh/id_ed25519", r.client.Pull("/tmp/key"), 0o600)
-		n.WriteFile("/root/.ssh/id_ed25519.pub", r.client.Pull("/tmp/key.pub"), 0o644)
 	}
-	booted.Together(t, all, "set -e\n"+booted.Inits["systemd"].Prepare+"\n"+rig.FewGenerators+"\n"+lighten+"\n"+trustEachOther)
+	booted.Together(t, all, "set -e\n"+booted.Inits["systemd"].Prepare+"\n"+rig.FewGenerators+"\n"+lighten)
 	booted.Together(t, r.nodes, "for unit in "+r.masked+"; do ln -sf /dev/null /etc/systemd/system/$unit.service; done")
 	r.disk.prepare(r)
 	booted.Together(t, all, "sync")
@@ -199,18 +193,32 @@ func (r *run) typeBlocks(p *booted.Page, from, to int) {
 	}
 }
 
-// webServer returns a script with the table of docs/web-server.md, and a server that writes files.
-func (r *run) webServer() string {
-	return `set -e
-ln -s ` + clientProgram + ` /usr/local/bin/web-server
+// hasAdd reports whether the guides of the version under test use "clinit add".
+func (r *run) hasAdd() bool {
+	return slices.ContainsFunc(r.page("web-server.md").Blocks, func(b guide.Block) bool { return strings.Contains(b.Text, "clinit add") })
+}
+
+// addWebServer sets up a server that writes files, as docs/web-server.md does with nginx.
+func (r *run) addWebServer() {
+	t, alpha := r.t, r.nodes[:1]
+	r.note("add the web server")
+	booted.Together(t, alpha, "mkdir /srv/data/www && touch /srv/data/counter")
+	booted.Together(t, r.nodes, "ln -s "+clientProgram+" /usr/local/bin/web-server")
+	if r.hasAdd() {
+		booted.Together(t, alpha, "clinit add web --command '/usr/local/bin/web-server serve' --address 10.9.0.80 --check http://10.9.0.80/")
+		return
+	}
+	booted.Together(t, r.nodes, `set -e
 cat >>/etc/cltab <<'END'
 web:disk:test:test:mountpoint -q /srv/data
 web:server:run,:respawn:/usr/local/bin/web-server serve
 :::cluster:web
 :::boot:web=run
-:::address:web=10.9.0.80/24@` + r.cluster.Interface() + `
+:::address:web=10.9.0.80/24@`+r.cluster.Interface()+`
 :::check:web=http://10.9.0.80/
-END`
+END
+systemctl enable --now clinit`)
+	booted.Together(t, alpha, "clinit --wait web run")
 }
 
 const counterUnit = `set -e
@@ -231,17 +239,18 @@ const makeRecords = "dd if=/dev/zero of=/srv/data/home/records bs=1M count=4 && 
 
 func (r *run) addServices() {
 	t, alpha := r.t, r.nodes[:1]
-	booted.Together(t, alpha, "mkdir /srv/data/www && touch /srv/data/counter")
-	booted.Together(t, r.nodes, r.webServer()+"\n"+counterUnit)
+	booted.Together(t, r.nodes, counterUnit)
+	r.addWebServer()
 	if r.has(history.DB) {
-		r.typeBlocks(r.page("postgresql.md", "17", r.debian.postgreSQL), 0, 6)
-	} else {
-		booted.Together(t, r.nodes, "systemctl daemon-reload && systemctl enable --now clinit")
+		p := r.page("postgresql.md", "17", r.debian.postgreSQL)
+		r.typeBlocks(p, 0, p.Index(t, "psql"))
 	}
 	if r.has(history.NFS) {
 		r.addNFS()
 	}
-	booted.Together(t, alpha, "clinit --wait web run")
+	if !r.hasAdd() {
+		booted.Together(t, r.nodes, "systemctl daemon-reload && clinit")
+	}
 	if r.has(history.DB) {
 		booted.Together(t, alpha, `set -e
 			clinit --wait move db alpha
@@ -254,13 +263,13 @@ func (r *run) addNFS() {
 	t, alpha := r.t, r.nodes[:1]
 	nfs := r.page("hanfs.md")
 	r.typeBlocks(nfs, 0, 1)
-	if *commitFlag != "" {
+	if !r.hasAdd() {
 		// The guides of earlier versions lack these commands.
 		booted.Together(t, r.nodes, "clinit")
 		booted.Together(t, alpha, "clinit --wait nfs run && clinit --wait move nfs alpha")
 	}
 	r.typeBlocks(nfs, 1, 2)
-	booted.Together(t, alpha, makeRecords)
+	booted.Together(t, alpha, "clinit --wait move nfs alpha && "+makeRecords)
 }
 
 // startClients forgets all earlier writes, and has the clients start with the number 1.

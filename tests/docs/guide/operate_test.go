@@ -10,7 +10,6 @@ import (
 	"github.com/o2cb-go/o2cb/tests/docs/guide"
 	"github.com/o2cb-go/o2cb/tests/harness/booted"
 	"github.com/o2cb-go/o2cb/tests/harness/lab"
-	"github.com/o2cb-go/o2cb/tests/harness/repo"
 	"github.com/o2cb-go/o2cb/tests/harness/rig"
 )
 
@@ -35,7 +34,7 @@ type operator struct {
 	names       *strings.Replacer
 }
 
-// TestProcedures types the sections of docs/operate.md whose commands are indented, and step 4 of docs/clinit.md.
+// TestProcedures types the sections of docs/operate.md whose commands are indented, and steps 1 to 3 of docs/clinit.md.
 // It stops and starts the nodes in both ways: first with "service", and then, under clinit, with clhalt and clform.
 func TestProcedures(t *testing.T) {
 	rig.Soak(t)
@@ -45,8 +44,8 @@ func TestProcedures(t *testing.T) {
 	c := booted.Machines(t, "bookworm-systemd-installed", 2, prepareMachine, lab.Names("alpha", "beta"),
 		lab.Disk("data", "192M"), lab.Disk("archive", "192M"), lab.Disk("by-hand", "192M"))
 	o := operator{t, c.Node(0), c.Node(1), c.Nodes(), strings.NewReplacer("/dev/sdb1", c.Disk(0), "/dev/sdd1", c.Disk(1),
-		"192.0.2.12", newAddress, "192.0.2.9", serviceAddress, "eth0", "vec0")}
-	o.typeOn(o.both, "apt-get -qq install nginx /root/o2cb_*.deb >/dev/null\nsystemctl disable --now nginx")
+		"192.0.2.12", newAddress, "192.0.2.80", serviceAddress, "eth0", "vec0")}
+	o.typeOn(o.both, "apt-get -qq install nginx /root/o2cb_*.deb >/dev/null")
 	rig.Trust(o.alpha, o.beta)
 	rig.Trust(o.beta, o.alpha)
 	words, err := guide.Shown("docs/guide.md", "o2cb_ctl init")
@@ -128,23 +127,22 @@ func (o operator) changeTimeout() {
 	o.healthy()
 }
 
-// surviveMachine types step 4 of docs/clinit.md.
+// surviveMachine types steps 1 to 3 of docs/clinit.md.
 func (o operator) surviveMachine() {
-	page, err := os.ReadFile(repo.Path("docs/clinit.md"))
-	if err != nil {
-		o.Fatal(err)
+	step := func(heading string) string {
+		lines, err := guide.Section("docs/clinit.md", heading)
+		if err != nil || len(lines) == 0 {
+			o.Fatalf("%s: got %q and %v", heading, lines, err)
+		}
+		return strings.Join(lines, "\n") + "\n"
 	}
-	_, step, _ := strings.Cut(string(page), "\n## 4. ")
-	step, _, _ = strings.Cut(step, "\n## ")
-	parts := strings.Split(step, "```")
-	if len(parts) != 5 {
-		o.Fatalf("step 4 of docs/clinit.md has %d blocks, want a table and commands", len(parts)/2)
-	}
-	o.alpha.WriteFile("/etc/cltab", []byte(o.names.Replace(parts[1])), 0o644)
-	o.typeOn(o.both[:1], "clinit check\nclbuild --force")
-	o.typeOn(o.both, "systemctl enable --now clinit")
+	o.typeOn(o.both[:1], step("1. Add it")+"clinit --wait move web alpha")
 	o.serves(o.alpha, o.beta)
-	for line := range strings.Lines(strings.TrimPrefix(parts[3], "sh\n")) {
+	if got, want := o.beta.MustShell("grep -v '^#' /etc/cltab | grep .").Stdout, o.names.Replace(step("3. Change its table")); got != want {
+		o.Errorf("add has written\n%sand the page shows\n%s", got, want)
+	}
+	o.typeOn(o.both[:1], "echo :::prefer:web=alpha >>/etc/cltab; clbuild --yes; ssh beta grep prefer /etc/cltab")
+	for line := range strings.Lines(step("2. Stop and move it")) {
 		o.typeOn(o.both[1:], line)
 	}
 	for _, n := range o.both { // the move has not undone the stop

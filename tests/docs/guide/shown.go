@@ -19,7 +19,7 @@ func Shown(page, command string, names ...string) ([]string, error) {
 		return nil, err
 	}
 	for line := range strings.Lines(string(text)) {
-		if typed, found := strings.CutPrefix(line, "    "); found && strings.HasPrefix(typed, command+" ") {
+		if typed, found := strings.CutPrefix(line, "    "); found && strings.HasPrefix(strings.TrimSpace(typed)+" ", command+" ") {
 			return strings.Fields(strings.NewReplacer(names...).Replace(typed)), nil
 		}
 	}

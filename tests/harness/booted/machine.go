@@ -59,6 +59,13 @@ func Boot(t *testing.T, n *lab.Node, name string) {
 // Reboot has the init of a node start it again.
 func Reboot(t *testing.T, n *lab.Node, name string) {
 	t.Helper()
+	ShutDown(t, n, name)
+	Boot(t, n, name)
+}
+
+// ShutDown is the first half of Reboot: it returns when the node is off.
+func ShutDown(t *testing.T, n *lab.Node, name string) {
+	t.Helper()
 	n.ExpectOff()
 	n.Start(lab.Command{Args: []string{"sh", "-c", Inits[name].Reboot}})
 	select {
@@ -66,7 +73,6 @@ func Reboot(t *testing.T, n *lab.Node, name string) {
 	case <-time.After(Patience):
 		t.Fatalf("still on; its console: %s", n.Console())
 	}
-	Boot(t, n, name)
 }
 
 // PowerOn starts a node with an init.

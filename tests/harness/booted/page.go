@@ -5,6 +5,7 @@ package booted
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -46,12 +47,27 @@ func (p *Page) Type(t *testing.T, b guide.Block) {
 	t.Logf("%s:%d, %s", p.Name, b.Line, b.Where)
 	const failed = `trap 'echo "$BASH_COMMAND: status $?" >>/root/failed' ERR` + "\n"
 	Together(t, p.Places[b.Where], "export DEBIAN_FRONTEND=noninteractive; cd /root; : >failed\n"+
-		"bash -c "+Quote(failed+p.names.Replace(b.Text))+" >typed 2>&1 </dev/null || { cat typed; exit 1; }")
+		"bash -c "+Quote(failed+p.Text(b))+" >typed 2>&1 </dev/null || { cat typed; exit 1; }")
 	for _, n := range p.Places[b.Where] {
 		if r := n.MustRun("cat", "/root/failed"); r.Stdout != "" {
 			t.Errorf("%s:%d: on %s failed: %s%s", p.Name, b.Line, n.Name(), r.Stdout, n.MustRun("cat", "/root/typed").Stdout)
+		} else if strings.Contains(b.Text, "clinit add") {
+			t.Log(n.MustRun("cat", "/root/typed").Stdout)
 		}
 	}
+}
+
+// Text returns a block with the names of the lab.
+func (p *Page) Text(b guide.Block) string { return p.names.Replace(b.Text) }
+
+// Index returns the number of the first block that contains a text.
+func (p *Page) Index(t *testing.T, text string) int {
+	t.Helper()
+	i := slices.IndexFunc(p.Blocks, func(b guide.Block) bool { return strings.Contains(b.Text, text) })
+	if i < 0 {
+		t.Fatalf("no block of %s has %q", p.Name, text)
+	}
+	return i
 }
 
 // Quote returns a text as one word of a shell.

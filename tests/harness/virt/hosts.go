@@ -28,9 +28,7 @@ var names = []string{"alpha", "beta", "gamma", "delta"}
 const prepare = rig.FewGenerators + `
 rm -f /usr/bin/qemu-system-i386 /etc/systemd/system/dbus.socket /etc/systemd/system/dbus.service
 dpkg -i /root/o2cb_*.deb >/dev/null
-mkdir -p ` + Volume + `
-mkdir -p -m 700 /root/.ssh
-printf 'StrictHostKeyChecking accept-new\nLogLevel ERROR\nKexAlgorithms curve25519-sha256\n' >/root/.ssh/config`
+mkdir -p ` + Volume
 
 // Hosts are machines with libvirt. Their names are alpha, beta, gamma and delta.
 type Hosts struct {
@@ -54,13 +52,7 @@ func Machines(t *testing.T, release string, count int, options ...lab.Option) *H
 	}
 	options = append([]lab.Option{lab.Names(names[:count]...), lab.Disk("data", "512M")}, options...)
 	c := booted.Machines(t, release+"-systemd-libvirt", count, prepare, options...)
-	first := c.Node(0)
-	first.MustRun("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", "/root/.ssh/id_ed25519")
-	private, public := first.Pull("/root/.ssh/id_ed25519"), first.Pull("/root/.ssh/id_ed25519.pub")
-	for _, n := range c.Nodes() {
-		n.WriteFile("/root/.ssh/id_ed25519", private, 0o600)
-		n.WriteFile("/root/.ssh/authorized_keys", public, 0o600)
-	}
+	booted.Trust(t, c.Nodes())
 	return &Hosts{c}
 }
 

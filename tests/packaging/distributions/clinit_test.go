@@ -11,7 +11,7 @@ import (
 	"github.com/o2cb-go/o2cb/tests/harness/repo"
 )
 
-// groupsGuide returns the first table of docs/clinit.md, and the commands below it.
+// groupsGuide returns the table of docs/clinit.md for a single machine, and the commands below it.
 func groupsGuide(t *testing.T) (table, commands string) {
 	t.Helper()
 	text, err := os.ReadFile(repo.Path("docs/clinit.md"))
@@ -20,12 +20,12 @@ func groupsGuide(t *testing.T) (table, commands string) {
 	}
 	parts := strings.SplitN(string(text), "```", 5)
 	if len(parts) < 5 || !strings.Contains(parts[1], "unit:nginx.service") || !strings.HasPrefix(parts[3], "sh\n") {
-		t.Fatalf("docs/clinit.md does not begin with a table and its commands: %q", parts[1:])
+		t.Fatalf("docs/clinit.md has no table with its commands: %q", parts[1:])
 	}
 	return parts[1], strings.TrimPrefix(parts[3], "sh\n")
 }
 
-// TestClinitGuide types the beginning of docs/clinit.md on a booted Debian 13, with its own apt, systemd and nginx. It
+// TestClinitGuide types "Without add" of docs/clinit.md on a booted Debian 13, with its own apt, systemd and nginx. It
 // is the guide that CI has time for, because it needs no cluster and so runs in a container. "make distributions" types
 // the others.
 func TestClinitGuide(t *testing.T) {

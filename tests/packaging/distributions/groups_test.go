@@ -11,7 +11,7 @@ import (
 	"github.com/o2cb-go/o2cb/tests/harness/booted"
 )
 
-// TestGroups types the beginning of docs/clinit.md: clinit runs Debian's nginx, and PostgreSQL beside it, from "apt
+// TestGroups types "Without add" of docs/clinit.md: clinit runs Debian's nginx, and PostgreSQL beside it, from "apt
 // install" on and over a restart of the machine. Nothing else starts them.
 func TestGroups(t *testing.T) {
 	table, commands := groupsGuide(t)

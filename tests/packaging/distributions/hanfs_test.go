@@ -8,11 +8,10 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
+	"github.com/o2cb-go/o2cb/tests/docs/guide"
 	"github.com/o2cb-go/o2cb/tests/harness/booted"
 	"github.com/o2cb-go/o2cb/tests/harness/lab"
-	"github.com/o2cb-go/o2cb/tests/harness/rig"
 )
 
 const (
@@ -24,9 +23,9 @@ const (
 // program holds a lock and writes, while the server moves. "make distributions" moves it ten times on each release, and
 // cuts the power of its node in two of them.
 func TestNFSGuide(t *testing.T) {
-	roots, moves := []string{"bookworm-systemd-nfs"}, 2
+	roots, moves := []string{"bookworm-systemd-servers"}, 2
 	if all {
-		roots, moves = []string{"bookworm-systemd-nfs", "trixie-systemd-nfs"}, 10
+		roots, moves = []string{"bookworm-systemd-servers", "trixie-systemd-servers"}, 10
 	}
 	for _, root := range roots {
 		t.Run(root, func(t *testing.T) { typeNFSGuide(t, root, moves) })
@@ -34,12 +33,14 @@ func TestNFSGuide(t *testing.T) {
 }
 
 func typeNFSGuide(t *testing.T, root string, moves int) {
-	c := booted.Machines(t, root, 3, "", lab.Disk("data", "256M"))
+	c := booted.Machines(t, root, 3, booted.WithSSH, lab.Names("alpha", "beta", "delta"), lab.Disk("data", "256M"))
 	alpha, beta, delta := c.Node(0), c.Node(1), c.Node(2)
 	servers := []*lab.Node{alpha, beta}
-	withVolume(t, c, servers)
+	booted.Install(t, servers)
+	booted.Together(t, servers, "o2cb_ctl configure --no-start --heartbeat-threshold 11")
+	booted.Init(t, servers, c.Disk(0))
 	p := booted.Read(t, "docs/hanfs.md", map[string][]*lab.Node{"on every node": servers, "on alpha": {alpha}, "on delta": {delta}},
-		"alpha", alpha.Name(), "beta", beta.Name(), "192.0.2.8", nfsAddress, "192.0.2.0/24", "10.9.0.0/24")
+		"192.0.2.8", nfsAddress, "192.0.2.0/24", "10.9.0.0/24")
 	if len(p.Blocks) != 5 {
 		t.Fatalf("%s has %d blocks", p.Name, len(p.Blocks))
 	}
@@ -50,7 +51,9 @@ func typeNFSGuide(t *testing.T, root string, moves int) {
 		const options = " --options sync,commit=1,barrier=1 /srv/data"
 		n.MustShell("findmnt --kernel" + options + " && findmnt --fstab" + options)
 	}
+	alpha.MustShell("clinit --wait move nfs " + alpha.Name() + " && hanfs check nfs && hanfs status nfs && hanfs clients nfs")
 	booted.Await(t, alpha, serving)
+	secondPackage(t, alpha, delta)
 	holder := delta.StartSelf("hold", "/home/shared/work")
 	holder.WaitLine("held")
 	habits(t, alpha)
@@ -98,6 +101,19 @@ func typeNFSGuide(t *testing.T, root string, moves int) {
 	stays(t, here)
 }
 
+// secondPackage types the section of that name, mounts the package, and removes it.
+func secondPackage(t *testing.T, n, client *lab.Node) {
+	t.Helper()
+	lines, err := guide.Section("docs/hanfs.md", "A second package")
+	if err != nil {
+		t.Fatal(err)
+	}
+	names := strings.NewReplacer("192.0.2.7", "10.9.0.101", "192.0.2.0", "10.9.0.0")
+	booted.Together(t, []*lab.Node{n}, "set -e\n"+names.Replace(strings.Join(lines, "\n")))
+	client.MustShell("mount -t nfs4 10.9.0.101:/ /mnt && touch /mnt/second && umount /mnt")
+	n.MustShell("ls /srv/data/work/second && clinit remove work")
+}
+
 // stays: a package of which something is left keeps its node, and says so.
 func stays(t *testing.T, n *lab.Node) {
 	t.Helper()
@@ -106,27 +122,6 @@ func stays(t *testing.T, n *lab.Node) {
 	booted.Await(t, n, `clstat nfs | grep -q STUCK && journalctl -b | grep -q "no other node may serve it: left are the address `+nfsAddress+`"`)
 	n.MustShell("umount $(readlink -f $(command -v ip)) && clinit clear nfs")
 	booted.Await(t, n, "test ! -e /run/hanfs/nfs")
-}
-
-// withVolume has the nodes come to where the guide begins: with a volume on /srv/data.
-func withVolume(t *testing.T, c *lab.Cluster, nodes []*lab.Node) {
-	t.Helper()
-	began := time.Now()
-	rig.Configure(c)
-	booted.Together(t, nodes, `set -e
-		export DEBIAN_FRONTEND=noninteractive
-		apt install ocfs2-tools /root/o2cb_*.deb
-		o2cb_ctl configure --no-start --enabled=true --cluster `+rig.Name+` --heartbeat-threshold 5
-		service o2cb start`)
-	nodes[0].MustRun("mkfs.ocfs2", "-q", "-x", "-N", "4", "--cluster-stack=o2cb", "--cluster-name="+rig.Name, c.Disk(0))
-	// cloud-init writes such options. At the next boot clinit must not start before the volume is there.
-	booted.Together(t, nodes, `set -e
-		mkdir -p /srv/data
-		echo '`+c.Disk(0)+` /srv/data ocfs2 defaults,nofail,_netdev,comment=cloudconfig 0 2' >>/etc/fstab
-		service ocfs2 start
-		mountpoint /srv/data
-		sed -i s/nofail,// /etc/fstab`)
-	t.Logf("the volume is mounted after %v", time.Since(began).Round(time.Second))
 }
 
 // habits types what people type who know NFS, on the node that serves the package. The client notices none of it.

@@ -227,3 +227,24 @@ func strike(t *testing.T, c *lab.Cluster, o outage, fix, back string) map[string
 	}
 	return took
 }
+
+// withVolume gives the nodes a volume on /srv/data, with a short dead time and without ssh.
+func withVolume(t *testing.T, c *lab.Cluster, nodes []*lab.Node) {
+	t.Helper()
+	began := time.Now()
+	rig.Configure(c)
+	booted.Together(t, nodes, `set -e
+		export DEBIAN_FRONTEND=noninteractive
+		apt install ocfs2-tools /root/o2cb_*.deb
+		o2cb_ctl configure --no-start --enabled=true --cluster `+rig.Name+` --heartbeat-threshold 5
+		service o2cb start`)
+	nodes[0].MustRun("mkfs.ocfs2", "-q", "-x", "-N", "4", "--cluster-stack=o2cb", "--cluster-name="+rig.Name, c.Disk(0))
+	// cloud-init writes such options. At the next boot clinit must not start before the volume is there.
+	booted.Together(t, nodes, `set -e
+		mkdir -p /srv/data
+		echo '`+c.Disk(0)+` /srv/data ocfs2 defaults,nofail,_netdev,comment=cloudconfig 0 2' >>/etc/fstab
+		service ocfs2 start
+		mountpoint /srv/data
+		sed -i s/nofail,// /etc/fstab`)
+	t.Logf("the volume is mounted after %v", time.Since(began).Round(time.Second))
+}

@@ -9,29 +9,58 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/o2cb-go/o2cb/tests/docs/guide"
 	"github.com/o2cb-go/o2cb/tests/harness/booted"
 	"github.com/o2cb-go/o2cb/tests/harness/lab"
 	"github.com/o2cb-go/o2cb/tests/harness/repo"
 )
 
-// TestPostgreSQLGuide types docs/guide.md and then docs/postgresql.md on two booted machines with
-// the distribution's own packages. The last block is typed after a power cut, and finds the table
-// that the other machine has made.
+// TestPostgreSQLGuide types docs/postgresql.md on booted machines with the distribution's own packages. At first beta is
+// not prepared, and then its postgres has another number. gamma joins later, and is never prepared. The last block is
+// typed after a power cut, and finds the table that the other machine has made.
 func TestPostgreSQLGuide(t *testing.T) {
 	versions := map[string]string{"bookworm-systemd-servers": "15", "trixie-systemd-servers": "17"}
 	each(t, func(t *testing.T, root string) {
-		c := booted.Machines(t, root, 2, "", lab.Disk("data", "512M"))
-		alpha, beta := c.Node(0), c.Node(1)
-		places := map[string][]*lab.Node{"on every node": c.Nodes(), "on alpha": {alpha}, "on beta": {beta}}
-		for _, name := range []string{"docs/guide.md", "docs/postgresql.md"} {
-			p := booted.Read(t, name, places, "alpha", alpha.Name(), "beta", beta.Name(), "192.0.2.1", alpha.Addr(), "192.0.2.2", beta.Addr(),
-				"/dev/sdb1", c.Disk(0), "192.0.2.81", "10.9.0.81", "192.0.2.0/24", "10.9.0.0/24", "eth0", "vec0", "17", versions[root])
-			for i, b := range p.Blocks {
-				if name == "docs/postgresql.md" && i == len(p.Blocks)-1 {
-					alpha.PowerOff()
-				}
-				p.Type(t, b)
-			}
+		c := booted.Machines(t, root, 3, booted.WithSSH, lab.Names("alpha", "beta", "gamma"), lab.Disk("data", "512M"))
+		alpha, beta, gamma := c.Node(0), c.Node(1), c.Node(2)
+		booted.Install(t, c.Nodes(), "postgresql")
+		booted.Init(t, c.Nodes()[:2], c.Disk(0))
+		p := booted.Read(t, "docs/postgresql.md", map[string][]*lab.Node{"on every node": {alpha}, "on alpha": {alpha}, "on beta": {beta}},
+			"192.0.2.", "10.9.0.", "17", versions[root])
+		if len(p.Blocks) != 4 {
+			t.Fatalf("%s has %d blocks", p.Name, len(p.Blocks))
+		}
+		copyData, add := splitAtAdd(p.Blocks[1])
+		p.Type(t, p.Blocks[0])
+		p.Type(t, copyData)
+		wantRefusal(t, p, add, beta, "the test fails: pg_conftool")
+
+		p.Places["on every node"] = []*lab.Node{beta}
+		p.Type(t, p.Blocks[0])
+		const chown = " postgres && chown -R postgres: /etc/postgresql /var/log/postgresql /run/postgresql"
+		beta.MustShell("usermod -u 2345" + chown)
+		wantRefusal(t, p, add, beta, "the test fails: stat")
+		beta.MustShell("usermod -u " + strings.TrimSpace(alpha.MustRun("id", "-u", "postgres").Stdout) + chown)
+		wantNoServerAtBoot(t, alpha, beta)
+		p.Type(t, add)
+		p.Type(t, p.Blocks[2])
+
+		t.Log(alpha.MustRun("o2cb_ctl", "node", "add", "gamma", "--yes").Stdout)
+		booted.Await(t, gamma, "clstat db | grep alpha && ! pgrep -x postgres")
+		const starts = "cat /var/log/postgresql/*.log | grep -c 'starting PostgreSQL'"
+		before := gamma.MustShell(starts).Stdout
+		if r := alpha.Run("clinit", "--wait", "move", "db", "gamma"); r.Status == 0 {
+			t.Errorf("the move to a node that is not prepared succeeds: %s", r.Stdout)
+		} else {
+			t.Log(r.Stdout, r.Stderr)
+		}
+		booted.Await(t, gamma, "pg_isready -h 10.9.0.81")
+		alpha.MustRun("clinit", "--wait", "move", "db", "alpha")
+
+		alpha.PowerOff()
+		p.Type(t, p.Blocks[3])
+		if after := gamma.MustShell(starts).Stdout; after != before {
+			t.Errorf("the node that is not prepared has started its own database: %s starts, and %s before", after, before)
 		}
 		if got := beta.MustRun("cat", "/root/typed").Stdout; !strings.Contains(got, "still here") {
 			t.Errorf("after the power cut the server says %q", got)
@@ -39,7 +68,43 @@ func TestPostgreSQLGuide(t *testing.T) {
 		if r := beta.Shell(searchLog(t)); !strings.Contains(r.Stdout, "o2net") {
 			t.Errorf("after the power cut, the command of docs/troubleshooting.md prints %q, %q", r.Stdout, r.Stderr)
 		}
+
+		booted.Boot(t, alpha, "systemd")
+		booted.Await(t, alpha, "clstat db | grep beta")
+		t.Log(beta.MustRun("clinit", "remove", "db").Stdout)
+		wantNoServerAtBoot(t, c.Nodes()...)
 	})
+}
+
+// wantNoServerAtBoot does what a boot does to PostgreSQL: systemd runs its generators, and starts what is enabled.
+func wantNoServerAtBoot(t *testing.T, nodes ...*lab.Node) {
+	t.Helper()
+	booted.Together(t, nodes, "systemctl daemon-reload && systemctl restart postgresql && systemctl start multi-user.target && ! pgrep -ax postgres")
+}
+
+// splitAtAdd returns the commands of a block before its last one, "clinit add", and that command.
+func splitAtAdd(b guide.Block) (before, add guide.Block) {
+	before, add = b, b
+	at := strings.Index(b.Text, "clinit add")
+	before.Text, add.Text = b.Text[:at], b.Text[at:]
+	return before, add
+}
+
+// wantRefusal types "clinit add", which has to refuse a node and leave the tables alone.
+func wantRefusal(t *testing.T, p *booted.Page, add guide.Block, refused *lab.Node, reason string) {
+	t.Helper()
+	n := p.Places[add.Where][0]
+	table := n.Shell("cat /etc/cltab").Stdout
+	r := n.Shell(p.Text(add))
+	t.Log(r.Stdout, r.Stderr)
+	if r.Status != 1 || !strings.Contains(r.Stderr, refused.Name()+": "+reason) || strings.Contains(r.Stderr, n.Name()+": "+reason) {
+		t.Fatalf("status %d, want 1 and only %s: %s", r.Status, refused.Name(), reason)
+	}
+	for _, n := range []*lab.Node{n, refused} {
+		if got := n.Shell("cat /etc/cltab").Stdout; got != table {
+			t.Errorf("after a refusal, %s has the table\n%s", n.Name(), got)
+		}
+	}
 }
 
 // searchLog returns the command of docs/troubleshooting.md that searches the log, for the last hour.

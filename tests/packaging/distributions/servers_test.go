@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/o2cb-go/o2cb/tests/docs/guide"
 	"github.com/o2cb-go/o2cb/tests/harness/booted"
 	"github.com/o2cb-go/o2cb/tests/harness/lab"
 	"github.com/o2cb-go/o2cb/tests/harness/rig"
@@ -26,8 +27,10 @@ func each(t *testing.T, test func(*testing.T, string)) {
 // mounted again after one of a node.
 func TestDiskGuide(t *testing.T) {
 	each(t, func(t *testing.T, root string) {
-		c := booted.Machines(t, root, 3, rig.FewGenerators)
+		// Only the nodes need ssh.
+		c := booted.Machines(t, root, 3, rig.FewGenerators+"\n[ $(hostname) = node2 ] || {\n"+booted.WithSSH+"\n}")
 		alpha, beta, gamma := c.Node(0), c.Node(1), c.Node(2)
+		booted.Trust(t, c.Nodes()[:2])
 		p := booted.Read(t, "docs/clnbd.md", map[string][]*lab.Node{"on gamma": {gamma}, "on every node": {alpha, beta}, "on alpha": {alpha}},
 			"alpha", alpha.Name(), "beta", beta.Name(), "gamma", gamma.Name(), "192.0.2.1", alpha.Addr(), "192.0.2.2", beta.Addr(), "192.0.2.9", gamma.Addr())
 		for _, b := range p.Blocks {
@@ -49,35 +52,81 @@ func TestDiskGuide(t *testing.T) {
 	})
 }
 
-// TestWebGuide types docs/web-server.md on two booted machines. The page's last block is typed after a power cut.
+// TestWebGuide types the README's three commands on two new machines. The page answers after a power cut, and after a
+// reboot of both. Then the service is removed, and docs/web-server.md sets it up again.
+//
+// CI has time for one service, with a shorter dead time. It takes the guide's, which is the README's with a test.
 func TestWebGuide(t *testing.T) {
 	each(t, func(t *testing.T, root string) {
-		// What the page takes for granted: curl, and a root that may come in from the other node.
-		c := booted.Machines(t, root, 2, rig.FewGenerators+`
-			apt-get install openssh-server openssh-client curl >/dev/null
-			mkdir -p -m 700 /root/.ssh
-			printf 'StrictHostKeyChecking accept-new\n' >/root/.ssh/config
-			[ -e /root/.ssh/id_ed25519 ] || ssh-keygen -q -t ed25519 -N '' -f /root/.ssh/id_ed25519`, lab.Disk("data", "128M"))
+		c := booted.Machines(t, root, 2, booted.WithSSH+" curl nginx", lab.Names("alpha", "beta"), lab.Disk("data", "256M"))
 		alpha, beta := c.Node(0), c.Node(1)
-		for _, pair := range [][2]*lab.Node{{alpha, beta}, {beta, alpha}} {
-			pair[1].WriteFile("/root/.ssh/authorized_keys", []byte(pair[0].MustRun("cat", "/root/.ssh/id_ed25519.pub").Stdout), 0o600)
+		booted.Install(t, c.Nodes())
+		if !all {
+			booted.Together(t, c.Nodes(), "o2cb_ctl configure --no-start --heartbeat-threshold 11")
 		}
-		p := booted.Read(t, "docs/web-server.md", map[string][]*lab.Node{"on every node": c.Nodes(), "on alpha": {alpha}, "on beta": {beta}},
-			"alpha", alpha.Name(), "beta", beta.Name(), "192.0.2.1", alpha.Addr(), "192.0.2.2", beta.Addr(), "192.0.2.80", "10.9.0.80",
-			"eth0", "vec0", "/dev/sdb1", c.Disk(0))
+		names := []string{"192.0.2.80", "10.9.0.80", "/dev/sdb1", c.Disk(0)}
+		shown := func(command string) string {
+			words, err := guide.Shown("README.md", command, names...)
+			if err != nil {
+				t.Fatal(err)
+			}
+			return strings.Join(words, " ")
+		}
+		add, status := shown("clinit add"), shown("o2cb_ctl status")
+		booted.Answer(t, alpha, shown("o2cb_ctl init"), "type the name of the disk", c.Disk(0))
+		if all {
+			booted.Answer(t, alpha, add, "(y/n)", "y")
+			t.Log(alpha.MustShell(status).Stdout)
+			owner, other := alpha, beta
+			if owner.Shell("pgrep -x nginx").Status != 0 {
+				owner, other = beta, alpha
+			}
+			other.MustShell(pageHas("Welcome to nginx") + " && ! pgrep -x nginx")
+			owner.PowerOff()
+			booted.Await(t, other, pageHas("Welcome to nginx"))
+			rebootBoth(t, other, owner, "Welcome to nginx", status)
+			alpha.MustRun("clinit", "remove", "site")
+		}
+
+		p := booted.Read(t, "docs/web-server.md", map[string][]*lab.Node{"on every node": c.Nodes(), "on alpha": {alpha}, "on beta": {beta}}, names...)
+		if text := p.Text(p.Blocks[p.Index(t, "clinit add")]); !strings.Contains(text, add) {
+			t.Errorf("the README has %s, and the guide\n%s", add, text)
+		}
 		for i, b := range p.Blocks {
 			if i == len(p.Blocks)-1 {
 				alpha.PowerOff()
 			}
 			p.Type(t, b)
-			if !strings.Contains(b.Text, "curl") {
-				continue
-			}
-			for _, n := range p.Places[b.Where] {
-				if got := n.MustRun("cat", "/root/typed").Stdout; !strings.Contains(got, "still here") {
-					t.Errorf("%s:%d: the server says %q", p.Name, b.Line, got)
-				}
+			if got := p.Places[b.Where][0].MustRun("cat", "/root/typed").Stdout; strings.Contains(b.Text, "curl") && !strings.Contains(got, "still here") {
+				t.Errorf("%s:%d: the server says %q", p.Name, b.Line, got)
 			}
 		}
+		if !all {
+			rebootBoth(t, beta, alpha, "still here", status)
+		}
 	})
+}
+
+// pageHas returns a script that looks for a text in the web server's page.
+func pageHas(text string) string {
+	return "curl -fs --max-time 5 http://10.9.0.80/ | grep " + booted.Quote(text)
+}
+
+// rebootBoth boots two nodes, of which one is off already. Then one of them serves the page, and status says healthy.
+func rebootBoth(t *testing.T, on, off *lab.Node, text, status string) {
+	t.Helper()
+	booted.ShutDown(t, on, "systemd")
+	booted.PowerOn(t, on, "systemd")
+	booted.PowerOn(t, off, "systemd")
+	servers := 0
+	for _, n := range []*lab.Node{on, off} {
+		booted.Await(t, n, pageHas(text))
+		booted.Await(t, n, status+" | head -n 1 | grep ^healthy")
+		if n.Shell("pgrep -x nginx").Status == 0 {
+			servers++
+		}
+	}
+	if servers != 1 {
+		t.Errorf("after a reboot of both, nginx runs on %d nodes", servers)
+	}
 }

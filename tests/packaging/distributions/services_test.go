@@ -30,6 +30,21 @@ var services = []struct{ chapter, group, write, read, kill string }{
 	{"HAProxy", "haproxy", "true", "curl -fs http://10.9.0.83/ | grep 'still here'", "pkill -KILL -x haproxy"},
 }
 
+// settingsFiles has the file of each group that makes its service use the volume.
+var settingsFiles = map[string]string{"mariadb": "/etc/mysql/mariadb.conf.d/90-cluster.cnf", "samba": "/etc/samba/smb.conf", "haproxy": "/etc/default/haproxy"}
+
+// typeWithForgottenNode types a block that ends with "clinit add". The command is refused while a file of one node is
+// empty, and works when it is typed again.
+func typeWithForgottenNode(t *testing.T, p *booted.Page, b guide.Block, forgotten *lab.Node, file string) {
+	t.Helper()
+	before, add := splitAtAdd(b)
+	p.Type(t, before)
+	forgotten.MustShell("cp " + file + " /root/prepared && : >" + file)
+	wantRefusal(t, p, add, forgotten, "the test fails")
+	forgotten.MustRun("cp", "/root/prepared", file)
+	p.Type(t, add)
+}
+
 // plain has Docker do without what this kernel lacks.
 const plain = "mkdir -p /etc/docker && echo '{\"iptables\": false, \"ip6tables\": false}' >/etc/docker/daemon.json\n"
 
@@ -40,17 +55,22 @@ tar -C /root/image -c . | docker import -c 'CMD ["/bin/busybox", "httpd", "-f", 
 // TestServices types docs/services.md on two booted machines with the distribution's own packages. Each
 // service works, comes back after kill -9, and works on the other machine with the same data.
 func TestServices(t *testing.T) {
-	c := booted.Machines(t, "trixie-systemd-services", 2, plain+"apt-get install curl >/dev/null", lab.Disk("data", "1G"), lab.Memory("1G"), lab.KeepRoot("3G"))
+	c := booted.Machines(t, "trixie-systemd-services", 2, plain+booted.WithSSH+" curl", lab.Disk("data", "1G"), lab.Memory("1G"), lab.KeepRoot("3G"))
 	for _, n := range c.Nodes() {
 		n.Push("/bin/busybox", "/root/busybox")
 	}
-	withVolume(t, c, c.Nodes())
+	booted.Install(t, c.Nodes())
+	booted.Init(t, c.Nodes(), c.Disk(0))
 	alpha, beta := c.Node(0), c.Node(1)
 	p := booted.Read(t, "docs/services.md", map[string][]*lab.Node{"on every node": c.Nodes(), "on alpha": {alpha}},
-		"192.0.2.11:80", "10.9.0.85:80", "192.0.2.", "10.9.0.", "eth0", "vec0", "docker compose -f /srv/data/shop/compose.yml pull", image)
+		"192.0.2.11:80", "10.9.0.85:80", "192.0.2.", "10.9.0.", "docker compose -f /srv/data/shop/compose.yml pull", image)
 	for _, s := range services {
 		t.Run(s.chapter, func(t *testing.T) {
 			for _, b := range chapter(t, p.Name, s.chapter) {
+				if file, is := settingsFiles[s.group]; is && strings.Contains(b.Text, "clinit add") {
+					typeWithForgottenNode(t, p, b, beta, file)
+					continue
+				}
 				p.Type(t, b)
 			}
 			here, there := alpha, beta

@@ -86,15 +86,14 @@ func TestFailover(t *testing.T) {
 func (m *machine) offer(c *lab.Cluster, client *machine) {
 	m.t.Helper()
 	lines, err := guide.Section("docs/clnbd.md", "A server that fails over")
-	if err != nil || len(lines) != 7 {
+	if err != nil || len(lines) != 4 {
 		m.t.Fatalf("docs/clnbd.md shows %q, %v", lines, err)
 	}
-	link := strings.TrimSpace(m.MustShell("ip -o address show to " + m.Addr() + " | awk '{ print $2 }'").Stdout)
-	names := strings.NewReplacer("/dev/sdc1", c.Disk(1), "192.0.2.1,192.0.2.2", client.Addr(), "192.0.2.90", served, "eth0", link)
+	names := strings.NewReplacer("/dev/sdc1", c.Disk(1), "192.0.2.1,192.0.2.2", client.Addr(), "192.0.2.90", served)
 	m.configure(names.Replace(lines[0]))
-	m.WriteFile("/etc/cltab", []byte(names.Replace(strings.Join(lines[1:5], "\n"))+"\n"), 0o644)
+	m.WriteFile("/etc/cltab", []byte(names.Replace(strings.Join(lines[1:], "\n"))+"\n"), 0o644)
 	m.MustShell("for name in clinit clstat o2cb_ctl; do ln -sf " + rig.Tool(m.t, "o2cb_ctl") + " /usr/sbin/$name; done")
-	m.MustShell(lines[5])
+	m.MustShell("clnbd check && clinit check")
 	m.Start(lab.Command{Args: []string{"sh", "-c", "exec clinit -d >/tmp/clinit.log 2>&1"}})
 	m.supervise()
 }

@@ -15,9 +15,10 @@ import (
 const page = "docs/virtual-machines.md"
 
 // TestLibvirtGuide types docs/virtual-machines.md on Debian 12. The guest boots once, and keeps all its writes
-// through a refused start, a migration by virsh and a migration by clinit.
+// through a refused start, a migration by virsh, its adoption by clinit and a migration by clinit.
 func TestLibvirtGuide(t *testing.T) {
-	h := virt.Start(t, virt.Debian12, 2)
+	h := virt.Machines(t, virt.Debian12, 2)
+	booted.Init(t, h.Nodes(), h.Disk(0))
 	alpha, beta := h.Node(0), h.Node(1)
 	g := h.NewGuest(t, "vm1")
 	g.Define(t, alpha)
@@ -35,7 +36,7 @@ func TestLibvirtGuide(t *testing.T) {
 		}
 	}
 	g.AwaitWrites(t, alpha)
-	alpha.MustRun("clinit", "--wait", g.Name, "stop")
+	alpha.MustRun("clinit", "remove", g.Name)
 	g.Verify(t, beta)
 	g.WantBoots(t, 1)
 }
