@@ -26,6 +26,18 @@ func NeedsAllVolumes(lines []Line) bool {
 	return !slices.ContainsFunc(lines, func(l Line) bool { return l.MountPoint() != "" })
 }
 
+// Syntax returns 1 if the table has the setting service, or an address without its length or interface, and otherwise 0.
+// A daemon that reports a lower syntax would take a service for a local group, or refuse the table.
+func (t *Table) Syntax() int {
+	for _, s := range t.settings {
+		m, ok := readAddress(s.value)
+		if s.name == "service" || s.name == "address" && ok && (m.link == "" || !strings.Contains(m.prefix, "/")) {
+			return 1
+		}
+	}
+	return 0
+}
+
 // service applies the setting service. It runs before the setting boot, which overrides it.
 func (p *parser) service(s setting) error {
 	for name := range strings.SplitSeq(s.value, ",") {

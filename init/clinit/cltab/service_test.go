@@ -87,3 +87,12 @@ func TestShortAddress(t *testing.T) {
 		t.Errorf("an address in two groups: %v", findings)
 	}
 }
+
+func TestSyntax(t *testing.T) {
+	for setting, want := range map[string]int{"cluster:web": 0, "local:web": 0, "address:web=192.0.2.9/24@eth0": 0,
+		"service:web": 1, "address:web=192.0.2.9/24": 1, "address:web=192.0.2.9@eth0": 1} {
+		if got := mustParse(t, "web:a:run,:once:true\n:::"+setting).Syntax(); got != want {
+			t.Errorf("%s: got %d", setting, got)
+		}
+	}
+}

@@ -37,7 +37,8 @@ func (s *session) lookAtClinit(ctx context.Context, m *members, n *newcomer) err
 		}
 	}
 	c := states[source]
-	s.lookAtUnits(n, cmp.Or(s.ownTable, c.Table))
+	table, _ := cltab.Parse(build.TableFile, cmp.Or(s.ownTable, c.Table))
+	s.lookAtUnits(n, table)
 	if s.ownTable != "" {
 		c.Table, c.Running, c.Enabled = "", false, false
 	} else if len(older) > 0 && !c.Running {
@@ -64,7 +65,10 @@ func (s *session) lookAtClinit(ctx context.Context, m *members, n *newcomer) err
 	everywhere := len(m.all) > 1 && !slices.ContainsFunc(m.all, func(member *node) bool {
 		return states[member].Table != c.Table || !states[member].Running
 	})
-	if group := localGroup(c.Table); group != "" && !everywhere && (c.Running || c.Enabled) {
+	if table.Syntax() > 0 && !n.facts.Services {
+		c.Running, c.Enabled = false, false
+		s.leave(n.node, "clinit was not started: "+machine.OlderClinit.What+". Upgrade o2cb, and type there:", startClinit)
+	} else if group := localGroup(c.Table); group != "" && !everywhere && (c.Running || c.Enabled) {
 		c.Running, c.Enabled = false, false
 		s.leave(n.node, fmt.Sprintf("clinit was not started: the group %s would run there too, because it is not in the setting cluster. "+
 			"If only %s may run it, remove it from /etc/cltab on %s. Then type there:", group, source.name, n.name), startClinit)
@@ -74,8 +78,7 @@ func (s *session) lookAtClinit(ctx context.Context, m *members, n *newcomer) err
 }
 
 // lookAtUnits finds the units that the new machine has to take away from systemd.
-func (s *session) lookAtUnits(n *newcomer, text string) {
-	table, _ := cltab.Parse(build.TableFile, text)
+func (s *session) lookAtUnits(n *newcomer, table *cltab.Table) {
 	for _, l := range table.Lines {
 		if l.Unit() != "" && !slices.Contains(n.units, l.Unit()) {
 			n.units = append(n.units, l.Unit())

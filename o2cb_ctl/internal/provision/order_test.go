@@ -244,6 +244,9 @@ func TestAdd(t *testing.T) {
 			s.answers["look-clinit alpha"] = machine.Clinit{Table: "db:a::respawn:unit:db.service\n:::service:db\n", Running: true}
 			s.answers["check-table"] = machine.TableCheck{Notes: []machine.Note{{What: "it has no libvirt hook"}}}
 		}, strings.Replace(joined, "start", "disable-units gamma, start", 1) + ", set-up-clinit gamma, check-table gamma", "gamma: it has no libvirt hook"},
+		"a service for an older node": {func(s *script) {
+			s.answers["look-clinit alpha"] = machine.Clinit{Table: "db:a:run,:respawn:postgres\n:::service:db\n:::boot:db=run\n", Running: true}
+		}, joined + ", set-up-clinit gamma", "clinit was not started: its older clinit does not understand"},
 		"NFS packages without a table": {func(s *script) {
 			s.facts["gamma"].Services, s.answers["look-clinit alpha"] = true, machine.Clinit{Packages: map[string]string{"home": "x"}}
 		}, joined + ", set-up-clinit gamma", "get the files in /etc/hanfs"},

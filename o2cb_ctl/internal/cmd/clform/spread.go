@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/init/clinit/build"
+	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
@@ -66,6 +67,8 @@ func (b *builder) spread(ctx context.Context) (int, error) {
 		if pending != "" {
 			fmt.Fprintf(b.Err, "%s: the files are not in use yet; to reload them: clbuild --yes\n", pending)
 		}
+	case slices.ContainsFunc(all, func(t *target) bool { return slices.Contains(t.check.Notes, machine.OlderClinit) }):
+		return 0, errors.New("nothing was changed, because not all nodes understand the table")
 	case wrong != "" && !b.force:
 		return 0, fmt.Errorf("nothing was changed, because of the errors on %s; %w", wrong, errForce)
 	case b.dryRun:
@@ -135,6 +138,9 @@ func (b *builder) look(ctx context.Context, t *target, config build.Config) (err
 		t.check.Notes = []machine.Note{{What: "only root can check and reload this node", Fix: "type: sudo clbuild"}}
 	case t.older():
 		t.check.Notes = []machine.Note{{What: "its older o2cb cannot check the files, or say which groups restart", Fix: "type there afterwards: clinit check"}}
+		if table, _ := cltab.Parse(build.TableFile, config.Table); table.Syntax() > 0 {
+			t.check.Notes[0] = machine.OlderClinit
+		}
 		if t.there.Cluster != config.Cluster || t.there.Settings != config.Settings {
 			t.check.Tasks = []string{machine.ApplyTask}
 		}

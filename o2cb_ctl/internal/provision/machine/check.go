@@ -35,6 +35,10 @@ type Note struct {
 
 func (n Note) String() string { return strings.TrimSuffix(n.What+"; "+n.Fix, "; ") }
 
+// OlderClinit is the error about a machine that would misread the table, and could run a second copy of a service.
+var OlderClinit = Note{What: "its older clinit does not understand the setting service, or an address without its length or interface",
+	Fix: "upgrade o2cb there, and type there: systemctl restart clinit", Error: true, Blocks: true}
+
 // TableCheck is the answer of CheckTable.
 type TableCheck struct {
 	Findings  conf.Findings              // those of clinit check
@@ -59,6 +63,9 @@ func (m *Machine) CheckTable(ctx context.Context, c Clinit) (t TableCheck, err e
 	t = TableCheck{Findings: append(findings, checked...), Obstacles: clinit.CheckStandby(ctx, c.Table, c.Packages, checked),
 		Effects: preview.Effects, Pending: preview.Changed, Running: preview.Running, Left: preview.Left}
 	t.noteFindings(table, slices.Concat(t.Findings, preview.Refused))
+	if r := m.report(); r != nil && r.Syntax < table.Syntax() {
+		t.Notes = append(t.Notes, OlderClinit)
+	}
 	for _, name := range slices.Sorted(maps.Keys(c.Packages)) {
 		t.checkPackage(table, name, c.Packages[name])
 	}
@@ -70,7 +77,7 @@ func (m *Machine) CheckTable(ctx context.Context, c Clinit) (t TableCheck, err e
 		}
 		if all := slices.Compact(slices.Sorted(slices.Values(append(u.Enabled, u.Active...)))); len(all) > 0 {
 			t.Notes = append(t.Notes, Note{What: name + " is enabled or running under systemd, but only clinit may start it",
-				Fix: "type there: systemctl disable --now " + strings.Join(all, " ")})
+				Fix: "type there: systemctl disable --now " + strings.Join(all, " ") + "; leave out --now if clinit runs the unit by then"})
 		}
 	}
 	return t, nil

@@ -3,7 +3,9 @@
 package machine
 
 import (
+	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -83,5 +85,17 @@ func TestSetTable(t *testing.T) {
 	_, err := f.SetTable(t.Context(), Clinit{Table: "a:b:run,:once:/no/such/secret\n", Access: build.Private})
 	if fails(t, err, "was not written: /etc/cltab:1:"); strings.Contains(err.Error(), "secret") || f.has("/etc/cltab") {
 		t.Error(err)
+	}
+}
+
+// TestCheckWithOlderDaemon: the package is new, and the daemon is still the one from before the upgrade.
+func TestCheckWithOlderDaemon(t *testing.T) {
+	for syntax, refused := range []bool{true, false} {
+		f := newFixture(t)
+		f.write("/run/clinit/report.json", fmt.Sprintf(`{"pid": %d, "syntax": %d}`, os.Getpid(), syntax))
+		check, err := f.CheckTable(t.Context(), Clinit{Table: "web:a::once:true\n:::service:web\n"})
+		if err != nil || slices.Contains(check.Notes, OlderClinit) != refused {
+			t.Errorf("syntax %d: %+v, %v", syntax, check.Notes, err)
+		}
 	}
 }
