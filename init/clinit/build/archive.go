@@ -55,7 +55,17 @@ func keep(root string) (string, error) {
 	if err := os.MkdirAll(folder, 0o700); err != nil {
 		return "", err
 	}
-	path := filepath.Join(folder, time.Now().Format("2006-01-02T15-04-05.000")+".tar")
+	old, err := archives(root)
+	if err != nil {
+		return "", err
+	}
+	const layout = "2006-01-02T15-04-05.000.tar"
+	path := filepath.Join(folder, time.Now().Format(layout))
+	for _, earlier := range old { // the names give the order, also after the clock was set back
+		if at, err := time.Parse(layout, filepath.Base(earlier)); err == nil && earlier >= path {
+			path = filepath.Join(folder, at.Add(time.Millisecond).Format(layout))
+		}
+	}
 	out, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 	if err != nil {
 		return "", err
@@ -68,8 +78,7 @@ func keep(root string) (string, error) {
 	if err != nil {
 		return "", errors.Join(err, os.Remove(path))
 	}
-	old, err := archives(root)
-	for _, path := range old[:max(0, len(old)-mostArchives)] {
+	for _, path := range old[:max(0, len(old)+1-mostArchives)] {
 		err = errors.Join(err, os.Remove(path))
 	}
 	return path, err

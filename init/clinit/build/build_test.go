@@ -177,3 +177,28 @@ func TestNodes(t *testing.T) {
 		t.Errorf("%v, %v", nodes, err)
 	}
 }
+
+// TestWriteBesideIgnoredRule: a table that the daemon uses does not prevent a change of the nodes.
+func TestWriteBesideIgnoredRule(t *testing.T) {
+	root := machine(t, map[string]string{ClusterFile: clusterText, TableFile: "web:a:run,:once:true\n:::cluster:web\n:::colocation:web=db\n"})
+	c := sent(t, root)
+	c.Cluster = strings.ReplaceAll(clusterText, "beta", "gamma")
+	if _, err := c.Write(t.Context(), root); err != nil || len(c.Check()) != 1 {
+		t.Errorf("%v, %v", err, c.Check())
+	}
+}
+
+// TestUndoAfterClockStep: the last archive is restored, although an earlier one has a later time.
+func TestUndoAfterClockStep(t *testing.T) {
+	root := machine(t, map[string]string{ClusterFile: clusterText, TableFile: "# one\n", ArchiveFolder + "/2999-01-01T00-00-00.000.tar": ""})
+	c := sent(t, root)
+	c.Table = "# two\n"
+	if _, err := c.Write(t.Context(), root); err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{"# one\n", "# two\n"} {
+		if _, err := Undo(t.Context(), root); err != nil || text(t, root, TableFile) != want {
+			t.Errorf("%v; got %q, want %q", err, text(t, root, TableFile), want)
+		}
+	}
+}

@@ -186,7 +186,12 @@ func (c Config) Check() conf.Findings {
 	_, findings := conf.Parse(ClusterFile, []byte(c.Cluster))
 	if c.Table != "" {
 		_, more := cltab.Parse(TableFile, c.Table)
-		findings = append(findings, more...)
+		for _, f := range more {
+			if f.Code == cltab.CodePlacement { // the daemon uses such a table, so it must not keep a node from being replaced
+				f.Severity, f.Permissible = cluster.SeverityWarning, false
+			}
+			findings = append(findings, f)
+		}
 	}
 	return findings
 }
