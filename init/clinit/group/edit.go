@@ -29,7 +29,7 @@ func (g *Group) Preview(lines []cltab.Line, now time.Time) (stops, starts []clta
 	})
 	for _, l := range lines {
 		known := slices.ContainsFunc(g.Lines, func(old cltab.Line) bool { return old.Same(l) && old.Levels.Has(g.Level) })
-		if !known && l.Levels.Has(g.Level) && l.Mode != cltab.Off && !isCheck(l) && !undoes(l) {
+		if !known && l.Levels.Has(g.Level) && l.Mode != cltab.Off && !isCheck(l) && !undoes(l) && !testsVolumes(l) {
 			starts = append(starts, l)
 		}
 	}
@@ -41,3 +41,5 @@ func (g *Group) Preview(lines []cltab.Line, now time.Time) (stops, starts []clta
 	}
 	return stops, starts
 }
+
+func testsVolumes(l cltab.Line) bool { return l.Tag == cltab.VolumesTag }

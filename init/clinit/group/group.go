@@ -162,6 +162,12 @@ func (g *Group) Reread(lines []cltab.Line, now time.Time) {
 			r.Line = lines[at]
 		}
 	}
+	// The volumes are tested before a start. A running group that becomes a service must not fail for one that it does not use.
+	if at := slices.IndexFunc(lines, testsVolumes); at >= 0 && served && g.State == Done {
+		if r, _ := g.runsOf(lines[at]); r == nil {
+			g.Runs = append(g.Runs, &Run{Line: lines[at], Phase: Finished, Since: now})
+		}
+	}
 	if restart && served && !g.Ending && !g.Final {
 		g.Back = g.Level
 		g.enter(StopLevel, now)

@@ -354,3 +354,19 @@ func TestUnitTime(t *testing.T) {
 	s.run(time.Hour)
 	s.expect("run STUCK", "1 ask stop", "1 SIGINT db", "1 SIGTERM db", "21 SIGKILL db")
 }
+
+// TestBecomesService: the volumes are not tested while the group runs, but at its next start.
+func TestBecomesService(t *testing.T) {
+	const line = "web:a:run,:respawn:stay\n"
+	s := newSim(t, line+":::cluster:web")
+	s.ask("run")
+	s.run(second)
+	s.group.Reread(lines(t, line+":::service:web"), s.now)
+	s.run(second)
+	s.expect("run DONE", "0 ask run", "0 start a")
+	s.ask("stop")
+	s.run(second)
+	s.ask("run")
+	s.run(second)
+	s.expect("run CHECKING", "2 ask stop", "2 SIGINT a", "3 ask run", "3 start volumes:fstab")
+}
