@@ -140,7 +140,8 @@ func choose(wanted netip.Prefix, links []net.Interface, all []network, r route) 
 	}
 	if len(all) > 0 {
 		best := slices.MaxFunc(all, func(x, y network) int { return rank(x) - rank(y) })
-		if !r.gateway || r.bits <= best.own.Bits() {
+		named := len(links) == 1 || wanted.Bits() == best.own.Bits() // then a route to the last owner does not matter
+		if named || !r.gateway || r.bits <= best.own.Bits() {
 			return netip.PrefixFrom(a, cmp.Or(wanted.Bits(), best.own.Bits())), best.link, nil
 		}
 	}
