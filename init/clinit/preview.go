@@ -110,6 +110,8 @@ func (e *edit) follow(g *group.Group) {
 		return e.running[first] == "" && !slices.Contains(e.old.After(name), first)
 	})
 	switch leader := e.running[policy.With]; {
+	case wasCluster && !isCluster && e.next.Unclear(name) == "" && group.Serves(e.next.Group(name), e.next.Boot[name]):
+		e.note(name, "stops and becomes a local group, which every node starts at its next boot")
 	case g.Ending || g.Final || wasCluster != isCluster || !group.Serves(g.Lines, cmp.Or(g.Back, g.Level)):
 		e.note(name, "stops")
 	case isCluster && (!policy.Allows(e.node) || leader != "" && leader != e.node):

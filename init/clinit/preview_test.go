@@ -107,6 +107,9 @@ func TestPreviewCluster(t *testing.T) {
 	table := "web:a:run,:respawn:exec sleep 1001\n:::cluster:web\n:::boot:web=run\n"
 	all, _ := servers(t, 2, table)
 	first := where(t, all, "run")
+	if got := all[first].preview(strings.Replace(table, ":::cluster:web\n", "", 1)); !strings.Contains(got, "every node starts") {
+		t.Errorf("without the setting cluster: got %q", got)
+	}
 	table += ":::only:web=" + all[1-first].config.node + "\nnew:a:run,:respawn:exec sleep 1002\n:::cluster:new\n:::boot:new=run\n"
 	for i, r := range all {
 		want := "group new starts on one node"
