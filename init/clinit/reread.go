@@ -9,6 +9,7 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/group"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/engine"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/lint"
+	"github.com/o2cb-go/o2cb/init/clinit/internal/member"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
@@ -20,9 +21,9 @@ type source struct {
 	read     string        // the text that was read last
 	unread   bool          // the file had another one when it was looked at
 	wrong    conf.Findings // the errors in it
-	warnings conf.Findings // what was probably not meant in the table that is used
 	recheck  bool          // they are about agents or guests, and can end without a change of the text
 	vetted   vetted
+	warnings conf.Findings // what was probably not meant in the table that is used
 }
 
 // reread applies the table if it has changed. With mistakes in it, the one from before
@@ -67,10 +68,13 @@ func errorsOf(findings conf.Findings) conf.Findings {
 	return slices.DeleteFunc(findings.Errors(), func(f conf.Finding) bool { return f.Code == cltab.CodePlacement })
 }
 
-// warnings returns what was probably not meant in the table that is used. A cluster group needs no level at boot
-// once a level was typed for it, because the cluster remembers that.
+// warnings returns the probable errors of the table that is used, which lower the verdict. A cluster group needs no level
+// at boot once a level was typed for it, because the cluster remembers that. A machine without a cluster shares nothing.
 func (d *daemon) warnings() conf.Findings {
 	return slices.DeleteFunc(slices.Clone(d.table.warnings), func(f conf.Finding) bool {
+		if f.Code == cltab.CodeLoneLevel || f.Code == cltab.CodeEverywhere && len(d.table.Cluster) == 0 && !exists(member.ClusterFile) {
+			return true
+		}
 		return f.Code == cltab.CodeBoot && !slices.ContainsFunc(d.table.Lines, func(l cltab.Line) bool {
 			if l.Pos.Line != f.Line {
 				return false

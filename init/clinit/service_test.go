@@ -6,7 +6,10 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
+
+	"github.com/o2cb-go/o2cb/init/clinit/internal/member"
 )
 
 // TestOnlyComments: daemons without any group are healthy, before the first service and after the last one.
@@ -58,6 +61,10 @@ func TestSlips(t *testing.T) {
 	allReport(t, all, problem(3, rule))
 	use(lines)
 	allReport(t, all)
+	use(lines + "web:fs:start,:wait:true\n" + strings.Replace(lines, ":a:", ":b:", 1))
+	allReport(t, all, problem(3, `the level "start", which no other line of group web has`))
+	use("web:page:maintenance,:respawn:sleep 1000\n" + lines + "web:dump:backup,:wait:true\n:::boot:web=run\n")
+	allReport(t, all)
 	use(lines + "\n:::colocation:web=db\n")
 	allReport(t, all, problem(4, rule))
 	use(lines + ":::chekc -psecret:web\n")
@@ -68,4 +75,15 @@ func TestSlips(t *testing.T) {
 	allReport(t, all, problem(3, "a probable error"))
 	use(lines + "secret:fs:run,:wait:mount -t ext4 /dev/sdc1 /srv\n:::local:secret\n")
 	allReport(t, all)
+}
+
+// TestSingleMachine: without a cluster, no other machine takes the file systems of a local group.
+func TestSingleMachine(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, "db:fs:run,:wait:mount -t ext4 /dev/sdc1 /srv\ndb:a:run,:respawn:sleep 1000\nidle:a:run,:once:true\n")
+	r.start()
+	r.tell("idle", "run", Done)
+	if report, err := ReadReport(r.config); err != nil || len(report.Warnings) > 0 != exists(member.ClusterFile) {
+		t.Errorf("%v, %v", report.Warnings, err)
+	}
 }

@@ -35,6 +35,7 @@ const (
 	CodePlacement  cluster.Code = "cltab-placement"  // a rule for the place or order of a group that is not understood, and is ignored
 	CodeEverywhere cluster.Code = "cltab-everywhere" // a file system or an address that each node would take
 	CodeBoot       cluster.Code = "cltab-boot"       // a cluster group without a level at boot
+	CodeLoneLevel  cluster.Code = "cltab-lone-level" // a level of one line, which may well be meant: no other line waits for it
 	CodeSettingFor cluster.Code = "cltab-setting-of" // a setting for a line or group that does not exist
 )
 

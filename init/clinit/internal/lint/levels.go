@@ -32,22 +32,22 @@ func loneLevels(lines []cltab.Line, boot string) (findings conf.Findings) {
 			seen[level] = true
 		}
 	}
+	atUsual := func(l cltab.Line) bool { return l.Levels.Has(usual) }
 	for i, l := range lines {
-		others := lines
-		if boot == "" { // a group that is started by hand may have one line for each task
-			others = lines[i+1:]
-		}
-		starts := slices.ContainsFunc(others, func(l cltab.Line) bool { return l.Levels.Has(usual) })
+		precedes := slices.ContainsFunc(lines[i+1:], atUsual)
+		starts := precedes || boot != "" && slices.ContainsFunc(lines, atUsual) // a group that is started by hand may have one line for each task
 		for _, level := range words(l.Levels) {
 			if l.Mode == cltab.Off || slices.Contains(known, level) {
 				continue
 			}
-			meant := misspelt(level, known)
+			meant, code := misspelt(level, known), cltab.CodeLevels
 			if meant == "" && starts && l.Mode != cltab.Test && !slices.ContainsFunc(known, l.Levels.Has) {
-				meant = usual
+				if meant = usual; !precedes || l.Mode != cltab.Wait && l.Agent() == "" { // such as a page for maintenance
+					code = cltab.CodeLoneLevel
+				}
 			}
 			if meant != "" {
-				findings = append(findings, warning(l, cltab.CodeLevels, fmt.Sprintf("the level %s, which no other line of group %s has", textfile.Quote(level), l.Group),
+				findings = append(findings, warning(l, code, fmt.Sprintf("the level %s, which no other line of group %s has", textfile.Quote(level), l.Group),
 					"a level of the group", fmt.Sprintf("write %s instead; if the level is right, confirm it with the line %s:level-%s:%[3]s,:off:", meant, l.Group, level)))
 			}
 		}
