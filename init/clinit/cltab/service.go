@@ -96,6 +96,7 @@ func (p *parser) addVolumes() {
 		if !is {
 			continue
 		}
+		p.table.Services = append(p.table.Services, name)
 		if lines := p.table.Group(name); NeedsAllVolumes(lines) && !slices.ContainsFunc(lines, ofGuest) { // a guest tests its own images
 			levels, first, _ := p.runLevels(name)
 			p.table.Lines = slices.Insert(p.table.Lines, first, Line{Group: name, Tag: VolumesTag, Levels: Levels(strings.Join(append(levels, "test,"), ",")),

@@ -127,8 +127,9 @@ type Table struct {
 
 	Boot map[string]string // the level of a group at boot
 
-	Cluster []string // groups that run on one node of the cluster at a time
-	Local   []string // groups that are meant to run on each node
+	Services []string // cluster groups of the setting service
+	Cluster  []string // groups that run on one node of the cluster at a time
+	Local    []string // groups that are meant to run on each node
 
 	// Ignored has those findings of Parse that concern a line without effect, which the table probably needs.
 	Ignored conf.Findings

@@ -94,7 +94,7 @@ func testAddRefusals(t *testing.T, alpha, beta *lab.Node, spare string) {
 	alpha.MustShell("useradd -u 901 site && mkdir /srv/data/www && chown site /srv/data/www && systemctl restart site")
 	beta.MustShell("useradd -u 902 site && ip address add 10.9.0.80/24 dev vec0")
 	says(t, alpha, addSite+" --test 'test -e /etc/site.conf'", 1, "alpha: 10.9.0.80 answers on vec0", "beta: it has 10.9.0.80 already",
-		"beta: the user site has the number 902 there, and 901 on alpha", `alpha, beta: the test "test -e /etc/site.conf" has failed`)
+		"beta: the user site has the number 902 there, and 901 on alpha", "alpha, beta: the test fails: test -e")
 	beta.MustShell("usermod -u 901 site && systemctl restart site && ip address del 10.9.0.80/24 dev vec0")
 
 	beta.MustShell("mkfs.ext4 -q " + spare + " && mount " + spare + " /mnt")

@@ -47,6 +47,7 @@ func TestPostgreSQLGuide(t *testing.T) {
 
 		t.Log(alpha.MustRun("o2cb_ctl", "node", "add", "gamma", "--yes").Stdout)
 		booted.Await(t, gamma, "clstat db | grep alpha && ! pgrep -x postgres")
+		booted.Await(t, alpha, "o2cb_ctl status | grep 'the test in /etc/cltab:.* fails on gamma'")
 		const starts = "cat /var/log/postgresql/*.log | grep -c 'starting PostgreSQL'"
 		before := gamma.MustShell(starts).Stdout
 		if r := alpha.Run("clinit", "--wait", "move", "db", "gamma"); r.Status == 0 {

@@ -8,8 +8,11 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"os/exec"
 	"slices"
 	"strings"
+	"syscall"
+	"time"
 
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 	"github.com/o2cb-go/o2cb/init/clinit/group"
@@ -61,6 +64,9 @@ func Check(ctx context.Context, r Request) Result {
 	c.add(&own, slices.Concat(systemd(&own), interfaces(&own), *r.Checked))
 	c.packages(&own)
 	c.libvirt(ctx, &own)
+	if c.Checked == nil { // a check of a new table runs none of its commands
+		c.tests(ctx, &own)
+	}
 	return c.Result
 }
 
@@ -114,6 +120,29 @@ func units(ctx context.Context, table *cltab.Table) conf.Findings {
 		return nil
 	}
 	return unit.CheckTable(ctx, table)
+}
+
+// testsLimit leaves the other checks their time. A test that has no result by then does not count.
+const testsLimit = 20 * time.Second
+
+// tests runs the tests of the services, as a start would. Those of a service that follows another group may need that group.
+func (c *checker) tests(ctx context.Context, table *cltab.Table) {
+	ctx, cancel := context.WithTimeout(ctx, testsLimit)
+	defer cancel()
+	for _, l := range table.Lines {
+		_, blocked := c.Obstacles[l.Group]
+		if l.Mode != cltab.Test || !l.Levels.Has(group.TestLevel) || l.Own() != nil || l.Program() == "hanfs" || blocked ||
+			!slices.Contains(table.Services, l.Group) || table.Policy(l.Group).With != "" || len(table.After(l.Group)) > 0 {
+			continue
+		}
+		cmd := exec.CommandContext(ctx, "/bin/sh", "-c", `eval "$CLINIT_COMMAND"`) // every user sees the arguments
+		cmd.Env = append(os.Environ(), "CLINIT_COMMAND="+l.Command, "CLINIT_GROUP="+l.Group, "CLINIT_TAG="+l.Tag, "CLINIT_LEVEL="+group.TestLevel)
+		cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+		cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
+		if cmd.Run() != nil && ctx.Err() == nil {
+			c.block(l.Group, fmt.Sprintf("the test in %s:%d fails on %s", c.Path, l.Pos.Line, c.Node), "on "+c.Node+", type the command of that line, and correct what it lacks")
+		}
+	}
 }
 
 // libvirt checks that this node could start any guest.

@@ -64,7 +64,7 @@ func (m *Machine) LookAtService(ctx context.Context, s Service) (f ServiceFacts,
 	}
 	for _, test := range s.Tests {
 		if err := m.shell(ctx, test, cltab.DefaultTestTimeout); err != nil {
-			f.Obstacles = append(f.Obstacles, clinit.Obstacle{What: "the test " + err.Error(), Fix: "prepare the node until that command passes there"})
+			f.Obstacles = append(f.Obstacles, clinit.Obstacle{What: "the test fails: " + err.Error(), Fix: "prepare the node until that command passes there"})
 		}
 	}
 	table, _ := cltab.Parse(build.TableFile, s.New)
@@ -88,14 +88,14 @@ func (m *Machine) shell(ctx context.Context, command string, limit time.Duration
 		return nil
 	}
 	lines := strings.Split(strings.TrimSpace(string(out)), "\n")
-	return fmt.Errorf("%q has failed: %s", command, cmp.Or(lines[len(lines)-1], err.Error()))
+	return fmt.Errorf("%s: %s", command, cmp.Or(lines[len(lines)-1], err.Error()))
 }
 
 // RunStops runs the stop commands of a new group. That ends a copy which was started by hand, and shows that the commands work.
 func (m *Machine) RunStops(ctx context.Context, commands []string) error {
 	for _, command := range commands {
 		if err := m.shell(ctx, command, 5*time.Minute); err != nil {
-			return fmt.Errorf("%w. It has to succeed in the directory /, and also when the service does not run", err)
+			return fmt.Errorf("the stop command fails: %w. It has to succeed in the directory /, and also when the service does not run", err)
 		}
 	}
 	return nil
