@@ -5,6 +5,7 @@ package provision
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -80,6 +81,9 @@ func (s *session) refuse(found problems, err error) error {
 
 // again says how to complete what was begun.
 func again(err error) error {
+	if errors.Is(err, ErrGroupFailed) {
+		return err // it has its own advice
+	}
 	return fmt.Errorf("%w; to complete the work, correct this and type the same command again", err)
 }
 

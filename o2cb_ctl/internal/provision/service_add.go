@@ -270,7 +270,11 @@ func (a *addition) steps() []Step {
 			steps = addStep(steps, n, does)
 		}
 	}
-	return append(steps, Step{Nodes: []string{"one node"}, Does: "start " + a.group})
+	does := "start " + a.group
+	if a.spec.Has("guest") {
+		does += ", or adopt it without a reboot where it runs"
+	}
+	return append(steps, Step{Nodes: []string{"one node"}, Does: does})
 }
 
 func (a *addition) perform(ctx context.Context) error {
@@ -296,7 +300,7 @@ func (a *addition) perform(ctx context.Context) error {
 		err = a.review(ctx)
 	}
 	if errors.Is(err, ErrGroupFailed) {
-		return fmt.Errorf("%w. It stays in the table until: clinit remove %s", err, a.group)
+		return fmt.Errorf("%w. Correct that and type the same command again, or type: clinit remove %s", err, a.group)
 	}
 	return err
 }
@@ -322,7 +326,7 @@ func (a *addition) start(ctx context.Context) error {
 		if strings.Contains(why, "line start runs") {
 			why += "; a server that stays in the foreground needs --command, and not --start"
 		}
-		if why != "" && why != said {
+		if why != "" && why != said && !strings.HasPrefix(why, "on its way") {
 			a.say("  %s\n", why)
 		}
 		said = why
