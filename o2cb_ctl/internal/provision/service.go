@@ -57,6 +57,11 @@ func edit(ctx context.Context, o Options, manager *libo2cb.Manager, group string
 func (e *editor) lookAtTables(ctx context.Context) (problems, error) {
 	found, err := e.login(ctx, e.all)
 	if err != nil || len(found) > 0 {
+		for i, p := range found {
+			if strings.HasPrefix(p.Fix, "try: ssh") {
+				found[i].Fix = "all nodes have to be up; if this one is, " + p.Fix
+			}
+		}
 		return found, err
 	}
 	for _, n := range e.all {

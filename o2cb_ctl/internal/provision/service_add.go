@@ -35,7 +35,11 @@ func AddService(ctx context.Context, o Options, manager *libo2cb.Manager, spec s
 		if err := e.refuse(a.look(ctx)); err != nil {
 			return err
 		}
-		return e.change(ctx, a.steps(), false, "", func() error { return a.perform(ctx) })
+		steps := a.steps()
+		if len(steps) == 0 {
+			e.say("%s has these options already\n", a.group)
+		}
+		return e.change(ctx, steps, false, "", func() error { return a.perform(ctx) })
 	})
 }
 
@@ -120,8 +124,8 @@ func (a *addition) compareTables(found *problems) {
 		}
 		switch g, _ := machine.GroupOf(t.Report, a.group); {
 		case !ok:
-			found.add(n.name, "the table has a group "+a.group+" with other lines",
-				"choose another name, or first type clinit remove "+a.group+", or edit "+build.TableFile+" and type clbuild")
+			found.add(n.name, a.group+" exists already, with other options",
+				"to change it, edit "+build.TableFile+" and type clbuild, or first type clinit remove "+a.group)
 		case !slices.Equal(service.Entries(rest), service.Entries(ownRest)):
 			found.add(n.name, "its "+build.TableFile+" differs from the one on "+a.own.name, "type clbuild on the node with the right table")
 		case g.Cluster != nil && g.Cluster.Frozen:
@@ -370,9 +374,16 @@ func (a *addition) review(ctx context.Context) error {
 	if a.spec.Has("agent", "guest", "nfs") { // their data may be on a disk that moves with them
 		return nil
 	}
-	dir, err := call(ctx, at, machine.StepFindLocalData, a.group)
-	if dir != "" {
-		a.leave(at, fmt.Sprintf("%s keeps files in %s, which the other nodes do not have. If it needs them after a failover, move them to a shared volume.", a.group, dir))
+	if a.spec.Has("address") && !slices.ContainsFunc(g.Lines, func(l clinit.LineReport) bool { return l.Mode == string(cltab.Check) }) {
+		a.leave(at, a.group+" has no check, so the status does not show whether its address answers. Type the same command with --check tcp:PORT, or with a URL.")
+	}
+	storage, err := call(ctx, at, machine.StepLookAtStorage, a.group)
+	if storage.Local != "" {
+		a.leave(at, fmt.Sprintf("%s keeps files in %s, which the other nodes do not have. A FAILOVER LOSES THEM, unless you move them to a shared volume.", a.group, storage.Local))
+	}
+	if storage.ReadOnly != "" {
+		a.leave(at, fmt.Sprintf("%s cannot write to a shared volume. If it has data, add ReadWritePaths= with that directory to its section [Service] on every node, and restart it:", storage.ReadOnly),
+			"systemctl edit "+storage.ReadOnly, "clinit restart "+a.group)
 	}
 	return err
 }

@@ -24,7 +24,7 @@ func RemoveService(ctx context.Context, o Options, manager *libo2cb.Manager, gro
 		if err := e.refuse(e.lookAtRemoval(ctx)); err != nil {
 			return err
 		}
-		return e.change(ctx, e.removalSteps(), false, group+" is stopped and removed; its files stay", func() error { return e.remove(ctx) })
+		return e.change(ctx, e.removalSteps(), false, group+" is removed. Its files stay: if they are on a shared volume, never start it on two nodes", func() error { return e.remove(ctx) })
 	})
 }
 

@@ -16,6 +16,9 @@ const addSite = "clinit add site --unit site --address 10.9.0.80 --check 'test -
 // siteUnit is outside the directories of systemd, so "systemctl disable" would remove it.
 const siteUnit = "/opt/site.service"
 
+// siteService keeps its data as Debian's Redis does.
+const siteService = "User=site\nStateDirectory=site\nWorkingDirectory=/var/lib/site\nReadOnlyPaths=/srv"
+
 // installUnit starts a unit now and at each boot, as Debian's packages do. more has further lines of its service.
 func installUnit(n *lab.Node, path, more string) {
 	n.MustShell("mkdir -p /usr/local/lib/systemd/system /opt")
@@ -87,9 +90,9 @@ func runsOn(unit string, nodes ...*lab.Node) (found []*lab.Node) {
 }
 
 func testAddRefusals(t *testing.T, alpha, beta *lab.Node, spare string) {
-	installUnit(alpha, siteUnit, "User=site")
+	installUnit(alpha, siteUnit, siteService)
 	says(t, alpha, addSite, 1, "beta: there is no unit site.service")
-	installUnit(beta, siteUnit, "User=site")
+	installUnit(beta, siteUnit, siteService)
 
 	alpha.MustShell("useradd -u 901 site && mkdir /srv/data/www && chown site /srv/data/www && systemctl restart site")
 	beta.MustShell("useradd -u 902 site && ip address add 10.9.0.80/24 dev vec0")
@@ -139,7 +142,7 @@ func testAddKilled(t *testing.T, alpha, beta *lab.Node) {
 	// The check fails, so the command is still waiting when it is killed.
 	says(t, alpha, "rm /srv/data/up; setsid "+addSite+` >/tmp/out 2>&1 &
 		until pgrep -g $! -f 'init-step set-leve[l]' >/dev/null; do sleep 0.2; done; kill -KILL -$!; touch /srv/data/up`, 0)
-	says(t, beta, addSite, 0, "can take it over")
+	says(t, beta, addSite, 0, "can take it over", "site keeps files in /var/lib/site", "site cannot write to a shared volume")
 	on := runsOn("site", alpha, beta)
 	if len(on) != 1 {
 		t.Fatalf("the unit runs on %d nodes", len(on))
@@ -156,7 +159,7 @@ func testAddKilled(t *testing.T, alpha, beta *lab.Node) {
 		t.Errorf("the same command once more has a plan:\n%s", out)
 	}
 	prints(t, on[0], pid, before)
-	says(t, alpha, "clinit add site --command 'sleep 1000'", 1, "has a group site with other lines")
+	says(t, alpha, "clinit add site --command 'sleep 1000'", 1, "site exists already")
 	says(t, alpha, "clinit add copy --unit site", 1, "group site has site.service already")
 }
 

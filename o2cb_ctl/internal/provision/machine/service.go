@@ -11,7 +11,6 @@ import (
 	"net/netip"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -22,7 +21,6 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/build"
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 	"github.com/o2cb-go/o2cb/internal/patience"
-	"github.com/o2cb-go/o2cb/internal/procfs"
 )
 
 // Service says what a machine is to report about a group that is added or removed.
@@ -209,29 +207,4 @@ func (m *Machine) AwaitHealth(ctx context.Context, group string) (*clinit.Report
 			return r, nil
 		}
 	}
-}
-
-// FindLocalData returns a directory on a local disk in which the main processes of a group seem to keep data, or "".
-func (m *Machine) FindLocalData(ctx context.Context, group string) (dir string, err error) {
-	g, _ := GroupOf(m.report(), group)
-	local := func(path string) bool {
-		var fs syscall.Statfs_t
-		const ext, xfs, btrfs, zfs = 0xef53, 0x58465342, 0x9123683e, 0x2fc12fc1
-		return !slices.ContainsFunc([]string{"/var/log", "/var/cache", "/var/tmp", "/tmp"}, func(dir string) bool { return procfs.Within(path, dir) }) &&
-			syscall.Statfs(path, &fs) == nil && slices.Contains([]uint32{ext, xfs, btrfs, zfs}, uint32(fs.Type))
-	}
-	err = procfs.New(m.root).Programs(ctx, func(p procfs.Program) {
-		if !slices.ContainsFunc(g.Lines, func(l clinit.LineReport) bool { return l.Pid == p.PID }) {
-			return
-		}
-		if cwd, _ := os.Readlink(p.Dir + "/cwd"); procfs.Within(cwd, "/var/lib") && local(cwd) {
-			dir = cwd
-		}
-		p.Descriptors(func(d procfs.Descriptor) {
-			if dir == "" && d.Info.Flags&syscall.O_ACCMODE != syscall.O_RDONLY && local(d.Path) {
-				dir = filepath.Dir(d.Path)
-			}
-		})
-	})
-	return dir, err
 }

@@ -67,7 +67,7 @@ var (
 	StepClearGroup    = order("clear-group", (*Machine).ClearGroup)
 	StepSetLevel      = answer("set-level", (*Machine).SetLevel)
 	StepAwaitHealth   = answer("await-health", (*Machine).AwaitHealth)
-	StepFindLocalData = answer("find-local-data", (*Machine).FindLocalData)
+	StepLookAtStorage = answer("look-storage", (*Machine).LookAtStorage)
 
 	// Only converge uses these, and it needs the same version on all nodes.
 	StepCompareFiles = answer("compare-files", (*Machine).CompareFiles)

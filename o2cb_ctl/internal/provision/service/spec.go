@@ -6,6 +6,7 @@ package service
 import (
 	"errors"
 	"fmt"
+	"net"
 	"net/netip"
 	"path"
 	"slices"
@@ -45,6 +46,7 @@ func (s Spec) Has(names ...string) bool {
 var (
 	validName  = lazy.Regexp(`^[\pL\pN_][\pL\pM\pN_.-]*$`)
 	unitSuffix = lazy.Regexp(`\.(service|socket|target|timer|path|mount|automount|swap|slice|scope|device)$`)
+	portCheck  = lazy.Regexp(`^((?:--\S+\s+)*tcp:)(\d+)$`)
 	notInTag   = lazy.Regexp(`[^\pL\pN_.@-]+`)
 )
 
@@ -55,7 +57,11 @@ func (s Spec) Lines() ([]string, error) {
 	}
 	w := writer{group: s.Name, tags: map[string]bool{}}
 	for _, o := range s.Options {
-		if err := w.option(o.Name, strings.TrimSpace(o.Value)); err != nil {
+		value := strings.TrimSpace(o.Value)
+		if o.Name == "check" {
+			value = s.atAddress(value)
+		}
+		if err := w.option(o.Name, value); err != nil {
 			return nil, err
 		}
 	}
@@ -64,6 +70,21 @@ func (s Spec) Lines() ([]string, error) {
 		first = ":::guest:" + s.Name + "=" + shellword.Quote(s.Values("guest")[0])
 	}
 	return slices.Concat([]string{first}, w.lines, w.settings), nil
+}
+
+// atAddress makes the check tcp:PORT ask the service's address. In a table it asks 127.0.0.1, where a server also answers
+// if no client can reach it.
+func (s Spec) atAddress(check string) string {
+	match := portCheck().FindStringSubmatch(check)
+	if match == nil || !s.Has("address") {
+		return check
+	}
+	return match[1] + net.JoinHostPort(hostOf(s.Values("address")[0]), match[2])
+}
+
+// hostOf returns an address without its length and interface.
+func hostOf(address string) string {
+	return address[:strings.IndexAny(address+"/", "/@")]
 }
 
 func (s Spec) check() error {
@@ -88,7 +109,7 @@ func (s Spec) check() error {
 	case s.Has("guest") && (runs || s.Has("stop", "test", "volume")):
 		return errors.New("a guest has no other lines: add them as a second service with --with " + s.Name)
 	case !runs && !s.Has("guest"):
-		return errors.New("what is " + s.Name + " to run? Add --unit, --command, --agent, --guest or --nfs")
+		return errors.New("what is " + s.Name + " to run? Add --unit, --command, --agent, --guest or --nfs. To change a service, edit /etc/cltab and type clbuild")
 	case s.Has("nfs") && s.Has("address"):
 		return errors.New("--nfs takes its address from ADDRESS in /etc/hanfs/" + s.Name + ".conf: omit --address")
 	}
@@ -154,9 +175,7 @@ func (w *writer) option(name, value string) error {
 		w.line("watch", "", "respawn", "hanfs monitor "+w.group)
 		w.line("leave", "stop,", "wait", "hanfs stop "+w.group)
 	case "address":
-		text, _, _ := strings.Cut(value, "@")
-		text, _, _ = strings.Cut(text, "/")
-		if _, err := netip.ParseAddr(text); err != nil {
+		if _, err := netip.ParseAddr(hostOf(value)); err != nil {
 			return fmt.Errorf("--address %s: write an unused IP address, such as 192.0.2.80", value)
 		}
 		fallthrough
