@@ -7,10 +7,10 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"syscall"
 
 	"github.com/moby/sys/mountinfo"
+	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/init/clinit"
 	"github.com/o2cb-go/o2cb/internal/procfs"
@@ -61,5 +61,8 @@ func hasWritableVolume(process string) bool {
 	}
 	defer f.Close()
 	mounts, err := mountinfo.GetMountsFromReader(f, mountinfo.FSTypeFilter("ocfs2"))
-	return err != nil || slices.ContainsFunc(mounts, func(mount *mountinfo.Info) bool { return strings.HasPrefix(mount.Options, "rw") })
+	// The table also has the mounts that a read-only one hides.
+	return err != nil || slices.ContainsFunc(mounts, func(mount *mountinfo.Info) bool {
+		return unix.Access(process+"/root"+mount.Mountpoint, unix.W_OK) != unix.EROFS
+	})
 }
