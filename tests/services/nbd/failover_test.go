@@ -82,8 +82,8 @@ func TestFailover(t *testing.T) {
 	t.Log(strings.TrimSpace(r.Stdout))
 }
 
-// offer has the machine serve the disk while it has the group, as docs/clnbd.md says.
-func (m *machine) offer(c *lab.Cluster, client *machine) {
+// offer has the machine serve the disk while it has the group, as docs/clnbd.md says. older replaces the page's table.
+func (m *machine) offer(c *lab.Cluster, client *machine, older ...string) {
 	m.t.Helper()
 	lines, err := guide.Section("docs/clnbd.md", "A server that fails over")
 	if err != nil || len(lines) != 4 {
@@ -91,7 +91,11 @@ func (m *machine) offer(c *lab.Cluster, client *machine) {
 	}
 	names := strings.NewReplacer("/dev/sdc1", c.Disk(1), "192.0.2.1,192.0.2.2", client.Addr(), "192.0.2.90", served)
 	m.configure(names.Replace(lines[0]))
-	m.WriteFile("/etc/cltab", []byte(names.Replace(strings.Join(lines[1:], "\n"))+"\n"), 0o644)
+	table := lines[1:]
+	if older != nil {
+		table = older
+	}
+	m.WriteFile("/etc/cltab", []byte(names.Replace(strings.Join(table, "\n"))+"\n"), 0o644)
 	m.MustShell("for name in clinit clstat o2cb_ctl; do ln -sf " + rig.Tool(m.t, "o2cb_ctl") + " /usr/sbin/$name; done")
 	m.MustShell("clnbd check && clinit check")
 	m.Start(lab.Command{Args: []string{"sh", "-c", "exec clinit -d >/tmp/clinit.log 2>&1"}})

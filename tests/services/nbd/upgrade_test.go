@@ -179,7 +179,8 @@ func upgradeGroup(t *testing.T, commit string) {
 	rig.Heartbeat(t, c)
 	old, today, client := machines[0], machines[1], machines[2]
 	old.use(release)
-	old.offer(c, client)
+	table := []string{"disk:data:run,:respawn:clnbd serve data", ":::cluster:disk", ":::boot:disk=run", ":::address:disk=192.0.2.90/24@" + c.Interface()}
+	old.offer(c, client, table...)
 	old.await("the old node serves", "clnbd status | grep running")
 
 	// This server ran before its line got --group.
@@ -187,7 +188,7 @@ func upgradeGroup(t *testing.T, commit string) {
 	today.supervise()
 	today.await("the server runs", "clnbd status")
 	today.kill()
-	today.offer(c, client)
+	today.offer(c, client, table...)
 	today.await("the other machine knows who has the group", "clstat disk | grep CONFIGURED")
 	today.await("its own server has ended", "clnbd status | grep standby")
 	if said := today.clnbd(1, "serve", "data"); !strings.Contains(said, "only clinit starts") {

@@ -130,6 +130,9 @@ func (m *Machine) SetUpClinit(ctx context.Context, c Clinit) (missing []string, 
 	}
 	if c.Enabled || c.Running {
 		for _, note := range m.publicNotes(ctx, c) {
+			if note.Program != "" && c.Access == build.Private { // the administrator has to learn what to install
+				note.What, note.Fix = note.Program+" is missing", "install it"
+			}
 			if note.Blocks {
 				missing, c.Enabled, c.Running = append(missing, note.String()), false, false
 			}
