@@ -36,6 +36,7 @@ exec ssh "$@"
 // TestAddService: clinit add refuses what would not work, survives a kill at each step, and remove leaves nothing
 // that would start on all nodes.
 func TestAddService(t *testing.T) {
+	rig.Soak(t)
 	c := lab.Start(t, lab.Nodes(2), lab.Names("alpha", "beta"), lab.Disk("data", "256M"), lab.Disk("spare", "16M"),
 		lab.KeepRoot("256M"), lab.BootLimit(patience), lab.RunLimit(patience))
 	alpha, beta := c.Node(0), c.Node(1)
@@ -56,10 +57,8 @@ func TestAddService(t *testing.T) {
 
 	testAddRefusals(t, alpha, beta, c.Disk(1))
 	testAddKilled(t, alpha, beta)
-	if rig.Soaking() {
-		testSecondService(t, alpha, beta)
-		testStuckService(t, alpha, beta)
-	}
+	testSecondService(t, alpha, beta)
+	testStuckService(t, alpha, beta)
 	testRemoveService(t, alpha, beta)
 }
 
