@@ -71,7 +71,7 @@ func again(a netip.Addr, link *net.Interface) error {
 
 // Drop removes an address from this machine. It is not an error if the address is absent. Drop
 // removes no other address, and never this node's address in cluster.conf. A link without a name
-// stands for all interfaces.
+// means all interfaces.
 func Drop(prefix netip.Prefix, link *net.Interface) error {
 	return removeFrom(link.Name, prefix.Addr())
 }

@@ -54,7 +54,7 @@ func presence(there bool) Presence {
 	return Absent
 }
 
-// addressOf returns the address that a line adds. An empty link stands for any interface.
+// addressOf returns the address that a line adds. An empty link means any interface.
 func addressOf(l cltab.Line) (a netip.Addr, link string, is bool) {
 	prefix, link := l.Address()
 	text, _, _ := strings.Cut(prefix, "/")
@@ -62,7 +62,7 @@ func addressOf(l cltab.Line) (a netip.Addr, link string, is bool) {
 	return a, link, err == nil
 }
 
-// links has the addresses of the interfaces that were asked for. nil stands for an error.
+// links has the addresses of the interfaces that were asked for. nil means an error.
 type links map[string]map[netip.Addr]bool
 
 func (l links) have(name string, a netip.Addr) Presence {
