@@ -77,7 +77,7 @@ func (p *parser) address(value string) error {
 		return errors.New(addressForm)
 	}
 	if !p.groups[m.group] {
-		p.nobody("group", m.group)
+		p.unknownTarget("group", m.group)
 		return nil
 	}
 	if slices.ContainsFunc(p.moving, func(other moving) bool { return other.group == m.group && other.addr == m.addr }) {

@@ -72,7 +72,7 @@ func (p *parser) check(value string) error {
 		p.report(value, cluster.SeverityWarning, CodeValue, "a check that the shell will not find as a command", "a URL, a port or a command", fix)
 	}
 	if !p.groups[group] {
-		p.nobody("group", group)
+		p.unknownTarget("group", group)
 		return nil
 	}
 	l.Tag, l.Command = "check:"+kind, command

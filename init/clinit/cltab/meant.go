@@ -140,7 +140,7 @@ func (p *parser) groupsIn(text string) []string {
 func (p *parser) unknownMember(m stranger) {
 	meant := slices.DeleteFunc(p.meantGroups(m.group), func(group string) bool { return slices.Contains(p.table.Cluster, group) })
 	if len(meant) == 0 {
-		p.nobody("group", m.group)
+		p.unknownTarget("group", m.group)
 		return
 	}
 	var whole []string // the fix replaces the line, so it has to keep the line's other groups

@@ -55,7 +55,7 @@ func (p *parser) policy(s setting) error {
 			return nil
 		}
 		if !p.misreadRule(s, s.name) {
-			p.nobody("group", group)
+			p.unknownTarget("group", group)
 			p.ignored()
 		}
 		return nil
@@ -112,7 +112,7 @@ var policyForms = map[string]string{
 func (p *parser) policyOf(group string) *Policy {
 	switch {
 	case !p.groups[group]:
-		p.nobody("group", group)
+		p.unknownTarget("group", group)
 	case !slices.Contains(p.table.Cluster, group):
 		p.report(group, cluster.SeverityWarning, CodeOwned, "a setting for groups of the cluster, and "+textfile.Quote(group)+" is a group of this node",
 			"a group in the setting cluster", "add the line :::cluster:"+group+", or remove the setting")

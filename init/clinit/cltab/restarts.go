@@ -51,7 +51,7 @@ func (p *parser) restart(value string) error {
 		return form
 	}
 	if !p.groups[group] {
-		p.nobody("group", group)
+		p.unknownTarget("group", group)
 	}
 	p.table.restarts[group] = Restarts{n, d}
 	return nil

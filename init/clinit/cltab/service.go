@@ -79,7 +79,7 @@ func (p *parser) local(value string) {
 	for name := range strings.SplitSeq(value, ",") {
 		switch name = strings.Trim(name, blanks); {
 		case !p.groups[name]:
-			p.nobody("group", name)
+			p.unknownTarget("group", name)
 		case slices.Contains(p.table.Cluster, name):
 			p.report(name, cluster.SeverityWarning, CodeValue, "the cluster group "+name+" in the setting local", "a group that runs on each node", "remove it from this line")
 		default:

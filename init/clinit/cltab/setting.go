@@ -82,7 +82,7 @@ func (p *parser) applyOne(s setting) error {
 			return errors.New("GROUP=LEVEL")
 		}
 		if !p.groups[group] {
-			p.nobody("group", group)
+			p.unknownTarget("group", group)
 		}
 		if level != GuestLevel && level != "stop" && slices.ContainsFunc(t.Group(group), ofGuest) {
 			return errors.New(group + "=run or " + group + "=stop") // any other level would shut down a guest that runs already
@@ -142,7 +142,7 @@ func (p *parser) each(text, form string, set func(*Line, string) error) error {
 	}
 	at, found := p.kept[[2]string{group, tag}]
 	if !found {
-		p.nobody("line", name)
+		p.unknownTarget("line", name)
 		return nil
 	}
 	if set(&p.table.Lines[at], value) != nil {
@@ -185,7 +185,7 @@ func (p *parser) cluster(s setting) error {
 	return nil
 }
 
-func (p *parser) nobody(kind, name string) {
+func (p *parser) unknownTarget(kind, name string) {
 	p.report(name, cluster.SeverityWarning, CodeSettingFor, fmt.Sprintf("a setting for the %s %s, which the table does not have", kind, textfile.Quote(name)),
 		"a "+kind+" of the table", "correct the name, or remove the setting")
 }
