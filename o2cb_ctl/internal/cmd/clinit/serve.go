@@ -11,6 +11,7 @@ import (
 	"os/exec"
 	"os/signal"
 	"strings"
+	"time"
 
 	systemd "github.com/coreos/go-systemd/v22/daemon"
 	"golang.org/x/sys/unix"
@@ -69,10 +70,26 @@ func (c *call) service() {
 // end stops what a killed daemon has left. It is for clinit-end.service, which systemd
 // stops also when it restarts clinit: then the groups stay.
 func (c *call) end() (int, error) {
-	jobs, err := exec.Command("systemctl", "list-jobs", "--no-legend", "clinit-end.service").Output()
-	if err == nil && strings.Contains(string(jobs), " restart ") {
-		return cli.StatusDone, nil
+	if os.Getenv("SERVICE_RESULT") != "" { // systemd sets it for ExecStop
+		jobs := func() ([]byte, error) {
+			return exec.Command("systemctl", "list-jobs", "--no-legend", "clinit-end.service").Output()
+		}
+		if is, err := isRestart(jobs, time.Second); is || err != nil {
+			return cli.StatusDone, err
+		}
 	}
 	c.service()
 	return cli.StatusDone, clinit.End(c.config)
+}
+
+// isRestart reports whether systemd's jobs include a restart. It gives up after 30 errors, because the next daemon waits for it.
+func isRestart(jobs func() ([]byte, error), pause time.Duration) (is bool, err error) {
+	for range 30 {
+		var list []byte
+		if list, err = jobs(); err == nil {
+			return strings.Contains(string(list), " restart "), nil
+		}
+		time.Sleep(pause)
+	}
+	return false, fmt.Errorf("systemctl list-jobs: %w. This may be a restart, so the groups keep running; to stop them: clinit end", err)
 }
