@@ -31,6 +31,7 @@ func clinitCheckers() []checker {
 		name: "lint", sources: []string{"init/clinit/internal/lint/*.go"}, command: "clinit check --json cltab", machines: lintCases(),
 		prepare: installAgents + `
 agent heartbeat/ethmonitor ''
+agent heartbeat/podman ''
 agent heartbeat/mysql "<parameters><parameter name='replication_user'/></parameters>"
 table() { printf '%s\n' "$@" >cltab; }`,
 	}, {
@@ -199,8 +200,11 @@ func lintCases() []machineCase {
 		noBoot = `table db:a:run,:once:true :::cluster:db`
 		lone   = `table db:a:rnu,:once:true db:b:run,:once:true`
 		add    = `echo "$1" >>cltab`
+		podman = `table 'db:a:run,:ocf:heartbeat:Dummy --name=a' db:b:run,:ocf:heartbeat:podman`
 	)
 	return []machineCase{
+		{podman, `add (--name=)NAME with`, `sed -i "s/podman/& ${1}app/" cltab`},
+		{podman, `add --name=NAME .* add (\S+)$`, `sed -i "s/podman/& $1/" cltab`},
 		{ext4, `add the line (\S+) to run it on one node`, add},
 		{ext4, `add the line .*, or (\S+) if no other machine`, add},
 		{noBoot, `add the line (\S+) with`, add},
@@ -223,6 +227,7 @@ func agentCases() []textCase {
 		{line + "Dummy", `write (\S+), or`, "Dummy", "$1"},
 		{line + "state=x", `begin with the agent, such as (\S+)`, "state", "$1 state"},
 		{dummy + "--fast", `write one of (.*)`, "--fast", "$1"},
+		{dummy + "--name=a\ndb:b:run,:ocf:heartbeat:Dummy --name=a x=1", `choose another value for --name`, "a x=1", "b"},
 		{dummy + "op monitor", `write the monitor's times as (.*), and the others as (.*)`, "op monitor", "$1 $2"},
 		{dummy + "meta a=b", `remove them`, "meta a=b", ""},
 		{dummy + "a = b", `write no spaces around =`, " = ", "="},

@@ -25,7 +25,7 @@ import (
 // Together with the findings of the parser, that is what "clinit check" prints.
 func Check(ctx context.Context, table *cltab.Table) conf.Findings {
 	node := member.NodeName()
-	return standby.Relevant(node, table, slices.Concat(lint.Check("/", table), CheckNames(table), checkUnits(ctx, table), checkContainers(table),
+	return standby.Relevant(node, table, slices.Concat(lint.Check("/", table), lint.Names("/", table), CheckNames(table), checkUnits(ctx, table), checkContainers(table),
 		standby.Programs(ctx, node, table), standby.Networks(node, table), CheckAgents(ctx, table), CheckGuests(table)))
 }
 

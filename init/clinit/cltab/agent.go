@@ -47,6 +47,7 @@ const agentForm = "GROUP:TAG:LEVELS:ocf:PROVIDER:AGENT NAME=VALUE …"
 
 var (
 	agentName     = lazy.Regexp(`^\w[\w.+-]*$`)
+	instanceName  = lazy.Regexp(`^\w[\w.:-]{0,199}$`) // it becomes part of file names
 	parameterName = lazy.Regexp(`^[A-Za-z_][\w.-]*$`)
 	shellVariable = lazy.Regexp(`^\$\{?[A-Z_][A-Z0-9_]*\}?$`)
 	notInInstance = lazy.Regexp(`[^\w.-]`)
@@ -70,11 +71,18 @@ func (l Line) Generated() bool {
 	return l.Mode == Check || l.Own() != nil && l.GuestAction() != GuestStart && (l.Agent() == "" || l.Own()[1] != AgentStart)
 }
 
+// Named reports whether a line starts a resource that has the option --name.
+func (t *Table) Named(l Line) bool {
+	r := t.resources[[2]string{l.Group, l.Tag}]
+	return r != nil && r.named
+}
+
 // resource is what the line of a resource agent says.
 type resource struct {
 	source      string // the line as the file has it
 	agent       string
 	instance    string
+	named       bool // by the option --name
 	parameters  map[string]string
 	monitor     Line           // its Timeout and Watch
 	depth       string         // of the monitor
@@ -103,11 +111,15 @@ func (p *parser) readAgent(l Line) (Line, *resource) {
 				"remove the level "+level+": clinit stops the resource at all levels that the line does not have")
 		}
 	}
+	p.readWords(r, l.Command)
 	if other, taken := p.instances[r.instance]; taken && other != [2]string{l.Group, l.Tag} {
-		p.wrongAgent(l.Tag, "a second resource that the agents know as "+textfile.Quote(r.instance), "a name for each resource", "choose another tag")
+		fix := "choose another tag"
+		if r.named {
+			fix = "choose another value for --name"
+		}
+		p.wrongAgent(l.Tag, "a second resource that the agents know as "+textfile.Quote(r.instance), "a name for each resource", fix)
 	}
 	p.instances[r.instance] = [2]string{l.Group, l.Tag}
-	p.readWords(r, l.Command)
 	l.Mode, l.Command, l.Timeout, l.Watch = Wait, r.command(AgentStart), DefaultAgentTimeout, r.monitor.Watch
 	return l, r
 }
@@ -133,7 +145,7 @@ func (p *parser) readWords(r *resource, command string) {
 					found += " at " + textfile.Quote(name)
 				}
 				p.wrongAgent(w.source, found, "--NAME=VALUE without a space, and a time in s, m or h",
-					"write one of --start-timeout=2m --stop-timeout=2m --interval=10s --timeout=1m --retries=1 --start-period=0s --depth=0")
+					"write one of --start-timeout=2m --stop-timeout=2m --interval=10s --timeout=1m --retries=1 --start-period=0s --depth=0 --name=NAME")
 			}
 		case r.agent == "":
 			ok = p.readAgentName(r, w)
@@ -216,6 +228,9 @@ func (r *resource) option(text string) bool {
 		r.start = &d
 	case "--stop-timeout":
 		r.stop = &d
+	case "--name":
+		r.instance, r.named = value, true
+		return instanceName().MatchString(value)
 	case "--depth":
 		r.depth = value
 		_, err = strconv.ParseUint(value, 10, 8)

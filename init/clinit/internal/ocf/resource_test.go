@@ -155,6 +155,15 @@ test "$1 $OCF_RESKEY_CRM_meta_interval" != "monitor 0" || exit 7`)
 	}
 }
 
+func TestName(t *testing.T) {
+	b := newBench(t, `echo $OCF_RESOURCE_INSTANCE; test "$1 $OCF_RESKEY_CRM_meta_interval" != "monitor 0" || exit 7`)
+	for _, action := range []string{"start", "monitor", "stop"} {
+		if got, out := b.do(action, "--name=p_LUN-0.a"); got != 0 || !slices.Equal(slices.Compact(strings.Fields(out)), []string{"p_LUN-0.a"}) {
+			t.Errorf("%s: status %d, %s", action, got, out)
+		}
+	}
+}
+
 // TestReason: the last line has the agent's reason, and no line has a password.
 func TestReason(t *testing.T) {
 	for script, want := range map[string]string{

@@ -36,6 +36,8 @@ func TestLines(t *testing.T) {
 			"start", "up", "stop", "down", "test", "true", "volume", "/srv/my data/", "only", "a,b"),
 		":::service:site|site:a::respawn:a|:::check:site=--retries=2 tcp:[2001:db8::9]:80|:::check:site=tcp:127.0.0.1:81|:::address:site=2001:db8::9/64": spec("site",
 			"command", "a", "check", "--retries=2 tcp:80", "check", "tcp:127.0.0.1:81", "address", "2001:db8::9/64"),
+		":::service:site|site:podman::ocf:--name=app heartbeat:podman image=a:1|site:ipaddr2::ocf:heartbeat:IPaddr2 --name=vip ip=::1": spec("site",
+			"agent", "--name=app podman image=a:1", "agent", "ocf::heartbeat:IPaddr2 --name=vip ip=::1"),
 		":::guest:site='/srv/data/my vm.xml'|:::prefer:site=beta": spec("site", "guest", "/srv/data/my vm.xml", "prefer", "beta"),
 		":::service:site|site:check:test,:test:hanfs check site|site:serve::wait:hanfs start site|site:watch::respawn:hanfs monitor site|" +
 			"site:leave:stop,:wait:hanfs stop site": spec("site", "nfs", "true"),

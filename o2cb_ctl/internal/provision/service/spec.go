@@ -4,6 +4,7 @@
 package service
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -47,6 +48,7 @@ var (
 	validName  = lazy.Regexp(`^[\pL\pN_][\pL\pM\pN_.-]*$`)
 	unitSuffix = lazy.Regexp(`\.(service|socket|target|timer|path|mount|automount|swap|slice|scope|device)$`)
 	portCheck  = lazy.Regexp(`^((?:--\S+\s+)*tcp:)(\d+)$`)
+	agentParts = lazy.Regexp(`^((?:-\S+\s+)*)(?:ocf::?)?(\S+:)?(\S*)(.*)$`)
 	notInTag   = lazy.Regexp(`[^\pL\pN_.@-]+`)
 )
 
@@ -163,12 +165,9 @@ func (w *writer) option(name, value string) error {
 		}
 		w.line("volume", "test,", "test", "mountpoint -q "+shellword.Quote(path.Clean(value)))
 	case "agent":
-		value = strings.TrimPrefix(value, "ocf:")
-		agent, _, _ := strings.Cut(value, " ")
-		if !strings.Contains(agent, ":") {
-			value = "heartbeat:" + value
-		}
-		w.line(strings.ToLower(agent[strings.LastIndex(agent, ":")+1:]), "", "ocf", value)
+		parts := agentParts().FindStringSubmatch(value)
+		options, provider, kind, rest := parts[1], cmp.Or(parts[2], "heartbeat:"), parts[3], parts[4]
+		w.line(strings.ToLower(kind), "", "ocf", options+provider+kind+rest)
 	case "nfs":
 		w.line("check", "test,", "test", "hanfs check "+w.group)
 		w.line("serve", "", "wait", "hanfs start "+w.group)
