@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/internal/mounthelper"
+	"github.com/o2cb-go/o2cb/internal/pacemaker"
 	"github.com/o2cb-go/o2cb/internal/procfs"
 	"github.com/o2cb-go/o2cb/internal/shellword"
 	"github.com/o2cb-go/o2cb/libo2cb"
@@ -161,6 +162,9 @@ func (e *examination) checkDisk(ctx context.Context, check, source, failure stri
 	v, err := e.CheckVolume(ctx, source)
 	if err == nil && v != nil && !e.status.Online && e.wanted != nil && v.Stack == stack.Label {
 		err = heartbeat.Fits(v, e.wanted)
+	}
+	if v != nil && errors.Is(err, heartbeat.ErrStack) {
+		return v, []Result{{check, Error, fmt.Sprintf("%s: the volume is for the cluster stack %q", failure, v.Stack), pacemaker.ConvertVolume(v.Device)}}
 	}
 	return v, diskFailure(ctx, check, source, failure, err)
 }

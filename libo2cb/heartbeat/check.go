@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/o2cb-go/o2cb/internal/pacemaker"
 	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/libo2cb/admission"
 	"github.com/o2cb-go/o2cb/libo2cb/beat"
@@ -37,7 +38,7 @@ func check(r Request, v *volume.Volume, c *cluster.Cluster) error {
 	case v.LocalMount:
 		return refuse(ErrNoCluster, "tunefs.ocfs2 -M cluster makes it a cluster's", "made for one node (-M local)")
 	case v.Stack != stackO2CB:
-		return refuse(ErrStack, "tunefs.ocfs2 --update-cluster-stack makes it o2cb's", "stack %q", v.Stack)
+		return refuse(ErrStack, pacemaker.ConvertVolume(r.Device), "stack %q", v.Stack)
 	case v.ClusterName != "" && v.ClusterName != r.Cluster:
 		return refuse(ErrOtherCluster, "", "cluster %q", v.ClusterName)
 	case v.HeartbeatMode() != c.Mode():

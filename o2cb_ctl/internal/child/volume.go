@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/o2cb-go/o2cb/internal/pacemaker"
 	"github.com/o2cb-go/o2cb/internal/reexec"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/beat"
@@ -97,14 +98,29 @@ func ReadSizes(ctx context.Context, volumes []libo2cb.VolumeStatus) {
 // While no cluster is online it only finds the volume. For the folder of a bind mount it returns nil, nil.
 func CheckVolume(ctx context.Context, source string) (*volume.Volume, error) {
 	v, err := FindSource(ctx, source)
-	if v == nil || v.Stack != stack.Label {
-		return v, err
+	if v == nil {
+		return nil, err
+	}
+	if v.Stack != stack.Label {
+		return v, CheckStack("/", v)
 	}
 	err = CheckHeartbeat(ctx, "/", v.Device)
 	if errors.Is(err, heartbeat.ErrNoCluster) || errors.Is(err, libo2cb.ErrNoCluster) {
 		err = nil
 	}
 	return v, err
+}
+
+// CheckStack refuses a volume of another cluster stack, unless only that stack runs on the machine at root. The
+// mount.ocfs2 of ocfs2-tools would switch the kernel to that stack before it fails, also while our cluster is online.
+func CheckStack(root string, v *volume.Volume) error {
+	if v.LocalMount || v.Stack == stack.Label {
+		return nil
+	}
+	if online, _ := libo2cb.Watched(); online == nil && pacemaker.LockManagerRuns(root) {
+		return nil
+	}
+	return fmt.Errorf("%s: %w: %q; %s", v.Device, heartbeat.ErrStack, v.Stack, pacemaker.ConvertVolume(v.Device))
 }
 
 // FindSource finds the volume that a source of fstab names. For a folder it returns nil, nil.

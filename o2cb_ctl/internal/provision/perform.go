@@ -16,6 +16,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/o2cb-go/o2cb/internal/pacemaker"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision/machine"
 )
 
@@ -135,6 +136,9 @@ func (p plan) run(ctx context.Context, s *session, nodes []*node) error {
 			return err
 		}
 		say("%s: in the cluster %s\n", strings.Join(namesOf(p.join), ", "), r.cluster)
+	}
+	if p.foreign {
+		return fmt.Errorf("%s has a volume of Pacemaker; %s", r.disk, pacemaker.ConvertVolume(r.disk))
 	}
 	var uuid string
 	var err error

@@ -28,6 +28,7 @@ type plan struct {
 	settings string  // nodes with different timeouts do not connect
 	join     []*node // that are not in the cluster yet, or not at each boot
 	format   bool
+	foreign  bool // the volume is Pacemaker's: the user can convert it once the cluster is online
 	slots    int
 	label    string
 	mount    []*node // that do not have the volume mounted, or not at each boot
@@ -62,6 +63,7 @@ func newPlan(r request, nodes []*node) (plan, error) {
 			p.mount = append(p.mount, n)
 		}
 	}
+	p.foreign = !p.format && nodes[0].facts.Disk.Volume.Foreign
 	if p.slots == 0 {
 		p.slots = max(len(nodes)+1, int(min(usualSlots, nodes[0].facts.Disk.Size/diskPerSlot)))
 	}
@@ -117,7 +119,9 @@ func (p plan) steps(r request, nodes []*node) []Step {
 		}
 		steps = append(steps, Step{namesOf(nodes[:1]), does})
 	}
-	if len(p.mount) > 0 {
+	if p.foreign {
+		steps = append(steps, Step{namesOf(nodes[:1]), "keep the volume of Pacemaker on " + r.disk + ", and say how to convert it"})
+	} else if len(p.mount) > 0 {
 		steps = append(steps, Step{namesOf(p.mount), fmt.Sprintf("mount %s on %s, now and at each boot", r.disk, r.mount)})
 	}
 	return steps

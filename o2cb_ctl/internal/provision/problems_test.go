@@ -106,6 +106,7 @@ func TestProblems(t *testing.T) {
 		"one path":           {func(n []*node) { n[1].facts.Disk.Multipath = "/dev/mapper/a" }, "multipath device /dev/mapper/a; name that device"},
 		"half of a mirror":   {func(n []*node) { ours(func(*machine.Volume) {})(n); n[1].facts.Disk.Member = "linux_raid_member" }, "beta: /dev/sdb1 is part of a RAID"},
 		"an occupied slot":   {ours(func(v *machine.Volume) { v.Cluster, v.Occupied = "shop", true }), "another machine has it mounted"},
+		"Pacemaker's mount":  {ours(func(v *machine.Volume) { v.Foreign, v.Occupied = true, true }), "; unmount it on all nodes"},
 		"no disk":            {func(n []*node) { n[1].facts.Disk = machine.Disk{Error: "/dev/sdb1 does not exist"} }, "beta: /dev/sdb1 does not exist"},
 		"another size":       {func(n []*node) { n[1].facts.Disk.Size = 20e9 }, "beta: /dev/sdb1 has 20 GB, and on alpha it has 10 GB: it is another disk"},
 		"another identity":   {func(n []*node) { n[0].facts.Disk.Identity, n[1].facts.Disk.Identity = "naa.1", "naa.2" }, "it is another disk"},

@@ -61,10 +61,11 @@ func (n *node) checkFstab(r request, found *problems) {
 	}
 }
 
-// isOurs reports whether the disk has a volume of this cluster already.
+// isOurs reports whether the disk has a volume of this cluster already. A volume of Pacemaker counts, unless
+// the command line says to erase it.
 func (n *node) isOurs(r request) bool {
 	v := n.facts.Disk.Volume
-	return v != nil && v.Cluster == r.cluster
+	return v != nil && (v.Cluster == r.cluster || v.Foreign && (r.erase == "" || r.onlyEmpty))
 }
 
 // needsVolume reports whether the disk has to be formatted.
@@ -127,6 +128,10 @@ func (n *node) checkVolume(r request, nodes []*node, found *problems) {
 	case n.needsVolume(r) && v.Occupied:
 		found.add(n.name, fmt.Sprintf("%s has the volume %q of the cluster %s: %s", r.disk, v.Label, cli.Dash(v.Cluster), machine.Unclean),
 			"unmount it there; if no machine uses it, type: "+n.wipeCommand(r.disk))
+	case n.isOurs(r) && v.Foreign:
+		if v.Occupied {
+			found.add(n.name, r.disk+" has a volume of Pacemaker: "+machine.Unclean, "unmount it on all nodes; after a crash, let Pacemaker mount and unmount it once")
+		}
 	case n.isOurs(r) && v.Finished && v.Global:
 		found.add(n.name, r.disk+" has a volume for a global heartbeat", "add it by hand: man o2cb_ctl, heartbeat")
 	case n.isOurs(r) && v.Finished && v.Slots < len(nodes):

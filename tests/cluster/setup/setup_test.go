@@ -100,6 +100,44 @@ func TestUnfinished(t *testing.T) {
 	}
 }
 
+// TestVolumeOfPacemaker: every command gives the same advice, which works, and none changes the kernel's stack.
+func TestVolumeOfPacemaker(t *testing.T) {
+	c := start(t, "alpha", "beta")
+	n, disk := c.Node(0), c.Disk(0)
+	n.MustShell("cd /usr/sbin; mv mount.ocfs2 mount.ocfs2.ocfs2-tools; ln -s o2cb_ctl mount.ocfs2")
+	n.MustShell("mkfs.ocfs2 -qx -N 2 -J size=4M --cluster-stack=pcmk --cluster-name=hacluster " + disk)
+	uuid := n.MustShell("blkid -p -o value -s UUID " + disk).Stdout
+	const convert = "o2cb_ctl online && tunefs.ocfs2 --update-cluster-stack "
+	advises := func(command string, status int) {
+		t.Helper()
+		r := n.Shell(command)
+		if r.Status != status || !strings.Contains(r.Stdout+r.Stderr, "unmount it on all nodes, then type on one node: "+convert+disk) {
+			t.Fatalf("%s: status %d\n%s%s", command, r.Status, r.Stdout, r.Stderr)
+		}
+		n.MustShell("! grep pcmk /sys/fs/ocfs2/cluster_stack")
+	}
+	advises("mount -t ocfs2 "+disk+" /mnt", 1)
+	// While Pacemaker still runs, its mounts pass the checks. dlm_controld makes this directory.
+	n.MustShell("o2cb_ctl load && modprobe dlm && mkdir /sys/kernel/config/dlm/cluster && o2cb_ctl heartbeat check " + disk)
+	command := fmt.Sprintf("o2cb_ctl init web --local --disk %s --mount %s", disk, mountAt)
+	advises(command, 1)
+	advises("mount -t ocfs2 "+disk+" /mnt", 1)
+	advises("o2cb_ctl heartbeat check "+disk, 1)
+	advises("o2cb_ctl heartbeat start "+disk, 1)
+	advises("o2cb_ctl volume "+disk, 0)
+	advises("echo "+disk+" /mnt ocfs2 _netdev 0 0 >/etc/fstab; o2cb_ctl doctor", 1)
+
+	n.MustShell(": >/etc/fstab; modprobe ocfs2_stack_user; echo pcmk >/sys/fs/ocfs2/cluster_stack") // as after a mount by ocfs2-tools
+	n.MustShell("echo y | { " + convert + disk + "; }")
+	n.MustShell("o2cb_ctl heartbeat check " + disk)
+	if rig.Soaking() {
+		n.MustShell(command + " && touch " + mountAt + "/new")
+	}
+	if got := n.MustShell("blkid -p -o value -s UUID " + disk).Stdout; got != uuid {
+		t.Errorf("the volume is %s, and was %s", got, uuid)
+	}
+}
+
 // TestMembers: a third node comes, and goes, while the others write to the volume. Then it comes again, and is removed
 // right after a power cut. Only the first node has the cluster's timeouts at the beginning.
 func TestMembers(t *testing.T) {

@@ -228,11 +228,11 @@ Exit status:
 			if err = errors.Join(append(problems, err)...); err != nil {
 				return err
 			}
+			if len(volumes) > 0 && volumes[0].Stack != stack.Label { // it needs no heartbeat of this cluster
+				return child.CheckStack(env.Root, volumes[0])
+			}
 			err = child.CheckHeartbeat(cmd.Context(), env.Root, device)
-			switch {
-			case len(volumes) > 0 && volumes[0].LocalMount, errors.Is(err, heartbeat.ErrStack):
-				return nil // it needs no heartbeat of this cluster
-			case errors.Is(err, heartbeat.ErrNoCluster), errors.Is(err, libo2cb.ErrNoCluster):
+			if errors.Is(err, heartbeat.ErrNoCluster) || errors.Is(err, libo2cb.ErrNoCluster) {
 				fmt.Fprintf(env.Std.Err, "o2cb_ctl: %s is not checked: no cluster is online on this node\n", cli.Visible(args[0]))
 				return nil
 			}

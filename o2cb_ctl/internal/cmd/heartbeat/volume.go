@@ -49,6 +49,11 @@ Exit status:
 			if file, _, err := conf.Load(env.FileName(nil)); err == nil {
 				warnOfSlots(env.Std.Err, volumes, file.Clusters())
 			}
+			for _, v := range volumes {
+				if err := child.CheckStack(env.Root, v); err != nil {
+					cli.Refuse(env.Std.Err, "o2cb_ctl", "warning: "+err.Error(), 0)
+				}
+			}
 			for _, problem := range problems {
 				cli.Refuse(env.Std.Err, "o2cb_ctl", problem.Error(), 0)
 			}

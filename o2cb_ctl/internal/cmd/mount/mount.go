@@ -146,7 +146,7 @@ func admit(ctx context.Context, device string, stderr io.Writer) (release func()
 	}
 	v := volumes[0]
 	if v.Stack != stack.Label {
-		return nothing, nil // for one node, or for Pacemaker
+		return nothing, child.CheckStack("/", v) // for one node, or for Pacemaker
 	}
 	m := libo2cb.New(libo2cb.Options{Starter: child.Starter{Root: "/"}, Wait: changeWait})
 	running, err := m.Heartbeats()

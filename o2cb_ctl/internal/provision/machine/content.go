@@ -16,6 +16,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/o2cb-go/o2cb/libo2cb/stack"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 
@@ -25,6 +26,7 @@ type Volume struct {
 	Label    string
 	Cluster  string
 	Slots    int
+	Foreign  bool  `json:",omitempty"` // it is for another cluster stack
 	Global   bool  // it needs a global heartbeat
 	Finished bool  // mkfs.ocfs2 was not interrupted
 	Occupied bool  // a node has it mounted or did not unmount it, or the slot map cannot be read
@@ -123,7 +125,7 @@ func (m *Machine) readVolume(ctx context.Context, d *Disk, disk string, device *
 	case v.Owner == "":
 		finished := !m.unfinished(ctx, disk, device, v)
 		d.Volume = &Volume{UUID: v.UUID, Label: v.Label, Cluster: v.ClusterName, Slots: v.MaxSlots, Global: v.GlobalHeartbeat,
-			Finished: finished, Occupied: occupied || !known && finished && !v.HeartbeatDevice, Beating: nodes}
+			Foreign: !v.LocalMount && v.Stack != stack.Label, Finished: finished, Occupied: occupied || !known && finished && !v.HeartbeatDevice, Beating: nodes}
 	case len(nodes) > 0:
 		d.InUse = fmt.Sprintf("node %d of a cluster writes heartbeats to it", nodes[0])
 	case occupied:
