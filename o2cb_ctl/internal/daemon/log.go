@@ -7,6 +7,7 @@ import (
 	"io"
 	"log/syslog"
 	"strings"
+	"time"
 
 	"github.com/coreos/go-systemd/v22/journal"
 	"github.com/sirupsen/logrus"
@@ -15,7 +16,7 @@ import (
 
 // NewLog returns the log of a daemon, which writes its lines to standard error. If that is systemd's
 // journal, programs find the facts of a line in fields: journalctl O2CB_GROUP=web.
-// do runs each function that writes a line: [AtOnce], or what [Later] returns.
+// do runs each function that writes a line: see [Later].
 func NewLog(name string, stderr io.Writer, do func(write func())) *logrus.Logger {
 	isJournal, _ := journal.StderrIsJournalStream() // after an error it is not
 	log := logrus.New()
@@ -29,23 +30,35 @@ func NewLog(name string, stderr io.Writer, do func(write func())) *logrus.Logger
 	return log
 }
 
-// AtOnce writes a line before the program continues.
-func AtOnce(write func()) { write() }
+// Queue holds writes to a receiver that may block: the journal can wait for a disk that waits for this program.
+type Queue chan func()
 
-// Later returns a function that writes lines in the background. The journal may wait for a disk that
-// waits for this program. Lines that the journal cannot take in time are dropped.
-func Later() func(write func()) {
-	lines := make(chan func(), 256)
+// Later returns a queue whose writes run in the background, in order.
+func Later() Queue {
+	q := make(Queue, 4096)
 	go func() {
-		for write := range lines {
+		for write := range q {
 			write()
 		}
 	}()
-	return func(write func()) {
-		select {
-		case lines <- write:
-		default:
-		}
+	return q
+}
+
+// Add queues a write, or drops it if the queue is full.
+func (q Queue) Add(write func()) {
+	select {
+	case q <- write:
+	default:
+	}
+}
+
+// Flush waits up to five seconds for the queued writes. Call it before the program exits.
+func (q Queue) Flush() {
+	done := make(chan struct{})
+	q.Add(func() { close(done) })
+	select {
+	case <-done:
+	case <-time.After(5 * time.Second):
 	}
 }
 

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/coreos/go-systemd/v22/journal"
 )
@@ -15,7 +17,7 @@ import (
 // is, and goes to standard error if the journal does not take it.
 func TestFields(t *testing.T) {
 	var stderr strings.Builder
-	log := NewLog("clinit", &stderr, AtOnce)
+	log := NewLog("clinit", &stderr, func(write func()) { write() })
 	var got string
 	var refusal error
 	for _, hook := range log.Hooks[0] {
@@ -49,13 +51,22 @@ func TestFields(t *testing.T) {
 	}
 }
 
-// TestLater: a journal that hangs does not hold up the program.
+// TestLater: a journal that hangs holds up neither the program nor its exit, and one that works gets the last line.
 func TestLater(t *testing.T) {
-	do, hangs, wrote := Later(), make(chan struct{}), make(chan struct{})
-	do(func() { <-hangs; close(wrote) })
-	for range 1000 {
-		do(func() {})
-	}
-	close(hangs)
-	<-wrote
+	synctest.Test(t, func(t *testing.T) {
+		q, hangs, written := Later(), make(chan struct{}), 0
+		defer close(q)
+		q.Add(func() { <-hangs })
+		synctest.Wait()
+		for range 2 * cap(q) {
+			q.Add(func() { written++ })
+		}
+		q.Flush()
+		close(hangs)
+		synctest.Wait()
+		q.Add(func() { time.Sleep(time.Second); written++ })
+		if q.Flush(); written != cap(q)+1 {
+			t.Errorf("%d lines were written", written)
+		}
+	})
 }

@@ -31,12 +31,15 @@ func Command(service, action string) ([]string, error) {
 	return []string{script, action}, nil
 }
 
-// Notify returns what tells systemd about a service, as sd_notify(3) has it.
+// Notify returns what tells systemd about a service, as sd_notify(3) has it. It does not wait for a busy systemd.
 func Notify(log logrus.FieldLogger) func(state string) {
+	queue := Later() // not the log's, which may be blocked
 	return func(state string) {
-		if _, err := daemon.SdNotify(false, state); err != nil {
-			log.Errorf("tell systemd %q: %v", state, err)
-		}
+		queue.Add(func() {
+			if _, err := daemon.SdNotify(false, state); err != nil {
+				log.Errorf("tell systemd %q: %v", state, err)
+			}
+		})
 	}
 }
 

@@ -28,15 +28,19 @@ func (c *call) serve() (int, error) {
 	defer cancel(nil)
 	signals := make(chan os.Signal, 4)
 	signal.Notify(signals, unix.SIGTERM, unix.SIGINT, unix.SIGHUP, unix.SIGUSR1)
-	c.service()
+	flush := c.service()
+	// Under memory pressure the kernel would evict the daemon's code. Children do not inherit this, and it may fail.
+	_ = unix.Mlockall(unix.MCL_CURRENT | unix.MCL_ONFAULT)
 	go func() {
 		for s := range signals {
 			switch s {
 			case unix.SIGHUP:
-				client := clinit.Client{Config: c.config}
-				if err := client.Reread(ctx); err != nil && !errors.As(err, new(*clinit.TableError)) {
-					c.config.Log.Error(err)
-				}
+				go func() { // the table may be on a blocked volume
+					client := clinit.Client{Config: c.config}
+					if err := client.Reread(ctx); err != nil && !errors.As(err, new(*clinit.TableError)) {
+						c.config.Log.Error(err)
+					}
+				}()
 			case unix.SIGUSR1:
 				cancel(clinit.ErrLeave)
 			default:
@@ -45,6 +49,7 @@ func (c *call) serve() (int, error) {
 		}
 	}()
 	err := clinit.Run(ctx, c.config)
+	flush()
 	if wrong, is := errors.AsType[*clinit.TableError](err); is {
 		c.printFindings(wrong.Findings, !c.CanAsk())
 		return statusTable, nil
@@ -61,10 +66,12 @@ func (c *call) withFolder(err error, user int) error {
 }
 
 // service gives the daemon its log and its way to systemd.
-func (c *call) service() {
-	log := daemon.NewLog("clinit", c.Err, daemon.AtOnce)
+func (c *call) service() (flush func()) {
+	queue := daemon.Later()
+	log := daemon.NewLog("clinit", c.Err, queue.Add)
 	c.config.Log, c.config.Notify = log, daemon.Notify(log)
 	c.config.Watchdog, _ = systemd.SdWatchdogEnabled(false) // after an error systemd does not watch
+	return queue.Flush
 }
 
 // end stops what a killed daemon has left. It is for clinit-end.service, which systemd
@@ -78,7 +85,7 @@ func (c *call) end() (int, error) {
 			return cli.StatusDone, err
 		}
 	}
-	c.service()
+	defer c.service()()
 	return cli.StatusDone, clinit.End(c.config)
 }
 

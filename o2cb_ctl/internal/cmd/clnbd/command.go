@@ -10,7 +10,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/sirupsen/logrus"
 	"github.com/spf13/cobra"
 
 	"github.com/o2cb-go/o2cb/init/clnbd"
@@ -195,5 +194,9 @@ func (c *call) fail(err error) int {
 	return cli.Fail(c.cmd, err, cli.StatusRefused)
 }
 
-// log returns the log of a process that runs for long. The journal may wait for one of its disks.
-func (c *call) log() *logrus.Logger { return daemon.NewLog(Clnbd, c.Err, daemon.Later()) }
+// startLog sets the log of a process that runs for long. The journal may wait for one of its disks.
+func (c *call) startLog() (flush func()) {
+	queue := daemon.Later()
+	c.config.Log = daemon.NewLog(Clnbd, c.Err, queue.Add)
+	return queue.Flush
+}

@@ -37,15 +37,16 @@ func (c *call) serveOne(ctx context.Context, operands []string) (int, error) {
 	}
 	ctx, stop := signal.NotifyContext(ctx, unix.SIGTERM, unix.SIGINT)
 	defer stop()
-	c.config.Log = c.log()
+	defer c.startLog()()
 	return cli.StatusDone, clnbd.Serve(ctx, c.config, operands[0])
 }
 
 // serve is the supervisor. SIGTERM and SIGINT detach disks that are not in use and end the servers,
 // SIGUSR1 ends the supervisor alone.
 func (c *call) serve() (int, error) {
-	log := c.log()
-	c.config.Log, c.config.Notify = log, daemon.Notify(log)
+	defer c.startLog()()
+	log := c.config.Log
+	c.config.Notify = daemon.Notify(log)
 	if os.Geteuid() != 0 {
 		return 0, clnbd.ErrNotRoot
 	}
