@@ -3,6 +3,7 @@
 package hanfs
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,6 +18,7 @@ import (
 	"github.com/o2cb-go/o2cb/init/hanfs/internal/program"
 	"github.com/o2cb-go/o2cb/init/hanfs/internal/settings"
 	"github.com/o2cb-go/o2cb/internal/patience"
+	"github.com/o2cb-go/o2cb/internal/procfs"
 	"github.com/o2cb-go/o2cb/internal/reexec"
 	"github.com/o2cb-go/o2cb/internal/smallfile"
 	"github.com/o2cb-go/o2cb/libo2cb/stall"
@@ -52,7 +54,7 @@ func (p *Package) Monitor(ctx context.Context) error {
 		if stopped() {
 			return fmt.Errorf("%s was stopped", p.name)
 		}
-		if j.failed(fault, stalled.Load().(string), maintenance) {
+		if j.failed(fault, cmp.Or(stalled.Load().(string), j.overload(fault, time.Now())), maintenance) {
 			return errors.Join(fmt.Errorf("%s: %w", p.name, fault), smallfile.Write(p.run("failed"), fmt.Appendln(nil, fault), 0o644))
 		}
 		pause := time.Second
@@ -82,6 +84,19 @@ type judge struct {
 	*Package
 	faults int    // in a row
 	excuse string // the stall that was logged last
+
+	answered time.Time // when the server last worked, or the first check ended
+}
+
+// overload returns the excuse of an overloaded node. It lasts four minutes, so that a server that hangs is still noticed.
+func (j *judge) overload(fault error, now time.Time) string {
+	if fault == nil || j.answered.IsZero() {
+		j.answered = now
+	}
+	if fault == nil || now.Sub(j.answered) >= 4*time.Minute || procfs.New(j.root).Overload() == "" {
+		return ""
+	}
+	return "this node is overloaded"
 }
 
 func (j *judge) failed(fault error, stall string, maintenance bool) bool {

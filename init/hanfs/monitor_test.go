@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"testing"
+	"time"
 )
 
 // TestRemovedDuringProbe: a directory that fails is a failure only if it is still in the list after the probe.
@@ -65,6 +66,22 @@ func TestJudge(t *testing.T) {
 			if got := j.failed(faults[checks[i]|0x20], stall, false); got != (i == len(checks)-1) {
 				t.Errorf("%s: check %d returns %v", checks, i, got)
 			}
+		}
+	}
+}
+
+func TestOverloadExcuse(t *testing.T) {
+	f := newFixture(t, "nfs")
+	j, began := judge{Package: f.Package}, time.Now()
+	for _, c := range []struct {
+		minute, runnable int
+		fault            error
+		excused          bool
+	}{{0, 9000, errNoAnswer, true}, {1, 1, errNoAnswer, false}, {3, 9000, errNoAnswer, true}, {4, 9000, errNoAnswer, false},
+		{5, 9000, nil, false}, {8, 9000, errNoAnswer, true}} {
+		f.write(f.path("proc/loadavg"), fmt.Sprintf("1.00 1.00 1.00 %d/9100 1\n", c.runnable))
+		if why := j.overload(c.fault, began.Add(time.Duration(c.minute)*time.Minute)); why != "" != c.excused {
+			t.Errorf("%+v: %q", c, why)
 		}
 	}
 }
