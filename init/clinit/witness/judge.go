@@ -116,6 +116,8 @@ func (j *Judge) Hear(r Round) Verdict {
 		return Verdict{Why: fmt.Sprintf("no address answers, but not for %v yet", j.Timing.patience())}
 	case linkWorks:
 		return Verdict{Why: "the cluster's connection has not missed a keepalive message yet"}
+	case r.Ended.Sub(r.Began) > mostPause:
+		return Verdict{Why: "this node is too slow to know whether an address has answered"}
 	case r.Ended.After(j.deadline(r)):
 		return Verdict{Why: "the last answer of another node came too long ago for a reset to save it"}
 	case !slices.Contains(r.Beating, j.Self):

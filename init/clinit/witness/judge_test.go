@@ -157,3 +157,15 @@ func TestKeeps(t *testing.T) {
 		}
 	}
 }
+
+// A starved witness may have missed the answers of its round, so the next round decides.
+func TestJudgeIsStarved(t *testing.T) {
+	j, at := &Judge{Timing: usual}, func(second int64) time.Time { return time.Unix(1e9+second, 0) }
+	j.Hear(Round{Began: at(0), Ended: at(1), Known: true, Peer: true})
+	if v := j.Hear(Round{Began: at(1), Ended: at(13), Beating: []int{0, 1}}); v.Reset {
+		t.Errorf("after one slow round: %+v", v)
+	}
+	if v := j.Hear(Round{Began: at(13), Ended: at(14), Beating: []int{0, 1}}); !v.Reset {
+		t.Errorf("after the next round: %+v", v)
+	}
+}
