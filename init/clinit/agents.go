@@ -10,7 +10,6 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/internal/member"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/ocf"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
-	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
 
 // CheckAgents compares the lines of a table that name OCF resource agents with the agents on this
@@ -48,13 +47,14 @@ func (d *daemon) changedAgents(table *cltab.Table) []cltab.Line {
 	return changed
 }
 
-// vetAgents checks the changed agents in the file for the next reread, so that a misspelt word stops no group.
+// vetAgents reads the table and checks its changed agents for the next reread, so that a misspelt word stops no group.
 // Agents are too slow for the loop; inLoop runs a function there.
 func (d *daemon) vetAgents(inLoop func(func()) bool) {
-	text, err := textfile.Text(d.Table, cltab.MaxSize)
-	if err != nil {
+	f := d.read()
+	if f.err != nil {
 		return // reread reports it
 	}
+	text := f.text
 	var changed []cltab.Line
 	inLoop(func() {
 		if text != d.table.text {

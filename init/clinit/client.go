@@ -3,6 +3,7 @@
 package clinit
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,10 +16,13 @@ import (
 
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 	"github.com/o2cb-go/o2cb/internal/control"
+	bounded "github.com/o2cb-go/o2cb/internal/patience"
 )
 
 // Client sends requests to a daemon. With the zero Config it connects to the system's daemon. A
 // Client is safe for concurrent use.
+//
+// The methods that wait survive a restart of the daemon. They fail if it does not return within a minute.
 type Client struct {
 	Config Config
 
@@ -44,7 +48,7 @@ func (c *Client) Reread(ctx context.Context) error {
 // Wait waits until a group has settled at the requested level, and returns its state: Done, Passed,
 // Failed or Stuck. It returns a *SupersededError if another level is requested first.
 func (c *Client) Wait(ctx context.Context, group, level string) (State, error) {
-	a, err := c.call(ctx, request{Do: "wait", Group: group, Level: level})
+	a, err := c.await(ctx, request{Do: "wait", Group: group, Level: level})
 	return a.State, err
 }
 
@@ -61,7 +65,7 @@ func (c *Client) MoveTo(ctx context.Context, group, node string) error {
 // Moved waits until a cluster group has settled on a node other than from, its owner before Move.
 // It returns the new node and the group's state there. If from is empty, any node will do.
 func (c *Client) Moved(ctx context.Context, group, from string) (node string, state State, err error) {
-	a, err := c.call(ctx, request{Do: "moved", Group: group, Node: from})
+	a, err := c.await(ctx, request{Do: "moved", Group: group, Node: from})
 	return a.Node, a.State, err
 }
 
@@ -86,7 +90,8 @@ func (c *Client) Drain(ctx context.Context, node string) error {
 // the error names it, and is ErrStuck if the group could not be stopped. An empty name means this
 // node.
 func (c *Client) Drained(ctx context.Context, node string) error {
-	return c.send(ctx, request{Do: "drained", Node: node})
+	_, err := c.await(ctx, request{Do: "drained", Node: node})
+	return err
 }
 
 // Undrain undoes Drain.
@@ -120,6 +125,12 @@ func (c *Client) Report(ctx context.Context) (Report, error) {
 	return *a.Report, nil
 }
 
+// Poll is Report for a caller that waits for a change: it survives a restart of the daemon.
+func (c *Client) Poll(ctx context.Context) (Report, error) {
+	a, err := c.await(ctx, request{Do: "report"})
+	return *cmp.Or(a.Report, new(Report)), err
+}
+
 // Shutdown asks the daemon to stop all groups and exit. It returns at once. Use Gone to wait for the exit.
 func (c *Client) Shutdown(ctx context.Context) error {
 	return c.send(ctx, request{Do: "shutdown"})
@@ -148,15 +159,64 @@ func (c *Client) Gone(ctx context.Context) error {
 // Stopped is like Gone, for use after Shutdown. It returns ErrStuck if the daemon exited without
 // having stopped every group.
 func (c *Client) Stopped(ctx context.Context) error {
-	if err := c.Gone(ctx); err != nil {
-		return err
+	for {
+		if err := c.Gone(ctx); err != nil {
+			return err
+		}
+		was, err := c.left()
+		if was == nil {
+			return err
+		}
+		if !was.Halting || !c.returns(ctx) { // the successor of a killed daemon completes the stop
+			if was, err = c.left(); was == nil {
+				return err
+			}
+			return stuck(was.Groups)
+		}
 	}
-	d := daemon{Config: c.Config.complete()}
-	was, err := d.load()
-	if was == nil {
-		return err
+}
+
+// left returns the state that a daemon has left for the next one, or nil.
+func (c *Client) left() (*state, error) { return (&daemon{Config: c.Config.complete()}).load() }
+
+// Limits of the wait for the next daemon.
+const (
+	restartLimit = time.Minute
+	redialPause  = 200 * time.Millisecond
+)
+
+// returns waits for the next daemon. It gives up at once if the last one has stopped its groups, or has tried to.
+func (c *Client) returns(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, cmp.Or(c.Config.restartLimit, restartLimit))
+	defer cancel()
+	for {
+		if was, _ := c.left(); was == nil || !was.Halting && stuck(was.Groups) != nil || bounded.Sleep(ctx, redialPause) != nil {
+			return false
+		}
+		if conn, err := c.dial(ctx); err == nil {
+			_ = conn.Close()
+			return true
+		}
 	}
-	return stuck(was.Groups)
+}
+
+// await is call for a request that changes nothing, and so can be repeated to the next daemon.
+func (c *Client) await(ctx context.Context, r request) (answer, error) {
+	r.patient = true
+	var restarted time.Time
+	for {
+		a, err := c.call(ctx, r)
+		switch {
+		case errors.Is(err, ErrNoDaemon), errors.Is(err, ErrHalting): // a daemon that leaves its groups says that too
+			restarted = time.Now()
+		case a.Code == codeSuperseded && a.Level == "" && time.Since(restarted) < 2*restartLimit: // it has not read the cluster yet
+		default:
+			return a, err
+		}
+		if !c.returns(ctx) {
+			return a, cmp.Or(context.Cause(ctx), err)
+		}
+	}
 }
 
 // dial connects to the socket that the table names.
@@ -193,8 +253,12 @@ func (c *Client) send(ctx context.Context, r request) error {
 // call sends a request and returns the answer to it. A daemon that is known to hang does not get the request:
 // it would carry it out when it continues, long after the caller has given up.
 func (c *Client) call(ctx context.Context, r request) (answer, error) {
-	if err := c.hangs(ctx); err != nil {
+	if err := c.hangs(ctx, 0); err != nil {
 		return answer{}, err
+	}
+	var grace time.Duration
+	if r.patient {
+		grace = restartLimit // systemd's watchdog replaces the daemon in that time
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -205,7 +269,7 @@ func (c *Client) call(ctx context.Context, r request) (answer, error) {
 				return
 			case <-time.After(pulseEvery):
 			}
-			if err := c.hangs(ctx); err != nil {
+			if err := c.hangs(ctx, grace); err != nil {
 				cancel(fmt.Errorf("%w. If it continues, it may still carry out this command", err))
 			}
 		}
@@ -213,11 +277,11 @@ func (c *Client) call(ctx context.Context, r request) (answer, error) {
 	return c.exchange(ctx, r)
 }
 
-// hangs returns an error if the daemon has no pulse, and does not answer either. The pulse alone could be old
-// because the clock has jumped.
-func (c *Client) hangs(ctx context.Context) error {
+// hangs returns an error if the daemon has had no pulse for longer than grace, and does not answer either. The pulse
+// alone could be old because the clock has jumped.
+func (c *Client) hangs(ctx context.Context, grace time.Duration) error {
 	report, err := ReadReport(c.Config)
-	if err != nil || report.Silent == 0 {
+	if err != nil || report.Silent <= grace {
 		return nil
 	}
 	hung := fmt.Errorf("the daemon, process %d, is stopped or hangs, so restart it", report.Pid)

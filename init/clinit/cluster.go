@@ -60,6 +60,9 @@ func (c Config) inCluster() Config {
 	if c.stalls == nil && system {
 		c.stalls = stall.Watch
 	}
+	if system {
+		c.overload = procfs.New("/").Overload
+	}
 	if c.members == nil {
 		c.members = member.KernelNodes
 	}

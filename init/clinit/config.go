@@ -44,14 +44,17 @@ type Config struct {
 	silence   time.Duration // how long a client may say nothing
 	steadyFor time.Duration // how long the lines of a group have to run before it counts as started
 
-	join    func(context.Context) (*libo2dlm.Domain, error)
-	poll    time.Duration                                // how often it looks at what the cluster wants
-	node    string                                       // the name of this node
-	wishDir string                                       // where that outlives a reboot
-	reset   func(why string)                             // resets this node, and keeps the reason
-	members func() []string                              // the names of all nodes; nil: they are not known
-	stalls  func(ctx context.Context, tell func(string)) // says when the cluster stalls
-	network func(tell func(witness.Report))              // in place of a witness
+	restartLimit time.Duration // how long a client waits for the next daemon
+
+	join     func(context.Context) (*libo2dlm.Domain, error)
+	poll     time.Duration                                // how often it looks at what the cluster wants
+	node     string                                       // the name of this node
+	wishDir  string                                       // where that outlives a reboot
+	reset    func(why string)                             // resets this node, and keeps the reason
+	members  func() []string                              // the names of all nodes; nil: they are not known
+	stalls   func(ctx context.Context, tell func(string)) // says when the cluster stalls
+	overload func() string                                // says why this machine is overloaded
+	network  func(tell func(witness.Report))              // in place of a witness
 }
 
 // DefaultDir is the runtime directory of the system's daemon.

@@ -7,12 +7,14 @@ import (
 	"errors"
 	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/o2cb-go/o2cb/init/clinit/internal/engine"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/member"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/placement"
 	"github.com/o2cb-go/o2cb/internal/control"
+	bounded "github.com/o2cb-go/o2cb/internal/patience"
 )
 
 // daemon is the service: it has the socket, the files and the clients. All of it belongs to the
@@ -46,6 +48,10 @@ type daemon struct {
 	published bool          // the last report could be written
 	pulse     pulse
 	told      time.Time // when systemd heard of the daemon
+
+	reading     sync.Mutex            // held while the table is read
+	files       atomic.Pointer[files] // the result
+	statusGuard bounded.Guard
 }
 
 // Run runs the groups of a table until a client requests a shutdown or ctx ends. It then stops all
@@ -113,7 +119,7 @@ func (d *daemon) loop(ctx context.Context) error {
 	d.Notify("READY=1")
 	timer := time.NewTimer(0)
 	defer timer.Stop()
-	for !d.over() {
+	for due := time.Now(); !d.over(); {
 		select {
 		case do := <-d.events:
 			do()
@@ -129,9 +135,13 @@ func (d *daemon) loop(ctx context.Context) error {
 			}
 			d.halt()
 		}
+		now := time.Now()
+		d.engine.Delayed(now.Sub(due))
 		d.beat()
 		d.settle()
-		timer.Reset(d.pause())
+		pause := d.pause()
+		due = now.Add(pause)
+		timer.Reset(pause)
 	}
 	return d.finish()
 }
@@ -183,7 +193,7 @@ func (d *daemon) beat() {
 	}
 	if now.Sub(d.fresh) >= refresh {
 		d.dirty = true
-		d.compare()
+		go d.compare()
 	}
 }
 

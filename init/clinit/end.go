@@ -54,7 +54,7 @@ func (d *daemon) over() bool {
 
 // finish leaves nothing that looks like a daemon.
 func (d *daemon) finish() error {
-	_ = os.Remove(d.Status)
+	_ = d.onStatus(func() error { return os.Remove(d.Status) })
 	_ = os.Remove(d.reportPath())
 	if err := stuck(d.engine.Record().Groups); err != nil {
 		// The next daemon has them, and does not end all the others.

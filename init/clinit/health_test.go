@@ -44,8 +44,8 @@ func TestUnread(t *testing.T) {
 	for text, read := range map[string]string{"a": "a", "b": "a"} {
 		do(t, os.WriteFile(d.Table, []byte(text), 0o644))
 		d.table.read = read
-		if d.compare(); d.table.unread != (text != read) {
-			t.Errorf("%q, and %q was read: %v", text, read, d.table.unread)
+		if d.read(); d.unread() != (text != read) {
+			t.Errorf("%q, and %q was read: %v", text, read, d.unread())
 		}
 	}
 }

@@ -61,6 +61,7 @@ type mortal struct {
 // launch starts a daemon that dies at that line of its log; 0: never.
 func (m *mortal) launch(at int) {
 	m.t.Helper()
+	m.client.Config.restartLimit = time.Nanosecond // insist starts the next daemon
 	m.daemon = exec.Command("/proc/self/exe")
 	m.daemon.Env = append(os.Environ(), daemonEnv+"="+filepath.Dir(m.config.Table), killEnv+"="+strconv.Itoa(at))
 	m.daemon.Stdout, m.daemon.Stderr = m.log, m.log

@@ -9,7 +9,6 @@ import (
 	"slices"
 
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
-	"github.com/o2cb-go/o2cb/init/clinit/internal/access"
 	"github.com/o2cb-go/o2cb/internal/smallfile"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
 )
@@ -19,7 +18,7 @@ import (
 // of its hook goes to files that only root can read.
 
 // private reports whether some users can read the daemon's report but not its table.
-func (d *daemon) private() bool { return access.Private(d.Table, d.Dir) }
+func (d *daemon) private() bool { return d.files.Load().private }
 
 // saveOutput saves the output of a group's failed "check", "line" or "hook", and returns the file's path. It logs the
 // path when it creates the file. Any goroutine may call it.
@@ -39,8 +38,8 @@ func saveOutput(c Config, group, kind, text string) string {
 }
 
 // logFindings logs the place and the code of each finding in a table.
-func (d *daemon) logFindings(table *cltab.Table, findings conf.Findings) {
-	for _, f := range slices.Concat(findings, CheckNames(table)) {
+func (d *daemon) logFindings(findings ...conf.Findings) {
+	for _, f := range slices.Concat(findings...) {
 		d.Log.Warn(cltab.Brief(f))
 	}
 }

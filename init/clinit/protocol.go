@@ -24,6 +24,8 @@ type request struct {
 	Node  string `json:"node,omitempty"` // of move, moved, drain, drained and undrain
 
 	Limited bool `json:"limited,omitempty"` // of a wait: the client has a time limit of its own
+
+	patient bool // the client waits for the next daemon
 }
 
 // answer is what it gets.

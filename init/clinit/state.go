@@ -21,7 +21,6 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/internal/placement"
 	"github.com/o2cb-go/o2cb/internal/control"
 	"github.com/o2cb-go/o2cb/internal/smallfile"
-	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
 
 // state is what a daemon writes down before each act, for the next one.
@@ -67,12 +66,12 @@ func (d *daemon) begin() error {
 	if err != nil {
 		return err
 	}
-	d.engine = engine.New(engine.Options{Log: d.Log, Now: time.Now, Private: d.private, SaveOutput: save, Post: d.post, Changed: d.change}, host, was.Record, d.table.Table)
+	d.engine = engine.New(engine.Options{Log: d.Log, Now: time.Now, Private: d.private, SaveOutput: save, Post: d.post, Changed: d.change, Overload: d.overload}, host, was.Record, d.table.Table)
 	d.setUpCluster(was.Owned)
 	for _, g := range d.engine.Groups() {
 		d.hook.known[g.Name] = GroupStatus{g.Name, g.Shown, g.State} // the daemon before has said it
 	}
-	d.follow()
+	d.follow(d.files.Load().lint)
 	if len(was.Groups) > 0 {
 		d.vetAgents(func(do func()) bool { do(); return true }) // the loop has not begun
 		d.reread()
@@ -107,19 +106,20 @@ func (d *daemon) firstTable(was *state) error {
 	if was.Asked() {
 		table, _ := cltab.Parse(d.Table, was.Table)
 		d.table = source{Table: table, text: was.Table}
+		d.files.Store(d.examine(was.Table, nil))
 		return nil
 	}
 	was.Groups, was.Halting = nil, false
-	text, err := textfile.Text(d.Table, cltab.MaxSize)
-	if err != nil {
-		return err
+	f := d.read()
+	if f.err != nil {
+		return f.err
 	}
-	table, findings := cltab.Parse(d.Table, text)
-	d.logFindings(table, findings)
+	table, findings := cltab.Parse(d.Table, f.text)
+	d.logFindings(findings, f.names)
 	if findings.ErrPermissive() != nil {
 		return &TableError{findings.Errors()}
 	}
-	d.table = source{Table: table, text: text, read: text, wrong: errorsOf(findings)}
+	d.table = source{Table: table, text: f.text, read: f.text, wrong: errorsOf(findings)}
 	return nil
 }
 

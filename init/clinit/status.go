@@ -17,6 +17,7 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/group"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/member"
 	"github.com/o2cb-go/o2cb/init/clinit/witness"
+	bounded "github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/internal/smallfile"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
 )
@@ -162,7 +163,7 @@ func (d *daemon) reportPath() string { return filepath.Join(d.Dir, "report.json"
 func (d *daemon) report() Report {
 	v := d.placement.View()
 	r := Report{Version: protocolVersion, Syntax: 1, Time: time.Now(), Pid: os.Getpid(), Table: d.Table,
-		Wrong: append(conf.Findings{}, d.table.wrong...), Unread: d.table.unread, Halting: d.halting, Groups: []GroupReport{}, Nodes: nodeReports(v),
+		Wrong: append(conf.Findings{}, d.table.wrong...), Unread: d.unread(), Halting: d.halting, Groups: []GroupReport{}, Nodes: nodeReports(v),
 		Warnings: d.warnings(), Stall: d.placement.Stalled(), Pulse: true}
 	if !v.Joined.IsZero() && v.All != nil {
 		r.Cluster = &Membership{Formed: d.placement.Formed(), Halted: v.Halted, Here: v.Here, Missing: v.Missing(), Hung: v.Hung, Stale: v.Stale}
@@ -222,7 +223,17 @@ func (d *daemon) publish(r Report) error {
 	text, err := json.Marshal(r)
 	err = errors.Join(err, renew(d.reportPath(), text))
 	d.published = err == nil
-	return errors.Join(err, renew(d.Status, []byte(b.String())))
+	return errors.Join(err, d.onStatus(func() error { return renew(d.Status, []byte(b.String())) }))
+}
+
+// onStatus changes the status file, which may be on a volume that blocks. The loop then tries again each second.
+func (d *daemon) onStatus(change func() error) error {
+	_, err := bounded.Try(&d.statusGuard, 2*time.Second, func() (any, error) { return nil, change() })
+	if errors.Is(err, bounded.ErrSkipped) {
+		d.fresh = time.Now().Add(time.Second - refresh)
+		return nil // the call that hangs was logged
+	}
+	return err
 }
 
 // outdated is the time of a file that could not be renewed. It can be set on a full disk.

@@ -9,6 +9,7 @@ package patience
 import (
 	"context"
 	"errors"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -40,6 +41,26 @@ func Do[T any](ctx context.Context, limit time.Duration, late error, do func() (
 	ctx, cancel := context.WithTimeoutCause(ctx, limit, late)
 	defer cancel()
 	return Until(ctx, do)
+}
+
+// Guard protects a loop from a call that it repeats, and that may hang. The loop waits for a hanging call only once.
+type Guard struct{ busy atomic.Bool }
+
+// Errors of [Try].
+var (
+	ErrLate    = errors.New("no answer in time")
+	ErrSkipped = errors.New("an earlier call has not returned")
+)
+
+// Try is like [Do], but does not call do while an earlier call has not returned.
+func Try[T any](g *Guard, limit time.Duration, do func() (T, error)) (value T, err error) {
+	if g.busy.Swap(true) {
+		return value, ErrSkipped
+	}
+	return Do(context.Background(), limit, ErrLate, func() (T, error) {
+		defer g.busy.Store(false)
+		return do()
+	})
 }
 
 // Sleep waits for d. If ctx ends first, it returns the context's cause.

@@ -13,13 +13,14 @@ import (
 // Check holds the results of a line of mode check. The line's run cycles through the phases Begun,
 // Running and Idle.
 type Check struct {
-	First   time.Time // the time of the start that the check watches
-	Passed  bool      // the check has passed since First
-	New     bool      // the check was added to a running group and has never passed, so it may itself be wrong
-	Fails   int       // consecutive failures
-	Excused int       `json:",omitempty"` // further failures that occurred during a cluster stall
-	Last    time.Time `json:",omitzero"`  // the time of the last failure
-	Said    string    // the last message of a failed check or line
+	First    time.Time // the time of the start that the check watches
+	Passed   bool      // the check has passed since First
+	New      bool      // the check was added to a running group and has never passed, so it may itself be wrong
+	Fails    int       // consecutive failures
+	Excused  int       `json:",omitempty"` // further failures that occurred during a cluster stall or an overload
+	Overload time.Time `json:",omitzero"`  // when an overload first excused the run since it passed or started
+	Last     time.Time `json:",omitzero"`  // the time of the last failure
+	Said     string    // the last message of a failed check or line
 }
 
 // firstPause lies between two checks until the first one has passed.
@@ -99,7 +100,7 @@ func (g *Group) answered(r *Run, status int, now time.Time) {
 	case status == 0:
 		*c = Check{First: c.First, Passed: true}
 	case status < 0: // its daemon has died meanwhile
-	case g.stalls():
+	case g.stalls(), (status == statusKilled || now.Sub(r.Since) >= slowFailure) && g.excuses(r, now):
 		c.Excused++
 	case c.Passed || now.Sub(c.First) >= r.Line.Watch.StartPeriod:
 		c.Fails, c.Last = c.Fails+1, now

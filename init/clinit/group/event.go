@@ -109,7 +109,7 @@ func (g *Group) Stopped(id uint64, is bool) {
 // Tick handles expired timers. The caller must call it no later than Due.
 func (g *Group) Tick(now time.Time) {
 	for _, r := range slices.Clone(g.Runs) {
-		if due := g.due(r); due.IsZero() || now.Before(due) {
+		if due := g.due(r); due.IsZero() || now.Before(due) || g.extend(r, now) {
 			continue
 		}
 		switch r.Phase {

@@ -62,6 +62,8 @@ type Group struct {
 	Away      string    `json:",omitempty"` // the other host on which a line has found the group's guest
 	Aborted   bool      `json:",omitempty"` // another node may have the group, so its guest gets no time to shut down
 
+	overloaded func() bool // see SetOverloaded
+
 	stalled time.Time // since when the cluster stalls; zero: it does not
 	settled time.Time // when it has become DONE, or a line has crashed since
 	acts    []Act

@@ -2,7 +2,10 @@
 
 package group
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 // Limits of the stop sequence.
 const (
@@ -14,8 +17,8 @@ const (
 // noticeTime is how long a stall can last before it is reported.
 const noticeTime = 6 * time.Second
 
-// mostExcused is how long stalls can delay a stop. It is more than the cluster needs to recover any node, and
-// lets a machine shut down while its disk is away.
+// mostExcused is how long stalls can delay a stop, and an overload any verdict. It is more than the cluster needs to
+// recover any node, and lets a machine shut down while its disk is away.
 const mostExcused = 4 * time.Minute
 
 // Stall records whether the cluster is stalled, because a node is being recovered or the shared
@@ -45,6 +48,36 @@ func (g *Group) Stall(stalls bool, now time.Time) {
 
 func (g *Group) stalls() bool { return !g.stalled.IsZero() }
 
+// An overload explains the failure of a check that was killed, perhaps for lack of memory, or that was slow. Such a check
+// may have reached a timeout of its own. A quick failure is an answer.
+const (
+	statusKilled = 128 + 9
+	slowFailure  = 2 * time.Second
+)
+
+// SetOverloaded sets the function that reports whether this node is overloaded. Timeouts are then extended, and slow
+// failures of checks do not count, for at most four minutes.
+func (g *Group) SetOverloaded(overloaded func() bool) { g.overloaded = overloaded }
+
+// excuses reports whether an overload excuses a run now.
+func (g *Group) excuses(r *Run, now time.Time) bool {
+	since := cmp.Or(r.Check.Overload, now)
+	if g.overloaded == nil || now.Sub(since) >= mostExcused || !g.overloaded() {
+		return false
+	}
+	r.Check.Overload = since
+	return true
+}
+
+// extend gives a run that has reached a time limit another second, if an overload excuses it.
+func (g *Group) extend(r *Run, now time.Time) bool {
+	if limited := r.Phase == Running || r.Phase == BeingDone && r.Signals > 1 && !r.hangs(); !limited || !g.excuses(r, now) {
+		return false
+	}
+	r.Excused += now.Sub(g.due(r)) + time.Second
+	return g.due(r).After(now) // a stall may have used up the time
+}
+
 // due returns when a run needs attention if nothing happens; zero: never.
 func (g *Group) due(r *Run) time.Time {
 	switch {
@@ -53,7 +86,7 @@ func (g *Group) due(r *Run) time.Time {
 	case r.Phase == Idle:
 		return r.Since.Add(r.pause())
 	case r.Phase == Running && isCheck(r.Line):
-		return r.Since.Add(r.Line.Timeout)
+		return r.Since.Add(r.Line.Timeout + r.Excused)
 	case r.hangs():
 		return r.Since.Add(r.Line.Watch.Interval + r.Line.Timeout)
 	case r.Phase == Running && holds(r.Line):

@@ -113,3 +113,44 @@ func TestUndeadCheck(t *testing.T) {
 		t.Errorf("it is %s, with %+v", s.group.State, s.group.Runs[1].Check)
 	}
 }
+
+// TestOverload: on an overloaded node a slow check is no failure, but one that hangs or refuses still is.
+func TestOverload(t *testing.T) {
+	for _, c := range []struct {
+		command      string
+		healthy, ill time.Duration // how long the group stays DONE, and when it has FAILED
+	}{
+		{"end:1m:0", time.Hour, 0},
+		{"deaf", 4 * time.Minute, 5 * time.Minute},
+		{"end:2s:1", 4 * time.Minute, 5 * time.Minute},
+		{"end:0s:137", 4 * time.Minute, 5 * time.Minute},
+		{"end:0s:7", 10 * second, 30 * second},
+	} {
+		s := newSim(t, watched("end:0s:0"))
+		s.group.SetOverloaded(func() bool { return true })
+		s.ask("run")
+		s.run(second)
+		s.group.Runs[1].Line.Command = c.command
+		if s.run(c.healthy); s.group.State != Done {
+			t.Errorf("%s: %s after %v", c.command, s.group.State, c.healthy)
+		}
+		if s.run(max(c.ill-c.healthy, 0)); c.ill > 0 && s.group.State != Failed {
+			t.Errorf("%s: %s after %v", c.command, s.group.State, c.ill)
+		}
+	}
+}
+
+// TestOverloadedStop: a process that ends slowly is not STUCK, which could reset the node, before four more minutes.
+func TestOverloadedStop(t *testing.T) {
+	s := newSim(t, "web:a:run,:respawn:undead\n")
+	s.group.SetOverloaded(func() bool { return true })
+	s.ask("run")
+	s.run(second)
+	s.ask("stop")
+	if s.run(4 * time.Minute); s.group.State != Stopping {
+		t.Errorf("it is %s", s.group.State)
+	}
+	if s.run(30 * second); s.group.State != Stuck {
+		t.Errorf("in the end it is %s", s.group.State)
+	}
+}

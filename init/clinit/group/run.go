@@ -43,7 +43,7 @@ type Run struct {
 
 	Stopped bool `json:",omitempty"` // another program has stopped its unit
 
-	Excused time.Duration `json:",omitempty"` // the time in this phase during which the cluster was stalled
+	Excused time.Duration `json:",omitempty"` // the time in this phase during which the cluster was stalled, or the node overloaded
 
 	Daemon   bool `json:",omitempty"` // a background process of a wait line was seen alive
 	Vanished bool `json:",omitempty"` // that process has since exited, or the line's address is gone

@@ -6,7 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strconv"
+	"time"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/init/clinit/internal/pidfd"
 	"github.com/o2cb-go/o2cb/internal/procfs"
@@ -21,6 +25,18 @@ type mainProcess struct {
 
 var errEnded = errors.New("the process has ended")
 
+// retry repeats a call for up to four minutes while the machine lacks memory, processes or descriptors. Such an
+// error says nothing about the line.
+func retry[T any](call func() (T, error)) (T, error) {
+	for began := time.Now(); ; time.Sleep(time.Second / 4) {
+		value, err := call()
+		errno, _ := errors.AsType[unix.Errno](err)
+		if !slices.Contains([]unix.Errno{unix.ENOMEM, unix.EAGAIN, unix.EMFILE, unix.ENFILE}, errno) || time.Since(began) > 4*time.Minute {
+			return value, err
+		}
+	}
+}
+
 // identify returns a living process.
 func identify(pid int) (mainProcess, error) {
 	m, ended, err := look(pid)
@@ -32,7 +48,7 @@ func identify(pid int) (mainProcess, error) {
 
 // look returns a process that may have ended, if nobody has asked for its status yet.
 func look(pid int) (m mainProcess, ended bool, err error) {
-	stat, err := procfs.ReadStat(fmt.Sprintf("/proc/%d", pid))
+	stat, err := retry(func() (procfs.Stat, error) { return procfs.ReadStat(fmt.Sprintf("/proc/%d", pid)) })
 	if err != nil {
 		return m, true, errEnded
 	}

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -184,4 +185,23 @@ func TestStopBeforeStart(t *testing.T) {
 	if len(heard) > 0 {
 		t.Errorf("after the stop: %s", <-heard)
 	}
+}
+
+// TestShortage: a fork that fails for lack of memory or processes is repeated, and any other failure is not.
+func TestShortage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for _, results := range [][]error{{unix.ENOMEM, unix.EAGAIN, unix.EMFILE, unix.ENOENT}, {unix.EACCES}} {
+			calls := 0
+			_, _ = retry(func() (*os.Process, error) {
+				calls++
+				return nil, &os.PathError{Op: "fork/exec", Err: results[calls-1]}
+			})
+			if calls != len(results) {
+				t.Errorf("%v: %d calls", results, calls)
+			}
+		}
+		if _, err := retry(func() (int, error) { return 0, unix.ENOMEM }); !errors.Is(err, unix.ENOMEM) {
+			t.Errorf("an endless shortage: %v", err)
+		}
+	})
 }

@@ -74,7 +74,7 @@ func (p *Place) Start(c Command, events Events) {
 			c.to = log
 		}
 		if err == nil {
-			process, err = p.launch(c)
+			process, err = retry(func() (*os.Process, error) { return p.launch(c) })
 		}
 		said := func() {}
 		if l, ok := events.(Listener); words != nil {

@@ -29,8 +29,10 @@ const (
 type Manager struct {
 	log logrus.FieldLogger
 
+	dialing sync.Mutex // not mu: Start and Stop must not wait for systemd
+	conn    *dbus.Conn
+
 	mu   sync.Mutex
-	conn *dbus.Conn
 	runs map[process.ID]*run
 
 	families families
@@ -73,11 +75,14 @@ func New(log logrus.FieldLogger) *Manager {
 // callLimit is how long systemd may take to answer.
 const callLimit = 30 * time.Second
 
+// startRetries is how often a start is repeated if systemd does not answer. It may have started the unit.
+const startRetries = 7
+
 // systemd returns the connection that root has without the message bus, which stops
 // together with clinit.
 func (m *Manager) systemd(ctx context.Context) (*dbus.Conn, error) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
+	m.dialing.Lock()
+	defer m.dialing.Unlock()
 	if m.conn != nil && m.conn.Connected() {
 		return m.conn, nil
 	}
@@ -103,8 +108,9 @@ func (m *Manager) begin(r *run, start bool) {
 	go func() {
 		ctx := context.Background()
 		var err error
-		if start {
+		for try := 0; start; try++ {
 			err = m.start(ctx, r)
+			start = errors.Is(err, context.DeadlineExceeded) && try < startRetries
 		}
 		left := false
 		if err == nil {

@@ -26,6 +26,8 @@ type Options struct {
 	Post func(func()) bool
 	// Changed is called by that goroutine when something has happened to a group.
 	Changed func()
+	// Overload returns why the machine is overloaded, or "". If it is nil, no timeout is extended.
+	Overload func() string
 }
 
 // Engine runs groups. It belongs to one goroutine.
@@ -44,6 +46,8 @@ type Engine struct {
 	survey  survey
 	evicted map[string]time.Time // when strays were last removed
 	stalls  bool
+	delayed time.Time // when Delayed last saw a long delay
+	warned  time.Time // when an overload was last logged
 	byName  map[string]*group.Group
 }
 
@@ -98,6 +102,7 @@ func New(o Options, m Machine, was Record, table *cltab.Table) *Engine {
 
 func (e *Engine) add(g *group.Group) {
 	g.Stall(e.stalls, e.Now())
+	g.SetOverloaded(e.overloaded)
 	e.groups, e.byName[g.Name] = append(e.groups, g), g
 }
 

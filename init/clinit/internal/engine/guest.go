@@ -6,12 +6,12 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
-	"sync/atomic"
 	"time"
 
 	"github.com/o2cb-go/o2cb/init/clinit/group"
 	"github.com/o2cb-go/o2cb/init/clinit/process"
 	"github.com/o2cb-go/o2cb/internal/guestlock"
+	"github.com/o2cb-go/o2cb/internal/patience"
 )
 
 // Migrate begins a live migration of a group's guest.
@@ -38,46 +38,29 @@ func (e *Engine) HasGuest(name string) bool { return e.machine.HasGuest(name) }
 // ProtectsGuests reports whether the libvirt hook is enabled on this machine.
 func (e *Engine) ProtectsGuests() bool { return e.machine.ProtectsGuests() }
 
-func (h *host) ProtectsGuests() bool { return guestlock.New("/").Enabled() }
+// readLimit is how long the daemon waits for /proc or /etc.
+const readLimit = time.Second
 
-// procLimit is how long the daemon waits for /proc.
-const procLimit = time.Second
-
-func (h *host) HasGuest(name string) bool {
-	return h.guests.runs(procLimit, func() bool {
-		_, runs := guestlock.New("/").Process(name)
-		return runs
-	}, func() bool {
-		_, alive := guestlock.ReadPID(filepath.Join(guestlock.RunDir, name+".pid"))
-		return alive
+// ProtectsGuests repeats its last answer while the disk is blocked.
+func (h *host) ProtectsGuests() bool {
+	_, _ = patience.Try(&h.hookGuard, readLimit, func() (any, error) {
+		h.hooked.Store(guestlock.New("/").Enabled())
+		return nil, nil
 	})
+	return h.hooked.Load()
 }
 
-// guestFinder keeps a search for QEMU from blocking the daemon. Reading a command line blocks while the process has
-// its memory locked, which a hanging volume can cause for all guests at once.
-type guestFinder struct {
-	overdue atomic.Int32 // how many searches have timed out and not ended
-}
-
-// runs returns the answer of exact, or that of rough while any call of exact is overdue. So the daemon waits once, not for
-// each guest, and its watchdog does not fire.
-func (f *guestFinder) runs(limit time.Duration, exact, rough func() bool) bool {
-	if f.overdue.Load() > 0 {
-		return rough()
+// HasGuest falls back on the PID file. Reading a command line blocks while the process has its memory locked, which
+// a hanging volume can cause for all guests at once.
+func (h *host) HasGuest(name string) bool {
+	runs, err := patience.Try(&h.procGuard, readLimit, func() (bool, error) {
+		_, runs := guestlock.New("/").Process(name)
+		return runs, nil
+	})
+	if err != nil {
+		_, runs = guestlock.ReadPID(filepath.Join(guestlock.RunDir, name+".pid"))
 	}
-	found := make(chan bool, 1)
-	go func() { found <- exact() }()
-	select {
-	case runs := <-found:
-		return runs
-	case <-time.After(limit):
-	}
-	f.overdue.Add(1)
-	go func() {
-		<-found
-		f.overdue.Add(-1)
-	}()
-	return rough()
+	return runs
 }
 
 // resultFile is where a line of a guest leaves its result. Unlike a pipe, it outlives the daemon.

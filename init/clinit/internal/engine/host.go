@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/sirupsen/logrus"
@@ -20,6 +21,7 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/internal/probe"
 	"github.com/o2cb-go/o2cb/init/clinit/process"
 	"github.com/o2cb-go/o2cb/init/clinit/unit"
+	"github.com/o2cb-go/o2cb/internal/patience"
 )
 
 // HostOptions say where this host has the processes of the groups.
@@ -37,7 +39,9 @@ type host struct {
 	place    *process.Place
 	units    *unit.Manager
 	evicting sync.Map // the stopWatch of each stray unit whose stop has not ended
-	guests   guestFinder
+
+	procGuard, hookGuard patience.Guard
+	hooked               atomic.Bool // the libvirt hook is enabled
 }
 
 // sweepLimit is how long processes of lost records may take to end.

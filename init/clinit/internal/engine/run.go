@@ -94,6 +94,11 @@ func (e events) hear(id process.ID, do func(*group.Group, time.Time)) {
 func (e events) Started(id process.ID, pid int) {
 	e.hear(id, func(g *group.Group, now time.Time) {
 		e.pids[id.Number] = pid
+		for _, r := range g.Runs {
+			if r.ID == id.Number && r.Line.Mode == cltab.Check {
+				e.Delayed(now.Sub(r.Since))
+			}
+		}
 		g.Started(id.Number, now)
 	})
 }

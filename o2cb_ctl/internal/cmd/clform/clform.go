@@ -139,7 +139,7 @@ func (f *form) gather(ctx context.Context) (*clinit.Membership, error) {
 	end := time.Now().Add(f.timeout)
 	var known []string
 	for {
-		r, err := f.client.Report(ctx)
+		r, err := f.client.Poll(ctx)
 		if err != nil {
 			return nil, err
 		}

@@ -172,7 +172,7 @@ func (c *call) haltAll(ctx context.Context) (int, error) {
 func (c *call) quiet(ctx context.Context) error {
 	const pause, remind = 200 * time.Millisecond, time.Minute
 	for said := time.Now(); ; {
-		r, err := c.client.Report(ctx)
+		r, err := c.client.Poll(ctx)
 		if err != nil {
 			return err
 		}

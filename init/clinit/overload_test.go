@@ -1,0 +1,81 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package clinit
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// TestWaitSurvivesRestart: a wait continues with the next daemon, and ends if the groups are stopped or no daemon comes.
+func TestWaitSurvivesRestart(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, "web:a:run,:wait:until test -e DIR/go; do sleep 0.05; done\nweb:b:more,:wait:sleep 1000\n")
+	r.client.Config.restartLimit = patience
+	waited := make(chan error)
+	wait := func(level string) {
+		do(t, r.client.Tell(r.context(), "web", level))
+		go func() {
+			_, err := r.client.Wait(r.context(), "web", level)
+			waited <- err
+		}()
+	}
+	r.start()
+	wait("run")
+	for range 2 {
+		r.stop(ErrLeave)
+		impatient := Client{Config: r.config}
+		impatient.Config.restartLimit = 2 * redialPause
+		if _, err := impatient.Poll(r.context()); !errors.Is(err, ErrNoDaemon) {
+			t.Errorf("without a next daemon: %v", err)
+		}
+		r.start()
+	}
+	do(t, os.WriteFile(filepath.Join(filepath.Dir(r.config.Table), "go"), nil, 0o644))
+	do(t, <-waited)
+
+	wait("more")
+	r.stop(nil)
+	if err := <-waited; !errors.Is(err, ErrNoDaemon) && !errors.Is(err, ErrHalting) && !errors.As(err, new(*SupersededError)) {
+		t.Errorf("after a stop: %v", err)
+	}
+}
+
+// TestBlockedStatusFile: the groups are served while the volume of the status file blocks, and the file catches up.
+func TestBlockedStatusFile(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, "web:a:run,:respawn:sleep 1000\n:::clstat:DIR/status\n")
+	pipe := filepath.Join(filepath.Dir(r.config.Table), "status.new")
+	do(t, unix.Mkfifo(pipe, 0o644)) // opening it for writing blocks
+	r.start()
+	r.tell("web", "run", Done)
+	do(t, os.Link(pipe, pipe+".2"))
+	do(t, os.Remove(pipe))
+	reader, err := os.OpenFile(pipe+".2", os.O_RDONLY|unix.O_NONBLOCK, 0)
+	do(t, err)
+	defer reader.Close()
+	r.await("status", "Cluster::Init::Group web run DONE")
+}
+
+// TestBlockedTable: the loop does not wait for a read of the table.
+func TestBlockedTable(t *testing.T) {
+	t.Parallel()
+	d := newDaemon(newRig(t, "web:a:run,:off:\n").config)
+	defer d.leaveCluster()
+	do(t, d.claim())
+	defer d.lock.Close()
+	do(t, d.begin())
+	d.reading.Lock() // as a goroutine does that waits for the disk
+	do(t, os.Remove(d.Table))
+	d.fresh = time.Time{}
+	d.beat()
+	d.settle()
+	if wrong := d.reread(); len(wrong) > 0 || d.private() {
+		t.Errorf("the loop has looked at the file: %v, private: %v", wrong, d.private())
+	}
+}
