@@ -12,6 +12,43 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 )
 
+// TestAgentDoesNotStop: the agent's stop fails, and its monitor then says "not running", as podman's does for a
+// container that does not end. The group stays on its node until a stop succeeds.
+func TestAgentDoesNotStop(t *testing.T) {
+	dir := t.TempDir()
+	t.Setenv("OCF_ROOT", dir)
+	t.Setenv("HA_RSCTMP", dir)
+	do(t, os.MkdirAll(dir+"/resource.d/test", 0o755))
+	do(t, os.WriteFile(dir+"/resource.d/test/A", []byte(`#!/bin/sh
+cd "$OCF_ROOT"
+case $1 in
+start) touch $OCF_RESOURCE_INSTANCE ;;
+stop) rm $OCF_RESOURCE_INSTANCE; test ! -e hangs || exit 1 ;;
+monitor) test -e $OCF_RESOURCE_INSTANCE || exit 7; exit 0 ;;
+*) exit 3 ;;
+esac
+printf '%s ' $1:$OCF_RESOURCE_INSTANCE >>calls`), 0o755))
+	const table = "web:box:run,:ocf:test:A --name=NAME\n:::cluster:web\n:::prefer:web=node0\n"
+	all, _ := servers(t, 2, table, patient)
+	for _, r := range all { // both nodes are this machine
+		r.write(strings.ReplaceAll(table, "NAME", r.config.node))
+		do(t, r.client.Reread(r.context()))
+	}
+	calls := func() string { text, _ := os.ReadFile(dir + "/calls"); return string(text) }
+	do(t, all[0].client.Tell(all[0].context(), "web", "run"))
+	first := where(t, all, "run")
+	r, other := all[first], all[1-first].config.node
+	touch(t, dir, "hangs")
+	do(t, r.client.MoveTo(r.context(), "web", other))
+	if _, state, err := r.client.Moved(r.context(), "web", r.config.node); state != Stuck || err != nil || calls() != "start:"+r.config.node+" " {
+		t.Fatalf("the move ends with %s, %v, after the calls %q", state, err, calls())
+	}
+	do(t, os.Remove(dir+"/hangs"))
+	do(t, r.client.Clear(r.context(), "web"))
+	want := "start:" + r.config.node + " stop:" + r.config.node + " start:" + other + " "
+	eventually(t, "the stop is repeated, and the other node starts the group", func() bool { return calls() == want })
+}
+
 // TestAgentLines: the daemon starts, restarts and stops resources in order. Their parameters are in no
 // command line, and a private table also hides what their monitors print.
 func TestAgentLines(t *testing.T) {

@@ -31,7 +31,7 @@ func (g *Group) advance(now time.Time) {
 		}
 		if g.clearAway(now) {
 			g.State = Starting
-		} else if g.Back != "" && g.undoFailed() { // the old resource must not run beside the new one
+		} else if g.Back != "" && g.resourceRemains() { // the old resource must not run beside the new one
 			g.Back, g.Ending = "", g.Strict
 			g.advance(now)
 			return

@@ -196,8 +196,9 @@ func TestRepairFails(t *testing.T) {
 func TestAgentDoesNotStop(t *testing.T) {
 	const table = "web:fs:run,:ocf:heartbeat:Filesystem a=old\nweb:db:run,:ocf:heartbeat:pgsql a=db\n"
 	for name, stop := range map[string]func(*sim){
-		"halt": func(s *sim) { s.group.Halt(s.now) },
-		"edit": func(s *sim) { s.group.Reread(lines(t, strings.Replace(table, "old", "new", 1)), s.now) },
+		"halt":    func(s *sim) { s.group.Halt(s.now) },
+		"restart": func(s *sim) { s.group.Arrange(Order{First: "db", Gone: true}, s.now) },
+		"edit":    func(s *sim) { s.group.Reread(lines(t, strings.Replace(table, "old", "new", 1)), s.now) },
 	} {
 		s := newSim(t, table)
 		s.group.Hold(false)

@@ -52,9 +52,11 @@ func (g *Group) keep(l cltab.Line) {
 	g.Undo = append(g.Undo, l)
 }
 
-// undoFailed reports whether the stop of an old agent has failed, or could not begin.
-func (g *Group) undoFailed() bool {
-	return slices.ContainsFunc(g.Undo, func(l cltab.Line) bool { return l.Agent() != "" })
+// resourceRemains reports whether the stop of an old agent has failed or could not begin. In a strict group, the
+// failed stop of any agent counts.
+func (g *Group) resourceRemains() bool {
+	return slices.ContainsFunc(g.Undo, func(l cltab.Line) bool { return l.Agent() != "" }) ||
+		g.failedStop() != "" && slices.ContainsFunc(g.Runs, func(r *Run) bool { return r.Line.Agent() != "" && g.wants(r) && r.failed() })
 }
 
 // lines returns the lines of the table and those of Undo, in the order in which they run. An old address goes first,

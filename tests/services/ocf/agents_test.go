@@ -39,13 +39,19 @@ a:f:1:ocf:heartbeat:Filesystem device=/dev/x directory=/srv fstype=xfs force_unm
 		t.Errorf("clinit check of a correct table: %s%s", r.Stdout, r.Stderr)
 	}
 
+	// MailTo reports each call of its start and its stop.
+	n.WriteFile("/usr/bin/mail", []byte("#!/bin/sh\necho \"$2\" >>/tmp/mails\n"), 0o755)
 	daemon(t, n, `one:dummy:run,:ocf:heartbeat:Dummy --interval=1s
+one:mail:run,:ocf:heartbeat:MailTo --name=p_mail email=root
 one:fs:run,:ocf:heartbeat:Filesystem device=none directory="/srv/tmp" fstype=tmpfs options='size=1m,mode=700'
 bad:fs:run,:ocf:heartbeat:Filesystem device=/dev/nowhere directory=/srv/bad fstype=ext4
 :::local:bad
 `)
 	const state = "/run/resource-agents/Dummy-one.dummy.state"
-	must(t, n, "clinit --wait one run; test -e "+state+"; findmnt /srv/tmp | grep mode=700; rm "+state)
+	if mails := must(t, n, "clinit --wait one stop >&2; clinit --wait one run >&2; cat /tmp/mails"); strings.Contains(mails, "\n") || !strings.Contains(mails, "Takeover") {
+		t.Errorf("the mails before the first failure:\n%s", mails)
+	}
+	must(t, n, "test -e /run/resource-agents/MailTo-p_mail; test -e "+state+"; findmnt /srv/tmp | grep mode=700; rm "+state)
 	await(t, n, "test -e "+state+` && clstat one | grep -q "^one *run *DONE"`)
 
 	// An edited resource is stopped with its old parameters.

@@ -43,7 +43,7 @@ func run(root string, args, env []string, out io.Writer) status {
 	if end.status != success {
 		fmt.Fprintf(out, "%s %s\n", r.agent, end)
 	}
-	if end.status == degraded {
+	if end.status == degraded && args[0] != cltab.AgentStop {
 		return success
 	}
 	return end.status
@@ -82,9 +82,25 @@ func (r resource) getenv(name string) string {
 
 func (r resource) stateDir() string { return cmp.Or(r.getenv("HA_RSCTMP"), "/run/resource-agents") }
 
-// marker is a file that exists from a successful start to a successful stop, or to the next boot.
-func (r resource) marker() string {
-	return filepath.Join(r.stateDir(), "clinit-"+r.instance+".started")
+// The markers of a resource are files that last until a successful stop, or until the next boot.
+const (
+	attempted = "starting" // a start has begun, and has not succeeded
+	started   = "started"  // the resource has run
+)
+
+func (r resource) marker(kind string) string {
+	return filepath.Join(r.stateDir(), "clinit-"+r.instance+"."+kind)
+}
+
+func (r resource) mark(kind string) {
+	if err := os.WriteFile(r.marker(kind), nil, 0o644); err != nil {
+		fmt.Fprintln(r.out, err)
+	}
+}
+
+func exists(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
 }
 
 // call runs the agent once. clinit ends it when the line takes too long.
@@ -103,12 +119,12 @@ func (r resource) monitor() result { return r.call(cltab.AgentMonitor) }
 
 // start starts the resource, and succeeds when its monitor does.
 func (r resource) start() result {
-	if started := r.call(cltab.AgentStart, once); !started.status.works() {
-		return started
+	r.mark(attempted)
+	if start := r.call(cltab.AgentStart, once); !start.status.works() {
+		return start
 	}
-	if err := os.WriteFile(r.marker(), nil, 0o644); err != nil {
-		fmt.Fprintln(r.out, err)
-	}
+	r.mark(started)
+	_ = os.Remove(r.marker(attempted))
 	const pause = time.Second
 	period, _ := time.ParseDuration(r.getenv(startPeriodVariable) + "ms")
 	for deadline := time.Now().Add(period); ; time.Sleep(min(pause, period)) {
@@ -120,40 +136,38 @@ func (r resource) start() result {
 }
 
 // stop stops the resource, and succeeds when it is safe to start it on another node.
+//
+// The stop lines also run before each start. As in Pacemaker, a resource that clinit has not started is probed
+// first, because some agents act in any stop: MailTo sends a mail.
 func (r resource) stop() result {
-	_, err := os.Stat(r.marker())
-	started := err == nil
+	if !exists(r.marker(started)) && !exists(r.marker(attempted)) {
+		probe := r.call(cltab.AgentMonitor, once)
+		if probe.status == notRunning {
+			return result{}
+		}
+		if probe.status.active() {
+			r.mark(started)
+		}
+	}
+	hasRun := exists(r.marker(started))
 	stop := r.call(cltab.AgentStop, once)
+	done := stop.status == success || stop.status == notRunning
+	if hasRun && !done { // a monitor also says "not running" of a resource that is only half stopped
+		fmt.Fprintf(r.out, "the resource may still run. Repair the agent, or stop the resource by hand and remove %s\n", r.marker(started))
+		return stop
+	}
+	// A misspelt parameter or a missing program fails every action. That must not leave the group STUCK if
+	// the resource has never run.
 	probe := r.call(cltab.AgentMonitor, once)
 	switch {
-	case stopped(started, stop.status, probe.status):
-		_ = os.Remove(r.marker())
+	case probe.status == notRunning, probe.status.refused() && (done || stop.status.refused()), done && !hasRun && !probe.status.active():
+		_, _ = os.Remove(r.marker(started)), os.Remove(r.marker(attempted))
 		return result{}
-	case stop.status.refused() && probe.status.refused():
-		fmt.Fprintf(r.out, "the resource may still run. Repair the agent, or stop the resource by hand and remove %s\n", r.marker())
-		return stop
-	case !stop.status.works() && stop.status != notRunning:
+	case !done:
 		return stop
 	case probe.status.works():
 		return result{cltab.AgentStop, genericError, "its monitor says that the resource is still running"}
 	}
 	probe.action = "monitor after the stop"
 	return probe
-}
-
-// stopped decides from a stop and the probe after it whether a resource is stopped.
-//
-// The stop lines also run for a resource that has never started here, and after a failed start. A
-// misspelt parameter or a missing program then fails every action, and must not leave the group STUCK.
-// After a successful start the same answers mean that the resource may still run.
-func stopped(started bool, stop, probe status) bool {
-	switch {
-	case probe == notRunning:
-		return true
-	case probe.active():
-		return false
-	case stop == success || stop == notRunning:
-		return !started || probe.refused()
-	}
-	return !started && stop.refused() && probe.refused()
 }

@@ -91,7 +91,8 @@ func TestStop(t *testing.T) {
 		stop, probe    []int
 		fresh, started bool // whether the line succeeds before and after a successful start
 	}{
-		{[]int{0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 190, 191}, []int{7}, true, true},
+		{[]int{0, 7}, []int{7}, true, true},
+		{[]int{1, 2, 3, 4, 5, 6, 8, 9, 190, 191}, []int{7}, true, false},
 		{[]int{0, 1, 5, 7, 190}, []int{0, 8, 9, 190, 191}, false, false},
 		{[]int{0, 7}, []int{2, 3, 4, 5, 6}, true, true},
 		{[]int{0, 7}, []int{1, 42}, true, false},
@@ -102,14 +103,57 @@ func TestStop(t *testing.T) {
 		for _, stop := range c.stop {
 			for _, probe := range c.probe {
 				b, words := newBench(t, obedient), fmt.Sprintf("stop=%d monitor=%d", stop, probe)
-				if got, out := b.do("stop", words); got == 0 != c.fresh || got == 0 != (out == "") {
-					t.Errorf("%s, never started: status %d, %s", words, got, out)
-				}
-				b.do("start", "")
-				if got, out := b.do("stop", words); got == 0 != c.started || got == 0 != (out == "") {
-					t.Errorf("%s, after a start: status %d, %s", words, got, out)
+				for _, start := range []string{"", "start=1", "start=0"} {
+					if start != "" {
+						b.do("start", start)
+					}
+					if got, out := b.do("stop", words); got == 0 != (c.started || c.fresh && start != "start=0") || got == 0 != (out == "") {
+						t.Errorf("%s, after %q: status %d, %s", words, start, got, out)
+					}
 				}
 			}
+		}
+	}
+}
+
+// TestStopCalls: only a resource that may run is stopped, and a failed stop is repeated until it succeeds.
+func TestStopCalls(t *testing.T) {
+	b := newBench(t, `echo $1 >>"$OCF_ROOT/calls"; `+obedient)
+	calls := filepath.Join(b.root, "calls")
+	for i, step := range []struct {
+		action, words, calls string
+		want                 status
+	}{
+		{"stop", "monitor=7", "monitor", success},
+		{"stop", "monitor=1", "monitor stop monitor", success},
+		{"start", "start=1", "start", genericError},
+		{"stop", "monitor=7", "stop monitor", success}, // removes what the start has left
+		{"stop", "monitor=7", "monitor", success},
+
+		{"start", "", "start monitor", success},
+		{"stop", "stop=1 monitor=7", "stop", genericError},
+		{"start", "start=1", "start", genericError},
+		{"stop", "stop=1 monitor=7", "stop", genericError},
+		{"stop", "monitor=7", "stop monitor", success},
+		{"stop", "stop=1 monitor=7", "monitor", success},
+
+		{"stop", "stop=1", "monitor stop", genericError}, // it was started by hand
+		{"stop", "stop=1 monitor=7", "stop", genericError},
+		{"follow the advice", "", "", success},
+		{"stop", "stop=1 monitor=7", "monitor", success},
+	} {
+		if step.calls == "" {
+			_, out := b.do("stop", "stop=1")
+			_, rest, _ := strings.Cut(out, "by hand and remove ")
+			if err := os.Remove(strings.Fields(rest)[0]); err != nil {
+				t.Fatal(err)
+			}
+			continue
+		}
+		_ = os.Remove(calls)
+		got, out := b.do(step.action, step.words)
+		if text, _ := os.ReadFile(calls); got != step.want || strings.Join(strings.Fields(string(text)), " ") != step.calls {
+			t.Errorf("step %d, %+v: status %d after the calls %q: %s", i, step, got, text, out)
 		}
 	}
 }
@@ -144,6 +188,7 @@ echo "$* $OCF_RESOURCE_INSTANCE $OCF_RESOURCE_PROVIDER:$OCF_RESOURCE_TYPE $OCF_R
 	"$OCF_RESKEY_CRM_meta_timeout/$OCF_RESKEY_CRM_meta_interval [$OCF_CHECK_LEVEL] $OCF_RESKEY_dir"
 test "$1 $OCF_RESKEY_CRM_meta_interval" != "monitor 0" || exit 7`)
 	const same = " db.a test:A 1.1 "
+	b.do("start", "")
 	for action, want := range map[string]string{
 		"start":   "start" + same + "120000/0 [] /my $HOME\nmonitor" + same + "120000/5000 [] /my $HOME",
 		"monitor": "monitor" + same + "60000/5000 [10] /my $HOME",
