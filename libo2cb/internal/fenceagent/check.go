@@ -80,10 +80,12 @@ func (d *Device) check(ctx context.Context) (*checked, error) {
 	return d.match(program, m)
 }
 
+const useStorageFencing = "storage fencing replaces it: remove the file, and type on every node: o2cb_ctl configure --storage-fencing"
+
 func (d *Device) refuse(why string) error {
 	fix := "use the agent of a hypervisor, a cloud, a power strip or a management controller"
-	if oneOf(d.name(), "fence_scsi fence_mpath fence_nvme") {
-		fix = "storage fencing replaces it: remove the file, and type on every node: o2cb_ctl configure --storage-fencing"
+	if oneOf(d.name(), "fence_scsi fence_mpath fence_nvme fence_sbd") {
+		fix = useStorageFencing
 	}
 	return fmt.Errorf("%s: %s %s, so it cannot prove that a node is off; %s", d.Path, d.name(), why, fix)
 }
@@ -200,16 +202,31 @@ func (d *Device) missing(name string) error {
 // unknownName does not repeat the name, which may be a password. An agent would only warn, and use its default.
 func (d *Device) unknownName(m *metadata, p parameter) error {
 	if strings.HasPrefix(p.key, "pcmk_") {
-		machine := "plug"
-		if m.ignoresPlug() {
-			machine = "ip"
-		}
-		return d.errorAt(p, "names that begin with pcmk_ are for Pacemaker; remove the line, and name the machine with %s= or a delay with delay=", machine)
+		return d.errorAt(p, "names that begin with pcmk_ are for Pacemaker; remove the line%s", m.replacement(p.key))
 	}
 	if near := m.nearest(p.name); near != "" {
 		return d.errorAt(p, "%s has no parameter of this name; did you mean %s?", d.name(), near)
 	}
 	return d.errorAt(p, "%s has no parameter of this name; see man %[1]s", d.name())
+}
+
+// replacement names the agent's parameter that does the work of one of Pacemaker's, or returns "".
+func (m *metadata) replacement(key string) string {
+	var what, name string
+	switch {
+	case oneOf(key, "pcmk_host_list pcmk_host_map") && m.ignoresPlug():
+		what, name = "name the machine", "ip"
+	case oneOf(key, "pcmk_host_list pcmk_host_map"):
+		what, name = "name the machine", "plug"
+	case strings.HasPrefix(key, "pcmk_delay_"):
+		what, name = "set the seconds", "delay"
+	case oneOf(key, "pcmk_off_timeout pcmk_reboot_timeout"):
+		what, name = "set the seconds", "power_timeout"
+	}
+	if name == "" || m.find(name) == nil {
+		return ""
+	}
+	return ", and " + what + " with " + name + "="
 }
 
 // baseLimit is the time that an agent has in addition to its own timeouts.

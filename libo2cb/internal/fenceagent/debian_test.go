@@ -49,22 +49,30 @@ func TestDebiansAgents(t *testing.T) {
 
 // The advice for a name of Pacemaker leads to a file that the agent's check accepts.
 func TestDebiansAgentsTakeTheAdvice(t *testing.T) {
-	advice := regexp.MustCompile(`name the machine with (\w+)= or a delay with delay=`)
-	for name, m := range debiansAgents(t) {
+	advice := regexp.MustCompile(`for Pacemaker; remove the line(?:, and .* with (\w+)=)?$`)
+	agents := debiansAgents(t)
+	for name, m := range agents {
 		text := minimalFile(name, m)
 		if matchText(t, m, text) != nil {
 			continue
 		}
-		found := advice.FindStringSubmatch(fmt.Sprint(matchText(t, m, text+"pcmk_host_list=beta\n")))
-		if found == nil {
-			t.Fatalf("%s: no advice", name)
+		for i, key := range []string{"host_list", "host_map", "delay_max", "delay_base", "off_timeout", "reboot_timeout", "reboot_action", "host_check", "monitor_retries"} {
+			found := advice.FindStringSubmatch(fmt.Sprint(matchText(t, m, text+"pcmk_"+key+"=1\n")))
+			if found == nil || name == "fence_ipmilan" && found[1] != []string{"ip", "delay", "power_timeout", "", ""}[i/2] {
+				t.Fatalf("%s with pcmk_%s: the advice is %q", name, key, found)
+			}
+			if line := found[1] + "=1\n"; found[1] != "" && !strings.Contains(text, "\n"+line) {
+				must(t, matchText(t, m, text+line))
+			}
 		}
-		if !strings.Contains(text, "\n"+found[1]+"=") {
-			text += found[1] + "=1\n"
-		}
-		if err := matchText(t, m, text+"delay=5\n"); err != nil {
-			t.Error(err)
-		}
+	}
+	_, err := parse("f", "agent=stonith:external/ipmi")
+	replacements := regexp.MustCompile(`fence_\w+`).FindAllString(fmt.Sprint(err), -1)
+	if len(replacements) != 3 {
+		t.Errorf("the replacements for cluster-glue: %v", err)
+	}
+	for _, name := range replacements {
+		must(t, matchText(t, agents[name], minimalFile(name, agents[name])))
 	}
 }
 

@@ -135,6 +135,8 @@ func parse(path, saved string) (*Device, error) {
 			return nil, d.errorAt(p, "the file must not choose the action, because a reboot is no proof; remove the line")
 		case p.key != "agent":
 			d.parameters = append(d.parameters, p)
+		case strings.HasSuffix(p.value, "external/sbd"):
+			return nil, d.errorAt(p, "sbd does not work here; %s", useStorageFencing)
 		case !isAgent(p.value) && strings.Contains(p.value, "external/"):
 			return nil, d.errorAt(p, "the plugins of cluster-glue do not work here; use fence_virsh for external/libvirt, fence_ipmilan for external/ipmi "+
 				"or fence_vmware_rest for external/vcenter, with the parameters in man 5 o2cb-fence")
@@ -201,6 +203,10 @@ func oddity(text string) string {
 		return "an invisible character"
 	case strings.IndexAny(text, "«»‹›`") == 0:
 		return "a kind of quote that is not removed"
+	case strings.Trim(text, `"`) == "******":
+		return "the stars that crm prints for a password"
+	case strings.HasPrefix(text, `"`) && strings.Contains(text, `\"`):
+		return "a backslash before a quote"
 	}
 	return ""
 }

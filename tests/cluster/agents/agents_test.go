@@ -167,6 +167,8 @@ func TestAdvice(t *testing.T) {
 		{"=" + password, "=" + password + "\u200b", "line 4 includes an invisible character"},
 		{"@pve", "@pve delay=5", "line 3 includes text that looks like a comment or a second parameter"},
 		{"=" + e.values["plug"], "=«" + e.values["plug"] + "»", "a kind of quote"},
+		{"=" + password, `="******"`, "line 4 includes the stars that crm prints"},
+		{"=" + password, `="a\"b"`, "line 4 includes a backslash before a quote"},
 		{"plug=", "pcmk_host_map=beta:", "name the machine with plug="},
 	} {
 		g.write(strings.Replace(good, mistake.old, mistake.new, 1))
@@ -180,9 +182,11 @@ func TestAdvice(t *testing.T) {
 func TestTargetWithoutFolder(t *testing.T) {
 	t.Parallel()
 	g, c := startGuest(t, lab.Disk("data", "256M"))
-	g.write("agent=fence_scsi\n")
 	const advice = "o2cb_ctl configure --storage-fencing"
-	g.want(test, false, "remove the file, and type on every node: "+advice)
+	for _, agent := range []string{"external/sbd", "fence_sbd", "fence_mpath", "fence_scsi"} {
+		g.write("agent=" + agent + "\n")
+		g.want(test, false, "remove the file, and type on every node: "+advice)
+	}
 	g.MustShell(`set -e
 		modprobe -a target_core_mod target_core_iblock tcm_loop sd_mod
 		cd /sys/kernel/config/target; mkdir -p /etc/target; rm -rf /etc/target/pr; echo /etc/target >dbroot
