@@ -129,6 +129,31 @@ o2cb_fence_device:
 	})
 }
 
+// TestConventions: the role works with a tag, inside a block, and after a host has failed.
+func TestConventions(t *testing.T) {
+	rig.Soak(t)
+	recording(t, func(t *testing.T, c *controller) {
+		const head = "- hosts: web\n  gather_facts: false\n  vars: {o2cb_cluster: web, o2cb_disk: /dev/example}\n  "
+		c.shell(0, "mkdir host_vars; echo o2cb_node_name: beta1 >host_vars/beta.yml")
+		for _, play := range []struct {
+			text, args string
+			status     int
+			absent     bool
+		}{
+			{"roles: [{role: o2cb.ocfs2.cluster, tags: [ha]}]", "--tags ha", 0, false},
+			{"tasks: [{block: [{include_role: {name: o2cb.ocfs2.cluster}}], rescue: [{fail: {}}]}]", "", 0, false},
+			{"pre_tasks: [{fail: {}, when: inventory_hostname == 'beta'}]\n  roles: [o2cb.ocfs2.cluster]", "", 2, true},
+			{"roles: [o2cb.ocfs2.cluster]", "--limit alpha", 0, true},
+		} {
+			c.write("play.yml", head+play.text+"\n")
+			c.shell(play.status, "rm -f input.*; ansible-playbook -i inventory play.yml --skip-tags o2cb_install "+play.args)
+			if in := c.input("alpha"); in.Round != 2 || in.Desired.Nodes[1].Name != "beta1" || in.Desired.Nodes[1].Absent != play.absent {
+				t.Errorf("%+v: converge gets %+v", play, in)
+			}
+		}
+	})
+}
+
 // TestSomeNodes: a node that is left out is absent, and a node that skips the role stops the others.
 func TestSomeNodes(t *testing.T) {
 	recording(t, func(t *testing.T, c *controller) {
