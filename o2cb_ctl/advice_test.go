@@ -117,7 +117,7 @@ var (
 // notCommands are the other texts that look like a command or an option of ours.
 var notCommands = []string{"clnbd reservation", "clnbd authority", "o2cb --divert", "o2cb ocfs2",
 	"--allow", "--group", "--reservation-file", "--tls", // of a line in clnbd.conf
-	"--interval", "--start-timeout", // of an agent's line in cltab
+	"--interval", "--name", "--start-timeout", // of an agent's line in cltab
 }
 
 // wrongAdvice returns what a text names that does not exist, and how many commands it has checked.

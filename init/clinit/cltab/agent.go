@@ -50,6 +50,9 @@ var (
 	instanceName  = lazy.Regexp(`^\w[\w.:-]{0,199}$`) // it becomes part of file names
 	parameterName = lazy.Regexp(`^[A-Za-z_][\w.-]*$`)
 	shellVariable = lazy.Regexp(`^\$\{?[A-Z_][A-Z0-9_]*\}?$`)
+	noInterval    = lazy.Regexp(`^--interval=0[a-z]*$`)
+	// lostCharacter matches a backslash or a quote that the line loses, and that crm or pcs print as part of a value.
+	lostCharacter = lazy.Regexp(`^[^="']+=(?:"(?:[^"\\]|\\.)*\\[\\$\x60]|[^"'][^"']*["']|(?:[^"'].*)?\\\S)`)
 	notInInstance = lazy.Regexp(`[^\w.-]`)
 )
 
@@ -138,6 +141,9 @@ func (p *parser) readWords(r *resource, command string) {
 	for _, w := range words {
 		ok := true
 		switch {
+		case noInterval().MatchString(w.text):
+			ok = false
+			p.wrongAgent(w.source, "a monitor that does not repeat", "a time above 0", "remove the option: clinit monitors every resource, and only the interval of a monitor matters")
 		case strings.HasPrefix(w.text, "-"):
 			if ok = r.option(w.text); !ok {
 				found := "a wrong option or value"
@@ -208,7 +214,13 @@ func (p *parser) checkValue(name, value string, w word) {
 		p.report(w.source, cluster.SeverityWarning, CodeAgent, found+" in the parameter "+textfile.Quote(name), "the value itself", fix+", or put the value in quotes")
 	}
 	switch {
-	case !strings.HasPrefix(w.source, w.text):
+	case value == "******":
+		p.report(w.source, cluster.SeverityWarning, CodeAgent, "the stars that crm prints for a password, in the parameter "+textfile.Quote(name), "the value itself",
+			"write the password, which cibadmin --query shows")
+	case lostCharacter().MatchString(w.raw):
+		p.report(w.source, cluster.SeverityWarning, CodeAgent, "a backslash or a quote that is removed from the parameter "+textfile.Quote(name), "the value itself",
+			"put the value in single quotes, exactly as the agent needs it")
+	case w.raw != w.text:
 	case shellVariable().MatchString(value):
 		warn("a variable", "write its value: nothing is expanded")
 	case strings.HasSuffix(value, ","):

@@ -153,7 +153,11 @@ func TestAgentMistakes(t *testing.T) {
 func checkValue(t *testing.T, value string) {
 	t.Helper()
 	text := fmt.Sprintf(`db:fs:run,:ocf:h:X a='%s' b="%s"`, strings.ReplaceAll(value, `'`, `'\''`), strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(value))
-	for _, l := range mustParse(t, text).Lines {
+	table, findings := Parse("cltab", text)
+	if len(findings.Errors()) > 0 || len(findings) > min(strings.Count(value, `\`), 1) { // a doubled backslash gets a warning
+		t.Fatalf("%s: %v", text, findings)
+	}
+	for _, l := range table.Lines {
 		if got := parameters(t, l); !maps.Equal(got, map[string]string{"a": value, "b": value}) {
 			t.Fatalf("%s: %q, want %q", text, got, value)
 		}

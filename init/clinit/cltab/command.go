@@ -51,6 +51,9 @@ const engines = `(?:docker|podman|nerdctl)`
 // asUnit names the mode too, because a line of mode wait cannot have a unit.
 const asUnit = "write respawn:unit:NAME.service as the mode and the command"
 
+// unitClass reports whether a class of Pacemaker's resources is a unit here.
+func unitClass(class string) bool { return class == "systemd" || class == "service" || class == "lsb" }
+
 // An escape is a command that puts what it starts into another cgroup, where a stop of
 // the line does not reach it.
 type escape struct {
@@ -78,7 +81,7 @@ func (p *parser) checkCommand(l Line) {
 	if l.Mode != Off && strings.HasPrefix(l.Command, usualProvider) {
 		p.report(l.Command, cluster.SeverityWarning, CodeAgent, "a resource agent as a command for the shell", "the mode ocf", "write ocf instead of "+string(l.Mode))
 	}
-	if l.Mode != Off && strings.HasPrefix(l.Command, "systemd:") {
+	if class, _, named := strings.Cut(l.Command, ":"); l.Mode != Off && named && unitClass(class) {
 		p.report(l.Command, cluster.SeverityWarning, CodeUnit, "a resource of Pacemaker as a command for the shell", "unit:NAME.service", asUnit)
 	}
 	if unit := l.Unit(); unit != "" || l.Command == unitPrefix {

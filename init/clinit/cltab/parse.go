@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/o2cb-go/o2cb/internal/pacemaker"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
@@ -72,6 +73,9 @@ func Parse(name, text string) (*Table, conf.Findings) {
 	p := &parser{Lines: conf.Lines{Name: name}, table: table, first: make(map[[2]string]int),
 		kept: make(map[[2]string]int), groups: make(map[string]bool), services: make(map[string]conf.Pos), instances: make(map[string][2]string)}
 	p.Each(text, MaxSize, p.read)
+	if p.foreign != nil && len(table.Lines) == 0 {
+		return table, p.foreign // the errors of its other lines say nothing new
+	}
 	p.addGuests()
 	p.apply()
 	p.defaultLevels()
@@ -97,6 +101,7 @@ type parser struct {
 	instances map[string][2]string // group and tag by the name that a resource has for its agent
 	services  map[string]conf.Pos  // the setting service of a group
 	strangers []stranger
+	foreign   conf.Findings // the first line that belongs to a file of Pacemaker
 }
 
 // report notes something wrong at a part of the current line.
@@ -134,6 +139,9 @@ func (p *parser) read(line string) {
 		return
 	}
 	fields := strings.SplitN(p.line, ":", 5)
+	if (len(fields) < 5 || !printable(strings.Trim(fields[0], blanks))) && p.reportForeign(text) {
+		return
+	}
 	if len(fields) < 5 {
 		p.report("", cluster.SeverityError, CodeFields, fmt.Sprintf("%d of 5 fields in %s", len(fields), textfile.Quote(text)),
 			"group:tag:levels:mode:command", "add what is missing, or make it a comment with # in the first column")
@@ -167,6 +175,19 @@ func (p *parser) read(line string) {
 	}
 }
 
+// reportForeign reports an invalid line if it belongs to a file of Pacemaker.
+func (p *parser) reportForeign(text string) bool {
+	kind := pacemaker.Recognise(text)
+	if kind == "" {
+		return false
+	}
+	p.report("", cluster.SeverityError, CodeFields, kind, "group:tag:levels:mode:command", pacemaker.Advice)
+	if p.foreign == nil {
+		p.foreign = conf.Findings{p.Findings[len(p.Findings)-1]}
+	}
+	return true
+}
+
 // checkLine reports what is wrong with a line.
 func (p *parser) checkLine(l Line, mode string) {
 	for _, f := range []struct{ what, value string }{{"group", l.Group}, {"tag", l.Tag}} {
@@ -188,7 +209,7 @@ func (p *parser) checkLine(l Line, mode string) {
 		switch {
 		case strings.HasPrefix(l.Command, usualProvider):
 			fix = "write " + ocfMode
-		case l.Mode == "systemd" || l.Mode == "service" || l.Mode == "lsb": // Pacemaker's other classes
+		case unitClass(string(l.Mode)):
 			fix = "write respawn:unit:NAME.service"
 		}
 		p.report(mode, cluster.SeverityError, CodeMode, "the mode "+textfile.Quote(mode), "wait, once, respawn, off, test or ocf", fix)

@@ -141,7 +141,7 @@ mail:a:1:wait:true
 	if got := table.Policy("db").Conflicts; !reflect.DeepEqual(got, []string{"web", "mail"}) {
 		t.Errorf("db conflicts with %q", got)
 	}
-	for _, wrong := range []string{"prefer:web=", "prefer:web=a,a", "failback:web=true", "failures:web=3", "failures:web=0/1h", "conflicts:web", "onstuck:web=panic", "onisolated:web=yes"} {
+	for _, wrong := range []string{"prefer:web=", "prefer:web=a,a", "failback:web=maybe", "failures:web=3", "failures:web=0/1h", "conflicts:web", "onstuck:web=panic", "onisolated:web=yes"} {
 		_, findings := Parse("cltab", "web:a:1:wait:true\n:::cluster:web\n:::"+wrong)
 		if errs := findings.Errors(); len(errs) != 1 || errs[0].Code != CodeValue {
 			t.Errorf("%s: %v", wrong, findings)

@@ -74,7 +74,8 @@ func (p *parser) policy(s setting) error {
 			p.colocate(group, leaders)
 		}
 	case "failback":
-		to.Failback, ok = value == "yes", value == "yes" || value == "no"
+		at := slices.Index([]string{"no", "yes", "false", "true", "off", "on", "0", "1", "n", "y"}, strings.ToLower(value))
+		to.Failback, ok = at%2 == 1, at >= 0
 	case "onstuck":
 		to.Reset, ok = value == "reset", value == "reset" || value == "wait"
 	case "onisolated":

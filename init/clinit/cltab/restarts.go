@@ -4,6 +4,7 @@ package cltab
 
 import (
 	"errors"
+	"fmt"
 	"strconv"
 	"strings"
 	"time"
@@ -42,6 +43,9 @@ func (p *parser) restart(value string) error {
 	form := errors.New("GROUP=5/10m")
 	group, value, ok := cut(value)
 	count, within, both := strings.Cut(value, "/")
+	if strings.HasPrefix(strings.ToLower(strings.TrimPrefix(count, "+")), "inf") { // Pacemaker's INFINITY
+		return fmt.Errorf("%s=%d/1m", group, MaxRestarts)
+	}
 	n, err := strconv.Atoi(count)
 	if !ok || !both || err != nil || n < 0 || n > MaxRestarts {
 		return form

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -203,19 +202,4 @@ func setPath(to *string, value string) error {
 	}
 	*to = value
 	return nil
-}
-
-// maxDuration keeps sums of durations within their type.
-const maxDuration = 365 * 24 * time.Hour
-
-// duration reads 10s or 2m; a number alone is seconds.
-func duration(text string) (time.Duration, error) {
-	if _, err := strconv.Atoi(text); err == nil {
-		text += "s"
-	}
-	d, err := time.ParseDuration(text)
-	if err == nil && (d < 0 || d > maxDuration) {
-		err = errors.New("out of range")
-	}
-	return d, err
 }

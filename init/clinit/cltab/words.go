@@ -11,6 +11,7 @@ import (
 // word is a word of a resource agent's line.
 type word struct {
 	text   string // without quotes
+	raw    string // as the line has it
 	source string // the rest of the line from this word on, for the column of a finding
 }
 
@@ -33,7 +34,7 @@ func splitWords(text string) ([]word, *wordError) {
 		if wrong != nil {
 			return nil, wrong
 		}
-		words, text = append(words, word{first, text}), rest
+		words, text = append(words, word{first, text[:len(text)-len(rest)], text}), rest
 	}
 }
 

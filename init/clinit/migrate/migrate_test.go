@@ -62,7 +62,7 @@ func TestRead(t *testing.T) {
 }
 
 func TestReadRefuses(t *testing.T) {
-	for _, text := range []string{"", "# nothing\n", "web:a:b:once:true\n", "\x7fELF"} {
+	for _, text := range []string{"", "# nothing\n", "web:a:b:once:true\n", "\x7fELF", `<domain type="kvm"><name>vm1</name></domain>`} {
 		if _, err := Read("x", text); !errors.Is(err, ErrUnknown) {
 			t.Errorf("%q: %v", text, err)
 		}
@@ -70,7 +70,7 @@ func TestReadRefuses(t *testing.T) {
 	if _, err := Read("x.xml", "<a><b></a>"); err == nil {
 		t.Error("broken XML is read")
 	}
-	if r, err := Read("x.xml", "<a/>b"); err == nil && len(r.Left) != 1 {
+	if r, err := Read("clconf.xml", "<a/>b"); err == nil && len(r.Left) != 1 {
 		t.Errorf("text behind the last element: %+v", r)
 	}
 }

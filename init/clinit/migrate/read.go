@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/o2cb-go/o2cb/internal/lazy"
+	"github.com/o2cb-go/o2cb/internal/pacemaker"
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
 
@@ -63,6 +64,9 @@ func ReadHere(name, saved string, networks []Network) (*Result, error) {
 		return nil, errors.New("more than a megabyte: is this the right file?")
 	}
 	text, _ := textfile.Decode(saved)
+	if err := pacemaker.Refuse(text); err != nil {
+		return nil, err
+	}
 	name = filepath.Base(name)
 	var first string // the first line that says something
 	for line := range strings.Lines(text) {

@@ -9,8 +9,12 @@ import (
 	"io"
 	"strings"
 
+	"github.com/o2cb-go/o2cb/internal/lazy"
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
 )
+
+// linuxhaName matches the names of the files and elements that show a file of Linuxha.net.
+var linuxhaName = lazy.Regexp(`(?i)^(?:clconf|clstart|appconf|net_known_connections$)`)
 
 // readXML reads clconf.xml and clstart.xml of Linuxha.net. Of the first only the known connections
 // are documented.
@@ -20,9 +24,13 @@ func readXML(name, text string) (*Result, error) {
 	// Old files name the encoding of their author; what is taken from them is ASCII.
 	decoder.CharsetReader = func(_ string, in io.Reader) (io.Reader, error) { return in, nil }
 	var path []string
+	known := linuxhaName().MatchString(name)
 	for {
 		token, err := decoder.Token()
 		if errors.Is(err, io.EOF) {
+			if !known {
+				return nil, ErrUnknown
+			}
 			return r, nil
 		}
 		if err != nil {
@@ -30,7 +38,7 @@ func readXML(name, text string) (*Result, error) {
 		}
 		switch t := token.(type) {
 		case xml.StartElement:
-			path = append(path, t.Name.Local)
+			path, known = append(path, t.Name.Local), known || linuxhaName().MatchString(t.Name.Local)
 			for _, a := range t.Attr {
 				r.leave(name+" /"+strings.Join(path, "/")+"/@"+a.Name.Local, a.Value, "not known here")
 			}

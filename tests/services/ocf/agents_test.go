@@ -51,7 +51,7 @@ bad:fs:run,:ocf:heartbeat:Filesystem device=/dev/nowhere directory=/srv/bad fsty
 	if mails := must(t, n, "clinit --wait one stop >&2; clinit --wait one run >&2; cat /tmp/mails"); strings.Contains(mails, "\n") || !strings.Contains(mails, "Takeover") {
 		t.Errorf("the mails before the first failure:\n%s", mails)
 	}
-	must(t, n, "test -e /run/resource-agents/MailTo-p_mail; test -e "+state+"; findmnt /srv/tmp | grep mode=700; rm "+state)
+	must(t, n, "test -e /run/resource-agents/MailTo_p_mail; test -e "+state+"; findmnt /srv/tmp | grep mode=700; rm "+state)
 	await(t, n, "test -e "+state+` && clstat one | grep -q "^one *run *DONE"`)
 
 	// An edited resource is stopped with its old parameters.

@@ -56,6 +56,8 @@ func (a agent) howToInstall() string {
 			return "type apt install resource-agents"
 		}
 		return "write the name of a file in " + filepath.Dir(a.path())
+	case "systemd", "service", "lsb":
+		return "write respawn:unit:" + strings.TrimSuffix(a.kind, ".service") + ".service instead"
 	case "pacemaker":
 		return "use an agent of the package resource-agents: most of Pacemaker's own agents need Pacemaker"
 	}

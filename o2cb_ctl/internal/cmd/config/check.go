@@ -10,11 +10,13 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/o2cb-go/o2cb/internal/pacemaker"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
 	"github.com/o2cb-go/o2cb/libo2cb/kernelfault"
 	file "github.com/o2cb-go/o2cb/libo2cb/settings"
+	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/child"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli/front"
@@ -48,8 +50,8 @@ Exit status:
 			if err != nil {
 				return err
 			}
-			if len(findings)+len(f.Clusters()) == 0 {
-				findings = conf.Findings{noCluster(env.FileName(args))}
+			if len(f.Clusters()) == 0 {
+				findings = noCluster(env.FileName(args), f, findings)
 			}
 			report := newCheckReport(f, findings)
 			if len(args) == 0 { // the file is this machine's own
@@ -81,15 +83,22 @@ Exit status:
 	return cmd
 }
 
-// codeNoCluster is a file in which nothing is wrong, and nothing is.
+// codeNoCluster reports a file without a cluster.
 const codeNoCluster cluster.Code = "no-cluster"
 
-func noCluster(name string) conf.Finding {
+// noCluster returns the findings for a file without a cluster.
+func noCluster(name string, f *conf.File, findings conf.Findings) conf.Findings {
 	v := cluster.Violation{
 		Code: codeNoCluster, Severity: cluster.SeverityWarning,
 		Found: "no cluster", Expected: "a cluster stanza", Mend: "o2cb add-cluster NAME, or write the stanza",
 	}
-	return v.At(name, 1, 1)
+	text, _ := textfile.Decode(string(f.Bytes()))
+	if kind := pacemaker.Recognise(text); kind != "" {
+		v.Severity, v.Found, v.Mend = cluster.SeverityError, kind, pacemaker.Advice
+	} else if len(findings) > 0 {
+		return findings
+	}
+	return conf.Findings{v.At(name, 1, 1)}
 }
 
 // warnOfDisks prints a warning for each cluster whose heartbeat regions are not all on a

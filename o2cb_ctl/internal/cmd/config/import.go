@@ -11,9 +11,11 @@ import (
 	"github.com/rogpeppe/go-internal/diff"
 	"github.com/spf13/cobra"
 
+	"github.com/o2cb-go/o2cb/internal/pacemaker"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/definition"
+	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli/failure"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli/front"
@@ -67,6 +69,10 @@ func readDefinition(ctx context.Context, env *front.Env, arg string, permissive 
 	shown, text, err := env.Text(ctx, env.FileName([]string{arg}))
 	if err != nil {
 		return nil, fmt.Errorf("read cluster definition: %w", err)
+	}
+	plain, _ := textfile.Decode(string(text))
+	if err := pacemaker.Refuse(plain); err != nil {
+		return nil, failure.BadDefinition(fmt.Errorf("%s: %w", shown, err))
 	}
 	d, findings := definition.Read(shown, text)
 	refused := findings.Err

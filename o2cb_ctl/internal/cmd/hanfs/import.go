@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/o2cb-go/o2cb/internal/lazy"
+	"github.com/o2cb-go/o2cb/internal/pacemaker"
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
 
@@ -42,7 +43,11 @@ Exit status:
 				if err != nil {
 					return err
 				}
-				i.read(file, string(text))
+				plain, _ := textfile.Decode(string(text))
+				if err := pacemaker.Refuse(plain); err != nil {
+					return fmt.Errorf("%s: %w", file, err)
+				}
+				i.read(file, plain)
 			}
 			for _, note := range i.notes {
 				fmt.Fprintln(cmd.ErrOrStderr(), note)
@@ -79,8 +84,7 @@ type importer struct {
 const assignment = `^(?:[\w/]*/)?([A-Za-z]\w*)(\[\w+\])?(?:=|\s+)(?:"([^"]*)"|'([^']*)'|(\S+))\s*(?:#.*)?$`
 
 // read takes in a file. The lines of a program among the assignments are passed over.
-func (i *importer) read(file, text string) {
-	plain, _ := textfile.Decode(text)
+func (i *importer) read(file, plain string) {
 	var settings []setting
 	last := map[string]int{} // the line that sets an element of an array last
 	for number, line := range strings.Split(plain, "\n") {

@@ -38,7 +38,8 @@ func TestLines(t *testing.T) {
 			"command", "a", "check", "--retries=2 tcp:80", "check", "tcp:127.0.0.1:81", "address", "2001:db8::9/64"),
 		":::service:site|site:podman::ocf:--name=app heartbeat:podman image=a:1|site:ipaddr2::ocf:heartbeat:IPaddr2 --name=vip ip=::1": spec("site",
 			"agent", "--name=app podman image=a:1", "agent", "ocf::heartbeat:IPaddr2 --name=vip ip=::1"),
-		":::guest:site='/srv/data/my vm.xml'|:::prefer:site=beta": spec("site", "guest", "/srv/data/my vm.xml", "prefer", "beta"),
+		":::service:site|site:nginx::respawn:unit:nginx.service|site:exim4::respawn:unit:exim4.service": spec("site", "agent", "systemd:nginx", "unit", "lsb:exim4"),
+		":::guest:site='/srv/data/my vm.xml'|:::prefer:site=beta":                                       spec("site", "guest", "/srv/data/my vm.xml", "prefer", "beta"),
 		":::service:site|site:check:test,:test:hanfs check site|site:serve::wait:hanfs start site|site:watch::respawn:hanfs monitor site|" +
 			"site:leave:stop,:wait:hanfs stop site": spec("site", "nfs", "true"),
 	} {

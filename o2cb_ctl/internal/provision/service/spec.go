@@ -49,6 +49,7 @@ var (
 	unitSuffix = lazy.Regexp(`\.(service|socket|target|timer|path|mount|automount|swap|slice|scope|device)$`)
 	portCheck  = lazy.Regexp(`^((?:--\S+\s+)*tcp:)(\d+)$`)
 	agentParts = lazy.Regexp(`^((?:-\S+\s+)*)(?:ocf::?)?(\S+:)?(\S*)(.*)$`)
+	unitClass  = lazy.Regexp(`^(?:systemd|service|lsb):`) // as Pacemaker names a unit
 	notInTag   = lazy.Regexp(`[^\pL\pN_.@-]+`)
 )
 
@@ -141,6 +142,9 @@ func (w *writer) line(name, levels, mode, command string) {
 }
 
 func (w *writer) option(name, value string) error {
+	if class := unitClass().FindString(value); class != "" && (name == "unit" || name == "agent") {
+		name, value = "unit", value[len(class):]
+	}
 	switch name {
 	case "guest":
 	case "unit":
