@@ -11,6 +11,7 @@ import (
 	"io/fs"
 	"net"
 	"os"
+	"strings"
 	"syscall"
 	"time"
 
@@ -70,7 +71,7 @@ func (c *Client) Moved(ctx context.Context, group, from string) (node string, st
 }
 
 // Freeze prevents all nodes from starting, stopping or moving a group until Thaw is called, even if
-// the group's node dies.
+// the group's node dies. An edit of its lines takes effect at Thaw.
 func (c *Client) Freeze(ctx context.Context, group string) error {
 	return c.send(ctx, request{Do: "freeze", Group: group})
 }
@@ -132,8 +133,18 @@ func (c *Client) Poll(ctx context.Context) (Report, error) {
 }
 
 // Shutdown asks the daemon to stop all groups and exit. It returns at once. Use Gone to wait for the exit.
+// If the daemon has exited and left frozen groups running, Shutdown stops them with End.
 func (c *Client) Shutdown(ctx context.Context) error {
-	return c.send(ctx, request{Do: "shutdown"})
+	err := c.send(ctx, request{Do: "shutdown"})
+	if errors.Is(err, ErrNoDaemon) && len(Kept(c.Config)) > 0 {
+		return End(c.Config)
+	}
+	return err
+}
+
+// ShutdownExceptFrozen is like Shutdown, but the frozen groups keep running.
+func (c *Client) ShutdownExceptFrozen(ctx context.Context) error {
+	return c.send(ctx, request{Do: "shutdown", KeepFrozen: true})
 }
 
 // Gone waits until the daemon has exited.
@@ -190,7 +201,7 @@ func (c *Client) returns(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, cmp.Or(c.Config.restartLimit, restartLimit))
 	defer cancel()
 	for {
-		if was, _ := c.left(); was == nil || !was.Halting && stuck(was.Groups) != nil || bounded.Sleep(ctx, redialPause) != nil {
+		if was, _ := c.left(); was == nil || was.Ended || !was.Halting && stuck(was.Groups) != nil || bounded.Sleep(ctx, redialPause) != nil {
 			return false
 		}
 		if conn, err := c.dial(ctx); err == nil {
@@ -332,6 +343,8 @@ func (a answer) error(r request) error {
 		return fmt.Errorf("%w: %s", ErrStuck, a.Message)
 	case a.Code == codeMigration:
 		return migrationError(a.Message)
+	case a.Code == codeStranded:
+		return &StrandedError{strings.Split(a.Message, "\n")}
 	case !a.OK:
 		return errors.New(a.Message)
 	case len(a.Findings) > 0:

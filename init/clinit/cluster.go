@@ -92,7 +92,7 @@ func (d *daemon) setUpCluster(was map[string]placement.Record) {
 	d.placement = placement.New(placement.Options{Node: d.node, Table: d.Table, Look: d.poll, Steady: d.steadyFor, Log: d.Log, Engine: d.engine, Member: d.member,
 		Now: time.Now, Uptime: procfs.SinceBoot, Reset: d.reset, Changed: d.change}, was)
 	if d.halting {
-		d.placement.End()
+		d.placement.End(d.keepsFrozen)
 	}
 }
 

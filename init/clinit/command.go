@@ -3,7 +3,6 @@
 package clinit
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -19,11 +18,8 @@ import (
 // that is not the cluster's.
 func (d *daemon) mayCommand(r request) error {
 	var joining, placed bool
-	var forbidden error
 	if !d.do(func() {
-		if joining = d.joining; r.Do == "move" {
-			forbidden = d.placement.MayMove(r.Group, r.Node)
-		}
+		joining = d.joining
 		_, placed = d.placement.Group(r.Group)
 	}) {
 		return ErrHalting
@@ -38,10 +34,13 @@ func (d *daemon) mayCommand(r request) error {
 	if err != nil {
 		return fmt.Errorf("this node has not joined the cluster: %w", err)
 	}
-	if slices.Contains([]string{"move", "drain", "undrain"}, r.Do) {
-		return cmp.Or(d.member.Knows(r.Node), forbidden)
+	if slices.Contains([]string{"move", "drain", "evacuate", "undrain", "freeze-all", "thaw-all"}, r.Do) {
+		err = d.member.Knows(r.Node)
 	}
-	return nil
+	if err != nil || r.Do != "move" {
+		return err
+	}
+	return d.guard(func() error { return d.consult(func() error { return d.placement.MayMove(r.Group, r.Node) }) })
 }
 
 // command carries out a request for the cluster, and completes its answer.
@@ -62,9 +61,19 @@ func (d *daemon) command(r request, a answer) answer {
 	case "tell":
 		err = d.member.SetLevel(d.context, r.Group, r.Level)
 	case "freeze", "thaw":
-		err = d.member.Freeze(d.context, r.Group, r.Do == "freeze")
-	case "drain", "undrain":
-		err = d.member.Drain(d.context, r.Node, r.Do == "drain")
+		a.Notice, err = d.freeze([]string{r.Group}, nil, r.Do == "freeze")
+	case "freeze-all", "thaw-all":
+		a.Groups, a.Notice, err = d.freezeAll(r.Node, r.Do == "freeze-all")
+	case "evacuate":
+		a.Groups, err = d.evacuate(r.Node)
+		if stranded, is := errors.AsType[*placement.UnreadyError](err); is {
+			return refuse(codeStranded, stranded)
+		}
+	case "drain":
+		a.Notice = d.drainWarning(r.Node)
+		err = d.member.Drain(d.context, r.Node, true)
+	case "undrain":
+		err = d.member.Drain(d.context, r.Node, false)
 	case "halt", "form":
 		err = d.member.Halt(d.context, r.Do == "halt")
 	}
@@ -129,7 +138,7 @@ func (d *daemon) forgive(r request) answer {
 			a.Notice = fmt.Sprintf("group %s is %s on %s: type this command there", r.Group, state, seen.Holder)
 		}
 		_, blocked := d.placement.Standby(r.Group)
-		if i := slices.IndexFunc(blocked, func(b placement.Blocked) bool { return b.Left && b.Node != d.node }); i >= 0 && a.Notice == "" {
+		if i := slices.IndexFunc(blocked, func(b placement.Blocked) bool { return b.Left && !b.Certain && b.Node != d.node }); i >= 0 && a.Notice == "" {
 			a.Notice = fmt.Sprintf("group %s has failed on %s: to clear that, type this command there", r.Group, blocked[i].Node)
 		}
 	}) {

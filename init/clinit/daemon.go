@@ -27,9 +27,11 @@ type daemon struct {
 	placement *placement.Placement
 	hook      hook
 
-	halting bool
-	allOver time.Time // since when nothing runs any more
-	dirty   bool      // state and status are to be written
+	halting     bool
+	keepsFrozen bool      // while it halts
+	allOver     time.Time // since when nothing runs any more
+	ended       bool      // it has halted
+	dirty       bool      // state and status are to be written
 
 	joining      bool          // the member runs
 	heard        chan struct{} // it knows something new
@@ -58,7 +60,7 @@ type daemon struct {
 // groups, which can take a while, and returns. It installs no signal handlers.
 //
 // If ctx ends with the cause ErrLeave, or if the process is killed, the groups keep running, and
-// the next Run with the same Dir adopts them.
+// the next Run with the same Dir adopts them. So do frozen groups, unless the cause is ErrHalting.
 //
 // The errors are ErrRunning, ErrStuck, file system errors, and a *TableError if the table has
 // errors and no group is running.
@@ -69,7 +71,7 @@ func Run(ctx context.Context, c Config) error {
 		return err
 	}
 	defer d.lock.Close()
-	if err := d.begin(); err != nil {
+	if err := d.begin(ctx); err != nil {
 		return err
 	}
 	server, err := d.listen()
@@ -93,8 +95,10 @@ func Run(ctx context.Context, c Config) error {
 	}
 	d.leaveCluster()
 	d.joined.Wait()
-	if d.halting {
+	if d.ended {
 		err = errors.Join(err, d.release())
+	}
+	if d.halting { // nothing is left
 		ctx, cancel := context.WithTimeout(context.Background(), releaseLimit)
 		defer cancel()
 		if err := d.member.LeaveBeats(ctx); err != nil {
@@ -133,7 +137,7 @@ func (d *daemon) loop(ctx context.Context) error {
 			if errors.Is(context.Cause(ctx), ErrLeave) {
 				return nil
 			}
-			d.halt()
+			d.halt(!errors.Is(context.Cause(ctx), ErrHalting))
 		}
 		now := time.Now()
 		d.engine.Delayed(now.Sub(due))

@@ -80,7 +80,7 @@ func (r *rig) start() {
 	case <-time.After(patience):
 		r.t.Fatal("the daemon is not ready")
 	}
-	r.t.Cleanup(func() { r.stop(nil) })
+	r.t.Cleanup(func() { r.stop(ErrHalting) })
 }
 
 // stop ends the daemon and waits for it.

@@ -69,7 +69,7 @@ func TestBlockedTable(t *testing.T) {
 	defer d.leaveCluster()
 	do(t, d.claim())
 	defer d.lock.Close()
-	do(t, d.begin())
+	do(t, d.begin(t.Context()))
 	d.reading.Lock() // as a goroutine does that waits for the disk
 	do(t, os.Remove(d.Table))
 	d.fresh = time.Time{}

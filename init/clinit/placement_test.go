@@ -365,7 +365,7 @@ func TestFrozen(t *testing.T) {
 	other := all[1-first]
 	do(t, other.client.Freeze(other.context(), "web"))
 	do(t, other.client.Tell(other.context(), "web", "off"))
-	all[first].stop(nil)
+	all[first].stop(ErrHalting)
 	eventually(t, "nobody has it, and the other node says why", func() bool {
 		g := other.group("web")
 		return g.Nowhere && strings.Contains(g.Waits, "clinit thaw web")

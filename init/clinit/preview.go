@@ -105,6 +105,12 @@ func (e *edit) readReport(r Report) {
 func (e *edit) follow(g *group.Group) {
 	name, policy := g.Name, e.next.Policy(g.Name)
 	stops, starts := g.Preview(e.next.Group(name), time.Now())
+	if g.Frozen && (slices.Contains(e.old.Cluster, name) || !slices.Contains(e.next.Cluster, name)) {
+		if g.Last != nil {
+			e.note(name, "is frozen, and follows its new lines at the thaw")
+		}
+		return
+	}
 	wasCluster, isCluster := slices.Contains(e.old.Cluster, name), slices.Contains(e.next.Cluster, name)
 	missing := slices.IndexFunc(e.next.After(name), func(first string) bool {
 		return e.running[first] == "" && !slices.Contains(e.old.After(name), first)

@@ -23,6 +23,9 @@ type request struct {
 	Level string `json:"level,omitempty"`
 	Node  string `json:"node,omitempty"` // of move, moved, drain, drained and undrain
 
+	Groups     []string `json:"groups,omitempty"`     // of evacuated
+	KeepFrozen bool     `json:"keepFrozen,omitempty"` // of shutdown
+
 	Limited bool `json:"limited,omitempty"` // of a wait: the client has a time limit of its own
 
 	patient bool // the client waits for the next daemon
@@ -39,6 +42,7 @@ type answer struct {
 	Level    string        `json:"level,omitempty"`    // the one that was asked for instead
 	State    group.State   `json:"state,omitempty"`    // of wait and moved
 	Node     string        `json:"node,omitempty"`     // of moved: who has the group
+	Groups   []string      `json:"groups,omitempty"`   // those that a request for a node concerns
 	Report   *Report       `json:"report,omitempty"`
 
 	cluster bool // the group is the cluster's: its wish is still to be changed
@@ -53,6 +57,7 @@ const (
 	codeCluster    = "cluster"
 	codeStuck      = "stuck"
 	codeMigration  = "migration"
+	codeStranded   = "stranded"
 )
 
 func refuse(code string, err error) answer {

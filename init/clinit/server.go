@@ -88,9 +88,9 @@ func (d *daemon) converse(conn *net.UnixConn) {
 // answer does what a request wants.
 func (d *daemon) answer(r request, conn *net.UnixConn) answer {
 	switch r.Do {
-	case "wait", "moved", "drained":
+	case "wait", "moved", "drained", "evacuated", "returned":
 		return d.wait(r, conn)
-	case "move", "freeze", "thaw", "drain", "undrain", "halt", "form":
+	case "move", "freeze", "thaw", "freeze-all", "thaw-all", "drain", "evacuate", "undrain", "halt", "form":
 		return d.command(r, answer{Version: protocolVersion, OK: true})
 	case "clear":
 		return d.forgive(r)
@@ -133,7 +133,7 @@ func (d *daemon) obey(r request) answer {
 		done.Report = &report
 		return done
 	case "shutdown":
-		d.halt()
+		d.halt(r.KeepFrozen)
 		done.Message = ErrHalting.Error()
 		return done
 	case "tell", "reread":

@@ -4,6 +4,7 @@ package clinit
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -29,6 +30,9 @@ type state struct {
 	Boot    string // id of the boot: after another one nothing of it runs
 	Table   string
 	Halting bool
+	Keeps   bool     `json:",omitempty"` // frozen groups are spared
+	Ended   bool     `json:",omitempty"` // the daemon has stopped all other groups, so the next one starts them as at a boot
+	Kept    []string `json:",omitempty"` // the groups that it has spared
 	engine.Record
 	Owned map[string]placement.Record // groups of the cluster
 }
@@ -48,7 +52,7 @@ func (d *daemon) claim() error {
 }
 
 // begin continues with the state of a killed daemon, or starts with none.
-func (d *daemon) begin() error {
+func (d *daemon) begin(ctx context.Context) error {
 	was, err := d.load()
 	if err != nil {
 		return err
@@ -60,7 +64,7 @@ func (d *daemon) begin() error {
 		return err
 	}
 	d.Config = d.with(d.table.Table)
-	d.halting = was.Halting
+	d.halting, d.keepsFrozen = was.Halting, was.Keeps
 	save := func(group, kind, text string) string { return saveOutput(d.Config, group, kind, text) }
 	host, err := engine.OpenHost(engine.HostOptions{Dir: filepath.Join(d.Dir, "runs"), Program: d.Program, Sessions: d.Sessions, Log: d.Log, Private: d.private}, was.Record)
 	if err != nil {
@@ -75,9 +79,10 @@ func (d *daemon) begin() error {
 	if len(was.Groups) > 0 {
 		d.vetAgents(func(do func()) bool { do(); return true }) // the loop has not begun
 		d.reread()
-		return nil
 	}
-	d.boot()
+	if (len(was.Groups) == 0 || was.Ended) && ctx.Err() == nil {
+		d.boot()
+	}
 	return nil
 }
 
@@ -125,7 +130,7 @@ func (d *daemon) firstTable(was *state) error {
 
 func (d *daemon) save() error {
 	text, err := json.Marshal(state{Version: stateVersion, Boot: member.BootID(), Table: d.table.text, Halting: d.halting,
-		Record: d.engine.Record(), Owned: d.placement.Records()})
+		Keeps: d.keepsFrozen, Ended: d.ended, Kept: d.placement.Kept(), Record: d.engine.Record(), Owned: d.placement.Records()})
 	if err != nil || bytes.Equal(text, d.saved) && exists(d.statePath()) {
 		return err
 	}

@@ -139,6 +139,7 @@ type GroupReport struct {
 
 	Addresses []string `json:"addresses,omitempty"` // the addresses that move with the group
 
+	Frozen  bool           `json:"frozen,omitempty"`  // the group runs on this node, and is frozen
 	Nowhere bool           `json:"nowhere,omitempty"` // the group should run, but no cluster node owns it
 	Cluster *ClusterReport `json:"cluster,omitempty"` // set only for a cluster group
 }
@@ -167,9 +168,7 @@ func (d *daemon) report() Report {
 		Warnings: d.warnings(), Stall: d.placement.Stalled(), Pulse: true}
 	if !v.Joined.IsZero() && v.All != nil {
 		r.Cluster = &Membership{Formed: d.placement.Formed(), Halted: v.Halted, Here: v.Here, Missing: v.Missing(), Hung: v.Hung, Stale: v.Stale}
-		if r.Cluster.Drained = v.OthersDrained; v.Drained {
-			r.Cluster.Drained = append([]string{d.node}, v.OthersDrained...)
-		}
+		r.Cluster.Drained = d.placement.Drained()
 		r.Cluster.Unused = slices.DeleteFunc(v.Missing(), func(node string) bool {
 			return slices.ContainsFunc(d.table.Cluster, func(name string) bool { return d.table.Policy(name).Allows(node) })
 		})
@@ -181,7 +180,7 @@ func (d *daemon) report() Report {
 		r.Network = &network
 	}
 	for _, g := range d.engine.Groups() {
-		report := GroupReport{GroupStatus: GroupStatus{g.Name, g.Shown, g.State}, Wanted: g.Wanted, Lines: []LineReport{}}
+		report := GroupReport{GroupStatus: GroupStatus{g.Name, g.Shown, g.State}, Wanted: g.Wanted, Lines: []LineReport{}, Frozen: g.Frozen}
 		if why := d.table.Unclear(g.Name); why != "" && g.Wanted == "" {
 			report.State, report.Waits, report.Nowhere = Waiting, why, d.table.Boot[g.Name] != ""
 		}
@@ -190,6 +189,12 @@ func (d *daemon) report() Report {
 		}
 		if g.State == group.Done {
 			report.Waits = strayLevel(g.Name, d.placement.Lines(g.Name), g.Wanted)
+		}
+		if _, placed := d.placement.Group(g.Name); g.Frozen && !placed {
+			report.Waits = "it is frozen, so a failed check does not restart it: clinit thaw --node " + d.node
+		}
+		if g.Outdated {
+			report.Waits = strings.TrimPrefix(report.Waits+". Its changed lines take effect at the thaw", ". ")
 		}
 		for _, l := range d.placement.Lines(g.Name) {
 			if prefix, _ := l.Address(); prefix != "" {

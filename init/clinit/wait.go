@@ -50,7 +50,7 @@ func (d *daemon) wait(r request, conn *net.UnixConn) answer {
 
 // await begins a wait.
 func (d *daemon) await(r request) *await.Wait {
-	return await.New(d.placement, await.Request{For: await.Goal(r.Do), Group: r.Group, Level: r.Level, Node: r.Node, Limited: r.Limited})
+	return await.New(d.placement, await.Request{For: await.Goal(r.Do), Group: r.Group, Level: r.Level, Node: r.Node, Groups: r.Groups, Limited: r.Limited})
 }
 
 // look returns the answer to a wait if there is one yet. There is none before the status file has it,
@@ -77,5 +77,5 @@ func (d *daemon) look(w *await.Wait) *answer {
 	case await.Impossible:
 		return new(refuse(codeCluster, errors.New(r.Why)))
 	}
-	return &answer{Version: protocolVersion, OK: true, State: r.State, Node: r.Node, Notice: r.Why}
+	return &answer{Version: protocolVersion, OK: true, State: r.State, Node: r.Node, Notice: r.Why, Groups: w.Groups}
 }

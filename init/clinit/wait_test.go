@@ -31,7 +31,7 @@ func TestWaitAtOnce(t *testing.T) {
 	defer d.leaveCluster()
 	do(t, d.claim())
 	defer d.lock.Close()
-	do(t, d.begin())
+	do(t, d.begin(t.Context()))
 	// This test is the loop: it decides when the daemon sees what.
 	reaches := func(level string) {
 		t.Helper()

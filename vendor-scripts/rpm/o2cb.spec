@@ -56,6 +56,8 @@ udevadm control --reload >/dev/null 2>&1 || :
 # The cluster and what is mounted stay up.
 if [ "$1" = 0 ]; then
 	systemctl --no-reload disable %{units} >/dev/null 2>&1 || :
+	# A stop of the service would leave frozen groups running.
+	/usr/sbin/clinit -k --wait >/dev/null 2>&1 || :
 	systemctl stop clinit.service clinit-end.service o2hbmonitor.service clnbd.service >/dev/null 2>&1 || :
 	/usr/lib/o2cb/fence-service stop || :
 	helper=/proc/sys/fs/ocfs2/nm/hb_ctl_path

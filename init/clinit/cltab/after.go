@@ -39,14 +39,19 @@ func (p *parser) order(value string) error {
 		}
 	}
 	for _, name := range first {
-		if name == group || p.table.follows(name, group) {
-			p.report(name, cluster.SeverityError, CodeValue, "the groups "+textfile.Quote(group)+" and "+textfile.Quote(name)+" that wait for each other",
-				"an order", "remove one of the settings after")
-			return nil
-		}
+		p.orderAfter(group, name)
 	}
-	p.table.after[group] = append(p.table.after[group], first...)
 	return nil
+}
+
+// orderAfter has a group start after another one.
+func (p *parser) orderAfter(group, first string) {
+	if t := p.table; first == group || t.follows(first, group) {
+		p.report(first, cluster.SeverityError, CodeValue, "the groups "+textfile.Quote(group)+" and "+textfile.Quote(first)+" that wait for each other",
+			"an order", "remove one of the settings after")
+	} else if !slices.Contains(t.after[group], first) {
+		t.after[group] = append(t.after[group], first)
+	}
 }
 
 // follows reports whether a group starts after another one, also by way of a third.

@@ -26,12 +26,13 @@ func NeedsAllVolumes(lines []Line) bool {
 	return !slices.ContainsFunc(lines, func(l Line) bool { return l.MountPoint() != "" })
 }
 
-// Syntax returns 1 if the table has the setting service, or an address without its length or interface, and otherwise 0.
+// Syntax returns 1 if the table has the setting service, an address without its length or interface, or the setting with
+// for a local group, and otherwise 0.
 // A daemon that reports a lower syntax would take a service for a local group, or refuse the table.
 func (t *Table) Syntax() int {
 	for _, s := range t.settings {
 		m, ok := readAddress(s.value)
-		if s.name == "service" || s.name == "address" && ok && (m.link == "" || !strings.Contains(m.prefix, "/")) {
+		if t.withLocal || s.name == "service" || s.name == "address" && ok && (m.link == "" || !strings.Contains(m.prefix, "/")) {
 			return 1
 		}
 	}

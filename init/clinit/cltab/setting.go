@@ -39,9 +39,9 @@ func (p *parser) setting(text string) {
 
 // apply gives the settings their effect. It comes after the lines, which they name.
 func (p *parser) apply() {
-	for _, first := range []bool{true, false} { // the others need to know which groups are the cluster's
+	for pass := range 3 {
 		for _, s := range p.table.settings {
-			if slices.Contains(clusterWords, s.name) != first {
+			if s.pass() != pass {
 				continue
 			}
 			p.line, p.Number = s.line, s.number
@@ -57,6 +57,17 @@ func (p *parser) apply() {
 	}
 	p.joinPolicies()
 	p.checkPreferences()
+}
+
+// pass returns when a setting is applied. The others need to know which groups are the cluster's, and which are local.
+func (s setting) pass() int {
+	switch {
+	case slices.Contains(clusterWords, s.name):
+		return 0
+	case s.name == "local":
+		return 1
+	}
+	return 2
 }
 
 // applyOne applies a setting. The error is the form that its value should have.

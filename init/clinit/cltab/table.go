@@ -131,6 +131,8 @@ type Table struct {
 	Cluster  []string // groups that run on one node of the cluster at a time
 	Local    []string // groups that are meant to run on each node
 
+	withLocal bool // a setting with names one of them
+
 	// Ignored has those findings of Parse that concern a line without effect, which the table probably needs.
 	Ignored conf.Findings
 

@@ -10,9 +10,22 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
 
-// colocate applies the setting with. A group follows one other group: two could be on different nodes.
+// colocate applies the setting with. A group follows one other group: two could be on different nodes. To run with
+// a local group means to start after it.
 func (p *parser) colocate(group string, leaders []string) {
-	t, leader := p.table, leaders[0]
+	t := p.table
+	leaders = slices.DeleteFunc(leaders, func(name string) bool {
+		local := slices.Contains(t.Local, name)
+		if local {
+			p.orderAfter(group, name)
+			t.withLocal = true
+		}
+		return local
+	})
+	if len(leaders) == 0 {
+		return
+	}
+	leader := leaders[0]
 	refuse := func(at string, code cluster.Code, found, expected, fix string) {
 		p.report(at, cluster.SeverityError, code, found, expected, fix)
 	}
@@ -22,7 +35,8 @@ func (p *parser) colocate(group string, leaders []string) {
 	case len(leaders) > 1 || policy.With != "" && policy.With != leader:
 		refuse(leaders[len(leaders)-1], CodeValue, "a second group for "+textfile.Quote(group)+" to run with", "one group", "write a chain: :::with:A=B and :::with:B=C")
 	case !slices.Contains(t.Cluster, leader):
-		refuse(leader, CodeOwned, "the group "+textfile.Quote(leader)+", which runs on every node", "a group in the setting cluster", "add the line :::cluster:"+leader+", or remove the setting")
+		refuse(leader, CodeOwned, "the group "+textfile.Quote(leader)+", which runs on every node", "a group in the setting cluster or local",
+			"add the line :::cluster:"+leader+", or :::local:"+leader+" if every node is to run it")
 	case slices.Contains(t.chain(leader), group):
 		refuse(leader, CodeValue, "the groups "+textfile.Quote(group)+" and "+textfile.Quote(leader)+" that follow each other", "one group that chooses the node", "remove one of the settings with")
 	case slices.Contains(t.Cluster, group): // otherwise policyOf has warned

@@ -9,9 +9,12 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 )
 
-// Follow gives the group its lines in a new table. Without lines, the group ends.
+// Follow gives the group its lines in a new table. Without lines, the group ends. A frozen group keeps its
+// lines, so the caller repeats the call after the thaw.
 func (g *Group) Follow(lines []cltab.Line, now time.Time) {
 	switch {
+	case g.Frozen && !slices.EqualFunc(g.Lines, lines, sameWork):
+		g.Last = g.Lines
 	case len(lines) > 0:
 		g.Reread(lines, now)
 	case g.Strict:
@@ -20,6 +23,9 @@ func (g *Group) Follow(lines []cltab.Line, now time.Time) {
 		g.Drop(now)
 	}
 }
+
+// sameWork reports whether replacing one line by the other starts and stops nothing.
+func sameWork(a, b cltab.Line) bool { return a.Same(b) && a.Levels == b.Levels }
 
 // Preview calls Follow, and returns the lines that stop and start because of it, apart from checks. It is meant
 // for a copy of the group, whose actions are not carried out.

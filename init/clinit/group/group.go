@@ -37,9 +37,10 @@ type Group struct {
 	Used   bool   `json:",omitempty"` // lines have run at a level other than StopLevel and TestLevel
 	Failed string `json:",omitempty"` // describes the failed stop line of a strict group
 
-	// Last holds the lines of a strict group that was removed from the table. The next daemon needs
-	// its stop lines.
-	Last []cltab.Line `json:",omitempty"`
+	// Last holds the lines that the next daemon does not find in the table: those of a strict group
+	// that was removed from it, and those of a frozen group after an edit.
+	Last   []cltab.Line `json:",omitempty"`
+	Frozen bool         `json:",omitempty"` // the group keeps its lines, whatever the table says
 
 	Back     string      `json:",omitempty"` // the level that follows a restart
 	Restarts []time.Time `json:",omitempty"` // the times of restarts after a failure
@@ -99,7 +100,7 @@ func New(name string, lines []cltab.Line, ids func() uint64) *Group {
 // Resume prepares a group that was decoded from JSON for use. It queues actions that find the
 // group's processes. The caller answers each Adopt action with Started, Ended or Lost.
 func (g *Group) Resume(lines []cltab.Line, ids func() uint64) {
-	if g.Lines, g.ids = lines, ids; len(lines) == 0 {
+	if g.Lines, g.ids = lines, ids; len(lines) == 0 || g.Frozen && g.Last != nil {
 		g.Lines = g.Last
 	}
 	for _, r := range g.Runs {

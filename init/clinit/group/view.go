@@ -20,6 +20,7 @@ type View struct {
 	Worked bool   // the checks have passed on this machine before
 	Used   bool   // lines other than stop and test lines have run, or may have
 	Stuck  bool   // a part of the group cannot be stopped
+	Frozen bool   // see Group.Frozen; it is known before a new daemon has joined the cluster
 
 	Migration Migration
 	Migrating bool   // the process of a migration has not ended
@@ -33,7 +34,7 @@ func (g *Group) View() View {
 		return View{}
 	}
 	return View{Level: g.Level, Busy: g.Level != "" && !g.State.Settled(), Ending: g.Ending || g.Final, Held: g.Held, Broken: g.Broken(), Ill: g.Ill(), Worked: g.Worked,
-		Used: g.Used, Stuck: g.State == Stuck, Migration: g.Migration, Migrating: g.migrating(), Booting: g.does(cltab.GuestStart), Away: g.Away}
+		Used: g.Used, Stuck: g.State == Stuck, Frozen: g.Frozen, Migration: g.Migration, Migrating: g.migrating(), Booting: g.does(cltab.GuestStart), Away: g.Away}
 }
 
 // Gone reports whether it is certain that nothing of the group remains.

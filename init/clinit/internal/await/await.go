@@ -23,12 +23,16 @@ const (
 	AtLevel Goal = "wait"    // Group is at Level
 	Moved   Goal = "moved"   // Group has settled on another node than Node
 	Drained Goal = "drained" // Node has no group of the cluster
+
+	Evacuated Goal = "evacuated" // the same, and Groups work on other nodes
+	Returned  Goal = "returned"  // Node could take back the groups that its drain has moved
 )
 
 // Request is a goal with its operands.
 type Request struct {
 	For                Goal
 	Group, Level, Node string
+	Groups             []string // Returned sets them
 
 	// Limited is that the client has a time limit. It then also waits for what another command has to bring about.
 	Limited bool
@@ -104,8 +108,13 @@ func (w *Wait) Look() *Result {
 		return nil
 	}
 	w.earlier, w.facts = w.facts, make(map[string]time.Time)
-	if w.For == Drained {
-		return w.drained(cmp.Or(w.Node, w.p.Node))
+	switch node := cmp.Or(w.Node, w.p.Node); w.For {
+	case Drained:
+		return w.drained(node)
+	case Evacuated:
+		return w.evacuated(node)
+	case Returned:
+		return w.returned(node)
 	}
 	g, known := w.p.Engine.Group(w.Group)
 	if !known {
@@ -127,10 +136,18 @@ func (w *Wait) surveyed() bool {
 
 // stays reports whether every look has found a fact for so long that it will not change by itself.
 func (w *Wait) stays(fact string) bool {
+	if w.p.Stalled() != "" || !w.p.Formed() && !w.p.View().Joined.IsZero() { // the cluster takes its time
+		delete(w.earlier, fact)
+	}
+	return w.lasts(fact) > giveUpLooks*w.p.Look+owner.DefaultPause
+}
+
+// lasts returns for how long every look has found a fact.
+func (w *Wait) lasts(fact string) time.Duration {
 	since, known := w.earlier[fact]
-	if !known || w.p.Stalled() != "" || !w.p.Formed() && !w.p.View().Joined.IsZero() { // the cluster takes its time
+	if !known {
 		since = w.p.Now()
 	}
 	w.facts[fact] = since
-	return w.p.Now().Sub(since) > giveUpLooks*w.p.Look+owner.DefaultPause
+	return w.p.Now().Sub(since)
 }

@@ -3,7 +3,6 @@
 package await
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -202,81 +201,4 @@ func (w *Wait) movedOne(g engine.Group) *Result {
 func notMigrated(name string, seen placement.Group) *Result {
 	_, why, _ := strings.Cut(seen.Failure, " ") // after the time
 	return refuse(NotMigrated, "guest %s stays on %s: %s", name, seen.Holder, why)
-}
-
-// drained answers when a node has no group of the cluster.
-func (w *Wait) drained(node string) *Result {
-	if node == w.p.Node && !w.p.View().Drained {
-		if !w.stays("undrained") {
-			return nil // it has not heard of it yet, and could take another group
-		}
-		return refuse(Impossible, "%s is not drained any more", node)
-	}
-	if slices.Contains(w.p.View().Hung, node) {
-		return hung(node)
-	}
-	if !w.p.View().Read {
-		return nil
-	}
-	var refusal *Result
-	for _, g := range w.p.Engine.Groups() {
-		gone, why := w.left(g, node)
-		if why != nil && (refusal == nil || why.Refusal == Stuck) {
-			refusal = why
-		}
-		if !gone && why == nil {
-			w.survey = 0
-			return nil
-		}
-	}
-	if refusal == nil && node == w.p.Node && !w.surveyed() {
-		return nil
-	}
-	return cmp.Or(refusal, new(Result))
-}
-
-// left reports whether nothing of a group is on a node. If something will stay there, it returns why.
-func (w *Wait) left(g engine.Group, node string) (gone bool, why *Result) {
-	seen, is := w.p.Group(g.Name)
-	level, state := w.p.Shown(g)
-	trouble := w.p.Outcome(g).Trouble
-	switch {
-	case !is:
-		return true, nil
-	case node == w.p.Node && g.Stray != "":
-		if seen.Wish.Frozen || !g.Evicting && w.stays("stray") {
-			return false, refuse(Stuck, "%s of group %s is still on %s; clstat --why %[2]s says why", g.Stray, g.Name, node)
-		}
-		return false, nil
-	case node == w.p.Node && w.p.StartedByHand(g.Name):
-		if w.stays("by hand " + g.Name) {
-			return false, refuse(Stuck, "guest %s was started by hand on %s. To adopt and migrate it: clinit %[1]s run", g.Name, node)
-		}
-		return false, nil
-	case seen.Holder != node:
-		return seen.Known && !seen.Unsure, nil
-	case state == group.Stuck:
-		return false, refuse(Stuck, "group %s is STUCK on %s; clstat --why %[1]s says there why", g.Name, node)
-	case w.p.Outcome(g).Old && !w.absent(node):
-		return false, nil
-	case level == group.StopLevel && state == group.Failed && seen.Wish.Level == level:
-		return false, refuse(Stuck, "group %s may still run on %s: %s. To try again, type there: clinit clear %[1]s", g.Name, node, trouble)
-	case level == group.StopLevel && state == group.Done && (seen.Wish.Level == level || seen.Wish.Frozen):
-		return true, nil
-	case seen.Failure != "" && seen.Failure != w.failures[g.Name]:
-		return false, notMigrated(g.Name, seen)
-	case w.p.Pinned(g.Name) != "":
-		return false, refuse(Impossible, "group %s stays on %s with group %s, which is frozen: clinit thaw %[3]s", g.Name, node, w.p.Pinned(g.Name))
-	case seen.Wish.Frozen:
-		return false, refuse(Impossible, "group %s is frozen and stays on %s: clinit thaw %[1]s", g.Name, node)
-	case trouble != "" && (state == group.Halting || state == group.Stopping):
-		return false, refuse(Stuck, "group %s stays on %s: %s", g.Name, node, trouble)
-	case w.absent(node):
-		if w.stays("absent") {
-			return false, absent(node)
-		}
-	case state == group.Stopping && w.p.Obstacle(g) != "" && w.stays("order"):
-		return false, refuse(Impossible, "%s", w.p.Obstacle(g))
-	}
-	return false, nil
 }

@@ -12,7 +12,7 @@ import (
 
 // Waits, in looks at the cluster, of which there is one a second.
 const (
-	turnLooks  = 2   // a node leaves a free group to each preferred one before it
+	turnLooks  = 2   // a node leaves a free group to each preferred one before it, or to one with fewer groups
 	aloneLooks = 10  // a node that no known connection answers leaves it to the others
 	MoveLooks  = 20  // only the node that a group was told to go to takes it, once it is free
 	retryLooks = 60  // a node tries again after a failure
@@ -136,7 +136,7 @@ func leaves(f *Facts, m Memory) (Memory, string) {
 	case m.Leaving != Fine:
 	case f.Member.Ending:
 		m.Leaving = DaemonEnds
-	case !f.Table.Has:
+	case !f.Table.Has && !g.Frozen:
 		m.Leaving = NotInTable
 	case f.Lease.Asked:
 		m.Leaving = WasAsked
@@ -155,6 +155,8 @@ func leaves(f *Facts, m Memory) (Memory, string) {
 		m.Leaving = HasRival
 		return m, f.Rival
 	case f.Member.Stalls:
+	case f.Lacks != "" && !f.Pinned:
+		m.Leaving = NeedsLocal
 	case g.Broken != "":
 		return failed(f, m, g.Broken)
 	case g.Ill != "" && f.Now < m.Stays:

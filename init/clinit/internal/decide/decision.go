@@ -61,6 +61,7 @@ const (
 	HasStray      Reason = "stray"
 	IsExcluded    Reason = "excluded"
 	NeedsLeader   Reason = "needs its leader"
+	NeedsLocal    Reason = "needs a local group"
 	ClusterStalls Reason = "the cluster stalls"
 
 	// Of libvirt guests.

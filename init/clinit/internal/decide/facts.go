@@ -28,6 +28,8 @@ type Facts struct {
 	Unready   bool   // the checks of a standby have found that this machine lacks something
 	Unchecked bool   // they have no result yet
 	Outranked bool   // they have found something, and another node is ready
+	Lacks     string // a local group that it needs and that is down here, while another node is ready; "": none
+	Yields    bool   // it is free, and the turn of a node with fewer groups
 	Pinned    bool   // a group that runs with this one is frozen on this node
 	Companion string // a group that runs with this one, and is still here; "": none
 	Guest     Guest

@@ -65,17 +65,23 @@ func (v *Move) restart(why Reason, target string) {
 	*v = Move{Why: why, Target: target, Seen: v.Seen, Asked: v.Asked}
 }
 
-// Accepts returns why this node would not take over a guest, or Fine.
+// Accepts returns why this node would not take over a guest, or Fine. A frozen guest migrates only when its host shuts down.
 func Accepts(f Facts, m Memory) Reason {
-	f.Lease.Target, f.Leader = f.Node, Leader{}
+	f.Lease.Target, f.Leader, f.Wish.Frozen = f.Node, Leader{}, false
 	return mayRun(&f, &m).Why
 }
 
 // claims reports whether this node takes a free lease because it has the guest. No other node could control the guest,
 // so preferences and failures do not count. A drained node takes the lease too, and then migrates the guest away.
 func claims(f *Facts) bool {
-	return f.Guest.Here && f.Table.Has && f.Wish.Known && f.Wish.Level != "" && !f.Wish.Frozen && !f.Member.Ending && !f.Lease.Side &&
-		(!f.Member.Halted || f.Lease.Target == f.Node)
+	return f.Guest.Here && f.Table.Has && f.Wish.Known && f.Wish.Level != "" && !f.Member.Ending && !f.Lease.Side &&
+		(!f.Member.Halted && !f.Wish.Frozen || f.Lease.Target == f.Node)
+}
+
+// untouched reports whether a frozen guest is left as it is. It still leaves a host that shuts down, and the next host adopts it.
+func untouched(f *Facts) bool {
+	arrives := f.Wish.Level == cltab.GuestLevel && f.Guest.Here && (f.Here.Level == "" || f.Here.Level == group.TestLevel)
+	return f.Wish.Frozen && !arrives && !(f.Member.Ending && f.Here.Level == cltab.GuestLevel)
 }
 
 // falseAlarm reports whether the check of QEMU's process has failed although that process runs. The check could not
@@ -98,7 +104,7 @@ func withGuest(f *Facts, m *Memory) (Decision, bool) {
 		return migrating(f, v), true
 	case g.Booting && !f.Member.Stalls: // libvirt would complete the start after a stop that has found nothing
 		return Decision{State: Starting}, true
-	case !f.Wish.Known || f.Wish.Frozen || f.Wish.Level == "" || f.Lease.Side:
+	case !f.Wish.Known || untouched(f) || f.Wish.Level == "" || f.Lease.Side:
 		return Decision{}, false
 	case !f.Guest.Here:
 		return follow(f, m)
@@ -119,7 +125,7 @@ func migrating(f *Facts, v *Move) Decision {
 	case !f.Here.Migration.Busy:
 	case f.Member.Halted || f.Wish.Known && f.Wish.Level != cltab.GuestLevel:
 		why = "the guest was told to stop"
-	case v.Target != "" && f.Lease.Target == f.Node:
+	case v.Target != "" && f.Lease.Target == f.Node, untouched(f):
 		why = "the guest was told to stay"
 	case f.Lease.Target != "" && f.Lease.Target != f.Node && f.Lease.Target != to && v.Why != DaemonEnds && v.Why != NeedsLeader:
 		why = "the guest was told to go to " + f.Lease.Target
@@ -167,6 +173,8 @@ func departure(f *Facts, m *Memory) (why Reason, to string) {
 		return IsExcluded, ""
 	case f.Table.Roams && f.Member.Outdone:
 		return IsIsolated, ""
+	case f.Lacks != "" && !f.Pinned && !f.Member.Stalls:
+		return NeedsLocal, ""
 	}
 	return Fine, ""
 }
@@ -221,7 +229,7 @@ func depart(f *Facts, m *Memory) (Decision, bool) {
 func stay(f *Facts, m *Memory) (Decision, bool) {
 	calm := *f
 	calm.Member.Ending, calm.Member.Drained, calm.Lease.Asked, calm.Leader.Away = false, false, false, false
-	calm.Table.Excluded, calm.Table.Roams = false, false
+	calm.Table.Excluded, calm.Table.Roams, calm.Lacks = false, false, ""
 	if *m, _ = leaves(&calm, *m); m.Leaving != Fine {
 		return Decision{}, false
 	}

@@ -72,6 +72,9 @@ func turn(f *Facts, m *Memory) time.Duration {
 			looks += turnLooks
 		}
 	}
+	if f.Yields {
+		looks += turnLooks
+	}
 	if f.Member.CutOff {
 		looks += aloneLooks
 	}
@@ -134,6 +137,8 @@ func mayRun(f *Facts, m *Memory) Decision {
 		return Decision{State: KeptAway, Why: IsExcluded}
 	case f.Leader.Name != "" && !f.Leader.Here:
 		return Decision{State: KeptAway, Why: NeedsLeader}
+	case f.Lacks != "":
+		return Decision{State: KeptAway, Why: NeedsLocal}
 	}
 	if n := len(m.Failures); n > 0 {
 		if again := m.Failures[n-1] + retry(f, m); f.Now < again {

@@ -42,6 +42,7 @@ type Engine struct {
 	past    []process.ID      // runs that are over, and not forgotten yet
 	machine Machine
 	cluster map[string]bool         // the groups of the cluster
+	lines   map[string][]cltab.Line // of the table, by group
 	users   map[string][]cltab.Line // by the name of a unit or an address
 	survey  survey
 	evicted map[string]time.Time // when strays were last removed
@@ -128,6 +129,7 @@ func (e *Engine) Follow(table *cltab.Table) {
 			e.users[name] = append(e.users[name], l)
 		}
 	}
+	e.lines = lines
 	e.Survey()
 	for _, g := range e.groups {
 		g.Follow(lines[g.Name], now)

@@ -3,6 +3,7 @@
 package engine
 
 import (
+	"slices"
 	"time"
 
 	"github.com/o2cb-go/o2cb/init/clinit/group"
@@ -78,22 +79,27 @@ func (e *Engine) Hold(name string, left bool) {
 	}
 }
 
-// HaltAll stops all groups, except those that the caller will stop later. Ended reports the end.
-func (e *Engine) HaltAll(later func(name string) bool) {
+// Freeze has a group keep its lines, or gives it those of the table.
+func (e *Engine) Freeze(name string, frozen bool) {
+	if g := e.group(name); g != nil && g.Frozen != frozen {
+		if g.Frozen = frozen; !frozen && g.Last != nil {
+			g.Follow(e.lines[name], e.Now())
+		}
+		e.Changed()
+	}
+}
+
+// HaltAll stops all groups, except those that the caller spares.
+func (e *Engine) HaltAll(spares func(name string) bool) {
 	for _, g := range e.groups {
-		if !later(g.Name) {
+		if !spares(g.Name) {
 			g.Halt(e.Now())
 		}
 	}
 	e.Changed()
 }
 
-// Ended reports whether all groups have been stopped, as far as they can be.
-func (e *Engine) Ended() bool {
-	for _, g := range e.groups {
-		if !g.Over() && g.State != group.Stuck {
-			return false
-		}
-	}
-	return true
+// Ended reports whether all groups have been stopped, as far as they can be, except those that keep running.
+func (e *Engine) Ended(keeps func(name string) bool) bool {
+	return !slices.ContainsFunc(e.groups, func(g *group.Group) bool { return !g.Over() && g.State != group.Stuck && !keeps(g.Name) })
 }

@@ -20,6 +20,7 @@ type Group struct {
 	Over   bool   // it was stopped for good, and nothing is left
 	Failed string // the stop line that has failed, and how
 
+	Outdated bool      // it is frozen, and the table has other lines for it
 	Awaits   string    // the group that it waits for before it starts or stops; "": none
 	Relapsed time.Time // when all of it was last stopped, because a check had failed
 
@@ -67,6 +68,7 @@ func (e *Engine) Group(name string) (seen Group, known bool) {
 func (e *Engine) view(g *group.Group) Group {
 	seen := Group{View: g.View(), Name: g.Name, Wanted: cmp.Or(g.Back, g.Level), Shown: g.Shown, State: g.State, Final: g.Final, Over: g.Over(), Failed: g.Failed, Relapsed: g.Relapsed, Awaits: g.Awaits()}
 	seen.Trouble, seen.Missing, seen.Crashes, seen.Starts = g.Trouble(), g.Missing(), g.Crashes, g.Starts()
+	seen.Outdated = g.Frozen && g.Last != nil
 	seen.Stray, seen.Evicting = e.stray(g), e.survey.evicting[g.Name]
 	for _, r := range g.Runs {
 		stopped := ""

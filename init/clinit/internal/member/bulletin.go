@@ -24,6 +24,9 @@ type Bulletin struct {
 	Obstacles map[string]Obstacle `json:",omitempty"` // why it could not take a group over
 	Troubles  map[string]Trouble  `json:",omitempty"` // of its own groups
 	Failovers map[string]Failover `json:",omitempty"` // how it got them
+	Homes     map[string]string   `json:",omitempty"` // the nodes whose drain has brought them
+	Unchecked bool                `json:",omitempty"` // it has not looked for obstacles yet
+	Frozen    bool                `json:",omitempty"` // its local groups are
 	Volumes   []Volume            // nil: not known yet
 }
 
@@ -31,6 +34,7 @@ type Bulletin struct {
 type Obstacle struct {
 	What, Fix string
 	Left      bool `json:",omitempty"` // it has made the group leave that node
+	Certain   bool `json:",omitempty"` // the node would not take the group, even if it is told to
 }
 
 // Unmounted is the obstacle of a missing mount.

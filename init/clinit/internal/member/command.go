@@ -73,14 +73,55 @@ func later(a, b decide.Wish) decide.Wish {
 
 // Drain keeps a node, "" is this one, from having groups of the cluster, or ends that.
 func (m *Member) Drain(ctx context.Context, node string, drained bool) error {
-	level, node := drainLevel, m.names.resolve(cmp.Or(node, m.Node))
+	level := drainLevel
 	if !drained {
 		level = "in use"
 	}
+	return m.typedFor(ctx, node, func(ctx context.Context, w *board.Wishes, key string) error { return w.Set(ctx, key, level) })
+}
+
+// DrainIf drains a node unless may, which gets the drained nodes, returns an error. A lock keeps two nodes from each
+// relying on the other.
+func (m *Member) DrainIf(ctx context.Context, node string, may func(drained []string) error) error {
+	s := m.session()
+	if s == nil {
+		return errApart
+	}
+	limited, cancel := context.WithTimeout(ctx, callLimit)
+	defer cancel()
+	hold, err := s.domain.Lock(limited, "drain", libo2dlm.Exclusive)
+	if err != nil {
+		return fmt.Errorf("wait for the drain of another node: %w", err)
+	}
+	defer hold.Release()
+	var drained []string
+	for _, other := range m.names.all() {
+		wish, err := m.drainWish(ctx, s, other)
+		if err != nil {
+			return err
+		}
+		if wish.Level == drainLevel {
+			drained = append(drained, m.names.resolve(other))
+		}
+	}
+	if err := may(drained); err != nil {
+		return err
+	}
+	return m.Drain(ctx, node, true)
+}
+
+// FreezeNode freezes or thaws the local groups of a node.
+func (m *Member) FreezeNode(ctx context.Context, node string, frozen bool) error {
+	return m.typedFor(ctx, node, func(ctx context.Context, w *board.Wishes, key string) error { return w.Freeze(ctx, key, frozen) })
+}
+
+// typedFor is typed for the wish of a node.
+func (m *Member) typedFor(ctx context.Context, node string, change func(ctx context.Context, w *board.Wishes, key string) error) error {
+	node = m.names.resolve(cmp.Or(node, m.Node))
 	write := func(ctx context.Context, w *board.Wishes) error {
-		err := w.Set(ctx, drainKey(node), level)
+		err := change(ctx, w, drainKey(node))
 		for _, host := range m.names.known(node)[1:] { // an older daemon reads only this one
-			if failed := w.Set(ctx, drainKey(host), level); failed != nil && !errors.Is(failed, board.ErrAlone) {
+			if failed := change(ctx, w, drainKey(host)); failed != nil && !errors.Is(failed, board.ErrAlone) {
 				return failed
 			}
 		}

@@ -26,6 +26,7 @@ type View struct {
 	Drained       bool
 	OthersDrained []string // the other nodes that are
 	Halted        bool
+	Frozen        bool // the local groups of this node are
 
 	Groups  map[string]Group
 	Told    map[string]uint64 // the turn of what the others could read of each group here before Groups was read
@@ -40,7 +41,7 @@ type View struct {
 
 func (v *View) setDrained(wish decide.Wish) {
 	v.drain = later(v.drain, wish)
-	v.Drained = v.drain.Level == drainLevel
+	v.Drained, v.Frozen = v.drain.Level == drainLevel, v.drain.Frozen
 }
 
 func (v *View) setHalted(wish decide.Wish) {

@@ -2,15 +2,48 @@
 
 package placement
 
-// End stops all groups, because the daemon ends. A guest whose lease it has may still migrate, so package decide stops it.
-func (p *Placement) End() {
-	p.ending = true
-	p.Engine.HaltAll(func(name string) bool { return p.IsGuest(name) && p.view.Groups[name].Mine })
+import (
+	"maps"
+	"slices"
+)
+
+// End stops all groups, because the daemon ends. With keep, the frozen groups keep running, and so do those that they
+// need. A guest whose lease it has may still migrate, so package decide stops it.
+func (p *Placement) End(keep bool) {
+	p.ending, p.kept = true, make(map[string]bool)
+	for _, g := range p.Engine.Groups() {
+		if keep && g.Frozen {
+			p.keep(g.Name)
+		}
+	}
+	p.Engine.HaltAll(func(name string) bool { return p.kept[name] || p.IsGuest(name) && p.view.Groups[name].Mine })
 }
 
-// endGuest stops a guest that End has spared, if its lease has gone since.
-func (p *Placement) endGuest(name string) {
-	if !p.ending || !p.IsGuest(name) || p.view.Groups[name].Mine {
+// keep spares a group that runs here, the groups that it needs, and those that could not run anywhere else.
+func (p *Placement) keep(name string) {
+	if g := p.here(name); p.kept[name] || !g.Occupies() || g.Ending {
+		return
+	}
+	p.kept[name] = true
+	for _, other := range slices.Concat(p.table.After(name), p.index.companions[name], []string{p.table.Policy(name).With}) {
+		p.keep(other)
+	}
+}
+
+// Kept returns the groups that outlive this daemon.
+func (p *Placement) Kept() []string { return slices.Sorted(maps.Keys(p.kept)) }
+
+// Ended reports whether End has stopped all that it can.
+func (p *Placement) Ended() bool {
+	return p.Engine.Ended(func(name string) bool { return p.kept[name] })
+}
+
+// endSpared stops a guest that End has spared, if its lease has gone since. A kept group that ends is waited for again.
+func (p *Placement) endSpared(name string) {
+	if g := p.here(name); g.Ending || g.Gone() {
+		delete(p.kept, name)
+	}
+	if !p.ending || !p.IsGuest(name) || p.view.Groups[name].Mine || p.kept[name] {
 		return
 	}
 	if g, known := p.Engine.Group(name); known && !g.Ending && !g.Over {

@@ -146,6 +146,8 @@ func (p *Placement) why(name string, x decide.Decision) string {
 		return "the setting only names other nodes: " + strings.Join(p.table.Policy(name).Only, ", ")
 	case decide.NeedsLeader:
 		return "it runs only on the node that has group " + p.table.Policy(name).With
+	case decide.NeedsLocal:
+		return "it needs group " + p.missingLocal(name) + ", which is down on this node"
 	case decide.ClusterStalls:
 		return "its failure does not count yet: " + p.stall
 	}

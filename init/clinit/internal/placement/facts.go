@@ -28,7 +28,7 @@ func (p *Placement) facts(name string) decide.Facts {
 		Lease: decide.Lease{Mine: g.Mine, Lost: g.Lost, Asked: g.Asked, Side: g.Side, Holder: g.Holder, Unsure: g.Unsure, Target: g.Target,
 			Works: !g.Mine && g.Holder != "" && g.There == g.Wish.Level+" "+string(group.Done)},
 		Member: decide.Member{Joined: !v.Joined.IsZero(), Lost: errors.Is(v.Apart, owner.ErrLost), Formed: p.formed == v.Joined, Forms: p.Uptime() + v.Joined.Add(formLooks*p.Look).Sub(p.Now()),
-			Missing: v.Missing(), Alone: len(v.Here) == 1, Drained: v.Drained, Halted: v.Halted, CutOff: p.network.CutOff(), Outdone: p.outdone(), Ending: p.ending},
+			Missing: v.Missing(), Alone: len(v.Here) == 1, Drained: v.Drained, Halted: v.Halted, CutOff: p.network.CutOff(), Outdone: p.outdone(), Ending: p.ending && !p.kept[name]},
 	}
 	f.Member.Stalls, f.Member.Heir = p.stall != "", p.heir(policy)
 	f.Table.Excluded, f.Table.Leads = !policy.Allows(p.Node), len(p.index.companions[name]) > 0
@@ -38,6 +38,10 @@ func (p *Placement) facts(name string) decide.Facts {
 	f.Restarts, f.Cause = p.Engine.Restarted(name, allowed.Within)
 	f.Unready, f.Unchecked = !g.Mine && p.unready(name), p.checks.Pending
 	f.Outranked = f.Unready && g.Holder == "" && p.betterNode(name)
+	f.Yields = g.Holder == "" && p.yields(name)
+	if local := p.missingLocal(name); local != "" && policy.With == "" && p.betterNode(name) {
+		f.Lacks = local
+	}
 	for _, other := range policy.Conflicts {
 		if p.here(other).Occupies() {
 			f.Rival = other

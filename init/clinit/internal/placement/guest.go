@@ -152,6 +152,8 @@ func readiness(f decide.Facts, m decide.Memory) string {
 		return "it needs o2cb_ctl libvirt enable"
 	case decide.HasRival:
 		return "it has group " + f.Rival
+	case decide.NeedsLocal:
+		return "its group " + f.Lacks + " is down"
 	case decide.HasFailed, decide.IsBarred:
 		return "the guest has failed there"
 	case decide.DaemonEnds:

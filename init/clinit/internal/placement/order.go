@@ -49,11 +49,6 @@ func (p *Placement) unarrange() {
 	}
 }
 
-func (p *Placement) frozen(name string) bool {
-	seen, is := p.seen(name)
-	return is && seen.Wish.Frozen
-}
-
 // remote reports whether a group is the cluster's and not on this node.
 func (p *Placement) remote(name string) bool {
 	seen, is := p.seen(name)
@@ -86,6 +81,38 @@ func (p *Placement) first(name string, groups map[string]engine.Group) (first st
 		gone = gone || p.knows(other) && (!p.Serves(other, level) || state == group.Stopping || state == group.Halting || state == group.Stuck)
 	}
 	return first, gone
+}
+
+// missingLocal returns a local group that is down on this node, and that a group or one that moves with it needs.
+func (p *Placement) missingLocal(name string) string {
+	if !p.table.Ordered() || !p.Wanted(name) {
+		return ""
+	}
+	for _, other := range p.family(name) {
+		if local := p.localDown(other); local != "" {
+			return local
+		}
+	}
+	return ""
+}
+
+// localDown returns a local group that has to run before another one, and has failed or was stopped. One that only
+// starts, or waits for a group of the cluster, is not down.
+func (p *Placement) localDown(name string) string {
+	for _, first := range p.table.After(name) {
+		if p.groups[first] != nil {
+			continue
+		}
+		g := p.here(first)
+		restarts, _ := p.Engine.Restarted(first, p.table.Restarts(first).Within)
+		if g.Trouble != "" || g.Broken != "" || g.Stuck || !p.Serves(first, g.Wanted) || restarts > 0 && !p.ready(first, g.Shown, g.State) {
+			return first
+		}
+		if earlier := p.localDown(first); earlier != "" {
+			return earlier
+		}
+	}
+	return ""
 }
 
 // announce has a group wait a moment longer if a group that it needs is on another node: until that node

@@ -150,24 +150,6 @@ func (p *Placement) lacks(g engine.Group) string {
 // Stalled returns why services may have to wait, or "".
 func (p *Placement) Stalled() string { return p.stall }
 
-// MayMove refuses a move that the table forbids. An empty node is any other one.
-func (p *Placement) MayMove(name, node string) error {
-	policy := p.table.Policy(name)
-	if leader := policy.With; leader != "" {
-		for p.table.Policy(leader).With != "" {
-			leader = p.table.Policy(leader).With
-		}
-		return fmt.Errorf("group %s runs with group %s; to move both: clinit move %[2]s", name, leader)
-	}
-	if node != "" && !policy.Allows(node) || node == "" && len(policy.Only) == 1 {
-		return fmt.Errorf("group %s may only run on %s; see the setting only in %s", name, strings.Join(policy.Only, ", "), p.Table)
-	}
-	if other := p.Pinned(name); other != "" {
-		return fmt.Errorf("group %s runs with group %s, and is frozen: clinit thaw %[1]s", other, name)
-	}
-	return nil
-}
-
 // Pinned returns a frozen group that runs with this one on its node, and so keeps it there; "": none.
 func (p *Placement) Pinned(name string) string {
 	holder := p.view.Groups[name].Holder

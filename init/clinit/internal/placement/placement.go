@@ -54,7 +54,9 @@ type Placement struct {
 	index    index
 	stall    string // why services may have to wait; "": they do not
 	network  witness.Report
-	ending   bool // this daemon stops all groups
+	ending   bool              // this daemon stops all groups
+	kept     map[string]bool   // except these, which keep running
+	takers   map[string]string // see taker; nil at the beginning of each round
 	groups   map[string]*placed
 	view     member.View // what the member knew when this was decided last
 	turns    uint64      // how often the other nodes were told something new of a group
@@ -125,7 +127,7 @@ func (p *Placement) Follow(table *cltab.Table, text string) bool {
 		}
 	}
 	for _, name := range p.names() {
-		if !p.index.cluster[name] && !known[name].Mine {
+		if !p.index.cluster[name] && !known[name].Mine && !p.here(name).Frozen {
 			p.end(name) // a daemon before this one had it
 		}
 	}

@@ -12,6 +12,7 @@ import (
 type Record struct {
 	Here   bool // its lease is this node's
 	Memory decide.Memory
+	Home   Home    `json:",omitzero"`
 	Story  []Event `json:",omitempty"` // the last one comes last
 
 	// What daemons of commit 8461857 wrote in place of Memory.

@@ -27,8 +27,10 @@ func (p *Placement) place() {
 	if p.view = p.Member.View(); p.view.Edition != was {
 		p.Changed()
 	}
+	p.takers = nil
 	p.form()
 	p.part()
+	p.freeze()
 	names := p.names()
 	if len(p.index.companions) > 0 { // such groups wait for each other's decisions, in both directions
 		names = slices.Concat(names, names)
@@ -39,8 +41,9 @@ func (p *Placement) place() {
 		}
 		g, seen := p.groups[name], p.view.Groups[name]
 		p.note(name)
+		p.noteHome(name)
 		p.noteFailover(name)
-		p.endGuest(name)
+		p.endSpared(name)
 		if g.decision.Do == decide.GiveUp && seen.Mine {
 			continue // Perform has not done it yet. Memory says that it is done, so it would not be decided again
 		}

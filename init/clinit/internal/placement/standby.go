@@ -39,26 +39,31 @@ func (p *Placement) Checked(c Checks) {
 
 // family returns a group, and the groups that are to run and would move together with it.
 func (p *Placement) family(name string) []string {
-	root := name
-	for p.table.Policy(root).With != "" {
-		root = p.table.Policy(root).With
+	root := p.root(name)
+	return append([]string{name}, slices.DeleteFunc(append(p.Companions(root), root), func(other string) bool { return other == name || !p.Wanted(other) })...)
+}
+
+// root returns the group that chooses the node for a group.
+func (p *Placement) root(name string) string {
+	for p.table.Policy(name).With != "" {
+		name = p.table.Policy(name).With
 	}
-	return append([]string{name}, slices.DeleteFunc(append(p.Companions(root), root), func(other string) bool { return other == name || !p.wanted(other) })...)
+	return name
 }
 
 // Levels returns the level of each group of the cluster that is to run.
 func (p *Placement) Levels() map[string]string {
 	levels := make(map[string]string)
 	for name := range p.groups {
-		if p.wanted(name) {
+		if p.Wanted(name) {
 			levels[name] = p.view.Groups[name].Wish.Level
 		}
 	}
 	return levels
 }
 
-// wanted reports whether a group of the cluster is to run.
-func (p *Placement) wanted(name string) bool {
+// Wanted reports whether a group of the cluster is to run.
+func (p *Placement) Wanted(name string) bool {
 	level := p.view.Groups[name].Wish.Level
 	return level != "" && level != group.StopLevel && !p.view.Halted
 }
@@ -66,6 +71,9 @@ func (p *Placement) wanted(name string) bool {
 // lacking returns what the machine lacks for a group. Unless the group tests its own mount points, it needs the volumes
 // that its last owner mounts at boot: they may be missing from this node's fstab.
 func (p *Placement) lacking(name string) member.Obstacle {
+	if local := p.localDown(name); local != "" {
+		return member.Obstacle{What: "group " + local + " is down on " + p.Node, Fix: "on " + p.Node + ", type clstat --why " + local, Left: true, Certain: true}
+	}
 	if o := cmp.Or(p.checks.Obstacles[name], p.checks.Obstacles[""]); o.What != "" || p.groups[name] == nil {
 		return o
 	}
@@ -100,14 +108,20 @@ func (p *Placement) obstacle(name string) member.Obstacle {
 		return o
 	case p.table.Policy(name).Roams && p.network.CutOff():
 		return member.Obstacle{What: "no known connection answers " + p.Node, Fix: "check the network of " + p.Node, Left: true}
+	case p.ending:
+		return member.Obstacle{What: "clinit ends on " + p.Node, Fix: on + "type clform"}
 	}
 	return p.lacking(name)
 }
 
 // bulletin returns what the other nodes need for their reports.
 func (p *Placement) bulletin() *member.Bulletin {
-	b := &member.Bulletin{Obstacles: make(map[string]member.Obstacle), Troubles: p.troubles, Failovers: make(map[string]member.Failover), Volumes: p.checks.Volumes}
+	b := &member.Bulletin{Obstacles: make(map[string]member.Obstacle), Troubles: p.troubles, Failovers: make(map[string]member.Failover), Volumes: p.checks.Volumes,
+		Homes: make(map[string]string), Unchecked: p.checks.Pending, Frozen: p.view.Frozen}
 	for name, g := range p.groups {
+		if g.Home.Node != "" {
+			b.Homes[name] = g.Home.Node
+		}
 		if o := p.obstacle(name); o.What != "" && p.table.Policy(name).Allows(p.Node) {
 			b.Obstacles[name] = o
 		}
@@ -175,19 +189,23 @@ type Blocked struct {
 // Standby returns the nodes that could take a group over, and those that should but could not. Every node gives the
 // same answer. Both lists are empty for a group that is not to run.
 func (p *Placement) Standby(name string) (ready []string, blocked []Blocked) {
-	v := &p.view
-	if !p.wanted(name) || p.frozen(name) || p.Limited(name) {
+	if !p.Wanted(name) || p.frozen(name) || p.Limited(name) {
 		return nil, nil
 	}
+	return p.standby(name, p.Drained())
+}
+
+// standby is Standby for any group, and with these nodes drained.
+func (p *Placement) standby(name string, drained []string) (ready []string, blocked []Blocked) {
+	v := &p.view
 	var rivals []Blocked
 	for _, node := range v.All {
-		own := node == p.Node
 		switch o := p.obstacleOn(node, name); {
 		case node == v.Groups[name].Holder || !p.allows(name, node):
 		case !slices.Contains(v.Here, node):
 			blocked = append(blocked, Blocked{member.Obstacle{What: "node " + node + " is not there", Fix: "start " + node + ", and clinit on it"}, node, true})
 		case slices.Contains(v.Hung, node): // it has its own entry in the report
-		case own && v.Drained || slices.Contains(v.OthersDrained, node):
+		case slices.Contains(drained, node):
 			blocked = append(blocked, Blocked{member.Obstacle{What: node + " is drained", Fix: "clinit undrain " + node}, node, false})
 		case o.What != "":
 			blocked = append(blocked, Blocked{o, node, false})
@@ -212,7 +230,7 @@ func (p *Placement) Standby(name string) (ready []string, blocked []Blocked) {
 func (p *Placement) rivalOn(node, name string) string {
 	for _, other := range p.family(name) {
 		for _, rival := range p.table.Policy(other).Conflicts {
-			if p.wanted(rival) && p.view.Groups[rival].Holder == node {
+			if p.Wanted(rival) && p.view.Groups[rival].Holder == node {
 				return rival
 			}
 		}

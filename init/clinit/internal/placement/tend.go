@@ -24,6 +24,7 @@ func (p *Placement) tend() {
 				p.Changed()
 			}
 		case p.ending || g.Ending:
+		case placed == nil && g.Frozen:
 		case placed == nil:
 			p.Engine.Repair(g.Name)
 			p.restart(g)
@@ -31,12 +32,6 @@ func (p *Placement) tend() {
 			p.Engine.Repair(g.Name)
 		}
 	}
-}
-
-// unfrozen reports whether a group of the cluster is known not to be frozen.
-func (p *Placement) unfrozen(name string) bool {
-	seen := p.view.Groups[name]
-	return p.view.Read && seen.Known && !seen.Wish.Frozen
 }
 
 // mayEvict reports whether a group has a stray that is to be removed. An administrator may have started it while

@@ -22,6 +22,7 @@ type Group struct {
 	Story  []Event
 
 	Failover member.Failover // how its owner has got it; zero after a command
+	Home     string          // the node whose drain has brought it to its owner; "": none
 	Retried  bool            // it has failed on its owner, and has not run there since
 	Troubles member.Trouble  // what its owner on another node reports
 }
@@ -33,8 +34,10 @@ func (p *Placement) Group(name string) (seen Group, is bool) {
 		return Group{}, false
 	}
 	seen = Group{Group: p.view.Groups[name], State: g.decision.State, Reason: g.decision.Why, Why: p.why(name, g.decision), Story: slices.Clone(g.Story), Failover: g.failover}
-	seen.Retried = p.wanted(name) && p.obstacleOn(seen.Holder, name).Left
+	seen.Retried = p.Wanted(name) && p.obstacleOn(seen.Holder, name).Left
+	seen.Home = g.Home.Node
 	if b := p.view.Bulletins[seen.Holder]; b != nil && !seen.Mine {
+		seen.Home = b.Homes[name]
 		if seen.Failover = b.Failovers[name]; b.Troubles[name].Says == seen.There {
 			seen.Troubles = b.Troubles[name]
 		}

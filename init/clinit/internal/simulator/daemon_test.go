@@ -29,6 +29,7 @@ type daemon struct {
 	dirty   bool
 	saved   map[string]placement.Record // as of the last write of the state file
 	halting bool
+	keeps   bool          // frozen groups, while it halts
 	allOver time.Duration // since when nothing runs; 0: something does
 	resets  string        // why the node is about to reset itself
 	doomed  time.Duration // if not 0, it is killed after its next write, and the next one starts so much later
@@ -40,6 +41,7 @@ type daemon struct {
 // state is the state file.
 type state struct {
 	Halting bool
+	Keeps   bool
 	engine.Record
 	Owned map[string]placement.Record
 }
@@ -64,12 +66,17 @@ func (w *world) startDaemon(n *node) {
 	if !was.Asked() {
 		d.table, was.Groups, was.Halting = n.file, nil, false
 	}
-	n.daemon, d.halting, d.member = d, was.Halting, &simMember{daemon: d}
+	n.daemon, d.halting, d.keeps, d.member = d, was.Halting, was.Keeps, &simMember{daemon: d}
 	n.sweep(was.Runs())
 	d.engine = engine.New(engine.Options{Log: w.logger(n), Now: w.time, Private: func() bool { return false }, Post: d.post, Changed: d.change},
 		&n.machine, was.Record, d.table.Table)
 	d.place(was.Owned)
 	d.reread()
+	for g := range w.groups {
+		if w.groups[g].local && !d.halting && d.here(g).Wanted == "" {
+			d.engine.Ask(groupNames[g], "run")
+		}
+	}
 	w.happened()
 }
 
@@ -80,7 +87,7 @@ func (d *daemon) place(was map[string]placement.Record) {
 		Engine: d.engine, Member: d.member, Now: w.time, Uptime: func() time.Duration { return w.now - n.upAt + time.Second },
 		Reset: func(why string) { d.resets = why }, Changed: d.change}, was)
 	if d.halting {
-		d.placement.End()
+		d.placement.End(d.keeps)
 	}
 	d.placement.Follow(d.table.Table, d.table.text)
 	d.placement.Watch(n.network)
@@ -104,10 +111,10 @@ func (d *daemon) reread() {
 }
 
 // halt tells the daemon to stop all groups and end.
-func (d *daemon) halt() {
-	if !d.halting {
-		d.halting, d.dirty, d.woken = true, true, true
-		d.placement.End()
+func (d *daemon) halt(keep bool) {
+	if !d.halting || d.keeps && !keep {
+		d.halting, d.keeps, d.dirty, d.woken = true, keep, true, true
+		d.placement.End(keep)
 	}
 }
 
@@ -191,7 +198,7 @@ func (d *daemon) pause() time.Duration {
 
 // over reports whether all groups have been stopped, as far as they can be.
 func (d *daemon) over() bool {
-	if !d.halting || !d.engine.Ended() {
+	if !d.halting || !d.placement.Ended() {
 		return false
 	}
 	if d.allOver == 0 {
@@ -200,13 +207,17 @@ func (d *daemon) over() bool {
 	return d.w.now-d.allOver > releaseLimit || !d.placement.Busy()
 }
 
-// finish ends the daemon. Its state file stays only if a group is stuck.
+// finish ends the daemon. Its state file stays only if a group is stuck or keeps running.
 func (d *daemon) finish() {
 	w, n := d.w, d.n
 	w.tell("%s: the daemon has ended", n.name)
 	stuck := slices.ContainsFunc(d.engine.Groups(), func(g engine.Group) bool { return !g.Over })
 	d.member.release(d.placement.Orphans())
 	d.halting, d.saved = false, d.placement.Records()
+	d.engine.Forget()
+	if len(d.placement.Kept()) > 0 {
+		w.counts["daemons that left frozen groups"]++
+	}
 	if w.killDaemon(n, w.between(20, 600)); !stuck {
 		n.state = nil
 	}
@@ -220,7 +231,7 @@ func (w *world) killDaemon(n *node, back time.Duration) {
 		return
 	}
 	if d.saved != nil {
-		text, err := json.Marshal(state{d.halting, d.engine.Record(), d.saved})
+		text, err := json.Marshal(state{d.halting, d.keeps, d.engine.Record(), d.saved})
 		if err != nil {
 			panic(err)
 		}

@@ -334,7 +334,7 @@ func (w *world) getsStray(i, g int, _ time.Duration) {
 	case s.unit && !has.unit.active && has.unit.watcher.Events == nil && !has.mounted && w.oneIn(2):
 		w.tell("* node%d: systemctl start g%d", i, g)
 		has.unit = systemdUnit{active: true, stray: true, stoppers: has.unit.stoppers}
-	case s.address && !has.address:
+	case s.address && !has.address && !n.alive(g):
 		w.tell("* node%d: ip address add for g%d", i, g)
 		has.address, has.strayAddress = true, true
 	}
@@ -373,8 +373,9 @@ func (w *world) losesUnit(i, g int, brief time.Duration) {
 
 func (w *world) stopsService(i, _ int, _ time.Duration) {
 	if d := w.nodes[i].daemon; d != nil {
-		w.tell("* node%d: systemctl stop clinit", i)
-		d.halt()
+		keep := w.oneIn(2)
+		w.tell("* node%d: clinit is stopped; frozen groups keep running: %t", i, keep)
+		d.halt(keep)
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 	"github.com/o2cb-go/o2cb/init/clinit/group"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/await"
+	"github.com/o2cb-go/o2cb/init/clinit/internal/decide"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/engine"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/guest"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/member"
@@ -407,15 +408,35 @@ func TestGuest(t *testing.T) {
 			w.expect(t, 0, 1)
 		},
 		"the daemon ends": func(t *testing.T, w *world) {
-			w.nodes[0].daemon.halt()
+			w.nodes[0].daemon.halt(false)
 			w.expect(t, 1, 1)
 		},
 		"the daemon ends, and the migration fails": func(t *testing.T, w *world) {
 			w.groups[0].broken = true
-			w.nodes[0].daemon.halt()
+			w.nodes[0].daemon.halt(false)
 			if w.pass(t, 5*time.Minute); w.groups[0].boots != 2 || w.host(0) != w.groups[0].lease.node {
 				t.Fatalf("%d boots", w.groups[0].boots)
 			}
+		},
+		"it is frozen, and the service is stopped": func(t *testing.T, w *world) {
+			w.typed(0, 0, "freeze g0", func(x *decide.Wish) { x.Frozen = true })
+			w.pass(t, 5*time.Second)
+			w.nodes[0].daemon.halt(true)
+			w.expect(t, 0, 1)
+		},
+		"it is frozen, and its host shuts down": func(t *testing.T, w *world) {
+			w.typed(0, 0, "freeze g0", func(x *decide.Wish) { x.Frozen = true })
+			w.pass(t, 5*time.Second)
+			w.nodes[0].daemon.halt(false)
+			if w.expect(t, 1, 1); w.groups[0].status.Says != "run DONE" {
+				t.Fatalf("its new host says %q", w.groups[0].status.Says)
+			}
+		},
+		"it is frozen in a migration": func(t *testing.T, w *world) {
+			move(t, w, "node1")
+			migrating(t, w)
+			w.typed(0, 0, "freeze g0", func(x *decide.Wish) { x.Frozen = true })
+			w.expect(t, 0, 1)
 		},
 		"the cluster is halted": func(t *testing.T, w *world) {
 			w.typed(1, haltWish, "halt", setTo(yes))
@@ -492,7 +513,7 @@ func TestGuestsTogether(t *testing.T) {
 		if seed%2 == 0 {
 			w.drain(0, yes)
 		} else {
-			w.nodes[0].daemon.halt()
+			w.nodes[0].daemon.halt(false)
 		}
 		for range 400 {
 			w.pass(t, time.Second)

@@ -50,7 +50,7 @@ const unknownLooks = 8
 func (m *simMember) View() member.View { return m.view }
 
 func (m *simMember) Follow(p member.Plan) {
-	if p.Answer != m.plan.Answer || p.Ordered != m.plan.Ordered || !maps.Equal(p.Groups, m.plan.Groups) {
+	if p.Answer != m.plan.Answer || p.Ordered != m.plan.Ordered || p.Bulletin != m.plan.Bulletin || !maps.Equal(p.Groups, m.plan.Groups) {
 		m.w.changed = true
 	}
 	m.plan = p
@@ -384,14 +384,27 @@ func (m *simMember) follow(k int, wish decide.Wish) {
 		*is = !*is
 		m.publish()
 	}
+	if k != haltWish && m.view.Frozen != wish.Frozen {
+		m.view.Frozen = wish.Frozen
+		m.publish()
+	}
 }
 
 // gather finds out which nodes are there, and reads their cards.
 func (m *simMember) gather() {
 	here := []string{m.n.name}
 	var cards []member.Node
-	var hung []string
+	var hung, drained []string
+	bulletins := make(map[string]*member.Bulletin)
+	maps.Copy(bulletins, m.view.Bulletins) // those of dead nodes stay
 	for i := range m.w.nodes {
+		// A wish that was lost with its node is still on the disk of this one.
+		if wish := m.w.wishes[maxGroups+i]; i != m.n.i && (wish.Level == yes || wish.Serial == 0 && slices.Contains(m.view.OthersDrained, nodeNames[i])) {
+			drained = append(drained, nodeNames[i])
+		}
+		if d := m.w.nodes[i].daemon; i != m.n.i && d != nil && d.member.joined() && d.member.plan.Bulletin != nil {
+			bulletins[nodeNames[i]] = d.member.plan.Bulletin
+		}
 		if other := &m.w.nodes[i]; other != m.n && other.present {
 			here, cards = append(here, other.name), append(cards, member.Node{Name: other.name, Connections: other.card})
 			if other.hung {
@@ -400,7 +413,9 @@ func (m *simMember) gather() {
 		}
 	}
 	same := func(a, b member.Node) bool { return a.Name == b.Name && a.Connections == b.Connections }
-	if m.view.All == nil || !slices.EqualFunc(cards, m.view.Nodes, same) || !slices.Equal(hung, m.view.Hung) {
+	if m.view.All == nil || !slices.EqualFunc(cards, m.view.Nodes, same) || !slices.Equal(hung, m.view.Hung) ||
+		!slices.Equal(drained, m.view.OthersDrained) || !maps.Equal(bulletins, m.view.Bulletins) {
+		m.view.OthersDrained, m.view.Bulletins = drained, bulletins
 		m.view.All, m.view.Here, m.view.Nodes, m.view.Hung = nodeNames[:len(m.w.nodes)], here, cards, hung
 		m.publish()
 	}

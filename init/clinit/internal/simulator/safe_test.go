@@ -16,6 +16,9 @@ import (
 // safe checks that each group is on one node at most.
 func (w *world) safe() {
 	for g := range w.groups {
+		if w.groups[g].local {
+			continue
+		}
 		at := -1
 		for i := range w.nodes {
 			n := &w.nodes[i]

@@ -54,7 +54,7 @@ func worked() time.Duration {
 }
 
 // situations are the keys of world.counts.
-var situations = []string{"calm clusters", "evictions", "groups with their leader", "resets for a stuck group", "slow stops",
+var situations = []string{"calm clusters", "daemons that left frozen groups", "evictions", "groups with their leader", "resets for a stuck group", "slow stops",
 	"starts after another group", "stops before another group", "successful waits"}
 
 // TestSeeds plays clusters, and checks all invariants.

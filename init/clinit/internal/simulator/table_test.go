@@ -30,6 +30,7 @@ const groupLines = `%[1]s:mount:run,more,:wait:mount
 
 // spec is what the tables of all nodes say about a group.
 type spec struct {
+	local    bool          // each node runs it; only planned_test.go has such a group
 	unit     bool          // its server is a unit of systemd
 	address  bool          // it has an address
 	interval time.Duration // of its check; 0: it has no check

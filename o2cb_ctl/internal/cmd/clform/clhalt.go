@@ -67,6 +67,13 @@ func (c *call) halt(ctx context.Context) error {
 		if run := running(r); len(run) > 0 {
 			return fmt.Errorf("no other node is there, and these groups run here: %s; %w", strings.Join(run, ", "), errForce)
 		}
+	case !c.force:
+		if err := c.warnOfOutage(ctx, r); err != nil {
+			return err
+		}
+	}
+	if err := c.stopFrozen(ctx, r); err != nil {
+		return err
 	}
 	for _, name := range slices.Backward(services()) {
 		if err := c.service(ctx, name, "stop"); err != nil {
@@ -85,6 +92,35 @@ func (c *call) halt(ctx context.Context) error {
 	}
 	_, err = fmt.Fprintln(c.Out, "this node has left the cluster")
 	return err
+}
+
+// warnOfOutage names the groups that no other node will take. At a terminal it asks whether to stop them.
+func (c *call) warnOfOutage(ctx context.Context, r clinit.Report) error {
+	var names []string
+	for _, g := range r.Groups {
+		if g.Cluster != nil && g.State != clinit.Configured && g.Summary() == "running" && len(g.Cluster.Standby) == 0 {
+			names = append(names, g.Name)
+		}
+	}
+	if names == nil {
+		return nil
+	}
+	fmt.Fprintf(c.Err, "warning: no other node is ready for these groups, and clstat says why: %s\n", strings.Join(names, ", "))
+	if !c.CanAsk() {
+		return nil
+	}
+	return c.Ask(ctx, "Stop them?", errForce)
+}
+
+// stopFrozen stops clinit if it has frozen groups, which a stop of the service would leave running.
+func (c *call) stopFrozen(ctx context.Context, r clinit.Report) error {
+	if !slices.ContainsFunc(r.Groups, func(g clinit.GroupReport) bool { return g.Frozen }) && len(clinit.Kept(c.client.Config)) == 0 {
+		return nil
+	}
+	if err := c.client.Shutdown(ctx); err != nil {
+		return err
+	}
+	return c.client.Stopped(ctx)
 }
 
 // clinitAnswers reports whether a daemon still runs. An init script may return just before it has ended.
@@ -147,10 +183,7 @@ func (c *call) haltAll(ctx context.Context) (int, error) {
 		return 0, fmt.Errorf("these groups run: %s; %w", strings.Join(run, ", "), errForce)
 	}
 	if r.Cluster != nil {
-		if err := c.client.Halt(ctx); err != nil {
-			return 0, err
-		}
-		if err := c.quiet(ctx); err != nil {
+		if err := c.haltGroups(ctx, r); err != nil {
 			return 0, err
 		}
 	}
@@ -166,6 +199,26 @@ func (c *call) haltAll(ctx context.Context) (int, error) {
 		return cli.StatusRefused, nil
 	}
 	return cli.StatusDone, nil
+}
+
+// haltGroups stops all groups of the cluster. Frozen groups are thawed for that, and frozen again.
+func (c *call) haltGroups(ctx context.Context, r clinit.Report) error {
+	frozen := slices.DeleteFunc(r.Groups, func(g clinit.GroupReport) bool { return g.Cluster == nil || !g.Cluster.Frozen || g.Node == "" })
+	err := c.client.Halt(ctx)
+	for _, g := range frozen {
+		if err == nil {
+			err = c.client.Thaw(ctx, g.Name)
+		}
+	}
+	if err == nil {
+		err = c.quiet(ctx)
+	}
+	for _, g := range frozen {
+		if err == nil {
+			err = c.client.Freeze(ctx, g.Name)
+		}
+	}
+	return err
 }
 
 // quiet returns when no group of the cluster runs any more.

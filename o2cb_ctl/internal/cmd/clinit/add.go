@@ -63,14 +63,14 @@ func (e *editFlags) add(f *pflag.FlagSet) {
 		return nil
 	})
 	f.BoolVar(&e.DryRun, "dry-run", false, "add, remove: print the plan with its lines, and do nothing")
-	f.BoolVarP(&e.Yes, "yes", "y", false, "add, remove: do not ask")
+	f.BoolVarP(&e.Yes, "yes", "y", false, "add, remove, drain: do not ask")
 	f.StringVar(&e.SSH, "ssh", "ssh", "`COMMAND` add, remove: how to reach the other nodes")
 }
 
 // edits reports whether the call is an add or a remove. Both words can also name a group of an older table, or a level
 // of the group that is named like this host. Then only a flag makes them verbs.
 func (c *call) edits(verb string) (bool, error) {
-	flagged := len(c.edit.service) > 0 || slices.ContainsFunc([]string{"dry-run", "yes", "ssh"}, c.cmd.Flags().Changed)
+	flagged := len(c.edit.service) > 0 || slices.ContainsFunc([]string{"dry-run", "ssh"}, c.cmd.Flags().Changed) || c.edit.Yes && verb != "drain"
 	isVerb := (verb == wordAdd || verb == wordRemove) && !c.daemon && !c.kill
 	otherDaemon := c.config.Table != "" || c.config.Socket != "" || c.config.Dir != ""
 	switch {

@@ -115,7 +115,11 @@ func (c *call) shutdown(ctx context.Context) (int, error) {
 	client := c.client()
 	ctx, cancel := c.limited(ctx)
 	defer cancel()
-	if err := client.Shutdown(ctx); err != nil || !c.waits {
+	shutdown := client.Shutdown
+	if c.keepFrozen {
+		shutdown = client.ShutdownExceptFrozen
+	}
+	if err := shutdown(ctx); err != nil || !c.waits {
 		return cli.StatusDone, err
 	}
 	return cli.StatusDone, client.Stopped(ctx)

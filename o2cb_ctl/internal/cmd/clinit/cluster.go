@@ -19,8 +19,8 @@ type clusterVerb struct {
 
 var clusterVerbs = map[string]clusterVerb{
 	"move":    {1, 2, "a group, and the node that is to have it"},
-	"freeze":  {1, 1, "a group"},
-	"thaw":    {1, 1, "a group"},
+	"freeze":  {1, 1, "a group, --all or --node NODE"},
+	"thaw":    {1, 1, "a group, --all or --node NODE"},
 	"clear":   {1, 1, "a group"},
 	"drain":   {0, 1, "a node, or nothing for this one"},
 	"undrain": {0, 1, "a node, or nothing for this one"},
@@ -29,6 +29,9 @@ var clusterVerbs = map[string]clusterVerb{
 // cluster carries out a verb.
 func (c *call) cluster(ctx context.Context, verb string) (int, error) {
 	v, args := clusterVerbs[verb], c.args[1:]
+	if c.all || c.node != "" {
+		return cli.StatusDone, c.freezeAll(ctx, verb)
+	}
 	if len(args) < v.least || len(args) > v.most {
 		return 0, cli.BadUsage(fmt.Errorf("%s takes %s; for a group or level of that name type clinit -- %s", verb, v.takes, verb))
 	}
@@ -47,7 +50,7 @@ func (c *call) cluster(ctx context.Context, verb string) (int, error) {
 	case "clear":
 		return c.clear(ctx, client, first)
 	}
-	return cli.StatusDone, client.Undrain(ctx, first)
+	return cli.StatusDone, c.undrain(ctx, client, first)
 }
 
 // move has a group leave its node, and with --wait waits until it has settled on another one.
@@ -57,38 +60,7 @@ func (c *call) move(ctx context.Context, client *clinit.Client, group, to string
 	}
 	ctx, cancel := c.limited(ctx)
 	defer cancel()
-	before, err := client.Report(ctx)
-	if err != nil {
-		return 0, err
-	}
-	from := ""
-	for _, g := range before.Groups {
-		if g.Name == group && g.Node != to {
-			from = g.Node
-		}
-	}
-	if err := client.MoveTo(ctx, group, to); err != nil {
-		return 0, err
-	}
-	node, state, err := client.Moved(ctx, group, from)
-	if err != nil {
-		return 0, err
-	}
-	if to != "" && node != to && state != clinit.Stuck {
-		fmt.Fprintf(c.Err, "clinit: group %s is on %s; clstat --why %s says on %s why not there\n", group, node, group, to)
-		return statusFailed, nil
-	}
-	return c.verdict(group, state), nil
-}
-
-// drain has all groups leave a node, and with --wait waits until they have.
-func (c *call) drain(ctx context.Context, client *clinit.Client, node string) error {
-	ctx, cancel := c.limited(ctx)
-	defer cancel()
-	if err := client.Drain(ctx, node); err != nil || !c.waits {
-		return err
-	}
-	return client.Drained(ctx, node)
+	return cli.StatusDone, client.MoveAndWait(ctx, group, to)
 }
 
 // clear forgets the failure of a group, and with --wait waits until it has settled at its level.

@@ -47,6 +47,9 @@ type call struct {
 	waits   bool
 	wait    time.Duration // 0: without a limit
 	edit    editFlags
+
+	safe, back, all, keepFrozen bool
+	node                        string
 }
 
 // Run is the program clinit. It returns the exit status.
@@ -60,6 +63,9 @@ func (c *call) run(ctx context.Context, worded bool) (int, error) {
 	verb := ""
 	if worded && len(c.args) > 0 {
 		verb = c.args[0]
+	}
+	if err := c.checkVerbFlags(verb); err != nil {
+		return 0, err
 	}
 	edits, err := c.edits(verb)
 	switch {
@@ -119,7 +125,7 @@ func (c *call) fail(err error) int {
 	switch {
 	case errors.Is(err, clinit.ErrNoDaemon):
 		return cli.Fail(c.cmd, daemon.NotRunning(err, Clinit, cli.PathOptions(c.cmd.Flags())), statusNoDaemon)
-	case errors.Is(err, clinit.ErrStuck), errors.Is(err, provision.ErrGroupFailed):
+	case errors.Is(err, clinit.ErrStuck), errors.Is(err, clinit.ErrNotMoved), errors.Is(err, provision.ErrGroupFailed):
 		return cli.Fail(c.cmd, err, statusFailed)
 	case errors.Is(err, context.DeadlineExceeded):
 		return cli.Fail(c.cmd, err, statusLate)

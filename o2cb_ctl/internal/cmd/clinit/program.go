@@ -35,10 +35,10 @@ This makes nginx survive its node:
 				"clinit                    read the table again and apply its changes",
 				"clinit check [FILE]       find all errors in the table",
 				"clinit move GROUP [NODE]  move a cluster group to another node",
-				"clinit freeze GROUP       neither start, stop nor move a group until thaw",
-				"clinit thaw GROUP         undo freeze",
-				"clinit drain [NODE]       move all cluster groups off a node, until undrain",
-				"clinit undrain [NODE]     undo drain",
+				"clinit freeze GROUP       neither start, stop nor move it until thaw; or --all",
+				"clinit thaw GROUP         undo freeze; also with --all",
+				"clinit drain [NODE]       move all cluster groups off a node; see --safe",
+				"clinit undrain [NODE]     undo drain; see --back",
 				"clinit clear GROUP        forget that a group has failed here, or could not stop",
 				"clinit restart GROUP      stop a group and start it again; also: GROUP restart",
 				"clinit status [GROUP]     show all groups, or one; also: GROUP status",
@@ -50,7 +50,7 @@ This makes nginx survive its node:
 1  refused or failed
 2  wrong command line
 3  the daemon does not run
-4  with --wait or add: the group has failed or could not stop
+4  with --wait, --safe, --back or add: a group has failed or could not stop
 5  with --wait: the time is up`,
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -68,6 +68,11 @@ This makes nginx survive its node:
 	f.StringVarP(&c.config.Table, "cltab", "c", "", "`FILE` the table; default: "+cltab.DefaultPath)
 	f.StringVarP(&c.config.Socket, "socket", "s", "", "`PATH` the daemon's socket, unless the table names one")
 	f.StringVar(&c.config.Dir, "dir", "", "`DIR` the daemon's files; default: /run/clinit")
+	f.BoolVar(&c.safe, "safe", false, "drain: refuse if a group has no other node, and wait until all groups run elsewhere")
+	f.BoolVar(&c.back, "back", false, "undrain: move back the groups that the drain has moved, and wait for them")
+	f.BoolVar(&c.all, "all", false, "freeze, thaw: all groups of all nodes")
+	f.StringVar(&c.node, "node", "", "`NODE` freeze, thaw: all groups of this node")
+	f.BoolVar(&c.keepFrozen, "keep-frozen", false, "with -k: leave frozen groups running")
 	c.edit.add(f)
 	return c
 }

@@ -8,10 +8,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"os/exec"
 	"os/signal"
-	"strings"
-	"time"
 
 	systemd "github.com/coreos/go-systemd/v22/daemon"
 	"golang.org/x/sys/unix"
@@ -21,8 +18,8 @@ import (
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/daemon"
 )
 
-// serve is the daemon. SIGTERM and SIGINT stop all groups, SIGHUP reads the table again,
-// and SIGUSR1 ends the daemon alone.
+// serve is the daemon. SIGTERM and SIGINT stop all groups, but systemctl stop spares the frozen ones.
+// SIGHUP reads the table again, and SIGUSR1 ends the daemon alone.
 func (c *call) serve() (int, error) {
 	ctx, cancel := context.WithCancelCause(context.Background())
 	defer cancel(nil)
@@ -44,7 +41,7 @@ func (c *call) serve() (int, error) {
 			case unix.SIGUSR1:
 				cancel(clinit.ErrLeave)
 			default:
-				cancel(nil)
+				cancel(stopCause())
 			}
 		}
 	}()
@@ -72,31 +69,4 @@ func (c *call) service() (flush func()) {
 	c.config.Log, c.config.Notify = log, daemon.Notify(log)
 	c.config.Watchdog, _ = systemd.SdWatchdogEnabled(false) // after an error systemd does not watch
 	return queue.Flush
-}
-
-// end stops what a killed daemon has left. It is for clinit-end.service, which systemd
-// stops also when it restarts clinit: then the groups stay.
-func (c *call) end() (int, error) {
-	if os.Getenv("SERVICE_RESULT") != "" { // systemd sets it for ExecStop
-		jobs := func() ([]byte, error) {
-			return exec.Command("systemctl", "list-jobs", "--no-legend", "clinit-end.service").Output()
-		}
-		if is, err := isRestart(jobs, time.Second); is || err != nil {
-			return cli.StatusDone, err
-		}
-	}
-	defer c.service()()
-	return cli.StatusDone, clinit.End(c.config)
-}
-
-// isRestart reports whether systemd's jobs include a restart. It gives up after 30 errors, because the next daemon waits for it.
-func isRestart(jobs func() ([]byte, error), pause time.Duration) (is bool, err error) {
-	for range 30 {
-		var list []byte
-		if list, err = jobs(); err == nil {
-			return strings.Contains(string(list), " restart "), nil
-		}
-		time.Sleep(pause)
-	}
-	return false, fmt.Errorf("systemctl list-jobs: %w. This may be a restart, so the groups keep running; to stop them: clinit end", err)
 }

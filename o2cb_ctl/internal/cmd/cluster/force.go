@@ -6,11 +6,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/o2cb-go/o2cb/init/clinit"
 	"github.com/o2cb-go/o2cb/internal/latemount"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/stack"
@@ -44,6 +46,12 @@ func (f *Force) add(cmd *cobra.Command) {
 func (f *Force) evict(ctx context.Context, env *front.Env, manager *libo2cb.Manager, name string, asJSON bool) ([]libo2cb.Eviction, error) {
 	if !f.On {
 		return nil, nil
+	}
+	// Frozen groups may run without their daemon. They must not outlive the leases of this node.
+	if c := (clinit.Config{Dir: filepath.Join(env.Root, clinit.DefaultDir)}); len(clinit.Kept(c)) > 0 {
+		if err := clinit.End(c); err != nil {
+			return nil, fmt.Errorf("stop the frozen groups of clinit: %w", err)
+		}
 	}
 	return manager.Evict(ctx, name, libo2cb.NewLadder(f.Grace), func(e libo2cb.Eviction) {
 		if !asJSON {

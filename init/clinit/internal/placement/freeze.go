@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package placement
+
+import "slices"
+
+// frozen reports whether a group is frozen. A local group is frozen together with its node.
+func (p *Placement) frozen(name string) bool {
+	if seen, is := p.seen(name); is {
+		return seen.Wish.Frozen
+	}
+	return p.here(name).Frozen
+}
+
+// unfrozen reports whether a group of the cluster is known not to be frozen.
+func (p *Placement) unfrozen(name string) bool {
+	seen := p.view.Groups[name]
+	return p.view.Read && seen.Known && !seen.Wish.Frozen
+}
+
+// freeze tells the engine which of its running groups are frozen. The engine's record keeps that for the time in which
+// the next daemon has not read the cluster's wishes yet.
+func (p *Placement) freeze() {
+	for _, g := range p.Engine.Groups() {
+		frozen, known := p.view.Frozen, p.view.Read || len(p.groups) == 0
+		if seen, is := p.seen(g.Name); is {
+			frozen, known = seen.Wish.Frozen, seen.Known
+		}
+		p.Engine.Freeze(g.Name, g.Occupies() && (frozen && known || g.Frozen && !known))
+	}
+}
+
+// Unfrozen returns a node that is there and has not followed the freeze of these groups and nodes yet, or "".
+// An older daemon never does: it has no bulletin.
+func (p *Placement) Unfrozen(names, nodes []string) string {
+	for _, node := range p.view.Here {
+		b := p.view.Bulletins[node]
+		late := slices.Contains(nodes, node) && (b == nil || !b.Frozen)
+		for _, name := range names {
+			late = late || p.view.Groups[name].Holder == node && (b == nil || p.Outcome(p.here(name)).Old)
+		}
+		if late && node != p.Node {
+			return node
+		}
+	}
+	return ""
+}

@@ -1,0 +1,195 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package placement
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/o2cb-go/o2cb/init/clinit/cltab"
+	"github.com/o2cb-go/o2cb/init/clinit/internal/member"
+)
+
+// Planned work, a move or a drain, must not leave a group without a node.
+
+// UnreadyError is a refusal because of the state of other nodes, which this node hears a look or two late.
+type UnreadyError struct {
+	Reasons []string
+	Unsure  bool // that state is not known yet
+}
+
+func (e *UnreadyError) Error() string { return strings.Join(e.Reasons, "\n") }
+
+// MayMove refuses a move that the table forbids, or after which the group would only come back. An empty node is any other one.
+func (p *Placement) MayMove(name, node string) error {
+	policy := p.table.Policy(name)
+	if policy.With != "" {
+		return fmt.Errorf("group %s runs with group %s; to move both: clinit move %[2]s", name, p.root(name))
+	}
+	if node != "" && !policy.Allows(node) || node == "" && len(policy.Only) == 1 {
+		return fmt.Errorf("group %s may only run on %s; see the setting only in %s", name, strings.Join(policy.Only, ", "), p.Table)
+	}
+	if other := p.Pinned(name); other != "" {
+		return fmt.Errorf("group %s runs with group %s, and is frozen: clinit thaw %[1]s", other, name)
+	}
+	var reasons []string
+	for _, to := range p.view.Here {
+		if to == p.view.Groups[name].Holder || !p.Wanted(name) || node != to && (node != "" || !policy.Allows(to) || slices.Contains(p.Drained(), to)) {
+			continue
+		}
+		o, rival := p.obstacleOn(to, name), p.rivalOn(to, name)
+		switch {
+		case rival != "" && !p.departs(rival):
+			reasons = append(reasons, fmt.Sprintf("group %s conflicts with group %s on %s; move or stop that one first", name, rival, to))
+		case o.Certain:
+			reasons = append(reasons, fmt.Sprintf("group %s cannot move to %s: %s; %s", name, to, o.What, o.Fix))
+		default:
+			return nil
+		}
+	}
+	if reasons == nil {
+		return nil
+	}
+	return &UnreadyError{Reasons: reasons}
+}
+
+// departs reports whether a group was told to go to another node.
+func (p *Placement) departs(name string) bool {
+	seen := p.view.Groups[p.root(name)]
+	return seen.Target != "" && seen.Target != seen.Holder
+}
+
+// Drained returns the drained nodes.
+func (p *Placement) Drained() []string {
+	if p.view.Drained {
+		return append([]string{p.Node}, p.view.OthersDrained...)
+	}
+	return p.view.OthersDrained
+}
+
+// MayDrain refuses to drain a node while one of its groups has nowhere to go, or is frozen. So it does if the node is
+// the last one for a group that is on its way. drained are the nodes that are drained already.
+// It returns the groups that have to work after the drain: those that move, and those that stop meanwhile.
+func (p *Placement) MayDrain(node string, drained []string) (moving []string, err error) {
+	if why := p.Unsure(""); why != "" {
+		return nil, &UnreadyError{[]string{why}, true}
+	}
+	refusal, again := new(UnreadyError), slices.Contains(drained, node)
+	drained = slices.DeleteFunc(slices.Clone(drained), func(other string) bool { return other == node })
+	for _, name := range p.names() {
+		seen, _ := p.Group(name)
+		if again && seen.Home == node {
+			moving = p.withFollowers(moving, name) // it may not have started yet
+		}
+		holder := seen.Holder
+		if !p.Wanted(name) || holder != node && (p.frozen(name) || holder != "" && !slices.Contains(drained, holder) && !p.departs(name)) {
+			continue
+		}
+		if before, _ := p.standby(name, drained); holder != node && !slices.Contains(before, node) {
+			continue // it does not count on this node
+		}
+		moving = p.withFollowers(moving, name)
+		ready, blocked := p.standby(name, append(slices.Clone(drained), node))
+		var reasons []string
+		for _, b := range blocked {
+			if b.Node != node {
+				reasons = append(reasons, b.What+"; fix: "+b.Fix)
+			}
+		}
+		if slices.ContainsFunc(ready, func(other string) bool {
+			why := p.Unsure(other)
+			reasons, refusal.Unsure = append(reasons, why), refusal.Unsure || why != "" && !p.hasOtherTable(other)
+			return why == ""
+		}) && !p.frozen(name) {
+			continue
+		}
+		why := "has nowhere to go: " + cmp.Or(strings.Join(reasons, ". "), "no other node can run it; to stop it: clinit "+name+" stop")
+		if p.frozen(name) {
+			why = "is frozen, and stays on " + node + "; fix: clinit thaw " + name
+		}
+		refusal.Reasons = append(refusal.Reasons, "group "+name+" "+why)
+	}
+	if refusal.Reasons != nil {
+		return moving, refusal
+	}
+	return moving, nil
+}
+
+// withFollowers adds a group to a list, and the running groups of the cluster that stop while it moves.
+func (p *Placement) withFollowers(list []string, name string) []string {
+	if slices.Contains(list, name) {
+		return list
+	}
+	if p.groups[name] != nil {
+		list = append(list, name)
+	}
+	for _, next := range p.table.Followers(name) {
+		if level, state := p.Shown(p.here(next)); p.groups[next] == nil || p.ready(next, level, state) {
+			list = p.withFollowers(list, next)
+		}
+	}
+	return list
+}
+
+// Unsure returns why this node cannot tell whether a node would take groups, or "". Without a node it is about the own view.
+func (p *Placement) Unsure(node string) string {
+	v := &p.view
+	switch b := v.Bulletins[node]; {
+	case !v.Read || v.Stale || v.All == nil || slices.ContainsFunc(p.names(), func(name string) bool { return !v.Groups[name].Known || v.Groups[name].Unsure }):
+		return "this node does not know the state of the cluster; to see why: o2cb_ctl status"
+	case node == "":
+	case !slices.Contains(v.Here, node):
+		return "node " + node + " is not there"
+	case p.hasOtherTable(node):
+		return node + " has another table; fix: on the node with the right one, type clbuild"
+	case node == p.Node && p.checks.Pending, b != nil && b.Unchecked:
+		return node + " has not checked yet whether it can run the groups"
+	}
+	return ""
+}
+
+func (p *Placement) hasOtherTable(node string) bool {
+	return slices.ContainsFunc(p.view.Nodes, func(n member.Node) bool { return n.Name == node && slices.Contains(n.Differs, cltab.DefaultPath) })
+}
+
+// Unready returns why a node could not take a group over, or "".
+func (p *Placement) Unready(name, node string) string {
+	ready, blocked := p.standby(name, p.Drained())
+	if at := slices.IndexFunc(blocked, func(b Blocked) bool { return b.Node == node }); at >= 0 {
+		return blocked[at].What + "; fix: " + blocked[at].Fix
+	}
+	if !slices.Contains(ready, node) {
+		return node + " cannot take group " + name + "; to see why, type there: clstat --why " + name
+	}
+	return ""
+}
+
+// Home is the node that a group has left because of a drain. The group's next node remembers it, because the drained
+// one is about to reboot.
+type Home struct {
+	Node      string
+	Undrained bool `json:",omitempty"` // that drain is over, so the next one makes this record obsolete
+}
+
+// noteHome keeps the Home of a group while it stays on this node.
+func (p *Placement) noteHome(name string) {
+	g, seen := p.groups[name], p.view.Groups[name]
+	home, drained := g.Home, p.view.OthersDrained
+	switch {
+	case !g.Here:
+		home = Home{}
+	case !p.view.Read:
+	case seen.Mine && slices.Contains(drained, g.last) && p.root(name) == name && !home.Undrained && !seen.Abandoned:
+		home = Home{Node: g.last}
+	case home.Node != "" && !slices.Contains(drained, home.Node):
+		home.Undrained = true
+	case home.Undrained:
+		home = Home{}
+	}
+	if home != g.Home {
+		g.Home = home
+		p.Changed()
+	}
+}

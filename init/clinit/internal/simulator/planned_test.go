@@ -1,0 +1,317 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package simulator
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/o2cb-go/o2cb/init/clinit/group"
+	"github.com/o2cb-go/o2cb/init/clinit/internal/await"
+	"github.com/o2cb-go/o2cb/init/clinit/internal/decide"
+)
+
+// admin does planned work on a cluster without faults, and forgets steps.
+type admin struct {
+	*world
+	t     *testing.T
+	table string
+	edits int
+	did   map[string]int
+}
+
+// localGroup runs on every node. The others are groups of the cluster.
+const localGroup = maxGroups - 1
+
+func newAdmin(t *testing.T, seed uint64, nodes int, settings string) *admin {
+	w := newWorld(seed)
+	w.after, w.witness = nil, false
+	w.nodes, w.groups = make([]node, nodes), make([]service, maxGroups)
+	if *story {
+		w.story = func(line string) { fmt.Println(line) }
+	}
+	a := &admin{world: w, t: t, did: make(map[string]int)}
+	for g := range w.groups {
+		w.groups[g] = service{spec: spec{first: -1, rival: -1, with: -1, local: g == localGroup},
+			lease: lease{place: place{master: -1}, node: -1}, target: note{place: place{master: -1}}, sent: -1}
+		a.table += fmt.Sprintf(groupLines+":::boot:%[1]s=run\n", groupNames[g], "server")
+	}
+	a.table = strings.Replace(a.table, ":::cluster:g3\n", ":::local:g3\n:::check:g3=answers\n", 1) + settings
+	for i := range w.nodes {
+		n := &w.nodes[i]
+		*n = node{machine: machine{w: w, n: n}, i: i, name: nodeNames[i], bootAt: w.now + w.between(1, 10)}
+		w.connect(n, true)
+		w.install(i, a.table)
+	}
+	w.pass(t, 5*time.Minute)
+	return a
+}
+
+// longestMove is how long the stops and starts of a chain of groups can take in this world.
+const longestMove = 150 * time.Second
+
+// settle lets time pass, and checks that every group runs.
+func (a *admin) settle(after string) {
+	a.t.Helper()
+	a.pass(a.t, longestMove)
+	a.expectAll(after)
+}
+
+func (a *admin) expectAll(after string) {
+	a.t.Helper()
+	for g := range localGroup {
+		if a.runs(g) < 0 {
+			a.t.Fatalf("after %s, g%d runs nowhere", after, g)
+		}
+	}
+}
+
+// starts returns where and since when the server of each group runs.
+func (a *admin) starts() (all [maxGroups]string) {
+	for g := range a.groups {
+		for i := range a.nodes {
+			if a.nodes[i].alive(g) {
+				all[g] += fmt.Sprintf("node%d since %v ", i, a.nodes[i].has[g].since)
+			}
+		}
+	}
+	return all
+}
+
+func (a *admin) drained() (nodes []string) {
+	for i := range a.nodes {
+		if a.wishes[maxGroups+i].Level == yes {
+			nodes = append(nodes, nodeNames[i])
+		}
+	}
+	return nodes
+}
+
+// drainSafely is clinit drain --safe. It reports whether the node was drained.
+func (a *admin) drainSafely(at, i int) bool {
+	a.t.Helper()
+	moving, err := a.nodes[at].daemon.placement.MayDrain(nodeNames[i], a.drained())
+	if err != nil {
+		a.tell("* the drain of node%d is refused: %v", i, err)
+		a.did["refused drains"]++
+		return false
+	}
+	a.typed(at, maxGroups+i, "drain --safe "+nodeNames[i], setTo(yes))
+	if r := a.result(a.t, at, await.Request{For: await.Evacuated, Node: nodeNames[i], Groups: moving}); r != (await.Result{}) {
+		a.t.Fatalf("the drain of node%d ends with %+v", i, r)
+	}
+	a.expectAll("a drain")
+	for g := range localGroup {
+		if a.runs(g) == i {
+			a.t.Fatalf("g%d is still on the drained node%d", g, i)
+		}
+	}
+	a.did["drains"]++
+	return true
+}
+
+// moveTo is clinit --wait move. It reports whether that was accepted.
+func (a *admin) moveTo(at, g, to int) bool {
+	a.t.Helper()
+	p, from := a.nodes[at].daemon.placement, a.runs(g)
+	if from == to || a.wishes[maxGroups+to].Level == yes || p.MayMove(groupNames[g], nodeNames[to]) != nil {
+		return false
+	}
+	a.tell("* node%d: clinit move g%d node%d", at, g, to)
+	a.send(at, g, to)
+	if r := a.result(a.t, at, await.Request{For: await.Moved, Group: groupNames[g], Node: nodeNames[from]}); r != (await.Result{State: group.Done, Node: nodeNames[to]}) {
+		a.t.Fatalf("the move of g%d to node%d ends with %+v", g, to, r)
+	}
+	return true
+}
+
+// undrainBack is clinit undrain --back.
+func (a *admin) undrainBack(at, i int) {
+	a.t.Helper()
+	a.typed(at, maxGroups+i, "undrain --back "+nodeNames[i], setTo("no"))
+	wait := await.New(a.nodes[at].daemon.placement, await.Request{For: await.Returned, Node: nodeNames[i]})
+	r := wait.Look()
+	for ; r == nil; r = wait.Look() {
+		a.pass(a.t, time.Second)
+	}
+	if r.Refusal != 0 {
+		a.t.Fatalf("the wait for node%d ends with %+v", i, r)
+	}
+	for _, name := range wait.Groups {
+		a.moveTo(at, groupIndex(name), i)
+		a.did["returns"]++
+	}
+}
+
+func (a *admin) reboot(i int) {
+	a.nodes[i].daemon.halt(false)
+	for a.nodes[i].daemon != nil {
+		a.pass(a.t, time.Second)
+	}
+	a.powerOff(i, "* a reboot", 30*time.Second)
+	a.settle("a reboot")
+}
+
+// patch drains and reboots a node. Unless the administrator forgets the undrain, its groups are back afterwards.
+func (a *admin) patch(at, i int, forgets bool) {
+	var before [localGroup]int
+	for g := range before {
+		before[g] = a.runs(g)
+	}
+	if !a.drainSafely(at, i) {
+		return
+	}
+	if a.reboot(i); forgets {
+		return
+	}
+	a.undrainBack(at, i)
+	a.settle("an undrain")
+	for g, was := range before {
+		if was == i && a.runs(g) != i {
+			a.t.Fatalf("g%d has not come back to node%d", g, i)
+		}
+	}
+}
+
+// freezeAll is clinit freeze --all, or thaw.
+func (a *admin) freezeAll(at int, frozen bool) {
+	for k := range maxGroups + len(a.nodes) {
+		if k != localGroup {
+			a.typed(at, k, fmt.Sprint("freeze wish ", k, frozen), func(x *decide.Wish) { x.Frozen = frozen })
+		}
+	}
+	a.pass(a.t, 5*time.Second)
+}
+
+// maintain edits all lines and stops daemons in maintenance mode. No process may end before the thaw, and all afterwards.
+func (a *admin) maintain(at int) {
+	a.freezeAll(at, true)
+	before := a.starts()
+	a.edits++
+	edited := strings.ReplaceAll(a.table, ":server:", fmt.Sprintf(":server%d:", a.edits))
+	for range 4 {
+		i := a.rng.IntN(len(a.nodes))
+		if d := a.nodes[i].daemon; a.oneIn(2) && d != nil {
+			a.tell("* node%d: systemctl stop clinit", i)
+			d.halt(true)
+		} else {
+			a.install(i, edited)
+		}
+		a.pass(a.t, a.between(1, 100))
+	}
+	for i := range a.nodes {
+		a.install(i, edited)
+	}
+	if a.pass(a.t, 15*time.Minute); a.starts() != before {
+		a.t.Fatalf("in maintenance mode the servers have changed from %q to %q", before, a.starts())
+	}
+	a.freezeAll(at, false)
+	a.settle("a thaw")
+	for g, now := range a.starts() {
+		if now == before[g] {
+			a.t.Fatalf("g%d has not followed its new line at the thaw", g)
+		}
+	}
+	a.did["maintenances"]++
+}
+
+// stopLocal stops the local group of a node, or breaks it. A group that needs it has to move if another node is ready.
+func (a *admin) stopLocal(i int) {
+	n := &a.nodes[i]
+	_, stranded := n.daemon.placement.MayDrain(n.name, a.drained())
+	if a.oneIn(2) {
+		a.tell("* node%d: clinit g3 stop", i)
+		n.daemon.engine.Ask("g3", group.StopLevel)
+		n.daemon.woken = true
+	} else {
+		a.tell("* g3 does not work on node%d", i)
+		n.ailments[localGroup].wrong = wrong{is: true, lasting: true}
+	}
+	if a.pass(a.t, 2*longestMove); stranded == nil {
+		a.expectAll("the failure of a local group")
+		if a.runs(0) == i {
+			a.t.Fatalf("g0 stays on node%d without the local group", i)
+		}
+		if at := (i + 1) % len(a.nodes); a.moveTo(at, 0, i) {
+			a.t.Fatalf("g0 was moved to node%d without the local group", i)
+		}
+		a.did["failed local groups"]++
+	}
+	n.ailments[localGroup].wrong, n.ailments[localGroup].unwell = wrong{}, a.now
+	n.daemon.engine.Ask("g3", "run")
+	n.daemon.woken = true
+	a.pass(a.t, healed)
+	a.settle("the repair of a local group")
+}
+
+// TestPlannedWork: no drain, move, reboot or maintenance that clinit accepts leaves a group without a node.
+func TestPlannedWork(t *testing.T) {
+	settings := []string{
+		":::after:g0=g3\n",
+		":::with:g0=g3\n:::with:g1=g0\n:::after:g2=g0\n",
+		":::after:g1=g3\n:::with:g1=g0\n:::conflicts:g0,g2\n",
+		":::after:g0=g3\n:::only:g1=node0,node1\n:::prefer:g2=node1\n",
+	}
+	first, last := *from, *from+*seeds/4-1
+	if *seed != 0 {
+		first, last = *seed, *seed
+	}
+	did := make(map[string]int)
+	for seed := first; seed <= last; seed++ {
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			a := newAdmin(t, seed, 2+int(seed%3), settings[seed%4])
+			a.did = did
+			for range 12 {
+				at, i := a.rng.IntN(len(a.nodes)), a.rng.IntN(len(a.nodes))
+				switch r := a.rng.IntN(8); r {
+				case 0, 1, 2:
+					a.patch(at, i, r == 0)
+				case 3:
+					a.typed(at, maxGroups+i, "undrain "+nodeNames[i], setTo("no"))
+				case 4, 5:
+					a.moveTo(at, a.rng.IntN(localGroup), i)
+				case 6:
+					a.maintain(at)
+				case 7:
+					a.stopLocal(i)
+				}
+				a.settle("a command")
+			}
+		})
+	}
+	if t.Log(did); last-first >= 10 && !t.Failed() && len(did) < 5 {
+		t.Errorf("some situations never arose: %v", did)
+	}
+}
+
+// TestSpread: the groups of a node that is drained or dies go to the nodes with the fewest, and no other group moves.
+func TestSpread(t *testing.T) {
+	even, tries := 0, 20
+	for seed := range uint64(tries) {
+		a := newAdmin(t, seed, 4, "")
+		for g := range localGroup {
+			a.moveTo(0, g, g/2)
+			a.settle("a move")
+		}
+		before := a.starts()[2]
+		if seed%2 == 0 {
+			a.drainSafely(1, 0)
+		} else {
+			a.powerOff(0, "* power", day)
+			a.settle("a power cut")
+		}
+		if a.starts()[2] != before {
+			t.Fatalf("seed %d: g2 was restarted", seed)
+		}
+		if slices.Equal(slices.Sorted(slices.Values([]int{a.runs(0), a.runs(1)})), []int{2, 3}) {
+			even++
+		}
+	}
+	// Looks and calls are often a second late in this world, and no node waits for more than two. Chance alone spreads 2 of 9.
+	if t.Logf("%d of %d are even", even, tries); even < tries*3/4 {
+		t.Error("the groups do not spread")
+	}
+}

@@ -1,0 +1,208 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package clinit
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+)
+
+// logged returns the lines of a group whose server notes its start and its end in SHARED/log.
+func logged(name string) string {
+	return name + `:a:run,:respawn:trap 'echo -` + name + ` >> SHARED/log; exit' INT TERM; echo +` + name + ` >> SHARED/log; while :; do sleep 0.2; done` +
+		"\n:::boot:" + name + "=run\n"
+}
+
+// history returns the starts and ends since the last call.
+func history(shared string) string {
+	text, _ := os.ReadFile(filepath.Join(shared, "log"))
+	_ = os.Remove(filepath.Join(shared, "log"))
+	return strings.Join(strings.Fields(string(text)), " ")
+}
+
+func (r *rig) serves(name string) func() bool {
+	return func() bool { return r.group(name).GroupStatus == GroupStatus{name, "run", Done} }
+}
+
+// put brings a group to a node once all nodes know of each other.
+func put(t *testing.T, all []*rig, name string, at int) {
+	t.Helper()
+	for _, r := range all {
+		eventually(t, name+" runs", func() bool {
+			report, _ := ReadReport(r.config)
+			return r.group(name).Summary() == "running" && len(report.Nodes) == len(all)-1 && len(report.Cluster.Missing) == 0
+		})
+	}
+	do(t, all[at].client.MoveAndWait(all[at].context(), name, all[at].config.node))
+	for _, r := range all {
+		eventually(t, "the move is known", func() bool { return r.group(name).Node == all[at].config.node })
+	}
+}
+
+func TestDrainSafely(t *testing.T) {
+	t.Parallel()
+	all, shared := servers(t, 2, logged("web")+"web:t:test,:test:! rm SHARED/broken\n:::cluster:web\n", patient)
+	a, b := all[0], all[1]
+	put(t, all, "web", 0)
+	do(t, a.client.DrainSafely(a.context(), "node1"))
+	history(shared)
+	stranded, is := errors.AsType[*StrandedError](a.client.DrainSafely(a.context(), ""))
+	if !is || stranded.Error() != "group web has nowhere to go: node1 is drained; fix: clinit undrain node1" || history(shared) != "" {
+		t.Fatalf("after a forgotten undrain: %v", stranded)
+	}
+
+	do(t, a.client.UndrainBack(a.context(), "node1"))
+	touch(t, shared, "broken")
+	if err := a.client.DrainSafely(a.context(), ""); !errors.Is(err, ErrNotMoved) {
+		t.Fatalf("the group fails on the other node, and the drain returns %v", err)
+	}
+	eventually(t, "the group is back", a.serves("web"))
+
+	do(t, b.client.Clear(b.context(), "web"))
+	do(t, b.client.DrainSafely(b.context(), "node0"))
+	if !b.serves("web")() {
+		t.Fatalf("the drain has returned, and the group is %+v", b.group("web"))
+	}
+	a.stop(nil)
+	a.start()
+	do(t, a.client.UndrainBack(a.context(), ""))
+	if !a.serves("web")() {
+		t.Fatalf("the undrain has returned, and the group is %+v", a.group("web"))
+	}
+
+	do(t, a.client.Drain(a.context(), "node1"))
+	var notice string
+	script := Client{Config: a.client.Config, Notice: func(text string) { notice = text }}
+	eventually(t, "the drain is known", func() bool { return len(a.group("web").Cluster.Standby) == 0 })
+	if do(t, script.Drain(a.context(), "")); !strings.Contains(notice, "warning: group web has nowhere to go") {
+		t.Errorf("a plain drain says %q", notice)
+	}
+}
+
+// TestDrainBothAtOnce: of two drains that each rely on the other node, one is refused.
+func TestDrainBothAtOnce(t *testing.T) {
+	t.Parallel()
+	all, _ := servers(t, 2, logged("web")+":::cluster:web\n", patient)
+	put(t, all, "web", 0)
+	var errs [2]error
+	var both sync.WaitGroup
+	for i, r := range all {
+		both.Go(func() { errs[i] = r.client.DrainSafely(r.context(), "") })
+	}
+	if both.Wait(); (errs[0] == nil) == (errs[1] == nil) {
+		t.Errorf("the drains return %v and %v", errs[0], errs[1])
+	}
+}
+
+// TestMaintenanceMode: an edit and a stop of the daemon leave frozen groups alone, local ones too.
+func TestMaintenanceMode(t *testing.T) {
+	t.Parallel()
+	table := logged("web") + logged("own") + ":::cluster:web\n"
+	all, shared := servers(t, 2, table, patient)
+	a, b := all[0], all[1]
+	put(t, all, "web", 0)
+	if groups, err := b.client.FreezeAll(b.context(), ""); err != nil || !slices.Equal(groups, []string{"web"}) {
+		t.Fatalf("FreezeAll() = %q, %v", groups, err)
+	}
+	history(shared)
+	edited := strings.NewReplacer("SHARED", shared, "0.2", "0.3").Replace(table)
+	if p, err := PreviewTable(a.config, edited); err != nil || len(p.Effects) != 2 || !strings.Contains(p.Effects[0], "is frozen") {
+		t.Errorf("the preview is %+v, %v", p, err)
+	}
+	a.write(edited)
+	do(t, a.client.Reread(a.context()))
+	if h := history(shared); h != "" || !strings.Contains(a.group("web").Waits, "at the thaw") || !a.serves("own")() {
+		t.Fatalf("the frozen groups did %q, and web is %+v", h, a.group("web"))
+	}
+	_, err := a.client.ThawAll(a.context(), "node0")
+	do(t, err)
+	eventually(t, "the edit takes effect", func() bool {
+		text, _ := os.ReadFile(filepath.Join(shared, "log"))
+		return strings.Contains(string(text), "+web") && strings.Contains(string(text), "+own")
+	})
+	if !b.group("own").Frozen {
+		t.Error("the other node was thawed too")
+	}
+
+	eventually(t, "both run", func() bool { return a.serves("web")() && a.serves("own")() })
+	_, err = b.client.FreezeAll(b.context(), "node0")
+	do(t, err)
+	history(shared)
+	a.stop(nil)
+	do(t, EndExceptFrozen(a.client.Config))
+	do(t, b.client.Thaw(b.context(), "web"))
+	eventually(t, "the lease stays", func() bool { c := b.group("web").Cluster; return c.State == "elsewhere" && !c.Frozen })
+	if h, kept := history(shared), Kept(a.config); h != "" || !slices.Equal(kept, []string{"own", "web"}) {
+		t.Errorf("the daemon has left %q, and the groups did %q", kept, h)
+	}
+	do(t, a.client.Shutdown(a.context()))
+}
+
+// TestFrozenGroupKeepsWhatItNeeds: other groups stop with the daemon, and start with the next one. Shutdown stops all.
+func TestFrozenGroupKeepsWhatItNeeds(t *testing.T) {
+	t.Parallel()
+	all, shared := servers(t, 1, logged("web")+logged("fs")+logged("own")+":::cluster:web\n:::after:web=fs\n")
+	r := all[0]
+	put(t, all, "web", 0)
+	do(t, r.client.Freeze(r.context(), "web"))
+	history(shared)
+	r.stop(nil)
+	if h := history(shared); h != "-own" {
+		t.Fatalf("at the stop the groups did %q", h)
+	}
+	r.start()
+	r.tell("own", "run", Done)
+	r.stop(nil)
+	if h := history(shared); h != "+own -own" {
+		t.Fatalf("with the next daemon the groups did %q", h)
+	}
+	r.start()
+	eventually(t, "the stopped group starts as at a boot", r.serves("own"))
+	r.stop(nil)
+	history(shared)
+	do(t, r.client.Shutdown(r.context()))
+	if h := history(shared); h != "-web -fs" || Kept(r.config) != nil {
+		t.Errorf("at the shutdown the groups did %q", h)
+	}
+}
+
+// TestAfterLocal: a group moves when a local group that it needs fails on its node.
+func TestAfterLocal(t *testing.T) {
+	t.Parallel()
+	for _, setting := range []string{":::after:web=fs\n", ":::with:web=fs\n:::local:fs\n"} {
+		t.Run(setting[3:7], func(t *testing.T) {
+			t.Parallel()
+			all, _ := servers(t, 2, logged("web")+logged("fs")+":::check:fs=--interval=1s --retries=1 --timeout=1m test ! -e DIR/broken\n:::cluster:web\n"+setting, patient)
+			put(t, all, "web", 0)
+			touch(t, filepath.Dir(all[0].config.Table), "broken")
+			eventually(t, "web has moved", all[1].serves("web"))
+			eventually(t, "the reason is known", func() bool {
+				c := all[1].group("web").Cluster
+				return c.Failover != nil && c.Failover.Why == "group fs is down on node0" && len(c.Standby) == 0
+			})
+			if err := all[1].client.MoveTo(all[1].context(), "web", "node0"); err == nil || !strings.Contains(err.Error(), "fs is down on node0") {
+				t.Errorf("a move back returns %v", err)
+			}
+		})
+	}
+}
+
+func TestMoveToRival(t *testing.T) {
+	t.Parallel()
+	all, _ := servers(t, 2, logged("web")+logged("db")+":::cluster:web,db\n:::conflicts:web,db\n", patient)
+	r := all[0]
+	eventually(t, "both run", func() bool { return r.group("web").Summary() == "running" && r.group("db").Summary() == "running" })
+	for _, to := range []string{r.group("db").Node, ""} {
+		if err := r.client.MoveTo(r.context(), "web", to); err == nil || !strings.Contains(err.Error(), "conflicts with group db") {
+			t.Errorf("the move to %q returns %v", to, err)
+		}
+	}
+	to := r.group("db").Node
+	r.tell("db", "stop", Done)
+	do(t, r.client.MoveAndWait(r.context(), "web", to))
+}

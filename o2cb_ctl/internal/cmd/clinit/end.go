@@ -1,0 +1,101 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package clinit
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"strings"
+	"time"
+
+	"github.com/o2cb-go/o2cb/init/clinit"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
+)
+
+// occasion is why a unit of clinit ends, by the jobs of systemd.
+type occasion int
+
+const (
+	noJob    occasion = iota // another program has sent a signal
+	restart                  // all groups keep running
+	stop                     // the frozen groups keep running
+	shutdown                 // the machine or its cluster goes down
+)
+
+const (
+	daemonUnit = "clinit.service"
+	endUnit    = "clinit-end.service"
+)
+
+// occasionOf reads the output of systemctl list-jobs.
+func occasionOf(unit, jobs string) (o occasion) {
+	for line := range strings.Lines(jobs) {
+		fields := append(strings.Fields(line), "", "", "")
+		switch job := fields[1] + " " + fields[2]; job {
+		case "shutdown.target start", "o2cb-cluster.service stop", "o2cb-cluster-stop.service stop":
+			o = shutdown
+		case unit + " restart":
+			o = max(o, restart)
+		case unit + " stop":
+			o = max(o, stop)
+		}
+	}
+	return o
+}
+
+func listJobs(limit time.Duration) ([]byte, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), limit)
+	defer cancel()
+	return exec.CommandContext(ctx, "systemctl", "list-jobs", "--no-legend", "--full").Output()
+}
+
+// stopCause returns the cause with which SIGTERM ends clinit.Run. If systemd does not answer, the frozen groups keep
+// running, and clinit end asks again.
+func stopCause() error {
+	if os.Getenv("NOTIFY_SOCKET") == "" {
+		return clinit.ErrHalting
+	}
+	jobs, err := listJobs(5 * time.Second) // systemd allows 15 before it kills the daemon
+	if o := occasionOf(daemonUnit, string(jobs)); err != nil || o == stop || o == restart {
+		return nil
+	}
+	return clinit.ErrHalting
+}
+
+// end stops what a daemon has left. It is for clinit-end.service, which systemd stops together with clinit.
+func (c *call) end() (_ int, err error) {
+	o, bySystemd := shutdown, os.Getenv("SERVICE_RESULT") != "" // systemd sets it for ExecStop
+	if c.keepFrozen {
+		o = stop
+	} else if bySystemd {
+		o, err = awaitOccasion(func() ([]byte, error) { return listJobs(time.Minute) }, time.Second)
+	}
+	if err != nil || o == restart {
+		return cli.StatusDone, err
+	}
+	defer c.service()()
+	if o != stop {
+		return cli.StatusDone, clinit.End(c.config)
+	}
+	if err = clinit.EndExceptFrozen(c.config); bySystemd && len(clinit.Kept(c.config)) > 0 {
+		// Only an active unit is stopped at the next shutdown, before the volumes and the cluster.
+		if out, failed := exec.Command("systemctl", "--no-block", "start", endUnit).CombinedOutput(); failed != nil {
+			return 0, fmt.Errorf("a shutdown would kill the frozen groups without their stop lines; type: systemctl start %s (%w: %s)", endUnit, failed, out)
+		}
+	}
+	return cli.StatusDone, err
+}
+
+// awaitOccasion gives up after 30 errors, because the next daemon waits for it.
+func awaitOccasion(jobs func() ([]byte, error), pause time.Duration) (_ occasion, err error) {
+	for range 30 {
+		var list []byte
+		if list, err = jobs(); err == nil {
+			return occasionOf(endUnit, string(list)), nil
+		}
+		time.Sleep(pause)
+	}
+	return noJob, fmt.Errorf("systemctl list-jobs: %w. This may be a restart, so the groups keep running; to stop them: clinit end", err)
+}
