@@ -86,6 +86,10 @@ func (a *addition) look(ctx context.Context) (found problems, err error) {
 		for _, o := range a.tables[n].facts.Obstacles {
 			found.add(n.name, o.What, o.Fix)
 		}
+		if a.tables[n].facts.Pacemaker { // not a problem: it may manage other services
+			a.leave(n, "Pacemaker runs or starts at boot. If it has this service too, it starts a second copy. Unless you still need Pacemaker, type:",
+				"systemctl stop pacemaker", "systemctl mask pacemaker")
+		}
 		if a.allows(n) {
 			a.checkNode(n, &found)
 		}

@@ -20,6 +20,7 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/address"
 	"github.com/o2cb-go/o2cb/init/clinit/build"
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
+	"github.com/o2cb-go/o2cb/internal/pacemaker"
 	"github.com/o2cb-go/o2cb/internal/patience"
 )
 
@@ -37,6 +38,7 @@ type ServiceFacts struct {
 	Units      []Unit
 	Interfaces []string // for each address, such as "192.0.2.80/24 on eth0"
 	Obstacles  []clinit.Obstacle
+	Pacemaker  bool `json:",omitempty"` // it runs, or starts at boot
 }
 
 // LookAtService returns what a machine has of a service, and what is in its way there.
@@ -64,6 +66,10 @@ func (m *Machine) LookAtService(ctx context.Context, s Service) (f ServiceFacts,
 		if err := m.shell(ctx, test, cltab.DefaultTestTimeout); err != nil {
 			f.Obstacles = append(f.Obstacles, clinit.Obstacle{What: "the test fails: " + err.Error(), Fix: "prepare the node until that command passes there"})
 		}
+	}
+	if pacemaker.HasRun(m.root) {
+		u, _ := m.lookAtUnit(ctx, "pacemaker.service") // only for a warning
+		f.Pacemaker = len(u.Enabled)+len(u.Active) > 0
 	}
 	table, _ := cltab.Parse(build.TableFile, s.New)
 	for _, l := range table.Lines {
