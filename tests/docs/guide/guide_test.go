@@ -128,7 +128,9 @@ func blocks(t *testing.T, page string) []Block {
 	if err != nil {
 		t.Fatal(err)
 	}
-	blocks, err := Blocks(string(text))
+	// This chapter needs a cluster of Pacemaker: TestFromPacemaker in packaging/distributions types it.
+	typed, _, _ := strings.Cut(string(text), "\n## From Pacemaker\n")
+	blocks, err := Blocks(typed)
 	if err != nil || len(blocks) == 0 {
 		t.Fatalf("%s: %d blocks, %v", page, len(blocks), err)
 	}

@@ -7,6 +7,11 @@ import (
 
 	"github.com/o2cb-go/o2cb/tests/harness/holder"
 	"github.com/o2cb-go/o2cb/tests/harness/lab"
+	"github.com/o2cb-go/o2cb/tests/harness/power/device"
 )
 
-func TestMain(m *testing.M) { lab.Main(m, holder.Roles()) }
+func TestMain(m *testing.M) {
+	roles := holder.Roles()
+	roles[device.Role] = device.Serve
+	lab.Main(m, roles)
+}
