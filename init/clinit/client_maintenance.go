@@ -6,6 +6,8 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+
+	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 )
 
 // TryDrain is like Drain, but returns a *StrandedError and changes nothing if a group of the node has no other node
@@ -45,11 +47,30 @@ func (c *Client) UndrainBack(ctx context.Context, node string) error {
 		return err
 	}
 	for _, group := range a.Groups {
-		if err := c.MoveAndWait(ctx, group, a.Node); err != nil {
+		if err := c.moveBack(ctx, group, a.Node); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// moveBack moves a group, and also waits for the groups that stop meanwhile because they are after it.
+func (c *Client) moveBack(ctx context.Context, group, to string) error {
+	before, err := c.Poll(ctx)
+	if err == nil {
+		err = c.MoveAndWait(ctx, group, to)
+	}
+	table, _, _ := cltab.Load(cmp.Or(before.Table, c.Config.complete().Table))
+	for _, g := range before.Groups {
+		if err != nil || table == nil || g.Cluster == nil || g.Summary() != "running" || table.After(g.Name) == nil {
+			continue
+		}
+		var state State
+		if state, err = c.Wait(ctx, g.Name, g.Cluster.Wanted); state == Failed || state == Stuck {
+			err = notMovedError(fmt.Sprintf("group %s is %s; clstat --why %[1]s says why", g.Name, state))
+		}
+	}
+	return err
 }
 
 // MoveAndWait is like MoveTo, and waits until the group works on its new node. It returns ErrNotMoved if the group fails

@@ -43,7 +43,7 @@ func end(c Config, cause error) error {
 // It returns nil while a daemon runs. Only the daemon's user and root can call it.
 func Kept(c Config) []string {
 	d := daemon{Config: c.complete()}
-	if was, _ := d.load(); was != nil && was.Ended {
+	if was, _ := d.load(); was != nil {
 		return was.Kept
 	}
 	return nil

@@ -7,6 +7,7 @@
 package evict
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -73,7 +74,7 @@ func (e *evicting) run(ctx context.Context) error {
 	if err := e.checkObstacles(ctx); err != nil {
 		return err
 	}
-	if err := e.checkProc(); err != nil {
+	if err := cmp.Or(e.checkProc(), e.checkFrozen(ctx)); err != nil {
 		return err
 	}
 	if err := e.users(e.find).evictAll(ctx); err != nil {
@@ -97,6 +98,15 @@ func (e *evicting) checkProc() error {
 	path := e.proc.Path("proc/self")
 	if self, err := os.Readlink(path); err != nil || self != strconv.Itoa(os.Getpid()) {
 		return fmt.Errorf("%s is not this process: root %s has the processes of another system, so no process was stopped", path, e.Root)
+	}
+	return nil
+}
+
+// checkFrozen fails while clinit has left groups running. Only their stop lines end them completely.
+func (e *evicting) checkFrozen(ctx context.Context) error {
+	domains, _ := e.Users.Domains(ctx) // checkObstacles has reported an error
+	if domains = slices.DeleteFunc(domains, func(d usage.Domain) bool { return d.Frozen == nil }); len(domains) > 0 {
+		return &usage.InUseError{Domains: domains}
 	}
 	return nil
 }

@@ -5,8 +5,10 @@ package usage
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"maps"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -28,15 +30,17 @@ type Domain struct {
 	Where string `json:"where,omitempty"`
 	// Unseen reports that a process keeps the domain joined, but /proc does not show which.
 	Unseen bool `json:"-"`
+	// Frozen names the groups of clinit(8) that run without their daemon, and whose leases are in the domain.
+	Frozen []string `json:"frozen,omitempty"`
 }
 
 // Used reports whether the domain must not be left, because a process has it or one of its locks
-// open, or because it cannot be left from here.
+// open, because frozen groups need it, or because it cannot be left from here.
 //
 // The kernel stays in a domain as long as any process has its directory open, even after the
 // directory was removed. Once the heartbeat has stopped, two nodes could then get the same lock
 // (dlmfs_evict_inode in fs/ocfs2/dlmfs/dlmfs.c).
-func (d Domain) Used() bool { return d.Where != "" || len(d.Holders) > 0 }
+func (d Domain) Used() bool { return d.Where != "" || len(d.Holders) > 0 || len(d.Frozen) > 0 }
 
 // Holder is a process that has something open in a lock domain, or is in its directory.
 type Holder struct {
@@ -163,6 +167,9 @@ func (v *View) domains(ctx context.Context, mounts *procfs.Mounts, files search)
 			d.Where = where
 		}
 	}
+	if d := known[clinitDomain]; d != nil {
+		d.Frozen = v.frozenGroups()
+	}
 	var all []Domain
 	for _, name := range slices.Sorted(maps.Keys(known)) {
 		d := known[name]
@@ -175,6 +182,14 @@ func (v *View) domains(ctx context.Context, mounts *procfs.Mounts, files search)
 		all = append(all, *d)
 	}
 	return all, nil
+}
+
+// frozenGroups reads from clinit's state what clinit.Kept returns. No process has a lock open for these groups.
+func (v *View) frozenGroups() []string {
+	var state struct{ Kept []string }
+	text, _ := os.ReadFile(v.proc.Path("run/clinit/state")) // a user who cannot read it cannot leave a domain either
+	_ = json.Unmarshal(text, &state)
+	return state.Kept
 }
 
 // Joined reports whether a domain is in the dlmfs that is in use here.

@@ -36,6 +36,8 @@ func (e *InUseError) Error() string {
 		switch {
 		case d.Unseen:
 			why = append(why, fmt.Sprintf("lock domain %s is still joined: a process that /proc does not show has its deleted directory open (end that process)", d.Name))
+		case len(d.Frozen) > 0:
+			why = append(why, fmt.Sprintf("frozen groups of clinit run without their daemon: %s (clinit -k)", strings.Join(d.Frozen, ", ")))
 		case d.Where != "":
 			why = append(why, fmt.Sprintf("lock domain %s was joined through %s (unmount that)", d.Name, d.Where))
 		}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/o2cb-go/o2cb/init/clinit"
+	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/doctor"
 )
 
@@ -48,7 +49,11 @@ func (f facts) groups() []Group {
 
 // withGroupProblems adds the problems of clinit to those of the kernel. A lost node gives one problem, not two.
 func (f facts) withGroupProblems(all []Problem, c Cluster) []Problem {
-	all = append(all, f.clinit.problems(groupsCheck, "it cannot run the groups of /etc/cltab")...)
+	effect := "it cannot run the groups of /etc/cltab"
+	if at := slices.IndexFunc(f.status.Domains, func(d libo2cb.Domain) bool { return d.Frozen != nil }); at >= 0 {
+		effect = "nothing watches the frozen groups that still run here: " + Some(f.status.Domains[at].Frozen)
+	}
+	all = append(all, f.clinit.problems(groupsCheck, effect)...)
 	if err := f.clinit.err; err != nil {
 		all = append(all, ownProblem(groupsCheck, doctor.Unknown, "the state of the groups: "+err.Error(), ""))
 	}

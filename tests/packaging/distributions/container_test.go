@@ -23,6 +23,13 @@ var update = flag.Bool("update", false, "rewrite the tables in testdata")
 // all is set by "make distributions".
 var all = os.Getenv("O2CB_DISTRIBUTIONS") == "all"
 
+// weekly leaves a slow test to "make distributions". CI has a quicker test of its subject.
+func weekly(t *testing.T) {
+	if !all {
+		t.Skip("runs in make distributions")
+	}
+}
+
 // systemdRoots returns the roots with systemd. CI runs on Debian 12, and tests/packaging/boot installs the packages there, so that it
 // needs no root of that release here: to make one takes longer than the tests in it.
 func systemdRoots() []string {

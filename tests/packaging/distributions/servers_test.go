@@ -26,6 +26,7 @@ func each(t *testing.T, test func(*testing.T, string)) {
 // TestDiskGuide types docs/clnbd.md on three booted machines. The volume outlives a restart of the disk's machine, and is
 // mounted again after one of a node.
 func TestDiskGuide(t *testing.T) {
+	weekly(t)
 	each(t, func(t *testing.T, root string) {
 		// Only the nodes need ssh.
 		c := booted.Machines(t, root, 3, rig.FewGenerators+"\n[ $(hostname) = node2 ] || {\n"+booted.WithSSH+"\n}")

@@ -59,7 +59,15 @@ func TestUnitOnOneNode(t *testing.T) {
 	a.MustRun("systemctl", "start", "db")
 	a.await("it runs again", up+" && clstat db")
 
-	a.tell(0, "freeze", "db")
+	b.tell(0, "freeze", "--node", a.Name())
+	server := a.MustShell("systemctl show -P MainPID db").Stdout
+	a.MustShell("systemctl stop clinit")
+	a.await("the next shutdown would stop the frozen group", "systemctl is-active clinit-end && ! systemctl list-jobs | grep clinit")
+	a.MustShell("systemctl start clinit")
+	a.await("the next daemon has the group", `clstat --json db | grep -q '"state": *"held"' && `+up)
+	if now := a.MustShell("systemctl show -P MainPID db").Stdout; now != server {
+		t.Errorf("the frozen server was %s, and is %s", server, now)
+	}
 	a.MustShell("p=$(systemctl show -P MainPID clinit); kill -STOP $p; rm /run/clinit/state; kill -9 $p")
 	a.await("the next daemon leaves the frozen group alone", `clstat --json db | grep -q '"state": *"held"' && clstat db | grep "stays while the group is frozen"`)
 	a.active("db", "active")

@@ -479,7 +479,7 @@ func TestGuestsKeepRunning(t *testing.T) {
 			switch n, r := &w.nodes[i], w.rng.IntN(9); {
 			case r < 2 && n.joined() && n.daemon.placement.Migrates(groupNames[g]):
 				_ = w.migrate(i, g, []string{"", nodeNames[other]}[r]) // a refusal changes nothing
-			case r == 2 && w.host(g) != i:
+			case r == 2 && w.host(g) != i && (n.daemon == nil || !n.daemon.here(g).Ending): // a stop line there would shut it down
 				w.byHand(g, i)
 			case r == 3:
 				w.drain(i, yes)

@@ -142,6 +142,7 @@ func (a *admin) undrainBack(at, i int) {
 	}
 	for _, name := range wait.Groups {
 		a.moveTo(at, groupIndex(name), i)
+		a.settle("a move back")
 		a.did["returns"]++
 	}
 }

@@ -183,6 +183,9 @@ func holders(d libo2cb.Domain) string {
 	if d.Where != "" {
 		return "joined through " + d.Where
 	}
+	if len(d.Frozen) > 0 {
+		return "frozen groups: " + strings.Join(d.Frozen, ", ")
+	}
 	if len(d.Holders) == 0 {
 		return "joined, no lock open that may be seen here"
 	}
