@@ -136,10 +136,14 @@ func (c *Client) Poll(ctx context.Context) (Report, error) {
 // If the daemon has exited and left frozen groups running, Shutdown stops them with End.
 func (c *Client) Shutdown(ctx context.Context) error {
 	err := c.send(ctx, request{Do: "shutdown"})
-	if errors.Is(err, ErrNoDaemon) && len(Kept(c.Config)) > 0 {
-		return End(c.Config)
+	if !errors.Is(err, ErrNoDaemon) || len(Kept(c.Config)) == 0 {
+		return err
 	}
-	return err
+	if err := End(c.Config); err != nil {
+		return err
+	}
+	_ = c.send(ctx, request{Do: "shutdown"}) // End does nothing if a daemon has just started
+	return nil
 }
 
 // ShutdownExceptFrozen is like Shutdown, but the frozen groups keep running.

@@ -70,7 +70,7 @@ func (c Config) inCluster() Config {
 }
 
 // setUpCluster makes this node a member that has not joined yet. was has the groups of the last daemon.
-func (d *daemon) setUpCluster(was map[string]placement.Record) {
+func (d *daemon) setUpCluster(was *state) {
 	regions := ""
 	var confirm func(context.Context, func(string)) error
 	if d.Dir == DefaultDir {
@@ -90,9 +90,9 @@ func (d *daemon) setUpCluster(was map[string]placement.Record) {
 			}
 		}})
 	d.placement = placement.New(placement.Options{Node: d.node, Table: d.Table, Look: d.poll, Steady: d.steadyFor, Log: d.Log, Engine: d.engine, Member: d.member,
-		Now: time.Now, Uptime: procfs.SinceBoot, Reset: d.reset, Changed: d.change}, was)
+		Now: time.Now, Uptime: procfs.SinceBoot, Reset: d.reset, Changed: d.change}, was.Owned)
 	if d.halting {
-		d.placement.End(d.keepsFrozen)
+		d.placement.End(d.keepsFrozen, was.Kept...)
 	}
 }
 

@@ -40,7 +40,7 @@ func (d *daemon) mayCommand(r request) error {
 	if err != nil || r.Do != "move" {
 		return err
 	}
-	return d.guard(func() error { return d.consult(func() error { return d.placement.MayMove(r.Group, r.Node) }) })
+	return d.guard(r, func() error { return d.consult(func() error { return d.placement.MayMove(r.Group, r.Node) }) })
 }
 
 // command carries out a request for the cluster, and completes its answer.
@@ -63,9 +63,9 @@ func (d *daemon) command(r request, a answer) answer {
 	case "freeze", "thaw":
 		a.Notice, err = d.freeze([]string{r.Group}, nil, r.Do == "freeze")
 	case "freeze-all", "thaw-all":
-		a.Groups, a.Notice, err = d.freezeAll(r.Node, r.Do == "freeze-all")
+		a.Groups, a.Notice, err = d.freezeAll(r)
 	case "evacuate":
-		a.Groups, err = d.evacuate(r.Node)
+		a.Groups, err = d.evacuate(r)
 		if stranded, is := errors.AsType[*placement.UnreadyError](err); is {
 			return refuse(codeStranded, stranded)
 		}

@@ -430,7 +430,7 @@ func TestLastRequest(t *testing.T) {
 			(<-d.events)()
 			close(d.done)
 		}()
-		if a := d.answer(request{Do: "reboot"}, nil); a.Code != codeRequest {
+		if a := d.answer(request{Do: "reboot"}); a.Code != codeRequest {
 			t.Fatalf("the answer is %+v", a)
 		}
 	}

@@ -20,7 +20,7 @@ func End(c Config) error { return end(c, ErrHalting) }
 
 // EndExceptFrozen is like End, but the frozen groups keep running.
 func EndExceptFrozen(c Config) error {
-	if len(Kept(c)) > 0 {
+	if was, _ := (&daemon{Config: c.complete()}).load(); was != nil && was.Ended && was.Kept != nil {
 		return nil
 	}
 	return end(c, nil)
@@ -43,6 +43,9 @@ func end(c Config, cause error) error {
 // It returns nil while a daemon runs. Only the daemon's user and root can call it.
 func Kept(c Config) []string {
 	d := daemon{Config: c.complete()}
+	if _, err := ReadReport(c); !errors.Is(err, ErrNoDaemon) {
+		return nil
+	}
 	if was, _ := d.load(); was != nil {
 		return was.Kept
 	}

@@ -6,13 +6,19 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/o2cb-go/o2cb/init/clinit/board"
+	"github.com/o2cb-go/o2cb/init/clinit/cltab"
+	"github.com/o2cb-go/o2cb/init/clinit/group"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/placement"
+	"github.com/o2cb-go/o2cb/libo2cb/conf"
 )
 
 // How long a command waits for news from the other nodes, in looks at the cluster.
@@ -37,20 +43,35 @@ func (d *daemon) consult(ask func() error) error {
 	}
 }
 
-// guard repeats an attempt while its refusal may be based on old news.
-func (d *daemon) guard(try func() error) error {
-	for began := time.Now(); ; time.Sleep(d.poll / 4) {
+// guard repeats an attempt while its refusal may be based on old news. It gives up when the client has: that may have
+// typed other commands since.
+func (d *daemon) guard(r request, try func() error) error {
+	for began := time.Now(); ; {
 		err := try()
 		refusal, is := errors.AsType[*placement.UnreadyError](err)
 		if waited := time.Since(began); !is || waited > unsureLooks*d.poll || waited > newsLooks*d.poll && !refusal.Unsure {
 			return err
 		}
+		if time.Sleep(d.poll / 4); hungUp(r.conn) {
+			return err
+		}
 	}
 }
 
+// hungUp reports whether a client has closed its connection. One that has only ended its requests still waits.
+func hungUp(conn *net.UnixConn) (is bool) {
+	raw, err := conn.SyscallConn()
+	return err != nil || raw.Control(func(fd uintptr) {
+		polled := []unix.PollFd{{Fd: int32(fd)}}
+		_, _ = unix.Poll(polled, 0)
+		is = polled[0].Revents&unix.POLLHUP != 0
+	}) != nil || is
+}
+
 // evacuate drains a node unless a group would have nowhere to go. It returns the groups that are interrupted.
-func (d *daemon) evacuate(node string) (moving []string, err error) {
-	err = d.guard(func() error {
+func (d *daemon) evacuate(r request) (moving []string, err error) {
+	node := r.Node
+	err = d.guard(r, func() error {
 		return d.member.DrainIf(d.context, node, func(drained []string) error {
 			return d.consult(func() (err error) {
 				moving, err = d.placement.MayDrain(cmp.Or(node, d.node), drained)
@@ -77,12 +98,12 @@ func (d *daemon) drainWarning(node string) string {
 }
 
 // freezeAll freezes or thaws all groups of a node, or of all nodes. It returns those of the cluster.
-func (d *daemon) freezeAll(node string, frozen bool) (names []string, notice string, err error) {
-	nodes := []string{node}
+func (d *daemon) freezeAll(r request) (names []string, notice string, err error) {
+	node, nodes, frozen := r.Node, []string{r.Node}, r.Do == "freeze-all"
 	var ownerless []string
-	err = d.guard(func() error {
+	err = d.guard(r, func() error {
 		return d.consult(func() error {
-			if why := d.placement.Unsure(""); why != "" {
+			if why := d.placement.Blind(); why != "" {
 				return &placement.UnreadyError{Reasons: []string{why}, Unsure: true}
 			}
 			for _, g := range d.engine.Groups() {
@@ -124,8 +145,12 @@ func (d *daemon) freeze(names, nodes []string, frozen bool) (notice string, err 
 		return "", errs[at]
 	}
 	for began := time.Now(); frozen; time.Sleep(d.poll / 10) {
-		late := ""
-		if d.consult(func() error { late = d.placement.Unfrozen(names, nodes); return nil }) != nil || late == "" {
+		late, absent := "", false
+		if d.consult(func() error { late, absent = d.placement.Unfrozen(names, nodes); return nil }) != nil || late == "" {
+			break
+		}
+		if absent {
+			notice = "warning: clinit does not run on " + late + ", which has groups. Start it before you edit its table"
 			break
 		}
 		if time.Since(began) > heardLooks*d.poll {
@@ -133,5 +158,29 @@ func (d *daemon) freeze(names, nodes []string, frozen bool) (notice string, err 
 			break
 		}
 	}
+	if len(names) > 1 && len(d.member.View().Here) > 1 {
+		return notice, nil // another node needs more time to store so many wishes than each one waits for it
+	}
 	return notice, cmp.Or(errs...)
+}
+
+// droppedFrozen returns an error for each frozen group that runs, and that a new table would end. Such an edit cannot wait
+// for the thaw: a renamed group would start beside the old one.
+func droppedFrozen(old, next *cltab.Table, r Report) (wrong conf.Findings) {
+	for _, g := range r.Groups {
+		level, frozen, thaw := g.Level, g.Frozen, "clinit thaw --all"
+		if c := g.Cluster; c != nil {
+			if thaw = "clinit thaw " + g.Name; c.There != "" {
+				level, _, _ = strings.Cut(c.There, " ")
+				frozen = c.Frozen
+			}
+		}
+		if frozen && group.Serves(old.Group(g.Name), level) &&
+			(!group.Serves(next.Group(g.Name), level) || slices.Contains(old.Cluster, g.Name) != slices.Contains(next.Cluster, g.Name)) {
+			wrong = append(wrong, conf.Finding{Pos: conf.Pos{File: r.Table, Line: 1, Column: 1}, Severity: "error", Code: cltab.CodeOwned,
+				Found: "an edit that would end the frozen group " + g.Name, Expected: "its lines of the level " + level + ", as a group of the same kind",
+				Mend: "undo the edit, or type " + thaw + " and then clinit again"})
+		}
+	}
+	return wrong
 }

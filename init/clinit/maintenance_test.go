@@ -3,13 +3,16 @@
 package clinit
 
 import (
+	"context"
 	"errors"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
+	"time"
 )
 
 // logged returns the lines of a group whose server notes its start and its end in SHARED/log.
@@ -48,15 +51,18 @@ func TestDrainSafely(t *testing.T) {
 	t.Parallel()
 	all, shared := servers(t, 2, logged("web")+"web:t:test,:test:! rm SHARED/broken\n:::cluster:web\n", patient)
 	a, b := all[0], all[1]
+	put(t, all, "web", 1)
 	put(t, all, "web", 0)
 	do(t, a.client.DrainSafely(a.context(), "node1"))
-	history(shared)
+	eventually(t, "the server has started", func() bool { return strings.HasSuffix(history(shared), "+web") })
 	stranded, is := errors.AsType[*StrandedError](a.client.DrainSafely(a.context(), ""))
 	if !is || stranded.Error() != "group web has nowhere to go: node1 is drained; fix: clinit undrain node1" || history(shared) != "" {
 		t.Fatalf("after a forgotten undrain: %v", stranded)
 	}
 
-	do(t, a.client.UndrainBack(a.context(), "node1"))
+	if do(t, a.client.UndrainBack(a.context(), "node1")); !a.serves("web")() {
+		t.Fatal("a group has moved back that had left before the drain")
+	}
 	touch(t, shared, "broken")
 	if err := a.client.DrainSafely(a.context(), ""); !errors.Is(err, ErrNotMoved) {
 		t.Fatalf("the group fails on the other node, and the drain returns %v", err)
@@ -99,6 +105,25 @@ func TestDrainBothAtOnce(t *testing.T) {
 	}
 }
 
+// TestCanceledDrain: a drain whose client has given up does not take effect later.
+func TestCanceledDrain(t *testing.T) {
+	t.Parallel()
+	all, _ := servers(t, 2, logged("web")+":::cluster:web\n", func(c *Config) { c.poll = time.Second })
+	r := all[0]
+	put(t, all, "web", 0)
+	do(t, r.client.DrainSafely(r.context(), "node1"))
+	ctx, cancel := context.WithTimeout(t.Context(), r.config.poll/2)
+	defer cancel()
+	if err := r.client.DrainSafely(ctx, ""); err == nil {
+		t.Fatal("the last node was drained")
+	}
+	do(t, r.client.UndrainBack(r.context(), "node1"))
+	time.Sleep(newsLooks * r.config.poll) // nothing is to happen
+	if report, err := r.client.Report(r.context()); err != nil || report.Cluster.Drained != nil {
+		t.Errorf("the cluster is %+v, %v", report.Cluster, err)
+	}
+}
+
 // TestMaintenanceMode: an edit and a stop of the daemon leave frozen groups alone, local ones too.
 func TestMaintenanceMode(t *testing.T) {
 	t.Parallel()
@@ -113,6 +138,15 @@ func TestMaintenanceMode(t *testing.T) {
 	edited := strings.NewReplacer("SHARED", shared, "0.2", "0.3").Replace(table)
 	if p, err := PreviewTable(a.config, edited); err != nil || len(p.Effects) != 2 || !strings.Contains(p.Effects[0], "is frozen") {
 		t.Errorf("the preview is %+v, %v", p, err)
+	}
+	for _, r := range all {
+		eventually(t, "the freeze is known", func() bool { return r.group("web").Cluster.Frozen })
+		for _, ending := range []string{strings.ReplaceAll(edited, "web", "site"), strings.ReplaceAll(edited, "own:a:run,", "own:a:more,"), edited + ":::cluster:own\n"} {
+			r.write(ending)
+			if err := r.client.Reread(r.context()); err == nil || !strings.Contains(err.Error(), "would end the frozen group") {
+				t.Fatalf("%s reads a table that ends a frozen group: %v", r.config.node, err)
+			}
+		}
 	}
 	a.write(edited)
 	do(t, a.client.Reread(a.context()))
@@ -156,17 +190,11 @@ func TestFrozenGroupKeepsWhatItNeeds(t *testing.T) {
 		t.Fatalf("at the stop the groups did %q", h)
 	}
 	r.start()
-	r.tell("own", "run", Done)
-	r.stop(nil)
-	if h := history(shared); h != "+own -own" {
-		t.Fatalf("with the next daemon the groups did %q", h)
-	}
-	r.start()
-	eventually(t, "the stopped group starts as at a boot", r.serves("own"))
-	r.stop(nil)
-	history(shared)
+	eventually(t, "the stopped group starts as at a boot", func() bool { return r.serves("own")() && strings.Contains(history(shared), "+own") })
+	r.stop(ErrLeave)                                             // as after a crash
+	do(t, os.Remove(filepath.Join(r.config.Dir, "report.json"))) // its process is this one
 	do(t, r.client.Shutdown(r.context()))
-	if h := history(shared); h != "-web -fs" || Kept(r.config) != nil {
+	if h := history(shared); strings.Count(h, "-") != 3 || strings.Index(h, "-web") > strings.Index(h, "-fs") || Kept(r.config) != nil {
 		t.Errorf("at the shutdown the groups did %q", h)
 	}
 }
@@ -179,6 +207,13 @@ func TestAfterLocal(t *testing.T) {
 			t.Parallel()
 			all, _ := servers(t, 2, logged("web")+logged("fs")+":::check:fs=--interval=1s --retries=1 --timeout=1m test ! -e DIR/broken\n:::cluster:web\n"+setting, patient)
 			put(t, all, "web", 0)
+			server := all[0].group("web").Lines[0].Pid
+			crashed := all[0].group("fs").Lines[0].Pid
+			do(t, syscall.Kill(crashed, syscall.SIGKILL))
+			eventually(t, "fs is respawned", func() bool { return all[0].group("fs").Restarts > 0 && all[0].serves("fs")() })
+			if web := all[0].group("web"); web.State != Done || web.Lines[0].Pid != server {
+				t.Fatalf("after one crash of fs, web is %+v", web)
+			}
 			touch(t, filepath.Dir(all[0].config.Table), "broken")
 			eventually(t, "web has moved", all[1].serves("web"))
 			eventually(t, "the reason is known", func() bool {

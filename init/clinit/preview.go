@@ -61,7 +61,7 @@ func PreviewTable(c Config, text string) (p Preview, err error) {
 	}
 	e.followers()
 	p.Changed, p.Effects = true, e.effects
-	p.Refused = droppedGuests(e.old, e.next, func(name string) bool { return e.running[name] != "" })
+	p.Refused = append(droppedGuests(e.old, e.next, func(name string) bool { return e.running[name] != "" }), droppedFrozen(e.old, e.next, report)...)
 	return p, nil
 }
 
@@ -105,7 +105,7 @@ func (e *edit) readReport(r Report) {
 func (e *edit) follow(g *group.Group) {
 	name, policy := g.Name, e.next.Policy(g.Name)
 	stops, starts := g.Preview(e.next.Group(name), time.Now())
-	if g.Frozen && (slices.Contains(e.old.Cluster, name) || !slices.Contains(e.next.Cluster, name)) {
+	if g.Frozen {
 		if g.Last != nil {
 			e.note(name, "is frozen, and follows its new lines at the thaw")
 		}

@@ -3,6 +3,8 @@
 package clinit
 
 import (
+	"net"
+
 	"github.com/o2cb-go/o2cb/init/clinit/group"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
 )
@@ -28,7 +30,8 @@ type request struct {
 
 	Limited bool `json:"limited,omitempty"` // of a wait: the client has a time limit of its own
 
-	patient bool // the client waits for the next daemon
+	patient bool          // the client waits for the next daemon
+	conn    *net.UnixConn // on which the daemon has got it
 }
 
 // answer is what it gets.

@@ -21,7 +21,7 @@ type source struct {
 	text     string        // of the table that is used
 	read     string        // the text that was read last
 	wrong    conf.Findings // the errors in it
-	recheck  bool          // they are about agents or guests, and can end without a change of the text
+	recheck  bool          // they are about agents, guests or frozen groups, and can end without a change of the text
 	vetted   vetted
 	warnings conf.Findings // what was probably not meant in the table that is used
 }
@@ -68,7 +68,7 @@ func (d *daemon) reread() conf.Findings {
 	table, findings := cltab.Parse(d.Table, text)
 	t.read, t.wrong, d.dirty = text, errorsOf(findings), true
 	if t.recheck = false; len(t.wrong) == 0 {
-		t.wrong = slices.Concat(d.wrongAgents(table, text), droppedGuests(t.Table, table, d.placement.GuestRuns))
+		t.wrong = slices.Concat(d.wrongAgents(table, text), droppedGuests(t.Table, table, d.placement.GuestRuns), droppedFrozen(t.Table, table, d.report()))
 		t.recheck, findings = len(t.wrong) > 0, append(findings, t.wrong...)
 	}
 	d.logFindings(findings, f.names)

@@ -76,7 +76,8 @@ func (d *daemon) converse(conn *net.UnixConn) {
 		}
 		a := refuse(codeRequest, fmt.Errorf("no request: one JSON document a line, of at most %d bytes", maxRequest))
 		if err == nil {
-			a = d.answer(r, conn)
+			r.conn = conn
+			a = d.answer(r)
 		}
 		_ = conn.SetWriteDeadline(time.Now().Add(slowness))
 		if json.NewEncoder(conn).Encode(a) != nil || err != nil {
@@ -86,10 +87,10 @@ func (d *daemon) converse(conn *net.UnixConn) {
 }
 
 // answer does what a request wants.
-func (d *daemon) answer(r request, conn *net.UnixConn) answer {
+func (d *daemon) answer(r request) answer {
 	switch r.Do {
 	case "wait", "moved", "drained", "evacuated", "returned":
-		return d.wait(r, conn)
+		return d.wait(r, r.conn)
 	case "move", "freeze", "thaw", "freeze-all", "thaw-all", "drain", "evacuate", "undrain", "halt", "form":
 		return d.command(r, answer{Version: protocolVersion, OK: true})
 	case "clear":

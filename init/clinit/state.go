@@ -32,7 +32,7 @@ type state struct {
 	Halting bool
 	Keeps   bool     `json:",omitempty"` // frozen groups are spared
 	Ended   bool     `json:",omitempty"` // the daemon has stopped all other groups, so the next one starts them as at a boot
-	Kept    []string `json:",omitempty"` // the groups that it has spared; libo2cb/usage reads this too
+	Kept    []string `json:",omitempty"` // the groups that outlive it because of a freeze; libo2cb/usage reads this too
 	engine.Record
 	Owned map[string]placement.Record // groups of the cluster
 }
@@ -71,7 +71,7 @@ func (d *daemon) begin(ctx context.Context) error {
 		return err
 	}
 	d.engine = engine.New(engine.Options{Log: d.Log, Now: time.Now, Private: d.private, SaveOutput: save, Post: d.post, Changed: d.change, Overload: d.overload}, host, was.Record, d.table.Table)
-	d.setUpCluster(was.Owned)
+	d.setUpCluster(was)
 	for _, g := range d.engine.Groups() {
 		d.hook.known[g.Name] = GroupStatus{g.Name, g.Shown, g.State} // the daemon before has said it
 	}
@@ -129,12 +129,8 @@ func (d *daemon) firstTable(was *state) error {
 }
 
 func (d *daemon) save() error {
-	var kept []string
-	if d.ended {
-		kept = d.placement.Kept()
-	}
 	text, err := json.Marshal(state{Version: stateVersion, Boot: member.BootID(), Table: d.table.text, Halting: d.halting,
-		Keeps: d.keepsFrozen, Ended: d.ended, Kept: kept, Record: d.engine.Record(), Owned: d.placement.Records()})
+		Keeps: d.keepsFrozen, Ended: d.ended, Kept: d.placement.Kept(), Record: d.engine.Record(), Owned: d.placement.Records()})
 	if err != nil || bytes.Equal(text, d.saved) && exists(d.statePath()) {
 		return err
 	}

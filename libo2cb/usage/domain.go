@@ -167,7 +167,7 @@ func (v *View) domains(ctx context.Context, mounts *procfs.Mounts, files search)
 			d.Where = where
 		}
 	}
-	if d := known[clinitDomain]; d != nil {
+	if d := known[clinitDomain]; d != nil && len(d.Holders) == 0 {
 		d.Frozen = v.frozenGroups()
 	}
 	var all []Domain

@@ -81,6 +81,8 @@ func testMaintenance(t *testing.T, system initSystem) {
 	says(t, beta, "clinit thaw --all && clinit --wait web run", 1, "clinit does not run on alpha")
 	alpha.MustShell("mount /srv/data && " + service("start"))
 	booted.Await(t, alpha, "clstat")
+	alpha.MustShell("clinit freeze --all && " + service("stop") + " && " + service("start"))
+	booted.Await(t, alpha, "clinit thaw --all && clstat")
 	if now := alpha.MustShell(servers).Stdout; now != pids {
 		t.Errorf("the next daemon has the servers %q, want %q", now, pids)
 	}

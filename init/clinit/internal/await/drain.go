@@ -137,13 +137,16 @@ const bulletinLooks = 10
 // returned answers when a node is ready for the groups that its drain has moved, and names them.
 func (w *Wait) returned(node string) *Result {
 	v := w.p.View()
-	obstacle := w.p.Unsure("")
+	obstacle := w.p.Blind()
 	if w.absent(node) {
 		obstacle = w.p.Unsure(node)
 	}
-	silent := func(other string) bool { return other != w.p.Node && v.Bulletins[other] == nil }
-	if obstacle == "" && slices.ContainsFunc(v.Here, silent) && w.lasts("silent") < bulletinLooks*w.p.Look {
-		return nil
+	r := &Result{Node: node}
+	if at := slices.IndexFunc(v.Here, func(other string) bool { return other != w.p.Node && v.Bulletins[other] == nil }); at >= 0 && obstacle == "" {
+		if w.lasts("silent") < bulletinLooks*w.p.Look {
+			return nil
+		}
+		r.Why = "warning: clinit on " + v.Here[at] + " is an older version, and does not tell which groups the drain has brought. Use clinit move for them"
 	}
 	w.Groups = nil
 	for _, g := range w.p.Engine.Groups() {
@@ -152,7 +155,7 @@ func (w *Wait) returned(node string) *Result {
 		}
 	}
 	if obstacle == "" {
-		return &Result{Node: node}
+		return r
 	}
 	if w.stays(obstacle) && !(w.Limited && w.absent(node)) {
 		return refuse(Impossible, "%s is undrained, but no group has moved back: %s", node, obstacle)

@@ -136,7 +136,7 @@ func leaves(f *Facts, m Memory) (Memory, string) {
 	case m.Leaving != Fine:
 	case f.Member.Ending:
 		m.Leaving = DaemonEnds
-	case !f.Table.Has && !g.Frozen:
+	case !f.Table.Has:
 		m.Leaving = NotInTable
 	case f.Lease.Asked:
 		m.Leaving = WasAsked

@@ -89,6 +89,16 @@ func (e *Engine) Freeze(name string, frozen bool) {
 	}
 }
 
+// Frozen returns the names of the frozen groups.
+func (e *Engine) Frozen() (names []string) {
+	for _, g := range e.groups {
+		if g.Frozen {
+			names = append(names, g.Name)
+		}
+	}
+	return names
+}
+
 // HaltAll stops all groups, except those that the caller spares.
 func (e *Engine) HaltAll(spares func(name string) bool) {
 	for _, g := range e.groups {

@@ -9,8 +9,12 @@ import (
 
 // End stops all groups, because the daemon ends. With keep, the frozen groups keep running, and so do those that they
 // need. A guest whose lease it has may still migrate, so package decide stops it.
-func (p *Placement) End(keep bool) {
+// kept are the groups that an earlier daemon has chosen, which was killed during its end.
+func (p *Placement) End(keep bool, kept ...string) {
 	p.ending, p.kept = true, make(map[string]bool)
+	for _, name := range kept {
+		p.kept[name] = true
+	}
 	for _, g := range p.Engine.Groups() {
 		if keep && g.Frozen {
 			p.keep(g.Name)
@@ -30,8 +34,13 @@ func (p *Placement) keep(name string) {
 	}
 }
 
-// Kept returns the groups that outlive this daemon.
-func (p *Placement) Kept() []string { return slices.Sorted(maps.Keys(p.kept)) }
+// Kept returns the groups that outlive this daemon. Before End, these are the frozen ones.
+func (p *Placement) Kept() []string {
+	if p.ending {
+		return slices.Sorted(maps.Keys(p.kept))
+	}
+	return p.Engine.Frozen()
+}
 
 // Ended reports whether End has stopped all that it can.
 func (p *Placement) Ended() bool {

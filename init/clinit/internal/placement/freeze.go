@@ -6,7 +6,7 @@ import "slices"
 
 // frozen reports whether a group is frozen. A local group is frozen together with its node.
 func (p *Placement) frozen(name string) bool {
-	if seen, is := p.seen(name); is {
+	if seen, _ := p.seen(name); seen.Known {
 		return seen.Wish.Frozen
 	}
 	return p.here(name).Frozen
@@ -30,18 +30,18 @@ func (p *Placement) freeze() {
 	}
 }
 
-// Unfrozen returns a node that is there and has not followed the freeze of these groups and nodes yet, or "".
-// An older daemon never does: it has no bulletin.
-func (p *Placement) Unfrozen(names, nodes []string) string {
-	for _, node := range p.view.Here {
-		b := p.view.Bulletins[node]
-		late := slices.Contains(nodes, node) && (b == nil || !b.Frozen)
+// Unfrozen returns a node that has not followed the freeze of these groups and nodes yet, or "". An older daemon never
+// does: it has no bulletin. A node without a daemon counts only if it has one of the groups, and comes last.
+func (p *Placement) Unfrozen(names, nodes []string) (node string, absent bool) {
+	for _, node := range slices.Concat(p.view.Here, p.view.Missing()) {
+		b, absent := p.view.Bulletins[node], !slices.Contains(p.view.Here, node)
+		late := slices.Contains(nodes, node) && !absent && (b == nil || !b.Frozen)
 		for _, name := range names {
-			late = late || p.view.Groups[name].Holder == node && (b == nil || p.Outcome(p.here(name)).Old)
+			late = late || p.view.Groups[name].Holder == node && (absent || b == nil || p.Outcome(p.here(name)).Old)
 		}
 		if late && node != p.Node {
-			return node
+			return node, absent
 		}
 	}
-	return ""
+	return "", false
 }

@@ -97,15 +97,15 @@ func (p *Placement) missingLocal(name string) string {
 }
 
 // localDown returns a local group that has to run before another one, and has failed or was stopped. One that only
-// starts, or waits for a group of the cluster, is not down.
+// starts, respawns a line, or waits for a group of the cluster is not down.
 func (p *Placement) localDown(name string) string {
 	for _, first := range p.table.After(name) {
 		if p.groups[first] != nil {
 			continue
 		}
 		g := p.here(first)
-		restarts, _ := p.Engine.Restarted(first, p.table.Restarts(first).Within)
-		if g.Trouble != "" || g.Broken != "" || g.Stuck || !p.Serves(first, g.Wanted) || restarts > 0 && !p.ready(first, g.Shown, g.State) {
+		recovers := !g.Relapsed.IsZero() && p.Now().Sub(g.Relapsed) < p.table.Restarts(first).Within && !p.ready(first, g.Shown, g.State)
+		if g.Ill != "" || g.Broken != "" || g.Stuck || recovers || !p.Serves(first, g.Wanted) {
 			return first
 		}
 		if earlier := p.localDown(first); earlier != "" {

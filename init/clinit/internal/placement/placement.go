@@ -127,7 +127,7 @@ func (p *Placement) Follow(table *cltab.Table, text string) bool {
 		}
 	}
 	for _, name := range p.names() {
-		if !p.index.cluster[name] && !known[name].Mine && !p.here(name).Frozen {
+		if !p.index.cluster[name] && !known[name].Mine {
 			p.end(name) // a daemon before this one had it
 		}
 	}

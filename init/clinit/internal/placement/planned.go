@@ -73,7 +73,7 @@ func (p *Placement) Drained() []string {
 // the last one for a group that is on its way. drained are the nodes that are drained already.
 // It returns the groups that have to work after the drain: those that move, and those that stop meanwhile.
 func (p *Placement) MayDrain(node string, drained []string) (moving []string, err error) {
-	if why := p.Unsure(""); why != "" {
+	if why := p.Blind(); why != "" {
 		return nil, &UnreadyError{[]string{why}, true}
 	}
 	refusal, again := new(UnreadyError), slices.Contains(drained, node)
@@ -93,6 +93,9 @@ func (p *Placement) MayDrain(node string, drained []string) (moving []string, er
 		moving = p.withFollowers(moving, name)
 		ready, blocked := p.standby(name, append(slices.Clone(drained), node))
 		var reasons []string
+		for _, hung := range p.view.Hung {
+			reasons = append(reasons, "clinit on "+hung+" is stopped or hangs; fix: restart it there")
+		}
 		for _, b := range blocked {
 			if b.Node != node {
 				reasons = append(reasons, b.What+"; fix: "+b.Fix)
@@ -133,13 +136,19 @@ func (p *Placement) withFollowers(list []string, name string) []string {
 	return list
 }
 
-// Unsure returns why this node cannot tell whether a node would take groups, or "". Without a node it is about the own view.
+// Blind returns why this node cannot judge the cluster, or "".
+func (p *Placement) Blind() string {
+	v := &p.view
+	if !v.Read || v.Stale || v.All == nil || slices.ContainsFunc(p.names(), func(name string) bool { return !v.Groups[name].Known || v.Groups[name].Unsure }) {
+		return "this node does not know the state of the cluster; to see why: o2cb_ctl status"
+	}
+	return ""
+}
+
+// Unsure returns why this node cannot tell whether a node would take groups, or "".
 func (p *Placement) Unsure(node string) string {
 	v := &p.view
 	switch b := v.Bulletins[node]; {
-	case !v.Read || v.Stale || v.All == nil || slices.ContainsFunc(p.names(), func(name string) bool { return !v.Groups[name].Known || v.Groups[name].Unsure }):
-		return "this node does not know the state of the cluster; to see why: o2cb_ctl status"
-	case node == "":
 	case !slices.Contains(v.Here, node):
 		return "node " + node + " is not there"
 	case p.hasOtherTable(node):
@@ -173,16 +182,16 @@ type Home struct {
 	Undrained bool `json:",omitempty"` // that drain is over, so the next one makes this record obsolete
 }
 
-// noteHome keeps the Home of a group while it stays on this node.
+// noteHome keeps the Home of a group while it stays on this node. It comes before note, and so sees the group arrive.
 func (p *Placement) noteHome(name string) {
 	g, seen := p.groups[name], p.view.Groups[name]
 	home, drained := g.Home, p.view.OthersDrained
 	switch {
+	case seen.Mine && !g.Here && slices.Contains(drained, g.last) && p.root(name) == name && !seen.Abandoned:
+		home = Home{Node: g.last}
 	case !g.Here:
 		home = Home{}
 	case !p.view.Read:
-	case seen.Mine && slices.Contains(drained, g.last) && p.root(name) == name && !home.Undrained && !seen.Abandoned:
-		home = Home{Node: g.last}
 	case home.Node != "" && !slices.Contains(drained, home.Node):
 		home.Undrained = true
 	case home.Undrained:

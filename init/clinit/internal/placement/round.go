@@ -40,8 +40,8 @@ func (p *Placement) place() {
 			continue
 		}
 		g, seen := p.groups[name], p.view.Groups[name]
-		p.note(name)
 		p.noteHome(name)
+		p.note(name)
 		p.noteFailover(name)
 		p.endSpared(name)
 		if g.decision.Do == decide.GiveUp && seen.Mine {

@@ -42,6 +42,7 @@ type daemon struct {
 type state struct {
 	Halting bool
 	Keeps   bool
+	Kept    []string
 	engine.Record
 	Owned map[string]placement.Record
 }
@@ -70,7 +71,7 @@ func (w *world) startDaemon(n *node) {
 	n.sweep(was.Runs())
 	d.engine = engine.New(engine.Options{Log: w.logger(n), Now: w.time, Private: func() bool { return false }, Post: d.post, Changed: d.change},
 		&n.machine, was.Record, d.table.Table)
-	d.place(was.Owned)
+	d.place(was.Owned, was.Kept...)
 	d.reread()
 	for g := range w.groups {
 		if w.groups[g].local && !d.halting && d.here(g).Wanted == "" {
@@ -81,13 +82,13 @@ func (w *world) startDaemon(n *node) {
 }
 
 // place creates the placement.
-func (d *daemon) place(was map[string]placement.Record) {
+func (d *daemon) place(was map[string]placement.Record, kept ...string) {
 	w, n := d.w, d.n
 	d.placement = placement.New(placement.Options{Node: n.name, Table: "cltab", Look: time.Second, Steady: time.Second, Log: w.logger(n),
 		Engine: d.engine, Member: d.member, Now: w.time, Uptime: func() time.Duration { return w.now - n.upAt + time.Second },
 		Reset: func(why string) { d.resets = why }, Changed: d.change}, was)
 	if d.halting {
-		d.placement.End(d.keeps)
+		d.placement.End(d.keeps, kept...)
 	}
 	d.placement.Follow(d.table.Table, d.table.text)
 	d.placement.Watch(n.network)
@@ -231,7 +232,7 @@ func (w *world) killDaemon(n *node, back time.Duration) {
 		return
 	}
 	if d.saved != nil {
-		text, err := json.Marshal(state{d.halting, d.keeps, d.engine.Record(), d.saved})
+		text, err := json.Marshal(state{d.halting, d.keeps, d.placement.Kept(), d.engine.Record(), d.saved})
 		if err != nil {
 			panic(err)
 		}

@@ -197,7 +197,9 @@ func (a *admin) maintain(at int) {
 		i := a.rng.IntN(len(a.nodes))
 		if d := a.nodes[i].daemon; a.oneIn(2) && d != nil {
 			a.tell("* node%d: systemctl stop clinit", i)
-			d.halt(true)
+			if d.halt(true); a.oneIn(3) {
+				d.doomed = a.between(1, 20)
+			}
 		} else {
 			a.install(i, edited)
 		}

@@ -3,6 +3,7 @@
 package clform
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -67,10 +68,9 @@ func (c *call) halt(ctx context.Context) error {
 		if run := running(r); len(run) > 0 {
 			return fmt.Errorf("no other node is there, and these groups run here: %s; %w", strings.Join(run, ", "), errForce)
 		}
-	case !c.force:
-		if err := c.warnOfOutage(ctx, r); err != nil {
-			return err
-		}
+	}
+	if err := c.warnOfOutage(ctx, r); err != nil {
+		return err
 	}
 	if err := c.stopFrozen(ctx, r); err != nil {
 		return err
@@ -96,16 +96,16 @@ func (c *call) halt(ctx context.Context) error {
 
 // warnOfOutage names the groups that no other node will take. At a terminal it asks whether to stop them.
 func (c *call) warnOfOutage(ctx context.Context, r clinit.Report) error {
-	var names []string
+	names := clinit.Kept(c.client.Config)
 	for _, g := range r.Groups {
 		if g.Cluster != nil && g.State != clinit.Configured && g.Summary() == "running" && len(g.Cluster.Standby) == 0 {
 			names = append(names, g.Name)
 		}
 	}
-	if names == nil {
+	if names == nil || c.force {
 		return nil
 	}
-	fmt.Fprintf(c.Err, "warning: no other node is ready for these groups, and clstat says why: %s\n", strings.Join(names, ", "))
+	fmt.Fprintf(c.Err, "warning: these groups are frozen, or no other node is ready for them: %s\n", strings.Join(names, ", "))
 	if !c.CanAsk() {
 		return nil
 	}
@@ -214,9 +214,7 @@ func (c *call) haltGroups(ctx context.Context, r clinit.Report) error {
 		err = c.quiet(ctx)
 	}
 	for _, g := range frozen {
-		if err == nil {
-			err = c.client.Freeze(ctx, g.Name)
-		}
+		err = cmp.Or(err, c.client.Freeze(context.WithoutCancel(ctx), g.Name))
 	}
 	return err
 }

@@ -76,7 +76,7 @@ func (c *call) end() (_ int, err error) {
 		return cli.StatusDone, err
 	}
 	defer c.service()()
-	if o != stop {
+	if o == shutdown { // a start that follows at once has replaced the job of a stop
 		return cli.StatusDone, clinit.End(c.config)
 	}
 	if err = clinit.EndExceptFrozen(c.config); bySystemd && len(clinit.Kept(c.config)) > 0 {

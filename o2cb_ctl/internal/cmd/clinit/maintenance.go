@@ -45,7 +45,9 @@ func (c *call) drain(ctx context.Context, client *clinit.Client, node string) er
 	case c.safe:
 		err = client.DrainSafely(ctx, node)
 	case c.CanAsk() && !c.edit.Yes:
-		_, err = client.TryDrain(ctx, node)
+		if _, err = client.TryDrain(ctx, node); err != nil && strings.HasPrefix(err.Error(), "unknown request") {
+			err = client.Drain(ctx, node) // the daemon is an older version
+		}
 	default:
 		err = client.Drain(ctx, node)
 	}
