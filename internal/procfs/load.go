@@ -4,6 +4,7 @@ package procfs
 
 import (
 	"fmt"
+	"path/filepath"
 	"runtime"
 )
 
@@ -12,8 +13,9 @@ import (
 func (f FS) Overload() string {
 	var load, stalled float64
 	var runnable int
+	online, _ := filepath.Glob(f.Path("sys/devices/system/cpu/cpu*/topology")) // NumCPU has only those of this process
 	text, _ := head(f.Path("proc/loadavg"))
-	if _, _ = fmt.Sscanf(string(text), "%f %f %f %d", &load, &load, &load, &runnable); runnable > 4*runtime.NumCPU() {
+	if _, _ = fmt.Sscanf(string(text), "%f %f %f %d", &load, &load, &load, &runnable); runnable > 4*max(len(online), runtime.NumCPU()) {
 		return fmt.Sprintf("%d tasks compete for its processors", runnable)
 	}
 	text, _ = head(f.Path("proc/pressure/memory")) // not every kernel has it

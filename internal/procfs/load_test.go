@@ -3,7 +3,10 @@
 package procfs
 
 import (
+	"errors"
+	"fmt"
 	"os"
+	"runtime"
 	"testing"
 )
 
@@ -24,5 +27,17 @@ func TestOverload(t *testing.T) {
 		if got := f.Overload(); got != c[2] {
 			t.Errorf("%q: got %q", c, got)
 		}
+	}
+}
+
+// TestOverloadOfPinnedDaemon: the kernel counts the tasks of all processors, also of those that this process may not use.
+func TestOverloadOfPinnedDaemon(t *testing.T) {
+	f, usable := New(t.TempDir()), runtime.NumCPU()
+	err := errors.Join(os.Mkdir(f.Path("proc"), 0o755), os.WriteFile(f.Path("proc/loadavg"), fmt.Appendf(nil, "1 1 1 %d/9999 1\n", 5*usable), 0o644))
+	for i := range 2 * usable {
+		err = errors.Join(err, os.MkdirAll(f.Path(fmt.Sprintf("sys/devices/system/cpu/cpu%d/topology", i)), 0o755))
+	}
+	if got := f.Overload(); got != "" || err != nil {
+		t.Errorf("got %q, %v", got, err)
 	}
 }
