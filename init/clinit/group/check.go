@@ -100,7 +100,7 @@ func (g *Group) answered(r *Run, status int, now time.Time) {
 	case status == 0:
 		*c = Check{First: c.First, Passed: true}
 	case status < 0: // its daemon has died meanwhile
-	case g.stalls(), (status == statusKilled || now.Sub(r.Since) >= slowFailure) && g.excuses(r, now):
+	case g.stalls(), r.inconclusive(now) && g.excuses(r, now):
 		c.Excused++
 	case c.Passed || now.Sub(c.First) >= r.Line.Watch.StartPeriod:
 		c.Fails, c.Last = c.Fails+1, now

@@ -48,12 +48,12 @@ func (g *Group) Stall(stalls bool, now time.Time) {
 
 func (g *Group) stalls() bool { return !g.stalled.IsZero() }
 
-// An overload explains the failure of a check that was killed, perhaps for lack of memory, or that was slow. Such a check
-// may have reached a timeout of its own. A quick failure is an answer.
-const (
-	statusKilled = 128 + 9
-	slowFailure  = 2 * time.Second
-)
+// inconclusive reports whether an overload can explain the failure of a check: it was killed, perhaps for lack of memory,
+// or it was slow and may have reached a timeout of its own. A quick failure is an answer, and so is an agent's "not running".
+func (r *Run) inconclusive(now time.Time) bool {
+	const killed, notRunning, slow = 128 + 9, 7, 2 * time.Second
+	return r.Status == killed || now.Sub(r.Since) >= slow && (r.Status != notRunning || r.Line.Agent() == "")
+}
 
 // SetOverloaded sets the function that reports whether this node is overloaded. Timeouts are then extended, and slow
 // failures of checks do not count, for at most four minutes.
@@ -62,7 +62,7 @@ func (g *Group) SetOverloaded(overloaded func() bool) { g.overloaded = overloade
 // excuses reports whether an overload excuses a run now.
 func (g *Group) excuses(r *Run, now time.Time) bool {
 	since := cmp.Or(r.Check.Overload, now)
-	if g.overloaded == nil || now.Sub(since) >= mostExcused || !g.overloaded() {
+	if g.overloaded == nil || now.Sub(since).Abs() >= mostExcused || !g.overloaded() {
 		return false
 	}
 	r.Check.Overload = since

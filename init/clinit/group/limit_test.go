@@ -140,6 +140,34 @@ func TestOverload(t *testing.T) {
 	}
 }
 
+// TestOverloadedMonitor: every agent is slow on an overloaded node. Its error is excused, but "not running" is an answer.
+func TestOverloadedMonitor(t *testing.T) {
+	for status, want := range map[int]State{1: Done, 7: Failed} {
+		s := newSim(t, "web:db:run,:ocf:heartbeat:pgsql\n")
+		s.group.SetOverloaded(func() bool { return true })
+		s.ask("run")
+		s.finish()
+		s.run(20 * second)
+		s.end(s.group.Runs[len(s.group.Runs)-1].ID, status, false)
+		if s.group.State != want {
+			t.Errorf("after status %d it is %s", status, s.group.State)
+		}
+	}
+}
+
+// TestOverloadAndClock: the record has only the wall clock. If that is set back, a hung service is still noticed.
+func TestOverloadAndClock(t *testing.T) {
+	s := newSim(t, watched("end:0s:0"))
+	s.group.SetOverloaded(func() bool { return true })
+	s.ask("run")
+	s.run(second)
+	check := s.group.Runs[1]
+	check.Line.Command, check.Check.Overload = "deaf", s.now.Add(time.Hour)
+	if s.run(5 * time.Minute); s.group.State != Failed {
+		t.Errorf("it is %s", s.group.State)
+	}
+}
+
 // TestOverloadedStop: a process that ends slowly is not STUCK, which could reset the node, before four more minutes.
 func TestOverloadedStop(t *testing.T) {
 	s := newSim(t, "web:a:run,:respawn:undead\n")
