@@ -205,7 +205,7 @@ func (c *Client) returns(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, cmp.Or(c.Config.restartLimit, restartLimit))
 	defer cancel()
 	for {
-		if was, _ := c.left(); was == nil || was.Ended || !was.Halting && stuck(was.Groups) != nil || bounded.Sleep(ctx, redialPause) != nil {
+		if was, _ := c.left(); was == nil || was.Ended || bounded.Sleep(ctx, redialPause) != nil {
 			return false
 		}
 		if conn, err := c.dial(ctx); err == nil {

@@ -4,12 +4,15 @@ package clinit
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"testing"
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/o2cb-go/o2cb/init/clinit/internal/member"
 )
 
 // TestWaitSurvivesRestart: a wait continues with the next daemon, and ends if the groups are stopped or no daemon comes.
@@ -43,6 +46,18 @@ func TestWaitSurvivesRestart(t *testing.T) {
 	r.stop(nil)
 	if err := <-waited; !errors.Is(err, ErrNoDaemon) && !errors.Is(err, ErrHalting) && !errors.As(err, new(*SupersededError)) {
 		t.Errorf("after a stop: %v", err)
+	}
+}
+
+// TestWaitSurvivesRestartInStop: a client also waits for the successor of a daemon that was stopping a group, as in a move.
+func TestWaitSurvivesRestartInStop(t *testing.T) {
+	t.Parallel()
+	c := Client{Config: Config{Dir: t.TempDir(), Table: os.DevNull, restartLimit: 2 * redialPause}}
+	record := fmt.Appendf(nil, `{"Version": %d, "Boot": %q, "Groups": [{"Name": "web", "Ending": true}]}`, stateVersion, member.BootID())
+	do(t, os.WriteFile(filepath.Join(c.Config.Dir, "state"), record, 0o600))
+	began := time.Now()
+	if _, _, err := c.Moved(t.Context(), "web", ""); !errors.Is(err, ErrNoDaemon) || time.Since(began) < c.Config.restartLimit {
+		t.Errorf("after %v: %v", time.Since(began), err)
 	}
 }
 
