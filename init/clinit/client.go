@@ -339,7 +339,7 @@ func (a answer) error(r request) error {
 	switch {
 	case a.Code == codeUnknown:
 		return &UnknownGroupError{r.Group}
-	case a.Code == codeHalting:
+	case a.Code == codeHalting, a.Code == codeRequest && a.Message == io.ErrUnexpectedEOF.Error(): // it has stopped reading during a wait
 		return ErrHalting
 	case a.Code == codeSuperseded:
 		return &SupersededError{Group: r.Group, Level: a.Level}

@@ -5,6 +5,7 @@ package clinit
 import (
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"testing"
@@ -58,6 +59,13 @@ func TestWaitSurvivesRestartInStop(t *testing.T) {
 	began := time.Now()
 	if _, _, err := c.Moved(t.Context(), "web", ""); !errors.Is(err, ErrNoDaemon) || time.Since(began) < c.Config.restartLimit {
 		t.Errorf("after %v: %v", time.Since(began), err)
+	}
+}
+
+// TestEndDuringWait: a daemon that ends stops reading, and its wait may take that for the end of the client.
+func TestEndDuringWait(t *testing.T) {
+	if err := refuse(codeRequest, io.ErrUnexpectedEOF).error(request{Do: "wait"}); !errors.Is(err, ErrHalting) {
+		t.Errorf("the client would not wait for the next daemon: %v", err)
 	}
 }
 
