@@ -178,12 +178,9 @@ func (c *Client) Stopped(ctx context.Context) error {
 		if err := c.Gone(ctx); err != nil {
 			return err
 		}
-		was, err := c.left()
-		if was == nil {
-			return err
-		}
-		if !was.Halting || !c.returns(ctx) { // the successor of a killed daemon completes the stop
-			if was, err = c.left(); was == nil {
+		if was, _ := c.left(); was == nil || !was.Halting || !c.returns(ctx) { // the successor of a killed daemon completes the stop
+			was, err := c.left()
+			if was == nil {
 				return err
 			}
 			return stuck(was.Groups)
