@@ -112,6 +112,9 @@ func (c *call) print(ctx context.Context, client *clinit.Client) error {
 
 // shutdown stops all groups and the daemon.
 func (c *call) shutdown(ctx context.Context) (int, error) {
+	if len(clinit.Kept(c.config)) > 0 { // this process stops them
+		defer c.service()()
+	}
 	client := c.client()
 	ctx, cancel := c.limited(ctx)
 	defer cancel()
