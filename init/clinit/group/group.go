@@ -37,8 +37,8 @@ type Group struct {
 	Used   bool   `json:",omitempty"` // lines have run at a level other than StopLevel and TestLevel
 	Failed string `json:",omitempty"` // describes the failed stop line of a strict group
 
-	// Last holds the lines that the next daemon does not find in the table: those of a strict group
-	// that was removed from it, and those of a frozen group after an edit.
+	// Last holds the group's lines if the next daemon does not find them in the table: after the
+	// removal of a strict group, and after an edit of a frozen group.
 	Last   []cltab.Line `json:",omitempty"`
 	Frozen bool         `json:",omitempty"` // the group keeps its lines, whatever the table says
 

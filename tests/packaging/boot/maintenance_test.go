@@ -52,7 +52,8 @@ func testMaintenance(t *testing.T, system initSystem) {
 	}
 	for _, n := range c.Nodes() {
 		n.WriteFile("/etc/cltab", []byte(maintenanceTable), 0o644)
-		n.MustShell("! test -d /run/systemd/system || systemctl -q enable clinit\n" + service("start"))
+		n.MustShell(`if test -d /run/systemd/system; then systemctl -q enable clinit
+			else ln -s /usr/lib/o2cb/init/clinit /etc/init.d && update-rc.d clinit defaults; fi && ` + service("start"))
 	}
 	const servers = "pgrep -xf 'sleep 100000[12]'"
 	// leave brings web to alpha, and leaves it there without a daemon.

@@ -146,7 +146,7 @@ func (w *Wait) returned(node string) *Result {
 		if w.lasts("silent") < bulletinLooks*w.p.Look {
 			return nil
 		}
-		r.Why = "warning: clinit on " + v.Here[at] + " is an older version, and does not tell which groups the drain has brought. Use clinit move for them"
+		r.Why = "warning: clinit on " + v.Here[at] + " is an older version, and does not report which groups the drain has brought. Use clinit move for them"
 	}
 	w.Groups = nil
 	for _, g := range w.p.Engine.Groups() {

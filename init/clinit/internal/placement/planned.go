@@ -145,7 +145,7 @@ func (p *Placement) Blind() string {
 	return ""
 }
 
-// Unsure returns why this node cannot tell whether a node would take groups, or "".
+// Unsure returns why this node does not know whether a node would take groups, or "".
 func (p *Placement) Unsure(node string) string {
 	v := &p.view
 	switch b := v.Bulletins[node]; {
