@@ -32,7 +32,7 @@ func actions() []action {
 		{key: "l", does: "locks", command: []string{"o2cb_ctl", "locks"}, reads: true},
 		{key: "a", does: "add a node", command: []string{"o2cb_ctl", "node", "add", "WORD"}, asks: "Name of the new node"},
 		{key: "r", does: "remove the node", on: nodes, command: []string{"o2cb_ctl", "node", "remove", "NAME"}},
-		{key: "d", does: "drain the node", on: nodes, command: []string{"clinit", "drain", "NAME"}},
+		{key: "d", does: "drain the node", on: nodes, command: []string{"clinit", "drain", "--safe", "NAME"}},
 		{key: "D", does: "end the drain", on: nodes, command: []string{"clinit", "undrain", "NAME"}},
 		{key: "m", does: "move the group", on: groups, command: []string{"clinit", "move", "NAME"}},
 		{key: "z", does: "freeze the group", on: groups, command: []string{"clinit", "freeze", "NAME"}},
