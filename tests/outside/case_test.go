@@ -27,6 +27,10 @@ func (r *run) runCase(f fault) *history.Case {
 		c.Allowed.Nodes = names(f.victims(s))
 	}
 	r.current, r.ended = c, make(map[*lab.Node]int)
+	if f.before != nil {
+		f.before(s)
+		c.Begin = r.now()
+	}
 	bootedAt := maps.Clone(r.bootedAt)
 	r.sleep(5*time.Second + s.delay)
 

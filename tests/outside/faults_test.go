@@ -26,7 +26,8 @@ const (
 // fault is one case. inject returns when the fault is repaired.
 type fault struct {
 	name     string
-	disks    []string // nil for all
+	disks    []string    // nil for all
+	before   func(scene) // runs before the record begins
 	inject   func(scene)
 	outage   time.Duration
 	victims  func(scene) []*lab.Node // see history.Allowed for these five
@@ -74,6 +75,8 @@ var faults = []fault{
 	{name: "stop-web", inject: func(s scene) { s.signal("pkill -STOP -x web-server") }, outage: restarted, restarts: []string{history.Web}},
 	{name: "kill-attach", disks: networked, inject: scene.killAttach, outage: unnoticed},
 	{name: "reboot", inject: scene.reboot, outage: restarted, victims: activeNode, causes: []string{"reboot"}},
+	{name: "patch", before: scene.preparePatch, inject: scene.patchInTurn, outage: restarted, victims: allNodes, causes: []string{"reboot"}},
+	{name: "patch-forget", before: scene.preparePatch, inject: scene.forgetUndrain, outage: restarted, victims: allNodes, causes: []string{"reboot"}},
 	{name: "remove-add", inject: scene.removeAndAdd, outage: restarted, victims: activeNode, clean: true},
 	{name: "standby", inject: scene.breakStandbys, outage: unnoticed, victims: standbyNodes, clean: true, then: "cut-active"},
 	{name: "upgrade", inject: scene.downgradeAndUpgrade, outage: unnoticed},

@@ -56,6 +56,8 @@ type Allowed struct {
 	Outage   time.Duration // the longest time that a client may wait
 	Causes   []string      // the correct answers of "why" for Nodes
 	Fenced   bool          // a fence device may switch Nodes off
+	// Moves is set if Nodes reboot in turn. It has each client's longest wait during "clinit move".
+	Moves map[string]time.Duration `json:",omitempty"`
 }
 
 // Why is the answer of "o2cb_ctl why" for a node that went down.

@@ -4,6 +4,7 @@ package history
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -33,6 +34,7 @@ func Check(c *Case) []Violation {
 	k.resets()
 	k.fences()
 	k.answers()
+	k.plannedWaits()
 	k.health()
 	k.why()
 	k.troubles()
@@ -98,6 +100,17 @@ func (k *checker) answers() {
 			} else if waited > limit {
 				k.report("answer", client.Name, "%s waited %.0f s; the limit is %.0f s", client, waited.Seconds(), limit.Seconds())
 			}
+		}
+	}
+}
+
+// plannedWaits compares the waits during planned work with those during a move. The margin is for a busy host, and
+// for clients that double the time between their retries.
+func (k *checker) plannedWaits() {
+	for _, name := range slices.Sorted(maps.Keys(k.Allowed.Moves)) {
+		move := k.Allowed.Moves[name]
+		if waited, limit := k.LongestWait(name), 2*move+Noticeable; waited > limit {
+			k.report("answer", name, "%s waited %.1f s, and %.1f s during a move; the limit is %.1f s", name, waited.Seconds(), move.Seconds(), limit.Seconds())
 		}
 	}
 }

@@ -91,6 +91,9 @@ func TestCheck(t *testing.T) {
 	fenced := func(allowed bool, node string) func(*Case) {
 		return func(c *Case) { c.Allowed.Fenced = allowed; insert(70, 71, Event{Kind: Fenced, Node: node})(c) }
 	}
+	moves := func(waits map[string]time.Duration) func(*Case) {
+		return func(c *Case) { c.Allowed.Moves = waits; insert(70, 71, Event{Kind: Reset, Node: "alpha"})(c) }
+	}
 	resumed := Event{Kind: Runs, Node: "alpha", Has: map[string]string{DB: "7", "db-address": "a"}}
 	for name, test := range map[string]struct {
 		change func(*Case)
@@ -115,6 +118,8 @@ func TestCheck(t *testing.T) {
 		"a fence that is forbidden":  {fenced(false, "alpha"), []string{"fence/node"}},
 		"a client that does not run": {func(c *Case) { c.Without = []string{NFS}; edit(Ack, "delta", 0, 140, silence(NFS))(c) }, nil},
 		"a slow failover":            {func(c *Case) { c.Allowed.Outage = at(60) }, []string{"answer/db", "answer/web", "answer/nfs", "answer/nfs-names", "answer/lock"}},
+		"waits as long as a move":    {moves(map[string]time.Duration{DB: at(40), Lock: at(40)}), nil},
+		"waits longer than a move":   {moves(map[string]time.Duration{DB: at(40), Web: at(30), Lock: at(1)}), []string{"answer/lock", "answer/web"}},
 		"a service that stays off":   {edit(Ack, "delta", 120, 140, silence(NFS)), []string{"answer/nfs"}},
 		"a node that stays away":     {edit(Ack, "alpha", 120, 140, silence(Lock)), []string{"answer/lock"}},
 		"healthy in an outage":       {edit(Says, "beta", 60, 61, healthy), []string{"health/status", "health/clstat"}},

@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// noticeable is the shortest time between two acknowledgements that counts as an outage.
-const noticeable = 5 * time.Second
+// Noticeable is the shortest time between two acknowledgements that counts as an outage.
+const Noticeable = 5 * time.Second
 
 // Client is one program that writes.
 type Client struct {
@@ -46,19 +46,36 @@ type Outage struct {
 }
 
 // Outages returns the outages of a client, in order.
-func (c *Case) Outages(client Client) []Outage {
+func (c *Case) Outages(client Client) []Outage { return c.gaps(client, Noticeable) }
+
+// LongestWait returns the longest time between two acknowledgements of a client, on any node. It leaves out the
+// time in which the client's own node rebooted.
+func (c *Case) LongestWait(name string) time.Duration {
+	var longest time.Duration
+	for _, client := range c.Clients() {
+		for _, o := range c.gaps(client, 0) {
+			ownReboot := func(e Event) bool { return e.Kind == Reset && e.Node == client.Node && o.From <= e.At && e.At <= o.To }
+			if client.Name == name && o.To-o.From > longest && !slices.ContainsFunc(c.Events, ownReboot) {
+				longest = o.To - o.From
+			}
+		}
+	}
+	return longest
+}
+
+func (c *Case) gaps(client Client, shortest time.Duration) []Outage {
 	var outages []Outage
 	last := c.Begin
 	for e := range c.Of(Ack) {
 		if !client.Sent(e) {
 			continue
 		}
-		if e.At-last >= noticeable {
+		if e.At-last >= shortest {
 			outages = append(outages, Outage{From: last, To: e.At})
 		}
 		last = e.At
 	}
-	if c.End-last >= noticeable {
+	if c.End-last >= shortest {
 		outages = append(outages, Outage{From: last, To: c.End, Open: true})
 	}
 	return outages

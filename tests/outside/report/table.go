@@ -77,7 +77,10 @@ func longestOutage(c *history.Case, name string) string {
 			longest = max(longest, o.To-o.From)
 		}
 	}
-	if longest == 0 {
+	if c.Allowed.Moves != nil {
+		longest = c.LongestWait(name)
+	}
+	if longest < history.Noticeable {
 		return "-"
 	}
 	return fmt.Sprintf("%.0f s", longest.Seconds())
