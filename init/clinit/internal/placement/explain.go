@@ -32,7 +32,7 @@ func (p *Placement) note(name string) {
 			p.Changed()
 		}
 		p.Engine.Hold(name, now.Left && !was.Mine)
-	case !now.Busy && now.Known && now.Holder != p.Node && g.Here:
+	case !now.Busy && now.Known && !now.Unsure && now.Holder != p.Node && g.Here:
 		g.Here = false
 		p.Changed()
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/group"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/await"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/decide"
+	"github.com/o2cb-go/o2cb/init/clinit/internal/member"
 )
 
 // admin does planned work on a cluster without faults, and forgets steps.
@@ -316,5 +317,21 @@ func TestSpread(t *testing.T) {
 	// Looks and calls are often a second late in this world, and no node waits for more than two. Chance alone spreads 2 of 9.
 	if t.Logf("%d of %d are even", even, tries); even < tries*3/4 {
 		t.Error("the groups do not spread")
+	}
+}
+
+// TestLeaseOfKeptGroup: a daemon that only stops a kept group releases its lease, although a slow look has not found the owner.
+func TestLeaseOfKeptGroup(t *testing.T) {
+	a := newAdmin(t, 1, 2, "")
+	a.freezeAll(0, true)
+	n := &a.nodes[a.runs(0)]
+	for n.daemon.halt(true); n.daemon != nil; {
+		a.pass(t, time.Second)
+	}
+	a.startDaemon(n)
+	n.daemon.halt(false)
+	n.daemon.member.update(0, func(g *member.Group) { g.Known, g.Unsure = true, true })
+	if n.daemon.placement.Prepare(); !n.daemon.placement.Records()["g0"].Here {
+		t.Error("the daemon has forgotten that the lease is this node's")
 	}
 }
