@@ -57,7 +57,7 @@ func TestFromPacemaker(t *testing.T) {
 	m.client.MustShell(served)
 	t.Logf("the commands of the downtime took %v", downtime.Round(time.Second))
 	typeThrough("clbuild")
-	booted.Together(t, m.nodes, intact+" && findmnt --options noatime /srv/data")
+	booted.Together(t, m.nodes, intact+" && findmnt --fstab --options +noatime /srv/data && findmnt --options +noatime /srv/data")
 	m.forgetMask(t, p)
 
 	typeThrough("fence --on")
