@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/o2cb-go/o2cb/init/clinit/group"
@@ -234,7 +235,7 @@ func (d *daemon) publish(r Report) error {
 // onStatus changes the status file, which may be on a volume that blocks. The loop then tries again each second.
 func (d *daemon) onStatus(change func() error) error {
 	_, err := bounded.Try(&d.statusGuard, 2*time.Second, func() (any, error) { return nil, change() })
-	if errors.Is(err, bounded.ErrSkipped) {
+	if errors.Is(err, syscall.EALREADY) {
 		d.fresh = time.Now().Add(time.Second - refresh)
 		return nil // the call that hangs was logged
 	}

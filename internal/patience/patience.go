@@ -10,6 +10,7 @@ import (
 	"context"
 	"errors"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -46,18 +47,14 @@ func Do[T any](ctx context.Context, limit time.Duration, late error, do func() (
 // Guard protects a loop from a call that it repeats, and that may hang. The loop waits for a hanging call only once.
 type Guard struct{ busy atomic.Bool }
 
-// Errors of [Try].
-var (
-	ErrLate    = errors.New("no answer in time")
-	ErrSkipped = errors.New("an earlier call has not returned")
-)
+var errLate = errors.New("no answer in time")
 
-// Try is like [Do], but does not call do while an earlier call has not returned.
+// Try is like [Do], but does not call do while an earlier call has not returned. The error is then EALREADY.
 func Try[T any](g *Guard, limit time.Duration, do func() (T, error)) (value T, err error) {
 	if g.busy.Swap(true) {
-		return value, ErrSkipped
+		return value, syscall.EALREADY
 	}
-	return Do(context.Background(), limit, ErrLate, func() (T, error) {
+	return Do(context.Background(), limit, errLate, func() (T, error) {
 		defer g.busy.Store(false)
 		return do()
 	})

@@ -4,6 +4,7 @@ package patience
 
 import (
 	"errors"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -15,7 +16,7 @@ func TestTry(t *testing.T) {
 		var g Guard
 		volume, began := make(chan struct{}), time.Now()
 		read := func() (bool, error) { <-volume; return true, nil }
-		for _, want := range []error{ErrLate, ErrSkipped, ErrSkipped} {
+		for _, want := range []error{errLate, syscall.EALREADY, syscall.EALREADY} {
 			if _, err := Try(&g, time.Second, read); !errors.Is(err, want) {
 				t.Errorf("got %v, want %v", err, want)
 			}
