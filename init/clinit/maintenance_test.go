@@ -180,7 +180,7 @@ func TestMaintenanceMode(t *testing.T) {
 // TestFrozenGroupKeepsWhatItNeeds: other groups stop with the daemon, and start with the next one. Shutdown stops all.
 func TestFrozenGroupKeepsWhatItNeeds(t *testing.T) {
 	t.Parallel()
-	all, shared := servers(t, 1, logged("web")+logged("fs")+logged("own")+":::cluster:web\n:::after:web=fs\n")
+	all, shared := servers(t, 1, strings.Replace(logged("web"), "'echo", "'sleep 1; echo", 1)+logged("fs")+logged("own")+":::cluster:web\n:::after:web=fs\n")
 	r := all[0]
 	put(t, all, "web", 0)
 	do(t, r.client.Freeze(r.context(), "web"))

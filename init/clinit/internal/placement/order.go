@@ -146,12 +146,15 @@ func (p *Placement) follower(name string, groups map[string]engine.Group) string
 	_, placed := p.seen(name)
 	quiet := p.published(name, func(level string, state group.State) bool { return !p.ready(name, level, state) })
 	for _, other := range p.table.Followers(name) {
-		remote := p.remote(other)
+		remote := p.remote(other) && groups[other].Level == "" // a new daemon does not have the leases of its groups yet
 		if remote && (p.ending || apart || !placed) {
 			continue // without the cluster, each node has a group of its own by this name
 		}
 		seen, _ := p.seen(other)
-		level, state := p.Shown(groups[other])
+		level, state := groups[other].Shown, groups[other].State
+		if remote {
+			level, state = p.Shown(groups[other])
+		}
 		if p.ending && state == group.Stuck {
 			continue // it will not stop, and the daemon has to end
 		}
