@@ -205,3 +205,14 @@ func TestShortage(t *testing.T) {
 		}
 	})
 }
+
+// TestCgroupRemoved: a line starts although systemd has removed its empty cgroup. A directory plays the cgroup.
+func TestCgroupRemoved(t *testing.T) {
+	own, _ := os.Executable()
+	p, heard := Sessions(t.TempDir(), own), make(ear, 9)
+	p.Cgroup = t.TempDir()
+	cmd := command("true", true, "")
+	p.Start(cmd, heard)
+	_ = os.Remove(p.cgroup(cmd.ID)) // it fails if the line was quicker
+	heard.expect(t, "started", "ended 0")
+}

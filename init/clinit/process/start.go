@@ -73,7 +73,7 @@ func (p *Place) Start(c Command, events Events) {
 			log, _ = c.Output.open(c.name()) // launch tries again, and reports the error
 			c.to = log
 		}
-		if err == nil {
+		for again := err == nil; again; again = err != nil && p.restore(c.ID, pending) {
 			process, err = retry(func() (*os.Process, error) { return p.launch(c) })
 		}
 		said := func() {}
@@ -111,6 +111,18 @@ func (p *Place) Start(c Command, events Events) {
 		said()
 		p.ended(c, log, status, events)
 	}()
+}
+
+// restore makes the cgroup of a starting run again, and reports whether it was missing. systemd removes the cgroups of a
+// stopped unit when their last process ends, which is just when the stop lines of a group without a daemon begin.
+func (p *Place) restore(id ID, pending *start) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.Cgroup == "" || pending.canceled {
+		return false
+	}
+	_, err := os.Stat(p.cgroup(id))
+	return errors.Is(err, os.ErrNotExist) && os.MkdirAll(p.cgroup(id), 0o755) == nil
 }
 
 // launch returns when the command has taken its place, or why it could not.
