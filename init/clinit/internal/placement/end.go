@@ -25,7 +25,7 @@ func (p *Placement) End(keep bool, kept ...string) {
 
 // keep spares a group that runs here, the groups that it needs, and those that could not run anywhere else.
 func (p *Placement) keep(name string) {
-	if g := p.here(name); p.kept[name] || !g.Occupies() || g.Ending {
+	if g := p.here(name); p.kept[name] || !g.Occupies() || g.Ending && !g.Held { // a stop that waits for a frozen group has not begun
 		return
 	}
 	p.kept[name] = true
@@ -49,7 +49,7 @@ func (p *Placement) Ended() bool {
 
 // endSpared stops a guest that End has spared, if its lease has gone since. A kept group that ends is waited for again.
 func (p *Placement) endSpared(name string) {
-	if g := p.here(name); g.Ending || g.Gone() {
+	if g := p.here(name); g.Ending && !g.Held || g.Gone() {
 		delete(p.kept, name)
 	}
 	if !p.ending || !p.IsGuest(name) || p.view.Groups[name].Mine || p.kept[name] {

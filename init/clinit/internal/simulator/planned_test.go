@@ -335,3 +335,18 @@ func TestLeaseOfKeptGroup(t *testing.T) {
 		t.Error("the daemon has forgotten that the lease is this node's")
 	}
 }
+
+// TestKeptGroupHoldsAStop: the daemon ends although the stop of a group waits for a frozen one.
+func TestKeptGroupHoldsAStop(t *testing.T) {
+	a := newAdmin(t, 1, 2, ":::with:g1=g0\n:::after:g1=g0\n")
+	at := a.runs(0)
+	a.typed(at, 1, "freeze g1", func(x *decide.Wish) { x.Frozen = true })
+	a.pass(t, 5*time.Second)
+	a.typed(at, haltWish, "halt", setTo(yes))
+	a.pass(t, time.Minute)
+	d := a.nodes[at].daemon
+	d.halt(true)
+	if a.pass(t, 3*time.Minute); a.nodes[at].daemon == d || a.runs(0) != at || a.runs(1) != at {
+		t.Errorf("the daemon has not ended, or has stopped a group: %q", a.starts())
+	}
+}
