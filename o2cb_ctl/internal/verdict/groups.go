@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/o2cb-go/o2cb/init/clinit"
-	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/doctor"
 )
 
@@ -50,8 +49,8 @@ func (f facts) groups() []Group {
 // withGroupProblems adds the problems of clinit to those of the kernel. A lost node gives one problem, not two.
 func (f facts) withGroupProblems(all []Problem, c Cluster) []Problem {
 	effect := "it cannot run the groups of /etc/cltab"
-	if at := slices.IndexFunc(f.status.Domains, func(d libo2cb.Domain) bool { return d.Frozen != nil }); at >= 0 {
-		effect = "nothing watches the frozen groups that still run here: " + Some(f.status.Domains[at].Frozen)
+	if f.kept != nil {
+		effect = "nothing watches the frozen groups that still run here: " + Some(f.kept)
 	}
 	all = append(all, f.clinit.problems(groupsCheck, effect)...)
 	if err := f.clinit.err; err != nil {

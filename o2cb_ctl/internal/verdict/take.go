@@ -28,6 +28,7 @@ type facts struct {
 	ownDevice bool              // this node has a fence file
 	notify    error             // why the messages of O2CB_NOTIFY do not arrive
 	clinit    daemon[clinit.Report]
+	kept      []string         // the groups that run without clinit
 	problems  []clinit.Problem // of clinit's report
 	table     *cltab.Table     // nil if it cannot be read, or is not needed
 	clnbd     daemon[clnbd.Report]
@@ -86,11 +87,12 @@ func differs(ctx context.Context, m *libo2cb.Manager, cluster string) bool {
 func (f *facts) readClinit(root string) {
 	d := &f.clinit
 	d.service = findService(root, "clinit")
-	switch report, err := clinit.ReadReport(clinit.Config{Dir: filepath.Join(root, clinit.DefaultDir)}); {
+	config := clinit.Config{Dir: filepath.Join(root, clinit.DefaultDir)}
+	switch report, err := clinit.ReadReport(config); {
 	case err == nil:
 		d.report, f.problems = &report, report.Problems()
 	case errors.Is(err, clinit.ErrNoDaemon):
-		d.stopped = true
+		d.stopped, f.kept = true, clinit.Kept(config)
 	default:
 		d.err = err
 	}
