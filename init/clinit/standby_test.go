@@ -31,9 +31,9 @@ func allReport(t *testing.T, all []*rig, want ...string) {
 // runOnFirst waits until all nodes know that web runs on the first one. On a busy machine another one can be quicker.
 func runOnFirst(t *testing.T, all []*rig) {
 	t.Helper()
-	if where(t, all, "run") != 0 {
-		eventually(t, "the move is accepted", func() bool { return all[0].client.MoveTo(all[0].context(), "web", "node0") == nil })
-	}
+	where(t, all, "run")
+	// A starved node can miss the two seconds for which a move reserves the group.
+	eventually(t, "the move succeeds", func() bool { return all[0].client.MoveAndWait(all[0].context(), "web", "node0") == nil })
 	for _, r := range all {
 		eventually(t, "the group runs on node0", func() bool { return r.group("web").Where() == "running on node0" })
 	}
