@@ -117,6 +117,7 @@ func TestCanceledDrain(t *testing.T) {
 	if err := r.client.DrainSafely(ctx, ""); err == nil {
 		t.Fatal("the last node was drained")
 	}
+	time.Sleep(r.config.poll) // an attempt that has begun is not canceled
 	do(t, r.client.UndrainBack(r.context(), "node1"))
 	time.Sleep(newsLooks * r.config.poll) // nothing is to happen
 	if report, err := r.client.Report(r.context()); err != nil || report.Cluster.Drained != nil {
@@ -223,6 +224,14 @@ func TestAfterLocal(t *testing.T) {
 			if err := all[1].client.MoveTo(all[1].context(), "web", "node0"); err == nil || !strings.Contains(err.Error(), "fs is down on node0") {
 				t.Errorf("a move back returns %v", err)
 			}
+			all[0].tell("fs", "stop", Done)
+			eventually(t, "the fix is the start of fs", func() bool {
+				o := all[1].group("web").Cluster.Obstacles
+				return len(o) == 1 && o[0].Fix == "on node0, type clinit fs run"
+			})
+			do(t, os.Remove(filepath.Join(filepath.Dir(all[0].config.Table), "broken")))
+			all[0].tell("fs", "run", Done)
+			eventually(t, "node0 is a standby again", func() bool { return len(all[1].group("web").Cluster.Standby) == 1 })
 		})
 	}
 }

@@ -192,7 +192,7 @@ func (d *daemon) report() Report {
 			report.Waits = strayLevel(g.Name, d.placement.Lines(g.Name), g.Wanted)
 		}
 		if _, placed := d.placement.Group(g.Name); g.Frozen && !placed {
-			report.Waits = "it is frozen, so a failed check does not restart it: clinit thaw --node " + d.node
+			report.Waits = "this node is in maintenance mode, so a failed check does not restart it: clinit thaw --all, or --node " + d.node
 		}
 		if g.Outdated {
 			report.Waits = strings.TrimPrefix(report.Waits+". Its changed lines take effect at the thaw", ". ")

@@ -83,7 +83,7 @@ func testMaintenance(t *testing.T, system initSystem) {
 	alpha.MustShell("mount /srv/data && " + service("start"))
 	booted.Await(t, alpha, "clstat")
 	alpha.MustShell("clinit freeze --all && " + service("stop") + " && " + service("start"))
-	booted.Await(t, alpha, "clinit thaw --all && clstat")
+	booted.Await(t, alpha, "clinit --wait thaw --all && clstat")
 	if now := alpha.MustShell(servers).Stdout; now != pids {
 		t.Errorf("the next daemon has the servers %q, want %q", now, pids)
 	}

@@ -72,7 +72,11 @@ func (p *Placement) Wanted(name string) bool {
 // that its last owner mounts at boot: they may be missing from this node's fstab.
 func (p *Placement) lacking(name string) member.Obstacle {
 	if local := p.localDown(name); local != "" {
-		return member.Obstacle{What: "group " + local + " is down on " + p.Node, Fix: "on " + p.Node + ", type clstat --why " + local, Left: true, Certain: true}
+		fix := "clstat --why " + local
+		if level := p.table.Boot[local]; p.Serves(local, level) && !p.Serves(local, p.here(local).Wanted) {
+			fix = "clinit " + local + " " + level
+		}
+		return member.Obstacle{What: "group " + local + " is down on " + p.Node, Fix: "on " + p.Node + ", type " + fix, Left: true, Certain: true}
 	}
 	if o := cmp.Or(p.checks.Obstacles[name], p.checks.Obstacles[""]); o.What != "" || p.groups[name] == nil {
 		return o

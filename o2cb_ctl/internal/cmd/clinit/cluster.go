@@ -30,7 +30,7 @@ var clusterVerbs = map[string]clusterVerb{
 func (c *call) cluster(ctx context.Context, verb string) (int, error) {
 	v, args := clusterVerbs[verb], c.args[1:]
 	if c.all || c.node != "" {
-		return cli.StatusDone, c.freezeAll(ctx, verb)
+		return c.freezeAll(ctx, verb)
 	}
 	if len(args) < v.least || len(args) > v.most {
 		return 0, cli.BadUsage(fmt.Errorf("%s takes %s; for a group or level of that name type clinit -- %s", verb, v.takes, verb))
@@ -70,14 +70,21 @@ func (c *call) clear(ctx context.Context, client *clinit.Client, group string) (
 	if err := client.Clear(ctx, group); err != nil || !c.waits {
 		return cli.StatusDone, err
 	}
+	return c.settled(ctx, client, group)
+}
+
+// settled waits until groups of the cluster have settled at their levels.
+func (c *call) settled(ctx context.Context, client *clinit.Client, groups ...string) (status int, _ error) {
 	report, err := client.Report(ctx)
-	at := slices.IndexFunc(report.Groups, func(g clinit.GroupReport) bool { return g.Name == group && g.Cluster != nil && g.Cluster.Wanted != "" })
-	if at < 0 {
-		return cli.StatusDone, err
+	for _, g := range report.Groups {
+		if !slices.Contains(groups, g.Name) || g.Cluster == nil || g.Cluster.Wanted == "" {
+			continue
+		}
+		state, err := client.Wait(ctx, g.Name, g.Cluster.Wanted)
+		if err != nil {
+			return 0, err
+		}
+		status = max(status, c.verdict(g.Name, state))
 	}
-	state, err := client.Wait(ctx, group, report.Groups[at].Cluster.Wanted)
-	if err != nil {
-		return 0, err
-	}
-	return c.verdict(group, state), nil
+	return status, err
 }

@@ -79,15 +79,21 @@ func (c *call) undrain(ctx context.Context, client *clinit.Client, node string) 
 	return client.UndrainBack(ctx, node)
 }
 
-// freezeAll freezes or thaws all groups, or those of a node.
-func (c *call) freezeAll(ctx context.Context, verb string) error {
-	change, done := c.client().FreezeAll, "frozen"
+// freezeAll freezes or thaws all groups, or those of a node. A thaw with --wait waits for the restarts that it causes.
+func (c *call) freezeAll(ctx context.Context, verb string) (int, error) {
+	ctx, cancel := c.limited(ctx)
+	defer cancel()
+	client := c.client()
+	change, done := client.FreezeAll, "frozen"
 	if verb == "thaw" {
-		change, done = c.client().ThawAll, "thawed"
+		change, done = client.ThawAll, "thawed"
 	}
 	groups, err := change(ctx, c.node)
 	if err == nil {
 		_, err = fmt.Fprintf(c.Out, "%s: %s\n", done, strings.Join(append(groups, "any local groups of "+cmp.Or(c.node, "all nodes")), ", "))
 	}
-	return err
+	if err != nil || verb != "thaw" || !c.waits {
+		return cli.StatusDone, err
+	}
+	return c.settled(ctx, client, groups...)
 }
