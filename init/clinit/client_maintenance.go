@@ -67,7 +67,7 @@ func (c *Client) moveBack(ctx context.Context, group, to string) error {
 		}
 		var state State
 		if state, err = c.Wait(ctx, g.Name, g.Cluster.Wanted); state == Failed || state == Stuck {
-			err = notMovedError(fmt.Sprintf("group %s is %s; clstat --why %[1]s says why", g.Name, state))
+			err = failedMove(g.Name, state)
 		}
 	}
 	return err
@@ -95,9 +95,13 @@ func (c *Client) MoveAndWait(ctx context.Context, group, to string) error {
 	case to != "" && node != to && state != Stuck:
 		return notMovedError(fmt.Sprintf("group %s is on %s; clstat --why %[1]s says on %[3]s why not there", group, node, to))
 	case state == Failed || state == Stuck:
-		return notMovedError(fmt.Sprintf("group %s is %s; clstat --why %[1]s says why", group, state))
+		return failedMove(group, state)
 	}
 	return nil
+}
+
+func failedMove(group string, state State) error {
+	return notMovedError(fmt.Sprintf("group %s is %s; clstat --why %[1]s says why", group, state))
 }
 
 // notMovedError is an ErrNotMoved with its own text.

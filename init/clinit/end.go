@@ -19,16 +19,11 @@ import (
 func End(c Config) error { return end(c, ErrHalting) }
 
 // EndExceptFrozen is like End, but the frozen groups keep running.
-func EndExceptFrozen(c Config) error {
-	if was, _ := (&daemon{Config: c.complete()}).load(); was != nil && was.Ended && was.Kept != nil {
-		return nil
-	}
-	return end(c, nil)
-}
+func EndExceptFrozen(c Config) error { return end(c, nil) }
 
 func end(c Config, cause error) error {
 	d := daemon{Config: c.complete()}
-	if was, err := d.load(); was == nil {
+	if was, err := d.load(); was == nil || cause == nil && was.Ended && was.Kept != nil { // all others have been stopped
 		return err
 	}
 	ctx, cancel := context.WithCancelCause(context.Background())

@@ -90,7 +90,7 @@ func (d *daemon) converse(conn *net.UnixConn) {
 func (d *daemon) answer(r request) answer {
 	switch r.Do {
 	case "wait", "moved", "drained", "evacuated", "returned":
-		return d.wait(r, r.conn)
+		return d.wait(r)
 	case "move", "freeze", "thaw", "freeze-all", "thaw-all", "drain", "evacuate", "undrain", "halt", "form":
 		return d.command(r, answer{Version: protocolVersion, OK: true})
 	case "clear":

@@ -5,15 +5,14 @@ package clinit
 import (
 	"errors"
 	"io"
-	"net"
 	"time"
 
 	"github.com/o2cb-go/o2cb/init/clinit/internal/await"
 )
 
 // wait answers when what was asked for has come about, or cannot any more.
-func (d *daemon) wait(r request, conn *net.UnixConn) answer {
-	gone := make(chan struct{})
+func (d *daemon) wait(r request) answer {
+	conn, gone := r.conn, make(chan struct{})
 	_ = conn.SetReadDeadline(time.Time{})
 	go func() {
 		defer close(gone)
