@@ -1,0 +1,175 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package trust has the rule for files that root runs or obeys: the file and each folder above it
+// belong to root, and no other user can write them.
+//
+// Check a file when it is used. The result then holds until root changes something, because only
+// root can.
+package trust
+
+import (
+	"cmp"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+
+	"github.com/o2cb-go/o2cb/internal/shellword"
+)
+
+// Violation is a path that a user other than root can change.
+type Violation struct {
+	Path  string      // the path that was checked
+	Place string      // the file, folder or link on the way that breaks the rule
+	Owner int         // the owner of Place if that is the cause, otherwise 0
+	Mode  fs.FileMode // the mode of Place
+}
+
+// Problem says who can change what.
+func (v *Violation) Problem() string {
+	cause := fmt.Sprintf("has mode %04o", v.Mode.Perm())
+	switch {
+	case v.Owner != 0:
+		cause = fmt.Sprintf("belongs to user %d", v.Owner)
+	case v.isShared():
+		return fmt.Sprintf("users other than root can create %s, because all users can write to %s", v.Path, v.Place)
+	}
+	place := v.Place
+	if place == v.Path {
+		place = "it"
+	}
+	return fmt.Sprintf("users other than root can change %s, because %s %s", v.Path, place, cause)
+}
+
+// Fix says what to type. Taking a folder away from its user can break that user's programs, so the
+// advice then includes the alternative.
+func (v *Violation) Fix() string {
+	place := shellword.Quote(v.Place)
+	var commands []string
+	switch {
+	case v.Owner != 0 && v.Mode.Type() == fs.ModeSymlink:
+		commands = append(commands, "chown -h root "+place)
+	case v.Owner != 0:
+		commands = append(commands, "chown root "+place)
+	case v.isShared():
+		return "use a folder that only root can write to"
+	}
+	if v.Mode.Type() != fs.ModeSymlink && v.Mode&othersWrite != 0 {
+		commands = append(commands, "chmod go-w "+place)
+	}
+	fix := strings.Join(commands, " && ")
+	if v.Mode.IsDir() && v.Place != v.Path {
+		fix += ", or use a folder that only root can write to"
+	}
+	return fix
+}
+
+func (v *Violation) Error() string { return v.Problem() + "; fix: " + v.Fix() }
+
+// isShared reports whether the place is a folder such as /tmp, whose mode must stay as it is.
+func (v *Violation) isShared() bool {
+	return v.Owner == 0 && v.Mode.IsDir() && v.Mode&fs.ModeSticky != 0
+}
+
+// Check returns a *[Violation] if a user other than root can change what the path names. It returns
+// nil in a process that does not run as root, which has no privilege to protect.
+func Check(path string) error {
+	if os.Geteuid() != 0 {
+		return nil
+	}
+	return CheckBelow("/", path)
+}
+
+// CheckBelow is like [Check] for any user, and for a path in a tree that represents a machine. The
+// path includes root. Unless root is "/", the tree may also belong to the current user.
+func CheckBelow(root, path string) error {
+	w := walk{root: filepath.Clean(cmp.Or(root, "/")), path: path}
+	if w.root != "/" {
+		w.user = os.Geteuid()
+	}
+	if !filepath.IsAbs(path) {
+		dir, err := os.Getwd()
+		if err != nil {
+			return nil // the folder was removed, so nothing can be created in it
+		}
+		path = dir + "/" + path // not Join: ".." after a link must stay
+	}
+	if v := w.follow(path); v != nil {
+		return v
+	}
+	return nil
+}
+
+const (
+	othersWrite = 0o022 // the bits of the group also show what an ACL allows
+	maxLinks    = 40    // the kernel's limit
+)
+
+// walk resolves a path as the kernel does.
+type walk struct {
+	root, path string
+	user       int // who is trusted besides root
+}
+
+// follow checks each folder and link on the way, and the last file. It ends at a name that is missing
+// or hidden: the caller's own access reports that.
+func (w walk) follow(path string) *Violation {
+	dir, rest, links := "/", strings.Split(path, "/"), 0
+	parent, err := os.Lstat(dir)
+	if err != nil {
+		return nil
+	}
+	if v := w.judge(dir, parent); v != nil {
+		return v
+	}
+	for len(rest) > 0 && links <= maxLinks {
+		place := filepath.Join(dir, rest[0]) // dir has no links, so ".." is exact
+		rest = rest[1:]
+		info, err := os.Lstat(place)
+		if err != nil {
+			break
+		}
+		if v := w.judge(place, info); v != nil {
+			return v
+		}
+		if info.Mode().Type() != fs.ModeSymlink {
+			dir, parent = place, info
+			continue
+		}
+		target, err := os.Readlink(place)
+		if err != nil {
+			break
+		}
+		if links++; filepath.IsAbs(target) {
+			dir = "/"
+		}
+		rest = append([]string{"."}, append(strings.Split(target, "/"), rest...)...)
+	}
+	// The path ends in a sticky folder, or at a name that is missing there. Any user can add names to it.
+	if parent.IsDir() && parent.Mode()&othersWrite != 0 && !w.isAbove(dir) {
+		return &Violation{Path: w.path, Place: dir, Mode: parent.Mode()}
+	}
+	return nil
+}
+
+// judge applies the rule to one file. Others cannot replace root's entries in a sticky folder, and
+// writing to a device such as /dev/null or to a socket does not change it.
+func (w walk) judge(place string, info fs.FileInfo) *Violation {
+	mode, owner := info.Mode(), int(info.Sys().(*syscall.Stat_t).Uid)
+	switch {
+	case w.isAbove(place):
+		return nil
+	case owner != 0 && owner != w.user:
+		return &Violation{Path: w.path, Place: place, Owner: owner, Mode: mode}
+	case mode&othersWrite != 0 && (mode.IsRegular() || mode.Type() == fs.ModeNamedPipe || mode.IsDir() && mode&fs.ModeSticky == 0):
+		return &Violation{Path: w.path, Place: place, Mode: mode}
+	}
+	return nil
+}
+
+// isAbove reports whether a place is outside the machine's tree: its root, or a folder above it.
+func (w walk) isAbove(place string) bool {
+	return w.root != "/" && (place == "/" || strings.HasPrefix(w.root+"/", place+"/"))
+}
