@@ -36,8 +36,12 @@ func TestDrift(t *testing.T) {
 	eventually(t, "the difference is named", says("node node1 differs from this one in /etc/cltab"))
 	edit("# mine\n" + table)
 	eventually(t, "a comment makes none", says(""))
+	edit(table + ":::prefer:web=node1\n")
+	eventually(t, "the difference is named again", says("differs"))
 	all[1].stop(nil)
 	eventually(t, "the other node is missed", says("node node1 is not there"))
+	// No command could end that problem: only a running daemon says what its files are.
+	eventually(t, "its last table is not compared", func() bool { return !says("differs")() })
 }
 
 // TestRemoved: nothing is said of a node any more that the cluster does not have.

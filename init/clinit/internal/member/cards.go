@@ -90,7 +90,7 @@ func (l *looker) exchange(p Plan) {
 	if len(all) > 0 { // a node that was removed
 		maps.DeleteFunc(l.cards.heard, func(name string, _ heardCard) bool { return !slices.Contains(all, name) })
 	}
-	if nodes := l.cards.report(); !slices.EqualFunc(nodes, l.snapshot().Nodes, sameNode) {
+	if nodes := l.cards.report(l.peers); !slices.EqualFunc(nodes, l.snapshot().Nodes, sameNode) {
 		l.change(func(v *View) { v.Nodes = nodes })
 	}
 }
@@ -100,15 +100,16 @@ func sameNode(a, b Node) bool {
 	return a.Name == b.Name && a.Boot == b.Boot && a.Connections == b.Connections && slices.Equal(a.Differs, b.Differs)
 }
 
-// report compares the cards with that of this node.
-func (c *cards) report() []Node {
+// report compares the cards of the present nodes with that of this node. The card of an absent one says nothing about
+// its files: its daemon may have ended before it showed the last edit, and clbuild can replace them at any time.
+func (c *cards) report(present map[string]peer) []Node {
 	var nodes []Node
 	for name, h := range c.heard {
 		r := Node{Name: name, Boot: h.Boot, Connections: fmt.Sprintf("%d/%d", h.Answer, h.Known), Heard: h.at}
 		for _, file := range []struct{ name, own, theirs string }{
 			{cltab.DefaultPath, c.own.Table, h.Table}, {ClusterFile, c.own.Cluster, h.Cluster}, {"the settings of O2CB", c.own.Settings, h.Settings},
 		} {
-			if file.own != file.theirs {
+			if _, there := present[name]; there && file.own != file.theirs {
 				r.Differs = append(r.Differs, file.name)
 			}
 		}
