@@ -144,7 +144,7 @@ func serve(tb testing.TB, image string, options ...string) string {
 	dir := must(os.MkdirTemp("", "clnbd"))
 	tb.Cleanup(func() { os.RemoveAll(dir) })
 	port := reservePort(tb)
-	line := fmt.Sprintf("server data %s %s --listen 127.0.0.1 --allow 127.0.0.1 %s\n", port, image, strings.Join(options, " "))
+	line := fmt.Sprintf("server data %s %s --listen 127.0.0.1 --allow 127.0.0.0/24 %s\n", port, image, strings.Join(options, " "))
 	background(tb, port, "clnbd", "-d", "--dir", filepath.Join(dir, "run"), "-c", write(tb, filepath.Join(dir, "conf"), []byte(line)))
 	return port
 }

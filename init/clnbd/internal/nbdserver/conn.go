@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"math"
 	"net"
 	"net/netip"
 	"slices"
@@ -20,6 +21,9 @@ import (
 const (
 	maxConns       = 256
 	maxClientConns = 64 // from one address
+	// silenceTimeout ends a connection whose client is unreachable or takes no replies, so that the others get its
+	// memory. It is long, because some clients cannot reconnect, and should survive a short outage of the network.
+	silenceTimeout = 10 * time.Minute
 )
 
 // conn is a connection of an admitted client.
@@ -39,6 +43,9 @@ type conn struct {
 	superseded   atomic.Bool  // the same address has a newer connection
 	active       atomic.Int64 // when the last requests arrived, in Unix nanoseconds
 
+	overwritten span // covers what newer connections of the same address have changed; the server's mu protects it
+
+	input    input
 	account  account
 	requests sync.WaitGroup
 	replies  replyQueue
@@ -50,6 +57,7 @@ func (s *Server) admit(socket net.Conn) {
 	if remote, is := socket.RemoteAddr().(*net.TCPAddr); is {
 		c.client = remote.AddrPort().Addr().Unmap().WithZone("")
 	}
+	c.overwritten.from = math.MaxInt64
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.active.Store(time.Now().UnixNano())
 
@@ -120,9 +128,11 @@ func (c *conn) lessUsefulThan(o *conn) bool {
 func (c *conn) serve() {
 	s := c.server
 	if tcp, is := c.socket.(*net.TCPConn); is {
-		// Ten minutes: some clients cannot reconnect, and should survive a short outage of the network. The
-		// limit on connections covers a failure of this call.
+		// The limit on connections covers a failure of these calls.
 		_ = tcp.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true, Idle: time.Minute, Interval: time.Minute, Count: 9})
+		_ = c.control(func(fd int) error {
+			return unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(s.silenceTimeout.Milliseconds()))
+		})
 	}
 	if remote, is := c.socket.RemoteAddr().(*net.TCPAddr); is && s.config.Gate != nil {
 		c.gate = s.config.Gate(remote.AddrPort())
@@ -133,27 +143,28 @@ func (c *conn) serve() {
 		c.transmitting.Store(true)
 		err = c.transmit()
 	}
-	report := !c.closed() && !ordinaryEnd(err)
 	if errors.Is(err, errDisconnect) {
 		c.requests.Wait()
 		_ = c.stream.Close() // TLS says goodbye; the client may be gone already
 	}
-	c.close()
+	c.end(err)
 	c.requests.Wait()
 	s.mu.Lock()
 	s.conns = slices.DeleteFunc(s.conns, func(o *conn) bool { return o == c })
 	s.mu.Unlock()
 	close(c.finished)
-	if report {
-		s.log.printf("closed the connection of %s: %v", c.client, err)
-	}
 }
 
 // errDisconnect is the client's own request to end the session.
 var errDisconnect = errors.New("the client has disconnected")
 
-func ordinaryEnd(err error) bool {
-	return slices.ContainsFunc([]error{errDisconnect, io.EOF, syscall.ECONNRESET, syscall.EPIPE}, func(end error) bool { return errors.Is(err, end) })
+// end closes the connection, and logs an unusual reason.
+func (c *conn) end(reason error) {
+	ordinary := []error{errDisconnect, io.EOF, syscall.ECONNRESET, syscall.EPIPE}
+	report := !c.closed() && !slices.ContainsFunc(ordinary, func(end error) bool { return errors.Is(reason, end) })
+	if c.close(); report {
+		c.server.log.printf("closed the connection of %s: %v", c.client, reason)
+	}
 }
 
 // close drops the connection. Writes that have not reached the disk yet are dropped with it.
@@ -165,26 +176,16 @@ func (c *conn) close() {
 
 func (c *conn) closed() bool { return c.ctx.Err() != nil }
 
-// abandoned reports whether the client has closed this connection and made a newer one. The socket may still
-// hold writes that the client has repeated since. Running them now could overwrite newer data.
-//
-// A newer connection alone proves nothing, because a client may use several.
-func (c *conn) abandoned() bool {
-	if !c.superseded.Load() {
-		return false
-	}
+// control calls f with the socket's descriptor, if it has one.
+func (c *conn) control(f func(fd int) error) error {
 	socket, is := c.socket.(syscall.Conn)
 	if !is {
-		return false
+		return nil
 	}
 	raw, err := socket.SyscallConn()
 	if err != nil {
-		return true
+		return err
 	}
-	hungUp := false
-	err = raw.Control(func(fd uintptr) {
-		poll := []unix.PollFd{{Fd: int32(fd), Events: unix.POLLRDHUP}}
-		hungUp = retry(func() error { _, err := unix.Poll(poll, 0); return err }) == nil && poll[0].Revents != 0
-	})
-	return hungUp || err != nil
+	closed := raw.Control(func(fd uintptr) { err = retry(func() error { return f(int(fd)) }) })
+	return errors.Join(closed, err)
 }

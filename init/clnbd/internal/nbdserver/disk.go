@@ -3,6 +3,7 @@
 package nbdserver
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -65,6 +66,7 @@ func OpenRaw(path string, o Options) (*Disk, error) {
 	}
 	d := &Disk{file: f, fd: int(f.Fd()), readOnly: o.ReadOnly, cache: o.Cache, block: 1}
 	d.syncer.init(func() error { return retry(func() error { return unix.Fdatasync(d.fd) }) }, d.dropCache)
+	d.dropCache() // another machine may have served the disk, or the last server may have had an error
 	if err := d.prepare(o.Buffered); err != nil {
 		return nil, errors.Join(fmt.Errorf("open %s: %w", path, err), f.Close())
 	}
@@ -87,7 +89,6 @@ func (d *Disk) prepare(buffered bool) error {
 		return errors.New("the device is read-only; add -r to the server's line, or make it writable with blockdev --setrw")
 	}
 	d.block = int64(block)
-	d.dropCache() // another machine may have served the disk since this one read it
 	if d.cache || buffered {
 		return nil
 	}
@@ -139,19 +140,42 @@ func (d *Disk) widen(at, length int64) (from, to int64) {
 	return at / d.block * d.block, (at + length + d.block - 1) / d.block * d.block
 }
 
+// chunk is the size of the parts in which a request is carried out if it has no suitable buffer.
+const chunk = 128 << 10
+
+// inBlocks reads the whole blocks around a range, a chunk at a time. visit gets the blocks and their offset,
+// and their part that belongs to the range and its offset in the range.
+func (d *Disk) inBlocks(at, length int64, visit func(blocks []byte, from int64, part []byte, done int64) error) error {
+	size, err := d.size()
+	b := getBuffer(chunk)
+	defer putBuffer(b)
+	for done, n := int64(0), int64(0); done < length && err == nil; done += n {
+		skip := (at + done) % d.block
+		n = min(length-done, chunk-skip)
+		from, to := d.widen(at+done, n)
+		blocks := b[:to-from]
+		// An image may end within a block.
+		if err = transfer(unix.Pread, d.fd, blocks, from, min(to, max(size, at+length))); err == nil {
+			err = visit(blocks, from, blocks[skip:][:n], done)
+		}
+	}
+	return err
+}
+
+// aligned reports whether the disk takes such a request as it is.
+func (d *Disk) aligned(p []byte, at int64) bool {
+	return !d.direct || at%d.block == 0 && int64(len(p))%d.block == 0
+}
+
 // read fills p, which comes from getBuffer.
 func (d *Disk) read(p []byte, at int64) error {
-	from, to := d.widen(at, int64(len(p)))
-	if !d.direct || to-from == int64(len(p)) {
-		return d.pread(p, at)
+	if d.aligned(p, at) {
+		return transfer(unix.Pread, d.fd, p, at, at+int64(len(p)))
 	}
-	whole := getBuffer(int(to - from))
-	defer whole.release()
-	if err := d.pread(whole.data, from); err != nil {
-		return err
-	}
-	copy(p, whole.data[at-from:])
-	return nil
+	return d.inBlocks(at, int64(len(p)), func(_ []byte, _ int64, part []byte, done int64) error {
+		copy(p[done:], part)
+		return nil
+	})
 }
 
 // readCached fills p if that does not need to wait for the disk.
@@ -165,25 +189,46 @@ func (d *Disk) readCached(p []byte, at int64) bool {
 
 // write writes p, which comes from getBuffer. The caller has locked the widened range.
 func (d *Disk) write(p []byte, at int64) error {
-	from, to := d.widen(at, int64(len(p)))
-	if !d.direct || to-from == int64(len(p)) {
-		return d.pwrite(p, at)
+	if d.aligned(p, at) {
+		return transfer(unix.Pwrite, d.fd, p, at, at+int64(len(p)))
 	}
-	whole := getBuffer(int(to - from))
-	defer whole.release()
-	if err := d.pread(whole.data, from); err != nil {
-		return err
-	}
-	copy(whole.data[at-from:], p)
-	return d.pwrite(whole.data, from)
+	return d.inBlocks(at, int64(len(p)), func(blocks []byte, from int64, part []byte, done int64) error {
+		copy(part, p[done:])
+		return d.write(blocks, from)
+	})
 }
 
-func (d *Disk) pread(p []byte, at int64) error  { return transfer(unix.Pread, d.fd, p, at) }
-func (d *Disk) pwrite(p []byte, at int64) error { return transfer(unix.Pwrite, d.fd, p, at) }
+// verify checks that the disk has a change that was synced. If want is nil, the range must have zeroes.
+//
+// After a writeback error, a sync that succeeds proves nothing. ext4 keeps the page that failed and writes later
+// changes to its block, but leaves that block marked as unwritten. The page cannot be dropped while it is dirty
+// again or a program has mapped it. So verify reads past the page cache.
+func (d *Disk) verify(want []byte, at, length int64) error {
+	f, err := os.Open(fmt.Sprint("/proc/self/fd/", d.fd))
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	medium := &Disk{file: f, fd: int(f.Fd()), block: 1}
+	if medium.useDirect(max(d.block, page)) != nil {
+		d.dropCache() // the best that a file system without direct I/O allows
+	}
+	return medium.inBlocks(at, length, func(_ []byte, _ int64, part []byte, done int64) error {
+		expected := zeroes()
+		if want != nil {
+			expected = want[done:]
+		}
+		if bytes.HasPrefix(expected, part) {
+			return nil
+		}
+		d.dropCache() // so that the client's next attempt can succeed
+		return errors.New("the disk has not stored the data, because of an earlier error")
+	})
+}
 
-// transfer repeats a read or a write until all of p is done.
-func transfer(call func(int, []byte, int64) (int, error), fd int, p []byte, at int64) error {
-	for len(p) > 0 {
+// transfer repeats a read or a write until it has reached the offset end.
+func transfer(call func(int, []byte, int64) (int, error), fd int, p []byte, at, end int64) error {
+	for at < end {
 		n, err := call(fd, p, at)
 		switch {
 		case errors.Is(err, unix.EINTR):
@@ -265,22 +310,14 @@ func unsupported(err error) bool {
 	return errors.Is(err, errors.ErrUnsupported) || errors.Is(err, unix.EINVAL) || errors.Is(err, unix.ENOTTY) || errors.Is(err, unix.EBUSY)
 }
 
-// zeroChunk is the most that writeZeroes writes at once.
-const zeroChunk = 256 << 10
+// zeroes returns a chunk that is never written to.
+var zeroes = sync.OnceValue(func() []byte { return allocate(chunk) })
 
-func (d *Disk) writeZeroes(from, to int64) error {
-	if from >= to {
-		return nil
+func (d *Disk) writeZeroes(from, to int64) (err error) {
+	for ; from < to && err == nil; from += chunk {
+		err = d.write(zeroes()[:min(to-from, chunk)], from)
 	}
-	zeroes := getBuffer(int(min(to-from, zeroChunk)))
-	defer zeroes.release()
-	clear(zeroes.data)
-	for ; from < to; from += zeroChunk {
-		if err := d.write(zeroes.data[:min(to-from, zeroChunk)], from); err != nil {
-			return err
-		}
-	}
-	return nil
+	return err
 }
 
 // The server keeps its disk open. If a backup is moved to the image's path, the server still has the old

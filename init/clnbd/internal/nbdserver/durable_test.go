@@ -62,6 +62,55 @@ func TestFailedSyncReachesEveryWriteThatItMayCover(t *testing.T) {
 	}
 }
 
+// After a failed sync, Linux can report success for a write that the disk does not have.
+func TestWritesAfterAFailedSyncAreReadBack(t *testing.T) {
+	const at, size = page - 7, 2*chunk + sector + 7 // the image ends within a page
+	for _, cache := range []bool{false, true} {
+		f := prepare(t, image(t, at+size), false, cache)
+		syncs := f.holdSyncs()
+		c := f.listen().attach()
+		c.post(request{command: cmdTrim, flags: cmdFlagFUA, length: 1}, nil)
+		receive(t, syncs) <- syscall.EIO
+		c.result()
+		for _, command := range []uint16{cmdWrite, cmdWriteZeroes} {
+			for _, want := range []uint32{errIO, 0} {
+				r, payload := writing(at, strings.Repeat("0123456789", size)[:size])
+				if r.command = command; command != cmdWrite {
+					payload = nil
+				}
+				c.post(r, payload)
+				sync := receive(t, syncs) // also with the option cache
+				if want == errIO {
+					must(f.disk.file.WriteAt([]byte("?"), at+size-1))
+				}
+				sync <- nil
+				if _, code := c.result(); code != want {
+					t.Errorf("cache %t, command %d: error %d, want %d: %s", cache, command, code, want, f.Status().LastError)
+				}
+			}
+		}
+	}
+}
+
+// A newer write to the same place must not make the older one look lost.
+func TestReadBackComesBeforeTheNextWrite(t *testing.T) {
+	f := prepare(t, image(t, page), false, false)
+	f.disk.syncer.failures.Add(1)
+	syncs := f.holdSyncs()
+	c := f.listen().attach()
+	c.post(writing(0, "old"))
+	first := receive(t, syncs)
+	c.post(writing(0, "new"))
+	f.queued(2)
+	first <- nil
+	receive(t, syncs) <- nil
+	for range 2 {
+		if _, code := c.result(); code != 0 {
+			t.Errorf("error %d: %s", code, f.Status().LastError)
+		}
+	}
+}
+
 func TestWriteNeedsASyncThatStartsAfterIt(t *testing.T) {
 	f := prepare(t, image(t, 1<<20), false, false)
 	syncs := f.holdSyncs()

@@ -12,14 +12,11 @@ const large = 128 << 10
 func (c *conn) start(j *job) (finished bool) {
 	disk := c.server.config.Disk
 	switch {
-	case j.code != 0, j.command == cmdRead && j.length < large && disk.readCached(j.payload.data, int64(j.offset)):
+	case j.code != 0, j.command == cmdRead && j.length < large && disk.readCached(j.data, int64(j.offset)):
 		return true
 	case j.command == cmdRead:
 		go func() {
-			if c.enterDisk() {
-				j.code = c.server.diskResult(j.request, disk.read(j.payload.data, int64(j.offset)))
-				c.leaveDisk()
-			}
+			c.read(j)
 			c.reply(j)
 		}()
 	case j.command == cmdFlush:
@@ -28,7 +25,7 @@ func (c *conn) start(j *job) (finished bool) {
 			c.reply(j)
 		}()
 	default:
-		place := disk.ranges.enqueue(disk.widen(int64(j.offset), int64(j.length)))
+		place := disk.enqueue(j.request)
 		go func() {
 			c.modify(j, place)
 			c.reply(j)
@@ -49,6 +46,14 @@ func (c *conn) enterDisk() bool {
 
 func (c *conn) leaveDisk() { <-c.server.diskSlots }
 
+// read runs a read. If it drops the request, the connection is closed.
+func (c *conn) read(j *job) {
+	if c.enterDisk() {
+		j.code = c.server.diskResult(j.request, c.server.config.Disk.read(j.data, int64(j.offset)))
+		c.leaveDisk()
+	}
+}
+
 // modify runs a write, a trim or a write-zeroes. If it drops the request, the connection is closed, and so
 // no reply is sent.
 func (c *conn) modify(j *job, place *span) {
@@ -57,36 +62,59 @@ func (c *conn) modify(j *job, place *span) {
 		disk.ranges.unlock(place)
 		return
 	}
-	mark := disk.syncer.mark()
-	var err error
-	admitted := c.beginWrite(j)
-	if admitted {
-		defer c.endWrite()
-		err = disk.apply(j)
-	}
-	c.leaveDisk()
-	disk.ranges.unlock(place)
-	j.payload.release() // now, because a sync can hang for as long as the disk does
-	j.payload = nil
-	if !admitted {
+	if !c.beginWrite(j, place) {
+		c.leaveDisk()
+		disk.ranges.unlock(place)
 		return
 	}
-	if err == nil && (!disk.cache || j.flags&cmdFlagFUA != 0) {
+	defer c.endWrite()
+	mark := disk.syncer.mark()
+	err := disk.apply(j)
+	c.leaveDisk()
+	if err == nil && mark != 0 && !disk.direct { // a sync has failed before; the option cache ends with that
+		j.code = c.server.diskResult(j.request, c.syncAndVerify(j, mark))
+		disk.ranges.unlock(place)
+		return
+	}
+	disk.ranges.unlock(place)
+	if j.cost > 0 { // a part does not own its buffer
+		putBuffer(j.data) // now, because a sync can hang for as long as the disk does
+		j.data = nil
+	}
+	if err == nil && !j.more && (!disk.cache || j.flags&cmdFlagFUA != 0) {
 		err = disk.syncer.sync(mark)
 	}
 	j.code = c.server.diskResult(j.request, err)
 }
 
+// syncAndVerify needs the lock on the range, because a newer write would look like a loss.
+func (c *conn) syncAndVerify(j *job, mark uint64) error {
+	disk := c.server.config.Disk
+	if err := disk.syncer.sync(mark); err != nil || j.command == cmdTrim || !c.enterDisk() {
+		return err
+	}
+	defer c.leaveDisk()
+	return disk.verify(j.data, int64(j.offset), int64(j.length))
+}
+
 // beginWrite is the last check before a request changes the disk.
-func (c *conn) beginWrite(j *job) bool {
-	if c.closed() || c.abandoned() {
+//
+// A client that has closed this connection and made a newer one may have repeated the write since. Running it
+// now could overwrite newer data. A newer connection alone proves nothing, because a client may use several.
+//
+// The protocol demands that the requests before NBD_CMD_DISC are handled. But the kernel also sends that command
+// when a disk is detached by force. So such a write is refused if a newer connection may have written to its place.
+func (c *conn) beginWrite(j *job, place *span) bool {
+	left := c.superseded.Load() && c.hungUp()
+	if c.closed() || left && !c.input.endsWithDisconnect() {
 		c.close()
 		return false
 	}
-	if c.gate != nil && !c.gate.BeginWrite() {
+	if left && c.overwrittenAt(place) || c.gate != nil && !c.gate.BeginWrite() {
 		j.code = errPerm
 		return false
 	}
+	c.noteWrite(place)
 	return true
 }
 
@@ -94,6 +122,10 @@ func (c *conn) endWrite() {
 	if c.gate != nil {
 		c.gate.EndWrite()
 	}
+}
+
+func (d *Disk) enqueue(r request) *span {
+	return d.ranges.enqueue(d.widen(int64(r.offset), int64(r.length)))
 }
 
 func (d *Disk) apply(j *job) error {
@@ -104,7 +136,7 @@ func (d *Disk) apply(j *job) error {
 	case cmdWriteZeroes:
 		return d.zero(at, length, j.flags&cmdFlagNoHole != 0)
 	}
-	if err := d.write(j.payload.data, at); err != nil || d.cache || d.direct || length < large {
+	if err := d.write(j.data, at); err != nil || d.cache || d.direct || length < large {
 		return err
 	}
 	// The disk gets this data now, while the write waits for the running sync to end. Without a flag

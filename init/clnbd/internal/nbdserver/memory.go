@@ -3,59 +3,101 @@
 package nbdserver
 
 import (
+	"fmt"
 	"math/bits"
+	"os"
 	"sync"
-	"unsafe"
+	"time"
+
+	"golang.org/x/sys/unix"
 )
 
+// clnbd(8) promises 512 MiB for the process. Buffers take up to 224 MiB: maxMemory, the reserves, and a chunk for
+// each call to the disk. The rest is for goroutines, the connections' own buffers and the garbage collector.
 const (
-	maxPayload    = 32 << 20  // of one read or write
-	maxRequests   = 128       // in flight on one connection
-	maxDiskCalls  = 256       // each blocks a thread, and Go ends a process that has 10000
-	maxConnMemory = 64 << 20  // in flight on one connection
-	maxMemory     = 256 << 20 // in flight on all connections
+	maxPayload   = 32 << 20  // of one read or write
+	maxRequests  = 128       // in flight on one connection
+	maxDiskCalls = 256       // each blocks a thread, and Go ends a process that has 10000
+	maxMemory    = 128 << 20 // in flight on all connections
 	// reserve is what a connection may have in flight even if the others have used up maxMemory. So clients
 	// that do not read their replies cannot stall the heartbeats of the others.
-	reserve = 2 << 20
+	reserve  = 2 * chunk
+	overhead = 16 << 10 // of a request, mostly for the stack of its goroutine
 
-	pageBits = 12
-	page     = 1 << pageBits
+	page = 4096
 )
 
-// buffer is memory that is aligned for direct I/O.
-type buffer struct{ data []byte }
+// buffers keeps free buffers for reuse. They are outside Go's heap, which would grow to a multiple of their size.
+var buffers struct {
+	sync.Mutex
+	free  [bits.UintSize][][]byte // by powers of two
+	total int                     // free or in use
+	timer *time.Timer             // returns the free ones to the kernel, so that an idle server is small
+}
 
-// pools has the free buffers, by powers of two. The last is for a payload that was widened to whole blocks.
-var pools [15]sync.Pool
+// sizeClass returns the logarithm of the size of a buffer for n bytes.
+func sizeClass(n int) int { return bits.Len(uint(max(n, os.Getpagesize()) - 1)) }
 
-func sizeClass(n int) int { return bits.Len(uint(max(n, 1)-1) >> pageBits) }
-
-// bufferSize returns how much memory getBuffer uses for n bytes.
-func bufferSize(n int) int { return page << sizeClass(n) }
-
-// getBuffer returns n bytes with any content.
-func getBuffer(n int) *buffer {
-	b, _ := pools[sizeClass(n)].Get().(*buffer)
-	if b == nil {
-		size := bufferSize(n)
-		b = &buffer{make([]byte, size)}
-		if misalignment(b.data) != 0 { // Go aligns such sizes, but does not promise it
-			b.data = make([]byte, size+page)
-			b.data = b.data[page-misalignment(b.data):][:size:size]
-		}
+// allocate returns zeroes that are aligned for direct I/O. Like make, it ends the process if memory has run out.
+func allocate(n int) []byte {
+	b, err := unix.Mmap(-1, 0, n, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANONYMOUS)
+	if err != nil {
+		panic(fmt.Errorf("allocate %d bytes: %w", n, err))
 	}
-	b.data = b.data[:n]
 	return b
 }
 
-func misalignment(b []byte) uintptr { return uintptr(unsafe.Pointer(unsafe.SliceData(b))) % page }
+// getBuffer returns n bytes with any content. Pass them to putBuffer after their last use.
+func getBuffer(n int) []byte {
+	if n == 0 {
+		return nil
+	}
+	class := sizeClass(n)
+	buffers.Lock()
+	defer buffers.Unlock()
+	if free := buffers.free[class]; len(free) > 0 {
+		buffers.free[class] = free[:len(free)-1]
+		return free[len(free)-1][:n]
+	}
+	if buffers.total += 1 << class; buffers.total > maxMemory+maxConns*reserve {
+		freeBuffers()
+	}
+	if buffers.timer == nil {
+		buffers.timer = time.AfterFunc(time.Minute, func() {
+			buffers.Lock()
+			defer buffers.Unlock()
+			if freeBuffers(); buffers.total > 0 {
+				buffers.timer.Reset(time.Minute)
+			} else {
+				buffers.timer = nil
+			}
+		})
+	}
+	return allocate(1 << class)[:n]
+}
 
-// release may be called on nil.
-func (b *buffer) release() {
+func putBuffer(b []byte) {
 	if b != nil {
-		pools[sizeClass(cap(b.data))].Put(b)
+		class := sizeClass(cap(b))
+		buffers.Lock()
+		defer buffers.Unlock()
+		buffers.free[class] = append(buffers.free[class], b[:cap(b)])
 	}
 }
+
+// freeBuffers needs the lock.
+func freeBuffers() {
+	for class, free := range buffers.free {
+		for _, b := range free {
+			_ = unix.Munmap(b) // it comes from Mmap
+			buffers.total -= len(b)
+		}
+		buffers.free[class] = nil
+	}
+}
+
+// cost returns the memory of a request with a buffer of n bytes.
+func cost(n int) int { return 1<<sizeClass(n) + overhead }
 
 // budget limits the requests in flight and their memory.
 type budget struct {
@@ -70,20 +112,27 @@ type account struct {
 	closed         bool
 }
 
-// acquire waits until a request of n bytes fits. It returns false if the account was closed.
-func (b *budget) acquire(a *account, n int) bool {
+// acquire waits until a request of n bytes fits, and returns the size of its buffer. That is only a chunk if the
+// request would have to wait for other connections. ok is false if the account was closed.
+//
+// A connection gets no more than is left for the others, so busy connections share the memory evenly.
+func (b *budget) acquire(a *account, n int) (granted int, ok bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for !a.closed {
-		if a.requests < maxRequests && a.used+n <= maxConnMemory && (b.used+n <= maxMemory || a.used+n <= reserve) {
+		switch {
+		case a.requests < maxRequests && a.used+cost(n) <= max(maxMemory-b.used, reserve):
 			a.requests++
-			a.used += n
-			b.used += n
-			return true
+			a.used += cost(n)
+			b.used += cost(n)
+			return n, true
+		case a.requests == 0:
+			n = chunk
+		default:
+			b.freed.Wait()
 		}
-		b.freed.Wait()
 	}
-	return false
+	return 0, false
 }
 
 func (b *budget) release(a *account, requests, n int) {

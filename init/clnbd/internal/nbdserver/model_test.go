@@ -20,14 +20,17 @@ func (f *fixture) useLargeSectors() {
 // several connections. They do not overlap, but neighbours share sectors.
 func TestRandomRequests(t *testing.T) {
 	const size = 1 << 20
-	for seed := range uint64(4) {
-		cache, direct := seed&1 != 0, seed&2 != 0
-		t.Run(fmt.Sprintf("cache=%t,direct=%t", cache, direct), func(t *testing.T) {
+	for seed := range uint64(8) {
+		cache, direct, inParts := seed&1 != 0, seed&2 != 0, seed&4 != 0
+		t.Run(fmt.Sprintf("cache=%t,direct=%t,inParts=%t", cache, direct, inParts), func(t *testing.T) {
 			source := rand.NewChaCha8([32]byte{byte(seed)})
 			random := rand.New(source)
 			f := prepare(t, image(t, size), false, cache)
 			if direct {
 				f.useLargeSectors()
+			}
+			if inParts {
+				f.exhaustMemory()
 			}
 			clients := []*client{f.listen().attach(), f.attach(), f.attach()}
 			model := make([]byte, size)

@@ -78,6 +78,7 @@ type Server struct {
 	log              logger
 	budget           budget
 	handshakeTimeout time.Duration
+	silenceTimeout   time.Duration
 	stopped          chan struct{}
 	diskSlots        chan struct{} // has a value for each request that is in a system call
 
@@ -90,8 +91,8 @@ type Server struct {
 
 // New returns a server that has no listener yet.
 func New(config Config) *Server {
-	s := &Server{config: config, allow: config.Allow, handshakeTimeout: handshakeTimeout, stopped: make(chan struct{})}
-	s.diskSlots = make(chan struct{}, maxDiskCalls)
+	s := &Server{config: config, allow: config.Allow, handshakeTimeout: handshakeTimeout, silenceTimeout: silenceTimeout}
+	s.stopped, s.diskSlots = make(chan struct{}), make(chan struct{}, maxDiskCalls)
 	s.log.out, s.log.kinds = config.Log, make(map[string]logWindow)
 	s.budget.freed.L = &s.budget.mu
 	return s

@@ -106,44 +106,14 @@ func TestNewConnectionEvictsAnIdleOne(t *testing.T) {
 	}
 }
 
-func TestBudget(t *testing.T) {
-	b := &New(Config{}).budget
-	var greedy [maxMemory / maxConnMemory]account
-	for i := range greedy {
-		b.acquire(&greedy[i], maxConnMemory)
+func TestSilentConnectionsDoNotEvictANode(t *testing.T) {
+	f := prepare(t, image(t, page), false, false).listen()
+	node := f.attach()
+	node.read(0, 1)
+	for range 100 {
+		f.dial("127.0.0.1").take(1)
 	}
-	var heartbeat, large, many account
-	b.acquire(&heartbeat, page) // must not wait
-	for range maxRequests {
-		b.acquire(&many, 0)
-	}
-	results := make(chan bool)
-	for a, n := range map[*account]int{&greedy[0]: page, &large: maxPayload, &many: 0} {
-		go func() { results <- b.acquire(a, n) }()
-		select {
-		case <-results:
-			t.Fatalf("a request of %d bytes exceeds the limits", n)
-		case <-time.After(10 * time.Millisecond):
-		}
-	}
-	if b.release(&greedy[1], 1, maxConnMemory); !receive(t, results) {
-		t.Error("freed memory is not used")
-	}
-	for _, a := range []*account{&greedy[0], &many} {
-		if b.close(a); receive(t, results) {
-			t.Error("a closed connection gets memory")
-		}
-	}
-}
-
-func TestClientThatDoesNotReadStallsOnlyItself(t *testing.T) {
-	f := prepare(t, image(t, maxPayload), false, false).listen()
-	deaf := f.attachFrom("127.0.0.2")
-	for range 8 {
-		deaf.post(request{command: cmdRead, length: maxPayload}, nil)
-	}
-	deaf.result()
-	f.attach().write(0, 0, "x")
+	node.read(0, 1)
 }
 
 // failingListener fails a number of times.

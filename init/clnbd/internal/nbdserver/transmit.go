@@ -4,6 +4,7 @@ package nbdserver
 
 import (
 	"bufio"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -12,22 +13,21 @@ import (
 	"time"
 )
 
-const (
-	inputBuffer = 64 << 10
-	maxHeld     = 16 // replies that wait for more, to share a system call
-)
+const inputBuffer = 64 << 10
 
 // job is a request on its way from the socket to its reply.
 type job struct {
 	request
-	payload *buffer // of a write, or for the reply to a read
-	cost    int     // taken from the budget
-	code    uint32  // of the reply
+	data []byte // of a write, or for the reply to a read
+	cost int    // taken from the budget
+	code uint32 // of the reply
+	more bool   // this is a part of a write, and the last part will sync it
 }
 
 // transmit reads requests until the connection ends.
 func (c *conn) transmit() error {
-	in := bufio.NewReaderSize(c.stream, inputBuffer)
+	c.input.source = c.stream
+	in := bufio.NewReaderSize(&c.input, inputBuffer)
 	disk := c.server.config.Disk
 	var head [requestSize]byte
 	var held []*job
@@ -47,18 +47,24 @@ func (c *conn) transmit() error {
 			return fmt.Errorf("a write has %d bytes, and the limit is %d", r.length, maxPayload)
 		}
 		j := &job{request: r, code: r.check(c.size, disk.readOnly)}
+		size := 0
 		if r.command == cmdWrite || r.command == cmdRead && j.code == 0 {
-			j.cost = bufferSize(int(r.length))
+			size = int(r.length)
 		}
-		if !c.server.budget.acquire(&c.account, j.cost) {
+		granted, ok := c.server.budget.acquire(&c.account, size)
+		if !ok {
 			return io.EOF
 		}
 		c.requests.Add(1)
-		if j.cost > 0 {
-			j.payload = getBuffer(int(r.length))
+		j.cost, j.data = cost(granted), getBuffer(granted)
+		if granted < size {
+			if err := c.runInParts(j, in); err != nil {
+				return err
+			}
+			continue
 		}
 		if r.command == cmdWrite {
-			if _, err := io.ReadFull(in, j.payload.data); err != nil {
+			if _, err := io.ReadFull(in, j.data); err != nil {
 				c.retire(j)
 				return err
 			}
@@ -66,11 +72,60 @@ func (c *conn) transmit() error {
 		if c.start(j) {
 			held = append(held, j)
 		}
-		if len(held) >= maxHeld || j.cost > copyLimit || !smallReadFollows(in) {
+		// Replies wait for more, to share a system call. The next request must not wait for their memory.
+		if len(held) >= reserve/cost(copyLimit) || size > copyLimit || !smallReadFollows(in) {
 			c.reply(held...)
 			held = held[:0]
 		}
 	}
+}
+
+// runInParts carries out and answers a read or a write that is larger than its buffer. The connection has no
+// other request in flight. No lock is held while it waits for the client.
+func (c *conn) runInParts(j *job, in io.Reader) error {
+	defer c.retire(j)
+	disk := c.server.config.Disk
+	parts := func(yield func(*job) bool) {
+		for done := uint32(0); done < j.length; done += chunk {
+			n := min(j.length-done, chunk)
+			part := &job{request: j.request, data: j.data[:n], more: done+n < j.length}
+			if part.offset, part.length = j.offset+uint64(done), n; !yield(part) {
+				return
+			}
+		}
+	}
+	mark := disk.syncer.mark()
+	for part := range parts {
+		if j.command == cmdWrite {
+			if _, err := io.ReadFull(in, part.data); err != nil {
+				return err
+			}
+		}
+		switch {
+		case j.code != 0:
+			continue
+		case j.command == cmdWrite:
+			c.modify(part, disk.enqueue(part.request))
+		default:
+			c.read(part) // only for its error, which has to be sent before the data
+		}
+		j.code = part.code
+	}
+	if j.command == cmdWrite && j.code == 0 && disk.syncer.mark() != mark {
+		j.code = errIO // the sync of another request has failed, and may have covered a part
+	}
+	if err := c.write(appendReply(nil, j.cookie, j.code)); err != nil || j.command == cmdWrite || j.code != 0 {
+		return err
+	}
+	for part := range parts {
+		if c.read(part); part.code != 0 {
+			return errors.New("the disk has failed in the middle of a reply")
+		}
+		if err := c.write(part.data); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // smallReadFollows reports whether such a request has arrived already.
@@ -87,7 +142,7 @@ func smallReadFollows(in *bufio.Reader) bool {
 func (c *conn) retire(jobs ...*job) {
 	cost := 0
 	for _, j := range jobs {
-		j.payload.release()
+		putBuffer(j.data)
 		cost += j.cost
 	}
 	c.server.budget.release(&c.account, len(jobs), cost)
@@ -128,8 +183,8 @@ func (c *conn) reply(jobs ...*job) {
 		batch := q.pending
 		q.pending = nil
 		q.mu.Unlock()
-		if c.closed() || c.send(batch) != nil {
-			c.close()
+		if err := c.send(batch); err != nil {
+			c.end(err)
 		}
 		c.retire(batch...)
 		q.mu.Lock()
@@ -144,12 +199,12 @@ func (c *conn) send(batch []*job) error {
 		if j.command != cmdRead || j.code != 0 {
 			continue
 		}
-		data := j.payload.data
+		data := j.data
 		if len(data) <= copyLimit && len(out) < 8*copyLimit {
 			out = append(out, data...)
 			continue
 		}
-		if _, err := (&net.Buffers{out, data}).WriteTo(c.stream); err != nil {
+		if err := c.write(out, data); err != nil {
 			return err
 		}
 		out = out[:0]
@@ -158,6 +213,17 @@ func (c *conn) send(batch []*job) error {
 	if len(out) == 0 {
 		return nil
 	}
-	_, err := c.stream.Write(out)
+	return c.write(out)
+}
+
+// write sends nothing on a closed connection, because a request that was dropped has no error code.
+func (c *conn) write(data ...[]byte) error {
+	if c.closed() {
+		return net.ErrClosed
+	}
+	_, err := (*net.Buffers)(&data).WriteTo(c.stream)
+	if err != nil && c.hungUp() && c.input.endsWithDisconnect() {
+		return nil // the client need not wait for the replies, and its other requests still have to run
+	}
 	return err
 }

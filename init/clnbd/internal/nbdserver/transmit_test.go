@@ -24,17 +24,6 @@ func TestConnectionsShareTheDisk(t *testing.T) {
 	}
 }
 
-func TestDisconnectFinishesEarlierRequests(t *testing.T) {
-	f := prepare(t, image(t, page), false, false).listen()
-	c := f.attach()
-	c.post(writing(0, "last"))
-	c.post(request{command: cmdDisconnect}, nil)
-	if _, code := c.result(); code != 0 || f.content(0, 4) != "last" {
-		t.Errorf("error %d, and the disk has %q", code, f.content(0, 4))
-	}
-	c.expectEnd()
-}
-
 func TestInvalidRequestsKeepTheConnection(t *testing.T) {
 	const size = 2 * maxPayload
 	f := prepare(t, image(t, size), false, false).listen()
@@ -149,28 +138,6 @@ func TestSlowWriteDoesNotOvertakeItsRepetition(t *testing.T) {
 	resume()
 	c.result()
 	f.queued(0)
-	if got := f.content(0, 3); got != "new" {
-		t.Errorf("the disk has %q", got)
-	}
-}
-
-// A write waits in the socket while its client closes it, reconnects and writes newer data.
-func TestAbandonedSocketWritesNothing(t *testing.T) {
-	f := prepare(t, image(t, page), false, false).listen()
-	old := f.attach()
-	f.mu.Lock()
-	server := f.conns[0]
-	f.mu.Unlock()
-	for range maxRequests { // the server cannot start another request
-		f.budget.acquire(&server.account, 0)
-	}
-	old.post(writing(0, "old"))
-	old.post(request{command: cmdDisconnect}, nil) // the end of the stream alone might stop the write in time
-	old.Close()
-	f.attach().write(0, 0, "new")
-	until(t, "the server's kernel sees the end", server.abandoned)
-	f.budget.release(&server.account, maxRequests, 0)
-	receive(t, server.finished)
 	if got := f.content(0, 3); got != "new" {
 		t.Errorf("the disk has %q", got)
 	}

@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nbdserver
+
+import (
+	"net"
+	"strings"
+	"testing"
+)
+
+// stalled attaches a client. The server starts none of its requests until resume is called.
+func (f *fixture) stalled() (c *client, server *conn, resume func()) {
+	c = f.attach()
+	f.mu.Lock()
+	server = f.conns[len(f.conns)-1]
+	f.mu.Unlock()
+	for range maxRequests {
+		f.budget.acquire(&server.account, 0)
+	}
+	return c, server, func() {
+		until(f.t, "the server's kernel sees the end", server.hungUp)
+		f.budget.release(&server.account, maxRequests, maxRequests*cost(0))
+	}
+}
+
+// A client queues more writes than the server takes at once, and disconnects. libnbd then waits for the replies.
+func TestDisconnectFinishesEarlierRequests(t *testing.T) {
+	const count = 3 * maxRequests
+	for _, how := range []string{"alone", "newer connection", "no wait"} {
+		t.Run(how, func(t *testing.T) {
+			f := prepare(t, image(t, page), false, false).listen()
+			c, server, resume := f.stalled()
+			if how != "alone" {
+				f.attach().write(0, count, "y")
+			}
+			for at := range uint64(count) {
+				c.post(writing(at, "x"))
+			}
+			c.post(request{command: cmdDisconnect}, nil)
+			if how == "no wait" {
+				c.Close()
+				resume()
+			} else {
+				c.Conn.(*net.TCPConn).CloseWrite()
+				resume()
+				for range count {
+					if _, code := c.result(); code != 0 {
+						t.Fatalf("error %d", code)
+					}
+				}
+				c.expectEnd()
+			}
+			receive(t, server.finished)
+			if got := strings.Count(f.content(0, count), "x"); got != count {
+				t.Errorf("the disk has %d of %d writes", got, count)
+			}
+		})
+	}
+}
+
+// Writes wait in the socket while their client closes it, reconnects and writes newer data.
+func TestAbandonedSocketOverwritesNothing(t *testing.T) {
+	for disconnect, want := range map[bool]string{false: "new\x00", true: "new!"} {
+		f := prepare(t, image(t, page), false, false).listen()
+		old, server, resume := f.stalled()
+		for range 2 * maxRequests { // the end of the stream alone might stop a few writes in time
+			old.post(writing(0, "old"))
+			old.post(writing(3, "!"))
+		}
+		if disconnect {
+			old.post(request{command: cmdDisconnect}, nil)
+		}
+		old.Close()
+		f.attach().write(0, 0, "new")
+		resume()
+		receive(t, server.finished)
+		if got := f.content(0, 4); got != want {
+			t.Errorf("disconnect %t: the disk has %q, want %q", disconnect, got, want)
+		}
+	}
+}
+
+func TestDisconnectDoesNotOpenTheGate(t *testing.T) {
+	f := prepare(t, image(t, page), false, false)
+	f.config.Gate = funcGate{begin: only("127.0.0.2/32")}.open
+	fenced, server, resume := f.listen().stalled()
+	f.attach()
+	fenced.post(writing(0, "x"))
+	fenced.post(request{command: cmdDisconnect}, nil)
+	fenced.Close()
+	resume()
+	if receive(t, server.finished); f.content(0, 1) != "\x00" {
+		t.Error("a fenced client has written")
+	}
+}
