@@ -276,6 +276,7 @@ func installedAgentCases() []machineCase {
 		{"line 'test:Disk devcie=sdb'", `did you mean (\w+)`, replace("devcie", "$1")},
 		{"line 'test:Disk device=sdb size=1'", `remove it; see`, replace("size=1", "")},
 		{"line 'test:Disk device=sdb stop_timeout=5'", `write it as the option (\S+)`, replace("stop_timeout", "$1")},
+		{"line 'test:Disk device=sdb trace_ra=1'", `remove it, and delete the files`, replace("trace_ra=1", "")},
 		{"line 'test:Disk disk=sdb'", `write (\w+)$`, replace("disk", "$1")},
 		{"line 'test:Disk device=sdb old=1'", `see (.*)`, `eval "$1" | grep old; ` + replace("old=1", "")},
 		{"line 'test:Disk device=sdb port=http'", `correct the value`, replace("http", "80")},

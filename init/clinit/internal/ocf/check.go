@@ -161,6 +161,10 @@ func (c *checker) checkParameter(p parameter) []string {
 		}
 		names = append(names, d.Name)
 	}
+	if p.name == "trace_ra" && p.value != "" && !slices.Contains([]string{"0", "false", "no", "off"}, strings.ToLower(p.value)) {
+		c.report(cluster.SeverityWarning, "trace_ra, with which the agent writes all its parameters to a file that every user can read", "it only for a short test",
+			"remove it, and delete the files in /var/lib/heartbeat/trace_ra or in trace_dir")
+	}
 	// The agents' shell library reads these, and no agent declares them.
 	if strings.HasPrefix(p.name, metaPrefix) || slices.Contains([]string{"trace_ra", "trace_file", "trace_dir"}, p.name) {
 		return nil

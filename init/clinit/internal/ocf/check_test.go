@@ -51,7 +51,8 @@ func TestCheck(t *testing.T) {
 	b.install("test:Silent", printing("usage"), 0o755)
 	b.install("test:Text", printing(sample), 0o644)
 	for words, want := range map[string]string{
-		"test:Disk device=SECRET port=1 force=yes fsck=never mode=ro trace_ra=1": "",
+		"test:Disk device=SECRET port=1 force=yes fsck=never mode=ro trace_ra=0": "",
+		"test:Disk device=SECRET trace_ra=1":                                     "warning: trace_ra, with which the agent writes all its parameters",
 		"test:Disk device=x force=safe":                                          "",
 		"test:Slow --stop-timeout=1m":                                            "",
 
