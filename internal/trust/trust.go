@@ -9,6 +9,7 @@ package trust
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"io/fs"
 	"os"
@@ -17,6 +18,12 @@ import (
 	"syscall"
 
 	"github.com/o2cb-go/o2cb/internal/shellword"
+)
+
+// Code and Rule are the code and the expectation of a finding about a violation.
+const (
+	Code = "untrusted"
+	Rule = "a path that only root can change"
 )
 
 // Violation is a path that a user other than root can change.
@@ -85,10 +92,7 @@ func Check(path string) error {
 // CheckBelow is like [Check] for any user, and for a path in a tree that represents a machine. The
 // path includes root. Unless root is "/", the tree may also belong to the current user.
 func CheckBelow(root, path string) error {
-	w := walk{root: filepath.Clean(cmp.Or(root, "/")), path: path}
-	if w.root != "/" {
-		w.user = os.Geteuid()
-	}
+	w := newWalk(root, path)
 	if !filepath.IsAbs(path) {
 		dir, err := os.Getwd()
 		if err != nil {
@@ -97,6 +101,21 @@ func CheckBelow(root, path string) error {
 		path = dir + "/" + path // not Join: ".." after a link must stay
 	}
 	if v := w.follow(path); v != nil {
+		return v
+	}
+	return nil
+}
+
+// CheckAlone is like [CheckBelow], but ignores the folders and links on the way to an existing file or folder. It is for
+// callers that refuse a violation there, and only warn of the others.
+func CheckAlone(root, path string) error {
+	info, err := os.Stat(path)
+	if err != nil {
+		return fmt.Errorf("cannot check who may change %s: %v", path, errors.Unwrap(err))
+	}
+	w := newWalk(root, path)
+	if v := cmp.Or(w.judge(path, info), w.judgeLast(path, info)); v != nil {
+		v.Mode &^= fs.ModeSticky // the folder is ours, so the fix is chmod
 		return v
 	}
 	return nil
@@ -111,6 +130,14 @@ const (
 type walk struct {
 	root, path string
 	user       int // who is trusted besides root
+}
+
+func newWalk(root, path string) walk {
+	w := walk{root: filepath.Clean(cmp.Or(root, "/")), path: path}
+	if w.root != "/" {
+		w.user = os.Geteuid()
+	}
+	return w
 }
 
 // follow checks each folder and link on the way, and the last file. It ends at a name that is missing
@@ -147,9 +174,13 @@ func (w walk) follow(path string) *Violation {
 		}
 		rest = append([]string{"."}, append(strings.Split(target, "/"), rest...)...)
 	}
-	// The path ends in a sticky folder, or at a name that is missing there. Any user can add names to it.
-	if parent.IsDir() && parent.Mode()&othersWrite != 0 && !w.isAbove(dir) {
-		return &Violation{Path: w.path, Place: dir, Mode: parent.Mode()}
+	return w.judgeLast(dir, parent)
+}
+
+// judgeLast refuses a path that ends in a sticky folder, or at a name that is missing there. Any user can add names to it.
+func (w walk) judgeLast(place string, info fs.FileInfo) *Violation {
+	if info.IsDir() && info.Mode()&othersWrite != 0 && !w.isAbove(place) {
+		return &Violation{Path: w.path, Place: place, Mode: info.Mode()}
 	}
 	return nil
 }

@@ -207,6 +207,8 @@ func (p *process) FenceFiles(*cluster.Cluster) map[int]host.FenceFile {
 	return files
 }
 
+func (device) Untrusted() error { return nil }
+
 // agentTime is how long a call of an agent takes.
 const agentTime = 700 * time.Millisecond
 

@@ -104,7 +104,7 @@ func (d *Device) findProgram() (string, error) {
 		case info.Mode()&0o111 == 0:
 			return "", fmt.Errorf("the fence agent %s is not executable; type chmod +x %[1]s", path)
 		}
-		return path, checkWriters(d.root, path)
+		return path, nil
 	}
 	fix := "check the name, and install the package fence-agents (on newer systems fence-agents-" +
 		strings.ReplaceAll(strings.TrimPrefix(d.name(), "fence_"), "_", "-") + ")"

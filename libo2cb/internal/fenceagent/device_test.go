@@ -266,9 +266,31 @@ func TestOnlyOffKeepsARaisedPriority(t *testing.T) {
 		cmd := agentCommand(t.Context(), program)
 		var out output
 		cmd.Stdout = &out
-		must(t, execute(cmd, action, ""))
+		must(t, (&Device{root: os.TempDir()}).execute(cmd, action, ""))
 		if !out.hasLine(want) {
 			t.Errorf("%s runs with %s", action, out.text)
 		}
+	}
+}
+
+// TestAgentInUsersFolder: a folder that others can change is named, and still permits a fence. An agent that others
+// can change is not run, even if it has passed the last check.
+func TestAgentInUsersFolder(t *testing.T) {
+	d, program := checkedDevice(t, `off) echo "Success: Powered OFF" ;;`)
+	must(t, d.Untrusted())
+	for _, dir := range []string{filepath.Dir(program), filepath.Join(d.root, "usr"), filepath.Join(d.root, "etc/ocfs2")} {
+		must(t, os.Chmod(dir, 0o777))
+		wantError(t, d.Untrusted(), "chmod go-w "+dir+",")
+		must(t, d.Check(t.Context()))
+		must(t, d.Off(t.Context()))
+		must(t, os.Chmod(dir, 0o755))
+	}
+	must(t, os.Remove(program+".input"))
+	if os.Chown(program, 65534, 0) != nil {
+		must(t, os.Chmod(program, 0o777))
+	}
+	wantError(t, d.Off(t.Context()), "users other than root can change "+program)
+	if _, err := os.Stat(program + ".input"); err == nil {
+		t.Error("the agent has run, and has got the password")
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/o2cb-go/o2cb/internal/lazy"
+	"github.com/o2cb-go/o2cb/internal/trust"
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
 
@@ -48,6 +49,29 @@ func Load(root, node string) (*Device, error) {
 	return d, nil
 }
 
+// Programs returns the installed agents that the valid files of a machine name.
+func Programs(root string) (paths []string) {
+	entries, _ := os.ReadDir(filepath.Join(root, Dir)) // only root can read it
+	for _, entry := range entries {
+		if d, err := Load(root, entry.Name()); err == nil {
+			if path, err := d.findProgram(); err == nil {
+				paths = append(paths, path)
+			}
+		}
+	}
+	return paths
+}
+
+// Untrusted returns an error if another user can change the file or the agent, also through a folder above them. The
+// other methods refuse only an unsafe file, fence folder or agent: a node that cannot be fenced blocks the cluster.
+func (d *Device) Untrusted() error {
+	err := trust.CheckBelow(d.root, d.Path)
+	if program, missing := d.findProgram(); err == nil && missing == nil {
+		err = trust.CheckBelow(d.root, program)
+	}
+	return err
+}
+
 // readPrivate reads a file that only root can read or replace.
 func readPrivate(root, path string) (string, error) {
 	file, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK|syscall.O_NOCTTY, 0) // a FIFO must not block
@@ -70,7 +94,7 @@ func readPrivate(root, path string) (string, error) {
 	case info.Mode().Perm()&0o077 != 0:
 		return "", fmt.Errorf("%s has mode %04o, but it can contain a password; type chmod 600 %[1]s", path, info.Mode().Perm())
 	}
-	if err := cmp.Or(checkOwner(root, path, info), checkWriters(root, filepath.Dir(path))); err != nil {
+	if err := cmp.Or(trust.CheckAlone(root, path), trust.CheckAlone(root, filepath.Dir(path))); err != nil {
 		return "", err
 	}
 	saved, err := io.ReadAll(io.LimitReader(file, MaxFile+1))
@@ -78,26 +102,6 @@ func readPrivate(root, path string) (string, error) {
 		err = fmt.Errorf("%s is larger than %d KiB; it should have a few lines of the form name=value", path, MaxFile>>10)
 	}
 	return string(saved), err
-}
-
-// checkWriters fails if a user other than root can change a directory or a program, and so choose what root runs.
-func checkWriters(root, path string) error {
-	info, err := os.Stat(path)
-	switch {
-	case err != nil:
-		return fmt.Errorf("cannot check who may change %s: %v", path, errors.Unwrap(err)) // not ErrNotExist: see Load
-	case info.Mode().Perm()&0o022 != 0:
-		return fmt.Errorf("users other than root can change %s; type chmod go-w %[1]s", path)
-	}
-	return checkOwner(root, path, info)
-}
-
-// checkOwner fails unless a file belongs to root. In a test's directory it may belong to the current user.
-func checkOwner(root, path string, info fs.FileInfo) error {
-	if uid := info.Sys().(*syscall.Stat_t).Uid; uid != 0 && (root == "/" || int(uid) != os.Geteuid()) {
-		return fmt.Errorf("%s does not belong to root; type chown root: %[1]s", path)
-	}
-	return nil
 }
 
 // parameter is a line name=value. Messages name it by its line: a password on a line of its own can look like a name.

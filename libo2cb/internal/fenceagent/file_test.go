@@ -44,14 +44,14 @@ func newRoot(t *testing.T, text string) (root, path string) {
 func TestOnlyAMissingFileIsNotExist(t *testing.T) {
 	for want, change := range map[string]func(path string) error{
 		"type chmod 600":  func(path string) error { return os.Chmod(path, 0o640) },
-		"type chmod go-w": func(path string) error { return os.Chmod(filepath.Dir(path), 0o775) },
+		"fix: chmod go-w": func(path string) error { return os.Chmod(filepath.Dir(path), 0o775) },
 		"larger than":     func(path string) error { return os.Truncate(path, 1<<30) },
 		"not a regular":   func(path string) error { return errors.Join(os.Remove(path), syscall.Mkfifo(path, 0o600)) },
 		"is a link":       func(path string) error { return errors.Join(os.Remove(path), os.Symlink("gone", path)) },
 		"no such file":    os.Remove,
-		"type chown":      func(path string) error { return os.Chown(path, 1, 1) },
+		"fix: chown":      func(path string) error { return os.Chown(path, 1, 1) },
 	} {
-		if want == "type chown" && os.Geteuid() != 0 {
+		if want == "fix: chown" && os.Geteuid() != 0 {
 			continue
 		}
 		root, path := newRoot(t, "agent=fence_x\n")

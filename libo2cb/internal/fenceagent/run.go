@@ -21,6 +21,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/internal/smallfile"
+	"github.com/o2cb-go/o2cb/internal/trust"
 )
 
 // result is what an agent has answered.
@@ -54,7 +55,7 @@ func (d *Device) run(ctx context.Context, c *checked, action, input string, limi
 	cmd := agentCommand(ctx, c.program)
 	cmd.Stdout, cmd.Stderr = &r.stdout, &r.stderr
 	done := make(chan error, 1)
-	go func() { done <- execute(cmd, action, input) }()
+	go func() { done <- d.execute(cmd, action, input) }()
 	var err error
 	select {
 	case err = <-done:
@@ -91,8 +92,12 @@ func agentCommand(ctx context.Context, program string) *exec.Cmd {
 	return cmd
 }
 
-// execute starts an agent, writes its input, and waits for it.
-func execute(cmd *exec.Cmd, action, input string) error {
+// execute starts an agent, writes its input, and waits for it. It checks the agent's owner each time, because the
+// last Check may be ten minutes old.
+func (d *Device) execute(cmd *exec.Cmd, action, input string) error {
+	if v, is := errors.AsType[*trust.Violation](trust.CheckAlone(d.root, cmd.Path)); is {
+		return v
+	}
 	runtime.LockOSThread() // the kernel sends Pdeathsig when the thread ends that has started the process
 	defer runtime.UnlockOSThread()
 	stdin, err := cmd.StdinPipe()

@@ -104,6 +104,7 @@ type FenceFile struct {
 
 // Device has the methods of a device of package fenceagent.
 type Device interface {
+	Untrusted() error
 	Check(ctx context.Context) error
 	Status(ctx context.Context) (on bool, err error)
 	Off(ctx context.Context) error

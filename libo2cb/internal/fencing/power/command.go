@@ -72,8 +72,9 @@ func (node noFile) Error() string {
 
 func (noFile) Is(target error) bool { return target == fs.ErrNotExist }
 
-// device returns the node's device, which has passed its check.
-func (c *Command) device(ctx context.Context) (host.FenceFile, error) {
+// device returns the node's device, which has passed its check. If others can change its agent, a test fails before it
+// runs anything, and a fence only warns.
+func (c *Command) device(ctx context.Context, test bool) (host.FenceFile, error) {
 	f, found := c.FenceFiles(cmp.Or(c.cluster, &cluster.Cluster{Nodes: []cluster.Node{c.node}}))[c.node.Number]
 	switch {
 	case !found:
@@ -81,12 +82,17 @@ func (c *Command) device(ctx context.Context) (host.FenceFile, error) {
 	case f.Err != nil:
 		return f, f.Err
 	}
+	if err := f.Untrusted(); err != nil && test {
+		return f, err
+	} else if err != nil {
+		c.tell("warning: " + err.Error())
+	}
 	return f, f.Check(ctx)
 }
 
 // Test asks the device whether the machine is on.
 func (c *Command) Test(ctx context.Context) (agent string, on bool, took time.Duration, err error) {
-	d, err := c.device(ctx)
+	d, err := c.device(ctx, true)
 	if err != nil {
 		return "", false, 0, err
 	}
@@ -124,7 +130,7 @@ func (c *Command) Off(ctx context.Context) error {
 	}
 	w, stop := c.watch(ctx)
 	defer stop()
-	d, err := c.device(ctx)
+	d, err := c.device(ctx, false)
 	if err != nil {
 		return err
 	}
@@ -181,7 +187,7 @@ func (c *Command) ConfirmOff(ctx context.Context) error {
 
 // On switches the node on. rest returns the service's result of [RestUntil].
 func (c *Command) On(ctx context.Context, rest func() (until time.Time, known bool)) (changed bool, err error) {
-	d, err := c.device(ctx)
+	d, err := c.device(ctx, false)
 	if err != nil {
 		return false, err
 	}

@@ -373,6 +373,9 @@ func (s *Service) checkDevice(ctx context.Context, p *peer) (on bool, err error)
 	if err := p.Check(ctx); err != nil {
 		return false, err
 	}
+	if err := p.Untrusted(); err != nil {
+		s.log.Warnf("the fence device of %s is used, but %v", p.name, err)
+	}
 	return p.Status(ctx)
 }
 

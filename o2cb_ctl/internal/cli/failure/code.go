@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/o2cb-go/o2cb/internal/trust"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/admission"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
@@ -198,6 +199,7 @@ func lockCodes() []codeRule {
 		is("E_TOO_MANY_WAITERS", "libo2dlm.ErrTooManyWaiters", libo2dlm.ErrTooManyWaiters, "too many requests wait in the kernel"),
 		is("E_LOCK_NAME", "libo2dlm.ErrName", libo2dlm.ErrName, "this is not a valid name for a domain or a resource"),
 		is("E_NOT_DLMFS", "libo2dlm.ErrNotDLMFS", libo2dlm.ErrNotDLMFS, "the directory is not a dlmfs"),
+		as[*trust.Violation]("E_UNTRUSTED", "a user other than root can change a file that root would run or obey"),
 		is("E_UNSAFE", "libo2dlm.ErrUnsafe", libo2dlm.ErrUnsafe, "another user of this machine could remove the locks of this directory"),
 		is("E_DLMFS", "libo2dlm.ErrDLMFS", libo2dlm.ErrDLMFS, "the directory is a dlmfs, which a lock of one node alone must not use"),
 		is("E_NOT_ONLINE", "libo2dlm.ErrOffline", libo2dlm.ErrOffline, "the cluster is not online or no region runs"),
