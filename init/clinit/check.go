@@ -4,6 +4,7 @@ package clinit
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"net/netip"
@@ -17,16 +18,17 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/internal/member"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/standby"
 	"github.com/o2cb-go/o2cb/init/clinit/unit"
+	"github.com/o2cb-go/o2cb/internal/trust"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
 )
 
-// Check looks for what was probably not meant, and compares the table with this machine: its names, units, containers, programs, networks, agents and guests.
+// Check looks for what was probably not meant, and compares the table with this machine: its names, units, containers, programs, networks, permissions, agents and guests.
 // Together with the findings of the parser, that is what "clinit check" prints.
 func Check(ctx context.Context, table *cltab.Table) conf.Findings {
 	node := member.NodeName()
 	return standby.Relevant(node, table, slices.Concat(lint.Check("/", table), lint.Names("/", table), CheckNames(table), checkUnits(ctx, table), checkContainers(table),
-		standby.Programs(ctx, node, table), standby.Networks(node, table), CheckAgents(ctx, table), CheckGuests(table)))
+		standby.Programs(ctx, node, table), standby.Networks(node, table), checkTable(table), standby.Untrusted(node, table), CheckAgents(ctx, table), CheckGuests(table)))
 }
 
 // CheckStandby returns what would keep this node from running the cluster groups of a table, by the names of the groups.
@@ -58,6 +60,26 @@ func CheckNames(table *cltab.Table) conf.Findings {
 		}
 	}
 	return append(table.CheckNames(nodes, links), table.CheckAddresses(addresses)...)
+}
+
+// untrustedTable applies the rule of trust to the system's table. Another path is the choice of the caller.
+func untrustedTable(path string) error {
+	if path != cltab.DefaultPath {
+		return nil
+	}
+	return trust.Check(path)
+}
+
+// checkTable warns if other users can change the table itself.
+func checkTable(table *cltab.Table) conf.Findings {
+	if len(table.Lines) == 0 {
+		return nil
+	}
+	v, is := errors.AsType[*trust.Violation](untrustedTable(table.Lines[0].Pos.File))
+	if !is {
+		return nil
+	}
+	return conf.Findings{cluster.Violation{Severity: cluster.SeverityWarning, Code: trust.Code, Found: v.Problem(), Expected: trust.Rule, Mend: v.Fix()}.At(v.Path, 1, 1)}
 }
 
 // checkUnits returns what is wrong with the units of a table. Only root can ask systemd about them.

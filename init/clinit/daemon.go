@@ -36,6 +36,7 @@ type daemon struct {
 	joining      bool          // the member runs
 	heard        chan struct{} // it knows something new
 	recheck      chan struct{} // asks for the checks of a standby
+	retrust      chan struct{} // asks who can change the files of the table
 	joined       sync.WaitGroup
 	context      context.Context // ends when the daemon has no more use for the cluster
 	leaveCluster context.CancelFunc
@@ -80,6 +81,9 @@ func Run(ctx context.Context, c Config) error {
 	}
 	d.watchNetwork()
 	d.watchStalls()
+	if os.Geteuid() == 0 {
+		d.watchTrust()
+	}
 	var serving sync.WaitGroup
 	serving.Go(func() { control.Serve(server, d.Log, d.converse) })
 	hooked := d.hook.call(d.Config)
@@ -110,7 +114,7 @@ func Run(ctx context.Context, c Config) error {
 
 func newDaemon(c Config) *daemon {
 	d := &daemon{Config: c.complete().inCluster(), events: make(chan func(), 64), done: make(chan struct{}),
-		changed: make(chan struct{}), heard: make(chan struct{}, 1), recheck: make(chan struct{}, 1), hook: newHook()}
+		changed: make(chan struct{}), heard: make(chan struct{}, 1), recheck: make(chan struct{}, 1), retrust: make(chan struct{}, 1), hook: newHook()}
 	d.context, d.leaveCluster = context.WithCancel(context.Background())
 	return d
 }

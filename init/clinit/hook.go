@@ -36,14 +36,14 @@ type hook struct {
 
 func newHook() hook { return hook{make(map[string]GroupStatus), make(chan change, hookQueue)} }
 
-// announce gives the changes since the last report to the hook.
-func (h *hook) announce(r Report, command string, private bool, log logrus.FieldLogger) {
+// announce gives the changes since the last report to the hook. It reports whether a group has reached a level.
+func (h *hook) announce(r Report, command string, private bool, log logrus.FieldLogger) (reached bool) {
 	for _, g := range r.Groups {
 		if h.known[g.Name] == g.GroupStatus {
 			continue
 		}
 		_, known := h.known[g.Name]
-		h.known[g.Name] = g.GroupStatus
+		h.known[g.Name], reached = g.GroupStatus, reached || g.State.Settled()
 		if command == "" || !known && g.State == Configured {
 			continue
 		}
@@ -53,6 +53,7 @@ func (h *hook) announce(r Report, command string, private bool, log logrus.Field
 			log.Warnf("the hook is too slow, and does not hear that group %s is %s", g.Name, g.State)
 		}
 	}
+	return reached
 }
 
 // call tells the hook of one change after the other. The channel that it returns is closed

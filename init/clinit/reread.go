@@ -24,6 +24,8 @@ type source struct {
 	recheck  bool          // they are about agents, guests or frozen groups, and can end without a change of the text
 	vetted   vetted
 	warnings conf.Findings // what was probably not meant in the table that is used
+
+	untrusted conf.Findings // its files that other users can change
 }
 
 // files is what the loop needs from /etc. Other goroutines read it, because the disk may block.
@@ -96,7 +98,7 @@ func errorsOf(findings conf.Findings) conf.Findings {
 // warnings returns the probable errors of the table that is used, which lower the verdict. A cluster group needs no level
 // at boot once a level was typed for it, because the cluster remembers that. A machine without a cluster shares nothing.
 func (d *daemon) warnings() conf.Findings {
-	return slices.DeleteFunc(slices.Clone(d.table.warnings), func(f conf.Finding) bool {
+	return slices.DeleteFunc(slices.Concat(d.table.warnings, d.table.untrusted), func(f conf.Finding) bool {
 		if f.Code == cltab.CodeLoneLevel || f.Code == cltab.CodeEverywhere && len(d.table.Cluster) == 0 && !d.files.Load().clustered {
 			return true
 		}

@@ -87,3 +87,26 @@ func TestSingleMachine(t *testing.T) {
 		t.Errorf("%v, %v", report.Warnings, err)
 	}
 }
+
+// TestUntrustedProgram: a program that others can replace still starts. The report says so until that is corrected.
+func TestUntrustedProgram(t *testing.T) {
+	if os.Geteuid() != 0 {
+		t.Skip("the rule of trust applies only to root")
+	}
+	t.Parallel()
+	dir := t.TempDir()
+	program := filepath.Join(dir, "server")
+	do(t, os.WriteFile(program, []byte("#!/bin/sh\n"), 0o755))
+	r := newRig(t, "web:a:run,:wait:"+program+"\n")
+	r.start()
+	r.tell("web", "run", Done)
+	allReport(t, []*rig{r})
+	r.tell("web", "stop", Done)
+	do(t, os.Chown(dir, 65534, 0))
+	r.tell("web", "run", Done)
+	allReport(t, []*rig{r}, fmt.Sprintf("line 1 of %s has an unsafe program: users other than root can change %s, because %s belongs to user 65534; fix: clinit check",
+		r.config.Table, program, dir))
+	do(t, os.Chown(dir, 0, 0))
+	do(t, r.client.Reread(r.context()))
+	allReport(t, []*rig{r})
+}

@@ -41,10 +41,37 @@ func (d *daemon) watchStandby() {
 	d.joined.Go(func() { w.Watch(d.context) })
 }
 
-// checkAgain asks for the checks of a standby now.
+// watchTrust has this node check who can change the files that its table names. They can be on a volume that hangs, so
+// no start waits for the result.
+func (d *daemon) watchTrust() {
+	w := standby.Watcher{Program: d.Program, Again: d.retrust,
+		Next: func() (r standby.Request, ok bool) {
+			d.do(func() {
+				r, ok = standby.Request{Node: d.node, Path: d.Table, Text: d.table.text, Trust: true}, !d.halting && d.placement.Stalled() == ""
+			})
+			return r, ok
+		},
+		Tell: func(r standby.Request, found standby.Result) {
+			d.post(func() {
+				if r.Text == d.table.text && len(found.Obstacles) == 0 && !slices.Equal(found.Untrusted, d.table.untrusted) {
+					d.table.untrusted, d.dirty = found.Untrusted, true
+					d.logFindings(found.Untrusted)
+				}
+			})
+		}}
+	d.joined.Go(func() { w.Watch(d.context) })
+}
+
+// checkAgain asks for the checks of a standby, and for those of watchTrust.
 func (d *daemon) checkAgain() {
+	wake(d.recheck)
+	wake(d.retrust)
+}
+
+// wake asks a watcher for a check, unless a request is pending.
+func wake(again chan<- struct{}) {
 	select {
-	case d.recheck <- struct{}{}:
+	case again <- struct{}{}:
 	default:
 	}
 }

@@ -53,6 +53,9 @@ func (d *daemon) claim() error {
 
 // begin continues with the state of a killed daemon, or starts with none.
 func (d *daemon) begin(ctx context.Context) error {
+	if err := untrustedTable(d.Table); err != nil {
+		d.Log.Warn(err) // the verdict has it too
+	}
 	was, err := d.load()
 	if err != nil {
 		return err

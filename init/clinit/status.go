@@ -221,7 +221,9 @@ func (d *daemon) publish(r Report) error {
 		fmt.Fprintln(&b, class, g.Name, cmp.Or(g.Level, noLevel), g.State)
 	}
 	private := d.private()
-	d.hook.announce(r, d.table.Hook, private, d.Log)
+	if d.hook.announce(r, d.table.Hook, private, d.Log) {
+		wake(d.retrust) // its files have just been used, and may be on a file system that it has mounted
+	}
 	d.fresh = r.Time
 	if private {
 		r = r.withoutText()

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
+	"github.com/o2cb-go/o2cb/libo2cb/conf"
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
 
@@ -25,6 +26,16 @@ type setting struct {
 	name, value string
 	line        string
 	number      int
+}
+
+// Setting returns the position of the last line with a setting, such as "log". It is zero if there is none.
+func (t *Table) Setting(name string) (pos conf.Pos) {
+	for _, s := range t.settings {
+		if s.name == name {
+			pos = conf.Pos{File: t.name, Line: s.number, Column: 1}
+		}
+	}
+	return pos
 }
 
 func (p *parser) setting(text string) {

@@ -19,6 +19,9 @@ import (
 // Root returns the directory of the agents and their libraries.
 func Root() string { return cmp.Or(os.Getenv("OCF_ROOT"), "/usr/lib/ocf") }
 
+// Path returns the executable of the agent PROVIDER:KIND.
+func Path(name string) string { return newAgent(Root(), name).path() }
+
 // agent is an executable below a root.
 type agent struct{ root, provider, kind string }
 

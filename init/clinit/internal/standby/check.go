@@ -33,6 +33,7 @@ type Request struct {
 	Path    string // of the table
 	Text    string // of the table that is in use
 	Private bool   // the result must not quote the table
+	Trust   bool   // check only who can change the files of the table
 
 	Levels map[string]string // of the groups that are to run
 
@@ -44,11 +45,15 @@ type Request struct {
 type Result struct {
 	Obstacles map[string]member.Obstacle // the first one of each group
 	Volumes   []member.Volume
+	Untrusted conf.Findings // with Request.Trust
 }
 
 // Check runs all checks for the groups of the cluster that the node may run.
 func Check(ctx context.Context, r Request) Result {
 	table, _ := cltab.Parse(r.Path, r.Text)
+	if r.Trust {
+		return Result{Untrusted: Untrusted(r.Node, table)}
+	}
 	c := checker{r, Result{Obstacles: make(map[string]member.Obstacle), Volumes: []member.Volume{}}}
 	own := *table
 	own.Lines = slices.DeleteFunc(slices.Clone(table.Lines), func(l cltab.Line) bool {

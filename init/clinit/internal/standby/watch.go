@@ -85,7 +85,7 @@ func (w Watcher) Watch(ctx context.Context) {
 			result.Obstacles = map[string]member.Obstacle{"": {What: fmt.Sprintf("the checks on %s have failed: %v", r.Node, err), Fix: "on " + r.Node + ", type clinit check"}}
 		}
 		w.Tell(r, result)
-		if due = time.Now().Add(readyPause); len(result.Obstacles) > 0 {
+		if due = time.Now().Add(readyPause); len(result.Obstacles)+len(result.Untrusted) > 0 {
 			due = time.Now().Add(min(max(unreadyPause, 20*time.Since(began)), readyPause))
 		}
 	}
