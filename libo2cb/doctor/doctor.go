@@ -28,7 +28,7 @@ const (
 
 // Result is one finding of a check.
 type Result struct {
-	Check string `json:"check"` // its name: configuration, settings, kernel, panic, last words, cluster, mounts, heartbeat, storage, fencing, network, nodes, volumes, guests
+	Check string `json:"check"` // its name: configuration, settings, permissions, kernel, panic, last words, cluster, mounts, heartbeat, storage, fencing, network, nodes, volumes, guests
 	State State  `json:"state"` // ok, warning, error or unknown
 	Found string `json:"found"`
 	Fix   string `json:"fix,omitempty"` // what to do; if it is missing, Found includes the fix
@@ -88,7 +88,7 @@ func Examine(ctx context.Context, o Options) (Report, error) {
 	}
 	r := Report{Results: []Result{}}
 	for _, check := range []func(context.Context) []Result{ // in the order in which to fix what they find
-		e.configuration, e.settings, e.kernel, e.afterPanic, e.lastWords, e.running, e.mounts, e.heartbeat, e.startable, e.storage, e.fencing,
+		e.configuration, e.settings, e.permissions, e.kernel, e.afterPanic, e.lastWords, e.running, e.mounts, e.heartbeat, e.startable, e.storage, e.fencing,
 		e.fenceDevices, e.network, e.nodes, e.volumes, e.bootChecks, e.dataRisks, e.guests,
 	} {
 		r.Results = append(r.Results, check(ctx)...)

@@ -93,3 +93,11 @@ func (e *examination) settings(context.Context) []Result {
 	}
 	return orOK(results, check, "the cluster starts at boot")
 }
+
+// permissions asks whether other users can change what root runs or obeys.
+func (e *examination) permissions(ctx context.Context) (results []Result) {
+	for _, v := range libo2cb.Untrusted(ctx, e.System) {
+		results = append(results, Result{"permissions", Warning, v.Found, v.Mend})
+	}
+	return results
+}

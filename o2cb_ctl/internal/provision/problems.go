@@ -167,6 +167,9 @@ func (n *node) checkMachine(r request, first *node, found *problems) {
 		}
 		found.add(n.name, "calls itself "+f.Hostname, fix)
 	}
+	for _, note := range f.Untrusted {
+		found.add(n.name, note.What, note.Fix)
+	}
 	if f.NoOCFS2 != "" {
 		found.add(n.name, "the kernel "+f.Kernel+" has no modules for OCFS2", f.NoOCFS2)
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit"
 	"github.com/o2cb-go/o2cb/init/clinit/build"
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
+	"github.com/o2cb-go/o2cb/internal/trust"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
@@ -188,7 +189,7 @@ func (a *addition) checkNode(n *node, found *problems) {
 	for _, f := range t.check.Findings {
 		switch {
 		case !slices.Contains(a.lines, lineOf(t.next.Table, f.Line)):
-		case f.Severity == cluster.SeverityError || f.Code == cltab.CodeEscapes || f.Code == cltab.CodeNames:
+		case f.Severity == cluster.SeverityError || f.Code == cltab.CodeEscapes || f.Code == cltab.CodeNames || f.Code == trust.Code:
 			found.add(n.name, f.Found, asOption.Replace(f.Mend))
 			blocked = true
 		case f.Code != cltab.CodeMissing: // the standby's check knows whether the group provides the file itself

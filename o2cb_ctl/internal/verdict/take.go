@@ -16,6 +16,7 @@ import (
 	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/internal/recipient"
 	"github.com/o2cb-go/o2cb/libo2cb"
+	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/fencefile"
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
 )
@@ -27,6 +28,7 @@ type facts struct {
 	devices   map[string]string // the kernel's name of the disk of each mounted volume, by mount point
 	ownDevice bool              // this node has a fence file
 	notify    error             // why the messages of O2CB_NOTIFY do not arrive
+	untrusted []cluster.Violation
 	clinit    daemon[clinit.Report]
 	kept      []string         // the groups that run without clinit
 	problems  []clinit.Problem // of clinit's report
@@ -48,6 +50,7 @@ func Take(ctx context.Context, o Options) (Cluster, error) {
 	var others sync.WaitGroup
 	others.Go(func() { f.readClinit(o.root()) })
 	others.Go(func() { f.askClnbd(ctx, o.root()) })
+	others.Go(func() { f.untrusted = libo2cb.Untrusted(ctx, o.System) })
 	if s, _, _, err := settings.LoadMachine(o.root()); err == nil && s.Notify != "" {
 		f.notify = recipient.Check(o.root(), s.Notify)
 	}

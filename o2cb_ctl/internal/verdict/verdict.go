@@ -89,6 +89,9 @@ func judge(f facts) Cluster {
 	if f.notify != nil {
 		c.Problems = append(c.Problems, ownProblem(NotifyCheck, doctor.Warning, "this node cannot send messages: "+f.notify.Error(), recipient.Fix))
 	}
+	for _, v := range f.untrusted {
+		c.Problems = append(c.Problems, ownProblem("permissions", doctor.Warning, v.Found, v.Mend))
+	}
 	slices.SortStableFunc(c.Problems, func(a, b Problem) int { return b.Word().Compare(a.Word()) })
 	switch {
 	case !c.Online:

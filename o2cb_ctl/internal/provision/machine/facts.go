@@ -13,6 +13,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/init/clinit/build"
 	"github.com/o2cb-go/o2cb/internal/smallfile"
+	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/fence"
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
 	"github.com/o2cb-go/o2cb/libo2cb/stack"
@@ -50,6 +51,7 @@ type Facts struct {
 	Disk      Disk
 	Mount     MountPoint
 
+	Untrusted  []Note      `json:",omitempty"` // what other users can change, although root obeys it
 	Unprepared Preparation // what it lacks; empty from a version without that step
 	NoSysctl   bool        // it has neither systemd nor sysctl(8), so a boot sets no sysctls
 }
@@ -94,6 +96,7 @@ func (m *Machine) Look(ctx context.Context, q Question) (Facts, error) {
 	if s, _, _, err := settings.LoadMachine(m.root); err == nil && s.Enabled {
 		f.Boots = s.BootCluster
 	}
+	f.Untrusted = m.untrusted(ctx)
 	fencing := fence.Status(m.root)
 	f.Fencing = &Fencing{fencing.StorageFencing, fencing.IfDeclaredDead, fencing.FenceAfter}
 	_, err = exec.LookPath("sysctl")
@@ -115,6 +118,13 @@ func (m *Machine) Look(ctx context.Context, q Question) (Facts, error) {
 	}
 	f.Mount, err = m.lookAtMountPoint(q.Mount)
 	return f, err
+}
+
+func (m *Machine) untrusted(ctx context.Context) (notes []Note) {
+	for _, v := range libo2cb.Untrusted(ctx, libo2cb.Options{Root: m.root}) {
+		notes = append(notes, Note{What: v.Found, Fix: v.Mend})
+	}
+	return notes
 }
 
 // resolve looks up the nodes, all at the same time: each may take until its limit.

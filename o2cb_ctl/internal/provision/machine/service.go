@@ -43,6 +43,9 @@ type ServiceFacts struct {
 
 // LookAtService returns what a machine has of a service, and what is in its way there.
 func (m *Machine) LookAtService(ctx context.Context, s Service) (f ServiceFacts, err error) {
+	for _, note := range m.untrusted(ctx) {
+		f.Obstacles = append(f.Obstacles, clinit.Obstacle{What: note.What, Fix: note.Fix})
+	}
 	for _, name := range s.Units {
 		u, err := m.lookAtUnit(ctx, name)
 		if err != nil {

@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package libo2cb
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/o2cb-go/o2cb/internal/patience"
+	"github.com/o2cb-go/o2cb/internal/recipient"
+	"github.com/o2cb-go/o2cb/internal/trust"
+	"github.com/o2cb-go/o2cb/libo2cb/cluster"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fenceagent"
+	"github.com/o2cb-go/o2cb/libo2cb/settings"
+)
+
+// trustedPaths are the fixed paths that root obeys, and the folders in which the services look for programs. The
+// libraries do not import the daemons, so their paths are repeated here.
+var trustedPaths = []string{
+	"/etc/default/o2cb", "/etc/sysconfig/o2cb", "/etc/fstab", "/etc/ocfs2", "/etc/ocfs2/*", fenceagent.Dir + "/*",
+	"/etc/cltab", "/etc/clnbd.conf", "/etc/hanfs", "/etc/hanfs/*.conf", "/var/lib/clinit",
+	"/run/o2cb", "/run/o2cb-fence", "/run/clinit", "/run/clnbd", "/run/hanfs",
+	"/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin",
+}
+
+// trustLimit ends the check if a link or an agent leads to a file system that hangs.
+const trustLimit = 2 * time.Second
+
+// Untrusted returns a warning for each file or folder through which another user could make root run or obey
+// something: the configuration, the runtime folders, the fence agents and the recipient of messages. Only root can
+// check the fence agents. Options.Config is the caller's choice, and is not checked.
+func Untrusted(ctx context.Context, o Options) []cluster.Violation {
+	root := cmp.Or(o.Root, "/")
+	ctx, cancel := context.WithTimeout(ctx, trustLimit)
+	defer cancel()
+	found, _ := patience.Until(ctx, func() (found []cluster.Violation, _ error) { // other checks report what hangs
+		var places []string
+		for _, path := range obeyedPaths(root) {
+			if v, is := errors.AsType[*trust.Violation](trust.CheckBelow(root, path)); is && !slices.Contains(places, v.Place) {
+				places = append(places, v.Place)
+				found = append(found, cluster.Violation{Severity: cluster.SeverityWarning, Code: trust.Code,
+					Found: v.Problem(), Expected: trust.Rule, Mend: v.Fix()})
+			}
+		}
+		return found, nil
+	})
+	return found
+}
+
+// obeyedPaths returns trustedPaths on the machine at root, and the paths that its files name.
+func obeyedPaths(root string) (paths []string) {
+	for _, pattern := range trustedPaths {
+		pattern = filepath.Join(root, pattern)
+		if filepath.Base(pattern)[0] != '*' {
+			paths = append(paths, pattern) // a missing file counts if others can create it
+			continue
+		}
+		matches, _ := filepath.Glob(pattern) // only the root could make it malformed
+		paths = append(paths, matches...)
+	}
+	paths = append(paths, fenceagent.Programs(root)...)
+	if s, _, _, err := settings.LoadMachine(root); err == nil {
+		named, _ := recipient.Parse(s.Notify)
+		_, program, _ := recipient.Resolve(root, s.Notify)
+		for _, path := range []string{named.File, named.Command, program} {
+			if filepath.IsAbs(path) {
+				paths = append(paths, filepath.Join(root, path))
+			}
+		}
+	}
+	return paths
+}
