@@ -8,7 +8,9 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/o2cb-go/o2cb/internal/fixture"
 	"github.com/o2cb-go/o2cb/internal/procfs"
+	"github.com/o2cb-go/o2cb/internal/silent"
 )
 
 // A mount is identified by its number in its namespace. By now, the process number can belong to
@@ -33,6 +35,37 @@ func TestActsOnlyOnWhatWasSeen(t *testing.T) {
 		err := e.inNamespace(tt.mount, func(procfs.Mount) error { acted = true; return nil })
 		if acted != tt.acts || tt.acts != (err == nil) || !tt.acts && !errors.Is(err, errElsewhere) {
 			t.Errorf("%s: acted %v, %v", name, acted, err)
+		}
+	}
+}
+
+// The main thread cannot end. If it entered a namespace, /proc/self would show that one's mounts as this machine's.
+func TestLeavesTheMainThreadAlone(t *testing.T) {
+	e := &evicting{proc: procfs.New("/")}
+	dir := t.TempDir()
+	id, err := procfs.MountOf(dir)
+	before, _ := os.Readlink("/proc/self/cwd")
+	for i := 0; i < 500 && err == nil; i++ {
+		err = e.inNamespace(procfs.Mount{ID: id, Target: dir}, func(procfs.Mount) error { return nil })
+	}
+	if after, _ := os.Readlink("/proc/self/cwd"); err != nil || after != before {
+		t.Errorf("the process went from %s to %s: %v", before, after, err)
+	}
+}
+
+// A mount can end between the look and the unmount. That is no failure, but a mount that remains is one.
+func TestMountEndsByItself(t *testing.T) {
+	const base = "25 1 0:20 / / rw - ext4 /dev/vda rw\n"
+	for _, ends := range []bool{true, false} {
+		root := fixture.Lay(t, map[string]string{"proc/self/mountinfo": base + "999999 25 8:17 / ROOT/gone rw - ocfs2 /dev/sdb1 rw,heartbeat=local\n"}, nil)
+		e := on(root)
+		e.Log, e.Observe = silent.Or(nil), func(Eviction) {
+			if ends {
+				fixture.Write(t, root, map[string]string{"proc/self/mountinfo": base})
+			}
+		}
+		if err := e.unmountAll(t.Context()); len(e.done) != 1 || (err == nil) != ends {
+			t.Errorf("ends %v: %v after %v", ends, err, e.done)
 		}
 	}
 }

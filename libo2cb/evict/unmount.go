@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"time"
 
@@ -16,6 +15,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/internal/procfs"
+	"github.com/o2cb-go/o2cb/internal/thread"
 )
 
 // unmountAll unmounts every volume that needs the cluster. It starts with this mount namespace,
@@ -32,9 +32,17 @@ func (e *evicting) unmountAll(ctx context.Context) error {
 		}
 		before = next.ID
 		if err := e.unmount(ctx, next); err != nil {
-			return err
+			if mounted, unknown := e.stillMounted(ctx, next); mounted || unknown != nil {
+				return err
+			}
 		}
 	}
+}
+
+// stillMounted reports false if a mount has ended by itself, as the copy in the namespace of a short process does.
+func (e *evicting) stillMounted(ctx context.Context, m procfs.Mount) (bool, error) {
+	left, err := e.Users.Mounted(ctx)
+	return slices.ContainsFunc(left, func(l procfs.Mount) bool { return l.ID == m.ID && l.Namespace == m.Namespace }), err
 }
 
 // pick returns the mount to unmount next.
@@ -93,8 +101,7 @@ func (e *evicting) endNamespace(ctx context.Context, m procfs.Mount) error {
 
 // inside returns the processes in the namespace of a mount, if the mount is still there.
 func (e *evicting) inside(ctx context.Context, m procfs.Mount) ([]user, error) {
-	left, err := e.Users.Mounted(ctx)
-	if err != nil || !slices.ContainsFunc(left, func(l procfs.Mount) bool { return l.ID == m.ID && l.Namespace == m.Namespace }) {
+	if mounted, err := e.stillMounted(ctx, m); !mounted {
 		return nil, err
 	}
 	return e.insideNow(ctx, m)
@@ -141,9 +148,7 @@ var errElsewhere = errors.New("another mount is there, or none")
 // point. It first makes sure that the mount is still the one that was examined: by now a process
 // number, a path or even a namespace can belong to another one.
 func (e *evicting) inNamespace(m procfs.Mount, do func(procfs.Mount) error) error {
-	result := make(chan error, 1)
-	go func() {
-		runtime.LockOSThread() // for good: the thread ends with its namespace
+	err := thread.Do(func() error {
 		err := os.NewSyscallError("unshare", unix.Unshare(unix.CLONE_FS))
 		if err == nil && m.Namespace != "" {
 			err = enter(e.proc.Process(m.PID), m.Namespace)
@@ -154,9 +159,8 @@ func (e *evicting) inNamespace(m procfs.Mount, do func(procfs.Mount) error) erro
 		if err == nil {
 			err = do(m)
 		}
-		result <- err
-	}()
-	err := <-result
+		return err
+	})
 	if err != nil && m.Namespace != "" {
 		return fmt.Errorf("in the mount namespace of process %d: %w", m.PID, err)
 	}

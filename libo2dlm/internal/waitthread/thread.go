@@ -3,11 +3,10 @@
 package waitthread
 
 import (
-	"runtime"
-
 	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/internal/dlmfs"
+	"github.com/o2cb-go/o2cb/internal/thread"
 	"github.com/o2cb-go/o2cb/libo2dlm/internal/lockfd"
 )
 
@@ -25,31 +24,11 @@ type Thread struct {
 // newThread starts a thread. The caller must stop it.
 func newThread(s *fdSocket) *Thread {
 	t := &Thread{calls: make(chan func()), Done: make(chan struct{}, 1), socket: s}
-	go t.runOffMainThread()
+	thread.Go(t.run)
 	return t
 }
 
-// runOffMainThread calls run on any thread but the process's main thread. That one cannot
-// exit, and /proc shows its descriptor table as the process's. If this goroutine is on the
-// main thread, it occupies it until a second goroutine has locked another.
-func (t *Thread) runOffMainThread() {
-	runtime.LockOSThread()
-	if unix.Gettid() != unix.Getpid() {
-		t.run()
-		return
-	}
-	defer runtime.UnlockOSThread()
-	locked := make(chan struct{})
-	go func() {
-		runtime.LockOSThread()
-		close(locked)
-		t.run()
-	}()
-	<-locked
-}
-
-// run serves calls until stop. Its goroutine never unlocks the thread, so no other goroutine
-// runs on it, and the thread exits with the goroutine.
+// run serves calls until stop.
 func (t *Thread) run() {
 	t.unshared = unshareFiles(t.socket.kept) == nil
 	t.Wait.bind()

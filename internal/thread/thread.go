@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package thread runs a function on a thread of its own, which it may change for good, as with
+// setns(2) and unshare(2). The thread ends with the function.
+package thread
+
+import (
+	"runtime"
+
+	"golang.org/x/sys/unix"
+)
+
+// Go starts run on a new thread. That is never the main thread, which cannot end, and whose
+// namespaces and descriptors /proc/self shows as the process's own.
+func Go(run func()) {
+	go func() {
+		runtime.LockOSThread()
+		if unix.Gettid() != unix.Getpid() {
+			run()
+			return
+		}
+		// While this goroutine occupies the main thread, the next one gets another.
+		defer runtime.UnlockOSThread()
+		locked := make(chan struct{})
+		Go(func() { close(locked); run() })
+		<-locked
+	}()
+}
+
+// Do is like [Go], and waits for the result.
+func Do(do func() error) error {
+	result := make(chan error, 1)
+	Go(func() { result <- do() })
+	return <-result
+}
