@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/o2cb-go/o2cb/init/hanfs/internal/distribution"
 	"github.com/o2cb-go/o2cb/internal/procfs"
 )
 
@@ -97,5 +98,53 @@ func TestHostsLines(t *testing.T) {
 	got := hostsLines("2001:db8::1     STREAM one.example\n2001:db8::1     DGRAM  \n192.0.2.1       STREAM \n192.0.2.2       STREAM two.example\n")
 	if got != "2001:db8::1 one.example\n192.0.2.1 one.example\n192.0.2.2 two.example\n" {
 		t.Errorf("got %q", got)
+	}
+}
+
+// TestNewerOptions: an option that this node's exportfs lacks would end the start.
+func TestNewerOptions(t *testing.T) {
+	f := newFixture(t, "nfs")
+	f.write(f.path(distribution.Exportfs), "\x00security_label\x00")
+	for option, want := range map[string]string{"security_label": "", "xprtsec=none": "does not know the option xprtsec"} {
+		_, list := f.configure("EXPORT=/srv/a *(" + option + ")")
+		f.warn(f.checkOptions(list))
+		f.expect(option, want)
+	}
+}
+
+func TestPortInUse(t *testing.T) {
+	f := newFixture(t, "nfs")
+	for line, want := range map[string]bool{"0: 00000000:0801 00000000:0000 0A 0": true, "0: 0100007F:0801 0100007F:9C40 06 0": false, "0: 00000000:0016 00000000:0000 0A 0": false} {
+		if f.write(f.path("proc/net/tcp"), line); f.portInUse() != want {
+			t.Errorf("%s: want %v", line, want)
+		}
+	}
+}
+
+// TestUntrustedPaths: root obeys the settings, and keeps its files in STATE.
+func TestUntrustedPaths(t *testing.T) {
+	for _, path := range []string{"etc/hanfs", "etc/exports.d", "etc/exports", "etc/nfs.conf", "state", "state/nfsdcld"} {
+		f := newFixture(t, "nfs")
+		s, list := f.configure("EXPORT=/srv/a *")
+		f.must(os.MkdirAll(f.path(path), 0o755))
+		f.warn(f.hazards(s, list))
+		f.expect(path, "")
+		f.must(os.Chmod(f.path(path), 0o777))
+		f.warn(f.hazards(s, list))
+		f.expect(path, "chmod go-w "+f.path(path))
+	}
+}
+
+// TestStartReadsFirst: an error in the settings stops nothing, even if the package does not work.
+func TestStartReadsFirst(t *testing.T) {
+	for lines, want := range map[string]string{"*(no_root_sqash)": "still served with its previous exports", "*": "/nowhere is not a directory"} {
+		f := newFixture(t, "nfs")
+		s, _ := f.configure("NAMESPACE=yes\nEXPORT=/nowhere *")
+		f.write(f.run("settings"), s.Text)
+		f.write(f.run("served"), "")
+		f.write(f.settingsFile(), strings.Replace(s.Text, "*", lines, 1))
+		if err := f.Start(false); err == nil || !strings.Contains(err.Error(), want) || !f.served() {
+			t.Errorf("%s: served is %v after %v", lines, f.served(), err)
+		}
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/o2cb-go/o2cb/init/hanfs/internal/exports"
 	"github.com/o2cb-go/o2cb/init/hanfs/internal/program"
 	"github.com/o2cb-go/o2cb/init/hanfs/internal/settings"
+	"github.com/o2cb-go/o2cb/internal/lazy"
 	"github.com/o2cb-go/o2cb/internal/smallfile"
 )
 
@@ -62,11 +63,11 @@ func (p *Package) export(table exports.Table) error {
 		return err
 	}
 	for _, dir := range table.Directories() {
-		if !slices.Contains(active.Directories(), realPath(dir)) {
+		if !slices.Contains(active.Directories(), exports.RealPath(dir)) && !table.MayVanish(dir) {
 			return fmt.Errorf("%s is not exported: %s has refused it", dir, distribution.Exportfs)
 		}
 		// Only a warning: the other clients must not lose the package.
-		for _, client := range exports.Skipped(table.Clients(dir), active.Clients(realPath(dir))) {
+		for _, client := range exports.Skipped(table.Clients(dir), active.Clients(exports.RealPath(dir))) {
 			p.logf("%s: %s is not exported to %s: %s has skipped that client", p.name, dir, client, distribution.Exportfs)
 		}
 	}
@@ -88,11 +89,18 @@ func (p *Package) reexport() error {
 		}
 	}
 	_, warnings, err := program.Start(exec.Command(distribution.Exportfs, "-r")).Finish(program.VolumeLimit)
-	if err == nil && warnings != "" {
+	if err != nil && !omissionsOnly().MatchString(warnings) {
+		return err
+	}
+	if warnings != "" {
 		p.log(strings.TrimSpace(warnings))
 	}
-	return err
+	return nil
 }
+
+// omissionsOnly matches the messages of an exportfs that has left out single hosts, and applied the rest. DNS can
+// cause them at any time. After another error the rest of the list may be missing, with its restrictions.
+var omissionsOnly = lazy.Regexp(`^(\S*exportfs: (Failed to resolve .*|(incompatible )?duplicated export entries:|\t.*)\n)+$`)
 
 // unexport removes all exports, and fails if a directory of the package is still listed afterwards.
 func (p *Package) unexport(s *settings.Settings) error {
@@ -100,11 +108,11 @@ func (p *Package) unexport(s *settings.Settings) error {
 		return err
 	}
 	active, err := activeTable()
-	if err != nil || active == "" { // realPath would wait for a stalled volume
+	if err != nil || active == "" { // RealPath would wait for a stalled volume
 		return err
 	}
 	for _, dir := range p.servedDirectories(s) {
-		if slices.Contains(active.Directories(), realPath(dir)) {
+		if slices.Contains(active.Directories(), exports.RealPath(dir)) {
 			return fmt.Errorf("%s is still exported after exportfs -ua", dir)
 		}
 	}

@@ -21,7 +21,7 @@ func (f *fixture) problems() string {
 	f.output.Reset()
 	f.warnOfOtherPackages(s)
 	f.warnOfRisks(s, list)
-	return strings.Join(slices.Concat(f.checkExportFiles(), checkNames(s)), "\n") + f.output.String()
+	return strings.Join(slices.Concat(f.checkExportFiles(), checkNames(s), f.hazards(s, list)), "\n") + f.output.String()
 }
 
 // TestFixes makes each mistake in a package's file, and does what the message says. Then there is no message.
@@ -49,6 +49,17 @@ func TestFixes(t *testing.T) {
 		{head + `EXPORT=/srv/a\b *`, `export a directory without them`, `\`, ""},
 		{head + export, `write (EXPORT=".*"), or`, export, "$1"},
 		{head + export + "*(wr)", `there is no option wr`, "wr", "rw"},
+		{head + export + "*(anonuid=nobody)", `must be a number`, "nobody", "65534"},
+		{head + export + "*(refer=" + strings.Repeat("a", 500) + ")", `shorten it`, strings.Repeat("a", 400), ""},
+		{head + export + "192.0.2.0/24 rw", `rw in line 3 of \S+ is an option.* like (\S+)`, "192.0.2.0/24 rw", "$1"},
+		{head + export + "192.0.2.0/24 rw,sync", `is an option.* like (\S+)`, "192.0.2.0/24 rw,sync", "$1"},
+		{head + export + "$NET(rw)", `is a variable.*write its value`, "$NET", "192.0.2.0/24"},
+		{head + export + "*(fsid=1,reexport=none)", `remove it from EXPORT`, ",reexport=none", ""},
+		{good + "NAMESPACE=yes\nEXPORT=/srv/b *(sec=sys:krb5)", `uses Kerberos.*remove that option`, "(sec=sys:krb5)", ""},
+		{good + "NAMESPACE=yes\nEXPORT=/srv/b *(xprtsec=mtls)", `uses TLS.*remove that option`, "(xprtsec=mtls)", ""},
+		{head + "EXPORT=/nowhere/state *", `is or contains the export.*not exported`, "STATE=/nowhere", "STATE=/elsewhere"},
+		{head + "EXPORT=/nowhere/state/home *", `is or contains the export`, "STATE=/nowhere", "STATE=/elsewhere"},
+		{head + "EXPORT=/nowhere *", `is inside the export.*not exported`, "STATE=/nowhere", "STATE=/elsewhere"},
 		{head + export + "-rw a", `after each client, like (\S+)`, "-rw a", "$1"},
 		{head + export + `a\b`, `without quotes and backslashes`, `\`, ""},
 		{head + export + "192.0.2", `or a network like (\S+)`, "/a 192.0.2", "/a $1"},

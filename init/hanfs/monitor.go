@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/init/clinit/address"
+	"github.com/o2cb-go/o2cb/init/hanfs/internal/exports"
 	"github.com/o2cb-go/o2cb/init/hanfs/internal/nfsd"
 	"github.com/o2cb-go/o2cb/init/hanfs/internal/program"
 	"github.com/o2cb-go/o2cb/init/hanfs/internal/settings"
@@ -40,11 +41,8 @@ func (p *Package) Monitor(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	var stalled atomic.Value
-	stalled.Store("")
-	go stall.Watch(ctx, func(reason string) { stalled.Store(reason) })
-
 	stopped, pending, j := p.watchForStop(), probes{}, judge{Package: p}
+	excuse := j.watchStalls(ctx)
 	for {
 		var fault error
 		maintenance := exists(p.run("maintenance"))
@@ -54,7 +52,7 @@ func (p *Package) Monitor(ctx context.Context) error {
 		if stopped() {
 			return fmt.Errorf("%s was stopped", p.name)
 		}
-		if j.failed(fault, cmp.Or(stalled.Load().(string), j.overload(fault, time.Now())), maintenance) {
+		if j.failed(fault, excuse(fault), maintenance) {
 			return errors.Join(fmt.Errorf("%s: %w", p.name, fault), smallfile.Write(p.run("failed"), fmt.Appendln(nil, fault), 0o644))
 		}
 		pause := time.Second
@@ -67,6 +65,22 @@ func (p *Package) Monitor(ctx context.Context) error {
 			return err
 		}
 	}
+}
+
+// patientHealth is like health. If the server does not answer, it asks again and waits for the end of a
+// stall, as the monitor does.
+func (p *Package) patientHealth(s *settings.Settings) error {
+	pending, j := probes{}, judge{Package: p}
+	fault := p.health(s, pending)
+	if errors.Is(fault, errNoAnswer) {
+		ctx, cancel := context.WithCancel(context.Background())
+		defer cancel()
+		for excuse := j.watchStalls(ctx); errors.Is(fault, errNoAnswer) && !j.failed(fault, excuse(fault), false); {
+			time.Sleep(time.Second)
+			fault = p.health(s, pending)
+		}
+	}
+	return fault
 }
 
 // watchForStop returns a function that reports whether the package has been stopped since. It may have been
@@ -86,6 +100,14 @@ type judge struct {
 	excuse string // the stall that was logged last
 
 	answered time.Time // when the server last worked, or the first check ended
+}
+
+// watchStalls returns a function that says why the server may not answer now, or "". It works until ctx ends.
+func (j *judge) watchStalls(ctx context.Context) func(fault error) string {
+	var stalled atomic.Value
+	stalled.Store("")
+	go stall.Watch(ctx, func(reason string) { stalled.Store(reason) })
+	return func(fault error) string { return cmp.Or(stalled.Load().(string), j.overload(fault, time.Now())) }
 }
 
 // overload returns the excuse of an overloaded node. It lasts four minutes, so that a server that hangs is still noticed.
@@ -120,54 +142,50 @@ func (j *judge) failed(fault error, stall string, maintenance bool) bool {
 	return j.faults >= limit
 }
 
-// repair undoes what an administrator or another program may have done to the server.
+// repair undoes what an administrator or another program may have done to the server. It also exports to
+// the hosts whose names have begun to resolve.
 func (p *Package) repair(s *settings.Settings) {
-	if exists(p.run("maintenance")) {
+	served, found := p.servedTable()
+	if !found || exists(p.run("maintenance")) {
 		return
 	}
+	// The lookups come before the lock, so that a stop does not wait for DNS.
+	table, complete := served, true
+	if s.Namespace {
+		table = served.WithNewAddresses(addressesOf)
+	}
+	_ = p.inside(func() error { complete = allExported(table); return nil }) // the second call reports an error
 	held, err := lock(p.lockFile(), 0)
 	if err != nil {
 		return // a start or a stop is under way
 	}
 	defer held.Close()
-	if !exists(p.run("exports")) {
+	if now, _ := p.servedTable(); now != served {
 		return
 	}
-	err = p.inside(func() error {
-		var marked error
+	err = p.inside(func() (err error) {
 		if !exists(p.servingFile()) {
-			marked = p.markServing()
+			err = p.markServing()
 		}
-		return errors.Join(marked, p.endForeign(s), p.repairExports())
+		if err = errors.Join(err, p.endForeign(s)); complete && table == served {
+			return err
+		}
+		if err = errors.Join(err, p.applyTable(table)); allExported(table) {
+			p.logf("%s: exported again, because a name now resolves, or after a command like exportfs -ua", p.name)
+		}
+		return err
 	})
 	if err != nil {
 		p.logf("%s: %v", p.name, err)
 	}
 }
 
-func (p *Package) repairExports() error {
-	if p.allExported() {
-		return nil
-	}
-	err := p.reexport()
-	if p.allExported() {
-		p.logf("%s: exported again, after a command like exportfs -ua", p.name)
-	}
-	return err
-}
-
-// allExported reports whether every client of every directory is exported. A name that cannot be resolved
-// does not count: exportfs skips it, and would print an error at each attempt.
-func (p *Package) allExported() bool {
-	table, _ := p.servedTable()
+// allExported reports whether every client of every directory is exported. A host that exportfs leaves
+// out does not count, because each attempt would only print an error.
+func allExported(table exports.Table) bool {
 	active, _ := activeTable() // after an error it is empty
 	missing := table.Len() - active.Len()
-	for _, name := range table.Names() {
-		if missing > 0 && len(addressesOf(name)) == 0 {
-			missing--
-		}
-	}
-	return missing <= 0
+	return missing <= 0 || missing <= len(table.Omissions(addressesOf))
 }
 
 // errNoAnswer marks the failures that a stall of the cluster can cause.

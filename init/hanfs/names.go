@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/o2cb-go/o2cb/init/hanfs/internal/exports"
@@ -33,36 +34,57 @@ func addressesOf(name string) []netip.Addr {
 	return slices.Compact(all)
 }
 
-// resolved has the addresses of the hosts that are exported by address too.
+// resolved has the addresses of the clients that are given by name.
 type resolved struct {
-	addresses  map[exports.Host][]netip.Addr
-	incomplete bool     // a name could not be resolved
-	problems   []string // such a host could get more access than it should
+	byName    map[string][]netip.Addr
+	addresses map[exports.Host][]netip.Addr // of the hosts that are exported by address too
+	problems  []string                      // such a host could get more access than it should
 }
 
-// resolveHosts resolves the hosts that have less access than other clients. For a namespace it
-// resolves all hosts. A new namespace has no address from which to ask DNS, and it never reaches a
-// resolver on the node's loopback interface.
+// resolveHosts resolves all hosts. Those that have less access than other clients are exported by address
+// too, and in a namespace all are. A new namespace has no address from which to ask DNS, and it never
+// reaches a resolver on the node's loopback interface.
 func resolveHosts(list *exports.List, namespace bool) resolved {
-	r := resolved{addresses: map[exports.Host][]netip.Addr{}}
-	cache := map[string][]netip.Addr{}
-	for _, host := range list.Hosts() {
-		if !host.Restricted && !namespace {
-			continue
+	r := resolved{byName: map[string][]netip.Addr{}, addresses: map[exports.Host][]netip.Addr{}}
+	hosts := list.Hosts()
+	var names []string
+	for _, host := range hosts {
+		names = append(names, host.Name)
+	}
+	// Side by side, because each lookup waits for a timeout while DNS is down.
+	for batch := range slices.Chunk(slices.Compact(slices.Sorted(slices.Values(names))), 32) {
+		found := make([][]netip.Addr, len(batch))
+		var lookups sync.WaitGroup
+		for i, name := range batch {
+			lookups.Go(func() { found[i] = addressesOf(name) })
 		}
-		if _, asked := cache[host.Name]; !asked {
-			cache[host.Name] = addressesOf(host.Name)
+		lookups.Wait()
+		for i, name := range batch {
+			r.byName[name] = found[i]
 		}
-		if r.addresses[host] = cache[host.Name]; len(r.addresses[host]) > 0 {
-			continue
+	}
+	for _, host := range hosts {
+		if host.Restricted || namespace {
+			r.addresses[host] = r.byName[host.Name]
 		}
-		r.incomplete = true
-		if host.Restricted {
+		if host.Restricted && len(r.byName[host.Name]) == 0 {
 			r.problems = append(r.problems, fmt.Sprintf("%s cannot be resolved, so it could get the wider access of other clients to %s: "+
 				"write its address in EXPORT, or remove it", host.Name, host.Directory))
 		}
 	}
 	return r
+}
+
+// omissions describes the clients that exportfs will leave out. The other clients keep the package.
+func (r resolved) omissions(list *exports.List) (unresolved, twins []string) {
+	for _, o := range list.Table(false, nil).Omissions(func(name string) []netip.Addr { return r.byName[name] }) {
+		if o.Twin == "" {
+			unresolved = append(unresolved, "the NFS client "+o.Client+" cannot be resolved: add it to DNS or /etc/hosts, or write its address in EXPORT")
+		} else {
+			twins = append(twins, fmt.Sprintf("%s and %s are one machine, and for %s only the options of %[1]s apply: remove one of the two", o.Twin, o.Client, o.Directory))
+		}
+	}
+	return slices.Compact(slices.Sorted(slices.Values(unresolved))), twins
 }
 
 // hostsLines converts the output of "getent ahosts" to the format of hosts(5). Only the first line

@@ -106,6 +106,9 @@ func (p *Package) notifyAtStart(s *settings.Settings, names string) error {
 // empty list sm-notify would end the grace period for all addresses.
 func (p *Package) sendNotices(s *settings.Settings, names string, ifNone func() error) error {
 	dir := state.Dir(s.State)
+	if err := dir.CheckLinks(); err != nil {
+		return err
+	}
 	send := func() error {
 		endNotices(dir)
 		var ips []string
@@ -148,5 +151,9 @@ func (p *Package) keepV3Clients(s *settings.Settings) error {
 	}
 	dir := state.Dir(s.State)
 	endNotices(dir)
+	if err := dir.CheckLinks(); err != nil {
+		p.logf("%s: the NFSv3 clients may lose their locks, because %v", p.name, err) // a failed stop would block the package
+		return nil
+	}
 	return dir.KeepHolders()
 }

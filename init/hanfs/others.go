@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/o2cb-go/o2cb/init/hanfs/internal/distribution"
+	"github.com/o2cb-go/o2cb/init/hanfs/internal/exports"
 	"github.com/o2cb-go/o2cb/init/hanfs/internal/nfsd"
 	"github.com/o2cb-go/o2cb/init/hanfs/internal/program"
 	"github.com/o2cb-go/o2cb/init/hanfs/internal/settings"
@@ -66,14 +68,17 @@ func (p *Package) checkOtherServers(s *settings.Settings) (problems []string) {
 		return nil
 	}
 	links, _ := filepath.Glob(p.path("etc/rc[2-5].d/S??nfs-kernel-server"))
-	switch {
+	switch started, err := p.startSettings(); {
 	case program.Do(time.Minute, "systemctl", "is-enabled", distribution.Unit) == nil:
 		problems = append(problems, "the system starts its own NFS server: systemctl disable --now "+distribution.Unit)
 	case len(links) > 0 && !exists(p.path("run/systemd/system")): // Debian has these links under systemd too, which ignores them
 		problems = append(problems, "the system starts its own NFS server: update-rc.d nfs-kernel-server disable; service nfs-kernel-server stop")
-	case !exists(p.run("")) && nfsd.Server{Control: p.path(nfsd.Proc)}.Running():
+	case exists(p.run("")) && (err != nil || !started.Namespace): // the machine's server is this package's
+	case nfsd.Server{Control: p.path(nfsd.Proc)}.Running():
 		problems = append(problems, fmt.Sprintf("this machine already serves NFS: systemctl stop %s, or hanfs stop with the name of the other package; "+
 			"with NAMESPACE=yes in %s both can be served", distribution.Unit, s.File))
+	case p.portInUse():
+		problems = append(problems, "another program listens on port 2049: stop it; ss -ltnp names it")
 	}
 	// The locks of such a mount need the system's own rpc.statd, and there can be only one.
 	if mounts := p.v3Mounts(); s.NFSv3 && len(mounts) > 0 && len(p.daemon(statd).Foreign()) > 0 {
@@ -81,6 +86,13 @@ func (p *Package) checkOtherServers(s *settings.Settings) (problems []string) {
 			"mount them with vers=4 or nolock: "+strings.Join(mounts, " "))
 	}
 	return append(problems, p.checkExportFiles()...)
+}
+
+// portInUse reports whether a socket listens on TCP port 2049. See proc_net(5).
+func (p *Package) portInUse() bool {
+	v4, _ := os.ReadFile(p.path("proc/net/tcp"))
+	v6, _ := os.ReadFile(p.path("proc/net/tcp6")) // IPv6 may be off
+	return regexp.MustCompile(`:0801 0+:0000 0A `).Match(append(v4, v6...))
 }
 
 // checkExportFiles looks for other exports, which the package's server would serve too.
@@ -127,18 +139,10 @@ func (p *Package) warnOfOtherPackages(s *settings.Settings) {
 		}
 		for _, mine := range s.Directories() {
 			for _, dir := range other.Directories() {
-				if a, b := realPath(mine), realPath(dir); procfs.Within(a, b) || procfs.Within(b, a) {
+				if a, b := exports.RealPath(mine), exports.RealPath(dir); procfs.Within(a, b) || procfs.Within(b, a) {
 					p.logf("%s: %s overlaps %s in %s, so two clients can get the same lock: export both from one package", p.name, mine, dir, file)
 				}
 			}
 		}
 	}
-}
-
-// realPath resolves the links in a path, if it exists.
-func realPath(path string) string {
-	if resolved, err := filepath.EvalSymlinks(path); err == nil {
-		return resolved
-	}
-	return filepath.Clean(path)
 }

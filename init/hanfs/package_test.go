@@ -23,6 +23,7 @@ type fixture struct {
 func newFixture(t *testing.T, name string) *fixture {
 	f := &fixture{t: t}
 	f.Package = &Package{name: name, root: t.TempDir(), out: &f.output, log: func(m string) { f.output.WriteString(m + "\n") }}
+	f.must(os.Chmod(f.root, 0o755)) // whatever the umask
 	return f
 }
 

@@ -3,15 +3,93 @@
 package hanfs
 
 import (
+	"errors"
+	"fmt"
+	"path/filepath"
+	"regexp"
 	"slices"
+	"strings"
+	"time"
 
+	"github.com/o2cb-go/o2cb/init/hanfs/internal/daemon"
 	"github.com/o2cb-go/o2cb/init/hanfs/internal/exports"
+	"github.com/o2cb-go/o2cb/init/hanfs/internal/program"
 	"github.com/o2cb-go/o2cb/init/hanfs/internal/settings"
+	"github.com/o2cb-go/o2cb/init/hanfs/internal/state"
 	"github.com/o2cb-go/o2cb/internal/blockdev"
 	"github.com/o2cb-go/o2cb/internal/procfs"
+	"github.com/o2cb-go/o2cb/internal/trust"
 )
 
 const safeOptions = "sync,commit=1,barrier=1"
+
+// hazards returns what is unsafe or certainly wrong, but need not keep the package from running. Check and
+// Ready refuse a hazard. Start only warns of it, because an outage would be worse.
+func (p *Package) hazards(s *settings.Settings, list *exports.List) []string {
+	found := slices.Clone(list.Mistakes)
+	if dir := exportInState(s); dir != "" {
+		found = append(found, fmt.Sprintf("STATE=%s is or contains the export %s: %s", s.State, dir, moveState))
+	}
+	for _, path := range []string{s.File, filepath.Dir(p.exportsLink()), p.path("etc/exports"), p.path("etc/nfs.conf"), s.State + "/nfsdcld"} {
+		if v, is := errors.AsType[*trust.Violation](trust.CheckBelow(p.root, path)); is {
+			found = append(found, v.Problem()+": "+v.Fix())
+		}
+	}
+	for _, dir := range s.Directories() {
+		if err := state.CheckPath(dir); err != nil { // that user could choose what is exported
+			found = append(found, err.Error())
+		}
+	}
+	if list.Uses("^reexport=") {
+		found = append(found, "the option reexport is for NFS mounts, and exportfs can refuse the list for it: remove it from EXPORT")
+	}
+	return slices.Concat(found, checkHelpers(s, list), checkListening())
+}
+
+const moveState = "stop the package, move the files of STATE to a directory that is not exported, and write that as STATE on every node"
+
+// exportInState returns an exported directory that is STATE or is inside it, or "".
+func exportInState(s *settings.Settings) string {
+	for _, dir := range s.Directories() {
+		if procfs.Within(exports.RealPath(dir), exports.RealPath(s.State)) {
+			return dir
+		}
+	}
+	return ""
+}
+
+// checkHelpers looks for the daemons that Kerberos and TLS need. hanfs does not start them.
+func checkHelpers(s *settings.Settings, list *exports.List) (problems []string) {
+	const kerberos = "^sec=.*krb5|^gss/krb5"
+	for _, helper := range []struct {
+		feature, pattern string
+		daemons          []string // one is enough
+	}{
+		{"Kerberos", kerberos, []string{"gssproxy", "rpc.svcgssd"}},
+		{"Kerberos", kerberos, []string{"rpc.idmapd"}},
+		{"TLS", "^xprtsec=.*tls", []string{"tlshd"}},
+	} {
+		switch {
+		case !list.Uses(helper.pattern):
+		case s.Namespace:
+			problems = append(problems, "EXPORT uses "+helper.feature+", whose daemons do not serve a namespace: remove that option, or NAMESPACE=yes")
+		case !daemon.AnyRuns(helper.daemons):
+			problems = append(problems, fmt.Sprintf("EXPORT uses %s, which needs %s: start it on every node, also at boot", helper.feature, strings.Join(helper.daemons, " or ")))
+		}
+	}
+	return slices.Compact(problems)
+}
+
+// checkListening looks for settings of nfs.conf(5) with which the server would not listen on its address.
+func checkListening() (problems []string) {
+	for _, c := range [][2]string{{"port", `2049|nfs`}, {"tcp", `(?i)1|t|true|y|yes|on`}, {"host", `.*(0\.0\.0\.0|::)(,.*)?`}} {
+		value, _ := program.Output(time.Minute, "nfsconf", "--get", "nfsd", c[0]) // it fails without the setting
+		if value = strings.TrimSpace(value); !regexp.MustCompile(`^(|` + c[1] + `)$`).MatchString(value) {
+			problems = append(problems, fmt.Sprintf("with %s=%s the server does not listen on TCP port 2049 of its address: remove that from [nfsd] in /etc/nfs.conf", c[0], value))
+		}
+	}
+	return problems
+}
 
 // warnOfRisks names what does not keep the package from running, but can cost data or give access
 // that was not intended.
@@ -23,8 +101,11 @@ func (p *Package) warnOfRisks(s *settings.Settings, list *exports.List) {
 		p.logf("%s: GRACE=%d is too short, so a client can reconnect too late after an outage and lose its locks: on every node, write GRACE=%d into %s",
 			p.name, s.Grace, settings.SafeGrace, p.settingsFile())
 	}
-	seen := map[string]bool{}
+	seen, parent := map[string]bool{}, exports.RealPath(filepath.Dir(exports.RealPath(s.State)))
 	for _, dir := range s.Directories() {
+		if procfs.Within(parent, exports.RealPath(dir)) {
+			p.logf("%s: STATE=%s is inside the export %s, so clients may be able to change it: %s", p.name, s.State, dir, moveState)
+		}
 		m, found := p.mountOf(dir)
 		if !found || seen[m.Target] {
 			continue

@@ -22,32 +22,37 @@ import (
 
 // Start serves the package on this node. If the package is already served here and works, Start
 // applies its current EXPORT lines. With force it continues although Check finds problems.
-// A start that fails stops what it has started.
+// It stops nothing before it has read and checked the settings. A start that fails later stops what it has started.
 func (p *Package) Start(force bool) error {
 	held, err := lock(p.lockFile(), lockLimit)
 	if err != nil {
 		return err
 	}
 	defer held.Close()
-	if active, err := p.servedSettings(); err == nil && p.health(active, probes{}) == nil {
-		if err := os.RemoveAll(p.run("failed")); err != nil {
-			return err
-		}
-		return p.update(active, force)
-	}
-	if err := p.release(); err != nil {
-		return err
-	}
 	s, list, err := p.load()
 	if err != nil {
-		return err
+		return p.stillServed(err)
+	}
+	if active, err := p.servedSettings(); err == nil {
+		switch fault := p.patientHealth(active); {
+		case fault == nil:
+			if err := os.RemoveAll(p.run("failed")); err != nil {
+				return err
+			}
+			return p.update(active, s, list, force)
+		case errors.Is(fault, errNoAnswer) && !exists(p.run("failed")): // not every stall can be seen
+			return fmt.Errorf("%s: %w, so nothing was changed: try again later, or restart it with hanfs stop %[1]s && hanfs start %[1]s", p.name, fault)
+		}
 	}
 	hosts := resolveHosts(list, s.Namespace)
-	if err := p.check(s, list, hosts); err != nil {
+	if err := p.check(s, list, hosts, false); err != nil {
 		if !force {
 			return err
 		}
 		p.log(err.Error())
+	}
+	if err := p.release(); err != nil {
+		return err
 	}
 	if err := p.serve(s, list, hosts, force); err != nil {
 		// A server that no client can reach would end its grace period, and forget who held locks.
@@ -102,12 +107,12 @@ func (p *Package) createNamespace(s *settings.Settings) error {
 // startServer takes the steps in the order that clients need. First come the lists of clients that
 // held locks, and the exports. Then the server begins its grace period. The addresses come last.
 func (p *Package) startServer(s *settings.Settings, list *exports.List, hosts resolved) error {
-	dir, keepSlash := state.Dir(s.State), false
+	keepSlash := false
 	return sequence(
 		p.markServing,
 		func() error { return p.endForeign(s) },
 		p.server().Prepare,
-		func() (err error) { keepSlash, err = p.takeState(dir, s.Scope); return err },
+		func() (err error) { keepSlash, err = p.takeState(s); return err },
 		func() error { return p.startStatd(s) },
 		func() error { return p.export(list.Table(keepSlash, hosts.addresses)) },
 		func() error { return p.startMountd(s) },
@@ -135,8 +140,9 @@ func (p *Package) markServing() error {
 
 // takeState locks STATE and starts nfsdcld, which inherits the lock. It returns whether fsids include a
 // trailing slash.
-func (p *Package) takeState(dir state.Dir, scope string) (keepSlash bool, err error) {
-	owner, err := dir.Lock()
+func (p *Package) takeState(s *settings.Settings) (keepSlash bool, err error) {
+	dir := state.Dir(s.State)
+	owner, err := dir.Lock(exportInState(s) == "")
 	if errors.Is(err, state.ErrLocked) {
 		return false, fmt.Errorf("another node serves %s, or another package has its STATE: %s is locked", p.name, dir.Path("owner"))
 	}
@@ -149,7 +155,7 @@ func (p *Package) takeState(dir state.Dir, scope string) (keepSlash bool, err er
 	cmd.ExtraFiles = []*os.File{owner}
 	return keepSlash, sequence(
 		func() error { return dir.RecordSlash(keepSlash) },
-		func() error { return dir.SetScope(scope) },
+		func() error { return dir.SetScope(s.Scope) },
 		p.disableLeases,
 		func() error {
 			return p.daemon(nfsdcld).Start(cmd, func(d daemon.Daemon) bool { return d.HasOpen("anon_inode:inotify") })

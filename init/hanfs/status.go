@@ -30,6 +30,8 @@ func (p *Package) Status() bool {
 	if s, list, err := p.load(); err != nil {
 		p.log(err.Error())
 	} else {
+		p.warn(p.hazards(s, list))
+		p.warn(resolveHosts(list, false).omissions(list))
 		p.warnOfRisks(s, list)
 		p.warnOfChanges(s, list)
 	}

@@ -4,6 +4,7 @@ package hanfs
 
 import (
 	"errors"
+	"slices"
 	"strings"
 
 	"github.com/o2cb-go/o2cb/init/hanfs/internal/exports"
@@ -40,18 +41,27 @@ func (p *Package) Update() error {
 	if err != nil || !p.served() {
 		return err
 	}
-	return p.update(active, false)
+	s, list, err := p.load()
+	if err != nil {
+		return p.stillServed(err)
+	}
+	return p.update(active, s, list, false)
+}
+
+// stillServed adds to an error that it has changed nothing, if the package is served here.
+func (p *Package) stillServed(err error) error {
+	if !p.served() {
+		return err
+	}
+	return explain(err, "%s is still served with its previous exports: correct that, and type hanfs start %[1]s", p.name)
 }
 
 // update applies the EXPORT lines to a package that is being served. Clients keep their locks.
-func (p *Package) update(active *settings.Settings, force bool) error {
-	s, list, err := p.load()
-	if err == nil {
-		p.warnOfRisks(s, list)
-		err = p.updateExports(active, s, list, force)
-	}
-	if err != nil {
-		return explain(err, "%s is still served with its previous exports: correct that, and type hanfs start %[1]s", p.name)
+func (p *Package) update(active, s *settings.Settings, list *exports.List, force bool) error {
+	p.warn(p.hazards(s, list))
+	p.warnOfRisks(s, list)
+	if err := p.updateExports(active, s, list, force); err != nil {
+		return p.stillServed(err)
 	}
 	p.warnOfRestart(s)
 	return nil
@@ -59,12 +69,15 @@ func (p *Package) update(active *settings.Settings, force bool) error {
 
 func (p *Package) updateExports(active, s *settings.Settings, list *exports.List, force bool) error {
 	keepSlash, hosts := p.servedKeepsSlash(active), resolveHosts(list, active.Namespace)
+	p.warn(hosts.omissions(list))
 	table := list.Table(keepSlash, hosts.addresses)
+	served, _ := p.servedTable()
+	losesAddresses := slices.ContainsFunc(list.Hosts(), func(h exports.Host) bool {
+		return len(hosts.byName[h.Name]) == 0 && served.HasAddresses(h.Directory, h.Name)
+	})
 	// An unchanged list is left alone: while DNS is down, exportfs would drop the clients that have names.
-	if served, _ := p.servedTable(); table == served || hosts.incomplete && !p.exportsChanged(active, list) {
-		if err := p.refuse(hosts.problems); err != nil {
-			p.log(err.Error())
-		}
+	if table == served || losesAddresses && !p.exportsChanged(active, list) {
+		p.warn(hosts.problems)
 		p.logf("%s is already served here", p.name)
 		return nil
 	}
@@ -72,7 +85,7 @@ func (p *Package) updateExports(active, s *settings.Settings, list *exports.List
 	if !active.Namespace {
 		files = p.checkExportFiles()
 	}
-	if err := p.refuse(hosts.problems, files, p.checkDirectories(s)); err != nil {
+	if err := p.refuse(hosts.problems, files, p.checkOptions(list), checkDirectories(s)); err != nil {
 		if !force {
 			return err
 		}

@@ -14,6 +14,7 @@ func TestAccess(t *testing.T) {
 	c := start(t, 3, settings)
 	c.Node(0).MustShell("mkdir -m 777 /srv/data/work && chmod 777 /srv/data/home && echo hosts: files >/etc/nsswitch.conf")
 	inheritsSlash(t, c.Node(0))
+	unsafeState(t, c.Node(0))
 	for _, namespace := range []string{"no", "yes"} {
 		t.Log("NAMESPACE=" + namespace)
 		changeAccess(t, c.Node(0), c.Node(2), "ADDRESS="+address+"\nSTATE=/srv/data/.hanfs\nGRACE=10\nINTERVAL=1\nNAMESPACE="+namespace+"\n")
@@ -45,7 +46,7 @@ func changeAccess(t *testing.T, server, client *lab.Node, others string) {
 	// After a bad list the previous one applies.
 	for clients, why := range map[string]string{
 		"10.9.0.0/24(ro,fsid=0,no_root_sqash)":               "there is no option",
-		"10.9.0.0/24(ro,fsid=0) *(anonuid=nobody)":           "bad anonuid",
+		"10.9.0.0/24(ro,fsid=0) *(anonuid=nobody)":           "has a wrong value",
 		"10.9.0.0/24(ro,fsid=0) unknown.invalid(all_squash)": "unknown.invalid cannot be resolved",
 	} {
 		export(clients)

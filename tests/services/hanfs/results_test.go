@@ -31,7 +31,10 @@ if [ -e /tmp/skip ] && [ "$1" = -r ]; then $real -r && $real -u 192.0.2.0/255.25
 	start("has skipped", 0)
 	n.MustShell("hanfs stop nfs && sed -i /NAMESPACE/d /etc/hanfs/nfs.conf")
 
+	omittedClients(t, n, "no")
+
 	n.MustShell(`printf '[nfsd]\nport=2050\n' >>/etc/nfs.conf`)
+	refused(t, n, "hanfs check nfs", "with port=2050 the server does not listen")
 	refused(t, n, "hanfs start --force nfs", "does not listen on port 2049")
 	nothingLeft(t, n, "nfs")
 }

@@ -39,6 +39,12 @@ func TestStandbyDies(t *testing.T) {
 
 	standby.PowerOff()
 	m.WaitLine("waiting, because node " + standby.Name())
+	// hanfs start restarts nothing now. It waits, or it refuses if it has come too late to see the stall.
+	const daemon = "cat /run/hanfs/nfs/rpc.mountd"
+	before := server.MustShell(daemon).Stdout
+	if r := server.Shell("hanfs start nfs"); server.MustShell(daemon).Stdout != before || r.Status != 0 && !strings.Contains(r.Stderr, "nothing was changed") {
+		t.Errorf("hanfs start in a stall: status %d: %s", r.Status, r.Stderr)
+	}
 	m.WaitLine("answers again")
 	await(t, server, "dmesg | grep 'Begin replay journal'") // one free thread is enough for an answer before that
 	server.MustShell("! test -e /run/hanfs/nfs/failed")

@@ -151,6 +151,12 @@ func named(name string) []int {
 	})
 }
 
+// AnyRuns reports whether a process of this machine has one of the names.
+func AnyRuns(names []string) bool {
+	pids, _ := procfs.New("/").Pids()
+	return slices.ContainsFunc(pids, func(pid int) bool { return slices.Contains(names, procfs.Command(process(pid))) })
+}
+
 // Foreign returns the other processes that have the name of the daemon.
 func (d Daemon) Foreign() []int {
 	own := d.pid()

@@ -5,6 +5,7 @@ package exports
 import (
 	"math/rand/v2"
 	"net/netip"
+	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -80,7 +81,7 @@ func TestAddressesOfHosts(t *testing.T) {
 	}
 	table := list.Table(false, map[Host][]netip.Addr{guest: {netip.MustParseAddr("192.0.2.1"), netip.MustParseAddr("2001:db8::1")}})
 	const want = "/srv/a 192.0.2.1/32(no_subtree_check,ro,fsid=0) # guest\n/srv/a 2001:db8::1/128(no_subtree_check,ro,fsid=0) # guest\n/srv/a 192.0.2.0/24("
-	if !strings.HasPrefix(string(table), want) || table.Len() != 6 || !slices.Equal(table.Names(), []string{"guest", "web"}) {
+	if !strings.HasPrefix(string(table), want) || table.Len() != 6 {
 		t.Errorf("the table is\n%s", table)
 	}
 	table = list.Table(false, map[Host][]netip.Addr{guest: {netip.MustParseAddr("192.0.2.2")}})
@@ -141,29 +142,39 @@ func TestTable(t *testing.T) {
 // TestErrors: text that exportfs would read in another way is refused.
 func TestErrors(t *testing.T) {
 	for value, want := range map[string]string{
-		"/srv/a #one(rw)":           "names no client",
-		"/srv/a ":                   "names no client",
-		"/srv/a one (rw)":           "without a space before the bracket",
-		"/srv/a one\f(rw)":          "control character",
-		"/srv/a one\v(rw)":          "control character",
-		`/srv/a ""(rw)`:             "is not a client",
-		`/srv/a \052(rw)`:           `\052 is not a client`,
-		`/srv/a one(rw) \`:          `\ is not a client`,
-		`/srv/a "#one"(rw)`:         "#one is not a client",
-		`/srv/a "one two"(rw)`:      "is not a client",
-		`/srv/a\nb one(rw)`:         `/srv/a\nb has a quote or a backslash`,
-		`/srv/"a b" one(rw)`:        "has a quote or a backslash",
-		"/srv/a -rw,sync one":       "write the options after each client",
-		"/srv/a one -rw":            "write the options after each client",
-		"/srv/a one(no_root_sqash)": "there is no option no_root_sqash",
-		`/srv/a one(mp=\051)`:       "there is no option",
-		"/srv/a 192.0.2.0/(rw)":     "is not a network",
-		"/srv/a 192.0.2.0/33(rw)":   "is not a network",
-		"/srv/a 10.0.0.0/0.0.0.255": "is not a network",
-		"/srv/a 2001:db8:/64":       "is not a network",
-		"/srv/a /srv/b one(rw)":     "is not a network",
-		"/srv/a 192.0.2.010(rw)":    "is not an IP address", // 192.0.2.8 to the C library
-		"/srv/a 192.0.2(rw)":        "is not an IP address", // 192.0.0.2
+		"/srv/a #one(rw)":            "names no client",
+		"/srv/a ":                    "names no client",
+		"/srv/a one (rw)":            "without a space before the bracket",
+		"/srv/a one\f(rw)":           "control character",
+		"/srv/a one\v(rw)":           "control character",
+		`/srv/a ""(rw)`:              "is not a client",
+		`/srv/a \052(rw)`:            `\052 is not a client`,
+		`/srv/a one(rw) \`:           `\ is not a client`,
+		`/srv/a "#one"(rw)`:          "#one is not a client",
+		`/srv/a "one two"(rw)`:       "is not a client",
+		`/srv/a\nb one(rw)`:          `/srv/a\nb has a quote or a backslash`,
+		`/srv/"a b" one(rw)`:         "has a quote or a backslash",
+		"/srv/a -rw,sync one":        "write the options after each client",
+		"/srv/a one -rw":             "write the options after each client",
+		"/srv/a one(no_root_sqash)":  "there is no option no_root_sqash",
+		`/srv/a one(mp=\051)`:        "there is no option",
+		"/srv/a one(anonuid=nobody)": "has a wrong value",
+		"/srv/a one(anongid=1x)":     "has a wrong value",
+		"/srv/a one(fsid=home)":      "has a wrong value",
+		"/srv/a one(fsid=08)":        "has a wrong value",
+		"/srv/a one(sec=kerberos)":   "has a wrong value",
+		"/srv/a one(sec=sys:)":       "has a wrong value",
+		"/srv/a one(xprtsec=ssl)":    "has a wrong value",
+		"/srv/a one(squash_uids=-1)": "has a wrong value",
+		"/srv/a one(rw,5)":           "there is no option 5",
+		"/srv/a 10.0.0.0/ffff::":     "is not a network",
+		"/srv/a 192.0.2.0/(rw)":      "is not a network",
+		"/srv/a 192.0.2.0/33(rw)":    "is not a network",
+		"/srv/a 10.0.0.0/0.0.0.255":  "is not a network",
+		"/srv/a 2001:db8:/64":        "is not a network",
+		"/srv/a /srv/b one(rw)":      "is not a network",
+		"/srv/a 192.0.2.010(rw)":     "is not an IP address", // 192.0.2.8 to the C library
+		"/srv/a 192.0.2(rw)":         "is not an IP address", // 192.0.0.2
 	} {
 		if got, ok := exportLines(value); ok || !strings.HasPrefix(got, "CONF:1: ") || !strings.Contains(got, want) {
 			t.Errorf("%q: want an error with %q, got\n%s", value, want, got)
@@ -241,5 +252,57 @@ func TestSkipped(t *testing.T) {
 		if got := strings.Join(Skipped(table(c.wanted, " "), table(c.active, "  ")), " "); got != c.want {
 			t.Errorf("%s listed as %s: skipped %q, want %q", c.wanted, c.active, got, c.want)
 		}
+	}
+}
+
+// TestValues: the forms of values that exportfs reads are accepted.
+func TestValues(t *testing.T) {
+	for option := range strings.FieldsSeq("anonuid=-2 anongid=+33 fsid=0x1F fsid=017 fsid=root fsid=c673fa8e-6c5c-4b1a-9f0e-0123456789ab " +
+		"sec=krb5p:krb5i:sys xprtsec=tls:mtls squash_gids=0-9,20,30-40,rw mp=/srv refer=/a@b") {
+		if got, ok := exportLines("/srv/a one(" + option + ")"); !ok {
+			t.Error(got)
+		}
+	}
+}
+
+// TestLinkToDirectory: exportfs takes a directory and a link to it for one. Each keeps its fsid.
+func TestLinkToDirectory(t *testing.T) {
+	dir, link := t.TempDir(), t.TempDir()+"/link"
+	if err := os.Symlink(dir, link); err != nil {
+		t.Fatal(err)
+	}
+	alone, _ := exportLines(link + " @a(ro)")
+	want := strings.Replace(alone, link, dir, 1) + "CONF:2: @a is listed twice"
+	if got, _ := exportLines(dir+" @A(ro)", link+" @a(ro)"); !strings.HasPrefix(got, want) {
+		t.Errorf("got %s\nwant %s", got, want)
+	}
+	if got, _ := exportLines(dir+" *(rw)", link+" guest(ro)"); !strings.Contains(got, "guest has less access") {
+		t.Errorf("got %s", got)
+	}
+}
+
+func resolve(name string) []netip.Addr {
+	if name == "web" || name == "www" {
+		return []netip.Addr{netip.MustParseAddr("192.0.2.1")}
+	}
+	return nil
+}
+
+func TestOmissions(t *testing.T) {
+	table := Table("/a 192.0.2.1/32(ro) # web\n/a web(ro)\n/a 192.0.2.1(rw)\n/a old(rw)\n/b www(rw)\n/b web(rw)\n/c 192.0.2.2(rw)\n")
+	want := []Omission{{"/a", "192.0.2.1", "web"}, {"/a", "old", ""}, {"/b", "web", "www"}}
+	if got := table.Omissions(resolve); !slices.Equal(got, want) {
+		t.Errorf("got %v", got)
+	}
+	if table.MayVanish("/a") || !table.MayVanish("/b") || table.MayVanish("/c") {
+		t.Error("only /b depends on names")
+	}
+}
+
+func TestWithNewAddresses(t *testing.T) {
+	const table = "/a 192.0.2.7/32(ro) # web\n/a web(ro)\n/b *(ro)\n/b old(rw)\n/b web(rw)\n/b www(ro)\n"
+	got := Table(table).WithNewAddresses(resolve)
+	if got != "/b 192.0.2.1/32(rw) # web\n"+table || got.WithNewAddresses(resolve) != got {
+		t.Errorf("got\n%s", got)
 	}
 }

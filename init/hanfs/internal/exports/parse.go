@@ -17,6 +17,7 @@ import (
 	"math/bits"
 	"net"
 	"net/netip"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -28,6 +29,7 @@ import (
 // List is what a package exports.
 type List struct {
 	Warnings []string // each begins with its file and line
+	Mistakes []string // clients that were certainly meant otherwise, and that exportfs skips
 
 	file    string
 	entries []entry // in order: of two networks that match a machine, the first one applies
@@ -36,17 +38,27 @@ type List struct {
 // entry is one client of one directory.
 type entry struct {
 	line             int
-	directory, typed string
+	directory, typed string // for a link to an earlier directory, directory is that one
 	client           string
 	network          netip.Prefix // valid if the client is a network whose mask has no gaps
 	options          []string
 }
 
+// The longest directory, and client with its options, that exportfs reads.
+const maxPath, maxWord = 1024, 511
+
+// idRange is an element of the list of squash_uids. exportfs refuses the ID -1.
+const idRange = `(\d+|-[02-9]|-\d\d+)(-(\d+|-[02-9]|-\d\d+))?`
+
 var (
-	// Numbers continue the list of squash_uids.
 	knownOption = lazy.Regexp(`^(ro|rw|secure|insecure|sync|async|nordirplus|security_label|sign_fh|hide|nohide|crossmnt|nocrossmnt|(mountpoint|mp)=?|` +
 		`(no_)?(wdelay|root_squash|all_squash|subtree_check|auth_nlm|acl|pnfs)|(in)?secure_locks|` +
-		`(anonuid|anongid|squash_uids|squash_gids|fsid|mountpoint|mp|refer|replicas|sec|xprtsec|reexport)=[^"\\]+|[-0-9]+)$`)
+		`(anonuid|anongid|squash_uids|squash_gids|fsid|mountpoint|mp|refer|replicas|sec|xprtsec|reexport)=[^"\\]+)$`)
+	// At a bad value exportfs stops reading the list (parseopts in support/nfs/exports.c of nfs-utils).
+	validValue = lazy.Regexp(`^(anon[ug]id=[-+]?\d+|squash_[ug]ids=` + idRange + `|(mountpoint|mp|refer|replicas|reexport)=.*|[^=]+|` +
+		`fsid=(root|[-+]?(0[xX][[:xdigit:]]+|0[0-7]*|[1-9]\d*)|([[:^xdigit:]]*[[:xdigit:]]){32}[[:^xdigit:]]*)|` +
+		`sec=((krb5[ip]?|unix|sys|null|none)(:\b|$))+|xprtsec=((none|tls|mtls)(:\b|$))+)$`)
+	moreIDs = lazy.Regexp(`^` + idRange + `$`)
 	// The C library reads 192.0.2 as 192.0.0.2, and 010 as 8.
 	misread = lazy.Regexp(`^\d+(\.\d+){0,2}$|(^|\.)0+[1-7][0-7]+(\.|$)`)
 )
@@ -60,8 +72,12 @@ type parser struct {
 // Parse splits the EXPORT lines into their clients. The error has a line for each problem.
 func Parse(s *settings.Settings) (*List, error) {
 	p := parser{List: List{file: s.File}}
+	first := map[string]string{} // by real path, because exportfs resolves links
 	for _, e := range s.Exports {
 		p.line = e.Line
+		resolved := RealPath(e.Directory)
+		e.Directory = cmp.Or(first[resolved], e.Directory)
+		first[resolved] = e.Directory
 		switch {
 		case strings.ContainsFunc(e.Directory+strings.Join(e.Clients, ""), func(r rune) bool { return r < ' ' || r == 0x7f }):
 			p.fail("the line has a control character: type it again")
@@ -80,6 +96,14 @@ func Parse(s *settings.Settings) (*List, error) {
 	}
 	p.review()
 	return &p.List, nil
+}
+
+// RealPath resolves the links in a path, if it exists.
+func RealPath(path string) string {
+	if resolved, err := filepath.EvalSymlinks(path); err == nil {
+		return resolved
+	}
+	return filepath.Clean(path)
 }
 
 func (p *parser) fail(format string, args ...any) {
@@ -101,23 +125,34 @@ func (p *parser) add(export settings.Export, word string) {
 		client = strings.NewReplacer("[", "", "]", "").Replace(client) // exportfs would read [::1] as a wildcard
 	}
 	e := entry{line: p.line, directory: export.Directory, typed: export.Typed, client: client}
+	inIDs := false
 	for option := range strings.SplitSeq(strings.TrimSuffix(options, ")"), ",") {
-		if option == "" {
+		switch {
+		case option == "":
 			continue
-		}
-		if !knownOption().MatchString(option) {
+		case inIDs && moreIDs().MatchString(option):
+		case !knownOption().MatchString(option):
 			p.fail("there is no option %s: exports(5) lists them", option)
+		case !validValue().MatchString(option):
+			p.fail("%s has a wrong value: exports(5) lists the values, and a user or a group must be a number", option)
+		default:
+			inIDs = strings.HasPrefix(option, "squash_")
 		}
 		e.options = append(e.options, option)
 	}
 	e.network = p.checkClient(client, word)
+	if len(e.directory) > maxPath || len(client+"("+e.allOptions(false)+")") > maxWord {
+		p.fail("the directory, or a client with its options, is too long for exportfs: shorten it")
+	}
 
-	at := slices.IndexFunc(p.entries, func(other entry) bool { return other.directory == e.directory && other.client == client })
+	at := slices.IndexFunc(p.entries, func(other entry) bool {
+		return other.directory == e.directory && strings.EqualFold(other.client, client)
+	})
 	if at < 0 {
 		p.entries = append(p.entries, e)
 		return
 	}
-	if !slices.Equal(p.entries[at].options, e.options) {
+	if old := p.entries[at]; !slices.Equal(old.options, e.options) || old.spelling() != e.spelling() {
 		p.warn(p.line, "%s is listed twice for %s, and only its last options apply (%s): remove one of the two", client, e.directory, strings.Join(e.options, ","))
 	}
 	p.entries[at] = e
@@ -125,11 +160,16 @@ func (p *parser) add(export settings.Export, word string) {
 
 // checkClient returns the network of a client, if it is one.
 func (p *parser) checkClient(client, word string) netip.Prefix {
-	switch {
+	mistake := func(what, fix string) {
+		p.Mistakes = append(p.Mistakes, fmt.Sprintf("%s in line %d of %s is %s, not a client: %s", client, p.line, p.file, what, fix))
+	}
+	switch first, _, _ := strings.Cut(word, ","); {
 	case strings.HasPrefix(client, "-"):
 		p.fail("default options like %s are not supported: write the options after each client, like 192.0.2.0/24(rw)", client)
 	case client == "" || client[0] == '#' || strings.ContainsAny(client, `"\`):
 		p.fail("%s is not a client: write a name, an address or a network, without quotes and backslashes", cmp.Or(client, word))
+	case knownOption().MatchString(first):
+		mistake("an option", "write the options in brackets after their client, like 192.0.2.0/24(rw)")
 	case strings.Trim(client, "0123456789.") == "" && !isAddress(client):
 		const advice = "%s is not an IP address: write four numbers without leading zeros, or a network like 192.0.2.0/24"
 		if misread().MatchString(client) {
@@ -143,6 +183,8 @@ func (p *parser) checkClient(client, word string) netip.Prefix {
 			p.fail("%s is not a network: write it like 192.0.2.0/24 or 2001:db8::/64", client)
 		}
 		return network
+	case strings.Contains(client, "$"):
+		mistake("a variable", "write its value, because the file is not a shell script")
 	case strings.ContainsAny(client, ",;"):
 		p.warn(p.line, "%s is not a host name: separate clients with spaces, each with its own options", client)
 	}
@@ -172,7 +214,7 @@ func parseNetwork(client string) (prefix netip.Prefix, valid bool) {
 	length, err := strconv.ParseUint(second, 10, 8)
 	if err != nil {
 		mask, err := netip.ParseAddr(second)
-		if err != nil {
+		if err != nil || mask.Is4() != address.Is4() {
 			return prefix, false
 		}
 		ones, size := net.IPMask(mask.AsSlice()).Size()
@@ -184,6 +226,9 @@ func parseNetwork(client string) (prefix netip.Prefix, valid bool) {
 	prefix, err = address.Prefix(int(length))
 	return prefix, err == nil
 }
+
+// spelling returns the directory as its own line has it, without a trailing slash.
+func (e entry) spelling() string { return strings.TrimRight(e.typed, "/") }
 
 // contains reports whether both clients are networks, and the first includes all of the second.
 func (e entry) contains(inner entry) bool {

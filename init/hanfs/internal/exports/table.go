@@ -6,6 +6,7 @@ import (
 	"crypto/md5"
 	"fmt"
 	"net/netip"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -34,9 +35,15 @@ func (l *List) Hosts() []Host {
 	return hosts
 }
 
+// Uses reports whether an entry has an option, or a client, that matches a pattern.
+func (l *List) Uses(pattern string) bool {
+	matches := regexp.MustCompile(pattern).MatchString
+	return slices.ContainsFunc(l.entries, func(e entry) bool { return matches(e.client+"(") || slices.ContainsFunc(e.options, matches) })
+}
+
 // DependsOnSlash reports whether the argument keepSlash of Table makes a difference.
 func (l *List) DependsOnSlash() bool {
-	return slices.ContainsFunc(l.entries, func(e entry) bool { return e.typed != e.directory && e.fsid() == "" })
+	return slices.ContainsFunc(l.entries, func(e entry) bool { return e.typed != e.spelling() && e.fsid() == "" })
 }
 
 // Table returns the list for exportfs.
@@ -69,7 +76,7 @@ func (l *List) Table(keepSlash bool, addresses map[Host][]netip.Addr) Table {
 func (e entry) allOptions(keepSlash bool) string {
 	options := append([]string{"no_subtree_check"}, e.options...)
 	if e.fsid() == "" {
-		path := e.directory
+		path := e.spelling()
 		if keepSlash {
 			path = e.typed
 		}
@@ -101,12 +108,18 @@ func (t Table) Directories() []string {
 	return all
 }
 
+// split returns the parts of a line. rest has the options and the comment.
+func split(line string) (directory, client, rest string) {
+	directory, rest, _ = strings.Cut(line, " ")
+	client, rest, _ = strings.Cut(strings.TrimSpace(rest), "(")
+	return directory, client, rest
+}
+
 // Clients returns the clients of a directory.
 func (t Table) Clients(directory string) []string {
 	var clients []string
 	for line := range strings.Lines(string(t)) {
-		if fields := strings.Fields(line); len(fields) > 1 && fields[0] == directory {
-			client, _, _ := strings.Cut(fields[1], "(")
+		if dir, client, _ := split(line); dir == directory {
 			clients = append(clients, client)
 		}
 	}
@@ -116,14 +129,71 @@ func (t Table) Clients(directory string) []string {
 // Len returns the number of entries.
 func (t Table) Len() int { return strings.Count(string(t), "\n") }
 
-// Names returns the client of each entry that exportfs has to resolve.
-func (t Table) Names() []string {
-	var names []string
+// Resolver returns the addresses of a host name.
+type Resolver func(name string) []netip.Addr
+
+// HasAddresses reports whether the table has a line for an address of a host.
+func (t Table) HasAddresses(directory, name string) bool {
 	for line := range strings.Lines(string(t)) {
-		_, rest, _ := strings.Cut(line, " ")
-		if client, _, found := strings.Cut(rest, "("); found && !isGroup(client) && !isAddress(client) {
-			names = append(names, client)
+		if strings.HasPrefix(line, directory+" ") && strings.HasSuffix(line, nameComment+name+"\n") {
+			return true
 		}
 	}
-	return names
+	return false
+}
+
+// WithNewAddresses adds the lines for the addresses of the hosts that have none yet.
+func (t Table) WithNewAddresses(resolve Resolver) Table {
+	for line := range strings.Lines(string(t)) {
+		if dir, client, rest := split(line); isName(client) && !t.HasAddresses(dir, client) {
+			for _, a := range resolve(client) {
+				if network := netip.PrefixFrom(a, a.BitLen()).String(); !slices.Contains(t.Clients(dir), network) {
+					t = Table(dir+" "+network+"("+rest+nameComment+client+"\n") + t
+				}
+			}
+		}
+	}
+	return t
+}
+
+// Omission is an entry that exportfs leaves out.
+type Omission struct {
+	Directory, Client string
+	Twin              string // an earlier client that is the same machine; "" if the client cannot be resolved
+}
+
+// Omissions returns the entries that exportfs leaves out. It takes two hosts that share an address for
+// one machine (client_lookup in support/export/client.c of nfs-utils).
+func (t Table) Omissions(resolve Resolver) (all []Omission) {
+	var machines [][]netip.Addr
+	first := map[string]string{} // the first client, by directory and machine
+	for line := range strings.Lines(string(t)) {
+		dir, client, _ := split(line)
+		var addresses []netip.Addr
+		if a, err := netip.ParseAddr(client); err == nil {
+			addresses = append(addresses, a)
+		} else if isGroup(client) {
+			continue
+		} else if addresses = resolve(client); len(addresses) == 0 {
+			all = append(all, Omission{dir, client, ""})
+			continue
+		}
+		at := slices.IndexFunc(machines, func(known []netip.Addr) bool {
+			return slices.ContainsFunc(known, func(a netip.Addr) bool { return slices.Contains(addresses, a) })
+		})
+		if at < 0 {
+			at, machines = len(machines), append(machines, addresses)
+		}
+		if key := fmt.Sprint(dir, " ", at); first[key] == "" {
+			first[key] = client
+		} else {
+			all = append(all, Omission{dir, client, first[key]})
+		}
+	}
+	return all
+}
+
+// MayVanish reports whether exportfs can leave out all clients of a directory, because it has to resolve each.
+func (t Table) MayVanish(directory string) bool {
+	return !slices.ContainsFunc(t.Clients(directory), func(c string) bool { return isGroup(c) || isAddress(c) && !strings.Contains(c, "%") })
 }

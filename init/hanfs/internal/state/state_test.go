@@ -112,7 +112,7 @@ func TestKeepsSlash(t *testing.T) {
 
 func TestLock(t *testing.T) {
 	d := Dir(t.TempDir() + "/state")
-	held, err := d.Lock()
+	held, err := d.Lock(true)
 	must(t, err)
 	defer held.Close()
 	other, err := os.Open(d.Path("owner"))
