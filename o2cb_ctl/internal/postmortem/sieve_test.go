@@ -56,7 +56,7 @@ func TestFloods(t *testing.T) {
 
 func TestCompressedLogs(t *testing.T) {
 	log := console(slices.Concat(before, ends["disk hangs"].log))
-	for _, program := range []string{"gzip", "bzip2", "xz", "zstd"} {
+	for _, program := range []string{"gzip", "bzip2", "xz", "zstd", "pzstd"} {
 		t.Run(program, func(t *testing.T) {
 			if _, err := exec.LookPath(program); err != nil {
 				t.Skip(err)

@@ -16,17 +16,28 @@ import (
 // bufferSize is also how much of a line is read. An entry of the journal in JSON can be long.
 const bufferSize = 64 << 10
 
+// maxLayers is how often a log may be compressed. A file can be made to unpack to itself.
+const maxLayers = 3
+
 // ReadLog reads a log of any size as a stream, and returns the text for [Explain]. Of a long log that
 // is only the lines that can explain an end. If even those are too many, gaps says what is left out. The log
 // may be in UTF-8 or UTF-16, with or without a byte order mark, and compressed by gzip, bzip2, xz or zstd.
 func ReadLog(in io.Reader) (log string, gaps []string, err error) {
 	text := bufio.NewReaderSize(in, bufferSize)
-	unpacked, err := unpack(text)
-	if err != nil {
-		return "", nil, err
+	for layers := 1; ; layers++ {
+		unpacked, err := unpack(text)
+		if err != nil {
+			return "", nil, err
+		}
+		if unpacked == nil {
+			break
+		}
+		defer unpacked.Close()
+		if layers > maxLayers {
+			return "", nil, fmt.Errorf("compressed more than %d times; unpack it first", maxLayers)
+		}
+		text = bufio.NewReaderSize(unpacked, bufferSize)
 	}
-	defer unpacked.Close()
-	text = bufio.NewReaderSize(unpacked, bufferSize)
 	start, err := text.Peek(64)
 	if err != nil && !errors.Is(err, io.EOF) {
 		return "", nil, err

@@ -16,22 +16,57 @@ import (
 	"time"
 )
 
-// unpack returns the content of a file that may be compressed.
+// unpack returns the content of a compressed file, or nil for any other file.
 func unpack(in *bufio.Reader) (io.ReadCloser, error) {
 	magic, err := in.Peek(6)
 	switch {
 	case err != nil && !errors.Is(err, io.EOF):
 		return nil, err
 	case bytes.HasPrefix(magic, []byte{0x1f, 0x8b}):
-		return gzip.NewReader(in)
+		z := &gzipReader{in: in}
+		return z, z.next()
 	case bytes.HasPrefix(magic, []byte("BZh")):
 		return io.NopCloser(bzip2.NewReader(in)), nil
 	case bytes.HasPrefix(magic, []byte("\xfd7zXZ")):
 		return unpackWith("xz", in)
-	case bytes.HasPrefix(magic, []byte{0x28, 0xb5, 0x2f, 0xfd}):
+	case bytes.HasPrefix(magic, []byte{0x28, 0xb5, 0x2f, 0xfd}), bytes.HasPrefix(magic, []byte("P*M\x18")): // pzstd begins with a skippable frame
 		return unpackWith("zstd", in)
 	}
-	return io.NopCloser(in), nil
+	for start, format := range map[string]string{"PK\x03\x04": "zip", "7z\xbc\xaf": "7z", "\x04\x22\x4d\x18": "lz4"} {
+		if bytes.HasPrefix(magic, []byte(start)) {
+			return nil, fmt.Errorf("a %s file, not a text; unpack it first", format)
+		}
+	}
+	return nil, nil
+}
+
+// gzipReader ignores zeros after a member of the file, as gzip(1) does. Tapes and block devices add them.
+type gzipReader struct {
+	gzip.Reader
+	in *bufio.Reader
+}
+
+func (z *gzipReader) Read(p []byte) (int, error) {
+	n, err := z.Reader.Read(p)
+	if err == io.EOF {
+		err = z.next()
+	}
+	return n, err
+}
+
+// next begins the next member, or returns io.EOF.
+func (z *gzipReader) next() error {
+	for {
+		b, err := z.in.ReadByte()
+		if err != nil {
+			return err
+		}
+		if b != 0 {
+			_ = z.in.UnreadByte() // it was just read
+			defer z.Multistream(false)
+			return z.Reset(z.in)
+		}
+	}
 }
 
 // unpacker is the output of a program that decompresses.
