@@ -4,10 +4,8 @@ package provision
 
 import (
 	"bytes"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"slices"
 	"strings"
@@ -51,25 +49,6 @@ type DesiredNode struct {
 	Address     string            `json:"address,omitempty"`      // by default chosen as by init
 	Absent      bool              `json:"absent,omitempty"`       // converge does not run there, so all changes are refused
 	FenceDevice map[string]string `json:"fence_device,omitempty"` // the parameters of its file in /etc/ocfs2/fence
-}
-
-// readInput decodes the input. Its errors quote no values, which may be passwords.
-func readInput(in io.Reader) (input Input, err error) {
-	const most = 256 << 20
-	saved, err := io.ReadAll(io.LimitReader(in, most))
-	if err != nil {
-		return input, err
-	}
-	text, _ := textfile.Decode(string(saved))
-	d := json.NewDecoder(strings.NewReader(text))
-	d.DisallowUnknownFields()
-	if err = d.Decode(&input); err == nil && d.More() {
-		err = errors.New("more text follows the document")
-	}
-	if err != nil {
-		return input, fmt.Errorf("the standard input is not the JSON that converge reads: %w; see: man o2cb_ctl", err)
-	}
-	return input, nil
 }
 
 // read checks the desired cluster. It returns the nodes that take part, and puts the others into the request.
