@@ -160,6 +160,10 @@ func (r *Runner) isLocked(path string) (bool, error) {
 		return false, err
 	}
 	inode := fmt.Sprintf(":%d", st.Ino)
+	// A user can lock a file with the same number on another file system. On btrfs, stat shows another device than the list.
+	if where := new(unix.Statfs_t); unix.Statfs(path, where) == nil && where.Type == unix.TMPFS_MAGIC {
+		inode = fmt.Sprintf("%02x:%02x%s", unix.Major(uint64(st.Dev)), unix.Minor(uint64(st.Dev)), inode)
+	}
 	for line := range strings.Lines(string(list)) {
 		fields := strings.Fields(line)
 		if len(fields) > 5 && fields[1] == "FLOCK" && fields[3] == "WRITE" && strings.HasSuffix(fields[5], inode) {

@@ -188,3 +188,25 @@ func TestIsLocked(t *testing.T) {
 		}
 	}
 }
+
+// A user can lock a file with the same number on another file system.
+func TestLockOnAnotherDevice(t *testing.T) {
+	var where unix.Statfs_t
+	if unix.Statfs("/dev/shm", &where) != nil || where.Type != unix.TMPFS_MAGIC {
+		t.Skip("/dev/shm is not a tmpfs, as /run is")
+	}
+	var st unix.Stat_t
+	if err := unix.Stat("/dev/shm", &st); err != nil {
+		t.Fatal(err)
+	}
+	r := runner(t)
+	for other := range uint32(2) {
+		line := fmt.Appendf(nil, "1: FLOCK  ADVISORY  WRITE 758 %02x:%02x:%d 0 EOF\n", unix.Major(uint64(st.Dev)), unix.Minor(uint64(st.Dev))+other, st.Ino)
+		if err := os.WriteFile(filepath.Join(r.Root, "proc/locks"), line, 0o644); err != nil {
+			t.Fatal(err)
+		}
+		if got, err := r.isLocked("/dev/shm"); err != nil || got != (other == 0) {
+			t.Errorf("%s: %v, %v", line, got, err)
+		}
+	}
+}
