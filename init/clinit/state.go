@@ -43,7 +43,7 @@ func (d *daemon) statePath() string { return filepath.Join(d.Dir, "state") }
 
 // claim makes this the only daemon in its folder.
 func (d *daemon) claim() error {
-	lock, err := control.Claim(d.Dir, "lock", 0o600)
+	lock, err := control.Claim(d.Dir, "lock")
 	if errors.Is(err, unix.EWOULDBLOCK) {
 		return fmt.Errorf("%w in %s", ErrRunning, d.Dir)
 	}

@@ -154,6 +154,9 @@ func keyWarnings(at conf.Pos, path string, info fs.FileInfo, k *key.Key) conf.Fi
 	case mode&0o060 != 0:
 		warn("the key file "+path+", which the members of its group can "+permission(mode>>3), "a file for root only", "type chmod 600 "+shellword.Quote(path))
 	}
+	if info.Mode()&0o022 == 0 { // otherwise the warning above has named the fix
+		found = append(found, trustFindings(at, config.CodeKey, violations(path))...)
+	}
 	if w := k.Warning(time.Now()); w != "" {
 		warn(path+": "+w, "a certificate that is valid for 30 days or longer", "write a new one into the file and type clnbd start")
 	}

@@ -56,6 +56,9 @@ type Server struct {
 	Exposed  string `json:"exposed,omitempty"`  // access that the server grants although the configuration does not
 
 	DiskError string `json:"disk_error,omitempty"` // describes failed requests to the server's disk, and the fix
+
+	Untrusted string `json:"untrusted,omitempty"` // its files that users other than root can change, with the fixes
+	Public    bool   `json:"public,omitempty"`    // other users can read and lock its image
 }
 
 // Unwell reports whether the server needs an administrator.
@@ -67,4 +70,6 @@ func (s Server) Unwell() bool {
 type Report struct {
 	Disks   []Disk   `json:"disks"`
 	Servers []Server `json:"servers"`
+
+	Untrusted []string `json:"untrusted,omitempty"` // the key files of disks that users other than root can change, with the fixes
 }

@@ -73,7 +73,12 @@ func (s *supervisor) startDisks(file *config.File, r Request) (begun []firstAtte
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.reconcile(file)
+	s.untrusted = nil
 	for _, c := range file.Clients {
+		for _, v := range violations(c.TLS) {
+			s.config.Log.Warn(v)
+			s.untrusted = append(s.untrusted, v.Error()+"; then type clnbd start")
+		}
 		if !r.wants(Disks, c.ID) {
 			continue
 		}
@@ -201,6 +206,7 @@ func (s *supervisor) report() Report {
 	s.serving.Unlock()
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	r.Untrusted = s.untrusted
 	for _, d := range s.disks {
 		r.Disks = append(r.Disks, d.report())
 	}

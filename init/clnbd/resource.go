@@ -12,7 +12,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/init/clnbd/config"
+	"github.com/o2cb-go/o2cb/init/clnbd/internal/gate"
 	"github.com/o2cb-go/o2cb/init/clnbd/internal/nbdserver"
+	"github.com/o2cb-go/o2cb/internal/lockfile"
 	"github.com/o2cb-go/o2cb/internal/shellword"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
@@ -31,7 +33,7 @@ func servable(path string, raw bool) error {
 	info, err := os.Stat(path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return fmt.Errorf("%s is not there; an image of 10 GB is made by: truncate -s 10G %[1]s", path)
+		return fmt.Errorf("%s is not there; to make an image of 10 GB, type (umask 077 && truncate -s 10G %s)", path, shellword.Quote(path))
 	case err != nil:
 		return err
 	case !info.Mode().IsRegular() && info.Mode().Type() != fs.ModeDevice:
@@ -97,11 +99,17 @@ func syncResource(path string) error {
 	return f.Sync()
 }
 
-// CheckImages reports the images of a configuration that are not in raw format. It ignores images
-// that it cannot read, because the configuration may be for another machine.
+// CheckImages reports the images of a configuration that are not in raw format, or that other users can read.
+// As root it also reports the images and reservation files that other users can change. It ignores images that it
+// cannot read, because the configuration may be for another machine.
 func CheckImages(file *config.File) conf.Findings {
 	var found conf.Findings
 	for _, s := range file.Servers {
+		found = append(found, trustFindings(s.Pos, config.CodeResource, violations(s.Resource, gate.File("/", s)))...)
+		if lockfile.Public(s.Resource) {
+			found = append(found, conf.Finding{Pos: s.Pos, Severity: cluster.SeverityWarning, Code: config.CodeResource,
+				Found: "the image " + s.Resource + ", which other users can read and lock", Expected: "a file for root only", Mend: "type chmod 600 " + shellword.Quote(s.Resource)})
+		}
 		err := foreignFormat(s.Resource)
 		if err == nil {
 			continue

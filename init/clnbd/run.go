@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -17,6 +18,7 @@ import (
 	"github.com/o2cb-go/o2cb/init/clnbd/config"
 	"github.com/o2cb-go/o2cb/init/clnbd/identity"
 	"github.com/o2cb-go/o2cb/internal/control"
+	"github.com/o2cb-go/o2cb/internal/lockfile"
 	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
 	"github.com/o2cb-go/o2cb/libo2cb/kernelfault"
@@ -42,6 +44,9 @@ type supervisor struct {
 	disks   map[string]*disk
 	lacking map[string]config.Client // disks that wait for the kernel's driver
 	why     error                    // the driver is missing
+	// untrusted has the clients' key files that broke the rule of trust at the last start. A status cannot
+	// check them again: they may be on a disk that waits for this supervisor.
+	untrusted []string
 
 	// The servers have a lock of their own: the disks must not wait for a server that hangs.
 	serving sync.Mutex
@@ -54,7 +59,7 @@ type supervisor struct {
 // it returns.
 func Run(ctx context.Context, c Config) error {
 	c = c.complete()
-	lock, err := control.Claim(c.Dir, "pid", 0o644)
+	lock, err := claim(c.Dir)
 	if errors.Is(err, unix.EWOULDBLOCK) {
 		return ErrRunning
 	}
@@ -62,13 +67,14 @@ func Run(ctx context.Context, c Config) error {
 		return err
 	}
 	defer lock.Close()
-	if err := os.WriteFile(lock.Name(), fmt.Appendln(nil, os.Getpid()), 0o644); err != nil {
+	if err := os.WriteFile(lock.Name(), fmt.Appendln(nil, os.Getpid()), 0o600); err != nil {
 		return err
 	}
 	file, err := readConfig(c.File)
 	if err != nil {
 		return err
 	}
+	warnOfUntrusted(c)
 	s := &supervisor{config: c, ctx: ctx, disks: make(map[string]*disk), lacking: make(map[string]config.Client),
 		servers: make(map[string]*server), exits: make(chan struct{}, 1)}
 	if err := s.adopt(); err != nil {
@@ -90,6 +96,12 @@ func Run(ctx context.Context, c Config) error {
 	c.Notify("READY=1")
 	s.lock()
 	return s.watch()
+}
+
+// claim locks the file "pid", as the supervisors of all versions do. Earlier ones have created it with mode 0644.
+func claim(dir string) (*os.File, error) {
+	lockfile.RemovePublic(filepath.Join(dir, "pid"))
+	return control.Claim(dir, "pid")
 }
 
 // readConfig reads the configuration, which must have no mistakes.

@@ -254,7 +254,7 @@ func (v *server) report() Server {
 		if err != nil {
 			r.State, r.Why = Stalled, fmt.Sprintf("%v; check whether it is stopped, or whether %s hangs", err, served.Resource)
 		} else {
-			served, r.DiskError = a.Line, a.DiskError
+			served, r.DiskError, r.Untrusted, r.Public = a.Line, a.DiskError, a.Untrusted, a.Public
 		}
 		if a.Replaced {
 			r.Exposed = lines(r.Exposed, fmt.Sprintf("%s was replaced or removed, and this server still writes to the old disk: move that one back, or type %s",

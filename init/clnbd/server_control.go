@@ -63,6 +63,13 @@ type serverAnswer struct {
 	DiskError string        `json:"disk_error,omitempty"`
 	Replaced  bool          `json:"replaced,omitempty"` // the path names another disk, or none; only for a status with a timeout
 	Log       []logLine     `json:"log,omitempty"`      // since the last request for it
+	fileAccess
+}
+
+// fileAccess says what other users can do with the files of a server. See [Server].
+type fileAccess struct {
+	Untrusted string `json:"untrusted,omitempty"`
+	Public    bool   `json:"public,omitempty"`
 }
 
 // claim makes this process the server until the file is closed.

@@ -28,6 +28,8 @@ import (
 	"github.com/o2cb-go/o2cb/init/clnbd/internal/nbdserver"
 	"github.com/o2cb-go/o2cb/init/clnbd/key"
 	"github.com/o2cb-go/o2cb/internal/control"
+	"github.com/o2cb-go/o2cb/internal/lockfile"
+	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/internal/reexec"
 )
 
@@ -59,12 +61,14 @@ type serverProcess struct {
 	buffer logBuffer // stays empty for a group, whose line has a log of its own
 	disk   *nbdserver.Disk
 	nbd    *nbdserver.Server
+	check  patience.Guard // of checkAccess
 
 	mu           sync.Mutex
 	line         config.Server // only Allow changes
 	listSent     int64         // when the request with that list was sent
 	tls          *tls.Config
 	acknowledged uint64 // errors of the disk that are not reported any more
+	access       fileAccess
 }
 
 // run serves the disk until ctx ends. It returns when the last write has ended.
@@ -94,6 +98,9 @@ func (p *serverProcess) run(ctx context.Context) (err error) {
 		return err
 	}
 	defer keys.Close()
+	if problems := p.checkAccess(trying).Untrusted; problems != "" {
+		p.log.Warn(problems)
+	}
 	if old := p.files.legacy(p.root); len(old.Clients()) > 0 {
 		keys.Share(old.Exists)
 	}
@@ -184,7 +191,9 @@ const maxServerRequest = 8 * config.MaxSize
 func (p *serverProcess) obey(r serverRequest, a *serverAnswer) error {
 	switch r.Do {
 	case "status":
-		a.Replaced = r.Timeout > 0 && p.disk.Replaced(r.Timeout)
+		if r.Timeout > 0 {
+			a.Replaced, a.fileAccess = p.disk.Replaced(r.Timeout), p.checkAccess(r.Timeout/10)
+		}
 	case "log":
 		a.Log = p.buffer.take()
 	case "allow":
@@ -202,6 +211,27 @@ func (p *serverProcess) obey(r serverRequest, a *serverAnswer) error {
 		return fmt.Errorf("this server does not know the request %q: restart it", r.Do)
 	}
 	return nil
+}
+
+// checkAccess examines the files of the server. While their disk hangs, it returns the last result.
+func (p *serverProcess) checkAccess(timeout time.Duration) fileAccess {
+	p.mu.Lock()
+	line := p.line
+	p.mu.Unlock()
+	_, _ = patience.Try(&p.check, timeout, func() (_ struct{}, err error) {
+		found := fileAccess{Public: lockfile.Public(line.Resource)}
+		// A user who can replace the image with a link has root serve any file.
+		for _, v := range violations(line.Resource, gate.File(p.root, line), line.TLS) {
+			found.Untrusted = lines(found.Untrusted, v.Error())
+		}
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.access = found
+		return
+	})
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.access
 }
 
 // allow replaces the list of clients, and waits for the last writes of those that were removed.

@@ -22,11 +22,11 @@ import (
 
 // Claim creates dir and makes this process the only daemon in it, until the returned file is
 // closed. It fails with unix.EWOULDBLOCK if another daemon is running. See [lockfile.LockSole].
-func Claim(dir, name string, mode os.FileMode) (*os.File, error) {
+func Claim(dir, name string) (*os.File, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, err
 	}
-	lock, err := os.OpenFile(filepath.Join(dir, name), os.O_RDWR|os.O_CREATE, mode)
+	lock, err := os.OpenFile(filepath.Join(dir, name), os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
 		return nil, err
 	}

@@ -90,6 +90,58 @@ func LockSole(f *os.File) error {
 	}
 }
 
+// RemovePublic removes a lock file that other users can read, unless a process has it open for writing. A change
+// of its mode would not affect a user who already has it open. Like [LockSole], it waits up to a second.
+func RemovePublic(path string) {
+	public := func() bool {
+		info, err := os.Lstat(path)
+		return err == nil && info.Mode().IsRegular() && info.Mode()&0o044 != 0
+	}
+	if !public() {
+		return
+	}
+	// Without the guard, a second caller could remove the file that the first one has created and locked.
+	guard, err := Take(func() (*os.File, error) { return Open(filepath.Join(filepath.Dir(path), "..guard")) }, LockSole)
+	if err != nil {
+		return
+	}
+	defer guard.Close()
+	f, err := os.Open(path)
+	if err != nil {
+		return
+	}
+	defer f.Close()
+	if !public() {
+		return
+	}
+	for began := time.Now(); ; time.Sleep(pause) {
+		// The kernel grants a read lease only while the file has no writer. See fcntl(2).
+		if _, err := unix.FcntlInt(f.Fd(), unix.F_SETLEASE, unix.F_RDLCK); err == nil {
+			_ = os.Remove(path) // otherwise the caller locks the old file
+			return
+		}
+		if time.Since(began) > deathLimit {
+			return
+		}
+	}
+}
+
+// Public reports whether users can open, and so lock, a regular file that they are not meant to write.
+// It does not count the owner, root's group, or a group that may write.
+func Public(path string) bool {
+	var file, dir unix.Stat_t
+	path, err := filepath.EvalSymlinks(path)
+	if err != nil || unix.Stat(path, &file) != nil || file.Mode&unix.S_IFMT != unix.S_IFREG {
+		return false
+	}
+	for ; path != filepath.Dir(path); path = filepath.Dir(path) {
+		if unix.Stat(filepath.Dir(path), &dir) == nil && dir.Mode&0o011 == 0 {
+			return false
+		}
+	}
+	return file.Mode&0o006 != 0 || file.Mode&0o060 == 0o040 && file.Gid != 0
+}
+
 // pause is the time between two attempts: flock(2) can wait only without a context.
 const pause = 20 * time.Millisecond
 

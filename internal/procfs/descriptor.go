@@ -80,6 +80,8 @@ type Info struct {
 	Flags uint64 // as for open(2)
 	// The descriptor's flock(2) lock, if any. Reported since Linux 4.1.
 	ReadLock, WriteLock bool
+	// The file and the bytes of its open file description lock, if any, as "00:1e:437 0 EOF".
+	Range string
 }
 
 // Place reports whether the descriptor was opened with O_PATH, and so keeps nothing open.
@@ -195,6 +197,8 @@ func ParseInfo(text []byte) (info Info, mount int, err error) {
 			if fields := bytes.Fields(value); len(fields) > 3 && string(fields[1]) == "FLOCK" {
 				info.WriteLock = info.WriteLock || string(fields[3]) == "WRITE"
 				info.ReadLock = info.ReadLock || string(fields[3]) == "READ"
+			} else if len(fields) > 5 && string(fields[1]) == "OFDLCK" {
+				info.Range = string(bytes.Join(fields[5:], []byte(" ")))
 			}
 		}
 	}

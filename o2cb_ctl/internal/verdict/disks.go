@@ -38,7 +38,13 @@ func (f facts) diskProblems() []Problem {
 			add(doctor.Error, what, d.Why, reset)
 		}
 	}
+	for _, problem := range f.clnbd.report.Untrusted {
+		add(doctor.Warning, problem)
+	}
 	for _, s := range f.clnbd.report.Servers {
+		if s.Untrusted != "" {
+			add(doctor.Warning, "server "+s.ID, s.Untrusted)
+		}
 		what := fmt.Sprintf("server %s (%s), state %s", s.ID, s.Resource, s.State)
 		if s.State == clnbd.Running && s.DiskError == "" && s.Unwell() { // its clients have their disk
 			add(doctor.Warning, what, s.Exposed)

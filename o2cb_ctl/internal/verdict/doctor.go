@@ -3,10 +3,13 @@
 package verdict
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"unicode"
 
+	"github.com/o2cb-go/o2cb/init/clnbd"
+	"github.com/o2cb-go/o2cb/internal/shellword"
 	"github.com/o2cb-go/o2cb/libo2cb/doctor"
 )
 
@@ -22,7 +25,7 @@ func (p Problem) Matches(r doctor.Result) bool {
 func (c Cluster) AddTo(report doctor.Report) doctor.Report {
 	examined := report.Results
 	report.Results = slices.Clone(examined)
-	for _, p := range c.Problems {
+	for _, p := range slices.Concat(c.Problems, c.publicImages()) {
 		if i := slices.IndexFunc(examined, func(r doctor.Result) bool { return p.Matches(r) && strings.HasPrefix(r.Found, p.Node) }); i >= 0 {
 			if len(p.Groups) > 0 {
 				report.Results[i].Found = p.Found
@@ -38,4 +41,14 @@ func (c Cluster) AddTo(report doctor.Report) doctor.Report {
 		}
 	}
 	return report
+}
+
+// publicImages returns the images of clnbd that other users can read. They do not change the verdict.
+func (c Cluster) publicImages() (all []Problem) {
+	for _, s := range cmp.Or(c.Clnbd, &clnbd.Report{}).Servers {
+		if s.Public {
+			all = append(all, ownProblem(disksCheck, doctor.Warning, "other users can read and lock the image "+s.Resource, "chmod 600 "+shellword.Quote(s.Resource)))
+		}
+	}
+	return all
 }

@@ -89,6 +89,7 @@ func TestClnbd(t *testing.T) {
 		{clnbd.Attaching, clnbd.Server{State: clnbd.Running}, Degraded},
 		{clnbd.Refused, clnbd.Server{State: clnbd.Running}, InDanger},
 		{clnbd.Attached, clnbd.Server{State: clnbd.Running, Exposed: "192.0.2.9 still has access"}, Degraded},
+		{clnbd.Attached, clnbd.Server{State: clnbd.Running, Untrusted: "users other than root can change it"}, Degraded},
 		{clnbd.Attached, clnbd.Server{State: clnbd.Failed}, InDanger},
 	} {
 		f := pair()
@@ -96,5 +97,18 @@ func TestClnbd(t *testing.T) {
 		if got := judge(f); got.Verdict != c.want || slices.ContainsFunc(got.Problems, func(p Problem) bool { return !p.Own }) {
 			t.Errorf("%+v: %s, %+v", c, got.Verdict, got.Problems)
 		}
+	}
+}
+
+func TestFilesOfClnbd(t *testing.T) {
+	f := pair()
+	f.clnbd.report = &clnbd.Report{Servers: []clnbd.Server{{State: clnbd.Running, Resource: "/srv/data.img", Public: true}}}
+	c := judge(f)
+	if r := c.AddTo(doctor.Report{}); c.Verdict != Healthy || r.Warnings != 1 || r.Results[0].Fix != "chmod 600 /srv/data.img" {
+		t.Errorf("a readable image: %s, %+v", c.Verdict, r)
+	}
+	f.clnbd.report.Untrusted = []string{"users other than root can change /etc/clnbd.key"}
+	if c := judge(f); c.Verdict != Degraded {
+		t.Errorf("a user's key file: %s", c.Verdict)
 	}
 }

@@ -89,6 +89,10 @@ func TestUnusableFile(t *testing.T) {
 		}
 	}
 	line := imageLine(t)
+	must(t, os.Symlink("not-mounted/keys", line.Resource+suffix))
+	if _, err := Open("/", line, nil); err == nil || !strings.Contains(err.Error(), "a link to not-mounted/keys, which does not exist") {
+		t.Errorf("a dangling link: %v", err)
+	}
 	line.ReservationFile = filepath.Join(t.TempDir(), "not-mounted/keys")
 	if _, err := Open("/", line, nil); err == nil || !strings.Contains(err.Error(), "mount its volume") {
 		t.Errorf("without the folder: %v", err)

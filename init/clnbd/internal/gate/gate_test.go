@@ -5,18 +5,24 @@ package gate
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net/netip"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"testing/synctest"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/o2cb-go/o2cb/init/clnbd/config"
 	"github.com/o2cb-go/o2cb/internal/nbdfence"
+	"github.com/o2cb-go/o2cb/internal/usertest"
 )
 
 // The keys of three nodes of one cluster, and one of another cluster.
@@ -261,6 +267,7 @@ func TestSecondLine(t *testing.T) {
 		t.Cleanup(g.Close)
 		return g
 	}
+	openDisk(t, line)
 	a, _ := reserved(t, begin())
 	second := begin()
 	a.expect(nbdfence.Unsupported, with(nbdfence.Read, 0))
@@ -269,6 +276,57 @@ func TestSecondLine(t *testing.T) {
 	line.ReadOnly = true
 	begin()
 	a.expectKeys(true, keyA, keyB)
+}
+
+// openDisk does what a server does before it opens its gate.
+func openDisk(t *testing.T, line config.Server) *os.File {
+	disk, err := os.OpenFile(line.Resource, os.O_RDWR, 0)
+	must(t, err)
+	t.Cleanup(func() { _ = disk.Close() })
+	return disk
+}
+
+// TestLockOfUser: a reader of the image can neither fake a second server nor hide one.
+func TestLockOfUser(t *testing.T) {
+	for name, c := range map[string]struct {
+		lock *unix.Flock_t
+		uid  uint32 // 0: the user has passed the file to a set-user-ID program
+	}{
+		"the mark":       {markerLock(unix.F_RDLCK), usertest.Nobody},
+		"passed to root": {markerLock(unix.F_RDLCK), 0},
+		"the whole file": {&unix.Flock_t{Type: unix.F_RDLCK}, usertest.Nobody},
+	} {
+		t.Run(name, func(t *testing.T) {
+			line := config.Server{ID: "data", Resource: filepath.Join(usertest.Dir(t), "data.img")}
+			must(t, errors.Join(os.WriteFile(line.Resource, nil, 0o644), os.Chmod(line.Resource, 0o644)))
+			handOver := func(uid uint32, files ...*os.File) {
+				cmd := exec.CommandContext(t.Context(), "sleep", "infinity")
+				cmd.ExtraFiles, cmd.SysProcAttr = files, &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: uid, Gid: uid}}
+				must(t, cmd.Start())
+				t.Cleanup(func() { _ = cmd.Wait() })
+				for _, f := range files {
+					must(t, f.Close())
+				}
+			}
+			users, err := usertest.Open(t, line.Resource)
+			must(t, err)
+			must(t, unix.FcntlFlock(users.Fd(), unix.F_OFD_SETLK, c.lock))
+			handOver(c.uid, users)
+
+			openDisk(t, line)
+			g, err := Open("/", line, nil)
+			must(t, err)
+			defer g.Close()
+			a, b := reserved(t, g)
+			a.expect(nbdfence.OK, preempt(keyA, keyB))
+			expectWriters(t, "w-", a, b)
+
+			rival, err := mark(line.Resource) // as all versions do
+			must(t, err)
+			handOver(0, rival, openDisk(t, line))
+			a.expect(nbdfence.Unsupported, with(nbdfence.Read, 0))
+		})
+	}
 }
 
 func TestClaim(t *testing.T) {

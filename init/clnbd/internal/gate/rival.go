@@ -3,11 +3,16 @@
 package gate
 
 import (
+	"context"
+	"fmt"
 	"io"
 	"os"
+	"slices"
 	"sync/atomic"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/o2cb-go/o2cb/internal/procfs"
 )
 
 // Two server lines can give the same disk. Each has its own gate, so a fence on one would not stop the clients
@@ -25,6 +30,38 @@ func mark(resource string) (*os.File, error) {
 		_ = unix.FcntlFlock(f.Fd(), unix.F_OFD_SETLK, markerLock(unix.F_RDLCK)) // a file system without locks is served too
 	}
 	return f, err
+}
+
+// hasRival reports whether another server has marked the disk. Any reader of the disk can take the same lock,
+// or hide it behind a larger one. So root counts only the marks of its own processes that write to the disk.
+func hasRival(marker *os.File) bool {
+	probe := markerLock(unix.F_WRLCK)
+	if unix.FcntlFlock(marker.Fd(), unix.F_OFD_GETLK, probe) != nil || probe.Type == unix.F_UNLCK {
+		return false
+	}
+	text, _ := os.ReadFile(fmt.Sprint("/proc/self/fdinfo/", marker.Fd()))
+	own, _, _ := procfs.ParseInfo(text)
+	if os.Geteuid() != 0 || own.Range == "" { // it cannot examine the holders
+		return probe.Type == unix.F_RDLCK && probe.Len == 1
+	}
+	servers := 0
+	_ = procfs.New("/").Programs(context.Background(), func(p procfs.Program) {
+		var process unix.Stat_t
+		if unix.Stat(p.Dir, &process) != nil || process.Uid != 0 { // a user's many files must not delay a fence
+			return
+		}
+		var all []procfs.Descriptor
+		p.Descriptors(func(d procfs.Descriptor) { all = append(all, d) })
+		for _, d := range all {
+			// A user can pass the lock to a set-user-ID program, but cannot open the disk for writing.
+			if d.Info.Range == own.Range && slices.ContainsFunc(all, func(disk procfs.Descriptor) bool {
+				return disk.Mount == d.Mount && disk.Path == d.Path && disk.Info.Flags&unix.O_ACCMODE == unix.O_RDWR
+			}) {
+				servers++
+			}
+		}
+	})
+	return servers > 1
 }
 
 const bypassRefusal = "nbd-server from before an upgrade still has clients, and they cannot be fenced; see clnbd status on the server"
@@ -60,8 +97,7 @@ func (g *Gate) refusal() string {
 	if g.bypassed != nil && g.bypassed() {
 		return bypassRefusal
 	}
-	probe := markerLock(unix.F_WRLCK)
-	if unix.FcntlFlock(g.marker.Fd(), unix.F_OFD_GETLK, probe) == nil && probe.Type == unix.F_RDLCK && probe.Len == 1 {
+	if hasRival(g.marker) {
 		return rivalRefusal
 	}
 	return ""

@@ -129,6 +129,9 @@ func validInitiator(name string) bool {
 func load(path string) (table, error) {
 	f, err := os.OpenFile(path, os.O_RDONLY|unix.O_NONBLOCK, 0) // it could be a FIFO
 	if errors.Is(err, fs.ErrNotExist) {
+		if target, err := os.Readlink(path); err == nil {
+			return table{}, fmt.Errorf("it is a link to %s, which does not exist (is its volume mounted?)", target)
+		}
 		return table{}, nil
 	}
 	if err != nil {
@@ -173,6 +176,12 @@ type place struct {
 	path    string
 	makeDir bool   // the folder is clnbd's own, and is created with the first key
 	refusal string // why the disk cannot be reserved; path is empty then
+}
+
+// File returns the path of a line's reservation file, or "" if it has none.
+func File(root string, line config.Server) string {
+	p, _ := placeOf(root, line) // Open reports the error
+	return p.path
 }
 
 func placeOf(root string, line config.Server) (place, error) {

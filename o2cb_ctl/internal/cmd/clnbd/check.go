@@ -12,6 +12,8 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 	"github.com/o2cb-go/o2cb/init/clnbd"
 	"github.com/o2cb-go/o2cb/init/clnbd/config"
+	"github.com/o2cb-go/o2cb/internal/trust"
+	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 )
@@ -40,6 +42,10 @@ func (c *call) check(files []string) (int, error) {
 	file, found, err := cli.Load(c.Streams, name, config.MaxSize, config.Load, config.Parse)
 	if err != nil {
 		return 0, err
+	}
+	if v := new(trust.Violation); name == config.DefaultPath && errors.As(trust.Check(name), &v) {
+		found = append(found, conf.Finding{Pos: conf.Pos{File: name}, Severity: cluster.SeverityWarning, Code: config.CodeResource,
+			Found: v.Problem(), Expected: "a file that only root can change", Mend: v.Fix()})
 	}
 	found = append(found, clnbd.CheckKeys(file)...)
 	found = append(found, clnbd.CheckImages(file)...)

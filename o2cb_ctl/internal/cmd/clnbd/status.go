@@ -50,7 +50,7 @@ func printReport(out io.Writer, r clnbd.Report) error {
 	}
 	for _, s := range r.Servers {
 		fmt.Fprintf(t, "%s\t%s\t%s\tport %d\t\t\n", s.ID, s.Resource, s.State, s.Port)
-		notes = append(notes, note(s.Why)+note(s.DiskError)+note(s.Warning)+note(s.Exposed)+note(s.Outdated))
+		notes = append(notes, note(s.Why)+note(s.DiskError)+note(s.Warning)+note(s.Exposed)+note(s.Outdated)+note(s.Untrusted))
 	}
 	if err := t.Flush(); err != nil {
 		return err
@@ -60,7 +60,8 @@ func printReport(out io.Writer, r clnbd.Report) error {
 			fmt.Fprintf(out, "%s\n%s", strings.TrimRight(line, " "), notes[i])
 		}
 	}
-	return nil
+	_, err := io.WriteString(out, note(strings.Join(r.Untrusted, "\n")))
+	return err
 }
 
 // disk returns the lines below a disk's.

@@ -46,7 +46,7 @@ func runAll(product []find.Package) error {
 
 // runRoot runs the tests that an ordinary user skips.
 func runRoot(product []find.Package) error {
-	s, err := testsWith(product, "Geteuid() != 0")
+	s, err := testsWith(product, "Geteuid() != 0", "usertest.Dir(")
 	if err != nil {
 		return err
 	}
