@@ -130,6 +130,7 @@ func lock(path string, limit time.Duration) (*os.File, error) {
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return nil, err
 	}
+	lockfile.RemovePublic(path) // the shell script of earlier versions has created it with mode 0644
 	late := fmt.Errorf("%s is still locked after %v: look for a hanfs start or hanfs stop that hangs", path, limit)
 	ctx, cancel := context.WithTimeoutCause(context.Background(), limit, late)
 	defer cancel()
