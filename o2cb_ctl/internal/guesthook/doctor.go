@@ -36,7 +36,7 @@ func (h Host) Examine(ctx context.Context, otherNodes []string) []doctor.Result 
 	if err != nil {
 		return append(s.findings(otherNodes), finding(doctor.Unknown, err.Error(), "o2cb_ctl libvirt status"))
 	}
-	if len(s.Guests)+len(s.Stopped) == 0 {
+	if len(s.Guests)+len(s.Stopped)+len(s.Risks) == 0 {
 		return nil
 	}
 	if results := s.findings(otherNodes); len(results) > 0 {
@@ -67,6 +67,9 @@ func (s Survey) findings(otherNodes []string) (results []doctor.Result) {
 	if len(s.Thin) > 0 {
 		found := "a power cut can lose flushed writes, because these images are not fully allocated and bypass the host's cache: " + strings.Join(s.Thin, ", ")
 		results = append(results, finding(doctor.Warning, found, "set cache='writeback' for these disks in the guests' XML, and start the guests again"))
+	}
+	for _, r := range s.Risks {
+		results = append(results, finding(doctor.Warning, r.Problem, r.Fix))
 	}
 	for _, daemon := range s.Stale {
 		results = append(results, finding(doctor.Warning, daemon+" has not loaded the hook that protects the guests", enableHook))

@@ -82,8 +82,8 @@ func create(v guestlock.Volume, parts ...string) (*os.File, error) {
 		if err := os.Mkdir(dir, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
 			return nil, err
 		}
-		// A symbolic link would make root write elsewhere. The owner is not checked, because
-		// administrators give whole volumes to QEMU's user with chown -R.
+		// A symbolic link would make root write elsewhere. Another owner is only reported, see checkLocks,
+		// because administrators give whole volumes to QEMU's user with chown -R.
 		info, err := os.Lstat(dir)
 		if err != nil {
 			return nil, err

@@ -62,7 +62,7 @@ func (h *Hosts) NewGuest(t *testing.T, name string, edits ...string) *Guest {
 	n := h.Node(0)
 	n.Push(assemble(t), "/tmp/guest.raw")
 	n.WriteFile(g.XML, []byte(strings.NewReplacer(edits...).Replace(fmt.Sprintf(definition, name, g.UUID, g.Image, g.serial()))), 0o644)
-	n.MustShell(fmt.Sprintf("truncate -s %d /tmp/guest.raw && qemu-img convert -f raw -O qcow2 -o cluster_size=%d /tmp/guest.raw %s && sync %s %s",
+	n.MustShell(fmt.Sprintf("truncate -s %d /tmp/guest.raw && umask 077 && qemu-img convert -f raw -O qcow2 -o cluster_size=%d /tmp/guest.raw %s && sync %s %s",
 		recordSize<<16, recordSize, g.Image, g.Image, g.XML))
 	g.follow()
 	return g

@@ -35,6 +35,9 @@ func hookStartAndStop(r *hookRig) {
 	r.heldBy(r.alpha) // a refused start releases nothing
 	r.prints(r.alpha, "o2cb_ctl libvirt status", 0, "vm1    protected  alpha")
 	r.doctor(r.alpha, "ok", "only one host")
+	r.prints(r.alpha, "stat -c '%a %U' /srv/data/vm1.qcow2; ps -o user:20= -p $(cat /run/libvirt/qemu/vm1.pid)", 0, "600 libvirt-qemu\nlibvirt-qemu")
+	r.prints(r.alpha, `program=$(readlink -f /usr/sbin/o2cb_ctl); chmod o+rw /srv/data/vm1.qcow2 $program
+		o2cb_ctl libvirt status | sed -n 's/^  fix: //p' | sh -ex 2>&1`, 0, "chmod 600 /srv/data/vm1.qcow2", "chmod go-w /usr/")
 	r.destroy(r.alpha)
 	r.startPaused(r.beta)
 	r.killQEMU(r.beta)

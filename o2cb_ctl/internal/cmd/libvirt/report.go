@@ -22,6 +22,7 @@ type Report struct {
 	Guests  []guesthook.Guest `json:"guests"`            // the running guests that write to an image on OCFS2
 	Hosts   []string          `json:"hosts"`             // the hosts that have recorded on a mounted volume that they have the hook
 	Missing []string          `json:"missing"`           // the other nodes of the cluster, which have no such record
+	Risks   []guesthook.Risk  `json:"risks,omitempty"`   // files through which other users can disturb the guests
 
 	stale  []string
 	broken string
@@ -35,6 +36,7 @@ func (c *command) examine(ctx context.Context) (Report, error) {
 		Guests:  append([]guesthook.Guest{}, s.Guests...),
 		Hosts:   append([]string{}, s.Hosts...),
 		Missing: []string{},
+		Risks:   s.Risks,
 		stale:   s.Stale,
 		broken:  s.Broken,
 	}
@@ -74,6 +76,9 @@ func printReport(out io.Writer, r Report) error {
 	}
 	if len(r.Missing) > 0 {
 		cli.Printf(w, "it is not known to be enabled on %s; run there: o2cb_ctl libvirt enable\n", strings.Join(r.Missing, ", "))
+	}
+	for _, risk := range r.Risks {
+		cli.Printf(w, "%s\n  fix: %s\n", risk.Problem, risk.Fix)
 	}
 	if len(r.Guests) == 0 {
 		cli.Printf(w, "no guest with a disk on OCFS2 runs on this host\n")
