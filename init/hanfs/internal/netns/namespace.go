@@ -13,7 +13,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strings"
 	"time"
@@ -22,6 +21,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/init/hanfs/internal/nfsd"
 	"github.com/o2cb-go/o2cb/init/hanfs/internal/program"
+	"github.com/o2cb-go/o2cb/internal/thread"
 )
 
 // Namespace is the directory that has the files and mounts of a namespace. It is in /run/hanfs.
@@ -61,7 +61,7 @@ func (n Namespace) Create(addresses []string) error {
 			return err
 		}
 	}
-	err := onThread(func() error {
+	err := thread.Do(func() error {
 		if err := unix.Unshare(unix.CLONE_NEWNET); err != nil {
 			return fmt.Errorf("create a network namespace: %w", err)
 		}
@@ -146,7 +146,7 @@ func bind(from, to string, flags uintptr) error {
 
 // inNetwork calls do in the network namespace, with the mounts of the machine.
 func (n Namespace) inNetwork(do func() error) error {
-	return onThread(func() error {
+	return thread.Do(func() error {
 		f, err := os.Open(n.Path("net"))
 		if err != nil {
 			return err
@@ -157,23 +157,6 @@ func (n Namespace) inNetwork(do func() error) error {
 		}
 		return do()
 	})
-}
-
-// onThread calls do on a thread that ends afterwards.
-func onThread(do func() error) error {
-	result := make(chan error)
-	go func() {
-		runtime.LockOSThread()
-		if unix.Gettid() != unix.Getpid() {
-			result <- do()
-			return
-		}
-		// The main thread cannot end, and /proc/self shows its namespaces. While it is locked here,
-		// the next goroutine gets another thread.
-		defer runtime.UnlockOSThread()
-		result <- onThread(do)
-	}()
-	return <-result
 }
 
 func ip(args ...string) error { return program.Do(time.Minute, "ip", args...) }

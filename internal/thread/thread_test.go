@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package netns
+package thread
 
 import (
 	"errors"
@@ -9,10 +9,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// TestOnThread: the main thread never changes its namespaces, because /proc/self would follow it.
-func TestOnThread(t *testing.T) {
+// TestDo: the main thread never changes its namespaces, because /proc/self would follow it.
+func TestDo(t *testing.T) {
 	for range 200 {
-		if err := onThread(func() error {
+		if err := Do(func() error {
 			if unix.Gettid() == unix.Getpid() {
 				return errors.New("the function runs on the main thread")
 			}
