@@ -12,9 +12,9 @@ import (
 	"github.com/o2cb-go/o2cb/tests/harness/lab/internal/wire"
 )
 
-// Push copies a file of the host into the guest, with its permissions. It makes
-// the directories above and replaces what is there in one step, also a program
-// that runs. It fails the test if it cannot.
+// Push copies a file of the host into the guest, with its permissions, but writable only by
+// root. It makes the directories above and replaces what is there in one step, also a
+// program that runs. It fails the test if it cannot.
 func (n *Node) Push(hostPath, guestPath string) {
 	n.cluster.tb.Helper()
 	if err := n.push(hostPath, guestPath); err != nil {
@@ -36,7 +36,7 @@ func (n *Node) push(hostPath, guestPath string) error {
 	if err != nil {
 		return err
 	}
-	c := putCommand(guestPath, info.Mode())
+	c := putCommand(guestPath, info.Mode()&^0o022)
 	if n.cluster.machine.freshFiles() {
 		// The guest reads it itself, which is faster by far than its serial line.
 		c.input = path

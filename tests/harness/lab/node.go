@@ -200,6 +200,11 @@ func (n *Node) hardware(init []string) (hardware, error) {
 	}
 	b := &wire.Boot{Hostname: n.name, Address: n.Addr(), Repository: repository, Files: files, Init: init, TimerSlack: c.config.timerSlack}
 	b.Unreadable = unreadable(cmp.Or(c.config.userland, "/"))
+	unpacked, err := findPackages()
+	if err != nil {
+		return hardware{}, err
+	}
+	b.Untrusted = untrusted(repository, unpacked, c.config.userland != "")
 	for _, other := range c.nodes {
 		b.Hosts = append(b.Hosts, wire.Host{Name: other.name, Address: other.Addr()})
 	}

@@ -120,7 +120,7 @@ func setUp(conf *wire.Boot) (host *os.File, release string, err error) {
 		return nil, "", fmt.Errorf("set host name %q: %w", conf.Hostname, err)
 	}
 	if fresh {
-		err = forgetHost(conf)
+		err = errors.Join(giveToRoot(conf.Untrusted), forgetHost(conf))
 	}
 	if err != nil {
 		return nil, "", err

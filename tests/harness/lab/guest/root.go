@@ -96,7 +96,7 @@ func furnish(conf *wire.Boot) error {
 			return err
 		}
 	}
-	if err := showRepository(conf.Repository, conf.Files); err != nil {
+	if err := showRepository(conf); err != nil {
 		return err
 	}
 	// systemd does less in a container, which the host may be: this is a machine.
@@ -151,12 +151,12 @@ func layRoot(conf *wire.Boot, fresh bool) error {
 	if conf.Userland != nil {
 		return layUserland(conf)
 	}
-	return layHost(conf.Packages)
+	return layHost(conf)
 }
 
 // layUserland mounts an overlay of another root, and the modules in it.
 func layUserland(conf *wire.Boot) error {
-	if err := overlay("root", rootDir, userlandDir); err != nil {
+	if err := overlay(conf, "root", rootDir, userlandDir); err != nil {
 		return err
 	}
 	return mount(conf.Tree.Tag, filepath.Join(rootDir, conf.ModuleTree), conf.Tree.Type, unix.MS_RDONLY, conf.Tree.Options)
@@ -166,9 +166,10 @@ func layUserland(conf *wire.Boot) error {
 // directories (lib/modules) that are symlinks on the host: in an overlay the
 // directory would hide the symlink and with it the C library. Those symlinks are
 // put in the topmost layer, and what the packages have there is laid over /usr.
-func layHost(packages *wire.Source) error {
+func layHost(conf *wire.Boot) error {
+	packages := conf.Packages
 	if packages == nil {
-		return overlay("root", rootDir, hostDir)
+		return overlay(conf, "root", rootDir, hostDir)
 	}
 	if err := mount(packages.Tag, packagesDir, packages.Type, unix.MS_RDONLY, packages.Options); err != nil {
 		return err
@@ -192,7 +193,7 @@ func layHost(packages *wire.Source) error {
 		}
 		merged = append(merged, dir)
 	}
-	if err := overlay("root", rootDir, packagesDir, hostDir); err != nil {
+	if err := overlay(conf, "root", rootDir, packagesDir, hostDir); err != nil {
 		return err
 	}
 	for _, dir := range merged {
@@ -202,7 +203,7 @@ func layHost(packages *wire.Source) error {
 				lower = append(lower, at)
 			}
 		}
-		if err := overlay("usr-"+dir, filepath.Join(rootDir, "usr", dir), lower...); err != nil {
+		if err := overlay(conf, "usr-"+dir, filepath.Join(rootDir, "usr", dir), lower...); err != nil {
 			return err
 		}
 	}
@@ -211,11 +212,12 @@ func layHost(packages *wire.Source) error {
 
 // showRepository lays the repository, where the programs under test are built,
 // over a directory of the guest's own that hides it: a clone may lie in /tmp.
-func showRepository(dir, files string) error {
+func showRepository(conf *wire.Boot) error {
+	dir, files := conf.Repository, conf.Files
 	if isDir(filepath.Join(rootDir, dir)) {
 		return nil
 	}
-	return overlay("repository", filepath.Join(rootDir, dir), filepath.Join(hostDir, files))
+	return overlay(conf, "repository", filepath.Join(rootDir, dir), filepath.Join(hostDir, files))
 }
 
 func isDir(path string) bool {
@@ -228,15 +230,18 @@ func layer(name string) string { return filepath.Join(scratchDir, name, "upper")
 
 // overlay mounts lower, the topmost first, below a writable layer of its own. With redirect_dir a
 // directory of the host can be renamed, and need not be copied.
-func overlay(name, target string, lower ...string) error {
+func overlay(conf *wire.Boot, name, target string, lower ...string) error {
 	work := filepath.Join(scratchDir, name, "work")
 	for _, dir := range []string{layer(name), work} {
 		if err := os.MkdirAll(dir, 0o755); err != nil {
 			return err
 		}
 	}
-	return mount("lab", target, "overlay", 0, fmt.Sprintf("lowerdir=%s,upperdir=%s,workdir=%s,redirect_dir=on",
-		strings.Join(lower, ":"), layer(name), work))
+	options := fmt.Sprintf("lowerdir=%s,upperdir=%s,workdir=%s,redirect_dir=on", strings.Join(lower, ":"), layer(name), work)
+	if len(conf.Untrusted) > 0 {
+		options += ",metacopy=on" // or giveToRoot would copy each program into the guest's memory
+	}
+	return mount("lab", target, "overlay", 0, options)
 }
 
 // changeRoot makes dir the root of this process and of the mount tree, as

@@ -22,6 +22,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 
 	"github.com/o2cb-go/o2cb/tests/harness/repo"
 	"github.com/o2cb-go/o2cb/tests/harness/suite/find"
@@ -40,6 +41,7 @@ var errFailed = errors.New("a test failed")
 
 func main() {
 	flag.Parse()
+	syscall.Umask(0o022) // the product does not trust a test's files if their group can write them
 	sets := map[string]func([]find.Package) error{"all": runAll, "root": runRoot, "tools": runTools, "race": runRace, "fuzz": runFuzz}
 	run := sets[flag.Arg(0)]
 	if run == nil || flag.NArg() != 1 {

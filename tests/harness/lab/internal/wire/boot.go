@@ -24,6 +24,7 @@ type Boot struct {
 	Userland   *Source       // another root than the host's, with neither the host's files nor Packages; or nil
 	Tree       *Source       // what ModuleTree is, where the userland does not have it; or nil
 	Unreadable []string      // what the lab's user may not read of the host's state; the guest has it empty
+	Untrusted  []string      // what users other than root can change on the host; in the guest only root can
 	Repository string        // the host's directory that the guest must see even if it is below its own /tmp
 	Files      string        // where the repository is on the host, without links in its name
 	Root       string        // the device, an ext4, that keeps what the guest writes; "" keeps it in memory
