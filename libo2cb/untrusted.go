@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/o2cb-go/o2cb/internal/mounthelper"
 	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/internal/recipient"
 	"github.com/o2cb-go/o2cb/internal/trust"
@@ -22,9 +23,9 @@ import (
 // libraries do not import the daemons, so their paths are repeated here.
 var trustedPaths = []string{
 	"/etc/default/o2cb", "/etc/sysconfig/o2cb", "/etc/fstab", "/etc/ocfs2", "/etc/ocfs2/*", fenceagent.Dir + "/*",
-	"/etc/cltab", "/etc/clnbd.conf", "/etc/hanfs", "/etc/hanfs/*.conf", "/var/lib/clinit",
+	"/etc/cltab", "/etc/clnbd.conf", "/etc/hanfs", "/etc/hanfs/*.conf", "/var/lib/clinit", "/var/lib/clinit/*",
 	"/run/o2cb", "/run/o2cb-fence", "/run/clinit", "/run/clnbd", "/run/hanfs",
-	"/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin",
+	"/etc/sysctl.d/20-o2cb.conf", "/usr/lib/o2cb/init/*", "/usr/sbin/o2cb_ctl", mounthelper.Path, "/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin",
 }
 
 // trustLimit ends the check if a link or an agent leads to a file system that hangs.
@@ -37,22 +38,29 @@ func Untrusted(ctx context.Context, o Options) []cluster.Violation {
 	root := cmp.Or(o.Root, "/")
 	ctx, cancel := context.WithTimeout(ctx, trustLimit)
 	defer cancel()
-	found, _ := patience.Until(ctx, func() (found []cluster.Violation, _ error) { // other checks report what hangs
-		var places []string
-		for _, path := range obeyedPaths(root) {
-			if v, is := errors.AsType[*trust.Violation](trust.CheckBelow(root, path)); is && !slices.Contains(places, v.Place) {
+	var found []cluster.Violation
+	var places []string
+	for _, paths := range []func(string) []string{fixedPaths, namedPaths} { // the second can hang without hiding the first
+		all, _ := patience.Until(ctx, func() (all []*trust.Violation, _ error) { // other checks report what hangs
+			for _, path := range paths(root) {
+				if v, is := errors.AsType[*trust.Violation](trust.CheckBelow(root, path)); is {
+					all = append(all, v)
+				}
+			}
+			return all, nil
+		})
+		for _, v := range all {
+			if !slices.Contains(places, v.Place) {
 				places = append(places, v.Place)
-				found = append(found, cluster.Violation{Severity: cluster.SeverityWarning, Code: trust.Code,
-					Found: v.Problem(), Expected: trust.Rule, Mend: v.Fix()})
+				found = append(found, cluster.Violation{Severity: cluster.SeverityWarning, Code: trust.Code, Found: v.Problem(), Expected: trust.Rule, Mend: v.Fix()})
 			}
 		}
-		return found, nil
-	})
+	}
 	return found
 }
 
-// obeyedPaths returns trustedPaths on the machine at root, and the paths that its files name.
-func obeyedPaths(root string) (paths []string) {
+// fixedPaths returns trustedPaths on the machine at root.
+func fixedPaths(root string) (paths []string) {
 	for _, pattern := range trustedPaths {
 		pattern = filepath.Join(root, pattern)
 		if filepath.Base(pattern)[0] != '*' {
@@ -62,7 +70,12 @@ func obeyedPaths(root string) (paths []string) {
 		matches, _ := filepath.Glob(pattern) // only the root could make it malformed
 		paths = append(paths, matches...)
 	}
-	paths = append(paths, fenceagent.Programs(root)...)
+	return paths
+}
+
+// namedPaths returns the programs and files that the fence files and the settings name.
+func namedPaths(root string) []string {
+	paths := fenceagent.Programs(root)
 	if s, _, _, err := settings.LoadMachine(root); err == nil {
 		named, _ := recipient.Parse(s.Notify)
 		_, program, _ := recipient.Resolve(root, s.Notify)

@@ -39,7 +39,10 @@ func TestUntrusted(t *testing.T) {
 		if len(found) != 1 || !strings.Contains(found[0].Mend, "chmod go-w "+filepath.Join(root, place)) {
 			t.Fatalf("%s: %+v", place, found)
 		}
-		fix, _, _ := strings.Cut(found[0].Mend, ", or ")
+		fix := found[0].Mend
+		if _, command, conditional := strings.Cut(fix, "type: "); conditional {
+			fix = command
+		}
 		shell(fix)
 		if left := Untrusted(t.Context(), Options{Root: root}); len(left) > 0 {
 			t.Fatalf("after %s: %+v", fix, left)

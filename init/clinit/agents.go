@@ -9,6 +9,7 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/member"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/ocf"
+	"github.com/o2cb-go/o2cb/internal/trust"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
 )
 
@@ -18,9 +19,10 @@ func CheckAgents(ctx context.Context, table *cltab.Table) conf.Findings {
 	return ocf.Check(ctx, ocf.Root(), member.NodeName(), table)
 }
 
-// AgentActive reports whether the OCF resource that a line starts is active on this machine already.
+// AgentActive reports whether the OCF resource that a line starts is active on this machine already. It does not run
+// an agent that other users can change.
 func AgentActive(ctx context.Context, l cltab.Line) bool {
-	return l.Agent() != "" && !l.Generated() && ocf.Active(ctx, ocf.Root(), l)
+	return l.Agent() != "" && !l.Generated() && trust.Check(ocf.Path(l.Agent())) == nil && ocf.Active(ctx, ocf.Root(), l)
 }
 
 // vetted is what the agents have said about a text of the table.

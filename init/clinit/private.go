@@ -10,6 +10,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 	"github.com/o2cb-go/o2cb/internal/smallfile"
+	"github.com/o2cb-go/o2cb/internal/trust"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
 )
 
@@ -51,7 +52,9 @@ func (r Report) withoutText() Report {
 	for what, findings := range map[string]conf.Findings{"an error": r.Wrong, "a probable error": r.Warnings} {
 		for i := range findings {
 			f := &findings[i]
-			f.Found, f.Expected, f.Mend = what, "a valid line", "clinit check"
+			if f.Found, f.Expected, f.Mend = what, "a valid line", "clinit check"; f.Code == trust.Code {
+				f.Found = "a file that other users can change"
+			}
 		}
 	}
 	r.Groups = slices.Clone(r.Groups)

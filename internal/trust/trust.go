@@ -17,6 +17,7 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/o2cb-go/o2cb/internal/lazy"
 	"github.com/o2cb-go/o2cb/internal/shellword"
 )
 
@@ -32,6 +33,8 @@ type Violation struct {
 	Place string      // the file, folder or link on the way that breaks the rule
 	Owner int         // the owner of Place if that is the cause, otherwise 0
 	Mode  fs.FileMode // the mode of Place
+
+	system bool // Place is a folder of the system or of this project, which no other user needs to write to
 }
 
 // Problem says who can change what.
@@ -41,7 +44,7 @@ func (v *Violation) Problem() string {
 	case v.Owner != 0:
 		cause = fmt.Sprintf("belongs to user %d", v.Owner)
 	case v.isShared():
-		return fmt.Sprintf("users other than root can create %s, because all users can write to %s", v.Path, v.Place)
+		return fmt.Sprintf("users other than root can create %s, because they can write to %s", v.Path, v.Place)
 	}
 	place := v.Place
 	if place == v.Path {
@@ -50,8 +53,8 @@ func (v *Violation) Problem() string {
 	return fmt.Sprintf("users other than root can change %s, because %s %s", v.Path, place, cause)
 }
 
-// Fix says what to type. Taking a folder away from its user can break that user's programs, so the
-// advice then includes the alternative.
+// Fix says what to type. Taking a folder away from its user can break a database or a login, so
+// that command comes last, with its condition.
 func (v *Violation) Fix() string {
 	place := shellword.Quote(v.Place)
 	var commands []string
@@ -61,17 +64,19 @@ func (v *Violation) Fix() string {
 	case v.Owner != 0:
 		commands = append(commands, "chown root "+place)
 	case v.isShared():
-		return "use a folder that only root can write to"
+		return otherFolder
 	}
 	if v.Mode.Type() != fs.ModeSymlink && v.Mode&othersWrite != 0 {
 		commands = append(commands, "chmod go-w "+place)
 	}
 	fix := strings.Join(commands, " && ")
-	if v.Mode.IsDir() && v.Place != v.Path {
-		fix += ", or use a folder that only root can write to"
+	if v.Mode.IsDir() && v.Place != v.Path && !v.system {
+		return otherFolder + ", or, if no other user needs " + place + ", type: " + fix
 	}
 	return fix
 }
+
+const otherFolder = "use a folder that only root can write to"
 
 func (v *Violation) Error() string { return v.Problem() + "; fix: " + v.Fix() }
 
@@ -179,8 +184,8 @@ func (w walk) follow(path string) *Violation {
 
 // judgeLast refuses a path that ends in a sticky folder, or at a name that is missing there. Any user can add names to it.
 func (w walk) judgeLast(place string, info fs.FileInfo) *Violation {
-	if info.IsDir() && info.Mode()&othersWrite != 0 && !w.isAbove(place) {
-		return &Violation{Path: w.path, Place: place, Mode: info.Mode()}
+	if info.IsDir() && w.isWritable(place, info.Mode()) && !w.isAbove(place) {
+		return w.violation(place, 0, info.Mode())
 	}
 	return nil
 }
@@ -193,11 +198,22 @@ func (w walk) judge(place string, info fs.FileInfo) *Violation {
 	case w.isAbove(place):
 		return nil
 	case owner != 0 && owner != w.user:
-		return &Violation{Path: w.path, Place: place, Owner: owner, Mode: mode}
-	case mode&othersWrite != 0 && (mode.IsRegular() || mode.Type() == fs.ModeNamedPipe || mode.IsDir() && mode&fs.ModeSticky == 0):
-		return &Violation{Path: w.path, Place: place, Mode: mode}
+		return w.violation(place, owner, mode)
+	case w.isWritable(place, mode) && (mode.IsRegular() || mode.Type() == fs.ModeNamedPipe || mode.IsDir() && mode&fs.ModeSticky == 0):
+		return w.violation(place, 0, mode)
 	}
 	return nil
+}
+
+// isWritable reports whether a mode lets others write. Ubuntu's logger needs its access to /var/log.
+func (w walk) isWritable(place string, mode fs.FileMode) bool {
+	return mode&0o002 != 0 || mode&othersWrite != 0 && place != filepath.Join(w.root, "var/log")
+}
+
+var systemFolder = lazy.Regexp(`^/(?:|etc(?:/default|/sysconfig|/hanfs|/ocfs2.*)?|s?bin|run|usr(?:/local)?(?:/s?bin|/lib)?|var(?:/lib(?:/clinit)?)?)$`)
+
+func (w walk) violation(place string, owner int, mode fs.FileMode) *Violation {
+	return &Violation{w.path, place, owner, mode, systemFolder().MatchString(filepath.Join("/", strings.TrimPrefix(place, w.root)))}
 }
 
 // isAbove reports whether a place is outside the machine's tree: its root, or a folder above it.

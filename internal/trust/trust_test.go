@@ -43,6 +43,8 @@ func TestRule(t *testing.T) {
 		{"ln -s loop etc/loop", "etc/loop", ""},
 		{"chmod 1777 opt/tools", "opt/tools/agent", ""},
 		{"chmod 777 etc", "opt/tools/agent", ""},
+		{"mkdir -p var/log/app; chmod 775 var/log", "var/log/new", ""},
+		{"mkdir -p var/log/app; chmod 775 var/log var/log/app", "var/log/app/new", "var/log/app"},
 		{"chmod g+w opt/tools/agent", "opt/tools/agent", "opt/tools/agent"},
 		{"chmod o+w opt", "opt/tools/agent", "opt"},
 		{"chmod o+w opt", "opt/missing", "opt"},
@@ -75,10 +77,23 @@ func TestRule(t *testing.T) {
 		if v == nil || v.isShared() {
 			continue
 		}
-		fix, _, _ := strings.Cut(v.Fix(), ", or ")
+		fix := v.Fix()
+		if _, command, conditional := strings.Cut(fix, "type: "); conditional {
+			fix = command
+		}
 		shell(t, root, fix)
 		if err := CheckBelow(root, path); err != nil {
 			t.Errorf("%s: after %s: %v", c.commands, fix, err)
+		}
+	}
+}
+
+// TestFixOfAUsersFolder: chown root can keep a database from starting, so it is not the first advice.
+func TestFixOfAUsersFolder(t *testing.T) {
+	root := tree(t, "chmod 777 etc opt/tools")
+	for path, want := range map[string]string{"etc/cltab": "chmod go-w", "opt/tools/agent": otherFolder} {
+		if v, is := errors.AsType[*Violation](CheckBelow(root, root+"/"+path)); !is || !strings.HasPrefix(v.Fix(), want) {
+			t.Errorf("%s: %v", path, v)
 		}
 	}
 }

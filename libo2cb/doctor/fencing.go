@@ -15,6 +15,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/o2cb-go/o2cb/internal/trust"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/fence"
 	"github.com/o2cb-go/o2cb/libo2cb/fencefile"
@@ -307,6 +308,12 @@ func (e *examination) testDevices(ctx context.Context, nodes []string) []Result 
 
 func (e *examination) testDevice(ctx context.Context, node string) Result {
 	r, err := e.TestFenceDevice(ctx, node)
+	if v, is := errors.AsType[*trust.Violation](err); is {
+		if d, _ := deviceOf(e.status.Fencing, node); d.State == fence.DeviceFailed {
+			return deviceFailure(node, d.Problem)
+		}
+		return Result{fencingCheck, Warning, "the fence device of " + node + " was not tested: " + v.Problem(), v.Fix()}
+	}
 	if err != nil {
 		problem := err.Error()
 		if errors.Is(ctx.Err(), context.DeadlineExceeded) {

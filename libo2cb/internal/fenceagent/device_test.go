@@ -280,11 +280,15 @@ func TestAgentInUsersFolder(t *testing.T) {
 	must(t, d.Untrusted())
 	for _, dir := range []string{filepath.Dir(program), filepath.Join(d.root, "usr"), filepath.Join(d.root, "etc/ocfs2")} {
 		must(t, os.Chmod(dir, 0o777))
-		wantError(t, d.Untrusted(), "chmod go-w "+dir+",")
+		wantError(t, d.Untrusted(), "chmod go-w "+dir)
 		must(t, d.Check(t.Context()))
 		must(t, d.Off(t.Context()))
 		must(t, os.Chmod(dir, 0o755))
 	}
+	script := filepath.Join(d.root, "password")
+	must(t, errors.Join(os.WriteFile(script, nil, 0o700), os.Chmod(script, 0o777)))
+	withScript, _ := newDevice(t, "plug=1\npasswd_script="+script+" beta\n", testMetadata, "")
+	wantError(t, withScript.Untrusted(), "chmod go-w "+script)
 	must(t, os.Remove(program+".input"))
 	if os.Chown(program, 65534, 0) != nil {
 		must(t, os.Chmod(program, 0o777))

@@ -49,27 +49,39 @@ func Load(root, node string) (*Device, error) {
 	return d, nil
 }
 
-// Programs returns the installed agents that the valid files of a machine name.
+// Programs returns the programs that the valid files of a machine name.
 func Programs(root string) (paths []string) {
 	entries, _ := os.ReadDir(filepath.Join(root, Dir)) // only root can read it
 	for _, entry := range entries {
 		if d, err := Load(root, entry.Name()); err == nil {
-			if path, err := d.findProgram(); err == nil {
-				paths = append(paths, path)
-			}
+			paths = append(paths, d.programs()...)
 		}
 	}
 	return paths
 }
 
-// Untrusted returns an error if another user can change the file or the agent, also through a folder above them. The
+// programs returns the agent if it is installed, and what it runs because of parameters such as password_script.
+func (d *Device) programs() (paths []string) {
+	if path, err := d.findProgram(); err == nil {
+		paths = append(paths, path)
+	}
+	for _, p := range d.parameters {
+		if strings.HasSuffix(p.key, "_script") || strings.HasSuffix(p.key, "_path") && p.key != "api_path" {
+			paths = append(paths, trust.Files(p.value)...)
+		}
+	}
+	return paths
+}
+
+// Untrusted returns an error if another user can change the file or a program, also through a folder above them. The
 // other methods refuse only an unsafe file, fence folder or agent: a node that cannot be fenced blocks the cluster.
 func (d *Device) Untrusted() error {
-	err := trust.CheckBelow(d.root, d.Path)
-	if program, missing := d.findProgram(); err == nil && missing == nil {
-		err = trust.CheckBelow(d.root, program)
+	for _, path := range append(d.programs(), d.Path) {
+		if err := trust.CheckBelow(d.root, path); err != nil {
+			return err
+		}
 	}
-	return err
+	return nil
 }
 
 // readPrivate reads a file that only root can read or replace.

@@ -64,6 +64,9 @@ func TestRisks(t *testing.T) {
 			for range 2 { // the volume's folder, and then the locks in it
 				for _, r := range findings() {
 					command, _, _ := strings.Cut(r.Fix, ", or ")
+					if _, last, conditional := strings.Cut(r.Fix, "type: "); conditional {
+						command = last
+					}
 					shell(command)
 				}
 			}

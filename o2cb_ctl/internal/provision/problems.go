@@ -167,8 +167,10 @@ func (n *node) checkMachine(r request, first *node, found *problems) {
 		}
 		found.add(n.name, "calls itself "+f.Hostname, fix)
 	}
-	for _, note := range f.Untrusted {
-		found.add(n.name, note.What, note.Fix)
+	if !r.inventory || len(f.Online) == 0 { // on a running cluster converge is routine, and the verdict reports them
+		for _, note := range f.Untrusted {
+			found.add(n.name, note.What, note.Fix)
+		}
 	}
 	if f.NoOCFS2 != "" {
 		found.add(n.name, "the kernel "+f.Kernel+" has no modules for OCFS2", f.NoOCFS2)

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
+	"github.com/o2cb-go/o2cb/internal/trust"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
@@ -35,6 +36,9 @@ func Check(ctx context.Context, root, node string, table *cltab.Table) conf.Find
 	var calls sync.WaitGroup
 	for _, l := range table.Lines {
 		if name := l.Agent(); name != "" && answers[name] == nil {
+			if agent := newAgent(root, name); !agent.missing() && trust.Check(agent.path()) != nil {
+				continue // a check must not run it, and standby.Untrusted reports it
+			}
 			a := new(answer)
 			answers[name] = a
 			calls.Go(func() { a.metadata, a.err = newAgent(root, name).describe(ctx) })

@@ -22,6 +22,7 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 	"github.com/o2cb-go/o2cb/internal/pacemaker"
 	"github.com/o2cb-go/o2cb/internal/patience"
+	"github.com/o2cb-go/o2cb/internal/trust"
 )
 
 // Service says what a machine is to report about a group that is added or removed.
@@ -66,6 +67,9 @@ func (m *Machine) LookAtService(ctx context.Context, s Service) (f ServiceFacts,
 		f.Interfaces = append(f.Interfaces, prefix.String()+" on "+link.Name)
 	}
 	for _, test := range s.Tests {
+		if slices.ContainsFunc(trust.Files(test), func(path string) bool { return trust.Check(path) != nil }) {
+			continue // the check of the table refuses it
+		}
 		if err := m.shell(ctx, test, cltab.DefaultTestTimeout); err != nil {
 			f.Obstacles = append(f.Obstacles, clinit.Obstacle{What: "the test fails: " + err.Error(), Fix: "prepare the node until that command passes there"})
 		}
