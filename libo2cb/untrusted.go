@@ -25,7 +25,8 @@ var trustedPaths = []string{
 	"/etc/default/o2cb", "/etc/sysconfig/o2cb", "/etc/fstab", "/etc/ocfs2", "/etc/ocfs2/*", fenceagent.Dir + "/*",
 	"/etc/cltab", "/etc/clnbd.conf", "/etc/hanfs", "/etc/hanfs/*.conf", "/var/lib/clinit", "/var/lib/clinit/*",
 	"/run/o2cb", "/run/o2cb-fence", "/run/clinit", "/run/clnbd", "/run/hanfs",
-	"/etc/sysctl.d/20-o2cb.conf", "/usr/lib/o2cb/init/*", "/usr/sbin/o2cb_ctl", mounthelper.Path, "/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin",
+	"/etc/libvirt/hooks/qemu.d/o2cb", "/etc/sysctl.d/20-o2cb.conf", "/usr/lib/o2cb/init/*", "/usr/sbin/o2cb_ctl", mounthelper.Path,
+	"/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin",
 }
 
 // trustLimit ends the check if a link or an agent leads to a file system that hangs.

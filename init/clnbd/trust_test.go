@@ -78,7 +78,7 @@ func TestFilesOfUsers(t *testing.T) {
 			check := func() conf.Findings {
 				return append(CheckImages(h.configure(options)), CheckKeys(h.configure(options))...)
 			}
-			if found := check(); len(found) != 1 || found.Err() != nil || !strings.HasPrefix(found[0].Mend, fix) {
+			if found := check(); len(found) != 1 || found.Err() != nil || !strings.HasSuffix(found[0].Mend, fix) {
 				t.Errorf("check: %v", found)
 			}
 			if s := h.apply(options); s.State != Running || s.Unwell() || strings.Count(s.Untrusted, fix) != 1 {

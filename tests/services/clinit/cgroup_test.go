@@ -22,7 +22,7 @@ func TestCgroups(t *testing.T) {
 	n := node{c.Node(0), t}
 	install(t, n.Node)
 	n.WriteFile("/usr/local/bin/wild", []byte(wild), 0o755)
-	n.table(`:::log:/tmp/lines.log
+	n.table(`:::log:/var/log/lines.log
 :::stopwait:web/wild=1
 web:wild:run:respawn:wild
 web:mount:run:wait:echo mounted
@@ -77,7 +77,7 @@ node0:two:2:once:true
 	if r := n.Run("clstat"); r.Status != 3 {
 		n.t.Errorf("clstat without a daemon: status %d", r.Status)
 	}
-	if got := n.read("/tmp/lines.log"); got != "mounted" { // once, although the daemon was killed
+	if got := n.read("/var/log/lines.log"); got != "mounted" { // once, although the daemon was killed
 		n.t.Errorf("the log has %q", got)
 	}
 

@@ -97,7 +97,7 @@ func testService(t *testing.T, c *lab.Cluster, a, b *lab.Node) {
 	}
 	for i, n := range c.Nodes() {
 		n.MustShell(fmt.Sprintf("ip address add 2001:db8::%d/64 dev %s nodad && mkdir -p /srv/data && echo '%s /srv/data ocfs2 _netdev 0 0' >>/etc/fstab", i+1, link(n), c.Disk(0)))
-		n.WriteFile("/etc/cltab", []byte(":::log:/tmp/lines.log\n:::service:site\nsite:a::respawn:touch /tmp/started; exec sleep 1000003\n:::address:site="+v4+"\n:::address:site="+v6+"\n"), 0o644)
+		n.WriteFile("/etc/cltab", []byte(":::log:/var/log/lines.log\n:::service:site\nsite:a::respawn:touch /tmp/started; exec sleep 1000003\n:::address:site="+v4+"\n:::address:site="+v6+"\n"), 0o644)
 		n.MustShell("clinit check | grep ': ok' && clinit")
 	}
 

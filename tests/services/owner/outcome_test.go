@@ -114,7 +114,7 @@ web:down:stop,:wait:sleep 1
 // TestLeavesDuringRestart: a group leaves at the moment at which its line is started again. The log blames the line,
 // with its message, and has no error about the start that was canceled.
 func TestLeavesDuringRestart(t *testing.T) {
-	c := start(t, 2, `:::log:/tmp/lines.log
+	c := start(t, 2, `:::log:/var/log/lines.log
 web:a:run,:respawn:sleep 1.1; echo no database; exit 1
 :::cluster:web
 :::restarts:web=1/1h
