@@ -36,7 +36,7 @@ func (p *Package) Check() error {
 	p.warnOfForeign(s)
 	p.warnOfChanges(s, list)
 	// clinit runs the check before each start, and a hazard must not prevent a failover.
-	return p.check(s, list, resolveHosts(list, false), os.Getenv("CLINIT_GROUP") == "")
+	return p.check(s, list, resolveHosts(s, list, false), os.Getenv("CLINIT_GROUP") == "")
 }
 
 // Ready is like Check, but prints nothing, and also fails if this node cannot resolve the name of a client. After a
@@ -46,7 +46,7 @@ func (p *Package) Ready() error {
 	if err != nil {
 		return err
 	}
-	hosts := resolveHosts(list, false)
+	hosts := resolveHosts(s, list, false)
 	unresolved, _ := hosts.omissions(list)
 	return p.refuse(p.problems(s, list), hosts.problems, p.hazards(s, list), unresolved)
 }

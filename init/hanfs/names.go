@@ -12,6 +12,8 @@ import (
 
 	"github.com/o2cb-go/o2cb/init/hanfs/internal/exports"
 	"github.com/o2cb-go/o2cb/init/hanfs/internal/program"
+	"github.com/o2cb-go/o2cb/init/hanfs/internal/settings"
+	"github.com/o2cb-go/o2cb/init/hanfs/internal/state"
 )
 
 // getent asks the C library, as nfs-utils does. Go's own resolver does not know every source in
@@ -44,7 +46,9 @@ type resolved struct {
 // resolveHosts resolves all hosts. Those that have less access than other clients are exported by address
 // too, and in a namespace all are. A new namespace has no address from which to ask DNS, and it never
 // reaches a resolver on the node's loopback interface.
-func resolveHosts(list *exports.List, namespace bool) resolved {
+//
+// A host with less access keeps the addresses that the last server has recorded, as it would if that one still ran.
+func resolveHosts(s *settings.Settings, list *exports.List, namespace bool) resolved {
 	r := resolved{byName: map[string][]netip.Addr{}, addresses: map[exports.Host][]netip.Addr{}}
 	hosts := list.Hosts()
 	var names []string
@@ -67,12 +71,28 @@ func resolveHosts(list *exports.List, namespace bool) resolved {
 		if host.Restricted || namespace {
 			r.addresses[host] = r.byName[host.Name]
 		}
-		if host.Restricted && len(r.byName[host.Name]) == 0 {
+		if !host.Restricted || len(r.byName[host.Name]) > 0 {
+			continue
+		}
+		if r.addresses[host] = state.Dir(s.State).Addresses(host.Name); len(r.addresses[host]) == 0 {
 			r.problems = append(r.problems, fmt.Sprintf("%s cannot be resolved, so it could get the wider access of other clients to %s: "+
 				"write its address in EXPORT, or remove it", host.Name, host.Directory))
 		}
 	}
 	return r
+}
+
+// recordHosts keeps the addresses of the hosts that have less access, for a start at which DNS is down.
+func (p *Package) recordHosts(s *settings.Settings, r resolved) {
+	restricted := map[string][]netip.Addr{}
+	for host, addresses := range r.addresses {
+		if host.Restricted {
+			restricted[host.Name] = addresses
+		}
+	}
+	if err := state.Dir(s.State).RecordAddresses(restricted); err != nil {
+		p.logf("%s: the package cannot move while DNS is down: %v", p.name, err)
+	}
 }
 
 // omissions describes the clients that exportfs will leave out. The other clients keep the package.

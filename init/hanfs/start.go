@@ -44,7 +44,7 @@ func (p *Package) Start(force bool) error {
 			return fmt.Errorf("%s: %w, so nothing was changed: try again later, or restart it with hanfs stop %[1]s && hanfs start %[1]s", p.name, fault)
 		}
 	}
-	hosts := resolveHosts(list, s.Namespace)
+	hosts := resolveHosts(s, list, s.Namespace)
 	if err := p.check(s, list, hosts, false); err != nil {
 		if !force {
 			return err
@@ -115,6 +115,7 @@ func (p *Package) startServer(s *settings.Settings, list *exports.List, hosts re
 		func() (err error) { keepSlash, err = p.takeState(s); return err },
 		func() error { return p.startStatd(s) },
 		func() error { return p.export(list.Table(keepSlash, hosts.addresses)) },
+		func() error { p.recordHosts(s, hosts); return nil },
 		func() error { return p.startMountd(s) },
 		func() error { return p.startThreads(s) },
 		func() error { return p.takeAddresses(s) },

@@ -31,7 +31,7 @@ func (p *Package) Status() bool {
 		p.log(err.Error())
 	} else {
 		p.warn(p.hazards(s, list))
-		p.warn(resolveHosts(list, false).omissions(list))
+		p.warn(resolveHosts(s, list, false).omissions(list))
 		p.warnOfRisks(s, list)
 		p.warnOfChanges(s, list)
 	}

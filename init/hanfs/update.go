@@ -68,7 +68,7 @@ func (p *Package) update(active, s *settings.Settings, list *exports.List, force
 }
 
 func (p *Package) updateExports(active, s *settings.Settings, list *exports.List, force bool) error {
-	keepSlash, hosts := p.servedKeepsSlash(active), resolveHosts(list, active.Namespace)
+	keepSlash, hosts := p.servedKeepsSlash(active), resolveHosts(s, list, active.Namespace)
 	p.warn(hosts.omissions(list))
 	table := list.Table(keepSlash, hosts.addresses)
 	served, _ := p.servedTable()
@@ -78,6 +78,7 @@ func (p *Package) updateExports(active, s *settings.Settings, list *exports.List
 	// An unchanged list is left alone: while DNS is down, exportfs would drop the clients that have names.
 	if table == served || losesAddresses && !p.exportsChanged(active, list) {
 		p.warn(hosts.problems)
+		p.recordHosts(active, hosts)
 		p.logf("%s is already served here", p.name)
 		return nil
 	}
@@ -97,6 +98,7 @@ func (p *Package) updateExports(active, s *settings.Settings, list *exports.List
 	if err := p.inside(func() error { return p.replaceExports(table) }); err != nil {
 		return err
 	}
+	p.recordHosts(active, hosts)
 	p.logf("%s is already served here, and its new exports apply now: make the same change on the other nodes", p.name)
 	return nil
 }

@@ -62,7 +62,8 @@ func changeAccess(t *testing.T, server, client *lab.Node, others string) {
 	server.MustShell("echo " + client.Addr() + " guest >>/etc/hosts && hanfs start nfs && sed -i /guest/d /etc/hosts && hanfs start nfs")
 	server.MustShell(`if [ -d /run/hanfs/.nfs.own ]; then nsenter -t $(cat /run/hanfs/nfs/rpc.mountd) -m -n exportfs -r; else exportfs -r; fi`)
 	refused(t, client, write, "Read-only file system")
-	server.MustRun("sleep", "3") // the monitor looks twice, and must not try to export the name again
+	says(t, server, "hanfs check nfs", "guest cannot be resolved") // only a warning, because the next start has the record
+	server.MustRun("sleep", "3")                                   // the monitor looks twice, and must not try to export the name again
 	export("10.9.0.0/24(rw,fsid=0)", work)
 	server.MustRun("hanfs", "start", "nfs")
 

@@ -40,6 +40,13 @@ EXPORT="/srv/data/backup old.invalid(rw)"
 	if said := m.Wait().Stdout; strings.Count(said, "exported again") != 1 {
 		t.Errorf("the monitor says: %s", said)
 	}
+
+	// A host with less access than its network keeps its last address while its name is unknown.
+	n.WriteFile("/etc/hanfs/nfs.conf", []byte("ADDRESS="+address+"\nSTATE=/srv/data/.hanfs\nNAMESPACE="+namespace+"\nEXPORT=\"/srv/data/home 192.0.2.0/24(rw) web(ro)\"\n"), 0o644)
+	r = n.MustShell("hanfs start --force nfs && hanfs stop nfs && sed -i '/ web$/d' /etc/hosts && hanfs start --force nfs && hanfs status nfs && hanfs stop nfs")
+	if !strings.Contains(r.Stdout, "192.0.2.5/32") || !strings.Contains(r.Stderr, "client web cannot be resolved") || strings.Contains(r.Stderr, "wider access") {
+		t.Errorf("a start without the name: %s%s", r.Stdout, r.Stderr)
+	}
 }
 
 // unsafeState: check refuses a STATE that is exported, but clinit can still start the package. No start follows a

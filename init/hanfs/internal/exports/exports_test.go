@@ -96,7 +96,7 @@ func TestTable(t *testing.T) {
 	const fsidOfA = ",fsid=59a5cbf5adaa5f70cab22ec1adec97e2"
 	const nested = " also reaches /srv/a/b with its options for /srv/a, if both are on one volume: to prevent that, move the directory out\n"
 	const notAddress = " is not an IP address: write four numbers without leading zeros, or a network like 192.0.2.0/24\n"
-	const restricted = " has less access than other clients, so the package does not start while that name cannot be resolved: write its address\n"
+	const restricted = " has less access than other clients, so it gets their access if its address changes while its name cannot be resolved: write its address\n"
 	for _, test := range []struct{ values, want string }{
 		{"/srv/a 10.9.0.0/28(ro) 10.9.0.0/24(rw)\n/srv/a/ 10.0.0.0/8(ro) @b @a(rw,) *",
 			"/srv/a 10.9.0.0/28(,ro+)\n/srv/a 10.9.0.0/24(,rw+)\n/srv/a 10.0.0.0/8(,ro+)\n/srv/a @b(+)\n/srv/a @a(,rw+)\n/srv/a *(+)\n"},

@@ -12,7 +12,7 @@ func (l *List) review() {
 	seen := map[string]bool{}
 	for i, e := range l.entries {
 		if l.restricted(e) {
-			l.warn(e.line, "%s has less access than other clients, so the package does not start while that name cannot be resolved: write its address", e.client)
+			l.warn(e.line, "%s has less access than other clients, so it gets their access if its address changes while its name cannot be resolved: write its address", e.client)
 		}
 		if !seen[e.directory] {
 			seen[e.directory] = true
