@@ -71,7 +71,7 @@ func (c *conn) modify(j *job, place *span) {
 	mark := disk.syncer.mark()
 	err := disk.apply(j)
 	c.leaveDisk()
-	if err == nil && mark != 0 && !disk.direct { // a sync has failed before; the option cache ends with that
+	if err == nil && mark != 0 && !disk.direct { // once a sync has failed, also with the option cache
 		j.code = c.server.diskResult(j.request, c.syncAndVerify(j, mark))
 		disk.ranges.unlock(place)
 		return

@@ -11,6 +11,7 @@ import (
 //
 // Linux reports a writeback error once for an open file, and does not say which write it has hit. So the
 // calls run one at a time, and a failure goes to every write that began before the failure was recorded.
+// A second open file would not allow a second call: a flush that fails can lose the disk's whole cache.
 type syncer struct {
 	call      func() error
 	dropCache func()
