@@ -56,11 +56,8 @@ func (r Report) Changed() bool {
 // The report describes what was done, even after a failure. Its Changed method returns false if
 // there was nothing to do.
 func (m *Manager) Online(ctx context.Context, name string) (Report, error) {
-	for _, v := range Untrusted(ctx, Options{Root: m.root}) {
-		m.log.Warnf("%s; fix: %s", v.Found, v.Mend)
-	}
 	t, err := m.target(name)
-	report := Report{Findings: t.findings, SettingsFindings: t.settings}
+	report := Report{Findings: append(t.findings, Untrusted(ctx, Options{Root: m.root})...), SettingsFindings: t.settings}
 	if err == nil {
 		err = m.reach(ctx, "online", t.cluster, &report, nil)
 	}

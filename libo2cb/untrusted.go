@@ -35,11 +35,11 @@ const trustLimit = 2 * time.Second
 // Untrusted returns a warning for each file or folder through which another user could make root run or obey
 // something: the configuration, the runtime folders, the fence agents and the recipient of messages. Only root can
 // check the fence agents. Options.Config is the caller's choice, and is not checked.
-func Untrusted(ctx context.Context, o Options) []cluster.Violation {
+func Untrusted(ctx context.Context, o Options) cluster.Findings {
 	root := cmp.Or(o.Root, "/")
 	ctx, cancel := context.WithTimeout(ctx, trustLimit)
 	defer cancel()
-	var found []cluster.Violation
+	var found cluster.Findings
 	var places []string
 	for _, paths := range []func(string) []string{fixedPaths, namedPaths} { // the second can hang without hiding the first
 		all, _ := patience.Until(ctx, func() (all []*trust.Violation, _ error) { // other checks report what hangs
@@ -53,7 +53,7 @@ func Untrusted(ctx context.Context, o Options) []cluster.Violation {
 		for _, v := range all {
 			if !slices.Contains(places, v.Place) {
 				places = append(places, v.Place)
-				found = append(found, cluster.Violation{Severity: cluster.SeverityWarning, Code: trust.Code, Found: v.Problem(), Expected: trust.Rule, Mend: v.Fix()})
+				found = append(found, cluster.Violation{Severity: cluster.SeverityWarning, Code: trust.Code, Found: v.Problem(), Expected: trust.Rule, Mend: v.Fix()}.At(v.Place, 1, 1))
 			}
 		}
 	}

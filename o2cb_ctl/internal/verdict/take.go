@@ -28,7 +28,7 @@ type facts struct {
 	devices   map[string]string // the kernel's name of the disk of each mounted volume, by mount point
 	ownDevice bool              // this node has a fence file
 	notify    error             // why the messages of O2CB_NOTIFY do not arrive
-	untrusted []cluster.Violation
+	untrusted cluster.Findings
 	clinit    daemon[clinit.Report]
 	kept      []string         // the groups that run without clinit
 	problems  []clinit.Problem // of clinit's report
