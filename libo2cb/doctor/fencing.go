@@ -311,6 +311,8 @@ func (e *examination) testDevice(ctx context.Context, node string) Result {
 	if v, is := errors.AsType[*trust.Violation](err); is {
 		if d, _ := deviceOf(e.status.Fencing, node); d.State == fence.DeviceFailed {
 			return deviceFailure(node, d.Problem)
+		} else if v.Place != v.Path { // the check of permissions names the folder, once for all nodes
+			return Result{fencingCheck, Unknown, "whether the fence device of " + node + " works", "correct the permissions, then type o2cb_ctl fence --test " + node}
 		}
 		return Result{fencingCheck, Warning, "the fence device of " + node + " was not tested: " + v.Problem(), v.Fix()}
 	}

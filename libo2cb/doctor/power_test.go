@@ -12,6 +12,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/o2cb-go/o2cb/internal/trust"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/fence"
 )
@@ -34,6 +35,8 @@ func TestFenceDevices(t *testing.T) {
 		"a key file":     {[]string{alpha, beta, beta + ".key"}, fence.Report{}, "on", OK, "beta is on"},
 		"no drill":       {[]string{alpha, beta}, fence.Report{Devices: unproven}, "on", Warning, "o2cb_ctl fence beta, then o2cb_ctl fence --on beta"},
 		"a failure":      {[]string{alpha, beta}, fence.Report{}, "fail", Warning, "beta fails its test: wrong password"},
+		"unsafe folder":  {[]string{alpha, beta}, fence.Report{}, "/opt", Unknown, "correct the permissions, then type o2cb_ctl fence --test beta"},
+		"unsafe agent":   {[]string{alpha, beta}, fence.Report{}, "/opt/agent", Warning, "beta was not tested: users other than root"},
 		"they hang":      {[]string{alpha, beta}, fence.Report{}, "hang", Warning, "beta fails its test: no answer within 20 s"},
 		"only by hand":   {[]string{alpha, beta}, fence.Report{Devices: failed}, "on", Warning, "failed the last check of the service: no route"},
 		"not asked":      {[]string{alpha, beta}, fence.Report{Devices: failed}, "", Warning, "cannot switch beta off"},
@@ -60,6 +63,8 @@ func TestFenceDevices(t *testing.T) {
 				switch test.devices {
 				case "fail":
 					return fence.TestResult{}, errors.New("wrong password")
+				case "/opt", "/opt/agent":
+					return fence.TestResult{}, &trust.Violation{Path: "/opt/agent", Place: test.devices, Owner: 1000}
 				case "hang":
 					<-ctx.Done()
 				}
