@@ -4,6 +4,8 @@ package main
 
 import (
 	"os"
+	"path/filepath"
+	"syscall"
 	"testing"
 
 	"github.com/rogpeppe/go-internal/testscript"
@@ -12,6 +14,9 @@ import (
 // TestMain makes the test binary the command, under each of its names, so that
 // the scripts run it as a process.
 func TestMain(m *testing.M) {
+	if filepath.Ext(os.Args[0]) == ".test" { // not in the commands, whose umask a test may set
+		syscall.Umask(0o022) // the product does not trust a script's files if their group can write them
+	}
 	testscript.Main(m, map[string]func(){
 		"o2cb_ctl":     main,
 		"o2cb":         main,

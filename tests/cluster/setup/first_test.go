@@ -38,7 +38,10 @@ func TestNewMachine(t *testing.T) {
 		}
 	}
 
-	alpha.MustShell(fmt.Sprintf("o2cb_ctl init web alpha beta --disk %s --erase %[1]s --mount %s --slots 2", c.Disk(0), mountAt))
+	command := fmt.Sprintf("o2cb_ctl init web alpha beta --disk %s --erase %[1]s --mount %s --slots 2", c.Disk(0), mountAt)
+	testUntrustedInit(t, c, command)
+	alpha.MustShell(command)
+	testUntrustedService(t, c)
 	beta.MustShell("test -d /dlm/o2cb-peers")
 	doctor := rig.Doctor{TB: t, Node: alpha, Command: "o2cb_ctl doctor --json"}
 	rig.Await(t, alpha, "the nodes are the same", "o2cb_ctl doctor | grep 'the same configuration runs on beta'", "o2cb_ctl doctor")

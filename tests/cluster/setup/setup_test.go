@@ -60,7 +60,7 @@ func TestInterrupted(t *testing.T) {
 	c := start(t, "alpha", "beta")
 	alpha, beta := c.Node(0), c.Node(1)
 	command := fmt.Sprintf("o2cb_ctl init web alpha beta --disk %s --erase %[1]s --mount %s", c.Disk(0), mountAt)
-	beta.MustShell("mkdir -p /etc/ocfs2 && mount -t tmpfs -o size=4k none /etc/ocfs2 && head -c 4096 /dev/zero >/etc/ocfs2/full")
+	beta.MustShell("mkdir -p /etc/ocfs2 && mount -t tmpfs -o size=4k,mode=755 none /etc/ocfs2 && head -c 4096 /dev/zero >/etc/ocfs2/full")
 	if r := killAtEachStep(t, alpha, command); r.Status != 1 || !strings.Contains(r.Stderr, "no space left on device") || !strings.Contains(r.Stderr, "type the same command again") {
 		t.Errorf("with a full disk on beta: %d, %s%s", r.Status, r.Stdout, r.Stderr)
 	}
