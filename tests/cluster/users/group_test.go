@@ -79,9 +79,31 @@ func TestLockGroup(t *testing.T) {
 		t.Errorf("the user gets no lease: %s", r.Stderr)
 	}
 
+	// Each member can remove a lock's file, but only its creator a domain. Only root has a local record of --once.
+	n.MustShell(lock(shopUser, "--once=1h shop mine true"))
+	n.MustShell(fmt.Sprintf(`set -e
+		creator='setpriv --reuid=%d --regid=%[1]d --clear-groups' member='setpriv --reuid=%[2]d --regid=%[1]d --clear-groups'
+		$member unlink /dlm/shop/mine
+		$creator mkdir /dlm/empty
+		$member rmdir /dlm/empty 2>&1 | grep 'not permitted'
+		$creator rmdir /dlm/empty`, shopUser, member))
+	if records := n.MustShell("find /run/o2cb/once -type f").Stdout; strings.Contains(records, "mine") || !strings.Contains(records, "ofroot") {
+		t.Errorf("the local records are:\n%s", records)
+	}
+
+	// A member's lock outlives the setting, and keeps the cluster from stopping.
+	p := n.Start(lab.Command{Args: []string{"sh", "-c", lock(member, "shop a -- sh -c 'echo held; sleep 1000'")}})
+	p.WaitLine("held")
 	for _, n := range c.Nodes() {
 		set(n, "")
 	}
+	if r := c.Node(1).Shell(lock(root, "--nonblock --grace 0 -E 9 shop a true")); r.Status != 9 {
+		t.Errorf("without the setting: status %d, %s", r.Status, r.Stderr)
+	}
 	refused(shopUser)
 	n.MustShell(`test "$(stat -c %a:%g /dlm /dlm/shop /dlm/shop/a /run/o2cb/dlm/shop | xargs)" = "744:0 755:0 600:0 600:0"`)
+	if r := tool(t, n, "heartbeat", "stop", c.Disk(0)); r.Status != 1 || !strings.Contains(r.Stderr, "lock domain shop is used by process") {
+		t.Errorf("stop: status %d, %s", r.Status, r.Stderr)
+	}
+	end(p)
 }

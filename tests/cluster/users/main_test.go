@@ -15,7 +15,7 @@ import (
 func TestMain(m *testing.M) {
 	_ = flag.Set("test.parallel", "6") // guests that mostly wait; the command line has its own
 	lab.Main(m, map[string]func([]string) int{"day": playDay, "act": playAct, "measure": measure,
-		"fcntl": playFcntl, "lease": playLease})
+		"fcntl": playFcntl, "lease": playLease, "as-nobody": playAsNobody})
 }
 
 // end ends processes and what they have started.
