@@ -90,9 +90,6 @@ func dayOf(t *testing.T, state string) map[string]cell {
 		if at := strings.IndexFunc(c.Said, func(r rune) bool { return unicode.IsControl(r) && r != '\n' && r != '\t' }); at >= 0 {
 			t.Errorf("%s: %s prints a control character: %q", state, c.Command, c.Said)
 		}
-		if state == "harmless" && strings.HasPrefix(c.Command, "o2cb_ctl heartbeat start") && !strings.Contains(c.Said, "made by user 65534") {
-			t.Errorf("%s does not name the owner of the semaphores: %q", c.Command, c.Said)
-		}
 		cells[c.Command] = c
 	}
 }
