@@ -36,7 +36,7 @@ func warnOfUntrusted(c Config) {
 func trustFindings(at conf.Pos, code cluster.Code, all []*trust.Violation) (found conf.Findings) {
 	for _, v := range all {
 		found = append(found, conf.Finding{Pos: at, Severity: cluster.SeverityWarning, Code: code,
-			Found: v.Problem(), Expected: "a file that only root can change", Mend: v.Fix()})
+			Found: v.Problem(), Expected: trust.Rule, Mend: v.Fix()})
 	}
 	return found
 }

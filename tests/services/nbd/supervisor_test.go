@@ -34,7 +34,13 @@ func TestSupervisor(t *testing.T) {
 		}
 	})
 
-	for range 3 {
+	// An earlier version has left a readable pid file, a user has locked it, and hanfs has switched leases off.
+	client.kill()
+	client.MustShell("chmod 644 /run/clnbd/pid && echo 0 >/proc/sys/fs/leases-enable")
+	client.Start(lab.Command{Args: []string{"setpriv", "--reuid=65534", "flock", "/run/clnbd/pid", "sh", "-c", "echo locked; sleep 1000"}}).WaitLine("locked")
+	client.supervise()
+
+	for range 2 {
 		client.kill()
 		if r := client.Shell("test -e /sys/block/nbd0/pid"); r.Status != 0 {
 			t.Fatal("the disk went with its supervisor")

@@ -3,11 +3,11 @@
 package gate
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"io"
 	"os"
-	"slices"
 	"sync/atomic"
 
 	"golang.org/x/sys/unix"
@@ -46,18 +46,21 @@ func hasRival(marker *os.File) bool {
 	}
 	servers := 0
 	_ = procfs.New("/").Programs(context.Background(), func(p procfs.Program) {
-		var process unix.Stat_t
-		if unix.Stat(p.Dir, &process) != nil || process.Uid != 0 { // a user's many files must not delay a fence
+		// The real user counts: a user's many files must not delay a fence, even in a set-user-ID program.
+		if status, _ := os.ReadFile(p.Dir + "/status"); !bytes.Contains(status, []byte("\nUid:\t0\t")) {
 			return
 		}
-		var all []procfs.Descriptor
-		p.Descriptors(func(d procfs.Descriptor) { all = append(all, d) })
-		for _, d := range all {
-			// A user can pass the lock to a set-user-ID program, but cannot open the disk for writing.
-			if d.Info.Range == own.Range && slices.ContainsFunc(all, func(disk procfs.Descriptor) bool {
-				return disk.Mount == d.Mount && disk.Path == d.Path && disk.Info.Flags&unix.O_ACCMODE == unix.O_RDWR
-			}) {
-				servers++
+		marks, writable := map[string]int{}, map[string]bool{}
+		p.Descriptors(func(d procfs.Descriptor) {
+			file := fmt.Sprint(d.Mount, d.Path)
+			if d.Info.Range == own.Range {
+				marks[file]++
+			}
+			writable[file] = writable[file] || d.Info.Flags&unix.O_ACCMODE == unix.O_RDWR
+		})
+		for file, count := range marks {
+			if writable[file] { // a user can pass the lock to root's program, but cannot open the disk for writing
+				servers += count
 			}
 		}
 	})

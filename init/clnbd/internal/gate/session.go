@@ -101,8 +101,10 @@ func (s *Session) obey(ctx context.Context, r nbdfence.Request) nbdfence.Reply {
 	g.mu.Lock()
 	initiator := s.initiator
 	g.mu.Unlock()
-	if why := g.refusal(); why != "" && r.Command != nbdfence.Claim {
-		return unsupported(why)
+	if r.Command != nbdfence.Claim {
+		if why := g.refusal(); why != "" {
+			return unsupported(why)
+		}
 	}
 	if initiator == "" {
 		return nbdfence.Failure(errors.New("this connection has not named its initiator"))

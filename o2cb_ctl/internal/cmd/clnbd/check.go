@@ -45,7 +45,7 @@ func (c *call) check(files []string) (int, error) {
 	}
 	if v := new(trust.Violation); name == config.DefaultPath && errors.As(trust.Check(name), &v) {
 		found = append(found, conf.Finding{Pos: conf.Pos{File: name}, Severity: cluster.SeverityWarning, Code: config.CodeResource,
-			Found: v.Problem(), Expected: "a file that only root can change", Mend: v.Fix()})
+			Found: v.Problem(), Expected: trust.Rule, Mend: v.Fix()})
 	}
 	found = append(found, clnbd.CheckKeys(file)...)
 	found = append(found, clnbd.CheckImages(file)...)
