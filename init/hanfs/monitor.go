@@ -150,11 +150,11 @@ func (p *Package) repair(s *settings.Settings) {
 		return
 	}
 	// The lookups come before the lock, so that a stop does not wait for DNS.
-	table, complete := served, true
+	table, complete, inside := served, true, onceEach()
 	if s.Namespace {
-		table = served.WithNewAddresses(addressesOf)
+		table = served.WithNewAddresses(onceEach())
 	}
-	_ = p.inside(func() error { complete = allExported(table); return nil }) // the second call reports an error
+	_ = p.inside(func() error { complete = allExported(table, inside); return nil }) // the second call reports an error
 	held, err := lock(p.lockFile(), 0)
 	if err != nil {
 		return // a start or a stop is under way
@@ -170,7 +170,7 @@ func (p *Package) repair(s *settings.Settings) {
 		if err = errors.Join(err, p.endForeign(s)); complete && table == served {
 			return err
 		}
-		if err = errors.Join(err, p.applyTable(table)); allExported(table) {
+		if err = errors.Join(err, p.applyTable(table)); allExported(table, inside) {
 			p.logf("%s: exported again, because a name now resolves, or after a command like exportfs -ua", p.name)
 		}
 		return err
@@ -182,10 +182,10 @@ func (p *Package) repair(s *settings.Settings) {
 
 // allExported reports whether every client of every directory is exported. A host that exportfs leaves
 // out does not count, because each attempt would only print an error.
-func allExported(table exports.Table) bool {
+func allExported(table exports.Table, resolve exports.Resolver) bool {
 	active, _ := activeTable() // after an error it is empty
 	missing := table.Len() - active.Len()
-	return missing <= 0 || missing <= len(table.Omissions(addressesOf))
+	return missing <= 0 || missing <= len(table.Omissions(resolve))
 }
 
 // errNoAnswer marks the failures that a stall of the cluster can cause.

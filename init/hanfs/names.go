@@ -36,11 +36,23 @@ func addressesOf(name string) []netip.Addr {
 	return slices.Compact(all)
 }
 
+// onceEach returns a resolver that asks for each name once. While DNS is down, each lookup waits for a timeout.
+func onceEach() exports.Resolver {
+	known := map[string][]netip.Addr{}
+	return func(name string) []netip.Addr {
+		if _, asked := known[name]; !asked {
+			known[name] = addressesOf(name)
+		}
+		return known[name]
+	}
+}
+
 // resolved has the addresses of the clients that are given by name.
 type resolved struct {
-	byName    map[string][]netip.Addr
-	addresses map[exports.Host][]netip.Addr // of the hosts that are exported by address too
-	problems  []string                      // such a host could get more access than it should
+	byName     map[string][]netip.Addr
+	restricted map[string][]netip.Addr       // the last known ones of the hosts with less access
+	addresses  map[exports.Host][]netip.Addr // of the hosts that are exported by address too
+	problems   []string                      // such a host could get more access than it should
 }
 
 // resolveHosts resolves all hosts. Those that have less access than other clients are exported by address
@@ -49,7 +61,7 @@ type resolved struct {
 //
 // A host with less access keeps the addresses that the last server has recorded, as it would if that one still ran.
 func resolveHosts(s *settings.Settings, list *exports.List, namespace bool) resolved {
-	r := resolved{byName: map[string][]netip.Addr{}, addresses: map[exports.Host][]netip.Addr{}}
+	r := resolved{byName: map[string][]netip.Addr{}, restricted: map[string][]netip.Addr{}, addresses: map[exports.Host][]netip.Addr{}}
 	hosts := list.Hosts()
 	var names []string
 	for _, host := range hosts {
@@ -71,10 +83,15 @@ func resolveHosts(s *settings.Settings, list *exports.List, namespace bool) reso
 		if host.Restricted || namespace {
 			r.addresses[host] = r.byName[host.Name]
 		}
-		if !host.Restricted || len(r.byName[host.Name]) > 0 {
+		if !host.Restricted {
 			continue
 		}
-		if r.addresses[host] = state.Dir(s.State).Addresses(host.Name); len(r.addresses[host]) == 0 {
+		if r.restricted[host.Name] = r.byName[host.Name]; len(r.byName[host.Name]) > 0 {
+			continue
+		}
+		r.restricted[host.Name] = state.Dir(s.State).Addresses(host.Name)
+		safe := false
+		if r.addresses[host], safe = list.Substitutes(host, r.restricted[host.Name]); !safe {
 			r.problems = append(r.problems, fmt.Sprintf("%s cannot be resolved, so it could get the wider access of other clients to %s: "+
 				"write its address in EXPORT, or remove it", host.Name, host.Directory))
 		}
@@ -84,13 +101,7 @@ func resolveHosts(s *settings.Settings, list *exports.List, namespace bool) reso
 
 // recordHosts keeps the addresses of the hosts that have less access, for a start at which DNS is down.
 func (p *Package) recordHosts(s *settings.Settings, r resolved) {
-	restricted := map[string][]netip.Addr{}
-	for host, addresses := range r.addresses {
-		if host.Restricted {
-			restricted[host.Name] = addresses
-		}
-	}
-	if err := state.Dir(s.State).RecordAddresses(restricted); err != nil {
+	if err := state.Dir(s.State).RecordAddresses(r.restricted); err != nil {
 		p.logf("%s: the package cannot move while DNS is down: %v", p.name, err)
 	}
 }

@@ -145,7 +145,7 @@ func (p *Package) takeState(s *settings.Settings) (keepSlash bool, err error) {
 	dir := state.Dir(s.State)
 	owner, err := dir.Lock(exportInState(s) == "")
 	if errors.Is(err, state.ErrLocked) {
-		return false, fmt.Errorf("another node serves %s, or another package has its STATE: %s is locked", p.name, dir.Path("owner"))
+		return false, fmt.Errorf("another node serves %s, or another package has its STATE: %s is locked; lslocks on each node names the holder", p.name, dir.Path("owner"))
 	}
 	if err != nil {
 		return false, err

@@ -306,3 +306,26 @@ func TestWithNewAddresses(t *testing.T) {
 		t.Errorf("got\n%s", got)
 	}
 }
+
+// TestSubstitutes: the last address of a name never gets more than it would get without its line.
+func TestSubstitutes(t *testing.T) {
+	last := []netip.Addr{netip.MustParseAddr("192.0.2.7")}
+	for _, c := range []struct {
+		group, options, hostOptions string
+		kept                        int
+		safe                        bool
+	}{
+		{"192.0.2.0/24", "rw", "ro", 1, true},
+		{"*", "rw", "ro", 1, true},
+		{"198.51.100.0/24", "rw", "ro", 0, true},
+		{"192.0.2.0/24", "insecure", "rw", 0, false},
+	} {
+		l := &List{entries: []entry{{directory: "/d", client: c.group, options: []string{c.options}}, {directory: "/d", client: "guest", options: []string{c.hostOptions}}}}
+		if kept, safe := l.Substitutes(l.Hosts()[0], last); len(kept) != c.kept || safe != c.safe {
+			t.Errorf("%+v: %v, %v", c, kept, safe)
+		}
+		if _, safe := l.Substitutes(l.Hosts()[0], nil); safe {
+			t.Errorf("%+v is safe without a record", c)
+		}
+	}
+}

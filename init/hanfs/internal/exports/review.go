@@ -3,6 +3,7 @@
 package exports
 
 import (
+	"net/netip"
 	"slices"
 	"strings"
 )
@@ -55,6 +56,25 @@ func (l *List) restricted(host entry) bool {
 	return isName(host.client) && slices.ContainsFunc(l.entries, func(e entry) bool {
 		return e.directory == host.directory && isGroup(e.client) && e.wider(host)
 	})
+}
+
+// Substitutes returns the last known addresses of a restricted host that must stay in the table while its name cannot
+// be resolved, because another client may cover them. It reports false if they would get more than that client: the
+// address may belong to another machine by now.
+func (l *List) Substitutes(h Host, last []netip.Addr) (keep []netip.Addr, ok bool) {
+	host := l.entries[slices.IndexFunc(l.entries, func(e entry) bool { return e.client == h.Name && e.directory == h.Directory })]
+	for _, a := range last {
+		for _, e := range l.entries {
+			if network, err := netip.ParsePrefix(e.client); e.directory != h.Directory || !isGroup(e.client) || err == nil && !network.Contains(a) {
+				continue
+			}
+			if host.wider(e) {
+				return nil, false
+			}
+			keep = append(keep, a)
+		}
+	}
+	return keep, len(last) > 0
 }
 
 // wider reports whether the options of an entry may allow something that the options of another do not.

@@ -9,8 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"syscall"
-
-	"github.com/o2cb-go/o2cb/internal/trust"
 )
 
 // CheckLinks fails if a link of another user is on the way to the directory, or among its files. Root
@@ -32,7 +30,7 @@ func (d Dir) CheckLinks() error {
 	return err
 }
 
-// CheckPath fails if a path leads through a link that a user other than root owns or can replace.
+// CheckPath fails if a path leads through a link that belongs to a user other than root.
 func CheckPath(path string) error {
 	const maxLinks = 40 // the kernel's limit
 	for end, links := 1, 0; end <= len(path) && links < maxLinks; end++ {
@@ -45,8 +43,8 @@ func CheckPath(path string) error {
 			continue
 		}
 		dir, _ := filepath.Split(link)
-		if owner := int(info.Sys().(*syscall.Stat_t).Uid); owner != 0 && owner != os.Geteuid() || trust.Check(dir) != nil {
-			return fmt.Errorf("%s is a link that a user other than root can change: remove the link, or write the path that it leads to", link)
+		if owner := int(info.Sys().(*syscall.Stat_t).Uid); owner != 0 && owner != os.Geteuid() {
+			return fmt.Errorf("%s is a link of a user other than root: remove the link, or write the path that it leads to", link)
 		}
 		target, _ := os.Readlink(link)
 		if !filepath.IsAbs(target) {

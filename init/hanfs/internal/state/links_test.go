@@ -48,7 +48,7 @@ func TestModes(t *testing.T) {
 	}
 }
 
-// TestLinksOfUsers: root changes nothing behind a link that another user owns or can replace.
+// TestLinksOfUsers: root changes nothing behind a link of another user.
 func TestLinksOfUsers(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("only root can give a file away")
@@ -56,11 +56,10 @@ func TestLinksOfUsers(t *testing.T) {
 	const nobody = 65534
 	for _, c := range []struct{ state, link, ofUser string }{
 		{"data/state", "data/state", "data/state"},
-		{"data/state", "data/state", "data"},
 		{"data/up/state", "data/up", "data/up"},
 		{"own/state", "data/up", "data/up"}, // root's link leads to the user's
 		{"data", "data/nfsdcld", "data/nfsdcld"},
-		{"data", "data/statd/sm.bak", "data/statd"},
+		{"data", "data/statd/sm.bak", "data/statd/sm.bak"},
 	} {
 		top := trustedDir(t) + "/"
 		must(t, os.Mkdir(top+"private", 0o700))
@@ -89,4 +88,12 @@ func TestLoopOfLinks(t *testing.T) {
 	if _, err := Dir(loop).Lock(true); err == nil {
 		t.Error("Lock has succeeded")
 	}
+}
+
+// TestRootsLink: the administrator's own link keeps working on a volume that all users can write to.
+func TestRootsLink(t *testing.T) {
+	top := trustedDir(t)
+	must(t, os.Chmod(top, 0o777|os.ModeSticky))
+	must(t, os.Symlink("state", top+"/link"))
+	must(t, Dir(top+"/link").CheckLinks())
 }
