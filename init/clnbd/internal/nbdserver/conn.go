@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"math"
 	"net"
 	"net/netip"
 	"slices"
@@ -29,6 +28,7 @@ const (
 // conn is a connection of an admitted client.
 type conn struct {
 	server *Server
+	id     uint64
 	client netip.Addr
 	socket net.Conn
 	stream net.Conn // the socket, or TLS on it
@@ -40,10 +40,9 @@ type conn struct {
 	finished chan struct{} // closed when no request is left
 
 	transmitting atomic.Bool
-	superseded   atomic.Bool  // the same address has a newer connection
 	active       atomic.Int64 // when the last requests arrived, in Unix nanoseconds
 
-	overwritten span // covers what newer connections of the same address have changed; the server's mu protects it
+	safe uint64 // no write in the history before this one makes a request stale; the server's mu protects it
 
 	input    input
 	account  account
@@ -57,7 +56,6 @@ func (s *Server) admit(socket net.Conn) {
 	if remote, is := socket.RemoteAddr().(*net.TCPAddr); is {
 		c.client = remote.AddrPort().Addr().Unmap().WithZone("")
 	}
-	c.overwritten.from = math.MaxInt64
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.active.Store(time.Now().UnixNano())
 
@@ -75,11 +73,8 @@ func (s *Server) admit(socket net.Conn) {
 	if evicted != nil {
 		evicted.cancel() // so that another listener does not count it
 	}
-	for _, older := range s.conns {
-		if older.client == c.client {
-			older.superseded.Store(true)
-		}
-	}
+	s.admitted++
+	c.id, c.safe = s.admitted, s.history.count
 	s.conns = append(s.conns, c)
 	s.mu.Unlock()
 
@@ -149,6 +144,7 @@ func (c *conn) serve() {
 	}
 	c.end(err)
 	c.requests.Wait()
+	s.drained.Add(-int64(c.input.size))
 	s.mu.Lock()
 	s.conns = slices.DeleteFunc(s.conns, func(o *conn) bool { return o == c })
 	s.mu.Unlock()

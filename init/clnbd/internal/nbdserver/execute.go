@@ -99,18 +99,22 @@ func (c *conn) syncAndVerify(j *job, mark uint64) error {
 
 // beginWrite is the last check before a request changes the disk.
 //
-// A client that has closed this connection and made a newer one may have repeated the write since. Running it
-// now could overwrite newer data. A newer connection alone proves nothing, because a client may use several.
+// A client that has hung up may have repeated the write on a newer connection since, or another node may have taken
+// its place. Running the write now could overwrite newer data.
 //
 // The protocol demands that the requests before NBD_CMD_DISC are handled. But the kernel also sends that command
-// when a disk is detached by force. So such a write is refused if a newer connection may have written to its place.
+// when a disk is detached by force. So such a write is refused if another connection may have written to its place.
 func (c *conn) beginWrite(j *job, place *span) bool {
-	left := c.superseded.Load() && c.hungUp()
-	if c.closed() || left && !c.input.endsWithDisconnect() {
+	left := c.hungUp()
+	if c.closed() || left && !c.endsWithDisconnect() {
 		c.close()
 		return false
 	}
-	if left && c.overwrittenAt(place) || c.gate != nil && !c.gate.BeginWrite() {
+	stale := left && c.overwrittenAt(place)
+	if stale {
+		c.server.log.printf("refused a write of %s, which has disconnected: another connection may have written newer data there", c.client)
+	}
+	if stale || c.gate != nil && !c.gate.BeginWrite() {
 		j.code = errPerm
 		return false
 	}

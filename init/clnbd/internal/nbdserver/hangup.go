@@ -12,24 +12,49 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// overwrittenAt reports whether a newer connection of the same address may have written to a place.
-func (c *conn) overwrittenAt(place *span) bool {
-	c.server.mu.Lock()
-	defer c.server.mu.Unlock()
-	return c.overwritten.overlaps(place)
+// history has the places of the latest writes. The server's mu protects it.
+type history struct {
+	count  uint64 // of all writes so far
+	writes [4096]pastWrite
 }
 
-// noteWrite tells the older connections of the same address about a write.
-func (c *conn) noteWrite(place *span) {
+type pastWrite struct {
+	by       uint64
+	from, to int64
+}
+
+// overwrittenAt reports whether another connection may have written to a place since this client has hung up.
+func (c *conn) overwrittenAt(place *span) bool {
+	h := &c.server.history
 	c.server.mu.Lock()
 	defer c.server.mu.Unlock()
-	for _, older := range c.server.conns {
-		if older == c {
-			break
+	if h.count-c.safe > uint64(len(h.writes)) {
+		return true
+	}
+	for i := c.safe; i < h.count; i++ {
+		if w := h.writes[i%uint64(len(h.writes))]; w.by != c.id && w.from < place.to && place.from < w.to {
+			return true
 		}
-		if o := &older.overwritten; older.client == c.client {
-			o.from, o.to = min(o.from, place.from), max(o.to, place.to)
+	}
+	return false
+}
+
+// noteWrite adds a write to the history. Now and then it looks which clients are still there, because the writes
+// so far cannot make their requests stale.
+func (c *conn) noteWrite(place *span) {
+	h := &c.server.history
+	c.server.mu.Lock()
+	defer c.server.mu.Unlock()
+	if h.count%256 == 0 {
+		for _, other := range c.server.conns {
+			if !other.hungUp() {
+				other.safe = h.count
+			}
 		}
+	}
+	h.writes[h.count%uint64(len(h.writes))] = pastWrite{c.id, place.from, place.to}
+	if h.count++; c.safe == h.count-1 {
+		c.safe = h.count
 	}
 }
 
@@ -50,6 +75,7 @@ type input struct {
 	source  io.Reader
 	tail    [requestSize]byte // the last bytes from the client
 	drained bool              // source is a copy of the rest of the stream
+	size    int               // of that copy
 }
 
 func (in *input) Read(p []byte) (int, error) {
@@ -68,14 +94,22 @@ func (in *input) remember(p []byte) {
 }
 
 // endsWithDisconnect may be called only after the client has hung up. The rest of the stream is then in the
-// socket's buffer, so reading it does not wait, and only moves that memory from the kernel to this process.
-func (in *input) endsWithDisconnect() bool {
+// socket's buffer, so reading it does not wait. It reports false if there is no room for that rest.
+func (c *conn) endsWithDisconnect() bool {
+	in := &c.input
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	if !in.drained {
-		rest, _ := io.ReadAll(in.source) // a reset ends the stream too
-		in.remember(rest)
-		in.source, in.drained = bytes.NewReader(rest), true
+		var size int
+		_ = c.control(func(fd int) (err error) { size, err = unix.IoctlGetInt(fd, unix.SIOCINQ); return err }) // else the read fails too
+		if c.server.drained.Add(int64(size)) > maxDrained {
+			c.server.drained.Add(-int64(size))
+			return false
+		}
+		rest := bytes.NewBuffer(make([]byte, 0, size+inputBuffer)) // TLS has a buffer too
+		_, _ = rest.ReadFrom(in.source)                            // a reset ends the stream too
+		in.remember(rest.Bytes())
+		in.source, in.drained, in.size = rest, true, size
 	}
 	r, err := parseRequest(in.tail[:])
 	return err == nil && r.command == cmdDisconnect

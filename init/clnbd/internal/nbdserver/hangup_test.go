@@ -15,7 +15,7 @@ func (f *fixture) stalled() (c *client, server *conn, resume func()) {
 	server = f.conns[len(f.conns)-1]
 	f.mu.Unlock()
 	for range maxRequests {
-		f.budget.acquire(&server.account, 0)
+		f.budget.acquire(&server.account, 0, false)
 	}
 	return c, server, func() {
 		until(f.t, "the server's kernel sees the end", server.hungUp)
@@ -77,6 +77,61 @@ func TestAbandonedSocketOverwritesNothing(t *testing.T) {
 		if got := f.content(0, 4); got != want {
 			t.Errorf("disconnect %t: the disk has %q, want %q", disconnect, got, want)
 		}
+	}
+}
+
+// A node is detached by force while its writes wait, and another node takes its place.
+func TestLeftClientOverwritesNoOtherNode(t *testing.T) {
+	for disconnect, want := range map[bool]string{false: "new\x00end", true: "new!end"} {
+		f := prepare(t, image(t, page), false, false).listen()
+		other := f.attachFrom("127.0.0.2")
+		old, server, resume := f.stalled()
+		for range 2 * maxRequests {
+			old.post(writing(0, "old"))
+			old.post(writing(3, "!"))
+		}
+		if disconnect {
+			old.post(request{command: cmdDisconnect}, nil)
+		}
+		old.Close()
+		other.write(0, 0, "new")
+		other.write(0, 4, "end")
+		resume()
+		receive(t, server.finished)
+		if got := f.content(0, 7); got != want || f.drained.Load() != 0 {
+			t.Errorf("disconnect %t: the disk has %q, want %q; %d bytes are left", disconnect, got, want, f.drained.Load())
+		}
+	}
+}
+
+// What other clients wrote while a client was still there does not make its last writes stale.
+func TestDisconnectOnABusyDisk(t *testing.T) {
+	f := prepare(t, image(t, page), false, true).listen()
+	c, server, resume := f.stalled()
+	other := f.attachFrom("127.0.0.2")
+	other.write(0, 0, "a")
+	for range len(f.history.writes) {
+		other.write(0, 1, "b")
+	}
+	c.post(writing(0, "x"))
+	c.post(request{command: cmdDisconnect}, nil)
+	c.Close()
+	resume()
+	if receive(t, server.finished); f.content(0, 2) != "xb" {
+		t.Errorf("the disk has %q", f.content(0, 2))
+	}
+}
+
+func TestReadAheadIsLimited(t *testing.T) {
+	f := prepare(t, image(t, page), false, false).listen()
+	f.drained.Store(maxDrained + 1)
+	c, server, resume := f.stalled()
+	c.post(writing(0, "x"))
+	c.post(request{command: cmdDisconnect}, nil)
+	c.Close()
+	resume()
+	if receive(t, server.finished); f.content(0, 1) != "\x00" || f.drained.Load() != maxDrained+1 {
+		t.Errorf("the server has read ahead, and counts %d bytes", f.drained.Load())
 	}
 }
 

@@ -12,13 +12,16 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// clnbd(8) promises 512 MiB for the process. Buffers take up to 224 MiB: maxMemory, the reserves, and a chunk for
-// each call to the disk. The rest is for goroutines, the connections' own buffers and the garbage collector.
+// clnbd(8) promises 512 MiB for the process. Buffers take up to 352 MiB: maxMemory, maxDrained, the reserves, and a
+// chunk for each call to the disk. The rest is for goroutines, the connections' own buffers and the garbage collector.
 const (
 	maxPayload   = 32 << 20  // of one read or write
 	maxRequests  = 128       // in flight on one connection
 	maxDiskCalls = 256       // each blocks a thread, and Go ends a process that has 10000
-	maxMemory    = 128 << 20 // in flight on all connections
+	maxMemory    = 192 << 20 // in flight on all connections
+	// maxForReads leaves memory to the writes while clients do not take their replies. A write in parts needs a sync of its own.
+	maxForReads = 128 << 20
+	maxDrained  = 64 << 20 // read ahead from all clients that have hung up
 	// reserve is what a connection may have in flight even if the others have used up maxMemory. So clients
 	// that do not read their replies cannot stall the heartbeats of the others.
 	reserve  = 2 * chunk
@@ -116,12 +119,16 @@ type account struct {
 // request would have to wait for other connections. ok is false if the account was closed.
 //
 // A connection gets no more than is left for the others, so busy connections share the memory evenly.
-func (b *budget) acquire(a *account, n int) (granted int, ok bool) {
+func (b *budget) acquire(a *account, n int, read bool) (granted int, ok bool) {
+	limit := maxMemory
+	if read {
+		limit = maxForReads
+	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for !a.closed {
 		switch {
-		case a.requests < maxRequests && a.used+cost(n) <= max(maxMemory-b.used, reserve):
+		case a.requests < maxRequests && a.used+cost(n) <= max(limit-b.used, reserve):
 			a.requests++
 			a.used += cost(n)
 			b.used += cost(n)

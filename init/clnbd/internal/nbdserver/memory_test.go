@@ -28,16 +28,16 @@ func TestBudget(t *testing.T) {
 		account *account
 		n, want int
 	}{{&greedy, maxPayload, maxPayload}, {&greedy, maxPayload, maxPayload}, {&second, maxPayload, maxPayload}, {&large, maxPayload, chunk}} {
-		if got, _ := b.acquire(step.account, step.n); got != step.want {
+		if got, _ := b.acquire(step.account, step.n, true); got != step.want {
 			t.Errorf("got %d bytes, want %d", got, step.want)
 		}
 	}
 	for range maxRequests {
-		b.acquire(&many, 0)
+		b.acquire(&many, 0, true)
 	}
 	results := make(chan bool)
 	for a, n := range map[*account]int{&greedy: page, &large: maxPayload, &many: 0} {
-		go func() { _, ok := b.acquire(a, n); results <- ok }()
+		go func() { _, ok := b.acquire(a, n, true); results <- ok }()
 		select {
 		case <-results:
 			t.Fatalf("a request of %d bytes exceeds the limits", n)
@@ -61,13 +61,14 @@ func TestStalledClientsStallOnlyThemselves(t *testing.T) {
 	usedUp := func() bool {
 		f.budget.mu.Lock()
 		defer f.budget.mu.Unlock()
-		return maxMemory-f.budget.used < cost(size)
+		return maxForReads-f.budget.used < cost(size)
 	}
 	for i := 0; i < 8 || !usedUp(); i++ {
 		deaf := f.attachFrom(fmt.Sprint("127.0.0.", 10+i))
 		must(deaf.Write(bytes.Repeat(encodeRequest(request{command: cmdRead, length: size}, nil), maxRequests)))
 		deaf.result()
 	}
+	f.exhaustMemory() // also the part that only writes get
 	f.attachFrom("127.0.0.2").post(request{command: cmdWrite, length: maxPayload}, bytes.Repeat([]byte("?"), chunk+1))
 	until(t, "a part of the stalled write has arrived", func() bool { return f.content(chunk-1, 1) == "?" })
 	node, data := f.attach(), strings.Repeat("0123456789", size)[:size-1]
@@ -127,4 +128,18 @@ func TestErrorsOfRequestsInParts(t *testing.T) {
 	}
 	c.expect(errIO, request{command: cmdRead, length: size}, nil)
 	c.read(0, 1)
+}
+
+// Writes in parts run one at a time, each with its own sync, and a heartbeat waits behind them.
+func TestReadersLeaveMemoryToWrites(t *testing.T) {
+	var b budget
+	for granted := 0; granted != chunk; {
+		granted, _ = b.acquire(new(account), 1<<20, true)
+	}
+	var writer account
+	for range 16 {
+		if granted, _ := b.acquire(&writer, 1<<20, false); granted != 1<<20 {
+			t.Fatalf("a write has got %d bytes", granted)
+		}
+	}
 }

@@ -15,6 +15,7 @@ import (
 	"net/netip"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -81,12 +82,15 @@ type Server struct {
 	silenceTimeout   time.Duration
 	stopped          chan struct{}
 	diskSlots        chan struct{} // has a value for each request that is in a system call
+	drained          atomic.Int64  // the bytes that were read ahead from clients that have hung up
 
 	mu        sync.Mutex
 	allow     func(netip.Addr) bool
 	listeners []net.Listener
 	conns     []*conn // oldest first; a closed one stays until its last request has ended
 	errors    Status
+	admitted  uint64 // connections
+	history   history
 }
 
 // New returns a server that has no listener yet.

@@ -51,7 +51,7 @@ func (c *conn) transmit() error {
 		if r.command == cmdWrite || r.command == cmdRead && j.code == 0 {
 			size = int(r.length)
 		}
-		granted, ok := c.server.budget.acquire(&c.account, size)
+		granted, ok := c.server.budget.acquire(&c.account, size, r.command == cmdRead)
 		if !ok {
 			return io.EOF
 		}
@@ -222,7 +222,7 @@ func (c *conn) write(data ...[]byte) error {
 		return net.ErrClosed
 	}
 	_, err := (*net.Buffers)(&data).WriteTo(c.stream)
-	if err != nil && c.hungUp() && c.input.endsWithDisconnect() {
+	if err != nil && c.hungUp() && c.endsWithDisconnect() {
 		return nil // the client need not wait for the replies, and its other requests still have to run
 	}
 	return err
