@@ -41,6 +41,7 @@ func (p *Package) Check() error {
 
 // Ready is like Check, but prints nothing, and also fails if this node cannot resolve the name of a client. After a
 // move to this node, that client would lose its access.
+// It leaves the files of other users to Untrusted, unless the settings are proposed.
 func (p *Package) Ready() error {
 	s, list, err := p.load()
 	if err != nil {
@@ -48,7 +49,11 @@ func (p *Package) Ready() error {
 	}
 	hosts := resolveHosts(s, list, false)
 	unresolved, _ := hosts.omissions(list)
-	return p.refuse(p.problems(s, list), hosts.problems, p.hazards(s, list), unresolved)
+	hazards := mistakes
+	if p.proposed != "" {
+		hazards = p.hazards
+	}
+	return p.refuse(p.problems(s, list), hosts.problems, hazards(s, list), unresolved)
 }
 
 // problems returns what keeps the package from starting.

@@ -26,14 +26,40 @@ const safeOptions = "sync,commit=1,barrier=1"
 // hazards returns what is unsafe or certainly wrong, but need not keep the package from running. Check and
 // Ready refuse a hazard. Start only warns of it, because an outage would be worse.
 func (p *Package) hazards(s *settings.Settings, list *exports.List) []string {
+	found := mistakes(s, list)
+	for _, v := range p.violations(s) {
+		found = append(found, v.Problem()+": "+v.Fix())
+	}
+	return found
+}
+
+// Untrusted returns an error for each file of the package that users other than root can change.
+func (p *Package) Untrusted() (all []error) {
+	if s, _, err := p.load(); err == nil { // Check reports it
+		for _, v := range p.violations(s) {
+			all = append(all, v)
+		}
+	}
+	return all
+}
+
+func (p *Package) violations(s *settings.Settings) (all []*trust.Violation) {
+	dir := state.Dir(s.State)
+	for _, path := range []string{s.File, filepath.Dir(p.exportsLink()), p.path("etc/exports"), p.path("etc/nfs.conf"),
+		dir.Path("nfsdcld"), dir.Path("owner"), dir.Path("scope"), dir.Path("slash"), dir.Path("hosts")} {
+		v, is := errors.AsType[*trust.Violation](trust.CheckBelow(p.root, path))
+		if is && !slices.ContainsFunc(all, func(old *trust.Violation) bool { return old.Place == v.Place }) {
+			all = append(all, v)
+		}
+	}
+	return all
+}
+
+// mistakes returns the other hazards.
+func mistakes(s *settings.Settings, list *exports.List) []string {
 	found := slices.Clone(list.Mistakes)
 	if dir := exportInState(s); dir != "" {
 		found = append(found, fmt.Sprintf("STATE=%s is or contains the export %s: %s", s.State, dir, moveState))
-	}
-	for _, path := range []string{s.File, filepath.Dir(p.exportsLink()), p.path("etc/exports"), p.path("etc/nfs.conf"), s.State + "/nfsdcld"} {
-		if v, is := errors.AsType[*trust.Violation](trust.CheckBelow(p.root, path)); is {
-			found = append(found, v.Problem()+": "+v.Fix())
-		}
 	}
 	for _, dir := range s.Directories() {
 		if err := state.CheckPath(dir); err != nil { // that user could choose what is exported

@@ -94,7 +94,7 @@ func namedFiles(words []string) (files []string) {
 			if words[i] == "-f" && !slices.Contains(words[:i], "logs") || words[i] == "--file" {
 				files = append(files, word)
 			}
-		case !interpreter().MatchString(name), word == "-c", word == "-m":
+		case !interpreter().MatchString(name), word == "-c" && !strings.HasSuffix(name, "sh"), word == "-m":
 			return files
 		case word != "" && word[0] != '-' && strings.ContainsAny(word, "/."):
 			return append(files, word)

@@ -23,7 +23,7 @@ func TestFiles(t *testing.T) {
 		`runuser -u app -- /a`:                         "",
 		`su app -c 'cd /a && /b'`:                      "",
 		`su app -c "echo \"x\"; /b"`:                   "",
-		`sh -c /a`:                                     "",
+		`sh -c /a; sh -c '/b; /c'; python3 -c a.b`:     "/a",
 		`cp $(/a) /b`:                                  "/a",
 		"cp `ls` /b":                                   "",
 		`/a 2>&1 /b >/c &> /d`:                         "/a",

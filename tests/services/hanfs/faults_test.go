@@ -103,6 +103,13 @@ func TestHazardUnderClinit(t *testing.T) {
 	}
 	await(t, c.Node(0), "o2cb_ctl status | grep 'is or contains the export'")
 	t.Log(c.Node(0).Shell("o2cb_ctl status").Stdout)
+
+	t.Log("the serving node names its own unsafe files")
+	for _, file := range []string{"/etc/exports", "/srv/data/home/owner"} {
+		c.Node(0).MustShell("chmod 755 /srv/data/home; touch " + file + "; chown nobody " + file + "; clinit")
+		await(t, c.Node(0), "o2cb_ctl status | grep 'unsafe file of an NFS package: users other than root can change "+file+",'")
+		c.Node(0).MustShell("chown root " + file)
+	}
 	c.Node(0).PowerOff()
 	await(t, c.Node(1), "hanfs status nfs")
 }

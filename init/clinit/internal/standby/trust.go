@@ -4,10 +4,13 @@ package standby
 
 import (
 	"errors"
+	"io"
+	"os"
 	"path/filepath"
 
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/ocf"
+	"github.com/o2cb-go/o2cb/init/hanfs"
 	"github.com/o2cb-go/o2cb/internal/trust"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
@@ -21,8 +24,7 @@ func Untrusted(node string, table *cltab.Table) (findings conf.Findings) {
 		line  int
 	}
 	seen := make(map[use]bool) // several lines can come from one in the file
-	check := func(pos conf.Pos, kind, path string) {
-		v := violation(kind, path)
+	report := func(pos conf.Pos, kind string, v *trust.Violation) {
 		if v == nil || seen[use{v.Place, pos.Line}] {
 			return
 		}
@@ -34,6 +36,7 @@ func Untrusted(node string, table *cltab.Table) (findings conf.Findings) {
 		findings = append(findings, cluster.Violation{Severity: cluster.SeverityWarning, Code: trust.Code,
 			Found: "an unsafe " + kind + ": " + v.Problem(), Expected: trust.Rule, Mend: fix}.At(pos.File, pos.Line, pos.Column))
 	}
+	check := func(pos conf.Pos, kind, path string) { report(pos, kind, violation(kind, path)) }
 	for _, l := range table.Lines {
 		switch {
 		case l.Mode == cltab.Off || l.Unit() != "" || !table.Policy(l.Group).Allows(node):
@@ -45,6 +48,9 @@ func Untrusted(node string, table *cltab.Table) (findings conf.Findings) {
 		case l.Own() == nil:
 			for _, path := range trust.Files(l.Command) {
 				check(l.Pos, program, path)
+			}
+			for _, v := range packageViolations(l) {
+				report(l.Pos, "file of an NFS package", v)
 			}
 		}
 	}
@@ -64,6 +70,21 @@ const (
 	program = "program"
 	output  = "place for a file"
 )
+
+// packageViolations returns the violations of the NFS package that a line starts.
+func packageViolations(l cltab.Line) (all []*trust.Violation) {
+	match := startsPackage().FindStringSubmatch(l.Command)
+	if match == nil || os.Geteuid() != 0 {
+		return nil
+	}
+	if p, err := hanfs.New(match[1], io.Discard, func(string) {}); err == nil {
+		for _, err := range p.Untrusted() {
+			v, _ := errors.AsType[*trust.Violation](err)
+			all = append(all, v)
+		}
+	}
+	return all
+}
 
 // violation applies the rule. Root does not obey its own output, so a log may belong to the logger. But the folder
 // of such a file must be safe, because root creates the file again, and other files beside it.

@@ -16,7 +16,7 @@ import (
 func (d Dir) CheckLinks() error {
 	err := CheckPath(string(d))
 	// Not the whole directory: it may be an export.
-	for _, name := range []string{"owner", "scope", "slash", "nfsdcld", "statd", "moved"} {
+	for _, name := range []string{"owner", "scope", "slash", "hosts", "nfsdcld", "statd", "moved"} {
 		if err != nil {
 			break
 		}
