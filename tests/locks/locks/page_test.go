@@ -119,7 +119,7 @@ func TestPageCommands(t *testing.T) {
 	for _, b := range blocks(t, "crontab") {
 		_, command, _ := strings.Cut(b[0], " root ")
 		command = strings.NewReplacer("/usr/sbin/", "", "/usr/local/sbin/backup", "./backup.sh",
-			"--once", "--once=24h").Replace(strings.TrimSpace(command)) // it may be the end of a minute
+			"--once", "--once=87600h").Replace(strings.TrimSpace(command)) // it may be the end of a minute or a day
 		if !strings.HasPrefix(b[0], "0 2 * * * root /usr/sbin/") {
 			t.Errorf("cron does not look into /usr/sbin for %q", b[0])
 		}

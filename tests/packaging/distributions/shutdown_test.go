@@ -68,7 +68,7 @@ while sleep 0.2; do :; done
 	standby.MustShell("systemctl enable --now clinit")
 	once := func(n *lab.Node, want string) {
 		t.Helper()
-		if got := n.MustShell("o2cb_ctl lock --once=24h shop job -- echo ran").Stdout; got != want {
+		if got := n.MustShell("o2cb_ctl lock --once=87600h shop job -- echo ran").Stdout; got != want {
 			t.Errorf("the job on %s prints %q, want %q", n.Name(), got, want)
 		}
 	}
