@@ -15,6 +15,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"syscall"
 
 	"github.com/o2cb-go/o2cb/internal/lazy"
@@ -141,9 +142,17 @@ func newWalk(root, path string) walk {
 	w := walk{root: filepath.Clean(cmp.Or(root, "/")), path: path}
 	if w.root != "/" {
 		w.user = os.Geteuid()
+	} else if info, err := os.Stat("/"); err == nil && inUserNamespace() {
+		w.user = int(info.Sys().(*syscall.Stat_t).Uid) // the machine's root has another number here
 	}
 	return w
 }
+
+// inUserNamespace reports whether this process sees other numbers for users than the kernel has. See user_namespaces(7).
+var inUserNamespace = sync.OnceValue(func() bool {
+	text, err := os.ReadFile("/proc/self/uid_map")
+	return err == nil && strings.Join(strings.Fields(string(text)), " ") != "0 0 4294967295"
+})
 
 // follow checks each folder and link on the way, and the last file. It ends at a name that is missing
 // or hidden: the caller's own access reports that.
