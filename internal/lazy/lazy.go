@@ -11,5 +11,16 @@ import (
 
 // Regexp returns a function that compiles the expression at its first call.
 func Regexp(expression string) func() *regexp.Regexp {
-	return sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(expression) })
+	return (&pattern{expression: expression}).get // sync.OnceValue allocates once more, at each start of each command
+}
+
+type pattern struct {
+	expression string
+	once       sync.Once
+	compiled   *regexp.Regexp
+}
+
+func (p *pattern) get() *regexp.Regexp {
+	p.once.Do(func() { p.compiled = regexp.MustCompile(p.expression) })
+	return p.compiled
 }
