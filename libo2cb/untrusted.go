@@ -5,7 +5,6 @@ package libo2cb
 import (
 	"cmp"
 	"context"
-	"errors"
 	"path/filepath"
 	"slices"
 	"time"
@@ -42,13 +41,8 @@ func Untrusted(ctx context.Context, o Options) cluster.Findings {
 	var found cluster.Findings
 	var places []string
 	for _, paths := range []func(string) []string{fixedPaths, namedPaths} { // the second can hang without hiding the first
-		all, _ := patience.Until(ctx, func() (all []*trust.Violation, _ error) { // other checks report what hangs
-			for _, path := range paths(root) {
-				if v, is := errors.AsType[*trust.Violation](trust.CheckBelow(root, path)); is {
-					all = append(all, v)
-				}
-			}
-			return all, nil
+		all, _ := patience.Until(ctx, func() ([]*trust.Violation, error) { // other checks report what hangs
+			return trust.Violations(root, paths(root)...), nil
 		})
 		for _, v := range all {
 			if !slices.Contains(places, v.Place) {

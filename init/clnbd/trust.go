@@ -3,7 +3,7 @@
 package clnbd
 
 import (
-	"errors"
+	"os"
 	"slices"
 
 	"github.com/o2cb-go/o2cb/init/clnbd/config"
@@ -12,16 +12,12 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
 )
 
-// violations returns the places through which users other than root can change some paths, each once.
-// It skips empty paths.
-func violations(paths ...string) (all []*trust.Violation) {
-	for _, path := range paths {
-		var v *trust.Violation
-		if path != "" && errors.As(trust.Check(path), &v) && !slices.ContainsFunc(all, func(old *trust.Violation) bool { return old.Place == v.Place }) {
-			all = append(all, v)
-		}
+// violations applies the rule of trust if clnbd runs as root.
+func violations(paths ...string) []*trust.Violation {
+	if os.Geteuid() != 0 {
+		return nil
 	}
-	return all
+	return trust.Violations("/", paths...)
 }
 
 // warnOfUntrusted checks the files of clnbd itself. Paths from a command line are the caller's choice.

@@ -3,7 +3,6 @@
 package hanfs
 
 import (
-	"errors"
 	"fmt"
 	"path/filepath"
 	"regexp"
@@ -43,16 +42,10 @@ func (p *Package) Untrusted() (all []error) {
 	return all
 }
 
-func (p *Package) violations(s *settings.Settings) (all []*trust.Violation) {
+func (p *Package) violations(s *settings.Settings) []*trust.Violation {
 	dir := state.Dir(s.State)
-	for _, path := range []string{s.File, filepath.Dir(p.exportsLink()), p.path("etc/exports"), p.path("etc/nfs.conf"),
-		dir.Path("nfsdcld"), dir.Path("owner"), dir.Path("scope"), dir.Path("slash"), dir.Path("hosts")} {
-		v, is := errors.AsType[*trust.Violation](trust.CheckBelow(p.root, path))
-		if is && !slices.ContainsFunc(all, func(old *trust.Violation) bool { return old.Place == v.Place }) {
-			all = append(all, v)
-		}
-	}
-	return all
+	return trust.Violations(p.root, s.File, filepath.Dir(p.exportsLink()), p.path("etc/exports"), p.path("etc/nfs.conf"),
+		dir.Path("nfsdcld"), dir.Path("owner"), dir.Path("scope"), dir.Path("slash"), dir.Path("hosts"))
 }
 
 // mistakes returns the other hazards.

@@ -104,7 +104,7 @@ func TestLeftClientOverwritesNoOtherNode(t *testing.T) {
 	}
 }
 
-// What other clients wrote while a client was still there does not make its last writes stale.
+// Other clients' writes from before a hang-up do not make the last requests stale.
 func TestDisconnectOnABusyDisk(t *testing.T) {
 	f := prepare(t, image(t, page), false, true).listen()
 	c, server, resume := f.stalled()

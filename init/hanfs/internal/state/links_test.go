@@ -15,7 +15,7 @@ func trustedDir(t *testing.T) string {
 	dir := t.TempDir()
 	must(t, os.Chmod(dir, 0o755)) // whatever the umask
 	if err := trust.Check(dir); err != nil {
-		t.Skip("TMPDIR: ", err)
+		t.Fatal("TMPDIR: ", err)
 	}
 	return dir
 }
