@@ -115,8 +115,8 @@ func (l *layerXML) addTo(images []Image) []Image {
 	return images
 }
 
-// decode is like xml.Unmarshal, but also reads UTF-16 and accepts any declared encoding.
-func decode(text []byte, into any) error {
+// newDecoder is like xml.NewDecoder, but also reads UTF-16 and accepts any declared encoding.
+func newDecoder(text []byte) *xml.Decoder {
 	for mark, order := range map[string]binary.ByteOrder{"\xff\xfe": binary.LittleEndian, "\xfe\xff": binary.BigEndian} {
 		if rest, found := bytes.CutPrefix(text, []byte(mark)); found {
 			units := make([]uint16, len(rest)/2)
@@ -128,7 +128,11 @@ func decode(text []byte, into any) error {
 	}
 	d := xml.NewDecoder(bytes.NewReader(text))
 	d.CharsetReader = func(_ string, r io.Reader) (io.Reader, error) { return r, nil } // invalid UTF-8 is still an error
-	err := d.Decode(into)
+	return d
+}
+
+func decode(text []byte, into any) error {
+	err := newDecoder(text).Decode(into)
 	if err == io.EOF {
 		return errors.New("it has no XML element")
 	}
