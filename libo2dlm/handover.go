@@ -68,7 +68,7 @@ func (h *Hold) Disown() ([]*os.File, error) {
 }
 
 func (h *Hold) disown() ([]int, error) {
-	if h.released.Load() {
+	if h.released.Swap(true) { // a concurrent Release must not close the descriptors
 		return nil, ErrReleased
 	}
 	files, err := h.resource.disown()
@@ -76,8 +76,7 @@ func (h *Hold) disown() ([]int, error) {
 		time.Sleep(delay)
 		files, err = h.resource.disown()
 	}
-	if err == nil {
-		h.released.Store(true)
+	if h.released.Store(err == nil); err == nil {
 		h.leak.forget()
 	}
 	return files, err

@@ -97,6 +97,7 @@ func (d *Domain) Lease(name string, o *LeaseOptions) *Lease {
 			l.poll = o.Poll
 		}
 	}
+	d.announce(l)
 	return l
 }
 
@@ -160,10 +161,13 @@ var ErrAsked = errors.New("another process asks for the lease")
 // Run calls work whenever this process owns the lease. When work returns, Run resigns and campaigns
 // again. When ctx ends, Run waits for work, resigns, and returns nil.
 //
+// While this process owns the lease, other processes can read info with [Lease.Owner]. It may be
+// nil, and has at most MaxValue bytes. A host name can be longer: shorten it with [Name].
+//
 // The context of work is cancelled when ctx ends, when another process asks for the lease
 // (ErrAsked), when the heartbeat stops (ErrOffline, see Domain.Lost), and when the domain is
-// closed. Other candidates wait until work returns, so it should return soon. If work returns an
-// error other than its context's error, Run returns it.
+// closed (ErrClosed). Run then returns ErrOffline or ErrClosed. It also returns any error of work
+// other than its context's error. Other candidates wait until work returns, so it should return soon.
 //
 // This process must do the work itself. When it ends, even by SIGKILL, the lease passes on as with
 // LeaseOptions.PassOn, even if programs that work has started still run.
@@ -195,6 +199,9 @@ func (l *Lease) work(ctx context.Context, work func(context.Context) error) (err
 		case <-lost:
 			end(l.domain.lostCause())
 		case <-asked:
+			if l.domain.isClosed() { // that closes asked too
+				end(ErrClosed)
+			}
 			end(ErrAsked)
 		case <-workCtx.Done():
 		}
@@ -211,7 +218,7 @@ func (l *Lease) work(ctx context.Context, work func(context.Context) error) (err
 	if cause != nil && (errors.Is(err, workCtx.Err()) || errors.Is(err, cause)) {
 		err = nil
 	}
-	if err == nil && errors.Is(cause, ErrOffline) {
+	if err == nil && (errors.Is(cause, ErrOffline) || errors.Is(cause, ErrClosed)) {
 		return cause // another node may have owned the lease before work returned
 	}
 	return err

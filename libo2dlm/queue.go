@@ -205,6 +205,9 @@ func (r *resource) admitAfterDowngrade() {
 func (d *Domain) onContention(r *resource, f func()) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	if !r.held() {
+		return // dlmtest has crashed the node since the grant
+	}
 	r.setHint(hintMutex)
 	r.signal.OnFire(f)
 	if !r.serving {

@@ -6,11 +6,13 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
+	"sync"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/internal/dlmfs"
 	"github.com/o2cb-go/o2cb/libo2dlm"
+	"github.com/o2cb-go/o2cb/libo2dlm/internal/testhook"
 )
 
 // Cluster is a simulated cluster in a directory.
@@ -33,7 +35,9 @@ func (c *Cluster) Node(domain string) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Node{Domain: d}, nil
+	n := &Node{Domain: d}
+	testhook.Observe(d, n.track)
+	return n, nil
 }
 
 // LoseValue discards a lock's value. On a cluster that happens when the node dies that last held
@@ -89,7 +93,7 @@ func (c *Cluster) Stall(domain, resource string) (resume func(), err error) {
 			return fail("fstat", err)
 		}
 		if st.Nlink > 0 {
-			return closeOnce(fd), nil
+			return sync.OnceFunc(func() { unix.Close(fd) }), nil
 		}
 		unix.Close(fd) // the gate was removed during the wait
 	}

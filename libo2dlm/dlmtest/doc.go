@@ -12,6 +12,8 @@
 //	h, err := other.TryLock("reindex", libo2dlm.Exclusive)
 //	// now the program cannot get the lock
 //
+// To test the death of the program's own node, run the program with other.Domain and call [Node.Crash].
+//
 // A simulated node joins the same directory with libo2dlm.JoinOptions.SingleNode. It holds
 // locks, waits for them and notifies their holders like another process of this machine.
 // The program sees the same Contended, ErrBusy, ErrValueLost and fencing tokens as on a

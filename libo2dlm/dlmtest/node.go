@@ -7,53 +7,37 @@ import (
 	"errors"
 	"sync"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/o2cb-go/o2cb/libo2dlm"
 )
 
-// Node is a simulated node. It has all methods of a libo2dlm.Domain. It tracks the locks and
-// leases from its own Lock, TryLock, Want and Lease methods, and releases them in Crash, Kill
-// and Close. It is safe for concurrent use.
+// Node is a simulated node. Pass its Domain to the code that is to run on it. Crash, Kill and Close
+// release the locks, mutexes, leases and permits of that code. A Node is safe for concurrent use.
 type Node struct {
 	*libo2dlm.Domain
 
-	mu       sync.Mutex
+	mu       sync.Mutex // no call of the domain is made under it
 	holds    []*libo2dlm.Hold
+	leases   []*libo2dlm.Lease
 	requests []*Request
-	leases   map[*libo2dlm.Lease]struct{}
 }
 
-// Lock calls libo2dlm.Domain.Lock and tracks the hold.
-func (n *Node) Lock(ctx context.Context, resource string, level libo2dlm.Level) (*libo2dlm.Hold, error) {
-	return n.track(n.Domain.Lock(ctx, resource, level))
-}
-
-// TryLock calls libo2dlm.Domain.TryLock and tracks the hold.
-func (n *Node) TryLock(resource string, level libo2dlm.Level) (*libo2dlm.Hold, error) {
-	return n.track(n.Domain.TryLock(resource, level))
-}
-
-func (n *Node) track(h *libo2dlm.Hold, err error) (*libo2dlm.Hold, error) {
-	if err != nil {
-		return nil, err
-	}
+// track records a new hold or lease of the domain.
+func (n *Node) track(created any) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.holds = append(n.holds, h)
-	return h, nil
+	switch v := created.(type) {
+	case *libo2dlm.Hold:
+		n.holds = append(n.holds, v)
+	case *libo2dlm.Lease:
+		n.leases = append(n.leases, v)
+	}
 }
 
-// Lease calls libo2dlm.Domain.Lease and tracks the lease.
-func (n *Node) Lease(name string, o *libo2dlm.LeaseOptions) *libo2dlm.Lease {
-	l := n.Domain.Lease(name, o)
+// tracked returns all holds, leases and requests so far, including those that have ended.
+func (n *Node) tracked() ([]*libo2dlm.Hold, []*libo2dlm.Lease, []*Request) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.leases == nil {
-		n.leases = map[*libo2dlm.Lease]struct{}{}
-	}
-	n.leases[l] = struct{}{}
-	return l
+	return n.holds, n.leases, n.requests
 }
 
 // Want requests a lock in the background and returns at once. Within half a second the holder's
@@ -74,69 +58,57 @@ func (n *Node) Want(resource string, level libo2dlm.Level) *Request {
 // Crash simulates the death of the node and closes it. Its requests are cancelled, its locks and
 // leases are released, and the values of its Exclusive locks are lost. This happens at once,
 // whereas a real cluster must first declare the node dead.
+//
+// The goroutines of the code on the node keep running, and see a closed domain:
+//
+//   - Waiting calls and later requests return libo2dlm.ErrClosed, and Domain.Lost is closed.
+//   - The methods of a Hold return libo2dlm.ErrReleased, its Token is 0, and Contended is closed.
+//   - Lease.Run cancels its work and returns libo2dlm.ErrClosed. Crash does not wait for the work.
 func (n *Node) Crash() error {
-	return n.shutdown(allLeases, func(h *libo2dlm.Hold) error {
-		err := h.SetRawValue(nil)
-		if errors.Is(err, unix.EBADF) {
-			return nil // the hold is Shared, so other nodes have the value too
-		}
-		return err
-	})
+	n.loseValues() // before the code learns of the crash and releases its locks
+	return n.shutdown(allLeases, n.loseValues)
+}
+
+func (n *Node) loseValues() {
+	holds, _, _ := n.tracked()
+	for _, h := range holds {
+		_ = h.SetRawValue(nil) // it fails if h is released, or Shared: then other nodes have the value too
+	}
 }
 
 // Kill simulates a program that ends by SIGKILL or os.Exit on a node that stays up. Its locks are
-// released, and so are its leases with PassOn. Its other leases stay on the node until Crash or
-// Close, and no other node can get them.
-func (n *Node) Kill() error {
-	err := n.shutdown((*libo2dlm.Lease).PassesOn, keepValue)
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if len(n.leases) > 0 && errors.Is(err, libo2dlm.ErrInUse) {
-		return nil
-	}
-	return err
-}
+// released, and so are its leases with PassOn. Its other leases stay on the node until Crash, Close
+// or Resign, and no other node can get them. The code on the node sees the same as after Crash.
+func (n *Node) Kill() error { return n.shutdown((*libo2dlm.Lease).PassesOn, func() {}) }
 
 // Close shuts the node down cleanly: it cancels its requests and releases its locks and leases.
 // It may be called more than once, and after Crash or Kill.
-func (n *Node) Close() error { return n.shutdown(allLeases, keepValue) }
+func (n *Node) Close() error { return n.shutdown(allLeases, func() {}) }
 
 func allLeases(*libo2dlm.Lease) bool { return true }
 
-func keepValue(*libo2dlm.Hold) error { return nil }
-
-// shutdown cancels the node's requests, resigns the leases for which resigns returns true, and
-// releases every hold after calling beforeRelease on it.
-func (n *Node) shutdown(resigns func(*libo2dlm.Lease) bool, beforeRelease func(*libo2dlm.Hold) error) error {
-	n.mu.Lock()
-	requests := n.requests
-	n.requests = nil
-	n.mu.Unlock()
+// shutdown closes the domain, resigns the leases for which resigns returns true, calls beforeRelease,
+// and releases every hold.
+func (n *Node) shutdown(resigns func(*libo2dlm.Lease) bool, beforeRelease func()) (err error) {
+	_, _, requests := n.tracked()
 	for _, r := range requests {
-		r.cancel()
-		<-r.done
+		r.Cancel()
 	}
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	var errs []error
-	for l := range n.leases {
+	_ = n.Domain.Close() // its only error is that locks are still held
+	<-n.Lost()
+	holds, leases, _ := n.tracked()
+	for _, l := range leases {
 		if resigns(l) {
-			errs = append(errs, l.Resign(context.Background()))
-			delete(n.leases, l)
+			err = errors.Join(err, l.Resign(context.Background()))
 		}
 	}
-	for _, h := range n.holds {
-		err := beforeRelease(h)
-		if errors.Is(err, libo2dlm.ErrReleased) {
-			continue
-		}
-		errs = append(errs, err)
-		if err := h.Release(); !errors.Is(err, libo2dlm.ErrReleased) {
-			errs = append(errs, err)
+	beforeRelease()
+	for _, h := range holds {
+		if failed := h.Release(); !errors.Is(failed, libo2dlm.ErrReleased) {
+			err = errors.Join(err, failed)
 		}
 	}
-	n.holds = nil
-	return errors.Join(append(errs, n.Domain.Close())...)
+	return err
 }
 
 // Request is a lock request started by [Node.Want].
@@ -161,9 +133,4 @@ func (r *Request) Hold() (*libo2dlm.Hold, error) {
 func (r *Request) Cancel() {
 	r.cancel()
 	<-r.done
-}
-
-// closeOnce returns a function that closes a descriptor when it is first called.
-func closeOnce(fd int) func() {
-	return sync.OnceFunc(func() { unix.Close(fd) })
 }

@@ -43,7 +43,8 @@ func blocks(t *testing.T, language string) (all [][2]string) {
 func TestPagePrograms(t *testing.T) {
 	for i, b := range blocks(t, "go") {
 		t.Run(fmt.Sprint(i), func(t *testing.T) {
-			plain := fmt.Sprintf("&libo2dlm.JoinOptions{SingleNode: true, Mount: %q}", t.TempDir())
+			mount := t.TempDir()
+			plain := fmt.Sprintf("&libo2dlm.JoinOptions{SingleNode: true, Mount: %q}", mount)
 			source := strings.Replace(b[0], `"shop", nil`, `"shop", `+plain, 1)
 			if source == b[0] {
 				t.Fatal("it joins no domain called shop")
@@ -76,6 +77,9 @@ func TestPagePrograms(t *testing.T) {
 			}
 			if err := cmd.Wait(); err != nil || said.String() != b[1] {
 				t.Errorf("%v, it prints %q, and the page says %q", err, said.String(), b[1])
+			}
+			if left, err := os.ReadDir(filepath.Join(mount, "shop")); err != nil || strings.Contains(source, "ReleaseAndDrop") && len(left) > 0 {
+				t.Errorf("it leaves the locks %v: %v", left, err)
 			}
 		})
 	}
