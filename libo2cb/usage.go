@@ -4,7 +4,12 @@ package libo2cb
 
 import (
 	"context"
+	"slices"
+	"time"
 
+	"github.com/o2cb-go/o2cb/internal/patience"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/debugfs"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/o2net"
 	"github.com/o2cb-go/o2cb/libo2cb/usage"
 )
 
@@ -52,9 +57,33 @@ const (
 var ErrDomainsChange = usage.ErrDomainsChange
 
 // Locks returns the holders and waiters of the locks on this node. See [usage.View.Locks].
-func (m *Manager) Locks(ctx context.Context) (_ LockReport, err error) {
+func (m *Manager) Locks(ctx context.Context) (r LockReport, err error) {
 	defer explain("locks", &err)
-	return m.usage.Locks(ctx)
+	if r, err = m.usage.Locks(ctx); r.WaitsForNode() {
+		r.SilentNodes, _ = patience.Do(ctx, time.Second, nil, m.silentNodes) // configfs blocks while a heartbeat starts
+	}
+	return r, err
+}
+
+// silentNodes returns the nodes that have missed a keepalive message, or that count as alive without a connection.
+func (m *Manager) silentNodes() (names []string, err error) {
+	c, err := m.Registered()
+	if c == nil {
+		return nil, err
+	}
+	silences, err := o2net.Silences(c)
+	if err != nil {
+		return nil, err
+	}
+	mount, _ := m.stack.DebugFS()
+	live := debugfs.Nodes(mount, "o2hb/livenodes")
+	for _, n := range c.Nodes {
+		silence, connected := silences[n.Number]
+		if silence > 2*c.Timing.KeepaliveDelay || !connected && !n.Local && slices.Contains(live, n.Number) {
+			names = append(names, n.Name)
+		}
+	}
+	return names, nil
 }
 
 // LockNames returns the sorted names of the locks that this node knows, by domain and without

@@ -44,6 +44,14 @@ func Gate(lock string) string {
 // It leaves room for a suffix of three bytes.
 func Queue(lock string) string { return hashedName(queuePrefix, lock, MaxName-3) }
 
+// QueueOf returns the [Queue] to which a helper lock belongs, or "" for another lock.
+func QueueOf(helper string) string {
+	if !strings.HasPrefix(helper, queuePrefix) {
+		return ""
+	}
+	return helper[:min(len(helper), MaxName-3)]
+}
+
 func hashedName(prefix, lock string, length int) string {
 	sum := sha256.Sum256([]byte(lock))
 	return prefix + hex.EncodeToString(sum[:])[:length-len(prefix)]

@@ -5,7 +5,6 @@ package procfs
 import (
 	"bytes"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -53,14 +52,5 @@ func ReadStat(dir string) (Stat, error) {
 
 // Sleeps returns how often the thread in a directory has gone to sleep.
 func Sleeps(dir string) string {
-	text, err := os.ReadFile(filepath.Join(dir, "status"))
-	if err != nil {
-		return ""
-	}
-	for line := range strings.Lines(string(text)) {
-		if n, ok := strings.CutPrefix(line, "voluntary_ctxt_switches:"); ok {
-			return strings.TrimSpace(n)
-		}
-	}
-	return ""
+	return field(filepath.Join(dir, "status"), "voluntary_ctxt_switches:")
 }

@@ -37,6 +37,9 @@ type LockReport struct {
 	DomainsChange bool `json:"domains_change"`
 	// Waiters wait in the kernel for a lock that is not known.
 	Waiters []LockWaiter `json:"waiters"`
+	// SilentNodes do not answer, and are not declared dead yet. Any request can wait for them, even for
+	// a free lock. Only libo2cb.Manager.Locks sets this, and only if a process waits for another node.
+	SilentNodes []string `json:"silent_nodes,omitempty"`
 }
 
 // LockDomain is a lock domain that this node has joined.
@@ -67,18 +70,23 @@ type LockHolder struct {
 	// Cached reports that the process has released the lock but caches it briefly, because it takes
 	// it repeatedly. Another process or node that wants the lock gets it at once.
 	Cached bool `json:"cached,omitempty"`
+	// Stopped is "signal", "debugger" or "cgroup" if that has stopped the process. Resume is then the
+	// shell command that lets it continue.
+	Stopped string `json:"stopped,omitempty"`
+	Resume  string `json:"resume,omitempty"`
 }
 
 // String returns the holder as "12 prog (cached)".
 func (h LockHolder) String() string {
-	text := fmt.Sprintf("%d %s", h.PID, program(h.Command, h.Job))
-	if h.Unguarded {
-		text += " (without flock)"
+	return fmt.Sprintf("%d %s", h.PID, program(h.Command, h.Job)) +
+		mark(h.Unguarded, "without flock") + mark(h.Cached, "cached") + mark(h.Stopped != "", "stopped")
+}
+
+func mark(applies bool, text string) string {
+	if !applies {
+		return ""
 	}
-	if h.Cached {
-		text += " (cached)"
-	}
-	return text
+	return " (" + text + ")"
 }
 
 // LockWaiter is a process that waits for a lock.
@@ -88,17 +96,22 @@ type LockWaiter struct {
 	Job     string    `json:"job,omitempty"`   // the command that the process will run, if it is o2cb_ctl lock
 	Level   LockLevel `json:"level,omitempty"` // empty when it is not known
 	// Kernel reports that the process waits in the kernel for another node, where no signal reaches
-	// it. Otherwise it waits for a process of this node.
+	// it. Otherwise it waits for a process of this node, or is stopped.
 	Kernel bool `json:"kernel"`
+	// Queue is the place of the process in the queue of libo2dlm.JoinOptions.Fair: "first", "waiting", or
+	// empty for none. A request that has timed out keeps its place until its turn comes.
+	Queue   string `json:"queue,omitempty"`
+	Stopped string `json:"stopped,omitempty"` // as in LockHolder
+	Resume  string `json:"resume,omitempty"`
 }
+
+// The values of LockWaiter.Queue.
+const queueFirst, queueWaiting = "first", "waiting"
 
 // String returns the waiter as "12 prog (in the kernel)".
 func (w LockWaiter) String() string {
-	text := fmt.Sprintf("%d %s", w.PID, program(w.Command, w.Job))
-	if w.Kernel {
-		text += " (in the kernel)"
-	}
-	return text
+	return fmt.Sprintf("%d %s", w.PID, program(w.Command, w.Job)) +
+		mark(w.Kernel, "in the kernel") + mark(w.Queue != "", w.Queue+" in the queue") + mark(w.Stopped != "", "stopped")
 }
 
 // UnknownDomainError reports that this node has not joined a lock domain.
@@ -141,6 +154,7 @@ func (v *View) Locks(ctx context.Context) (LockReport, error) {
 			t.resource(domain, resource)
 		}
 	}
+	var tickets []ticket
 	err = v.eachLock(ctx, mounts, nil, func(pid int, l lock) {
 		t.domain(l.domain)
 		switch command := procfs.Command(v.proc.Process(pid)); {
@@ -148,6 +162,9 @@ func (v *View) Locks(ctx context.Context) (LockReport, error) {
 		case l.open == "":
 			t.resource(l.domain, l.resource).ask(pid, command)
 		default:
+			if l.queue != "" {
+				tickets = append(tickets, ticket{l, LockWaiter{PID: pid, Command: command}})
+			}
 			t.resource(l.domain, l.resource).add(pid, command, l)
 		}
 	})
@@ -158,19 +175,29 @@ func (v *View) Locks(ctx context.Context) (LockReport, error) {
 	if err != nil {
 		return LockReport{}, err
 	}
-	r := LockReport{Domains: []LockDomain{}, DomainsChange: changing, Waiters: t.addWaiting(waiting)}
+	r := LockReport{Domains: []LockDomain{}, DomainsChange: changing, Waiters: t.addTickets(tickets, t.addWaiting(waiting))}
 	for _, domain := range slices.Sorted(maps.Keys(t)) {
 		r.Domains = append(r.Domains, t.report(domain))
 	}
-	v.addJobs(&r)
+	v.describeProcesses(&r)
 	return r, nil
 }
 
-// addJobs says what the processes run that are o2cb_ctl lock.
-func (v *View) addJobs(r *LockReport) {
+// describeProcesses adds the job of each process, and what has stopped it.
+func (v *View) describeProcesses(r *LockReport) {
+	known := map[int]LockHolder{} // a process may have thousands of locks
+	describe := func(pid int, command string) (job, stopped, resume string) {
+		p, ok := known[pid]
+		if !ok {
+			p.Job = v.job(pid, command)
+			p.Stopped, p.Resume = v.proc.Stopped(pid)
+			known[pid] = p
+		}
+		return p.Job, p.Stopped, p.Resume
+	}
 	waiting := func(all []LockWaiter) {
 		for i, w := range all {
-			all[i].Job = v.job(w.PID, w.Command)
+			all[i].Job, all[i].Stopped, all[i].Resume = describe(w.PID, w.Command)
 		}
 	}
 	waiting(r.Waiters)
@@ -178,7 +205,7 @@ func (v *View) addJobs(r *LockReport) {
 		for _, l := range d.Resources {
 			waiting(l.Waiters)
 			for i, h := range l.Holders {
-				l.Holders[i].Job = v.job(h.PID, h.Command)
+				l.Holders[i].Job, l.Holders[i].Stopped, l.Holders[i].Resume = describe(h.PID, h.Command)
 			}
 		}
 	}
@@ -224,6 +251,14 @@ func (v *View) listLocks(ctx context.Context, mounts *procfs.Mounts) (map[string
 			}
 		}
 		return all, nil
+	})
+}
+
+// WaitsForNode reports whether a process waits for another node, in the kernel or in a queue.
+func (r LockReport) WaitsForNode() bool {
+	waits := func(w LockWaiter) bool { return w.Kernel || w.Queue == queueWaiting }
+	return slices.ContainsFunc(r.Waiters, waits) || slices.ContainsFunc(r.Domains, func(d LockDomain) bool {
+		return slices.ContainsFunc(d.Resources, func(l LockResource) bool { return slices.ContainsFunc(l.Waiters, waits) })
 	})
 }
 

@@ -120,6 +120,39 @@ func (t lockTable) addWaiting(all []Waiter) []LockWaiter {
 	return left
 }
 
+// ticket is a helper lock of a queue, and the process that has it open.
+type ticket struct {
+	lock
+	waiter LockWaiter
+}
+
+// addTickets gives the waiters their places in the queues. The process of a request that has timed out
+// has only its ticket, and becomes a waiter here. It takes and returns the waiters whose lock is not known.
+func (t lockTable) addTickets(tickets []ticket, unknown []LockWaiter) []LockWaiter {
+	before, queues := slices.Clone(unknown), map[[2]string]*lockState{}
+	for domain, locks := range t {
+		for name, s := range locks {
+			queues[[2]string{domain, dlmfs.Queue(name)}] = s
+		}
+	}
+	for _, k := range tickets {
+		same := func(w LockWaiter) bool { return w.PID == k.waiter.PID }
+		to := &unknown
+		if s := queues[[2]string{k.domain, dlmfs.QueueOf(k.resource)}]; s != nil {
+			to = &s.waiters
+			unknown = slices.DeleteFunc(unknown, func(w LockWaiter) bool { return same(w) && w.Queue == "" })
+		}
+		if !slices.ContainsFunc(*to, same) {
+			*to = append(*to, k.waiter)
+		}
+		w := &(*to)[slices.IndexFunc(*to, same)]
+		if w.Kernel = w.Kernel || slices.ContainsFunc(before, same); w.Queue != queueFirst {
+			w.Queue = k.queue
+		}
+	}
+	return unknown
+}
+
 // behindGate returns the lock whose gate, alone of all gates, a process holds.
 func (t lockTable) behindGate(pid int) (found *lockState) {
 	for _, locks := range t {

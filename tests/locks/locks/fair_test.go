@@ -31,6 +31,8 @@ func TestFair(t *testing.T) {
 		{"cancel and kill", testFairLeavers},
 		{"foreign value and remove", testFairRemove},
 		{"without the option or configfs", testFairBypass},
+		{"locks explains a stopped process", testExplainStopped},
+		{"locks explains a dead node", testExplainDeadNode}, // last, because the node stays off
 	})
 }
 

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"text/tabwriter"
 
 	"github.com/spf13/cobra"
@@ -27,7 +28,7 @@ func newLocks(env *front.Env) *cobra.Command {
 		Short: "Show who holds and who waits for cluster-wide locks on this node",
 		Long: `locks shows the lock domains that this node has joined, or only DOMAIN: their locks,
 the level at which each is held, and the processes of this node that hold it or wait
-for it. It changes nothing, takes no lock, and never waits longer than a second.
+for it. It changes nothing, takes no lock, and never waits longer than two seconds.
 Without root it shows only your own processes.
 
 A lock without a holder here may be held on another node, or cached by this one. A
@@ -35,6 +36,9 @@ process that takes a lock again and again keeps it for some milliseconds after i
 and gives it to any other process that wants it. It is shown as cached then. A
 process that waits in the kernel waits for another node, and no signal reaches it. Only
 for programs that use libo2dlm, such as lock, locks knows which lock they wait for.
+
+If a free lock is not granted, type locks on each node. It shows who is first in
+the queue, which processes are stopped, and which nodes do not answer.
 
 With --watch it prints again whenever something has changed, until an interrupt; with
 --json, one document after the other.
@@ -99,8 +103,38 @@ func printLocks(out io.Writer, report libo2cb.LockReport) error {
 	if len(report.Waiters) > 0 {
 		cli.Printf(w, "waiting for a lock that is not known: %s\n", usage.List(report.Waiters))
 	}
+	printCauses(w, report)
 	if os.Geteuid() != 0 {
 		fmt.Fprintln(w, "only your own processes are shown; run as root to see all")
 	}
 	return w.Flush()
+}
+
+// printCauses says what can keep a lock from being granted, and what to type.
+func printCauses(w io.Writer, report libo2cb.LockReport) {
+	said := map[int]bool{}
+	stopped := func(pid int, cause, resume string) {
+		if cause != "" && !said[pid] {
+			said[pid] = true
+			cli.Printf(w, "process %d is stopped by a %s, and keeps its locks and its place in a queue; to resume it, type: %s\n", pid, cause, resume)
+		}
+	}
+	waiters := slices.Clone(report.Waiters)
+	for _, d := range report.Domains {
+		for _, l := range d.Resources {
+			waiters = append(waiters, l.Waiters...)
+			for _, p := range l.Holders {
+				stopped(p.PID, p.Stopped, p.Resume)
+			}
+		}
+	}
+	for _, p := range waiters {
+		stopped(p.PID, p.Stopped, p.Resume)
+	}
+	for _, node := range report.SilentNodes {
+		cli.Printf(w, "node %s does not answer, so even free locks can stall until it does or is declared dead; check that node and its network\n", node)
+	}
+	if len(report.SilentNodes) == 0 && report.WaitsForNode() {
+		fmt.Fprintln(w, "another node holds a lock or is ahead in its queue; type on the other nodes: o2cb_ctl locks")
+	}
 }

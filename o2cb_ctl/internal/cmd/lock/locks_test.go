@@ -39,11 +39,28 @@ billing  idle      -          -                                     -
 empty    -         -          -                                     -
 a process is joining or leaving a domain or removing a lock: only locks that are open are shown
 waiting for a lock that is not known: 16 y (in the kernel)
+another node holds a lock or is ahead in its queue; type on the other nodes: o2cb_ctl locks
 `
 	squeeze := func(s string) string { return strings.Join(strings.Fields(s), " ") }
 	got, _, _ := strings.Cut(out.String(), "only your own processes are shown")
 	if squeeze(got) != squeeze(want) {
 		t.Errorf("printed is\n%s\nwant\n%s", got, want)
+	}
+}
+
+// A stopped process is named once, and a node that does not answer replaces the general advice.
+func TestPrintCauses(t *testing.T) {
+	r := report()
+	r.SilentNodes = []string{"web2"}
+	holder := &r.Domains[0].Resources[0].Holders[0]
+	holder.Stopped, holder.Resume = "debugger", "kill 7"
+	r.Waiters = append(r.Waiters, libo2cb.LockWaiter{PID: holder.PID, Stopped: holder.Stopped, Resume: holder.Resume})
+	const want = `process 12 is stopped by a debugger, and keeps its locks and its place in a queue; to resume it, type: kill 7
+node web2 does not answer, so even free locks can stall until it does or is declared dead; check that node and its network
+`
+	var out bytes.Buffer
+	if printCauses(&out, r); out.String() != want {
+		t.Errorf("printed is\n%s\nwant\n%s", &out, want)
 	}
 }
 
