@@ -15,6 +15,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 	"github.com/o2cb-go/o2cb/libo2cb/fencefile"
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
 )
@@ -25,8 +26,9 @@ const ArchiveFolder = "/var/lib/clinit/replaced"
 // mostArchives is how many are kept.
 const mostArchives = 20
 
-// files returns the paths of the files of the machine below root, from there.
-func files(root string) ([]string, error) {
+// files returns the paths of the files of the machine below root, from there. They include the definitions of the
+// guests in its own table and in the next one.
+func files(root, nextTable string) ([]string, error) {
 	path, err := settings.Path(root)
 	if err != nil {
 		return nil, err
@@ -35,6 +37,15 @@ func files(root string) ([]string, error) {
 	names := []string{ClusterFile[1:], TableFile[1:], rel}
 	for _, name := range nfsNames(root) {
 		names = append(names, nfsPath(name)[1:])
+	}
+	own, _ := read(filepath.Join(root, TableFile)) // add reports the error
+	for _, c := range []Config{{Table: own.Text}, {Table: nextTable}} {
+		err = errors.Join(err, c.ReadDefinitions(root))
+		for _, path := range slices.Sorted(maps.Keys(*c.Guests)) {
+			if name := filepath.Clean(path)[1:]; !slices.Contains(names, name) {
+				names = append(names, name)
+			}
+		}
 	}
 	// Write has read the folder if it is going to change it.
 	if folder, unreadable := fencefile.Read(root); unreadable == nil {
@@ -46,8 +57,8 @@ func files(root string) ([]string, error) {
 }
 
 // keep writes an archive of the files that are there.
-func keep(root string) (string, error) {
-	names, err := files(root)
+func keep(root, nextTable string) (string, error) {
+	names, err := files(root, nextTable)
 	if err != nil {
 		return "", err
 	}
@@ -122,9 +133,9 @@ func Undo(ctx context.Context, root string) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("%s: %w", last, err)
 	}
-	names, err := files(root)
+	names, err := files(root, "")
 	if err == nil {
-		_, err = keep(root)
+		_, err = keep(root, texts[TableFile[1:]].text)
 	}
 	if err != nil {
 		return "", err
@@ -132,6 +143,10 @@ func Undo(ctx context.Context, root string) (string, error) {
 	for name, f := range texts {
 		if node, isFence := strings.CutPrefix("/"+name, fencefile.Dir+"/"); isFence {
 			err = errors.Join(err, fencefile.Write(root, node, []byte(f.text)))
+			continue
+		}
+		if (cltab.Guest{File: "/" + name}).Copied() {
+			err = errors.Join(err, restoreDefinition(ctx, root, "/"+name, f.text))
 			continue
 		}
 		if _, isNFS := nfsName("/" + name); !isNFS && !slices.Contains(names, name) {
@@ -150,7 +165,7 @@ func Added(root, archive string) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	names, err := files(root)
+	names, err := files(root, "")
 	var added []string
 	for _, name := range names {
 		_, kept := texts[name]

@@ -65,6 +65,10 @@ type Config struct {
 		Access Access
 	} `json:"nfs,omitempty"`
 
+	// Guests holds the definitions of guests, by their paths. Read leaves it nil too; see ReadDefinitions. Write ignores
+	// a file that Table does not name. The copies are private.
+	Guests *map[string][]byte `json:"guests,omitempty"`
+
 	// Manual reports that the source machine does not start the cluster at boot. Each node decides
 	// that for itself.
 	Manual bool `json:"manual,omitempty"`
@@ -212,8 +216,8 @@ type pair struct {
 // that differ.
 //
 // A file that c lacks is ignored. A file differs if it is private in c and public in other, and so
-// does a fence file that only other has. StorageFencing, FenceAfter, FenceRestart, Notify, Fence
-// and NFS are compared only if both configurations include them.
+// does a fence file that only other has. StorageFencing, FenceAfter, FenceRestart, Notify, Fence,
+// NFS and Guests are compared only if both configurations include them.
 func (c Config) Differences(other Config, node string) []Difference {
 	var all []Difference
 	for _, f := range append([]pair{
@@ -232,7 +236,7 @@ func (c Config) Differences(other Config, node string) []Difference {
 	if c.notifyDiffers(other) {
 		all = append(all, Difference{settings.Notify, fmt.Sprintf("%s:%s becomes %s\n", node, settings.Notify, recipient.Redact(c.Notify))})
 	}
-	return append(all, c.fenceDifferences(other, node)...)
+	return slices.Concat(all, c.definitionDifferences(other, node), c.fenceDifferences(other, node))
 }
 
 // Nodes returns the nodes of the configured cluster. If there are several clusters, it uses the one

@@ -6,9 +6,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 
+	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 	"github.com/o2cb-go/o2cb/libo2cb/fencefile"
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
@@ -30,12 +32,18 @@ func (c Config) Write(ctx context.Context, root string) (archive string, err err
 	if err == nil && c.NFS != nil {
 		err = now.ReadPackages(root)
 	}
+	defined := Config{Table: c.Table} // the machine's own table may not name the files yet
+	if err == nil && c.Guests != nil {
+		err = defined.ReadDefinitions(root)
+		now.Guests = defined.Guests
+	}
 	if err != nil {
 		return "", err
 	}
+	guests := c.changedDefinitions(now)
 	changes, err := c.changes(now)
 	if err == nil {
-		err = c.Check().Err()
+		err = append(c.Check(), guests.CheckDefinitions(root)...).Err()
 	}
 	if err != nil {
 		return "", err
@@ -43,10 +51,10 @@ func (c Config) Write(ctx context.Context, root string) (archive string, err err
 	if len(c.Differences(now, "")) == 0 {
 		return "", nil
 	}
-	if archive, err = keep(root); err != nil {
+	if archive, err = keep(root, c.Table); err != nil {
 		return "", fmt.Errorf("keep the old configuration: %w", err)
 	}
-	if err := c.writeNFS(ctx, root, now); err != nil { // before the table, whose groups need them
+	if err := errors.Join(c.writeNFS(ctx, root, now), guests.writeDefinitions(ctx, root)); err != nil { // before the table, whose groups need them
 		return archive, err
 	}
 	path, err := settings.Path(root)
@@ -59,14 +67,29 @@ func (c Config) Write(ctx context.Context, root string) (archive string, err err
 	return archive, errors.Join(err, replace(ctx, root, ClusterFile, c.Cluster, c.ClusterAccess), replace(ctx, root, TableFile, c.Table, c.TableAccess))
 }
 
+// makeFolder is like os.MkdirAll, but the new folders survive a power cut.
+func makeFolder(path string) error {
+	if _, err := os.Stat(path); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if err := makeFolder(filepath.Dir(path)); err != nil {
+		return err
+	}
+	parent, err := os.Open(filepath.Dir(path))
+	if err != nil {
+		return err
+	}
+	return errors.Join(os.MkdirAll(path, 0o755), parent.Sync(), parent.Close())
+}
+
 // replace writes a file of the machine below root. A new table is private unless it is known to be public.
 func replace(ctx context.Context, root, name, text string, access Access) (err error) {
 	if text == "" {
 		return nil
 	}
 	path, err := textfile.Resolve(filepath.Join(root, name))
-	if err == nil && filepath.Dir(name) == nfsFolder {
-		err = os.MkdirAll(filepath.Join(root, nfsFolder), 0o755)
+	if err == nil && (filepath.Dir(name) == nfsFolder || cltab.Guest{File: name}.Copied()) {
+		err = makeFolder(filepath.Dir(path))
 	}
 	if err != nil {
 		return &textfile.Error{Op: "write", Path: filepath.Join(root, name), Err: err}

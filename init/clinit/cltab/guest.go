@@ -40,6 +40,21 @@ type Guest struct {
 	MigrateURI     string        // where the guest's memory is sent, with the same words; may be empty
 	StopTimeout    time.Duration // from the ACPI shutdown to the forced stop
 	MigrateTimeout time.Duration // when a migration is aborted
+
+	// Proposed is the text that is about to be copied to File. The checks use it in place of the file. Parse leaves it empty.
+	Proposed string `json:"-"`
+}
+
+// Copied reports whether clbuild copies the definition to the other nodes. That applies to an XML file below /etc,
+// unless libvirt owns it. The suffix keeps the text out of files that a shell or cron would run.
+func (g Guest) Copied() bool {
+	path := filepath.Clean(g.File)
+	return strings.HasPrefix(path, "/etc/") && !strings.HasPrefix(path, "/etc/libvirt/qemu/") && strings.HasSuffix(path, ".xml")
+}
+
+// CopiedGuests returns one line for each guest whose definition is copied to the other nodes.
+func (t *Table) CopiedGuests() []Line {
+	return slices.DeleteFunc(slices.Clone(t.Lines), func(l Line) bool { return l.GuestAction() != GuestStart || !l.Guest.Copied() })
 }
 
 const (

@@ -7,11 +7,13 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/o2cb-go/o2cb/init/clinit/build"
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
+	"github.com/o2cb-go/o2cb/internal/shellword"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision/machine"
 )
 
@@ -40,7 +42,7 @@ func (s *session) lookAtClinit(ctx context.Context, m *members, n *newcomer) err
 	table, _ := cltab.Parse(build.TableFile, cmp.Or(s.ownTable, c.Table))
 	s.lookAtUnits(n, table)
 	if s.ownTable != "" {
-		c.Table, c.Running, c.Enabled = "", false, false
+		c.Table, c.Guests, c.Running, c.Enabled = "", nil, false, false
 	} else if len(older) > 0 && !c.Running {
 		s.leave(n.node, fmt.Sprintf("The older o2cb on %s does not report whether clinit runs there. If it does, type on %s:", strings.Join(namesOf(older), ", "), n.name),
 			"scp -p "+older[0].name+":/etc/cltab /etc/cltab", startClinit)
@@ -61,6 +63,12 @@ func (s *session) lookAtClinit(ctx context.Context, m *members, n *newcomer) err
 			"If %s is to run the groups of the cluster, add them to its table, and type there:", source.name, n.name), startClinit)
 		return nil
 	}
+	if c.Table != "" && (c.Guests == nil || there.Guests == nil) {
+		c.Guests = nil
+		for _, l := range table.CopiedGuests() {
+			s.leaveDefinition(n.node, source, l.Guest.File)
+		}
+	}
 	// A second copy of a database on the shared volume would destroy it. A group that all members run is safe to copy.
 	everywhere := len(m.all) > 1 && !slices.ContainsFunc(m.all, func(member *node) bool {
 		return states[member].Table != c.Table || !states[member].Running
@@ -75,6 +83,16 @@ func (s *session) lookAtClinit(ctx context.Context, m *members, n *newcomer) err
 	}
 	n.clinit = c
 	return nil
+}
+
+// leaveDefinition asks the user to copy the definition of a guest, because one of the two nodes cannot.
+func (s *session) leaveDefinition(to, from *node, path string) {
+	s.leave(to, "An older o2cb does not copy the definitions of guests. Type there:", copyCommand(from, path))
+}
+
+// copyCommand returns the command that fetches a file from a node.
+func copyCommand(from *node, path string) string {
+	return fmt.Sprintf("mkdir -p %s && scp -p %s:%s %[3]s", shellword.Quote(filepath.Dir(path)), from.name, shellword.Quote(path))
 }
 
 // lookAtUnits finds the units that the new machine has to take away from systemd.
@@ -130,6 +148,9 @@ func describeClinit(c machine.Clinit) string {
 	does := "get /etc/cltab"
 	if c.Access == build.Private {
 		does += " (private)"
+	}
+	for _, path := range slices.Sorted(maps.Keys(c.Guests)) {
+		does += ", " + path
 	}
 	if c.Table == "" {
 		return "get the files in /etc/hanfs"

@@ -115,13 +115,23 @@ func (a *addition) compareTables(found *problems) {
 			found.add(a.own.name, "/etc/hanfs/"+a.group+".conf is missing", "o2cb_ctl hanfs sample --help shows how to write it")
 		}
 	}
+	defined := build.Config{Table: strings.Join(a.lines, "\n")}
+	if err := defined.ReadDefinitions("/"); err != nil {
+		found.add(a.own.name, err.Error(), "make the file readable")
+	}
 	_, ownRest := service.Split(own.Table, a.group)
 	for _, n := range a.all {
 		t := a.tables[n]
 		has, rest := service.Split(t.Table, a.group)
 		missing, ok := service.Missing(has, a.lines)
 		a.missing[n] = missing
-		t.next = machine.Clinit{Table: service.Append(t.Table, missing), Access: t.Access, Packages: packages, Private: own.Private}
+		t.next = machine.Clinit{Table: service.Append(t.Table, missing), Access: t.Access, Packages: packages, Private: own.Private, Guests: defined.Definitions()}
+		if t.Guests == nil {
+			for path := range t.next.Guests {
+				a.leaveDefinition(n, a.own, path)
+			}
+			t.next.Guests = nil
+		}
 		if own.Access == build.Private || slices.ContainsFunc(missing, service.HasSecret) {
 			t.next.Access = build.Private
 		} else if t.Table == "" {
@@ -189,6 +199,9 @@ func (a *addition) checkNode(n *node, found *problems) {
 	for _, f := range t.check.Findings {
 		switch {
 		case !slices.Contains(a.lines, lineOf(t.next.Table, f.Line)):
+		case t.Guests == nil && a.tables[a.own].next.Guests[strings.TrimSuffix(f.Found, " does not exist")] != nil:
+			found.add(n.name, f.Found+", and its older o2cb does not copy it", "type there: "+copyCommand(a.own, a.spec.Values("guest")[0]))
+			blocked = true
 		case f.Severity == cluster.SeverityError || f.Code == cltab.CodeEscapes || f.Code == cltab.CodeNames || f.Code == trust.Code:
 			found.add(n.name, f.Found, asOption.Replace(f.Mend))
 			blocked = true
@@ -253,6 +266,11 @@ func (a *addition) steps() []Step {
 		t := a.tables[n]
 		if text, is := t.next.Packages[a.group]; is && text != t.Packages[a.group] {
 			steps = addStep(steps, n, "get /etc/hanfs/"+a.group+".conf from "+a.own.name)
+		}
+		for path, text := range t.next.Guests {
+			if n != a.own && !slices.Equal(text, t.Guests[path]) {
+				steps = addStep(steps, n, "get "+path+" from "+a.own.name)
+			}
 		}
 		if t.next.Access == build.Private && t.Access != build.Private {
 			steps = addStep(steps, n, "let only root read "+build.TableFile+", which may contain a password")

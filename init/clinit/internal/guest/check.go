@@ -25,6 +25,12 @@ func (m *mistake) Error() string { return m.found + ": " + m.fix }
 
 // load reads the definition of a guest.
 func load(name, file string) (guestlock.Domain, *mistake) {
+	return loadProposed(name, cltab.Guest{File: file})
+}
+
+// loadProposed is like load, but prefers the text that is about to replace the file.
+func loadProposed(name string, g cltab.Guest) (guestlock.Domain, *mistake) {
+	file := g.File
 	const expected = "the XML definition of a libvirt guest"
 	// The definition may have a password. The file may be its only copy, so a virsh that fails must not empty it.
 	write := fmt.Sprintf("(umask 077; virsh dumpxml --inactive --security-info %s >%s.new && mv %[2]s.new %[2]s)", shellword.Quote(name), shellword.Quote(file))
@@ -33,6 +39,11 @@ func load(name, file string) (guestlock.Domain, *mistake) {
 	}
 	text, err := os.ReadFile(file)
 	switch {
+	case g.Proposed != "":
+		text = []byte(g.Proposed)
+	case errors.Is(err, fs.ErrNotExist) && g.Copied():
+		return guestlock.Domain{}, &mistake{file + " does not exist", expected,
+			"correct the path, or get it with clbuild from the node that has it, or type: mkdir -p " + shellword.Quote(filepath.Dir(file)) + " && " + write}
 	case errors.Is(err, fs.ErrNotExist):
 		return guestlock.Domain{}, &mistake{file + " does not exist", expected, "mount its volume, correct the path, or type: " + write}
 	case err != nil:
@@ -81,7 +92,7 @@ func Check(root, node string, table *cltab.Table) (findings conf.Findings) {
 		lacks := func(found, expected, fix string) {
 			findings = append(findings, cluster.Violation{Severity: cluster.SeverityWarning, Code: cltab.CodeMissing, Found: found, Expected: expected, Mend: fix}.At(l.Pos.File, l.Pos.Line, l.Pos.Column))
 		}
-		if d, wrong := load(l.Group, l.Guest.File); wrong != nil {
+		if d, wrong := loadProposed(l.Group, l.Guest); wrong != nil {
 			report(cluster.SeverityError, wrong)
 		} else {
 			report(cluster.SeverityError, unshared(locks, d))

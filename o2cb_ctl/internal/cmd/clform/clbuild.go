@@ -31,7 +31,7 @@ func newBuilder(std cli.Streams) *builder {
 	b := &builder{}
 	b.call = newCall(std, &cobra.Command{
 		Use: Clbuild,
-		Long: "clbuild checks this node's cluster.conf, cltab, NFS packages, fence files and settings on all nodes. " +
+		Long: "clbuild checks this node's cluster.conf, cltab, guests, NFS packages, fence files and settings on all nodes. " +
 			"It says which groups restart, and asks. Then it copies the files, and reloads them on all nodes.",
 		Annotations: map[string]string{
 			cli.Forms: "clbuild  check, ask, copy and reload",
@@ -137,14 +137,14 @@ func (b *builder) agree(ctx context.Context, question string) error {
 	return b.Ask(ctx, question, errDifferent)
 }
 
-// readAll returns this node's configuration with its fence files and NFS packages.
+// readAll returns this node's configuration with its fence files, definitions and NFS packages.
 func readAll() (build.Config, error) {
 	config, err := build.Read("/")
 	if err == nil {
 		config.Fence, err = fencefile.Read("/")
 	}
 	if err == nil {
-		err = config.ReadPackages("/")
+		err = errors.Join(config.ReadPackages("/"), config.ReadDefinitions("/"))
 	}
 	return config, err
 }

@@ -47,6 +47,11 @@ func (t *target) compare(here build.Config, verbose bool) {
 			say("its older o2cb %s, so %s is not copied; upgrade it, and run clbuild again", newer.reason, newer.name)
 		}
 	}
+	for _, file := range slices.Sorted(maps.Keys(here.Definitions())) {
+		if there.Guests == nil {
+			say("its older o2cb ignores the definitions of guests, so %s is not copied; upgrade it, and run clbuild again", file)
+		}
+	}
 	if there.Fence != nil && len(there.Fence.Files) > 0 && !here.Fence.Exists {
 		say("it has %s, which this node lacks; to get the files, run clbuild there", fencefile.Dir)
 	}

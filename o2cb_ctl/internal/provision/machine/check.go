@@ -52,14 +52,20 @@ type TableCheck struct {
 	Left    []string // the groups that run without it
 }
 
-// CheckTable checks a table and the NFS packages that the machine is about to get. It changes nothing.
+// CheckTable checks a table, the definitions and the NFS packages that the machine is about to get. It changes nothing.
 func (m *Machine) CheckTable(ctx context.Context, c Clinit) (t TableCheck, err error) {
 	table, findings := cltab.Parse(build.TableFile, c.Table)
 	preview, err := clinit.PreviewTable(m.client().Config, c.Table)
 	if err != nil {
 		return t, err
 	}
+	for i, l := range table.Lines {
+		table.Lines[i].Guest.Proposed = string(c.Guests[l.Guest.File])
+	}
 	checked := clinit.Check(ctx, table)
+	for _, f := range c.addTo(build.Config{}).CheckDefinitions(m.root) { // Check may have found the same
+		checked = append(slices.DeleteFunc(checked, func(old conf.Finding) bool { return old.Line == f.Line && old.Code == f.Code }), f)
+	}
 	t = TableCheck{Findings: append(findings, checked...), Obstacles: clinit.CheckStandby(ctx, c.Table, c.Packages, checked),
 		Effects: preview.Effects, Pending: preview.Changed, Running: preview.Running, Left: preview.Left}
 	t.noteFindings(table, slices.Concat(t.Findings, preview.Refused))
@@ -153,7 +159,7 @@ func (m *Machine) CheckConfig(ctx context.Context, c build.Config) (TableCheck, 
 	for name, text := range c.Packages() {
 		now.SetPackage(name, text, "")
 	}
-	files := Clinit{Table: cmp.Or(c.Table, now.Table), Packages: now.Packages()}
+	files := Clinit{Table: cmp.Or(c.Table, now.Table), Packages: now.Packages(), Guests: c.Definitions()}
 	t, err := m.CheckTable(ctx, files)
 	if err != nil {
 		return t, err

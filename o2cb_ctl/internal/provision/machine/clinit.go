@@ -31,11 +31,13 @@ type Clinit struct {
 
 	Packages map[string]string `json:",omitempty"` // the texts of the files in /etc/hanfs, by the names of the NFS packages
 	Private  []string          `json:",omitempty"` // the packages whose files not every user can read
+
+	Guests map[string][]byte // the definitions that are copied, by their paths; nil from a version that copies none
 }
 
-// addTo returns a configuration with the table and the NFS packages of c.
+// addTo returns a configuration with the table, the definitions and the NFS packages of c.
 func (c Clinit) addTo(config build.Config) build.Config {
-	config.Table, config.TableAccess, config.NFS = c.Table, c.Access, nil
+	config.Table, config.TableAccess, config.NFS, config.Guests = c.Table, c.Access, nil, &c.Guests
 	for name, text := range c.Packages {
 		access := build.Public
 		if slices.Contains(c.Private, name) {
@@ -46,7 +48,7 @@ func (c Clinit) addTo(config build.Config) build.Config {
 	return config
 }
 
-// writeTable writes the NFS packages of c, and then the table. Other packages stay. Nothing uses the files yet.
+// writeTable writes the definitions and the NFS packages of c, and then the table. Other packages stay. Nothing uses the files yet.
 func (m *Machine) writeTable(ctx context.Context, c Clinit) error {
 	config, err := build.Read(m.root)
 	if err != nil {
@@ -90,16 +92,16 @@ func (m *Machine) client() *clinit.Client {
 	return &clinit.Client{Config: clinit.Config{Table: m.path(build.TableFile), Dir: m.path("/run/clinit")}}
 }
 
-// LookAtClinit returns the table, the NFS packages and the state of the service.
+// LookAtClinit returns the table, the definitions, the NFS packages and the state of the service.
 func (m *Machine) LookAtClinit(ctx context.Context, _ struct{}) (c Clinit, err error) {
 	config, err := build.Read(m.root)
 	if err == nil {
-		err = config.ReadPackages(m.root)
+		err = errors.Join(config.ReadPackages(m.root), config.ReadDefinitions(m.root))
 	}
 	if err != nil {
 		return c, err
 	}
-	c.Packages = config.Packages()
+	c.Packages, c.Guests = config.Packages(), config.Definitions()
 	for _, name := range slices.Sorted(maps.Keys(c.Packages)) {
 		if (*config.NFS)[name].Access == build.Private {
 			c.Private = append(c.Private, name)

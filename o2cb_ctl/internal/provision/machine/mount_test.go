@@ -215,7 +215,7 @@ func TestCopyTable(t *testing.T) {
 	from.write("/etc/rc2.d/S01clinit", "")
 	from.must(os.Chmod(from.path("/etc/cltab"), 0o600))
 	c, err := from.LookAtClinit(t.Context(), struct{}{})
-	if !reflect.DeepEqual(c, Clinit{Table: table, Access: build.Private, Enabled: true}) || err != nil {
+	if !reflect.DeepEqual(c, Clinit{Table: table, Access: build.Private, Enabled: true, Guests: map[string][]byte{}}) || err != nil {
 		t.Fatalf("%+v, %v", c, err)
 	}
 	to.write("/etc/cltab", "")

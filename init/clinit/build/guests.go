@@ -1,0 +1,148 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package build
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/o2cb-go/o2cb/init/clinit/cltab"
+	"github.com/o2cb-go/o2cb/internal/guestlock"
+	"github.com/o2cb-go/o2cb/internal/shellword"
+	"github.com/o2cb-go/o2cb/internal/trust"
+	"github.com/o2cb-go/o2cb/libo2cb/cluster"
+	"github.com/o2cb-go/o2cb/libo2cb/conf"
+	"github.com/o2cb-go/o2cb/libo2cb/textfile"
+)
+
+// ReadDefinitions sets c.Guests to the definitions that c.Table names, from the machine below root.
+func (c *Config) ReadDefinitions(root string) error {
+	c.Guests = &map[string][]byte{}
+	table, _ := cltab.Parse(TableFile, c.Table)
+	for _, l := range table.CopiedGuests() {
+		text, _, err := readDefinition(root, l.Guest.File)
+		if err != nil {
+			return err
+		}
+		if text != "" {
+			(*c.Guests)[l.Guest.File] = []byte(text)
+		}
+	}
+	return nil
+}
+
+// readDefinition returns the text at a path, which may be missing. copied is false for anything but a small file in a
+// place that is copied. For example, a link can lead to a volume or into libvirt's folder.
+func readDefinition(root, path string) (text string, copied bool, err error) {
+	base, _ := filepath.EvalSymlinks(root) // if it fails, no path is in /etc
+	target, err := resolve(filepath.Join(root, path))
+	if err != nil || !(cltab.Guest{File: filepath.Join("/", strings.TrimPrefix(target, base))}).Copied() {
+		return "", false, nil
+	}
+	if info, err := os.Stat(target); err == nil && (!info.Mode().IsRegular() || info.Size() > maxSize) {
+		return "", false, nil
+	}
+	src, err := textfile.Read(target, maxSize)
+	return src.Text, true, err
+}
+
+// resolve follows the links in a path, of which any number of the last names may be missing.
+func resolve(path string) (string, error) {
+	if _, err := os.Lstat(path); !errors.Is(err, fs.ErrNotExist) {
+		return filepath.EvalSymlinks(path)
+	}
+	parent, err := resolve(filepath.Dir(path))
+	return filepath.Join(parent, filepath.Base(path)), err
+}
+
+// Definitions returns the texts in c.Guests by their paths, or nil if c.Guests is nil.
+func (c Config) Definitions() map[string][]byte {
+	if c.Guests == nil {
+		return nil
+	}
+	return *c.Guests
+}
+
+// changedDefinitions returns the table of c, and those of its definitions that other has to get.
+func (c Config) changedDefinitions(other Config) Config {
+	changed := maps.Clone(c.Definitions())
+	maps.DeleteFunc(changed, func(path string, text []byte) bool {
+		return other.Guests == nil || slices.Equal(text, (*other.Guests)[path])
+	})
+	return Config{Table: c.Table, Guests: &changed}
+}
+
+// CheckDefinitions returns an error for each definition of c that the machine below root would not accept.
+func (c Config) CheckDefinitions(root string) (findings conf.Findings) {
+	table, _ := cltab.Parse(TableFile, c.Table)
+	for _, l := range table.CopiedGuests() {
+		if text, sent := c.Definitions()[l.Guest.File]; sent {
+			if v := checkDefinition(root, l.Guest.File, l.Group, text); v != nil {
+				findings = append(findings, v.At(l.Pos.File, l.Pos.Line, l.Pos.Column))
+			}
+		}
+	}
+	return findings
+}
+
+// checkDefinition keeps a table or a peer from making root write any other file than the definition of the named guest.
+func checkDefinition(root, path, name string, text []byte) *cluster.Violation {
+	wrong := &cluster.Violation{Severity: cluster.SeverityError, Code: cltab.CodeGuest, Expected: "the XML definition of " + name}
+	d, invalid := guestlock.ParseDomain(text)
+	old, copied, err := readDefinition(root, path)
+	was, _ := guestlock.ParseDomain([]byte(old))
+	v, untrusted := errors.AsType[*trust.Violation](trust.CheckBelow(root, filepath.Join(root, path)))
+	switch {
+	case invalid != nil:
+		wrong.Found, wrong.Mend = path+": "+invalid.Error(), "correct it"
+	case d.Name != name:
+		wrong.Found, wrong.Mend = fmt.Sprintf("%s defines the guest %q", path, d.Name), "use the same name in the table and in the file"
+	case untrusted:
+		wrong.Code, wrong.Found, wrong.Expected, wrong.Mend = trust.Code, "an unsafe definition of a guest: "+v.Problem(), trust.Rule, v.Fix()
+	case err != nil:
+		wrong.Found, wrong.Mend = err.Error(), "make the file readable"
+	case !copied || old != "" && was.Name != name:
+		wrong.Found, wrong.Mend = path+" is not replaced, because it is a link or does not define "+name, "move it away, or name another file"
+	default:
+		return nil
+	}
+	return wrong
+}
+
+// definitionDifferences shows no lines, because a secret can be anywhere in a definition: in a password, a cookie, or
+// an argument for QEMU.
+func (c Config) definitionDifferences(other Config, node string) (all []Difference) {
+	for _, path := range slices.Sorted(maps.Keys(c.changedDefinitions(other).Definitions())) {
+		all = append(all, Difference{path, fmt.Sprintf("%s:%s may contain passwords; to see the lines that differ: ssh %[1]s cat %[3]s | diff - %[4]s\n",
+			node, path, shellword.Quote(shellword.Quote(path)), shellword.Quote(path))})
+	}
+	return all
+}
+
+// writeDefinitions writes the definitions that the table names. It removes none. CheckDefinitions must have passed.
+func (c Config) writeDefinitions(ctx context.Context, root string) (err error) {
+	table, _ := cltab.Parse(TableFile, c.Table)
+	for _, l := range table.CopiedGuests() {
+		err = errors.Join(err, replace(ctx, root, l.Guest.File, string(c.Definitions()[l.Guest.File]), Private))
+	}
+	return err
+}
+
+// restoreDefinition writes a definition from an archive, unless the machine has that text.
+func restoreDefinition(ctx context.Context, root, path, text string) error {
+	if old, _, _ := readDefinition(root, path); old == text {
+		return nil
+	}
+	d, _ := guestlock.ParseDomain([]byte(text)) // checkDefinition reports the error
+	if v := checkDefinition(root, path, d.Name, []byte(text)); v != nil {
+		return errors.New(v.Found + ": " + v.Mend)
+	}
+	return replace(ctx, root, path, text, Private)
+}
