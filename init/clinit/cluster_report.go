@@ -114,10 +114,11 @@ func (d *daemon) troubles(r Report) map[string]member.Trouble {
 }
 
 // nodeReports returns what the other nodes say of themselves.
-func nodeReports(v member.View) []NodeReport {
+func (d *daemon) nodeReports(v member.View) []NodeReport {
 	nodes := slices.Clone(v.Nodes)
 	for i, n := range nodes {
 		if b := v.Bulletins[n.Name]; b != nil && b.Volumes != nil && slices.Contains(v.Here, n.Name) {
+			nodes[i].Differs = slices.Concat(n.Differs, d.placement.Differs(b))
 			nodes[i].Volumes = []string{}
 			for _, volume := range b.Volumes {
 				nodes[i].Volumes = append(nodes[i].Volumes, volume.Path)

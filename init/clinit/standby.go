@@ -34,7 +34,7 @@ func (d *daemon) watchStandby() {
 		Tell: func(r standby.Request, found standby.Result) {
 			d.post(func() {
 				if r.Text == d.table.text { // otherwise the next check is due
-					d.placement.Checked(placement.Checks{Obstacles: found.Obstacles, Volumes: found.Volumes})
+					d.placement.Checked(placement.Checks{Obstacles: found.Obstacles, Volumes: found.Volumes, Sums: found.Sums})
 				}
 			})
 		}}

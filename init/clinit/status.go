@@ -165,7 +165,7 @@ func (d *daemon) reportPath() string { return filepath.Join(d.Dir, "report.json"
 func (d *daemon) report() Report {
 	v := d.placement.View()
 	r := Report{Version: protocolVersion, Syntax: 1, Time: time.Now(), Pid: os.Getpid(), Table: d.Table,
-		Wrong: append(conf.Findings{}, d.table.wrong...), Unread: d.unread(), Halting: d.halting, Groups: []GroupReport{}, Nodes: nodeReports(v),
+		Wrong: append(conf.Findings{}, d.table.wrong...), Unread: d.unread(), Halting: d.halting, Groups: []GroupReport{}, Nodes: d.nodeReports(v),
 		Warnings: d.warnings(), Stall: d.placement.Stalled(), Pulse: true}
 	if !v.Joined.IsZero() && v.All != nil {
 		r.Cluster = &Membership{Formed: d.placement.Formed(), Halted: v.Halted, Here: v.Here, Missing: v.Missing(), Hung: v.Hung, Stale: v.Stale}

@@ -27,6 +27,7 @@ type Bulletin struct {
 	Homes     map[string]string   `json:",omitempty"` // the nodes whose drain has brought them
 	Unchecked bool                `json:",omitempty"` // it has not looked for obstacles yet
 	Frozen    bool                `json:",omitempty"` // its local groups are
+	Sums      map[string]string   `json:",omitempty"` // checksums of the definitions and NFS packages that it may run
 	Volumes   []Volume            // nil: not known yet
 }
 
@@ -85,8 +86,8 @@ func (b Bulletin) encode(node string) []byte {
 	switch {
 	case packed.Len() <= maxParts*board.MaxNote:
 		return packed.Bytes()
-	case b.Troubles != nil || b.Failovers != nil:
-		b.Troubles, b.Failovers = nil, nil
+	case b.Troubles != nil || b.Failovers != nil || b.Sums != nil:
+		b.Troubles, b.Failovers, b.Sums = nil, nil, nil
 	case b.Obstacles[""] != brief:
 		b.Obstacles = map[string]Obstacle{"": brief}
 	default:

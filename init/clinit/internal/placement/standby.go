@@ -19,6 +19,19 @@ type Checks struct {
 	Pending   bool                       // there is no result yet
 	Obstacles map[string]member.Obstacle // by group; that of "" concerns all groups
 	Volumes   []member.Volume
+	Sums      map[string]string // see member.Bulletin
+}
+
+// Differs returns the names of the files that this node and another one both need, and have with different texts.
+// It is only for reports: an old file must not keep a group from starting.
+func (p *Placement) Differs(other *member.Bulletin) (names []string) {
+	for name, own := range p.checks.Sums {
+		if sum, has := other.Sums[name]; has && sum != own {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
 }
 
 // Checked replaces the result of the checks. A service that has failed for lack of a volume is cleared once the
@@ -121,7 +134,7 @@ func (p *Placement) obstacle(name string) member.Obstacle {
 // bulletin returns what the other nodes need for their reports.
 func (p *Placement) bulletin() *member.Bulletin {
 	b := &member.Bulletin{Obstacles: make(map[string]member.Obstacle), Troubles: p.troubles, Failovers: make(map[string]member.Failover), Volumes: p.checks.Volumes,
-		Homes: make(map[string]string), Unchecked: p.checks.Pending, Frozen: p.view.Frozen}
+		Homes: make(map[string]string), Unchecked: p.checks.Pending, Frozen: p.view.Frozen, Sums: p.checks.Sums}
 	for name, g := range p.groups {
 		if g.Home.Node != "" {
 			b.Homes[name] = g.Home.Node

@@ -45,7 +45,8 @@ type Request struct {
 type Result struct {
 	Obstacles map[string]member.Obstacle // the first one of each group
 	Volumes   []member.Volume
-	Untrusted conf.Findings // with Request.Trust
+	Sums      map[string]string // see member.Bulletin
+	Untrusted conf.Findings     // with Request.Trust
 }
 
 // Check runs all checks for the groups of the cluster that the node may run.
@@ -68,6 +69,7 @@ func Check(ctx context.Context, r Request) Result {
 	}
 	c.add(&own, slices.Concat(systemd(&own), interfaces(&own), *r.Checked))
 	c.packages(&own)
+	c.Sums = sums("/", r.Text, &own)
 	c.libvirt(ctx, &own)
 	if c.Checked == nil { // a check of a new table runs none of its commands
 		c.tests(ctx, &own)
