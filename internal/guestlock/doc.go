@@ -16,6 +16,7 @@
 //	UUID/lock       the guest's lock. It also covers images that replace the present ones
 //	UUID/host.HOST  locked by HOST while it has the guest, so that messages can name it
 //	UUID/last       where and when the guest was last started
+//	UUID/disks      the disks that it last ran with, see package guestdisk
 //
 // Hosts with different versions share these files, so their meaning must not change.
 package guestlock

@@ -15,6 +15,9 @@ import (
 	"unicode/utf16"
 )
 
+// MaxDefinition is the largest XML file of a guest.
+const MaxDefinition = 4 << 20
+
 // Domain is the part of a guest's definition that matters for locks.
 type Domain struct {
 	Name string

@@ -123,7 +123,10 @@ func (h Host) QEMU(name string) (Process, bool) {
 // Live is a guest that has a QEMU on this host.
 type Live struct {
 	Domain
-	Migrating bool // to this host or from it
+	Migrating bool     // to this host or from it
+	XML       []byte   // of the domain
+	Scratch   []string // the files of a backup job, which can name an image as their backing file
+	BlockJob  bool     // it may write to backing files
 }
 
 // Live reads libvirt's status file of a running guest, which includes disks that were attached later.
@@ -149,7 +152,15 @@ func (h Host) Live(name string) (Live, error) {
 	if err != nil {
 		return Live{}, fmt.Errorf("read %s: %w", path, err)
 	}
-	return Live{d, strings.HasPrefix(status.Job.Async, "migration")}, nil
+	root, _ := ParseElement(text) // it has just been decoded
+	live := Live{Domain: d, Migrating: strings.HasPrefix(status.Job.Async, "migration"), XML: []byte(root.First("domain").String())}
+	for _, e := range root.All("backups/domainbackup/disks/disk/*") {
+		if file := e.Attr("file"); file != "" {
+			live.Scratch = append(live.Scratch, file)
+		}
+	}
+	live.BlockJob = root.First("blockjobs/blockjob") != nil
+	return live, nil
 }
 
 // KeeperJob is the name of the process that holds a guest's locks. It must not change, because

@@ -3,13 +3,16 @@
 package guestlock
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -33,6 +36,53 @@ type Volume struct {
 // Path returns the path of a file in the volume's lock directory.
 func (v Volume) Path(parts ...string) string {
 	return filepath.Join(v.Dir, lockDir, filepath.Join(parts...))
+}
+
+// MakeDirectory creates the lock directory, and the directory of that name in it.
+func (v Volume) MakeDirectory(name string) error {
+	for _, dir := range []string{v.Path(), v.Path(name)} {
+		if err := os.Mkdir(dir, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
+			return err
+		}
+		// A symbolic link would make root write elsewhere. Another owner is only reported,
+		// because administrators give whole volumes to QEMU's user with chown -R.
+		info, err := os.Lstat(dir)
+		if err != nil {
+			return err
+		}
+		if !info.IsDir() {
+			return fmt.Errorf("%s is not a directory: remove it", dir)
+		}
+	}
+	return nil
+}
+
+// LastStart is the content of the file UUID/last.
+type LastStart struct {
+	Host string    `json:"host"`
+	Time time.Time `json:"time"`
+	// Recorded is false after a start by a version that does not write UUID/disks.
+	Recorded bool `json:"recorded,omitempty"`
+}
+
+// LastStart returns the last start of the guest with a UUID.
+func (v Volume) LastStart(uuid string) (last LastStart, found bool) {
+	err := ReadJSON(v.Path(uuid, "last"), &last)
+	return last, err == nil
+}
+
+// ReadJSON reads a file of the lock directory. Another user may have replaced it with a pipe or a huge file.
+func ReadJSON(path string, into any) error {
+	f, err := os.OpenFile(path, os.O_RDONLY|unix.O_NOFOLLOW|unix.O_NONBLOCK, 0)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	_ = f.SetReadDeadline(time.Now()) // only a pipe has deadlines
+	if err := json.NewDecoder(io.LimitReader(f, 16<<20)).Decode(into); err != nil {
+		return fmt.Errorf("read %s: %w", path, err)
+	}
+	return nil
 }
 
 // Volumes returns the mounted volumes by device number. Of several mounts of a volume it chooses
@@ -66,26 +116,41 @@ type File struct {
 func (h Host) Locate(images []Image) (files []File, err error) {
 	for _, image := range images {
 		path := h.Path(image)
-		var stat unix.Stat_t
-		_, failed := patience.Uninterrupted(func() (int, error) { return 0, unix.Stat(path, &stat) })
-		volumes, err := h.Volumes() // after stat, which may have triggered an automount
-		if err != nil {
+		v, mode, err := h.locate(path)
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return nil, err
 		}
-		if failed != nil {
-			for _, v := range volumes {
-				if procfs.Within(path, v.Dir) && failed != unix.ENOENT {
-					return nil, &fs.PathError{Op: "stat", Path: path, Err: failed}
-				}
-			}
-			continue
-		}
-		device := fmt.Sprintf("%d:%d", unix.Major(uint64(stat.Dev)), unix.Minor(uint64(stat.Dev)))
-		if v, found := volumes[device]; found && stat.Mode&unix.S_IFMT == unix.S_IFREG {
+		if v.Dir != "" && mode == unix.S_IFREG {
 			files = append(files, File{path, v})
 		}
 	}
 	return files, nil
+}
+
+// VolumeOf returns the volume on which a file is, or was before it was deleted.
+func (h Host) VolumeOf(path string) (v Volume, found bool, err error) {
+	for ; filepath.IsAbs(path); path = filepath.Dir(path) {
+		if v, _, err = h.locate(path); !errors.Is(err, fs.ErrNotExist) {
+			break
+		}
+	}
+	return v, v.Dir != "", err
+}
+
+// locate returns the volume of a file and its type. The volume is zero for a file elsewhere.
+func (h Host) locate(path string) (v Volume, mode uint32, err error) {
+	var stat unix.Stat_t
+	_, failed := patience.Uninterrupted(func() (int, error) { return 0, unix.Stat(path, &stat) })
+	volumes, err := h.Volumes() // after stat, which may have triggered an automount
+	if err != nil || failed == nil {
+		return volumes[fmt.Sprintf("%d:%d", unix.Major(uint64(stat.Dev)), unix.Minor(uint64(stat.Dev)))], stat.Mode & unix.S_IFMT, err
+	}
+	for _, v := range volumes {
+		if procfs.Within(path, v.Dir) || failed == unix.ENOENT {
+			return Volume{}, 0, &fs.PathError{Op: "stat", Path: path, Err: failed}
+		}
+	}
+	return Volume{}, 0, nil
 }
 
 // VolumesOf returns the volumes of some files, each once.

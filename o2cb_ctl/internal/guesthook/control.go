@@ -14,14 +14,13 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/o2cb-go/o2cb/internal/guestlock"
 	"github.com/o2cb-go/o2cb/internal/lockfile"
 	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/internal/reexec"
 	"github.com/o2cb-go/o2cb/internal/smallfile"
 )
 
-// stateDir has these files for each guest: UUID.fifo, UUID.json, UUID.ticket and UUID.restore.
+// stateDir has these files for each guest: UUID.fifo, UUID.json, UUID.ticket, UUID.restore, and UUID.xml with the disks at its end.
 const stateDir = "run/o2cb-libvirt"
 
 // A keeper reads commands of one byte from its FIFO, and ignores unknown ones. The FIFO has a
@@ -100,6 +99,7 @@ func (h Host) claim(uuid string) (*os.File, error) {
 	path := h.statePath(uuid, ".fifo")
 	_ = os.Remove(path)
 	_ = os.Remove(h.statePath(uuid, ".json"))
+	_ = os.Remove(h.statePath(uuid, ".xml"))
 	if err := unix.Mkfifo(path, 0o600); err != nil {
 		return nil, &os.PathError{Op: "mkfifo", Path: path, Err: err}
 	}
@@ -108,7 +108,7 @@ func (h Host) claim(uuid string) (*os.File, error) {
 
 // startKeeper starts a keeper and waits until it has the locks, or has found that the guest needs none.
 // If ctx ends first, a keeper that adopts a running guest continues to try.
-func (h Host) startKeeper(ctx context.Context, d guestlock.Domain, m mode) error {
+func (h Host) startKeeper(ctx context.Context, d call, m mode) error {
 	// A pipe that the keeper inherited would make its reader wait for as long as the guest runs.
 	inherited, _ := filepath.Glob("/proc/self/fd/*")
 	for _, link := range inherited {
@@ -142,18 +142,9 @@ func (h Host) startKeeper(ctx context.Context, d guestlock.Domain, m mode) error
 
 // memoryFile returns a file that contains a value as JSON. Unlike a pipe, it needs no writer that stays alive.
 func memoryFile(value any) (*os.File, error) {
-	fd, err := unix.MemfdCreate("guest", unix.MFD_CLOEXEC)
-	if err != nil {
-		return nil, os.NewSyscallError("memfd_create", err)
-	}
-	f := os.NewFile(uintptr(fd), "guest")
 	text, err := json.Marshal(value)
-	if err == nil {
-		_, err = f.WriteAt(text, 0)
-	}
 	if err != nil {
-		f.Close()
 		return nil, err
 	}
-	return f, nil
+	return smallfile.InMemory("guest", text)
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/internal/guestlock"
+	"github.com/o2cb-go/o2cb/internal/smallfile"
 )
 
 const (
@@ -51,7 +52,7 @@ func (h Host) Hook(ctx context.Context, operation string, in io.Reader, out io.W
 // call is one call of the hook.
 type call struct {
 	guestlock.Domain
-	xml []byte
+	XML []byte
 	out io.Writer
 }
 
@@ -60,7 +61,7 @@ func (h Host) onMigrate(_ context.Context, c call) error {
 	if err != nil || len(images) == 0 {
 		return err
 	}
-	marked, err := h.issueTicket(c.Domain, c.xml)
+	marked, err := h.issueTicket(c.Domain, c.XML)
 	if err == nil {
 		_, err = c.out.Write(marked)
 	}
@@ -69,11 +70,11 @@ func (h Host) onMigrate(_ context.Context, c call) error {
 
 func (h Host) onPrepare(ctx context.Context, c call) error {
 	m := starting
-	if h.hasTicket(c.Domain, c.xml) {
+	if h.hasTicket(c.Domain, c.XML) {
 		m = incoming
 	}
 	h.dropTicket(c.Domain)
-	return h.lockForStart(ctx, c.Domain, m)
+	return h.lockForStart(ctx, c, m)
 }
 
 // onStart covers images that were missing at "prepare", because another hook has mounted their volume since.
@@ -81,10 +82,10 @@ func (h Host) onStart(ctx context.Context, c call) error {
 	if h.hasKeeper(c.UUID) {
 		return nil
 	}
-	return h.lockForStart(ctx, c.Domain, starting)
+	return h.lockForStart(ctx, c, starting)
 }
 
-func (h Host) lockForStart(ctx context.Context, d guestlock.Domain, m mode) error {
+func (h Host) lockForStart(ctx context.Context, d call, m mode) error {
 	// A keeper is left if libvirtd has died during the guest's last start or stop.
 	short, cancel := context.WithTimeoutCause(ctx, shortLimit,
 		errors.New("its previous QEMU on this host has not exited, or its volume does not respond: run o2cb_ctl status"))
@@ -120,7 +121,7 @@ func (h Host) adopt(ctx context.Context, d guestlock.Domain) error {
 	if h.hasKeeper(d.UUID) {
 		return nil
 	}
-	if err := h.startKeeper(ctx, d, adopting); !errors.Is(err, errHasKeeper) {
+	if err := h.startKeeper(ctx, call{Domain: d}, adopting); !errors.Is(err, errHasKeeper) {
 		return err
 	}
 	return nil
@@ -128,6 +129,9 @@ func (h Host) adopt(ctx context.Context, d guestlock.Domain) error {
 
 func (h Host) onRelease(ctx context.Context, c call) error {
 	h.takeRestore(c.UUID) // libvirt also calls "restore" for a guest that runs here, and then fails
+	if h.hasKeeper(c.UUID) {
+		_ = smallfile.Write(h.statePath(c.UUID, ".xml"), c.XML, 0o600) // without it, the last record stays
+	}
 	ctx, cancel := context.WithTimeout(ctx, shortLimit)
 	defer cancel()
 	return h.stopKeeper(ctx, c.UUID, cmdRelease)

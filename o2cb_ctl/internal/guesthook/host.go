@@ -5,7 +5,6 @@ package guesthook
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -77,20 +76,8 @@ func (h Host) running() (guests []guestlock.Live, err error) {
 
 // create opens a file below the volume's lock directory, and creates it and its directory if necessary.
 func create(v guestlock.Volume, parts ...string) (*os.File, error) {
-	path := v.Path(parts...)
-	for _, dir := range []string{v.Path(), filepath.Dir(path)} {
-		if err := os.Mkdir(dir, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
-			return nil, err
-		}
-		// A symbolic link would make root write elsewhere. Another owner is only reported, see checkLocks,
-		// because administrators give whole volumes to QEMU's user with chown -R.
-		info, err := os.Lstat(dir)
-		if err != nil {
-			return nil, err
-		}
-		if !info.IsDir() {
-			return nil, fmt.Errorf("%s is not a directory: remove it", dir)
-		}
+	if err := v.MakeDirectory(filepath.Join(parts[:len(parts)-1]...)); err != nil {
+		return nil, err
 	}
-	return os.OpenFile(path, os.O_RDWR|os.O_CREATE|syscall.O_NOFOLLOW, 0o600)
+	return os.OpenFile(v.Path(parts...), os.O_RDWR|os.O_CREATE|syscall.O_NOFOLLOW, 0o600)
 }

@@ -32,7 +32,7 @@ func (s *Survey) checkLocks(h Host, d guestlock.Domain) {
 		if slices.ContainsFunc(own, lockfile.Public) {
 			s.addRisk("other users can take the locks in "+v.Path(), "chmod 700 "+shellword.Quote(v.Path()))
 		}
-		for _, path := range append(own, v.Path(d.UUID, "last")) {
+		for _, path := range append(own, v.Path(d.UUID, "last"), v.Path(d.UUID, "disks")) {
 			var broken *trust.Violation
 			if !errors.As(trust.Check(path), &broken) {
 				continue

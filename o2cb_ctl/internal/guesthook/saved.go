@@ -5,7 +5,6 @@ package guesthook
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"fmt"
 	"io"
 	"os"
@@ -19,45 +18,6 @@ import (
 	"github.com/o2cb-go/o2cb/internal/procfs"
 	"github.com/o2cb-go/o2cb/internal/smallfile"
 )
-
-// lastStart is the content of the file UUID/last.
-type lastStart struct {
-	Host string    `json:"host"`
-	Time time.Time `json:"time"`
-}
-
-// noteStart records that the guest runs, so that memory that was saved earlier is known to be stale.
-func (k *keeper) noteStart() {
-	k.Started = k.host.startTime(k.Set.Domain.Name)
-	k.writeLast()
-}
-
-// noteEnd repeats the record. The destination of a failed migration has replaced it, by its own clock.
-func (k *keeper) noteEnd() {
-	if k.Started.IsZero() {
-		return
-	}
-	if others, err := k.Set.otherHosts(); err == nil && len(others) == 0 {
-		k.writeLast()
-	}
-}
-
-func (k *keeper) writeLast() {
-	text, _ := json.Marshal(lastStart{k.host.Name(), k.Started})
-	for _, v := range k.Set.volumes() {
-		f, err := create(v, k.Set.Domain.UUID, "last")
-		if err == nil {
-			// One write of a fixed length: a power cut must not leave an empty file.
-			if _, err = f.WriteAt(fmt.Appendf(nil, "%-160s\n", text), 0); err == nil {
-				err = f.Sync()
-			}
-			f.Close()
-		}
-		if err != nil {
-			k.log("cannot record its start: " + err.Error())
-		}
-	}
-}
 
 func (h Host) managedSave(name string) string {
 	return h.path("var/lib/libvirt/qemu/save", name+".save")
@@ -99,9 +59,8 @@ func (k *keeper) refuseStaleMemory() error {
 		return nil
 	}
 	for _, v := range k.Set.volumes() {
-		var last lastStart
-		text, _ := os.ReadFile(v.Path(d.UUID, "last"))
-		if json.Unmarshal(text, &last) != nil || !last.Time.After(saved) {
+		last, _ := v.LastStart(d.UUID)
+		if !last.Time.After(saved) {
 			continue
 		}
 		advice := "start it without this file. If you have also restored its disks, run: touch " + path

@@ -59,10 +59,11 @@ type machine struct {
 	Host
 	w    *world
 	qemu map[string]*exec.Cmd
+	job  string // in the status of a guest that is launched
 }
 
 func (w *world) machine(name string) *machine {
-	m := &machine{New(w.TempDir()), w, map[string]*exec.Cmd{}}
+	m := &machine{New(w.TempDir()), w, map[string]*exec.Cmd{}, ""}
 	w.write(m.path("proc/sys/kernel/hostname"), name+".example.org\n")
 	w.must(os.Mkdir(m.path("run"), 0o755))
 	m.mount("ocfs2", "rw")
@@ -120,7 +121,7 @@ func (m *machine) launch(g guest) {
 	m.w.must(cmd.Start())
 	m.qemu[g.name] = cmd
 	m.w.Cleanup(func() { _, _ = cmd.Process.Kill(), cmd.Wait() })
-	m.setStatus(g, "")
+	m.setStatus(g, m.job)
 	m.w.write(m.path(guestlock.RunDir, g.name+".pid"), fmt.Sprint(cmd.Process.Pid))
 	m.w.await("QEMU's command line", func() bool { _, runs := m.Process(g.name); return runs })
 }

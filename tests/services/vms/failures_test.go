@@ -33,9 +33,9 @@ type pair struct {
 	boots       int
 }
 
-func newPair(t *testing.T, h *virt.Hosts, disk string) *pair {
+func newPair(t *testing.T, h *virt.Hosts, disk string, edits ...string) *pair {
 	p := &pair{T: t, both: h.Nodes()[:2], disk: disk, here: h.Node(0), there: h.Node(1),
-		guest: h.NewGuest(t, "vm1")}
+		guest: h.NewGuest(t, "vm1", edits...)}
 	explainFailure(t, p.both)
 	booted.Together(t, p.both, `set -e
 		o2cb_ctl libvirt enable

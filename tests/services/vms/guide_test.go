@@ -9,20 +9,22 @@ import (
 	"github.com/o2cb-go/o2cb/tests/docs/guide"
 	"github.com/o2cb-go/o2cb/tests/harness/booted"
 	"github.com/o2cb-go/o2cb/tests/harness/lab"
+	"github.com/o2cb-go/o2cb/tests/harness/rig"
 	"github.com/o2cb-go/o2cb/tests/harness/virt"
 )
 
 const page = "docs/virtual-machines.md"
 
-// TestLibvirtGuide types docs/virtual-machines.md on Debian 12. The guest boots once, and keeps all its writes
-// through a refused start, a migration by virsh, its adoption by clinit and a migration by clinit.
+// TestLibvirtGuide types docs/virtual-machines.md on Debian 12. The guest keeps all its writes through a refused start,
+// a migration by virsh, its adoption by clinit, a migration by clinit, and a restart after a snapshot.
 func TestLibvirtGuide(t *testing.T) {
 	h := virt.Machines(t, virt.Debian12, 2)
 	booted.Init(t, h.Nodes(), h.Disk(0))
 	alpha, beta := h.Node(0), h.Node(1)
 	g := h.NewGuest(t, "vm1")
 	g.Define(t, alpha)
-	p := booted.Read(t, page, map[string][]*lab.Node{"on every node": h.Nodes(), "on alpha": {alpha}, "on beta": {beta}})
+	base, backedUp := g.Image, 0
+	p := booted.Read(t, page, map[string][]*lab.Node{"on every node": h.Nodes(), "on alpha": {alpha}, "on beta": {beta}}, "vda", "hda")
 	for _, b := range p.Blocks {
 		p.Type(t, b)
 		switch {
@@ -30,15 +32,29 @@ func TestLibvirtGuide(t *testing.T) {
 			t.FailNow()
 		case strings.Contains(b.Text, "virsh start"):
 			g.AwaitWrites(t, alpha)
-			typeRefusedStart(t, beta)
+			typeRefusedStart(t, alpha)
 		case strings.Contains(b.Text, "virsh migrate"):
 			g.AwaitWrites(t, beta)
+		case strings.Contains(b.Text, "clinit add"):
+			g.AwaitWrites(t, alpha)
+			g.WantBoots(t, 1)
+			backedUp = len(g.Events(virt.Wrote))
+		case strings.Contains(b.Text, "backup-begin"):
+			alpha.MustShell(snapshot + "top")
+			g.AwaitWrites(t, alpha)
+			alpha.MustShell("clinit --wait vm1 stop && clinit --wait move vm1 beta && clinit --wait vm1 run")
+			g.AwaitWrites(t, beta)
+			alpha.MustShell("clinit --wait vm1 stop")
+			g.Image = virt.Volume + "/vm1.top"
+			g.Verify(t, beta)
 		}
 	}
-	g.AwaitWrites(t, alpha)
+	rig.Until(t, "the restored guest boots", func() bool { return len(g.Events(virt.Booted)) == 3 })
 	alpha.MustRun("clinit", "remove", g.Name)
-	g.Verify(t, beta)
-	g.WantBoots(t, 1)
+	g.Image = base
+	if r := g.Inspect(t, beta); r.Lost == 0 || r.Acknowledged-r.Lost < backedUp || r.Corruptions > 0 {
+		t.Errorf("after the restore: %+v, want the first %d writes, and not those after the snapshot", r, backedUp)
+	}
 }
 
 // typeRefusedStart types the command that the page shows with its error.

@@ -12,6 +12,7 @@ import (
 	"slices"
 
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
+	"github.com/o2cb-go/o2cb/internal/guestdisk"
 	"github.com/o2cb-go/o2cb/internal/guestlock"
 	"github.com/o2cb-go/o2cb/internal/shellword"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
@@ -23,45 +24,50 @@ type mistake struct{ found, expected, fix string }
 
 func (m *mistake) Error() string { return m.found + ": " + m.fix }
 
-// load reads the definition of a guest.
-func load(name, file string) (guestlock.Domain, *mistake) {
-	return loadProposed(name, cltab.Guest{File: file})
-}
-
-// loadProposed is like load, but prefers the text that is about to replace the file.
-func loadProposed(name string, g cltab.Guest) (guestlock.Domain, *mistake) {
+// load reads the definition of a guest, or the text that is about to replace it. It gives the guest the disks that it last ran with.
+func load(locks guestlock.Host, name string, g cltab.Guest) (*guestdisk.Boot, *mistake) {
 	file := g.File
 	const expected = "the XML definition of a libvirt guest"
 	// The definition may have a password. The file may be its only copy, so a virsh that fails must not empty it.
 	write := fmt.Sprintf("(umask 077; virsh dumpxml --inactive --security-info %s >%s.new && mv %[2]s.new %[2]s)", shellword.Quote(name), shellword.Quote(file))
-	if info, err := os.Stat(file); err == nil && (!info.Mode().IsRegular() || info.Size() > maxDefinition) {
-		return guestlock.Domain{}, &mistake{file + " is not a small regular file", expected, "name the XML file, not the image"}
+	if info, err := os.Stat(file); err == nil && (!info.Mode().IsRegular() || info.Size() > guestlock.MaxDefinition) {
+		return nil, &mistake{file + " is not a small regular file", expected, "name the XML file, not the image"}
 	}
 	text, err := os.ReadFile(file)
 	switch {
 	case g.Proposed != "":
 		text = []byte(g.Proposed)
 	case errors.Is(err, fs.ErrNotExist) && g.Copied():
-		return guestlock.Domain{}, &mistake{file + " does not exist", expected,
+		return nil, &mistake{file + " does not exist", expected,
 			"correct the path, or get it with clbuild from the node that has it, or type: mkdir -p " + shellword.Quote(filepath.Dir(file)) + " && " + write}
 	case errors.Is(err, fs.ErrNotExist):
-		return guestlock.Domain{}, &mistake{file + " does not exist", expected, "mount its volume, correct the path, or type: " + write}
+		return nil, &mistake{file + " does not exist", expected, "mount its volume, correct the path, or type: " + write}
 	case err != nil:
-		return guestlock.Domain{}, &mistake{err.Error(), expected, "make the file readable"}
+		return nil, &mistake{err.Error(), expected, "make the file readable"}
 	}
 	d, err := guestlock.ParseDomain(text)
 	switch {
 	case err != nil:
-		return d, &mistake{file + ": " + err.Error(), expected, "correct it, or type: " + write}
+		return nil, &mistake{file + ": " + err.Error(), expected, "correct it, or type: " + write}
 	case d.Name != name:
-		return d, &mistake{fmt.Sprintf("%s defines the guest %q", file, d.Name), fmt.Sprintf("the name %q", name), "use the same name in the table and in the file"}
+		return nil, &mistake{fmt.Sprintf("%s defines the guest %q", file, d.Name), fmt.Sprintf("the name %q", name), "use the same name in the table and in the file"}
 	case d.UUID == "":
-		return d, &mistake{file + " has no <uuid>", "one UUID for all hosts, which names the guest's lock", "add a line <uuid>…</uuid> with the output of uuidgen"}
+		return nil, &mistake{file + " has no <uuid>", "one UUID for all hosts, which names the guest's lock", "add a line <uuid>…</uuid> with the output of uuidgen"}
 	}
-	return d, nil
+	b, err := guestdisk.Resolve(locks, text)
+	if err != nil {
+		return nil, &mistake{err.Error(), "a readable volume", "check the volume: o2cb_ctl doctor"}
+	}
+	return b, nil
 }
 
-const maxDefinition = 4 << 20
+// unsafeBoot reports a boot that could lose data.
+func unsafeBoot(b *guestdisk.Boot, file string, running bool) *mistake {
+	if r := b.Check(running); r != nil {
+		return &mistake{"a boot of " + b.Domain.Name + " that could lose data: " + r.Cause, "the images that it last ran with", r.Fix(file, "")}
+	}
+	return nil
+}
 
 // unshared reports a guest that the hook ignores. Nothing would tell where such a guest runs, or keep it from running twice.
 func unshared(locks guestlock.Host, d guestlock.Domain) *mistake {
@@ -89,16 +95,21 @@ func Check(root, node string, table *cltab.Table) (findings conf.Findings) {
 					Severity: severity, Code: cltab.CodeGuest, Found: m.found, Expected: m.expected, Mend: m.fix})
 			}
 		}
-		lacks := func(found, expected, fix string) {
-			findings = append(findings, cluster.Violation{Severity: cluster.SeverityWarning, Code: cltab.CodeMissing, Found: found, Expected: expected, Mend: fix}.At(l.Pos.File, l.Pos.Line, l.Pos.Column))
+		lacks := func(m *mistake) bool {
+			if m != nil {
+				findings = append(findings, cluster.Violation{Severity: cluster.SeverityWarning, Code: cltab.CodeMissing, Found: m.found, Expected: m.expected, Mend: m.fix}.At(l.Pos.File, l.Pos.Line, l.Pos.Column))
+			}
+			return m != nil
 		}
-		if d, wrong := loadProposed(l.Group, l.Guest); wrong != nil {
+		if b, wrong := load(locks, l.Group, l.Guest); wrong != nil {
 			report(cluster.SeverityError, wrong)
+		} else if hosts, _ := b.Hosts(); lacks(unsafeBoot(b, l.Guest.File, len(hosts) > 0)) {
 		} else {
+			d := b.Domain
 			report(cluster.SeverityError, unshared(locks, d))
 			for _, image := range slices.Concat(d.Writable, d.Backing) {
 				if _, err := os.Stat(locks.Path(image)); errors.Is(err, fs.ErrNotExist) {
-					lacks(cmp.Or(locks.Path(image), "the storage pool "+image.Pool)+" is missing", "each image of "+l.Group, "mount its volume, or move the image to an OCFS2 volume and correct "+l.Guest.File)
+					lacks(&mistake{cmp.Or(locks.Path(image), "the storage pool "+image.Pool) + " is missing", "each image of " + l.Group, "mount its volume, or move the image to an OCFS2 volume and correct " + l.Guest.File})
 				}
 			}
 		}

@@ -66,6 +66,8 @@ type machine interface {
 	kill(pid int, signal syscall.Signal)
 	protected() bool
 	definition(name, file string) error
+	// boot returns the definition to boot from, or why a boot could lose data.
+	boot(name, file string) (*guestlock.Element, error)
 	// holders returns the other hosts that hold the guest's lock, and whether this one does. It blocks while the volume does.
 	holders(name, file string) (others []string, here bool, err error)
 	// resolve returns the address of a node, and reports whether its name can be used instead.
@@ -160,7 +162,7 @@ func (g *guest) start(ctx context.Context) (away string, err error) {
 	if err := g.test(); err != nil {
 		return "", err
 	}
-	if _, err = g.virsh(ctx, "create", g.File); g.runs() {
+	if err = g.create(ctx); g.runs() {
 		return "", nil
 	}
 	if away = g.elsewhere(); away != "" {
@@ -170,6 +172,24 @@ func (g *guest) start(ctx context.Context) (away string, err error) {
 		err = errors.New("QEMU has ended right after its start; see /var/log/libvirt/qemu/" + g.name + ".log")
 	}
 	return "", err
+}
+
+// create boots the guest from a copy of its definition. The copy can have a password, so it stays in memory.
+func (g *guest) create(ctx context.Context) error {
+	doc, err := g.boot(g.name, g.File)
+	if err != nil {
+		return err
+	}
+	f, err := smallfile.InMemory(g.name+".xml", []byte(doc.String()))
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	path := fmt.Sprintf("/proc/%d/fd/%d", os.Getpid(), f.Fd())
+	if _, err = g.virsh(ctx, "create", path); err != nil {
+		return errors.New(strings.ReplaceAll(err.Error(), path, g.File))
+	}
+	return nil
 }
 
 // check passes while QEMU runs, also if the guest is paused. It does not need libvirtd.

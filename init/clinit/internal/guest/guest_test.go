@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
+	"github.com/o2cb-go/o2cb/internal/guestlock"
 )
 
 // model is a host with one guest. tests/services/vms has the real libvirt.
@@ -47,10 +48,11 @@ func (m *model) pid(string) int {
 func (m *model) kill(_ int, signal syscall.Signal) {
 	m.did, m.qemu = append(m.did, signal.String()), false
 }
-func (m *model) protected() bool                                { return !m.noHook }
-func (m *model) definition(string, string) error                { return nil }
-func (m *model) holders(string, string) ([]string, bool, error) { return m.others, m.qemu, nil }
-func (m *model) resolve(string) (string, bool)                  { return "192.0.2.2", !m.unnamed }
+func (m *model) protected() bool                                 { return !m.noHook }
+func (m *model) definition(string, string) error                 { return nil }
+func (m *model) boot(string, string) (*guestlock.Element, error) { return &guestlock.Element{}, nil }
+func (m *model) holders(string, string) ([]string, bool, error)  { return m.others, m.qemu, nil }
+func (m *model) resolve(string) (string, bool)                   { return "192.0.2.2", !m.unnamed }
 
 func TestActions(t *testing.T) {
 	type on = map[string]func(context.Context, *model) error

@@ -3,6 +3,7 @@
 package guest
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 	"github.com/o2cb-go/o2cb/internal/guestlock"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
 )
@@ -31,9 +33,9 @@ func (h host) pid(name string) int {
 }
 
 func (h host) definition(name, file string) error {
-	d, wrong := load(name, file)
-	if wrong == nil {
-		wrong = unshared(h.locks, d)
+	b, wrong := load(h.locks, name, cltab.Guest{File: file})
+	if wrong == nil && unsafeBoot(b, file, true) == nil { // boot explains a missing image better
+		wrong = unshared(h.locks, b.Domain)
 	}
 	if wrong != nil {
 		return wrong
@@ -41,12 +43,29 @@ func (h host) definition(name, file string) error {
 	return nil
 }
 
+func (h host) boot(name, file string) (*guestlock.Element, error) {
+	b, wrong := load(h.locks, name, cltab.Guest{File: file})
+	if wrong == nil {
+		wrong = cmp.Or(unsafeBoot(b, file, false), unshared(h.locks, b.Domain))
+	}
+	if wrong != nil {
+		return nil, wrong
+	}
+	for _, change := range b.Changes {
+		fmt.Println(change)
+	}
+	if err := b.Begin(); err != nil {
+		fmt.Println(err) // the record still names the right images
+	}
+	return guestlock.ParseElement(b.XML)
+}
+
 func (h host) holders(name, file string) (others []string, here bool, err error) {
-	d, wrong := load(name, file)
+	b, wrong := load(h.locks, name, cltab.Guest{File: file})
 	if wrong != nil {
 		return nil, false, wrong
 	}
-	all, err := h.locks.Hosts(d)
+	all, err := b.Hosts()
 	here = slices.Contains(all, h.locks.Name())
 	return slices.DeleteFunc(all, func(host string) bool { return host == h.locks.Name() }), here, err
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 // Package libvirt has the verbs that protect libvirt's guests from running on two hosts: libvirt
-// enable, disable and status, and the hidden verb that the hook runs.
+// enable, disable, status and accept, and the hidden verb that the hook runs.
 package libvirt
 
 import (
@@ -80,7 +80,7 @@ Exit status:
 	})
 	c.care.AddDryRun(enable.Flags())
 	c.care.AddDryRun(disable.Flags())
-	cmd.AddCommand(enable, disable, status, newHook(env))
+	cmd.AddCommand(enable, disable, status, newAccept(env), newHook(env))
 	return cmd
 }
 
