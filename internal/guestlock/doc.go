@@ -17,6 +17,8 @@
 //	UUID/host.HOST  locked by HOST while it has the guest, so that messages can name it
 //	UUID/last       where and when the guest was last started
 //	UUID/disks      the disks that it last ran with, see package guestdisk
+//	UUID/firmware   the host whose copies of the guest's TPM and UEFI variables are current
+//	UUID/firmware.HOST.FILE  such a copy; with a checksum at its end, a file of HOST that a start has replaced
 //
 // Hosts with different versions share these files, so their meaning must not change.
 package guestlock

@@ -29,6 +29,8 @@ type Domain struct {
 	Backing []Image
 	// Direct lists the writable images that QEMU opens with O_DIRECT.
 	Direct []Image
+	// Firmware lists the files with the UEFI variables and with the state of the emulated TPM.
+	Firmware []string
 }
 
 // Image is a file, or a volume of one of libvirt's storage pools. [Host.Path] finds both.
@@ -41,6 +43,8 @@ type domainXML struct {
 	Name  string    `xml:"name"`
 	UUID  string    `xml:"uuid"`
 	Disks []diskXML `xml:"devices>disk"`
+	OS    osXML     `xml:"os"`
+	TPMs  []tpmXML  `xml:"devices>tpm>backend"`
 }
 
 type diskXML struct {
@@ -92,6 +96,7 @@ func (x domainXML) domain() (Domain, error) {
 		}
 		d.UUID = fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:])
 	}
+	d.Firmware = x.firmware(d.UUID)
 	for _, disk := range x.Disks {
 		if disk.ReadOnly != nil || disk.Shareable != nil || disk.Transient != nil || disk.Device == "cdrom" {
 			continue

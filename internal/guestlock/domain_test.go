@@ -33,7 +33,7 @@ const sample = `<?xml version="1.0" encoding="UTF-16"?>
 func TestParseDomainAsPeopleSaveIt(t *testing.T) {
 	want := Domain{"vm ü", "11111111-2222-4333-8444-aaaaaaaaaaaa",
 		[]Image{{File: "/v/top"}, {File: "/v/data"}, {File: "/v/copy"}, {Pool: "p", Volume: "v"}}, []Image{{File: "/v/middle"}, {File: "/v/base"}},
-		[]Image{{Pool: "p", Volume: "v"}}}
+		[]Image{{Pool: "p", Volume: "v"}}, nil}
 	random := rand.New(rand.NewPCG(1, 2))
 	for range 100 {
 		text := strings.ReplaceAll(sample, "\n", []string{"\n", "\r\n", " \t\n\n"}[random.IntN(3)])

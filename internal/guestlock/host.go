@@ -124,6 +124,7 @@ func (h Host) QEMU(name string) (Process, bool) {
 type Live struct {
 	Domain
 	Migrating bool     // to this host or from it
+	Running   bool     // it is not paused, and does not wait for its memory
 	XML       []byte   // of the domain
 	Scratch   []string // the files of a backup job, which can name an image as their backing file
 	BlockJob  bool     // it may write to backing files
@@ -153,7 +154,7 @@ func (h Host) Live(name string) (Live, error) {
 		return Live{}, fmt.Errorf("read %s: %w", path, err)
 	}
 	root, _ := ParseElement(text) // it has just been decoded
-	live := Live{Domain: d, Migrating: strings.HasPrefix(status.Job.Async, "migration"), XML: []byte(root.First("domain").String())}
+	live := Live{Domain: d, Migrating: strings.HasPrefix(status.Job.Async, "migration"), Running: root.Attr("state") == "running", XML: []byte(root.First("domain").String())}
 	for _, e := range root.All("backups/domainbackup/disks/disk/*") {
 		if file := e.Attr("file"); file != "" {
 			live.Scratch = append(live.Scratch, file)
