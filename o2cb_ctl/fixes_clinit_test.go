@@ -16,6 +16,7 @@ func clinitCheckers() []checker {
 	const (
 		units   = "tests/services/clinit/fixes_test.go TestFixesOfUnits"
 		libvirt = "tests/services/vms/fixes_test.go TestFixesOfGuests"
+		needs   = "tests/services/vms/needs_test.go TestNeedsOfGuests"
 	)
 	return []checker{{
 		name: "cltab", sources: []string{"init/clinit/cltab/*.go", "libo2cb/conf/lines.go"}, texts: slices.Concat(lineCases(), commandCases(), settingCases(), agentCases()),
@@ -54,12 +55,14 @@ table() { printf '%s\n' "$@" >cltab; }`,
 			"if it belongs to the group": units},
 		untested: map[string]string{"see systemctl status": "it only says where to look when systemd does not answer"},
 	}, {
-		name: "guests", sources: []string{"init/clinit/internal/guest/check.go"},
+		name: "guests", sources: []string{"init/clinit/internal/guest/check.go", "init/clinit/internal/guest/needs.go", "init/clinit/internal/guest/losses.go"},
 		elsewhere: map[string]string{"name the XML file": libvirt, "mount its volume, correct": libvirt, "mount its volume, or move": libvirt,
 			"correct it, or type": libvirt, "use the same name": libvirt,
 			"correct the path, or get it": "tests/services/vms/copies_test.go TestCopies",
-			"add a line <uuid>": libvirt, "mount the volume": libvirt, "make the file readable": libvirt,
-			"run virsh autostart": libvirt, "run o2cb_ctl libvirt enable": libvirt},
+			"add a line <uuid>":           libvirt, "mount the volume": libvirt, "make the file readable": libvirt,
+			"run virsh autostart": libvirt, "run o2cb_ctl libvirt enable": libvirt,
+			"install the": needs, "provide it": needs, "define it": needs, "create ": needs, "connect ": needs, "stop the guest": needs,
+			"make sure that the volume": needs, "if %s last ran": needs},
 		untested: map[string]string{"check the volume": "it only says where to look when a volume fails"},
 	}, {
 		name: "libvirt", sources: []string{"o2cb_ctl/internal/guesthook/doctor.go", "o2cb_ctl/internal/guesthook/survey.go"},

@@ -12,7 +12,10 @@ import (
 )
 
 // CheckGuests compares the settings "guest" of a table with the definitions that they name, and with this machine.
-func CheckGuests(table *cltab.Table) conf.Findings { return guest.Check("/", member.NodeName(), table) }
+func CheckGuests(table *cltab.Table) conf.Findings {
+	node := member.NodeName()
+	return append(guest.Check("/", node, table), guest.Losses("/", node, table)...)
+}
 
 func startsGuest(l cltab.Line) bool { return l.GuestAction() == cltab.GuestStart }
 

@@ -25,7 +25,7 @@ type source struct {
 	vetted   vetted
 	warnings conf.Findings // what was probably not meant in the table that is used
 
-	untrusted conf.Findings // its files that other users can change
+	untrusted conf.Findings // its files that other users can change, and the state that its guests have only here
 }
 
 // files is what the loop needs from /etc. Other goroutines read it, because the disk may block.

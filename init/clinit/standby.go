@@ -41,8 +41,8 @@ func (d *daemon) watchStandby() {
 	d.joined.Go(func() { w.Watch(d.context) })
 }
 
-// watchTrust has this node check who can change the files that its table names. They can be on a volume that hangs, so
-// no start waits for the result.
+// watchTrust has this node check who can change the files that its table names, and what its guests have only here.
+// The files can be on a volume that hangs, so no start waits for the result.
 func (d *daemon) watchTrust() {
 	w := standby.Watcher{Program: d.Program, Again: d.retrust,
 		Next: func() (r standby.Request, ok bool) {

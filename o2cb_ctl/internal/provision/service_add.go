@@ -14,6 +14,7 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit"
 	"github.com/o2cb-go/o2cb/init/clinit/build"
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
+	"github.com/o2cb-go/o2cb/internal/guestlock"
 	"github.com/o2cb-go/o2cb/internal/trust"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
@@ -202,7 +203,7 @@ func (a *addition) checkNode(n *node, found *problems) {
 		case t.Guests == nil && a.tables[a.own].next.Guests[strings.TrimSuffix(f.Found, " does not exist")] != nil:
 			found.add(n.name, f.Found+", and its older o2cb does not copy it", "type there: "+copyCommand(a.own, a.spec.Values("guest")[0]))
 			blocked = true
-		case f.Severity == cluster.SeverityError || f.Code == cltab.CodeEscapes || f.Code == cltab.CodeNames || f.Code == trust.Code:
+		case f.Severity == cluster.SeverityError || f.Code == cltab.CodeEscapes || f.Code == cltab.CodeNames || f.Code == trust.Code || f.Code == guestlock.CodeUnsaved:
 			found.add(n.name, f.Found, asOption.Replace(f.Mend))
 			blocked = true
 		case f.Code != cltab.CodeMissing: // the standby's check knows whether the group provides the file itself

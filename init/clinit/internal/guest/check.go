@@ -3,13 +3,11 @@
 package guest
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 	"github.com/o2cb-go/o2cb/internal/guestdisk"
@@ -107,10 +105,8 @@ func Check(root, node string, table *cltab.Table) (findings conf.Findings) {
 		} else {
 			d := b.Domain
 			report(cluster.SeverityError, unshared(locks, d))
-			for _, image := range slices.Concat(d.Writable, d.Backing) {
-				if _, err := os.Stat(locks.Path(image)); errors.Is(err, fs.ErrNotExist) {
-					lacks(&mistake{cmp.Or(locks.Path(image), "the storage pool "+image.Pool) + " is missing", "each image of " + l.Group, "mount its volume, or move the image to an OCFS2 volume and correct " + l.Guest.File})
-				}
+			for _, m := range missing(root, l.Guest.File, b.XML, d) {
+				lacks(&m)
 			}
 		}
 		if _, err := os.Lstat(filepath.Join(root, "etc/libvirt/qemu/autostart", l.Group+".xml")); err == nil {

@@ -180,6 +180,7 @@ func (g *guest) create(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	g.prepare(ctx, doc)
 	f, err := smallfile.InMemory(g.name+".xml", []byte(doc.String()))
 	if err != nil {
 		return err

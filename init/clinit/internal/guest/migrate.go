@@ -7,8 +7,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
+
+	"github.com/o2cb-go/o2cb/internal/guestlock"
 )
 
 // settleLimit is how long the source may take to return to normal after an aborted migration.
@@ -18,8 +21,12 @@ const settleLimit = 45 * time.Second
 func (g *guest) migrate(ctx context.Context, node string) (away string, err error) {
 	limited, cancel := context.WithTimeout(ctx, g.MigrateTimeout)
 	defer cancel()
+	args := g.migration(node)
+	live, _ := guestlock.New("/").Live(g.name) // without it, the migration reports a missing volume
+	doc, _ := guestlock.ParseElement(live.XML)
+	g.refreshPools(limited, doc, "--connect", args[slices.Index(args, "--desturi")+1])
 	// libvirt aborts the migration when its client disconnects, which works even if the destination hangs.
-	_, err = g.virsh(limited, g.migration(node)...)
+	_, err = g.virsh(limited, args...)
 	if err == nil && g.until(context.Background(), signalLimit, func() bool { return !g.runs() }) {
 		return node, nil
 	}

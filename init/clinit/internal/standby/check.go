@@ -33,7 +33,7 @@ type Request struct {
 	Path    string // of the table
 	Text    string // of the table that is in use
 	Private bool   // the result must not quote the table
-	Trust   bool   // check only who can change the files of the table
+	Trust   bool   // check only who can change the files of the table, and what its guests would lose
 
 	Levels map[string]string // of the groups that are to run
 
@@ -53,7 +53,7 @@ type Result struct {
 func Check(ctx context.Context, r Request) Result {
 	table, _ := cltab.Parse(r.Path, r.Text)
 	if r.Trust {
-		return Result{Untrusted: Untrusted(r.Node, table)}
+		return Result{Untrusted: append(Untrusted(r.Node, table), guest.Losses("/", r.Node, table)...)}
 	}
 	c := checker{r, Result{Obstacles: make(map[string]member.Obstacle), Volumes: []member.Volume{}}}
 	own := *table
