@@ -73,15 +73,18 @@ func assemble(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
 	object, sector := filepath.Join(dir, "guest.o"), filepath.Join(dir, "guest.raw")
-	for _, args := range [][]string{
-		{"as", "--32", "-o", object, repo.Path("tests/harness/virt/testdata/guest.s")},
-		{"objcopy", "-O", "binary", "-j", ".text", object, sector},
-	} {
+	binutils(t, []string{"as", "--32", "-o", object, repo.Path("tests/harness/virt/testdata/guest.s")},
+		[]string{"objcopy", "-O", "binary", "-j", ".text", object, sector})
+	return sector
+}
+
+func binutils(t *testing.T, commands ...[]string) {
+	t.Helper()
+	for _, args := range commands {
 		if out, err := exec.CommandContext(t.Context(), args[0], args[1:]...).CombinedOutput(); err != nil {
 			t.Fatalf("%s, of the package binutils: %v\n%s", args[0], err, out)
 		}
 	}
-	return sector
 }
 
 // Define makes the guest known to libvirt on these hosts.

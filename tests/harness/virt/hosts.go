@@ -47,11 +47,16 @@ func Start(t *testing.T, release string, count int, options ...lab.Option) *Host
 // Machines is Start without the cluster and the volume.
 func Machines(t *testing.T, release string, count int, options ...lab.Option) *Hosts {
 	t.Helper()
+	return machines(t, release+"-systemd-libvirt", count, options...)
+}
+
+func machines(t *testing.T, root string, count int, options ...lab.Option) *Hosts {
+	t.Helper()
 	if os.Getuid() != 0 {
 		t.Skip("a clean Debian needs root")
 	}
 	options = append([]lab.Option{lab.Names(names[:count]...), lab.Disk("data", "512M")}, options...)
-	c := booted.Machines(t, release+"-systemd-libvirt", count, prepare, options...)
+	c := booted.Machines(t, root, count, prepare, options...)
 	booted.Trust(t, c.Nodes())
 	return &Hosts{c}
 }
