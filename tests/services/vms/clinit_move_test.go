@@ -149,8 +149,41 @@ func TestClinitMigrates(t *testing.T) {
 	typeClinit(t, gamma, "--wait vm1 stop", 4, "started by hand on beta")
 	typeClinit(t, gamma, "--wait vm1 run", 0, "")
 	g.on(t, beta, 2)
-	typeClinit(t, alpha, "--wait vm1 stop", 0, "")
+
+	migrateBeforeDependent(t, g)
 	g.Verify(t, alpha)
+}
+
+// migrateBeforeDependent adds a guest that is after vm1, which runs on beta. Only the stop of vm1 shuts it down.
+func migrateBeforeDependent(t *testing.T, g managed) {
+	alpha, beta, gamma := g.hosts.Node(0), g.hosts.Node(1), g.hosts.Node(2)
+	next := g.hosts.NewGuest(t, "vm2")
+	booted.Together(t, g.hosts.Nodes(), "printf ':::guest:vm2="+next.XML+"\\n:::after:vm2=vm1\\n:::prefer:vm2=alpha\\n' >>/etc/cltab && clinit")
+	typeClinit(t, gamma, "--wait vm2 run", 0, "")
+	typeClinit(t, gamma, "--wait move vm2 gamma", 0, "")
+	both := func(first, second *lab.Node) {
+		t.Helper()
+		g.on(t, first, 2)
+		booted.Await(t, second, "grep -q 'vm2 run DONE' /run/clinit/clstat")
+		next.AwaitWrites(t, second)
+		next.WantBoots(t, 1)
+	}
+
+	t.Log("a guest after it keeps running on a third host, on the destination and on the source")
+	for _, to := range []*lab.Node{alpha, gamma, beta} {
+		typeClinit(t, alpha, "--wait move vm1 "+to.Name(), 0, "")
+		both(to, gamma)
+	}
+
+	t.Log("both leave a host whose clinit stops")
+	typeClinit(t, alpha, "--wait move vm2 beta", 0, "")
+	beta.MustShell("systemctl stop clinit")
+	both(alpha, alpha)
+
+	typeClinit(t, alpha, "--wait vm1 stop", 0, "")
+	if next.Runs(alpha) || len(next.Events(virt.SwitchedOff)) != 1 {
+		t.Error("vm2 has not shut down before vm1")
+	}
 }
 
 // TestClinitHostReboots shuts hosts down cleanly, with a guest that migrates and one that cannot.

@@ -17,7 +17,7 @@ import (
 // nothing. When the guest is on another host, by a migration of clinit or one by hand, the owner names that host as
 // the target and gives the lease up. The libvirt hook, not the lease, keeps the guest from running twice.
 
-// offerLooks is how long the owner waits for a node that accepts the guest, before it reports a failure.
+// offerLooks is how long the owner waits for a node that accepts the guest, or says that it runs it.
 const offerLooks = 10
 
 // Guest holds the facts about the libvirt guest of a group.
@@ -54,6 +54,7 @@ type Move struct {
 	Retry   time.Duration `json:",omitempty"` // when all nodes are tried again
 	Failure string        `json:",omitempty"` // of the last attempt
 	Host    string        `json:",omitempty"` // the node to which it has moved
+	Found   time.Duration `json:",omitempty"` // when it was first seen there
 
 	Seen   uint64 `json:",omitempty"` // the last migration whose failure was handled
 	Asked  bool   `json:",omitempty"` // Lease.Asked, which is never withdrawn, was handled
@@ -125,7 +126,7 @@ func migrating(f *Facts, v *Move) Decision {
 	case !f.Here.Migration.Busy:
 	case f.Member.Halted || f.Wish.Known && f.Wish.Level != cltab.GuestLevel:
 		why = "the guest was told to stop"
-	case v.Target != "" && f.Lease.Target == f.Node, untouched(f):
+	case v.Target != "" && f.Lease.Target == f.Node && v.Why != NeedsLeader, untouched(f):
 		why = "the guest was told to stay"
 	case f.Lease.Target != "" && f.Lease.Target != f.Node && f.Lease.Target != to && v.Why != DaemonEnds && v.Why != NeedsLeader:
 		why = "the guest was told to go to " + f.Lease.Target
@@ -144,9 +145,16 @@ func migrating(f *Facts, v *Move) Decision {
 // notices when the guest ends.
 func follow(f *Facts, m *Memory) (Decision, bool) {
 	host := f.Guest.Away
-	if _, known := f.Guest.offer(host); known {
+	if offer, known := f.Guest.offer(host); known {
+		// While the lease is free, only that offer tells the other nodes that the guest runs.
+		if m.Move.Found = cmp.Or(m.Move.Found, f.Now); !offer.Runs && f.Now < m.Move.Found+offerLooks*f.Look {
+			return Decision{State: Migrating, Why: GoesLive, Detail: host, Until: f.Now + f.Look}, true
+		}
 		m.Leaving, m.Move = Migrated, Move{Host: host, Unsaid: true}
 		return withGuest(f, m)
+	}
+	if g := &f.Here; host == "" && g.Level == cltab.GuestLevel && g.Level == f.Wish.Level && g.Ill == "" && !g.Held && !f.Member.Halted && !f.Member.Stalls {
+		return stay(f, m) // until its check finds that it has ended or migrated
 	}
 	if host == "" || f.Here.Level != f.Wish.Level || f.Member.Ending || f.Member.Halted || f.Member.Drained {
 		return Decision{}, false
@@ -182,7 +190,7 @@ func departure(f *Facts, m *Memory) (why Reason, to string) {
 // depart migrates a running guest that has to leave. After a failure the guest stays, unless its daemon ends or its leader has left.
 func depart(f *Facts, m *Memory) (Decision, bool) {
 	v := &m.Move
-	v.Asked = v.Asked && f.Lease.Asked // the next daemon has a new lease
+	v.Found, v.Asked = 0, v.Asked && f.Lease.Asked // the next daemon has a new lease
 	why, to := departure(f, m)
 	if last := f.Here.Migration; last.Failure != "" && last.ID != v.Seen {
 		v.Seen, v.Tried = last.ID, append(slices.Clone(v.Tried), last.To)

@@ -40,7 +40,7 @@ func stamp(token libo2dlm.Token) string {
 	return string(binary.BigEndian.AppendUint32(nil, uint32(token)))
 }
 
-// OfferList returns the offers of the other nodes. Only the owner of a guest has them.
+// OfferList returns the offers of the other nodes. The owner of a guest has them, and all nodes if the table has an order.
 func (g Group) OfferList() (all []decide.Offer) {
 	for line := range strings.Lines(g.Offers) {
 		node, text, _ := strings.Cut(strings.TrimSuffix(line, "\n"), " ")
@@ -107,12 +107,13 @@ func (s *session) offers(ctx context.Context, group string, peers map[string]pee
 	return b.String(), nil
 }
 
-// readGuest adds to a guest the offers if this node has it, and else the failure that its owner reports.
+// readGuest adds to a guest the offers, and the failure that its owner on another node reports.
 // It follows the reading of the target, which Refuse clears last.
 func (l *looker) readGuest(name string, mine bool, token libo2dlm.Token, g *Group) (err error) {
-	if mine {
-		g.Offers, err = l.offers(l.context, name, l.peers)
-		return err
+	if mine || l.planned().Ordered {
+		if g.Offers, err = l.offers(l.context, name, l.peers); mine || err != nil {
+			return err
+		}
 	}
 	var text string
 	for part := 0; g.Holder != "" && part < failureParts && len(text) == part*board.MaxNote; part++ {

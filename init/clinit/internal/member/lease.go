@@ -139,6 +139,9 @@ func (m *Member) won(s *session, group string, lease *libo2dlm.Lease, abandoned 
 		if unheard == nil {
 			g.Target = m.names.resolve(target)
 		}
+		if g.Target == "" {
+			g.Offers = "" // no migration, but the last owner may still say that it runs the guest
+		}
 		m.setGroup(group, g)
 	})
 	go func() {

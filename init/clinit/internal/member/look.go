@@ -156,8 +156,12 @@ func (l *looker) owner(name string, was Group) {
 	}
 	delete(l.current, name)
 	l.freed(was, holder)
+	if was.Offers != "" { // they reveal a guest that runs without an owner
+		was.Offers, _ = l.offers(l.context, name, l.peers) // refresh reports an error
+	}
 	l.changeGroup(name, func(g *Group) {
 		if !g.Mine && !g.Busy && g.calls == was.calls {
+			g.Offers = was.Offers
 			g.setHolder(holder, unsure)
 		}
 	})

@@ -98,8 +98,7 @@ type Group struct {
 // setHolder forgets what the last holder has said.
 func (g *Group) setHolder(node string, unsure bool) {
 	g.Holder, g.Unsure, g.There = node, unsure, ""
-	g.Trouble, g.Unsteady, g.Crashes, g.Follows = "", false, 0, 0
-	g.Offers, g.Failure = "", ""
+	g.Trouble, g.Unsteady, g.Crashes, g.Follows, g.Failure = "", false, 0, 0, ""
 }
 
 // View returns what is known now.

@@ -14,11 +14,34 @@ import (
 // otherHost returns a node whose daemon says that a guest of this node runs there, or "".
 func (p *Placement) otherHost(name string) string {
 	for _, o := range p.view.Groups[name].OfferList() {
-		if o.Runs && !slices.Contains(p.view.Hung, o.Node) {
+		if o.Runs && slices.Contains(p.view.Here, o.Node) && !slices.Contains(p.view.Hung, o.Node) {
 			return o.Node
 		}
 	}
 	return ""
+}
+
+// hosts reports whether a group is a guest whose QEMU runs on this node.
+func (p *Placement) hosts(name string) bool { return p.IsGuest(name) && p.Engine.HasGuest(name) }
+
+// adopts reports whether a guest runs on this node, and its group has yet to start.
+func (p *Placement) adopts(g engine.Group) bool {
+	return g.Level != group.StopLevel && (g.Level != cltab.GuestLevel || g.Held) && p.hosts(g.Name)
+}
+
+// inHandover reports whether a guest keeps running while its group stops on the source of a migration, has no owner, or
+// is tested on the destination. It counts as STARTING then: the groups after it neither stop nor start.
+func (p *Placement) inHandover(g engine.Group) bool {
+	seen := p.view.Groups[g.Name]
+	switch {
+	case !p.IsGuest(g.Name) || seen.Wish.Level != cltab.GuestLevel || p.view.Halted || g.Level == cltab.GuestLevel && !g.Held || g.Stuck:
+		return false
+	case !seen.Mine:
+		return seen.Holder == "" && (p.hosts(g.Name) || p.otherHost(g.Name) != "")
+	case p.hosts(g.Name):
+		return g.Level == "" || g.Level == group.TestLevel
+	}
+	return p.groups[g.Name].Memory.Leaving == decide.Migrated || p.otherHost(g.Name) != ""
 }
 
 // GuestRuns reports whether a guest runs under clinit's control, here or on another node.
@@ -34,7 +57,7 @@ func (p *Placement) GuestRuns(name string) bool {
 // the administrator may be repairing it.
 func (p *Placement) StartedByHand(name string) bool {
 	seen := p.view.Groups[name]
-	return p.IsGuest(name) && seen.Wish.Level == group.StopLevel && (!seen.Mine || stopped(p.here(name))) && p.Engine.HasGuest(name)
+	return seen.Wish.Level == group.StopLevel && (!seen.Mine || stopped(p.here(name))) && p.hosts(name)
 }
 
 func stopped(g engine.Group) bool { return g.Level == group.StopLevel && g.State == group.Done }

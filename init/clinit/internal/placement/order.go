@@ -77,8 +77,12 @@ func (p *Placement) first(name string, groups map[string]engine.Group) (first st
 			continue
 		}
 		// One that is only checked again, or starts another line, is still there.
-		first = other
-		gone = gone || p.knows(other) && (!p.Serves(other, level) || state == group.Stopping || state == group.Halting || state == group.Stuck)
+		stops, down := state == group.Stopping || state == group.Halting, p.knows(other) && !p.Serves(other, level)
+		gone = gone || down || p.knows(other) && (stops || state == group.Stuck)
+		// A guest that has arrived is adopted at once, also to be shut down before a group that stops.
+		if down && !stops || !p.adopts(groups[name]) {
+			first = other
+		}
 	}
 	return first, gone
 }
@@ -121,7 +125,7 @@ func (p *Placement) announce(g engine.Group, first string) string {
 	waits := p.Serves(g.Name, g.Level) && g.Awaits != ""
 	p.begins(g.Name, waits && first == "")
 	seen, placed := p.seen(g.Name)
-	if first != "" || !waits && p.Serves(g.Name, g.Level) || !placed || !seen.Mine {
+	if first != "" || !waits && p.Serves(g.Name, g.Level) || !placed || !seen.Mine || p.adopts(g) {
 		return first
 	}
 	for _, other := range p.table.After(g.Name) {
@@ -139,20 +143,23 @@ func (p *Placement) published(name string, what func(level string, state group.S
 	return sure && what(level, group.State(state))
 }
 
-// follower returns a group that has to stop before another one, and has not. A daemon that ends stops only
-// its own groups.
+// follower returns a group that has to stop before another one, and has not. A daemon that ends waits for
+// other nodes only before it shuts a guest down: the followers may have just migrated there.
 func (p *Placement) follower(name string, groups map[string]engine.Group) string {
+	if p.inHandover(groups[name]) {
+		return ""
+	}
 	apart := p.view.Joined.IsZero()
 	_, placed := p.seen(name)
 	quiet := p.published(name, func(level string, state group.State) bool { return !p.ready(name, level, state) })
 	for _, other := range p.table.Followers(name) {
 		remote := p.remote(other) && groups[other].Level == "" // a new daemon does not have the leases of its groups yet
-		if remote && (p.ending || apart || !placed) {
+		if remote && (p.ending && !(p.IsGuest(name) && p.willStop(groups[other])) || apart || !placed) {
 			continue // without the cluster, each node has a group of its own by this name
 		}
 		seen, _ := p.seen(other)
 		level, state := groups[other].Shown, groups[other].State
-		if remote {
+		if remote || p.inHandover(groups[other]) {
 			level, state = p.Shown(groups[other])
 		}
 		if p.ending && state == group.Stuck {
@@ -166,6 +173,13 @@ func (p *Placement) follower(name string, groups map[string]engine.Group) string
 	return ""
 }
 
+// willStop reports whether a group on another node can be expected to stop without an administrator.
+func (p *Placement) willStop(g engine.Group) bool {
+	v := &p.view
+	return p.Blind() == "" && len(v.Hung) == 0 && !slices.ContainsFunc(v.Here, p.hasOtherTable) &&
+		!slices.Contains(v.Missing(), v.Groups[g.Name].Holder) && !p.frozen(g.Name) && !p.Outcome(g).Blocked()
+}
+
 // knows reports whether it is known how a group is: one on another node may not have said it yet.
 func (p *Placement) knows(name string) bool {
 	seen, is := p.seen(name)
@@ -174,6 +188,9 @@ func (p *Placement) knows(name string) bool {
 
 // Shown returns the level and state of a group, on the node that has it if it is the cluster's.
 func (p *Placement) Shown(g engine.Group) (level string, state group.State) {
+	if p.inHandover(g) {
+		return p.view.Groups[g.Name].Wish.Level, group.Starting
+	}
 	if p.remote(g.Name) {
 		level, word, _ := strings.Cut(p.view.Groups[g.Name].There, " ")
 		return level, group.State(word)

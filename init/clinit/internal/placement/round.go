@@ -47,7 +47,7 @@ func (p *Placement) place() {
 		if g.decision.Do == decide.GiveUp && seen.Mine {
 			continue // Perform has not done it yet. Memory says that it is done, so it would not be decided again
 		}
-		g.decision.Do, g.decision.Arrived = decide.Nothing, false
+		g.decision.Do, g.decision.Arrived, g.decision.Until = decide.Nothing, false, 0
 		if seen.Busy || p.forget(name) {
 			continue // what is known of its lease is about to change
 		}

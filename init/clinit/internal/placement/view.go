@@ -69,7 +69,8 @@ func (p *Placement) Tell() {
 		g := p.groups[name]
 		says, outcome := "", Outcome{}
 		if here, known := p.Engine.Group(name); known && p.view.Groups[name].Mine {
-			says, outcome = here.Shown+" "+string(here.State), p.Outcome(here)
+			level, state := p.Shown(here)
+			says, outcome = level+" "+string(state), p.Outcome(here)
 			if g.begins {
 				says = here.Wanted + " " + string(group.Starting)
 			}

@@ -13,8 +13,9 @@
 //   - calm_test.go: what holds some time after the last fault
 //   - wait_test.go: what holds when --wait ends
 //
-// guest_test.go has libvirt guests, with their own stories and random faults. planned_test.go has drains, freezes and a local
-// group, and checks that planned work leaves no group without a node.
+// guest_test.go has libvirt guests, with their own stories and random faults. guest_order_test.go has guests that are after
+// each other. planned_test.go has drains, freezes and a local group, and checks that planned work
+// leaves no group without a node.
 //
 // To run it:
 //

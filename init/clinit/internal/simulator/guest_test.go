@@ -20,11 +20,12 @@ import (
 
 // libvirt is the model of the guest of a group. Its hook lets the guest run on only one of the nodes that have the hook.
 type libvirt struct {
-	boots   int
-	broken  bool   // its migrations fail
-	blind   bool   // its check cannot run
-	failure string // the note of its owner
-	offers  [maxNodes]string
+	boots    int
+	bootedAt time.Duration
+	broken   bool   // its migrations fail
+	blind    bool   // its check cannot run
+	failure  string // the note of its owner
+	offers   [maxNodes]string
 }
 
 func (m *machine) HasGuest(name string) bool { return m.has[groupIndex(name)].qemu }
@@ -61,8 +62,13 @@ func (m *machine) endGuestLine(p *proc) {
 			w.tell("g%d boots on %s", p.g, m.n.name)
 			*here = true
 			s.boots++
+			s.bootedAt = w.now
 		}
 	case cltab.GuestStop:
+		if *here {
+			w.tell("g%d shuts down on %s", p.g, m.n.name)
+			w.checkShutdown(m.n, p.g)
+		}
 		*here = false
 	case cltab.GuestCheck:
 		if s.blind {

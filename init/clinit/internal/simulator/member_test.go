@@ -139,7 +139,10 @@ func (m *simMember) Ask(name string) {
 		m.w.checkTaken(m.n, g)
 		s.status, s.failure, m.said[g] = member.Planned{}, "", member.Planned{}
 		m.update(g, func(v *member.Group) {
-			*v = member.Group{Known: v.Known, Wish: v.Wish, Busy: true, Mine: true, Left: left, Holder: m.n.name, Target: s.target.text}
+			*v = member.Group{Known: v.Known, Wish: v.Wish, Busy: true, Mine: true, Left: left, Holder: m.n.name, Target: s.target.text, Offers: v.Offers}
+			if v.Target == "" {
+				v.Offers = ""
+			}
 		})
 	})
 }
@@ -184,7 +187,9 @@ func (m *simMember) GiveUp(name string) {
 	m.update(g, func(v *member.Group) { v.Mine, v.Left, v.Asked = false, false, false })
 	m.call(g, func() bool {
 		m.w.resign(m.n.i, g)
-		m.update(g, func(v *member.Group) { *v = member.Group{Known: v.Known, Wish: v.Wish, Busy: true, Target: v.Target} })
+		m.update(g, func(v *member.Group) {
+			*v = member.Group{Known: v.Known, Wish: v.Wish, Busy: true, Target: v.Target, Offers: v.Offers}
+		})
 		return true
 	})
 }
@@ -295,7 +300,7 @@ func (m *simMember) read(r *reading) (ok bool) {
 		seen.There, seen.Trouble, seen.Unsteady, seen.Crashes, seen.Follows = s.status.Says, s.status.Trouble, s.status.Says != "" && !s.status.Steady, s.status.Crashes, s.status.Follows
 		seen.Failure = s.failure
 	}
-	if planned.Guest && m.group(g).Mine {
+	if planned.Guest && (m.group(g).Mine || r.plan.Ordered) {
 		seen.Offers = w.offers(g, m.n)
 	}
 	return true
