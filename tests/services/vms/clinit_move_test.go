@@ -36,7 +36,7 @@ func explainFailure(t *testing.T, nodes []*lab.Node) {
 			return
 		}
 		for _, n := range nodes {
-			if r, err := n.Launch(lab.Command{Args: []string{"sh", "-c", "clstat --why; journalctl --no-pager -n 400 -u clinit"}}); err == nil {
+			if r, err := n.Launch(lab.Command{Args: []string{"sh", "-c", "clstat --why; journalctl --no-pager -n 400 -u clinit; tail /var/log/libvirt/qemu/*.log"}}); err == nil {
 				<-r.Done()
 				t.Logf("%s:\n%s", n.Name(), r.Stdout())
 			}
