@@ -18,14 +18,14 @@ type Refusal struct {
 	Cause string
 	Disk  string // the target of the disk; empty if the doubt is about all disks
 
-	last []string // the images of these disks that the definition lacks
+	hint string // which images to consider
 }
 
 // Fix says how to end the refusal. file is the guest's definition, and editor says how to change it.
 func (r *Refusal) Fix(file, editor string) string {
 	fix := "make sure that " + file + editor + " names the image to use for " + cmp.Or(r.Disk, "each disk")
-	if len(r.last) > 0 {
-		fix += " (it lacks " + strings.Join(r.last, " and ") + ", which the guest last ran with)"
+	if r.hint != "" {
+		fix += " (" + r.hint + ")"
 	}
 	fix += ", and type: o2cb_ctl libvirt accept " + shellword.Quote(file)
 	if r.Disk != "" {
@@ -44,11 +44,15 @@ func (b *Boot) Check(running bool) *Refusal {
 		return nil
 	}
 	refusal := *b.doubt
+	var lacks []string
 	for _, d := range slices.Concat(b.disks, b.added) {
 		r := cmp.Or(b.pairs[d], d)
 		if (!sameImage(d, r) || r.State == plugged && d == r) && r.inUse() && !r.Removable && cmp.Or(refusal.Disk, d.Target) == d.Target {
-			refusal.last = append(refusal.last, r.Image)
+			lacks = append(lacks, r.Image)
 		}
+	}
+	if refusal.hint == "" && len(lacks) > 0 {
+		refusal.hint = "it lacks " + strings.Join(lacks, " and ") + ", which the guest was last known to use"
 	}
 	return &refusal
 }
@@ -90,7 +94,7 @@ func (b *Boot) checkImages(running bool) {
 	}
 	if b.doubt == nil && (b.ran || b.Serial > 0) {
 		for overlay, image := range b.overlays(images) {
-			b.refuse(images[image], "%s is an overlay of %s, and can have newer data", overlay, image)
+			b.doubt = &Refusal{overlay + " is an overlay of " + image + ", and can have newer data", images[image], overlay + " to keep that data, otherwise " + image}
 		}
 	}
 }

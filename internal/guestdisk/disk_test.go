@@ -236,11 +236,17 @@ func TestUntrustedRecord(t *testing.T) {
 
 func TestAdviceNamesTheLastImage(t *testing.T) {
 	w := newWorld(t)
-	w.play("boot vda=a vdb=x; live vda=b<a vdb=y<x; overlay c -> b")
-	b, err := Resolve(w.host, w.domain("vda=a vdb=x", false))
-	w.must(err)
-	if fix := b.Check(false).Fix("vm1.xml", ""); !strings.Contains(fix, "lacks "+w.dir+"/b, which") || !strings.HasSuffix(fix, "accept vm1.xml vda") {
-		t.Error(fix)
+	w.play("boot vda=a vdb=x; live vda=b<a vdb=y<x")
+	for _, c := range [][2]string{
+		{"overlay c -> b", "vda (c to keep that data, otherwise b), and type: o2cb_ctl libvirt accept vm1.xml vda"},
+		{"older 2020", "each disk (it lacks b and y, which"},
+	} {
+		w.play(c[0])
+		b, err := Resolve(w.host, w.domain("vda=a vdb=x", false))
+		w.must(err)
+		if fix := strings.ReplaceAll(b.Check(false).Fix("vm1.xml", ""), w.dir+"/", ""); !strings.Contains(fix, c[1]) {
+			t.Error(fix)
+		}
 	}
 }
 

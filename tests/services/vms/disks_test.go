@@ -9,6 +9,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/tests/harness/booted"
 	"github.com/o2cb-go/o2cb/tests/harness/lab"
+	"github.com/o2cb-go/o2cb/tests/harness/rig"
 	"github.com/o2cb-go/o2cb/tests/harness/virt"
 )
 
@@ -101,6 +102,19 @@ func (p changing) refused(cause string) string {
 	return advice[1]
 }
 
+// accept makes the definition name another image, follows the advice of a refusal, and then the advice of that command.
+func (p changing) accept(old, image, advice string) {
+	p.Helper()
+	_, next, _ := strings.Cut(p.do("sed -i s/"+old+"/"+image+"/ "+p.guest.XML+"; "+advice), "type: ")
+	p.do(next)
+	p.boots++
+	rig.Until(p.T, "the guest boots", func() bool { return len(p.guest.Events(virt.Booted)) == p.boots })
+	if !p.guest.Runs(p.here) {
+		p.here, p.there = p.there, p.here
+	}
+	p.guest.AwaitWrites(p.T, p.here)
+}
+
 // TestChangedDisks applies each command of virsh that changes the disks of a running guest.
 func TestChangedDisks(t *testing.T) {
 	onBothReleases(t, func(t *testing.T, release string) {
@@ -130,18 +144,39 @@ func TestChangedDisks(t *testing.T) {
 		// The overlay is made without libvirt, so nothing records it.
 		p.do("clinit --wait vm1 stop; qemu-img create -f qcow2 -F qcow2 -b copy.qcow2 offline.qcow2")
 		advice := p.refused("offline.qcow2 is an overlay of")
-		p.do("sed -i s/vm1.qcow2/offline.qcow2/ " + p.guest.XML + "; " + advice)
-		p.start()
+		p.accept("vm1.qcow2", "offline.qcow2", advice)
 		p.verifyTop()
 
 		// A deliberate revert.
-		p.do("rm offline.qcow2; sed -i s/offline.qcow2/copy.qcow2/ " + p.guest.XML)
-		p.do(p.refused("offline.qcow2, which is missing"))
-		p.start()
+		p.do("rm offline.qcow2; sed -i s/offline.qcow2/vm1.qcow2/ " + p.guest.XML)
+		p.accept("vm1.qcow2", "copy.qcow2", p.refused("offline.qcow2, which is missing"))
 		if disks := p.disks(); !strings.HasPrefix(disks, "hda /srv/data/copy.qcow2") {
 			t.Error(disks)
 		}
 	})
+}
+
+// TestOlderHook has a guest whose keeper is from the last release, before and after its disks were recorded.
+func TestOlderHook(t *testing.T) {
+	rig.Soak(t)
+	p := newChanging(t, virt.Debian12)
+	program := strings.TrimSpace(p.do("readlink -f $(command -v o2cb_ctl)"))
+	p.here.Push(rig.BuildRelease(t, "e525375").Program, program+".old")
+	const renew = "o2cb_ctl libvirt disable && o2cb_ctl libvirt enable"
+	older := strings.ReplaceAll("mv P P.new; cp -p P.old P; "+renew+"; mv P.new P; ", "P", program)
+
+	p.do(older + "rm .o2cb-guests/*/disks; " + snapshot + "one; clinit check | grep -F 'vm1.one, which is neither recorded'")
+	p.keeps(renew+"; clinit check | grep ': ok'", p.restart)
+
+	p.do(older + snapshot + "two")
+	booted.Await(t, p.there, "clinit; clinit check | grep 'an older o2cb on'")
+	p.do("clinit --wait vm1 stop")
+	advice := p.refused("an older o2cb on")
+	p.accept("vm1.qcow2", "vm1.two", advice)
+	p.verifyTop()
+
+	// A user who can change the definition chooses what root opens.
+	p.do("chown nobody " + p.guest.XML + "; clinit check | grep 'an unsafe definition of a guest'")
 }
 
 // TestEncryptedSnapshot restarts a guest whose image, now a backing file, needs a secret.
@@ -175,9 +210,8 @@ func TestChangedDisksAndPowerCut(t *testing.T) {
 		p.here.PowerOff()
 		p.here, p.there = p.there, p.here
 		booted.Await(t, p.here, "clstat --why | grep 'copy.two is an overlay of'")
-		t.Log(p.here.Shell("clstat --why; o2cb_ctl status").Stdout)
-		p.do("sed -i s/vm1.qcow2/copy.two/ " + p.guest.XML + "; o2cb_ctl libvirt accept " + p.guest.XML + " hda")
-		p.start()
+		p.do("! o2cb_ctl status")
+		p.accept("vm1.qcow2", "copy.two", p.refused("copy.two is an overlay of"))
 		p.verifyTop()
 	})
 }

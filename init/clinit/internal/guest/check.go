@@ -93,20 +93,19 @@ func Check(root, node string, table *cltab.Table) (findings conf.Findings) {
 					Severity: severity, Code: cltab.CodeGuest, Found: m.found, Expected: m.expected, Mend: m.fix})
 			}
 		}
-		lacks := func(m *mistake) bool {
-			if m != nil {
-				findings = append(findings, cluster.Violation{Severity: cluster.SeverityWarning, Code: cltab.CodeMissing, Found: m.found, Expected: m.expected, Mend: m.fix}.At(l.Pos.File, l.Pos.Line, l.Pos.Column))
-			}
-			return m != nil
+		lacks := func(m mistake) {
+			findings = append(findings, cluster.Violation{Severity: cluster.SeverityWarning, Code: cltab.CodeMissing, Found: m.found, Expected: m.expected, Mend: m.fix}.At(l.Pos.File, l.Pos.Line, l.Pos.Column))
 		}
-		if b, wrong := load(locks, l.Group, l.Guest); wrong != nil {
-			report(cluster.SeverityError, wrong)
-		} else if hosts, _ := b.Hosts(); lacks(unsafeBoot(b, l.Guest.File, len(hosts) > 0)) {
-		} else {
-			d := b.Domain
-			report(cluster.SeverityError, unshared(locks, d))
-			for _, m := range missing(root, l.Guest.File, b.XML, d) {
-				lacks(&m)
+		b, wrong := load(locks, l.Group, l.Guest)
+		if report(cluster.SeverityError, wrong); wrong == nil {
+			hosts, _ := b.Hosts() // a volume that fails is reported below
+			if m := unsafeBoot(b, l.Guest.File, len(hosts) > 0); m != nil {
+				lacks(*m)
+			} else {
+				report(cluster.SeverityError, unshared(locks, b.Domain))
+				for _, m := range missing(root, l.Guest.File, b.XML, b.Domain) {
+					lacks(m)
+				}
 			}
 		}
 		if _, err := os.Lstat(filepath.Join(root, "etc/libvirt/qemu/autostart", l.Group+".xml")); err == nil {

@@ -47,6 +47,10 @@ func Losses(root, node string, table *cltab.Table) (findings conf.Findings) {
 		_, runs := locks.Process(d.Name)
 		if runs = runs && err == nil; runs {
 			d = live.Domain
+			for _, image := range b.Unrecorded(live) {
+				warn(cltab.CodeGuest, "data that a failover would lose: "+d.Name+" writes to "+image+", which is neither recorded nor in its definition",
+					"make sure that the volume has room, and type: o2cb_ctl libvirt disable && o2cb_ctl libvirt enable")
+			}
 		}
 		for _, image := range d.Writable {
 			written = append(written, locks.Path(image))

@@ -11,6 +11,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/internal/guestdisk"
 	"github.com/o2cb-go/o2cb/internal/guestlock"
+	"github.com/o2cb-go/o2cb/internal/shellword"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli/front"
 )
@@ -62,7 +63,8 @@ Exit status:
 				}
 			}
 			if _, err = guestdisk.Accept(host, text, args[1:], false); err == nil {
-				_, err = cli.PrintLine(env.Std.Out, "accepted: the guest can be started")
+				d, _ := guestlock.ParseDomain(text) // Accept has parsed it
+				_, err = cli.PrintLine(env.Std.Out, "accepted. If clinit has failed to start the guest, type: clinit restart "+shellword.Quote(d.Name))
 			}
 			return err
 		},
