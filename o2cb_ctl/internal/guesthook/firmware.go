@@ -10,10 +10,12 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"syscall"
 
 	"github.com/o2cb-go/o2cb/internal/guestlock"
 	"github.com/o2cb-go/o2cb/internal/smallfile"
+	"github.com/o2cb-go/o2cb/internal/trust"
 )
 
 // A guest's TPM and UEFI variables stay in the host's files, and the volumes get copies. They cannot simply live on a
@@ -26,7 +28,7 @@ func (k *keeper) restoreFirmware(m mode) error {
 	d, here := k.Set.Domain, k.host.Name()
 	for _, file := range d.Firmware {
 		saved, author, err := k.host.SavedFirmware(d, file)
-		if err != nil {
+		if err != nil && m == starting {
 			return err
 		}
 		path := k.host.path(file)
@@ -36,16 +38,20 @@ func (k *keeper) restoreFirmware(m mode) error {
 		}
 		shared, _ := k.host.Locate([]guestlock.Image{{File: file}}) // an error leads only to a needless copy
 		current := len(local) > 0 && (len(shared) > 0 || m == starting && (author == here || saved == nil))
+		own := k.Set.volumes()[0].Path(d.UUID, guestlock.FirmwareCopy(here, file))
+		// An older hook restores nothing, so the guest may arrive with a blank TPM.
+		if current && !bytes.Equal(local, saved) || m == incoming && !k.lastIsRecorded() {
+			if err := k.keep(own, saved, "the copy of "+file); err != nil {
+				return err
+			}
+		}
 		if current || bytes.Equal(local, saved) {
 			continue
 		}
-		own := k.Set.volumes()[0].Path(d.UUID, guestlock.FirmwareCopy(here, file))
-		if old, _ := guestlock.ReadOwned(own); len(local) > 0 && !bytes.Equal(old, local) {
-			own += fmt.Sprintf(".%08x", crc32.ChecksumIEEE(local))
-			if err := commit(own, local); err != nil {
+		if old, _ := guestlock.ReadOwned(own); !bytes.Equal(old, local) {
+			if err := k.keep(own, local, file); err != nil {
 				return err
 			}
-			k.log(fmt.Sprintf("comes from another host, so %s is replaced; its content is now in %s", file, own))
 		}
 		if m == incoming {
 			continue
@@ -60,6 +66,16 @@ func (k *keeper) restoreFirmware(m mode) error {
 		}
 	}
 	return nil
+}
+
+// keep saves state that is about to be replaced, under the name of a copy and a checksum.
+func (k *keeper) keep(name string, content []byte, what string) error {
+	if len(content) == 0 {
+		return nil
+	}
+	name += fmt.Sprintf(".%08x", crc32.ChecksumIEEE(content))
+	k.log(fmt.Sprintf("has other state than %s, whose content is kept in %s", what, name))
+	return commit(name, content)
 }
 
 func commit(path string, content []byte) error {
@@ -112,8 +128,15 @@ func (k *keeper) hasFirmware() bool {
 
 func (k *keeper) copyFirmware() error {
 	d, here := k.Set.Domain, k.host.Name()
+	volumes := k.Set.volumes()
+	all, _ := k.host.Volumes() // the guest's own volumes are enough for a failover
+	for _, v := range all {    // its images can return to a volume that they have left
+		if _, err := os.Lstat(v.Path(d.UUID, guestlock.FirmwareHost)); err == nil && !v.ReadOnly && !slices.Contains(volumes, v) && trust.Check(v.Path(d.UUID)) == nil {
+			volumes = append(volumes, v)
+		}
+	}
 	update := func(name string, content []byte) error {
-		for _, v := range k.Set.volumes() {
+		for _, v := range volumes {
 			if old, _ := guestlock.ReadOwned(v.Path(d.UUID, name)); !bytes.Equal(old, content) {
 				if err := commit(v.Path(d.UUID, name), content); err != nil {
 					return err

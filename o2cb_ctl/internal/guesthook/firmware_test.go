@@ -5,6 +5,7 @@ package guesthook
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"github.com/o2cb-go/o2cb/internal/guestlock"
@@ -61,18 +62,30 @@ func TestTPMFollowsTheGuest(t *testing.T) {
 	beta.run(g, "third")
 	beta.stop(g)
 	alpha.startsWith(g, "third")
-	w.wantKept(g, "only on beta")
+	w.wantKept(g, "at the shutdown", "only on beta")
 }
 
-// wantKept checks that the hook has kept one replaced file.
-func (w *world) wantKept(g guest, want string) {
+func TestBlankTPMFromAnOlderHost(t *testing.T) {
+	w, alpha, _, g := tpmWorld(t)
+	w.must(alpha.start(g))
+	alpha.run(g, "real")
+	alpha.stop(g)
+	w.write(guestlock.Volume{Dir: w.volume}.Path(g.uuid, "last"), `{"host":"beta","time":"2020-01-01T00:00:00Z"}`)
+	alpha.receive(g)
+	alpha.run(g, "blank")
+	w.wantKept(g, "real")
+}
+
+// wantKept checks which replaced files the hook has kept.
+func (w *world) wantKept(g guest, want ...string) {
 	w.Helper()
 	kept, _ := filepath.Glob(guestlock.Volume{Dir: w.volume}.Path(g.uuid, "firmware.*.permall.*"))
-	if len(kept) != 1 {
-		w.Fatalf("kept %q, want one file", kept)
+	for i, path := range kept {
+		text, _ := os.ReadFile(path)
+		kept[i] = string(text)
 	}
-	if text, _ := os.ReadFile(kept[0]); string(text) != want {
-		w.Errorf("%s has %q, want %q", kept[0], text, want)
+	if !slices.Equal(kept, want) {
+		w.Errorf("kept %q, want %q", kept, want)
 	}
 }
 

@@ -68,7 +68,7 @@ func Losses(root, node string, table *cltab.Table) (findings conf.Findings) {
 				}
 			} else if filepath.Ext(file) == ".permall" && !swtpmMigrates() {
 				warn(cltab.CodeGuest, "a guest that libvirt cannot migrate: "+file+" is on a volume, which needs swtpm 0.8",
-					"stop the guest, and remove the link, the mount or the <source> that puts its TPM there; the hook restores the TPM from its copy")
+					"stop the guest, remove the link, the mount or the <source> that puts its TPM there, and copy that file with its folders to /var/lib/libvirt/swtpm on the host that starts it next")
 			}
 		}
 	}
@@ -100,7 +100,7 @@ func unsaved(root string, d guestlock.Domain, file string, runs bool, live guest
 	case runs && live.Running && !live.Migrating && time.Since(info.ModTime()).Abs() > copyLimit:
 		return "make sure that the volume has room, and type: o2cb_ctl libvirt disable && o2cb_ctl libvirt enable"
 	case !runs && saved == nil && len(hosts) == 0:
-		return fmt.Sprintf("if %s last ran on this host, start it here once, so that the hook copies the file; otherwise rename the file", d.Name)
+		return fmt.Sprintf("if %s last ran on this host, start it here once, with virsh start %[1]s, so that the hook copies the file; otherwise rename the file", d.Name)
 	}
 	return ""
 }
