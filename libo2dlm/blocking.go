@@ -25,6 +25,8 @@ type blockingRequest struct {
 	thread   *waitthread.Thread
 	queues   *fairqueue.Queues // nil unless the request takes its turn, see JoinOptions.Fair
 	pathFD   int               // see showWaiter; lockfd.None until then
+
+	gateWanted bool // another node waited for the gate while the request held it
 }
 
 // requestBlocking makes the request on a wait thread. If the request runs on its caller's goroutine and the caller
@@ -122,7 +124,7 @@ func (r *resource) finishDowngrade(dir *lockdir.Dir) {
 				return fds, err
 			}
 		}
-		fds[0], _, err = thread.Wait.Open(dir.FD, &r.file, Shared.mode(), 0)
+		fds[0], err = thread.Wait.Open(dir.FD, &r.file, Shared.mode(), 0)
 		return fds, err
 	})
 	if err == nil && !r.grant.setShared(fds[0]) {
@@ -149,7 +151,7 @@ func (b *blockingRequest) run() (fds [2]int, err error) {
 			return fds, err
 		}
 	}
-	if fds[0], err = b.lock(); err == nil && fds[1] != lockfd.None {
+	if fds[0], err = b.lock(fds[1]); err == nil && fds[1] != lockfd.None {
 		err = lockfd.SetRange(fds[1], lockfd.Range(unix.F_UNLCK, at, claim.TurnByte, 1))
 	}
 	if err != nil {
@@ -207,43 +209,84 @@ func (b *blockingRequest) hideWaiter() {
 
 // lock opens the lock and takes its flock. An exclusive request holds the gate meanwhile. So does this node's
 // first request for the lock, because the DLM serves it only when no node that knows the lock is waiting.
-func (b *blockingRequest) lock() (fd int, err error) {
+// So does a request that takes turns, because the gate shows whether other nodes wait.
+func (b *blockingRequest) lock(claims int) (fd int, err error) {
+	r := b.resource
+	isNew := b.gated && b.dir.IsNew(r.name)
+	if b.queues != nil && b.level == Shared && !isNew && claims != lockfd.None {
+		// A reader beside readers needs no turn, and must not depend on the node that caches the gate.
+		b.showWaiter()
+		if fd, err := b.thread.Wait.Open(b.dir.FD, &r.file, Shared.mode(), unix.O_NONBLOCK); err == nil {
+			return b.exclude(fd)
+		}
+	}
 	if b.queues != nil {
-		leave := b.awaitTurn()
+		leave := b.awaitTurn(claims)
 		defer leave()
 	}
-	r, flags := b.resource, b.openFlags()
-	if b.gated && (b.level == Exclusive || r.isNew) {
-		gate, _, err := b.thread.Wait.Open(b.dir.FD, &r.gate, Exclusive.mode(), flags)
+	if b.gated && b.level == Exclusive || isNew || b.queues != nil {
+		gate, err := b.open(&r.gate, Exclusive)
 		if err != nil {
 			return lockfd.None, openError("gate: open", err)
 		}
-		defer lockfd.Close(gate)
+		defer func() {
+			b.gateWanted = b.queues != nil && lockfd.Contended(gate)
+			lockfd.Close(gate)
+		}()
 		_ = lockfd.Flock(gate, Exclusive.mode(), unix.LOCK_NB) // earlier versions queue on this flock
 	} else {
 		b.showWaiter()
 	}
-	if b.gated && r.isNew && b.level == Exclusive {
+	if isNew {
 		// Readers bypass the gate and could starve a first request. A shared request is granted
 		// beside them, and turns this node's later requests into conversions.
-		if fd, _, err := b.thread.Wait.Open(b.dir.FD, &r.file, Shared.mode(), flags); err == nil {
+		if fd, err := b.open(&r.file, Shared); err == nil {
+			b.dir.SetNew(r.name, false)
 			lockfd.Close(fd)
 		}
 	}
-	fd, _, err = b.thread.Wait.Open(b.dir.FD, &r.file, b.level.mode(), flags)
+	fd, err = b.open(&r.file, b.level)
 	if err != nil {
 		return lockfd.None, openError("open", err)
 	}
+	return b.exclude(fd)
+}
+
+// exclude takes the flock of the open lock, and closes the lock if that fails.
+func (b *blockingRequest) exclude(fd int) (int, error) {
 	how := wait
 	if b.queueing == dontWait {
 		how = grace
 	}
 	// A program that makes no claims may hold the lock on this node.
-	if err := r.exclude(b.dir, &r.file, fd, b.level, how); err != nil {
+	if err := b.resource.exclude(b.dir, &b.resource.file, fd, b.level, how); err != nil {
 		lockfd.Close(fd)
 		return lockfd.None, err
 	}
 	return fd, nil
+}
+
+// open opens a lock and waits for its grant. A cancelled request stays in the kernel until then. If the
+// same request was made again meanwhile, as by a caller that retries after a timeout, it continues.
+func (b *blockingRequest) open(name *lockfd.Name, level Level) (int, error) {
+	for {
+		fd, err := b.thread.Wait.Open(b.dir.FD, name, level.mode(), b.openFlags())
+		if err != lockfd.ErrNoWaiter || !b.resume() {
+			return fd, err
+		}
+	}
+}
+
+// resume undoes the request's cancellation if the first waiter can use its grant.
+func (b *blockingRequest) resume() bool {
+	b.resource.domain.mu.Lock()
+	defer b.resource.domain.mu.Unlock()
+	w := b.resource.first
+	if w == nil || w.level != b.level || w.gated != b.gated || w.queueing != b.queueing || b.openFlags() != 0 {
+		return false
+	}
+	b.thread.Wait.Reset()
+	return true
 }
 
 // openFlags returns O_NONBLOCK for a TryLock without grace, which must leave no request in the kernel.
@@ -260,7 +303,7 @@ func openError(op string, err error) error {
 	case err == lockfd.ErrNoWaiter || errors.Is(err, unix.ENOENT):
 		return err
 	case err == unix.ETXTBSY:
-		return fmt.Errorf("%w: another node holds or caches it (%w)", ErrBusy, err)
+		return errRefused
 	}
 	return fmt.Errorf("%s: %w", op, err)
 }

@@ -4,12 +4,15 @@ package libo2dlm
 
 import (
 	"sync"
+	"time"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/internal/dlmfs"
+	"github.com/o2cb-go/o2cb/libo2dlm/internal/claim"
 	"github.com/o2cb-go/o2cb/libo2dlm/internal/fairqueue"
 	"github.com/o2cb-go/o2cb/libo2dlm/internal/lockdir"
+	"github.com/o2cb-go/o2cb/libo2dlm/internal/lockfd"
 )
 
 // lazyQueues returns a function that creates the queues for JoinOptions.Fair at its first call, so a program that
@@ -20,7 +23,7 @@ func lazyQueues() func() *fairqueue.Queues {
 		if !ok {
 			return nil
 		}
-		return fairqueue.New(node, fairqueue.StepTimeout)
+		return fairqueue.New(node)
 	})
 }
 
@@ -33,19 +36,40 @@ func (d *Domain) queuesFor(q request) *fairqueue.Queues {
 	return d.fairQueues()
 }
 
-// awaitTurn waits until the request is at the front of the lock's queue, or has to bypass it. If the request
-// is cancelled, awaitTurn returns early and the next open fails. Call leave after the last open.
-func (b *blockingRequest) awaitTurn() (leave func()) {
-	d, dir := b.resource.domain, b.dir
+// contendedFor is how long a node keeps using the queue after it has seen contention. Twice the
+// request's wait is added, to outlast a hold that is as long as those of the other nodes.
+const contendedFor = 3 * time.Second
+
+// awaitTurn waits until the request is at the front of the lock's queue, if the lock is contended. claims is the
+// request's descriptor of the claim file. Without one the node cannot remember, and always uses the queue.
+// Call leave after the last open.
+func (b *blockingRequest) awaitTurn(claims int) (leave func()) {
+	r, d, dir := b.resource, b.resource.domain, b.dir
 	b.showWaiter()
 	if b.pathFD < 0 {
 		// The lock's file does not exist. Creating it would make later requests believe that the DLM knows this node.
-		b.pathFD, _ = unix.MemfdCreate(dlmfs.Waiting+d.name+"/"+b.resource.name, unix.MFD_CLOEXEC)
+		b.pathFD, _ = unix.MemfdCreate(dlmfs.Waiting+d.name+"/"+r.name, unix.MFD_CLOEXEC)
 	}
-	d.mu.Lock()
-	dir.Refs++
-	d.mu.Unlock()
-	return b.queues.Wait(dir, b.resource.name, b.thread.Wait.Cancelled(), func() { d.releaseDir(dir) })
+	at, began := lockfd.OffsetOf(&r.file), time.Now()
+	predecessor, leaveQueue := "", fairqueue.Bypassed
+	if claims == lockfd.None || claim.IsContended(claims, at) {
+		d.mu.Lock()
+		dir.Refs++
+		d.mu.Unlock()
+		predecessor, leaveQueue = b.queues.Enter(dir, r.name, r.hasWaiter, func() { d.releaseDir(dir) })
+	}
+	if predecessor != "" {
+		var slot lockfd.Name
+		slot.Set(predecessor)
+		if fd, err := b.open(&slot, Exclusive); err == nil { // after an error the request bypasses the queue
+			lockfd.Close(fd)
+		}
+	}
+	return func() {
+		if leaveQueue() || b.gateWanted {
+			claim.SetContended(claims, at, contendedFor+2*time.Since(began))
+		}
+	}
 }
 
 // removeQueue removes this node's helper locks of a lock, including those that another program has created.

@@ -69,7 +69,7 @@ func (l Level) mode() lockfd.Mode { return lockfd.Mode(l) }
 // that waits for another node, which has three effects:
 //
 //   - When the request is granted, the lock goes to the next waiter of this process, or is
-//     released at once.
+//     released at once. So a caller that retries at once keeps its place.
 //   - Until then a thread stays in the kernel, and the process cannot exit, even after SIGKILL.
 //     A killed process still releases its other locks at once, because that thread has its own
 //     descriptor table. A [Lease] never waits in the kernel.

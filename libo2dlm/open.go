@@ -21,7 +21,8 @@ import (
 // holds the gate exclusively until its request is granted. Without it, two nodes that request
 // different levels of one resource at the same moment can deadlock in the kernel (measured on
 // Linux 6.1). A program that shares locks with this package by other means must use the gate too.
-// With JoinOptions.ExclusiveOnly there is no gate.
+// With JoinOptions.ExclusiveOnly the gate is not needed, and nor is it for a nonblocking request
+// that has just created the lock's file.
 //
 // For a name of up to 25 bytes, the gate is ".gate." and the name. For a longer name, it is
 // ".gate#" and the first 25 hexadecimal digits of the name's SHA-256. A gate has no gate.
@@ -159,8 +160,8 @@ func (r *resource) open(dir *lockdir.Dir, name *lockfd.Name, level Level, q queu
 	}
 	for pause := lockfd.MinRetry; ; pause = min(2*pause, lockfd.MaxRetry) {
 		fd, created, err := dlmfs.Take(dir.FD, &name[0], level.mode().Access()|flags)
-		if created && name == &r.file {
-			r.isNew = true
+		if created && err == unix.ETXTBSY && name == &r.file {
+			dir.SetNew(r.name, true)
 		}
 		switch {
 		case err == nil || err == unix.ENOENT:
@@ -170,7 +171,7 @@ func (r *resource) open(dir *lockdir.Dir, name *lockfd.Name, level Level, q queu
 		case err == unix.EAGAIN && q != dontWait:
 			time.Sleep(pause)
 		case err == unix.ETXTBSY && q == dontWait:
-			return lockfd.None, fmt.Errorf("%w: another node holds or caches it (%w)", ErrBusy, err)
+			return lockfd.None, errRefused
 		case err == unix.EAGAIN && q == dontWait:
 			return lockfd.None, fmt.Errorf("%w: another process of this node is opening or removing it (%w)", ErrBusy, err)
 		case err == unix.EMFILE || err == unix.ENFILE:
@@ -213,6 +214,9 @@ func (r *resource) pollFlock(dir *lockdir.Dir, name *lockfd.Name, fd int, level 
 	}
 	return lockfd.ErrNoWaiter
 }
+
+// errRefused is the kernel's refusal of a nonblocking request.
+var errRefused = fmt.Errorf("%w: another node holds or caches it (%w)", ErrBusy, unix.ETXTBSY)
 
 // errMustQueue is the result of a nonblocking request that cannot be made safely.
 var errMustQueue = fmt.Errorf("%w: another process or node holds or caches it", ErrBusy)

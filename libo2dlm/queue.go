@@ -134,7 +134,7 @@ func (d *Domain) push(r *resource, c call) *waiter {
 	w := d.waiters.Get().(*waiter)
 	d.serial++
 	w.call, w.serial, w.target = c, d.serial, r
-	if c.gated && r.gate[0] == 0 {
+	if (c.gated || d.fairQueues != nil) && r.gate[0] == 0 {
 		r.gate.Set(Gate(r.name))
 	}
 	r.push(w)

@@ -99,7 +99,7 @@ type LockWaiter struct {
 	// it. Otherwise it waits for a process of this node, or is stopped.
 	Kernel bool `json:"kernel"`
 	// Queue is the place of the process in the queue of libo2dlm.JoinOptions.Fair: "first", "waiting", or
-	// empty for none. A request that has timed out keeps its place until its turn comes.
+	// empty for none.
 	Queue   string `json:"queue,omitempty"`
 	Stopped string `json:"stopped,omitempty"` // as in LockHolder
 	Resume  string `json:"resume,omitempty"`
@@ -162,7 +162,7 @@ func (v *View) Locks(ctx context.Context) (LockReport, error) {
 		case l.open == "":
 			t.resource(l.domain, l.resource).ask(pid, command)
 		default:
-			if l.queue != "" {
+			if dlmfs.QueueOf(l.resource) != "" {
 				tickets = append(tickets, ticket{l, LockWaiter{PID: pid, Command: command}})
 			}
 			t.resource(l.domain, l.resource).add(pid, command, l)

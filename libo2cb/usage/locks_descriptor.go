@@ -24,7 +24,6 @@ type lock struct {
 	flocked  LockLevel // of the flock(2) that the descriptor has; empty for none
 	cached   bool      // the process has released the lock, and keeps it for a moment
 	request  string    // for a helper lock or the directory: the lock that the process waits for, if known
-	queue    string    // for a helper lock: the place in the queue that it shows, as LockWaiter.Queue
 }
 
 // eachLock calls do with what all processes have open on dlmfs, wherever it is or was
@@ -51,7 +50,6 @@ func (v *View) eachLock(ctx context.Context, mounts *procfs.Mounts, wanted func(
 		}
 		for i, l := range locks {
 			l.cached = slices.ContainsFunc(lists, func(list string) bool { return isCached(list, links[i]) })
-			l.queue = queuePlace(l.resource, links[i])
 			do(p.PID, l)
 		}
 		for _, name := range []string{"cwd", "root"} {
@@ -112,18 +110,6 @@ func nameQueues(locks []lock, waits []string) (requested []lock) {
 		}
 	}
 	return requested
-}
-
-// queuePlace returns the place in a queue that an open helper lock shows, or "" for another lock. Only
-// slots have the longest name. A thread that has its slot sleeps in the kernel until it is first.
-func queuePlace(resource, link string) string {
-	if dlmfs.QueueOf(resource) == "" {
-		return ""
-	}
-	if s, _ := procfs.ReadStat(filepath.Dir(filepath.Dir(link))); len(resource) == dlmfs.MaxName && s.State != "D" {
-		return queueFirst
-	}
-	return queueWaiting
 }
 
 // cachedFile is how the list of the locks that a process only caches looks in /proc.

@@ -126,8 +126,8 @@ type ticket struct {
 	waiter LockWaiter
 }
 
-// addTickets gives the waiters their places in the queues. The process of a request that has timed out
-// has only its ticket, and becomes a waiter here. It takes and returns the waiters whose lock is not known.
+// addTickets gives the waiters their places in the queues. In earlier versions, the process of a request that has
+// timed out has only its ticket, and becomes a waiter here. It takes and returns the waiters whose lock is not known.
 func (t lockTable) addTickets(tickets []ticket, unknown []LockWaiter) []LockWaiter {
 	before, queues := slices.Clone(unknown), map[[2]string]*lockState{}
 	for domain, locks := range t {
@@ -137,8 +137,8 @@ func (t lockTable) addTickets(tickets []ticket, unknown []LockWaiter) []LockWait
 	}
 	for _, k := range tickets {
 		same := func(w LockWaiter) bool { return w.PID == k.waiter.PID }
-		to := &unknown
-		if s := queues[[2]string{k.domain, dlmfs.QueueOf(k.resource)}]; s != nil {
+		to, s := &unknown, queues[[2]string{k.domain, dlmfs.QueueOf(k.resource)}]
+		if s != nil {
 			to = &s.waiters
 			unknown = slices.DeleteFunc(unknown, func(w LockWaiter) bool { return same(w) && w.Queue == "" })
 		}
@@ -146,9 +146,12 @@ func (t lockTable) addTickets(tickets []ticket, unknown []LockWaiter) []LockWait
 			*to = append(*to, k.waiter)
 		}
 		w := &(*to)[slices.IndexFunc(*to, same)]
-		if w.Kernel = w.Kernel || slices.ContainsFunc(before, same); w.Queue != queueFirst {
-			w.Queue = k.queue
+		w.Kernel = w.Kernel || slices.ContainsFunc(before, same)
+		// Only slots have the longest name. A process that has its slot waits in the kernel until it is first.
+		if len(k.resource) == dlmfs.MaxName && (!w.Kernel || s != nil && t.behindGate(w.PID) == s) {
+			w.Queue = queueFirst
 		}
+		w.Queue = cmp.Or(w.Queue, queueWaiting)
 	}
 	return unknown
 }

@@ -16,17 +16,27 @@
 // So the nodes wait in a queue in which each waits for a different lock, as in a CLH lock. Only the
 // node at the front requests the real lock.
 //
+// # When
+//
+// Each helper lock that a node caches can stall the others if that node dies. So a node uses the queue
+// only after it has seen two nodes wait at once: another node wanted the gate or the slot while this one
+// held it. A request outside the queue waits at the gate. It cannot starve there, because each
+// node that overtakes it sees it and then uses the queue, which sends one request at a time to the gate.
+//
 // # The helper locks
 //
 // The queue of a lock consists of helper locks in the same domain, all taken exclusively:
 //
 //	tail    one for the queue; its value block names the slot of the latest ticket
 //	slot    two for each node, used alternately; a ticket holds one until it leaves the queue
-//	guard   one for each node, opened only there; byte locks on it allow one ticket at a time
+//	guard   one for each node, opened only there; a byte lock on it allows one ticket at a time
 //
 // A request locks the guard. Under the tail it acquires its slot, reads the slot of its predecessor
 // and writes its own. It then waits for the predecessor's slot, and releases that at once. It is now
 // at the front, and leaves the queue when the real lock is granted.
+//
+// The ticket's thread holds guard and slot, and the request's own thread waits. So the slot of a
+// cancelled request can be released although its wait in the kernel cannot be interrupted.
 //
 // The queue only orders requests. The claim, the gate and the lock do all the excluding. So a request
 // can always bypass the queue, and does so after any error.
@@ -35,7 +45,7 @@
 //
 // The first request of a node for any name needs an answer from the other nodes of the domain. If one of
 // them has died, the request waits uninterruptibly until that node is declared dead. So a ticket has a thread of its
-// own, and its request bypasses the queue if a step takes longer than [StepTimeout]. Only the wait for another
+// own, and its request bypasses the queue if it has no place after half a second. Only the wait for another
 // ticket has no timeout. A nonblocking open of the predecessor's slot comes first. After it the kernel
 // knows the slot's master, and the wait involves no other node.
 //

@@ -11,82 +11,72 @@ import (
 )
 
 const (
-	// StepTimeout is how long a request waits for a helper lock that should be free. Live nodes answer
-	// in about a millisecond.
-	StepTimeout = 500 * time.Millisecond
+	// timeout is how long a request waits for its ticket. Live nodes answer in a few milliseconds.
+	timeout = 500 * time.Millisecond
 
-	// MaxTickets limits the threads of one domain's tickets. With the default of MaxWaiters, two
+	// maxTickets limits the threads of one domain's tickets. With the default of MaxWaiters, two
 	// domains stay below the Go runtime's limit of 10,000 threads.
-	MaxTickets = 512
+	maxTickets = 512
 )
 
 // Queues is a process's access to the queues of one domain.
 type Queues struct {
-	node    uint8
-	timeout time.Duration
+	node uint8
 
 	mu      sync.Mutex
-	tickets int
-	stalled map[names]int // by queue: tickets that timed out and are still in the kernel
+	tickets map[names]bool // includes those that timed out and are still in the kernel
 }
 
 // New returns the queues of a domain, as seen from the node with that number.
-func New(node uint8, stepTimeout time.Duration) *Queues {
-	return &Queues{node: node, timeout: stepTimeout, stalled: map[names]int{}}
-}
+func New(node uint8) *Queues { return &Queues{node: node, tickets: map[names]bool{}} }
 
-// Wait waits until the request is at the front of the lock's queue, or has to bypass the queue, or is
-// cancelled. Call leave when the lock is granted or the request has failed.
+// Enter appends a request to the lock's queue. The request is at the front when it has acquired and released
+// the lock called predecessor. That name is empty if the request is first or has to bypass the queue.
+// Call leave when the lock is granted or the request has failed. It reports whether another ticket
+// waited for this one. The ticket leaves earlier if wanted returns false.
 //
-// A ticket can outlive its request. Wait calls release when it no longer needs dir, possibly much later and
+// A ticket can outlive its request. Enter calls release when it no longer needs dir, possibly much later and
 // on another goroutine.
-func (q *Queues) Wait(dir *lockdir.Dir, lock string, cancelled <-chan struct{}, release func()) (leave func()) {
+func (q *Queues) Enter(dir *lockdir.Dir, lock string, wanted func() bool, release func()) (predecessor string, leave func() bool) {
 	n := names(dlmfs.Queue(lock))
 	if !q.admit(n) {
 		release()
-		return func() {}
+		return "", Bypassed
 	}
-	t := newTicket(dir, n, q.node)
-	reached, timedOut := t.await(q.timeout, cancelled)
-	if reached {
-		return func() {
-			t.leave()
-			q.retire(n, false)
-			release()
-		}
-	}
-	if timedOut {
+	t := &ticket{dir: dir, names: n, node: q.node, thread: dir.Threads.Get()}
+	entered, done := make(chan string, 1), make(chan struct{})
+	t.thread.Wait.Reset()
+	t.thread.Go(func() { t.run(entered, done, wanted) })
+	leave = func() bool {
+		close(done)
+		<-t.thread.Done
+		dir.Threads.Put(t.thread)
 		q.mu.Lock()
-		q.stalled[n]++
+		delete(q.tickets, n)
 		q.mu.Unlock()
-	}
-	t.thread.Wait.Cancel()
-	go func() {
-		t.leave()
-		q.retire(n, timedOut)
 		release()
-	}()
-	return func() {}
+		return t.followed
+	}
+	select {
+	case predecessor = <-entered:
+		return predecessor, leave
+	case <-time.After(timeout):
+		t.thread.Wait.Cancel()
+		go leave()
+		return "", Bypassed
+	}
 }
 
-// admit counts a new ticket. It refuses one that would only wait behind a stalled ticket.
+// Bypassed is the leave function of a request without a ticket.
+func Bypassed() bool { return false }
+
+// admit counts a new ticket. It refuses one that would only wait behind a ticket that has timed out.
 func (q *Queues) admit(n names) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if q.tickets >= MaxTickets || q.stalled[n] > 0 {
+	if len(q.tickets) >= maxTickets || q.tickets[n] {
 		return false
 	}
-	q.tickets++
+	q.tickets[n] = true
 	return true
-}
-
-func (q *Queues) retire(n names, stalled bool) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	q.tickets--
-	if stalled {
-		if q.stalled[n]--; q.stalled[n] == 0 {
-			delete(q.stalled, n)
-		}
-	}
 }

@@ -3,7 +3,7 @@
 package fairqueue
 
 import (
-	"errors"
+	"slices"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -14,15 +14,9 @@ import (
 	"github.com/o2cb-go/o2cb/libo2dlm/internal/waitthread"
 )
 
-// progress is what a ticket's thread reports to its request.
-type progress int
-
-const (
-	stepping progress = iota // it has begun a step that should be quick
-	waiting                  // it waits for another ticket, which can take any time
-	atFront                  // the request may ask for the lock
-	failed                   // the request has to bypass the queue
-)
+// checkInterval is how often a ticket checks that it is still wanted. A caller that retries
+// at once after a timeout keeps its place.
+const checkInterval = 250 * time.Millisecond
 
 // ticket is one request's place in a queue. Its thread holds the helper locks in a descriptor table of its own. So
 // a ticket that is stuck in the kernel keeps neither the claim nor any lock of its process.
@@ -31,155 +25,65 @@ type ticket struct {
 	names  names
 	node   uint8
 	thread *waitthread.Thread
+	held   []int // the descriptors of guard and slot
 
-	progress chan progress
-	done     chan struct{} // closed when the request no longer needs the ticket
-
-	held []int // the descriptors of guard and slot; for the thread only
+	followed bool // another ticket waited for the slot when this one left
 }
 
-func newTicket(dir *lockdir.Dir, n names, node uint8) *ticket {
-	t := &ticket{dir: dir, names: n, node: node, thread: dir.Threads.Get(), progress: make(chan progress, 8), done: make(chan struct{})}
-	t.thread.Wait.Reset()
-	t.thread.Go(t.run)
-	return t
-}
-
-// await follows the thread's progress until the ticket is at the front or of no more use.
-func (t *ticket) await(timeout time.Duration, cancelled <-chan struct{}) (reached, timedOut bool) {
-	timer := time.NewTimer(timeout)
-	defer timer.Stop()
-	for {
+// run enters the queue, sends the name of the slot to wait for, and keeps the place. It runs on the
+// ticket's thread, as do the methods below.
+func (t *ticket) run(entered chan<- string, done <-chan struct{}, wanted func() bool) {
+	predecessor, err := t.enqueue()
+	entered <- predecessor
+	for keep := err == nil; keep; {
 		select {
-		case p := <-t.progress:
-			switch p {
-			case stepping:
-				timer.Reset(timeout)
-			case waiting:
-				timer.Stop()
-			default:
-				return p == atFront, false
-			}
-		case <-timer.C:
-			if len(t.progress) == 0 { // otherwise this goroutine was the slow one
-				return false, true
-			}
-		case <-cancelled:
-			return false, false
+		case <-done:
+			keep = false
+		case <-time.After(checkInterval):
+			keep = wanted()
 		}
 	}
-}
-
-// leave releases the helper locks and the thread. It waits for a step that is still in the kernel.
-func (t *ticket) leave() {
-	close(t.done)
-	<-t.thread.Done
-	t.dir.Threads.Put(t.thread)
-}
-
-// run runs on the ticket's thread, as do the methods below.
-func (t *ticket) run() {
-	if t.advance() == nil {
-		t.report(atFront)
-		<-t.done
-	} else {
-		t.report(failed)
-	}
-	for i := len(t.held) - 1; i >= 0; i-- { // the guard last
-		_ = lockfd.Close(t.held[i])
+	for _, fd := range slices.Backward(t.held) { // the guard last
+		t.followed = t.followed || lockfd.Contended(fd)
+		_ = lockfd.Close(fd)
 	}
 }
 
-func (t *ticket) report(p progress) {
-	select {
-	case t.progress <- p:
-	case <-t.done:
-	}
-}
-
-// advance takes the ticket to the front of the queue.
-func (t *ticket) advance() error {
+// enqueue acquires a slot and writes it to the tail. It returns the slot to wait for, if any.
+func (t *ticket) enqueue() (predecessor string, err error) {
 	guard, err := t.hold(t.names.guard(t.node))
 	if err != nil {
-		return err
+		return "", err
 	}
-	if err := t.lockGuard(guard); err != nil {
-		return err
+	if err := lockfd.SetRange(guard, guardRange(unix.F_WRLCK)); err != nil {
+		return "", err // the node's other ticket may be waiting for a dead node
 	}
-	predecessor, err := t.enqueue()
-	if err != nil {
-		return err
-	}
-	// The nonblocking open finds the slot's master while the timeout still applies.
-	busy := false
-	if predecessor != nil {
-		err := t.pass(*predecessor, unix.O_NONBLOCK)
-		if busy = err == unix.ETXTBSY; err != nil && !busy {
-			return err
-		}
-	}
-	if err := t.lockByte(guard, queuedByte); err != nil || !busy {
-		return err
-	}
-	t.report(waiting)
-	return t.pass(*predecessor, 0)
-}
-
-var errGuardBusy = errors.New("another ticket of this node waits for a helper lock")
-
-// lockGuard makes this the node's only ticket. An earlier one is usually that of a cancelled or killed request.
-// If that ticket is queued, lockGuard waits for it. If not, it may be waiting for a dead node.
-func (t *ticket) lockGuard(guard int) error {
-	for {
-		queued := lockfd.RangeLocked(guard, guardRange(unix.F_WRLCK, queuedByte))
-		if lockfd.SetRange(guard, guardRange(unix.F_WRLCK, ticketByte)) == nil {
-			return nil
-		}
-		if !queued {
-			return errGuardBusy
-		}
-		t.report(waiting)
-		if err := t.lockByte(guard, queuedByte); err != nil {
-			return err
-		}
-		if err := lockfd.SetRange(guard, guardRange(unix.F_UNLCK, queuedByte)); err != nil {
-			return err
-		}
-	}
-}
-
-func (t *ticket) lockByte(guard int, at int64) error {
-	return t.thread.Wait.Lock(guard, guardRange(unix.F_WRLCK, at), func() func() { return func() {} })
-}
-
-// enqueue acquires a slot and writes it to the tail. It returns the slot to wait for, or nil.
-func (t *ticket) enqueue() (predecessor *slot, err error) {
-	t.report(stepping)
 	fd, err := t.open(t.names.tail(), 0)
 	if err != nil {
-		return nil, err
+		return "", err
 	}
 	defer lockfd.Close(fd)
 	block, err := dlmfs.ReadBlock(fd)
 	if err != nil {
-		return nil, err
+		return "", err
 	}
-	own, predecessor := (*tail)(block).push(t.node)
-	t.report(stepping)
+	own, latest := (*tail)(block).push(t.node)
+	if latest != nil {
+		// The nonblocking open finds the slot's master. That may need a dead node, so it comes
+		// before the tail names this ticket: a successor would wait without a timeout.
+		switch slot, err := t.open(t.names.slot(*latest), unix.O_NONBLOCK); err {
+		case nil:
+			_ = lockfd.Close(slot)
+		case unix.ETXTBSY:
+			predecessor = t.names.slot(*latest)
+		default:
+			return "", err
+		}
+	}
 	if _, err := t.hold(t.names.slot(own)); err != nil {
-		return nil, err
+		return "", err
 	}
-	t.report(stepping)
 	return predecessor, dlmfs.WriteBlock(fd, block)
-}
-
-// pass acquires a slot and releases it at once.
-func (t *ticket) pass(s slot, flags int) error {
-	fd, err := t.open(t.names.slot(s), flags)
-	if err != nil {
-		return err
-	}
-	return lockfd.Close(fd)
 }
 
 // hold acquires a helper lock until the ticket leaves.
@@ -194,6 +98,5 @@ func (t *ticket) hold(name string) (int, error) {
 func (t *ticket) open(name string, flags int) (int, error) {
 	var file lockfd.Name
 	file.Set(name)
-	fd, _, err := t.thread.Wait.Open(t.dir.FD, &file, lockfd.Exclusive, flags)
-	return fd, err
+	return t.thread.Wait.Open(t.dir.FD, &file, lockfd.Exclusive, flags)
 }

@@ -58,3 +58,18 @@ func (dir *Dir) Unref() {
 	}
 	dir.Claims.Close()
 }
+
+// IsNew reports whether the DLM has yet to grant this node a lock. The file is then missing, or was
+// created by a request that was refused. The sticky bit marks such a file for later processes.
+func (dir *Dir) IsNew(name string) bool {
+	var st unix.Stat_t
+	return unix.Fstatat(dir.FD, name, &st, unix.AT_SYMLINK_NOFOLLOW) != nil || st.Mode&unix.S_ISVTX != 0
+}
+
+// SetNew sets or clears the mark of IsNew. A mark that another user cannot clear costs one message more.
+func (dir *Dir) SetNew(name string, isNew bool) {
+	var st unix.Stat_t
+	if unix.Fstatat(dir.FD, name, &st, unix.AT_SYMLINK_NOFOLLOW) == nil && isNew != (st.Mode&unix.S_ISVTX != 0) {
+		_ = unix.Fchmodat(dir.FD, name, st.Mode&^unix.S_IFMT^unix.S_ISVTX, 0)
+	}
+}

@@ -2,22 +2,23 @@
 
 package waitthread
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/o2cb-go/o2cb/libo2dlm/internal/lockfd"
+)
 
 // A request can be cancelled before its new thread has started.
 func TestCancelBeforeStart(t *testing.T) {
 	var w Wait
-	before := w.Cancelled()
+	var name lockfd.Name
+	name.Set("r")
 	w.Cancel()
-	select {
-	case <-before:
-	default:
-		t.Error("the cancellation was lost")
+	if _, err := w.Open(lockfd.None, &name, lockfd.Shared, 0); err != lockfd.ErrNoWaiter {
+		t.Errorf("the cancellation was lost: %v", err)
 	}
 	w.Reset()
-	select {
-	case <-w.Cancelled():
+	if _, err := w.Open(lockfd.None, &name, lockfd.Shared, 0); err == lockfd.ErrNoWaiter {
 		t.Error("the next request is cancelled too")
-	default:
 	}
 }

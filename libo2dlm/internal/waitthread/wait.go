@@ -21,7 +21,6 @@ import (
 type Wait struct {
 	mu        sync.Mutex
 	cancelled bool
-	notify    chan struct{} // see Cancelled; nil until it is called
 
 	tid   int          // the wait thread; 0 until it has started
 	name  lockfd.Name  // argument of open(2); an empty name fails with ENOENT
@@ -32,19 +31,7 @@ type Wait struct {
 func (w *Wait) Reset() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.cancelled, w.notify = false, nil
-}
-
-// Cancelled returns a channel that is closed when the current request is cancelled.
-func (w *Wait) Cancelled() <-chan struct{} {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if w.notify == nil {
-		if w.notify = make(chan struct{}); w.cancelled {
-			close(w.notify)
-		}
-	}
-	return w.notify
+	w.cancelled = false
 }
 
 // bind records the calling thread as the one that Cancel signals.
@@ -65,9 +52,6 @@ func (w *Wait) Cancel() {
 	w.cancelled = true
 	w.name = lockfd.Name{}
 	w.bytes.Type = unix.F_UNLCK
-	if w.notify != nil {
-		close(w.notify)
-	}
 	if w.tid == 0 { // the thread sees the flag when it starts
 		return
 	}
@@ -93,22 +77,19 @@ func (w *Wait) prepare(setArgs func()) error {
 	return nil
 }
 
-// Open opens the lock called name in the directory dir, and blocks until it is granted. created
-// reports whether the lock's file did not exist on this node.
-func (w *Wait) Open(dir int, name *lockfd.Name, mode lockfd.Mode, flags int) (fd int, created bool, err error) {
+// Open opens the lock called name in the directory dir, and blocks until it is granted.
+func (w *Wait) Open(dir int, name *lockfd.Name, mode lockfd.Mode, flags int) (int, error) {
 	for delay := lockfd.MinRetry; ; delay = min(2*delay, lockfd.MaxRetry) {
 		if err := w.prepare(func() { w.name = *name }); err != nil {
-			return lockfd.None, false, err
+			return lockfd.None, err
 		}
-		fd, made, err := dlmfs.Take(dir, &w.name[0], mode.Access()|flags)
-		created = created || made
-		switch {
+		switch fd, _, err := dlmfs.Take(dir, &w.name[0], mode.Access()|flags); {
 		case err == nil:
-			return fd, created, nil
+			return fd, nil
 		case w.isCancelled():
-			return lockfd.None, created, lockfd.ErrNoWaiter
+			return lockfd.None, lockfd.ErrNoWaiter
 		case err != unix.EAGAIN:
-			return lockfd.None, created, err
+			return lockfd.None, err
 		}
 		time.Sleep(delay) // the lock is being unlinked
 	}

@@ -94,10 +94,13 @@ func report(b *testing.B, all times, operations int, names ...string) {
 }
 
 // ratios returns, for each round, the time of the first way divided by the time in a column.
-func (t times) ratios(column int) []float64 {
+func (t times) ratios(column int) []float64 { return t.ratiosOf(0, column) }
+
+// ratiosOf is like ratios for another way than the first.
+func (t times) ratiosOf(own, column int) []float64 {
 	var ratios []float64
 	for _, row := range t {
-		ratios = append(ratios, float64(row[0])/float64(row[column]))
+		ratios = append(ratios, float64(row[own])/float64(row[column]))
 	}
 	return ratios
 }

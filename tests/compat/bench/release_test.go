@@ -57,6 +57,7 @@ func releaseRows() (cluster, plain []*releaseRow) {
 		row("Lock, 1,000 names", manyNames(1000, 20, 1)),
 		row("Lock, 1,000 names, context.Background", manyNames(1000, 20, 1), "-call=background"),
 		row("Lock, 10,000 names", manyNames(10000, 20, 1)),
+		row("Lock, names from the other node, 8 goroutines", usedElsewhere(64, 64, 8)),
 		row("Lock, hand-over between nodes", handOver(3, otherNode)),
 		row("Lock, hand-over between nodes, ExclusiveOnly", handOver(3, otherNode), "-exclusive-only"),
 		row("Lock, hand-over between processes", handOver(3, sameNode)),

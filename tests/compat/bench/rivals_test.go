@@ -3,6 +3,7 @@
 package bench
 
 import (
+	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -14,7 +15,7 @@ import (
 	"github.com/o2cb-go/o2cb/tests/harness/repo"
 )
 
-const rivalRounds = 15
+var rivalRounds = flag.Int("rounds", 15, "the rounds of each row of BenchmarkRivals")
 
 // serverPaths lets a script in a guest find the unpacked servers.
 const serverPaths = `set -e
@@ -71,13 +72,14 @@ func BenchmarkRivals(b *testing.B) {
 
 	table := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
 	defer table.Flush()
-	fmt.Fprintf(table, "\nMedians of %d rounds. A ratio below 1 means that Domain.Lock is faster.\n", rivalRounds)
+	fmt.Fprintf(table, "\nMedians of %d rounds. A ratio below 1 means that libo2dlm is faster. The brackets hold the middle half.\n", *rivalRounds)
 	for i, row := range []struct {
 		title string
 		scenario
 	}{
 		{"the same name again and again", sameName(100, 1)},
 		{"a new name", newNames(40, otherNode)},
+		{"the second use of a name", secondUse(40)},
 		{"hand-over between nodes", handOver(20, otherNode)},
 		{"1,000 names, 8 goroutines, last used on this node", manyNames(1000, 200, 8)},
 		{"1,000 names, 8 goroutines, last used on the other node", usedElsewhere(1000, 200, 8)},
@@ -86,12 +88,15 @@ func BenchmarkRivals(b *testing.B) {
 			continue
 		}
 		contest := contest{scenario: row.scenario, pause: cacheExpiry, nodes: [2]*lab.Node(c.Nodes()), commands: commands("row" + strconv.Itoa(i))}
-		contest.run(b, rivalRounds, 0)
-		fmt.Fprintf(table, "\n%s\n\t\ttime\tratio\tmiddle half of the rounds\n", row.title)
-		fmt.Fprintf(table, "\t%s\t%s\t\t\n", names[0], contest.times.perOperation(0, row.operations))
-		for column := 1; column < len(names); column++ {
-			low, median, high := quartiles(contest.times.ratios(column))
-			fmt.Fprintf(table, "\t%s\t%s\t%.3g\t%.3g to %.3g\n", names[column], contest.times.perOperation(column, row.operations), median, low, high)
+		contest.run(b, *rivalRounds, 0)
+		fmt.Fprintf(table, "\n%s\n\t\ttime\t%s / this\t%s / this\n", row.title, names[0], names[1])
+		for column, name := range names {
+			fmt.Fprintf(table, "\t%s\t%s", name, contest.times.perOperation(column, row.operations))
+			for own := range 2 {
+				low, median, high := quartiles(contest.times.ratiosOf(own, column))
+				fmt.Fprintf(table, "\t%.3g (%.3g–%.3g)", median, low, high)
+			}
+			fmt.Fprintln(table)
 		}
 	}
 	b.ReportMetric(0, "ns/op")

@@ -65,12 +65,22 @@ func newNames(uses int, peer placement) scenario {
 	}}
 }
 
-// manyNames goes through names that this process has used before. If there are fewer uses than
+// secondUse is like newNames, but measures the second use of each name, for which libo2dlm creates the gate.
+func secondUse(uses int) scenario {
+	s := newNames(uses, otherNode)
+	return scenario{peer: otherNode, operations: uses, round: func(own, _ *process, round int) time.Duration {
+		s.round(own, nil, round)
+		time.Sleep(cacheExpiry)
+		return s.round(own, nil, round)
+	}}
+}
+
+// manyNames goes through names that this process has used twice before. If there are fewer uses than
 // names, the next round continues with the next names.
 func manyNames(names, uses, clients int) scenario {
 	return scenario{
 		operations: uses,
-		prepare:    func(own, _ *process) { cycle(own, worker.Cycle{Names: names, Clients: clients, Uses: names}) },
+		prepare:    func(own, _ *process) { cycle(own, worker.Cycle{Names: names, Clients: clients, Uses: 2 * names}) },
 		round: func(own, _ *process, round int) time.Duration {
 			return cycle(own, worker.Cycle{First: round * uses % names, Names: min(names, uses), Clients: clients, Uses: uses})
 		},

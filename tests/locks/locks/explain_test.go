@@ -28,11 +28,12 @@ func awaitShown(t *testing.T, n *lab.Node, pattern string) (match []string) {
 	return match
 }
 
-// A program is stopped after its request was cancelled, and blocks a free lock. o2cb_ctl locks leads from the
+// A program is stopped while it waits in the queue, and blocks a free lock. o2cb_ctl locks leads from the
 // node that waits to that program, and its command ends the stall.
 func testExplainStopped(t *testing.T, c *lab.Cluster) {
 	cs := newClients(t, "explained")
 	all := cs.startOnEach(c.Nodes()[:3])
+	setContended(c.Nodes()[:3], domain, true)
 	for _, p := range all {
 		cs.send(p, "lock", "granted")
 		cs.send(p, "release", "")
@@ -42,7 +43,6 @@ func testExplainStopped(t *testing.T, c *lab.Cluster) {
 	awaitShown(t, c.Node(1), `explained .*\(in the kernel\) \(first in the queue\)\n`)
 	cs.send(all[2], "lock", "waiting")
 	pid := awaitShown(t, c.Node(2), `explained .* (\d+) \S+ \(in the kernel\) \(waiting in the queue\)\n`)[1]
-	cs.send(all[2], "cancel", "cancelled")
 	all[2].Kill(syscall.SIGSTOP)
 	awaitShown(t, c.Node(2), `explained .*\(waiting in the queue\) \(stopped\)\n`)
 	cs.send(all[0], "release", "")
@@ -59,7 +59,7 @@ func testExplainStopped(t *testing.T, c *lab.Cluster) {
 		t.Errorf("the JSON has %+v", report)
 	}
 	c.Node(2).MustShell(resume)
-	cs.send(all[2], "lock", "granted")
+	cs.expect("granted", all[2])
 
 	// The holder is in a cgroup whose parent is frozen.
 	const cgroup = `'/tmp/cgroup/a\x2db'`

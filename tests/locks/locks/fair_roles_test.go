@@ -6,6 +6,7 @@ import (
 	"bufio"
 	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -20,10 +21,17 @@ import (
 	"github.com/o2cb-go/o2cb/libo2dlm"
 )
 
-// withOptions runs a role with the JoinOptions that the arguments name: "fair" and "exclusive-only".
+// withOptions runs a role with the JoinOptions that the arguments name: "fair", "exclusive-only" and
+// "no-grace". With "own-domain" the domain has the name of the lock, which is the first argument.
 func withOptions(args []string, play func(d *libo2dlm.Domain, args []string) error) int {
-	opts := &libo2dlm.JoinOptions{Fair: slices.Contains(args, "fair"), ExclusiveOnly: slices.Contains(args, "exclusive-only")}
-	if err := joined(opts, args, play); err != nil {
+	name, opts := domain, &libo2dlm.JoinOptions{Fair: slices.Contains(args, "fair"), ExclusiveOnly: slices.Contains(args, "exclusive-only")}
+	if slices.Contains(args, "no-grace") {
+		opts.TryGrace = -1
+	}
+	if slices.Contains(args, "own-domain") {
+		name = args[0]
+	}
+	if err := joined(name, opts, args, play); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		return 1
 	}
@@ -33,7 +41,10 @@ func withOptions(args []string, play func(d *libo2dlm.Domain, args []string) err
 // fairClient LOCK OPTION... obeys one command on each line of its input:
 //
 //	lock, rlock, mutex  request the lock; may print "waiting", then prints "granted" or "cancelled"
+//	retry               like lock, but calls Lock again and again with a short timeout
+//	try, other          like lock, but with TryLock, or for another lock
 //	release, cancel     end the hold or the wait
+//	ticket              prints "no ticket" and the process ID as soon as the process has none
 //	remove              calls Remove and prints "removed" with the result
 //
 // With the last option "no-configfs" it runs in a mount namespace without configfs, as in a container.
@@ -54,6 +65,11 @@ func fairClient(args []string) int {
 				if err := r.end(); err != nil {
 					return err
 				}
+			case "ticket":
+				for hasTicket(args[0]) {
+					time.Sleep(10 * time.Millisecond)
+				}
+				fmt.Println("no ticket in process", os.Getpid())
 			case "remove":
 				fmt.Println("removed", d.Remove(args[0]))
 			default:
@@ -85,12 +101,19 @@ func startRequest(d *libo2dlm.Domain, lock, how string) *asyncRequest {
 			fmt.Println("cancelled:", err)
 		}
 	}()
-	// A request that bypasses the queue shows only as a thread in the kernel.
-	for began := time.Now(); !hasTicket(lock) && (time.Since(began) < 2*time.Second || !inUninterruptibleWait()); {
+	// A request outside the queue shows only as a thread that stays in the kernel.
+	for since := time.Now(); time.Since(since) < 200*time.Millisecond; {
 		select {
 		case <-r.done:
 			return r
 		case <-time.After(5 * time.Millisecond):
+		}
+		if hasTicket(lock) {
+			fmt.Println("waiting in the queue")
+			return r
+		}
+		if !anyThreadInD() {
+			since = time.Now()
 		}
 	}
 	fmt.Println("waiting")
@@ -117,23 +140,39 @@ func acquire(ctx context.Context, d *libo2dlm.Domain, lock, how string) (release
 	if how == "rlock" {
 		level = libo2dlm.Shared
 	}
-	h, err := d.Lock(ctx, lock, level)
+	var h *libo2dlm.Hold
+	switch how {
+	case "try":
+		h, err = d.TryLock(lock, level)
+	case "other":
+		h, err = d.Lock(ctx, "other", level)
+	case "retry":
+		for err = context.DeadlineExceeded; errors.Is(err, context.DeadlineExceeded); {
+			short, cancel := context.WithTimeout(ctx, 20*time.Millisecond)
+			h, err = d.Lock(short, lock, level)
+			cancel()
+		}
+	default:
+		h, err = d.Lock(ctx, lock, level)
+	}
 	if err != nil {
 		return nil, err
 	}
 	return h.Release, nil
 }
 
-// hasTicket reports whether this process has its place in the lock's queue. A ticket then locks the second byte of its guard.
-func hasTicket(lock string) bool {
+// hasTicket reports whether this process has its place in the lock's queue: it holds a slot, and not the tail.
+func hasTicket(lock string) (found bool) {
 	fds, _ := filepath.Glob("/proc/self/task/*/fd/*") // the pattern is valid
-	return slices.ContainsFunc(fds, func(fd string) bool {
-		if target, _ := os.Readlink(fd); !strings.Contains(target, dlmfs.Queue(lock)) {
+	for _, fd := range fds {
+		target, _ := os.Readlink(fd)
+		_, suffix, isHelper := strings.Cut(target, dlmfs.Queue(lock))
+		if isHelper && suffix == "" {
 			return false
 		}
-		info, _ := os.ReadFile(strings.Replace(fd, "/fd/", "/fdinfo/", 1))
-		return strings.HasSuffix(string(info), " 0 1\n")
-	})
+		found = found || len(suffix) == 3
+	}
+	return found
 }
 
 // fairLoop LOCK ID HANDOVERS OPTION... starts when its input ends. It takes the lock again and again, and holds it

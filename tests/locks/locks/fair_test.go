@@ -27,7 +27,11 @@ func TestFair(t *testing.T) {
 		{"turns", func(t *testing.T, c *lab.Cluster) { testFairTurns(t, c.Nodes(), "turns", "lock") }},
 		{"exclusive only", func(t *testing.T, c *lab.Cluster) { testFairTurns(t, c.Nodes()[:3], "only", "lock", "exclusive-only") }},
 		{"mutex", func(t *testing.T, c *lab.Cluster) { testFairTurns(t, c.Nodes(), "mutex", "mutex") }},
+		{"retries", testFairRetries},
 		{"readers", testFairReaders},
+		{"uncontended", testFairUncontended},
+		{"calms down", testFairCalmsDown},
+		{"new writer", testNewWriter},
 		{"cancel and kill", testFairLeavers},
 		{"foreign value and remove", testFairRemove},
 		{"without the option or configfs", testFairBypass},
@@ -190,6 +194,29 @@ func testFairTurns(t *testing.T, nodes []*lab.Node, lock, how string, options ..
 	cs.stop(all...)
 }
 
+// A caller that retries after a timeout keeps its place, and so gets its share.
+func testFairRetries(t *testing.T, c *lab.Cluster) {
+	cs := newClients(t, "fair-retries")
+	all := cs.startOnEach(c.Nodes()[:3])
+	cs.send(all[0], "lock", "granted")
+	cs.send(all[1], "lock", "waiting")
+	rig.Await(t, c.Node(1), "the first waiter has the gate", "ls -l /proc/[0-9]*/task/*/fd | grep -qF "+dlmfs.Gate(cs.lock), "true")
+	cs.send(all[2], "lock", "waiting")
+	cs.send(all[1], "cancel", "cancelled")
+	cs.send(all[1], "lock", "waiting")
+	cs.send(all[0], "release", "")
+	next, _ := cs.expect("granted", all[1:]...)
+	if next != all[1] {
+		t.Fatal("the first waiter has lost its place")
+	}
+	cs.send(next, "release", "")
+	cs.drain(all[2])
+	if rig.Soaking() { // on a slow machine, a grant can come between two calls
+		checkShares(t, cs.rotate(all, "lock", "lock", "retry"))
+	}
+	cs.stop(all...)
+}
+
 // A reader on the master takes turns with two writers, and queued readers hold the lock together.
 func testFairReaders(t *testing.T, c *lab.Cluster) {
 	cs := newClients(t, "fair readers")
@@ -210,6 +237,7 @@ func testFairReaders(t *testing.T, c *lab.Cluster) {
 func testFairLeavers(t *testing.T, c *lab.Cluster) {
 	cs := newClients(t, "fair leavers")
 	all := cs.startOnEach(c.Nodes()[:3])
+	setContended(c.Nodes()[:3], domain, true) // this lasts for the tests that follow
 	for _, kill := range []bool{false, true} {
 		for _, leaver := range []int{1, 2} {
 			cs.send(all[0], "lock", "granted")
@@ -283,45 +311,91 @@ func testFairBypass(t *testing.T, c *lab.Cluster) {
 	}
 }
 
-// A node dies that never used the lock. The others create their helper locks only afterwards, which
-// needs the dead node's answer. They get the lock long before that node can be declared dead.
-//
-// The test has its own cluster. After other tests the dead node would be the master of removed locks, and the
-// kernel's cleanup of those can stall the whole domain.
-func TestFairBystander(t *testing.T) {
-	c := boot(t)
-	rig.OnlineWithDefaults(t, c)
-	rig.Format(c)
-	rig.Heartbeat(t, c)
-	const limit = 30 * time.Second // half of the default dead time
-	cs := newClients(t, "fair-bystander")
-	tool := rig.Tool(t, "o2cb_ctl")
-	for _, n := range c.Nodes()[:2] {
-		mustSelf(t, n, "act", cs.lock, "lock", "release")
-		mustSelf(t, n, "act", "fair-command", "lock", "release")
+// A lock that only moves between nodes never uses the queue, and its first use takes no gate.
+func testFairUncontended(t *testing.T, c *lab.Cluster) {
+	cs := newClients(t, "fair-uncontended")
+	all := cs.startOnEach(c.Nodes()[:3])
+	exists := func(n *lab.Node, prefix string) bool {
+		return n.Shell("ls -d '/dlm/"+domain+"/"+prefix+"'*").Status == 0
 	}
-	all := []*client{cs.start(c.Node(0), "fair"), cs.start(c.Node(1), "fair")}
-	mustSelf(t, c.Node(2), "act", "fair-other", "lock", "release") // it has to be in the domain
-	c.Node(2).PowerOff()
-	for i := range 4 {
-		answer := cs.send(all[i%2], "lock", "granted")
-		t.Log(answer)
-		if took, err := time.ParseDuration(strings.TrimPrefix(answer, "granted after ")); err != nil || took > limit {
-			t.Errorf("%s, want less than %v", answer, limit)
+	for i := range 3 * len(all) {
+		cs.send(all[i%len(all)], "lock", "granted")
+		cs.send(all[i%len(all)], "release", "")
+		if gate := exists(c.Node(i%len(all)), dlmfs.Gate(cs.lock)); gate != (i > 0) {
+			t.Errorf("after use %d, the gate exists: %v", i+1, gate)
 		}
-		cs.send(all[i%2], "release", "")
 	}
-	// The pipe shows that the command's child process keeps no output open either.
-	began := time.Now()
-	c.Node(0).MustShell(tool + " lock --fair " + domain + " fair-command -- true 2>&1 | cat")
-	t.Logf("o2cb_ctl lock took %v", time.Since(began))
-	if time.Since(began) > limit {
-		t.Errorf("want less than %v", limit)
+	cs.stop(all...)
+	for _, p := range all {
+		if exists(p.node, dlmfs.Queue(cs.lock)) {
+			t.Errorf("%s has helper locks", p.node.Name())
+		}
 	}
-	if rig.Soaking() { // after recovery the stalled tickets end, and the queue works
+}
+
+// A node stops using the queue when the contention has ended, although the lock keeps moving.
+func testFairCalmsDown(t *testing.T, c *lab.Cluster) {
+	rig.Soak(t)
+	cs := newClients(t, "fair calms down")
+	all := cs.startOnEach(c.Nodes()[:3])
+	cs.rotate(all, "lock")
+	usesQueue := func() (used bool) {
+		for i, p := range all {
+			next := all[(i+1)%len(all)]
+			cs.send(p, "lock", "granted")
+			used = cs.send(next, "lock", "waiting") == "waiting in the queue" || used
+			cs.send(p, "release", "")
+			cs.drain(next)
+		}
+		return used
+	}
+	if !usesQueue() {
+		t.Error("no node uses the queue after contention")
+	}
+	for end := time.Now().Add(rig.Patience); usesQueue(); {
+		if time.Now().After(end) {
+			t.Fatal("the nodes still use the queue")
+		}
+	}
+	cs.stop(all...)
+}
+
+// A writer on a node that is new to the lock keeps new readers out. So it does if an earlier process of its node was refused.
+func testNewWriter(t *testing.T, c *lab.Cluster) {
+	for _, refused := range []bool{false, true} {
+		cs := newClients(t, fmt.Sprint("new writer ", refused))
+		all := cs.startOnEach(c.Nodes()[:3], "no-grace")
+		for _, how := range []string{"lock", "rlock"} {
+			for _, p := range all[:2] {
+				cs.send(p, how, "granted")
+				if how == "lock" {
+					cs.send(p, "release", "")
+				}
+			}
+		}
+		if refused {
+			cs.send(all[2], "try", "cancelled")
+			cs.stop(all[2])
+			all[2] = cs.start(c.Node(2))
+		}
+		cs.send(all[2], "lock", "waiting")
+		rig.Until(t, "a reader has to wait", func() bool {
+			cs.send(all[0], "release", "")
+			fmt.Fprintln(all[0].input, "rlock")
+			_, answer := cs.expect("", all[0])
+			return strings.HasPrefix(answer, "waiting")
+		})
+		cs.send(all[1], "release", "")
+		cs.drain(all[0], all[2])
 		cs.stop(all...)
-		all = []*client{cs.start(c.Node(0), "fair"), cs.start(c.Node(1), "fair")}
-		checkShares(t, cs.rotate(all, "lock"))
-		cs.stop(all...)
+	}
+}
+
+// setContended makes all locks of a domain count as contended on the nodes, so that each waiter with Fair uses the
+// queue. With false it ends that, as the passing of time does. See IsContended in libo2dlm/internal/claim.
+func setContended(nodes []*lab.Node, domain string, contended bool) {
+	size := map[bool]string{true: "65536", false: "0"}[contended]
+	for _, n := range nodes {
+		n.MustShell("mkdir -p /run/o2cb/dlm && yes | head -c " + size + " >'/run/o2cb/dlm/" + domain + "'")
 	}
 }

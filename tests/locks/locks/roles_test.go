@@ -41,6 +41,7 @@ func TestMain(m *testing.M) {
 		"hold":       role(hold),
 		"mixed":      role(mixed),
 		"many":       role(many),
+		"newnames":   role(newNames),
 		"own":        role(own),
 		"run":        runLease,
 		"poll":       role(poll),
@@ -66,7 +67,7 @@ const (
 // fails it for what it leaves behind.
 func role(play func(d *libo2dlm.Domain, args []string) error) func(args []string) int {
 	return func(args []string) int {
-		if err := joined(nil, args, play); err != nil {
+		if err := joined(domain, nil, args, play); err != nil {
 			fmt.Fprintln(os.Stderr, err)
 			return 1
 		}
@@ -74,7 +75,7 @@ func role(play func(d *libo2dlm.Domain, args []string) error) func(args []string
 	}
 }
 
-func joined(opts *libo2dlm.JoinOptions, args []string, play func(d *libo2dlm.Domain, args []string) error) error {
+func joined(domain string, opts *libo2dlm.JoinOptions, args []string, play func(d *libo2dlm.Domain, args []string) error) error {
 	threads := entriesIn("/proc/self/task")
 	d, err := libo2dlm.Join(context.Background(), domain, opts)
 	if err != nil {
@@ -236,7 +237,7 @@ func try(args []string) int {
 	case len(args) > 1: // at once
 		opts = &libo2dlm.JoinOptions{ExclusiveOnly: true, TryGrace: -1}
 	}
-	err := joined(opts, args, func(d *libo2dlm.Domain, args []string) error {
+	err := joined(domain, opts, args, func(d *libo2dlm.Domain, args []string) error {
 		h, err := d.TryLock(args[0], libo2dlm.Exclusive)
 		if errors.Is(err, libo2dlm.ErrBusy) {
 			fmt.Println(err)

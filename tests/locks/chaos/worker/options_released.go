@@ -4,7 +4,17 @@
 
 package main
 
-import "github.com/o2cb-go/o2cb/libo2dlm"
+import (
+	"reflect"
 
-// joinOptions returns the defaults, because the released libraries do not have JoinOptions.Fair.
-func joinOptions(uint32) *libo2dlm.JoinOptions { return nil }
+	"github.com/o2cb-go/o2cb/libo2dlm"
+)
+
+// joinOptions makes two of three programs fair, if their release has JoinOptions.Fair.
+func joinOptions(process uint32) *libo2dlm.JoinOptions {
+	opts := &libo2dlm.JoinOptions{}
+	if fair := reflect.ValueOf(opts).Elem().FieldByName("Fair"); fair.IsValid() {
+		fair.SetBool(process%3 != 0)
+	}
+	return opts
+}

@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package claim
+
+import (
+	"testing"
+	"time"
+)
+
+// Another process sees the hint, for that lock only and until its time is over.
+func TestContended(t *testing.T) {
+	table, err := Open(t.TempDir(), "domain")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer table.Close()
+	fd, err := table.Open()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer Adopt(fd, 0).Drop()
+	if IsContended(fd, 4) {
+		t.Error("contended in an empty file")
+	}
+	SetContended(table.File.FD, 4, time.Hour)
+	if lock, other := IsContended(fd, 4), IsContended(fd, 2); !lock || other {
+		t.Errorf("the lock is contended: %v; another one: %v", lock, other)
+	}
+	SetContended(table.File.FD, 4, 0)
+	SetContended(table.File.FD, 2, 0)
+	if longer, over := IsContended(fd, 4), IsContended(fd, 2); !longer || over {
+		t.Errorf("contended within the longer of two times: %v; after its time: %v", longer, over)
+	}
+}

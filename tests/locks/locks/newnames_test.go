@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package locks
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"github.com/o2cb-go/o2cb/libo2dlm"
+	"github.com/o2cb-go/o2cb/tests/harness/lab"
+	"github.com/o2cb-go/o2cb/tests/harness/rig"
+)
+
+// newNames DISK keeps making first requests, at random levels. It removes one lock after each use, and
+// takes another whose name changes with the clock. It prints how often it has added to the counter.
+func newNames(d *libo2dlm.Domain, args []string) error {
+	disk, err := openCounter(args[0])
+	if err != nil {
+		return err
+	}
+	defer disk.disk.Close()
+	m := &mixer{disk: disk}
+	take := func(name string, use func(h *libo2dlm.Hold, level libo2dlm.Level) error) error {
+		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+		defer cancel()
+		level := []libo2dlm.Level{libo2dlm.Shared, libo2dlm.Exclusive}[rand.IntN(2)]
+		h, err := d.Lock(ctx, name, level)
+		if err != nil {
+			return err
+		}
+		return use(h, level)
+	}
+	rounds := 0
+	for end := time.Now().Add(time.Minute); time.Now().Before(end) && err == nil; rounds++ {
+		const period = 20 * time.Millisecond
+		next := time.Now().Truncate(period).Add(period)
+		time.Sleep(time.Until(next)) // so that the nodes ask at the same moment
+		err = errors.Join(
+			take(fmt.Sprint(next.UnixMilli()), func(h *libo2dlm.Hold, _ libo2dlm.Level) error { return h.Release() }),
+			take("dropped", func(h *libo2dlm.Hold, level libo2dlm.Level) error {
+				return errors.Join(m.use(0, level), h.ReleaseAndDrop())
+			}))
+	}
+	fmt.Println("rounds", rounds, "added", m.added.Load())
+	return err
+}
+
+// TestNewNames has first requests, which take no gate, meet readers and writers of other nodes. No lock may hang.
+func TestNewNames(t *testing.T) {
+	rig.Soak(t)
+	c := boot(t)
+	rig.OnlineWithDefaults(t, c)
+	rig.Format(c)
+	rig.Heartbeat(t, c)
+	var running []*lab.Process
+	for _, n := range c.Nodes() {
+		running = append(running, n.StartSelf("newnames", c.Disk(1)))
+	}
+	sum := 0
+	for _, p := range running {
+		good(t, p)
+		var rounds, added int
+		if _, err := fmt.Sscanf(p.Stdout(), "rounds %d added %d", &rounds, &added); err != nil {
+			t.Fatalf("%v in %q", err, p.Stdout())
+		}
+		t.Log(p.Stdout())
+		sum += added
+	}
+	if got := mixedSum(t, c); got != sum {
+		t.Errorf("the sum is %d, want %d", got, sum)
+	}
+}
