@@ -63,10 +63,10 @@ func (s *session) lookAtClinit(ctx context.Context, m *members, n *newcomer) err
 			"If %s is to run the groups of the cluster, add them to its table, and type there:", source.name, n.name), startClinit)
 		return nil
 	}
-	if c.Table != "" && (c.Guests == nil || there.Guests == nil) {
-		c.Guests = nil
+	if c.Table != "" && c.Guests == nil {
 		for _, l := range table.CopiedGuests() {
-			s.leaveDefinition(n.node, source, l.Guest.File)
+			s.leave(n.node, "An older o2cb does not copy the definitions of guests. Type there:",
+				fmt.Sprintf("mkdir -p %s && scp -p %s:%s %[3]s", shellword.Quote(filepath.Dir(l.Guest.File)), source.name, shellword.Quote(l.Guest.File)))
 		}
 	}
 	// A second copy of a database on the shared volume would destroy it. A group that all members run is safe to copy.
@@ -83,16 +83,6 @@ func (s *session) lookAtClinit(ctx context.Context, m *members, n *newcomer) err
 	}
 	n.clinit = c
 	return nil
-}
-
-// leaveDefinition asks the user to copy the definition of a guest, because one of the two nodes cannot.
-func (s *session) leaveDefinition(to, from *node, path string) {
-	s.leave(to, "An older o2cb does not copy the definitions of guests. Type there:", copyCommand(from, path))
-}
-
-// copyCommand returns the command that fetches a file from a node.
-func copyCommand(from *node, path string) string {
-	return fmt.Sprintf("mkdir -p %s && scp -p %s:%s %[3]s", shellword.Quote(filepath.Dir(path)), from.name, shellword.Quote(path))
 }
 
 // lookAtUnits finds the units that the new machine has to take away from systemd.

@@ -127,12 +127,6 @@ func (a *addition) compareTables(found *problems) {
 		missing, ok := service.Missing(has, a.lines)
 		a.missing[n] = missing
 		t.next = machine.Clinit{Table: service.Append(t.Table, missing), Access: t.Access, Packages: packages, Private: own.Private, Guests: defined.Definitions()}
-		if t.Guests == nil {
-			for path := range t.next.Guests {
-				a.leaveDefinition(n, a.own, path)
-			}
-			t.next.Guests = nil
-		}
 		if own.Access == build.Private || slices.ContainsFunc(missing, service.HasSecret) {
 			t.next.Access = build.Private
 		} else if t.Table == "" {
@@ -200,9 +194,6 @@ func (a *addition) checkNode(n *node, found *problems) {
 	for _, f := range t.check.Findings {
 		switch {
 		case !slices.Contains(a.lines, lineOf(t.next.Table, f.Line)):
-		case t.Guests == nil && a.tables[a.own].next.Guests[strings.TrimSuffix(f.Found, " does not exist")] != nil:
-			found.add(n.name, f.Found+", and its older o2cb does not copy it", "type there: "+copyCommand(a.own, a.spec.Values("guest")[0]))
-			blocked = true
 		case f.Severity == cluster.SeverityError || f.Code == cltab.CodeEscapes || f.Code == cltab.CodeNames || f.Code == trust.Code || f.Code == guestlock.CodeUnsaved:
 			found.add(n.name, f.Found, asOption.Replace(f.Mend))
 			blocked = true

@@ -4,7 +4,6 @@ package vms
 
 import (
 	"regexp"
-	"strings"
 	"testing"
 
 	"github.com/o2cb-go/o2cb/tests/harness/booted"
@@ -12,7 +11,7 @@ import (
 	"github.com/o2cb-go/o2cb/tests/harness/virt"
 )
 
-// TestCopies: clinit add copies a definition in /etc, or says how to. Copies that differ do not stop a migration.
+// TestCopies: clinit add copies a definition in /etc. Copies that differ do not stop a migration.
 func TestCopies(t *testing.T) {
 	rig.Soak(t)
 	const file, add = "/etc/clinit/vm1.xml", "clinit add vm1 --yes --guest /etc/clinit/vm1.xml"
@@ -36,14 +35,6 @@ func TestCopies(t *testing.T) {
 		return match[len(match)-1]
 	}
 	alpha.MustShell(says(add, 1, `or type: (mkdir.*)`))
-
-	t.Log("a host that copies no definitions")
-	program := strings.TrimSpace(beta.MustShell("readlink -f $(command -v o2cb_ctl)").Stdout)
-	beta.MustRun("mv", program, program+".new")
-	beta.Push(rig.BuildRelease(t, "e525375").Program, program)
-	beta.MustShell(says(add, 1, `older o2cb does not copy it\s+type there: (.*)`))
-	says(add+" --dry-run", 0, "be ready to run vm1")
-	beta.MustShell("rm -r /etc/clinit; mv " + program + ".new " + program)
 
 	says(add, 0, "beta: get "+file+" from alpha(?s:.*)vm1 runs on alpha, and beta can take it over")
 	if got := beta.MustShell("stat -c %a " + file + "; cat " + file).Stdout; got != "600\n"+alpha.MustRun("cat", file).Stdout {

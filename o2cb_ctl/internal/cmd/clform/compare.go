@@ -42,14 +42,10 @@ func (t *target) compare(here build.Config, verbose bool) {
 		{fencefile.Dir, "cannot switch nodes off", len(here.Fence.Files) > 0 && there.Fence == nil},
 		{settings.Notify, "sends no messages", here.Notifies() && there.Notify == ""},
 		{"/etc/hanfs", "ignores the files of NFS packages", len(here.Packages()) > 0 && there.NFS == nil},
+		{"the XML in /etc", "ignores the definitions of guests", len(here.Definitions()) > 0 && there.Guests == nil},
 	} {
 		if newer.ignored {
 			say("its older o2cb %s, so %s is not copied; upgrade it, and run clbuild again", newer.reason, newer.name)
-		}
-	}
-	for _, file := range slices.Sorted(maps.Keys(here.Definitions())) {
-		if there.Guests == nil {
-			say("its older o2cb ignores the definitions of guests, so %s is not copied; upgrade it, and run clbuild again", file)
 		}
 	}
 	if there.Fence != nil && len(there.Fence.Files) > 0 && !here.Fence.Exists {
