@@ -135,7 +135,7 @@ func (g *Group) Ask(level string, now time.Time) {
 }
 
 func (g *Group) enter(level string, now time.Time) {
-	served := g.serves() != g.Held // what it does, while it has not begun to follow its last level
+	served := g.serves() != g.Held || g.Order.Runs && level == StopLevel // what it does, while it has not begun to follow its last level
 	g.Level, g.Repairs = level, false
 	g.Migration, g.Away = Migration{}, ""
 	g.Edited, g.Swept, g.Held = false, false, served != g.serves()

@@ -14,6 +14,7 @@ type Order struct {
 	First    string `json:",omitempty"` // a group that must run before this one starts, and is not running; may be empty
 	Gone     bool   `json:",omitempty"` // First has stopped, so this group must stop too
 	Follower string `json:",omitempty"` // a group that must stop before this one, and has not stopped; may be empty
+	Runs     bool   `json:",omitempty"` // its guest runs although the group has not started, so a stop waits for Follower
 }
 
 // Arrange records the state of the groups that this one depends on, and acts on it.

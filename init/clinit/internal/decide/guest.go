@@ -153,7 +153,7 @@ func follow(f *Facts, m *Memory) (Decision, bool) {
 		m.Leaving, m.Move = Migrated, Move{Host: host, Unsaid: true}
 		return withGuest(f, m)
 	}
-	if g := &f.Here; host == "" && g.Level == cltab.GuestLevel && g.Level == f.Wish.Level && g.Ill == "" && !g.Held && !f.Member.Halted && !f.Member.Stalls {
+	if g := &f.Here; host == "" && g.Level == cltab.GuestLevel && g.Level == f.Wish.Level && g.Ill == "" && g.Broken == "" && !g.Held && !f.Member.Halted && !f.Member.Stalls {
 		return stay(f, m) // until its check finds that it has ended or migrated
 	}
 	if host == "" || f.Here.Level != f.Wish.Level || f.Member.Ending || f.Member.Halted || f.Member.Drained {

@@ -28,7 +28,7 @@ func (p *Placement) arrange() {
 		p.ordering = p.ordering || g.Awaits != ""
 	}
 	for _, name := range slices.Sorted(maps.Keys(groups)) {
-		o := group.Order{Follower: p.follower(name, groups)}
+		o := group.Order{Follower: p.follower(name, groups), Runs: p.adopts(groups[name])}
 		o.First, o.Gone = p.first(name, groups)
 		if o.First = p.announce(groups[name], o.First); p.frozen(name) {
 			o.Gone = false // an administrator stops it
@@ -80,6 +80,7 @@ func (p *Placement) first(name string, groups map[string]engine.Group) (first st
 		stops, down := state == group.Stopping || state == group.Halting, p.knows(other) && !p.Serves(other, level)
 		gone = gone || down || p.knows(other) && (stops || state == group.Stuck)
 		// A guest that has arrived is adopted at once, also to be shut down before a group that stops.
+		stops = stops || p.view.Groups[other].Wish.Level == group.StopLevel && (p.hosts(other) || p.otherHost(other) != "")
 		if down && !stops || !p.adopts(groups[name]) {
 			first = other
 		}
@@ -146,7 +147,7 @@ func (p *Placement) published(name string, what func(level string, state group.S
 // follower returns a group that has to stop before another one, and has not. A daemon that ends waits for
 // other nodes only before it shuts a guest down: the followers may have just migrated there.
 func (p *Placement) follower(name string, groups map[string]engine.Group) string {
-	if p.inHandover(groups[name]) {
+	if p.inHandover(groups[name]) && !p.hosts(name) { // the stop on the source shuts nothing down
 		return ""
 	}
 	apart := p.view.Joined.IsZero()

@@ -80,6 +80,24 @@ func TestGuestOrder(t *testing.T) {
 		w.powerOff(dead, "a power cut", day)
 		w.until(t, func() bool { return max(w.host(0), w.host(1), w.host(2)) < 0 })
 	}
+	// arrives returns while node1 has the lease of g0 and runs its test, which is going to fail.
+	arrives := func(t *testing.T, w *world) {
+		w.groups[0].failing = cltab.GuestTest
+		move(t, w)
+		w.until(t, func() bool { return w.host(0) == 1 && w.nodes[1].daemon.here(0).Level == group.TestLevel })
+	}
+	stopsInTest := func(length time.Duration) func(*testing.T, *world) {
+		return func(t *testing.T, w *world) {
+			arrives(t, w)
+			for _, p := range w.nodes[1].procs {
+				if p.g == 0 && p.command == cltab.GuestTest {
+					p.ends, p.status = w.now+length, 0
+				}
+			}
+			w.typed(1, 0, "g0 stop", setTo(group.StopLevel))
+			w.until(t, func() bool { return max(w.host(0), w.host(1), w.host(2)) < 0 })
+		}
+	}
 	for name, story := range map[string]func(*testing.T, *world){
 		"move": func(t *testing.T, w *world) {
 			move(t, w)
@@ -120,6 +138,38 @@ func TestGuestOrder(t *testing.T) {
 			w.groups[0].broken = true
 			w.nodes[0].daemon.halt(false)
 			w.until(t, func() bool { return w.nodes[0].daemon == nil })
+		},
+		"the daemon ends after a frozen guest has failed to boot": func(t *testing.T, w *world) {
+			w.typed(0, 2, "g2 stop", setTo(group.StopLevel))
+			w.pass(t, 2*time.Minute)
+			w.groups[2].failing = cltab.GuestStart
+			w.typed(0, 2, "g2 run", setTo(cltab.GuestLevel))
+			n := &w.nodes[w.groups[2].lease.node]
+			w.until(t, func() bool { return n.daemon.here(2).Booting })
+			w.typed(0, 2, "freeze g2", func(x *decide.Wish) { x.Frozen = true })
+			w.until(t, func() bool { return n.daemon.here(2).Broken != "" })
+			n.daemon.halt(false)
+			w.until(t, func() bool { return n.daemon == nil })
+		},
+		"the destination's daemon ends just after the migration": func(t *testing.T, w *world) {
+			move(t, w)
+			w.until(t, func() bool { return w.host(0) == 1 })
+			w.nodes[1].daemon.halt(false)
+			w.until(t, func() bool { return w.nodes[1].daemon == nil })
+			w.nodes[1].startsAt = w.now + 2*time.Minute
+			w.pass(t, 10*time.Minute)
+			for g := range w.groups {
+				if s := &w.groups[g]; w.host(g) != s.lease.node || s.status.Says != "run DONE" {
+					t.Fatalf("g%d runs on node %d; node %d says %q", g, w.host(g), s.lease.node, s.status.Says)
+				}
+			}
+		},
+		"a stop during a short test on the destination": stopsInTest(time.Second),
+		"a stop during a long test on the destination":  stopsInTest(20 * time.Second), // a companion arrives meanwhile
+		"its test fails on the destination": func(t *testing.T, w *world) {
+			arrives(t, w)
+			w.groups[0].failing = ""
+			w.expectBoots(t, 2, 2, 2)
 		},
 		"a failed move": func(t *testing.T, w *world) {
 			w.groups[0].broken = true

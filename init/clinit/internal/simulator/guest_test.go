@@ -24,6 +24,7 @@ type libvirt struct {
 	bootedAt time.Duration
 	broken   bool   // its migrations fail
 	blind    bool   // its check cannot run
+	failing  string // the command that fails, after 20 seconds
 	failure  string // the note of its owner
 	offers   [maxNodes]string
 }
@@ -43,6 +44,8 @@ func (w *world) host(g int) int {
 
 func (m *machine) startGuestLine(p *proc, j engine.Job) {
 	switch p.job = j; p.command {
+	case m.w.groups[p.g].failing:
+		p.ends, p.status = m.w.now+20*time.Second, 1
 	case cltab.GuestCheck:
 		p.ends = m.w.now
 	case cltab.GuestMigrate:
@@ -54,7 +57,7 @@ func (m *machine) startGuestLine(p *proc, j engine.Job) {
 func (m *machine) endGuestLine(p *proc) {
 	w, here, s := m.w, &m.has[p.g].qemu, &m.w.groups[p.g]
 	if p.status != 0 {
-		return // it was killed
+		return // it has failed or was killed
 	}
 	switch p.command {
 	case cltab.GuestStart:
