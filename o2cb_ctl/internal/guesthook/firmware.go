@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"slices"
 	"syscall"
+	"time"
 
 	"github.com/o2cb-go/o2cb/internal/guestlock"
 	"github.com/o2cb-go/o2cb/internal/smallfile"
@@ -161,7 +162,9 @@ func (k *keeper) copyFirmware() error {
 // after a power cut it must not be older than its copy.
 func readSynced(path string) ([]byte, error) {
 	content, err := os.ReadFile(path)
-	for previous := []byte(nil); err == nil && !bytes.Equal(content, previous); { // QEMU writes in place
+	// The firmware writes a variable byte by byte. Wait for a pause, so that the next boot need not repair the copy.
+	for tries, previous := 10, []byte(nil); tries > 0 && err == nil && !bytes.Equal(content, previous); tries-- {
+		time.Sleep(100 * time.Millisecond)
 		previous = content
 		content, err = os.ReadFile(path)
 	}
