@@ -10,6 +10,7 @@ import (
 	"github.com/o2cb-go/o2cb/tests/docs/guide"
 	"github.com/o2cb-go/o2cb/tests/harness/booted"
 	"github.com/o2cb-go/o2cb/tests/harness/lab"
+	"github.com/o2cb-go/o2cb/tests/harness/rig"
 	"github.com/o2cb-go/o2cb/tests/harness/virt"
 )
 
@@ -29,7 +30,7 @@ func nextFirmware(t *testing.T, n *lab.Node) firmware {
 func firstFirmware(t *testing.T, n *lab.Node) (f firmware) {
 	t.Helper()
 	const find = "grep -aEom1 'U( [0-9a-f]{8}){3}' " + uefiSerial
-	booted.Await(t, n, find)
+	rig.Await(t, n, "a line of the guest", find, "virsh domstate --reason win11; cat -v "+uefiSerial+"; tail /var/log/libvirt/qemu/win11.log; ls -l --full-time /var/lib/libvirt/qemu/nvram; date")
 	line := n.Shell(find).Stdout
 	if _, err := fmt.Sscanf(line, "U %x %x %x", &f.key, &f.resets, &f.counter); err != nil {
 		t.Fatalf("%q: %v", line, err)

@@ -12,13 +12,12 @@ import (
 )
 
 // TestNeedsOfGuests gives a guest each thing that a host can lack, or that a failover would lose. It follows the fix of
-// clinit check, whose words the scripts get as $1. Then clinit runs a guest from a pool that no host has refreshed.
+// clinit check, whose words the scripts get as $1.
 func TestNeedsOfGuests(t *testing.T) {
 	onBothReleases(t, func(t *testing.T, release string) {
-		h := virt.StartUEFI(t, release, 2)
-		alpha, beta := h.Node(0), h.Node(1)
-		explainFailure(t, h.Nodes())
-		booted.Together(t, h.Nodes(), "set -e; o2cb_ctl libvirt enable; mkdir -p /srv/data/pool; virsh pool-define-as images dir --target /srv/data/pool")
+		h := virt.StartUEFI(t, release, 1)
+		alpha := h.Node(0)
+		alpha.MustShell("o2cb_ctl libvirt enable")
 		g := h.NewGuest(t, "vm1")
 		alpha.WriteFile("/etc/cltab", []byte(":::guest:vm1=/etc/vm1.xml\n"), 0o644)
 		const (
@@ -39,7 +38,8 @@ func TestNeedsOfGuests(t *testing.T) {
 			{tpm, "mv /usr/bin/swtpm_setup .", "install the packages swtpm", "mv swtpm_setup /usr/bin"},
 			{"<interface type='network'><source network='lan'/></interface>", "", `define it .* type: (.*) \[`,
 				`echo "<network><name>lan</name><forward mode='bridge'/><bridge name='br0'/></network>" >n; virsh net-define n; ` + typed},
-			{"<disk type='volume' device='cdrom'><source pool='images' volume='a.iso'/></disk>", "", `define it .* type: (.*) \[`, typed},
+			{"<disk type='volume' device='cdrom'><source pool='images' volume='a.iso'/></disk>", "", `define it .* type: (.*) \[`,
+				"virsh pool-define-as images dir --target /srv/data; " + typed},
 			{"<interface type='bridge'><source bridge='br0'/></interface>", "", "create it as on", "ip link add br0 type bridge"},
 			{"<interface type='bridge'><source bridge='br0'/><filterref filter='own'/></interface>", "", `define it .* with (.*) \[`, `echo "<filter name='own'/>" >f; $1 f`},
 			{"<tpm><backend type='emulator'><encryption secret='" + secret + "'/></backend></tpm>", "", `define it .* with (.*) and`,
@@ -67,10 +67,18 @@ func TestNeedsOfGuests(t *testing.T) {
 				t.Fatalf("after %s: %s", words[0], out)
 			}
 		}
-		alpha.MustRun("virsh", "destroy", "vm1")
+	})
+}
 
-		// Both hosts list the pool before it has the image.
-		beta.MustRun("virsh", "pool-start", "images")
+// TestPoolsAndVerdict starts and migrates a guest whose volume is newer than both hosts' lists of its pool.
+func TestPoolsAndVerdict(t *testing.T) {
+	onBothReleases(t, func(t *testing.T, release string) {
+		h := virt.Start(t, release, 2)
+		alpha, beta := h.Node(0), h.Node(1)
+		explainFailure(t, h.Nodes())
+		// A daemon that exits when it is idle would list the pool again at its next start.
+		booted.Together(t, h.Nodes(), `set -e; echo LIBVIRTD_ARGS= >/etc/default/libvirtd; systemctl restart libvirtd; o2cb_ctl libvirt enable
+			mkdir -p /srv/data/pool; virsh pool-create-as images dir --target /srv/data/pool`)
 		p := h.NewGuest(t, "vm2", "disk type='file'", "disk type='volume'", "file='/srv/data/vm2.qcow2'", "pool='images' volume='vm2.qcow2'")
 		alpha.MustShell("mv " + p.Image + " /srv/data/pool")
 		booted.Together(t, h.Nodes(), "cp "+p.XML+` /etc; printf ':::guest:vm2=/etc/vm2.xml\n:::prefer:vm2=alpha\n' >/etc/cltab; systemctl enable --now clinit`)
@@ -81,9 +89,9 @@ func TestNeedsOfGuests(t *testing.T) {
 		p.WantBoots(t, 1)
 
 		// The verdict has what a standby lacks, and what a failover would lose.
-		alpha.MustShell(prelude + `sed -i "s|</devices>|<interface type='bridge'><source bridge='br9'/></interface>` + disk("file='/root/a.iso'") + `&|" /etc/vm2.xml; systemctl restart clinit`)
-		booted.Await(t, beta, "o2cb_ctl status >/tmp/out; grep 'the interface br9 is missing on alpha' /tmp/out")
-		booted.Await(t, alpha, "o2cb_ctl status >/tmp/out; grep 'vm2 writes to /root/a.iso' /tmp/out")
+		alpha.MustShell(`sed -i "s|</devices>|<interface type='bridge'><source bridge='br9'/></interface><filesystem><source dir='/root'/></filesystem>&|" /etc/vm2.xml; systemctl restart clinit`)
+		booted.Await(t, beta, "o2cb_ctl status | grep 'the interface br9 is missing on alpha'")
+		booted.Await(t, alpha, "o2cb_ctl status | grep 'vm2 writes to /root,'")
 		t.Log(alpha.Run("o2cb_ctl", "status").Stdout, beta.Run("o2cb_ctl", "status").Stdout)
 	})
 }
