@@ -150,7 +150,7 @@ func (v *View) domains(ctx context.Context, mounts *procfs.Mounts, files search)
 	}
 	err = v.eachLock(ctx, mounts, wanted, func(pid int, l lock) {
 		if l.open == "" {
-			l.resource = "" // it is not held, and keeps the domain
+			l.request, l.resource = l.resource, "" // it is not held, and keeps the domain
 		}
 		d := domain(l.domain)
 		h := Holder{PID: pid, Command: procfs.Command(v.proc.Process(pid)), Resource: l.resource, request: l.request}
@@ -174,7 +174,9 @@ func (v *View) domains(ctx context.Context, mounts *procfs.Mounts, files search)
 	for _, name := range slices.Sorted(maps.Keys(known)) {
 		d := known[name]
 		d.Holders = slices.DeleteFunc(d.Holders, func(h Holder) bool {
-			return !h.Locks() && slices.ContainsFunc(d.Holders, func(o Holder) bool { return o.PID == h.PID && o.Locks() })
+			return !h.Locks() && slices.ContainsFunc(d.Holders, func(o Holder) bool {
+				return o.PID == h.PID && (o.Locks() || o.request != "" && h.request == "")
+			})
 		})
 		slices.SortFunc(d.Holders, func(a, b Holder) int {
 			return cmp.Or(cmp.Compare(a.PID, b.PID), cmp.Compare(a.Resource, b.Resource))
