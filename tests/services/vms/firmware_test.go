@@ -19,9 +19,11 @@ type firmware struct{ key, resets, counter uint32 }
 
 const uefiSerial = "/run/win11.serial"
 
-// nextFirmware returns the first line that the guest prints on a host from now on.
-func nextFirmware(t *testing.T, n *lab.Node) firmware {
+// pressKey makes the guest write its variable, and returns a later line.
+func pressKey(t *testing.T, n *lab.Node, last firmware) firmware {
 	t.Helper()
+	n.MustRun("virsh", "send-key", "win11", "KEY_A")
+	booted.Await(t, n, fmt.Sprintf("grep -aq 'U .* .* %08x' %s", last.counter+1, uefiSerial))
 	n.MustShell(": >" + uefiSerial)
 	return firstFirmware(t, n)
 }
@@ -63,9 +65,9 @@ func TestFirmware(t *testing.T) {
 			t.Fatalf("the TPM answers with the error %#x", last.key)
 		}
 		// kept checks a later line against the last one.
-		kept := func(after string, now firmware, boots uint32) {
+		kept := func(after string, now firmware, boots, keys uint32) {
 			t.Helper()
-			if now.key != last.key || now.resets != last.resets+boots || now.counter <= last.counter {
+			if now.key != last.key || now.resets != last.resets+boots || now.counter != last.counter+boots+keys {
 				t.Fatalf("after %s: %+v, and before: %+v", after, now, last)
 			}
 			last = now
@@ -76,22 +78,22 @@ func TestFirmware(t *testing.T) {
 		booted.Together(t, h.Nodes(), "o2cb_ctl libvirt enable")
 		typeClinit(t, alpha, "add win11 --guest "+xml, 1, "start it here once")
 		alpha.MustShell(": >" + uefiSerial + "; virsh start win11")
-		kept("a start by virsh", firstFirmware(t, alpha), 1)
+		kept("a start by virsh", firstFirmware(t, alpha), 1, 0)
 		alpha.MustRun("virsh", "undefine", "--keep-nvram", "win11") // libvirt now deletes the TPM when QEMU ends
 		typeClinit(t, alpha, "add win11 --guest "+xml, 0, "")
 		booted.Together(t, h.Nodes(), "sed -i 's/guest:win11=/&--stop-timeout=1s /' /etc/cltab && clinit && sync")
 
-		kept("the adoption", nextFirmware(t, alpha), 0)
+		kept("the adoption", pressKey(t, alpha, last), 0, 1)
 		typeClinit(t, alpha, "--wait win11 stop", 0, "")
 		alpha.MustShell("test -z \"$(ls /var/lib/libvirt/swtpm)\" && : >" + uefiSerial)
 		typeClinit(t, alpha, "--wait move win11 alpha", 0, "")
 		typeClinit(t, alpha, "--wait win11 run", 0, "")
-		kept("a stop", firstFirmware(t, alpha), 1)
+		kept("a stop", firstFirmware(t, alpha), 1, 0)
 		alpha.MustShell("virsh dumpxml win11 | grep -q 'persistent_state=.yes'")
 
 		typeClinit(t, alpha, "--wait move win11 beta", 0, "")
-		kept("a migration", firstFirmware(t, beta), 0)
-		kept("more writes", nextFirmware(t, beta), 0)
+		kept("a migration", firstFirmware(t, beta), 0, 0)
+		kept("a write on beta", pressKey(t, beta, last), 0, 1)
 		booted.Await(t, beta, "cmp /var/lib/libvirt/qemu/nvram/win11_VARS.fd "+virt.Volume+"/.o2cb-guests/*/firmware.beta.win11_VARS.fd && grep beta "+virt.Volume+"/.o2cb-guests/*/firmware")
 		for _, n := range h.Nodes() {
 			if out := n.MustShell("clinit check").Stdout; strings.Contains(out, "fix: ") {
@@ -101,6 +103,6 @@ func TestFirmware(t *testing.T) {
 
 		alpha.MustShell(": >" + uefiSerial)
 		beta.PowerOff()
-		kept("a power cut", firstFirmware(t, alpha), 1)
+		kept("a power cut", firstFirmware(t, alpha), 1, 0)
 	})
 }

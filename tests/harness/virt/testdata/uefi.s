@@ -1,14 +1,18 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# A UEFI program. About once a second it increases a counter in the boot variable Boot7777, asks the TPM, and prints a line
-# on the serial port: "U", the end of the endorsement key's name, the TPM's count of resets, and the counter.
+# A UEFI program. At its start and for each key, it increases a counter in the boot variable Boot7777. About once a second
+# it prints a line on the serial port:
+# "U", the end of the endorsement key's name, the TPM's count of resets, and the counter.
 # The numbers are hexadecimal. It ignores the power button.
 #
-# %r12 has the boot services, and %r13 the runtime services.
+# It does not write all the time: if QEMU ends in a write, OVMF may rewrite its whole store, which takes too long without KVM.
+#
+# %r12 has the boot services, %r13 the runtime services, and %r14 the keyboard.
 	.globl start
 start:	sub $56, %rsp
 	mov 96(%rdx), %r12
 	mov 88(%rdx), %r13
+	mov 48(%rdx), %r14
 	xor %ecx, %ecx
 	xor %edx, %edx
 	xor %r8d, %r8d
@@ -26,7 +30,7 @@ start:	sub $56, %rsp
 	mov %rax, 32(%rsp)
 	call *72(%r13)		# GetVariable
 
-again:	incl counter(%rip)
+write:	incl counter(%rip)
 	lea name(%rip), %rcx
 	lea global_guid(%rip), %rdx
 	mov $7, %r8d		# not volatile, and always accessible
@@ -34,7 +38,7 @@ again:	incl counter(%rip)
 	lea option(%rip), %rax
 	mov %rax, 32(%rsp)
 	call *88(%r13)		# SetVariable
-	mov $'U', %al
+print:	mov $'U', %al
 	call put
 	lea read_public(%rip), %r8
 	call submit
@@ -55,7 +59,12 @@ again:	incl counter(%rip)
 1:	hlt
 	dec %ebx
 	jnz 1b
-	jmp again
+	mov %r14, %rcx
+	lea answer(%rip), %rdx
+	call *8(%r14)		# ReadKeyStroke
+	test %rax, %rax
+	jz write
+	jmp print
 
 # submit sends the command at %r8 to the TPM, and leaves the address of the answer in %rbx.
 submit:	sub $40, %rsp
