@@ -44,12 +44,16 @@ func (d *Domain) monitorHeartbeat(lost chan struct{}) {
 	defer close(lost)
 	poll := time.NewTicker(heartbeatPoll)
 	defer poll.Stop()
-	for ran := false; !d.isClosed(); <-poll.C {
+	for ran := false; !d.isClosed(); {
 		state := d.heartbeat()
 		if state == dlmfs.HeartbeatStopped || state == dlmfs.NoCluster && ran {
 			return
 		}
 		ran = ran || state == dlmfs.HeartbeatRunning
+		select {
+		case <-poll.C:
+		case <-d.closing:
+		}
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -49,6 +50,19 @@ func TestLost(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Close closes Lost without waiting for the next poll. The bubble's clock advances only if something does wait.
+func TestLostAtClose(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d, _ := newDomain("lost", &JoinOptions{SingleNode: true})
+		lost, began := d.Lost(), time.Now()
+		synctest.Wait()
+		must(t, d.Close())
+		if <-lost; time.Since(began) != 0 {
+			t.Errorf("closed after %v", time.Since(began))
+		}
+	})
 }
 
 // A program that cannot see the cluster, as in a container, does not conclude that it is lost.

@@ -36,7 +36,7 @@ func (c *Cluster) Node(domain string) (*Node, error) {
 		return nil, err
 	}
 	n := &Node{Domain: d}
-	testhook.Observe(d, n.track)
+	n.kill = testhook.Observe(d, n.track)
 	return n, nil
 }
 

@@ -66,6 +66,41 @@ func TestCodeOnANode(t *testing.T) {
 	}
 }
 
+// A worker that reacts to the end of its node cannot write any more.
+func TestDeadNodeCannotWrite(t *testing.T) {
+	for name, end := range map[string]func(*dlmtest.Node) error{"crash": (*dlmtest.Node).Crash, "kill": (*dlmtest.Node).Kill} {
+		c := dlmtest.New(t.TempDir())
+		survivor, n := program(t, c), node(t, c)
+		var workers sync.WaitGroup
+		const locks = 20
+		for i := range locks {
+			h, err := n.Lock(t.Context(), fmt.Sprint(i), libo2dlm.Exclusive)
+			setValue(t, held(t, h, err), "early")
+			lost, contended := n.Lost(), h.Contended()
+			workers.Go(func() {
+				select {
+				case <-lost:
+				case <-contended:
+				}
+				is(t, name+": SetValue", h.SetValue([]byte("late")), libo2dlm.ErrReleased)
+				_ = h.Release()
+			})
+		}
+		check(t, end(n))
+		workers.Wait()
+		for i := range locks {
+			h, err := survivor.Lock(t.Context(), fmt.Sprint(i), libo2dlm.Exclusive)
+			value, err := held(t, h, err).Value()
+			if name == "crash" {
+				is(t, "the value after a crash", err, libo2dlm.ErrValueLost)
+			} else if string(value) != "early" {
+				t.Errorf("the value after a kill is %q: %v", value, err)
+			}
+			check(t, h.Release())
+		}
+	}
+}
+
 // The next leader starts although the work of the crashed one has not returned.
 func TestLeaderCrashes(t *testing.T) {
 	c := dlmtest.New(t.TempDir())

@@ -14,6 +14,7 @@ import (
 // release the locks, mutexes, leases and permits of that code. A Node is safe for concurrent use.
 type Node struct {
 	*libo2dlm.Domain
+	kill func(crash bool) // see testhook.Observe
 
 	mu       sync.Mutex // no call of the domain is made under it
 	holds    []*libo2dlm.Hold
@@ -65,31 +66,26 @@ func (n *Node) Want(resource string, level libo2dlm.Level) *Request {
 //   - The methods of a Hold return libo2dlm.ErrReleased, its Token is 0, and Contended is closed.
 //   - Lease.Run cancels its work and returns libo2dlm.ErrClosed. Crash does not wait for the work.
 func (n *Node) Crash() error {
-	n.loseValues() // before the code learns of the crash and releases its locks
-	return n.shutdown(allLeases, n.loseValues)
-}
-
-func (n *Node) loseValues() {
-	holds, _, _ := n.tracked()
-	for _, h := range holds {
-		_ = h.SetRawValue(nil) // it fails if h is released, or Shared: then other nodes have the value too
-	}
+	n.kill(true) // before the code learns of the crash and releases its locks
+	return n.shutdown(allLeases)
 }
 
 // Kill simulates a program that ends by SIGKILL or os.Exit on a node that stays up. Its locks are
 // released, and so are its leases with PassOn. Its other leases stay on the node until Crash, Close
 // or Resign, and no other node can get them. The code on the node sees the same as after Crash.
-func (n *Node) Kill() error { return n.shutdown((*libo2dlm.Lease).PassesOn, func() {}) }
+func (n *Node) Kill() error {
+	n.kill(false)
+	return n.shutdown((*libo2dlm.Lease).PassesOn)
+}
 
 // Close shuts the node down cleanly: it cancels its requests and releases its locks and leases.
 // It may be called more than once, and after Crash or Kill.
-func (n *Node) Close() error { return n.shutdown(allLeases, func() {}) }
+func (n *Node) Close() error { return n.shutdown(allLeases) }
 
 func allLeases(*libo2dlm.Lease) bool { return true }
 
-// shutdown closes the domain, resigns the leases for which resigns returns true, calls beforeRelease,
-// and releases every hold.
-func (n *Node) shutdown(resigns func(*libo2dlm.Lease) bool, beforeRelease func()) (err error) {
+// shutdown closes the domain, resigns the leases for which resigns returns true, and releases every hold.
+func (n *Node) shutdown(resigns func(*libo2dlm.Lease) bool) (err error) {
 	_, _, requests := n.tracked()
 	for _, r := range requests {
 		r.Cancel()
@@ -102,7 +98,6 @@ func (n *Node) shutdown(resigns func(*libo2dlm.Lease) bool, beforeRelease func()
 			err = errors.Join(err, l.Resign(context.Background()))
 		}
 	}
-	beforeRelease()
 	for _, h := range holds {
 		if failed := h.Release(); !errors.Is(failed, libo2dlm.ErrReleased) {
 			err = errors.Join(err, failed)
