@@ -281,7 +281,7 @@ func (r LockReport) Only(domain string) (LockReport, error) {
 }
 
 // Plain returns the report without this software's internal items: the domain of package peers, and
-// the gates. A process that waits at a gate is shown as waiting for the gate's lock.
+// the gates. A process that holds a gate or waits for it is shown as waiting for the gate's lock.
 func (r LockReport) Plain() LockReport {
 	domains := []LockDomain{}
 	for _, d := range r.Domains {
@@ -299,7 +299,7 @@ func (r LockReport) Plain() LockReport {
 // holds the two against each other.
 const ownDomain = "o2cb-peers"
 
-// withoutGates returns the locks, those behind a gate with the waiters at it.
+// withoutGates returns the locks, each with the processes at its gate as waiters.
 func withoutGates(all []LockResource) []LockResource {
 	all = slices.Clone(all)
 	for i, l := range all {
@@ -308,7 +308,13 @@ func withoutGates(all []LockResource) []LockResource {
 			continue
 		}
 		all[i].Waiters = slices.Clone(l.Waiters)
-		for _, w := range all[at].Waiters {
+		atGate := slices.Clone(all[at].Waiters)
+		for _, h := range all[at].Holders { // a stopped process keeps the gate, even after a timeout
+			if !slices.ContainsFunc(l.Holders, func(x LockHolder) bool { return x.PID == h.PID }) {
+				atGate = append(atGate, LockWaiter{PID: h.PID, Command: h.Command, Job: h.Job, Stopped: h.Stopped, Resume: h.Resume})
+			}
+		}
+		for _, w := range atGate {
 			if !slices.ContainsFunc(l.Waiters, func(x LockWaiter) bool { return x.PID == w.PID }) {
 				w.Level = "" // what it wants behind the gate is not known yet
 				all[i].Waiters = append(all[i].Waiters, w)

@@ -67,6 +67,22 @@ func TestTicketWithoutARequest(t *testing.T) {
 	}
 }
 
+// A stopped process has only the gate of a request that has timed out.
+func TestGateWithoutARequest(t *testing.T) {
+	files := lockingMachine()
+	files["proc/16/comm"], files["proc/16/fdinfo/3"] = "late\n", exclusiveInfo
+	files["proc/16/stat"], files["proc/16/task/16/stat"] = statOf("T"), statOf("T")
+	root := fixture.Lay(t, files, map[string]string{"proc/16/fd/3": "ROOT/dlm/dom/" + dlmfs.Gate("res")})
+	report, err := New(root, stack.New(root, nil)).Locks(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := LockWaiter{PID: 16, Command: "late", Stopped: "signal", Resume: "kill -CONT 16"}
+	if l := report.Plain().Domains[0].Resources[1]; !slices.Contains(l.Waiters, want) {
+		t.Errorf("the lock is %+v", l)
+	}
+}
+
 func TestExplainLeave(t *testing.T) {
 	says(t, ExplainLeave(unix.EBUSY), "o2cb_ctl lock was killed", "scm_fds")
 	for _, err := range []error{nil, unix.EACCES, ErrDomainsChange} {

@@ -72,6 +72,25 @@ func testExplainStopped(t *testing.T, c *lab.Cluster) {
 	cs.stop(all...)
 }
 
+// The first waiter times out and is stopped. It keeps the gate, and o2cb_ctl locks shows it, also without Fair.
+func testExplainGate(t *testing.T, c *lab.Cluster) {
+	rig.Soak(t)
+	cs := newClients(t, "explained-gate")
+	holder, waiter := cs.start(c.Node(0)), cs.start(c.Node(1))
+	cs.send(holder, "lock", "granted")
+	cs.send(waiter, "lock", "waiting")
+	awaitShown(t, c.Node(1), `explained-gate .*\(in the kernel\)\n`)
+	cs.send(waiter, "cancel", "cancelled")
+	waiter.Kill(syscall.SIGSTOP)
+	awaitShown(t, c.Node(1), `explained-gate .*\(stopped\)`)
+	cs.send(holder, "release", "")
+	resume := awaitShown(t, c.Node(1), `explained-gate [^(\n]*\(stopped\)(?s:.*)is stopped by a signal.* type: (.*)`)[1]
+	cs.send(holder, "lock", "")
+	c.Node(1).MustShell(resume)
+	cs.drain(holder)
+	cs.stop(holder, waiter)
+}
+
 // A node dies that has nothing to do with a lock. A new name needs its answer, and o2cb_ctl locks names the node.
 func testExplainDeadNode(t *testing.T, c *lab.Cluster) {
 	dead := c.Node(2)
