@@ -13,7 +13,8 @@ import (
 
 // entry returns where the claim file says until when a lock counts as contended. The processes of a node share that
 // hint, because each request may come from a new one. Locks with the same entry only use the fair queue needlessly.
-func entry(at lockfd.Offset) int64 { return int64(at) / 2 % 8192 * 8 }
+// The first eight bytes of the file belong to package tokenfloor.
+func entry(at lockfd.Offset) int64 { return 8 + int64(at)/2%8191*8 }
 
 // SetContended records in the claim file fd that the lock is contended for at least some time from now.
 func SetContended(fd int, at lockfd.Offset, d time.Duration) {

@@ -5,6 +5,8 @@ package claim
 import (
 	"testing"
 	"time"
+
+	"github.com/o2cb-go/o2cb/libo2dlm/internal/lockfd"
 )
 
 // Another process sees the hint, for that lock only and until its time is over.
@@ -30,5 +32,14 @@ func TestContended(t *testing.T) {
 	SetContended(table.File.FD, 2, 0)
 	if longer, over := IsContended(fd, 4), IsContended(fd, 2); !longer || over {
 		t.Errorf("contended within the longer of two times: %v; after its time: %v", longer, over)
+	}
+}
+
+// No hint overwrites the floor of the fencing tokens, which is in the same file.
+func TestContendedSparesTokenFloor(t *testing.T) {
+	for at := range lockfd.Offset(1 << 16) {
+		if entry(at) < 8 {
+			t.Fatalf("the hint of offset %d is at byte %d", at, entry(at))
+		}
 	}
 }
