@@ -69,10 +69,12 @@ func (l Level) mode() lockfd.Mode { return lockfd.Mode(l) }
 // that waits for another node, which has three effects:
 //
 //   - When the request is granted, the lock goes to the next waiter of this process, or is
-//     released at once. So a caller that retries at once keeps its place.
+//     released at once. So a caller that retries at once keeps its place among the nodes. It
+//     loses its place among the processes of this node, because a wait for them is cancelled.
 //   - Until then a thread stays in the kernel, and the process cannot exit, even after SIGKILL.
 //     A killed process still releases its other locks at once, because that thread has its own
-//     descriptor table. A [Lease] never waits in the kernel.
+//     descriptor table. A [Lease] never waits in the kernel. If the process is stopped, its
+//     request can keep the [Gate], and then blocks all writers until the process continues.
 //   - Until then an exclusive request keeps new readers out, while other nodes hold the lock
 //     Shared. The same holds for TryLock and TryUpgrade with a grace. So a long-running reader
 //     should watch [Hold.Contended] and release the lock soon.

@@ -35,6 +35,8 @@ var stalls = []stall{
 	{"holder", "1 2 0 1 2 h0", "1", "", ""},
 	{"last holder", "1 2 0 1 2 0", "1", "", always},
 	{"master", "0 0 1 2 1 2", "1", "", always},
+	{"master of the gate", "1 0 1 2 1 2", "1 2", "", always},
+	{"first waiter that gave up", "1 2 0 h1 w0 x0", "r1 2", "", ""},
 	{"first waiter", "1 2 0 h1 w0 w2", "r1 g2", "", ""},
 	{"second waiter", "1 2 0 h1 w2 w0", "r1 g2 1", "", always},
 	{"waiter in the queue", "Q 1 2 0 1 2 0 h1 w2 w0", "r1 g2 1", "", "plain"},
@@ -47,6 +49,7 @@ var stalls = []stall{
 	{"bystander, contention", "Q o0 2 1 2 1 2", "1 2 1 c2", always, always},
 	{"bystander, first contention", "o0 2 1 2 1 2 Q", "1 2 1 c2", always, always},
 	{"bystander, new name", "o0 o1", "1", "", always},
+	{"bystander, first wait of a reader", "o0 s1 s2 r1 r2 1", "s2", "plain", always},
 	{"bystander, second use", "o0 1", "1", "", always},
 }
 
@@ -109,7 +112,7 @@ func TestStalls(t *testing.T) {
 	t.Logf("the longest wait without and with Fair; a stopped process is killed after %v", prompt)
 	for _, s := range stalls {
 		wait := func(name string) any { d, _ := waits.Load(s.role + " " + name); return cmp.Or(d, "-") }
-		t.Logf("%-28s dies: %v, %v; stops: %v, %v", s.role, wait("dies plain"), wait("dies fair"), wait("stops plain"), wait("stops fair"))
+		t.Logf("%-34s dies: %v, %v; stops: %v, %v", s.role, wait("dies plain"), wait("dies fair"), wait("stops plain"), wait("stops fair"))
 	}
 }
 
