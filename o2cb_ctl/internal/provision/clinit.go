@@ -65,8 +65,9 @@ func (s *session) lookAtClinit(ctx context.Context, m *members, n *newcomer) err
 	}
 	if c.Table != "" && c.Guests == nil {
 		for _, l := range table.CopiedGuests() {
+			file := shellword.Quote(l.Guest.File)
 			s.leave(n.node, "An older o2cb does not copy the definitions of guests. Type there:",
-				fmt.Sprintf("mkdir -p %s && scp -p %s:%s %[3]s", shellword.Quote(filepath.Dir(l.Guest.File)), source.name, shellword.Quote(l.Guest.File)))
+				fmt.Sprintf("mkdir -p %s && (umask 077; ssh %s cat %s >%s)", shellword.Quote(filepath.Dir(l.Guest.File)), source.name, shellword.Quote(file), file))
 		}
 	}
 	// A second copy of a database on the shared volume would destroy it. A group that all members run is safe to copy.

@@ -74,7 +74,7 @@ func TestDefinitions(t *testing.T) {
 	beta.MustRun("mv", program, program+".new")
 	beta.Push(rig.BuildRelease(t, "e525375").Program, program)
 	typed("clbuild --dry-run", 1, "beta: its older o2cb ignores the definitions of guests")
-	const fetch = "mkdir -p /etc/clinit && scp -p beta:" + file + " " + file
+	const fetch = "mkdir -p /etc/clinit && (umask 077; ssh beta cat " + file + " >" + file + ")"
 	typed("mv /etc/cltab /root; o2cb_ctl node add gamma --dry-run && mv /root/cltab /etc", 0, fetch) // only beta has a table
 	rig.Trust(gamma, beta)
 	gamma.MustShell(fetch)
