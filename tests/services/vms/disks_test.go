@@ -201,17 +201,21 @@ func TestChangedDisksAndPowerCut(t *testing.T) {
 		// A backup job in pull mode has a scratch file, which looks like an overlay.
 		p.keeps(pivot+`$PWD/copy.qcow2; echo "<domainbackup mode='pull'><server transport='unix' socket='/tmp/backup'/></domainbackup>" >/tmp/backup.xml
 			virsh backup-begin vm1 /tmp/backup.xml`, p.cut)
+		p.verifyTop()
+	})
+}
 
-		// The keeper is stopped, so the cut comes before it has recorded the snapshot.
-		p.do("virsh detach-disk vm1 sdc --live")
-		p.guest.AwaitWrites(t, p.here)
+// TestUnrecordedSnapshot stops the keeper, so that the power cut comes before it has recorded the snapshot.
+func TestUnrecordedSnapshot(t *testing.T) {
+	onBothReleases(t, func(t *testing.T, release string) {
+		h := virt.Start(t, release, 2)
+		p := changing{newPair(t, h, h.Disk(0))}
 		p.do("pkill -STOP -f '^o2cb-guest'; " + snapshot + "two")
 		p.guest.AwaitWrites(t, p.here)
 		p.here.PowerOff()
 		p.here, p.there = p.there, p.here
-		booted.Await(t, p.here, "clstat --why | grep 'copy.two is an overlay of'")
-		p.do("! o2cb_ctl status")
-		p.accept("vm1.qcow2", "copy.two", p.refused("copy.two is an overlay of"))
+		booted.Await(t, p.here, "o2cb_ctl status | grep 'vm1.two is an overlay of'")
+		p.accept("vm1.qcow2", "vm1.two", p.refused("vm1.two is an overlay of"))
 		p.verifyTop()
 	})
 }
