@@ -38,6 +38,7 @@ func (d *Domain) queuesFor(q request) *fairqueue.Queues {
 
 // contendedFor is how long a node keeps using the queue after it has seen contention. Twice the
 // request's wait is added, to outlast a hold that is as long as those of the other nodes.
+// A later request that sees no contention shortens the time to its own.
 const contendedFor = 3 * time.Second
 
 // awaitTurn waits until the request is at the front of the lock's queue, if the lock is contended. claims is the
@@ -51,24 +52,17 @@ func (b *blockingRequest) awaitTurn(claims int) (leave func()) {
 		b.pathFD, _ = unix.MemfdCreate(dlmfs.Waiting+d.name+"/"+r.name, unix.MFD_CLOEXEC)
 	}
 	at, began := lockfd.OffsetOf(&r.file), time.Now()
-	predecessor, leaveQueue := "", fairqueue.Bypassed
+	leaveQueue := fairqueue.Bypassed
 	if claims == lockfd.None || claim.IsContended(claims, at) {
-		d.mu.Lock()
-		dir.Refs++
-		d.mu.Unlock()
-		predecessor, leaveQueue = b.queues.Enter(dir, r.name, r.hasWaiter, func() { d.releaseDir(dir) })
-	}
-	if predecessor != "" {
-		var slot lockfd.Name
-		slot.Set(predecessor)
-		if fd, err := b.open(&slot, Exclusive); err == nil { // after an error the request bypasses the queue
-			lockfd.Close(fd)
-		}
+		leaveQueue = b.queues.Enter(dir, r.name, r.hasWaiter, func() func() {
+			d.mu.Lock()
+			defer d.mu.Unlock()
+			dir.Refs++
+			return func() { d.releaseDir(dir) }
+		})
 	}
 	return func() {
-		if leaveQueue() || b.gateWanted {
-			claim.SetContended(claims, at, contendedFor+2*time.Since(began))
-		}
+		claim.SetContended(claims, at, leaveQueue() || b.gateWanted, contendedFor+2*time.Since(began))
 	}
 }
 

@@ -16,10 +16,12 @@ import (
 // The first eight bytes of the file belong to package tokenfloor.
 func entry(at lockfd.Offset) int64 { return 8 + int64(at)/2%8191*8 }
 
-// SetContended records in the claim file fd that the lock is contended for at least some time from now.
-func SetContended(fd int, at lockfd.Offset, d time.Duration) {
-	until := max(uptime()+d, contendedUntil(fd, at))
-	_, _ = unix.Pwrite(fd, binary.NativeEndian.AppendUint64(nil, uint64(until)), entry(at))
+// SetContended records in the claim file fd what a request has seen. If it has seen contention, the lock
+// counts as contended for at least d from now. Otherwise it does so for at most d.
+func SetContended(fd int, at lockfd.Offset, seen bool, d time.Duration) {
+	if until := uptime() + d; seen == (until > contendedUntil(fd, at)) {
+		_, _ = unix.Pwrite(fd, binary.NativeEndian.AppendUint64(nil, uint64(until)), entry(at))
+	}
 }
 
 // IsContended reports whether the time given to SetContended is still running.

@@ -35,8 +35,9 @@
 // and writes its own. It then waits for the predecessor's slot, and releases that at once. It is now
 // at the front, and leaves the queue when the real lock is granted.
 //
-// The ticket's thread holds guard and slot, and the request's own thread waits. So the slot of a
-// cancelled request can be released although its wait in the kernel cannot be interrupted.
+// The ticket's thread holds guard and slot, and a second thread waits for the predecessor. That wait cannot be
+// interrupted. But a cancelled or killed request still releases its slot and its claim, so it
+// blocks neither the queue nor the programs of its node that bypass the queue.
 //
 // The queue only orders requests. The claim, the gate and the lock do all the excluding. So a request
 // can always bypass the queue, and does so after any error.

@@ -25,8 +25,11 @@ func (n names) slot(s slot) string      { return fmt.Sprintf("%s%02x%d", n, s.no
 
 func (n names) isGuard(name string) bool { return len(name) == len(n.guard(0)) }
 
-// guardRange is the byte of the guard that the node's one ticket locks.
-func guardRange(kind int16) unix.Flock_t { return lockfd.Range(kind, 0, 0, 1) }
+// The bytes of the guard. Remove locks both.
+const (
+	ticketByte = 0 // write-locked by the node's one ticket
+	waiterByte = 1 // read-locked by each thread that waits for a slot
+)
 
 // HasFiles reports whether this node has helper locks of the lock, without reading the whole directory. A nil
 // Queues does not know the guard's name. It misses the guard of a ticket that was cancelled before it opened the tail.
@@ -71,11 +74,11 @@ func unlinkGuarded(dir *lockdir.Dir, guard string, files []string) error {
 		return fmt.Errorf("open %s: %w", guard, err)
 	}
 	defer lockfd.Close(fd)
-	if lockfd.SetRange(fd, guardRange(unix.F_WRLCK)) != nil {
+	if lockfd.SetRange(fd, lockfd.Range(unix.F_WRLCK, 0, ticketByte, 2)) != nil {
 		return fmt.Errorf("%w: a request of this node is still in the lock's queue", lockfd.ErrInUse)
 	}
 	// A child that is being forked has a copy of fd, so closing it may not unlock.
-	defer lockfd.SetRange(fd, guardRange(unix.F_UNLCK))
+	defer lockfd.SetRange(fd, lockfd.Range(unix.F_UNLCK, 0, ticketByte, 2))
 	return unlink(dir, files...)
 }
 

@@ -14,9 +14,9 @@ const (
 	// timeout is how long a request waits for its ticket. Live nodes answer in a few milliseconds.
 	timeout = 500 * time.Millisecond
 
-	// maxTickets limits the threads of one domain's tickets. With the default of MaxWaiters, two
+	// maxThreads limits the threads of one domain's tickets. With the default of MaxWaiters, two
 	// domains stay below the Go runtime's limit of 10,000 threads.
-	maxTickets = 512
+	maxThreads = 512
 )
 
 // Queues is a process's access to the queues of one domain.
@@ -24,59 +24,82 @@ type Queues struct {
 	node uint8
 
 	mu      sync.Mutex
-	tickets map[names]bool // includes those that timed out and are still in the kernel
+	threads map[string]bool // by helper lock; includes those that have outlived their requests
 }
 
 // New returns the queues of a domain, as seen from the node with that number.
-func New(node uint8) *Queues { return &Queues{node: node, tickets: map[names]bool{}} }
+func New(node uint8) *Queues { return &Queues{node: node, threads: map[string]bool{}} }
 
-// Enter appends a request to the lock's queue. The request is at the front when it has acquired and released
-// the lock called predecessor. That name is empty if the request is first or has to bypass the queue.
+// Enter appends a request to the lock's queue, and returns when it is at the front or has to bypass the queue.
 // Call leave when the lock is granted or the request has failed. It reports whether another ticket
-// waited for this one. The ticket leaves earlier if wanted returns false.
+// waited for this one. If wanted returns false, the ticket leaves earlier and Enter returns.
 //
-// A ticket can outlive its request. Enter calls release when it no longer needs dir, possibly much later and
-// on another goroutine.
-func (q *Queues) Enter(dir *lockdir.Dir, lock string, wanted func() bool, release func()) (predecessor string, leave func() bool) {
-	n := names(dlmfs.Queue(lock))
-	if !q.admit(n) {
-		release()
-		return "", Bypassed
+// A ticket's threads can outlive its request. Enter calls retain for each, and the function that retain
+// returns when the thread no longer needs dir, possibly much later and on another goroutine.
+func (q *Queues) Enter(dir *lockdir.Dir, lock string, wanted func() bool, retain func() (release func())) (leave func() bool) {
+	t := &ticket{dir: dir, names: names(dlmfs.Queue(lock)), node: q.node}
+	waiter := *t
+	entered, done, left, front := make(chan string, 1), make(chan struct{}), make(chan struct{}), make(chan struct{})
+	finish := q.start(t, t.names.tail(), retain, func() { t.run(entered, done, wanted); close(left) })
+	if finish == nil {
+		return Bypassed
 	}
-	t := &ticket{dir: dir, names: n, node: q.node, thread: dir.Threads.Get()}
-	entered, done := make(chan string, 1), make(chan struct{})
-	t.thread.Wait.Reset()
-	t.thread.Go(func() { t.run(entered, done, wanted) })
 	leave = func() bool {
 		close(done)
-		<-t.thread.Done
-		dir.Threads.Put(t.thread)
-		q.mu.Lock()
-		delete(q.tickets, n)
-		q.mu.Unlock()
-		release()
+		finish()
 		return t.followed
 	}
+	var predecessor string
 	select {
 	case predecessor = <-entered:
-		return predecessor, leave
 	case <-time.After(timeout):
 		t.thread.Wait.Cancel()
 		go leave()
-		return "", Bypassed
+		return Bypassed
+	}
+	if predecessor == "" {
+		return leave
+	}
+	if finish := q.start(&waiter, predecessor, retain, func() { waiter.await(predecessor); close(front) }); finish != nil {
+		go finish()
+		select {
+		case <-front:
+		case <-left:
+		}
+	}
+	return leave
+}
+
+// start gives t a thread that requests the named helper lock, and runs call on it. finish waits for call and frees
+// the thread. It is nil if admit has refused the thread.
+func (q *Queues) start(t *ticket, name string, retain func() func(), call func()) (finish func()) {
+	if !q.admit(name) {
+		return nil
+	}
+	release := retain()
+	t.thread = t.dir.Threads.Get()
+	t.thread.Wait.Reset()
+	t.thread.Go(call)
+	return func() {
+		<-t.thread.Done
+		t.dir.Threads.Put(t.thread)
+		q.mu.Lock()
+		delete(q.threads, name)
+		q.mu.Unlock()
+		release()
 	}
 }
 
 // Bypassed is the leave function of a request without a ticket.
 func Bypassed() bool { return false }
 
-// admit counts a new ticket. It refuses one that would only wait behind a ticket that has timed out.
-func (q *Queues) admit(n names) bool {
+// admit counts a new thread. It refuses one that would only wait behind a thread that is still in the kernel.
+func (q *Queues) admit(name string) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if len(q.tickets) >= maxTickets || q.tickets[n] {
+	if len(q.threads) >= maxThreads || q.threads[name] {
 		return false
 	}
-	q.tickets[n] = true
+	q.threads[name] = true
 	return true
 }

@@ -55,7 +55,7 @@ func (t *ticket) enqueue() (predecessor string, err error) {
 	if err != nil {
 		return "", err
 	}
-	if err := lockfd.SetRange(guard, guardRange(unix.F_WRLCK)); err != nil {
+	if err := lockfd.SetRange(guard, lockfd.Range(unix.F_WRLCK, 0, ticketByte, 1)); err != nil {
 		return "", err // the node's other ticket may be waiting for a dead node
 	}
 	fd, err := t.open(t.names.tail(), 0)
@@ -84,6 +84,22 @@ func (t *ticket) enqueue() (predecessor string, err error) {
 		return "", err
 	}
 	return predecessor, dlmfs.WriteBlock(fd, block)
+}
+
+// await acquires and releases the predecessor's slot. It runs on a second thread, which has neither the claim nor
+// the ticket's slot. After an error the request bypasses the queue.
+func (t *ticket) await(predecessor string) {
+	guard, err := t.open(t.names.guard(t.node), 0)
+	if err != nil {
+		return
+	}
+	defer lockfd.Close(guard)
+	if lockfd.SetRange(guard, lockfd.Range(unix.F_RDLCK, 0, waiterByte, 1)) != nil {
+		return
+	}
+	if slot, err := t.open(predecessor, 0); err == nil {
+		_ = lockfd.Close(slot)
+	}
 }
 
 // hold acquires a helper lock until the ticket leaves.

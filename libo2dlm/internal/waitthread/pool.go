@@ -10,7 +10,7 @@ import (
 // A pool keeps idle threads for a short time, because starting a thread takes as long as
 // several handovers of a lock. An idle thread has no lock or gate open.
 const (
-	maxIdle     = 2
+	maxIdle     = 3 // a request in the fair queue uses three
 	idleTimeout = 100 * time.Millisecond
 )
 

@@ -73,11 +73,32 @@ func fairClient(args []string) int {
 			case "remove":
 				fmt.Println("removed", d.Remove(args[0]))
 			default:
+				if err := stayContended(args); err != nil {
+					return err
+				}
 				r = startRequest(d, args[0], command)
 			}
 		}
 		return nil
 	})
+}
+
+// stayContended repeats setContended, because each request that sees no contention shortens its effect.
+func stayContended(args []string) error {
+	path := "/run/o2cb/dlm/" + domain
+	if slices.Contains(args, "own-domain") {
+		path = "/run/o2cb/dlm/" + args[0]
+	}
+	hints, _ := os.ReadFile(path)
+	if !strings.HasPrefix(string(hints), "y\ny\n") { // no hint overwrites the first bytes
+		return nil
+	}
+	f, err := os.OpenFile(path, os.O_WRONLY, 0)
+	if err != nil {
+		return err
+	}
+	_, err = f.WriteString(strings.Repeat("y\n", len(hints)/2))
+	return errors.Join(err, f.Close())
 }
 
 // asyncRequest is a call that acquires a lock on another goroutine.

@@ -33,9 +33,11 @@ func TestFair(t *testing.T) {
 		{"calms down", testFairCalmsDown},
 		{"new writer", testNewWriter},
 		{"cancel and kill", testFairLeavers},
+		{"leaver behind a stopped process", testFairBehindStopped},
 		{"foreign value and remove", testFairRemove},
 		{"without the option or configfs", testFairBypass},
 		{"locks explains a stopped process", testExplainStopped},
+		{"locks explains a stopped holder of the gate", testExplainGate},
 		{"locks explains a dead node", testExplainDeadNode}, // last, because the node stays off
 	})
 }
@@ -258,6 +260,45 @@ func testFairLeavers(t *testing.T, c *lab.Cluster) {
 	cs.stop(all...)
 }
 
+// A request is cancelled or killed while it waits for the slot of a stopped process. The lock is free, and the
+// other programs of its node get it.
+func testFairBehindStopped(t *testing.T, c *lab.Cluster) {
+	rig.Soak(t)
+	for _, kill := range []bool{false, true} {
+		cs := newClients(t, fmt.Sprint("behind-stopped-", kill))
+		all := cs.startOnEach(c.Nodes())
+		plain := cs.start(c.Node(3))
+		setContended(c.Nodes(), domain, true)
+		for _, p := range append(all, all...) { // a ticket that needs new names may time out
+			cs.send(p, "lock", "granted")
+			cs.send(p, "release", "")
+		}
+		cs.send(all[0], "lock", "granted")
+		for i, place := range []string{"first", "waiting", "waiting"} {
+			cs.send(all[i+1], "lock", "waiting")
+			awaitShown(t, c.Node(i+1), cs.lock+` .*\(in the kernel\) \(`+place+` in the queue\)\n`)
+		}
+		all[2].Kill(syscall.SIGSTOP)
+		awaitShown(t, c.Node(2), cs.lock+` .*\(stopped\)\n`)
+		cs.send(all[0], "release", "")
+		cs.drain(all[1])
+		if kill {
+			all[3].Kill(syscall.SIGKILL)
+			all = all[:3]
+		} else {
+			cs.send(all[3], "cancel", "cancelled")
+		}
+		cs.send(plain, "lock", "granted")
+		cs.send(plain, "release", "")
+		cs.send(plain, "remove", "removed") // it must not wait behind the leaver with the claim
+		cs.send(plain, "lock", "granted")
+		cs.send(plain, "release", "")
+		all[2].Kill(syscall.SIGCONT)
+		cs.drain(all[2])
+		cs.stop(append(all, plain)...)
+	}
+}
+
 // The queue recovers from a foreign value block. o2cb_ctl hides the helper locks, and Remove deletes them, also without the option.
 func testFairRemove(t *testing.T, c *lab.Cluster) {
 	cs := newClients(t, "fair-remove")
@@ -339,6 +380,9 @@ func testFairCalmsDown(t *testing.T, c *lab.Cluster) {
 	cs := newClients(t, "fair calms down")
 	all := cs.startOnEach(c.Nodes()[:3])
 	cs.rotate(all, "lock")
+	for _, p := range all { // as after a very long wait; without the first bytes, stayContended does not repeat it
+		p.node.MustShell("yes | head -c 65528 | dd bs=8 seek=1 conv=notrunc of=/run/o2cb/dlm/" + domain)
+	}
 	usesQueue := func() (used bool) {
 		for i, p := range all {
 			next := all[(i+1)%len(all)]
@@ -357,6 +401,7 @@ func testFairCalmsDown(t *testing.T, c *lab.Cluster) {
 			t.Fatal("the nodes still use the queue")
 		}
 	}
+	setContended(c.Nodes()[:3], domain, false)
 	cs.stop(all...)
 }
 
