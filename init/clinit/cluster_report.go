@@ -83,6 +83,8 @@ func (d *daemon) reportPlaced(r *GroupReport, failed string) {
 	case v.Halted:
 	case !g.Known:
 		r.Waits = "this node has not read the group's state in the cluster yet"
+	case c.Node == "" && d.placement.InHandover(r.Name):
+		r.Waits = "the guest has migrated, and its group follows"
 	case c.Node == "" && g.Known && c.Wanted != "" && c.Wanted != group.StopLevel && r.State == Configured:
 		r.State, r.Nowhere, r.Waits = Waiting, true, "no node runs it"
 		if c.NotHere != "" {

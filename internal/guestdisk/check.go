@@ -4,6 +4,9 @@ package guestdisk
 
 import (
 	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -18,11 +21,15 @@ type Refusal struct {
 	Cause string
 	Disk  string // the target of the disk; empty if the doubt is about all disks
 
-	hint string // which images to consider
+	hint   string // which images to consider
+	rescue string // what to do instead, while the guest runs
 }
 
 // Fix says how to end the refusal. file is the guest's definition, and editor says how to change it.
 func (r *Refusal) Fix(file, editor string) string {
+	if r.rescue != "" {
+		return r.rescue
+	}
 	fix := "make sure that " + file + editor + " names the image to use for " + cmp.Or(r.Disk, "each disk")
 	if r.hint != "" {
 		fix += " (" + r.hint + ")"
@@ -85,6 +92,13 @@ func (b *Boot) checkImages(running bool) {
 		}
 	}
 	if running {
+		for _, r := range b.Disks {
+			_, err := os.Stat(r.Image)
+			if _, shared, _ := b.host.VolumeOf(r.Image); shared && r.inUse() && images[r.Image] != "" && errors.Is(err, fs.ErrNotExist) {
+				b.doubt = &Refusal{Cause: r.Image + " was deleted or renamed while the guest runs", rescue: "do not stop the guest, which still has the data; type on its host: " +
+					fmt.Sprintf("virsh blockcopy %s %s %s --wait --pivot --transient-job", shellword.Quote(b.domain.Name), shellword.Quote(r.Target), shellword.Quote(r.Image+".saved"))}
+			}
+		}
 		return
 	}
 	for _, r := range b.Disks {
@@ -94,7 +108,7 @@ func (b *Boot) checkImages(running bool) {
 	}
 	if b.doubt == nil && (b.ran || b.Serial > 0) {
 		for overlay, image := range b.overlays(images) {
-			b.doubt = &Refusal{overlay + " is an overlay of " + image + ", and can have newer data", images[image], overlay + " to keep that data, otherwise " + image}
+			b.doubt = &Refusal{Cause: overlay + " is an overlay of " + image + ", and can have newer data", Disk: images[image], hint: overlay + " to keep that data, otherwise " + image}
 		}
 	}
 }

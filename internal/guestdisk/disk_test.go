@@ -250,6 +250,16 @@ func TestAdviceNamesTheLastImage(t *testing.T) {
 	}
 }
 
+func TestImageDeletedWhileItRuns(t *testing.T) {
+	w := newWorld(t)
+	w.play("boot vda=a; rm a")
+	b, err := Resolve(w.host, w.domain("vda=a", false))
+	w.must(err)
+	if fix := b.Check(true).Fix("vm1.xml", ""); !strings.HasPrefix(fix, "do not stop the guest") {
+		t.Error(fix)
+	}
+}
+
 // TestRandomChanges changes the disks of a running guest at random. Its first definition must always boot the present ones.
 func TestRandomChanges(t *testing.T) {
 	for seed := range uint64(10) {

@@ -179,6 +179,28 @@ func TestOlderHook(t *testing.T) {
 	p.do("chown nobody " + p.guest.XML + "; clinit check | grep 'an unsafe definition of a guest'")
 }
 
+// TestSlips follows the advice for a deleted overlay, and for a snapshot that prevents a migration.
+func TestSlips(t *testing.T) {
+	rig.Soak(t)
+	h := virt.Start(t, virt.Debian12, 2)
+	p := changing{newPair(t, h, h.Disk(0))}
+	follow := func(command string) {
+		t.Helper()
+		out := p.here.Shell(command + " 2>&1").Stdout
+		advice := regexp.MustCompile(`type on its host: (virsh [^[\n]*)`).FindStringSubmatch(out)
+		if t.Log(out); advice == nil {
+			t.Fatal("no advice")
+		}
+		p.do(advice[1])
+	}
+	p.do("virsh snapshot-create-as vm1 one --disk-only --atomic; clinit check | grep 'keeps vm1 from migrating'")
+	follow("clinit --wait move vm1 " + p.there.Name())
+	p.do("rm vm1.one")
+	follow("clinit check")
+	p.keeps("true", p.move, p.restart)
+	p.verifyTop()
+}
+
 // TestEncryptedSnapshot restarts a guest whose image, now a backing file, needs a secret.
 func TestEncryptedSnapshot(t *testing.T) {
 	onBothReleases(t, func(t *testing.T, release string) {

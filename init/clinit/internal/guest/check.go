@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 	"github.com/o2cb-go/o2cb/internal/guestdisk"
@@ -67,6 +68,17 @@ func unsafeBoot(b *guestdisk.Boot, file string, running bool) *mistake {
 	return nil
 }
 
+// snapshots reports a guest for which libvirt has a list of snapshots on this host. libvirt refuses to migrate it.
+func snapshots(root, name string) *mistake {
+	entries, _ := os.ReadDir(filepath.Join(root, "var/lib/libvirt/qemu/snapshot", name)) // only root can
+	if len(entries) == 0 {
+		return nil
+	}
+	snapshot := strings.TrimSuffix(entries[0].Name(), ".xml")
+	return &mistake{"the snapshot " + snapshot + " keeps " + name + " from migrating", "snapshots that were made with --no-metadata",
+		"to remove it from libvirt's list and keep all data, type on its host: virsh snapshot-delete --metadata " + shellword.Quote(name) + " " + shellword.Quote(snapshot)}
+}
+
 // unshared reports a guest that the hook ignores. Nothing would tell where such a guest runs, or keep it from running twice.
 func unshared(locks guestlock.Host, d guestlock.Domain) *mistake {
 	const expected = "a writable image on an OCFS2 volume"
@@ -110,6 +122,9 @@ func Check(root, node string, table *cltab.Table) (findings conf.Findings) {
 		}
 		if _, err := os.Lstat(filepath.Join(root, "etc/libvirt/qemu/autostart", l.Group+".xml")); err == nil {
 			report(cluster.SeverityWarning, &mistake{"libvirt starts " + l.Group + " at boot", "a guest that only clinit starts", "run virsh autostart --disable " + l.Group})
+		}
+		if _, runs := locks.Process(l.Group); runs {
+			report(cluster.SeverityWarning, snapshots(root, l.Group))
 		}
 		if !warned {
 			warned = true

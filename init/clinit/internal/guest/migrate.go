@@ -30,6 +30,9 @@ func (g *guest) migrate(ctx context.Context, node string) (away string, err erro
 	if err == nil && g.until(context.Background(), signalLimit, func() bool { return !g.runs() }) {
 		return node, nil
 	}
+	if m := snapshots("/", g.name); m != nil && err != nil {
+		err = m // libvirt's own message has no advice
+	}
 	if limited.Err() != nil {
 		_, _ = g.call(context.Background(), callLimit, "domjobabort", g.name) // it fails if the job has ended
 		if err = errors.New("it was canceled"); ctx.Err() == nil {

@@ -44,6 +44,11 @@ func (p *Placement) inHandover(g engine.Group) bool {
 	return p.groups[g.Name].Memory.Leaving == decide.Migrated || p.otherHost(g.Name) != ""
 }
 
+// InHandover reports whether a guest runs on some node while its group passes to that node.
+func (p *Placement) InHandover(name string) bool {
+	return p.IsGuest(name) && p.inHandover(p.here(name))
+}
+
 // GuestRuns reports whether a guest runs under clinit's control, here or on another node.
 func (p *Placement) GuestRuns(name string) bool {
 	if p.here(name).Level == cltab.GuestLevel { // also before a new daemon has its lease again
