@@ -207,7 +207,9 @@ func TestEncryptedSnapshot(t *testing.T) {
 		const secret = "0a81f5b2-8403-7b23-c8d6-21ccc2f80d6f"
 		p := newChanging(t, release)
 		booted.Together(t, p.both, `echo "<secret><uuid>`+secret+`</uuid></secret>" | virsh secret-define /dev/stdin && virsh secret-set-value `+secret+` --base64 a2V5`)
-		p.keeps(`qemu-img create -f luks --object secret,id=s,data=key -o key-secret=s,iter-time=10 secret.luks 1M
+		// qemu-img fails if the lab's coarse clock has not ticked during its measurement.
+		booted.Await(t, p.here, "qemu-img create -f luks --object secret,id=s,data=key -o key-secret=s,iter-time=10,hash-alg=sha512 /srv/data/secret.luks 1M")
+		p.keeps(`chmod 600 secret.luks
 			echo "<disk type='file'><driver type='raw'/><target dev='sdd' bus='scsi'/><source file='$PWD/secret.luks'>
 				<encryption format='luks'><secret type='passphrase' uuid='`+secret+`'/></encryption></source></disk>" | virsh attach-device vm1 /dev/stdin --live
 			`+snapshot+"one", p.restart, p.move, p.restart)
