@@ -75,7 +75,7 @@ func snapshots(root, name string) *mistake {
 		return nil
 	}
 	snapshot := strings.TrimSuffix(entries[0].Name(), ".xml")
-	return &mistake{"the snapshot " + snapshot + " keeps " + name + " from migrating", "snapshots that were made with --no-metadata",
+	return &mistake{"the snapshot " + snapshot + " keeps " + name + " from migrating", "no snapshot in libvirt's list",
 		"to remove it from libvirt's list and keep all data, type on its host: virsh snapshot-delete --metadata " + shellword.Quote(name) + " " + shellword.Quote(snapshot)}
 }
 
