@@ -14,6 +14,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/internal/pacemaker"
 	"github.com/o2cb-go/o2cb/internal/patience"
+	"github.com/o2cb-go/o2cb/internal/procfs"
 	"github.com/o2cb-go/o2cb/libo2cb/admission"
 	"github.com/o2cb-go/o2cb/libo2cb/beat"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
@@ -181,24 +182,17 @@ func look(r Request, v *volume.Volume, p *volume.Place, c *cluster.Cluster) erro
 // admit prepares the start of a region. It checks that no intruder writes heartbeats there, registers
 // this node's key if the disk needs one, and checks that this node can write its block. A start that
 // fails later leaves a region that some kernels cannot remove.
-func (r *candidate) admit(ctx context.Context, root string, c *cluster.Cluster) error {
+func (r *candidate) admit(ctx context.Context, k *Keeper, c *cluster.Cluster) error {
 	local := c.Local()
 	if local == nil {
 		return startError(r.Request, r.volume.UUID, ErrNoLocalNode)
 	}
 	if !r.Trust {
-		device, err := volume.FileDevice(r.dev)
-		if err == nil {
-			r.before, err = beat.TakeSnapshot(device, r.volume)
-		}
-		if err == nil {
-			err = admission.Watch(ctx, device, r.volume, c)
-		}
-		if err != nil {
+		if err := r.inspect(ctx, k, c); err != nil {
 			return startError(r.Request, r.volume.UUID, err)
 		}
 	}
-	r.rememberFence(ctx, root, c, local.Number)
+	r.rememberFence(ctx, k.root, c, local.Number)
 	if err := fence.Join(ctx, r.Device); err != nil {
 		return startError(r.Request, r.volume.UUID, err)
 	}
@@ -206,6 +200,38 @@ func (r *candidate) admit(ctx context.Context, root string, c *cluster.Cluster) 
 		return startError(r.Request, r.volume.UUID, err)
 	}
 	return nil
+}
+
+// inspect watches the region for intruders. After a quick reboot it then waits until the other nodes have declared the last boot dead.
+func (r *candidate) inspect(ctx context.Context, k *Keeper, c *cluster.Cluster) error {
+	device, err := volume.FileDevice(r.dev)
+	if err != nil {
+		return err
+	}
+	if r.before, err = beat.TakeSnapshot(device, r.volume); err != nil {
+		return err
+	}
+	before, err := volume.ReadSlots(device, r.volume.Area)
+	if err != nil {
+		return err
+	}
+	// After a crash this takes more than two heartbeats.
+	if err := admission.Watch(ctx, device, r.volume, c); err != nil {
+		return err
+	}
+	after, err := volume.ReadSlots(device, r.volume.Area)
+	if err != nil {
+		return err
+	}
+	until := k.rebootWait(ctx, c, r.volume, before, after, procfs.SinceBoot())
+	if until == 0 {
+		return nil
+	}
+	if err := patience.Sleep(ctx, until-procfs.SinceBoot()); err != nil {
+		return err
+	}
+	// A machine with this node's number may have started meanwhile, and the first heartbeat would hide that.
+	return admission.Confirm(device, r.before, r.volume, c)
 }
 
 // rememberFence saves the note of a fence in this node's block, which the first heartbeat erases. The note only

@@ -131,7 +131,7 @@ func (l *launch) admit(ctx context.Context, c *cluster.Cluster, progress func([]
 // admitOne admits this node to one region. Its own beats are no reason against it,
 // where another process has started the region meanwhile.
 func (l *launch) admitOne(ctx context.Context, r *run, c *cluster.Cluster) error {
-	err := r.admit(ctx, l.keeper.root, c)
+	err := r.admit(ctx, l.keeper, c)
 	if errors.Is(err, admission.ErrNumberTaken) {
 		if now, readErr := l.keeper.kernel.Cluster(l.cluster); readErr == nil && now.Region(r.volume.UUID) != nil {
 			err = nil

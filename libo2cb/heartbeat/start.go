@@ -71,6 +71,9 @@ type Result struct {
 //   - package admission allows the heartbeat, which takes five seconds longer after a crash
 //   - this node can write its block (see [volume.Rewrite])
 //
+// A node that has crashed with several volumes and booted again starts no region until the dead time
+// has passed since its boot, if other nodes run. They would not notice its death otherwise.
+//
 // If an intruder has appeared by the time the region is steady, Start stops the region again. All
 // errors are of type *Error, and a failure leaves no region or reference.
 //
@@ -180,7 +183,7 @@ func (k *Keeper) startNew(ctx context.Context, s *set, r candidate, c *cluster.C
 	}
 	if !r.admitted {
 		done := make(chan error, 1)
-		go func() { done <- r.admit(ctx, k.root, c) }()
+		go func() { done <- r.admit(ctx, k, c) }()
 		if err := watch(done, r.Progress, expected(c)); err != nil {
 			return err
 		}

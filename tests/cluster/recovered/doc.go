@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
 // Package recovered tests on real kernels that a node resets itself when another one has replayed its
-// journal, and at no other time. The disks have no reservations.
+// journal, and at no other time, and that a node is recovered even if it reboots quickly. The disks have no reservations.
 package recovered

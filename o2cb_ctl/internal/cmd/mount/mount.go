@@ -145,7 +145,7 @@ func fenceFirst(ctx context.Context, device string, confirm bool, stderr io.Writ
 // release removes the first.
 func admit(ctx context.Context, device string, stderr io.Writer) (release func() error, err error) {
 	defer time.AfterFunc(longWait, func() {
-		cli.Printf(stderr, "%s: still checking that no other machine uses %s; after a crash this can take two minutes with watchdog fencing, or if this machine's clock is wrong\n", Name, device)
+		cli.Printf(stderr, "%s: still checking that no other machine uses %s; after a crash this can take two minutes with several volumes, with watchdog fencing, or if this machine's clock is wrong\n", Name, device)
 	}).Stop()
 	nothing := func() error { return nil }
 	volumes, problems, err := child.Survey(ctx, "/", []string{device})
