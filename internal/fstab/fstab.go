@@ -70,6 +70,12 @@ func (l Line) Has(names ...string) bool {
 	})
 }
 
+// IsVolume reports whether the line can mount a volume of a cluster. Without _netdev, a line of the type
+// auto is mounted before the network starts.
+func (l Line) IsVolume() bool {
+	return !l.IsBind() && (l.Type == "ocfs2" || l.MayBeOCFS2() && l.Has("_netdev"))
+}
+
 // IsBind reports whether the line mounts a folder and not a disk.
 func (l Line) IsBind() bool { return l.Has("bind", "rbind") }
 

@@ -102,6 +102,9 @@ func connections(c *libo2cb.ClusterStatus, f fence.Report) []Result {
 		case isFenced(f, n.Name) || slices.Contains(f.Suspects, n.Name): // fencedNodes says more
 		case n.Live != nil && !*n.Live:
 			results = append(results, Result{check, Warning, n.Name + " has no heartbeat: it is down, offline or has nothing mounted", lookAt(n.Name)})
+		case slices.Contains(f.Unrecovered, n.Number):
+			results = append(results, Result{"heartbeat", Error, n.Name + " has rebooted, and this node has missed its death; its old locks block volumes and services",
+				"unmount all OCFS2 volumes on " + n.Name + ", or reboot it"})
 		case n.Connected != nil && *n.Connected && slices.Contains(f.Overdue, n.Number):
 			results = append(results, Result{"heartbeat", Warning, fmt.Sprintf("%s is connected, but has stopped writing heartbeats to a disk; volumes and locks can block for %d s", n.Name, c.Timing.DeadTimeS),
 				"check the path from " + n.Name + " to the disk"})

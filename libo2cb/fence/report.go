@@ -30,6 +30,8 @@ type Report struct {
 	DeclaredDead string `json:"declared_dead,omitempty"`
 	// Overdue are the numbers of the nodes that have missed five heartbeats on a disk, and are not yet dead there.
 	Overdue []int `json:"overdue,omitempty"`
+	// Unrecovered are the numbers of the nodes that have rebooted so quickly that the kernel has missed their death.
+	Unrecovered []int `json:"unrecovered,omitempty"`
 	// FenceAfter is the setting: a number of seconds, dry-run or never.
 	FenceAfter string `json:"fence_after"`
 	// FenceRestart is the setting: a node is switched on again after an automatic fence.

@@ -146,7 +146,7 @@ func (s *service) publish(set *settings.Settings) {
 	}
 	rest := map[string]time.Time{}
 	s.Look(func(v *watch.View) {
-		r.Overdue = v.Overdue()
+		r.Overdue, r.Unrecovered = v.Overdue(), v.Unrecovered()
 		for _, n := range v.Cluster.Nodes {
 			if noted, found := v.LastFence(n.Number); found && !n.Local {
 				r.Fenced = append(r.Fenced, EventOf(v.Cluster, noted.Slot))

@@ -14,11 +14,11 @@ import (
 
 	"github.com/o2cb-go/o2cb/internal/pacemaker"
 	"github.com/o2cb-go/o2cb/internal/patience"
-	"github.com/o2cb-go/o2cb/internal/procfs"
 	"github.com/o2cb-go/o2cb/libo2cb/admission"
 	"github.com/o2cb-go/o2cb/libo2cb/beat"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/fence"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/liveness"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 
@@ -202,7 +202,7 @@ func (r *candidate) admit(ctx context.Context, k *Keeper, c *cluster.Cluster) er
 	return nil
 }
 
-// inspect watches the region for intruders. After a quick reboot it then waits until the other nodes have declared the last boot dead.
+// inspect watches the region for intruders. After a quick reboot it also waits until the other nodes have declared the last boot dead.
 func (r *candidate) inspect(ctx context.Context, k *Keeper, c *cluster.Cluster) error {
 	device, err := volume.FileDevice(r.dev)
 	if err != nil {
@@ -211,23 +211,15 @@ func (r *candidate) inspect(ctx context.Context, k *Keeper, c *cluster.Cluster) 
 	if r.before, err = beat.TakeSnapshot(device, r.volume); err != nil {
 		return err
 	}
-	before, err := volume.ReadSlots(device, r.volume.Area)
-	if err != nil {
-		return err
-	}
-	// After a crash this takes more than two heartbeats.
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	recovered := make(chan error, 1)
+	go func() { recovered <- k.awaitRecovery(ctx, c, r.volume) }() // after a crash, both watch for some seconds
 	if err := admission.Watch(ctx, device, r.volume, c); err != nil {
 		return err
 	}
-	after, err := volume.ReadSlots(device, r.volume.Area)
-	if err != nil {
-		return err
-	}
-	until := k.rebootWait(ctx, c, r.volume, before, after, procfs.SinceBoot())
-	if until == 0 {
-		return nil
-	}
-	if err := patience.Sleep(ctx, until-procfs.SinceBoot()); err != nil {
+	watched := time.Now()
+	if err := <-recovered; err != nil || time.Since(watched) < liveness.Interval {
 		return err
 	}
 	// A machine with this node's number may have started meanwhile, and the first heartbeat would hide that.

@@ -4,6 +4,7 @@ package heartbeat
 
 import (
 	"context"
+	"fmt"
 	"path/filepath"
 	"slices"
 	"time"
@@ -12,31 +13,61 @@ import (
 
 	"github.com/o2cb-go/o2cb/internal/fstab"
 	"github.com/o2cb-go/o2cb/internal/patience"
+	"github.com/o2cb-go/o2cb/internal/procfs"
+	"github.com/o2cb-go/o2cb/internal/smallfile"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/liveness"
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 
-// verdictMargin is how much later than the dead time another kernel can declare a node dead, and one heartbeat more.
-const verdictMargin = 3 * liveness.Interval
+const (
+	// verdictMargin is how much later than the dead time another kernel declares a node dead, unless it is paused or its disk stalls.
+	verdictMargin = 3 * liveness.Interval
+	// recoveryLimit is how long after the dead time a recovery is awaited.
+	recoveryLimit = time.Minute
+	// peerWatch is how long it takes to see a heartbeat of every working node.
+	peerWatch = 2*liveness.Interval + time.Second
+)
 
-// rebootWait returns the uptime until which a node that has crashed must not write heartbeats to a volume, or zero. before
-// and after are readings of that volume's blocks, and the other nodes have had time to write in between.
+// awaitRecovery delays a heartbeat on v after a quick reboot, until the other nodes have declared the last boot dead.
 //
-// A kernel recovers a node only when it is dead in all regions at once. If the node returns to one region while another still
+// A kernel does that only when a node is dead in all regions at once. If the node returns to one region while another still
 // counts its last boot as alive, its locks stay held and it cannot mount. See fault 17 in docs/kernel-faults.md. With a single
-// region the new heartbeat reveals the death, and so it shortens the failover.
-func (k *Keeper) rebootWait(ctx context.Context, c *cluster.Cluster, v *volume.Volume, before, after []volume.Slot, uptime time.Duration) time.Duration {
-	// The regions of a global heartbeat start together.
-	if c.Mode() == cluster.GlobalHeartbeat || !crashed(after, c) || len(volume.Beating(before, after)) == 0 {
-		return 0
+// region the new heartbeat reveals the death, and so it shortens the failover. The regions of a global heartbeat start together.
+func (k *Keeper) awaitRecovery(ctx context.Context, c *cluster.Cluster, v *volume.Volume) error {
+	deadTime := k.deadTime(c.Name)
+	limit := deadTime + recoveryLimit
+	if c.Mode() == cluster.GlobalHeartbeat || procfs.SinceBoot() >= limit {
+		return nil
 	}
-	until := k.deadTime(c.Name) + verdictMargin
-	if uptime < until && (awaitsOtherVolume(k.root, c) || crashedOnOtherVolume(ctx, k.root, c, v)) {
-		return until
+	crashes := k.findCrashes(ctx, c, v)
+	for begin, said := time.Now(), false; procfs.SinceBoot() < limit; {
+		watched, early := time.Since(begin) >= peerWatch, procfs.SinceBoot() < deadTime+verdictMargin
+		var pending, restarted bool
+		for _, first := range crashes {
+			now := readTraces(ctx, first.volume, c)
+			if now.crashed() && now.own != first.own {
+				restarted = true
+			} else if now.unnoticed(first, watched, early) {
+				pending = true
+			}
+		}
+		switch {
+		case !pending && restarted: // by another process; the other kernels must read that region first
+			return patience.Sleep(ctx, peerWatch)
+		case !pending:
+			return ctx.Err()
+		case watched && !said:
+			said = true
+			_ = smallfile.Set(filepath.Join(k.root, "dev/kmsg"), fmt.Sprintf("<12>o2cb: waiting up to %.0f s before using %s, until the other nodes have recovered the last boot\n",
+				(limit-procfs.SinceBoot()).Seconds(), v.Device))
+		}
+		if err := patience.Sleep(ctx, liveness.Interval/2); err != nil {
+			return err
+		}
 	}
-	return 0
+	return nil
 }
 
 // deadTime returns the kernel's dead time, or the default. Timing is not part of [Kernel], because programs implement that interface.
@@ -50,41 +81,102 @@ func (k *Keeper) deadTime(clusterName string) time.Duration {
 	return timing.Or(cluster.DefaultTiming()).DeadTime()
 }
 
-// crashed reports whether this node's block has a heartbeat that neither a stop nor a fence has ended.
-func crashed(blocks []volume.Slot, c *cluster.Cluster) bool {
-	return slices.ContainsFunc(blocks, func(b volume.Slot) bool { return b.Number == c.Local().Number && b.Valid && b.Generation != 0 })
-}
-
-// awaitsOtherVolume reports whether the boot has more than one volume left to mount. Their disks may not be attached yet.
-func awaitsOtherVolume(root string, c *cluster.Cluster) bool {
-	text, _ := textfile.Text(filepath.Join(root, fstab.Path), fstab.MaxSize)
-	devices := map[string]bool{}
-	for _, line := range fstab.Parse(text) {
-		if line.Type == "ocfs2" && !line.IsBind() && line.Automatic(true) {
-			devices[line.Device()] = true
+// findCrashes returns the volumes on which the last boot has left a heartbeat, unless v can be the only one.
+//
+// An unrelated disk can hang, so all disks are read only if v shows a crash. Otherwise fstab names the volumes.
+func (k *Keeper) findCrashes(ctx context.Context, c *cluster.Cluster, v *volume.Volume) (crashes []traces) {
+	others, missing := k.bootVolumes(ctx)
+	if own := readTraces(ctx, v, c); own.crashed() {
+		crashes = append(crashes, own)
+		if survey, err := volume.Scan(ctx, k.root); err == nil {
+			others = append(others, survey.Volumes...)
 		}
 	}
-	return len(devices) > len(c.Regions)+1
+	known, several := map[string]bool{v.UUID: true}, missing
+	for _, other := range others {
+		if known[other.UUID] || beats(c, other.UUID) || Fits(other, c) != nil {
+			continue
+		}
+		known[other.UUID] = true
+		if t := readTraces(ctx, other, c); t.crashed() {
+			crashes, several = append(crashes, t), true
+		}
+	}
+	if !several {
+		return nil
+	}
+	return crashes
 }
 
-// crashedOnOtherVolume reports whether the last boot has also left a heartbeat on a volume other than v.
-func crashedOnOtherVolume(ctx context.Context, root string, c *cluster.Cluster, v *volume.Volume) bool {
-	survey, err := volume.Scan(ctx, root)
-	if err != nil {
-		return false
+// bootVolumes returns the volumes that fstab mounts at boot, if there are several. missing says that the disk of one is not attached yet.
+func (k *Keeper) bootVolumes(ctx context.Context) (volumes []*volume.Volume, missing bool) {
+	text, _ := textfile.Text(filepath.Join(k.root, fstab.Path), fstab.MaxSize)
+	lines := slices.DeleteFunc(fstab.Parse(text), func(l fstab.Line) bool { return !l.IsVolume() || !l.Automatic(true) })
+	if len(lines) < 2 {
+		return nil, false
 	}
-	return slices.ContainsFunc(survey.Volumes, func(other *volume.Volume) bool {
-		if other.UUID == v.UUID || beats(c, other.UUID) || Fits(other, c) != nil {
-			return false
+	for _, l := range lines {
+		v, err := patience.Do(ctx, volume.Patience, unix.ETIMEDOUT, func() (*volume.Volume, error) { return volume.Open(l.Device()) })
+		if err == nil {
+			volumes = append(volumes, v)
+		} else {
+			missing = true
 		}
-		blocks, _ := patience.Do(ctx, volume.Patience, unix.ETIMEDOUT, func() ([]volume.Slot, error) {
-			device, err := volume.OpenDevice(other.Device)
-			if err != nil {
-				return nil, err
+	}
+	return volumes, missing
+}
+
+// traces is one reading of what the nodes have left on a volume.
+type traces struct {
+	volume  *volume.Volume
+	own     volume.Slot
+	peers   []volume.Slot // the heartbeats of other nodes that have not ended
+	mounted []int         // the slot map; it is read only after a crash
+}
+
+// readTraces reads a volume. One that cannot be read has no traces.
+func readTraces(ctx context.Context, v *volume.Volume, c *cluster.Cluster) traces {
+	t, _ := patience.Do(ctx, volume.Patience, unix.ETIMEDOUT, func() (t traces, _ error) {
+		device, err := volume.OpenDevice(v.Device)
+		if err != nil {
+			return t, err
+		}
+		defer device.Close()
+		blocks, err := volume.ReadSlots(device, v.Area)
+		for _, b := range blocks {
+			if b.Number == c.Local().Number {
+				t.own = b
+			} else if b.Valid && b.Generation != 0 {
+				t.peers = append(t.peers, b)
 			}
-			defer device.Close()
-			return volume.ReadSlots(device, other.Area)
-		})
-		return crashed(blocks, c)
+		}
+		if t.crashed() {
+			if slotMap, err := volume.FindSlotMap(device); err == nil { // a heartbeat device has none
+				t.mounted, _ = slotMap.Nodes(device)
+			}
+		}
+		return t, err
+	})
+	t.volume = v
+	return t
+}
+
+// crashed reports whether this node's block has a heartbeat that neither a stop nor a fence has ended.
+func (t traces) crashed() bool { return t.own.Valid && t.own.Generation != 0 }
+
+// unnoticed reports whether another node may still count the last boot as alive on the volume. watched says that each
+// working node has written since the first reading, and early that the dead time may not be over.
+func (t traces) unnoticed(first traces, watched, early bool) bool {
+	return t.crashed() && slices.ContainsFunc(t.peers, func(peer volume.Slot) bool {
+		i := slices.IndexFunc(first.peers, func(b volume.Slot) bool { return b.Number == peer.Number && b.Generation == peer.Generation })
+		switch {
+		case i < 0: // it has started since, as after a power cut of all nodes
+			return false
+		case watched && peer == first.peers[i]: // it is dead too
+			return false
+		case slices.Contains(t.mounted, peer.Number): // its recovery takes this node out of the slot map
+			return slices.Contains(t.mounted, t.own.Number)
+		}
+		return early
 	})
 }

@@ -3,66 +3,81 @@
 package heartbeat
 
 import (
-	"cmp"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
-	"time"
 
-	"github.com/o2cb-go/o2cb/libo2cb/cluster"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/imagetest"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 
-// timedKernel has a dead time of two minutes.
-type timedKernel struct{ *fakeKernel }
-
-func (timedKernel) Timing(string) (cluster.Timing, error) {
-	return cluster.Timing{DeadThreshold: 61}, nil
+// The machine has no disks to scan. recovered.TestQuickReboot has a second volume that is not in fstab.
+func TestFindCrashes(t *testing.T) {
+	const first, second = "$a /a ocfs2 _netdev 0 0\n", "$b /b ocfs2 _netdev 0 0\n"
+	for name, tt := range map[string]struct{ fstab, crashed, want string }{
+		"two volumes":               {first + second, "ab", "ab"},
+		"the type auto":             {first + "$b /b auto _netdev 0 0\n", "ab", "ab"},
+		"the first was unmounted":   {first + second, "b", "b"},
+		"the second was unmounted":  {first + second, "a", ""},
+		"a clean stop":              {first + second, "", ""},
+		"the second disk is late":   {first + "/nowhere /b ocfs2 _netdev 0 0\n", "a", "a"},
+		"one volume":                {first + "/nowhere / ext4 defaults 0 1\n", "a", ""},
+		"one volume in two folders": {first + "$a /c ocfs2 _netdev 0 0\n/a/d /d ocfs2 bind 0 0\n", "a", ""},
+		"a volume for backups":      {first + "/nowhere /b ocfs2 noauto 0 0\n", "a", ""},
+	} {
+		kernel := newFakeKernel()
+		k, devices, names := New(kernel, nil), map[string]string{}, map[string]string{}
+		for _, v := range []string{"a", "b"} {
+			devices[v], _ = newVolume(t)
+			names[devices[v]] = v
+			if strings.Contains(tt.crashed, v) {
+				imagetest.Beat(t, devices[v], volume.Slot{Number: 1, Node: 1, Generation: 8, Sequence: 90})
+			}
+		}
+		k.root = t.TempDir()
+		if err := os.Mkdir(filepath.Join(k.root, "etc"), 0o755); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.WriteFile(filepath.Join(k.root, "etc/fstab"), []byte(os.Expand(tt.fstab, func(v string) string { return devices[v] })), 0o644); err != nil {
+			t.Fatal(err)
+		}
+		v, err := volume.Open(devices["a"])
+		if err != nil {
+			t.Fatal(err)
+		}
+		got := ""
+		for _, crash := range k.findCrashes(t.Context(), &kernel.cluster, v) {
+			got += names[crash.volume.Device]
+		}
+		if got != tt.want {
+			t.Errorf("%s: watches %q, want %q", name, got, tt.want)
+		}
+	}
 }
 
-// The machine has no disks. recovered.TestQuickReboot has a second volume that is not in fstab.
-func TestRebootWait(t *testing.T) {
-	const first, second = "LABEL=a /a ocfs2 _netdev 0 0\n", "LABEL=b /b ocfs2 _netdev 0 0\n"
+func TestUnnoticed(t *testing.T) {
+	own, peer := volume.Slot{Number: 1, Valid: true, Generation: 8}, volume.Slot{Valid: true, Generation: 7, Sequence: 100}
+	writes, restarted := peer, peer
+	writes.Sequence, restarted.Generation = 104, 9
 	for name, tt := range map[string]struct {
-		fstab                  string
-		uptime                 time.Duration
-		stopped, alone, global bool
-		regions                []cluster.Region
-		want                   time.Duration
+		own, peer            volume.Slot
+		mounted              []int
+		watched, early, want bool
 	}{
-		"two volumes":               {want: 126 * time.Second},
-		"a slow boot":               {uptime: 126 * time.Second},
-		"a clean stop":              {stopped: true},
-		"all nodes have crashed":    {alone: true},
-		"a global heartbeat":        {global: true},
-		"the other one is mounted":  {regions: []cluster.Region{{Name: "B", Device: "sdb"}}},
-		"one volume":                {fstab: first + "/dev/sda1 / ext4 defaults 0 1\n"},
-		"one volume in two folders": {fstab: first + "LABEL=a /c ocfs2 _netdev 0 0\n/a/d /d ocfs2 bind 0 0\n"},
-		"a volume for backups":      {fstab: first + "LABEL=b /b ocfs2 noauto 0 0\n"},
+		"a survivor":                    {own, writes, []int{0, 1}, true, true, true},
+		"a survivor that was paused":    {own, writes, []int{0, 1}, true, false, true},
+		"recovered":                     {own, writes, []int{0}, true, true, false},
+		"fenced":                        {volume.Slot{Number: 1, Valid: true}, writes, []int{0, 1}, true, true, false},
+		"too soon to tell":              {own, peer, []int{0, 1}, false, true, true},
+		"the peer is dead too":          {own, peer, []int{0, 1}, true, true, false},
+		"the peer has booted too":       {own, restarted, []int{0, 1}, true, true, false},
+		"only locks":                    {own, writes, nil, true, true, true},
+		"only locks, after the verdict": {own, writes, nil, true, false, false},
 	} {
-		root := t.TempDir()
-		if err := os.Mkdir(filepath.Join(root, "etc"), 0o755); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(filepath.Join(root, "etc/fstab"), []byte(cmp.Or(tt.fstab, first+second)), 0o644); err != nil {
-			t.Fatal(err)
-		}
-		kernel := timedKernel{newFakeKernel()}
-		k, c := New(kernel, nil), kernel.cluster
-		k.root, c.Regions = root, tt.regions
-		if tt.global {
-			c.HeartbeatMode = cluster.GlobalHeartbeat
-		}
-		other, own := volume.Slot{Valid: true, Generation: 7, Sequence: 100}, volume.Slot{Number: 1, Node: 1, Valid: true, Generation: 8, Sequence: 90}
-		if tt.stopped {
-			own.Generation = 0
-		}
-		before := []volume.Slot{other, own}
-		if !tt.alone {
-			other.Sequence += 4
-		}
-		if got := k.rebootWait(t.Context(), &c, &volume.Volume{UUID: "A"}, before, []volume.Slot{other, own}, tt.uptime); got != tt.want {
-			t.Errorf("%s: waits until %v after the boot, want %v", name, got, tt.want)
+		now := traces{own: tt.own, peers: []volume.Slot{tt.peer}, mounted: tt.mounted}
+		if got := now.unnoticed(traces{own: own, peers: []volume.Slot{peer}}, tt.watched, tt.early); got != tt.want {
+			t.Errorf("%s: %v", name, got)
 		}
 	}
 }

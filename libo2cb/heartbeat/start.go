@@ -71,8 +71,8 @@ type Result struct {
 //   - package admission allows the heartbeat, which takes five seconds longer after a crash
 //   - this node can write its block (see [volume.Rewrite])
 //
-// A node that has crashed with several volumes and booted again starts no region until the dead time
-// has passed since its boot, if other nodes run. They would not notice its death otherwise.
+// If this node has crashed and has several volumes, Start waits until the other nodes have recovered it,
+// at most until the dead time and a minute have passed since the boot. They could miss its death otherwise.
 //
 // If an intruder has appeared by the time the region is steady, Start stops the region again. All
 // errors are of type *Error, and a failure leaves no region or reference.

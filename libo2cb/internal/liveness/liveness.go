@@ -24,6 +24,7 @@ type Block struct {
 	Changed time.Time // the end of the first reading with this content
 	Prior   time.Time // the start of the reading before that one; zero if there was none
 	Alive   time.Time // the last heartbeat that was seen was written after this; it stays when the heartbeat ends
+	Started time.Time // the end of the first reading with this generation
 	// Seen is set if the content has changed during the watch. The first reading of a block proves
 	// nothing, because the block can be years old.
 	Seen bool
@@ -67,7 +68,10 @@ func (r *Region) Observe(me int, slots []volume.Slot, began, ended time.Time) {
 				b.Changed = ended
 			}
 		case s != b.Slot:
-			b = Block{Slot: s, Changed: ended, Prior: prior, Alive: b.Alive, Seen: known}
+			if s.Generation != b.Generation {
+				b.Started = ended
+			}
+			b = Block{Slot: s, Changed: ended, Prior: prior, Alive: b.Alive, Started: b.Started, Seen: known}
 			if b.Beating() {
 				b.Alive = prior
 			}

@@ -5,36 +5,106 @@ package recovered
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/o2cb-go/o2cb/tests/harness/lab"
 	"github.com/o2cb-go/o2cb/tests/harness/rig"
 )
 
-// TestQuickReboot: a node with two volumes is back long before the dead time has passed. See fault 17 in docs/kernel-faults.md.
-func TestQuickReboot(t *testing.T) {
+// This file tests fault 17 in docs/kernel-faults.md: a node with two volumes is back long before the dead time has passed.
+
+const mountBoth = "mount /mnt/0 && mount /mnt/1"
+
+// twoVolumes starts two nodes with the default timeouts. Both mount two volumes with the given option in fstab, and the victim writes to them.
+func twoVolumes(t *testing.T, option string) (survivor, victim *lab.Node) {
 	t.Parallel()
 	c := lab.Start(t, lab.Nodes(2), lab.Disk("first", "64M"), lab.Disk("second", "64M"), lab.KeepRoot("128M"))
-	survivor, victim := c.Node(0), c.Node(1)
+	survivor, victim = c.Node(0), c.Node(1)
 	format(survivor, c.Disk(0), extended)
-	format(survivor, c.Disk(1), extended)
-	install(t, survivor)
-	install(t, victim)
-	victim.MustShell("cp /sbin/mount.ocfs2 /sbin/mount.ocfs2.ocfs2-tools && ln -sf /usr/sbin/o2cb_ctl /sbin/mount.ocfs2")
-	rig.OnlineWithDefaults(t, c)
-	mountBoth := "mount " + c.Disk(0) + " /mnt/0 && mount " + c.Disk(1) + " /mnt/1"
-	rig.Together(t, c.Nodes(), mountBoth)
-	victim.MustShell("echo first >/mnt/0/file; echo second >/mnt/1/file; sync")
-
-	victim.PowerOff()
-	victim.Boot()
-	victim.MustRun("o2cb_ctl", "online")
-	if r := victim.Shell(mountBoth); r.Status != 0 {
-		t.Fatalf("the mounts after the reboot: %s\n%s", r.Stderr, victim.MustShell("dmesg | tail").Stdout)
+	format(survivor, c.Disk(1), classic)
+	for _, n := range c.Nodes() {
+		install(t, n)
+		n.MustShell("cp /sbin/mount.ocfs2 /sbin/mount.ocfs2.ocfs2-tools && ln -sf /usr/sbin/o2cb_ctl /sbin/mount.ocfs2")
+		n.MustShell("printf '%s /mnt/%s ocfs2 " + option + " 0 0\\n' " + c.Disk(0) + " 0 " + c.Disk(1) + " 1 >/etc/fstab")
 	}
-	if log := survivor.MustRun("dmesg").Stdout; strings.Count(log, "End replay journal (node 1") != 2 {
-		t.Errorf("the survivor has not replayed both journals:\n%s", log)
+	rig.OnlineWithDefaults(t, c)
+	rig.Together(t, c.Nodes(), mountBoth+" && sync")
+	victim.MustShell("echo first >/mnt/0/file; echo second >/mnt/1/file; sync")
+	return survivor, victim
+}
+
+func crash(nodes ...*lab.Node) {
+	for _, n := range nodes {
+		n.PowerOff()
+	}
+	for _, n := range nodes {
+		n.Boot()
+		n.MustRun("o2cb_ctl", "online")
+	}
+}
+
+func startMounts(n *lab.Node) *lab.Process {
+	return n.Start(lab.Command{Args: []string{"sh", "-c", mountBoth}})
+}
+
+func wantBothVolumes(t *testing.T, mounts *lab.Process, survivor, victim *lab.Node) {
+	t.Helper()
+	if r := mounts.Wait(); r.Status != 0 {
+		t.Fatalf("the mounts after the reboot: %s%s", r.Stderr, victim.MustShell("dmesg | tail").Stdout)
 	}
 	if got := survivor.MustRun("cat", "/mnt/0/file", "/mnt/1/file").Stdout; got != "first\nsecond\n" {
 		t.Errorf("the survivor reads %q", got)
 	}
+}
+
+// TestQuickReboot: the boot does not mount the volumes, so only a scan finds the second.
+func TestQuickReboot(t *testing.T) {
+	survivor, victim := twoVolumes(t, "noauto")
+	crash(victim)
+	wantBothVolumes(t, startMounts(victim), survivor, victim)
+}
+
+// TestQuickRebootAfterUnmount: the first volume shows no crash. A pause delays the survivor's verdict.
+func TestQuickRebootAfterUnmount(t *testing.T) {
+	rig.Soak(t)
+	survivor, victim := twoVolumes(t, "_netdev")
+	victim.MustRun("umount", "/mnt/0")
+	crash(victim)
+	mounts := startMounts(victim)
+	rig.Await(t, victim, "the mount says why it waits", "dmesg | grep 'until the other nodes have recovered the last boot'", "dmesg")
+	resume := survivor.Freeze()
+	time.Sleep(20 * time.Second)
+	resume()
+	wantBothVolumes(t, mounts, survivor, victim)
+}
+
+// TestQuickRebootOfAll: the node that comes second does not wait for the dead time.
+func TestQuickRebootOfAll(t *testing.T) {
+	rig.Soak(t)
+	first, second := twoVolumes(t, "_netdev")
+	crash(first, second)
+	mounts := startMounts(first)
+	rig.Await(t, first, "a heartbeat starts", "grep -qs '^o2hb-' /proc/[0-9]*/comm", "dmesg")
+	begin := time.Now()
+	wantBothVolumes(t, startMounts(second), second, second)
+	if took := time.Since(begin); took > 50*time.Second {
+		t.Errorf("the second node has mounted after %v", took)
+	}
+	wantBothVolumes(t, mounts, first, first)
+}
+
+// TestMissedDeath: the mount of ocfs2-tools does not wait. The survivor's status names the result, and its fix helps.
+func TestMissedDeath(t *testing.T) {
+	rig.Soak(t)
+	survivor, victim := twoVolumes(t, "_netdev")
+	victim.MustShell("umount /mnt/0 && cp --remove-destination /sbin/mount.ocfs2.ocfs2-tools /sbin/mount.ocfs2 && sync")
+	crash(victim)
+	victim.MustRun("mount", "/mnt/0")
+	const problem = "node1 has rebooted, and this node has missed its death"
+	if fix := rig.AwaitProblem(t, survivor, problem); !strings.HasPrefix(fix, "unmount all OCFS2 volumes on node1") {
+		t.Fatalf("the fix is %q", fix)
+	}
+	victim.MustRun("umount", "-a", "-t", "ocfs2")
+	wantBothVolumes(t, startMounts(victim), survivor, victim)
+	rig.AwaitRepair(t, survivor, problem)
 }

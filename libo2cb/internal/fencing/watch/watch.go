@@ -146,6 +146,27 @@ func (v *View) missing(beats int) (nodes []int) {
 	return slices.Compact(nodes)
 }
 
+// Unrecovered returns the nodes whose death the kernel has missed. Each has started a new heartbeat in one region before
+// its old one expired in another. See fault 17 in docs/kernel-faults.md.
+func (v *View) Unrecovered() (nodes []int) {
+	for _, abandoned := range v.Running {
+		for node, old := range abandoned.Blocks {
+			if !old.Beating() || abandoned.BeatsSince(old.Changed) <= v.Threshold()+2 {
+				continue
+			}
+			for _, r := range v.Running {
+				b := r.Blocks[node]
+				gap := b.Started.Sub(old.Changed)
+				if b.Beating() && r.BeatsSince(b.Changed) < 5 && gap > liveness.Interval && gap < v.Cluster.Timing.DeadTime()-liveness.Interval {
+					nodes = append(nodes, node)
+				}
+			}
+		}
+	}
+	slices.Sort(nodes)
+	return slices.Compact(nodes)
+}
+
 // Pinged notes that a ping was sent to each other node.
 func (v *View) Pinged(now time.Time) {
 	if now.Sub(v.LastPing) > SlowReading {

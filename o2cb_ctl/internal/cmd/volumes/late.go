@@ -50,7 +50,7 @@ const (
 
 // pendingLine returns the line of a mount point if its late mount is still wanted.
 func pendingLine(p latemount.MountPoint, lines []fstab.Line) (fstab.Line, bool) {
-	i := slices.IndexFunc(lines, func(l fstab.Line) bool { return isVolume(l) && fstab.Resolve(p.Root, l.Target, nil) == p.Path })
+	i := slices.IndexFunc(lines, func(l fstab.Line) bool { return l.IsVolume() && fstab.Resolve(p.Root, l.Target, nil) == p.Path })
 	// Only our mount.ocfs2 makes the checks, and records their result.
 	if i < 0 || !p.Pending() || isMounted(p.Path) || mounthelper.Original(p.Root) == "" || mounthelper.Unchecked(p.Root) {
 		return fstab.Line{}, false
@@ -68,7 +68,7 @@ func isMountedAtBoot(l fstab.Line) bool {
 // would mount that volume with l, although its late mount may be cancelled.
 func missingVolume(lines []fstab.Line, l fstab.Line) string {
 	for _, v := range lines {
-		if isVolume(v) && dependsOn("/", l, v) && !isMounted(fstab.Resolve("/", v.Target, nil)) {
+		if v.IsVolume() && dependsOn("/", l, v) && !isMounted(fstab.Resolve("/", v.Target, nil)) {
 			return v.Target
 		}
 	}
@@ -86,7 +86,7 @@ func isMounted(path string) bool {
 func startLateMounts(ctx context.Context, env *front.Env, lines []fstab.Line) error {
 	var errs []error
 	for _, l := range lines {
-		if !isVolume(l) {
+		if !l.IsVolume() {
 			continue
 		}
 		p := latemount.MountPoint{Root: env.Root, Path: fstab.Resolve(env.Root, l.Target, nil)}
@@ -216,7 +216,7 @@ func (w *waiter) mount(ctx context.Context, lines []fstab.Line, volume fstab.Lin
 	}
 	// With nothing left to mount, this only corrects the state of the unit.
 	left := slices.ContainsFunc(lines, func(l fstab.Line) bool {
-		return isVolume(l) && isMountedAtBoot(l) && !isMounted(fstab.Resolve("/", l.Target, nil))
+		return l.IsVolume() && isMountedAtBoot(l) && !isMounted(fstab.Resolve("/", l.Target, nil))
 	})
 	if !left && unit.HasSystemd() && run(ctx, "systemctl", "is-failed", "o2cb-volumes.service") == nil {
 		_ = run(ctx, "systemctl", "--no-block", "--job-mode=ignore-requirements", "start", "o2cb-volumes.service")

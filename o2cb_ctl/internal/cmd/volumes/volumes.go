@@ -69,12 +69,6 @@ func readFstab(root string) ([]fstab.Line, error) {
 	return fstab.Parse(text), err
 }
 
-// isVolume reports whether a line can mount a volume of a cluster. Without _netdev, a line of the type
-// auto is mounted before the network starts.
-func isVolume(l fstab.Line) bool {
-	return !l.IsBind() && (l.Type == "ocfs2" || l.MayBeOCFS2() && l.Has("_netdev"))
-}
-
 // dependsOn reports whether a line mounts something inside a volume, or binds one of its folders.
 func dependsOn(root string, l, volume fstab.Line) bool {
 	inside := func(path string) bool {
@@ -85,7 +79,7 @@ func dependsOn(root string, l, volume fstab.Line) bool {
 
 // withDependents returns a volume, followed by the lines that depend on it and are not volumes.
 func withDependents(root string, lines []fstab.Line, volume fstab.Line) []fstab.Line {
-	others := slices.DeleteFunc(slices.Clone(lines), func(l fstab.Line) bool { return isVolume(l) || !dependsOn(root, l, volume) })
+	others := slices.DeleteFunc(slices.Clone(lines), func(l fstab.Line) bool { return l.IsVolume() || !dependsOn(root, l, volume) })
 	return append([]fstab.Line{volume}, others...)
 }
 
@@ -107,7 +101,7 @@ func writeDropIns(root, dir string, lines []fstab.Line) error {
 		errs = append(errs, os.MkdirAll(folder, 0o755), os.WriteFile(filepath.Join(folder, name+".conf"), []byte(text), 0o644))
 	}
 	for _, l := range lines {
-		if !isVolume(l) || l.Target == "/" {
+		if !l.IsVolume() || l.Target == "/" {
 			continue
 		}
 		for _, l := range withDependents(root, lines, l) {
