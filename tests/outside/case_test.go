@@ -35,7 +35,8 @@ func (r *run) runCase(f fault) *history.Case {
 		c.Begin = r.now()
 	}
 	bootedAt := maps.Clone(r.bootedAt)
-	r.sleep(5*time.Second + s.delay)
+	r.awaitReports(c)
+	r.sleep(2*time.Second + s.delay)
 
 	c.Struck = r.now()
 	r.note("%s begins; %s runs the services", f.name, s.active.Name())
@@ -68,6 +69,19 @@ func (r *run) runCase(f fault) *history.Case {
 
 func (r *run) newCase(fault string) *history.Case {
 	return &history.Case{Version: r.product.version, Seed: *seedFlag, Fault: fault, Disk: r.disk.name, Nodes: names(r.nodes), Without: r.without, Begin: r.now()}
+}
+
+// awaitReports waits until each node has reported its services three times in a case. The rules need that before the fault.
+func (r *run) awaitReports(c *history.Case) {
+	r.wait(time.Minute, func() bool {
+		reports := map[string]int{}
+		for _, e := range r.recorded() {
+			if e.Kind == history.Runs && e.At >= c.Begin {
+				reports[e.Node]++
+			}
+		}
+		return !slices.ContainsFunc(c.Nodes, func(node string) bool { return reports[node] < 3 })
+	})
 }
 
 func (r *run) clients() []history.Client { return r.newCase("").Clients() }

@@ -181,8 +181,8 @@ func (s series) cutOnce(number int) *history.Case {
 			s.t.Errorf("%s went down between two cuts: %s %s", e.Node, e.Kind, e.Text)
 		}
 	}
-	// The rules need three reports from before the fault. The kernel's longest period is 5 s.
-	s.sleep(4 * time.Second)
+	s.awaitReports(c)
+	// The kernel's longest period is 5 s.
 	time.Sleep(time.Duration(s.random.Int64N(int64(5 * time.Second))))
 	c.Struck = s.now()
 	s.powerOff(victim)
