@@ -18,9 +18,15 @@ func (e overdueError) Error() string { return fmt.Sprintf("still running after %
 // confession is how long an overdue command has to say where it hangs.
 const confession = 30 * time.Second
 
+// showBlocked prints the stacks of the tasks that sleep uninterruptibly, on the console and in short on its output.
+const showBlocked = `echo w >/proc/sysrq-trigger
+for t in /proc/[0-9]*/task/*; do
+	if grep -qs '^State:.D' $t/status; then echo $t $(cat $t/comm; sed 's/.*>. //; s/+.*//' $t/stack); fi
+done`
+
 // interrogate returns why an overdue command is ended, with what it says when
 // SIGQUIT asks it: a Go program prints its goroutines. What hangs in the kernel
-// cannot answer; for that the console gets the stacks of all blocked tasks.
+// cannot answer, so the error also has the stacks of the node's blocked tasks.
 func (p *Process) interrogate(cause error) error {
 	var overdue overdueError
 	if !errors.As(cause, &overdue) {
@@ -28,10 +34,11 @@ func (p *Process) interrogate(cause error) error {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), confession)
 	defer cancel()
-	// The console may stay silent when the guest is beyond starting a command.
-	if ask, err := p.node.Launch(Command{Args: []string{"sh", "-c", "echo w > /proc/sysrq-trigger"}}); err == nil {
+	blocked := "unknown, the guest does not answer"
+	if ask, err := p.node.Launch(Command{Args: []string{"sh", "-c", showBlocked}}); err == nil {
 		select {
 		case <-ask.done:
+			blocked = "\n" + ask.Stdout()
 		case <-ctx.Done():
 		}
 	}
@@ -40,5 +47,5 @@ func (p *Process) interrogate(cause error) error {
 	case <-p.done:
 	case <-ctx.Done():
 	}
-	return fmt.Errorf("%w; its output: %q; its errors, SIGQUIT's answer last:\n%s", cause, p.Stdout(), p.Stderr())
+	return fmt.Errorf("%w; its output: %q; its errors, SIGQUIT's answer last:\n%s\nblocked tasks: %s", cause, p.Stdout(), p.Stderr(), blocked)
 }
