@@ -116,8 +116,12 @@ func Type(dir int) (uint32, error) {
 	return uint32(st.Type), nil // the type of the field differs between architectures; the magic has 32 bits
 }
 
+// ClaimDir has the claim file of each domain. A process locks a byte of it while it requests or holds a lock:
+// see libo2dlm/internal/claim.
+const ClaimDir = "/run/o2cb/dlm"
+
 // Leave leaves a domain by removing its locks and its directory. It fails with EBUSY while a
-// process has one of the locks open.
+// process has one of the locks open. The caller keeps requests out: see docs/kernel-faults.md, fault 18.
 func Leave(domain string) error {
 	locks, err := os.ReadDir(domain)
 	if err != nil {

@@ -22,9 +22,6 @@ import (
 // The sticky bit keeps a member from removing another user's domain.
 const sharedMountMode = unix.S_ISGID | unix.S_ISVTX | 0o774
 
-// claimsDir is where libo2dlm keeps a claim file for each domain.
-const claimsDir = "run/o2cb/dlm"
-
 // applyLockGroup gives the lock domains to the group of O2CB_LOCK_GROUP, or takes them back. A failure
 // is only reported, because the cluster and its volumes must start without it.
 func (l *loading) applyLockGroup() error {
@@ -62,7 +59,7 @@ func (l *loading) setLockGroup(mount, group string) error {
 	switch {
 	case l.preview:
 	case private && !shared: // the claim files outlast an unmount of dlmfs
-		err = setDirAccess(l.path(claimsDir), 0, 0o755, 0o600)
+		err = setDirAccess(l.path(dlmfs.ClaimDir), 0, 0o755, 0o600)
 	case private:
 		err = errors.Join(setAccess(mount, 0, dlmfsMode), l.setDomainAccess(mount, 0, 0o755, 0o600))
 	default:
@@ -81,12 +78,12 @@ func (l *loading) setLockGroup(mount, group string) error {
 // claimsShared reports whether the directory of the claim files has the mode that a lock group gives it.
 func (l *loading) claimsShared() bool {
 	var st unix.Stat_t
-	return unix.Lstat(l.path(claimsDir), &st) == nil && st.Mode&0o7777 == dlmfs.SharedDirMode
+	return unix.Lstat(l.path(dlmfs.ClaimDir), &st) == nil && st.Mode&0o7777 == dlmfs.SharedDirMode
 }
 
 // setDomainAccess sets the group and the modes of all domains, their locks and their claim files.
 func (l *loading) setDomainAccess(mount string, gid int, dirMode, fileMode uint32) error {
-	claims := l.path(claimsDir)
+	claims := l.path(dlmfs.ClaimDir)
 	for _, dir := range []string{filepath.Dir(claims), claims} {
 		if _, err := smallfile.MakeDirectory(dir); err != nil {
 			return err

@@ -13,6 +13,8 @@ import (
 	"strings"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/o2cb-go/o2cb/internal/dlmfs"
 	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/internal/procfs"
@@ -166,7 +168,7 @@ func (v *View) Leave(ctx context.Context, names []string) (left []string, err er
 				continue
 			}
 			handOver := ctx.Err() == nil && time.Since(began) < handOverTime
-			if err := v.leave(p, handOver); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			if err := v.leave(ctx, p, handOver); err != nil && !errors.Is(err, fs.ErrNotExist) {
 				return left, fmt.Errorf("leave lock domain %s: %w", name, err)
 			}
 		}
@@ -189,7 +191,12 @@ func (v *View) LeaveIdle(ctx context.Context, name string) error {
 
 // leave removes the files of a domain and the domain, from the file system that it was
 // seen in: what a path leads to may be another one by now.
-func (v *View) leave(p place, handOver bool) error {
+func (v *View) leave(ctx context.Context, p place, handOver bool) error {
+	release, err := v.claimAll(ctx, p.name)
+	if err != nil {
+		return err
+	}
+	defer release()
 	root, leave := p.root, dlmfs.Leave
 	if v.proc.Own() {
 		if handOver && v.needsHandOver(p.name) {
@@ -202,11 +209,29 @@ func (v *View) leave(p place, handOver bool) error {
 		defer f.Close()
 		root = fmt.Sprintf("/proc/self/fd/%d", f.Fd())
 	}
-	err := leave(filepath.Join(root, p.name))
+	err = leave(filepath.Join(root, p.name))
 	if failed, is := errors.AsType[*fs.PathError](err); is {
 		failed.Path = strings.Replace(failed.Path, root, p.root, 1)
 	}
 	return err
+}
+
+// claimAll keeps libo2dlm from requesting the locks of a domain until release is called. An unlink that meets
+// a request can hang until a reboot. It fails with EBUSY if a process keeps its claim on one of the locks.
+func (v *View) claimAll(ctx context.Context, domain string) (release func(), err error) {
+	f, err := os.OpenFile(v.proc.Path(filepath.Join(dlmfs.ClaimDir, domain)), os.O_RDWR|unix.O_NOFOLLOW, 0)
+	if err != nil {
+		return func() {}, nil // libo2dlm cannot have claims in this file either
+	}
+	for deadline := time.Now().Add(leftPatience); ; {
+		if unix.FcntlFlock(f.Fd(), unix.F_OFD_SETLK, &unix.Flock_t{Type: unix.F_WRLCK}) == nil {
+			return func() { f.Close() }, nil
+		}
+		if time.Now().After(deadline) || patience.Sleep(ctx, leftPatience/20) != nil {
+			f.Close()
+			return nil, fmt.Errorf("a process holds or requests one of its locks: %w", unix.EBUSY)
+		}
+	}
 }
 
 // clinitDomain is the lock domain of clinit(8), whose daemons restore their own records.

@@ -5,6 +5,8 @@ package usage
 import (
 	"context"
 	"errors"
+	"os"
+	"path/filepath"
 	"reflect"
 	"testing"
 	"testing/synctest"
@@ -71,5 +73,34 @@ func TestHolderString(t *testing.T) {
 		if got := h.String(); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
+	}
+}
+
+// A process that has begun a request since the domain was found idle must not meet an unlink in the kernel.
+func TestLeaveBesideARequest(t *testing.T) {
+	files := onlineMachine()
+	files["run/o2cb/dlm/idle"], files["dlm/idle/job"] = "", ""
+	v, root := view(t, files)
+	claims, err := os.OpenFile(filepath.Join(root, dlmfs.ClaimDir, "idle"), os.O_RDWR, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer claims.Close()
+	if err := unix.FcntlFlock(claims.Fd(), unix.F_OFD_SETLK, &unix.Flock_t{Type: unix.F_RDLCK, Start: 1 << 60, Len: 1}); err != nil {
+		t.Fatal(err)
+	}
+	synctest.Test(t, func(t *testing.T) {
+		if left, err := v.Leave(t.Context(), []string{"idle"}); len(left) != 0 || !errors.Is(err, unix.EBUSY) {
+			t.Errorf("beside a request: left %q, %v", left, err)
+		}
+	})
+	if _, err := os.Stat(filepath.Join(root, "dlm/idle/job")); err != nil {
+		t.Error(err)
+	}
+	if err := unix.FcntlFlock(claims.Fd(), unix.F_OFD_SETLK, &unix.Flock_t{Type: unix.F_UNLCK}); err != nil {
+		t.Fatal(err)
+	}
+	if left, err := v.Leave(t.Context(), []string{"idle"}); len(left) != 1 || err != nil {
+		t.Errorf("after the request: left %q, %v", left, err)
 	}
 }

@@ -34,7 +34,7 @@ const (
 var errStaysOnNode = fmt.Errorf("%w: the lease stays on the node of a process that exited without Resign; see LeaseOptions.PassOn", lockfd.ErrBusy)
 
 // errNoClaims means that the claim file could not be opened when the domain was joined.
-var errNoClaims = fmt.Errorf("%w: leases need %s", errors.ErrUnsupported, claim.Directory)
+var errNoClaims = fmt.Errorf("%w: leases need %s", errors.ErrUnsupported, dlmfs.ClaimDir)
 
 // take implements OpTake. It acquires the lease if it is free, and signs it.
 func (s *Server) take(req Request) (Response, error) {

@@ -132,9 +132,6 @@ func (c Claim) Owned(t *Table) (Claim, error) {
 	return private, nil
 }
 
-// Directory is the default directory of the claim files. It has one file for each domain.
-const Directory = "/run/o2cb/dlm"
-
 // Table is the claim file of one domain. Claims are open file description locks on its
 // bytes (F_OFD_SETLK in fcntl(2), Linux 3.15). So a claim ends with its process or, if the
 // process was killed, with the wait thread that still sleeps in the kernel.

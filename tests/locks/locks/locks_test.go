@@ -83,7 +83,9 @@ func TestContention(t *testing.T) {
 		{"too many waiters", testTooMany},
 		{"turns", testTurns},
 		{"mixed", testMixed},
-		{"unlink", testUnlink},
+		{"remove beside holders", testRemoveBesideHolders},
+		{"remove beside tries", testRemoveBesideTries},
+		{"rm under a waiter", testRmUnderWaiter},
 	})
 }
 
@@ -339,29 +341,6 @@ func testRejoin(t *testing.T, c *lab.Cluster) {
 	good(t, holder)
 	if r := try.Wait(); r.Status != tryBusy {
 		t.Errorf("TryLock ended with %d, want %d: %s%s", r.Status, tryBusy, r.Stdout, r.Stderr)
-	}
-}
-
-// Removing lock files while they are in use costs nobody exclusion.
-func testUnlink(t *testing.T, c *lab.Cluster) {
-	const total = 100
-	before := counted(t, c)
-	stop := make([]*lab.Process, len(c.Nodes()))
-	for i, n := range c.Nodes() {
-		stop[i] = n.Start(shell("while :; do rm -f /dlm/" + domain + "/unlink 2>&-; sleep 0.02; done"))
-	}
-	var running []*lab.Process
-	for i := range 4 {
-		running = append(running, c.Node(i%len(c.Nodes())).StartSelf("count", "unlink", c.Disk(1), "2", fmt.Sprint(share(total, 4, i))))
-	}
-	for _, p := range running {
-		good(t, p)
-	}
-	for _, p := range stop {
-		p.Kill(syscall.SIGKILL)
-	}
-	if got := counted(t, c) - before; got != total {
-		t.Errorf("the sum is %d, want %d", got, total)
 	}
 }
 

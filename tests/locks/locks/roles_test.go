@@ -54,6 +54,8 @@ func TestMain(m *testing.M) {
 		"count":      role(count),
 		"rejoin":     role(rejoin),
 		"refusals":   role(refusals),
+		"remove":     role(remove),
+		"removetry":  removeAndTry,
 	})
 }
 
