@@ -33,6 +33,7 @@ type Dir struct {
 	Threads *waitthread.Pool // runs blocking requests; nil in a plain directory, where every wait is interruptible
 	Shared  bool             // world-writable like /tmp, so lock files of other users are refused
 	Claims  *claim.Table     // nil in a plain directory, or if the claim file cannot be opened
+	NoTries bool             // a refused nonblocking request would hang, as with the stack pcmk
 	Refs    int              // guarded by Domain.mu; see Unref
 }
 
@@ -234,8 +235,10 @@ func (dir *Dir) Unlink(name string, level lockfd.Mode) error {
 	if dir.Threads == nil {
 		return unlinkPlain(dir, name)
 	}
-	if err := checkUnused(dir, name, level); err != nil {
-		return unlinkError(err)
+	if !dir.NoTries {
+		if err := checkUnused(dir, name, level); err != nil {
+			return unlinkError(err)
+		}
 	}
 	err := dlmfs.Retry(func() error { return unix.Unlinkat(dir.FD, name, 0) })
 	return unlinkError(err)

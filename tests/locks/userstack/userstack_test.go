@@ -86,6 +86,7 @@ func testLocks(t *testing.T, c *lab.Cluster) []*lab.Process {
 		{"busy", testBusy},
 		{"shared", testShared},
 		{"contended", testContended},
+		{"drop", testDrop},
 		{"mutex", testMutex},
 		{"down and up", testDownAndUp},
 		{"sum", func(t *testing.T, first, last *lab.Node) { testSum(t, first, last, "act") }},
@@ -227,6 +228,19 @@ func testContended(t *testing.T, first, last *lab.Node) {
 	good(t, holder)
 	waiter.WaitLine("value seen")
 	good(t, waiter)
+}
+
+// A holder removes the lock while another node waits for it and has the gate. That must need no nonblocking request.
+func testDrop(t *testing.T, first, last *lab.Node) {
+	holder := first.StartSelf("act", "drop", "lock", "pause", "contended", "drop")
+	holder.WaitLine("pause")
+	waiter := last.StartSelf("act", "drop", "lock", "pause", "release")
+	holder.Kill(syscall.SIGTERM)
+	waiter.WaitLine("pause")
+	good(t, holder)
+	waiter.Kill(syscall.SIGTERM)
+	good(t, waiter)
+	must(t, first, "drop", "lock", "release")
 }
 
 // A Mutex that only keeps the lock gives it up to another program.
