@@ -35,7 +35,8 @@ func HandOver(domain string) error {
 	if err := Leave(domain); err != nil || len(values) == 0 {
 		return err
 	}
-	if Retry(func() error { return unix.Mkdir(domain, 0o755) }) != nil {
+	// EEXIST means that a program has joined first, such as a job of cron.
+	if err := Retry(func() error { return unix.Mkdir(domain, 0o755) }); err != nil && err != unix.EEXIST {
 		return nil // the heartbeat has stopped, and the other nodes have recovered the locks as after a crash
 	}
 	restoreValues(domain, values)

@@ -75,7 +75,13 @@ func TestStoppedNodes(t *testing.T) {
 	t.Run("service stop", func(t *testing.T) {
 		testCleanStop(t, stays, byService, fmt.Sprintf("%s heartbeat stop %s && %[1]s service stop", tool, c.Disk(0)))
 	})
-	t.Run("offline --force", func(t *testing.T) { testCleanStop(t, stays, byForce, tool+" offline --force") })
+	t.Run("offline --force", func(t *testing.T) {
+		stop := tool + " offline --force"
+		if rig.Soaking() { // a program joins the domain between the two leaves of the handover
+			stop = "until mkdir /dlm/" + domain + " 2>&-; do sleep 0.05; done & " + stop
+		}
+		testCleanStop(t, stays, byForce, stop)
+	})
 	t.Run("waiters lose the heartbeat", func(t *testing.T) { testWaitersLoseHeartbeat(t, stays, byUnmount) })
 }
 
