@@ -21,8 +21,7 @@ import (
 // holds the gate exclusively until its request is granted. Without it, two nodes that request
 // different levels of one resource at the same moment can deadlock in the kernel (measured on
 // Linux 6.1). A program that shares locks with this package by other means must use the gate too.
-// With JoinOptions.ExclusiveOnly the gate is not needed, and nor is it for a nonblocking request
-// that has just created the lock's file.
+// With JoinOptions.ExclusiveOnly the gate is not needed.
 //
 // For a name of up to 25 bytes, the gate is ".gate." and the name. For a longer name, it is
 // ".gate#" and the first 25 hexadecimal digits of the name's SHA-256. A gate has no gate.

@@ -298,23 +298,15 @@ func AwaitShared(open func() (int, error)) (int, error) {
 	}
 }
 
-// Make creates a lock's file on dlmfs, which sends no message. It fails with EEXIST if the file exists.
-func Make(dir int, name *byte) error {
-	path := unix.BytePtrToString(name)
-	err := Retry(func() error { return unix.Mknodat(dir, path, unix.S_IFREG|lockMode, 0) })
-	if err == nil && IsShared(dir) {
-		_ = unix.Fchmodat(dir, path, SharedFileMode, 0) // the lock works for this user in any case
-	}
-	return err
-}
-
 // takeShared is Take in a shared domain. It creates the file without opening it, because the open
 // waits for the lock, and other users need the final mode during that wait.
 func takeShared(dir int, name *byte, flags int) (fd int, created bool, err error) {
+	path := unix.BytePtrToString(name)
 	fd, err = AwaitShared(func() (int, error) {
 		for {
-			if err := Make(dir, name); err == nil {
+			if err := Retry(func() error { return unix.Mknodat(dir, path, unix.S_IFREG|lockMode, 0) }); err == nil {
 				created = true
+				_ = unix.Fchmodat(dir, path, SharedFileMode, 0) // the lock works for this user in any case
 			} else if err != unix.EEXIST {
 				return -1, err
 			}

@@ -221,7 +221,7 @@ func (v *View) leave(ctx context.Context, p place, handOver bool) error {
 func (v *View) claimAll(ctx context.Context, domain string) (release func(), err error) {
 	f, err := os.OpenFile(v.proc.Path(filepath.Join(dlmfs.ClaimDir, domain)), os.O_RDWR|unix.O_NOFOLLOW, 0)
 	if err != nil {
-		return func() {}, nil // libo2dlm cannot have claims in this file either
+		return func() {}, nil // no program of libo2dlm has joined the domain
 	}
 	for deadline := time.Now().Add(leftPatience); ; {
 		if unix.FcntlFlock(f.Fd(), unix.F_OFD_SETLK, &unix.Flock_t{Type: unix.F_WRLCK}) == nil {

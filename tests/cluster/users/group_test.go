@@ -61,7 +61,7 @@ func TestLockGroup(t *testing.T) {
 	for domain, first := range map[string]int{"shop": shopUser, "ofroot": root} {
 		p := n.Start(lab.Command{Args: []string{"sh", "-c", lock(first, domain+" a -- sh -c 'echo held; sleep 1000'")}})
 		p.WaitLine("held")
-		n.MustShell("cd /dlm/" + domain + ` && test "$(stat -c %a a)" = 660 && test ! -e .gate.a`) // a new name takes no gate
+		n.MustShell("cd /dlm/" + domain + ` && test "$(stat -c %a a .gate.a | uniq)" = 660`)
 		for _, user := range []int{root, shopUser, member} {
 			for _, n := range c.Nodes() {
 				if r := n.Shell(lock(user, "--nonblock --grace 0 -E 9 "+domain+" a true")); r.Status != 9 {

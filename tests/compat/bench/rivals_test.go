@@ -79,7 +79,6 @@ func BenchmarkRivals(b *testing.B) {
 	}{
 		{"the same name again and again", sameName(100, 1)},
 		{"a new name", newNames(40, otherNode)},
-		{"the second use of a name", secondUse(40)},
 		{"hand-over between nodes", handOver(20, otherNode)},
 		{"1,000 names, 8 goroutines, last used on this node", manyNames(1000, 200, 8)},
 		{"1,000 names, 8 goroutines, last used on the other node", usedElsewhere(1000, 200, 8)},

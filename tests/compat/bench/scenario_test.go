@@ -65,16 +65,6 @@ func newNames(uses int, peer placement) scenario {
 	}}
 }
 
-// secondUse is like newNames, but measures the second use of each name, for which libo2dlm creates the gate.
-func secondUse(uses int) scenario {
-	s := newNames(uses, otherNode)
-	return scenario{peer: otherNode, operations: uses, round: func(own, _ *process, round int) time.Duration {
-		s.round(own, nil, round)
-		time.Sleep(cacheExpiry)
-		return s.round(own, nil, round)
-	}}
-}
-
 // manyNames goes through names that this process has used twice before. If there are fewer uses than
 // names, the next round continues with the next names.
 func manyNames(names, uses, clients int) scenario {

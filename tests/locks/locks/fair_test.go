@@ -352,7 +352,7 @@ func testFairBypass(t *testing.T, c *lab.Cluster) {
 	}
 }
 
-// A lock that only moves between nodes never uses the queue, and its first use takes no gate.
+// A lock that only moves between nodes never uses the queue.
 func testFairUncontended(t *testing.T, c *lab.Cluster) {
 	cs := newClients(t, "fair-uncontended")
 	all := cs.startOnEach(c.Nodes()[:3])
@@ -362,8 +362,8 @@ func testFairUncontended(t *testing.T, c *lab.Cluster) {
 	for i := range 3 * len(all) {
 		cs.send(all[i%len(all)], "lock", "granted")
 		cs.send(all[i%len(all)], "release", "")
-		if gate := exists(c.Node(i%len(all)), dlmfs.Gate(cs.lock)); gate != (i > 0) {
-			t.Errorf("after use %d, the gate exists: %v", i+1, gate)
+		if !exists(c.Node(i%len(all)), dlmfs.Gate(cs.lock)) {
+			t.Errorf("use %d took no gate", i+1)
 		}
 	}
 	cs.stop(all...)

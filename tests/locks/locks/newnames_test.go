@@ -15,8 +15,8 @@ import (
 	"github.com/o2cb-go/o2cb/tests/harness/rig"
 )
 
-// newNames DISK keeps making first requests, at random levels. It removes one lock after each use, and
-// takes another whose name changes with the clock. It prints how often it has added to the counter.
+// newNames DISK keeps making first requests, at random levels. It removes each lock after its use. One
+// name changes with the clock, and the other protects the counter. It prints how often it has added to the counter.
 func newNames(d *libo2dlm.Domain, args []string) error {
 	disk, err := openCounter(args[0])
 	if err != nil {
@@ -35,21 +35,21 @@ func newNames(d *libo2dlm.Domain, args []string) error {
 		return use(h, level)
 	}
 	rounds := 0
-	for end := time.Now().Add(time.Minute); time.Now().Before(end) && err == nil; rounds++ {
-		const period = 20 * time.Millisecond
-		next := time.Now().Truncate(period).Add(period)
-		time.Sleep(time.Until(next)) // so that the nodes ask at the same moment
-		err = errors.Join(
-			take(fmt.Sprint(next.UnixMilli()), func(h *libo2dlm.Hold, _ libo2dlm.Level) error { return h.Release() }),
-			take("dropped", func(h *libo2dlm.Hold, level libo2dlm.Level) error {
+	for end := time.Now().Add(2 * time.Minute); time.Now().Before(end) && err == nil; rounds++ {
+		const period = 100 * time.Millisecond
+		err = take(fmt.Sprint(time.Now().Truncate(period).UnixMilli()), func(h *libo2dlm.Hold, _ libo2dlm.Level) error { return h.ReleaseAndDrop() })
+		if err == nil && rounds%4 == 0 {
+			err = take("dropped", func(h *libo2dlm.Hold, level libo2dlm.Level) error {
 				return errors.Join(m.use(0, level), h.ReleaseAndDrop())
-			}))
+			})
+		}
+		time.Sleep(rand.N(5 * time.Millisecond))
 	}
 	fmt.Println("rounds", rounds, "added", m.added.Load())
 	return err
 }
 
-// TestNewNames has first requests, which take no gate, meet readers and writers of other nodes. No lock may hang.
+// TestNewNames has first requests meet readers and writers of other nodes. No lock may hang.
 func TestNewNames(t *testing.T) {
 	rig.Soak(t)
 	c := boot(t)
@@ -58,7 +58,9 @@ func TestNewNames(t *testing.T) {
 	rig.Heartbeat(t, c)
 	var running []*lab.Process
 	for _, n := range c.Nodes() {
-		running = append(running, n.StartSelf("newnames", c.Disk(1)))
+		for range 3 {
+			running = append(running, n.StartSelf("newnames", c.Disk(1)))
+		}
 	}
 	sum := 0
 	for _, p := range running {

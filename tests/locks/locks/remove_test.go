@@ -11,6 +11,7 @@ import (
 	"os/signal"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -67,7 +68,7 @@ func removeAndTry(args []string) int {
 		var errs [3]error
 		repeat := func(i int, expected error, call func() error) {
 			all.Go(func() {
-				for end := time.Now().Add(3 * time.Second); time.Now().Before(end) && errs[i] == nil; {
+				for n := 0; n < 500 && errs[i] == nil; n++ {
 					if err := call(); !errors.Is(err, expected) {
 						errs[i] = err
 					}
@@ -75,8 +76,13 @@ func removeAndTry(args []string) int {
 				}
 			})
 		}
+		var removed atomic.Bool
 		for i := range 2 {
-			repeat(i, libo2dlm.ErrInUse, func() error { return d.Remove(args[0]) })
+			repeat(i, libo2dlm.ErrInUse, func() error {
+				err := d.Remove(args[0])
+				removed.CompareAndSwap(false, err == nil)
+				return err
+			})
 		}
 		repeat(2, libo2dlm.ErrBusy, func() error {
 			if _, err := d.TryLock(args[0], libo2dlm.Exclusive); err != nil {
@@ -84,7 +90,9 @@ func removeAndTry(args []string) int {
 			}
 			return errors.New("two holders")
 		})
-		all.Wait()
+		if all.Wait(); !removed.Load() {
+			return errors.New("no Remove has succeeded")
+		}
 		return errors.Join(errs[:]...)
 	})
 	if err != nil {

@@ -35,7 +35,7 @@ var stalls = []stall{
 	{"holder", "1 2 0 1 2 h0", "1", "", ""},
 	{"last holder", "1 2 0 1 2 0", "1", "", always},
 	{"master", "0 0 1 2 1 2", "1", "", always},
-	{"master of the gate", "1 0 1 2 1 2", "1 2", "", always},
+	{"master of the gate", "s1 r1 0 1 2 1 2", "1 2", "", always},
 	{"first waiter that gave up", "1 2 0 h1 w0 x0", "r1 2", "", ""},
 	{"first waiter", "1 2 0 h1 w0 w2", "r1 g2", "", ""},
 	{"second waiter", "1 2 0 h1 w2 w0", "r1 g2 1", "", always},
@@ -50,7 +50,7 @@ var stalls = []stall{
 	{"bystander, first contention", "o0 2 1 2 1 2 Q", "1 2 1 c2", always, always},
 	{"bystander, new name", "o0 o1", "1", "", always},
 	{"bystander, first wait of a reader", "o0 s1 s2 r1 r2 1", "s2", "plain", always},
-	{"bystander, second use", "o0 1", "1", "", always},
+	{"bystander, second use", "o0 1", "1", always, always},
 }
 
 // TestStalls measures how long a request waits after a failure, with the default timeouts, and prints the
