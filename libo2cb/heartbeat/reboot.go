@@ -175,7 +175,8 @@ func (t traces) unnoticed(first traces, watched, early bool) bool {
 		case watched && peer == first.peers[i]: // it is dead too
 			return false
 		case slices.Contains(t.mounted, peer.Number): // its recovery takes this node out of the slot map
-			return slices.Contains(t.mounted, t.own.Number)
+			// A node that was never seen there may have held locks without a mount.
+			return slices.Contains(t.mounted, t.own.Number) || early && !slices.Contains(first.mounted, t.own.Number)
 		}
 		return early
 	})

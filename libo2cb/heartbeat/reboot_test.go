@@ -60,23 +60,27 @@ func TestUnnoticed(t *testing.T) {
 	own, peer := volume.Slot{Number: 1, Valid: true, Generation: 8}, volume.Slot{Valid: true, Generation: 7, Sequence: 100}
 	writes, restarted := peer, peer
 	writes.Sequence, restarted.Generation = 104, 9
+	fenced, both, onlyPeer := volume.Slot{Number: 1, Valid: true}, []int{0, 1}, []int{0}
 	for name, tt := range map[string]struct {
 		own, peer            volume.Slot
-		mounted              []int
+		before, mounted      []int
 		watched, early, want bool
 	}{
-		"a survivor":                    {own, writes, []int{0, 1}, true, true, true},
-		"a survivor that was paused":    {own, writes, []int{0, 1}, true, false, true},
-		"recovered":                     {own, writes, []int{0}, true, true, false},
-		"fenced":                        {volume.Slot{Number: 1, Valid: true}, writes, []int{0, 1}, true, true, false},
-		"too soon to tell":              {own, peer, []int{0, 1}, false, true, true},
-		"the peer is dead too":          {own, peer, []int{0, 1}, true, true, false},
-		"the peer has booted too":       {own, restarted, []int{0, 1}, true, true, false},
-		"only locks":                    {own, writes, nil, true, true, true},
-		"only locks, after the verdict": {own, writes, nil, true, false, false},
+		"a survivor":                     {own, writes, both, both, true, true, true},
+		"a survivor that was paused":     {own, writes, both, both, true, false, true},
+		"recovered":                      {own, writes, both, onlyPeer, true, true, false},
+		"fenced":                         {fenced, writes, both, both, true, true, false},
+		"fenced and recovered":           {fenced, writes, onlyPeer, onlyPeer, true, true, false},
+		"too soon to tell":               {own, peer, both, both, false, true, true},
+		"the peer is dead too":           {own, peer, both, both, true, true, false},
+		"the peer has booted too":        {own, restarted, both, both, true, true, false},
+		"only locks":                     {own, writes, nil, nil, true, true, true},
+		"only locks, after the verdict":  {own, writes, nil, nil, true, false, false},
+		"not mounted":                    {own, writes, onlyPeer, onlyPeer, true, true, true},
+		"not mounted, after the verdict": {own, writes, onlyPeer, onlyPeer, true, false, false},
 	} {
 		now := traces{own: tt.own, peers: []volume.Slot{tt.peer}, mounted: tt.mounted}
-		if got := now.unnoticed(traces{own: own, peers: []volume.Slot{peer}}, tt.watched, tt.early); got != tt.want {
+		if got := now.unnoticed(traces{own: own, peers: []volume.Slot{peer}, mounted: tt.before}, tt.watched, tt.early); got != tt.want {
 			t.Errorf("%s: %v", name, got)
 		}
 	}

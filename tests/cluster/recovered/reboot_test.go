@@ -78,6 +78,23 @@ func TestQuickRebootAfterUnmount(t *testing.T) {
 	wantBothVolumes(t, mounts, survivor, victim)
 }
 
+// TestQuickRebootWithoutMount: the victim holds a lock and is in no slot map.
+func TestQuickRebootWithoutMount(t *testing.T) {
+	rig.Soak(t)
+	survivor, victim := twoVolumes(t, "noauto")
+	const heartbeats = "cut -d' ' -f1 /etc/fstab | xargs -n1 o2cb_ctl heartbeat start"
+	victim.MustShell(heartbeats + " && umount /mnt/0 /mnt/1 && sync")
+	for name, n := range map[string]*lab.Node{"other": survivor, "deploy": victim} {
+		n.Start(lab.Command{Args: []string{"o2cb_ctl", "lock", "web", name, "--", "sh", "-c", "echo held; sleep 999"}}).WaitLine("held")
+	}
+	crash(victim)
+	survivor.Start(lab.Command{Args: []string{"o2cb_ctl", "lock", "web", "deploy", "--", "touch", "/tmp/acquired"}})
+	if r := victim.Start(lab.Command{Args: []string{"sh", "-c", heartbeats}}).Wait(); r.Status != 0 {
+		t.Fatalf("the heartbeats after the reboot: %s", r.Stderr)
+	}
+	rig.Await(t, survivor, "the survivor acquires the lock", "test -e /tmp/acquired", "dmesg")
+}
+
 // TestQuickRebootOfAll: the node that comes second does not wait for the dead time.
 func TestQuickRebootOfAll(t *testing.T) {
 	rig.Soak(t)
