@@ -3,6 +3,7 @@
 package libo2cb
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -275,10 +276,18 @@ func readRegion(ctx context.Context, c *ClusterStatus, r *RegionStatus, reader f
 	var seen beat.Seen
 	if r.Beating != nil {
 		seen, err = freshIn(ctx, cmd)
-	} else if seen, err = beat.Look(ctx, cmd); err == nil {
-		r.Beating, r.Late = append([]int{}, seen.Beating...), seen.Late
+	} else {
+		seen, err = beat.Look(ctx, cmd)
+		// A dead node makes the watch last so long that a loaded machine reaches the limit although its disk answers.
+		cutShort := errors.Is(err, context.DeadlineExceeded) && time.Since(seen.At) < beatingLimit/2
+		if err == nil || cutShort && len(seen.Beating) > 0 { // an empty list would deny this node's own heartbeat
+			r.Beating, r.Late = append([]int{}, seen.Beating...), seen.Late
+		}
+		if cutShort {
+			err = nil
+		}
 	}
-	if silence := time.Since(began); errors.Is(err, context.DeadlineExceeded) {
+	if silence := time.Since(cmp.Or(seen.At, began)); errors.Is(err, context.DeadlineExceeded) {
 		if r.AgeMS != nil { // the kernel knows it better than a short look
 			silence = time.Duration(*r.AgeMS) * time.Millisecond
 			if silence < beatingLimit {

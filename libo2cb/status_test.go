@@ -246,6 +246,24 @@ func TestReadBeatingSilentDisk(t *testing.T) {
 	}
 }
 
+// Node 2 is dead, so the limit ends the watch. Only a read that is pending for long is a danger.
+func TestReadBeatingCutShort(t *testing.T) {
+	const answer = `n=$((n + 1)); echo '{"slots": [{"Number": 1, "Node": 1, "Generation": 7, "Valid": true, "Sequence": '$n'}, {"Number": 2, "Node": 2, "Generation": 8, "Valid": true}]}'`
+	scripts := map[string]string{
+		"healthy":     "sleep 3; while read question; do " + answer + "; done",
+		"one reading": "sleep 5; read question; " + answer + "; exec sleep 60",
+		"hangs":       "read question; " + answer + "; exec sleep 60",
+	}
+	status := &ClusterStatus{Nodes: []NodeStatus{{Number: 1}, {Number: 2}},
+		Regions: []RegionStatus{{Device: "healthy"}, {Device: "one reading"}, {Device: "hangs"}}}
+	ReadBeating(t.Context(), status, func(device, _ string) (*exec.Cmd, error) { return exec.Command("sh", "-c", scripts[device]), nil })
+	for i, want := range [][]int{{1}, nil, nil} {
+		if r := status.Regions[i]; !reflect.DeepEqual(r.Beating, want) || strings.Contains(r.Problem, "has not answered") != (r.Device == "hangs") {
+			t.Errorf("%s: beating %v, want %v; problem %q", r.Device, r.Beating, want, r.Problem)
+		}
+	}
+}
+
 // TestReadBeatingBusyDisk: a short look does not take a busy disk for a broken one where the kernel knows when
 // this node has written last.
 func TestReadBeatingBusyDisk(t *testing.T) {

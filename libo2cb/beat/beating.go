@@ -30,7 +30,10 @@ const (
 // ctx.Err() or an error of [BlockReader.Read]. The child is told to exit in any case.
 func Beating(ctx context.Context, child *exec.Cmd) ([]int, error) {
 	seen, err := Look(ctx, child)
-	return seen.Beating, err
+	if err != nil {
+		return nil, err
+	}
+	return seen.Beating, nil
 }
 
 // Seen is the result of Look.
@@ -42,9 +45,10 @@ type Seen struct {
 	Late []int
 	// OtherSectors are the nodes with a recent heartbeat in blocks of another size.
 	OtherSectors []Intruder
+	At           time.Time // when the last read completed; zero if none did
 }
 
-// Look is like Beating, but also returns the nodes that may be alive.
+// Look is like Beating, but also returns the nodes that may be alive. With an error it returns the readings so far.
 func Look(ctx context.Context, child *exec.Cmd) (Seen, error) {
 	reader, err := StartBlockReader(child)
 	if err != nil {
@@ -63,25 +67,26 @@ func Fresh(s volume.Slot, now time.Time) bool {
 // watchBlocks reads until each running heartbeat has changed, at least twice and at most for watchTime.
 func watchBlocks(ctx context.Context, read func(context.Context) (Reading, error)) (Seen, error) {
 	var region liveness.Region
-	var others []Intruder
+	var seen Seen
 	for first := (time.Time{}); ; {
 		now, err := read(ctx)
 		if err != nil {
-			return Seen{}, err
+			return seen, err
 		}
 		region.Observe(-1, now.Slots, now.At, now.At)
-		first, others = cmp.Or(first, now.At), append(others, now.OtherSectors...)
-		if nodes, all := writersSince(&region, first); all && now.At.After(first) || now.At.Sub(first) >= watchTime {
-			seen := Seen{Beating: nodes, OtherSectors: others}
-			for _, s := range now.Slots {
-				if !slices.Contains(nodes, s.Number) && Fresh(s, now.At) {
-					seen.Late = append(seen.Late, s.Number)
-				}
+		first = cmp.Or(first, now.At)
+		nodes, all := writersSince(&region, first)
+		seen = Seen{Beating: nodes, OtherSectors: append(seen.OtherSectors, now.OtherSectors...), At: now.At}
+		for _, s := range now.Slots {
+			if !slices.Contains(nodes, s.Number) && Fresh(s, now.At) {
+				seen.Late = append(seen.Late, s.Number)
 			}
+		}
+		if all && now.At.After(first) || now.At.Sub(first) >= watchTime {
 			return seen, nil
 		}
 		if patience.Sleep(ctx, watchPause) != nil {
-			return Seen{}, ctx.Err()
+			return seen, ctx.Err()
 		}
 	}
 }
