@@ -45,6 +45,8 @@ type VolumeStatus struct {
 	WriteProtected bool `json:"write_protected,omitempty"`
 	// MountsWhen is the event that a late mount waits for, such as "its disk arrives". Only root sees it.
 	MountsWhen string `json:"mounts_when,omitempty"`
+	// Mounting says that mount.ocfs2 is running for a volume that is not mounted yet.
+	Mounting bool `json:"mounting,omitempty"`
 	// Unflushed says that the volume is mounted without barrier=1 on a disk with a write cache. OCFS2 never
 	// flushes that cache, so a power cut of the disk can lose synced writes and damage the volume.
 	Unflushed bool `json:"unflushed,omitempty"`
@@ -104,7 +106,7 @@ func (m *Manager) volumes(elsewhere []stack.Mount) ([]VolumeStatus, error) {
 		case slices.ContainsFunc(elsewhere, func(e stack.Mount) bool { return e.Target == target }) && m.isSandboxed():
 		default:
 			missing[target] = true
-			found = append(found, VolumeStatus{Source: line.Source, Target: line.Target, State: VolumeNotMounted, InFstab: true,
+			found = append(found, VolumeStatus{Source: line.Source, Target: line.Target, State: VolumeNotMounted, InFstab: true, Mounting: m.isMounting(target),
 				Kernel: mountFailure(log(), d, line.OptionList()), MountsWhen: latemount.MountPoint{Root: m.root, Path: target}.WaitsFor()})
 		}
 	}
@@ -125,6 +127,19 @@ func (m *Manager) mountOf(table []procfs.Mount, target string, d disk) int {
 		}
 		want, have := m.udevProperty(d.number, "ID_FS_UUID"), m.udevProperty(t.Device, "ID_FS_UUID")
 		return want == have || want == "" || have == ""
+	})
+}
+
+// isMounting reports whether mount.ocfs2 is running for a mount point.
+func (m *Manager) isMounting(target string) bool {
+	proc := procfs.New(m.root)
+	pids, _ := proc.Pids()
+	return slices.ContainsFunc(pids, func(pid int) bool {
+		if !strings.HasPrefix(procfs.Command(proc.Process(pid)), "mount.ocfs2") { // reading another program's cmdline can block on a volume
+			return false
+		}
+		line, _ := os.ReadFile(proc.Process(pid) + "/cmdline")
+		return strings.Contains(string(line), "\x00"+target+"\x00")
 	})
 }
 

@@ -105,6 +105,21 @@ func TestVolumeStates(t *testing.T) {
 	}
 }
 
+func TestMounting(t *testing.T) {
+	for _, test := range []struct {
+		program, target string
+		want            bool
+	}{{"mount.ocfs2", "/data", true}, {"mount.ocfs2", "/data2", false}, {"ls", "/data", false}} {
+		files := machine()
+		files["etc/fstab"], files["proc/70/comm"] = "/dev/sdb /data/ ocfs2\n", test.program+"\n"
+		files["proc/70/cmdline"] = "/sbin/" + test.program + "\x00/dev/sdb\x00" + test.target + "\x00-o\x00rw\x00"
+		m, _ := manager(t, files, Options{})
+		if st, err := m.Status(t.Context()); err != nil || len(st.Volumes) != 1 || st.Volumes[0].Mounting != test.want {
+			t.Errorf("%+v: %+v, %v", test, st.Volumes, err)
+		}
+	}
+}
+
 // TestTwoDisks: the wrong volume on a mount point is noticed, and neither of two volumes is blamed for a checksum.
 func TestTwoDisks(t *testing.T) {
 	const (

@@ -69,6 +69,8 @@ func volumeResult(v libo2cb.VolumeStatus) Result {
 		if v.ReadOnly {
 			r.Found += " read-only"
 		}
+	case v.Mounting:
+		r.State, r.Found, r.Fix = Warning, r.Found+" is not mounted yet; a mount is in progress", "wait, because after a crash this can take two minutes; dmesg may have the reason"
 	case v.State == libo2cb.VolumeNotMounted:
 		r.State, r.Found, r.Fix = Warning, r.Found+" is in fstab, but is not mounted", "mount "+shellword.Quote(v.Target)+"; if that fails, o2cb_ctl doctor looks for the cause"
 		if v.MountsWhen != "" {
@@ -100,7 +102,7 @@ func (e *examination) volumes(ctx context.Context) []Result {
 	var checks sync.WaitGroup
 	for i, v := range e.status.Volumes {
 		results[i] = append([]Result{volumeResult(v)}, diskRisks(v)...)
-		if v.State == libo2cb.VolumeNotMounted {
+		if v.State == libo2cb.VolumeNotMounted && !v.Mounting {
 			checks.Go(func() {
 				e.adviseMount(ctx, v, &results[i][0])
 				results[i] = append(e.mountable(ctx, v), results[i]...)

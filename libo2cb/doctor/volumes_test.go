@@ -71,6 +71,7 @@ func TestMountAdvice(t *testing.T) {
 		expect("mkdir -p "+word+" && mount "+word, missing)
 		write(t, e.root, target+"/file", "")
 		expect("mount "+word, missing)
+		expect("wait, because after a crash this can take two minutes; dmesg may have the reason", libo2cb.VolumeStatus{Target: target, State: missing.State, Mounting: true})
 		expect("correct fstab, or type: umount "+word+" && mount "+word, missing, libo2cb.VolumeStatus{Target: target, State: libo2cb.VolumeOK})
 		expect("mount -o remount,rw "+word, libo2cb.VolumeStatus{Target: target, State: libo2cb.VolumeMountedReadOnly})
 		expect("mount /a/b", libo2cb.VolumeStatus{Target: "/a/b", State: missing.State}, libo2cb.VolumeStatus{Target: "/a", State: missing.State})
