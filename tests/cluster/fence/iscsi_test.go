@@ -32,6 +32,11 @@ func (s *site) serveISCSI(disks int) {
 			echo 1 > enable`, i, iqn, s.lab.Disk(i))
 	}
 	s.run(s.server, script)
+	s.Cleanup(func() {
+		if s.Failed() {
+			s.Logf("blocked tasks of the target: %s", s.server.BlockedTasks())
+		}
+	})
 	s.startInitiator(s.both...)
 }
 

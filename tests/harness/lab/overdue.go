@@ -24,6 +24,18 @@ for t in /proc/[0-9]*/task/*; do
 	if grep -qs '^State:.D' $t/status; then echo $t $(cat $t/comm; sed 's/.*>. //; s/+.*//' $t/stack); fi
 done`
 
+// BlockedTasks returns the stacks of the node's tasks that sleep uninterruptibly, for the report of a failure.
+func (n *Node) BlockedTasks() string {
+	if ask, err := n.Launch(Command{Args: []string{"sh", "-c", showBlocked}}); err == nil {
+		select {
+		case <-ask.done:
+			return "\n" + ask.Stdout()
+		case <-time.After(confession):
+		}
+	}
+	return "unknown, the guest does not answer"
+}
+
 // interrogate returns why an overdue command is ended, with what it says when
 // SIGQUIT asks it: a Go program prints its goroutines. What hangs in the kernel
 // cannot answer, so the error also has the stacks of the node's blocked tasks.
@@ -32,16 +44,9 @@ func (p *Process) interrogate(cause error) error {
 	if !errors.As(cause, &overdue) {
 		return cause
 	}
+	blocked := p.node.BlockedTasks()
 	ctx, cancel := context.WithTimeout(context.Background(), confession)
 	defer cancel()
-	blocked := "unknown, the guest does not answer"
-	if ask, err := p.node.Launch(Command{Args: []string{"sh", "-c", showBlocked}}); err == nil {
-		select {
-		case <-ask.done:
-			blocked = "\n" + ask.Stdout()
-		case <-ctx.Done():
-		}
-	}
 	p.Kill(syscall.SIGQUIT)
 	select {
 	case <-p.done:
