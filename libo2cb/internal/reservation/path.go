@@ -159,12 +159,19 @@ func (p kernelPath) reserve(key uint64) error {
 
 func (p kernelPath) preempt(own, other uint64) error {
 	request := &twoKeys{old: own, new: other, first: allRegistrants}
+	if isLIO(p.sysfs) {
+		return p.change(iocPreempt, unsafe.Pointer(request))
+	}
 	err := p.change(iocPreemptAbort, unsafe.Pointer(request))
 	if err != nil && !errors.Is(err, ErrConflict) { // some cloud disks cannot abort
 		err = p.change(iocPreempt, unsafe.Pointer(request))
 	}
 	return err
 }
+
+// isLIO reports whether a disk belongs to the Linux SCSI target. Its "preempt and abort" aborts the commands of all
+// machines or of none, and can hang the caller's connection until the target reboots (docs/kernel-faults.md, fault 19).
+func isLIO(d blockdev.Device) bool { return d.Attribute("device/vendor") == "LIO-ORG" }
 
 func (p kernelPath) clear(key uint64) error {
 	return p.change(iocClear, unsafe.Pointer(&oneKey{key: key}))

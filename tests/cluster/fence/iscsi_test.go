@@ -23,13 +23,20 @@ func (s *site) serveISCSI(disks int) {
 		link=$(ip -o address show to ` + portals[0] + ` | awk '{ print $2 }')
 		for address in ` + strings.Join(portals[1:], " ") + `; do ip address add $address/24 dev $link; done`
 	for i := range disks {
+		device := s.lab.Disk(i)
+		if s.readDelay > 0 {
+			script += fmt.Sprintf(`
+				modprobe -a dm-mod dm-delay
+				dmsetup create slow%d --noudevsync --table "0 $(blockdev --getsz %s) delay %[2]s 0 %d %[2]s 0 0"; dmsetup mknodes`, i, device, s.readDelay.Milliseconds())
+			device = fmt.Sprint("/dev/mapper/slow", i)
+		}
 		script += fmt.Sprintf(`
 			cd /sys/kernel/config/target; disk=$PWD/core/iblock_0/disk%[1]d; mkdir -p $disk iscsi/%[2]s:disk%[1]d/tpgt_1
 			echo udev_path=%[3]s > $disk/control; echo 1 > $disk/enable; echo %[1]d1111111-2222-3333-4444-555555555555 > $disk/wwn/vpd_unit_serial
 			cd iscsi/%[2]s:disk%[1]d/tpgt_1; mkdir lun/lun_0 np/0.0.0.0:3260; ln -s $disk lun/lun_0/disk
 			echo 0 > attrib/authentication
 			for node in node0 node1 node2; do mkdir -p acls/%[2]s:$node/lun_0; ln -s $PWD/lun/lun_0 acls/%[2]s:$node/lun_0/disk; done
-			echo 1 > enable`, i, iqn, s.lab.Disk(i))
+			echo 1 > enable`, i, iqn, device)
 	}
 	s.run(s.server, script)
 	s.Cleanup(func() {

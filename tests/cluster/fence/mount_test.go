@@ -25,6 +25,23 @@ func TestClockStep(t *testing.T) {
 	s.expectMountFences(0, plainDisk, s.freezeBusyWriter())
 }
 
+// TestBusySurvivor fences the node that the Linux target regards as the holder of the reservation, while the survivor
+// has commands in progress. "Preempt and abort" would hang its connection (docs/kernel-faults.md, fault 19).
+func TestBusySurvivor(t *testing.T) {
+	rig.Soak(t)
+	t.Parallel()
+	s := newSite(t, lab.Disk("data", "64M"))
+	s.readDelay = 20 * time.Millisecond
+	s.serveISCSI(1)
+	s.protectISCSI()
+	s.run(s.a, "umount /srv") // node b becomes the holder
+	thaw := s.freezeBusyWriter()
+	for range 3 {
+		s.a.Start(lab.Command{Args: []string{"sh", "-c", "while :; do dd if=" + plainDisk + " of=/dev/null bs=4k iflag=direct status=none; done"}})
+	}
+	s.expectMountFences(0, plainDisk, thaw)
+}
+
 // freezeBusyWriter freezes node b while it overwrites a file in place, as a database does. Such a write needs
 // neither a lock nor the journal, so the node continues with it when it is thawed.
 func (s *site) freezeBusyWriter() (thaw func()) {

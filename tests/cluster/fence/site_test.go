@@ -30,6 +30,8 @@ type site struct {
 	usualTimeouts bool
 	// threshold replaces rig.DeadThreshold, unless it is 0.
 	threshold int
+	// readDelay is how long the disks of the iSCSI target take for a read.
+	readDelay time.Duration
 	// programs has the o2cb_ctl of each node that runs another version.
 	programs map[*lab.Node]string
 	// volumeStart has the offset of the volume whose heartbeats the test reads, for each disk with partitions.
