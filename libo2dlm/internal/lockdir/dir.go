@@ -29,12 +29,12 @@ import (
 // by path. After an unmount a path would lead to the plain directory under the mount point,
 // where a lock excludes no other node.
 type Dir struct {
-	FD      int
-	Threads *waitthread.Pool // runs blocking requests; nil in a plain directory, where every wait is interruptible
-	Shared  bool             // world-writable like /tmp, so lock files of other users are refused
-	Claims  *claim.Table     // nil in a plain directory, or if the claim file cannot be opened
-	NoTries bool             // a refused nonblocking request would hang, as with the stack pcmk
-	Refs    int              // guarded by Domain.mu; see Unref
+	FD        int
+	Threads   *waitthread.Pool // runs blocking requests; nil in a plain directory, where every wait is interruptible
+	Shared    bool             // world-writable like /tmp, so lock files of other users are refused
+	Claims    *claim.Table     // nil in a plain directory, or if the claim file cannot be opened
+	MustQueue bool             // a refused nonblocking request would hang, as with the stack pcmk
+	Refs      int              // guarded by Domain.mu; see Unref
 }
 
 // New returns a Dir with one reference. It takes ownership of fd, which [Open] has returned,
@@ -235,7 +235,7 @@ func (dir *Dir) Unlink(name string, level lockfd.Mode) error {
 	if dir.Threads == nil {
 		return unlinkPlain(dir, name)
 	}
-	if !dir.NoTries {
+	if !dir.MustQueue {
 		if err := checkUnused(dir, name, level); err != nil {
 			return unlinkError(err)
 		}
