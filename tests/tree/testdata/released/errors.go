@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from e525375 by make baseline; DO NOT EDIT.
+// Code generated from 2d6f76d by make baseline; DO NOT EDIT.
 
 package released
 
@@ -61,6 +61,7 @@ func _(err error) {
 	case *libo2cb.TimingElsewhereError:
 	case *libo2cb.UnknownClusterError:
 	case *libo2cb.UnknownNodeError:
+	case *clinit.StrandedError:
 	case *clinit.SupersededError:
 	case *clinit.TableError:
 	case *clinit.UnknownGroupError:

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from e525375 by make baseline; DO NOT EDIT.
+// Code generated from 2d6f76d by make baseline; DO NOT EDIT.
 
 package released
 
@@ -40,14 +40,35 @@ var _ = func(v *build.Config) (*string, build.Config) {
 var _ = func(v *build.Config) (*string, build.Config) {
 	return &v.FenceAfter, build.Config{FenceAfter: v.FenceAfter}
 }
+var _ = func(v *build.Config) (*string, build.Config) {
+	return &v.FenceRestart, build.Config{FenceRestart: v.FenceRestart}
+}
+var _ = func(v *build.Config) (*string, build.Config) {
+	return &v.WatchdogFencing, build.Config{WatchdogFencing: v.WatchdogFencing}
+}
+var _ = func(v *build.Config) (*string, build.Config) { return &v.Notify, build.Config{Notify: v.Notify} }
 var _ = func(v *build.Config) (**fencefile.Folder, build.Config) {
 	return &v.Fence, build.Config{Fence: v.Fence}
+}
+var _ = func(v *build.Config) (**map[string]struct {
+	Text   []byte
+	Access build.Access
+}, build.Config) { return &v.NFS, build.Config{NFS: v.NFS} }
+var _ = func(v *build.Config) (**map[string][]byte, build.Config) {
+	return &v.Guests, build.Config{Guests: v.Guests}
 }
 var _ = func(v *build.Config) (*bool, build.Config) { return &v.Manual, build.Config{Manual: v.Manual} }
 var _ = func(v *build.Config) func(table []string, known []string) { return v.Add }
 var _ = func(v build.Config) func() conf.Findings { return v.Check }
+var _ = func(v build.Config) func(root string) (findings conf.Findings) { return v.CheckDefinitions }
+var _ = func(v build.Config) func() map[string][]byte { return v.Definitions }
 var _ = func(v build.Config) func(other build.Config, node string) []build.Difference { return v.Differences }
 var _ = func(v build.Config) func() ([]cluster.Node, error) { return v.Nodes }
+var _ = func(v build.Config) func() bool { return v.Notifies }
+var _ = func(v build.Config) func() map[string]string { return v.Packages }
+var _ = func(v *build.Config) func(root string) error { return v.ReadDefinitions }
+var _ = func(v *build.Config) func(root string) error { return v.ReadPackages }
+var _ = func(v *build.Config) func(name string, text string, access build.Access) { return v.SetPackage }
 var _ = func(v build.Config) func(ctx context.Context, root string) (archive string, err error) {
 	return v.Write
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from e525375 by make baseline; DO NOT EDIT.
+// Code generated from 2d6f76d by make baseline; DO NOT EDIT.
 
 package released
 
@@ -65,6 +65,10 @@ const _ cluster.Code = cltab.CodeAgent
 
 var _ = map[bool]string{false: `another value`, cltab.CodeAgent == "cltab-agent": `released`}
 
+const _ cluster.Code = cltab.CodeBoot
+
+var _ = map[bool]string{false: `another value`, cltab.CodeBoot == "cltab-boot": `released`}
+
 const _ cluster.Code = cltab.CodeComment
 
 var _ = map[bool]string{false: `another value`, cltab.CodeComment == "cltab-comment": `released`}
@@ -81,6 +85,10 @@ const _ cluster.Code = cltab.CodeEscapes
 
 var _ = map[bool]string{false: `another value`, cltab.CodeEscapes == "cltab-escapes": `released`}
 
+const _ cluster.Code = cltab.CodeEverywhere
+
+var _ = map[bool]string{false: `another value`, cltab.CodeEverywhere == "cltab-everywhere": `released`}
+
 const _ cluster.Code = cltab.CodeFields
 
 var _ = map[bool]string{false: `another value`, cltab.CodeFields == "cltab-fields": `released`}
@@ -92,6 +100,14 @@ var _ = map[bool]string{false: `another value`, cltab.CodeGuest == "cltab-guest"
 const _ cluster.Code = cltab.CodeLevels
 
 var _ = map[bool]string{false: `another value`, cltab.CodeLevels == "cltab-levels": `released`}
+
+const _ cluster.Code = cltab.CodeLoneLevel
+
+var _ = map[bool]string{false: `another value`, cltab.CodeLoneLevel == "cltab-lone-level": `released`}
+
+const _ cluster.Code = cltab.CodeMissing
+
+var _ = map[bool]string{false: `another value`, cltab.CodeMissing == "cltab-missing": `released`}
 
 const _ cluster.Code = cltab.CodeMode
 
@@ -112,6 +128,10 @@ var _ = map[bool]string{false: `another value`, cltab.CodeNames == "cltab-names"
 const _ cluster.Code = cltab.CodeOwned
 
 var _ = map[bool]string{false: `another value`, cltab.CodeOwned == "cltab-owned": `released`}
+
+const _ cluster.Code = cltab.CodePlacement
+
+var _ = map[bool]string{false: `another value`, cltab.CodePlacement == "cltab-placement": `released`}
 
 const _ cluster.Code = cltab.CodeSetting
 
@@ -158,6 +178,8 @@ var _ = func(v *cltab.Guest) (*time.Duration, cltab.Guest) {
 var _ = func(v *cltab.Guest) (*time.Duration, cltab.Guest) {
 	return &v.MigrateTimeout, cltab.Guest{MigrateTimeout: v.MigrateTimeout}
 }
+var _ = func(v *cltab.Guest) (*string, cltab.Guest) { return &v.Proposed, cltab.Guest{Proposed: v.Proposed} }
+var _ = func(v cltab.Guest) func() bool { return v.Copied }
 
 const _ ownstring = cltab.GuestCheck
 
@@ -204,11 +226,14 @@ var _ = func(v *cltab.Line) (*bool, cltab.Line) { return &v.UnitTime, cltab.Line
 var _ = func(v *cltab.Line) (*bool, cltab.Line) { return &v.StopMain, cltab.Line{StopMain: v.StopMain} }
 var _ = func(v *cltab.Line) (*cltab.Watch, cltab.Line) { return &v.Watch, cltab.Line{Watch: v.Watch} }
 var _ = func(v *cltab.Line) (*cltab.Guest, cltab.Line) { return &v.Guest, cltab.Line{Guest: v.Guest} }
+var _ = func(v cltab.Line) func() (prefix string, link string) { return v.Address }
 var _ = func(v cltab.Line) func() string { return v.Agent }
 var _ = func(v cltab.Line) func() bool { return v.Generated }
 var _ = func(v cltab.Line) func() string { return v.GuestAction }
 var _ = func(v cltab.Line) func(node string) cltab.Line { return v.Migration }
+var _ = func(v cltab.Line) func() string { return v.MountPoint }
 var _ = func(v cltab.Line) func() []string { return v.Own }
+var _ = func(v cltab.Line) func() string { return v.Program }
 var _ = func(v cltab.Line) func(other cltab.Line) bool { return v.Same }
 var _ = func(v cltab.Line) func() string { return v.String }
 var _ = func(v cltab.Line) func() string { return v.Unit }
@@ -217,6 +242,9 @@ var _ func(path string) (*cltab.Table, conf.Findings, error) = cltab.Load
 const _ ownint = cltab.MaxRestarts
 const _ ownint = cltab.MaxSize
 const _ cltab.Mode = ``
+
+var _ func(lines []cltab.Line) bool = cltab.NeedsAllVolumes
+
 const _ cltab.Mode = cltab.Off
 
 var _ = map[bool]string{false: `another value`, cltab.Off == "off": `released`}
@@ -247,6 +275,10 @@ var _ = func(v *cltab.Restarts) (*int, cltab.Restarts) { return &v.Count, cltab.
 var _ = func(v *cltab.Restarts) (*time.Duration, cltab.Restarts) {
 	return &v.Within, cltab.Restarts{Within: v.Within}
 }
+
+const _ ownstring = cltab.ServiceLevel
+
+var _ = map[bool]string{false: `another value`, cltab.ServiceLevel == "run": `released`}
 var _ cltab.Table
 var _ = func(v *cltab.Table) (*[]cltab.Line, cltab.Table) { return &v.Lines, cltab.Table{Lines: v.Lines} }
 var _ = func(v *cltab.Table) (*string, cltab.Table) { return &v.Socket, cltab.Table{Socket: v.Socket} }
@@ -254,22 +286,37 @@ var _ = func(v *cltab.Table) (*string, cltab.Table) { return &v.Clstat, cltab.Ta
 var _ = func(v *cltab.Table) (*string, cltab.Table) { return &v.Log, cltab.Table{Log: v.Log} }
 var _ = func(v *cltab.Table) (*string, cltab.Table) { return &v.Hook, cltab.Table{Hook: v.Hook} }
 var _ = func(v *cltab.Table) (*map[string]string, cltab.Table) { return &v.Boot, cltab.Table{Boot: v.Boot} }
+var _ = func(v *cltab.Table) (*[]string, cltab.Table) { return &v.Services, cltab.Table{Services: v.Services} }
 var _ = func(v *cltab.Table) (*[]string, cltab.Table) { return &v.Cluster, cltab.Table{Cluster: v.Cluster} }
+var _ = func(v *cltab.Table) (*[]string, cltab.Table) { return &v.Local, cltab.Table{Local: v.Local} }
+var _ = func(v *cltab.Table) (*conf.Findings, cltab.Table) { return &v.Ignored, cltab.Table{Ignored: v.Ignored} }
 var _ = func(v *cltab.Table) func(group string) []string { return v.After }
 var _ = func(v *cltab.Table) func(nodes []netip.Addr) conf.Findings { return v.CheckAddresses }
 var _ = func(v *cltab.Table) func(nodes []string, interfaces []string) conf.Findings { return v.CheckNames }
+var _ = func(v *cltab.Table) func() []cltab.Line { return v.CopiedGuests }
 var _ = func(v *cltab.Table) func(group string) []string { return v.Followers }
 var _ = func(v *cltab.Table) func(name string) []cltab.Line { return v.Group }
 var _ = func(v *cltab.Table) func() []string { return v.Groups }
+var _ = func(v *cltab.Table) func(l cltab.Line) bool { return v.Named }
 var _ = func(v *cltab.Table) func() bool { return v.Ordered }
 var _ = func(v *cltab.Table) func(group string) cltab.Policy { return v.Policy }
 var _ = func(v *cltab.Table) func(group string) cltab.Restarts { return v.Restarts }
+var _ = func(v *cltab.Table) func(name string) (pos conf.Pos) { return v.Setting }
 var _ = func(v *cltab.Table) func() string { return v.String }
+var _ = func(v *cltab.Table) func() int { return v.Syntax }
 var _ = func(v *cltab.Table) func(group string) string { return v.Unclear }
 
 const _ cltab.Mode = cltab.Test
 
 var _ = map[bool]string{false: `another value`, cltab.Test == "test": `released`}
+
+const _ ownstring = cltab.VolumesProgram
+
+var _ = map[bool]string{false: `another value`, cltab.VolumesProgram == "clinit-volumes": `released`}
+
+const _ ownstring = cltab.VolumesTag
+
+var _ = map[bool]string{false: `another value`, cltab.VolumesTag == "volumes:fstab": `released`}
 
 const _ cltab.Mode = cltab.Wait
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from e525375 by make baseline; DO NOT EDIT.
+// Code generated from 2d6f76d by make baseline; DO NOT EDIT.
 
 package released
 
@@ -35,6 +35,7 @@ var _ = func(v *group.Check) (*bool, group.Check) { return &v.Passed, group.Chec
 var _ = func(v *group.Check) (*bool, group.Check) { return &v.New, group.Check{New: v.New} }
 var _ = func(v *group.Check) (*int, group.Check) { return &v.Fails, group.Check{Fails: v.Fails} }
 var _ = func(v *group.Check) (*int, group.Check) { return &v.Excused, group.Check{Excused: v.Excused} }
+var _ = func(v *group.Check) (*time.Time, group.Check) { return &v.Overload, group.Check{Overload: v.Overload} }
 var _ = func(v *group.Check) (*time.Time, group.Check) { return &v.Last, group.Check{Last: v.Last} }
 var _ = func(v *group.Check) (*string, group.Check) { return &v.Said, group.Check{Said: v.Said} }
 
@@ -79,6 +80,7 @@ var _ = func(v *group.Group) (*bool, group.Group) { return &v.Strict, group.Grou
 var _ = func(v *group.Group) (*bool, group.Group) { return &v.Used, group.Group{Used: v.Used} }
 var _ = func(v *group.Group) (*string, group.Group) { return &v.Failed, group.Group{Failed: v.Failed} }
 var _ = func(v *group.Group) (*[]cltab.Line, group.Group) { return &v.Last, group.Group{Last: v.Last} }
+var _ = func(v *group.Group) (*bool, group.Group) { return &v.Frozen, group.Group{Frozen: v.Frozen} }
 var _ = func(v *group.Group) (*string, group.Group) { return &v.Back, group.Group{Back: v.Back} }
 var _ = func(v *group.Group) (*[]time.Time, group.Group) {
 	return &v.Restarts, group.Group{Restarts: v.Restarts}
@@ -110,6 +112,7 @@ var _ = func(v *group.Group) func() time.Time { return v.Due }
 var _ = func(v *group.Group) func(id uint64, now time.Time) { return v.Emptied }
 var _ = func(v *group.Group) func(id uint64, status int, left bool, now time.Time) { return v.Ended }
 var _ = func(v *group.Group) func(id uint64, status int, left bool) string { return v.Escapes }
+var _ = func(v *group.Group) func(lines []cltab.Line, now time.Time) { return v.Follow }
 var _ = func(v *group.Group) func(id uint64, there bool) bool { return v.Found }
 var _ = func(v *group.Group) func(now time.Time) { return v.Halt }
 var _ = func(v *group.Group) func(o group.Order) bool { return v.Heeds }
@@ -124,18 +127,22 @@ var _ = func(v *group.Group) func(to string, now time.Time) { return v.Migrate }
 var _ = func(v *group.Group) func() []cltab.Line { return v.Misplaced }
 var _ = func(v *group.Group) func() string { return v.Missing }
 var _ = func(v *group.Group) func() bool { return v.Over }
+var _ = func(v *group.Group) func(lines []cltab.Line, now time.Time) (stops []cltab.Line, starts []cltab.Line) {
+	return v.Preview
+}
 var _ = func(v *group.Group) func(now time.Time) (repaired bool) { return v.Repair }
 var _ = func(v *group.Group) func(lines []cltab.Line, now time.Time) { return v.Reread }
 var _ = func(v *group.Group) func(back string, now time.Time) { return v.Restart }
 var _ = func(v *group.Group) func(within time.Duration, now time.Time) int { return v.Restarted }
 var _ = func(v *group.Group) func(lines []cltab.Line, ids func() uint64) { return v.Resume }
 var _ = func(v *group.Group) func(id uint64, text string) { return v.Said }
+var _ = func(v *group.Group) func(overloaded func() bool) { return v.SetOverloaded }
 var _ = func(v *group.Group) func(stalls bool, now time.Time) { return v.Stall }
 var _ = func(v *group.Group) func(id uint64, now time.Time) { return v.Started }
 var _ = func(v *group.Group) func() time.Time { return v.Starts }
 var _ = func(v *group.Group) func(id uint64, now time.Time) { return v.Stays }
 var _ = func(v *group.Group) func(now time.Time) { return v.StopAgain }
-var _ = func(v *group.Group) func(id uint64, is bool) { return v.Stopped }
+var _ = func(v *group.Group) func(id uint64, stopped bool) { return v.Stopped }
 var _ = func(v *group.Group) func(now time.Time) { return v.Tick }
 var _ = func(v *group.Group) func() string { return v.Trouble }
 var _ = func(v *group.Group) func(text []byte) error { return v.UnmarshalJSON }
@@ -175,6 +182,7 @@ var _ group.Order
 var _ = func(v *group.Order) (*string, group.Order) { return &v.First, group.Order{First: v.First} }
 var _ = func(v *group.Order) (*bool, group.Order) { return &v.Gone, group.Order{Gone: v.Gone} }
 var _ = func(v *group.Order) (*string, group.Order) { return &v.Follower, group.Order{Follower: v.Follower} }
+var _ = func(v *group.Order) (*bool, group.Order) { return &v.Runs, group.Order{Runs: v.Runs} }
 
 const _ group.State = group.Passed
 
@@ -251,6 +259,7 @@ var _ = func(v *group.View) (*string, group.View) { return &v.Ill, group.View{Il
 var _ = func(v *group.View) (*bool, group.View) { return &v.Worked, group.View{Worked: v.Worked} }
 var _ = func(v *group.View) (*bool, group.View) { return &v.Used, group.View{Used: v.Used} }
 var _ = func(v *group.View) (*bool, group.View) { return &v.Stuck, group.View{Stuck: v.Stuck} }
+var _ = func(v *group.View) (*bool, group.View) { return &v.Frozen, group.View{Frozen: v.Frozen} }
 var _ = func(v *group.View) (*group.Migration, group.View) {
 	return &v.Migration, group.View{Migration: v.Migration}
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from e525375 by make baseline; DO NOT EDIT.
+// Code generated from 2d6f76d by make baseline; DO NOT EDIT.
 
 package released
 
@@ -17,6 +17,9 @@ var _ = func(v *process.Command) (*[]string, process.Command) { return &v.Own, p
 var _ = func(v *process.Command) (*bool, process.Command) { return &v.Hold, process.Command{Hold: v.Hold} }
 var _ = func(v *process.Command) (*bool, process.Command) { return &v.Again, process.Command{Again: v.Again} }
 var _ = func(v *process.Command) (*bool, process.Command) { return &v.Listen, process.Command{Listen: v.Listen} }
+var _ = func(v *process.Command) (*bool, process.Command) {
+	return &v.Explain, process.Command{Explain: v.Explain}
+}
 var _ = func(v *process.Command) (*process.Output, process.Command) {
 	return &v.Output, process.Command{Output: v.Output}
 }
@@ -60,6 +63,7 @@ var _ process.Place
 var _ = func(v *process.Place) (*string, process.Place) { return &v.Cgroup, process.Place{Cgroup: v.Cgroup} }
 var _ = func(v *process.Place) func(id process.ID, again bool, events process.Events) { return v.Adopt }
 var _ = func(v *process.Place) func(id process.ID) { return v.Forget }
+var _ = func(v *process.Place) func(c process.Command, events process.Events) { return v.Resume }
 var _ = func(v *process.Place) func(id process.ID) bool { return v.Runs }
 var _ = func(v *process.Place) func(id process.ID, signal unix.Signal, mainOnly bool, events process.Events) {
 	return v.Signal

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from e525375 by make baseline; DO NOT EDIT.
+// Code generated from 2d6f76d by make baseline; DO NOT EDIT.
 
 package released
 
@@ -15,9 +15,12 @@ import (
 	"time"
 )
 
+var _ func(ctx context.Context, l cltab.Line) bool = clinit.AgentActive
+var _ func(ctx context.Context, table *cltab.Table) conf.Findings = clinit.Check
 var _ func(ctx context.Context, table *cltab.Table) conf.Findings = clinit.CheckAgents
 var _ func(table *cltab.Table) conf.Findings = clinit.CheckGuests
 var _ func(table *cltab.Table) conf.Findings = clinit.CheckNames
+var _ func(ctx context.Context, table string, packages map[string]string, checked conf.Findings) map[string]clinit.Obstacle = clinit.CheckStandby
 
 const _ group.State = clinit.Checking
 
@@ -31,23 +34,37 @@ var _ = func(v *clinit.Client) (*func(text string), clinit.Client) {
 }
 var _ = func(v *clinit.Client) func(ctx context.Context, group string) error { return v.Clear }
 var _ = func(v *clinit.Client) func(ctx context.Context, node string) error { return v.Drain }
+var _ = func(v *clinit.Client) func(ctx context.Context, node string) error { return v.DrainSafely }
 var _ = func(v *clinit.Client) func(ctx context.Context, node string) error { return v.Drained }
 var _ = func(v *clinit.Client) func(ctx context.Context) error { return v.Form }
 var _ = func(v *clinit.Client) func(ctx context.Context, group string) error { return v.Freeze }
+var _ = func(v *clinit.Client) func(ctx context.Context, node string) (groups []string, err error) {
+	return v.FreezeAll
+}
 var _ = func(v *clinit.Client) func(ctx context.Context) error { return v.Gone }
 var _ = func(v *clinit.Client) func(ctx context.Context) error { return v.Halt }
 var _ = func(v *clinit.Client) func(ctx context.Context, group string) error { return v.Move }
+var _ = func(v *clinit.Client) func(ctx context.Context, group string, to string) error { return v.MoveAndWait }
 var _ = func(v *clinit.Client) func(ctx context.Context, group string, node string) error { return v.MoveTo }
 var _ = func(v *clinit.Client) func(ctx context.Context, group string, from string) (node string, state clinit.State, err error) {
 	return v.Moved
 }
+var _ = func(v *clinit.Client) func(ctx context.Context) (clinit.Report, error) { return v.Poll }
 var _ = func(v *clinit.Client) func(ctx context.Context) (clinit.Report, error) { return v.Report }
 var _ = func(v *clinit.Client) func(ctx context.Context) error { return v.Reread }
 var _ = func(v *clinit.Client) func(ctx context.Context) error { return v.Shutdown }
+var _ = func(v *clinit.Client) func(ctx context.Context) error { return v.ShutdownExceptFrozen }
 var _ = func(v *clinit.Client) func(ctx context.Context) error { return v.Stopped }
 var _ = func(v *clinit.Client) func(ctx context.Context, group string, level string) error { return v.Tell }
 var _ = func(v *clinit.Client) func(ctx context.Context, group string) error { return v.Thaw }
+var _ = func(v *clinit.Client) func(ctx context.Context, node string) (groups []string, err error) {
+	return v.ThawAll
+}
+var _ = func(v *clinit.Client) func(ctx context.Context, node string) (groups []string, err error) {
+	return v.TryDrain
+}
 var _ = func(v *clinit.Client) func(ctx context.Context, node string) error { return v.Undrain }
+var _ = func(v *clinit.Client) func(ctx context.Context, node string) error { return v.UndrainBack }
 var _ = func(v *clinit.Client) func(ctx context.Context, group string, level string) (clinit.State, error) {
 	return v.Wait
 }
@@ -75,6 +92,24 @@ var _ = func(v *clinit.ClusterReport) (*string, clinit.ClusterReport) {
 }
 var _ = func(v *clinit.ClusterReport) (*string, clinit.ClusterReport) {
 	return &v.Why, clinit.ClusterReport{Why: v.Why}
+}
+var _ = func(v *clinit.ClusterReport) (*[]string, clinit.ClusterReport) {
+	return &v.Standby, clinit.ClusterReport{Standby: v.Standby}
+}
+var _ = func(v *clinit.ClusterReport) (*bool, clinit.ClusterReport) {
+	return &v.Limited, clinit.ClusterReport{Limited: v.Limited}
+}
+var _ = func(v *clinit.ClusterReport) (*[]clinit.Obstacle, clinit.ClusterReport) {
+	return &v.Obstacles, clinit.ClusterReport{Obstacles: v.Obstacles}
+}
+var _ = func(v *clinit.ClusterReport) (**clinit.Failover, clinit.ClusterReport) {
+	return &v.Failover, clinit.ClusterReport{Failover: v.Failover}
+}
+var _ = func(v *clinit.ClusterReport) (*[]string, clinit.ClusterReport) {
+	return &v.Problems, clinit.ClusterReport{Problems: v.Problems}
+}
+var _ = func(v *clinit.ClusterReport) (*bool, clinit.ClusterReport) {
+	return &v.Down, clinit.ClusterReport{Down: v.Down}
 }
 var _ clinit.Config
 var _ = func(v *clinit.Config) (*string, clinit.Config) { return &v.Table, clinit.Config{Table: v.Table} }
@@ -107,9 +142,11 @@ var _ = map[bool]string{false: `another value`, clinit.Done == "DONE": `released
 const _ clinit.Health = clinit.Down
 
 var _ func(c clinit.Config) error = clinit.End
+var _ func(c clinit.Config) error = clinit.EndExceptFrozen
 var _ *error = &clinit.ErrHalting
 var _ *error = &clinit.ErrLeave
 var _ *error = &clinit.ErrNoDaemon
+var _ *error = &clinit.ErrNotMoved
 var _ *error = &clinit.ErrRunning
 var _ *error = &clinit.ErrStuck
 var _ clinit.Event
@@ -119,6 +156,10 @@ var _ = func(v *clinit.Event) (*string, clinit.Event) { return &v.What, clinit.E
 const _ group.State = clinit.Failed
 
 var _ = map[bool]string{false: `another value`, clinit.Failed == "FAILED": `released`}
+var _ clinit.Failover
+var _ = func(v *clinit.Failover) (*string, clinit.Failover) { return &v.From, clinit.Failover{From: v.From} }
+var _ = func(v *clinit.Failover) (*string, clinit.Failover) { return &v.Why, clinit.Failover{Why: v.Why} }
+var _ = func(v *clinit.Failover) (*time.Time, clinit.Failover) { return &v.Time, clinit.Failover{Time: v.Time} }
 var _ clinit.GroupReport
 var _ = func(v *clinit.GroupReport) (*clinit.GroupStatus, clinit.GroupReport) {
 	return &v.GroupStatus, clinit.GroupReport{GroupStatus: v.GroupStatus}
@@ -147,6 +188,12 @@ var _ = func(v *clinit.GroupReport) (*int, clinit.GroupReport) {
 var _ = func(v *clinit.GroupReport) (*string, clinit.GroupReport) {
 	return &v.Cause, clinit.GroupReport{Cause: v.Cause}
 }
+var _ = func(v *clinit.GroupReport) (*[]string, clinit.GroupReport) {
+	return &v.Addresses, clinit.GroupReport{Addresses: v.Addresses}
+}
+var _ = func(v *clinit.GroupReport) (*bool, clinit.GroupReport) {
+	return &v.Frozen, clinit.GroupReport{Frozen: v.Frozen}
+}
 var _ = func(v *clinit.GroupReport) (*bool, clinit.GroupReport) {
 	return &v.Nowhere, clinit.GroupReport{Nowhere: v.Nowhere}
 }
@@ -154,6 +201,8 @@ var _ = func(v *clinit.GroupReport) (**clinit.ClusterReport, clinit.GroupReport)
 	return &v.Cluster, clinit.GroupReport{Cluster: v.Cluster}
 }
 var _ = func(v clinit.GroupReport) func() clinit.Health { return v.Health }
+var _ = func(v clinit.GroupReport) func() string { return v.Summary }
+var _ = func(v clinit.GroupReport) func() string { return v.Where }
 var _ = func(v clinit.GroupReport) func() []string { return v.Why }
 var _ clinit.GroupStatus
 var _ = func(v *clinit.GroupStatus) (*string, clinit.GroupStatus) {
@@ -176,6 +225,7 @@ var _ = func(v clinit.Health) func() string { return v.String }
 
 const _ clinit.Health = clinit.Healthy
 
+var _ func(c clinit.Config) []string = clinit.Kept
 var _ func() = clinit.Line
 var _ clinit.LineReport
 var _ = func(v *clinit.LineReport) (*string, clinit.LineReport) { return &v.Tag, clinit.LineReport{Tag: v.Tag} }
@@ -218,6 +268,9 @@ var _ = func(v *clinit.Membership) (*[]string, clinit.Membership) {
 	return &v.Missing, clinit.Membership{Missing: v.Missing}
 }
 var _ = func(v *clinit.Membership) (*[]string, clinit.Membership) {
+	return &v.Unused, clinit.Membership{Unused: v.Unused}
+}
+var _ = func(v *clinit.Membership) (*[]string, clinit.Membership) {
 	return &v.Drained, clinit.Membership{Drained: v.Drained}
 }
 var _ = func(v *clinit.Membership) (*[]string, clinit.Membership) {
@@ -245,18 +298,55 @@ var _ = func(v *clinit.NodeReport) (*[]string, clinit.NodeReport) {
 var _ = func(v *clinit.NodeReport) (*time.Time, clinit.NodeReport) {
 	return &v.Heard, clinit.NodeReport{Heard: v.Heard}
 }
+var _ = func(v *clinit.NodeReport) (*[]string, clinit.NodeReport) {
+	return &v.Volumes, clinit.NodeReport{Volumes: v.Volumes}
+}
+var _ clinit.Obstacle
+var _ = func(v *clinit.Obstacle) (*string, clinit.Obstacle) { return &v.Node, clinit.Obstacle{Node: v.Node} }
+var _ = func(v *clinit.Obstacle) (*string, clinit.Obstacle) { return &v.What, clinit.Obstacle{What: v.What} }
+var _ = func(v *clinit.Obstacle) (*string, clinit.Obstacle) { return &v.Fix, clinit.Obstacle{Fix: v.Fix} }
+var _ = func(v *clinit.Obstacle) (*bool, clinit.Obstacle) { return &v.Absent, clinit.Obstacle{Absent: v.Absent} }
+var _ = func(v *clinit.Obstacle) (*bool, clinit.Obstacle) { return &v.Left, clinit.Obstacle{Left: v.Left} }
 
 const _ group.State = clinit.Passed
 
 var _ = map[bool]string{false: `another value`, clinit.Passed == "PASSED": `released`}
+var _ clinit.Preview
+var _ = func(v *clinit.Preview) (*bool, clinit.Preview) { return &v.Running, clinit.Preview{Running: v.Running} }
+var _ = func(v *clinit.Preview) (*bool, clinit.Preview) { return &v.Changed, clinit.Preview{Changed: v.Changed} }
+var _ = func(v *clinit.Preview) (*[]string, clinit.Preview) {
+	return &v.Effects, clinit.Preview{Effects: v.Effects}
+}
+var _ = func(v *clinit.Preview) (*conf.Findings, clinit.Preview) {
+	return &v.Refused, clinit.Preview{Refused: v.Refused}
+}
+var _ = func(v *clinit.Preview) (*[]string, clinit.Preview) { return &v.Units, clinit.Preview{Units: v.Units} }
+var _ = func(v *clinit.Preview) (*[]string, clinit.Preview) { return &v.Left, clinit.Preview{Left: v.Left} }
+var _ func(c clinit.Config, text string) (p clinit.Preview, err error) = clinit.PreviewTable
+var _ clinit.Problem
+var _ = func(v *clinit.Problem) (*clinit.Health, clinit.Problem) {
+	return &v.Health, clinit.Problem{Health: v.Health}
+}
+var _ = func(v *clinit.Problem) (*string, clinit.Problem) { return &v.Text, clinit.Problem{Text: v.Text} }
+var _ = func(v *clinit.Problem) (*string, clinit.Problem) { return &v.Fix, clinit.Problem{Fix: v.Fix} }
+var _ = func(v *clinit.Problem) (*[]string, clinit.Problem) {
+	return &v.Groups, clinit.Problem{Groups: v.Groups}
+}
+var _ = func(v *clinit.Problem) (*string, clinit.Problem) { return &v.Absent, clinit.Problem{Absent: v.Absent} }
+var _ = func(v *clinit.Problem) (*bool, clinit.Problem) { return &v.Own, clinit.Problem{Own: v.Own} }
+var _ = func(v clinit.Problem) func() string { return v.String }
 var _ func(c clinit.Config) (clinit.Report, error) = clinit.ReadReport
 var _ func(path string) (clinit.Status, error) = clinit.ReadStatus
 var _ clinit.Report
 var _ = func(v *clinit.Report) (*int, clinit.Report) { return &v.Version, clinit.Report{Version: v.Version} }
+var _ = func(v *clinit.Report) (*int, clinit.Report) { return &v.Syntax, clinit.Report{Syntax: v.Syntax} }
 var _ = func(v *clinit.Report) (*time.Time, clinit.Report) { return &v.Time, clinit.Report{Time: v.Time} }
 var _ = func(v *clinit.Report) (*int, clinit.Report) { return &v.Pid, clinit.Report{Pid: v.Pid} }
 var _ = func(v *clinit.Report) (*string, clinit.Report) { return &v.Table, clinit.Report{Table: v.Table} }
 var _ = func(v *clinit.Report) (*conf.Findings, clinit.Report) { return &v.Wrong, clinit.Report{Wrong: v.Wrong} }
+var _ = func(v *clinit.Report) (*conf.Findings, clinit.Report) {
+	return &v.Warnings, clinit.Report{Warnings: v.Warnings}
+}
 var _ = func(v *clinit.Report) (*bool, clinit.Report) { return &v.Unread, clinit.Report{Unread: v.Unread} }
 var _ = func(v *clinit.Report) (*bool, clinit.Report) { return &v.Halting, clinit.Report{Halting: v.Halting} }
 var _ = func(v *clinit.Report) (**witness.Report, clinit.Report) {
@@ -277,7 +367,8 @@ var _ = func(v *clinit.Report) (*time.Duration, clinit.Report) {
 	return &v.Silent, clinit.Report{Silent: v.Silent}
 }
 var _ = func(v *clinit.Report) (*string, clinit.Report) { return &v.Full, clinit.Report{Full: v.Full} }
-var _ = func(v clinit.Report) func() (clinit.Health, []string) { return v.Health }
+var _ = func(v clinit.Report) func() (health clinit.Health, reasons []string) { return v.Health }
+var _ = func(v clinit.Report) func() []clinit.Problem { return v.Problems }
 var _ func(ctx context.Context, c clinit.Config) error = clinit.Run
 
 const _ group.State = clinit.Starting
@@ -296,6 +387,11 @@ var _ = func(v *clinit.Status) (*[]clinit.GroupStatus, clinit.Status) {
 const _ group.State = clinit.Stopping
 
 var _ = map[bool]string{false: `another value`, clinit.Stopping == "STOPPING": `released`}
+var _ clinit.StrandedError
+var _ = func(v *clinit.StrandedError) (*[]string, clinit.StrandedError) {
+	return &v.Reasons, clinit.StrandedError{Reasons: v.Reasons}
+}
+var _ = func(v *clinit.StrandedError) func() string { return v.Error }
 
 const _ group.State = clinit.Stuck
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from e525375 by make baseline; DO NOT EDIT.
+// Code generated from 2d6f76d by make baseline; DO NOT EDIT.
 
 package released
 
@@ -105,6 +105,9 @@ var _ = func(v *clnbd.Report) (*[]clnbd.Disk, clnbd.Report) { return &v.Disks, c
 var _ = func(v *clnbd.Report) (*[]clnbd.Server, clnbd.Report) {
 	return &v.Servers, clnbd.Report{Servers: v.Servers}
 }
+var _ = func(v *clnbd.Report) (*[]string, clnbd.Report) {
+	return &v.Untrusted, clnbd.Report{Untrusted: v.Untrusted}
+}
 var _ clnbd.Request
 var _ = func(v *clnbd.Request) (*string, clnbd.Request) { return &v.Do, clnbd.Request{Do: v.Do} }
 var _ = func(v *clnbd.Request) (*clnbd.Kind, clnbd.Request) { return &v.Kind, clnbd.Request{Kind: v.Kind} }
@@ -131,6 +134,11 @@ var _ = func(v *clnbd.Server) (*string, clnbd.Server) { return &v.Exposed, clnbd
 var _ = func(v *clnbd.Server) (*string, clnbd.Server) {
 	return &v.DiskError, clnbd.Server{DiskError: v.DiskError}
 }
+var _ = func(v *clnbd.Server) (*string, clnbd.Server) {
+	return &v.Untrusted, clnbd.Server{Untrusted: v.Untrusted}
+}
+var _ = func(v *clnbd.Server) (*bool, clnbd.Server) { return &v.Public, clnbd.Server{Public: v.Public} }
+var _ = func(v clnbd.Server) func() bool { return v.Unwell }
 
 const _ clnbd.Kind = clnbd.Servers
 

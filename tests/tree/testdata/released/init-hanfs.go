@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from e525375 by make baseline; DO NOT EDIT.
+// Code generated from 2d6f76d by make baseline; DO NOT EDIT.
 
 package released
 
@@ -16,6 +16,11 @@ var _ = func(v *hanfs.Package) func() error { return v.Check }
 var _ = func(v *hanfs.Package) func() error { return v.Clients }
 var _ = func(v *hanfs.Package) func(ctx context.Context) error { return v.Monitor }
 var _ = func(v *hanfs.Package) func() error { return v.Notify }
+var _ = func(v *hanfs.Package) func() (exportsChange bool, restart []string, err error) { return v.Preview }
+var _ = func(v *hanfs.Package) func(settings string) { return v.Propose }
+var _ = func(v *hanfs.Package) func() error { return v.Ready }
 var _ = func(v *hanfs.Package) func(force bool) error { return v.Start }
 var _ = func(v *hanfs.Package) func() bool { return v.Status }
 var _ = func(v *hanfs.Package) func() error { return v.Stop }
+var _ = func(v *hanfs.Package) func() (all []error) { return v.Untrusted }
+var _ = func(v *hanfs.Package) func() error { return v.Update }

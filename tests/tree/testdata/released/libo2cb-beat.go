@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from e525375 by make baseline; DO NOT EDIT.
+// Code generated from 2d6f76d by make baseline; DO NOT EDIT.
 
 package released
 
@@ -67,6 +67,9 @@ var _ func(device string, region string) (*beat.Blocks, error) = beat.OpenBlocks
 var _ beat.Reading
 var _ = func(v *beat.Reading) (*[]volume.Slot, beat.Reading) { return &v.Slots, beat.Reading{Slots: v.Slots} }
 var _ = func(v *beat.Reading) (*time.Time, beat.Reading) { return &v.At, beat.Reading{At: v.At} }
+var _ = func(v *beat.Reading) (*[]beat.Intruder, beat.Reading) {
+	return &v.OtherSectors, beat.Reading{OtherSectors: v.OtherSectors}
+}
 var _ beat.Running
 var _ = func(v *beat.Running) (*int, beat.Running) { return &v.Node, beat.Running{Node: v.Node} }
 var _ = func(v *beat.Running) (*time.Duration, beat.Running) {
@@ -85,6 +88,10 @@ var _ = func(v *beat.Running) (*time.Duration, beat.Running) {
 var _ beat.Seen
 var _ = func(v *beat.Seen) (*[]int, beat.Seen) { return &v.Beating, beat.Seen{Beating: v.Beating} }
 var _ = func(v *beat.Seen) (*[]int, beat.Seen) { return &v.Late, beat.Seen{Late: v.Late} }
+var _ = func(v *beat.Seen) (*[]beat.Intruder, beat.Seen) {
+	return &v.OtherSectors, beat.Seen{OtherSectors: v.OtherSectors}
+}
+var _ = func(v *beat.Seen) (*time.Time, beat.Seen) { return &v.At, beat.Seen{At: v.At} }
 var _ func(device string, region string, in io.Reader, out io.Writer) error = beat.ServeBlocks
 var _ beat.Snapshot
 var _ = func(v *beat.Snapshot) func(r io.ReaderAt, w beat.Watch) ([]beat.Intruder, error) { return v.Intruders }

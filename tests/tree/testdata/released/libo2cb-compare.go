@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from e525375 by make baseline; DO NOT EDIT.
+// Code generated from 2d6f76d by make baseline; DO NOT EDIT.
 
 package released
 
@@ -36,6 +36,7 @@ var _ = func(v *compare.Inquiry) (*compare.Options, compare.Inquiry) {
 var _ = func(v *compare.Inquiry) *string { return &v.Path }
 var _ = func(v *compare.Inquiry) *[]string { return &v.Args }
 var _ = func(v *compare.Inquiry) *time.Duration { return &v.Patience }
+var _ = func(v *compare.Inquiry) *bool { return &v.OnlyIfJoined }
 var _ = func(v *compare.Inquiry) *func(ctx context.Context, r cluster.Region) ([]volume.Slot, error) {
 	return &v.Blocks
 }
@@ -59,6 +60,9 @@ var _ = func(v *compare.Options) (*[]string, compare.Options) { return &v.Args, 
 var _ = func(v *compare.Options) (*time.Duration, compare.Options) {
 	return &v.Patience, compare.Options{Patience: v.Patience}
 }
+var _ = func(v *compare.Options) (*bool, compare.Options) {
+	return &v.OnlyIfJoined, compare.Options{OnlyIfJoined: v.OnlyIfJoined}
+}
 var _ = func(v *compare.Options) (*func(ctx context.Context, r cluster.Region) ([]volume.Slot, error), compare.Options) {
 	return &v.Blocks, compare.Options{Blocks: v.Blocks}
 }
@@ -70,6 +74,7 @@ var _ = func(v *compare.Peer) (*[]peers.Difference, compare.Peer) {
 	return &v.Differences, compare.Peer{Differences: v.Differences}
 }
 var _ = func(v *compare.Peer) (*string, compare.Peer) { return &v.Reason, compare.Peer{Reason: v.Reason} }
+var _ = func(v *compare.Peer) (*bool, compare.Peer) { return &v.TimedOut, compare.Peer{TimedOut: v.TimedOut} }
 var _ compare.Ports
 var _ = func(v *compare.Ports) (*int, compare.Ports) { return &v.Local, compare.Ports{Local: v.Local} }
 var _ = func(v *compare.Ports) (*int, compare.Ports) { return &v.Remote, compare.Ports{Remote: v.Remote} }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from e525375 by make baseline; DO NOT EDIT.
+// Code generated from 2d6f76d by make baseline; DO NOT EDIT.
 
 package released
 
@@ -33,6 +33,9 @@ var _ = func(v *doctor.Options) (*func(device string, region string) (*exec.Cmd,
 }
 var _ = func(v *doctor.Options) (*func(ctx context.Context, source string) (*volume.Volume, error), doctor.Options) {
 	return &v.CheckVolume, doctor.Options{CheckVolume: v.CheckVolume}
+}
+var _ = func(v *doctor.Options) (*func(ctx context.Context, volumes []libo2cb.VolumeStatus), doctor.Options) {
+	return &v.MeasureVolumes, doctor.Options{MeasureVolumes: v.MeasureVolumes}
 }
 var _ = func(v *doctor.Options) (*func(ctx context.Context, node string) (fence.TestResult, error), doctor.Options) {
 	return &v.TestFenceDevice, doctor.Options{TestFenceDevice: v.TestFenceDevice}

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from e525375 by make baseline; DO NOT EDIT.
+// Code generated from 2d6f76d by make baseline; DO NOT EDIT.
 
 package released
 
@@ -24,6 +24,10 @@ var _ = func(v *fence.Device) (*fence.DeviceState, fence.Device) {
 	return &v.State, fence.Device{State: v.State}
 }
 var _ = func(v *fence.Device) (*string, fence.Device) { return &v.Problem, fence.Device{Problem: v.Problem} }
+var _ = func(v *fence.Device) (*bool, fence.Device) {
+	return &v.DrillPending, fence.Device{DrillPending: v.DrillPending}
+}
+var _ = func(v *fence.Device) (*string, fence.Device) { return &v.LeftOff, fence.Device{LeftOff: v.LeftOff} }
 
 const _ fence.DeviceState = fence.DeviceFailed
 
@@ -64,6 +68,10 @@ var _ func(ctx context.Context, device string) error = fence.Join
 const _ fence.State = fence.Lost
 
 var _ = map[bool]string{false: `another value`, fence.Lost == "lost": `released`}
+var _ fence.NearReset
+var _ = func(v *fence.NearReset) (*time.Time, fence.NearReset) { return &v.Time, fence.NearReset{Time: v.Time} }
+var _ = func(v *fence.NearReset) (*float64, fence.NearReset) { return &v.Left, fence.NearReset{Left: v.Left} }
+var _ = func(v *fence.NearReset) (*string, fence.NearReset) { return &v.Cause, fence.NearReset{Cause: v.Cause} }
 var _ func() (with []string, without []string, err error) = fence.NodesWithDevice
 
 const _ fence.State = fence.Off
@@ -84,6 +92,14 @@ var _ = func(v *fence.PastEvent) (*time.Time, fence.PastEvent) {
 var _ = func(v fence.PastEvent) func() string { return v.String }
 var _ func(ctx context.Context, node string, tell func(string)) error = fence.PowerOff
 var _ func(ctx context.Context, node string, tell func(string)) (changed bool, err error) = fence.PowerOn
+var _ fence.Promise
+var _ = func(v *fence.Promise) (*string, fence.Promise) { return &v.Node, fence.Promise{Node: v.Node} }
+var _ = func(v *fence.Promise) (*float64, fence.Promise) {
+	return &v.FenceAfter, fence.Promise{FenceAfter: v.FenceAfter}
+}
+var _ = func(v *fence.Promise) (**fence.WatchdogProblem, fence.Promise) {
+	return &v.Problem, fence.Promise{Problem: v.Problem}
+}
 
 const _ fence.State = fence.Protected
 
@@ -102,11 +118,20 @@ var _ = func(v *fence.Report) (*string, fence.Report) {
 	return &v.DeclaredDead, fence.Report{DeclaredDead: v.DeclaredDead}
 }
 var _ = func(v *fence.Report) (*[]int, fence.Report) { return &v.Overdue, fence.Report{Overdue: v.Overdue} }
+var _ = func(v *fence.Report) (*[]int, fence.Report) {
+	return &v.Unrecovered, fence.Report{Unrecovered: v.Unrecovered}
+}
 var _ = func(v *fence.Report) (*string, fence.Report) {
 	return &v.FenceAfter, fence.Report{FenceAfter: v.FenceAfter}
 }
+var _ = func(v *fence.Report) (*bool, fence.Report) {
+	return &v.FenceRestart, fence.Report{FenceRestart: v.FenceRestart}
+}
 var _ = func(v *fence.Report) (*[]fence.Device, fence.Report) {
 	return &v.Devices, fence.Report{Devices: v.Devices}
+}
+var _ = func(v *fence.Report) (**fence.Watchdog, fence.Report) {
+	return &v.Watchdog, fence.Report{Watchdog: v.Watchdog}
 }
 var _ = func(v *fence.Report) (*[]fence.Event, fence.Report) { return &v.Fenced, fence.Report{Fenced: v.Fenced} }
 var _ = func(v *fence.Report) (*[]string, fence.Report) {
@@ -136,3 +161,21 @@ var _ = map[bool]string{false: `another value`, fence.Unsupported == "unsupporte
 const _ fence.State = fence.Waiting
 
 var _ = map[bool]string{false: `another value`, fence.Waiting == "waiting": `released`}
+var _ fence.Watchdog
+var _ = func(v *fence.Watchdog) (*int, fence.Watchdog) { return &v.Timeout, fence.Watchdog{Timeout: v.Timeout} }
+var _ = func(v *fence.Watchdog) (**fence.WatchdogProblem, fence.Watchdog) {
+	return &v.Problem, fence.Watchdog{Problem: v.Problem}
+}
+var _ = func(v *fence.Watchdog) (*[]fence.Promise, fence.Watchdog) {
+	return &v.Promises, fence.Watchdog{Promises: v.Promises}
+}
+var _ = func(v *fence.Watchdog) (**fence.NearReset, fence.Watchdog) {
+	return &v.NearReset, fence.Watchdog{NearReset: v.NearReset}
+}
+var _ fence.WatchdogProblem
+var _ = func(v *fence.WatchdogProblem) (*string, fence.WatchdogProblem) {
+	return &v.Found, fence.WatchdogProblem{Found: v.Found}
+}
+var _ = func(v *fence.WatchdogProblem) (*string, fence.WatchdogProblem) {
+	return &v.Fix, fence.WatchdogProblem{Fix: v.Fix}
+}

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from e525375 by make baseline; DO NOT EDIT.
+// Code generated from 2d6f76d by make baseline; DO NOT EDIT.
 
 package released
 
@@ -24,6 +24,7 @@ var _ = func(v *fencefile.Folder) (*[]string, fencefile.Folder) {
 	return &v.Exposed, fencefile.Folder{Exposed: v.Exposed}
 }
 var _ = func(v *fencefile.Folder) func(other *fencefile.Folder) []string { return v.Changes }
+var _ = func(v *fencefile.Folder) func(nodes []string) []string { return v.Misnamed }
 var _ func(root string) (*fencefile.Folder, error) = fencefile.Read
 var _ func(text []byte) string = fencefile.Redact
 var _ func(root string, name string) error = fencefile.Remove

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from e525375 by make baseline; DO NOT EDIT.
+// Code generated from 2d6f76d by make baseline; DO NOT EDIT.
 
 package released
 
@@ -180,6 +180,9 @@ var _ = func(v *heartbeat.Reading) (*[]volume.Slot, heartbeat.Reading) {
 	return &v.Slots, heartbeat.Reading{Slots: v.Slots}
 }
 var _ = func(v *heartbeat.Reading) (*time.Time, heartbeat.Reading) { return &v.At, heartbeat.Reading{At: v.At} }
+var _ = func(v *heartbeat.Reading) (*[]beat.Intruder, heartbeat.Reading) {
+	return &v.OtherSectors, heartbeat.Reading{OtherSectors: v.OtherSectors}
+}
 var _ heartbeat.RegionState
 var _ = func(v *heartbeat.RegionState) (*cluster.Region, heartbeat.RegionState) {
 	return &v.Region, heartbeat.RegionState{Region: v.Region}

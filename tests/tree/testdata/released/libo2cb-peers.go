@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from e525375 by make baseline; DO NOT EDIT.
+// Code generated from 2d6f76d by make baseline; DO NOT EDIT.
 
 package released
 
@@ -91,10 +91,14 @@ var _ = func(v *peers.Reply) (*map[int][]byte, peers.Reply) {
 }
 var _ = func(v *peers.Reply) (*map[int]bool, peers.Reply) { return &v.Absent, peers.Reply{Absent: v.Absent} }
 var _ = func(v *peers.Reply) (*map[int]error, peers.Reply) { return &v.Errors, peers.Reply{Errors: v.Errors} }
+var _ = func(v *peers.Reply) (*map[int][]byte, peers.Reply) {
+	return &v.Fencing, peers.Reply{Fencing: v.Fencing}
+}
 var _ peers.Request
 var _ = func(v *peers.Request) (*string, peers.Request) { return &v.Mount, peers.Request{Mount: v.Mount} }
 var _ = func(v *peers.Request) (*int, peers.Request) { return &v.Node, peers.Request{Node: v.Node} }
 var _ = func(v *peers.Request) (*[]byte, peers.Request) { return &v.Record, peers.Request{Record: v.Record} }
+var _ = func(v *peers.Request) (*[]byte, peers.Request) { return &v.Fencing, peers.Request{Fencing: v.Fencing} }
 var _ = func(v *peers.Request) (*[]int, peers.Request) { return &v.Ask, peers.Request{Ask: v.Ask} }
 var _ = func(v *peers.Request) (*bool, peers.Request) { return &v.Leave, peers.Request{Leave: v.Leave} }
 var _ = func(v *peers.Request) (*int64, peers.Request) {

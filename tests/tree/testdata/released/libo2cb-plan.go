@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from e525375 by make baseline; DO NOT EDIT.
+// Code generated from 2d6f76d by make baseline; DO NOT EDIT.
 
 package released
 
@@ -236,6 +236,7 @@ var _ = func(v *plan.Step) (*cluster.Timing, plan.Step) {
 	return &v.WasTiming, plan.Step{WasTiming: v.WasTiming}
 }
 var _ = func(v *plan.Step) (*[]string, plan.Step) { return &v.Regions, plan.Step{Regions: v.Regions} }
+var _ = func(v plan.Step) func() bool { return v.AllNodes }
 var _ = func(v plan.Step) func() string { return v.String }
 var _ = func(v plan.Step) func() (plan.Step, bool) { return v.Undo }
 

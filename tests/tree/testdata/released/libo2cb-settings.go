@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from e525375 by make baseline; DO NOT EDIT.
+// Code generated from 2d6f76d by make baseline; DO NOT EDIT.
 
 package released
 
@@ -47,6 +47,15 @@ var _ = func(v *settings.Answers) (**string, settings.Answers) {
 }
 var _ = func(v *settings.Answers) (**string, settings.Answers) {
 	return &v.FenceAfter, settings.Answers{FenceAfter: v.FenceAfter}
+}
+var _ = func(v *settings.Answers) (**bool, settings.Answers) {
+	return &v.FenceRestart, settings.Answers{FenceRestart: v.FenceRestart}
+}
+var _ = func(v *settings.Answers) (**string, settings.Answers) {
+	return &v.WatchdogFencing, settings.Answers{WatchdogFencing: v.WatchdogFencing}
+}
+var _ = func(v *settings.Answers) (**string, settings.Answers) {
+	return &v.Notify, settings.Answers{Notify: v.Notify}
 }
 var _ = func(v settings.Answers) func() []settings.Change { return v.Changes }
 var _ = func(v settings.Answers) func(other settings.Answers) settings.Answers { return v.Or }
@@ -142,6 +151,10 @@ const _ cluster.Code = settings.CodeNumberSyntax
 
 var _ = map[bool]string{false: `another value`, settings.CodeNumberSyntax == "number-syntax": `released`}
 
+const _ cluster.Code = settings.CodeRecipient
+
+var _ = map[bool]string{false: `another value`, settings.CodeRecipient == "recipient": `released`}
+
 const _ cluster.Code = settings.CodeRepeatedVariable
 
 var _ = map[bool]string{false: `another value`, settings.CodeRepeatedVariable == "repeated-variable": `released`}
@@ -226,6 +239,10 @@ var _ = map[bool]string{false: `another value`, settings.FenceAfter == "O2CB_FEN
 const _ ownstring = settings.FenceMethod
 
 var _ = map[bool]string{false: `another value`, settings.FenceMethod == "O2CB_FENCE_METHOD": `released`}
+
+const _ ownstring = settings.FenceRestart
+
+var _ = map[bool]string{false: `another value`, settings.FenceRestart == "O2CB_FENCE_RESTART": `released`}
 var _ settings.Finding
 var _ = func(v *settings.Finding) (*string, settings.Finding) { return &v.File, settings.Finding{File: v.File} }
 var _ = func(v *settings.Finding) (*int, settings.Finding) { return &v.Line, settings.Finding{Line: v.Line} }
@@ -266,6 +283,7 @@ var _ = func(v settings.Findings) func(before cluster.Findings) error { return v
 var _ = func(v settings.Findings) func() cluster.Findings { return v.Errors }
 var _ = func(v settings.Findings) func() { return v.Sort }
 var _ = func(v settings.Findings) func() cluster.Findings { return v.Warnings }
+var _ func(seconds int) string = settings.FormatWatchdog
 
 const _ ownstring = settings.HeartbeatThreshold
 
@@ -310,9 +328,11 @@ var _ = map[bool]string{false: `another value`, settings.LockGroup == "O2CB_LOCK
 
 const _ ownint = settings.MaxAnswers
 const _ ownint = settings.MaxSize
+const _ ownint = settings.MaxWatchdog
 
 var _ func(path string, variables ...string) error = settings.Mendable
 
+const _ ownint = settings.MinWatchdog
 const _ ownstring = settings.Never
 
 var _ = map[bool]string{false: `another value`, settings.Never == "never": `released`}
@@ -325,7 +345,12 @@ var _ = map[bool]string{false: `another value`, settings.NoCluster == "none": `r
 const _ ownstring = settings.Node
 
 var _ = map[bool]string{false: `another value`, settings.Node == "O2CB_NODE": `released`}
+
+const _ ownstring = settings.Notify
+
+var _ = map[bool]string{false: `another value`, settings.Notify == "O2CB_NOTIFY": `released`}
 var _ func(name string, text []byte) (*settings.Settings, settings.Findings) = settings.Parse
+var _ func(value string) (seconds int, err error) = settings.ParseWatchdog
 var _ func(root string) (string, error) = settings.Path
 var _ func(text []byte) []byte = settings.Plain
 var _ func(ctx context.Context, path string) error = settings.PlainFile
@@ -379,8 +404,17 @@ var _ = func(v *settings.Settings) (*string, settings.Settings) {
 var _ = func(v *settings.Settings) (*string, settings.Settings) {
 	return &v.FenceAfter, settings.Settings{FenceAfter: v.FenceAfter}
 }
+var _ = func(v *settings.Settings) (*bool, settings.Settings) {
+	return &v.FenceRestart, settings.Settings{FenceRestart: v.FenceRestart}
+}
+var _ = func(v *settings.Settings) (*int, settings.Settings) {
+	return &v.WatchdogFencing, settings.Settings{WatchdogFencing: v.WatchdogFencing}
+}
 var _ = func(v *settings.Settings) (*string, settings.Settings) {
 	return &v.LockGroup, settings.Settings{LockGroup: v.LockGroup}
+}
+var _ = func(v *settings.Settings) (*string, settings.Settings) {
+	return &v.Notify, settings.Settings{Notify: v.Notify}
 }
 var _ = func(v *settings.Settings) func() (known []settings.Connection, dryRun bool) { return v.Known }
 var _ = func(v *settings.Settings) func() cluster.Timing { return v.Timing }
@@ -399,3 +433,7 @@ var _ func(s cluster.Setting) string = settings.Variable
 const _ ownstring = settings.Warn
 
 var _ = map[bool]string{false: `another value`, settings.Warn == "warn": `released`}
+
+const _ ownstring = settings.WatchdogFencing
+
+var _ = map[bool]string{false: `another value`, settings.WatchdogFencing == "O2CB_WATCHDOG_FENCING": `released`}

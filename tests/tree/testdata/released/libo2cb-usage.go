@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from e525375 by make baseline; DO NOT EDIT.
+// Code generated from 2d6f76d by make baseline; DO NOT EDIT.
 
 package released
 
@@ -19,6 +19,8 @@ var _ = func(v *usage.Domain) (*[]usage.Holder, usage.Domain) {
 }
 var _ = func(v *usage.Domain) (*string, usage.Domain) { return &v.Where, usage.Domain{Where: v.Where} }
 var _ = func(v *usage.Domain) (*bool, usage.Domain) { return &v.Unseen, usage.Domain{Unseen: v.Unseen} }
+var _ = func(v *usage.Domain) (*[]string, usage.Domain) { return &v.Frozen, usage.Domain{Frozen: v.Frozen} }
+var _ = func(v usage.Domain) func() string { return v.Processes }
 var _ = func(v usage.Domain) func() bool { return v.Used }
 var _ *error = &usage.ErrDomainsChange
 
@@ -78,6 +80,12 @@ var _ = func(v *usage.LockHolder) (*bool, usage.LockHolder) {
 var _ = func(v *usage.LockHolder) (*bool, usage.LockHolder) {
 	return &v.Cached, usage.LockHolder{Cached: v.Cached}
 }
+var _ = func(v *usage.LockHolder) (*string, usage.LockHolder) {
+	return &v.Stopped, usage.LockHolder{Stopped: v.Stopped}
+}
+var _ = func(v *usage.LockHolder) (*string, usage.LockHolder) {
+	return &v.Resume, usage.LockHolder{Resume: v.Resume}
+}
 var _ = func(v usage.LockHolder) func() string { return v.String }
 
 const _ usage.LockLevel = ``
@@ -92,8 +100,12 @@ var _ = func(v *usage.LockReport) (*bool, usage.LockReport) {
 var _ = func(v *usage.LockReport) (*[]usage.LockWaiter, usage.LockReport) {
 	return &v.Waiters, usage.LockReport{Waiters: v.Waiters}
 }
+var _ = func(v *usage.LockReport) (*[]string, usage.LockReport) {
+	return &v.SilentNodes, usage.LockReport{SilentNodes: v.SilentNodes}
+}
 var _ = func(v usage.LockReport) func(domain string) (usage.LockReport, error) { return v.Only }
 var _ = func(v usage.LockReport) func() usage.LockReport { return v.Plain }
+var _ = func(v usage.LockReport) func() bool { return v.WaitsForNode }
 var _ usage.LockResource
 var _ = func(v *usage.LockResource) (*string, usage.LockResource) {
 	return &v.Name, usage.LockResource{Name: v.Name}
@@ -121,6 +133,15 @@ var _ = func(v *usage.LockWaiter) (*usage.LockLevel, usage.LockWaiter) {
 }
 var _ = func(v *usage.LockWaiter) (*bool, usage.LockWaiter) {
 	return &v.Kernel, usage.LockWaiter{Kernel: v.Kernel}
+}
+var _ = func(v *usage.LockWaiter) (*string, usage.LockWaiter) {
+	return &v.Queue, usage.LockWaiter{Queue: v.Queue}
+}
+var _ = func(v *usage.LockWaiter) (*string, usage.LockWaiter) {
+	return &v.Stopped, usage.LockWaiter{Stopped: v.Stopped}
+}
+var _ = func(v *usage.LockWaiter) (*string, usage.LockWaiter) {
+	return &v.Resume, usage.LockWaiter{Resume: v.Resume}
 }
 var _ = func(v usage.LockWaiter) func() string { return v.String }
 var _ usage.Mount
@@ -166,6 +187,7 @@ var _ = func(v *usage.UnknownDomainError) func() string { return v.Error }
 var _ = func(v *usage.UnknownDomainError) func() error { return v.Unwrap }
 var _ usage.View
 var _ = func(v *usage.View) func(ctx context.Context) ([]usage.Domain, error) { return v.Domains }
+var _ = func(v *usage.View) func(ctx context.Context) ([]stack.Mount, error) { return v.Elsewhere }
 var _ = func(v *usage.View) func(ctx context.Context) (e *usage.InUseError, idle []string, err error) {
 	return v.Find
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from e525375 by make baseline; DO NOT EDIT.
+// Code generated from 2d6f76d by make baseline; DO NOT EDIT.
 
 package released
 
@@ -57,6 +57,7 @@ var _ = func(v *volume.Fence) (*uint64, volume.Fence) {
 	return &v.Generation, volume.Fence{Generation: v.Generation}
 }
 var _ = func(v *volume.Fence) (*volume.Cause, volume.Fence) { return &v.Cause, volume.Fence{Cause: v.Cause} }
+var _ = func(v *volume.Fence) (*uint64, volume.Fence) { return &v.Drill, volume.Fence{Drill: v.Drill} }
 var _ func(f *os.File) (*volume.Device, error) = volume.FileDevice
 var _ func(ctx context.Context, root string, uuid string) (*volume.Volume, error) = volume.Find
 var _ func(ctx context.Context, root string, uuids []string) ([]*volume.Volume, error) = volume.FindAll
@@ -109,6 +110,9 @@ var _ = func(v *volume.Slot) (*bool, volume.Slot) { return &v.Valid, volume.Slot
 var _ = func(v *volume.Slot) (*volume.Fence, volume.Slot) { return &v.Fence, volume.Slot{Fence: v.Fence} }
 var _ volume.SlotMap
 var _ = func(v *volume.SlotMap) func(d *volume.Device, except int) error { return v.DropJournals }
+var _ = func(v *volume.SlotMap) func(r io.ReaderAt, node int) (nodes []int, slot int, generation uint32, err error) {
+	return v.Journal
+}
 var _ = func(v *volume.SlotMap) func(r io.ReaderAt) ([]int, error) { return v.Nodes }
 var _ volume.Survey
 var _ = func(v *volume.Survey) (*[]*volume.Volume, volume.Survey) {
@@ -151,3 +155,5 @@ var _ = func(v *volume.Volume) (*cluster.Area, volume.Volume) { return &v.Area, 
 var _ = func(v *volume.Volume) (*string, volume.Volume) { return &v.Owner, volume.Volume{Owner: v.Owner} }
 var _ = func(v *volume.Volume) func() cluster.HeartbeatMode { return v.HeartbeatMode }
 var _ = func(v *volume.Volume) func() uint64 { return v.Size }
+
+const _ volume.Cause = volume.Watchdog

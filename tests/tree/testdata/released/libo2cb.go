@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from e525375 by make baseline; DO NOT EDIT.
+// Code generated from 2d6f76d by make baseline; DO NOT EDIT.
 
 package released
 
@@ -85,6 +85,10 @@ var _ = func(v *libo2cb.Domain) (*[]usage.Holder, libo2cb.Domain) {
 }
 var _ = func(v *libo2cb.Domain) (*string, libo2cb.Domain) { return &v.Where, libo2cb.Domain{Where: v.Where} }
 var _ = func(v *libo2cb.Domain) (*bool, libo2cb.Domain) { return &v.Unseen, libo2cb.Domain{Unseen: v.Unseen} }
+var _ = func(v *libo2cb.Domain) (*[]string, libo2cb.Domain) {
+	return &v.Frozen, libo2cb.Domain{Frozen: v.Frozen}
+}
+var _ = func(v libo2cb.Domain) func() string { return v.Processes }
 var _ = func(v libo2cb.Domain) func() bool { return v.Used }
 var _ libo2cb.DryRun
 var _ = func(v *libo2cb.DryRun) func(ctx context.Context, device string) error { return v.CheckHeartbeat }
@@ -257,6 +261,12 @@ var _ = func(v *libo2cb.LockHolder) (*bool, libo2cb.LockHolder) {
 var _ = func(v *libo2cb.LockHolder) (*bool, libo2cb.LockHolder) {
 	return &v.Cached, libo2cb.LockHolder{Cached: v.Cached}
 }
+var _ = func(v *libo2cb.LockHolder) (*string, libo2cb.LockHolder) {
+	return &v.Stopped, libo2cb.LockHolder{Stopped: v.Stopped}
+}
+var _ = func(v *libo2cb.LockHolder) (*string, libo2cb.LockHolder) {
+	return &v.Resume, libo2cb.LockHolder{Resume: v.Resume}
+}
 var _ = func(v libo2cb.LockHolder) func() string { return v.String }
 
 const _ libo2cb.LockLevel = ``
@@ -272,8 +282,12 @@ var _ = func(v *libo2cb.LockReport) (*bool, libo2cb.LockReport) {
 var _ = func(v *libo2cb.LockReport) (*[]usage.LockWaiter, libo2cb.LockReport) {
 	return &v.Waiters, libo2cb.LockReport{Waiters: v.Waiters}
 }
+var _ = func(v *libo2cb.LockReport) (*[]string, libo2cb.LockReport) {
+	return &v.SilentNodes, libo2cb.LockReport{SilentNodes: v.SilentNodes}
+}
 var _ = func(v libo2cb.LockReport) func(domain string) (usage.LockReport, error) { return v.Only }
 var _ = func(v libo2cb.LockReport) func() usage.LockReport { return v.Plain }
+var _ = func(v libo2cb.LockReport) func() bool { return v.WaitsForNode }
 var _ libo2cb.LockResource
 var _ = func(v *libo2cb.LockResource) (*string, libo2cb.LockResource) {
 	return &v.Name, libo2cb.LockResource{Name: v.Name}
@@ -307,6 +321,15 @@ var _ = func(v *libo2cb.LockWaiter) (*usage.LockLevel, libo2cb.LockWaiter) {
 var _ = func(v *libo2cb.LockWaiter) (*bool, libo2cb.LockWaiter) {
 	return &v.Kernel, libo2cb.LockWaiter{Kernel: v.Kernel}
 }
+var _ = func(v *libo2cb.LockWaiter) (*string, libo2cb.LockWaiter) {
+	return &v.Queue, libo2cb.LockWaiter{Queue: v.Queue}
+}
+var _ = func(v *libo2cb.LockWaiter) (*string, libo2cb.LockWaiter) {
+	return &v.Stopped, libo2cb.LockWaiter{Stopped: v.Stopped}
+}
+var _ = func(v *libo2cb.LockWaiter) (*string, libo2cb.LockWaiter) {
+	return &v.Resume, libo2cb.LockWaiter{Resume: v.Resume}
+}
 var _ = func(v libo2cb.LockWaiter) func() string { return v.String }
 var _ libo2cb.Manager
 var _ = func(v *libo2cb.Manager) func(ctx context.Context, of string, n cluster.Node, commit func() error) ([]plan.Step, error) {
@@ -338,7 +361,7 @@ var _ = func(v *libo2cb.Manager) func(ctx context.Context) ([]stack.Action, erro
 var _ = func(v *libo2cb.Manager) func(ctx context.Context) (_ map[string][]string, err error) {
 	return v.LockNames
 }
-var _ = func(v *libo2cb.Manager) func(ctx context.Context) (_ libo2cb.LockReport, err error) { return v.Locks }
+var _ = func(v *libo2cb.Manager) func(ctx context.Context) (r libo2cb.LockReport, err error) { return v.Locks }
 var _ = func(v *libo2cb.Manager) func(ctx context.Context, name string) (libo2cb.Report, error) {
 	return v.Offline
 }
@@ -480,6 +503,9 @@ var _ = func(v *libo2cb.Options) (*cluster.Timing, libo2cb.Options) {
 var _ = func(v *libo2cb.Options) (*time.Duration, libo2cb.Options) {
 	return &v.Wait, libo2cb.Options{Wait: v.Wait}
 }
+var _ = func(v *libo2cb.Options) (*bool, libo2cb.Options) {
+	return &v.SkipLocks, libo2cb.Options{SkipLocks: v.SkipLocks}
+}
 var _ = func(v *libo2cb.Options) (*logrus.FieldLogger, libo2cb.Options) {
 	return &v.Logger, libo2cb.Options{Logger: v.Logger}
 }
@@ -492,6 +518,7 @@ var _ = func(v *libo2cb.Peer) (*[]peers.Difference, libo2cb.Peer) {
 	return &v.Differences, libo2cb.Peer{Differences: v.Differences}
 }
 var _ = func(v *libo2cb.Peer) (*string, libo2cb.Peer) { return &v.Reason, libo2cb.Peer{Reason: v.Reason} }
+var _ = func(v *libo2cb.Peer) (*bool, libo2cb.Peer) { return &v.TimedOut, libo2cb.Peer{TimedOut: v.TimedOut} }
 
 const _ compare.State = libo2cb.PeerDiffers
 
@@ -505,6 +532,9 @@ var _ = func(v *libo2cb.PeerOptions) (*[]string, libo2cb.PeerOptions) {
 }
 var _ = func(v *libo2cb.PeerOptions) (*time.Duration, libo2cb.PeerOptions) {
 	return &v.Patience, libo2cb.PeerOptions{Patience: v.Patience}
+}
+var _ = func(v *libo2cb.PeerOptions) (*bool, libo2cb.PeerOptions) {
+	return &v.OnlyIfJoined, libo2cb.PeerOptions{OnlyIfJoined: v.OnlyIfJoined}
 }
 var _ = func(v *libo2cb.PeerOptions) (*func(ctx context.Context, r cluster.Region) ([]volume.Slot, error), libo2cb.PeerOptions) {
 	return &v.Blocks, libo2cb.PeerOptions{Blocks: v.Blocks}
@@ -575,6 +605,9 @@ var _ = func(v *libo2cb.RegionStatus) (**int64, libo2cb.RegionStatus) {
 }
 var _ = func(v *libo2cb.RegionStatus) (*[]int, libo2cb.RegionStatus) {
 	return &v.Late, libo2cb.RegionStatus{Late: v.Late}
+}
+var _ = func(v *libo2cb.RegionStatus) (*[]int, libo2cb.RegionStatus) {
+	return &v.OtherSectors, libo2cb.RegionStatus{OtherSectors: v.OtherSectors}
 }
 var _ = func(v *libo2cb.RegionStatus) (*string, libo2cb.RegionStatus) {
 	return &v.Problem, libo2cb.RegionStatus{Problem: v.Problem}
@@ -659,11 +692,17 @@ var _ = func(v *libo2cb.Status) (**plan.Interrupted, libo2cb.Status) {
 var _ = func(v *libo2cb.Status) (**libo2cb.PeerReport, libo2cb.Status) {
 	return &v.Peers, libo2cb.Status{Peers: v.Peers}
 }
+var _ = func(v *libo2cb.Status) (*[]libo2cb.Peer, libo2cb.Status) {
+	return &v.Differing, libo2cb.Status{Differing: v.Differing}
+}
 var _ = func(v *libo2cb.Status) (*[]kernelfault.Fault, libo2cb.Status) {
 	return &v.KernelFaults, libo2cb.Status{KernelFaults: v.KernelFaults}
 }
 var _ = func(v *libo2cb.Status) (*fence.Report, libo2cb.Status) {
 	return &v.Fencing, libo2cb.Status{Fencing: v.Fencing}
+}
+var _ = func(v *libo2cb.Status) (*bool, libo2cb.Status) {
+	return &v.Unconfigured, libo2cb.Status{Unconfigured: v.Unconfigured}
 }
 
 const _ evict.Act = libo2cb.Stop
@@ -780,6 +819,7 @@ var _ = func(v *libo2cb.Unsaved) (*string, libo2cb.Unsaved) {
 	return &v.Variable, libo2cb.Unsaved{Variable: v.Variable}
 }
 var _ = func(v libo2cb.Unsaved) func() string { return v.String }
+var _ func(ctx context.Context, o libo2cb.Options) cluster.Findings = libo2cb.Untrusted
 var _ libo2cb.Volume
 var _ = func(v *libo2cb.Volume) (*stack.Mount, libo2cb.Volume) {
 	return &v.Mount, libo2cb.Volume{Mount: v.Mount}
@@ -830,7 +870,25 @@ var _ = func(v *libo2cb.VolumeStatus) (*bool, libo2cb.VolumeStatus) {
 	return &v.ReadOnly, libo2cb.VolumeStatus{ReadOnly: v.ReadOnly}
 }
 var _ = func(v *libo2cb.VolumeStatus) (*bool, libo2cb.VolumeStatus) {
+	return &v.InFstab, libo2cb.VolumeStatus{InFstab: v.InFstab}
+}
+var _ = func(v *libo2cb.VolumeStatus) (*bool, libo2cb.VolumeStatus) {
 	return &v.WriteProtected, libo2cb.VolumeStatus{WriteProtected: v.WriteProtected}
+}
+var _ = func(v *libo2cb.VolumeStatus) (*string, libo2cb.VolumeStatus) {
+	return &v.MountsWhen, libo2cb.VolumeStatus{MountsWhen: v.MountsWhen}
+}
+var _ = func(v *libo2cb.VolumeStatus) (*bool, libo2cb.VolumeStatus) {
+	return &v.Mounting, libo2cb.VolumeStatus{Mounting: v.Mounting}
+}
+var _ = func(v *libo2cb.VolumeStatus) (*bool, libo2cb.VolumeStatus) {
+	return &v.Unflushed, libo2cb.VolumeStatus{Unflushed: v.Unflushed}
+}
+var _ = func(v *libo2cb.VolumeStatus) (*uint64, libo2cb.VolumeStatus) {
+	return &v.DiskBytes, libo2cb.VolumeStatus{DiskBytes: v.DiskBytes}
+}
+var _ = func(v *libo2cb.VolumeStatus) (*uint64, libo2cb.VolumeStatus) {
+	return &v.Bytes, libo2cb.VolumeStatus{Bytes: v.Bytes}
 }
 var _ = func(v *libo2cb.VolumeStatus) (*string, libo2cb.VolumeStatus) {
 	return &v.Kernel, libo2cb.VolumeStatus{Kernel: v.Kernel}

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from e525375 by make baseline; DO NOT EDIT.
+// Code generated from 2d6f76d by make baseline; DO NOT EDIT.
 
 package released
 
@@ -27,8 +27,8 @@ var _ = func(v dlmtest.Node) func(resource string, files []*os.File) (*libo2dlm.
 var _ = func(v *dlmtest.Node) func() error { return v.Close }
 var _ = func(v *dlmtest.Node) func() error { return v.Crash }
 var _ = func(v *dlmtest.Node) func() error { return v.Kill }
-var _ = func(v *dlmtest.Node) func(name string, o *libo2dlm.LeaseOptions) *libo2dlm.Lease { return v.Lease }
-var _ = func(v *dlmtest.Node) func(ctx context.Context, resource string, level libo2dlm.Level) (*libo2dlm.Hold, error) {
+var _ = func(v dlmtest.Node) func(name string, o *libo2dlm.LeaseOptions) *libo2dlm.Lease { return v.Lease }
+var _ = func(v dlmtest.Node) func(ctx context.Context, resource string, level libo2dlm.Level) (*libo2dlm.Hold, error) {
 	return v.Lock
 }
 var _ = func(v dlmtest.Node) func() <-chan struct{} { return v.Lost }
@@ -41,7 +41,7 @@ var _ = func(v dlmtest.Node) func(ctx context.Context, name string, n uint64) (f
 var _ = func(v dlmtest.Node) func(resource string) error { return v.Remove }
 var _ = func(v dlmtest.Node) func(name string, n int) *libo2dlm.Semaphore { return v.Semaphore }
 var _ = func(v dlmtest.Node) func() libo2dlm.Stats { return v.Stats }
-var _ = func(v *dlmtest.Node) func(resource string, level libo2dlm.Level) (*libo2dlm.Hold, error) {
+var _ = func(v dlmtest.Node) func(resource string, level libo2dlm.Level) (*libo2dlm.Hold, error) {
 	return v.TryLock
 }
 var _ = func(v dlmtest.Node) func(ctx context.Context, resource string, level libo2dlm.Level) (*libo2dlm.Hold, error) {
