@@ -63,7 +63,7 @@ var safeguards = []safeguard{
 	{"a note takes the key of the next boot", "keys/silence.go",
 		"s.nextBoot.After(d.present[k])", "true", "WatchdogQuickBoot", "rule 2"},
 	{"a late note for a second volume has a notice sent to the next boot", "keys/silence.go",
-		"s.nextBoot.After(last)", "true", "WatchdogNewRegion", "without a cause"},
+		"nextBoot.After(last)", "true", "WatchdogNewRegion", "without a cause"},
 	{"a late note ends the heartbeat on a volume that was activated later", "keys/watchdog.go",
 		"safe == nil {", "true {", "WatchdogLateNote", "overwrites a later heartbeat"},
 }

@@ -71,61 +71,105 @@ func (s silence) beatsSince(t time.Time) (most int) {
 	return most
 }
 
-// of returns the silence of a node. found is false if it has left nothing to recover on the disk. The blocks on other disks
-// do not count for that, unless they are those of a global heartbeat: a snapshot has a copy of a block, which never changes.
-// Nor does a block count that had stood still before a time at which the node's key was absent. It is from an earlier boot.
+// of returns the silence of a node. found is false if it has left nothing to recover on the disk. absent is a time at which
+// the disk did not have the key in question, or zero.
 func (d *silences) of(v *watch.View, node int, absent time.Time) (s silence, found bool) {
-	global := v.Cluster.Mode() == cluster.GlobalHeartbeat
-	var began, here, elsewhere, byWatchdog time.Time
-	for id, r := range v.Regions {
-		b, onDisk := r.Blocks[node], slices.Contains(d.volumes, id.Device)
-		if onDisk && b.Beating() {
-			d.wrote[place{node, id.Device}] = b.Changed
-		} else if b.Valid && b.Generation == 0 {
-			delete(d.wrote, place{node, id.Device})
-		}
-		if b.Seen && b.Fenced() && b.Fence.Cause == volume.Watchdog {
-			byWatchdog, s.nextBoot = watch.Latest(byWatchdog, b.Changed), watch.Latest(s.nextBoot, b.Alive.Add(bootTime))
-		} else if b.Seen && b.Fenced() {
-			s.fenced = watch.Latest(s.fenced, b.Changed)
-		}
-		if id.Name != "" && b.Beating() {
-			elsewhere = watch.Latest(elsewhere, b.Changed)
-		}
-		if b.Changed.IsZero() || b.Stopped() {
-			if b.Changed = watch.Latest(b.Changed, d.included); !slices.Contains(d.slotMap, node) {
-				continue
-			}
-		}
-		if id.Name == "" || !onDisk && !global || absent.Sub(b.Changed) > leastBeats*liveness.Interval {
+	var began time.Time // the earliest time since which one of its blocks stands still
+	for id, r := range v.Running {
+		since, counts := d.unchangedSince(v, id, node, absent)
+		if !counts {
 			continue
 		}
-		if s.regions = append(s.regions, r); len(s.regions) == 1 || b.Changed.Before(began) {
-			began = b.Changed
+		if len(s.regions) == 0 || since.Before(began) {
+			began = since
 		}
-		missed := r.BeatsSince(b.Changed)
-		s.stalled = s.stalled || b.Generation != 0 && (missed > 1 || !b.Seen) && missed <= v.Threshold()
+		s.regions = append(s.regions, r)
+
+		b, missed := r.Blocks[node], r.BeatsSince(since)
+		standsStill := b.Generation != 0 && (missed > 1 || !b.Seen)
+		if standsStill && missed <= v.Threshold() {
+			s.stalled = true
+		}
 		if b.Beating() && missed >= leastBeats {
 			s.generations = append(s.generations, b.Generation)
+		}
+	}
+	here, anywhere := d.lastHeartbeats(v, node)
+	s.seen = !anywhere.IsZero()
+	s.beats = s.beatsSince(watch.Latest(began, anywhere))
+	s.beatsHere = s.beatsSince(watch.Latest(began, here))
+	s.fenced, s.nextBoot = fenceAfter(v, node, anywhere)
+	return s, node != v.Me && len(s.regions) > 0
+}
+
+// unchangedSince returns since when a node's block in a running region has not changed. counts is false if that block
+// cannot lead to a recovery on this disk.
+func (d *silences) unchangedSince(v *watch.View, id cluster.Region, node int, absent time.Time) (since time.Time, counts bool) {
+	// A local region on another disk may be a snapshot, whose copy of the block never changes.
+	if v.Cluster.Mode() != cluster.GlobalHeartbeat && !slices.Contains(d.volumes, id.Device) {
+		return time.Time{}, false
+	}
+	b := v.Regions[id].Blocks[node]
+	since = b.Changed
+	if neverWritten := since.IsZero(); neverWritten || b.Stopped() {
+		// Without a heartbeat, only a slot leaves a journal to replay.
+		if !slices.Contains(d.slotMap, node) {
+			return time.Time{}, false
+		}
+		since = watch.Latest(since, d.included)
+	}
+	fromEarlierBoot := absent.Sub(since) > leastBeats*liveness.Interval // it stood still before the key appeared
+	return since, !fromEarlierBoot
+}
+
+// lastHeartbeats returns when a node was last seen to write to this disk, and to this disk or any running region.
+// A global heartbeat counts for every disk. Heartbeats that have ended do not count.
+func (d *silences) lastHeartbeats(v *watch.View, node int) (here, anywhere time.Time) {
+	for id, r := range v.Regions {
+		switch b := r.Blocks[node]; {
+		case b.Beating() && slices.Contains(d.volumes, id.Device):
+			d.wrote[place{node, id.Device}] = b.Changed
+		case b.Valid && b.Generation == 0:
+			delete(d.wrote, place{node, id.Device})
 		}
 	}
 	for _, device := range d.volumes {
 		here = watch.Latest(here, d.wrote[place{node, device}])
 	}
-	last := watch.Latest(here, elsewhere)
-	if global {
-		here = last
+	anywhere = here
+	for _, r := range v.Running {
+		if b := r.Blocks[node]; b.Beating() {
+			anywhere = watch.Latest(anywhere, b.Changed)
+		}
 	}
-	if byWatchdog.After(s.fenced) && s.nextBoot.After(last) {
-		s.fenced = byWatchdog
+	if v.Cluster.Mode() == cluster.GlobalHeartbeat {
+		return anywhere, anywhere
+	}
+	return here, anywhere
+}
+
+// fenceAfter returns the fields fenced and nextBoot of the [silence] of a node, given its last heartbeat.
+func fenceAfter(v *watch.View, node int, last time.Time) (fenced, nextBoot time.Time) {
+	var byWatchdog time.Time
+	for _, r := range v.Regions {
+		switch b := r.Blocks[node]; {
+		case !b.Seen || !b.Fenced(): // a note from before the watch can be of any boot
+		case b.Fence.Cause == volume.Watchdog:
+			byWatchdog = watch.Latest(byWatchdog, b.Changed)
+			nextBoot = watch.Latest(nextBoot, b.Alive.Add(bootTime))
+		default:
+			fenced = watch.Latest(fenced, b.Changed)
+		}
+	}
+	if byWatchdog.After(fenced) && nextBoot.After(last) {
+		fenced = byWatchdog
 	} else {
-		s.nextBoot = time.Time{}
+		nextBoot = time.Time{}
 	}
-	if !s.fenced.After(last) {
-		s.fenced = time.Time{}
+	if !fenced.After(last) {
+		fenced = time.Time{}
 	}
-	s.beats, s.beatsHere, s.seen = s.beatsSince(watch.Latest(began, last)), s.beatsSince(watch.Latest(began, here)), !last.IsZero()
-	return s, node != v.Me && len(s.regions) > 0
+	return fenced, nextBoot
 }
 
 // expired reports whether the kernel is about to declare the node of a key dead, or has.
