@@ -25,11 +25,12 @@ import (
 // keepalive messages of o2net, and the replay of journals.
 type boot struct {
 	*node
-	w      *world
-	ctx    context.Context
-	cancel func()
-	root   string
-	random *rand.Rand
+	w       *world
+	ctx     context.Context
+	cancel  func()
+	root    string
+	random  *rand.Rand
+	session session // with the disks
 
 	off      bool
 	resumed  chan struct{} // nil unless it is paused
@@ -86,6 +87,7 @@ func (w *world) newBoot(n *node, seed uint64, skew time.Duration) *boot {
 	w.note("%s boots", n.name)
 	b := &boot{node: n, w: w, root: filepath.Join(n.dir, fmt.Sprint(len(n.boots))), random: rand.New(rand.NewPCG(seed, 1)), booted: time.Now(), zero: time.Now(), skew: skew,
 		regions: map[string]*region{}, mounts: map[string]uint64{}, links: map[int]*link{}, fencing: map[int]bool{}}
+	b.session = session{n.number, (len(n.boots) + 1) / 2} // every other reboot logs in with a new ISID
 	b.ctx, b.cancel = context.WithCancel(context.Background())
 	n.boot, n.boots = b, append(n.boots, b)
 	if err := errors.Join(os.MkdirAll(b.root+host.RunDir, 0o755), os.MkdirAll(b.root+"/etc/default", 0o755), os.MkdirAll(n.dir+"/var", 0o755),

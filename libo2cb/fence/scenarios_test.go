@@ -25,7 +25,7 @@ func (w *world) pair(fenceDevices bool) (a, b *boot) {
 }
 
 func (w *world) hasKey(b *boot, disk int) bool {
-	return get(w, func() bool { return w.disks[disk].keys[b.number].key != 0 })
+	return get(w, func() bool { return w.disks[disk].keys[b.session].key != 0 })
 }
 
 func (w *world) expectUnharmed() {
@@ -107,7 +107,7 @@ func TestLostKeyWithPlainDisk(t *testing.T) {
 		b := w.nodes[1].boot
 		w.do(func() { w.disks[0].failure = unix.EIO })
 		time.Sleep(2 * time.Second)
-		w.do(func() { b.declaredDead, w.disks[0].failure = true, nil; delete(w.disks[0].keys, 1) })
+		w.do(func() { b.declaredDead, w.disks[0].failure = true, nil; w.disks[0].unregister(b.session) })
 		b.awaitReset(2*time.Second, []logtext.Sentence{logtext.KeyRemoved, logtext.PartlyFenced}[variant].With("sda"))
 	})
 }
@@ -508,5 +508,39 @@ func TestRestart(t *testing.T) {
 		b.pause(true)
 		time.Sleep(2 * deadTime)
 		w.expect(starts() == 1+variant/2, "%d starts", starts())
+	})
+}
+
+// TestOtherSession: after a reboot the node has another ISID, so the target keeps the key of the last boot apart.
+func TestOtherSession(t *testing.T) {
+	simulate(t, 4, func(w *world, variant int) {
+		w.global = variant%2 == 1
+		w.build(2, false, "sda", "sdb")
+		w.start(only("sdb"))
+		old, data := w.nodes[1].boot, w.disks[1]
+		old.unmount("sdb")
+		old.powerCut()
+		b := w.powerOn(old.node)
+		if variant >= 2 { // an older version has locked it out
+			b.check(keys.Join(b.ctx, b.process().machine(), "sdb"))
+			w.do(func() { delete(data.mayWrite, b.number) })
+		}
+		b.bringUp("sdb")
+		w.expect(get(w, func() bool { return data.accepts(b.number) }), "the node is locked out")
+		w.expect(!w.hasKey(old, 1), "the key of the last boot is still there")
+		w.expectUnharmed()
+	})
+}
+
+// TestFencedNodeStaysOut: the cure of a lock-out must not undo a fence.
+func TestFencedNodeStaysOut(t *testing.T) {
+	simulate(t, 1, func(w *world, _ int) {
+		_, b := w.pair(false)
+		b.stopService()
+		resume := b.pause(true)
+		time.Sleep(deadTime + 10*time.Second)
+		resume(0)
+		err := keys.Join(b.ctx, b.process().machine(), "sda")
+		w.expect(errors.Is(err, ErrFenced) && !w.hasKey(b, 0), "the node has joined again: %v", err)
 	})
 }

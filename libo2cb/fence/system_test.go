@@ -293,7 +293,7 @@ func (p path) command(do func() error) error {
 // withKey is a command that the disk refuses without this node's key.
 func (p path) withKey(key uint64, do func()) error {
 	return p.command(func() error {
-		if p.disk.keys[p.number].key != key {
+		if p.disk.keys[p.session].key != key {
 			return reservation.ErrConflict
 		}
 		do()
@@ -306,10 +306,19 @@ func (p path) Check() error                                { return nil }
 func (p path) AddPaths(uint64, []string) ([]string, error) { return p.Paths(), nil }
 func (p path) Holds(key uint64) bool                       { return p.withKey(key, func() {}) == nil }
 func (p path) Reserve(key uint64) error                    { return p.withKey(key, func() { p.disk.reserved = true }) }
-func (p path) Unregister(key uint64)                       { _ = p.withKey(key, func() { delete(p.disk.keys, p.number) }) }
+func (p path) Unregister(key uint64)                       { _ = p.withKey(key, func() { p.disk.unregister(p.session) }) }
 
-func (p path) Clear(key uint64) error {
-	return p.withKey(key, func() { p.disk.keys, p.disk.reserved = map[int]registration{}, false })
+func (p path) Clear(key uint64) error { return p.withKey(key, p.disk.clear) }
+
+func (p path) Renew(key uint64) error {
+	return p.withKey(key, func() {
+		for device, v := range p.w.volumes {
+			if v.disk == p.disk && (p.regions[device] != nil || p.mounts[device] != 0) {
+				p.w.violation("%s renews its key while it uses %s", p.name, device)
+			}
+		}
+		p.disk.mayWrite[p.number] = true
+	})
 }
 
 func (p path) Contents() []string {
@@ -331,7 +340,7 @@ func (p path) Read() (s reservation.State, err error) {
 
 func (p path) Register(key uint64) ([]string, error) {
 	return p.Paths(), p.command(func() error {
-		p.disk.keys[p.number] = registration{key, p.boot, time.Now()}
+		p.disk.register(p.session, registration{key, p.boot, time.Now()})
 		return nil
 	})
 }
@@ -339,11 +348,11 @@ func (p path) Register(key uint64) ([]string, error) {
 func (p path) Preempt(own, other uint64) error {
 	time.Sleep(get(p.w, func() time.Duration { return p.disk.preemptDelay }))
 	return p.withKey(own, func() {
-		for node, r := range p.disk.keys {
+		for s, r := range p.disk.keys {
 			if r.key == other {
-				p.w.checkRemoval(p.boot, p.w.nodes[node], p.disk)
+				p.w.checkRemoval(p.boot, r, p.disk)
 				r.by.declaredDead = true
-				delete(p.disk.keys, node)
+				p.disk.unregister(s)
 			}
 		}
 	})
@@ -395,7 +404,7 @@ func (v openVolume) Slots(node int) (nodes []int, slot int, replays uint32, err 
 	return nodes, slot, replays, nil
 }
 
-// EditBlock's write arrives after the volume's writeDelay, whatever has happened to its sender.
+// EditBlock's write to the block of another node arrives after the volume's writeDelay, whatever has happened to its sender.
 func (v openVolume) EditBlock(node int, edit func([]byte) bool) error {
 	v.io(v.disk)
 	block := get(v.w, func() volume.Slot { return v.blocks[node] })
@@ -403,10 +412,24 @@ func (v openVolume) EditBlock(node int, edit func([]byte) bool) error {
 	if f := block.Fence; f.Generation != 0 {
 		hbblock.End(raw, hbblock.Note{By: f.By, Time: f.Time, Generation: f.Generation, Cause: uint8(f.Cause), Drill: f.Drill})
 	}
+	read := slices.Clone(raw)
 	if !edit(raw) {
 		return nil
 	}
 	written, err := volume.ReadSlots(bytes.NewReader(slices.Repeat(raw, 2)), cluster.Area{StartBlock: 1, Blocks: 1, BlockBytes: len(raw)})
+	if len(written) > 0 {
+		written[0].Number = node
+	}
+	if node == v.number {
+		v.w.do(func() {
+			if !v.disk.accepts(node) {
+				err = unix.EBADE
+			} else if !bytes.Equal(raw, read) {
+				v.blocks[node] = written[0]
+			}
+		})
+		return err
+	}
 	time.Sleep(get(v.w, func() time.Duration { return v.writeDelay }))
 	v.w.do(func() {
 		if v.writeDelay = 0; !v.disk.accepts(v.number) {
@@ -418,7 +441,6 @@ func (v openVolume) EditBlock(node int, edit func([]byte) bool) error {
 		for _, b := range v.w.nodes[node].boots {
 			b.declaredDead = b.declaredDead || b.regions[v.device] != nil
 		}
-		written[0].Number = node
 		v.blocks[node] = written[0]
 	})
 	return err

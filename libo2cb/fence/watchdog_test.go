@@ -124,7 +124,7 @@ func (w *world) checkNote(v *ocfs2, node int, note volume.Slot) {
 			w.violation("%s is declared dead although it runs, or has promised nothing", b.name)
 		}
 		for device, other := range w.volumes {
-			if d := other.disk; (b.regions[device] != nil || b.mounts[device] != 0) && d.accepts(node) && (!d.reserved || d.keys[node].by == b) {
+			if d := other.disk; (b.regions[device] != nil || b.mounts[device] != 0) && d.accepts(node) && (!d.reserved || d.hasKeyOf(b)) {
 				w.violation("%s is declared dead while %s accepts its writes", b.name, d.name)
 			}
 		}

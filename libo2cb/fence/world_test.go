@@ -69,15 +69,21 @@ type node struct {
 }
 
 type disk struct {
-	name         string
-	plain        bool // it has no reservations
-	reserved     bool
-	keys         map[int]registration // by node
-	stalled      time.Time            // until then, for all nodes
-	readDelay    time.Duration        // of the heartbeats
+	name     string
+	plain    bool // it has no reservations
+	reserved bool
+	keys     map[session]registration
+	// mayWrite is DEF_PR_REG_ACTIVE in drivers/target/target_core_pr.c, by node. A new registration of any of its
+	// sessions sets it, and each removal clears it.
+	mayWrite     map[int]bool
+	stalled      time.Time     // until then, for all nodes
+	readDelay    time.Duration // of the heartbeats
 	preemptDelay time.Duration
 	failure      error // of each command
 }
+
+// session is an I_T nexus of SCSI.
+type session struct{ node, number int }
 
 type registration struct {
 	key uint64
@@ -186,7 +192,7 @@ func (w *world) build(nodes int, fenceDevices bool, devices ...string) {
 func (w *world) format(device string) *ocfs2 {
 	i := slices.IndexFunc(w.disks, func(d *disk) bool { return d.name == device[:3] })
 	if i < 0 {
-		i, w.disks = len(w.disks), append(w.disks, &disk{name: device[:3], plain: device[:2] == "vd", keys: map[int]registration{}})
+		i, w.disks = len(w.disks), append(w.disks, &disk{name: device[:3], plain: device[:2] == "vd", keys: map[session]registration{}, mayWrite: map[int]bool{}})
 	}
 	w.volumes[device] = &ocfs2{device: device, uuid: "UUID-" + device, disk: w.disks[i], blocks: map[int]volume.Slot{}, written: map[int]time.Time{}}
 	return w.volumes[device]
@@ -224,12 +230,33 @@ func only(devices ...string) func(*node) []string { return func(*node) []string 
 // connected reports whether the network carries packets between two nodes.
 func (w *world) connected(a, b *node) bool { return !w.split && !a.unplugged && !b.unplugged }
 
-func (d *disk) accepts(node int) bool { return !d.reserved || d.keys[node].key != 0 }
+func (d *disk) accepts(node int) bool { return !d.reserved || d.mayWrite[node] }
+
+// hasKeyOf reports whether the disk has a key that a boot has registered.
+func (d *disk) hasKeyOf(b *boot) bool { return d.keys[b.session].by == b }
+
+func (d *disk) register(s session, r registration) {
+	if _, replaces := d.keys[s]; !replaces {
+		d.mayWrite[s.node] = true
+	}
+	d.keys[s] = r
+}
+
+func (d *disk) unregister(s session) {
+	delete(d.keys, s)
+	delete(d.mayWrite, s.node)
+}
+
+func (d *disk) clear() {
+	clear(d.keys)
+	clear(d.mayWrite)
+	d.reserved = false
+}
 
 func (w *world) loseKeys(d *disk) {
 	w.do(func() {
 		w.note("%s loses its keys", d.name)
-		d.keys, d.reserved = map[int]registration{}, false
+		d.clear()
 	})
 }
 
@@ -246,7 +273,7 @@ func (w *world) lastHeartbeat(node int, d *disk) (last time.Time) {
 // checkReplay is the first rule: on a protected disk, a silent node loses its key before another node replays its journal.
 func (w *world) checkReplay(by, owner *boot, d *disk) {
 	n := owner.node
-	if !d.reserved || d.keys[n.number].by != owner || n.boot != owner && !n.boot.off && by.links[n.number] != nil {
+	if !d.reserved || !d.hasKeyOf(owner) || n.boot != owner && !n.boot.off && by.links[n.number] != nil {
 		return
 	}
 	// The kernel does not wait for the service. One that has missed the beginning of a silence needs three heartbeats,
@@ -261,10 +288,11 @@ func (w *world) checkReplay(by, owner *boot, d *disk) {
 }
 
 // checkRemoval is the second rule: a node keeps its key while it writes a heartbeat anywhere on that disk, or a global one.
-func (w *world) checkRemoval(by *boot, n *node, d *disk) {
-	last := watch.Latest(w.lastHeartbeat(n.number, d), d.keys[n.number].at)
+func (w *world) checkRemoval(by *boot, r registration, d *disk) {
+	n := r.by.node
+	last := watch.Latest(w.lastHeartbeat(n.number, d), r.at)
 	silent := !slices.ContainsFunc(w.disks, func(d *disk) bool { return time.Since(w.lastHeartbeat(n.number, d)) <= promisedTime })
-	if owner := d.keys[n.number].by; owner.promised && (owner.off && silent || owner.wasPaused) { // watchdog fencing
+	if owner := r.by; owner.promised && (owner.off && silent || owner.wasPaused) { // watchdog fencing
 		by.fencing[n.number] = by.fencing[n.number] || silent && !owner.declaredDead && by.node != n && time.Since(last) < deadTime/2
 		return
 	}

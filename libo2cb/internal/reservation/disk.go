@@ -44,6 +44,7 @@ type State struct {
 type path struct {
 	name string // sdb, nvme0n1, nbd0
 	id   string
+	scsi bool
 	commands
 }
 
@@ -249,6 +250,31 @@ func (d *Disk) Unregister(key uint64) {
 	all.Wait()
 }
 
+// Renew registers this machine's key again on a SCSI disk. The machine must not use the disk, because each path is
+// without the key for a moment.
+//
+// The Linux target has one flag for all sessions of an initiator, which lets them write. The removal of any of their
+// keys clears it, and only a new registration sets it. See fault 20 in docs/kernel-faults.md.
+func (d *Disk) Renew(key uint64) error {
+	before, err := d.Read()
+	// The reservation would end with its only key. The target treats that key as the holder, which needs no flag.
+	if err != nil || before.Reserved && len(before.Keys) == 1 {
+		return err
+	}
+	for _, p := range answering(d.paths) {
+		if !p.scsi || p.unregister(key) != nil { // a path that has lost the key must not get it back here
+			continue
+		}
+		if err := p.register(key); err != nil {
+			return fmt.Errorf("register path %s of %s again: %w", p.name, d.Name, err)
+		}
+	}
+	if after, err := d.Read(); err == nil && before.Reserved && !after.Reserved {
+		return d.Reserve(key) // all other machines were renewing their keys at the same moment
+	}
+	return nil
+}
+
 // Below returns the whole disks below a block device, which may be a partition, a logical volume or a
 // multipath map. name is the kernel's: sdb1, dm-3. It reads only sysfs. The error is [ErrUnsupported] if
 // any part of the device is not on a disk of SCSI, NVMe or clnbd.
@@ -303,7 +329,7 @@ func pathOf(root string, d blockdev.Device) (p path, id string, err error) {
 	if k.node, err = volume.Node(root, name); err != nil {
 		k.node = filepath.Join(root, "dev", name) // udev may not have made it yet
 	}
-	return path{name, fmt.Sprintf("%s:%d", name, info.Sys().(*syscall.Stat_t).Ino), k}, id, nil
+	return path{name: name, id: fmt.Sprintf("%s:%d", name, info.Sys().(*syscall.Stat_t).Ino), scsi: !k.nvme, commands: k}, id, nil
 }
 
 // addPath adds a whole device to the disk with its ID. multipathMap is empty if the device belongs to none.

@@ -206,3 +206,44 @@ func TestPathThatReturns(t *testing.T) {
 		t.Errorf("the new path is %v too", after)
 	}
 }
+
+// recordingPath is a path that notes the commands of a renewal.
+type recordingPath struct {
+	commands
+	before, after State
+	refusal       error // of unregister
+	sent          []string
+}
+
+func (p *recordingPath) read() (State, error) {
+	if len(p.sent) == 0 {
+		return p.before, nil
+	}
+	return p.after, nil
+}
+
+func (p *recordingPath) unregister(uint64) error {
+	p.sent = append(p.sent, "unregister")
+	return p.refusal
+}
+func (p *recordingPath) register(uint64) error { p.sent = append(p.sent, "register"); return nil }
+func (p *recordingPath) reserve(uint64) error  { p.sent = append(p.sent, "reserve"); return nil }
+
+func TestRenew(t *testing.T) {
+	shared, alone := State{Keys: []uint64{1, 2}, Reserved: true}, State{Keys: []uint64{1}, Reserved: true}
+	for name, c := range map[string]struct {
+		recordingPath
+		want string
+	}{
+		"two keys":                  {recordingPath{before: shared, after: shared}, "unregister register"},
+		"not reserved yet":          {recordingPath{before: State{Keys: []uint64{1}}}, "unregister register"},
+		"the only key":              {recordingPath{before: alone}, ""},
+		"fenced meanwhile":          {recordingPath{before: shared, after: alone, refusal: ErrConflict}, "unregister"},
+		"the reservation has ended": {recordingPath{before: shared}, "unregister register reserve"},
+	} {
+		err := (&Disk{paths: []path{{scsi: true, commands: &c.recordingPath}}}).Renew(1)
+		if got := strings.Join(c.sent, " "); got != c.want || err != nil {
+			t.Errorf("%s: sent %q, want %q: %v", name, got, c.want, err)
+		}
+	}
+}

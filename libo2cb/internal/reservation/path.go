@@ -159,12 +159,17 @@ func (p kernelPath) reserve(key uint64) error {
 
 func (p kernelPath) preempt(own, other uint64) error {
 	request := &twoKeys{old: own, new: other, first: allRegistrants}
+	return p.preemptWith(func(command uintptr) error { return p.change(command, unsafe.Pointer(request)) })
+}
+
+// preemptWith chooses the command that removes a key, and sends it.
+func (p kernelPath) preemptWith(send func(command uintptr) error) error {
 	if isLIO(p.sysfs) {
-		return p.change(iocPreempt, unsafe.Pointer(request))
+		return send(iocPreempt)
 	}
-	err := p.change(iocPreemptAbort, unsafe.Pointer(request))
+	err := send(iocPreemptAbort)
 	if err != nil && !errors.Is(err, ErrConflict) { // some cloud disks cannot abort
-		err = p.change(iocPreempt, unsafe.Pointer(request))
+		err = send(iocPreempt)
 	}
 	return err
 }

@@ -87,6 +87,7 @@ type Reservations interface {
 	Register(key uint64) (paths []string, err error)
 	AddPaths(key uint64, registered []string) ([]string, error)
 	Unregister(key uint64)
+	Renew(key uint64) error
 	Holds(key uint64) bool
 	Reserve(key uint64) error
 	Preempt(own, other uint64) error

@@ -10,11 +10,14 @@ import (
 	"slices"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/watch"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/liveness"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/reservation"
+	"github.com/o2cb-go/o2cb/libo2cb/stack"
 )
 
 // ErrFenced means that a disk is reserved and this node cannot get a key.
@@ -36,12 +39,24 @@ func Join(ctx context.Context, m host.Machine, device string) error {
 			return err
 		}
 		// A mount must not get past a fence, even if the service has not noticed it yet.
-		o, err := (&guard{Machine: m, disk: disk, hadKey: true}).step(ctx, situation{cluster: c, enabled: enabled(m), admitted: true})
+		g := &guard{Machine: m, disk: disk, hadKey: true}
+		o, err := g.step(ctx, situation{cluster: c, enabled: enabled(m), admitted: true,
+			refusesWrites: func() bool { return refusesWrites(m, device, c.Local().Number) }})
 		if err := cmp.Or(ctx.Err(), o.lockedOut(disk, err)); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// refusesWrites reports whether a reservation keeps this node from writing its heartbeat block on a device.
+// It writes the block back unchanged, so the heartbeat must not be running.
+func refusesWrites(m host.Machine, device string, me int) bool {
+	v, err := m.Volume(device)
+	if err != nil || v.Superblock().Stack != stack.Label || v.Superblock().LocalMount {
+		return false
+	}
+	return errors.Is(v.EditBlock(me, func([]byte) bool { return true }), unix.EBADE)
 }
 
 // lockedOut returns the error for a disk that would refuse this node's writes. failure is the step's error.

@@ -132,6 +132,9 @@ type situation struct {
 	admitted bool
 	suitable func() error // nil: ask the disk
 
+	// refusesWrites tries a write. It is nil unless the caller is about to use the disk.
+	refusesWrites func() bool
+
 	// These are nil if the caller does not watch the heartbeats.
 	dead  func([]key) []key
 	users func() (nodes []int, known bool)
@@ -165,6 +168,7 @@ func (g *guard) step(ctx context.Context, s situation) (o outcome, err error) {
 	}
 	var last action
 	var failure error
+	var removedEarlierBoot bool
 	for range maxActions {
 		seen, err := g.look(s, r)
 		if g.hadKey && r.Reserved && errors.Is(err, reservation.ErrUnsupported) {
@@ -188,12 +192,32 @@ func (g *guard) step(ctx context.Context, s situation) (o outcome, err error) {
 			o.fenced = true
 			return o, nil
 		case none:
+			if g.needsRenewal(s, o.facts, removedEarlierBoot) {
+				if err := g.disk.Renew(uint64(r.Key)); err != nil {
+					return o, err
+				}
+			}
 			return o, g.maintain(o.facts, r)
+		case preempt:
+			removedEarlierBoot = removedEarlierBoot || a.key.node() == o.me
 		}
 		r.Reserved = o.wasReserved
 		last, failure = a, g.perform(a, s, &r)
 	}
 	return o, fmt.Errorf("the keys of %s keep changing", g.disk.Name)
+}
+
+// needsRenewal reports whether the disk may refuse this node although it lists its key: see [reservation.Disk.Renew].
+// A node that uses the disk never renews its key, because that could undo a fence.
+func (g *guard) needsRenewal(s situation, f facts, removedEarlierBoot bool) bool {
+	if s.refusesWrites == nil || !f.hasKey() {
+		return false
+	}
+	if _, inUse := useOf(g.Machine, g.disk); inUse {
+		return false
+	}
+	// A write shows nothing before the disk is reserved, and it tries only one path.
+	return removedEarlierBoot || f.protected() && s.refusesWrites()
 }
 
 func (g *guard) look(s situation, r record) (o outcome, err error) {
