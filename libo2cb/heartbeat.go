@@ -28,7 +28,8 @@ type Heartbeat struct {
 // StartHeartbeat adds a user to the heartbeat of a volume in local mode, and starts the heartbeat
 // for the first user. The target is a device or a volume's UUID. The kernel needs about 10 seconds
 // for the start, or 6 if another region is running. If progress is not nil, it is called once a
-// second during that time. StartHeartbeat needs root.
+// second during that time. A node that has crashed or is paused delays the start by up to the dead
+// time. StartHeartbeat needs root.
 //
 // Use it for a lock domain without a mount: a mounted volume is already a user. The count is shared
 // with the C program ocfs2_hb_ctl, and the user remains until [Manager.StopHeartbeat].

@@ -69,7 +69,8 @@ type Options struct {
 	// SkipLocks makes [Manager.Status] leave out the lock domains, and the kernel faults that concern them.
 	// It is then faster on a node with many open files, and waits for no domain.
 	SkipLocks bool
-	// Logger receives a debug message for each change. If it is nil, nothing is logged.
+	// Logger receives a debug message for each change, and a warning when a heartbeat waits for
+	// another node. If it is nil, nothing is logged.
 	Logger logrus.FieldLogger
 }
 

@@ -16,7 +16,9 @@ import (
 
 	"github.com/o2cb-go/o2cb/internal/smallfile"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/join"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/keys"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/watch"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/liveness"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
@@ -48,6 +50,7 @@ type boot struct {
 	service   *process
 	log       []string
 	demotions int
+	dropped   time.Time // when the journals were last dropped from its page cache
 
 	softdog   softdog
 	promised  bool // it has sent a promise of watchdog fencing
@@ -175,13 +178,35 @@ func (b *boot) live(node int) bool {
 	return false
 }
 
-// startRegion starts a heartbeat, and waits until it is steady.
+// startRegion starts a heartbeat as package heartbeat does.
 func (b *boot) startRegion(device string) error {
-	p, r := b.process(), &region{peers: map[int]*sample{}}
-	if err := keys.Join(b.ctx, p.machine(), device); err != nil {
+	p := b.process()
+	c, _ := p.Cluster()
+	v, _ := p.Volume(device)
+	peers := &join.Watch{Machine: p.machine(), Cluster: c, Volume: v, Device: device, Group: new(join.Group),
+		Tell: func(message string) { p.Warnf("start: %s", message) }}
+	admit := func() error {
+		if err := keys.Join(b.ctx, p.machine(), device); err != nil {
+			return err
+		}
+		return v.EditBlock(b.number, func([]byte) bool { return true })
+	}
+	if err := peers.BeforeStart(b.ctx, admit, func(bool) error { return admit() }); err != nil {
 		return err
 	}
+	b.runRegion(device)
+	if err := peers.AfterStart(b.ctx); err != nil {
+		return err
+	}
+	b.w.do(func() { b.w.checkStart(b, b.w.volumes[device]) })
+	return nil
+}
+
+// runRegion is the kernel's part of a start. It returns when the region is steady.
+func (b *boot) runRegion(device string) {
+	p, r := b.process(), &region{peers: map[int]*sample{}}
 	v := get(b.w, func() *ocfs2 {
+		b.w.note("%s starts its heartbeat on %s", b.name, device)
 		r.generation, r.wrote, b.regions[device] = b.random.Uint64()|1, b.uptime(), r
 		return b.w.volumes[device]
 	})
@@ -198,17 +223,34 @@ func (b *boot) startRegion(device string) error {
 			_ = p.Sleep(b.ctx, pause)
 		}
 	}()
-	go func() { // the write timeout
+	go func() {
 		for p.Sleep(b.ctx, time.Second) == nil && get(b.w, func() bool { return b.regions[device] == r }) {
-			b.w.do(func() {
-				if b.uptime()-r.wrote > deadTime+3*time.Second { // the timer can lose the race with a resumed program
-					b.w.note("the kernel of %s resets it", b.name)
-					b.stop()
-				}
-			})
+			b.w.do(func() { b.checkWriteTimeout(v.disk, r) })
 		}
 	}()
-	return p.Sleep(b.ctx, 2*liveness.Interval+100*time.Millisecond)
+	_ = p.Sleep(b.ctx, 2*liveness.Interval+100*time.Millisecond)
+}
+
+// checkWriteTimeout is o2hb_write_timeout and o2hb_nego_timeout.
+func (b *boot) checkWriteTimeout(d *disk, r *region) {
+	switch waited := b.uptime() - r.wrote; {
+	case waited > deadTime+3*time.Second: // the timer can lose the race with a resumed program
+		b.w.note("the kernel of %s resets it", b.name)
+		b.stop()
+	case waited >= deadTime/2 && waited < deadTime && b.allWritesHang(d):
+		r.wrote = b.uptime()
+	}
+}
+
+// allWritesHang reports whether the live nodes agree that a disk hangs for all of them. A lone node agrees with itself.
+func (b *boot) allWritesHang(d *disk) bool {
+	hangs := func(b *boot) bool {
+		return b.runs() && !b.refused && time.Now().Before(watch.Latest(d.stalled, b.stalled))
+	}
+	return hangs(b) && !slices.ContainsFunc(b.w.nodes, func(n *node) bool {
+		agrees := hangs(n.boot) && b.w.connected(b.node, n)
+		return b.live(n.number) && !agrees
+	})
 }
 
 // heartbeat is one pass of a region's thread.
@@ -280,6 +322,9 @@ func (b *boot) replay(v *ocfs2, slot int) {
 	b.w.note("%s replays the journal of %s on %s", b.name, owner.name, v.device)
 	if owner.node != b.node {
 		b.w.checkReplay(b, owner, v.disk)
+		if b.mounting != "" && owner.mayReturn(v) {
+			b.w.violation("%s replays the journal of %s before its dead time is over", b.name, owner.name)
+		}
 	}
 	owner.declaredDead, v.slots[slot] = true, nil
 	v.replays[slot]++
@@ -305,7 +350,7 @@ func (b *boot) stopRegion(device string, cleanly bool) {
 
 // bringUp starts the service, and the global heartbeat on sda, and mounts some volumes.
 func (b *boot) bringUp(devices ...string) {
-	time.Sleep(10 * time.Second)
+	time.Sleep(bootTime)
 	b.startService()
 	if b.w.global {
 		b.check(b.startRegion("sda"))
@@ -327,22 +372,22 @@ func (b *boot) check(err error) {
 func (b *boot) mount(device string) error {
 	p, w := b.process(), b.w
 	w.do(func() { w.note("%s begins to mount %s", b.name, device) })
-	var err error
-	if w.global {
-		err = keys.AnnounceMount(p.machine(), device)
-	} else {
-		err = b.startRegion(device)
+	if !w.global {
+		if err := b.startRegion(device); err != nil {
+			return err
+		}
 	}
-	if err = cmp.Or(err, keys.Join(b.ctx, p.machine(), device)); err != nil {
+	if err := keys.Join(b.ctx, p.machine(), device); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(b.ctx, 2*deadTime+failureLimit)
-	defer cancel()
-	if err := keys.Confirm(ctx, p.machine(), device, func(news, _ string) {
-		if strings.HasPrefix(news, "fenced") {
-			p.Warnf("mount: %s", news)
-		}
-	}); err != nil {
+	err := confirm(b.ctx, p.machine(), device, func(ctx context.Context) error {
+		return keys.Confirm(ctx, p.machine(), device, func(news, _ string) {
+			if strings.HasPrefix(news, "fenced") {
+				p.Warnf("mount: %s", news)
+			}
+		})
+	})
+	if err != nil {
 		return err
 	}
 	for !get(w, func() bool { return b.join(w.volumes[device]) }) {

@@ -128,24 +128,33 @@ const failureLimit = 30 * time.Second
 // It fails if a disk has failed or hung for 30 seconds. A child process reads the disks.
 func Confirm(ctx context.Context, device string, tell func(string)) error {
 	m, name := host.Linux("/"), ""
+	if device != "" {
+		var err error
+		if _, name, err = findDevice(device); err != nil {
+			return nil // it cannot be reserved
+		}
+	}
+	return confirm(ctx, m, name, func(ctx context.Context) error { return confirmInChild(ctx, name, tell) })
+}
+
+// confirm is Confirm on any machine. If a node may have to be fenced, it calls wait, which runs [keys.Confirm].
+func confirm(ctx context.Context, m host.Machine, device string, wait func(context.Context) error) error {
 	if !keys.Registered(m) {
 		return nil
 	}
 	c, err := m.Cluster()
-	if err != nil {
-		return err
-	}
-	if device != "" {
-		if _, name, err = findDevice(device); err != nil {
-			return nil // it cannot be reserved
-		}
-		if c.Mode() == cluster.GlobalHeartbeat {
-			err = keys.AnnounceMount(m, name)
-		}
+	if err == nil && device != "" && c.Mode() == cluster.GlobalHeartbeat {
+		err = keys.AnnounceMount(m, device)
 	}
 	if err != nil || len(keys.Unconnected(m, c)) == 0 {
 		return err
 	}
+	ctx, cancel := context.WithTimeout(ctx, 2*c.Timing.DeadTime()+failureLimit) // a node can die during the wait
+	defer cancel()
+	return wait(ctx)
+}
+
+func confirmInChild(ctx context.Context, name string, tell func(string)) error {
 	child := reexec.Command(confirmJob, name)
 	child.Dir = "/"
 	stream, err := reexec.StartStream(child, nil)
@@ -153,8 +162,6 @@ func Confirm(ctx context.Context, device string, tell func(string)) error {
 		return fmt.Errorf("start a process that reads the disks: %w", err)
 	}
 	defer stream.Kill()
-	ctx, cancel := context.WithTimeout(ctx, 2*c.Timing.DeadTime()+failureLimit) // a node can die during the wait
-	defer cancel()
 	return follow(ctx, stream.Next, failureLimit, tell)
 }
 

@@ -28,10 +28,14 @@ func (w *world) hasKey(b *boot, disk int) bool {
 	return get(w, func() bool { return w.disks[disk].keys[b.session].key != 0 })
 }
 
+func (w *world) isUnharmed(n *node) bool {
+	return get(w, func() bool { return n.boot.runs() && !n.boot.refused && !n.boot.declaredDead })
+}
+
 func (w *world) expectUnharmed() {
 	w.t.Helper()
 	for _, n := range w.nodes {
-		w.expect(get(w, func() bool { return n.boot.runs() && !n.boot.refused && !n.boot.declaredDead }), "%s is harmed", n.name)
+		w.expect(w.isUnharmed(n), "%s is harmed", n.name)
 	}
 }
 
@@ -542,5 +546,18 @@ func TestFencedNodeStaysOut(t *testing.T) {
 		resume(0)
 		err := keys.Join(b.ctx, b.process().machine(), "sda")
 		w.expect(errors.Is(err, ErrFenced) && !w.hasKey(b, 0), "the node has joined again: %v", err)
+	})
+}
+
+// TestAheadOfTheKernel: at the kernel's verdict, the key has been gone for a while, and the journal is not in the page cache.
+func TestAheadOfTheKernel(t *testing.T) {
+	simulate(t, 4, func(w *world, _ int) {
+		a, b := w.pair(false)
+		b.pause(true)
+		paused := time.Now()
+		w.await(2*deadTime, "the key is gone", func() bool { return !w.disks[0].hasKeyOf(b) })
+		lead := took(func() { w.await(deadTime, "the kernel's verdict", func() bool { return !a.live(b.number) }) })
+		w.expect(lead > 1400*time.Millisecond, "the key goes only %v before the verdict", lead)
+		w.expect(get(w, func() bool { return a.dropped.After(paused) }), "the journal is still in the page cache")
 	})
 }

@@ -131,6 +131,7 @@ func serve(ctx context.Context, m host.Machine, log host.Log) {
 			s.keys.Follow(ctx, set)
 			s.watchdog.Follow(set)
 		}
+		s.SaveDeaths()
 		s.publish(set)
 	}
 }

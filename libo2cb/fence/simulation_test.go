@@ -15,10 +15,10 @@ import (
 
 // TestRandomFaults plays random faults in random layouts. The world checks the rules.
 func TestRandomFaults(t *testing.T) {
-	simulate(t, 32, func(w *world, variant int) {
-		layout := [][]string{{"sda"}, {"sda1", "sda2"}, {"sda", "sdb"}, {"sda", "sdb", "sdc"}}[variant%4]
-		w.global = variant%4 == 3
-		w.build(2+variant/4%2, variant/8%2 == 1, layout...)
+	simulate(t, 35, func(w *world, variant int) {
+		layout := [][]string{{"sda"}, {"sda1", "sda2"}, {"sda", "sdb"}, {"sda", "sdb", "sdc"}, {"vda", "sdb"}}[variant%5]
+		w.global = variant%5 == 3
+		w.build(2+variant/5%2, variant/10%2 == 1, layout...)
 		g := &game{world: w, volumes: layout}
 		if w.global {
 			g.volumes = layout[1:]
@@ -94,6 +94,7 @@ func (g *game) round() {
 		resume(0)
 	case fault <= 1:
 		victim.stall(short)
+		later(short, mountRest)
 	case fault == 2:
 		g.do(func() { g.note("a disk stalls for %v", short); pick(g.world, g.disks).stalled = time.Now().Add(short) })
 	case fault == 3:

@@ -371,9 +371,13 @@ func (p *process) Volume(device string) (host.Volume, error) {
 }
 
 func (v openVolume) Superblock() *volume.Volume {
-	return &volume.Volume{UUID: v.uuid, Stack: stack.Label}
+	return &volume.Volume{UUID: v.uuid, Device: v.device, Stack: stack.Label}
 }
-func (v openVolume) DropJournals(int) error { return nil }
+
+func (v openVolume) DropJournals(int) error {
+	v.w.do(func() { v.dropped = time.Now() })
+	return nil
+}
 
 func (v openVolume) Demote(host.Mount, bool) error {
 	v.w.do(func() { v.demotions++ })

@@ -270,6 +270,25 @@ func (w *world) lastHeartbeat(node int, d *disk) (last time.Time) {
 	return last
 }
 
+// mayReturn reports whether a boot runs a heartbeat for a volume, and has not been silent for the dead time.
+func (b *boot) mayReturn(v *ocfs2) bool {
+	if b.w.global {
+		v = b.w.volumes["sda"]
+	}
+	last := v.written[b.number]
+	dead := b.off || b.declaredDead || b.provenOff.After(last)
+	return !dead && b.regions[v.device] != nil && time.Since(last) < deadTime
+}
+
+// checkStart: after the start of a heartbeat, programs join lock domains. The kernel asks only the nodes that it counts as alive.
+func (w *world) checkStart(b *boot, v *ocfs2) {
+	for _, n := range w.nodes {
+		if n != b.node && n.boot.mayReturn(v) && !b.live(n.number) {
+			w.violation("%s would form a lock domain without %s", b.name, n.name)
+		}
+	}
+}
+
 // checkReplay is the first rule: on a protected disk, a silent node loses its key before another node replays its journal.
 func (w *world) checkReplay(by, owner *boot, d *disk) {
 	n := owner.node

@@ -17,8 +17,6 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/admission"
 	"github.com/o2cb-go/o2cb/libo2cb/beat"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
-	"github.com/o2cb-go/o2cb/libo2cb/fence"
-	"github.com/o2cb-go/o2cb/libo2cb/internal/liveness"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 
@@ -175,89 +173,6 @@ func look(r Request, v *volume.Volume, p *volume.Place, c *cluster.Cluster) erro
 	}
 	if err := admission.Look(p, c); err != nil {
 		return startError(r, v.UUID, err)
-	}
-	return nil
-}
-
-// admit prepares the start of a region. It checks that no intruder writes heartbeats there, registers
-// this node's key if the disk needs one, and checks that this node can write its block. A start that
-// fails later leaves a region that some kernels cannot remove.
-func (r *candidate) admit(ctx context.Context, k *Keeper, c *cluster.Cluster) error {
-	local := c.Local()
-	if local == nil {
-		return startError(r.Request, r.volume.UUID, ErrNoLocalNode)
-	}
-	if !r.Trust {
-		if err := r.inspect(ctx, k, c); err != nil {
-			return startError(r.Request, r.volume.UUID, err)
-		}
-	}
-	r.rememberFence(ctx, k.root, c, local.Number)
-	if err := fence.Join(ctx, r.Device); err != nil {
-		return startError(r.Request, r.volume.UUID, err)
-	}
-	if err := volume.Rewrite(r.dev, r.volume.Area, local.Number); err != nil {
-		return startError(r.Request, r.volume.UUID, err)
-	}
-	return nil
-}
-
-// inspect watches the region for intruders. After a quick reboot it also waits until the other nodes have declared the last boot dead.
-func (r *candidate) inspect(ctx context.Context, k *Keeper, c *cluster.Cluster) error {
-	device, err := volume.FileDevice(r.dev)
-	if err != nil {
-		return err
-	}
-	if r.before, err = beat.TakeSnapshot(device, r.volume); err != nil {
-		return err
-	}
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	recovered := make(chan error, 1)
-	go func() { recovered <- k.awaitRecovery(ctx, c, r.volume) }() // after a crash, both watch for some seconds
-	if err := admission.Watch(ctx, device, r.volume, c); err != nil {
-		return err
-	}
-	watched := time.Now()
-	if err := <-recovered; err != nil || time.Since(watched) < liveness.Interval {
-		return err
-	}
-	// A machine with this node's number may have started meanwhile, and the first heartbeat would hide that.
-	return admission.Confirm(device, r.before, r.volume, c)
-}
-
-// rememberFence saves the note of a fence in this node's block, which the first heartbeat erases. The note only
-// explains the past, so a failure does not stop the start.
-func (r *candidate) rememberFence(ctx context.Context, root string, c *cluster.Cluster, own int) {
-	device, err := volume.FileDevice(r.dev)
-	if err != nil {
-		return
-	}
-	area := r.volume.Area
-	area.Blocks = min(area.Blocks, own+1)
-	blocks, _ := volume.ReadSlots(device, area)
-	for _, block := range blocks {
-		if block.Number == own {
-			_ = fence.Remember(ctx, root, c, block)
-		}
-	}
-}
-
-// confirm makes sure that no intruder has started beside this node since it was admitted.
-func (k *Keeper) confirm(r candidate) error {
-	if r.before == nil {
-		return nil
-	}
-	device, err := volume.FileDevice(r.dev)
-	if err != nil {
-		return startError(r.Request, r.volume.UUID, err)
-	}
-	c, err := k.kernel.Cluster(r.Cluster) // with the region, and with nodes that were added meanwhile
-	if err == nil {
-		err = admission.Confirm(device, r.before, r.volume, c)
-	}
-	if err != nil {
-		return startError(r.Request, r.volume.UUID, err)
 	}
 	return nil
 }

@@ -5,6 +5,7 @@ package heartbeat
 import (
 	"errors"
 	"testing"
+	"testing/synctest"
 
 	"github.com/o2cb-go/o2cb/libo2cb/admission"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
@@ -13,7 +14,9 @@ import (
 )
 
 // After a power cut all machines start at once, and each finds the disk quiet.
-func TestIntruderStartsAtTheSameMoment(t *testing.T) {
+func TestIntruderStartsAtTheSameMoment(t *testing.T) { synctest.Test(t, intruderStartsAtTheSameMoment) }
+
+func intruderStartsAtTheSameMoment(t *testing.T) {
 	for name, tt := range map[string]struct {
 		number int
 		trust  bool
@@ -37,9 +40,9 @@ func TestIntruderStartsAtTheSameMoment(t *testing.T) {
 			r := Request{Cluster: "web", Device: device, UUID: region, Trust: tt.trust}
 			var err error
 			if mode == cluster.GlobalHeartbeat {
-				_, err = New(kernel, nil).StartAll(t.Context(), "web", []Request{r}, nil)
+				_, err = bootKeeper(t, kernel).StartAll(t.Context(), "web", []Request{r}, nil)
 			} else {
-				_, err = New(kernel, nil).Start(t.Context(), r)
+				_, err = bootKeeper(t, kernel).Start(t.Context(), r)
 			}
 			if !errors.Is(err, tt.want) {
 				t.Errorf("%s, %s heartbeat: error %v, want %v", name, mode, err, tt.want)

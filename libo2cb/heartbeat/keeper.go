@@ -32,6 +32,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/libo2cb/beat"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
 )
 
 // Kernel is a Keeper's interface to the kernel. *configfs.FS implements it.
@@ -58,10 +59,14 @@ type Keeper struct {
 	// Warn, if not nil, is called when the Keeper has repaired a region's semaphores that another
 	// user created. Set it before the first call.
 	Warn func(error)
+	// Notify, if not nil, gets a message when a start has to wait for another node, or has fenced
+	// one. Several goroutines may call it at once. Set it before the first call.
+	Notify func(message string)
 
 	kernel Kernel
 	vacate func(ctx context.Context) error
-	root   string // of sysfs
+	root   string      // of sysfs
+	system host.System // nil except in tests
 
 	share, exclude Guard // nil for none
 }
@@ -78,6 +83,13 @@ func New(kernel Kernel, vacate func(ctx context.Context) error) *Keeper {
 		vacate = func(context.Context) error { return nil }
 	}
 	return &Keeper{kernel: kernel, vacate: vacate, root: "/"}
+}
+
+func (k *Keeper) machine() host.Machine {
+	if k.system != nil {
+		return host.Machine{System: k.system, Root: k.root}
+	}
+	return host.Linux(k.root)
 }
 
 // RegionState describes a region of the kernel and counts its users.

@@ -13,6 +13,7 @@ import (
 	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/libo2cb/admission"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/join"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 
@@ -45,6 +46,7 @@ type launch struct {
 	keeper   *Keeper
 	cluster  string
 	runs     []*run
+	group    join.Group
 	pending  int // how many are under way
 	outcomes chan outcome
 }
@@ -128,10 +130,10 @@ func (l *launch) admit(ctx context.Context, c *cluster.Cluster, progress func([]
 	return failure
 }
 
-// admitOne admits this node to one region. Its own beats are no reason against it,
-// where another process has started the region meanwhile.
+// admitOne admits this node to one region. This node's own heartbeats are allowed
+// if another process has started the region meanwhile.
 func (l *launch) admitOne(ctx context.Context, r *run, c *cluster.Cluster) error {
-	err := r.admit(ctx, l.keeper, c)
+	err := r.admit(ctx, l.keeper, c, &l.group)
 	if errors.Is(err, admission.ErrNumberTaken) {
 		if now, readErr := l.keeper.kernel.Cluster(l.cluster); readErr == nil && now.Region(r.volume.UUID) != nil {
 			err = nil

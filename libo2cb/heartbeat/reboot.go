@@ -13,8 +13,6 @@ import (
 
 	"github.com/o2cb-go/o2cb/internal/fstab"
 	"github.com/o2cb-go/o2cb/internal/patience"
-	"github.com/o2cb-go/o2cb/internal/procfs"
-	"github.com/o2cb-go/o2cb/internal/smallfile"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/liveness"
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
@@ -35,50 +33,39 @@ const (
 // A kernel does that only when a node is dead in all regions at once. If the node returns to one region while another still
 // counts its last boot as alive, its locks stay held and it cannot mount. See fault 17 in docs/kernel-faults.md. With a single
 // region the new heartbeat reveals the death, and so it shortens the failover. The regions of a global heartbeat start together.
-func (k *Keeper) awaitRecovery(ctx context.Context, c *cluster.Cluster, v *volume.Volume) error {
-	deadTime := k.deadTime(c.Name)
+func (k *Keeper) awaitRecovery(ctx context.Context, c *cluster.Cluster, v *volume.Volume, findCrashes func() []traces) error {
+	m, deadTime := k.machine(), c.Timing.DeadTime()
 	limit := deadTime + recoveryLimit
-	if c.Mode() == cluster.GlobalHeartbeat || procfs.SinceBoot() >= limit {
+	if c.Mode() == cluster.GlobalHeartbeat || m.Uptime() >= limit {
 		return nil
 	}
-	crashes := k.findCrashes(ctx, c, v)
-	for begin, said := time.Now(), false; procfs.SinceBoot() < limit; {
-		watched, early := time.Since(begin) >= peerWatch, procfs.SinceBoot() < deadTime+verdictMargin
+	crashes := findCrashes()
+	for begin, said := time.Now(), false; m.Uptime() < limit; {
+		watched, early := time.Since(begin) >= peerWatch, m.Uptime() < deadTime+verdictMargin
 		var pending, restarted bool
 		for _, first := range crashes {
 			now := readTraces(ctx, first.volume, c)
-			if now.crashed() && now.own != first.own {
+			if now.replaces(first) {
 				restarted = true
 			} else if now.unnoticed(first, watched, early) {
 				pending = true
 			}
 		}
 		switch {
-		case !pending && restarted: // by another process; the other kernels must read that region first
+		case !pending && restarted: // the other kernels must read that region first
 			return patience.Sleep(ctx, peerWatch)
 		case !pending:
 			return ctx.Err()
 		case watched && !said:
 			said = true
-			_ = smallfile.Set(filepath.Join(k.root, "dev/kmsg"), fmt.Sprintf("<12>o2cb: waiting up to %.0f s before using %s, until the other nodes have recovered the last boot\n",
-				(limit-procfs.SinceBoot()).Seconds(), v.Device))
+			k.tell(fmt.Sprintf("waiting up to %.0f s before using %s, until the other nodes have recovered the last boot",
+				(limit - m.Uptime()).Seconds(), v.Device))
 		}
 		if err := patience.Sleep(ctx, liveness.Interval/2); err != nil {
 			return err
 		}
 	}
 	return nil
-}
-
-// deadTime returns the kernel's dead time, or the default. Timing is not part of [Kernel], because programs implement that interface.
-func (k *Keeper) deadTime(clusterName string) time.Duration {
-	var timing cluster.Timing
-	if kernel, has := k.kernel.(interface {
-		Timing(string) (cluster.Timing, error)
-	}); has {
-		timing, _ = kernel.Timing(clusterName)
-	}
-	return timing.Or(cluster.DefaultTiming()).DeadTime()
 }
 
 // findCrashes returns the volumes on which the last boot has left a heartbeat, unless v can be the only one.
@@ -163,6 +150,11 @@ func readTraces(ctx context.Context, v *volume.Volume, c *cluster.Cluster) trace
 
 // crashed reports whether this node's block has a heartbeat that neither a stop nor a fence has ended.
 func (t traces) crashed() bool { return t.own.Valid && t.own.Generation != 0 }
+
+// replaces reports whether this boot has started or cleared its heartbeat since the first reading.
+func (t traces) replaces(first traces) bool {
+	return t.own.Valid && t.own != first.own && t.own.Fence == volume.Fence{}
+}
 
 // unnoticed reports whether another node may still count the last boot as alive on the volume. watched says that each
 // working node has written since the first reading, and early that the dead time may not be over.

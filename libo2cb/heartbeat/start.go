@@ -14,10 +14,12 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/o2cb-go/o2cb/internal/dlmfs"
 	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/libo2cb/admission"
 	"github.com/o2cb-go/o2cb/libo2cb/beat"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/join"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 
@@ -42,7 +44,7 @@ type Request struct {
 	UUID     string   // the volume that the device must hold; empty accepts any
 	Lifetime Lifetime // of the reference; the zero value is Persistent
 	// Trust starts the region even if the device seems to have another owner, or an intruder writes
-	// heartbeats to it. See package admission.
+	// heartbeats to it. See package admission. It also skips the wait for silent nodes.
 	Trust bool
 
 	// Progress, if not nil, is called at the beginning and once a second while
@@ -70,6 +72,9 @@ type Result struct {
 //   - the kernel has a local node (ErrNoLocalNode)
 //   - package admission allows the heartbeat, which takes five seconds longer after a crash
 //   - this node can write its block (see [volume.Rewrite])
+//
+// If another node has not stopped its heartbeat on the volume and is silent, Start waits until that node
+// writes again or the dead time has passed. On a reserved disk it then removes that node's key.
 //
 // If this node has crashed and has several volumes, Start waits until the other nodes have recovered it,
 // at most until the dead time and a minute have passed since the boot. They could miss its death otherwise.
@@ -114,6 +119,7 @@ type candidate struct {
 	guard    Guard
 	admitted bool           // no intruder writes heartbeats there, and this node can write
 	before   *beat.Snapshot // of the region when this node was admitted; nil with Trust
+	peers    *join.Watch    // nil with Trust
 }
 
 // startIn does the work with the mutex of the region held, and releases it.
@@ -183,7 +189,7 @@ func (k *Keeper) startNew(ctx context.Context, s *set, r candidate, c *cluster.C
 	}
 	if !r.admitted {
 		done := make(chan error, 1)
-		go func() { done <- r.admit(ctx, k, c) }()
+		go func() { done <- r.admit(ctx, k, c, new(join.Group)) }()
 		if err := watch(done, r.Progress, expected(c)); err != nil {
 			return err
 		}
@@ -195,6 +201,9 @@ func (k *Keeper) startNew(ctx context.Context, s *set, r candidate, c *cluster.C
 		}
 		defer k.releaseEarly(r, sync.OnceFunc(release))()
 	}
+	if now, err := k.kernel.Cluster(r.Cluster); err == nil && len(beating(now)) == 0 {
+		defer dlmfs.MarkStarting(k.root)()
+	}
 	err := k.startRegion(ctx, s, r.Request, r.volume, r.dev, expected(c))
 	if errors.Is(err, unix.EIO) && !r.Trust {
 		return k.explain(ctx, r, c, err)
@@ -202,7 +211,7 @@ func (k *Keeper) startNew(ctx context.Context, s *set, r candidate, c *cluster.C
 	if err != nil {
 		return err
 	}
-	if err := k.confirm(r); err != nil {
+	if err := k.confirm(ctx, r); err != nil {
 		return withCleanup(err, k.remove(context.WithoutCancel(ctx), s, r.Cluster, r.volume.UUID, r.Lifetime))
 	}
 	return nil

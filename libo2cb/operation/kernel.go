@@ -203,6 +203,7 @@ func (r *Runner) StarterOr(keeper *heartbeat.Keeper) Starter {
 func (r *Runner) Keeper(kernel *configfs.FS, name string) *heartbeat.Keeper {
 	k := heartbeat.New(kernel, func(ctx context.Context) error { return r.Vacate(ctx, name) })
 	k.Warn = func(err error) { r.Log.Warn(err) }
+	k.Notify = func(message string) { r.Log.Warn(message) }
 	guard := func(lock func(context.Context) (context.Context, func(), error)) heartbeat.Guard {
 		return func(ctx context.Context) (func(), error) {
 			_, unlock, err := lock(ctx)

@@ -74,6 +74,11 @@ func End(block []byte, n Note) {
 	order.PutUint64(block[noteTime:], uint64(n.Time))
 	block[noteBy], block[noteCause] = byte(n.By), n.Cause
 	order.PutUint64(block[noteDrill:], n.Drill)
+	Stop(block)
+}
+
+// Stop is like End, but leaves no note. The block then looks as it does after an unmount.
+func Stop(block []byte) {
 	order.PutUint64(block[Generation:], 0)
 	order.PutUint32(block[Checksum:], CRC(block))
 }

@@ -14,6 +14,7 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"sync"
 	"syscall"
 	"time"
 
@@ -72,9 +73,10 @@ type startRequest struct {
 	Targets []struct{ Device, UUID string } `json:"targets"`
 }
 
-// startReply is a line of its output. All lines but the last report progress.
+// startReply is a line of its output. All lines but the last report progress or have a message.
 type startReply struct {
 	Progress []heartbeat.Progress `json:"progress,omitempty"`
+	Message  string               `json:"message,omitempty"`
 	Results  []heartbeat.Result   `json:"results,omitempty"`
 	Done     bool                 `json:"done"`
 	reexec.Failure
@@ -90,17 +92,25 @@ func init() {
 			return fmt.Errorf("read what is to be started: %w", err)
 		}
 		out := json.NewEncoder(os.Stdout)
-		results, err := startHere(ctx, r, func(p []heartbeat.Progress) { _ = out.Encode(startReply{Progress: p}) })
-		return out.Encode(startReply{Results: results, Done: true, Failure: reexec.Describe(err, Reasons()...)})
+		var mu sync.Mutex
+		send := func(reply startReply) error {
+			mu.Lock()
+			defer mu.Unlock()
+			return out.Encode(reply)
+		}
+		results, err := startHere(ctx, r, send)
+		return send(startReply{Results: results, Done: true, Failure: reexec.Describe(err, Reasons()...)})
 	})
 }
 
 // startHere starts regions in this process.
-func startHere(ctx context.Context, r startRequest, progress func([]heartbeat.Progress)) ([]heartbeat.Result, error) {
+func startHere(ctx context.Context, r startRequest, send func(startReply) error) ([]heartbeat.Result, error) {
 	keeper, err := libo2cb.New(libo2cb.Options{Root: r.Root}).Keeper()
 	if err != nil {
 		return nil, err
 	}
+	keeper.Notify = func(message string) { _ = send(startReply{Message: message}) }
+	progress := func(p []heartbeat.Progress) { _ = send(startReply{Progress: p}) }
 	requests := make([]heartbeat.Request, len(r.Targets))
 	for i, t := range r.Targets {
 		requests[i] = heartbeat.Request{Cluster: r.Cluster, Device: t.Device, UUID: t.UUID, Trust: r.Trust}
@@ -122,7 +132,10 @@ func startHere(ctx context.Context, r startRequest, progress func([]heartbeat.Pr
 //
 // Packages fence and stall start their own jobs, but a Manager cannot: by default it must start regions in the
 // process of its caller, and Options.Starter is the only way to ask for something else.
-type Starter struct{ Root string }
+type Starter struct {
+	Root   string
+	Notify func(message string) // see [heartbeat.Keeper]; it may be nil
+}
 
 // Start is that of [heartbeat.Keeper].
 func (s Starter) Start(ctx context.Context, r heartbeat.Request) (*heartbeat.Result, error) {
@@ -171,7 +184,11 @@ func (s Starter) start(ctx context.Context, r startRequest, progress func([]hear
 	var reply startReply
 	for err == nil && !reply.Done {
 		reply = startReply{}
-		if err = stream.Next(context.WithoutCancel(ctx), &reply); err == nil && !reply.Done && progress != nil {
+		err = stream.Next(context.WithoutCancel(ctx), &reply)
+		if reply.Message != "" && s.Notify != nil {
+			s.Notify(reply.Message)
+		}
+		if reply.Progress != nil && progress != nil {
 			progress(reply.Progress)
 		}
 	}

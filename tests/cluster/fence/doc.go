@@ -9,7 +9,7 @@
 //
 // The tests of watchdog fencing have the default timeouts, and run only in make soak. Package boot has those under a real init.
 //
-// TestMixedVersions and TestFailoverSpeed also run the last release. The latter prints a table, and needs an idle machine:
+// TestMixedVersions, TestMountSpeed and TestFailoverSpeed also run the last release. The last two print times, and need an idle machine:
 //
 //	O2CB_SOAK=1 go -C tests test -count=1 -timeout 30m -v ./cluster/fence -run '^TestFailoverSpeed$'
 package fence

@@ -42,19 +42,24 @@ func TestBusySurvivor(t *testing.T) {
 	s.expectMountFences(0, plainDisk, thaw)
 }
 
-// freezeBusyWriter freezes node b while it overwrites a file in place, as a database does. Such a write needs
-// neither a lock nor the journal, so the node continues with it when it is thawed.
-func (s *site) freezeBusyWriter() (thaw func()) {
+// startBusyWriter has node b overwrite a file in place, as a database does. Such a write needs neither a lock nor
+// the journal, so the node continues with it after a pause or a stall.
+func (s *site) startBusyWriter() {
 	s.Helper()
 	s.b.Start(lab.Command{Args: []string{"sh", "-ec", `yes victim | head -c 1048576 | tee /tmp/new > /srv/ledger; sync
 		while :; do dd if=/tmp/new of=/srv/ledger bs=4k oflag=direct conv=notrunc status=none; echo written; done`}}).WaitLine("written")
 	rig.Armed(s, s.b)
 	s.b.ExpectOff()
+}
+
+func (s *site) freezeBusyWriter() (thaw func()) {
+	s.Helper()
+	s.startBusyWriter()
 	s.step("node1 is frozen")
 	return s.b.Freeze()
 }
 
-// expectMountFences mounts the volume of freezeBusyWriter on node a, and rewrites the file. The thawed node must
+// expectMountFences mounts the volume of startBusyWriter on node a, and rewrites the file. The thawed node must
 // not change the disk.
 func (s *site) expectMountFences(disk int, device string, thaw func()) {
 	s.Helper()

@@ -207,6 +207,11 @@ func (l *linux) Volume(device string) (Volume, error) {
 	})
 }
 
+// VolumeAt returns the volume on the device at a path, whose superblock the caller has read.
+func VolumeAt(root, path string, super *volume.Volume) Volume {
+	return &diskVolume{root: root, path: path, super: super}
+}
+
 func (v *diskVolume) open(use func(*volume.Device) error) error {
 	d, err := volume.OpenDevice(v.path)
 	if err != nil {

@@ -166,7 +166,8 @@ func Confirm(ctx context.Context, m host.Machine, device string, say func(news, 
 			case len(waiting) == 0:
 				open = slices.DeleteFunc(open, func(other *confirmation) bool { return other == f })
 			case m.Since(f.began) >= quietTime:
-				news = "waiting until " + host.Name(c, waiting[0]) + " writes a heartbeat, or can be fenced after the dead time"
+				news = fmt.Sprintf("waiting until %s writes a heartbeat, or can be fenced after the dead time of %.0f s",
+					host.Name(c, waiting[0]), c.Timing.DeadTime().Seconds())
 			}
 		}
 		say(news, problem)
@@ -189,6 +190,7 @@ func (f *confirmation) round(ctx context.Context, c *cluster.Cluster, device str
 		}
 	}
 	unconnected := Unconnected(f.Machine, c)
+	f.silences.loadTallies(unconnected)
 	silent := func(node int, absent time.Time) bool {
 		return slices.Contains(unconnected, node) && watch.Ask(f.silences.Watcher, func(v *watch.View) bool {
 			s, found := f.silences.of(v, node, absent)
@@ -207,8 +209,7 @@ func (f *confirmation) round(ctx context.Context, c *cluster.Cluster, device str
 		return nil, err
 	}
 	for _, k := range o.keys {
-		// A node without a slot has no journal to replay. It matters only if it is paused.
-		if silent(k.node(), f.silences.absent[k]) && (slices.Contains(f.silences.slotMap, k.node()) || !f.silences.answers(k.node())) {
+		if silent(k.node(), f.silences.absent[k]) && !isSpared(f.Machine, c, k.node(), f.silences.slotMap) {
 			f.suspected[k] = f.Now()
 		}
 		if f.Since(f.suspected[k]) < reviveTime && slices.Contains(unconnected, k.node()) {

@@ -6,7 +6,8 @@
 //   - A silent node loses its key on a disk before another node replays its journal there.
 //   - A node keeps its key while it writes a heartbeat anywhere on that disk, or in a region that this node runs.
 //
-// The [Service] applies them to the disks in use, and [Confirm] to a volume that is about to be mounted.
+// The [Service] applies them to the disks in use, [Access] to a volume whose heartbeat starts, and [Confirm] to one that
+// is about to be mounted.
 package keys
 
 import (

@@ -3,7 +3,6 @@
 package keys
 
 import (
-	"net/netip"
 	"slices"
 	"time"
 
@@ -28,8 +27,9 @@ const bootTime = 5 * time.Second
 type silences struct {
 	*watch.Watcher
 	id      string
-	volumes []string // all devices on the disk
-	slotMap []int    // of a volume that is about to be mounted
+	volumes []string              // all devices on the disk
+	slotMap []int                 // of a volume that is about to be mounted
+	awaited map[place]volume.Slot // see loadTallies
 
 	keys     []key // of the last reading
 	read     time.Time
@@ -58,6 +58,7 @@ type silence struct {
 	beats, beatsHere int
 	seen             bool      // it was seen to write a heartbeat that has not ended
 	stalled          bool      // one of its heartbeats stands still, and its kernel may not have reset it yet
+	awaited          int       // the number of regions in which its dead time was over before the watch began
 	fenced           time.Time // when the note of a fence appeared, unless the node has written since
 	// After a watchdog fence the node boots at once, and the note can arrive much later. So that note applies only to
 	// the keys and heartbeats from before this time. It is zero for other notes.
@@ -87,7 +88,9 @@ func (d *silences) of(v *watch.View, node int, absent time.Time) (s silence, fou
 
 		b, missed := r.Blocks[node], r.BeatsSince(since)
 		standsStill := b.Generation != 0 && (missed > 1 || !b.Seen)
-		if standsStill && missed <= v.Threshold() {
+		if standsStill && d.awaited[place{node, id.Device}] == b.Slot {
+			s.awaited++
+		} else if standsStill && missed <= v.Threshold() {
 			s.stalled = true
 		}
 		if b.Beating() && missed >= leastBeats {
@@ -188,7 +191,12 @@ func (d *silences) expired(v *watch.View, k key, links map[int]time.Duration) bo
 	}
 	// If the silence began before the watch, the connection knows its length. The kernel closes it at its verdict.
 	late := d.linked[node] && links != nil && (!connected || idle >= time.Duration(limit)*liveness.Interval)
-	return s.beats >= limit || late && s.beats >= leastBeats
+	// The start of a global heartbeat has waited for the node, but did not know this disk.
+	awaited := v.Cluster.Mode() == cluster.GlobalHeartbeat && s.awaited == len(s.regions)
+	if late || awaited {
+		return s.beats >= leastBeats
+	}
+	return s.beats >= limit
 }
 
 // otherVolumes returns the devices of the disk on which only other nodes may write heartbeats.
@@ -234,9 +242,8 @@ func (d *silences) dead(keys []key, all bool) (dead []key) {
 			s, _ = d.of(v, k.node(), d.absent[k])
 			return d.expired(v, k, links)
 		})
-		// If a node runs that was never seen to write, the heartbeat is from an earlier boot, or its kernel would
-		// have reset it. It may now use a logical volume that is not active here.
-		if expired && !s.seen && s.fenced.IsZero() && d.answers(k.node()) {
+		unproven := !s.seen && s.fenced.IsZero()
+		if expired && unproven && isSpared(d.Machine, d.Online(), k.node(), d.slotMap) {
 			d.absent[k] = d.read
 		} else if expired {
 			dead = append(dead, k)
@@ -245,14 +252,17 @@ func (d *silences) dead(keys []key, all bool) (dead []key) {
 	return dead
 }
 
-// answers pings a node.
-func (d *silences) answers(node int) (answered bool) {
-	for _, n := range d.Online().Nodes {
-		if n.Number == node {
-			_ = d.Machine.Ping([]netip.Addr{n.Address}, watch.QuickPause, func(netip.Addr) { answered = true }) // in doubt it is fenced
+// loadTallies finds the heartbeats of some nodes whose dead time was over before this watch began.
+func (d *silences) loadTallies(nodes []int) {
+	d.awaited = map[place]volume.Slot{}
+	for _, node := range nodes {
+		blocks := watch.Ask(d.Watcher, func(v *watch.View) map[cluster.Region]liveness.Block { return v.Blocks(node) })
+		for id, b := range blocks {
+			if watch.LoadTally(d.Machine, id.Name, b.Slot).Expired(d.Online()) {
+				d.awaited[place{node, id.Device}] = b.Slot
+			}
 		}
 	}
-	return answered
 }
 
 // due reports whether a key of the last reading has expired since.

@@ -173,7 +173,7 @@ func (c *Command) ConfirmOff(ctx context.Context) error {
 	if err := c.checkOther(); err != nil {
 		return err
 	}
-	if len(host.Regions(c.cluster)) == 0 {
+	if len(host.Regions(c.cluster)) == 0 && !isAwaited(c.Machine, c.node.Number) {
 		return fmt.Errorf("this node runs no heartbeat, so it cannot declare %s dead; use a node that has the volumes mounted", c.node.Name)
 	}
 	w, stop := c.watch(ctx)
@@ -258,9 +258,13 @@ func (c *Command) standStill(ctx context.Context, w *watch.Watcher, off time.Tim
 
 func (c *Command) declare(ctx context.Context, p proof, cause volume.Cause) error {
 	p.note.Cause = cause
+	awaited := isAwaited(c.Machine, p.node)
 	ended, err := patience.Do(ctx, watchLimit, errors.New("a disk does not answer; leave the node off until it does"), func() (int, error) {
 		return p.declare(ctx, c.cluster, c.tell)
 	})
+	if err == nil && awaited {
+		err = p.publish()
+	}
 	switch {
 	case err != nil:
 		return fmt.Errorf("declare %s dead: %w", c.node.Name, err)
@@ -268,6 +272,8 @@ func (c *Command) declare(ctx context.Context, p proof, cause volume.Cause) erro
 		p.logToKernel(c.cluster)
 		c.tell(sentence(c.cluster, p.node, p.note))
 		_ = c.Sleep(ctx, 2*watch.QuickPause) // the service would suspect the node until it has read the note
+	case awaited:
+		c.tell("this node has stopped waiting for " + c.node.Name)
 	case len(host.Regions(c.cluster)) > 0:
 		c.tell("the heartbeats of " + c.node.Name + " have ended already on the disks of this node")
 	default:
@@ -293,11 +299,4 @@ func announceCommand(m host.Machine, node int) (done func()) {
 	return func() { _ = f.Close() }
 }
 
-func commandRuns(m host.Machine, node int) bool {
-	f, err := os.Open(commandFile(m, node))
-	if err != nil {
-		return false
-	}
-	defer f.Close()
-	return errors.Is(unix.Flock(int(f.Fd()), unix.LOCK_SH|unix.LOCK_NB), unix.EWOULDBLOCK)
-}
+func commandRuns(m host.Machine, node int) bool { return isLocked(commandFile(m, node), unix.LOCK_SH) }

@@ -129,3 +129,18 @@ func TestKilledCommandDoesNotStopFencing(t *testing.T) {
 		t.Error("the command has ended, but still counts")
 	}
 }
+
+// A paused node resumes while its keys are removed, and writes to one region. The other region must get no note either.
+func TestResetReadsAllBlocksAgain(t *testing.T) {
+	for range 50 { // the regions have no fixed order
+		m, last, _ := provenOff(t)
+		p := proof{Machine: host.Machine{System: m, Root: t.TempDir()}, node: 1, blocks: map[cluster.Region]liveness.Block{}, reset: &Reset{}}
+		for name, v := range m.volumes {
+			p.blocks[region(name)] = liveness.Block{Slot: slotOf(v.raw, 1)}
+		}
+		m.onKeys = func() { last.beat(102, 8) }
+		if ended, err := p.declare(t.Context(), &cluster.Cluster{}, nil); ended > 0 || !errors.Is(err, errChanged) {
+			t.Fatalf("%d heartbeats were ended: %v", ended, err)
+		}
+	}
+}

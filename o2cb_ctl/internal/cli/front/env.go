@@ -69,6 +69,12 @@ func (env *Env) DryRun(permissive bool) *libo2cb.DryRun {
 	return libo2cb.NewDryRun(env.Options(permissive))
 }
 
+// notify prints a message in place of the progress line, which its next update draws again.
+func (env *Env) notify(message string) {
+	NewProgress(env.Std.Err, "").Clear()
+	cli.Printf(env.Std.Err, "o2cb_ctl: %s\n", message)
+}
+
 // Options returns what the flags say about the front door.
 func (env *Env) Options(permissive bool) libo2cb.Options {
 	options := libo2cb.Options{
@@ -79,7 +85,7 @@ func (env *Env) Options(permissive bool) libo2cb.Options {
 		Observe:    env.changed.observe,
 		Progress:   NewProgress(env.Std.Err, "").showRegions,
 		Find:       child.FindVolumes,
-		Starter:    child.Starter{Root: env.Root},
+		Starter:    child.Starter{Root: env.Root, Notify: env.notify},
 		TrustDisks: env.trust,
 		Wait:       env.Timeout.Duration,
 	}

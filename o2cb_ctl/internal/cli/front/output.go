@@ -91,6 +91,10 @@ func NewProgress(w io.Writer, what string) Progress {
 
 // Show redraws the line.
 func (p Progress) Show(elapsed, expected time.Duration) {
+	if elapsed > 2*expected { // a message has named the wait
+		fmt.Fprintf(p.w, "\r\x1b[K%s … %.0f s", p.what, elapsed.Seconds())
+		return
+	}
 	fmt.Fprintf(p.w, "\r\x1b[K%s … %.0f s of about %.0f s", p.what, elapsed.Seconds(), expected.Seconds())
 }
 

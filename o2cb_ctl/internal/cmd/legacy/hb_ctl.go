@@ -110,7 +110,7 @@ func RunHeartbeatControl(ctx context.Context, args []string, std cli.Streams) in
 	}
 	ctx, stop := cli.CatchSignals(ctx)
 	defer stop()
-	err = c.run(ctx, std.Out)
+	err = c.run(ctx, std.Out, std.Err)
 	if err == nil || c.pointless(err) {
 		return 0
 	}
@@ -128,8 +128,9 @@ func (c heartbeatControl) pointless(err error) bool {
 // many umounts, of up to 2 s each, or a status that waits for a node to be declared dead.
 const umountWait = 10 * time.Minute
 
-func (c heartbeatControl) run(ctx context.Context, out io.Writer) error {
-	m := libo2cb.New(libo2cb.Options{Find: child.FindVolumes, Starter: child.Starter{Root: "/"}, Wait: umountWait})
+func (c heartbeatControl) run(ctx context.Context, out, stderr io.Writer) error {
+	notify := func(message string) { cli.Printf(stderr, "ocfs2_hb_ctl: %s\n", message) }
+	m := libo2cb.New(libo2cb.Options{Find: child.FindVolumes, Starter: child.Starter{Root: "/", Notify: notify}, Wait: umountWait})
 	if strings.Contains(c.target.Region, "/") {
 		return fmt.Errorf("-u %s: not a UUID; -d takes a device", c.target.Region)
 	}

@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/internal/blockdev"
+	"github.com/o2cb-go/o2cb/internal/dlmfs"
 	"github.com/o2cb-go/o2cb/internal/fstab"
 	"github.com/o2cb-go/o2cb/internal/latemount"
 	"github.com/o2cb-go/o2cb/internal/mounthelper"
@@ -144,9 +145,14 @@ func fenceFirst(ctx context.Context, device string, confirm bool, stderr io.Writ
 // same moment. The original program then counts itself as a second user of that heartbeat, and
 // release removes the first.
 func admit(ctx context.Context, device string, stderr io.Writer) (release func() error, err error) {
-	defer time.AfterFunc(longWait, func() {
-		cli.Printf(stderr, "%s: still checking that no other machine uses %s; after a crash this can take two minutes with several volumes, with watchdog fencing, or if this machine's clock is wrong\n", Name, device)
-	}).Stop()
+	unexplained := time.AfterFunc(longWait, func() {
+		cli.Printf(stderr, "%s: still checking that no other machine uses %s; after a crash this can take two minutes with watchdog fencing, or if this machine's clock is wrong\n", Name, device)
+	})
+	defer unexplained.Stop()
+	notify := func(message string) {
+		unexplained.Stop()
+		cli.Printf(stderr, "%s: %s\n", Name, message)
+	}
 	nothing := func() error { return nil }
 	volumes, problems, err := child.Survey(ctx, "/", []string{device})
 	if err = errors.Join(append(problems, err)...); err != nil {
@@ -156,7 +162,12 @@ func admit(ctx context.Context, device string, stderr io.Writer) (release func()
 	if v.Stack != stack.Label {
 		return nothing, child.CheckStack("/", v) // for one node, or for Pacemaker
 	}
-	m := libo2cb.New(libo2cb.Options{Starter: child.Starter{Root: "/"}, Wait: changeWait})
+	m := libo2cb.New(libo2cb.Options{Starter: child.Starter{Root: "/", Notify: notify}, Wait: changeWait})
+	if v.GlobalHeartbeat { // in local mode, the region's semaphore has this effect
+		if err := dlmfs.AwaitStarted(ctx, "/"); err != nil {
+			return nil, err
+		}
+	}
 	running, err := m.Heartbeats()
 	if err != nil {
 		return nil, err

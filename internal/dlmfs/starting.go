@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package dlmfs
+
+import (
+	"context"
+	"math"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/o2cb-go/o2cb/internal/patience"
+)
+
+// The kernel lets a node join a domain as soon as it sees its own first heartbeat. It may not know the other nodes yet,
+// and would then form the domain alone. So the process that starts the heartbeat locks a byte of startingFile until the
+// kernel knows them. Any user can test for that write lock, and only root can take one.
+const startingFile = "run/o2cb/starting"
+
+// startingPause is the time between two tests of the lock.
+const startingPause = 50 * time.Millisecond
+
+// MarkStarting makes [AwaitStarted] wait on the machine at root, until done is called or this process ends.
+// A heartbeat must be able to start without /run, so a failure only leaves the mark out.
+func MarkStarting(root string) (done func()) {
+	f, err := os.OpenFile(filepath.Join(root, startingFile), os.O_WRONLY|os.O_CREATE|unix.O_NOFOLLOW|unix.O_NONBLOCK, 0o644)
+	if err != nil {
+		return func() {}
+	}
+	_ = f.Chmod(0o644) // whatever the umask is
+	// Several regions can start at once, so each takes its own byte.
+	_ = unix.FcntlFlock(f.Fd(), unix.F_OFD_SETLK, &unix.Flock_t{Type: unix.F_WRLCK, Start: rand.Int64N(math.MaxInt32), Len: 1})
+	return func() { _ = f.Close() }
+}
+
+// AwaitStarted waits while the first heartbeat of the machine at root is starting. It fails only if ctx ends.
+func AwaitStarted(ctx context.Context, root string) error {
+	f, err := os.OpenFile(filepath.Join(root, startingFile), os.O_RDONLY|unix.O_NONBLOCK, 0)
+	if err != nil {
+		return nil // another program starts the heartbeats, or a container has its own /run
+	}
+	defer f.Close()
+	for {
+		lock := unix.Flock_t{Type: unix.F_RDLCK}
+		if unix.FcntlFlock(f.Fd(), unix.F_OFD_GETLK, &lock) != nil || lock.Type == unix.F_UNLCK {
+			return nil
+		}
+		if patience.Sleep(ctx, startingPause) != nil {
+			return ctx.Err()
+		}
+	}
+}

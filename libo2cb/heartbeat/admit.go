@@ -1,0 +1,166 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package heartbeat
+
+import (
+	"context"
+	"io"
+	"path/filepath"
+	"sync"
+
+	"github.com/o2cb-go/o2cb/internal/blockdev"
+	"github.com/o2cb-go/o2cb/internal/smallfile"
+	"github.com/o2cb-go/o2cb/libo2cb/admission"
+	"github.com/o2cb-go/o2cb/libo2cb/beat"
+	"github.com/o2cb-go/o2cb/libo2cb/cluster"
+	"github.com/o2cb-go/o2cb/libo2cb/fence"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/join"
+	"github.com/o2cb-go/o2cb/libo2cb/volume"
+)
+
+// admit prepares the start of a region. It checks that no intruder writes heartbeats there, waits for silent nodes,
+// and makes sure that this node can write. group is shared by the regions that start together.
+func (r *candidate) admit(ctx context.Context, k *Keeper, c *cluster.Cluster, group *join.Group) error {
+	var err error
+	switch {
+	case c.Local() == nil:
+		err = ErrNoLocalNode
+	case r.Trust:
+		err = r.prepareWrites(ctx, k, c)
+	default:
+		err = r.inspect(ctx, k, k.withTiming(c), group)
+	}
+	if err != nil {
+		return startError(r.Request, r.volume.UUID, err)
+	}
+	return nil
+}
+
+// inspect runs all checks and waits before the first heartbeat, side by side.
+func (r *candidate) inspect(ctx context.Context, k *Keeper, c *cluster.Cluster, group *join.Group) error {
+	device, err := volume.FileDevice(r.dev)
+	if err != nil {
+		return err
+	}
+	if r.before, err = beat.TakeSnapshot(device, r.volume); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	lookAhead := sync.OnceFunc(func() { k.watchOtherVolumes(c, r.volume) })
+	r.peers = newWatch(k.machine(), c, r.volume, group, func(message string) {
+		k.tell(message)
+		lookAhead()
+	})
+	crashes := sync.OnceValue(func() []traces { return k.findCrashes(ctx, c, r.volume) })
+	admit := func() error {
+		recovered := make(chan error, 1)
+		go func() { recovered <- k.awaitRecovery(ctx, c, r.volume, crashes) }()
+		if err := admission.Watch(ctx, device, r.volume, c); err != nil {
+			return err
+		}
+		if err := <-recovered; err != nil {
+			return err
+		}
+		return r.finishChecks(ctx, k, c, device)
+	}
+	recheck := func(revived bool) error {
+		if revived { // that node has yet to notice the death of the last boot
+			if err := k.awaitRecovery(ctx, c, r.volume, crashes); err != nil {
+				return err
+			}
+		}
+		return r.finishChecks(ctx, k, c, device)
+	}
+	return r.peers.BeforeStart(ctx, admit, recheck)
+}
+
+// finishChecks follows a wait. A machine with this node's number may have started meanwhile, and the first heartbeat would hide that.
+func (r *candidate) finishChecks(ctx context.Context, k *Keeper, c *cluster.Cluster, device io.ReaderAt) error {
+	if err := admission.Confirm(device, r.before, r.volume, c); err != nil {
+		return err
+	}
+	return r.prepareWrites(ctx, k, c)
+}
+
+// prepareWrites registers this node's key if the disk needs one, and checks that this node can write its block.
+// A start that fails later leaves a region that some kernels cannot remove.
+func (r *candidate) prepareWrites(ctx context.Context, k *Keeper, c *cluster.Cluster) error {
+	own := c.Local().Number
+	r.rememberFence(ctx, k.root, c, own)
+	if err := fence.Join(ctx, r.Device); err != nil {
+		return err
+	}
+	return volume.Rewrite(r.dev, r.volume.Area, own)
+}
+
+func newWatch(m host.Machine, c *cluster.Cluster, v *volume.Volume, group *join.Group, tell func(string)) *join.Watch {
+	name, err := blockdev.ByPath(v.Device).LinkedName()
+	if err != nil {
+		name = "" // it cannot be reserved
+	}
+	return &join.Watch{Machine: m, Cluster: c, Volume: host.VolumeAt(m.Root, v.Device, v), Device: name, Group: group, Tell: tell}
+}
+
+// withTiming returns a copy of c with the kernel's timing, or the default. Timing is not part of [Kernel], because programs
+// implement that interface.
+func (k *Keeper) withTiming(c *cluster.Cluster) *cluster.Cluster {
+	timed := *c
+	if kernel, has := k.kernel.(interface {
+		Timing(string) (cluster.Timing, error)
+	}); has {
+		timed.Timing, _ = kernel.Timing(c.Name)
+	}
+	timed.Timing = timed.Timing.Or(cluster.DefaultTiming())
+	return &timed
+}
+
+// tell reports a wait to the caller and to the kernel's log, which the console shows during a boot.
+func (k *Keeper) tell(message string) {
+	const userWarning = "<12>"
+	_ = smallfile.Set(filepath.Join(k.root, "dev/kmsg"), userWarning+"o2cb: "+message+"\n")
+	if k.Notify != nil {
+		k.Notify(message)
+	}
+}
+
+// rememberFence saves the note of a fence in this node's block, which the first heartbeat erases. The note only
+// explains the past, so a failure does not stop the start.
+func (r *candidate) rememberFence(ctx context.Context, root string, c *cluster.Cluster, own int) {
+	device, err := volume.FileDevice(r.dev)
+	if err != nil {
+		return
+	}
+	area := r.volume.Area
+	area.Blocks = min(area.Blocks, own+1)
+	blocks, _ := volume.ReadSlots(device, area)
+	for _, block := range blocks {
+		if block.Number == own {
+			_ = fence.Remember(ctx, root, c, block)
+		}
+	}
+}
+
+// confirm follows the start. It makes sure that no intruder has started beside this node, and that the kernel has
+// overlooked no other node.
+func (k *Keeper) confirm(ctx context.Context, r candidate) error {
+	if r.before == nil {
+		return nil
+	}
+	device, err := volume.FileDevice(r.dev)
+	if err != nil {
+		return startError(r.Request, r.volume.UUID, err)
+	}
+	c, err := k.kernel.Cluster(r.Cluster) // with the region, and with nodes that were added meanwhile
+	if err == nil {
+		err = admission.Confirm(device, r.before, r.volume, c)
+	}
+	if err == nil {
+		err = r.peers.AfterStart(ctx)
+	}
+	if err != nil {
+		return startError(r.Request, r.volume.UUID, err)
+	}
+	return nil
+}

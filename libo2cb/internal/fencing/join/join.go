@@ -1,0 +1,168 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package join keeps a node that starts a heartbeat from taking a living node for dead.
+//
+// A new region counts a node as alive only after two changes of its block, and is steady after three rounds
+// (o2hb_check_slot in fs/ocfs2/cluster/heartbeat.c). So the kernel overlooks a node that is silent for those few seconds.
+// This node would then form its own lock domains, which never merge, and replay the journal of a node that still writes.
+//
+// A [Watch] gives such a node the whole dead time, before the first heartbeat and again when the region is steady.
+package join
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/watch"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/hbblock"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/liveness"
+)
+
+const (
+	// quietTime is longer than a healthy node ever takes for its next heartbeat.
+	quietTime = 2*liveness.Interval + time.Second
+	// sureWrites is how many heartbeats of a node this watch must see until the kernel has certainly seen two.
+	sureWrites = 4
+)
+
+// BeforeStart returns when this node may write its first heartbeat: each other node has stopped cleanly, has just shown
+// that it is alive, or is dead. A dead node has then lost its keys.
+//
+// admit has the caller's own checks and waits, which run beside the watch. It must rule out another machine with this
+// node's number, register the key, and test a write. recheck repeats that after the wait. Its argument says that a node has
+// returned which admit may have taken for dead.
+func (w *Watch) BeforeStart(ctx context.Context, admit func() error, recheck func(revived bool) error) error {
+	defer w.withdraw()
+	if err := w.during(ctx, admit); err != nil {
+		return err
+	}
+	if w.awaitsAny(w.recentlyActive()) {
+		if err := w.endLastBoot(); err != nil {
+			return err
+		}
+		if err := w.await(ctx, w.recentlyActive()); err != nil {
+			return err
+		}
+		revived := w.revived
+		if err := w.during(ctx, func() error { return recheck(revived) }); err != nil {
+			return err
+		}
+		if err := w.await(ctx, w.recentlyActive()); err != nil {
+			return err
+		}
+	}
+	w.revokeKeys(ctx)
+	return nil
+}
+
+// AfterStart returns when the kernel knows each node that may be alive. Call it when the region is steady, because a node can
+// fall silent just after BeforeStart.
+//
+// A connection proves that. For a node that only writes heartbeats, the kernel itself requires the connection before each
+// mount and each lock domain (o2cb_cluster_check in fs/ocfs2/stack_o2cb.c).
+func (w *Watch) AfterStart(ctx context.Context) error {
+	defer w.withdraw()
+	w.lastRead = time.Time{}
+	for _, p := range w.peers {
+		p.writes, p.linked = 0, 0
+	}
+	if err := w.read(); err != nil {
+		return err
+	}
+	if err := w.await(ctx, func(p *peer) bool { return p.writes >= sureWrites }); err != nil {
+		return err
+	}
+	w.revokeKeys(ctx)
+	return nil
+}
+
+// Prepare only watches, so that a later start on the volume finds its dead time over.
+func (w *Watch) Prepare(ctx context.Context) error {
+	defer w.withdraw()
+	if err := w.read(); err != nil {
+		return err
+	}
+	return w.await(ctx, w.recentlyActive())
+}
+
+// recentlyActive returns a test for the nodes that have written a heartbeat a moment ago, or write one from now on.
+func (w *Watch) recentlyActive() func(*peer) bool {
+	since := w.Now().Add(-watch.LateBeat)
+	return func(p *peer) bool { return w.Group.lastWrite(p.number).After(since) }
+}
+
+// during reads the volume while a step runs, and once more afterwards.
+func (w *Watch) during(ctx context.Context, step func() error) error {
+	began := w.Now()
+	running, stop := context.WithCancel(ctx)
+	result := make(chan error, 1)
+	go func() {
+		var err error
+		defer func() {
+			result <- err
+			stop()
+		}()
+		err = step()
+	}()
+	for range w.Every(running, watch.QuickPause) {
+		_ = w.read() // the time of a failure does not count, and the last reading reports one that lasts
+	}
+	if err := <-result; err != nil {
+		return err
+	}
+	if w.Since(began) > liveness.Interval { // the disk may have delayed the writes of all nodes
+		w.troubled = w.Now()
+	}
+	return w.read()
+}
+
+// await reads the volume until no node is left to wait for.
+func (w *Watch) await(ctx context.Context, alive func(*peer) bool) error {
+	for w.awaitsAny(alive) {
+		if err := w.Sleep(ctx, watch.QuickPause); err != nil {
+			return err
+		}
+		if err := w.read(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (w *Watch) awaitsAny(alive func(*peer) bool) bool {
+	for _, p := range w.peers {
+		if !p.connected() && !alive(p) && !w.isDead(p) {
+			return true
+		}
+	}
+	return false
+}
+
+// endLastBoot clears the heartbeat that a crash of this node has left. The first heartbeat would do that now, if it did
+// not have to wait. So the survivors recover this node at once, and nodes that boot together do not wait for each other.
+func (w *Watch) endLastBoot() error {
+	me := w.Cluster.Local().Number
+	if own := w.region.Blocks[me]; own.Generation == 0 || own.Seen {
+		return nil
+	}
+	return w.Volume.EditBlock(me, func(raw []byte) bool {
+		hbblock.Stop(raw)
+		return true
+	})
+}
+
+// revokeKeys fences the dead nodes. Otherwise one could resume after this node has joined a lock domain without it.
+// A failure does not prevent the heartbeat: the service and the mount try again, and the mount depends on it.
+func (w *Watch) revokeKeys(ctx context.Context) {
+	current := func() bool { return w.Since(w.lastRead) < quietTime }
+	for _, p := range w.peers {
+		if p.connected() || p.Activity == "" || p.Idle < p.Limit(w.Cluster) {
+			continue
+		}
+		if err := w.access.Revoke(ctx, w.Machine, w.Cluster, p.number, current, w.Tell); err != nil {
+			w.Tell(fmt.Sprintf("cannot fence %s yet: %v", host.Name(w.Cluster, p.number), err))
+		}
+	}
+}

@@ -1,0 +1,209 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package join
+
+import (
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/o2cb-go/o2cb/libo2cb/cluster"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/keys"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/power"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/watch"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/liveness"
+)
+
+// Watch follows the other nodes on one volume while its heartbeat starts. The caller sets all exported fields.
+// It is not safe for concurrent use.
+type Watch struct {
+	host.Machine
+	Cluster *cluster.Cluster // with its timing and a local node
+	Volume  host.Volume
+	Device  string // the kernel's name; empty if it has none
+	Group   *Group
+	Tell    func(string) // gets a message for each long wait and each fence
+
+	region   liveness.Region
+	peers    map[int]*peer // the other nodes whose heartbeat has not ended
+	access   keys.Access
+	lastRead time.Time // zero after a failure
+	troubled time.Time // when this node last had trouble with the disk
+	revived  bool      // a heartbeat has continued after a silence
+}
+
+// peer is another node whose heartbeat has not ended.
+type peer struct {
+	watch.Tally
+	number    int
+	writes    int // changes of its block
+	linked    int // readings in a row with an active connection
+	provenOff bool
+	endWait   func() // nil unless the wait was announced
+}
+
+// connected reports whether the kernel counts the node as alive. One reading could show a probe of the node's port.
+func (p *peer) connected() bool { return p.linked > 1 }
+
+func (p *peer) withdraw() {
+	if p.endWait != nil {
+		p.endWait()
+		p.endWait = nil
+	}
+}
+
+// withdraw ends the announcements of all waits.
+func (w *Watch) withdraw() {
+	for _, p := range w.peers {
+		p.withdraw()
+	}
+}
+
+// isDead reports whether this node may start without a node.
+func (w *Watch) isDead(p *peer) bool {
+	limit := p.Limit(w.Cluster)
+	switch {
+	case p.provenOff, w.access.Refuses(p.number):
+		return true
+	case !p.Block.Valid: // the kernel ignores such a block, unless the reading has only met a write
+		return p.Silent >= quietTime
+	case w.Since(w.troubled) < quietTime: // its heartbeat may be about to arrive
+		return false
+	case p.Activity != "" && p.Idle < limit: // its key may be just about to expire too
+		return p.Silent >= limit+quietTime
+	}
+	return p.Silent >= limit
+}
+
+// read reads the volume once, and updates the peers.
+func (w *Watch) read() error {
+	me, began := w.Cluster.Local().Number, w.Now()
+	blocks, err := w.Volume.Heartbeats(slices.Max(host.Numbers(w.Cluster)) + 1)
+	if err != nil {
+		w.lastRead, w.troubled = time.Time{}, w.Now()
+		return err
+	}
+	w.region.Observe(me, blocks, began, w.Now())
+	elapsed := w.advance()
+	if w.peers == nil {
+		w.peers = map[int]*peer{}
+	}
+	for _, node := range host.Numbers(w.Cluster) {
+		if b, written := w.region.Blocks[node]; written && node != me {
+			w.countSilence(b, elapsed)
+		}
+	}
+	if len(w.peers) == 0 {
+		return nil
+	}
+	w.readConnections()
+	for _, p := range w.peers {
+		w.countIdleness(p, elapsed)
+		if p.Silent >= quietTime {
+			w.report(p)
+		}
+	}
+	return nil
+}
+
+// advance returns the time that a successful reading adds to a silence. Like the kernel, it counts one interval at most,
+// so a stall of the disk or a pause of this node brings no other node nearer to its death.
+func (w *Watch) advance() time.Duration {
+	last := w.lastRead
+	w.lastRead = w.region.Ended
+	if last.IsZero() {
+		return 0
+	}
+	return min(w.lastRead.Sub(last), liveness.Interval)
+}
+
+// countSilence takes a node's block of the last reading.
+func (w *Watch) countSilence(b liveness.Block, elapsed time.Duration) {
+	p := w.peers[b.Number]
+	switch {
+	case b.Stopped() || b.Fenced():
+		if p != nil {
+			p.withdraw()
+			delete(w.peers, b.Number)
+		}
+	case p == nil:
+		w.peers[b.Number] = &peer{number: b.Number, Tally: watch.LoadTally(w.Machine, w.Volume.Superblock().UUID, b.Slot)}
+	case p.Block == b.Slot:
+		p.Silent += elapsed
+	default:
+		if p.Silent >= quietTime && p.Block.Generation == b.Generation {
+			w.revived = true
+		}
+		p.withdraw()
+		p.Tally, p.provenOff = watch.Tally{Block: b.Slot}, false
+		p.writes++
+		w.Group.noteWrite(b.Number, b.Alive)
+	}
+}
+
+// readConnections finds the connected peers. It reads the keys only if they matter for one of the others.
+func (w *Watch) readConnections() {
+	unconnected, anyUnconnected := keys.Unconnected(w.Machine, w.Cluster), false
+	for _, p := range w.peers {
+		p.linked++
+		if slices.Contains(unconnected, p.number) {
+			p.linked, anyUnconnected = 0, true
+		}
+	}
+	w.access = keys.Access{}
+	if anyUnconnected {
+		w.access = keys.ReadAccess(w.Machine, w.Cluster, w.Device)
+	}
+}
+
+// countIdleness measures how long a node has had no activity that would let it keep its key.
+func (w *Watch) countIdleness(p *peer, elapsed time.Duration) {
+	if activity := w.access.Activity(p.number); activity != p.Activity {
+		p.Activity, p.Idle = activity, 0
+	} else {
+		p.Idle = min(p.Idle+elapsed, w.Since(w.Group.lastWrite(p.number)))
+	}
+	if p.Silent >= quietTime && power.ProvenOff(w.Machine, p.number, p.Idle) {
+		p.provenOff = true
+		p.Silent, p.Idle = p.Limit(w.Cluster), p.Limit(w.Cluster)
+	}
+}
+
+// report tells other processes and the user about a silence that has become long.
+func (w *Watch) report(p *peer) {
+	v := w.Volume.Superblock()
+	p.Save(w.Machine, v.UUID)
+	alive := p.connected() || w.Since(w.Group.lastWrite(p.number)) < quietTime
+	dead := p.Expired(w.Cluster) || w.isDead(p)
+	if alive || dead || p.endWait != nil {
+		return
+	}
+	p.endWait = power.AnnounceWait(w.Machine, p.number)
+	w.Tell(fmt.Sprintf("waiting up to %.0f s for %s, whose heartbeat on %s has stopped without an unmount; "+
+		"if you have seen that it is off, type: o2cb_ctl fence --confirm-off %[2]s",
+		(p.Limit(w.Cluster) - p.Silent).Seconds(), host.Name(w.Cluster, p.number), v.Device))
+}
+
+// Group connects the watches of regions that start together. A node that writes to one of them is alive for all, as
+// it is for the kernel. The zero value is ready for use.
+type Group struct {
+	mu     sync.Mutex
+	writes map[int]time.Time // by node; its last heartbeat was written after this
+}
+
+func (g *Group) noteWrite(node int, after time.Time) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.writes == nil {
+		g.writes = map[int]time.Time{}
+	}
+	g.writes[node] = watch.Latest(g.writes[node], after)
+}
+
+func (g *Group) lastWrite(node int) time.Time {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.writes[node]
+}

@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package watch
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"time"
+
+	"github.com/o2cb-go/o2cb/internal/smallfile"
+	"github.com/o2cb-go/o2cb/libo2cb/cluster"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/liveness"
+	"github.com/o2cb-go/o2cb/libo2cb/volume"
+)
+
+// Tally is how long this boot has watched a node be silent on a volume. The processes of a machine pass it on in a
+// file, so that the dead time of one heartbeat is awaited only once. A tally that is lost only costs that time again.
+type Tally struct {
+	Block  volume.Slot
+	Silent time.Duration // for which Block has not changed
+
+	// Activity describes the node's keys and its other heartbeats. It is empty if the node has no key to lose.
+	Activity string
+	Idle     time.Duration // for which neither Block nor Activity has changed
+}
+
+// Limit is the silence after which both this kernel and the block's writer regard that writer as dead.
+func (t Tally) Limit(c *cluster.Cluster) time.Duration {
+	return max(time.Duration(c.Timing.DeadThreshold)*liveness.Interval, t.Block.DeadTime)
+}
+
+// Expired reports whether the block has not changed for the dead time.
+func (t Tally) Expired(c *cluster.Cluster) bool { return t.Silent >= t.Limit(c) }
+
+func tallyFile(m host.Machine, region string, node int) string {
+	return m.Path(host.RunDir, fmt.Sprintf("%s.%d.silent", region, node))
+}
+
+// LoadTally returns the tally of a block in a region. It starts at zero unless one was saved for the same content.
+func LoadTally(m host.Machine, region string, block volume.Slot) Tally {
+	var saved Tally
+	text, err := os.ReadFile(tallyFile(m, region, block.Number))
+	if err != nil || json.Unmarshal(text, &saved) != nil || saved.Block != block {
+		return Tally{Block: block}
+	}
+	return saved
+}
+
+// Save passes the tally on to other processes.
+func (t Tally) Save(m host.Machine, region string) {
+	if _, err := smallfile.MakeDirectory(m.Path(host.RunDir)); err != nil {
+		return
+	}
+	text, _ := json.Marshal(t) // it has only plain types
+	_ = smallfile.Write(tallyFile(m, region, t.Block.Number), text, 0o600)
+}
+
+// SaveDeaths saves a tally for each heartbeat that has just expired in a running region. So a survivor can
+// unmount a volume and mount it again without a wait.
+func (w *Watcher) SaveDeaths() {
+	deaths := map[string][]Tally{}
+	w.Look(func(v *View) {
+		for id, r := range v.Running {
+			for node, b := range r.Blocks {
+				missed := r.BeatsSince(b.Changed)
+				justExpired := missed >= v.Threshold() && missed <= v.Threshold()+4
+				if justExpired && node != v.Me && b.Generation != 0 {
+					deaths[id.Name] = append(deaths[id.Name], Tally{Block: b.Slot, Silent: time.Duration(missed) * liveness.Interval})
+				}
+			}
+		}
+	})
+	for region, tallies := range deaths {
+		for _, t := range tallies {
+			t.Save(w.Machine, region)
+		}
+	}
+}
