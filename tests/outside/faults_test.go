@@ -36,14 +36,18 @@ type fault struct {
 	clean    bool
 	fenced   bool
 	// overwrites says that old files may be damaged, so that all are read again.
-	overwrites bool
-	then       string // the fault that always follows
-	watchdog   bool   // it needs -watchdog
-	explained  bool   // see history.Allowed
-	staysOff   bool   // the case ends without the active node, and the next one begins with the saved disks
+	overwrites   bool
+	then         string // the fault that always follows
+	watchdog     bool   // it needs -watchdog
+	slowFailover bool   // it needs a cluster that tolerates a pause, so neither -watchdog nor -fence
+	explained    bool   // see history.Allowed
+	staysOff     bool   // the case ends without the active node, and the next one begins with the saved disks
 }
 
 func (f fault) suits(d disk) bool {
+	if f.slowFailover && (*watchdogFlag || *fenceFlag) {
+		return false
+	}
 	return (f.disks == nil || slices.Contains(f.disks, d.name)) && (*watchdogFlag || !f.watchdog)
 }
 
@@ -59,7 +63,7 @@ var (
 	networked   = []string{"iscsi", "clnbd"}
 )
 
-var faults = []fault{
+var faults = append([]fault{
 	{name: "cut-active", inject: func(s scene) { s.cutPower(s.active) }, outage: afterDeath, victims: activeNode},
 	{name: "cut-idle", inject: func(s scene) { s.cutPower(s.idle) }, outage: afterDeath, victims: idleNode},
 	{name: "cut-all", inject: scene.cutAll, outage: afterBoot, victims: allNodes, overwrites: true},
@@ -92,7 +96,7 @@ var faults = []fault{
 	{name: "kill-fence", watchdog: true, inject: func(s scene) { s.signal("systemctl kill --kill-whom=main -s KILL o2cb-fence") }, outage: unnoticed},
 	{name: "restart-fence", watchdog: true, inject: func(s scene) { s.signal("systemctl restart o2cb-fence") }, outage: unnoticed},
 	{name: "stop-fence", watchdog: true, inject: scene.stopFence, outage: afterDeath, victims: activeNode, causes: byWatchdog},
-}
+}, joinFaults()...)
 
 // awaitPromise returns when a client has just been told that a write is done: a rename over NFS, a commit or a
 // file. A power cut at that moment shows whether it was true.
