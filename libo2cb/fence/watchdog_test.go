@@ -99,7 +99,8 @@ func (w *world) checkMessage(from *boot, to *node, packet []byte) {
 	if from.promised = from.promised || m.Timeout != 0; m.Timeout != 0 && !from.softdog.running {
 		w.violation("%s makes a promise while softdog does not run", from.name)
 	}
-	if ok && from.fencing[to.number] {
+	confirms := ok && m.Heard.Boot != 0 // a restarted service has heard nothing yet
+	if confirms && from.fencing[to.number] {
 		w.violation("%s confirms a message of %s after it has begun the fence", from.name, to.name)
 	}
 }
