@@ -171,8 +171,8 @@ func TestSurvivorMountsAgain(t *testing.T) {
 
 // TestFencedNodeIsNotAwaited: the survivor reboots, and finds a heartbeat whose node has no key.
 func TestFencedNodeIsNotAwaited(t *testing.T) {
-	simulate(t, 1, func(w *world, _ int) {
-		a, b, device := w.share("reserved")
+	simulate(t, 2, func(w *world, variant int) {
+		a, b, device := w.share(layouts[1+variant])
 		b.powerCut()
 		time.Sleep(deadTime + 10*time.Second)
 		a.shutDown(device)
@@ -251,5 +251,29 @@ func TestConfirmAwaitsRevival(t *testing.T) {
 		a.runRegion(device)
 		a.check(keys.Confirm(a.ctx, a.process().machine(), device, func(string, string) {}))
 		w.do(func() { w.checkStart(a, w.volumes[device]) })
+	})
+}
+
+// TestMountOnForeignHeartbeat: the same on a disk without reservations.
+func TestMountOnForeignHeartbeat(t *testing.T) {
+	simulate(t, 2, func(w *world, _ int) {
+		a, b, device := w.share("plain")
+		a.unmount(device)
+		go silences["pause"](b, 20*time.Second)
+		a.runRegion(device)
+		a.check(a.mount(device))
+		w.expectUnharmed()
+	})
+}
+
+// TestMountDuringDeadTime: the global heartbeat has seen most of the dead time pass, so the mount awaits only the rest.
+func TestMountDuringDeadTime(t *testing.T) {
+	simulate(t, 2, func(w *world, _ int) {
+		a, b, device := w.share("global")
+		a.unmount(device)
+		b.powerCut()
+		time.Sleep(deadTime - 10*time.Second)
+		rest := took(func() { a.check(a.mount(device)) })
+		w.expect(rest < 25*time.Second, "the mount takes %v", rest)
 	})
 }

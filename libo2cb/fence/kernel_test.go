@@ -372,7 +372,7 @@ func (b *boot) check(err error) {
 func (b *boot) mount(device string) error {
 	p, w := b.process(), b.w
 	w.do(func() { w.note("%s begins to mount %s", b.name, device) })
-	if !w.global {
+	if !w.global && get(w, func() bool { return b.regions[device] == nil }) {
 		if err := b.startRegion(device); err != nil {
 			return err
 		}
@@ -381,7 +381,7 @@ func (b *boot) mount(device string) error {
 		return err
 	}
 	err := confirm(b.ctx, p.machine(), device, func(ctx context.Context) error {
-		return keys.Confirm(ctx, p.machine(), device, func(news, _ string) {
+		return awaitSilentNodes(ctx, p.machine(), device, func(news, _ string) {
 			if strings.HasPrefix(news, "fenced") {
 				p.Warnf("mount: %s", news)
 			}

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"sync"
 	"syscall"
 	"time"
 
@@ -19,7 +20,9 @@ import (
 	"github.com/o2cb-go/o2cb/internal/reexec"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/join"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/keys"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/watch"
 )
 
 // ErrFenced means that a disk is reserved and this node cannot get a key.
@@ -122,8 +125,8 @@ const failureLimit = 30 * time.Second
 // services. A heartbeat must be running.
 //
 // It returns at once if all nodes are alive or fenced. Otherwise it waits until a silent node writes again,
-// or fences it when the dead time is over. That does not need the service. tell receives progress messages,
-// and may be nil.
+// or fences it when the dead time is over. That does not need the service. With a device, it waits as long
+// on a disk that is not reserved. tell receives progress messages, and may be nil.
 //
 // It fails if a disk has failed or hung for 30 seconds. A child process reads the disks.
 func Confirm(ctx context.Context, device string, tell func(string)) error {
@@ -137,13 +140,19 @@ func Confirm(ctx context.Context, device string, tell func(string)) error {
 	return confirm(ctx, m, name, func(ctx context.Context) error { return confirmInChild(ctx, name, tell) })
 }
 
-// confirm is Confirm on any machine. If a node may have to be fenced, it calls wait, which runs [keys.Confirm].
+// confirm is Confirm on any machine. If a node may be silent, it calls wait, which runs awaitSilentNodes.
 func confirm(ctx context.Context, m host.Machine, device string, wait func(context.Context) error) error {
-	if !keys.Registered(m) {
+	hasKeys, mounts := keys.Registered(m), device != ""
+	if !hasKeys && !mounts {
 		return nil
 	}
 	c, err := m.Cluster()
-	if err == nil && device != "" && c.Mode() == cluster.GlobalHeartbeat {
+	switch {
+	case err != nil && !hasKeys:
+		return nil // the volume needs no cluster, or the mount will say that it does
+	case err != nil:
+		return err
+	case hasKeys && mounts && c.Mode() == cluster.GlobalHeartbeat:
 		err = keys.AnnounceMount(m, device)
 	}
 	if err != nil || len(keys.Unconnected(m, c)) == 0 {
@@ -152,6 +161,24 @@ func confirm(ctx context.Context, m host.Machine, device string, wait func(conte
 	ctx, cancel := context.WithTimeout(ctx, 2*c.Timing.DeadTime()+failureLimit) // a node can die during the wait
 	defer cancel()
 	return wait(ctx)
+}
+
+// awaitSilentNodes does the work of Confirm that can block on a disk. say is that of [keys.Confirm].
+func awaitSilentNodes(ctx context.Context, m host.Machine, device string, say func(news, problem string)) error {
+	for device != "" {
+		err := join.BeforeMount(ctx, m, device, func(news string) { say(news, "") })
+		if err == nil {
+			break
+		}
+		say("", err.Error()) // the caller limits the retries
+		if err := m.Sleep(ctx, watch.CalmPause); err != nil {
+			return err
+		}
+	}
+	if !keys.Registered(m) {
+		return nil
+	}
+	return keys.Confirm(ctx, m, device, say)
 }
 
 func confirmInChild(ctx context.Context, name string, tell func(string)) error {
@@ -211,7 +238,13 @@ func init() {
 			return errors.New("only o2cb_ctl calls this program")
 		}
 		out := json.NewEncoder(os.Stdout) // SIGPIPE ends this process when its parent is gone
-		err := keys.Confirm(context.Background(), host.Linux("/"), args[0], func(news, problem string) { _ = out.Encode(progress{News: news, Problem: problem}) })
-		return out.Encode(progress{Done: true, Failure: reexec.Describe(err, keys.ErrFenced)})
+		var mu sync.Mutex
+		send := func(p progress) error {
+			mu.Lock()
+			defer mu.Unlock()
+			return out.Encode(p)
+		}
+		err := awaitSilentNodes(context.Background(), host.Linux("/"), args[0], func(news, problem string) { _ = send(progress{News: news, Problem: problem}) })
+		return send(progress{Done: true, Failure: reexec.Describe(err, keys.ErrFenced)})
 	})
 }

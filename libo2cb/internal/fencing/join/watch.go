@@ -3,6 +3,7 @@
 package join
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"sync"
@@ -14,6 +15,7 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/power"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/watch"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/liveness"
+	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 
 // Watch follows the other nodes on one volume while its heartbeat starts. The caller sets all exported fields.
@@ -26,6 +28,7 @@ type Watch struct {
 	Group   *Group
 	Tell    func(string) // gets a message for each long wait and each fence
 
+	onRead   func() // may be nil
 	region   liveness.Region
 	peers    map[int]*peer // the other nodes whose heartbeat has not ended
 	access   keys.Access
@@ -86,6 +89,9 @@ func (w *Watch) read() error {
 		return err
 	}
 	w.region.Observe(me, blocks, began, w.Now())
+	if w.onRead != nil {
+		w.onRead()
+	}
 	elapsed := w.advance()
 	if w.peers == nil {
 		w.peers = map[int]*peer{}
@@ -101,6 +107,7 @@ func (w *Watch) read() error {
 	w.readConnections()
 	for _, p := range w.peers {
 		w.countIdleness(p, elapsed)
+		w.takeEvidence(p)
 		if p.Silent >= quietTime {
 			w.report(p)
 		}
@@ -129,7 +136,7 @@ func (w *Watch) countSilence(b liveness.Block, elapsed time.Duration) {
 			delete(w.peers, b.Number)
 		}
 	case p == nil:
-		w.peers[b.Number] = &peer{number: b.Number, Tally: watch.LoadTally(w.Machine, w.Volume.Superblock().UUID, b.Slot)}
+		w.peers[b.Number] = &peer{number: b.Number, Tally: w.savedTally(b.Slot)}
 	case p.Block == b.Slot:
 		p.Silent += elapsed
 	default:
@@ -165,10 +172,22 @@ func (w *Watch) countIdleness(p *peer, elapsed time.Duration) {
 	} else {
 		p.Idle = min(p.Idle+elapsed, w.Since(w.Group.lastWrite(p.number)))
 	}
-	if p.Silent >= quietTime && power.ProvenOff(w.Machine, p.number, p.Idle) {
+}
+
+// takeEvidence ends a node's dead time early if its death is known from elsewhere.
+func (w *Watch) takeEvidence(p *peer) {
+	limit := p.Limit(w.Cluster)
+	switch {
+	case p.Silent >= quietTime && power.ProvenOff(w.Machine, p.number, p.Idle):
 		p.provenOff = true
-		p.Silent, p.Idle = p.Limit(w.Cluster), p.Limit(w.Cluster)
+		p.Silent, p.Idle = limit, limit
+	case w.access.Refuses(p.number), w.savedTally(p.Block).Expired(w.Cluster):
+		p.Silent = max(p.Silent, limit)
 	}
+}
+
+func (w *Watch) savedTally(block volume.Slot) watch.Tally {
+	return watch.LoadTally(w.Machine, w.Volume.Superblock().UUID, block)
 }
 
 // report tells other processes and the user about a silence that has become long.
@@ -183,7 +202,7 @@ func (w *Watch) report(p *peer) {
 	p.endWait = power.AnnounceWait(w.Machine, p.number)
 	w.Tell(fmt.Sprintf("waiting up to %.0f s for %s, whose heartbeat on %s has stopped without an unmount; "+
 		"if you have seen that it is off, type: o2cb_ctl fence --confirm-off %[2]s",
-		(p.Limit(w.Cluster) - p.Silent).Seconds(), host.Name(w.Cluster, p.number), v.Device))
+		(p.Limit(w.Cluster) - p.Silent).Seconds(), host.Name(w.Cluster, p.number), cmp.Or(v.Device, w.Device)))
 }
 
 // Group connects the watches of regions that start together. A node that writes to one of them is alive for all, as

@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package join
+
+import (
+	"context"
+	"slices"
+
+	"github.com/o2cb-go/o2cb/libo2cb/cluster"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
+)
+
+// BeforeMount is [Watch.AfterStart] for the running heartbeat of a device, which another program may have started without
+// a wait. Of a global heartbeat, the first region with an answer decides, because another one may hang.
+//
+// tell gets the messages, and an empty one after each successful reading. Several goroutines can call it.
+func BeforeMount(ctx context.Context, m host.Machine, device string, tell func(string)) error {
+	c, err := m.Cluster()
+	if err != nil {
+		return err
+	}
+	regions := host.Regions(c)
+	if c.Mode() != cluster.GlobalHeartbeat {
+		regions = slices.DeleteFunc(regions, func(r cluster.Region) bool { return r.Device != device })
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	group, results := new(Group), make(chan error, len(regions))
+	for _, r := range regions {
+		go func() {
+			v, err := m.Volume(r.Device)
+			if err == nil {
+				w := &Watch{Machine: m, Cluster: c, Volume: v, Device: r.Device, Group: group, Tell: tell, onRead: func() { tell("") }}
+				err = w.AfterStart(ctx)
+			}
+			results <- err
+		}()
+	}
+	for range regions {
+		select {
+		case err = <-results:
+			if err == nil {
+				return nil
+			}
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	return err
+}
