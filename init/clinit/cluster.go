@@ -10,6 +10,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/init/clinit/internal/member"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/placement"
+	"github.com/o2cb-go/o2cb/init/clinit/internal/split"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/standby"
 	"github.com/o2cb-go/o2cb/init/clinit/witness"
 	"github.com/o2cb-go/o2cb/internal/procfs"
@@ -22,11 +23,15 @@ import (
 func (d *daemon) setUpCluster(saved *state) {
 	regions := ""
 	var confirm func(context.Context, func(string)) error
+	var network split.Network
 	if d.Dir == DefaultDir {
+		network = &split.Pings{Cluster: member.KernelCluster}
 		regions = filepath.Join(d.Dir, "regions")
 		confirm = func(ctx context.Context, report func(string)) error { return fence.Confirm(ctx, "", report) }
 	}
-	d.member = member.New(member.Options{Node: d.node, PollInterval: d.pollInterval, Join: d.join, Nodes: d.members, Dir: d.persistentDir, RegionsFile: regions, Fence: confirm, Log: d.Log,
+	d.member = member.New(member.Options{Node: d.node, PollInterval: d.pollInterval, Join: d.join, Nodes: d.members, Dir: d.persistentDir, RegionsFile: regions, Log: d.Log,
+		Fence:   confirm,
+		Network: network,
 		Vacate: func(lost bool) (free bool) {
 			d.inLoop(func() { free = d.placement.Vacate(lost) })
 			return free

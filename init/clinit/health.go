@@ -76,9 +76,24 @@ func (r Report) Problems() []Problem {
 		all = append(all, Problem{Health: Degraded, Text: "this node is not in the cluster, so it cannot run " + joinNames(outside),
 			Fix: "start the cluster and mount its volumes; o2cb_ctl doctor says what is missing", Groups: outside, Own: true})
 	}
-	all = slices.Concat(all, r.daemonProblems(), r.clusterProblems(), r.standbyProblems())
+	all = slices.Concat(all, r.daemonProblems(), r.clusterProblems())
+	if c := r.Cluster; c != nil && len(c.Split) > 0 {
+		all = slices.Insert(all, 0, c.splitProblem()) // it explains every missing standby
+	} else {
+		all = append(all, r.standbyProblems()...)
+	}
 	slices.SortStableFunc(all, func(a, b Problem) int { return cmp.Compare(b.Health, a.Health) })
 	return all
+}
+
+// splitProblem describes a split lock domain. The fix is a reboot, because the node's other domains may be split too.
+func (c *Membership) splitProblem() Problem {
+	fix := "reboot " + strings.Join(c.Reboot, ", ")
+	if len(c.Reboot) > 1 { // a node that returns while both sides exist would join both
+		fix = "shut down " + strings.Join(c.Reboot, ", ") + ", and start them when all of them are off"
+	}
+	text := "the lock domain is split: this node shares no locks with " + joinNames(c.Split) + ", so a group can run twice, and no group is started"
+	return Problem{Health: Down, Text: text, Fix: fix, Own: true}
 }
 
 // daemonProblems returns the problems of this daemon.

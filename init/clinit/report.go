@@ -34,6 +34,7 @@ func (d *daemon) report() Report {
 		Warnings: d.warnings(), Stall: d.placement.Stalled(), Pulse: true}
 	if !v.Joined.IsZero() && v.All != nil {
 		r.Cluster = &Membership{Formed: d.placement.Formed(), Halted: v.Halted, Here: v.Present, Missing: v.Missing(), Hung: v.Hung, Stale: v.Stale}
+		r.Cluster.Split, r.Cluster.Reboot = v.Split, v.Reboot
 		r.Cluster.Drained = d.placement.Drained()
 		r.Cluster.Unused = slices.DeleteFunc(v.Missing(), func(node string) bool {
 			return slices.ContainsFunc(d.table.Cluster, func(name string) bool { return d.table.Policy(name).Allows(node) })
@@ -169,7 +170,9 @@ func (d *daemon) addClusterReport(r *GroupReport, failed string) {
 		r.Waits = "the guest has migrated, and its group follows"
 	case c.Node == "" && g.Known && c.Wanted != "" && c.Wanted != group.StopLevel && r.State == Configured:
 		r.State, r.Nowhere, r.Waits = Waiting, true, "no node runs it"
-		if c.NotHere != "" {
+		if g.Reason == decide.DomainSplit {
+			r.Waits = c.Why
+		} else if c.NotHere != "" {
 			r.Waits += ", and not this one: " + c.NotHere
 		}
 	}

@@ -117,6 +117,8 @@ type Membership struct {
 	Drained []string `json:"drained,omitempty"` // nodes that take no groups
 	Hung    []string `json:"hung,omitempty"`    // nodes whose daemon is stopped or hangs
 	Stale   bool     `json:"stale,omitempty"`   // the lock manager does not respond, so the fields may be out of date
+	Split   []string `json:"split,omitempty"`   // absent nodes whose daemon runs in a separate lock domain
+	Reboot  []string `json:"reboot,omitempty"`  // the nodes to reboot in order to repair that split
 	Unsaved string   `json:"unsaved,omitempty"` // why this node cannot store cluster-wide commands
 }
 

@@ -4,28 +4,14 @@ package witness
 
 import (
 	"context"
-	"errors"
-	"os"
 	"slices"
 	"sync"
 
-	"github.com/o2cb-go/o2cb/internal/reexec"
+	"github.com/o2cb-go/o2cb/init/clinit/internal/blocks"
 	"github.com/o2cb-go/o2cb/libo2cb/beat"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
-
-// readerJob names the child process that reads a disk, because such a read can hang.
-const readerJob = "clinit-beats"
-
-func init() {
-	reexec.Register(readerJob, func(args []string) error {
-		if len(args) != 2 {
-			return errors.New("only clinit calls this program")
-		}
-		return beat.ServeBlocks(args[0], args[1], os.Stdin, os.Stdout)
-	})
-}
 
 // Line does nothing.
 //
@@ -48,12 +34,7 @@ func openDisks(regions []cluster.Region) (disks, error) {
 		if r.Device == "" {
 			continue
 		}
-		path, err := beat.DevicePath("/", r.Device)
-		if err != nil {
-			all.close()
-			return nil, err
-		}
-		reader, err := beat.StartBlockReader(reexec.Command(readerJob, path, r.Name))
+		reader, err := blocks.Open(r)
 		if err != nil {
 			all.close()
 			return nil, err

@@ -159,7 +159,9 @@ func checkLeave(f *Facts, m Memory) (Memory, string) {
 		m.Leaving = IsHalted
 	case f.Table.Roams && f.Member.Isolated && !m.Roamed && f.Desired.Level != group.StopLevel:
 		m.Leaving, m.Roamed = IsIsolated, true
-	case (g.Level == group.StopLevel || g.Level == group.TestLevel) && !g.Busy && f.Desired.Level != "" && f.Desired.Level != group.StopLevel && f.Conflict != "":
+	case aboutToStart(f) && f.Member.Split:
+		m.Leaving = DomainSplit
+	case aboutToStart(f) && f.Conflict != "":
 		m.Leaving = HasConflict
 		return m, f.Conflict
 	case f.Member.Stalled:
@@ -175,6 +177,12 @@ func checkLeave(f *Facts, m Memory) (Memory, string) {
 		return recordFailure(f, m, fmt.Sprintf("%s, after %d restarts", f.Cause, f.Restarts-1))
 	}
 	return m, ""
+}
+
+// aboutToStart reports whether a group does not run on its owner, and is ready for the next step of its start.
+func aboutToStart(f *Facts) bool {
+	idle := (f.Local.Level == group.StopLevel || f.Local.Level == group.TestLevel) && !f.Local.Busy
+	return idle && f.Desired.Level != "" && f.Desired.Level != group.StopLevel
 }
 
 // recordFailure records that a group has failed on this node, and makes it leave.
@@ -218,6 +226,8 @@ func advance(f *Facts, m *Memory) Decision {
 		return Decision{State: Running, Why: WorksNowhere, Detail: g.Ill, Until: m.StayUntil, ClearTarget: arrived}
 	case g.Level == next && g.Ill != "" && f.Member.Stalled:
 		return Decision{State: Running, Why: ClusterStalls, ClearTarget: arrived}
+	case g.Level == next && g.Ill != "" && f.Member.Split: // a restart would only stop it
+		return Decision{State: Running, Why: DomainSplit, ClearTarget: arrived}
 	case g.Level == next && g.Ill != "":
 		return Decision{State: Cleaning, Why: CheckFails, Detail: g.Ill, Action: Restart}
 	case g.Level == next && g.Busy:
@@ -363,6 +373,8 @@ func mayRun(f *Facts, m *Memory) Decision {
 		return Decision{State: Unwanted, Why: IsHalted}
 	case desired.Frozen:
 		return Decision{State: Held, Why: IsFrozen}
+	case member.Split:
+		return Decision{State: Ineligible, Why: DomainSplit}
 	case m.Barred:
 		return Decision{State: Ineligible, Why: IsBarred, Detail: m.Cause}
 	case desired.Level == "":

@@ -56,6 +56,14 @@ func TestDecide(t *testing.T) {
 		{"drained, and a frozen group runs with it", func(f *Facts, _ *Memory) { mine(f, "run"); f.Member.Drained, f.Pinned = true, true }, Running, NoReason, Nothing, 0},
 		{"tested", func(f *Facts, _ *Memory) { mine(f, "test") }, Starting, NoReason, SetLevel, 0},
 		{"it runs", func(f *Facts, _ *Memory) { mine(f, "run") }, Running, NoReason, Nothing, 0},
+		{"free in a split domain", func(f *Facts, _ *Memory) { f.Member.Split = true }, Ineligible, DomainSplit, Nothing, 0},
+		{"tested in a split domain", func(f *Facts, _ *Memory) { mine(f, "test"); f.Member.Split = true }, Leaving, DomainSplit, Halt, 0},
+		{"it runs in a split domain", func(f *Facts, _ *Memory) { mine(f, "run"); f.Member.Split = true }, Running, NoReason, Nothing, 0},
+		{"its daemon restarts in a split domain", func(f *Facts, _ *Memory) { f.Local, f.Member.Split = group.View{Level: "run", Used: true}, true }, Acquiring, NoReason, Acquire, 0},
+		{"its check fails in a split domain", func(f *Facts, _ *Memory) {
+			mine(f, "run")
+			f.Member.Split, f.Table.Restarts, f.Local.Ill, f.Local.Worked = true, 5, "check", true
+		}, Running, DomainSplit, Nothing, 0},
 		{"it has failed", func(f *Facts, _ *Memory) { mine(f, "run"); f.Local.Broken = "line a" }, Leaving, HasFailed, Halt, 0},
 		{"its clients do not reach this node", func(f *Facts, _ *Memory) {
 			mine(f, "run")

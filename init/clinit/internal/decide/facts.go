@@ -103,6 +103,7 @@ type Member struct {
 	CutOff       bool // no known connection answers this node
 	Isolated     bool // CutOff for some time, while another node has a known connection that answers
 	Stalled      bool // a node is being recovered or the disk does not answer, so services block through no fault of their own
+	Split        bool // the lock domain is split, so any group may run on another node
 	HasStandby   bool // another node is known to be able to take the group
 	ShuttingDown bool // this daemon shuts down for good
 }
@@ -202,6 +203,7 @@ const (
 	IsExcluded    Reason = "excluded"
 	NeedsPrimary  Reason = "needs its leader"
 	NeedsLocal    Reason = "needs a local group"
+	DomainSplit   Reason = "the domain is split"
 	ClusterStalls Reason = "the cluster stalls"
 
 	// Of libvirt guests.

@@ -4,7 +4,7 @@
 // groups, and exchanges state with the other daemons. It decides nothing: View returns what it knows, and Acquire,
 // Resign and RequestFailback carry out the caller's decisions.
 //
-// The daemons communicate only through the lock manager:
+// Except to detect a split of the domain (split.go), the daemons communicate only through the lock manager:
 //   - A note is the value block of a lock: a short text that all nodes can read (notes.go).
 //   - The desired state of a group or a node is set by commands, and stored on every node's disk (command.go).
 //   - A notification tells the other daemons which group to read again (package news, poller.go).
@@ -26,6 +26,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/o2cb-go/o2cb/init/clinit/board"
+	"github.com/o2cb-go/o2cb/init/clinit/internal/split"
 	"github.com/o2cb-go/o2cb/init/clinit/owner"
 	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/libo2dlm"
@@ -39,6 +40,7 @@ type Options struct {
 	Nodes        func() []string                                 // the names of all nodes of the cluster
 	Dir          string                                          // on a disk, for the copies of desired states
 	RegionsFile  string                                          // records the heartbeat regions in use; "": use none
+	Network      split.Network                                   // nil: a split of the domain is not detected
 	Log          logrus.FieldLogger
 
 	// Changed is called when View has changed. It must return at once.

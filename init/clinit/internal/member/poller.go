@@ -99,6 +99,9 @@ func (pl *poller) poll(p Plan) {
 	}
 	nodes := slow || missed || slices.Contains(topics, news.TopicOf(nodesTopic))
 	pl.updatePeers(nodes)
+	if pl.polls == 1 {
+		pl.watchForSplit(pl.session, pl.ownPresence)
+	}
 	pl.checkOwners(p.Groups)
 	if pl.peersChanged || missed || slow && pl.hasOlderPeer() {
 		clear(pl.fresh)

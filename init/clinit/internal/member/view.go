@@ -20,6 +20,9 @@ type View struct {
 	Hung    []string  // present nodes whose daemon is stopped or hangs
 	Stale   bool      // a poll has not returned for some time, so the view may be outdated
 
+	Split  []string // missing nodes whose daemon is proven to be in a separate lock domain
+	Reboot []string // the nodes to reboot in order to repair that
+
 	Synced        bool // the other fields of this block have been read since this node joined
 	Drained       bool
 	OthersDrained []string // the other nodes that are drained

@@ -31,6 +31,7 @@ func (p *Placement) facts(name string) decide.Facts {
 			Missing: v.Missing(), Alone: len(v.Present) == 1, Drained: v.Drained, Halted: v.Halted, CutOff: p.network.CutOff(), Isolated: p.isolated(), ShuttingDown: p.shuttingDown && !p.kept[name]},
 	}
 	f.Member.Stalled, f.Member.HasStandby = p.stall != "", p.hasStandby(policy)
+	f.Member.Split = len(v.Split) > 0
 	f.Table.Excluded, f.Table.HasColocated = !policy.Allows(p.Node), len(p.index.colocated[name]) > 0
 	f.Table.UnknownNode = slices.ContainsFunc(policy.Only, func(node string) bool { return !hasNode(v.All, node) })
 	allowed := p.table.Restarts(name)
@@ -75,7 +76,7 @@ func (p *Placement) isolated() bool {
 // hasStandby reports whether another present node may run a group.
 func (p *Placement) hasStandby(policy cltab.Policy) bool {
 	v := &p.view
-	return !v.Stale && !v.Halted && slices.ContainsFunc(v.Present, func(node string) bool {
+	return !v.Stale && !v.Halted && len(v.Split) == 0 && slices.ContainsFunc(v.Present, func(node string) bool {
 		return node != p.Node && !slices.Contains(v.Hung, node) && !slices.Contains(v.OthersDrained, node) && policy.Allows(node)
 	})
 }

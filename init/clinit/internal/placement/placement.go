@@ -177,14 +177,15 @@ func (p *Placement) Form() {
 // preferred node that is still missing.
 const formPolls = 60
 
-// formIfReady calls Form once all nodes are present, or formPolls have passed.
+// formIfReady calls Form once all nodes are present, formPolls have passed, or the domain is split.
 func (p *Placement) formIfReady() {
 	v := &p.view
 	if v.Joined.IsZero() || v.All == nil || p.formed == v.Joined {
 		return
 	}
 	missing := v.Missing()
-	if len(missing) > 0 && p.Now().Sub(v.Joined) < formPolls*p.PollInterval {
+	mayStillJoin := len(missing) > 0 && len(v.Split) == 0
+	if mayStillJoin && p.Now().Sub(v.Joined) < formPolls*p.PollInterval {
 		return
 	}
 	if p.Form(); len(missing) > 0 {

@@ -219,6 +219,8 @@ func (p *Placement) standby(name string, drained []string) (ready []string, bloc
 	for _, node := range v.All {
 		switch o := p.obstacleOn(node, name); {
 		case node == v.Groups[name].Holder || !p.allows(name, node):
+		case len(v.Split) > 0:
+			blocked = append(blocked, Blocked{member.Obstacle{What: "the lock domain is split", Fix: "clstat names the repair"}, node, false})
 		case !slices.Contains(v.Present, node):
 			blocked = append(blocked, Blocked{member.Obstacle{What: "node " + node + " is not there", Fix: "start " + node + ", and clinit on it"}, node, true})
 		case slices.Contains(v.Hung, node): // it has its own entry in the report

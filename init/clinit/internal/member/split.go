@@ -1,0 +1,101 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package member
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/o2cb-go/o2cb/init/clinit/group"
+	"github.com/o2cb-go/o2cb/init/clinit/internal/split"
+	"github.com/o2cb-go/o2cb/init/clinit/owner"
+	"github.com/o2cb-go/o2cb/internal/patience"
+	"github.com/o2cb-go/o2cb/libo2cb/cluster"
+	"github.com/o2cb-go/o2cb/libo2cb/stack"
+	"github.com/o2cb-go/o2cb/libo2dlm"
+)
+
+// joinUnlessUnsafe joins the lock domain, unless that could split it. A daemon that restarts never waits, because its
+// node has stayed in the domain.
+func (m *Member) joinUnlessUnsafe(ctx context.Context, c *cluster.Cluster) (*libo2dlm.Domain, error) {
+	if !m.nodeIsInDomain() {
+		if err := split.CheckJoin(ctx, c); err != nil {
+			return nil, err
+		}
+	}
+	return m.Join(ctx)
+}
+
+func (m *Member) nodeIsInDomain() bool {
+	mount, err := stack.New("/", m.Log).DLMFS()
+	if err == nil {
+		_, err = os.Stat(filepath.Join(mount, owner.DomainName))
+	}
+	return err == nil
+}
+
+// watchForSplit keeps View.Split up to date until the session ends. It returns after the first check, so that a daemon
+// which starts in a split domain starts no group.
+func (m *Member) watchForSplit(s *session, ownPresence *libo2dlm.Lease) {
+	if m.Network == nil {
+		return
+	}
+	detector := split.New(split.Options{Node: m.Node, Network: m.Network,
+		Own: func() (split.Presence, bool) {
+			token, err := ownPresence.Token()
+			held := err == nil && s.ctx.Err() == nil // the session ends before the presence is released
+			return split.Presence{Name: m.Node, Token: token, Side: m.side()}, held
+		},
+		IsFree: func(ctx context.Context, name string) bool {
+			_, err := s.presence(name).Owner(ctx)
+			return errors.Is(err, libo2dlm.ErrNoOwner) && ctx.Err() == nil
+		}})
+	s.workers.Go(func() {
+		if err := detector.Serve(s.ctx); err != nil {
+			m.Log.Warnf("a split of the lock domain would not be detected: %v", err)
+		}
+	})
+	m.checkSplit(s.ctx, detector)
+	s.workers.Go(func() {
+		for patience.Sleep(s.ctx, m.PollInterval) == nil {
+			m.checkSplit(s.ctx, detector)
+		}
+	})
+}
+
+func (m *Member) checkSplit(ctx context.Context, detector *split.Detector) {
+	prev := m.viewWithoutGroups()
+	separate := detector.Check(ctx, prev.Missing())
+	if len(separate) == 0 && len(prev.Split) == 0 {
+		return
+	}
+	if len(separate) == 0 {
+		m.Log.Info("the lock domain is no longer split")
+	} else if !slices.Equal(separate, prev.Split) {
+		m.Log.Errorf("the lock domain is split: this node shares no locks with %s, and starts no group; clstat names the repair", strings.Join(separate, ", "))
+	}
+	reboot := separate
+	if detector.Yields(m.side()) {
+		reboot = slices.Sorted(slices.Values(prev.Present))
+	}
+	m.update(func(v *View) { v.Split, v.Reboot = separate, reboot })
+}
+
+// side describes the daemons in this node's domain.
+func (m *Member) side() split.Side {
+	v := m.View()
+	side := split.Side{Nodes: len(v.Present), First: m.Node}
+	for _, node := range v.Present {
+		side.First = min(side.First, node)
+	}
+	for _, g := range v.Groups {
+		if g.Holder != "" && g.Desired.Level != group.StopLevel {
+			side.Groups++
+		}
+	}
+	return side
+}

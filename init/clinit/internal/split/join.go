@@ -1,0 +1,108 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package split
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/o2cb-go/o2cb/init/clinit/internal/blocks"
+	"github.com/o2cb-go/o2cb/internal/patience"
+	"github.com/o2cb-go/o2cb/libo2cb/beat"
+	"github.com/o2cb-go/o2cb/libo2cb/cluster"
+	"github.com/o2cb-go/o2cb/libo2cb/volume"
+)
+
+const (
+	readInterval = 500 * time.Millisecond
+	// writeTime is the time in which a running heartbeat changes its block.
+	writeTime = 3 * time.Second
+	// connectTime is the time in which a node that has just started its heartbeat is usually connected.
+	connectTime = 8 * time.Second
+)
+
+// CheckJoin returns an error if a node writes heartbeats and is not connected. It waits some seconds for the connection.
+// The kernel makes the same check (o2cb_cluster_check), but only for nodes of which it has seen several heartbeats.
+//
+// A disk that cannot be read is no reason to wait.
+func CheckJoin(ctx context.Context, c *cluster.Cluster) error {
+	if len(unconnectedNodes(c)) == 0 {
+		return nil
+	}
+	errs := make([]error, len(c.Regions))
+	var watchers sync.WaitGroup
+	for i, r := range c.Regions {
+		if r.Device == "" {
+			continue
+		}
+		watchers.Go(func() {
+			if reader, err := blocks.Open(r); err == nil {
+				defer reader.Close()
+				errs[i] = watchRegion(ctx, reader.Read, func() []cluster.Node { return unconnectedNodes(c) })
+			}
+		})
+	}
+	watchers.Wait()
+	return cmp.Or(ctx.Err(), cmp.Or(errs...))
+}
+
+func unconnectedNodes(c *cluster.Cluster) []cluster.Node {
+	connected, known := connectedNodes(c)
+	if !known {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(c.Nodes), func(n cluster.Node) bool { return n.Local || hasNumber(connected, n.Number) })
+}
+
+func hasNumber(nodes []cluster.Node, number int) bool {
+	return slices.ContainsFunc(nodes, func(n cluster.Node) bool { return n.Number == number })
+}
+
+// watchRegion is CheckJoin for one region.
+func watchRegion(ctx context.Context, read func(context.Context) (beat.Reading, error), unconnected func() []cluster.Node) (obstacle error) {
+	ctx, cancel := context.WithTimeout(ctx, connectTime)
+	defer cancel()
+	first, err := read(ctx)
+	began := time.Now()
+	for now := first; err == nil; now, err = read(ctx) {
+		nodes := unconnected()
+		mayWrite := func(s volume.Slot) bool { return s.Generation != 0 && hasNumber(nodes, s.Number) }
+		if !slices.ContainsFunc(now.Slots, mayWrite) {
+			return nil
+		}
+		if obstacle = findWriter(nodes, first.Slots, now.Slots); obstacle == nil && time.Since(began) >= writeTime {
+			return nil
+		}
+		if patience.Sleep(ctx, readInterval) != nil {
+			break
+		}
+	}
+	return obstacle
+}
+
+// findWriter returns an error for the first of some unconnected nodes that may be alive.
+func findWriter(nodes []cluster.Node, before, after []volume.Slot) error {
+	beating := volume.Beating(before, after)
+	for _, n := range nodes {
+		if slices.Contains(beating, n.Number) {
+			return fmt.Errorf("node %s writes heartbeats and is not connected: check the network, and TCP port %d", n.Name, n.Port)
+		}
+		for _, s := range after {
+			if s.Number == n.Number && mayBePaused(s) {
+				return fmt.Errorf("node %s is not connected, and may only be paused: clinit joins when it is back, or %.0f s after its last heartbeat", n.Name, s.DeadTime.Seconds())
+			}
+		}
+	}
+	return nil
+}
+
+// mayBePaused reports whether a node's last heartbeat is younger than the dead time. The time in the block is from that
+// node's clock. One in the future does not count, or a dead node with a wrong clock could delay the join for hours.
+func mayBePaused(s volume.Slot) bool {
+	now := time.Now()
+	return beat.Fresh(s, now) && s.Sequence <= uint64(now.Unix())
+}
