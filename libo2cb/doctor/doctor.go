@@ -81,6 +81,9 @@ type Options struct {
 	// CheckGuests examines the virtual machines that run on this node. It gets the names of the other
 	// nodes of the running cluster. When it is nil, they are not examined.
 	CheckGuests func(ctx context.Context, otherNodes []string) []Result
+	// CheckWitness returns why the witness of clinit(8) cannot act on this node, and the fix. The problem is empty if it
+	// can. When CheckWitness is nil, only the settings are read.
+	CheckWitness func() (problem, fix string)
 }
 
 // examination is what the checks look at.
@@ -106,7 +109,7 @@ func Examine(ctx context.Context, o Options) (Report, error) {
 	r := Report{Results: []Result{}}
 	for _, check := range []func(context.Context) []Result{ // in the order in which to fix what they find
 		e.configuration, e.settings, e.permissions, e.kernel, e.afterPanic, e.lastWords, e.running, e.mounts, e.heartbeat, e.startable, e.storage, e.fencing,
-		e.watchdog, e.fenceDevices, e.network, e.nodes, e.volumes, e.bootChecks, e.dataRisks, e.guests,
+		e.watchdog, e.fenceDevices, e.network, e.networkSplit, e.nodes, e.volumes, e.bootChecks, e.dataRisks, e.guests,
 	} {
 		r.Results = append(r.Results, check(ctx)...)
 	}

@@ -51,6 +51,7 @@ Exit status:
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			o := doctor.Options{System: env.Options(false), CheckGuests: guesthook.New(env.Root).Examine}
+			o.CheckWitness = func() (problem, fix string) { return checkWitness(env.Root) }
 			if !noPeers {
 				o.Peers = child.PeerOptions()
 			}

@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package inspect
+
+import (
+	"errors"
+	"path/filepath"
+	"strings"
+
+	"github.com/o2cb-go/o2cb/init/clinit"
+	"github.com/o2cb-go/o2cb/init/clinit/cltab"
+	"github.com/o2cb-go/o2cb/init/clinit/unit"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/daemon"
+)
+
+// checkWitness is CheckWitness of doctor.Options for the system below root.
+func checkWitness(root string) (problem, fix string) {
+	report, err := clinit.ReadReport(clinit.Config{Dir: filepath.Join(root, clinit.DefaultDir)})
+	switch {
+	case errors.Is(err, clinit.ErrNoDaemon):
+		return "clinit does not run here to watch the known connections", "touch " + cltab.DefaultPath + " && " + startClinit()
+	case err == nil && (report.Network == nil || !report.Network.Armed):
+		return "no known connection has answered clinit yet",
+			"if that lasts, name a router that answers pings on every node: o2cb_ctl configure --no-start --known-connections ADDRESS"
+	}
+	return "", "" // the verdict reports any other error
+}
+
+func startClinit() string {
+	if unit.HasSystemd() {
+		return "systemctl enable --now clinit"
+	}
+	if command, err := daemon.Command("clinit", "start"); err == nil {
+		return strings.Join(command, " ")
+	}
+	return "setsid -f clinit -d"
+}
