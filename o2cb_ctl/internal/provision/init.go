@@ -97,6 +97,9 @@ func (s *session) initialize(ctx context.Context, nodes []*node) error {
 	if err != nil {
 		return err
 	}
+	if err := s.offerWitness(ctx, &p, nodes); err != nil {
+		return err
+	}
 	return s.perform(ctx, p, nodes)
 }
 

@@ -130,9 +130,14 @@ func (p plan) run(ctx context.Context, s *session, nodes []*node) error {
 			return err
 		}
 	}
+	membership := machine.Membership{Cluster: r.cluster, Config: p.config, Settings: p.settings}
+	if p.gateway.IsValid() { // before the cluster starts: the next call offers nothing to an existing cluster
+		if err := do(ctx, nodes, machine.StepStartWitness, membership); err != nil {
+			return err
+		}
+	}
 	if len(p.join) > 0 {
-		err := do(ctx, p.join, machine.StepStart, machine.Membership{Cluster: r.cluster, Config: p.config, Settings: p.settings})
-		if err != nil {
+		if err := do(ctx, p.join, machine.StepStart, membership); err != nil {
 			return err
 		}
 		say("%s: in the cluster %s\n", strings.Join(namesOf(p.join), ", "), r.cluster)

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"net/netip"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -38,6 +39,7 @@ type plan struct {
 	fencing  fencingPlan
 	watchdog []*node // whose setting of watchdog fencing changes
 	prepare  []preparation
+	gateway  netip.Addr // the known connection that the user has accepted; zero: none
 }
 
 const (
@@ -116,6 +118,9 @@ func (p plan) steps(r request, nodes []*node) []Step {
 	}
 	if len(p.watchdog) > 0 {
 		steps = append(steps, watchdogStep(*r.watchdog, p.watchdog))
+	}
+	if p.gateway.IsValid() {
+		steps = append(steps, Step{namesOf(nodes), fmt.Sprintf("start clinit, now and at each boot, to watch the known connection %s", p.gateway)})
 	}
 	if len(p.join) > 0 {
 		steps = append(steps, Step{namesOf(p.join), "join the cluster " + r.cluster + ", now and at each boot"})

@@ -5,7 +5,7 @@
 // [Init] looks at all machines first (package machine) and finds what is in the way (problems.go).
 // It shows the plan and asks (plan.go), and changes something only then (perform.go). It records no
 // progress: each step does what is missing, so the same command line completes interrupted work.
-// fencing.go decides about storage fencing, and watchdog.go about watchdog fencing.
+// fencing.go decides about storage fencing, watchdog.go about watchdog fencing, and witness.go about a known connection.
 //
 // [AddNode] and [RemoveNode] (member.go) work the same way. A new node inherits its configuration
 // from a member (inherit.go, clinit.go).

@@ -74,6 +74,9 @@ o2cb_ctl fence --help. An existing cluster keeps its setting.
 Only --watchdog-fencing changes watchdog fencing. It shortens a failover to seconds, but
 a node then resets itself if it loses its disks and the network together, or is paused.
 
+For a new cluster of two nodes, init at a terminal offers their gateway as the known
+connection. The node that still reaches it then survives a network split.
+
 A machine that joins gets kernel.panic and kernel.panic_on_oops, unless you have set
 them. The settings of all nodes move to /etc/sysconfig/o2cb.
 

@@ -77,6 +77,10 @@ var (
 	StepAwaitHealth   = answer("await-health", (*Machine).AwaitHealth)
 	StepLookAtStorage = answer("look-storage", (*Machine).LookAtStorage)
 
+	// Only init uses these, and it needs the same version on all nodes.
+	StepFindGateways = answer("find-gateways", (*Machine).FindGateways)
+	StepStartWitness = change(order("start-witness", (*Machine).StartWitness))
+
 	// Only converge uses these, and it needs the same version on all nodes.
 	StepCompareFiles = answer("compare-files", (*Machine).CompareFiles)
 	StepSetTable     = change(answer("set-table", (*Machine).SetTable))
