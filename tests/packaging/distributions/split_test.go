@@ -72,8 +72,8 @@ func TestFirstCable(t *testing.T) {
 	beta.MustShell(jobRuns + " && touch /srv/data/written && sync /srv/data/written")
 }
 
-// TestRebootRepairsSplit: clinit joins its domain while the working node is paused, and the volume is mounted right
-// after the pause. The service does not start a second time, and the reboot that status advises repairs the cluster.
+// TestRebootRepairsSplit: clinit joins its domain while the working node is paused, and the volume is mounted as soon as
+// the nodes are connected. The service does not start a second time, and the reboot that status advises repairs the cluster.
 func TestRebootRepairsSplit(t *testing.T) {
 	c, alpha, beta := pairWithGateway(t)
 	addJob(t, alpha)
@@ -85,7 +85,7 @@ func TestRebootRepairsSplit(t *testing.T) {
 	beta.MustShell("date -s '+1 hour' && o2cb_ctl heartbeat start --trust-disks " + c.Disk(0) + " && systemctl start clinit")
 	booted.Await(t, beta, "test -d /dlm/clinit")
 	alpha.Resume()
-	beta.MustShell("mount /srv/data")
+	beta.MustShell("until ss -Ht state established dport 7777 | grep .; do sleep 0.1; done; mount /srv/data")
 	for _, n := range c.Nodes()[:2] {
 		booted.Await(t, n, "o2cb_ctl status | grep 'fix: reboot beta'")
 	}

@@ -18,8 +18,10 @@ const (
 )
 
 // gatedTable has a group that starts only where /tmp/ready exists, as a service that waits for its volume.
-// Its text is the same on both nodes, so that the verdict can be healthy.
-var gatedTable = strings.Replace(table, "NODE", "$(hostname)", 1) + "web:ready:test:test:test -e /tmp/ready\n"
+// Its text is the same on both nodes, so that the verdict can be healthy. To check the name of the local group, the
+// daemon joins the domain on a second path.
+var gatedTable = strings.Replace(table, "NODE", "$(hostname)", 1) + "web:ready:test:test:test -e /tmp/ready\n" +
+	"cache:idle:run:respawn:sleep 9999\n:::boot:cache=run\n"
 
 // joinDuringPause runs web on node1, and pauses that node. Then node0 starts its heartbeat without any check.
 // The cluster has the default timeouts, so that node1 survives the pause. No test waits for them.

@@ -241,7 +241,7 @@ func errHung(node string) error {
 func (m *Member) ResignOrphans(ctx context.Context, groups []string) error {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	domain, err := m.Join(ctx)
+	domain, err := m.joinUnlessUnsafe(ctx)
 	if err != nil {
 		m.Log.Warnf("groups %q may stay with this node: %v", groups, err)
 		return nil

@@ -116,11 +116,8 @@ func (u *regionUse) release(ctx context.Context) error {
 // the cluster groups and leaves the old domain.
 func (m *Member) join(ctx context.Context) (*libo2dlm.Domain, error) {
 	c := KernelCluster()
-	if m.regions.path == "" || c == nil {
-		return m.Join(ctx)
-	}
-	if c.Mode() == cluster.GlobalHeartbeat {
-		return m.joinUnlessUnsafe(ctx, c)
+	if m.regions.path == "" || c == nil || c.Mode() == cluster.GlobalHeartbeat {
+		return m.joinUnlessUnsafe(ctx)
 	}
 	if len(m.regions.Used) > 0 && !slices.ContainsFunc(m.regions.Used, func(name string) bool { return c.Region(name) != nil }) {
 		m.markRegionsLost()
@@ -137,7 +134,7 @@ func (m *Member) join(ctx context.Context) (*libo2dlm.Domain, error) {
 		}
 	}
 	m.useRegions(ctx)
-	return m.joinUnlessUnsafe(ctx, c)
+	return m.joinUnlessUnsafe(ctx)
 }
 
 // markRegionsLost records that the heartbeat has stopped. The lock domain stays partitioned even if the same region

@@ -65,7 +65,7 @@ func (m *Member) FindClashes(ctx context.Context, names []string, member bool) [
 	}
 	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
 	defer cancel()
-	domain, err := m.Join(ctx)
+	domain, err := m.joinUnlessUnsafe(ctx)
 	if err != nil {
 		return nil
 	}

@@ -14,15 +14,17 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/internal/split"
 	"github.com/o2cb-go/o2cb/init/clinit/owner"
 	"github.com/o2cb-go/o2cb/internal/patience"
-	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/stack"
 	"github.com/o2cb-go/o2cb/libo2dlm"
 )
 
 // joinUnlessUnsafe joins the lock domain, unless that could split it. A daemon that restarts never waits, because its
 // node has stayed in the domain.
-func (m *Member) joinUnlessUnsafe(ctx context.Context, c *cluster.Cluster) (*libo2dlm.Domain, error) {
-	if !m.nodeIsInDomain() {
+func (m *Member) joinUnlessUnsafe(ctx context.Context) (*libo2dlm.Domain, error) {
+	if m.RegionsFile == "" || m.nodeIsInDomain() {
+		return m.Join(ctx)
+	}
+	if c := KernelCluster(); c != nil {
 		if err := split.CheckJoin(ctx, c); err != nil {
 			return nil, err
 		}
