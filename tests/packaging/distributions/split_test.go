@@ -86,6 +86,7 @@ func TestRebootRepairsSplit(t *testing.T) {
 	booted.Await(t, beta, "test -d /dlm/clinit")
 	alpha.Resume()
 	beta.MustShell("until ss -Ht state established dport 7777 | grep .; do sleep 0.1; done; mount /srv/data")
+	beta.MustRun("o2cb_ctl", "heartbeat", "stop", c.Disk(0)) // only the mount and clinit use it now
 	for _, n := range c.Nodes()[:2] {
 		booted.Await(t, n, "o2cb_ctl status | grep 'fix: reboot beta'")
 	}

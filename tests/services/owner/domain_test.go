@@ -62,7 +62,8 @@ func TestSplitDomain(t *testing.T) {
 
 	const refuses = "clstat --why web | grep 'split, so it may run on node1'"
 	joiner.MustShell("touch /tmp/ready; clinit clear web; clinit web run")
-	await(t, joiner, refuses)
+	await(t, joiner, refuses+" || test -e /tmp/runs")
+	joiner.MustShell("test ! -e /tmp/runs")
 	for _, n := range c.Nodes() {
 		restartDaemon(n)
 		await(t, n, "clstat | grep 'fix: reboot node0'")
