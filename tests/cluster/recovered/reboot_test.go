@@ -117,6 +117,7 @@ func TestMissedDeath(t *testing.T) {
 	survivor, victim := twoVolumes(t, "_netdev")
 	victim.MustShell("umount /mnt/0 && cp --remove-destination /sbin/mount.ocfs2.ocfs2-tools /sbin/mount.ocfs2 && sync")
 	crash(victim)
+	time.Sleep(5 * time.Second) // a guest can boot between two heartbeats, which looks like a mount before the crash
 	victim.MustRun("mount", "/mnt/0")
 	const problem = "node1 has rebooted, and this node has missed its death"
 	if fix := rig.AwaitProblem(t, survivor, problem); !strings.HasPrefix(fix, "unmount all OCFS2 volumes on node1") {
