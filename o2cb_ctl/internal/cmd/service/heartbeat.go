@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync"
 
 	"golang.org/x/sys/unix"
 
@@ -36,22 +37,33 @@ func (s *service) startHeartbeats(have *cluster.Cluster) error {
 	if err != nil {
 		return err
 	}
-	errs := []error{findings.Err()}
-	for _, target := range targets {
+	// Each start may wait for its disk and for a silent node, so they run at the same time.
+	started, errs := make([]bool, len(targets)), make([]error, len(targets))
+	var starts sync.WaitGroup
+	var regionLocks sync.Map
+	for i, target := range targets {
 		away := []error{volume.ErrNotFound}
 		if target.Device != "" {
 			// A DRBD device exists before it is primary, and cannot be opened until then.
 			away = []error{fs.ErrNotExist, unix.EMEDIUMTYPE}
 		}
-		if err := s.awaitDisks(func() error { return s.keepHeartbeat(target) }, away...); err != nil {
-			s.say("Starting heartbeat on %s: Failed", target)
-			if target.Device == "" && errors.Is(err, volume.ErrAmbiguous) {
-				err = fmt.Errorf("%w; or write the right device instead of the UUID in %s", err, s.heartbeatsFile())
-			}
-			errs = append(errs, err)
+		starts.Go(func() {
+			errs[i] = s.awaitDisks(func() (err error) {
+				started[i], err = s.keepHeartbeat(target, &regionLocks)
+				return err
+			}, away...)
+		})
+	}
+	starts.Wait()
+	for i, target := range targets {
+		if started[i] || errs[i] != nil {
+			s.say("Starting heartbeat on %s: %s", target, word(started[i], "OK", "Failed"))
+		}
+		if target.Device == "" && errors.Is(errs[i], volume.ErrAmbiguous) {
+			errs[i] = fmt.Errorf("%w; or write the right device instead of the UUID in %s", errs[i], s.heartbeatsFile())
 		}
 	}
-	return errors.Join(errs...)
+	return errors.Join(append([]error{findings.Err()}, errs...)...)
 }
 
 // checkHeartbeats looks whether the volumes of the file can beat in a cluster.
@@ -80,35 +92,38 @@ func (s *service) heartbeatsFile() string {
 	return filepath.Join(filepath.Dir(s.Path(s.Config)), libo2cb.BootHeartbeats)
 }
 
-// keepHeartbeat becomes a user of one heartbeat, unless the service is one already.
-func (s *service) keepHeartbeat(target libo2cb.Target) error {
+// keepHeartbeat becomes a user of one heartbeat, unless the service is one already. regionLocks has a
+// mutex for each region, because two lines can name the same volume.
+func (s *service) keepHeartbeat(target libo2cb.Target, regionLocks *sync.Map) (started bool, err error) {
 	manager := s.Manager(false)
 	region, err := child.RegionOn(s.ctx, target.Below(s.Root))
 	if err != nil {
-		return fmt.Errorf("start heartbeat on %s: %w", target, err)
+		return false, fmt.Errorf("start heartbeat on %s: %w", target, err)
 	}
+	lock, _ := regionLocks.LoadOrStore(region, new(sync.Mutex))
+	lock.(*sync.Mutex).Lock()
+	defer lock.(*sync.Mutex).Unlock()
 	running, err := manager.Heartbeats()
 	if err != nil {
-		return err
+		return false, err
 	}
 	runs := slices.ContainsFunc(running, func(h libo2cb.Heartbeat) bool { return h.Region == region })
 	if _, err := os.Stat(s.keptFile(region)); err == nil && runs {
-		return nil
+		return false, nil
 	}
 	ctx, stop := cli.CatchSignals(s.ctx)
 	defer stop()
 	result, err := manager.StartHeartbeat(ctx, target.String(), nil)
 	if err != nil {
-		return err
+		return false, err
 	}
 	if err := os.MkdirAll(filepath.Dir(s.keptFile(region)), 0o755); err != nil {
-		return err
+		return false, err
 	}
 	if err := os.WriteFile(s.keptFile(result.Volume.UUID), nil, 0o644); err != nil {
-		return err
+		return false, err
 	}
-	s.say("Starting heartbeat on %s: OK", target)
-	return nil
+	return true, nil
 }
 
 func (s *service) keptFile(region string) string {

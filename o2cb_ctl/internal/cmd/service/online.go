@@ -21,6 +21,7 @@ import (
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/child"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli/front"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/daemon"
 )
 
 // start is what a boot does: nothing unless that is wanted. Then it says why.
@@ -154,6 +155,9 @@ func (s *service) chooseRunning() error {
 	return nil
 }
 
+// startTimeout is the time limit of a start, apart from its waits for a disk and for silent nodes.
+const startTimeout = 5 * time.Minute
+
 // register puts the cluster into the kernel and says so in the lines of the script.
 func (s *service) register() error {
 	if _, err := os.Stat(s.Path(s.Config)); err != nil {
@@ -169,6 +173,7 @@ func (s *service) register() error {
 	}
 	ctx, stop := cli.CatchSignals(s.ctx)
 	defer stop()
+	daemon.ExtendTimeout(startTimeout + s.wait + 2*s.set.Timing().DeadTime())
 	dialogue := &onlineDialogue{service: s}
 	options := s.Options(true)
 	note := options.Observe
@@ -227,7 +232,9 @@ func (s *service) awaitDisks(start func() error, away ...error) error {
 			return cli.WithStatus(serviceDiskAway, err)
 		}
 		if first {
+			s.stderr.Lock()
 			fmt.Fprintf(s.Std.Err, "o2cb_ctl: waiting up to %v: %s\n", s.wait, cli.Visible(err.Error()))
+			s.stderr.Unlock()
 		}
 		if patience.Sleep(s.ctx, time.Second) != nil {
 			return err

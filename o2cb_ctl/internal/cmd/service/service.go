@@ -12,6 +12,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -57,6 +58,7 @@ type service struct {
 	always  bool           // start a cluster whatever O2CB_ENABLED is, or fail
 	dryRun  bool           // print the steps only
 	timing  cluster.Timing // what counts where the settings say nothing; zero for what the kernel has
+	stderr  sync.Mutex     // guards Std.Err while heartbeats start
 }
 
 // action is something that the init script can be told to do.
