@@ -22,7 +22,12 @@ const (
 	DeclaredDead Sentence = "the cluster has declared it dead: %s" // a reason; evidence
 	// WatchdogExpired is a reason. Its values are the seconds of O2CB_WATCHDOG_FENCING, and a node.
 	WatchdogExpired Sentence = "watchdog fencing: for %s s it has reached neither its disks nor node %s"
+	// ShutdownHung is a reason. Its value is a verb of systemctl, such as poweroff.
+	ShutdownHung Sentence = "its shutdown could not stop the heartbeat, and the kernel's %s has hung"
 )
+
+// ShutdownShortened says that a shutdown goes to its last phase with the network up. Its value is the cause.
+const ShutdownShortened Sentence = "the shutdown cannot stop the heartbeat, and skips the stop of the network so that no other node resets itself: %s"
 
 // The evidence in DeclaredDead. Only KeyRemoved proves that the disk has refused the node's writes.
 const (

@@ -35,6 +35,8 @@ type facts struct {
 	writesRefused bool   // a reserved disk refused its writes
 	panicked      bool   // its kernel panicked after that
 
+	clusterBusy bool // a shutdown could not stop the heartbeat
+
 	// Watchdog fencing.
 	watchdogActive bool     // the log says that it was active at the end
 	restartedPeers []string // the other nodes, if all of them started again too
@@ -116,6 +118,10 @@ func (v *Verdict) describe() {
 		v.Summary = fmt.Sprintf("%s was shut down in order%s. Nothing failed", name, at)
 		if v.hasEarlierProblems || v.lastWarning != nil && v.lastWarning.severity() > secondary && v.lastWarning.entry.Kind != catalog.Network { // a shutdown stops the network
 			v.Summary = fmt.Sprintf("%s was shut down in order%s. It had logged trouble before", name, at)
+		}
+		if v.clusterBusy {
+			v.Summary = fmt.Sprintf("%s was shut down%s. It could not stop its heartbeat, so it shortened the shutdown to protect the other nodes", name, at)
+			v.Fix = "Before the next shutdown, release what keeps the volumes busy: o2cb_ctl offline --force --dry-run names it."
 		}
 		if v.unreachable {
 			v.Summary = fmt.Sprintf("%s left the cluster in order%s. The other nodes saw nothing fail", name, at)

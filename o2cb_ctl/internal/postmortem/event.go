@@ -39,6 +39,7 @@ const (
 	selfReset           // a program of this project is about to reset this node
 	kernelOops          // a fault in the kernel's code
 	cleanShutdown       // a step of a shutdown
+	shutdownShortened   // a shutdown could not stop the heartbeat
 	heartbeatHung       // a heartbeat write has taken half of the dead time
 	heartbeatIOError    // the heartbeat disk has returned an error
 	reservationConflict // a reserved disk has refused a request
@@ -164,6 +165,10 @@ const legacyHasReset logtext.Sentence = "the witness has reset this node at %s: 
 func (e *event) readOwnProgram() {
 	if values := logtext.Resets.Parse(e.text); values != nil {
 		e.kind, e.detail = selfReset, values[0]
+		return
+	}
+	if logtext.ShutdownShortened.About(e.text) {
+		e.kind = shutdownShortened
 		return
 	}
 	_, message, _ := strings.Cut(e.text, ` msg="`)

@@ -48,6 +48,8 @@ func TestOwnSentences(t *testing.T) {
 			dead(logtext.JournalReplayed.With("sdb")), mayHaveLost},
 		{"o2cb", "this node resets itself: the cluster has declared it dead: another node has ended its heartbeat on sdb",
 			dead(logtext.HeartbeatEnded.With("sdb")), mayHaveLost},
+		{"o2cb", "", logtext.ShutdownShortened.With("/dev/loop0 uses /srv"), resets("could not stop its heartbeat", "--dry-run")},
+		{"o2cb", "", logtext.Resets.With(logtext.ShutdownHung.With("poweroff")), resets("could not stop its heartbeat", "--dry-run")},
 		{"o2cb", "", dead(logtext.FenceNotice.With("alpha")), mayHaveLost},
 		{"o2cb", "this node resets itself: group web could not leave it: a process hangs",
 			logtext.Resets.With(logtext.GroupStuck.With("web", "a process hangs")), resets("a process hangs", ":::onstuck:GROUP=reset")},

@@ -56,6 +56,9 @@ func (b *boot) explain() Verdict {
 	if !at.Known() {
 		at = b.last
 	}
+	if latest(b.events, at, causeWindow, shutdownShortened) != nil && slices.Contains([]Cause{Reboot, Forced, Silent}, v.Cause) {
+		v.Cause, v.Certain, v.clusterBusy = Reboot, true, true
+	}
 	b.checkDeclaredDead(&v, at)
 	if v.IsRunning() && b.ownFence() == nil {
 		v.finding = b.mainFinding()

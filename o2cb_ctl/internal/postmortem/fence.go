@@ -24,6 +24,10 @@ func (v *Verdict) setResetReason(reason string) {
 		v.Cause, v.declaredDead = Fence, reason
 		return
 	}
+	if logtext.ShutdownHung.Matches(reason) {
+		v.Cause, v.clusterBusy = Reboot, true
+		return
+	}
 	v.Cause, v.reason = Clinit, reason
 	if logtext.WatchdogExpired.Matches(reason) {
 		v.Cause = Watchdog

@@ -1,0 +1,99 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package shutdown
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/sirupsen/logrus"
+	"golang.org/x/sys/unix"
+
+	"github.com/o2cb-go/o2cb/internal/patience"
+	"github.com/o2cb-go/o2cb/internal/reexec"
+	"github.com/o2cb-go/o2cb/libo2cb"
+	"github.com/o2cb-go/o2cb/libo2cb/cluster"
+	"github.com/o2cb-go/o2cb/libo2cb/reset"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/daemon"
+)
+
+// queryLimit is how long the shutdown waits for the cluster's state, for a note or for the log.
+const queryLimit = 10 * time.Second
+
+// linux is this machine.
+type linux struct{ log *logrus.Logger }
+
+func newLinux() linux {
+	var console io.Writer = os.Stderr
+	if os.Getenv("JOURNAL_STREAM") != "" { // the journal would have each line twice
+		console = io.Discard
+	}
+	return linux{daemon.SystemLog("o2cb", console)}
+}
+
+func (linux) heartbeat() (runs bool, idleTimeout time.Duration) {
+	c, _ := libo2cb.Watched() // only a heartbeat that was seen justifies force
+	if c == nil {
+		return false, 0
+	}
+	return slices.ContainsFunc(c.Regions, func(r cluster.Region) bool { return r.Device != "" }), c.IdleTimeout
+}
+
+// hasPeers reports false only if this node is known to be alone.
+func (linux) hasPeers(ctx context.Context) bool {
+	st, err := patience.Do(ctx, queryLimit, context.DeadlineExceeded, func() (libo2cb.Status, error) {
+		return libo2cb.New(libo2cb.Options{SkipLocks: true}).Status(ctx)
+	})
+	return err != nil || st.Cluster != nil && slices.ContainsFunc(st.Cluster.Nodes, mayBeLivePeer)
+}
+
+func mayBeLivePeer(n libo2cb.NodeStatus) bool { return !n.Local && (n.Live == nil || *n.Live) }
+
+// forceOffline uses a child process, because an unmount can hang.
+func (linux) forceOffline(ctx context.Context) error {
+	_, err := patience.Until(ctx, func() (struct{}, error) {
+		var message strings.Builder
+		cmd := reexec.Command("o2cb_ctl", "offline", "--force", "--yes")
+		cmd.Stdout, cmd.Stderr = os.Stdout, &message
+		err := cmd.Run()
+		if err != nil && message.Len() > 0 {
+			err = errors.New(strings.Join(strings.Fields(strings.TrimPrefix(message.String(), "o2cb_ctl:")), " "))
+		}
+		return struct{}{}, err
+	})
+	if ctx.Err() != nil {
+		return fmt.Errorf("o2cb_ctl offline --force has not finished within %v", forceOfflineLimit)
+	}
+	return err
+}
+
+func (l linux) writeNotes(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, queryLimit)
+	defer cancel()
+	if err := writeNotes(ctx); err != nil {
+		l.warn("cannot record the shutdown on a volume, so a node that waits for it needs a mount by hand: " + err.Error())
+	}
+}
+
+func (l linux) warn(message string) { within(queryLimit, func() { l.log.Warn(message) }) }
+
+func (linux) sync() { unix.Sync() }
+
+func (linux) end(g goal) {
+	command := uint32(unix.LINUX_REBOOT_CMD_RESTART)
+	switch g {
+	case powerOff:
+		command = unix.LINUX_REBOOT_CMD_POWER_OFF
+	case halt:
+		command = unix.LINUX_REBOOT_CMD_HALT
+	}
+	_ = unix.Reboot(int(command)) // the reset follows
+}
+
+func (linux) reset(why string) { reset.Now(why) }

@@ -1,0 +1,108 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package shutdown keeps the shutdown of this machine from harming the other nodes.
+//
+// A node whose heartbeat outlives its network looks like one half of a network split, and the other half may reset
+// itself. The other nodes decide that at the idle timeout plus the dead time (o2net_idle_timer in
+// fs/ocfs2/cluster/tcp.c). So the heartbeat has to end within the idle timeout after the network has stopped.
+//
+// The package also tells the late mounts of other nodes which volumes the shutdown has unmounted: see notes.go.
+package shutdown
+
+import (
+	"context"
+	"time"
+
+	"github.com/o2cb-go/o2cb/internal/logtext"
+	"github.com/o2cb-go/o2cb/internal/patience"
+)
+
+const (
+	pollInterval = time.Second
+	// The network is up during these steps, so their limits only protect the shutdown from a disk that hangs.
+	forceOfflineLimit = time.Minute
+	syncLimit         = 30 * time.Second
+)
+
+// Finish is the last step of the cluster's stop. The init system keeps the network and the disks until it returns. It
+// does nothing unless the machine is shutting down. If a heartbeat cannot be stopped, it reboots or powers off the machine.
+func Finish(ctx context.Context) {
+	if system := current(ctx); system != nil && system.clusterStopIsOver(ctx) {
+		finish(context.WithoutCancel(ctx), system, newLinux())
+	}
+}
+
+// initSystem is an init system that is shutting down.
+type initSystem interface {
+	goal() goal
+	// clusterStopIsOver is false if another unit is still going to stop the cluster.
+	clusterStopIsOver(context.Context) bool
+	// awaitServices waits until all services have stopped, except those that have to stop after the cluster.
+	// It reports false if it cannot tell.
+	awaitServices(context.Context) bool
+	// skipToEnd starts the last phase of the shutdown, which unmounts the file systems. It leaves the network up.
+	skipToEnd(context.Context) error
+}
+
+// machine is the system that finish acts on.
+type machine interface {
+	// heartbeat reports whether this node writes heartbeats, and returns the cluster's idle timeout.
+	heartbeat() (runs bool, idleTimeout time.Duration)
+	hasPeers(context.Context) bool
+	forceOffline(context.Context) error
+	writeNotes(context.Context)
+	warn(message string)
+	sync()
+	end(goal) // with reboot(2), which can hang in a driver
+	reset(why string)
+}
+
+func finish(ctx context.Context, system initSystem, m machine) {
+	m.writeNotes(ctx)
+	if runs, _ := m.heartbeat(); !runs || !system.awaitServices(ctx) {
+		return
+	}
+	// The init system would kill the remaining processes too, but only after the network has stopped.
+	limited, cancel := context.WithTimeout(ctx, forceOfflineLimit)
+	defer cancel()
+	cause := m.forceOffline(limited)
+	m.writeNotes(ctx)
+	runs, idleTimeout := m.heartbeat()
+	if !runs || !m.hasPeers(ctx) {
+		return
+	}
+	m.warn(logtext.ShutdownShortened.With(cause))
+	within(syncLimit, m.sync)
+
+	// The last phase kills all daemons, and the network may depend on one of them. So the idle timeout counts from here.
+	lastPhase := make(chan struct{})
+	go func() {
+		defer close(lastPhase)
+		if err := system.skipToEnd(ctx); err != nil {
+			m.warn("cannot start the last phase of the shutdown: " + err.Error())
+		}
+	}()
+	endHeartbeat(m, system.goal(), idleTimeout)
+	<-lastPhase
+}
+
+// endHeartbeat ends the machine before limit has passed, unless the heartbeat stops in the first half of that time.
+func endHeartbeat(m machine, g goal, limit time.Duration) {
+	for deadline := time.Now().Add(limit / 2); time.Now().Before(deadline); {
+		time.Sleep(min(pollInterval, time.Until(deadline)))
+		if runs, _ := m.heartbeat(); !runs {
+			return
+		}
+	}
+	within(limit/10, m.sync)
+	within(limit/3, func() { m.end(g) })
+	m.reset(logtext.ShutdownHung.With(g))
+}
+
+// within abandons a call that takes longer than limit.
+func within(limit time.Duration, call func()) {
+	_, _ = patience.Do(context.Background(), limit, context.DeadlineExceeded, func() (struct{}, error) {
+		call()
+		return struct{}{}, nil
+	})
+}

@@ -1,0 +1,98 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package shutdown
+
+import (
+	"context"
+	"os/exec"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/daemon"
+)
+
+// clusterUnit and fallbackUnit both call Finish. fallbackUnit stops first, and stops the cluster only if clusterUnit is not active.
+const clusterUnit, fallbackUnit = "o2cb-cluster.service", "o2cb-cluster-stop.service"
+
+// stopTimeout covers the steps that follow awaitServices.
+const stopTimeout = 5 * time.Minute
+
+type systemd struct {
+	target   goal
+	listJobs func(context.Context) []job
+}
+
+func stoppingSystemd(ctx context.Context) initSystem {
+	if g := goalOf(listJobs(ctx)); g != "" {
+		return systemd{g, listJobs}
+	}
+	return nil
+}
+
+func (s systemd) goal() goal { return s.target }
+
+func (systemd) clusterStopIsOver(ctx context.Context) bool {
+	return exec.CommandContext(ctx, "systemctl", "--quiet", "is-active", clusterUnit).Run() != nil
+}
+
+// awaitServices has no time limit, because each service has its own.
+func (s systemd) awaitServices(ctx context.Context) bool {
+	const maxFailures = 5 // a busy systemd may not answer
+	var previous []job
+	for failures := 0; failures < maxFailures; time.Sleep(pollInterval) {
+		daemon.ExtendTimeout(stopTimeout)
+		jobs := s.listJobs(ctx)
+		switch {
+		case goalOf(jobs) != s.target:
+			failures++
+		// One list can show the moment between two jobs.
+		case slices.Equal(jobs, previous) && !slices.ContainsFunc(jobs, job.isOtherWork):
+			return true
+		default:
+			failures = 0
+		}
+		previous = jobs
+	}
+	return false
+}
+
+func (s systemd) skipToEnd(ctx context.Context) error {
+	return exec.CommandContext(ctx, "systemctl", "--force", string(s.target)).Run()
+}
+
+// job is a line of systemctl list-jobs.
+type job struct{ unit, action, state string }
+
+// isOtherWork reports whether systemd is working on a unit other than the cluster's. The job of a device only waits for udev.
+func (j job) isOtherWork() bool {
+	return j.state == "running" && j.unit != clusterUnit && j.unit != fallbackUnit && !strings.HasSuffix(j.unit, ".device")
+}
+
+// listJobs returns nil if systemd does not answer.
+func listJobs(ctx context.Context) []job {
+	out, err := exec.CommandContext(ctx, "systemctl", "list-jobs", "--no-legend", "--full").Output()
+	if err != nil {
+		return nil
+	}
+	return parseJobs(string(out))
+}
+
+func parseJobs(text string) (jobs []job) {
+	for line := range strings.Lines(text) {
+		if fields := strings.Fields(line); len(fields) >= 4 {
+			jobs = append(jobs, job{fields[1], fields[2], fields[3]})
+		}
+	}
+	return jobs
+}
+
+// goalOf returns "" if the jobs do not end the kernel.
+func goalOf(jobs []job) goal {
+	for _, g := range []goal{reboot, kexec, powerOff, halt} {
+		if slices.Contains(jobs, job{string(g) + ".target", "start", "waiting"}) {
+			return g
+		}
+	}
+	return ""
+}

@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package shutdown
+
+import (
+	"context"
+	"errors"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+)
+
+type sysvinit struct {
+	target goal
+	links  string // the folder with the scripts of the runlevel
+}
+
+// stoppingSysvinit asks init too, because anyone can set RUNLEVEL.
+func stoppingSysvinit(ctx context.Context) initSystem {
+	level := os.Getenv("RUNLEVEL")
+	out, _ := exec.CommandContext(ctx, "/sbin/runlevel").Output() // the previous level, and the current one
+	switch {
+	case !strings.HasSuffix(string(out), " "+level+"\n"):
+	case level == "6":
+		return sysvinit{reboot, "/etc/rc6.d"}
+	case level == "0" && os.Getenv("INIT_HALT") == "HALT":
+		return sysvinit{halt, "/etc/rc0.d"}
+	case level == "0":
+		return sysvinit{powerOff, "/etc/rc0.d"}
+	}
+	return nil
+}
+
+func (s sysvinit) goal() goal { return s.target }
+
+func (sysvinit) clusterStopIsOver(context.Context) bool { return true }
+
+// awaitServices need not wait, if the script that kills all processes has run before ours.
+func (s sysvinit) awaitServices(context.Context) bool {
+	killer := s.script("sendsigs")
+	return killer != "" && killer < s.script("o2cb")
+}
+
+func (s sysvinit) skipToEnd(ctx context.Context) error {
+	var errs []error
+	for _, name := range []string{"umountfs", "umountroot", "kexec", "reboot", "halt"} {
+		if script := s.script(name); script != "" {
+			errs = append(errs, exec.CommandContext(ctx, script, "stop").Run())
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// script returns the link that stops a service in this runlevel, or "". The links sort in the order in which they run.
+func (s sysvinit) script(name string) string {
+	if found, _ := filepath.Glob(filepath.Join(s.links, "K[0-9][0-9]"+name)); len(found) > 0 {
+		return found[0]
+	}
+	return ""
+}
