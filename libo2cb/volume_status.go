@@ -45,6 +45,9 @@ type VolumeStatus struct {
 	WriteProtected bool `json:"write_protected,omitempty"`
 	// MountsWhen is the event that a late mount waits for, such as "its disk arrives". Only root sees it.
 	MountsWhen string `json:"mounts_when,omitempty"`
+	// WaitReason is the reason for that wait: disk-absent, cluster-offline, node-unreachable, or unmounted if all
+	// other nodes have unmounted the volume. It is missing for other reasons.
+	WaitReason string `json:"wait_reason,omitempty"`
 	// Mounting says that mount.ocfs2 is running for a volume that is not mounted yet.
 	Mounting bool `json:"mounting,omitempty"`
 	// Unflushed says that the volume is mounted without barrier=1 on a disk with a write cache. OCFS2 never
@@ -106,8 +109,9 @@ func (m *Manager) volumes(elsewhere []stack.Mount) ([]VolumeStatus, error) {
 		case slices.ContainsFunc(elsewhere, func(e stack.Mount) bool { return e.Target == target }) && m.isSandboxed():
 		default:
 			missing[target] = true
+			wait := latemount.MountPoint{Root: m.root, Path: target}.WaitsFor()
 			found = append(found, VolumeStatus{Source: line.Source, Target: line.Target, State: VolumeNotMounted, InFstab: true, Mounting: m.isMounting(target),
-				Kernel: mountFailure(log(), d, line.OptionList()), MountsWhen: latemount.MountPoint{Root: m.root, Path: target}.WaitsFor()})
+				Kernel: mountFailure(log(), d, line.OptionList()), MountsWhen: wait.Event, WaitReason: wait.Reason})
 		}
 	}
 	for _, mount := range table {

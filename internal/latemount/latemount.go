@@ -65,24 +65,43 @@ func (p MountPoint) Pending() bool {
 	return errors.Is(own, fs.ErrNotExist) && errors.Is(all, fs.ErrNotExist)
 }
 
-// Claim makes the caller the only process that waits for p, until it closes the file. The caller
-// writes into the file what it waits for.
+// Claim makes the caller the only process that waits for p, until it closes the file.
 func (p MountPoint) Claim() (*os.File, error) {
 	return lockfile.Take(func() (*os.File, error) { return p.open("waiting") }, lockfile.LockSole)
 }
 
-// WaitsFor returns what the late mount of p waits for. It returns "" if no process waits, or if the caller is not root.
-func (p MountPoint) WaitsFor() string {
+// Wait is what a late mount waits for.
+type Wait struct {
+	Reason string // for programs; one of the constants below, or empty
+	Event  string // for people; it completes "the volume will be mounted when"
+}
+
+// The reasons of a wait. They are a part of the JSON of status.
+const (
+	DiskAbsent      = "disk-absent"
+	ClusterOffline  = "cluster-offline"
+	NodeUnreachable = "node-unreachable"
+	Unmounted       = "unmounted" // by all other nodes, so only an administrator can end the wait
+)
+
+// Announce records what the process with the claim waits for. The event has its own file, which older versions read.
+func (p MountPoint) Announce(w Wait) error {
+	return errors.Join(os.WriteFile(p.file("reason"), []byte(w.Reason), 0o600), os.WriteFile(p.file("waiting"), []byte(w.Event), 0o600))
+}
+
+// WaitsFor returns what the late mount of p waits for. It returns the zero Wait if no process waits, or if the caller is not root.
+func (p MountPoint) WaitsFor() Wait {
 	f, err := os.Open(p.file("waiting"))
 	if err != nil {
-		return ""
+		return Wait{}
 	}
 	defer f.Close()
 	if !p.Pending() || unix.Flock(int(f.Fd()), unix.LOCK_SH|unix.LOCK_NB) == nil {
-		return ""
+		return Wait{}
 	}
 	event, _ := smallfile.Read(f.Name())
-	return event
+	reason, _ := smallfile.Read(p.file("reason"))
+	return Wait{reason, event}
 }
 
 // Attempt calls mount if p is pending. [Stop] waits until it has returned.

@@ -52,11 +52,12 @@ func TestWaitsFor(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := claim.WriteString("its disk arrives"); err != nil || p.WaitsFor() != "its disk arrives" {
+	want := Wait{DiskAbsent, "its disk arrives"}
+	if err := p.Announce(want); err != nil || p.WaitsFor() != want {
 		t.Errorf("%q, %v", p.WaitsFor(), err)
 	}
 	claim.Close()
-	if got := p.WaitsFor(); got != "" {
+	if got := p.WaitsFor(); got != (Wait{}) {
 		t.Errorf("without a process: %q", got)
 	}
 }

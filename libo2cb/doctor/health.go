@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/o2cb-go/o2cb/internal/latemount"
+	"github.com/o2cb-go/o2cb/internal/shellword"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/fence"
@@ -20,9 +22,9 @@ import (
 func Problems(s libo2cb.Status) []Result {
 	c := s.Cluster
 	if c == nil || !s.Online {
-		return slices.Concat(declaredDead(s.Fencing), []Result{{"cluster", Error, "no cluster is online on this node", startCluster(s)}}, volumeProblems(s), interrupted(s))
+		return slices.Concat(declaredDead(s.Fencing), []Result{{"cluster", Error, "no cluster is online on this node", startCluster(s)}}, advisedVolumes(s), interrupted(s))
 	}
-	found := slices.Concat(declaredDead(s.Fencing), interrupted(s), regions(c), volumeProblems(s), fencedNodes(s.Fencing), failedDevices(s.Fencing), watchdogProblems(s.Fencing))
+	found := slices.Concat(declaredDead(s.Fencing), interrupted(s), regions(c), advisedVolumes(s), fencedNodes(s.Fencing), failedDevices(s.Fencing), watchdogProblems(s.Fencing))
 	if len(c.Regions) > 0 {
 		found = append(found, connections(c, s.Fencing)...)
 	}
@@ -33,6 +35,30 @@ func Problems(s libo2cb.Status) []Result {
 	found = slices.DeleteFunc(found, func(r Result) bool { return r.State == OK })
 	slices.SortStableFunc(found, func(a, b Result) int { return cmp.Compare(gravity[b.State], gravity[a.State]) })
 	return found
+}
+
+// advisedVolumes returns the problems of the volumes. A volume that waits for its late mount gets the fix for that wait.
+func advisedVolumes(s libo2cb.Status) []Result {
+	results := volumeProblems(s)
+	for _, v := range s.Volumes {
+		if i := slices.Index(results, volumeResult(v)); i >= 0 && !v.Mounting {
+			results[i].Fix = cmp.Or(lateMountFix(v), results[i].Fix)
+		}
+	}
+	return results
+}
+
+// lateMountFix returns what ends the wait of a late mount, or "" if that is not known.
+func lateMountFix(v libo2cb.VolumeStatus) string {
+	switch v.WaitReason {
+	case latemount.DiskAbsent:
+		return "check the storage, and this node's path to it"
+	case latemount.NodeUnreachable:
+		return "repair the network between the nodes, or shut the other node down"
+	case latemount.Unmounted:
+		return "unless fsck.ocfs2 or tunefs.ocfs2 is running on a node, type: mount " + shellword.Quote(v.Target)
+	}
+	return ""
 }
 
 // startCluster returns the command that brings a cluster online on this machine.

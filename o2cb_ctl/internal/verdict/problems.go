@@ -9,6 +9,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/init/clinit"
 	"github.com/o2cb-go/o2cb/init/clnbd"
+	"github.com/o2cb-go/o2cb/internal/latemount"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/doctor"
@@ -131,9 +132,12 @@ func (f facts) fencing(n libo2cb.NodeStatus) []string {
 
 // kernelProblems returns the problems of the nodes, the volumes and fencing.
 func (f facts) kernelProblems(nodes []Node) []Problem {
-	all := []Problem{}
+	all, outages := []Problem{}, f.outages()
 	for _, r := range doctor.Problems(f.status) {
 		p := Problem{Result: r, Own: true}
+		if slices.Contains(outages, r) {
+			p.State, p.outage = doctor.Error, true
+		}
 		for _, n := range nodes {
 			if n.isLost() && strings.HasPrefix(r.Found, n.Name+" ") && r.Check != "volumes" {
 				p.Node, p.Own = n.Name, false
@@ -145,6 +149,16 @@ func (f facts) kernelProblems(nodes []Node) []Problem {
 		all = append(all, ownProblem("cluster", doctor.Warning, "the running cluster differs from the files", "o2cb_ctl plan, then o2cb_ctl apply"))
 	}
 	return all
+}
+
+// outages returns the problems of the volumes that no node has mounted, and that this node does not mount by itself.
+func (f facts) outages() (all []doctor.Result) {
+	for _, v := range f.status.Volumes {
+		if v.WaitReason == latemount.Unmounted && !v.Mounting {
+			all = append(all, doctor.Problems(libo2cb.Status{Online: true, Cluster: &libo2cb.ClusterStatus{}, Volumes: []libo2cb.VolumeStatus{v}})...)
+		}
+	}
+	return slices.DeleteFunc(all, func(r doctor.Result) bool { return r.Check != "volumes" })
 }
 
 // Group is a group of clinit.
@@ -193,7 +207,7 @@ func (f facts) withGroupProblems(all []Problem, c Cluster) []Problem {
 		all = append(all, ownProblem(groupsCheck, doctor.Unknown, "the state of the groups: "+err.Error(), ""))
 	}
 	for _, found := range f.groupProblems {
-		p := Problem{doctor.Result{Check: groupsCheck, State: doctor.Warning, Found: found.Text, Fix: found.Fix}, found.Own, found.Absent, found.Groups}
+		p := Problem{Result: doctor.Result{Check: groupsCheck, State: doctor.Warning, Found: found.Text, Fix: found.Fix}, Own: found.Own, Node: found.Absent, Groups: found.Groups}
 		if found.Health == clinit.Down && !f.waitsForNodes(found.Groups) {
 			p.State = doctor.Error
 		}

@@ -26,7 +26,7 @@ const (
 	Healthy  Word = "healthy"
 	NotKnown Word = "not known" // no problem was found, but a check could not be made
 	Degraded Word = "degraded"  // it works, but needs attention, or might not survive the loss of a node
-	Down     Word = "down"      // a requested group does not run
+	Down     Word = "down"      // a requested group does not run, or a volume waits for a mount by hand
 	InDanger Word = "in danger" // this node may reset itself, or fencing, a volume or a disk has failed
 	Offline  Word = "offline"   // no cluster is online on this node
 )
@@ -60,6 +60,8 @@ type Problem struct {
 	Own    bool     `json:"own"`
 	Node   string   `json:"node,omitempty"`   // the other node that it concerns
 	Groups []string `json:"groups,omitempty"` // the groups that it concerns
+
+	outage bool // something is unavailable on all nodes, but no data is in danger
 }
 
 // The checks that this package adds to those of package doctor.
@@ -76,7 +78,7 @@ func (p Problem) Word() Word {
 		return NotKnown
 	case p.State == doctor.Warning:
 		return Degraded
-	case p.Check == groupsCheck:
+	case p.Check == groupsCheck || p.outage:
 		return Down
 	}
 	return InDanger
@@ -123,6 +125,9 @@ func (c Cluster) AddTo(report doctor.Report) doctor.Report {
 		if i := slices.IndexFunc(examined, func(r doctor.Result) bool { return p.Matches(r) && strings.HasPrefix(r.Found, p.Node) }); i >= 0 {
 			if len(p.Groups) > 0 {
 				report.Results[i].Found = p.Found
+			}
+			if p.outage && examined[i].State == doctor.Warning {
+				report.Results[i], report.Warnings, report.Errors = p.Result, report.Warnings-1, report.Errors+1
 			}
 			continue
 		}

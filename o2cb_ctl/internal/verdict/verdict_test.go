@@ -154,3 +154,23 @@ func TestFailover(t *testing.T) {
 		}
 	}
 }
+
+// TestLateMount: only a volume that is known to be mounted nowhere makes the cluster down.
+func TestLateMount(t *testing.T) {
+	for reason, want := range map[string]struct {
+		verdict Word
+		fix     string
+	}{
+		"":                 {Degraded, "mount /srv"},
+		"disk-absent":      {Degraded, "check the storage"},
+		"node-unreachable": {Degraded, "repair the network"},
+		"unmounted":        {Down, "type: mount /srv"},
+	} {
+		f := pair()
+		v := &f.status.Volumes[0]
+		v.State, v.WaitReason = libo2cb.VolumeNotMounted, reason
+		if got := judge(f); got.Verdict != want.verdict || len(got.Problems) != 1 || !strings.Contains(got.Problems[0].Fix, want.fix) {
+			t.Errorf("%q: %s, %+v", reason, got.Verdict, got.Problems)
+		}
+	}
+}

@@ -9,8 +9,6 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
-	"net"
-	"net/netip"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -23,25 +21,19 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/o2cb-go/o2cb/init/clinit/unit"
-	"github.com/o2cb-go/o2cb/internal/blockdev"
 	"github.com/o2cb-go/o2cb/internal/fstab"
 	"github.com/o2cb-go/o2cb/internal/latemount"
 	"github.com/o2cb-go/o2cb/internal/mounthelper"
 	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/internal/procfs"
 	"github.com/o2cb-go/o2cb/internal/reexec"
-	"github.com/o2cb-go/o2cb/libo2cb"
-	"github.com/o2cb-go/o2cb/libo2cb/settings"
-	"github.com/o2cb-go/o2cb/libo2cb/stack"
-	"github.com/o2cb-go/o2cb/libo2cb/volume"
-	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/child"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli/front"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/daemon"
 )
 
 const (
-	// The pause between two checks grows with the time that the volume has been unavailable.
+	// The pause between two checks grows with the time that the mount has waited for the same event.
 	shortestPause, longestPause = 2 * time.Second, 30 * time.Second
 	// maxAttempts limits the mounts that fail although nothing is missing. Each one writes heartbeats,
 	// and the living nodes count a node that does so in their quorum.
@@ -120,8 +112,8 @@ func mountLate(ctx context.Context, env *front.Env, path string) error {
 	defer claim.Close()
 	ctx, stop := cli.CatchSignals(ctx)
 	defer stop()
-	w := &waiter{point: p, claim: claim, log: daemon.SystemLog("o2cb-mount", io.Discard), needs: prerequisites{env: env},
-		startsCluster: !unit.HasSystemd() && os.Getenv("RUNLEVEL") != ""}
+	w := &waiter{point: p, log: daemon.SystemLog("o2cb-mount", io.Discard), needs: prerequisites{env: env},
+		startsCluster: startedByInit()}
 	if err = w.wait(ctx); ctx.Err() != nil {
 		err = errors.New("the service was stopped")
 	}
@@ -134,34 +126,41 @@ func mountLate(ctx context.Context, env *front.Env, path string) error {
 	return p.Cancel()
 }
 
+// startedByInit reports whether this process belongs to a boot without systemd.
+func startedByInit() bool { return !unit.HasSystemd() && os.Getenv("RUNLEVEL") != "" }
+
 // waiter is the process that waits for one mount point.
 type waiter struct {
 	point         latemount.MountPoint
-	claim         *os.File
 	log           *logrus.Logger
 	needs         prerequisites
-	event         string // the last one that was announced
-	startsCluster bool   // in place of o2cb-cluster-retry.service
+	iscsi         iscsiLogin
+	announced     latemount.Wait
+	since         time.Time // of the announcement
+	startsCluster bool      // in place of o2cb-cluster-retry.service
 }
 
 // wait returns nil when the volume is mounted, or the late mount is not wanted any more.
 func (w *waiter) wait(ctx context.Context) error {
-	w.announce("its disk answers")
-	for began, attempts := time.Now(), 0; ; {
+	w.announce(until("its disk answers"))
+	for attempts := 0; ; {
 		lines, _ := readFstab(w.point.Root) // the administrator may have removed the line
 		line, wanted := pendingLine(w.point, lines)
 		if !wanted {
 			return nil
 		}
-		pause := min(max(time.Since(began)/20, shortestPause), longestPause)
-		event, err := w.needs.missing(ctx, lines, line)
+		var backoff time.Duration
+		wait, err := w.needs.missing(ctx, lines, line)
 		if err = cmp.Or(err, ctx.Err()); err != nil {
 			return err
 		}
-		if event == clusterOnline && w.startsCluster {
+		if wait.Reason == latemount.DiskAbsent || wait.Reason == latemount.ClusterOffline && w.startsCluster {
+			w.iscsi.retry(ctx)
+		}
+		if wait.Reason == latemount.ClusterOffline && w.startsCluster {
 			w.startsCluster = w.startCluster(ctx)
 		}
-		if event == "" {
+		if wait.Event == "" {
 			// A signal does not end the attempt: the stop that sent it has to see the result.
 			err := w.point.Attempt(ctx, func() error { return w.mount(context.WithoutCancel(ctx), lines, line) })
 			if attempts++; err == nil || attempts == maxAttempts || !w.point.Pending() {
@@ -169,21 +168,22 @@ func (w *waiter) wait(ctx context.Context) error {
 			}
 			w.log.Warnf("%s is not mounted: %v", w.point.Path, err)
 			// Two nodes that cannot reach each other both fail if they mount at the same time.
-			event, pause = fmt.Sprintf("attempt %d of %d succeeds", attempts+1, maxAttempts), 15*time.Second+rand.N(time.Minute)
+			wait, backoff = until(fmt.Sprintf("attempt %d of %d succeeds", attempts+1, maxAttempts)), 15*time.Second+rand.N(time.Minute)
 		}
-		w.announce(event)
-		if err := patience.Sleep(ctx, pause); err != nil {
+		w.announce(wait)
+		pause := min(max(time.Since(w.since)/20, shortestPause), longestPause)
+		if err := patience.Sleep(ctx, max(pause, backoff)); err != nil {
 			return err
 		}
 	}
 }
 
 // announce tells status and the log what the mount waits for.
-func (w *waiter) announce(event string) {
-	if event != w.event {
-		w.event = event
-		w.log.Infof("%s will be mounted when %s", w.point.Path, event)
-		_ = os.WriteFile(w.claim.Name(), []byte(event), 0o600) // the mount does not depend on it
+func (w *waiter) announce(wait latemount.Wait) {
+	if wait != w.announced {
+		w.announced, w.since = wait, time.Now()
+		w.log.Infof("%s will be mounted when %s", w.point.Path, wait.Event)
+		_ = w.point.Announce(wait) // the mount does not depend on it
 	}
 }
 
@@ -226,8 +226,11 @@ func (w *waiter) mount(ctx context.Context, lines []fstab.Line, volume fstab.Lin
 
 func mountLine(ctx context.Context, l fstab.Line) error {
 	path := fstab.Resolve("/", l.Target, nil)
-	if unit.HasSystemd() { // it merges this with a job that the disk's arrival has started
-		return run(ctx, "systemctl", "start", "--", units.UnitNamePathEscape(path)+".mount")
+	name := units.UnitNamePathEscape(path) + ".mount"
+	// systemd merges this with a job that the disk's arrival has started. But if the unit's time limit is shorter
+	// than the wait for a silent node, it would end each attempt.
+	if unit.HasSystemd() && !(l.IsVolume() && unitResult(ctx, name) == "timeout") {
+		return run(ctx, "systemctl", "start", "--", name)
 	}
 	if run(ctx, "mountpoint", "-q", path) == nil {
 		return nil
@@ -235,109 +238,15 @@ func mountLine(ctx context.Context, l fstab.Line) error {
 	return run(ctx, "mount", path)
 }
 
+// unitResult returns how the last run of a unit has ended, such as "success" or "timeout". It returns "" after an error.
+func unitResult(ctx context.Context, name string) string {
+	out, _ := exec.CommandContext(ctx, "systemctl", "show", "--property=Result", "--", name).Output()
+	return strings.TrimPrefix(strings.TrimSpace(string(out)), "Result=")
+}
+
 func run(ctx context.Context, program string, args ...string) error {
 	if out, err := exec.CommandContext(ctx, program, args...).CombinedOutput(); err != nil {
 		return fmt.Errorf("%s %s: %w: %s", program, strings.Join(args, " "), err, strings.Join(strings.Fields(string(out)), " "))
 	}
 	return nil
-}
-
-// prerequisites checks what a mount needs: its disk, the cluster, and the living nodes. It only reads the disk.
-// A node that writes heartbeats while it cannot reach the others can make one of them reset itself.
-type prerequisites struct {
-	env         *front.Env
-	wasOnline   bool
-	wasMounted  bool // on any node
-	unreachable int  // the number of the node that did not answer last time
-}
-
-// clusterOnline is the event that a mount waits for while the cluster is offline.
-const clusterOnline = "the cluster is online"
-
-// errDisabled ends the wait, because an administrator who starts such a cluster by hand may want to check the volume.
-var errDisabled = errors.New("the boot does not start the cluster")
-
-// missing returns the event that the mount has to wait for, or "". An error means that the wait is over.
-func (p *prerequisites) missing(ctx context.Context, lines []fstab.Line, l fstab.Line) (event string, err error) {
-	st, err := p.env.Manager(true).Status(ctx)
-	switch {
-	case err != nil:
-		return "o2cb_ctl status works again", nil
-	case p.wasOnline && !st.Online:
-		return "", errors.New("the cluster was stopped")
-	}
-	p.wasOnline = st.Online
-	if outer := missingVolume(lines, l); outer != "" {
-		return outer + " is mounted", nil
-	}
-	v, err := findVolume(ctx, l)
-	switch {
-	case v.Volume == nil:
-		return "its disk arrives", err
-	case v.Stack != stack.Label:
-		return "", nil
-	case p.wasMounted && !v.Mounted: // the other nodes have unmounted it, perhaps for fsck.ocfs2
-		return "another node has mounted it again", nil
-	}
-	p.wasMounted = v.Mounted
-	if st.Online {
-		return p.unreachableNode(ctx, st.Cluster, v.Volume), nil
-	}
-	if _, disabled, _ := settings.Disabled(p.env.Root); disabled {
-		return "", errDisabled
-	}
-	return clusterOnline, nil
-}
-
-// findVolume returns the volume of a line, or the zero Volume if its disk is absent. A disk that is present
-// and has no volume is an error: a restore writes the superblock first.
-func findVolume(ctx context.Context, l fstab.Line) (child.Volume, error) {
-	device := l.Device()
-	if l.NamesContent() && !unit.HasSystemd() { // systemd waits for the link of udev, and mount(8) does not
-		if v, _ := child.FindSource(ctx, l.Source); v != nil {
-			device = v.Device
-		}
-	}
-	v, err := child.ReadVolume(ctx, device)
-	if ctx.Err() != nil || errors.Is(err, context.DeadlineExceeded) || errors.As(err, new(syscall.Errno)) || blockdev.ByPath(device).Size() == 0 {
-		err = nil
-	}
-	return v, err
-}
-
-// unreachableNode returns the event to wait for if a node that uses v does not answer, and otherwise "".
-func (p *prerequisites) unreachableNode(ctx context.Context, c *libo2cb.ClusterStatus, v *volume.Volume) string {
-	libo2cb.ReadBeating(ctx, c, child.TurnReader)
-	var users []int
-	if !v.GlobalHeartbeat {
-		var err error
-		if users, err = child.HeartbeatingNodes(ctx, v); err != nil {
-			return "its disk can be read"
-		}
-	}
-	local := c.Nodes[slices.IndexFunc(c.Nodes, func(node libo2cb.NodeStatus) bool { return node.Local })]
-	// The unreachable node comes first, because each connection leaves a line in the log of a node that answers.
-	first := slices.IndexFunc(c.Nodes, func(node libo2cb.NodeStatus) bool { return node.Number == p.unreachable })
-	for _, node := range slices.Concat(c.Nodes[max(first, 0):], c.Nodes[:max(first, 0)]) {
-		answers := true
-		switch {
-		case node.Local:
-		case len(c.Regions) > 0 && node.Live != nil && *node.Live: // the kernel connects to it, and would mistake our connection for its own
-			answers = node.Connected == nil || *node.Connected
-		case slices.Contains(users, node.Number):
-			answers = connects(ctx, local.Address, netip.AddrPortFrom(node.Address, uint16(node.Port)))
-		}
-		if !answers {
-			p.unreachable = node.Number
-			return fmt.Sprintf("%s answers on TCP port %d", node.Name, node.Port)
-		}
-	}
-	return ""
-}
-
-// connects reports whether a node accepts a connection from this node's address.
-func connects(ctx context.Context, from netip.Addr, to netip.AddrPort) bool {
-	dialer := net.Dialer{Timeout: 3 * time.Second, LocalAddr: net.TCPAddrFromAddrPort(netip.AddrPortFrom(from, 0))}
-	c, err := dialer.DialContext(ctx, "tcp", to.String())
-	return err == nil && c.Close() == nil
 }

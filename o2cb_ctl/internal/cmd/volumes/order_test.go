@@ -39,3 +39,17 @@ tmpfs /link/tmp tmpfs`)
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestRounds(t *testing.T) {
+	var got strings.Builder
+	printRounds(&got, mountRounds(t.TempDir(), fstab.Parse(`/dev/sda / ext4 defaults
+/dev/sdb /srv ocfs2 _netdev
+/dev/sdc /srv/a ocfs2 _netdev
+/dev/sdd /srv/a/b ocfs2 _netdev
+/dev/sde /my\040data ocfs2 _netdev
+/dev/sdf /srv/c ocfs2 _netdev
+/dev/sde /again ocfs2 _netdev`)))
+	if want := "/srv /my\\040data\n/srv/a /srv/c /again\n/srv/a/b\n"; got.String() != want {
+		t.Errorf("got %q, want %q", got.String(), want)
+	}
+}

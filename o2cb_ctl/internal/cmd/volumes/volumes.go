@@ -2,7 +2,7 @@
 
 // Package volumes is the hidden verb ocfs2-step: the work on /etc/fstab that the init script ocfs2 and
 // systemd's generator leave to this program. That includes the late mount of a volume whose disk or
-// nodes were unavailable during the boot.
+// nodes were unavailable during the boot, and the steps of a shutdown.
 package volumes
 
 import (
@@ -22,6 +22,7 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli/front"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/shutdown"
 )
 
 const verb = "ocfs2-step"
@@ -29,14 +30,20 @@ const verb = "ocfs2-step"
 // New makes the verb.
 func New(env *front.Env) *cobra.Command {
 	return &cobra.Command{
-		Use:    verb + " list | order FOLDER | start | wait PATH | stop",
+		Use:    verb + " list | rounds | order FOLDER | start | wait PATH | stop | begin-shutdown | finish-shutdown",
 		Short:  "Do a step of the service ocfs2",
 		Hidden: true,
 		Args:   cobra.RangeArgs(1, 2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			step, operand := args[0], cli.Optional(args[1:])
-			if step == "stop" { // whatever state fstab is in
+			switch { // these work whatever state fstab is in
+			case step == "stop":
 				return latemount.Stop(cmd.Context(), env.Root)
+			case step == "begin-shutdown" && env.Root == "/":
+				return shutdown.Begin(cmd.Context())
+			case step == "finish-shutdown" && env.Root == "/":
+				shutdown.Finish(cmd.Context())
+				return nil
 			}
 			lines, err := readFstab(env.Root)
 			switch {
@@ -48,6 +55,9 @@ func New(env *front.Env) *cobra.Command {
 						fmt.Fprintln(env.Std.Out, l)
 					}
 				}
+				return nil
+			case step == "rounds":
+				printRounds(env.Std.Out, mountRounds(env.Root, lines))
 				return nil
 			case step == "order" && operand != "":
 				return writeDropIns(env.Root, operand, lines)
@@ -85,7 +95,8 @@ func withDependents(root string, lines []fstab.Line, volume fstab.Line) []fstab.
 
 const (
 	// remote-fs.target orders only some kinds of lines before the groups of clinit. This target orders all.
-	beforeGroups = "[Unit]\nBefore=o2cb-mounts.target\n"
+	// The service has to see the mounts too.
+	beforeGroups = "[Unit]\nBefore=o2cb-mounts.target o2cb-shutdown.service\n"
 	// systemd 252 and later give a line with x-systemd.wanted-by none of the dependencies of a network file system.
 	afterCluster = "[Unit]\nAfter=o2cb-cluster.service o2cb-cluster-stop.service remote-fs-pre.target\n"
 	// After a crash, the checks of mount.ocfs2 can take longer than the 90 seconds that systemd allows.

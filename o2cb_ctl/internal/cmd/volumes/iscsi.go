@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package volumes
+
+import (
+	"context"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"sync/atomic"
+
+	"github.com/o2cb-go/o2cb/init/clinit/unit"
+	"github.com/o2cb-go/o2cb/internal/lockfile"
+)
+
+// iscsiLogin repeats the boot's login to the iSCSI targets. open-iscsi gives up after two minutes, and many
+// storage systems need longer to start.
+type iscsiLogin struct {
+	succeeded atomic.Bool // used only without systemd
+}
+
+// retry starts a login if the last one has failed. It does not wait, because the disk may arrive in another way.
+func (l *iscsiLogin) retry(ctx context.Context) {
+	if unit.HasSystemd() {
+		const service = "open-iscsi.service"
+		if unitResult(ctx, service) == "exit-code" { // a login that the administrator has stopped has another result
+			_ = run(ctx, "systemctl", "--no-block", "start", service) // the next round tries again
+		}
+		return
+	}
+	enabled, _ := filepath.Glob("/etc/rc[S2-5].d/S[0-9][0-9]open-iscsi")
+	if startedByInit() && len(enabled) > 0 && !l.succeeded.Load() {
+		go l.loginAll(ctx)
+	}
+}
+
+// loginAll runs the command of the init script. The script itself hides a failure, and mounts the volumes of fstab.
+func (l *iscsiLogin) loginAll(ctx context.Context) {
+	// A second iscsiadm would take the pending session of the first for a success.
+	lock, err := lockfile.Take(func() (*os.File, error) { return lockfile.Open("/run/o2cb/iscsi-login") }, lockfile.LockSole)
+	if err != nil {
+		return
+	}
+	defer lock.Close()
+	const sessionExists, noTargets = 15, 21 // see iscsiadm(8)
+	cmd := exec.CommandContext(ctx, "iscsiadm", "-m", "node", "--loginall=automatic")
+	_ = cmd.Run() // the exit status says more
+	l.succeeded.Store(slices.Contains([]int{0, sessionExists, noTargets}, cmd.ProcessState.ExitCode()))
+}

@@ -1,0 +1,145 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package volumes
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"slices"
+	"syscall"
+	"time"
+
+	"github.com/o2cb-go/o2cb/init/clinit/unit"
+	"github.com/o2cb-go/o2cb/internal/blockdev"
+	"github.com/o2cb-go/o2cb/internal/fstab"
+	"github.com/o2cb-go/o2cb/internal/latemount"
+	"github.com/o2cb-go/o2cb/libo2cb"
+	"github.com/o2cb-go/o2cb/libo2cb/settings"
+	"github.com/o2cb-go/o2cb/libo2cb/stack"
+	"github.com/o2cb-go/o2cb/libo2cb/volume"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/child"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli/front"
+)
+
+// prerequisites checks what a mount needs: its disk, the cluster, and the living nodes. It only reads the disk.
+// A node that writes heartbeats while it cannot reach the others can make one of them reset itself.
+type prerequisites struct {
+	env         *front.Env
+	wasOnline   bool
+	users       userHistory
+	unreachable int // the number of the node that did not answer last time
+}
+
+// until returns a wait that no decision depends on.
+func until(event string) latemount.Wait { return latemount.Wait{Event: event} }
+
+// errDisabled ends the wait, because an administrator who starts such a cluster by hand may want to check the volume.
+var errDisabled = errors.New("the boot does not start the cluster")
+
+// missing returns what the mount has to wait for, or the zero Wait. An error means that the wait is over.
+func (p *prerequisites) missing(ctx context.Context, lines []fstab.Line, l fstab.Line) (latemount.Wait, error) {
+	st, err := p.env.Manager(true).Status(ctx)
+	switch {
+	case err != nil:
+		return until("o2cb_ctl status works again"), nil
+	case p.wasOnline && !st.Online:
+		return latemount.Wait{}, errors.New("the cluster was stopped")
+	}
+	p.wasOnline = st.Online
+	if outer := missingVolume(lines, l); outer != "" {
+		return until(outer + " is mounted"), nil
+	}
+	v, err := findVolume(ctx, l)
+	switch {
+	case v.Volume == nil:
+		return latemount.Wait{Reason: latemount.DiskAbsent, Event: "its disk arrives"}, err
+	case v.Stack != stack.Label:
+		return latemount.Wait{}, nil
+	}
+	// The check of the nodes takes seconds. The slot map is read again after it, so that an unmount in that time is seen.
+	before, err := child.ReadUsers(ctx, v.Device)
+	if err != nil {
+		return until(diskReadable), nil
+	}
+	p.users.observe(before)
+	var wait latemount.Wait
+	self := -1
+	if st.Online {
+		wait, self = p.unreachableNode(ctx, st.Cluster, v.Volume), localNode(st.Cluster).Number
+	}
+	users, err := child.ReadUsers(ctx, v.Device)
+	switch {
+	case err != nil:
+		return until(diskReadable), nil
+	case p.users.unmountedByHand(users, self):
+		return latemount.Wait{Reason: latemount.Unmounted, Event: "another node has mounted it again"}, nil
+	case st.Online:
+		return wait, nil
+	}
+	if _, disabled, _ := settings.Disabled(p.env.Root); disabled {
+		return latemount.Wait{}, errDisabled
+	}
+	return latemount.Wait{Reason: latemount.ClusterOffline, Event: "the cluster is online"}, nil
+}
+
+const diskReadable = "its disk can be read"
+
+func localNode(c *libo2cb.ClusterStatus) libo2cb.NodeStatus {
+	return c.Nodes[slices.IndexFunc(c.Nodes, func(node libo2cb.NodeStatus) bool { return node.Local })]
+}
+
+// findVolume returns the volume of a line, or the zero Volume if its disk is absent. A disk that is present
+// and has no volume is an error: a restore writes the superblock first.
+func findVolume(ctx context.Context, l fstab.Line) (child.Volume, error) {
+	device := l.Device()
+	if l.NamesContent() && !unit.HasSystemd() { // systemd waits for the link of udev, and mount(8) does not
+		if v, _ := child.FindSource(ctx, l.Source); v != nil {
+			device = v.Device
+		}
+	}
+	v, err := child.ReadVolume(ctx, device)
+	if ctx.Err() != nil || errors.Is(err, context.DeadlineExceeded) || errors.As(err, new(syscall.Errno)) || blockdev.ByPath(device).Size() == 0 {
+		err = nil
+	}
+	return v, err
+}
+
+// unreachableNode returns the wait for a node that uses v and does not answer, or the zero Wait.
+func (p *prerequisites) unreachableNode(ctx context.Context, c *libo2cb.ClusterStatus, v *volume.Volume) latemount.Wait {
+	libo2cb.ReadBeating(ctx, c, child.TurnReader)
+	var users []int
+	if !v.GlobalHeartbeat {
+		var err error
+		if users, err = child.HeartbeatingNodes(ctx, v); err != nil {
+			return until(diskReadable)
+		}
+	}
+	local := localNode(c)
+	// The unreachable node comes first, because each connection leaves a line in the log of a node that answers.
+	first := slices.IndexFunc(c.Nodes, func(node libo2cb.NodeStatus) bool { return node.Number == p.unreachable })
+	for _, node := range slices.Concat(c.Nodes[max(first, 0):], c.Nodes[:max(first, 0)]) {
+		answers := true
+		switch {
+		case node.Local:
+		case len(c.Regions) > 0 && node.Live != nil && *node.Live: // the kernel connects to it, and would mistake our connection for its own
+			answers = node.Connected == nil || *node.Connected
+		case slices.Contains(users, node.Number):
+			answers = connects(ctx, local.Address, netip.AddrPortFrom(node.Address, uint16(node.Port)))
+		}
+		if !answers {
+			p.unreachable = node.Number
+			return latemount.Wait{Reason: latemount.NodeUnreachable, Event: fmt.Sprintf("%s answers on TCP port %d", node.Name, node.Port)}
+		}
+	}
+	return latemount.Wait{}
+}
+
+// connects reports whether a node accepts a connection from this node's address.
+func connects(ctx context.Context, from netip.Addr, to netip.AddrPort) bool {
+	dialer := net.Dialer{Timeout: 3 * time.Second, LocalAddr: net.TCPAddrFromAddrPort(netip.AddrPortFrom(from, 0))}
+	c, err := dialer.DialContext(ctx, "tcp", to.String())
+	return err == nil && c.Close() == nil
+}

@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package volumes
+
+import (
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/o2cb-go/o2cb/internal/fstab"
+)
+
+// mountRounds divides the OCFS2 lines into rounds. The lines of a round can be mounted at the same time, so that their
+// waits for a silent node do not add up. Lines that affect each other keep the order of fstab.
+func mountRounds(root string, lines []fstab.Line) (rounds [][]fstab.Line) {
+	for _, l := range lines {
+		if l.Type != "ocfs2" {
+			continue
+		}
+		next := 0
+		for i, round := range rounds {
+			for _, earlier := range round {
+				if needsOrder(root, earlier, l) {
+					next = i + 1
+				}
+			}
+		}
+		if next == len(rounds) {
+			rounds = append(rounds, nil)
+		}
+		rounds[next] = append(rounds[next], l)
+	}
+	return rounds
+}
+
+// printRounds prints a line for each round, with its mount points as fstab spells them.
+func printRounds(w io.Writer, rounds [][]fstab.Line) {
+	for _, round := range rounds {
+		var targets []string
+		for _, l := range round {
+			targets = append(targets, strings.Split(l.String(), " ")[1])
+		}
+		fmt.Fprintln(w, strings.Join(targets, " "))
+	}
+}
+
+func needsOrder(root string, a, b fstab.Line) bool {
+	return a.Target == b.Target || a.Source == b.Source || dependsOn(root, a, b) || dependsOn(root, b, a)
+}
