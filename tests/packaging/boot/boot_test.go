@@ -73,10 +73,10 @@ func installed(t *testing.T, system initSystem) (n, neighbour *lab.Node, disk st
 }
 
 // installedIn is installed for a test that needs the cluster.
-func installedIn(t *testing.T, system initSystem) (c *lab.Cluster, n, neighbour *lab.Node) {
+func installedIn(t *testing.T, system initSystem, more ...lab.Option) (c *lab.Cluster, n, neighbour *lab.Node) {
 	t.Helper()
-	c = lab.Start(t, lab.Nodes(2), lab.Disk("data", "128M"), lab.KeepRoot("256M"),
-		lab.BootLimit(patience), lab.RunLimit(patience))
+	c = lab.Start(t, append([]lab.Option{lab.Nodes(2), lab.Disk("data", "128M"), lab.KeepRoot("256M"),
+		lab.BootLimit(patience), lab.RunLimit(patience)}, more...)...)
 	n, neighbour, disk := c.Node(0), c.Node(1), c.Disk(0)
 	rig.Configure(c)
 	neighbour.WriteFile("/etc/default/o2cb", []byte(settings), 0o644)

@@ -5,6 +5,7 @@ package boot
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/o2cb-go/o2cb/tests/harness/lab"
 	"github.com/o2cb-go/o2cb/tests/harness/rig"
@@ -106,4 +107,30 @@ func noLateMount(t *testing.T, n *lab.Node) {
 	if left := n.Shell("systemctl list-units --no-legend 'o2cb-mount@*'; " + lateMounts).Stdout; left != "" {
 		t.Errorf("a late mount waits: %s", left)
 	}
+}
+
+// TestSlowMounts boots a node whose neighbour has died with two volumes, so that each heartbeat has to wait. The
+// waits overlap, and a shorter time limit of the mount units does not leave the volumes unmounted.
+func TestSlowMounts(t *testing.T) {
+	rig.Soak(t)
+	forEachInit(t, func(t *testing.T, system initSystem) {
+		c, n, neighbour := installedIn(t, system, lab.Disk("second", "128M"))
+		neighbour.MustShell("mkfs.ocfs2 -q -x -N 2 " + c.Disk(1) + " && mount -t ocfs2 " + c.Disk(1) + " /mnt && sync")
+		neighbour.PowerOff()
+		n.Boot()
+		n.MustShell("printf '%s %s ocfs2 _netdev,x-systemd.mount-timeout=20s\\n' " + c.Disk(0) + " " + mountAt + " " + c.Disk(1) + " /mnt >/etc/fstab && sync")
+		n.PowerOff()
+		began := time.Now()
+		n.BootInit(system.program[0])
+		explain := "o2cb_ctl status; " + system.explain
+		rig.Await(t, n, "both mounts are in progress", "test $(o2cb_ctl status | grep -c 'a mount is in progress') = 2", explain)
+		rig.Await(t, n, "both volumes are mounted", "mountpoint /mnt && mountpoint "+mountAt, explain)
+		t.Logf("mounted %v after the boot", time.Since(began).Round(time.Second))
+		if system.name == systemd.name {
+			n.MustShell("journalctl -b -u mnt.mount | grep 'timed out'")
+		}
+		// The attempts that systemd has ended have left no user of a heartbeat behind.
+		rig.Await(t, n, "the late mounts have ended", "! "+lateMounts, explain)
+		n.MustShell(system.booted + "; umount /mnt " + mountAt + " && o2cb_ctl offline")
+	})
 }

@@ -185,7 +185,7 @@ func contents(t *testing.T) []string {
 		"/usr/share/doc/o2cb/README.md", "/usr/share/doc/o2cb/THIRD-PARTY-NOTICES",
 		"/usr/share/doc/o2cb/docs/guide.md", "/usr/share/doc/o2cb/docs/schema/status.schema.json",
 		"/usr/sbin/clinit", "/usr/sbin/clstat", "/usr/lib/o2cb/init/clinit", "/usr/lib/systemd/system/clinit.service",
-		"/usr/lib/systemd/system/o2cb-mount@.service", "/usr/lib/systemd/system/o2cb-mounts.target",
+		"/usr/lib/systemd/system/o2cb-mount@.service", "/usr/lib/systemd/system/o2cb-mounts.target", "/usr/lib/systemd/system/o2cb-shutdown.service",
 		"/usr/lib/systemd/system/clinit-end.service", "/usr/lib/systemd/system-generators/clinit-generator",
 		"/usr/sbin/clnbd", "/usr/lib/o2cb/init/clnbd", "/usr/lib/systemd/system/clnbd.service",
 		"/usr/lib/systemd/system/o2cb-fence.service", "/usr/lib/o2cb/fence-service",

@@ -14,7 +14,8 @@ if [ "${1-}" = prepare ]; then
 #!/bin/sh
 cd /run
 # A late mount ends with a start of the unit.
-[ "$1" != ocfs2-step ] || exec systemctl --no-block start o2cb-volumes
+[ "$1 $2" != "ocfs2-step start" ] || exec systemctl --no-block start o2cb-volumes
+[ "$1" != ocfs2-step ] || exit 0
 case $2 in
 is-enabled) ;;
 online-status) [ -e on ] ;;

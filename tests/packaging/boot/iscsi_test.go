@@ -1,0 +1,105 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package boot
+
+import (
+	"testing"
+	"time"
+
+	"github.com/o2cb-go/o2cb/tests/harness/booted"
+	"github.com/o2cb-go/o2cb/tests/harness/lab"
+	"github.com/o2cb-go/o2cb/tests/harness/rig"
+)
+
+const iqn = "iqn.2026-01.test.lab"
+
+// TestLateStorage has the cluster that "o2cb_ctl init" and "clinit add" make on an iSCSI disk, with Debian's settings for
+// open-iscsi. Its service returns without help: after the winner of a network split was shut down, and after a power cut
+// from which the target returns ten minutes late. For that boot, beta has sysvinit.
+func TestLateStorage(t *testing.T) {
+	rig.Soak(t)
+	c := lab.Start(t, lab.Nodes(3), lab.Names("alpha", "beta", "target"), lab.Userland(booted.Root(t, "bookworm-systemd-installed")),
+		lab.Memory("512M"), lab.Disk("data", "1025M"), lab.KeepRoot("768M"), lab.BootLimit(patience), lab.RunLimit(patience))
+	alpha, beta, both := c.Node(0), c.Node(1), c.Nodes()[:2]
+	serveISCSI(c.Node(2), c.Disk(0))
+	initOnISCSI(t, both, c.Node(2))
+	await := func(n *lab.Node, what, script string) {
+		t.Helper()
+		began := time.Now()
+		rig.Await(t, n, what, script, "o2cb_ctl status; iscsiadm -m session; ps axf; journalctl --no-pager -b -n 60")
+		t.Logf("%s: %s after %v", n.Name(), what, time.Since(began).Round(time.Second))
+	}
+	const runsHere = "pgrep -f 'sleep [9]9999'"
+
+	beta.ExpectOff()
+	c.Cut(0, 1)
+	select {
+	case <-beta.Off():
+	case <-time.After(patience):
+		t.Fatal("beta has survived the split")
+	}
+	booted.PowerOn(t, beta, systemd.name)
+	await(beta, "the mount waits", "o2cb_ctl status | grep 'shut the other node down'")
+	goOff(t, alpha, systemd.off)
+	await(beta, "the service runs", runsHere)
+	c.Heal()
+	bootUp(t, systemd, alpha)
+	await(alpha, "the cluster is healthy", "o2cb_ctl status --check")
+
+	alpha.PowerOff()
+	beta.PowerOff()
+	beta.Boot()
+	sysvinit.install(t, beta)
+	beta.MustShell("rm -f /etc/rc?.d/S*postgresql /etc/rc?.d/S*nfs* /etc/rc?.d/S*nbd*; insserv -f udev iscsid open-iscsi o2cb ocfs2 && sync")
+	beta.PowerOff()
+	c.Cut(0, 2)
+	c.Cut(1, 2)
+	targetReturns := time.After(10 * time.Minute)
+	booted.PowerOn(t, alpha, systemd.name)
+	bootUp(t, sysvinit, beta)
+	for _, n := range both {
+		await(n, "the mount waits", "o2cb_ctl status | grep 'fix: check the storage'")
+	}
+	<-targetReturns
+	c.Heal()
+	for _, n := range both {
+		await(n, "the volume is mounted", "mountpoint /srv/data")
+	}
+	await(alpha, "the service runs", runsHere)
+}
+
+func serveISCSI(target *lab.Node, disk string) {
+	target.MustShell(`set -e
+		modprobe -a dm-mod configfs target_core_mod target_core_iblock iscsi_target_mod
+		# The offset hides the volume from the nodes, which see the lab's disk too.
+		DM_DISABLE_UDEV=1 dmsetup create data --table '0 2097152 linear ` + disk + ` 2048'
+		mount -t configfs none /sys/kernel/config; cd /sys/kernel/config/target
+		mkdir -p /etc/target/pr; echo /etc/target >dbroot
+		disk=$PWD/core/iblock_0/data group=iscsi/` + iqn + `:data/tpgt_1; mkdir -p $disk $group; cd $group
+		echo udev_path=/dev/mapper/data >$disk/control; echo 1 >$disk/enable
+		echo 11111111-2222-3333-4444-555555555555 >$disk/wwn/vpd_unit_serial
+		mkdir lun/lun_0 np/0.0.0.0:3260; ln -s $disk lun/lun_0/data; echo 0 >attrib/authentication
+		for node in alpha beta; do acl=acls/` + iqn + `:$node/lun_0; mkdir -p $acl; ln -s $PWD/lun/lun_0 $acl/data; done
+		echo 1 >enable`)
+}
+
+// initOnISCSI boots the nodes with systemd, and makes a cluster with one service on the target's disk.
+func initOnISCSI(t *testing.T, nodes []*lab.Node, target *lab.Node) {
+	booted.Together(t, nodes, "set -e\n"+booted.Inits[systemd.name].Prepare+"\n"+rig.FewGenerators+`
+		for unit in nfs-blkmap rpc-statd-notify e2scrub_reap nfs-server postgresql postgresql@ rpcbind nbd-server; do ln -sf /dev/null $unit.service; done
+		rm -f /var/lib/apt/lists/*_* /var/cache/apt/*.bin
+		echo InitiatorName=`+iqn+`:$(uname -n) >/etc/iscsi/initiatorname.iscsi; sync`)
+	inParallel(nodes, func(n *lab.Node) {
+		n.PowerOff()
+		bootUp(t, systemd, n)
+		n.Push(rig.Deb(t), "/root/o2cb_test.deb")
+	})
+	record := "iscsiadm -m node -T " + iqn + ":data -p " + target.Addr()
+	booted.Together(t, nodes, "set -e\n"+record+" -o new\n"+record+` -o update -n node.startup -v automatic
+		systemctl start open-iscsi
+		until [ -b /dev/sda ]; do sleep 0.5; done`)
+	booted.Install(t, nodes)
+	booted.Init(t, nodes, "/dev/sda")
+	nodes[0].MustShell("clinit add site --command '/bin/sleep 99999'")
+	booted.Together(t, nodes, "sync")
+}
