@@ -17,7 +17,7 @@ var floors = map[string][][]string{
 	"o2cb_ctl/internal": {
 		{"cli", "cli/getopt"}, // any program of this binary
 		{"child", "daemon", "ssh"},
-		{"postmortem", "provision", "supervise", "verdict"}, // logic, which knows no flags
+		{"postmortem", "provision", "shutdown", "supervise", "verdict"}, // logic, which knows no flags
 		{"notify"}, // uses the verdict
 		{"cli/front"},
 		{"cli/failure"},

@@ -13,24 +13,12 @@ import (
 
 const iqn = "iqn.2026-01.test.lab"
 
-// TestLateStorage has the cluster that "o2cb_ctl init" and "clinit add" make on an iSCSI disk, with Debian's settings for
-// open-iscsi. Its service returns without help: after the winner of a network split was shut down, and after a power cut
-// from which the target returns ten minutes late. For that boot, beta has sysvinit.
-func TestLateStorage(t *testing.T) {
-	rig.Soak(t)
-	c := lab.Start(t, lab.Nodes(3), lab.Names("alpha", "beta", "target"), lab.Userland(booted.Root(t, "bookworm-systemd-installed")),
-		lab.Memory("512M"), lab.Disk("data", "1025M"), lab.KeepRoot("768M"), lab.BootLimit(patience), lab.RunLimit(patience))
-	alpha, beta, both := c.Node(0), c.Node(1), c.Nodes()[:2]
-	serveISCSI(c.Node(2), c.Disk(0))
-	initOnISCSI(t, both, c.Node(2))
-	await := func(n *lab.Node, what, script string) {
-		t.Helper()
-		began := time.Now()
-		rig.Await(t, n, what, script, "o2cb_ctl status; iscsiadm -m session; ps axf; journalctl --no-pager -b -n 60")
-		t.Logf("%s: %s after %v", n.Name(), what, time.Since(began).Round(time.Second))
-	}
-	const runsHere = "pgrep -f 'sleep [9]9999'"
+const runsHere = "pgrep -f 'sleep [9]9999'"
 
+// TestSplitThenShutdown: the loser of a network split takes the service over when the winner is shut down.
+func TestSplitThenShutdown(t *testing.T) {
+	rig.Soak(t)
+	c, alpha, beta := onISCSI(t)
 	beta.ExpectOff()
 	c.Cut(0, 1)
 	select {
@@ -39,18 +27,25 @@ func TestLateStorage(t *testing.T) {
 		t.Fatal("beta has survived the split")
 	}
 	booted.PowerOn(t, beta, systemd.name)
-	await(beta, "the mount waits", "o2cb_ctl status | grep 'shut the other node down'")
+	awaitTimed(t, beta, "the mount waits", "o2cb_ctl status | grep 'shut the other node down'")
 	goOff(t, alpha, systemd.off)
-	await(beta, "the service runs", runsHere)
+	awaitTimed(t, beta, "the service runs", runsHere)
 	c.Heal()
 	bootUp(t, systemd, alpha)
-	await(alpha, "the cluster is healthy", "o2cb_ctl status --check")
+	awaitTimed(t, alpha, "the cluster is healthy", "o2cb_ctl status --check")
+}
 
+// TestLateStorage: the service returns after a power cut from which the target returns ten minutes late. For that
+// boot, beta has sysvinit.
+func TestLateStorage(t *testing.T) {
+	rig.Soak(t)
+	c, alpha, beta := onISCSI(t)
+	both := []*lab.Node{alpha, beta}
 	alpha.PowerOff()
 	beta.PowerOff()
 	beta.Boot()
 	sysvinit.install(t, beta)
-	beta.MustShell("rm -f /etc/rc?.d/S*postgresql /etc/rc?.d/S*nfs* /etc/rc?.d/S*nbd*; insserv -f udev iscsid open-iscsi o2cb ocfs2 && sync")
+	beta.MustShell("rm -f /etc/rc?.d/S*postgresql /etc/rc?.d/S*nfs* /etc/rc?.d/S*nbd*; update-rc.d iscsid enable && update-rc.d open-iscsi enable && sync")
 	beta.PowerOff()
 	c.Cut(0, 2)
 	c.Cut(1, 2)
@@ -58,14 +53,41 @@ func TestLateStorage(t *testing.T) {
 	booted.PowerOn(t, alpha, systemd.name)
 	bootUp(t, sysvinit, beta)
 	for _, n := range both {
-		await(n, "the mount waits", "o2cb_ctl status | grep 'fix: check the storage'")
+		awaitTimed(t, n, "the mount waits", "o2cb_ctl status | grep 'fix: check the storage'")
 	}
 	<-targetReturns
 	c.Heal()
 	for _, n := range both {
-		await(n, "the volume is mounted", "mountpoint /srv/data")
+		awaitTimed(t, n, "the volume is mounted", "mountpoint /srv/data")
 	}
-	await(alpha, "the service runs", runsHere)
+	awaitTimed(t, alpha, "the service runs", runsHere)
+
+	// A node that only takes locks has no late mount, so the start of its cluster has to repeat the login.
+	alpha.MustShell(`set -e
+		: >/etc/fstab; echo /dev/sda >/etc/ocfs2/heartbeats
+		iscsiadm -m node -T ` + iqn + `:data -o update -n node.session.initial_login_retry_max -v 1`)
+	goOff(t, alpha, systemd.off)
+	c.Cut(0, 2)
+	booted.PowerOn(t, alpha, systemd.name)
+	awaitTimed(t, alpha, "the start has failed", "systemctl is-active o2cb-cluster-retry")
+	c.Heal()
+	awaitTimed(t, alpha, "the heartbeat runs", "systemctl is-active o2cb-cluster && o2cb_ctl heartbeat status | grep sda")
+}
+
+// onISCSI returns the cluster that "o2cb_ctl init" and "clinit add" make on an iSCSI disk, with Debian's settings for open-iscsi.
+func onISCSI(t *testing.T) (c *lab.Cluster, alpha, beta *lab.Node) {
+	c = lab.Start(t, lab.Nodes(3), lab.Names("alpha", "beta", "target"), lab.Userland(booted.Root(t, "bookworm-systemd-installed")),
+		lab.Memory("512M"), lab.Disk("data", "1025M"), lab.KeepRoot("768M"), lab.BootLimit(patience), lab.RunLimit(patience))
+	serveISCSI(c.Node(2), c.Disk(0))
+	initOnISCSI(t, c.Nodes()[:2], c.Node(2))
+	return c, c.Node(0), c.Node(1)
+}
+
+func awaitTimed(t *testing.T, n *lab.Node, what, script string) {
+	t.Helper()
+	began := time.Now()
+	rig.Await(t, n, what, script, "o2cb_ctl status; iscsiadm -m session; ps axf; journalctl --no-pager -b -n 60")
+	t.Logf("%s: %s after %v", n.Name(), what, time.Since(began).Round(time.Second))
 }
 
 func serveISCSI(target *lab.Node, disk string) {
