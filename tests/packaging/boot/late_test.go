@@ -132,5 +132,14 @@ func TestSlowMounts(t *testing.T) {
 		// The attempts that systemd has ended have left no user of a heartbeat behind.
 		rig.Await(t, n, "the late mounts have ended", "! "+lateMounts, explain)
 		n.MustShell(system.booted + "; umount /mnt " + mountAt + " && o2cb_ctl offline")
+
+		// The heartbeats of a node without volumes start together too. A disk with two names gets one user.
+		n.MustShell("ln -s " + c.Disk(0) + " /dev/alias; printf '%s\\n' /dev/alias " + c.Disk(0) + " " + c.Disk(1) + " >/etc/ocfs2/heartbeats")
+		start := n.Start(lab.Command{Args: []string{"o2cb_ctl", "service", "start", "--no-monitor"}})
+		rig.Await(t, n, "both heartbeats are starting", "test $(pgrep -cf 'start-[r]egions') = 2", explain)
+		if r := start.Wait(); r.Status != 0 || strings.Count(r.Stdout, "Starting heartbeat") != 2 {
+			t.Errorf("the start of the service: %+v", r)
+		}
+		n.MustRun("o2cb_ctl", "service", "offline")
 	})
 }
