@@ -128,46 +128,22 @@ const readVolume = "o2cb_ctl read-volume"
 const readLimit = 2 * time.Second
 
 func init() {
-	register(readVolume, func(ctx context.Context, _ string, devices []string) (Volume, error) {
+	register(readVolume, func(ctx context.Context, _ string, devices []string) (*volume.Volume, error) {
 		// The lock lets at most one process block on a disk. Only root can take it.
 		ctx, stop := context.WithTimeout(ctx, readLimit)
 		defer stop()
 		if turn, err := beat.TakeTurn(ctx, filepath.Join(turnDir, "read-"+filepath.Base(devices[0]))); err == nil {
 			defer turn.Close()
 		} else if ctx.Err() != nil {
-			return Volume{}, err
+			return nil, err
 		}
-		v, err := volume.Open(devices[0])
-		if err != nil {
-			return Volume{}, err
-		}
-		return Volume{v, isMountedAnywhere(v.Device)}, nil
+		return volume.Open(devices[0])
 	})
 }
 
-// Volume is a volume with the state of its slot map.
-type Volume struct {
-	*volume.Volume
-	Mounted bool // a node has mounted it, or has died with it mounted
-}
-
-func isMountedAnywhere(device string) bool {
-	d, err := volume.OpenDevice(device)
-	if err != nil {
-		return false
-	}
-	defer d.Close()
-	slotMap, err := volume.FindSlotMap(d)
-	if err != nil {
-		return false
-	}
-	nodes, _ := slotMap.Nodes(d)
-	return len(nodes) > 0
-}
-
 // ReadVolume reads a volume in a child process. It waits for a disk that hangs until ctx ends.
-func ReadVolume(ctx context.Context, device string) (Volume, error) {
-	return ask[Volume](ctx, "read "+device, readVolume, "/", []string{device})
+func ReadVolume(ctx context.Context, device string) (*volume.Volume, error) {
+	return ask[*volume.Volume](ctx, "read "+device, readVolume, "/", []string{device})
 }
 
 // HeartbeatingNodes is [beat.Beating] for a volume whose heartbeat need not run here.

@@ -54,7 +54,7 @@ func (p *prerequisites) missing(ctx context.Context, lines []fstab.Line, l fstab
 	}
 	v, err := findVolume(ctx, l)
 	switch {
-	case v.Volume == nil:
+	case v == nil:
 		return latemount.Wait{Reason: latemount.DiskAbsent, Event: "its disk arrives"}, err
 	case v.Stack != stack.Label:
 		return latemount.Wait{}, nil
@@ -68,7 +68,7 @@ func (p *prerequisites) missing(ctx context.Context, lines []fstab.Line, l fstab
 	var wait latemount.Wait
 	self := -1
 	if st.Online {
-		wait, self = p.unreachableNode(ctx, st.Cluster, v.Volume), localNode(st.Cluster).Number
+		wait, self = p.unreachableNode(ctx, st.Cluster, v), localNode(st.Cluster).Number
 	}
 	users, err := child.ReadUsers(ctx, v.Device)
 	switch {
@@ -91,9 +91,9 @@ func localNode(c *libo2cb.ClusterStatus) libo2cb.NodeStatus {
 	return c.Nodes[slices.IndexFunc(c.Nodes, func(node libo2cb.NodeStatus) bool { return node.Local })]
 }
 
-// findVolume returns the volume of a line, or the zero Volume if its disk is absent. A disk that is present
+// findVolume returns the volume of a line, or nil if its disk is absent. A disk that is present
 // and has no volume is an error: a restore writes the superblock first.
-func findVolume(ctx context.Context, l fstab.Line) (child.Volume, error) {
+func findVolume(ctx context.Context, l fstab.Line) (*volume.Volume, error) {
 	device := l.Device()
 	if l.NamesContent() && !unit.HasSystemd() { // systemd waits for the link of udev, and mount(8) does not
 		if v, _ := child.FindSource(ctx, l.Source); v != nil {
