@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/o2cb-go/o2cb/internal/fixture"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/keys"
 )
 
@@ -134,10 +135,46 @@ func TestLoneStall(t *testing.T) {
 		a, b, device := w.share(layouts[1+variant])
 		a.shutDown(device)
 		time.Sleep(5 * time.Second)
+		b.stopService() // so it gets no notice
 		b.stall(3 * deadTime)
 		w.powerOn(a.node).bringUp(device)
 		w.expect(get(w, b.runs), "the model has reset the node, so the test shows nothing")
 		w.expect(!w.hasKey(b, variant), "the node still has its key")
+	})
+}
+
+// TestLoneStallWithLocks: neither node mounts. The stalled one must be off before the other can take its locks.
+func TestLoneStallWithLocks(t *testing.T) {
+	simulate(t, 2, func(w *world, variant int) {
+		a, b, device := w.share(layouts[1+variant])
+		a.shutDown(device)
+		b.unmount(device)
+		if !w.global {
+			b.check(b.startRegion("sda"))
+		}
+		time.Sleep(10 * time.Second)
+		b.stall(3 * deadTime)
+		a = w.powerOn(a.node)
+		a.check(a.startRegion("sda"))
+		w.expect(!w.hasKey(b, 0) && !get(w, b.runs), "the stalled node still has its key or its locks")
+	})
+}
+
+// TestStartBesideInactiveVolume: node1 has crashed once, and now uses only a logical volume that node0 cannot see.
+func TestStartBesideInactiveVolume(t *testing.T) {
+	simulate(t, 1, func(w *world, _ int) {
+		w.build(2, false, "sda1", "sda2")
+		w.nodes[0].inactive = "sda2"
+		w.start(only("sda1"))
+		w.nodes[1].boot.powerCut()
+		time.Sleep(deadTime + 10*time.Second)
+		w.powerOn(w.nodes[1]).bringUp("sda2")
+		w.nodes[0].boot.shutDown("sda1")
+		a := w.powerOn(w.nodes[0])
+		fixture.Write(w.t, a.root, map[string]string{"sys/class/block/sda1/dm/uuid": "LVM-1"})
+		a.bringUp("sda1")
+		time.Sleep(10 * time.Second)
+		w.expectUnharmed()
 	})
 }
 

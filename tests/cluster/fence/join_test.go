@@ -134,7 +134,10 @@ func TestJoinDuringLongStall(t *testing.T) {
 	s.startBusyWriter()
 	s.lab.Cut(1, 2)
 	s.expectMountFences(0, plainDisk, func() {
-		s.run(s.b, "dmesg | grep 'all nodes hb write hung'")
+		s.awaitReset(s.b) // by the notice, while its disk still hangs
+		if !strings.Contains(rig.Console(s, s.b), "declared it dead") {
+			t.Error("the kernel has reset node1, so the test shows nothing")
+		}
 		s.lab.Heal()
 	})
 }

@@ -12,9 +12,11 @@ package join
 import (
 	"context"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/selfreset"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/watch"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/hbblock"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/liveness"
@@ -157,12 +159,17 @@ func (w *Watch) endLastBoot() error {
 // A failure does not prevent the heartbeat: the service and the mount try again, and the mount depends on it.
 func (w *Watch) revokeKeys(ctx context.Context) {
 	current := func() bool { return w.Since(w.lastRead) < quietTime }
+	var notices sync.WaitGroup
+	defer notices.Wait()
 	for _, p := range w.peers {
 		if p.connected() || p.Activity == "" || p.Idle < p.Limit(w.Cluster) {
 			continue
 		}
-		if err := w.access.Revoke(ctx, w.Machine, w.Cluster, p.number, current, w.Tell); err != nil {
+		removed, err := w.access.Revoke(ctx, w.Machine, w.Cluster, p.number, current, w.Tell)
+		if err != nil {
 			w.Tell(fmt.Sprintf("cannot fence %s yet: %v", host.Name(w.Cluster, p.number), err))
+		} else if len(removed) > 0 {
+			notices.Go(func() { selfreset.NotifyRevoked(ctx, w.Machine, w.Cluster, p.Block, removed) })
 		}
 	}
 }

@@ -8,7 +8,9 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
+	"strings"
 
+	"github.com/o2cb-go/o2cb/internal/blockdev"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/watch"
@@ -22,6 +24,7 @@ type Access struct {
 	disks     []host.Disk   // those below the device that are protected
 	keys      []key         // on those disks
 	exclusive bool          // all disks are protected, and each key names its node
+	partial   bool          // a disk may have logical volumes that are not active here
 	elsewhere []volume.Slot // the heartbeats that let a node keep its key
 }
 
@@ -50,12 +53,15 @@ func ReadAccess(m host.Machine, c *cluster.Cluster, device string) Access {
 	if len(a.disks) == 0 {
 		return Access{}
 	}
+	a.partial = slices.ContainsFunc(volumes, func(name string) bool { return mayBeLogicalVolume(m, name) })
 	for _, r := range running {
 		volumes = append(volumes, r.Device)
 	}
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(volumes))) {
 		blocks, err := heartbeatsOn(m, c, name)
-		if err != nil {
+		if errors.Is(err, volume.ErrNotOCFS2) { // such as a physical volume of LVM
+			a.partial = true
+		} else if err != nil {
 			return Access{}
 		}
 		a.elsewhere = append(a.elsewhere, blocks...)
@@ -63,11 +69,15 @@ func ReadAccess(m host.Machine, c *cluster.Cluster, device string) Access {
 	return a
 }
 
+// mayBeLogicalVolume reports whether a device belongs to the device mapper, and is not a multipath map or one of its partitions.
+func mayBeLogicalVolume(m host.Machine, device string) bool {
+	d := blockdev.ByName(m.Root, device)
+	return d.Has("dm") && !strings.Contains(d.Attribute("dm/uuid"), "mpath-")
+}
+
 func heartbeatsOn(m host.Machine, c *cluster.Cluster, device string) ([]volume.Slot, error) {
 	v, err := m.Volume(device)
-	if errors.Is(err, volume.ErrNotOCFS2) {
-		return nil, nil
-	} else if err != nil {
+	if err != nil {
 		return nil, err
 	}
 	return v.Heartbeats(slices.Max(host.Numbers(c)) + 1)
@@ -96,29 +106,38 @@ func (a Access) keysOf(node int) []key {
 	return slices.DeleteFunc(slices.Clone(a.keys), func(k key) bool { return k.node() != node })
 }
 
-// Revoke removes the keys of a node that has had no activity for the dead time, as long as current is true.
-func (a Access) Revoke(ctx context.Context, m host.Machine, c *cluster.Cluster, node int, current func() bool, tell func(string)) error {
-	v, err := m.Volume(a.device)
-	if err != nil {
-		return err
+// Revoke removes the keys of a node that has had no activity for the dead time, as long as current is true. It returns those keys.
+func (a Access) Revoke(ctx context.Context, m host.Machine, c *cluster.Cluster, node int, current func() bool, tell func(string)) (removed []uint64, err error) {
+	if a.partial && c.Mode() != cluster.GlobalHeartbeat { // otherwise this node has seen all heartbeats that count
+		v, err := m.Volume(a.device)
+		if err != nil {
+			return nil, err
+		}
+		slotMap, _, _, _ := v.Slots(-1) // a heartbeat device has none, and a mount reads it again
+		if isSpared(m, c, node, slotMap) {
+			return nil, nil
+		}
 	}
-	slotMap, _, _, _ := v.Slots(-1) // a heartbeat device has none, and a mount reads it again
-	if isSpared(m, c, node, slotMap) {
-		return nil
-	}
+	var left []key
 	for _, disk := range a.disks {
 		g := &guard{Machine: m, disk: disk, hadKey: true, tell: tell}
-		_, err := g.remove(ctx, c, func([]key) []key {
+		o, err := g.remove(ctx, c, func([]key) []key {
 			if !current() {
 				return nil
 			}
 			return a.keysOf(node)
 		})
-		if err != nil {
-			return err
+		if err != nil || !o.protected() {
+			return nil, err
+		}
+		left = append(left, o.keys...)
+	}
+	for _, k := range a.keysOf(node) {
+		if !slices.Contains(left, k) {
+			removed = append(removed, uint64(k))
 		}
 	}
-	return nil
+	return removed, nil
 }
 
 // isSpared reports whether a silent node keeps its key although it was never seen to write. If it runs, its heartbeat

@@ -118,6 +118,16 @@ func recordFiles(m host.Machine) []string {
 // Registered reports whether this node has registered a key on any disk.
 func Registered(m host.Machine) bool { return len(recordFiles(m)) > 0 }
 
+// RegisteredBelow returns the keys that this node has registered on the disks below a device. It reads no disk.
+func RegisteredBelow(m host.Machine, device string) (own []uint64) {
+	for _, disk := range disksOf(m, []string{device}).disks {
+		if r, _ := recordOf(m, disk).load(); r.Key != 0 {
+			own = append(own, uint64(r.Key))
+		}
+	}
+	return own
+}
+
 // Reserved returns the names of the disks that were reserved when this node last looked.
 func Reserved(m host.Machine) (names []string) {
 	for _, file := range recordFiles(m) {

@@ -23,6 +23,7 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/watch"
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
 	"github.com/o2cb-go/o2cb/libo2cb/stack"
+	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 
 // Service collects the evidence against this node, and tells the nodes that are fenced.
@@ -126,19 +127,63 @@ func (s *Service) watchBlocks(ctx context.Context) {
 			s.declaredDead(logtext.HeartbeatEnded.With(ended))
 		}
 		for _, n := range c.Nodes {
-			for generations := range slices.Chunk(fenced[n.Number], maxGenerations) {
-				notice, _ := binary.Append(append([]byte(noticeMark), byte(c.Local().Number)), binary.BigEndian, generations)
-				_ = s.Send(n.Address, notice) // the node is usually off
-			}
+			sendNotices(s.Machine, c, n, fenced[n.Number])
 		}
 	}
+}
+
+func sendNotices(m host.Machine, c *cluster.Cluster, to cluster.Node, values []uint64) {
+	for chunk := range slices.Chunk(values, maxGenerations) {
+		notice, _ := binary.Append(append([]byte(noticeMark), byte(c.Local().Number)), binary.BigEndian, chunk)
+		_ = m.Send(to.Address, notice) // the node is usually off
+	}
+}
+
+// NotifyRevoked tells a node for a second that it has lost some keys because a heartbeat has expired. If its disk hangs,
+// it cannot find that out, and would keep its locks and services.
+//
+// This node has never seen the heartbeat run, so the block may be a snapshot's copy of a healthy one. Therefore the notice has the
+// generation XOR each key, and applies only if that heartbeat runs on the disk of that key. Older versions ignore it.
+func NotifyRevoked(ctx context.Context, m host.Machine, c *cluster.Cluster, expired volume.Slot, removed []uint64) {
+	var values []uint64
+	for _, k := range removed {
+		values = append(values, expired.Generation^k)
+	}
+	to := c.Nodes[slices.Index(host.Numbers(c), expired.Number)]
+	for range time.Second / watch.QuickPause {
+		sendNotices(m, c, to, values)
+		_ = m.Sleep(ctx, watch.QuickPause) // after a cancellation the rest is sent at once
+	}
+}
+
+// noticeValues returns the values with which a notice names this boot.
+func (s *Service) noticeValues() (values []uint64) {
+	generations := map[string]uint64{}
+	s.Look(func(v *watch.View) {
+		for id, r := range v.Running {
+			if r.OwnGeneration != 0 {
+				generations[id.Device] = r.OwnGeneration
+			}
+		}
+	})
+	for device, generation := range generations {
+		values = append(values, generation)
+		for _, k := range keys.RegisteredBelow(s.Machine, device) {
+			values = append(values, generation^k)
+		}
+	}
+	return values
 }
 
 func (s *Service) receiveNotices(ctx context.Context) {
 	err := s.Receive(ctx, func(message []byte) {
 		message, found := bytes.CutPrefix(message, []byte(noticeMark))
-		for i := 1; found && i+8 <= len(message); i += 8 {
-			if _, own := s.wrote(binary.BigEndian.Uint64(message[i:])); !own {
+		if !found {
+			return
+		}
+		values := s.noticeValues()
+		for i := 1; i+8 <= len(message); i += 8 {
+			if own := slices.Contains(values, binary.BigEndian.Uint64(message[i:])); !own {
 				continue
 			}
 			evidence := logtext.FenceNotice.With(host.Name(s.Online(), int(message[0])))
