@@ -194,15 +194,18 @@ func TestDeadTimeIsAwaitedOnce(t *testing.T) {
 	})
 }
 
-// TestSurvivorMountsAgain: the service has seen the dead time pass.
+// TestSurvivorMountsAgain: the service has seen the dead time pass. That counts for a snapshot too.
 func TestSurvivorMountsAgain(t *testing.T) {
 	simulate(t, 1, func(w *world, _ int) {
 		a, b, device := w.share("plain")
 		b.powerCut()
 		time.Sleep(deadTime + 10*time.Second)
 		a.unmount(device)
-		again := took(func() { a.check(a.mount(device)) })
-		w.expect(again < 6*time.Second, "the mount takes %v", again)
+		w.clone(device, "vdx")
+		for _, device := range []string{device, "vdx"} {
+			again := took(func() { a.check(a.mount(device)) })
+			w.expect(again < 6*time.Second, "the mount of %s takes %v", device, again)
+		}
 	})
 }
 

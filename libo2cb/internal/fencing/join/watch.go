@@ -181,8 +181,13 @@ func (w *Watch) takeEvidence(p *peer) {
 	case p.Silent >= quietTime && power.ProvenOff(w.Machine, p.number, p.Idle):
 		p.provenOff = true
 		p.Silent, p.Idle = limit, limit
-	case w.access.Refuses(p.number), w.savedTally(p.Block).Expired(w.Cluster):
-		p.Silent = max(p.Silent, limit)
+	case p.Expired(w.Cluster):
+	case w.access.Refuses(p.number):
+		p.Silent, p.OnlyIn = limit, w.Volume.Superblock().UUID
+	default:
+		if saved := w.savedTally(p.Block); saved.Expired(w.Cluster) {
+			p.Silent, p.OnlyIn = limit, saved.OnlyIn
+		}
 	}
 }
 
@@ -193,7 +198,7 @@ func (w *Watch) savedTally(block volume.Slot) watch.Tally {
 // report tells other processes and the user about a silence that has become long.
 func (w *Watch) report(p *peer) {
 	v := w.Volume.Superblock()
-	p.Save(w.Machine, v.UUID)
+	p.Save(w.Machine)
 	alive := p.connected() || w.Since(w.Group.lastWrite(p.number)) < quietTime
 	dead := p.Expired(w.Cluster) || w.isDead(p)
 	if alive || dead || p.endWait != nil {

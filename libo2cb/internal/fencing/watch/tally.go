@@ -21,6 +21,9 @@ type Tally struct {
 	Block  volume.Slot
 	Silent time.Duration // for which Block has not changed
 
+	// OnlyIn names a region if the tally comes from the keys of its disk. Any other also applies to copies of the block in snapshots.
+	OnlyIn string
+
 	// Activity describes the node's keys and its other heartbeats. It is empty if the node has no key to lose.
 	Activity string
 	Idle     time.Duration // for which neither Block nor Activity has changed
@@ -34,47 +37,48 @@ func (t Tally) Limit(c *cluster.Cluster) time.Duration {
 // Expired reports whether the block has not changed for the dead time.
 func (t Tally) Expired(c *cluster.Cluster) bool { return t.Silent >= t.Limit(c) }
 
-func tallyFile(m host.Machine, region string, node int) string {
-	return m.Path(host.RunDir, fmt.Sprintf("%s.%d.silent", region, node))
+func tallyFile(m host.Machine, block volume.Slot) string {
+	return m.Path(host.RunDir, fmt.Sprintf("%d.%x.silent", block.Number, block.Generation))
 }
 
 // LoadTally returns the tally of a block in a region. It starts at zero unless one was saved for the same content.
 func LoadTally(m host.Machine, region string, block volume.Slot) Tally {
 	var saved Tally
-	text, err := os.ReadFile(tallyFile(m, region, block.Number))
-	if err != nil || json.Unmarshal(text, &saved) != nil || saved.Block != block {
+	text, err := os.ReadFile(tallyFile(m, block))
+	if err != nil || json.Unmarshal(text, &saved) != nil {
+		return Tally{Block: block}
+	}
+	if saved.Block != block || saved.OnlyIn != "" && saved.OnlyIn != region {
 		return Tally{Block: block}
 	}
 	return saved
 }
 
 // Save passes the tally on to other processes.
-func (t Tally) Save(m host.Machine, region string) {
+func (t Tally) Save(m host.Machine) {
 	if _, err := smallfile.MakeDirectory(m.Path(host.RunDir)); err != nil {
 		return
 	}
 	text, _ := json.Marshal(t) // it has only plain types
-	_ = smallfile.Write(tallyFile(m, region, t.Block.Number), text, 0o600)
+	_ = smallfile.Write(tallyFile(m, t.Block), text, 0o600)
 }
 
 // SaveDeaths saves a tally for each heartbeat that has just expired in a running region. So a survivor can
 // unmount a volume and mount it again without a wait.
 func (w *Watcher) SaveDeaths() {
-	deaths := map[string][]Tally{}
+	var deaths []Tally
 	w.Look(func(v *View) {
-		for id, r := range v.Running {
+		for _, r := range v.Running {
 			for node, b := range r.Blocks {
 				missed := r.BeatsSince(b.Changed)
 				justExpired := missed >= v.Threshold() && missed <= v.Threshold()+4
 				if justExpired && node != v.Me && b.Generation != 0 {
-					deaths[id.Name] = append(deaths[id.Name], Tally{Block: b.Slot, Silent: time.Duration(missed) * liveness.Interval})
+					deaths = append(deaths, Tally{Block: b.Slot, Silent: time.Duration(missed) * liveness.Interval})
 				}
 			}
 		}
 	})
-	for region, tallies := range deaths {
-		for _, t := range tallies {
-			t.Save(w.Machine, region)
-		}
+	for _, t := range deaths {
+		t.Save(w.Machine)
 	}
 }
