@@ -36,20 +36,24 @@ func MarkStarting(root string) (done func()) {
 	return func() { _ = f.Close() }
 }
 
-// AwaitStarted waits while the first heartbeat of the machine at root is starting. It fails only if ctx ends.
-func AwaitStarted(ctx context.Context, root string) error {
+// IsStarting reports whether a process has called [MarkStarting], and is not done.
+func IsStarting(root string) bool {
 	f, err := os.OpenFile(filepath.Join(root, startingFile), os.O_RDONLY|unix.O_NONBLOCK, 0)
 	if err != nil {
-		return nil // another program starts the heartbeats, or a container has its own /run
+		return false // another program starts the heartbeats, or a container has its own /run
 	}
 	defer f.Close()
-	for {
-		lock := unix.Flock_t{Type: unix.F_RDLCK}
-		if unix.FcntlFlock(f.Fd(), unix.F_OFD_GETLK, &lock) != nil || lock.Type == unix.F_UNLCK {
-			return nil
-		}
+	lock := unix.Flock_t{Type: unix.F_RDLCK}
+	return unix.FcntlFlock(f.Fd(), unix.F_OFD_GETLK, &lock) == nil && lock.Type != unix.F_UNLCK
+}
+
+// AwaitStarted waits while the first heartbeats of the machine at root are starting. It fails only if ctx ends.
+// It does not wait before the first one has reached the kernel, which then refuses each join for some more seconds.
+func AwaitStarted(ctx context.Context, root string) error {
+	for IsStarting(root) && Heartbeat(filepath.Join(root, Clusters)) != HeartbeatStopped {
 		if patience.Sleep(ctx, startingPause) != nil {
 			return ctx.Err()
 		}
 	}
+	return nil
 }

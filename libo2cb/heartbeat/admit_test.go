@@ -113,22 +113,31 @@ func TestStartAwaitsSilentNode(t *testing.T) {
 	}
 }
 
-// The other node falls silent just after the wait. No program may join a lock domain until the kernel knows that node.
+// The other node falls silent before or after the first heartbeat. No program may join a lock domain until the kernel
+// knows that node, although the heartbeat of a second volume runs.
 func TestDomainsAwaitTheStart(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		kernel := newFakeKernel()
-		device, _ := newVolume(t)
-		runPeer(t, device, 3*time.Second, 30*time.Second)
-		k, began, joined := bootKeeper(t, kernel), time.Now(), make(chan time.Duration, 1)
-		time.AfterFunc(4*time.Second, func() {
-			_ = dlmfs.AwaitStarted(t.Context(), k.root)
-			joined <- time.Since(began)
+	for _, pause := range []time.Duration{0, 3 * time.Second} {
+		synctest.Test(t, func(t *testing.T) {
+			kernel := newFakeKernel()
+			shared, _ := newVolume(t)
+			unshared, _ := newVolume(t)
+			runPeer(t, shared, pause, 30*time.Second)
+			k, began := bootKeeper(t, kernel), time.Now()
+			for _, device := range []string{shared, unshared} {
+				go func() {
+					if _, err := k.Start(t.Context(), Request{Cluster: "web", Device: device}); err != nil {
+						t.Error(err)
+					}
+				}()
+				time.Sleep(2 * time.Second)
+			}
+			err := dlmfs.AwaitStarted(t.Context(), k.root)
+			if after := time.Since(began); err != nil || after < 34*time.Second || after > 40*time.Second {
+				t.Errorf("a domain is joined after %v: %v", after, err)
+			}
+			synctest.Wait()
 		})
-		firstHeartbeat(t, k, kernel, false, device)
-		if after := <-joined; after < 34*time.Second || after > 40*time.Second {
-			t.Errorf("a domain is joined after %v", after)
-		}
-	})
+	}
 }
 
 func TestCancelledWaitLeavesNothing(t *testing.T) {

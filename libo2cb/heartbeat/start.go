@@ -187,6 +187,10 @@ func (k *Keeper) startNew(ctx context.Context, s *set, r candidate, c *cluster.C
 		begin := time.Now()
 		r.Progress = func(_, expected time.Duration) { progress(time.Since(begin), expected) }
 	}
+	// The mark covers the wait too, because another volume's heartbeat can start meanwhile without knowing the silent node.
+	if len(beating(c)) == 0 || dlmfs.IsStarting(k.root) {
+		defer dlmfs.MarkStarting(k.root)()
+	}
 	if !r.admitted {
 		done := make(chan error, 1)
 		go func() { done <- r.admit(ctx, k, c, new(join.Group)) }()
@@ -200,9 +204,6 @@ func (k *Keeper) startNew(ctx context.Context, s *set, r candidate, c *cluster.C
 			return startError(r.Request, r.volume.UUID, err)
 		}
 		defer k.releaseEarly(r, sync.OnceFunc(release))()
-	}
-	if now, err := k.kernel.Cluster(r.Cluster); err == nil && len(beating(now)) == 0 {
-		defer dlmfs.MarkStarting(k.root)()
 	}
 	err := k.startRegion(ctx, s, r.Request, r.volume, r.dev, expected(c))
 	if errors.Is(err, unix.EIO) && !r.Trust {
