@@ -28,7 +28,7 @@ const (
 // CheckJoin returns an error if a node writes heartbeats and is not connected. It waits some seconds for the connection.
 // The kernel makes the same check (o2cb_cluster_check), but only for nodes of which it has seen several heartbeats.
 //
-// A disk that cannot be read is no reason to wait.
+// A disk that cannot be read is no reason to wait. Nor is a silent node: the start of the heartbeat has waited for it.
 func CheckJoin(ctx context.Context, c *cluster.Cluster) error {
 	if len(unconnectedNodes(c)) == 0 {
 		return nil
@@ -84,25 +84,13 @@ func watchRegion(ctx context.Context, read func(context.Context) (beat.Reading, 
 	return obstacle
 }
 
-// findWriter returns an error for the first of some unconnected nodes that may be alive.
+// findWriter returns an error for the first of some unconnected nodes that has written a heartbeat.
 func findWriter(nodes []cluster.Node, before, after []volume.Slot) error {
 	beating := volume.Beating(before, after)
 	for _, n := range nodes {
 		if slices.Contains(beating, n.Number) {
 			return fmt.Errorf("node %s writes heartbeats and is not connected: check the network, and TCP port %d", n.Name, n.Port)
 		}
-		for _, s := range after {
-			if s.Number == n.Number && mayBePaused(s) {
-				return fmt.Errorf("node %s is not connected, and may only be paused: clinit joins when it is back, or %.0f s after its last heartbeat", n.Name, s.DeadTime.Seconds())
-			}
-		}
 	}
 	return nil
-}
-
-// mayBePaused reports whether a node's last heartbeat is younger than the dead time. The time in the block is from that
-// node's clock. One in the future does not count, or a dead node with a wrong clock could delay the join for hours.
-func mayBePaused(s volume.Slot) bool {
-	now := time.Now()
-	return beat.Fresh(s, now) && s.Sequence <= uint64(now.Unix())
 }
