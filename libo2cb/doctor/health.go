@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/o2cb-go/o2cb/internal/latemount"
 	"github.com/o2cb-go/o2cb/internal/shellword"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
@@ -22,9 +21,9 @@ import (
 func Problems(s libo2cb.Status) []Result {
 	c := s.Cluster
 	if c == nil || !s.Online {
-		return slices.Concat(declaredDead(s.Fencing), []Result{{"cluster", Error, "no cluster is online on this node", startCluster(s)}}, advisedVolumes(s), interrupted(s))
+		return slices.Concat(declaredDead(s.Fencing), []Result{{"cluster", Error, "no cluster is online on this node", startCluster(s)}}, awaitedNodes(s), volumeProblems(s), interrupted(s))
 	}
-	found := slices.Concat(declaredDead(s.Fencing), interrupted(s), regions(c), advisedVolumes(s), fencedNodes(s.Fencing), failedDevices(s.Fencing), watchdogProblems(s.Fencing))
+	found := slices.Concat(declaredDead(s.Fencing), interrupted(s), regions(c), awaitedNodes(s), volumeProblems(s), fencedNodes(s.Fencing), failedDevices(s.Fencing), watchdogProblems(s.Fencing))
 	if len(c.Regions) > 0 {
 		found = append(found, connections(c, s.Fencing)...)
 	}
@@ -37,32 +36,25 @@ func Problems(s libo2cb.Status) []Result {
 	return found
 }
 
-// advisedVolumes returns the problems of the volumes. A volume that waits for its late mount gets the fix for that wait.
-func advisedVolumes(s libo2cb.Status) []Result {
-	results := volumeProblems(s)
-	for _, v := range s.Volumes {
-		if i := slices.Index(results, volumeResult(v)); i >= 0 && !v.Mounting {
-			results[i].Fix = cmp.Or(lateMountFix(v), results[i].Fix)
+// awaitedNodes returns the silent nodes that delay a mount or a heartbeat.
+func awaitedNodes(s libo2cb.Status) (results []Result) {
+	if s.Cluster == nil {
+		return nil
+	}
+	for _, n := range s.Cluster.Nodes {
+		if slices.Contains(s.Fencing.Awaited, n.Number) {
+			results = append(results, Result{"heartbeat", Warning, "this node waits for " + n.Name + ", whose heartbeat has stopped without an unmount",
+				"wait for the dead time; if you have seen that it is off, type: o2cb_ctl fence --confirm-off " + shellword.Quote(n.Name)})
 		}
 	}
 	return results
 }
 
-// lateMountFix returns what ends the wait of a late mount, or "" if that is not known.
-func lateMountFix(v libo2cb.VolumeStatus) string {
-	switch v.WaitReason {
-	case latemount.DiskAbsent:
-		return "check the storage, and this node's path to it"
-	case latemount.NodeUnreachable:
-		return "repair the network between the nodes, or shut the other node down"
-	case latemount.Unmounted:
-		return "unless fsck.ocfs2 or tunefs.ocfs2 is running on a node, type: mount " + shellword.Quote(v.Target)
-	}
-	return ""
-}
-
 // startCluster returns the command that brings a cluster online on this machine.
 func startCluster(s libo2cb.Status) string {
+	if len(s.Fencing.Awaited) > 0 {
+		return "wait, because its start is in progress"
+	}
 	if s.Unconfigured {
 		return "o2cb_ctl init"
 	}

@@ -18,6 +18,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/internal/blockdev"
 	"github.com/o2cb-go/o2cb/internal/fstab"
+	"github.com/o2cb-go/o2cb/internal/latemount"
 	"github.com/o2cb-go/o2cb/internal/mounthelper"
 	"github.com/o2cb-go/o2cb/internal/pacemaker"
 	"github.com/o2cb-go/o2cb/internal/procfs"
@@ -75,6 +76,7 @@ func volumeResult(v libo2cb.VolumeStatus) Result {
 		r.State, r.Found, r.Fix = Warning, r.Found+" is in fstab, but is not mounted", "mount "+shellword.Quote(v.Target)+"; if that fails, o2cb_ctl doctor looks for the cause"
 		if v.MountsWhen != "" {
 			r.Found += "; it will be mounted when " + v.MountsWhen
+			r.Fix = cmp.Or(lateMountFix(v), r.Fix)
 		}
 	case v.State == libo2cb.VolumeMountedReadOnly:
 		r.State, r.Found, r.Fix = Warning, r.Found+" is mounted read-only, but fstab asks for a writable volume", "mount -o remount,rw "+shellword.Quote(v.Target)
@@ -89,6 +91,19 @@ func volumeResult(v libo2cb.VolumeStatus) Result {
 		r.Found += `; the kernel logged "` + v.Kernel + `"`
 	}
 	return r
+}
+
+// lateMountFix returns what ends the wait of a late mount, or "" if that is not known.
+func lateMountFix(v libo2cb.VolumeStatus) string {
+	switch v.WaitReason {
+	case latemount.DiskAbsent:
+		return "check the storage, and this node's path to it"
+	case latemount.NodeUnreachable:
+		return "repair the network between the nodes, or shut the other node down"
+	case latemount.Unmounted:
+		return "unless fsck.ocfs2 or tunefs.ocfs2 is running on a node, type: mount " + shellword.Quote(v.Target)
+	}
+	return ""
 }
 
 // volumes reports each volume. For one that is not mounted it makes the checks of a mount.
@@ -115,6 +130,9 @@ func (e *examination) volumes(ctx context.Context) []Result {
 
 // adviseMount adds the state of the mount point to the result for a volume that is not mounted, and says what to type.
 func (e *examination) adviseMount(ctx context.Context, v libo2cb.VolumeStatus, r *Result) {
+	if lateMountFix(v) != "" {
+		return
+	}
 	target := shellword.Quote(v.Target)
 	r.Fix = "mount " + target
 	for _, other := range e.status.Volumes {

@@ -17,6 +17,7 @@ import (
 	"github.com/o2cb-go/o2cb/internal/smallfile"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/keys"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/power"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/watchdog"
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
 )
@@ -32,6 +33,8 @@ type Report struct {
 	Overdue []int `json:"overdue,omitempty"`
 	// Unrecovered are the numbers of the nodes that have rebooted so quickly that the kernel has missed their death.
 	Unrecovered []int `json:"unrecovered,omitempty"`
+	// Awaited are the numbers of the silent nodes for which a mount or a heartbeat of this node is waiting. Only root sees them.
+	Awaited []int `json:"awaited,omitempty"`
 	// FenceAfter is the setting: a number of seconds, dry-run or never.
 	FenceAfter string `json:"fence_after"`
 	// FenceRestart is the setting: a node is switched on again after an automatic fence.
@@ -150,6 +153,7 @@ type savedReport struct {
 // and needs no privilege.
 func Status(root string) Report {
 	m, r := host.Machine{Root: root}, loadReport(root).Report
+	r.Awaited = power.Awaited(m)
 	if set, err := m.Settings(); err == nil {
 		r.follow(set)
 	} else if !r.Running {

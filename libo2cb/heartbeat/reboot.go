@@ -58,7 +58,7 @@ func (k *Keeper) awaitRecovery(ctx context.Context, c *cluster.Cluster, v *volum
 			return ctx.Err()
 		case watched && !said:
 			said = true
-			k.tell(fmt.Sprintf("waiting up to %.0f s before using %s, until the other nodes have recovered the last boot",
+			k.tell(fmt.Sprintf("waiting up to %.0f s before using %s, until the other nodes have recovered this node after its crash",
 				(limit - m.Uptime()).Seconds(), v.Device))
 		}
 		if err := patience.Sleep(ctx, liveness.Interval/2); err != nil {

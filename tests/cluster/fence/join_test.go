@@ -170,6 +170,7 @@ func TestJoinBesideDeadNode(t *testing.T) {
 	start := background(s.a, "o2cb_ctl heartbeat start "+c.Disk(0))
 	s.await(s.a, "true", func() string { return is(strings.HasSuffix(start.Stdout(), "node1\n")) })
 	_, advice, _ := strings.Cut(strings.TrimSpace(start.Stdout()), "type: ")
+	s.expect(s.a, 0, "o2cb_ctl status || true", "waits for node1", advice)
 	s.expect(s.a, 0, advice+" --yes", "stopped waiting")
 	s.expectSuccess(start)
 }

@@ -71,7 +71,7 @@ func TestQuickRebootAfterUnmount(t *testing.T) {
 	victim.MustRun("umount", "/mnt/0")
 	crash(victim)
 	mounts := startMounts(victim)
-	rig.Await(t, victim, "the mount says why it waits", "dmesg | grep 'until the other nodes have recovered the last boot'", "dmesg")
+	rig.Await(t, victim, "the mount says why it waits", "dmesg | grep 'until the other nodes have recovered this node after its crash'", "dmesg")
 	rig.Await(t, victim, "status does not advise a second mount", "o2cb_ctl status | grep '/mnt/0 .*a mount is in progress'", "o2cb_ctl status")
 	resume := survivor.Freeze()
 	time.Sleep(20 * time.Second)

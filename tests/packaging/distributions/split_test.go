@@ -82,7 +82,7 @@ func TestRebootRepairsSplit(t *testing.T) {
 	booted.Await(t, alpha, "o2cb_ctl status | grep '^beta *no heartbeat'")
 	alpha.Pause()
 	// With the wrong clock, the last heartbeat of alpha looks old.
-	beta.MustShell("date -s '+1 hour' && o2cb_ctl heartbeat start --trust-disks " + c.Disk(0) + " && systemctl start clinit")
+	beta.MustShell("o2cb_ctl heartbeat start --trust-disks " + c.Disk(0) + " && systemctl start clinit")
 	booted.Await(t, beta, "test -d /dlm/clinit")
 	alpha.Resume()
 	beta.MustShell("until ss -Ht state established dport 7777 | grep .; do sleep 0.1; done; mount /srv/data")

@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"strconv"
+	"strings"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -18,8 +20,10 @@ import (
 // The start of a heartbeat waits for silent nodes before its region exists. So a command cannot reach it with a note in
 // that region, and the two use files: the start locks one while it waits, and the command writes the time of its proof.
 
+const waiterSuffix = ".awaited"
+
 func waiterFile(m host.Machine, node int) string {
-	return m.Path(host.RunDir, strconv.Itoa(node)+".awaited")
+	return m.Path(host.RunDir, strconv.Itoa(node)+waiterSuffix)
 }
 func proofFile(m host.Machine, node int) string {
 	return m.Path(host.RunDir, strconv.Itoa(node)+".off")
@@ -36,6 +40,17 @@ func AnnounceWait(m host.Machine, node int) (done func()) {
 }
 
 func isAwaited(m host.Machine, node int) bool { return isLocked(waiterFile(m, node), unix.LOCK_EX) }
+
+// Awaited returns the nodes for which a start is waiting. Only root sees them.
+func Awaited(m host.Machine) (nodes []int) {
+	files, _ := filepath.Glob(m.Path(host.RunDir, "*"+waiterSuffix))
+	for _, file := range files {
+		if node, err := strconv.Atoi(strings.TrimSuffix(filepath.Base(file), waiterSuffix)); err == nil && isAwaited(m, node) {
+			nodes = append(nodes, node)
+		}
+	}
+	return nodes
+}
 
 // isLocked reports whether a file has a lock that conflicts with the mode how.
 func isLocked(file string, how int) bool {
