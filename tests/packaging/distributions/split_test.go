@@ -81,7 +81,6 @@ func TestRebootRepairsSplit(t *testing.T) {
 	beta.MustShell("systemctl stop clinit && umount /srv/data && " + rig.HeartbeatsEnd)
 	booted.Await(t, alpha, "o2cb_ctl status | grep '^beta *no heartbeat'")
 	alpha.Pause()
-	// With the wrong clock, the last heartbeat of alpha looks old.
 	beta.MustShell("o2cb_ctl heartbeat start --trust-disks " + c.Disk(0) + " && systemctl start clinit")
 	booted.Await(t, beta, "test -d /dlm/clinit")
 	alpha.Resume()

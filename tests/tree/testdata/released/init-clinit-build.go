@@ -53,7 +53,9 @@ var _ = func(v *build.Config) (**fencefile.Folder, build.Config) {
 var _ = func(v *build.Config) (**map[string]struct {
 	Text   []byte
 	Access build.Access
-}, build.Config) { return &v.NFS, build.Config{NFS: v.NFS} }
+}, build.Config) {
+	return &v.NFS, build.Config{NFS: v.NFS}
+}
 var _ = func(v *build.Config) (**map[string][]byte, build.Config) {
 	return &v.Guests, build.Config{Guests: v.Guests}
 }
