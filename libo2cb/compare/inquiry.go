@@ -22,6 +22,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/internal/blockdev"
+	"github.com/o2cb-go/o2cb/internal/dlmfs"
 	"github.com/o2cb-go/o2cb/internal/mounthelper"
 	"github.com/o2cb-go/o2cb/internal/procfs"
 	"github.com/o2cb-go/o2cb/internal/smallfile"
@@ -199,6 +200,9 @@ func (q *Inquiry) ask(ctx context.Context) error {
 		return unsafe
 	}
 	if !joined {
+		if dlmfs.IsStarting(q.Root) { // this node could form the domain alone
+			return errStarting
+		}
 		if err := q.mayHang(); err != nil {
 			return err
 		}
@@ -261,6 +265,7 @@ var (
 	errNotOnline   = errors.New("no cluster is online")
 	errNoLocalNode = errors.New("this host is no registered node of the cluster")
 	errNoHeartbeat = errors.New("no heartbeat runs on this node")
+	errStarting    = errors.New("the heartbeat of this node is still starting")
 	errNotJoined   = errors.New("not compared yet; to compare, type: o2cb_ctl status")
 	errUnguarded   = errors.New("with the C ocfs2_hb_ctl the last umount would stop the heartbeat; " +
 		"to compare, type: o2cb_ctl heartbeat start DEVICE")

@@ -142,15 +142,42 @@ func TestJoinDuringLongStall(t *testing.T) {
 	})
 }
 
+// newTwoVolumeSite has two volumes on plain disks, which no node has mounted.
+func newTwoVolumeSite(t *testing.T, threshold int) *site {
+	c := lab.Start(t, lab.Nodes(2), lab.Disk("first", "64M"), lab.Disk("second", "64M"))
+	s := &site{T: t, lab: c, a: c.Node(0), b: c.Node(1), both: c.Nodes(), began: time.Now(), usualTimeouts: true, threshold: threshold}
+	s.install(s.both...)
+	s.online(false, s.both...)
+	s.run(s.b, makeVolume+c.Disk(0)+"; "+makeVolume+c.Disk(1))
+	return s
+}
+
+// TestJoinWithSecondVolume: node0 also mounts a volume that the paused node does not use. That heartbeat must not let a job
+// or status join a lock domain.
+func TestJoinWithSecondVolume(t *testing.T) {
+	t.Parallel()
+	s := newTwoVolumeSite(t, 61)
+	shared := "mount -t ocfs2 " + s.lab.Disk(0) + " /srv"
+	s.run(s.b, shared)
+	s.b.Pause()
+	mount := background(s.a, shared)
+	s.await(s.a, "mount.ocfs2: waiting", mount.Stdout)
+	s.run(s.a, "mount -t ocfs2 "+s.lab.Disk(1)+" /mnt")
+	job := background(s.a, "o2cb_ctl lock web deploy -- true")
+	if domains := s.run(s.a, "o2cb_ctl status >/dev/null; ls /dlm"); domains != "" {
+		t.Errorf("node0 has joined these domains alone: %s", domains)
+	}
+	s.b.Resume()
+	s.expectSuccess(mount)
+	s.expectSuccess(job)
+}
+
 // TestJoinBesideDeadNode mounts two volumes in turn. Then it follows the advice of the wait.
 func TestJoinBesideDeadNode(t *testing.T) {
 	t.Parallel()
-	c := lab.Start(t, lab.Nodes(2), lab.Disk("first", "64M"), lab.Disk("second", "64M"))
-	s := &site{T: t, lab: c, a: c.Node(0), b: c.Node(1), both: c.Nodes(), began: time.Now(), usualTimeouts: true, threshold: 21}
-	first, second := "mount -t ocfs2 "+c.Disk(0)+" /srv", "mount -t ocfs2 "+c.Disk(1)+" /mnt"
-	s.install(s.both...)
-	s.online(false, s.both...)
-	s.run(s.b, makeVolume+c.Disk(0)+"; "+makeVolume+c.Disk(1)+"; "+first+" & "+second+"; wait $!")
+	s := newTwoVolumeSite(t, 21)
+	first, second := "mount -t ocfs2 "+s.lab.Disk(0)+" /srv", "mount -t ocfs2 "+s.lab.Disk(1)+" /mnt"
+	s.run(s.b, first+" & "+second+"; wait $!")
 	writer := s.startWriter(s.b, "/srv/b", "b")
 	s.b.PowerOff()
 
@@ -167,7 +194,7 @@ func TestJoinBesideDeadNode(t *testing.T) {
 	s.reboot(s.a)
 	s.threshold = 1000
 	s.online(false, s.a)
-	start := background(s.a, "o2cb_ctl heartbeat start "+c.Disk(0))
+	start := background(s.a, "o2cb_ctl heartbeat start "+s.lab.Disk(0))
 	s.await(s.a, "true", func() string { return is(strings.HasSuffix(start.Stdout(), "node1\n")) })
 	_, advice, _ := strings.Cut(strings.TrimSpace(start.Stdout()), "type: ")
 	s.expect(s.a, 0, "o2cb_ctl status || true", "waits for node1", advice)
