@@ -6,6 +6,8 @@ import (
 	"context"
 	"path/filepath"
 	"slices"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/o2cb-go/o2cb/init/clinit/internal/member"
@@ -59,18 +61,43 @@ func (d *daemon) releaseOrphans() error {
 
 // watchNetwork starts the witness, which makes sure that the right node survives a network failure. A machine has
 // only one, so only the system's daemon starts it.
-func (d *daemon) watchNetwork() {
+func (d *daemon) watchNetwork() (stop func()) {
 	report := func(r witness.Report) { d.post(func() { d.placement.SetNetwork(r); d.dirty = true }) }
 	if d.networkWatcher != nil {
 		d.networkWatcher(report)
 	}
 	if d.Dir != DefaultDir {
-		return
+		return func() {}
 	}
+	var last atomic.Pointer[witness.Report]
+	last.Store(&witness.Report{})
 	w := &witness.Witness{Settings: d.knownConnections, Cluster: member.KernelCluster, ResetFor: d.reset, Log: d.Log,
 		Note: filepath.Join(d.persistentDir, resetReasonFile),
-		Tell: report}
-	d.background.Go(func() { w.Run(d.ctx) })
+		Tell: func(r witness.Report) {
+			last.Store(&r)
+			report(r)
+		}}
+	ctx, cancel := context.WithCancel(context.Background())
+	var running sync.WaitGroup
+	running.Go(func() { w.Run(ctx) })
+	return func() {
+		// Without the network, the rest of a shutdown hangs while the heartbeat runs. So the witness has to decide first.
+		for d.halting && verdictIsPending(*last.Load()) {
+			d.Notify("WATCHDOG=1\n" + extendTimeout)
+			time.Sleep(time.Second)
+		}
+		cancel()
+		running.Wait()
+	}
+}
+
+// verdictIsPending reports whether the network is silent, and the witness may still reset this node.
+func verdictIsPending(r witness.Report) bool {
+	if !r.Armed || r.DryRun || r.Silent.IsZero() {
+		return false
+	}
+	c := member.KernelCluster()
+	return c != nil && len(c.Regions) > 0 && time.Since(r.Silent) < c.Timing.IdleTimeout
 }
 
 // watchStalls tells the placement when the volumes and locks of the cluster may block.

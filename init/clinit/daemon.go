@@ -101,7 +101,8 @@ func Run(ctx context.Context, c Config) error {
 	if err != nil {
 		return err
 	}
-	d.watchNetwork()
+	stopWitness := d.watchNetwork()
+	defer stopWitness()
 	d.watchStalls()
 	if os.Geteuid() == 0 {
 		d.watchAudit()

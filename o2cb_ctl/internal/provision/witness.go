@@ -42,7 +42,7 @@ func (s *session) offerWitness(ctx context.Context, p *plan, nodes []*node) erro
 	lower := slices.MinFunc(nodes, func(a, b *node) int { return a.number - b.number })
 	s.say("If the nodes lose each other on the network, only %s continues, even if its own cable has failed.\n"+
 		"With the gateway %s as a known connection, the node that still reaches it continues.\n"+
-		"For that, %[1]s resets itself when it reaches neither of the two for %.0[3]f seconds, also while a switch restarts.\n",
+		"For that, %[1]s resets itself when it reaches neither the other node nor the gateway for %.0[3]f seconds, also while a switch restarts.\n",
 		lower.name, gateway, (timing.IdleTimeout / 3).Seconds())
 	err = s.Std.Ask(ctx, fmt.Sprintf("Use %s as the known connection?", gateway), cli.ErrRefused)
 	if err == nil {

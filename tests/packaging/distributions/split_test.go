@@ -72,6 +72,24 @@ func TestFirstCable(t *testing.T) {
 	beta.MustShell(jobRuns + " && touch /srv/data/written && sync /srv/data/written")
 }
 
+// TestShutdownWithoutCable: the shutdown begins before the witness has acted, and hangs. The other node must survive that.
+func TestShutdownWithoutCable(t *testing.T) {
+	c, alpha, beta := pairWithGateway(t)
+	addJob(t, beta)
+	alpha.ExpectOff()
+	c.Cut(0, 1)
+	c.Cut(0, 2)
+	booted.Await(t, alpha, "journalctl -b -u clinit | grep 'the network is silent'")
+	alpha.Start(lab.Command{Args: []string{"systemctl", "poweroff"}})
+	select {
+	case <-alpha.Off():
+	case <-beta.Off():
+		t.Fatal("the healthy node was reset")
+	}
+	booted.Await(t, beta, "dmesg | grep 'End replay journal'")
+	beta.MustShell(jobRuns + " && touch /srv/data/written && sync /srv/data/written")
+}
+
 // TestRebootRepairsSplit: clinit joins its domain while the working node is paused, and the volume is mounted as soon as
 // the nodes are connected. The service does not start a second time, and the reboot that status advises repairs the cluster.
 func TestRebootRepairsSplit(t *testing.T) {
