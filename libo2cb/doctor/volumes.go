@@ -76,8 +76,8 @@ func volumeResult(v libo2cb.VolumeStatus) Result {
 		r.State, r.Found, r.Fix = Warning, r.Found+" is in fstab, but is not mounted", "mount "+shellword.Quote(v.Target)+"; if that fails, o2cb_ctl doctor looks for the cause"
 		if v.MountsWhen != "" {
 			r.Found += "; it will be mounted when " + v.MountsWhen
-			r.Fix = cmp.Or(lateMountFix(v), r.Fix)
 		}
+		r.Fix = cmp.Or(lateMountFix(v), r.Fix)
 	case v.State == libo2cb.VolumeMountedReadOnly:
 		r.State, r.Found, r.Fix = Warning, r.Found+" is mounted read-only, but fstab asks for a writable volume", "mount -o remount,rw "+shellword.Quote(v.Target)
 	case v.State == libo2cb.VolumeReadOnly && v.WriteProtected:
