@@ -134,7 +134,7 @@ func Confirm(ctx context.Context, device string, tell func(string)) error {
 	if device != "" {
 		var err error
 		if _, name, err = findDevice(device); err != nil {
-			return nil // it cannot be reserved
+			return nil // no heartbeat can run on it
 		}
 	}
 	return confirm(ctx, m, name, func(ctx context.Context) error { return confirmInChild(ctx, name, tell) })

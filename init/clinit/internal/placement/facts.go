@@ -76,7 +76,8 @@ func (p *Placement) isolated() bool {
 // hasStandby reports whether another present node may run a group.
 func (p *Placement) hasStandby(policy cltab.Policy) bool {
 	v := &p.view
-	return !v.Stale && !v.Halted && len(v.Split) == 0 && slices.ContainsFunc(v.Present, func(node string) bool {
+	groupsMayStart := !v.Stale && !v.Halted && len(v.Split) == 0
+	return groupsMayStart && slices.ContainsFunc(v.Present, func(node string) bool {
 		return node != p.Node && !slices.Contains(v.Hung, node) && !slices.Contains(v.OthersDrained, node) && policy.Allows(node)
 	})
 }

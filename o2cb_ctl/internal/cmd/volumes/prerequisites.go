@@ -101,7 +101,8 @@ func findVolume(ctx context.Context, l fstab.Line) (*volume.Volume, error) {
 		}
 	}
 	v, err := child.ReadVolume(ctx, device)
-	if ctx.Err() != nil || errors.Is(err, context.DeadlineExceeded) || errors.As(err, new(syscall.Errno)) || blockdev.ByPath(device).Size() == 0 {
+	unreadable := ctx.Err() != nil || errors.Is(err, context.DeadlineExceeded) || errors.As(err, new(syscall.Errno))
+	if unreadable || blockdev.ByPath(device).Size() == 0 {
 		err = nil
 	}
 	return v, err
