@@ -19,7 +19,8 @@ import (
 // StartRegion starts a heartbeat region in area a of the block device dev. The name is a volume's
 // UUID in upper-case hexadecimal digits. StartRegion returns when the region is steady. With the
 // kernel's heartbeat interval of 2 s, that takes about 10 s for the first region after loading, and
-// 6 s for later ones.
+// 6 s for later ones. The kernel resets a node that loses the disk only from the next heartbeat on.
+// Package heartbeat waits for that.
 //
 // It blocks the calling thread in the kernel. Only a signal to that thread interrupts it, and it
 // then fails with EIO. The caller is responsible for the thread's signal mask.

@@ -87,12 +87,11 @@ func (r *candidate) finishChecks(ctx context.Context, k *Keeper, c *cluster.Clus
 // prepareWrites registers this node's key if the disk needs one, and checks that this node can write its block.
 // A start that fails later leaves a region that some kernels cannot remove.
 func (r *candidate) prepareWrites(ctx context.Context, k *Keeper, c *cluster.Cluster) error {
-	own := c.Local().Number
-	r.rememberFence(ctx, k.root, c, own)
+	r.rememberFence(ctx, k.root, c)
 	if err := fence.Join(ctx, r.Device); err != nil {
 		return err
 	}
-	return volume.Rewrite(r.dev, r.volume.Area, own)
+	return volume.Rewrite(r.dev, r.volume.Area, c.Local().Number)
 }
 
 func newWatch(m host.Machine, c *cluster.Cluster, v *volume.Volume, group *join.Group, tell func(string)) *join.Watch {
@@ -127,18 +126,9 @@ func (k *Keeper) tell(message string) {
 
 // rememberFence saves the note of a fence in this node's block, which the first heartbeat erases. The note only
 // explains the past, so a failure does not stop the start.
-func (r *candidate) rememberFence(ctx context.Context, root string, c *cluster.Cluster, own int) {
-	device, err := volume.FileDevice(r.dev)
-	if err != nil {
-		return
-	}
-	area := r.volume.Area
-	area.Blocks = min(area.Blocks, own+1)
-	blocks, _ := volume.ReadSlots(device, area)
-	for _, block := range blocks {
-		if block.Number == own {
-			_ = fence.Remember(ctx, root, c, block)
-		}
+func (r *candidate) rememberFence(ctx context.Context, root string, c *cluster.Cluster) {
+	if block, err := r.ownBlock(c); err == nil && block != (volume.Slot{}) {
+		_ = fence.Remember(ctx, root, c, block)
 	}
 }
 

@@ -60,8 +60,8 @@ type Result struct {
 }
 
 // Start starts the heartbeat region of the volume on a device, and adds one reference. If the
-// region is already running, it only adds the reference. It returns when the region is steady (see
-// FirstRegionTime). If another device with the same volume is built on the named one, as a
+// region is already running, it only adds the reference. It returns one heartbeat after the region is steady (see
+// FirstRegionTime), because only then does the kernel reset a node that loses the disk. If another device with the same volume is built on the named one, as a
 // multipath device is on its paths, Start uses that device.
 //
 // Before it writes anything, Start checks that:
@@ -205,14 +205,23 @@ func (k *Keeper) startNew(ctx context.Context, s *set, r candidate, c *cluster.C
 		}
 		defer k.releaseEarly(r, sync.OnceFunc(release))()
 	}
-	err := k.startRegion(ctx, s, r.Request, r.volume, r.dev, expected(c))
+	before, err := r.ownBlock(c)
+	if err != nil {
+		return startError(r.Request, r.volume.UUID, err)
+	}
+	err = k.startRegion(ctx, s, r.Request, r.volume, r.dev, expected(c))
 	if errors.Is(err, unix.EIO) && !r.Trust {
 		return k.explain(ctx, r, c, err)
 	}
 	if err != nil {
 		return err
 	}
-	if err := k.confirm(ctx, r); err != nil {
+	if err = r.awaitArmed(ctx, k.withTiming(c), before); err != nil {
+		err = startError(r.Request, r.volume.UUID, err)
+	} else {
+		err = k.confirm(ctx, r)
+	}
+	if err != nil {
 		return withCleanup(err, k.remove(context.WithoutCancel(ctx), s, r.Cluster, r.volume.UUID, r.Lifetime))
 	}
 	return nil

@@ -6,9 +6,8 @@ import (
 	"github.com/o2cb-go/o2cb/tests/harness/lab"
 )
 
-// Armed waits until a node resets itself when it loses its heartbeat disk. The kernel starts to watch the
-// disk only with the first heartbeats after the start: if the disk hangs before, the node lives until the
-// others have given it up, and then resets itself because of the network.
+// Armed waits for three heartbeats of a node. It then resets itself when it loses its heartbeat disk, also if the
+// C tools or an earlier release have started the heartbeat. These return before the kernel watches the disk.
 func Armed(tb lab.TB, n *lab.Node) {
 	tb.Helper()
 	Await(tb, n, "three heartbeats", `set -e
