@@ -12,8 +12,11 @@ jobs:
   test:
     uses: ./.github/workflows/test.yml
 
+  soak:
+    uses: ./.github/workflows/soak.yml
+
   packages:
-    needs: test
+    needs: [test, soak]
     permissions:
       contents: write # to make the release
     runs-on: ubuntu-latest

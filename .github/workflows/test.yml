@@ -39,6 +39,7 @@ jobs:
         with:
           name: logs-${{ github.run_attempt }}
           path: |
+            .cache/phases
             .cache/unit/*.log
             .cache/suite/*.log
             .cache/suite/*.log.lost

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-//go:build failover
-
 package outside
 
 import (
@@ -15,6 +13,7 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/tests/harness/lab"
+	"github.com/o2cb-go/o2cb/tests/harness/rig"
 	"github.com/o2cb-go/o2cb/tests/outside/history"
 	"github.com/o2cb-go/o2cb/tests/outside/report"
 )
@@ -49,6 +48,7 @@ type series struct {
 
 // TestFailover measures how long the clients wait after a power cut of the node that runs the services.
 func TestFailover(t *testing.T) {
+	rig.Soak(t)
 	known, err := history.ReadKnown("known.toml")
 	if err != nil {
 		t.Fatal(err)

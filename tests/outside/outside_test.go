@@ -16,13 +16,13 @@ import (
 	"github.com/o2cb-go/o2cb/tests/harness/lab"
 	"github.com/o2cb-go/o2cb/tests/harness/power/device"
 	"github.com/o2cb-go/o2cb/tests/harness/repo"
-	"github.com/o2cb-go/o2cb/tests/harness/rig"
 	"github.com/o2cb-go/o2cb/tests/outside/history"
 	"github.com/o2cb-go/o2cb/tests/outside/report"
 )
 
 var (
-	faultsFlag   = flag.String("faults", defaultFaults(), "the faults, in order and separated by commas; all: each one, in an order from the seed")
+	faultsFlag   = flag.String("faults", "cut-all,watchdog-on", "the faults, in order and separated by commas; all: each one, in an order from the seed")
+	thirdFlag    = flag.Int("third", 0, "take only one third of the faults: 1, 2 or 3")
 	disksFlag    = flag.String("disks", "iscsi", "the kinds of disks, separated by commas: plain, iscsi, clnbd, or all")
 	timeFlag     = flag.Duration("time", 0, "repeat the faults for this long on each disk")
 	seedFlag     = flag.Uint64("seed", 1, "chooses the nodes, the moments and the order of the faults")
@@ -34,14 +34,6 @@ var (
 	commitFlag   = flag.String("commit", "", "test the package and the guides of this commit, not those of the working tree")
 	reportFlag   = flag.String("report", "", "the folder for the records and the report (default .cache/outside in the repository)")
 )
-
-// defaultFaults returns two faults for CI, and three for make soak. make outside asks for all.
-func defaultFaults() string {
-	if rig.Soaking() {
-		return "cut-all,pause-still,watchdog-on"
-	}
-	return "cut-all,watchdog-on"
-}
 
 // reportFolder returns the absolute path of the folder for the records and the report.
 func reportFolder() string {
@@ -67,6 +59,7 @@ func TestOutside(t *testing.T) {
 	var verdicts []history.Verdict
 	for _, d := range chosenDisks {
 		possible := slices.DeleteFunc(slices.Clone(chosen), func(f fault) bool { return !f.suits(d) })
+		possible = chosenThird(t, possible)
 		if len(possible) == 0 || *watchdogFlag && !d.fences {
 			continue
 		}
@@ -110,6 +103,21 @@ func choose[T any](t *testing.T, flagName, value string, items []T, name func(T)
 	return chosen
 }
 
+// chosenThird returns each third fault if -third is set. So the long faults of one kind are divided too.
+func chosenThird(t *testing.T, all []fault) []fault {
+	if *thirdFlag == 0 {
+		return all
+	}
+	if *thirdFlag < 1 || *thirdFlag > 3 {
+		t.Fatalf("-third is %d; use 1, 2 or 3", *thirdFlag)
+	}
+	var chosen []fault
+	for i := *thirdFlag - 1; i < len(all); i += 3 {
+		chosen = append(chosen, all[i])
+	}
+	return chosen
+}
+
 // schedule yields the faults once, or with -time until that is over.
 func schedule(round []fault, random *rand.Rand) func(func(fault) bool) {
 	return func(yield func(fault) bool) {
@@ -117,6 +125,10 @@ func schedule(round []fault, random *rand.Rand) func(func(fault) bool) {
 		for {
 			if *faultsFlag == "all" {
 				random.Shuffle(len(round), func(i, j int) { round[i], round[j] = round[j], round[i] })
+				if i := slices.IndexFunc(round, func(f fault) bool { return f.staysOff }); i >= 0 { // it changes the cluster for good
+					last := len(round) - 1
+					round[i], round[last] = round[last], round[i]
+				}
 			}
 			for _, f := range round {
 				next := slices.IndexFunc(faults, func(other fault) bool { return other.name == f.then })

@@ -3,62 +3,89 @@
 package tree
 
 import (
-	"go/ast"
 	"go/build/constraint"
 	"path"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/o2cb-go/o2cb/tests/harness/suite/find"
+	"github.com/o2cb-go/o2cb/tests/harness/suite/parts"
 )
 
-// These tests check that every test runs in some make target.
+// These tests check that every test runs in CI or in a part of make soak.
 
-// recipes returns the commands of the Makefile's targets and of tests/weekly, which some of them call.
+// recipes returns the commands of the Makefile's targets.
 func recipes(t *testing.T) []string {
 	t.Helper()
 	text := textOf(t, "Makefile")
 	if m := regexp.MustCompile(`(?m)^LONG = (.*)$`).FindStringSubmatch(text); m != nil {
 		text = strings.ReplaceAll(text, "$(LONG)", m[1])
 	}
-	lines := strings.Split(strings.ReplaceAll(text+textOf(t, "tests/weekly"), "\\\n", " "), "\n")
+	lines := strings.Split(strings.ReplaceAll(text, "\\\n", " "), "\n")
 	return slices.DeleteFunc(lines, func(line string) bool { return !strings.HasPrefix(line, "\t") })
 }
 
-// TestEveryTagIsSet: for each test behind a build tag, a recipe runs go test with that tag, in the
-// test's package, and without a -run that leaves the test out.
-func TestEveryTagIsSet(t *testing.T) {
-	commands := recipes(t)
+// TestNoTestNeedsTag: CI compiles and starts every test. A long one then skips itself with rig.Soak.
+func TestNoTestNeedsTag(t *testing.T) {
+	setInCI := func(tag string) bool { return slices.Contains([]string{"linux", "unix", "amd64"}, tag) }
 	for _, file := range goFiles(t) {
-		line := regexp.MustCompile(`(?m)^//go:build .*`).FindString(textOf(t, file))
-		if line == "" || !strings.HasSuffix(file, "_test.go") {
+		text := textOf(t, file)
+		line := regexp.MustCompile(`(?m)^//go:build .*`).FindString(text)
+		if line == "" || !strings.Contains(text, "\nfunc Test") {
 			continue
 		}
-		tags, err := constraint.Parse(line)
-		if err != nil {
-			t.Fatalf("%s: %v", file, err)
-		}
-		if builds(tags, nil) {
-			continue
-		}
-		pkg := "./" + strings.TrimPrefix(path.Dir(file), "tests/")
-		for _, d := range parse(t, file, 0).Decls {
-			f, ok := d.(*ast.FuncDecl)
-			if !ok || f.Recv != nil || !strings.HasPrefix(f.Name.Name, "Test") {
-				continue
-			}
-			if !slices.ContainsFunc(commands, func(command string) bool { return runs(command, tags, pkg, f.Name.Name) }) {
-				t.Errorf("%s: no make target runs %s (%s); add go test -tags to the Makefile or to tests/weekly", file, f.Name.Name, line)
-			}
+		if tags, err := constraint.Parse(line); err != nil || !tags.Eval(setInCI) {
+			t.Errorf("%s: no target runs tests with %s; use rig.Soak instead", file, line)
 		}
 	}
 }
 
-// builds reports whether CI compiles a file with this constraint when it sets the tags.
-func builds(c constraint.Expr, tags []string) bool {
-	return c.Eval(func(tag string) bool {
-		return slices.Contains(tags, tag) || slices.Contains([]string{"linux", "unix", "amd64"}, tag)
-	})
+// TestParts: each test that does more in make soak is in a part, and each word of a part selects something.
+func TestParts(t *testing.T) {
+	table, err := parts.Read(filepath.Join(home(t), "tests/parts.toml"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	goFiles(t) // go test repeats this test only if a folder that it has read changes
+	packages, err := find.Packages(filepath.Join(home(t), "tests"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	all, err := find.LabTests(packages)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var covered []find.Test
+	for _, part := range table {
+		tests := table.Select(part, all)
+		covered = append(covered, tests...)
+		if (len(tests) == 0) == (len(part.Make) == 0) {
+			t.Errorf("the part %s needs either tests or make targets", part.Name)
+		}
+		for _, pattern := range part.Tests {
+			if len(table.Select(parts.Part{Tests: []string{pattern}}, all)) == 0 {
+				t.Errorf("the part %s: no test matches %s", part.Name, pattern)
+			}
+		}
+		for _, name := range part.Packages {
+			if !slices.ContainsFunc(tests, func(test find.Test) bool { return test.Package == name }) {
+				t.Errorf("the part %s gets no test from the package %s", part.Name, name)
+			}
+		}
+		for _, target := range part.Make {
+			if !strings.Contains(textOf(t, "Makefile"), "\n"+target+":") {
+				t.Errorf("the part %s: the Makefile has no target %s", part.Name, target)
+			}
+		}
+	}
+	for _, test := range all {
+		if test.Soaks && !slices.Contains(covered, test) {
+			t.Errorf("no part runs all of %s; add it or its package to tests/parts.toml", test)
+		}
+	}
 }
 
 // wordsOf splits a command of the Makefile.
@@ -72,14 +99,6 @@ func flagValue(words []string, flag string) string {
 		return words[i+1]
 	}
 	return ""
-}
-
-// runs reports whether a command of the Makefile runs a test that has a build constraint.
-func runs(command string, c constraint.Expr, pkg, test string) bool {
-	words := wordsOf(command)
-	matches, err := regexp.MatchString(flagValue(words, "-run"), test)
-	return err == nil && matches && slices.Contains(words, "test") && slices.Contains(words, pkg) &&
-		builds(c, strings.Split(flagValue(words, "-tags"), ","))
 }
 
 // TestPatternsMatch: go test succeeds if its -run matches nothing. So each package of a recipe with
@@ -110,13 +129,13 @@ func TestPatternsMatch(t *testing.T) {
 			if names, found := tests[path.Join(dir, word)]; found && strings.HasPrefix(word, "./") {
 				candidates = append(candidates, names...)
 				if !slices.ContainsFunc(names, regexp.MustCompile(pattern).MatchString) {
-					t.Errorf("Makefile or tests/weekly: -run %s matches no test in %s", pattern, word)
+					t.Errorf("Makefile: -run %s matches no test in %s", pattern, word)
 				}
 			}
 		}
 		for _, name := range regexp.MustCompile(`\w+`).FindAllString(pattern, -1) {
 			if len(candidates) > 0 && !slices.ContainsFunc(candidates, regexp.MustCompile(`^(Test)?`+name).MatchString) {
-				t.Errorf("Makefile or tests/weekly: %s in -run %s is not the name of a test", name, pattern)
+				t.Errorf("Makefile: %s in -run %s is not the name of a test", name, pattern)
 			}
 		}
 	}
@@ -126,9 +145,9 @@ func TestPatternsMatch(t *testing.T) {
 // those that start with UPDATE_, which rewrite the expected results.
 var notOptIn = []string{
 	"PATH", "HOME", "TERM", "TMPDIR", "GORACE", "GODEBUG", "NOTIFY_SOCKET", // of the system and of Go
-	"CI",               // set by the service that runs .ci/run
-	"MODPROBE_OPTIONS", // the code under test sets it
-	"O2CB_SOAK_SEED",   // repeats a run that failed
+	"O2CB_LAB_PACKAGES", // the suite sets it for a part with a release
+	"MODPROBE_OPTIONS",  // the code under test sets it
+	"O2CB_SOAK_SEED",    // repeats a run that failed
 }
 
 // TestEveryVariableIsSet: each environment variable that a test reads is set by a make target, or by
@@ -159,21 +178,16 @@ func TestEveryVariableIsSet(t *testing.T) {
 	}
 }
 
-// TestWorkflowsCallTargets: the weekly workflow names only targets that exist, and has each part of make soak.
-func TestWorkflowsCallTargets(t *testing.T) {
-	makefile := textOf(t, "Makefile")
-	var weekly []string
-	for _, m := range regexp.MustCompile(`- target: (\S+)`).FindAllStringSubmatch(textOf(t, ".github/workflows/weekly.yml"), -1) {
-		weekly = append(weekly, m[1])
-		if !strings.Contains(makefile, "\n"+m[1]+":") {
-			t.Errorf("weekly.yml runs make %s, and the Makefile has no such target", m[1])
-		}
-	}
-	_, soak, _ := strings.Cut(makefile, "\nsoak:")
-	soak, _, _ = strings.Cut(soak, "##")
-	for _, target := range append(strings.Fields(soak), "distributions", "kernels", "old-kernel", "outside") {
-		if !slices.Contains(weekly, target) {
-			t.Errorf("weekly.yml does not run make %s; add it to the matrix", target)
+// TestReleaseNeedsAllParts: the workflow takes the parts from their list, and a release waits for it.
+func TestReleaseNeedsAllParts(t *testing.T) {
+	for file, lines := range map[string][]string{
+		"soak.yml":    {"make parts", "fromJSON(needs.list.outputs.parts)", `make soak PART="$PART"`},
+		"release.yml": {"uses: ./.github/workflows/soak.yml", "needs: [test, soak]"},
+	} {
+		for _, line := range lines {
+			if !strings.Contains(textOf(t, ".github/workflows/"+file), line) {
+				t.Errorf("%s lacks %q", file, line)
+			}
 		}
 	}
 }

@@ -106,7 +106,6 @@ func (g guest) write(text string) { g.WriteFile(file, []byte(text+patient), 0o60
 const test = "o2cb_ctl fence --test beta"
 
 func TestExamples(t *testing.T) {
-	rig.Heavy(t)
 	for _, page := range []string{"docs/man/o2cb-fence.5.md", "docs/fencing.md"} {
 		for _, e := range examplesOf(t, page) {
 			if e.values["agent"] == "fence_aws" {

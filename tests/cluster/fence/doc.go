@@ -5,7 +5,7 @@
 //
 // The tests of storage fencing have two nodes, and a third machine with the kernel's iSCSI target (LIO).
 // The nodes run the real open-iscsi, multipathd and LVM. sg_persist reads the keys, so the product is
-// not its own witness. "make kernels" also pauses a node on Debian's stock kernels, on iSCSI and on NVMe.
+// not its own witness. "make soak" also pauses a node on Debian's stock kernels, on iSCSI and on NVMe.
 //
 // The tests of watchdog fencing have the default timeouts, and run only in make soak. Package boot has those under a real init.
 //

@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 
-//go:build kernels
-
 package fence
 
 import (
 	"testing"
 
 	"github.com/o2cb-go/o2cb/tests/harness/lab"
+	"github.com/o2cb-go/o2cb/tests/harness/rig"
 )
 
 // TestStockISCSI pauses a node with Debian's stock kernel and the usual timeouts.
 func TestStockISCSI(t *testing.T) {
+	rig.Soak(t)
 	s := newSite(t, lab.QEMU(), lab.Disk("data", "64M"))
 	s.serveISCSI(1)
 	s.login(0, 0, plainDisk, s.both...)
@@ -20,6 +20,7 @@ func TestStockISCSI(t *testing.T) {
 
 // TestStockNVMe is TestStockISCSI on NVMe over TCP. It needs Linux 6.19: see readKeys.
 func TestStockNVMe(t *testing.T) {
+	rig.Soak(t)
 	const device = "/dev/nvme0n1"
 	s := newSite(t, lab.QEMU(), lab.Disk("data", "64M"))
 	s.run(s.server, `modprobe -a configfs nvmet-tcp

@@ -245,7 +245,6 @@ func kernel(state string) string {
 //
 // make test-all has each operation and each kind of fault at least once, and make soak all pairs.
 func TestFaultAtEveryCall(t *testing.T) {
-	rig.Heavy(t)
 	sweeps := map[string][]string{
 		"kill": {"online", "add node"},
 		"fail": {"offline", "apply", "remove node"},

@@ -141,7 +141,6 @@ func TestVolumeOfPacemaker(t *testing.T) {
 // TestMembers: a third node comes, and goes, while the others write to the volume. Then it comes again, and is removed
 // right after a power cut. Only the first node has the cluster's timeouts at the beginning.
 func TestMembers(t *testing.T) {
-	rig.Heavy(t)
 	c := start(t, "alpha", "beta", "gamma")
 	alpha, gamma := c.Node(0), c.Node(2)
 	rig.Trust(alpha, gamma)

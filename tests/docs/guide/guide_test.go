@@ -72,7 +72,6 @@ cd /root
 // TestPages types the pages into nodes without a cluster. A page that continues another one is
 // typed after it, into the same nodes.
 func TestPages(t *testing.T) {
-	rig.Heavy(t)
 	t.Run("guide, migrate", func(t *testing.T) { typePages(t, 2, "docs/guide.md", "docs/migrate.md", "docs/troubleshooting.md") })
 	t.Run("guide, operate", func(t *testing.T) { typePages(t, 3, "docs/guide.md", "docs/operate.md") })
 }

@@ -14,6 +14,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/o2cb-go/o2cb/tests/harness/suite/find"
 )
 
 // places are the folders that a run uses.
@@ -69,21 +71,9 @@ func (p places) removeLogs() error {
 
 // testPackage is a package that has tests.
 type testPackage struct {
-	name    string // see shortName
+	name    string // see find.ShortName
 	dir     string
 	program string
-}
-
-// groups are the folders in tests that only hold other packages.
-var groups = []string{"cluster", "compat", "docs", "harness", "locks", "packaging", "services"}
-
-// shortName returns the name of a package in reports, logs, short.txt and seconds.txt.
-// It is the path below tests without the group, such as stack for cluster/stack.
-func shortName(dir string) string {
-	if group, rest, ok := strings.Cut(dir, "/"); ok && slices.Contains(groups, group) {
-		return rest
-	}
-	return dir
 }
 
 // build compiles the tests of the packages that match the patterns, and returns the packages sorted by name.
@@ -112,7 +102,7 @@ func build(ctx context.Context, to string, patterns []string) ([]*testPackage, e
 		}
 		calls[n] = append(calls[n], fields[0])
 		packages = append(packages, &testPackage{
-			name: shortName(strings.TrimPrefix(fields[0], fields[1]+"/")), dir: fields[2],
+			name: find.ShortName(strings.TrimPrefix(fields[0], fields[1]+"/")), dir: fields[2],
 			program: filepath.Join(folder, base+".test"),
 		})
 	}

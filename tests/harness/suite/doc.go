@@ -8,11 +8,10 @@
 //	suite [FLAG…] -short              the tests in short.txt: make test
 //	suite [FLAG…] -rest [PACKAGE…]    all but those: make test-all
 //	suite [FLAG…] -smoke              the tests in smoke.txt: make smoke
-//	suite [FLAG…] -soak               the packages that look at O2CB_SOAK: make soak-lab
-//	suite [FLAG…] -soak -not-in-ci    only their tests that call rig.Soak
+//	suite [FLAG…] -soak PATTERN       parts of tests/parts.toml: make soak
 //
 // Without packages it runs all that this user can run, except those of make check; -run searches these too.
-// With -rest or -soak, packages that need an idle machine then run alone, after the others.
+// With -rest, packages that need an idle machine then run alone, after the others.
 //
 // "suite -h" lists the flags.
 //

@@ -23,11 +23,12 @@ import (
 type options struct {
 	jobs     int
 	only     *regexp.Regexp
-	named    []string // with -short or -smoke, the only tests to run
+	named    []string // if not nil, the only tests to run
 	rest     bool
-	soak     bool
-	notInCI  bool
-	chosen   []string // with -soak and -run or -not-in-ci, the only tests to run
+	title    string
+	soak     string // a pattern for the names of parts
+	parts    bool
+	subtests string
 	dryRun   bool
 	list     bool
 	record   bool
@@ -50,7 +51,15 @@ func main() {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	if err := run(ctx, o); err != nil {
+	switch {
+	case o.parts:
+		err = listParts()
+	case o.soak != "":
+		err = soak(ctx, o)
+	default:
+		err = run(ctx, o)
+	}
+	if err != nil {
 		if !errors.Is(err, errFailed) {
 			fmt.Fprintln(os.Stderr, "suite:", err)
 		}
@@ -67,8 +76,8 @@ func parse(args []string) (*options, error) {
 	parallel := flags.Int("parallel", runtime.GOMAXPROCS(0), "how many parallel subtests of one test run at a time")
 	short := flags.Bool("short", false, "run only the tests in tests/harness/suite/short.txt")
 	smoke := flags.Bool("smoke", false, "run only the tests in tests/harness/suite/smoke.txt")
-	flags.BoolVar(&o.soak, "soak", false, "run only the packages whose tests do more when O2CB_SOAK is set")
-	flags.BoolVar(&o.notInCI, "not-in-ci", false, "with -soak, run only the tests that call rig.Soak")
+	flags.StringVar(&o.soak, "soak", "", "run the parts in tests/parts.toml that match this `pattern`, such as vms*")
+	flags.BoolVar(&o.parts, "parts", false, "print the names of those parts")
 	flags.BoolVar(&o.dryRun, "n", false, "print the packages of each phase, and build nothing")
 	flags.BoolVar(&o.rest, "rest", false, "leave out the tests in tests/harness/suite/short.txt")
 	flags.BoolVar(&o.list, "list", false, "build the tests, print their names and run none")
@@ -83,14 +92,12 @@ func parse(args []string) (*options, error) {
 	}
 	o.flags = []string{"-test.timeout", timeout.String(), "-test.parallel", fmt.Sprint(*parallel)}
 	switch o.packages = flags.Args(); {
-	case (*short || *smoke) && (*short && *smoke || o.rest || o.soak || len(o.packages) > 0):
+	case (*short || *smoke) && (*short && *smoke || o.rest || o.soak != "" || len(o.packages) > 0):
 		return nil, errors.New("-short and -smoke take no other selection of tests, except -run")
-	case o.soak && len(o.packages) > 0:
+	case o.soak != "" && len(o.packages) > 0:
 		return nil, errors.New("-soak takes no packages")
-	case o.notInCI && !o.soak:
-		return nil, errors.New("-not-in-ci needs -soak")
 	case *short:
-		o.named = shortNames(shortList)
+		o.named, o.title = shortNames(shortList), "One case on real kernels for each subject:"
 	case *smoke:
 		o.named = shortNames(smokeList)
 	}
@@ -111,8 +118,6 @@ func choose(ctx context.Context, o *options, programs string, patterns []string)
 	case err != nil:
 	case o.named != nil:
 		tests, err = named(tests, o.named)
-	case o.chosen != nil:
-		tests = slices.DeleteFunc(tests, func(t *test) bool { return !slices.Contains(o.chosen, t.String()) })
 	case o.rest:
 		tests = without(tests, shortNames(shortList))
 	}
@@ -123,10 +128,15 @@ func choose(ctx context.Context, o *options, programs string, patterns []string)
 	if len(tests) == 0 {
 		return nil, fmt.Errorf("no test in tests/ matches %q; name a top-level test without its package, such as TestBasics", o.only)
 	}
+	if o.subtests != "" {
+		for _, t := range tests {
+			t.command = append(t.command, "-test.run", "^"+t.name+"$/"+o.subtests) // the last one counts
+		}
+	}
 	return tests, nil
 }
 
-// run runs one phase after the other. A failed phase ends the run, except with -soak: that runs only once a week.
+// run runs one phase after the other. A failure does not end the run.
 func run(ctx context.Context, o *options) error {
 	places, err := makePlaces()
 	if err != nil {
@@ -136,61 +146,57 @@ func run(ctx context.Context, o *options) error {
 	if err != nil {
 		return err
 	}
-	if !o.rest && !o.list && !o.dryRun { // -rest continues the run of the short tests
+	if continues := o.rest || o.soak != ""; !continues && !o.list && !o.dryRun {
 		if err := places.removeLogs(); err != nil {
 			return err
 		}
 	}
 	beside := o.beside
-	var failed error
+	var reports []*results.Report
 	for _, p := range all {
 		if p.title != "" {
 			fmt.Println(p.title)
 		}
 		if o.dryRun {
 			fmt.Println(strings.Join(p.packages, " "))
-		} else if len(p.packages) > 0 {
-			if err := runPhase(ctx, o, places, p.packages, beside); o.soak && errors.Is(err, errFailed) {
-				failed = errors.New("tests have failed; see the report at the end of each phase")
-			} else if err != nil {
-				return err
+		} else if len(p.packages) > 0 && ctx.Err() == nil {
+			report, phaseErr := runPhase(ctx, o, places, p.packages, beside)
+			if report != nil {
+				reports = append(reports, report)
 			}
-			beside = nil
+			err, beside = errors.Join(err, phaseErr), nil
 		}
 	}
-	return failed
+	if len(reports) > 0 && !results.Merge(reports...).Summary() && err == nil {
+		return errFailed
+	}
+	return err
 }
 
-// runPhase runs the tests of the packages, with the commands beside them, and prints the report.
-func runPhase(ctx context.Context, o *options, places places, patterns []string, beside []*test) error {
+// runPhase runs the tests of the packages, with the commands beside them. The report is nil if none has run.
+func runPhase(ctx context.Context, o *options, places places, patterns []string, beside []*test) (*results.Report, error) {
 	tests, err := choose(ctx, o, places.programs, patterns)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if o.list {
 		for _, t := range tests {
 			fmt.Println(t)
 		}
-		return nil
+		return nil, nil
 	}
 	all := slices.Concat(beside, tests)
 	report := results.New(os.Stdout, len(all), "test", true)
 	runAll(ctx, beside, tests, o.jobs, places.logs, report)
 	if ctx.Err() != nil {
-		report.Summary()
-		return errors.New("interrupted")
+		return report, errors.New("interrupted")
 	}
 	if len(all) >= tableFrom {
 		printTable(os.Stdout, all)
 	}
-	if o.record {
-		if err := remember(places.tests, tests); err != nil {
-			return err
-		}
-	}
 	report.Logs()
-	if !report.Summary() {
-		return errFailed
+	if o.record {
+		err = remember(places.tests, tests)
 	}
-	return nil
+	return report, err
 }

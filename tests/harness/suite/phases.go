@@ -21,7 +21,7 @@ type phase struct {
 var needMounts = []string{"packaging/ansible", "packaging/distributions", "services/vms", "outside"}
 
 // alone are the packages with time limits that guests would miss on a busy machine.
-// With -rest or -soak each has its own phase.
+// With -rest each has its own phase.
 var alone = []struct{ name, title string }{
 	{"services/ocf", "Resource agents, alone: a busy machine makes their monitors time out:"},
 	{"services/vms", "Virtual machines, alone: on a busy machine, QEMU needs minutes to start in a node:"},
@@ -31,16 +31,11 @@ var alone = []struct{ name, title string }{
 // phases returns what the options ask for.
 func phases(o *options) ([]phase, error) {
 	if len(o.packages) > 0 {
-		return []phase{{packages: o.packages}}, nil
+		return []phase{{title: o.title, packages: o.packages}}, nil
 	}
 	packages, err := find.Packages(".")
 	if err != nil {
 		return nil, err
-	}
-	if o.soak && (o.notInCI || o.only.String() != "") {
-		if packages, o.chosen, err = narrow(o, packages); err != nil {
-			return nil, err
-		}
 	}
 	all := arrange(o, packages, exec.Command("unshare", "--mount", "true").Run() == nil)
 	if !slices.ContainsFunc(all, func(p phase) bool { return len(p.packages) > 0 }) {
@@ -49,39 +44,14 @@ func phases(o *options) ([]phase, error) {
 	return all, nil
 }
 
-// narrow returns the tests that -run and -not-in-ci select, and their packages. It reads the source, so that
-// a short run builds no other package and has no empty phase.
-func narrow(o *options, packages []find.Package) (kept []find.Package, tests []string, err error) {
-	marker := "func Test"
-	if o.notInCI {
-		marker = "rig.Soak("
-	}
-	for _, p := range packages {
-		names, err := p.TestsWith(marker)
-		if err != nil {
-			return nil, nil, err
-		}
-		before := len(tests)
-		for _, name := range names {
-			if name != "TestMain" && o.only.MatchString(name) {
-				tests = append(tests, shortName(p.Name)+"."+name)
-			}
-		}
-		if len(tests) > before {
-			kept = append(kept, p)
-		}
-	}
-	return kept, tests, nil
-}
-
 // arrange selects from all packages of the module, and divides them into phases.
 func arrange(o *options, packages []find.Package, mayMount bool) []phase {
 	var patterns, leftOut []string
 	for _, p := range packages {
 		switch {
-		case len(p.Tests) == 0, o.soak && !p.Soaks():
-		case p.InCheck() && (o.soak || o.only.String() == ""):
-		case !o.soak && !mayMount && slices.Contains(needMounts, p.Name):
+		case len(p.Tests) == 0:
+		case p.InCheck() && o.only.String() == "":
+		case !mayMount && slices.Contains(needMounts, p.Name):
 			leftOut = append(leftOut, "tests/"+p.Name)
 		default:
 			patterns = append(patterns, "./"+p.Name)
@@ -90,8 +60,6 @@ func arrange(o *options, packages []find.Package, mayMount bool) []phase {
 	all := []phase{{packages: patterns}}
 	if o.rest {
 		all[0].title = "All other tests on real kernels:"
-	}
-	if o.rest || o.soak {
 		for _, a := range alone {
 			if i := slices.Index(all[0].packages, "./"+a.name); i >= 0 {
 				all[0].packages = slices.Delete(all[0].packages, i, i+1)

@@ -16,7 +16,7 @@ import (
 func TestPhases(t *testing.T) {
 	plain := []string{"package p"}
 	packages := []find.Package{
-		{Name: "a", Tests: []string{"rig.Rounds(3)"}}, {Name: "helper"}, {Name: "outside", Tests: []string{"rig.Soaking()"}},
+		{Name: "a", Tests: plain}, {Name: "helper"}, {Name: "outside", Tests: plain},
 		{Name: "services/ocf", Tests: plain}, {Name: "tree", Tests: plain},
 	}
 	for _, c := range []struct {
@@ -28,7 +28,6 @@ func TestPhases(t *testing.T) {
 		{"-rest", true, "[./a][./services/ocf][./outside]"},
 		{"-rest", false, "[./a][./services/ocf][]"},
 		{"-run TestA", true, "[./a ./outside ./services/ocf ./tree]"},
-		{"-soak", false, "[./a][./outside]"},
 	} {
 		o, err := parse(strings.Fields(c.args))
 		if err != nil {
@@ -44,27 +43,6 @@ func TestPhases(t *testing.T) {
 	}
 }
 
-func TestNarrow(t *testing.T) {
-	packages := []find.Package{
-		{Name: "cluster/a", Tests: []string{"package a\nfunc TestLong(t T) { rig.Soak(t) }\nfunc TestShort(t T) { rig.Soaking() }"}},
-		{Name: "b", Tests: []string{"package b\nfunc TestMain(m M) {}\nfunc TestOther(t T) { long(t) }\nfunc long(t T) { rig.Soak(t) }"}},
-	}
-	for args, want := range map[string]string{
-		"-not-in-ci":            "2 [a.TestLong b.TestOther]",
-		"-not-in-ci -run Other": "1 [b.TestOther]",
-		"-run Short|Main":       "1 [a.TestShort]",
-	} {
-		o, err := parse(strings.Fields("-soak " + args))
-		if err != nil {
-			t.Fatal(err)
-		}
-		kept, tests, err := narrow(o, packages)
-		if got := fmt.Sprint(len(kept), tests); got != want || err != nil {
-			t.Errorf("suite -soak %s: the number of packages and the tests are %s (%v), want %s", args, got, err, want)
-		}
-	}
-}
-
 // TestNames: no two packages have the same short name, and the packages that the suite names exist.
 func TestNames(t *testing.T) {
 	packages, err := find.Packages(repo.Path("tests"))
@@ -73,12 +51,12 @@ func TestNames(t *testing.T) {
 	}
 	byName := make(map[string]find.Package)
 	for _, p := range packages {
-		if other, taken := byName[shortName(p.Name)]; taken {
+		if other, taken := byName[find.ShortName(p.Name)]; taken {
 			t.Errorf("%s and %s have the same name in reports; rename one", other.Name, p.Name)
 		}
-		byName[shortName(p.Name)] = p
+		byName[find.ShortName(p.Name)] = p
 	}
-	dirs := slices.Concat(groups, needMounts)
+	dirs := slices.Clone(needMounts)
 	for _, a := range alone {
 		dirs = append(dirs, a.name)
 	}

@@ -47,18 +47,21 @@ func TestRun(t *testing.T) {
 	}
 }
 
-// TestOrder: what takes long starts first, and what is new counts as long.
+// TestOrder: what takes long starts first, and what is new counts as long. A test that computes waits for another one.
 func TestOrder(t *testing.T) {
-	known := readRecord()
-	short := &test{pkg: "stack", name: "TestUpAndDown"}
-	fresh := &test{pkg: "stack", name: "TestNobodyKnows"}
-	long := &test{pkg: "service", name: "TestActions"}
-	if known[short.String()] >= unknown || known[long.String()] <= unknown {
-		t.Fatalf("the record has %v", known)
+	short, fresh, long, busy := &test{name: "short"}, &test{name: "fresh"}, &test{name: "long"}, &test{name: "busy"}
+	q := newQueue([]*test{short, fresh, busy, long}, readRecord("10 1 short\n300 300 long\n200 200 busy\n"), 2)
+	for _, want := range []*test{long, fresh, short, nil} {
+		if got := q.next(false); got != want {
+			t.Fatalf("%v starts, want %v", got, want)
+		}
 	}
-	got := longestFirst([]*test{short, fresh, long})
-	if got[0] != long || got[1] != fresh || got[2] != short {
-		t.Errorf("the order is %v", got)
+	q.ended(long)
+	if got := q.next(false); got != busy {
+		t.Errorf("%v starts after the long test, want %v", got, busy)
+	}
+	if len(readRecord(recorded)) != strings.Count(recorded, "\n") {
+		t.Error("seconds.txt has lines that cannot be read")
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"time"
 
@@ -17,7 +18,7 @@ import (
 
 // test is one top-level test, or a command that runs beside them, and how it went.
 type test struct {
-	pkg     string // see shortName; empty for a command
+	pkg     string // see find.ShortName; empty for a command
 	name    string
 	dir     string
 	command []string
@@ -46,6 +47,7 @@ func newTest(p *testPackage, name string, flags []string) *test {
 // machine has room for. When ctx ends those that run are killed, no other begins, and the
 // failures that come of it are not shown.
 func runAll(ctx context.Context, commands, tests []*test, jobs int, logs string, report *results.Report) {
+	queue := newQueue(tests, readRecord(recorded), runtime.GOMAXPROCS(0))
 	ended := make(chan *test)
 	running, beside := 0, 0 // tests and commands
 	wait := func(tick <-chan time.Time) {
@@ -55,6 +57,7 @@ func runAll(ctx context.Context, commands, tests []*test, jobs int, logs string,
 				beside--
 			} else {
 				running--
+				queue.ended(t)
 			}
 		case <-tick:
 		}
@@ -73,12 +76,14 @@ func runAll(ctx context.Context, commands, tests []*test, jobs int, logs string,
 		start(t)
 	}
 	var room room
-	for _, t := range longestFirst(tests) {
-		for running >= jobs || running >= always && !room.left(running) {
-			wait(time.After(time.Second))
+	for len(queue.waiting) > 0 && ctx.Err() == nil {
+		var t *test
+		if running < jobs && (running < always || room.left(running)) {
+			t = queue.next(running < always)
 		}
-		if ctx.Err() != nil {
-			break
+		if t == nil {
+			wait(time.After(look))
+			continue
 		}
 		running++
 		start(t)

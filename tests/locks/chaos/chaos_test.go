@@ -5,7 +5,6 @@ package chaos
 import (
 	"errors"
 	"fmt"
-	"os"
 	"testing"
 	"time"
 
@@ -19,9 +18,6 @@ func TestMain(m *testing.M) { lab.Main(m, nil) }
 // TestChaos has programs use locks while they are killed and their nodes die. What
 // C programs and ours make of the same locks comes first, while all nodes are well.
 func TestChaos(t *testing.T) {
-	if os.Getenv("O2CB_CHAOS_TIME") == "" {
-		rig.Heavy(t)
-	}
 	outlive(t, func(tb lab.TB, c *lab.Cluster) {
 		testTorture(tb, c)
 		testStorm(tb, c)

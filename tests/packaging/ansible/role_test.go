@@ -21,7 +21,6 @@ func TestLint(t *testing.T) {
 // TestNewCluster lets the page's playbook make a cluster of two nodes with a volume. apt installs the packages,
 // because the role's tasks for that take minutes in a guest. TestLifeOfACluster runs those.
 func TestNewCluster(t *testing.T) {
-	rig.Heavy(t)
 	s := newSite(t, "bookworm", "alpha", "beta")
 	booted.Together(t, s.Nodes(), installPackages)
 	s.play("", 0, "make a volume")

@@ -17,7 +17,6 @@ const lateMounts = "pgrep -af 'ocfs2-step [w]ait'"
 // TestLateMount boots a node that lacks its address, cannot reach its neighbour, and lacks three more disks. Each
 // volume is mounted when its cause is gone, but not after an unmount, a refusal or a stop.
 func TestLateMount(t *testing.T) {
-	rig.Heavy(t)
 	for _, system := range []initSystem{systemd, sysvinit} {
 		t.Run(system.name, func(t *testing.T) {
 			t.Parallel()

@@ -19,7 +19,6 @@ const volumeAt = "/srv/data"
 // TestInit: one command takes two machines that have only the packages to a shared volume, which is there again after a
 // reboot. Then a third machine joins and leaves, and the disk is replaced.
 func TestInit(t *testing.T) {
-	rig.Heavy(t)
 	c := lab.Start(t, lab.Nodes(3), lab.Names("alpha", "beta", "gamma"), lab.Disk("data", "256M"), lab.Disk("new", "128M"),
 		lab.KeepRoot("256M"), lab.BootLimit(patience), lab.RunLimit(patience))
 	alpha, beta, gamma := c.Node(0), c.Node(1), c.Node(2)

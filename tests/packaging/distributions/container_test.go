@@ -20,20 +20,10 @@ import (
 
 var update = flag.Bool("update", false, "rewrite the tables in testdata")
 
-// all is set by "make distributions".
-var all = os.Getenv("O2CB_DISTRIBUTIONS") == "all"
-
-// weekly leaves a slow test to "make distributions". CI has a quicker test of its subject.
-func weekly(t *testing.T) {
-	if !all {
-		t.Skip("runs in make distributions")
-	}
-}
-
 // systemdRoots returns the roots with systemd. CI runs on Debian 12, and tests/packaging/boot installs the packages there, so that it
 // needs no root of that release here: to make one takes longer than the tests in it.
 func systemdRoots() []string {
-	if all {
+	if rig.Soaking() {
 		return []string{"bookworm-systemd", "trixie-systemd"}
 	}
 	return []string{"trixie-systemd"}
@@ -65,7 +55,7 @@ func contain(t *testing.T, root, prepare, script string, args ...string) string 
 	t.Helper()
 	dir := t.TempDir()
 	copyFile(t, rig.Deb(t), filepath.Join(dir, "o2cb.deb"), 0o644)
-	if all {
+	if rig.Soaking() {
 		copyFile(t, rig.BuildRelease(t, rig.FirstRelease(t)).Package(t, ".deb"), filepath.Join(dir, "released.deb"), 0o644)
 	}
 	copyFile(t, filepath.Join("testdata", script), filepath.Join(dir, script), 0o755)
@@ -120,7 +110,7 @@ func tail(text string) string {
 // same table: what is different between them is not for the administrator to see.
 func TestLife(t *testing.T) {
 	paths := []struct{ root, order string }{{"trixie-systemd", "together"}}
-	if all {
+	if rig.Soaking() {
 		paths = nil
 		for _, root := range []string{"bookworm-systemd", "trixie-systemd", "bookworm-sysvinit", "trixie-sysvinit"} {
 			for _, order := range []string{"alone", "after", "before", "together", "apt", "released"} {

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-//go:build distributions
-
 package distributions
 
 import (
@@ -9,11 +7,13 @@ import (
 	"testing"
 
 	"github.com/o2cb-go/o2cb/tests/harness/booted"
+	"github.com/o2cb-go/o2cb/tests/harness/rig"
 )
 
 // TestGroups types "Without add" of docs/clinit.md: clinit runs Debian's nginx, and PostgreSQL beside it, from "apt
 // install" on and over a restart of the machine. Nothing else starts them.
 func TestGroups(t *testing.T) {
+	rig.Soak(t)
 	table, commands := groupsGuide(t)
 	each(t, func(t *testing.T, root string) {
 		n := booted.Machines(t, root, 1, "").Node(0)

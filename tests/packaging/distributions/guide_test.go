@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-//go:build distributions
-
 package distributions
 
 import (
@@ -20,11 +18,8 @@ import (
 // TestGuide types docs/install.md, docs/guide.md up to the mounted volume, and docs/security.md on a clean
 // system. After a reboot the volume is mounted again, and an ordinary user gets a lock.
 func TestGuide(t *testing.T) {
-	roots := []string{"trixie-systemd"} // tests/packaging/boot does it on the other release
-	if all {
-		roots = []string{"trixie-systemd", "bookworm-systemd", "trixie-sysvinit", "bookworm-sysvinit"}
-	}
-	for _, root := range roots {
+	rig.Soak(t)
+	for _, root := range []string{"trixie-systemd", "bookworm-systemd", "trixie-sysvinit", "bookworm-sysvinit"} {
 		t.Run(root, func(t *testing.T) { typeGuide(t, root) })
 	}
 }

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-//go:build distributions
-
 package distributions
 
 import (
@@ -12,6 +10,7 @@ import (
 	"github.com/o2cb-go/o2cb/tests/docs/guide"
 	"github.com/o2cb-go/o2cb/tests/harness/booted"
 	"github.com/o2cb-go/o2cb/tests/harness/lab"
+	"github.com/o2cb-go/o2cb/tests/harness/rig"
 )
 
 const (
@@ -20,14 +19,12 @@ const (
 )
 
 // TestNFSGuide types docs/hanfs.md on booted systems with the distribution's own packages. Beside the guide's client a
-// program holds a lock and writes, while the server moves. "make distributions" moves it ten times on each release, and
+// program holds a lock and writes, while the server moves. "make soak" moves it ten times on each release, and
 // cuts the power of its node in two of them.
 func TestNFSGuide(t *testing.T) {
-	roots, moves := []string{"bookworm-systemd-servers"}, 2
-	if all {
-		roots, moves = []string{"bookworm-systemd-servers", "trixie-systemd-servers"}, 10
-	}
-	for _, root := range roots {
+	rig.Soak(t)
+	const moves = 10
+	for _, root := range []string{"bookworm-systemd-servers", "trixie-systemd-servers"} {
 		t.Run(root, func(t *testing.T) { typeNFSGuide(t, root, moves) })
 	}
 }
@@ -136,9 +133,7 @@ func habits(t *testing.T, n *lab.Node) {
 	}
 	n.Shell("systemctl start nfsdcld nfs-mountd")
 	n.MustShell("exportfs -r; systemctl restart proc-fs-nfsd.mount") // so does an upgrade of nfs-common
-	if all {
-		n.MustShell("export DEBIAN_FRONTEND=noninteractive; apt-get install --reinstall nfs-kernel-server nfs-common")
-	}
+	n.MustShell("export DEBIAN_FRONTEND=noninteractive; apt-get install --reinstall nfs-kernel-server nfs-common")
 	if after := n.MustShell(state).Stdout; after != before {
 		t.Errorf("the package's server was\n%s\nand is\n%s", before, after)
 	}

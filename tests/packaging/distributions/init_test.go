@@ -15,7 +15,7 @@ import (
 // TestAfterInit: what "o2cb_ctl init" sets survives a reboot, and an upgrade or a purge of ocfs2-tools. The cluster also
 // starts at boot after the way back to ocfs2-tools.
 func TestAfterInit(t *testing.T) {
-	weekly(t)
+	rig.Soak(t)
 	for _, root := range append(systemdRoots(), "bookworm-sysvinit") {
 		t.Run(root, func(t *testing.T) { testAfterInit(t, root) })
 	}

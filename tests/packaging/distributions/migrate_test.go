@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-//go:build distributions
-
 package distributions
 
 import (
@@ -29,6 +27,7 @@ const (
 // TestFromPacemaker types the chapter of that name on a real cluster of Pacemaker, and forgets some steps on the way.
 // The files stay intact, the web server survives a power cut, and Pacemaker can take everything back.
 func TestFromPacemaker(t *testing.T) {
+	rig.Soak(t)
 	m := startPacemaker(t)
 	m.checkTables(t)
 	booted.Together(t, m.nodes, `set -e; cd /srv/data; mkdir -p www $HOSTNAME; echo 'still here' >www/index.html

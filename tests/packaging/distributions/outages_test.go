@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-//go:build distributions
-
 package distributions
 
 import (
@@ -130,6 +128,7 @@ var outages = []outage{
 // TestOutages measures how long a web server and a database are away after crashes, hangs and power cuts,
 // under clinit and under Pacemaker: the table in tests/compat/bench/README.md.
 func TestOutages(t *testing.T) {
+	rig.Soak(t)
 	for name, m := range managers {
 		t.Run(name, func(t *testing.T) {
 			c := booted.Machines(t, "bookworm-systemd-pacemaker", 2, "", lab.Disk("data", "512M"), lab.KeepRoot("2G"))

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-//go:build distributions
-
 package distributions
 
 import (
@@ -12,12 +10,14 @@ import (
 	"github.com/o2cb-go/o2cb/tests/harness/booted"
 	"github.com/o2cb-go/o2cb/tests/harness/lab"
 	"github.com/o2cb-go/o2cb/tests/harness/repo"
+	"github.com/o2cb-go/o2cb/tests/harness/rig"
 )
 
 // TestPostgreSQLGuide types docs/postgresql.md on booted machines with the distribution's own packages. At first beta is
 // not prepared, and then its postgres has another number. gamma joins later, and is never prepared. The last block is
 // typed after a power cut, and finds the table that the other machine has made.
 func TestPostgreSQLGuide(t *testing.T) {
+	rig.Soak(t)
 	versions := map[string]string{"bookworm-systemd-servers": "15", "trixie-systemd-servers": "17"}
 	each(t, func(t *testing.T, root string) {
 		c := booted.Machines(t, root, 3, booted.WithSSH, lab.Names("alpha", "beta", "gamma"), lab.Disk("data", "512M"))

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-//go:build distributions
-
 package distributions
 
 import (
@@ -16,6 +14,7 @@ import (
 // TestNextRelease makes Debian 13 of Debian 12 while the cluster runs and its volume is
 // mounted. Both stay, and are there again after the reboot.
 func TestNextRelease(t *testing.T) {
+	rig.Soak(t)
 	c := lab.Start(t, lab.Nodes(1), lab.Userland(booted.Root(t, "bookworm-systemd-trixie")), lab.Memory("768M"), lab.Disk("data", "128M"),
 		lab.KeepRoot("3G"), lab.BootLimit(booted.Patience), lab.RunLimit(3*booted.Patience))
 	n := c.Node(0)
@@ -45,6 +44,7 @@ func TestNextRelease(t *testing.T) {
 // TestUpgrade: each unit stays enabled or disabled as the one of 0.1.0 was, whatever
 // came first, and a purge leaves neither.
 func TestUpgrade(t *testing.T) {
+	rig.Soak(t)
 	for _, release := range []string{"bookworm", "trixie"} {
 		t.Run(release, func(t *testing.T) {
 			compare(t, "upgrade-"+release+".txt", contain(t, release+"-systemd", "", "upgrade.sh"))
@@ -54,6 +54,7 @@ func TestUpgrade(t *testing.T) {
 
 // TestDowngrade: an older package, whose program cannot act as mount.ocfs2, gets the original back.
 func TestDowngrade(t *testing.T) {
+	rig.Soak(t)
 	const want = "ours: mount.ocfs2\nolder: original\ndiversions: 0\n"
 	if got := contain(t, "bookworm-systemd", "", "downgrade.sh"); got != want {
 		t.Errorf("got\n%swant\n%s", got, want)

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-//go:build distributions
-
 package distributions
 
 import (
@@ -12,10 +10,12 @@ import (
 	"testing"
 
 	"github.com/o2cb-go/o2cb/tests/harness/repo"
+	"github.com/o2cb-go/o2cb/tests/harness/rig"
 )
 
 // TestOldRoot: after a git pull, a root that the old script made is replaced, and a current one is kept.
 func TestOldRoot(t *testing.T) {
+	rig.Soak(t)
 	text, err := os.ReadFile(repo.Path("tests/roots"))
 	if err != nil {
 		t.Fatal(err)

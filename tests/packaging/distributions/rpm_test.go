@@ -31,7 +31,7 @@ exec chroot "$0/root" "$@"`
 func TestRPM(t *testing.T) {
 	rpm := rig.RPM(t)
 	vendors := []string{"fedora"}
-	if all {
+	if rig.Soaking() {
 		vendors = append(vendors, "suse", "oracle")
 	}
 	for _, vendor := range vendors {

@@ -15,7 +15,7 @@ import (
 // each runs a test on the releases whose packages of servers the guides install. CI has only the first.
 func each(t *testing.T, test func(*testing.T, string)) {
 	roots := []string{"bookworm-systemd-servers"}
-	if all {
+	if rig.Soaking() {
 		roots = append(roots, "trixie-systemd-servers")
 	}
 	for _, root := range roots {
@@ -26,7 +26,7 @@ func each(t *testing.T, test func(*testing.T, string)) {
 // TestDiskGuide types docs/clnbd.md on three booted machines. The volume outlives a restart of the disk's machine, and is
 // mounted again after one of a node.
 func TestDiskGuide(t *testing.T) {
-	weekly(t)
+	rig.Soak(t)
 	each(t, func(t *testing.T, root string) {
 		// Only the nodes need ssh.
 		c := booted.Machines(t, root, 3, rig.FewGenerators+"\n[ $(hostname) = node2 ] || {\n"+booted.WithSSH+"\n}")
@@ -62,7 +62,7 @@ func TestWebGuide(t *testing.T) {
 		c := booted.Machines(t, root, 2, booted.WithSSH+" curl nginx", lab.Names("alpha", "beta"), lab.Disk("data", "256M"))
 		alpha, beta := c.Node(0), c.Node(1)
 		booted.Install(t, c.Nodes())
-		if !all {
+		if !rig.Soaking() {
 			booted.Together(t, c.Nodes(), "o2cb_ctl configure --no-start --heartbeat-threshold 11")
 		}
 		names := []string{"192.0.2.80", "10.9.0.80", "/dev/sdb1", c.Disk(0)}
@@ -75,7 +75,7 @@ func TestWebGuide(t *testing.T) {
 		}
 		add, status := shown("clinit add"), shown("o2cb_ctl status")
 		booted.Answer(t, alpha, shown("o2cb_ctl init"), "type the name of the disk", c.Disk(0))
-		if all {
+		if rig.Soaking() {
 			booted.Answer(t, alpha, add, "(y/n)", "y")
 			t.Log(alpha.MustShell(status).Stdout)
 			owner, other := alpha, beta

@@ -59,9 +59,6 @@ systemd-run /root/busybox httpd -f -p 10.9.0.85:80 -h /root/html`
 // service works, comes back after kill -9, and works on the other machine with the same data.
 // CI types only the shortest chapter, HAProxy.
 func TestServices(t *testing.T) {
-	if !all {
-		rig.Heavy(t)
-	}
 	c := booted.Machines(t, "trixie-systemd-services", 2, plain+booted.WithSSH+" curl", lab.Disk("data", "1G"), lab.Memory("1G"), lab.KeepRoot("3G"))
 	for _, n := range c.Nodes() {
 		n.Push("/bin/busybox", "/root/busybox")
@@ -71,11 +68,11 @@ func TestServices(t *testing.T) {
 	alpha, beta := c.Node(0), c.Node(1)
 	p := booted.Read(t, "docs/services.md", map[string][]*lab.Node{"on every node": c.Nodes(), "on alpha": {alpha}},
 		"192.0.2.11:80", "10.9.0.85:80", "192.0.2.", "10.9.0.", "docker compose -f /srv/data/shop/compose.yml pull", image)
-	if !all {
+	if !rig.Soaking() {
 		alpha.MustShell(plainShop)
 	}
 	for _, s := range services {
-		if !all && s.group != "haproxy" {
+		if !rig.Soaking() && s.group != "haproxy" {
 			continue
 		}
 		t.Run(s.chapter, func(t *testing.T) {

@@ -18,7 +18,7 @@ const (
 
 // pairWithGateway boots alpha, beta and their router, and accepts the offer of init. All other settings are the defaults.
 func pairWithGateway(t *testing.T) (c *lab.Cluster, alpha, beta *lab.Node) {
-	weekly(t)
+	rig.Soak(t)
 	c = booted.Machines(t, "bookworm-systemd-installed", 3, rig.FewGenerators+`
 		for unit in nfs-blkmap nfs-server postgresql postgresql@ rpcbind nbd-server; do ln -sf /dev/null /etc/systemd/system/$unit.service; done`,
 		lab.Names("alpha", "beta", "router"), lab.Disk("data", "256M"))

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-//go:build distributions
-
 package distributions
 
 import (
@@ -11,11 +9,13 @@ import (
 	"github.com/o2cb-go/o2cb/tests/docs/guide"
 	"github.com/o2cb-go/o2cb/tests/harness/booted"
 	"github.com/o2cb-go/o2cb/tests/harness/lab"
+	"github.com/o2cb-go/o2cb/tests/harness/rig"
 )
 
 // TestOrdinaryUser types "o2cb_ctl init" as a user who may use sudo with a password, and whose shell greets on the
 // other machine. The password is asked for once.
 func TestOrdinaryUser(t *testing.T) {
+	rig.Soak(t)
 	each(t, func(t *testing.T, root string) {
 		c := booted.Machines(t, root, 2, `apt-get install openssh-server openssh-client sudo ocfs2-tools /root/o2cb_*.deb >/dev/null
 			useradd -m -s /bin/bash ann && echo ann:secret | chpasswd && adduser ann sudo

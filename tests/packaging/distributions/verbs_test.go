@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-//go:build distributions
-
 package distributions
 
 import (
@@ -17,6 +15,7 @@ import (
 // with those of its ocfs2-tools. docs/compatibility.md explains where the two tables differ.
 // A typed start brings the cluster online although O2CB_ENABLED is false. An installation and a boot do not.
 func TestVerbs(t *testing.T) {
+	rig.Soak(t)
 	c := booted.Machines(t, "trixie-systemd", 1, rig.FewGenerators+"\napt-get install ocfs2-tools", lab.Disk("data", "64M"))
 	n := c.Node(0)
 	rig.Configure(c)

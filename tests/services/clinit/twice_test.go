@@ -12,7 +12,6 @@ import (
 // TestUnitOnOneNode: a unit of a cluster group is stopped on the node that does not have the group, whether
 // its package has started it, an administrator, or a daemon whose record is lost.
 func TestUnitOnOneNode(t *testing.T) {
-	rig.Heavy(t)
 	c := lab.Start(t, lab.Nodes(2), lab.Memory("768M"), lab.KeepRoot("1G"), lab.Disk("heartbeat", "64M"), lab.BootLimit(patience), lab.RunLimit(patience))
 	a, b := node{c.Node(0), t}, node{c.Node(1), t}
 	for _, n := range []node{a, b} {

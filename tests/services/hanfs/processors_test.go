@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-//go:build distributions
-
 package hanfs
 
 import (
@@ -19,6 +17,7 @@ const heard = "md5sum /var/lib/nfs/nfsdcld/main.sqlite"
 // to be the package's at every start, although the system's own was left running: what that one writes down stays
 // on its node, so that clients lose their locks at the next move.
 func TestTwoProcessors(t *testing.T) {
+	rig.Soak(t)
 	n := alone(t, settings, lab.QEMU(), lab.Processors(2))
 	n.MustShell(leftover)
 	before := n.MustShell(heard).Stdout

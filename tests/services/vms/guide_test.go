@@ -18,7 +18,6 @@ const page = "docs/virtual-machines.md"
 // TestLibvirtGuide types docs/virtual-machines.md on Debian 12. The guest keeps all its writes through a refused start,
 // a migration by virsh, its adoption by clinit, a migration by clinit, and a restart after a snapshot.
 func TestLibvirtGuide(t *testing.T) {
-	rig.Heavy(t)
 	h := virt.Machines(t, virt.Debian12, 2)
 	booted.Init(t, h.Nodes(), h.Disk(0))
 	alpha, beta := h.Node(0), h.Node(1)

@@ -10,6 +10,7 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"iter"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -66,11 +67,6 @@ func (p Package) StartsGoroutines() bool {
 	return slices.ContainsFunc(p.Code, regexp.MustCompile(`(?m)\.Go\(|^\s*go |AfterFunc\(`).MatchString)
 }
 
-// Soaks reports whether a test of the package does more when O2CB_SOAK is set.
-func (p Package) Soaks() bool {
-	return slices.ContainsFunc(p.Tests, regexp.MustCompile(`rig\.(Soak|Soaking|Rounds|Releases)\(`).MatchString)
-}
-
 // InCheck reports whether a package in tests has unit tests, which belong to make check.
 func (p Package) InCheck() bool {
 	return slices.ContainsFunc([]string{"tree", "harness/suite", "outside/history", "outside/report"},
@@ -86,7 +82,8 @@ func (p Package) FuzzTargets() []string {
 	return names
 }
 
-// TestsWith returns the names of the tests that contain one of the strings, or that call a helper which does.
+// TestsWith returns the names of the tests that contain one of the strings, or that use a helper or a table which does.
+// It only compares names, so it can return too many.
 func (p Package) TestsWith(markers ...string) ([]string, error) {
 	marked := func(text string) bool {
 		return slices.ContainsFunc(markers, func(marker string) bool { return strings.Contains(text, marker) })
@@ -101,16 +98,14 @@ func (p Package) TestsWith(markers ...string) ([]string, error) {
 		if err != nil {
 			return nil, err
 		}
-		for _, d := range file.Decls {
-			f, ok := d.(*ast.FuncDecl)
-			if !ok {
-				continue
+		for name, d := range declarations(file) {
+			if marked(text[d.Pos()-file.FileStart : d.End()-file.FileStart]) {
+				found = append(found, name)
 			}
-			if marked(text[f.Pos()-file.FileStart : f.End()-file.FileStart]) {
-				found = append(found, f.Name.Name)
-			}
-			for _, callee := range callees(f) {
-				callers[callee] = append(callers[callee], f.Name.Name)
+			for n := range ast.Preorder(d) {
+				if used, ok := n.(*ast.Ident); ok {
+					callers[used.Name] = append(callers[used.Name], name)
+				}
 			}
 		}
 	}
@@ -125,19 +120,22 @@ func (p Package) TestsWith(markers ...string) ([]string, error) {
 	return slices.DeleteFunc(found, func(name string) bool { return !strings.HasPrefix(name, "Test") }), nil
 }
 
-// callees returns the names of the functions and methods that f calls.
-func callees(f *ast.FuncDecl) []string {
-	var names []string
-	ast.Inspect(f, func(n ast.Node) bool {
-		if call, ok := n.(*ast.CallExpr); ok {
-			switch callee := call.Fun.(type) {
-			case *ast.Ident:
-				names = append(names, callee.Name)
-			case *ast.SelectorExpr:
-				names = append(names, callee.Sel.Name)
+// declarations yields the functions, methods and variables of a file by their names.
+func declarations(file *ast.File) iter.Seq2[string, ast.Node] {
+	return func(yield func(string, ast.Node) bool) {
+		more := true
+		ast.Inspect(file, func(n ast.Node) bool {
+			switch n := n.(type) {
+			case *ast.FuncDecl:
+				more = more && yield(n.Name.Name, n)
+				return false
+			case *ast.ValueSpec:
+				for _, name := range n.Names {
+					more = more && yield(name.Name, n)
+				}
+				return false
 			}
-		}
-		return true
-	})
-	return names
+			return more
+		})
+	}
 }

@@ -29,9 +29,9 @@ func TestPackages(t *testing.T) {
 	packages, err := Packages(dir)
 	got := ""
 	for _, p := range packages {
-		got += fmt.Sprintln(p.Name, p.StartsGoroutines(), p.Soaks(), p.InCheck(), p.FuzzTargets())
+		got += fmt.Sprintln(p.Name, p.StartsGoroutines(), p.InCheck(), p.FuzzTargets())
 	}
-	if want := "a true true false [FuzzA FuzzX]\ntree/b false false true []\ntrees false false false []\n"; err != nil || got != want {
+	if want := "a true false [FuzzA FuzzX]\ntree/b false true []\ntrees false false []\n"; err != nil || got != want {
 		t.Errorf("got\n%swant\n%s%v", got, want, err)
 	}
 }
@@ -40,8 +40,9 @@ func TestTestsWith(t *testing.T) {
 	p := Package{Tests: []string{
 		"package p\nfunc TestDirect() { marker() }\n// marker()\nfunc TestOther() { other() }\nfunc TestIndirect() { x.outer() }",
 		"package p\nfunc (x) outer() { inner() }\nfunc inner() { inner(); marker() }",
+		"package p\nvar cases = []func(){inner}\nfunc TestTable() { run(cases) }",
 	}}
-	if got, err := p.TestsWith("marker()"); err != nil || fmt.Sprint(got) != "[TestDirect TestIndirect]" {
+	if got, err := p.TestsWith("marker()"); err != nil || fmt.Sprint(got) != "[TestDirect TestIndirect TestTable]" {
 		t.Errorf("got %v, %v", got, err)
 	}
 }

@@ -49,6 +49,16 @@ func New(w io.Writer, total int, each string, processorTime bool) *Report {
 	return r
 }
 
+// Merge returns one report with the results of several finished ones, which it takes in the order of their start.
+func Merge(reports ...*Report) *Report {
+	merged := &Report{w: reports[0].w, began: reports[0].began}
+	for _, r := range reports {
+		merged.total += r.total
+		merged.results = append(merged.results, r.results...)
+	}
+	return merged
+}
+
 func (r *Report) row(count, result, took, processor, name string) {
 	if r.processor {
 		name = fmt.Sprintf("%9s  %s", processor, name)

@@ -3,10 +3,11 @@
 // Command unit runs the unit tests of both modules with go test, and prints one report for all.
 // It finds the tests of each set in their source.
 //
-//	unit all      make check: packages that start goroutines run under the race detector
-//	unit root     the tests that check whether os.Geteuid() != 0
-//	unit tools    make unit-tools: the tests that need tcsh or systemd-journal-remote
-//	unit race     make race: the command's tests under the race detector
+//	unit plain    make test: the product's tests, with few seeds
+//	unit all      make check: also those of the module tests; packages that start goroutines run under the race detector
+//	unit seeds    make check: the tests that use package seeds, with all seeds
+//	unit tools    make test-all: the tests that need tcsh or systemd-journal-remote
+//	unit race     make test-all: the command's tests under the race detector
 //	unit fuzz     make fuzz: each fuzz test, for -fuzztime
 //
 // With -n it only prints what it would run. The race detector is off if the machine has no C compiler.
@@ -19,6 +20,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -42,10 +44,12 @@ var errFailed = errors.New("a test failed")
 func main() {
 	flag.Parse()
 	syscall.Umask(0o022) // the product does not trust a test's files if their group can write them
-	sets := map[string]func([]find.Package) error{"all": runAll, "root": runRoot, "tools": runTools, "race": runRace, "fuzz": runFuzz}
+	sets := map[string]func([]find.Package) error{
+		"plain": runPlain, "all": runAll, "seeds": runSeeds, "tools": runTools, "race": runRace, "fuzz": runFuzz,
+	}
 	run := sets[flag.Arg(0)]
 	if run == nil || flag.NArg() != 1 {
-		fmt.Fprintln(os.Stderr, "usage: unit [-n] [-fuzztime COUNT] all|root|tools|race|fuzz")
+		fmt.Fprintln(os.Stderr, "usage: unit [-n] [-fuzztime COUNT] plain|all|seeds|tools|race|fuzz")
 		os.Exit(2)
 	}
 	product, err := find.Packages(repo.Path())
@@ -78,6 +82,11 @@ func (s selection) run(title string) error {
 	if s.fresh {
 		flags = append(flags, "-count=1")
 	}
+	// Many tests wait most of the time.
+	waiting := []string{fmt.Sprint("-p=", max(4, runtime.GOMAXPROCS(0))), "-parallel=8"}
+	if len(s.raced) == 0 {
+		flags = append(flags, waiting...)
+	}
 	plain, tests := &batch{dir: repo.Path(), flags: flags, env: s.env}, &batch{dir: repo.Path("tests"), flags: flags, env: s.env}
 	for _, p := range s.others {
 		if inTests(p) {
@@ -86,8 +95,7 @@ func (s selection) run(title string) error {
 			plain.patterns = append(plain.patterns, p)
 		}
 	}
-	// These wait most of the time, and the others use the processors meanwhile.
-	race := &batch{dir: repo.Path(), flags: slices.Concat(flags, []string{"-p=4", "-parallel=8"}), patterns: s.raced}
+	race := &batch{dir: repo.Path(), flags: slices.Concat(flags, waiting), patterns: s.raced}
 	if _, err := exec.LookPath("gcc"); err == nil {
 		race.flags = append(race.flags, "-race")
 		// By default each process sleeps for a second when it exits, and the tests start hundreds.

@@ -41,19 +41,29 @@ func runAll(product []find.Package) error {
 			s.others = append(s.others, p.ImportPath)
 		}
 	}
-	return s.run("Unit tests:")
+	return s.run("Unit tests, with the race detector:")
 }
 
-// runRoot runs the tests that an ordinary user skips.
-func runRoot(product []find.Package) error {
-	s, err := testsWith(product, "Geteuid() != 0", "usertest.Dir(")
+// runPlain runs the product's unit tests as a plain go test does.
+func runPlain(product []find.Package) error {
+	var s selection
+	for _, p := range product {
+		s.others = append(s.others, p.ImportPath)
+	}
+	return s.run("Unit tests, with few seeds:")
+}
+
+// runSeeds runs the tests that have more seeds or cases than they play by default.
+func runSeeds(product []find.Package) error {
+	s, err := testsWith(product, "seeds.All(", "seeds.Count(")
 	if err != nil {
 		return err
 	}
-	return s.run("Unit tests that need root:")
+	s.env = []string{"O2CB_ALL_SEEDS=1"}
+	return s.run("Simulations and property tests, with all seeds:")
 }
 
-// runTools runs the tests that need programs which make test is still fetching while it runs make check.
+// runTools runs the tests that need programs which only make test-all fetches.
 func runTools(product []find.Package) error {
 	usr := repo.Path(".cache/unittools/usr")
 	var markers, path []string

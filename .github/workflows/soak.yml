@@ -1,41 +1,40 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# The make targets that take too long for each change. GitHub ends a job after six hours,
-# so each target has its own job, and so has each part of make soak.
-name: weekly
+# The tests that take too long for each change. Each part of tests/parts.toml has its own job.
+name: soak
 
 on:
   schedule:
     - cron: '17 1 * * 0'
   workflow_dispatch:
+  workflow_call: # release.yml needs all parts
 
 permissions:
   contents: read
 
 jobs:
-  long:
-    name: ${{ matrix.target }} ${{ matrix.disks }}
+  list:
     runs-on: ubuntu-latest
-    timeout-minutes: 355
+    container: golang:1.26-bookworm
+    outputs:
+      parts: ${{ steps.list.outputs.parts }}
+    steps:
+      - uses: actions/checkout@v6
+      - id: list
+        run: |
+          git config --global --add safe.directory "$GITHUB_WORKSPACE"
+          names=$(make parts)
+          echo "parts=[$(echo "$names" | sed 's/.*/"&"/' | paste -s -d ,)]" >>"$GITHUB_OUTPUT"
+
+  part:
+    name: ${{ matrix.part }}
+    needs: list
+    runs-on: ubuntu-latest
+    timeout-minutes: 100
     strategy:
       fail-fast: false
       matrix:
-        include:
-          - target: soak-lab
-          - target: soak-clinit
-          - target: chaos
-          - target: fuzz
-          - target: distributions
-          - target: kernels
-          - target: old-kernel
-          - target: vulncheck
-          - target: check-rivals
-          - target: outside
-            disks: plain
-          - target: outside
-            disks: iscsi
-          - target: outside
-            disks: clnbd
+        part: ${{ fromJSON(needs.list.outputs.parts) }}
     container:
       image: golang:1.26-bookworm
       # The tests boot kernels, and install the packages on clean Debian systems.
@@ -45,21 +44,20 @@ jobs:
         with:
           fetch-depth: 0 # the tests of upgrades build earlier releases
       - name: Test
-        timeout-minutes: 345 # leaves time to keep the logs
+        timeout-minutes: 90 # leaves time to keep the logs
         env:
-          TARGET: ${{ matrix.target }}
-          OUTSIDE: -faults all -disks ${{ matrix.disks }} -nfs
+          PART: ${{ matrix.part }}
           DEBIAN_FRONTEND: noninteractive
         run: |
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
           # The machines' memory lies there, and is mapped as a program.
           mount -o remount,exec,size=8g /dev/shm
-          make "$TARGET"
+          make soak PART="$PART"
       - name: Keep the report of the test from outside
-        if: always() && matrix.target == 'outside'
+        if: always() && startsWith(matrix.part, 'outside')
         uses: actions/upload-artifact@v4
         with:
-          name: outside-${{ matrix.disks }}
+          name: ${{ matrix.part }}
           path: .cache/outside
           include-hidden-files: true
       - name: Print the inputs that fuzzing has found
@@ -69,7 +67,7 @@ jobs:
         if: failure()
         uses: actions/upload-artifact@v4
         with:
-          name: logs-${{ matrix.target }}-${{ strategy.job-index }}
+          name: logs-${{ matrix.part }}
           path: |
             .cache/unit/*.log
             .cache/suite/*.log
