@@ -28,7 +28,6 @@ func TestClockStep(t *testing.T) {
 // TestBusySurvivor fences the node that the Linux target regards as the holder of the reservation, while the survivor
 // has commands in progress. "Preempt and abort" would hang its connection (docs/kernel-faults.md, fault 19).
 func TestBusySurvivor(t *testing.T) {
-	rig.Soak(t)
 	t.Parallel()
 	s := newSite(t, lab.Disk("data", "64M"))
 	s.readDelay = 20 * time.Millisecond

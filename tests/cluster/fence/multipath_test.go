@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"github.com/o2cb-go/o2cb/tests/harness/lab"
-	"github.com/o2cb-go/o2cb/tests/harness/rig"
 )
 
 const mapDevice = "/dev/mapper/data"
@@ -93,7 +92,6 @@ func TestMultipath(t *testing.T) {
 // TestKeysLostWithoutPath has the target lose its keys while one path of a node is away. That node must not take
 // the missing key for a fence.
 func TestKeysLostWithoutPath(t *testing.T) {
-	rig.Soak(t)
 	t.Parallel()
 	s := newMultipathSite(t, "reservation_key file")
 	s.usualTimeouts = true // a heartbeat can wait for the path

@@ -81,7 +81,6 @@ func TestQuickRebootAfterUnmount(t *testing.T) {
 
 // TestQuickRebootWithoutMount: the victim holds a lock and is in no slot map.
 func TestQuickRebootWithoutMount(t *testing.T) {
-	rig.Soak(t)
 	survivor, victim := twoVolumes(t, "noauto")
 	const heartbeats = "cut -d' ' -f1 /etc/fstab | xargs -n1 o2cb_ctl heartbeat start"
 	victim.MustShell(heartbeats + " && umount /mnt/0 /mnt/1 && sync")

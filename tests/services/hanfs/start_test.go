@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"github.com/o2cb-go/o2cb/tests/harness/lab"
-	"github.com/o2cb-go/o2cb/tests/harness/rig"
 )
 
 // nothingLeft fails unless a node has stopped a package completely.
@@ -59,7 +58,6 @@ func reservedNames(t *testing.T, n *lab.Node) {
 
 // TestFailedStart: a start fails at its last step, and the administrator needs longer than GRACE. The clients keep their locks.
 func TestFailedStart(t *testing.T) {
-	rig.Soak(t)
 	c := start(t, 3, strings.Replace(settings, "GRACE=15", settingsV3, 1))
 	here, there, client := c.Node(0), c.Node(1), c.Node(2)
 	for _, n := range c.Nodes() {

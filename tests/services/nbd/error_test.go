@@ -55,7 +55,6 @@ func TestDiskError(t *testing.T) {
 // TestCacheLostAtRestart: the server ends with writes in its cache that the disk rejects. After a crash the
 // client's next flush fails. After clnbd stop, that command fails.
 func TestCacheLostAtRestart(t *testing.T) {
-	rig.Soak(t)
 	client, server := startThin(t)
 	server.configure("server data 10809 /dev/mapper/thin --cache --allow " + client.Addr())
 	server.clnbd(0, "start")

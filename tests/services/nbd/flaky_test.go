@@ -22,7 +22,6 @@ import (
 
 	"github.com/o2cb-go/o2cb/init/clnbd/export"
 	"github.com/o2cb-go/o2cb/tests/harness/lab"
-	"github.com/o2cb-go/o2cb/tests/harness/rig"
 )
 
 // TestFlakyDisk: the server's disk has a write cache, and fails writes at random. After a power cut it must
@@ -31,7 +30,6 @@ import (
 // The images are thin, on ext4. In "mapped" another program has mapped the image, so that no page can be dropped.
 // In "cache" the server has that option, and the writes have the flag FUA.
 func TestFlakyDisk(t *testing.T) {
-	rig.Soak(t)
 	_, machines := start(t, 1, lab.Memory("700M"))
 	m := machines[0]
 	m.MustShell(`set -e; modprobe nbd; modprobe ext4 || :; mkdir -p /mnt/live /mnt/after
