@@ -88,6 +88,23 @@ func TestParts(t *testing.T) {
 	}
 }
 
+// TestCasesRunInCI: the cases that tests/README.md promises exist, and do not leave themselves to make soak.
+func TestCasesRunInCI(t *testing.T) {
+	source := make(map[string]string) // by package
+	for _, file := range goFiles(t) {
+		if dir, found := strings.CutPrefix(path.Dir(file), "tests/"); found {
+			source[find.ShortName(dir)] += textOf(t, file)
+		}
+	}
+	for _, m := range regexp.MustCompile("`(\\w+)\\.(Test\\w+)`").FindAllStringSubmatch(textOf(t, "tests/README.md"), -1) {
+		_, body, exists := strings.Cut(source[m[1]], "\nfunc "+m[2]+"(")
+		body, _, _ = strings.Cut(body, "\nfunc ")
+		if !exists || strings.Contains(body, "\n\trig.Soak(") {
+			t.Errorf("tests/README.md names %s, which does not run in CI", m[0])
+		}
+	}
+}
+
 // wordsOf splits a command of the Makefile.
 func wordsOf(command string) []string {
 	return strings.Fields(strings.NewReplacer("'", "", "$$", "$").Replace(command))

@@ -159,10 +159,12 @@ func TestWatchdogFailover(t *testing.T) {
 // TestWatchdogWithServingNode has a cluster node serve the disk. With its power the others lose both the disk and a peer,
 // so a promise would reset them.
 func TestWatchdogWithServingNode(t *testing.T) {
-	rig.Soak(t)
 	t.Parallel()
 	for name, disk := range map[string]string{"clnbd": nbdDisk, "iscsi": plainDisk} {
 		t.Run(name, func(t *testing.T) {
+			if disk != nbdDisk {
+				rig.Soak(t)
+			}
 			r := &rack{site: newSite(t, lab.Disk("data", "64M"))}
 			clients, all := r.both, r.lab.Nodes()
 			r.both, r.usualTimeouts = all, true

@@ -7,11 +7,7 @@ import (
 	"testing"
 
 	"github.com/o2cb-go/o2cb/tests/harness/lab"
-	"github.com/o2cb-go/o2cb/tests/harness/rig"
 )
-
-// WithSSH is a script for Machines that installs OpenSSH. More packages can be appended to it.
-const WithSSH = rig.FewGenerators + "\napt-get install >/dev/null openssh-server openssh-client"
 
 // Trust lets root log in from each node to the others, without a question.
 func Trust(t *testing.T, nodes []*lab.Node) {

@@ -30,7 +30,7 @@ func TestNFSGuide(t *testing.T) {
 }
 
 func typeNFSGuide(t *testing.T, root string, moves int) {
-	c := booted.Machines(t, root, 3, booted.WithSSH, lab.Names("alpha", "beta", "delta"), lab.Disk("data", "256M"))
+	c := booted.Machines(t, root, 3, rig.FewGenerators, lab.Names("alpha", "beta", "delta"), lab.Disk("data", "256M"))
 	alpha, beta, delta := c.Node(0), c.Node(1), c.Node(2)
 	servers := []*lab.Node{alpha, beta}
 	booted.Install(t, servers)

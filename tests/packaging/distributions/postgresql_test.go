@@ -20,7 +20,7 @@ func TestPostgreSQLGuide(t *testing.T) {
 	rig.Soak(t)
 	versions := map[string]string{"bookworm-systemd-servers": "15", "trixie-systemd-servers": "17"}
 	each(t, func(t *testing.T, root string) {
-		c := booted.Machines(t, root, 3, booted.WithSSH, lab.Names("alpha", "beta", "gamma"), lab.Disk("data", "512M"))
+		c := booted.Machines(t, root, 3, rig.FewGenerators, lab.Names("alpha", "beta", "gamma"), lab.Disk("data", "512M"))
 		alpha, beta, gamma := c.Node(0), c.Node(1), c.Node(2)
 		booted.Install(t, c.Nodes(), "postgresql")
 		booted.Init(t, c.Nodes()[:2], c.Disk(0))

@@ -28,8 +28,7 @@ func each(t *testing.T, test func(*testing.T, string)) {
 func TestDiskGuide(t *testing.T) {
 	rig.Soak(t)
 	each(t, func(t *testing.T, root string) {
-		// Only the nodes need ssh.
-		c := booted.Machines(t, root, 3, rig.FewGenerators+"\n[ $(hostname) = node2 ] || {\n"+booted.WithSSH+"\n}")
+		c := booted.Machines(t, root, 3, rig.FewGenerators)
 		alpha, beta, gamma := c.Node(0), c.Node(1), c.Node(2)
 		booted.Trust(t, c.Nodes()[:2])
 		p := booted.Read(t, "docs/clnbd.md", map[string][]*lab.Node{"on gamma": {gamma}, "on every node": {alpha, beta}, "on alpha": {alpha}},
@@ -59,7 +58,7 @@ func TestDiskGuide(t *testing.T) {
 // CI has time for one service, with a shorter dead time and no reboot. It takes the guide's, which is the README's with a test.
 func TestWebGuide(t *testing.T) {
 	each(t, func(t *testing.T, root string) {
-		c := booted.Machines(t, root, 2, booted.WithSSH+" curl nginx", lab.Names("alpha", "beta"), lab.Disk("data", "256M"))
+		c := booted.Machines(t, root, 2, rig.FewGenerators+"\napt-get install nginx >/dev/null", lab.Names("alpha", "beta"), lab.Disk("data", "256M"))
 		alpha, beta := c.Node(0), c.Node(1)
 		booted.Install(t, c.Nodes())
 		if !rig.Soaking() {

@@ -59,7 +59,7 @@ systemd-run /root/busybox httpd -f -p 10.9.0.85:80 -h /root/html`
 // service works, comes back after kill -9, and works on the other machine with the same data.
 // CI types only the shortest chapter, HAProxy.
 func TestServices(t *testing.T) {
-	c := booted.Machines(t, "trixie-systemd-services", 2, plain+booted.WithSSH+" curl", lab.Disk("data", "1G"), lab.Memory("1G"), lab.KeepRoot("3G"))
+	c := booted.Machines(t, "trixie-systemd-services", 2, plain+rig.FewGenerators, lab.Disk("data", "1G"), lab.Memory("1G"), lab.KeepRoot("3G"))
 	for _, n := range c.Nodes() {
 		n.Push("/bin/busybox", "/root/busybox")
 	}

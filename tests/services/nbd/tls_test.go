@@ -91,7 +91,6 @@ func TestTLS(t *testing.T) {
 // TestTLSMemory: most of a machine's memory is data for its encrypted disk when the server is killed. The
 // disk does not wait for itself, and all data arrives.
 func TestTLSMemory(t *testing.T) {
-	rig.Soak(t)
 	c, machines := start(t, 2, lab.Memory("320M"), lab.Disk("data", "1G"))
 	client, server := machines[0], machines[1]
 	server.encrypt(client, c.Disk(0))
