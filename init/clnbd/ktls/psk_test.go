@@ -24,6 +24,9 @@ import (
 
 // TestShared makes the handshake with OpenSSL's server, which writes down the secrets of the connection.
 func TestShared(t *testing.T) {
+	if _, err := exec.LookPath("openssl"); err != nil {
+		t.Skip(err)
+	}
 	const key = "00112233445566778899aabbccddeeff00112233445566778899aabbccddeeff"
 	log := filepath.Join(t.TempDir(), "secrets")
 	server := exec.Command("openssl", "s_server", "-accept", "127.0.0.1:0", "-tls1_3", "-nocert", "-psk_identity", "clnbd", "-psk", key, "-keylogfile", log)

@@ -15,6 +15,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/o2cb-go/o2cb/internal/fixture"
 	"github.com/o2cb-go/o2cb/internal/libvirt/guestlock"
 	"github.com/o2cb-go/o2cb/internal/reexec"
 )
@@ -28,7 +29,7 @@ type world struct {
 
 func newWorld(t *testing.T) *world {
 	t.Parallel()
-	return &world{t, t.TempDir()}
+	return &world{t, fixture.TrustedDir(t)}
 }
 
 func (w *world) must(err error) {
@@ -63,7 +64,7 @@ type machine struct {
 }
 
 func (w *world) machine(name string) *machine {
-	m := &machine{New(w.TempDir()), w, map[string]*exec.Cmd{}, ""}
+	m := &machine{New(fixture.TrustedDir(w)), w, map[string]*exec.Cmd{}, ""}
 	w.write(m.path("proc/sys/kernel/hostname"), name+".example.org\n")
 	w.must(os.Mkdir(m.path("run"), 0o755))
 	m.mount("ocfs2", "rw")

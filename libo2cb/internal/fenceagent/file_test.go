@@ -13,6 +13,9 @@ import (
 	"syscall"
 	"testing"
 	"unicode/utf16"
+
+	"github.com/o2cb-go/o2cb/internal/fixture"
+	"github.com/o2cb-go/o2cb/internal/seeds"
 )
 
 const secret = "Tr0ub4dor"
@@ -34,7 +37,7 @@ func wantError(t *testing.T, err error, want string) {
 
 // newRoot returns a root directory in which node beta has a file.
 func newRoot(t *testing.T, text string) (root, path string) {
-	root = t.TempDir()
+	root = fixture.TrustedDir(t)
 	path = filepath.Join(root, Dir, "beta")
 	must(t, os.MkdirAll(filepath.Dir(path), 0o700))
 	must(t, os.WriteFile(path, []byte(text), 0o600))
@@ -117,7 +120,7 @@ func agentReads(line string) string {
 func TestAnyFormGivesTheSameDevice(t *testing.T) {
 	random := rand.New(rand.NewPCG(64, 1))
 	pick := func(from ...string) string { return from[random.IntN(len(from))] }
-	for range 3000 {
+	for range seeds.Count(300, 3000) {
 		password := secret
 		for range random.IntN(4) {
 			password = pick("", " ", `"`, "'", "#", "=", `\`, "ä") + password + pick("", " ", `"`, "'", " #", "=", "%", "\u00a0")

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
+	"github.com/o2cb-go/o2cb/internal/fixture"
 )
 
 // The tests are not parallel: a fork while an agent is being written makes its file busy.
@@ -24,7 +25,7 @@ type bench struct {
 }
 
 func newBench(t *testing.T, script string) bench {
-	b := bench{t, t.TempDir()}
+	b := bench{t, fixture.TrustedDir(t)}
 	b.install("test:A", "#!/bin/sh\n"+script, 0o755)
 	return b
 }

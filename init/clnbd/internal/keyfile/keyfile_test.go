@@ -12,11 +12,12 @@ import (
 	"github.com/o2cb-go/o2cb/init/clnbd/config"
 	"github.com/o2cb-go/o2cb/init/clnbd/internal/keytest"
 	"github.com/o2cb-go/o2cb/init/clnbd/key"
+	"github.com/o2cb-go/o2cb/internal/fixture"
 )
 
 func TestCheckKeys(t *testing.T) {
 	t.Run("shared", func(t *testing.T) {
-		path := filepath.Join(t.TempDir(), "psk")
+		path := filepath.Join(fixture.TrustedDir(t), "psk")
 		if err := os.WriteFile(path, []byte("clnbd:00112233445566778899aabbccddeeff\n"), 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -25,7 +26,7 @@ func TestCheckKeys(t *testing.T) {
 			t.Errorf("%v", findings)
 		}
 	})
-	dir := t.TempDir()
+	dir := fixture.TrustedDir(t)
 	good, old := filepath.Join(dir, "good"), filepath.Join(dir, "old")
 	if err := key.Make(good); err != nil {
 		t.Fatal(err)
@@ -55,7 +56,7 @@ func TestCheckKeys(t *testing.T) {
 
 // TestKeyModes: check warns of every mode that admits others than the owner, and of the expiry as well.
 func TestKeyModes(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "key")
+	path := filepath.Join(fixture.TrustedDir(t), "key")
 	keytest.SelfSigned(t, path, time.Now().AddDate(0, 0, 10))
 	file, _ := config.Parse("clnbd.conf", "client data /dev/nbd0 192.0.2.9 10809 --tls "+path)
 	for mode, want := range map[os.FileMode]string{
@@ -75,7 +76,7 @@ func TestKeyModes(t *testing.T) {
 }
 
 func TestRenewedCertificate(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "key")
+	path := filepath.Join(fixture.TrustedDir(t), "key")
 	file, _ := config.Parse("clnbd.conf", "client data /dev/nbd0 192.0.2.9 10809 --tls "+path)
 	keytest.SelfSigned(t, path, time.Now().AddDate(0, 0, 10))
 	if findings := Check(file); len(findings) != 1 || !strings.HasPrefix(findings[0].Mend, "write a new one into the file") {

@@ -21,6 +21,7 @@ import (
 	"github.com/o2cb-go/o2cb/init/clnbd/export"
 	"github.com/o2cb-go/o2cb/init/clnbd/internal/nbdserver"
 	"github.com/o2cb-go/o2cb/init/clnbd/internal/supervision"
+	"github.com/o2cb-go/o2cb/internal/fixture"
 )
 
 // host is a machine with an image and a supervisor. Its server is a real process, on 127.0.0.1.
@@ -34,7 +35,7 @@ type host struct {
 }
 
 func newHost(t *testing.T) *host {
-	dir := t.TempDir()
+	dir := fixture.TrustedDir(t)
 	log, hook := test.NewNullLogger()
 	log.SetOutput(t.Output())
 	// The path of the server's socket is longer than the address of a socket can be.
