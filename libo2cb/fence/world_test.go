@@ -4,9 +4,11 @@ package fence
 
 import (
 	"fmt"
+	"hash/crc32"
 	"maps"
 	"math/rand/v2"
 	"os"
+	"runtime/debug"
 	"slices"
 	"strconv"
 	"strings"
@@ -16,6 +18,7 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/internal/logtext"
+	"github.com/o2cb-go/o2cb/internal/seeds"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/keys"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/watch"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/liveness"
@@ -102,11 +105,24 @@ type ocfs2 struct {
 	writeDelay   time.Duration // of the next note
 }
 
-// simulate runs each variant of a scenario with its own seed. O2CB_SOAK says how many seeds each one gets.
+func TestMain(m *testing.M) {
+	debug.SetGCPercent(800) // a world is small, and allocates at each step
+	m.Run()
+}
+
+// sampleStride has no factor in common with the numbers of layouts and nodes, so a sample varies these.
+const sampleStride = 7
+
+// simulate runs variants of a scenario, each with its own seed. By default it runs a sample of at least one variant.
+// With O2CB_ALL_SEEDS=1 it runs all, and O2CB_SOAK says how many seeds each one gets.
 func simulate(t *testing.T, variants int, scenario func(w *world, variant int)) {
 	t.Parallel()
 	rounds, _ := strconv.Atoi(os.Getenv("O2CB_SOAK"))
-	for seed := range variants * max(rounds, 1) {
+	first, stride := 0, 1
+	if !seeds.All() { // the name gives similar scenarios different variants
+		first, stride = int(crc32.ChecksumIEEE([]byte(t.Name()))%uint32(min(variants, sampleStride))), sampleStride
+	}
+	for seed := first; seed < variants*max(rounds, 1); seed += stride {
 		t.Run(strconv.Itoa(seed), func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
@@ -116,6 +132,21 @@ func simulate(t *testing.T, variants int, scenario func(w *world, variant int)) 
 			})
 		})
 	}
+}
+
+// memoryDir is like t.TempDir, but prefers a file system in memory. The service replaces files in each simulated
+// second, and on a disk that takes much of the simulation's time.
+func memoryDir(t *testing.T) string {
+	dir, err := os.MkdirTemp("/dev/shm", "o2cb-fence-test.")
+	if err != nil {
+		return t.TempDir()
+	}
+	t.Cleanup(func() {
+		if err := os.RemoveAll(dir); err != nil {
+			t.Error(err)
+		}
+	})
+	return dir
 }
 
 func (w *world) end() {
@@ -179,7 +210,7 @@ func (w *world) chance(oneIn int) bool { return w.random.IntN(oneIn) == 0 }
 // build makes the nodes and the disks. A device's name begins with that of its disk. Those of "vd" have no reservations.
 func (w *world) build(nodes int, fenceDevices bool, devices ...string) {
 	for i := range nodes {
-		n := &node{number: i, name: fmt.Sprint("node", i), dir: w.t.TempDir(), plug: -1, settings: "O2CB_STORAGE_FENCING=true\n"}
+		n := &node{number: i, name: fmt.Sprint("node", i), dir: memoryDir(w.t), plug: -1, settings: "O2CB_STORAGE_FENCING=true\n"}
 		if w.nodes = append(w.nodes, n); fenceDevices {
 			n.plug = i
 		}

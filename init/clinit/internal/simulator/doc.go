@@ -19,7 +19,8 @@
 //
 // To run it:
 //
-//	go test ./init/clinit/internal/simulator                             what CI runs
+//	go test ./init/clinit/internal/simulator                             a few seeds
+//	O2CB_ALL_SEEDS=1 go test ./init/clinit/internal/simulator            what CI runs
 //	go test -v ./init/clinit/internal/simulator -run Seeds -args -seeds 1000 -days 2
 //	go test -v ./init/clinit/internal/simulator -run Seeds -args -seed 42 -story     one seed again, step by step
 //

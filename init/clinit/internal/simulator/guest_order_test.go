@@ -12,6 +12,7 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/group"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/await"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/decide"
+	"github.com/o2cb-go/o2cb/internal/seeds"
 )
 
 // checkShutdown checks that a guest is shut down only after the guests that need it.
@@ -98,6 +99,7 @@ func TestGuestOrder(t *testing.T) {
 			w.until(t, func() bool { return max(w.host(0), w.host(1), w.host(2)) < 0 })
 		}
 	}
+	few := []uint64{3, 5} // with a companion, and with one guest on each node
 	for name, story := range map[string]func(*testing.T, *world){
 		"move": func(t *testing.T, w *world) {
 			move(t, w)
@@ -210,7 +212,10 @@ func TestGuestOrder(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			for seed := range max(*seeds/6, 8) {
+			for seed := range uint64(max(*count, 8)) {
+				if !seeds.All() && *count == 0 && !slices.Contains(few, seed) {
+					continue
+				}
 				t.Run(fmt.Sprint(seed), func(t *testing.T) {
 					hosts := []int{0, int(seed % 3), int(seed / 3 % 3)}
 					story(t, chainWorld(t, seed, 3, hosts, []string{"", "", "", ":::with:g1=g0\n"}[seed%4]))
@@ -222,10 +227,7 @@ func TestGuestOrder(t *testing.T) {
 
 // TestOrderedGuestsKeepRunning migrates a chain of guests in every way, at random moments. No guest may ever reboot.
 func TestOrderedGuestsKeepRunning(t *testing.T) {
-	first, last := *from, *from+*seeds/2
-	if *seed != 0 {
-		first, last = *seed, *seed
-	}
+	first, last := seedRange(3, 26)
 	for seed := first; seed <= last; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			w := chainWorld(t, seed, 2+int(seed%3), make([]int, 2+seed/3%3), []string{"", ":::prefer:g0=node1\n:::failback:g0=yes\n"}[seed%2])

@@ -16,6 +16,7 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/internal/engine"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/member"
 	"github.com/o2cb-go/o2cb/internal/libvirt/guest"
+	"github.com/o2cb-go/o2cb/internal/seeds"
 )
 
 // libvirt is the model of the guest of a group. Its hook lets the guest run on only one of the nodes that have the hook.
@@ -316,7 +317,7 @@ func TestGuest(t *testing.T) {
 			w.expect(t, max(w.host(0), 0), 2)
 		},
 		"its host's daemon starts a little later than the others": func(t *testing.T, w *world) {
-			for round := range 40 { // in some of them, the wait polls while the lease passes to that host
+			for round := range seeds.Count(4, 40) { // in some of them, the wait polls while the lease passes to that host
 				waiter := round % 2
 				w.killDaemon(&w.nodes[2], time.Minute)
 				w.pass(t, 30*time.Second)
@@ -464,7 +465,7 @@ func TestGuest(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			for seed := range uint64(5) {
+			for seed := range uint64(seeds.Count(1, 5)) {
 				w := guestWorld(t, seed, 3, 1, ":::prefer:g0=node0,node1\n")
 				w.byHand(0, 0) // a slow poll can let another node come first
 				w.expect(t, 0, 1)
@@ -477,10 +478,7 @@ func TestGuest(t *testing.T) {
 // TestGuestsKeepRunning types commands, migrates by hand and kills daemons at random moments. No guest may ever reboot, and
 // at the end each has its lease on its host.
 func TestGuestsKeepRunning(t *testing.T) {
-	first, last := *from, *from+*seeds-1
-	if *seed != 0 {
-		first, last = *seed, *seed
-	}
+	first, last := seedRange(5, 50)
 	for seed := first; seed <= last; seed++ {
 		w := guestWorld(t, seed, 2+int(seed%3), 1+int(seed/3%4), []string{"", ":::prefer:g0=node1\n:::failback:g0=yes\n"}[seed%2])
 		for range 30 {
@@ -517,7 +515,7 @@ func TestGuestsKeepRunning(t *testing.T) {
 
 // TestGuestsTogether: a guest migrates after the one that it runs with, and at most two guests leave a node at a time.
 func TestGuestsTogether(t *testing.T) {
-	for seed := range uint64(20) {
+	for seed := range uint64(seeds.Count(2, 20)) {
 		w := guestWorld(t, seed, 3, 4, ":::with:g1=g0\n:::prefer:g0=node0\n:::prefer:g2=node0\n:::prefer:g3=node0\n")
 		if seed%2 == 0 {
 			w.drain(0, yes)

@@ -13,6 +13,7 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/internal/await"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/decide"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/member"
+	"github.com/o2cb-go/o2cb/internal/seeds"
 )
 
 // admin does planned work on a cluster without faults, and forgets steps.
@@ -259,10 +260,7 @@ func TestPlannedWork(t *testing.T) {
 		":::after:g1=g3\n:::with:g1=g0\n:::conflicts:g0,g2\n",
 		":::after:g0=g3\n:::only:g1=node0,node1\n:::prefer:g2=node1\n",
 	}
-	first, last := *from, *from+*seeds/4-1
-	if *seed != 0 {
-		first, last = *seed, *seed
-	}
+	first, last := seedRange(len(settings), 12)
 	did := make(map[string]int)
 	for seed := first; seed <= last; seed++ {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
@@ -293,7 +291,7 @@ func TestPlannedWork(t *testing.T) {
 
 // TestSpread: the groups of a node that is drained or dies go to the nodes with the fewest, and no other group moves.
 func TestSpread(t *testing.T) {
-	even, tries := 0, 20
+	even, tries := 0, seeds.Count(4, 20)
 	for seed := range uint64(tries) {
 		a := newAdmin(t, seed, 4, "")
 		for g := range localGroup {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/init/clinit/group"
+	"github.com/o2cb-go/o2cb/internal/seeds"
 )
 
 // bug is a fault that is injected on purpose, from outside the product.
@@ -77,6 +78,9 @@ func TestFaultsOnPurpose(t *testing.T) {
 			const tries = 100
 			for seed := range uint64(tries) {
 				w := newWorld(seed)
+				if !seeds.All() && len(w.groups) > 1 { // a small world costs less, and has the same bugs
+					continue
+				}
 				w.bug, w.sought, w.gap, w.focus = test.bug, test.kinds, test.gap, test.focus
 				w.expose()
 				if w.play(3 * time.Hour); w.found != nil {

@@ -3,9 +3,11 @@
 package simulator
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"os"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"testing"
@@ -14,10 +16,11 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/init/clinit/internal/decide"
+	"github.com/o2cb-go/o2cb/internal/seeds"
 )
 
 var (
-	seeds  = flag.Uint64("seeds", 50, "how many clusters to play")
+	count  = flag.Int("seeds", 0, "how many clusters each random test plays; 0: its own number")
 	from   = flag.Uint64("from", 1, "the seed of the first one")
 	seed   = flag.Uint64("seed", 0, "play this cluster only")
 	days   = flag.Float64("days", 0.5, "how long each of them lives")
@@ -28,6 +31,19 @@ var (
 )
 
 const day = 24 * time.Hour
+
+func TestMain(m *testing.M) {
+	debug.SetGCPercent(800) // a world is small, and allocates at each step
+	m.Run()
+}
+
+// seedRange returns the seeds of a random test. The flags override its own numbers.
+func seedRange(few, all int) (first, last uint64) {
+	if *seed != 0 {
+		return *seed, *seed
+	}
+	return *from, *from + uint64(cmp.Or(*count, seeds.Count(few, all))) - 1
+}
 
 // play plays one seed.
 func play(seed uint64, length time.Duration, sought []string) *world {
@@ -59,10 +75,7 @@ var situations = []string{"calm clusters", "daemons that left frozen groups", "e
 
 // TestSeeds plays clusters, and checks all invariants.
 func TestSeeds(t *testing.T) {
-	first, last := *from, *from+*seeds-1
-	if *seed != 0 {
-		first, last = *seed, *seed
-	}
+	first, last := seedRange(5, 50)
 	var sought []string
 	if *kinds != "" {
 		sought = strings.Split(*kinds, ",")
@@ -110,7 +123,7 @@ func TestReplay(t *testing.T) {
 	for i := range stories {
 		w := newWorld(7)
 		w.story = func(line string) { stories[i] = append(stories[i], line) }
-		w.play(day / 8)
+		w.play(time.Duration(seeds.Count(1, 3)) * time.Hour)
 	}
 	if len(stories[0]) < 100 || !slices.Equal(stories[0], stories[1]) {
 		t.Errorf("two stories of one seed, with %d and %d lines, differ", len(stories[0]), len(stories[1]))
