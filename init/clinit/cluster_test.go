@@ -92,7 +92,7 @@ func TestOwned(t *testing.T) {
 	// mkdir is the claim: it fails while another node has it.
 	shared := t.TempDir()
 	mount := filepath.Join(shared, "dlm")
-	all := nodes(t, mount, 3, `web:claim:run,more:respawn:trap 'rmdir SHARED/claim; exit' INT TERM; mkdir SHARED/claim || echo $? $CLINIT_LEVEL >> SHARED/two; while :; do sleep 0.05; done
+	all := nodes(t, mount, 3, `web:claim:run,more:respawn:trap 'rmdir SHARED/claim; exit' INT TERM; mkdir SHARED/claim || echo $? $CLINIT_LEVEL >> SHARED/two; while :; do sleep 1; done
 :::cluster:web
 :::boot:web=run
 `)

@@ -5,6 +5,7 @@ package clinit
 import (
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"net"
 	"os"
@@ -22,6 +23,11 @@ func TestMain(m *testing.M) {
 	Line()
 	if dir, ok := os.LookupEnv(daemonEnv); ok {
 		playDaemon(dir)
+	}
+	unix.Umask(0o022) // the daemon does not trust a test's programs if their group can write them
+	// These tests mostly wait for real processes, so more of them can run than there are processors. -parallel overrides this.
+	if err := flag.Set("test.parallel", "16"); err != nil {
+		panic(err)
 	}
 	os.Exit(m.Run())
 }

@@ -9,6 +9,7 @@ import (
 	"log"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"time"
 
 	"github.com/o2cb-go/o2cb/init/clinit"
@@ -62,8 +63,12 @@ func ExampleClient_Shutdown() {
 
 // Read the status of another machine from a shared file system, without a daemon.
 func ExampleReadStatus() {
-	path := "example.clstat"
-	defer os.Remove(path)
+	dir, err := os.MkdirTemp("", "example")
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer os.RemoveAll(dir)
+	path := filepath.Join(dir, "clstat")
 	if err := os.WriteFile(path, []byte("Cluster::Init::Group web run DONE\n"), 0o644); err != nil {
 		log.Fatal(err)
 	}

@@ -109,6 +109,7 @@ func (m *mortal) bring(level string, want State) {
 // The next one goes on: nothing runs twice, nothing is lost, the process that belongs to
 // both levels stays the same, and tests keep their status.
 func TestKilled(t *testing.T) {
+	t.Parallel()
 	const sideBySide = 8  // they wait most of the time
 	var last atomic.Int32 // a step that none has reached
 	for first := 1; last.Load() == 0 && first < 100 && !t.Failed(); first += sideBySide {

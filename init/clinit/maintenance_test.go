@@ -17,7 +17,7 @@ import (
 
 // logged returns the lines of a group whose server notes its start and its end in SHARED/log.
 func logged(name string) string {
-	return name + `:a:run,:respawn:trap 'echo -` + name + ` >> SHARED/log; exit' INT TERM; echo +` + name + ` >> SHARED/log; while :; do sleep 0.2; done` +
+	return name + `:a:run,:respawn:trap 'echo -` + name + ` >> SHARED/log; exit' INT TERM; echo +` + name + ` >> SHARED/log; while :; do sleep 1; done` +
 		"\n:::boot:" + name + "=run\n"
 }
 
@@ -136,7 +136,7 @@ func TestMaintenanceMode(t *testing.T) {
 		t.Fatalf("FreezeAll() = %q, %v", groups, err)
 	}
 	history(shared)
-	edited := strings.NewReplacer("SHARED", shared, "0.2", "0.3").Replace(table)
+	edited := strings.NewReplacer("SHARED", shared, "sleep 1;", "sleep 2;").Replace(table)
 	if p, err := PreviewTable(a.config, edited); err != nil || len(p.Effects) != 2 || !strings.Contains(p.Effects[0], "is frozen") {
 		t.Errorf("the preview is %+v, %v", p, err)
 	}

@@ -14,8 +14,8 @@ import (
 
 // ordered has a database and a web server that needs it. Each writes down when it starts and stops.
 // The database has started only when it has done so: a busy machine is slow to run a new process.
-const ordered = `web:a:run,:respawn:trap 'echo -web >> SHARED/log; exit' INT TERM; echo +web >> SHARED/log; while :; do sleep 0.05; done
-db:a:run,:respawn:trap 'echo -db >> SHARED/log; exit' INT TERM; echo +db >> SHARED/log; touch DIR/up; while :; do sleep 0.05; done
+const ordered = `web:a:run,:respawn:trap 'echo -web >> SHARED/log; exit' INT TERM; echo +web >> SHARED/log; while :; do sleep 1; done
+db:a:run,:respawn:trap 'echo -db >> SHARED/log; exit' INT TERM; echo +db >> SHARED/log; touch DIR/up; while :; do sleep 1; done
 db:up:run,:wait:until rm DIR/up 2>/dev/null; do sleep 0.05; done
 :::after:web=db
 :::boot:web=run

@@ -25,7 +25,7 @@ func do(t *testing.T, err error) {
 }
 
 // server writes the file "two" if it runs on two nodes at once.
-const server = `web:claim:run,:respawn:trap 'rmdir SHARED/claim; exit' INT TERM; mkdir SHARED/claim || echo $? >> SHARED/two; while :; do sleep 0.05; done
+const server = `web:claim:run,:respawn:trap 'rmdir SHARED/claim; exit' INT TERM; mkdir SHARED/claim || echo $? >> SHARED/two; while :; do sleep 1; done
 :::cluster:web
 :::boot:web=run
 `
@@ -106,8 +106,20 @@ func TestWaits(t *testing.T) {
 	if at := where(t, all, "run"); at != 0 {
 		t.Errorf("node %d has the group", at)
 	}
+}
+
+// TestWaitsWithoutTarget: a wait ends with the reason if no node can take the group.
+func TestWaitsWithoutTarget(t *testing.T) {
+	t.Parallel()
+	all, _ := servers(t, 2, server)
+	first := where(t, all, "run")
+	drained, last := all[first], all[1-first]
+	client, ctx := &last.client, last.context()
+	do(t, client.Drain(ctx, drained.config.node))
+	do(t, client.Drained(ctx, drained.config.node))
+	eventually(t, "the other node has the group", last.serves("web"))
 	do(t, client.Move(ctx, "web"))
-	if _, _, err := client.Moved(ctx, "web", "node0"); err == nil || !strings.Contains(err.Error(), "no other node has taken it") {
+	if _, _, err := client.Moved(ctx, "web", last.config.node); err == nil || !strings.Contains(err.Error(), "no other node has taken it") {
 		t.Errorf("moving to no other node: %v", err)
 	}
 	do(t, client.Freeze(ctx, "web"))
@@ -117,7 +129,7 @@ func TestWaits(t *testing.T) {
 	}
 	do(t, client.Thaw(ctx, "web"))
 	do(t, client.Drained(ctx, ""))
-	if _, _, err := client.Moved(ctx, "web", "node0"); err == nil || !strings.Contains(err.Error(), "no node has taken group web") {
+	if _, _, err := client.Moved(ctx, "web", last.config.node); err == nil || !strings.Contains(err.Error(), "no node has taken group web") {
 		t.Errorf("waiting while both nodes are drained: %v", err)
 	}
 }

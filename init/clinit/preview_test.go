@@ -53,12 +53,12 @@ idle:e:run,:respawn:exec sleep 1005
 case $1 in start) touch "$OCF_RESKEY_dir/up" ;; stop) rm -f "$OCF_RESKEY_dir/up" ;; monitor) test -e "$OCF_RESKEY_dir/up" || exit 7 ;; esac`), 0o755))
 	for _, c := range []struct{ from, to, effects, ends, starts string }{
 		{"db:a:run,", "# a comment\ndb:a:run,more,", "", "", ""},
-		{"1005", "2005", "", "", ""},
-		{"1003", "2003", "group web restarts line c", "web:c", "web:c"},
+		{"sleep 1005", "sleep 2005", "", "", ""},
+		{"sleep 1003", "sleep 2003", "group web restarts line c", "web:c", "web:c"},
 		{"web:c:", "web:new:", "group web stops line c, starts line new", "web:c", "web:new"},
 		{"size=1", "size=2", "group web restarts", "web:c", "web:c"},
 		{"db:b:", "db:new:run,:respawn:exec sleep 1006\ndb:b:", "group db starts line new", "", "db:new"},
-		{"1002", "2002", "group db restarts line b; group app stops until db runs", "app:d db:b", "app:d db:b"},
+		{"sleep 1002", "sleep 2002", "group db restarts line b; group app stops until db runs", "app:d db:b", "app:d db:b"},
 		{"app:d:run,", "app:d:other,", "group app stops", "app:d", ""},
 		{"app=db", "app=db,idle", "group app stops until idle runs", "app:d", ""},
 		{"web:", "#web:", "group web stops", "web:c", ""},
