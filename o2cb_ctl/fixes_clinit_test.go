@@ -91,7 +91,7 @@ func lineCases() []textCase {
 		{"web:a::once:true", `add the line .* or write a level`, "::", ":run,:"},
 		{"web:a:run up:once:true", `put commas between the levels`, " ", ","},
 		{"web:a:1:respwan:true", `write (\w+)`, "respwan", "$1"},
-		{"web:a:1:always:true", `use one of them`, "always", "respawn"},
+		{"web:a:1:always:true", `use wait, once, respawn, off, test or ocf`, "always", "respawn"},
 		{"web:a:1:agent:heartbeat:Dummy", `write (\w+)`, "agent", "$1"},
 		{"web:a:1:systemd:nginx", `write (\S+)NAME(\S+)`, "systemd:nginx", "${1}nginx$2"},
 		{"web:a:1:once:", `write the command, or the mode (\w+)`, "once", "$1"},

@@ -208,14 +208,15 @@ func (p *parser) checkLine(l Line, mode string) {
 	}
 	switch {
 	case !slices.Contains(modes, string(l.Mode)):
-		fix := suggest("write %s", strings.ToLower(mode), modes, "use one of them")
+		const expected = "wait, once, respawn, off, test or ocf"
+		fix := suggest("write %s", strings.ToLower(mode), modes, "use "+expected)
 		switch {
 		case strings.HasPrefix(l.Command, heartbeatProvider):
 			fix = "write " + ocfMode
 		case unitClass(string(l.Mode)):
 			fix = "write respawn:unit:NAME.service"
 		}
-		p.report(mode, cluster.SeverityError, CodeMode, "the mode "+textfile.Quote(mode), "wait, once, respawn, off, test or ocf", fix)
+		p.report(mode, cluster.SeverityError, CodeMode, "the mode "+textfile.Quote(mode), expected, fix)
 	case l.Command == "" && l.Mode != Off:
 		p.report("", cluster.SeverityError, CodeEmpty, "a line without a command", "group:tag:levels:mode:command", "write the command, or the mode off")
 	}

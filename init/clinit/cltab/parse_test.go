@@ -100,7 +100,7 @@ func TestMalformed(t *testing.T) {
 
 // TestMode: the fix for a misspelt mode names the right one.
 func TestMode(t *testing.T) {
-	for mode, want := range map[string]string{"respwan": "write respawn", "Respwan": "write respawn", "always": "use one of them"} {
+	for mode, want := range map[string]string{"respwan": "write respawn", "Respwan": "write respawn", "always": "use wait, once, respawn, off, test or ocf"} {
 		_, findings := Parse("cltab", "web:a:1:"+mode+":true\n")
 		if len(findings) != 1 || findings[0].Mend != want {
 			t.Errorf("%s: %v, want the fix %q", mode, findings, want)
