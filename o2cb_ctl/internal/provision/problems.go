@@ -32,7 +32,9 @@ type problems []Problem
 func (p *problems) add(node, what, fix string) {
 	for i := range *p {
 		if same := &(*p)[i]; same.What == what && same.Fix == fix {
-			same.Nodes = append(same.Nodes, node)
+			if !slices.Contains(same.Nodes, node) {
+				same.Nodes = append(same.Nodes, node)
+			}
 			return
 		}
 	}
