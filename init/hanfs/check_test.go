@@ -3,11 +3,14 @@
 package hanfs
 
 import (
+	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/o2cb-go/o2cb/init/hanfs/internal/distribution"
+	"github.com/o2cb-go/o2cb/internal/logtext"
 	"github.com/o2cb-go/o2cb/internal/procfs"
 )
 
@@ -55,14 +58,28 @@ func TestPowerCutRisk(t *testing.T) {
 	f.write(f.path("sys/dev/block/8:16/queue/write_cache"), "write through\n")
 	f.must(os.Symlink("../../devices/sda/sda1", f.path("sys/dev/block/8:1")))
 	for _, c := range [][3]string{
-		{"8:1", "commit=1,barrier=1", "without sync"},
-		{"8:1", "sync,commit=1", "without barrier=1"},
-		{"8:1", "sync,commit=10,barrier=1", "without commit=1"},
+		{"8:1", "commit=1,barrier=1", logtext.WithoutSync},
+		{"8:1", "sync,commit=1", logtext.WithoutBarrier},
+		{"8:1", "sync,commit=10,barrier=1", logtext.WithoutCommit},
 		{"8:1", safeOptions, ""},
 		{"8:16", "sync,commit=1", ""},
 	} {
 		f.output.WriteString(f.powerCutRisk(procfs.Mount{Device: c[0], Options: strings.Split(c[1], ",")}))
 		f.expect(c[1], c[2])
+	}
+}
+
+// TestRiskyMount: clinit add can read the warning.
+func TestRiskyMount(t *testing.T) {
+	f, dir := newFixture(t, "nfs"), t.TempDir()
+	id, err := procfs.MountOf(dir)
+	f.must(err)
+	f.write(f.path("proc/self/mountinfo"), fmt.Sprintf("%d 1 8:1 / /srv/data rw - ocfs2 /dev/sda1 rw\n", id))
+	f.warnOfRisks(f.configure("EXPORT=" + dir + " 192.0.2.1(rw)"))
+	want := []string{"nfs", "/srv/data", logtext.WithoutSync,
+		"on every node, add " + safeOptions + " to its line in /etc/fstab and type: mount -o remount," + safeOptions + " /srv/data"}
+	if got := logtext.RiskyMount.Parse(f.output.String()); !slices.Equal(got, want) {
+		t.Errorf("%q is read as %q", f.output.String(), got)
 	}
 }
 

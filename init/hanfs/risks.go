@@ -16,6 +16,7 @@ import (
 	"github.com/o2cb-go/o2cb/init/hanfs/internal/settings"
 	"github.com/o2cb-go/o2cb/init/hanfs/internal/state"
 	"github.com/o2cb-go/o2cb/internal/blockdev"
+	"github.com/o2cb-go/o2cb/internal/logtext"
 	"github.com/o2cb-go/o2cb/internal/procfs"
 	"github.com/o2cb-go/o2cb/internal/trust"
 )
@@ -131,7 +132,8 @@ func (p *Package) warnOfRisks(s *settings.Settings, list *exports.List) {
 		}
 		seen[m.Target] = true
 		if risk := p.powerCutRisk(m); risk != "" {
-			p.logf("%s: %s is mounted %s: on every node, add %s to its line in /etc/fstab and type: mount -o remount,%[4]s %[2]s", p.name, m.Target, risk, safeOptions)
+			fix := fmt.Sprintf("on every node, add %s to its line in /etc/fstab and type: mount -o remount,%[1]s %s", safeOptions, m.Target)
+			p.log(logtext.RiskyMount.With(p.name, m.Target, risk, fix))
 		}
 	}
 }
@@ -153,11 +155,11 @@ func (p *Package) mountOf(dir string) (procfs.Mount, bool) {
 func (p *Package) powerCutRisk(m procfs.Mount) string {
 	switch {
 	case !slices.Contains(m.Options, "sync"):
-		return "without sync, so a power cut loses data that clients have written with fsync"
+		return logtext.WithoutSync
 	case !slices.Contains(m.Options, "barrier=1") && blockdev.ByNumber(p.root, m.Device).HasWriteCache():
-		return "without barrier=1, so a power cut of the disk loses the data in its write cache"
+		return logtext.WithoutBarrier
 	case !slices.Contains(m.Options, "commit=1"):
-		return "without commit=1, so a power cut loses more of the latest renames and new directories"
+		return logtext.WithoutCommit
 	}
 	return ""
 }

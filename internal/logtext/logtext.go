@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 // Package logtext has the sentences that our programs log and that o2cb_ctl why, history and report parse.
+// It also has the warning of hanfs that clinit add reads from other nodes.
 //
 // Logs outlive an upgrade, and the nodes of a cluster can run different releases. To change a sentence, add a new one
 // and keep reading the old one.
@@ -81,6 +82,15 @@ const (
 	NodeLeft    Sentence = "Node %s has left the heartbeat on /dev/%s in order"
 	NodeFenced  Sentence = "Node %s was fenced: another node has ended its heartbeat on /dev/%s. It wrote the last one at %s"
 	NodeReset   Sentence = "Node %s was reset: it starts its heartbeat on /dev/%s again, and had not left. It wrote the last one at %s"
+)
+
+// What hanfs warns of. clinit add refuses a volume whose risk is WithoutSync or WithoutBarrier.
+const (
+	RiskyMount Sentence = "%s: %s is mounted %s: %s" // package, mount point, risk, fix
+
+	WithoutSync    = "without sync, so a power cut loses data that clients have written with fsync"
+	WithoutBarrier = "without barrier=1, so a power cut of the disk loses the data in its write cache"
+	WithoutCommit  = "without commit=1, so a power cut loses more of the latest renames and new directories"
 )
 
 // Changed is how o2cb_ctl records a command: user, quoted command, steps.

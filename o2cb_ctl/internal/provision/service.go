@@ -27,6 +27,7 @@ func (groupError) Is(target error) bool { return target == ErrGroupFailed }
 type editor struct {
 	*session
 	*members
+	root   string // of this machine
 	group  string
 	tables map[*node]*table
 }
@@ -40,18 +41,21 @@ type table struct {
 	check  machine.TableCheck // of the next table
 }
 
-// edit logs in on all nodes, reads their tables, and calls do if nothing is in the way.
+// edit calls do with an editor that reaches the nodes of the running cluster over ssh.
 func edit(ctx context.Context, o Options, manager *libo2cb.Manager, group string, do func(*editor) error) (err error) {
-	e := &editor{session: &session{Options: o}, group: group, tables: map[*node]*table{}}
+	e := &editor{session: &session{Options: o}, root: "/", group: group, tables: map[*node]*table{}}
 	if e.members, err = e.session.members(ctx, manager); err != nil {
 		return err
 	}
-	return e.withShell(func() error {
-		if err := e.refuse(e.lookAtTables(ctx)); err != nil {
-			return err
-		}
-		return do(e)
-	})
+	return e.withShell(func() error { return e.withTables(ctx, do) })
+}
+
+// withTables logs in on all nodes, reads their tables, and calls do if nothing is in the way.
+func (e *editor) withTables(ctx context.Context, do func(*editor) error) error {
+	if err := e.refuse(e.lookAtTables(ctx)); err != nil {
+		return err
+	}
+	return do(e)
 }
 
 func (e *editor) lookAtTables(ctx context.Context) (problems, error) {

@@ -15,6 +15,7 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/build"
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 	"github.com/o2cb-go/o2cb/internal/libvirt/guestlock"
+	"github.com/o2cb-go/o2cb/internal/logtext"
 	"github.com/o2cb-go/o2cb/internal/trust"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
@@ -32,17 +33,19 @@ func AddService(ctx context.Context, o Options, manager *libo2cb.Manager, spec s
 	if err != nil {
 		return cli.BadUsage(err)
 	}
-	return edit(ctx, o, manager, spec.Name, func(e *editor) error {
-		a := &addition{editor: e, spec: spec, lines: lines, missing: map[*node][]string{}}
-		if err := e.refuse(a.look(ctx)); err != nil {
-			return err
-		}
-		steps := a.steps()
-		if len(steps) == 0 {
-			e.say("%s has these options already\n", a.group)
-		}
-		return e.change(ctx, steps, false, "", func() error { return a.perform(ctx) })
-	})
+	return edit(ctx, o, manager, spec.Name, func(e *editor) error { return e.addService(ctx, spec, lines) })
+}
+
+func (e *editor) addService(ctx context.Context, spec service.Spec, lines []string) error {
+	a := &addition{editor: e, spec: spec, lines: lines, missing: map[*node][]string{}}
+	if err := e.refuse(a.look(ctx)); err != nil {
+		return err
+	}
+	steps := a.steps()
+	if len(steps) == 0 {
+		e.say("%s has these options already\n", a.group)
+	}
+	return e.change(ctx, steps, false, "", func() error { return a.perform(ctx) })
 }
 
 // addition is the state of AddService.
@@ -117,7 +120,7 @@ func (a *addition) compareTables(found *problems) {
 		}
 	}
 	defined := build.Config{Table: strings.Join(a.lines, "\n")}
-	if err := defined.ReadDefinitions("/"); err != nil {
+	if err := defined.ReadDefinitions(a.root); err != nil {
 		found.add(a.own.name, err.Error(), "make the file readable")
 	}
 	_, ownRest := service.Split(own.Table, a.group)
@@ -202,10 +205,9 @@ func (a *addition) checkNode(n *node, found *problems) {
 		}
 	}
 	for _, note := range t.check.Notes {
-		what, fix, _ := strings.Cut(strings.TrimPrefix(note.What, a.group+": "), ": ")
-		switch {
+		switch what, fix, loses := losesSyncedWrites(note.What); {
 		case note.Package != a.group:
-		case strings.Contains(what, "power cut") && strings.Contains(what, " data "):
+		case loses:
 			found.add(n.name, what, fix)
 		default:
 			a.leave(n, note.What)
@@ -215,6 +217,16 @@ func (a *addition) checkNode(n *node, found *problems) {
 		here := strings.NewReplacer("on "+n.name+", ", "", " on "+n.name, "")
 		found.add(n.name, here.Replace(o.What), here.Replace(o.Fix))
 	}
+}
+
+// losesSyncedWrites reports whether a warning of hanfs is about mount options that lose synced writes, and splits it.
+func losesSyncedWrites(warning string) (what, fix string, loses bool) {
+	values := logtext.RiskyMount.Parse(warning)
+	if values == nil {
+		return "", "", false
+	}
+	target, risk, fix := values[1], values[2], values[3]
+	return target + " is mounted " + risk, fix, risk == logtext.WithoutSync || risk == logtext.WithoutBarrier
 }
 
 // checkAccounts compares the numbers of the units' accounts. With different ones, the service could not use its

@@ -20,12 +20,14 @@ import (
 //
 // The table keeps systemd from starting the group's units. So they are disabled before their lines go.
 func RemoveService(ctx context.Context, o Options, manager *libo2cb.Manager, group string) error {
-	return edit(ctx, o, manager, group, func(e *editor) error {
-		if err := e.refuse(e.lookAtRemoval(ctx)); err != nil {
-			return err
-		}
-		return e.change(ctx, e.removalSteps(), false, group+" is removed. Its files stay: if they are on a shared volume, never start it on two nodes", func() error { return e.remove(ctx) })
-	})
+	return edit(ctx, o, manager, group, func(e *editor) error { return e.removeService(ctx) })
+}
+
+func (e *editor) removeService(ctx context.Context) error {
+	if err := e.refuse(e.lookAtRemoval(ctx)); err != nil {
+		return err
+	}
+	return e.change(ctx, e.removalSteps(), false, e.group+" is removed. Its files stay: if they are on a shared volume, never start it on two nodes", func() error { return e.remove(ctx) })
 }
 
 // has reports whether a node's table has the group, and knows whether its daemon has.

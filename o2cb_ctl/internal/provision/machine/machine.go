@@ -37,8 +37,11 @@ type Machine struct {
 }
 
 // Local returns the machine that runs this program.
-func Local() *Machine {
-	return &Machine{root: "/", execute: execute, stat: unix.Stat, service: daemon.Command, sleep: time.Sleep,
+func Local() *Machine { return Below("/") }
+
+// Below is like Local, but the machine has its files below root. Tests use it.
+func Below(root string) *Machine {
+	return &Machine{root: root, execute: execute, stat: unix.Stat, service: daemon.Command, sleep: time.Sleep,
 		admit: libo2cb.NewDryRun(libo2cb.Options{}).CheckHeartbeat, inspect: fence.Inspect, clearKeys: fence.Clear}
 }
 
