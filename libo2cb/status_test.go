@@ -212,6 +212,7 @@ func TestReadBeating(t *testing.T) {
 
 // A node whose beat is late is not dead, and a number that beats without a node is told.
 func TestReadBeatingDanger(t *testing.T) {
+	t.Parallel()
 	now := time.Now().Unix()
 	status := &ClusterStatus{Name: "web", Nodes: []NodeStatus{{Number: 1}, {Number: 2}},
 		Regions: []RegionStatus{{Name: "R", Device: "late"}, {Name: "S", Device: "told", Beating: []int{1}}}}
@@ -248,6 +249,7 @@ func TestReadBeatingSilentDisk(t *testing.T) {
 
 // Node 2 is dead, so the limit ends the watch. Only a read that is pending for long is a danger.
 func TestReadBeatingCutShort(t *testing.T) {
+	t.Parallel()
 	const answer = `n=$((n + 1)); echo '{"slots": [{"Number": 1, "Node": 1, "Generation": 7, "Valid": true, "Sequence": '$n'}, {"Number": 2, "Node": 2, "Generation": 8, "Valid": true}]}'`
 	scripts := map[string]string{
 		"healthy":     "sleep 3; while read question; do " + answer + "; done",

@@ -19,6 +19,7 @@ func TestAdviceOfWhy(t *testing.T) {
 		text, _ := os.ReadFile("../docs/" + name) // a missing page has no headings
 		return string(text)
 	}
+	all := messages(t)
 	for pattern, exists := range map[string]func(string) bool{
 		`\bO2CB_[A-Z_]+`: func(name string) bool { return strings.Contains(page("man/o2cb.sysconfig.5.md"), "\n**"+name+"**") },
 		`[-a-z]+\.md(#[-a-z]+)?`: func(link string) bool {
@@ -32,7 +33,7 @@ func TestAdviceOfWhy(t *testing.T) {
 		`/var/lib/clinit/\w+`: func(path string) bool { return path == reset.DefaultFile },
 	} {
 		found := 0
-		for _, m := range messages(t) {
+		for _, m := range all {
 			if !strings.Contains(m.where, "/postmortem/") || strings.Contains(m.where, "/redact") { // those have patterns, not advice
 				continue
 			}

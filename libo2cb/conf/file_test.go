@@ -16,6 +16,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/o2cb-go/o2cb/internal/seeds"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 )
 
@@ -77,11 +78,12 @@ func TestParseNumber(t *testing.T) {
 // TestLargestFilesAreRead reads files at the limit that would take for ever, or
 // all memory, if anything but time linear in their size were spent on them.
 func TestLargestFilesAreRead(t *testing.T) {
-	fill := func(text string) []byte { return bytes.Repeat([]byte(text), MaxSize/len(text)) }
+	size := seeds.Count(MaxSize/10, MaxSize)
+	fill := func(text string) []byte { return bytes.Repeat([]byte(text), size/len(text)) }
 	// A quarter of the limit where each line costs a finding: plenty to tell
 	// linear from quadratic, and quick under the race detector.
 	after := func(head, text string) []byte {
-		return append([]byte(head), bytes.Repeat([]byte(text), MaxSize/4/len(text))...)
+		return append([]byte(head), bytes.Repeat([]byte(text), size/4/len(text))...)
 	}
 	for name, data := range map[string][]byte{
 		"blank lines":      fill("\n"),
@@ -90,7 +92,7 @@ func TestLargestFilesAreRead(t *testing.T) {
 		"errors":           after("", "=\n"),
 		"unknown stanzas":  after("", "a:\n"),
 		"attributes":       after("node:\n", " a=\n"),
-		"one value":        append([]byte("node:\n a="), fill("\\\n")[:MaxSize/2]...),
+		"one value":        append([]byte("node:\n a="), fill("\\\n")[:size/2]...),
 		"clusters, nodes":  append(after("", "cluster:\n name=abcdefgh\n"), after("", "node:\n cluster=abcdefgi\n")...),
 		"duplicate nodes":  after(web, "node:\n cluster=web\n name=a\n number=1\n ip_address=10.0.0.1\n"),
 		"one region again": after(web, "heartbeat:\n cluster=web\n region=a\n"),

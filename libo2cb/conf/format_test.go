@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/o2cb-go/o2cb/internal/seeds"
 )
 
 // canonical is what the C tools write for untidy.
@@ -208,17 +210,18 @@ func TestLargeFiles(t *testing.T) {
 	nodes := func(n int) string {
 		return strings.Repeat("node:\n\tcluster = web\n\tname = a\n\tnumber = 1\n\tip_address = 10.0.0.1\n\tip_port = 7\n\n", n)
 	}
+	tenths := seeds.Count(1, 10) // of the largest file
 	one := strings.TrimSuffix(nodes(1), "\n")
 	for _, test := range []struct{ name, text string }{
-		{"attributes", one + attributes(80000)},
-		{"one attribute", one + strings.Repeat("\tname = a\n", 90000)},
-		{"comments in a stanza", one + strings.Repeat("#\n", 450000) + "\tx = 1\n"},
-		{"comments in a block", strings.Repeat("#\n", 450000) + "\n" + one},
-		{"duplicates of a node of many attributes", one + attributes(40000) + "\n" + nodes(5000)},
+		{"attributes", one + attributes(8000*tenths)},
+		{"one attribute", one + strings.Repeat("\tname = a\n", 9000*tenths)},
+		{"comments in a stanza", one + strings.Repeat("#\n", 45000*tenths) + "\tx = 1\n"},
+		{"comments in a block", strings.Repeat("#\n", 45000*tenths) + "\n" + one},
+		{"duplicates of a node of many attributes", one + attributes(4000*tenths) + "\n" + nodes(500*tenths)},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			text := web + "\n" + test.text
-			if size := len(text); size > MaxSize-32 || size < MaxSize/2 {
+			if size := len(text); size > MaxSize-32 || size < MaxSize*tenths/20 {
 				t.Fatalf("%d bytes, which shows nothing", size)
 			}
 			f, _ := Parse("c", []byte(text))

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/o2cb-go/o2cb/internal/seeds"
 )
 
 // Of a volume that somebody has copied to another of many slow disks neither is taken,
@@ -39,7 +41,8 @@ func TestFindCopyAmongMany(t *testing.T) {
 func TestFindAmongThousands(t *testing.T) {
 	f := newFakeMachine(t)
 	data := image(t, "metaecc-512")
-	for i := range 2000 {
+	others := seeds.Count(200, 2000)
+	for i := range others {
 		f.disk(fmt.Sprintf("b%04d", i), make([]byte, 4096))
 	}
 	f.disk("a", data)
@@ -48,7 +51,7 @@ func TestFindAmongThousands(t *testing.T) {
 	if v, err := f.scan().find(t.Context(), uuid); err != nil || !strings.HasSuffix(v.Device, "dev/a") {
 		t.Errorf("find() = %+v, %v", v, err)
 	}
-	t.Logf("found among 2,001 disks in %v", time.Since(began))
+	t.Logf("found among %d disks in %v", others+1, time.Since(began))
 	f.disk("c", data)
 	if v, err := f.scan().find(t.Context(), uuid); !errors.Is(err, ErrAmbiguous) || !strings.Contains(err.Error(), "dev/a") || !strings.Contains(err.Error(), "dev/c") {
 		t.Errorf("beside a copy: find() = %+v, %v, want ErrAmbiguous", v, err)

@@ -45,7 +45,18 @@ func (f *fakeMachine) mkdir(name string) string {
 func (f *fakeMachine) write(name string, data []byte) {
 	f.tb.Helper()
 	f.mkdir(filepath.Dir(name))
-	if err := os.WriteFile(filepath.Join(f.root, name), data, 0o600); err != nil {
+	file, err := os.OpenFile(filepath.Join(f.root, name), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	if err != nil {
+		f.tb.Fatal(err)
+	}
+	// Large images are mostly zeros, which become holes.
+	zeros := make([]byte, min(len(data), 64<<10))
+	for at := 0; at < len(data) && err == nil; at += len(zeros) {
+		if part := data[at:min(at+len(zeros), len(data))]; !bytes.Equal(part, zeros) {
+			_, err = file.WriteAt(part, int64(at))
+		}
+	}
+	if err := errors.Join(err, file.Truncate(int64(len(data))), file.Close()); err != nil {
 		f.tb.Fatal(err)
 	}
 }

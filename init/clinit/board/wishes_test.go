@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/o2cb-go/o2cb/internal/seeds"
 	"github.com/o2cb-go/o2cb/libo2dlm"
 	"github.com/o2cb-go/o2cb/libo2dlm/dlmtest"
 )
@@ -68,6 +69,7 @@ func (w *Wishes) follow(t *testing.T) func() {
 			if _, err := w.Look(ctx, "web"); err != nil && ctx.Err() == nil {
 				t.Error(err)
 			}
+			time.Sleep(time.Millisecond)
 		}
 	}()
 	return func() { cancel(); <-done }
@@ -75,6 +77,7 @@ func (w *Wishes) follow(t *testing.T) func() {
 
 // TestSet: a wish counts everywhere, and Set says whether a second node has it.
 func TestSet(t *testing.T) {
+	t.Parallel()
 	_, all := nodes(t, 2)
 	all[0].expect(t, "")
 	for _, level := range []string{"first", "second"} {
@@ -147,7 +150,7 @@ func TestAnyOrder(t *testing.T) {
 	random := rand.New(rand.NewPCG(5, 6))
 	c, all := nodes(t, 3)
 	var told uint64 // the highest serial that a second node has
-	for step := range 500 {
+	for step := range seeds.Count(100, 500) {
 		n := all[random.IntN(len(all))]
 		switch random.IntN(5) {
 		case 0:
@@ -183,6 +186,7 @@ func (w *Wishes) restarted() *Wishes { return &Wishes{Domain: w.Domain, Dir: w.D
 // TestAlone: what was typed on a node while all others were off applies after its reboot, from the
 // first look.
 func TestAlone(t *testing.T) {
+	t.Parallel()
 	c, all := nodes(t, 2)
 	stop := all[1].follow(t)
 	if err := all[0].Set(t.Context(), "web", "run"); err != nil {
@@ -204,6 +208,7 @@ func TestAlone(t *testing.T) {
 
 // TestReturns: the same, and the other node is back first, with what it remembers.
 func TestReturns(t *testing.T) {
+	t.Parallel()
 	c, all := nodes(t, 2)
 	stop := all[1].follow(t)
 	if err := all[0].Set(t.Context(), "web", "run"); err != nil {
@@ -245,6 +250,7 @@ func TestProposed(t *testing.T) {
 // TestFullDisk: a node that cannot store a wish follows it, says so, and does not tell the others that
 // it has a copy.
 func TestFullDisk(t *testing.T) {
+	t.Parallel()
 	_, all := nodes(t, 2)
 	full := filepath.Join(all[1].Dir, ".w.web.lock")
 	if err := os.Mkdir(full, 0o755); err != nil {

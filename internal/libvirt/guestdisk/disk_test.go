@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/internal/libvirt/guestlock"
+	"github.com/o2cb-go/o2cb/internal/seeds"
 )
 
 const uuid = "11111111-2222-4333-8444-555555555555"
@@ -262,7 +263,7 @@ func TestImageDeletedWhileItRuns(t *testing.T) {
 
 // TestRandomChanges changes the disks of a running guest at random. Its first definition must always boot the present ones.
 func TestRandomChanges(t *testing.T) {
-	for seed := range uint64(10) {
+	for seed := range uint64(seeds.Count(1, 10)) {
 		w, random := newWorld(t), rand.New(rand.NewPCG(seed, 0))
 		const defined = "vda=a vdb=b"
 		chains := map[string][]string{"vda": {"a"}, "vdb": {"b"}}

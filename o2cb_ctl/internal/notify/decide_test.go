@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/init/clinit"
+	"github.com/o2cb-go/o2cb/internal/seeds"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/doctor"
 	"github.com/o2cb-go/o2cb/libo2cb/fence"
@@ -198,7 +199,7 @@ func TestUnsettledCluster(t *testing.T) {
 
 // TestFlapping: a service that fails for an hour gives a few messages, a power cut meanwhile is reported at once, and so is the end.
 func TestFlapping(t *testing.T) {
-	for seed := range uint64(40) {
+	for seed := range uint64(seeds.Count(4, 40)) {
 		random, w := rand.New(rand.NewPCG(seed, 0)), newWorld(3)
 		longest := time.Duration(5+random.IntN(200)) * time.Second
 		flap := func(d time.Duration) {
@@ -228,7 +229,7 @@ func TestFlapping(t *testing.T) {
 
 // TestRandomFaults: every death is reported while a node survives, and the last message has the last state.
 func TestRandomFaults(t *testing.T) {
-	for seed := range uint64(100) {
+	for seed := range uint64(seeds.Count(10, 100)) {
 		random, w := rand.New(rand.NewPCG(seed, 1)), newWorld(4)
 		w.run(time.Minute)
 		untold := map[int]int{} // by node, how many messages there were when it died

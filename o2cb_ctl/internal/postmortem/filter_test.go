@@ -7,12 +7,14 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/o2cb-go/o2cb/internal/seeds"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/postmortem/logline"
 )
 
 // TestLongLogs: a log that is too long to keep gets the same verdicts as if it were kept.
 func TestLongLogs(t *testing.T) {
-	for _, name := range []string{"disk lost", "split of three", "paused", "power cut", "reboot in order"} {
+	names := []string{"disk lost", "split of three", "paused", "power cut", "reboot in order"}
+	for _, name := range names[:seeds.Count(1, len(names))] {
 		run := slices.Concat(before, ends[name].log)
 		for i := range 5000 {
 			at := 11 + float64(i)/11

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/o2cb-go/o2cb/internal/seeds"
 )
 
 // foreign are lines of other programs, which quote the kernel.
@@ -85,7 +87,7 @@ func TestShuffledLogs(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	for name, end := range ends {
 		for format, write := range formats {
-			for range 50 {
+			for range seeds.Count(5, 50) {
 				log := slices.Concat(before, end.log)
 				random.Shuffle(len(log), func(i, j int) { log[i], log[j] = log[j], log[i] })
 				text := write(log)

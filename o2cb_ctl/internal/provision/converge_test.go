@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/o2cb-go/o2cb/init/clinit/build"
+	"github.com/o2cb-go/o2cb/internal/seeds"
 	"github.com/o2cb-go/o2cb/libo2cb/fencefile"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision/machine"
 )
@@ -124,7 +125,7 @@ func (p *play) run() error {
 
 // TestConvergeTakesTheStepsOfInit: each step is done once and in init's order, however the nodes are scheduled.
 func TestConvergeTakesTheStepsOfInit(t *testing.T) {
-	for seed := range uint64(50) {
+	for seed := range uint64(seeds.Count(5, 50)) {
 		p := newPlay(t, "alpha", "beta")
 		p.random = rand.New(rand.NewPCG(seed, 0))
 		p.check(p.run(), complete, "Problems:[]", "Error: ", "+\tname = beta", success)

@@ -7,6 +7,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/o2cb-go/o2cb/internal/seeds"
 )
 
 func TestWrongInput(t *testing.T) {
@@ -39,6 +41,9 @@ func TestWrongInput(t *testing.T) {
 }
 
 func TestLargeInput(t *testing.T) {
+	if !seeds.All() {
+		t.Skip("it needs half a gigabyte of memory: set O2CB_ALL_SEEDS=1")
+	}
 	zeros, err := os.Open("/dev/zero")
 	if err != nil {
 		t.Fatal(err)

@@ -9,12 +9,13 @@ import (
 	"testing"
 
 	"github.com/o2cb-go/o2cb/init/clinit/board"
+	"github.com/o2cb-go/o2cb/internal/seeds"
 )
 
 // TestReportFits: a report of any size fits its notes, and never makes a node look ready that is not.
 func TestReportFits(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
-	for _, groups := range []int{1, 200, 5000} {
+	for _, groups := range []int{1, 200, seeds.Count(1000, 5000)} {
 		for _, distinct := range []bool{false, true} {
 			b := Report{Obstacles: make(map[string]Obstacle), Troubles: make(map[string]Trouble), Volumes: []Volume{{"/srv/data", true}}}
 			for i := range groups {

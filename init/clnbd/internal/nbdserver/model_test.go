@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"testing"
+
+	"github.com/o2cb-go/o2cb/internal/seeds"
 )
 
 // useLargeSectors treats the image like a device with sectors of 4 KiB.
@@ -34,7 +36,7 @@ func TestRandomRequests(t *testing.T) {
 			}
 			clients := []*client{f.listen().attach(), f.attach(), f.attach()}
 			model := make([]byte, size)
-			for range 25 {
+			for range seeds.Count(3, 25) {
 				pending := make([]map[uint64]request, len(clients))
 				for i := range pending {
 					pending[i] = make(map[uint64]request)

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/o2cb-go/o2cb/internal/seeds"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/watch"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/liveness"
@@ -88,7 +89,7 @@ func (w world) play(random *rand.Rand) map[[2]int]time.Duration {
 	return first
 }
 
-const runs = 60
+func runs() int { return seeds.Count(6, 60) }
 
 func TestCalm(t *testing.T) {
 	all := func(s span) [3]span { return [3]span{s, s, s} }
@@ -105,7 +106,7 @@ func TestCalm(t *testing.T) {
 		"a pause below the setting":      {stopped: [3]span{1: {0, 12 * time.Second}}, rule: rule{after: 15 * time.Second}},
 	} {
 		random := rand.New(rand.NewPCG(1, 2))
-		for run := range runs {
+		for run := range runs() {
 			if w.nodes, w.length = 2+run%2, 50*time.Second; len(w.play(random)) > 0 {
 				t.Errorf("%s: a suspicion in run %d", name, run)
 				break
@@ -116,7 +117,7 @@ func TestCalm(t *testing.T) {
 
 func TestDeath(t *testing.T) {
 	random := rand.New(rand.NewPCG(3, 4))
-	for run := range runs {
+	for run := range runs() {
 		victim := run % 3
 		w := world{nodes: 3, length: 15 * time.Second}
 		w.stopped[victim] = span{0, forever}
@@ -132,7 +133,7 @@ func TestDeath(t *testing.T) {
 // A node that has lost its disk and its network sees the others fall silent, and must not judge them.
 func TestIsolatedNode(t *testing.T) {
 	random := rand.New(rand.NewPCG(5, 6))
-	for run := range runs {
+	for run := range runs() {
 		victim := run % 2
 		w := world{nodes: 2, length: 30 * time.Second, split: span{0, forever}}
 		if w.stalled[victim] = (span{0, forever}); run%4 > 1 {
@@ -147,7 +148,7 @@ func TestIsolatedNode(t *testing.T) {
 // In a split of DRBD each node writes to its own copy. Both must not switch each other off.
 func TestReplicatedSplit(t *testing.T) {
 	random := rand.New(rand.NewPCG(7, 8))
-	for range runs {
+	for range runs() {
 		first := world{nodes: 2, length: 30 * time.Second, split: span{0, forever}, rule: rule{replicated: true}}.play(random)
 		if len(first) != 2 || first[[2]int{1, 0}] < first[[2]int{0, 1}]+10*time.Second {
 			t.Fatal(first)
@@ -159,7 +160,7 @@ func TestReplicatedSplit(t *testing.T) {
 // then waits out its own stall once more.
 func TestReplicatedSplitWithStalls(t *testing.T) {
 	random := rand.New(rand.NewPCG(11, 12))
-	for range runs {
+	for range runs() {
 		stall := 8*time.Second + time.Duration(random.Int64N(int64(3*time.Second)))
 		first := world{nodes: 2, length: 50 * time.Second, split: span{0, forever}, rule: rule{replicated: true},
 			unsaved: [3]span{{0, stall + 2*time.Second}, {0, stall}}}.play(random)

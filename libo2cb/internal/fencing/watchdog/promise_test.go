@@ -7,6 +7,8 @@ import (
 	"reflect"
 	"testing"
 	"time"
+
+	"github.com/o2cb-go/o2cb/internal/seeds"
 )
 
 // This simulation has only the rule. Unlike that of package fence, it has clocks of different speeds, and messages that are
@@ -139,8 +141,8 @@ func (w *world) round(i int, m *machine, now time.Time) {
 
 // TestNeverEarly has random faults of disks, links and services. No fence may begin while its node runs.
 func TestNeverEarly(t *testing.T) {
-	fences := 0
-	for seed := range uint64(2000) {
+	fences, worlds := 0, seeds.Count(200, 2000)
+	for seed := range uint64(worlds) {
 		nodes := 2 + int(seed%2)
 		w := newWorld(seed, nodes)
 		for range 12 {
@@ -176,7 +178,7 @@ func TestNeverEarly(t *testing.T) {
 			t.Fatalf("seed %d: the fence of a running node has begun", seed)
 		}
 	}
-	if t.Logf("%d fences", fences); fences < 300 {
+	if t.Logf("%d fences", fences); fences < worlds*15/100 {
 		t.Error("too few fences to prove anything")
 	}
 }
