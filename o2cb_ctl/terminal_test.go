@@ -19,8 +19,7 @@ import (
 	"github.com/o2cb-go/o2cb/libo2dlm"
 )
 
-// TestConfigureAtATerminal types Ctrl-C at a question, and what the README types. The
-// name of the stack would be for the cluster, were the answers a script's.
+// TestConfigureAtATerminal types Ctrl-C at a question, and the cluster and the stack in both orders.
 func TestConfigureAtATerminal(t *testing.T) {
 	const before = "# mine\nO2CB_ENABLED=false\n"
 	for _, test := range []struct {
@@ -30,7 +29,8 @@ func TestConfigureAtATerminal(t *testing.T) {
 		flags []string
 	}{
 		{"interrupted", []string{"y\n", "web\n", "\x03"}, before, nil},
-		{"typed", []string{"y\n", "\n", "ocfs2\n", "o2cb\n", "\n", "\n", "\n", "\n"}, "# mine\nO2CB_ENABLED=true\nO2CB_STACK=o2cb\n", nil},
+		{"typed", []string{"y\n", "\n", "bad/name\n", "o2cb\n", "\n", "\n", "\n", "\n"}, "# mine\nO2CB_ENABLED=true\nO2CB_STACK=o2cb\n", nil},
+		{"the cluster for the stack", []string{"y\n", "prod\n", "\n", "\n", "\n", "\n", "\n"}, "# mine\nO2CB_ENABLED=true\nO2CB_BOOTCLUSTER=prod\n", []string{"--stack-first"}},
 		{"for the init script", []string{"y\n", "o2cb\n", "prod\n", "\n", "\n", "\n", "\n"}, "# mine\nO2CB_ENABLED=true\nO2CB_STACK=o2cb\nO2CB_BOOTCLUSTER=prod\n", []string{"--stack-first"}},
 	} {
 		t.Run(test.name, func(t *testing.T) {

@@ -52,12 +52,13 @@ func Asked() []string { return variables()[:aboutNothing] }
 func NewInterview(now Settings) *Interview { return &Interview{now: now} }
 
 // FromScript declares that the answers were prepared in advance. The Interview then also accepts
-// answers in the order of the dialogues of ocfs2-tools: 1.4 does not ask for the stack, and 1.8
-// asks for it before the cluster.
+// answers in the order of ocfs2-tools 1.4, which does not ask for the stack. The order of 1.8, with
+// the stack before the cluster, is always accepted.
 func (i *Interview) FromScript() { i.script = true }
 
 // StackFirst asks for the stack before the cluster, for users who are used to ocfs2-tools 1.8. It
-// must be called before the first answer.
+// must be called before the first answer. A cluster's name in place of the stack becomes the default
+// of the next question.
 func (i *Interview) StackFirst() { i.tools = true }
 
 // next goes on to the next question.
@@ -91,7 +92,7 @@ func (i *Interview) Prompt() string {
 		}
 		return fmt.Sprintf("Load O2CB driver on boot (y/n) [%s]: ", now)
 	case aboutCluster:
-		return fmt.Sprintf("Cluster to start on boot (Enter \"none\" to clear) [%s]: ", i.now.BootCluster)
+		return fmt.Sprintf("Cluster to start on boot (Enter \"none\" to clear) [%s]: ", *cmp.Or(i.answers.Cluster, &i.now.BootCluster))
 	case aboutStack:
 		return fmt.Sprintf("Cluster stack backing O2CB [%s]: ", cmp.Or(i.now.Stack, usualStack))
 	}
@@ -120,7 +121,11 @@ func (i *Interview) Answer(text string) (note string, err error) {
 	case aboutEnabled:
 		err = i.enabled(text)
 	case aboutCluster:
-		err = i.cluster(text)
+		if swapped := i.answers.Cluster != nil && i.isStack(text); swapped {
+			err = i.stack(text)
+		} else {
+			err = i.cluster(text)
+		}
 	case aboutStack:
 		if note := i.misplaced(text); note != "" {
 			i.next()
@@ -183,13 +188,13 @@ func (i *Interview) stack(text string) error {
 	return nil
 }
 
-// misplaced takes an answer about the stack from a script that answers the questions
-// of ocfs2-tools, and tells how; nothing when it is none.
+// misplaced accepts an answer to the question about the stack that belongs to another question, because
+// the dialogues of ocfs2-tools differ in their order. The note is empty if the answer is not of that kind.
 func (i *Interview) misplaced(text string) (note string) {
-	if !i.script || text == "" {
+	if text == "" {
 		return ""
 	}
-	if isDecimal(text) {
+	if i.script && isDecimal(text) {
 		i.pending = text
 		return fmt.Sprintf("took %s for the heartbeat dead threshold: the answers have the order of ocfs2-tools 1.4, which asks for no stack", text)
 	}
@@ -200,6 +205,10 @@ func (i *Interview) misplaced(text string) (note string) {
 		return ""
 	}
 	i.answers.Stack, i.answers.Cluster = first, &text
+	if !i.script {
+		i.tools = true // it may be a typo, so the next question is the cluster
+		return fmt.Sprintf("took %s for the cluster, because it is not a known cluster stack; press Enter to confirm it", text)
+	}
 	return fmt.Sprintf("took %s for the cluster: the answers have the order of ocfs2-tools 1.8, which asks for the stack first", text)
 }
 

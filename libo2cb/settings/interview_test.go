@@ -98,6 +98,28 @@ func TestInterviewStackFirst(t *testing.T) {
 	}
 }
 
+// TestInterviewAnyOrder: the same answers have the same result from a pipe and in both dialogues of a terminal.
+func TestInterviewAnyOrder(t *testing.T) {
+	dialogues := map[string]func(*Interview){"pipe": (*Interview).FromScript, "init script": (*Interview).StackFirst, "o2cb_ctl": func(*Interview) {}}
+	for dialogue, prepare := range dialogues {
+		for name, want := range map[string]string{"ocfs2": "ocfs2", "prod": "prod", "none": ""} {
+			for _, answers := range [][]string{{"y", name, ""}, {"y", "", name}, {"y", "o2cb", name}, {"y", name, "o2cb"}} {
+				i := NewInterview(Settings{BootCluster: "old"})
+				prepare(i)
+				for _, answer := range answers {
+					if _, err := i.Answer(answer); err != nil {
+						t.Errorf("%s, %q: %v", dialogue, answers, err)
+					}
+				}
+				got := slices.DeleteFunc(i.Answers().Changes(), func(c Change) bool { return c == Change{Stack, "o2cb"} })
+				if !slices.Equal(got, []Change{{Enabled, "true"}, {BootCluster, want}}) {
+					t.Errorf("%s, %q: got %v", dialogue, answers, got)
+				}
+			}
+		}
+	}
+}
+
 func TestInterviewAnswers(t *testing.T) {
 	configured := Settings{Enabled: true, BootCluster: "web", Stack: "o2cb"}
 	for _, test := range []struct {
@@ -155,7 +177,7 @@ func TestInterviewAsksAgain(t *testing.T) {
 	}{
 		{"enabled", Settings{}, []string{"maybe", "y"}, "Invalid answer: maybe (y or n)", []Change{{Enabled, "true"}}},
 		{"cluster", Settings{}, []string{"", "a/b", "web"}, "Invalid cluster name: a/b (1 to 16 letters", []Change{{BootCluster, "web"}}},
-		{"stack typed at a terminal", Settings{}, []string{"", "", "ocfs2", "o2cb"}, "Invalid cluster stack: ocfs2 (a label of 4", []Change{{Stack, "o2cb"}}},
+		{"stack typed at a terminal", Settings{}, []string{"", "", "o2/cb", "o2cb"}, "Invalid cluster stack: o2/cb (a label of 4", []Change{{Stack, "o2cb"}}},
 		{"number", Settings{}, []string{"", "", "", "abc", "31"}, "Invalid heartbeat dead threshold value: abc (a number of at least 7)", []Change{{HeartbeatThreshold, "31"}}},
 		{"octal", Settings{}, []string{"", "", "", "031"}, "Invalid heartbeat dead threshold value: 031", nil},
 		{"low", Settings{}, []string{"", "", "", "6", "7"}, "heartbeat dead threshold cannot be less than 7", []Change{{HeartbeatThreshold, "7"}}},
