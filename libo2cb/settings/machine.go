@@ -33,7 +33,11 @@ func LoadMachine(root string) (s *Settings, path string, findings Findings, err 
 	if s, findings, err = Load(path); err != nil {
 		return nil, path, nil, err
 	}
-	if other, _, against := unread(root, path, s); len(against) > 0 {
+	if other, second, differing := unread(root, path, s); len(differing) > 0 {
+		var against []string
+		for _, name := range differing {
+			against = append(against, name+"="+textfile.Excerpt(second.value(name)))
+		}
 		// Debian's ocfs2-tools would create a removed file again, with old values.
 		v := warning(CodeUnreadFile, fmt.Sprintf("%s is used, and %s, which says %s, is ignored", path, other, strings.Join(against, ", ")),
 			"one settings file", fmt.Sprintf("move the values that you want into %s, then type: cp %[1]s %s", path, other))
@@ -42,9 +46,9 @@ func LoadMachine(root string) (s *Settings, path string, findings Findings, err 
 	return s, path, findings, nil
 }
 
-// unread returns the settings file that is ignored in favour of path, or nil. against lists its assignments that
+// unread returns the settings file that is ignored in favour of path, or nil. differing lists its variables that
 // contradict the settings in use. Variables that it does not set are not listed: ocfs2-tools writes only those it knows.
-func unread(root, path string, used *Settings) (other string, second *Settings, against []string) {
+func unread(root, path string, used *Settings) (other string, second *Settings, differing []string) {
 	other = filepath.Join(root, defaultFile)
 	if other == path {
 		return "", nil, nil
@@ -58,10 +62,10 @@ func unread(root, path string, used *Settings) (other string, second *Settings, 
 	r.lines(string(Plain(text)))
 	for _, name := range variables() {
 		if _, set := r.counts(name); set && second.value(name) != used.value(name) {
-			against = append(against, name+"="+textfile.Excerpt(second.value(name)))
+			differing = append(differing, name)
 		}
 	}
-	return other, second, against
+	return other, second, differing
 }
 
 // value returns what a variable comes to, which is the default where the file is silent.

@@ -35,6 +35,7 @@ type facts struct {
 	devices        map[string]string // the kernel's name of the disk of each mounted volume, by mount point
 	hasFenceDevice bool              // this node has a fence file
 	notifyErr      error             // why the messages of O2CB_NOTIFY do not arrive
+	ignoredChanges cluster.Findings  // of the settings file that is not used
 	untrusted      cluster.Findings
 	clinit         daemon[clinit.Report]
 	frozenGroups   []string         // the groups that run without clinit
@@ -58,9 +59,7 @@ func Take(ctx context.Context, o Options) (Cluster, error) {
 	others.Go(func() { f.readClinit(o.root()) })
 	others.Go(func() { f.askClnbd(ctx, o.root()) })
 	others.Go(func() { f.untrusted = libo2cb.Untrusted(ctx, o.System) })
-	if s, _, _, err := settings.LoadMachine(o.root()); err == nil && s.Notify != "" {
-		f.notifyErr = recipient.Check(o.root(), s.Notify)
-	}
+	f.readSettings(o.root())
 	status, err := Status(ctx, o)
 	others.Wait()
 	if err != nil {
@@ -92,6 +91,21 @@ func needsApply(ctx context.Context, m *libo2cb.Manager, cluster string) bool {
 	defer stop()
 	preview, err := patience.Until(ctx, func() (*libo2cb.Preview, error) { return m.Plan(ctx, cluster) })
 	return err == nil && !preview.Plan.Empty()
+}
+
+func (f *facts) readSettings(root string) {
+	s, _, findings, err := settings.LoadMachine(root)
+	if err != nil {
+		return // doctor reports it
+	}
+	if s.Notify != "" {
+		f.notifyErr = recipient.Check(root, s.Notify)
+	}
+	for _, finding := range findings {
+		if finding.Code == settings.CodeUnreadFile && s.IgnoresChange(root) {
+			f.ignoredChanges = append(f.ignoredChanges, finding)
+		}
+	}
 }
 
 func (f *facts) readClinit(root string) {

@@ -6,6 +6,7 @@ package verdict
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 	"unicode"
@@ -95,6 +96,9 @@ func judge(f facts) Cluster {
 	c.Problems = append(c.Problems, f.diskProblems()...)
 	if f.notifyErr != nil {
 		c.Problems = append(c.Problems, ownProblem(NotifyCheck, doctor.Warning, "this node cannot send messages: "+f.notifyErr.Error(), recipient.Fix))
+	}
+	for _, v := range f.ignoredChanges {
+		c.Problems = append(c.Problems, ownProblem("settings", doctor.Warning, fmt.Sprintf("%s:%d: %s", v.File, v.Line, v.Found), v.Mend))
 	}
 	for _, v := range f.untrusted {
 		c.Problems = append(c.Problems, ownProblem("permissions", doctor.Warning, v.Found, v.Mend))
