@@ -49,7 +49,7 @@ func runVerbs(ctx context.Context, args []string, std cli.Streams) int {
 	if verb, err := root.ExecuteContextC(ctx); err != nil {
 		return failure.Print(env, verb, args, env.SuggestInit(explainUnknown(root, args, err)))
 	}
-	env.LogChanges()
+	env.Finish(ctx)
 	return 0
 }
 

@@ -167,7 +167,7 @@ func checkBelief(t *testing.T, n *lab.Node) {
 	}
 	n.MustRun("o2cb_ctl", "online", rig.Name)
 	fenceProcess(t, n)
-	n.MustRun("systemctl", "stop", "o2cb.service") // and was not told
+	n.MustRun("systemctl", "stop", "o2cb.service")
 	online("offline")
 	n.MustRun("systemctl", "start", "o2cb.service")
 	online("online")
@@ -180,7 +180,7 @@ func checkBelief(t *testing.T, n *lab.Node) {
 	n.MustRun("o2cb_ctl", "offline", rig.Name)
 	n.MustRun("/etc/init.d/o2cb", "condrestart") // of one that is not
 	online("offline")
-	n.MustRun("systemctl", "start", "o2cb.service") // active, and was not told
+	n.MustRun("systemctl", "start", "o2cb.service")
 	online("online")
 	n.MustRun("systemctl", "start", "ocfs2.service") // active all the while
 	n.MustRun("mountpoint", mountAt)

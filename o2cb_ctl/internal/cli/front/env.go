@@ -43,6 +43,9 @@ type Env struct {
 	Timeout  Wait            // --timeout of the verbs that wait
 	limited  context.Context // which ends after it; nil without
 	endLimit context.CancelFunc
+
+	// StartsOrStops makes Finish correct the state of the unit even if the command had nothing to change.
+	StartsOrStops bool
 }
 
 // AddTrust adds the flag of the verbs that start heartbeats.

@@ -158,9 +158,9 @@ func (c changes) line(who, command string) string {
 	return cli.Visible(logtext.Changed.With(who, strconv.Quote(command), strings.Join(steps, "; ")))
 }
 
-// LogChanges writes to the log of this machine what a command that succeeded has changed in its kernel.
+// logChanges writes to the log of this machine what a command that succeeded has changed in its kernel.
 // Nothing depends on it: a machine without a log works as well.
-func (env *Env) LogChanges() {
+func (env *Env) logChanges() {
 	if len(env.changed) == 0 || env.Root != "/" {
 		return
 	}

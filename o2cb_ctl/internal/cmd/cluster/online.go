@@ -57,6 +57,7 @@ Exit status:
 			}
 			ctx, stop := cli.CatchSignals(cmd.Context())
 			defer stop()
+			env.StartsOrStops = true
 			report, err := env.Manager(permissive).Online(ctx, cli.Optional(args))
 			front.PrintWarnings(env.Std.Err, report.Findings)
 			front.PrintWarnings(env.Std.Err, report.SettingsFindings)
@@ -123,6 +124,7 @@ Exit status:
 			if err != nil {
 				return err
 			}
+			env.StartsOrStops = true
 			done, err := by.Offline(cmd.Context(), env, name, asJSON)
 			if asJSON && (err == nil || len(done.Evicted) > 0) {
 				return cli.PrintDone(env.Std.Out, done, err)

@@ -81,7 +81,10 @@ Exit status:
 			if c.asJSON { // the document has standard output to itself
 				quiet := *env
 				quiet.Std.Out = env.Std.Err
-				c.start = func(ctx context.Context) error { return startBoot(ctx, &quiet) }
+				c.start = func(ctx context.Context) error {
+					env.StartsOrStops = true
+					return startBoot(ctx, &quiet)
+				}
 			}
 			return c.run(cmd.Context())
 		},

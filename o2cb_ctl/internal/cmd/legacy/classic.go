@@ -27,7 +27,7 @@ func RunClassic(ctx context.Context, args []string, std cli.Streams) int {
 		err = c.run(ctx)
 	}
 	if err == nil {
-		c.LogChanges()
+		c.Finish(ctx)
 		return 0
 	}
 	message := err.Error()

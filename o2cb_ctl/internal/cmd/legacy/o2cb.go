@@ -87,7 +87,7 @@ func RunO2CB(ctx context.Context, args []string, std cli.Streams) int {
 	var silent cli.SilentError
 	switch {
 	case err == nil:
-		o.LogChanges()
+		o.Finish(ctx)
 		return 0
 	case errors.As(err, &silent):
 		return silent.Status

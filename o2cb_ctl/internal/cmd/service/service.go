@@ -185,6 +185,7 @@ func (s *service) run(name, clusterName string) error {
 	if s.dryRun && a.preview != nil {
 		return withServiceStatus(a.preview(s, name))
 	}
+	s.StartsOrStops = a.preview != nil
 	return withServiceStatus(a.do(s))
 }
 
@@ -202,9 +203,8 @@ func (s *service) read(clusterName string) error {
 		return err
 	}
 	if s.set.Stack != "" && s.set.Stack != stack.Label {
-		return cli.WithStatus(serviceNotConfigured, fmt.Errorf("%s names the cluster stack %s in %s, and this program runs %s; the user stacks are started by their cluster manager, pacemaker",
-			s.from, s.set.Stack, file.Stack, stack.Label))
-
+		return cli.WithStatus(serviceNotConfigured, fmt.Errorf("%s names the cluster stack %s in %s, and this program runs %s; the user stacks are started by their cluster manager, pacemaker; "+
+			"if that is a mistake, type: o2cb_ctl configure --stack %[4]s", s.from, s.set.Stack, file.Stack, stack.Label))
 	}
 	s.named, s.cluster = clusterName, cmp.Or(clusterName, s.set.BootCluster)
 	return nil

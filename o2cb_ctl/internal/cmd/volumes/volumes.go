@@ -22,6 +22,7 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli/front"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/daemon"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/shutdown"
 )
 
@@ -30,7 +31,7 @@ const verb = "ocfs2-step"
 // New makes the verb.
 func New(env *front.Env) *cobra.Command {
 	return &cobra.Command{
-		Use:    verb + " list | rounds | order FOLDER | start | wait PATH | stop | begin-shutdown | finish-shutdown",
+		Use:    verb + " list | rounds | order FOLDER | start | wait PATH | stop | started | stopped | begin-shutdown | finish-shutdown",
 		Short:  "Do a step of the service ocfs2",
 		Hidden: true,
 		Args:   cobra.RangeArgs(1, 2),
@@ -39,6 +40,11 @@ func New(env *front.Env) *cobra.Command {
 			switch { // these work whatever state fstab is in
 			case step == "stop":
 				return latemount.Stop(cmd.Context(), env.Root)
+			case step == "started", step == "stopped":
+				if !daemon.CanSetState(env.Root) {
+					return nil
+				}
+				return daemon.VolumesUnit.SetState(cmd.Context(), step == "started")
 			case step == "begin-shutdown" && env.Root == "/":
 				return shutdown.Begin(cmd.Context())
 			case step == "finish-shutdown" && env.Root == "/":

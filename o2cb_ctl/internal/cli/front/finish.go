@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package front
+
+import (
+	"context"
+
+	"github.com/o2cb-go/o2cb/libo2cb"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/daemon"
+)
+
+// Finish follows a command that has succeeded. It logs the changes in the kernel, and gives the cluster's systemd
+// unit the state of the cluster. If that fails, the command has still succeeded.
+func (env *Env) Finish(ctx context.Context) {
+	env.logChanges()
+	concernsUnit := len(env.changed) > 0 || env.StartsOrStops
+	if !concernsUnit || !daemon.CanSetState(env.Root) {
+		return
+	}
+	options := env.Options(true)
+	options.SkipLocks = true
+	status, err := libo2cb.New(options).Status(ctx)
+	if err == nil {
+		err = daemon.ClusterUnit.SetState(ctx, status.Online)
+	}
+	if err != nil {
+		cli.Printf(env.Std.Err, "o2cb_ctl: warning: %v\n", err)
+	}
+}

@@ -1,0 +1,98 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package daemon
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/o2cb-go/o2cb/init/clinit/unit"
+	"github.com/o2cb-go/o2cb/internal/smallfile"
+)
+
+// A Unit is one of our systemd units whose work a command can also do without systemd.
+type Unit string
+
+// The units of the init scripts o2cb and ocfs2.
+const (
+	ClusterUnit Unit = "o2cb-cluster"
+	VolumesUnit Unit = "o2cb-volumes"
+)
+
+// systemdTimeout limits the wait for a systemd that does not answer.
+const systemdTimeout = time.Minute
+
+// CanSetState reports whether this process may call [Unit.SetState] for the machine at root.
+func CanSetState(root string) bool {
+	return root == "/" && os.Geteuid() == 0 && unit.HasSystemd() && !isInOwnUnit()
+}
+
+// isInOwnUnit reports whether this process does the work of a Unit, or of one of its helper units.
+func isInOwnUnit() bool {
+	groups, _ := smallfile.Read("/proc/self/cgroup") // without it, SetState still sees the unit's job
+	return slices.ContainsFunc([]string{string(ClusterUnit), string(VolumesUnit), "o2cb-mount@"}, func(prefix string) bool {
+		return strings.Contains(groups, "/"+prefix)
+	})
+}
+
+// SetState makes the unit active or inactive after the caller has done its work. The unit does not repeat that
+// work, and no other unit is started, stopped or waited for. See ALREADY in init/systemd/README.md.
+//
+// It does nothing in a shutdown, or if the unit is missing, masked or about to change its state.
+func (u Unit) SetState(ctx context.Context, active bool) error {
+	ctx, cancel := context.WithTimeout(ctx, systemdTimeout)
+	defer cancel()
+	verb, already, from := "stop", "stopped", []string{"active"}
+	if active {
+		verb, already, from = "start", "started", []string{"inactive", "failed"}
+	}
+	if !slices.Contains(from, u.settledState(ctx)) {
+		return nil
+	}
+	// The caller may be a unit that is ordered before this one, or that requires it.
+	args := []string{"--job-mode=ignore-dependencies", verb, string(u) + ".service"}
+	system := query(ctx, "is-system-running")
+	if system == "stopping" {
+		return nil
+	}
+	booted := system == "running" || system == "degraded"
+	if !booted || os.Getenv("DPKG_MAINTSCRIPT_PACKAGE") != "" {
+		args = append([]string{"--no-block"}, args...)
+	}
+	if err := smallfile.Write("/run/"+string(u)+"-already", []byte("ALREADY="+already+"\n"), 0o644); err != nil {
+		return fmt.Errorf("tell systemd that %s has %s: %w", u, already, err)
+	}
+	if out, err := exec.CommandContext(ctx, "systemctl", args...).CombinedOutput(); err != nil {
+		return fmt.Errorf("tell systemd that %s has %s: %w: %s", u, already, err, strings.TrimSpace(string(out)))
+	}
+	return nil
+}
+
+// settledState returns the unit's ActiveState. It returns "" if the unit is not loaded, or if systemd is going to
+// start or stop it anyway.
+func (u Unit) settledState(ctx context.Context) string {
+	properties := map[string]string{}
+	for line := range strings.SplitSeq(query(ctx, "show", "--property=LoadState,ActiveState,Job", string(u)+".service"), "\n") {
+		name, value, _ := strings.Cut(line, "=")
+		properties[name] = value
+	}
+	if properties["LoadState"] != "loaded" || properties["Job"] != "" {
+		return ""
+	}
+	state := properties["ActiveState"]
+	if u == ClusterUnit && state == "failed" && query(ctx, "is-active", "o2cb-cluster-retry.service") == "active" {
+		return ""
+	}
+	return state
+}
+
+// query returns the output of systemctl, which is empty if systemd does not answer.
+func query(ctx context.Context, args ...string) string {
+	out, _ := exec.CommandContext(ctx, "systemctl", args...).Output() // it also fails to report a state
+	return strings.TrimSpace(string(out))
+}
