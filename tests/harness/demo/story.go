@@ -9,26 +9,32 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/tests/harness/lab"
+	"github.com/o2cb-go/o2cb/tests/harness/repo"
 	"github.com/o2cb-go/o2cb/tests/harness/rig"
 )
 
 // rounds is how often each program of the story adds one to the counter.
 const rounds = 500
 
+const initScript = "/etc/init.d/o2cb"
+
 // story runs the demo's commands and prints them as a person would see them.
 type story struct {
 	tb    lab.TB
 	out   io.Writer
-	tool  string
 	start time.Time
 }
 
 func newStory(tb lab.TB, out io.Writer) *story {
-	return &story{tb: tb, out: out, tool: rig.Tool(tb, "o2cb_ctl"), start: time.Now()}
+	return &story{tb: tb, out: out, start: time.Now()}
 }
 
 // tell tells the whole story on a freshly booted cluster.
 func (s *story) tell(c *lab.Cluster) {
+	for _, n := range c.Nodes() {
+		rig.Install(s.tb, n)
+		n.Push(repo.Path("init/sysv/o2cb"), initScript)
+	}
 	s.describe(c)
 	s.mistake(c.Node(0))
 	s.online(c)
@@ -40,13 +46,16 @@ func (s *story) tell(c *lab.Cluster) {
 }
 
 func (s *story) describe(c *lab.Cluster) {
-	s.say("One file describes the whole cluster. Every node has the same %s:", rig.ConfigPath)
-	// From 1: where there is a node 0, the second mount hangs on Linux 5.8 to 5.18.
-	text := rig.ConfigFrom(c, 1)
-	for _, n := range c.Nodes() {
-		n.WriteFile(rig.ConfigPath, []byte(text), 0o644)
+	s.say("One file describes the whole cluster. o2cb_ctl writes it:")
+	alpha := c.Node(0)
+	s.must(alpha, "o2cb_ctl -C -n "+rig.Name+" -t cluster")
+	for i, n := range c.Nodes() {
+		// From 1: where there is a node 0, the second mount hangs on Linux 5.8 to 5.18.
+		s.must(alpha, fmt.Sprintf("o2cb_ctl -C -n %s -t node -a cluster=%s -a number=%d -a ip_address=%s -a ip_port=7777", n.Name(), rig.Name, i+1, n.Addr()))
 	}
-	s.quote(text)
+	s.say("Every node needs the same file, so beta gets a copy:")
+	c.Node(1).WriteFile(rig.ConfigPath, alpha.Pull(rig.ConfigPath), 0o644)
+	s.must(c.Node(1), "cat "+rig.ConfigPath)
 }
 
 func (s *story) mistake(n *lab.Node) {
@@ -55,7 +64,7 @@ func (s *story) mistake(n *lab.Node) {
 	wrong := strings.Replace(string(n.Pull(rig.ConfigPath)), "node_count = 2", "node_count = 3", 1)
 	wrong = strings.Replace(wrong, "ip_port = 7777", "ip_port = 77777", 1)
 	n.WriteFile("/tmp/wrong.conf", []byte(wrong), 0o644)
-	r := s.run(n, "check", "/tmp/wrong.conf")
+	r := s.run(n, "o2cb_ctl check /tmp/wrong.conf")
 	for _, mistake := range []string{"node-count", "port-range"} {
 		if r.Status == 0 || !strings.Contains(r.Stdout, mistake) {
 			s.tb.Fatalf("check did not find the mistake %s", mistake)
@@ -64,10 +73,14 @@ func (s *story) mistake(n *lab.Node) {
 }
 
 func (s *story) online(c *lab.Cluster) {
-	s.say("Each node loads the kernel's modules and brings the cluster online:")
+	s.say("On each node, the init script loads the kernel's modules and brings the cluster online:")
 	for _, n := range c.Nodes() {
-		s.must(n, "load")
-		s.must(n, "online", rig.Name)
+		s.must(n, initScript+" load")
+		s.must(n, initScript+" online "+rig.Name)
+	}
+	s.say("configure makes each boot do the same. Without options, it asks for the settings.")
+	for _, n := range c.Nodes() {
+		s.must(n, initScript+" configure --enabled --cluster "+rig.Name+" --no-start")
 		rig.Hasten(n)
 	}
 }
@@ -80,7 +93,7 @@ func (s *story) heartbeat(c *lab.Cluster) {
 		s.command(n, "o2cb_ctl", "heartbeat", "start", c.Disk(0))
 	}
 	rig.Heartbeat(s.tb, c)
-	s.must(c.Node(0), "status", "--details")
+	s.must(c.Node(0), "o2cb_ctl status --details")
 }
 
 func (s *story) count(c *lab.Cluster) {
@@ -111,7 +124,7 @@ func (s *story) survive(c *lab.Cluster) {
 	s.say("beta holds a lock, and alpha waits for it. Then beta loses its power.")
 	c.Node(1).StartSelf("hold").WaitLine("held")
 	s.quote("beta: holds the lock")
-	waiter := c.Node(0).Start(lab.Command{Args: []string{s.tool, "lock", "demo", "flag", "--", "echo", "alpha has the lock now"}})
+	waiter := c.Node(0).Start(lab.Command{Args: []string{"o2cb_ctl", "lock", "demo", "flag", "--", "echo", "alpha has the lock now"}})
 	s.command(c.Node(0), "o2cb_ctl", "lock", "demo", "flag", "--", "echo", "alpha has the lock now")
 	select {
 	case <-waiter.Done():
@@ -147,17 +160,19 @@ func (s *story) command(n *lab.Node, words ...string) {
 	fmt.Fprintf(s.out, "    %s# %s\n", n.Name(), strings.Join(words, " "))
 }
 
-// run types an o2cb_ctl command at a node and prints its answer.
-func (s *story) run(n *lab.Node, args ...string) lab.Result {
-	s.command(n, append([]string{"o2cb_ctl"}, args...)...)
-	r := n.Run(s.tool, args...)
-	s.quote(r.Stdout + r.Stderr)
+// run types a command line at a node and prints its answer.
+func (s *story) run(n *lab.Node, line string) lab.Result {
+	s.command(n, line)
+	r := n.Shell(line + " 2>&1")
+	if r.Stdout != "" {
+		s.quote(r.Stdout)
+	}
 	return r
 }
 
 // must is run, and ends the story if the command fails.
-func (s *story) must(n *lab.Node, args ...string) {
-	if r := s.run(n, args...); r.Status != 0 {
-		s.tb.Fatalf("o2cb_ctl %s failed with status %d", strings.Join(args, " "), r.Status)
+func (s *story) must(n *lab.Node, line string) {
+	if r := s.run(n, line); r.Status != 0 {
+		s.tb.Fatalf("%s failed with status %d", line, r.Status)
 	}
 }
