@@ -3,8 +3,10 @@
 package distributions
 
 import (
+	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/o2cb-go/o2cb/tests/docs/guide"
 	"github.com/o2cb-go/o2cb/tests/harness/booted"
@@ -94,6 +96,7 @@ func TestWebGuide(t *testing.T) {
 		}
 		for i, b := range p.Blocks {
 			if i == len(p.Blocks)-1 {
+				compareStatus(t, alpha, status)
 				alpha.PowerOff()
 			}
 			p.Type(t, b)
@@ -102,6 +105,27 @@ func TestWebGuide(t *testing.T) {
 			}
 		}
 	})
+}
+
+// compareStatus compares the README's status with that of a node. Either node may run the group, and the lab has
+// other numbers.
+func compareStatus(t *testing.T, n *lab.Node, status string) {
+	t.Helper()
+	lines, err := guide.Section("README.md", "A service that survives its machine")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, shown, _ := strings.Cut(strings.Join(lines, "\n"), status)
+	plain := func(text string) string {
+		return strings.Join(strings.Fields(regexp.MustCompile(`alpha|beta|\d+`).ReplaceAllString(text, "_")), " ")
+	}
+	var printed string
+	if !rig.Poll(3*time.Minute, 2*time.Second, func() bool {
+		printed = n.Shell(status).Stdout
+		return plain(printed) == plain(shown)
+	}) {
+		t.Errorf("%s prints\n%sand README.md shows%s", status, printed, shown)
+	}
 }
 
 // pageHas returns a script that looks for a text in the web server's page.
