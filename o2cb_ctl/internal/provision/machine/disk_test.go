@@ -27,6 +27,7 @@ func TestContent(t *testing.T) {
 	}
 	_, err := system(t, "mkswap", f.path(sdb))
 	f.must(err)
+	f.patch(sdb, 1024+0x18, make([]byte, 4)) // a valid block size, in place of the random UUID
 	f.patch(sdb, 1024+0x38, []byte("\x53\xef"))
 	f.patch(sdb, 1024+0x60, []byte{0x44})
 	d := f.lookAtDisk(t.Context(), sdb)
