@@ -54,15 +54,10 @@ func (u Unit) SetState(ctx context.Context, active bool) error {
 	if !slices.Contains(from, u.settledState(ctx)) {
 		return nil
 	}
-	// The caller may be a unit that is ordered before this one, or that requires it.
+	// The caller may be a unit that is ordered before this one, or that requires it. This job waits for no other.
 	args := []string{"--job-mode=ignore-dependencies", verb, string(u) + ".service"}
-	system := query(ctx, "is-system-running")
-	if system == "stopping" {
+	if query(ctx, "is-system-running") == "stopping" {
 		return nil
-	}
-	booted := system == "running" || system == "degraded"
-	if !booted || os.Getenv("DPKG_MAINTSCRIPT_PACKAGE") != "" {
-		args = append([]string{"--no-block"}, args...)
 	}
 	if err := smallfile.Write("/run/"+string(u)+"-already", []byte("ALREADY="+already+"\n"), 0o644); err != nil {
 		return fmt.Errorf("tell systemd that %s has %s: %w", u, already, err)
@@ -71,6 +66,18 @@ func (u Unit) SetState(ctx context.Context, active bool) error {
 		return fmt.Errorf("tell systemd that %s has %s: %w: %s", u, already, err, strings.TrimSpace(string(out)))
 	}
 	return nil
+}
+
+// HandOverMonitor starts the unit of o2hbmonitor if the caller runs in another unit. systemd kills the caller's own
+// monitor when that unit ends, and the new one then takes over.
+func HandOverMonitor(ctx context.Context) {
+	const monitor = "o2hbmonitor.service"
+	ctx, cancel := context.WithTimeout(ctx, systemdTimeout)
+	defer cancel()
+	inUnit := os.Getenv("INVOCATION_ID") != ""
+	if inUnit && CanSetState("/") && query(ctx, "is-enabled", monitor) == "enabled" {
+		query(ctx, "--no-block", "start", monitor)
+	}
 }
 
 // settledState returns the unit's ActiveState. It returns "" if the unit is not loaded, or if systemd is going to

@@ -39,6 +39,11 @@ func TestWaysAgree(t *testing.T) {
 	t.Run("verbs", func(t *testing.T) { testVerbs(t, n) })
 	t.Run("only the state changes", func(t *testing.T) { testOnlyState(t, n) })
 	t.Run("volumes", func(t *testing.T) { testVolumeVerbs(t, n, c.Disk(0)) })
+	t.Run("mistyped cluster", func(t *testing.T) {
+		const fix = "o2cb_ctl configure --cluster " + rig.Name
+		says(t, n, "/etc/init.d/o2cb configure --cluster wbe", 0, fix)
+		clusterIs(t, n, fix, allOnline)
+	})
 	t.Run("ignored settings", func(t *testing.T) { testIgnoredSettings(t, n) })
 	n.MustRun("systemctl", "start", "early")
 	goOff(t, n, systemd.off)
@@ -65,8 +70,9 @@ func testFromUnits(t *testing.T, n *lab.Node) {
 	clusterIs(t, n, "systemctl stop early", allOffline)
 	clusterIs(t, n, "systemctl start early", allOnline)
 	clusterIs(t, n, "systemd-run --wait -p Type=oneshot -p Requires=o2cb.service -p After=o2cb.service /etc/init.d/o2cb stop", allOffline)
-	const jobEnds = "while systemctl list-jobs | grep o2cb-cluster; do sleep 0.2; done"
-	clusterIs(t, n, "DPKG_MAINTSCRIPT_PACKAGE=other /etc/init.d/o2cb start && "+jobEnds, allOnline)
+	clusterIs(t, n, "systemd-run --wait -p Type=oneshot /etc/init.d/o2cb start", allOnline)
+	rig.Await(t, n, "the monitor outlives the caller's unit", "systemctl is-active o2hbmonitor", "systemctl status o2hbmonitor")
+	clusterIs(t, n, "export DPKG_MAINTSCRIPT_PACKAGE=other; /etc/init.d/o2cb offline && /etc/init.d/o2cb online", allOnline)
 
 	// Our own units leave the state alone. systemctl then still does its work.
 	const inOwnUnit = "systemd-run --wait --unit o2cb-cluster-test "
@@ -132,6 +138,7 @@ func testVolumeVerbs(t *testing.T, n *lab.Node, disk string) {
 		says(t, n, "service ocfs2 status", want)
 	}
 	n.MustShell(": >/etc/fstab")
+	says(t, n, "systemctl show --property=StartLimitIntervalUSec o2cb-volumes-start", 0, "=0\n")
 }
 
 // testIgnoredSettings changes the threshold as Debian's guides do, and follows the fix.

@@ -11,6 +11,7 @@ import (
 	"io"
 	"net/netip"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -382,6 +383,14 @@ func printChanged(w io.Writer, done file.Edited) {
 	}
 }
 
+// adviceForOtherCluster says what to type if the next boot starts another cluster than the one that is online.
+func (c *configuration) adviceForOtherCluster(online, atBoot string) string {
+	if clusters, known := c.Clusters(); known && !slices.Contains(clusters, atBoot) {
+		return fmt.Sprintf("the next boot will fail, because cluster.conf has no cluster %s; if that is a typo: o2cb_ctl configure --cluster %s", atBoot, online)
+	}
+	return fmt.Sprintf("to start the other one: o2cb_ctl offline %s && o2cb_ctl online %s", online, atBoot)
+}
+
 // follow does what the settings ask for now that they are written, and reports whether
 // what starts at boot runs. The C init script would also stop: it takes a cluster
 // down when the answer was not to load the driver at boot. Here nothing does.
@@ -418,7 +427,7 @@ func (c *configuration) follow(ctx context.Context, said io.Writer, path string)
 		}
 		return true, nil
 	case now.Enabled && now.BootCluster != "" && now.BootCluster != st.Cluster.Name:
-		fmt.Fprintf(said, "Cluster %s is online and was not changed; to start the other one: o2cb_ctl offline %[1]s && o2cb_ctl online %s\n", st.Cluster.Name, now.BootCluster)
+		fmt.Fprintf(said, "Cluster %s is online and was not changed; %s\n", st.Cluster.Name, c.adviceForOtherCluster(st.Cluster.Name, now.BootCluster))
 	case now.Enabled:
 		fmt.Fprintf(said, "Cluster %s is online and was not changed: \"o2cb_ctl plan\" shows what the settings change, \"o2cb_ctl apply\" changes it\n", st.Cluster.Name)
 		return true, nil

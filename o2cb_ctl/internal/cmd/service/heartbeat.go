@@ -20,6 +20,7 @@ import (
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/child"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cmd/o2hbmonitor"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/daemon"
 )
 
 // keptHeartbeats is the directory with a file for each region that has the service as a
@@ -178,6 +179,7 @@ func (s *service) startMonitor() {
 	if err != nil && !errors.Is(err, heartbeat.ErrMonitorRuns) {
 		fmt.Fprintf(s.Std.Err, "o2cb_ctl: warning: %s was not started: %v\n", o2hbmonitor.Name, err)
 	}
+	daemon.HandOverMonitor(s.ctx)
 }
 
 // stopMonitor ends it, ours or the C program.
