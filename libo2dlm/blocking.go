@@ -26,6 +26,8 @@ type blockingRequest struct {
 	thread   *waitthread.Thread
 	queues   *fairqueue.Queues // nil unless the request takes its turn, see JoinOptions.Fair
 	pathFD   int               // see showWaiter; lockfd.None until then
+	use      claim.Mark        // passes to the grant
+	mark     claim.ThreadMark
 
 	gateWanted bool // another node waited for the gate while the request held it
 }
@@ -33,13 +35,18 @@ type blockingRequest struct {
 // requestBlocking makes the request on a wait thread. If the request runs on its caller's goroutine and the caller
 // is woken first, it returns errDetached, and another goroutine completes the request.
 func (r *resource) requestBlocking(q request) (granted, error) {
+	use, err := q.dir.Claims.Marks.Use(lockfd.OffsetOf(&r.file))
+	if err != nil {
+		return noGrant, err
+	}
 	thread := q.dir.Threads.Get()
 	thread.Wait.Reset()
 	if !r.setKernelWait(&thread.Wait) {
 		q.dir.Threads.Put(thread)
+		use.Drop()
 		return noGrant, lockfd.ErrNoWaiter
 	}
-	b := blockingRequest{request: q, resource: r, thread: thread, queues: r.domain.queuesFor(q), pathFD: lockfd.None}
+	b := blockingRequest{request: q, resource: r, thread: thread, queues: r.domain.queuesFor(q), pathFD: lockfd.None, use: use}
 	result := thread.Start(b.run)
 	if q.caller == nil {
 		<-thread.Done
@@ -65,12 +72,11 @@ func (b *blockingRequest) collect(result *waitthread.Result) (granted, error) {
 	defer b.resource.setKernelWait(nil)
 	fds, err := result.Files()
 	if err != nil {
+		b.use.Drop()
 		return noGrant, err
 	}
-	got := granted{fd: fds[0]}
-	if fds[1] != lockfd.None {
-		got.claim = claim.Adopt(fds[1], lockfd.OffsetOf(&b.resource.file))
-	}
+	got := granted{fds[0], claim.Adopt(fds[1], lockfd.OffsetOf(&b.resource.file))}
+	got.claim.Use = b.use
 	return got, nil
 }
 
@@ -112,21 +118,9 @@ func (r *resource) finishDowngrade(dir *lockdir.Dir) {
 	if !r.setKernelWait(&thread.Wait) {
 		return
 	}
-	fds, err := thread.Fetch(func() (fds [2]int, err error) {
-		fds = [2]int{lockfd.None, lockfd.None}
-		if dir.Claims != nil {
-			// The thread needs its own claim, because it may still be waiting after the process is killed.
-			own, err := dir.Claims.Open()
-			if err != nil {
-				return fds, err
-			}
-			defer dlmfs.Close(own)
-			if err := lockfd.SetRange(own, lockfd.Range(unix.F_RDLCK, lockfd.OffsetOf(&r.file), claim.ClaimByte, 1)); err != nil {
-				return fds, err
-			}
-		}
-		fds[0], err = thread.Wait.Open(dir.FD, &r.file, Shared.mode(), 0)
-		return fds, err
+	fds, err := thread.Fetch(func() ([2]int, error) {
+		fd, err := r.openShared(dir, thread)
+		return [2]int{fd, lockfd.None}, err
 	})
 	if err == nil && !r.grant.setShared(fds[0]) {
 		lockfd.Close(fds[0])
@@ -141,18 +135,46 @@ func (r *resource) finishDowngrade(dir *lockdir.Dir) {
 	}
 }
 
+// openShared is the part of finishDowngrade that runs on the wait thread. The thread needs its own claim
+// and mark, because it may still be waiting after the process is killed.
+func (r *resource) openShared(dir *lockdir.Dir, thread *waitthread.Thread) (int, error) {
+	at := lockfd.OffsetOf(&r.file)
+	own, err := dir.Claims.Open()
+	if err != nil {
+		return lockfd.None, err
+	}
+	defer dlmfs.Close(own)
+	if err := lockfd.SetRange(own, lockfd.Range(unix.F_RDLCK, at, claim.ClaimByte, 1)); err != nil {
+		return lockfd.None, err
+	}
+	mark, err := dir.Claims.Marks.OnThread(thread, at)
+	if err == nil {
+		err = mark.Await(func() {})
+	}
+	if err != nil {
+		return lockfd.None, err
+	}
+	defer mark.Clear()
+	return thread.Wait.Open(dir.FD, &r.file, Shared.mode(), 0)
+}
+
 // run acquires the claim and the lock, and returns the descriptors of lock and claim. It runs on the
 // wait thread, as do the methods below.
 func (b *blockingRequest) run() (fds [2]int, err error) {
 	defer b.hideWaiter()
 	fds = [2]int{lockfd.None, lockfd.None}
 	at := lockfd.OffsetOf(&b.resource.file)
-	if claims := b.dir.Claims; claims != nil {
-		if fds[1], err = b.claim(claims, at); err != nil {
-			return fds, err
-		}
+	if b.mark, err = b.dir.Claims.Marks.OnThread(b.thread, at); err != nil {
+		return fds, err
 	}
-	if fds[0], err = b.lock(fds[1]); err == nil && fds[1] != lockfd.None {
+	if fds[1], err = b.claim(b.dir.Claims, at); err != nil {
+		return fds, err
+	}
+	if err = b.mark.Await(b.showWaiter); err == nil {
+		fds[0], err = b.lock(fds[1])
+		b.mark.Clear()
+	}
+	if err == nil {
 		err = lockfd.SetRange(fds[1], lockfd.Range(unix.F_UNLCK, at, claim.TurnByte, 1))
 	}
 	if err != nil {
@@ -214,7 +236,7 @@ func (b *blockingRequest) hideWaiter() {
 func (b *blockingRequest) lock(claims int) (fd int, err error) {
 	r := b.resource
 	isNew := b.gated && b.dir.IsNew(r.name)
-	if b.queues != nil && b.level == Shared && !isNew && claims != lockfd.None {
+	if b.queues != nil && b.level == Shared && !isNew && !b.dir.Claims.Isolated {
 		// A reader beside readers needs no turn, and must not depend on the node that caches the gate.
 		b.showWaiter()
 		if fd, err := b.thread.Wait.Open(b.dir.FD, &r.file, Shared.mode(), unix.O_NONBLOCK); err == nil {
@@ -255,23 +277,38 @@ func (b *blockingRequest) lock(claims int) (fd int, err error) {
 
 // exclude takes the flock of the open lock, and closes the lock if that fails.
 func (b *blockingRequest) exclude(fd int) (int, error) {
-	how := wait
-	if b.queueing == dontWait {
-		how = grace
-	}
-	// A program that makes no claims may hold the lock on this node.
-	if err := b.resource.exclude(b.dir, &b.resource.file, fd, b.level, how); err != nil {
+	if err := b.flock(fd); err != nil {
 		lockfd.Close(fd)
 		return lockfd.None, err
 	}
 	return fd, nil
 }
 
+// flock waits for the holders on this node that the claim does not exclude.
+func (b *blockingRequest) flock(fd int) error {
+	r := b.resource
+	try := func() (bool, error) {
+		if err := lockfd.Flock(fd, b.level.mode(), unix.LOCK_NB); err != unix.EWOULDBLOCK {
+			return true, err
+		}
+		return false, nil
+	}
+	if done, err := try(); done {
+		return err
+	}
+	if b.queueing == wait && !b.mark.SeesForeignUser() {
+		return r.exclude(b.dir, &r.file, fd, b.level, wait) // programs without marks would overtake a poll
+	}
+	// A blocking flock(2) cannot be cancelled, and would keep the gate and the mark from later requests.
+	defer contention.KeepNotifying(b.dir.FD, &r.file)()
+	return b.thread.Wait.Poll(try)
+}
+
 // open opens a lock and waits for its grant. A cancelled request stays in the kernel until then. If the
 // same request was made again meanwhile, as by a caller that retries after a timeout, it continues.
 func (b *blockingRequest) open(name *lockfd.Name, level Level) (int, error) {
 	for {
-		fd, err := b.thread.Wait.Open(b.dir.FD, name, level.mode(), b.openFlags())
+		fd, err := b.thread.Wait.Open(b.dir.FD, name, level.mode(), 0)
 		if err != lockfd.ErrNoWaiter || !b.resume() {
 			return fd, err
 		}
@@ -283,28 +320,17 @@ func (b *blockingRequest) resume() bool {
 	b.resource.domain.mu.Lock()
 	defer b.resource.domain.mu.Unlock()
 	w := b.resource.first
-	if w == nil || w.level != b.level || w.gated != b.gated || w.queueing != b.queueing || b.openFlags() != 0 {
+	if w == nil || w.level != b.level || w.gated != b.gated || w.queueing != b.queueing {
 		return false
 	}
 	b.thread.Wait.Reset()
 	return true
 }
 
-// openFlags returns O_NONBLOCK for a TryLock without grace, which must leave no request in the kernel.
-func (b *blockingRequest) openFlags() int {
-	if b.queueing == dontWait && !b.ownDeadline && b.resource.domain.tryGrace < 0 && b.dir.Claims == nil {
-		return unix.O_NONBLOCK
-	}
-	return 0
-}
-
 // openError adds the operation to the error of an open, except to those that the request's loop handles itself.
 func openError(op string, err error) error {
-	switch {
-	case err == lockfd.ErrNoWaiter || errors.Is(err, unix.ENOENT):
+	if err == lockfd.ErrNoWaiter || errors.Is(err, unix.ENOENT) {
 		return err
-	case err == unix.ETXTBSY:
-		return errRefused
 	}
 	return fmt.Errorf("%s: %w", op, err)
 }
@@ -336,7 +362,7 @@ func (d *Domain) queuesFor(q request) *fairqueue.Queues {
 const contendedFor = 3 * time.Second
 
 // awaitTurn waits until the request is at the front of the lock's queue, if the lock is contended. claims is the
-// request's descriptor of the claim file. Without one the node cannot remember, and always uses the queue.
+// request's descriptor of the claim file. An isolated process cannot remember, and always uses the queue.
 // Call leave after the last open.
 func (b *blockingRequest) awaitTurn(claims int) (leave func()) {
 	r, d, dir := b.resource, b.resource.domain, b.dir
@@ -347,7 +373,7 @@ func (b *blockingRequest) awaitTurn(claims int) (leave func()) {
 	}
 	at, began := lockfd.OffsetOf(&r.file), time.Now()
 	leaveQueue := fairqueue.Bypassed
-	if claims == lockfd.None || claim.IsContended(claims, at) {
+	if dir.Claims.Isolated || claim.IsContended(claims, at) {
 		leaveQueue = b.queues.Enter(dir, r.name, r.hasWaiter, func() func() {
 			d.mu.Lock()
 			defer d.mu.Unlock()

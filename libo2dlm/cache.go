@@ -99,9 +99,10 @@ func (r *resource) contended(fd int) bool {
 		return true
 	}
 	if claims := r.dir.Claims; claims != nil {
-		return lockfd.RangeLocked(claims.File.FD, lockfd.Range(unix.F_WRLCK, lockfd.OffsetOf(&r.file), claim.TurnByte, 1))
+		at := lockfd.OffsetOf(&r.file)
+		return lockfd.RangeLocked(claims.File.FD, lockfd.Range(unix.F_WRLCK, at, claim.TurnByte, 1)) || claims.Marks.HasForeignRequest(at)
 	}
-	if r.dir.Threads != nil || !r.gated {
+	if !r.gated {
 		return true // a waiter leaves no trace
 	}
 	gate, err := dlmfs.Open(r.dir.FD, &r.gate[0], unix.O_RDWR|unix.O_CLOEXEC|unix.O_NOFOLLOW)

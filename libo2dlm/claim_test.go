@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/o2cb-go/o2cb/libo2dlm"
+	"github.com/o2cb-go/o2cb/libo2dlm/internal/claim"
 )
 
 // joiner joins the domain of the tests for the length of one.
@@ -21,7 +22,24 @@ type joiner func(tb testing.TB, mount string, opts libo2dlm.JoinOptions) *libo2d
 // stands for a process of its own.
 func joinNode(tb testing.TB, mount string, opts libo2dlm.JoinOptions) *libo2dlm.Domain {
 	tb.Helper()
-	d, err := libo2dlm.JoinNode(tb.Context(), domain, mount, filepath.Join(mount, "marks"), opts)
+	return joinWithClaims(tb, mount, filepath.Join(mount, "marks"), opts)
+}
+
+// joinContainer is joinNode for a process that has its own /run.
+func joinContainer(tb testing.TB, mount string, opts libo2dlm.JoinOptions) *libo2dlm.Domain {
+	tb.Helper()
+	return joinWithClaims(tb, mount, tb.TempDir(), opts)
+}
+
+// joinSandbox is joinNode for a process that cannot create a claim file.
+func joinSandbox(tb testing.TB, mount string, opts libo2dlm.JoinOptions) *libo2dlm.Domain {
+	tb.Helper()
+	return joinWithClaims(tb, mount, filepath.Join(os.DevNull, "dlm"), opts)
+}
+
+func joinWithClaims(tb testing.TB, mount, claims string, opts libo2dlm.JoinOptions) *libo2dlm.Domain {
+	tb.Helper()
+	d, err := libo2dlm.JoinNode(tb.Context(), domain, mount, claims, opts)
 	if err != nil {
 		tb.Fatal(err)
 	}
@@ -42,8 +60,8 @@ func TestNodeExcludes(t *testing.T) {
 		t.Fatal(err)
 	}
 	var all sync.WaitGroup
-	for i := range 4 {
-		d := joinNode(t, mount, libo2dlm.JoinOptions{ExclusiveOnly: i%2 == 0})
+	for i, join := range []joiner{joinNode, joinNode, joinContainer, joinSandbox} {
+		d := join(t, mount, libo2dlm.JoinOptions{ExclusiveOnly: i%2 == 0})
 		for range goroutines {
 			all.Go(func() {
 				for range times {
@@ -86,4 +104,22 @@ func giveUp(t *testing.T, join joiner) {
 	release(t, h)
 	eventually(t, "the request has ended", func() bool { return writer.Requests() == 0 })
 	release(t, lock(t, late, "r"))
+}
+
+// A process does not unlink a lock that a process with another claim file uses.
+func TestRemoveBesideOtherClaimFile(t *testing.T) {
+	for _, join := range []joiner{joinContainer, joinSandbox} {
+		mount := newMount(t)
+		holder, other := joinNode(t, mount, libo2dlm.JoinOptions{}), join(t, mount, libo2dlm.JoinOptions{})
+		h := lockAt(t, holder, "r", shared)
+		if err := lockAt(t, other, "r", shared).ReleaseAndDrop(); err != nil {
+			t.Error(err)
+		}
+		eventually(t, "the request has ended", func() bool { return other.Requests() == 0 })
+		if err := other.Remove("r"); !errors.Is(err, libo2dlm.ErrInUse) || !errors.Is(err, claim.ErrClaimed) {
+			t.Errorf("Remove of a held lock returned %v, want a refusal before the kernel is asked", err)
+		}
+		release(t, h)
+		eventually(t, "the free lock is removed", func() bool { return other.Remove("r") == nil })
+	}
 }

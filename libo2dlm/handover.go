@@ -160,6 +160,10 @@ func (d *Domain) adopt(name string, files []*os.File) (*Hold, error) {
 	if err != nil {
 		return nil, err
 	}
+	if got.claim, err = d.dir.Claims.Resume(got.claim, lockfd.OffsetOf(&file)); err != nil {
+		_ = dlmfs.Close(got.fd)
+		return nil, err
+	}
 	for _, f := range files {
 		_ = f.Close() // got has a duplicate
 	}
@@ -188,9 +192,11 @@ func (d *Domain) identify(name string, files []*os.File, at lockfd.Offset) (got 
 			return noGrant, level, err
 		}
 		switch {
-		case file.Dev != lock.Dev || d.dir.Claims.Has(file.Identity): // the claim file is not on dlmfs
+		case d.dir.Claims.Has(file.Identity):
 			got.claim.Drop()
 			got.claim = claim.Adopt(file.FD, at)
+		case file.Dev != lock.Dev: // the claim of a process with another claim file
+			_ = dlmfs.Close(file.FD)
 		case file.Ino != lock.Ino:
 			_ = dlmfs.Close(file.FD)
 			got.release()

@@ -4,6 +4,7 @@ package libo2dlm_test
 
 import (
 	"errors"
+	"maps"
 	"os/exec"
 	"testing"
 
@@ -12,8 +13,14 @@ import (
 	"github.com/o2cb-go/o2cb/libo2dlm"
 )
 
-// joiners are both kinds of directories.
-var joiners = map[string]joiner{"directory": join, "node": joinNode}
+// joiners are the kinds of processes.
+var joiners = map[string]joiner{"directory": join, "node": joinNode, "container": joinContainer, "sandbox": joinSandbox}
+
+func joinersWithout(name string) map[string]joiner {
+	rest := maps.Clone(joiners)
+	delete(rest, name)
+	return rest
+}
 
 // A lock that was passed to a command is free when both have released it.
 func TestPass(t *testing.T) {
@@ -48,7 +55,8 @@ func TestPass(t *testing.T) {
 
 // A lock moves to another process without becoming free.
 func TestDisownAndAdopt(t *testing.T) {
-	for name, join := range joiners {
+	// Adopt knows a foreign claim file by its device, which in joinContainer is that of the locks.
+	for name, join := range joinersWithout("container") {
 		t.Run(name, func(t *testing.T) {
 			mount := newMount(t)
 			d, other := join(t, mount, libo2dlm.JoinOptions{}), join(t, mount, libo2dlm.JoinOptions{})

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/internal/dlmfs"
+	"github.com/o2cb-go/o2cb/libo2dlm/internal/claim"
 	"github.com/o2cb-go/o2cb/libo2dlm/internal/lockdir"
 	"github.com/o2cb-go/o2cb/libo2dlm/internal/lockfd"
 )
@@ -214,18 +215,24 @@ const (
 
 // bytes returns the byte of a lock's hint. It lies far from the lock's claim.
 func (h hint) bytes(kind int16, name *lockfd.Name) unix.Flock_t {
-	return lockfd.Range(kind, lockfd.OffsetOf(name)^1<<61, int64(h-hintCache), 1)
+	return lockfd.Range(kind, lockfd.OffsetOf(name)^1<<61, h.index(), 1)
 }
+
+func (h hint) index() int64 { return int64(h - hintCache) }
 
 // setHint sets or removes the hint of a lock that this process has. The caller holds Domain.mu.
 func (r *resource) setHint(h hint) {
 	if r.hint == h {
 		return
 	}
-	fd := lockfd.None
+	var fd int
 	if r.dir.Claims != nil {
 		fd = r.dir.Claims.File.FD
-	} else if r.dir.Threads == nil {
+		r.hintMark.Drop()
+		if r.hintMark = (claim.Mark{}); h != noHint {
+			r.hintMark = r.dir.Claims.Marks.Hint(lockfd.OffsetOf(&r.file), h.index())
+		}
+	} else {
 		fd = r.grant.descriptor() // closing it removes the hint too
 	}
 	if fd != lockfd.None && r.hint != noHint {
@@ -246,12 +253,13 @@ func (d *Domain) removeHint(r *resource) {
 // hasHint reports whether another process shows one of the hints for a lock.
 func hasHint(dir *lockdir.Dir, name *lockfd.Name, hints ...hint) bool {
 	var fd int
-	switch {
-	case dir.Claims != nil:
+	if dir.Claims != nil {
+		foreign := func(h hint) bool { return dir.Claims.Marks.HasForeignHint(lockfd.OffsetOf(name), h.index()) }
+		if slices.ContainsFunc(hints, foreign) {
+			return true
+		}
 		fd = dir.Claims.File.FD
-	case dir.Threads != nil:
-		return false
-	default:
+	} else {
 		var err error
 		if fd, err = dlmfs.Open(dir.FD, &name[0], unix.O_RDONLY|unix.O_NONBLOCK|unix.O_CLOEXEC|unix.O_NOFOLLOW); err != nil {
 			return false

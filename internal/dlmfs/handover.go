@@ -31,16 +31,15 @@ const handOverLimit = 15 * time.Second
 // No request waits for a holder, so a lock that another node has is skipped. The stack must be
 // o2cb: with pcmk a refused request hangs.
 func HandOver(domain string) error {
-	values := readValues(domain)
-	if err := Leave(domain); err != nil || len(values) == 0 {
+	var values map[string][]byte
+	if err := leaveAfter(domain, func() { values = readValues(domain) }); err != nil || len(values) == 0 {
 		return err
 	}
 	// EEXIST means that a program has joined first, such as a job of cron.
 	if err := Retry(func() error { return unix.Mkdir(domain, 0o755) }); err != nil && err != unix.EEXIST {
 		return nil // the heartbeat has stopped, and the other nodes have recovered the locks as after a crash
 	}
-	restoreValues(domain, values)
-	return Leave(domain)
+	return leaveAfter(domain, func() { restoreValues(domain, values) })
 }
 
 // readValues returns the value blocks of the locks that no other node has exclusively, by name. It asks

@@ -4,8 +4,12 @@ package claim
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
+	"math/rand/v2"
+	"os"
 	"path/filepath"
+	"strconv"
 	"sync/atomic"
 	"time"
 
@@ -34,13 +38,31 @@ func KindOf(mode lockfd.Mode) int16 {
 // do nothing.
 type Claim struct {
 	File *File // carries the byte-range lock
+	Use  Mark  // shows the claim to other groups; it does not move to another process
 	at   lockfd.Offset
 }
 
 // ErrClaimed means that another process has a conflicting claim. It wraps lockfd.ErrBusy.
 var ErrClaimed = fmt.Errorf("%w: another process of this node holds or requests it", lockfd.ErrBusy)
 
-// Take claims a lock exclusively. It fails with ErrClaimed instead of blocking.
+// TakeMarked claims a lock exclusively, and sets its request mark. The caller drops that mark when its request or
+// unlink has ended. It fails with ErrClaimed instead of blocking.
+func (t *Table) TakeMarked(at lockfd.Offset) (c Claim, request Mark, err error) {
+	if c, err = t.Take(at); err != nil {
+		return Claim{}, Mark{}, err
+	}
+	if request, err = t.Marks.TryRequest(at); err == nil {
+		c.Use, err = t.Marks.Use(at)
+	}
+	if err != nil {
+		request.Drop()
+		c.Drop()
+		return Claim{}, Mark{}, err
+	}
+	return c, request, nil
+}
+
+// Take claims a lock exclusively, which excludes only the processes of this group.
 func (t *Table) Take(at lockfd.Offset) (Claim, error) {
 	err := lockfd.SetRange(t.File.FD, lockfd.Range(unix.F_WRLCK, at, ClaimByte, 1))
 	if err == unix.EAGAIN || err == unix.EACCES {
@@ -50,7 +72,7 @@ func (t *Table) Take(at lockfd.Offset) (Claim, error) {
 		return Claim{}, fmt.Errorf("claim the lock: fcntl: %w", err)
 	}
 	t.File.refs.Add(1)
-	return Claim{t.File, at}, nil
+	return Claim{File: t.File, at: at}, nil
 }
 
 // TakePrivate is like Take, but also conflicts with the claims of this process.
@@ -67,21 +89,43 @@ func (t *Table) TakePrivate(at lockfd.Offset) (Claim, error) {
 	return c, nil
 }
 
-// TakeSoon retries Take for about four milliseconds. That outlasts a process that has the
-// claim only for one nonblocking request. It sleeps first, so call it after Take has failed.
-func (t *Table) TakeSoon(at lockfd.Offset) (Claim, error) {
+// TakeSoon retries TakeMarked for about four milliseconds. That outlasts a process that has the
+// claim only for one nonblocking request. It sleeps first, so call it after a failure.
+func (t *Table) TakeSoon(at lockfd.Offset) (Claim, Mark, error) {
 	for delay := lockfd.MinRetry / 8; ; delay *= 2 {
-		time.Sleep(delay)
-		c, err := t.Take(at)
+		time.Sleep(delay + rand.N(delay/4)) // two groups can refuse each other
+		c, request, err := t.TakeMarked(at)
 		if err != ErrClaimed || delay > lockfd.MinRetry {
-			return c, err
+			return c, request, err
 		}
 	}
 }
 
 // Adopt returns the claim that fd, a private open of the claim file, already has at an
 // offset. The claim takes ownership of fd.
-func Adopt(fd int, at lockfd.Offset) Claim { return Claim{newFile(fd, true), at} }
+func Adopt(fd int, at lockfd.Offset) Claim { return Claim{File: newFile(fd, true), at: at} }
+
+// Resume returns the claim of a lock that another process has handed over with the claim c. If that process
+// had another claim file, c is zero. Resume takes ownership of c, and does nothing for a nil Table.
+func (t *Table) Resume(c Claim, at lockfd.Offset) (_ Claim, err error) {
+	if t == nil {
+		return c, nil
+	}
+	if c.File == nil {
+		fd, err := t.Open()
+		if err != nil {
+			return Claim{}, err
+		}
+		c = Adopt(fd, at)
+		// This fails if a writer already waits for the flock. An upgrade or a removal claims the lock anew.
+		_ = c.Convert(lockfd.Shared)
+	}
+	if c.Use, err = t.Marks.Use(at); err != nil {
+		c.Drop()
+		return Claim{}, err
+	}
+	return c, nil
+}
 
 // Convert changes the mode of the claim. Converting to Shared cannot fail. Converting to
 // Exclusive fails with ErrClaimed, and leaves the claim unchanged, while another process has
@@ -99,6 +143,7 @@ func (c Claim) Convert(mode lockfd.Mode) error {
 // Drop releases the claim. A claim in a private file lasts until all copies of its
 // descriptor are closed.
 func (c Claim) Drop() {
+	c.Use.Drop()
 	if c.File == nil {
 		return
 	}
@@ -128,6 +173,7 @@ func (c Claim) Owned(t *Table) (Claim, error) {
 		private.Drop()
 		return c, err
 	}
+	private.Use, c.Use = c.Use, Mark{}
 	c.Drop()
 	return private, nil
 }
@@ -139,29 +185,69 @@ type Table struct {
 	Dir  int    // the file's directory, opened with O_PATH
 	name string // the file's name in Dir
 	File *File  // carries the claims of this process's nonblocking requests
+
+	Marks    *Marks
+	Isolated bool // no other process has this claim file, see openIsolated
 }
 
-// Open opens the claim file of a domain. It creates the file, the directory and the
-// directory's parent if they are missing.
-func Open(directory, domain string) (*Table, error) {
+// Open opens the claim file of a domain, and the marks in the domain's directory domainDir.
+func Open(directory, domain string, domainDir int) (*Table, error) {
+	t, err := openFile(directory, domain)
+	if err != nil && !errors.Is(err, unix.EMFILE) && !errors.Is(err, unix.ENFILE) {
+		t, err = openIsolated()
+	}
+	if err != nil {
+		return nil, err
+	}
+	if t.Marks, err = openMarks(domainDir, t.File.FD); err != nil {
+		t.closeFile()
+		return nil, err
+	}
+	return t, nil
+}
+
+// openIsolated returns the table of a process that cannot open the claim file, and so is a group of its own.
+// Its file is a pipe, which takes byte-range locks and needs no writable file system.
+func openIsolated() (*Table, error) {
+	const descriptors = "/proc/self/fd"
+	r, w, err := os.Pipe()
+	if err != nil {
+		return nil, err
+	}
+	defer r.Close()
+	defer w.Close()
+	t := &Table{name: strconv.Itoa(int(r.Fd())), Isolated: true}
+	if err := t.openIn(descriptors); err != nil {
+		return nil, err
+	}
+	t.name = strconv.Itoa(t.File.FD)
+	return t, nil
+}
+
+// openFile opens the claim file. It creates the file, the directory and the directory's parent if they are missing.
+func openFile(directory, domain string) (*Table, error) {
 	for _, dir := range []string{filepath.Dir(directory), directory} {
 		// If mkdir fails, the open below reports the missing directory.
 		if made, err := smallfile.MakeDirectory(dir); made && err != nil {
 			return nil, err
 		}
 	}
-	dir, err := lockfd.OpenPath(unix.AT_FDCWD, directory, 0)
-	if err != nil {
-		return nil, fmt.Errorf("open %s: %w", directory, err)
+	t := &Table{name: domain}
+	return t, t.openIn(directory)
+}
+
+// openIn sets t.Dir and t.File.
+func (t *Table) openIn(directory string) (err error) {
+	if t.Dir, err = lockfd.OpenPath(unix.AT_FDCWD, directory, 0); err != nil {
+		return fmt.Errorf("open %s: %w", directory, err)
 	}
-	t := &Table{Dir: dir, name: domain}
 	fd, err := t.Open()
 	if err != nil {
-		unix.Close(dir)
-		return nil, err
+		unix.Close(t.Dir)
+		return err
 	}
 	t.File = newFile(fd, false)
-	return t, nil
+	return nil
 }
 
 // Open opens the claim file again. Claims taken through the new descriptor conflict with
@@ -183,19 +269,18 @@ func (t *Table) Open() (int, error) {
 
 // createShared opens the claim file, and creates it for the directory's group if it is missing.
 func (t *Table) createShared() (int, error) {
-	fd, err := t.open(unix.O_CREAT | unix.O_EXCL)
-	if err == unix.EEXIST {
-		return t.open(0)
+	if err := dlmfs.CreateShared(t.Dir, t.name); err != nil && err != unix.EEXIST {
+		return lockfd.None, err
 	}
-	if err == nil {
-		_ = unix.Fchmod(fd, dlmfs.SharedFileMode) // the file works for this user in any case
-	}
-	return fd, err
+	return t.open(0)
 }
 
 func (t *Table) open(flags int) (fd int, err error) {
+	if !t.Isolated {
+		flags |= unix.O_NOFOLLOW
+	}
 	err = dlmfs.Retry(func() error {
-		fd, err = unix.Openat(t.Dir, t.name, flags|unix.O_RDWR|unix.O_CLOEXEC|unix.O_NOFOLLOW, 0o600)
+		fd, err = unix.Openat(t.Dir, t.name, flags|unix.O_RDWR|unix.O_CLOEXEC, 0o600)
 		return err
 	})
 	return fd, err
@@ -213,9 +298,14 @@ func (t *Table) Has(id lockfd.Identity) bool {
 // Close closes the table, which may be nil. Existing claims stay valid until they are dropped.
 func (t *Table) Close() {
 	if t != nil {
-		unix.Close(t.Dir)
-		t.File.unref()
+		t.Marks.close()
+		t.closeFile()
 	}
+}
+
+func (t *Table) closeFile() {
+	unix.Close(t.Dir)
+	t.File.unref()
 }
 
 // File is one open file description of the claim file.

@@ -24,9 +24,9 @@ func must(t *testing.T, err error) {
 func openTwice(t *testing.T) (first, second *Table) {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "o2cb", "dlm")
-	first, err := Open(dir, "domain")
+	first, err := Open(dir, "domain", domainDir(t))
 	must(t, err)
-	second, err = Open(dir, "domain")
+	second, err = Open(dir, "domain", domainDir(t))
 	must(t, err)
 	t.Cleanup(second.Close)
 	return first, second
@@ -52,7 +52,7 @@ func TestClaimOutlivesTable(t *testing.T) {
 	if !claimed(t, other, at) || claimed(t, other, at+2) {
 		t.Error("the claim must cover its own lock and no other")
 	}
-	if _, err := other.TakeSoon(at); err != ErrClaimed {
+	if _, _, err := other.TakeSoon(at); err != ErrClaimed {
 		t.Errorf("TakeSoon returned %v, want ErrClaimed", err)
 	}
 	c.Drop()

@@ -11,7 +11,7 @@ import (
 
 // Another process sees the hint, for that lock only and until its time is over.
 func TestContended(t *testing.T) {
-	table, err := Open(t.TempDir(), "domain")
+	table, err := Open(t.TempDir(), "domain", domainDir(t))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -32,7 +32,7 @@ type Dir struct {
 	FD        int
 	Threads   *waitthread.Pool // runs blocking requests; nil in a plain directory, where every wait is interruptible
 	Shared    bool             // world-writable like /tmp, so lock files of other users are refused
-	Claims    *claim.Table     // nil in a plain directory, or if the claim file cannot be opened
+	Claims    *claim.Table     // nil in a plain directory
 	MustQueue bool             // a refused nonblocking request would hang, as with the stack pcmk
 	Refs      int              // guarded by Domain.mu; see Unref
 }
@@ -50,12 +50,10 @@ func New(fd int, plain bool, claimDir, domain string) (*Dir, error) {
 		}
 		return dir, nil
 	}
-	needed := []int{fd}
-	// Without claims every request runs on a wait thread, which is slower but as safe.
-	if claims, err := claim.Open(claimDir, domain); err == nil {
-		dir.Claims, needed = claims, append(needed, claims.Dir)
+	if dir.Claims, err = claim.Open(claimDir, domain, fd); err == nil {
+		dir.Threads, err = waitthread.NewPool(fd, dir.Claims.Dir)
 	}
-	if dir.Threads, err = waitthread.NewPool(needed...); err != nil {
+	if err != nil {
 		unix.Close(fd)
 		dir.Claims.Close()
 		return nil, err
@@ -113,8 +111,8 @@ func Open(mount, domain string, singleNode bool) (int, error) {
 		switch err {
 		case nil:
 			if !singleNode && dlmfs.IsShared(root) {
-				// The umask has removed the group's write permission. Only the owner and root can
-				// restore it. They try at each join, because a process can be killed during its mkdir.
+				// An earlier version, or a sandbox that keeps the umask in force, may have left out the
+				// group's write permission. Only the owner and root can restore it. Take reports a failure.
 				_ = unix.Fchmodat(root, domain, dlmfs.SharedDirMode, 0)
 			}
 			return fd, nil
@@ -127,22 +125,20 @@ func Open(mount, domain string, singleNode bool) (int, error) {
 			}
 			return -1, fmt.Errorf("open: %w", err)
 		}
-		err = dlmfs.Retry(func() error { return unix.Mkdirat(root, domain, domainMode(singleNode)) })
-		if err != nil && err != unix.EEXIST {
+		if err := makeDomain(root, domain, singleNode); err != nil && err != unix.EEXIST {
 			return -1, mkdirError(err, singleNode)
 		}
 	}
 	return -1, fmt.Errorf("another process removed the domain %d times while this one joined it: %w", maxJoinAttempts, unix.ENOENT)
 }
 
-// domainMode returns the permissions of a new domain directory. On dlmfs they match the C
-// library's, so that all users can list the locks. A plain directory is private, because a
-// user that can write to it can remove a lock while it is held.
-func domainMode(singleNode bool) uint32 {
+// makeDomain creates a domain's directory. A plain directory is private, because a user that can
+// write to it can remove a lock while it is held.
+func makeDomain(root int, domain string, singleNode bool) error {
 	if singleNode {
-		return 0o700
+		return dlmfs.Retry(func() error { return unix.Mkdirat(root, domain, 0o700) })
 	}
-	return 0o755
+	return dlmfs.MakeDomain(root, domain)
 }
 
 // openRoot opens the mount point and checks it with checkRoot.
@@ -194,6 +190,8 @@ func mkdirError(err error, singleNode bool) error {
 			"o2cb_ctl heartbeat start DEVICE", err, lockfd.ErrOffline)
 	case err == unix.EACCES || err == unix.EPERM:
 		return fmt.Errorf("mkdir: %w: joining a domain needs write permission in the mount point; %s", err, groupAdvice)
+	case err == unix.EROFS:
+		return fmt.Errorf("mkdir: %w; add the mount point of dlmfs to ReadWritePaths= of the unit, or mount it writable in the container", err)
 	case err == unix.ENOTCONN:
 		return fmt.Errorf("mkdir: %w: a node that is alive cannot be reached over the cluster's network "+
 			"or, with the stack pcmk, dlm_controld does not run", err)
@@ -273,12 +271,13 @@ func checkUnused(dir *Dir, name string, level lockfd.Mode) error {
 // leaseAndClose closes fd. It returns EAGAIN if the file has another open on this node, which it
 // detects by taking a write lease (F_SETLEASE in fcntl(2)). Since Linux 7.0 a file system must opt
 // in to leases, and dlmfs does not. There the check is skipped, and a refused unlink is harmless.
+// It is also skipped for the file of another user, because only the owner may take a lease.
 func leaseAndClose(fd int) error {
 	syscall.ForkLock.RLock() // keep a forked child from inheriting fd
 	defer syscall.ForkLock.RUnlock()
 	defer dlmfs.Close(fd)
 	_, err := unix.FcntlInt(uintptr(fd), unix.F_SETLEASE, unix.F_WRLCK)
-	if err == unix.EINVAL {
+	if err == unix.EINVAL || err == unix.EACCES {
 		return nil
 	}
 	return err

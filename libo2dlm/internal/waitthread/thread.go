@@ -26,6 +26,7 @@
 package waitthread
 
 import (
+	"math/rand/v2"
 	"sync"
 	"time"
 
@@ -45,11 +46,12 @@ type Thread struct {
 	calls    chan func()
 	socket   *fdSocket
 	unshared bool // the thread has a private table; set before its first call
+	own      int  // see OwnFile
 }
 
 // newThread starts a thread. The caller must stop it.
 func newThread(s *fdSocket) *Thread {
-	t := &Thread{calls: make(chan func()), Done: make(chan struct{}, 1), socket: s}
+	t := &Thread{calls: make(chan func()), Done: make(chan struct{}, 1), socket: s, own: lockfd.None}
 	thread.Go(t.run)
 	return t
 }
@@ -62,6 +64,9 @@ func (t *Thread) run() {
 		call()
 		t.Done <- struct{}{}
 	}
+	if t.own != lockfd.None {
+		_ = dlmfs.Close(t.own)
+	}
 	if t.unshared {
 		// The Go runtime's descriptors stay open: it may poll once more on this thread.
 		for _, fd := range t.socket.needed {
@@ -69,6 +74,19 @@ func (t *Thread) run() {
 		}
 	}
 	close(t.Done)
+}
+
+// OwnFile returns the one descriptor that the thread keeps between calls. It calls open if there is
+// none yet. Call it on the thread.
+func (t *Thread) OwnFile(open func() (int, error)) (int, error) {
+	if t.own == lockfd.None {
+		fd, err := open()
+		if err != nil {
+			return lockfd.None, err
+		}
+		t.own = fd
+	}
+	return t.own, nil
 }
 
 // stop ends the thread, and returns when it has closed the descriptors given to NewPool.
@@ -306,6 +324,18 @@ func (w *Wait) Open(dir int, name *lockfd.Name, mode lockfd.Mode, flags int) (in
 		}
 		time.Sleep(delay) // the lock is being unlinked
 	}
+}
+
+// Poll calls try at growing intervals until it succeeds or fails, or the request is cancelled. The intervals
+// vary, so that two requests do not keep refusing each other.
+func (w *Wait) Poll(try func() (done bool, err error)) error {
+	for delay := lockfd.MinRetry / 8; !w.isCancelled(); delay = min(2*delay, lockfd.MaxRetry) {
+		if done, err := try(); done || err != nil {
+			return err
+		}
+		time.Sleep(delay/2 + rand.N(delay/2))
+	}
+	return lockfd.ErrNoWaiter
 }
 
 // Lock acquires a byte-range lock in the claim file fd. If it has to block, it first calls onBlock,

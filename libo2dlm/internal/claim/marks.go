@@ -1,0 +1,220 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package claim
+
+import (
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/o2cb-go/o2cb/internal/dlmfs"
+	"github.com/o2cb-go/o2cb/libo2dlm/internal/lockfd"
+)
+
+const (
+	// A process sets its blanket mark if it needs busyMarks marks within blanketTick. It checks
+	// at this interval that it is still that busy, and that no other group has joined.
+	busyMarks   = 8
+	blanketTick = 50 * time.Millisecond
+
+	// admissionTimeout is how long Open waits for the blanket marks of other groups to end.
+	admissionTimeout = 2 * time.Second
+
+	blanketField = domainSlot + dlmfs.RequestField
+)
+
+var errNotAdmitted = fmt.Errorf("%w, or is stopped and has another %s; continue that process, or share this directory with it",
+	ErrClaimed, dlmfs.ClaimDir)
+
+// Marks are the marks of one process in a domain's directory, except those of its wait threads.
+type Marks struct {
+	marker
+	dir      int         // the directory, under the number that the wait threads know
+	admitted atomic.Bool // see isAdmitted
+
+	// mu guards the fields below. While blanket is false, each mark in needed is set.
+	mu      sync.Mutex
+	needed  map[int64]need // by field
+	blanket bool
+	closed  bool
+	recent  int       // calls of add since the last check
+	checked time.Time // the last check without a blanket mark
+}
+
+// need is the state of one mark.
+type need struct {
+	refs int
+	set  bool
+}
+
+func openMarks(dir int, claimFile int) (*Marks, error) {
+	id, err := lockfd.Identify(claimFile)
+	if err != nil {
+		return nil, fmt.Errorf("fstat the domain's claim file: %w", err)
+	}
+	m := &Marks{dir: dir, needed: map[int64]need{}}
+	if m.marker, err = openMarker(dir, groupOf(id)); err != nil {
+		return nil, err
+	}
+	// Each request checks this too. The wait keeps the first TryLock of a free lock from failing.
+	for began := time.Now(); !m.isAdmitted() && time.Since(began) < admissionTimeout; {
+		time.Sleep(lockfd.MaxRetry)
+	}
+	return m, nil
+}
+
+func (m *Marks) close() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.closed, m.blanket = true, false
+	clear(m.needed)
+	_ = dlmfs.Close(m.fd)
+}
+
+// isAdmitted reports whether all other groups mark each of their requests. Once that is true it
+// stays true, because they see that this process has joined.
+func (m *Marks) isAdmitted() bool {
+	if !m.admitted.Load() && !m.seesForeign(blanketField) {
+		m.admitted.Store(true)
+	}
+	return m.admitted.Load()
+}
+
+// hasForeignMember reports whether a process with another claim file has joined the domain.
+func (m *Marks) hasForeignMember() bool { return m.seesForeign(domainSlot + dlmfs.UseField) }
+
+// HasForeignRequest reports whether a process with another claim file requests the lock.
+func (m *Marks) HasForeignRequest(at lockfd.Offset) bool {
+	return !m.hasBlanket() && m.seesForeign(slotOf(at)+dlmfs.RequestField)
+}
+
+func (m *Marks) hasBlanket() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.blanket
+}
+
+// Mark is a reference to one of a process's marks. The zero Mark marks nothing.
+type Mark struct {
+	marks *Marks
+	field int64
+}
+
+// Use marks a lock as held or wanted.
+func (m *Marks) Use(at lockfd.Offset) (Mark, error) {
+	mark, _, err := m.add(slotOf(at) + dlmfs.UseField)
+	return mark, err
+}
+
+// Hint sets one of the two marks that say that a lock may be only cached. kind is 0 or 1.
+func (m *Marks) Hint(at lockfd.Offset, kind int64) Mark {
+	mark, _, _ := m.add(hintField(at, kind)) // without it a try has only its grace
+	return mark
+}
+
+// HasForeignHint reports whether a process with another claim file has called Hint.
+func (m *Marks) HasForeignHint(at lockfd.Offset, kind int64) bool {
+	return !m.hasBlanket() && m.seesForeign(hintField(at, kind))
+}
+
+func hintField(at lockfd.Offset, kind int64) int64 {
+	return slotOf(at) + dlmfs.HintFields + kind*dlmfs.FieldSize
+}
+
+// TryRequest sets the request mark of a lock. It fails with ErrClaimed if another group holds or requests the lock.
+func (m *Marks) TryRequest(at lockfd.Offset) (Mark, error) {
+	if !m.isAdmitted() {
+		return Mark{}, errNotAdmitted
+	}
+	mark, alone, err := m.add(slotOf(at) + dlmfs.RequestField)
+	if err == nil && !alone && m.seesForeignUser(slotOf(at)) {
+		mark.Drop()
+		return Mark{}, ErrClaimed
+	}
+	return mark, err
+}
+
+// add sets a mark, unless the blanket mark covers it.
+func (m *Marks) add(field int64) (mark Mark, covered bool, err error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.recent++; !m.blanket && m.recent >= busyMarks {
+		m.tryBlanket()
+	}
+	n := m.needed[field]
+	if !n.set && !m.blanket {
+		if err := m.set(field); err != nil {
+			return Mark{}, false, err
+		}
+		n.set = true
+	}
+	n.refs++
+	m.needed[field] = n
+	return Mark{m, field}, m.blanket, nil
+}
+
+// Drop drops the reference. The last one clears the mark.
+func (mark Mark) Drop() {
+	m := mark.marks
+	if m == nil {
+		return
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	n := m.needed[mark.field]
+	if n.refs--; n.refs > 0 {
+		m.needed[mark.field] = n
+		return
+	}
+	delete(m.needed, mark.field)
+	if n.set {
+		m.clear(mark.field)
+	}
+}
+
+// tryBlanket sets the blanket mark if the process is busy and its group is alone. The caller holds mu.
+func (m *Marks) tryBlanket() {
+	previous := m.checked
+	m.recent, m.checked = 0, time.Now()
+	if m.checked.Sub(previous) > blanketTick || m.hasForeignMember() || m.set(blanketField) != nil {
+		return
+	}
+	if m.hasForeignMember() { // it has just joined, and may have missed the mark
+		m.clear(blanketField)
+		return
+	}
+	m.blanket = true
+	time.AfterFunc(blanketTick, m.checkBlanket)
+}
+
+// checkBlanket keeps the blanket mark for another tick, or replaces it by the marks that it covers.
+func (m *Marks) checkBlanket() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.closed {
+		return
+	}
+	useful := m.recent >= busyMarks && !m.hasForeignMember()
+	m.recent = 0
+	if useful || m.setNeeded() != nil {
+		time.AfterFunc(blanketTick, m.checkBlanket)
+		return
+	}
+	m.blanket = false
+	m.clear(blanketField)
+}
+
+// setNeeded sets the marks that the blanket mark has covered. The caller holds mu.
+func (m *Marks) setNeeded() error {
+	for field, n := range m.needed {
+		if n.set {
+			continue
+		}
+		if err := m.set(field); err != nil {
+			return err
+		}
+		m.needed[field] = need{refs: n.refs, set: true}
+	}
+	return nil
+}
