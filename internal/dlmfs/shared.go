@@ -67,7 +67,9 @@ func takeShared(dir int, name *byte, flags int) (fd int, created bool, err error
 			} else if err != unix.EEXIST {
 				return -1, err
 			}
-			if fd, err := Open(dir, name, flags); err != unix.ENOENT { // ENOENT: removed in between
+			fd, err := Open(dir, name, flags)
+			// A wait thread's request is cancelled by emptying its name, which also gives ENOENT.
+			if removed := err == unix.ENOENT && *name != 0; !removed {
 				return fd, err
 			}
 		}
