@@ -1,0 +1,153 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package model
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/o2cb-go/o2cb/internal/seeds"
+)
+
+const maxNodes, maxProcesses = 3, 4
+
+type state struct {
+	nodes     [maxNodes]node
+	processes [maxProcesses]process
+	queue     [maxNodes]uint8 // the nodes that wait at the master, counted from 1
+	dirty     bool            // the master has yet to look at its queue
+	calls     uint8           // counted only if the setup limits them
+}
+
+// setup is a cluster, and the rules that its programs break.
+type setup struct {
+	programs []program
+	omits    func(process) bool // selects calls that no program makes
+	maxCalls uint8              // of all programs together; 0 means any number
+
+	noGate, newNameSkipsGate, removalSkipsClaim, dropBesideUpgrade bool
+}
+
+type world struct {
+	*setup
+	state
+}
+
+const (
+	hang  = "a call has not ended, and only new calls can happen"
+	stall = "an unlink keeps the directory locked until another node releases the lock"
+)
+
+// next is a system.
+func (c *setup) next(s state, visit func(state, event)) (fault string) {
+	w, moves := world{c, s}, false
+	took := func(actor string, number int, action string) {
+		if action != "" {
+			visit(w.state, event{actor, number, action})
+			w.state, moves = s, true
+		}
+	}
+	if w.dirty {
+		w.shuffle()
+		took("master", 0, "serves its queue")
+	}
+	for at := range w.nodes {
+		took("node", at, w.deliver(at))
+		took("node", at, w.work(at))
+	}
+	for i := range c.programs {
+		took("process", i, w.advance(i))
+		took("process", i, w.release(i))
+	}
+	if !moves && slices.ContainsFunc(s.processes[:], func(p process) bool { return p.step != idle }) {
+		return hang
+	}
+	for i, program := range c.programs {
+		switch s.processes[i].step {
+		case sleepsInUnlink:
+			if s.nodes[program.node].wanted != none {
+				return stall
+			}
+		case idle:
+			for _, call := range starts {
+				if w.begin(i, call.process) {
+					took("process", i, call.name)
+				}
+			}
+		}
+	}
+	return ""
+}
+
+// The programs of node 0, and those of the other nodes.
+var (
+	plain        = program{}
+	container    = program{run: 1}
+	sandbox      = program{isolated: true}
+	oldPlain     = program{released: true}
+	oldContainer = program{run: 1, released: true}
+	oldSandbox   = program{isolated: true, released: true}
+
+	second = program{node: 1, released: true}
+	third  = program{node: 2, released: true}
+)
+
+func nonblockingCalls(p process) bool { return p.nonblocking || p.call == upgrade }
+func tries(p process) bool            { return p.nonblocking && p.call != remove }
+func conversions(p process) bool      { return p.held != none }
+func removals(p process) bool         { return p.call == remove }
+
+type testCase struct {
+	name string
+	setup
+	want string
+}
+
+func run(t *testing.T, cases []testCase) {
+	for _, c := range cases {
+		t.Run(c.name, func(t *testing.T) { expect(t, search(c.next), c.want) })
+	}
+}
+
+func expect(t *testing.T, got result, want string) {
+	t.Helper()
+	t.Logf("%d states", got.states)
+	if got.fault != want {
+		t.Errorf("found %q, want %q\n%s", got.fault, want, got.trace)
+	}
+}
+
+func TestRulesHold(t *testing.T) {
+	many := uint8(seeds.Count(4, 0)) // 0 is any number
+	few := uint8(seeds.Count(3, 4))
+	run(t, []testCase{
+		{"two nodes", setup{programs: []program{plain, second}}, ""},
+		{"beside a released program", setup{programs: []program{plain, oldPlain, second}, maxCalls: many}, ""},
+		{"a container", setup{programs: []program{plain, container, second}, maxCalls: many}, ""},
+		{"Lock beside a released sandbox", setup{programs: []program{sandbox, oldSandbox, second}, omits: nonblockingCalls, maxCalls: many}, ""},
+		{"three nodes", setup{programs: []program{plain, second, third}, maxCalls: few}, ""},
+		{"a group and a sandbox", setup{programs: []program{plain, plain, sandbox, second}, maxCalls: few}, ""},
+		{"containers on two nodes", setup{programs: []program{plain, container, {node: 1}, {node: 1, run: 1}}, maxCalls: few}, ""},
+	})
+}
+
+// Each of these faults was seen on real kernels.
+func TestRulesAreNeeded(t *testing.T) {
+	two, three := []program{plain, second}, []program{plain, plain, second}
+	run(t, []testCase{
+		{"no gate", setup{programs: two, noGate: true}, hang},
+		{"a new name skips the gate", setup{programs: two, newNameSkipsGate: true}, hang},
+		{"a removal skips the claim", setup{programs: three, removalSkipsClaim: true, omits: conversions}, hang},
+		{"a drop beside an upgrade", setup{programs: three, dropBesideUpgrade: true}, stall},
+		{"containers without marks", setup{programs: []program{oldPlain, oldContainer, second}, omits: removals}, hang},
+		{"sandboxes without marks", setup{programs: []program{oldSandbox, oldSandbox, second}, omits: tries}, stall},
+	})
+}
+
+// The guide names this limit: marks do not protect from a released program with another claim file.
+func TestReleasedNeedsClaimFile(t *testing.T) {
+	run(t, []testCase{
+		{"in the container", setup{programs: []program{plain, oldContainer, second}, omits: removals}, hang},
+		{"on the host", setup{programs: []program{oldPlain, container, second}, omits: removals}, hang},
+	})
+}
