@@ -18,6 +18,10 @@ import (
 
 // eachJoiner runs a test in a plain directory, and as on a node.
 func eachJoiner(t *testing.T, test func(t *testing.T, join joiner, mount string)) {
+	eachOf(t, joiners, test)
+}
+
+func eachOf(t *testing.T, joiners map[string]joiner, test func(t *testing.T, join joiner, mount string)) {
 	for name, join := range joiners {
 		t.Run(name, func(t *testing.T) { test(t, join, newMount(t)) })
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/o2cb-go/o2cb/internal/dlmfs"
 	"github.com/o2cb-go/o2cb/libo2dlm/internal/claim"
 	"github.com/o2cb-go/o2cb/libo2dlm/internal/contention"
+	"github.com/o2cb-go/o2cb/libo2dlm/internal/lockdir"
 	"github.com/o2cb-go/o2cb/libo2dlm/internal/lockfd"
 )
 
@@ -93,7 +94,7 @@ func (r *resource) disown() ([]int, error) {
 	case r.serving:
 		err = errRequestPending
 	default:
-		err = r.grant.prepareDetach(r.dir.Claims)
+		err = r.prepareDisown()
 	}
 	if err != nil {
 		d.mu.Unlock()
@@ -108,6 +109,21 @@ func (r *resource) disown() ([]int, error) {
 	files, err := r.grant.detach(claims)
 	r.afterRelease()
 	return files, err
+}
+
+// prepareDisown takes the steps of disown that can fail. The caller holds Domain.mu.
+func (r *resource) prepareDisown() error {
+	// Adopt takes the level from the descriptors. In a plain directory a downgrade keeps the writable one.
+	if r.dir.Threads == nil && r.grant.isDowngraded() {
+		fd, err := r.open(r.dir, &r.file, Shared, dontWait)
+		if err != nil {
+			return err
+		}
+		if !r.grant.setShared(fd) {
+			lockfd.Close(fd)
+		}
+	}
+	return r.grant.prepareDetach(r.dir.Claims)
 }
 
 // prepareDetach moves the claim to a private file, which is the only step of detach that can
@@ -156,12 +172,13 @@ func (d *Domain) adopt(name string, files []*os.File) (*Hold, error) {
 	case d.resources[name] != nil:
 		return nil, fmt.Errorf("%w: this process holds the lock or waits for it", ErrInUse)
 	}
-	got, level, err := d.identify(name, files, lockfd.OffsetOf(&file))
-	if err != nil {
-		return nil, err
+	got := adopted{shared: lockfd.None, exclusive: lockfd.None}
+	err := got.identify(d.dir, name, files, lockfd.OffsetOf(&file))
+	if err == nil {
+		got.claim, err = d.dir.Claims.Resume(got.claim, lockfd.OffsetOf(&file))
 	}
-	if got.claim, err = d.dir.Claims.Resume(got.claim, lockfd.OffsetOf(&file)); err != nil {
-		_ = dlmfs.Close(got.fd)
+	if err != nil {
+		got.close()
 		return nil, err
 	}
 	for _, f := range files {
@@ -170,53 +187,61 @@ func (d *Domain) adopt(name string, files []*os.File) (*Hold, error) {
 	r := d.resourcePool.Get().(*resource)
 	r.reset(name)
 	d.resources[name] = r
-	r.grant.take(got, level, !d.gated)
+	level := r.grant.adopt(got, !d.gated)
 	r.signal.Reset()
 	r.setHeld(d.dir, level, d.gated)
 	r.holders = 1
 	return r.newHold(), nil
 }
 
-// identify finds the lock and its claim among files. It returns duplicates of their descriptors,
-// and the level at which the lock is held. The caller holds d.mu.
-func (d *Domain) identify(name string, files []*os.File, at lockfd.Offset) (got granted, level Level, err error) {
-	got, level = noGrant, Shared
+// adopted has duplicates of the descriptors that were given to Adopt. An upgraded hold has one of each level.
+type adopted struct {
+	shared, exclusive int
+	claim             claim.Claim
+}
+
+// identify finds the lock and its claim among files.
+func (a *adopted) identify(dir *lockdir.Dir, name string, files []*os.File, at lockfd.Offset) error {
 	var lock unix.Stat_t
-	if err := dlmfs.Retry(func() error { return unix.Fstatat(d.dir.FD, name, &lock, unix.AT_SYMLINK_NOFOLLOW) }); err != nil {
-		return got, level, fmt.Errorf("stat: %w", err)
+	if err := dlmfs.Retry(func() error { return unix.Fstatat(dir.FD, name, &lock, unix.AT_SYMLINK_NOFOLLOW) }); err != nil {
+		return fmt.Errorf("stat: %w", err)
 	}
 	for _, f := range files {
 		file, err := duplicate(f)
 		if err != nil {
-			got.release()
-			return noGrant, level, err
+			return err
 		}
 		switch {
-		case d.dir.Claims.Has(file.Identity):
-			got.claim.Drop()
-			got.claim = claim.Adopt(file.FD, at)
+		case dir.Claims.Has(file.Identity):
+			a.claim.Drop()
+			a.claim = claim.Adopt(file.FD, at)
 		case file.Dev != lock.Dev: // the claim of a process with another claim file
 			_ = dlmfs.Close(file.FD)
 		case file.Ino != lock.Ino:
 			_ = dlmfs.Close(file.FD)
-			got.release()
-			return noGrant, level, fmt.Errorf("%s is a file of another lock", f.Name())
-		case got.fd == lockfd.None || file.writable:
-			if got.fd != lockfd.None {
-				_ = dlmfs.Close(got.fd)
-			}
-			if got.fd = file.FD; file.writable {
-				level = Exclusive
-			}
+			return fmt.Errorf("%s is a file of another lock", f.Name())
+		case file.writable && a.exclusive == lockfd.None:
+			a.exclusive = file.FD
+		case !file.writable && a.shared == lockfd.None:
+			a.shared = file.FD
 		default:
 			_ = dlmfs.Close(file.FD)
 		}
 	}
-	if got.fd == lockfd.None {
-		got.claim.Drop()
-		return noGrant, level, errors.New("none of the files is one of this domain's locks")
+	if a.shared == lockfd.None && a.exclusive == lockfd.None {
+		return errors.New("none of the files is one of this domain's locks")
 	}
-	return got, level, nil
+	return nil
+}
+
+// close does not use lockfd.Close, which could unlock the flock of the caller's files.
+func (a *adopted) close() {
+	for _, fd := range []int{a.shared, a.exclusive} {
+		if fd != lockfd.None {
+			_ = dlmfs.Close(fd)
+		}
+	}
+	a.claim.Drop()
 }
 
 // dupFile is a duplicate of a descriptor.

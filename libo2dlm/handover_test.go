@@ -153,3 +153,37 @@ func TestDisownWithFullTable(t *testing.T) {
 	release(t, h)
 	release(t, lock(t, other, "r"))
 }
+
+// An adopted hold has the level and the exclusion that a conversion has given it.
+func TestAdoptConverted(t *testing.T) {
+	eachJoiner(t, func(t *testing.T, join joiner, mount string) {
+		d, other := join(t, mount, libo2dlm.JoinOptions{}), join(t, mount, libo2dlm.JoinOptions{})
+		handOver := func(level libo2dlm.Level, convert func(*libo2dlm.Hold) error) *libo2dlm.Hold {
+			h := lockAt(t, d, "r", level)
+			eventually(t, "the hold is converted", func() bool { return convert(h) == nil && d.Requests() == 0 })
+			files, err := h.Disown()
+			if err == nil {
+				h, err = d.Adopt("r", files)
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+			return h
+		}
+		downgraded := handOver(exc, (*libo2dlm.Hold).Downgrade)
+		release(t, lockAt(t, other, "r", shared))
+		if downgraded.SetValue(nil) == nil {
+			t.Error("a downgraded hold can write after Adopt")
+		}
+		release(t, downgraded)
+
+		upgraded := handOver(shared, (*libo2dlm.Hold).TryUpgrade)
+		if err := tryOnce(other, shared); !errors.Is(err, libo2dlm.ErrBusy) {
+			t.Errorf("a try beside an upgraded hold returned %v after Adopt", err)
+		}
+		if err := upgraded.SetValue(nil); err != nil {
+			t.Error(err)
+		}
+		release(t, upgraded)
+	})
+}
