@@ -85,6 +85,7 @@ func TestContention(t *testing.T) {
 		{"mixed", testMixed},
 		{"remove beside holders", testRemoveBesideHolders},
 		{"remove beside tries", testRemoveBesideTries},
+		{"drop after a refused upgrade", testDropAfterRefusedUpgrade},
 		{"rm under a waiter", testRmUnderWaiter},
 	})
 }

@@ -118,3 +118,17 @@ func testRmUnderWaiter(t *testing.T, c *lab.Cluster) {
 	killed(t, holder, waiter)
 	good(t, rm)
 }
+
+// A refused upgrade stays in the kernel. An unlink would wait for it, and keep the domain's directory locked meanwhile.
+func testDropAfterRefusedUpgrade(t *testing.T, c *lab.Cluster) {
+	const r = "upgrade-drop"
+	reader := c.Node(1).StartSelf("act", r, "rlock", "pause", "release")
+	reader.WaitLine("pause")
+	dropper := c.Node(0).StartSelf("act", r, "rlock", "upgrade-busy", "drop", "pause")
+	dropper.WaitLine("pause")
+	mustSelf(t, c.Node(0), "act", r+"-new", "lock", "release")
+	for _, p := range []*lab.Process{reader, dropper} {
+		p.Kill(syscall.SIGTERM)
+		good(t, p)
+	}
+}
