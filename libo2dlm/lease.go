@@ -5,6 +5,7 @@ package libo2dlm
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"sync"
 	"time"
@@ -20,7 +21,7 @@ type LeaseOptions struct {
 	Poll time.Duration
 
 	// PassOn declares that no work of the owner outlives its process. When the process ends, even by
-	// SIGKILL, the lease passes on to the next candidate on any node.
+	// SIGKILL, the lease passes on to the next candidate on any node. For containers, see [Lease].
 	PassOn bool
 }
 
@@ -44,9 +45,10 @@ type LeaseOptions struct {
 // This package takes it over before main, but most other packages are initialized first. So their
 // initialization runs twice, and must work in /. In a container the agent needs /proc.
 //
-// The agent ends with the program, and releases the leases that pass on. If both are killed
-// together, as when a container is killed, these leases stay with the node until a candidate there
-// requests them or the node leaves the domain.
+// The agent ends with the program, and releases the leases that pass on. It cannot do that if both are
+// killed together, which also happens whenever process 1 of their container ends without Resign. These leases
+// then stay with the node until a candidate there requests them, or until "o2cb_ctl locks --pass-on" runs
+// there. "o2cb_ctl status" reports them, and docs/locks.md has a unit that runs the command.
 //
 // A Lease is safe for concurrent use. It can be owned only once at a time: a second Campaign
 // returns ErrInUse.
@@ -160,7 +162,7 @@ func (l *Lease) failed(err error) error { return l.domain.failed(opLease, l.name
 var ErrAsked = errors.New("another process asks for the lease")
 
 // Run calls work whenever this process owns the lease. When work returns, Run resigns and campaigns
-// again. When ctx ends, Run waits for work, resigns, and returns nil.
+// again. When ctx ends, Run waits for work, resigns, and returns nil, or the reason why the lease stays with this node.
 //
 // While this process owns the lease, other processes can read info with [Lease.Owner]. It may be
 // nil, and has at most MaxValue bytes. A host name can be longer: shorten it with [Name].
@@ -171,7 +173,7 @@ var ErrAsked = errors.New("another process asks for the lease")
 // other than its context's error. Other candidates wait until work returns, so it should return soon.
 //
 // This process must do the work itself. When it ends, even by SIGKILL, the lease passes on as with
-// LeaseOptions.PassOn, even if programs that work has started still run.
+// LeaseOptions.PassOn, even if programs that work has started still run. For containers, see [Lease].
 func (l *Lease) Run(ctx context.Context, info []byte, work func(context.Context) error) error {
 	for {
 		err := l.campaign(ctx, info, true)
@@ -208,8 +210,13 @@ func (l *Lease) work(ctx context.Context, work func(context.Context) error) (err
 		}
 	}()
 	defer func() {
-		// Resign releases the lease even if it fails. A stale record is not an error of the work.
-		_ = l.Resign(context.WithoutCancel(ctx))
+		// A stale record blocks no candidate, and the agent continues a removal that has timed out.
+		_, releaseErr := l.resign(context.WithoutCancel(ctx))
+		staysHere := releaseErr != nil && !errors.Is(releaseErr, context.DeadlineExceeded)
+		campaignsAgain := err == nil && ctx.Err() == nil
+		if staysHere && !campaignsAgain {
+			err = errors.Join(err, fmt.Errorf("the lease stays with this node: %w", releaseErr))
+		}
 	}()
 	if err := l.domain.checkHeartbeat(); errors.Is(err, ErrOffline) { // publishing the record can take seconds
 		return err

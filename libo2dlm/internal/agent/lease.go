@@ -36,8 +36,14 @@ var errStaysOnNode = fmt.Errorf("%w: the lease stays on the node of a process th
 // errNoClaims means that the claim file could not be opened when the domain was joined.
 var errNoClaims = fmt.Errorf("%w: leases need %s", errors.ErrUnsupported, dlmfs.ClaimDir)
 
+// errOnOtherNode means that the DLM has refused a lease.
+var errOnOtherNode = fmt.Errorf("%w: another node has the lease", lockfd.ErrBusy)
+
 // take implements OpTake. It acquires the lease if it is free, and signs it.
 func (s *Server) take(req Request) (Response, error) {
+	if s.noBootID != nil && !req.PassOn {
+		return Response{}, s.noBootID
+	}
 	dir, err := s.domain.AcquireDir()
 	if err != nil {
 		return Response{}, err
@@ -56,7 +62,11 @@ func (s *Server) take(req Request) (Response, error) {
 		return resp, err
 	}
 	fd := resp.FDs[0]
-	if resp.Found, err = readSignature(fd); err == nil {
+	var hadPassOn bool
+	if resp.Found, hadPassOn, err = readSignature(fd); resp.Found != nil {
+		err = s.noBootID // leftBy needs it
+	}
+	if err == nil {
 		if plain && resp.Found != nil && bytes.Equal(resp.Found, req.Refuser) {
 			reexec.Close(resp.FDs)
 			return Response{Found: resp.Found}, errStaysOnNode
@@ -69,6 +79,9 @@ func (s *Server) take(req Request) (Response, error) {
 	if err != nil {
 		reexec.Close(resp.FDs)
 		return Response{}, err
+	}
+	if req.PassOn || hadPassOn {
+		setTag(dir, string(req.Name), req.PassOn)
 	}
 	resp.Left = s.leftBy(resp.Found)
 	return resp, nil
@@ -100,7 +113,7 @@ func openLease(dir *lockdir.Dir, name *lockfd.Name) (files []int, err error) {
 	}
 	_ = dlmfs.Close(claimFD)
 	if err == unix.ETXTBSY || err == unix.EAGAIN {
-		return nil, fmt.Errorf("%w: another node has the lease (%w)", lockfd.ErrBusy, err)
+		return nil, fmt.Errorf("%w (%w)", errOnOtherNode, err)
 	}
 	return nil, fmt.Errorf("open: %w", err)
 }
@@ -118,7 +131,7 @@ func openPlainLease(dir *lockdir.Dir, name *lockfd.Name) (files []int, owner []b
 			defer dlmfs.Close(fd)
 			signed := func() bool { return lockfd.RangeLocked(fd, lockfd.Range(unix.F_WRLCK, 0, SignedByte, 1)) }
 			signedBefore := signed()
-			owner, err := readSignature(fd)
+			owner, _, err := readSignature(fd)
 			if !signedBefore || !signed() {
 				owner = nil // another candidate has ownedByte, and the signature is a dead owner's
 			}
@@ -147,6 +160,9 @@ func (s *Server) drop(ctx context.Context, name string) error {
 	}
 	for {
 		err := dir.Unlink(name, lockfd.Exclusive)
+		if err == nil {
+			setTag(dir, name, false)
+		}
 		if !errors.Is(err, lockfd.ErrInUse) || ctx.Err() != nil {
 			return err
 		}
@@ -250,12 +266,15 @@ func (s *Server) newSignature(req Request) []byte {
 
 // readSignature returns the signature in a lease, or nil if the lease is unsigned. It also returns nil
 // for an owner with PassOn, which leaves no processes running.
-func readSignature(fd int) ([]byte, error) {
+func readSignature(fd int) (signature []byte, passOn bool, err error) {
 	block, err := dlmfs.ReadBlock(fd)
-	if err != nil || block[0] != signatureMagic || block[offsetPassOn] != 0 {
-		return nil, err
+	if err != nil || block[0] != signatureMagic {
+		return nil, false, err
 	}
-	return block, nil
+	if block[offsetPassOn] != 0 {
+		return nil, true, nil
+	}
+	return block, false, nil
 }
 
 // WriteSignature writes a signature into the lease that fd holds. A nil signature erases it.

@@ -39,6 +39,9 @@ const (
 	// lock. The request carries the claim, which the agent holds until it is done.
 	OpDrop = "drop"
 
+	// OpReleaseAbandoned releases the lease Name, if its owner had PassOn and has ended. Info is the name of its guard.
+	OpReleaseAbandoned = "release abandoned"
+
 	// OpGuard acquires the lock Name exclusively. The response carries its descriptors.
 	OpGuard = "guard"
 
@@ -64,7 +67,7 @@ type Request struct {
 	ID      uint32 // set by Client.Call
 	Op      string
 	Name    []byte        // not a string, because JSON strings cannot hold arbitrary bytes
-	Info    []byte        // see OpWrite and OpProbe
+	Info    []byte        // see OpWrite, OpProbe and OpReleaseAbandoned
 	Clear   bool          // OpWrite: clear the value, because the lease has no owner
 	Refused bool          // opConfirm: the descriptors did not arrive
 	Left    bool          // OpDrop: a previous owner left processes, so the lease stays on this node
@@ -89,7 +92,7 @@ type Response struct {
 	Found   []byte // OpTake: the signature of a previous owner that did not resign, or of the owner that refuses
 	Info    []byte // OpRead: the value, or nil if the lock has no value
 	Token   uint64 // OpRead, and OpWrite with Fence
-	Owned   bool   // OpProbe
+	Owned   bool   // OpProbe, OpReleaseAbandoned
 
 	FDs     []int   // the descriptors, which the receiver must close
 	fdsLost bool    // the kernel dropped some of the descriptors

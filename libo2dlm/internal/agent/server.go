@@ -4,7 +4,9 @@ package agent
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"os"
 	"os/signal"
 	"sync"
 	"time"
@@ -36,18 +38,22 @@ type Locks interface {
 
 // Server executes requests. It is safe for concurrent use.
 type Server struct {
-	domain Locks
-	bootID string   // of this node's running kernel
-	probes sync.Map // a channel for each running probe, by guard; it is closed at the end
+	domain   Locks
+	bootID   string   // of this node's running kernel
+	noBootID error    // why bootID is empty; only leases without PassOn need it
+	probes   sync.Map // a channel for each running probe, by guard; it is closed at the end
 
 	mu      sync.Mutex          // guards custody; each entry has its own mutex for its files
 	custody map[string]*custody // by lease name
 }
 
 // NewServer returns a server for the leases of a domain.
-func NewServer(domain Locks) (*Server, error) {
+func NewServer(domain Locks) *Server {
 	bootID, err := smallfile.Read("/" + smallfile.BootID)
-	return &Server{domain: domain, bootID: bootID, custody: map[string]*custody{}}, err
+	if err != nil {
+		err = fmt.Errorf("a lease without PassOn needs the boot ID: %w; in a unit of systemd, remove ProcSubset=pid", err)
+	}
+	return &Server{domain: domain, bootID: bootID, noBootID: err, custody: map[string]*custody{}}
 }
 
 // Do executes a request that has a response. files are the descriptors that came with the
@@ -65,9 +71,11 @@ func (s *Server) Do(ctx context.Context, req Request, files []int) (resp Respons
 	case OpDrop:
 		s.endCustody(name)
 		if req.Left {
-			return resp, nil
+			return resp, s.untag(name)
 		}
 		return resp, s.drop(ctx, name)
+	case OpReleaseAbandoned:
+		return s.releaseAbandoned(ctx, req)
 	case OpGuard:
 		resp.FDs, err = s.domain.Guard(ctx, name)
 		return resp, err
@@ -95,7 +103,7 @@ const Name = "libo2dlm-agent"
 // exits or calls Stop. Then it cancels the pending requests and releases the leases in custody.
 func Serve(join func(context.Context) (Locks, error)) error {
 	// The agent must outlive its client to release the client's leases.
-	signal.Ignore(unix.SIGINT, unix.SIGTERM, unix.SIGHUP, unix.SIGQUIT)
+	signal.Ignore(unix.SIGINT, unix.SIGTERM, unix.SIGHUP, unix.SIGQUIT, unix.SIGPIPE)
 	conn, err := reexec.Parent()
 	if err != nil {
 		return err
@@ -106,10 +114,7 @@ func Serve(join func(context.Context) (Locks, error)) error {
 	if err != nil {
 		return failFirstRequest(conn, err)
 	}
-	s, err := NewServer(domain)
-	if err != nil {
-		return err
-	}
+	s := NewServer(domain)
 	var wg sync.WaitGroup
 	var pending sync.Map // the context.CancelFunc of each running request, by ID
 	for {
@@ -167,7 +172,7 @@ func (s *Server) handle(ctx context.Context, conn reexec.Conn, req Request, file
 		}
 		return
 	}
-	_ = conn.Send(resp, resp.FDs)
+	_ = conn.Send(resp, resp.FDs) // if the client has exited, closing the descriptors releases the lock
 	reexec.Close(resp.FDs)
 }
 
@@ -214,7 +219,7 @@ func (s *Server) confirm(name string, refused bool) (finish func()) {
 	}
 	delete(s.custody, name)
 	if refused {
-		return func() { s.release(c) }
+		return func() { s.releaseOrLog(c) }
 	}
 	return c.close
 }
@@ -245,16 +250,24 @@ func (c *custody) close() {
 
 // release releases a lease that has no owner. If a previous owner left processes, the lease gets
 // that owner's signature back and stays on this node.
-func (s *Server) release(c *custody) {
+func (s *Server) release(c *custody) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	defer reexec.Close(c.files[1:]) // the claim must outlast drop
-	_ = WriteSignature(c.files[0], c.previous)
+	err := WriteSignature(c.files[0], c.previous)
 	_ = dlmfs.Close(c.files[0])
-	if c.previous == nil {
-		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
-		defer cancel()
-		_ = s.drop(ctx, c.name)
+	if c.previous != nil {
+		return errors.Join(err, s.untag(c.name))
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	return errors.Join(err, s.drop(ctx, c.name))
+}
+
+// releaseOrLog is release for a client that waits for no answer. A failure goes to that program's standard error.
+func (s *Server) releaseOrLog(c *custody) {
+	if err := s.release(c); err != nil {
+		fmt.Fprintf(os.Stderr, "%s: the lease %q stays with this node: %v\n", Name, c.name, err)
 	}
 }
 
@@ -266,6 +279,6 @@ func (s *Server) releaseAll() {
 	s.custody = map[string]*custody{}
 	s.mu.Unlock()
 	for _, c := range all {
-		s.release(c)
+		s.releaseOrLog(c)
 	}
 }

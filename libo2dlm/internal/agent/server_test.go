@@ -40,9 +40,7 @@ func newTestServer(t *testing.T, claimDir string) (*Server, *lockdir.Dir) {
 	dir, err := lockdir.New(fd, claimDir == "", claimDir, "tests")
 	must(t, err)
 	t.Cleanup(dir.Unref)
-	s, err := NewServer(dirOnly{dir: dir})
-	must(t, err)
-	return s, dir
+	return NewServer(dirOnly{dir: dir}), dir
 }
 
 // connPair returns the two ends of a connection.
