@@ -70,7 +70,7 @@ func outputs() map[string]struct {
 		"export":           {"export --json: a cluster definition, which import reads", definition.Document{}},
 		"import":           {"import --json: what was done", config.ImportReport{}},
 		"configure":        {"configure --json: what was changed in the settings file", config.ConfigureReport{}},
-		"locks":            {"locks --json: who holds and who waits for locks on this node", libo2cb.LockReport{}},
+		"locks":            {"locks --json: who holds and who waits for locks on this node", lock.Report{}},
 		"lock-bench":       {"lock-bench --json: what a lock costs on this node", lock.BenchReport{}},
 		"libvirt":          {"libvirt enable, disable and status --json: the hook and the guests of this host", libvirt.Report{}},
 		"error":            {"a verb with --json that failed; see errors.md", failure.Report{}},

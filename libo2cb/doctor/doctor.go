@@ -45,7 +45,7 @@ const (
 
 // Result is one finding of a check.
 type Result struct {
-	Check string `json:"check"` // its name: configuration, settings, permissions, kernel, panic, last words, cluster, mounts, heartbeat, storage, fencing, network, nodes, volumes, guests
+	Check string `json:"check"` // its name: configuration, settings, permissions, kernel, panic, last words, cluster, mounts, heartbeat, storage, fencing, network, nodes, volumes, guests, locks
 	State State  `json:"state"` // ok, warning, error or unknown
 	Found string `json:"found"`
 	Fix   string `json:"fix,omitempty"` // what to do; if it is missing, Found includes the fix

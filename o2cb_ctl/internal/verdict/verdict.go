@@ -99,6 +99,11 @@ func judge(f facts) Cluster {
 	for _, v := range f.untrusted {
 		c.Problems = append(c.Problems, ownProblem("permissions", doctor.Warning, v.Found, v.Mend))
 	}
+	return c.ranked()
+}
+
+// ranked sorts the problems, and takes the verdict from the worst.
+func (c Cluster) ranked() Cluster {
 	slices.SortStableFunc(c.Problems, func(a, b Problem) int { return b.Word().Compare(a.Word()) })
 	switch {
 	case !c.Online:

@@ -3,7 +3,9 @@
 package lock
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -12,14 +14,23 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/usage"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli/front"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/lockfault"
 )
 
 // locksOptions are the flags of the verb locks.
-type locksOptions struct{ json, watch, all bool }
+type locksOptions struct{ json, watch, all, passOn bool }
+
+// Report is the output of the verb locks. Its JSON form is stable: fields are added, not renamed.
+type Report struct {
+	libo2cb.LockReport
+	// Problems are the requests that are stuck in the kernel, and the leases that should have passed on. Only root sees them.
+	Problems []lockfault.Fault `json:"problems,omitempty"`
+}
 
 func newLocks(env *front.Env) *cobra.Command {
 	var o locksOptions
@@ -38,7 +49,11 @@ process that waits in the kernel waits for another node, and no signal reaches i
 for programs that use libo2dlm, such as lock, locks knows which lock they wait for.
 
 If a free lock is not granted, type locks on each node. It shows who is first in
-the queue, which processes are stopped, and which nodes do not answer.
+the queue, which processes are stopped, and which nodes do not answer. It also
+names requests that are stuck in the kernel, and leases that should have passed on.
+
+With --pass-on it frees these leases of DOMAIN instead. A leader leaves such a lease
+when its container ends.
 
 With --watch it prints again whenever something has changed, until an interrupt; with
 --json, one document after the other.
@@ -51,6 +66,12 @@ Exit status:
   o2cb_ctl locks --json | jq '.domains[].resources[] | {name, waiters}'`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if o.passOn && (len(args) == 0 || o != locksOptions{passOn: true}) {
+				return cli.BadUsage(errors.New("--pass-on needs a domain and no other option; type: o2cb_ctl locks --pass-on DOMAIN"))
+			}
+			if o.passOn {
+				return passOn(cmd.Context(), env.Std.Out, cmp.Or(env.Options(false).Root, "/"), args[0])
+			}
 			return env.Std.PrintOrWatch(cmd.Context(), o.watch, o.json, func(w io.Writer) error {
 				report, err := locks(cmd.Context(), env, o, cli.Optional(args))
 				if err != nil {
@@ -63,24 +84,43 @@ Exit status:
 	flags := cmd.Flags()
 	flags.BoolVarP(&o.all, "all", "a", false, "show gates and the domain that o2cb_ctl uses itself, too")
 	flags.BoolVar(&o.json, "json", false, "print JSON")
+	flags.BoolVar(&o.passOn, "pass-on", false, "free the leases that ended leaders have left on this node")
 	flags.BoolVar(&o.watch, "watch", false, "print again whenever something has changed")
 	return cmd
 }
 
 // locks looks at the locks of one domain, or of all when domain is empty.
-func locks(ctx context.Context, env *front.Env, o locksOptions, domain string) (libo2cb.LockReport, error) {
+func locks(ctx context.Context, env *front.Env, o locksOptions, domain string) (Report, error) {
+	faults, system := make(chan []lockfault.Fault, 1), env.Options(false)
+	go func() { faults <- findFaults(ctx, system, domain) }()
 	report, err := env.Manager(false).Locks(ctx)
 	if err == nil && domain != "" {
 		report, err = report.Only(domain)
 	}
+	problems := <-faults
+	if errors.Is(err, libo2cb.ErrDomainsChange) && len(problems) > 0 { // a stuck removal hides its domain
+		report.Domains, err = []libo2cb.LockDomain{}, nil
+	}
 	if err == nil && !o.all {
 		report = report.Plain()
 	}
-	return report, err
+	return Report{report, problems}, err
+}
+
+// findFaults returns the faults of one domain, or of all when domain is empty.
+func findFaults(ctx context.Context, system libo2cb.Options, domain string) []lockfault.Fault {
+	ctx, cancel := context.WithTimeout(ctx, lockfault.Timeout)
+	defer cancel()
+	system.SkipLocks = true
+	status, err := patience.Until(ctx, func() (libo2cb.Status, error) { return libo2cb.New(system).Status(ctx) })
+	if err != nil {
+		return nil // configfs blocks while a heartbeat starts, and the table is still useful
+	}
+	return slices.DeleteFunc(lockfault.Find(ctx, system, status), func(f lockfault.Fault) bool { return domain != "" && f.Domain != domain })
 }
 
 // printLocks prints a row for each lock.
-func printLocks(out io.Writer, report libo2cb.LockReport) error {
+func printLocks(out io.Writer, report Report) error {
 	w := tabwriter.NewWriter(out, 0, 8, 2, ' ', 0)
 	if len(report.Domains) > 0 {
 		fmt.Fprintln(w, "DOMAIN\tRESOURCE\tLEVEL\tHOLDERS\tWAITERS")
@@ -111,7 +151,7 @@ func printLocks(out io.Writer, report libo2cb.LockReport) error {
 }
 
 // printCauses says what can keep a lock from being granted, and what to type.
-func printCauses(w io.Writer, report libo2cb.LockReport) {
+func printCauses(w io.Writer, report Report) {
 	said := map[int]bool{}
 	stopped := func(pid int, cause, resume string) {
 		if cause != "" && !said[pid] {
@@ -134,7 +174,10 @@ func printCauses(w io.Writer, report libo2cb.LockReport) {
 	for _, node := range report.SilentNodes {
 		cli.Printf(w, "node %s does not answer, so even free locks can stall until it does or is declared dead; check that node and its network\n", node)
 	}
-	if len(report.SilentNodes) == 0 && report.WaitsForNode() {
+	for _, p := range report.Problems {
+		cli.Printf(w, "%s\n  fix: %s\n", p.Found, p.Fix)
+	}
+	if len(report.SilentNodes)+len(report.Problems) == 0 && report.WaitsForNode() {
 		fmt.Fprintln(w, "another node holds a lock or is ahead in its queue; type on the other nodes: o2cb_ctl locks")
 	}
 }

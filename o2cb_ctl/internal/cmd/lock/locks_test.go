@@ -30,7 +30,7 @@ func report() libo2cb.LockReport {
 
 func TestPrintLocks(t *testing.T) {
 	var out bytes.Buffer
-	if err := printLocks(&out, report()); err != nil {
+	if err := printLocks(&out, Report{LockReport: report()}); err != nil {
 		t.Fatal(err)
 	}
 	const want = `DOMAIN   RESOURCE  LEVEL      HOLDERS                               WAITERS
@@ -59,7 +59,7 @@ func TestPrintCauses(t *testing.T) {
 node web2 does not answer, so even free locks can stall until it does or is declared dead; check that node and its network
 `
 	var out bytes.Buffer
-	if printCauses(&out, r); out.String() != want {
+	if printCauses(&out, Report{LockReport: r}); out.String() != want {
 		t.Errorf("printed is\n%s\nwant\n%s", &out, want)
 	}
 }

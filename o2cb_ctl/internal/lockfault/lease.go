@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package lockfault
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/o2cb-go/o2cb/init/clinit/owner"
+	"github.com/o2cb-go/o2cb/internal/dlmfs"
+	"github.com/o2cb-go/o2cb/internal/patience"
+	"github.com/o2cb-go/o2cb/internal/shellword"
+	"github.com/o2cb-go/o2cb/internal/smallfile"
+	"github.com/o2cb-go/o2cb/libo2cb/peers"
+)
+
+// listTimeout bounds the listing of the domains, which blocks while a process joins or leaves one.
+const listTimeout = 500 * time.Millisecond
+
+// taggedLease is a lease that this node has with PassOn.
+type taggedLease struct {
+	Lock
+	path string      // of its tag
+	tag  os.FileInfo // each release removes the tag, so it identifies the ownership
+}
+
+// abandonedLeases finds the leases with PassOn that this node still has, although no process has them open.
+func (m machine) abandonedLeases(ctx context.Context, sleepers []sleeper) (faults []Fault, err error) {
+	leases, err := m.taggedLeases(ctx, sleepers)
+	for _, pause := range []time.Duration{0, confirmAfter} {
+		if err != nil || len(leases) == 0 {
+			return nil, err
+		}
+		time.Sleep(pause)
+		mayBeHeld, err := m.mayBeHeld(ctx)
+		if err != nil {
+			return nil, err
+		}
+		leases = slices.DeleteFunc(leases, func(l taggedLease) bool { return mayBeHeld(l.Lock) || l.wasReleased() })
+	}
+	for _, l := range leases {
+		found := fmt.Sprintf("the owner of lease %q in domain %q has ended, but no other node can take the lease", l.Name, l.Domain)
+		faults = append(faults, newFault(l.Domain, found, "o2cb_ctl locks --pass-on "+shellword.Quote(l.Domain)))
+	}
+	return faults, nil
+}
+
+func (l taggedLease) wasReleased() bool {
+	tag, err := os.Stat(l.path)
+	return err != nil || !os.SameFile(tag, l.tag)
+}
+
+func (m machine) taggedLeases(ctx context.Context, sleepers []sleeper) (leases []taggedLease, err error) {
+	mount := m.status.Stack.DLMFS
+	domains, err := patience.Do(ctx, listTimeout, os.ErrDeadlineExceeded, func() ([]string, error) { return smallfile.Directories(mount) })
+	for _, domain := range domains {
+		// An unlink keeps the directory locked, perhaps for good. Each listing would then cost a thread.
+		isLocked := slices.ContainsFunc(sleepers, func(s sleeper) bool { return s.unlinks && (s.Domain == domain || s.Domain == "") })
+		neverPassesOn := domain == peers.DomainName || domain == owner.DomainName
+		if isLocked || neverPassesOn {
+			continue
+		}
+		names, _ := dlmfs.TaggedLeases(filepath.Join(mount, domain)) // the node may have left it
+		for _, name := range names {
+			path := filepath.Join(mount, domain, dlmfs.PassOnTag(name))
+			if tag, err := os.Stat(path); err == nil {
+				leases = append(leases, taggedLease{Lock{domain, name}, path, tag})
+			}
+		}
+	}
+	return leases, err
+}

@@ -1,0 +1,109 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package lockfault finds the locks of this node that do not move without help: requests that are stuck in the
+// kernel, and leases that should have passed on. It takes no lock, and reports nothing when in doubt.
+package lockfault
+
+import (
+	"context"
+	"os"
+	"slices"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/o2cb-go/o2cb/internal/patience"
+	"github.com/o2cb-go/o2cb/internal/procfs"
+	"github.com/o2cb-go/o2cb/libo2cb"
+	"github.com/o2cb-go/o2cb/libo2cb/doctor"
+	"github.com/o2cb-go/o2cb/libo2cb/stack"
+	"github.com/o2cb-go/o2cb/libo2cb/usage"
+)
+
+// Fault is a problem in one lock domain.
+type Fault struct {
+	doctor.Result
+	Domain string `json:"domain"`
+}
+
+func newFault(domain, found, fix string) Fault {
+	return Fault{doctor.Result{Check: "locks", State: doctor.Warning, Found: found, Fix: fix}, domain}
+}
+
+// Lock names a lock or a lease.
+type Lock struct{ Domain, Name string }
+
+const (
+	// Timeout bounds Find, which usually takes milliseconds.
+	Timeout = 1800 * time.Millisecond
+
+	// confirmAfter is the pause before a fault is checked again. The lock may have been on its way to the next holder.
+	confirmAfter = 200 * time.Millisecond
+)
+
+// machine is this node.
+type machine struct {
+	status libo2cb.Status
+	proc   procfs.FS
+}
+
+// Find returns the faults of this machine, which has the given status. It finds none without root,
+// and none while another node is failing, because any lock can wait for that node.
+func Find(ctx context.Context, system libo2cb.Options, status libo2cb.Status) []Fault {
+	isThisMachine := system.Root == "" || system.Root == "/"
+	hasLocks := status.Online && status.Stack.DLMFS != ""
+	if !isThisMachine || !hasLocks || !seesAllHolders() || hasFailingNode(status) {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, Timeout)
+	defer cancel()
+	m := machine{status, procfs.New("/")}
+	sleepers, err := m.sleepers(ctx)
+	if err != nil {
+		return nil
+	}
+	// Both can block while a process joins a domain.
+	stuck, _ := patience.Until(ctx, func() ([]Fault, error) { return m.stuckRequests(ctx, sleepers) })
+	abandoned, _ := patience.Until(ctx, func() ([]Fault, error) { return m.abandonedLeases(ctx, sleepers) })
+	return append(stuck, abandoned...)
+}
+
+// seesAllHolders reports whether this process may read the descriptors of all processes. Root may not in a
+// container, or in a unit with fewer capabilities.
+func seesAllHolders() bool {
+	const hostNamespace = "pid:[4026531836]" // PROC_PID_INIT_INO in include/linux/proc_ns.h
+	const needed = 1<<unix.CAP_SYS_PTRACE | 1<<unix.CAP_DAC_OVERRIDE
+	if namespace, err := os.Readlink("/proc/1/ns/pid"); err != nil || namespace != hostNamespace {
+		return false
+	}
+	var has [2]unix.CapUserData
+	err := unix.Capget(&unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}, &has[0])
+	return err == nil && has[0].Effective&needed == needed
+}
+
+// hasFailingNode reports whether a node is silent, but not yet declared dead and recovered.
+func hasFailingNode(s libo2cb.Status) bool {
+	isUnreachable := func(n libo2cb.NodeStatus) bool {
+		return n.Live != nil && *n.Live && n.Connected != nil && !*n.Connected
+	}
+	return len(s.Fencing.Overdue)+len(s.Fencing.Unrecovered) > 0 || slices.ContainsFunc(s.Cluster.Nodes, isUnreachable)
+}
+
+// mayBeHeld returns a function that reports whether a process of this node has a lock open. It also says so of
+// all locks in a domain with a stopped process, because a granted lock can be in transit to that process.
+func (m machine) mayBeHeld(ctx context.Context) (func(Lock) bool, error) {
+	domains, _, err := usage.New("/", stack.New("/", nil)).Look(ctx)
+	open, users := map[Lock]bool{}, map[string][]int{}
+	for _, d := range domains {
+		for _, h := range d.Holders {
+			open[Lock{d.Name, h.Resource}] = true
+			users[d.Name] = append(users[d.Name], h.PID)
+		}
+		users[d.Name] = slices.Compact(users[d.Name])
+	}
+	isStopped := func(pid int) bool {
+		cause, _ := m.proc.Stopped(pid)
+		return cause != ""
+	}
+	return func(l Lock) bool { return open[l] || slices.ContainsFunc(users[l.Domain], isStopped) }, err
+}

@@ -1,0 +1,111 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package lockfault
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/o2cb-go/o2cb/internal/dlmfs"
+	"github.com/o2cb-go/o2cb/internal/procfs"
+	"github.com/o2cb-go/o2cb/libo2cb"
+)
+
+// stuckAfter returns a time that outlasts a node's failure, also one that this node cannot see. The longest is a
+// network split: the idle timeout, a dead time until the loser resets itself, and another until it is declared dead.
+func stuckAfter(t libo2cb.Timing) time.Duration {
+	return 2 * (time.Duration(t.DeadTimeS)*time.Second + time.Duration(t.IdleTimeoutMS)*time.Millisecond)
+}
+
+// stuckRequests finds the sleepers whose wakeup the kernel has lost (docs/kernel-faults.md, faults 3 and 18).
+//
+// The length of a wait proves nothing, because a lock can be held for days. But a thread has only three
+// reasons to sleep in fs/ocfs2/dlmfs/userdlm.c, and it is stuck if none applies:
+//
+//   - A request of this node is in the queue of the lock's master.
+//   - A process of this node holds the lock, and another node has requested it.
+//   - The lock manager waits for a message or a recovery.
+func (m machine) stuckRequests(ctx context.Context, sleepers []sleeper) (faults []Fault, err error) {
+	limit := stuckAfter(m.status.Cluster.Timing)
+	suspects := slices.DeleteFunc(slices.Clone(sleepers), func(s sleeper) bool {
+		return s.Name == "" || sleepTime(s.dir) < limit || !m.isOnDLMFS(s.Lock)
+	})
+	if suspects, err = m.unexplained(ctx, suspects, sleepers); len(suspects) == 0 {
+		return nil, err
+	}
+	time.Sleep(confirmAfter)
+	if sleepers, err = m.sleepers(ctx); err != nil {
+		return nil, err
+	}
+	suspects, err = m.unexplained(ctx, suspects, sleepers)
+	reported := map[Lock]bool{}
+	for _, s := range suspects {
+		if !reported[s.Lock] && procfs.Sleeps(s.dir) == s.sleeps {
+			reported[s.Lock] = true
+			faults = append(faults, newFault(s.Domain, m.describe(s), "reboot this node; no signal ends that process"))
+		}
+	}
+	return faults, err
+}
+
+// isOnDLMFS reports whether this node has such a lock. A link or a bind mount can give a sleeper's lock another name.
+func (m machine) isOnDLMFS(l Lock) bool {
+	_, err := os.Stat(filepath.Join(m.status.Stack.DLMFS, l.Domain, l.Name))
+	return err == nil
+}
+
+// unexplained returns the suspects that have none of the three reasons to sleep.
+func (m machine) unexplained(ctx context.Context, suspects, sleepers []sleeper) ([]sleeper, error) {
+	suspects = slices.DeleteFunc(suspects, func(s sleeper) bool {
+		return slices.ContainsFunc(sleepers, func(o sleeper) bool { return o.inDLM && o.mayWant(s.Lock) })
+	})
+	if len(suspects) == 0 {
+		return nil, nil
+	}
+	if recovers, err := m.recovers(ctx); recovers || err != nil {
+		return nil, err
+	}
+	if suspects = m.withoutQueued(suspects, sleepers); len(suspects) == 0 {
+		return nil, nil
+	}
+	mayBeHeld, err := m.mayBeHeld(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return slices.DeleteFunc(suspects, func(s sleeper) bool { return mayBeHeld(s.Lock) }), nil
+}
+
+// recovers reports whether a thread of the kernel recovers a domain, or is delayed in giving up a lock.
+func (m machine) recovers(ctx context.Context) (found bool, err error) {
+	err = m.proc.Each(ctx, func(pid int) {
+		dir := m.proc.Process(pid)
+		if name := procfs.Command(dir); !strings.Contains(name, "dlm") {
+			return
+		}
+		stack := readStack(dir)
+		isDelayed := strings.Contains(stack, " user_dlm_unblock_lock+") && sleepTime(dir) > confirmAfter
+		found = found || isDelayed || isRecovering(stack)
+	})
+	return found, err
+}
+
+// isRecovering reports whether a stack is that of a recovery thread at work. The compiler may have inlined
+// any of its steps, but an idle thread calls neither msleep nor another function of its module.
+func isRecovering(stack string) bool {
+	isIdle := strings.Count(stack, "[ocfs2_dlm]") == 1 && !strings.Contains(stack, " msleep+")
+	return strings.Contains(stack, " dlm_recovery_thread+") && !isIdle
+}
+
+func (m machine) describe(s sleeper) string {
+	call, effect := "a request for", "that lock can hang on all nodes"
+	if s.unlinks {
+		call, effect = "the removal of", "this node can create no lock in that domain"
+	}
+	return fmt.Sprintf("%s lock %q in domain %q is stuck in the kernel, in process %d (%s); %s",
+		call, strings.TrimPrefix(s.Name, dlmfs.GatePrefix), s.Domain, s.pid, procfs.Command(m.proc.Process(s.pid)), effect)
+}
