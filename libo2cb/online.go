@@ -43,6 +43,9 @@ func (r Report) Changed() bool {
 // the settings. In global mode it starts and stops heartbeat regions, which takes the kernel 10
 // seconds. In local mode regions belong to volumes and are left alone. Online needs root.
 //
+// Unlike the commands, this package does not start the service o2cb-fence. Without it the node fences no other node, and
+// can miss the death of one that reboots quickly. So run "o2cb_ctl fence --start" after Online.
+//
 // Before it changes the kernel, it checks:
 //
 //   - the file and the settings ([*conf.InvalidError], [*settings.InvalidError])

@@ -94,3 +94,59 @@ func ExampleDomain_TryLock() {
 	// busy
 	// true
 }
+
+// A Mutex suits a lock that is taken often. While no other process wants it, it stays cached here.
+func ExampleMutex() {
+	dir, err := os.MkdirTemp("", "locks")
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer os.RemoveAll(dir)
+	d, err := libo2dlm.Join(context.Background(), "myapp", &libo2dlm.JoinOptions{Mount: dir, SingleNode: true})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer d.Close()
+
+	stock := d.Mutex("stock", nil)
+	for order := range 2 {
+		if err := stock.Lock(context.Background()); err != nil {
+			log.Fatal(err)
+		}
+		fmt.Println("shipping order", order)
+		stock.Unlock()
+	}
+	// Output:
+	// shipping order 0
+	// shipping order 1
+}
+
+// Every node calls Run, and one at a time does the work.
+func ExampleLease_Run() {
+	dir, err := os.MkdirTemp("", "locks")
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer os.RemoveAll(dir)
+	d, err := libo2dlm.Join(context.Background(), "myapp", &libo2dlm.JoinOptions{Mount: dir, SingleNode: true})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer d.Close()
+
+	ctx, stop := context.WithCancel(context.Background()) // a service uses signal.NotifyContext
+	defer stop()
+	err = d.Lease("mailer", nil).Run(ctx, []byte("alpha"), func(ctx context.Context) error {
+		fmt.Println("sending mail")
+		stop()       // stands for SIGTERM
+		<-ctx.Done() // work until then
+		return nil
+	})
+	if err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println("resigned")
+	// Output:
+	// sending mail
+	// resigned
+}
