@@ -63,7 +63,8 @@ func testLeaders(t *testing.T, c *lab.Cluster) {
 	for _, n := range c.Nodes() {
 		n.Push(program, self)
 	}
-	const container = `mount -t tmpfs none /run && exec "$0" "$@"`
+	// The agent survives here. Package sandbox has real containers, in which it does not.
+	const ownRun = `mount -t tmpfs none /run && exec "$0" "$@"`
 	for _, test := range []struct {
 		how    string
 		sign   syscall.Signal
@@ -73,11 +74,11 @@ func testLeaders(t *testing.T, c *lab.Cluster) {
 		{"kill", syscall.SIGKILL, nil},
 		{"exit", syscall.SIGTERM, nil},
 		{"full", syscall.SIGTERM, nil},
-		{"kill", syscall.SIGKILL, []string{"unshare", "-m", "sh", "-c", container}},
+		{"kill", syscall.SIGKILL, []string{"unshare", "-m", "sh", "-c", ownRun}},
 	} {
 		name := test.how
 		if test.inside != nil {
-			name += " in a container"
+			name += " with a private run"
 		}
 		t.Run(name, func(t *testing.T) {
 			start := func(n *lab.Node, info string) *lab.Process {
