@@ -113,7 +113,7 @@ func (d *Domain) Lease(name string, o *LeaseOptions) *Lease {
 //   - ErrReleased: another goroutine resigned before Campaign could return.
 //   - ErrOffline: the heartbeat of this node has stopped, see Domain.Lost.
 //   - errors.ErrUnsupported: there are no leases in an ExclusiveOnly domain, with another cluster
-//     stack than o2cb, without /run, or in a setuid program.
+//     stack than o2cb, or in a setuid program.
 func (l *Lease) Campaign(ctx context.Context, info []byte) error {
 	return l.failed(l.campaign(ctx, info, l.passOn))
 }

@@ -33,9 +33,6 @@ const (
 // candidate that first tries after the owner's death counts as the owner's node.
 var errStaysOnNode = fmt.Errorf("%w: the lease stays on the node of a process that exited without Resign; see LeaseOptions.PassOn", lockfd.ErrBusy)
 
-// errNoClaims means that the claim file could not be opened when the domain was joined.
-var errNoClaims = fmt.Errorf("%w: leases need %s", errors.ErrUnsupported, dlmfs.ClaimDir)
-
 // errOnOtherNode means that the DLM has refused a lease.
 var errOnOtherNode = fmt.Errorf("%w: another node has the lease", lockfd.ErrBusy)
 
@@ -91,31 +88,42 @@ func (s *Server) take(req Request) (Response, error) {
 // lock and of a private claim. After a refusal it leaves the lease's file in place, because
 // creating it again sends a message to all nodes, and one of them may be dying.
 func openLease(dir *lockdir.Dir, name *lockfd.Name) (files []int, err error) {
-	if dir.Claims == nil {
-		return nil, errNoClaims
+	mark, err := dir.Claims.Marks.TryRequest(lockfd.OffsetOf(name))
+	if err != nil {
+		return nil, err
 	}
+	defer mark.Drop()
 	claimFD, err := dir.Claims.Open()
 	if err != nil {
 		return nil, err
 	}
-	if lockfd.SetRange(claimFD, lockfd.Range(unix.F_WRLCK, lockfd.OffsetOf(name), claim.ClaimByte, 1)) != nil {
+	if err := lockfd.SetRange(claimFD, lockfd.Range(unix.F_WRLCK, lockfd.OffsetOf(name), claim.ClaimByte, 1)); err != nil {
 		_ = dlmfs.Close(claimFD)
-		return nil, claim.ErrClaimed
+		return nil, refusal("fcntl", err)
 	}
 	fd, _, err := dlmfs.Take(dir.FD, &name[0], lockfd.Exclusive.Access()|unix.O_NONBLOCK)
 	if err == nil {
 		// The DLM does not exclude processes of this node, and one in a container has its own claim file.
-		if lockfd.Flock(fd, lockfd.Exclusive, unix.LOCK_NB) == nil {
+		if err = lockfd.Flock(fd, lockfd.Exclusive, unix.LOCK_NB); err == nil {
 			return []int{fd, claimFD}, nil
 		}
 		reexec.Close([]int{fd, claimFD})
-		return nil, claim.ErrClaimed
+		return nil, refusal("flock", err)
 	}
 	_ = dlmfs.Close(claimFD)
 	if err == unix.ETXTBSY || err == unix.EAGAIN {
 		return nil, fmt.Errorf("%w (%w)", errOnOtherNode, err)
 	}
 	return nil, fmt.Errorf("open: %w", err)
+}
+
+// refusal translates the error of a nonblocking file lock. Only a conflict counts as busy, because
+// a candidate retries that in silence.
+func refusal(call string, err error) error {
+	if err == unix.EAGAIN || err == unix.EACCES {
+		return claim.ErrClaimed
+	}
+	return fmt.Errorf("%s: %w", call, err)
 }
 
 // openPlainLease is openLease for a plain directory. It uses a byte-range lock, which probePlain
@@ -127,7 +135,7 @@ func openPlainLease(dir *lockdir.Dir, name *lockfd.Name) (files []int, owner []b
 		if err != nil {
 			return nil, nil, fmt.Errorf("open: %w", err)
 		}
-		if lockfd.SetRange(fd, lockfd.Range(unix.F_WRLCK, 0, ownedByte, 1)) != nil {
+		if refused := lockfd.SetRange(fd, lockfd.Range(unix.F_WRLCK, 0, ownedByte, 1)); refused != nil {
 			defer dlmfs.Close(fd)
 			signed := func() bool { return lockfd.RangeLocked(fd, lockfd.Range(unix.F_WRLCK, 0, SignedByte, 1)) }
 			signedBefore := signed()
@@ -135,7 +143,7 @@ func openPlainLease(dir *lockdir.Dir, name *lockfd.Name) (files []int, owner []b
 			if !signedBefore || !signed() {
 				owner = nil // another candidate has ownedByte, and the signature is a dead owner's
 			}
-			return nil, owner, errors.Join(claim.ErrClaimed, err)
+			return nil, owner, errors.Join(refusal("fcntl", refused), err)
 		}
 		err = lockdir.CheckLinked(fd, dir.Shared)
 		if err == nil {
@@ -159,15 +167,36 @@ func (s *Server) drop(ctx context.Context, name string) error {
 		return nil // a plain directory caches no locks
 	}
 	for {
-		err := dir.Unlink(name, lockfd.Exclusive)
-		if err == nil {
-			setTag(dir, name, false)
-		}
+		err := unlinkLease(dir, name)
 		if !errors.Is(err, lockfd.ErrInUse) || ctx.Err() != nil {
 			return err
 		}
 		time.Sleep(lockfd.MaxRetry) // a forked child has a copy of the descriptor until its exec
 	}
+}
+
+// unlinkLease removes the file of a closed lease, unless the lease has a new owner. The caller's claim does not
+// keep a candidate with another claim file from taking it.
+func unlinkLease(dir *lockdir.Dir, lease string) error {
+	var name lockfd.Name
+	name.Set(lease)
+	mark, err := dir.Claims.Marks.TryRequest(lockfd.OffsetOf(&name))
+	if err != nil {
+		return fmt.Errorf("%w: %w", lockfd.ErrInUse, err)
+	}
+	defer mark.Drop()
+	if fd, err := dlmfs.Open(dir.FD, &name[0], unix.O_RDWR|unix.O_NONBLOCK|unix.O_CLOEXEC|unix.O_NOFOLLOW); err == nil {
+		block, err := dlmfs.ReadBlock(fd)
+		_ = dlmfs.Close(fd)
+		if err == nil && block[0] == signatureMagic {
+			return nil
+		}
+	}
+	if err := dir.Unlink(lease, lockfd.Exclusive); err != nil {
+		return err
+	}
+	setTag(dir, lease, false)
+	return nil
 }
 
 // probe implements OpProbe. When in doubt it reports that the lease is owned.
@@ -199,9 +228,6 @@ func (s *Server) probe(ctx context.Context, req Request) (owned bool, err error)
 
 // probeGuard reports whether a nonblocking request for the guard lock fails.
 func probeGuard(dir *lockdir.Dir, guard string) (owned bool, err error) {
-	if dir.Claims == nil {
-		return true, errNoClaims
-	}
 	var name lockfd.Name
 	name.Set(guard)
 	c, err := dir.Claims.TakePrivate(lockfd.OffsetOf(&name)) // this process may be requesting the guard
@@ -209,11 +235,20 @@ func probeGuard(dir *lockdir.Dir, guard string) (owned bool, err error) {
 		return true, nil // a process of this node has it
 	}
 	defer c.Drop()
+	mark, err := dir.Claims.Marks.TryRequest(lockfd.OffsetOf(&name))
+	if err != nil {
+		return true, nil // a process with another claim file requests it
+	}
+	defer mark.Drop()
 	fd, _, err := dlmfs.Take(dir.FD, &name[0], lockfd.Shared.Access()|unix.O_NONBLOCK)
 	if err != nil {
 		return true, nil
 	}
-	_ = dlmfs.Close(fd)
+	heldHere := lockfd.Flock(fd, lockfd.Shared, unix.LOCK_NB) != nil // by a process with another claim file
+	_ = lockfd.Close(fd)
+	if heldHere {
+		return true, nil
+	}
 	// Otherwise this node would still cache the lock when the next owner requests it.
 	return false, dir.Unlink(guard, lockfd.Shared)
 }

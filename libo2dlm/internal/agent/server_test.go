@@ -114,15 +114,16 @@ func TestRefusedByCandidate(t *testing.T) {
 	}
 }
 
-// Without a claim file, as with a read-only /run, the requests that need one fail with an error.
+// Without a claim file, as with a read-only /run, leases work too.
 func TestNoClaimFile(t *testing.T) {
 	notDir := filepath.Join(t.TempDir(), "file")
 	must(t, os.WriteFile(notDir, nil, 0o600))
 	s, _ := newTestServer(t, filepath.Join(notDir, "dlm"))
-	for _, op := range []string{OpTake, OpProbe} {
-		if _, err := s.Do(t.Context(), Request{Op: op, Name: []byte("r")}, nil); !errors.Is(err, errors.ErrUnsupported) {
-			t.Errorf("%s returned %v, want ErrUnsupported", op, err)
-		}
+	resp, err := s.Do(t.Context(), Request{Op: OpTake, Name: []byte("r")}, nil)
+	must(t, err)
+	defer reexec.Close(resp.FDs)
+	if _, err := s.Do(t.Context(), Request{Op: OpTake, Name: []byte("r")}, nil); !errors.Is(err, lockfd.ErrBusy) {
+		t.Errorf("a second candidate got %v, want ErrBusy", err)
 	}
 }
 

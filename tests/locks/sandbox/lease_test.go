@@ -32,7 +32,7 @@ func testProcessOne(t *testing.T, c *lab.Cluster) {
 
 // testProcSubset: without the boot ID, a lease with PassOn works, and any other fails with the setting's name.
 func testProcSubset(t *testing.T, n *lab.Node) {
-	in := unit("ReadWritePaths=/dlm /run/o2cb/dlm", "ProcSubset=pid")
+	in := unit("ReadWritePaths=/dlm", "ProcSubset=pid")
 	n.MustShell(in(n, "pass-on leaders subset"))
 	if r := n.Shell(in(n, "stay leaders subset")); r.Status == 0 || !strings.Contains(r.Stdout, "ProcSubset=pid") {
 		t.Errorf("a lease without PassOn: %+v", r)
