@@ -46,7 +46,7 @@ type LeaseOptions struct {
 // initialization runs twice, and must work in /. In a container the agent needs /proc.
 //
 // The agent ends with the program, and releases the leases that pass on. It cannot do that if both are
-// killed together, which also happens whenever process 1 of their container ends without Resign. These leases
+// killed together, which can also happen when process 1 of their container ends without Resign. These leases
 // then stay with the node until a candidate there requests them, or until "o2cb_ctl locks --pass-on" runs
 // there. "o2cb_ctl status" reports them, and docs/locks.md has a unit that runs the command.
 //

@@ -39,6 +39,10 @@ func TestReleaseAbandoned(t *testing.T) {
 		t.Fatalf("the release leaves %v, %v", files, err)
 	}
 
+	setTag(dir, "r", true)
+	takeAndDie(t, s)
+	wantTags("after a tag has outlived its lease", 0)
+
 	owner, err = s.take(passOn)
 	must(t, err)
 	reexec.Close(owner.FDs)

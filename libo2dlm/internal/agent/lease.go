@@ -101,7 +101,10 @@ func openLease(dir *lockdir.Dir, name *lockfd.Name) (files []int, err error) {
 		_ = dlmfs.Close(claimFD)
 		return nil, refusal("fcntl", err)
 	}
-	fd, _, err := dlmfs.Take(dir.FD, &name[0], lockfd.Exclusive.Access()|unix.O_NONBLOCK)
+	fd, created, err := dlmfs.Take(dir.FD, &name[0], lockfd.Exclusive.Access()|unix.O_NONBLOCK)
+	if created { // an agent that is killed while it removes the lease leaves the tag
+		setTag(dir, unix.ByteSliceToString(name[:]), false)
+	}
 	if err == nil {
 		// The DLM does not exclude processes of this node, and one in a container has its own claim file.
 		if err = lockfd.Flock(fd, lockfd.Exclusive, unix.LOCK_NB); err == nil {
