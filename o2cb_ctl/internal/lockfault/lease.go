@@ -23,7 +23,7 @@ const listTimeout = 500 * time.Millisecond
 
 // taggedLease is a lease that this node has with PassOn.
 type taggedLease struct {
-	Lock
+	target
 	path string      // of its tag
 	tag  os.FileInfo // each release removes the tag, so it identifies the ownership
 }
@@ -31,20 +31,23 @@ type taggedLease struct {
 // abandonedLeases finds the leases with PassOn that this node still has, although no process has them open.
 func (m machine) abandonedLeases(ctx context.Context, sleepers []sleeper) (faults []Fault, err error) {
 	leases, err := m.taggedLeases(ctx, sleepers)
+	if err != nil {
+		return nil, err
+	}
 	for _, pause := range []time.Duration{0, confirmAfter} {
-		if err != nil || len(leases) == 0 {
-			return nil, err
+		if len(leases) == 0 {
+			return nil, nil
 		}
 		time.Sleep(pause)
 		mayBeHeld, err := m.mayBeHeld(ctx)
 		if err != nil {
 			return nil, err
 		}
-		leases = slices.DeleteFunc(leases, func(l taggedLease) bool { return mayBeHeld(l.Lock) || l.wasReleased() })
+		leases = slices.DeleteFunc(leases, func(l taggedLease) bool { return mayBeHeld(l.target) || l.wasReleased() })
 	}
 	for _, l := range leases {
-		found := fmt.Sprintf("the owner of lease %q in domain %q has ended, but no other node can take the lease", l.Name, l.Domain)
-		faults = append(faults, newFault(l.Domain, found, "o2cb_ctl locks --pass-on "+shellword.Quote(l.Domain)))
+		found := fmt.Sprintf("the owner of lease %q in domain %q has ended, but no other node can take the lease", l.name, l.domain)
+		faults = append(faults, newFault(l.domain, found, "o2cb_ctl locks --pass-on "+shellword.Quote(l.domain)))
 	}
 	return faults, nil
 }
@@ -59,7 +62,7 @@ func (m machine) taggedLeases(ctx context.Context, sleepers []sleeper) (leases [
 	domains, err := patience.Do(ctx, listTimeout, os.ErrDeadlineExceeded, func() ([]string, error) { return smallfile.Directories(mount) })
 	for _, domain := range domains {
 		// An unlink keeps the directory locked, perhaps for good. Each listing would then cost a thread.
-		isLocked := slices.ContainsFunc(sleepers, func(s sleeper) bool { return s.unlinks && (s.Domain == domain || s.Domain == "") })
+		isLocked := slices.ContainsFunc(sleepers, func(s sleeper) bool { return s.unlinks && s.lock.mayBe(target{domain: domain}) })
 		neverPassesOn := domain == peers.DomainName || domain == owner.DomainName
 		if isLocked || neverPassesOn {
 			continue
@@ -68,7 +71,7 @@ func (m machine) taggedLeases(ctx context.Context, sleepers []sleeper) (leases [
 		for _, name := range names {
 			path := filepath.Join(mount, domain, dlmfs.PassOnTag(name))
 			if tag, err := os.Stat(path); err == nil {
-				leases = append(leases, taggedLease{Lock{domain, name}, path, tag})
+				leases = append(leases, taggedLease{named(domain, name), path, tag})
 			}
 		}
 	}

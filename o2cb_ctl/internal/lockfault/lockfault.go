@@ -30,12 +30,9 @@ func newFault(domain, found, fix string) Fault {
 	return Fault{doctor.Result{Check: "locks", State: doctor.Warning, Found: found, Fix: fix}, domain}
 }
 
-// Lock names a lock or a lease.
-type Lock struct{ Domain, Name string }
-
 const (
-	// Timeout bounds Find, which usually takes milliseconds.
-	Timeout = 1800 * time.Millisecond
+	// timeout bounds Find. It takes milliseconds, unless it has to look for a holder among very many open files.
+	timeout = 5 * time.Second
 
 	// confirmAfter is the pause before a fault is checked again. The lock may have been on its way to the next holder.
 	confirmAfter = 200 * time.Millisecond
@@ -55,7 +52,7 @@ func Find(ctx context.Context, system libo2cb.Options, status libo2cb.Status) []
 	if !isThisMachine || !hasLocks || !seesAllHolders() || hasFailingNode(status) {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, Timeout)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	m := machine{status, procfs.New("/")}
 	sleepers, err := m.sleepers(ctx)
@@ -91,12 +88,15 @@ func hasFailingNode(s libo2cb.Status) bool {
 
 // mayBeHeld returns a function that reports whether a process of this node has a lock open. It also says so of
 // all locks in a domain with a stopped process, because a granted lock can be in transit to that process.
-func (m machine) mayBeHeld(ctx context.Context) (func(Lock) bool, error) {
+func (m machine) mayBeHeld(ctx context.Context) (func(target) bool, error) {
 	domains, _, err := usage.New("/", stack.New("/", nil)).Look(ctx)
-	open, users := map[Lock]bool{}, map[string][]int{}
+	var open []target
+	users := map[string][]int{}
 	for _, d := range domains {
 		for _, h := range d.Holders {
-			open[Lock{d.Name, h.Resource}] = true
+			if h.Locks() {
+				open = append(open, named(d.Name, h.Resource))
+			}
 			users[d.Name] = append(users[d.Name], h.PID)
 		}
 		users[d.Name] = slices.Compact(users[d.Name])
@@ -105,5 +105,7 @@ func (m machine) mayBeHeld(ctx context.Context) (func(Lock) bool, error) {
 		cause, _ := m.proc.Stopped(pid)
 		return cause != ""
 	}
-	return func(l Lock) bool { return open[l] || slices.ContainsFunc(users[l.Domain], isStopped) }, err
+	return func(t target) bool {
+		return slices.ContainsFunc(open, t.mayBe) || slices.ContainsFunc(users[t.domain], isStopped)
+	}, err
 }

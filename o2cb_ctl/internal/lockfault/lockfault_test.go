@@ -12,7 +12,7 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/fence"
 )
 
-func TestReadGranted(t *testing.T) {
+func TestReadQueues(t *testing.T) {
 	const holder = "LOCK:1,0,5,-1,1,1:1,0,0,0,0,0,0,0,0,2\n"
 	resource := func(name, state, own string) string {
 		return "NAME:" + name + "\nLRES:1,1," + state + ",0,0,0,0,0,0,0,3\nRMAP:\nLVBX:00\n" + holder + own + "\n"
@@ -26,24 +26,38 @@ func TestReadGranted(t *testing.T) {
 	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	granted := readGranted(path, 7)
-	for _, name := range []string{"idle: 1", "converting", "blocked", "recovering", "foreign", "missing"} {
-		if want := name == "idle: 1"; granted[name] != want {
-			t.Errorf("%s: granted is %v", name, granted[name])
+	q := readQueues(path, 7)
+	for name, want := range map[string]bool{
+		"idle: 1": false, "foreign": false, "missing": false,
+		"converting": true, "blocked": true, "recovering": true,
+	} {
+		if slices.ContainsFunc(q.pending, named("shop", name).mayBe) != want {
+			t.Errorf("%s: want pending to be %v", name, want)
 		}
+	}
+	if !q.complete || readQueues(path+".missing", 7).complete {
+		t.Error("the queues must be complete with debugfs, and incomplete without")
 	}
 }
 
 // Without debugfs, any open that may be queued explains the other waits for its lock.
 func TestWithoutQueued(t *testing.T) {
 	m := machine{status: libo2cb.Status{Cluster: &libo2cb.ClusterStatus{}}}
-	suspect := sleeper{Lock: Lock{"shop", "a"}}
+	m.status.Stack.DLMFS = t.TempDir()
+	for _, domain := range []string{"shop", "other"} {
+		if err := os.Mkdir(filepath.Join(m.status.Stack.DLMFS, domain), 0o700); err != nil {
+			t.Fatal(err)
+		}
+	}
+	suspect := sleeper{lock: named("shop", "a")}
 	for other, wantStuck := range map[sleeper]bool{
-		{Lock: Lock{"shop", "a"}}:                    true,
-		{Lock: Lock{"shop", "b"}, mayQueue: true}:    true,
-		{Lock: Lock{"shop", "a"}, mayQueue: true}:    false,
-		{Lock: Lock{"renamed", "a"}, mayQueue: true}: false,
-		{mayQueue: true}:                             false,
+		{lock: named("shop", "a")}:                      true,
+		{lock: named("shop", "b"), mayQueue: true}:      true,
+		{lock: target{domain: "other"}, mayQueue: true}: true,
+		{lock: target{domain: "shop"}, mayQueue: true}:  false,
+		{lock: named("shop", "a"), mayQueue: true}:      false,
+		{lock: named("renamed", "a"), mayQueue: true}:   false,
+		{mayQueue: true}: false,
 	} {
 		if left := m.withoutQueued([]sleeper{suspect}, []sleeper{suspect, other}); slices.Contains(left, suspect) != wantStuck {
 			t.Errorf("beside %+v, the suspects are %+v", other, left)

@@ -4,13 +4,13 @@ package lockfault
 
 import (
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 
 	"golang.org/x/sys/unix"
 
-	"github.com/o2cb-go/o2cb/internal/procfs"
 	"github.com/o2cb-go/o2cb/internal/smallfile"
 	"github.com/o2cb-go/o2cb/libo2cb"
 )
@@ -26,21 +26,20 @@ func (m machine) withoutQueued(suspects, sleepers []sleeper) []sleeper {
 	known := strings.Fields(text)
 	var queued []string
 	var learned bool
-	granted := map[string]map[string]bool{}
+	domains := map[string]queues{}
 	suspects = slices.DeleteFunc(suspects, func(s sleeper) bool {
-		if !slices.ContainsFunc(sleepers, func(o sleeper) bool { return o.mayQueue && o.mayWant(s.Lock) }) {
+		if !slices.ContainsFunc(sleepers, func(o sleeper) bool { return o.mayQueue && m.mayShareLock(s, o) }) {
 			return false
 		}
 		wait := s.dir + ":" + s.sleeps
 		if !slices.Contains(known, wait) {
-			if _, read := granted[s.Domain]; !read {
-				granted[s.Domain] = m.grantedLocks(s.Domain)
+			q, read := domains[s.lock.domain]
+			if !read {
+				q = m.queuesOf(s.lock.domain)
+				domains[s.lock.domain] = q
 			}
-			if granted[s.Domain][s.Name] {
-				return false
-			}
-			if granted[s.Domain] == nil {
-				return true
+			if !slices.ContainsFunc(q.pending, s.lock.mayBe) {
+				return !q.complete
 			}
 			learned = true
 		}
@@ -53,46 +52,76 @@ func (m machine) withoutQueued(suspects, sleepers []sleeper) []sleeper {
 	return suspects
 }
 
-// grantedLocks returns the locks of a domain that this node has at some level, even the lowest, and does not
-// convert. It returns nil if debugfs cannot be read.
-func (m machine) grantedLocks(domain string) map[string]bool {
+// queuesOf returns the queues of a domain. They are empty and incomplete if debugfs cannot be read.
+func (m machine) queuesOf(domain string) queues {
 	nodes := m.status.Cluster.Nodes
 	local := slices.IndexFunc(nodes, func(n libo2cb.NodeStatus) bool { return n.Local })
 	if m.status.Stack.DebugFS == "" || local < 0 {
-		return nil
+		return queues{}
 	}
 	// Older kernels crash if the node leaves the domain while locking_state is opened. The open directory prevents that.
 	dir, err := unix.Open(filepath.Join(m.status.Stack.DLMFS, domain), unix.O_PATH|unix.O_CLOEXEC, 0)
 	if err != nil {
-		return nil
+		return queues{}
 	}
 	defer unix.Close(dir)
-	return readGranted(filepath.Join(m.status.Stack.DebugFS, "o2dlm", domain, "locking_state"), nodes[local].Number)
+	return readQueues(filepath.Join(m.status.Stack.DebugFS, "o2dlm", domain, "locking_state"), nodes[local].Number)
 }
 
-// readGranted implements grantedLocks. The format is that of dump_lockres in fs/ocfs2/dlm/dlmdebug.c.
-func readGranted(path string, localNode int) map[string]bool {
-	const grantedList = 0
-	granted := map[string]bool{}
-	var name string
-	var inTransition bool // the lock is being recovered, migrated or converted
-	err := procfs.Lines(path, func(line []byte) bool {
-		var master, state, list, level, wanted, node int
-		switch kind, rest, _ := strings.Cut(string(line), ":"); kind {
-		case "NAME":
-			name = rest
-		case "LRES":
-			_, err := fmt.Sscanf(rest, "1,%d,%d,", &master, &state)
-			inTransition = err != nil || state != 0
-		case "LOCK":
-			if _, err := fmt.Sscanf(rest, "1,%d,%d,%d,%d,", &list, &level, &wanted, &node); err == nil && node == localNode {
-				granted[name] = list == grantedList && !inTransition
-			}
-		}
-		return true
-	})
+// queues is what debugfs says about this node's requests in a domain. A stuck lock may not be listed at
+// all, because the lock manager forgets a lock whose first request was refused.
+type queues struct {
+	pending  []target // the locks for which a request of this node may be pending
+	complete bool     // no old request is missing
+}
+
+// readQueues reads a locking_state. The kernel lists the oldest lock first, but ends early if the lock that it has just
+// listed is removed. A second list that has this lock too shows that one of the two has passed all older locks.
+func readQueues(path string, localNode int) queues {
+	first, err := os.ReadFile(path)
 	if err != nil {
-		return nil
+		return queues{}
 	}
-	return granted
+	second, err := os.ReadFile(path)
+	if err != nil {
+		return queues{}
+	}
+	names, pending := parseState(string(first), localNode)
+	namesAgain, pendingAgain := parseState(string(second), localNode)
+	complete := len(names) == 0 || slices.Contains(namesAgain, names[len(names)-1])
+	return queues{append(pending, pendingAgain...), complete}
+}
+
+// parseState returns the names of all locks, and queues.pending. The format is that of dump_lockres in fs/ocfs2/dlm/dlmdebug.c.
+func parseState(text string, localNode int) (names []string, pending []target) {
+	for _, record := range strings.Split("\n"+text, "\nNAME:")[1:] {
+		name, state, _ := strings.Cut(record, "\nLRES:")
+		names = append(names, name)
+		// The kernel takes a name with N for one of OCFS2, and cuts each record after a page.
+		isGarbled := strings.HasPrefix(name, "N")
+		switch isCut := len(record) > os.Getpagesize()*9/10; {
+		case !isCut && isIdle(state, localNode):
+		case isGarbled || isCut:
+			pending = append(pending, target{})
+		default:
+			pending = append(pending, named("", name))
+		}
+	}
+	return names, pending
+}
+
+// isIdle reports whether a lock's state has no request of this node, and shows neither a recovery nor a migration.
+func isIdle(state string, localNode int) bool {
+	const grantedList = 0
+	var master, flags, list, level, wanted, node int
+	if _, err := fmt.Sscanf(state, "1,%d,%d,", &master, &flags); err != nil || flags != 0 {
+		return false
+	}
+	for _, entry := range strings.Split(state, "\nLOCK:")[1:] {
+		_, err := fmt.Sscanf(entry, "1,%d,%d,%d,%d,", &list, &level, &wanted, &node)
+		if isOwnRequest := node == localNode && list != grantedList; err != nil || isOwnRequest {
+			return false
+		}
+	}
+	return true
 }

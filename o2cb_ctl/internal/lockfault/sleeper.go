@@ -5,7 +5,6 @@ package lockfault
 import (
 	"context"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -20,8 +19,7 @@ import (
 
 // sleeper is a thread that sleeps in an open or an unlink of a lock.
 type sleeper struct {
-	Lock // zero if it is not known
-
+	lock     target
 	pid      int
 	dir      string // the thread's directory in /proc
 	sleeps   string // it changes when the thread wakes up
@@ -29,9 +27,6 @@ type sleeper struct {
 	mayQueue bool // it opens the lock without O_NONBLOCK, or its flags are not known
 	inDLM    bool // it is inside the lock manager, which waits for a reply or a recovery
 }
-
-// mayWant reports whether the thread may sleep for a lock. The domain does not count, because a container can rename it.
-func (s sleeper) mayWant(l Lock) bool { return s.Name == "" || s.Name == l.Name }
 
 // sleepers returns the sleepers of all processes.
 func (m machine) sleepers(ctx context.Context) (all []sleeper, err error) {
@@ -48,7 +43,7 @@ func (m machine) sleepers(ctx context.Context) (all []sleeper, err error) {
 			}
 			s.inDLM = strings.Contains(stack, "[ocfs2_dlm]")
 			var flags uint64
-			s.Lock, flags = readCall(dir)
+			s.lock, flags = readCall(dir)
 			s.mayQueue = !s.unlinks && flags&unix.O_NONBLOCK == 0
 			all = append(all, s)
 		}
@@ -60,47 +55,6 @@ func (m machine) sleepers(ctx context.Context) (all []sleeper, err error) {
 func readStack(dir string) string {
 	stack, _ := smallfile.Read(filepath.Join(dir, "stack"))
 	return stack
-}
-
-// readCall returns the lock and the flags of the openat(2) or unlinkat(2) in which a thread sleeps.
-// It returns zeros for any other call. See proc_pid_syscall(5).
-func readCall(dir string) (lock Lock, flags uint64) {
-	text, _ := smallfile.Read(filepath.Join(dir, "syscall")) // Sscanf then fails
-	var call, at, address uint64
-	if _, err := fmt.Sscanf(text, "%d %v %v %v", &call, &at, &address, &flags); err != nil {
-		return Lock{}, 0
-	}
-	if call != unix.SYS_OPENAT && call != unix.SYS_UNLINKAT {
-		return Lock{}, 0
-	}
-	path := readString(dir, address)
-	if path == "" {
-		return Lock{}, 0
-	}
-	if !filepath.IsAbs(path) {
-		link := "cwd"
-		if fd := int32(at); fd != unix.AT_FDCWD {
-			link = fmt.Sprint("fd/", fd)
-		}
-		parent, err := os.Readlink(filepath.Join(dir, link))
-		if err != nil {
-			return Lock{}, 0
-		}
-		path = filepath.Join(parent, path)
-	}
-	return Lock{filepath.Base(filepath.Dir(path)), filepath.Base(path)}, flags
-}
-
-// readString returns a path from the memory of a thread, or "".
-func readString(dir string, address uint64) string {
-	memory, err := os.Open(filepath.Join(dir, "mem"))
-	if err != nil {
-		return ""
-	}
-	defer memory.Close()
-	text := make([]byte, unix.PathMax)
-	n, _ := memory.ReadAt(text, int64(address)) // the mapping may end soon after the path
-	return unix.ByteSliceToString(text[:n])
 }
 
 // sleepTime returns how long a thread has not run, or 0 if the kernel does not say.

@@ -11,7 +11,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/o2cb-go/o2cb/internal/dlmfs"
 	"github.com/o2cb-go/o2cb/internal/procfs"
 	"github.com/o2cb-go/o2cb/libo2cb"
 )
@@ -33,7 +32,7 @@ func stuckAfter(t libo2cb.Timing) time.Duration {
 func (m machine) stuckRequests(ctx context.Context, sleepers []sleeper) (faults []Fault, err error) {
 	limit := stuckAfter(m.status.Cluster.Timing)
 	suspects := slices.DeleteFunc(slices.Clone(sleepers), func(s sleeper) bool {
-		return s.Name == "" || sleepTime(s.dir) < limit || !m.isOnDLMFS(s.Lock)
+		return sleepTime(s.dir) < limit || !m.isOnDLMFS(s.lock)
 	})
 	if suspects, err = m.unexplained(ctx, suspects, sleepers); len(suspects) == 0 {
 		return nil, err
@@ -43,26 +42,31 @@ func (m machine) stuckRequests(ctx context.Context, sleepers []sleeper) (faults 
 		return nil, err
 	}
 	suspects, err = m.unexplained(ctx, suspects, sleepers)
-	reported := map[Lock]bool{}
+	reported := map[target]bool{}
 	for _, s := range suspects {
-		if !reported[s.Lock] && procfs.Sleeps(s.dir) == s.sleeps {
-			reported[s.Lock] = true
-			faults = append(faults, newFault(s.Domain, m.describe(s), "reboot this node; no signal ends that process"))
+		if !reported[s.lock] && procfs.Sleeps(s.dir) == s.sleeps {
+			reported[s.lock] = true
+			faults = append(faults, newFault(s.lock.domain, m.describe(s), "reboot this node; no signal ends that process"))
 		}
 	}
 	return faults, err
 }
 
 // isOnDLMFS reports whether this node has such a lock. A link or a bind mount can give a sleeper's lock another name.
-func (m machine) isOnDLMFS(l Lock) bool {
-	_, err := os.Stat(filepath.Join(m.status.Stack.DLMFS, l.Domain, l.Name))
-	return err == nil
+func (m machine) isOnDLMFS(t target) bool {
+	_, err := os.Stat(filepath.Join(m.status.Stack.DLMFS, t.domain, t.name))
+	return t.domain != "" && err == nil
+}
+
+// mayShareLock reports whether another sleeper may wait for the lock of a suspect.
+func (m machine) mayShareLock(suspect, other sleeper) bool {
+	return other.lock.mayBe(suspect.lock) || !m.isOnDLMFS(target{domain: other.lock.domain})
 }
 
 // unexplained returns the suspects that have none of the three reasons to sleep.
 func (m machine) unexplained(ctx context.Context, suspects, sleepers []sleeper) ([]sleeper, error) {
 	suspects = slices.DeleteFunc(suspects, func(s sleeper) bool {
-		return slices.ContainsFunc(sleepers, func(o sleeper) bool { return o.inDLM && o.mayWant(s.Lock) })
+		return slices.ContainsFunc(sleepers, func(o sleeper) bool { return o.inDLM && m.mayShareLock(s, o) })
 	})
 	if len(suspects) == 0 {
 		return nil, nil
@@ -70,14 +74,12 @@ func (m machine) unexplained(ctx context.Context, suspects, sleepers []sleeper) 
 	if recovers, err := m.recovers(ctx); recovers || err != nil {
 		return nil, err
 	}
-	if suspects = m.withoutQueued(suspects, sleepers); len(suspects) == 0 {
-		return nil, nil
-	}
 	mayBeHeld, err := m.mayBeHeld(ctx)
 	if err != nil {
 		return nil, err
 	}
-	return slices.DeleteFunc(suspects, func(s sleeper) bool { return mayBeHeld(s.Lock) }), nil
+	suspects = slices.DeleteFunc(suspects, func(s sleeper) bool { return mayBeHeld(s.lock) })
+	return m.withoutQueued(suspects, sleepers), nil
 }
 
 // recovers reports whether a thread of the kernel recovers a domain, or is delayed in giving up a lock.
@@ -106,6 +108,6 @@ func (m machine) describe(s sleeper) string {
 	if s.unlinks {
 		call, effect = "the removal of", "this node can create no lock in that domain"
 	}
-	return fmt.Sprintf("%s lock %q in domain %q is stuck in the kernel, in process %d (%s); %s",
-		call, strings.TrimPrefix(s.Name, dlmfs.GatePrefix), s.Domain, s.pid, procfs.Command(m.proc.Process(s.pid)), effect)
+	return fmt.Sprintf("%s %s is stuck in the kernel, in process %d (%s); %s",
+		call, s.lock, s.pid, procfs.Command(m.proc.Process(s.pid)), effect)
 }

@@ -11,6 +11,7 @@ import (
 	"os"
 	"slices"
 	"text/tabwriter"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -107,9 +108,12 @@ func locks(ctx context.Context, env *front.Env, o locksOptions, domain string) (
 	return Report{report, problems}, err
 }
 
+// faultsTimeout is just below the two seconds that locks promises.
+const faultsTimeout = 1900 * time.Millisecond
+
 // findFaults returns the faults of one domain, or of all when domain is empty.
 func findFaults(ctx context.Context, system libo2cb.Options, domain string) []lockfault.Fault {
-	ctx, cancel := context.WithTimeout(ctx, lockfault.Timeout)
+	ctx, cancel := context.WithTimeout(ctx, faultsTimeout)
 	defer cancel()
 	system.SkipLocks = true
 	status, err := patience.Until(ctx, func() (libo2cb.Status, error) { return libo2cb.New(system).Status(ctx) })
