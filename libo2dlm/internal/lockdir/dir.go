@@ -271,14 +271,17 @@ func checkUnused(dir *Dir, name string, level lockfd.Mode) error {
 // leaseAndClose closes fd. It returns EAGAIN if the file has another open on this node, which it
 // detects by taking a write lease (F_SETLEASE in fcntl(2)). Since Linux 7.0 a file system must opt
 // in to leases, and dlmfs does not. There the check is skipped, and a refused unlink is harmless.
-// It is also skipped for the file of another user, because only the owner may take a lease.
+// Only the owner may take a lease. For the file of another user, the flock shows a holder.
 func leaseAndClose(fd int) error {
 	syscall.ForkLock.RLock() // keep a forked child from inheriting fd
 	defer syscall.ForkLock.RUnlock()
 	defer dlmfs.Close(fd)
 	_, err := unix.FcntlInt(uintptr(fd), unix.F_SETLEASE, unix.F_WRLCK)
-	if err == unix.EINVAL || err == unix.EACCES {
+	switch err {
+	case unix.EINVAL:
 		return nil
+	case unix.EACCES:
+		return lockfd.Flock(fd, lockfd.Exclusive, unix.LOCK_NB)
 	}
 	return err
 }
