@@ -38,8 +38,9 @@ const (
 
 // releaseRow is one comparison of the working tree with the release.
 type releaseRow struct {
-	title string
-	flags []string // of dlmworker
+	title    string
+	flags    []string // of dlmworker
+	mountRun string   // a shell command that gives each worker of the working tree another /run
 	contest
 }
 
@@ -80,7 +81,32 @@ func releaseRows() (cluster, plain []*releaseRow) {
 		row("Mutex, cached", sameName(100000, 1), "-call=mutex"),
 		row("Mutex, hand-over between processes", handOver(9, sameNode), "-call=mutex"),
 	}
-	return cluster, plain
+	return append(cluster, containerRows()...), plain
+}
+
+// containerRows compare containers of the working tree with plain processes of the release, which can hang in
+// containers. They show a cost, and have no limit.
+func containerRows() []*releaseRow {
+	const own, readOnly = "mount -n -t tmpfs none /run", "mount -n -t tmpfs -o ro none /run"
+	row := func(title, mountRun string, s scenario) *releaseRow {
+		return &releaseRow{title: "container, " + title, mountRun: mountRun, contest: contest{scenario: s}}
+	}
+	beside := manyNames(1000, 20, 1)
+	beside.peer = sameNode
+	return []*releaseRow{
+		row("1,000 names", own, manyNames(1000, 20, 1)),
+		row("1,000 names, beside a second one", own, beside),
+		row("1,000 names, read-only /run", readOnly, manyNames(1000, 20, 1)),
+		row("hand-over between nodes", own, handOver(3, otherNode)),
+		row("hand-over between containers", own, handOver(3, sameNode)),
+	}
+}
+
+func (row *releaseRow) verdict() verdict {
+	if row.mountRun != "" {
+		return noLimit
+	}
+	return judge(row.times.ratios(1))
 }
 
 // BenchmarkRelease compares the locks of the working tree with those of the last release. It fails
@@ -109,7 +135,11 @@ func BenchmarkRelease(b *testing.B) {
 		push(c, program)
 		for i, row := range rows {
 			domain := "row" + strconv.Itoa(i) + "-" + strconv.Itoa(version)
-			row.commands = append(row.commands, slices.Concat([]string{program}, row.flags, []string{domain}))
+			command := []string{program}
+			if row.mountRun != "" && version == 0 {
+				command = []string{"unshare", "-m", "sh", "-c", row.mountRun + ` && exec "$0" "$@"`, program}
+			}
+			row.commands = append(row.commands, slices.Concat(command, row.flags, []string{domain}))
 		}
 	}
 	checkExclusion(b, c, "the working tree", []string{programs[0], "exclusion"})
@@ -124,7 +154,7 @@ func BenchmarkRelease(b *testing.B) {
 			row.run(b, passRounds, passTime*time.Duration(1+pass/3))
 		}
 		if pass >= minPasses {
-			pending = slices.DeleteFunc(pending, func(row *releaseRow) bool { return judge(row.times.ratios(1)) != unclear })
+			pending = slices.DeleteFunc(pending, func(row *releaseRow) bool { return row.verdict() != unclear })
 		}
 	}
 }
@@ -144,8 +174,8 @@ func reportRelease(b *testing.B, rows []*releaseRow) {
 		low, high := medianInterval(ratios)
 		fmt.Fprintf(table, "%s\t%s\t%s\t%.2f\t%.2f to %.2f\t%.2f to %.2f\t%.2f\t%d\t%s\n", row.title,
 			row.times.perOperation(0, row.operations), row.times.perOperation(1, row.operations),
-			median, low, high, lowQuartile, highQuartile, float64(row.times.sum(0))/float64(row.times.sum(1)), len(ratios), judge(ratios))
-		if judge(ratios) == slower {
+			median, low, high, lowQuartile, highQuartile, float64(row.times.sum(0))/float64(row.times.sum(1)), len(ratios), row.verdict())
+		if row.verdict() == slower {
 			b.Errorf("%s takes %.2f times as long as in %s", row.title, median, *commitFlag)
 		}
 	}
@@ -172,6 +202,7 @@ const (
 	within  verdict = "yes"
 	slower  verdict = "NO"
 	unclear verdict = "unclear"
+	noLimit verdict = "no limit"
 )
 
 func judge(ratios []float64) verdict {
