@@ -31,13 +31,18 @@ var none = fault{name: "worker"}
 // them from elsewhere.
 func build(tb lab.TB, f fault) string {
 	tb.Helper()
+	return buildProgram(tb, "./worker", f)
+}
+
+func buildProgram(tb lab.TB, source string, f fault) string {
+	tb.Helper()
 	dir := tb.TempDir()
 	program := filepath.Join(dir, strings.ReplaceAll(f.name, " ", "-"))
-	args := []string{"build", "-buildvcs=false", "-o", program}
+	args := []string{"build", "-buildvcs=false", "-ldflags=-s -w", "-o", program}
 	if len(f.pieces) > 0 {
 		args = append(args, "-overlay", f.overlay(tb, dir))
 	}
-	cmd := exec.Command("go", append(args, "./worker")...)
+	cmd := exec.Command("go", append(args, source)...)
 	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		tb.Fatalf("%s: %v\n%s", cmd, err, out)

@@ -4,8 +4,6 @@ package chaos
 
 import (
 	"errors"
-	"fmt"
-	"os"
 	"testing"
 	"time"
 
@@ -19,10 +17,10 @@ func TestMain(m *testing.M) { lab.Main(m, nil) }
 // TestChaos has programs use locks while they are killed and their nodes die. What
 // C programs and ours make of the same locks comes first, while all nodes are well.
 func TestChaos(t *testing.T) {
-	if os.Getenv("O2CB_CHAOS_TIME") == "" {
+	if !isLongRun() {
 		rig.Heavy(t)
 	}
-	outlive(t, func(tb lab.TB, c *lab.Cluster) {
+	outlive(t, cluster, func(tb lab.TB, c *lab.Cluster) {
 		testTorture(tb, c)
 		testStorm(tb, c)
 	})
@@ -38,7 +36,7 @@ func TestBroken(t *testing.T) {
 		}
 		shown[f.found] = true
 		t.Run(f.name, func(t *testing.T) {
-			outlive(t, func(tb lab.TB, c *lab.Cluster) { testBroken(tb, c, f.fault, f.found) })
+			outlive(t, cluster, func(tb lab.TB, c *lab.Cluster) { testBroken(tb, c, f.fault, f.found) })
 		})
 	}
 }
@@ -52,6 +50,7 @@ var faults = []struct {
 	// without it they meet in the kernel, and one of them waits for ever.
 	{fault{"no exclusion of processes", []piece{
 		{"\terr := lockfd.Flock(fd, level.mode(), unix.LOCK_NB)\n\tif", "\tvar err error\n\tif"},
+		{"done, err := try(); done {", "done, err := try(); done || err == nil {"},
 		{"\treturn granted{fd, claimed}, nil\n", "\tclaimed.Drop()\n\treturn granted{fd: fd}, nil\n"},
 	}}, history.ErrOverlap},
 	{fault{"no exclusion of nodes", []piece{
@@ -62,17 +61,15 @@ var faults = []struct {
 	}}, history.ErrRegister},
 }
 
-// testBroken lets a broken library run, longer each time: on a busy machine little
-// happens at first.
+// testBroken runs a broken library until its history shows the fault.
 func testBroken(tb lab.TB, c *lab.Cluster, f fault, found error) {
-	worker := build(tb, f)
+	const patience = 3 * time.Minute
+	r := begin(tb, c, build(tb, f), f.name)
 	var wrong []error
-	for _, patience := range []time.Duration{1500 * time.Millisecond, 5 * time.Second, 15 * time.Second, 45 * time.Second, 2 * time.Minute} {
-		r := begin(tb, c, worker, fmt.Sprint(f.name, " ", patience))
-		time.Sleep(patience)
-		wrong = r.end()
-		if errors.Is(errors.Join(wrong...), found) {
-			tb.Logf("%s", first(wrong))
+	for began := time.Now(); time.Since(began) < patience; {
+		time.Sleep(200*time.Millisecond + time.Since(began)/4) // each check reads the whole history
+		if wrong = r.checkSoFar(); errors.Is(errors.Join(wrong...), found) {
+			tb.Logf("after %v: %s", time.Since(began).Round(time.Millisecond), first(wrong))
 			return
 		}
 	}
@@ -81,7 +78,11 @@ func testBroken(tb lab.TB, c *lab.Cluster, f fault, found error) {
 
 func testStorm(tb lab.TB, c *lab.Cluster) {
 	r := begin(tb, c, build(tb, none), "chaos", buildReleased(tb)...)
-	r.storm(stormTime(tb))
+	time.Sleep(gust)
+	if wrong := r.checkSoFar(); len(wrong) != 0 { // TestBroken relies on this check
+		tb.Errorf("%d violations before the first fault:\n%s", len(wrong), first(wrong))
+	}
+	r.storm(stormTime(tb, 12*time.Second))
 	for n, end := r.recorded(), time.Now().Add(overtime); n < leastOperations && time.Now().Before(end); {
 		before := n
 		r.gusts(overtime / 60)

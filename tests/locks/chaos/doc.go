@@ -1,14 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package chaos checks that the locks of libo2dlm hold under faults. On three nodes, programs with several
-// goroutines use a few locks through every call of the library, some with JoinOptions.Fair. Meanwhile
-// programs are killed, nodes lose power or their network, and messages are delayed or dropped. Package
-// history then checks what the programs have recorded.
+// Package chaos checks that the locks of libo2dlm hold under faults, on three nodes.
 //
-// The tests also build deliberately broken libraries, to show that the check can fail.
+// In TestChaos, programs with several goroutines use a few locks and leases. Meanwhile programs are killed, nodes lose
+// power or their network, and messages are delayed or dropped. Package history then checks what the programs have
+// recorded. Other tests build deliberately broken libraries, to show that this check can fail.
 //
-// By default the faults last a few seconds. Two variables, both set by "make chaos", extend the run:
+// In TestAllCalls, programs make each call of the library with each option, on new names too, and remove locks. They run as
+// root and as two users, with their own or a read-only /run, and in a PID namespace. Programs are killed, but no node fails.
 //
-//	O2CB_CHAOS_TIME      how long the faults last, such as 10m
-//	O2CB_CHAOS_RELEASES  commits of the library against which half of the programs are built
+// By default each test takes about a minute, and its programs pause often. "make chaos" sets these variables:
+//
+//	O2CB_CHAOS_TIME      how long the faults last, such as 10m; the programs then run at full speed
+//	O2CB_CHAOS_RELEASES  commits against which some programs are built; TestAllCalls takes the last one
+//
+// With the flag -stock, TestAllCalls boots Debian's kernel with two processors.
 package chaos

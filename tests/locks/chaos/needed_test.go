@@ -29,7 +29,7 @@ func TestNeeded(t *testing.T) {
 	rig.Soak(t)
 	for _, f := range shortcuts {
 		t.Run(f.name, func(t *testing.T) {
-			outlive(t, func(tb lab.TB, c *lab.Cluster) { testStuck(tb, c, f) })
+			outlive(t, cluster, func(tb lab.TB, c *lab.Cluster) { testStuck(tb, c, f) })
 		})
 	}
 }

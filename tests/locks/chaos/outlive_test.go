@@ -23,10 +23,10 @@ const attempts = 3
 // outlive runs a test on a cluster of its own, and again on a new one only if a kernel has
 // crashed in dlmfs. The lost attempt becomes a skipped subtest, because the report of a run
 // shows those, and does not show the log of a test that has passed.
-func outlive(t *testing.T, test func(tb lab.TB, c *lab.Cluster)) {
+func outlive(t *testing.T, start func(lab.TB) *lab.Cluster, test func(tb lab.TB, c *lab.Cluster)) {
 	t.Helper()
 	for i := range attempts {
-		passed, crashed := attempt(t, cluster, test)
+		passed, crashed := attempt(t, start, test)
 		switch {
 		case passed:
 			return

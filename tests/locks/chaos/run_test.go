@@ -98,6 +98,23 @@ func (r *run) end() []error {
 	return wrong
 }
 
+// checkSoFar returns what is wrong with the history of programs that still run. They count as killed,
+// because they have not sent their latest operations.
+func (r *run) checkSoFar() []error {
+	r.tb.Helper()
+	var h history.History
+	for _, g := range r.guests {
+		for _, p := range g.programs {
+			l, err := history.ReadLog(p.Stdout())
+			if err != nil {
+				r.tb.Fatalf("%s: %v", g.node.Name(), err)
+			}
+			h.Add(l, g.boot, &g.clock, hostNow()+int64(time.Hour)) // the other logs are read later
+		}
+	}
+	return h.Check()
+}
+
 // recorded returns how many operations on locks the programs have sent so far. It leaves out
 // the leases: they use other resources, and keep changing owners while all locks hang.
 func (r *run) recorded() (n int) {

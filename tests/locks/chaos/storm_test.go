@@ -17,12 +17,14 @@ const (
 	overtime        = 15 * time.Minute
 )
 
+func isLongRun() bool { return os.Getenv("O2CB_CHAOS_TIME") != "" }
+
 // stormTime returns how long the faults go on, without those of whole nodes.
-func stormTime(tb lab.TB) time.Duration {
+func stormTime(tb lab.TB, usual time.Duration) time.Duration {
 	tb.Helper()
 	text := os.Getenv("O2CB_CHAOS_TIME")
 	if text == "" {
-		text = "12s"
+		return usual
 	}
 	d, err := time.ParseDuration(text)
 	if err != nil {
@@ -113,6 +115,18 @@ func (r *run) cutOff(i int) {
 	})
 }
 
+// slowFile makes the programs of a node pause between two uses.
+const slowFile = "/tmp/slow"
+
+// slowDown saves processor time in a short run, while the survivors wait for a dead node to come back.
+func (r *run) slowDown(dead int) {
+	for i, g := range r.guests {
+		if i != dead && !isLongRun() {
+			g.node.MustRun("touch", slowFile)
+		}
+	}
+}
+
 // die has a node die and come back.
 func (r *run) die(i int, how func()) {
 	r.tb.Helper()
@@ -122,7 +136,11 @@ func (r *run) die(i int, how func()) {
 	before := hostNow()
 	how()
 	r.tb.Logf("%s died", r.guests[i].node.Name())
+	r.slowDown(i)
 	r.rejoin(i)
+	for _, g := range r.guests {
+		g.node.MustRun("rm", "-f", slowFile)
+	}
 	after := hostNow()
 	r.history.AddLoss(before, after)
 	r.tb.Logf("%s is back after %v", r.guests[i].node.Name(), time.Duration(after-before).Round(time.Millisecond))

@@ -23,7 +23,7 @@ const (
 // own owns leases until ctx ends, in both ways that there are. The first use that goes wrong is the last.
 func (u *user) own(ctx context.Context) {
 	options := &libo2dlm.LeaseOptions{Poll: 100 * time.Millisecond}
-	for ctx.Err() == nil {
+	for ; ctx.Err() == nil; pace() {
 		which := rand.IntN(leases)
 		l := u.domain.Lease(fmt.Sprintf("lease%d", which), options)
 		how := u.campaign

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"time"
 
 	"github.com/o2cb-go/o2cb/libo2dlm"
@@ -28,11 +29,18 @@ func newUser(d *libo2dlm.Domain, mutexes []*libo2dlm.Mutex, f *files, r *recordi
 
 // run uses locks until ctx ends. The first use that goes wrong is the last.
 func (u *user) run(ctx context.Context) {
-	for ctx.Err() == nil {
+	for ; ctx.Err() == nil; pace() {
 		if err := u.once(ctx); err != nil && !errors.Is(err, context.Canceled) {
 			u.record.complain(err)
 			return
 		}
+	}
+}
+
+// pace waits for the next full second while the file /tmp/slow exists. All goroutines wake together, so they still compete.
+func pace() {
+	if _, err := os.Stat("/tmp/slow"); err == nil {
+		time.Sleep(time.Until(time.Now().Truncate(time.Second).Add(time.Second)))
 	}
 }
 
