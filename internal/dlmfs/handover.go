@@ -36,10 +36,20 @@ func HandOver(domain string) error {
 		return err
 	}
 	// EEXIST means that a program has joined first, such as a job of cron.
-	if err := Retry(func() error { return unix.Mkdir(domain, 0o755) }); err != nil && err != unix.EEXIST {
+	if err := rejoin(domain); err != nil && err != unix.EEXIST {
 		return nil // the heartbeat has stopped, and the other nodes have recovered the locks as after a crash
 	}
 	return leaveAfter(domain, func() { restoreValues(domain, values) })
+}
+
+// rejoin creates the domain with its usual mode, because it stays if a program starts to use it.
+func rejoin(domain string) error {
+	mount, err := os.Open(filepath.Dir(domain))
+	if err != nil {
+		return err
+	}
+	defer mount.Close()
+	return MakeDomain(int(mount.Fd()), filepath.Base(domain))
 }
 
 // readValues returns the value blocks of the locks that no other node has exclusively, by name. It asks
