@@ -20,7 +20,7 @@
 //
 // The packages below this one can be used alone.
 //
-// Text and rules, on any machine:
+// Text and rules, without a cluster (conf and cluster also compile for macOS, but only Linux can edit a file):
 //   - cluster: the model of a cluster, and the rules that make one valid
 //   - conf: parse, check, print, edit and save cluster.conf
 //   - definition: the same cluster as TOML or JSON

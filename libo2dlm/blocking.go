@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/internal/dlmfs"
+	"github.com/o2cb-go/o2cb/internal/linux"
 	"github.com/o2cb-go/o2cb/libo2dlm/internal/claim"
 	"github.com/o2cb-go/o2cb/libo2dlm/internal/contention"
 	"github.com/o2cb-go/o2cb/libo2dlm/internal/fairqueue"
@@ -220,7 +221,7 @@ func (b *blockingRequest) claim(claims *claim.Table, at lockfd.Offset) (int, err
 // process waits for. A request that holds the gate is recognized by that instead.
 func (b *blockingRequest) showWaiter() {
 	if b.pathFD == lockfd.None {
-		b.pathFD, _ = dlmfs.Open(b.dir.FD, &b.resource.file[0], unix.O_PATH|unix.O_CLOEXEC|unix.O_NOFOLLOW)
+		b.pathFD, _ = dlmfs.Open(b.dir.FD, &b.resource.file[0], linux.O_PATH|unix.O_CLOEXEC|unix.O_NOFOLLOW)
 	}
 }
 
@@ -369,7 +370,7 @@ func (b *blockingRequest) awaitTurn(claims int) (leave func()) {
 	b.showWaiter()
 	if b.pathFD < 0 {
 		// The lock's file does not exist. Creating it would make later requests believe that the DLM knows this node.
-		b.pathFD, _ = unix.MemfdCreate(dlmfs.Waiting+d.name+"/"+r.name, unix.MFD_CLOEXEC)
+		b.pathFD, _ = linux.MemfdCreate(dlmfs.Waiting+d.name+"/"+r.name, linux.MFD_CLOEXEC)
 	}
 	at, began := lockfd.OffsetOf(&r.file), time.Now()
 	leaveQueue := fairqueue.Bypassed

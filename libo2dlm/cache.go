@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/internal/dlmfs"
+	"github.com/o2cb-go/o2cb/internal/linux"
 	"github.com/o2cb-go/o2cb/libo2dlm/internal/backoff"
 	"github.com/o2cb-go/o2cb/libo2dlm/internal/claim"
 	"github.com/o2cb-go/o2cb/libo2dlm/internal/lockfd"
@@ -239,7 +240,7 @@ func (f *cacheFlags) set(fd int, cached bool) {
 
 // open creates the file. If that fails, cached locks are shown as held.
 func (f *cacheFlags) open() {
-	fd, err := unix.MemfdCreate(dlmfs.CachedList, unix.MFD_CLOEXEC)
+	fd, err := linux.MemfdCreate(dlmfs.CachedList, linux.MFD_CLOEXEC)
 	if err != nil {
 		return
 	}

@@ -2,7 +2,8 @@
 
 // Package libo2dlm provides locks across all nodes, processes and goroutines of an O2CB
 // cluster. They are the locks of the Linux kernel's distributed lock manager (DLM), which
-// it uses through the file system dlmfs.
+// it uses through the file system dlmfs. Locks work only on Linux. The package also compiles
+// for macOS, where [Join] returns errors.ErrUnsupported, but not for Windows.
 //
 //	d, err := libo2dlm.Join(ctx, "myapp", nil) // as root, on a node that is online
 //	if err != nil {

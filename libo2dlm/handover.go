@@ -215,7 +215,7 @@ func (a *adopted) identify(dir *lockdir.Dir, name string, files []*os.File, at l
 		case dir.Claims.Has(file.Identity):
 			a.claim.Drop()
 			a.claim = claim.Adopt(file.FD, at)
-		case file.Dev != lock.Dev: // the claim of a process with another claim file
+		case file.Dev != uint64(lock.Dev): // the claim of a process with another claim file
 			_ = dlmfs.Close(file.FD)
 		case file.Ino != lock.Ino:
 			_ = dlmfs.Close(file.FD)

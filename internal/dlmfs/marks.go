@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/o2cb-go/o2cb/internal/linux"
 )
 
 // A mark is a read lock on one byte of a domain's directory. Processes that share nothing but dlmfs
@@ -37,7 +39,7 @@ func FindMark(dir int, from, to int64) (start, end int64, found bool) {
 		return 0, 0, false
 	}
 	lock := unix.Flock_t{Type: unix.F_WRLCK, Start: from, Len: to - from}
-	if unix.FcntlFlock(uintptr(dir), unix.F_OFD_GETLK, &lock) != nil || lock.Len == 0 {
+	if unix.FcntlFlock(uintptr(dir), linux.F_OFD_GETLK, &lock) != nil || lock.Len == 0 {
 		return from, to, true
 	}
 	return lock.Start, lock.Start + lock.Len, lock.Type != unix.F_UNLCK
@@ -63,7 +65,7 @@ func excludeRequests(domain string) (release func(), err error) {
 		return nil, &fs.PathError{Op: "open", Path: domain, Err: err}
 	}
 	release = func() { _ = Close(dir) }
-	if err := unix.FcntlFlock(uintptr(dir), unix.F_OFD_SETLK, &unix.Flock_t{Type: unix.F_RDLCK}); err != nil {
+	if err := unix.FcntlFlock(uintptr(dir), linux.F_OFD_SETLK, &unix.Flock_t{Type: unix.F_RDLCK}); err != nil {
 		release()
 		return nil, &fs.PathError{Op: "fcntl", Path: domain, Err: err}
 	}

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/o2cb-go/o2cb/internal/linux"
 	"github.com/o2cb-go/o2cb/internal/thread"
 )
 
@@ -83,7 +84,7 @@ func takeShared(dir int, name *byte, flags int) (fd int, created bool, err error
 // CreateShared creates a file that the group of the directory dir can write. It fails with EEXIST if there is one.
 func CreateShared(dir int, name string) error {
 	return withoutUmask(func(masked bool) error {
-		err := unix.Mknodat(dir, name, unix.S_IFREG|SharedFileMode, 0)
+		err := linux.Mknodat(dir, name, unix.S_IFREG|SharedFileMode, 0)
 		if err == nil && masked {
 			_ = unix.Fchmodat(dir, name, SharedFileMode, 0) // it works for this user, and Take tells the others what to do
 		}
@@ -104,7 +105,7 @@ func MakeDomain(mount int, name string) error {
 // chmod would be missing after a kill. masked says that a seccomp filter has denied the thread its own umask.
 func withoutUmask(create func(masked bool) error) error {
 	return thread.Do(func() error {
-		masked := unix.Unshare(unix.CLONE_FS) != nil
+		masked := linux.Unshare(linux.CLONE_FS) != nil
 		if !masked {
 			unix.Umask(0)
 		}

@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/o2cb-go/o2cb/internal/linux"
 	"github.com/o2cb-go/o2cb/internal/patience"
 )
 
@@ -32,7 +33,7 @@ func MarkStarting(root string) (done func()) {
 	}
 	_ = f.Chmod(0o644) // whatever the umask is
 	// Several regions can start at once, so each takes its own byte.
-	_ = unix.FcntlFlock(f.Fd(), unix.F_OFD_SETLK, &unix.Flock_t{Type: unix.F_WRLCK, Start: rand.Int64N(math.MaxInt32), Len: 1})
+	_ = unix.FcntlFlock(f.Fd(), linux.F_OFD_SETLK, &unix.Flock_t{Type: unix.F_WRLCK, Start: rand.Int64N(math.MaxInt32), Len: 1})
 	return func() { _ = f.Close() }
 }
 
@@ -44,7 +45,7 @@ func IsStarting(root string) bool {
 	}
 	defer f.Close()
 	lock := unix.Flock_t{Type: unix.F_RDLCK}
-	return unix.FcntlFlock(f.Fd(), unix.F_OFD_GETLK, &lock) == nil && lock.Type != unix.F_UNLCK
+	return unix.FcntlFlock(f.Fd(), linux.F_OFD_GETLK, &lock) == nil && lock.Type != unix.F_UNLCK
 }
 
 // AwaitStarted waits while the first heartbeats of the machine at root are starting. It fails only if ctx ends.

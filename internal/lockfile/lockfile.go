@@ -21,6 +21,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/o2cb-go/o2cb/internal/linux"
 	"github.com/o2cb-go/o2cb/internal/patience"
 )
 
@@ -117,7 +118,7 @@ func RemovePublic(path string) {
 	for began := time.Now(); ; time.Sleep(pause) {
 		// The kernel grants a read lease only while the file has no writer. See fcntl(2).
 		// hanfs switches leases off. The kernel then answers EINVAL, but only after it has looked for writers.
-		_, err := unix.FcntlInt(f.Fd(), unix.F_SETLEASE, unix.F_RDLCK)
+		_, err := unix.FcntlInt(f.Fd(), linux.F_SETLEASE, unix.F_RDLCK)
 		if enabled, _ := os.ReadFile("/proc/sys/fs/leases-enable"); err == nil || err == unix.EINVAL && string(enabled) == "0\n" {
 			_ = os.Remove(path) // otherwise the caller locks the old file
 			return

@@ -13,6 +13,8 @@ import (
 	"syscall"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/o2cb-go/o2cb/internal/linux"
 )
 
 const (
@@ -32,7 +34,7 @@ type Conn struct{ *net.UnixConn }
 // directory / and in its own session, so it has no terminal, gets none of its signals, and may
 // outlive this process. The channel ended is closed when the job exits.
 func Start(cmd *exec.Cmd) (conn Conn, ended <-chan struct{}, err error) {
-	ends, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_SEQPACKET|unix.SOCK_CLOEXEC, 0)
+	ends, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_SEQPACKET|linux.SOCK_CLOEXEC, 0)
 	if err != nil {
 		return Conn{}, nil, fmt.Errorf("socketpair: %w", err)
 	}

@@ -8,6 +8,8 @@ import (
 	"runtime"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/o2cb-go/o2cb/internal/linux"
 )
 
 // Go starts run on a new thread. That is never the main thread, which cannot end, and whose
@@ -15,7 +17,7 @@ import (
 func Go(run func()) {
 	go func() {
 		runtime.LockOSThread()
-		if unix.Gettid() != unix.Getpid() {
+		if linux.Gettid() != unix.Getpid() {
 			run()
 			return
 		}

@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/o2cb-go/o2cb/internal/linux"
 	"github.com/o2cb-go/o2cb/internal/lockfile"
 	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/internal/smallfile"
@@ -81,17 +82,17 @@ func pinned(path string) error {
 		err  error
 		fix  string
 	}{
-		{path, unix.STATX_ATTR_MOUNT_ROOT, unix.EBUSY, "the file itself is a mount point, as containers have it: edit it where it is mounted from, or mount its directory"},
-		{path, unix.STATX_ATTR_IMMUTABLE, unix.EPERM, "the file is immutable: chattr -i " + path},
-		{path, unix.STATX_ATTR_APPEND, unix.EPERM, "the file is append-only: chattr -a " + path},
-		{filepath.Dir(path), unix.STATX_ATTR_IMMUTABLE, unix.EPERM, "its directory is immutable: chattr -i " + filepath.Dir(path)},
-		{filepath.Dir(path), unix.STATX_ATTR_APPEND, unix.EPERM, "its directory is append-only: chattr -a " + filepath.Dir(path)},
+		{path, linux.STATX_ATTR_MOUNT_ROOT, unix.EBUSY, "the file itself is a mount point, as containers have it: edit it where it is mounted from, or mount its directory"},
+		{path, linux.STATX_ATTR_IMMUTABLE, unix.EPERM, "the file is immutable: chattr -i " + path},
+		{path, linux.STATX_ATTR_APPEND, unix.EPERM, "the file is append-only: chattr -a " + path},
+		{filepath.Dir(path), linux.STATX_ATTR_IMMUTABLE, unix.EPERM, "its directory is immutable: chattr -i " + filepath.Dir(path)},
+		{filepath.Dir(path), linux.STATX_ATTR_APPEND, unix.EPERM, "its directory is append-only: chattr -a " + filepath.Dir(path)},
 	} {
-		var st unix.Statx_t
-		if err := unix.Statx(unix.AT_FDCWD, look.path, 0, 0, &st); err != nil {
+		attributes, err := linux.Attributes(look.path)
+		if err != nil {
 			continue // a file that is not there, or a kernel before 4.11
 		}
-		if st.Attributes&look.flag != 0 {
+		if attributes&look.flag != 0 {
 			return &Error{Op: "replace", Path: path, Err: look.err, Mend: look.fix}
 		}
 	}
@@ -183,7 +184,7 @@ func lock(ctx context.Context, target string) (*os.File, error) {
 func wait(ctx context.Context, f *os.File) error {
 	const shortest, longest = time.Millisecond, 50 * time.Millisecond
 	for delay := shortest; ; delay = min(2*delay, longest) {
-		err := unix.FcntlFlock(f.Fd(), unix.F_OFD_SETLK, &unix.Flock_t{Type: unix.F_WRLCK})
+		err := unix.FcntlFlock(f.Fd(), linux.F_OFD_SETLK, &unix.Flock_t{Type: unix.F_WRLCK})
 		if !errors.Is(err, unix.EAGAIN) && !errors.Is(err, unix.EACCES) && !errors.Is(err, unix.EINTR) {
 			return err
 		}

@@ -19,6 +19,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/o2cb-go/o2cb/internal/linux"
 	"github.com/o2cb-go/o2cb/libo2dlm/internal/lockfd"
 )
 
@@ -150,7 +151,7 @@ const (
 // the name, because the lock's descriptor may be in the table of a dedicated thread.
 func Notify(dir int, name *lockfd.Name) {
 	// No times mean now (utimensat(2)).
-	_, _, _ = unix.Syscall6(unix.SYS_UTIMENSAT, uintptr(dir), uintptr(unsafe.Pointer(name)), 0, unix.AT_SYMLINK_NOFOLLOW, 0, 0)
+	_, _, _ = unix.Syscall6(linux.SYS_UTIMENSAT, uintptr(dir), uintptr(unsafe.Pointer(name)), 0, unix.AT_SYMLINK_NOFOLLOW, 0, 0)
 }
 
 // KeepNotifying calls Notify at growing intervals. It does not use the directory after stop has returned.

@@ -20,6 +20,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/internal/dlmfs"
+	"github.com/o2cb-go/o2cb/internal/linux"
 	"github.com/o2cb-go/o2cb/libo2dlm/internal/claim"
 	"github.com/o2cb-go/o2cb/libo2dlm/internal/lockfd"
 	"github.com/o2cb-go/o2cb/libo2dlm/internal/waitthread"
@@ -85,7 +86,7 @@ func (dir *Dir) IsNew(name string) bool {
 func (dir *Dir) SetNew(name string, isNew bool) {
 	var st unix.Stat_t
 	if unix.Fstatat(dir.FD, name, &st, unix.AT_SYMLINK_NOFOLLOW) == nil && isNew != (st.Mode&unix.S_ISVTX != 0) {
-		_ = unix.Fchmodat(dir.FD, name, st.Mode&^unix.S_IFMT^unix.S_ISVTX, 0)
+		_ = unix.Fchmodat(dir.FD, name, uint32(st.Mode)&^unix.S_IFMT^unix.S_ISVTX, 0)
 	}
 }
 
@@ -276,7 +277,7 @@ func leaseAndClose(fd int) error {
 	syscall.ForkLock.RLock() // keep a forked child from inheriting fd
 	defer syscall.ForkLock.RUnlock()
 	defer dlmfs.Close(fd)
-	_, err := unix.FcntlInt(uintptr(fd), unix.F_SETLEASE, unix.F_WRLCK)
+	_, err := unix.FcntlInt(uintptr(fd), linux.F_SETLEASE, unix.F_WRLCK)
 	switch err {
 	case unix.EINVAL:
 		return nil

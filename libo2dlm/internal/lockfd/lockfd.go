@@ -22,6 +22,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/internal/dlmfs"
+	"github.com/o2cb-go/o2cb/internal/linux"
 )
 
 // Mode is the mode of a lock. Its values equal the values of libo2dlm.Level.
@@ -64,7 +65,7 @@ func (n *Name) Set(name string) { clear(n[copy(n[:], name):]) }
 func OpenPath(at int, path string, flags int) (int, error) {
 	fd := None
 	err := dlmfs.Retry(func() (err error) {
-		fd, err = unix.Openat(at, path, unix.O_PATH|unix.O_DIRECTORY|unix.O_CLOEXEC|flags, 0)
+		fd, err = unix.Openat(at, path, linux.O_PATH|unix.O_DIRECTORY|unix.O_CLOEXEC|flags, 0)
 		return err
 	})
 	return fd, err
@@ -112,7 +113,7 @@ func Close(fd int) error {
 func Contended(fd int) bool {
 	p := unix.PollFd{Fd: int32(fd), Events: unix.POLLIN | unix.POLLOUT}
 	var noWait unix.Timespec
-	n, _, errno := unix.RawSyscall6(unix.SYS_PPOLL, uintptr(unsafe.Pointer(&p)), 1, uintptr(unsafe.Pointer(&noWait)), 0, 0, 0)
+	n, _, errno := unix.RawSyscall6(linux.SYS_PPOLL, uintptr(unsafe.Pointer(&p)), 1, uintptr(unsafe.Pointer(&noWait)), 0, 0, 0)
 	return errno == 0 && n == 1 && p.Revents == unix.POLLIN
 }
 
@@ -148,11 +149,11 @@ func Range(kind int16, at Offset, first, count int64) unix.Flock_t {
 
 // SetRange locks or unlocks a byte range. The lock belongs to the open file description
 // of fd, not to the process. On a conflict SetRange fails with EAGAIN instead of blocking.
-func SetRange(fd int, r unix.Flock_t) error { return fcntlRange(fd, unix.F_OFD_SETLK, &r) }
+func SetRange(fd int, r unix.Flock_t) error { return fcntlRange(fd, linux.F_OFD_SETLK, &r) }
 
 // RangeLocked reports whether another open file description has a lock that conflicts with r.
 func RangeLocked(fd int, r unix.Flock_t) bool {
-	err := fcntlRange(fd, unix.F_OFD_GETLK, &r)
+	err := fcntlRange(fd, linux.F_OFD_GETLK, &r)
 	return err == nil && r.Type != unix.F_UNLCK
 }
 
@@ -178,7 +179,7 @@ type Identity struct {
 func Identify(fd int) (Identity, error) {
 	var st unix.Stat_t
 	err := dlmfs.Retry(func() error { return unix.Fstat(fd, &st) })
-	return Identity{fd, st.Dev, st.Ino}, err
+	return Identity{fd, uint64(st.Dev), st.Ino}, err
 }
 
 // Unchanged reports whether id.FD still refers to the same file in the calling thread's

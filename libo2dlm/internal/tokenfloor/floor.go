@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/internal/dlmfs"
+	"github.com/o2cb-go/o2cb/internal/linux"
 )
 
 // Raise raises the floor to token if it is lower, and returns it. The file at path stores the floor
@@ -30,8 +31,8 @@ func Raise(path string, token uint64) (floor uint64) {
 	}
 	defer dlmfs.Close(fd)
 	var uptime unix.Timespec
-	_ = unix.ClockGettime(unix.CLOCK_BOOTTIME, &uptime) // it fails only for an unknown clock
-	elapsed := uint64(uptime.Nano()/1000) << 1          // tokens count half microseconds
+	_ = unix.ClockGettime(linux.CLOCK_BOOTTIME, &uptime) // it fails only for an unknown clock
+	elapsed := uint64(uptime.Nano()/1000) << 1           // tokens count half microseconds
 
 	var offset [8]byte
 	if n, _ := unix.Pread(fd, offset[:], 0); n == len(offset) {

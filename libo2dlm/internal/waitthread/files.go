@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/internal/dlmfs"
+	"github.com/o2cb-go/o2cb/internal/linux"
 	"github.com/o2cb-go/o2cb/libo2dlm/internal/lockfd"
 )
 
@@ -90,7 +91,7 @@ func unshareFiles(kept []lockfd.Identity) error {
 
 // unshareOneByOne implements unshareFiles on kernels without close_range(2).
 func unshareOneByOne(kept []lockfd.Identity) error {
-	if err := unix.Unshare(unix.CLONE_FILES); err != nil {
+	if err := linux.Unshare(linux.CLONE_FILES); err != nil {
 		return err
 	}
 	keeps := func(fd int) bool {
@@ -137,7 +138,7 @@ func listRaw(path string) (names []string, err error) {
 
 // closeRange closes the descriptors from first through last. A last of -1 means no upper limit.
 func closeRange(first, last, flags int) error {
-	_, _, errno := unix.Syscall(unix.SYS_CLOSE_RANGE, uintptr(uint32(first)), uintptr(uint32(last)), uintptr(flags))
+	_, _, errno := unix.Syscall(linux.SYS_CLOSE_RANGE, uintptr(uint32(first)), uintptr(uint32(last)), uintptr(flags))
 	if errno != 0 {
 		return errno
 	}

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/internal/dlmfs"
+	"github.com/o2cb-go/o2cb/internal/linux"
 	"github.com/o2cb-go/o2cb/libo2dlm/internal/lockfd"
 )
 
@@ -28,7 +29,7 @@ type fdSocket struct {
 // newFDSocket returns a socket for threads that keep the needed descriptors. Create it early,
 // so that its descriptors get low numbers: see unshareFiles.
 func newFDSocket(needed ...int) (*fdSocket, error) {
-	ends, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_SEQPACKET|unix.SOCK_CLOEXEC, 0)
+	ends, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_SEQPACKET|linux.SOCK_CLOEXEC, 0)
 	if err != nil {
 		return nil, fmt.Errorf("socketpair: %w", err)
 	}
@@ -133,7 +134,7 @@ func (m *message) send(socket int, fds [2]int) error {
 func (m *message) receive(socket int) (fds [2]int, err error) {
 	fds = [2]int{lockfd.None, lockfd.None}
 	m.size = 8
-	if err := m.call(unix.SYS_RECVMSG, socket, unix.MSG_CMSG_CLOEXEC); err != nil {
+	if err := m.call(unix.SYS_RECVMSG, socket, linux.MSG_CMSG_CLOEXEC); err != nil {
 		return fds, err
 	}
 	head, content := m.rights()

@@ -33,6 +33,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/internal/dlmfs"
+	"github.com/o2cb-go/o2cb/internal/linux"
 	"github.com/o2cb-go/o2cb/internal/thread"
 	"github.com/o2cb-go/o2cb/libo2dlm/internal/lockfd"
 )
@@ -269,7 +270,7 @@ func (w *Wait) Reset() {
 func (w *Wait) bind() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.tid = unix.Gettid()
+	w.tid = linux.Gettid()
 }
 
 // Cancel makes the current request's calls of Open and Lock return lockfd.ErrNoWaiter instead of
@@ -288,7 +289,7 @@ func (w *Wait) Cancel() {
 	}
 	// The Go runtime handles SIGURG with SA_RESTART and tolerates it at any time. If the
 	// signal cannot be sent, the wait continues.
-	_ = unix.Tgkill(unix.Getpid(), w.tid, unix.SIGURG)
+	_ = linux.Tgkill(unix.Getpid(), w.tid, unix.SIGURG)
 }
 
 func (w *Wait) isCancelled() bool {
@@ -349,7 +350,7 @@ func (w *Wait) Lock(fd int, bytes unix.Flock_t, onBlock func() func()) error {
 	if err := w.prepare(func() { w.bytes = bytes }); err != nil {
 		return err
 	}
-	err = dlmfs.Retry(func() error { return unix.FcntlFlock(uintptr(fd), unix.F_OFD_SETLKW, &w.bytes) })
+	err = dlmfs.Retry(func() error { return unix.FcntlFlock(uintptr(fd), linux.F_OFD_SETLKW, &w.bytes) })
 	if w.isCancelled() {
 		return lockfd.ErrNoWaiter
 	}
