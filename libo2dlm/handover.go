@@ -186,6 +186,7 @@ func (d *Domain) adopt(name string, files []*os.File) (*Hold, error) {
 	}
 	r := d.resourcePool.Get().(*resource)
 	r.reset(name)
+	r.gate.Set(Gate(name)) // for TryUpgrade
 	d.resources[name] = r
 	level := r.grant.adopt(got, !d.gated)
 	r.signal.Reset()

@@ -175,6 +175,7 @@ func TestAdoptConverted(t *testing.T) {
 		if downgraded.SetValue(nil) == nil {
 			t.Error("a downgraded hold can write after Adopt")
 		}
+		eventually(t, "the adopted hold is upgraded", func() bool { return downgraded.TryUpgrade() == nil })
 		release(t, downgraded)
 
 		upgraded := handOver(shared, (*libo2dlm.Hold).TryUpgrade)
