@@ -258,7 +258,9 @@ const findSleepers = "grep -ls dlmfs_ /proc/[0-9]*/task/*/stack"
 func (s *callStorm) verify() {
 	s.onAll("/opt/caller verify") // at once, because only its own node can take the lease of a killed owner
 	s.onAll(`test -e /proc/self/stack; while [ -n "$(` + findSleepers + `)" ]; do sleep 0.2; done`)
-	s.onAll(rig.Tool(s.tb, "o2cb_ctl") + " offline " + rig.Name + `; test -z "$(ls /dlm)$(ls /sys/kernel/config/cluster)"`)
+	tool := rig.Tool(s.tb, "o2cb_ctl")
+	s.onAll(tool + " heartbeat stop " + s.cluster.Disk(0))
+	s.onAll(tool + " offline " + rig.Name + `; test -z "$(ls /dlm)$(ls /sys/kernel/config/cluster)"`)
 }
 
 // sleepers describes the threads of all nodes that are in dlmfs.

@@ -46,12 +46,12 @@ var faults = []struct {
 	fault
 	found error
 }{
-	// Claim and flock both keep the processes of a node apart. The claim stays while they ask:
+	// Claim and flock both keep the processes of a node apart. The claim stays exclusive while they ask:
 	// without it they meet in the kernel, and one of them waits for ever.
 	{fault{"no exclusion of processes", []piece{
 		{"\terr := lockfd.Flock(fd, level.mode(), unix.LOCK_NB)\n\tif", "\tvar err error\n\tif"},
 		{"done, err := try(); done {", "done, err := try(); done || err == nil {"},
-		{"\treturn granted{fd, claimed}, nil\n", "\tclaimed.Drop()\n\treturn granted{fd: fd}, nil\n"},
+		{"\treturn granted{fd, claimed}, nil\n", "\t_ = claimed.Convert(Shared.mode())\n\treturn granted{fd, claimed}, nil\n"},
 	}}, history.ErrOverlap},
 	{fault{"no exclusion of nodes", []piece{
 		{"return inUse(m.state.Load())", "return !m.releasing && inUse(m.state.Load())"},
@@ -68,7 +68,7 @@ func testBroken(tb lab.TB, c *lab.Cluster, f fault, found error) {
 	var wrong []error
 	for began := time.Now(); time.Since(began) < patience; {
 		time.Sleep(200*time.Millisecond + time.Since(began)/4) // each check reads the whole history
-		if wrong = r.checkSoFar(); errors.Is(errors.Join(wrong...), found) {
+		if wrong = r.checkSoFar(time.Since(began) / 8); errors.Is(errors.Join(wrong...), found) {
 			tb.Logf("after %v: %s", time.Since(began).Round(time.Millisecond), first(wrong))
 			return
 		}
@@ -79,7 +79,7 @@ func testBroken(tb lab.TB, c *lab.Cluster, f fault, found error) {
 func testStorm(tb lab.TB, c *lab.Cluster) {
 	r := begin(tb, c, build(tb, none), "chaos", buildReleased(tb)...)
 	time.Sleep(gust)
-	if wrong := r.checkSoFar(); len(wrong) != 0 { // TestBroken relies on this check
+	if wrong := r.checkSoFar(gust / 8); len(wrong) != 0 { // TestBroken relies on this check
 		tb.Errorf("%d violations before the first fault:\n%s", len(wrong), first(wrong))
 	}
 	r.storm(stormTime(tb, 12*time.Second))

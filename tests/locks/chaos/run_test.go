@@ -100,7 +100,7 @@ func (r *run) end() []error {
 
 // checkSoFar returns what is wrong with the history of programs that still run. They count as killed,
 // because they have not sent their latest operations.
-func (r *run) checkSoFar() []error {
+func (r *run) checkSoFar(patience time.Duration) []error {
 	r.tb.Helper()
 	var h history.History
 	for _, g := range r.guests {
@@ -112,7 +112,7 @@ func (r *run) checkSoFar() []error {
 			h.Add(l, g.boot, &g.clock, hostNow()+int64(time.Hour)) // the other logs are read later
 		}
 	}
-	return h.Check()
+	return h.Glance(patience)
 }
 
 // recorded returns how many operations on locks the programs have sent so far. It leaves out

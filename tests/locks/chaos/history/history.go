@@ -4,8 +4,10 @@ package history
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
+	"time"
 )
 
 // History is what all programs have sent, in the host's time.
@@ -86,7 +88,14 @@ func (h *History) places() map[place][]Op {
 
 // Check returns what is wrong with the history: of the programs' own complaints,
 // of overlaps, and of each register at most one error each.
-func (h *History) Check() (wrong []error) {
+func (h *History) Check() []error { return h.check(patience) }
+
+// Glance is like Check, but leaves out each register that takes longer than patience to judge. A wrong history has many of those.
+func (h *History) Glance(patience time.Duration) []error {
+	return slices.DeleteFunc(h.check(patience), func(err error) bool { return errors.Is(err, errUndecided) })
+}
+
+func (h *History) check(patience time.Duration) (wrong []error) {
 	if len(h.complaints) != 0 {
 		wrong = append(wrong, fmt.Errorf("%d complaints of the programs themselves, the first: %s", len(h.complaints), h.complaints[0]))
 	}
@@ -96,7 +105,7 @@ func (h *History) Check() (wrong []error) {
 				wrong = append(wrong, fmt.Errorf("resource %d: %w", p.resource, err))
 			}
 		}
-		if err := h.linearizable(p, ops); err != nil {
+		if err := h.linearizable(p, ops, patience); err != nil {
 			wrong = append(wrong, err)
 		}
 	}

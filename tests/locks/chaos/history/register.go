@@ -15,6 +15,8 @@ import (
 // ErrRegister is what a register has done that no order of its uses explains.
 var ErrRegister = errors.New("no order of the operations explains what was found in the register and its tokens")
 
+var errUndecided = errors.New("no judgement")
+
 // state is what a register holds.
 type state struct {
 	value uint64 // 0 is none
@@ -47,7 +49,7 @@ const windowSize = 200
 const patience = 20 * time.Second
 
 // linearizable judges one register.
-func (h *History) linearizable(p place, ops []Op) error {
+func (h *History) linearizable(p place, ops []Op, patience time.Duration) error {
 	choices := porcupine.NondeterministicModel{
 		Init: func() []any { return []any{state{}} },
 		Step: func(s, in, _ any) []any { return in.(input).step(s.(state)) },
@@ -58,7 +60,7 @@ func (h *History) linearizable(p place, ops []Op) error {
 		case porcupine.Illegal:
 			return fmt.Errorf("resource %d, register %d: %w: %s", p.resource, p.register, ErrRegister, describe(window))
 		case porcupine.Unknown:
-			return fmt.Errorf("resource %d, register %d: no judgement on %d operations in %v", p.resource, p.register, len(window), patience)
+			return fmt.Errorf("resource %d, register %d: %w on %d operations in %v", p.resource, p.register, errUndecided, len(window), patience)
 		}
 	}
 	return nil
