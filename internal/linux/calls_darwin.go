@@ -4,6 +4,8 @@ package linux
 
 import (
 	"errors"
+	"os"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -50,3 +52,6 @@ func Unshare(flags int) error { return errors.ErrUnsupported }
 
 // Attributes is not supported.
 func Attributes(path string) (uint64, error) { return 0, errors.ErrUnsupported }
+
+// Ticker is not supported.
+func Ticker(interval time.Duration) (*os.File, error) { return nil, errors.ErrUnsupported }

@@ -4,11 +4,13 @@ package claim
 
 import (
 	"fmt"
+	"os"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/o2cb-go/o2cb/internal/dlmfs"
+	"github.com/o2cb-go/o2cb/internal/linux"
 	"github.com/o2cb-go/o2cb/libo2dlm/internal/lockfd"
 )
 
@@ -33,13 +35,12 @@ type Marks struct {
 	dir      int         // the directory, under the number that the wait threads know
 	admitted atomic.Bool // see isAdmitted
 
-	// mu guards the fields below. While blanket is false, each mark in needed is set.
+	// mu guards the fields below. Without the blanket mark, each mark in needed is set.
 	mu      sync.Mutex
 	needed  map[int64]need // by field
-	blanket bool
-	closed  bool
-	recent  int       // calls of add since the last check
-	checked time.Time // the last check without a blanket mark
+	blanket *os.File       // the ticker of watchBlanket; nil without the blanket mark
+	recent  int            // calls of add since the last check
+	checked time.Time      // the last check without a blanket mark
 }
 
 // need is the state of one mark.
@@ -67,7 +68,9 @@ func openMarks(dir int, claimFile int) (*Marks, error) {
 func (m *Marks) close() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.closed, m.blanket = true, false
+	if m.blanket != nil {
+		m.endBlanket()
+	}
 	clear(m.needed)
 	_ = dlmfs.Close(m.fd)
 }
@@ -92,7 +95,7 @@ func (m *Marks) HasForeignRequest(at lockfd.Offset) bool {
 func (m *Marks) hasBlanket() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.blanket
+	return m.blanket != nil
 }
 
 // Mark is a reference to one of a process's marks. The zero Mark marks nothing.
@@ -139,11 +142,11 @@ func (m *Marks) TryRequest(at lockfd.Offset) (Mark, error) {
 func (m *Marks) add(field int64) (mark Mark, covered bool, err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.recent++; !m.blanket && m.recent >= busyMarks {
+	if m.recent++; m.blanket == nil && m.recent >= busyMarks {
 		m.tryBlanket()
 	}
 	n := m.needed[field]
-	if !n.set && !m.blanket {
+	if !n.set && m.blanket == nil {
 		if err := m.set(field); err != nil {
 			return Mark{}, false, err
 		}
@@ -151,7 +154,7 @@ func (m *Marks) add(field int64) (mark Mark, covered bool, err error) {
 	}
 	n.refs++
 	m.needed[field] = n
-	return Mark{m, field}, m.blanket, nil
+	return Mark{m, field}, m.blanket != nil, nil
 }
 
 // Drop drops the reference. The last one clears the mark.
@@ -184,25 +187,46 @@ func (m *Marks) tryBlanket() {
 		m.clear(blanketField)
 		return
 	}
-	m.blanket = true
-	time.AfterFunc(blanketTick, m.checkBlanket)
+	// While a timer of Go is pending, each switch of goroutines reads the clock. Where that
+	// is a system call, it makes an uncontended lock a fifth slower.
+	ticker, err := linux.Ticker(blanketTick)
+	if err != nil {
+		m.clear(blanketField)
+		return
+	}
+	m.blanket = ticker
+	go m.watchBlanket(ticker)
 }
 
-// checkBlanket keeps the blanket mark for another tick, or replaces it by the marks that it covers.
-func (m *Marks) checkBlanket() {
+func (m *Marks) watchBlanket(ticker *os.File) {
+	for ticks := make([]byte, 8); ; {
+		if _, err := ticker.Read(ticks); !m.keepBlanket(err == nil) {
+			return
+		}
+	}
+}
+
+// keepBlanket keeps the blanket mark for another tick, or replaces it by the marks that it covers.
+func (m *Marks) keepBlanket(ticking bool) (kept bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.closed {
-		return
+	if m.blanket == nil { // the table is closed
+		return false
 	}
-	useful := m.recent >= busyMarks && !m.hasForeignMember()
+	useful := ticking && m.recent >= busyMarks && !m.hasForeignMember()
 	m.recent = 0
 	if useful || m.setNeeded() != nil {
-		time.AfterFunc(blanketTick, m.checkBlanket)
-		return
+		return true
 	}
-	m.blanket = false
+	m.endBlanket()
+	return false
+}
+
+// endBlanket clears the blanket mark. The caller holds mu.
+func (m *Marks) endBlanket() {
 	m.clear(blanketField)
+	_ = m.blanket.Close()
+	m.blanket = nil
 }
 
 // setNeeded sets the marks that the blanket mark has covered. The caller holds mu.
