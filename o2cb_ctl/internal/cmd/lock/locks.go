@@ -52,6 +52,7 @@ for programs that use libo2dlm, such as lock, locks knows which lock they wait f
 If a free lock is not granted, type locks on each node. It shows who is first in
 the queue, which processes are stopped, and which nodes do not answer. It also
 names requests that are stuck in the kernel, and leases that should have passed on.
+On a very busy node that search can add five seconds.
 
 With --pass-on it frees these leases of DOMAIN instead. A leader leaves such a lease
 when its container ends.
@@ -108,15 +109,13 @@ func locks(ctx context.Context, env *front.Env, o locksOptions, domain string) (
 	return Report{report, problems}, err
 }
 
-// faultsTimeout is just below the two seconds that locks promises.
-const faultsTimeout = 1900 * time.Millisecond
+// statusTimeout is below the two seconds that locks promises.
+const statusTimeout = 1500 * time.Millisecond
 
 // findFaults returns the faults of one domain, or of all when domain is empty.
 func findFaults(ctx context.Context, system libo2cb.Options, domain string) []lockfault.Fault {
-	ctx, cancel := context.WithTimeout(ctx, faultsTimeout)
-	defer cancel()
 	system.SkipLocks = true
-	status, err := patience.Until(ctx, func() (libo2cb.Status, error) { return libo2cb.New(system).Status(ctx) })
+	status, err := patience.Do(ctx, statusTimeout, os.ErrDeadlineExceeded, func() (libo2cb.Status, error) { return libo2cb.New(system).Status(ctx) })
 	if err != nil {
 		return nil // configfs blocks while a heartbeat starts, and the table is still useful
 	}
