@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/internal/dlmfs"
+	"github.com/o2cb-go/o2cb/internal/linux"
 	"github.com/o2cb-go/o2cb/libo2dlm/internal/lockdir"
 )
 
@@ -18,7 +19,7 @@ func setTag(dir *lockdir.Dir, lease string, passOn bool) {
 	switch {
 	case dir.Threads == nil: // a plain directory caches no locks
 	case passOn:
-		_ = unix.Mknodat(dir.FD, dlmfs.PassOnTag(lease), unix.S_IFREG, 0)
+		_ = linux.Mknodat(dir.FD, dlmfs.PassOnTag(lease), unix.S_IFREG, 0)
 	default:
 		_ = unix.Unlinkat(dir.FD, dlmfs.PassOnTag(lease), 0)
 	}
