@@ -217,6 +217,8 @@ var methods = map[string]method{
 	"Lease.Owner":    {func(s *scene, ctx context.Context) error { return returns(s.lease.Owner(ctx)) }, closed, cancelled, nil},
 	"Lease.Record":   {func(s *scene, ctx context.Context) error { return returns(s.lease.Record(ctx)) }, closed, cancelled, nil},
 
+	"Lease.ReleaseAbandoned": {func(s *scene, ctx context.Context) error { return returns(s.lease.ReleaseAbandoned(ctx)) }, closed, cancelled, nil},
+
 	"Lease.CheckAsked": {func(s *scene, ctx context.Context) error { return s.lease.CheckAsked(ctx) }, nil, nil, nil},
 	"Lease.Watch": {func(s *scene, ctx context.Context) error {
 		for _, err := range s.lease.Watch(ctx) {

@@ -282,7 +282,7 @@ func cancelled(d *libo2dlm.Domain, args []string) error {
 		return fmt.Errorf("TryLock beside the abandoned request returned %w", err)
 	}
 	fmt.Println("cancelled")
-	for inUninterruptibleWait() || len(openOnDLMFS()) > 1 { // the domain's directory
+	for inUninterruptibleWait() || len(openOnDLMFS()) > 2 { // the domain's directory, for requests and for marks
 		time.Sleep(time.Millisecond)
 	}
 	fmt.Println("gone")
