@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/internal/dlmfs"
+	"github.com/o2cb-go/o2cb/internal/linux"
 	"github.com/o2cb-go/o2cb/libo2dlm/internal/backoff"
 	"github.com/o2cb-go/o2cb/libo2dlm/internal/claim"
 	"github.com/o2cb-go/o2cb/libo2dlm/internal/lockfd"
@@ -99,9 +100,10 @@ func (r *resource) contended(fd int) bool {
 		return true
 	}
 	if claims := r.dir.Claims; claims != nil {
-		return lockfd.RangeLocked(claims.File.FD, lockfd.Range(unix.F_WRLCK, lockfd.OffsetOf(&r.file), claim.TurnByte, 1))
+		at := lockfd.OffsetOf(&r.file)
+		return lockfd.RangeLocked(claims.File.FD, lockfd.Range(unix.F_WRLCK, at, claim.TurnByte, 1)) || claims.Marks.HasForeignRequest(at)
 	}
-	if r.dir.Threads != nil || !r.gated {
+	if !r.gated {
 		return true // a waiter leaves no trace
 	}
 	gate, err := dlmfs.Open(r.dir.FD, &r.gate[0], unix.O_RDWR|unix.O_CLOEXEC|unix.O_NOFOLLOW)
@@ -238,7 +240,7 @@ func (f *cacheFlags) set(fd int, cached bool) {
 
 // open creates the file. If that fails, cached locks are shown as held.
 func (f *cacheFlags) open() {
-	fd, err := unix.MemfdCreate(dlmfs.CachedList, unix.MFD_CLOEXEC)
+	fd, err := linux.MemfdCreate(dlmfs.CachedList, linux.MFD_CLOEXEC)
 	if err != nil {
 		return
 	}

@@ -4,6 +4,7 @@ package libo2dlm_test
 
 import (
 	"errors"
+	"maps"
 	"os/exec"
 	"testing"
 
@@ -12,8 +13,14 @@ import (
 	"github.com/o2cb-go/o2cb/libo2dlm"
 )
 
-// joiners are both kinds of directories.
-var joiners = map[string]joiner{"directory": join, "node": joinNode}
+// joiners are the kinds of processes.
+var joiners = map[string]joiner{"directory": join, "node": joinNode, "container": joinContainer, "sandbox": joinSandbox}
+
+func joinersWithout(name string) map[string]joiner {
+	rest := maps.Clone(joiners)
+	delete(rest, name)
+	return rest
+}
 
 // A lock that was passed to a command is free when both have released it.
 func TestPass(t *testing.T) {
@@ -48,7 +55,8 @@ func TestPass(t *testing.T) {
 
 // A lock moves to another process without becoming free.
 func TestDisownAndAdopt(t *testing.T) {
-	for name, join := range joiners {
+	// Adopt knows a foreign claim file by its device, which in joinContainer is that of the locks.
+	for name, join := range joinersWithout("container") {
 		t.Run(name, func(t *testing.T) {
 			mount := newMount(t)
 			d, other := join(t, mount, libo2dlm.JoinOptions{}), join(t, mount, libo2dlm.JoinOptions{})
@@ -144,4 +152,39 @@ func TestDisownWithFullTable(t *testing.T) {
 	}
 	release(t, h)
 	release(t, lock(t, other, "r"))
+}
+
+// An adopted hold has the level and the exclusion that a conversion has given it.
+func TestAdoptConverted(t *testing.T) {
+	eachJoiner(t, func(t *testing.T, join joiner, mount string) {
+		d, other := join(t, mount, libo2dlm.JoinOptions{}), join(t, mount, libo2dlm.JoinOptions{})
+		handOver := func(level libo2dlm.Level, convert func(*libo2dlm.Hold) error) *libo2dlm.Hold {
+			h := lockAt(t, d, "r", level)
+			eventually(t, "the hold is converted", func() bool { return convert(h) == nil && d.Requests() == 0 })
+			files, err := h.Disown()
+			if err == nil {
+				h, err = d.Adopt("r", files)
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+			return h
+		}
+		downgraded := handOver(exc, (*libo2dlm.Hold).Downgrade)
+		release(t, lockAt(t, other, "r", shared))
+		if downgraded.SetValue(nil) == nil {
+			t.Error("a downgraded hold can write after Adopt")
+		}
+		eventually(t, "the adopted hold is upgraded", func() bool { return downgraded.TryUpgrade() == nil })
+		release(t, downgraded)
+
+		upgraded := handOver(shared, (*libo2dlm.Hold).TryUpgrade)
+		if err := tryOnce(other, shared); !errors.Is(err, libo2dlm.ErrBusy) {
+			t.Errorf("a try beside an upgraded hold returned %v after Adopt", err)
+		}
+		if err := upgraded.SetValue(nil); err != nil {
+			t.Error(err)
+		}
+		release(t, upgraded)
+	})
 }

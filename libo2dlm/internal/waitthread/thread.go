@@ -26,12 +26,14 @@
 package waitthread
 
 import (
+	"math/rand/v2"
 	"sync"
 	"time"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/internal/dlmfs"
+	"github.com/o2cb-go/o2cb/internal/linux"
 	"github.com/o2cb-go/o2cb/internal/thread"
 	"github.com/o2cb-go/o2cb/libo2dlm/internal/lockfd"
 )
@@ -45,11 +47,12 @@ type Thread struct {
 	calls    chan func()
 	socket   *fdSocket
 	unshared bool // the thread has a private table; set before its first call
+	own      int  // see OwnFile
 }
 
 // newThread starts a thread. The caller must stop it.
 func newThread(s *fdSocket) *Thread {
-	t := &Thread{calls: make(chan func()), Done: make(chan struct{}, 1), socket: s}
+	t := &Thread{calls: make(chan func()), Done: make(chan struct{}, 1), socket: s, own: lockfd.None}
 	thread.Go(t.run)
 	return t
 }
@@ -62,6 +65,9 @@ func (t *Thread) run() {
 		call()
 		t.Done <- struct{}{}
 	}
+	if t.own != lockfd.None {
+		_ = dlmfs.Close(t.own)
+	}
 	if t.unshared {
 		// The Go runtime's descriptors stay open: it may poll once more on this thread.
 		for _, fd := range t.socket.needed {
@@ -69,6 +75,19 @@ func (t *Thread) run() {
 		}
 	}
 	close(t.Done)
+}
+
+// OwnFile returns the one descriptor that the thread keeps between calls. It calls open if there is
+// none yet. Call it on the thread.
+func (t *Thread) OwnFile(open func() (int, error)) (int, error) {
+	if t.own == lockfd.None {
+		fd, err := open()
+		if err != nil {
+			return lockfd.None, err
+		}
+		t.own = fd
+	}
+	return t.own, nil
 }
 
 // stop ends the thread, and returns when it has closed the descriptors given to NewPool.
@@ -251,7 +270,7 @@ func (w *Wait) Reset() {
 func (w *Wait) bind() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.tid = unix.Gettid()
+	w.tid = linux.Gettid()
 }
 
 // Cancel makes the current request's calls of Open and Lock return lockfd.ErrNoWaiter instead of
@@ -270,7 +289,7 @@ func (w *Wait) Cancel() {
 	}
 	// The Go runtime handles SIGURG with SA_RESTART and tolerates it at any time. If the
 	// signal cannot be sent, the wait continues.
-	_ = unix.Tgkill(unix.Getpid(), w.tid, unix.SIGURG)
+	_ = linux.Tgkill(unix.Getpid(), w.tid, unix.SIGURG)
 }
 
 func (w *Wait) isCancelled() bool {
@@ -308,6 +327,18 @@ func (w *Wait) Open(dir int, name *lockfd.Name, mode lockfd.Mode, flags int) (in
 	}
 }
 
+// Poll calls try at growing intervals until it succeeds or fails, or the request is cancelled. The intervals
+// vary, so that two requests do not keep refusing each other.
+func (w *Wait) Poll(try func() (done bool, err error)) error {
+	for delay := lockfd.MinRetry / 8; !w.isCancelled(); delay = min(2*delay, lockfd.MaxRetry) {
+		if done, err := try(); done || err != nil {
+			return err
+		}
+		time.Sleep(delay/2 + rand.N(delay/2))
+	}
+	return lockfd.ErrNoWaiter
+}
+
 // Lock acquires a byte-range lock in the claim file fd. If it has to block, it first calls onBlock,
 // and calls the function that onBlock returns when the wait is over.
 func (w *Wait) Lock(fd int, bytes unix.Flock_t, onBlock func() func()) error {
@@ -319,7 +350,7 @@ func (w *Wait) Lock(fd int, bytes unix.Flock_t, onBlock func() func()) error {
 	if err := w.prepare(func() { w.bytes = bytes }); err != nil {
 		return err
 	}
-	err = dlmfs.Retry(func() error { return unix.FcntlFlock(uintptr(fd), unix.F_OFD_SETLKW, &w.bytes) })
+	err = dlmfs.Retry(func() error { return unix.FcntlFlock(uintptr(fd), linux.F_OFD_SETLKW, &w.bytes) })
 	if w.isCancelled() {
 		return lockfd.ErrNoWaiter
 	}

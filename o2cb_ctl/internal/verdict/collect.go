@@ -53,6 +53,7 @@ type daemon[Report any] struct {
 
 // Take collects the state of the cluster and returns the verdict. It changes nothing, and touches no volume. If the
 // kernel reports which nodes are live, it waits less than a second for disks, daemons and other nodes.
+// The search for faults of locks can add five seconds.
 func Take(ctx context.Context, o Options) (Cluster, error) {
 	var f facts
 	var others sync.WaitGroup
@@ -77,7 +78,7 @@ func Take(ctx context.Context, o Options) (Cluster, error) {
 			f.hasFenceDevice = f.hasFenceDevice || n.Local && exists(filepath.Join(o.root(), fencefile.Dir, n.Name))
 		}
 	}
-	return judge(f), nil
+	return judge(f).withLockFaults(ctx, o), nil
 }
 
 func exists(path string) bool {

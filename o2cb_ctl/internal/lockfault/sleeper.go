@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package lockfault
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/o2cb-go/o2cb/internal/procfs"
+	"github.com/o2cb-go/o2cb/internal/smallfile"
+	"github.com/o2cb-go/o2cb/internal/thread"
+)
+
+// sleeper is a thread that sleeps in an open or an unlink of a lock.
+type sleeper struct {
+	lock     target
+	pid      int
+	dir      string // the thread's directory in /proc
+	sleeps   string // it changes when the thread wakes up
+	unlinks  bool
+	mayQueue bool // it opens the lock without O_NONBLOCK, or its flags are not known
+	inDLM    bool // it is inside the lock manager, which waits for a reply or a recovery
+}
+
+// sleepers returns the sleepers of all processes.
+func (m machine) sleepers(ctx context.Context) (all []sleeper, err error) {
+	err = m.proc.Programs(ctx, func(p procfs.Program) {
+		for _, dir := range p.Threads() {
+			if stat, err := procfs.ReadStat(dir); err != nil || stat.State != "D" {
+				continue
+			}
+			s := sleeper{pid: p.PID, dir: dir, sleeps: procfs.Sleeps(dir)}
+			stack := readStack(dir)
+			s.unlinks = strings.Contains(stack, " dlmfs_unlink+")
+			if !s.unlinks && !strings.Contains(stack, " dlmfs_file_open+") {
+				continue
+			}
+			s.inDLM = strings.Contains(stack, "[ocfs2_dlm]")
+			var flags uint64
+			s.lock, flags = readCall(dir)
+			s.mayQueue = !s.unlinks && flags&unix.O_NONBLOCK == 0
+			all = append(all, s)
+		}
+	})
+	return all, err
+}
+
+// readStack returns the kernel's stack of a thread, or "" if the thread has ended or the kernel shows none.
+func readStack(dir string) string {
+	stack, _ := smallfile.Read(filepath.Join(dir, "stack"))
+	return stack
+}
+
+// sleepTime returns how long a thread has not run, or 0 if the kernel does not say.
+//
+// The scheduler notes the last run by the clock of that processor. These clocks omit interrupts and stolen
+// time, and so drift apart. A thread of this process therefore moves there to read the current time.
+func sleepTime(dir string) time.Duration {
+	const processorField = 39 - 3 // in proc_pid_stat(5), counted from the field after the command
+	stat, _ := smallfile.Read(filepath.Join(dir, "stat"))
+	fields := strings.Fields(stat[strings.LastIndexByte(stat, ')')+1:])
+	then := lastRun(dir)
+	if len(fields) <= processorField || then == 0 {
+		return 0
+	}
+	processor, err := strconv.Atoi(fields[processorField])
+	if err != nil {
+		return 0
+	}
+	var now time.Duration
+	err = thread.Do(func() error {
+		var set unix.CPUSet
+		set.Set(processor)
+		err := unix.SchedSetaffinity(0, &set)
+		now = lastRun("/proc/thread-self")
+		return err
+	})
+	if err != nil {
+		return 0
+	}
+	return max(now-then, 0)
+}
+
+// lastRun returns when a thread last ran, or 0. See proc_sched_show_task in kernel/sched/debug.c.
+func lastRun(dir string) time.Duration {
+	text, _ := smallfile.Read(filepath.Join(dir, "sched"))
+	for line := range strings.Lines(text) {
+		var milliseconds int64
+		if _, err := fmt.Sscanf(line, "se.exec_start : %d", &milliseconds); err == nil {
+			return time.Duration(milliseconds) * time.Millisecond
+		}
+	}
+	return 0
+}
