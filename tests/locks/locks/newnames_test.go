@@ -15,7 +15,7 @@ import (
 	"github.com/o2cb-go/o2cb/tests/harness/rig"
 )
 
-// newNames DISK keeps making first requests, at random levels. It removes each lock after its use. One
+// newNames DISK DURATION keeps making first requests, at random levels. It removes each lock after its use. One
 // name changes with the clock, and the other protects the counter. It prints how often it has added to the counter.
 func newNames(d *libo2dlm.Domain, args []string) error {
 	disk, err := openCounter(args[0])
@@ -23,6 +23,10 @@ func newNames(d *libo2dlm.Domain, args []string) error {
 		return err
 	}
 	defer disk.disk.Close()
+	duration, err := time.ParseDuration(args[1])
+	if err != nil {
+		return err
+	}
 	m := &mixer{disk: disk}
 	take := func(name string, use func(h *libo2dlm.Hold, level libo2dlm.Level) error) error {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
@@ -35,7 +39,7 @@ func newNames(d *libo2dlm.Domain, args []string) error {
 		return use(h, level)
 	}
 	rounds := 0
-	for end := time.Now().Add(2 * time.Minute); time.Now().Before(end) && err == nil; rounds++ {
+	for end := time.Now().Add(duration); time.Now().Before(end) && err == nil; rounds++ {
 		const period = 100 * time.Millisecond
 		err = take(fmt.Sprint(time.Now().Truncate(period).UnixMilli()), func(h *libo2dlm.Hold, _ libo2dlm.Level) error { return h.ReleaseAndDrop() })
 		if err == nil && rounds%4 == 0 {
@@ -51,7 +55,10 @@ func newNames(d *libo2dlm.Domain, args []string) error {
 
 // TestNewNames has first requests meet readers and writers of other nodes. No lock may hang.
 func TestNewNames(t *testing.T) {
-	rig.Soak(t)
+	duration := "15s"
+	if rig.Soaking() {
+		duration = "2m"
+	}
 	c := boot(t)
 	rig.OnlineWithDefaults(t, c)
 	rig.Format(c)
@@ -59,7 +66,7 @@ func TestNewNames(t *testing.T) {
 	var running []*lab.Process
 	for _, n := range c.Nodes() {
 		for range 3 {
-			running = append(running, n.StartSelf("newnames", c.Disk(1)))
+			running = append(running, n.StartSelf("newnames", c.Disk(1), duration))
 		}
 	}
 	sum := 0
