@@ -104,11 +104,34 @@ func MakeDomain(mount int, name string) error {
 // withoutUmask calls create on a thread without a umask, so that a new file has its final mode at once. A later
 // chmod would be missing after a kill. masked says that a seccomp filter has denied the thread its own umask.
 func withoutUmask(create func(masked bool) error) error {
-	return thread.Do(func() error {
-		masked := linux.Unshare(linux.CLONE_FS) != nil
-		if !masked {
-			unix.Umask(0)
+	result := make(chan error, 1)
+	call := func(masked bool) { result <- Retry(func() error { return create(masked) }) }
+	select {
+	case idleCreators <- call:
+	default: // a busy thread may be waiting for a dead node
+		thread.Go(func() { runCreator(call) })
+	}
+	return <-result
+}
+
+// idleCreators passes a call to an idle thread of withoutUmask. Starting a thread takes longer than taking a new lock.
+var idleCreators = make(chan func(masked bool))
+
+// creatorLifetime is short, because the thread keeps the working directory and the root that it started with.
+const creatorLifetime = 100 * time.Millisecond
+
+// runCreator clears the umask of its thread, and runs call and then those from idleCreators.
+func runCreator(call func(masked bool)) {
+	masked := linux.Unshare(linux.CLONE_FS) != nil
+	if !masked {
+		unix.Umask(0)
+	}
+	for expired := time.After(creatorLifetime); ; {
+		call(masked)
+		select {
+		case call = <-idleCreators:
+		case <-expired:
+			return
 		}
-		return Retry(func() error { return create(masked) })
-	})
+	}
 }

@@ -36,3 +36,17 @@ func TestSharedIgnoresUmask(t *testing.T) {
 		t.Errorf("the umask of the process has become %o", got)
 	}
 }
+
+// A program with one lock for each key creates two files for each key.
+func TestWithoutUmaskReusesThreads(t *testing.T) {
+	const calls = 200
+	threads := map[int]bool{}
+	for range calls {
+		if err := withoutUmask(func(bool) error { threads[unix.Gettid()] = true; return nil }); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if len(threads) > calls/2 {
+		t.Errorf("%d calls have used %d threads", calls, len(threads))
+	}
+}
