@@ -130,7 +130,7 @@ func TestInstall(t *testing.T) {
 	out := run("install")
 	for file, want := range map[string]string{
 		"units/o2cb-cluster.service":                  "exec /opt/o2cb/sbin/o2cb_ctl service start --no-monitor",
-		"units/o2cb-volumes.service":                  "ExecStart=/opt/o2cb/lib/o2cb/init/ocfs2 start\n",
+		"units/o2cb-volumes.service":                  "exec /opt/o2cb/lib/o2cb/init/ocfs2 start'\n",
 		"generators/o2cb-generator":                   "units=/units\n",
 		"units/o2hbmonitor.service":                   "ExecStart=/opt/o2cb/sbin/o2hbmonitor -i --wait -w 33\n",
 		"rules/60-o2cb.rules":                         "echo /opt/o2cb/sbin/ocfs2_hb_ctl >",
