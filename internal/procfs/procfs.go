@@ -24,8 +24,6 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
-
-	"github.com/o2cb-go/o2cb/internal/shellword"
 )
 
 // FS is /proc of the system below a root directory.
@@ -275,7 +273,7 @@ func (f FS) Stopped(pid int) (cause, resume string) {
 	for dir := field(filepath.Join(f.Process(pid), "cgroup"), "0::"); len(mounts) > 0 && len(dir) > 1; dir = filepath.Dir(dir) {
 		file := filepath.Join(mounts[0].Target, dir, "cgroup.freeze")
 		if text, _ := head(f.Path(file)); string(text) == "1\n" {
-			return "cgroup", "echo 0 >" + shellword.Quote(file)
+			return "cgroup", thawCommand(file)
 		}
 	}
 	for _, thread := range (Program{PID: pid, fs: f}).Threads() {
