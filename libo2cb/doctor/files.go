@@ -99,5 +99,5 @@ func (e *examination) permissions(ctx context.Context) (results []Result) {
 	for _, v := range libo2cb.Untrusted(ctx, e.System) {
 		results = append(results, Result{"permissions", Warning, v.Found, v.Mend})
 	}
-	return results
+	return append(results, e.openDLMFS()...)
 }

@@ -103,6 +103,8 @@ func TestLockGroup(t *testing.T) {
 	}
 	refused(shopUser)
 	n.MustShell(`test "$(stat -c %a:%g /dlm /dlm/shop /dlm/shop/a /run/o2cb/dlm/shop | xargs)" = "744:0 755:0 600:0 600:0"`)
+	n.MustRun("chmod", "755", "/dlm") // as the C tools mount it
+	rig.Doctor{TB: t, Node: n}.Follow("all users can enter /dlm", "type: (chmod .*)$")
 	if r := tool(t, n, "heartbeat", "stop", c.Disk(0)); r.Status != 1 || !strings.Contains(r.Stderr, "lock domain shop is used by process") {
 		t.Errorf("stop: status %d, %s", r.Status, r.Stderr)
 	}

@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package doctor
+
+import (
+	"os"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/o2cb-go/o2cb/internal/shellword"
+)
+
+// openDLMFS reports a dlmfs that all users can enter, as fstab and the C tools mount it. Read access to a domain's
+// directory is enough to set the marks for which libo2dlm waits.
+func (e *examination) openDLMFS() []Result {
+	mount := e.status.Stack.DLMFS
+	if mount == "" || e.root != "/" {
+		return nil
+	}
+	if info, err := os.Stat(mount); err != nil || info.Mode()&unix.S_IXOTH == 0 {
+		return nil
+	}
+	fix := "if only root and O2CB_LOCK_GROUP take locks, type: chmod o-x " + shellword.Quote(mount)
+	return []Result{{"permissions", Warning, "all users can enter " + mount + ", and so can block its locks", fix}}
+}
