@@ -237,7 +237,8 @@ func (b *blockingRequest) hideWaiter() {
 func (b *blockingRequest) lock(claims int) (fd int, err error) {
 	r := b.resource
 	isNew := b.gated && b.dir.IsNew(r.name)
-	if b.queues != nil && b.level == Shared && !isNew && !b.dir.Claims.Isolated {
+	isFairReader := b.queues != nil && b.level == Shared
+	if isFairReader && !isNew && !b.dir.Claims.Isolated {
 		// A reader beside readers needs no turn, and must not depend on the node that caches the gate.
 		b.showWaiter()
 		if fd, err := b.thread.Wait.Open(b.dir.FD, &r.file, Shared.mode(), unix.O_NONBLOCK); err == nil {
@@ -321,7 +322,7 @@ func (b *blockingRequest) resume() bool {
 	b.resource.domain.mu.Lock()
 	defer b.resource.domain.mu.Unlock()
 	w := b.resource.first
-	if w == nil || w.level != b.level || w.gated != b.gated || w.queueing != b.queueing {
+	if w == nil || !b.serves(w) {
 		return false
 	}
 	b.thread.Wait.Reset()
@@ -397,4 +398,9 @@ func (d *Domain) removeQueue(dir *lockdir.Dir, resource string) error {
 		return nil
 	}
 	return fairqueue.Remove(dir, resource)
+}
+
+// serves reports whether the request asks for what a waiter wants.
+func (b *blockingRequest) serves(w *waiter) bool {
+	return w.level == b.level && w.gated == b.gated && w.queueing == b.queueing
 }

@@ -138,7 +138,7 @@ func ExampleLease_Run() {
 	defer stop()
 	err = d.Lease("mailer", nil).Run(ctx, []byte("alpha"), func(ctx context.Context) error {
 		fmt.Println("sending mail")
-		stop()       // stands for SIGTERM
+		stop()       // simulates SIGTERM
 		<-ctx.Done() // work until then
 		return nil
 	})

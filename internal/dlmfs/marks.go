@@ -28,7 +28,7 @@ const (
 const (
 	RequestField = 0 * FieldSize // a request or an unlink may be in the kernel; in slot 0, for any lock
 	UseField     = 1 * FieldSize // a process holds or wants the lock; in slot 0, it has joined the domain
-	TicketField  = 2 * FieldSize // the queue for RequestField; a byte stands for a place, not for a claim file
+	TicketField  = 2 * FieldSize // the queue for RequestField; its bytes are places in the queue, not claim files
 	HintFields   = 3 * FieldSize // two fields: the lock may be only cached, by Lock or by a Mutex
 )
 

@@ -117,7 +117,7 @@ func (t *Table) Resume(c Claim, at lockfd.Offset) (_ Claim, err error) {
 			return Claim{}, err
 		}
 		c = Adopt(fd, at)
-		// This fails if a writer already waits for the flock. An upgrade or a removal claims the lock anew.
+		// This fails if a writer already waits for the flock. An upgrade or a removal claims the lock again.
 		_ = c.Convert(lockfd.Shared)
 	}
 	if c.Use, err = t.Marks.Use(at); err != nil {

@@ -19,7 +19,7 @@ const domainSlot = 0
 // slotOf returns the offset of a lock's marks.
 func slotOf(at lockfd.Offset) int64 { return (1 + int64(at)/2%(dlmfs.Slots-1)) * dlmfs.SlotSize }
 
-// groupOf returns the byte of each field that stands for a claim file.
+// groupOf returns the byte of each field that belongs to a claim file.
 func groupOf(file lockfd.Identity) int64 {
 	sum := sha256.Sum256(fmt.Appendf(nil, "%d:%d", file.Dev, file.Ino))
 	return int64(binary.LittleEndian.Uint32(sum[:])) % dlmfs.FieldSize

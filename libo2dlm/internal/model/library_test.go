@@ -128,7 +128,7 @@ func (w *world) claimExcludes(other, p process) bool {
 	case w.removalSkipsClaim && (p.call == remove || other.call == remove):
 		return false
 	case w.dropBesideUpgrade && p.call == remove && other.abandoned && other.held == none:
-		return false // p stands for the same process, and has the same claim
+		return false // p models the same process, and has the same claim
 	}
 	hasTurn := other.call == lock && other.step != idle
 	return conflict(other.claim, p.claim) || hasTurn && p.call == lock

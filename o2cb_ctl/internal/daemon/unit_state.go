@@ -29,7 +29,8 @@ const systemdTimeout = time.Minute
 
 // CanSetState reports whether this process may call [Unit.SetState] for the machine at root.
 func CanSetState(root string) bool {
-	return root == "/" && os.Geteuid() == 0 && unit.HasSystemd() && !isInOwnUnit()
+	controlsThisMachine := root == "/" && os.Geteuid() == 0
+	return controlsThisMachine && unit.HasSystemd() && !isInOwnUnit()
 }
 
 // isInOwnUnit reports whether this process does the work of a Unit, or of one of its helper units.

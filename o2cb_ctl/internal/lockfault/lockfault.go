@@ -81,7 +81,8 @@ func seesAllHolders() bool {
 // hasFailingNode reports whether a node is silent, but not yet declared dead and recovered.
 func hasFailingNode(s libo2cb.Status) bool {
 	isUnreachable := func(n libo2cb.NodeStatus) bool {
-		return n.Live != nil && *n.Live && n.Connected != nil && !*n.Connected
+		isLive := n.Live != nil && *n.Live
+		return isLive && n.Connected != nil && !*n.Connected
 	}
 	return len(s.Fencing.Overdue)+len(s.Fencing.Unrecovered) > 0 || slices.ContainsFunc(s.Cluster.Nodes, isUnreachable)
 }

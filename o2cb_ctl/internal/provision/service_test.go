@@ -178,7 +178,7 @@ func (s *site) edit(do func(*editor) error) error {
 	return err
 }
 
-// add is clinit add web, with options such as "unit nginx, after db". DIR stands for s.dir.
+// add is clinit add web, with options such as "unit nginx, after db". DIR is replaced by s.dir.
 func (s *site) add(options string) error {
 	spec := service.Spec{Name: "web"}
 	for option := range strings.SplitSeq(options, ", ") {

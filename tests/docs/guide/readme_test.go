@@ -18,7 +18,7 @@ import (
 // An example is a command of the README after a prompt, with the lines below it.
 type example struct {
 	command string
-	output  []string // omitted stands for one or more lines
+	output  []string // omitted matches one or more lines
 }
 
 const (
