@@ -125,7 +125,7 @@ func (p *parser) readAgent(l Line) (Line, *resource) {
 		p.agentError(l.Tag, "a second resource that the agents know as "+textfile.Quote(r.instance), "a name for each resource", fix)
 	}
 	p.instances[r.instance] = [2]string{l.Group, l.Tag}
-	l.Mode, l.Command, l.Timeout, l.Watch = Wait, r.command(AgentStart), DefaultAgentTimeout, r.monitor.Watch
+	l.Mode, l.Command, l.Timeout, l.Watch = Wait, r.command(AgentStart), unsetTime, r.monitor.Watch
 	return l, r
 }
 
@@ -287,9 +287,10 @@ func (p *parser) addAgents() {
 				return Line{Group: l.Group, Tag: fmt.Sprintf("%s:%s", action, l.Tag), Levels: levels, Mode: mode, Command: r.command(action),
 					Pos: l.Pos, Timeout: timeout, StopWait: DefaultStopWait, Watch: l.Watch}
 			}
+			start, stop := r.timeouts(l.Timeout)
 			monitors[l.Group] = append(monitors[l.Group], derive(AgentMonitor, l.Levels, Check, r.monitor.Timeout))
-			stops[l.Group] = append(stops[l.Group], derive(AgentStop, negationPrefix+l.Levels, Wait, *cmp.Or(r.stop, &l.Timeout)))
-			l.Timeout = *cmp.Or(r.start, &l.Timeout)
+			stops[l.Group] = append(stops[l.Group], derive(AgentStop, negationPrefix+l.Levels, Wait, stop))
+			l.Timeout = start
 			p.table.checked[l.Group] = true
 		}
 		lines = append(lines, l)
@@ -299,6 +300,18 @@ func (p *parser) addAgents() {
 		}
 	}
 	p.table.Lines = lines
+}
+
+// timeouts returns how long the start and the stop may take. setting is the line's setting timeout, or unsetTime.
+func (r *resource) timeouts(setting time.Duration) (start, stop time.Duration) {
+	start, stop = setting, setting
+	if setting == unsetTime {
+		start, stop = DefaultAgentTimeout, DefaultAgentTimeout
+		if databaseAgent().MatchString(r.agent) {
+			start = databaseStartPeriod
+		}
+	}
+	return *cmp.Or(r.start, &start), *cmp.Or(r.stop, &stop)
 }
 
 // word is one shell-style word in the line of a resource agent or a guest.

@@ -36,7 +36,7 @@ const (
 // Defaults of a check.
 const (
 	DefaultInterval    = 10 * time.Second
-	DefaultTimeout     = 5 * time.Second
+	DefaultTimeout     = 20 * time.Second
 	DefaultRetries     = 3
 	DefaultStartPeriod = time.Minute
 )
@@ -48,7 +48,7 @@ type Watch struct {
 	StartPeriod time.Duration // failures are ignored for this long after the start, or until a check passes
 }
 
-const checkForm = "GROUP=http://127.0.0.1/, GROUP=tcp:5432 or GROUP=COMMAND; before that --interval=10s --timeout=5s --retries=3 --start-period=1m"
+const checkForm = "GROUP=http://127.0.0.1/, GROUP=tcp:5432 or GROUP=COMMAND; before that --interval=10s --timeout=20s --retries=3 --start-period=1m"
 
 // check applies the setting "check". addChecks inserts the lines later.
 func (p *parser) check(s setting) error {
@@ -57,7 +57,7 @@ func (p *parser) check(s setting) error {
 		return errors.New(checkForm)
 	}
 	l := Line{Group: group, Mode: Check, Timeout: DefaultTimeout, StopWait: DefaultStopWait,
-		Watch: Watch{DefaultInterval, DefaultRetries, DefaultStartPeriod}, Pos: p.pos("")}
+		Watch: Watch{DefaultInterval, DefaultRetries, unsetTime}, Pos: p.pos("")}
 	for strings.HasPrefix(value, "-") {
 		option := strings.Fields(value)[0]
 		if !l.option(option) {
@@ -167,6 +167,7 @@ func misspeltCheck(word string) bool {
 
 // addChecks inserts each check after the lines of its group.
 func (p *parser) addChecks() {
+	p.defaultStartPeriods()
 	for _, check := range p.checks {
 		levels, _, last := p.runLevels(check.Group)
 		check.Levels = Levels(strings.Join(levels, ",") + ",")

@@ -20,7 +20,7 @@ func TestCheck(t *testing.T) {
 	if !l.Levels.Has("run") || l.Levels.Has("stop") || l.Levels.Has("test") {
 		t.Errorf("it has the levels %q", l.Levels)
 	}
-	if l := table.Group("web")[3]; l.Watch != (Watch{DefaultInterval, DefaultRetries, DefaultStartPeriod}) || l.Timeout != DefaultTimeout ||
+	if l := table.Group("web")[3]; l.Watch != (Watch{DefaultInterval, DefaultRetries, databaseStartPeriod}) || l.Timeout != DefaultTimeout ||
 		!slices.Equal(l.Own(), []string{CheckProgram, CheckTCP, "127.0.0.1:5432"}) {
 		t.Errorf("read as %+v", l)
 	}

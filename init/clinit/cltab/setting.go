@@ -269,10 +269,19 @@ func (t *Table) Restarts(group string) Restarts {
 	if r, set := t.restarts[group]; set {
 		return r
 	}
-	if !t.checked[group] {
-		return uncheckedRestarts
+	switch {
+	case t.checked[group]:
+		return DefaultRestarts
+	case slices.Contains(t.Services, group):
+		return Restarts{uncheckedRestarts.Count, DefaultRestarts.Within}
 	}
-	return DefaultRestarts
+	return uncheckedRestarts
+}
+
+// SetsRestarts reports whether the table has the setting "restarts" for a group.
+func (t *Table) SetsRestarts(group string) bool {
+	_, set := t.restarts[group]
+	return set
 }
 
 // restarts applies the setting "restarts".

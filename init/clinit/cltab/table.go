@@ -91,6 +91,9 @@ type Line struct {
 	StopMain bool          // SIGINT and SIGTERM go to the main process only
 	Watch    Watch         // for a check, or for the monitor of a resource agent
 	Guest    Guest         `json:",omitzero"` // for the lines of a libvirt guest
+
+	// CrashStartPeriod replaces Watch.StartPeriod after the service or its node has crashed, unless it is 0.
+	CrashStartPeriod time.Duration `json:",omitempty"`
 }
 
 // unitPrefix marks a command that names a unit of systemd.
