@@ -121,7 +121,7 @@ func TestWrongCheck(t *testing.T) {
 	if g := all[at].group("web"); g.Health() != Down || g.Level != "run" || !strings.Contains(all[at].reasons(), "404 Not Found") {
 		t.Errorf("%+v", g)
 	}
-	if starts, err := os.ReadFile(filepath.Join(shared, "starts")); err != nil || string(starts) != "start\nstart\nstart\n" {
+	if starts, err := os.ReadFile(filepath.Join(shared, "starts")); err != nil || string(starts) != "start\nstart\n" {
 		t.Errorf("it has started %q, %v", starts, err)
 	}
 	do(t, all[at].client.Clear(all[at].context(), "web"))
@@ -131,12 +131,12 @@ func TestWrongCheck(t *testing.T) {
 // TestCrashMoves: a service that ends again and again goes to another node.
 func TestCrashMoves(t *testing.T) {
 	t.Parallel()
-	all, _ := servers(t, 2, server+"web:b:run,:respawn:test ! -e DIR/sick || exit 3; sleep 0.2\n:::restarts:web=3/1h\n")
+	all, _ := servers(t, 2, server+"web:b:run,:respawn:test ! -e DIR/sick || exit 3; sleep 1.2\n:::restarts:web=3/1h\n")
 	first := where(t, all, "run")
 	touch(t, filepath.Dir(all[first].config.Table), "sick")
 	eventually(t, "the other node has it", func() bool { return all[1-first].group("web").State == Done })
 	eventually(t, "the reason is told", func() bool {
-		return strings.Contains(all[first].group("web").Cluster.Why, "line b ended with status 3, after 3 restarts")
+		return strings.Contains(fmt.Sprint(all[first].group("web").Cluster.Story), "line b ended with status 3, after 3 restarts")
 	})
 }
 

@@ -213,7 +213,7 @@ func (c *Client) awaitRestart(ctx context.Context) bool {
 	}
 }
 
-// callAcrossRestarts is like call, but repeats the request to the next daemon. The request must not change anything.
+// callAcrossRestarts is like call, but repeats the request to the next daemon. Repeating it must be harmless.
 func (c *Client) callAcrossRestarts(ctx context.Context, r request) (answer, error) {
 	r.waitsForRestart = true
 	var restarted time.Time

@@ -30,6 +30,7 @@ type request struct {
 
 	Groups     []string `json:"groups,omitempty"`     // for evacuated
 	KeepFrozen bool     `json:"keepFrozen,omitempty"` // for shutdown
+	ID         uint64   `json:"id,omitempty"`         // for restart: a request with the same ID restarts nothing
 
 	Limited bool `json:"limited,omitempty"` // for a wait: the client has its own timeout
 

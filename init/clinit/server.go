@@ -98,6 +98,8 @@ func (d *daemon) handle(r request) answer {
 		return d.handleWait(r)
 	case "move", "freeze", "thaw", "freeze-all", "thaw-all", "drain", "evacuate", "undrain", "halt", "form":
 		return d.clusterCommand(r, answer{Version: protocolVersion, OK: true})
+	case "restart":
+		return d.handleRestart(r)
 	case "clear":
 		return d.clear(r)
 	case "reread":
@@ -224,7 +226,7 @@ func (d *daemon) handleWait(r request) answer {
 
 // newWait begins a wait.
 func (d *daemon) newWait(r request) *await.Wait {
-	return await.New(d.placement, await.Request{Goal: await.Goal(r.Do), Group: r.Group, Level: r.Level, Node: r.Node, Groups: r.Groups, HasTimeout: r.Limited})
+	return await.New(d.placement, await.Request{Goal: await.Goal(r.Do), Group: r.Group, Level: r.Level, Node: r.Node, Groups: r.Groups, ID: r.ID, HasTimeout: r.Limited})
 }
 
 // pollWait returns the answer to a wait, or nil if there is none yet. It waits until the status file is up to date,

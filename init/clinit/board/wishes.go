@@ -176,6 +176,14 @@ func (w *Wishes) Freeze(ctx context.Context, group string, frozen bool) error {
 	return w.set(ctx, group, func(wish *Wish) { wish.Frozen = frozen })
 }
 
+// Renew gives a wish a new serial, and changes nothing else. It does not wait for the other nodes.
+func (w *Wishes) Renew(ctx context.Context, group string) error {
+	if _, err := w.write(ctx, group, 0, func(*Wish) {}); err != nil {
+		return err
+	}
+	return w.announce(ctx, group)
+}
+
 // set changes a wish and waits until another node has it too.
 func (w *Wishes) set(ctx context.Context, group string, change func(*Wish)) error {
 	serial, err := w.write(ctx, group, uint64(time.Now().UnixMicro()), change)

@@ -29,6 +29,9 @@ func (g *Group) advance(now time.Time) {
 		if !g.State.Settled() {
 			break
 		}
+		if g.Level == StopLevel {
+			g.LastStop = g.stopFailure()
+		}
 		if g.stopLeftovers(now) {
 			g.State = Starting
 		} else if g.Back != "" && g.resourceRemains() { // the old resource must not run beside the new one
@@ -52,6 +55,7 @@ func (g *Group) advance(now time.Time) {
 	}
 	if g.State == Done && (was != Done || shown != g.Shown) {
 		g.settledAt = now
+		g.Interrupted = false
 	}
 	switch {
 	case g.Over():
@@ -204,21 +208,11 @@ func (g *Group) stopLeftovers(now time.Time) bool {
 // startRun starts a run with a new ID.
 func (g *Group) startRun(r *Run, now time.Time) {
 	if r.Status != 0 { // a line that ends with success is a job beside the service, not the service
-		g.resetStartPeriod(now)
+		g.Recovers = g.resetStartPeriod(now) || g.Recovers
 	}
 	*r = Run{ID: g.nextID(), Line: r.Line, Phase: Begun, Since: now, Quick: r.Quick, Repeat: r.ID != 0, Up: r.Up}
 	g.Used = g.Used || g.Level != StopLevel && g.Level != TestLevel
 	g.acts = append(g.acts, Act{Start, *r})
-}
-
-// respawn restarts a respawn line whose last run has ended, or pauses it after too many quick exits.
-func (g *Group) respawn(r *Run, now time.Time) {
-	if r.Quick < maxQuickExits {
-		g.startRun(r, now)
-		return
-	}
-	r.Quick = maxQuickExits - 2 // allow two attempts after each pause
-	r.Phase, r.Since = Resting, now
 }
 
 // stop begins the stop sequence of a run.
@@ -274,7 +268,7 @@ func (g *Group) Arrange(o Order, now time.Time) {
 	}
 	stops := g.mustStopFor(o)
 	if g.Order = o; stops {
-		g.Back = g.Level
+		g.Back, g.Interrupted = g.Level, true
 		g.enterLevel(StopLevel, now)
 		return
 	}

@@ -5,6 +5,7 @@ package group
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
@@ -45,7 +46,7 @@ func (r *Run) checkHangs() bool { return isCheck(r.Line) && r.Phase == BeingDone
 
 // checkInterval returns the time until the next run of a check.
 func (r *Run) checkInterval() time.Duration {
-	if !r.Check.Passed {
+	if !r.Check.Passed && !r.failing() {
 		return min(initialInterval, r.Line.Watch.Interval)
 	}
 	return r.Line.Watch.Interval
@@ -74,17 +75,35 @@ func (g *Group) startChecks(now time.Time) State {
 		}
 	}
 	g.Worked = g.Worked || watched && state == Done
+	g.Recovers = g.Recovers && !(watched && state == Done)
 	return state
 }
 
 // resetStartPeriod gives the checks a new start period after a line has crashed. A check gets only one until it
-// passes again. Otherwise a line that crashes regularly would disable it.
-func (g *Group) resetStartPeriod(now time.Time) {
+// passes again. Otherwise a line that crashes regularly would disable it. It reports whether any check got one.
+func (g *Group) resetStartPeriod(now time.Time) (reset bool) {
 	for _, r := range g.Runs {
 		if isCheck(r.Line) && r.Check.Passed {
-			r.Check = Check{First: now, New: r.Check.New}
+			r.Check, reset = Check{First: now, New: r.Check.New}, true
 		}
 	}
+	return reset
+}
+
+// startPeriod returns for how long after a start the failures of a check do not count.
+func (g *Group) startPeriod(r *Run) time.Duration {
+	if g.Recovers {
+		return max(r.Line.Watch.StartPeriod, r.Line.CrashStartPeriod)
+	}
+	return r.Line.Watch.StartPeriod
+}
+
+// reportsRecovery reports whether a check has found that PostgreSQL replays its log. After the crash of a backend it
+// does so without ending its main process.
+func (r *Run) reportsRecovery() bool {
+	const rejectsConnections = 1
+	ownStatus := !strings.ContainsAny(r.Line.Command, "|&;") // "pg_isready || exit 1" gives 1 for any failure
+	return r.Status == rejectsConnections && ownStatus && strings.Contains(r.Line.Command, "pg_isready")
 }
 
 // runCheck starts a run of a check with a new ID.
@@ -103,7 +122,11 @@ func (g *Group) recordResult(r *Run, status int, now time.Time) {
 	case status < 0: // unknown, because the daemon that started it has died
 	case g.isStalled(), r.inconclusive(now) && g.overloadExcuses(r, now):
 		c.Excused++
-	case c.Passed || now.Sub(c.First) >= r.Line.Watch.StartPeriod:
+	case !c.Passed && g.hasRun((*Run).comesBack):
+		c.First = now
+	case c.Passed && r.reportsRecovery():
+		g.resetStartPeriod(now)
+	case c.Passed || now.Sub(c.First) >= g.startPeriod(r):
 		c.Fails, c.Last = c.Fails+1, now
 	}
 }
@@ -144,6 +167,7 @@ func (g *Group) Restart(back string, now time.Time) {
 		return
 	}
 	g.recordCrash(g.Ill(), now)
+	g.Recovers = g.serverEnded()
 	g.Back, g.Relapsed = back, now
 	g.enterLevel(StopLevel, now)
 }

@@ -131,3 +131,40 @@ func TestEscapes(t *testing.T) {
 		}
 	}
 }
+
+// TestRecoveryInPlace: PostgreSQL replays its log after the crash of a backend, and its main process stays.
+func TestRecoveryInPlace(t *testing.T) {
+	for _, c := range []struct {
+		command string
+		status  int
+		spared  bool
+	}{{"pg_isready -q", 1, true}, {"pg_isready -q", 2, false}, {"pg_isready || exit 1", 1, false}} {
+		now := time.Unix(1000, 0)
+		r := &Run{Line: lines(t, "web:a:run,:respawn:server\n:::check:web="+c.command)[1], Check: Check{Passed: true}}
+		g := &Group{Level: "run", Runs: []*Run{r}}
+		for minute := range 70 {
+			g.recordResult(r, c.status, now.Add(time.Duration(minute)*time.Minute))
+			if minute == 55 && c.spared != (g.Ill() == "") {
+				t.Errorf("%+v: after 55 minutes it is ill: %q", c, g.Ill())
+			}
+		}
+		if g.Ill() == "" {
+			t.Errorf("%+v: there is no limit", c)
+		}
+	}
+}
+
+// TestStartingUnit: the start period does not run while a unit starts again.
+func TestStartingUnit(t *testing.T) {
+	all, now := lines(t, "web:a:run,:respawn:unit:web.service\n:::check:web=--retries=1 true"), time.Unix(1000, 0)
+	unit, check := &Run{Line: all[0], Phase: Begun, Up: true}, &Run{Line: all[1], Check: Check{First: now}}
+	g := &Group{Level: "run", Runs: []*Run{unit, check}}
+	g.recordResult(check, 1, now.Add(time.Hour))
+	unit.Phase = Running
+	if g.recordResult(check, 1, now.Add(time.Hour+50*second)); g.Ill() != "" {
+		t.Errorf("50 s after the start: %s", g.Ill())
+	}
+	if g.recordResult(check, 1, now.Add(time.Hour+70*second)); g.Ill() == "" {
+		t.Error("the check never counts")
+	}
+}

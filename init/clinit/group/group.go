@@ -64,6 +64,11 @@ type Group struct {
 
 	Crashes int `json:",omitempty"` // the number of restarts after a failure on this machine
 
+	Recovers    bool     `json:",omitempty"` // a line or the last node has crashed, and the checks have not passed since
+	Interrupted bool     `json:",omitempty"` // it was stopped only because a group that it needs has stopped
+	LastStop    string   `json:",omitempty"` // describes the failed line of its last stop; empty if there was none
+	Requests    []uint64 `json:",omitempty"` // the IDs of the last restarts that an administrator has requested
+
 	Undo  []cltab.Line `json:",omitempty"` // lines of an earlier table that still have to remove an address or stop an agent
 	Swept bool         `json:",omitempty"` // the units were stopped at this level, including those without a run
 
@@ -140,11 +145,30 @@ func (g *Group) Ask(level string, now time.Time) {
 		return
 	}
 	if g.Back = ""; level == StopLevel {
+		g.Interrupted = false
 		g.Restarts, g.Cause = nil, "" // after a stop by hand, earlier failures no longer count
 	}
 	if level != g.Level {
 		g.enterLevel(level, now)
 	}
+}
+
+// RequestRestart stops the group for an administrator, and then returns it to the level back, unless that is empty.
+// It ignores a request whose ID it has seen, and reports whether this one is new.
+func (g *Group) RequestRestart(id uint64, back string, now time.Time) bool {
+	if slices.Contains(g.Requests, id) {
+		return false
+	}
+	const remembered = 32 // more than the requests that are pending at one time
+	g.Requests = append(g.Requests[max(0, len(g.Requests)-remembered):], id)
+	if !g.Ending && !g.Final && g.Level != "" {
+		g.Restarts, g.Cause, g.Relapsed = nil, "", time.Time{}
+		g.Back = back
+		if g.Level != StopLevel {
+			g.enterLevel(StopLevel, now)
+		}
+	}
+	return true
 }
 
 func (g *Group) enterLevel(level string, now time.Time) {
@@ -227,7 +251,7 @@ func (g *Group) Broken() string {
 	for _, r := range g.Runs {
 		switch {
 		case !g.wants(r) || g.Level == StopLevel:
-		case r.Phase == Resting:
+		case r.loops():
 			return "line " + r.Line.Tag + " ends again and again" + r.messageSuffix()
 		case r.failed():
 			return r.failure()
@@ -241,7 +265,13 @@ func (g *Group) StopAgain(now time.Time) {
 	if g.Failed == "" && (g.Level != StopLevel || g.State != Failed) {
 		return
 	}
-	g.Failed, g.Final, g.Ending = "", false, g.Ending || g.Final
+	g.Failed = ""
+	g.RetryStop(now)
+}
+
+// RetryStop is like StopAgain, but a STUCK group keeps that state until the stop has succeeded.
+func (g *Group) RetryStop(now time.Time) {
+	g.Final, g.Ending = false, g.Ending || g.Final
 	for _, r := range g.Runs {
 		r.Void = r.Void || r.Phase == Finished
 	}
@@ -324,6 +354,12 @@ type View struct {
 	Stuck  bool   // a part of the group cannot be stopped
 	Frozen bool   // see Group.Frozen; it is known before a new daemon has joined the cluster
 
+	Loops       bool // it is Broken only because a respawn line keeps exiting
+	ServerEnded bool // its server has ended, and only a restart of the group starts it again
+	StopFailed  bool // a line of its last stop has failed
+	StopOver    bool // it is at StopLevel, and no stop line runs
+	Interrupted bool // see Group.Interrupted
+
 	Migration Migration
 	Migrating bool   // the process of a migration has not ended
 	Booting   bool   // the start line of its guest has not ended
@@ -335,8 +371,13 @@ func (g *Group) View() View {
 	if g == nil || g.Over() {
 		return View{}
 	}
-	return View{Level: g.Level, Busy: g.Level != "" && !g.State.Settled(), Ending: g.Ending || g.Final, Held: g.Held, Broken: g.Broken(), Ill: g.Ill(), Worked: g.Worked,
-		Used: g.Used, Stuck: g.State == Stuck, Frozen: g.Frozen, Migration: g.Migration, Migrating: g.migrating(), Booting: g.guestActionRuns(cltab.GuestStart), Away: g.Away}
+	return View{
+		Level: g.Level, Busy: g.Level != "" && !g.State.Settled(), Ending: g.Ending || g.Final, Held: g.Held,
+		Broken: g.Broken(), Ill: g.Ill(), Worked: g.Worked, Used: g.Used, Stuck: g.State == Stuck, Frozen: g.Frozen,
+		Loops: g.hasRun((*Run).loops) && !g.hasRun((*Run).failed), ServerEnded: g.serverEnded(), Interrupted: g.Interrupted,
+		StopFailed: g.LastStop != "" || g.Failed != "", StopOver: g.Level == StopLevel && (g.Final || g.State.Settled()),
+		Migration: g.Migration, Migrating: g.migrating(), Booting: g.guestActionRuns(cltab.GuestStart), Away: g.Away,
+	}
 }
 
 // Gone reports whether it is certain that nothing of the group remains.
@@ -369,6 +410,9 @@ func (g *Group) Starts() time.Time {
 	for _, r := range g.Runs {
 		if g.wants(r) && isCheck(r.Line) && !r.Check.New {
 			return time.Time{}
+		}
+		if g.wants(r) && r.Phase == Resting {
+			return g.due(r)
 		}
 		fragile = fragile || g.wants(r) && (r.Line.Mode == cltab.Respawn || r.Left && r.Line.Mode == cltab.Wait && r.Line.Own() == nil)
 	}

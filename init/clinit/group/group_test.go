@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -128,20 +129,19 @@ func TestTimeout(t *testing.T) {
 	s.expect("1 FAILED", "0 ask 1", "0 start a", "10 SIGINT a", "15 SIGTERM a", "15 start b")
 }
 
-// TestThrottle: seven quick starts, a minute's rest, then two starts a minute.
-func TestThrottle(t *testing.T) {
+// TestBackoff: a line that exits at once is always started again, after at most four seconds.
+func TestBackoff(t *testing.T) {
 	s := newSim(t, "web:a:1:respawn:end:0s:1")
 	s.ask("1")
-	s.run(second)
-	if got := strings.Count(strings.Join(s.log, "\n"), "start a"); got != maxQuickExits || s.group.State != Done {
-		t.Errorf("%d starts, %s", got, s.group.State)
+	s.run(12 * second)
+	starts := slices.DeleteFunc(s.log, func(entry string) bool { return !strings.HasSuffix(entry, " start a") })
+	if want := []string{"0 start a", "0 start a", "1 start a", "3 start a", "7 start a", "11 start a"}; !slices.Equal(starts, want) || s.group.Broken() != "" {
+		t.Errorf("%q, broken: %q", starts, s.group.Broken())
 	}
-	for range 3 {
-		s.log = nil
-		s.run(restTime)
-		if got := strings.Count(strings.Join(s.log, "\n"), "start a"); got != 2 {
-			t.Errorf("%d starts in a minute: %q", got, s.log)
-		}
+	s.log = nil
+	s.run(time.Hour)
+	if got := strings.Count(strings.Join(s.log, "\n"), "start a"); got != 900 || !s.group.View().Loops {
+		t.Errorf("%d starts in an hour: %+v", got, s.group.View())
 	}
 	s.ask("0") // a resting line can be stopped
 	s.run(0)

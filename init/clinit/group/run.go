@@ -19,7 +19,7 @@ const (
 	Begun     Phase = "starting"
 	Running   Phase = "running"
 	Finished  Phase = "finished" // the main process has exited; others may remain
-	Resting   Phase = "resting"  // a respawn line is paused after too many quick exits
+	Resting   Phase = "resting"  // a respawn line waits for its backoff after a quick exit
 	Idle      Phase = "idle"     // a check waits for its next turn
 	BeingDone Phase = "stopping" // the run is being stopped with signals
 )
@@ -40,7 +40,7 @@ type Run struct {
 	Signals int  // the number of steps taken in the stop sequence
 	Stays   bool `json:",omitempty"` // systemd has given up stopping the unit
 	Next    Next // what follows when the stop is complete
-	Quick   int  // the number of consecutive runs of the line that exited at once
+	Quick   int  // how often the line has exited in quick succession
 
 	Stopped bool `json:",omitempty"` // another program has stopped its unit
 
@@ -65,13 +65,6 @@ const (
 
 // StatusLate is the exit status of a line that timed out, as in timeout(1).
 const StatusLate = 124
-
-// Limits of respawning, as in Cluster::Init.
-const (
-	minRunTime    = time.Second // a shorter run counts as a quick exit
-	maxQuickExits = 7           // this many in a row pause the line
-	restTime      = time.Minute // the length of the pause
-)
 
 // failed reports whether a wait or test line has ended with an error.
 func (r *Run) failed() bool { return r.Phase == Finished && blocksNext(r.Line) && r.Status != 0 }
@@ -156,9 +149,8 @@ func (g *Group) Ended(id uint64, status int, left bool, now time.Time) {
 		}
 		if r.Phase == Running && now.Sub(r.Since) >= minRunTime {
 			r.Quick = 0
-		} else {
-			r.Quick++
 		}
+		r.Quick++
 		if left {
 			g.stop(r, Again, now)
 		} else {

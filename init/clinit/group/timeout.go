@@ -52,9 +52,9 @@ func (g *Group) isStalled() bool { return !g.stalledSince.IsZero() }
 // inconclusive reports whether an overload can explain the failure of a check: it was killed, perhaps for lack of memory,
 // or it was slow and may have reached a timeout of its own. A quick failure is an answer, and so is an agent's "not running".
 func (r *Run) inconclusive(now time.Time) bool {
-	// The shell reports SIGKILL as 128+9, and 7 is OCF_NOT_RUNNING.
-	const killed, notRunning, slow = 128 + 9, 7, 2 * time.Second
-	return r.Status == killed || now.Sub(r.Since) >= slow && (r.Status != notRunning || r.Line.Agent() == "")
+	// The shell reports SIGKILL as 128+9.
+	const killed, slow = 128 + 9, 2 * time.Second
+	return r.Status == killed || now.Sub(r.Since) >= slow && (r.Status != ocfNotRunning || r.Line.Agent() == "")
 }
 
 // SetOverloaded sets the function that reports whether this node is overloaded. Timeouts are then extended, and slow
@@ -84,7 +84,7 @@ func (g *Group) extend(r *Run, now time.Time) bool {
 func (g *Group) due(r *Run) time.Time {
 	switch {
 	case r.Phase == Resting:
-		return r.Since.Add(restTime)
+		return r.Since.Add(r.backoff())
 	case r.Phase == Idle:
 		return r.Since.Add(r.checkInterval())
 	case r.Phase == Running && isCheck(r.Line):

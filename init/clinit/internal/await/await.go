@@ -30,6 +30,7 @@ const (
 
 	Evacuated Goal = "evacuated" // the same, and Groups work on other nodes
 	Returned  Goal = "returned"  // Node could take back the groups that its drain has moved
+	Restarted Goal = "restart"   // the restart with this ID has stopped Group
 )
 
 // Request is a goal with its operands.
@@ -37,6 +38,7 @@ type Request struct {
 	Goal               Goal
 	Group, Level, Node string
 	Groups             []string // Returned sets them
+	ID                 uint64
 
 	// HasTimeout is set if the client has a timeout. The wait then continues even if only another command can reach the
 	// goal.
@@ -125,6 +127,9 @@ func (w *Wait) Poll() *Result {
 	g, known := w.p.Engine.Group(w.Group)
 	if !known {
 		return &Result{Refusal: UnknownGroup}
+	}
+	if w.Goal == Restarted {
+		return w.restarted(g)
 	}
 	if w.Goal == Moved {
 		return w.moved(g)

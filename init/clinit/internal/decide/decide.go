@@ -11,7 +11,6 @@
 package decide
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
@@ -23,11 +22,7 @@ const (
 	rankDelayPolls   = 2   // head start of each more preferred node, and of a node with fewer groups
 	cutOffDelayPolls = 10  // extra delay of a node that no known connection answers
 	TargetPolls      = 20  // a free group is reserved for the target of its move
-	retryPolls       = 60  // backoff after a failure on this node
-	streakPolls      = 600 // a failure after this time begins a new streak
-	stayPolls        = 600 // a group that works on no node stays where it has returned; doubles with each return
 	failbackPolls    = 600 // a node that is still not ready this long after joining requests no failback
-	firstRetryPolls  = 2   // first backoff of a node that is alone; doubles up to retryPolls
 )
 
 // Decide returns what one node does about one cluster group. Call it again whenever a fact has changed, after each
@@ -43,18 +38,19 @@ func Decide(f *Facts, m Memory) (Memory, Decision) {
 	if f.Member.Drained || f.Member.Halted || f.Member.Lost {
 		m.FailbackDone = false // fail back when that is over
 	}
-	if l.Healthy || l.Owned && f.Local.Worked && f.Local.Ill == "" || f.Desired.Known && (f.Desired.Level == "" || f.Desired.Level == group.StopLevel) {
-		m = m.recovered()
-	}
 	if l.Owned && falseAlarm(f) {
 		healthy := *f
 		healthy.Local.Ill = ""
-		return withLease(&healthy, m)
+		f = &healthy
 	}
+	m.trackHealth(f)
+	decide := withoutLease
 	if l.Owned {
-		return withLease(f, m)
+		decide = withLease
 	}
-	return withoutLease(f, m)
+	m, d := decide(f, m)
+	m.noteCrashes(f)
+	return m, d
 }
 
 // withLease decides for the node that holds the lease.
@@ -77,7 +73,7 @@ func withLease(f *Facts, m Memory) (Memory, Decision) {
 	case g.Stuck && !g.Used: // only test lines have run, and they leave nothing that could clash with another node
 		return resign(f, m, CannotStop)
 	case g.Stuck:
-		return m, stuck(f)
+		return retryStop(f, m, stuck(f))
 	case m.Leaving != NoReason && g.Gone() && f.Colocated != "":
 		return m, Decision{State: Leaving, Why: m.Leaving, Detail: detail}
 	case m.Leaving != NoReason && g.Gone():
@@ -95,7 +91,11 @@ func withLease(f *Facts, m Memory) (Memory, Decision) {
 	case f.Desired.Frozen:
 		return m, Decision{State: Held, Why: IsFrozen}
 	}
-	return m, advance(f, &m)
+	d := advance(f, &m)
+	if f.Desired.Level == group.StopLevel {
+		return retryStop(f, m, d)
+	}
+	return m, d
 }
 
 // stuck resets this node if the table says so, and if another node can take the group. It does not reset while the
@@ -135,9 +135,6 @@ func checkLeave(f *Facts, m Memory) (Memory, string) {
 		} else if d := mayRun(f, &m); d.State != Acquiring {
 			m.Leaving = d.Why
 			return m, d.Detail
-		} else if m.Unrecovered && m.StayUntil == 0 { // no other node was better
-			m.StayUntil = f.Now + stayPolls*f.PollInterval<<min(m.Returns, 10)
-			m.Returns++
 		}
 	}
 	switch {
@@ -167,14 +164,8 @@ func checkLeave(f *Facts, m Memory) (Memory, string) {
 	case f.Member.Stalled:
 	case f.MissingLocal != "" && !f.Pinned:
 		m.Leaving = NeedsLocal
-	case g.Broken != "":
-		return recordFailure(f, m, g.Broken)
-	case g.Ill != "" && f.Now < m.StayUntil:
-	case g.Ill != "" && (!g.Worked || f.Restarts >= f.Table.Restarts): // a group that has never worked here is not restarted
-		m.Unrecovered = true
-		return recordFailure(f, m, g.Ill)
-	case g.Ill == "" && f.Restarts > f.Table.Restarts:
-		return recordFailure(f, m, fmt.Sprintf("%s, after %d restarts", f.Cause, f.Restarts-1))
+	default:
+		return checkFailure(f, m)
 	}
 	return m, ""
 }
@@ -185,26 +176,9 @@ func aboutToStart(f *Facts) bool {
 	return idle && f.Desired.Level != "" && f.Desired.Level != group.StopLevel
 }
 
-// recordFailure records that a group has failed on this node, and makes it leave.
-func recordFailure(f *Facts, m Memory, cause string) (Memory, string) {
-	recent := slices.Clone(m.Failures)
-	if f.Table.Within > 0 {
-		recent = slices.DeleteFunc(recent, func(at time.Duration) bool { return f.Now-at > f.Table.Within })
-	} else {
-		recent = nil
-	}
-	if n := len(m.Failures); n == 0 || f.Now-m.Failures[n-1] > streakPolls*f.PollInterval {
-		m.Tries = 0
-	}
-	m.Tries++
-	m.Failures = append(recent, f.Now)
-	m.Cause, m.Leaving, m.Failed = cause, HasFailed, true
-	m.Barred = f.Table.Failures > 0 && len(m.Failures) >= f.Table.Failures
-	return m, cause
-}
-
 func resign(f *Facts, m Memory, why Reason) (Memory, Decision) {
 	m.Leaving, m.ResignedAt, m.TargetSince, m.Move = NoReason, f.Now, f.Now, Move{}
+	m.StayUntil, m.StopTries, m.NextStop = 0, 0, 0
 	if why == IsHalted {
 		m.ResignedAt = 0 // no cooldown when the cluster is formed again
 	}
@@ -222,13 +196,14 @@ func advance(f *Facts, m *Memory) Decision {
 	switch {
 	case next == "":
 		return Decision{State: Unwanted, Why: NoLevel}
-	case g.Level == next && g.Ill != "" && f.Now < m.StayUntil:
+	case g.Level == next && g.Ill != "" && staysIll(f, m):
 		return Decision{State: Running, Why: WorksNowhere, Detail: g.Ill, Until: m.StayUntil, ClearTarget: arrived}
 	case g.Level == next && g.Ill != "" && f.Member.Stalled:
 		return Decision{State: Running, Why: ClusterStalls, ClearTarget: arrived}
 	case g.Level == next && g.Ill != "" && f.Member.Split: // a restart would only stop it
 		return Decision{State: Running, Why: DomainSplit, ClearTarget: arrived}
 	case g.Level == next && g.Ill != "":
+		m.noteRestart()
 		return Decision{State: Cleaning, Why: CheckFails, Detail: g.Ill, Action: Restart}
 	case g.Level == next && g.Busy:
 		return Decision{State: Starting}
@@ -257,8 +232,11 @@ func advance(f *Facts, m *Memory) Decision {
 func withoutLease(f *Facts, m Memory) (Memory, Decision) {
 	g, l := &f.Local, &f.Lease
 	free := m.FreeSince
-	m.Leaving, m.FreeSince, m.StayUntil = NoReason, 0, 0
+	m.Leaving, m.FreeSince = NoReason, 0
 	elsewhere := l.Holder != "" && l.Holder != f.Node
+	if elsewhere {
+		m.StayUntil = 0
+	}
 	runs := g.Level != "" && (!g.Ending || g.Held)
 	switch {
 	case f.Member.Lost && runs: // the previous daemon held the lease
@@ -341,7 +319,7 @@ func heldElsewhere(f *Facts, m Memory, ifFree Decision) (Memory, Decision) {
 	// A less preferred node may have requested its failback first. This node's turn comes when the group has arrived there.
 	queued := p.Rank(f.Node) < p.Rank(l.Target) && p.Rank(l.Target) < len(p.Prefer)
 	if f.Desired.Known && !m.FailbackDone && !f.Member.Drained && !f.Unready && !f.Unchecked && !queued {
-		failback := p.Failback && (l.Target == "" || l.Target == f.Node) && len(m.Failures) == 0 && p.Rank(f.Node) < p.Rank(l.Holder)
+		failback := p.Failback && (l.Target == "" || l.Target == f.Node) && !m.Failed && !m.Barred && p.Rank(f.Node) < p.Rank(l.Holder)
 		m.FailbackDone = !failback || l.Target == f.Node // it is on its way
 		if failback && ifFree.State == Acquiring && l.Target == "" && !(p.Roams && f.Member.CutOff) {
 			ifFree.Action = Failback
@@ -349,6 +327,9 @@ func heldElsewhere(f *Facts, m Memory, ifFree Decision) (Memory, Decision) {
 	}
 	if ifFree.State == Acquiring || ifFree.State == Waiting {
 		ifFree.State, ifFree.Why, ifFree.Detail, ifFree.Until = Elsewhere, HasOwner, l.Holder, 0
+		if m.Failed && m.WorksSince != 0 {
+			ifFree.Until = m.WorksSince + curePolls*f.PollInterval
+		}
 	}
 	return m, ifFree
 }
@@ -407,14 +388,4 @@ func mayRun(f *Facts, m *Memory) Decision {
 		return Decision{State: Waiting, Why: GoesToTarget, Detail: f.Lease.Target, Until: until}
 	}
 	return Decision{State: Acquiring}
-}
-
-// retryDelay returns the backoff after a group has failed here. It gives other nodes time to take the group. A node
-// that is alone retries sooner, because the cause may have gone.
-func retryDelay(f *Facts, m *Memory) time.Duration {
-	polls := retryPolls
-	if f.Member.Alone {
-		polls = min(firstRetryPolls<<min(max(m.Tries-1, 0), 5), retryPolls)
-	}
-	return time.Duration(polls) * f.PollInterval
 }

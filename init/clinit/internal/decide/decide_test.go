@@ -12,7 +12,7 @@ import (
 // free is a group that this node may take: it is wanted, and no node has it.
 func free() Facts {
 	return Facts{Now: 1000 * time.Second, PollInterval: time.Second, Node: "a", Table: Policy{Defined: true, Within: time.Hour},
-		Desired: Desired{Known: true, Level: "run"}, Member: Member{Joined: true, Formed: true}}
+		Desired: Desired{Known: true, Level: "run"}, Member: Member{Joined: true, Formed: true, HasStandby: true}, OtherReady: true}
 }
 
 // TestDecide has one line for each rule that people ask about. The simulator tries them together.
@@ -92,7 +92,18 @@ func TestDecide(t *testing.T) {
 			*m, _ = resign(f, *m, IsHalted)
 		}, Acquiring, NoReason, Acquire, 0},
 		{"its check fails, and it is frozen", func(f *Facts, _ *Memory) { mine(f, "run"); f.Local.Ill, f.Desired.Frozen = "check", true }, Held, IsFrozen, Nothing, 0},
-		{"it crashes again and again", func(f *Facts, _ *Memory) { mine(f, "run"); f.Table.Restarts, f.Restarts = 5, 6 }, Leaving, HasFailed, Halt, 0},
+		{"it crashes again and again", func(f *Facts, _ *Memory) { mine(f, "run"); f.Table.Restarts, f.Restarts, f.Crashes = 5, 6, 6 }, Leaving, HasFailed, Halt, 0},
+		{"it crashed often while it was frozen, and runs", func(f *Facts, m *Memory) {
+			mine(f, "run")
+			f.Table.Restarts, f.Restarts, f.Crashes, m.Crashes = 5, 6, 6, 6
+		}, Running, NoReason, Nothing, 0},
+		{"its guest or resource has ended on each node", func(f *Facts, m *Memory) {
+			mine(f, "run")
+			f.Local.Ill, f.Local.ServerEnded, f.OtherReady, m.Unrecovered = "monitor", true, false, true
+		}, Leaving, HasFailed, Halt, 0},
+		{"it comes back after a failure long ago", func(f *Facts, m *Memory) {
+			f.Lease.Holder, f.Table.Prefer, f.Table.Failback, m.Failures = "b", []string{"a"}, true, []time.Duration{time.Second}
+		}, Elsewhere, HasOwner, Failback, 0},
 		{"asked to move", func(f *Facts, _ *Memory) { mine(f, "run"); f.Lease.MoveRequested = true }, Leaving, MoveRequested, Halt, 0},
 		{"frozen", func(f *Facts, _ *Memory) { mine(f, "run"); f.Desired.Frozen, f.Member.Drained = true, true }, Held, IsFrozen, Nothing, 0},
 		{"it still stops", func(f *Facts, m *Memory) { mine(f, "stop"); f.Local.Ending, m.Leaving = true, MoveRequested }, Leaving, MoveRequested, Nothing, 0},

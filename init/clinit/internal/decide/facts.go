@@ -21,6 +21,9 @@ type Facts struct {
 
 	Restarts int    // restarts of the group or its lines on this node, within the table's time window
 	Cause    string // the cause of the last restart
+	Crashes  int    // changes with each restart after a failure on the group's owner
+
+	OtherReady bool // another node lacks nothing for the group, and has not failed with it lately
 
 	Conflict     string // a conflicting group that is on this node; "": none
 	Stray        string // a unit or an address of the group that is on this node without it; "": none
@@ -57,6 +60,7 @@ type Policy struct {
 	Within       time.Duration
 	Roams        bool // it leaves a node that is isolated
 	Restarts     int  // how many failures are answered by a restart on the same node
+	SetsRestarts bool // Restarts is a setting, and not the default
 	Excluded     bool // the setting only does not name this node
 	UnknownNode  bool // the setting only names an unknown node, which may be a misspelling of this one
 	HasColocated bool // it is the primary of other groups
@@ -115,11 +119,16 @@ type Memory struct {
 	Failures     []time.Duration `json:",omitempty"`          // when it has failed here
 	Cause        string          `json:",omitempty"`          // what has failed last
 	Tries        int             `json:",omitempty"`          // how often it has failed here in a row
-	Failed       bool            `json:",omitempty"`          // it has failed here, and has not run here since
+	Failed       bool            `json:",omitempty"`          // it has failed here, and has neither run here nor been cured since
 	Barred       bool            `json:",omitempty"`          // it has failed too often, and an administrator has to clear it
-	Unrecovered  bool            `json:"Fruitless,omitempty"` // its checks have failed here, and it has worked on no node since
-	Returns      int             `json:",omitempty"`          // how often it has returned to this node while Unrecovered
-	StayUntil    time.Duration   `json:"Stays,omitempty"`     // until when it stays although its checks fail
+	Unrecovered  bool            `json:"Fruitless,omitempty"` // it has left this node for a failing check, and is not cured yet
+	Attempts     int             `json:"Returns,omitempty"`   // the moves and late restarts by this node that have not cured it
+	Restarted    int             `json:",omitempty"`          // the restarts for a failing check that have not cured it
+	WorksSince   time.Duration   `json:",omitempty"`          // since when it works on some node; 0: it does not
+	Crashes      int             `json:",omitempty"`          // the last Facts.Crashes
+	StopTries    int             `json:",omitempty"`          // how often its failed stop was repeated
+	NextStop     time.Duration   `json:",omitempty"`          // when that is next due
+	StayUntil    time.Duration   `json:"Stays,omitempty"`     // until when it stays although it fails
 	Roamed       bool            `json:",omitempty"`          // it has left this node because of isolation; if it returns, it stays
 	FailbackDone bool            `json:"AskedBack,omitempty"` // since it rejoined, this node has requested a failback or decided against one
 	FreeSince    time.Duration   `json:"Free,omitempty"`      // since when this node could take it; 0: it cannot
@@ -136,12 +145,17 @@ func (m Memory) Clear() Memory {
 	if m.Leaving != HasFailed { // else it still explains why the group leaves
 		m.Cause = ""
 	}
-	return m.recovered()
+	stayed := m.StayUntil != 0 && m.WorksSince == 0
+	m = m.Recovered()
+	if stayed {
+		m.StayUntil = 1 // long past, so that the other nodes are tried now
+	}
+	return m
 }
 
-// recovered forgets that the group has worked on no node.
-func (m Memory) recovered() Memory {
-	m.Unrecovered, m.Returns, m.StayUntil = false, 0, 0
+// Recovered forgets what was tried to cure the group.
+func (m Memory) Recovered() Memory {
+	m.Unrecovered, m.Attempts, m.Restarted, m.StayUntil = false, 0, 0, 0
 	return m
 }
 
@@ -222,15 +236,16 @@ type Action string
 
 // The actions.
 const (
-	Nothing  Action = ""
-	Acquire  Action = "ask"     // try once to acquire the lease
-	SetLevel Action = "bring"   // bring the group to the level of the decision
-	Restart  Action = "restart" // run its stop lines, and then decide again
-	Halt     Action = "halt"    // run its stop lines, and kill what is left
-	Kill     Action = "kill"    // kill its processes at once, then run its stop lines
-	Resign   Action = "give up" // release the lease
-	Failback Action = "pull"    // ask the owner to hand the group over to this node
-	Reset    Action = "reset"   // reset this machine
+	Nothing   Action = ""
+	Acquire   Action = "ask"        // try once to acquire the lease
+	SetLevel  Action = "bring"      // bring the group to the level of the decision
+	Restart   Action = "restart"    // run its stop lines, and then decide again
+	Halt      Action = "halt"       // run its stop lines, and kill what is left
+	RetryStop Action = "stop again" // run its stop lines again, after one has failed
+	Kill      Action = "kill"       // kill its processes at once, then run its stop lines
+	Resign    Action = "give up"    // release the lease
+	Failback  Action = "pull"       // ask the owner to hand the group over to this node
+	Reset     Action = "reset"      // reset this machine
 
 	Migrate       Action = "migrate" // migrate its guest to the node in Detail
 	Cancel        Action = "cancel"  // abort the migration; Detail says why

@@ -259,6 +259,24 @@ func (e *Engine) Abort(name string) { e.apply(name, (*group.Group).Abort) }
 // StopAgain reruns the stop lines of a group after one of them has failed.
 func (e *Engine) StopAgain(name string) { e.apply(name, (*group.Group).StopAgain) }
 
+// RetryStop is like StopAgain, but a STUCK group keeps that state until the stop has succeeded.
+func (e *Engine) RetryStop(name string) { e.apply(name, (*group.Group).RetryStop) }
+
+// RequestRestart restarts a group once for each ID, and reports whether it did. See group.Group.RequestRestart.
+func (e *Engine) RequestRestart(name string, id uint64, back string) bool {
+	g := e.group(name)
+	if g == nil || !g.RequestRestart(id, back, e.Now()) {
+		return false
+	}
+	e.Changed()
+	return true
+}
+
+// ExpectRecovery gives a group more time for its next start, because its last node has died.
+func (e *Engine) ExpectRecovery(name string) {
+	e.apply(name, func(g *group.Group, _ time.Time) { g.Recovers = true })
+}
+
 // MakeStrict makes a group strict, because it may start on another machine as soon as it has ended here. See
 // group.Group.Hold.
 func (e *Engine) MakeStrict(name string, left bool) {

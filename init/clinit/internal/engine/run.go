@@ -201,6 +201,9 @@ type Group struct {
 	Over   bool   // it was stopped for good, and nothing is left
 	Failed string // describes a failed stop line
 
+	LastStop string   // see group.Group
+	Requests []uint64 // likewise
+
 	Outdated      bool      // it is frozen, and the table has other lines for it
 	Awaits        string    // the group that it waits for before it starts or stops, if any
 	CheckFailedAt time.Time // when a failed check last stopped the whole group
@@ -249,6 +252,7 @@ func (e *Engine) Group(name string) (s Group, known bool) {
 func (e *Engine) snapshot(g *group.Group) Group {
 	s := Group{View: g.View(), Name: g.Name, Wanted: cmp.Or(g.Back, g.Level), Shown: g.Shown, State: g.State, Final: g.Final, Over: g.Over(), Failed: g.Failed, CheckFailedAt: g.Relapsed, Awaits: g.Awaits()}
 	s.Trouble, s.Missing, s.Crashes, s.LastStart = g.Trouble(), g.Missing(), g.Crashes, g.Starts()
+	s.LastStop, s.Requests = g.LastStop, g.Requests
 	s.Outdated = g.Frozen && g.Last != nil
 	s.Stray, s.Evicting = e.strayNames(g), e.survey.evicting[g.Name]
 	for _, r := range g.Runs {

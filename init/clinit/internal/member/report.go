@@ -29,6 +29,8 @@ type Report struct {
 	Frozen    bool                `json:",omitempty"` // its local groups are frozen
 	Sums      map[string]string   `json:",omitempty"` // checksums of the definitions and NFS packages that it may run
 	Volumes   []Volume            // nil: not known yet
+
+	Restarts *Restarts `json:",omitempty"` // nil from a daemon that cannot restart a group on request
 }
 
 // Obstacle is why a node could not run a group. Both texts name the node.

@@ -30,6 +30,9 @@ func (p *Placement) observe(name string) {
 			g.Owned = true
 			p.addEvent(g, "it is this node's")
 			p.Log.Infof("group %s is this node's", name)
+			if view.Abandoned && g.lastOwner != "" && g.lastOwner != p.Node {
+				p.Engine.ExpectRecovery(name)
+			}
 			p.Changed()
 		}
 		p.Engine.MakeStrict(name, view.Inherited && !prev.Owned)
@@ -65,7 +68,7 @@ func (p *Placement) logChange(name string, prev, now decide.Decision) {
 	case now.State == decide.Stuck && prev.State != decide.Stuck:
 		why := p.stuckReason(name)
 		p.addEvent(g, "it cannot leave: %s", why)
-		p.Log.Errorf("group %s stays with this node, and runs nowhere: %s. When nothing of it is left here: clinit clear %s", name, why, name)
+		p.Log.Errorf("group %s stays with this node, and runs nowhere: %s. The stop is repeated; to do that now: clinit clear %s", name, why, name)
 	case now.State == decide.Leaving && prev.State != decide.Leaving:
 		p.addEvent(g, "it leaves this node: %s", why)
 		if now.Action == decide.Kill {
@@ -116,7 +119,11 @@ func (p *Placement) explain(name string, x decide.Decision) string {
 	case decide.CheckFails:
 		return x.Detail
 	case decide.WorksNowhere:
-		return fmt.Sprintf("no other node got it to work, so it stays here until %s; if it does work, correct its check in %s", until(), p.Table)
+		why := "no other node got it to work"
+		if stop := p.local(name).LastStop; stop != "" {
+			why = stop
+		}
+		return fmt.Sprintf("%s, so it stays here until %s. To try again now: clinit restart %s. If it does work, correct its check in %s", why, until(), name, p.Table)
 	case decide.WaitsForNode:
 		return fmt.Sprintf("it waits for node %s until %s: clform", x.Detail, until())
 	case decide.GoesToTarget:

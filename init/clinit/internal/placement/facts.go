@@ -26,7 +26,7 @@ func (p *Placement) facts(name string) decide.Facts {
 		Local: here.View, Guest: p.guest(name), Stray: here.Stray, Evicting: here.Evicting, Primary: p.primary(policy.With), Colocated: p.colocatedHere(name), Pinned: p.Pinned(name) != "",
 		Desired: decide.Desired{Known: g.Known && v.Synced, Level: g.Desired.Level, Frozen: g.Desired.Frozen},
 		Lease: decide.Lease{Owned: g.Owned, Lost: g.Lost, MoveRequested: g.MoveRequested, NameClash: g.NameClash, Holder: g.Holder, HolderUnknown: g.HolderUnknown, Target: g.Target,
-			Healthy: !g.Owned && g.Holder != "" && g.Status == g.Desired.Level+" "+string(group.Done)},
+			Healthy: !g.Owned && g.Holder != "" && g.Status == g.Desired.Level+" "+string(group.Done) && g.Trouble == ""},
 		Member: decide.Member{Joined: !v.Joined.IsZero(), Lost: errors.Is(v.JoinErr, owner.ErrLost), Formed: p.formed == v.Joined, FormDeadline: p.Uptime() + v.Joined.Add(formPolls*p.PollInterval).Sub(p.Now()),
 			Missing: v.Missing(), Alone: len(v.Present) == 1, Drained: v.Drained, Halted: v.Halted, CutOff: p.network.CutOff(), Isolated: p.isolated(), ShuttingDown: p.shuttingDown && !p.kept[name]},
 	}
@@ -35,8 +35,16 @@ func (p *Placement) facts(name string) decide.Facts {
 	f.Table.Excluded, f.Table.HasColocated = !policy.Allows(p.Node), len(p.index.colocated[name]) > 0
 	f.Table.UnknownNode = slices.ContainsFunc(policy.Only, func(node string) bool { return !hasNode(v.All, node) })
 	allowed := p.table.Restarts(name)
-	f.Table.Restarts = allowed.Count
+	f.Table.Restarts, f.Table.SetsRestarts = allowed.Count, p.table.SetsRestarts(name)
 	f.Restarts, f.Cause = p.Engine.RecentRestarts(name, allowed.Within)
+	f.Crashes = g.Crashes
+	if g.Owned {
+		f.Crashes = here.Crashes
+	}
+	fails := here.Ill != "" || here.Broken != "" || f.Restarts > 0
+	if fails || len(p.groups[name].Memory.Failures) > 0 { // otherwise no decision needs this search
+		f.OtherReady = policy.With == "" && p.otherReady(name)
+	}
 	f.Unready, f.Unchecked = !g.Owned && p.unready(name), p.checks.Pending
 	f.Outranked = f.Unready && g.Holder == "" && p.betterNode(name)
 	f.Yields = g.Holder == "" && p.yields(name)
@@ -80,6 +88,12 @@ func (p *Placement) hasStandby(policy cltab.Policy) bool {
 	return groupsMayStart && slices.ContainsFunc(v.Present, func(node string) bool {
 		return node != p.Node && !slices.Contains(v.Hung, node) && !slices.Contains(v.OthersDrained, node) && policy.Allows(node)
 	})
+}
+
+// otherReady reports whether another node is a standby for a group.
+func (p *Placement) otherReady(name string) bool {
+	ready, _ := p.Standby(name)
+	return slices.ContainsFunc(ready, func(node string) bool { return node != p.Node })
 }
 
 func hasNode(nodes []string, node string) bool {

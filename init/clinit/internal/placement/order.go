@@ -74,7 +74,9 @@ func (p *Placement) Serves(name, level string) bool { return group.Serves(p.Line
 func (p *Placement) pendingDependency(name string, groups map[string]engine.Group) (pendingDependency string, gone bool) {
 	for _, other := range p.table.After(name) {
 		level, state := p.Status(groups[other])
-		if p.ready(other, level, state) {
+		// The group ran beside this failing check before. Only the attempts to cure the check have stopped it.
+		resumes := groups[name].Interrupted && state == group.Failed && p.leftRunning(other)
+		if p.ready(other, level, state) || resumes {
 			continue
 		}
 		// A dependency that is only checked again, or starts another line, is not gone.
@@ -105,16 +107,22 @@ func (p *Placement) missingLocal(name string) string {
 // localDown returns a local group that has to run before another one, and has failed or was stopped. One that only
 // starts, respawns a line, or waits for a cluster group is not down.
 func (p *Placement) localDown(name string) string {
+	return p.searchLocalDown(name, make(map[string]bool))
+}
+
+// searchLocalDown visits each group once, however many paths lead to it.
+func (p *Placement) searchLocalDown(name string, visited map[string]bool) string {
 	for _, first := range p.table.After(name) {
-		if p.groups[first] != nil {
+		if p.groups[first] != nil || visited[first] {
 			continue
 		}
+		visited[first] = true
 		g := p.local(first)
 		recovers := !g.CheckFailedAt.IsZero() && p.Now().Sub(g.CheckFailedAt) < p.table.Restarts(first).Within && !p.ready(first, g.Shown, g.State)
 		if g.Ill != "" || g.Broken != "" || g.Stuck || recovers || !p.Serves(first, g.Wanted) {
 			return first
 		}
-		if earlier := p.localDown(first); earlier != "" {
+		if earlier := p.searchLocalDown(first, visited); earlier != "" {
 			return earlier
 		}
 	}
@@ -153,7 +161,9 @@ func (p *Placement) pendingFollower(name string, groups map[string]engine.Group)
 	}
 	notMember := p.view.Joined.IsZero()
 	_, clustered := p.lookup(name)
-	withdrawn := p.published(name, func(level string, state group.State) bool { return !p.ready(name, level, state) })
+	withdrawn := p.published(name, func(level string, state group.State) bool {
+		return !p.ready(name, level, state) && !(p.Serves(name, level) && state == group.Failed)
+	})
 	for _, other := range p.table.Followers(name) {
 		remote := p.remote(other) && groups[other].Level == "" // a new daemon does not have the leases of its groups yet
 		if remote && (p.shuttingDown && !(p.IsGuest(name) && p.willStop(groups[other])) || notMember || !clustered) {

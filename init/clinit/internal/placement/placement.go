@@ -75,6 +75,9 @@ type Placement struct {
 	checks     Checks
 	troubles   map[string]member.Trouble // of the groups here, for the other nodes
 	lastReport *member.Report
+
+	restarts  map[uint64]member.RestartRequest // those that were typed on this node and still wait, by ID
+	restarted map[uint64]member.RestartResult  // the answers to the requests of all nodes
 }
 
 // clusterGroup is the state of a cluster group on this node.
@@ -100,6 +103,7 @@ type clusterGroup struct {
 // New returns a Placement that continues from the records of the previous daemon.
 func New(o Options, prev map[string]Record) *Placement {
 	p := &Placement{Options: o, groups: make(map[string]*clusterGroup), table: new(cltab.Table)}
+	p.restarts = make(map[uint64]member.RestartRequest)
 	for name, r := range prev {
 		p.groups[name] = &clusterGroup{Record: r.upgraded(o.Now(), o.Uptime())}
 	}

@@ -20,6 +20,7 @@ func (p *Placement) Reconcile() {
 	}
 	p.applyOrder() // again, with the new view
 	p.repair()
+	p.answerRestarts()
 }
 
 // reconcileGroups makes one pass over the cluster groups, with a new view.
@@ -32,6 +33,7 @@ func (p *Placement) reconcileGroups() {
 	p.formIfReady()
 	p.haltClashes()
 	p.syncFrozen()
+	p.acceptRestarts()
 	names := p.names()
 	if len(p.index.colocated) > 0 { // such groups wait for each other's decisions, in both directions
 		names = slices.Concat(names, names)
@@ -84,6 +86,10 @@ func (p *Placement) decide(name string) bool {
 		p.Changed()
 		p.logChange(name, g.decision, decision)
 	}
+	if g.Memory.Failed && !memory.Failed && !f.Lease.Owned {
+		p.addEvent(g, "it works again, so this node is a standby")
+		p.Changed()
+	}
 	decision.ClearTarget = decision.ClearTarget || g.decision.ClearTarget // from an earlier step of this pass
 	g.Memory, g.decision = memory, decision
 	if offer := p.offer(f, memory); offer != g.offer {
@@ -97,6 +103,8 @@ func (p *Placement) decide(name string) bool {
 		p.Engine.Restart(name, "")
 	case decide.Halt:
 		p.Engine.Halt(name)
+	case decide.RetryStop:
+		p.Engine.RetryStop(name)
 	case decide.Kill:
 		p.Engine.Abort(name)
 	case decide.Migrate:
@@ -208,6 +216,11 @@ func (p *Placement) restartLocal(g engine.Group) {
 		return
 	}
 	allowed := p.table.Restarts(g.Name)
+	neverPassed := slices.ContainsFunc(g.Runs, func(r engine.Run) bool { return r.Failures > 0 && !r.Passed })
+	restartedInVain := neverPassed && p.Now().Sub(g.CheckFailedAt) < allowed.Within
+	if restartedInVain && !g.ServerEnded && !p.table.SetsRestarts(g.Name) {
+		return
+	}
 	if times, _ := p.Engine.RecentRestarts(g.Name, allowed.Within); times < allowed.Count {
 		p.Log.Warnf("group %s is restarted: %s", g.Name, g.Ill)
 		p.Engine.Restart(g.Name, g.Wanted)

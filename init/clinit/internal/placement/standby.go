@@ -135,6 +135,7 @@ func (p *Placement) obstacle(name string) member.Obstacle {
 func (p *Placement) report() *member.Report {
 	b := &member.Report{Obstacles: make(map[string]member.Obstacle), Troubles: p.troubles, Failovers: make(map[string]member.Failover), Volumes: p.checks.Volumes,
 		Homes: make(map[string]string), Unchecked: p.checks.Pending, Frozen: p.view.Frozen, Sums: p.checks.Sums}
+	p.reportRestarts(b)
 	for name, g := range p.groups {
 		if g.Home.Node != "" {
 			b.Homes[name] = g.Home.Node

@@ -15,7 +15,7 @@
 //
 // guest_test.go has libvirt guests, with their own stories and random faults. guest_order_test.go has guests that are after
 // each other. planned_test.go has drains, freezes and a local group, and checks that planned work
-// leaves no group without a node.
+// leaves no group without a node. policy_test.go has the faults of an ordinary day, with the default settings.
 //
 // To run it:
 //

@@ -39,6 +39,9 @@ type resources struct {
 type groupFaults struct {
 	sick      bool // its lines fail
 	wrong     brokenServer
+	exits     bool          // only its server fails, right after each start
+	recovery  time.Duration // how long its server needs after each start
+	goodFor   time.Duration // if not 0, its server answers only for this long after each start
 	stopFails bool
 	stopHangs bool
 	unwell    time.Duration // when it last gave a reason for a restart
@@ -145,7 +148,7 @@ func (m *machine) start(g int, j engine.Job) *proc {
 		p.ends = 0
 	case "answers":
 		p.ends = w.now
-		if fails = (a.wrong.is || !m.alive(g)) && w.bug != bugBlind; fails && a.wrong.hangs {
+		if fails = !m.answers(g) && w.bug != bugBlind; fails && a.wrong.hangs {
 			p.ends = 0
 		}
 	case "test":
@@ -170,7 +173,15 @@ func (m *machine) startServer(g int) bool {
 	a.wrong.is = a.wrong.is && a.wrong.lasting
 	m.has[g].since, m.w.changed = m.w.now, true
 	m.w.checkStart(m.n, g)
-	return !a.sick
+	m.w.counts["starts of "+groupNames[g]]++
+	return !a.sick && !a.exits
+}
+
+// answers reports whether the server of a group passes its check.
+func (m *machine) answers(g int) bool {
+	a, age := &m.ailments[g], m.w.now-m.has[g].since
+	tired := a.goodFor != 0 && age > a.goodFor
+	return m.alive(g) && !a.wrong.is && age >= a.recovery && !tired
 }
 
 // alive reports whether the server of a group runs, and clinit has started it.

@@ -131,15 +131,18 @@ func (m *simMember) Acquire(name string) {
 		return
 	}
 	m.remote(g, func(s *service) {
+		abandoned := s.unresigned
 		taken, left := m.w.tryLease(m.n.i, g)
 		if !taken {
 			return
 		}
 		m.w.tell("%s has the lease of %s; something may be left: %t", m.n.name, name, left)
 		m.w.checkTaken(m.n, g)
+		s.unresigned = true
 		s.status, s.failure, m.published[g] = member.GroupPlan{}, "", member.GroupPlan{}
 		m.update(g, func(v *member.Group) {
 			*v = member.Group{Known: v.Known, Desired: v.Desired, Busy: true, Owned: true, Inherited: left, Holder: m.n.name, Target: s.target.text, Offers: v.Offers}
+			v.Abandoned = abandoned
 			if v.Target == "" {
 				v.Offers = ""
 			}
@@ -187,6 +190,7 @@ func (m *simMember) Resign(name string) {
 	m.update(g, func(v *member.Group) { v.Owned, v.Inherited, v.MoveRequested = false, false, false })
 	m.call(g, func() bool {
 		m.w.resign(m.n.i, g)
+		m.w.groups[g].unresigned = false
 		m.update(g, func(v *member.Group) {
 			*v = member.Group{Known: v.Known, Desired: v.Desired, Busy: true, Target: v.Target, Offers: v.Offers}
 		})

@@ -42,6 +42,7 @@ func (d *daemon) sabotage() {
 		for name, r := range records {
 			r.Memory.FailbackDone = r.Memory.FailbackDone && b != bugFlag
 			r.Memory.Unrecovered = r.Memory.Unrecovered && b != bugWander
+			r.Memory.Failed = r.Memory.Failed && b != bugWander
 			records[name] = r
 		}
 		d.watch.gaveUp, d.watch.forgot, d.waits = false, d.w.now, nil

@@ -86,6 +86,7 @@ type service struct {
 	target note
 	status member.GroupPlan // what its node tells the others
 
+	unresigned  bool // the last node that acquired its lease has not resigned
 	taken       int  // how often since the last event
 	takenInVain int  // how often since then although it works nowhere
 	moveTarget  int  // the node that it was told to go to since the last event; -1: none

@@ -202,7 +202,13 @@ func (c *call) restart(ctx context.Context, group string) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	state, err := stopAndStart(ctx, client, group, level)
+	state, err := client.Restart(ctx, group)
+	switch {
+	case errors.Is(err, errors.ErrUnsupported):
+		state, err = stopAndStart(ctx, client, group, level)
+	case err != nil && ctx.Err() != nil:
+		err = fmt.Errorf("%w; if group %s is stopping, it starts again afterwards", err, group)
+	}
 	if err != nil {
 		return 0, err
 	}
@@ -218,7 +224,8 @@ type levelClient interface {
 	Wait(ctx context.Context, group, level string) (clinit.State, error)
 }
 
-// stopAndStart returns the state in which the stop has ended. Once the daemon may have received the stop,
+// stopAndStart restarts a group of a daemon that has no request for that.
+// It returns the state in which the stop has ended. Once the daemon may have received the stop,
 // stopAndStart always requests the level again, even if the wait is interrupted.
 func stopAndStart(ctx context.Context, client levelClient, group, level string) (clinit.State, error) {
 	// A lost terminal and Ctrl-Z change nothing. SIGQUIT ends the wait, as Ctrl-C does.
@@ -277,7 +284,7 @@ func levelOf(r clinit.Report, group string) (string, error) {
 			level = g.Cluster.Wanted
 		}
 		if level == "" || level == stopLevel {
-			return "", fmt.Errorf("group %s does not run, so there is nothing to restart. To start it: clinit %s LEVEL", group, group)
+			return "", fmt.Errorf("group %s does not run, so there is nothing to restart. To start it: clinit start %s", group, group)
 		}
 		return level, nil
 	}

@@ -77,7 +77,7 @@ own:a:restart,status,run:respawn:exec sleep 1000
 		errs    string
 		started int
 	}{
-		{"web restart", 1, "", "clinit web LEVEL", 0},
+		{"web restart", 1, "", "clinit start web", 0},
 		{"--wait web run", 0, "", "", 1},
 		{"web status", 0, "web    run    DONE", "", 1},
 		{"status", 0, "own", "", 1},

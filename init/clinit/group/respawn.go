@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package group
+
+import (
+	"slices"
+	"time"
+
+	"github.com/o2cb-go/o2cb/init/clinit/cltab"
+)
+
+// Limits of respawning.
+const (
+	minRunTime    = time.Second // a shorter run counts as a quick exit
+	maxQuickExits = 7           // after this many in a row, the line has failed
+)
+
+// backoffs are the pauses before the next start, by Run.Quick. The last one is short, so
+// that a service returns soon after whatever it was missing.
+var backoffs = []time.Duration{0, 0, time.Second, 2 * time.Second, 4 * time.Second}
+
+func (r *Run) backoff() time.Duration { return backoffs[min(r.Quick, len(backoffs)-1)] }
+
+// loops reports whether a respawn line has failed, because it keeps exiting at once.
+func (r *Run) loops() bool { return r.Phase == Resting && r.Quick >= maxQuickExits }
+
+// respawn restarts a respawn line whose last run has ended, at once or after its backoff.
+func (g *Group) respawn(r *Run, now time.Time) {
+	if r.backoff() == 0 {
+		g.startRun(r, now)
+		return
+	}
+	r.Phase, r.Since = Resting, now
+}
+
+// hasRun reports whether something is true of a run that belongs to the level.
+func (g *Group) hasRun(is func(*Run) bool) bool {
+	return slices.ContainsFunc(g.Runs, func(r *Run) bool { return g.wants(r) && is(r) })
+}
+
+// comesBack reports whether a run is between a crash and the end of its next start.
+func (r *Run) comesBack() bool {
+	unitStarts := r.Phase == Begun && r.Line.Unit() != ""
+	return unitStarts || r.Phase == Resting && r.Status != 0
+}
+
+// ocfNotRunning is the exit status OCF_NOT_RUNNING of a resource agent.
+const ocfNotRunning = 7
+
+// foundNothing reports whether a failing check has found that its guest or resource does not run.
+func (r *Run) foundNothing() bool {
+	resourceGone := r.Line.Agent() != "" && r.Status == ocfNotRunning
+	return r.failing() && (resourceGone || r.Line.GuestAction() == cltab.GuestCheck)
+}
+
+// serverEnded reports whether the server has ended, and only a restart of the group starts it again.
+func (g *Group) serverEnded() bool {
+	if g.hasRun(func(r *Run) bool { return r.Stopped || r.foundNothing() }) {
+		return true
+	}
+	vanished := g.hasRun(func(r *Run) bool { return r.Vanished && r.Daemon })
+	return vanished && !g.hasRun(func(r *Run) bool { return !isCheck(r.Line) && (r.active() || r.Left) })
+}

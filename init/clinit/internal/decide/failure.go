@@ -1,0 +1,195 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package decide
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/o2cb-go/o2cb/init/clinit/group"
+)
+
+// This file has the restart policy, as cltab(5) describes it under FAILURES. A node cannot tell its own fault from one
+// that all nodes share, such as a traffic peak. So it tries a restart and a move, and then leaves the service alone.
+
+// Delays, in polls of the cluster.
+const (
+	curePolls       = 300 // a group that has worked for this long is cured, and its failures are forgotten
+	firstRetryPolls = 2   // first backoff after a failed start; doubles up to retryPolls
+	firstStopPolls  = 10  // the same for a failed stop
+	retryPolls      = 60
+	streakPolls     = 600 // a failure after this time begins a new streak
+)
+
+// stayPolls is how long a group is left running although its checks fail, by Memory.Attempts. Only a later attempt
+// finds a node that was repaired, or cures a server that a passing fault has left hanging.
+var stayPolls = []time.Duration{10 * 60, 60 * 60, 6 * 60 * 60, 24 * 60 * 60}
+
+// backoff returns a delay that doubles with each try.
+func backoff(f *Facts, first, tries int) time.Duration {
+	return time.Duration(min(first<<min(tries, 5), retryPolls)) * f.PollInterval
+}
+
+// works reports whether the group is at its level on some node, and has no known problem.
+func works(f *Facts) bool {
+	if !f.Lease.Owned {
+		return f.Lease.Healthy
+	}
+	g := &f.Local
+	atLevel := g.Level == f.Desired.Level && !g.Busy
+	return atLevel && g.Ill == "" && g.Broken == ""
+}
+
+// trackHealth forgets the failures of a group that is cured. A stop by an administrator also gives it a fresh start.
+func (m *Memory) trackHealth(f *Facts) {
+	switch {
+	case !f.Desired.Known:
+	case f.Desired.Level == "" || f.Desired.Level == group.StopLevel:
+		*m = m.Recovered()
+		m.WorksSince = 0
+	case !works(f):
+		m.WorksSince = 0
+	case m.WorksSince == 0 || f.Crashes != m.Crashes:
+		m.WorksSince = f.Now
+	case f.Now-m.WorksSince >= curePolls*f.PollInterval:
+		*m = m.Recovered()
+		m.Failed = false
+	}
+}
+
+// noteCrashes records that the crashes so far have been dealt with. A new daemon cannot do that before it has its
+// lease back.
+func (m *Memory) noteCrashes(f *Facts) {
+	if f.Desired.Known && (f.Lease.Owned || f.Local.Level == "") {
+		m.Crashes = f.Crashes
+	}
+}
+
+// checkFailure is the part of checkLeave for a group that has failed on its owner.
+func checkFailure(f *Facts, m Memory) (Memory, string) {
+	g := &f.Local
+	crashesTooOften := f.Crashes != m.Crashes && f.Restarts > f.Table.Restarts
+	switch {
+	case g.Broken != "" && !g.Loops:
+		return recordFailure(f, m, g.Broken)
+	case g.Loops:
+		return afterCrashes(f, m, g.Broken)
+	case g.Ill != "":
+		return afterFailedCheck(f, m)
+	case crashesTooOften && g.Level != group.StopLevel:
+		return afterCrashes(f, m, fmt.Sprintf("%s, after %d restarts", f.Cause, f.Restarts-1))
+	}
+	return m, ""
+}
+
+// afterCrashes decides about a group whose process keeps ending. While it stays, the engine keeps starting it.
+func afterCrashes(f *Facts, m Memory, cause string) (Memory, string) {
+	if m.StayUntil == 0 {
+		m.StayUntil = f.Now + retryPolls*f.PollInterval
+	}
+	worthMoving := f.OtherReady || f.Now >= m.StayUntil
+	if canMove(f) && worthMoving || f.Table.Failures > 0 {
+		return recordFailure(f, m, cause)
+	}
+	return m, ""
+}
+
+// afterFailedCheck decides whether a group with a failing check leaves, or stays as it is. If neither, advance
+// restarts it.
+func afterFailedCheck(f *Facts, m Memory) (Memory, string) {
+	g := &f.Local
+	if deservesRestart(f, &m) {
+		return m, ""
+	}
+	if g.ServerEnded { // there is nothing to keep running
+		return recordFailure(f, m, g.Ill)
+	}
+	if m.StayUntil == 0 {
+		m.StayUntil = f.Now + stayPolls[min(m.Attempts, len(stayPolls)-1)]*f.PollInterval
+	}
+	counted := f.Table.Failures > 0 // the setting asks for each failure to be recorded
+	untried := !m.Unrecovered && (f.OtherReady || g.Worked || counted)
+	worthMoving := untried || f.Now >= m.StayUntil
+	if worthMoving && (canMove(f) || counted) {
+		m.Unrecovered = true
+		m.Attempts++
+		return recordFailure(f, m, g.Ill)
+	}
+	return m, ""
+}
+
+// deservesRestart reports whether a failing check leads to a restart on the same node.
+func deservesRestart(f *Facts, m *Memory) bool {
+	allowed := 1
+	if f.Table.SetsRestarts || f.Local.ServerEnded {
+		allowed = f.Table.Restarts
+	}
+	return f.Local.Worked && m.Restarted < allowed && f.Restarts < f.Table.Restarts
+}
+
+// staysIll reports whether a group with a failing check is left running.
+func staysIll(f *Facts, m *Memory) bool { return f.Now < m.StayUntil && !deservesRestart(f, m) }
+
+// noteRestart records a restart for a failing check.
+func (m *Memory) noteRestart() {
+	m.Restarted++
+	if m.StayUntil != 0 {
+		m.StayUntil = 0
+		m.Attempts++
+	}
+}
+
+// canMove reports whether a group that leaves this node could start on another one. If its stop fails again, it is
+// STUCK and runs nowhere.
+func canMove(f *Facts) bool {
+	wouldStick := f.Local.StopFailed && !f.Table.Reset
+	return f.Member.HasStandby && f.Primary.Name == "" && !wouldStick
+}
+
+// recordFailure records that a group has failed on this node, and makes it leave.
+func recordFailure(f *Facts, m Memory, cause string) (Memory, string) {
+	recent := slices.Clone(m.Failures)
+	if f.Table.Within > 0 {
+		recent = slices.DeleteFunc(recent, func(at time.Duration) bool { return f.Now-at > f.Table.Within })
+	} else {
+		recent = nil
+	}
+	if n := len(m.Failures); n == 0 || f.Now-m.Failures[n-1] > streakPolls*f.PollInterval {
+		m.Tries = 0
+	}
+	m.Tries++
+	m.Failures = append(recent, f.Now)
+	m.Cause, m.Leaving, m.Failed = cause, HasFailed, true
+	m.Barred = f.Table.Failures > 0 && len(m.Failures) >= f.Table.Failures
+	return m, cause
+}
+
+// retryDelay returns the backoff after a group has failed here. It is long if another node can take the group, or if
+// quick retries would use up the setting failures.
+func retryDelay(f *Facts, m *Memory) time.Duration {
+	if !f.Member.Alone && (f.OtherReady || f.Table.Failures > 0) {
+		return retryPolls * f.PollInterval
+	}
+	return backoff(f, firstRetryPolls, max(m.Tries-1, 0))
+}
+
+// retryStop adds to a decision that a failed stop runs again, when that is due. This node keeps the lease meanwhile.
+func retryStop(f *Facts, m Memory, d Decision) (Memory, Decision) {
+	mayAct := f.Desired.Known && !f.Desired.Frozen && !f.Member.ShuttingDown
+	switch {
+	case !f.Local.StopFailed:
+		m.StopTries, m.NextStop = 0, 0
+	case !f.Local.StopOver || !mayAct || d.Action != Nothing:
+		m.NextStop = 0
+	case m.NextStop == 0:
+		m.NextStop = f.Now + backoff(f, firstStopPolls, m.StopTries)
+	case f.Now >= m.NextStop:
+		m.StopTries++
+		m.NextStop, d.Action = 0, RetryStop
+	}
+	if m.NextStop != 0 {
+		d.Until = m.NextStop
+	}
+	return m, d
+}

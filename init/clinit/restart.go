@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package clinit
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"time"
+
+	"github.com/o2cb-go/o2cb/init/clinit/internal/placement"
+)
+
+// Restart has the node of a group stop it and start it again. It returns the state in which the stop has ended: Done,
+// Failed or Stuck. Use Wait to wait for the start. The desired level does not change, so the group starts again even if
+// the caller or that node dies meanwhile.
+//
+// The error matches errors.ErrUnsupported if one of the two daemons is too old. The other errors are those of Tell.
+func (c *Client) Restart(ctx context.Context, group string) (State, error) {
+	a, err := c.callAcrossRestarts(ctx, request{Do: "restart", Group: group, ID: rand.Uint64()})
+	if a.Code == codeRequest && !errors.Is(a.error(request{}), ErrHalting) {
+		return "", fmt.Errorf("%w: %w", errors.ErrUnsupported, err)
+	}
+	return a.State, err
+}
+
+// handleRestart requests a restart, and answers when its stop has ended.
+func (d *daemon) handleRestart(r request) answer {
+	reread := d.handle(request{Do: "reread"})
+	if !reread.OK {
+		return reread
+	}
+	r.ID = cmp.Or(r.ID, rand.Uint64())
+	switch err := d.requestRestart(r); {
+	case errors.Is(err, ErrHalting):
+		return refuse(codeHalting, err)
+	case errors.Is(err, placement.ErrOldOwner), errors.Is(err, placement.ErrNoReport):
+		return refuse(codeRequest, err)
+	case err != nil:
+		return refuse(codeCluster, err)
+	}
+	defer d.inLoop(func() { d.placement.WithdrawRestart(r.ID) })
+	a := d.handleWait(r)
+	if a.OK && a.Node != "" && a.Node != d.node {
+		if err := d.member.Renew(d.ctx, r.Group); err != nil {
+			return refuse(codeCluster, err)
+		}
+	}
+	a.Findings = reread.Findings
+	return a
+}
+
+// requestRestart passes a request to the placement. It waits for a daemon that has just started, here or on the owner.
+func (d *daemon) requestRestart(r request) error {
+	for began := time.Now(); ; time.Sleep(d.pollInterval / 4) {
+		err := d.queryPlacement(func() error { return d.placement.RequestRestart(r.Group, r.ID) })
+		limit := time.Duration(0)
+		switch {
+		case errors.Is(err, placement.ErrNoReport):
+			limit = confirmPolls * d.pollInterval
+		case errors.Is(err, placement.ErrNotSynced):
+			limit = startupPolls * d.pollInterval
+		}
+		if time.Since(began) >= limit || hungUp(r.conn) {
+			return err
+		}
+	}
+}

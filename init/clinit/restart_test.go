@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package clinit
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// TestRestartRequest: a restart works from each node, and its group starts again without the client.
+func TestRestartRequest(t *testing.T) {
+	t.Parallel()
+	all, shared := servers(t, 2, server+`web:count:run,:wait:echo >> SHARED/starts
+web:slow:stop,:wait:while test -e SHARED/hangs; do touch SHARED/stops; sleep 0.1; done; test ! -e SHARED/fails
+`)
+	owner := where(t, all, "run")
+	starts := func() int {
+		text, _ := os.ReadFile(filepath.Join(shared, "starts"))
+		return len(text)
+	}
+	restart := func(r *rig, want State) {
+		t.Helper()
+		before := starts()
+		if state, err := r.client.Restart(r.context(), "web"); state != want || err != nil {
+			t.Fatalf("the stop ends with %q, %v", state, err)
+		}
+		if state, err := r.client.Wait(r.context(), "web", "run"); state != Done || err != nil || starts() != before+1 {
+			t.Fatalf("the wait ends with %q, %v, after %d starts", state, err, starts()-before)
+		}
+	}
+	eventually(t, "the first start", func() bool { return starts() == 1 })
+	standby := all[1-owner]
+	eventually(t, "the standby knows the owner", func() bool { return standby.group("web").Summary() == "running" })
+	restart(all[owner], Done)
+	restart(standby, Done)
+	touch(t, shared, "fails")
+	restart(all[owner], Failed)
+	do(t, os.Remove(filepath.Join(shared, "fails")))
+
+	touch(t, shared, "hangs")
+	ctx, cancel := context.WithCancel(standby.context())
+	defer cancel()
+	go func() { _, _ = standby.client.Restart(ctx, "web") }()
+	eventually(t, "the stop hangs", func() bool { return exists(filepath.Join(shared, "stops")) })
+	cancel()
+	if level := all[owner].group("web").Cluster.Wanted; level != "run" {
+		t.Errorf("during a restart, the cluster has stored the level %q", level)
+	}
+	do(t, os.Remove(filepath.Join(shared, "hangs")))
+	eventually(t, "it starts again", func() bool { return starts() == 5 })
+
+	do(t, standby.client.Freeze(standby.context(), "web"))
+	if _, err := standby.client.Restart(standby.context(), "web"); err == nil || !strings.Contains(err.Error(), "clinit thaw web") {
+		t.Errorf("the restart of a frozen group: %v", err)
+	}
+	do(t, standby.client.Thaw(standby.context(), "web"))
+}
