@@ -176,6 +176,11 @@ func Accept(h guestlock.Host, definition []byte, targets []string, dryRun bool) 
 		}
 	}
 	chosen := func(d *disk) bool { return len(targets) == 0 || slices.Contains(targets, d.Target) }
+	for _, d := range fresh {
+		if chosen(d) && b.hasWrongFormat(d) {
+			return nil, fmt.Errorf("%s is a qcow2 image: change the driver type of %s from raw to qcow2", d.Image, d.Target)
+		}
+	}
 	edit := func() {
 		images := map[string]string{}
 		for i, d := range fresh {

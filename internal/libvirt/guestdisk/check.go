@@ -4,7 +4,6 @@ package guestdisk
 
 import (
 	"cmp"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -12,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
@@ -81,10 +81,11 @@ func (b *Boot) checkImages(running bool) {
 		case !sameImage(d, r):
 			b.checkImage(d.Target, r)
 		}
-		for _, image := range append([]string{d.Image}, r.Backing...) {
-			if now, then := stamp(image), b.Stamps[image]; d.writable() && image != r.Image && r != d && now != "" && then != "" && now != then {
-				b.refuse(d.Target, "%s has changed since %s last used %s", image, d.Target, r.Image)
-			}
+		if sameImage(d, r) && b.hasWrongFormat(d) {
+			b.doubt = cmp.Or(b.doubt, &Refusal{Cause: d.Image + " is a qcow2 image, but its driver type is raw", Disk: d.Target, hint: "with driver type qcow2"})
+		}
+		if d.writable() && r != d {
+			b.checkOlderImages(d, r)
 		}
 		if d.writable() {
 			images[r.Image] = d.Target
@@ -107,12 +108,30 @@ func (b *Boot) checkImages(running bool) {
 	}
 	for _, r := range b.Disks {
 		if target, used := images[r.Image]; used && r.Mirror != "" {
-			b.refuse(target, "its host failed while a block job copied %s to %s. The first file is current, unless the job has pivoted", r.Image, r.Mirror)
+			b.refuse(target, "its host failed while a block job copied %s to %s. The first file is current, unless the job has pivoted. "+
+				"The second one can have another driver type", r.Image, r.Mirror)
 		}
 	}
 	if b.doubt == nil && (b.ran || b.Serial > 0) {
 		for overlay, image := range b.overlays(images) {
-			b.doubt = &Refusal{Cause: overlay + " is an overlay of " + image + ", and can have newer data", Disk: images[image], hint: overlay + " to keep that data, otherwise " + image}
+			b.doubt = &Refusal{Cause: overlay + " is an overlay of " + image + ", and can have newer data", Disk: images[image],
+				hint: overlay + " with driver type qcow2 to keep that data, otherwise " + image}
+		}
+	}
+}
+
+// checkOlderImages checks that the images which the recorded disk r has replaced are unchanged. Otherwise an
+// administrator may have restored one, and expects the guest to use it.
+func (b *Boot) checkOlderImages(d, r *disk) {
+	for _, image := range append([]string{d.Image}, r.Backing...) {
+		then, known := b.Stamps[image]
+		if !known && image == d.Image && !b.usesImage(image) {
+			then = deleted // older versions drop the stamp of a deleted file
+		}
+		now := stamp(image)
+		changed := now != "" && then != "" && now != then
+		if changed && image != r.Image {
+			b.refuse(d.Target, "%s has changed since %s last used %s", image, d.Target, r.Image)
 		}
 	}
 }
@@ -175,32 +194,6 @@ const (
 	maxChain  = 200 // libvirt's own limit
 )
 
-// backingOf returns the file that a qcow2 image names as its backing file, or "".
-func backingOf(path string) string {
-	f, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK|syscall.O_NOFOLLOW, 0)
-	if err != nil {
-		return ""
-	}
-	defer f.Close()
-	var header struct {
-		Magic   [4]byte
-		Version uint32
-		Offset  int64
-		Size    uint32
-	}
-	if binary.Read(f, binary.BigEndian, &header) != nil || string(header.Magic[:]) != "QFI\xfb" || header.Offset == 0 || header.Size == 0 || header.Size > 1023 {
-		return ""
-	}
-	name := make([]byte, header.Size)
-	if _, err := f.ReadAt(name, header.Offset); err != nil {
-		return ""
-	}
-	if name[0] == '/' {
-		return realPath(string(name))
-	}
-	return realPath(filepath.Dir(path) + "/" + string(name))
-}
-
 // leadsTo reports whether a file is an overlay of an image, directly or through others. A user who can
 // write one of them must be able to replace the image too.
 func (g *guest) leadsTo(overlay, image string) bool {
@@ -209,7 +202,7 @@ func (g *guest) leadsTo(overlay, image string) bool {
 			filepath.Dir(overlay) != filepath.Dir(image) && trust.Check(filepath.Dir(overlay)) != nil {
 			return false
 		}
-		if overlay = backingOf(overlay); overlay == image {
+		if overlay, _ = readHeader(overlay); overlay == image {
 			return true
 		}
 	}
@@ -233,7 +226,7 @@ func (g *guest) overlays(images map[string]string) map[string]string {
 			dirs = append(dirs, v.Dir)
 		}
 	}
-	found := map[string]string{}
+	found, rawImages := map[string]string{}, sync.OnceValue(g.rawImages)
 	for i, budget := 0, maxSearch; i < len(dirs); i++ {
 		limit := budget
 		if i < len(near) {
@@ -250,7 +243,9 @@ func (g *guest) overlays(images map[string]string) map[string]string {
 			if entry.IsDir() && entry.Name() != ".o2cb-guests" && !slices.Contains(dirs[:len(near)], path) && len(dirs) < maxSearch {
 				dirs = append(dirs, path)
 			} else if entry.Type().IsRegular() {
-				if image := backingOf(path); image != "" && images[image] != "" && g.isNewer(path, image) {
+				image, _ := readHeader(path)
+				namesImage := image != "" && images[image] != ""
+				if namesImage && g.isNewer(path, image) && !rawImages()[path] {
 					found[path] = image
 				}
 			}

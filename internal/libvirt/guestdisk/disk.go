@@ -33,6 +33,7 @@ type disk struct {
 	XML       string   `json:"xml,omitempty"` // the element, without what belongs to one QEMU
 
 	element *guestlock.Element // nil in a record
+	format  string             // of Image; empty in a record
 }
 
 func (d *disk) inUse() bool { return d.State == defined || d.State == plugged }
@@ -49,7 +50,7 @@ func disksOf(h guestlock.Host, domain *guestlock.Element) (disks []*disk) {
 			continue
 		}
 		d := &disk{Target: e.First("target").Attr("dev"), Image: imageOf(h, e), Mirror: imageOf(h, e.First("mirror")),
-			Removable: e.Attr("device") == "cdrom" || e.Attr("device") == "floppy", element: e}
+			Removable: e.Attr("device") == "cdrom" || e.Attr("device") == "floppy", element: e, format: formatOf(e)}
 		for layer := e.First("backingStore"); layer.First("source") != nil; layer = layer.First("backingStore") {
 			d.Backing = append(d.Backing, imageOf(h, layer))
 		}

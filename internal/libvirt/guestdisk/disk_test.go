@@ -175,23 +175,30 @@ func (w world) play(script string) {
 
 func TestBoots(t *testing.T) {
 	for name, script := range map[string]string{
-		"snapshot":              "boot vda=a; live vda=b<a; virsh vda=a -> older image; virsh vda=b -> ok; boot vda=a -> vda=b; boot vda=a -> vda=b",
-		"commit":                "boot vda=a; overlay b -> a; live vda=b<a; live vda=b<a>a; live vda=a; boot vda=a -> vda=a; boot vda=b -> vda=a",
-		"pivot":                 "boot vda=a; live vda=a>b.raw; live vda=b.raw; rm a; boot vda=a -> vda=b.raw",
-		"pull":                  "boot vda=b<a; live vda=b; boot vda=b<a -> vda=b",
-		"another bus":           "boot hda=a; live hda=b<a; boot vda=a -> vda=b",
-		"a link":                "link l -> .; boot vda=a; live vda=b<a; rm a; boot vda=l/a -> vda=b",
-		"plugged":               "boot vda=a; live vda=a vdb=b; live vda=a vdb=c<b; boot vda=a -> vda=a vdb=c; boot vda=a vdb=b -> vda=a vdb=c; boot vda=a -> vda=a",
-		"plugged, name in use":  "boot vda=a; live vda=a vdb=b; boot vda=a vdb=c -> refused: b was attached; accept vda=a vdb=c -> vdb; boot vda=a vdb=c -> vda=a vdb=c",
-		"plugged for a while":   "boot vda=a; live vda=a vdb=b; live vda=a; boot vda=a -> vda=a; boot vda=a vdb=b -> vda=a vdb=b",
-		"the old copy plugged":  "boot vda=a; live vda=b; live vda=b vdb=a; boot vda=a -> vda=b vdb=a",
-		"detached":              "boot vda=a vdb=b; live vda=a; virsh vda=a vdb=b -> ok; boot vda=a vdb=b -> vda=a; boot vda=a; boot vda=a vdb=b -> vda=a vdb=b",
-		"a CD":                  "boot cd=i vda=a; live cd= vda=a; virsh cd=i vda=a -> ok; boot cd=i vda=a -> cd= vda=a; boot cd= vda=a; boot cd=i vda=a -> cd=i vda=a",
-		"edits":                 "boot vda=a vdb=b; live vda=c<a vdb=b; boot vda=r -> vda=r; boot vda=a vdb=d -> vda=c vdb=d",
-		"a stale copy":          "boot vda=a; live vda=b<a; boot vda=b; live vda=c<b<a; boot vda=a -> vda=c",
-		"revert":                "boot vda=a vdb=x; overlay b -> a; live vda=b<a vdb=y<x; accept vda=a vdb=x -> vda; boot vda=a vdb=x -> vda=a vdb=y",
-		"a deleted overlay":     "boot vda=a; live vda=b<a; rm b; boot vda=a -> refused: vda last used b, which is missing; accept vda=a; boot vda=a -> vda=a",
-		"a restored backup":     "boot vda=a; live vda=b<a; end vda=b<a; write a -> old; boot vda=a -> refused: a has changed since; accept vda=a; boot vda=a -> vda=a",
+		"snapshot":             "boot vda=a; live vda=b<a; virsh vda=a -> older image; virsh vda=b -> ok; boot vda=a -> vda=b; boot vda=a -> vda=b",
+		"commit":               "boot vda=a; overlay b -> a; live vda=b<a; live vda=b<a>a; live vda=a; boot vda=a -> vda=a; boot vda=b -> vda=a",
+		"pivot":                "boot vda=a; live vda=a>b.raw; live vda=b.raw; rm a; boot vda=a -> vda=b.raw",
+		"pull":                 "boot vda=b<a; live vda=b; boot vda=b<a -> vda=b",
+		"another bus":          "boot hda=a; live hda=b<a; boot vda=a -> vda=b",
+		"a link":               "link l -> .; boot vda=a; live vda=b<a; rm a; boot vda=l/a -> vda=b",
+		"plugged":              "boot vda=a; live vda=a vdb=b; live vda=a vdb=c<b; boot vda=a -> vda=a vdb=c; boot vda=a vdb=b -> vda=a vdb=c; boot vda=a -> vda=a",
+		"plugged, name in use": "boot vda=a; live vda=a vdb=b; boot vda=a vdb=c -> refused: b was attached; accept vda=a vdb=c -> vdb; boot vda=a vdb=c -> vda=a vdb=c",
+		"plugged for a while":  "boot vda=a; live vda=a vdb=b; live vda=a; boot vda=a -> vda=a; boot vda=a vdb=b -> vda=a vdb=b",
+		"the old copy plugged": "boot vda=a; live vda=b; live vda=b vdb=a; boot vda=a -> vda=b vdb=a",
+		"detached":             "boot vda=a vdb=b; live vda=a; virsh vda=a vdb=b -> ok; boot vda=a vdb=b -> vda=a; boot vda=a; boot vda=a vdb=b -> vda=a vdb=b",
+		"a CD":                 "boot cd=i vda=a; live cd= vda=a; virsh cd=i vda=a -> ok; boot cd=i vda=a -> cd= vda=a; boot cd= vda=a; boot cd=i vda=a -> cd=i vda=a",
+		"edits":                "boot vda=a vdb=b; live vda=c<a vdb=b; boot vda=r -> vda=r; boot vda=a vdb=d -> vda=c vdb=d",
+		"a stale copy":         "boot vda=a; live vda=b<a; boot vda=b; live vda=c<b<a; boot vda=a -> vda=c",
+		"revert":               "boot vda=a vdb=x; overlay b -> a; live vda=b<a vdb=y<x; accept vda=a vdb=x -> vda; boot vda=a vdb=x -> vda=a vdb=y",
+		"a deleted overlay":    "boot vda=a; live vda=b<a; rm b; boot vda=a -> refused: vda last used b, which is missing; accept vda=a; boot vda=a -> vda=a",
+		"a restored backup":    "boot vda=a; live vda=b<a; end vda=b<a; write a -> old; boot vda=a -> refused: a has changed since; accept vda=a; boot vda=a -> vda=a",
+		"a reused name":        "boot vda=a; live vda=b; rm a; end vda=b; write a -> new; boot vda=a -> refused: a has changed since; accept vda=a; boot vda=a -> vda=a",
+		"reused while it runs": "boot vda=a; rm a; live vda=b; write a -> new; end vda=b; boot vda=a -> refused: a has changed since; boot vda=b -> vda=b",
+		"reused by a new disk": "boot vda=x vdb=a; live vda=x vdb=b; rm a; boot vda=x; write a -> new; boot vda=x vdc=a -> refused: a has changed since",
+		"reused, older record": "write a; write b; write .o2cb-guests/" + uuid + `/disks -> {"serial":1,"disks":[{"target":"vda","image":"DIR/b","former":["DIR/a"],"xml":"<disk/>"}]}` +
+			"; boot vda=a -> refused: a has changed since",
+		"nightly overlays":      "boot vda=a; live vda=b<a; live vda=a; rm b; live vda=a; overlay b -> a; live vda=b<a; live vda=a; boot vda=a -> vda=a",
+		"its own raw data":      "boot vda=a.raw; overlay a.raw -> a.raw; boot vda=a.raw -> vda=a.raw",
 		"a cut in a commit":     "boot vda=a; job vda=c<b<a; write a -> more; boot vda=a -> vda=c",
 		"a restored base":       "boot vda=b<a; write a -> old; boot vda=b -> refused: a has changed since; accept vda=b; boot vda=b -> vda=b",
 		"detached twice":        "boot vda=a vdb=b; live vda=a; live vda=a vdb=b; live vda=a; boot vda=a vdb=b -> vda=a",
@@ -239,7 +246,7 @@ func TestAdviceNamesTheLastImage(t *testing.T) {
 	w := newWorld(t)
 	w.play("boot vda=a vdb=x; live vda=b<a vdb=y<x")
 	for _, c := range [][2]string{
-		{"overlay c -> b", "vda (c to keep that data, otherwise b), and type: o2cb_ctl libvirt accept vm1.xml vda"},
+		{"overlay c -> b", "vda (c with driver type qcow2 to keep that data, otherwise b), and type: o2cb_ctl libvirt accept vm1.xml vda"},
 		{"older 2020", "each disk (it lacks b and y, which"},
 	} {
 		w.play(c[0])

@@ -10,6 +10,7 @@
 package guestdisk
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -153,19 +154,31 @@ func stamp(path string) string {
 	return fmt.Sprint(info.Size(), " ", info.ModTime().UnixNano())
 }
 
-// restamp stamps the files that QEMU has closed, and forgets those that are gone. busy lists what QEMU may write, and
+// deleted is the stamp of a former image that was gone before it could be stamped. It matches no file.
+const deleted = "deleted"
+
+// usesImage reports whether a recorded disk is in use with that image.
+func (g *guest) usesImage(path string) bool {
+	return slices.ContainsFunc(g.Disks, func(d *disk) bool { return d.inUse() && d.Image == path })
+}
+
+// restamp stamps the files that QEMU has closed, and forgets the overlays that are gone. busy lists what QEMU may write, and
 // renew what it may have written.
 func (g *guest) restamp(busy, renew []string) {
 	stamps := map[string]string{}
-	paths := slices.AppendSeq(slices.Clone(busy), maps.Keys(g.Stamps))
+	var former []string
 	for _, d := range g.Disks {
-		paths = append(paths, d.Former...)
+		former = append(former, d.Former...)
 	}
-	for _, path := range paths {
+	for _, path := range slices.AppendSeq(slices.Concat(busy, former), maps.Keys(g.Stamps)) {
 		switch now, then := stamp(path), g.Stamps[path]; {
 		case slices.Contains(busy, path):
 			stamps[path] = ""
-		case now == "" || slices.ContainsFunc(g.Disks, func(d *disk) bool { return d.inUse() && d.Image == path }):
+		case g.usesImage(path):
+		case now == "":
+			if slices.Contains(former, path) { // a new file of that name must not pass for the former image
+				stamps[path] = cmp.Or(then, deleted)
+			}
 		case now != then && (then == "" || slices.Contains(renew, path)):
 			stamps[path] = now
 			if info, err := os.Stat(path); err == nil && !g.Tainted { // after a direct write, OCFS2 has the time only in memory
