@@ -4,27 +4,56 @@
 package fstab
 
 import (
+	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
+	"syscall"
+	"unicode/utf8"
 
 	"github.com/o2cb-go/o2cb/internal/procfs"
 )
 
-// The file, and the largest size that callers read.
+// The file, and its size limit.
 const (
 	Path    = "/etc/fstab"
-	MaxSize = 1 << 20
+	MaxSize = 16 << 20
 )
+
+// ErrTooLarge is the error for a file of more than MaxSize bytes.
+var ErrTooLarge = fmt.Errorf("%s is larger than %d MiB; check that it has only lines for mounts", Path, MaxSize>>20)
+
+// Read returns the whole text of fstab on the machine at root, or an error. A missing file is empty.
+func Read(root string) (string, error) {
+	f, err := os.OpenFile(filepath.Join(root, Path), os.O_RDONLY|syscall.O_NONBLOCK, 0) // a FIFO must not block
+	if errors.Is(err, os.ErrNotExist) {
+		return "", nil
+	}
+	if err != nil {
+		return "", err
+	}
+	defer f.Close()
+	text, err := io.ReadAll(io.LimitReader(f, MaxSize+1))
+	if err != nil {
+		return "", err
+	}
+	if len(text) > MaxSize {
+		return "", ErrTooLarge
+	}
+	return string(text), nil
+}
 
 // Line is a line of fstab, without its escapes.
 type Line struct {
 	Source, Target, Type, Options string
 }
 
-// Parse reads a text as mount(8) does. It skips comments and incomplete lines.
+// Parse returns the lines of a text, except for comments and incomplete lines. Like systemd, it accepts any text
+// after the options. mount(8) skips a line that has no numbers there.
 func Parse(text string) []Line {
 	lines, _ := parse(text)
 	return lines
@@ -86,29 +115,59 @@ func (l Line) MayBeOCFS2() bool {
 
 // WantsWrites reports whether the line asks for a writable volume. Of "ro" and "rw", the last one counts.
 func (l Line) WantsWrites() bool {
-	for _, option := range slices.Backward(l.OptionList()) {
-		if option == "ro" || option == "rw" {
-			return option == "rw"
-		}
+	if mode := l.lastOf("ro", "rw"); mode != "" {
+		return mode == "rw"
 	}
 	return !l.IsBind() // a bind mount inherits the mode
+}
+
+// lastOf returns the one of these options that comes last in the line, or "".
+func (l Line) lastOf(options ...string) string {
+	for _, option := range slices.Backward(l.OptionList()) {
+		if slices.Contains(options, option) {
+			return option
+		}
+	}
+	return ""
+}
+
+// IsAutomount reports whether systemd mounts the line when it is first used.
+func (l Line) IsAutomount() bool {
+	return l.Has("x-systemd.automount") || slices.Contains(l.OptionList(), "comment=systemd.automount")
 }
 
 // bootTargets are the units of systemd that each boot starts.
 var bootTargets = []string{"local-fs.target", "remote-fs.target", "multi-user.target", "graphical.target", "default.target"}
 
-// Automatic reports whether a machine with or without systemd mounts the line by itself. In spite of noauto,
-// systemd mounts an automount, and a line that is wanted by its disk or by the boot.
+// Automatic reports whether a machine with or without systemd mounts the line by itself.
 func (l Line) Automatic(systemd bool) bool {
-	return !l.Has("noauto") || systemd && slices.ContainsFunc(l.OptionList(), func(option string) bool {
-		name, unit, _ := strings.Cut(option, "=")
-		wanted := name == "x-systemd.wanted-by" || name == "x-systemd.required-by"
-		return name == "x-systemd.automount" || wanted && (strings.HasPrefix(unit, "dev-") || slices.Contains(bootTargets, unit))
-	})
+	byMountAll := !l.Has("noauto") // for mount -a, a later "auto" does not count
+	if !systemd {
+		return byMountAll
+	}
+	byService := byMountAll && l.Type == "ocfs2" // the service ocfs2 mounts it, even if systemd does not
+	return byService || l.isMountedBySystemd()
+}
+
+// isMountedBySystemd reports whether systemd mounts the line at boot, when its disk appears, or when it is first used.
+func (l Line) isMountedBySystemd() bool {
+	var wantedBy []string
+	for _, option := range l.OptionList() {
+		if name, unit, _ := strings.Cut(option, "="); name == "x-systemd.wanted-by" || name == "x-systemd.required-by" {
+			wantedBy = append(wantedBy, unit)
+		}
+	}
+	switch {
+	case l.IsAutomount():
+		return true
+	case len(wantedBy) > 0:
+		return slices.ContainsFunc(wantedBy, func(unit string) bool { return strings.HasPrefix(unit, "dev-") || slices.Contains(bootTargets, unit) })
+	}
+	return l.lastOf("auto", "noauto") != "noauto"
 }
 
 // Required reports whether a boot can fail without the line's disk.
-func (l Line) Required() bool { return l.Automatic(true) && !l.Has("nofail", "x-systemd.automount") }
+func (l Line) Required() bool { return l.Automatic(true) && !l.Has("nofail") && !l.IsAutomount() }
 
 // NamesDevice reports whether an option names a device, such as x-systemd.wanted-by=dev-nbd0.device.
 func (l Line) NamesDevice() bool {
@@ -119,9 +178,33 @@ func (l Line) NamesDevice() bool {
 func (l Line) Device() string {
 	switch tag, value, _ := strings.Cut(l.Source, "="); tag {
 	case "UUID", "LABEL", "PARTUUID", "PARTLABEL":
-		return "/dev/disk/by-" + strings.ToLower(tag) + "/" + strings.NewReplacer(" ", `\x20`, "/", `\x2f`).Replace(strings.Trim(value, `"'`))
+		return "/dev/disk/by-" + strings.ToLower(tag) + "/" + escapeLink(strings.Trim(value, `"'`))
 	}
 	return l.Source
+}
+
+// escapeLink returns the name of udev's link for a label (encode_devnode_name in systemd).
+func escapeLink(label string) string {
+	const plain = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz#+-.:=@_"
+	var name strings.Builder
+	for label != "" {
+		r, size := utf8.DecodeRuneInString(label)
+		if size > 1 || strings.ContainsRune(plain, r) {
+			name.WriteRune(r)
+		} else {
+			fmt.Fprintf(&name, `\x%02x`, label[0])
+		}
+		label = label[size:]
+	}
+	return name.String()
+}
+
+// unescapeLink reverses escapeLink.
+func unescapeLink(name string) string {
+	if label, err := strconv.Unquote(`"` + name + `"`); err == nil { // Go has the same escapes
+		return label
+	}
+	return name
 }
 
 // Tag returns the UUID or label by which the line names its disk: "LABEL" and "data", for example. A link below
@@ -129,7 +212,7 @@ func (l Line) Device() string {
 func (l Line) Tag() (name, value string) {
 	for _, name := range []string{"UUID", "LABEL"} {
 		if value, is := strings.CutPrefix(l.Device(), "/dev/disk/by-"+strings.ToLower(name)+"/"); is {
-			return name, strings.NewReplacer(`\x20`, " ", `\x2f`, "/").Replace(value)
+			return name, unescapeLink(value)
 		}
 	}
 	return "", ""

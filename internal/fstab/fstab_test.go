@@ -3,7 +3,9 @@
 package fstab
 
 import (
+	"errors"
 	"math/rand/v2"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -62,9 +64,13 @@ func FuzzFstab(f *testing.F) {
 
 func TestAutomatic(t *testing.T) {
 	for options, want := range map[string][2]bool{ // with systemd, and without
-		"_netdev,nofail":             {true, true},
-		"noauto":                     {false, false},
-		"noauto,x-systemd.automount": {true, false},
+		"_netdev,nofail":                                 {true, true},
+		"noauto,auto":                                    {true, false},
+		"auto,noauto":                                    {false, false},
+		"noauto,comment=systemd.automount":               {true, false},
+		"x-systemd.wanted-by=backup.service":             {false, true},
+		"noauto":                                         {false, false},
+		"noauto,x-systemd.automount":                     {true, false},
 		"noauto,x-systemd.wanted-by=dev-nbd0.device":     {true, false},
 		"noauto,x-systemd.required-by=multi-user.target": {true, false},
 		"noauto,x-systemd.wanted-by=backup.service":      {false, false},
@@ -74,6 +80,9 @@ func TestAutomatic(t *testing.T) {
 			t.Errorf("%s: %v, want %v", options, got, want)
 		}
 	}
+	if l := (Line{Type: "ocfs2", Options: "x-systemd.wanted-by=backup.service"}); !l.Automatic(true) {
+		t.Errorf("%s: not automatic, although the service ocfs2 mounts it", l)
+	}
 }
 
 func TestTag(t *testing.T) {
@@ -82,6 +91,38 @@ func TestTag(t *testing.T) {
 	} {
 		if name, value := (Line{Source: source}).Tag(); name+" "+value != want {
 			t.Errorf("%s: %q and %q, want %q", source, name, value, want)
+		}
+	}
+}
+
+func TestLinkOfLabel(t *testing.T) {
+	for label, want := range map[string]string{"R&D": `R\x26D`, "data(1)": `data\x281\x29`, "données": "données", "a\xe9": `a\xe9`, "#+-.:=@_": "#+-.:=@_"} {
+		if got := (Line{Source: "LABEL=" + label}).Device(); got != "/dev/disk/by-label/"+want {
+			t.Errorf("%q: %s, want %s", label, got, want)
+		}
+	}
+	for b := range 256 {
+		label := "é" + string([]byte{byte(b)}) + "x20"
+		if _, got := (Line{Source: "LABEL=" + label}).Tag(); got != label {
+			t.Errorf("%q is read back as %q", label, got)
+		}
+	}
+}
+
+func TestReadNeverCuts(t *testing.T) {
+	root := t.TempDir()
+	if text, err := Read(root); text != "" || err != nil {
+		t.Errorf("a missing file: %q, %v", text, err)
+	}
+	if err := errors.Join(os.Mkdir(root+"/etc", 0o755), os.WriteFile(root+Path, nil, 0o644)); err != nil {
+		t.Fatal(err)
+	}
+	for size, want := range map[int]error{MaxSize: nil, MaxSize + 1: ErrTooLarge} {
+		if err := os.Truncate(root+Path, int64(size)); err != nil {
+			t.Fatal(err)
+		}
+		if text, err := Read(root); !errors.Is(err, want) || err == nil && len(text) != size {
+			t.Errorf("read %d of %d bytes: %v", len(text), size, err)
 		}
 	}
 }
