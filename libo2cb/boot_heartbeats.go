@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"strings"
 
+	"github.com/o2cb-go/o2cb/internal/fstab"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
@@ -17,7 +18,7 @@ import (
 // list is not a setting, because configuring Debian's ocfs2-tools replaces the settings file.
 const BootHeartbeats = "heartbeats"
 
-// maxBootHeartbeats is how many bytes of it are read.
+// maxBootHeartbeats is its size limit in bytes.
 const maxBootHeartbeats = 1 << 20
 
 // ReadBootHeartbeats reads a [BootHeartbeats] file. A missing file is an empty list. The findings
@@ -29,6 +30,9 @@ func ReadBootHeartbeats(path string) ([]Target, cluster.Findings, error) {
 	}
 	if err != nil {
 		return nil, nil, err
+	}
+	if len(text) > maxBootHeartbeats {
+		return nil, nil, fmt.Errorf("%s is larger than 1 MiB; it should name one volume in each line", path)
 	}
 	var targets []Target
 	var findings cluster.Findings
@@ -64,7 +68,10 @@ func bootTarget(entry string) (Target, error) {
 	case strings.ContainsAny(entry, " \t") && !tagged:
 		return Target{}, fmt.Errorf("more than one word: %q", textfile.Excerpt(entry))
 	case tagged && strings.EqualFold(kind, "LABEL") && value != "" && !strings.Contains(value, "/"):
-		return DeviceTarget("/dev/disk/by-label/" + value), nil
+		if strings.Contains(value, `\x`) { // already escaped as by udev
+			return DeviceTarget("/dev/disk/by-label/" + value), nil
+		}
+		return DeviceTarget(fstab.Line{Source: "LABEL=" + value}.Device()), nil
 	case tagged && strings.EqualFold(kind, "UUID"):
 		entry = value
 	}

@@ -4,6 +4,7 @@ package libo2cb
 
 import (
 	"cmp"
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -88,7 +89,10 @@ func (m *Manager) volumes(elsewhere []stack.Mount) ([]VolumeStatus, error) {
 		}
 	}
 	missing := map[string]bool{}
-	lines := m.fstab()
+	lines, err := m.fstab()
+	if err != nil {
+		return nil, err
+	}
 	served := map[string]bool{} // of several lines for one mount point, any may be the mounted one
 	for _, line := range lines {
 		target := fstab.Resolve(m.root, line.Target, table)
@@ -298,9 +302,12 @@ func refusedOption(text string) (option string, refused bool) {
 }
 
 // fstab returns the lines of /etc/fstab that can be OCFS2 volumes, and none if it cannot be read.
-func (m *Manager) fstab() []fstab.Line {
-	text, _ := textfile.Text(m.path(fstab.Path), fstab.MaxSize)
-	return slices.DeleteFunc(fstab.Parse(text), func(l fstab.Line) bool { return !l.MayBeOCFS2() })
+func (m *Manager) fstab() ([]fstab.Line, error) {
+	text, err := fstab.Read(m.root)
+	if errors.Is(err, fstab.ErrTooLarge) { // a user who may not read the file still gets the mounted volumes
+		return nil, err
+	}
+	return slices.DeleteFunc(fstab.Parse(text), func(l fstab.Line) bool { return !l.MayBeOCFS2() }), nil
 }
 
 // udevProperty returns what udev has found on the disk with a device number, or "".

@@ -27,7 +27,6 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/heartbeat"
 	"github.com/o2cb-go/o2cb/libo2cb/stack"
-	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 
@@ -270,7 +269,7 @@ func (e *examination) dataRisks(ctx context.Context) []Result {
 
 // bootChecks finds the volumes for which the boot runs fsck.ocfs2. That program replays journals without the checks of a mount.
 func (e *examination) bootChecks(context.Context) (results []Result) {
-	text, _ := textfile.Text(e.path(fstab.Path), fstab.MaxSize)
+	text, _ := fstab.Read(e.path("/"))
 	for _, l := range fstab.Checked(text) {
 		if l.Type == "ocfs2" {
 			results = append(results, Result{"volumes", Warning, "each boot runs fsck.ocfs2 on " + l.Source + ", although other nodes may have it mounted",

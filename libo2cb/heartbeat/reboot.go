@@ -5,7 +5,6 @@ package heartbeat
 import (
 	"context"
 	"fmt"
-	"path/filepath"
 	"slices"
 	"time"
 
@@ -15,7 +14,6 @@ import (
 	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/liveness"
-	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 
@@ -97,7 +95,7 @@ func (k *Keeper) findCrashes(ctx context.Context, c *cluster.Cluster, v *volume.
 
 // bootVolumes returns the volumes that fstab mounts at boot, if there are several. missing says that the disk of one is not attached yet.
 func (k *Keeper) bootVolumes(ctx context.Context) (volumes []*volume.Volume, missing bool) {
-	text, _ := textfile.Text(filepath.Join(k.root, fstab.Path), fstab.MaxSize)
+	text, _ := fstab.Read(k.root)
 	lines := slices.DeleteFunc(fstab.Parse(text), func(l fstab.Line) bool { return !l.IsVolume() || !l.Automatic(true) })
 	if len(lines) < 2 {
 		return nil, false

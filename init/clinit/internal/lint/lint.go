@@ -139,7 +139,7 @@ func mountTypes(root string, args []string) (types []string) {
 // fstabType returns the type that fstab lists for a device, a mount point or a mount unit. It skips entries that
 // are mounted at boot, which are the node's own disks.
 func fstabType(root, name string) string {
-	text, _ := textfile.Text(filepath.Join(root, fstab.Path), fstab.MaxSize) // without it, no type is known
+	text, _ := fstab.Read(root) // without it, no type is known
 	for _, l := range fstab.Parse(text) {
 		if !l.Automatic(true) && (name == l.Source || filepath.Clean(name) == l.Target || name == systemd.UnitNamePathEscape(l.Target)+".mount") {
 			return l.Type

@@ -53,7 +53,7 @@ func pendingLine(p latemount.MountPoint, lines []fstab.Line) (fstab.Line, bool) 
 // isMountedAtBoot is false for an automount, which systemd tries again at each use.
 func isMountedAtBoot(l fstab.Line) bool {
 	systemd := unit.HasSystemd()
-	return l.Automatic(systemd) && !(systemd && l.Has("x-systemd.automount"))
+	return l.Automatic(systemd) && !(systemd && l.IsAutomount())
 }
 
 // missingVolume returns the mount point of a volume that l depends on, and that is not mounted. systemd

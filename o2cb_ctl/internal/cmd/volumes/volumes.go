@@ -8,7 +8,6 @@ package volumes
 import (
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -19,7 +18,6 @@ import (
 	"github.com/o2cb-go/o2cb/internal/fstab"
 	"github.com/o2cb-go/o2cb/internal/latemount"
 	"github.com/o2cb-go/o2cb/internal/procfs"
-	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli/front"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/daemon"
@@ -78,10 +76,7 @@ func New(env *front.Env) *cobra.Command {
 }
 
 func readFstab(root string) ([]fstab.Line, error) {
-	text, err := textfile.Text(root+fstab.Path, fstab.MaxSize)
-	if errors.Is(err, fs.ErrNotExist) {
-		err = nil
-	}
+	text, err := fstab.Read(root)
 	return fstab.Parse(text), err
 }
 

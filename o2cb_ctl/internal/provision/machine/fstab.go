@@ -4,10 +4,7 @@ package machine
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -26,11 +23,8 @@ func uuidSource(uuid string) string {
 }
 
 func (m *Machine) fstab() ([]Line, error) {
-	text, err := os.ReadFile(m.path(fstab.Path))
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
-	return fstab.Parse(string(text)), err
+	text, err := fstab.Read(m.path("/"))
+	return fstab.Parse(text), err
 }
 
 // lineOf returns the first line that mounts on a folder, or nil.
