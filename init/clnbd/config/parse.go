@@ -85,20 +85,23 @@ func (p *parser) pos(at word) conf.Pos {
 	return p.Pos(max(at.column, 1))
 }
 
+// failedSince reports whether an error follows the first n findings.
+func (p *parser) failedSince(n int) bool { return len(p.Findings[n:].Errors()) > 0 }
+
 // line parses one line.
 func (p *parser) line(text string) {
 	words, ok := p.split(text)
 	if !ok || len(words) == 0 {
 		return
 	}
-	before := len(p.Findings.Errors())
+	before := len(p.Findings)
 	switch kind := words[0]; strings.ToLower(kind.text) {
 	case "client":
-		if c := p.client(kind, words[1:]); len(p.Findings.Errors()) == before {
+		if c := p.client(kind, words[1:]); !p.failedSince(before) {
 			p.file.Clients = append(p.file.Clients, c)
 		}
 	case "server":
-		if s := p.server(kind, words[1:]); len(p.Findings.Errors()) == before {
+		if s := p.server(kind, words[1:]); !p.failedSince(before) {
 			p.file.Servers = append(p.file.Servers, s)
 		}
 	case "module":
@@ -110,7 +113,7 @@ func (p *parser) line(text string) {
 
 // split splits a line into words, and drops its comment. A word with spaces must be quoted.
 func (p *parser) split(line string) ([]word, bool) {
-	if at := strings.IndexFunc(line, func(r rune) bool { return r < ' ' && r != '\t' && r != '\r' || r == 0x7f || r == '\ufffd' }); at >= 0 {
+	if at := strings.IndexFunc(line, isInvalid); at >= 0 && !hasComment(line[:at]) {
 		p.errorAt(word{column: at + 1}, CodeByte, fmt.Sprintf("the character %q", []rune(line[at:])[0]), "text", "write the line again")
 		return nil, false
 	}
@@ -133,6 +136,28 @@ func (p *parser) split(line string) ([]word, bool) {
 		at = end
 	}
 	return words, true
+}
+
+// isInvalid reports whether a character is a control character, or is not UTF-8.
+func isInvalid(r rune) bool {
+	isControl := r < ' ' && r != '\t' && r != '\r'
+	return isControl || r == 0x7f || r == '\ufffd'
+}
+
+// hasComment reports whether a comment begins in the first part of a line.
+func hasComment(part string) bool {
+	part = textfile.StraightQuotes(part)
+	for at := 0; at >= 0 && at < len(part); {
+		switch size := spaceLength(part[at:]); {
+		case size > 0:
+			at += size
+		case part[at] == '#':
+			return true
+		default:
+			_, at = nextWord(part, at)
+		}
+	}
+	return false
 }
 
 // nextWord returns the word that begins at an offset, without its quotes, and the offset of its end. That is -1
@@ -214,9 +239,9 @@ func (p *parser) server(kind word, words []word) Server {
 	s.Port = p.port(fields[1])
 	p.checkUnique(fields[1], "server port", strconv.Itoa(s.Port))
 	s.Resource = p.resource(fields[2])
-	before := len(p.Findings.Errors())
+	before := len(p.Findings)
 	p.options(rest, serverOptions, func(o option, value word) { o.server(p, &s, value) })
-	if len(s.Allow) == 0 && len(p.Findings.Errors()) == before {
+	if len(s.Allow) == 0 && !p.failedSince(before) {
 		p.errorAt(kind, CodeAllow, "a server that does not say who may connect", "the addresses of its clients, which alone can write to the disk",
 			"add --allow ADDRESS,ADDRESS")
 	}

@@ -315,3 +315,17 @@ func TestLargeDevice(t *testing.T) {
 		t.Errorf("%v, %v", f, findings)
 	}
 }
+
+func TestLatin1OnlyInComments(t *testing.T) {
+	const server = "server data 10809 /srv/a --allow 192.0.2.1"
+	for text, valid := range map[string]bool{
+		"# donn\xe9es\n" + server:                                true,
+		server + " # donn\xe9es":                                 true,
+		strings.Replace(server, "/srv/a", "/srv/a#\xe9", 1):      false,
+		strings.Replace(server, "/srv/a", "\"/srv/a #\xe9\"", 1): false,
+	} {
+		if f, findings := Parse("clnbd.conf", text); (len(findings) == 0) != valid || (len(f.Servers) == 1) != valid {
+			t.Errorf("%q: %v", text, findings)
+		}
+	}
+}
