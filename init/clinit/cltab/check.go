@@ -5,7 +5,6 @@ package cltab
 import (
 	"encoding/json"
 	"errors"
-	"fmt"
 	"net"
 	"net/url"
 	"path"
@@ -77,10 +76,7 @@ func (p *parser) check(s setting) error {
 		p.reportUnknownTarget("group", group)
 		return nil
 	}
-	l.Tag, l.Command = "check:"+kind, command
-	for n := 2; slices.ContainsFunc(p.checks, func(c Line) bool { return c.Group == group && c.Tag == l.Tag }); n++ {
-		l.Tag = fmt.Sprintf("check:%s-%d", kind, n)
-	}
+	l.Tag, l.Command = p.uniqueCheckTag(group, "check:"+kind), command
 	p.checks = append(p.checks, l)
 	p.table.checked[group] = true
 	return nil

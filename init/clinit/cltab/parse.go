@@ -16,6 +16,9 @@ import (
 // MaxSize is the maximum size of a table in bytes.
 const MaxSize = 1 << 20
 
+// maxLines limits the lines and settings of a table, because each setting may search all lines.
+const maxLines = 10000
+
 // Codes of the findings in a table. They do not change between releases.
 const (
 	CodeNUL        cluster.Code = "nul"              // a NUL byte
@@ -71,10 +74,17 @@ func Parse(name, text string) (*Table, conf.Findings) {
 		checked: make(map[string]bool), after: make(map[string][]string), unclear: make(map[string]string),
 		resources: make(map[[2]string]*resource)}
 	p := &parser{Lines: conf.Lines{Name: name}, table: table, lineNumbers: make(map[[2]string]int),
-		lineIndex: make(map[[2]string]int), groups: make(map[string]bool), services: make(map[string]conf.Pos), instances: make(map[string][2]string)}
+		lineIndex: make(map[[2]string]int), groups: make(map[string]bool), services: make(map[string]conf.Pos), instances: make(map[string][2]string),
+		checkTags: make(map[[2]string]int)}
 	p.Each(text, MaxSize, p.read)
 	if p.pacemakerLine != nil && len(table.Lines) == 0 {
 		return table, p.pacemakerLine // the errors in the other lines have the same cause
+	}
+	if count := len(table.Lines) + len(table.settings); count > maxLines {
+		table.Lines, table.settings, p.Number = nil, nil, 1 // without its settings, a cluster group would be a local one
+		p.Note(1, cluster.SeverityError, conf.CodeFileTooLarge, fmt.Sprintf("a table of %d lines and settings", count),
+			fmt.Sprintf("at most %d", maxLines), "check that this is the right file")
+		return table, p.Sorted()
 	}
 	p.addGuests()
 	p.applySettings()
@@ -98,6 +108,7 @@ type parser struct {
 	groups      map[string]bool
 	addresses   []floatingAddress
 	checks      []Line
+	checkTags   map[[2]string]int // by group and tag: the highest number that was appended to the tag, or 1
 
 	instances     map[string][2]string // group and tag by OCF instance name
 	services      map[string]conf.Pos  // position of each group's setting "service"
@@ -230,6 +241,18 @@ func (p *parser) checkLine(l Line, mode string) {
 			p.lineNumbers[key] = p.Number
 		}
 	}
+}
+
+// uniqueCheckTag returns a tag that no other check of the group has: tag, tag-2, tag-3 and so on.
+func (p *parser) uniqueCheckTag(group, tag string) string {
+	first := [2]string{group, tag}
+	unique := first
+	for p.checkTags[unique] > 0 {
+		p.checkTags[first]++
+		unique[1] = fmt.Sprintf("%s-%d", tag, p.checkTags[first])
+	}
+	p.checkTags[unique] = 1
+	return unique[1]
 }
 
 // printable reports whether a name can appear in the status file, whose fields are separated by blanks.

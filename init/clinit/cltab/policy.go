@@ -299,7 +299,15 @@ func (p *parser) orderAfter(group, first string) {
 
 // startsAfter reports whether a group starts after another one, directly or indirectly.
 func (t *Table) startsAfter(group, first string) bool {
-	return slices.ContainsFunc(t.after[group], func(name string) bool { return name == first || t.startsAfter(name, first) })
+	seen := map[string]bool{} // the number of paths to a group can grow exponentially
+	for queue := []string{group}; len(queue) > 0 && !seen[first]; queue = queue[1:] {
+		for _, name := range t.after[queue[0]] {
+			if !seen[name] {
+				seen[name], queue = true, append(queue, name)
+			}
+		}
+	}
+	return seen[first]
 }
 
 // Ordered reports whether any group starts after another one.
