@@ -125,17 +125,20 @@ func (d *Device) match(program string, m *metadata) (*checked, error) {
 	}
 	c := &checked{program: program, values: map[string]string{}}
 	given := map[string]parameter{}
+	var problems problemList
 	for _, p := range d.parameters {
 		declaration := m.find(p.name)
 		if declaration == nil {
-			return nil, d.unknownName(m, p)
+			problems.add(d.unknownName(m, p))
+			continue
 		}
 		p.name, p.key = declaration.Name, m.key(declaration)
 		if first, twice := given[p.key]; twice {
-			return nil, d.duplicate(p, first.line)
+			problems.add(d.duplicate(p, first.line))
+			continue
 		}
 		if err := cmp.Or(m.checkParameter(p), declaration.checkValue(p.value)); err != nil {
-			return nil, d.errorAt(p, "%v", err)
+			problems.add(d.errorAt(p, "%v", err))
 		}
 		given[p.key], c.values[p.key] = p, p.value
 		// Most agents only test whether a flag is present: for them missing_as_off=0 and ssl_insecure=0 mean yes.
@@ -155,15 +158,16 @@ func (d *Device) match(program string, m *metadata) (*checked, error) {
 			return nil, d.refuse("sets " + key + " by default")
 		case isGiven:
 		case p.Content.Default != "" && why != "":
-			return nil, fmt.Errorf("%s: the default of %s is %s=%s, and %s; %s", d.Path, d.name(), key, p.Content.Default, why, fix)
+			problems.add(fmt.Errorf("%s: the default of %s is %s=%s, and %s; %s", d.Path, d.name(), key, p.Content.Default, why, fix))
 		case p.Content.Default != "":
 			c.values[key] = p.Content.Default
 		case isSet(p.Required) && !isSet(p.Deprecated):
-			return nil, d.missing(p.Name)
+			problems.add(d.missing(p.Name))
 		}
 	}
-	if err := d.checkAddress(m, given); err != nil {
-		return nil, err
+	problems.add(d.checkAddress(m, given))
+	if len(problems) > 0 {
+		return nil, problems
 	}
 	return c, nil
 }

@@ -298,3 +298,17 @@ func TestAgentInUsersFolder(t *testing.T) {
 		t.Error("the agent has run, and has got the password")
 	}
 }
+
+func TestAllErrorsAtOnce(t *testing.T) {
+	d, _ := newDevice(t, "pcmk_host_map=a:1\npcmk_delay_max=5\npasword="+secret+"\ndelay=5s\npage=a\nhidden-page=b\n", testMetadata, "")
+	err := d.Check(t.Context())
+	for _, want := range []string{"beta:2: names", "beta:3: names", "beta:4: ", "beta:5: ", "beta:7: line 6", "needs a line plug="} {
+		wantError(t, err, want)
+	}
+	_, err = parse("beta", "ip=\naction=reboot\nplug=1\nplug=2\n")
+	for _, want := range []string{"beta:1: ", "beta:2: ", "beta:4: line 3", "names no fence agent"} {
+		wantError(t, err, want)
+	}
+	_, err = parse("beta", strings.Repeat(secret+"\n", 50))
+	wantError(t, err, "; and 30 more")
+}

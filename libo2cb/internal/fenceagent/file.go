@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"unicode"
@@ -137,36 +138,64 @@ func lines(saved string) []string {
 func parse(path, saved string) (*Device, error) {
 	d := &Device{Path: path}
 	seen := map[string]int{}
+	var problems problemList
+	mayNameAgent := false
 	for i, line := range lines(saved) {
 		p, err := parseLine(line)
 		p.line = i + 1
+		if unreadable := err != nil && p.key == ""; unreadable || p.key == "agent" {
+			mayNameAgent = true
+		}
 		switch {
 		case err != nil:
-			return nil, d.errorAt(p, "%v", err)
+			problems.add(d.errorAt(p, "%v", err))
+			continue
 		case p.name == "":
 			continue
 		case seen[p.key] != 0:
-			return nil, d.duplicate(p, seen[p.key])
+			problems.add(d.duplicate(p, seen[p.key]))
 		case p.key == "action":
-			return nil, d.errorAt(p, "the file must not choose the action, because a reboot is no proof; remove the line")
+			problems.add(d.errorAt(p, "the file must not choose the action, because a reboot is no proof; remove the line"))
 		case p.key != "agent":
 			d.parameters = append(d.parameters, p)
 		case strings.HasSuffix(p.value, "external/sbd"):
-			return nil, d.errorAt(p, "sbd does not work here; %s", useStorageFencing)
+			problems.add(d.errorAt(p, "sbd does not work here; %s", useStorageFencing))
 		case !isAgent(p.value) && strings.Contains(p.value, "external/"):
-			return nil, d.errorAt(p, "the plugins of cluster-glue do not work here; use fence_virsh for external/libvirt, fence_ipmilan for external/ipmi "+
-				"or fence_vmware_rest for external/vcenter, with the parameters in man 5 o2cb-fence")
+			problems.add(d.errorAt(p, "the plugins of cluster-glue do not work here; use fence_virsh for external/libvirt, fence_ipmilan for external/ipmi "+
+				"or fence_vmware_rest for external/vcenter, with the parameters in man 5 o2cb-fence"))
 		case !isAgent(p.value):
-			return nil, d.errorAt(p, "the agent's name must begin with fence_, as in agent=fence_pve or agent=/opt/bin/fence_pve")
+			problems.add(d.errorAt(p, "the agent's name must begin with fence_, as in agent=fence_pve or agent=/opt/bin/fence_pve"))
 		default:
 			d.Agent = p.value
 		}
-		seen[p.key] = p.line
+		seen[p.key] = cmp.Or(seen[p.key], p.line)
 	}
-	if d.Agent == "" {
-		return nil, fmt.Errorf("%s names no fence agent; add a line such as agent=fence_pve (see man 5 o2cb-fence)", path)
+	if !mayNameAgent {
+		problems.add(fmt.Errorf("%s names no fence agent; add a line such as agent=fence_pve (see man 5 o2cb-fence)", path))
+	}
+	if len(problems) > 0 {
+		return nil, problems
 	}
 	return d, nil
+}
+
+// problemList holds all errors of a file.
+type problemList []string
+
+// add adds an error, unless it is nil or in the list.
+func (l *problemList) add(err error) {
+	if err != nil && !slices.Contains(*l, err.Error()) {
+		*l = append(*l, err.Error())
+	}
+}
+
+// Error returns one line, because it goes into logs and into the status.
+func (l problemList) Error() string {
+	const maxShown = 20 // more than a fence file has lines
+	if len(l) > maxShown {
+		return fmt.Sprintf("%s; and %d more", strings.Join(l[:maxShown], "; "), len(l)-maxShown)
+	}
+	return strings.Join(l, "; ")
 }
 
 // errorAt returns an error about a line of the file.
