@@ -47,6 +47,7 @@ func TestFixes(t *testing.T) {
 		{head + export + "192.0.2.0/24 (rw)", `write (\S+), without a space`, "192.0.2.0/24 (rw)", "$1"},
 		{head + export + "a\x01", `type it again`, "\x01", ""},
 		{head + `EXPORT=/srv/a\b *`, `export a directory without them`, `\`, ""},
+		{head + `EXPORT='"/srv/a b" *'`, `without spaces in its name, and omit these quotes`, `"/srv/a b"`, "/srv/a-b"},
 		{head + export, `write (EXPORT=".*"), or`, export, "$1"},
 		{head + export + "*(wr)", `there is no option wr`, "wr", "rw"},
 		{head + export + "*(anonuid=nobody)", `must be a number`, "nobody", "65534"},

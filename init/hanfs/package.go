@@ -51,7 +51,7 @@ func New(name string, out io.Writer, log func(message string)) (*Package, error)
 	return &Package{name: name, root: "/", out: out, log: log}, nil
 }
 
-// Propose makes Check and Ready use settings that are not in the package's file yet. With an empty text they use the file.
+// Propose makes Check, Ready and Values use settings that are not in the package's file yet. With an empty text they use the file.
 func (p *Package) Propose(settings string) { p.proposed = settings }
 
 func (p *Package) logf(format string, args ...any) { p.log(fmt.Sprintf(format, args...)) }
@@ -145,11 +145,28 @@ func (p *Package) load() (*settings.Settings, *exports.List, error) {
 	if p.proposed != "" {
 		s, err = settings.Parse(p.settingsFile(), p.name, p.proposed)
 	}
+	if invalid, is := errors.AsType[*settings.SyntaxError](err); is {
+		_, inExports := exports.Parse(invalid.Partial)
+		err = errors.Join(err, inExports)
+	}
 	if err != nil {
 		return nil, nil, err
 	}
 	list, err := exports.Parse(s)
 	return s, list, err
+}
+
+// Values returns the values of ADDRESS, EXPORT and STATE, or all errors in the settings. Unlike Check, it does not ask
+// whether this node could serve them.
+func (p *Package) Values() (addresses, exported []string, state string, err error) {
+	s, _, err := p.load()
+	if err != nil {
+		return nil, nil, "", err
+	}
+	for _, e := range s.Exports {
+		exported = append(exported, e.Typed+" "+strings.Join(e.Clients, " "))
+	}
+	return s.Addresses, exported, s.State, nil
 }
 
 // startSettings reads the settings with which the package was started. The file may have changed since.

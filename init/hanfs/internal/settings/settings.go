@@ -94,6 +94,12 @@ func Parse(file, name, saved string) (*Settings, error) {
 	return nil, err
 }
 
+// SyntaxError is the error of Parse.
+type SyntaxError struct {
+	error
+	Partial *Settings // has the EXPORT lines without errors, for further checks
+}
+
 // Directories returns each exported directory once.
 func (s *Settings) Directories() []string {
 	var all []string
@@ -171,7 +177,7 @@ func parse(file, name, text string) (*Settings, error) {
 		}
 	}
 	if len(p.problems) > 0 {
-		return nil, errors.Join(p.problems...)
+		return nil, &SyntaxError{errors.Join(p.problems...), &p.Settings}
 	}
 	return &p.Settings, nil
 }
@@ -253,6 +259,11 @@ func (p *parser) export(value string) {
 	value = strings.TrimRight(comment().ReplaceAllString(value, ""), spaces)
 	words := separator().Split(value, -1)
 	e := Export{Line: p.line, Directory: trimSlashes(words[0]), Typed: words[0], Clients: words[1:]}
+	if strings.HasPrefix(value, `"`) {
+		p.fail("EXPORT=%s has a directory in quotes: export a directory without spaces in its name, and omit these quotes", value)
+		return
+	}
+	before := len(p.problems)
 	if !isPath(e.Directory) {
 		p.fail(`EXPORT=%s names no directory: write EXPORT="/srv/data/home 192.0.2.0/24(rw)"`, value)
 	}
@@ -261,7 +272,9 @@ func (p *parser) export(value string) {
 			p.fail(`EXPORT: "%s" is not a client with its options: write 192.0.2.0/24(rw), without a space before the bracket`, client)
 		}
 	}
-	p.Exports = append(p.Exports, e)
+	if len(p.problems) == before {
+		p.Exports = append(p.Exports, e)
+	}
 }
 
 func (p *parser) number(name, value string) int {

@@ -31,7 +31,8 @@ that it leaves out, with the reason.
 
 Exit status:
   0  printed
-  1  a file cannot be read, or they name no export or no address`,
+  1  a file cannot be read, they name no export or no address, or the result needs
+     a correction`,
 		Example: `  o2cb_ctl hanfs import hanfs.conf nfs1.cntl nfs1.conf > /etc/hanfs/nfs1.conf
   o2cb_ctl hanfs import --namespace nfs2.conf > /etc/hanfs/nfs2.conf`,
 		Args: cobra.MinimumNArgs(1),
@@ -65,7 +66,8 @@ Exit status:
 			if i.namespace {
 				i.state += "-" + i.name // each package on a node has its own
 			}
-			return i.print(cmd.OutOrStdout(), table)
+			// It is easier to correct the result than the toolkit's files, so it is printed in any case.
+			return cmp.Or(i.print(cmd.OutOrStdout(), table), i.readBack(table))
 		},
 	}
 	cmd.Flags().BoolVar(&table, "table", false, "print the lines of /etc/cltab")

@@ -39,7 +39,11 @@ func (s server) settings() string {
 # data that clients have written with fsync.
 `)
 	for _, e := range s.exports {
-		fmt.Fprintf(&b, "EXPORT=\"%s\"\n", e)
+		quote := `"`
+		if strings.Contains(e, quote) {
+			quote = "'"
+		}
+		fmt.Fprintf(&b, "EXPORT=%s\n", quote+e+quote)
 	}
 	fmt.Fprintf(&b, `
 # Where the nodes keep who holds locks: a directory on OCFS2 of its own, which is not exported.
@@ -77,10 +81,11 @@ NAME:leave:stop:wait:hanfs stop NAME
 :::cluster:NAME
 :::boot:NAME=run
 `
+	text = strings.ReplaceAll(text, "NAME", s.name)
 	if len(s.prefer) > 0 {
-		text += ":::prefer:NAME=" + strings.Join(s.prefer, ",") + "\n"
+		text += ":::prefer:" + s.name + "=" + strings.Join(s.prefer, ",") + "\n"
 	}
-	return strings.ReplaceAll(text, "NAME", s.name)
+	return text
 }
 
 // print prints one of the two files.
@@ -128,7 +133,7 @@ func newSample() *cobra.Command {
 
 Exit status:
   0  printed
-  1  the name is not valid`,
+  1  the name or a value is not valid`,
 		Example: `  o2cb_ctl hanfs sample > /etc/hanfs/nfs.conf
   o2cb_ctl hanfs sample --table >> /etc/cltab`,
 		Args: cobra.MaximumNArgs(1),
@@ -138,6 +143,9 @@ Exit status:
 			}
 			if s.namespace && !cmd.Flags().Changed("state") {
 				s.state += "-" + s.name // each package on a node has its own
+			}
+			if err := s.readBack(table); err != nil {
+				return err
 			}
 			return s.print(cmd.OutOrStdout(), table)
 		},
