@@ -100,6 +100,8 @@ step 'install ours' change -i "$ours"
 step 'upgrade theirs' change -U $(files 1.8.8)
 step 'upgrade ours' change -U --force "$ours"
 step 'remove ours' change -e o2cb
+step 'without docs' change -i --excludedocs "$ours"
+step 'remove ours' change -e o2cb
 step 'install ours' change -i "$ours"
 step 'remove theirs' change -e $packages
 step 'install theirs' change -i $(files 1.8.8)
