@@ -41,7 +41,11 @@ func (w *writer) file(release string) ([]byte, error) {
 	}
 	b.WriteString(")\n\n")
 	b.Write(w.lines.Bytes())
-	return format.Source(b.Bytes())
+	text, err := format.Source(b.Bytes())
+	if err != nil {
+		return nil, err
+	}
+	return format.Source(text) // if the first pass breaks a struct type into lines, only the second one breaks its function
 }
 
 // typeSwitch writes one with a case for each type of errors of all packages: two types
