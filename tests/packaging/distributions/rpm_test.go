@@ -77,6 +77,47 @@ func TestRPMUpgrade(t *testing.T) {
 			t.Errorf("%s: restarted is %t, want %t", unit, got, want)
 		}
 	}
+	checkOldSystemd(t, n)
+}
+
+// checkOldSystemd removes two keys that systemd 239 ignores, so that the daemons always get SIGTERM. A group and a
+// server must survive a restart and a slow start, and must still end at a stop.
+func checkOldSystemd(t *testing.T, n *lab.Node) {
+	n.MustShell(`set -e
+		systemctl stop clinit clinit-end clnbd
+		for unit in clinit.service clnbd.service; do
+			grep -v -e ^RestartKillSignal= -e ^TimeoutStartFailureMode= /usr/lib/systemd/system/$unit >/etc/systemd/system/$unit
+		done
+		printf '%s\n' 'keep:a:run,:respawn:exec sleep 77777' :::boot:keep=run >/etc/cltab
+		truncate -s 1M /opt/data.img
+		chmod 600 /opt/data.img
+		echo 'server data 10809 /opt/data.img --allow 127.0.0.1' >/etc/clnbd.conf
+		systemctl daemon-reload
+		systemctl start clinit clnbd`)
+	const group, server = "pgrep -xf 'sleep 77777'", "ss -Hltnp 'sport = 10809' | grep -o 'pid=[0-9]*' | grep -m1 ."
+	processes := func() string {
+		booted.Await(t, n, group+" && "+server)
+		return n.MustShell(group + " && " + server).Stdout
+	}
+	survive := func(what, script string) {
+		before := processes()
+		n.MustShell(script)
+		if after := processes(); after != before {
+			t.Errorf("%s has replaced the processes %q with %q", what, before, after)
+		}
+	}
+	survive("the restart of an upgrade", "systemctl try-restart clinit clnbd")
+	survive("a slow start", `set -e
+		cd /etc/systemd/system
+		# systemd never learns that the daemons are ready.
+		sed -i.saved 's|^TimeoutStopSec=.*|&\nTimeoutStartSec=3\nEnvironment=NOTIFY_SOCKET=/nowhere\nRestart=no|' clinit.service clnbd.service
+		systemctl daemon-reload
+		if systemctl restart clinit clnbd; then exit 1; fi
+		for unit in clinit.service clnbd.service; do mv $unit.saved $unit; done
+		systemctl daemon-reload
+		systemctl start clinit clnbd`)
+	n.MustShell("systemctl stop clinit clnbd")
+	booted.Await(t, n, "! "+group+" && ! "+server)
 }
 
 // TestFstab: the init script asks mount(8) for what it and systemd would mount.

@@ -108,20 +108,17 @@ func parseStopReason(unit, jobs string) (reason stopReason) {
 	return reason
 }
 
-func listJobs(limit time.Duration) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), limit)
-	defer cancel()
-	return exec.CommandContext(ctx, "systemctl", "list-jobs", "--no-legend", "--full").Output()
-}
-
 // stopCause returns the cause with which SIGTERM ends clinit.Run. If systemd does not answer, the frozen groups keep
 // running, and clinit end asks again.
 func stopCause() error {
 	if os.Getenv("NOTIFY_SOCKET") == "" {
 		return clinit.ErrHalting
 	}
-	jobs, err := listJobs(5 * time.Second) // systemd allows 15 before it kills the daemon
-	if reason := parseStopReason(daemonUnit, string(jobs)); err != nil || reason == reasonStop || reason == reasonRestart {
+	jobs, err := daemon.ListJobs(5 * time.Second) // systemd allows 15 before it kills the daemon
+	if daemon.WillRestart(daemonUnit, jobs) {
+		return clinit.ErrLeave
+	}
+	if err != nil || parseStopReason(daemonUnit, string(jobs)) == reasonStop {
 		return nil
 	}
 	return clinit.ErrHalting
@@ -134,7 +131,7 @@ func (c *call) end() (_ int, err error) {
 	if c.keepFrozen {
 		reason = reasonStop
 	} else if bySystemd {
-		reason, err = queryStopReason(func() ([]byte, error) { return listJobs(time.Minute) }, time.Second)
+		reason, err = queryStopReason(func() ([]byte, error) { return daemon.ListJobs(time.Minute) }, time.Second)
 	}
 	if err != nil || reason == reasonRestart {
 		return cli.StatusDone, err

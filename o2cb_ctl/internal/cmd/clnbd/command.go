@@ -16,6 +16,7 @@ import (
 	"slices"
 	"strings"
 	"text/tabwriter"
+	"time"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/sys/unix"
@@ -254,7 +255,7 @@ func (c *call) supervise() (int, error) {
 	signals := make(chan os.Signal, 4)
 	signal.Notify(signals, unix.SIGTERM, unix.SIGINT, unix.SIGUSR1)
 	go func() {
-		if <-signals != unix.SIGUSR1 {
+		if <-signals != unix.SIGUSR1 && !isRestarting() {
 			client := clnbd.Client{Config: c.config}
 			if _, err := client.Stop(ctx, "", "", false); err != nil {
 				log.Warn(err)
@@ -268,6 +269,15 @@ func (c *call) supervise() (int, error) {
 		return statusConfig, nil
 	}
 	return cli.StatusDone, err
+}
+
+// isRestarting reports whether systemd is replacing the supervisor with a new one.
+func isRestarting() bool {
+	if os.Getenv("NOTIFY_SOCKET") == "" {
+		return false
+	}
+	jobs, err := daemon.ListJobs(30 * time.Second) // the unit has two minutes to stop
+	return err == nil && daemon.WillRestart("clnbd.service", jobs)
 }
 
 // checkResult is what clnbd check --json prints. The findings are those of o2cb_ctl check.

@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package daemon
+
+import (
+	"context"
+	"os/exec"
+	"strings"
+	"time"
+)
+
+// ListJobs returns the output of systemctl list-jobs.
+func ListJobs(limit time.Duration) ([]byte, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), limit)
+	defer cancel()
+	return exec.CommandContext(ctx, "systemctl", "list-jobs", "--no-legend", "--full").Output()
+}
+
+// WillRestart reports whether the jobs show that systemd has sent SIGTERM to a unit in order to start it again. It does so
+// for a restart before version 244, which lacks RestartKillSignal. It does so after a slow start before version 246,
+// which lacks TimeoutStartFailureMode.
+func WillRestart(unit string, jobs []byte) bool {
+	for line := range strings.Lines(string(jobs)) {
+		if fields := strings.Fields(line); len(fields) >= 4 && fields[1] == unit {
+			job, state := fields[2], fields[3]
+			startTimedOut := job == "start" && state == "running" // a start that follows a stop is waiting
+			return job == "restart" || startTimedOut
+		}
+	}
+	return false
+}
