@@ -173,6 +173,12 @@ func unquote(value string) string {
 // service is a service of a Serviceguard package.
 type service struct{ name, command, haltTimeout string }
 
+// separators would split a name in the table.
+const (
+	separators   = ":,=/ \t"
+	hasSeparator = "write the name without spaces and without : , = /"
+)
+
 // convertPackage converts the settings of one package.
 func (r *Result) convertPackage(all []setting) {
 	group, nodes := "", []string(nil)
@@ -183,6 +189,10 @@ func (r *Result) convertPackage(all []setting) {
 	for _, s := range all {
 		switch s.name {
 		case "package_name":
+			if strings.ContainsAny(s.value, separators) {
+				r.skip(s.where, s.line, hasSeparator)
+				continue
+			}
 			group = s.value
 		case "node_name":
 			nodes = append(nodes, strings.Fields(s.value)...)
@@ -240,6 +250,10 @@ func (r *Result) convertServices(group string, services []service, addresses []s
 	for _, p := range services {
 		if p.command == "" {
 			r.skip(group, "service_name "+p.name, "it has no service_cmd")
+			continue
+		}
+		if strings.ContainsAny(p.name, separators) {
+			r.skip(group, "service_name "+p.name, hasSeparator)
 			continue
 		}
 		r.Table = append(r.Table, group+":"+p.name+":run,:respawn:"+p.command)
