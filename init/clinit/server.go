@@ -4,6 +4,7 @@ package clinit
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -21,6 +22,7 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/group"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/await"
 	"github.com/o2cb-go/o2cb/internal/control"
+	"github.com/o2cb-go/o2cb/internal/serviceverb"
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
 
@@ -259,12 +261,9 @@ func (d *daemon) pollWait(w *await.Wait) *answer {
 // A level that no line has stops the group, as in Cluster::Init, and scripts rely on that. A misspelt level must not
 // do the same.
 
-// serviceWords are the verbs of service managers. None of them means a stop.
-var serviceWords = []string{"restart", "status", "start", "reload", "force-reload", "try-restart"}
-
-// The verbs of clinit come first on its command line. After a group, or misspelt, they are read as a level.
+// These verbs are refused as a level even if they are misspelt. Other verbs are refused only in their exact spelling.
 var (
-	groupVerbs = []string{"move", "freeze", "thaw", "clear"}
+	groupVerbs = []string{"restart", "status", "start", "reload", "force-reload", "try-restart", "move", "freeze", "thaw", "clear"}
 	otherVerbs = []string{"check", "drain", "undrain", "help", "version"}
 )
 
@@ -275,22 +274,32 @@ func checkLevel(name string, lines []cltab.Line, level string) (notice string, e
 	if level == group.StopLevel || slices.ContainsFunc(lines, func(l cltab.Line) bool { return !l.Generated() && l.Levels.Has(level) }) {
 		return "", nil
 	}
-	if slices.ContainsFunc(lines, startsGuest) { // no old script stops a guest, and "migrate" or "pause" must not
-		return "", fmt.Errorf("guest %s has no level %s, only run and stop. To migrate it: clinit move %[1]s", name, textfile.Quote(level))
+	meant := intendedCommand(name, levels, level)
+	if slices.ContainsFunc(lines, startsGuest) { // no old script stops a guest, and "pause" must not
+		meant = cmp.Or(meant, serviceverb.ForGroup(level, name), "clinit move "+name)
+		return "", fmt.Errorf("guest %s has no level %s, only run and stop. Did you mean %s?", name, textfile.Quote(level), meant)
 	}
 	has := fmt.Sprintf("no line of group %s has the level %s; it has %s", name, textfile.Quote(level), strings.Join(levels, ", "))
-	if near := textfile.Nearest(level, slices.Concat(levels, serviceWords, groupVerbs, otherVerbs)); near != "" {
-		switch {
-		case slices.Contains(levels, near):
-			return "", fmt.Errorf("%s. Did you mean clinit %s %s?", has, name, near)
-		case slices.Contains(groupVerbs, near):
-			return "", fmt.Errorf("%s. Did you mean clinit %s %s?", has, near, name)
-		case slices.Contains(otherVerbs, near):
-			return "", fmt.Errorf("%s. Did you mean clinit %s?", has, near)
-		}
-		return "", fmt.Errorf("%s. Type clinit %s LEVEL, clinit %s restart or clinit %s status", has, name, name, name)
+	if meant != "" {
+		return "", fmt.Errorf("%s. Did you mean %s?", has, meant)
 	}
 	return has + ". So all of the group stops", nil
+}
+
+// intendedCommand returns the command that was probably meant by a word that is none of a group's levels. It returns ""
+// if the word may be meant to stop the group.
+func intendedCommand(name string, levels []string, word string) string {
+	if command := serviceverb.ForGroup(word, name); command != "" && !serviceverb.MeansStop(word) {
+		return command
+	}
+	switch near := textfile.Nearest(word, slices.Concat(levels, groupVerbs, otherVerbs)); {
+	case near != group.StopLevel && slices.Contains(levels, near):
+		return "clinit start " + name + " " + near
+	case slices.Contains(otherVerbs, near):
+		return "clinit " + near
+	default:
+		return serviceverb.ForGroup(near, name)
+	}
 }
 
 // unknownLevelNotice warns that a group is at a level that its table lacks, because of a misspelt word, an edited

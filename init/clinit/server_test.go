@@ -120,8 +120,8 @@ func TestCheckLevel(t *testing.T) {
 	for _, c := range []struct{ level, notice, refusal string }{
 		{"run", "", ""}, {"1", "", ""}, {"12", "", ""}, {"plan", "", ""}, {"stop", "", ""},
 		{"0", "all of the group stops", ""}, {"off", "it has run, test, 12, 1, 2, plan", ""}, {"halt", "stops", ""},
-		{"rnu", "", "clinit web run?"}, {"RUN", "", "clinit web run?"}, {"plna", "", "clinit web plan?"},
-		{"restart", "", "clinit web restart"}, {"statsu", "", "clinit web status"}, {"start", "", "clinit web LEVEL"}, {"reload", "", "clinit web restart"},
+		{"rnu", "", "clinit start web run?"}, {"RUN", "", "clinit start web run?"}, {"plna", "", "clinit start web plan?"},
+		{"restart", "", "clinit restart web"}, {"statsu", "", "clinit status web"}, {"start", "", "clinit start web?"}, {"reload", "", "clinit restart web"},
 		{"freeze", "", "clinit freeze web?"}, {"move", "", "clinit move web?"}, {"thwa", "", "clinit thaw web?"}, {"chek", "", "clinit check?"}, {"help", "", "clinit help?"},
 	} {
 		notice, err := checkLevel("web", table.Group("web"), c.level)

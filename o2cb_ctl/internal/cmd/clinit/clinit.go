@@ -50,6 +50,7 @@ type call struct {
 	waits   bool
 	timeout time.Duration // of --wait; 0 means none
 	edit    editFlags
+	groups  groupIndex // set by groupCommand
 
 	safe, back, all, keepFrozen bool
 	node                        string
@@ -99,12 +100,8 @@ func (c *call) run(ctx context.Context, mayBeVerb bool) (int, error) {
 		return cli.StatusDone, err
 	case verb == wordStatus && len(c.args) == 1:
 		return c.status(ctx), nil
-	case (verb == wordStatus || verb == wordRestart) && len(c.args) == 2 && len(c.lines(verb)) == 0:
-		c.args = []string{c.args[1], verb}
-	case len(c.args) > 2:
-		return 0, cli.BadUsage(errors.New("more than a group and a level"))
 	}
-	return c.setLevel(ctx)
+	return c.groupCommand(ctx, verb)
 }
 
 // printFindings prints the errors of a table. If the output goes to a log it does not quote the table.
@@ -152,22 +149,25 @@ This makes nginx survive its node:
   clinit add site --unit nginx --address 192.0.2.80 --check http://192.0.2.80/`,
 		Annotations: map[string]string{
 			cli.Forms: strings.Join([]string{
-				"clinit add NAME           run a service on one node of the cluster at a time",
-				"clinit remove GROUP       stop a group, and delete it from all tables",
-				"clinit GROUP LEVEL        bring a group to a level",
-				"clinit LEVEL              the same for the group named like this host",
-				"clinit                    read the table again and apply its changes",
-				"clinit check [FILE]       find all errors in the table",
-				"clinit move GROUP [NODE]  move a cluster group to another node",
-				"clinit freeze GROUP       neither start, stop nor move it until thaw; or --all",
-				"clinit thaw GROUP         undo freeze; also with --all",
-				"clinit drain [NODE]       move all cluster groups off a node; see --safe",
-				"clinit undrain [NODE]     undo drain; see --back",
-				"clinit clear GROUP        forget that a group has failed here, or could not stop",
-				"clinit restart GROUP      stop a group and start it again; also: GROUP restart",
-				"clinit status [GROUP]     show all groups, or one; also: GROUP status",
-				"clinit -d                 run the daemon, in the foreground",
-				"clinit -k                 stop all groups, then the daemon",
+				"clinit add NAME             run a service on one node of the cluster at a time",
+				"clinit remove GROUP         stop a group, and delete it from all tables",
+				"clinit start GROUP [LEVEL]  start a group",
+				"clinit stop GROUP           stop a group",
+				"clinit restart GROUP        stop a group and start it again",
+				"clinit status [GROUP]       show the health of all groups, or of one",
+				"clinit logs GROUP           print the end of its log on this node",
+				"clinit list                 list the groups",
+				"clinit move GROUP [NODE]    move a cluster group to another node",
+				"clinit freeze GROUP         do not start, stop or move it; also with --all",
+				"clinit thaw GROUP           undo freeze; also with --all",
+				"clinit drain [NODE]         move all cluster groups off a node; see --safe",
+				"clinit undrain [NODE]       undo drain; see --back",
+				"clinit clear GROUP          forget that it has failed here, or could not stop",
+				"clinit check [FILE]         find all errors in the table",
+				"clinit                      read the table again and apply its changes",
+				"clinit -d                   run the daemon, in the foreground",
+				"clinit -k                   stop all groups, then the daemon",
+				"clinit [GROUP] LEVEL        for scripts of Cluster::Init; see the manual",
 			}, "\n"),
 			cli.Statuses: `
 0  done
@@ -188,7 +188,7 @@ This makes nginx survive its node:
 	f.BoolVarP(&c.verbose, "verbose", "v", false, "print the state of all groups; alone, do nothing else")
 	f.DurationVar(&c.timeout, "wait", 0, "`TIME` return when the group has settled (with move: on another node), the node is empty (with drain), the daemon has ended (with -k), or after this time")
 	f.Lookup("wait").NoOptDefVal = "0s"
-	f.BoolVar(&c.json, "json", false, "with check, add and remove: print JSON")
+	f.BoolVar(&c.json, "json", false, "with status, list, check, add and remove: print JSON")
 	f.StringVarP(&c.config.Table, "cltab", "c", "", "`FILE` the table; default: "+cltab.DefaultPath)
 	f.StringVarP(&c.config.Socket, "socket", "s", "", "`PATH` the daemon's socket, unless the table names one")
 	f.StringVar(&c.config.Dir, "dir", "", "`DIR` the daemon's files; default: /run/clinit")

@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
-	"slices"
 	"strings"
 	"time"
 
@@ -21,19 +20,37 @@ import (
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 )
 
-// setLevel requests a level for a group. Without operands it makes the daemon reload its table.
-func (c *call) setLevel(ctx context.Context) (int, error) {
-	client := c.client()
+// levelCommand carries out [GROUP] LEVEL. Without operands it makes the daemon reload its table.
+func (c *call) levelCommand(ctx context.Context) (int, error) {
 	group, level, err := c.target()
 	if err != nil {
 		return 0, err
 	}
 	if len(c.args) == 0 && c.verbose {
-		return cli.StatusDone, c.printGroups(ctx, client)
+		return cli.StatusDone, c.printGroups(ctx, c.client())
 	}
-	if status, done, err := c.serviceWord(ctx, group, level); done {
-		return status, err
+	return c.levelOrVerb(ctx, group, level)
+}
+
+// levelOrVerb requests the level word. "status" and "restart" are verbs, unless the group has a level of that name.
+func (c *call) levelOrVerb(ctx context.Context, group, word string) (int, error) {
+	switch {
+	case c.groups.hasLevel(group, word):
+	case word == wordStatus:
+		status := c.status(ctx, group)
+		if status == statusStatUsage {
+			c.notify("%s", c.adviceForName(word, group))
+		}
+		return status, nil
+	case word == wordRestart:
+		return c.restart(ctx, group)
 	}
+	return c.setLevel(ctx, group, word)
+}
+
+// setLevel requests a level for a group. Without a level it only reloads the table.
+func (c *call) setLevel(ctx context.Context, group, level string) (status int, err error) {
+	client := c.client()
 	ctx, cancel := c.withTimeout(ctx)
 	defer cancel()
 	var state clinit.State
@@ -136,33 +153,9 @@ func (c *call) shutdown(ctx context.Context) (int, error) {
 	return cli.StatusDone, client.Stopped(ctx)
 }
 
-// Verbs known from service managers. If a group has a level of the same name, the level takes precedence.
-const (
-	wordHelp    = "help"
-	wordVersion = "version"
-	wordStatus  = "status"
-	wordRestart = "restart"
-)
-
 // client returns a client that prints the daemon's notices.
 func (c *call) client() *clinit.Client {
 	return &clinit.Client{Config: c.config, Notice: func(text string) { cli.Refuse(c.Err, Clinit, text, 0) }}
-}
-
-// serviceWord carries out "status" or "restart", unless the group has a level of that name. done reports whether it
-// did.
-func (c *call) serviceWord(ctx context.Context, group, serviceWord string) (status int, done bool, err error) {
-	if serviceWord != wordStatus && serviceWord != wordRestart {
-		return 0, false, nil
-	}
-	if slices.ContainsFunc(c.lines(group), func(l cltab.Line) bool { return !l.Generated() && l.Levels.Has(serviceWord) }) {
-		return 0, false, nil
-	}
-	if serviceWord == wordStatus {
-		return c.status(ctx, group), true, nil
-	}
-	status, err = c.restart(ctx, group)
-	return status, true, err
 }
 
 // status runs clstat, for all groups or for the named ones.
@@ -170,6 +163,9 @@ func (c *call) status(ctx context.Context, groups ...string) int {
 	args := append([]string{"--"}, groups...)
 	if c.config.Dir != "" {
 		args = append([]string{"--dir", c.config.Dir}, args...)
+	}
+	if c.json {
+		args = append([]string{"--json"}, args...)
 	}
 	return Stat(ctx, args, c.Streams)
 }

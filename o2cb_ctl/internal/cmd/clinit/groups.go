@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package clinit
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/o2cb-go/o2cb/init/clinit"
+	"github.com/o2cb-go/o2cb/init/clinit/cltab"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision/machine"
+)
+
+// groupIndex has the groups of the table and those of the daemon, which may still use an earlier table.
+type groupIndex struct {
+	table    *cltab.Table // empty if it cannot be read
+	tableErr error
+	report   clinit.Report // empty without a daemon
+}
+
+// readGroups reads only files, so that it works while the daemon hangs. It asks a daemon of which only the socket is known.
+func (c *call) readGroups(ctx context.Context) groupIndex {
+	var x groupIndex
+	if c.config.Socket != "" && c.config.Dir == "" {
+		x.report, _ = c.client().Report(ctx) // the request that follows reports the error
+	} else if report, err := clinit.ReadReport(c.config); err == nil {
+		x.report = report
+	}
+	x.table, _, x.tableErr = cltab.Load(cmp.Or(c.config.Table, x.report.Table, cltab.DefaultPath))
+	if x.tableErr != nil {
+		x.table = new(cltab.Table)
+	}
+	return x
+}
+
+func (x groupIndex) names() []string {
+	names := x.table.Groups()
+	for _, g := range x.report.Groups {
+		if !slices.Contains(names, g.Name) {
+			names = append(names, g.Name)
+		}
+	}
+	return names
+}
+
+func (x groupIndex) has(group string) bool { return slices.Contains(x.names(), group) }
+
+// state returns what the daemon reports about a group. It is empty for a group that the daemon does not know.
+func (x groupIndex) state(group string) clinit.GroupReport {
+	g, _ := machine.GroupOf(&x.report, group)
+	return g
+}
+
+// hasLevel reports whether a line of the table gives a group the level.
+func (x groupIndex) hasLevel(group, level string) bool {
+	return slices.ContainsFunc(x.table.Group(group), func(l cltab.Line) bool { return !l.Generated() && l.Levels.Has(level) })
+}
+
+// runLevels returns the levels that start something in a group.
+func (x groupIndex) runLevels(group string) (levels []string) {
+	for _, l := range x.table.Group(group) {
+		if l.Generated() || l.Mode == cltab.Off {
+			continue
+		}
+		names := l.Levels.Names()
+		if text := string(l.Levels); !strings.Contains(text, ",") && strings.Trim(text, "0123456789") != "" {
+			names = names[:1] // a word, not a level for each of its letters
+		}
+		for _, name := range names {
+			if name != wordStop && name != "test" && !slices.Contains(levels, name) {
+				levels = append(levels, name)
+			}
+		}
+	}
+	return levels
+}
+
+// groupOfLine returns the group that has a unit or a line of that name, or "".
+func (x groupIndex) groupOfLine(name string) string {
+	for _, l := range x.table.Lines {
+		if l.Tag == name || l.Unit() == name || l.Unit() == name+".service" {
+			return l.Group
+		}
+	}
+	return ""
+}
