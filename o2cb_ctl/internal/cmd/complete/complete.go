@@ -241,9 +241,14 @@ func (t *typed) program(p *cobra.Command) source {
 	}
 	_ = flags.Parse(t.words) // what is wrong in them is not the business of Tab
 	operands := flags.Args()
+	// clinit also accepts a group or a level as its first word, but the list teaches the verbs.
+	listsVerbs := p.Name() == clinitcmd.Clinit && len(operands) == 0 && t.last == ""
 	var offers []source
 	for _, form := range cli.Rows(p, cli.Forms) {
 		for _, word := range following(strings.Fields(form[0])[1:], operands) {
+			if listsVerbs && word == strings.ToUpper(word) {
+				continue
+			}
 			if word == "FILE" {
 				t.files = true
 				continue

@@ -315,7 +315,7 @@ func groupNames(flags *pflag.FlagSet) []cobra.Completion {
 	return o.list
 }
 
-// levels are those that lines of a group have, and the one that stops it.
+// levels are those that lines of a group have.
 func levels(flags *pflag.FlagSet, group string) []cobra.Completion {
 	table, _, err := cltab.Load(valueOf(flags, "cltab", cltab.DefaultPath))
 	if err != nil || len(table.Group(group)) == 0 {
@@ -331,9 +331,6 @@ func levels(flags *pflag.FlagSet, group string) []cobra.Completion {
 			o.add(name, "level of group "+group)
 		}
 	}
-	o.add("stop", "stop group "+group)
-	o.add("restart", "stop group "+group+" and start it again")
-	o.add("status", "show group "+group)
 	return o.list
 }
 
