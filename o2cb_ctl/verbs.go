@@ -3,6 +3,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/o2cb-go/o2cb/internal/serviceverb"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli/failure"
@@ -47,7 +49,7 @@ func runVerbs(ctx context.Context, args []string, std cli.Streams) int {
 	root.SetArgs(args)
 	defer env.Close()
 	if verb, err := root.ExecuteContextC(ctx); err != nil {
-		return failure.Print(env, verb, args, env.SuggestInit(explainUnknown(root, args, err)))
+		return failure.Print(env, verb, args, env.SuggestInit(explainUnknown(root, args, explainServiceName(verb, err))))
 	}
 	env.Finish(ctx)
 	return 0
@@ -138,11 +140,9 @@ func unknownVerb(root *cobra.Command, word string, args []string) error {
 	if at := slices.Index(args, word); at >= 0 {
 		words = args[at:]
 	}
-	if i := slices.IndexFunc(words, func(w string) bool { return strings.HasPrefix(w, "-") }); i > 0 {
-		words = words[:i]
-	}
-	if command := elsewhere(word); command != "" {
-		return fmt.Errorf("unknown command %q; type: %s", word, command)
+	words = withoutFlags(root, words)
+	if advice := adviceFor(words); advice != "" {
+		return fmt.Errorf("unknown command %q; %s", word, advice)
 	}
 	var known []string
 	for _, verb := range root.Commands() {
@@ -154,6 +154,57 @@ func unknownVerb(root *cobra.Command, word string, args []string) error {
 		return fmt.Errorf("unknown command %q; %s", word, says)
 	}
 	return fmt.Errorf("unknown command %q; see %s --help", word, root.Name())
+}
+
+// withoutFlags drops the flags after the first word, and the values of those that all verbs have.
+func withoutFlags(root *cobra.Command, args []string) []string {
+	words := []string{args[0]}
+	for i := 1; i < len(args); i++ {
+		if !strings.HasPrefix(args[i], "-") {
+			words = append(words, args[i])
+		} else if f := root.PersistentFlags().Lookup(strings.TrimLeft(args[i], "-")); f != nil && f.NoOptDefVal == "" {
+			i++
+		}
+	}
+	return words
+}
+
+// adviceFor names the command for a verb of another tool, or returns "". A verb with a name is about a service, so
+// it never gets a command that stops the whole node.
+func adviceFor(words []string) string {
+	if len(words) > 1 && slices.Contains([]string{"resource", "group", "clinit"}, words[0]) { // as in pcs resource move
+		words = words[1:]
+	}
+	verb, name := words[0], cli.Optional(words[1:])
+	forNode, forService := elsewhere(verb), serviceverb.Command(verb, name)
+	switch {
+	case name == "node" && (verb == "add" || verb == "remove"):
+		return "type: o2cb_ctl node " + verb + " " + cmp.Or(cli.Optional(words[2:]), "NODE")
+	case forService == "" && forNode == "":
+		return ""
+	case forService == "", verb == "list", forNode != "" && (name == "cluster" || name == "o2cb"):
+		return "type: " + forNode
+	case name == "" && forNode != "":
+		return "for a service: " + forService + "; for this whole node, type: " + forNode
+	case len(words) == 3 && forService == serviceverb.ForGroup("move", name):
+		forService += " " + words[2]
+	case verb == "add" || verb == "remove":
+		return "for a node: o2cb_ctl node " + verb + " NODE; for a service, type: " + forService
+	}
+	return "services belong to clinit; type: " + forService
+}
+
+// explainServiceName adds clinit's command to the error of a verb that takes no name, as in "status site".
+func explainServiceName(verb *cobra.Command, err error) error {
+	names := verb.Flags().Args()
+	if !cli.IsUsage(err) || len(names) != 1 || verb.ValidateArgs(names) == nil || verb.ValidateArgs(nil) != nil {
+		return err
+	}
+	command := serviceverb.ForGroup(cli.VerbPath(verb), names[0])
+	if command == "" {
+		return err
+	}
+	return cli.Instead(err, "for a service, type: "+command)
 }
 
 // elsewhere returns what does here what a word does in other tools; nothing for a word

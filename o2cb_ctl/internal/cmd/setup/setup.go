@@ -5,10 +5,13 @@ package setup
 
 import (
 	"context"
+	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/o2cb-go/o2cb/internal/serviceverb"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli/front"
@@ -115,8 +118,28 @@ Exit status:
 	return cmd
 }
 
+// refuseNodeVerb refuses a word after "node" that is none of its verbs.
+func refuseNodeVerb(cmd *cobra.Command, args []string) error {
+	if len(args) == 0 || args[0] == "help" {
+		return nil
+	}
+	command := serviceverb.ForNode(args[0], cli.Optional(args[1:]))
+	if slices.Contains([]string{"list", "ls", "status", "show"}, args[0]) {
+		command = "o2cb_ctl status"
+	}
+	if command == "" {
+		return cli.OneVerb(cmd, args)
+	}
+	return cli.Instead(fmt.Errorf("node does not know %q", args[0]), "type: "+command)
+}
+
 func newNode(env *front.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "node", Short: "Add a machine to the running cluster, or remove one"}
+	cmd := &cobra.Command{
+		Use:   "node",
+		Short: "Add a machine to the running cluster, or remove one",
+		Args:  refuseNodeVerb,
+		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+	}
 	add := &options{env: env}
 	adding := &cobra.Command{
 		Use:   "add NODE[=ADDRESS]",
