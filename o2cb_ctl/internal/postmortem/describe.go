@@ -30,6 +30,8 @@ type facts struct {
 	maybePaused bool          // the log cannot tell a hung disk from a paused machine
 	peersClosed bool          // the other nodes closed their connections to this one
 
+	witness WitnessMode // the present setting of the node
+
 	// A node that ran on after it was declared dead.
 	declaredDead  string // why o2cb-fence reset the node
 	writesRefused bool   // a reserved disk refused its writes
@@ -69,7 +71,7 @@ const (
 	checkNetwork    = "Check the cable, the switch and the firewall of this node."
 	checkPower      = "Look at the log of the management board (ipmitool sel list) or of the hypervisor."
 	checkOthers     = " Look at the logs of the other nodes at that time."
-	enableRecording = " Next time the reason will be known: o2cb_ctl doctor says what to switch on."
+	enableRecording = " To record the reason next time, follow the advice of o2cb_ctl doctor."
 )
 
 // describe writes the summary and the fix.
@@ -97,7 +99,7 @@ func (v *Verdict) describe() {
 			v.Fix = checkDisk
 		}
 	case Network:
-		v.Summary, v.Fix = byKernel+v.networkText(), checkNetwork+" With O2CB_KNOWN_CONNECTIONS set and clinit running, the node that still reaches the network survives."
+		v.Summary, v.Fix = byKernel+v.networkText(), checkNetwork+v.witnessAdvice()
 	case Fence, Paused:
 		if v.Cause == Paused || v.declaredDead != "" || v.writesRefused {
 			v.describeDeclaredDead(name, at, byKernel)
@@ -115,19 +117,19 @@ func (v *Verdict) describe() {
 	case Watchdog:
 		v.describeWatchdog(name, at)
 	case Reboot:
-		v.Summary = fmt.Sprintf("%s was shut down in order%s. Nothing failed", name, at)
+		v.Summary = fmt.Sprintf("%s was shut down cleanly%s. Nothing failed", name, at)
 		if v.hasEarlierProblems || v.lastWarning != nil && v.lastWarning.severity() > secondary && v.lastWarning.entry.Kind != catalog.Network { // a shutdown stops the network
-			v.Summary = fmt.Sprintf("%s was shut down in order%s. It had logged trouble before", name, at)
+			v.Summary = fmt.Sprintf("%s was shut down cleanly%s. It had logged trouble before", name, at)
 		}
 		if v.clusterBusy {
 			v.Summary = fmt.Sprintf("%s was shut down%s. It could not stop its heartbeat, so it shortened the shutdown to protect the other nodes", name, at)
 			v.Fix = "Before the next shutdown, release what keeps the volumes busy: o2cb_ctl offline --force --dry-run names it."
 		}
 		if v.unreachable {
-			v.Summary = fmt.Sprintf("%s left the cluster in order%s. The other nodes saw nothing fail", name, at)
+			v.Summary = fmt.Sprintf("%s left the cluster cleanly%s. The other nodes saw nothing fail", name, at)
 		}
 	case Forced:
-		v.Summary = fmt.Sprintf("%s was restarted or switched off by a person or a program%s. The log does not show a shutdown in order before it", name, at)
+		v.Summary = fmt.Sprintf("%s was restarted or switched off by a person or a program%s. The log does not show a clean shutdown before it", name, at)
 		v.Fix = "Look for reboot -f, for Alt+SysRq+B and for clinit at that time: read the end of that boot's log, and /var/lib/clinit/verdict."
 	case Silent:
 		v.describeSilent(name, at)
@@ -151,7 +153,7 @@ func (v *Verdict) diskText() string {
 	}
 	switch {
 	case v.peersClosed:
-		return "it had written no heartbeat to " + disk + " for so long that the other nodes had given it up"
+		return "it had written no heartbeat to " + disk + " for so long that the other nodes had declared it dead"
 	case v.silence == 0:
 		return "it could not write its heartbeat to " + disk
 	case v.ioErrors:
@@ -189,6 +191,20 @@ func (v *Verdict) networkText() string {
 	return lost
 }
 
+// witnessAdvice says how the node that still reaches the network can survive the next split.
+func (v *Verdict) witnessAdvice() string {
+	const goal = " To keep the node that still reaches the network, "
+	switch v.witness {
+	case WitnessOn:
+		return ""
+	case WitnessDryRun:
+		return goal + "remove dry-run from O2CB_KNOWN_CONNECTIONS on all nodes."
+	case WitnessOff:
+		return goal + "set O2CB_KNOWN_CONNECTIONS and run clinit on all nodes."
+	}
+	return " To see which node survives a split, type o2cb_ctl doctor."
+}
+
 func (v *Verdict) clinitFix() string {
 	if logtext.GroupStuck.Matches(v.reason) {
 		return "Find out what the processes of the group waited for. Without :::onstuck:GROUP=reset in cltab the group stays where it is."
@@ -205,7 +221,7 @@ func (v *Verdict) describeNoEnd(name, at string) {
 	case v.finding != nil:
 		v.Summary, v.Fix = v.finding.summary, v.finding.fix
 	default:
-		v.Summary = fmt.Sprintf("The log%s ends%s without a word about a reset. It does not show that any node ended", ofNode(v.Node), at)
+		v.Summary = fmt.Sprintf("The log%s ends%s without a sign of a reset. It does not show that any node ended", ofNode(v.Node), at)
 		v.Fix = "If a node was reset, pass a log that includes its next boot, the output of its console, or the log of another node."
 	}
 }
@@ -230,13 +246,13 @@ func (v *Verdict) describeSilent(name, at string) {
 		v.Fix += " When the node runs again, type o2cb_ctl why " + v.Node + ": it may have kept the reason."
 	case !b.fromDaemon, b.pstoreBackend != "":
 	case b.hasOtherPrograms:
-		causes = "a power cut, a reset by hand, or a kernel panic. A reset takes up to 40 s of this log with it"
+		causes = "a power cut, a reset by hand, or a kernel panic. The last 40 s of its log may be lost"
 		v.Fix += others + enableRecording
 	default:
 		causes = "a power cut, a reset by hand, a kernel panic, or a shutdown, which this log would not show"
 		v.Fix += others + enableRecording
 	}
-	v.Summary = fmt.Sprintf("%s ended%s without a word: %s", name, at, causes)
+	v.Summary = fmt.Sprintf("%s ended%s without logging a reason: %s", name, at, causes)
 	if v.precursor != nil {
 		v.Summary = fmt.Sprintf("%s ended%s, and its log does not say why", name, at)
 	}
@@ -249,7 +265,7 @@ func (v *Verdict) describeSilent(name, at string) {
 	}
 	switch {
 	case v.leftCleanly:
-		v.Summary += ". It had left the cluster in order before, so the cluster was not the cause"
+		v.Summary += ". It had left the cluster cleanly before, so the cluster was not the cause"
 	case v.heartbeatUntilEnd:
 		v.Summary += ". It wrote its heartbeat until then: the shared disk was not the cause"
 	}

@@ -420,6 +420,7 @@ func (e *event) readProblem(function, whole string) {
 		e.kind = volumeMounted
 	case startsWithAny(t, "OCFS2: ERROR (device ", "On-disk corruption discovered", "File system is now read-only due to the potential of on-disk corruption"):
 		e.kind = volumeDamaged
+	case isLockFileInUse(function, t):
 	case containsAny(t, "dev fd0", "dev sr0"): // an empty drive
 	case containsAny(t, "I/O error, dev ", "I/O error on dev", "critical medium error", "critical target error", "rejecting I/O to ", "multipath: Failing path ",
 		"Other side returned error", "session recovery timed out", "JBD2: I/O error", "JBD2: Error -5 "):
@@ -443,6 +444,11 @@ func (e *event) readProblem(function, whole string) {
 	if e.kind != irrelevant && strings.HasPrefix(t, "status = ") {
 		e.text = function + ": " + t // the text alone would not say what failed
 	}
+}
+
+// isLockFileInUse recognizes the harmless errors that dlmfs logs when a program removes a lock that another one has open.
+func isLockFileInUse(function, message string) bool {
+	return strings.HasSuffix(message, "error -16 from destroy") || function == "dlmfs_evict_inode" && message == "status = -16"
 }
 
 func (e *event) readSymptom() {

@@ -56,7 +56,7 @@ var ends = map[string]struct {
 		kernelMessage(420, closes), kernelMessage(420, "o2net: No longer connected to node alpha (num 0) at 192.0.2.1:7777"),
 		kernelMessage(424, "o2net: No connection established with node 0 after 30.0 seconds, check network and cluster configuration."),
 		kernelMessage(425, closes), kernelMessage(500, half), kernelMessage(500, stops), kernelMessage(500, fences),
-	}, Disk, "no heartbeat to the shared disk for so long that the other nodes had given it up"},
+	}, Disk, "no heartbeat to the shared disk for so long that the other nodes had declared it dead"},
 	"split of two": {[]testLine{
 		kernelMessage(399, isIdle), kernelMessage(429, isIdle), kernelMessage(500, half), kernelMessage(500, stops), kernelMessage(500, fences),
 	}, Network, "lost the network to alpha for 131 s, and of two halves the one with the lowest node number stays"},
@@ -79,14 +79,14 @@ var ends = map[string]struct {
 		kernelMessage(499, "dd invoked oom-killer: gfp_mask=0x140cca(GFP_HIGHUSER_MOVABLE|__GFP_COMP), order=0, oom_score_adj=0"),
 		kernelMessage(500, "Kernel panic - not syncing: Out of memory: system-wide panic_on_oom is enabled"),
 	}, Panic, "Out of memory"},
-	"power cut": {[]testLine{kernelMessage(300, isIdle), kernelMessage(301, connects)}, Silent, "without a word"},
+	"power cut": {[]testLine{kernelMessage(300, isIdle), kernelMessage(301, connects)}, Silent, " without "},
 	"paused": {[]testLine{
 		kernelMessage(500, hangs), kernelMessage(500.1, strings.Replace(timeout, "61920", "78180", 1)), kernelMessage(500.1, stops), kernelMessage(500.1, fences),
 		kernelMessage(500.2, "(kworker/0:2,970,0):o2hb_nego_timeout:477 ERROR: send NEGO_TIMEOUT msg to node 0 fail -112"),
 	}, Paused, "paused for about 78 s"},
 	"reboot in order": {[]testLine{
 		{499, "systemd-shutdown", "Syncing filesystems and block devices."}, {499.5, "systemd-journald", "Journal stopped"}, kernelMessage(500, "reboot: Restarting system"),
-	}, Reboot, "in order"},
+	}, Reboot, "cleanly"},
 	"reboot by force": {[]testLine{kernelMessage(500, "reboot: Restarting system")}, Forced, "by a person or a program"},
 }
 

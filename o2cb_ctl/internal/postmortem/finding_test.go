@@ -56,13 +56,13 @@ func TestSubjects(t *testing.T) {
 		"oops, excerpt":      {logOf("kernel BUG at fs/ocfs2/dlmglue.c:9!", "RIP  [<ffffffffa03c>] ocfs2_x+0x1/0x2"), false, Oops, "fault in ocfs2_x", "Update the kernel"},
 		"oops in quorum":     {logOf(null, " o2quo_make_decision+0x10/0x20"), true, Oops, "kernel fault", "Update the kernel"},
 		"oops, survived":     {append(logOf(null), testLine{900, "sshd", "x"}), false, Silent, "and ran on", "Update the kernel"},
-		"warning":            {logOf(rip), true, Silent, "without a word: ", "ipmitool"},
-		"stall, survived":    {logOf(hangs, "o2hbmonitor|Ping is back on /dev/dm-0"), true, Silent, "without a word: ", "ipmitool"},
-		"after a recovery":   {logOf(evicts, "ocfs2: End replay journal (node 0, slot 1) on device (8,1)"), true, Silent, "without a word: ", "ipmitool"},
+		"warning":            {logOf(rip), true, Silent, "without logging a reason: ", "ipmitool"},
+		"stall, survived":    {logOf(hangs, "o2hbmonitor|Ping is back on /dev/dm-0"), true, Silent, "without logging a reason: ", "ipmitool"},
+		"after a recovery":   {logOf(evicts, "ocfs2: End replay journal (node 0, slot 1) on device (8,1)"), true, Silent, "without logging a reason: ", "ipmitool"},
 		"lockup":             {logOf(lockup), true, Silent, "processor was stuck", "call trace"},
 		"Proxmox":            {logOf(expired, "watchdog: watchdog0: watchdog did not stop!"), true, External, "watchdog of Proxmox", "corosync"},
-		"Proxmox, survived":  {append(logOf(expired), testLine{900, "sshd", "x"}), true, Silent, "without a word: ", ""},
-		"watchdog, closed":   {logOf("watchdog: watchdog0: watchdog did not stop!"), true, Silent, "without a word: ", ""},
+		"Proxmox, survived":  {append(logOf(expired), testLine{900, "sshd", "x"}), true, Silent, "without logging a reason: ", ""},
+		"watchdog, closed":   {logOf("watchdog: watchdog0: watchdog did not stop!"), true, Silent, "without logging a reason: ", ""},
 		"sbd":                {logOf("sbd|emerg: do_exit: Rebooting system: reboot", "sysrq: Resetting"), true, External, "sbd", "sbd"},
 		"softdog":            {logOf("softdog: Initiating system reboot"), false, External, "softdog", "/dev/watchdog"},
 		"Pacemaker":          {logOf("pacemaker-controld|crit: We were allegedly just fenced by alpha for alpha!"), true, External, "Pacemaker", "stonith_admin"},
@@ -102,10 +102,10 @@ func TestSubjects(t *testing.T) {
 				strings.Contains(v.Fix, "Update the kernel") != (c.fix == "Update the kernel") {
 				t.Errorf("%s: %s: %s\n%s", name, v.Cause, v.Summary, v.Fix)
 			}
-			if strings.Contains(v.Summary, "power") != (c.summary == "without a word: ") {
+			if strings.Contains(v.Summary, "power") != (c.summary == "without logging a reason: ") {
 				t.Errorf("%s: the summary of a silent end, and no other, must suggest a loss of power: %s", name, v.Summary)
 			}
-			if len(v.Evidence) == 0 && name != "nothing" && name != "floppy" && c.summary != "without a word: " {
+			if len(v.Evidence) == 0 && name != "nothing" && name != "floppy" && c.summary != "without logging a reason: " {
 				t.Errorf("%s: no evidence", name)
 			}
 		}

@@ -42,6 +42,9 @@ func Timeline(logs []NodeLog) []Happening {
 			}
 			// Two or three warnings often alternate, so a repeat can be any of the last four events.
 			recent := own[max(0, len(own)-4):]
+			if changesState(text) { // a merge across other events would leave the wrong state as the last one
+				recent = own[max(0, len(own)-1):]
+			}
 			if i := slices.IndexFunc(recent, func(h Happening) bool { return sameMessage(h.Text, text) && l.At.Clock.Sub(h.last) < causeWindow }); i >= 0 {
 				if recent[i].last = l.At.Clock; text != shutdownText {
 					recent[i].Times = max(recent[i].Times, 1) + 1
@@ -54,6 +57,11 @@ func Timeline(logs []NodeLog) []Happening {
 	}
 	slices.SortStableFunc(all, func(a, b Happening) int { return a.Time.Compare(b.Time) })
 	return all
+}
+
+// changesState reports whether an event is a step in the life of a machine, a connection or a group.
+func changesState(text string) bool {
+	return startsWithAny(text, bootText, "clinit: group ", takesText, "o2net: Connected to ", "o2net: Accepted ", "o2net: No longer ")
 }
 
 // InHistory reports whether a line of a log belongs in a [Timeline].
@@ -134,6 +142,12 @@ func logfmtMessage(text string) string {
 	return message
 }
 
+// The beginnings of two reworded events.
+const (
+	bootText  = "the machine starts"
+	takesText = "clinit: this node takes group "
+)
+
 // shutdownText stands for all messages of one shutdown.
 const shutdownText = "the machine shuts down"
 
@@ -143,7 +157,7 @@ var rewordings = []struct {
 	pattern func() *regexp.Regexp
 	text    string
 }{
-	{lazy.Regexp(`^Linux version (\S+).*`), "the machine starts, with Linux $1"},
+	{lazy.Regexp(`^Linux version (\S+).*`), bootText + ", with Linux $1"},
 	{lazy.Regexp(`^root changed the cluster with "o2cb_ctl service start[^"]*": create cluster ([^;]+).*`), "the o2cb service has brought cluster $1 online"},
 	{lazy.Regexp(`^root changed the cluster with "o2cb_ctl service stop": .*`), "the o2cb service has taken the cluster offline"},
 	{lazy.Regexp(`^(.+) changed the cluster with (".*"): create cluster ([^;]+).*`), "$1 brought cluster $3 online with $2"},
@@ -152,7 +166,8 @@ var rewordings = []struct {
 	{lazy.Regexp(`^(clinit: group \S+): run DONE$`), "$1 is running"},
 	{lazy.Regexp(`^(clinit: group \S+): stop DONE$`), "$1 is stopped"},
 	{lazy.Regexp(`^(clinit: group \S+): (\S+) DONE$`), "$1 has reached level $2"},
-	{lazy.Regexp(`^clinit: (group \S+) is this node's$`), "clinit: this node takes $1"},
+	{lazy.Regexp(`^clinit: group (\S+) is this node's$`), takesText + "$1"},
+	{lazy.Regexp(`^(Node \S+ has left the heartbeat on \S+) in order$`), "$1 cleanly"},
 	// Modules are loaded, and commands such as status ask the other nodes through a lock domain.
 	{lazy.Regexp(`^ocfs2: (?:Registered|Unregistered) cluster interface .*`), ""},
 	{lazy.Regexp(`^o2dlm: (?:Joining|Leaving|Node \d+ (?:joins|leaves)) domain o2cb-peers(?: .*)?$`), ""},

@@ -26,9 +26,21 @@ type Machine struct {
 	Fences []fence.PastEvent `json:"fences,omitempty"`
 	// Labels are the names of volumes by UUID.
 	Labels map[string]string `json:"labels,omitempty"`
+	// Witness is empty if the settings cannot be read, and in the answer of an older version.
+	Witness WitnessMode `json:"witness,omitempty"`
 	// Running is true for a running machine, and false for a disk that is mounted elsewhere.
 	Running bool `json:"-"`
 }
+
+// WitnessMode says what a node's setting O2CB_KNOWN_CONNECTIONS asks of clinit's witness.
+type WitnessMode string
+
+// The modes of the witness.
+const (
+	WitnessOff    WitnessMode = "off"
+	WitnessDryRun WitnessMode = "dry-run"
+	WitnessOn     WitnessMode = "on"
+)
 
 // Record is a text that was saved when a node ended.
 type Record struct {
@@ -67,6 +79,7 @@ func (m Machine) Explain() []Verdict {
 	}
 	for i := range verdicts {
 		verdicts[i].label = m.Labels[verdicts[i].region]
+		verdicts[i].witness = m.Witness
 		verdicts[i].describe()
 	}
 	return verdicts

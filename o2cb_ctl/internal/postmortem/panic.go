@@ -114,7 +114,18 @@ func (b *boot) problemBeforeOops(oops *event) catalog.Kind {
 	for &b.events[i] != oops {
 		i++
 	}
-	return problemBefore(b.events[:i], oops.at)
+	problem := problemBefore(b.events[:i], oops.at)
+	if _, function := b.lastOops(); problem == catalog.Bug && isInClusterStack(oops.text, function) {
+		return ""
+	}
+	return problem
+}
+
+// isInClusterStack reports whether a fault is in the lock manager or the node manager. They read no metadata, so a
+// damaged volume cannot make their checks fail.
+func isInClusterStack(message, function string) bool {
+	return containsAny(message, "ocfs2/dlm/", "ocfs2/dlmfs/", "ocfs2/cluster/", "ocfs2/stack") ||
+		startsWithAny(strings.TrimLeft(function, "_"), "dlm", "user_dlm_", "o2")
 }
 
 // priorProblemText returns a further sentence for a summary, or "".

@@ -79,8 +79,17 @@ func (v *Verdict) AddPeerLogs(logs []NodeLog, number string) {
 		v.stillRunning, v.Open = true, true
 	} else {
 		v.applyPeerEvidence(s)
+		v.dateByHeartbeat(s.lastHeartbeat)
 	}
 	v.describe()
+}
+
+// dateByHeartbeat moves an end that is only the last line of a log to a later heartbeat of the same boot.
+func (v *Verdict) dateByHeartbeat(last time.Time) {
+	if v.Cause == Silent && last.After(v.at.Clock) && last.Before(v.nextBoot(maxLogLoss)) {
+		v.at = logline.ClockTime(last)
+		v.Time = v.at.String()
+	}
 }
 
 func (log NodeLog) lines() []logline.Line {

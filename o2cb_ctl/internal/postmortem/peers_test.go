@@ -49,7 +49,7 @@ var neighbours = map[string]struct {
 		testLine{590, "o2hbmonitor", "Node beta was reset: it starts its heartbeat on /dev/dm-0 again, and had not left. It wrote the last one at " + wrote(578)}), Paused, Paused, "paused"},
 	"split, with a connection that ends": {peerLogs(kernelMessage(429, betaGone), kernelMessage(500, stays), kernelMessage(562, betaDead),
 		testLine{520, "o2hbmonitor", "Node beta has written no heartbeat to /dev/dm-0 since " + wrote(500)}), Network, Network, "lost the network to alpha"},
-	"left":         {peerLogs(kernelMessage(500, "o2net: Connection to node beta (num 1) at 192.0.2.2:7777 shutdown, state 8"), kernelMessage(500, betaGone)), Reboot, Silent, "had left the cluster in order"},
+	"left":         {peerLogs(kernelMessage(500, "o2net: Connection to node beta (num 1) at 192.0.2.2:7777 shutdown, state 8"), kernelMessage(500, betaGone)), Reboot, Silent, "had left the cluster cleanly"},
 	"another node": {peerLogs(kernelMessage(469, "o2hb: receive negotiate timeout message from node 11 on region AB12 (dm-0)."), kernelMessage(503, betaGone)), Silent, Silent, "a power cut"},
 }
 

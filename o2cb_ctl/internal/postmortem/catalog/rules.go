@@ -222,6 +222,8 @@ var mountRules = []rule{
 var volumeRules = []rule{
 	{anywhere, "ernel BUG at *ocfs2", Bug,
 		"An internal check of OCFS2 or O2CB failed, and the kernel stopped with an oops.", checkKernel},
+	{"dlm|o2net_|o2hb_|o2nm_", "bug expression:", Bug,
+		"An internal check of the cluster stack failed, because of a kernel fault.", checkKernel},
 	{ocfs2Only, "bug expression:|ocfs2: bh == NULL", Bug,
 		"An internal check failed, because of a kernel fault or a damaged volume.", checkKernel},
 	{ocfs2Only, "Journal already aborted|Aborting transaction and journal", Info,

@@ -20,6 +20,7 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/beat"
 	"github.com/o2cb-go/o2cb/libo2cb/fence"
 	"github.com/o2cb-go/o2cb/libo2cb/reset"
+	"github.com/o2cb-go/o2cb/libo2cb/settings"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/child"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/postmortem"
@@ -43,8 +44,23 @@ func Machine(ctx context.Context, root string) (postmortem.Machine, error) {
 	if m.Fences, err = fence.Past(root); err != nil {
 		return m, err
 	}
+	m.Witness = witnessMode(root)
 	m.Journal, err = readBoots(ctx, root, &m.Gaps)
 	return m, err
+}
+
+func witnessMode(root string) postmortem.WitnessMode {
+	s, _, _, err := settings.LoadMachine(root)
+	if err != nil {
+		return ""
+	}
+	switch known, dryRun := s.Known(); {
+	case len(known) == 0:
+		return postmortem.WitnessOff
+	case dryRun:
+		return postmortem.WitnessDryRun
+	}
+	return postmortem.WitnessOn
 }
 
 // Around returns what this machine has logged about other nodes around a time, and their last heartbeats.

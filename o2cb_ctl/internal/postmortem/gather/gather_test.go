@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/fstest"
 	"time"
 
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/postmortem"
@@ -115,6 +116,18 @@ func TestServices(t *testing.T) {
 	for _, name := range []string{"o2hbmonitor", "o2cb-fence", "clinit", "clnbd", "watchdog-mux", "sbd", "pacemaker-fenced", "corosync", "watchdog"} {
 		if !slices.Contains(journalMatches(), "SYSLOG_IDENTIFIER="+name) {
 			t.Errorf("the journal is not asked for %s", name)
+		}
+	}
+}
+
+func TestWitnessMode(t *testing.T) {
+	for value, want := range map[string]string{"": "off", "192.0.2.254": "on", "dry-run,192.0.2.254": "dry-run"} {
+		root := t.TempDir()
+		if err := os.CopyFS(root, fstest.MapFS{"etc/default/o2cb": {Data: []byte("O2CB_KNOWN_CONNECTIONS=" + value + "\n")}}); err != nil {
+			t.Fatal(err)
+		}
+		if got := witnessMode(root); string(got) != want {
+			t.Errorf("%q: got %q, want %q", value, got, want)
 		}
 	}
 }

@@ -1,0 +1,127 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package postmortem
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/o2cb-go/o2cb/internal/lazy"
+)
+
+var (
+	// routineStep matches the steps of a join, a leave and a recovery, and harmless errors.
+	routineStep = lazy.Regexp(`^(?:o2dlm: (?:Joining domain|Leaving domain|Node \d+ (?:joins|leaves) domain|End recovery|Node \d+ \(\w+\) is the Recovery Master)` +
+		`|ocfs2: (?:End replay journal|(?:Beginning|Finishing) quota recovery)` +
+		`|o2net: Connection to node .* shutdown, state [78]$` +
+		`|dlmfs_unlink: .* error -16 from destroy$|dlmfs_evict_inode: status = -16$` +
+		`|clinit: nodes of the cluster that are there)`)
+
+	// effectOfDeath matches what a survivor logs because another node has died. The numbers are ENOPROTOOPT,
+	// ENOTCONN, EHOSTDOWN and EAGAIN.
+	effectOfDeath = lazy.Regexp(`^(?:o2dlm: (?:Begin recovery|Waiting on the)|ocfs2: Begin replay journal` +
+		`|link to \d+ went down!|node down! \d+|_*dlm\w+: status = -(?:92|107|112|11)$` +
+		`|(?:\S+: res \S+, )?[Ee]rror -(?:92|107|112) (?:when )?send` +
+		`|clinit: (?:checks and time limits |the cluster does not answer))`)
+
+	evictionLine   = lazy.Regexp(`^o2cb: o2dlm has evicted node (\d+) `)
+	connectionLine = lazy.Regexp(`^o2net: (Connected to|Accepted connection from|No longer connected to|Connection to) node (\S+) \(num (\d+)\)`)
+	requestLine    = lazy.Regexp(`^clinit: group (\S+): the cluster wants level (\S+)$`)
+	groupLine      = lazy.Regexp(`^clinit: (?:this node takes )?group ([^\s:]+)`)
+	transitionLine = lazy.Regexp(`^clinit: group \S+(?: \S+ (?:STARTING|CHECKING|STOPPING)| test PASSED| has reached level test)$`)
+)
+
+// Condense reduces a [Timeline] to what an administrator asks about. It drops only the events that it knows to be
+// routine, so every failure, restart and move stays, and so does every unknown message.
+func Condense(events []Happening) []Happening {
+	c := condenser{names: map[string]string{}, deaths: map[string][]death{}, levels: map[string]string{}, lost: map[[2]string]bool{}}
+	for _, h := range events {
+		if m := connectionLine().FindStringSubmatch(h.Text); m != nil {
+			c.names[m[3]] = m[2]
+		} else if m := evictionLine().FindStringSubmatch(h.Text); m != nil {
+			c.deaths[h.Node] = append(c.deaths[h.Node], death{m[1], h.Time})
+		}
+	}
+	superseded := supersededSteps(events)
+	kept := []Happening{}
+	for i, h := range events {
+		if m := evictionLine().FindStringSubmatch(h.Text); m != nil { // it is logged for each lock domain
+			h.Text, h.Times = "node "+cmp.Or(c.names[m[1]], m[1])+" is declared dead", 0
+		}
+		if !superseded[i] && c.isNews(h) {
+			kept = append(kept, h)
+		}
+	}
+	return kept
+}
+
+type death struct {
+	number string
+	at     time.Time
+}
+
+type condenser struct {
+	names  map[string]string  // of nodes, by number
+	deaths map[string][]death // by the node that has logged them
+	levels map[string]string  // the last request for each group
+	lost   map[[2]string]bool // by node and peer: the end of their connection was shown
+}
+
+// isNews reports whether an event adds something to those before it.
+func (c *condenser) isNews(h Happening) bool {
+	near := func(d death) bool { return h.Time.Sub(d.at).Abs() <= causeWindow }
+	if routineStep().MatchString(h.Text) || effectOfDeath().MatchString(h.Text) && slices.ContainsFunc(c.deaths[h.Node], near) {
+		return false
+	}
+	if m := requestLine().FindStringSubmatch(h.Text); m != nil { // each node logs it, and again after its boot
+		changed := c.levels[m[1]] != m[2]
+		c.levels[m[1]] = m[2]
+		return changed
+	}
+	m := connectionLine().FindStringSubmatch(h.Text)
+	if m == nil || m[1] == "Connection to" {
+		return true
+	}
+	link := [2]string{h.Node, m[2]}
+	if m[1] == "No longer connected to" {
+		isCause := func(d death) bool { return d.number == m[3] && h.Time.Sub(d.at).Abs() <= endGrace }
+		c.lost[link] = !slices.ContainsFunc(c.deaths[h.Node], isCause)
+		return c.lost[link]
+	}
+	wasLost := c.lost[link]
+	delete(c.lost, link)
+	return wasLost
+}
+
+// supersededSteps returns the indexes of the steps of groups that have led to a further event. A start or a stop that
+// never ended is not among them.
+func supersededSteps(events []Happening) map[int]bool {
+	type progress struct {
+		step  int  // the index of the last event if that was only a step, or -1
+		taken bool // the node has just taken the group, so a stop only cleans up
+	}
+	superseded, nodes := map[int]bool{}, map[string]map[string]progress{}
+	for i, h := range events {
+		if nodes[h.Node] == nil || strings.HasPrefix(h.Text, bootText) {
+			nodes[h.Node] = map[string]progress{}
+		}
+		m := groupLine().FindStringSubmatch(h.Text)
+		if m == nil || requestLine().MatchString(h.Text) {
+			continue
+		}
+		last, known := nodes[h.Node][m[1]]
+		if known && last.step >= 0 {
+			superseded[last.step] = true
+		}
+		next := progress{step: -1, taken: strings.HasPrefix(h.Text, takesText)}
+		if transitionLine().MatchString(h.Text) {
+			next = progress{i, last.taken}
+		} else if last.taken && h.Text == m[0]+" is stopped" {
+			next.step = i
+		}
+		nodes[h.Node][m[1]] = next
+	}
+	return superseded
+}
