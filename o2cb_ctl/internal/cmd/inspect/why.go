@@ -128,7 +128,7 @@ func printWhy(out io.Writer, r inquiry.WhyReport) error {
 	if r.Fix != "" {
 		cli.Printf(out, "fix: %s\n", r.Fix)
 	}
-	title := "\nOther ends:\n"
+	title := "\nOther shutdowns and resets:\n"
 	for _, v := range r.Others {
 		if !v.IsRunning() {
 			fmt.Fprintf(out, "%s  %s\n", title, cli.Visible(v.Summary))
@@ -148,7 +148,8 @@ func newHistory(env *front.Env) *cobra.Command {
 		Long: `history puts the logs of all nodes into one timeline: who changed the cluster and how,
 which nodes came and went, and what happened to disks, to the network, and to the groups
 of clinit. It leaves out everything else, also the text of /etc/cltab and the output of
-its commands, which may contain passwords.
+its commands, which may contain passwords. --verbose and --json add the routine steps
+of joins, recoveries and groups.
 
 It ends with a list of what is missing. It asks the other nodes over ssh, and changes
 nothing. It needs root or sudo on each node, and asks for a password only at a terminal.
@@ -170,6 +171,9 @@ Exit status:
 			report, err := peers.inquiry(env).History(ctx, from)
 			if err != nil {
 				return err
+			}
+			if !asJSON && !env.Verbose {
+				report.Events = postmortem.Condense(report.Events)
 			}
 			return cli.Show(env.Std.Out, asJSON, report, printHistory)
 		},
