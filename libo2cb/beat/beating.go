@@ -82,7 +82,8 @@ func watchBlocks(ctx context.Context, read func(context.Context) (Reading, error
 				seen.Late = append(seen.Late, s.Number)
 			}
 		}
-		if all && now.At.After(first) || now.At.Sub(first) >= watchTime {
+		complete := all && !now.undecided && now.At.After(first)
+		if complete || now.At.Sub(first) >= watchTime {
 			return seen, nil
 		}
 		if patience.Sleep(ctx, watchPause) != nil {

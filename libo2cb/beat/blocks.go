@@ -25,6 +25,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/internal/lockfile"
+	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/internal/reexec"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
@@ -76,20 +77,6 @@ func (b *Blocks) Read() ([]volume.Slot, error) {
 	return slots, nil
 }
 
-// otherSectors returns the nodes that seem to write heartbeats in blocks of another size. It ignores errors, because
-// Read reports those of the disk.
-func (b *Blocks) otherSectors() (found []Intruder) {
-	for _, area := range layouts(b.volume)[1:] {
-		slots, _ := volume.ReadSlots(b.device, area)
-		for _, s := range slots {
-			if Fresh(s, time.Now()) {
-				found = append(found, Intruder{Number: s.Number, BlockBytes: area.BlockBytes})
-			}
-		}
-	}
-	return found
-}
-
 // Close closes the device.
 func (b *Blocks) Close() error { return b.device.Close() }
 
@@ -101,6 +88,7 @@ func blocksError(region, device string, err error) error {
 type answer struct {
 	Slots        []volume.Slot `json:"slots,omitempty"`
 	OtherSectors []Intruder    `json:"other_sectors,omitempty"`
+	Undecided    bool          `json:"undecided,omitempty"`
 	reexec.Failure
 }
 
@@ -112,6 +100,7 @@ type answer struct {
 // for the next request. It returns only errors from in and out.
 func ServeBlocks(device, region string, in io.Reader, out io.Writer) error {
 	var blocks *Blocks
+	var sectors sectorWatch
 	defer func() {
 		if blocks != nil {
 			blocks.Close()
@@ -125,8 +114,10 @@ func ServeBlocks(device, region string, in io.Reader, out io.Writer) error {
 		var err error
 		if blocks == nil {
 			if blocks, err = OpenBlocks(device, region); err == nil {
-				others = blocks.otherSectors()
+				others = sectors.begin(blocks.device, blocks.volume)
 			}
+		} else {
+			others = sectors.poll(blocks.device)
 		}
 		if err == nil {
 			slots, err = blocks.Read()
@@ -135,7 +126,7 @@ func ServeBlocks(device, region string, in io.Reader, out io.Writer) error {
 			blocks.Close()
 			blocks = nil
 		}
-		if err := encoder.Encode(answer{slots, others, reexec.Describe(err)}); err != nil {
+		if err := encoder.Encode(answer{slots, others, sectors.undecided(), reexec.Describe(err)}); err != nil {
 			return err
 		}
 	}
@@ -149,8 +140,11 @@ var ErrReaderEnded = errors.New("the process that reads the disk has ended")
 type Reading struct {
 	Slots []volume.Slot
 	At    time.Time // when the read completed
-	// OtherSectors are the nodes with a recent heartbeat in blocks of another size. Only the first reading has them.
+	// OtherSectors are the nodes with a recent heartbeat in blocks of another size. Each is in one
+	// reading only: the first, or a later one if the node's clock is wrong.
 	OtherSectors []Intruder
+
+	undecided bool // a later reading may have more OtherSectors
 }
 
 // BlockReader reads the blocks of one region in a child process, so that an unresponsive disk
@@ -190,7 +184,21 @@ func (r *BlockReader) Read(ctx context.Context) (Reading, error) {
 	if json.Unmarshal(line.Text, &a) != nil {
 		a.Message = fmt.Sprintf("the process that reads the disk says %.80q", line.Text)
 	}
-	return Reading{Slots: a.Slots, At: line.At, OtherSectors: a.OtherSectors}, a.Err()
+	return Reading{Slots: a.Slots, At: line.At, OtherSectors: a.OtherSectors, undecided: a.Undecided}, a.Err()
+}
+
+// ReadAllSizes is like Read, but its OtherSectors do not depend on the clocks of the nodes. If a block of another size
+// has an old time stamp, it watches that block for up to three seconds.
+func (r *BlockReader) ReadAllSizes(ctx context.Context) (Reading, error) {
+	var others []Intruder
+	for {
+		reading, err := r.Read(ctx)
+		others = append(others, reading.OtherSectors...)
+		reading.OtherSectors = others
+		if err != nil || !reading.undecided || patience.Sleep(ctx, watchPause) != nil {
+			return reading, err
+		}
+	}
 }
 
 // Close kills the child without waiting for it.

@@ -34,7 +34,7 @@ type Watch struct {
 	Booted time.Time
 }
 
-// candidate is a block that somebody wrote who has not left in order.
+// candidate is the block of a node that has not stopped cleanly.
 type candidate struct {
 	area cluster.Area
 	slot volume.Slot

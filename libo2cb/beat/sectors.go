@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package beat
+
+import (
+	"io"
+	"slices"
+	"time"
+
+	"github.com/o2cb-go/o2cb/libo2cb/internal/liveness"
+	"github.com/o2cb-go/o2cb/libo2cb/volume"
+)
+
+// sectorWatchTime is shorter than watchTime, because a block that a crash has left delays each status by it.
+const sectorWatchTime = liveness.Interval + time.Second
+
+// sectorWatch finds the nodes that write heartbeats in blocks of another size. A block whose time stamp is not recent
+// is from a dead node or from one with a wrong clock, and only a change tells which.
+//
+// It ignores errors, because [Blocks.Read] reports those of the disk.
+type sectorWatch struct {
+	pending  []candidate
+	deadline time.Time
+}
+
+// begin returns the nodes with a recent time stamp.
+func (w *sectorWatch) begin(r io.ReaderAt, v *volume.Volume) (found []Intruder) {
+	w.pending = nil
+	for _, area := range layouts(v)[1:] {
+		slots, _ := volume.ReadSlots(r, area)
+		for _, s := range slots {
+			switch {
+			case !s.Valid || s.Generation == 0:
+			case time.Since(liveness.WallTime(s)).Abs() < s.DeadTime:
+				found = append(found, Intruder{Number: s.Number, BlockBytes: area.BlockBytes})
+			default:
+				w.pending = append(w.pending, candidate{area: area, slot: s})
+			}
+		}
+	}
+	w.deadline = time.Now().Add(sectorWatchTime)
+	return found
+}
+
+// poll returns the other nodes once their blocks have changed.
+func (w *sectorWatch) poll(r io.ReaderAt) []Intruder {
+	expired := time.Now().After(w.deadline)
+	found, _ := moved(r, w.pending)
+	w.pending = slices.DeleteFunc(w.pending, func(c candidate) bool {
+		return expired || slices.Contains(found, Intruder{Number: c.slot.Number, BlockBytes: c.area.BlockBytes})
+	})
+	return found
+}
+
+func (w *sectorWatch) undecided() bool { return len(w.pending) > 0 }
