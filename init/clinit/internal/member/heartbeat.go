@@ -24,6 +24,9 @@ import (
 // With local heartbeat, the last umount of a volume stops its heartbeat, and that removes this node from the cluster.
 // So the daemon registers as a user of every running region, as a mount does. Like the groups, that use outlives the
 // daemon: the next one inherits it, and only a daemon that shuts down for good releases it.
+//
+// A daemon that cannot join uses no region. A node that writes heartbeats and is not connected, for example because of
+// another threshold, keeps all other nodes from joining and mounting. So its heartbeat must end with its failed mount.
 
 // regionUse records the heartbeat regions that this node's daemons use. It is stored as JSON. It belongs to the
 // goroutine of Member.Run while that runs.
@@ -133,8 +136,11 @@ func (m *Member) join(ctx context.Context) (*libo2dlm.Domain, error) {
 			return nil, err
 		}
 	}
-	m.useRegions(ctx)
-	return m.joinUnlessUnsafe(ctx)
+	domain, err := m.joinUnlessUnsafe(ctx)
+	if err != nil && ctx.Err() == nil && !m.nodeIsInDomain() {
+		err = errors.Join(err, m.regions.release(ctx))
+	}
+	return domain, err
 }
 
 // markRegionsLost records that the heartbeat has stopped. The lock domain stays partitioned even if the same region

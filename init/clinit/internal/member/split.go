@@ -21,14 +21,15 @@ import (
 // joinUnlessUnsafe joins the lock domain, unless that could split it. A daemon that restarts never waits, because its
 // node has stayed in the domain.
 func (m *Member) joinUnlessUnsafe(ctx context.Context) (*libo2dlm.Domain, error) {
-	if m.RegionsFile == "" || m.nodeIsInDomain() {
+	if m.RegionsFile == "" {
 		return m.Join(ctx)
 	}
-	if c := KernelCluster(); c != nil {
+	if c := KernelCluster(); c != nil && !m.nodeIsInDomain() {
 		if err := split.CheckJoin(ctx, c); err != nil {
 			return nil, err
 		}
 	}
+	m.useRegions(ctx)
 	return m.Join(ctx)
 }
 

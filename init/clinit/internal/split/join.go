@@ -19,6 +19,8 @@ import (
 
 const (
 	readInterval = 500 * time.Millisecond
+	// beatInterval is the unit of the heartbeat threshold.
+	beatInterval = 2 * time.Second
 	// writeTime is the time in which a running heartbeat changes its block.
 	writeTime = 3 * time.Second
 	// connectTime is the time in which a node that has just started its heartbeat is usually connected.
@@ -42,7 +44,7 @@ func CheckJoin(ctx context.Context, c *cluster.Cluster) error {
 		watchers.Go(func() {
 			if reader, err := blocks.Open(r); err == nil {
 				defer reader.Close()
-				errs[i] = watchRegion(ctx, reader.Read, func() []cluster.Node { return unconnectedNodes(c) })
+				errs[i] = watchRegion(ctx, c.Timing.DeadThreshold, reader.Read, func() []cluster.Node { return unconnectedNodes(c) })
 			}
 		})
 	}
@@ -62,8 +64,8 @@ func hasNumber(nodes []cluster.Node, number int) bool {
 	return slices.ContainsFunc(nodes, func(n cluster.Node) bool { return n.Number == number })
 }
 
-// watchRegion is CheckJoin for one region.
-func watchRegion(ctx context.Context, read func(context.Context) (beat.Reading, error), unconnected func() []cluster.Node) (obstacle error) {
+// watchRegion is CheckJoin for one region. threshold is this node's heartbeat threshold.
+func watchRegion(ctx context.Context, threshold int, read func(context.Context) (beat.Reading, error), unconnected func() []cluster.Node) (obstacle error) {
 	ctx, cancel := context.WithTimeout(ctx, connectTime)
 	defer cancel()
 	first, err := read(ctx)
@@ -74,7 +76,7 @@ func watchRegion(ctx context.Context, read func(context.Context) (beat.Reading, 
 		if !slices.ContainsFunc(now.Slots, mayWrite) {
 			return nil
 		}
-		if obstacle = findWriter(nodes, first.Slots, now.Slots); obstacle == nil && time.Since(began) >= writeTime {
+		if obstacle = findWriter(nodes, threshold, first.Slots, now.Slots); obstacle == nil && time.Since(began) >= writeTime {
 			return nil
 		}
 		if patience.Sleep(ctx, readInterval) != nil {
@@ -85,12 +87,18 @@ func watchRegion(ctx context.Context, read func(context.Context) (beat.Reading, 
 }
 
 // findWriter returns an error for the first of some unconnected nodes that has written a heartbeat.
-func findWriter(nodes []cluster.Node, before, after []volume.Slot) error {
+func findWriter(nodes []cluster.Node, threshold int, before, after []volume.Slot) error {
 	beating := volume.Beating(before, after)
 	for _, n := range nodes {
-		if slices.Contains(beating, n.Number) {
-			return fmt.Errorf("node %s writes heartbeats and is not connected: check the network, and TCP port %d", n.Name, n.Port)
+		if !slices.Contains(beating, n.Number) {
+			continue
 		}
+		for _, s := range after {
+			if theirs := int(s.DeadTime / beatInterval); s.Number == n.Number && theirs != 0 && theirs != threshold {
+				return fmt.Errorf("node %s cannot connect, because O2CB_HEARTBEAT_THRESHOLD is %d there and %d here: correct the wrong value, and reboot its node", n.Name, theirs, threshold)
+			}
+		}
+		return fmt.Errorf("node %s writes heartbeats and is not connected: compare the timeouts with o2cb_ctl doctor, then check the network and TCP port %d", n.Name, n.Port)
 	}
 	return nil
 }

@@ -44,7 +44,7 @@ func TestWatchRegion(t *testing.T) {
 				}
 				return beat.Reading{Slots: []volume.Slot{s}}, c.readErr
 			}
-			err := watchRegion(t.Context(), read, func() []cluster.Node {
+			err := watchRegion(t.Context(), 30, read, func() []cluster.Node {
 				if c.connectsAfter > 0 && time.Since(began) >= c.connectsAfter {
 					return nil
 				}
