@@ -279,6 +279,8 @@ func (d *daemon) freezeAll(r request) (names []string, notice string, err error)
 			}
 			for _, g := range d.engine.Groups() {
 				switch placed, ok := d.placement.Group(g.Name); {
+				case ok && frozen && node != "" && placed.Desired.Level == group.StopLevel:
+					// A stopped group does not stay with its node, so the thaw of that node could miss it.
 				case ok && (node == "" || placed.Holder == node):
 					names = append(names, g.Name)
 				case ok && placed.Holder == "" && placed.Desired.Frozen && !frozen:
@@ -295,7 +297,7 @@ func (d *daemon) freezeAll(r request) (names []string, notice string, err error)
 		notice, err = d.freeze(names, nodes, frozen)
 	}
 	if ownerless != nil {
-		notice = fmt.Sprintf("still frozen, and on no node: %s. To start one: clinit thaw %s", joinNames(ownerless), ownerless[0])
+		notice = fmt.Sprintf("still frozen, and on no node: %s. To thaw one: clinit thaw %s", joinNames(ownerless), ownerless[0])
 	}
 	return names, notice, err
 }

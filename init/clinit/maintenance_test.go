@@ -250,3 +250,18 @@ func TestMoveToRival(t *testing.T) {
 	r.tell("db", "stop", Done)
 	do(t, r.client.MoveAndWait(r.context(), "web", to))
 }
+
+// TestFreezeNodeSkipsStoppedGroups: the thaw of the node would not find them after a restart of its daemon.
+func TestFreezeNodeSkipsStoppedGroups(t *testing.T) {
+	t.Parallel()
+	all, _ := servers(t, 1, logged("web")+logged("idle")+":::cluster:web,idle\n", patient)
+	r := all[0]
+	r.tell("web", "run", Done)
+	r.tell("idle", "run", Done)
+	r.tell("idle", "stop", Done)
+	if groups, err := r.client.FreezeAll(r.context(), "node0"); err != nil || !slices.Equal(groups, []string{"web"}) {
+		t.Errorf("frozen: %q, %v", groups, err)
+	}
+	_, err := r.client.ThawAll(r.context(), "node0")
+	do(t, err)
+}
