@@ -3,9 +3,16 @@
 package lock
 
 import (
+	"errors"
+	"os"
+	"strings"
 	"testing"
 
 	"github.com/spf13/pflag"
+
+	"github.com/o2cb-go/o2cb/internal/dlmfs"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli/front"
 )
 
 func TestFairFlag(t *testing.T) {
@@ -17,5 +24,17 @@ func TestFairFlag(t *testing.T) {
 	}
 	if err := flags.Parse([]string{"--fair=false"}); err != nil || r.join().Fair {
 		t.Errorf("fair with --fair=false: %v", err)
+	}
+}
+
+func TestNonblockWhileHeartbeatStarts(t *testing.T) {
+	env := &front.Env{Root: t.TempDir()}
+	if err := os.MkdirAll(env.Path("/run/o2cb"), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	defer dlmfs.MarkStarting(env.Root)()
+	err := lock(t.Context(), env, lockOptions{wanted: lockRequest{Nonblock: true}}, "cron", "job", []string{"true"})
+	if failed, _ := errors.AsType[cli.StatusError](err); failed.Status != statusUnavailable || !strings.Contains(err.Error(), "still starting") {
+		t.Errorf("status %d: %v", failed.Status, err)
 	}
 }
