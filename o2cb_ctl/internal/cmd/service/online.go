@@ -242,20 +242,19 @@ func (s *service) awaitDisks(start func() error, away ...error) error {
 	}
 }
 
-// onlineDialogue prints the lines of the script while a cluster goes online. The
-// steps of a plan are finer than they; only the heartbeat, which takes its time,
-// gets its line before it is done.
+// onlineDialogue prints the lines of the script while a cluster goes online. It prints
+// only whole lines, because a start that waits writes messages in between.
 type onlineDialogue struct {
 	*service
 	registered bool // the lines before the heartbeat are printed
-	beating    bool // that of the heartbeat is begun
+	beating    bool // the start of the heartbeat has begun
 }
 
 func (d *onlineDialogue) observe(e plan.Event) error {
 	starts := e.Step.Kind == plan.StartRegions || e.Step.Kind == plan.StopRegions
 	if e.Phase == plan.Doing && starts && !d.beating {
 		d.sayRegistered()
-		d.beginHeartbeat()
+		d.beating = true
 	}
 	return nil
 }
@@ -270,11 +269,6 @@ func (d *onlineDialogue) sayRegistered() {
 	d.say("Setting O2CB cluster timeouts : OK")
 }
 
-func (d *onlineDialogue) beginHeartbeat() {
-	d.beating = true
-	fmt.Fprintf(d.Std.Out, `Starting global heartbeat for cluster "%s": `, d.cluster)
-}
-
 // succeed ends the dialogue. A cluster with global heartbeat is gone through again
 // each time, also when nothing is left to do: that is how a change of its nodes
 // and regions has always been brought in.
@@ -286,11 +280,8 @@ func (d *onlineDialogue) succeed(report libo2cb.Report, have *cluster.Cluster) {
 		return
 	}
 	d.sayRegistered()
-	if global && !d.beating {
-		d.beginHeartbeat()
-	}
-	if d.beating {
-		d.say("OK")
+	if global || d.beating {
+		d.say(`Starting global heartbeat for cluster "%s": OK`, d.cluster)
 	}
 }
 
@@ -307,7 +298,7 @@ func (d *onlineDialogue) fail(err error) error {
 		child.EnsureFence(d.ctx, d.Root, d.Std.Err)
 		return nil
 	case d.beating:
-		d.say("Failed")
+		d.say(`Starting global heartbeat for cluster "%s": Failed`, d.cluster)
 		if have, readErr := d.Manager(true).Registered(); readErr == nil && have == nil {
 			d.say(`Unregistering O2CB cluster "%s": OK`, d.cluster) // what was said above does not hold any more
 		}
