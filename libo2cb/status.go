@@ -323,7 +323,7 @@ func freshIn(ctx context.Context, cmd *exec.Cmd) (beat.Seen, error) {
 		return beat.Seen{}, err
 	}
 	defer reader.Close()
-	reading, err := reader.Read(ctx)
+	reading, err := reader.ReadAllSizes(ctx)
 	seen := beat.Seen{OtherSectors: reading.OtherSectors}
 	for _, s := range reading.Slots {
 		if beat.Fresh(s, reading.At) {

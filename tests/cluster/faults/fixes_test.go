@@ -186,6 +186,7 @@ func TestOtherSectors(t *testing.T) {
 	n, peer, disk := d.Node, c.Node(1), c.Disk(0)
 	rig.OnlineWithDefaults(t, c)
 	n.MustShell(makeVolume + " -N 2 " + disk)
+	peer.MustShell("date -s '-1 hour'") // the time stamps of its heartbeats look like those of a dead node
 	peer.MustShell("modprobe loop; [ -e /dev/loop0 ] || mknod /dev/loop0 b 7 0; losetup --sector-size 4096 --direct-io=on /dev/loop0 " + disk)
 	starting := peer.Start(lab.Command{Args: []string{"o2cb_ctl", "heartbeat", "start", "--trust-disks", "/dev/loop0"}})
 	n.MustShell("mount -t ocfs2 -o barrier=1 " + disk + " /mnt") // the program of ocfs2-tools makes no checks
