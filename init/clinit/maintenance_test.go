@@ -227,7 +227,7 @@ func TestAfterLocal(t *testing.T) {
 			all[0].tell("fs", "stop", Done)
 			eventually(t, "the fix is the start of fs", func() bool {
 				o := all[1].group("web").Cluster.Obstacles
-				return len(o) == 1 && o[0].Fix == "on node0, type clinit fs run"
+				return len(o) == 1 && o[0].Fix == "on node0, type clinit start fs"
 			})
 			do(t, os.Remove(filepath.Join(filepath.Dir(all[0].config.Table), "broken")))
 			all[0].tell("fs", "run", Done)

@@ -59,7 +59,7 @@ func (w *Wait) hasLeft(g engine.Group, node string) (gone bool, why *Result) {
 		return false, nil
 	case node == w.p.Node && w.p.StartedByHand(g.Name):
 		if w.persists("by hand " + g.Name) {
-			return false, refuse(Stuck, "guest %s was started by hand on %s. To adopt and migrate it: clinit %[1]s run", g.Name, node)
+			return false, refuse(Stuck, "guest %s was started by hand on %s. To adopt and migrate it: clinit start %[1]s", g.Name, node)
 		}
 		return false, nil
 	case placed.Holder != node:

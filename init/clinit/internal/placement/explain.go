@@ -108,7 +108,7 @@ func (p *Placement) explain(name string, x decide.Decision) string {
 	case decide.IsBarred:
 		return fmt.Sprintf("it has failed here too often, the last time because %s: clinit clear %s", x.Detail, name)
 	case decide.NoLevel:
-		return "no level was asked for yet: clinit " + name + " LEVEL"
+		return "no level was asked for yet: clinit start " + name
 	case decide.HasConflict:
 		return "group " + x.Detail + " is here, with which it has a conflict"
 	case decide.HasFailed:

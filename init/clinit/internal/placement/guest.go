@@ -276,5 +276,5 @@ func (p *Placement) manualStart(g engine.Group) string {
 	if host == "" {
 		return ""
 	}
-	return "it was started by hand on " + host + ". To adopt it: clinit " + g.Name + " run"
+	return "it was started by hand on " + host + ". To adopt it: clinit start " + g.Name
 }

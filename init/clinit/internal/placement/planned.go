@@ -108,7 +108,7 @@ func (p *Placement) MayDrain(node string, drained []string) (moving []string, er
 		}) && !p.frozen(name) {
 			continue
 		}
-		why := "has nowhere to go: " + cmp.Or(strings.Join(reasons, ". "), "no other node can run it; to stop it: clinit "+name+" stop")
+		why := "has nowhere to go: " + cmp.Or(strings.Join(reasons, ". "), "no other node can run it; to stop it: clinit stop "+name)
 		if p.frozen(name) {
 			why = "is frozen, and stays on " + node + "; fix: clinit thaw " + name
 		}

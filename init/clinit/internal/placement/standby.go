@@ -87,7 +87,7 @@ func (p *Placement) machineObstacle(name string) member.Obstacle {
 	if local := p.localDown(name); local != "" {
 		fix := "clstat --why " + local
 		if level := p.table.Boot[local]; p.Serves(local, level) && !p.Serves(local, p.local(local).Wanted) {
-			fix = "clinit " + local + " " + level
+			fix = "clinit start " + local
 		}
 		return member.Obstacle{What: "group " + local + " is down on " + p.Node, Fix: "on " + p.Node + ", type " + fix, Evicted: true, Certain: true}
 	}
