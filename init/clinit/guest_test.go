@@ -33,7 +33,7 @@ func TestDroppedGuests(t *testing.T) {
 	} {
 		next, _ := cltab.Parse("cltab", text)
 		wrong := droppedGuests(old, next, func(name string) bool { return name == "vm1" }).Errors()
-		if !refused && len(wrong) > 0 || refused && (len(wrong) != 1 || !strings.Contains(wrong[0].Mend, "vm1 stop")) {
+		if !refused && len(wrong) > 0 || refused && (len(wrong) != 1 || !strings.Contains(wrong[0].Mend, "stop vm1")) {
 			t.Errorf("%q: %v", text, wrong)
 		}
 	}
