@@ -118,7 +118,7 @@ func supersededSteps(events []Happening) map[int]bool {
 		next := progress{step: -1, taken: strings.HasPrefix(h.Text, takesText)}
 		if transitionLine().MatchString(h.Text) {
 			next = progress{i, last.taken}
-		} else if last.taken && h.Text == m[0]+" is stopped" {
+		} else if last.taken && h.Text == m[0]+stoppedText {
 			next.step = i
 		}
 		nodes[h.Node][m[1]] = next

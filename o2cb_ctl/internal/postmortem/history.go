@@ -142,10 +142,11 @@ func logfmtMessage(text string) string {
 	return message
 }
 
-// The beginnings of two reworded events.
+// Parts of reworded events.
 const (
-	bootText  = "the machine starts"
-	takesText = "clinit: this node takes group "
+	bootText    = "the machine starts"
+	takesText   = "clinit: this node takes group "
+	stoppedText = " is stopped"
 )
 
 // shutdownText stands for all messages of one shutdown.
@@ -164,7 +165,7 @@ var rewordings = []struct {
 	{lazy.Regexp(`^(.+) changed the cluster with ("o2cb_ctl (?:service (?:stop|(?:force-)?offline|unload)|offline|unload)\b.*"): .*`), "$1 took the cluster offline with $2"},
 	{lazy.Regexp(`^(.+) changed the cluster with ("o2cb_ctl service (?:restart|force-reload)\b.*"): .*`), "$1 restarted the cluster with $2"},
 	{lazy.Regexp(`^(clinit: group \S+): run DONE$`), "$1 is running"},
-	{lazy.Regexp(`^(clinit: group \S+): stop DONE$`), "$1 is stopped"},
+	{lazy.Regexp(`^(clinit: group \S+): stop DONE$`), "$1" + stoppedText},
 	{lazy.Regexp(`^(clinit: group \S+): (\S+) DONE$`), "$1 has reached level $2"},
 	{lazy.Regexp(`^clinit: group (\S+) is this node's$`), takesText + "$1"},
 	{lazy.Regexp(`^(Node \S+ has left the heartbeat on \S+) in order$`), "$1 cleanly"},
