@@ -244,7 +244,7 @@ func stopAndStart(ctx context.Context, client levelClient, group, level string) 
 	}
 	err := tellWithRetry(ctx, client, group, level)
 	if !accepted(err) {
-		return state, fmt.Errorf("%w; group %s may stay stopped. To start it: clinit %s %s", err, group, group, level)
+		return state, fmt.Errorf("%w; group %s may stay stopped. To start it: clinit start %s %s", err, group, group, level)
 	}
 	if stopErr != nil {
 		return state, fmt.Errorf("%w; group %s was told to start again before its stop was complete", stopErr, group)
