@@ -18,7 +18,7 @@ import (
 // list is not a setting, because configuring Debian's ocfs2-tools replaces the settings file.
 const BootHeartbeats = "heartbeats"
 
-// maxBootHeartbeats is its size limit in bytes.
+// maxBootHeartbeats is the size limit of that file in bytes.
 const maxBootHeartbeats = 1 << 20
 
 // ReadBootHeartbeats reads a [BootHeartbeats] file. A missing file is an empty list. The findings
@@ -59,15 +59,16 @@ func ReadBootHeartbeats(path string) ([]Target, cluster.Findings, error) {
 // CodeBootHeartbeat reports a line of [BootHeartbeats] that does not name a volume.
 const CodeBootHeartbeat cluster.Code = "boot-heartbeat"
 
-// bootTarget reads a volume as people name it in this file and in fstab(5).
+// bootTarget parses the name of a volume, written as in this file or in fstab(5).
 func bootTarget(entry string) (Target, error) {
 	entry = unquoted(entry)
 	kind, value, tagged := strings.Cut(entry, "=")
 	value = unquoted(value)
+	isLabel := tagged && strings.EqualFold(kind, "LABEL")
 	switch {
 	case strings.ContainsAny(entry, " \t") && !tagged:
 		return Target{}, fmt.Errorf("more than one word: %q", textfile.Excerpt(entry))
-	case tagged && strings.EqualFold(kind, "LABEL") && value != "" && !strings.Contains(value, "/"):
+	case isLabel && value != "" && !strings.Contains(value, "/"):
 		if strings.Contains(value, `\x`) { // already escaped as by udev
 			return DeviceTarget("/dev/disk/by-label/" + value), nil
 		}
@@ -86,7 +87,8 @@ func bootTarget(entry string) (Target, error) {
 
 // unquoted returns a text without the quotes around it.
 func unquoted(text string) string {
-	if n := len(text); n > 1 && text[0] == text[n-1] && (text[0] == '"' || text[0] == '\'') {
+	startsWithQuote := strings.HasPrefix(text, `"`) || strings.HasPrefix(text, "'")
+	if n := len(text); startsWithQuote && n > 1 && text[0] == text[n-1] {
 		return text[1 : n-1]
 	}
 	return text

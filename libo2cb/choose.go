@@ -66,7 +66,8 @@ func (e *UnknownNodeError) Error() string {
 	if near := textfile.Nearest(e.Name, e.Known); near != "" {
 		return fmt.Sprintf("cluster %s has no node %q to be the local one; did you mean %s?", e.Cluster, e.Name, near)
 	}
-	return fmt.Sprintf("cluster %s has no node %q to be the local one, only %s", e.Cluster, e.Name, strings.Join(e.Known, ", "))
+	return fmt.Sprintf("cluster %s has no node %q to be the local one, only %s",
+		e.Cluster, e.Name, strings.Join(e.Known, ", "))
 }
 
 // LocalAddressError reports that this host does not have the local node's address.
@@ -93,10 +94,10 @@ func (e *LocalAddressError) Addresses() []string {
 	return have
 }
 
-// wanted reads the configuration and returns the cluster called name, or the
-// only one, with its local node marked, and the findings that do not keep it
-// from going online; those that do are in the error.
-func (m *Manager) wanted(name string) (*cluster.Cluster, conf.Findings, error) {
+// configuredCluster reads the configuration and returns the named cluster, or the only one, with
+// its local node marked. Findings that prevent going online are returned in the error, and the
+// others as a list.
+func (m *Manager) configuredCluster(name string) (*cluster.Cluster, conf.Findings, error) {
 	file := m.file
 	if file == nil {
 		var err error
@@ -105,7 +106,7 @@ func (m *Manager) wanted(name string) (*cluster.Cluster, conf.Findings, error) {
 		}
 	}
 	findings := file.Findings()
-	if err := m.refused(findings); err != nil {
+	if err := m.checkFindings(findings); err != nil {
 		return nil, findings.Warnings(), err
 	}
 	c, err := m.choose(file, name)
@@ -116,8 +117,8 @@ func (m *Manager) wanted(name string) (*cluster.Cluster, conf.Findings, error) {
 	return c, findings, err
 }
 
-// choose returns the cluster of that name. Without a name it is the only one there
-// is, or of several the one that the settings start at boot.
+// choose returns the named cluster. For an empty name it returns the only cluster or, if there are
+// several, the one that the settings start at boot.
 func (m *Manager) choose(file *conf.File, name string) (*cluster.Cluster, error) {
 	clusters := file.Clusters()
 	if name == "" && len(clusters) == 1 {
@@ -152,13 +153,13 @@ func CheckHost(o Options, file *conf.File) error {
 	}
 	_, err = m.markLocal(c)
 	if e, is := errors.AsType[*LocalAddressError](err); is && !e.Node.Address.IsValid() {
-		return nil // it is a finding of the file
+		return nil // the file's findings report the address
 	}
 	return err
 }
 
-// markLocal returns a copy of c whose local node is marked, once the node is
-// known and its address is one of this host.
+// markLocal returns a copy of c with its local node marked. It fails if this host does not have
+// that node's address.
 func (m *Manager) markLocal(c *cluster.Cluster) (*cluster.Cluster, error) {
 	local, err := m.local(c)
 	if err != nil {
@@ -192,8 +193,8 @@ func LocalNode(o Options) (*cluster.Node, error) {
 	return m.local(c)
 }
 
-// local returns the node of this host: the one that the options name, that the
-// settings name, that the kernel has, or that is called like the host.
+// local returns this host's node. It tries the options, the settings, the kernel's local node and
+// the host name, in that order.
 func (m *Manager) local(c *cluster.Cluster) (*cluster.Node, error) {
 	name := m.localNode
 	if name == "" {
@@ -226,11 +227,11 @@ func (m *Manager) local(c *cluster.Cluster) (*cluster.Node, error) {
 	return nil, e
 }
 
-// registeredLocal returns the node that the kernel has as the local one of this cluster,
-// nil when the cluster is not online or the file has no such node. A host name can change
-// while a cluster is online, and the node does not.
+// registeredLocal returns the node of c that is registered as local in the kernel. It returns nil
+// if the cluster is offline or c has no such node. This node takes precedence over the host name,
+// which can change while the cluster is online.
 func (m *Manager) registeredLocal(c *cluster.Cluster) *cluster.Node {
-	if m.absent || c.Name == "" { // the kernel's cluster always has a name
+	if m.assumeOffline || c.Name == "" { // the kernel's cluster always has a name
 		return nil
 	}
 	_, have, err := m.operations.Running()
@@ -240,28 +241,28 @@ func (m *Manager) registeredLocal(c *cluster.Cluster) *cluster.Node {
 	return c.Node(localName(have))
 }
 
-// onHost reports whether a socket can be bound to a: a loopback interface answers
-// to its whole network, any other to its address.
+// onHost reports whether a socket can be bound to a. A loopback interface accepts every address of
+// its network.
 func onHost(hosts []netip.Prefix, a netip.Addr) bool {
 	return slices.ContainsFunc(hosts, func(p netip.Prefix) bool {
 		return p.Addr() == a || p.Addr().IsLoopback() && p.Contains(a)
 	})
 }
 
-// target is what the kernel is to have, by the configuration and the settings.
+// target is the desired state of the kernel, according to the configuration and the settings.
 type target struct {
 	cluster  *cluster.Cluster
-	findings conf.Findings     // about the configuration, none of them fatal
-	settings settings.Findings // the same about the settings
+	findings conf.Findings     // the non-fatal findings in cluster.conf
+	settings settings.Findings // the non-fatal findings in the settings
 }
 
-// target reads the cluster called name, or the only one, with its local node
-// marked, the timing of the settings, and in global mode all regions of the file;
-// in local mode the regions are left open.
+// target returns the named cluster, or the only one, with its local node marked and the timing from
+// the settings. In global mode it has all regions of the file. In local mode its regions are nil,
+// so a plan leaves the running ones alone.
 func (m *Manager) target(name string) (target, error) {
 	var t target
 	var err error
-	if t.cluster, t.findings, err = m.wanted(name); err != nil {
+	if t.cluster, t.findings, err = m.configuredCluster(name); err != nil {
 		return t, err
 	}
 	if t.cluster.Timing, t.settings, err = m.timing(); err != nil {
@@ -275,17 +276,16 @@ func (m *Manager) target(name string) (target, error) {
 	return t, nil
 }
 
-// timing returns the timing of the settings, and what does not keep it from being
-// set.
+// timing returns the timing from the settings, and their findings. It fails if a finding is fatal.
 func (m *Manager) timing() (cluster.Timing, settings.Findings, error) {
 	s, findings, err := m.settings()
 	if err != nil {
 		return cluster.Timing{}, nil, err
 	}
-	return s.Timing().Or(m.defaults), findings, m.refused(findings)
+	return s.Timing().Or(m.defaults), findings, m.checkFindings(findings)
 }
 
-// settings reads the settings file, whatever is wrong with its text.
+// settings reads the settings file. Mistakes in its text are findings, not errors.
 func (m *Manager) settings() (*settings.Settings, settings.Findings, error) {
 	s, _, findings, err := settings.LoadMachine(m.root)
 	return s, findings, err

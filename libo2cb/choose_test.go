@@ -37,7 +37,7 @@ func TestWantedMarksTheLocalNode(t *testing.T) {
 				files[name] = content
 			}
 			m, _ := manager(t, files, tt.o)
-			c, _, err := m.wanted(tt.cluster)
+			c, _, err := m.configuredCluster(tt.cluster)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -42,7 +42,8 @@ type ClusterDiffersError struct {
 
 // Error returns one line that includes the fix.
 func (e *ClusterDiffersError) Error() string {
-	return fmt.Sprintf("%s has another cluster %s: look at what would change with --replace --dry-run, then change it with --replace", e.Config, e.Cluster)
+	return fmt.Sprintf("%s has another cluster %s: look at what would change with --replace --dry-run, then change it with --replace",
+		e.Config, e.Cluster)
 }
 
 // TimingElsewhereError reports that the timing of a definition differs from the settings. An import
@@ -55,7 +56,8 @@ type TimingElsewhereError struct {
 
 // Error returns one line that includes the fix.
 func (e *TimingElsewhereError) Error() string {
-	return fmt.Sprintf("the timing of cluster %s belongs into %s, and nothing was imported: write there first: %s", e.Cluster, e.Path, strings.Join(e.Lines, " "))
+	return fmt.Sprintf("the timing of cluster %s belongs into %s, and nothing was imported: write there first: %s",
+		e.Cluster, e.Path, strings.Join(e.Lines, " "))
 }
 
 // Import writes the clusters of a definition to the configuration. Like conf.Edit, it preserves the
@@ -93,14 +95,14 @@ func (m *Manager) Import(ctx context.Context, d *definition.Definition, o Import
 		i.After = f.Bytes()
 		return nil
 	}
-	if err := m.editFor(ctx, o.DryRun, merge); err != nil {
+	if err := m.editConfig(ctx, o.DryRun, merge); err != nil {
 		return Import{}, err
 	}
 	return i, nil
 }
 
-// editFor runs an edit of the configuration, for show only in a dry run.
-func (m *Manager) editFor(ctx context.Context, dryRun bool, edit func(*conf.File) error) error {
+// editConfig edits the configuration. In a dry run it does not save the result.
+func (m *Manager) editConfig(ctx context.Context, dryRun bool, edit func(*conf.File) error) error {
 	switch {
 	case dryRun:
 		_, _, err := conf.Preview(m.config, edit)
@@ -114,8 +116,8 @@ func (m *Manager) editFor(ctx context.Context, dryRun bool, edit func(*conf.File
 	return conf.Edit(ctx, m.config, edit)
 }
 
-// checkTimings compares the timings of clusters with what the settings, and else
-// the kernel, have. What a cluster leaves open fits everything.
+// checkTimings compares the timing of each cluster with the settings, or with the kernel's defaults
+// where the settings have no value. It ignores values that a cluster does not set.
 func (m *Manager) checkTimings(clusters []*cluster.Cluster) error {
 	have, _, err := m.timing()
 	if err != nil {
@@ -141,7 +143,7 @@ func (m *Manager) checkTimings(clusters []*cluster.Cluster) error {
 	return nil
 }
 
-// merge makes a cluster that the file has like c, by as few edits as that takes.
+// merge makes an existing cluster of the file equal to c, with as few edits as possible.
 func (i *Import) merge(f *conf.File, c *cluster.Cluster, replace bool) error {
 	before := f.Bytes()
 	err := f.Put(c)
@@ -166,7 +168,7 @@ func (m *Manager) Export(name string) (_ *definition.Definition, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := m.refused(findings); err != nil {
+	if err := m.checkFindings(findings); err != nil {
 		return nil, err
 	}
 	timing, _, err := m.timing()
@@ -202,7 +204,7 @@ func (m *Manager) ExportRunning(name string) (_ *definition.Definition, err erro
 		return nil, err
 	case have == nil && name == "":
 		return nil, ErrNoCluster
-	case have == nil || name != "" && have.Name != name:
+	case have == nil, name != "" && have.Name != name:
 		return nil, notOnline(name, have)
 	}
 	if have.Mode() != cluster.GlobalHeartbeat {

@@ -18,8 +18,6 @@
 //
 // # Packages
 //
-// The packages below this one can be used alone.
-//
 // Text and rules, without a cluster (conf and cluster also compile for macOS, but only Linux can edit a file):
 //   - cluster: the model of a cluster, and the rules that make one valid
 //   - conf: parse, check, print, edit and save cluster.conf

@@ -32,9 +32,9 @@ func NewDryRun(o Options) *DryRun { return &DryRun{New(o)} }
 // disk errors of packages volume and heartbeat.
 func (d *DryRun) CheckOnline(ctx context.Context, name string) (*cluster.Cluster, error) {
 	m := d.manager
-	away := *m
-	away.absent = true
-	t, err := away.target(name)
+	offline := *m
+	offline.assumeOffline = true
+	t, err := offline.target(name)
 	if err == nil {
 		err = m.checkRegions(ctx, t.cluster)
 	}
@@ -44,7 +44,7 @@ func (d *DryRun) CheckOnline(ctx context.Context, name string) (*cluster.Cluster
 	return t.cluster, nil
 }
 
-// checkRegions looks for the disks of a global heartbeat.
+// checkRegions checks that each region of a global heartbeat has a usable disk.
 func (m *Manager) checkRegions(ctx context.Context, c *cluster.Cluster) error {
 	if c.Mode() != cluster.GlobalHeartbeat {
 		return nil
@@ -91,7 +91,7 @@ func (d *DryRun) StartHeartbeat(ctx context.Context, target string) (Heartbeat, 
 	if err != nil {
 		return Heartbeat{}, fmt.Errorf("start heartbeat on %s: %w", target, err)
 	}
-	request, err := m.startOf(ctx, have.Name, target)
+	request, err := m.startRequest(ctx, have.Name, target)
 	if err != nil {
 		return Heartbeat{}, err
 	}
@@ -124,14 +124,14 @@ func (d *DryRun) StopHeartbeat(ctx context.Context, target string) (Heartbeat, e
 	}
 	users, _, err := keeper.References(name)
 	if err == nil && users < 2 {
-		err = m.checkLast(ctx, have, *region)
+		err = m.checkRegionUnused(ctx, have, *region)
 	}
 	return Heartbeat{Region: name, Device: region.Device, References: users}, err
 }
 
-// checkLast refuses while something needs a region that is to stop: its own volume, or a
-// lock when no other region beats.
-func (m *Manager) checkLast(ctx context.Context, have *cluster.Cluster, r cluster.Region) error {
+// checkRegionUnused returns an error if region r is still needed: by its mounted volume or, if it
+// is the only region, by a lock domain.
+func (m *Manager) checkRegionUnused(ctx context.Context, have *cluster.Cluster, r cluster.Region) error {
 	users, _, err := m.usage.Find(ctx)
 	if err != nil {
 		return err
@@ -151,8 +151,8 @@ func (m *Manager) checkLast(ctx context.Context, have *cluster.Cluster, r cluste
 	return fmt.Errorf("stop heartbeat: %w", in)
 }
 
-// localHeartbeat returns who keeps the regions of the kernel's cluster, and the cluster,
-// whose heartbeat has to be local.
+// localHeartbeat returns the kernel's cluster and the Keeper of its regions. It fails in global
+// mode.
 func (m *Manager) localHeartbeat() (*heartbeat.Keeper, *cluster.Cluster, error) {
 	keeper, _, err := m.keeper()
 	if err != nil {
@@ -185,12 +185,12 @@ func (d *DryRun) Regions(ctx context.Context, stop bool) (report RegionsReport, 
 			_, err := m.operations.CheckUsers(ctx, have)
 			return []cluster.Region{}, err
 		}
-		return m.configured(have.Name)
+		return m.configuredRegions(have.Name)
 	})
 	if err != nil {
 		return report, err
 	}
-	report.note(p.Steps)
+	report.addSteps(p.Steps)
 	report.Running = append(report.Running, have.Regions...)
 	return report, nil
 }
@@ -232,7 +232,7 @@ func (d *DryRun) Offline(ctx context.Context, name string, ladder *Ladder) (_ []
 		return nil, report, err
 	}
 	if have.Mode() != cluster.GlobalHeartbeat {
-		have.Regions = nil // they go with their volumes, or were evicted
+		have.Regions = nil // unmounting or eviction stops them
 	}
 	p, err := plan.Between(have, nil)
 	if err != nil {
@@ -242,8 +242,10 @@ func (d *DryRun) Offline(ctx context.Context, name string, ladder *Ladder) (_ []
 	return evicted, report, nil
 }
 
-// previewEvict returns what Evict would do, and the lock domains that are left then.
-func (m *Manager) previewEvict(ctx context.Context, have *cluster.Cluster, ladder Ladder) ([]Eviction, []string, error) {
+// previewEvict returns what Evict would do, and the lock domains that this node would leave.
+func (m *Manager) previewEvict(
+	ctx context.Context, have *cluster.Cluster, ladder Ladder,
+) ([]Eviction, []string, error) {
 	evicted, err := evict.Preview(ctx, m.eviction(ladder, nil))
 	if err != nil {
 		return nil, nil, err

@@ -69,9 +69,11 @@ var NewLadder = evict.NewLadder
 //
 // If the Manager's root belongs to another system, nothing is changed. Evict does not prevent other
 // processes from changing the cluster or starting to use it.
-func (m *Manager) Evict(ctx context.Context, name string, ladder Ladder, observe func(Eviction)) (_ []Eviction, err error) {
+func (m *Manager) Evict(
+	ctx context.Context, name string, ladder Ladder, observe func(Eviction),
+) (_ []Eviction, err error) {
 	defer explain("evict", &err)
-	// A change in progress ends first; and this fails early without root.
+	// Taking the lock waits for a change in progress, and fails early without root.
 	_, unlock, err := m.operations.Lock(ctx)
 	if err != nil {
 		return []Eviction{}, err
@@ -88,7 +90,15 @@ func (m *Manager) Evict(ctx context.Context, name string, ladder Ladder, observe
 }
 
 func (m *Manager) eviction(ladder Ladder, observe func(Eviction)) evict.Options {
-	return evict.Options{Root: m.root, Cluster: evictable{m}, Users: m.usage, DLMFS: m.stack.DLMFS, Ladder: ladder, Observe: observe, Log: m.log}
+	return evict.Options{
+		Root:    m.root,
+		Cluster: evictable{m},
+		Users:   m.usage,
+		DLMFS:   m.stack.DLMFS,
+		Ladder:  ladder,
+		Observe: observe,
+		Log:     m.log,
+	}
 }
 
 // evictable is the kernel's cluster as package evict sees it.

@@ -37,12 +37,14 @@ type Heartbeat struct {
 // StartHeartbeat waits for a running change of the cluster ([ErrLocked]). It blocks other changes
 // only while it passes the region to the kernel, so a slow disk does not delay them. It also fails
 // with [ErrNoCluster], with an error of [heartbeat.Keeper.Start], or if it cannot find the volume.
-func (m *Manager) StartHeartbeat(ctx context.Context, target string, progress func(elapsed, expected time.Duration)) (*heartbeat.Result, error) {
+func (m *Manager) StartHeartbeat(
+	ctx context.Context, target string, progress func(elapsed, expected time.Duration),
+) (*heartbeat.Result, error) {
 	keeper, name, err := m.keeper()
 	if err != nil {
 		return nil, fmt.Errorf("start heartbeat on %s: %w", target, err)
 	}
-	request, err := m.startOf(ctx, name, target)
+	request, err := m.startRequest(ctx, name, target)
 	if err != nil {
 		return nil, err
 	}
@@ -50,8 +52,9 @@ func (m *Manager) StartHeartbeat(ctx context.Context, target string, progress fu
 	return m.operations.StarterOr(keeper).Start(ctx, request)
 }
 
-// startOf returns what the start of a heartbeat on target asks for, and looks for the disk of a UUID.
-func (m *Manager) startOf(ctx context.Context, name, target string) (heartbeat.Request, error) {
+// startRequest returns the request that starts a heartbeat on target. For a UUID it searches for
+// the device.
+func (m *Manager) startRequest(ctx context.Context, name, target string) (heartbeat.Request, error) {
 	named := targetOf(target)
 	request := heartbeat.Request{Cluster: name, Device: named.Device, Trust: m.operations.TrustDisks}
 	if named.Device == "" {
@@ -132,7 +135,7 @@ func (m *Manager) References(target string) (region string, n int, err error) {
 	return region, n, err
 }
 
-// keeper returns who keeps the regions of the kernel's cluster, and its name.
+// keeper returns the Keeper for the regions of the kernel's cluster, and the cluster's name.
 func (m *Manager) keeper() (*heartbeat.Keeper, string, error) {
 	kernel, name, err := m.onlineCluster()
 	if err != nil {
@@ -161,7 +164,7 @@ func (m *Manager) onlineCluster() (*configfs.FS, string, error) {
 	return kernel, names[0], nil
 }
 
-// Who and how ioprio_set(2) is asked; include/uapi/linux/ioprio.h.
+// Arguments of ioprio_set(2), from include/uapi/linux/ioprio.h.
 const (
 	ioprioWhoProcess = 1
 	ioprioClassRT    = 1
@@ -188,7 +191,7 @@ func (m *Manager) PrioritizeHeartbeat(target string, priority int) (err error) {
 	if err != nil {
 		return err
 	}
-	if pid == 0 { // which would be this very process
+	if pid == 0 { // to ioprio_set, 0 means the caller
 		return fmt.Errorf("region %s has no heartbeat thread: %w", region, unix.ESRCH)
 	}
 	_, _, errno := unix.Syscall(unix.SYS_IOPRIO_SET, ioprioWhoProcess, uintptr(pid),

@@ -77,25 +77,36 @@ type Options struct {
 // Manager controls the cluster of one system. It has no state other than its options, and is safe
 // for concurrent use.
 type Manager struct {
-	root       string
-	config     string
-	file       *conf.File
-	localNode  string
-	permissive bool
-	skipLocks  bool
-	defaults   cluster.Timing
-	takesBack  UndoOptions
-	absent     bool // the kernel's cluster is to be thought away, see [DryRun.CheckOnline]
-	log        logrus.FieldLogger
-	stack      *stack.Stack
-	usage      *usage.View
-	operations *operation.Runner
-	addresses  func() ([]netip.Prefix, error)
+	root          string
+	config        string
+	file          *conf.File
+	localNode     string
+	permissive    bool
+	skipLocks     bool
+	defaults      cluster.Timing
+	undoOptions   UndoOptions
+	assumeOffline bool // ignore the kernel's cluster; see [DryRun.CheckOnline]
+	log           logrus.FieldLogger
+	stack         *stack.Stack
+	usage         *usage.View
+	operations    *operation.Runner
+	addresses     func() ([]netip.Prefix, error)
 }
 
 // New returns a Manager. It does not access the system.
 func New(o Options) *Manager {
-	m := &Manager{root: "/", config: o.Config, file: o.File, localNode: o.LocalNode, permissive: o.Permissive, skipLocks: o.SkipLocks, defaults: o.Timing, takesBack: o.Undo, log: o.Logger, addresses: hostAddresses}
+	m := &Manager{
+		root:        "/",
+		config:      o.Config,
+		file:        o.File,
+		localNode:   o.LocalNode,
+		permissive:  o.Permissive,
+		skipLocks:   o.SkipLocks,
+		defaults:    o.Timing,
+		undoOptions: o.Undo,
+		log:         o.Logger,
+		addresses:   hostAddresses,
+	}
 	if o.Root != "" {
 		m.root = filepath.Clean(o.Root)
 	}
@@ -109,8 +120,19 @@ func New(o Options) *Manager {
 	m.log = silent.Or(m.log)
 	m.stack = stack.New(m.root, m.log)
 	m.usage = usage.New(m.root, m.stack)
-	m.operations = &operation.Runner{Root: m.root, Config: m.config, Stack: m.stack, Users: m.usage, Observe: o.Observe, Progress: o.Progress,
-		Find: o.Find, Starter: o.Starter, TrustDisks: o.TrustDisks, Wait: cmp.Or(o.Wait, LockWait), Log: m.log}
+	m.operations = &operation.Runner{
+		Root:       m.root,
+		Config:     m.config,
+		Stack:      m.stack,
+		Users:      m.usage,
+		Observe:    o.Observe,
+		Progress:   o.Progress,
+		Find:       o.Find,
+		Starter:    o.Starter,
+		TrustDisks: o.TrustDisks,
+		Wait:       cmp.Or(o.Wait, LockWait),
+		Log:        m.log,
+	}
 	return m
 }
 
@@ -158,26 +180,31 @@ var ErrRegionShared = operation.ErrRegionShared
 // then change the cluster until that process has exited too.
 var LockOf = operation.LockOf
 
-// change makes the kernel's cluster what shape makes of it and then calls
-// commit, which keeps the same change elsewhere, in the configuration file. When
-// either fails, both are as before. have and want are nil for no cluster. name
-// says in words what it does.
-func (m *Manager) change(ctx context.Context, name string, shape func(ctx context.Context, have *cluster.Cluster) (want *cluster.Cluster, err error), commit func() error) (_ []plan.Step, err error) {
+// desiredFunc returns the desired cluster, given the kernel's current one. Nil means no cluster.
+type desiredFunc func(ctx context.Context, have *cluster.Cluster) (want *cluster.Cluster, err error)
+
+// change makes the kernel's cluster match the result of desired, and then calls commit to save the
+// same change in the configuration file. If either fails, both are left as they were. name
+// describes the change in messages.
+func (m *Manager) change(
+	ctx context.Context, name string, desired desiredFunc, commit func() error,
+) (_ []plan.Step, err error) {
 	defer explain(name, &err)
-	done, err := m.operations.Do(ctx, &operation.Operation{Name: name, Settled: true, Commit: commit, Plan: func(ctx context.Context, have *cluster.Cluster) (*plan.Plan, error) {
-		want, err := shape(ctx, have)
+	makePlan := func(ctx context.Context, have *cluster.Cluster) (*plan.Plan, error) {
+		want, err := desired(ctx, have)
 		if err != nil || want == have {
 			return &plan.Plan{Have: have, Want: have}, err
 		}
 		return plan.Between(have, want)
-	}})
+	}
+	done, err := m.operations.Do(ctx, &operation.Operation{Name: name, Settled: true, Commit: commit, Plan: makePlan})
 	if err != nil {
 		return nil, err
 	}
 	return done.Plan.Steps, nil
 }
 
-// OperationError wraps an error of a [Manager] method with the name of the operation.
+// OperationError wraps an error of [Manager.Plan] with the name of the operation.
 type OperationError struct {
 	Op  string
 	Err error
@@ -188,10 +215,10 @@ func (e *OperationError) Error() string { return e.Op + ": " + e.Err.Error() }
 // Unwrap returns the cause.
 func (e *OperationError) Unwrap() error { return e.Err }
 
-// explain puts what was tried in front of an error, if there is one. Defer it.
-func explain(tried string, err *error) {
+// explain prefixes *err, unless it is nil, with the name of the operation. Call it with defer.
+func explain(op string, err *error) {
 	if *err != nil {
-		*err = fmt.Errorf("%s: %w", tried, *err)
+		*err = fmt.Errorf("%s: %w", op, *err)
 	}
 }
 
@@ -201,8 +228,9 @@ type findings interface {
 	ErrPermissive() error
 }
 
-// refused returns the errors for which the options refuse a file.
-func (m *Manager) refused(found findings) error {
+// checkFindings returns an error if the findings make a file unusable. That depends on
+// [Options].Permissive.
+func (m *Manager) checkFindings(found findings) error {
 	if m.permissive {
 		return found.ErrPermissive()
 	}

@@ -32,12 +32,13 @@ func (m *Manager) CreateCluster(ctx context.Context, name string, commit func() 
 	if _, err := m.Load(ctx); err != nil {
 		return nil, fmt.Errorf("create cluster %s: %w", name, err)
 	}
-	return m.change(ctx, "create cluster "+name, func(_ context.Context, have *cluster.Cluster) (*cluster.Cluster, error) {
+	desired := func(_ context.Context, have *cluster.Cluster) (*cluster.Cluster, error) {
 		if have != nil && have.Name == name {
 			return have, nil
 		}
 		return &cluster.Cluster{Name: name}, nil
-	}, commit)
+	}
+	return m.change(ctx, "create cluster "+name, desired, commit)
 }
 
 // AddNode adds a node to the kernel's cluster with the given name, and then calls commit as
@@ -80,13 +81,14 @@ func (m *Manager) RemoveNode(ctx context.Context, of, node string, commit func()
 // does. It is not an error if the cluster is not in the kernel. Like [Manager.Offline], it leaves
 // idle lock domains, and fails with an [*InUseError] while the cluster is in use. It needs root.
 func (m *Manager) RemoveCluster(ctx context.Context, name string, commit func() error) ([]plan.Step, error) {
-	return m.change(ctx, "remove cluster "+name, func(ctx context.Context, have *cluster.Cluster) (*cluster.Cluster, error) {
+	desired := func(ctx context.Context, have *cluster.Cluster) (*cluster.Cluster, error) {
 		if have == nil || have.Name != name {
 			return have, nil
 		}
 		_, err := m.leaveIdle(ctx, have)
 		return nil, err
-	}, commit)
+	}
+	return m.change(ctx, "remove cluster "+name, desired, commit)
 }
 
 func notOnline(name string, have *cluster.Cluster) error {

@@ -61,9 +61,12 @@ func (r Report) Changed() bool {
 // there was nothing to do.
 func (m *Manager) Online(ctx context.Context, name string) (Report, error) {
 	t, err := m.target(name)
-	report := Report{Findings: append(t.findings, Untrusted(ctx, Options{Root: m.root})...), SettingsFindings: t.settings}
+	report := Report{
+		Findings:         append(t.findings, Untrusted(ctx, Options{Root: m.root})...),
+		SettingsFindings: t.settings,
+	}
 	if err == nil {
-		err = m.reach(ctx, "online", t.cluster, &report, nil)
+		err = m.reconcile(ctx, "online", t.cluster, &report, nil)
 	}
 	return report, m.operations.Failed("online", err)
 }
@@ -71,23 +74,28 @@ func (m *Manager) Online(ctx context.Context, name string) (Report, error) {
 // Register is like Online, but applies only the cluster, its mode and its nodes. Like the
 // registration by the C programs, it leaves the timing and the heartbeat alone.
 func (m *Manager) Register(ctx context.Context, name string) (Report, error) {
-	want, findings, err := m.wanted(name)
+	want, findings, err := m.configuredCluster(name)
 	report := Report{Findings: findings}
 	if err == nil {
 		want.Regions = nil
-		err = m.reach(ctx, "register", want, &report, nil)
+		err = m.reconcile(ctx, "register", want, &report, nil)
 	}
 	return report, m.operations.Failed("register", err)
 }
 
-// reach loads the stack and makes the kernel's cluster like want. seen, unless
-// nil, is the plan that has to come of it.
-func (m *Manager) reach(ctx context.Context, name string, want *cluster.Cluster, report *Report, seen *plan.Plan) error {
+// reconcile loads the stack and makes the kernel's cluster match want. If seen is not nil, it fails
+// unless it would carry out that plan.
+func (m *Manager) reconcile(
+	ctx context.Context, name string, want *cluster.Cluster, report *Report, seen *plan.Plan,
+) error {
 	report.Cluster = want.Name
 	report.LocalNode = localName(want)
-	done, err := m.operations.Do(ctx, &operation.Operation{Name: name, Load: true, Settled: true, Toward: want, Seen: seen, Plan: func(ctx context.Context, have *cluster.Cluster) (*plan.Plan, error) {
-		return m.between(ctx, have, want)
-	}})
+	done, err := m.operations.Do(ctx, &operation.Operation{
+		Name: name, Load: true, Settled: true, Toward: want, Seen: seen,
+		Plan: func(ctx context.Context, have *cluster.Cluster) (*plan.Plan, error) {
+			return m.between(ctx, have, want)
+		},
+	})
 	report.Stack, report.Recovered, report.Completed = done.Stack, done.Recovered, done.Completed
 	if done.Plan != nil {
 		report.Steps, report.Online = done.Plan.Steps, isOnline(done.Plan.Want)
@@ -131,7 +139,7 @@ func (e *NotOnlineError) Error() string {
 // [*plan.ApplyError].
 func (m *Manager) Offline(ctx context.Context, name string) (Report, error) {
 	var report Report
-	done, err := m.operations.Do(ctx, &operation.Operation{Name: "offline", Plan: func(ctx context.Context, have *cluster.Cluster) (*plan.Plan, error) {
+	makePlan := func(ctx context.Context, have *cluster.Cluster) (*plan.Plan, error) {
 		if have == nil {
 			return &plan.Plan{}, nil
 		}
@@ -144,7 +152,8 @@ func (m *Manager) Offline(ctx context.Context, name string) (Report, error) {
 			return nil, err
 		}
 		return plan.Between(have, nil)
-	}})
+	}
+	done, err := m.operations.Do(ctx, &operation.Operation{Name: "offline", Plan: makePlan})
 	report.Recovered = done.Recovered
 	if err == nil {
 		report.Steps = done.Plan.Steps

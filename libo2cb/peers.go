@@ -62,7 +62,8 @@ func (m *Manager) Peers(ctx context.Context, o PeerOptions) (_ PeerReport, err e
 	}
 	for _, saved := range m.differing() {
 		i := slices.IndexFunc(report.Peers, func(p Peer) bool { return p.Name == saved.Name })
-		if i >= 0 && report.Peers[i].State == PeerUnknown && (report.Peers[i].TimedOut || os.Geteuid() != 0) {
+		unanswered := i >= 0 && report.Peers[i].State == PeerUnknown
+		if unanswered && (report.Peers[i].TimedOut || os.Geteuid() != 0) {
 			report.Peers[i] = saved
 		}
 	}
@@ -94,7 +95,8 @@ func (m *Manager) saveDiffering(all []Peer) {
 }
 
 func (m *Manager) differing() (saved []Peer) {
-	if text, err := os.ReadFile(filepath.Join(m.root, differingFile)); err != nil || json.Unmarshal(text, &saved) != nil {
+	text, err := os.ReadFile(filepath.Join(m.root, differingFile))
+	if err != nil || json.Unmarshal(text, &saved) != nil {
 		return nil
 	}
 	return saved
@@ -112,7 +114,7 @@ func (m *Manager) peers(ctx context.Context, o PeerOptions, ask bool) (PeerRepor
 	return q.Run(ctx, ask)
 }
 
-// holdOff takes the lock of those that change the cluster, shared.
+// holdOff takes the operations' lock in shared mode, which delays changes of the cluster.
 func (m *Manager) holdOff(ctx context.Context) (*os.File, error) {
 	f, err := m.operations.TakeLock(ctx, unix.LOCK_SH)
 	if err != nil && ctx.Err() != nil {
@@ -127,7 +129,8 @@ func (m *Manager) ownRecord(have *cluster.Cluster) peers.Record {
 	if local := have.Local(); local != nil {
 		r.Node = local.Number
 	}
-	// A file that cannot be read is a difference that the others may see.
+	// If the file cannot be read, the digest stays zero. Other nodes may report that as a
+	// difference.
 	if file, _, err := conf.Load(m.config); err == nil {
 		if c := file.Cluster(have.Name); c != nil {
 			r.File = peers.LayoutOf(c).Digest()

@@ -72,7 +72,8 @@ func (m *Manager) Plan(ctx context.Context, name string) (_ *Preview, err error)
 	return p, nil
 }
 
-// between is plan.Between, with labels by what the kernel looks at.
+// between is like plan.Between, but also labels the steps according to the current connections,
+// mounts and lock domains.
 func (m *Manager) between(ctx context.Context, have, want *cluster.Cluster) (*plan.Plan, error) {
 	p, err := plan.Between(have, want)
 	if err != nil || p.Empty() {
@@ -88,8 +89,8 @@ func (m *Manager) between(ctx context.Context, have, want *cluster.Cluster) (*pl
 	return p, nil
 }
 
-// used reports whether a volume is mounted, or a lock domain joined that is not left
-// before regions stop.
+// used reports whether a volume is mounted or a lock domain is joined. The peers' domain does not
+// count, because this node leaves it before regions stop.
 func (m *Manager) used(ctx context.Context) bool {
 	mounts, err := m.stack.Mounts("ocfs2")
 	if err == nil && len(mounts) > 0 {
@@ -100,11 +101,14 @@ func (m *Manager) used(ctx context.Context) bool {
 }
 
 func (p *Preview) inSync() bool {
-	return p.Plan.Empty() && p.Loaded && !p.halfDone() && len(p.Broken) == 0
+	needsRepair := p.wasInterrupted() || len(p.Broken) > 0
+	return p.Plan.Empty() && p.Loaded && !needsRepair
 }
 
-// halfDone reports whether an operation is known to have been cut short.
-func (p *Preview) halfDone() bool { return p.Interrupted != nil && p.Interrupted.Unreadable == "" }
+// wasInterrupted reports whether an operation is known to have been interrupted.
+func (p *Preview) wasInterrupted() bool {
+	return p.Interrupted != nil && p.Interrupted.Unreadable == ""
+}
 
 // Live returns the preview without the steps that need the cluster offline.
 func (p *Preview) Live() *Preview {
@@ -121,7 +125,7 @@ func (m *Manager) Apply(ctx context.Context, seen *Preview) (Report, error) {
 	t, err := m.target(seen.Cluster)
 	report := Report{Findings: t.findings, SettingsFindings: t.settings}
 	if err == nil {
-		err = m.reach(ctx, "apply", t.cluster, &report, seen.Plan)
+		err = m.reconcile(ctx, "apply", t.cluster, &report, seen.Plan)
 	}
 	return report, m.operations.Failed("apply", err)
 }

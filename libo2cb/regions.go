@@ -30,8 +30,8 @@ func newRegionsReport(name string) RegionsReport {
 	return RegionsReport{Cluster: name, Started: []string{}, Stopped: []string{}, Running: []cluster.Region{}}
 }
 
-// note adds what steps start and stop.
-func (r *RegionsReport) note(steps []plan.Step) {
+// addSteps adds the regions that steps start or stop to the report.
+func (r *RegionsReport) addSteps(steps []plan.Step) {
 	for _, s := range steps {
 		if s.Kind == plan.StartRegions {
 			r.Started = append(r.Started, s.Regions...)
@@ -52,9 +52,9 @@ func (r *RegionsReport) note(steps []plan.Step) {
 // [ErrNoCluster], [*NotOnlineError], [ErrNoRegions], [heartbeat.ErrLocal], and a [*plan.ApplyError]
 // that wraps an error of package heartbeat or volume.
 func (m *Manager) StartRegions(ctx context.Context, name string, regions []string) (RegionsReport, error) {
-	return m.reshape(ctx, "start heartbeat", name, func(have *cluster.Cluster) ([]cluster.Region, error) {
+	return m.setRegions(ctx, "start heartbeat", name, func(have *cluster.Cluster) ([]cluster.Region, error) {
 		if regions == nil {
-			return m.configured(have.Name)
+			return m.configuredRegions(have.Name)
 		}
 		return cluster.WithRegions(have.Regions, regions), nil
 	})
@@ -69,7 +69,7 @@ func (m *Manager) StartRegions(ctx context.Context, name string, regions []strin
 // if the cluster is in use and 3 or fewer regions are running. StopRegions can also fail with
 // [ErrRegionShared], and like StartRegions.
 func (m *Manager) StopRegions(ctx context.Context, name string, regions []string) (RegionsReport, error) {
-	return m.reshape(ctx, "stop heartbeat", name, func(have *cluster.Cluster) ([]cluster.Region, error) {
+	return m.setRegions(ctx, "stop heartbeat", name, func(have *cluster.Cluster) ([]cluster.Region, error) {
 		if regions == nil {
 			return []cluster.Region{}, nil
 		}
@@ -81,15 +81,16 @@ func (m *Manager) StopRegions(ctx context.Context, name string, regions []string
 // mode, and then calls commit as [Manager.CreateCluster] does. A running region is left alone.
 // AddRegion needs root, and returns the same errors as StartRegions.
 func (m *Manager) AddRegion(ctx context.Context, of, region string, commit func() error) ([]plan.Step, error) {
-	return m.change(ctx, "add heartbeat region "+region, func(_ context.Context, have *cluster.Cluster) (*cluster.Cluster, error) {
+	desired := func(_ context.Context, have *cluster.Cluster) (*cluster.Cluster, error) {
 		if have == nil || have.Name != of {
 			return nil, notOnline(of, have)
 		}
 		if err := requireGlobal(have); err != nil {
 			return nil, err
 		}
-		return reshaped(have, cluster.WithRegions(have.Regions, []string{region})), nil
-	}, commit)
+		return replaceRegions(have, cluster.WithRegions(have.Regions, []string{region})), nil
+	}
+	return m.change(ctx, "add heartbeat region "+region, desired, commit)
 }
 
 // RemoveRegion stops a region in the kernel's cluster with the given name, and then calls commit as
@@ -97,25 +98,32 @@ func (m *Manager) AddRegion(ctx context.Context, of, region string, commit func(
 // is not online in global mode. RemoveRegion needs root, and returns the same errors as
 // StopRegions.
 func (m *Manager) RemoveRegion(ctx context.Context, of, region string, commit func() error) ([]plan.Step, error) {
-	return m.change(ctx, "remove heartbeat region "+region, func(_ context.Context, have *cluster.Cluster) (*cluster.Cluster, error) {
+	desired := func(_ context.Context, have *cluster.Cluster) (*cluster.Cluster, error) {
 		if have == nil || have.Name != of || have.Mode() != cluster.GlobalHeartbeat {
 			return have, nil
 		}
-		return reshaped(have, cluster.WithoutRegions(have.Regions, []string{region})), nil
-	}, commit)
+		return replaceRegions(have, cluster.WithoutRegions(have.Regions, []string{region})), nil
+	}
+	return m.change(ctx, "remove heartbeat region "+region, desired, commit)
 }
 
-// reshape makes the running regions what choose says.
-func (m *Manager) reshape(ctx context.Context, operationName, name string, choose func(have *cluster.Cluster) ([]cluster.Region, error)) (report RegionsReport, err error) {
+// regionsFunc returns the regions that should run, given the kernel's current cluster.
+type regionsFunc func(have *cluster.Cluster) ([]cluster.Region, error)
+
+// setRegions starts and stops regions so that they match the result of choose.
+func (m *Manager) setRegions(
+	ctx context.Context, operationName, name string, choose regionsFunc,
+) (report RegionsReport, err error) {
 	defer explain(operationName, &err)
 	report = newRegionsReport(name)
-	done, err := m.operations.Do(ctx, &operation.Operation{Name: operationName, Settled: true, Plan: func(ctx context.Context, have *cluster.Cluster) (*plan.Plan, error) {
+	makePlan := func(_ context.Context, have *cluster.Cluster) (*plan.Plan, error) {
 		return report.plan(name, have, choose)
-	}})
+	}
+	done, err := m.operations.Do(ctx, &operation.Operation{Name: operationName, Settled: true, Plan: makePlan})
 	if err != nil {
 		return report, err
 	}
-	report.note(done.Plan.Steps)
+	report.addSteps(done.Plan.Steps)
 	_, now, err := m.operations.Running()
 	if now != nil {
 		report.Running = append(report.Running, now.Regions...)
@@ -123,8 +131,9 @@ func (m *Manager) reshape(ctx context.Context, operationName, name string, choos
 	return report, err
 }
 
-// plan returns what makes the regions of have what choose says.
-func (r *RegionsReport) plan(name string, have *cluster.Cluster, choose func(have *cluster.Cluster) ([]cluster.Region, error)) (*plan.Plan, error) {
+// plan returns the plan that makes the regions of have match the result of choose. It sets
+// r.Cluster.
+func (r *RegionsReport) plan(name string, have *cluster.Cluster, choose regionsFunc) (*plan.Plan, error) {
 	switch {
 	case have == nil && name == "":
 		return nil, ErrNoCluster
@@ -139,11 +148,12 @@ func (r *RegionsReport) plan(name string, have *cluster.Cluster, choose func(hav
 	if err != nil {
 		return nil, err
 	}
-	return plan.Between(have, reshaped(have, regions))
+	return plan.Between(have, replaceRegions(have, regions))
 }
 
-// reshaped returns have with other regions, or have itself where nothing changes.
-func reshaped(have *cluster.Cluster, regions []cluster.Region) *cluster.Cluster {
+// replaceRegions returns a copy of have with the given regions, or have itself if it already has
+// them.
+func replaceRegions(have *cluster.Cluster, regions []cluster.Region) *cluster.Cluster {
 	if slices.Equal(have.Regions, regions) {
 		return have
 	}
@@ -152,8 +162,8 @@ func reshaped(have *cluster.Cluster, regions []cluster.Region) *cluster.Cluster 
 	return &want
 }
 
-// configured returns the regions that the configuration has for a cluster.
-func (m *Manager) configured(name string) ([]cluster.Region, error) {
+// configuredRegions returns the regions that the configuration has for a cluster.
+func (m *Manager) configuredRegions(name string) ([]cluster.Region, error) {
 	file, findings, err := conf.Load(m.config)
 	if err != nil {
 		return nil, err
@@ -176,5 +186,6 @@ func requireGlobal(c *cluster.Cluster) error {
 	if c.Mode() == cluster.GlobalHeartbeat {
 		return nil
 	}
-	return fmt.Errorf("cluster %s: %w: a region is started and stopped with its volume (o2cb_ctl heartbeat start DEVICE)", c.Name, heartbeat.ErrLocal)
+	return fmt.Errorf("cluster %s: %w: a region is started and stopped with its volume (o2cb_ctl heartbeat start DEVICE)",
+		c.Name, heartbeat.ErrLocal)
 }

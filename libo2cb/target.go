@@ -30,7 +30,7 @@ func DeviceTarget(path string) Target {
 }
 
 // RegionTarget returns the Target for a UUID, in upper or lower case, with or without dashes.
-func RegionTarget(uuid string) Target { return Target{Region: normalize(uuid)} }
+func RegionTarget(uuid string) Target { return Target{Region: normalizeUUID(uuid)} }
 
 // ParseTarget parses an operand as a UUID, or else as the path of a device. It returns an error for
 // an operand without a slash that is neither a UUID nor an existing file.
@@ -44,7 +44,8 @@ func ParseTarget(operand string) (Target, error) {
 			if _, err := os.Stat("/dev/" + operand); err == nil {
 				next = "did you mean /dev/" + operand + "?"
 			}
-			return Target{}, fmt.Errorf("%q is neither the UUID of a volume (32 hexadecimal digits) nor a device in this directory; %s", operand, next)
+			return Target{}, fmt.Errorf("%q is neither the UUID of a volume (32 hexadecimal digits) nor a device in this directory; %s",
+				operand, next)
 		}
 	}
 	return DeviceTarget(operand), nil
@@ -76,8 +77,8 @@ func RegionOf(target string) (string, error) {
 	return v.UUID, nil
 }
 
-// targetOf is ParseTarget for a caller that may also mean a region that has no UUID
-// for its name, as nobody but a test makes one.
+// targetOf is like ParseTarget, but treats an invalid operand as a region name. Tests create
+// regions whose names are not UUIDs.
 func targetOf(operand string) Target {
 	t, err := ParseTarget(operand)
 	if err != nil {
@@ -91,8 +92,8 @@ func isUUID(s string) bool {
 	return err == nil && len(raw) == 16
 }
 
-// normalize writes a UUID as the kernel does, and leaves anything else alone.
-func normalize(target string) string {
+// normalizeUUID writes a UUID as the kernel does, and leaves anything else alone.
+func normalizeUUID(target string) string {
 	if !isUUID(target) {
 		return target
 	}

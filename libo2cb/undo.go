@@ -23,13 +23,14 @@ var (
 	errNoChange  = fmt.Errorf("%w: the cluster has not changed since this machine booted", ErrNothingToUndo)
 )
 
-// nothingSince says that the last operation changed the configuration file too; nil and
-// errNoChange without one.
-func nothingSince(filed *plan.Failure) error {
+// nothingToUndo returns the reason why there is nothing to undo. filed is the last operation if
+// that also changed the configuration file, and nil otherwise.
+func nothingToUndo(filed *plan.Failure) error {
 	if filed == nil {
 		return errNoChange
 	}
-	return fmt.Errorf("%w: the last change, %s, is in the configuration file too; take it back there, then type: o2cb_ctl apply", ErrNothingToUndo, filed.Operation)
+	return fmt.Errorf("%w: the last change, %s, is in the configuration file too; take it back there, then type: o2cb_ctl apply",
+		ErrNothingToUndo, filed.Operation)
 }
 
 // FailedSinceError reports that the last operation failed and left no changes, so an undo would
@@ -73,12 +74,13 @@ func (d *DryRun) Undo(o UndoOptions) (_ *Undoing, err error) {
 	if kernel == nil {
 		return nil, errNotLoaded
 	}
-	back, err := d.manager.undoable(have, o)
+	back, err := d.manager.findUndoTarget(have, o)
 	if err != nil {
 		return nil, err
 	}
 	e := back.entry
-	return &Undoing{Operation: e.Operation, PID: e.PID, Begun: e.Begun, Steps: plan.Backwards(have, back.steps).Steps}, nil
+	steps := plan.Backwards(have, back.steps).Steps
+	return &Undoing{Operation: e.Operation, PID: e.PID, Begun: e.Begun, Steps: steps}, nil
 }
 
 // Undo restores the kernel's cluster to its state before the interrupted operation or, if there is
@@ -91,21 +93,22 @@ func (d *DryRun) Undo(o UndoOptions) (_ *Undoing, err error) {
 // [Manager.Online].
 func (m *Manager) Undo(ctx context.Context) (report Report, err error) {
 	defer explain("undo", &err)
-	o := m.takesBack
+	o := m.undoOptions
 	if _, err := m.operations.Kernel(); errors.Is(err, stack.ErrNotMounted) {
 		return report, errNotLoaded
 	}
 	op := &operation.Operation{Undo: true}
 	op.Plan = func(ctx context.Context, have *cluster.Cluster) (*plan.Plan, error) {
-		back, err := m.undoable(have, o)
+		back, err := m.findUndoTarget(have, o)
 		if err != nil {
 			return nil, err
 		}
 		if o.Seen != nil && (o.Seen.PID != back.entry.PID || !o.Seen.Begun.Equal(back.entry.Begun)) {
-			return nil, fmt.Errorf("%s by process %d is not what was shown: %w", back.entry.Operation, back.entry.PID, plan.ErrStale)
+			return nil, fmt.Errorf("%s by process %d is not what was shown: %w",
+				back.entry.Operation, back.entry.PID, plan.ErrStale)
 		}
 		op.Name = "undo of " + back.entry.Operation
-		return m.backwards(ctx, have, back, &report)
+		return m.planUndo(ctx, have, back, &report)
 	}
 	done, err := m.operations.Do(ctx, op)
 	if err != nil {
@@ -118,15 +121,15 @@ func (m *Manager) Undo(ctx context.Context) (report Report, err error) {
 	return report, nil
 }
 
-// undone is an operation to be undone: its journal entry, and the steps to be taken back,
-// which need not all stand.
-type undone struct {
+// undoTarget is an operation to undo, with its journal entry. The last of its steps may not have
+// taken effect.
+type undoTarget struct {
 	entry plan.Entry
 	steps []plan.Step
 }
 
-// undoable returns what is to be undone.
-func (m *Manager) undoable(have *cluster.Cluster, o UndoOptions) (*undone, error) {
+// findUndoTarget returns the interrupted operation or, if there is none, the last successful one.
+func (m *Manager) findUndoTarget(have *cluster.Cluster, o UndoOptions) (*undoTarget, error) {
 	journal, err := m.operations.Journal()
 	if err != nil {
 		return nil, err
@@ -139,29 +142,31 @@ func (m *Manager) undoable(have *cluster.Cluster, o UndoOptions) (*undone, error
 	switch {
 	case i == nil:
 		last, err = journal.Last()
-	case i.AllStand() && i.Commit == nil: // done; only its note was not ended
+	case i.AllStand() && i.Commit == nil: // finished, but its journal was not closed
 		last = &i.Entry
 	case i.AllStand() && operation.Committed(i.Entry):
 	default:
-		return &undone{i.Entry, i.Taken()}, nil
+		return &undoTarget{i.Entry, i.Taken()}, nil
 	}
 	switch {
 	case err != nil:
 		return nil, err
 	case last == nil:
-		return nil, nothingSince(journal.LastFiled())
+		return nil, nothingToUndo(journal.LastFiled())
 	case !plan.Equal(have, last.Plan.Want):
 		return nil, fmt.Errorf("%s by process %d cannot be taken back: %w", last.Operation, last.PID, plan.ErrStale)
 	}
 	if failed := journal.LastFailure(); failed != nil && !o.Previous {
 		return nil, &FailedSinceError{Failed: *failed, Previous: last.Operation}
 	}
-	return &undone{*last, last.Plan.Steps}, nil
+	return &undoTarget{*last, last.Plan.Steps}, nil
 }
 
-// backwards returns what takes the steps of an operation back: an operation like any other,
-// so that it can be undone. Without a cluster after it, idle lock domains are left first.
-func (m *Manager) backwards(ctx context.Context, have *cluster.Cluster, back *undone, report *Report) (*plan.Plan, error) {
+// planUndo returns the plan that reverts an operation. If that plan removes the cluster, it first
+// leaves the idle lock domains.
+func (m *Manager) planUndo(
+	ctx context.Context, have *cluster.Cluster, back *undoTarget, report *Report,
+) (*plan.Plan, error) {
 	if have != nil {
 		report.Cluster = have.Name
 	}

@@ -18,13 +18,15 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
 )
 
-// trustedPaths are the fixed paths that root obeys, and the folders in which the services look for programs. The
-// libraries do not import the daemons, so their paths are repeated here.
+// trustedPaths are the fixed paths whose content controls what root runs, including the directories
+// in which the services search for programs. The daemons' paths are repeated here, because the
+// libraries must not import the daemons.
 var trustedPaths = []string{
 	"/etc/default/o2cb", "/etc/sysconfig/o2cb", "/etc/fstab", "/etc/ocfs2", "/etc/ocfs2/*", fenceagent.Dir + "/*",
 	"/etc/cltab", "/etc/clnbd.conf", "/etc/hanfs", "/etc/hanfs/*.conf", "/var/lib/clinit", "/var/lib/clinit/*",
 	"/run/o2cb", "/run/o2cb-fence", "/run/clinit", "/run/clnbd", "/run/hanfs",
-	"/etc/libvirt/hooks/qemu.d/o2cb", "/etc/sysctl.d/20-o2cb.conf", "/usr/lib/o2cb/init/*", "/usr/sbin/o2cb_ctl", mounthelper.Path,
+	"/etc/libvirt/hooks/qemu.d/o2cb", "/etc/sysctl.d/20-o2cb.conf", "/usr/lib/o2cb/init/*",
+	"/usr/sbin/o2cb_ctl", mounthelper.Path,
 	"/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin",
 }
 
@@ -40,14 +42,19 @@ func Untrusted(ctx context.Context, o Options) cluster.Findings {
 	defer cancel()
 	var found cluster.Findings
 	var places []string
-	for _, paths := range []func(string) []string{fixedPaths, namedPaths} { // the second can hang without hiding the first
+	// Check the two lists separately, so that a hang in the second does not hide the first.
+	for _, paths := range []func(string) []string{fixedPaths, namedPaths} {
 		all, _ := patience.Until(ctx, func() ([]*trust.Violation, error) { // other checks report what hangs
 			return trust.Violations(root, paths(root)...), nil
 		})
 		for _, v := range all {
 			if !slices.Contains(places, v.Place) {
 				places = append(places, v.Place)
-				found = append(found, cluster.Violation{Severity: cluster.SeverityWarning, Code: trust.Code, Found: v.Problem(), Expected: trust.Rule, Mend: v.Fix()}.At(v.Place, 1, 1))
+				warning := cluster.Violation{
+					Severity: cluster.SeverityWarning, Code: trust.Code,
+					Found: v.Problem(), Expected: trust.Rule, Mend: v.Fix(),
+				}
+				found = append(found, warning.At(v.Place, 1, 1))
 			}
 		}
 	}

@@ -32,7 +32,8 @@ func TestUntrusted(t *testing.T) {
 	for place := range strings.FieldsSeq(`etc etc/default etc/default/o2cb opt/chat opt/chat/recipient opt/mail opt/mail/send etc/ocfs2
 		etc/ocfs2/cluster.conf etc/ocfs2/heartbeats etc/ocfs2/fence etc/ocfs2/fence/beta sbin sbin/fence_x etc/fstab etc/cltab
 		etc/clnbd.conf etc/hanfs etc/hanfs/home.conf var/lib var/lib/clinit run/o2cb run/clinit usr/local usr/local/bin`) {
-		if shell("chmod o+w " + place); os.Geteuid() == 0 {
+		shell("chmod o+w " + place)
+		if os.Geteuid() == 0 {
 			shell("chown 65534 " + place)
 		}
 		found := Untrusted(t.Context(), Options{Root: root})

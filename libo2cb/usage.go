@@ -79,7 +79,8 @@ func (m *Manager) silentNodes() (names []string, err error) {
 	live := debugfs.Nodes(mount, "o2hb/livenodes")
 	for _, n := range c.Nodes {
 		silence, connected := silences[n.Number]
-		if silence > 2*c.Timing.KeepaliveDelay || !connected && !n.Local && slices.Contains(live, n.Number) {
+		unreachable := !connected && !n.Local && slices.Contains(live, n.Number)
+		if silence > 2*c.Timing.KeepaliveDelay || unreachable {
 			names = append(names, n.Name)
 		}
 	}

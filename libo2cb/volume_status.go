@@ -78,13 +78,14 @@ func (m *Manager) volumes(elsewhere []stack.Mount) ([]VolumeStatus, error) {
 	_, err = os.Stat(m.path("run/systemd/system"))
 	systemd := err == nil
 	found, seen := []VolumeStatus{}, map[string]bool{}
-	only := func(mount procfs.Mount) bool {
-		return len(elsewhere) == 0 && !slices.ContainsFunc(table, func(t procfs.Mount) bool { return t.Type == "ocfs2" && t.Device != mount.Device })
+	isOnlyVolume := func(mount procfs.Mount) bool {
+		isOther := func(t procfs.Mount) bool { return t.Type == "ocfs2" && t.Device != mount.Device }
+		return len(elsewhere) == 0 && !slices.ContainsFunc(table, isOther)
 	}
 	add := func(mount procfs.Mount, wantsWrites, inFstab bool) {
-		if !seen[mount.Device] { // a bind mount is no further volume
+		if !seen[mount.Device] { // do not count a bind mount as another volume
 			seen[mount.Device] = true
-			found = append(found, m.mountedVolume(mount, wantsWrites, only(mount), log()))
+			found = append(found, m.mountedVolume(mount, wantsWrites, isOnlyVolume(mount), log()))
 			found[len(found)-1].InFstab = inFstab
 		}
 	}
@@ -101,7 +102,8 @@ func (m *Manager) volumes(elsewhere []stack.Mount) ([]VolumeStatus, error) {
 	for _, line := range lines {
 		target, d := fstab.Resolve(m.root, line.Target, table), m.diskAt(line.Device())
 		i := m.mountOf(table, target, d)
-		if i < 0 && slices.ContainsFunc(table, func(t procfs.Mount) bool { return t.Target != "/" && procfs.Within(target, t.Target) }) {
+		containsTarget := func(t procfs.Mount) bool { return t.Target != "/" && procfs.Within(target, t.Target) }
+		if i < 0 && slices.ContainsFunc(table, containsTarget) {
 			// Resolve has not followed the links in that file system, so only the disk identifies the mount.
 			i = slices.IndexFunc(table, func(t procfs.Mount) bool { return t.Type == "ocfs2" && t.Device == d.number })
 		}
@@ -110,12 +112,22 @@ func (m *Manager) volumes(elsewhere []stack.Mount) ([]VolumeStatus, error) {
 			add(table[i], line.WantsWrites(), line.Automatic(systemd))
 		case !line.Automatic(systemd), find("autofs", target) >= 0, missing[target], served[target],
 			line.Type != "ocfs2" && m.udevProperty(d.number, "ID_FS_TYPE") != "ocfs2":
+			// The line does not ask for an OCFS2 mount now, or another line covers its mount point.
 		case slices.ContainsFunc(elsewhere, func(e stack.Mount) bool { return e.Target == target }) && m.isSandboxed():
+			// The volume is mounted, but hidden from this process.
 		default:
 			missing[target] = true
 			wait := latemount.MountPoint{Root: m.root, Path: target}.WaitsFor()
-			found = append(found, VolumeStatus{Source: line.Source, Target: line.Target, State: VolumeNotMounted, InFstab: true, Mounting: m.isMounting(target),
-				Kernel: mountFailure(log(), d, line.OptionList()), MountsWhen: wait.Event, WaitReason: wait.Reason})
+			found = append(found, VolumeStatus{
+				Source:     line.Source,
+				Target:     line.Target,
+				State:      VolumeNotMounted,
+				InFstab:    true,
+				Mounting:   m.isMounting(target),
+				Kernel:     mountFailure(log(), d, line.OptionList()),
+				MountsWhen: wait.Event,
+				WaitReason: wait.Reason,
+			})
 		}
 	}
 	for _, mount := range table {
@@ -143,7 +155,8 @@ func (m *Manager) isMounting(target string) bool {
 	proc := procfs.New(m.root)
 	pids, _ := proc.Pids()
 	return slices.ContainsFunc(pids, func(pid int) bool {
-		if !strings.HasPrefix(procfs.Command(proc.Process(pid)), "mount.ocfs2") { // reading another program's cmdline can block on a volume
+		// Check the name first: reading another program's cmdline can block on a volume.
+		if !strings.HasPrefix(procfs.Command(proc.Process(pid)), "mount.ocfs2") {
 			return false
 		}
 		line, _ := os.ReadFile(proc.Process(pid) + "/cmdline")
@@ -159,7 +172,12 @@ func (m *Manager) isSandboxed() bool {
 
 // mountedVolume returns the state of a mount. only says that no other volume is mounted.
 func (m *Manager) mountedVolume(mount procfs.Mount, wantsWrites, only bool, log []klog.Line) VolumeStatus {
-	v := VolumeStatus{Source: mount.Source, Target: mount.Target, State: VolumeOK, ReadOnly: slices.Contains(mount.Options, "ro")}
+	v := VolumeStatus{
+		Source:   mount.Source,
+		Target:   mount.Target,
+		State:    VolumeOK,
+		ReadOnly: slices.Contains(mount.Options, "ro"),
+	}
 	device := blockdev.ByNumber(m.root, mount.Device)
 	d := disk{name: filepath.Base(mount.Source), number: mount.Device}
 	if link, err := os.Readlink(string(device)); err == nil {
@@ -171,13 +189,16 @@ func (m *Manager) mountedVolume(mount procfs.Mount, wantsWrites, only bool, log 
 	if v.Kernel = errorSinceMount(log, d); v.Kernel == "" && only {
 		v.Kernel = checksumError(log)
 	}
+	// An administrator makes both the mount and the file system read-only, the kernel only the file
+	// system. But a bind mount, or the copy in a service's namespace, also stays "rw" after a remount.
+	// So this sign counts only if the log does not reach back to the mount.
+	onlyFSReadOnly := v.ReadOnly && !mount.ReadOnly
 	switch {
 	case v.Kernel != "":
 		v.State = VolumeFailed
-	// An administrator makes both the mount and the file system read-only, the kernel only the file system.
-	// But a bind mount, or the copy in a service's namespace, also stays "rw" after a remount: the log decides if it can.
-	// mount(8) falls back to "ro" by itself on a write-protected disk.
-	case v.ReadOnly && !mount.ReadOnly && !coversMount(log, d), v.WriteProtected && wantsWrites:
+	case onlyFSReadOnly && !coversMount(log, d):
+		v.State = VolumeReadOnly
+	case v.WriteProtected && wantsWrites: // mount(8) has fallen back to "ro"
 		v.State = VolumeReadOnly
 	case v.ReadOnly && wantsWrites:
 		v.State = VolumeMountedReadOnly
@@ -211,8 +232,8 @@ type disk struct {
 	number string // "253:3"
 }
 
-// follows reports whether a line has the disk's number after a prefix.
-func (d disk) follows(prefix, text string) bool {
+// namedAfter reports whether a line has the disk's number after a prefix.
+func (d disk) namedAfter(prefix, text string) bool {
 	return strings.HasPrefix(text, prefix+strings.Replace(d.number, ":", ",", 1)+")")
 }
 
@@ -222,14 +243,15 @@ func (d disk) failed(text string) bool {
 	if journal, is := strings.CutPrefix(text, "Aborting journal on device "+d.name+"-"); is {
 		return !strings.Contains(journal, "-") // the journal's inode follows the name
 	}
-	return strings.HasPrefix(text, "OCFS2: ERROR (device "+d.name+")") || strings.HasPrefix(text, "OCFS2: abort (device "+d.name+")")
+	return strings.HasPrefix(text, "OCFS2: ERROR (device "+d.name+")") ||
+		strings.HasPrefix(text, "OCFS2: abort (device "+d.name+")")
 }
 
 // errorSinceMount returns the first lasting error of a mounted volume. Later ones follow from it.
 func errorSinceMount(log []klog.Line, d disk) (first string) {
 	for _, line := range log {
 		switch {
-		case d.follows(logMounted, line.Text):
+		case d.namedAfter(logMounted, line.Text):
 			first = ""
 		case first == "" && d.failed(line.Text):
 			first = line.Text
@@ -257,7 +279,7 @@ func checksumError(log []klog.Line) (first string) {
 
 // coversMount reports whether the log reaches back to the mount of a disk.
 func coversMount(log []klog.Line, d disk) bool {
-	return slices.ContainsFunc(log, func(line klog.Line) bool { return d.follows(logMounted, line.Text) })
+	return slices.ContainsFunc(log, func(line klog.Line) bool { return d.namedAfter(logMounted, line.Text) })
 }
 
 // mountFailure returns the last line that can explain why a volume is not mounted.
@@ -267,24 +289,30 @@ func mountFailure(log []klog.Line, d disk, options []string) string {
 	for _, line := range log {
 		text := line.Text
 		switch option, refused := refusedOption(text); {
-		case d.follows(logMounted, text):
+		case d.namedAfter(logMounted, text):
 			reason, unmounted = "", ""
-		case d.follows(logUnmounted, text):
+		case d.namedAfter(logUnmounted, text):
 			unmounted, unnamed = text, false
 		case strings.HasPrefix(text, logUnmounted) && unnamed: // a failed mount of another disk can end like this
 			reason = ""
 		case d.failed(text):
 			reason, unnamed = text, false
 		case refused:
-			if slices.ContainsFunc(options, func(o string) bool { return o == option || strings.HasPrefix(o, option+"=") }) {
+			isRefused := func(o string) bool { return o == option || strings.HasPrefix(o, option+"=") }
+			if slices.ContainsFunc(options, isRefused) {
 				reason, unnamed = text, false
 			}
-		case strings.HasPrefix(text, "o2cb: This node "),
-			strings.HasPrefix(text, "(mount") && strings.Contains(text, " ERROR: ") && !strings.Contains(text, " ERROR: status = "):
+		case strings.HasPrefix(text, "o2cb: This node "), isMountError(text):
 			reason, unnamed = text, true
 		}
 	}
 	return cmp.Or(reason, unmounted)
+}
+
+// isMountError reports whether a line is an error of a mount that says more than a status code.
+func isMountError(text string) bool {
+	return strings.HasPrefix(text, "(mount") && strings.Contains(text, " ERROR: ") &&
+		!strings.Contains(text, " ERROR: status = ")
 }
 
 // refusedOption returns the mount option that a line refuses.
@@ -301,10 +329,11 @@ func refusedOption(text string) (option string, refused bool) {
 	return strings.Split(text, quote)[1], true
 }
 
-// fstab returns the lines of /etc/fstab that can be OCFS2 volumes, and none if it cannot be read.
+// fstab returns the lines of /etc/fstab that can be OCFS2 volumes. It fails only if the file is too
+// large, so that a user who may not read it still sees the mounted volumes.
 func (m *Manager) fstab() ([]fstab.Line, error) {
 	text, err := fstab.Read(m.root)
-	if errors.Is(err, fstab.ErrTooLarge) { // a user who may not read the file still gets the mounted volumes
+	if errors.Is(err, fstab.ErrTooLarge) {
 		return nil, err
 	}
 	return slices.DeleteFunc(fstab.Parse(text), func(l fstab.Line) bool { return !l.MayBeOCFS2() }), nil

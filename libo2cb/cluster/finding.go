@@ -93,8 +93,8 @@ type Violation struct {
 	Meant    string   // for a misspelt word, the likely correction
 }
 
-// about returns the violations with their subject filled in.
-func about(s Subject, found []Violation) []Violation {
+// withSubject returns the violations with their subject filled in.
+func withSubject(s Subject, found []Violation) []Violation {
 	for i := range found {
 		found[i].Subject = s
 	}
@@ -132,8 +132,9 @@ type Finding struct {
 	Pos Pos `json:"-"`
 }
 
-// placed returns the finding with its place in all fields: a program may have set Pos alone.
-func (f Finding) placed() Finding {
+// withPosition returns the finding with both forms of its position set. A program may have set only
+// Pos.
+func (f Finding) withPosition() Finding {
 	if f.Line == 0 {
 		f.File, f.Line, f.Column = f.Pos.File, f.Pos.Line, f.Pos.Column
 	}
@@ -144,7 +145,7 @@ func (f Finding) placed() Finding {
 // Plain returns the finding.
 //
 // Deprecated: there is only one type of finding now, so no conversion is needed.
-func (f Finding) Plain() Finding { return f.placed() }
+func (f Finding) Plain() Finding { return f.withPosition() }
 
 // fields is a finding without its methods.
 type fields Finding
@@ -154,7 +155,7 @@ func (f Finding) MarshalJSON() ([]byte, error) {
 	return json.Marshal(struct {
 		fields
 		Fix string `json:"fix"`
-	}{fields(f.placed()), f.Mend})
+	}{fields(f.withPosition()), f.Mend})
 }
 
 // UnmarshalJSON reads what MarshalJSON writes.
@@ -162,7 +163,7 @@ func (f *Finding) UnmarshalJSON(text []byte) error {
 	if err := json.Unmarshal(text, (*fields)(f)); err != nil {
 		return err
 	}
-	*f = f.placed()
+	*f = f.withPosition()
 	return nil
 }
 
@@ -176,7 +177,8 @@ func (v Violation) At(file string, line, column int) Finding {
 
 // String returns the finding in one line, in the style of a compiler's message.
 func (f Finding) String() string {
-	return fmt.Sprintf("%s: %s: %s; expected %s; fix: %s [%s]", f.placed().Pos, f.Severity, f.Found, f.Expected, f.Mend, f.Code)
+	return fmt.Sprintf("%s: %s: %s; expected %s; fix: %s [%s]",
+		f.withPosition().Pos, f.Severity, f.Found, f.Expected, f.Mend, f.Code)
 }
 
 // Findings lists the problems in a text, sorted by position.

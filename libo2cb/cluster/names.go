@@ -42,12 +42,15 @@ func CheckNodeName(name string) []Violation {
 	if len(name) > MaxNodeName {
 		broken = append(broken, tooLong("node name", name, MaxNodeName, false))
 	}
-	if host, domain, dotted := strings.Cut(name, "."); dotted && host != "" && checkCharacters("", host) == nil && strings.Trim(domain, ".") == domain {
+	host, domain, dotted := strings.Cut(name, ".")
+	validHost := host != "" && checkCharacters("", host) == nil
+	if dotted && validHost && strings.Trim(domain, ".") == domain {
 		broken = append(broken, Violation{
 			Code: CodeNameCharacters, Severity: SeverityWarning,
 			Found:    fmt.Sprintf("node name %q has a '.'", shorten(name)),
 			Expected: "the host name up to its first dot",
-			Mend:     fmt.Sprintf("write %q, which fits the host with and without its domain; %q fits only a host that is called so in full", shorten(host), shorten(name)),
+			Mend: fmt.Sprintf("write %q, which fits the host with and without its domain; %q fits only a host that is called so in full",
+				shorten(host), shorten(name)),
 		})
 	} else {
 		broken = append(broken, checkCharacters("node name", name)...)
@@ -57,8 +60,8 @@ func CheckNodeName(name string) []Violation {
 		"nothing breaks; a name that starts with a letter is safer")...)
 }
 
-// checkStart wants a letter first. A digit is a warning with a fix of its own: kernel, mkfs and mount
-// take it. What may not stand in a name at all is left to checkCharacters.
+// checkStart requires a name to start with a letter. A digit is only a warning, because the kernel,
+// mkfs and mount accept it. Invalid characters are left to checkCharacters.
 func checkStart(what, name, fix, fixDigit string) []Violation {
 	first := name[0]
 	if !isWord(first) || isLetter(first) {
@@ -70,7 +73,7 @@ func checkStart(what, name, fix, fixDigit string) []Violation {
 		Expected: "a letter first",
 		Mend:     fix,
 	}
-	if first >= '0' && first <= '9' {
+	if isDigit(first) {
 		start.Severity, start.Permissible, start.Mend = SeverityWarning, false, fixDigit
 	}
 	return []Violation{start}
@@ -86,7 +89,7 @@ func CheckRegionName(name string) []Violation {
 	}
 	if len(name) > MaxRegionName {
 		v := tooLong("region", name, MaxRegionName, false)
-		v.Mend = regionMend(name)
+		v.Mend = regionFix(name)
 		return append(broken, v)
 	}
 	if isUUID(name) {
@@ -96,19 +99,20 @@ func CheckRegionName(name string) []Violation {
 		Code: CodeRegionFormat, Severity: SeverityError, Permissible: true,
 		Found:    fmt.Sprintf("region %q", name),
 		Expected: "the volume's UUID: 32 upper-case hexadecimal digits without dashes",
-		Mend:     regionMend(name),
+		Mend:     regionFix(name),
 	})
 }
 
-// regionMend says how to write a region right.
-func regionMend(name string) string {
+// regionFix returns the fix for a malformed region name.
+func regionFix(name string) string {
 	if uuid := strings.ToUpper(strings.ReplaceAll(name, "-", "")); isUUID(uuid) {
 		return "write " + uuid
 	}
 	return "o2cb_ctl volume shows the UUID of each volume"
 }
 
-// checkDirectoryName refuses what can be no name of a directory, or the name of another one.
+// checkDirectoryName refuses a name that is invalid for a directory, or that could refer to another
+// directory.
 func checkDirectoryName(what, name string) []Violation {
 	if name == "" {
 		return []Violation{{
@@ -116,7 +120,7 @@ func checkDirectoryName(what, name string) []Violation {
 			Found: "an empty " + what, Expected: "a name", Mend: "write one",
 		}}
 	}
-	if why := unsafe(name); why != "" {
+	if why := unsafePart(name); why != "" {
 		return []Violation{{
 			Code: CodeNameUnsafe, Severity: SeverityError,
 			Found:    fmt.Sprintf("%s %q has %s", what, shorten(name), why),
@@ -127,8 +131,9 @@ func checkDirectoryName(what, name string) []Violation {
 	return nil
 }
 
-// unsafe says what makes a name dangerous or unreadable as a directory's, or nothing.
-func unsafe(name string) string {
+// unsafePart describes the part of name that is dangerous or unreadable in a directory name. It
+// returns "" for a safe name.
+func unsafePart(name string) string {
 	switch {
 	case strings.Contains(name, "/"):
 		return `a "/"`
@@ -186,14 +191,17 @@ func wordOrDash(r rune) rune {
 }
 
 func isWord(c byte) bool {
-	return isLetter(c) || c >= '0' && c <= '9' || c == '-' || c == '_'
+	return isLetter(c) || isDigit(c) || strings.IndexByte("-_", c) >= 0
 }
+
+func isDigit(c byte) bool { return c >= '0' && c <= '9' }
 
 func isLetter(c byte) bool {
-	return c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z'
+	c = lower(c)
+	return c >= 'a' && c <= 'z'
 }
 
-// isUUID tells the form that the C tools give a volume's UUID.
+// isUUID reports whether name is a volume's UUID as the C tools write it.
 func isUUID(name string) bool {
 	return len(name) == MaxRegionName && strings.Trim(name, "0123456789ABCDEF") == ""
 }

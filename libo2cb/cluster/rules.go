@@ -102,7 +102,7 @@ func CheckAddress(address netip.Addr) []Violation {
 	}}
 }
 
-// specialUse says what the addresses that start with an octet are kept for.
+// specialUse describes the reserved address range that starts with the given octet.
 func specialUse(first byte) string {
 	switch {
 	case first == 0:
@@ -151,21 +151,22 @@ func stanzas(n int) string {
 // Check returns all violations in the cluster, each with its subject. There are none if the kernel
 // and the C tools accept the cluster and nothing calls for a warning.
 func (c *Cluster) Check() []Violation {
-	found := about(Subject{Kind: KindCluster, Attribute: AttributeName}, CheckClusterName(c.Name))
-	found = append(found, about(Subject{Kind: KindCluster, Attribute: AttributeHeartbeatMode}, CheckHeartbeatMode(c.HeartbeatMode))...)
+	found := withSubject(Subject{Kind: KindCluster, Attribute: AttributeName}, CheckClusterName(c.Name))
+	mode := Subject{Kind: KindCluster, Attribute: AttributeHeartbeatMode}
+	found = append(found, withSubject(mode, CheckHeartbeatMode(c.HeartbeatMode))...)
 	for i, n := range c.Nodes {
-		found = append(found, about(Subject{KindNode, i, AttributeName}, CheckNodeName(n.Name))...)
-		found = append(found, about(Subject{KindNode, i, AttributeNumber}, CheckNumber(n.Number))...)
-		found = append(found, about(Subject{KindNode, i, AttributeAddress}, CheckAddress(n.Address))...)
-		found = append(found, about(Subject{KindNode, i, AttributePort}, CheckPort(n.Port))...)
+		found = append(found, withSubject(Subject{KindNode, i, AttributeName}, CheckNodeName(n.Name))...)
+		found = append(found, withSubject(Subject{KindNode, i, AttributeNumber}, CheckNumber(n.Number))...)
+		found = append(found, withSubject(Subject{KindNode, i, AttributeAddress}, CheckAddress(n.Address))...)
+		found = append(found, withSubject(Subject{KindNode, i, AttributePort}, CheckPort(n.Port))...)
 	}
 	found = append(found, c.checkLoopback()...)
 	found = append(found, c.checkDuplicateNodes()...)
 	return append(found, c.checkRegions()...)
 }
 
-// checkLoopback finds loopback addresses. They are right for a cluster of one
-// node, the usual way to try things out, and reach no other node.
+// checkLoopback warns about loopback addresses, which other nodes cannot reach. They are allowed in
+// a cluster of one node, the usual setup for a trial.
 func (c *Cluster) checkLoopback() []Violation {
 	var found []Violation
 	for i, n := range c.Nodes {
@@ -183,35 +184,39 @@ func (c *Cluster) checkLoopback() []Violation {
 	return found
 }
 
-// checkRegions applies the rules on heartbeat regions. In local mode no region of
-// the file is ever started, so that a form no volume has is only odd there.
+// checkRegions applies the rules for heartbeat regions. In local mode the file's regions are never
+// started, so a malformed UUID is only a warning.
 func (c *Cluster) checkRegions() []Violation {
 	var found []Violation
 	first := map[string]int{}
 	for i, r := range c.Regions {
 		subject := Subject{KindHeartbeat, i, AttributeRegion}
-		for _, v := range about(subject, CheckRegionName(r.Name)) {
+		for _, v := range withSubject(subject, CheckRegionName(r.Name)) {
 			if v.Code == CodeRegionFormat && c.Mode() == LocalHeartbeat {
 				v.Severity, v.Permissible = SeverityWarning, false
 			}
 			found = append(found, v)
 		}
 		if was, twice := first[r.Name]; twice && r.Name != "" {
-			found = append(found, duplicate(CodeDuplicateRegion, subject, was, fmt.Sprintf("region %q appears twice", shorten(r.Name)), "remove one of the two stanzas"))
+			found = append(found, duplicate(CodeDuplicateRegion, subject, was,
+				fmt.Sprintf("region %q appears twice", shorten(r.Name)), "remove one of the two stanzas"))
 			continue
 		}
 		first[r.Name] = i
 	}
 	if len(c.Regions) == 0 && c.Mode() == GlobalHeartbeat {
 		found = append(found, Violation{
-			Subject: Subject{Kind: KindCluster, Attribute: AttributeHeartbeatMode}, Code: CodeNoRegion, Severity: SeverityWarning,
+			Subject: Subject{Kind: KindCluster, Attribute: AttributeHeartbeatMode},
+			Code:    CodeNoRegion, Severity: SeverityWarning,
 			Found:    "a global heartbeat without a region: the cluster cannot go online, and no volume can be mounted",
-			Expected: "a heartbeat stanza for each region", Mend: fmt.Sprintf("o2cb add-heartbeat %s DEVICE", shorten(c.Name)),
+			Expected: "a heartbeat stanza for each region",
+			Mend:     fmt.Sprintf("o2cb add-heartbeat %s DEVICE", shorten(c.Name)),
 		})
 	}
 	if len(c.Regions) > MaxRegions {
 		found = append(found, Violation{
-			Subject: Subject{KindHeartbeat, MaxRegions, AttributeRegion}, Code: CodeTooManyRegions, Severity: SeverityError,
+			Subject: Subject{KindHeartbeat, MaxRegions, AttributeRegion},
+			Code:    CodeTooManyRegions, Severity: SeverityError,
 			Found:    fmt.Sprintf("%d regions: this one is the first too many", len(c.Regions)),
 			Expected: fmt.Sprintf("at most %d", MaxRegions), Mend: "remove regions",
 		})
@@ -219,31 +224,34 @@ func (c *Cluster) checkRegions() []Violation {
 	return found
 }
 
-// checkDuplicateNodes finds what two nodes share and must not: names (the C
-// tools refuse the file), numbers and addresses (the kernel refuses the second
-// node with EEXIST). Values that break their own rule are not compared.
+// checkDuplicateNodes finds nodes with the same name, number or address. The C tools refuse a
+// duplicate name, and the kernel refuses the others with EEXIST. Invalid values are not compared.
 func (c *Cluster) checkDuplicateNodes() []Violation {
 	var found []Violation
 	names := make(map[string]int, len(c.Nodes))
 	numbers := make(map[int]int, len(c.Nodes))
 	addresses := make(map[netip.Addr]int, len(c.Nodes))
-	renumber := sync.OnceValue(c.renumberMend)
+	renumber := sync.OnceValue(c.renumberFix)
 	for i, n := range c.Nodes {
 		if was, twice := names[n.Name]; twice && n.Name != "" {
 			found = append(found, duplicate(CodeDuplicateName, Subject{KindNode, i, AttributeName}, was,
-				fmt.Sprintf("node name %q appears twice", shorten(n.Name)), "rename one of the two nodes, or remove it and lower the node_count of cluster.conf"))
+				fmt.Sprintf("node name %q appears twice", shorten(n.Name)),
+				"rename one of the two nodes, or remove it and lower the node_count of cluster.conf"))
 		} else {
 			names[n.Name] = i
 		}
 		if was, twice := numbers[n.Number]; twice && CheckNumber(n.Number) == nil {
 			found = append(found, duplicate(CodeDuplicateNumber, Subject{KindNode, i, AttributeNumber}, was,
-				fmt.Sprintf("node number %d is already used by node %q", n.Number, shorten(c.Nodes[was].Name)), renumber()))
+				fmt.Sprintf("node number %d is already used by node %q", n.Number, shorten(c.Nodes[was].Name)),
+				renumber()))
 		} else {
 			numbers[n.Number] = i
 		}
 		if was, twice := addresses[n.Address]; twice && n.Address.IsValid() {
 			found = append(found, duplicate(CodeDuplicateAddr, Subject{KindNode, i, AttributeAddress}, was,
-				fmt.Sprintf("address %q is already used by node %q", shorten(n.Address.String()), shorten(c.Nodes[was].Name)), "correct one of the two"))
+				fmt.Sprintf("address %q is already used by node %q",
+					shorten(n.Address.String()), shorten(c.Nodes[was].Name)),
+				"correct one of the two"))
 		} else {
 			addresses[n.Address] = i
 		}
@@ -252,13 +260,14 @@ func (c *Cluster) checkDuplicateNodes() []Violation {
 		found = append(found, Violation{
 			Subject: Subject{KindNode, MaxNodes, AttributeName}, Code: CodeTooManyNodes, Severity: SeverityError,
 			Found:    fmt.Sprintf("%d nodes: this one is the first too many", len(c.Nodes)),
-			Expected: fmt.Sprintf("at most %d", MaxNodes), Mend: "remove nodes, and lower the node_count of cluster.conf",
+			Expected: fmt.Sprintf("at most %d", MaxNodes),
+			Mend:     "remove nodes, and lower the node_count of cluster.conf",
 		})
 	}
 	return found
 }
 
-// duplicate describes a value that stands in two objects of one kind.
+// duplicate returns the violation for a value that two objects of one kind share.
 func duplicate(code Code, s Subject, first int, found, fix string) Violation {
 	was := Subject{s.Kind, first, s.Attribute}
 	return Violation{
@@ -267,9 +276,9 @@ func duplicate(code Code, s Subject, first int, found, fix string) Violation {
 	}
 }
 
-// renumberMend names the number that a node could have instead: not 0 while another is
-// free, because beside a node 0 the second mount hangs on Linux 5.8 to 5.18.
-func (c *Cluster) renumberMend() string {
+// renumberFix suggests a free node number. It avoids 0 if possible: with a node 0, the second
+// mount hangs on Linux 5.8 to 5.18.
+func (c *Cluster) renumberFix() string {
 	free, ok := (&Cluster{Nodes: append([]Node{{Number: 0}}, c.Nodes...)}).FreeNumber()
 	if !ok {
 		free, ok = c.FreeNumber()

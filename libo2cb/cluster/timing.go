@@ -24,9 +24,9 @@ type Timing struct {
 	FenceMethod    string        // what a cut-off node does to itself: "reset" (default) or "panic"
 }
 
-// beat is the time between two heartbeats of a node. O2HB_REGION_TIMEOUT_MS in
+// heartbeatInterval is the time between two heartbeats of a node. O2HB_REGION_TIMEOUT_MS in
 // fs/ocfs2/cluster/ocfs2_heartbeat.h.
-const beat = 2 * time.Second
+const heartbeatInterval = 2 * time.Second
 
 // DeadTime returns how long a node must be silent on disk to be declared dead, or 0 if the
 // threshold is unknown. A node that cannot write resets itself after the same time
@@ -35,7 +35,7 @@ func (t Timing) DeadTime() time.Duration {
 	if t.DeadThreshold == 0 {
 		return 0
 	}
-	return time.Duration(t.DeadThreshold-1) * beat
+	return time.Duration(t.DeadThreshold-1) * heartbeatInterval
 }
 
 // Setting is the name in configfs of one value of a Timing. The settings file spells it in capitals.
@@ -121,8 +121,13 @@ type timingJSON struct {
 
 // MarshalJSON writes the settings that are not zero, under their names.
 func (t Timing) MarshalJSON() ([]byte, error) {
-	return json.Marshal(timingJSON{t.IdleTimeout.Milliseconds(), t.KeepaliveDelay.Milliseconds(), t.ReconnectDelay.Milliseconds(),
-		t.DeadThreshold, t.FenceMethod})
+	return json.Marshal(timingJSON{
+		IdleTimeoutMS:    t.IdleTimeout.Milliseconds(),
+		KeepaliveDelayMS: t.KeepaliveDelay.Milliseconds(),
+		ReconnectDelayMS: t.ReconnectDelay.Milliseconds(),
+		DeadThreshold:    t.DeadThreshold,
+		FenceMethod:      t.FenceMethod,
+	})
 }
 
 // UnmarshalJSON reads what MarshalJSON writes.
@@ -131,8 +136,13 @@ func (t *Timing) UnmarshalJSON(data []byte) error {
 	if err := json.Unmarshal(data, &j); err != nil {
 		return err
 	}
-	*t = Timing{time.Duration(j.IdleTimeoutMS) * time.Millisecond, time.Duration(j.KeepaliveDelayMS) * time.Millisecond,
-		time.Duration(j.ReconnectDelayMS) * time.Millisecond, j.DeadThreshold, j.FenceMethod}
+	*t = Timing{
+		IdleTimeout:    time.Duration(j.IdleTimeoutMS) * time.Millisecond,
+		KeepaliveDelay: time.Duration(j.KeepaliveDelayMS) * time.Millisecond,
+		ReconnectDelay: time.Duration(j.ReconnectDelayMS) * time.Millisecond,
+		DeadThreshold:  j.DeadThreshold,
+		FenceMethod:    j.FenceMethod,
+	}
 	return nil
 }
 
@@ -147,7 +157,13 @@ const (
 // DefaultTiming returns the kernel's defaults, from tcp.h, heartbeat.c and nodemanager.c (fence
 // method 0) in fs/ocfs2/cluster.
 func DefaultTiming() Timing {
-	return Timing{IdleTimeout: 30 * time.Second, KeepaliveDelay: 2 * time.Second, ReconnectDelay: 2 * time.Second, DeadThreshold: 31, FenceMethod: "reset"}
+	return Timing{
+		IdleTimeout:    30 * time.Second,
+		KeepaliveDelay: 2 * time.Second,
+		ReconnectDelay: 2 * time.Second,
+		DeadThreshold:  31,
+		FenceMethod:    "reset",
+	}
 }
 
 // MaxTimingNumber is the highest number that the kernel accepts (o2nm_cluster_attr_write in
@@ -158,11 +174,11 @@ const MaxTimingNumber = math.MaxUint32 - 1
 // on a 32-bit machine, the largest int, which is 24 days in milliseconds.
 func TimingLimit() uint64 { return min(uint64(MaxTimingNumber), math.MaxInt) }
 
-// timingLimits returns the lowest number of a setting that the kernel takes, and
-// the lowest one that the dialogue of the C init script takes.
+// timingLimits returns the lowest values of a setting that the kernel and the dialogue of the C
+// init script (o2cb.init.sh) accept.
 //
-// O2HB_MIN_DEAD_THRESHOLD in fs/ocfs2/cluster/ocfs2_heartbeat.h, below which and
-// at which the kernel ignores a threshold; o2cb.init.sh of ocfs2-tools.
+// The kernel ignores a threshold of O2HB_MIN_DEAD_THRESHOLD (fs/ocfs2/cluster/ocfs2_heartbeat.h) or
+// less.
 func timingLimits(s Setting) (least, usual uint64) {
 	switch s {
 	case DeadThreshold:
@@ -239,7 +255,8 @@ func (t Timing) CheckAs(name func(Setting) string) []Violation {
 		{DeadThreshold, int64(t.DeadThreshold)},
 	} {
 		if s.number != 0 {
-			found = append(found, CheckTimingAs(name(s.setting), s.setting, uint64(s.number))...) // a negative one is far too large
+			// A negative number converts to one that is out of range.
+			found = append(found, CheckTimingAs(name(s.setting), s.setting, uint64(s.number))...)
 		}
 	}
 	if !slices.ContainsFunc(found, func(v Violation) bool { return v.Severity == SeverityError }) {
@@ -251,8 +268,8 @@ func (t Timing) CheckAs(name func(Setting) string) []Violation {
 	return found
 }
 
-// checkKeepalive checks that the delay stays below the timeout, of which the one
-// that is not set is the kernel's own.
+// checkKeepalive checks that the keepalive delay is below the idle timeout. An unset value counts
+// as the kernel's default.
 func (t Timing) checkKeepalive(name func(Setting) string) []Violation {
 	used := t.Or(DefaultTiming())
 	if used.KeepaliveDelay < used.IdleTimeout {
@@ -264,7 +281,8 @@ func (t Timing) checkKeepalive(name func(Setting) string) []Violation {
 	}
 	return []Violation{{
 		Subject: Subject{Kind: KindCluster, Attribute: string(about)}, Code: CodeKeepaliveIdle, Severity: SeverityError,
-		Found: fmt.Sprintf("%s is %d and %s is %d, which the kernel refuses", name(KeepaliveDelay), used.KeepaliveDelay.Milliseconds(),
+		Found: fmt.Sprintf("%s is %d and %s is %d, which the kernel refuses",
+			name(KeepaliveDelay), used.KeepaliveDelay.Milliseconds(),
 			name(IdleTimeout), used.IdleTimeout.Milliseconds()),
 		Expected: "a delay below the timeout", Mend: "set both, the delay to a tenth of the timeout or so",
 	}}

@@ -24,7 +24,7 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 
-// compare fills in what is known of a peer.
+// compare sets the state of a peer from the reply.
 func (q *Inquiry) compare(p *Peer, reply peers.Reply) {
 	block, answered := reply.Records[p.Number]
 	switch {
@@ -58,7 +58,7 @@ func (q *Inquiry) compareRecord(p *Peer, block, fencing []byte) {
 	}
 }
 
-// whyNotPublished adds to an errno what it means here.
+// whyNotPublished adds the likely cause to an error from publishing.
 func whyNotPublished(err error) error {
 	switch {
 	case errors.Is(err, unix.EINVAL):
@@ -71,20 +71,19 @@ func whyNotPublished(err error) error {
 	return err
 }
 
-// beatPatience is how long the disks may take to say what they know of the peers that did
-// not answer.
-const beatPatience = time.Second
+// blockReadTimeout limits the time for reading the heartbeat blocks of peers that did not answer.
+const blockReadTimeout = time.Second
 
 func unanswered(p Peer) bool { return p.State == Unknown }
 
-// beating returns the heartbeat blocks of the peers that did not answer and are alive, by
-// node. What the disks do not say in time is left out.
-func (q *Inquiry) beating() map[int]volume.Slot {
+// liveSlots returns the heartbeat blocks of the live nodes, by node number. It reads the disks only
+// if a peer did not answer, and skips those that fail or time out.
+func (q *Inquiry) liveSlots() map[int]volume.Slot {
 	found := map[int]volume.Slot{}
 	if q.Blocks == nil || q.cluster == nil || !slices.ContainsFunc(q.report.Peers, unanswered) {
 		return found
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), beatPatience)
+	ctx, cancel := context.WithTimeout(context.Background(), blockReadTimeout)
 	defer cancel()
 	for _, r := range q.cluster.Regions {
 		if r.Device == "" {
@@ -95,9 +94,10 @@ func (q *Inquiry) beating() map[int]volume.Slot {
 			continue
 		}
 		for _, s := range slots {
-			by := s // how long the writer may be silent is what may differ
-			by.DeadTime = max(s.DeadTime, q.own.Timing.DeadTime())
-			if beat.Fresh(by, time.Now()) {
+			// The two nodes may have different dead times, so allow the longer one.
+			lenient := s
+			lenient.DeadTime = max(s.DeadTime, q.own.Timing.DeadTime())
+			if beat.Fresh(lenient, time.Now()) {
 				found[s.Number] = s
 			}
 		}
@@ -105,9 +105,9 @@ func (q *Inquiry) beating() map[int]volume.Slot {
 	return found
 }
 
-// compareBeat compares what a node writes into its block with what this one has. Old
-// kernels do not write it.
-func (q *Inquiry) compareBeat(p *Peer, s volume.Slot) {
+// compareDeadThreshold compares the dead threshold in a peer's heartbeat block with this node's.
+// Old kernels do not write it.
+func (q *Inquiry) compareDeadThreshold(p *Peer, s volume.Slot) {
 	own, theirs := q.own.Timing.Get(cluster.DeadThreshold), strconv.Itoa(int(s.DeadTime/liveness.Interval))
 	if s.DeadTime == 0 || own == "" || own == theirs {
 		return
@@ -115,7 +115,8 @@ func (q *Inquiry) compareBeat(p *Peer, s volume.Slot) {
 	if p.State == Unknown {
 		p.State, p.Reason = Differs, "its heartbeat says so"
 	}
-	p.Differences = append(p.Differences, peers.Difference{Setting: string(cluster.DeadThreshold), Own: own, Theirs: theirs})
+	p.Differences = append(p.Differences,
+		peers.Difference{Setting: string(cluster.DeadThreshold), Own: own, Theirs: theirs})
 }
 
 // fencing is what a node publishes about its fencing, in the layout of the value block. It holds nothing of the

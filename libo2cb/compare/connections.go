@@ -30,8 +30,9 @@ type Ports struct {
 	Silent bool
 }
 
-// silentAfter is how often data is sent again before a connection is silent: TCP doubles the time
-// between attempts, from 0.2 s, so that this is 6 s. The node manager sends something every two seconds.
+// silentAfter is the number of retransmissions after which a connection counts as silent. They take
+// 6 s, because TCP starts at 0.2 s and doubles the delay. The node manager sends data every two
+// seconds.
 const silentAfter = 5
 
 // Connected returns the TCP connections of process 1, which shares the node manager's network
@@ -57,15 +58,15 @@ func byAddress(found []procfs.Connection) Connections {
 
 // To reports whether this node's node manager for c is connected to node n. The node with the
 // higher number connects to the other's port.
-func (all Connections) To(n cluster.Node, c *cluster.Cluster) bool { return len(all.with(n, c)) > 0 }
+func (all Connections) To(n cluster.Node, c *cluster.Cluster) bool { return len(all.linksTo(n, c)) > 0 }
 
 // Silent reports whether node n is connected, and does not answer.
 func (all Connections) Silent(n cluster.Node, c *cluster.Cluster) bool {
-	found := all.with(n, c)
+	found := all.linksTo(n, c)
 	return len(found) > 0 && !slices.ContainsFunc(found, func(p Ports) bool { return !p.Silent })
 }
 
-func (all Connections) with(n cluster.Node, c *cluster.Cluster) []Ports {
+func (all Connections) linksTo(n cluster.Node, c *cluster.Cluster) []Ports {
 	var found []Ports
 	for _, p := range all[n.Address] {
 		if o2net.IsLink(p.Local, p.Remote, n, c) {
@@ -76,36 +77,40 @@ func (all Connections) with(n cluster.Node, c *cluster.Cluster) []Ports {
 }
 
 const (
-	// meetTime is how long nodes that have just seen each other on the disk may take to
-	// connect: a second after a beat.
-	meetTime = 3 * time.Second
-	meetPoll = 200 * time.Millisecond
+	// connectTimeout is how long two nodes may take to connect after they see each other's heartbeat: one
+	// heartbeat interval plus a second.
+	connectTimeout = 3 * time.Second
+	connectPoll    = 200 * time.Millisecond
 )
 
-// reach makes sure that this node can join a lock domain at once. While another one beats
-// and is not connected, because it has another number there, another address or a
-// firewall, the kernel waits for it for a minute, and nothing ends that: neither a signal
-// nor the end of the cluster. It is asked before any lock is taken.
-func (q *Inquiry) reach(ctx context.Context) error {
-	for deadline := time.Now().Add(meetTime); ; {
-		err := q.unreachable(ctx)
+// awaitConnections waits briefly until all live nodes are connected. Call it before taking any
+// lock.
+//
+// A live node stays disconnected if the nodes disagree about a number or an address, or because of
+// a firewall. Joining a lock domain then blocks for a minute. Neither a signal nor stopping the
+// cluster interrupts that wait.
+func (q *Inquiry) awaitConnections(ctx context.Context) error {
+	for deadline := time.Now().Add(connectTimeout); ; {
+		err := q.checkConnections(ctx)
 		if err == nil || time.Now().After(deadline) {
 			return err
 		}
-		if patience.Sleep(ctx, meetPoll) != nil {
+		if patience.Sleep(ctx, connectPoll) != nil {
 			return err
 		}
 	}
 }
 
-// unreachable returns why not to join now, nil when every node that beats is connected.
-// Only where one is not connected the disks are asked whether it beats.
-func (q *Inquiry) unreachable(ctx context.Context) error {
+// checkConnections returns an error if a live node is not connected. It reads the heartbeat blocks
+// only if a connection is missing.
+func (q *Inquiry) checkConnections(ctx context.Context) error {
 	all, known := Connected(q.Root)
 	if !known || q.Blocks == nil {
 		return nil
 	}
-	silent := slices.DeleteFunc(slices.Clone(q.cluster.Nodes), func(n cluster.Node) bool { return n.Local || all.To(n, q.cluster) })
+	silent := slices.DeleteFunc(slices.Clone(q.cluster.Nodes), func(n cluster.Node) bool {
+		return n.Local || all.To(n, q.cluster)
+	})
 	if len(silent) == 0 {
 		return nil
 	}
@@ -115,10 +120,12 @@ func (q *Inquiry) unreachable(ctx context.Context) error {
 		}
 		slots, err := q.Blocks(ctx, r)
 		if err != nil {
-			return fmt.Errorf("node %s is not connected, and whether it is alive cannot be read: %w", silent[0].Name, err)
+			return fmt.Errorf("node %s is not connected, and whether it is alive cannot be read: %w",
+				silent[0].Name, err)
 		}
 		for _, n := range silent {
-			if slices.ContainsFunc(slots, func(s volume.Slot) bool { return s.Number == n.Number && beat.Fresh(s, time.Now()) }) {
+			isLive := func(s volume.Slot) bool { return s.Number == n.Number && beat.Fresh(s, time.Now()) }
+			if slices.ContainsFunc(slots, isLive) {
 				return fmt.Errorf("no node can join a lock domain while node %s (number %d, %s) is alive and not connected, or has just died: "+
 					"compare the cluster.conf of both nodes, then the network", n.Name, n.Number, n.Address)
 			}
@@ -127,25 +134,25 @@ func (q *Inquiry) unreachable(ctx context.Context) error {
 	return nil
 }
 
-// refusals returns what the kernel log says of peers that are kept out now, or
-// were when they were last seen.
+// refusals returns the refusals of peers in the kernel log, except those that no longer apply.
 func (q *Inquiry) refusals() []peers.Refusal {
 	now := klog.Now()
 	return slices.DeleteFunc(peers.Refusals(klog.Read(q.path("dev/kmsg"))), func(r peers.Refusal) bool {
 		outdated := r.Own != "" && r.Own != q.own.Timing.Get(cluster.Setting(r.Setting))
-		return outdated || !r.Connected && now-r.At > q.logged()
+		expired := !r.Connected && now-r.At > q.maxRefusalAge()
+		return outdated || expired
 	})
 }
 
-// logged is how long ago a node that cannot connect was logged last: it tries
-// again after the reconnect delay, and after at most the idle timeout.
-func (q *Inquiry) logged() time.Duration {
+// maxRefusalAge returns the time within which the kernel logs a lasting refusal again. A refused
+// node retries after the reconnect delay, or after the idle timeout at the latest.
+func (q *Inquiry) maxRefusalAge() time.Duration {
 	return 2*(q.own.Timing.IdleTimeout+q.own.Timing.ReconnectDelay) + 10*time.Second
 }
 
-// addRefusals adds what the kernel log says of the peers that did not answer, but where
-// the disk says what is now.
-func (q *Inquiry) addRefusals(beating map[int]volume.Slot) {
+// addRefusals adds the refusals in the kernel log to the peers that did not answer. For the dead
+// threshold it prefers a peer's heartbeat block, which is more recent.
+func (q *Inquiry) addRefusals(live map[int]volume.Slot) {
 	if !slices.ContainsFunc(q.report.Peers, unanswered) {
 		return
 	}
@@ -155,14 +162,15 @@ func (q *Inquiry) addRefusals(beating map[int]volume.Slot) {
 		if !unanswered(*p) {
 			continue
 		}
-		slot, beats := beating[p.Number]
+		slot, isLive := live[p.Number]
 		for _, r := range refusals {
-			if r.Node == p.Number && !(beats && r.Setting == string(cluster.DeadThreshold)) {
+			superseded := isLive && r.Setting == string(cluster.DeadThreshold)
+			if r.Node == p.Number && !superseded {
 				q.addRefusal(p, r)
 			}
 		}
-		if beats {
-			q.compareBeat(p, slot)
+		if isLive {
+			q.compareDeadThreshold(p, slot)
 		}
 	}
 }

@@ -84,7 +84,7 @@ type Options struct {
 // milliseconds, or not until a failed node is declared dead.
 const DefaultPatience = 5 * time.Second
 
-// peersFile is taken by the child process that asks the other nodes.
+// peersFile is the lock file of the child process that queries the other nodes.
 const peersFile = "run/o2cb/peers"
 
 // Inquiry is one query to the other nodes.
@@ -112,7 +112,7 @@ func (q *Inquiry) Run(ctx context.Context, ask bool) (Report, error) {
 	report := Report{Peers: []Peer{}}
 	q.Patience = cmp.Or(q.Patience, DefaultPatience)
 	q.report = &report
-	err := q.look()
+	err := q.readCluster()
 	if err != nil || q.cluster == nil {
 		report.Reason = errNotOnline.Error()
 		return report, err
@@ -126,8 +126,8 @@ func (q *Inquiry) Run(ctx context.Context, ask bool) (Report, error) {
 
 func (q *Inquiry) path(rel string) string { return filepath.Join(q.Root, rel) }
 
-// look reads the kernel's cluster.
-func (q *Inquiry) look() (err error) {
+// readCluster reads the kernel's cluster.
+func (q *Inquiry) readCluster() (err error) {
 	q.cluster, q.own, err = q.Look()
 	return err
 }
@@ -154,19 +154,19 @@ func (q *Inquiry) run(ctx context.Context) {
 			q.report.Peers[i].TimedOut = ctx.Err() != nil || errors.Is(err, peers.ErrNoAnswer)
 		}
 	}
-	q.addRefusals(q.beating())
+	q.addRefusals(q.liveSlots())
 }
 
-// ask has a child ask the other nodes. The child has the lock that holds off
-// changes as long as it lives: none pulls the heartbeat away under it, and none
-// is refused because of it.
+// ask queries the other nodes through a child process. Until it exits, the child holds the lock
+// that delays changes of the cluster. So a change cannot stop the heartbeat that the child needs,
+// and is not refused because of the child.
 func (q *Inquiry) ask(ctx context.Context) error {
 	if q.OnlyIfJoined {
 		if joined, err := q.Users.Joined(ctx, peers.DomainName); !joined {
 			return cmp.Or(err, errNotJoined)
 		}
 	}
-	if err := q.reach(ctx); err != nil {
+	if err := q.awaitConnections(ctx); err != nil {
 		return err
 	}
 	held, err := q.HoldOff(ctx)
@@ -174,7 +174,7 @@ func (q *Inquiry) ask(ctx context.Context) error {
 		return needsRoot(err)
 	}
 	defer held.Close()
-	if err := q.look(); err != nil { // somebody may have changed it till now
+	if err := q.readCluster(); err != nil { // it may have changed before the lock was taken
 		return err
 	}
 	if q.cluster == nil {
@@ -184,8 +184,8 @@ func (q *Inquiry) ask(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	// Listing can be given up when somebody joins or leaves a domain, looking for
-	// one name cannot.
+	// Joined lists the domains. A listing can be cancelled while a process joins or leaves a
+	// domain, but the lookup of one name cannot.
 	joined, err := q.Users.Joined(ctx, peers.DomainName)
 	if err != nil {
 		return err
@@ -193,7 +193,7 @@ func (q *Inquiry) ask(ctx context.Context) error {
 	asker := peers.Asker{Path: q.Path, Args: q.Args, LockFile: q.path(peersFile), Keep: []*os.File{held}}
 	request := peers.Request{Mount: mount, Node: q.own.Node}
 	if unsafe := q.unsafeToJoin(ctx, q.cluster); unsafe != nil {
-		// That there was no time to look is no reason to leave.
+		// Stay in the domain if the check only timed out.
 		if joined && ctx.Err() == nil {
 			return leavePeers(ctx, &asker, request, unsafe)
 		}
@@ -203,7 +203,7 @@ func (q *Inquiry) ask(ctx context.Context) error {
 		if dlmfs.IsStarting(q.Root) { // this node could form the domain alone
 			return errStarting
 		}
-		if err := q.mayHang(); err != nil {
+		if err := q.checkRefusals(); err != nil {
 			return err
 		}
 	}
@@ -227,19 +227,21 @@ func (q *Inquiry) ask(ctx context.Context) error {
 	return nil
 }
 
-// mayHang returns why not to join now. While a node is alive and not connected,
-// because its timeouts are others, say, the kernel waits for half a minute, and
-// all of dlmfs with it, before it refuses.
-func (q *Inquiry) mayHang() error {
+// checkRefusals returns an error if joining would block. While a live node is disconnected, for
+// example because its timeouts differ, the kernel blocks all of dlmfs for half a minute and then
+// refuses the join.
+func (q *Inquiry) checkRefusals() error {
 	for _, r := range q.refusals() {
 		if !r.Connected {
-			return fmt.Errorf("no node can join a lock domain while node %d is alive and not connected: %s", r.Node, r.Text)
+			return fmt.Errorf("no node can join a lock domain while node %d is alive and not connected: %s",
+				r.Node, r.Text)
 		}
 	}
 	return nil
 }
 
-// leavePeers leaves the domain and returns why.
+// leavePeers leaves the peers' lock domain. It returns the error why, together with any failure to
+// leave.
 func leavePeers(ctx context.Context, asker *peers.Asker, request peers.Request, why error) error {
 	request.Leave = true
 	reply, err := asker.Ask(ctx, request)
@@ -252,7 +254,7 @@ func leavePeers(ctx context.Context, asker *peers.Asker, request peers.Request, 
 	return why
 }
 
-// needsRoot says what a refusal of permission means here.
+// needsRoot adds an explanation to a permission error.
 func needsRoot(err error) error {
 	if errors.Is(err, unix.EACCES) || errors.Is(err, unix.EPERM) {
 		return fmt.Errorf("only root may ask: %w", err)
@@ -271,18 +273,18 @@ var (
 		"to compare, type: o2cb_ctl heartbeat start DEVICE")
 )
 
-// unsafeToJoin returns why this node must not be in the domain of the peers, or
-// nil. In global mode the kernel keeps the last regions of a node that is in any
-// domain. In local mode it does not: there must be a region whose end goes through
-// this package, which leaves idle domains first. That is one that has a user of
-// its own beside the mounts, or a mounted one when the program that the kernel
-// runs at umount is ours.
+// unsafeToJoin returns an error if this node's heartbeat could stop while it is in the peers' lock
+// domain.
+//
+// In global mode the kernel prevents that. In local mode there must be a region that only libo2cb
+// will stop, because libo2cb leaves idle domains first. A region qualifies if it has a user other
+// than a mount, or if it is mounted and the kernel's unmount helper is ours.
 func (q *Inquiry) unsafeToJoin(ctx context.Context, have *cluster.Cluster) error {
-	beating := slices.DeleteFunc(slices.Clone(have.Regions), func(r cluster.Region) bool { return r.Device == "" })
+	running := slices.DeleteFunc(slices.Clone(have.Regions), func(r cluster.Region) bool { return r.Device == "" })
 	switch {
 	case have.Local() == nil:
 		return errNoLocalNode
-	case len(beating) == 0:
+	case len(running) == 0:
 		return errNoHeartbeat
 	case have.Mode() == cluster.GlobalHeartbeat:
 		return nil
@@ -291,9 +293,9 @@ func (q *Inquiry) unsafeToJoin(ctx context.Context, have *cluster.Cluster) error
 	if err != nil {
 		return err
 	}
-	mounting := q.mounting()
-	ours := q.stopsByUs()
-	for _, r := range beating {
+	mounting := q.mountsInProgress()
+	ours := q.unmountHelperIsOurs()
+	for _, r := range running {
 		users, _, err := heartbeat.New(nil, nil).References(r.Name)
 		if err != nil {
 			return err
@@ -303,7 +305,8 @@ func (q *Inquiry) unsafeToJoin(ctx context.Context, have *cluster.Cluster) error
 		if isMounted {
 			users--
 		}
-		if isMounted && ours || users-mounting > 0 {
+		hasOtherUsers := users-mounting > 0
+		if (isMounted && ours) || hasOtherUsers {
 			return nil
 		}
 	}
@@ -314,27 +317,27 @@ func (q *Inquiry) unsafeToJoin(ctx context.Context, have *cluster.Cluster) error
 // number is unknown.
 func DeviceNumber(root, name string) string { return blockdev.ByName(root, name).Number() }
 
-// mounting returns how many mounts are under way. mount.ocfs2 counts as a user
-// of the region before the volume shows up as mounted, and if the mount fails it
-// stops the region without asking anybody. Ours and the original, whose name has a suffix,
-// are one user each.
-func (q *Inquiry) mounting() int {
+// mountsInProgress returns the number of running mount helpers. Each counts as a user of its region
+// before the volume appears as mounted, and stops the region unchecked if the mount fails. Our
+// mount.ocfs2 and the original, whose name has a suffix, are one user each.
+func (q *Inquiry) mountsInProgress() int {
 	n := 0
-	// Only root mounts volumes; anybody can call a process so.
+	// Check the owner too: only root mounts volumes, but any user can give a process that name.
 	processes := procfs.New(q.Root)
 	_ = processes.Each(context.Background(), func(pid int) {
 		var owner unix.Stat_t
 		dir := processes.Process(pid)
-		if strings.HasPrefix(procfs.Command(dir), mounthelper.Name) && unix.Stat(dir, &owner) == nil && owner.Uid == uint32(os.Geteuid()) {
+		isHelper := strings.HasPrefix(procfs.Command(dir), mounthelper.Name)
+		if isHelper && unix.Stat(dir, &owner) == nil && owner.Uid == uint32(os.Geteuid()) {
 			n++
 		}
 	})
 	return n
 }
 
-// stopsByUs reports whether the program that the kernel runs when a volume is
-// unmounted is a link to o2cb_ctl. The C program of that name is no link.
-func (q *Inquiry) stopsByUs() bool {
+// unmountHelperIsOurs reports whether the program that the kernel runs at unmount is a link to
+// o2cb_ctl. The C ocfs2_hb_ctl is a regular file.
+func (q *Inquiry) unmountHelperIsOurs() bool {
 	path, err := smallfile.Read(q.path("proc/sys/fs/ocfs2/nm/hb_ctl_path"))
 	if err != nil {
 		return false

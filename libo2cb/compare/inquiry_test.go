@@ -122,16 +122,16 @@ func TestUnsafeToJoin(t *testing.T) {
 func TestMounting(t *testing.T) {
 	files := fixture.Online()
 	q := inquiry(t, files)
-	if n := q.mounting(); n != 0 {
+	if n := q.mountsInProgress(); n != 0 {
 		t.Errorf("%d mounts are under way, want none", n)
 	}
 	files["proc/15/comm"] = "mount.ocfs2\n"
 	q = inquiry(t, files)
-	if n := q.mounting(); n != 1 {
+	if n := q.mountsInProgress(); n != 1 {
 		t.Errorf("%d mounts are under way, want 1", n)
 	}
 	files["proc/16/comm"] = "mount.ocfs2.ocf\n" // the original program, below ours
-	if n := inquiry(t, files).mounting(); n != 2 {
+	if n := inquiry(t, files).mountsInProgress(); n != 2 {
 		t.Errorf("%d processes mount, want 2", n)
 	}
 }

@@ -72,9 +72,9 @@ func (f *File) RenameCluster(name, to string) error {
 		case f.clusterStanza(to) != nil:
 			return fmt.Errorf("to %q: %w", to, ErrClusterExists)
 		}
-		changes := []splice{f.setting(s, cluster.AttributeName, to)}
+		changes := []splice{f.attributeChange(s, cluster.AttributeName, to)}
 		for _, m := range f.membersOf(name) {
-			changes = append(changes, f.setting(m, cluster.AttributeCluster, to))
+			changes = append(changes, f.attributeChange(m, cluster.AttributeCluster, to))
 		}
 		return f.set(to, changes...)
 	})
@@ -93,7 +93,7 @@ func (f *File) SetClusterAttribute(name, attribute, value string) error {
 		if s == nil {
 			return ErrUnknownCluster
 		}
-		return f.set(value, f.setting(s, attribute, value))
+		return f.set(value, f.attributeChange(s, attribute, value))
 	})
 }
 
@@ -141,10 +141,11 @@ func (f *File) SetNodeAttribute(of, name, attribute, value string) error {
 		if err != nil {
 			return err
 		}
-		if attribute == cluster.AttributeName && value != name && f.memberStanza(cluster.KindNode, of, attribute, value) != nil {
+		renames := attribute == cluster.AttributeName && value != name
+		if renames && f.memberStanza(cluster.KindNode, of, attribute, value) != nil {
 			return fmt.Errorf("to %q: %w", value, ErrNodeExists)
 		}
-		return f.set(value, f.setting(s, attribute, value))
+		return f.set(value, f.attributeChange(s, attribute, value))
 	})
 }
 
@@ -177,7 +178,8 @@ func (f *File) RemoveRegion(of, region string) error {
 	})
 }
 
-// edit runs a change that needs the whole text understood; on an error the file is as before.
+// edit applies a change, unless the text has syntax errors. If the change fails, it restores the
+// text.
 func (f *File) edit(op, object string, change func() error) error {
 	if err := f.syntax.ErrPermissive(); err != nil {
 		return &EditError{Op: op, Object: object, Err: err}
@@ -222,7 +224,8 @@ func (f *File) clusterStanza(name string) *stanza {
 func (f *File) membersOf(of string) []*stanza {
 	var members []*stanza
 	for _, s := range f.tree.stanzas {
-		if f.tree.has(s, cluster.KindNode, cluster.AttributeCluster, of) || f.tree.has(s, cluster.KindHeartbeat, cluster.AttributeCluster, of) {
+		if f.tree.has(s, cluster.KindNode, cluster.AttributeCluster, of) ||
+			f.tree.has(s, cluster.KindHeartbeat, cluster.AttributeCluster, of) {
 			members = append(members, s)
 		}
 	}
@@ -274,7 +277,7 @@ func (f *File) nodeCountChange(of string, nodes int) []splice {
 	if f.tree.has(s, cluster.KindCluster, cluster.AttributeNodeCount, count) {
 		return nil
 	}
-	return []splice{f.setting(s, cluster.AttributeNodeCount, count)}
+	return []splice{f.attributeChange(s, cluster.AttributeNodeCount, count)}
 }
 
 // Put makes the file's cluster with the name of c equal to c, with as few edits as possible. It
@@ -341,7 +344,7 @@ func (f *File) putNodes(have, want *cluster.Cluster) error {
 	return nil
 }
 
-// putNode sets what differs of one node.
+// putNode sets the attributes in which n differs from was.
 func (f *File) putNode(of string, was, n cluster.Node) error {
 	old, now := nodeStanza(of, was).values, nodeStanza(of, n).values
 	for _, name := range []string{cluster.AttributeNumber, cluster.AttributeAddress, cluster.AttributePort} {
@@ -360,12 +363,13 @@ func (f *File) putNode(of string, was, n cluster.Node) error {
 func (f *File) AddClusters(all ...*cluster.Cluster) error {
 	var batch []*cluster.Cluster
 	for _, c := range all {
-		modelled := !slices.ContainsFunc(stanzasOf(c), func(s newStanza) bool { return f.lastStanza(s.kind) == nil })
-		if modelled {
+		hasModels := !slices.ContainsFunc(stanzasOf(c), func(s newStanza) bool { return f.lastStanza(s.kind) == nil })
+		if hasModels {
 			batch = append(batch, c)
 			continue
 		}
-		// The first stanza of a kind is the model of the others.
+		// New stanzas copy the layout of an existing one, so the first of each kind is added
+		// separately.
 		err := f.addClusters(batch)
 		if err == nil {
 			err = f.Put(c)
@@ -378,7 +382,8 @@ func (f *File) AddClusters(all ...*cluster.Cluster) error {
 	return f.addClusters(batch)
 }
 
-// addClusters adds clusters whose kinds of stanzas the file has already.
+// addClusters adds clusters in one pass. The file must already have a stanza of each kind that they
+// need.
 func (f *File) addClusters(all []*cluster.Cluster) error {
 	if len(all) == 0 {
 		return nil
@@ -412,7 +417,9 @@ func (f *File) addClusters(all []*cluster.Cluster) error {
 // stanzasOf returns a cluster as stanzas, in the order of the C tools.
 func stanzasOf(c *cluster.Cluster) []newStanza {
 	all := []newStanza{{kind: cluster.KindCluster, values: map[string]string{
-		cluster.AttributeName: c.Name, cluster.AttributeHeartbeatMode: string(c.Mode()), cluster.AttributeNodeCount: strconv.Itoa(len(c.Nodes)),
+		cluster.AttributeName:          c.Name,
+		cluster.AttributeHeartbeatMode: string(c.Mode()),
+		cluster.AttributeNodeCount:     strconv.Itoa(len(c.Nodes)),
 	}}}
 	for _, r := range c.Regions {
 		all = append(all, regionStanza(c.Name, r.Name))
@@ -424,7 +431,10 @@ func stanzasOf(c *cluster.Cluster) []newStanza {
 }
 
 func regionStanza(of, region string) newStanza {
-	return newStanza{kind: cluster.KindHeartbeat, values: map[string]string{cluster.AttributeCluster: of, cluster.AttributeRegion: region}}
+	return newStanza{kind: cluster.KindHeartbeat, values: map[string]string{
+		cluster.AttributeCluster: of,
+		cluster.AttributeRegion:  region,
+	}}
 }
 
 func nodeStanza(of string, n cluster.Node) newStanza {

@@ -37,15 +37,15 @@ const MaxSize = 1 << 20
 type File struct {
 	name     string // for positions
 	tooLarge bool
-	syntax   Findings // what keeps the text from being read as a whole
+	syntax   Findings // the errors that prevent a complete parse
 	findings Findings
 	tree     tree
 	clusters []*cluster.Cluster
 
 	source string // the text as it was given
-	save   string // what an edit starts from: source, or its plain form if that is another
+	save   string // the text that edits start from: the plain form of source
 
-	// loaded is what Load found on disk; nil for a text from elsewhere.
+	// loaded is the file as Load read it. It is nil after Parse.
 	loaded *textfile.Snapshot
 }
 
@@ -65,25 +65,26 @@ func Parse(name string, data []byte) (*File, Findings) {
 	return f, f.findings
 }
 
-// parse replaces the text of the file. One with findings may be the work of an
-// editor that saves other forms than the C tools read: then its plain form is read.
+// parse replaces the text of the file. If the text has findings, an editor may have saved it in a
+// form that the C tools cannot read. Then parse reads its plain form instead.
 func (f *File) parse(text string) {
 	f.source, f.save = text, text
 	f.read(text)
-	if len(f.findings) == 0 && !textfile.ReturnsAlone(text) { // which may be one long comment
+	// A text whose lines end in CR alone may parse without findings, as one long comment.
+	if len(f.findings) == 0 && !textfile.ReturnsAlone(text) {
 		return
 	}
 	if plain, save, forms := toPlain(f.name, text); len(forms) > 0 {
 		f.read(plain)
 		shown, _ := textfile.Decode(text)
-		f.findings.move(plain, shown)
+		f.findings.mapColumns(plain, shown)
 		f.save = save
 		f.findings = append(forms, f.findings...)
 		cluster.Findings(f.findings).Sort()
 	}
 }
 
-// read makes the tree and the model of a text.
+// read builds the syntax tree and the clusters from text.
 func (f *File) read(text string) {
 	lines, scanned := scan(f.name, text)
 	t, built := build(f.name, text, lines)
@@ -96,7 +97,7 @@ func (f *File) read(text string) {
 	cluster.Findings(f.findings).Sort()
 }
 
-// refuseSize makes f the File of a text that is too large.
+// refuseSize records that the text is too large, without parsing it.
 func (f *File) refuseSize(text string) {
 	f.tooLarge = true
 	f.source, f.save, f.tree = text, text, tree{text: text}
@@ -157,7 +158,7 @@ func Load(path string) (*File, Findings, error) {
 // Missing reports whether Load found no file.
 func (f *File) Missing() bool { return f.loaded != nil && !f.loaded.There }
 
-// load reads target, which is no symbolic link, into a File called name.
+// load reads target, which must not be a symbolic link, into a File called name.
 func load(name, target string) (*File, error) {
 	src, err := textfile.Read(target, MaxSize)
 	if err != nil {
@@ -239,7 +240,7 @@ func (e *InvalidError) Error() string {
 	return (&cluster.InvalidError{Findings: cluster.Findings(e.Findings)}).Error()
 }
 
-// invalid makes the error of package cluster the one of this package.
+// invalid converts a *cluster.InvalidError to an *InvalidError.
 func invalid(err error) error {
 	if e, is := errors.AsType[*cluster.InvalidError](err); is {
 		return &InvalidError{Findings: Findings(e.Findings)}

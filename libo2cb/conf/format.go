@@ -39,7 +39,7 @@ func Format(f *File) ([]byte, error) {
 // ErrMeaning means that formatting would change the meaning of the file.
 var ErrMeaning = errors.New("the canonical form would change the meaning of the file; please report this as a bug")
 
-// format returns the canonical form of a file, read back and compared with it.
+// format returns the canonical form of f, after checking that it has the same meaning.
 func format(f *File) (*File, error) {
 	if err := f.syntax.Err(); err != nil {
 		return nil, err
@@ -53,7 +53,7 @@ func format(f *File) (*File, error) {
 	return formatted, sameMeaning(f, formatted)
 }
 
-// sameMeaning refuses a canonical form that does not mean what the file means.
+// sameMeaning returns an error if formatted is too large or describes other clusters than f.
 func sameMeaning(f, formatted *File) error {
 	switch {
 	case formatted.tooLarge:
@@ -77,11 +77,11 @@ func (f *File) Format() error {
 type formatter struct {
 	*tree
 	out   strings.Builder
-	above map[*stanza][]string // comment blocks that stand free above a stanza
+	above map[*stanza][]string // the detached comment blocks above each stanza
 }
 
 func (w *formatter) file() {
-	top, bottom := w.freeComments()
+	top, bottom := w.detachedComments()
 	w.blocks(top)
 	for _, s := range w.canonicalOrder() {
 		w.stanza(s)
@@ -89,10 +89,9 @@ func (w *formatter) file() {
 	w.blocks(bottom)
 }
 
-// freeComments finds the comment blocks with blank lines round them. Each goes
-// with the stanza that follows it; top are those above the first stanza, bottom
-// those below the last.
-func (w *formatter) freeComments() (top, bottom []string) {
+// detachedComments assigns each comment block between blank lines to the stanza that follows it. It
+// returns the blocks above the first stanza and below the last one.
+func (w *formatter) detachedComments() (top, bottom []string) {
 	w.above = map[*stanza][]string{}
 	at := 0
 	for i, s := range w.stanzas {
@@ -126,7 +125,7 @@ func (w *formatter) commentBlocks(start, end int) []string {
 	return blocks
 }
 
-// take returns what a builder has and empties it.
+// take returns the contents of b and resets it.
 func take(b *strings.Builder) string {
 	text := b.String()
 	b.Reset()
@@ -179,7 +178,7 @@ func (w *formatter) canonicalOrder() []*stanza {
 	return sorted
 }
 
-// formatAttribute is an attribute as it will stand, with the comments above it.
+// formatAttribute is an attribute in canonical form, with the comments above it.
 type formatAttribute struct {
 	name     string
 	value    string
@@ -225,7 +224,8 @@ func (w *formatter) attributes(s *stanza) (sorted []formatAttribute, top, bottom
 		top = take(&pending)
 	}
 	if s.kind == string(cluster.KindCluster) && w.attribute(s, cluster.AttributeHeartbeatMode) < 0 {
-		sorted = append(sorted, formatAttribute{name: cluster.AttributeHeartbeatMode, value: string(cluster.LocalHeartbeat)})
+		sorted = append(sorted,
+			formatAttribute{name: cluster.AttributeHeartbeatMode, value: string(cluster.LocalHeartbeat)})
 	}
 	slices.SortStableFunc(sorted, func(a, b formatAttribute) int {
 		return attributeRank(known, a.name) - attributeRank(known, b.name)
@@ -240,8 +240,8 @@ func attributeRank(known []string, name string) int {
 	return len(known)
 }
 
-// canonicalValue is a value as the C tools write it back. What is no value of the
-// attribute stays, and so does the value of one that nothing reads.
+// canonicalValue returns a value as the C tools write it. Invalid values and those of unknown
+// attributes are unchanged.
 func canonicalValue(known []string, attribute, value string) string {
 	if !slices.Contains(known, attribute) {
 		return value

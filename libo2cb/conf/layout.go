@@ -15,7 +15,7 @@ type splice struct {
 	text       string
 }
 
-// apply makes changes that do not overlap and reads the result.
+// apply applies changes, which must not overlap, and parses the result.
 func (f *File) apply(changes ...splice) {
 	slices.SortStableFunc(changes, func(a, b splice) int { return a.start - b.start })
 	var out strings.Builder
@@ -43,10 +43,9 @@ func (f *File) set(value string, changes ...splice) error {
 	return nil
 }
 
-// setting is the change that gives an attribute a value: in place, with the
-// blanks and the carriage return round the old value kept, or as a new line below
-// the other attributes.
-func (f *File) setting(s *stanza, attribute, value string) splice {
+// attributeChange returns the change that sets an attribute. It keeps the white space around an
+// existing value. A new attribute goes below the others.
+func (f *File) attributeChange(s *stanza, attribute, value string) splice {
 	t := &f.tree
 	at := t.attribute(s, attribute)
 	if at < 0 {
@@ -66,7 +65,8 @@ func (f *File) setting(s *stanza, attribute, value string) splice {
 	return splice{l.valueStart, end, text}
 }
 
-// newAttribute is the change that adds a line to a stanza, laid out like the line above it.
+// newAttribute returns the change that adds a line to a stanza, with the layout of the line above
+// it.
 func (f *File) newAttribute(s *stanza, attribute, value string) splice {
 	t := &f.tree
 	above, indent, separator := s.head, "\t", " = "
@@ -77,29 +77,29 @@ func (f *File) newAttribute(s *stanza, attribute, value string) splice {
 	return t.lineAfter(above, attributeText(indent, attribute, separator, value))
 }
 
-// lineAfter is the change that puts text behind a line. At the end of the file
-// the line may lack its newline, and end in a backslash that readers drop there.
+// lineAfter returns the change that inserts text after line i. The last line of a file may lack its
+// newline, and may end in a backslash that parsers drop.
 func (t *tree) lineAfter(i int, text string) splice {
 	l := t.lines[i]
 	terminated := strings.HasSuffix(t.text[l.start:l.end], "\n")
 	if l.kind == attributeLine {
-		terminated = l.valueEnd < l.end // a continuation at the end of the file ends nothing
+		terminated = l.valueEnd < l.end // an escaped newline does not terminate the line
 	}
 	if terminated {
 		return splice{l.end, l.end, text}
 	}
-	// Of a line that is no attribute the value is empty.
+	// Only attribute lines have a nonempty value.
 	start, newline := l.end, "\n"
 	if raw, dropped := strings.CutSuffix(t.text[l.valueStart:l.valueEnd], `\`); dropped {
 		start--
 		if strings.HasSuffix(raw, `\`) {
-			newline = " \n" // keeps the backslash that stays from joining the lines
+			newline = " \n" // so that the remaining backslash does not join the lines
 		}
 	}
 	return splice{start, l.end, newline + text}
 }
 
-// layout returns what stands before the name of an attribute and between name and value.
+// layout returns the indentation of an attribute, and the text between its name and its value.
 func (t *tree) layout(i int) (indent, separator string) {
 	l := t.lines[i]
 	return t.text[l.start:l.wordStart], t.text[l.wordEnd:l.valueStart]
@@ -111,9 +111,8 @@ type newStanza struct {
 	values map[string]string
 }
 
-// insertMember adds a node or a region to a cluster: behind the last of its kind,
-// or else behind the last stanza of the cluster that the C tools would write before it.
-// It applies the other changes in the same pass.
+// insertMember adds a node or a region after the cluster's last stanza of that kind. The first of
+// its kind goes where the C tools would write it. The other changes are applied in the same pass.
 func (f *File) insertMember(of string, n newStanza, others ...splice) error {
 	after, model := f.clusterStanza(of), f.lastStanza(n.kind)
 	for _, s := range f.membersOf(of) {
@@ -129,7 +128,7 @@ func (f *File) insertMember(of string, n newStanza, others ...splice) error {
 	return f.insert(after, model, n, others...)
 }
 
-// insert adds a stanza behind another, or at the end of the file, laid out like model.
+// insert adds a stanza after another, or at the end of the file, laid out like model.
 // It applies the other changes in the same pass.
 func (f *File) insert(after, model *stanza, n newStanza, others ...splice) error {
 	for _, value := range n.values {
@@ -160,7 +159,7 @@ func (f *File) insert(after, model *stanza, n newStanza, others ...splice) error
 	return nil
 }
 
-// lastLine returns the index of the last line that is neither blank nor behind a NUL byte; -1 without one.
+// lastLine returns the index of the last nonblank line before any NUL byte, or -1.
 func (f *File) lastLine() int {
 	for i, l := range slices.Backward(f.tree.lines) {
 		if l.kind != blankLines && l.kind != tailLine {
@@ -170,14 +169,13 @@ func (f *File) lastLine() int {
 	return -1
 }
 
-// bodyEnd returns where the text ends for readers.
+// bodyEnd returns the offset at which parsers stop: the first NUL byte, or the end of the text.
 func (f *File) bodyEnd() int {
 	body, _, _ := strings.Cut(f.tree.text, "\x00")
 	return len(body)
 }
 
-// gapAbove returns the blank lines that separate a stanza from what stands above
-// it; one blank line for the first stanza of the file.
+// gapAbove returns the blank lines above a stanza. For the first stanza it returns one blank line.
 func (f *File) gapAbove(s *stanza) string {
 	if f.tree.stanzas[0] == s {
 		return "\n"
@@ -226,8 +224,7 @@ func (f *File) attributeOrder(model *stanza, n newStanza) []string {
 	return order
 }
 
-// remove takes stanzas out, each with the comments that belong to it and the
-// blank lines that would otherwise double.
+// remove deletes stanzas with their comments, and the blank lines that become redundant.
 func (f *File) remove(stanzas ...*stanza) {
 	changes := make([]splice, 0, len(stanzas))
 	for _, s := range stanzas {

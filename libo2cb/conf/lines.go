@@ -23,7 +23,8 @@ type Lines struct {
 func (l *Lines) Each(text string, most int, read func(line string)) {
 	if len(text) > most {
 		l.Number = 1
-		l.Note(1, cluster.SeverityError, CodeFileTooLarge, fmt.Sprintf("a file of more than %d bytes", most), "a smaller one", "check that this is the right file")
+		l.Note(1, cluster.SeverityError, CodeFileTooLarge, fmt.Sprintf("a file of more than %d bytes", most),
+			"a smaller one", "check that this is the right file")
 		return
 	}
 	text, _ = textfile.Decode(text)

@@ -14,10 +14,10 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
 
-// maxCNumber is the highest node number that the C loader takes. o2cb_config.c of ocfs2-tools.
+// maxCNumber is the highest node number that the C loader accepts. o2cb_config.c of ocfs2-tools.
 const maxCNumber = math.MaxInt32 - 1
 
-// modeller makes clusters of a tree and finds what is wrong with them.
+// modeller builds clusters from a syntax tree and collects their findings.
 type modeller struct {
 	*tree
 	name     string
@@ -42,8 +42,8 @@ func model(name string, t *tree) ([]*cluster.Cluster, Findings) {
 	return m.clusters, m.findings
 }
 
-// clusterStanzas returns the cluster stanzas that count, and the names of those that have
-// one. It checks the spelling of all stanzas.
+// clusterStanzas returns the cluster stanzas without duplicates, and their names. It also checks
+// the spelling of all stanzas.
 func (m *modeller) clusterStanzas() (heads []*stanza, names []string) {
 	first := map[string]int{}
 	for _, s := range m.stanzas {
@@ -70,7 +70,7 @@ func (m *modeller) clusterStanzas() (heads []*stanza, names []string) {
 	return heads, names
 }
 
-// checkSpelling finds stanzas and attributes that nothing reads.
+// checkSpelling reports unknown stanzas, and unknown or repeated attributes.
 func (m *modeller) checkSpelling(s *stanza) {
 	known := attributeNames(s.kind)
 	if known == nil {
@@ -78,14 +78,14 @@ func (m *modeller) checkSpelling(s *stanza) {
 			Code: CodeUnknownStanza, Severity: cluster.SeverityWarning,
 			Found:    fmt.Sprintf("unknown stanza %q, which is ignored", textfile.Excerpt(s.kind)),
 			Expected: "cluster, node or heartbeat",
-			Mend:     mendSpelling(s.kind, stanzaNames(), "remove it with its attributes"),
+			Mend:     spellingFix(s.kind, stanzaNames(), "remove it with its attributes"),
 		})
 		return
 	}
-	var seen [mostAttributes]int // the line of each known attribute; 0 before its first
+	var seen [maxAttributes]int // the line of each known attribute, or 0
 	for _, i := range s.attributes {
 		if m.lines[i].valueless {
-			continue // has its error of syntax
+			continue // already reported as a syntax error
 		}
 		name := m.word(i)
 		k, was := slices.Index(known, name), 0
@@ -98,7 +98,7 @@ func (m *modeller) checkSpelling(s *stanza) {
 				Code: CodeUnknownAttribute, Severity: cluster.SeverityWarning,
 				Found:    fmt.Sprintf("unknown attribute %q, which is ignored", textfile.Excerpt(name)),
 				Expected: "one of " + strings.Join(known, ", "),
-				Mend:     mendSpelling(name, known, "remove it, or put # in the first column"),
+				Mend:     spellingFix(name, known, "remove it, or put # in the first column"),
 			})
 		case was > 0:
 			m.add(m.wordPos(i), cluster.Violation{
@@ -110,7 +110,7 @@ func (m *modeller) checkSpelling(s *stanza) {
 	}
 }
 
-func mendSpelling(word string, known []string, otherwise string) string {
+func spellingFix(word string, known []string, otherwise string) string {
 	if best := textfile.Nearest(word, known); best != "" {
 		return "write " + best
 	}
@@ -132,7 +132,7 @@ func (m *modeller) collectMembers(names []string) {
 		switch {
 		case at < 0:
 			// The C tools ignore such a stanza; the README calls the attribute required.
-			m.missing(s, cluster.AttributeCluster, true)
+			m.reportMissing(s, cluster.AttributeCluster, true)
 		case m.lines[at].valueless:
 		case !known[m.value(at)]:
 			m.strays = append(m.strays, s)
@@ -156,13 +156,13 @@ func (m *modeller) cluster(s *stanza) {
 		c.HeartbeatMode = readMode(mode)
 		if mode == "" {
 			c.HeartbeatMode = cluster.LocalHeartbeat
-			m.emptyMode(s)
+			m.reportEmptyMode(s)
 		}
 	}
 	r.members()
 	r.nodeCount()
 	r.check()
-	m.leaveOut(&r)
+	m.dropAdopted(&r)
 	m.clusters = append(m.clusters, c)
 }
 
@@ -173,12 +173,13 @@ func (r *clusterReader) members() {
 		r.node(i, n)
 	}
 	for i, h := range r.regions {
-		region, _ := r.text(h, cluster.Subject{Kind: cluster.KindHeartbeat, Index: i, Attribute: cluster.AttributeRegion})
+		subject := cluster.Subject{Kind: cluster.KindHeartbeat, Index: i, Attribute: cluster.AttributeRegion}
+		region, _ := r.text(h, subject)
 		r.cluster.Regions = append(r.cluster.Regions, cluster.Region{Name: region})
 	}
 }
 
-// readMode knows the two modes in whatever case, as the C tools do.
+// readMode parses a heartbeat mode. Like the C tools, it ignores case.
 func readMode(text string) cluster.HeartbeatMode {
 	for _, mode := range []cluster.HeartbeatMode{cluster.LocalHeartbeat, cluster.GlobalHeartbeat} {
 		if strings.EqualFold(text, string(mode)) {
@@ -188,8 +189,9 @@ func readMode(text string) cluster.HeartbeatMode {
 	return cluster.HeartbeatMode(text)
 }
 
-// emptyMode reports a mode of no bytes: to the model it is the default, to the C tools an error.
-func (m *modeller) emptyMode(s *stanza) {
+// reportEmptyMode reports an empty heartbeat mode. The model treats it as the default, but the C
+// tools refuse it.
+func (m *modeller) reportEmptyMode(s *stanza) {
 	if at := m.attribute(s, cluster.AttributeHeartbeatMode); !m.lines[at].valueless {
 		m.add(m.valuePos(at), cluster.Violation{
 			Code: cluster.CodeHeartbeatMode, Severity: cluster.SeverityError,
@@ -205,7 +207,7 @@ type clusterReader struct {
 	head    *stanza
 	nodes   []*stanza
 	regions []*stanza
-	bad     map[cluster.Subject]bool // has been reported; the rules need not look at it
+	bad     map[cluster.Subject]bool // already reported, so check skips them
 }
 
 func (r *clusterReader) node(i int, s *stanza) {
@@ -225,7 +227,7 @@ func (r *clusterReader) text(s *stanza, subject cluster.Subject) (string, bool) 
 	at := r.attribute(s, subject.Attribute)
 	switch {
 	case at < 0:
-		r.missing(s, subject.Attribute, false)
+		r.reportMissing(s, subject.Attribute, false)
 	case !r.lines[at].valueless:
 		return r.value(at), true
 	}
@@ -233,7 +235,7 @@ func (r *clusterReader) text(s *stanza, subject cluster.Subject) (string, bool) 
 	return "", false
 }
 
-// number reads a required number; -1 when there is none.
+// number reads a required number. It returns -1 if the number is missing or invalid.
 func (r *clusterReader) number(s *stanza, subject cluster.Subject, most uint64) int {
 	text, there := r.text(s, subject)
 	if !there {
@@ -300,7 +302,8 @@ func (r *clusterReader) check() {
 	}
 }
 
-// subjectPos returns the place of an attribute's value; of its stanza when it has none.
+// subjectPos returns the position of an attribute's value, or of its stanza if the attribute is
+// missing.
 func (r *clusterReader) subjectPos(subject cluster.Subject) Pos {
 	s := r.head
 	switch subject.Kind {
@@ -329,9 +332,9 @@ func (r *clusterReader) notANumber(s *stanza, attribute, text string, err error)
 	r.add(r.valuePos(r.attribute(s, attribute)), v)
 }
 
-// missing reports a required attribute that a stanza lacks, at the stanza's head. Where it
-// is there and misspelt, that is the one finding, and as bad.
-func (m *modeller) missing(s *stanza, attribute string, permissible bool) {
+// reportMissing reports a missing required attribute at the stanza's header. If the attribute is
+// only misspelt, it turns the warning about the spelling into an error instead.
+func (m *modeller) reportMissing(s *stanza, attribute string, permissible bool) {
 	for _, i := range s.attributes {
 		if name := m.word(i); name == attribute || textfile.Nearest(name, attributeNames(s.kind)) != attribute {
 			continue
@@ -354,7 +357,9 @@ func (m *modeller) missing(s *stanza, attribute string, permissible bool) {
 
 // required returns the attributes that a stanza must have: all but heartbeat_mode. README.O2CB of ocfs2-tools.
 func required(kind string) []string {
-	return slices.DeleteFunc(attributeNames(kind), func(name string) bool { return name == cluster.AttributeHeartbeatMode })
+	return slices.DeleteFunc(attributeNames(kind), func(name string) bool {
+		return name == cluster.AttributeHeartbeatMode
+	})
 }
 
 func (m *modeller) add(at Pos, v cluster.Violation) {
@@ -365,7 +370,7 @@ func (m *modeller) wordPos(i int) Pos { return m.offsetPos(i, m.lines[i].wordSta
 
 func (m *modeller) valuePos(i int) Pos { return m.offsetPos(i, m.lines[i].valueStart) }
 
-// offsetPos returns the place of an offset on the first line of a logical line.
+// offsetPos returns the position of an offset on the first line of a logical line.
 func (m *modeller) offsetPos(i, offset int) Pos {
 	return Pos{File: m.name, Line: m.lines[i].number, Column: offset - m.lines[i].start + 1}
 }

@@ -13,25 +13,24 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
 
-// plain makes of a text that people, editors and web pages wrote in their own form
-// the text that the C tools read to the meaning it surely has. What is uncertain
-// stays as it is, for the parser to report.
+// plain converts the forms that people, editors and web pages produce into the plain form that the
+// C tools read. It leaves anything ambiguous for the parser to report.
 //
-// Only a text in which the strict reading finds something gets here: what the C
-// tools read without a finding means what it means to them.
+// A text that parses without findings is not converted, so it keeps the meaning that it has for the
+// C tools.
 type plain struct {
 	name     string // of the file
 	lines    []string
-	comments map[int]string // by line: what stood behind a value or a head
+	comments map[int]string // the trailing comments that were cut off, by line index
 	forms    textfile.Forms
 }
 
-// toPlain returns the plain text, line for line the one that was given, so that
-// places stay; the text to save in its stead, in which comments have lines of their
-// own; and a warning for each form. Without any form it returns no findings.
+// toPlain returns two plain versions of text, and a warning for each form that it converted. The
+// version to read keeps the line numbers of text. In the version to save, trailing comments have
+// their own lines.
 func toPlain(name, text string) (read, save string, warnings Findings) {
 	decoded, forms := textfile.UTF8(text)
-	if refusedReturns(decoded) {
+	if hasMisplacedCR(decoded) {
 		decoded, forms = textfile.Decode(text)
 	}
 	p := &plain{name: name, comments: map[int]string{}, forms: forms}
@@ -43,9 +42,9 @@ func toPlain(name, text string) (read, save string, warnings Findings) {
 	return strings.Join(p.lines, "\n"), p.save(), p.warnings()
 }
 
-// refusedReturns reports whether a carriage return stands where the C tools refuse it:
-// on the line of a head or on a blank one. Behind a value they drop it.
-func refusedReturns(text string) bool {
+// hasMisplacedCR reports whether text has a carriage return that the C tools refuse: on a header
+// line or a blank line. They ignore one after a value.
+func hasMisplacedCR(text string) bool {
 	if textfile.ReturnsAlone(text) {
 		return true
 	}
@@ -71,8 +70,8 @@ func PlainFile(ctx context.Context, path string) error {
 	return change(ctx, path, plain, func(_, _ Findings) error { return nil })
 }
 
-// rewrite goes through the lines. Of one that continues on the next, or that the C tools
-// read up to a NUL, the name alone is made plain; what continues another is left alone.
+// rewrite converts all lines except continuation lines. If a line is continued or contains a NUL
+// byte, only its attribute name is converted.
 func (p *plain) rewrite() {
 	kind, continued := "", false
 	for i, line := range p.lines {
@@ -92,7 +91,7 @@ func (p *plain) rewrite() {
 	}
 }
 
-// save returns the text in which comments stand above what they were behind.
+// save returns the text with each trailing comment moved above its line.
 func (p *plain) save() string {
 	lines := slices.Clone(p.lines)
 	for i, comment := range p.comments {
@@ -106,21 +105,22 @@ func (p *plain) warnings() Findings {
 	for _, f := range p.forms {
 		v := cluster.Violation{
 			Severity: cluster.SeverityWarning, Code: CodeForm,
-			Found: f.String() + ", understood here", Expected: "the plain form: the C tools on other nodes do not read this one",
-			Mend: textfile.FixForms(p.name),
+			Found:    f.String() + ", understood here",
+			Expected: "the plain form: the C tools on other nodes do not read this one",
+			Mend:     textfile.FixForms(p.name),
 		}
 		warnings = append(warnings, v.At(p.name, f.Line, f.Column))
 	}
 	return warnings
 }
 
-// move changes the columns of findings in the plain text to those of the text that an
-// editor shows: where what stands there stands in that line, else inside the line.
-func (fs Findings) move(plain, text string) {
+// mapColumns maps the columns of findings from the plain text to the text that an editor shows. If
+// the reported words are not found there, it only keeps the column within the line.
+func (fs Findings) mapColumns(plain, text string) {
 	from, to := strings.Split(plain, "\n"), strings.Split(text, "\n")
 	for i, finding := range fs {
 		if finding.Line > len(from) || finding.Line > len(to) {
-			continue // of the file, not of a line
+			continue // the finding is about the whole file
 		}
 		before, after := from[finding.Line-1], to[finding.Line-1]
 		if before == after {
@@ -136,36 +136,41 @@ func (fs Findings) move(plain, text string) {
 	}
 }
 
-// The forms of lines, in words.
+// Descriptions of the forms, for warnings.
 const (
-	formBlanks  = "a no-break space, or a similar character"
-	formComment = "an indented comment"
-	formHead    = "a stanza header that is not written as node:"
-	formName    = "an attribute that is not written as an indented name = VALUE"
-	formBehind  = "a comment after a value or a head"
-	formQuotes  = "a value in quotes"
-	formNetwork = "an address with the length of its network"
-	formPort    = "an address with its port"
-	formRegion  = "a region in small letters or with hyphens"
+	formBlanks          = "a no-break space, or a similar character"
+	formComment         = "an indented comment"
+	formHead            = "a stanza header that is not written as node:"
+	formName            = "an attribute that is not written as an indented name = VALUE"
+	formTrailingComment = "a comment after a value or a head"
+	formQuotes          = "a value in quotes"
+	formNetwork         = "an address with the length of its network"
+	formPort            = "an address with its port"
+	formRegion          = "a region in small letters or with hyphens"
 )
 
-// head makes a line the plain head of a stanza if it surely is one. It returns the
-// kind of the stanza, and "" for a line that is no head.
+// head converts line i if it is clearly a stanza header, and returns the kind of the stanza. It
+// returns "" for other lines.
 func (p *plain) head(i int) string {
 	code, comment := cutComment(p.lines[i])
 	text := strings.Trim(textfile.PlainBlanks(code), " \t")
-	word, behind, colon := strings.Cut(text, ":")
+	word, rest, colon := strings.Cut(text, ":")
 	word = strings.TrimRight(word, " \t")
 	kind := strings.ToLower(word)
 	inFirstColumn := word != "" && strings.HasPrefix(code, word)
+	// A known kind may be indented or lack its colon, but not both.
+	isHeader := inFirstColumn && colon
+	if isStanza(kind) {
+		isHeader = inFirstColumn || colon
+	}
 	switch {
-	case behind != "", !inFirstColumn && !isStanza(kind), !colon && (!inFirstColumn || !isStanza(kind)):
+	case rest != "", !isHeader:
 		return ""
 	case !isStanza(kind):
-		return word // one that nothing reads
+		return word // an unknown stanza
 	}
 	if comment != "" {
-		p.forms.Note(i+1, len(code)+1, formBehind)
+		p.forms.Note(i+1, len(code)+1, formTrailingComment)
 	}
 	if strings.TrimRight(code, " \t") != kind+":" {
 		form := formHead
@@ -180,7 +185,7 @@ func (p *plain) head(i int) string {
 	return kind
 }
 
-// attribute makes a line plain that is no head: one of a stanza of that kind, a
+// attribute converts a line that is not a header: an attribute in a stanza of the given kind, a
 // comment or a blank line.
 func (p *plain) attribute(i int, kind string) {
 	line := p.lines[i]
@@ -225,26 +230,27 @@ func (p *plain) attribute(i int, kind string) {
 		p.forms.Note(i+1, column, formName)
 	}
 	if comment != "" {
-		p.forms.Note(i+1, len(code)+1, formBehind)
+		p.forms.Note(i+1, len(code)+1, formTrailingComment)
 	}
 	indent = cmp.Or(indent, "\t")
-	if now := indent + name + left[len(written):] + "=" + gap + plainValue; comment != "" || plainValue != value ||
-		now != strings.TrimRight(code, " \t") {
-		p.put(i, now, comment)
+	converted := indent + name + left[len(written):] + "=" + gap + plainValue
+	if comment != "" || plainValue != value || converted != strings.TrimRight(code, " \t") {
+		p.put(i, converted, comment)
 	}
 }
 
-// respell gives an indented attribute its own spelling and leaves the rest of its line.
+// respell corrects the name of an indented attribute, and leaves the rest of the line unchanged.
 func (p *plain) respell(i int, kind string) {
 	left, right, found := strings.Cut(p.lines[i], "=")
 	written := strings.Trim(left, " \t")
 	name := plainName(written)
-	if !found || written == name || !isBlank(left[0]) || !slices.Contains(attributeNames(kind), name) {
+	misspelt := written != name && slices.Contains(attributeNames(kind), name)
+	if !found || !misspelt || !isBlank(left[0]) {
 		return
 	}
-	indent, behind, _ := strings.Cut(left, written)
+	indent, gap, _ := strings.Cut(left, written)
 	p.forms.Note(i+1, len(indent)+1, formName)
-	p.put(i, indent+name+behind+"="+right, "")
+	p.put(i, indent+name+gap+"="+right, "")
 }
 
 // plainName returns how the C tools spell the name of an attribute.
@@ -252,14 +258,23 @@ func plainName(written string) string {
 	return strings.NewReplacer(" ", "_", "-", "_").Replace(strings.ToLower(written))
 }
 
+// cutQuotes returns the text inside a pair of quotes, if that text has no further quotes.
+func cutQuotes(text string) (inner string, quoted bool) {
+	n := len(text)
+	if n < 2 || text[0] != text[n-1] {
+		return "", false
+	}
+	inner = text[1 : n-1]
+	isQuote := text[0] == '"' || text[0] == '\''
+	return inner, isQuote && !strings.ContainsAny(inner, `"'`)
+}
+
 // value returns the plain value of an attribute.
 func (p *plain) value(i int, name, value string) string {
-	column := max(1, strings.Index(p.lines[i], value)+1) // with blanks of another kind it stands in another form there
-	quoted := textfile.StraightQuotes(value)
-	if n := len(quoted); n >= 2 && (quoted[0] == '"' || quoted[0] == '\'') && quoted[n-1] == quoted[0] &&
-		!strings.ContainsAny(quoted[1:n-1], `"'`) {
+	column := max(1, strings.Index(p.lines[i], value)+1) // Index fails if blanks in the value were converted
+	if inner, quoted := cutQuotes(textfile.StraightQuotes(value)); quoted {
 		p.forms.Note(i+1, column, formQuotes)
-		value = strings.Trim(quoted[1:n-1], " \t")
+		value = strings.Trim(inner, " \t")
 	}
 	switch name {
 	case cluster.AttributeAddress:
@@ -267,7 +282,8 @@ func (p *plain) value(i int, name, value string) string {
 			p.forms.Note(i+1, column, formNetwork)
 			return network.Addr().String()
 		}
-		if at, err := netip.ParseAddrPort(value); err == nil && p.port(i) == value[strings.LastIndexByte(value, ':')+1:] {
+		at, err := netip.ParseAddrPort(value)
+		if err == nil && p.port(i) == value[strings.LastIndexByte(value, ':')+1:] {
 			p.forms.Note(i+1, column, formPort)
 			return at.Addr().String()
 		}
@@ -281,13 +297,15 @@ func (p *plain) value(i int, name, value string) string {
 	return value
 }
 
-// port returns the port that the stanza round a line says, or "".
+// port returns the ip_port of the stanza that contains line i, or "".
 func (p *plain) port(i int) string {
 	const reach = 12 // lines: a node has five attributes
 	first, last := i, i
-	for ; first > max(0, i-reach) && p.inStanza(first-1); first-- {
+	for first > max(0, i-reach) && p.inStanza(first-1) {
+		first--
 	}
-	for ; last < min(len(p.lines), i+reach)-1 && p.inStanza(last+1); last++ {
+	for last < min(len(p.lines), i+reach)-1 && p.inStanza(last+1) {
+		last++
 	}
 	for _, line := range p.lines[first : last+1] {
 		code, _ := cutComment(line)
@@ -298,13 +316,13 @@ func (p *plain) port(i int) string {
 	return ""
 }
 
-// inStanza reports whether a line can stand inside a stanza: it is neither blank nor a head.
+// inStanza reports whether line i is neither blank nor a header.
 func (p *plain) inStanza(i int) bool {
 	text := strings.TrimSpace(p.lines[i])
 	return text != "" && !strings.HasSuffix(text, ":")
 }
 
-// put replaces a line. A comment that stood on it will have a line of its own.
+// put replaces line i, and keeps its trailing comment for save.
 func (p *plain) put(i int, line, comment string) {
 	p.lines[i] = line
 	if comment != "" {
@@ -312,11 +330,12 @@ func (p *plain) put(i int, line, comment string) {
 	}
 }
 
-// cutComment cuts a line before a comment that stands behind something: a # with
-// a blank before it. A value that starts with a # is none.
+// cutComment splits a line before a trailing comment, which starts with a # after a blank. A # at
+// the start of a value does not begin a comment.
 func cutComment(line string) (code, comment string) {
 	for at := 1; at < len(line); at++ {
-		if line[at] != '#' || !isBlank(line[at-1]) && line[at-1] != 0xa0 { // the last byte of a no-break space
+		afterBlank := isBlank(line[at-1]) || line[at-1] == 0xa0 // the last byte of a no-break space
+		if line[at] != '#' || !afterBlank {
 			continue
 		}
 		before := strings.Trim(textfile.PlainBlanks(line[:at]), " \t")

@@ -136,6 +136,6 @@ func (f *File) replace(lock *textfile.Lock) error {
 	}
 	saved := *f.loaded
 	saved.Text, saved.There = f.source, true
-	f.loaded = &saved // what a next Save compares with
+	f.loaded = &saved // the next Save compares the file with this
 	return nil
 }

@@ -9,9 +9,8 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
 
-// stanza is a head with its attributes. It owns the lines lead to end: the
-// comments directly above the head, the head, the attributes, the comments
-// between them and those behind the last one.
+// stanza is a header with its attributes. It owns the lines from lead to end, including the
+// comments directly above the header and directly below the last attribute.
 type stanza struct {
 	kind       string
 	lead       int // index into the lines of the first comment above the head
@@ -38,15 +37,15 @@ type treeBuilder struct {
 	tree
 	open     *stanza // may take attributes
 	last     *stanza // the latest one, open or not
-	comments int     // index of the first of the comments that have no owner yet; -1 without any
+	comments int     // index of the first comment not yet assigned to a stanza, or -1
 	outside  bool    // an attribute outside a stanza was reported since the last head
 	scanner  *cScanner
 
 	attributes []int // of all stanzas, which share this array
 }
 
-// build groups lines into stanzas. An attribute after a blank line is an error
-// to the C parser; it is taken as one of the stanza above, which it was meant for.
+// build groups lines into stanzas. The C parser refuses an attribute after a blank line. build
+// reports it, and adds it to the stanza above.
 func build(name, text string, lines []line) (tree, Findings) {
 	b := &treeBuilder{tree: tree{text: text, lines: lines}, comments: -1, scanner: &cScanner{name: name, text: text}}
 	b.attributes = make([]int, 0, len(lines))
@@ -86,7 +85,7 @@ func (b *treeBuilder) add(i int) {
 	}
 }
 
-// closeComments gives comments without a head below them to the stanza above, if it is still open.
+// closeComments assigns the pending comments to the stanza above, if it is still open.
 func (b *treeBuilder) closeComments(i int) {
 	if b.comments >= 0 && b.open != nil {
 		b.open.end = i
@@ -111,7 +110,8 @@ func (b *treeBuilder) addAttribute(i int, l *line) {
 		if b.last != nil {
 			fix = "remove the empty line above it: an empty line ends a stanza"
 		}
-		b.scanner.report(l, l.wordStart, CodeSyntaxOutside, "attribute "+textfile.Excerpt(b.word(i))+" is outside a stanza", "a stanza header first", fix)
+		b.scanner.report(l, l.wordStart, CodeSyntaxOutside, "attribute "+textfile.Excerpt(b.word(i))+" is outside a stanza",
+			"a stanza header first", fix)
 	}
 	if b.last == nil {
 		return
@@ -126,14 +126,13 @@ func (b *treeBuilder) addAttribute(i int, l *line) {
 // word returns the name of a stanza or an attribute.
 func (t *tree) word(i int) string { return t.text[t.lines[i].wordStart:t.lines[i].wordEnd] }
 
-// value returns what a reader of an attribute gets.
+// value returns the decoded value of the attribute on line i.
 func (t *tree) value(i int) string {
 	l := &t.lines[i]
 	return decode(t.text[l.valueStart:l.valueEnd], l.valueEnd == l.end)
 }
 
-// attribute returns the index of the line that gives an attribute its value: the
-// last one of that name; -1 when there is none.
+// attribute returns the index of the last line in s that sets the named attribute, or -1.
 func (t *tree) attribute(s *stanza, name string) int {
 	if s.index != nil {
 		if i, there := s.index[name]; there {
@@ -166,12 +165,12 @@ func (t *tree) has(s *stanza, kind cluster.Kind, attribute, value string) bool {
 	return there && v == value
 }
 
-// mostAttributes is the length of the longest result of attributeNames.
-const mostAttributes = 5
+// maxAttributes is the length of the longest result of attributeNames.
+const maxAttributes = 5
 
-// attributeNames returns the attributes that a kind of stanza can have, in the
-// order in which the C tools write them (an accident of a hash table, but what
-// makes files comparable); none for a kind that nothing reads.
+// attributeNames returns the attributes of a kind of stanza, or nil for an unknown kind. They are
+// in the order in which the C tools write them. That order comes from a hash table, but following
+// it keeps files comparable.
 func attributeNames(kind string) []string {
 	switch cluster.Kind(kind) {
 	case cluster.KindCluster:
@@ -179,7 +178,13 @@ func attributeNames(kind string) []string {
 	case cluster.KindHeartbeat:
 		return []string{cluster.AttributeCluster, cluster.AttributeRegion}
 	case cluster.KindNode:
-		return []string{cluster.AttributeCluster, cluster.AttributeNumber, cluster.AttributePort, cluster.AttributeAddress, cluster.AttributeName}
+		return []string{
+			cluster.AttributeCluster,
+			cluster.AttributeNumber,
+			cluster.AttributePort,
+			cluster.AttributeAddress,
+			cluster.AttributeName,
+		}
 	}
 	return nil
 }

@@ -19,8 +19,8 @@ func TestLastValueCountsInStanzasOfAnyLength(t *testing.T) {
 
 func TestMostAttributes(t *testing.T) {
 	for _, kind := range stanzaNames() {
-		if n := len(attributeNames(kind)); n > mostAttributes {
-			t.Errorf("a %s stanza has %d attributes, and mostAttributes is %d", kind, n, mostAttributes)
+		if n := len(attributeNames(kind)); n > maxAttributes {
+			t.Errorf("a %s stanza has %d attributes, and maxAttributes is %d", kind, n, maxAttributes)
 		}
 	}
 }

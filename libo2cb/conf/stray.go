@@ -22,8 +22,9 @@ func (m *modeller) placeStrays(heads []*stanza, names []string) {
 	if len(m.strays) == 0 {
 		return
 	}
-	if len(names) == 1 && m.countsNodes(heads[0]) && m.memberless(names[0]) && m.allOfOne() {
-		m.misnamed(names[0])
+	onlyClusterLacksNodes := len(names) == 1 && m.expectsNodes(heads[0]) && m.memberless(names[0])
+	if onlyClusterLacksNodes && m.straysNameOneCluster() {
+		m.reportMisnamed(names[0])
 		return
 	}
 	var order []string
@@ -37,9 +38,9 @@ func (m *modeller) placeStrays(heads []*stanza, names []string) {
 	}
 	for _, name := range order {
 		near := textfile.Nearest(name, names)
-		misspelt := near != "" && !numbered(name, near)
+		misspelt := near != "" && !differInNumber(name, near)
 		for _, s := range groups[name] {
-			m.stray(s, near, misspelt)
+			m.reportStray(s, near, misspelt)
 		}
 		if misspelt {
 			m.adopt(near, groups[name])
@@ -49,15 +50,15 @@ func (m *modeller) placeStrays(heads []*stanza, names []string) {
 	}
 }
 
-// numbered reports whether two names differ in their number only, as db1 and db2 do: then each
-// can be right.
-func numbered(a, b string) bool {
+// differInNumber reports whether two names differ only in a trailing number, like db1 and db2. That
+// is probably not a typing error.
+func differInNumber(a, b string) bool {
 	const digits = "0123456789"
 	return strings.TrimRight(a, digits) == strings.TrimRight(b, digits)
 }
 
-// misnamed reports that the only cluster of the file has another name than all its members.
-func (m *modeller) misnamed(name string) {
+// reportMisnamed reports that the only cluster of the file has another name than all its members.
+func (m *modeller) reportMisnamed(name string) {
 	at := m.attribute(m.strays[0], cluster.AttributeCluster)
 	m.add(m.valuePos(at), cluster.Violation{
 		Code: CodeUnknownCluster, Severity: cluster.SeverityError, Permissible: true,
@@ -69,7 +70,7 @@ func (m *modeller) misnamed(name string) {
 	m.adopt(name, m.strays)
 }
 
-// adopt has strays checked as members of a cluster.
+// adopt adds strays to the members of a cluster, so that they are checked with it.
 func (m *modeller) adopt(name string, strays []*stanza) {
 	for _, s := range strays {
 		m.members[s.kind][name] = append(m.members[s.kind][name], s)
@@ -77,8 +78,8 @@ func (m *modeller) adopt(name string, strays []*stanza) {
 	}
 }
 
-// stray reports one stray. near is the cluster that was meant, if any.
-func (m *modeller) stray(s *stanza, near string, misspelt bool) {
+// reportStray reports one stray. near is the cluster that was meant, if any.
+func (m *modeller) reportStray(s *stanza, near string, misspelt bool) {
 	at := m.attribute(s, cluster.AttributeCluster)
 	v := cluster.Violation{
 		Code: CodeUnknownCluster, Severity: cluster.SeverityWarning,
@@ -94,8 +95,8 @@ func (m *modeller) stray(s *stanza, near string, misspelt bool) {
 	m.add(m.valuePos(at), v)
 }
 
-// checkAlone checks strays that belong to no cluster of the file. What is wrong in them harms
-// nothing until there is such a cluster, and is a warning.
+// checkAlone checks strays that belong to no cluster of the file. Their errors have no effect until
+// that cluster exists, so they become warnings.
 func (m *modeller) checkAlone(strays []*stanza) {
 	c := &cluster.Cluster{Name: "unknown", HeartbeatMode: cluster.LocalHeartbeat}
 	r := clusterReader{modeller: m, cluster: c, bad: map[cluster.Subject]bool{}}
@@ -111,7 +112,7 @@ func (m *modeller) checkAlone(strays []*stanza) {
 	m.soften(strays, func(f *Finding) { f.Severity, f.Permissible = cluster.SeverityWarning, false })
 }
 
-// soften changes the errors that were found in some stanzas.
+// soften calls change for each error that was found in the stanzas.
 func (m *modeller) soften(stanzas []*stanza, change func(*Finding)) {
 	if len(stanzas) == 0 {
 		return
@@ -129,9 +130,9 @@ func (m *modeller) soften(stanzas []*stanza, change func(*Finding)) {
 	}
 }
 
-// leaveOut takes the adopted strays out of a cluster again, as the C tools ignore them, and
-// marks what was found in them as permissible. They come after the members of the cluster.
-func (m *modeller) leaveOut(r *clusterReader) {
+// dropAdopted removes the adopted strays from a cluster, because the C tools ignore them, and marks
+// their errors as permissible. Strays always follow the real members.
+func (m *modeller) dropAdopted(r *clusterReader) {
 	own := func(members []*stanza) int {
 		if i := slices.IndexFunc(members, func(s *stanza) bool { return m.adopted[s] }); i >= 0 {
 			return i
@@ -143,8 +144,8 @@ func (m *modeller) leaveOut(r *clusterReader) {
 	m.soften(slices.Concat(r.nodes[nodes:], r.regions[regions:]), func(f *Finding) { f.Permissible = true })
 }
 
-// countsNodes reports whether a cluster says that it has nodes.
-func (m *modeller) countsNodes(s *stanza) bool {
+// expectsNodes reports whether a cluster's node_count is positive.
+func (m *modeller) expectsNodes(s *stanza) bool {
 	count, _ := m.attributeValue(s, cluster.AttributeNodeCount)
 	n, err := parseNumber(count, math.MaxUint32)
 	return err == nil && n > 0
@@ -160,8 +161,8 @@ func (m *modeller) memberless(name string) bool {
 	return true
 }
 
-// allOfOne reports whether all strays name the same cluster.
-func (m *modeller) allOfOne() bool {
+// straysNameOneCluster reports whether all strays name the same cluster.
+func (m *modeller) straysNameOneCluster() bool {
 	first, _ := m.attributeValue(m.strays[0], cluster.AttributeCluster)
 	return !slices.ContainsFunc(m.strays, func(s *stanza) bool {
 		name, _ := m.attributeValue(s, cluster.AttributeCluster)

@@ -21,34 +21,30 @@ const (
 	commentLine                   // # at column 0, to the end of the line
 	headLine                      // WORD: and nothing but spaces and tabs
 	attributeLine                 // indented NAME = VALUE, with its continuations
-	brokenLine                    // what the C parser refuses and nothing can be made of
+	brokenLine                    // a syntax error whose intent is unclear
 	tailLine                      // a NUL byte and all that follows
 )
 
-// line is a logical line: a piece of the text that the parser takes at once. All
-// offsets are into the text of the file. The lines of a file, in order and
-// without gaps, are the file.
+// line is a logical line, which may span several lines of the file. All offsets are into the file's
+// text. The logical lines cover that text without gaps.
 type line struct {
 	kind   lineKind
 	number int // of its first line in the file, from 1
 	start  int
 	end    int // after the newline, if it has one
 
-	// Of a head the name of the stanza, of an attribute its name.
+	// The name of the stanza or the attribute.
 	wordStart, wordEnd int
 
-	// Of an attribute the raw value without the leading blanks and the final newline.
+	// The raw value of an attribute, without leading blanks and the final newline.
 	valueStart, valueEnd int
 
-	// fixed is that the C parser refuses the line, but what was meant is plain:
-	// taking it so spares the reader the errors that would only follow from it.
-	fixed bool
-	// valueless is that the fixed line is an attribute without a value.
+	// valueless marks an attribute line whose missing value was already reported as a syntax error.
 	valueless bool
 }
 
-// cScanner cuts a text into lines by the grammar of the C parser (jconfig.c of
-// ocfs2-tools, ocfs2-tools 1.8.7):
+// cScanner splits a text into lines by the grammar of the C parser (jconfig.c of ocfs2-tools
+// 1.8.7):
 //
 //	the byte at column 0 decides what a line is
 //	[A-Za-z0-9_]  head: WORD ':' blanks newline
@@ -57,8 +53,11 @@ type line struct {
 //	blank         attribute: NAME blanks '=' blanks VALUE newline
 //	anything else error
 //
-// Blanks are spaces and tabs. Backslash newline continues a value. A NUL byte or
-// the end of the text ends anything.
+// Blanks are spaces and tabs. A backslash before a newline continues a value. A NUL byte or the end
+// of the text ends any line.
+//
+// If the C parser refuses a line whose intent is clear, the scanner reports it and parses it as
+// intended. That avoids follow-up errors.
 type cScanner struct {
 	name     string // of the file
 	text     string
@@ -68,8 +67,8 @@ type cScanner struct {
 	findings Findings
 }
 
-// usualLines is more than the lines of the largest cluster, seven for each node.
-// Room for no more is made at once: a file may be nothing but line breaks.
+// usualLines limits the initial capacity for lines, because a file may consist of newlines only. It
+// is enough for the largest cluster, at seven lines per node.
 const usualLines = 2048
 
 // scan cuts the text into lines.
@@ -94,7 +93,7 @@ func scan(name, text string) ([]line, Findings) {
 	return lines, s.findings
 }
 
-// next takes one line, which is not empty.
+// next scans one line. The scanner must not be at the end of the text.
 func (s *cScanner) next() line {
 	l := line{number: s.number, start: s.at}
 	switch c := s.text[s.at]; {
@@ -115,7 +114,7 @@ func (s *cScanner) next() line {
 	return l
 }
 
-// head takes WORD ':' blanks.
+// head scans WORD ':' blanks.
 func (s *cScanner) head(l *line) {
 	s.word(l)
 	colon := s.at
@@ -130,7 +129,7 @@ func (s *cScanner) head(l *line) {
 	s.badHead(l, colon)
 }
 
-// indented takes an attribute, or a line of nothing but blanks.
+// indented scans an attribute, or a line of nothing but blanks.
 func (s *cScanner) indented(l *line) {
 	s.blanks()
 	if s.atEnd() {
@@ -147,7 +146,7 @@ func (s *cScanner) indented(l *line) {
 	s.value(l)
 }
 
-// value takes '=' blanks VALUE.
+// value scans '=' blanks VALUE.
 func (s *cScanner) value(l *line) {
 	s.at++
 	s.blanks()
@@ -176,7 +175,7 @@ func (s *cScanner) blanks() {
 	}
 }
 
-// peek returns the next byte; a newline at the end.
+// peek returns the next byte, or a newline at the end of the text.
 func (s *cScanner) peek() byte {
 	if s.at == s.body {
 		return '\n'
@@ -192,7 +191,7 @@ func (s *cScanner) toNewline() {
 	}
 }
 
-// newline takes the newline after a line, if there is one.
+// newline skips the newline after a line, if there is one.
 func (s *cScanner) newline() {
 	if s.at < s.body {
 		s.at++
@@ -201,17 +200,20 @@ func (s *cScanner) newline() {
 }
 
 func isWordByte(c byte) bool {
-	return c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9' || c == '_'
+	lower := c >= 'a' && c <= 'z'
+	upper := c >= 'A' && c <= 'Z'
+	letter := lower || upper
+	digit := c >= '0' && c <= '9'
+	return letter || digit || c == '_'
 }
 
 func isBlank(c byte) bool { return c == ' ' || c == '\t' }
 
-// mendCR is the fix for carriage returns, which are all over a file that has one.
-const mendCR = `convert the file to Unix line ends, for example with sed -i 's/\r$//'`
+// fixCR is the fix for a carriage return. A file that has one usually has one on every line.
+const fixCR = `convert the file to Unix line ends, for example with sed -i 's/\r$//'`
 
-// badHead reports a line that starts with a word and is no head. colon is where
-// the colon should stand. An attribute that lacks its indent, and a head with
-// something behind it, are taken for what they were meant to be.
+// badHead reports a line that starts with a word but is not a header. colon is the offset at which
+// the colon was expected. It recovers from an unindented attribute, and from text after a header.
 func (s *cScanner) badHead(l *line, colon int) {
 	word := s.text[l.wordStart:l.wordEnd]
 	s.at = colon
@@ -219,35 +221,39 @@ func (s *cScanner) badHead(l *line, colon int) {
 	after := strings.TrimLeft(rest, " \t")
 	switch {
 	case strings.HasPrefix(after, "="):
-		s.report(l, l.start, CodeSyntaxAttribute, "an attribute that is not indented", "a tab or spaces before "+textfile.Excerpt(word), "indent the line")
+		s.report(l, l.start, CodeSyntaxAttribute, "an attribute that is not indented",
+			"a tab or spaces before "+textfile.Excerpt(word), "indent the line")
 		s.at = colon + len(rest) - len(after)
-		l.kind, l.fixed = attributeLine, true
+		l.kind = attributeLine
 		s.value(l)
 		return
 	case strings.Trim(rest, ": \t\r") == "" && strings.HasSuffix(rest, "\r"):
 		s.report(l, colon+len(rest)-1, CodeSyntaxCR, "a carriage return after a stanza header", "the end of the line",
-			mendCR)
+			fixCR)
 	case strings.HasPrefix(rest, ":"):
-		behind := colon + 1 + len(rest[1:]) - len(strings.TrimLeft(rest[1:], " \t"))
-		s.report(l, behind, CodeSyntaxHead, fmt.Sprintf("%q after a stanza header", textfile.Excerpt(s.text[behind:colon+len(rest)])),
-			"nothing after "+textfile.Excerpt(word)+":", "put it on a line of its own, a comment with # in the first column")
+		extra := colon + 1 + len(rest[1:]) - len(strings.TrimLeft(rest[1:], " \t"))
+		s.report(l, extra, CodeSyntaxHead,
+			fmt.Sprintf("%q after a stanza header", textfile.Excerpt(s.text[extra:colon+len(rest)])),
+			"nothing after "+textfile.Excerpt(word)+":",
+			"put it on a line of its own, a comment with # in the first column")
 	case strings.HasPrefix(after, ":"):
 		s.report(l, colon, CodeSyntaxHead, "a space before the colon", textfile.Excerpt(word)+":", "remove the space")
 	default:
 		s.report(l, colon, CodeSyntaxHead, fmt.Sprintf("%q", textfile.Excerpt(s.text[l.start:colon+len(rest)])),
-			"a stanza header, such as node:, or an indented attribute", "write "+textfile.Excerpt(word)+":, or indent the line")
+			"a stanza header, such as node:, or an indented attribute",
+			"write "+textfile.Excerpt(word)+":, or indent the line")
 		l.kind = brokenLine
 		if isStanza(word) {
-			l.kind, l.fixed = headLine, true
+			l.kind = headLine
 		}
 		s.toNewline()
 		return
 	}
-	l.kind, l.fixed = headLine, true
+	l.kind = headLine
 	s.toNewline()
 }
 
-// badAttribute reports an indented line that is no attribute; s.at is where it fails.
+// badAttribute reports an indented line that is not an attribute. s.at is the offset of the error.
 func (s *cScanner) badAttribute(l *line) {
 	l.kind = brokenLine
 	word := s.text[l.wordStart:l.wordEnd]
@@ -255,20 +261,26 @@ func (s *cScanner) badAttribute(l *line) {
 	switch {
 	case strings.Trim(rest, "\r") == "" && word == "":
 		s.report(l, s.at, CodeSyntaxCR, "a carriage return on an empty line", "the end of the line",
-			mendCR)
+			fixCR)
 	case strings.HasPrefix(rest, "#"):
-		s.report(l, s.at, CodeSyntaxAttribute, "an indented comment", "an attribute: NAME = VALUE", "move the # to the first column")
+		s.report(l, s.at, CodeSyntaxAttribute, "an indented comment",
+			"an attribute: NAME = VALUE", "move the # to the first column")
 	case strings.TrimRight(rest, " \t\r") == ":" && isStanza(word):
-		s.report(l, l.start, CodeSyntaxHead, "an indented stanza header", word+": in the first column", "remove the spaces before it")
-		l.kind, l.fixed = headLine, true
+		s.report(l, l.start, CodeSyntaxHead, "an indented stanza header",
+			word+": in the first column", "remove the spaces before it")
+		l.kind = headLine
 	case word == "":
-		s.report(l, s.at, CodeSyntaxAttribute, fmt.Sprintf("%q", textfile.Excerpt(rest)), "a name of letters, digits and '_'", "write NAME = VALUE, or make it a comment with # in the first column")
+		s.report(l, s.at, CodeSyntaxAttribute, fmt.Sprintf("%q", textfile.Excerpt(rest)),
+			"a name of letters, digits and '_'", "write NAME = VALUE, or make it a comment with # in the first column")
 	case strings.Trim(rest, "\r") == "":
-		s.report(l, s.at, CodeSyntaxAttribute, fmt.Sprintf("the name %q without a value", textfile.Excerpt(word)), "an =", "write "+textfile.Excerpt(word)+" = VALUE")
-		l.kind, l.fixed, l.valueless = attributeLine, true, true
+		s.report(l, s.at, CodeSyntaxAttribute, fmt.Sprintf("the name %q without a value", textfile.Excerpt(word)),
+			"an =", "write "+textfile.Excerpt(word)+" = VALUE")
+		l.kind, l.valueless = attributeLine, true
 	default:
-		s.report(l, s.at, CodeSyntaxAttribute, fmt.Sprintf("%q after the name %q", textfile.Excerpt(rest), textfile.Excerpt(word)), "an =", "write "+textfile.Excerpt(word)+" = VALUE; a name has only letters, digits and '_'")
-		l.kind, l.fixed, l.valueless = attributeLine, true, true
+		s.report(l, s.at, CodeSyntaxAttribute,
+			fmt.Sprintf("%q after the name %q", textfile.Excerpt(rest), textfile.Excerpt(word)),
+			"an =", "write "+textfile.Excerpt(word)+" = VALUE; a name has only letters, digits and '_'")
+		l.kind, l.valueless = attributeLine, true
 	}
 	s.toNewline()
 	l.valueStart, l.valueEnd = s.at, s.at
@@ -277,32 +289,32 @@ func (s *cScanner) badAttribute(l *line) {
 // byteOrderMark is what some editors put before a text in UTF-8.
 const byteOrderMark = "\ufeff"
 
-// badByte reports a line that starts with a byte that can start none. A head
-// behind a byte order mark is taken for one.
+// badByte reports a line that starts with an invalid byte. It recovers from a byte order mark
+// before a header.
 func (s *cScanner) badByte(l *line) {
 	l.kind = brokenLine
 	rest, _, _ := strings.Cut(s.text[l.start:s.body], "\n")
 	switch {
 	case strings.Trim(rest, "\r") == "":
 		s.report(l, l.start, CodeSyntaxCR, "a carriage return on an empty line", "the end of the line",
-			mendCR)
+			fixCR)
 	case strings.HasPrefix(rest, byteOrderMark):
 		s.report(l, l.start, CodeSyntaxByte, "a byte order mark", "plain text", "save the file without one")
 		s.at += len(byteOrderMark)
 		if isWordByte(s.peek()) {
-			l.fixed = true
 			s.head(l)
 		}
 	default:
-		s.report(l, l.start, CodeSyntaxByte, fmt.Sprintf("%q", textfile.Excerpt(rest)), "a stanza header, an indented attribute, a comment or an empty line",
+		s.report(l, l.start, CodeSyntaxByte, fmt.Sprintf("%q", textfile.Excerpt(rest)),
+			"a stanza header, an indented attribute, a comment or an empty line",
 			"put # in the first column to make it a comment")
 	}
 	s.toNewline()
 }
 
-// reportNUL reports the NUL byte after lines. Padding, as a crash can leave it,
-// is harmless. Text behind it is not read by the C tools, and where the NUL
-// stands inside a comment or a name what they read depends on the bytes round it.
+// reportNUL reports the NUL byte that starts the last of lines. Padding, which a crash can leave,
+// is harmless. The C tools ignore text after the NUL. If it is inside a comment or a name, their
+// result depends on the surrounding bytes.
 func (s *cScanner) reportNUL(lines []line) {
 	tail := lines[len(lines)-1]
 	v := cluster.Violation{
@@ -315,14 +327,14 @@ func (s *cScanner) reportNUL(lines []line) {
 		v.Found = "a NUL byte with text after it, which the C tools do not read"
 		v.Mend = "remove it, and check whether the text after it is needed"
 	}
-	if len(lines) > 1 && !endsClean(s.text[:s.body], lines[len(lines)-2]) {
+	if len(lines) > 1 && !stopsAtNUL(s.text[:s.body], lines[len(lines)-2]) {
 		v.Severity, v.Permissible = cluster.SeverityError, false
 	}
 	s.findings = append(s.findings, s.finding(tail.number, tail.start, v))
 }
 
-// endsClean reports whether the C parser surely stops at a NUL that follows the line.
-func endsClean(body string, last line) bool {
+// stopsAtNUL reports whether the C parser is certain to stop at a NUL that follows the line.
+func stopsAtNUL(body string, last line) bool {
 	switch last.kind {
 	case commentLine, brokenLine:
 		return strings.HasSuffix(body, "\n")
@@ -337,22 +349,22 @@ func (s *cScanner) report(l *line, offset int, code cluster.Code, found, expecte
 	}))
 }
 
-// finding returns the finding that v is at an offset on a line.
+// finding returns v as a finding at the given line number and offset.
 func (s *cScanner) finding(number, offset int, v cluster.Violation) Finding {
 	return v.At(s.name, number, offset-strings.LastIndexByte(s.text[:offset], '\n'))
 }
 
-// isStanza tells a word that names a stanza with a meaning.
+// isStanza reports whether word is a known kind of stanza.
 func isStanza(word string) bool {
 	return slices.Contains(stanzaNames(), word)
 }
 
-// trailing is what the C tools drop at the end of a value: isspace(3) without
-// the vertical tab, as GLib's g_ascii_isspace has it.
+// trailing is the white space that the C tools trim from the end of a value. They use GLib's
+// g_ascii_isspace, which excludes the vertical tab.
 const trailing = " \t\r\n\f"
 
-// decode turns the raw bytes of a value into the value. atEOF says that the end
-// of the file ended it, which drops a backslash there.
+// decode converts the raw bytes of a value. If atEOF is set, the value ends with the file, and a
+// final backslash is dropped.
 func decode(raw string, atEOF bool) string {
 	if n := len(raw); n > 0 && isWordByte(raw[n-1]) && strings.IndexByte(raw, '\\') < 0 {
 		return raw // nearly every value
@@ -363,9 +375,9 @@ func decode(raw string, atEOF bool) string {
 	return strings.TrimRight(strings.ReplaceAll(raw, "\\\n", "\n"), trailing)
 }
 
-// encode is the inverse of decode for a value that ends with a newline in the
-// file. A backslash at the end gets a blank behind it, which readers drop;
-// the C tools forget that and write a file that says something else.
+// encode is the inverse of decode, for a value that is followed by a newline. It adds a blank after
+// a final backslash, which would otherwise continue the line. The C tools omit that blank, and so
+// change the file's meaning.
 func encode(value string) string {
 	raw := strings.ReplaceAll(value, "\n", "\\\n")
 	if strings.HasSuffix(raw, `\`) {
@@ -374,7 +386,7 @@ func encode(value string) string {
 	return raw
 }
 
-// checkValue refuses what no file can say.
+// checkValue refuses a value that the file format cannot represent.
 func checkValue(value string) error {
 	switch {
 	case strings.Contains(value, "\x00"):
@@ -385,15 +397,15 @@ func checkValue(value string) error {
 	return nil
 }
 
-// What parseNumber finds wrong.
+// Errors returned by parseNumber.
 var (
 	errNotDecimal = errors.New("not a decimal number")
 	errOutOfRange = errors.New("out of range")
 )
 
-// parseNumber reads a number as the C tools do, with strtoul(3) of base 10 on
-// 64 bits: white space and one sign may stand before the digits, nothing behind.
-// A minus sign negates modulo 2^64.
+// parseNumber parses a number as the C tools do, with a 64-bit strtoul(3) in base 10. White space
+// and one sign may precede the digits, and nothing may follow them. A minus sign negates modulo
+// 2^64.
 func parseNumber(text string, most uint64) (uint64, error) {
 	if n, err := strconv.ParseUint(text, 10, 64); err == nil && n <= most {
 		return n, nil // nearly every number

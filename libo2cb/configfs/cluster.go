@@ -49,7 +49,8 @@ const readAttempts = 100
 
 const reasonVanished = "it was removed while the cluster was being read"
 
-// read reads a cluster, its nodes with the given function.
+// read reads a cluster, and retries if a part of it is removed meanwhile. It calls nodes to read
+// the nodes.
 func (f *FS) read(name string, nodes func(*dir) ([]cluster.Node, error)) (c *cluster.Cluster, err error) {
 	for range readAttempts {
 		c, err = f.readOnce(name, nodes)
@@ -77,11 +78,11 @@ func (f *FS) readOnce(name string, nodes func(*dir) ([]cluster.Node, error)) (*c
 		return nil, vanished(err)
 	}
 	// A directory removed while it is open lists as empty, without an error.
-	stands, err := d.stands()
+	linked, err := d.stillLinked()
 	if err != nil {
 		return nil, err
 	}
-	if !stands {
+	if !linked {
 		return nil, vanished(newError("read", d.path, "", unix.ENOENT))
 	}
 	return c, nil
@@ -261,7 +262,7 @@ func readCount(d *dir, name string) (int, error) {
 	return int(min(n, math.MaxInt)), nil // an int of a 32-bit machine has half of the kernel's range
 }
 
-// timingChange is one attribute that gets another value.
+// timingChange is the change of one attribute.
 type timingChange struct{ name, was, to string }
 
 func (c timingChange) apply(d *dir) error {
@@ -293,8 +294,7 @@ func undoTiming(d *dir, done []timingChange) error {
 	return nil
 }
 
-// timingChanges returns what leads from was to t, in the order that the kernel
-// accepts.
+// timingChanges returns the changes from was to t, in an order that the kernel accepts.
 func timingChanges(d *dir, was, t cluster.Timing) ([]timingChange, error) {
 	threshold, err := thresholdName(d)
 	if err != nil {

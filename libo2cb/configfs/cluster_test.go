@@ -103,19 +103,19 @@ func TestRemovedWhileReadingIsNoticed(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer d.close()
-	if stands, err := d.stands(); !stands || err != nil {
-		t.Fatalf("stands() = %v, %v before the removal", stands, err)
+	if linked, err := d.stillLinked(); !linked || err != nil {
+		t.Fatalf("stillLinked() = %v, %v before the removal", linked, err)
 	}
 	remove(t, filepath.Join(root, "cluster/web"))
-	if stands, err := d.stands(); stands || err != nil {
-		t.Errorf("stands() = %v, %v after the removal", stands, err)
+	if linked, err := d.stillLinked(); linked || err != nil {
+		t.Errorf("stillLinked() = %v, %v after the removal", linked, err)
 	}
 	if _, err := d.read("heartbeat/mode"); !errors.Is(err, unix.ENOENT) {
 		t.Errorf("a missing attribute of a removed cluster: %v, want ENOENT", err)
 	}
 	put(t, filepath.Join(root, "cluster/web/idle_timeout_ms"), "1\n")
-	if stands, err := d.stands(); stands || err != nil {
-		t.Errorf("stands() = %v, %v with another cluster in its place", stands, err)
+	if linked, err := d.stillLinked(); linked || err != nil {
+		t.Errorf("stillLinked() = %v, %v with another cluster in its place", linked, err)
 	}
 }
 

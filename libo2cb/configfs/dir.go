@@ -19,8 +19,8 @@ import (
 // page. SIMPLE_ATTR_SIZE in fs/configfs/file.c.
 const attributeSize = 4096
 
-// dir is an open directory. Everything is reached from its descriptor and never
-// leaves it: neither by a name nor by a symbolic link.
+// dir is an open directory. Paths are resolved from its descriptor, and cannot escape from it
+// through ".." or a symbolic link.
 type dir struct {
 	fd     int
 	path   string
@@ -40,8 +40,8 @@ const maxUsed = 32
 // openFunc opens a path that must stay below the directory fd.
 type openFunc func(fd int, rel string, flags int) (int, error)
 
-// openDir opens an absolute path, following symbolic links: the mount point is
-// the caller's word.
+// openDir opens an absolute path. It follows symbolic links, because the caller's mount point is
+// trusted.
 func openDir(path string, openat openFunc) (*dir, error) {
 	fd, err := patience.Uninterrupted(func() (int, error) {
 		return unix.Open(path, unix.O_PATH|unix.O_DIRECTORY|unix.O_CLOEXEC, 0)
@@ -54,13 +54,13 @@ func openDir(path string, openat openFunc) (*dir, error) {
 
 func (d *dir) close() {
 	d.closeUsed()
-	closeNow(d.fd)
+	rawClose(d.fd)
 }
 
 // release closes an attribute, at the latest when d is closed.
 func (d *dir) release(fd int) {
 	if !d.batch {
-		closeNow(fd)
+		rawClose(fd)
 		return
 	}
 	if d.used = append(d.used, fd); len(d.used) >= maxUsed {
@@ -85,8 +85,8 @@ func (d *dir) sub(rel string) (*dir, error) {
 	return &dir{fd: fd, path: full, openat: d.openat}, nil
 }
 
-// each calls read with the directory called name in d and the name of every
-// directory in that, sorted, until one of the calls fails.
+// each opens the subdirectory name as group, and calls read for each directory in it, in sorted
+// order. It stops at the first error.
 func (d *dir) each(name string, read func(group *dir, name string) error) error {
 	group, err := d.sub(name)
 	if err != nil {
@@ -144,13 +144,12 @@ func (d *dir) read(rel string) (string, error) {
 	return value, nil
 }
 
-// readValue reads the value of an open attribute without its newline. The kernel
-// gives it in one read: it has filled its buffer, of one page, before it copies.
-// configfs_read_iter in fs/configfs/file.c.
+// readValue reads the value of an open attribute without its newline. One read is enough, because
+// the kernel fills its one-page buffer before it copies (configfs_read_iter in fs/configfs/file.c).
 func readValue(fd int) (string, error) {
 	var short [64]byte // enough for every known value, and cheaper to clear than a page
 	buf := short[:]
-	read := func() (int, error) { return preadNow(fd, buf) }
+	read := func() (int, error) { return rawPread(fd, buf) }
 	n, err := patience.Uninterrupted(read)
 	if n == len(buf) {
 		buf = make([]byte, attributeSize)
@@ -162,15 +161,14 @@ func readValue(fd int) (string, error) {
 // write sets an attribute, whole, in one write(2). It never creates the file:
 // with O_CREAT a missing attribute would answer EACCES instead of ENOENT.
 //
-// The newline is part of the value for fence_method, which refuses one
-// without; the other attributes do not mind it.
+// It appends a newline, which fence_method requires and the other attributes ignore.
 func (d *dir) write(rel, value string) error {
 	full := filepath.Join(d.path, rel)
 	fd, err := d.openat(d.fd, rel, unix.O_WRONLY)
 	if err != nil {
 		return newError("write", full, value, err)
 	}
-	defer closeNow(fd)
+	defer rawClose(fd)
 	if err := writeValue(fd, value, unix.Write); err != nil {
 		return newError("write", full, value, err)
 	}
@@ -187,8 +185,8 @@ func writeValue(fd int, value string, write func(fd int, data []byte) (int, erro
 	return err
 }
 
-// setOpen is write for an attribute that the kernel takes at once. It reads the value back from the
-// same open file, and fails with [ErrIgnored] if it differs. After a success the caller closes the file.
+// setOpen writes an attribute that does not block, and reads it back from the same descriptor. It
+// fails with [ErrIgnored] if the value differs. On success the caller must close the descriptor.
 func (d *dir) setOpen(rel, value string) (_ int, err error) {
 	fd, err := d.openat(d.fd, rel, unix.O_RDWR)
 	if err != nil {
@@ -196,10 +194,10 @@ func (d *dir) setOpen(rel, value string) (_ int, err error) {
 	}
 	defer func() {
 		if err != nil {
-			closeNow(fd)
+			rawClose(fd)
 		}
 	}()
-	if err := writeValue(fd, value, writeNow); err != nil {
+	if err := writeValue(fd, value, rawWrite); err != nil {
 		return -1, newError("write", filepath.Join(d.path, rel), value, err)
 	}
 	is, err := readValue(fd)
@@ -231,8 +229,8 @@ func (d *dir) rmdir(name string) error {
 	return nil
 }
 
-// stands reports whether the path by which d was opened still leads to d.
-func (d *dir) stands() (bool, error) {
+// stillLinked reports whether the path by which d was opened still leads to d.
+func (d *dir) stillLinked() (bool, error) {
 	var held, named unix.Stat_t
 	if err := unix.Fstat(d.fd, &held); err != nil {
 		return false, newError("open", d.path, "", err)
@@ -247,23 +245,22 @@ func (d *dir) stands() (bool, error) {
 	return held.Dev == named.Dev && held.Ino == named.Ino, nil
 }
 
-// openBeneath opens rel below fd with the kernel's own confinement, or step by
-// step where the kernel has none (before 5.6) or a seccomp filter hides it.
-// openat2(2).
+// openBeneath opens rel below fd with openat2(2). It falls back to openStepwise before Linux 5.6,
+// or if a seccomp filter blocks that call.
 func openBeneath(fd int, rel string, flags int) (int, error) {
 	how := unix.OpenHow{
 		Flags:   uint64(flags | unix.O_CLOEXEC),
 		Resolve: unix.RESOLVE_BENEATH | unix.RESOLVE_NO_SYMLINKS | unix.RESOLVE_NO_MAGICLINKS,
 	}
-	opened, err := patience.Uninterrupted(func() (int, error) { return openNow(fd, rel, &how) })
+	opened, err := patience.Uninterrupted(func() (int, error) { return rawOpen(fd, rel, &how) })
 	if errors.Is(err, unix.ENOSYS) || errors.Is(err, unix.EPERM) {
 		return openStepwise(fd, rel, flags)
 	}
 	return opened, err
 }
 
-// openStepwise opens rel below fd one component at a time, none of them a
-// symbolic link. The components are names that were checked.
+// openStepwise opens rel below fd one component at a time, without following symbolic links. The
+// caller must have checked the components with checkName.
 func openStepwise(fd int, rel string, flags int) (int, error) {
 	parts := strings.Split(rel, "/")
 	at := fd
@@ -286,7 +283,7 @@ func openStepwise(fd int, rel string, flags int) (int, error) {
 	return at, nil
 }
 
-// errno takes the errno out of the wrappings of package os.
+// errno returns the errno that err wraps, or err if there is none.
 func errno(err error) error {
 	if e, is := errors.AsType[unix.Errno](err); is {
 		return e
@@ -294,16 +291,15 @@ func errno(err error) error {
 	return err
 }
 
-// The calls in this file are made without telling Go's scheduler. A call that it
-// knows of and that lasts longer than some 20 µs makes its watchdog take the
-// processor away from the caller, which has to get it back; reading a large
-// cluster is thousands of short calls, and on one processor those two cost as
-// much as the calls. The price is that nothing else runs on that processor
-// meanwhile: so this is for calls that the kernel answers at once, and not for
-// mkdir, rmdir, and the write that starts a heartbeat.
+// The system calls in this file bypass Go's scheduler. After about 20 µs in an ordinary call, the
+// runtime hands the processor to another thread. Reading a large cluster takes thousands of short
+// calls, and on one processor these handoffs cost as much as the calls.
+//
+// No other goroutine can use the processor during a raw call. So do not use one for anything that
+// may block: mkdir, rmdir, or the write that starts a heartbeat.
 
-// openNow is openat2(2).
-func openNow(fd int, rel string, how *unix.OpenHow) (int, error) {
+// rawOpen is openat2(2).
+func rawOpen(fd int, rel string, how *unix.OpenHow) (int, error) {
 	if strings.IndexByte(rel, 0) >= 0 {
 		return -1, unix.EINVAL
 	}
@@ -317,17 +313,18 @@ func openNow(fd int, rel string, how *unix.OpenHow) (int, error) {
 	return int(opened), nil
 }
 
-// preadNow is pread(2) from the start of a file. buf must not be empty.
-func preadNow(fd int, buf []byte) (int, error) {
-	n, _, errno := unix.RawSyscall6(unix.SYS_PREAD64, uintptr(fd), uintptr(unsafe.Pointer(&buf[0])), uintptr(len(buf)), 0, 0, 0)
+// rawPread is pread(2) from the start of a file. buf must not be empty.
+func rawPread(fd int, buf []byte) (int, error) {
+	n, _, errno := unix.RawSyscall6(unix.SYS_PREAD64,
+		uintptr(fd), uintptr(unsafe.Pointer(&buf[0])), uintptr(len(buf)), 0, 0, 0)
 	if errno != 0 {
 		return 0, errno
 	}
 	return int(n), nil
 }
 
-// writeNow is write(2). data must not be empty.
-func writeNow(fd int, data []byte) (int, error) {
+// rawWrite is write(2). data must not be empty.
+func rawWrite(fd int, data []byte) (int, error) {
 	n, _, errno := unix.RawSyscall(unix.SYS_WRITE, uintptr(fd), uintptr(unsafe.Pointer(&data[0])), uintptr(len(data)))
 	if errno != 0 {
 		return 0, errno
@@ -335,15 +332,13 @@ func writeNow(fd int, data []byte) (int, error) {
 	return int(n), nil
 }
 
-// closeNow is close(2). Its failure would tell nothing: what was written is in
-// the kernel already.
-func closeNow(fd int) {
+// rawClose is close(2). It ignores errors, because the kernel has already applied any write.
+func rawClose(fd int) {
 	_, _, _ = unix.RawSyscall(unix.SYS_CLOSE, uintptr(fd), 0, 0)
 }
 
-// closeAll closes descriptors in as few calls as it can: one for each run of
-// consecutive numbers, which all of them are in a program that opens nothing else
-// meanwhile. close_range(2), Linux 5.9.
+// closeAll closes descriptors with one close_range(2) (Linux 5.9) for each run of consecutive
+// numbers. There is usually only one run.
 func closeAll(fds []int) {
 	for len(fds) > 0 {
 		run := 1
@@ -353,7 +348,7 @@ func closeAll(fds []int) {
 		_, _, errno := unix.RawSyscall(unix.SYS_CLOSE_RANGE, uintptr(fds[0]), uintptr(fds[run-1]), 0)
 		if errno != 0 { // an older kernel, or a filter that does not know the call
 			for _, fd := range fds[:run] {
-				closeNow(fd)
+				rawClose(fd)
 			}
 		}
 		fds = fds[run:]

@@ -16,7 +16,7 @@ import (
 // set must see that its value is not what is there.
 func TestSetReadsBack(t *testing.T) {
 	fs, root := fixture(t, web)
-	nodes, err := fs.in("web", "node")
+	nodes, err := fs.clusterSubdir("web", "node")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -62,7 +62,7 @@ func TestInExplains(t *testing.T) {
 		{"cluster", "cluster", "not mounted"},
 	} {
 		remove(t, filepath.Join(root, step.remove))
-		_, err := fs.in("web", "node")
+		_, err := fs.clusterSubdir("web", "node")
 		var e *Error
 		if !errors.As(err, &e) || !errors.Is(err, unix.ENOENT) || e.Path != filepath.Join(root, step.path) || !strings.Contains(e.Reason, step.reason) {
 			t.Errorf("without %s: %v, want ENOENT of %s and %q", step.remove, err, step.path, step.reason)

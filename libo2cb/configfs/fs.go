@@ -79,9 +79,9 @@ func (f *FS) cluster(name string) (*dir, error) {
 	return d, because(err, unix.ENOENT, "the kernel has no cluster of this name", "")
 }
 
-// in opens a directory of a cluster: at one go, and only where that fails step by
-// step, to see what is missing.
-func (f *FS) in(cluster, rel string) (*dir, error) {
+// clusterSubdir opens a directory of a cluster. If the path does not exist, it checks whether the
+// cluster does, to explain the error.
+func (f *FS) clusterSubdir(cluster, rel string) (*dir, error) {
 	mount, err := openDir(f.mountPoint, f.openat)
 	if err != nil {
 		return nil, unavailable(err)
@@ -105,8 +105,8 @@ func (f *FS) in(cluster, rel string) (*dir, error) {
 // maxComponent is the longest name that a directory can have. NAME_MAX in linux/limits.h.
 const maxComponent = 255
 
-// checkName refuses a name that is not exactly one path component of at most
-// limit bytes, before it comes near a path.
+// checkName refuses a name that is not exactly one path component of at most limit bytes. Call it
+// before using the name in a path.
 func checkName(op, parent, name string, limit int) error {
 	e := &Error{Op: op, Path: parent, Value: name, Err: unix.EINVAL}
 	switch {
@@ -165,19 +165,18 @@ func (e *Error) Error() string {
 // Unwrap returns the errno or [ErrIgnored].
 func (e *Error) Unwrap() error { return e.Err }
 
-// newError returns the *Error of a failed system call, with the errno put into
-// words where the operation gives it a meaning of its own.
+// newError returns the *Error for a failed system call. It adds an explanation if the errno has a
+// special meaning for the operation.
 func newError(op, file, value string, err error) *Error {
 	e := &Error{Op: op, Path: file, Value: value, Err: err}
 	e.Reason, e.Mend = explain(op, path.Base(file), value, err)
 	return e
 }
 
-// explain says what err means for op on a file called base, and what a person
-// can do. Both are empty where the errno speaks for itself.
+// explain returns the reason and the fix for err from op on a file called base. Both are empty if
+// the errno needs no explanation.
 //
-// The table is what a 6.1 kernel was seen to answer; fs/ocfs2/cluster/nodemanager.c
-// and heartbeat.c.
+// The errnos were observed on Linux 6.1. See nodemanager.c and heartbeat.c in fs/ocfs2/cluster.
 func explain(op, base, value string, err error) (reason, fix string) {
 	switch {
 	case errors.Is(err, unix.EACCES), errors.Is(err, unix.EPERM):
@@ -190,7 +189,8 @@ func explain(op, base, value string, err error) (reason, fix string) {
 	case errors.Is(err, unix.ENOMEM):
 		return "the kernel has no memory left for it", "free some, or raise MemoryMax= of the unit that runs this"
 	case errors.Is(err, unix.EMFILE):
-		return "this process has as many files open as it may", "raise the limit: ulimit -n, or LimitNOFILE= of its unit"
+		return "this process has as many files open as it may",
+			"raise the limit: ulimit -n, or LimitNOFILE= of its unit"
 	case errors.Is(err, unix.ENFILE):
 		return "this machine has as many files open as it may", "raise the limit: sysctl fs.file-max"
 	}
@@ -231,7 +231,7 @@ func explainValue(attribute, value string, err error) (reason, fix string) {
 	case is("ipv4_port", unix.EINVAL, unix.ERANGE):
 		return value + " is not a port from 1 to 65534", "choose one; 7777 is the custom"
 
-	// The value of local is always 1, so explainListen adds the words about the address.
+	// The value of local is always 1, so explainListen explains the errors that concern the address.
 	case is("local", unix.EBUSY):
 		return "the cluster has a local node already, or the attribute was written before", "remove that node first"
 	case is("local", unix.EINVAL):
@@ -261,8 +261,7 @@ func explainValue(attribute, value string, err error) (reason, fix string) {
 	return "", ""
 }
 
-// withCleanup adds to err, in one line, what went wrong while what was half made
-// was being removed.
+// withCleanup appends the error of a failed cleanup, if any, to err, on the same line.
 func withCleanup(err, cleanup error) error {
 	if cleanup == nil {
 		return err

@@ -27,8 +27,8 @@ func (f *FS) AddNode(clusterName string, n cluster.Node) error {
 
 type attribute struct{ name, value string }
 
-// nodeAttributes returns what makes a node, in the kernel's order: the number
-// needs port and address, local needs all three. o2nm_node_num_store and
+// nodeAttributes returns a node's attributes in the order that the kernel requires: num needs the
+// port and the address, and local needs all three. See o2nm_node_num_store and
 // o2nm_node_local_store in fs/ocfs2/cluster/nodemanager.c.
 func nodeAttributes(n cluster.Node) []attribute {
 	attributes := []attribute{
@@ -60,7 +60,7 @@ func explainListen(err error, n cluster.Node) error {
 // EEXIST or EBUSY, depending on its version. The caller must make sure that no other node has the
 // number. NumberNode needs root.
 func (f *FS) NumberNode(clusterName, node string, number int) (bool, error) {
-	nodes, err := f.in(clusterName, "node")
+	nodes, err := f.clusterSubdir(clusterName, "node")
 	if err != nil {
 		return false, err
 	}
@@ -85,7 +85,7 @@ func (f *FS) NumberNode(clusterName, node string, number int) (bool, error) {
 //
 // It fails with EBUSY while the node is alive and in use, and with ENOENT if there is no such node.
 func (f *FS) RemoveNode(clusterName, node string) error {
-	nodes, err := f.in(clusterName, "node")
+	nodes, err := f.clusterSubdir(clusterName, "node")
 	if err != nil {
 		return err
 	}
@@ -95,7 +95,8 @@ func (f *FS) RemoveNode(clusterName, node string) error {
 	}
 	err = dropNode(nodes, node)
 	err = because(err, unix.ENOENT, "the cluster has no node of this name", "")
-	return because(err, unix.EBUSY, "the node is alive and in use", "stop its heartbeat first: unmount its volumes, take it offline")
+	return because(err, unix.EBUSY, "the node is alive and in use",
+		"stop its heartbeat first: unmount its volumes, take it offline")
 }
 
 func readNodes(d *dir) ([]cluster.Node, error) {
@@ -104,8 +105,8 @@ func readNodes(d *dir) ([]cluster.Node, error) {
 	err := d.each("node", func(group *dir, name string) error {
 		group.batch = true
 		n, err := readNode(group, name)
-		// The kernel has one local node, so that no other need be asked.
-		// o2nm_node_local_store in fs/ocfs2/cluster/nodemanager.c.
+		// The kernel allows only one local node, so skip the attribute once that node is found
+		// (o2nm_node_local_store in fs/ocfs2/cluster/nodemanager.c).
 		if err == nil && !found {
 			n.Local, err = readBool(group, name+"/local")
 			found = n.Local
@@ -135,9 +136,8 @@ func readNodeNames(d *dir) ([]cluster.Node, error) {
 	return nodes, err
 }
 
-// readNode reads the node called name in the directory of all nodes, except
-// whether it is the local one. Its attributes are opened from there: a directory
-// opened for each node would be one more call for every two attributes.
+// readNode reads all attributes of a node except local. It opens them relative to group, which
+// saves the system calls for opening the node's own directory.
 func readNode(group *dir, name string) (cluster.Node, error) {
 	n := cluster.Node{Name: name}
 	var err error
@@ -190,9 +190,9 @@ type Nodes struct {
 	group *dir
 }
 
-// Nodes returns the nodes of a cluster, for Add. Close them.
+// Nodes opens the node directory of a cluster for Add. The caller must close the result.
 func (f *FS) Nodes(clusterName string) (*Nodes, error) {
-	group, err := f.in(clusterName, "node")
+	group, err := f.clusterSubdir(clusterName, "node")
 	if err != nil {
 		return nil, err
 	}
@@ -238,18 +238,18 @@ func (a *Nodes) set(rel, value string) error {
 // Close closes everything that is open.
 func (a *Nodes) Close() { a.group.close() }
 
-// dropNode removes a node, also one whose registration was cut short.
+// dropNode removes a node, even if its registration was interrupted.
 //
-// A kernel before 5.1 takes a node without number for node 0: removing it ended the
-// registration of the real one, which panicked that node under its own heartbeat, and on
-// every other node cut the connection to it for good. So what is missing is written
-// first. That is right on any kernel. o2nm_node_group_drop_item in
-// fs/ocfs2/cluster/nodemanager.c; "ocfs2: fix a panic problem caused by o2cb_ctl".
+// Before Linux 5.1, removing a node without a number unregisters the real node 0. That node then
+// panics if its heartbeat runs, and any other node loses its connection to it permanently. So
+// dropNode first writes the missing attributes, which is safe on all kernels. See
+// o2nm_node_group_drop_item in fs/ocfs2/cluster/nodemanager.c, and the commit "ocfs2: fix a panic
+// problem caused by o2cb_ctl".
 func dropNode(group *dir, name string) error {
 	n, err := readNode(group, name)
 	if err != nil {
 		if errors.Is(err, unix.ENOENT) {
-			return group.rmdir(name) // which says that it is not there
+			return group.rmdir(name) // fails with the proper error for a missing node
 		}
 		return err
 	}
@@ -261,8 +261,8 @@ func dropNode(group *dir, name string) error {
 	return group.rmdir(name)
 }
 
-// finishNode gives a node what it lacks, when it has no number and another one has
-// number 0: values that no node of the cluster uses.
+// finishNode sets the missing attributes of n to unused values, if another node also reads as
+// number 0.
 func finishNode(group *dir, n cluster.Node) error {
 	others, err := otherNodes(group, n.Name)
 	if err != nil {
@@ -272,9 +272,9 @@ func finishNode(group *dir, n cluster.Node) error {
 	if zero < 0 {
 		return nil
 	}
-	if complete(n) {
-		if !complete(others[zero]) || stopsHalfNodes(host) {
-			return nil // the number is this one's, or this kernel knows
+	if hasEndpoint(n) {
+		if !hasEndpoint(others[zero]) || detectsUnnumberedNodes(host) {
+			return nil // n is the real node 0, or the kernel can tell them apart
 		}
 		e := newError("rmdir", group.path+"/"+n.Name, "", unix.EBUSY)
 		e.Reason = "this node and " + others[zero].Name + " both read as number 0, and removing the wrong one can bring a node down"
@@ -286,7 +286,7 @@ func finishNode(group *dir, n cluster.Node) error {
 			return err
 		}
 	}
-	// 0.0.0.0/8 is no network: nobody's address is in it.
+	// No host has an address in 0.0.0.0/8.
 	for address := netip.AddrFrom4([4]byte{0, 0, 0, 1}); n.Address.IsUnspecified(); address = address.Next() {
 		err := group.write(n.Name+"/ipv4_address", address.String())
 		if err == nil {
@@ -307,9 +307,9 @@ func finishNode(group *dir, n cluster.Node) error {
 	return newError("write", group.path+"/"+n.Name+"/num", "", unix.EEXIST)
 }
 
-// complete reports whether a node has what its number needs. Its number may still be
-// missing, which reads as 0.
-func complete(n cluster.Node) bool { return n.Port != 0 && !n.Address.IsUnspecified() }
+// hasEndpoint reports whether a node has the attributes that precede its number. The number may
+// still be missing, and then reads as 0.
+func hasEndpoint(n cluster.Node) bool { return n.Port != 0 && !n.Address.IsUnspecified() }
 
 // otherNodes returns all nodes but the one called name.
 func otherNodes(group *dir, name string) ([]cluster.Node, error) {
@@ -324,7 +324,7 @@ func otherNodes(group *dir, name string) ([]cluster.Node, error) {
 		}
 		n, err := readNode(group, other)
 		if errors.Is(err, unix.ENOENT) {
-			continue // it has gone meanwhile
+			continue // removed since the listing
 		}
 		if err != nil {
 			return nil, err

@@ -37,7 +37,7 @@ import (
 // If the region's heartbeat thread exited before the region could be removed, the region stays, and
 // the error also matches [ErrHalfStarted].
 func (f *FS) StartRegion(clusterName, name string, a cluster.Area, dev *os.File) error {
-	group, err := f.in(clusterName, "heartbeat")
+	group, err := f.clusterSubdir(clusterName, "heartbeat")
 	if err != nil {
 		return err
 	}
@@ -54,24 +54,26 @@ func (f *FS) StartRegion(clusterName, name string, a cluster.Area, dev *os.File)
 	return nil
 }
 
-// makeRegion makes a region without a device. The kernel registers a message for each, under
-// the CRC of the region's name, and refuses the second of two that have the same:
-// o2hb_heartbeat_group_make_item in fs/ocfs2/cluster/heartbeat.c.
+// makeRegion creates a region without a device. The kernel registers a message handler under the
+// CRC of the name, so EEXIST can also mean that two names have the same CRC
+// (o2hb_heartbeat_group_make_item in fs/ocfs2/cluster/heartbeat.c).
 func makeRegion(group *dir, name string) error {
 	err := group.mkdir(name)
-	for range 2 { // it may go just now
-		if _, gone := group.read(name + "/dev"); gone == nil || !errors.Is(err, unix.EEXIST) {
-			err = because(err, unix.EFBIG, "the kernel has at most 32 regions with a global heartbeat", "stop one of them first")
+	for range 2 { // retry, in case a region of this name was just being removed
+		if _, readErr := group.read(name + "/dev"); readErr == nil || !errors.Is(err, unix.EEXIST) {
+			err = because(err, unix.EFBIG, "the kernel has at most 32 regions with a global heartbeat",
+				"stop one of them first")
 			return because(err, unix.EEXIST, "the heartbeat region runs already", "")
 		}
 		err = group.mkdir(name)
 	}
-	return because(err, unix.EEXIST, "the kernel takes it for another region that runs: the CRC of their names is the same",
+	return because(err, unix.EEXIST,
+		"the kernel takes it for another region that runs: the CRC of their names is the same",
 		"give one of the two volumes another UUID: tunefs.ocfs2 -U DEVICE")
 }
 
-// dropFailed removes a region that did not start, at once: while its thread, if it has
-// one, has not ended.
+// dropFailed removes a region that failed to start. Call it immediately, before the region's thread
+// exits.
 func dropFailed(group *dir, name string) error {
 	pid, err := group.read(name + "/pid")
 	switch {
@@ -83,9 +85,10 @@ func dropFailed(group *dir, name string) error {
 	return dropUnfinished(group, name, pid)
 }
 
-// dropUnfinished removes a region without device, whose attribute pid is given, if that is without danger.
+// dropUnfinished removes a region that has no device, if that is safe. pid is the value of its pid
+// attribute.
 func dropUnfinished(group *dir, name, pid string) error {
-	return beforeThread(pid, func() error {
+	return withThreadPreempted(pid, func() error {
 		if !removable(host, name, pid) {
 			return halfStarted(group, name)
 		}
@@ -104,9 +107,9 @@ func halfStarted(group *dir, name string) error {
 	return e
 }
 
-// dropRegion removes a region, unless it has its area and no device, and cannot be removed
-// without danger. Right before the device is written a region looks the same and would
-// be harmless, but nothing tells the two apart.
+// dropRegion removes a region. One that has an area but no device may be left from a failed start,
+// and is removed only if that is safe. A region whose device was never written is harmless, but
+// looks the same.
 func dropRegion(group *dir, name string) error {
 	device, err := group.read(name + "/dev")
 	if err != nil {
@@ -146,18 +149,18 @@ func fillRegion(group *dir, name string, a cluster.Area, dev *os.File) error {
 	if err != nil {
 		return err
 	}
-	var started error
+	var startErr error
 	// Control keeps the descriptor open and its number valid for the whole wait,
 	// and runs on this very goroutine and thread.
 	if err := raw.Control(func(fd uintptr) {
-		started = d.write("dev", strconv.FormatUint(uint64(fd), 10))
+		startErr = d.write("dev", strconv.FormatUint(uint64(fd), 10))
 	}); err != nil {
 		return err
 	}
-	return nameDevice(started, dev)
+	return nameDevice(startErr, dev)
 }
 
-// nameDevice adds the device to the words about a descriptor number.
+// nameDevice adds the device's name to an error, which otherwise shows only its descriptor number.
 func nameDevice(err error, dev *os.File) error {
 	if e, is := errors.AsType[*Error](err); is && e.Reason != "" {
 		e.Reason = dev.Name() + ": " + e.Reason
@@ -177,7 +180,7 @@ func nameDevice(err error, dev *os.File) error {
 // In local mode a dlmfs domain does not protect a region, although its locks are valid only while
 // the node writes heartbeats.
 func (f *FS) RemoveRegion(clusterName, name string) error {
-	group, err := f.in(clusterName, "heartbeat")
+	group, err := f.clusterSubdir(clusterName, "heartbeat")
 	if err != nil {
 		return err
 	}
@@ -193,7 +196,7 @@ func (f *FS) RemoveRegion(clusterName, name string) error {
 
 // RegionPID returns the PID of a region's kernel thread, or 0 if the region is not started.
 func (f *FS) RegionPID(clusterName, name string) (int, error) {
-	group, err := f.in(clusterName, "heartbeat")
+	group, err := f.clusterSubdir(clusterName, "heartbeat")
 	if err != nil {
 		return 0, err
 	}
@@ -206,7 +209,7 @@ func (f *FS) RegionPID(clusterName, name string) (int, error) {
 		return 0, because(err, unix.ENOENT, "no such heartbeat region runs", "")
 	}
 	defer d.close()
-	if forgetsThreads(host) {
+	if pidAttributeUnsafe(host) {
 		return findThread(host, name)
 	}
 	pid, err := d.read("pid")
@@ -230,7 +233,7 @@ func readRegions(d *dir) ([]cluster.Region, error) {
 	return regions, err
 }
 
-// host is the root of the machine, which says which threads there are, and which kernel this is.
+// host is the root directory from which the kernel's version and threads are read.
 const host = "/"
 
 // A region whose start failed or was interrupted has no device, and a thread that ends
@@ -239,9 +242,9 @@ const host = "/"
 // stops it once more through a pointer to freed memory, which brings the machine down
 // (seen on 6.1; o2hb_heartbeat_group_drop_item in fs/ocfs2/cluster/heartbeat.c).
 
-// removable reports whether a region without device can be removed without danger. pid
-// is what its attribute holds: the number of a thread that may have ended, so that only
-// the thread's name tells.
+// removable reports whether it is safe to remove a region that has no device. pid is the value of
+// its pid attribute. That thread may have exited and its number been reused, so its name is
+// checked.
 func removable(root, region, pid string) bool {
 	if pid == "" {
 		return stopsFailedStarts(root)
@@ -250,11 +253,11 @@ func removable(root, region, pid string) bool {
 	return err == nil && procfs.Command(procfs.New(root).Process(thread)) == threadName(region)
 }
 
-// beforeThread runs f, which removes a region if its thread still runs, before that thread
-// can run again and end: both get the same processor, and f the higher priority. Without
-// that, a busy machine crashed between the look and the removal. f runs also where this is
-// not allowed.
-func beforeThread(pid string, f func() error) error {
+// withThreadPreempted calls f while keeping the thread pid from running: it binds both to one
+// processor, and gives f a higher priority. Otherwise, on a busy machine, the thread can exit
+// between f's check and its removal of the region, which crashes the kernel. f is called even if
+// the scheduling cannot be changed.
+func withThreadPreempted(pid string, f func() error) error {
 	thread, err := strconv.Atoi(pid)
 	if err != nil {
 		return f()
@@ -285,34 +288,34 @@ func beforeThread(pid string, f func() error) error {
 	return f()
 }
 
-// threadName is what the kernel calls the thread of a region, cut as it does.
-// o2hb_region_dev_store; TASK_COMM_LEN in include/linux/sched.h.
+// threadName returns the name of a region's kernel thread (o2hb_region_dev_store), truncated to
+// TASK_COMM_LEN (include/linux/sched.h).
 func threadName(region string) string {
 	name := "o2hb-" + region
 	return name[:min(len(name), 15)]
 }
 
-// fixedSeries are the stable series of kernels in which the region of a failed start
-// has no thread any more, and since which version; 7.1 has it as well. "ocfs2/heartbeat:
-// fix slot mapping rollback leaks on error paths".
+// fixedSeries maps a stable series to its first patch level with the commit "ocfs2/heartbeat: fix
+// slot mapping rollback leaks on error paths". With that commit, which is also in 7.1, a failed
+// start leaves no thread.
 var fixedSeries = map[[2]int]int{{6, 1}: 191, {6, 12}: 114}
 
-// stopsFailedStarts reports whether this kernel stops the thread of a failed start
-// itself. One that is not known does not.
+// stopsFailedStarts reports whether this kernel stops the thread of a failed start itself. It
+// returns false for an unknown kernel.
 func stopsFailedStarts(root string) bool {
 	v := version(root)
 	since, series := fixedSeries[[2]int{v.Major, v.Minor}]
-	return v.AtLeast(7, 1) || series && v.Patch >= since
+	return v.AtLeast(7, 1) || (series && v.Patch >= since)
 }
 
-// stopsHalfNodes reports whether this kernel can tell a node without number from node
+// detectsUnnumberedNodes reports whether this kernel can tell a node without number from node
 // 0; see dropNode.
-func stopsHalfNodes(root string) bool { return version(root).AtLeast(5, 1) }
+func detectsUnnumberedNodes(root string) bool { return version(root).AtLeast(5, 1) }
 
-// forgetsThreads reports whether this kernel may read the attribute pid of a region from
+// pidAttributeUnsafe reports whether this kernel may read the attribute pid of a region from
 // freed memory, as after a change of the local node (CVE-2026-139797): "ocfs2/cluster: hold
 // a reference on the heartbeat thread" is in 6.1.194 and 6.12.119, and not in 7.2.
-func forgetsThreads(root string) bool {
+func pidAttributeUnsafe(root string) bool {
 	v := version(root)
 	switch [2]int{v.Major, v.Minor} {
 	case [2]int{6, 1}:
@@ -327,13 +330,13 @@ func forgetsThreads(root string) bool {
 // init/main.c).
 const kthreadd = 2
 
-// findThread returns the number of a region's thread by its name, 0 when there is none.
-// Any process can have that name, but not that parent.
+// findThread returns the PID of a region's thread, or 0 if there is none. It checks the parent too,
+// because any process can take that name.
 func findThread(root, region string) (int, error) {
 	proc := procfs.New(root)
 	pids, err := proc.Pids()
 	for _, pid := range pids {
-		// Since Linux 5.17 a thread's name is whole here.
+		// Since Linux 5.17 the name is not truncated.
 		if name := procfs.Command(proc.Process(pid)); name != "o2hb-"+region && name != threadName(region) {
 			continue
 		}

@@ -33,7 +33,7 @@ func TestDropFailed(t *testing.T) {
 				t.Fatal(err)
 			}
 			put(t, filepath.Join(root, region, "pid"), tt.pid)
-			group, err := fs.in("web", "heartbeat")
+			group, err := fs.clusterSubdir("web", "heartbeat")
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -84,7 +84,7 @@ func TestBeforeThread(t *testing.T) {
 		t.Fatal(err)
 	}
 	ran := 0
-	err = beforeThread(strconv.Itoa(thread.Process.Pid), func() error {
+	err = withThreadPreempted(strconv.Itoa(thread.Process.Pid), func() error {
 		ran++
 		affinity(0, &during)
 		affinity(thread.Process.Pid, &theirs)
@@ -100,7 +100,7 @@ func TestBeforeThread(t *testing.T) {
 	if err != unix.EBUSY || ran != 1 || after != before || policy() != was {
 		t.Errorf("afterwards: %v after %d runs, processors %v, policy %d", err, ran, after, policy())
 	}
-	if err := beforeThread("none", func() error { ran++; return nil }); err != nil || ran != 2 {
+	if err := withThreadPreempted("none", func() error { ran++; return nil }); err != nil || ran != 2 {
 		t.Errorf("without a thread: %v after %d runs", err, ran)
 	}
 }
@@ -150,7 +150,7 @@ func TestFindThread(t *testing.T) {
 	} {
 		root := t.TempDir()
 		putVersion(t, root, version)
-		if got := forgetsThreads(root); got != want {
+		if got := pidAttributeUnsafe(root); got != want {
 			t.Errorf("Linux %s: %t, want %t", version, got, want)
 		}
 	}

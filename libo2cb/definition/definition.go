@@ -125,7 +125,13 @@ func (d *Definition) Write(format Format) ([]byte, error) {
 func (d *Definition) document() (Document, error) {
 	doc := Document{Version: Version, Clusters: []Cluster{}}
 	for _, c := range d.Clusters {
-		record := Cluster{Name: c.Name, HeartbeatMode: string(c.Mode()), Regions: []string{}, Nodes: []Node{}, Timing: newTiming(c.Timing)}
+		record := Cluster{
+			Name:          c.Name,
+			HeartbeatMode: string(c.Mode()),
+			Regions:       []string{},
+			Nodes:         []Node{},
+			Timing:        newTiming(c.Timing),
+		}
 		names := []string{c.Name, string(c.Mode()), c.Timing.FenceMethod}
 		for _, r := range c.Regions {
 			record.Regions = append(record.Regions, r.Name)
@@ -149,7 +155,13 @@ func newTiming(t cluster.Timing) *Timing {
 	if t == (cluster.Timing{}) {
 		return nil
 	}
-	return &Timing{t.IdleTimeout.Milliseconds(), t.KeepaliveDelay.Milliseconds(), t.ReconnectDelay.Milliseconds(), t.DeadThreshold, t.FenceMethod}
+	return &Timing{
+		IdleTimeoutMS:    t.IdleTimeout.Milliseconds(),
+		KeepaliveDelayMS: t.KeepaliveDelay.Milliseconds(),
+		ReconnectDelayMS: t.ReconnectDelay.Milliseconds(),
+		DeadThreshold:    t.DeadThreshold,
+		FenceMethod:      t.FenceMethod,
+	}
 }
 
 // Codes of the findings in a definition's text. Package cluster has the codes for its meaning.
@@ -178,19 +190,20 @@ func Read(name string, text []byte) (*Definition, cluster.Findings) {
 		return &Definition{}, r.Findings
 	}
 	d := (&binder{r}).definition(root)
-	r.ReportForms("a definition as export writes it: other programs may not read this form", "import it, and export it again")
+	r.ReportForms("a definition as export writes it: other programs may not read this form",
+		"import it, and export it again")
 	r.Findings.Sort()
 	return d, r.Findings
 }
 
-// binder makes a definition of a tree and finds what is wrong with it.
+// binder builds a definition from a syntax tree and collects its findings.
 type binder struct{ *tree.Reader }
 
-// text returns a text, which may be missing.
-func (b *binder) text(n *tree.Node, key string) string { return or(b.Text(n, key), "") }
+// text returns the string under key, or "" if it is missing.
+func (b *binder) text(n *tree.Node, key string) string { return valueOr(b.Text(n, key), "") }
 
-// or returns a value, or what is used in its place when it is missing.
-func or[T any](value *T, missing T) T {
+// valueOr returns *value, or missing if value is nil.
+func valueOr[T any](value *T, missing T) T {
 	if value == nil {
 		return missing
 	}
@@ -214,20 +227,23 @@ const (
 func (b *binder) definition(root *tree.Node) *Definition {
 	d := &Definition{}
 	root = b.Table("the definition", root, []string{keyVersion, keyClusters}, []string{keyClusters})
-	if v := or(b.Number(root, keyVersion), Version); v != Version {
+	if v := valueOr(b.Number(root, keyVersion), Version); v != Version {
 		b.Add(root.Table[keyVersion], tree.Fault(CodeVersion, fmt.Sprintf("version %d", v), fmt.Sprint(Version),
 			"export again with the program that is to import, or import with a newer one"))
 	}
 	seen := map[string]bool{}
 	clusters := b.List(root, keyClusters)
 	if len(clusters) > MaxClusters {
-		b.ReportAt(root, keyClusters, tree.Fault(CodeManyClusters, fmt.Sprintf("%d clusters", len(clusters)), fmt.Sprintf("at most %d", MaxClusters), "import them in parts"))
+		b.ReportAt(root, keyClusters, tree.Fault(CodeManyClusters, fmt.Sprintf("%d clusters", len(clusters)),
+			fmt.Sprintf("at most %d", MaxClusters), "import them in parts"))
 		return d
 	}
 	for _, n := range clusters {
 		c := b.cluster(n)
 		if seen[c.Name] && c.Name != "" {
-			b.ReportAt(n, keyName, tree.Fault(CodeDuplicateCluster, fmt.Sprintf("cluster %q appears twice", textfile.Excerpt(c.Name)), "each cluster once", "rename or remove one of the two"))
+			b.ReportAt(n, keyName, tree.Fault(CodeDuplicateCluster,
+				fmt.Sprintf("cluster %q appears twice", textfile.Excerpt(c.Name)),
+				"each cluster once", "rename or remove one of the two"))
 		}
 		seen[c.Name] = true
 		d.Clusters = append(d.Clusters, c)
@@ -255,7 +271,8 @@ func (b *binder) cluster(n *tree.Node) *cluster.Cluster {
 		c.Regions = append(c.Regions, cluster.Region{Name: name})
 	}
 	for i, m := range nodes {
-		nodes[i] = b.Table("a node", m, []string{keyName, keyNumber, keyAddress, keyPort}, []string{keyName, keyNumber, keyAddress})
+		nodes[i] = b.Table("a node", m,
+			[]string{keyName, keyNumber, keyAddress, keyPort}, []string{keyName, keyNumber, keyAddress})
 		c.Nodes = append(c.Nodes, b.node(nodes[i]))
 	}
 	c.Timing = b.timing(n)
@@ -286,17 +303,17 @@ func nodeKey(attribute string) string {
 func (b *binder) node(n *tree.Node) cluster.Node {
 	m := cluster.Node{
 		Name:   b.text(n, keyName),
-		Number: whole(or(b.Number(n, keyNumber), -1)),
-		Port:   whole(or(b.Number(n, keyPort), cluster.DefaultPort)),
+		Number: clampInt(valueOr(b.Number(n, keyNumber), -1)),
+		Port:   clampInt(valueOr(b.Number(n, keyPort), cluster.DefaultPort)),
 	}
 	text := b.text(n, keyAddress)
 	address, err := netip.ParseAddr(text)
-	if network, isNetwork := netip.ParsePrefix(text); isNetwork == nil {
+	if network, prefixErr := netip.ParsePrefix(text); prefixErr == nil {
 		b.Note(n.Table[keyAddress], "an address with the length of its network")
 		address, err = network.Addr(), nil
 	}
 	fix := "write the address itself: host names are not looked up"
-	if at, isPort := netip.ParseAddrPort(text); isPort == nil {
+	if at, portErr := netip.ParseAddrPort(text); portErr == nil {
 		fix = fmt.Sprintf("write %s, and the port as %s", at.Addr(), keyPort)
 		if int(at.Port()) == m.Port {
 			b.Note(n.Table[keyAddress], "an address with its port")
@@ -304,16 +321,17 @@ func (b *binder) node(n *tree.Node) cluster.Node {
 		}
 	}
 	if err != nil && n.Table[keyAddress] != nil {
-		b.ReportAt(n, keyAddress, tree.Fault(cluster.CodeAddressInvalid, fmt.Sprintf("address %q", textfile.Excerpt(text)),
+		b.ReportAt(n, keyAddress, tree.Fault(cluster.CodeAddressInvalid,
+			fmt.Sprintf("address %q", textfile.Excerpt(text)),
 			"four numbers from 0 to 255 without leading zeros, such as 192.168.0.7", fix))
 	}
 	m.Address = address
 	return m
 }
 
-// whole returns a number as an int of any machine; one that does not fit breaks
-// every rule, and does so as well when it is cut.
-func whole(n int64) int { return int(min(max(n, math.MinInt32), math.MaxInt32)) }
+// clampInt limits n to the range of a 32-bit int. A number outside that range is invalid, and stays
+// invalid.
+func clampInt(n int64) int { return int(min(max(n, math.MinInt32), math.MaxInt32)) }
 
 // timing reads the timing, which may be missing, as may each of its keys.
 func (b *binder) timing(n *tree.Node) cluster.Timing {
@@ -335,7 +353,7 @@ func (b *binder) timing(n *tree.Node) cluster.Timing {
 	}
 	broken := timing.Check()
 	if timing.FenceMethod == "" && t.Table[string(cluster.FenceMethod)] != nil {
-		broken = append(broken, cluster.CheckFenceMethod("")...) // written out, and not left out
+		broken = append(broken, cluster.CheckFenceMethod("")...) // an empty string is not the same as a missing key
 	}
 	for _, v := range broken {
 		b.ReportAt(t, v.Subject.Attribute, v)
@@ -343,10 +361,10 @@ func (b *binder) timing(n *tree.Node) cluster.Timing {
 	return timing
 }
 
-// timingNumber reads one number; 0 when there is none that the kernel takes. A
-// zero that is written out is not one of them.
+// timingNumber reads one number. It returns 0 if the number is missing or invalid. An explicit 0 is
+// invalid.
 func (b *binder) timingNumber(t *tree.Node, s cluster.Setting) int64 {
-	number := or(b.Number(t, string(s)), 0)
+	number := valueOr(b.Number(t, string(s)), 0)
 	v := t.Table[string(s)]
 	if v == nil || b.Bad[v] {
 		return 0
@@ -363,7 +381,8 @@ func (b *binder) timingNumber(t *tree.Node, s cluster.Setting) int64 {
 // mode returns a heartbeat mode, which may be in capitals.
 func (b *binder) mode(n *tree.Node, text string) cluster.HeartbeatMode {
 	mode := cluster.HeartbeatMode(strings.ToLower(strings.TrimSpace(text)))
-	if mode != cluster.LocalHeartbeat && mode != cluster.GlobalHeartbeat || string(mode) == text {
+	known := mode == cluster.LocalHeartbeat || mode == cluster.GlobalHeartbeat
+	if !known || string(mode) == text {
 		return cluster.HeartbeatMode(text)
 	}
 	b.Note(n, "a heartbeat mode in capitals")

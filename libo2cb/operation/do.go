@@ -79,7 +79,7 @@ func (r *Runner) Do(ctx context.Context, o *Operation) (Done, error) {
 		}
 	}
 	if done.Plan, err = r.retryOnRival(ctx, kernel, o); err == nil && o.Toward != nil {
-		done.Completed, err = complete(kernel, o.Toward, done.Plan.Steps)
+		done.Completed, err = completeNodeZero(kernel, o.Toward, done.Plan.Steps)
 	}
 	if err == nil {
 		r.keepLastWords(done.Plan.Want != nil)
@@ -87,8 +87,8 @@ func (r *Runner) Do(ctx context.Context, o *Operation) (Done, error) {
 	return done, err
 }
 
-// keepLastWords makes the kernel keep the reason of a reset while a cluster is online. The cluster works
-// without.
+// keepLastWords makes the kernel preserve the reason for a reset while a cluster is online. A
+// failure is only logged, because the cluster does not depend on it.
 func (r *Runner) keepLastWords(online bool) {
 	change := lastwords.Restore
 	if online {
@@ -117,8 +117,8 @@ func (r *Runner) planAndRun(ctx context.Context, kernel *configfs.FS, o *Operati
 	if err != nil {
 		return nil, err
 	}
-	if o.Seen != nil && !same(p, o.Seen) {
-		if p = p.Live(); !same(p, o.Seen) {
+	if o.Seen != nil && !samePlan(p, o.Seen) {
+		if p = p.Live(); !samePlan(p, o.Seen) {
 			return nil, fmt.Errorf("%w; o2cb_ctl plan shows the new one", plan.ErrStale)
 		}
 	}
@@ -139,14 +139,15 @@ func (r *Runner) dropRecord() {
 	}
 }
 
-// same reports whether two plans have the same steps and start from the same cluster.
-func same(a, b *plan.Plan) bool {
+// samePlan reports whether two plans have the same steps and start from the same cluster.
+func samePlan(a, b *plan.Plan) bool {
 	return reflect.DeepEqual(a.Steps, b.Steps) && plan.Equal(a.Have, b.Have)
 }
 
-// complete finishes the registration of node number 0 if a crash interrupted it just before its
-// number was written. Such a node reads like a complete one, so a plan cannot see the difference.
-func complete(kernel *configfs.FS, want *cluster.Cluster, steps []plan.Step) ([]string, error) {
+// completeNodeZero finishes the registration of node number 0 if a crash interrupted it just before
+// its number was written. Such a node reads like a complete one, so a plan cannot see the
+// difference.
+func completeNodeZero(kernel *configfs.FS, want *cluster.Cluster, steps []plan.Step) ([]string, error) {
 	for _, n := range want.Nodes {
 		added := func(s plan.Step) bool { return s.Kind == plan.AddNode && s.Node.Name == n.Name }
 		if n.Number != 0 || n.Local || slices.ContainsFunc(steps, added) {
@@ -185,22 +186,23 @@ func (e *NeedsOfflineError) Error() string {
 	case len(needs) == 1 && needs[plan.Unmount]:
 		why, fix = "it is in use", "unmount its volumes and end the programs with locks first"
 	}
-	return fmt.Sprintf("cluster %s cannot be changed now, because %s: %s; %s", e.Cluster, why, strings.Join(steps, "; "), fix)
+	return fmt.Sprintf("cluster %s cannot be changed now, because %s: %s; %s",
+		e.Cluster, why, strings.Join(steps, "; "), fix)
 }
 
 // The C programs register clusters too, and take no lock. Both want the same cluster, so
 // this program continues from what the other one has done.
 const (
-	rivalTurns = 20
-	rivalPause = 50 * time.Millisecond
-	finishTime = time.Second // how long another program may take to add a node
+	rivalAttempts = 20
+	rivalPause    = 50 * time.Millisecond
+	finishTime    = time.Second // how long another program may take to add a node
 )
 
 // retryOnRival runs an operation and returns the plan that it carried out. If another program
 // changes the cluster at the same time, and the operation has a goal, it plans again.
 func (r *Runner) retryOnRival(ctx context.Context, kernel *configfs.FS, o *Operation) (*plan.Plan, error) {
 	var taken []plan.Step
-	for turn := 1; ; turn++ {
+	for attempt := 1; ; attempt++ {
 		p, err := r.planAndRun(ctx, kernel, o)
 		if err == nil && len(taken) > 0 {
 			r.dropRecord() // undo would take back only the last steps
@@ -208,8 +210,9 @@ func (r *Runner) retryOnRival(ctx context.Context, kernel *configfs.FS, o *Opera
 			whole.Steps = slices.Concat(taken, p.Steps)
 			return &whole, nil
 		}
-		rival := errors.Is(err, plan.ErrRival) || o.Seen == nil && errors.Is(err, plan.ErrStale)
-		if o.Toward == nil || !rival || turn == rivalTurns {
+		stale := o.Seen == nil && errors.Is(err, plan.ErrStale)
+		rival := errors.Is(err, plan.ErrRival) || stale
+		if o.Toward == nil || !rival || attempt == rivalAttempts {
 			return p, err
 		}
 		r.Log.WithError(err).Debug("look again")
@@ -227,8 +230,12 @@ func (r *Runner) retryOnRival(ctx context.Context, kernel *configfs.FS, o *Opera
 func readFinished(ctx context.Context, kernel plan.Reader, want *cluster.Cluster) (*cluster.Cluster, error) {
 	for deadline := time.Now().Add(finishTime); ; {
 		have, err := ReadCluster(kernel)
-		if err != nil || have == nil || want == nil || !unfinished(have, want) || time.Now().After(deadline) {
+		if err != nil {
 			return have, err
+		}
+		registering := have != nil && want != nil && unfinished(have, want)
+		if !registering || time.Now().After(deadline) {
+			return have, nil
 		}
 		if patience.Sleep(ctx, rivalPause) != nil {
 			return have, nil
@@ -236,13 +243,17 @@ func readFinished(ctx context.Context, kernel plan.Reader, want *cluster.Cluster
 	}
 }
 
-// unfinished reports whether a node has some of the wanted values and no others.
+// unfinished reports whether a node is partly registered: it differs from the wanted node only in
+// attributes that are still unset.
 func unfinished(have, want *cluster.Cluster) bool {
 	return slices.ContainsFunc(have.Nodes, func(n cluster.Node) bool {
 		w := want.Node(n.Name)
-		return w != nil && n != *w &&
-			(n.Port == 0 || n.Port == w.Port) &&
-			(!n.Address.IsValid() || n.Address.IsUnspecified() || n.Address == w.Address) &&
+		if w == nil || n == *w {
+			return false
+		}
+		noAddress := !n.Address.IsValid() || n.Address.IsUnspecified()
+		return (n.Port == 0 || n.Port == w.Port) &&
+			(noAddress || n.Address == w.Address) &&
 			(n.Number == 0 || n.Number == w.Number) &&
 			(!n.Local || w.Local)
 	})

@@ -66,7 +66,7 @@ func (r *Runner) run(ctx context.Context, kernel *configfs.FS, o *Operation, p *
 		entry.Commit = &plan.Commit{Path: r.Config}
 	}
 	if err := journal.Begin(entry); err != nil {
-		return rootOnly(err)
+		return withAccessFix(err)
 	}
 	err = r.takeSteps(ctx, journal, kernel, p)
 	if lost := journal.Lost(); lost != nil {
@@ -76,7 +76,7 @@ func (r *Runner) run(ctx context.Context, kernel *configfs.FS, o *Operation, p *
 		// A commit can fail after the file has its new content. The kernel then keeps the change
 		// too, and the error says so.
 		if err = o.finish(); err != nil && !Committed(entry) {
-			err = r.takeBack(ctx, kernel, p, err)
+			err = r.rollBack(ctx, kernel, p, err)
 		}
 	}
 	return r.end(journal, o, err)
@@ -112,13 +112,17 @@ func (r *Runner) takeSteps(ctx context.Context, journal *plan.Journal, kernel *c
 	})
 }
 
-// takeBack takes the steps of p back, even if ctx has ended. It returns why, and adds what could
-// not be taken back.
-func (r *Runner) takeBack(ctx context.Context, kernel *configfs.FS, p *plan.Plan, why error) error {
+// rollBack undoes the steps of p, even if ctx has ended. It returns the error why, together with
+// any failure of the undo.
+func (r *Runner) rollBack(ctx context.Context, kernel *configfs.FS, p *plan.Plan, why error) error {
 	k := &kernelWithRegions{FS: kernel, runner: r}
 	defer k.Close()
 	if _, err := plan.Revert(ctx, k, p.Steps); err != nil {
-		return &plan.ApplyError{Err: why, UndoErr: fmt.Errorf("the kernel's cluster could not be set back: %w", err), Left: p.Steps}
+		return &plan.ApplyError{
+			Err:     why,
+			UndoErr: fmt.Errorf("the kernel's cluster could not be set back: %w", err),
+			Left:    p.Steps,
+		}
 	}
 	return why
 }

@@ -19,10 +19,10 @@ import (
 // after use.
 type kernelWithRegions struct {
 	*configfs.FS
-	runner *Runner
-	nodes  *configfs.Nodes // of the cluster of, while it gets nodes
-	of     string
-	known  *cluster.Cluster // if not nil, Cluster takes the attributes of the nodes from it
+	runner       *Runner
+	nodes        *configfs.Nodes  // kept open during a series of AddNode calls
+	nodesCluster string           // the cluster to which nodes belongs
+	known        *cluster.Cluster // if not nil, Cluster takes the attributes of the nodes from it
 }
 
 var _ plan.Kernel = (*kernelWithRegions)(nil)
@@ -65,13 +65,13 @@ func (k *kernelWithRegions) Cluster(name string) (*cluster.Cluster, error) {
 // AddNode registers a node. It keeps the directory open for the next one, so that many nodes cost
 // little more than the kernel's part.
 func (k *kernelWithRegions) AddNode(clusterName string, n cluster.Node) error {
-	if k.nodes == nil || k.of != clusterName {
+	if k.nodes == nil || k.nodesCluster != clusterName {
 		k.Close()
 		nodes, err := k.FS.Nodes(clusterName)
 		if err != nil {
 			return err
 		}
-		k.nodes, k.of = nodes, clusterName
+		k.nodes, k.nodesCluster = nodes, clusterName
 	}
 	return k.nodes.Add(n)
 }
@@ -140,7 +140,8 @@ func (r *Runner) startRegions(ctx context.Context, kernel *configfs.FS, clusterN
 	requests := make([]heartbeat.Request, len(volumes))
 	for i, v := range volumes {
 		if v.UUID != missing[i] {
-			return fmt.Errorf("region %s is volume %s: write the region as the volume's UUID in the configuration", missing[i], v.UUID)
+			return fmt.Errorf("region %s is volume %s: write the region as the volume's UUID in the configuration",
+				missing[i], v.UUID)
 		}
 		requests[i] = heartbeat.Request{Device: v.Device, UUID: v.UUID, Trust: r.TrustDisks}
 	}
@@ -166,7 +167,7 @@ func (r *Runner) stopRegions(ctx context.Context, kernel *configfs.FS, clusterNa
 	}
 	stopped, err := r.Keeper(kernel, clusterName).StopAll(ctx, clusterName, names)
 	if err == nil && len(stopped) < len(names) {
-		err = r.shared(kernel, clusterName, names)
+		err = r.checkStopped(kernel, clusterName, names)
 	}
 	if err == nil || len(stopped) == 0 {
 		return err
@@ -177,8 +178,8 @@ func (r *Runner) stopRegions(ctx context.Context, kernel *configfs.FS, clusterNa
 	return err
 }
 
-// shared returns an error if a region still runs after it was stopped.
-func (r *Runner) shared(kernel *configfs.FS, clusterName string, names []string) error {
+// checkStopped returns an error if a region still runs after it was stopped.
+func (r *Runner) checkStopped(kernel *configfs.FS, clusterName string, names []string) error {
 	have, err := kernel.Cluster(clusterName)
 	if err != nil {
 		return err

@@ -31,12 +31,12 @@ var ErrLocked = errors.New("another process is changing the cluster")
 
 // Lock waits until no other process changes the cluster or starts a heartbeat. It returns a context
 // for the work that needs the lock, and a function that releases it.
-func (r *Runner) Lock(ctx context.Context) (excluding context.Context, unlock func(), err error) {
+func (r *Runner) Lock(ctx context.Context) (locked context.Context, unlock func(), err error) {
 	return r.flock(ctx, unix.LOCK_EX)
 }
 
 // LockShared is like Lock, but several processes can hold it at the same time.
-func (r *Runner) LockShared(ctx context.Context) (excluding context.Context, unlock func(), err error) {
+func (r *Runner) LockShared(ctx context.Context) (locked context.Context, unlock func(), err error) {
 	return r.flock(ctx, unix.LOCK_SH)
 }
 
@@ -52,15 +52,15 @@ func LockOf(ctx context.Context) *os.File {
 }
 
 // flock takes the lock file; how is LOCK_EX or LOCK_SH of flock(2).
-func (r *Runner) flock(ctx context.Context, how int) (excluding context.Context, unlock func(), err error) {
+func (r *Runner) flock(ctx context.Context, how int) (locked context.Context, unlock func(), err error) {
 	limited, cancel := context.WithTimeoutCause(ctx, r.Wait, ErrLocked)
 	defer cancel()
 	f, err := r.TakeLock(limited, how)
 	if err != nil {
-		return nil, nil, rootOnly(err)
+		return nil, nil, withAccessFix(err)
 	}
-	// The number of the last process that took the lock is only for the messages of others, so a
-	// failure to write it does not matter.
+	// The PID only appears in the messages of waiting processes, so a failure to write it is
+	// ignored.
 	if err := f.Truncate(0); err == nil {
 		fmt.Fprintln(f, os.Getpid())
 	}
@@ -78,8 +78,8 @@ func (r *Runner) TakeLock(ctx context.Context, how int) (*os.File, error) {
 	})
 }
 
-// onlyRoots is a directory that only root can open, and so lock.
-const onlyRoots = "proc/1/fd"
+// fallbackLockDir is a directory that only root can open, and so lock.
+const fallbackLockDir = "proc/1/fd"
 
 // openLock opens the file that is locked. If /run cannot be written, it opens the existing lock
 // file, or else a directory: umount must be able to stop a heartbeat then, too.
@@ -91,7 +91,7 @@ func (r *Runner) openLock() (*os.File, error) {
 	if f, err := os.OpenFile(r.path(lockFile), os.O_RDONLY|unix.O_NOFOLLOW, 0); err == nil {
 		return f, nil
 	}
-	if f, err := os.Open(r.path(onlyRoots)); err == nil {
+	if f, err := os.Open(r.path(fallbackLockDir)); err == nil {
 		return f, nil
 	}
 	return nil, err
@@ -160,21 +160,23 @@ func (r *Runner) isLocked(path string) (bool, error) {
 		return false, err
 	}
 	inode := fmt.Sprintf(":%d", st.Ino)
-	// A user can lock a file with the same number on another file system. On btrfs, stat shows another device than the list.
+	// Match the device too, because a user can lock a file with the same inode number on another
+	// file system. Do so only on tmpfs: on btrfs, stat and /proc/locks show different devices.
 	if where := new(unix.Statfs_t); unix.Statfs(path, where) == nil && where.Type == unix.TMPFS_MAGIC {
 		inode = fmt.Sprintf("%02x:%02x%s", unix.Major(uint64(st.Dev)), unix.Minor(uint64(st.Dev)), inode)
 	}
 	for line := range strings.Lines(string(list)) {
 		fields := strings.Fields(line)
-		if len(fields) > 5 && fields[1] == "FLOCK" && fields[3] == "WRITE" && strings.HasSuffix(fields[5], inode) {
+		exclusive := len(fields) > 5 && fields[1] == "FLOCK" && fields[3] == "WRITE"
+		if exclusive && strings.HasSuffix(fields[5], inode) {
 			return true, nil
 		}
 	}
 	return false, nil
 }
 
-// rootOnly adds the fix to an error about permissions or a full disk.
-func rootOnly(err error) error {
+// withAccessFix adds the fix to an error about permissions or a full disk.
+func withAccessFix(err error) error {
 	switch {
 	case errors.Is(err, unix.EACCES), errors.Is(err, unix.EPERM):
 		return fmt.Errorf("only root may change the cluster: %w; run the command as root", err)

@@ -132,7 +132,7 @@ func TestRefusalsToLock(t *testing.T) {
 		unix.EROFS:  "mount -o remount,rw /run",
 		unix.ENOSPC: "df /run",
 	} {
-		err := rootOnly(&os.PathError{Op: "open", Path: lockFile, Err: errno})
+		err := withAccessFix(&os.PathError{Op: "open", Path: lockFile, Err: errno})
 		if !errors.Is(err, errno) || !strings.Contains(err.Error(), advice) || errno != unix.EACCES && strings.Contains(err.Error(), "root") {
 			t.Errorf("%v is explained as %v, want %q", errno, err, advice)
 		}

@@ -31,7 +31,9 @@ import (
 // implementation must do.
 type Starter interface {
 	Start(ctx context.Context, r heartbeat.Request) (*heartbeat.Result, error)
-	StartAll(ctx context.Context, clusterName string, requests []heartbeat.Request, progress func([]heartbeat.Progress)) ([]heartbeat.Result, error)
+	StartAll(
+		ctx context.Context, clusterName string, requests []heartbeat.Request, progress func([]heartbeat.Progress),
+	) ([]heartbeat.Result, error)
 }
 
 // Runner changes the kernel's cluster of one system. All fields except Starter and Progress are

@@ -198,7 +198,7 @@ func Revert(ctx context.Context, k Kernel, steps []Step) (done []Step, err error
 		if err != nil {
 			return done, fmt.Errorf("%s: %w", back, err)
 		}
-		if back = back.rest(is); back.Kind == "" {
+		if back = back.remaining(is); back.Kind == "" {
 			continue
 		}
 		if err := back.do(ctx, k); err != nil {
@@ -241,7 +241,13 @@ func outline(c *cluster.Cluster) *cluster.Cluster {
 
 // compare returns nil if the kernel's cluster is equal to want. Otherwise it returns mismatch, with
 // both clusters.
-func compare(k Reader, read func(name string) (*cluster.Cluster, error), want *cluster.Cluster, same func(is, want *cluster.Cluster) bool, mismatch error) error {
+func compare(
+	k Reader,
+	read func(name string) (*cluster.Cluster, error),
+	want *cluster.Cluster,
+	same func(is, want *cluster.Cluster) bool,
+	mismatch error,
+) error {
 	is, err := readWith(k, read)
 	if err != nil {
 		return fmt.Errorf("reading the cluster back: %w", err)
@@ -254,7 +260,9 @@ func compare(k Reader, read func(name string) (*cluster.Cluster, error), want *c
 
 // equal returns the function that compares clusters for p.
 func (p *Plan) equal() func(is, want *cluster.Cluster) bool {
-	touchesRegions := slices.ContainsFunc(p.Steps, func(s Step) bool { return s.Kind == StartRegions || s.Kind == StopRegions })
+	touchesRegions := slices.ContainsFunc(p.Steps, func(s Step) bool {
+		return s.Kind == StartRegions || s.Kind == StopRegions
+	})
 	if p.Want == nil || touchesRegions {
 		return equalWithRegions
 	}
@@ -262,7 +270,7 @@ func (p *Plan) equal() func(is, want *cluster.Cluster) bool {
 }
 
 // Equal reports whether two clusters are the same to the kernel. It ignores the order of nodes and
-// regions, and settings that want leaves open. It compares regions only in global mode, because in
+// regions, and settings that want leaves unset. It compares regions only in global mode, because in
 // local mode they come and go with mounts.
 func Equal(is, want *cluster.Cluster) bool {
 	if want != nil && want.Mode() != cluster.GlobalHeartbeat {
@@ -272,15 +280,19 @@ func Equal(is, want *cluster.Cluster) bool {
 }
 
 func equalWithRegions(is, want *cluster.Cluster) bool {
-	return equalButRegions(is, want) && (is == nil || slices.Equal(cluster.RegionNames(is.Regions), cluster.RegionNames(want.Regions)))
+	return equalButRegions(is, want) &&
+		(is == nil || slices.Equal(cluster.RegionNames(is.Regions), cluster.RegionNames(want.Regions)))
 }
 
 func equalButRegions(is, want *cluster.Cluster) bool {
 	if is == nil || want == nil {
 		return is == want
 	}
-	return is.Name == want.Name && is.Mode() == want.Mode() && want.Timing.Or(is.Timing) == is.Timing &&
-		len(is.Nodes) == len(want.Nodes) && len(without(is.Nodes, want.Nodes)) == 0
+	if is.Name != want.Name || is.Mode() != want.Mode() {
+		return false
+	}
+	sameTiming := want.Timing.Or(is.Timing) == is.Timing
+	return sameTiming && len(is.Nodes) == len(want.Nodes) && len(without(is.Nodes, want.Nodes)) == 0
 }
 
 // describe prints a cluster in one line.

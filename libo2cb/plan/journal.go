@@ -113,7 +113,7 @@ func (i *Interrupted) AllStand() bool {
 // disk has no room for it, an operation without Commit continues without a journal (see Lost).
 func (j *Journal) Begin(e Entry) error {
 	j.dispensable, j.lost = e.Commit == nil, nil
-	return j.unlessFull(j.begin(e))
+	return j.tolerateFullDisk(j.begin(e))
 }
 
 func (j *Journal) begin(e Entry) error {
@@ -125,8 +125,8 @@ func (j *Journal) begin(e Entry) error {
 	if err := os.MkdirAll(filepath.Dir(j.path), 0o755); err != nil {
 		return fmt.Errorf("note the plan: %w", err)
 	}
-	beside := j.path + ".new"
-	if j.file, err = os.OpenFile(beside, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o644); err != nil {
+	temp := j.path + ".new"
+	if j.file, err = os.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o644); err != nil {
 		return fmt.Errorf("note the plan: %w", err)
 	}
 	err = j.file.Chmod(0o644) // whatever the umask: status needs no privilege
@@ -134,7 +134,7 @@ func (j *Journal) begin(e Entry) error {
 		_, err = j.file.Write(append(line, '\n'))
 	}
 	if err == nil {
-		err = os.Rename(beside, j.path)
+		err = os.Rename(temp, j.path)
 	}
 	if err != nil {
 		return fmt.Errorf("note the plan: %w", errors.Join(err, j.close()))
@@ -145,7 +145,8 @@ func (j *Journal) begin(e Entry) error {
 // Note appends an event, unless the next event implies it. Each event is one line and one write. So
 // a crash can only leave an incomplete line at the end, which Read ignores.
 func (j *Journal) Note(e Event) error {
-	if e.Phase == Done && e.Index < j.last || j.lost != nil {
+	implied := e.Phase == Done && e.Index < j.last
+	if implied || j.lost != nil {
 		return nil
 	}
 	// This is json.Marshal(e), which would take longer than the write.
@@ -153,7 +154,7 @@ func (j *Journal) Note(e Event) error {
 	line = append(append(line, e.Phase...), `","index":`...)
 	line = append(strconv.AppendInt(line, int64(e.Index), 10), "}\n"...)
 	if _, err := j.file.Write(line); err != nil {
-		return j.unlessFull(fmt.Errorf("note a step: %w", err))
+		return j.tolerateFullDisk(fmt.Errorf("note a step: %w", err))
 	}
 	return nil
 }
@@ -190,7 +191,7 @@ func (j *Journal) Keep() error {
 	if err := j.close(); err != nil {
 		return fmt.Errorf("keep the plan: %w", err)
 	}
-	if err := os.Rename(j.path, j.kept()); err != nil {
+	if err := os.Rename(j.path, j.lastPath()); err != nil {
 		return fmt.Errorf("keep the plan: %w", err)
 	}
 	return nil
@@ -209,16 +210,16 @@ func (j *Journal) PutAside() error {
 	return nil
 }
 
-func (j *Journal) kept() string { return j.path + ".last" }
+func (j *Journal) lastPath() string { return j.path + ".last" }
 
 // Forget removes the record that Keep saved.
 func (j *Journal) Forget() error {
-	return NewJournal(j.kept(), j.boot).End()
+	return NewJournal(j.lastPath(), j.boot).End()
 }
 
 // Last returns the operation that Keep saved, or nil.
 func (j *Journal) Last() (*Entry, error) {
-	i, err := read(j.kept(), j.boot)
+	i, err := read(j.lastPath(), j.boot)
 	if i == nil {
 		return nil, err
 	}
@@ -283,7 +284,7 @@ func parseJournal(data []byte) (*Interrupted, error) {
 	return &i, nil
 }
 
-// follow updates i by an event.
+// follow updates the progress of i from an event.
 func (i *Interrupted) follow(e Event) {
 	i.Undoing = e.Phase == Undoing || e.Phase == Undone
 	i.Doubtful = e.Phase == Doing || e.Phase == Undoing
@@ -293,10 +294,10 @@ func (i *Interrupted) follow(e Event) {
 	}
 }
 
-// unlessFull ignores an error of writing the journal if the disk is full or read-only and the
+// tolerateFullDisk ignores an error of writing the journal if the disk is full or read-only and the
 // operation can do without a journal. A node must be able to go offline then. An incomplete journal
 // would mislead, so it is removed if possible.
-func (j *Journal) unlessFull(err error) error {
+func (j *Journal) tolerateFullDisk(err error) error {
 	if !diskfull.Is(err) || !j.dispensable {
 		return err
 	}
@@ -327,29 +328,29 @@ const (
 
 // Fail records that an operation failed and changed nothing. Until ClearFailure, the operation that
 // Last returns is not the latest one. If there is no room for the record, Last returns nil.
-func (j *Journal) Fail(f Failure) error { return j.name(failedNote, f) }
+func (j *Journal) Fail(f Failure) error { return j.writeNote(failedNote, f) }
 
 // ClearFailure removes the record of Fail, after another operation has succeeded.
-func (j *Journal) ClearFailure() error { return j.unname(failedNote) }
+func (j *Journal) ClearFailure() error { return j.removeNote(failedNote) }
 
 // LastFailure returns the record of Fail, or nil if there is none or it cannot be read.
-func (j *Journal) LastFailure() *Failure { return j.named(failedNote) }
+func (j *Journal) LastFailure() *Failure { return j.readNote(failedNote) }
 
 // NoteFiled records an operation that also changed a file. Last does not return such an operation.
 // The record stays until ClearFiled.
-func (j *Journal) NoteFiled(f Failure) error { return j.name(filedNote, f) }
+func (j *Journal) NoteFiled(f Failure) error { return j.writeNote(filedNote, f) }
 
 // ClearFiled removes the record of NoteFiled, when Last has a newer operation.
-func (j *Journal) ClearFiled() error { return j.unname(filedNote) }
+func (j *Journal) ClearFiled() error { return j.removeNote(filedNote) }
 
 // LastFiled returns the record of NoteFiled, or nil if there is none or it cannot be read.
-func (j *Journal) LastFiled() *Failure { return j.named(filedNote) }
+func (j *Journal) LastFiled() *Failure { return j.readNote(filedNote) }
 
-func (j *Journal) name(ending string, f Failure) error {
+func (j *Journal) writeNote(suffix string, f Failure) error {
 	f.Boot = j.boot
 	text, err := json.Marshal(f)
 	if err == nil {
-		err = os.WriteFile(j.path+ending, append(text, '\n'), 0o644)
+		err = os.WriteFile(j.path+suffix, append(text, '\n'), 0o644)
 	}
 	if diskfull.Is(err) {
 		err = errors.Join(err, j.Forget())
@@ -360,10 +361,10 @@ func (j *Journal) name(ending string, f Failure) error {
 	return nil
 }
 
-func (j *Journal) unname(ending string) error { return NewJournal(j.path+ending, j.boot).End() }
+func (j *Journal) removeNote(suffix string) error { return NewJournal(j.path+suffix, j.boot).End() }
 
-func (j *Journal) named(ending string) *Failure {
-	text, err := os.ReadFile(j.path + ending)
+func (j *Journal) readNote(suffix string) *Failure {
+	text, err := os.ReadFile(j.path + suffix)
 	if err != nil {
 		return nil
 	}

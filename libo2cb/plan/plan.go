@@ -70,7 +70,8 @@ func (p *Plan) Live() *Plan {
 func (p *Plan) liveWithout(staying []string) (live *Plan, blocked string) {
 	live = &Plan{Have: p.Have, Want: p.Have}
 	for _, s := range p.Steps {
-		if s.Label != Live || s.Node != nil && slices.Contains(staying, s.Node.Name) {
+		nodeStays := s.Node != nil && slices.Contains(staying, s.Node.Name)
+		if s.Label != Live || nodeStays {
 			continue
 		}
 		if s.Kind == AddNode && conflicts(*s.Node, live.Want.Nodes) {
@@ -122,7 +123,7 @@ func (e *RegionsError) Error() string {
 // after all other steps and stop before them. New regions start before old ones stop.
 func Between(have, want *cluster.Cluster) (*Plan, error) {
 	if want == nil {
-		return toNothing(have)
+		return teardown(have)
 	}
 	if have != nil && have.Name != want.Name {
 		return nil, &OtherClusterError{Running: have.Name, Wanted: want.Name}
@@ -154,10 +155,10 @@ func Backwards(have *cluster.Cluster, steps []Step) *Plan {
 		if !ok {
 			continue
 		}
-		if back = back.rest(p.Want); back.Kind == "" {
+		if back = back.remaining(p.Want); back.Kind == "" {
 			continue
 		}
-		if back.Kind == RemoveCluster { // for the plan that takes this back
+		if back.Kind == RemoveCluster { // needed to undo this step in turn
 			back.Mode, back.Timing = p.Want.Mode(), p.Want.Timing
 		}
 		p.Steps = append(p.Steps, back)
@@ -166,8 +167,8 @@ func Backwards(have *cluster.Cluster, steps []Step) *Plan {
 	return p
 }
 
-// toNothing returns the plan that removes the kernel's cluster.
-func toNothing(have *cluster.Cluster) (*Plan, error) {
+// teardown returns the plan that removes the kernel's cluster.
+func teardown(have *cluster.Cluster) (*Plan, error) {
 	p := &Plan{Have: have}
 	if have == nil {
 		return p, nil
@@ -194,10 +195,10 @@ func (p *Plan) add(s Step, l Label) {
 	p.Steps = append(p.Steps, s)
 }
 
-// addTiming adds the settings that change. It separates those that can change at any time from
-// those that the kernel refuses (of a connection, while one is up) or ignores (the threshold, while
-// a heartbeat runs). Each group is one step, because the kernel accepts some values only in a
-// certain order.
+// addTiming adds the settings that change, in up to two steps. One has the settings that can change
+// at any time. The other has those that need the cluster offline: the kernel refuses network
+// timeouts while a peer is connected, and ignores the threshold while a heartbeat runs. The groups
+// are not split further, because the kernel accepts some values only in a certain order.
 func (p *Plan) addTiming(from *cluster.Cluster, alive bool) {
 	steps := map[Label]*Step{}
 	for _, s := range cluster.TimingSettings() {
@@ -244,8 +245,8 @@ func (p *Plan) addRegions(from *cluster.Cluster, l Label) {
 	}
 }
 
-// wanted returns want as the kernel will show it: with its mode, and with the present values of
-// what it leaves open.
+// wanted returns want as the kernel will show it: with an explicit mode, and with unset values
+// taken from have.
 func wanted(want, have *cluster.Cluster) *cluster.Cluster {
 	w := *want
 	w.HeartbeatMode = want.Mode()
@@ -322,9 +323,9 @@ type Circumstances struct {
 	Used func() bool
 }
 
-// held is how many regions the kernel keeps while the cluster is in use: O2HB_PIN_CUT_OFF in
+// pinnedRegions is how many regions the kernel keeps while the cluster is in use: O2HB_PIN_CUT_OFF in
 // fs/ocfs2/cluster/heartbeat.c.
-const held = 3
+const pinnedRegions = 3
 
 // Consider labels the steps by what the kernel accepts in these circumstances:
 //
@@ -345,7 +346,8 @@ func (p *Plan) Consider(c Circumstances) {
 			left += len(s.Regions)
 		case StopRegions:
 			left -= len(s.Regions)
-			if left < held && s.Label == Live && p.Want != nil && c.Used != nil && c.Used() {
+			stopsPinned := left < pinnedRegions && s.Label == Live && p.Want != nil
+			if stopsPinned && c.Used != nil && c.Used() {
 				s.need(Unmount)
 			}
 		}
@@ -357,10 +359,12 @@ func (p *Plan) considerPeers(connected func(n cluster.Node) bool) {
 	anyLive := slices.ContainsFunc(p.Have.Nodes, func(n cluster.Node) bool { return !n.Local && connected(n) })
 	for i := range p.Steps {
 		s := &p.Steps[i]
+		setsNetworkTiming := s.Kind == SetTiming && s.Timing.DeadThreshold == 0
+		removesPeer := s.Kind == RemoveNode && s.Label == Live && !s.Node.Local
 		switch {
-		case s.Kind == SetTiming && s.Label == NeedsOffline && !anyLive && s.Timing.DeadThreshold == 0:
+		case setsNetworkTiming && s.Label == NeedsOffline && !anyLive:
 			s.Label, s.Needs = Live, ""
-		case s.Kind == RemoveNode && s.Label == Live && !s.Node.Local && connected(*s.Node):
+		case removesPeer && connected(*s.Node):
 			kept = append(kept, *s.Node)
 			s.need(PeerDown)
 		case s.Kind == AddNode && s.Label == Live && conflicts(*s.Node, kept):
@@ -370,12 +374,17 @@ func (p *Plan) considerPeers(connected func(n cluster.Node) bool) {
 }
 
 func conflicts(n cluster.Node, kept []cluster.Node) bool {
-	return slices.ContainsFunc(kept, func(k cluster.Node) bool { return n.Name == k.Name || n.Number == k.Number || n.Address == k.Address })
+	return slices.ContainsFunc(kept, func(k cluster.Node) bool {
+		return n.Name == k.Name || n.Number == k.Number || n.Address == k.Address
+	})
 }
 
 // AllNodes reports whether the step changes something in which the nodes must agree to connect to each other.
 func (s Step) AllNodes() bool {
-	return s.Kind == SetMode || s.Kind == SetTiming && (s.Timing.DeadThreshold != 0 || s.Timing.IdleTimeout != 0 || s.Timing.KeepaliveDelay != 0)
+	if s.Kind == SetTiming {
+		return s.Timing.DeadThreshold != 0 || s.Timing.IdleTimeout != 0 || s.Timing.KeepaliveDelay != 0
+	}
+	return s.Kind == SetMode
 }
 
 func (s *Step) need(n Need) { s.Label, s.Needs = NeedsOffline, n }

@@ -153,7 +153,7 @@ func (s Step) Undo() (Step, bool) {
 		undo.Kind = RemoveNode
 	case RemoveNode:
 		undo.Kind = AddNode
-		return undo, whole(*s.Node)
+		return undo, fullyRegistered(*s.Node)
 	case StartRegions:
 		undo.Kind = StopRegions
 	case StopRegions:
@@ -162,9 +162,9 @@ func (s Step) Undo() (Step, bool) {
 	return undo, true
 }
 
-// whole reports whether the kernel has all attributes of a node. An interrupted registration leaves
-// port 0 or address 0.0.0.0.
-func whole(n cluster.Node) bool {
+// fullyRegistered reports whether the kernel has all attributes of a node. An interrupted
+// registration leaves port 0 or address 0.0.0.0.
+func fullyRegistered(n cluster.Node) bool {
 	return n.Port != 0 && n.Address.IsValid() && !n.Address.IsUnspecified()
 }
 
@@ -191,10 +191,10 @@ func (s Step) do(ctx context.Context, k Kernel) error {
 	return fmt.Errorf("step of unknown kind %q", s.Kind)
 }
 
-// rest returns the part of the step that is still to be done in a kernel that has the cluster is,
-// read by outline. It returns the zero step if nothing is left to do.
-func (s Step) rest(is *cluster.Cluster) Step {
-	there := is != nil && is.Name == s.Cluster
+// remaining returns the part of the step that is not yet done in the cluster have, or the zero
+// step. It needs only the names of the nodes.
+func (s Step) remaining(have *cluster.Cluster) Step {
+	there := have != nil && have.Name == s.Cluster
 	done := false
 	switch s.Kind {
 	case CreateCluster:
@@ -202,12 +202,12 @@ func (s Step) rest(is *cluster.Cluster) Step {
 	case RemoveCluster, SetMode, SetTiming, StartRegions, StopRegions:
 		done = !there
 	case AddNode:
-		done = !there || is.Node(s.Node.Name) != nil
+		done = !there || have.Node(s.Node.Name) != nil
 	case RemoveNode:
-		done = !there || is.Node(s.Node.Name) == nil
+		done = !there || have.Node(s.Node.Name) == nil
 	}
 	if there && (s.Kind == StartRegions || s.Kind == StopRegions) {
-		running := cluster.RegionNames(is.Regions)
+		running := cluster.RegionNames(have.Regions)
 		s.Regions = slices.DeleteFunc(slices.Clone(s.Regions), func(name string) bool {
 			return slices.Contains(running, name) == (s.Kind == StartRegions)
 		})

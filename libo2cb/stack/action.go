@@ -76,11 +76,12 @@ func (s *Stack) PreviewUnload(vacated bool) (Unloaded, error) {
 	return Unloaded{Actions: u.done.list, Recorded: recorded}, err
 }
 
-// mountOfConfigFS stands among the users of the module configfs in a preview.
+// mountOfConfigFS represents the mount among the users of the module configfs in a preview.
 const mountOfConfigFS = "the mount"
 
-// remaining returns the loaded modules. In a preview they are those that would be left, without the
-// references to the stack's own ones by file systems and clusters, which are gone by then.
+// remaining returns the loaded modules or, in a preview, those that would still be loaded. A
+// preview omits the references from file systems and clusters to the stack's modules, because these
+// would be gone.
 func (u *unloading) remaining() ([]module, error) {
 	if u.left != nil {
 		return u.left, nil
@@ -102,7 +103,7 @@ func (u *unloading) remaining() ([]module, error) {
 	return modules, nil
 }
 
-// release notes in a preview that a user of modules would be gone.
+// release removes a user from the modules of a preview.
 func (u *unloading) release(user string) {
 	for i := range u.left {
 		m := &u.left[i]

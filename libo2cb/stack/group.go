@@ -50,10 +50,10 @@ func (l *loading) setLockGroup(mount, group string) error {
 		return &fs.PathError{Op: "stat", Path: mount, Err: err}
 	}
 	shared := st.Mode&0o7777 == sharedMountMode // any other mode is the administrator's own
-	gid, unknown := dlmfs.GroupID(l.path("etc/group"), group)
-	private := group == "" || unknown != nil
+	gid, lookupErr := dlmfs.GroupID(l.path("etc/group"), group)
+	private := group == "" || lookupErr != nil
 	if private && !shared && !l.claimsShared() {
-		return unknown
+		return lookupErr
 	}
 	var err error
 	switch {
@@ -72,7 +72,7 @@ func (l *loading) setLockGroup(mount, group string) error {
 	} else if err == nil {
 		l.done.add(SetLockGroup, group, shared && int(st.Gid) == gid)
 	}
-	return errors.Join(unknown, err)
+	return errors.Join(lookupErr, err)
 }
 
 // claimsShared reports whether the directory of the claim files has the mode that a lock group gives it.
@@ -126,7 +126,8 @@ func setAccess(path string, gid int, mode uint32) error {
 		err = unix.Fstat(fd, &st)
 		kind := st.Mode & unix.S_IFMT
 		linked := kind != unix.S_IFDIR && (kind != unix.S_IFREG || st.Nlink > 1)
-		if err != nil || linked || int(st.Gid) == gid && st.Mode&0o7777 == mode {
+		alreadySet := int(st.Gid) == gid && st.Mode&0o7777 == mode
+		if err != nil || linked || alreadySet {
 			return os.NewSyscallError("fstat", err)
 		}
 		if err = unix.Fchownat(fd, "", os.Geteuid(), gid, unix.AT_EMPTY_PATH); err == nil {

@@ -23,12 +23,12 @@ func TestMissingModuleNamesThePackage(t *testing.T) {
 	} {
 		files := map[string]string{"proc/sys/kernel/osrelease": tt.release + "\n", "etc/os-release": tt.distribution, "lib/modules/" + tt.release + "/modules.dep": ""}
 		_, root := fixture(t, files)
-		if got := (host{root: root}).missing(); !strings.Contains(got, tt.says) {
+		if got := (host{root: root}).installAdvice(); !strings.Contains(got, tt.says) {
 			t.Errorf("%s: %q, want %q", name, got, tt.says)
 		}
 	}
 	_, root := fixture(t, map[string]string{"proc/sys/kernel/osrelease": "6.1.0-1-amd64\n", "etc/os-release": "ID=debian\n", "lib/modules/6.1.0-9-amd64/modules.dep": ""})
-	if got := (host{root: root}).missing(); !strings.Contains(got, "reboot") || strings.Contains(got, "apt") {
+	if got := (host{root: root}).installAdvice(); !strings.Contains(got, "reboot") || strings.Contains(got, "apt") {
 		t.Errorf("after an upgrade: %q", got)
 	}
 }

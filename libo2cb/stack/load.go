@@ -27,7 +27,8 @@ type ActiveStackError struct {
 
 // Error returns one line with the fix.
 func (e *ActiveStackError) Error() string {
-	return fmt.Sprintf("cluster stack %s is in use (plugin %s), not o2cb; unmount its volumes and stop its cluster first", e.Label, e.Plugin)
+	return fmt.Sprintf("cluster stack %s is in use (plugin %s), not o2cb; unmount its volumes and stop its cluster first",
+		e.Label, e.Plugin)
 }
 
 // Load loads the modules of the o2cb stack and mounts configfs and dlmfs, and debugfs if the kernel
@@ -99,7 +100,7 @@ func (l *loading) change(verb Verb, object string, do func() error) error {
 	return nil
 }
 
-// record records what is there, unless an earlier Load did.
+// record saves the current state for Unload, unless an earlier Load did.
 func (l *loading) record() error {
 	if l.recorded {
 		return nil
@@ -109,7 +110,7 @@ func (l *loading) record() error {
 		return err
 	}
 	if b == nil {
-		if b, err = l.look(); err != nil {
+		if b, err = l.captureState(); err != nil {
 			return err
 		}
 		err := l.writeRecord(b)
@@ -123,9 +124,9 @@ func (l *loading) record() error {
 	return nil
 }
 
-// module loads a module, unless there reports that the kernel already has what it provides.
-func (l *loading) module(name string, there func() (bool, error)) error {
-	ok, err := there()
+// module loads a module, unless present reports that the kernel already has its feature.
+func (l *loading) module(name string, present func() (bool, error)) error {
+	ok, err := present()
 	if err != nil {
 		return err
 	}
@@ -137,7 +138,7 @@ func (l *loading) module(name string, there func() (bool, error)) error {
 		if err := l.sys.modprobe(l.ctx, name); err != nil {
 			return err
 		}
-		ok, err := there()
+		ok, err := present()
 		if err == nil && !ok {
 			err = fmt.Errorf("load module %s: modprobe succeeded and the module is not there; look for a line about it in /etc/modprobe.d", name)
 		}
@@ -145,7 +146,8 @@ func (l *loading) module(name string, there func() (bool, error)) error {
 	})
 }
 
-// mounted notes where a file system is mounted already, if it is.
+// mounted adds an action if a file system is already mounted. It returns false only if the caller
+// should mount it.
 func (l *loading) mounted(where func() (string, error)) (bool, error) {
 	target, err := where()
 	if errors.Is(err, ErrNotMounted) {
@@ -229,7 +231,7 @@ func (l *loading) selectStack() error {
 	path := l.path(glueDir + "/cluster_stack")
 	label, err := smallfile.Read(path)
 	if l.preview && errors.Is(err, unix.ENOENT) {
-		return nil // the kernel selects it by itself when the module comes
+		return nil // the kernel selects it by itself when the module is loaded
 	}
 	if err != nil {
 		return err
@@ -290,30 +292,31 @@ func (s *Stack) LoadModule(ctx context.Context, name string) error { return s.sy
 // boot, because modules and mounts do not survive a boot either.
 const recordFile = "run/o2cb/load.json"
 
-// before is what Load found. It is written before the first change, so that Unload can restore the
-// state even if Load was killed.
-type before struct {
+// priorState is the state before Load. It is written before the first change, so that Unload can
+// restore it even if Load was killed.
+type priorState struct {
 	BootID   string   `json:"boot_id"`
 	Modules  []string `json:"modules"`
 	ConfigFS bool     `json:"configfs_mounted"`
 	DebugFS  bool     `json:"debugfs_mounted"`
 	DLMFS    bool     `json:"dlmfs_mounted"`
-	// Directories has the one that Load may create, if it existed.
+	// Directories lists the mount point of dlmfs if it existed, and so must not be removed.
 	Directories []string `json:"directories"`
 	// ClusterStack is the label of the selected stack, or "" without the driver.
 	ClusterStack string `json:"cluster_stack"`
 }
 
-// look returns the present state.
-func (s *Stack) look() (*before, error) {
+// captureState returns the present state.
+func (s *Stack) captureState() (*priorState, error) {
 	modules, err := s.modules()
 	if err != nil {
 		return nil, err
 	}
 	r := &reader{stack: s}
-	b := &before{
-		BootID: r.text(smallfile.BootID), Modules: moduleNames(modules), ClusterStack: r.text(glueDir + "/cluster_stack"),
-		ConfigFS: r.where(s.ConfigFS) != "", DebugFS: r.where(s.DebugFS) != "", DLMFS: r.where(s.DLMFS) != "",
+	b := &priorState{
+		BootID: r.text(smallfile.BootID), Modules: moduleNames(modules),
+		ClusterStack: r.text(glueDir + "/cluster_stack"),
+		ConfigFS:     r.where(s.ConfigFS) != "", DebugFS: r.where(s.DebugFS) != "", DLMFS: r.where(s.DLMFS) != "",
 	}
 	if r.has(s.exists(dlmfsDir)) {
 		b.Directories = []string{dlmfsDir}
@@ -322,13 +325,13 @@ func (s *Stack) look() (*before, error) {
 }
 
 // readRecord returns what Load found in this boot, or nil if Load was not called.
-func (s *Stack) readRecord() (*before, error) {
+func (s *Stack) readRecord() (*priorState, error) {
 	path := s.path(recordFile)
 	text, err := smallfile.ReadIfThere(path)
 	if err != nil || text == "" {
 		return nil, err
 	}
-	var b before
+	var b priorState
 	if err := json.Unmarshal([]byte(text), &b); err != nil {
 		return nil, fmt.Errorf("read %s: %w; remove the file to unload as the init script does", path, err)
 	}
@@ -341,7 +344,7 @@ func (s *Stack) readRecord() (*before, error) {
 
 // writeRecord replaces the record by a rename, so that a crash leaves either the old or the new
 // one.
-func (s *Stack) writeRecord(b *before) error {
+func (s *Stack) writeRecord(b *priorState) error {
 	data, err := json.MarshalIndent(b, "", "  ")
 	if err != nil {
 		return err

@@ -69,7 +69,7 @@ func TestLoadRecordsBeforeItsFirstChange(t *testing.T) {
 		t.Errorf("actions %v", actions)
 	}
 	b, err := s.readRecord()
-	want := &before{BootID: "069aa8eb-7edc-45ec-965f-888fbfb06095", Modules: []string{"overlay"}}
+	want := &priorState{BootID: "069aa8eb-7edc-45ec-965f-888fbfb06095", Modules: []string{"overlay"}}
 	if err != nil || !reflect.DeepEqual(b, want) {
 		t.Errorf("the record is %+v, %v, want %+v", b, err, want)
 	}

@@ -19,11 +19,12 @@ import (
 	"github.com/o2cb-go/o2cb/internal/smallfile"
 )
 
-// family are the modules of O2CB and OCFS2, from the Makefiles below fs/ocfs2. The kernel shows
+// family returns the modules of O2CB and OCFS2, from the Makefiles below fs/ocfs2. The kernel shows
 // which other modules they need.
 func family() []string {
 	return []string{
-		"ocfs2", "ocfs2_dlmfs", "ocfs2_stack_o2cb", "ocfs2_stack_user", "ocfs2_dlm", "ocfs2_nodemanager", "ocfs2_stackglue",
+		"ocfs2", "ocfs2_dlmfs", "ocfs2_stack_o2cb", "ocfs2_stack_user",
+		"ocfs2_dlm", "ocfs2_nodemanager", "ocfs2_stackglue",
 	}
 }
 
@@ -97,7 +98,7 @@ func loadedOf(modules []module, names []string) []string {
 	return slices.DeleteFunc(moduleNames(modules), func(name string) bool { return !slices.Contains(names, name) })
 }
 
-// stackModules returns the loaded modules of the stack, and all modules that came with them.
+// stackModules returns the loaded modules of the stack, and all modules that were loaded for them.
 func stackModules(modules []module) []string {
 	names := closure(modules, family())
 	for _, m := range modules {
@@ -128,9 +129,9 @@ func closure(modules []module, names []string) []string {
 // others.
 const maxHolders = 8
 
-// holders names the processes that keep dlmfs, and so its module, in the kernel: those that have it
-// open, mounted or not, and those whose mount namespace has a copy. It finds only processes that
-// this one may inspect.
+// holders describes the processes that keep the dlmfs module loaded. They have dlmfs open, even if
+// it is unmounted, or have it mounted in their own namespace. It finds only processes that the
+// caller may inspect.
 func (s *Stack) holders(ctx context.Context) (found []string, err error) {
 	proc := procfs.New(s.root)
 	if !proc.Own() {
@@ -138,7 +139,8 @@ func (s *Stack) holders(ctx context.Context) (found []string, err error) {
 	}
 	add := func(pid int, has string) {
 		if len(found) < maxHolders {
-			found = append(found, fmt.Sprintf("process %d (%s), which has %s", pid, procfs.Command(proc.Process(pid)), has))
+			found = append(found, fmt.Sprintf("process %d (%s), which has %s",
+				pid, procfs.Command(proc.Process(pid)), has))
 		}
 	}
 	mounts, err := proc.Mounts(ctx, "ocfs2_dlmfs")
@@ -179,15 +181,16 @@ func (s *Stack) Needed(ctx context.Context) error {
 	if len(mounts) > 0 {
 		return &InUseError{Mounts: mounts}
 	}
-	places, err := s.leaving()
+	places, err := s.mountPointsToUnmount()
 	if err != nil || len(places) == 0 {
 		return err
 	}
 	var users []string
 	proc := procfs.New(s.root)
 	err = proc.Programs(ctx, func(p procfs.Program) {
-		if place := within(p, places); place != "" && isOwn(proc.Process(p.PID)) {
-			users = append(users, fmt.Sprintf("process %d (%s) is in %s", p.PID, procfs.Command(proc.Process(p.PID)), place))
+		if place := usedMountPoint(p, places); place != "" && isOwn(proc.Process(p.PID)) {
+			users = append(users, fmt.Sprintf("process %d (%s) is in %s",
+				p.PID, procfs.Command(proc.Process(p.PID)), place))
 		}
 	})
 	if err == nil && len(users) > 0 {
@@ -202,8 +205,8 @@ func isOwn(dir string) bool {
 	return unix.Stat(dir, &st) == nil && int(st.Uid) == os.Geteuid()
 }
 
-// leaving returns the mount points that Unload unmounts.
-func (s *Stack) leaving() (places []string, err error) {
+// mountPointsToUnmount returns the mount points that Unload unmounts.
+func (s *Stack) mountPointsToUnmount() (places []string, err error) {
 	u := &unloading{Stack: s}
 	if _, err := u.prepare(); err != nil {
 		return nil, err
@@ -226,8 +229,9 @@ func (s *Stack) leaving() (places []string, err error) {
 	return places, nil
 }
 
-// within returns which of the places a process has as its directory or has a file open in, or "".
-func within(p procfs.Program, places []string) string {
+// usedMountPoint returns the first of places in which a process has its working directory, its root
+// or an open file, or "".
+func usedMountPoint(p procfs.Program, places []string) string {
 	var paths []string
 	for _, name := range []string{"cwd", "root"} {
 		if path, err := os.Readlink(filepath.Join(p.Dir, name)); err == nil {

@@ -80,7 +80,7 @@ func TestNeeded(t *testing.T) {
 		t.Fatalf("with a process in dlmfs: %v", err)
 	}
 	says(t, err, unix.EBUSY, "process 12 (sleep) is in "+filepath.Join(root, "dlm"))
-	if err := s.writeRecord(&before{BootID: "069aa8eb-7edc-45ec-965f-888fbfb06095"}); err != nil {
+	if err := s.writeRecord(&priorState{BootID: "069aa8eb-7edc-45ec-965f-888fbfb06095"}); err != nil {
 		t.Fatal(err)
 	}
 	says(t, s.Needed(t.Context()), unix.EBUSY, "process 12 (sleep)", "process 13 (sleep) is in "+filepath.Join(root, "sys/kernel/config"))

@@ -46,7 +46,7 @@ const (
 const (
 	configfsDir = "sys/kernel/config" // made by the kernel with configfs
 	debugfsDir  = "sys/kernel/debug"
-	dlmfsDir    = "dlm" // by custom
+	dlmfsDir    = "dlm" // by convention
 	glueDir     = "sys/fs/ocfs2"
 )
 
@@ -65,7 +65,11 @@ type Stack struct {
 // message for each change.
 func New(root string, log logrus.FieldLogger) *Stack {
 	root = filepath.Clean(root)
-	return &Stack{root: root, log: silent.Or(log), sys: host{root: root, places: []string{"/sbin/modprobe", "/usr/sbin/modprobe"}}}
+	return &Stack{
+		root: root,
+		log:  silent.Or(log),
+		sys:  host{root: root, places: []string{"/sbin/modprobe", "/usr/sbin/modprobe"}},
+	}
 }
 
 func (s *Stack) path(rel string) string { return filepath.Join(s.root, rel) }
@@ -256,7 +260,8 @@ type reader struct {
 }
 
 func (r *reader) keep(err error) {
-	if r.err == nil && err != nil && !errors.Is(err, unix.ENOENT) && !errors.Is(err, ErrNotMounted) {
+	missing := errors.Is(err, unix.ENOENT) || errors.Is(err, ErrNotMounted)
+	if r.err == nil && err != nil && !missing {
 		r.err = fmt.Errorf("state of the cluster stack: %w", err)
 	}
 }

@@ -29,8 +29,8 @@ type system interface {
 	detach(target string) error // unmount a file system in use, which ends with its last user
 	modprobe(ctx context.Context, module string) error
 	deleteModule(module string) error
-	settle() error                        // waits for the callbacks that the kernel has delayed
-	onOneProcessor(do func() error) error // so that settle knows which processor
+	settle() error                        // waits for pending RCU callbacks
+	onOneProcessor(do func() error) error // binds the thread to a processor, as settle requires
 	magic(path string) (int64, error)
 }
 
@@ -100,21 +100,22 @@ func (h host) modprobe(ctx context.Context, module string) error {
 		if ctx.Err() != nil {
 			err = context.Cause(ctx) // not the signal that ended modprobe
 		}
-		return fmt.Errorf("load module %s: %s: %w%s", module, program, err, h.complaint(stderr.String()))
+		return fmt.Errorf("load module %s: %s: %w%s", module, program, err, h.explainModprobe(stderr.String()))
 	}
 	return nil
 }
 
-// complaint returns the message of modprobe in one line, with a fix if there is a known one.
-func (h host) complaint(stderr string) string {
-	text := strings.Join(strings.FieldsFunc(strings.TrimSpace(stderr), func(r rune) bool { return r == '\n' || r == '\r' }), "; ")
+// explainModprobe returns the message of modprobe in one line, with a fix if there is a known one.
+func (h host) explainModprobe(stderr string) string {
+	lines := strings.FieldsFunc(strings.TrimSpace(stderr), func(r rune) bool { return r == '\n' || r == '\r' })
+	text := strings.Join(lines, "; ")
 	switch {
 	case text == "":
 		return ""
 	case strings.Contains(text, "not found"):
-		return ": " + text + "; " + h.missing()
+		return ": " + text + "; " + h.installAdvice()
 	case strings.Contains(text, "Unknown symbol"): // the index lists a module whose file is missing
-		return ": " + text + "; a file of the modules may be missing: depmod -a, and then " + h.missing()
+		return ": " + text + "; a file of the modules may be missing: depmod -a, and then " + h.installAdvice()
 	case strings.Contains(text, "not permitted"):
 		return ": " + text + "; run the command as root"
 	}
@@ -131,7 +132,8 @@ func (h host) findModprobe() (string, error) {
 	}
 	program, err := exec.LookPath("modprobe")
 	if err != nil {
-		return "", fmt.Errorf("modprobe is neither in %s nor in PATH; install kmod: %w", strings.Join(h.places, " nor in "), err)
+		return "", fmt.Errorf("modprobe is neither in %s nor in PATH; install kmod: %w",
+			strings.Join(h.places, " nor in "), err)
 	}
 	return program, nil
 }
@@ -143,8 +145,8 @@ func (h host) findModprobe() (string, error) {
 // processor hung that way about once in thirty tries. So the callbacks have to finish before
 // configfs is removed.
 
-// afterGrace is for kernels of one processor (tiny RCU). There a grace period takes no time, and
-// the callbacks need a task switch and a soft interrupt to run.
+// afterGrace is the pause after a grace period. On uniprocessor kernels (tiny RCU) a grace period
+// takes no time, and the callbacks need a task switch and a soft interrupt to run.
 const afterGrace = 50 * time.Millisecond
 
 // settle waits until the RCU callbacks that the calling thread queued have run, if the thread has
@@ -184,10 +186,9 @@ func (host) onOneProcessor(do func() error) error {
 	return errors.Join(err, unix.SchedSetaffinity(0, &was))
 }
 
-// missing says how this machine gets a module that its running kernel lacks: from a package, whose
-// name depends on the distribution, or by a reboot, if an upgrade has removed the modules of the
-// running kernel.
-func (h host) missing() string {
+// installAdvice returns advice on how to get a module that the running kernel lacks: install the
+// distribution's package or, if an upgrade has removed this kernel's modules, reboot.
+func (h host) installAdvice() string {
 	release, err := smallfile.Read(filepath.Join(h.root, "proc/sys/kernel/osrelease"))
 	if err != nil || release == "" {
 		return "install the kernel package that has OCFS2"
@@ -251,4 +252,4 @@ func (h host) distribution() (ids []string) {
 }
 
 // KernelPackage describes how to install the OCFS2 kernel modules on the machine at root.
-func KernelPackage(root string) string { return host{root: root}.missing() }
+func KernelPackage(root string) string { return host{root: root}.installAdvice() }

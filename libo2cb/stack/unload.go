@@ -87,12 +87,12 @@ type unloading struct {
 	*Stack
 	ctx    context.Context
 	done   actions
-	before *before
-	remove []string // the modules that have to go, if nothing else needs them
+	before *priorState
+	remove []string // the modules to remove, unless something else needs them
 
 	preview bool     // nothing is changed
-	vacated bool     // it is a preview for the time when no process uses the stack any more
-	left    []module // of a preview: those that would still be loaded
+	vacated bool     // in a preview, assume that no process uses the stack
+	left    []module // in a preview, the modules that would still be loaded
 }
 
 func (u *unloading) run() (recorded bool, err error) {
@@ -161,7 +161,7 @@ func (u *unloading) prepare() (recorded bool, err error) {
 	}
 	recorded = u.before != nil
 	if !recorded {
-		u.before = &before{ConfigFS: true, DebugFS: true, Directories: []string{dlmfsDir}}
+		u.before = &priorState{ConfigFS: true, DebugFS: true, Directories: []string{dlmfsDir}}
 	}
 	candidates := stackModules(modules)
 	if !recorded {
@@ -172,14 +172,14 @@ func (u *unloading) prepare() (recorded bool, err error) {
 			u.remove = append(u.remove, name)
 		}
 	}
-	// Load brought configfs itself, even if a module of the stack needs it too.
+	// Remove configfs if Load loaded it, even if no remaining module of the stack depends on it.
 	if recorded && !slices.Contains(u.before.Modules, "configfs") && !slices.Contains(u.remove, "configfs") {
 		u.remove = append(u.remove, "configfs")
 	}
 	return recorded, nil
 }
 
-// checkHeld fails if something that stays uses a module of the stack that has to go.
+// checkHeld fails if a module that must be removed has a user that Unload does not remove.
 func (u *unloading) checkHeld() error {
 	modules, err := u.modules()
 	if err != nil {
@@ -191,9 +191,9 @@ func (u *unloading) checkHeld() error {
 	} else if err != nil && !errors.Is(err, ErrNotMounted) {
 		return err
 	}
-	return u.held(modules, func(m module) (ours int) {
+	return u.checkReferences(modules, func(m module) (ours int) {
 		if m.name == "ocfs2_dlmfs" {
-			ours = mounts // the mount itself, which goes first
+			ours = mounts // the mount itself, which is removed first
 		}
 		for _, user := range m.by {
 			if slices.Contains(u.remove, user) {
@@ -204,9 +204,9 @@ func (u *unloading) checkHeld() error {
 	})
 }
 
-// held fails if a module of the stack that has to go has more references than expected. The error
-// names the processes that keep it.
-func (u *unloading) held(modules []module, expected func(module) int) error {
+// checkReferences fails if a module of the stack that must be removed has more references than
+// expected. The error names the processes that keep it.
+func (u *unloading) checkReferences(modules []module, expected func(module) int) error {
 	e := &InUseError{}
 	for _, m := range modules {
 		if slices.Contains(u.remove, m.name) && slices.Contains(family(), m.name) && m.refs > expected(m) {
@@ -223,7 +223,7 @@ func (u *unloading) held(modules []module, expected func(module) int) error {
 	return e
 }
 
-// unmount unmounts what where finds, unless it was mounted before Load.
+// unmount unmounts the mount point that where returns, unless it was mounted before Load.
 func (u *unloading) unmount(wasMounted bool, where func() (string, error)) error {
 	if wasMounted {
 		return nil
@@ -239,7 +239,8 @@ func (u *unloading) unmount(wasMounted bool, where func() (string, error)) error
 		err = u.sys.unmount(target)
 	}
 	if errors.Is(err, unix.EBUSY) {
-		// Processes can only have a directory open here, unless one has just opened more.
+		// Detaching is safe if processes only have a directory open. Check that none has started to
+		// use the stack since the first check.
 		if err := u.checkUsers(); err != nil {
 			return err
 		}
@@ -257,7 +258,9 @@ func (u *unloading) unmountConfigFS() error {
 	target, err := u.ConfigFS()
 	if err == nil {
 		others, err := smallfile.Directories(target)
-		if err != nil || slices.ContainsFunc(others, func(name string) bool { return !u.preview || name != "cluster" }) {
+		// A preview has not removed the node manager, so its directory is still there.
+		remains := func(name string) bool { return !u.preview || name != "cluster" }
+		if err != nil || slices.ContainsFunc(others, remains) {
 			return err
 		}
 	}
@@ -322,8 +325,8 @@ func (u *unloading) checkLeft() error {
 	if err != nil {
 		return err
 	}
-	// A module that only these modules need goes with them.
-	return u.held(modules, func(m module) int { return len(m.by) })
+	// Ignore references from other modules, so that the error names only the cause.
+	return u.checkReferences(modules, func(m module) int { return len(m.by) })
 }
 
 // restoreLabel selects the stack that was selected before, if its driver was there before and
@@ -331,7 +334,8 @@ func (u *unloading) checkLeft() error {
 func (u *unloading) restoreLabel() error {
 	path := u.path(glueDir + "/cluster_stack")
 	label, err := smallfile.ReadIfThere(path)
-	if err != nil || label == "" || u.before.ClusterStack == "" || label == u.before.ClusterStack {
+	changed := label != "" && u.before.ClusterStack != "" && label != u.before.ClusterStack
+	if err != nil || !changed {
 		return err
 	}
 	if err := smallfile.Set(path, u.before.ClusterStack); err != nil {

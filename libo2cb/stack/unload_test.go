@@ -70,7 +70,7 @@ func TestUnloadWithoutARecordLeavesConfigFS(t *testing.T) {
 func TestUnloadForgetsTheRecordOfAnotherBoot(t *testing.T) {
 	s, root := fixture(t, quiet())
 	for boot, recorded := range map[string]bool{"another": false, "069aa8eb-7edc-45ec-965f-888fbfb06095": true} {
-		if err := s.writeRecord(&before{BootID: boot}); err != nil {
+		if err := s.writeRecord(&priorState{BootID: boot}); err != nil {
 			t.Fatal(err)
 		}
 		if b, err := s.readRecord(); err != nil || (b != nil) != recorded {
@@ -90,7 +90,7 @@ func TestUnloadForgetsTheRecordOfAnotherBoot(t *testing.T) {
 
 func TestUnloadKeepsWhatWasThere(t *testing.T) {
 	s, _ := fixture(t, quiet())
-	record := &before{BootID: "069aa8eb-7edc-45ec-965f-888fbfb06095", Modules: []string{"overlay", "configfs", "ocfs2_stackglue"}, ConfigFS: true}
+	record := &priorState{BootID: "069aa8eb-7edc-45ec-965f-888fbfb06095", Modules: []string{"overlay", "configfs", "ocfs2_stackglue"}, ConfigFS: true}
 	if err := s.writeRecord(record); err != nil {
 		t.Fatal(err)
 	}

@@ -130,7 +130,10 @@ func StraightQuotes(text string) string {
 	if ascii(text) {
 		return text
 	}
-	return strings.NewReplacer("\u201c", `"`, "\u201d", `"`, "\u201e", `"`, "\u00ab", `"`, "\u00bb", `"`, "\u2018", "'", "\u2019", "'", "\u201a", "'").Replace(text)
+	return strings.NewReplacer(
+		"\u201c", `"`, "\u201d", `"`, "\u201e", `"`, "\u00ab", `"`, "\u00bb", `"`,
+		"\u2018", "'", "\u2019", "'", "\u201a", "'",
+	).Replace(text)
 }
 
 // ReturnsAlone reports whether the lines of a text end with only a carriage return, as on classic Mac OS.
@@ -185,7 +188,8 @@ func (fs *Forms) Note(line, column int, name string) {
 // FixForms returns the command that converts a file to plain form. A name with a space and no slash
 // means standard input, for which the command only prints a copy.
 func FixForms(name string) string {
-	if name == "" || strings.Contains(name, " ") && !strings.Contains(name, "/") {
+	isStdin := strings.Contains(name, " ") && !strings.Contains(name, "/")
+	if name == "" || isStdin {
 		return "o2cb_ctl fmt FILE prints the plain form"
 	}
 	return "o2cb_ctl fmt --fix " + shellword.Quote(name)
@@ -196,8 +200,8 @@ func FixForms(name string) string {
 // parsed as it is, because such a character may be intended inside a value.
 func Retyped(text string, forms *Forms) string {
 	for _, form := range []struct {
-		name string
-		of   func(string) string
+		name    string
+		convert func(string) string
 	}{
 		{"lines that end with a carriage return", func(text string) string {
 			if ReturnsAlone(text) {
@@ -209,7 +213,7 @@ func Retyped(text string, forms *Forms) string {
 		{"the quotes of a word processor", StraightQuotes},
 	} {
 		was := text
-		if text = form.of(was); text != was {
+		if text = form.convert(was); text != was {
 			forms.Note(firstChange(was, text), 1, form.name)
 		}
 	}

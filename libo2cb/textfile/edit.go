@@ -55,12 +55,12 @@ func Rehearse(path string) error {
 	if err != nil {
 		return &Error{Op: "write", Path: path, Err: err}
 	}
-	if err := pinned(target); err != nil {
+	if err := checkReplaceable(target); err != nil {
 		return err
 	}
 	dir := filepath.Dir(target)
 	if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) {
-		return nil // it will be made
+		return nil // Acquire will create it
 	}
 	temp, err := os.CreateTemp(dir, tempPrefix(target)+"*"+tempSuffix)
 	if err != nil {
@@ -73,27 +73,29 @@ func Rehearse(path string) error {
 	return nil
 }
 
-// pinned returns what keeps a file from being replaced, nil for nothing that is known.
-// statx(2).
-func pinned(path string) error {
-	for _, look := range []struct {
+// checkReplaceable returns an error if statx(2) shows an attribute that prevents replacing the
+// file.
+func checkReplaceable(path string) error {
+	dir := filepath.Dir(path)
+	for _, obstacle := range []struct {
 		path string
 		flag uint64
 		err  error
 		fix  string
 	}{
-		{path, linux.STATX_ATTR_MOUNT_ROOT, unix.EBUSY, "the file itself is a mount point, as containers have it: edit it where it is mounted from, or mount its directory"},
+		{path, linux.STATX_ATTR_MOUNT_ROOT, unix.EBUSY,
+			"the file itself is a mount point, as containers have it: edit it where it is mounted from, or mount its directory"},
 		{path, linux.STATX_ATTR_IMMUTABLE, unix.EPERM, "the file is immutable: chattr -i " + path},
 		{path, linux.STATX_ATTR_APPEND, unix.EPERM, "the file is append-only: chattr -a " + path},
-		{filepath.Dir(path), linux.STATX_ATTR_IMMUTABLE, unix.EPERM, "its directory is immutable: chattr -i " + filepath.Dir(path)},
-		{filepath.Dir(path), linux.STATX_ATTR_APPEND, unix.EPERM, "its directory is append-only: chattr -a " + filepath.Dir(path)},
+		{dir, linux.STATX_ATTR_IMMUTABLE, unix.EPERM, "its directory is immutable: chattr -i " + dir},
+		{dir, linux.STATX_ATTR_APPEND, unix.EPERM, "its directory is append-only: chattr -a " + dir},
 	} {
-		attributes, err := linux.Attributes(look.path)
+		attributes, err := linux.Attributes(obstacle.path)
 		if err != nil {
 			continue // a file that is not there, or a kernel before 4.11
 		}
-		if attributes&look.flag != 0 {
-			return &Error{Op: "replace", Path: path, Err: look.err, Mend: look.fix}
+		if attributes&obstacle.flag != 0 {
+			return &Error{Op: "replace", Path: path, Err: obstacle.err, Mend: obstacle.fix}
 		}
 	}
 	return nil
@@ -116,7 +118,7 @@ type Lock struct {
 // The error is an *Error. It wraps ErrLocked if another editor does not finish before ctx ends, or
 // within Wait if ctx has no deadline. It wraps ErrNotRegular if target is not a regular file.
 func Acquire(ctx context.Context, target string) (*Lock, error) {
-	// Beside a device no lock file is made.
+	// Do not create a lock file next to a device.
 	if info, err := os.Lstat(target); err == nil && !info.Mode().IsRegular() {
 		return nil, &Error{Op: "write", Path: target, Err: fmt.Errorf("%w but %s", ErrNotRegular, kindOf(info.Mode()))}
 	}
@@ -127,7 +129,7 @@ func Acquire(ctx context.Context, target string) (*Lock, error) {
 	if err != nil {
 		return nil, err
 	}
-	removeStrays(target)
+	removeStaleTemps(target)
 	return &Lock{target: target, held: held}, nil
 }
 
@@ -136,7 +138,7 @@ func (l *Lock) Release() {
 	_ = l.held.Close() // nothing was written through it
 }
 
-// makeDirectory makes a directory that is missing.
+// makeDirectory creates dir if it is missing, and syncs its parent.
 func makeDirectory(dir string) error {
 	if made, err := smallfile.MakeDirectory(dir); !made || err != nil {
 		return err
@@ -144,15 +146,15 @@ func makeDirectory(dir string) error {
 	return syncDirectory(filepath.Dir(dir))
 }
 
-// lockPath is the file whose lock keeps editors of target apart. It is beside it
-// and not the target itself, which every save replaces, and it stays: removing a
-// lock file that somebody waits for would let two in.
+// lockPath returns the lock file for target. The target itself cannot be locked, because every save
+// replaces it. The lock file is never removed: a process that is waiting for it would then hold a
+// lock that excludes no other editor.
 func lockPath(target string) string {
 	return filepath.Join(filepath.Dir(target), "."+filepath.Base(target)+".lock")
 }
 
-// lock waits for the locked file of target as soon as it is free. Closing it releases
-// the lock; so does the end of the process, however it ends.
+// lock waits for the lock of target, and returns the open lock file. The lock is released when that
+// file is closed or the process exits.
 //
 // It is an open file description lock (F_OFD_SETLK in fcntl(2), Linux 3.15):
 // unlike a POSIX lock it also excludes other goroutines of this process.
@@ -167,7 +169,7 @@ func lock(ctx context.Context, target string) (*os.File, error) {
 		if err := wait(ctx, f); err != nil {
 			return err
 		}
-		return openable(f)
+		return ensureOwnerAccess(f)
 	})
 	if err != nil {
 		failed := &Error{Op: "lock", Path: path, Err: err}
@@ -179,8 +181,7 @@ func lock(ctx context.Context, target string) (*os.File, error) {
 	return f, nil
 }
 
-// wait takes the lock as soon as it is free. It asks again and again: a wait in
-// the kernel could not be ended by ctx.
+// wait acquires the lock on f. It polls, because ctx could not cancel a wait in the kernel.
 func wait(ctx context.Context, f *os.File) error {
 	const shortest, longest = time.Millisecond, 50 * time.Millisecond
 	for delay := shortest; ; delay = min(2*delay, longest) {
@@ -194,9 +195,9 @@ func wait(ctx context.Context, f *os.File) error {
 	}
 }
 
-// openable lets the owner of the lock file open it again, whatever the umask was
-// when it was made.
-func openable(f *os.File) error {
+// ensureOwnerAccess makes the lock file readable and writable for its owner, whatever the umask was
+// at its creation.
+func ensureOwnerAccess(f *os.File) error {
 	info, err := f.Stat()
 	if err != nil || info.Mode().Perm()&0o600 == 0o600 {
 		return err

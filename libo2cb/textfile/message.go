@@ -26,7 +26,7 @@ type Error struct {
 
 // Error returns operation, path, cause and fix in one line.
 func (e *Error) Error() string {
-	text := fmt.Sprintf("%s %s: %v", e.Op, e.Path, bare(e.Err))
+	text := fmt.Sprintf("%s %s: %v", e.Op, e.Path, withoutPath(e.Err))
 	if fix := cmp.Or(e.Mend, remedy(e.Path, e.Err)); fix != "" {
 		text += ": " + fix
 	}
@@ -36,8 +36,9 @@ func (e *Error) Error() string {
 // Unwrap returns the cause, so that errors.Is can match the errno.
 func (e *Error) Unwrap() error { return e.Err }
 
-// bare takes operation and path off an error of package os: the Error around it has them.
-func bare(err error) error {
+// withoutPath strips the operation and the path from an error of package os, because Error prints
+// its own.
+func withoutPath(err error) error {
 	switch e := err.(type) {
 	case *fs.PathError:
 		return e.Err
@@ -60,8 +61,8 @@ var (
 	ErrNoPath = errors.New("it leads to a file that has no path of its own")
 )
 
-// remedy says what to do about an errno that is about the disk, or about this process, and
-// not about the file; empty for any other.
+// remedy returns the fix for an errno that concerns the disk or this process, and "" for other
+// errors.
 func remedy(path string, err error) string {
 	switch {
 	case errors.Is(err, unix.EROFS):
@@ -80,7 +81,7 @@ func remedy(path string, err error) string {
 	return ""
 }
 
-// mountPoint returns where the file system is mounted that a path is on, or would be.
+// mountPoint returns the mount point of the file system that contains path, which need not exist.
 func mountPoint(path string) string {
 	dir, err := filepath.Abs(filepath.Dir(path))
 	if err != nil {
@@ -136,8 +137,8 @@ func Nearest(word string, candidates []string) string {
 	return best
 }
 
-// distance is the number of bytes by which two words differ; two neighbours that have
-// changed places are one.
+// distance returns the edit distance between two words, in bytes. Swapping two adjacent bytes
+// counts as one edit.
 func distance(a, b string) int {
 	above, row := make([]int, len(b)+1), make([]int, len(b)+1)
 	for j := range row {
@@ -152,7 +153,8 @@ func distance(a, b string) int {
 				cost = 0
 			}
 			next[j+1] = min(row[j]+cost, row[j+1]+1, next[j]+1)
-			if i > 0 && j > 0 && a[i] == b[j-1] && a[i-1] == b[j] {
+			canSwap := i > 0 && j > 0
+			if canSwap && a[i] == b[j-1] && a[i-1] == b[j] {
 				next[j+1] = min(next[j+1], above[j-1]+1)
 			}
 		}

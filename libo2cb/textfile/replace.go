@@ -15,7 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// newMode is the mode of a file that was not there before, which everybody may read.
+// newMode is the mode of a new file.
 const newMode = 0o644
 
 // Temporary files are called .NAME.DIGITS.tmp.
@@ -23,9 +23,9 @@ const tempSuffix = ".tmp"
 
 func tempPrefix(target string) string { return "." + filepath.Base(target) + "." }
 
-// removeStrays removes what killed saves left behind. The caller holds the lock,
-// so that no save is under way. A stray that cannot be removed is in nobody's way.
-func removeStrays(target string) {
+// removeStaleTemps removes the temporary files of killed editors. The caller holds the lock, so no
+// save is in progress. Errors are ignored, because a leftover file is harmless.
+func removeStaleTemps(target string) {
 	dir := filepath.Dir(target)
 	entries, err := os.ReadDir(dir)
 	if err != nil {
@@ -34,7 +34,9 @@ func removeStrays(target string) {
 	for _, e := range entries {
 		middle, ours := strings.CutPrefix(e.Name(), tempPrefix(target))
 		digits, temporary := strings.CutSuffix(middle, tempSuffix)
-		if ours && temporary && digits != "" && strings.Trim(digits, "0123456789") == "" && e.Type().IsRegular() {
+		numbered := digits != "" && strings.Trim(digits, "0123456789") == ""
+		isTempName := ours && temporary && numbered
+		if isTempName && e.Type().IsRegular() {
 			_ = os.Remove(filepath.Join(dir, e.Name()))
 		}
 	}
@@ -48,7 +50,8 @@ func removeStrays(target string) {
 // across a power failure. A new file has mode 0644. Other hard links keep the old text.
 func (l *Lock) Replace(was Snapshot, text string) error {
 	if len(was.Text) > was.Most {
-		return &Error{Op: "write", Path: l.target, Err: fmt.Errorf("the file has more than the %d bytes that were read", was.Most)}
+		return &Error{Op: "write", Path: l.target,
+			Err: fmt.Errorf("the file has more than the %d bytes that were read", was.Most)}
 	}
 	now, err := open(l.target, was.Most)
 	if err != nil {
@@ -65,16 +68,16 @@ func errChanged(path string) error {
 	return &Error{Op: "write", Path: path, Err: ErrChanged, Mend: "look at it and repeat the edit"}
 }
 
-// replace puts text in the place of the file.
+// replace atomically replaces the file with text.
 func (o *opened) replace(text string) error {
-	if err := pinned(o.Path); err != nil {
+	if err := checkReplaceable(o.Path); err != nil {
 		return err
 	}
-	temp, err := o.writeBeside(text)
+	temp, err := o.writeTemp(text)
 	if err != nil {
 		return err
 	}
-	if err := o.unchanged(); err != nil {
+	if err := o.checkUnchanged(); err != nil {
 		_ = os.Remove(temp)
 		return err
 	}
@@ -83,14 +86,15 @@ func (o *opened) replace(text string) error {
 		return &Error{Op: "replace", Path: o.Path, Err: err}
 	}
 	if err := syncDirectory(filepath.Dir(o.Path)); err != nil {
-		return &Error{Op: "write", Path: o.Path, Err: fmt.Errorf("the new text is in place, but may not survive a power cut: %w", err)}
+		return &Error{Op: "write", Path: o.Path,
+			Err: fmt.Errorf("the new text is in place, but may not survive a power cut: %w", err)}
 	}
 	return nil
 }
 
-// writeBeside writes text into a new file beside the old one and onto the disk,
-// and returns its path. On failure nothing stays.
-func (o *opened) writeBeside(text string) (path string, err error) {
+// writeTemp writes text to a temporary file in the same directory, syncs it, and returns its
+// path. On failure it removes that file.
+func (o *opened) writeTemp(text string) (path string, err error) {
 	temp, err := os.CreateTemp(filepath.Dir(o.Path), tempPrefix(o.Path)+"*"+tempSuffix)
 	if err != nil {
 		return "", &Error{Op: "write", Path: o.Path, Err: err}
@@ -105,7 +109,7 @@ func (o *opened) writeBeside(text string) (path string, err error) {
 	if _, err := temp.WriteString(text); err != nil {
 		return "", err
 	}
-	if err := o.dress(temp); err != nil {
+	if err := o.copyMetadata(temp); err != nil {
 		return "", err
 	}
 	if err := temp.Sync(); err != nil {
@@ -114,8 +118,8 @@ func (o *opened) writeBeside(text string) (path string, err error) {
 	return temp.Name(), temp.Close()
 }
 
-// dress gives the new file the owner, the mode and the extended attributes of the old one.
-func (o *opened) dress(temp *os.File) error {
+// copyMetadata gives the new file the owner, the mode and the extended attributes of the old one.
+func (o *opened) copyMetadata(temp *os.File) error {
 	if !o.There {
 		return temp.Chmod(newMode)
 	}
@@ -135,22 +139,27 @@ func (o *opened) dress(temp *os.File) error {
 	return copyAttributes(o.file, temp)
 }
 
-// unchanged looks once more, right before the rename, whether the file is still
-// the one whose text was compared.
-func (o *opened) unchanged() error {
+// checkUnchanged fails with ErrChanged if the file was modified or replaced since it was read. Call
+// it just before the rename.
+func (o *opened) checkUnchanged() error {
 	now, err := os.Lstat(o.Path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist) && !o.There:
 		return nil
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
 		return &Error{Op: "write", Path: o.Path, Err: err}
-	case err == nil && o.There && os.SameFile(now, o.info) && now.ModTime().Equal(o.info.ModTime()) && now.Size() == o.info.Size():
+	case err == nil && o.There && sameVersion(now, o.info):
 		return nil
 	}
 	return errChanged(o.Path)
 }
 
-// syncDirectory puts the entries of a directory onto the disk.
+// sameVersion reports whether a and b describe the same file with the same time and size.
+func sameVersion(a, b fs.FileInfo) bool {
+	return os.SameFile(a, b) && a.ModTime().Equal(b.ModTime()) && a.Size() == b.Size()
+}
+
+// syncDirectory flushes the entries of a directory to disk.
 func syncDirectory(path string) error {
 	dir, err := os.Open(path)
 	if err != nil {
@@ -163,13 +172,13 @@ func syncDirectory(path string) error {
 	return dir.Close()
 }
 
-// accessList is the attribute with the access control list. A new file has one,
-// though nobody gave it, when its directory has a default list. acl(5).
+// accessList is the attribute that holds the access control list. A new file inherits one if its
+// directory has a default list. See acl(5).
 const accessList = "system.posix_acl_access"
 
-// copyAttributes copies the extended attributes: SELinux label, access control
-// list, what users put there. Not copied are security.ima, security.evm (they
-// sign the old text) and security.capability (no text has any).
+// copyAttributes copies the extended attributes, such as the SELinux label and the access control
+// list. It skips security.ima and security.evm, which sign the old content, and
+// security.capability, which applies only to programs.
 func copyAttributes(from, to *os.File) error {
 	names, err := attributeList(from)
 	if err != nil {
@@ -198,7 +207,7 @@ func copyAttributes(from, to *os.File) error {
 	return nil
 }
 
-// removeAttribute takes an extended attribute off a file that may have it. The mode stays.
+// removeAttribute removes an extended attribute if the file has it. It does not change the mode.
 func removeAttribute(f *os.File, name string) error {
 	names, err := attributeList(f)
 	if err != nil || !slices.Contains(names, name) {
@@ -210,10 +219,10 @@ func removeAttribute(f *os.File, name string) error {
 	return nil
 }
 
-// attributeList returns the names of a file's extended attributes; none when the
-// file system has no such thing.
+// attributeList returns the names of a file's extended attributes, or nil if the file system does
+// not support them.
 func attributeList(f *os.File) ([]string, error) {
-	list, err := sized(func(buf []byte) (int, error) { return unix.Flistxattr(int(f.Fd()), buf) })
+	list, err := readSized(func(buf []byte) (int, error) { return unix.Flistxattr(int(f.Fd()), buf) })
 	if errors.Is(err, unix.ENOTSUP) {
 		return nil, nil
 	}
@@ -224,11 +233,12 @@ func attributeList(f *os.File) ([]string, error) {
 }
 
 func attributeOf(f *os.File, name string) ([]byte, error) {
-	return sized(func(buf []byte) (int, error) { return unix.Fgetxattr(int(f.Fd()), name, buf) })
+	return readSized(func(buf []byte) (int, error) { return unix.Fgetxattr(int(f.Fd()), name, buf) })
 }
 
-// sized calls a function that first tells the size of its answer; again if that grew meanwhile.
-func sized(get func([]byte) (int, error)) ([]byte, error) {
+// readSized calls get once for the size of a value, and then for the value. It retries if the value
+// grew in between.
+func readSized(get func([]byte) (int, error)) ([]byte, error) {
 	for {
 		n, err := get(nil)
 		if err != nil || n == 0 {

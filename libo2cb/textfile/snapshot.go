@@ -134,8 +134,8 @@ func Resolve(path string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	// The links of /proc say one thing and lead to another. To take such a file
-	// for a missing one would be to call it empty.
+	// A link in /proc can lead to a file although its text names none. Such a file must not be
+	// treated as missing, and so as empty.
 	info, err := os.Stat(path)
 	if err != nil {
 		return target, nil
@@ -149,7 +149,7 @@ func Resolve(path string) (string, error) {
 	return "", ErrNoPath
 }
 
-// follow follows symbolic links by what they say.
+// follow resolves symbolic links by their text.
 func follow(path string) (string, error) {
 	for range maxLinks {
 		parent, base := filepath.Split(path)
@@ -166,7 +166,7 @@ func follow(path string) (string, error) {
 		path = filepath.Join(dir, base)
 		link, err := os.Readlink(path)
 		if err != nil {
-			// No link, no file, or no way to tell: opening it will say so.
+			// The path is not a link, or cannot be read. Opening it reports any error.
 			return path, nil
 		}
 		// Not filepath.Join, which takes "a/.." away even when a is a link.
@@ -177,8 +177,8 @@ func follow(path string) (string, error) {
 	return "", syscall.ELOOP
 }
 
-// followDirectory follows the symbolic links of the path of a directory, which
-// may be missing as long as nothing leads out of it again.
+// followDirectory resolves the symbolic links in the path of a directory. The directory may be
+// missing, unless the path contains "..".
 func followDirectory(path string) (string, error) {
 	if path == "" {
 		return ".", nil
@@ -191,9 +191,9 @@ func followDirectory(path string) (string, error) {
 		return "", err
 	}
 	// A link of /proc/PID/root or /proc/PID/cwd can lead into another mount namespace.
-	said, saidErr := os.Stat(dir)
-	meant, meantErr := os.Stat(path)
-	if saidErr == nil && meantErr == nil && !os.SameFile(said, meant) {
+	resolved, resolvedErr := os.Stat(dir)
+	actual, actualErr := os.Stat(path)
+	if resolvedErr == nil && actualErr == nil && !os.SameFile(resolved, actual) {
 		return "", ErrNoPath
 	}
 	return dir, nil
