@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package getopt reads options as the C programs do, getopt_long(3), for their names of
-// this binary. Our own verbs use pflag.
+// Package getopt parses options like getopt_long(3), for the commands that replace the C programs.
+// Our own verbs use pflag.
 package getopt
 
 import (
@@ -10,19 +10,19 @@ import (
 	"strings"
 )
 
-// Option is one option of a command line. Its name is a letter or, of a long
-// one, the whole name without the dashes.
+// Option is one option of a command line. Its name is a letter, or the full name of a long option
+// without the dashes.
 type Option struct{ Name, Value string }
 
-// Parse splits a command line as getopt_long(3) does for the C programs.
-// letters has a colon behind each letter that takes an argument, and a plus sign
-// in front when the options end at the first operand; long says which long
-// options take one. The options before a mistake come back with its error.
+// Parse splits a command line as getopt_long(3) does. In letters, a colon follows each option that
+// takes an argument, and a leading plus sign ends the options at the first operand. long maps each
+// long option to whether it takes an argument. On an error, Parse also returns the options before
+// it.
 //
-// Package pflag, which reads the options of our own verbs, differs where scripts
-// could tell: it takes "-n=web" for "web", and no abbreviated long options.
+// Package pflag differs in ways that would break scripts: it reads "-n=web" as the value "web", and
+// does not accept abbreviated long options.
 func Parse(args []string, letters string, long map[string]bool) (options []Option, operands []string, err error) {
-	letters, early := strings.CutPrefix(letters, "+")
+	letters, stopAtOperand := strings.CutPrefix(letters, "+")
 	for len(args) > 0 {
 		arg := args[0]
 		args = args[1:]
@@ -32,7 +32,7 @@ func Parse(args []string, letters string, long map[string]bool) (options []Optio
 			return options, append(operands, args...), nil
 		case len(arg) < 2 || arg[0] != '-':
 			operands = append(operands, arg)
-			if early {
+			if stopAtOperand {
 				return options, append(operands, args...), nil
 			}
 			continue
@@ -49,7 +49,7 @@ func Parse(args []string, letters string, long map[string]bool) (options []Optio
 	return options, operands, nil
 }
 
-// shortOptions reads a bundle of letters.
+// shortOptions parses a group of short options, such as "Ci" of -Ci.
 func shortOptions(bundle string, args []string, letters string) ([]Option, []string, error) {
 	var options []Option
 	for i := range len(bundle) {

@@ -20,7 +20,7 @@ import (
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli/getopt"
 )
 
-// RunClassic is o2cb_ctl with the historical options.
+// RunClassic runs o2cb_ctl with the options of the C program, and returns the exit status.
 func RunClassic(ctx context.Context, args []string, std cli.Streams) int {
 	c, err := parseClassic(args, std)
 	if err == nil {
@@ -60,8 +60,8 @@ func (c *classic) run(ctx context.Context) error {
 // file returns the path of the configuration.
 func (c *classic) file() string { return c.Path(c.Config) }
 
-// load reads the configuration. It refuses what the C loader refuses, with its
-// exit status, and passes over all else: a file must be readable to be fixed.
+// load reads the configuration. It refuses only what the C loader refuses, with the same exit
+// status. Other errors are accepted, so that this command can correct them.
 func (c *classic) load() (*conf.File, error) {
 	f, err := loadLikeC(c.file())
 	if err != nil {
@@ -70,7 +70,7 @@ func (c *classic) load() (*conf.File, error) {
 	return f, nil
 }
 
-// edit changes the configuration, in one step and safe from other editors.
+// edit changes the configuration atomically, with the file locked.
 func (c *classic) edit(ctx context.Context, change func(*conf.File) error) error {
 	if _, err := c.load(); err != nil {
 		return err
@@ -78,7 +78,7 @@ func (c *classic) edit(ctx context.Context, change func(*conf.File) error) error
 	return refusedEdit(c.file(), conf.EditPermissive(ctx, c.file(), change))
 }
 
-// loadWith reads the configuration and makes a change in it, which is not saved.
+// loadWith reads the configuration and applies a change without saving it.
 func (c *classic) loadWith(change func(*conf.File) error) (*conf.File, error) {
 	f, err := c.load()
 	if err != nil {
@@ -87,10 +87,12 @@ func (c *classic) loadWith(change func(*conf.File) error) (*conf.File, error) {
 	return f, change(f)
 }
 
-// kernelWith changes the kernel and the configuration, both or neither. install makes
+// changeKernelAndFile changes the kernel and the configuration, both or neither. install makes
 // the change in the kernel and calls save before it ends. If the kernel has changed,
-// kernelWith prints the object's name and what was done to it.
-func (c *classic) kernelWith(ctx context.Context, f *conf.File, name, done string, install func(save func() error) ([]plan.Step, error)) error {
+// changeKernelAndFile prints the object's name and what was done to it.
+func (c *classic) changeKernelAndFile(
+	ctx context.Context, f *conf.File, name, done string, install func(save func() error) ([]plan.Step, error),
+) error {
 	if err := f.Findings().ErrPermissive(); err != nil {
 		return err
 	}
@@ -101,7 +103,7 @@ func (c *classic) kernelWith(ctx context.Context, f *conf.File, name, done strin
 	return err
 }
 
-// loadLikeC reads a file with the eyes of the C loader.
+// loadLikeC loads a file, and fails if the C loader would refuse it.
 func loadLikeC(path string) (*conf.File, error) {
 	f, findings, err := conf.Load(path)
 	if err != nil {
@@ -115,8 +117,8 @@ func loadLikeC(path string) (*conf.File, error) {
 	return f, nil
 }
 
-// refusedByC reports whether the C loader refuses a file for a finding. It knows
-// nothing of the kernel's limits: a node number 300 or a port 70000 it takes.
+// refusedByC reports whether the C loader refuses a file with this finding. It does not check the
+// kernel's limits, so it accepts node number 300 or port 70000.
 func refusedByC(f conf.Finding) bool {
 	switch f.Code {
 	case cluster.CodeNameUnsafe, cluster.CodeNameTooLong, cluster.CodeNumberRange, cluster.CodePortRange,
@@ -135,17 +137,17 @@ const classicUsage = `Usage: o2cb_ctl -C -n <object> -t <type> [-i] [-a <attribu
        o2cb_ctl -V
 `
 
-// classicHelp is what -h prints: the usage of the C program, and where our verbs are.
+// classicHelp is the output of -h: the usage of the C program, and a pointer to our own verbs.
 const classicHelp = classicUsage + `
 The C program has the same options. For the commands, such as check, online,
 status and lock, see o2cb_ctl --help
 `
 
-// ClassicLetters are the options of the C program, as getopt(3) has them.
+// ClassicLetters are the options of the C program, in the syntax of getopt(3).
 const ClassicLetters = "hVCDIHiuozn:t:a:"
 
-// ClassicLong are its long options, and those of ours that name another system.
-// That they take an argument is what the values say.
+// ClassicLong returns the long options of the C program, and ours that select another system. The
+// value is true if the option takes an argument.
 func ClassicLong() map[string]bool {
 	return map[string]bool{"help": false, "version": false, "root": true, "config": true, "local-node": true}
 }
@@ -155,13 +157,13 @@ type classic struct {
 	front.Env
 	operation  string // one of the letters C, D, I, H; h and V for the usage and the version
 	objects    []string
-	kind       cluster.Kind // empty when it is to be guessed from the objects
+	kind       cluster.Kind // without -t, empty until checkKind infers it
 	attributes attributes
-	flags      map[string]bool // of the letters i, u, o, z
+	flags      map[string]bool // the options i, u, o and z
 }
 
-// IsHistorical reports whether a command line is one of the C program o2cb_ctl: a letter
-// comes before any verb of ours.
+// IsHistorical reports whether a command line uses the syntax of the C program o2cb_ctl: a short
+// option comes before any verb.
 func IsHistorical(args []string) bool {
 	for len(args) > 0 {
 		name, isLong := strings.CutPrefix(args[0], "--")
@@ -177,20 +179,20 @@ func IsHistorical(args []string) bool {
 	return false
 }
 
-// parseClassic reads the command line as the C program does: the first mistake counts.
+// parseClassic parses the command line. Like the C program, it reports the first error.
 func parseClassic(args []string, std cli.Streams) (*classic, error) {
 	c := &classic{Env: front.Env{Std: std, Root: "/", Config: libo2cb.DefaultConfig}, flags: map[string]bool{}}
-	options, operands, wrong := getopt.Parse(args, ClassicLetters, ClassicLong())
+	options, operands, parseErr := getopt.Parse(args, ClassicLetters, ClassicLong())
 	for _, o := range options {
-		if err := c.take(o); err != nil {
+		if err := c.setOption(o); err != nil {
 			return nil, err
 		}
 		if c.operation == "h" || c.operation == "V" {
 			return c, nil
 		}
 	}
-	if wrong != nil {
-		return nil, misuse{refusal{syscall.EINVAL, wrong}}
+	if parseErr != nil {
+		return nil, misuse{refusal{syscall.EINVAL, parseErr}}
 	}
 	if len(operands) > 0 {
 		return nil, misusef(syscall.E2BIG, "extraneous arguments: %q", strings.Join(operands, " "))
@@ -198,8 +200,8 @@ func parseClassic(args []string, std cli.Streams) (*classic, error) {
 	return c, c.checkFlags()
 }
 
-// take notes one option.
-func (c *classic) take(o getopt.Option) error {
+// setOption records one option.
+func (c *classic) setOption(o getopt.Option) error {
 	if strings.Contains(ClassicLetters, o.Name+":") && o.Value == "" {
 		return misusef(syscall.EINVAL, "argument to '-%s' cannot be empty", o.Name)
 	}
@@ -216,7 +218,7 @@ func (c *classic) take(o getopt.Option) error {
 	case "n":
 		c.objects = append(c.objects, o.Value)
 	case "t":
-		return c.takeKind(o.Value)
+		return c.setKind(o.Value)
 	case "a":
 		a, err := parseAttribute(o.Value)
 		c.attributes = append(c.attributes, a)
@@ -233,7 +235,7 @@ func (c *classic) take(o getopt.Option) error {
 	return nil
 }
 
-func (c *classic) takeKind(name string) error {
+func (c *classic) setKind(name string) error {
 	switch kind := cluster.Kind(name); kind {
 	case cluster.KindCluster, cluster.KindNode, cluster.KindHeartbeat:
 		c.kind = kind
@@ -242,11 +244,12 @@ func (c *classic) takeKind(name string) error {
 	return misusef(syscall.EINVAL, "object type %q is invalid: cluster, node or heartbeat", name)
 }
 
-// checkFlags refuses the letters that do not go with the operation.
+// checkFlags refuses options that are not valid for the operation.
 func (c *classic) checkFlags() error {
 	for _, flag := range []struct{ letter, operation string }{{"u", "D"}, {"i", "C"}, {"z", "I"}, {"o", "I"}} {
 		if c.flags[flag.letter] && c.operation != flag.operation {
-			return misusef(syscall.EINVAL, "argument '-%s' is not valid for this operation, only for -%s", flag.letter, flag.operation)
+			return misusef(syscall.EINVAL, "argument '-%s' is not valid for this operation, only for -%s",
+				flag.letter, flag.operation)
 		}
 	}
 	if c.flags["z"] && c.flags["o"] {

@@ -15,11 +15,11 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/plan"
 )
 
-// change is -H: new attributes for objects of the file; online=yes and online=no
-// put a cluster into the kernel and take it out. Without -n it means all objects
-// of the type.
+// change implements -H, which sets attributes of objects in the file. online=yes registers a
+// cluster with the kernel, and online=no removes it. Without -n it applies to all objects of the
+// type.
 func (c *classic) change(ctx context.Context) error {
-	f, err := c.loadAsked()
+	f, err := c.checkAndLoad()
 	if err != nil {
 		return err
 	}
@@ -36,8 +36,8 @@ func (c *classic) change(ctx context.Context) error {
 	return c.changeClusters(ctx, objects)
 }
 
-// changeClusters renames clusters or switches them on and off. With both, the
-// new name goes online, and a failure brings the old name back.
+// changeClusters renames clusters, or takes them online or offline. If it does both, the cluster
+// goes online under its new name, and a failure restores the old name.
 func (c *classic) changeClusters(ctx context.Context, objects []object) error {
 	name, online := c.attributes.find(cluster.AttributeName), c.attributes.find(attributeOnline)
 	var on bool
@@ -69,9 +69,9 @@ func (c *classic) changeClusters(ctx context.Context, objects []object) error {
 		}
 		err := c.online(ctx, &want)
 		if err != nil && name != nil {
-			back := c.edit(context.WithoutCancel(ctx), func(f *conf.File) error { return f.RenameCluster(want.Name, was) })
-			if back != nil {
-				err = fmt.Errorf("%w; then, while the old name was brought back: %w", err, back)
+			restore := func(f *conf.File) error { return f.RenameCluster(want.Name, was) }
+			if restoreErr := c.edit(context.WithoutCancel(ctx), restore); restoreErr != nil {
+				err = fmt.Errorf("%w; then, while the old name was brought back: %w", err, restoreErr)
 			}
 		}
 		if err != nil {
@@ -96,7 +96,7 @@ func (c *classic) rename(ctx context.Context, to string) error {
 				return err
 			}
 			if was == to {
-				continue // which may be a name that no new cluster gets
+				continue // an existing name need not follow the rules for new ones
 			}
 			if err := checkNewName(cluster.CheckClusterName(to)); err != nil {
 				return err
@@ -106,8 +106,8 @@ func (c *classic) rename(ctx context.Context, to string) error {
 	})
 }
 
-// parseBool reads the words of the C program. No word, or another one, is an
-// error: to the C program the one means offline, the other online.
+// parseBool parses the C program's words for true and false. It refuses an empty or unknown value,
+// which the C program would read as offline and online respectively.
 func parseBool(a attribute) (bool, error) {
 	switch {
 	case slices.Contains([]string{"1", "t", "true", "y", "yes", "on"}, a.value):
@@ -115,7 +115,8 @@ func parseBool(a attribute) (bool, error) {
 	case slices.Contains([]string{"0", "f", "false", "n", "no", "off"}, a.value):
 		return false, nil
 	}
-	return false, refusalf(syscall.EINVAL, "invalid value for attribute %q: %q; say yes or no. Nothing was changed", a.name, a.value)
+	return false, refusalf(syscall.EINVAL, "invalid value for attribute %q: %q; say yes or no. Nothing was changed",
+		a.name, a.value)
 }
 
 // offline removes the kernel's cluster if it has that name.
@@ -129,8 +130,8 @@ func (c *classic) offline(ctx context.Context, name string) error {
 	return err
 }
 
-// unregister takes the kernel's cluster offline, but not while its global
-// heartbeat runs: the C programs refuse then, and to them the two are two commands.
+// unregister takes the kernel's cluster offline. Like the C programs, it refuses while a global
+// heartbeat runs, because stopping that is a separate command.
 func unregister(ctx context.Context, m *libo2cb.Manager, kernel *cluster.Cluster) (libo2cb.Report, error) {
 	if kernel.Mode() == cluster.GlobalHeartbeat && len(kernel.Regions) > 0 {
 		return libo2cb.Report{}, fmt.Errorf("%w; o2cb stop-heartbeat %s stops it",
@@ -139,12 +140,12 @@ func unregister(ctx context.Context, m *libo2cb.Manager, kernel *cluster.Cluster
 	return m.Offline(ctx, kernel.Name)
 }
 
-// online makes the kernel's cluster like the one of the file. It prints what is new in
-// the kernel, in the order of the file.
+// online makes the kernel's cluster match the file. It prints the objects that it added, in the
+// order of the file.
 func (c *classic) online(ctx context.Context, want *cluster.Cluster) error {
 	report, err := c.Manager(true).Register(ctx, want.Name)
 	if err != nil {
-		return inKernel(err)
+		return kernelRefusal(err)
 	}
 	added := map[string]bool{}
 	for _, s := range report.Steps {
@@ -163,8 +164,8 @@ func (c *classic) online(ctx context.Context, want *cluster.Cluster) error {
 	return nil
 }
 
-// changeNodes sets attributes of nodes. The attribute cluster tells which nodes
-// are meant: a node does not move to another cluster.
+// changeNodes sets attributes of nodes. The attribute cluster only selects nodes, and does not move
+// them.
 func (c *classic) changeNodes(f *conf.File) error {
 	where, set := c.splitAttributes()
 	for _, a := range set {
@@ -190,14 +191,14 @@ func (c *classic) changeNodes(f *conf.File) error {
 	return nil
 }
 
-// chooseNodes returns the nodes that are meant.
+// chooseNodes returns the nodes that the command line selects.
 func (c *classic) chooseNodes(f *conf.File, where attributes) ([]object, error) {
 	if len(c.objects) == 0 {
 		return where.filter(objectsOf(f, c.kind)), nil
 	}
 	var nodes []object
 	for _, name := range c.objects {
-		o, err := c.one(f, name, where)
+		o, err := c.chooseOne(f, name, where)
 		if err != nil {
 			return nil, err
 		}
@@ -206,8 +207,8 @@ func (c *classic) chooseNodes(f *conf.File, where attributes) ([]object, error) 
 	return nodes, nil
 }
 
-// splitAttributes tells which attributes say where, and which are to be set; of
-// each name the first counts.
+// splitAttributes separates the attributes that select nodes from those to set. If a name is
+// repeated, the first one applies.
 func (c *classic) splitAttributes() (where, set attributes) {
 	for i, a := range c.attributes {
 		switch {
@@ -240,25 +241,25 @@ func checkNodeValue(a attribute) error {
 	return err
 }
 
-// attributeOnline is no attribute of the file: it asks for the kernel's cluster.
+// attributeOnline is not stored in the file. It refers to the state of the kernel's cluster.
 const attributeOnline = "online"
 
-// attributeStatus is what -I tells last of each object.
+// attributeStatus is the last field that -I prints for each object.
 const attributeStatus = "status"
 
 // attribute is one -a NAME, NAME=VALUE or NAME==VALUE.
 type attribute struct {
 	name  string
 	value string
-	given bool // it has a value, if only an empty one
+	given bool // it has a value, which may be empty
 }
 
-// attributes are all of a command line, in its order.
+// attributes lists the -a options of a command line, in order.
 type attributes []attribute
 
-// parseAttribute reads the argument of -a. The manual writes a comparison with
-// two equals signs, the C program splits at the first: no value of an attribute
-// starts with one, so both mean the same.
+// parseAttribute parses the argument of -a. The manual writes a comparison with two equals signs,
+// but the C program splits at the first. No valid value starts with an equals sign, so both forms
+// are accepted.
 func parseAttribute(text string) (attribute, error) {
 	name, value, given := strings.Cut(text, "=")
 	if name == "" {
@@ -267,13 +268,19 @@ func parseAttribute(text string) (attribute, error) {
 	return attribute{name, strings.TrimPrefix(value, "="), given}, nil
 }
 
-// validAttributes are the names that -a takes for each kind of object.
+// validAttributes returns the names that -a accepts for a kind of object.
 func validAttributes(kind cluster.Kind) []string {
 	switch kind {
 	case cluster.KindCluster:
 		return []string{cluster.AttributeName, attributeOnline}
 	case cluster.KindNode:
-		return []string{cluster.AttributeName, cluster.AttributeCluster, cluster.AttributeNumber, cluster.AttributeAddress, cluster.AttributePort}
+		return []string{
+			cluster.AttributeName,
+			cluster.AttributeCluster,
+			cluster.AttributeNumber,
+			cluster.AttributeAddress,
+			cluster.AttributePort,
+		}
 	}
 	return []string{cluster.AttributeRegion, cluster.AttributeCluster}
 }
@@ -282,14 +289,14 @@ func validAttributes(kind cluster.Kind) []string {
 func (as attributes) check(kind cluster.Kind) error {
 	for _, a := range as {
 		if valid := validAttributes(kind); !slices.Contains(valid, a.name) {
-			return refusalf(syscall.EINVAL, "invalid attribute: %q; a %s has %s", a.name, kind, strings.Join(valid, ", "))
+			return refusalf(syscall.EINVAL, "invalid attribute: %q; a %s has %s",
+				a.name, kind, strings.Join(valid, ", "))
 		}
 	}
 	return nil
 }
 
-// find returns the first attribute of a name, as the C program does; nil when
-// there is none.
+// find returns the first attribute with that name, as the C program does, or nil.
 func (as attributes) find(name string) *attribute {
 	for i := range as {
 		if as[i].name == name {
@@ -299,7 +306,7 @@ func (as attributes) find(name string) *attribute {
 	return nil
 }
 
-// value returns the value of the first attribute of a name; empty without one.
+// value returns the value of the first attribute with that name, or "".
 func (as attributes) value(name string) string {
 	if a := as.find(name); a != nil {
 		return a.value
@@ -307,7 +314,7 @@ func (as attributes) value(name string) string {
 	return ""
 }
 
-// listed returns the names that stand without a value: what -I is to print.
+// listed returns the names given without a value. They select the fields that -I prints.
 func (as attributes) listed() []string {
 	var names []string
 	for _, a := range as {
@@ -318,7 +325,7 @@ func (as attributes) listed() []string {
 	return names
 }
 
-// filter removes the objects that lack a value which is asked for.
+// filter removes the objects that do not match the given values.
 func (as attributes) filter(objects []object) []object {
 	return slices.DeleteFunc(objects, func(o object) bool { return !as.matches(o.describe(nil)) })
 }
@@ -333,7 +340,7 @@ func (as attributes) matches(r record) bool {
 	return true
 }
 
-// sameAs compares the attribute with a value of an object; online by its meaning.
+// sameAs reports whether the attribute has the given value. It compares online as a boolean.
 func (a attribute) sameAs(value string) bool {
 	if a.name != attributeOnline {
 		return a.value == value

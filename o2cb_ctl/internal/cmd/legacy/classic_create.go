@@ -18,7 +18,7 @@ import (
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 )
 
-// create is -C: it adds objects to the file and, with -i, to the running kernel.
+// create implements -C: it adds objects to the file and, with -i, to the running kernel.
 func (c *classic) create(ctx context.Context) error {
 	if c.kind == "" || len(c.objects) == 0 {
 		return refusalf(syscall.EINVAL, "operation '-C' requires an object and an object type")
@@ -35,7 +35,7 @@ func (c *classic) create(ctx context.Context) error {
 	return c.createClusters(ctx)
 }
 
-// createClusters adds clusters, all or none. Attributes are ignored, as ever.
+// createClusters adds all the clusters or none. Like the C program, it ignores attributes.
 func (c *classic) createClusters(ctx context.Context) error {
 	add := func(f *conf.File) error {
 		for _, name := range c.objects {
@@ -58,14 +58,15 @@ func (c *classic) createClusters(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return inKernel(c.kernelWith(ctx, f, c.objects[0], "created", func(save func() error) ([]plan.Step, error) {
+	err = c.changeKernelAndFile(ctx, f, c.objects[0], "created", func(save func() error) ([]plan.Step, error) {
 		return c.Manager(true).CreateCluster(ctx, c.objects[0], save)
-	}))
+	})
+	return kernelRefusal(err)
 }
 
-// inKernel gives a refused change of the kernel the status of the C program,
-// which tells nothing but that.
-func inKernel(err error) error {
+// kernelRefusal attaches EIO to an error about the kernel's cluster, because the C program reports
+// all such errors with that status.
+func kernelRefusal(err error) error {
 	if errors.As(err, new(*plan.OtherClusterError)) || errors.As(err, new(*libo2cb.NotOnlineError)) {
 		return refusal{syscall.EIO, err}
 	}
@@ -83,7 +84,7 @@ func (c *classic) createNode(ctx context.Context) error {
 		}
 	}
 	of := c.attributes.value(cluster.AttributeCluster)
-	var in *cluster.Cluster // as it is before
+	var in *cluster.Cluster // the cluster before the edit
 	var n cluster.Node
 	add := func(f *conf.File) (err error) {
 		in = f.Cluster(of)
@@ -105,10 +106,10 @@ func (c *classic) createNode(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	err = c.kernelWith(ctx, f, n.Name, "created", func(save func() error) ([]plan.Step, error) {
+	err = c.changeKernelAndFile(ctx, f, n.Name, "created", func(save func() error) ([]plan.Step, error) {
 		return c.Manager(true).AddNode(ctx, of, n, save)
 	})
-	return warn(inKernel(err))
+	return warn(kernelRefusal(err))
 }
 
 // newNode reads the attributes of the new node, in the order of the C program.
@@ -136,7 +137,7 @@ func (c *classic) newNode(f *conf.File, of string) (cluster.Node, error) {
 		if n.Number, err = parseNodeNumber(number.value); err != nil {
 			return n, err
 		}
-		if taken(in, n.Number) {
+		if numberTaken(in, n.Number) {
 			return n, refusalf(syscall.EEXIST, "node number %d already exists", n.Number)
 		}
 		return n, nil
@@ -145,7 +146,8 @@ func (c *classic) newNode(f *conf.File, of string) (cluster.Node, error) {
 	return n, err
 }
 
-// checkNewName refuses a name that check calls an error. One that a file has stays.
+// checkNewName refuses a name that has an error, even a permissible one. Names that are already in
+// a file are not checked this way.
 func checkNewName(broken []cluster.Violation) error {
 	for _, v := range broken {
 		if v.Severity == cluster.SeverityError {
@@ -158,7 +160,8 @@ func checkNewName(broken []cluster.Violation) error {
 func parseAddress(text string) (netip.Addr, error) {
 	address, err := netip.ParseAddr(text)
 	if err != nil || !address.Is4() {
-		return address, refusalf(syscall.EINVAL, "IP address %q is invalid: four numbers from 0 to 255, such as 192.168.0.7", text)
+		return address, refusalf(syscall.EINVAL,
+			"IP address %q is invalid: four numbers from 0 to 255, such as 192.168.0.7", text)
 	}
 	if err := checkNewAddress(address); err != nil {
 		return address, refusal{syscall.EINVAL, err}
@@ -169,7 +172,8 @@ func parseAddress(text string) (netip.Addr, error) {
 func parsePort(text string) (int, error) {
 	port, err := parseDecimal(text)
 	if err != nil || port < cluster.MinPort || port > cluster.MaxPort {
-		return 0, refusalf(syscall.ERANGE, "port number %q is invalid: %d to %d", text, cluster.MinPort, cluster.MaxPort)
+		return 0, refusalf(syscall.ERANGE, "port number %q is invalid: %d to %d",
+			text, cluster.MinPort, cluster.MaxPort)
 	}
 	return port, nil
 }
@@ -182,19 +186,19 @@ func parseNodeNumber(text string) (int, error) {
 	return number, nil
 }
 
-// parseDecimal reads a number as strtol(3) of base 10, but not an empty text for 0.
+// parseDecimal parses a number like strtol(3) in base 10, but refuses an empty string.
 func parseDecimal(text string) (int, error) {
 	return strconv.Atoi(strings.TrimLeft(text, " \t\n\v\f\r"))
 }
 
-func taken(c *cluster.Cluster, number int) bool {
+func numberTaken(c *cluster.Cluster, number int) bool {
 	return slices.ContainsFunc(c.Nodes, func(n cluster.Node) bool { return n.Number == number })
 }
 
-// nextNumber returns the number of a node that has none of its own: how many
-// there are, as the C program, and the lowest free one if somebody has that.
+// nextNumber returns the default number for a new node. As in the C program, that is the count of
+// nodes. If that number is taken, it returns the lowest free one.
 func nextNumber(c *cluster.Cluster) (int, error) {
-	if next := len(c.Nodes); next <= cluster.MaxNodeNumber && !taken(c, next) {
+	if next := len(c.Nodes); next <= cluster.MaxNodeNumber && !numberTaken(c, next) {
 		return next, nil
 	}
 	number, free := c.FreeNumber()
@@ -204,9 +208,8 @@ func nextNumber(c *cluster.Cluster) (int, error) {
 	return number, nil
 }
 
-// createRegions adds heartbeat regions to the file, all or none. Each is a UUID or
-// the device of a volume. With -i it is started as well, in a cluster whose
-// heartbeat is global.
+// createRegions adds all the heartbeat regions to the file, or none. Each is named by a UUID or a
+// device. With -i it also starts the region, which needs global mode.
 func (c *classic) createRegions(ctx context.Context) error {
 	of := c.attributes.value(cluster.AttributeCluster)
 	if of == "" {
@@ -240,13 +243,14 @@ func (c *classic) createRegions(ctx context.Context) error {
 	}
 	ctx, stop := cli.CatchSignals(ctx)
 	defer stop()
-	return inKernel(c.kernelWith(ctx, f, regions[0], "created", func(save func() error) ([]plan.Step, error) {
+	err = c.changeKernelAndFile(ctx, f, regions[0], "created", func(save func() error) ([]plan.Step, error) {
 		return c.Manager(true).AddRegion(ctx, of, regions[0], save)
-	}))
+	})
+	return kernelRefusal(err)
 }
 
-// delete is -D, which the manual promises and the C program lacks: it takes
-// objects out of the file and, with -u, out of the running kernel.
+// delete implements -D, which the C program documents but lacks. It removes objects from the file
+// and, with -u, from the kernel.
 func (c *classic) delete(ctx context.Context) error {
 	if len(c.objects) == 0 {
 		return refusalf(syscall.EINVAL, "operation '-D' requires an object")
@@ -274,7 +278,7 @@ func (c *classic) deleteRunning(ctx context.Context) error {
 		return err
 	}
 	o := dropped[0]
-	return c.kernelWith(ctx, f, o.name(), "deleted", func(save func() error) ([]plan.Step, error) {
+	return c.changeKernelAndFile(ctx, f, o.name(), "deleted", func(save func() error) ([]plan.Step, error) {
 		m := c.Manager(true)
 		switch o.kind {
 		case cluster.KindNode:
@@ -286,14 +290,14 @@ func (c *classic) deleteRunning(ctx context.Context) error {
 	})
 }
 
-// drop takes the objects out of a file and returns them.
+// drop removes the named objects from f and returns them.
 func (c *classic) drop(f *conf.File) ([]object, error) {
 	if err := c.checkKind(f); err != nil {
 		return nil, err
 	}
 	var dropped []object
 	for _, name := range c.objects {
-		o, err := c.one(f, name, c.attributes)
+		o, err := c.chooseOne(f, name, c.attributes)
 		if err != nil {
 			return nil, err
 		}

@@ -17,7 +17,7 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
 )
 
-// What -I says of an object. The C program says configured, always.
+// The statuses that -I prints. The C program always prints configured.
 const (
 	statusConfigured = "configured" // in the file only
 	statusRegistered = "registered" // in the kernel as well
@@ -29,11 +29,11 @@ const (
 type object struct {
 	kind    cluster.Kind
 	cluster *cluster.Cluster
-	node    *cluster.Node   // of a node
-	region  *cluster.Region // of a region
+	node    *cluster.Node   // set for a node
+	region  *cluster.Region // set for a region
 }
 
-// record is what -I tells of an object, by attribute, in the order of the C program.
+// record holds the fields that -I prints for an object, in the order of the C program.
 type record struct {
 	kind   cluster.Kind
 	fields []field
@@ -42,7 +42,7 @@ type record struct {
 
 type field struct{ name, value string }
 
-// describe makes the record of an object. kernel is the registered cluster, or nil.
+// describe returns the record of an object. kernel is the registered cluster, or nil.
 func (o object) describe(kernel *cluster.Cluster) record {
 	if kernel != nil && kernel.Name != o.cluster.Name {
 		kernel = nil
@@ -87,21 +87,23 @@ func nodeStatus(n cluster.Node, kernel *cluster.Cluster) string {
 		return statusConfigured
 	}
 	// The kernel's nodes are sorted by number, so a node that does not differ is found quickly.
-	i, found := slices.BinarySearchFunc(kernel.Nodes, n.Number, func(k cluster.Node, number int) int { return cmp.Compare(k.Number, number) })
+	i, found := slices.BinarySearchFunc(kernel.Nodes, n.Number, func(k cluster.Node, number int) int {
+		return cmp.Compare(k.Number, number)
+	})
 	if found && kernel.Nodes[i].Name == n.Name {
 		return compareNode(n, kernel.Nodes[i])
 	}
-	there := kernel.Node(n.Name)
-	if there == nil {
+	registered := kernel.Node(n.Name)
+	if registered == nil {
 		return statusConfigured
 	}
-	return compareNode(n, *there)
+	return compareNode(n, *registered)
 }
 
 // compareNode returns the status of a node of the file that the kernel has too.
-func compareNode(n, there cluster.Node) string {
-	n.Local = there.Local // the file does not say it
-	if there != n {
+func compareNode(n, registered cluster.Node) string {
+	n.Local = registered.Local // not stored in the file
+	if registered != n {
 		return statusDiffers
 	}
 	return statusRegistered
@@ -127,8 +129,7 @@ func (r record) value(name string) string {
 	return ""
 }
 
-// only returns the record with no other attributes than the listed ones; whole
-// when none is listed.
+// only returns the record with just the listed attributes. An empty list selects all.
 func (r record) only(listed []string) record {
 	if len(listed) == 0 {
 		return r
@@ -177,10 +178,10 @@ func (r record) printCompact(w *bufio.Writer) {
 	w.WriteByte('\n')
 }
 
-// info is -I: it prints objects of the file, and what the kernel has of them. It
-// needs neither a loaded stack nor privilege.
+// info implements -I. It prints objects of the file with their status in the kernel. It needs
+// neither a loaded stack nor privilege.
 func (c *classic) info() error {
-	f, err := c.loadAsked()
+	f, err := c.checkAndLoad()
 	if err != nil {
 		return err
 	}
@@ -216,9 +217,8 @@ func (c *classic) printObjects(objects []object, kernel *cluster.Cluster) error 
 	return w.Flush()
 }
 
-// choose returns the objects that the command line means: those that it names,
-// or all of its type. Of names that mean nothing it returns the first as an
-// error, beside the objects before it.
+// choose returns the objects that the command line names, or all objects of its type. At the first
+// unknown name it returns an error, together with the objects before it.
 func (c *classic) choose(f *conf.File) ([]object, error) {
 	if err := c.checkKind(f); err != nil {
 		return nil, err
@@ -229,7 +229,7 @@ func (c *classic) choose(f *conf.File) ([]object, error) {
 	}
 	var chosen []object
 	for _, name := range c.objects {
-		named := called(all, name)
+		named := byNameOrNumber(all, name)
 		if len(named) == 0 {
 			return chosen, refusalf(syscall.ENOENT, "%s %q does not exist", title(c.kind), name)
 		}
@@ -238,10 +238,10 @@ func (c *classic) choose(f *conf.File) ([]object, error) {
 	return chosen, nil
 }
 
-// one returns the only object that a name means, with the attributes in where
-// to tell objects of one name apart.
-func (c *classic) one(f *conf.File, name string, where attributes) (object, error) {
-	matching := where.filter(called(objectsOf(f, c.kind), name))
+// chooseOne returns the only object with that name. The attributes in where distinguish objects of
+// the same name.
+func (c *classic) chooseOne(f *conf.File, name string, where attributes) (object, error) {
+	matching := where.filter(byNameOrNumber(objectsOf(f, c.kind), name))
 	switch len(matching) {
 	case 0:
 		return object{}, refusalf(syscall.ENOENT, "%s %q does not exist", title(c.kind), name)
@@ -252,9 +252,9 @@ func (c *classic) one(f *conf.File, name string, where attributes) (object, erro
 		c.kind, name, matching[0].cluster.Name)
 }
 
-// loadAsked reads the configuration for -I and -H, which take an object or a
-// type: what can be refused without the file is refused before it is read.
-func (c *classic) loadAsked() (*conf.File, error) {
+// checkAndLoad checks the arguments of -I and -H, which need an object or a type, and then reads
+// the configuration.
+func (c *classic) checkAndLoad() (*conf.File, error) {
 	if len(c.objects) == 0 && c.kind == "" {
 		return nil, refusalf(syscall.EINVAL, "operation '-%s' requires an object or an object type", c.operation)
 	}
@@ -271,7 +271,7 @@ func (c *classic) loadAsked() (*conf.File, error) {
 // a region, in this order.
 func (c *classic) checkKind(f *conf.File) error {
 	for _, kind := range []cluster.Kind{cluster.KindCluster, cluster.KindNode, cluster.KindHeartbeat} {
-		if c.kind == "" && len(called(objectsOf(f, kind), c.objects[0])) > 0 {
+		if c.kind == "" && len(byNameOrNumber(objectsOf(f, kind), c.objects[0])) > 0 {
 			c.kind = kind
 		}
 	}
@@ -302,8 +302,9 @@ func objectsOf(f *conf.File, kind cluster.Kind) []object {
 	return all
 }
 
-// called returns the objects of a name, or, when no node has it, the nodes of that number.
-func called(all []object, name string) []object {
+// byNameOrNumber returns the objects with that name or, if there are none, the nodes with that
+// number.
+func byNameOrNumber(all []object, name string) []object {
 	var named []object
 	for _, o := range all {
 		if o.name() == name {
@@ -332,7 +333,7 @@ func (o object) name() string {
 	return o.cluster.Name
 }
 
-// title is a kind at the beginning of a message.
+// title returns the name of a kind for the start of a message.
 func title(kind cluster.Kind) string {
 	switch kind {
 	case cluster.KindCluster:

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package legacy has the C programs o2cb_ctl (-C, -D, -I, -H), o2cb and ocfs2_hb_ctl: their
-// options, output and exit statuses. New abilities belong into verbs of our own.
+// Package legacy replaces the C programs o2cb_ctl (-C, -D, -I, -H), o2cb and ocfs2_hb_ctl, with the
+// same options, output and exit statuses. New features belong in our own verbs.
 package legacy
 
 import (
@@ -21,7 +21,8 @@ import (
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli/getopt"
 )
 
-// refusal is a failure whose errno, and so the exit status, the C program lays down.
+// refusal is an error with the errno that the C program uses for it, which determines the exit
+// status.
 type refusal struct {
 	errno syscall.Errno
 	err   error
@@ -30,45 +31,52 @@ type refusal struct {
 func (r refusal) Error() string { return r.err.Error() }
 func (r refusal) Unwrap() error { return r.err }
 
-// refusalf makes a refusal.
+// refusalf returns a refusal with a formatted message.
 func refusalf(errno syscall.Errno, format string, args ...any) error {
 	return refusal{errno, fmt.Errorf(format, args...)}
 }
 
-// misuse is a refusal of the command line itself, which shows the usage besides.
+// misuse is a refusal of the command line itself. Its message also points to the help.
 type misuse struct{ refusal }
 
 func misusef(errno syscall.Errno, format string, args ...any) error {
 	return misuse{refusal{errno, fmt.Errorf(format, args...)}}
 }
 
-// classicStatus is the exit status of the historical options for an error: the C
-// program returns a negative errno from main, of which the shell sees 256 − errno.
+// classicStatus returns the exit status for an error. The C program returns a negative errno from
+// main, which the shell sees as 256 − errno.
 func classicStatus(err error) int { return 256 - int(errnoOf(err)) }
 
-// errnoOf returns the errno that the C program would have.
+// errnoOf returns the errno that the C program would report.
 func errnoOf(err error) syscall.Errno {
-	var asked refusal
+	var refused refusal
 	var bad misuse
 	var invalid *conf.InvalidError
 	var errno syscall.Errno
 	switch {
 	case errors.As(err, &bad):
 		return bad.errno
-	case errors.As(err, &asked):
-		return asked.errno
-	case errors.Is(err, conf.ErrClusterExists), errors.Is(err, conf.ErrNodeExists), errors.Is(err, conf.ErrRegionExists):
+	case errors.As(err, &refused):
+		return refused.errno
+	case errors.Is(err, conf.ErrClusterExists),
+		errors.Is(err, conf.ErrNodeExists),
+		errors.Is(err, conf.ErrRegionExists):
 		return syscall.EEXIST
-	case errors.Is(err, conf.ErrUnknownCluster), errors.Is(err, conf.ErrUnknownNode), errors.Is(err, conf.ErrUnknownRegion), errors.As(err, new(*libo2cb.UnknownClusterError)):
+	case errors.Is(err, conf.ErrUnknownCluster),
+		errors.Is(err, conf.ErrUnknownNode),
+		errors.Is(err, conf.ErrUnknownRegion),
+		errors.As(err, new(*libo2cb.UnknownClusterError)):
 		return syscall.ENOENT
 	case errors.As(err, &invalid):
 		return errnoOfFinding(invalid.Findings[0])
-	case errors.As(err, new(*cluster.LocalNodeError)), errors.As(err, new(*libo2cb.LocalAddressError)), errors.As(err, new(*libo2cb.UnknownNodeError)):
+	case errors.As(err, new(*cluster.LocalNodeError)),
+		errors.As(err, new(*libo2cb.LocalAddressError)),
+		errors.As(err, new(*libo2cb.UnknownNodeError)):
 		return syscall.EINVAL
 	case errors.As(err, new(*libo2cb.InUseError)):
 		return syscall.EBUSY
 	case errors.As(err, new(*plan.ApplyError)):
-		// "Internal logic failure" of the C program, whatever the kernel answered.
+		// The C program reports "Internal logic failure" for every error of the kernel.
 		return syscall.EIO
 	case errors.As(err, &errno) && errno > 0 && errno < 256:
 		return errno
@@ -108,7 +116,7 @@ func otherProgram(words []string) string {
 // is a cluster and the first one is not.
 func (o *o2cb) swapped() string {
 	known, _ := o.Clusters()
-	if o.verb.takes != 2 || len(o.args) != 2 || slices.Contains(known, o.args[0]) {
+	if o.verb.operands != 2 || len(o.args) != 2 || slices.Contains(known, o.args[0]) {
 		return ""
 	}
 	if o.verb.Name == "heartbeat-mode" {
@@ -118,7 +126,9 @@ func (o *o2cb) swapped() string {
 	} else if !slices.Contains(known, o.args[1]) {
 		return ""
 	}
-	return strings.Join(slices.Concat([]string{o.program}, o.options, []string{o.verb.Name}, o.verbOptions, []string{o.args[1], o.args[0]}), " ")
+	operands := []string{o.args[1], o.args[0]}
+	words := slices.Concat([]string{o.program}, o.options, []string{o.verb.Name}, o.verbOptions, operands)
+	return strings.Join(words, " ")
 }
 
 func isMode(text string) bool {
@@ -133,19 +143,21 @@ func refusedEdit(path string, err error) error {
 	if !is {
 		return err
 	}
+	f := invalid.Findings[0]
 	if _, saved, loadErr := conf.Load(path); loadErr == nil {
 		for _, old := range saved {
-			if old.Severity == cluster.SeverityError && old.Code == invalid.Findings[0].Code && withoutLine(old.Found) == withoutLine(invalid.Findings[0].Found) {
+			sameFinding := old.Code == f.Code && withoutLine(old.Found) == withoutLine(f.Found)
+			if old.Severity == cluster.SeverityError && sameFinding {
 				return cli.Reworded(old.String(), err)
 			}
 		}
 	}
-	f := invalid.Findings[0]
 	fix := f.Mend
 	if f.Code == cluster.CodeDuplicateAddr {
 		fix = "give another address"
 	}
-	return cli.Reworded(fmt.Sprintf("%s is unchanged: %s; expected %s; fix: %s [%s]", path, withoutLine(f.Found), f.Expected, fix, f.Code), err)
+	return cli.Reworded(fmt.Sprintf("%s is unchanged: %s; expected %s; fix: %s [%s]",
+		path, withoutLine(f.Found), f.Expected, fix, f.Code), err)
 }
 
 func withoutLine(found string) string {
@@ -153,8 +165,8 @@ func withoutLine(found string) string {
 	return found
 }
 
-// warnOfZero warns when the C program's rule has given a new node the number 0. In is the
-// cluster without the node.
+// warnOfZero warns if the C program's rule has given a new node the number 0. The argument in is
+// the cluster without that node.
 func warnOfZero(w io.Writer, program string, in *cluster.Cluster, n cluster.Node) {
 	if n.Number != 0 {
 		return
@@ -175,7 +187,8 @@ func CheckLine(program string, args []string, std cli.Streams) error {
 		if _, err := o.parse(args); err != nil {
 			return err
 		}
-		_, _, err := getopt.Parse(o.args, "", map[string]bool{"ip": true, "port": true, "number": true, "oneline": false})
+		_, _, err := getopt.Parse(o.args, "",
+			map[string]bool{"ip": true, "port": true, "number": true, "oneline": false})
 		return err
 	}
 	_, err := parseClassic(args, std)

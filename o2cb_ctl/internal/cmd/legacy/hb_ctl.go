@@ -32,7 +32,7 @@ const HeartbeatControlUsage = `Usage: ocfs2_hb_ctl -S -d <device> <service>
 
 // heartbeatControl is one call of ocfs2_hb_ctl.
 type heartbeatControl struct {
-	action   byte           // the letter of what to do; the last one takes precedence
+	action   byte           // the letter of the action; the last one given applies
 	target   libo2cb.Target // the device of -d, or the region of -u
 	priority int
 	service  string
@@ -93,8 +93,8 @@ func parseHeartbeatControl(args []string) (heartbeatControl, error) {
 	return c, nil
 }
 
-// RunHeartbeatControl is the program under the name ocfs2_hb_ctl, the one that
-// the kernel runs when a volume is unmounted.
+// RunHeartbeatControl runs ocfs2_hb_ctl, which the kernel calls when a volume is unmounted. It
+// returns the exit status.
 func RunHeartbeatControl(ctx context.Context, args []string, std cli.Streams) int {
 	c, err := parseHeartbeatControl(args)
 	if err != nil {
@@ -111,26 +111,30 @@ func RunHeartbeatControl(ctx context.Context, args []string, std cli.Streams) in
 	ctx, stop := cli.CatchSignals(ctx)
 	defer stop()
 	err = c.run(ctx, std.Out, std.Err)
-	if err == nil || c.pointless(err) {
+	if err == nil || c.isNoOp(err) {
 		return 0
 	}
 	return cli.Refuse(std.Err, "ocfs2_hb_ctl", err.Error(), 1)
 }
 
-// pointless tells that there was nothing to do: in global mode the regions of
-// the cluster serve all volumes, and the C program succeeds without doing a thing.
-func (c heartbeatControl) pointless(err error) bool {
+// isNoOp reports whether err only means that there was nothing to do. In global mode the
+// cluster's regions serve all volumes, so -S and -K succeed without effect, as in the C program.
+func (c heartbeatControl) isNoOp(err error) bool {
 	return (c.action == 'S' || c.action == 'K') && errors.Is(err, heartbeat.ErrGlobal)
 }
 
-// umountWait is how long the program waits for others. The kernel runs it at umount,
-// and there is no second try: a heartbeat that it does not stop stays. Others may be
-// many umounts, of up to 2 s each, or a status that waits for a node to be declared dead.
+// umountWait is how long to wait for the lock. It is long because the kernel does not retry this
+// program, so a timeout leaves the heartbeat running. The lock may be held by many unmounts, for up
+// to 2 s each, or by a status that waits for a node to be declared dead.
 const umountWait = 10 * time.Minute
 
 func (c heartbeatControl) run(ctx context.Context, out, stderr io.Writer) error {
 	notify := func(message string) { cli.Printf(stderr, "ocfs2_hb_ctl: %s\n", message) }
-	m := libo2cb.New(libo2cb.Options{Find: child.FindVolumes, Starter: child.Starter{Root: "/", Notify: notify}, Wait: umountWait})
+	m := libo2cb.New(libo2cb.Options{
+		Find:    child.FindVolumes,
+		Starter: child.Starter{Root: "/", Notify: notify},
+		Wait:    umountWait,
+	})
 	if strings.Contains(c.target.Region, "/") {
 		return fmt.Errorf("-u %s: not a UUID; -d takes a device", c.target.Region)
 	}

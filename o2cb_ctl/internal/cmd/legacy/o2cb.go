@@ -24,11 +24,11 @@ import (
 // o2cb is one call of the program under the name o2cb.
 type o2cb struct {
 	front.Env
-	program string // what messages start with
+	program string // the prefix of messages
 	verb    Command
-	args    []string // behind the verb
+	args    []string // the arguments after the verb
 
-	options, verbOptions []string // as typed before the verb and behind it, to repeat in an advice
+	options, verbOptions []string // as typed before and after the verb, for suggested commands
 }
 
 // Command is one command of the C program o2cb.
@@ -38,39 +38,58 @@ type Command struct {
 	Help  string
 	run   func(*o2cb, context.Context) error
 
-	// takes is how many operands it takes. 0 is any number: what only lists ignores the rest, as the
-	// C program does.
-	takes int
+	// operands is the exact number of operands. 0 allows any number: the listing commands ignore
+	// extra operands, as in the C program.
+	operands int
 }
 
-// Commands are all of them, in the order of the C program's usage.
+// Commands returns all commands, in the order of the C program's usage.
 func Commands() []Command {
 	return []Command{
-		{"add-cluster", "<clustername>", "Add a cluster to the config file.", (*o2cb).addCluster, 1},
-		{"remove-cluster", "<clustername>", "Remove a cluster and its nodes from the config file.", (*o2cb).removeCluster, 1},
-		{"add-node", "[--ip <ip>] [--port <port>] [--number <num>] <clustername> <nodename>", "Add a node to a cluster in the config file.", (*o2cb).addNode, 2},
-		{"remove-node", "<clustername> <nodename>", "Remove a node from a cluster in the config file.", (*o2cb).removeNode, 2},
-		{"add-heartbeat", "<clustername> <uuid>|<device>", "Add a heartbeat region to a cluster in the config file.", (*o2cb).addHeartbeat, 2},
-		{"remove-heartbeat", "<clustername> <uuid>|<device>", "Remove a heartbeat region from the config file.", (*o2cb).removeHeartbeat, 2},
-		{"heartbeat-mode", "<clustername> global|local", "Set the heartbeat mode of a cluster in the config file.", (*o2cb).heartbeatMode, 2},
-		{"list-clusters", "", "List the clusters of the config file.", (*o2cb).listClusters, 0},
-		{"list-cluster", "[--oneline] <clustername>", "List a cluster, its nodes and its regions.", (*o2cb).listObjects, 0},
-		{"list-nodes", "[--oneline] <clustername>", "List the nodes of a cluster in the config file.", (*o2cb).listObjects, 0},
-		{"list-heartbeats", "[--oneline] <clustername>", "List the heartbeat regions of a cluster.", (*o2cb).listObjects, 0},
-		{"register-cluster", "<clustername>", "Register the cluster of the config file with the kernel.", (*o2cb).registerCluster, 1},
-		{"unregister-cluster", "<clustername>", "Remove the cluster from the kernel.", (*o2cb).unregisterCluster, 1},
-		{"start-heartbeat", "<clustername>", "Start the global heartbeat.", (*o2cb).startHeartbeat, 1},
-		{"stop-heartbeat", "<clustername>", "Stop the global heartbeat.", (*o2cb).stopHeartbeat, 1},
-		{"cluster-status", "[<clustername>]", "Exit with 0 when the cluster is online, otherwise with 1.", (*o2cb).clusterStatus, 0},
+		{"add-cluster", "<clustername>",
+			"Add a cluster to the config file.", (*o2cb).addCluster, 1},
+		{"remove-cluster", "<clustername>",
+			"Remove a cluster and its nodes from the config file.", (*o2cb).removeCluster, 1},
+		{"add-node", "[--ip <ip>] [--port <port>] [--number <num>] <clustername> <nodename>",
+			"Add a node to a cluster in the config file.", (*o2cb).addNode, 2},
+		{"remove-node", "<clustername> <nodename>",
+			"Remove a node from a cluster in the config file.", (*o2cb).removeNode, 2},
+		{"add-heartbeat", "<clustername> <uuid>|<device>",
+			"Add a heartbeat region to a cluster in the config file.", (*o2cb).addHeartbeat, 2},
+		{"remove-heartbeat", "<clustername> <uuid>|<device>",
+			"Remove a heartbeat region from the config file.", (*o2cb).removeHeartbeat, 2},
+		{"heartbeat-mode", "<clustername> global|local",
+			"Set the heartbeat mode of a cluster in the config file.", (*o2cb).heartbeatMode, 2},
+		{"list-clusters", "",
+			"List the clusters of the config file.", (*o2cb).listClusters, 0},
+		{"list-cluster", "[--oneline] <clustername>",
+			"List a cluster, its nodes and its regions.", (*o2cb).listObjects, 0},
+		{"list-nodes", "[--oneline] <clustername>",
+			"List the nodes of a cluster in the config file.", (*o2cb).listObjects, 0},
+		{"list-heartbeats", "[--oneline] <clustername>",
+			"List the heartbeat regions of a cluster.", (*o2cb).listObjects, 0},
+		{"register-cluster", "<clustername>",
+			"Register the cluster of the config file with the kernel.", (*o2cb).registerCluster, 1},
+		{"unregister-cluster", "<clustername>",
+			"Remove the cluster from the kernel.", (*o2cb).unregisterCluster, 1},
+		{"start-heartbeat", "<clustername>",
+			"Start the global heartbeat.", (*o2cb).startHeartbeat, 1},
+		{"stop-heartbeat", "<clustername>",
+			"Stop the global heartbeat.", (*o2cb).stopHeartbeat, 1},
+		{"cluster-status", "[<clustername>]",
+			"Exit with 0 when the cluster is online, otherwise with 1.", (*o2cb).clusterStatus, 0},
 	}
 }
 
-// errO2CBUsage is that the arguments of a verb are missing or wrong.
+// errO2CBUsage means that the arguments of a verb are missing or wrong.
 var errO2CBUsage = errors.New("wrong usage")
 
-// RunO2CB is the program under the name o2cb: its exit status is 0 or 1.
+// RunO2CB runs the program o2cb, and returns the exit status, 0 or 1.
 func RunO2CB(ctx context.Context, args []string, std cli.Streams) int {
-	o := &o2cb{program: filepath.Base(args[0]), Env: front.Env{Std: std, Root: "/", Config: libo2cb.DefaultConfig, LocalNode: os.Getenv("O2CB_NODE")}}
+	o := &o2cb{
+		program: filepath.Base(args[0]),
+		Env:     front.Env{Std: std, Root: "/", Config: libo2cb.DefaultConfig, LocalNode: os.Getenv("O2CB_NODE")},
+	}
 	done, err := o.parse(args[1:])
 	if err != nil {
 		return cli.Refuse(std.Err, o.program, err.Error(), 1)
@@ -78,8 +97,8 @@ func RunO2CB(ctx context.Context, args []string, std cli.Streams) int {
 	if done {
 		return 0
 	}
-	if o.verb.Name != "add-node" { // which has options of its own among its operands
-		err = o.take(o.args)
+	if o.verb.Name != "add-node" { // add-node parses its own options first
+		err = o.setOperands(o.args)
 	}
 	if err == nil {
 		err = o.verb.run(o, ctx)
@@ -102,8 +121,8 @@ func RunO2CB(ctx context.Context, args []string, std cli.Streams) int {
 	return cli.Refuse(std.Err, o.program, err.Error(), 1)
 }
 
-// parse reads the options before the verb and finds it. done says that nothing
-// is left to do.
+// parse parses the options before the verb, and looks up the verb. done is true after --help and
+// --version.
 func (o *o2cb) parse(args []string) (done bool, err error) {
 	options, operands, err := getopt.Parse(args, "+hvV", map[string]bool{
 		"config-file": true, "help": false, "verbose": false, "version": false, "root": true, "local-node": true,
@@ -164,10 +183,11 @@ func (o *o2cb) printUsage(w io.Writer) {
 	for _, verb := range Commands() {
 		rows = append(rows, [2]string{verb.Name, verb.Help})
 	}
-	fmt.Fprintf(w, "%s\nThese commands edit cluster.conf. To start and watch a cluster: o2cb_ctl --help\n", cli.Table(rows))
+	fmt.Fprintf(w, "%s\nThese commands edit cluster.conf. To start and watch a cluster: o2cb_ctl --help\n",
+		cli.Table(rows))
 }
 
-// say tells what is done, on standard error, when -v asks for it.
+// say prints a message on standard error if -v was given.
 func (o *o2cb) say(format string, args ...any) {
 	if o.Verbose {
 		fmt.Fprintf(o.Std.Err, format+"\n", args...)
@@ -176,12 +196,11 @@ func (o *o2cb) say(format string, args ...any) {
 
 func (o *o2cb) file() string { return o.Path(o.Config) }
 
-// take notes the operands of the verb without the blanks around them, as the C program takes names. It
-// refuses those that the verb does not take: remove-cluster web b would remove the cluster where the
-// node b was meant.
-func (o *o2cb) take(operands []string) error {
+// setOperands stores the operands of the verb, trimmed as in the C program. It refuses extra
+// operands: "remove-cluster web b" must not remove the cluster when the user meant node b.
+func (o *o2cb) setOperands(operands []string) error {
 	o.args = operands
-	switch takes := o.verb.takes; {
+	switch takes := o.verb.operands; {
 	case takes == 0:
 		return nil
 	case len(operands) < takes:
@@ -216,7 +235,7 @@ func (o *o2cb) loadCluster(name string) (*cluster.Cluster, error) {
 	return nil, o.unknownCluster(name)
 }
 
-// edit changes the configuration, in one step and safe from other editors.
+// edit changes the configuration atomically, with the file locked.
 func (o *o2cb) edit(ctx context.Context, change func(*conf.File) error) error {
 	if _, err := o.load(); err != nil {
 		return err
@@ -224,7 +243,7 @@ func (o *o2cb) edit(ctx context.Context, change func(*conf.File) error) error {
 	return o.explain(refusedEdit(o.file(), conf.EditPermissive(ctx, o.file(), change)))
 }
 
-// explain says it in the words of the C program where it has good ones.
+// explain rewords a refused edit to match the message of the C program.
 func (o *o2cb) explain(err error) error {
 	var e *conf.EditError
 	if !errors.As(err, &e) {
@@ -240,14 +259,15 @@ func (o *o2cb) explain(err error) error {
 	case errors.Is(err, conf.ErrClusterExists):
 		return fmt.Errorf("cluster '%s' already exists", e.Object)
 	case errors.Is(err, conf.ErrNodeExists):
-		return fmt.Errorf("node '%s' already exists; to change it type: o2cb_ctl -H -n %s -a ip_address=ADDRESS", e.Object, e.Object)
+		return fmt.Errorf("node '%s' already exists; to change it type: o2cb_ctl -H -n %s -a ip_address=ADDRESS",
+			e.Object, e.Object)
 	case errors.Is(err, conf.ErrRegionExists):
 		return fmt.Errorf("heartbeat region '%s' already exists", e.Object)
 	}
 	return err
 }
 
-// unknownCluster says that the file does not have a cluster, and which one was meant.
+// unknownCluster returns the error for a cluster that is not in the file, with a suggestion.
 func (o *o2cb) unknownCluster(name string) error {
 	known, _ := o.Clusters()
 	if near := textfile.Nearest(name, known); near != "" {
@@ -271,7 +291,7 @@ func (o *o2cb) listClusters(context.Context) error {
 	return w.Flush()
 }
 
-// The formats of the C program: one line an object, or a stanza.
+// The output formats of the C program: one line or one stanza for each object.
 const (
 	onelineRegion  = "heartbeat: %s %s\n"
 	onelineNode    = "node: %d %s %s:%d %s\n"
@@ -281,7 +301,7 @@ const (
 	stanzaCluster  = "cluster:\n\tnode_count = %d\n\theartbeat_mode = %s\n\tname = %s\n\n"
 )
 
-// listObjects is list-cluster, list-nodes and list-heartbeats.
+// listObjects implements list-cluster, list-nodes and list-heartbeats.
 func (o *o2cb) listObjects(context.Context) error {
 	options, operands, err := getopt.Parse(o.args, "", map[string]bool{"oneline": false})
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 	"net/netip"
 	"strconv"
 	"strings"
+	"unicode"
 
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
@@ -24,7 +25,7 @@ func (o *o2cb) addCluster(ctx context.Context) error {
 	return o.change(ctx, func(f *conf.File) error { return f.AddCluster(name) }, "Added cluster '%s'", name)
 }
 
-// change edits the configuration, and says what it did.
+// change edits the configuration, and prints the message if -v was given.
 func (o *o2cb) change(ctx context.Context, edit func(*conf.File) error, format string, args ...any) error {
 	err := o.edit(ctx, edit)
 	if err == nil {
@@ -36,7 +37,7 @@ func (o *o2cb) change(ctx context.Context, edit func(*conf.File) error, format s
 // checkNewCluster applies the C program's rule for the name of a new cluster.
 func checkNewCluster(name string) error {
 	alphanumeric := func(r rune) bool {
-		return r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9'
+		return r <= unicode.MaxASCII && (unicode.IsLetter(r) || unicode.IsDigit(r))
 	}
 	switch {
 	case name == "":
@@ -80,7 +81,7 @@ func (o *o2cb) addNode(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := o.take(operands); err != nil {
+	if err := o.setOperands(operands); err != nil {
 		return err
 	}
 	of, name := o.args[0], o.args[1]
@@ -93,13 +94,13 @@ func (o *o2cb) addNode(ctx context.Context) error {
 	if _, err := o.loadCluster(of); err != nil {
 		return err
 	}
-	// Before the lock is taken: a name server may take its time.
+	// Resolve the name before locking the file, because DNS may be slow.
 	address, err := given.address(ctx, name)
 	if err != nil {
 		return err
 	}
 	var n cluster.Node
-	var in *cluster.Cluster // as it is before
+	var in *cluster.Cluster // the cluster before the edit
 	err = o.edit(ctx, func(f *conf.File) error {
 		if in = f.Cluster(of); in == nil {
 			return o.unknownCluster(of)
@@ -116,12 +117,13 @@ func (o *o2cb) addNode(ctx context.Context) error {
 	if given.number < 0 {
 		warnOfZero(o.Std.Err, o.program, in, n)
 	}
-	o.say("Added node '%s' in cluster '%s' having ip '%s', port '%d' and number '%d'", n.Name, of, n.Address, n.Port, n.Number)
+	o.say("Added node '%s' in cluster '%s' having ip '%s', port '%d' and number '%d'",
+		n.Name, of, n.Address, n.Port, n.Number)
 	return nil
 }
 
-// decimal refuses what the C program reads as something else than it looks like:
-// 010 as 8, 4294967299 as 3, -1 and nothing at all as a number of its own choice.
+// decimal parses a plain decimal number. It refuses the forms that the C program misreads: 010 as
+// 8, 4294967299 as 3, and -1 or an empty string as a request for the default.
 func decimal(what, text string) (int, error) {
 	n, err := strconv.ParseUint(text, 10, 31)
 	if err != nil || strconv.FormatUint(n, 10) != text {
@@ -130,7 +132,7 @@ func decimal(what, text string) (int, error) {
 	return int(n), nil
 }
 
-// address returns the address of --ip, or the first one that the name has.
+// address returns the address from --ip, or else the first one that name resolves to.
 func (t newNode) address(ctx context.Context, name string) (netip.Addr, error) {
 	if t.ip != "" {
 		address, err := netip.ParseAddr(t.ip)
@@ -145,12 +147,13 @@ func (t newNode) address(ctx context.Context, name string) (netip.Addr, error) {
 	}
 	address := found[0].Unmap()
 	if address.IsLoopback() {
-		return address, fmt.Errorf("'%s' is %s on this host, where no other node can reach it; give the address with --ip", name, address)
+		return address, fmt.Errorf("'%s' is %s on this host, where no other node can reach it; give the address with --ip",
+			name, address)
 	}
 	return address, checkNewAddress(address)
 }
 
-// checkNewAddress refuses an address that check calls an error.
+// checkNewAddress refuses an address that has an error, even a permissible one.
 func checkNewAddress(address netip.Addr) error {
 	for _, v := range cluster.CheckAddress(address) {
 		if v.Severity == cluster.SeverityError {
@@ -171,7 +174,7 @@ func (t newNode) node(in *cluster.Cluster, name string, address netip.Addr) (clu
 		}
 	case n.Number > cluster.MaxNodeNumber:
 		return n, fmt.Errorf("nodenum should be >=0 and < %d but is %d", cluster.MaxNodes, n.Number)
-	case taken(in, n.Number):
+	case numberTaken(in, n.Number):
 		return n, fmt.Errorf("choose another node number as '%d' is in use", n.Number)
 	}
 	return n, nil
@@ -179,7 +182,8 @@ func (t newNode) node(in *cluster.Cluster, name string, address netip.Addr) (clu
 
 func (o *o2cb) removeNode(ctx context.Context) error {
 	of, name := o.args[0], o.args[1]
-	return o.change(ctx, func(f *conf.File) error { return f.RemoveNode(of, name) }, "Removed node '%s' from cluster '%s'", name, of)
+	return o.change(ctx, func(f *conf.File) error { return f.RemoveNode(of, name) },
+		"Removed node '%s' from cluster '%s'", name, of)
 }
 
 func (o *o2cb) addHeartbeat(ctx context.Context) error {
@@ -188,7 +192,8 @@ func (o *o2cb) addHeartbeat(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("%w, while reading region on device '%s'", err, target)
 	}
-	return o.change(ctx, func(f *conf.File) error { return f.AddRegion(of, region) }, "Added heartbeat region '%s' to cluster '%s'", region, of)
+	return o.change(ctx, func(f *conf.File) error { return f.AddRegion(of, region) },
+		"Added heartbeat region '%s' to cluster '%s'", region, of)
 }
 
 func (o *o2cb) removeHeartbeat(ctx context.Context) error {
@@ -198,13 +203,14 @@ func (o *o2cb) removeHeartbeat(ctx context.Context) error {
 		return err
 	}
 	region := target
-	// A region that stands in the file under that very name needs no device.
+	// If the operand is the name of a region in the file, no device has to be read.
 	if in := f.Cluster(of); in == nil || in.Region(target) == nil {
 		if region, err = o.RegionOf(ctx, target); err != nil {
 			return fmt.Errorf("%w, while reading region on device '%s'", err, target)
 		}
 	}
-	return o.change(ctx, func(f *conf.File) error { return f.RemoveRegion(of, region) }, "Removed heartbeat region '%s' from cluster '%s'", target, of)
+	return o.change(ctx, func(f *conf.File) error { return f.RemoveRegion(of, region) },
+		"Removed heartbeat region '%s' from cluster '%s'", target, of)
 }
 
 func (o *o2cb) heartbeatMode(ctx context.Context) error {
@@ -213,5 +219,6 @@ func (o *o2cb) heartbeatMode(ctx context.Context) error {
 		return errO2CBUsage
 	}
 	mode := cluster.HeartbeatMode(text)
-	return o.change(ctx, func(f *conf.File) error { return f.SetHeartbeatMode(of, mode) }, "Set the heartbeat mode of cluster '%s' to '%s'", of, mode)
+	return o.change(ctx, func(f *conf.File) error { return f.SetHeartbeatMode(of, mode) },
+		"Set the heartbeat mode of cluster '%s' to '%s'", of, mode)
 }

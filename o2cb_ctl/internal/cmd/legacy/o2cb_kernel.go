@@ -16,7 +16,7 @@ import (
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli/front"
 )
 
-// checkStack refuses while the kernel is told to use another stack.
+// checkStack fails if another cluster stack is selected in the kernel.
 func (o *o2cb) checkStack() error {
 	selected, err := stack.New(o.Root, nil).Selected()
 	if err != nil {
@@ -28,9 +28,9 @@ func (o *o2cb) checkStack() error {
 	return nil
 }
 
-// described returns the argument, the name of a cluster, which the file must
-// describe and the selected stack be able to run. It also returns the file.
-func (o *o2cb) described() (string, *conf.File, error) {
+// configuredCluster returns the cluster name from the command line, and the loaded file. It fails
+// if the file lacks that cluster, or if another stack is selected.
+func (o *o2cb) configuredCluster() (string, *conf.File, error) {
 	name := o.args[0]
 	f, err := o.load()
 	if err != nil {
@@ -42,10 +42,9 @@ func (o *o2cb) described() (string, *conf.File, error) {
 	return name, f, o.checkStack()
 }
 
-// registerCluster makes the kernel's cluster like the one of the file, whole or
-// not at all.
+// registerCluster makes the kernel's cluster match the file. It makes all changes or none.
 func (o *o2cb) registerCluster(ctx context.Context) error {
-	name, f, err := o.described()
+	name, f, err := o.configuredCluster()
 	if err != nil {
 		return err
 	}
@@ -64,7 +63,7 @@ func (o *o2cb) unregisterCluster(ctx context.Context) error {
 	return o.saySteps(unregister(ctx, o.Manager(true), kernel))
 }
 
-// saySteps tells what was done, unless it failed.
+// saySteps prints the steps of a successful operation if -v was given. It returns err.
 func (o *o2cb) saySteps(report libo2cb.Report, err error) error {
 	if err == nil {
 		for _, step := range report.Steps {
@@ -86,10 +85,10 @@ func (o *o2cb) active(name string) (*cluster.Cluster, error) {
 	return kernel, nil
 }
 
-// startHeartbeat makes the running regions those of the file. It has nothing to do
-// in local mode, where each volume has its own heartbeat, which mount starts.
+// startHeartbeat makes the running regions match the file. It does nothing in local mode, where
+// mount starts each volume's heartbeat.
 func (o *o2cb) startHeartbeat(ctx context.Context) error {
-	name, _, err := o.described()
+	name, _, err := o.configuredCluster()
 	if err != nil {
 		return err
 	}
@@ -105,8 +104,12 @@ func (o *o2cb) startHeartbeat(ctx context.Context) error {
 	return o.changeRegions(ctx, o.Manager(true).StartRegions, name, "started")
 }
 
-// changeRegions starts or stops regions, and tells what became of each.
-func (o *o2cb) changeRegions(ctx context.Context, change func(context.Context, string, []string) (libo2cb.RegionsReport, error), name, done string) error {
+// changeRegions starts or stops regions, and prints the result.
+func (o *o2cb) changeRegions(
+	ctx context.Context,
+	change func(context.Context, string, []string) (libo2cb.RegionsReport, error),
+	name, done string,
+) error {
 	ctx, stop := cli.CatchSignals(ctx)
 	defer stop()
 	report, err := change(ctx, name, nil)
@@ -123,8 +126,7 @@ func (o *o2cb) changeRegions(ctx context.Context, change func(context.Context, s
 	return err
 }
 
-// stopHeartbeat works on what the kernel has, whatever the file says. In local mode
-// there is nothing that it could stop.
+// stopHeartbeat stops the running regions without reading the file. It does nothing in local mode.
 func (o *o2cb) stopHeartbeat(ctx context.Context) error {
 	name := o.args[0]
 	kernel, err := o.active(name)
@@ -134,7 +136,7 @@ func (o *o2cb) stopHeartbeat(ctx context.Context) error {
 	return o.changeRegions(ctx, o.Manager(true).StopRegions, name, "stopped")
 }
 
-// clusterStatus says whether the cluster is online. It loads nothing, reads no
+// clusterStatus prints whether the cluster is online. It loads nothing, reads no
 // file and needs no privilege.
 func (o *o2cb) clusterStatus(context.Context) error {
 	kernel, err := o.Manager(true).Registered()
@@ -154,8 +156,8 @@ func (o *o2cb) clusterStatus(context.Context) error {
 	return o.printStatus(kernel.Name, clusterStatus(kernel) == statusOnline)
 }
 
-// printStatus prints the line that scripts look at, and turns the answer into
-// the exit status.
+// printStatus prints the line that scripts parse. If the cluster is offline, it returns exit status
+// 1.
 func (o *o2cb) printStatus(name string, online bool) error {
 	word := "offline"
 	if online {
@@ -173,9 +175,8 @@ func (o *o2cb) printStatus(name string, online bool) error {
 	return nil
 }
 
-// checkedRegion returns the region that an operand names, a UUID or the device of a
-// volume, for cluster of. What would keep the region of that device from starting is
-// a warning, because tunefs.ocfs2 can still fix it.
+// checkedRegion returns the region that an operand names by UUID or device. If the device's volume
+// does not suit the cluster, it only warns, because tunefs.ocfs2 can still change that.
 func checkedRegion(ctx context.Context, env *front.Env, of, operand string) (string, error) {
 	target, err := libo2cb.ParseTarget(operand)
 	if err != nil || target.Device == "" {
@@ -190,14 +191,16 @@ func checkedRegion(ctx context.Context, env *front.Env, of, operand string) (str
 		return "", err
 	}
 	v := place.Volume
-	if reason := misfit(v, of); reason != "" {
-		fmt.Fprintf(env.Std.Err, "warning: heartbeat cannot start on %s: %s; tunefs.ocfs2 --update-cluster-stack adapts the volume\n", operand, reason)
+	if reason := unsuitableReason(v, of); reason != "" {
+		fmt.Fprintf(env.Std.Err, "warning: heartbeat cannot start on %s: %s; tunefs.ocfs2 --update-cluster-stack adapts the volume\n",
+			operand, reason)
 	}
 	return v.UUID, nil
 }
 
-// misfit says why a volume cannot carry the global heartbeat of a cluster.
-func misfit(v *volume.Volume, of string) string {
+// unsuitableReason returns the reason why a volume cannot hold the cluster's global heartbeat, or
+// "".
+func unsuitableReason(v *volume.Volume, of string) string {
 	switch {
 	case v.LocalMount:
 		return "the volume is made for one node (-M local)"

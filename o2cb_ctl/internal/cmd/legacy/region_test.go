@@ -20,7 +20,7 @@ func TestMisfit(t *testing.T) {
 		{volume.Volume{}, "global heartbeat"},
 		{volume.Volume{LocalMount: true}, "one node"},
 	} {
-		got := misfit(&tt.volume, "web")
+		got := unsuitableReason(&tt.volume, "web")
 		if (got == "") != (tt.want == "") || !strings.Contains(got, tt.want) {
 			t.Errorf("misfit(%+v) = %q, want %q in it", tt.volume, got, tt.want)
 		}

@@ -23,13 +23,13 @@ import (
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/daemon"
 )
 
-// keptHeartbeats is the directory with a file for each region that has the service as a
-// user. What is in /run ends with the heartbeat, at a reboot.
-const keptHeartbeats = "run/o2cb/heartbeats"
+// markerDir is the directory with a marker file for each region on which the service holds a
+// reference. Like the regions, it does not survive a reboot.
+const markerDir = "run/o2cb/heartbeats"
 
-// startHeartbeats gives each volume of the file a user of its heartbeat: the service. A
-// global heartbeat has its regions in cluster.conf. What cannot start is told, and the
-// others start: the cluster is online already.
+// startHeartbeats acquires a reference on the heartbeat of each volume in the heartbeats file. It
+// does nothing in global mode, whose regions are in cluster.conf. One failure does not stop the
+// other starts, because the cluster is already online.
 func (s *service) startHeartbeats(have *cluster.Cluster) error {
 	if have == nil || have.Mode() != cluster.LocalHeartbeat {
 		return nil
@@ -43,16 +43,16 @@ func (s *service) startHeartbeats(have *cluster.Cluster) error {
 	var starts sync.WaitGroup
 	var regionLocks sync.Map
 	for i, target := range targets {
-		away := []error{volume.ErrNotFound}
+		absent := []error{volume.ErrNotFound}
 		if target.Device != "" {
 			// A DRBD device exists before it is primary, and cannot be opened until then.
-			away = []error{fs.ErrNotExist, unix.EMEDIUMTYPE}
+			absent = []error{fs.ErrNotExist, unix.EMEDIUMTYPE}
 		}
 		starts.Go(func() {
 			errs[i] = s.awaitDisks(func() (err error) {
-				started[i], err = s.keepHeartbeat(target, &regionLocks)
+				started[i], err = s.acquireHeartbeat(target, &regionLocks)
 				return err
-			}, away...)
+			}, absent...)
 		})
 	}
 	starts.Wait()
@@ -67,7 +67,7 @@ func (s *service) startHeartbeats(have *cluster.Cluster) error {
 	return errors.Join(append([]error{findings.Err()}, errs...)...)
 }
 
-// checkHeartbeats looks whether the volumes of the file can beat in a cluster.
+// checkHeartbeats checks that the volumes in the heartbeats file exist and suit the cluster.
 func (s *service) checkHeartbeats(c *cluster.Cluster) error {
 	if c.Mode() != cluster.LocalHeartbeat {
 		return nil
@@ -93,9 +93,9 @@ func (s *service) heartbeatsFile() string {
 	return filepath.Join(filepath.Dir(s.Path(s.Config)), libo2cb.BootHeartbeats)
 }
 
-// keepHeartbeat becomes a user of one heartbeat, unless the service is one already. regionLocks has a
-// mutex for each region, because two lines can name the same volume.
-func (s *service) keepHeartbeat(target libo2cb.Target, regionLocks *sync.Map) (started bool, err error) {
+// acquireHeartbeat acquires a reference on one heartbeat, unless the service already holds one.
+// regionLocks has a mutex for each region, because two lines can name the same volume.
+func (s *service) acquireHeartbeat(target libo2cb.Target, regionLocks *sync.Map) (started bool, err error) {
 	manager := s.Manager(false)
 	region, err := child.RegionOn(s.ctx, target.Below(s.Root))
 	if err != nil {
@@ -109,7 +109,7 @@ func (s *service) keepHeartbeat(target libo2cb.Target, regionLocks *sync.Map) (s
 		return false, err
 	}
 	runs := slices.ContainsFunc(running, func(h libo2cb.Heartbeat) bool { return h.Region == region })
-	if _, err := os.Stat(s.keptFile(region)); err == nil && runs {
+	if _, err := os.Stat(s.markerFile(region)); err == nil && runs {
 		return false, nil
 	}
 	ctx, stop := cli.CatchSignals(s.ctx)
@@ -118,21 +118,21 @@ func (s *service) keepHeartbeat(target libo2cb.Target, regionLocks *sync.Map) (s
 	if err != nil {
 		return false, err
 	}
-	if err := os.MkdirAll(filepath.Dir(s.keptFile(region)), 0o755); err != nil {
+	if err := os.MkdirAll(filepath.Dir(s.markerFile(region)), 0o755); err != nil {
 		return false, err
 	}
-	if err := os.WriteFile(s.keptFile(result.Volume.UUID), nil, 0o644); err != nil {
+	if err := os.WriteFile(s.markerFile(result.Volume.UUID), nil, 0o644); err != nil {
 		return false, err
 	}
 	return true, nil
 }
 
-func (s *service) keptFile(region string) string {
-	return filepath.Join(s.Path("/"+keptHeartbeats), region)
+func (s *service) markerFile(region string) string {
+	return filepath.Join(s.Path("/"+markerDir), region)
 }
 
-// ownHeartbeats returns the regions that the service keeps when they alone kept the cluster
-// from going offline, which is what err says; none when it is something else.
+// ownHeartbeats examines the error of a failed offline. If the service's own heartbeats are the
+// only users of the cluster, it returns their regions. Otherwise it returns nil.
 func (s *service) ownHeartbeats(err error) ([]cluster.Region, error) {
 	var used *libo2cb.InUseError
 	if !errors.As(err, &used) || len(used.Regions) == 0 || len(used.Mounts)+len(used.Domains)+len(used.Waiting) > 0 {
@@ -144,16 +144,16 @@ func (s *service) ownHeartbeats(err error) ([]cluster.Region, error) {
 	}
 	for _, r := range used.Regions {
 		ours := func(h libo2cb.Heartbeat) bool { return h.Region == r.Name && h.References == 1 }
-		if _, err := os.Stat(s.keptFile(r.Name)); err != nil || !slices.ContainsFunc(running, ours) {
-			return nil, nil // somebody else's
+		if _, err := os.Stat(s.markerFile(r.Name)); err != nil || !slices.ContainsFunc(running, ours) {
+			return nil, nil // the region has another user
 		}
 	}
 	return used.Regions, nil
 }
 
-// endHeartbeats stops the heartbeats of the service when they alone kept the cluster from
-// going offline, which is what err says. It reports whether it did.
-func (s *service) endHeartbeats(err error) (ended bool, failure error) {
+// stopOwnHeartbeats stops the regions that ownHeartbeats returns for err. It reports whether there
+// were any.
+func (s *service) stopOwnHeartbeats(err error) (ended bool, failure error) {
 	own, err := s.ownHeartbeats(err)
 	if err != nil || len(own) == 0 {
 		return false, err
@@ -162,15 +162,15 @@ func (s *service) endHeartbeats(err error) (ended bool, failure error) {
 		if _, _, err := s.Manager(false).StopHeartbeat(s.ctx, r.Name); err != nil {
 			return true, err
 		}
-		if err := os.Remove(s.keptFile(r.Name)); err != nil {
+		if err := os.Remove(s.markerFile(r.Name)); err != nil {
 			return true, err
 		}
 	}
 	return true, nil
 }
 
-// startMonitor starts o2hbmonitor beside a cluster that is online, unless one runs.
-// That it does not start is no failure of the cluster's.
+// startMonitor starts o2hbmonitor unless it is running. A failure is only a warning, because the
+// cluster works without it.
 func (s *service) startMonitor() {
 	if !s.monitor {
 		return
@@ -182,7 +182,7 @@ func (s *service) startMonitor() {
 	daemon.HandOverMonitor(s.ctx)
 }
 
-// stopMonitor ends it, ours or the C program.
+// stopMonitor stops o2hbmonitor, whether it is ours or the C program.
 func (s *service) stopMonitor() error {
 	if !s.monitor {
 		return nil
@@ -191,8 +191,8 @@ func (s *service) stopMonitor() error {
 	if err != nil || pid == 0 {
 		return err
 	}
-	// The descriptor comes before the look: another process may have the number a moment
-	// later. Kernels before 5.3 have none.
+	// Open a pidfd before checking the process, in case its PID is reused. Kernels before 5.3 have
+	// no pidfds.
 	process, err := os.FindProcess(pid)
 	if err != nil {
 		return fmt.Errorf("stop %s, process %d: %w", o2hbmonitor.Name, pid, err)

@@ -21,8 +21,8 @@ import (
 	clustercmd "github.com/o2cb-go/o2cb/o2cb_ctl/internal/cmd/cluster"
 )
 
-// stop takes the cluster offline and unloads the stack. It refuses while anybody
-// uses the cluster, and touches nothing then. Who needs the driver alone keeps it.
+// stop takes the cluster offline and unloads the stack. If the cluster is in use, it fails and
+// changes nothing. If only the driver is in use, it leaves the driver loaded and succeeds.
 func (s *service) stop() error {
 	if err := s.offline(); err != nil {
 		return err
@@ -35,8 +35,7 @@ func (s *service) stop() error {
 	return err
 }
 
-// unload is a stop that has to remove the driver: it refuses also while somebody needs
-// that alone.
+// unload is like stop, but also fails if only the driver is in use.
 func (s *service) unload() error {
 	if s.checkOffline() == nil { // otherwise offline names its users
 		if err := s.DryRun(true).CheckUnload(s.ctx); err != nil {
@@ -49,8 +48,8 @@ func (s *service) unload() error {
 	return s.removeDriver()
 }
 
-// needsDriver reports whether an unload failed for somebody who needs no cluster: a volume
-// that is mounted for a single node, a process that stands in a folder of the stack.
+// needsDriver reports whether an unload failed because of a user that needs no cluster: a
+// single-node volume, or a process in one of the stack's file systems.
 func needsDriver(err error) bool {
 	var holders *stack.InUseError
 	switch {
@@ -62,11 +61,10 @@ func needsDriver(err error) bool {
 	return errors.Is(err, unix.EBUSY)
 }
 
-// checkOffline reports who keeps the cluster from going offline, but for the heartbeats
-// that the service itself keeps.
+// checkOffline returns an error if the cluster has users other than the service's own heartbeats.
 func (s *service) checkOffline() error {
 	have, err := s.Manager(true).Registered()
-	if err != nil || !s.concerns(have) {
+	if err != nil || !s.appliesTo(have) {
 		return err
 	}
 	err = s.DryRun(true).CheckOffline(s.ctx)
@@ -76,22 +74,22 @@ func (s *service) checkOffline() error {
 	return err
 }
 
-// concerns reports whether an action that takes down is about the kernel's cluster:
-// whichever is there, when none is named.
-func (s *service) concerns(have *cluster.Cluster) bool {
+// appliesTo reports whether a stopping action applies to the kernel's cluster. Without a name it
+// applies to any cluster.
+func (s *service) appliesTo(have *cluster.Cluster) bool {
 	return have != nil && (s.named == "" || s.named == have.Name)
 }
 
-// offline takes the cluster out of the kernel.
+// offline removes the cluster from the kernel, unless it is in use.
 func (s *service) offline() error { return s.takeDown(&clustercmd.Force{}) }
 
-// forceOffline does it although somebody uses it.
+// forceOffline is like offline, but first evicts the cluster's users.
 func (s *service) forceOffline() error {
 	return s.takeDown(&clustercmd.Force{On: true, Grace: libo2cb.DefaultGrace})
 }
 
-// takeDown takes the cluster in question out of the kernel. One that is not there is
-// offline already.
+// takeDown removes the selected cluster from the kernel. It succeeds if that cluster is not
+// registered.
 func (s *service) takeDown(by *clustercmd.Force) error {
 	have, err := s.Manager(true).Registered()
 	if err != nil {
@@ -104,13 +102,15 @@ func (s *service) takeDown(by *clustercmd.Force) error {
 	switch {
 	case have == nil:
 		s.sayCleaned(before)
-		_ = latemount.CancelAll(s.Root) // one of them could start the cluster; only root can cancel them
+		// A pending mount could start the cluster. The error is ignored, because only root can
+		// cancel one.
+		_ = latemount.CancelAll(s.Root)
 		return nil
-	case !s.concerns(have):
+	case !s.appliesTo(have):
 		return nil
 	}
 	done, err := by.Offline(s.ctx, s.Env, have.Name, false)
-	if ended, failure := s.endHeartbeats(err); failure != nil {
+	if ended, failure := s.stopOwnHeartbeats(err); failure != nil {
 		err = failure
 	} else if ended {
 		done, err = by.Offline(s.ctx, s.Env, have.Name, false)
@@ -128,8 +128,8 @@ func (s *service) takeDown(by *clustercmd.Force) error {
 	return s.stopMonitor()
 }
 
-// sayCleaned prints the line about lock domains. There are none without a cluster;
-// the script prints it whenever dlmfs was mounted.
+// sayCleaned prints the C init script's line about lock domains. That script prints it whenever
+// dlmfs was mounted, even without a cluster.
 func (s *service) sayCleaned(before libo2cb.Status) {
 	if before.Stack.DLMFS != "" {
 		s.say("Clean userdlm domains: OK")
@@ -140,8 +140,8 @@ func stopsRegions(steps []plan.Step) bool {
 	return slices.ContainsFunc(steps, func(step plan.Step) bool { return step.Kind == plan.StopRegions })
 }
 
-// load loads the modules and mounts the file systems. What is there already is
-// passed over in silence, as ever.
+// load loads the modules and mounts the file systems. Like the C init script, it prints nothing for
+// those that are already present.
 func (s *service) load() error {
 	s.say("checking debugfs...")
 	actions, err := s.Manager(true).Load(s.ctx)
@@ -152,7 +152,7 @@ func (s *service) load() error {
 	return s.touchSubsystem()
 }
 
-// removeDriver undoes that.
+// removeDriver undoes load.
 func (s *service) removeDriver() error {
 	unloaded, err := s.Manager(true).Unload(s.ctx)
 	s.sayActions(unloaded.Actions)
@@ -165,11 +165,10 @@ func (s *service) removeDriver() error {
 	return nil
 }
 
-// subsystem tells the rc scripts of Red Hat and its kin that at shutdown there is
-// something to stop.
+// subsystem is the file that tells Red Hat's rc scripts to stop this service at shutdown.
 const subsystem = "/var/lock/subsys/o2cb"
 
-// touchSubsystem makes that file where such scripts are.
+// touchSubsystem creates that file if its directory exists.
 func (s *service) touchSubsystem() error {
 	if _, err := os.Stat(s.Path(filepath.Dir(subsystem))); err != nil {
 		return nil
@@ -193,8 +192,7 @@ func (s *service) sayActions(actions []stack.Action) {
 	}
 }
 
-// actionLine is the init script's line for something that was loaded or unloaded;
-// empty where it never had one.
+// actionLine returns the C init script's line for an action, or "" if the script prints none.
 func actionLine(a stack.Action) string {
 	switch a.Verb {
 	case stack.LoadModule:
@@ -217,8 +215,8 @@ func actionLine(a stack.Action) string {
 	return ""
 }
 
-// moduleName returns what the script calls a module that it loads; it says nothing of
-// the stack glue.
+// moduleName returns the C init script's description of a module, or "" if the script does not
+// mention it.
 func moduleName(module string) string {
 	switch module {
 	case "ocfs2_stack_o2cb":
@@ -229,8 +227,8 @@ func moduleName(module string) string {
 	return `filesystem "` + module + `"`
 }
 
-// fileSystem returns what is mounted in one of the places of the stack; empty for
-// debugfs, of which the script says only that it checks it.
+// fileSystem returns the file system type for one of the stack's mount points. It returns "" for
+// debugfs, whose mount the C init script does not report.
 func fileSystem(mountPoint string) string {
 	switch filepath.Base(mountPoint) {
 	case "dlm":

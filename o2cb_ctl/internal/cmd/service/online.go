@@ -24,7 +24,7 @@ import (
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/daemon"
 )
 
-// start is what a boot does: nothing unless that is wanted. Then it says why.
+// start is the action at boot. If the service is disabled, it only prints the reason.
 func (s *service) start() error {
 	if s.always {
 		return s.startAlways()
@@ -49,7 +49,7 @@ func (s *service) start() error {
 		if err == nil && is {
 			s.sayWhy("no cluster was started", why)
 		}
-		return err // modules and file systems are what was asked for
+		return err // without a boot cluster, loading the stack counts as success
 	}
 	return s.register()
 }
@@ -81,7 +81,7 @@ func (s *service) defaultToRunning() error {
 	return err
 }
 
-// online loads the stack and puts the cluster into the kernel.
+// online loads the stack and registers the cluster.
 func (s *service) online() error {
 	if err := s.load(); err != nil {
 		return err
@@ -94,38 +94,41 @@ func (s *service) online() error {
 }
 
 func (s *service) errNoCluster() error {
-	return cli.WithStatus(serviceNotConfigured, fmt.Errorf("name a cluster: o2cb_ctl service online CLUSTER, or put O2CB_BOOTCLUSTER into %s (o2cb_ctl configure)", s.from))
+	return cli.WithStatus(serviceNotConfigured,
+		fmt.Errorf("name a cluster: o2cb_ctl service online CLUSTER, or put O2CB_BOOTCLUSTER into %s (o2cb_ctl configure)", s.from))
 }
 
-// restart takes the cluster that runs offline and brings it back, whether or not a boot
-// starts it. It first looks at all that this needs, and leaves alone what would not come
-// back. The driver stays loaded. Without a cluster it is a stop and a start.
+// restart takes the running cluster offline and online again, even if the service is disabled. It
+// first checks that the cluster could go online again, and otherwise leaves it running. The driver
+// stays loaded. If no cluster is running, restart is a stop followed by a start.
 func (s *service) restart() error {
 	have, err := s.Manager(true).Registered()
 	if err != nil {
 		return err
 	}
-	if !s.concerns(have) {
+	if !s.appliesTo(have) {
 		if err := s.stop(); err != nil {
 			return err
 		}
 		return s.start()
 	}
-	if err := s.checkReturn(have.Name); err != nil {
-		return front.Explain(s.Std.Err, fmt.Errorf("cluster %s stays online, because it would not come back: %w", have.Name, err), true)
+	if err := s.checkRestart(have.Name); err != nil {
+		err = fmt.Errorf("cluster %s stays online, because it would not come back: %w", have.Name, err)
+		return front.Explain(s.Std.Err, err, true)
 	}
 	if err := s.offline(); err != nil {
 		return err
 	}
 	s.cluster = have.Name
-	s.timing = cluster.DefaultTiming() // some of it outlives a cluster while the driver stays
+	s.timing = cluster.DefaultTiming() // the loaded driver keeps some values of the old cluster
 	return s.online()
 }
 
-// checkReturn looks whether a cluster that is online would come back.
-func (s *service) checkReturn(name string) error {
+// checkRestart checks that a running cluster could go online again after a stop.
+func (s *service) checkRestart(name string) error {
 	if s.set.Enabled && s.cluster != "" && s.cluster != name {
-		return fmt.Errorf("%s names cluster %s in %s; to start the other one: o2cb_ctl service offline, then o2cb_ctl service start", s.from, s.cluster, file.BootCluster)
+		return fmt.Errorf("%s names cluster %s in %s; to start the other one: o2cb_ctl service offline, then o2cb_ctl service start",
+			s.from, s.cluster, file.BootCluster)
 	}
 	c, err := s.DryRun(true).CheckOnline(s.ctx, name)
 	if err != nil {
@@ -134,7 +137,7 @@ func (s *service) checkReturn(name string) error {
 	return s.checkHeartbeats(c)
 }
 
-// reload brings what differs from the files into the running cluster.
+// reload applies changes in the files to the running cluster.
 func (s *service) reload() error {
 	if err := s.chooseRunning(); err != nil {
 		return err
@@ -149,7 +152,8 @@ func (s *service) chooseRunning() error {
 		return err
 	}
 	if have == nil {
-		return cli.WithStatus(serviceNotRunning, errors.New("no cluster is online: there is nothing to reload; o2cb_ctl service start"))
+		return cli.WithStatus(serviceNotRunning,
+			errors.New("no cluster is online: there is nothing to reload; o2cb_ctl service start"))
 	}
 	s.cluster = have.Name
 	return nil
@@ -158,7 +162,7 @@ func (s *service) chooseRunning() error {
 // startTimeout is the time limit of a start, apart from its waits for a disk and for silent nodes.
 const startTimeout = 5 * time.Minute
 
-// register puts the cluster into the kernel and says so in the lines of the script.
+// register brings the cluster online, and prints the lines of the C init script.
 func (s *service) register() error {
 	if _, err := os.Stat(s.Path(s.Config)); err != nil {
 		s.say("Checking O2CB cluster configuration : Failed")
@@ -185,11 +189,12 @@ func (s *service) register() error {
 		report, err = manager.Online(ctx, s.cluster)
 		return err
 	}, volume.ErrNotFound)
-	// DHCP and NetworkManager set no address while the switch is off. The boot does not wait for it.
-	addressAbsent := s.wait > 0 && (errors.As(err, new(*libo2cb.LocalAddressError)) || errors.Is(err, syscall.EADDRNOTAVAIL))
+	// DHCP and NetworkManager set no address while the network switch is off. Do not delay the boot
+	// for that: the exit status makes systemd retry.
+	noAddress := errors.As(err, new(*libo2cb.LocalAddressError)) || errors.Is(err, syscall.EADDRNOTAVAIL)
 	front.PrintWarnings(s.Std.Err, report.Findings)
 	front.PrintWarnings(s.Std.Err, report.SettingsFindings)
-	if addressAbsent {
+	if noAddress && s.wait > 0 {
 		return cli.WithStatus(serviceDiskAway, dialogue.fail(err))
 	} else if err != nil {
 		return dialogue.fail(err)
@@ -218,14 +223,13 @@ func (s *service) checkRegions() error {
 	return nil
 }
 
-// awaitDisks calls start again while it fails with one of the errors away, which say that a disk
-// is not there, for the time that was asked for. Such a start has changed nothing: the
-// disks are looked for first.
-func (s *service) awaitDisks(start func() error, away ...error) error {
+// awaitDisks retries start for up to s.wait, while it fails with one of the errors in absent, which
+// mean that a disk is missing. Retrying is safe, because such a start leaves no changes.
+func (s *service) awaitDisks(start func() error, absent ...error) error {
 	end := time.Now().Add(s.wait)
 	for first := true; ; first = false {
 		err := start()
-		if s.wait == 0 || !slices.ContainsFunc(away, func(e error) bool { return errors.Is(err, e) }) {
+		if s.wait == 0 || !slices.ContainsFunc(absent, func(e error) bool { return errors.Is(err, e) }) {
 			return err
 		}
 		if !time.Now().Before(end) {

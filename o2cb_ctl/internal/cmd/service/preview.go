@@ -51,10 +51,11 @@ func (s *service) previewStop(action string) error {
 	if err != nil {
 		return err
 	}
-	restarts := (action == "restart" || action == "force-reload") && s.concerns(have)
+	restarts := (action == "restart" || action == "force-reload") && s.appliesTo(have)
 	if restarts {
-		if err := s.checkReturn(have.Name); err != nil {
-			return front.Explain(s.Std.Err, fmt.Errorf("cluster %s stays online, because it would not come back: %w", have.Name, err), true)
+		if err := s.checkRestart(have.Name); err != nil {
+			err = fmt.Errorf("cluster %s stays online, because it would not come back: %w", have.Name, err)
+			return front.Explain(s.Std.Err, err, true)
 		}
 	}
 	if action != "force-offline" {
@@ -65,12 +66,13 @@ func (s *service) previewStop(action string) error {
 	if action == "disable" && s.set.Enabled {
 		s.say("%s=false in %s", file.Enabled, s.from)
 	}
-	// Only the heartbeats of the service itself use the cluster, or all users may be ended.
+	// Preview with force: either the action is force-offline, or the only users are the service's
+	// own heartbeats.
 	by := &cluster.Force{On: true, Grace: libo2cb.DefaultGrace}
 	var steps string
 	switch {
 	case restarts, action == "offline", action == "force-offline":
-		if s.concerns(have) {
+		if s.appliesTo(have) {
 			done, err := by.PreviewOffline(s.ctx, s.Env, have.Name)
 			if err != nil {
 				return err

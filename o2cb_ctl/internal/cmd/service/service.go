@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package service has the verb service, which does the actions of /etc/init.d/o2cb, prints what
-// that script always printed, and exits with LSB statuses.
+// Package service implements the verb service: the actions of /etc/init.d/o2cb, with the output of
+// the C init script and LSB exit statuses.
 package service
 
 import (
@@ -27,49 +27,49 @@ import (
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli/front"
 )
 
-// Exit statuses of an init script: "Init Script Actions" in the LSB's Core
-// specification. The script itself has one more, 5, for a program that is not
-// installed; lifecycle.StatusOffline is that of the action status.
+// Exit statuses of an init script, from "Init Script Actions" in the LSB Core specification. The
+// script itself exits with 5 if the program is not installed. The action status uses
+// inspect.StatusOffline.
 const (
 	serviceFailed        = 1
 	servicePrivilege     = 4
 	serviceNotConfigured = 6
 	serviceNotRunning    = 7
 
-	// Of start with --wait: the disk of a heartbeat, or the node's address, has not come.
-	// The LSB leaves 150 to 199 to the program; o2cb-cluster.service tries again at this one.
+	// start --wait did not find a heartbeat's disk or the node's address. The LSB reserves 150 to
+	// 199 for applications. o2cb-cluster.service retries after this status.
 	serviceDiskAway = 150
 
-	// Of is-enabled, for systemd: 1 passes a unit over, this one fails it.
-	// ExecCondition= in systemd.service(5).
+	// is-enabled could not read the settings. As an ExecCondition= (systemd.service(5)), this
+	// status fails the unit, while 1 only skips it.
 	conditionFailed = 255
 )
 
-// service is one action of the init script.
+// service is the state of one call of the init script.
 type service struct {
 	*front.Env
 	ctx     context.Context
-	set     *file.Settings // what the settings file says
-	from    string         // that file
+	set     *file.Settings // the parsed settings file
+	from    string         // the path of the settings file
 	named   string         // the cluster on the command line; empty for none
-	cluster string         // that one, or the boot cluster; empty for none
-	monitor bool           // whether o2hbmonitor goes with the cluster
-	wait    time.Duration  // for the disk of a heartbeat that is not there yet
+	cluster string         // named, or else the boot cluster; may be empty
+	monitor bool           // start and stop o2hbmonitor with the cluster
+	wait    time.Duration  // how long to wait for a heartbeat's disk
 	always  bool           // start a cluster whatever O2CB_ENABLED is, or fail
 	dryRun  bool           // print the steps only
-	timing  cluster.Timing // what counts where the settings say nothing; zero for what the kernel has
+	timing  cluster.Timing // defaults for the settings; zero keeps the kernel's values
 	stderr  sync.Mutex     // guards Std.Err while heartbeats start
 }
 
-// action is something that the init script can be told to do.
+// action is one action of the init script.
 type action struct {
 	name string
 	do   func(*service) error
-	// preview prints the steps for --dry-run. What would make the action refuse is an error
-	// there too. It is nil for an action that only looks.
+	// preview prints the steps for --dry-run, or fails as the action would. It is nil for read-only
+	// actions.
 	preview func(s *service, action string) error
-	// needsSettings is false for all that stops or only looks: what runs can be stopped,
-	// whatever a file has become since.
+	// needsSettings is false for actions that only stop or read, so that a broken settings file
+	// cannot prevent a stop.
 	needsSettings bool
 }
 
@@ -103,7 +103,7 @@ func serviceActionNames() []string {
 	return names
 }
 
-// New makes the verb service.
+// New returns the verb service.
 func New(env *front.Env) *cobra.Command {
 	var noMonitor, always bool
 	var care front.Caution
@@ -159,9 +159,11 @@ Exit status:
 		},
 	}
 	cmd.Flags().BoolVar(&noMonitor, "no-monitor", false, "do not start or stop o2hbmonitor")
-	cmd.Flags().BoolVar(&always, "always", false, "with start: also if O2CB_ENABLED is not true, and fail if no cluster is named")
+	cmd.Flags().BoolVar(&always, "always", false,
+		"with start: also if O2CB_ENABLED is not true, and fail if no cluster is named")
 	care.AddDryRun(cmd.Flags())
-	cmd.Flags().DurationVar(&wait, "wait", 0, "`TIME` with start: wait this long for the disk of a heartbeat, such as 90s")
+	cmd.Flags().DurationVar(&wait, "wait", 0,
+		"`TIME` with start: wait this long for the disk of a heartbeat, such as 90s")
 	return cmd
 }
 
@@ -179,7 +181,8 @@ func (s *service) run(name, clusterName string) error {
 		if a.needsSettings {
 			return withServiceStatus(err)
 		}
-		fmt.Fprintf(s.Std.Err, "o2cb_ctl: warning: %s continues without the settings: %s\n", name, cli.Visible(err.Error()))
+		fmt.Fprintf(s.Std.Err, "o2cb_ctl: warning: %s continues without the settings: %s\n",
+			name, cli.Visible(err.Error()))
 		s.set, s.named, s.cluster = &file.Settings{}, clusterName, clusterName
 	}
 	if s.dryRun && a.preview != nil {
@@ -203,8 +206,10 @@ func (s *service) read(clusterName string) error {
 		return err
 	}
 	if s.set.Stack != "" && s.set.Stack != stack.Label {
-		return cli.WithStatus(serviceNotConfigured, fmt.Errorf("%s names the cluster stack %s in %s, and this program runs %s; the user stacks are started by their cluster manager, pacemaker; "+
-			"if that is a mistake, type: o2cb_ctl configure --stack %[4]s", s.from, s.set.Stack, file.Stack, stack.Label))
+		return cli.WithStatus(serviceNotConfigured,
+			fmt.Errorf("%s names the cluster stack %s in %s, and this program runs %s; the user stacks are started by their cluster manager, pacemaker; "+
+				"if that is a mistake, type: o2cb_ctl configure --stack %[4]s",
+				s.from, s.set.Stack, file.Stack, stack.Label))
 	}
 	s.named, s.cluster = clusterName, cmp.Or(clusterName, s.set.BootCluster)
 	return nil
@@ -228,13 +233,18 @@ func withServiceStatus(err error) error {
 	return cli.WithStatus(serviceFailed, err)
 }
 
-// isMisconfigured reports whether it is the files that have to be fixed.
+// isMisconfigured reports whether err must be fixed in the configuration or the settings.
 func isMisconfigured(err error) bool {
-	return errors.As(err, new(*conf.InvalidError)) || errors.As(err, new(*file.InvalidError)) || errors.As(err, new(*libo2cb.UnknownClusterError)) ||
-		errors.As(err, new(*libo2cb.UnknownNodeError)) || errors.As(err, new(*cluster.LocalNodeError)) || errors.As(err, new(*libo2cb.LocalAddressError)) || errors.Is(err, libo2cb.ErrNoRegions)
+	return errors.As(err, new(*conf.InvalidError)) ||
+		errors.As(err, new(*file.InvalidError)) ||
+		errors.As(err, new(*libo2cb.UnknownClusterError)) ||
+		errors.As(err, new(*libo2cb.UnknownNodeError)) ||
+		errors.As(err, new(*cluster.LocalNodeError)) ||
+		errors.As(err, new(*libo2cb.LocalAddressError)) ||
+		errors.Is(err, libo2cb.ErrNoRegions)
 }
 
-// enable has the service start at boot, and starts it.
+// enable enables the service at boot, and starts it.
 func (s *service) enable() error {
 	if !s.set.Enabled {
 		if err := s.setEnabled(true); err != nil {
@@ -244,10 +254,10 @@ func (s *service) enable() error {
 	return s.start()
 }
 
-// disable has it not start at boot, and stops it. Where it cannot stop it changes nothing.
+// disable disables the service at boot, and stops it. It changes nothing if the cluster is in use.
 func (s *service) disable() error {
 	if s.checkOffline() != nil {
-		return s.offline() // which names its users
+		return s.offline() // fails, and names the cluster's users
 	}
 	if err := s.setEnabled(false); err != nil {
 		return err
@@ -255,7 +265,7 @@ func (s *service) disable() error {
 	return s.stop()
 }
 
-// setEnabled writes the settings, unless they say so already.
+// setEnabled writes O2CB_ENABLED to the settings file if its value differs.
 func (s *service) setEnabled(enabled bool) error {
 	edited, err := file.EnableBoot(s.ctx, s.from, enabled)
 	if err != nil {
@@ -269,7 +279,7 @@ func (s *service) setEnabled(enabled bool) error {
 	return nil
 }
 
-// isEnabled says whether a boot starts the service.
+// isEnabled prints whether a boot starts the service.
 func (s *service) isEnabled() error {
 	path, err := file.Path(s.Root)
 	if err != nil {
@@ -293,25 +303,27 @@ func StartBoot(ctx context.Context, env *front.Env) error {
 	return boot.run("start", "")
 }
 
-// newServiceAction returns an action that minds o2hbmonitor, where that is this
-// machine's.
+// newServiceAction returns the state for one action. It manages o2hbmonitor only if the root is
+// this machine's.
 func newServiceAction(ctx context.Context, env *front.Env) *service {
 	return &service{Env: env, ctx: ctx, monitor: env.Root == "/"}
 }
 
-// explainBoot says why a boot starts less than somebody may have meant: a misspelt variable,
-// a word that does not count, a file that is not read.
+// explainBoot warns if a probable mistake keeps the cluster from starting at boot: a misspelt
+// variable, an unrecognized value, or a file that is not read.
 func (s *service) explainBoot(enabled bool) {
 	why, is, err := file.Disabled(s.Root)
 	if enabled {
 		why, is, err = file.Clusterless(s.Root, nil)
 	}
-	if err == nil && is && why.Code != file.CodeDisabled && why.Code != file.CodeUnknownCluster {
+	isMistake := why.Code != file.CodeDisabled && why.Code != file.CodeUnknownCluster
+	if err == nil && is && isMistake {
 		s.sayWhy("a boot starts less than the settings seem to say", why)
 	}
 }
 
 // sayWhy says in one line what does not start, and why.
 func (s *service) sayWhy(what string, why file.Finding) {
-	fmt.Fprintf(s.Std.Err, "o2cb_ctl: %s: %s:%d: %s; fix: %s\n", what, why.File, why.Line, cli.Visible(why.Found), cli.Visible(why.Mend))
+	fmt.Fprintf(s.Std.Err, "o2cb_ctl: %s: %s:%d: %s; fix: %s\n",
+		what, why.File, why.Line, cli.Visible(why.Found), cli.Visible(why.Mend))
 }

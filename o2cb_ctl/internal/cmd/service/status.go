@@ -14,8 +14,8 @@ import (
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/verdict"
 )
 
-// status prints what is loaded, whether the cluster is online, and who beats. Its
-// exit status says whether the cluster is online.
+// status prints the state of the stack, the cluster and the heartbeat. Its exit status says whether
+// the cluster is online.
 func (s *service) status() error {
 	st, err := verdict.Status(s.ctx, verdict.Options{System: s.Env.Options(false), Details: true})
 	if err != nil {
@@ -38,7 +38,7 @@ func (s *service) status() error {
 	return nil
 }
 
-// isOnline reports whether it is the cluster in question that is online.
+// isOnline reports whether the selected cluster is online.
 func (s *service) isOnline(st libo2cb.Status) bool {
 	return st.Online && st.Cluster.Name == s.cluster
 }
@@ -106,7 +106,7 @@ func (s *service) sayCluster(st libo2cb.Status, online bool) {
 	}
 }
 
-// sayLiveNodes prints the numbers of the nodes that beat, each with a blank behind.
+// sayLiveNodes prints the numbers of the live nodes, each followed by a space.
 func (s *service) sayLiveNodes(nodes []libo2cb.NodeStatus) {
 	var b strings.Builder
 	for _, n := range nodes {
