@@ -4,16 +4,12 @@ package configfs
 
 import (
 	"errors"
-	"math/bits"
 	"os"
-	"runtime"
 	"strconv"
 
 	"golang.org/x/sys/unix"
 
-	"github.com/o2cb-go/o2cb/internal/procfs"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
-	"github.com/o2cb-go/o2cb/libo2cb/kernelfault"
 )
 
 // StartRegion starts a heartbeat region in area a of the block device dev. The name is a volume's
@@ -231,124 +227,4 @@ func readRegions(d *dir) ([]cluster.Region, error) {
 		return err
 	})
 	return regions, err
-}
-
-// host is the root directory from which the kernel's version and threads are read.
-const host = "/"
-
-// A region whose start failed or was interrupted has no device, and a thread that ends
-// by itself, at its next beat, up to two seconds later. Until then removing the region
-// is safe: the kernel stops the thread and waits for it. Afterwards an older kernel
-// stops it once more through a pointer to freed memory, which brings the machine down
-// (seen on 6.1; o2hb_heartbeat_group_drop_item in fs/ocfs2/cluster/heartbeat.c).
-
-// removable reports whether it is safe to remove a region that has no device. pid is the value of
-// its pid attribute. That thread may have exited and its number been reused, so its name is
-// checked.
-func removable(root, region, pid string) bool {
-	if pid == "" {
-		return stopsFailedStarts(root)
-	}
-	thread, err := strconv.Atoi(pid)
-	return err == nil && procfs.Command(procfs.New(root).Process(thread)) == threadName(region)
-}
-
-// withThreadPreempted calls f while keeping the thread pid from running: it binds both to one
-// processor, and gives f a higher priority. Otherwise, on a busy machine, the thread can exit
-// between f's check and its removal of the region, which crashes the kernel. f is called even if
-// the scheduling cannot be changed.
-func withThreadPreempted(pid string, f func() error) error {
-	thread, err := strconv.Atoi(pid)
-	if err != nil {
-		return f()
-	}
-	runtime.LockOSThread()
-	defer runtime.UnlockOSThread()
-	var mine unix.CPUSet
-	if unix.SchedGetaffinity(0, &mine) != nil {
-		return f()
-	}
-	for cpu := range len(mine) * bits.UintSize {
-		if !mine.IsSet(cpu) {
-			continue
-		}
-		var one unix.CPUSet
-		one.Set(cpu)
-		if unix.SchedSetaffinity(thread, &one) == nil && unix.SchedSetaffinity(0, &one) == nil {
-			defer func() { _ = unix.SchedSetaffinity(0, &mine) }()
-		}
-		break
-	}
-	if before, err := unix.SchedGetAttr(0, 0); err == nil {
-		first := unix.SchedAttr{Size: unix.SizeofSchedAttr, Policy: unix.SCHED_FIFO, Priority: 1}
-		if unix.SchedSetAttr(0, &first, 0) == nil {
-			defer func() { _ = unix.SchedSetAttr(0, before, 0) }()
-		}
-	}
-	return f()
-}
-
-// threadName returns the name of a region's kernel thread (o2hb_region_dev_store), truncated to
-// TASK_COMM_LEN (include/linux/sched.h).
-func threadName(region string) string {
-	name := "o2hb-" + region
-	return name[:min(len(name), 15)]
-}
-
-// fixedSeries maps a stable series to its first patch level with the commit "ocfs2/heartbeat: fix
-// slot mapping rollback leaks on error paths". With that commit, which is also in 7.1, a failed
-// start leaves no thread.
-var fixedSeries = map[[2]int]int{{6, 1}: 191, {6, 12}: 114}
-
-// stopsFailedStarts reports whether this kernel stops the thread of a failed start itself. It
-// returns false for an unknown kernel.
-func stopsFailedStarts(root string) bool {
-	v := version(root)
-	since, series := fixedSeries[[2]int{v.Major, v.Minor}]
-	return v.AtLeast(7, 1) || (series && v.Patch >= since)
-}
-
-// detectsUnnumberedNodes reports whether this kernel can tell a node without number from node
-// 0; see dropNode.
-func detectsUnnumberedNodes(root string) bool { return version(root).AtLeast(5, 1) }
-
-// pidAttributeUnsafe reports whether this kernel may read the attribute pid of a region from
-// freed memory, as after a change of the local node (CVE-2026-139797): "ocfs2/cluster: hold
-// a reference on the heartbeat thread" is in 6.1.194 and 6.12.119, and not in 7.2.
-func pidAttributeUnsafe(root string) bool {
-	v := version(root)
-	switch [2]int{v.Major, v.Minor} {
-	case [2]int{6, 1}:
-		return v.Patch >= 191 && v.Patch < 194
-	case [2]int{6, 12}:
-		return v.Patch >= 110 && v.Patch < 119
-	}
-	return v.AtLeast(7, 1)
-}
-
-// kthreadd is the parent of all threads of the kernel, and of no process (rest_init in
-// init/main.c).
-const kthreadd = 2
-
-// findThread returns the PID of a region's thread, or 0 if there is none. It checks the parent too,
-// because any process can take that name.
-func findThread(root, region string) (int, error) {
-	proc := procfs.New(root)
-	pids, err := proc.Pids()
-	for _, pid := range pids {
-		// Since Linux 5.17 the name is not truncated.
-		if name := procfs.Command(proc.Process(pid)); name != "o2hb-"+region && name != threadName(region) {
-			continue
-		}
-		if s, err := procfs.ReadStat(proc.Process(pid)); err == nil && s.Parent == kthreadd {
-			return pid, nil
-		}
-	}
-	return 0, err
-}
-
-// version returns the version of the kernel's sources, 0.0 if it is not known.
-func version(root string) kernelfault.Version {
-	k, _ := kernelfault.Running(root)
-	return k.Version
 }

@@ -4,11 +4,9 @@ package stack
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -287,80 +285,3 @@ func (s *Stack) exists(rel string) (bool, error) {
 // LoadModule loads a kernel module and its dependencies with modprobe(8). It does nothing if the
 // module is loaded. It needs root.
 func (s *Stack) LoadModule(ctx context.Context, name string) error { return s.sys.modprobe(ctx, name) }
-
-// recordFile is where Load records what was there before it. It is in /run, which is empty after a
-// boot, because modules and mounts do not survive a boot either.
-const recordFile = "run/o2cb/load.json"
-
-// priorState is the state before Load. It is written before the first change, so that Unload can
-// restore it even if Load was killed.
-type priorState struct {
-	BootID   string   `json:"boot_id"`
-	Modules  []string `json:"modules"`
-	ConfigFS bool     `json:"configfs_mounted"`
-	DebugFS  bool     `json:"debugfs_mounted"`
-	DLMFS    bool     `json:"dlmfs_mounted"`
-	// Directories lists the mount point of dlmfs if it existed, and so must not be removed.
-	Directories []string `json:"directories"`
-	// ClusterStack is the label of the selected stack, or "" without the driver.
-	ClusterStack string `json:"cluster_stack"`
-}
-
-// captureState returns the present state.
-func (s *Stack) captureState() (*priorState, error) {
-	modules, err := s.modules()
-	if err != nil {
-		return nil, err
-	}
-	r := &reader{stack: s}
-	b := &priorState{
-		BootID: r.text(smallfile.BootID), Modules: moduleNames(modules),
-		ClusterStack: r.text(glueDir + "/cluster_stack"),
-		ConfigFS:     r.where(s.ConfigFS) != "", DebugFS: r.where(s.DebugFS) != "", DLMFS: r.where(s.DLMFS) != "",
-	}
-	if r.has(s.exists(dlmfsDir)) {
-		b.Directories = []string{dlmfsDir}
-	}
-	return b, r.err
-}
-
-// readRecord returns what Load found in this boot, or nil if Load was not called.
-func (s *Stack) readRecord() (*priorState, error) {
-	path := s.path(recordFile)
-	text, err := smallfile.ReadIfThere(path)
-	if err != nil || text == "" {
-		return nil, err
-	}
-	var b priorState
-	if err := json.Unmarshal([]byte(text), &b); err != nil {
-		return nil, fmt.Errorf("read %s: %w; remove the file to unload as the init script does", path, err)
-	}
-	boot, err := smallfile.ReadIfThere(s.path(smallfile.BootID))
-	if err != nil || b.BootID != boot {
-		return nil, err
-	}
-	return &b, nil
-}
-
-// writeRecord replaces the record by a rename, so that a crash leaves either the old or the new
-// one.
-func (s *Stack) writeRecord(b *priorState) error {
-	data, err := json.MarshalIndent(b, "", "  ")
-	if err != nil {
-		return err
-	}
-	path := s.path(recordFile)
-	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-		return err
-	}
-	return smallfile.Write(path, append(data, '\n'), 0o644)
-}
-
-// removeRecord removes the record. A failure does no harm, because the record is still true.
-func (s *Stack) removeRecord() error {
-	err := os.Remove(s.path(recordFile))
-	if errors.Is(err, unix.ENOENT) || errors.Is(err, unix.EROFS) {
-		return nil
-	}
-	return err
-}

@@ -19,8 +19,6 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/child"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
-	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cmd/o2hbmonitor"
-	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/daemon"
 )
 
 // markerDir is the directory with a marker file for each region on which the service holds a
@@ -167,42 +165,4 @@ func (s *service) stopOwnHeartbeats(err error) (ended bool, failure error) {
 		}
 	}
 	return true, nil
-}
-
-// startMonitor starts o2hbmonitor unless it is running. A failure is only a warning, because the
-// cluster works without it.
-func (s *service) startMonitor() {
-	if !s.monitor {
-		return
-	}
-	err := o2hbmonitor.Start(s.Std)
-	if err != nil && !errors.Is(err, heartbeat.ErrMonitorRuns) {
-		fmt.Fprintf(s.Std.Err, "o2cb_ctl: warning: %s was not started: %v\n", o2hbmonitor.Name, err)
-	}
-	daemon.HandOverMonitor(s.ctx)
-}
-
-// stopMonitor stops o2hbmonitor, whether it is ours or the C program.
-func (s *service) stopMonitor() error {
-	if !s.monitor {
-		return nil
-	}
-	pid, err := heartbeat.MonitorPID()
-	if err != nil || pid == 0 {
-		return err
-	}
-	// Open a pidfd before checking the process, in case its PID is reused. Kernels before 5.3 have
-	// no pidfds.
-	process, err := os.FindProcess(pid)
-	if err != nil {
-		return fmt.Errorf("stop %s, process %d: %w", o2hbmonitor.Name, pid, err)
-	}
-	defer process.Release()
-	if !heartbeat.IsMonitor(pid) {
-		return nil
-	}
-	if err := process.Signal(unix.SIGTERM); err != nil && !errors.Is(err, os.ErrProcessDone) {
-		return fmt.Errorf("stop %s, process %d: %w", o2hbmonitor.Name, pid, err)
-	}
-	return nil
 }

@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package configfs
+
+import (
+	"math/bits"
+	"runtime"
+	"strconv"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/o2cb-go/o2cb/internal/procfs"
+)
+
+// A region whose start failed or was interrupted has no device, and a thread that ends
+// by itself, at its next beat, up to two seconds later. Until then removing the region
+// is safe: the kernel stops the thread and waits for it. Afterwards an older kernel
+// stops it once more through a pointer to freed memory, which brings the machine down
+// (seen on 6.1; o2hb_heartbeat_group_drop_item in fs/ocfs2/cluster/heartbeat.c).
+
+// removable reports whether it is safe to remove a region that has no device. pid is the value of
+// its pid attribute. That thread may have exited and its number been reused, so its name is
+// checked.
+func removable(root, region, pid string) bool {
+	if pid == "" {
+		return stopsFailedStarts(root)
+	}
+	thread, err := strconv.Atoi(pid)
+	return err == nil && procfs.Command(procfs.New(root).Process(thread)) == threadName(region)
+}
+
+// withThreadPreempted calls f while keeping the thread pid from running: it binds both to one
+// processor, and gives f a higher priority. Otherwise, on a busy machine, the thread can exit
+// between f's check and its removal of the region, which crashes the kernel. f is called even if
+// the scheduling cannot be changed.
+func withThreadPreempted(pid string, f func() error) error {
+	thread, err := strconv.Atoi(pid)
+	if err != nil {
+		return f()
+	}
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	var mine unix.CPUSet
+	if unix.SchedGetaffinity(0, &mine) != nil {
+		return f()
+	}
+	for cpu := range len(mine) * bits.UintSize {
+		if !mine.IsSet(cpu) {
+			continue
+		}
+		var one unix.CPUSet
+		one.Set(cpu)
+		if unix.SchedSetaffinity(thread, &one) == nil && unix.SchedSetaffinity(0, &one) == nil {
+			defer func() { _ = unix.SchedSetaffinity(0, &mine) }()
+		}
+		break
+	}
+	if before, err := unix.SchedGetAttr(0, 0); err == nil {
+		first := unix.SchedAttr{Size: unix.SizeofSchedAttr, Policy: unix.SCHED_FIFO, Priority: 1}
+		if unix.SchedSetAttr(0, &first, 0) == nil {
+			defer func() { _ = unix.SchedSetAttr(0, before, 0) }()
+		}
+	}
+	return f()
+}
+
+// threadName returns the name of a region's kernel thread (o2hb_region_dev_store), truncated to
+// TASK_COMM_LEN (include/linux/sched.h).
+func threadName(region string) string {
+	name := "o2hb-" + region
+	return name[:min(len(name), 15)]
+}
+
+// kthreadd is the parent of all threads of the kernel, and of no process (rest_init in
+// init/main.c).
+const kthreadd = 2
+
+// findThread returns the PID of a region's thread, or 0 if there is none. It checks the parent too,
+// because any process can take that name.
+func findThread(root, region string) (int, error) {
+	proc := procfs.New(root)
+	pids, err := proc.Pids()
+	for _, pid := range pids {
+		// Since Linux 5.17 the name is not truncated.
+		if name := procfs.Command(proc.Process(pid)); name != "o2hb-"+region && name != threadName(region) {
+			continue
+		}
+		if s, err := procfs.ReadStat(proc.Process(pid)); err == nil && s.Parent == kthreadd {
+			return pid, nil
+		}
+	}
+	return 0, err
+}

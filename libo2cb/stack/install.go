@@ -1,0 +1,81 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package stack
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/o2cb-go/o2cb/internal/smallfile"
+)
+
+// installAdvice returns advice on how to get a module that the running kernel lacks: install the
+// distribution's package or, if an upgrade has removed this kernel's modules, reboot.
+func (h host) installAdvice() string {
+	release, err := smallfile.Read(filepath.Join(h.root, "proc/sys/kernel/osrelease"))
+	if err != nil || release == "" {
+		return "install the kernel package that has OCFS2"
+	}
+	there := slices.ContainsFunc([]string{"lib/modules", "usr/lib/modules"}, func(dir string) bool {
+		_, err := os.Stat(filepath.Join(h.root, dir, release))
+		return err == nil
+	})
+	if !there {
+		return fmt.Sprintf("the modules of the running kernel, %s, are not in /lib/modules: after an upgrade of the kernel reboot; in a container load them on its host", release)
+	}
+	return h.kernelPackage(release)
+}
+
+// kernelPackage names the package that has OCFS2 for a kernel. docs/install.md has the
+// same list.
+func (h host) kernelPackage(release string) string {
+	ids := h.distribution()
+	flavour := release[strings.LastIndex(release, "-")+1:]
+	is := func(id string) bool { return slices.Contains(ids, id) }
+	switch {
+	case is("ubuntu"):
+		return "apt install linux-modules-extra-" + release
+	case is("debian") && strings.Contains(release, "-cloud-"):
+		return fmt.Sprintf("Debian's kernels for clouds have no OCFS2: apt install linux-image-%s, and reboot into that", flavour)
+	case is("debian"):
+		return "apt install --reinstall linux-image-" + release
+	case is("ol") && strings.Contains(release, "uek"):
+		return "dnf install kernel-uek-modules-" + release
+	case is("ol"):
+		return "Oracle's other kernel has OCFS2: dnf install kernel-uek kernel-uek-modules, and reboot into that"
+	case is("fedora") && !is("rhel") && !is("centos"):
+		return "dnf provides '*/ocfs2.ko*' names the package to install"
+	case is("rhel"), is("centos"):
+		return "the kernels of RHEL are built without OCFS2: it takes another kernel"
+	case is("sles"):
+		return "the High Availability Extension has OCFS2: zypper install ocfs2-kmp-default"
+	case is("suse"), is("opensuse"):
+		return "zypper install kernel-default, and reboot into that"
+	}
+	return "install the kernel package that has OCFS2"
+}
+
+// distribution returns the names of this distribution and of those that it is based on, as in
+// os-release(5).
+func (h host) distribution() (ids []string) {
+	for _, name := range []string{"etc/os-release", "usr/lib/os-release"} {
+		text, err := os.ReadFile(filepath.Join(h.root, name))
+		if err != nil {
+			continue
+		}
+		for line := range strings.Lines(string(text)) {
+			key, value, _ := strings.Cut(strings.TrimSpace(line), "=")
+			if key == "ID" || key == "ID_LIKE" {
+				ids = append(ids, strings.Fields(strings.Trim(value, `"'`))...)
+			}
+		}
+		return ids
+	}
+	return nil
+}
+
+// KernelPackage describes how to install the OCFS2 kernel modules on the machine at root.
+func KernelPackage(root string) string { return host{root: root}.installAdvice() }

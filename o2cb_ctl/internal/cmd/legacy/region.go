@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package legacy
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/o2cb-go/o2cb/libo2cb"
+	"github.com/o2cb-go/o2cb/libo2cb/cluster"
+	"github.com/o2cb-go/o2cb/libo2cb/volume"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/child"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli/front"
+)
+
+// checkedRegion returns the region that an operand names by UUID or device. If the device's volume
+// does not suit the cluster, it only warns, because tunefs.ocfs2 can still change that.
+func checkedRegion(ctx context.Context, env *front.Env, of, operand string) (string, error) {
+	target, err := libo2cb.ParseTarget(operand)
+	if err != nil || target.Device == "" {
+		return target.Region, err
+	}
+	device := target.Below(env.Root).Device
+	if err := child.Answers(ctx, device); err != nil {
+		return "", err
+	}
+	place, err := volume.Locate("/", device)
+	if err != nil {
+		return "", err
+	}
+	v := place.Volume
+	if reason := unsuitableReason(v, of); reason != "" {
+		fmt.Fprintf(env.Std.Err, "warning: heartbeat cannot start on %s: %s; tunefs.ocfs2 --update-cluster-stack adapts the volume\n",
+			operand, reason)
+	}
+	return v.UUID, nil
+}
+
+// unsuitableReason returns the reason why a volume cannot hold the cluster's global heartbeat, or
+// "".
+func unsuitableReason(v *volume.Volume, of string) string {
+	switch {
+	case v.LocalMount:
+		return "the volume is made for one node (-M local)"
+	case v.ClusterName != "" && v.ClusterName != of:
+		return fmt.Sprintf("the volume belongs to cluster %s", v.ClusterName)
+	case v.HeartbeatMode() != cluster.GlobalHeartbeat:
+		return "the volume is not made for global heartbeat"
+	}
+	return ""
+}

@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package service
+
+import (
+	"errors"
+	"fmt"
+	"os"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/o2cb-go/o2cb/libo2cb/heartbeat"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cmd/o2hbmonitor"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/daemon"
+)
+
+// startMonitor starts o2hbmonitor unless it is running. A failure is only a warning, because the
+// cluster works without it.
+func (s *service) startMonitor() {
+	if !s.monitor {
+		return
+	}
+	err := o2hbmonitor.Start(s.Std)
+	if err != nil && !errors.Is(err, heartbeat.ErrMonitorRuns) {
+		fmt.Fprintf(s.Std.Err, "o2cb_ctl: warning: %s was not started: %v\n", o2hbmonitor.Name, err)
+	}
+	daemon.HandOverMonitor(s.ctx)
+}
+
+// stopMonitor stops o2hbmonitor, whether it is ours or the C program.
+func (s *service) stopMonitor() error {
+	if !s.monitor {
+		return nil
+	}
+	pid, err := heartbeat.MonitorPID()
+	if err != nil || pid == 0 {
+		return err
+	}
+	// Open a pidfd before checking the process, in case its PID is reused. Kernels before 5.3 have
+	// no pidfds.
+	process, err := os.FindProcess(pid)
+	if err != nil {
+		return fmt.Errorf("stop %s, process %d: %w", o2hbmonitor.Name, pid, err)
+	}
+	defer process.Release()
+	if !heartbeat.IsMonitor(pid) {
+		return nil
+	}
+	if err := process.Signal(unix.SIGTERM); err != nil && !errors.Is(err, os.ErrProcessDone) {
+		return fmt.Errorf("stop %s, process %d: %w", o2hbmonitor.Name, pid, err)
+	}
+	return nil
+}
