@@ -17,7 +17,7 @@ func TestBootLabelIsEscaped(t *testing.T) {
 	}
 }
 
-func TestBootListIsNotCut(t *testing.T) {
+func TestBootListIsNotTruncated(t *testing.T) {
 	path := t.TempDir() + "/list"
 	if err := os.WriteFile(path, []byte(strings.Repeat("#", maxBootHeartbeats)+"\n/dev/sdb\n"), 0o644); err != nil {
 		t.Fatal(err)

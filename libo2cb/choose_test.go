@@ -17,7 +17,7 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
 )
 
-func TestWantedMarksTheLocalNode(t *testing.T) {
+func TestConfiguredClusterMarksTheLocalNode(t *testing.T) {
 	tests := []struct {
 		name    string
 		o       Options

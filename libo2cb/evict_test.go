@@ -34,7 +34,7 @@ func TestEvictOfNothing(t *testing.T) {
 }
 
 // What no force takes down keeps it from touching anything.
-func TestEvictBehindObstacles(t *testing.T) {
+func TestEvictWithObstacles(t *testing.T) {
 	m, root := busyMachine(t)
 	appendTo(t, root, "proc/self/mountinfo", "10050 10041 0:44 / /bind/sub rw - tmpfs inner rw\n")
 	done, err := m.Evict(t.Context(), "web", NewLadder(0), func(e Eviction) { t.Errorf("it did %v", e) })

@@ -43,7 +43,7 @@ func TestPrioritizeARegionWithoutThread(t *testing.T) {
 }
 
 // A stop waits for no change: umount runs it, and there is no second try.
-func TestStopBesideAChange(t *testing.T) {
+func TestStopDuringAChange(t *testing.T) {
 	m, _ := manager(t, machine(), Options{})
 	_, unlock, err := m.operations.Lock(t.Context())
 	if err != nil {

@@ -45,7 +45,7 @@ live: add node a, number 0, 10.0.0.1 port 7777, the local node`
 	}
 }
 
-func TestPlanOfALivingCluster(t *testing.T) {
+func TestPlanOfARunningCluster(t *testing.T) {
 	files := onlineMachine()
 	m, _ := manager(t, files, Options{})
 	p, err := m.Plan(t.Context(), "web")
@@ -67,7 +67,7 @@ func TestPlanOfALivingCluster(t *testing.T) {
 }
 
 // On a region without device nothing can be mounted: that is no cluster in sync.
-func TestPlanBesideABrokenRegion(t *testing.T) {
+func TestPlanWithABrokenRegion(t *testing.T) {
 	files := onlineMachine()
 	files["sys/kernel/config/cluster/web/heartbeat/"+regionA+"/dev"] = "\n"
 	files["sys/kernel/config/cluster/web/heartbeat/"+regionA+"/blocks"] = "0\n"

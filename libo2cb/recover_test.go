@@ -73,7 +73,7 @@ func quietGlobal(t *testing.T) (*Manager, string, *easyStarter) {
 	return m, root, starter
 }
 
-func TestFirstRegionIsTakenBack(t *testing.T) {
+func TestFirstRegionIsRolledBack(t *testing.T) {
 	region := regiontest.New(t)
 	m, _, _ := quietGlobal(t)
 	_, err := m.AddRegion(t.Context(), "web", region, func() error { return errors.New("disk full") })
@@ -96,7 +96,7 @@ func TestForeignEditIsNoCommit(t *testing.T) {
 }
 
 // The way back is not cancelled.
-func TestCancelledStartIsTakenBack(t *testing.T) {
+func TestCancelledStartIsRolledBack(t *testing.T) {
 	region := regiontest.New(t)
 	starter := &easyStarter{}
 	m, root := manager(t, globalMachine(), Options{Find: findAll, Starter: starter})
@@ -215,7 +215,7 @@ func TestRecoverLeavesWhatWasCommitted(t *testing.T) {
 
 // An operation that came to its end, but for the end of its note, is one to be
 // undone; a region that came or went with a mount is no change of somebody else.
-func TestUndoOfWhatIsDone(t *testing.T) {
+func TestUndoOfAFinishedOperation(t *testing.T) {
 	for name, keep := range map[string]bool{"kept": true, "not kept": false} {
 		m, root := manager(t, onlineMachine(), Options{})
 		journal := cutShort(t, m, false, 1)
@@ -249,7 +249,7 @@ func TestUndoRefusesWhatOthersChanged(t *testing.T) {
 
 // What is stored is advice: a note that cannot be read is shown, put aside by the next
 // change, and fails nothing but the undo that needs it.
-func TestUnreadableNote(t *testing.T) {
+func TestUnreadableJournal(t *testing.T) {
 	for name, spoil := range map[string]func(path string) error{
 		"text":            func(path string) error { return os.WriteFile(path, []byte("not json"), 0o644) },
 		"empty":           func(path string) error { return os.WriteFile(path, nil, 0o644) },

@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// TestOnePlace: a finding has one place, in whichever of its fields a program has set it.
-func TestOnePlace(t *testing.T) {
+// TestFindingPosition: a finding has one place, in whichever of its fields a program has set it.
+func TestFindingPosition(t *testing.T) {
 	rest := Finding{Severity: SeverityError, Code: "x", Found: "found", Expected: "expected", Mend: "fix"}
 	byFields, byPos := rest, rest
 	byFields.File, byFields.Line, byFields.Column = "FILE", 3, 4

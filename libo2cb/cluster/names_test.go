@@ -89,7 +89,7 @@ func TestCheckRegionName(t *testing.T) {
 	}
 }
 
-func TestMendsNameTheRightSpelling(t *testing.T) {
+func TestFixesNameTheRightSpelling(t *testing.T) {
 	for _, test := range []struct {
 		found []Violation
 		want  string

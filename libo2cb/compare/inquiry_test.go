@@ -119,7 +119,7 @@ func TestUnsafeToJoin(t *testing.T) {
 	}
 }
 
-func TestMounting(t *testing.T) {
+func TestMountsInProgress(t *testing.T) {
 	files := fixture.Online()
 	q := inquiry(t, files)
 	if n := q.mountsInProgress(); n != 0 {

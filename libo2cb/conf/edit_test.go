@@ -174,7 +174,7 @@ func TestEditsThatAreRefused(t *testing.T) {
 	}
 }
 
-func TestNoEditOfWhatIsNotUnderstood(t *testing.T) {
+func TestEditRefusesSyntaxErrors(t *testing.T) {
 	f, _ := Parse("c", []byte("clusters\n"))
 	var invalid *InvalidError
 	if err := f.AddCluster("web"); !errors.As(err, &invalid) {

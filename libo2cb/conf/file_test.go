@@ -147,7 +147,7 @@ func TestLoad(t *testing.T) {
 	}
 }
 
-func TestLoadRefusesWhatIsNoFile(t *testing.T) {
+func TestLoadRefusesIrregularFiles(t *testing.T) {
 	dir := t.TempDir()
 	fifo := filepath.Join(dir, "fifo")
 	if err := syscall.Mkfifo(fifo, 0o600); err != nil {
@@ -362,7 +362,7 @@ func TestStrays(t *testing.T) {
 	}
 }
 
-func TestMendsSuggestTheNearestWord(t *testing.T) {
+func TestFixesSuggestTheNearestWord(t *testing.T) {
 	for _, test := range []struct{ text, fix string }{
 		{"nod:\n", "write node"},
 		{"router:\n", "remove it with its attributes"},

@@ -57,8 +57,8 @@ func TestLoadFollowsLinksAsTheKernelDoes(t *testing.T) {
 	}
 }
 
-// TestLoadReadsNothingAsEmptyThatIsThere opens files whose links say less than they do.
-func TestLoadReadsNothingAsEmptyThatIsThere(t *testing.T) {
+// TestLoadNeverTreatsAnExistingFileAsMissing opens files whose links say less than they do.
+func TestLoadNeverTreatsAnExistingFileAsMissing(t *testing.T) {
 	r, w, err := os.Pipe()
 	if err != nil {
 		t.Fatal(err)

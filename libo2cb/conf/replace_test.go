@@ -109,7 +109,7 @@ func TestEditKeepsOwner(t *testing.T) {
 	wantFile(t, path, webAndTwo, 0o604)
 }
 
-func TestStraysAreRemoved(t *testing.T) {
+func TestStaleTempFilesAreRemoved(t *testing.T) {
 	dir := t.TempDir()
 	path := filepath.Join(dir, "cluster.conf")
 	writeFile(t, path, web, 0o600)

@@ -271,8 +271,8 @@ func TestSaveRefusesAChangedFile(t *testing.T) {
 	}
 }
 
-// TestEditRefusesAChangeMeanwhile changes the file by hand while the lock is held.
-func TestEditRefusesAChangeMeanwhile(t *testing.T) {
+// TestEditDetectsAConcurrentChange changes the file by hand while the lock is held.
+func TestEditDetectsAConcurrentChange(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "cluster.conf")
 	writeFile(t, path, web, 0o600)
 	err := Edit(t.Context(), path, func(f *File) error {

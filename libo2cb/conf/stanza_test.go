@@ -17,7 +17,7 @@ func TestLastValueCountsInStanzasOfAnyLength(t *testing.T) {
 	}
 }
 
-func TestMostAttributes(t *testing.T) {
+func TestMaxAttributes(t *testing.T) {
 	for _, kind := range stanzaNames() {
 		if n := len(attributeNames(kind)); n > maxAttributes {
 			t.Errorf("a %s stanza has %d attributes, and maxAttributes is %d", kind, n, maxAttributes)

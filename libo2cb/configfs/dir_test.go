@@ -54,7 +54,7 @@ func TestReadNodesStopsAtTheLocalOne(t *testing.T) {
 }
 
 // What is missing on the way to a directory of a cluster is named.
-func TestInExplains(t *testing.T) {
+func TestClusterSubdirExplainsErrors(t *testing.T) {
 	fs, root := fixture(t, web)
 	for _, step := range []struct{ remove, path, reason string }{
 		{"cluster/web/node", "cluster/web/node", "no such directory"},

@@ -50,9 +50,9 @@ func TestDropFailed(t *testing.T) {
 	}
 }
 
-// TestBeforeThread: nothing that the removal of a region depends on runs during it, where the
+// TestWithThreadPreempted: nothing that the removal of a region depends on runs during it, where the
 // system allows that, and everything is as before afterwards.
-func TestBeforeThread(t *testing.T) {
+func TestWithThreadPreempted(t *testing.T) {
 	thread := exec.CommandContext(t.Context(), "sleep", "100")
 	if err := thread.Start(); err != nil {
 		t.Fatal(err)

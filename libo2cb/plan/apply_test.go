@@ -79,7 +79,7 @@ func fromNothing(t *testing.T) (*cluster.Cluster, *Plan) {
 	return want, p
 }
 
-func TestApplyTellsOfEachStep(t *testing.T) {
+func TestApplyReportsEachStep(t *testing.T) {
 	want, p := fromNothing(t)
 	s := &script{states: []*cluster.Cluster{nil, want}}
 	var events []string
@@ -101,7 +101,7 @@ func TestApplyTellsOfEachStep(t *testing.T) {
 }
 
 // Apply leaves what another program relies on.
-func TestApplyBesideAnother(t *testing.T) {
+func TestApplyWithAConcurrentProgram(t *testing.T) {
 	for call, errno := range map[string]error{"add a": unix.EEXIST, "add b": unix.ENOENT, "create web": unix.EEXIST} {
 		_, p := fromNothing(t)
 		s := &script{states: []*cluster.Cluster{nil}, fail: map[string]error{call: errno}}
@@ -165,7 +165,7 @@ func TestApplyRefusesAStalePlan(t *testing.T) {
 	}
 }
 
-func TestApplyLooksAtTheEnd(t *testing.T) {
+func TestApplyVerifiesTheResult(t *testing.T) {
 	_, p := fromNothing(t)
 	// The kernel accepts every step, and has another node in the end.
 	s := &script{states: []*cluster.Cluster{nil, web(local(node("a", 0, 1)), node("c", 1, 2))}}
@@ -246,7 +246,7 @@ func TestApplyAndRegions(t *testing.T) {
 }
 
 // A step that cannot be recorded is not taken, and the steps before it are undone.
-func TestApplyStopsWhenItCannotBeNoted(t *testing.T) {
+func TestApplyStopsWhenTheObserverFails(t *testing.T) {
 	for _, tt := range []struct {
 		phase Phase
 		calls []string

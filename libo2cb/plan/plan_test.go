@@ -228,7 +228,7 @@ func TestPlanSurvivesJSON(t *testing.T) {
 
 // Two nodes exchange their numbers. One of them is the local node, which cannot change until the
 // cluster is offline. So the other one cannot change either.
-func TestLiveLeavesWhatMeetsANodeThatStays(t *testing.T) {
+func TestLiveSkipsConflictingNodes(t *testing.T) {
 	have, want := web(local(node("a", 1, 1)), node("b", 2, 2)), web(local(node("a", 2, 1)), node("b", 1, 2))
 	have.Regions = []cluster.Region{{Name: "R", Device: "sda"}}
 	want.Regions = have.Regions

@@ -75,7 +75,7 @@ func TestLoadRecordsBeforeItsFirstChange(t *testing.T) {
 	}
 }
 
-func TestLoadNoticesThatAModuleDidNotCome(t *testing.T) {
+func TestLoadVerifiesThatAModuleWasLoaded(t *testing.T) {
 	s, _ := fixture(t, bare)
 	s.sys = &inert{} // modprobe says yes and nothing happens, as with a line "install configfs /bin/true"
 	_, err := s.Load(t.Context(), nil)
@@ -132,7 +132,7 @@ func TestModprobeGetsAFixedEnvironment(t *testing.T) {
 	}
 }
 
-func TestModprobeComesFromItsPlace(t *testing.T) {
+func TestModprobePrefersStandardPaths(t *testing.T) {
 	bin := t.TempDir()
 	place := filepath.Join(bin, "modprobe")
 	t.Setenv("PATH", bin)

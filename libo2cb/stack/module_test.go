@@ -28,7 +28,7 @@ func TestParseModules(t *testing.T) {
 	}
 }
 
-func TestWake(t *testing.T) {
+func TestStackModules(t *testing.T) {
 	modules, err := parseModules(loaded["proc/modules"] + "ocfs2 1 0 - Live 0x0\njbd2 1 2 ocfs2,ext4, Live 0x0\nmbcache 1 1 ext4, Live 0x0\nlibcrc32c 1 1 jbd2, Live 0x0\ncrc32c_generic 1 0 - Live 0x0\n")
 	if err != nil {
 		t.Fatal(err)

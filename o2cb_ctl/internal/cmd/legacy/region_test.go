@@ -9,7 +9,7 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 
-func TestMisfit(t *testing.T) {
+func TestUnsuitableReason(t *testing.T) {
 	for _, tt := range []struct {
 		volume volume.Volume
 		want   string
