@@ -32,7 +32,7 @@
 //	     libo2cb/configfs.TestTiming
 //	F5   another tool changing configfs between plan and apply
 //	     libo2cb/plan.TestApplyRefusesAStalePlan
-//	     libo2cb/plan.TestApplyLooksAtTheEnd
+//	     libo2cb/plan.TestApplyVerifiesTheResult
 //	     libo2cb/configfs.TestRemovedWhileReadingIsNoticed
 //	     tests/cluster/plan.TestPlanAndUndo
 //	F6   another cluster or stack, configfs missing, twice, read-only, in a container
@@ -56,7 +56,7 @@
 //	F9   loss of power at any write of cluster.conf
 //	     tests/cluster/faults.TestPowerLoss
 //	     tests/cluster/conf.TestOrderOfASave
-//	     libo2cb/conf.TestStraysAreRemoved
+//	     libo2cb/conf.TestStaleTempFilesAreRemoved
 //	     libo2cb/conf.TestEditKeepsExtendedAttributes
 //	F10  a file system that is full, read-only, over quota, broken, immutable; links
 //	     tests/cluster/faults.TestFileSystemRefuses
@@ -71,7 +71,7 @@
 //	     libo2cb/operation.TestLockNamesItsHolder
 //	F12  the file edited meanwhile
 //	     libo2cb/conf.TestSaveRefusesAChangedFile
-//	     libo2cb/conf.TestEditRefusesAChangeMeanwhile
+//	     libo2cb/conf.TestEditDetectsAConcurrentChange
 //	F13  anything at all as input of the parsers
 //	     libo2cb/conf.FuzzParse
 //	     libo2cb/conf.FuzzEdit
