@@ -39,7 +39,7 @@ var ErrFenced = keys.ErrFenced
 // Join fails only if this cluster has reserved a disk, and it would refuse this node's writes. The service
 // reports all other problems.
 func Join(ctx context.Context, device string) error {
-	// A mount empties the cache by itself only if it changes the device's block size. It reports a device that cannot be opened.
+	// A mount empties the cache only if it changes the device's block size. If the open fails, the mount reports that.
 	if f, err := os.OpenFile(device, os.O_RDONLY|unix.O_NONBLOCK, 0); err == nil {
 		_ = unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED)
 		_ = f.Close()
@@ -163,7 +163,7 @@ func confirm(ctx context.Context, m host.Machine, device string, wait func(conte
 	return wait(ctx)
 }
 
-// awaitSilentNodes does the work of Confirm that can block on a disk. say is that of [keys.Confirm].
+// awaitSilentNodes does the work of Confirm that can block on a disk. It calls say as [keys.Confirm] does.
 func awaitSilentNodes(ctx context.Context, m host.Machine, device string, say func(news, problem string)) error {
 	for device != "" {
 		err := join.BeforeMount(ctx, m, device, func(news string) { say(news, "") })
@@ -204,15 +204,17 @@ func follow(ctx context.Context, next func(context.Context, any) error, limit ti
 		err := next(ctx, &p)
 		switch {
 		case ctx.Err() != nil:
+			message := fmt.Sprintf("a silent node is not fenced: %s; check the disk, and type: o2cb_ctl fence",
+				cmp.Or(problem, "a disk does not answer"))
 			// The errno tells a late mount that it may try again.
-			return reexec.Failure{Errno: syscall.ETIMEDOUT,
-				Message: fmt.Sprintf("a silent node is not fenced: %s; check the disk, and type: o2cb_ctl fence", cmp.Or(problem, "a disk does not answer"))}.Err()
+			return reexec.Failure{Errno: syscall.ETIMEDOUT, Message: message}.Err()
 		case err != nil:
 			return fmt.Errorf("the process that reads the disks gave no answer: %w", err)
 		case p.Done:
 			return p.Err(keys.ErrFenced)
 		}
-		if problem = p.Problem; problem == "" {
+		problem = p.Problem
+		if problem == "" {
 			failing.Reset(limit)
 		}
 		if !told[p.News] && tell != nil {
@@ -244,7 +246,8 @@ func init() {
 			defer mu.Unlock()
 			return out.Encode(p)
 		}
-		err := awaitSilentNodes(context.Background(), host.Linux("/"), args[0], func(news, problem string) { _ = send(progress{News: news, Problem: problem}) })
+		say := func(news, problem string) { _ = send(progress{News: news, Problem: problem}) }
+		err := awaitSilentNodes(context.Background(), host.Linux("/"), args[0], say)
 		return send(progress{Done: true, Failure: reexec.Describe(err, keys.ErrFenced)})
 	})
 }

@@ -122,7 +122,12 @@ type Event struct {
 // EventOf returns the event of a heartbeat block that has a note. c provides the names of the nodes, and may be nil.
 func EventOf(c *cluster.Cluster, block volume.Slot) Event {
 	const lastTime = 1 << 37 // JSON cannot express a year after 9999
-	return Event{host.Name(c, block.Number), host.Name(c, block.Fence.By), time.Unix(min(max(block.Fence.Time, 0), lastTime), 0), power.Cause(block.Fence)}
+	return Event{
+		Node:  host.Name(c, block.Number),
+		By:    host.Name(c, block.Fence.By),
+		Time:  time.Unix(min(max(block.Fence.Time, 0), lastTime), 0),
+		Cause: power.Cause(block.Fence),
+	}
 }
 
 // String returns the event as it appears in the logs, without the time.
@@ -163,7 +168,8 @@ func Remember(ctx context.Context, root string, c *cluster.Cluster, own volume.S
 	}
 	e := PastEvent{EventOf(c, own), liveness.WallTime(own)}
 	file := filepath.Join(root, pastFile)
-	known, err := patience.Do(ctx, savingTime, fmt.Errorf("write %s: the disk does not answer", file), func() (bool, error) { return e.save(ctx, file) })
+	errTimeout := fmt.Errorf("write %s: the disk does not answer", file)
+	known, err := patience.Do(ctx, savingTime, errTimeout, func() (bool, error) { return e.save(ctx, file) })
 	if known || filepath.Clean(root) != "/" {
 		return err
 	}
@@ -212,7 +218,7 @@ func Past(root string) ([]PastEvent, error) {
 	return parsePast(src.Text), nil
 }
 
-// parsePast skips damaged lines.
+// parsePast parses the content of pastFile. It skips damaged lines.
 func parsePast(text string) (all []PastEvent) {
 	for line := range strings.Lines(text) {
 		var e PastEvent

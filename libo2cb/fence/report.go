@@ -169,15 +169,20 @@ func Status(root string) Report {
 	return r
 }
 
-// loadReport returns the zero value unless the service runs.
+// loadReport returns the service's last report, or the zero value if the service has ended or hangs.
 func loadReport(root string) (saved savedReport) {
 	text, err := os.ReadFile(filepath.Join(root, reportFile))
-	if err != nil || json.Unmarshal(text, &saved) != nil || uptime(root)-saved.Uptime >= staleTime ||
-		filepath.Clean(root) == "/" && (saved.PID <= 0 || errors.Is(unix.Kill(saved.PID, 0), unix.ESRCH)) {
+	if err != nil || json.Unmarshal(text, &saved) != nil {
+		return savedReport{}
+	}
+	stale := uptime(root)-saved.Uptime >= staleTime
+	if stale || (filepath.Clean(root) == "/" && hasExited(saved.PID)) {
 		return savedReport{}
 	}
 	return saved
 }
+
+func hasExited(pid int) bool { return pid <= 0 || errors.Is(unix.Kill(pid, 0), unix.ESRCH) }
 
 func disksOf(reports []keys.Report) (disks []Disk) {
 	for _, d := range reports {
@@ -194,6 +199,7 @@ func watchdogOf(r watchdog.Report) *Watchdog {
 	return w
 }
 
+// follow copies the settings into the report.
 func (r *Report) follow(set *settings.Settings) {
 	r.StorageFencing, r.FenceRestart, r.IfDeclaredDead = set.StorageFencing, set.FenceRestart, settings.Reset
 	r.FenceAfter = cmp.Or(set.FenceAfter, settings.DefaultFenceAfter)

@@ -55,7 +55,7 @@ var safeguards = []safeguard{
 	{"an upgrade switches watchdog fencing on", "../../settings/variable.go",
 		"\tat := map[string]assignment{}\n", "\tat := map[string]assignment{}\n\ts.WatchdogFencing = MinWatchdog\n", "WatchdogWithoutPromise", "Promises"},
 	{"a late note ends the heartbeat of the next boot", "keys/watchdog.go",
-		"if uptime >= rest {", "if uptime >= 0 {", "WatchdogSlowNote", "overwrites a later heartbeat"},
+		"if uptime >= safeUptime {", "if uptime >= 0 {", "WatchdogSlowNote", "overwrites a later heartbeat"},
 	{"a third node's late note does so", "keys/watchdog.go",
 		" || b.Fence.Cause == volume.Watchdog", "", "WatchdogSlowNote", "overwrites a later heartbeat"},
 	{"the next boot hides the death of the last one from the kernel", "keys/watchdog.go",

@@ -39,6 +39,7 @@ import (
 	"github.com/o2cb-go/o2cb/internal/lockfile"
 	"github.com/o2cb-go/o2cb/internal/silent"
 	"github.com/o2cb-go/o2cb/internal/smallfile"
+	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/keys"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/power"
@@ -93,6 +94,26 @@ type service struct {
 	writtenAt time.Time
 }
 
+// startService starts the parts of fencing. They run until ctx ends. The Watcher must run until the watchdog has left.
+func startService(ctx context.Context, w *watch.Watcher, log host.Log) *service {
+	s := &service{Watcher: w, log: log}
+	s.keys = keys.New(w, log)
+	s.power = power.New(ctx, w, log, func() bool { return s.keys.AllProtected(false) })
+	s.selfReset = selfreset.New(ctx, w, log, s.keys)
+	s.watchdog = watchdog.Start(ctx, w, log, s.keys)
+	return s
+}
+
+// update passes a new reading of the cluster, the settings and the mounts to all parts.
+func (s *service) update(ctx context.Context, c *cluster.Cluster, set *settings.Settings, mounts []host.Mount) {
+	s.Follow(c)
+	hasDevices := s.power.Follow(ctx, set)
+	fastFailover := hasDevices || set.WatchdogFencing != 0
+	s.selfReset.Follow(ctx, set, mounts, fastFailover)
+	s.keys.Follow(ctx, set)
+	s.watchdog.Follow(set)
+}
+
 // serve runs until ctx ends or the cluster goes offline.
 func serve(ctx context.Context, m host.Machine, log host.Log) {
 	watching, stopWatching := context.WithCancel(context.WithoutCancel(ctx))
@@ -106,30 +127,30 @@ func serve(ctx context.Context, m host.Machine, log host.Log) {
 	for range m.Every(ctx, watch.CalmPause) {
 		hadMounts, hadPending := mounts, pending
 		mounts, pending = m.Mounts(), keys.PendingMounts(m)
-		if round++; round >= surveyRounds || s == nil || m.Changed(s.Online()) || !slices.Equal(mounts, hadMounts) || !slices.Equal(pending, hadPending) {
+		mountsChanged := !slices.Equal(mounts, hadMounts) || !slices.Equal(pending, hadPending)
+		round++
+		surveyDue := round >= surveyRounds || s == nil
+		if surveyDue || m.Changed(s.Online()) || mountsChanged {
 			c, err := m.Cluster()
 			if errors.Is(err, host.ErrOffline) {
 				if s == nil {
 					watchdog.Disarm(ctx, m)
 				}
 				return
-			} else if round = surveyRounds; err != nil {
-				continue // the cluster is changing, and the next round sees the result
+			}
+			if err != nil { // the cluster is changing, so read it again in the next round
+				round = surveyRounds
+				continue
 			}
 			if now, err := m.Settings(); err == nil { // otherwise the last settings stay
 				set = now
 			}
-			if round = 0; s == nil {
-				s = &service{Watcher: watch.New(watching, m, c), log: log}
-				s.keys = keys.New(s.Watcher, log)
-				s.power, s.selfReset = power.New(ctx, s.Watcher, log, func() bool { return s.keys.AllProtected(false) }), selfreset.New(ctx, s.Watcher, log, s.keys)
-				s.watchdog = watchdog.Start(ctx, s.Watcher, log, s.keys)
+			round = 0
+			if s == nil {
+				s = startService(ctx, watch.New(watching, m, c), log)
 				defer s.watchdog.Leave()
 			}
-			s.Follow(c)
-			s.selfReset.Follow(ctx, set, mounts, s.power.Follow(ctx, set) || set.WatchdogFencing != 0)
-			s.keys.Follow(ctx, set)
-			s.watchdog.Follow(set)
+			s.update(ctx, c, set, mounts)
 		}
 		s.SaveDeaths()
 		s.publish(set)

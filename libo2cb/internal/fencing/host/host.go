@@ -46,10 +46,12 @@ type System interface {
 	Lasts(m Mount) bool
 	FollowLog(ctx context.Context, line func(string)) error // the kernel's log
 	Reset(why string)
-	OpenWatchdog(ctx context.Context) (Watchdog, error) // loads it if necessary, and starts it with a minute unless it runs
+	// OpenWatchdog loads the module if necessary. Unless the watchdog runs already, it starts with a minute's timeout.
+	OpenWatchdog(ctx context.Context) (Watchdog, error)
 
 	Below(device string) ([]Disk, error)
-	Servers(device string) (addresses []netip.Addr, local bool) // that serve it over the network, and whether this machine is one
+	// Servers returns the machines that serve a device over the network, and whether this machine is one of them.
+	Servers(device string) (addresses []netip.Addr, local bool)
 	Volume(device string) (Volume, error)
 	FenceFiles(c *cluster.Cluster) map[int]FenceFile // by the node's number
 
@@ -131,7 +133,7 @@ func (m Machine) Since(t time.Time) time.Duration { return m.Now().Sub(t) }
 // Uptime returns the time since the boot.
 func (m Machine) Uptime() time.Duration { return m.Since(time.Unix(0, 0)) }
 
-// LogToKernel puts a message beside those of the kernel, which the system log has too.
+// LogToKernel writes a message to the kernel's log, from where it also reaches the system log.
 func (m Machine) LogToKernel(message string) {
 	const userWarning = "<12>"
 	_ = smallfile.Set(m.Path("dev/kmsg"), userWarning+"o2cb-fence: "+message+"\n")
@@ -140,12 +142,16 @@ func (m Machine) LogToKernel(message string) {
 // Every is a loop that runs at once, and then after each pause until ctx ends.
 func (m Machine) Every(ctx context.Context, pause time.Duration) func(yield func() bool) {
 	return func(yield func() bool) {
-		for wait := time.Duration(0); m.Sleep(ctx, wait) == nil && ctx.Err() == nil && yield(); wait = pause {
+		for wait := time.Duration(0); ; wait = pause {
+			cancelled := m.Sleep(ctx, wait) != nil || ctx.Err() != nil
+			if cancelled || !yield() {
+				return
+			}
 		}
 	}
 }
 
-// Settings reads the settings. An error in a variable does not matter.
+// Settings reads the settings. It ignores the findings about single variables.
 func (m Machine) Settings() (*settings.Settings, error) {
 	path, err := settings.Path(m.Root)
 	if err != nil {

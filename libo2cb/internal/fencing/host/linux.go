@@ -75,7 +75,9 @@ func Online(root string) (c *cluster.Cluster, mountPoint string, err error) {
 	if err == nil {
 		names, err = kernel.Clusters()
 	}
-	if errors.Is(err, stack.ErrNotMounted) || errors.Is(err, fs.ErrNotExist) || err == nil && len(names) == 0 {
+	notLoaded := errors.Is(err, stack.ErrNotMounted) || errors.Is(err, fs.ErrNotExist)
+	noCluster := err == nil && len(names) == 0
+	if notLoaded || noCluster {
 		return nil, "", ErrOffline
 	}
 	if err == nil {
@@ -152,7 +154,7 @@ func (l *linux) Servers(device string) (addresses []netip.Addr, local bool) {
 	return addresses, slices.ContainsFunc(addresses, diskserver.Local)
 }
 
-// FenceFiles takes two files that name the same machine for errors: one of them would switch the wrong node off.
+// FenceFiles rejects both files if two name the same machine: one of them would switch the wrong node off.
 func (l *linux) FenceFiles(c *cluster.Cluster) map[int]FenceFile {
 	files, devices := map[int]FenceFile{}, map[int]*fenceagent.Device{}
 	for _, n := range c.Nodes {
@@ -257,7 +259,8 @@ func (v *diskVolume) DropJournals(except int) error {
 }
 
 func (v *diskVolume) Demote(m Mount, global bool) error {
-	return superblock.Demote(superblock.Mount{UUID: v.super.UUID, Folder: filepath.Join(v.root, mountsDir, m.Device), Inode: m.Inode, Global: global})
+	folder := filepath.Join(v.root, mountsDir, m.Device)
+	return superblock.Demote(superblock.Mount{UUID: v.super.UUID, Folder: folder, Inode: m.Inode, Global: global})
 }
 
 // EditBlock bypasses the page cache, in which one page holds the blocks of eight nodes.

@@ -24,7 +24,7 @@ type WatchdogError struct{ Found, Fix string }
 
 func (e *WatchdogError) Error() string { return e.Found + "; " + e.Fix }
 
-// reloadSoftdog helps if it was loaded with other options.
+// reloadSoftdog is the advice for a softdog that was loaded with the wrong options.
 const reloadSoftdog = "type rmmod softdog; the service then loads it with the right options"
 
 // softdog is the kernel's software watchdog. It is exact, and can be stopped. A hardware watchdog need not be either,
@@ -37,11 +37,15 @@ func (l *linux) OpenWatchdog(ctx context.Context) (Watchdog, error) {
 		if err := loadSoftdog(ctx); err != nil {
 			return nil, err
 		}
-		if folder = l.findSoftdog(); folder == "" {
-			return nil, &WatchdogError{"softdog is loaded, but has no device", "look for a line about it in /etc/modprobe.d"}
+		folder = l.findSoftdog()
+		if folder == "" {
+			return nil, &WatchdogError{
+				Found: "softdog is loaded, but has no device",
+				Fix:   "look for a line about it in /etc/modprobe.d",
+			}
 		}
 	}
-	// Only the kernel's log has these options, and not every kernel has the file.
+	// Only the kernel's log shows all options of the module. Some kernels also have nowayout in sysfs.
 	options := ""
 	for _, line := range klog.Read(filepath.Join(l.root, "dev/kmsg")) {
 		if strings.HasPrefix(line.Text, "softdog: initialized.") {
@@ -52,33 +56,41 @@ func (l *linux) OpenWatchdog(ctx context.Context) (Watchdog, error) {
 		return nil, &WatchdogError{"softdog was loaded with nowayout=1, so it could not be stopped", reloadSoftdog}
 	}
 	if strings.Contains(options, "soft_noboot=") && !strings.Contains(options, "soft_noboot=0") {
-		return nil, &WatchdogError{"softdog was loaded with soft_noboot, so it would not reset this machine", reloadSoftdog}
+		return nil, &WatchdogError{
+			Found: "softdog was loaded with soft_noboot, so it would not reset this machine",
+			Fix:   reloadSoftdog,
+		}
 	}
 	lockProgram()
 	path := filepath.Join(l.root, "dev", filepath.Base(folder))
 	f, err := os.OpenFile(path, os.O_WRONLY, 0)
 	if errors.Is(err, unix.EBUSY) {
-		return nil, &WatchdogError{"another program uses softdog", "find it with fuser -v " + path + " /dev/watchdog, and stop it or give it a hardware watchdog"}
+		return nil, &WatchdogError{
+			Found: "another program uses softdog",
+			Fix:   "find it with fuser -v " + path + " /dev/watchdog, and stop it or give it a hardware watchdog",
+		}
 	} else if err != nil {
 		return nil, err
 	}
 	return softdog{f}, nil
 }
 
-// findSoftdog returns its folder in sysfs, or "". It opens no device, because that starts it.
+// findSoftdog returns softdog's folder in sysfs, or "". It opens no device, because that would start the watchdog.
 func (l *linux) findSoftdog() string {
-	folders, _ := filepath.Glob(filepath.Join(l.root, "sys/devices/virtual/watchdog/watchdog*")) // hardware has a parent device
-	_, missing := os.Stat(filepath.Join(l.root, "sys/module/softdog"))
+	// A hardware watchdog has a parent device, so it is not below "virtual".
+	folders, _ := filepath.Glob(filepath.Join(l.root, "sys/devices/virtual/watchdog/watchdog*"))
+	_, moduleErr := os.Stat(filepath.Join(l.root, "sys/module/softdog"))
+	onlyCandidate := moduleErr == nil && len(folders) == 1
 	for _, folder := range folders {
 		identity, err := smallfile.Read(folder + "/identity") // not every kernel has it
-		if identity == "Software Watchdog" || err != nil && missing == nil && len(folders) == 1 {
+		if identity == "Software Watchdog" || (err != nil && onlyCandidate) {
 			return folder
 		}
 	}
 	return ""
 }
 
-// loadSoftdog asks systemd to load the module, if there is one, because the service's unit may load none.
+// loadSoftdog loads the module. Under systemd it uses systemd-run, because the service's unit must not load modules.
 func loadSoftdog(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
@@ -94,8 +106,8 @@ func loadSoftdog(ctx context.Context) error {
 		"type modprobe softdog nowayout=0; if it is missing, install the modules of the running kernel"}
 }
 
-// lockProgram loads all pages of the program and keeps them, so that a disk that stalls cannot block a promise. Without that, softdog
-// still keeps it.
+// lockProgram locks the program's pages in memory, so that a stalled disk cannot block the code that keeps a promise.
+// It ignores errors, because softdog keeps the promise in that case.
 func lockProgram() {
 	program, err := os.Executable()
 	if err != nil {

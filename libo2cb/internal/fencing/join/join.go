@@ -109,7 +109,7 @@ func (w *Watch) during(ctx context.Context, step func() error) error {
 		err = step()
 	}()
 	for range w.Every(running, watch.QuickPause) {
-		_ = w.read() // the time of a failure does not count, and the last reading reports one that lasts
+		_ = w.read() // a failure adds nothing to a silence, and the last reading reports it if it persists
 	}
 	if err := <-result; err != nil {
 		return err

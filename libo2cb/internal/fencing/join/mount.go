@@ -30,7 +30,8 @@ func BeforeMount(ctx context.Context, m host.Machine, device string, tell func(s
 		go func() {
 			v, err := m.Volume(r.Device)
 			if err == nil {
-				w := &Watch{Machine: m, Cluster: c, Volume: v, Device: r.Device, Group: group, Tell: tell, onRead: func() { tell("") }}
+				w := &Watch{Machine: m, Cluster: c, Volume: v, Device: r.Device, Group: group, Tell: tell}
+				w.onRead = func() { tell("") }
 				err = w.AfterStart(ctx)
 			}
 			results <- err

@@ -70,7 +70,7 @@ func (w *Watch) isDead(p *peer) bool {
 	switch {
 	case p.provenOff, w.access.Refuses(p.number):
 		return true
-	case !p.Block.Valid: // the kernel ignores such a block, unless the reading has only met a write
+	case !p.Block.Valid: // the kernel ignores such a block, but one reading may have raced with a write
 		return p.Silent >= quietTime
 	case w.Since(w.troubled) < quietTime: // its heartbeat may be about to arrive
 		return false
@@ -126,7 +126,7 @@ func (w *Watch) advance() time.Duration {
 	return min(w.lastRead.Sub(last), liveness.Interval)
 }
 
-// countSilence takes a node's block of the last reading.
+// countSilence updates a peer from its block in the last reading.
 func (w *Watch) countSilence(b liveness.Block, elapsed time.Duration) {
 	p := w.peers[b.Number]
 	switch {

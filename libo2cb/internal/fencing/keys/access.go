@@ -32,7 +32,8 @@ type Access struct {
 // other volumes and in the running regions. After an error it returns the zero Access.
 func ReadAccess(m host.Machine, c *cluster.Cluster, device string) Access {
 	running := host.Regions(c)
-	if device == "" || c.Mode() == cluster.GlobalHeartbeat && len(running) > 0 { // the service watches those, and one may hang
+	watchedByService := c.Mode() == cluster.GlobalHeartbeat && len(running) > 0
+	if device == "" || watchedByService { // one of the service's regions may hang
 		return Access{}
 	}
 	a := Access{device: device, exclusive: true}

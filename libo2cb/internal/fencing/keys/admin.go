@@ -3,7 +3,6 @@
 package keys
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,7 +18,7 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/internal/reservation"
 )
 
-// Inspect is the function of the same name in package fence.
+// Inspect reads the keys of each disk below a device. It changes nothing.
 func Inspect(m host.Machine, name string) ([]Report, error) {
 	disks, err := m.Below(name)
 	if errors.Is(err, reservation.ErrUnsupported) {
@@ -59,10 +58,10 @@ func Inspect(m host.Machine, name string) ([]Report, error) {
 	return all, nil
 }
 
-// AddKey is the function of the same name in package fence.
+// AddKey registers a maintenance key on each reserved disk below a device on which this machine has no key.
 func AddKey(ctx context.Context, m host.Machine, device string) (added bool, err error) {
 	err = administer(ctx, m, device, func(v *view) error {
-		if v.reserved && !v.protected() {
+		if v.reservedByOthers() {
 			return fmt.Errorf("%w: another program or cluster has reserved %s", ErrFenced, v.disk.Name)
 		}
 		if !v.reserved || v.hasKey() || v.maintenanceKey() != 0 {
@@ -77,7 +76,7 @@ func AddKey(ctx context.Context, m host.Machine, device string) (added bool, err
 	return added, err
 }
 
-// RemoveKey is the function of the same name in package fence.
+// RemoveKey removes this machine's maintenance key from the disks below a device. It refuses a disk that is in use.
 func RemoveKey(ctx context.Context, m host.Machine, device string) (removed bool, err error) {
 	err = administer(ctx, m, device, func(v *view) error {
 		k := v.maintenanceKey()
@@ -97,7 +96,8 @@ func RemoveKey(ctx context.Context, m host.Machine, device string) (removed bool
 	return removed, err
 }
 
-// Reserve is the function of the same name in package fence.
+// Reserve reserves the disks below a device without waiting for the keys of all nodes. It fails if a node without a key
+// uses one of the disks.
 func Reserve(ctx context.Context, m host.Machine, device string) error {
 	return administer(ctx, m, device, func(v *view) error {
 		switch {
@@ -114,7 +114,8 @@ func Reserve(ctx context.Context, m host.Machine, device string) error {
 		if !v.hasKey() {
 			return fmt.Errorf("this node has no key on %s; mount the volume, and type: o2cb_ctl configure --storage-fencing", v.disk.Name)
 		}
-		if err := v.refuseKeyless(ctx, reviveTime, "uses a volume on %s and has no key; switch storage fencing on there, or unmount the volume"); err != nil {
+		const refusal = "uses a volume on %s and has no key; switch storage fencing on there, or unmount the volume"
+		if err := v.refuseKeyless(ctx, reviveTime, refusal); err != nil {
 			return err
 		}
 		if err := v.disk.Reserve(uint64(v.own)); err != nil {
@@ -124,23 +125,14 @@ func Reserve(ctx context.Context, m host.Machine, device string) error {
 	})
 }
 
-// Clear is the function of the same name in package fence.
+// Clear removes the reservation and all keys from the disks below a device. force skips [view.checkClear].
 func Clear(ctx context.Context, m host.Machine, device string, force bool) error {
 	return administer(ctx, m, device, func(v *view) error {
 		if !v.reserved && len(v.keys)+len(v.foreign) == 0 {
 			return nil
 		}
-		if !force && (len(v.foreign) > 0 || v.reserved && !v.protected()) {
-			return fmt.Errorf("%s has keys of another program or cluster; --force removes them too", v.disk.Name)
-		}
-		if !force && v.cluster == nil {
-			if users, err := usersOn(ctx, m, v.disk, reviveTime); err != nil || len(users) > 0 {
-				return cmp.Or(err, fmt.Errorf("node %s uses a volume on %s; type the command on a node of that cluster, or add --force",
-					strings.Join(host.Names(nil, users), ", "), v.disk.Name))
-			}
-		}
-		if !force && v.reserved {
-			if err := v.refuseKeyless(ctx, 0, "was fenced on %s and has not come back; if it is off, and not only paused, add --force"); err != nil {
+		if !force {
+			if err := v.checkClear(ctx); err != nil {
 				return err
 			}
 		}
@@ -158,6 +150,27 @@ func Clear(ctx context.Context, m host.Machine, device string, force bool) error
 		}
 		return recordOf(v.Machine, v.disk).save(record{})
 	})
+}
+
+// checkClear fails if clearing the disk could harm another cluster, or let a fenced node write again.
+func (v *view) checkClear(ctx context.Context) error {
+	if len(v.foreign) > 0 || v.reservedByOthers() {
+		return fmt.Errorf("%s has keys of another program or cluster; --force removes them too", v.disk.Name)
+	}
+	if v.cluster == nil {
+		users, err := usersOn(ctx, v.Machine, v.disk, reviveTime)
+		if err != nil {
+			return err
+		}
+		if len(users) > 0 {
+			return fmt.Errorf("node %s uses a volume on %s; type the command on a node of that cluster, or add --force",
+				strings.Join(host.Names(nil, users), ", "), v.disk.Name)
+		}
+	}
+	if !v.reserved {
+		return nil
+	}
+	return v.refuseKeyless(ctx, 0, "was fenced on %s and has not come back; if it is off, and not only paused, add --force")
 }
 
 // view is a disk as an administrator's command sees it.
@@ -181,7 +194,7 @@ func (v *view) read() error {
 		v.id = idOf(v.clusterName())
 	}
 	v.reserved, v.otherType = state.Reserved, state.OtherType
-	v.keys, v.foreign = sortKeys(state.Keys, v.id)
+	v.keys, v.foreign = splitKeys(state.Keys, v.id)
 	return nil
 }
 
@@ -210,13 +223,15 @@ func administer(ctx context.Context, m host.Machine, device string, do func(*vie
 		}
 		v := &view{Machine: m, disk: disk, cluster: c}
 		r, err := store.load()
-		if v.own = r.Key; err == nil {
+		v.own = r.Key
+		if err == nil {
 			err = v.read()
 		}
 		if err == nil {
 			err = do(v)
 		}
-		if unlock(); err != nil {
+		unlock()
+		if err != nil {
 			return err
 		}
 	}
@@ -228,8 +243,11 @@ func (v *view) ensureKey() error {
 	if v.hasKey() {
 		return nil
 	}
-	if mounted, inUse := useOf(v.Machine, v.disk); v.reserved && (mounted || inUse && v.own != 0) {
-		return fmt.Errorf("%w: it still uses %s, and may have been fenced there; reboot this node", ErrFenced, v.disk.Name)
+	mounted, inUse := useOf(v.Machine, v.disk)
+	mayBeFenced := mounted || (inUse && v.own != 0)
+	if v.reserved && mayBeFenced {
+		return fmt.Errorf("%w: it still uses %s, and may have been fenced there; reboot this node",
+			ErrFenced, v.disk.Name)
 	}
 	if err := recordOf(v.Machine, v.disk).save(record{}); err != nil {
 		return err
@@ -241,7 +259,7 @@ func (v *view) ensureKey() error {
 	return v.expect("keep the key", func() bool { return v.hasKey() })
 }
 
-// maintenanceKey returns the one that this machine has registered, or 0.
+// maintenanceKey returns the maintenance key that this machine has registered, or 0.
 func (v *view) maintenanceKey() key {
 	for _, k := range v.keys {
 		if k.node() == maintenance && v.disk.Holds(uint64(k)) {
@@ -262,7 +280,8 @@ func (v *view) expect(what string, done func() bool) error {
 	return nil
 }
 
-// refuseKeyless fails if a node without a key is among those of [usersOn]. message says what that means, and has a %s for the disk.
+// refuseKeyless fails if [usersOn] finds a node without a key. message follows the node's name in the error, and has
+// a %s for the disk.
 func (v *view) refuseKeyless(ctx context.Context, length time.Duration, message string) error {
 	users, err := usersOn(ctx, v.Machine, v.disk, length)
 	if err != nil {

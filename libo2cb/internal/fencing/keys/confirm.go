@@ -61,8 +61,9 @@ func refusesWrites(m host.Machine, device string, me int) bool {
 
 // lockedOut returns the error for a disk that would refuse this node's writes. failure is the step's error.
 func (o outcome) lockedOut(disk host.Disk, failure error) error {
+	harmless := failure == nil || errors.As(failure, new(*pathError))
 	switch {
-	case !o.protected() || o.hasKey() && (failure == nil || errors.As(failure, new(*pathError))):
+	case !o.protected(), o.hasKey() && harmless:
 		return nil
 	case o.hasKey(): // an earlier boot of this node may be paused, and can still write
 		return fmt.Errorf("%w; to switch storage fencing off, see o2cb_ctl fence --help", failure)
@@ -86,8 +87,8 @@ func (g *guard) remove(ctx context.Context, c *cluster.Cluster, dead func([]key)
 	return o, err
 }
 
-// Remove removes a node's keys from the disks that this node uses, as long as off is true. After a disk has
-// hung, they may be those of its next boot.
+// Remove removes a node's keys from the disks that this node uses, as long as off returns true. If a disk hangs for
+// longer, the keys may belong to the node's next boot.
 func Remove(ctx context.Context, m host.Machine, c *cluster.Cluster, node int, off func() bool, tell func(string)) error {
 	for _, disk := range disksOf(m, append(UsedDevices(m, c), PendingMounts(m)...)).disks {
 		if r, err := recordOf(m, disk).load(); err == nil && !r.Reserved {
@@ -108,7 +109,7 @@ const (
 	// have a disk that never answers.
 	readLimit = 5 * time.Second
 	// reviveTime is how long the kernel takes to see that a silent node is alive.
-	reviveTime = leastBeats * liveness.Interval
+	reviveTime = minBeats * liveness.Interval
 	// quietTime is longer than a healthy node ever keeps Confirm waiting.
 	quietTime = reviveTime + 2*liveness.Interval
 )
@@ -191,14 +192,10 @@ func (f *confirmation) round(ctx context.Context, c *cluster.Cluster, device str
 	}
 	unconnected := Unconnected(f.Machine, c)
 	f.silences.loadTallies(unconnected)
-	silent := func(node int, absent time.Time) bool {
-		return slices.Contains(unconnected, node) && watch.Ask(f.silences.Watcher, func(v *watch.View) bool {
-			s, found := f.silences.of(v, node, absent)
-			// A node that writes elsewhere keeps its key, so its journal has to wait for its reset.
-			return found && (!s.seen || s.beats > 1 || s.stalled && slices.Contains(f.silences.slotMap, node))
-		})
+	anySilent := func() bool {
+		return slices.ContainsFunc(unconnected, func(node int) bool { return f.isSilent(node, time.Time{}) })
 	}
-	if len(f.suspected) == 0 && !slices.ContainsFunc(unconnected, func(node int) bool { return silent(node, time.Time{}) }) {
+	if len(f.suspected) == 0 && !anySilent() {
 		return nil, nil // even if the disk has failed
 	}
 	o, err := f.remove(ctx, c, func(keys []key) []key { return f.silences.dead(keys, true) })
@@ -209,22 +206,46 @@ func (f *confirmation) round(ctx context.Context, c *cluster.Cluster, device str
 		return nil, err
 	}
 	for _, k := range o.keys {
-		if silent(k.node(), f.silences.absent[k]) && !isSpared(f.Machine, c, k.node(), f.silences.slotMap) {
+		if !slices.Contains(unconnected, k.node()) {
+			continue
+		}
+		if f.isSilent(k.node(), f.silences.absent[k]) && !isSpared(f.Machine, c, k.node(), f.silences.slotMap) {
 			f.suspected[k] = f.Now()
 		}
-		if f.Since(f.suspected[k]) < reviveTime && slices.Contains(unconnected, k.node()) {
+		if f.Since(f.suspected[k]) < reviveTime {
 			waiting = append(waiting, k.node())
 		}
 	}
 	return waiting, nil
 }
 
+// isSilent reports whether the kernel may take an unconnected node for dead. For absent, see [silences.of].
+func (f *confirmation) isSilent(node int, absent time.Time) bool {
+	return watch.Ask(f.silences.Watcher, func(v *watch.View) bool {
+		s, found := f.silences.of(v, node, absent)
+		late := !s.seen || s.beats > 1
+		// A node that writes elsewhere keeps its key, so its journal has to wait for its reset.
+		awaitsReset := s.stalled && slices.Contains(f.silences.slotMap, node)
+		return found && (late || awaitsReset)
+	})
+}
+
 // informed reports whether enough regions have been read to know which nodes are silent on the disk.
 func (f *confirmation) informed(v *watch.View) bool {
 	var read, unread, unreadHere bool
 	for id, r := range v.Running {
-		read, unread = read || !r.Ended.IsZero(), unread || r.Ended.IsZero()
-		unreadHere = unreadHere || r.Ended.IsZero() && slices.Contains(f.silences.volumes, id.Device)
+		if !r.Ended.IsZero() {
+			read = true
+			continue
+		}
+		unread = true
+		if slices.Contains(f.silences.volumes, id.Device) {
+			unreadHere = true
+		}
 	}
-	return !unread || f.Since(f.began) >= readLimit && read && (!unreadHere || v.Cluster.Mode() == cluster.GlobalHeartbeat)
+	if !unread {
+		return true
+	}
+	canSkipUnread := !unreadHere || v.Cluster.Mode() == cluster.GlobalHeartbeat
+	return f.Since(f.began) >= readLimit && read && canSkipUnread
 }

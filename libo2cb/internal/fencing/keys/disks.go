@@ -86,11 +86,10 @@ func checkSuitable(m host.Machine, disk host.Disk, clusterName, known string) er
 			continue
 		}
 		found, err := m.Volume(name)
-		if err == nil {
-			if v := found.Superblock(); v.Stack == stack.Label && v.Owner == "" && (v.ClusterName == "" || clusterName == "" || v.ClusterName == clusterName) {
-				continue
-			}
-		} else if !errors.Is(err, volume.ErrNotOCFS2) {
+		if err == nil && belongsTo(found.Superblock(), clusterName) {
+			continue
+		}
+		if err != nil && !errors.Is(err, volume.ErrNotOCFS2) {
 			return err
 		}
 		return fmt.Errorf("%s also holds %s, which is not a volume of this cluster, and a reservation applies to the whole disk: %w there",
@@ -99,8 +98,14 @@ func checkSuitable(m host.Machine, disk host.Disk, clusterName, known string) er
 	return nil
 }
 
+// belongsTo reports whether a volume can be one of an O2CB cluster. An empty name on either side matches any.
+func belongsTo(v *volume.Volume, clusterName string) bool {
+	nameMatches := v.ClusterName == "" || clusterName == "" || v.ClusterName == clusterName
+	return v.Stack == stack.Label && v.Owner == "" && nameMatches
+}
+
 // usersOn returns the nodes that are in the slot map of a volume on a disk, or have not stopped their heartbeat there.
-// With a length, it watches the blocks for that long, and skips the heartbeats that are old and stand still.
+// If length is not 0, it watches the blocks for that long, and skips the old heartbeats that do not change.
 func usersOn(ctx context.Context, m host.Machine, disk host.Disk, length time.Duration) (users []int, err error) {
 	for _, name := range disk.Contents() {
 		v, err := m.Volume(name)
@@ -121,8 +126,11 @@ func usersOn(ctx context.Context, m host.Machine, disk host.Disk, length time.Du
 		}
 		users = append(users, mounted...)
 		for node, b := range region.Blocks {
+			if b.Generation == 0 {
+				continue
+			}
 			// The wall clocks can only add a user, whose heartbeat is late.
-			if b.Generation != 0 && (length == 0 || b.Seen || beat.Fresh(b.Slot, m.Wall())) {
+			if length == 0 || b.Seen || beat.Fresh(b.Slot, m.Wall()) {
 				users = append(users, node)
 			}
 		}
@@ -136,7 +144,7 @@ func usersOn(ctx context.Context, m host.Machine, disk host.Disk, length time.Du
 
 const pendingSuffix = ".mounting"
 
-// AnnounceMount has the service guard a device until it is mounted, or this process ends.
+// AnnounceMount tells the service to guard a device until it is mounted, or this process ends.
 func AnnounceMount(m host.Machine, device string) error {
 	return smallfile.Write(m.Path(host.RunDir, device+pendingSuffix), []byte(strconv.Itoa(os.Getpid())), 0o600)
 }

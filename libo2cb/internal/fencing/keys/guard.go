@@ -26,7 +26,7 @@ type facts struct {
 	reserved  bool
 	otherType bool
 
-	own         key  // that this node has registered since its boot; 0 for none
+	own         key  // the key that this node has registered since its boot; 0 for none
 	wasReserved bool // while this node had a key
 	// inherited is a key under which this machine uses the disk, and that is not in its record. It is from
 	// an earlier boot, or from a mount in a container.
@@ -74,7 +74,7 @@ func next(f facts) action {
 			return action{preempt, k}
 		}
 	}
-	if !f.reserved && f.wanted && len(f.foreign) == 0 && f.mayReserve() {
+	if !f.reserved && f.takesPart() && f.mayReserve() {
 		return action{verb: reserve}
 	}
 	return action{}
@@ -82,6 +82,7 @@ func next(f facts) action {
 
 // withoutKey is next for a node that has no key on the disk.
 func withoutKey(f facts) action {
+	mayBeFenced := f.mounted || (f.inUse && f.own != 0) // possibly before the service began
 	switch {
 	case f.protected() && f.own != 0 && f.depends:
 		return action{verb: selfReset}
@@ -89,11 +90,11 @@ func withoutKey(f facts) action {
 		return action{adopt, f.inherited}
 	case f.protected() && f.own != 0 && f.mounted:
 		return action{verb: selfReset}
-	case f.reserved && (f.mounted || f.inUse && f.own != 0): // it may have been fenced before the service began
-	case f.reserved && !f.protected():
+	case f.reserved && mayBeFenced: // a new key would undo the fence
+	case f.reservedByOthers():
 	case f.reserved:
 		return action{verb: register} // whatever the setting is: the node cannot write without a key
-	case f.wanted && len(f.foreign) == 0:
+	case f.takesPart():
 		return action{verb: register}
 	case keyOf(f.keys, f.me) != 0:
 		return action{verb: register} // the other nodes take that key as this node's consent to a reservation
@@ -106,10 +107,18 @@ func withoutKey(f facts) action {
 // protected reports whether this cluster has reserved the disk.
 func (f facts) protected() bool { return f.reserved && !f.otherType && len(f.keys) > 0 }
 
+// reservedByOthers reports whether another program or cluster has reserved the disk.
+func (f facts) reservedByOthers() bool { return f.reserved && !f.protected() }
+
+// takesPart reports whether the disk should be protected, and has no keys of another program or cluster.
+func (f facts) takesPart() bool { return f.wanted && len(f.foreign) == 0 }
+
 // mayReserve reports whether a reservation would lock no node out. The first one waits for all nodes of the
 // cluster, because a node without a key may run a version that cannot register.
 func (f facts) mayReserve() bool {
-	return len(keyless(f.nodes, f.keys)) == 0 || f.wasReserved && f.usersKnown && len(keyless(f.users, f.keys)) == 0
+	allNodesHaveKeys := len(keyless(f.nodes, f.keys)) == 0
+	allUsersHaveKeys := f.usersKnown && len(keyless(f.users, f.keys)) == 0
+	return allNodesHaveKeys || (f.wasReserved && allUsersHaveKeys)
 }
 
 func (f facts) hasKey() bool { return slices.Contains(f.keys, f.own) }
@@ -170,7 +179,7 @@ func (g *guard) step(ctx context.Context, s situation) (o outcome, err error) {
 	var failure error
 	var removedEarlierBoot bool
 	for range maxActions {
-		seen, err := g.look(s, r)
+		seen, err := g.collectFacts(s, r)
 		if g.hadKey && r.Reserved && errors.Is(err, reservation.ErrUnsupported) {
 			g.noteLoss() // a server of another kind has taken the disk over
 			return outcome{facts: facts{wasReserved: true}}, err
@@ -220,14 +229,22 @@ func (g *guard) needsRenewal(s situation, f facts, removedEarlierBoot bool) bool
 	return removedEarlierBoot || f.protected() && s.refusesWrites()
 }
 
-func (g *guard) look(s situation, r record) (o outcome, err error) {
+// collectFacts reads the disk, and combines its keys with the record and with the caller's situation.
+func (g *guard) collectFacts(s situation, r record) (o outcome, err error) {
 	state, err := g.disk.Read()
 	if err != nil {
 		return o, err
 	}
-	o.facts = facts{me: s.cluster.Local().Number, nodes: host.Numbers(s.cluster), reserved: state.Reserved, otherType: state.OtherType,
-		own: r.Key, wasReserved: r.Reserved, admitted: s.admitted}
-	o.keys, o.foreign = sortKeys(state.Keys, idOf(s.cluster.Name))
+	o.facts = facts{
+		me:          s.cluster.Local().Number,
+		nodes:       host.Numbers(s.cluster),
+		reserved:    state.Reserved,
+		otherType:   state.OtherType,
+		own:         r.Key,
+		wasReserved: r.Reserved,
+		admitted:    s.admitted,
+	}
+	o.keys, o.foreign = splitKeys(state.Keys, idOf(s.cluster.Name))
 	if slices.Contains(o.keys, r.Key) {
 		g.hadKey = true
 	} else if len(state.Keys) > 0 || r.Key != 0 {
@@ -285,7 +302,9 @@ func (g *guard) perform(a action, s situation, r *record) (err error) {
 		if err := g.save(record{}); err != nil {
 			return err
 		}
-		*r, g.hadKey = record{Key: idOf(s.cluster.Name).key(s.cluster.Local().Number, g.Wall().Add(-offsetOf(g.disk))), Reserved: r.Reserved}, false
+		newKey := idOf(s.cluster.Name).key(s.cluster.Local().Number, g.Wall().Add(-offsetOf(g.disk)))
+		*r = record{Key: newKey, Reserved: r.Reserved}
+		g.hadKey = false
 		if r.Paths, err = g.disk.Register(uint64(r.Key)); err != nil {
 			r.Key = 0
 			return err
@@ -298,11 +317,15 @@ var errNoKey = errors.New("this node has no key; reboot it")
 
 // ignored returns the error for an action that the disk has accepted and not carried out.
 func (g *guard) ignored(a action) error {
-	what := map[verb]string{register: "keep this node's key", reserve: "keep the reservation", preempt: "remove key " + a.key.String()}
+	what := map[verb]string{
+		register: "keep this node's key",
+		reserve:  "keep the reservation",
+		preempt:  "remove key " + a.key.String(),
+	}
 	return fmt.Errorf("%s does not %s", g.disk.Name, what[a.verb])
 }
 
-// announce tells what an action has done.
+// announce reports a completed action.
 func (g *guard) announce(s situation, done action) {
 	switch {
 	case g.tell == nil:

@@ -64,9 +64,9 @@ func (k key) node() int          { return int(k >> 32 & 0xff) }
 func (k key) marked() bool       { return k>>56 == keyMark }
 func (k key) String() string     { return fmt.Sprintf("%#016x", uint64(k)) }
 
-// sortKeys returns the distinct keys of a cluster, and the others. The kernel leaves the key 0 on an NVMe
+// splitKeys returns the distinct keys of a cluster, and the others. The kernel leaves the key 0 on an NVMe
 // disk when another program unregisters through it.
-func sortKeys(all []uint64, c clusterID) (own, foreign []key) {
+func splitKeys(all []uint64, c clusterID) (own, foreign []key) {
 	for _, raw := range slices.Compact(slices.Sorted(slices.Values(all))) {
 		if k := key(raw); k.cluster() == c {
 			own = append(own, k)
@@ -128,7 +128,7 @@ func RegisteredBelow(m host.Machine, device string) (own []uint64) {
 	return own
 }
 
-// Reserved returns the names of the disks that were reserved when this node last looked.
+// Reserved returns the names of the disks that this node has recorded as reserved.
 func Reserved(m host.Machine) (names []string) {
 	for _, file := range recordFiles(m) {
 		if r, err := recordFile(file).load(); err == nil && r.Reserved {

@@ -39,9 +39,9 @@ const (
 const (
 	// idleTime is the time between two checks of a disk that takes no part in storage fencing.
 	idleTime = time.Minute
-	// checkTime is for how long it is remembered whether a disk is suitable.
+	// checkTime is how long the result of checkSuitable is cached.
 	checkTime = 15 * time.Second
-	// retryTime spares a disk that fails. It does not apply to a disk that is reserved.
+	// retryTime is the pause after a failure of a disk on which this node has never had a key.
 	retryTime = 5 * time.Second
 	// duePause is how often a guard asks whether a key has expired. That reads no disk.
 	duePause = 200 * time.Millisecond
@@ -106,13 +106,18 @@ func (s *Service) Reports() (all []Report) {
 }
 
 // AllProtected reports whether this node uses some disks, and all of them refuse the writes of a dead node.
-// With orFailed, a disk counts that was protected until its keys could not be read.
+// With orFailed, a disk also counts if it was protected before it failed.
 func (s *Service) AllProtected(orFailed bool) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return len(s.guards) > 0 && len(s.storage.others) == 0 && !slices.ContainsFunc(s.storage.disks, func(d host.Disk) bool {
-		return s.states[d.ID].report.State != Protected && (!orFailed || !s.states[d.ID].reserved)
-	})
+	for _, disk := range s.storage.disks {
+		state := s.states[disk.ID]
+		protected := state.report.State == Protected || (orFailed && state.reserved)
+		if !protected {
+			return false
+		}
+	}
+	return len(s.guards) > 0 && len(s.storage.others) == 0
 }
 
 // Fenced returns the heartbeat generations of each node that is dead, and has no key on a protected disk.
@@ -143,7 +148,7 @@ func LockedOut(m host.Machine, device string) (name string) {
 	return name
 }
 
-// guard guards a disk until ctx ends.
+// guard runs the steps of a disk's guard until ctx ends: regularly, and at once when a key expires or the setup changes.
 func (s *Service) guard(ctx context.Context, id string) {
 	g := &guard{Machine: s.Machine, tell: func(event string) { s.log.Warnf("%s", event) }}
 	var silent *silences
@@ -163,16 +168,19 @@ func (s *Service) guard(ctx context.Context, id string) {
 			g.disk, silent = disks[i], newSilences(s.Watcher, disks[i])
 		}
 		due := watch.Ask(s.Watcher, silent.due) && last.State == Protected
-		enabled, changed := set.StorageFencing, set.StorageFencing != wasEnabled || !slices.Equal(devices, last.Devices)
-		if !changed && (!due || wasDue) && s.Now().Before(next) {
+		justExpired := due && !wasDue
+		enabled := set.StorageFencing
+		changed := enabled != wasEnabled || !slices.Equal(devices, last.Devices)
+		if !changed && !justExpired && s.Now().Before(next) {
 			continue
 		}
-		if !slices.Equal(disks[i].Paths(), g.disk.Paths()) { // otherwise it remembers which path works
+		if !slices.Equal(disks[i].Paths(), g.disk.Paths()) { // otherwise keep the old value, which knows a working path
 			g.disk = disks[i]
 		}
 		c, losses := s.Online(), g.losses
 		if changed || due || s.Since(checked) >= checkTime {
-			suitable, checked = sync.OnceValue(func() error { return checkSuitable(s.Machine, g.disk, c.Name, "") }), s.Now()
+			suitable = sync.OnceValue(func() error { return checkSuitable(s.Machine, g.disk, c.Name, "") })
+			checked = s.Now()
 			silent.volumes = append(g.disk.Contents(), devices...)
 		}
 		o, err := g.step(ctx, situation{cluster: c, enabled: enabled, suitable: suitable,
@@ -190,15 +198,24 @@ func (s *Service) guard(ctx context.Context, id string) {
 		}
 		d.Name, d.Devices, d.Losses = g.disk.Name, devices, g.losses
 		s.logChange(last, d, set)
-		s.save(ctx, id, d, o.facts, silent)
-		last, wasEnabled, wasDue, next = d, enabled, due, s.Now().Add(watch.CalmPause-duePause/2)
-		switch {
-		case !enabled && !o.hasKey() && (d.State == Off || d.State == Unsupported):
-			next = s.Now().Add(idleTime)
-		case !g.hadKey && (d.State == Failed || d.State == Unsupported):
-			next = s.Now().Add(retryTime)
+		if d.State == Protected && last.State != Protected {
+			s.enableRebootOnPanic(set)
 		}
+		s.save(ctx, id, d, o.facts, silent)
+		last, wasEnabled, wasDue = d, enabled, due
+		next = s.Now().Add(g.pauseAfter(d.State, enabled || o.hasKey()))
 	}
+}
+
+// pauseAfter returns the time until the next regular step. active says that the setting is on, or this node has a key.
+func (g *guard) pauseAfter(state string, active bool) time.Duration {
+	switch {
+	case !active && (state == Off || state == Unsupported):
+		return idleTime
+	case !g.hadKey && (state == Failed || state == Unsupported):
+		return retryTime
+	}
+	return watch.CalmPause - duePause/2
 }
 
 func (s *Service) save(ctx context.Context, id string, d Report, f facts, silent *silences) {
@@ -212,7 +229,8 @@ func (s *Service) save(ctx context.Context, id string, d Report, f facts, silent
 	})
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if state.reserved = d.State == Protected || d.State == Failed && s.states[id].reserved; ctx.Err() == nil {
+	state.reserved = d.State == Protected || d.State == Failed && s.states[id].reserved
+	if ctx.Err() == nil {
 		s.states[id] = state
 	}
 }
@@ -221,8 +239,11 @@ func (s *Service) save(ctx context.Context, id string, d Report, f facts, silent
 func (s *Service) users(ctx context.Context, disk host.Disk, silent *silences) (nodes []int, known bool) {
 	nodes, err := usersOn(ctx, s.Machine, disk, 0)
 	s.Look(func(v *watch.View) {
-		silent.slotMap = nodes // so a node counts that has only used a volume on which this node runs no heartbeat
-		nodes = slices.DeleteFunc(slices.Clone(nodes), func(node int) bool { _, gone := silent.gone(v, node); return gone })
+		silent.slotMap = nodes // this includes the users of volumes on which this node runs no heartbeat
+		nodes = slices.DeleteFunc(slices.Clone(nodes), func(node int) bool {
+			_, gone := silent.gone(v, node)
+			return gone
+		})
 		silent.slotMap = nil
 	})
 	return nodes, err == nil
@@ -232,26 +253,32 @@ func (s *Service) logChange(last, d Report, set *settings.Settings) {
 	if d.Losses > last.Losses {
 		s.log.Errorf("%s has lost its reservation; until it is reserved again, a dead node can write to it", d.Name)
 	}
-	if d.Problem != "" && d.Problem != last.Problem && (set.StorageFencing || d.State != Unsupported) {
+	newProblem := d.Problem != "" && d.Problem != last.Problem
+	if newProblem && (set.StorageFencing || d.State != Unsupported) {
 		s.log.Warnf("%s: %s", d.Name, d.Problem)
 	}
-	// OCFS2 panics at its first refused write, which is often before the service can reset the node, and by default
-	// Linux then stays down. With these two settings the administrator wants to see such a node.
-	if d.State == Protected && last.State != Protected && set.FenceMethod != "panic" && set.IfDeclaredDead != settings.Warn {
-		setting := s.Path("proc/sys/kernel/panic")
-		if now, _ := smallfile.Read(setting); now == "0" && smallfile.Set(setting, "10") == nil {
-			s.log.Warnf("set kernel.panic to 10, so that this node restarts if a fence makes its kernel panic")
-		}
+}
+
+// enableRebootOnPanic sets kernel.panic if it is 0. OCFS2 panics at its first refused write, which is often before the
+// service can reset the node, and by default Linux then stays down.
+func (s *Service) enableRebootOnPanic(set *settings.Settings) {
+	if set.FenceMethod == "panic" || set.IfDeclaredDead == settings.Warn {
+		return // the administrator wants to examine such a node
+	}
+	setting := s.Path("proc/sys/kernel/panic")
+	if now, _ := smallfile.Read(setting); now == "0" && smallfile.Set(setting, "10") == nil {
+		s.log.Warnf("set kernel.panic to 10, so that this node restarts if a fence makes its kernel panic")
 	}
 }
 
 // describe turns the result of a guard's step into a report. expected says that the disk should take part.
 func describe(o outcome, err error, c *cluster.Cluster, expected, enabled bool) Report {
 	d := Report{Keys: keyNames(c, o.keys, o.foreign), Missing: host.Names(c, keyless(o.nodes, o.keys))}
+	matters := expected || o.reserved || o.wasReserved
 	switch {
 	case o.fenced:
 		d.State, err = Failed, errors.New("another node has removed this node's key; reboot this node")
-	case o.reserved && !o.protected():
+	case o.reservedByOthers():
 		d.State, err = Unsupported, errors.New("another program or cluster has reserved it")
 	case o.reserved && o.hasKey():
 		d.State = Protected
@@ -259,7 +286,7 @@ func describe(o outcome, err error, c *cluster.Cluster, expected, enabled bool) 
 		d.State, err = Failed, errNoKey
 	case errors.Is(err, reservation.ErrUnsupported) && o.wasReserved && enabled:
 		d.State = Lost
-	case errors.Is(err, reservation.ErrUnsupported), err != nil && !expected && !o.reserved && !o.wasReserved:
+	case errors.Is(err, reservation.ErrUnsupported), err != nil && !matters:
 		d.State = Unsupported
 	case err != nil && !errors.As(err, new(*pathError)):
 		d.State = Failed
@@ -286,7 +313,14 @@ var errForeignKeys = errors.New("it has keys of another program or cluster; if t
 
 // unusable is the report for a device that has no disks with reservations.
 func unusable(device string, why error) Report {
-	return Report{Name: device, Devices: []string{device}, State: Unsupported, Keys: []string{}, Missing: []string{}, Problem: why.Error()}
+	return Report{
+		Name:    device,
+		Devices: []string{device},
+		State:   Unsupported,
+		Keys:    []string{},
+		Missing: []string{},
+		Problem: why.Error(),
+	}
 }
 
 func keyNames(c *cluster.Cluster, keys, foreign []key) []string {

@@ -13,9 +13,9 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 
-// leastBeats is how many heartbeats of this node it takes to see one of every working node. Two heartbeats of one
+// minBeats is how many heartbeats of this node it takes to see one of every working node. Two heartbeats of one
 // node can fall between two of another.
-const leastBeats = 3
+const minBeats = 3
 
 // bootTime is less than any machine takes from its death to its next key.
 const bootTime = 5 * time.Second
@@ -35,7 +35,7 @@ type silences struct {
 	read     time.Time
 	absent   map[key]time.Time   // the reading before each key first appeared; zero for those of the first one
 	present  map[key]time.Time   // the reading in which each key first appeared
-	wrote    map[place]time.Time // the last heartbeats on the disk; the view forgets them when this node mounts or unmounts
+	wrote    map[place]time.Time // the last heartbeats on the disk, which the view forgets at a mount or unmount
 	linked   map[int]bool        // the node has had a connection during a silence that began before the watch
 	included time.Time           // since when the disk's other volumes are read, or zero
 }
@@ -46,15 +46,24 @@ type place struct {
 }
 
 func newSilences(w *watch.Watcher, disk host.Disk) *silences {
-	return &silences{Watcher: w, id: disk.ID, volumes: disk.Contents(), absent: map[key]time.Time{}, present: map[key]time.Time{}, wrote: map[place]time.Time{}, linked: map[int]bool{}}
+	return &silences{
+		Watcher: w,
+		id:      disk.ID,
+		volumes: disk.Contents(),
+		absent:  map[key]time.Time{},
+		present: map[key]time.Time{},
+		wrote:   map[place]time.Time{},
+		linked:  map[int]bool{},
+	}
 }
 
 // silence is the state of a node for which the kernel may start a recovery on the disk.
 type silence struct {
-	regions     []*watch.Region // in which it has not stopped its heartbeat
-	generations []uint64        // of those heartbeats, if they were seen to run: a snapshot has the generation of the original
-	// beats counts the heartbeats of this node, since that one was seen to write or the watch began.
-	// beatsHere ignores what it writes to other disks.
+	regions []*watch.Region // in which it has not stopped its heartbeat
+	// generations identifies those heartbeats that were seen to run. A snapshot has the generation of its original.
+	generations []uint64
+	// beats counts this node's heartbeats since the silent node was last seen to write, or since the watch began.
+	// beatsHere is the same, but ignores the silent node's writes to other disks.
 	beats, beatsHere int
 	seen             bool      // it was seen to write a heartbeat that has not ended
 	stalled          bool      // one of its heartbeats stands still, and its kernel may not have reset it yet
@@ -93,7 +102,7 @@ func (d *silences) of(v *watch.View, node int, absent time.Time) (s silence, fou
 		} else if standsStill && missed <= v.Threshold() {
 			s.stalled = true
 		}
-		if b.Beating() && missed >= leastBeats {
+		if b.Beating() && missed >= minBeats {
 			s.generations = append(s.generations, b.Generation)
 		}
 	}
@@ -121,7 +130,7 @@ func (d *silences) unchangedSince(v *watch.View, id cluster.Region, node int, ab
 		}
 		since = watch.Latest(since, d.included)
 	}
-	fromEarlierBoot := absent.Sub(since) > leastBeats*liveness.Interval // it stood still before the key appeared
+	fromEarlierBoot := absent.Sub(since) > minBeats*liveness.Interval // it stood still before the key appeared
 	return since, !fromEarlierBoot
 }
 
@@ -186,15 +195,16 @@ func (d *silences) expired(v *watch.View, k key, links map[int]time.Duration) bo
 		return false
 	case s.fenced.After(d.absent[k]) && (s.nextBoot.IsZero() || s.nextBoot.After(d.present[k])):
 		return true
-	case len(d.otherVolumes(v.Cluster)) > 0 && (d.included.IsZero() || s.beatsSince(d.included) < leastBeats):
+	case len(d.otherVolumes(v.Cluster)) > 0 && (d.included.IsZero() || s.beatsSince(d.included) < minBeats):
 		return false
 	}
 	// If the silence began before the watch, the connection knows its length. The kernel closes it at its verdict.
-	late := d.linked[node] && links != nil && (!connected || idle >= time.Duration(limit)*liveness.Interval)
+	disconnected := links != nil && (!connected || idle >= time.Duration(limit)*liveness.Interval)
+	late := d.linked[node] && disconnected
 	// The start of a global heartbeat has waited for the node, but did not know this disk.
 	awaited := v.Cluster.Mode() == cluster.GlobalHeartbeat && s.awaited == len(s.regions)
 	if late || awaited {
-		return s.beats >= leastBeats
+		return s.beats >= minBeats
 	}
 	return s.beats >= limit
 }
@@ -202,36 +212,25 @@ func (d *silences) expired(v *watch.View, k key, links map[int]time.Duration) bo
 // otherVolumes returns the devices of the disk on which only other nodes may write heartbeats.
 func (d *silences) otherVolumes(c *cluster.Cluster) []string {
 	return slices.DeleteFunc(slices.Clone(d.volumes), func(device string) bool {
-		return c.Mode() == cluster.GlobalHeartbeat || slices.ContainsFunc(host.Regions(c), func(r cluster.Region) bool { return r.Device == device })
+		runsHere := slices.ContainsFunc(host.Regions(c), func(r cluster.Region) bool { return r.Device == device })
+		return c.Mode() == cluster.GlobalHeartbeat || runsHere
 	})
 }
 
 // limit is the number of missed heartbeats after which a key is removed: two to four seconds before the kernel's verdict.
-func limit(v *watch.View) int { return max(v.Threshold()-1, leastBeats) }
+func limit(v *watch.View) int { return max(v.Threshold()-1, minBeats) }
 
-// dead takes a reading of the disk's keys, and returns those to remove now. With all, it has the disk's other volumes
-// read even if no node is silent.
-func (d *silences) dead(keys []key, all bool) (dead []key) {
+// dead records a reading of the disk's keys, and returns those to remove now. With watchAll, the disk's other volumes
+// are watched even if no node is silent.
+func (d *silences) dead(keys []key, watchAll bool) (dead []key) {
 	for _, k := range keys {
 		if _, known := d.absent[k]; !known {
 			d.absent[k], d.present[k] = d.read, d.Now()
 		}
 	}
 	d.keys, d.read = keys, d.Now()
-	var unseen bool
-	d.Look(func(v *watch.View) {
-		for _, k := range keys {
-			s, found := d.of(v, k.node(), d.absent[k])
-			all = all || found && s.beatsSince(v.LastBeat(k.node())) > 1
-			unseen = unseen || found && !s.seen
-		}
-	})
-	if !all && !unseen {
-		d.Include(d.id, nil)
-		d.included = time.Time{}
-	} else if d.Include(d.id, d.otherVolumes(d.Online())); d.included.IsZero() {
-		d.included = d.read
-	}
+	late, unseen := d.findSilent(keys)
+	d.watchOtherVolumes(watchAll || late || unseen)
 	var links map[int]time.Duration
 	if unseen {
 		links, _ = d.Links(d.Online())
@@ -250,6 +249,32 @@ func (d *silences) dead(keys []key, all bool) (dead []key) {
 		}
 	}
 	return dead
+}
+
+// findSilent reports whether the node of any key has missed a heartbeat, and whether any was never seen to write one.
+func (d *silences) findSilent(keys []key) (late, unseen bool) {
+	d.Look(func(v *watch.View) {
+		for _, k := range keys {
+			if s, found := d.of(v, k.node(), d.absent[k]); found {
+				late = late || s.beatsSince(v.LastBeat(k.node())) > 1
+				unseen = unseen || !s.seen
+			}
+		}
+	})
+	return late, unseen
+}
+
+// watchOtherVolumes starts or stops reading the heartbeats on the disk's other volumes.
+func (d *silences) watchOtherVolumes(on bool) {
+	if !on {
+		d.Include(d.id, nil)
+		d.included = time.Time{}
+		return
+	}
+	d.Include(d.id, d.otherVolumes(d.Online()))
+	if d.included.IsZero() {
+		d.included = d.read
+	}
 }
 
 // loadTallies finds the heartbeats of some nodes whose dead time was over before this watch began.

@@ -77,7 +77,9 @@ func Exclude(ctx context.Context, m host.Machine, c *cluster.Cluster, node int, 
 			return errors.New("this node does not use all its disks any more")
 		}
 		o, err := (&guard{Machine: m, disk: disks[i], hadKey: true, tell: tell}).remove(ctx, c, func(keys []key) []key {
-			return slices.DeleteFunc(slices.Clone(keys), func(k key) bool { return k.node() != node || !slices.Contains(theirs, uint64(k)) || !valid() })
+			return slices.DeleteFunc(slices.Clone(keys), func(k key) bool {
+				return k.node() != node || !slices.Contains(theirs, uint64(k)) || !valid()
+			})
 		})
 		if err != nil {
 			return fmt.Errorf("remove its key from %s: %w", disks[i].Name, err)
@@ -101,19 +103,21 @@ func awaitWatchdogFence(ctx context.Context, m host.Machine, c *cluster.Cluster,
 	if set, err := m.Settings(); err == nil && set.WatchdogFencing != 0 {
 		limit = WatchdogLimit(time.Duration(set.WatchdogFencing)*time.Second) * 11 / 10 // the other clock may be slower
 	}
-	said := false
+	logged := false
 	for range m.Every(ctx, watch.CalmPause) {
-		uptime, rest := m.Uptime(), limit+c.Timing.DeadTime()
-		if uptime >= rest {
+		uptime, safeUptime := m.Uptime(), limit+c.Timing.DeadTime()
+		if uptime >= safeUptime {
 			break
 		}
 		pending, err := fencePending(m, c, disk, limit != 0, uptime < limit)
-		if !pending && (err == nil || limit == 0 || errors.Is(err, reservation.ErrUnsupported)) {
+		inDoubt := err != nil && limit != 0 && !errors.Is(err, reservation.ErrUnsupported)
+		if !pending && !inDoubt {
 			break
 		}
-		if !said {
-			said = true
-			m.LogToKernel(fmt.Sprintf("waiting up to %.0f s before using %s, because another node may still be fencing the last boot", (rest - uptime).Seconds(), disk.Name))
+		if !logged {
+			logged = true
+			const format = "waiting up to %.0f s before using %s, because another node may still be fencing the last boot"
+			m.LogToKernel(fmt.Sprintf(format, (safeUptime - uptime).Seconds(), disk.Name))
 		}
 	}
 	return ctx.Err()
@@ -128,7 +132,8 @@ func fencePending(m host.Machine, c *cluster.Cluster, disk host.Disk, promised, 
 	me, store := c.Local().Number, recordOf(m, disk)
 	var safe []string
 	if r, _ := store.load(); r.Key != 0 {
-		if safe = store.safeVolumes(); safe == nil {
+		safe = store.safeVolumes()
+		if safe == nil {
 			return false, nil
 		}
 	} else {
@@ -136,7 +141,7 @@ func fencePending(m host.Machine, c *cluster.Cluster, disk host.Disk, promised, 
 		if err != nil || !state.Reserved {
 			return false, err
 		}
-		all, _ := sortKeys(state.Keys, idOf(c.Name))
+		all, _ := splitKeys(state.Keys, idOf(c.Name))
 		if keyOf(all, me) != 0 && !early {
 			return false, nil
 		}
@@ -159,7 +164,8 @@ func fencePending(m host.Machine, c *cluster.Cluster, disk host.Disk, promised, 
 		for _, b := range blocks {
 			// A note shows that one write has arrived. Others may be under way, from a third node or to another volume. A new
 			// heartbeat before the last of them would also keep the kernels from seeing the old boot dead, and recovering it.
-			if b.Number == me && (promised && b.Generation != 0 || b.Fence.Cause == volume.Watchdog) {
+			writeMayFollow := (promised && b.Generation != 0) || b.Fence.Cause == volume.Watchdog
+			if b.Number == me && writeMayFollow {
 				return true, nil
 			}
 		}

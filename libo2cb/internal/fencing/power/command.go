@@ -58,7 +58,8 @@ func Find(m host.Machine, name string, tell func(string)) (*Command, error) {
 	}
 	i := slices.IndexFunc(c.Nodes, func(n cluster.Node) bool { return n.Name == name })
 	if i < 0 {
-		return nil, fmt.Errorf("cluster %s has no node %q; its nodes are %s", c.Name, name, strings.Join(host.Names(c, host.Numbers(c)), ", "))
+		return nil, fmt.Errorf("cluster %s has no node %q; its nodes are %s",
+			c.Name, name, strings.Join(host.Names(c, host.Numbers(c)), ", "))
 	}
 	return &Command{m, c.Nodes[i], c, tell}, nil
 }
@@ -67,7 +68,8 @@ func Find(m host.Machine, name string, tell func(string)) (*Command, error) {
 type noFile string
 
 func (node noFile) Error() string {
-	return fmt.Sprintf("%s has no fence device: %s does not exist; see o2cb-fence(5)", string(node), filepath.Join(fenceagent.Dir, string(node)))
+	return fmt.Sprintf("%s has no fence device: %s does not exist; see o2cb-fence(5)",
+		string(node), filepath.Join(fenceagent.Dir, string(node)))
 }
 
 func (noFile) Is(target error) bool { return target == fs.ErrNotExist }
@@ -98,13 +100,14 @@ func (c *Command) Test(ctx context.Context) (agent string, on bool, took time.Du
 	}
 	began := c.Now()
 	on, err = d.Status(ctx)
-	if took = c.Since(began); err != nil || on || c.cluster == nil {
+	took = c.Since(began)
+	if err != nil || on || c.cluster == nil {
 		return d.Agent, on, took, err
 	}
 	if !c.node.Local {
 		w, stop := c.watch(ctx)
 		defer stop()
-		_, err = c.standStill(ctx, w, c.Now(), After)
+		_, err = c.awaitSilence(ctx, w, c.Now(), After)
 	}
 	if c.node.Local || errors.Is(err, ErrRunning) {
 		err = errSaysOff(d, c.node.Name)
@@ -135,24 +138,20 @@ func (c *Command) Off(ctx context.Context) error {
 		return err
 	}
 	defer announceCommand(c.Machine, c.node.Number)()
-	ran := func(v *watch.View) bool {
-		return !v.Answered[c.node.Number].IsZero() || !v.LastBeat(c.node.Number).IsZero()
-	}
-	if readRecord(c.Machine, c.node.Name, drillRecord) != d.Target { // a node that drops pings needs a moment to show that it runs
-		for began := c.Now(); !watch.Ask(w, ran) && c.Since(began) < After && !slices.Contains(keys.Unconnected(c.Machine, c.cluster), c.node.Number); {
-			if err := c.Sleep(ctx, judgePause); err != nil {
-				return err
-			}
+	if readRecord(c.Machine, c.node.Name, drillRecord) != d.Target {
+		if err := c.awaitSignOfLife(ctx, w); err != nil {
+			return err
 		}
 	}
-	drill := watch.Ask(w, ran)
+	drill := watch.Ask(w, c.seenRunning)
 	if err := d.Off(ctx); err != nil {
 		return err
 	}
 	c.tell(d.Agent + " reports that " + c.node.Name + " is off")
-	p, err := c.standStill(ctx, w, c.Now(), After)
+	p, err := c.awaitSilence(ctx, w, c.Now(), After)
 	if errors.Is(err, ErrRunning) {
-		return fmt.Errorf("%w; %s may have switched another machine off, so check the plug or the address in %s", err, d.Agent, d.Path)
+		return fmt.Errorf("%w; %s may have switched another machine off, so check the plug or the address in %s",
+			err, d.Agent, d.Path)
 	} else if err != nil {
 		return err
 	}
@@ -168,6 +167,25 @@ func (c *Command) Off(ctx context.Context) error {
 	return nil
 }
 
+// seenRunning reports whether the node has answered a ping or written a heartbeat during the watch.
+func (c *Command) seenRunning(v *watch.View) bool {
+	return !v.Answered[c.node.Number].IsZero() || !v.LastBeat(c.node.Number).IsZero()
+}
+
+// awaitSignOfLife waits briefly until a connected node is seen running. If it drops pings, that takes a heartbeat.
+func (c *Command) awaitSignOfLife(ctx context.Context, w *watch.Watcher) error {
+	began := c.Now()
+	for !watch.Ask(w, c.seenRunning) && c.Since(began) < After {
+		if slices.Contains(keys.Unconnected(c.Machine, c.cluster), c.node.Number) {
+			break
+		}
+		if err := c.Sleep(ctx, judgePause); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // ConfirmOff declares the node dead without a device.
 func (c *Command) ConfirmOff(ctx context.Context) error {
 	if err := c.checkOther(); err != nil {
@@ -178,7 +196,7 @@ func (c *Command) ConfirmOff(ctx context.Context) error {
 	}
 	w, stop := c.watch(ctx)
 	defer stop()
-	p, err := c.standStill(ctx, w, time.Time{}, confirmTime)
+	p, err := c.awaitSilence(ctx, w, time.Time{}, confirmTime)
 	if err != nil {
 		return err
 	}
@@ -212,9 +230,11 @@ func (c *Command) On(ctx context.Context, rest func() (until time.Time, known bo
 			break
 		}
 		if first && known {
-			c.tell(fmt.Sprintf("waiting %.0f s, until the dead time has passed since %s went off", wait.Seconds(), c.node.Name))
+			c.tell(fmt.Sprintf("waiting %.0f s, until the dead time has passed since %s went off",
+				wait.Seconds(), c.node.Name))
 		} else if first {
-			c.tell(fmt.Sprintf("waiting the dead time of %.0f s, because no disk of this node shows when %s went off", wait.Seconds(), c.node.Name))
+			c.tell(fmt.Sprintf("waiting the dead time of %.0f s, because no disk of this node shows when %s went off",
+				wait.Seconds(), c.node.Name))
 		}
 		if err := c.Sleep(ctx, min(wait, watch.CalmPause)); err != nil {
 			return false, err
@@ -231,9 +251,9 @@ func (c *Command) watch(ctx context.Context) (w *watch.Watcher, stop func()) {
 	return w, stop
 }
 
-// standStill waits until the node has been silent for some time. off is when it was switched off, or zero if it
+// awaitSilence waits until the node has been silent for some time. off is when it was switched off, or zero if it
 // has been off for long.
-func (c *Command) standStill(ctx context.Context, w *watch.Watcher, off time.Time, length time.Duration) (p proof, err error) {
+func (c *Command) awaitSilence(ctx context.Context, w *watch.Watcher, off time.Time, length time.Duration) (p proof, err error) {
 	began, node := c.Now(), c.node.Number
 	for p.blocks == nil && err == nil {
 		if err := c.Sleep(ctx, judgePause); err != nil {
@@ -246,8 +266,9 @@ func (c *Command) standStill(ctx context.Context, w *watch.Watcher, off time.Tim
 				err = fmt.Errorf("%w: %s writes heartbeats", ErrRunning, c.node.Name)
 			case v.Answered[node].After(off.Add(watch.ReplyTime)):
 				err = fmt.Errorf("%w: %s answers pings at %s", ErrRunning, c.node.Name, c.node.Address)
-			case now.Sub(began) >= length && still(v, node, off, now, length):
-				p = proof{c.Machine, node, now, v.Blocks(node), volume.Fence{By: v.Me, Time: c.Wall().Unix()}, nil}
+			case now.Sub(began) >= length && silentOnDisks(v, node, off, now, length):
+				note := volume.Fence{By: v.Me, Time: c.Wall().Unix()}
+				p = proof{Machine: c.Machine, node: node, at: now, blocks: v.Blocks(node), note: note}
 			case now.Sub(began) > watchLimit:
 				err = fmt.Errorf("this node's own heartbeats are late, so the silence of %s proves nothing; check the disks, or use another node", c.node.Name)
 			}
@@ -259,7 +280,8 @@ func (c *Command) standStill(ctx context.Context, w *watch.Watcher, off time.Tim
 func (c *Command) declare(ctx context.Context, p proof, cause volume.Cause) error {
 	p.note.Cause = cause
 	awaited := isAwaited(c.Machine, p.node)
-	ended, err := patience.Do(ctx, watchLimit, errors.New("a disk does not answer; leave the node off until it does"), func() (int, error) {
+	errTimeout := errors.New("a disk does not answer; leave the node off until it does")
+	ended, err := patience.Do(ctx, watchLimit, errTimeout, func() (int, error) {
 		return p.declare(ctx, c.cluster, c.tell)
 	})
 	if err == nil && awaited {
@@ -289,7 +311,7 @@ func commandFile(m host.Machine, node int) string {
 	return m.Path(host.RunDir, strconv.Itoa(node)+".command")
 }
 
-// announceCommand has the service on this machine leave a node alone, until done is called or this process ends.
+// announceCommand keeps the service on this machine from fencing a node, until done is called or this process ends.
 func announceCommand(m host.Machine, node int) (done func()) {
 	f, err := os.OpenFile(commandFile(m, node), os.O_RDONLY|os.O_CREATE, 0o600)
 	if err != nil {

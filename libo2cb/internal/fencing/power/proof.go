@@ -34,7 +34,7 @@ type proof struct {
 	at     time.Time
 	blocks map[cluster.Region]liveness.Block // as read before the proof
 	note   volume.Fence                      // without the generation
-	reset  *Reset                            // if that is the proof
+	reset  *Reset                            // nil unless the proof comes from watchdog fencing
 }
 
 var (
@@ -60,7 +60,8 @@ func (r Reset) Declare(ctx context.Context, m host.Machine, c *cluster.Cluster, 
 	if _, active := new(rule{node: r.Node}).link(m, c); active {
 		return errSentData
 	}
-	p := proof{m, r.Node, r.Expires.Add(-proofLife), r.Blocks, volume.Fence{By: c.Local().Number, Time: m.Wall().Unix(), Cause: volume.Watchdog}, &r}
+	note := volume.Fence{By: c.Local().Number, Time: m.Wall().Unix(), Cause: volume.Watchdog}
+	p := proof{Machine: m, node: r.Node, at: r.Expires.Add(-proofLife), blocks: r.Blocks, note: note, reset: &r}
 	ended, err := p.declare(ctx, c, tell)
 	if ended > 0 {
 		go p.logToKernel(c)
@@ -109,9 +110,10 @@ func (p proof) unchanged(ctx context.Context) (map[cluster.Region]host.Volume, e
 			now, err = p.read(v)
 		}
 		if err == nil {
-			_, err = p.toEnd(ctx, id, now)
+			_, err = p.generationToEnd(ctx, id, now)
 		}
-		if volumes[id] = v; err != nil {
+		volumes[id] = v
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -124,8 +126,14 @@ func (p proof) end(ctx context.Context, id cluster.Region, v host.Volume) (writt
 	var generation uint64
 	failed := v.EditBlock(p.node, func(raw []byte) bool {
 		before = slotOf(raw, p.node)
-		if generation, err = p.toEnd(ctx, id, before); generation != 0 {
-			hbblock.End(raw, hbblock.Note{By: p.note.By, Time: p.note.Time, Generation: generation, Cause: uint8(p.note.Cause), Drill: p.note.Drill})
+		if generation, err = p.generationToEnd(ctx, id, before); generation != 0 {
+			hbblock.End(raw, hbblock.Note{
+				By:         p.note.By,
+				Time:       p.note.Time,
+				Generation: generation,
+				Cause:      uint8(p.note.Cause),
+				Drill:      p.note.Drill,
+			})
 		}
 		return generation != 0
 	})
@@ -143,8 +151,8 @@ func (p proof) end(ctx context.Context, id cluster.Region, v host.Volume) (writt
 	return true, nil
 }
 
-// toEnd returns the generation that the proof allows to end in a block, or 0.
-func (p proof) toEnd(ctx context.Context, id cluster.Region, now volume.Slot) (uint64, error) {
+// generationToEnd returns the generation that the proof allows to end in a block, or 0.
+func (p proof) generationToEnd(ctx context.Context, id cluster.Region, now volume.Slot) (uint64, error) {
 	was := p.blocks[id].Slot
 	switch {
 	case ctx.Err() != nil:
@@ -166,7 +174,10 @@ func (p proof) toEnd(ctx context.Context, id cluster.Region, now volume.Slot) (u
 // replaces reports whether a note replaces an older one. A command's note keeps the other node from switching the machine
 // on again. A device's note says that the machine is off, and does not boot by itself.
 func replaces(cause, old volume.Cause) bool {
-	return cause != volume.Watchdog && (old == volume.Watchdog || old == volume.Silence && cause != volume.Silence)
+	if cause == volume.Watchdog {
+		return false
+	}
+	return old == volume.Watchdog || (old == volume.Silence && cause != volume.Silence)
 }
 
 func (p proof) read(v host.Volume) (volume.Slot, error) {
@@ -179,7 +190,8 @@ func (p proof) read(v host.Volume) (volume.Slot, error) {
 
 // slotOf decodes one block.
 func slotOf(raw []byte, node int) (slot volume.Slot) {
-	slots, _ := volume.ReadSlots(bytes.NewReader(slices.Repeat(raw, 2)), cluster.Area{StartBlock: 1, Blocks: 1, BlockBytes: len(raw)})
+	area := cluster.Area{StartBlock: 1, Blocks: 1, BlockBytes: len(raw)} // an area cannot start at block 0
+	slots, _ := volume.ReadSlots(bytes.NewReader(slices.Repeat(raw, 2)), area)
 	if len(slots) > 0 {
 		slot = slots[0]
 	}
@@ -189,7 +201,17 @@ func slotOf(raw []byte, node int) (slot volume.Slot) {
 
 // Cause returns the word for the cause of a fence.
 func Cause(f volume.Fence) string {
-	return cmp.Or(map[volume.Cause]string{volume.Silence: "silence", volume.Command: "command", volume.Confirmed: "confirmed", volume.Watchdog: "watchdog"}[f.Cause], "unknown")
+	switch f.Cause {
+	case volume.Silence:
+		return "silence"
+	case volume.Command:
+		return "command"
+	case volume.Confirmed:
+		return "confirmed"
+	case volume.Watchdog:
+		return "watchdog"
+	}
+	return "unknown"
 }
 
 // sentence returns a fence as it appears in the logs.

@@ -55,7 +55,7 @@ const (
 type Service struct {
 	*watch.Watcher
 	log       host.Log
-	protected func() bool   // all disks of this node are
+	protected func() bool   // reports whether storage fencing protects all disks of this node
 	checks    chan struct{} // limits the agents that check a device at once
 
 	// mu guards the fields below, and the state of each peer. It is never held while an agent runs.
@@ -91,7 +91,14 @@ type peerState struct {
 
 // New returns a service that knows no device yet. It logs the fences of all nodes until ctx ends.
 func New(ctx context.Context, w *watch.Watcher, log host.Log, protected func() bool) *Service {
-	s := &Service{Watcher: w, log: log, protected: protected, checks: make(chan struct{}, 4), workers: host.Workers[*peer]{}, pinger: host.Workers[bool]{}}
+	s := &Service{
+		Watcher:   w,
+		log:       log,
+		protected: protected,
+		checks:    make(chan struct{}, 4),
+		workers:   host.Workers[*peer]{},
+		pinger:    host.Workers[bool]{},
+	}
 	go s.watchNotes(ctx)
 	return s
 }
@@ -109,11 +116,13 @@ func (s *Service) Follow(ctx context.Context, set *settings.Settings) bool {
 	for number, f := range files {
 		p := known[number]
 		if p == nil || p.Device != f.Device || fmt.Sprint(p.Err) != fmt.Sprint(f.Err) {
-			if p = (&peer{FenceFile: f, number: number, name: host.Name(c, number)}); f.Err != nil {
+			p = &peer{FenceFile: f, number: number, name: host.Name(c, number)}
+			if f.Err != nil {
 				s.unusable(p, f.Err)
 			}
 		}
-		if s.peers[number] = p; f.Err == nil {
+		s.peers[number] = p
+		if f.Err == nil {
 			usable = append(usable, p)
 		}
 	}
@@ -133,7 +142,7 @@ func (s *Service) unusable(p *peer, err error) {
 	s.log.Warnf("cannot use the fence device of node %s: %v", p.name, err)
 }
 
-// change changes the state of a peer. It returns that and the settings.
+// change calls do, which may be nil, with the state of a peer. It returns the new state and the settings.
 func (s *Service) change(p *peer, do func(*peerState)) (peerState, *settings.Settings) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -263,13 +272,15 @@ func (s *Service) answeredAfter(p *peer, t time.Time) bool {
 // declare declares a node dead that the agent has just switched off. blocks and suspected are from before that.
 func (s *Service) declare(ctx context.Context, p *peer, blocks map[cluster.Region]liveness.Block, suspected time.Time) error {
 	c := s.Online()
-	off := proof{s.Machine, p.number, s.Now(), blocks, volume.Fence{By: c.Local().Number, Time: s.Wall().Unix(), Cause: volume.Silence}, nil}
+	off := proof{Machine: s.Machine, node: p.number, at: s.Now(), blocks: blocks}
+	off.note = volume.Fence{By: c.Local().Number, Time: s.Wall().Unix(), Cause: volume.Silence}
 	go s.watchReturn(ctx, p, off)
 	if s.answeredAfter(p, suspected) {
 		return errAnswered // if it is off now, the next attempt succeeds
 	}
 	s.Look(func(v *watch.View) {
-		if noted, found := v.LastFence(p.number); found && noted.Seen && noted.Fence.Cause != volume.Watchdog { // this completes the fence of a node with other disks
+		// A node with other disks may have begun the fence. Complete it with the same note.
+		if noted, found := v.LastFence(p.number); found && noted.Seen && noted.Fence.Cause != volume.Watchdog {
 			off.note = noted.Fence
 		}
 	})
@@ -284,14 +295,17 @@ func (s *Service) declare(ctx context.Context, p *peer, blocks map[cluster.Regio
 // After a boot the node has other generations.
 func (s *Service) watchReturn(ctx context.Context, p *peer, off proof) {
 	for range s.Every(ctx, watch.QuickPause) {
-		var same, back bool
+		var continued, back bool
 		s.Look(func(v *watch.View) {
 			back = v.LastBeat(p.number).After(off.at.Add(settleTime))
 			for id, b := range v.Blocks(p.number) {
-				same = same || back && b.Generation != 0 && b.Generation == off.blocks[id].Generation && b.Sequence != off.blocks[id].Sequence
+				before := off.blocks[id]
+				if b.Generation != 0 && b.Generation == before.Generation && b.Sequence != before.Sequence {
+					continued = true
+				}
 			}
 		})
-		if same {
+		if back && continued {
 			err := errSaysOff(p.FenceFile, p.name)
 			s.change(p, func(state *peerState) { state.trusted, state.lied, state.err = false, true, err })
 			s.unusable(p, err)
@@ -303,63 +317,85 @@ func (s *Service) watchReturn(ctx context.Context, p *peer, off proof) {
 }
 
 func errSaysOff(f host.FenceFile, node string) error {
-	return fmt.Errorf("%s reports that %s is off, but it is running; correct the plug or the address in %s", f.Agent, node, f.Path)
+	return fmt.Errorf("%s reports that %s is off, but it is running; correct the plug or the address in %s",
+		f.Agent, node, f.Path)
 }
 
 // watchDevice checks the fence device of a node until ctx ends. The check runs here, because a command
 // that an administrator types has neither this service's environment nor its limits.
 func (s *Service) watchDevice(ctx context.Context, p *peer) {
-	var checked, saidOff, restarted, tried time.Time
-	var refusal string
-	beatsAfter := func(off time.Time) bool {
-		return watch.Ask(s.Watcher, func(v *watch.View) bool { return v.LastBeat(p.number).After(off.Add(settleTime)) })
-	}
+	var last deviceCheck
+	var restarts restartAttempts
 	for range s.Every(ctx, watch.CalmPause) {
 		drilled := s.drilled(p)
 		fencedNow := watch.Ask(s.Watcher, func(v *watch.View) bool { _, found := v.LastFence(p.number); return found })
 		state, set := s.change(p, func(state *peerState) {
-			if state.drilled = drilled; !fencedNow {
+			state.drilled = drilled
+			if !fencedNow {
 				state.leftOff = ""
 			}
 		})
-		if fenced := watch.Ask(s.Watcher, func(v *watch.View) time.Time { return s.ownFence(v, p.number) }); set.FenceRestart &&
-			!fenced.IsZero() && !fenced.Equal(restarted) && !checked.IsZero() && s.Since(tried) >= badDevicePause {
-			err := s.restart(ctx, p, state, fenced)
-			if tried = s.Now(); err == nil {
-				restarted = fenced
-				s.change(p, func(state *peerState) { state.leftOff = "" })
-				s.log.Warnf("%s", logtext.Restarted.With(p.name))
-			} else if why := fmt.Sprint(fenced, err); why != refusal {
-				refusal = why
-				s.change(p, func(state *peerState) { state.leftOff = err.Error() })
-				s.log.Warnf("%s", logtext.LeftOff.With(p.name, err, p.name))
-			}
+		fenced := watch.Ask(s.Watcher, func(v *watch.View) time.Time { return s.ownFence(v, p.number) })
+		if set.FenceRestart && !fenced.IsZero() && !last.at.IsZero() {
+			s.tryRestart(ctx, p, state, fenced, &restarts)
 		}
-		wait := goodDevicePause
-		if state.err != nil {
-			wait = badDevicePause
+		if s.checkIsDue(p, state, last) {
+			last = s.updateTrust(ctx, p, state)
 		}
-		if state.lied || !checked.IsZero() && s.Since(checked) < wait && (saidOff.IsZero() || !beatsAfter(saidOff)) {
-			continue
-		}
-		on, err := s.checkDevice(ctx, p)
-		wrong := false
-		if checked, saidOff = s.Now(), (time.Time{}); err == nil && !on {
-			saidOff = checked
-			if wrong = s.Sleep(ctx, settleTime+After) == nil && beatsAfter(checked); wrong {
-				saidOff, err = time.Time{}, errSaysOff(p.FenceFile, p.name)
-			}
-		}
-		if err != nil && ctx.Err() == nil && fmt.Sprint(state.err) != err.Error() {
-			s.unusable(p, err)
-		}
-		// A device that fails now and then is still worth trying when its node dies.
-		s.change(p, func(state *peerState) {
-			if !state.lied {
-				state.trusted, state.err = state.trusted && !wrong || on && err == nil, err
-			}
-		})
 	}
+}
+
+// deviceCheck is the last check of a fence device.
+type deviceCheck struct {
+	at  time.Time // zero before the first check
+	off bool      // the device reported that the machine is off, and no heartbeat contradicted it
+}
+
+// checkIsDue reports whether the last check is too old, or the machine has been switched on since.
+func (s *Service) checkIsDue(p *peer, state peerState, last deviceCheck) bool {
+	if state.lied {
+		return false
+	}
+	pause := goodDevicePause
+	if state.err != nil {
+		pause = badDevicePause
+	}
+	if last.at.IsZero() || s.Since(last.at) >= pause {
+		return true
+	}
+	return last.off && s.wroteAfter(p, last.at)
+}
+
+// wroteAfter reports whether a node has written a heartbeat that cannot have been in flight when it was reported off.
+func (s *Service) wroteAfter(p *peer, off time.Time) bool {
+	return watch.Ask(s.Watcher, func(v *watch.View) bool { return v.LastBeat(p.number).After(off.Add(settleTime)) })
+}
+
+// updateTrust checks a device, compares its report with the node's heartbeats, and stores the result in the peer.
+func (s *Service) updateTrust(ctx context.Context, p *peer, before peerState) deviceCheck {
+	on, err := s.checkDevice(ctx, p)
+	check := deviceCheck{at: s.Now(), off: err == nil && !on}
+	wrong := check.off && s.Sleep(ctx, settleTime+After) == nil && s.wroteAfter(p, check.at)
+	if wrong {
+		check.off = false
+		err = errSaysOff(p.FenceFile, p.name)
+	}
+	if err != nil && ctx.Err() == nil && fmt.Sprint(before.err) != err.Error() {
+		s.unusable(p, err)
+	}
+	s.change(p, func(state *peerState) {
+		if state.lied {
+			return
+		}
+		state.err = err
+		// Other errors keep the trust: a device that fails now and then is still worth trying when its node dies.
+		if wrong {
+			state.trusted = false
+		} else if on && err == nil {
+			state.trusted = true
+		}
+	})
+	return check
 }
 
 // drilled reports whether the device has passed its drill. The note of a fence tells the nodes that did not run the command.
@@ -385,12 +421,43 @@ func (s *Service) checkDevice(ctx context.Context, p *peer) (on bool, err error)
 	return p.Status(ctx)
 }
 
+// restartAttempts is the history of the attempts to switch one node on again.
+type restartAttempts struct {
+	done    time.Time // the last fence after which the node was switched on
+	tried   time.Time
+	refusal string // the last one that was logged
+}
+
+// tryRestart switches a node on, at most once for each fence. It records why the node was left off.
+func (s *Service) tryRestart(ctx context.Context, p *peer, state peerState, fenced time.Time, a *restartAttempts) {
+	if fenced.Equal(a.done) || s.Since(a.tried) < badDevicePause {
+		return
+	}
+	err := s.restart(ctx, p, state, fenced)
+	a.tried = s.Now()
+	if err == nil {
+		a.done = fenced
+		s.change(p, func(state *peerState) { state.leftOff = "" })
+		s.log.Warnf("%s", logtext.Restarted.With(p.name))
+	} else if why := fmt.Sprint(fenced, err); why != a.refusal {
+		a.refusal = why
+		s.change(p, func(state *peerState) { state.leftOff = err.Error() })
+		s.log.Warnf("%s", logtext.LeftOff.With(p.name, err, p.name))
+	}
+}
+
 // ownFence returns the time of this node's automatic fence of another, while that node may be started. Otherwise it is zero.
 func (s *Service) ownFence(v *watch.View, node int) time.Time {
 	noted, found := v.LastFence(node)
 	until, _ := RestUntil(v, node)
-	if at := time.Unix(noted.Fence.Time, 0); found && noted.Fence.By == v.Me && noted.Fence.Cause == volume.Silence && !s.Now().Before(until) &&
-		(noted.Seen && s.Since(until) < restartLimit || s.Wall().Sub(at).Abs() < restartLimit) {
+	own := found && noted.Fence.By == v.Me && noted.Fence.Cause == volume.Silence
+	if !own || s.Now().Before(until) {
+		return time.Time{}
+	}
+	// If the note is older than the watch, only the wall clock knows its age.
+	at := time.Unix(noted.Fence.Time, 0)
+	seenRecently := noted.Seen && s.Since(until) < restartLimit
+	if seenRecently || s.Wall().Sub(at).Abs() < restartLimit {
 		return at
 	}
 	return time.Time{}
@@ -400,7 +467,8 @@ func (s *Service) ownFence(v *watch.View, node int) time.Time {
 // fence that is still in flight would otherwise end the new boot's heartbeat. known is false if no region has a block of the node.
 func RestUntil(v *watch.View, node int) (until time.Time, known bool) {
 	for _, b := range v.Blocks(node) {
-		if known = true; !b.Stopped() {
+		known = true
+		if !b.Stopped() {
 			until = watch.Latest(until, b.Changed.Add(v.Cluster.Timing.DeadTime()))
 		}
 	}
@@ -429,7 +497,9 @@ func (s *Service) restart(ctx context.Context, p *peer, state peerState, fenced 
 func (s *Service) watchNotes(ctx context.Context) {
 	ended, logged := map[uint64]bool{}, map[string]bool{}
 	once := func(id ...any) (first bool) {
-		first, logged[fmt.Sprint(id...)] = !logged[fmt.Sprint(id...)], true
+		key := fmt.Sprint(id...)
+		first = !logged[key]
+		logged[key] = true
 		return first
 	}
 	for range s.Every(ctx, watch.QuickPause) {
@@ -439,7 +509,8 @@ func (s *Service) watchNotes(ctx context.Context) {
 					switch f := b.Fence; {
 					case node == v.Me:
 					case b.Fenced():
-						if ended[f.Generation] = true; b.Seen && once(node, f.By, f.Time, f.Cause) {
+						ended[f.Generation] = true
+						if b.Seen && once(node, f.By, f.Time, f.Cause) {
 							s.log.Warnf("%s", sentence(v.Cluster, node, f))
 						}
 					case b.Beating() && ended[b.Generation] && once(b.Generation):

@@ -237,7 +237,7 @@ func TestEvidence(t *testing.T) {
 		}
 	}
 	v, now := watched(true, dies)
-	if v.Regions[region("T")] = new(watch.Region); suspects(v, now) || still(v, 1, time.Time{}, now, After) {
+	if v.Regions[region("T")] = new(watch.Region); suspects(v, now) || silentOnDisks(v, 1, time.Time{}, now, After) {
 		t.Error("judges without having read a region")
 	}
 }

@@ -67,8 +67,8 @@ func (p proof) publish() error {
 	return smallfile.Write(proofFile(p.Machine, p.node), fmt.Appendln(nil, p.at.UnixNano()), 0o600)
 }
 
-// ProvenOff reports whether a command has just proven a node off that has been silent for some time. The command may have
-// read no heartbeats, so the silence must have begun well before its proof.
+// ProvenOff reports whether a command has just proven that a node is off. silent is the length of the node's silence.
+// The command may have read no heartbeats, so the silence must have begun well before its proof.
 func ProvenOff(m host.Machine, node int, silent time.Duration) bool {
 	text, _ := smallfile.Read(proofFile(m, node))
 	at, err := strconv.ParseInt(text, 10, 64)

@@ -6,7 +6,6 @@ package selfreset
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/binary"
 	"fmt"
@@ -45,7 +44,11 @@ type Service struct {
 func New(ctx context.Context, w *watch.Watcher, log host.Log, disks *keys.Service) *Service {
 	s := &Service{Watcher: w, log: log, keys: disks, mounts: host.Workers[host.Mount]{}}
 	disks.OnLostKey = func(disk string) {
-		s.declaredDead(map[bool]logtext.Sentence{true: logtext.KeyRemoved, false: logtext.PartlyFenced}[disks.AllProtected(true)].With(disk))
+		evidence := logtext.PartlyFenced
+		if disks.AllProtected(true) {
+			evidence = logtext.KeyRemoved
+		}
+		s.declaredDead(evidence.With(disk))
 	}
 	go s.watchKernelLog(ctx)
 	go s.receiveNotices(ctx)
@@ -70,8 +73,14 @@ func (s *Service) Evidence() string {
 
 func (s *Service) declaredDead(evidence string) {
 	s.mu.Lock()
-	reset, first := s.reset && !s.resetting, s.evidence == ""
-	s.evidence, s.resetting = cmp.Or(s.evidence, evidence), s.resetting || reset
+	reset := s.reset && !s.resetting
+	if reset {
+		s.resetting = true
+	}
+	first := s.evidence == ""
+	if first {
+		s.evidence = evidence
+	}
 	s.mu.Unlock()
 	why := logtext.DeclaredDead.With(evidence)
 	if reset {
@@ -187,7 +196,8 @@ func (s *Service) receiveNotices(ctx context.Context) {
 				continue
 			}
 			evidence := logtext.FenceNotice.With(host.Name(s.Online(), int(message[0])))
-			if disks := s.keys.Reports(); s.keys.AllProtected(true) { // so it has done no damage, and why must not advise a repair
+			// On protected disks this node has done no damage, so "o2cb_ctl why" must not advise a repair.
+			if disks := s.keys.Reports(); s.keys.AllProtected(true) {
 				evidence = logtext.KeyRemoved.With(disks[0].Name)
 			}
 			s.declaredDead(evidence)
@@ -218,14 +228,17 @@ func (s *Service) watchKernelLog(ctx context.Context) {
 // on the disk before, because the kernel logs the same after its first write has failed.
 func endedHeartbeat(line string) (device string, expected uint64, ok bool) {
 	place, text, found := strings.Cut(line, " ERROR: Heartbeat generation mismatch on device (")
-	if !found || !strings.HasPrefix(place, "(o2hb-") || !strings.Contains(place, "):o2hb_check_own_slot:") || strings.Contains(place, " ") {
+	fromHeartbeat := strings.HasPrefix(place, "(o2hb-") && strings.Contains(place, "):o2hb_check_own_slot:")
+	if !found || !fromHeartbeat || strings.Contains(place, " ") {
 		return "", 0, false
 	}
 	device, text, _ = strings.Cut(text, "): ")
 	var me, writer int
 	var sequence, generation, onDisk uint64
-	_, err := fmt.Sscanf(text, "expected(%d:0x%x, 0x%x), ondisk(%d:0x%x, 0x%x)", &me, &expected, &sequence, &writer, &generation, &onDisk)
-	return device, expected, err == nil && me == writer && generation == 0 && onDisk != 0
+	_, err := fmt.Sscanf(text, "expected(%d:0x%x, 0x%x), ondisk(%d:0x%x, 0x%x)",
+		&me, &expected, &sequence, &writer, &generation, &onDisk)
+	cleared := me == writer && generation == 0 && onDisk != 0
+	return device, expected, err == nil && cleared
 }
 
 const (
@@ -236,7 +249,7 @@ const (
 	// settledReadings is how many equal readings of a slot map precede a demotion. By then the mount or the
 	// recovery has normally ended, and a short mount is left alone.
 	settledReadings = int(time.Second / slotPause)
-	// dropFailures is how many drops in a row fail before a warning. One can meet an inode that another node is writing.
+	// dropFailures is how many drops in a row must fail before a warning. One can race with another node's write.
 	dropFailures = 10
 )
 
@@ -261,6 +274,10 @@ func (s *Service) watchMount(ctx context.Context, m host.Mount) {
 		nodes, slot, generation, err := v.Slots(me)
 		return nodes, journal{slot, generation}, err == nil
 	}
+	journalChanged := func(v host.Volume) bool {
+		_, current, ok := read(v)
+		return ok && current != own
+	}
 	demotions := make(chan struct{}, 1)
 	go s.dropJournals(ctx, m, me)
 	go s.demoteOnRequest(ctx, m, v, demotions)
@@ -274,16 +291,18 @@ func (s *Service) watchMount(ctx context.Context, m host.Mount) {
 		if own.slot < 0 {
 			own = now
 		}
-		if now != own && s.replayed(ctx, m, v, func(v host.Volume) bool { _, again, ok := read(v); return ok && again != own }) {
+		if now != own && s.replayed(ctx, m, v, journalChanged) {
 			return
 		}
 		// A mount and a recovery leave the superblock's lock with some node, and both change the slot map.
 		s.mu.Lock()
-		if settled++; !s.demote || !slices.Equal(nodes, last) {
+		settled++
+		if !s.demote || !slices.Equal(nodes, last) {
 			last, settled = nodes, 0
 		}
 		s.mu.Unlock()
-		if settled == settledReadings && len(nodes) > 1 && now.slot >= 0 && len(demotions) == 0 {
+		shared := len(nodes) > 1 && now.slot >= 0
+		if settled == settledReadings && shared && len(demotions) == 0 {
 			demotions <- struct{}{}
 		}
 	}
@@ -292,21 +311,23 @@ func (s *Service) watchMount(ctx context.Context, m host.Mount) {
 // replayed makes sure that the device still holds the mounted volume, and then declares this node dead.
 func (s *Service) replayed(ctx context.Context, m host.Mount, was host.Volume, changed func(host.Volume) bool) bool {
 	v, err := s.Volume(m.Device)
-	if err != nil || v.Superblock().UUID != was.Superblock().UUID || !changed(v) || !s.Lasts(m) {
+	sameVolume := err == nil && v.Superblock().UUID == was.Superblock().UUID
+	if !sameVolume || !changed(v) || !s.Lasts(m) {
 		return false
 	}
-	// If it has lost its keys too, it has done no damage, and why must not advise a repair.
+	// If this node has lost its keys too, it has done no damage, so "o2cb_ctl why" must not advise a repair.
 	evidence := logtext.JournalReplayed.With(m.Device)
-	if disk, _ := patience.Do(ctx, keyLimit, context.DeadlineExceeded, func() (string, error) { return keys.LockedOut(s.Machine, m.Device), nil }); disk != "" {
+	lockedOut := func() (string, error) { return keys.LockedOut(s.Machine, m.Device), nil }
+	if disk, _ := patience.Do(ctx, keyLimit, context.DeadlineExceeded, lockedOut); disk != "" {
 		evidence = logtext.KeyRemoved.With(disk)
 	}
 	s.declaredDead(evidence)
 	return true
 }
 
-// openMount returns nil if ctx ends first.
+// openMount retries until it can read the slot map of a mount. It returns nil if ctx ends first.
 func (s *Service) openMount(ctx context.Context, m host.Mount) host.Volume {
-	said := false
+	warned := false
 	for range s.Every(ctx, watch.CalmPause) {
 		v, err := s.Volume(m.Device)
 		if err == nil {
@@ -315,24 +336,24 @@ func (s *Service) openMount(ctx context.Context, m host.Mount) host.Volume {
 		if err == nil {
 			return v
 		}
-		if !said && s.Lasts(m) {
+		if !warned && s.Lasts(m) {
 			s.log.Warnf("cannot watch the slot map of %s: %v", m.Device, err)
 		}
-		said = true
+		warned = true
 	}
 	return nil
 }
 
 // demoteOnRequest has its own goroutine, because a demotion can block.
 func (s *Service) demoteOnRequest(ctx context.Context, m host.Mount, v host.Volume, requests <-chan struct{}) {
-	for said := false; ; {
+	for warned := false; ; {
 		select {
 		case <-requests:
 		case <-ctx.Done():
 			return
 		}
-		if err := v.Demote(m, s.Online().Mode() == cluster.GlobalHeartbeat); err != nil && !said && ctx.Err() == nil {
-			said = true
+		if err := v.Demote(m, s.Online().Mode() == cluster.GlobalHeartbeat); err != nil && !warned && ctx.Err() == nil {
+			warned = true
 			s.log.Warnf("the next recovery of %s may take 12 seconds longer: cannot demote the lock of its superblock: %v", m.Device, err)
 		}
 	}
@@ -345,10 +366,12 @@ func (s *Service) dropJournals(ctx context.Context, m host.Mount, me int) {
 	v, failures := s.openMount(ctx, m), 0
 	for range s.Every(ctx, watch.CalmPause) {
 		err := v.DropJournals(me)
-		if failures++; err == nil {
+		failures++
+		if err == nil {
 			failures = 0
 		} else if failures == dropFailures && ctx.Err() == nil {
-			s.log.Warnf("a recovery of %s may lose writes: cannot drop its journals from the page cache: %v", m.Device, err)
+			s.log.Warnf("a recovery of %s may lose writes: cannot drop its journals from the page cache: %v",
+				m.Device, err)
 		}
 	}
 }

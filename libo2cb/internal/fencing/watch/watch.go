@@ -55,7 +55,7 @@ type Region struct {
 	Gone                 bool      // the kernel has removed the region
 }
 
-// Read takes a successful reading.
+// Read records a successful reading.
 func (r *Region) Read(me int, blocks []volume.Slot, began, ended time.Time) {
 	lastRead, lastBeat := r.Ended, r.OwnBeat()
 	r.Observe(me, blocks, began, ended)
@@ -122,7 +122,10 @@ func (v *View) LastFence(node int) (noted liveness.Block, found bool) {
 		}
 	}
 	for _, b := range blocks {
-		found = found && !(b.Valid && !b.Fenced() && newer(b, noted, 2*liveness.Interval))
+		writtenSince := b.Valid && !b.Fenced() && newer(b, noted, 2*liveness.Interval)
+		if writtenSince {
+			return noted, false
+		}
 	}
 	return noted, found
 }
@@ -157,7 +160,9 @@ func (v *View) Unrecovered() (nodes []int) {
 			for _, r := range v.Running {
 				b := r.Blocks[node]
 				gap := b.Started.Sub(old.Changed)
-				if b.Beating() && r.BeatsSince(b.Changed) < 5 && gap > liveness.Interval && gap < v.Cluster.Timing.DeadTime()-liveness.Interval {
+				alive := b.Beating() && r.BeatsSince(b.Changed) < 5
+				startedBeforeExpiry := gap > liveness.Interval && gap < v.Cluster.Timing.DeadTime()-liveness.Interval
+				if alive && startedBeforeExpiry {
 					nodes = append(nodes, node)
 				}
 			}
@@ -177,7 +182,8 @@ func (v *View) Pinged(now time.Time) {
 
 // LinkIsActive reports whether an o2net connection with this silence still receives data. An idle one has keepalive messages.
 func LinkIsActive(c *cluster.Cluster, silence time.Duration) bool {
-	return silence < c.Timing.KeepaliveDelay+max(500*time.Millisecond, c.Timing.KeepaliveDelay/8) // a timer can be that late
+	timerSlack := max(500*time.Millisecond, c.Timing.KeepaliveDelay/8)
+	return silence < c.Timing.KeepaliveDelay+timerSlack
 }
 
 // Latest returns the latest of some times.
@@ -232,7 +238,8 @@ func (w *Watcher) Online() *cluster.Cluster {
 // Follow takes a new reading of the cluster.
 func (w *Watcher) Follow(c *cluster.Cluster) {
 	w.Look(func(v *View) {
-		v.Cluster, v.Me, w.highest = c, c.Local().Number, max(w.highest, slices.Max(host.Numbers(c)))
+		v.Cluster, v.Me = c, c.Local().Number
+		w.highest = max(w.highest, slices.Max(host.Numbers(c)))
 		w.match()
 	})
 }
@@ -305,7 +312,7 @@ func (w *Watcher) pause(v *View) time.Duration {
 	return CalmPause
 }
 
-// Hurry has the regions read often, or no longer.
+// Hurry sets whether the regions are read at every QuickPause even if no node is late.
 func (w *Watcher) Hurry(hurry bool) { w.Look(func(*View) { w.hurry = hurry }) }
 
 // Ping pings the other nodes until ctx ends.

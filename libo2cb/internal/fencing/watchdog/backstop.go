@@ -27,7 +27,7 @@ type record struct {
 // retryTime is the pause after softdog has failed.
 const retryTime = 10 * time.Second
 
-// backstop has softdog keep this node's promises if the service hangs or dies. softdog runs only while a promise binds.
+// backstop uses softdog to keep this node's promises if the service hangs or dies. softdog runs only while a promise binds.
 // One goroutine owns a backstop. It waits for a file in /run only before the first promise to a node.
 type backstop struct {
 	host.Machine
@@ -72,7 +72,8 @@ func (b *backstop) inherit() (deadline time.Time, found bool) {
 		return deadline, false
 	}
 	b.armed, b.running = true, true
-	if deadline = b.Now().Add(b.saved.Timeout); info.ModTime().Before(deadline) {
+	deadline = b.Now().Add(b.saved.Timeout)
+	if info.ModTime().Before(deadline) {
 		deadline = info.ModTime()
 	}
 	return deadline, true
@@ -82,13 +83,17 @@ func (b *backstop) inherit() (deadline time.Time, found bool) {
 func (b *backstop) prepare(ctx context.Context, wanted bool) bool {
 	select {
 	case o := <-b.opening:
-		b.opening, b.device, b.running = nil, o.device, b.running || o.err == nil // opening starts it
+		b.opening, b.device = nil, o.device
+		if o.err == nil {
+			b.running = true // opening starts it
+		}
 		b.fail(o.err)
 	default:
 	}
+	needed := wanted || b.armed
 	switch {
 	case b.opening != nil:
-	case b.device == nil && (wanted || b.armed) && !b.Now().Before(b.retry):
+	case b.device == nil && needed && !b.Now().Before(b.retry):
 		result := make(chan opened, 1)
 		b.opening = result
 		go func() {
@@ -107,12 +112,13 @@ func (b *backstop) prepare(ctx context.Context, wanted bool) bool {
 func (b *backstop) closed() bool { return b.opening == nil && (b.device == nil || b.err != nil) }
 
 func (b *backstop) fail(err error) {
-	if b.err = err; err != nil {
+	b.err = err
+	if err != nil {
 		b.retry = b.Now().Add(retryTime)
 	}
 }
 
-// arm has softdog reset this machine at most grace after a deadline. It reports whether a promise may be sent.
+// arm sets softdog to reset this machine at most grace after a deadline. It reports whether a promise may be sent.
 func (b *backstop) arm(deadline time.Time, timeout time.Duration, nodes []int) bool {
 	select {
 	case b.records <- deadline:
@@ -132,7 +138,8 @@ func (b *backstop) arm(deadline time.Time, timeout time.Duration, nodes []int) b
 			break
 		}
 	}
-	if !b.armed || timeout != b.saved.Timeout || slices.ContainsFunc(nodes, func(node int) bool { return !slices.Contains(b.saved.Nodes, node) }) {
+	newNode := slices.ContainsFunc(nodes, func(node int) bool { return !slices.Contains(b.saved.Nodes, node) })
+	if !b.armed || timeout != b.saved.Timeout || newNode {
 		file, next := b.Path(armedFile), record{b.boot, timeout, nodes}
 		text, _ := json.Marshal(next) // it has only numbers
 		if err := cmp.Or(smallfile.Write(file, text, 0o644), os.Chtimes(file, deadline, deadline)); err != nil {

@@ -26,19 +26,20 @@ type keeper struct {
 	backstop *backstop
 
 	receiving bool
-	settled   bool // it has seen a heartbeat of this node in all regions, any of which an inherited promise may name
-	linger    int  // the rounds in which messages are still sent
-	active    bool // as logged
-	last      time.Time
-	deadline  time.Time // of the last round
-	creditor  int
+	settled   bool          // all regions have shown this node's heartbeat; an inherited promise may name any
+	linger    int           // the rounds in which messages are still sent
+	active    bool          // as logged
+	last      time.Time     // when the last round ran
+	deadline  time.Time     // of the last round
+	creditor  int           // the node that was promised the reset at that deadline
 	gap       time.Duration // the last long one between two rounds
 	gapEnd    time.Time
 	warned    time.Time
 	reset     bool
 }
 
-// round returns the time until the next one. That is 0 when the node has left.
+// round renews the promises, resets this node if one has run out, and sends the messages. It returns the time until the
+// next round, or 0 when the node has left.
 func (k *keeper) round(ctx, work context.Context) time.Duration {
 	c, leaving := k.Online(), ctx.Err() != nil
 	k.mu.Lock()
@@ -63,7 +64,8 @@ func (k *keeper) round(ctx, work context.Context) time.Duration {
 		k.Reset(logtext.WatchdogExpired.With(timeout.Seconds(), host.Name(c, creditor)))
 	}
 	k.deadline, k.creditor, k.last = deadline, creditor, now
-	if k.Hurry(k.linger > 0); k.linger > 0 && !k.receiving {
+	k.Hurry(k.linger > 0)
+	if k.linger > 0 && !k.receiving {
 		k.receiving = true
 		go k.Receive(work, k.receive) // self-reset logs the error of the same call
 	}
@@ -85,7 +87,8 @@ func (k *keeper) round(ctx, work context.Context) time.Duration {
 func (k *keeper) decide(work context.Context, c *cluster.Cluster, on, usable bool) map[netip.Addr]Message {
 	now, own := k.Now(), watch.Ask(k.Watcher, ownHeartbeats)
 	k.noteNearReset(c, now)
-	if k.settled = k.settled || !own.unseen; k.settled && len(own.digests) > 0 {
+	k.settled = k.settled || !own.unseen
+	if k.settled && len(own.digests) > 0 {
 		k.promises.beatAfter(own.arrived, now)
 	}
 	if own.idle {
@@ -93,11 +96,13 @@ func (k *keeper) decide(work context.Context, c *cluster.Cluster, on, usable boo
 	}
 	ownKeys, problem := k.ownKeys()
 	offer := k.timeout
-	if !on || !usable || len(ownKeys) == 0 || len(own.digests) == 0 {
+	canBeFenced := len(ownKeys) > 0 && len(own.digests) > 0
+	if !on || !usable || !canBeFenced {
 		offer, ownKeys = 0, nil
 	}
 	deadline, _ := k.promises.deadline()
-	if k.linger = max(k.linger-1, 0); on && !own.idle || !deadline.IsZero() {
+	k.linger = max(k.linger-1, 0)
+	if on && !own.idle || !deadline.IsZero() {
 		k.linger = lingerRounds + 1
 	}
 	k.logChange(!deadline.IsZero(), offer, on, problem)
@@ -119,7 +124,7 @@ func (k *keeper) decide(work context.Context, c *cluster.Cluster, on, usable boo
 
 // heartbeats is the state of this node's own heartbeats.
 type heartbeats struct {
-	arrived time.Time // each of those that were seen has reached its disk after this
+	arrived time.Time // in each region that has shown one, a heartbeat has reached the disk after this
 	digests []uint64
 	unseen  bool // some region has not shown one yet
 	idle    bool // there are none
@@ -132,13 +137,15 @@ func ownHeartbeats(v *watch.View) (h heartbeats) {
 		case r.OwnGeneration == 0:
 			h.unseen = true
 		default:
-			if h.digests = append(h.digests, digestOf(r.OwnGeneration)); len(h.digests) == 1 || r.OwnArrived.Before(h.arrived) {
+			h.digests = append(h.digests, digestOf(r.OwnGeneration))
+			if len(h.digests) == 1 || r.OwnArrived.Before(h.arrived) {
 				h.arrived = r.OwnArrived
 			}
 		}
 	}
 	slices.Sort(h.digests)
-	h.digests, h.idle = h.digests[:min(len(h.digests), maxHeartbeats)], len(h.digests) == 0 && !h.unseen
+	h.idle = len(h.digests) == 0 && !h.unseen
+	h.digests = h.digests[:min(len(h.digests), maxHeartbeats)]
 	return h
 }
 
@@ -151,7 +158,10 @@ func (k *keeper) ownKeys() ([]uint64, *Problem) {
 	case k.refusal != nil:
 		return nil, k.refusal
 	case unprotected != "":
-		return nil, &Problem{unprotected + " is not protected by storage fencing", "o2cb_ctl fence shows why; unmount a volume that cannot be protected"}
+		return nil, &Problem{
+			Found: unprotected + " is not protected by storage fencing",
+			Fix:   "o2cb_ctl fence shows why; unmount a volume that cannot be protected",
+		}
 	case len(own) > maxKeys:
 		return nil, &Problem{fmt.Sprintf("this node uses more than %d disks", maxKeys), "use a fence device"}
 	case known:
@@ -164,7 +174,7 @@ func (k *keeper) ownKeys() ([]uint64, *Problem) {
 
 // judge starts the fence of a node whose promise has run out, and adds the node to the report. It returns whether this node
 // could use a promise.
-func (k *keeper) judge(work context.Context, c *cluster.Cluster, n cluster.Node, may bool, now time.Time) (wanted bool) {
+func (k *keeper) judge(work context.Context, c *cluster.Cluster, n cluster.Node, mayFence bool, now time.Time) bool {
 	p, t := k.promises.peer(n.Number), k.termsOf(n.Number)
 	var beat time.Time
 	var named, fresh bool // this node reads a heartbeat that the promise counts, and does so on time
@@ -172,23 +182,36 @@ func (k *keeper) judge(work context.Context, c *cluster.Cluster, n cluster.Node,
 	k.Look(func(v *watch.View) {
 		beat = v.LastBeat(n.Number)
 		for id, r := range v.Running {
-			if b := r.Blocks[n.Number]; b.Beating() {
-				counted := slices.Contains(t.heartbeats, digestOf(b.Generation))
-				blocks[id], named, fresh = b, named || counted, fresh || counted && now.Sub(r.Began) < watch.SlowReading
+			b := r.Blocks[n.Number]
+			if !b.Beating() {
+				continue
+			}
+			blocks[id] = b
+			if slices.Contains(t.heartbeats, digestOf(b.Generation)) {
+				named = true
+				fresh = fresh || now.Sub(r.Began) < watch.SlowReading
 			}
 		}
 	})
-	wanted = may && named && t.disks != nil
+	wanted := mayFence && named && t.disks != nil
 	if !t.fencing {
 		p.pardon(beat)
 		t.failed = t.failed && !p.condemned.IsZero()
 	}
-	if !t.fencing && wanted && fresh && p.condemn(beat, k.delay(c, now), now) {
+	canStart := !t.fencing && wanted && fresh
+	if canStart && p.condemn(beat, k.delay(c, now), now) {
 		t.fencing = true
-		go k.fence(work, c, power.Reset{Node: n.Number, Blocks: blocks, Keys: t.keys, Disks: t.disks, Expires: p.expires()})
+		reset := power.Reset{Node: n.Number, Blocks: blocks, Keys: t.keys, Disks: t.disks, Expires: p.expires()}
+		go k.fence(work, c, reset)
 	}
+	k.reportPromise(c, n, wanted && p.holds(beat, now), beat, now)
+	return wanted
+}
 
-	holds, promise := wanted && p.holds(beat, now), Promise{Node: n.Name}
+// reportPromise adds a node's promise to the report, or the reason why it makes none. beat is its last heartbeat.
+func (k *keeper) reportPromise(c *cluster.Cluster, n cluster.Node, holds bool, beat, now time.Time) {
+	p, t := k.promises.peer(n.Number), k.termsOf(n.Number)
+	promise := Promise{Node: n.Name}
 	if holds || now.Sub(beat) > 2*watch.LateBeat || k.report.Problem != nil {
 		t.covered = now
 	}
@@ -200,14 +223,16 @@ func (k *keeper) judge(work context.Context, c *cluster.Cluster, n cluster.Node,
 		promise.Problem = &Problem{"no message of watchdog fencing arrives from " + n.Name,
 			"on " + n.Name + ", type: o2cb_ctl configure --watchdog-fencing; if it is on there, allow ICMP echo between the nodes"}
 	case len(t.keys) > 0 && t.disks == nil:
-		promise.Problem = &Problem{n.Name + " uses a disk that this node does not use", "mount the same volumes on all nodes"}
+		promise.Problem = &Problem{
+			Found: n.Name + " uses a disk that this node does not use",
+			Fix:   "mount the same volumes on all nodes",
+		}
 	default:
 		promise.Problem = &Problem{n.Name + " makes no promise", "on " + n.Name + ", o2cb_ctl fence shows why"}
 	}
 	if now.Sub(beat) < c.Timing.DeadTime() {
 		k.report.Promises = append(k.report.Promises, promise)
 	}
-	return wanted
 }
 
 // delay returns the time for the nodes that act before this one.
@@ -231,7 +256,11 @@ func (k *keeper) noteNearReset(c *cluster.Cluster, now time.Time) {
 	if k.deadline.IsZero() || left >= nearReset {
 		return
 	}
-	near := &NearReset{k.Wall().Round(time.Second), left.Seconds(), "it reached neither its disks nor node " + host.Name(c, k.creditor)}
+	near := &NearReset{
+		Time:  k.Wall().Round(time.Second),
+		Left:  left.Seconds(),
+		Cause: "it reached neither its disks nor node " + host.Name(c, k.creditor),
+	}
 	if now.Sub(k.gapEnd) < nearReset {
 		near.Cause = fmt.Sprintf("the service o2cb-fence did not run for %.1f s, as in a pause or an overload of the machine", k.gap.Seconds())
 	}
@@ -252,7 +281,8 @@ func (k *keeper) logChange(bound bool, offer time.Duration, on bool, problem *Pr
 		k.log.Warnf("%s", logtext.WatchdogOn.With(k.promises.timeout.Seconds()))
 	case !bound && k.active && offer == 0:
 		why := cmp.Or(problem, &Problem{Found: "it runs no heartbeat on a protected disk"}).Found
-		if k.active = false; k.timeout == 0 {
+		k.active = false
+		if k.timeout == 0 {
 			why = "the setting is off"
 		} else if !on {
 			why = "the service ends"

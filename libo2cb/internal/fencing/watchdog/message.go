@@ -45,7 +45,16 @@ type header struct {
 }
 
 func (m Message) encode() []byte {
-	h := header{uint8(m.From), m.Wanted, uint16(m.Timeout / time.Second), m.Sent.Boot, m.Heard.Boot, m.Sent.Time.UnixNano(), 0, uint8(len(m.Keys)), uint8(len(m.Heartbeats))}
+	h := header{
+		From:       uint8(m.From),
+		Wanted:     m.Wanted,
+		Seconds:    uint16(m.Timeout / time.Second),
+		SentBoot:   m.Sent.Boot,
+		HeardBoot:  m.Heard.Boot,
+		SentNanos:  m.Sent.Time.UnixNano(),
+		Keys:       uint8(len(m.Keys)),
+		Heartbeats: uint8(len(m.Heartbeats)),
+	}
 	if m.Heard.Boot != 0 {
 		h.HeardNanos = m.Heard.Time.UnixNano()
 	}
@@ -66,8 +75,15 @@ func Parse(packet []byte) (m Message, ok bool) {
 	}
 	numbers := make([]uint64, int(h.Keys)+int(h.Heartbeats))
 	_, err = binary.Decode(packet[size:], binary.BigEndian, numbers)
-	return Message{int(h.From), Stamp{h.SentBoot, time.Unix(0, h.SentNanos)}, Stamp{h.HeardBoot, time.Unix(0, h.HeardNanos)}, h.Wanted,
-		time.Duration(h.Seconds) * time.Second, numbers[:h.Keys], numbers[h.Keys:]}, err == nil
+	return Message{
+		From:       int(h.From),
+		Sent:       Stamp{h.SentBoot, time.Unix(0, h.SentNanos)},
+		Heard:      Stamp{h.HeardBoot, time.Unix(0, h.HeardNanos)},
+		Wanted:     h.Wanted,
+		Timeout:    time.Duration(h.Seconds) * time.Second,
+		Keys:       numbers[:h.Keys],
+		Heartbeats: numbers[h.Keys:],
+	}, err == nil
 }
 
 func digest(data []byte) uint64 {

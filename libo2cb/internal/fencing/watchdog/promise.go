@@ -69,7 +69,7 @@ type peer struct {
 	// This node's promise to it.
 	wants     bool
 	promised  time.Time // when the last one was sent; zero for none
-	based     time.Time // what that node knows as made is no later than this
+	based     time.Time // the latest possible value of the field made on that node
 	confirmed time.Time // when the last message that it has received was sent
 }
 
@@ -90,7 +90,8 @@ func (t *promises) inherit(nodes []int, timeout time.Duration, deadline time.Tim
 
 // beatAfter notes that a heartbeat of this node has reached each of its disks after some time.
 func (t *promises) beatAfter(arrived, now time.Time) {
-	if t.beat = watch.Latest(t.beat, arrived); now.Sub(t.beat) > max(t.timeout-lateAnswer, lateBeat) {
+	t.beat = watch.Latest(t.beat, arrived)
+	if now.Sub(t.beat) > max(t.timeout-lateAnswer, lateBeat) {
 		t.slow = now
 	}
 }
@@ -102,7 +103,7 @@ func (t *promises) release() {
 	}
 }
 
-// hear takes a message, and reports whether it is the sender's latest.
+// hear processes a message, and reports whether it is the sender's latest.
 func (t *promises) hear(m Message, now time.Time) bool {
 	p := t.peer(m.From)
 	switch {
@@ -110,14 +111,17 @@ func (t *promises) hear(m Message, now time.Time) bool {
 		return false
 	case m.Sent.Boot == p.last.Boot && !m.Sent.Time.After(p.last.Time):
 		return false
-	case m.Sent.Boot != p.last.Boot && p.last.Boot != 0 && t.binds(p): // only the boot that has the promise can confirm or end it
-		return false
+	case m.Sent.Boot != p.last.Boot && p.last.Boot != 0 && t.binds(p):
+		return false // only the boot that has the promise can confirm or end it
 	}
-	p.last, p.heard, p.timeout, p.wants = m.Sent, now, 0, false
-	if m.Heard.Boot != t.boot || !m.Heard.Time.After(t.started) || m.Heard.Time.After(now) {
+	p.last, p.heard = m.Sent, now
+	p.timeout, p.wants = 0, false
+	answersThisProcess := m.Heard.Boot == t.boot && m.Heard.Time.After(t.started) && !m.Heard.Time.After(now)
+	if !answersThisProcess {
 		return true
 	}
-	if p.wants, p.confirmed = m.Wanted, watch.Latest(p.confirmed, m.Heard.Time); !m.Wanted {
+	p.wants, p.confirmed = m.Wanted, watch.Latest(p.confirmed, m.Heard.Time)
+	if !m.Wanted {
 		p.promised = time.Time{}
 	}
 	if m.Heard.Time.After(p.declined) {
@@ -140,7 +144,10 @@ func (t *promises) say(node int, offer time.Duration, wanted bool, now time.Time
 		p.declined, p.timeout = now, 0
 	}
 	m = Message{Sent: Stamp{t.boot, now}, Heard: p.last, Wanted: wanted}
-	if offer != 0 && offer == t.timeout && p.wants && now.Sub(p.confirmed) < lateAnswer && now.Sub(t.beat) < lateBeat && (t.slow.IsZero() || now.Sub(t.slow) > calmTime) {
+	agreed := offer != 0 && offer == t.timeout && p.wants
+	networkOnTime := now.Sub(p.confirmed) < lateAnswer
+	disksOnTime := now.Sub(t.beat) < lateBeat && (t.slow.IsZero() || now.Sub(t.slow) > calmTime)
+	if agreed && networkOnTime && disksOnTime {
 		m.Timeout, p.promised, p.based = offer, now, p.heard
 	}
 	return m, true
@@ -159,7 +166,8 @@ func (t *promises) creditors() []int {
 // deadline returns when this node has to reset itself, and to which node it owes that. It is zero if no promise binds.
 func (t *promises) deadline() (deadline time.Time, node int) {
 	for number, p := range t.peers {
-		if until := watch.Latest(p.confirmed, t.beat).Add(t.timeout); t.binds(p) && (deadline.IsZero() || until.Before(deadline)) {
+		until := watch.Latest(p.confirmed, t.beat).Add(t.timeout)
+		if t.binds(p) && (deadline.IsZero() || until.Before(deadline)) {
 			deadline, node = until, number
 		}
 	}
@@ -189,7 +197,7 @@ func (p *peer) condemn(beat time.Time, delay time.Duration, now time.Time) bool 
 	return true
 }
 
-// pardon talks to a node again that has written a heartbeat since its fence began. No fence may be running.
+// pardon resumes the messages to a node that has written a heartbeat since its fence began. No fence may be running.
 func (p *peer) pardon(beat time.Time) {
 	if !p.condemned.IsZero() && beat.After(p.condemned) {
 		p.condemned, p.timeout = time.Time{}, 0

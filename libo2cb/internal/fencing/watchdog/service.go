@@ -38,17 +38,17 @@ type Report struct {
 	NearReset *NearReset
 }
 
-// Problem is a part of a [Report].
+// Problem says why watchdog fencing does not work, and how to fix that.
 type Problem struct{ Found, Fix string }
 
-// Promise is a part of a [Report].
+// Promise is the state of another node's promise to this one.
 type Promise struct {
 	Node       string
 	FenceAfter float64
 	Problem    *Problem
 }
 
-// NearReset is a part of a [Report].
+// NearReset records how close this node has come to a reset, and why.
 type NearReset struct {
 	Time  time.Time
 	Left  float64
@@ -104,9 +104,9 @@ func Start(ctx context.Context, w *watch.Watcher, log host.Log, disks *keys.Serv
 		defer stop()
 		for pause := k.round(ctx, work); pause > 0; pause = k.round(ctx, work) {
 			if ctx.Err() == nil {
-				_ = w.Sleep(ctx, pause) // the next round begins to leave
+				_ = w.Sleep(ctx, pause) // a cancellation starts the next round at once
 			} else {
-				_ = w.Sleep(work, pause) // that lasts as long as this goroutine
+				_ = w.Sleep(work, pause) // work is not cancelled before this goroutine ends
 			}
 		}
 	}()
@@ -129,9 +129,15 @@ func (s *Service) Follow(set *settings.Settings) {
 	}
 	switch {
 	case server != "":
-		refusal = &Problem{server + ", so its death would reset the other nodes", "on every node, type: o2cb_ctl configure --watchdog-fencing=false"}
+		refusal = &Problem{
+			Found: server + ", so its death would reset the other nodes",
+			Fix:   "on every node, type: o2cb_ctl configure --watchdog-fencing=false",
+		}
 	case set.IfDeclaredDead == settings.Warn:
-		refusal = &Problem{settings.IfDeclaredDead + " is " + settings.Warn, "o2cb_ctl configure --if-declared-dead reset"}
+		refusal = &Problem{
+			Found: settings.IfDeclaredDead + " is " + settings.Warn,
+			Fix:   "o2cb_ctl configure --if-declared-dead reset",
+		}
 	case !set.StorageFencing:
 		refusal = &Problem{"storage fencing is off", "on every node, type: o2cb_ctl configure --storage-fencing"}
 	}
