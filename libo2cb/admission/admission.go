@@ -46,14 +46,15 @@ func Look(p *volume.Place, c *cluster.Cluster) error {
 	return nil
 }
 
-// sameDevice makes sure that the region that runs is the one on the place.
+// sameDevice fails unless the device of the running region has the same sectors as p.
 func sameDevice(p *volume.Place, running string) error {
 	name := func(s string) string { return strings.ReplaceAll(s, "/", "!") } // cciss/c0d0 in sysfs
 	if p.Device == "" || slices.ContainsFunc(p.Related, func(r string) bool { return name(r) == name(running) }) {
 		return nil
 	}
 	return &Refusal{Err: ErrOtherDevice,
-		Found: fmt.Sprintf("region %s runs on %s, which is not %s but carries a volume with the same UUID", p.Volume.UUID, running, p.Volume.Device),
+		Found: fmt.Sprintf("region %s runs on %s, which is not %s but carries a volume with the same UUID",
+			p.Volume.UUID, running, p.Volume.Device),
 		Fix: "if " + running + " is a disk below DRBD or a RAID, restart the cluster on this node (service o2cb restart); " +
 			"otherwise one of the two is a copy: detach it, or give it a UUID of its own (tunefs.ocfs2 -U)"}
 }
@@ -63,7 +64,9 @@ func sameDevice(p *volume.Place, running string) error {
 // heartbeats are accepted. Watch takes as long as [beat.Intruders]. It returns a [*Refusal] or the
 // error from reading the device.
 func Watch(ctx context.Context, device io.ReaderAt, v *volume.Volume, c *cluster.Cluster) error {
-	return judge(v, c, func(w beat.Watch) ([]beat.Intruder, error) { return beat.Intruders(ctx, device, v, w) })
+	return checkIntruders(v, c, func(w beat.Watch) ([]beat.Intruder, error) {
+		return beat.Intruders(ctx, device, v, w)
+	})
 }
 
 // Confirm checks which nodes have written to the region of v since a snapshot, which was taken
@@ -71,11 +74,11 @@ func Watch(ctx context.Context, device io.ReaderAt, v *volume.Volume, c *cluster
 // pass [Watch], but they do not both pass Confirm. It does not wait, and returns the same errors as
 // Watch.
 func Confirm(device io.ReaderAt, before *beat.Snapshot, v *volume.Volume, c *cluster.Cluster) error {
-	return judge(v, c, func(w beat.Watch) ([]beat.Intruder, error) { return before.Intruders(device, w) })
+	return checkIntruders(v, c, func(w beat.Watch) ([]beat.Intruder, error) { return before.Intruders(device, w) })
 }
 
-// judge refuses the intruders that find returns.
-func judge(v *volume.Volume, c *cluster.Cluster, find func(beat.Watch) ([]beat.Intruder, error)) error {
+// checkIntruders returns a refusal if find returns any intruder.
+func checkIntruders(v *volume.Volume, c *cluster.Cluster, find func(beat.Watch) ([]beat.Intruder, error)) error {
 	own := c.Local()
 	if own == nil {
 		return cluster.ErrNoLocalNode
@@ -85,7 +88,7 @@ func judge(v *volume.Volume, c *cluster.Cluster, find func(beat.Watch) ([]beat.I
 	}
 	watch := beat.Watch{Own: own.Number, Known: known, Booted: time.Now().Add(-procfs.SinceBoot())}
 	if running := c.Region(v.UUID); running != nil && running.Device != "" {
-		watch.Own = nobody
+		watch.Own = noNode
 	}
 	found, err := find(watch)
 	if err != nil || len(found) == 0 {
@@ -94,17 +97,18 @@ func judge(v *volume.Volume, c *cluster.Cluster, find func(beat.Watch) ([]beat.I
 	return refuse(found, *own, v, c.Name)
 }
 
-// nobody is no node's number.
-const nobody = -1
+// noNode matches no node number.
+const noNode = -1
 
-// refuse says what the intruders mean, the worst first.
+// refuse returns the refusal for some intruders. A wrong sector size or this node's number outranks unknown nodes.
 func refuse(found []beat.Intruder, own cluster.Node, v *volume.Volume, clusterName string) error {
 	var numbers []int
 	for _, i := range found {
 		if i.BlockBytes != v.Area.BlockBytes {
 			return &Refusal{Err: ErrOtherSectors,
-				Found: fmt.Sprintf("node %d writes blocks of %d bytes to volume %s, and %s has sectors of %d", i.Number, i.BlockBytes, v.UUID, v.Device, v.Area.BlockBytes),
-				Fix:   "use a device with the same sectors on all nodes"}
+				Found: fmt.Sprintf("node %d writes blocks of %d bytes to volume %s, and %s has sectors of %d",
+					i.Number, i.BlockBytes, v.UUID, v.Device, v.Area.BlockBytes),
+				Fix: "use a device with the same sectors on all nodes"}
 		}
 		if i.Number == own.Number {
 			return &Refusal{Err: ErrNumberTaken,

@@ -37,7 +37,7 @@ func (r *candidate) admit(ctx context.Context, k *Keeper, c *cluster.Cluster, gr
 	return nil
 }
 
-// inspect runs all checks and waits before the first heartbeat, side by side.
+// inspect runs the checks and the waits that precede the first heartbeat, in parallel.
 func (r *candidate) inspect(ctx context.Context, k *Keeper, c *cluster.Cluster, group *join.Group) error {
 	device, err := volume.FileDevice(r.dev)
 	if err != nil {
@@ -76,7 +76,8 @@ func (r *candidate) inspect(ctx context.Context, k *Keeper, c *cluster.Cluster, 
 	return r.peers.BeforeStart(ctx, admit, recheck)
 }
 
-// finishChecks follows a wait. A machine with this node's number may have started meanwhile, and the first heartbeat would hide that.
+// finishChecks looks for intruders again after a wait, and then prepares the writes. A machine with this node's number
+// may have started meanwhile, and the first heartbeat would hide that.
 func (r *candidate) finishChecks(ctx context.Context, k *Keeper, c *cluster.Cluster, device io.ReaderAt) error {
 	if err := admission.Confirm(device, r.before, r.volume, c); err != nil {
 		return err
@@ -99,7 +100,14 @@ func newWatch(m host.Machine, c *cluster.Cluster, v *volume.Volume, group *join.
 	if err != nil {
 		name = "" // it cannot be reserved
 	}
-	return &join.Watch{Machine: m, Cluster: c, Volume: host.VolumeAt(m.Root, v.Device, v), Device: name, Group: group, Tell: tell}
+	return &join.Watch{
+		Machine: m,
+		Cluster: c,
+		Volume:  host.VolumeAt(m.Root, v.Device, v),
+		Device:  name,
+		Group:   group,
+		Tell:    tell,
+	}
 }
 
 // withTiming returns a copy of c with the kernel's timing, or the default. Timing is not part of [Kernel], because programs

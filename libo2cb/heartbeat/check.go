@@ -24,12 +24,20 @@ import (
 // OCFS2_STACK_PLUGIN_O2CB in fs/ocfs2/stackglue.h.
 const stackO2CB = "o2cb"
 
-// check finds out whether the volume on a device may beat in this cluster. The
+// check returns an error if this cluster must not write heartbeats to a volume. The
 // rules are those of o2cb_begin_group_join in libo2cb of ocfs2-tools, and of the
 // kernel, which answers EINVAL to some of them.
 func check(r Request, v *volume.Volume, c *cluster.Cluster) error {
 	refuse := func(reason error, fix, format string, args ...any) error {
-		return &Error{Op: "start", Cluster: r.Cluster, Region: v.UUID, Device: r.Device, Found: fmt.Sprintf(format, args...), Mend: fix, Err: reason}
+		return &Error{
+			Op:      "start",
+			Cluster: r.Cluster,
+			Region:  v.UUID,
+			Device:  r.Device,
+			Found:   fmt.Sprintf(format, args...),
+			Mend:    fix,
+			Err:     reason,
+		}
 	}
 	switch {
 	case r.UUID != "" && !strings.EqualFold(r.UUID, v.UUID):
@@ -54,8 +62,8 @@ func Fits(v *volume.Volume, c *cluster.Cluster) error {
 	return check(Request{Cluster: c.Name, Device: v.Device}, v, c)
 }
 
-// open opens the device that shows a volume, which is the one that was named or what
-// is built on it, and judges both.
+// open opens the requested device, or the topmost device above it that holds the same volume, and checks that volume.
+// It sets r.Device to the path that it has opened. how has the flags for os.OpenFile.
 func (k *Keeper) open(r *Request, c *cluster.Cluster, how int) (*os.File, *volume.Volume, *volume.Place, error) {
 	place, err := volume.Locate(k.root, r.Device)
 	switch {
@@ -100,19 +108,19 @@ func (k *Keeper) Check(ctx context.Context, r Request) (err error) {
 		return err
 	}
 	defer dev.Close()
-	if err := look(r, v, place, c); err != nil {
+	if err := checkPlace(r, v, place, c); err != nil {
 		return err
 	}
 	if c.Mode() == cluster.GlobalHeartbeat {
 		return k.checkGlobal(ctx, c)
 	}
-	return observe(ctx, r, v, c, dev)
+	return checkIntruders(ctx, r, v, c, dev)
 }
 
 // watchLimit ends the check of a region whose disk hangs. Any other check ends earlier.
 const watchLimit = 150 * time.Second
 
-// checkGlobal judges the running regions of a global heartbeat, side by side. A cluster survives
+// checkGlobal checks the running regions of a global heartbeat in parallel. A cluster survives
 // the loss of some of these disks, so one that cannot be read is no reason to refuse.
 func (k *Keeper) checkGlobal(ctx context.Context, c *cluster.Cluster) error {
 	ctx, cancel := context.WithCancel(ctx)
@@ -120,7 +128,9 @@ func (k *Keeper) checkGlobal(ctx context.Context, c *cluster.Cluster) error {
 	results := make(chan error, len(c.Regions))
 	for _, region := range c.Regions {
 		go func() {
-			_, err := patience.Do(ctx, watchLimit, unix.ETIMEDOUT, func() (struct{}, error) { return struct{}{}, k.checkRunning(ctx, c, region) })
+			_, err := patience.Do(ctx, watchLimit, unix.ETIMEDOUT, func() (struct{}, error) {
+				return struct{}{}, k.checkRunning(ctx, c, region)
+			})
 			results <- err
 		}()
 	}
@@ -132,18 +142,20 @@ func (k *Keeper) checkGlobal(ctx context.Context, c *cluster.Cluster) error {
 	return ctx.Err()
 }
 
-// checkRunning judges one running region.
+// checkRunning checks the device of one running region, and looks for intruders on it.
 func (k *Keeper) checkRunning(ctx context.Context, c *cluster.Cluster, region cluster.Region) error {
 	path, err := beat.DevicePath(k.root, region.Device)
 	if err != nil {
 		return err
 	}
 	r := Request{Cluster: c.Name, Device: path}
-	place, err := patience.Do(ctx, volume.Patience, unix.ETIMEDOUT, func() (*volume.Place, error) { return volume.Locate(k.root, path) })
+	place, err := patience.Do(ctx, volume.Patience, unix.ETIMEDOUT, func() (*volume.Place, error) {
+		return volume.Locate(k.root, path)
+	})
 	if err != nil {
 		return startError(r, region.Name, err)
 	}
-	if err := look(r, place.Volume, place, c); err != nil {
+	if err := checkPlace(r, place.Volume, place, c); err != nil {
 		return err
 	}
 	dev, err := os.Open(path)
@@ -151,11 +163,11 @@ func (k *Keeper) checkRunning(ctx context.Context, c *cluster.Cluster, region cl
 		return err
 	}
 	defer dev.Close()
-	return observe(ctx, r, place.Volume, c, dev)
+	return checkIntruders(ctx, r, place.Volume, c, dev)
 }
 
-// observe makes sure that no other machine beats on the device, unless it may.
-func observe(ctx context.Context, r Request, v *volume.Volume, c *cluster.Cluster, dev *os.File) error {
+// checkIntruders fails if a machine writes heartbeats to the device that must not.
+func checkIntruders(ctx context.Context, r Request, v *volume.Volume, c *cluster.Cluster, dev *os.File) error {
 	device, err := volume.FileDevice(dev)
 	if err == nil {
 		err = admission.Watch(ctx, device, v, c)
@@ -166,8 +178,8 @@ func observe(ctx context.Context, r Request, v *volume.Volume, c *cluster.Cluste
 	return nil
 }
 
-// look judges the device for a region that may run already.
-func look(r Request, v *volume.Volume, p *volume.Place, c *cluster.Cluster) error {
+// checkPlace fails if the device is unsuitable for a heartbeat, or if the region runs on another device.
+func checkPlace(r Request, v *volume.Volume, p *volume.Place, c *cluster.Cluster) error {
 	if r.Trust || p == nil {
 		return nil
 	}

@@ -38,7 +38,7 @@ func (k *Keeper) StartAll(ctx context.Context, clusterName string, requests []Re
 	for i, r := range requests {
 		names[i] = r.UUID
 	}
-	c, err := k.settled(ctx, "start", clusterName, names)
+	c, err := k.readSettled(ctx, "start", clusterName, names)
 	if err != nil {
 		return nil, err
 	}
@@ -73,24 +73,24 @@ func (k *Keeper) StartAll(ctx context.Context, clusterName string, requests []Re
 // is checked between stops. Errors are of type *Error.
 func (k *Keeper) StopAll(ctx context.Context, clusterName string, regions []string) (stopped []string, err error) {
 	k = k.Guarded(nil, nil)
-	c, err := k.settled(ctx, "stop", clusterName, regions)
+	c, err := k.readSettled(ctx, "stop", clusterName, regions)
 	if err != nil {
 		return nil, err
 	}
-	doomed := among(c, regions)
-	if len(doomed) == 0 {
+	selected := selectRegions(c, regions)
+	if len(selected) == 0 {
 		return nil, nil
 	}
-	if len(beating(c)) == len(doomed) {
+	if len(runningRegions(c)) == len(selected) {
 		if err := k.vacate(ctx); err != nil {
-			return nil, stopError(clusterName, doomed[0], err)
+			return nil, stopError(clusterName, selected[0], err)
 		}
 	}
-	for _, region := range doomed {
+	for _, region := range selected {
 		if err := ctx.Err(); err != nil {
 			return stopped, stopError(clusterName, region, err)
 		}
-		gone, err := k.stopHeld(ctx, clusterName, region)
+		gone, err := k.stopPinned(ctx, clusterName, region)
 		if err != nil {
 			return stopped, err
 		}
@@ -101,21 +101,19 @@ func (k *Keeper) StopAll(ctx context.Context, clusterName string, regions []stri
 	return stopped, nil
 }
 
-// While somebody uses the cluster the kernel holds all regions as long as no more
-// than pinned of them are steady on all nodes. O2HB_PIN_CUT_OFF in
-// fs/ocfs2/cluster/heartbeat.c.
-const pinned = 3
+// While the cluster is in use, the kernel pins all regions unless more than pinCutOff of them are steady on all nodes.
+// See O2HB_PIN_CUT_OFF in fs/ocfs2/cluster/heartbeat.c.
+const pinCutOff = 3
 
 const (
-	// quorumTime is how long a region that has just started is waited for until it
-	// counts: a beat of 2 s after it is steady, and as many more as other nodes take.
+	// quorumTime is how long to wait until the kernel counts a new region. That takes one heartbeat after the region
+	// is steady, and longer if other nodes start it later.
 	quorumTime = 10 * time.Second
 	quorumPoll = 100 * time.Millisecond
 )
 
-// stopHeld is stop for a region that the kernel holds, perhaps only until another
-// one counts that has just started.
-func (k *Keeper) stopHeld(ctx context.Context, clusterName, region string) (stopped bool, err error) {
+// stopPinned is like stop, but retries while the kernel may be about to count a new region and unpin this one.
+func (k *Keeper) stopPinned(ctx context.Context, clusterName, region string) (stopped bool, err error) {
 	deadline := time.Now().Add(quorumTime)
 	for {
 		stopped, err = k.stop(ctx, clusterName, region, Persistent)
@@ -126,8 +124,8 @@ func (k *Keeper) stopHeld(ctx context.Context, clusterName, region string) (stop
 		if readErr != nil {
 			return false, err
 		}
-		if n := len(beating(running)); n <= pinned || time.Now().After(deadline) {
-			return false, held(err, n)
+		if n := len(runningRegions(running)); n <= pinCutOff || time.Now().After(deadline) {
+			return false, explainPinned(err, n)
 		}
 		if patience.Sleep(ctx, quorumPoll) != nil {
 			return false, err
@@ -135,33 +133,32 @@ func (k *Keeper) stopHeld(ctx context.Context, clusterName, region string) (stop
 	}
 }
 
-// held adds to the kernel's refusal when it refuses.
-func held(err error, running int) error {
+// explainPinned adds the reason to the kernel's refusal to stop a pinned region.
+func explainPinned(err error, running int) error {
 	var e *Error
 	if !errors.As(err, &e) {
 		return err
 	}
-	told := *e
-	told.Found = fmt.Sprintf("%d regions run, and while %d or fewer do the kernel holds them all for the users of the cluster", running, pinned)
-	return &told
+	explained := *e
+	explained.Found = fmt.Sprintf("%d regions run, and while %d or fewer do the kernel holds them all for the users of the cluster", running, pinCutOff)
+	return &explained
 }
 
 // Settle waits until no process is starting or stopping a region of a cluster in global mode. If a
 // region is left half started, it returns an *Error that wraps ErrHalfStarted.
 func (k *Keeper) Settle(ctx context.Context, clusterName string) error {
-	_, err := k.settled(ctx, "start", clusterName, nil)
+	_, err := k.readSettled(ctx, "start", clusterName, nil)
 	return err
 }
 
-// settled reads a cluster, which must be in global mode, when nobody is starting or
-// stopping the named regions of it, nil for all. One of them that has no device
-// then was only half started.
-func (k *Keeper) settled(ctx context.Context, op, clusterName string, regions []string) (*cluster.Cluster, error) {
+// readSettled waits until no process is starting or stopping the named regions, and then reads the cluster, which must
+// be in global mode. nil selects all regions. It discards those that were left half started.
+func (k *Keeper) readSettled(ctx context.Context, op, clusterName string, regions []string) (*cluster.Cluster, error) {
 	c, err := k.globalCluster(op, clusterName)
 	if err != nil {
 		return nil, err
 	}
-	for _, region := range among(c, regions) {
+	for _, region := range selectRegions(c, regions) {
 		if err := k.await(ctx, clusterName, region); err != nil {
 			return nil, &Error{Op: op, Cluster: clusterName, Region: region, Err: err}
 		}
@@ -169,7 +166,7 @@ func (k *Keeper) settled(ctx context.Context, op, clusterName string, regions []
 	if c, err = k.globalCluster(op, clusterName); err != nil {
 		return nil, err
 	}
-	broken := slices.DeleteFunc(among(c, regions), func(region string) bool { return beats(c, region) })
+	broken := slices.DeleteFunc(selectRegions(c, regions), func(region string) bool { return isRunning(c, region) })
 	for _, region := range broken {
 		if err := k.discardIdle(ctx, op, clusterName, region); err != nil {
 			return nil, err
@@ -181,14 +178,14 @@ func (k *Keeper) settled(ctx context.Context, op, clusterName string, regions []
 	return c, nil
 }
 
-// discardIdle is discard for a region whose mutex is not held.
+// discardIdle takes the mutex of a region, and discards the region unless it is running.
 func (k *Keeper) discardIdle(ctx context.Context, op, clusterName, region string) error {
 	s, err := k.lock(ctx, region)
 	if err != nil {
 		return &Error{Op: op, Cluster: clusterName, Region: region, Err: err}
 	}
 	c, err := k.kernel.Cluster(clusterName)
-	if err == nil && !beats(c, region) {
+	if err == nil && !isRunning(c, region) {
 		err = k.discard(op, clusterName, region)
 	}
 	return errors.Join(err, k.release(s, clusterName, region))
@@ -207,8 +204,7 @@ func (k *Keeper) globalCluster(op, clusterName string) (*cluster.Cluster, error)
 	return c, nil
 }
 
-// await waits until nobody is starting or stopping a region, without leaving a
-// semaphore set where there was none.
+// await waits until no process is starting or stopping a region. It leaves no new semaphore set behind.
 func (k *Keeper) await(ctx context.Context, clusterName, region string) error {
 	if _, counted, err := countReferences(region); err != nil || !counted {
 		return err
@@ -220,8 +216,8 @@ func (k *Keeper) await(ctx context.Context, clusterName, region string) error {
 	return k.release(s, clusterName, region)
 }
 
-// among returns the names of the regions of c that are in names, nil for all.
-func among(c *cluster.Cluster, names []string) []string {
+// selectRegions returns those regions of c that are in names, or all if names is nil.
+func selectRegions(c *cluster.Cluster, names []string) []string {
 	var found []string
 	for _, r := range c.Regions {
 		if names == nil || slices.Contains(names, r.Name) {
@@ -231,8 +227,8 @@ func among(c *cluster.Cluster, names []string) []string {
 	return found
 }
 
-// beating returns the names of the regions of c that have a heartbeat.
-func beating(c *cluster.Cluster) []string {
+// runningRegions returns the names of the regions of c that have a heartbeat.
+func runningRegions(c *cluster.Cluster) []string {
 	var names []string
 	for _, r := range c.Regions {
 		if r.Device != "" {

@@ -246,7 +246,7 @@ func TestStopAllShared(t *testing.T) {
 }
 
 // The kernel holds a region until the one that has just started counts.
-func TestStopAllHeld(t *testing.T) {
+func TestStopAllPinned(t *testing.T) {
 	kernel := newGlobalKernel()
 	keeper := New(kernel, nil)
 	requests := newGlobalVolumes(t, 4)

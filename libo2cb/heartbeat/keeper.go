@@ -134,8 +134,8 @@ func (k *Keeper) References(region string) (n int, ok bool, err error) {
 	return n, ok, nil
 }
 
-// beats reports whether c has a region called name with a heartbeat.
-func beats(c *cluster.Cluster, name string) bool {
+// isRunning reports whether c has a region called name with a heartbeat.
+func isRunning(c *cluster.Cluster, name string) bool {
 	r := c.Region(name)
 	return r != nil && r.Device != ""
 }
@@ -154,9 +154,8 @@ func (k *Keeper) Guarded(share, exclude Guard) *Keeper {
 	return &guarded
 }
 
-// discard removes a region without device, which a start that was cut short left, where
-// the kernel takes that without harm. The mutex of the region is held: nobody is
-// starting it.
+// discard removes a region that an interrupted start has left without a device, if that is safe on this kernel.
+// The caller holds the region's mutex, so no start is in progress.
 func (k *Keeper) discard(op, clusterName, region string) error {
 	err := k.kernel.RemoveRegion(clusterName, region)
 	if err == nil || errors.Is(err, unix.ENOENT) {
@@ -209,7 +208,7 @@ var (
 	ErrNotRunning = errors.New("the region is not running")
 )
 
-// Error is the only error type of this package.
+// Error is the type of the errors that a Keeper returns.
 type Error = beat.Error
 
 // Aliases for the types of package beat, which reads heartbeats.

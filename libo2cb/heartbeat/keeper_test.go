@@ -117,7 +117,7 @@ func (f *fakeKernel) RegionPID(_, name string) (int, error) {
 	if f.hidden {
 		return 0, nil
 	}
-	if f.starting[name] || beats(&f.cluster, name) {
+	if f.starting[name] || isRunning(&f.cluster, name) {
 		return 471, nil
 	}
 	return 0, unix.ENOENT

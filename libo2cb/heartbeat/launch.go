@@ -38,7 +38,7 @@ type Progress struct {
 	Expected time.Duration // how long the kernel is expected to take
 }
 
-// pidPoll is the time between two looks for the thread of the first region.
+// pidPoll is the polling interval while waiting for the kernel to create a region or its thread.
 const pidPoll = 10 * time.Millisecond
 
 // launch is the start of several regions.
@@ -51,9 +51,9 @@ type launch struct {
 	outcomes chan outcome
 }
 
-// run is the start of one of them. Its phase belongs to the goroutine of StartAll.
+// run is the start of one region in a launch. Only the goroutine of StartAll uses its phase.
 type run struct {
-	candidate // without device when the region ran already
+	candidate // dev is nil if the region was already running
 	phase     Phase
 	result    *Result // nil until it has started, or was found running
 	begun     time.Time
@@ -81,7 +81,12 @@ func newLaunch(k *Keeper, c *cluster.Cluster, requests []Request) (*launch, erro
 	}
 	if total := len(c.Regions) + len(l.waiting()); total > cluster.MaxRegions {
 		l.close()
-		return nil, &Error{Op: "start", Cluster: c.Name, Err: ErrTooManyRegions, Found: fmt.Sprintf("%d, at most %d", total, cluster.MaxRegions)}
+		return nil, &Error{
+			Op:      "start",
+			Cluster: c.Name,
+			Err:     ErrTooManyRegions,
+			Found:   fmt.Sprintf("%d, at most %d", total, cluster.MaxRegions),
+		}
 	}
 	return l, nil
 }
@@ -96,18 +101,18 @@ func (k *Keeper) newRun(c *cluster.Cluster, request Request) (*run, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := look(request, v, place, c); err != nil {
+	if err := checkPlace(request, v, place, c); err != nil {
 		dev.Close()
 		return nil, err
 	}
 	return &run{candidate: candidate{Request: request, volume: v, place: place, dev: dev}, phase: Waiting, expected: expected(c)}, nil
 }
 
-// admit admits this node to all regions that are to start, side by side.
+// admit admits this node to all waiting regions in parallel.
 func (l *launch) admit(ctx context.Context, c *cluster.Cluster, progress func([]Progress)) error {
 	waiting := l.waiting()
-	ctx, abandon := context.WithCancel(ctx)
-	defer abandon()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	results := make(chan error, len(waiting))
 	for _, r := range waiting {
 		go func() { results <- l.admitOne(ctx, r, c) }()
@@ -121,7 +126,7 @@ func (l *launch) admit(ctx context.Context, c *cluster.Cluster, progress func([]
 			left--
 			if err != nil && failure == nil {
 				failure = err
-				abandon()
+				cancel()
 			}
 		case <-tick.C:
 			progress(l.progress())
@@ -159,12 +164,12 @@ func (l *launch) waiting() []*run {
 // run starts the regions and waits until the kernel is done with every one of
 // them. It returns the first failure.
 func (l *launch) run(ctx context.Context, progress func([]Progress)) (failure error) {
-	work, abandon := context.WithCancel(ctx)
-	defer abandon()
+	work, cancel := context.WithCancel(ctx)
+	defer cancel()
 	var others <-chan struct{}
 	if waiting := l.waiting(); len(waiting) > 0 {
 		l.begin(work, waiting[0])
-		others = l.beats(work, waiting[0])
+		others = l.threadStarted(work, waiting[0])
 	}
 	tick := time.NewTicker(progressPeriod)
 	defer tick.Stop()
@@ -174,10 +179,10 @@ func (l *launch) run(ctx context.Context, progress func([]Progress)) (failure er
 		case o := <-l.outcomes:
 			if err := l.settle(o); err != nil && failure == nil {
 				failure = err
-				abandon()
+				cancel()
 			}
 			if failure == nil {
-				l.begin(work, l.waiting()...) // the first is done, its thread was never seen
+				l.begin(work, l.waiting()...) // the first start can finish before its thread is seen
 			}
 		case <-others:
 			others = nil
@@ -206,17 +211,16 @@ func (l *launch) begin(ctx context.Context, runs ...*run) {
 	}
 }
 
-// start starts one region. ctx ends its wait for others that start or stop it;
-// what the kernel has begun is finished.
+// start starts one region. ctx cancels only the wait for the region's mutex.
 func (l *launch) start(ctx context.Context, r *run) (*Result, error) {
 	set, err := l.keeper.lock(ctx, r.volume.UUID)
 	if err != nil {
 		return nil, startError(r.Request, r.volume.UUID, err)
 	}
-	return l.keeper.startIn(context.WithoutCancel(ctx), set, r.candidate)
+	return l.keeper.startAndUnlock(context.WithoutCancel(ctx), set, r.candidate)
 }
 
-// settle notes how a run ended.
+// settle records the outcome of a run.
 func (l *launch) settle(o outcome) error {
 	l.pending--
 	o.run.result = o.result
@@ -226,15 +230,15 @@ func (l *launch) settle(o outcome) error {
 		o.run.phase = Failed
 	case o.result.Started:
 		o.run.phase = Started
-	default: // somebody else was faster
+	default: // another process has started it first
 		o.run.phase = Ran
 	}
 	return o.err
 }
 
-// beats returns a channel that is closed when the kernel's thread for a region
-// runs. A kernel that does not tell, and a start that fails, never close it.
-func (l *launch) beats(ctx context.Context, r *run) <-chan struct{} {
+// threadStarted returns a channel that is closed when the kernel's thread for a region runs. It stays open if the
+// start fails, or if the kernel does not report the thread.
+func (l *launch) threadStarted(ctx context.Context, r *run) <-chan struct{} {
 	running := make(chan struct{})
 	go func() {
 		for ctx.Err() == nil {
@@ -265,7 +269,13 @@ func (l *launch) undo(ctx context.Context) (failure error) {
 func (l *launch) progress() []Progress {
 	all := make([]Progress, len(l.runs))
 	for i, r := range l.runs {
-		all[i] = Progress{Region: r.volume.UUID, Device: r.Device, Phase: r.phase, Elapsed: r.took, Expected: r.expected}
+		all[i] = Progress{
+			Region:   r.volume.UUID,
+			Device:   r.Device,
+			Phase:    r.phase,
+			Elapsed:  r.took,
+			Expected: r.expected,
+		}
 		if r.phase == Starting {
 			all[i].Elapsed = time.Since(r.begun)
 		}

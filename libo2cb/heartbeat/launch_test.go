@@ -31,7 +31,7 @@ func meeting(tb testing.TB, n int) func() {
 	}
 }
 
-func TestStartAllSideBySide(t *testing.T) {
+func TestStartAllInParallel(t *testing.T) {
 	kernel := newGlobalKernel()
 	kernel.onStart = meeting(t, 3)
 	requests := newGlobalVolumes(t, 3)

@@ -59,8 +59,9 @@ func lookAhead(ctx context.Context, m host.Machine, except string) error {
 	}
 	var all sync.WaitGroup
 	for _, v := range survey.Volumes {
-		if v.UUID != except && !beats(c, v.UUID) && Fits(v, c) == nil {
-			all.Go(func() { _ = newWatch(m, c, v, new(join.Group), func(string) {}).Prepare(ctx) }) // its own start reports errors
+		if v.UUID != except && !isRunning(c, v.UUID) && Fits(v, c) == nil {
+			// Errors are reported when the heartbeat on that volume starts.
+			all.Go(func() { _ = newWatch(m, c, v, new(join.Group), func(string) {}).Prepare(ctx) })
 		}
 	}
 	all.Wait()

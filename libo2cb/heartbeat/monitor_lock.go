@@ -15,8 +15,8 @@ import (
 	"github.com/o2cb-go/o2cb/internal/semaphore"
 )
 
-// The semaphore that says that a monitor runs: islocked and getlock in
-// o2monitor/o2hbmonitor.c of ocfs2-tools 1.8. It is 0 or, while one runs, 1.
+// monitorKey is the key of a semaphore that is 1 while a monitor runs, and otherwise 0.
+// See islocked and getlock in o2monitor/o2hbmonitor.c of ocfs2-tools 1.8.
 const monitorKey = 0x6f326862 // O2HB_SEM_MAGIC_KEY, "o2hb"
 
 // ErrMonitorRuns means that another monitor, from this project or the C program, is watching this
@@ -49,7 +49,7 @@ func awaitMonitor(ctx context.Context, key int32) (unlock func() error, err erro
 	return nil, ctx.Err()
 }
 
-// lockMonitor waits for another monitor's end for as long as the limit.
+// lockMonitor takes the monitor's semaphore. It waits up to limit for another monitor to exit.
 func lockMonitor(key int32, limit time.Duration) (unlock func() error, err error) {
 	for {
 		id, _, err := semaphore.Own(context.Background(), key, 1)

@@ -79,7 +79,7 @@ func (k *Keeper) findCrashes(ctx context.Context, c *cluster.Cluster, v *volume.
 	}
 	known, several := map[string]bool{v.UUID: true}, missing
 	for _, other := range others {
-		if known[other.UUID] || beats(c, other.UUID) || Fits(other, c) != nil {
+		if known[other.UUID] || isRunning(c, other.UUID) || Fits(other, c) != nil {
 			continue
 		}
 		known[other.UUID] = true
@@ -96,12 +96,16 @@ func (k *Keeper) findCrashes(ctx context.Context, c *cluster.Cluster, v *volume.
 // bootVolumes returns the volumes that fstab mounts at boot, if there are several. missing says that the disk of one is not attached yet.
 func (k *Keeper) bootVolumes(ctx context.Context) (volumes []*volume.Volume, missing bool) {
 	text, _ := fstab.Read(k.root)
-	lines := slices.DeleteFunc(fstab.Parse(text), func(l fstab.Line) bool { return !l.IsVolume() || !l.Automatic(true) })
+	lines := slices.DeleteFunc(fstab.Parse(text), func(l fstab.Line) bool {
+		return !l.IsVolume() || !l.Automatic(true)
+	})
 	if len(lines) < 2 {
 		return nil, false
 	}
 	for _, l := range lines {
-		v, err := patience.Do(ctx, volume.Patience, unix.ETIMEDOUT, func() (*volume.Volume, error) { return volume.Open(l.Device()) })
+		v, err := patience.Do(ctx, volume.Patience, unix.ETIMEDOUT, func() (*volume.Volume, error) {
+			return volume.Open(l.Device())
+		})
 		if err == nil {
 			volumes = append(volumes, v)
 		} else {
@@ -158,7 +162,9 @@ func (t traces) replaces(first traces) bool {
 // working node has written since the first reading, and early that the dead time may not be over.
 func (t traces) unnoticed(first traces, watched, early bool) bool {
 	return t.crashed() && slices.ContainsFunc(t.peers, func(peer volume.Slot) bool {
-		i := slices.IndexFunc(first.peers, func(b volume.Slot) bool { return b.Number == peer.Number && b.Generation == peer.Generation })
+		i := slices.IndexFunc(first.peers, func(b volume.Slot) bool {
+			return b.Number == peer.Number && b.Generation == peer.Generation
+		})
 		switch {
 		case i < 0: // it has started since, as after a power cut of all nodes
 			return false

@@ -27,7 +27,7 @@ const (
 	ProcessBound
 )
 
-// undo is the flag that makes the kernel take a change back.
+// undo returns the flag of semop(2) that reverts a change when the process exits, or 0.
 func (l Lifetime) undo() int16 {
 	if l == ProcessBound {
 		return semaphore.Undo
@@ -39,17 +39,16 @@ func (l Lifetime) undo() int16 {
 // o2cb_get_semid in libo2cb/o2cb_abi.c of ocfs2-tools 1.8. C creates the set
 // with mode 0, which only CAP_IPC_OWNER can use.
 const (
-	semMutex = 0 // 1 while somebody starts or stops the region
+	semMutex = 0 // 1 while a process starts or stops the region
 	semCount = 1 // references
 	semTotal = 2
 )
 
-// attempt is how long one wait in the kernel for the mutex takes before the
-// context is looked at.
-const attempt = 100 * time.Millisecond
+// semTimeout limits one wait for a semaphore, so that the context is checked regularly.
+const semTimeout = 100 * time.Millisecond
 
 // maxWait is how long a caller waits for another process that starts or stops the same
-// region. The kernel needs some ten seconds; more is a disk that hangs.
+// region. The kernel needs about ten seconds, but the wait for a silent node can add the dead time.
 const maxWait = 2 * time.Minute
 
 // BusyError reports that another process has been starting or stopping a region for too long.
@@ -60,7 +59,8 @@ type BusyError struct {
 
 // Error returns one line that names the process.
 func (e *BusyError) Error() string {
-	return fmt.Sprintf("process %d (%s) has been starting or stopping the region for more than %s", e.PID, e.Command, maxWait)
+	return fmt.Sprintf("process %d (%s) has been starting or stopping the region for more than %s",
+		e.PID, e.Command, maxWait)
 }
 
 // ForeignError reports that the semaphores of a region, or of the monitor, belong to an unauthorized user.
@@ -69,15 +69,15 @@ type ForeignError = semaphore.ForeignError
 // set is the semaphore set of one region, with its mutex held.
 type set struct {
 	id int
-	// foreign says that another user's set was there and had to go, and with it the
-	// count of C programs that had trusted it.
+	// foreign is set if this set has replaced one of another user. The references that C programs had counted
+	// in that set are lost.
 	foreign *ForeignError
 }
 
 // setKey is the key under which all programs find the set of a region.
 func setKey(region string) int32 { return int32(crc32.ChecksumIEEE([]byte(region))) }
 
-// lock takes the mutex of a region, as lockSet, and reports a set that was replaced.
+// lock is like lockSet, but warns if the set was replaced.
 func (k *Keeper) lock(ctx context.Context, region string) (*set, error) {
 	s, err := lockSet(ctx, region)
 	if err == nil && s.foreign != nil && k.Warn != nil {
@@ -101,7 +101,7 @@ func lockSet(ctx context.Context, region string) (*set, error) {
 			return nil, err
 		}
 		replaced = cmp.Or(foreign, replaced)
-		err = semaphore.Do(id, attempt,
+		err = semaphore.Do(id, semTimeout,
 			semaphore.Change{Number: semMutex, By: 0, Flags: semaphore.Undo},
 			semaphore.Change{Number: semMutex, By: 1, Flags: semaphore.Undo})
 		switch {
@@ -119,9 +119,9 @@ func lockSet(ctx context.Context, region string) (*set, error) {
 	}
 }
 
-// unlock releases the mutex, if it has not gone with the set.
+// unlock releases the mutex. It is no error if the set has been removed.
 func (s *set) unlock() error {
-	err := semaphore.Do(s.id, attempt, semaphore.Change{Number: semMutex, By: -1, Flags: semaphore.Undo})
+	err := semaphore.Do(s.id, semTimeout, semaphore.Change{Number: semMutex, By: -1, Flags: semaphore.Undo})
 	if semaphore.Gone(err) {
 		return nil
 	}
@@ -133,7 +133,7 @@ func (s *set) count() (int, error) { return semaphore.Value(s.id, semCount) }
 
 // take adds a reference.
 func (s *set) take(l Lifetime) error {
-	return semaphore.Do(s.id, attempt, semaphore.Change{Number: semCount, By: 1, Flags: l.undo()})
+	return semaphore.Do(s.id, semTimeout, semaphore.Change{Number: semCount, By: 1, Flags: l.undo()})
 }
 
 // restore counts the user who had started a running region before its set was replaced.
@@ -144,9 +144,9 @@ func (s *set) restore() error {
 	return s.take(Persistent)
 }
 
-// drop takes a reference away. l must be that of the reference.
+// drop removes a reference. l must be the lifetime with which it was taken.
 func (s *set) drop(l Lifetime) error {
-	return semaphore.Do(s.id, attempt, semaphore.Change{Number: semCount, By: -1, Flags: l.undo()})
+	return semaphore.Do(s.id, semTimeout, semaphore.Change{Number: semCount, By: -1, Flags: l.undo()})
 }
 
 // remove destroys the set, mutex and references included. A process that waits for the

@@ -31,7 +31,7 @@ const (
 	NextRegionTime  = 6 * time.Second
 )
 
-// explainTime is how long somebody else is looked for after a failure: two beats.
+// explainTime is how long to watch for an intruder after a failed start. It covers two heartbeats.
 const explainTime = 5 * time.Second
 
 // progressPeriod is how often Request.Progress is called.
@@ -60,9 +60,10 @@ type Result struct {
 }
 
 // Start starts the heartbeat region of the volume on a device, and adds one reference. If the
-// region is already running, it only adds the reference. It returns one heartbeat after the region is steady (see
-// FirstRegionTime), because only then does the kernel reset a node that loses the disk. If another device with the same volume is built on the named one, as a
-// multipath device is on its paths, Start uses that device.
+// region is already running, it only adds the reference. It returns one heartbeat after the region
+// is steady (see FirstRegionTime), because only then does the kernel reset a node that loses the
+// disk. If another device with the same volume is built on the named one, as a multipath device is
+// on its paths, Start uses that device.
 //
 // Before it writes anything, Start checks that:
 //
@@ -107,14 +108,14 @@ func (k *Keeper) Start(ctx context.Context, r Request) (*Result, error) {
 	if err != nil {
 		return nil, startError(r, v.UUID, err)
 	}
-	return k.startIn(ctx, set, candidate{Request: r, volume: v, place: place, dev: dev, guard: k.share})
+	return k.startAndUnlock(ctx, set, candidate{Request: r, volume: v, place: place, dev: dev, guard: k.share})
 }
 
 // candidate is a device on which a region is about to start.
 type candidate struct {
 	Request
 	volume   *volume.Volume
-	place    *volume.Place // nil when it is not known and trusted
+	place    *volume.Place // nil if Trust is set and the device could not be located
 	dev      *os.File
 	guard    Guard
 	admitted bool           // no intruder writes heartbeats there, and this node can write
@@ -122,8 +123,8 @@ type candidate struct {
 	peers    *join.Watch    // nil with Trust
 }
 
-// startIn does the work with the mutex of the region held, and releases it.
-func (k *Keeper) startIn(ctx context.Context, s *set, r candidate) (*Result, error) {
+// startAndUnlock calls startLocked, and then releases the region's mutex.
+func (k *Keeper) startAndUnlock(ctx context.Context, s *set, r candidate) (*Result, error) {
 	result, err := k.startLocked(ctx, s, r)
 	if err != nil {
 		return nil, withCleanup(err, k.release(s, r.Cluster, r.volume.UUID))
@@ -134,19 +135,19 @@ func (k *Keeper) startIn(ctx context.Context, s *set, r candidate) (*Result, err
 	return result, nil
 }
 
-// startLocked starts the region, unless it runs, and counts the reference; in
-// global mode that of a region that runs is there already.
+// startLocked starts the region unless it is running, and adds a reference. In global mode a running region gets no
+// second reference. The caller holds the region's mutex.
 func (k *Keeper) startLocked(ctx context.Context, s *set, r candidate) (*Result, error) {
 	result := &Result{Volume: r.volume}
 	if r.place != nil {
 		result.Device = r.place.Device
 	}
-	// Read again: somebody may have started it before the mutex was ours.
+	// Read the cluster again: another process may have started the region before we took the mutex.
 	c, err := k.kernel.Cluster(r.Cluster)
 	if err != nil {
 		return nil, startError(r.Request, r.volume.UUID, err)
 	}
-	if err := look(r.Request, r.volume, r.place, c); err != nil {
+	if err := checkPlace(r.Request, r.volume, r.place, c); err != nil {
 		return nil, err
 	}
 	region := c.Region(r.volume.UUID)
@@ -188,13 +189,13 @@ func (k *Keeper) startNew(ctx context.Context, s *set, r candidate, c *cluster.C
 		r.Progress = func(_, expected time.Duration) { progress(time.Since(begin), expected) }
 	}
 	// The mark covers the wait too, because another volume's heartbeat can start meanwhile without knowing the silent node.
-	if len(beating(c)) == 0 || dlmfs.IsStarting(k.root) {
+	if len(runningRegions(c)) == 0 || dlmfs.IsStarting(k.root) {
 		defer dlmfs.MarkStarting(k.root)()
 	}
 	if !r.admitted {
 		done := make(chan error, 1)
 		go func() { done <- r.admit(ctx, k, c, new(join.Group)) }()
-		if err := watch(done, r.Progress, expected(c)); err != nil {
+		if err := waitWithProgress(done, r.Progress, expected(c)); err != nil {
 			return err
 		}
 	}
@@ -227,10 +228,10 @@ func (k *Keeper) startNew(ctx context.Context, s *set, r candidate, c *cluster.C
 	return nil
 }
 
-// releaseEarly calls release as soon as the kernel has the region, and at the latest
-// when what it returns is called.
-func (k *Keeper) releaseEarly(r candidate, release func()) (atLast func()) {
-	ctx, ended := context.WithCancel(context.Background())
+// releaseEarly calls release as soon as the region exists in the kernel. The caller must call finish, which stops the
+// polling and calls release too.
+func (k *Keeper) releaseEarly(r candidate, release func()) (finish func()) {
+	ctx, cancel := context.WithCancel(context.Background())
 	go func() {
 		defer release()
 		for patience.Sleep(ctx, pidPoll) == nil {
@@ -239,11 +240,14 @@ func (k *Keeper) releaseEarly(r candidate, release func()) (atLast func()) {
 			}
 		}
 	}()
-	return func() { ended(); release() }
+	return func() {
+		cancel()
+		release()
+	}
 }
 
 // explain finds out whether a start failed because another machine with this node's
-// number started at the same time: the kernel has one errno for all that fails.
+// number started at the same time. The kernel returns EIO for that and for other failures.
 func (k *Keeper) explain(ctx context.Context, r candidate, c *cluster.Cluster, failure error) error {
 	ctx, stop := context.WithTimeout(ctx, explainTime)
 	defer stop()
@@ -259,8 +263,8 @@ func (k *Keeper) explain(ctx context.Context, r candidate, c *cluster.Cluster, f
 
 // startRegion starts a region that does not exist.
 func (k *Keeper) startRegion(ctx context.Context, s *set, r Request, v *volume.Volume, dev *os.File, expected time.Duration) error {
-	done := quietly(func() error { return k.kernel.StartRegion(r.Cluster, v.UUID, v.Area, dev) })
-	if err := watch(done, r.Progress, expected); err != nil {
+	done := withoutSignals(func() error { return k.kernel.StartRegion(r.Cluster, v.UUID, v.Area, dev) })
+	if err := waitWithProgress(done, r.Progress, expected); err != nil {
 		return startError(r, v.UUID, err)
 	}
 	if err := ctx.Err(); err != nil {
@@ -269,8 +273,8 @@ func (k *Keeper) startRegion(ctx context.Context, s *set, r Request, v *volume.V
 	return nil
 }
 
-// watch waits for done and reports progress meanwhile.
-func watch(done <-chan error, progress func(elapsed, expected time.Duration), expected time.Duration) error {
+// waitWithProgress waits for done and reports progress meanwhile.
+func waitWithProgress(done <-chan error, progress func(elapsed, expected time.Duration), expected time.Duration) error {
 	if progress == nil {
 		return <-done
 	}
@@ -289,18 +293,18 @@ func watch(done <-chan error, progress func(elapsed, expected time.Duration), ex
 
 // expected is how long the kernel will take to start one more region.
 func expected(c *cluster.Cluster) time.Duration {
-	if len(beating(c)) > 0 {
+	if len(runningRegions(c)) > 0 {
 		return NextRegionTime
 	}
 	return FirstRegionTime
 }
 
-// release unlocks the mutex after a failure. A set that counts nothing, for a
-// region that does not beat, goes: this very call has made it.
+// release unlocks the mutex. If the region is not running and has no references, it removes the set instead, which
+// was created only to take the mutex.
 func (k *Keeper) release(s *set, clusterName, region string) error {
 	n, err := s.count()
 	if err == nil && n == 0 {
-		if c, err := k.kernel.Cluster(clusterName); err == nil && !beats(c, region) {
+		if c, err := k.kernel.Cluster(clusterName); err == nil && !isRunning(c, region) {
 			return s.remove()
 		}
 	}
@@ -319,7 +323,7 @@ func startError(r Request, region string, err error) error {
 	return e
 }
 
-// withCleanup adds what went wrong while cleaning up to err, in one line.
+// withCleanup appends the error of a cleanup to err, on the same line.
 func withCleanup(err, cleanup error) error {
 	if cleanup == nil {
 		return err
@@ -333,37 +337,35 @@ func withCleanup(err, cleanup error) error {
 	return &joined
 }
 
-// quietly runs fn on a thread of its own to which no signal is delivered.
+// withoutSignals runs fn on a dedicated thread that blocks signals.
 //
-// The kernel's wait for a steady region (o2hb_region_dev_store) ends with EIO at
-// any signal to the thread, and Go's runtime sends signals to its threads when
-// it likes: SIGURG to preempt, SIGPROF to profile. That way out is not safe: the
-// heartbeat thread ends by itself up to two seconds later, the region keeps a
-// pointer to it, and removing the region then can crash the kernel (seen on 6.1).
-// So nobody interrupts a start; ocfs2_hb_ctl blocks its signals as well.
+// Any signal to the thread makes the kernel's wait for a steady region (o2hb_region_dev_store) fail with EIO, and Go's
+// runtime sends SIGURG and SIGPROF at any time. That failure is dangerous: the heartbeat thread exits up to two seconds
+// later, the region keeps a pointer to it, and removing the region can then crash the kernel (seen on 6.1).
+// The C program ocfs2_hb_ctl blocks signals too.
 //
-// Faults of fn itself stay deliverable, and so do signals 32 to 34, with which C
-// library and Go runtime reach all threads and wait for each.
-func quietly(fn func() error) <-chan error {
+// The signals for faults in fn stay unblocked. So do signals 32 to 34, because the C library and Go's runtime send them
+// to all threads and wait for each.
+func withoutSignals(fn func() error) <-chan error {
 	result := make(chan error, 1)
 	go func() {
 		runtime.LockOSThread()
-		quiet, old := quietMask(), unix.Sigset_t{}
-		if err := unix.PthreadSigmask(unix.SIG_SETMASK, &quiet, &old); err != nil {
+		blocked, old := blockedSignals(), unix.Sigset_t{}
+		if err := unix.PthreadSigmask(unix.SIG_SETMASK, &blocked, &old); err != nil {
 			result <- err
 			return
 		}
 		err := fn()
 		if unix.PthreadSigmask(unix.SIG_SETMASK, &old, nil) == nil {
 			runtime.UnlockOSThread()
-		} // else the thread ends with this goroutine: a locked one does
+		} // otherwise the thread stays locked, and exits with this goroutine
 		result <- err
 	}()
 	return result
 }
 
-// quietMask is all signals but those that a thread must get.
-func quietMask() unix.Sigset_t {
+// blockedSignals returns all signals except those that every thread must receive.
+func blockedSignals() unix.Sigset_t {
 	var mask unix.Sigset_t
 	for i := range mask.Val {
 		mask.Val[i] = ^mask.Val[i]

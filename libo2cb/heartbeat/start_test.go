@@ -320,12 +320,12 @@ func TestConcurrent(t *testing.T) {
 	wantReferences(t, region, -1)
 }
 
-func TestWatch(t *testing.T) {
+func TestWaitWithProgress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		done := make(chan error, 1)
 		time.AfterFunc(2500*time.Millisecond, func() { done <- unix.EIO })
 		var seen []time.Duration
-		err := watch(done, func(elapsed, expected time.Duration) {
+		err := waitWithProgress(done, func(elapsed, expected time.Duration) {
 			if expected != NextRegionTime {
 				t.Errorf("expected time %v", expected)
 			}
@@ -360,9 +360,9 @@ func blocked(mask *unix.Sigset_t, signal unix.Signal) bool {
 	return mask.Val[bit/bits.UintSize]>>(bit%bits.UintSize)&1 == 1
 }
 
-func TestQuietly(t *testing.T) {
+func TestWithoutSignals(t *testing.T) {
 	var mask unix.Sigset_t
-	err := <-quietly(func() error {
+	err := <-withoutSignals(func() error {
 		if err := unix.PthreadSigmask(unix.SIG_BLOCK, nil, &mask); err != nil {
 			return err
 		}

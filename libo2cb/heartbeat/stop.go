@@ -52,8 +52,7 @@ func (k *Keeper) Stop(ctx context.Context, clusterName, region string, l Lifetim
 	return k.stop(ctx, clusterName, region, l)
 }
 
-// stop takes the mutex of a region, then a reference away, and with the last one
-// stops the region.
+// stop takes the mutex of a region and drops a reference. If that was the last one, it stops the region.
 func (k *Keeper) stop(ctx context.Context, clusterName, region string, l Lifetime) (stopped bool, err error) {
 	set, err := k.lock(ctx, region)
 	if err != nil {
@@ -72,8 +71,7 @@ func (k *Keeper) stop(ctx context.Context, clusterName, region string, l Lifetim
 	return stopped, nil
 }
 
-// stopLocked does the work with the mutex of the region held. After it stopped
-// the region the set is gone, and the mutex with it.
+// stopLocked is stop for a caller that holds the mutex. Stopping the region also removes the set with that mutex.
 func (k *Keeper) stopLocked(ctx context.Context, s *set, clusterName, region string, l Lifetime) (stopped bool, err error) {
 	n, err := s.count()
 	if err != nil {
@@ -97,8 +95,8 @@ func (k *Keeper) stopLocked(ctx context.Context, s *set, clusterName, region str
 	return true, k.stopRegion(ctx, s, clusterName, region, l)
 }
 
-// stopShared takes one of several references away. Those of processes that die
-// go without asking for the mutex; if that left none, the region is stopped.
+// stopShared drops one of several references. The kernel drops those of dead processes without the mutex, so this one
+// can turn out to be the last. stopShared then stops the region.
 func (k *Keeper) stopShared(ctx context.Context, s *set, clusterName, region string, l Lifetime) (stopped bool, err error) {
 	if err := s.drop(l); err != nil {
 		return false, stopError(clusterName, region, fmt.Errorf("take a reference away: %w", err))
@@ -131,40 +129,39 @@ func stopError(clusterName, region string, err error) error {
 	return &Error{Op: "stop", Cluster: clusterName, Region: region, Err: err}
 }
 
-// decision names the semaphores of those who decide whether a region is the last that
-// beats here. They are held for that decision only, never while a disk is waited for:
-// one that hangs must not keep the volumes on other disks from being unmounted.
-const decision = "which region stays"
+// decisionLock names the semaphore set that serializes the decisions whether a region is this node's last one.
+// It is never held while waiting for a disk, so that a hung disk does not block the unmounts on other disks.
+const decisionLock = "which region stays"
 
 const (
-	// settleTime is how long a region that starts is waited for, when it would be the
-	// only one left and locks are held.
+	// settleTime is how long remove waits for another region to finish its start, if locks are held and no other
+	// region would remain.
 	settleTime = FirstRegionTime + 5*time.Second
 	settlePoll = 500 * time.Millisecond
 )
 
-// remove removes a region from the kernel, once nobody depends on it being the last that
-// beats. The mutex s of the region is held. Its count, which the last user of lifetime l
-// has still in it, is 0 from the decision on, so that others do not rely on the region.
+// remove removes a region from the kernel, unless it is this node's last one and a lock domain needs it. The caller
+// holds the mutex s. The last reference, of lifetime l, is dropped first, so that concurrent stops of other regions do
+// not rely on this one. It is restored if the kernel refuses.
 //
-// While the last region goes everybody is held off who could join a lock domain.
+// While the last region is removed, k.exclude keeps all processes from joining a lock domain.
 func (k *Keeper) remove(ctx context.Context, s *set, clusterName, region string, l Lifetime) error {
 	release := func() {}
 	defer func() { release() }()
-	alone := false
+	excluding := false
 	for deadline := time.Now().Add(settleTime); ; {
-		d, err := k.decide(ctx, s, clusterName, region, l, alone || k.exclude == nil)
+		d, err := k.decide(ctx, s, clusterName, region, l, excluding || k.exclude == nil)
 		switch {
-		case err == nil && d.alone:
+		case err == nil && d.needsExclusion:
 			if release, err = k.exclude(ctx); err != nil {
 				release = func() {}
 				return err
 			}
-			alone = true
+			excluding = true
 			continue
 		case err == nil:
 			err = k.kernel.RemoveRegion(clusterName, region)
-			if err != nil && d.counted {
+			if err != nil && d.dropped {
 				err = withCleanup(err, s.take(l))
 			}
 			return err
@@ -177,17 +174,16 @@ func (k *Keeper) remove(ctx context.Context, s *set, clusterName, region string,
 	}
 }
 
-// departure is what is known of a region that is to go.
-type departure struct {
-	counted   bool // its last user has been counted out
-	alone     bool // it is the last, and may go once others are excluded
-	unsettled bool // another one is starting or stopping: the answer may soon differ
+// removal is the result of decide.
+type removal struct {
+	dropped        bool // the region's last reference was dropped
+	needsExclusion bool // it is the last region, so the caller must take k.exclude and ask again
+	unsettled      bool // another region is starting or stopping, so a retry may succeed
 }
 
-// decide makes sure that another region stays or that nobody needs one, and then counts
-// the last user out.
-func (k *Keeper) decide(ctx context.Context, s *set, clusterName, region string, l Lifetime, excluding bool) (d departure, err error) {
-	deciding, err := lockSet(ctx, decision)
+// decide makes sure that another region stays, or that this node is in no lock domain. It then drops the last reference.
+func (k *Keeper) decide(ctx context.Context, s *set, clusterName, region string, l Lifetime, excluding bool) (d removal, err error) {
+	deciding, err := lockSet(ctx, decisionLock)
 	if err != nil {
 		return d, err
 	}
@@ -196,10 +192,11 @@ func (k *Keeper) decide(ctx context.Context, s *set, clusterName, region string,
 	if err != nil {
 		return d, err
 	}
-	stays, unsettled := others(c, region)
-	if d.unsettled = unsettled; !stays {
+	stays, unsettled := otherRegions(c, region)
+	d.unsettled = unsettled
+	if !stays {
 		if !excluding {
-			return departure{alone: true}, nil
+			return removal{needsExclusion: true}, nil
 		}
 		if err := k.vacate(ctx); err != nil {
 			return d, err
@@ -209,17 +206,16 @@ func (k *Keeper) decide(ctx context.Context, s *set, clusterName, region string,
 	if err != nil || n != 1 {
 		return d, err
 	}
-	d.counted = true
+	d.dropped = true
 	return d, s.drop(l)
 }
 
-// others reports whether a region of c but the one called name stays, and whether one is
-// starting or stopping: its mutex is held and nobody is counted, or no longer.
-func others(c *cluster.Cluster, name string) (stays, unsettled bool) {
+// otherRegions reports whether any region except name keeps running, and whether any is starting or stopping.
+func otherRegions(c *cluster.Cluster, name string) (stays, unsettled bool) {
 	for _, r := range c.Regions {
 		switch {
 		case r.Name == name || r.Device == "":
-		case moving(r.Name):
+		case inTransition(r.Name):
 			unsettled = true
 		default:
 			stays = true
@@ -228,12 +224,16 @@ func others(c *cluster.Cluster, name string) (stays, unsettled bool) {
 	return stays, unsettled
 }
 
-func moving(region string) bool {
+// inTransition reports whether a region is starting or stopping: its mutex is held, and it has no references.
+func inTransition(region string) bool {
 	id, err := semaphore.Find(setKey(region))
 	if err != nil {
 		return false // started by hand
 	}
 	mutex, mutexErr := semaphore.Value(id, semMutex)
 	users, usersErr := semaphore.Value(id, semCount)
-	return mutexErr == nil && usersErr == nil && mutex > 0 && users == 0
+	if mutexErr != nil || usersErr != nil {
+		return false
+	}
+	return mutex > 0 && users == 0
 }

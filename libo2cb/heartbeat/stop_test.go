@@ -117,7 +117,7 @@ func dieBeforeStop(t *testing.T, kernel *fakeKernel, region string) {
 	}
 }
 
-func TestStopOthersDie(t *testing.T) {
+func TestStopWhileOtherUsersExit(t *testing.T) {
 	kernel, region := started(t, 2)
 	dieBeforeStop(t, kernel, region)
 	if stopped, err := New(kernel, nil).Stop(t.Context(), "web", region, Persistent); !stopped || err != nil {
@@ -129,7 +129,7 @@ func TestStopOthersDie(t *testing.T) {
 	wantReferences(t, region, -1)
 }
 
-func TestStopOthersDieAndBusy(t *testing.T) {
+func TestStopBusyWhileOtherUsersExit(t *testing.T) {
 	kernel, region := started(t, 2)
 	kernel.busy = true
 	dieBeforeStop(t, kernel, region)
@@ -156,7 +156,7 @@ func inUse(t *testing.T, region string, asked *int) func(context.Context) error 
 	}
 }
 
-func TestStopLastUnderADomain(t *testing.T) {
+func TestStopLastRegionWithDomain(t *testing.T) {
 	for _, references := range []int{0, 1} {
 		kernel, region := started(t, references)
 		if references == 0 { // started by hand
@@ -172,7 +172,7 @@ func TestStopLastUnderADomain(t *testing.T) {
 	}
 }
 
-func TestStopSharedWhoseOthersDieUnderADomain(t *testing.T) {
+func TestStopWithDomainWhileOtherUsersExit(t *testing.T) {
 	kernel, region := started(t, 2)
 	dieBeforeStop(t, kernel, region)
 	asked := 0
@@ -184,7 +184,7 @@ func TestStopSharedWhoseOthersDieUnderADomain(t *testing.T) {
 }
 
 // Nobody asks while another user, or another region that beats, stays.
-func TestStopOneOfSeveralUnderADomain(t *testing.T) {
+func TestStopOneOfSeveralWithDomain(t *testing.T) {
 	kernel, region := started(t, 2)
 	asked := 0
 	keeper := New(kernel, inUse(t, region, &asked))
@@ -202,7 +202,7 @@ func TestStopOneOfSeveralUnderADomain(t *testing.T) {
 }
 
 // A domain that was joined while the start was being cancelled keeps the region.
-func TestStartCancelledUnderADomain(t *testing.T) {
+func TestStartCancelledWithDomain(t *testing.T) {
 	kernel := newFakeKernel()
 	ctx, cancel := context.WithCancel(t.Context())
 	kernel.onStart = cancel
