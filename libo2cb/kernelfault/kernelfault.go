@@ -61,7 +61,7 @@ func Running(root string) (Kernel, error) {
 
 var (
 	numbers = lazy.Regexp(`^\d+\.\d+(\.\d+)?`)
-	// "#1 SMP PREEMPT_DYNAMIC Debian 6.1.194-1 (2026-11-30)"; the compiler has no such version behind its name.
+	// "#1 SMP PREEMPT_DYNAMIC Debian 6.1.194-1 (2026-11-30)". The space excludes the compiler's "(Debian 12.2.0-14)".
 	debian = lazy.Regexp(` Debian (?:\d+:)?(\d+\.\d+\.\d+)[-+~]`)
 	// "Ubuntu 5.15.0-91.101-generic 5.15.131"
 	ubuntu = lazy.Regexp(`^Ubuntu \S+ (\d+\.\d+\.\d+)\s*$`)
@@ -69,7 +69,7 @@ var (
 	uek = lazy.Regexp(`^(\d+\.\d+)\.0-\d+\.(\d+)\..*el\d+uek`)
 	// Distributions with versions of their own: older UEK, Red Hat, SUSE (openSUSE Tumbleweed, "6.9.7-1-default", is a stable kernel).
 	ownNumbers = lazy.Regexp(`\.el\d|^[\d.]+-\d+\.\d[\d.]*-(default|azure|rt|preempt|64kb)$`)
-	// "6.1.0-58-amd64" and "5.15.0-91-generic" count builds, and not the third number.
+	// In "6.1.0-58-amd64" and "5.15.0-91-generic" the third number is always 0, and the fourth counts builds.
 	builds = lazy.Regexp(`^\d+\.\d+\.0-\d+(\.|-)`)
 	fedora = lazy.Regexp(`\.fc\d+`)
 )
@@ -113,12 +113,12 @@ func (v Version) AtLeast(major, minor int) bool {
 	return v.compareSeries(Version{major, minor, 0}) >= 0
 }
 
-// compareSeries compares 6.1 with 6.12.
+// compareSeries compares the major and minor numbers of two versions.
 func (v Version) compareSeries(w Version) int {
 	return cmp.Or(cmp.Compare(v.Major, w.Major), cmp.Compare(v.Minor, w.Minor))
 }
 
-// parseVersion reads two or three numbers with dots between, and reports how many.
+// parseVersion parses a version with two or three numbers, and also returns how many it has.
 func parseVersion(text string) (v Version, numbers int, err error) {
 	parts := strings.Split(text, ".")
 	if len(parts) < 2 || len(parts) > 3 {
@@ -146,11 +146,11 @@ func (k Kernel) Faults() []Fault {
 func (k Kernel) among(all []Fault) []Fault {
 	found := []Fault{}
 	for _, f := range all {
-		came, gone := k.came(f.from), k.gone(f.fixed)
-		if came == no || gone == yes {
+		cause, fix := k.hasCause(f.from), k.hasFix(f.fixed)
+		if cause == no || fix == yes {
 			continue
 		}
-		f.Certain = came == yes && gone == no
+		f.Certain = cause == yes && fix == no
 		found = append(found, f)
 	}
 	return found
@@ -191,22 +191,23 @@ const (
 	yes
 )
 
-// came reports whether the kernel has the commit that brought a fault. A series between
-// those that took it may have taken it too.
-func (k Kernel) came(s span) answer {
-	if a, named := k.named(s); named {
+// hasCause reports whether the kernel has the commit that introduced a fault. If the commit was backported to an older
+// series, this one may have it too.
+func (k Kernel) hasCause(s span) answer {
+	if a, listed := k.hasCommit(s); listed {
 		return a
 	}
-	if slices.ContainsFunc(s.stable, func(v Version) bool { return s.mainline != nil && k.Version.compareSeries(v) > 0 }) {
+	isOlder := func(v Version) bool { return k.Version.compareSeries(v) > 0 }
+	if s.mainline != nil && slices.ContainsFunc(s.stable, isOlder) {
 		return perhaps
 	}
 	return no
 }
 
-// gone reports whether the kernel has the commit that fixes a fault. A series that the
-// table does not name may have it: not all were looked up.
-func (k Kernel) gone(s span) answer {
-	if a, named := k.named(s); named {
+// hasFix reports whether the kernel has the commit that fixes a fault. The table does not list all backports, so a
+// series that is missing there may have it.
+func (k Kernel) hasFix(s span) answer {
+	if a, listed := k.hasCommit(s); listed {
 		return a
 	}
 	if s.never {
@@ -215,8 +216,8 @@ func (k Kernel) gone(s span) answer {
 	return perhaps
 }
 
-// named answers for the series that a span names, and for all of mainline since.
-func (k Kernel) named(s span) (a answer, named bool) {
+// hasCommit reports whether the kernel has the commit of a span. listed is false if the span does not cover its series.
+func (k Kernel) hasCommit(s span) (a answer, listed bool) {
 	if s.always || s.mainline != nil && k.Version.compareSeries(*s.mainline) >= 0 {
 		return yes, true
 	}
@@ -266,7 +267,7 @@ type Fault struct {
 	fixed   span
 }
 
-// span has the versions in which something came: mainline's, and those of stable series.
+// span lists the first versions that have a commit, in mainline and in the stable series.
 type span struct {
 	always   bool // from the oldest kernel on
 	never    bool // in no version
@@ -308,8 +309,8 @@ func parseTable(text string) ([]Fault, error) {
 	return faults, nil
 }
 
-// parseSpan reads versions with blanks between: two numbers are mainline's, three those
-// of a stable series. "any" is all there are, "none" none, and "next" the mainline version to come.
+// parseSpan parses a list of versions. A mainline version has two numbers, and a stable one has three. "any" means all
+// versions, "none" no version, and "next" the next mainline release.
 func parseSpan(text string) (span, error) {
 	var s span
 	for _, word := range strings.Fields(text) {

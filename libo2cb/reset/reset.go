@@ -56,11 +56,11 @@ type Reason struct {
 	Logged bool      `json:"logged,omitempty"` // by a program that started after the reset
 }
 
-// The file has one reason in a line, the last one last. Its oldest ones are dropped.
+// The file has one reason per line, oldest first. The oldest ones are dropped when it is full.
 const (
-	most    = 10
-	maxWhy  = 800      // bytes
-	maxSize = 64 << 10 // of the file, in bytes
+	maxReasons = 10
+	maxWhy     = 800      // bytes
+	maxSize    = 64 << 10 // of the file, in bytes
 )
 
 // diskTime is how long a reset waits for the disk of the file.
@@ -69,8 +69,8 @@ const diskTime = 500 * time.Millisecond
 // Keep appends a reason to a file. It waits at most half a second for the disk.
 func Keep(file, why string) error {
 	r := Reason{Time: time.Now().Round(time.Millisecond), Why: short(why)}
-	late := fmt.Errorf("write %s: the disk does not answer", file)
-	_, err := patience.Do(context.Background(), diskTime, late, func() (struct{}, error) {
+	errTimeout := fmt.Errorf("write %s: the disk does not answer", file)
+	_, err := patience.Do(context.Background(), diskTime, errTimeout, func() (struct{}, error) {
 		return struct{}{}, update(file, func(all []Reason) []Reason { return append(all, r) })
 	})
 	return err
@@ -94,12 +94,12 @@ func Read(file string) ([]Reason, error) {
 // News returns the reasons that no program has logged yet, and marks them as logged.
 func News(file string) ([]Reason, error) {
 	all, err := Read(file)
-	if err != nil || len(fresh(all)) == 0 {
+	if err != nil || len(unlogged(all)) == 0 {
 		return nil, err // without a change to the disk
 	}
 	var news []Reason
 	err = update(file, func(all []Reason) []Reason {
-		news = fresh(all)
+		news = unlogged(all)
 		for i := range all {
 			all[i].Logged = true
 		}
@@ -108,11 +108,11 @@ func News(file string) ([]Reason, error) {
 	return news, err
 }
 
-func fresh(all []Reason) []Reason {
+func unlogged(all []Reason) []Reason {
 	return slices.DeleteFunc(slices.Clone(all), func(r Reason) bool { return r.Logged })
 }
 
-// update replaces the file.
+// update locks the file, and replaces its reasons with the result of change.
 func update(file string, change func([]Reason) []Reason) error {
 	ctx, cancel := context.WithTimeout(context.Background(), diskTime)
 	defer cancel()
@@ -126,7 +126,7 @@ func update(file string, change func([]Reason) []Reason) error {
 		return err
 	}
 	all := change(parse(was.Text))
-	all = all[max(0, len(all)-most):]
+	all = all[max(0, len(all)-maxReasons):]
 	var b strings.Builder
 	for _, r := range all {
 		if err := json.NewEncoder(&b).Encode(r); err != nil {
@@ -137,7 +137,7 @@ func update(file string, change func([]Reason) []Reason) error {
 }
 
 // parse reads the lines of a file. The first release wrote "2026-12-24 04:14:15: why", in local
-// time. A line that is damaged is passed over: the others are still true.
+// time. Damaged lines are skipped.
 func parse(text string) []Reason {
 	var all []Reason
 	for line := range strings.Lines(text) {

@@ -36,13 +36,13 @@ func TestReasons(t *testing.T) {
 	if news, err := News(file); err != nil || news != nil {
 		t.Errorf("without a file: %v, %v", news, err)
 	}
-	for i := range most + 2 {
+	for i := range maxReasons + 2 {
 		if err := Keep(file, fmt.Sprintf("reason %d\nin two lines", i)); err != nil {
 			t.Fatal(err)
 		}
 	}
 	news, err := News(file)
-	if err != nil || len(news) != most || news[most-1].Why != fmt.Sprintf("reason %d in two lines", most+1) || time.Since(news[0].Time) > time.Hour {
+	if err != nil || len(news) != maxReasons || news[maxReasons-1].Why != fmt.Sprintf("reason %d in two lines", maxReasons+1) || time.Since(news[0].Time) > time.Hour {
 		t.Errorf("%v, %v", news, err)
 	}
 	if err := Keep(file, "the last one"); err != nil {
@@ -51,7 +51,7 @@ func TestReasons(t *testing.T) {
 	if news, err := News(file); err != nil || len(news) != 1 || news[0].Why != "the last one" {
 		t.Errorf("%v, %v", news, err)
 	}
-	if all := read(t, file); len(all) != most || all[0].Why != "reason 3 in two lines" {
+	if all := read(t, file); len(all) != maxReasons || all[0].Why != "reason 3 in two lines" {
 		t.Errorf("%v", all)
 	}
 }
@@ -59,12 +59,12 @@ func TestReasons(t *testing.T) {
 // TestLongReasons: the longest ones fit into the file, whatever their characters are.
 func TestLongReasons(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "verdict")
-	for range most + 1 {
+	for range maxReasons + 1 {
 		if err := Keep(file, strings.Repeat("\x01ä", 10000)); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if all := read(t, file); len(all) != most || !utf8.ValidString(all[0].Why) || len(all[0].Why) < maxWhy-utf8.UTFMax {
+	if all := read(t, file); len(all) != maxReasons || !utf8.ValidString(all[0].Why) || len(all[0].Why) < maxWhy-utf8.UTFMax {
 		t.Errorf("%d reasons: %v", len(all), all)
 	}
 }

@@ -171,7 +171,7 @@ type child struct {
 // restartPause is the least time between two starts of a child that keeps failing.
 const restartPause = 5 * time.Second
 
-// ask returns the state of the disks. If the child is slow or has ended, the states have no news.
+// ask returns the state of the disks. If the child is slow or has ended, each state has only its Disk.
 func (c *child) ask(ctx context.Context, q request) []diskState {
 	if len(q.Disks) == 0 {
 		c.stop()

@@ -19,7 +19,7 @@ const (
 	linger    = 15 * time.Second        // for services to catch up after a stall
 
 	// maxStep is the most silence that one reading can prove. After a longer gap this node or the disk was
-	// away, and the other nodes had no chance to write.
+	// stalled, and the other nodes may have had no chance to write.
 	maxStep = 1500 * time.Millisecond
 )
 
@@ -56,7 +56,8 @@ func (c cause) String() string {
 	case nodeSilent:
 		return fmt.Sprintf("node %s does not answer, and the cluster has not recovered it yet", c.name)
 	case heartbeatSilent:
-		return fmt.Sprintf("node %s has stopped writing to the shared disk, and the cluster has not recovered it yet", c.name)
+		return fmt.Sprintf("node %s has stopped writing to the shared disk, and the cluster has not recovered it yet",
+			c.name)
 	case linkSilent:
 		return fmt.Sprintf("node %s does not answer on the network", c.name)
 	}
@@ -104,7 +105,7 @@ func (r *rule) reason(s sample) string {
 		r.episodes[c] = episode{first: cmp.Or(r.episodes[c].first, s.at), last: s.at}
 	}
 	current := slices.DeleteFunc(slices.Collect(maps.Keys(r.episodes)), func(c cause) bool {
-		// The kernel resets a node that has lost its heartbeat alone. If this one lives on, the disk is away for all.
+		// The kernel resets a node if only that node has lost the disk. If this one still runs, all nodes have lost it.
 		return c.kind != regionSilent && s.at.Sub(r.episodes[c].first) > limit(s.cluster.Timing)
 	})
 	if len(current) == 0 {
@@ -144,10 +145,13 @@ func (r *rule) causes(s sample) []cause {
 				stalled = stalled || late
 			case w.silence < dead || silentLink(node): // the kernel closes the connection of a dead node
 				mute[node] = mute[node] || late
-				cut[node] = cut[node] || w.cut >= liveness.Interval+tolerance || late && w.cut > 0
+				disconnected := w.cut >= liveness.Interval+tolerance || (late && w.cut > 0)
+				cut[node] = cut[node] || disconnected
 			}
 		}
-		if own := h.writers[s.cluster.Local().Number]; stalled && own != nil && own.alive && s.cluster.Mode() != cluster.GlobalHeartbeat {
+		own := h.writers[s.cluster.Local().Number]
+		hasLocalHeartbeat := own != nil && own.alive && s.cluster.Mode() != cluster.GlobalHeartbeat
+		if stalled && hasLocalHeartbeat {
 			found = append(found, cause{regionSilent, d.Disk.Device})
 		} else if stalled {
 			found = append(found, cause{diskSilent, d.Disk.Device})
@@ -186,7 +190,8 @@ func (h *history) update(d diskState, s sample) {
 		case w == nil || w.generation != b.Generation:
 			// A watch can begin during a stall.
 			recent := s.at.Sub(liveness.WallTime(b.Slot)).Abs() < s.cluster.Timing.DeadTime()
-			w = &writer{generation: b.Generation, alive: !first || recent && (connected || node == me)}
+			looksAlive := recent && (connected || node == me)
+			w = &writer{generation: b.Generation, alive: !first || looksAlive}
 			h.writers[node] = w
 		case b.Changed.Equal(s.at):
 			w.silence, w.alive = 0, true

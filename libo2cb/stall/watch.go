@@ -113,7 +113,11 @@ func readLayout(root string) (layout, error) {
 func disksOf(c *cluster.Cluster, root, configFS string) (disks []disk) {
 	for _, r := range c.Regions {
 		if r.Device != "" {
-			disks = append(disks, disk{r.Device, r.Name, filepath.Join(configFS, "cluster", c.Name, "heartbeat", r.Name)})
+			disks = append(disks, disk{
+				Device: r.Device,
+				Region: r.Name,
+				Folder: filepath.Join(configFS, "cluster", c.Name, "heartbeat", r.Name),
+			})
 		}
 	}
 	// Each mounted volume has a folder with the name of its device, whatever its mount namespace.

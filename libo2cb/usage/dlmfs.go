@@ -25,11 +25,11 @@ import (
 // place is a domain in the root directory of some dlmfs.
 type place struct{ name, root string }
 
-// places is where the domains of this node are. Each mount of dlmfs that is no copy of
-// another one is a file system of its own, with domains of its own.
+// places lists the directories of this node's domains. Each mount of dlmfs is a separate file system with its own
+// domains, unless it is a bind mount or a namespace's copy.
 type places struct {
-	domains []place
-	blind   []string // other file systems that cannot be listed, in words
+	domains  []place
+	unlisted []string // descriptions of the other dlmfs mounts that cannot be listed
 }
 
 // places lists the domains of the dlmfs that is in use here, and of all others. The
@@ -50,20 +50,22 @@ func (v *View) places(mounts *procfs.Mounts) (places, error) {
 			found.domains = append(found.domains, place{name, mountPoint})
 		}
 		for _, m := range mounts.Kept {
-			seen[m.Device] = seen[m.Device] || m.Type == dlmfsType && m.Namespace == "" && m.Target == mountPoint
+			if m.Type == dlmfsType && m.Namespace == "" && m.Target == mountPoint {
+				seen[m.Device] = true
+			}
 		}
 	}
 	if !v.proc.Own() {
-		return found, nil // the processes of another system lead nowhere
+		return found, nil // /proc/PID/root cannot be followed in another system's files
 	}
-	blind := map[string]string{}
+	unlisted := map[string]string{}
 	for _, m := range mounts.Kept {
 		if m.Type != dlmfsType || seen[m.Device] {
 			continue
 		}
 		names, dir, err := v.listMount(m)
 		if err != nil {
-			blind[m.Device] = where(m)
+			unlisted[m.Device] = where(m)
 			continue
 		}
 		seen[m.Device] = true
@@ -71,12 +73,12 @@ func (v *View) places(mounts *procfs.Mounts) (places, error) {
 			found.domains = append(found.domains, place{name, dir})
 		}
 	}
-	for device, text := range blind {
+	for device, text := range unlisted {
 		if !seen[device] {
-			found.blind = append(found.blind, text)
+			found.unlisted = append(found.unlisted, text)
 		}
 	}
-	slices.Sort(found.blind)
+	slices.Sort(found.unlisted)
 	return found, nil
 }
 
@@ -102,7 +104,7 @@ func (v *View) listMount(m procfs.Mount) (names []string, dir string, err error)
 	return names, dir, err
 }
 
-// where names a mount of dlmfs.
+// where describes a mount of dlmfs for a message.
 func where(m procfs.Mount) string {
 	if m.PID == 0 {
 		return fmt.Sprintf("the dlmfs on %s", m.Target)
@@ -110,15 +112,14 @@ func where(m procfs.Mount) string {
 	return fmt.Sprintf("the dlmfs on %s in the mount namespace of process %d", m.Target, m.PID)
 }
 
-// unreachable returns the domains that this node is in and that are in no directory
-// which can be reached, each with where it may be. The kernel lists all of them in
-// debugfs, those of volumes included; dlm_debug_init and ocfs2_init_super. Without it
-// the file systems that cannot be listed may have any.
+// unreachable returns the joined domains whose directories cannot be reached, each with its possible location.
+// debugfs lists all domains, including those of volumes (dlm_debug_init, ocfs2_init_super). Without debugfs, any dlmfs
+// that cannot be listed is assumed to have a domain.
 func (v *View) unreachable(p places, mounts *procfs.Mounts) map[string]string {
 	found := map[string]string{}
 	another := "another dlmfs"
-	if len(p.blind) > 0 {
-		another = strings.Join(p.blind, " or ")
+	if len(p.unlisted) > 0 {
+		another = strings.Join(p.unlisted, " or ")
 	}
 	debugfs, err := v.stack.DebugFS()
 	if err == nil {
@@ -126,14 +127,15 @@ func (v *View) unreachable(p places, mounts *procfs.Mounts) map[string]string {
 		if err == nil {
 			volumes, _ := smallfile.Directories(filepath.Join(debugfs, "ocfs2"))
 			for _, name := range joined {
-				if !slices.Contains(volumes, name) && !slices.ContainsFunc(p.domains, func(p place) bool { return p.name == name }) {
+				reachable := slices.ContainsFunc(p.domains, func(p place) bool { return p.name == name })
+				if !reachable && !slices.Contains(volumes, name) {
 					found[name] = another
 				}
 			}
 			return found
 		}
 	}
-	if len(p.blind) > 0 {
+	if len(p.unlisted) > 0 {
 		found[unknownDomain] = another
 	}
 	for _, u := range mounts.Unread {
@@ -142,7 +144,7 @@ func (v *View) unreachable(p places, mounts *procfs.Mounts) map[string]string {
 	return found
 }
 
-// handOverTime is how long Leave begins to hand values over. Each handover joins the domain again,
+// handOverTime is the time after which Leave starts no more handovers. Each one joins the domain again,
 // which takes a minute if a live node cannot be reached. The stop has to end within its unit's time limit.
 const handOverTime = time.Minute
 
@@ -183,14 +185,14 @@ func (v *View) LeaveIdle(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	if idle, _ := divide(domains); slices.Contains(idle, name) {
+	if idle, _ := splitByUse(domains); slices.Contains(idle, name) {
 		_, err = v.Leave(ctx, []string{name})
 	}
 	return err
 }
 
-// leave removes the files of a domain and the domain, from the file system that it was
-// seen in: what a path leads to may be another one by now.
+// leave removes the lock files and the directory of a domain. It works through a descriptor that is verified to be on
+// dlmfs, because the path may lead to another file system by now.
 func (v *View) leave(ctx context.Context, p place, handOver bool) error {
 	release, err := v.claimAll(ctx, p.name)
 	if err != nil {
@@ -223,11 +225,11 @@ func (v *View) claimAll(ctx context.Context, domain string) (release func(), err
 	if err != nil {
 		return func() {}, nil // no program of libo2dlm has joined the domain
 	}
-	for deadline := time.Now().Add(leftPatience); ; {
+	for deadline := time.Now().Add(leaveTimeout); ; {
 		if unix.FcntlFlock(f.Fd(), unix.F_OFD_SETLK, &unix.Flock_t{Type: unix.F_WRLCK}) == nil {
 			return func() { f.Close() }, nil
 		}
-		if time.Now().After(deadline) || patience.Sleep(ctx, leftPatience/20) != nil {
+		if time.Now().After(deadline) || patience.Sleep(ctx, leaveTimeout/20) != nil {
 			f.Close()
 			return nil, fmt.Errorf("a process holds or requests one of its locks: %w", unix.EBUSY)
 		}
@@ -239,7 +241,9 @@ const clinitDomain = "clinit"
 
 // needsHandOver reports whether other nodes may lose values when this node leaves a domain.
 func (v *View) needsHandOver(domain string) bool {
-	if label, err := smallfile.Read(v.proc.Path("sys/fs/ocfs2/cluster_stack")); err == nil && label != "o2cb" || domain == clinitDomain {
+	label, err := smallfile.Read(v.proc.Path("sys/fs/ocfs2/cluster_stack"))
+	otherStack := err == nil && label != "o2cb"
+	if otherStack || domain == clinitDomain {
 		return false
 	}
 	debugfs, err := v.stack.DebugFS()
@@ -259,17 +263,17 @@ func (v *View) needsHandOver(domain string) bool {
 // bytes at most. dlm_launch_thread in fs/ocfs2/dlm/dlmthread.c.
 const threadPrefix = "dlm-"
 
-// leftPatience is how long a process that looks into a directory of dlmfs may keep it.
-const leftPatience = time.Second
+// leaveTimeout is how long to wait for a process that uses a domain only briefly, for example to list it.
+const leaveTimeout = time.Second
 
-// awaitLeft makes sure that the kernel has left all domains: what has a directory that
-// was removed is not always a process that can be found, as a descriptor under way
-// between two. A mounted volume has a domain too, and the kernel keeps its heartbeat.
+// awaitLeft verifies that the kernel has left all domains. A descriptor of a removed directory keeps its domain joined,
+// and /proc does not show one that is in transit over a socket. The check passes if a volume is mounted: that has a
+// domain too, and the kernel protects its heartbeat.
 func (v *View) awaitLeft(ctx context.Context, clusterName string) error {
 	if !v.proc.Own() {
 		return nil
 	}
-	for deadline := time.Now().Add(leftPatience); ; {
+	for deadline := time.Now().Add(leaveTimeout); ; {
 		joined, err := v.joined(ctx)
 		if err != nil || len(joined) == 0 {
 			return err
@@ -278,32 +282,35 @@ func (v *View) awaitLeft(ctx context.Context, clusterName string) error {
 			if volumes, err := v.Mounted(ctx); err != nil || len(volumes) > 0 {
 				return err
 			}
-			return v.stillIn(ctx, clusterName, joined)
+			return v.stillJoinedError(ctx, clusterName, joined)
 		}
-		if err := patience.Sleep(ctx, leftPatience/20); err != nil {
+		if err := patience.Sleep(ctx, leaveTimeout/20); err != nil {
 			return err
 		}
 	}
 }
 
-// stillIn names who keeps the domains, as far as that is to be seen.
-func (v *View) stillIn(ctx context.Context, clusterName string, joined []string) error {
+// stillJoinedError returns the error for domains that the kernel has not left. It names their users if /proc shows them.
+func (v *View) stillJoinedError(ctx context.Context, clusterName string, joined []string) error {
 	domains, err := v.Domains(ctx)
 	if err != nil {
 		return err
 	}
-	if _, used := divide(domains); len(used) > 0 {
+	if _, used := splitByUse(domains); len(used) > 0 {
 		return &InUseError{Cluster: clusterName, Domains: used}
 	}
 	e := &InUseError{Cluster: clusterName}
 	for _, name := range joined {
-		e.Domains = append(e.Domains, Domain{Name: name, Where: "a deleted directory that a process has open", Unseen: true})
+		e.Domains = append(e.Domains, Domain{
+			Name:   name,
+			Where:  "a deleted directory that a process has open",
+			Unseen: true,
+		})
 	}
 	return e
 }
 
-// joined returns the beginnings of the names of the domains that the kernel is in, by
-// its threads.
+// joined returns the names of the joined domains. They come from the names of the kernel's threads, and may be truncated.
 func (v *View) joined(ctx context.Context) (names []string, err error) {
 	err = v.proc.Each(ctx, func(pid int) {
 		dir := v.proc.Process(pid)
@@ -311,7 +318,7 @@ func (v *View) joined(ctx context.Context) (names []string, err error) {
 		if !thread {
 			return
 		}
-		if _, err := os.Readlink(dir + "/exe"); errors.Is(err, fs.ErrNotExist) { // a program may have any name
+		if _, err := os.Readlink(dir + "/exe"); errors.Is(err, fs.ErrNotExist) { // only a kernel thread has none
 			names = append(names, name)
 		}
 	})

@@ -71,13 +71,13 @@ func (h Holder) String() string { return listHolders([]Holder{h}) }
 // Processes describes the holders of the domain. It names each process once, with all its locks.
 func (d Domain) Processes() string { return listHolders(d.Holders) }
 
-// listPatience is how long the list of domains may take: it takes the kernel
-// microseconds, or as long as a join or leave.
-const listPatience = time.Second
+// listTimeout limits the listing of the domains. That takes microseconds, unless a join or a leave blocks it.
+const listTimeout = time.Second
 
 // ErrDomainsChange means that a process is joining or leaving a lock domain, which can block for as
 // long as a node does not respond. It matches unix.EBUSY.
-var ErrDomainsChange = fmt.Errorf("a process is joining or leaving a lock domain, try again when it is done: %w", unix.EBUSY)
+var ErrDomainsChange = fmt.Errorf("a process is joining or leaving a lock domain, try again when it is done: %w",
+	unix.EBUSY)
 
 // Domains returns the lock domains that this node has joined, sorted by name, with the holders that
 // this process may see. It includes the domains of every dlmfs in any mount namespace, those in
@@ -150,7 +150,7 @@ func (v *View) domains(ctx context.Context, mounts *procfs.Mounts, files search)
 	}
 	err = v.eachLock(ctx, mounts, wanted, func(pid int, l lock) {
 		if l.open == "" {
-			l.request, l.resource = l.resource, "" // it is not held, and keeps the domain
+			l.request, l.resource = l.resource, "" // O_PATH holds no lock, but keeps the domain joined
 		}
 		d := domain(l.domain)
 		h := Holder{PID: pid, Command: procfs.Command(v.proc.Process(pid)), Resource: l.resource, request: l.request}
@@ -174,9 +174,7 @@ func (v *View) domains(ctx context.Context, mounts *procfs.Mounts, files search)
 	for _, name := range slices.Sorted(maps.Keys(known)) {
 		d := known[name]
 		d.Holders = slices.DeleteFunc(d.Holders, func(h Holder) bool {
-			return !h.Locks() && slices.ContainsFunc(d.Holders, func(o Holder) bool {
-				return o.PID == h.PID && (o.Locks() || o.request != "" && h.request == "")
-			})
+			return !h.Locks() && slices.ContainsFunc(d.Holders, h.impliedBy)
 		})
 		slices.SortFunc(d.Holders, func(a, b Holder) int {
 			return cmp.Or(cmp.Compare(a.PID, b.PID), cmp.Compare(a.Resource, b.Resource))
@@ -186,7 +184,15 @@ func (v *View) domains(ctx context.Context, mounts *procfs.Mounts, files search)
 	return all, nil
 }
 
-// frozenGroups reads from clinit's state what clinit.Kept returns. No process has a lock open for these groups.
+// impliedBy reports whether other says more about the same process than h, which holds no lock.
+func (h Holder) impliedBy(other Holder) bool {
+	if other.PID != h.PID {
+		return false
+	}
+	return other.Locks() || (other.request != "" && h.request == "")
+}
+
+// frozenGroups returns the same groups as clinit.Kept, from clinit's state file. No process has a lock open for them.
 func (v *View) frozenGroups() []string {
 	var state struct{ Kept []string }
 	text, _ := os.ReadFile(v.proc.Path("run/clinit/state")) // a user who cannot read it cannot leave a domain either
@@ -200,14 +206,14 @@ func (v *View) Joined(ctx context.Context, name string) (bool, error) {
 	return slices.ContainsFunc(found.domains, func(p place) bool { return p.name == name }), err
 }
 
-// list lists the domains. The kernel holds a directory for the whole time of a mkdir
-// or rmdir in it, and a reader waits in a state that no signal ends.
+// list lists the domains, with a timeout. The kernel locks a directory during a mkdir or rmdir in it, and a reader
+// waits uninterruptibly.
 func (v *View) list(ctx context.Context, mounts *procfs.Mounts) (places, error) {
-	return patience.Do(ctx, listPatience, ErrDomainsChange, func() (places, error) { return v.places(mounts) })
+	return patience.Do(ctx, listTimeout, ErrDomainsChange, func() (places, error) { return v.places(mounts) })
 }
 
-// divide tells the domains that nobody uses from those in use.
-func divide(domains []Domain) (idle []string, used []Domain) {
+// splitByUse separates the idle domains from those in use.
+func splitByUse(domains []Domain) (idle []string, used []Domain) {
 	for _, d := range domains {
 		if d.Used() {
 			used = append(used, d)

@@ -51,7 +51,7 @@ func TestDomainsWhileOneIsJoined(t *testing.T) {
 		defer close(joined)
 		v.stack = joining{v.stack, joined}
 		begin := time.Now()
-		if _, err := v.Domains(t.Context()); !errors.Is(err, ErrDomainsChange) || !errors.Is(err, unix.EBUSY) || time.Since(begin) != listPatience {
+		if _, err := v.Domains(t.Context()); !errors.Is(err, ErrDomainsChange) || !errors.Is(err, unix.EBUSY) || time.Since(begin) != listTimeout {
 			t.Errorf("Domains() = %v after %v", err, time.Since(begin))
 		}
 		ctx, cancel := context.WithCancel(t.Context())

@@ -161,7 +161,7 @@ func (v *View) Locks(ctx context.Context) (LockReport, error) {
 		switch command := procfs.Command(v.proc.Process(pid)); {
 		case l.resource == "":
 		case l.open == "":
-			t.resource(l.domain, l.resource).ask(pid, command)
+			t.resource(l.domain, l.resource).addRequest(pid, command)
 		default:
 			if dlmfs.QueueOf(l.resource) != "" {
 				tickets = append(tickets, ticket{l, LockWaiter{PID: pid, Command: command}})
@@ -176,7 +176,8 @@ func (v *View) Locks(ctx context.Context) (LockReport, error) {
 	if err != nil {
 		return LockReport{}, err
 	}
-	r := LockReport{Domains: []LockDomain{}, DomainsChange: changing, Waiters: t.addTickets(tickets, t.addWaiting(waiting))}
+	unknown := t.addTickets(tickets, t.addWaiting(waiting))
+	r := LockReport{Domains: []LockDomain{}, DomainsChange: changing, Waiters: unknown}
 	for _, domain := range slices.Sorted(maps.Keys(t)) {
 		r.Domains = append(r.Domains, t.report(domain))
 	}
@@ -228,7 +229,7 @@ func (v *View) LockNames(ctx context.Context) (map[string][]string, error) {
 
 // listLocks lists the locks of all domains on the dlmfs in use here and on these mounts.
 func (v *View) listLocks(ctx context.Context, mounts *procfs.Mounts) (map[string][]string, error) {
-	return patience.Do(ctx, listPatience, ErrDomainsChange, func() (map[string][]string, error) {
+	return patience.Do(ctx, listTimeout, ErrDomainsChange, func() (map[string][]string, error) {
 		found, err := v.places(mounts)
 		if err != nil {
 			return nil, err
@@ -239,7 +240,7 @@ func (v *View) listLocks(ctx context.Context, mounts *procfs.Mounts) (map[string
 			if errors.Is(err, unix.ENOENT) {
 				continue // left meanwhile
 			}
-			if err != nil && !errors.Is(err, unix.EACCES) { // its name is for everybody, its locks are not
+			if err != nil && !errors.Is(err, unix.EACCES) { // a user may see a domain, but not its locks
 				return nil, err
 			}
 			if _, known := all[p.name]; !known {
@@ -259,7 +260,9 @@ func (v *View) listLocks(ctx context.Context, mounts *procfs.Mounts) (map[string
 func (r LockReport) WaitsForNode() bool {
 	waits := func(w LockWaiter) bool { return w.Kernel || w.Queue == queueWaiting }
 	return slices.ContainsFunc(r.Waiters, waits) || slices.ContainsFunc(r.Domains, func(d LockDomain) bool {
-		return slices.ContainsFunc(d.Resources, func(l LockResource) bool { return slices.ContainsFunc(l.Waiters, waits) })
+		return slices.ContainsFunc(d.Resources, func(l LockResource) bool {
+			return slices.ContainsFunc(l.Waiters, waits)
+		})
 	})
 }
 
@@ -296,8 +299,7 @@ func (r LockReport) Plain() LockReport {
 	return r
 }
 
-// ownDomain is the lock domain of package peers, which this one must not import. A test
-// holds the two against each other.
+// ownDomain is the lock domain of package peers, which this package must not import. TestOwnDomain compares the two.
 const ownDomain = "o2cb-peers"
 
 // withoutGates returns the locks, each with the processes at its gate as waiters.
@@ -312,12 +314,18 @@ func withoutGates(all []LockResource) []LockResource {
 		atGate := slices.Clone(all[at].Waiters)
 		for _, h := range all[at].Holders { // a stopped process keeps the gate, even after a timeout
 			if !slices.ContainsFunc(l.Holders, func(x LockHolder) bool { return x.PID == h.PID }) {
-				atGate = append(atGate, LockWaiter{PID: h.PID, Command: h.Command, Job: h.Job, Stopped: h.Stopped, Resume: h.Resume})
+				atGate = append(atGate, LockWaiter{
+					PID:     h.PID,
+					Command: h.Command,
+					Job:     h.Job,
+					Stopped: h.Stopped,
+					Resume:  h.Resume,
+				})
 			}
 		}
 		for _, w := range atGate {
 			if !slices.ContainsFunc(l.Waiters, func(x LockWaiter) bool { return x.PID == w.PID }) {
-				w.Level = "" // what it wants behind the gate is not known yet
+				w.Level = "" // the level of its request for the lock itself is not known yet
 				all[i].Waiters = append(all[i].Waiters, w)
 			}
 		}
@@ -348,7 +356,12 @@ func (v *View) Waiters(ctx context.Context) ([]Waiter, error) {
 		for _, dir := range p.Threads() {
 			id, err := strconv.Atoi(filepath.Base(dir))
 			if err == nil && waitsForLock(dir) {
-				found = append(found, Waiter{PID: p.PID, Command: procfs.Command(v.proc.Process(p.PID)), Thread: id, Sleeps: procfs.Sleeps(dir)})
+				found = append(found, Waiter{
+					PID:     p.PID,
+					Command: procfs.Command(v.proc.Process(p.PID)),
+					Thread:  id,
+					Sleeps:  procfs.Sleeps(dir),
+				})
 			}
 		}
 	})

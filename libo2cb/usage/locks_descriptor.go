@@ -16,18 +16,18 @@ import (
 	"github.com/o2cb-go/o2cb/internal/procfs"
 )
 
-// lock is what a process has on dlmfs.
+// lock is a lock file or a domain's directory that a process has open.
 type lock struct {
 	domain   string
 	resource string    // empty for the domain's directory
-	open     LockLevel // as which the lock was opened; empty for a mere place
+	open     LockLevel // the level at which the lock was opened; empty for O_PATH
 	flocked  LockLevel // of the flock(2) that the descriptor has; empty for none
 	cached   bool      // the process has released the lock, and keeps it for a moment
 	request  string    // for a helper lock or the directory: the lock that the process waits for, if known
 }
 
-// eachLock calls do with what all processes have open on dlmfs, wherever it is or was
-// mounted and whatever their root directory is. It sees only the processes whose
+// eachLock calls do for each file that a process has open on dlmfs, wherever that is or was
+// mounted and whatever the process's root directory is. It sees only the processes whose
 // descriptors it may read: all for root. If wanted is not nil, it examines only the paths that wanted accepts.
 func (v *View) eachLock(ctx context.Context, mounts *procfs.Mounts, wanted func(string) bool, do func(pid int, l lock)) error {
 	if !v.proc.Knows(dlmfsType) {
@@ -53,7 +53,7 @@ func (v *View) eachLock(ctx context.Context, mounts *procfs.Mounts, wanted func(
 			do(p.PID, l)
 		}
 		for _, name := range []string{"cwd", "root"} {
-			if domain := v.inside(filepath.Join(p.Dir, name), mounts); domain != "" {
+			if domain := v.domainAt(filepath.Join(p.Dir, name), mounts); domain != "" {
 				do(p.PID, lock{domain: domain})
 			}
 		}
@@ -77,7 +77,9 @@ func mayBeLock(mounts *procfs.Mounts, domains map[string]*Domain) func(string) b
 		path = strings.TrimSuffix(path, " (deleted)")
 		dir, name := filepath.Split(path)
 		// After a lazy unmount, the path is /DOMAIN/LOCK or shorter.
-		return strings.Count(path, "/") <= 2 && path != os.DevNull || domains[name] != nil || domains[filepath.Base(dir)] != nil ||
+		mayBeUnmounted := strings.Count(path, "/") <= 2 && path != os.DevNull
+		namesDomain := domains[name] != nil || domains[filepath.Base(dir)] != nil
+		return mayBeUnmounted || namesDomain ||
 			slices.ContainsFunc(folders, func(folder string) bool { return procfs.Within(path, folder) })
 	}
 }
@@ -102,8 +104,10 @@ func nameQueues(locks []lock, waits []string) (requested []lock) {
 	}
 	for n, c := range candidates {
 		queue := dlmfs.Queue(c.resource)
+		fromMemfd := n < len(waits)
 		for i, l := range locks {
-			if l.domain == c.domain && (strings.HasPrefix(l.resource, queue) || l.resource == "" && n < len(waits)) {
+			matches := strings.HasPrefix(l.resource, queue) || (l.resource == "" && fromMemfd)
+			if l.domain == c.domain && matches {
 				locks[i].request = c.resource
 				requested = append(requested, c)
 			}
@@ -112,10 +116,10 @@ func nameQueues(locks []lock, waits []string) (requested []lock) {
 	return requested
 }
 
-// cachedFile is how the list of the locks that a process only caches looks in /proc.
+// cachedFile begins the path of a memfd that lists the locks which a process only caches.
 const cachedFile = "/memfd:" + dlmfs.CachedList
 
-// isCached reports whether such a file says so of a descriptor, which is another one of the same table.
+// isCached reports whether the memfd list marks the descriptor link as cached. Both must be in one descriptor table.
 func isCached(list, link string) bool {
 	fd, err := strconv.ParseInt(filepath.Base(link), 10, 32)
 	if err != nil || filepath.Dir(list) != filepath.Dir(link) {
@@ -131,11 +135,12 @@ func isCached(list, link string) bool {
 	return err == nil && word != [4]byte{}
 }
 
-// inside returns the domain in whose directory a process is.
-func (v *View) inside(link string, mounts *procfs.Mounts) string {
+// domainAt returns the domain to which a process's link cwd or root leads, or "".
+func (v *View) domainAt(link string, mounts *procfs.Mounts) string {
 	path, err := os.Readlink(link)
-	if err != nil || !slices.ContainsFunc(mounts.Kept, func(m procfs.Mount) bool { return m.Type == dlmfsType && procfs.Within(path, m.Path) }) {
-		return "" // the other file systems are spared a look
+	containsPath := func(m procfs.Mount) bool { return m.Type == dlmfsType && procfs.Within(path, m.Path) }
+	if err != nil || !slices.ContainsFunc(mounts.Kept, containsPath) {
+		return "" // do not touch other file systems, which may hang
 	}
 	id, err := procfs.MountOf(link)
 	if err != nil {
@@ -145,8 +150,8 @@ func (v *View) inside(link string, mounts *procfs.Mounts) string {
 	return l.domain
 }
 
-// lockOf returns what a descriptor is, if it is on dlmfs. Who only knows where a lock is
-// (O_PATH) does not hold it: this is how package libo2dlm shows for what it waits.
+// lockOf returns the lock of a descriptor, if it is on dlmfs. An O_PATH descriptor does not hold its lock.
+// Package libo2dlm opens one to show which lock it waits for.
 func (v *View) lockOf(d procfs.Descriptor, mounts *procfs.Mounts) (l lock, ok bool) {
 	m := mounts.ByID(d.Mount)
 	if d.Info.Place() && m == nil {
@@ -156,7 +161,8 @@ func (v *View) lockOf(d procfs.Descriptor, mounts *procfs.Mounts) (l lock, ok bo
 		return l, false
 	}
 	if m != nil && procfs.Within(d.Path, m.Path) {
-		l.domain, l.resource = split(strings.TrimSuffix(m.Root, "/") + strings.TrimPrefix(d.Path, strings.TrimSuffix(m.Path, "/")))
+		belowMount := strings.TrimPrefix(d.Path, strings.TrimSuffix(m.Path, "/"))
+		l.domain, l.resource = split(strings.TrimSuffix(m.Root, "/") + belowMount)
 	} else if m != nil || !mounts.Listed(d.Mount) {
 		l.domain, l.resource = v.unmounted(d)
 	}
@@ -167,15 +173,15 @@ func (v *View) lockOf(d procfs.Descriptor, mounts *procfs.Mounts) (l lock, ok bo
 	return l, l.domain != ""
 }
 
-// split splits the path of a file in dlmfs into domain and resource. Linux marks a file
-// without a name so; the lock is held all the same.
+// split splits a path in dlmfs into domain and resource. It ignores the suffix " (deleted)", because an unlinked file
+// still holds its lock.
 func split(path string) (domain, resource string) {
 	domain, resource, _ = strings.Cut(strings.Trim(strings.TrimSuffix(path, " (deleted)"), "/"), "/")
 	return domain, resource
 }
 
-// unmounted returns the domain and the resource of a lock's file whose mount is in no
-// table, or whose path leads there by another way. A directory is left out.
+// unmounted returns the domain and the resource of a lock file whose mount is in no mount table, or whose path is not
+// below its mount point. It ignores directories.
 func (v *View) unmounted(d procfs.Descriptor) (domain, resource string) {
 	if !v.proc.Own() {
 		return "", ""
@@ -190,13 +196,14 @@ func (v *View) unmounted(d procfs.Descriptor) (domain, resource string) {
 		return "", ""
 	}
 	dir, resource := filepath.Split(strings.TrimSuffix(d.Path, " (deleted)"))
-	if domain = filepath.Base(dir); domain == "/" {
+	domain = filepath.Base(dir)
+	if domain == "/" {
 		domain = unknownDomain
 	}
 	return domain, resource
 }
 
-// unknownDomain stands for the name of a domain that is not to be had.
+// unknownDomain is shown if the name of a domain cannot be determined.
 const unknownDomain = "(unknown)"
 
 // levels returns the level that a lock was opened at and that of the flock(2).

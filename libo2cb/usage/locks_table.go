@@ -10,17 +10,16 @@ import (
 	"github.com/o2cb-go/o2cb/internal/dlmfs"
 )
 
-// lockTable is what is known of the locks of a node, by domain and name.
+// lockTable holds the locks of a node, by domain and name.
 type lockTable map[string]map[string]*lockState
 
-// lockState is what is known of one lock.
+// lockState holds the users and waiters of one lock.
 type lockState struct {
 	uses    []lockUse
 	waiters []LockWaiter
 }
 
-// lockUse is what one process has open of a lock: the highest level of its
-// descriptors, and of the flock that one of them has.
+// lockUse combines the descriptors that one process has for a lock. It has their highest levels.
 type lockUse struct {
 	pid     int
 	command string
@@ -29,7 +28,7 @@ type lockUse struct {
 	cached  bool      // it has released the lock
 }
 
-// domain returns the locks of a domain, which it enters into the table.
+// domain returns the locks of a domain. It adds the domain if it is missing.
 func (t lockTable) domain(name string) map[string]*lockState {
 	if t[name] == nil {
 		t[name] = map[string]*lockState{}
@@ -37,7 +36,7 @@ func (t lockTable) domain(name string) map[string]*lockState {
 	return t[name]
 }
 
-// resource returns a lock, which it enters into the table.
+// resource returns the state of a lock. It adds the lock if it is missing.
 func (t lockTable) resource(domain, name string) *lockState {
 	locks := t.domain(domain)
 	if locks[name] == nil {
@@ -46,16 +45,15 @@ func (t lockTable) resource(domain, name string) *lockState {
 	return locks[name]
 }
 
-// ask notes a process that has a lock's file open as a mere place (O_PATH), which is how
-// package libo2dlm shows for what it waits.
-func (s *lockState) ask(pid int, command string) {
+// addRequest records a process that has opened the lock with O_PATH, as libo2dlm does while it waits.
+func (s *lockState) addRequest(pid int, command string) {
 	if w := (LockWaiter{PID: pid, Command: command}); !slices.Contains(s.waiters, w) {
 		s.waiters = append(s.waiters, w)
 	}
 }
 
-// asked returns the lock for which, alone of all, a process shows that it waits.
-func (t lockTable) asked(pid int) (found *lockState) {
+// requestedBy returns the lock that a process waits for, or nil unless there is exactly one.
+func (t lockTable) requestedBy(pid int) (found *lockState) {
 	for _, locks := range t {
 		for _, s := range locks {
 			if !slices.ContainsFunc(s.waiters, func(w LockWaiter) bool { return w.PID == pid }) {
@@ -70,7 +68,7 @@ func (t lockTable) asked(pid int) (found *lockState) {
 	return found
 }
 
-// add notes a descriptor of a process.
+// add records a descriptor of a process.
 func (s *lockState) add(pid int, command string, l lock) {
 	at := slices.IndexFunc(s.uses, func(u lockUse) bool { return u.pid == pid })
 	if at < 0 {
@@ -78,7 +76,9 @@ func (s *lockState) add(pid int, command string, l lock) {
 		at = len(s.uses) - 1
 	}
 	u := &s.uses[at]
-	u.open, u.flocked, u.cached = higher(u.open, l.open), higher(u.flocked, l.flocked), u.cached && l.cached
+	u.open = higher(u.open, l.open)
+	u.flocked = higher(u.flocked, l.flocked)
+	u.cached = u.cached && l.cached
 }
 
 func higher(a, b LockLevel) LockLevel {
@@ -88,32 +88,30 @@ func higher(a, b LockLevel) LockLevel {
 	return cmp.Or(a, b)
 }
 
-// level is that at which the process holds or wants the lock.
+// level returns the level at which the process holds or wants the lock.
 func (u lockUse) level() LockLevel { return cmp.Or(u.flocked, u.open) }
 
-// behind reports whether a process that has the lock open without the flock waits for
-// another one that has it.
-func (u lockUse) behind(all []lockUse) bool {
+// blockedBy reports whether the process has no flock yet, and another one holds a conflicting flock.
+func (u lockUse) blockedBy(all []lockUse) bool {
 	return u.flocked == "" && slices.ContainsFunc(all, func(o lockUse) bool {
 		return o.flocked == ExclusiveLock || o.flocked == SharedLock && u.open == ExclusiveLock
 	})
 }
 
-// addWaiting puts processes that wait in the kernel to the locks that they wait for,
-// and returns those of which that is not known: a thread in open(2) has no descriptor
-// yet, but who asks for a lock through its gate has the gate.
+// addWaiting assigns the processes that wait in the kernel to their locks, and returns those whose lock is unknown.
+// A thread in open(2) has no descriptor yet, so the lock is inferred from the process's request or from its gate.
 func (t lockTable) addWaiting(all []Waiter) []LockWaiter {
 	left := []LockWaiter{}
 	for _, w := range all {
 		waiter := LockWaiter{PID: w.PID, Command: w.Command, Kernel: true}
 		to := &left
-		if s := t.asked(w.PID); s != nil {
+		if s := t.requestedBy(w.PID); s != nil {
 			s.waiters = slices.DeleteFunc(s.waiters, func(w LockWaiter) bool { return w.PID == waiter.PID })
 			to = &s.waiters
 		} else if s := t.behindGate(w.PID); s != nil {
 			to = &s.waiters
 		}
-		if !slices.Contains(*to, waiter) { // another thread of it
+		if !slices.Contains(*to, waiter) { // several threads of a process count once
 			*to = append(*to, waiter)
 		}
 	}
@@ -148,7 +146,8 @@ func (t lockTable) addTickets(tickets []ticket, unknown []LockWaiter) []LockWait
 		w := &(*to)[slices.IndexFunc(*to, same)]
 		w.Kernel = w.Kernel || slices.ContainsFunc(before, same)
 		// Only slots have the longest name. A process that has its slot waits in the kernel until it is first.
-		if len(k.resource) == dlmfs.MaxName && (!w.Kernel || s != nil && t.behindGate(w.PID) == s) {
+		holdsGate := func() bool { return s != nil && t.behindGate(w.PID) == s }
+		if len(k.resource) == dlmfs.MaxName && (!w.Kernel || holdsGate()) {
 			w.Queue = queueFirst
 		}
 		w.Queue = cmp.Or(w.Queue, queueWaiting)
@@ -156,11 +155,12 @@ func (t lockTable) addTickets(tickets []ticket, unknown []LockWaiter) []LockWait
 	return unknown
 }
 
-// behindGate returns the lock whose gate, alone of all gates, a process holds.
+// behindGate returns the lock whose gate a process holds, or nil unless it holds exactly one gate.
 func (t lockTable) behindGate(pid int) (found *lockState) {
+	holds := func(u lockUse) bool { return u.pid == pid && u.flocked != "" }
 	for _, locks := range t {
 		for name, gate := range locks {
-			if !dlmfs.IsGate(name) || !slices.ContainsFunc(gate.uses, func(u lockUse) bool { return u.pid == pid && u.flocked != "" }) {
+			if !dlmfs.IsGate(name) || !slices.ContainsFunc(gate.uses, holds) {
 				continue
 			}
 			s := locks[guardedBy(name, locks)]
@@ -173,7 +173,7 @@ func (t lockTable) behindGate(pid int) (found *lockState) {
 	return found
 }
 
-// report returns what there is to say about a domain.
+// report returns the locks of a domain, sorted by name.
 func (t lockTable) report(domain string) LockDomain {
 	d := LockDomain{Name: domain, Resources: []LockResource{}}
 	for _, name := range slices.Sorted(maps.Keys(t[domain])) {
@@ -183,20 +183,31 @@ func (t lockTable) report(domain string) LockDomain {
 }
 
 func (s *lockState) report(name string) LockResource {
-	l := LockResource{Name: name, Gate: dlmfs.IsGate(name), Holders: []LockHolder{}, Waiters: append([]LockWaiter{}, s.waiters...)}
+	l := LockResource{
+		Name:    name,
+		Gate:    dlmfs.IsGate(name),
+		Holders: []LockHolder{},
+		Waiters: append([]LockWaiter{}, s.waiters...),
+	}
 	for _, u := range s.uses {
-		if u.behind(s.uses) {
+		if u.blockedBy(s.uses) {
 			l.Waiters = append(l.Waiters, LockWaiter{PID: u.pid, Command: u.command, Level: u.open})
 			continue
 		}
 		l.Level = higher(l.Level, u.level())
-		l.Holders = append(l.Holders, LockHolder{PID: u.pid, Command: u.command, Level: u.level(), Unguarded: u.flocked == "", Cached: u.cached})
+		l.Holders = append(l.Holders, LockHolder{
+			PID:       u.pid,
+			Command:   u.command,
+			Level:     u.level(),
+			Unguarded: u.flocked == "",
+			Cached:    u.cached,
+		})
 	}
 	slices.SortFunc(l.Waiters, func(a, b LockWaiter) int { return a.PID - b.PID })
 	return l
 }
 
-// guardedBy returns which of the locks a gate guards; empty when it is not there.
+// guardedBy returns the name of the lock that a gate guards, or "" if it is not in locks.
 func guardedBy(gate string, locks map[string]*lockState) string {
 	for name := range locks {
 		if !dlmfs.IsGate(name) && dlmfs.Gate(name) == gate {

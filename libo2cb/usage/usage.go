@@ -114,16 +114,16 @@ func (e *InUseError) requests(pid int) string {
 	return ": " + strings.Join(texts, ", ")
 }
 
-// stoppable returns the holders without those who wait in the kernel and have nothing
-// else: to stop them does not help.
+// stoppable omits the holders that wait in the kernel and hold at most a gate. Stopping them would not help.
 func (e *InUseError) stoppable(holders []Holder) []Holder {
 	return slices.DeleteFunc(slices.Clone(holders), func(h Holder) bool {
-		return (!h.Locks() || dlmfs.IsGate(h.Resource)) && slices.ContainsFunc(e.Waiting, func(w Waiter) bool { return w.PID == h.PID })
+		waits := slices.ContainsFunc(e.Waiting, func(w Waiter) bool { return w.PID == h.PID })
+		return waits && (!h.Locks() || dlmfs.IsGate(h.Resource))
 	})
 }
 
-// listHolders writes processes one after the other, each once with all its locks. One that
-// asks for a lock may have its file open already, and does not have it.
+// listHolders describes each process once, with all its locks. A lock that the process still requests does not count as
+// held, even if its file is open already.
 func listHolders(all []Holder) string {
 	var texts []string
 	for i, h := range all {
@@ -140,7 +140,8 @@ func listHolders(all []Holder) string {
 			}
 		}
 		for _, o := range all {
-			if same(o) && o.Locks() && !dlmfs.IsGate(o.Resource) && !slices.Contains(asked, o.Resource) {
+			isLock := o.Locks() && !dlmfs.IsGate(o.Resource)
+			if same(o) && isLock && !slices.Contains(asked, o.Resource) {
 				locks = append(locks, o.Resource)
 			}
 		}
@@ -198,7 +199,7 @@ func (v *View) Find(ctx context.Context) (e *InUseError, idle []string, err erro
 	if err != nil {
 		return nil, nil, err
 	}
-	idle, e.Domains = divide(domains)
+	idle, e.Domains = splitByUse(domains)
 	if len(domains) > 0 {
 		e.Waiting, err = v.Waiters(ctx)
 	}
@@ -212,7 +213,7 @@ func (v *View) Vacate(ctx context.Context, clusterName string) error {
 	if err != nil {
 		return err
 	}
-	idle, used := divide(domains)
+	idle, used := splitByUse(domains)
 	if len(used) > 0 {
 		return &InUseError{Cluster: clusterName, Domains: used}
 	}
@@ -236,13 +237,13 @@ func (e *InUseError) Empty() bool {
 	return len(e.Mounts)+len(e.Domains)+len(e.Waiting)+len(e.Regions) == 0
 }
 
-// job returns the command line that o2cb_ctl lock runs under a lock, or will: with several
-// of them nobody could tell by the name whom to stop. It is empty for any other process.
+// job returns the command that an o2cb_ctl lock process runs or will run, which distinguishes it from others of that
+// name. It is empty for any other process.
 func (v *View) job(pid int, command string) string {
 	if command != "o2cb_ctl" {
 		return ""
 	}
-	links, _ := filepath.Glob(filepath.Join(v.proc.Process(pid), "fd", "*")) // the pattern is good
+	links, _ := filepath.Glob(filepath.Join(v.proc.Process(pid), "fd", "*")) // the pattern is valid
 	for _, link := range links {
 		path, _ := os.Readlink(link)
 		if job, is := strings.CutPrefix(path, "/memfd:"+dlmfs.Job); is {

@@ -65,10 +65,8 @@ func clustered(all *procfs.Mounts) (volumes []procfs.Mount) {
 	return volumes
 }
 
-// primary returns those mounts of volumes that stand for the others: all of this
-// process's namespace, and of a volume that is not mounted there the first found
-// elsewhere. A mount of this namespace commonly has copies in others, which go
-// with it. mount_namespaces(7), propagation.
+// primary returns the mounts to report: all in this process's namespace, and the first mount of each volume that is
+// mounted only elsewhere. The rest are usually propagated copies, which an unmount removes too (mount_namespaces(7)).
 func primary(volumes []procfs.Mount) (first []procfs.Mount) {
 	known := map[string]bool{}
 	for _, v := range volumes {
@@ -83,8 +81,7 @@ func primary(volumes []procfs.Mount) (first []procfs.Mount) {
 // volumes returns the mounted volumes that need the cluster, with the users that
 // this process may see.
 //
-// Nothing on a volume is looked at, which could hang: the kernel tells by a number
-// on which mount a process has what.
+// It compares mount IDs and reads nothing on a volume, because that could hang.
 func (v *View) volumes(ctx context.Context, all *procfs.Mounts) ([]Volume, error) {
 	mounts := clustered(all)
 	first := primary(mounts)
@@ -95,28 +92,27 @@ func (v *View) volumes(ctx context.Context, all *procfs.Mounts) ([]Volume, error
 	for i, f := range first {
 		volumes[i] = Volume{Mount: stack.Mount{Source: f.Source, Target: f.Target, Type: f.Type}, Namespace: f.PID}
 	}
-	look := looking{View: v, all: all, mounts: mounts, late: map[uint32]int{}}
+	scan := useScan{View: v, all: all, mounts: mounts, late: map[uint32]int{}}
 	err := v.proc.Programs(ctx, func(p procfs.Program) {
-		for i, words := range assign(look.uses(ctx, p), first) {
-			volumes[i].Users = append(volumes[i].Users, VolumeUser{PID: p.PID, Command: procfs.Command(v.proc.Process(p.PID)), Uses: words})
+		for i, words := range assign(scan.uses(ctx, p), first) {
+			user := VolumeUser{PID: p.PID, Command: procfs.Command(v.proc.Process(p.PID)), Uses: words}
+			volumes[i].Users = append(volumes[i].Users, user)
 		}
 	})
 	return volumes, err
 }
 
-// use is what a process has on a volume: on a mount, or where only the device is
-// known, on that.
+// use is one way in which a process uses a volume. For a mapped file only the device is known, and mount is 0.
 type use struct {
 	mount  int
 	device string
 	word   string
 }
 
-// assign sorts the uses of a process by the volumes' mounts that stand for the
-// others, as indices of first.
+// assign groups the uses of a process by primary mount. The keys of the result are indices of first.
 func assign(uses []use, first []procfs.Mount) map[int][]string {
 	words := map[int][]string{}
-	program := "" // its device, from which it is mapped as well
+	program := "" // the device of the executable, whose mapping is not worth listing
 	for _, u := range uses {
 		if u.word == "program" {
 			program = u.device
@@ -134,22 +130,22 @@ func assign(uses []use, first []procfs.Mount) map[int][]string {
 	return words
 }
 
-// looking is one look at what processes have on volumes.
-type looking struct {
+// useScan is one search for the processes that use volumes.
+type useScan struct {
 	*View
 	all    *procfs.Mounts
 	mounts []procfs.Mount // of the volumes
-	late   map[uint32]int // how many processes of a user did not show their mappings
+	late   map[uint32]int // by user ID, how many reads of mappings have timed out
 }
 
-// uses returns what a process has on the volumes. What it closes meanwhile is left out.
-func (l *looking) uses(ctx context.Context, p procfs.Program) (uses []use) {
+// uses returns how a process uses the volumes. It omits files that are closed during the scan.
+func (l *useScan) uses(ctx context.Context, p procfs.Program) (uses []use) {
 	on := func(id int, word string) {
 		if m := l.all.ByID(id); m != nil && m.Type == volumeType {
 			uses = append(uses, use{mount: id, device: m.Device, word: word})
 		}
 	}
-	namespace, _ := l.proc.NamespaceOf(p.PID) // none: then it is compared with this one's only
+	namespace, _ := l.proc.NamespaceOf(p.PID) // after an error, only the mounts of our own namespace match
 	for _, place := range []struct{ name, word string }{{"cwd", "working directory"}, {"root", "root directory"}, {"exe", "program"}} {
 		link := filepath.Join(p.Dir, place.name)
 		target, err := os.Readlink(link)
@@ -167,32 +163,32 @@ func (l *looking) uses(ctx context.Context, p procfs.Program) (uses []use) {
 	return uses
 }
 
-// onAny reports whether a path may be on one of the mounts, as a process of the
-// namespace sees them, or this one. It spares the other file systems a look.
+// onAny reports whether a path may be on one of the mounts, in the given namespace or in ours. It only compares
+// paths, so it touches no file system.
 func onAny(path, namespace string, mounts []procfs.Mount) bool {
 	return slices.ContainsFunc(mounts, func(m procfs.Mount) bool {
 		return (m.Namespace == "" || m.Namespace == namespace) && procfs.Within(path, m.Path)
 	})
 }
 
-// The kernel keeps a reader of a process's mappings waiting while the process changes
-// them, which can hang with it, or as long as its owner likes.
+// Reading the mappings of a process blocks while the process changes them. That can hang, and any user can prolong it.
 const (
-	mapsPatience = time.Second
-	maxLate      = 3 // processes of one user that are waited for in vain
+	mapsTimeout = time.Second
+	maxLate     = 3 // timeouts after which the other processes of a user are skipped
 )
 
-// errMaps ends that patience.
+// errMaps is the error after mapsTimeout.
 var errMaps = errors.New("the mappings change")
 
-// mapped returns the devices of which a process has files mapped. One whose mappings
-// are not to be had has none: it is known by what it has open.
-func (l *looking) mapped(ctx context.Context, dir string) []string {
+// mapped returns the devices from which a process has mapped files, or nil if its mappings cannot be read.
+func (l *useScan) mapped(ctx context.Context, dir string) []string {
 	var owner unix.Stat_t
 	if unix.Stat(dir, &owner) != nil || l.late[owner.Uid] >= maxLate {
 		return nil
 	}
-	devices, err := patience.Do(ctx, mapsPatience, errMaps, func() ([]string, error) { return procfs.MappedDevices(dir) })
+	devices, err := patience.Do(ctx, mapsTimeout, errMaps, func() ([]string, error) {
+		return procfs.MappedDevices(dir)
+	})
 	if errors.Is(err, errMaps) {
 		l.late[owner.Uid]++
 	}
@@ -232,8 +228,8 @@ func (v *View) Obstacles(ctx context.Context) ([]Obstacle, error) {
 		return nil, err
 	}
 	found := append(nested(children), overlays(all.Kept, volumes)...)
-	for _, look := range []func([]procfs.Mount) ([]Obstacle, error){v.loops, v.swaps, v.exports} {
-		more, err := look(volumes)
+	for _, find := range []func([]procfs.Mount) ([]Obstacle, error){v.loops, v.swaps, v.exports} {
+		more, err := find(volumes)
 		if err != nil {
 			return nil, err
 		}
@@ -246,7 +242,10 @@ func (v *View) Obstacles(ctx context.Context) ([]Obstacle, error) {
 func nested(children []procfs.Mount) (found []Obstacle) {
 	for _, n := range children {
 		if n.Type != volumeType {
-			found = append(found, Obstacle{What: fmt.Sprintf("%s is mounted on %s", n.Source, n.Target), Mend: "umount " + n.Target})
+			found = append(found, Obstacle{
+				What: fmt.Sprintf("%s is mounted on %s", n.Source, n.Target),
+				Mend: "umount " + n.Target,
+			})
 		}
 	}
 	return found
@@ -256,8 +255,12 @@ func nested(children []procfs.Mount) (found []Obstacle) {
 // Documentation/filesystems/overlayfs.rst.
 func overlays(all, volumes []procfs.Mount) (found []Obstacle) {
 	for _, o := range all {
-		if o.Type == "overlay" && slices.ContainsFunc(layers(o), func(path string) bool { return onAny(path, o.Namespace, volumes) }) {
-			found = append(found, Obstacle{What: "an overlay over the volume is mounted on " + o.Target, Mend: "umount " + o.Target})
+		onVolume := func(path string) bool { return onAny(path, o.Namespace, volumes) }
+		if o.Type == "overlay" && slices.ContainsFunc(layers(o), onVolume) {
+			found = append(found, Obstacle{
+				What: "an overlay over the volume is mounted on " + o.Target,
+				Mend: "umount " + o.Target,
+			})
 		}
 	}
 	return found
@@ -281,7 +284,10 @@ func (v *View) loops(volumes []procfs.Mount) ([]Obstacle, error) {
 	var found []Obstacle
 	for _, l := range loops {
 		if device := "/dev/" + l.Name; onAny(l.File, "", volumes) {
-			found = append(found, Obstacle{What: fmt.Sprintf("loop device %s is the file %s", device, l.File), Mend: "losetup -d " + device})
+			found = append(found, Obstacle{
+				What: fmt.Sprintf("loop device %s is the file %s", device, l.File),
+				Mend: "losetup -d " + device,
+			})
 		}
 	}
 	return found, err
@@ -306,7 +312,10 @@ func (v *View) exports(volumes []procfs.Mount) ([]Obstacle, error) {
 	var found []Obstacle
 	for _, path := range paths {
 		if onAny(path, "", volumes) {
-			found = append(found, Obstacle{What: "the NFS server exports " + path, Mend: "take it out of /etc/exports, exportfs -ra, exportfs -f"})
+			found = append(found, Obstacle{
+				What: "the NFS server exports " + path,
+				Mend: "take it out of /etc/exports, exportfs -ra, exportfs -f",
+			})
 		}
 	}
 	return found, err

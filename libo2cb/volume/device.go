@@ -12,8 +12,7 @@ import (
 
 const opOpen = "open"
 
-// imageSectorSize is the sector size that a file stands for: that of the loop
-// device it would be attached to. drivers/block/loop.c.
+// imageSectorSize is the sector size of an image file: the default of a loop device (drivers/block/loop.c).
 const imageSectorSize = 512
 
 // Open reads the volume on a block device or in an image file. It opens the path read-only for the
@@ -46,8 +45,10 @@ type Device struct {
 // The error is an *Error that wraps the errno: ENOTBLK when path is neither a
 // block device nor a regular file, ENOMEDIUM for an empty drive.
 func OpenDevice(path string) (*Device, error) {
-	// O_NONBLOCK: a drive without medium answers instead of waiting, a fifo too.
-	fd, err := patience.Uninterrupted(func() (int, error) { return unix.Open(path, unix.O_RDONLY|unix.O_CLOEXEC|unix.O_NONBLOCK, 0) })
+	// With O_NONBLOCK, opening an empty drive or a FIFO does not block.
+	fd, err := patience.Uninterrupted(func() (int, error) {
+		return unix.Open(path, unix.O_RDONLY|unix.O_CLOEXEC|unix.O_NONBLOCK, 0)
+	})
 	if err != nil {
 		return nil, &Error{Op: opOpen, Path: path, Block: NoBlock, Err: err}
 	}
@@ -131,10 +132,11 @@ func (d *Device) prepare(fd int, needDirect bool) error {
 	if !hasMedium(fd) {
 		return unix.ENOMEDIUM
 	}
-	if _, _, errno := unix.Syscall(unix.SYS_IOCTL, uintptr(fd), unix.BLKGETSIZE64, uintptr(unsafe.Pointer(&d.size))); errno != 0 {
+	_, _, errno := unix.Syscall(unix.SYS_IOCTL, uintptr(fd), unix.BLKGETSIZE64, uintptr(unsafe.Pointer(&d.size)))
+	if errno != 0 {
 		return errno
 	}
-	// F_SETFL keeps the descriptor, so that no other device can slip under the path.
+	// Use F_SETFL and not a second open, because the path may lead to another device by now.
 	_, err = unix.FcntlInt(uintptr(fd), unix.F_SETFL, unix.O_DIRECT)
 	if err != nil && needDirect {
 		return unix.EINVAL
@@ -143,9 +145,8 @@ func (d *Device) prepare(fd int, needDirect bool) error {
 	return nil
 }
 
-// hasMedium asks an optical drive whether a disc is in it; opened with O_NONBLOCK
-// an empty one fails only at the first read, with EIO. Other drivers do not know
-// the question.
+// hasMedium returns false for an empty optical drive. With O_NONBLOCK, such a drive fails only at the first read,
+// with EIO. Other drivers reject the ioctl.
 //
 // CDROM_DRIVE_STATUS in include/uapi/linux/cdrom.h.
 func hasMedium(fd int) bool {

@@ -38,12 +38,13 @@ func (d *disk) lookup(n uint64, name string) (uint64, error) {
 func lookupInline(inode []byte, n, size uint64, name string) (uint64, error) {
 	room := len(inode) - inlineData
 	if count := int(u16(inode, inlineCount)); count > room || size > uint64(count) {
-		return 0, corrupt("read "+systemDirectory, n, "%d bytes of inline data of %d, room is for %d", size, count, room)
+		return 0, corrupt("read "+systemDirectory, n, "%d bytes of inline data of %d, room is for %d",
+			size, count, room)
 	}
 	return search(inode[inlineData:inlineData+int(size)], n, name)
 }
 
-// lookupExtents searches the first blocks blocks of a directory.
+// lookupExtents searches a directory that is stored in extents. blocks is its length.
 func (d *disk) lookupExtents(extents []extent, blocks, dir uint64, trailer bool, name string) (uint64, error) {
 	var next uint64
 	for _, e := range extents {
@@ -100,8 +101,10 @@ func search(p []byte, n uint64, name string) (uint64, error) {
 		}
 		entry := p[at:]
 		length, nameLen := int(u16(entry, entryLength)), int(entry[entryNameLen])
-		if length < entryName || length%4 != 0 || length > left || entryName+nameLen > length {
-			return 0, corrupt("read "+systemDirectory, n, "entry at %d with a length of %d and a name of %d bytes", at, length, nameLen)
+		validLength := length >= entryName && length%4 == 0 && length <= left
+		if !validLength || entryName+nameLen > length {
+			return 0, corrupt("read "+systemDirectory, n, "entry at %d with a length of %d and a name of %d bytes",
+				at, length, nameLen)
 		}
 		if inode := u64(entry, entryInode); inode != 0 && string(entry[entryName:entryName+nameLen]) == name {
 			return inode, nil
@@ -125,7 +128,7 @@ func (d *disk) systemFile(systemDir uint64, name, what string) (n uint64, inode 
 
 // heartbeatExtent returns the single extent of the heartbeat file. The kernel
 // writes to the disk below the file system, in one run of sectors, so the file
-// has to be in one piece; mkfs.ocfs2 never makes another.
+// has to be contiguous. mkfs.ocfs2 always creates it that way.
 //
 // ocfs2_fill_heartbeat_desc in libocfs2 of ocfs2-tools.
 func (d *disk) heartbeatExtent(systemDir uint64) (extent, error) {
@@ -138,7 +141,8 @@ func (d *disk) heartbeatExtent(systemDir uint64) (extent, error) {
 		return extent{}, corrupt("read "+what, n, "flags %#x are not a heartbeat file's", flags)
 	}
 	if depth, used := u16(inode, inodeBody+listDepth), u16(inode, inodeBody+listUsed); depth != 0 || used != 1 {
-		return extent{}, corrupt("read "+what, n, "an extent tree of depth %d with %d records instead of one extent", depth, used)
+		return extent{}, corrupt("read "+what, n, "an extent tree of depth %d with %d records instead of one extent",
+			depth, used)
 	}
 	list, err := d.extents(inode, inodeBody, n, what)
 	if err != nil {

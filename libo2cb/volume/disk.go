@@ -125,8 +125,7 @@ const (
 	checkECC  = 4 // bc_ecc, u16
 )
 
-// disk reads blocks of one volume. It knows as much of the superblock as is
-// needed to judge a block number.
+// disk reads the blocks of one volume. It has the fields of the superblock that are needed to validate them.
 type disk struct {
 	r          io.ReaderAt
 	blockSize  int
@@ -137,7 +136,7 @@ type disk struct {
 	indexed    bool
 }
 
-// read returns block number n. what says in errors which block it was to be.
+// read returns block number n. what describes the block in errors.
 func (d *disk) read(n uint64, what string) ([]byte, error) {
 	if n <= superBlockNumber || n >= d.blocks {
 		return nil, corrupt("read "+what, NoBlock, "block number %d is outside of the volume's %d blocks", n, d.blocks)
@@ -163,7 +162,7 @@ func (d *disk) readInode(n uint64, what string) ([]byte, error) {
 	return inode, nil
 }
 
-// head is where the blocks of a kind have what tells them apart from garbage.
+// head describes the header of one kind of block: its signature, and the offsets of the fields to validate.
 type head struct {
 	kind, signature          string
 	check, block, generation int
@@ -174,7 +173,7 @@ var (
 	extentHead = head{"extent block", extentSignature, extentCheck, extentBlock, extentFSGeneration}
 )
 
-// readVerified returns block n if it is one of that kind, of this volume, and whole.
+// readVerified returns block n if it is undamaged, has the header h, and belongs to this volume.
 func (d *disk) readVerified(n uint64, what string, h head) ([]byte, error) {
 	op := "read " + what
 	block, err := d.read(n, what)
@@ -208,7 +207,7 @@ func readFull(r io.ReaderAt, p []byte, offset int64) error {
 	return err
 }
 
-// readError tells a volume that ends too early from a device that fails.
+// readError returns the error for a failed read. A truncated volume is ErrCorrupt.
 func readError(op string, block int64, err error) error {
 	if errors.Is(err, io.ErrUnexpectedEOF) {
 		return &Error{Op: op, Block: block, Found: "the device ends before it", Err: ErrCorrupt}
@@ -216,7 +215,7 @@ func readError(op string, block int64, err error) error {
 	return &Error{Op: op, Block: block, Err: err}
 }
 
-// corrupt makes the error for a block whose contents cannot be. block is NoBlock
+// corrupt returns the error for a block with invalid contents. block is NoBlock
 // or a block number.
 func corrupt[N int | uint64](op string, block N, format string, args ...any) error {
 	return &Error{Op: op, Block: int64(block), Found: fmt.Sprintf(format, args...), Err: ErrCorrupt}
@@ -237,9 +236,8 @@ type extent struct {
 // The largest system directory (255 node slots) has 64 KiB.
 const maxExtentBlocks = 256
 
-// extents returns the extents that hang off the list at offset at of block n, in
-// order of the file. The tree is followed down to its leaves; its depth has to
-// shrink by one at each step, so a loop on the disk ends.
+// extents returns the extents of a file in order. node is block n, and has the root of the extent tree at offset at.
+// The depth must decrease at each level, so a cycle on the disk cannot cause an endless loop.
 func (d *disk) extents(node []byte, at int, n uint64, what string) ([]extent, error) {
 	budget := maxExtentBlocks
 	return d.walk(node, at, n, int(u16(node, at+listDepth)), what, &budget)
@@ -270,8 +268,10 @@ func (d *disk) walk(node []byte, at int, n uint64, depth int, what string, budge
 			block:  u64(record, recordBlock),
 			blocks: uint64(u16(record, recordLeafClusters)) << d.clusterLog,
 		}
-		if e.block <= superBlockNumber || e.block >= d.blocks || e.blocks == 0 || e.blocks > d.blocks-e.block {
-			return nil, corrupt(op, n, "extent of %d blocks at block %d, the volume has %d", e.blocks, e.block, d.blocks)
+		inVolume := e.block > superBlockNumber && e.block < d.blocks && e.blocks <= d.blocks-e.block
+		if !inVolume || e.blocks == 0 {
+			return nil, corrupt(op, n, "extent of %d blocks at block %d, the volume has %d",
+				e.blocks, e.block, d.blocks)
 		}
 		found = append(found, e)
 	}
@@ -282,7 +282,8 @@ func (d *disk) walk(node []byte, at int, n uint64, depth int, what string, budge
 //
 // ocfs2_validate_extent_block in fs/ocfs2/alloc.c.
 func (d *disk) descend(n uint64, depth int, what string, budget *int) ([]extent, error) {
-	if *budget--; *budget < 0 {
+	*budget--
+	if *budget < 0 {
 		return nil, corrupt("read "+what, n, "extent tree of more than %d blocks", maxExtentBlocks)
 	}
 	block, err := d.readVerified(n, what, extentHead)
@@ -330,7 +331,7 @@ func hamming(block []byte) uint32 {
 	return parity
 }
 
-// codePosition is where data bit i stands in the Hamming code: positions count
+// codePosition returns the position of data bit i in the Hamming code. Positions count
 // from 1, and each power of two is taken by a parity bit.
 func codePosition(i uint32) uint32 {
 	position := i + 1
@@ -340,13 +341,13 @@ func codePosition(i uint32) uint32 {
 	return position
 }
 
-// flipCodeBit inverts the data bit at a code position. A power of two is a
-// parity bit and not part of the data, so is a position beyond the block.
+// flipCodeBit inverts the data bit at a code position. It ignores parity bits, which are at the powers of two,
+// and positions beyond the block.
 func flipCodeBit(block []byte, position uint32) {
 	if bits.OnesCount32(position) < 2 {
 		return
 	}
-	// Below position stand as many parity bits as there are powers of two.
+	// Subtract one parity bit for each power of two below position.
 	i := position - 1 - uint32(bits.Len32(position))
 	if int(i/8) < len(block) {
 		block[i/8] ^= 1 << (i % 8)

@@ -15,8 +15,7 @@ import (
 const (
 	// Patience is how long a search waits for unresponsive devices. It is ample for a disk to spin up.
 	Patience = 15 * time.Second
-	// findSettle is how long it waits for them once no volume is missing: one of
-	// them may carry a copy.
+	// findSettle is how long it still waits for them after all volumes were found. One may hold a copy.
 	findSettle = time.Second
 )
 
@@ -59,7 +58,7 @@ func (s *scan) findAll(ctx context.Context, uuids []string) ([]*Volume, error) {
 	return q.finish()
 }
 
-// run reads devices until all have answered, or long enough.
+// run reads the devices until all have answered, or a time limit has passed.
 func (s *scan) run(ctx context.Context, uuids []string) (*lookup, error) {
 	m, err := s.list()
 	if err != nil {
@@ -81,8 +80,7 @@ func (s *scan) run(ctx context.Context, uuids []string) (*lookup, error) {
 		select {
 		case p := <-results:
 			q.add(p)
-			// A copy may be on any of thousands of disks: only those that do not answer are
-			// left out.
+			// A copy may be on any of thousands of disks, so keep waiting while answers arrive.
 			if settling {
 				limit.Reset(findSettle)
 			}
@@ -98,7 +96,7 @@ func (s *scan) run(ctx context.Context, uuids []string) (*lookup, error) {
 // lookup is a search for volumes, with what is known so far.
 type lookup struct {
 	machine *machine
-	wanted  []string // UUIDs as on the disk; none looks for whatever there is
+	wanted  []string // UUIDs as on the disk; empty for a scan of all volumes
 	answers map[string]probe
 	claims  map[string][]claim // by UUID
 }
@@ -117,7 +115,7 @@ func newLookup(m *machine, uuids []string) *lookup {
 	return q
 }
 
-// add takes the answer of one device.
+// add records the answer of one device.
 func (q *lookup) add(p probe) {
 	q.answers[p.device.name] = p
 	if p.volume != nil && slices.Contains(q.wanted, p.volume.UUID) {
@@ -125,14 +123,14 @@ func (q *lookup) add(p probe) {
 	}
 }
 
-// complete reports whether each volume has been seen on a device on which nothing
-// is built that has not answered.
+// complete reports whether each wanted volume has a settled claim.
 func (q *lookup) complete() bool {
 	return len(q.wanted) > 0 && !slices.ContainsFunc(q.wanted, func(uuid string) bool {
 		return !slices.ContainsFunc(q.claims[uuid], q.settled)
 	})
 }
 
+// settled reports whether all devices above a claim's device have answered.
 func (q *lookup) settled(c claim) bool {
 	return !slices.ContainsFunc(c.above, func(d *blockDevice) bool {
 		_, answered := q.answers[d.name]
@@ -140,11 +138,14 @@ func (q *lookup) settled(c claim) bool {
 	})
 }
 
-// read returns the answer of a device; that it gave none is an error.
+// read returns the answer of a device, or a timeout error if it has not answered.
 func (q *lookup) read(d *blockDevice) probe {
 	p, answered := q.answers[d.name]
 	if !answered && d.sectors > 0 {
-		p = probe{device: d, err: &Error{Op: "read", Path: d.name, Block: NoBlock, Found: "the disk does not answer", Err: unix.ETIMEDOUT}}
+		p = probe{
+			device: d,
+			err:    &Error{Op: "read", Path: d.name, Block: NoBlock, Found: "the disk does not answer", Err: unix.ETIMEDOUT},
+		}
 	}
 	return p
 }
@@ -180,11 +181,12 @@ func (q *lookup) finish() ([]*Volume, error) {
 // why the devices that carry it cannot be used.
 func (q *lookup) choose(uuid string) (v *Volume, unusable []error, err error) {
 	for _, c := range q.claims[uuid] {
-		if q.same(c.device, q.machine.around(c.device)) {
-			continue // an image of the volume, kept in it
+		if q.same(c.device, q.machine.hostDevice(c.device)) {
+			continue // an image of the volume that is stored on the volume itself
 		}
 		if q.mirrors(c.device) {
-			if a, b := q.answers[c.device.name].volume, q.answers[q.machine.shown(c.device).name].volume; a.Area != b.Area {
+			a, b := q.answers[c.device.name].volume, q.answers[q.machine.backingDevice(c.device).name].volume
+			if a.Area != b.Area {
 				return nil, nil, &Error{Op: "find", Block: NoBlock, Err: ErrAmbiguous,
 					Found: fmt.Sprintf("UUID %s is on %s with sectors of %d bytes and on %s with %d, and nodes see each other only where these are the same; detach the device that the other nodes do not use",
 						uuid, a.Device, a.Area.BlockBytes, b.Device, b.Area.BlockBytes)}
@@ -204,12 +206,11 @@ func (q *lookup) choose(uuid string) (v *Volume, unusable []error, err error) {
 	return v, unusable, nil
 }
 
-// mirrors reports whether d is a loop device over one that carries the same volume.
-// That one is the better: what is written to a loop device may stay in this node's
-// memory for long.
-func (q *lookup) mirrors(d *blockDevice) bool { return q.same(d, q.machine.shown(d)) }
+// mirrors reports whether d is a loop device whose backing device holds the same volume. The backing device is
+// preferred, because writes to a loop device can stay in this node's page cache.
+func (q *lookup) mirrors(d *blockDevice) bool { return q.same(d, q.machine.backingDevice(d)) }
 
-// same reports whether two devices, of which the other may be nil, carry the same volume.
+// same reports whether two devices hold the same volume. other may be nil.
 func (q *lookup) same(d, other *blockDevice) bool {
 	if other == nil {
 		return false
@@ -219,14 +220,14 @@ func (q *lookup) same(d, other *blockDevice) bool {
 }
 
 func ambiguous(uuid string, a, b *Volume) error {
-	if a.Device > b.Device { // whichever answered first
+	if a.Device > b.Device { // the message must not depend on which device answered first
 		a, b = b, a
 	}
 	return &Error{Op: "find", Block: NoBlock, Err: ErrAmbiguous,
 		Found: fmt.Sprintf("UUID %s is on %s and on %s, of which one may be a copy; detach the copy, or give it a new UUID: tunefs.ocfs2 --cloned-volume COPY", uuid, a.Device, b.Device)}
 }
 
-// notFound makes a one-line error of which errors.Is also finds the problems.
+// notFound returns a one-line error that wraps ErrNotFound and the first three problems.
 func notFound(uuids []string, problems []error) error {
 	err := ErrNotFound
 	for i, p := range problems {

@@ -37,7 +37,7 @@ func TestFindCopies(t *testing.T) {
 	}
 }
 
-func TestFindNot(t *testing.T) {
+func TestFindMissingVolume(t *testing.T) {
 	f := newFakeMachine(t)
 	_, err := f.scan().find(t.Context(), "00")
 	if !errors.Is(err, ErrNotFound) {
@@ -208,7 +208,7 @@ func TestFindImageInItself(t *testing.T) {
 }
 
 // A disk that goes between the look at the machine and the read of it hides no other one.
-func TestFindBesideADiskThatGoes(t *testing.T) {
+func TestFindWhileADiskIsRemoved(t *testing.T) {
 	f, uuids, names := threeVolumes(t)
 	s := f.scan()
 	open := s.open

@@ -61,7 +61,13 @@ func (s *scan) locate(path string) (*Place, error) {
 	}
 	named := m.numbered(number)
 	if named == nil {
-		return nil, &Error{Op: "use", Path: path, Block: NoBlock, Found: "sysfs does not list it, so it is not known what else uses it", Err: unix.ENODEV}
+		return nil, &Error{
+			Op:    "use",
+			Path:  path,
+			Block: NoBlock,
+			Found: "sysfs does not list it, so it is not known what else uses it",
+			Err:   unix.ENODEV,
+		}
 	}
 	p := m.probe(named, v)
 	if p.err != nil {
@@ -119,7 +125,7 @@ func (m *machine) place(named probe, read func(*blockDevice) probe) (*Place, err
 	return place, nil
 }
 
-// numbered returns the device with a number, nil for none.
+// numbered returns the device with a device number, or nil.
 func (m *machine) numbered(number uint64) *blockDevice {
 	for _, d := range m.devices {
 		if d.number == number {
@@ -139,7 +145,7 @@ const (
 	ownerRAID = "a member of a RAID"
 )
 
-// tailBytes covers the places of all marks that findReplica knows.
+// tailBytes is how much of the end of a device findReplica reads. It covers all signatures that it knows.
 const tailBytes = 128 << 10
 
 // findReplica looks for the metadata of DRBD or a RAID at the end of a device of size bytes. It
@@ -216,7 +222,7 @@ func (m *machine) replicaBelow(d *blockDevice) (string, error) {
 	return "a partition of " + owner, nil
 }
 
-// replicates reports whether d keeps copies of its data on other devices than any single one below it.
+// replicates reports whether d is a DRBD device or a RAID, whose members must not be written directly.
 func (d *blockDevice) replicates() bool {
 	return d.parent == "" && (strings.HasPrefix(d.name, "drbd") || strings.HasPrefix(d.name, "md"))
 }

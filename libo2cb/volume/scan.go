@@ -16,7 +16,7 @@ import (
 const (
 	// scanners bounds how many devices are read at the same time.
 	scanners = 8
-	// slowRead is how long a device counts as one of them.
+	// slowRead is the time after which a pending read no longer counts against that limit.
 	slowRead = time.Second
 )
 
@@ -40,7 +40,7 @@ func Scan(ctx context.Context, root string) (*Survey, error) {
 	return newScan(root).survey(ctx)
 }
 
-// scan holds what a fixture replaces.
+// scan is the access to the machine's block devices. Tests replace its functions.
 type scan struct {
 	list func() (*machine, error)
 	open func(path string) (*Volume, error)
@@ -53,7 +53,7 @@ func newScan(root string) *scan {
 	}
 }
 
-// probe is what reading one device gave.
+// probe is the result of reading one device.
 type probe struct {
 	device *blockDevice
 	volume *Volume
@@ -83,7 +83,7 @@ func (s *scan) survey(ctx context.Context) (*Survey, error) {
 
 // usable returns p, or the topmost device built on p's that carries the same
 // volume. It is an error when something else uses that device, and when a device
-// above cannot be read: then nobody knows.
+// above cannot be read, because that one might hold the volume.
 func usable(m *machine, p probe, read func(*blockDevice) probe) probe {
 	refuse := func(err error, format string, args ...any) probe {
 		return probe{device: p.device, err: &Error{Op: "use", Path: p.volume.Device, Block: NoBlock,
@@ -107,7 +107,7 @@ func usable(m *machine, p probe, read func(*blockDevice) probe) probe {
 	return p
 }
 
-// users names what is on d: partitions and devices that are built on it.
+// users returns the names of the partitions of d, and of the devices that are built on it.
 func (m *machine) users(d *blockDevice) []string {
 	var users []string
 	for _, name := range m.partitions(d.name) {
@@ -121,10 +121,10 @@ func (m *machine) users(d *blockDevice) []string {
 	return users
 }
 
-// start reads devices, several at a time, until ctx ends. A device that does not
-// answer soon makes room for others: however many of them hang, the rest is read.
+// start reads devices, several at a time, until ctx ends. A slow read frees its slot, so hung devices cannot keep the
+// others from being read.
 func (s *scan) start(ctx context.Context, m *machine, devices []*blockDevice) <-chan probe {
-	results := make(chan probe, len(devices)) // so that nobody waits for us after we left
+	results := make(chan probe, len(devices)) // buffered, so that late readers do not block
 	slots := make(chan struct{}, scanners)
 	go func() {
 		for _, d := range devices {
@@ -148,7 +148,13 @@ func (s *scan) start(ctx context.Context, m *machine, devices []*blockDevice) <-
 func (s *scan) read(m *machine, d *blockDevice) probe {
 	p := probe{device: d}
 	if d.suspended {
-		p.err = &Error{Op: opOpen, Path: d.name, Block: NoBlock, Found: "device-mapper has suspended it (dmsetup resume)", Err: unix.EAGAIN}
+		p.err = &Error{
+			Op:    opOpen,
+			Path:  d.name,
+			Block: NoBlock,
+			Found: "device-mapper has suspended it (dmsetup resume)",
+			Err:   unix.EAGAIN,
+		}
 		return p
 	}
 	var v *Volume
@@ -165,7 +171,7 @@ func (s *scan) read(m *machine, d *blockDevice) probe {
 	return p
 }
 
-// probe adds to the volume that was read on d what only the disk below d shows.
+// probe returns the result for the volume v on d. It sets v.Owner if d is a partition of a replica.
 func (m *machine) probe(d *blockDevice, v *Volume) probe {
 	if v.Owner == "" {
 		var err error

@@ -121,7 +121,7 @@ func (f *fakeMachine) scan() *scan {
 				}
 				return 0, unix.ENOENT
 			}
-			m.lies = func(path string) (uint64, error) {
+			m.deviceOf = func(path string) (uint64, error) {
 				device, err := os.ReadFile(path) // the images of these tests say where they lie
 				return f.numbers[string(device)], err
 			}
@@ -404,7 +404,7 @@ func TestScanWithoutSysfs(t *testing.T) {
 }
 
 // A disk that is pulled out between the look at sysfs and the read is none.
-func TestScanWhileADiskGoes(t *testing.T) {
+func TestScanWhileADiskIsRemoved(t *testing.T) {
 	f := newFakeMachine(t)
 	f.disk("sda", image(t, "metaecc-512"))
 	f.disk("sdb", image(t, "metaecc-512"))

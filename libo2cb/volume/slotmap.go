@@ -113,7 +113,7 @@ const folioSize = 2 << 20
 // there, and lose committed writes. d must be the device of the map. Calls must not overlap.
 func (m *SlotMap) DropJournals(d *Device, except int) error {
 	slots, err := m.read(d)
-	if err != nil { // the journals of the earlier calls need no read
+	if err != nil { // still drop the journals that earlier calls have located
 		for _, j := range m.journals {
 			err = errors.Join(err, m.drop(d, j.extents))
 		}
@@ -132,7 +132,8 @@ func (m *SlotMap) drop(d *Device, extents []extent) (err error) {
 	for _, e := range extents {
 		from, to := int64(e.block)*int64(m.blockSize), int64(e.block+e.blocks)*int64(m.blockSize)
 		from, to = from&^(folioSize-1), (to+folioSize-1)&^(folioSize-1)
-		err = errors.Join(err, os.NewSyscallError("fadvise", unix.Fadvise(int(d.file.Fd()), from, to-from, unix.FADV_DONTNEED)))
+		failed := unix.Fadvise(int(d.file.Fd()), from, to-from, unix.FADV_DONTNEED)
+		err = errors.Join(err, os.NewSyscallError("fadvise", failed))
 	}
 	return err
 }
@@ -144,7 +145,8 @@ func (m *SlotMap) Journal(r io.ReaderAt, node int) (nodes []int, slot int, gener
 	slots, err := m.read(r)
 	slot = -1
 	for _, s := range slots {
-		if nodes = append(nodes, s.node); s.node == node {
+		nodes = append(nodes, s.node)
+		if s.node == node {
 			slot = s.number
 		}
 	}

@@ -66,7 +66,10 @@ const (
 // The error is an *Error. It wraps an error from r, or ErrCorrupt if a or the device is too small.
 func ReadSlots(r io.ReaderAt, a cluster.Area) ([]Slot, error) {
 	const op = "read heartbeat blocks"
-	if a.BlockBytes < minBlockSize || a.BlockBytes > maxBlockSize || a.Blocks < 1 || a.Blocks > cluster.MaxNodes || a.StartBlock == 0 || a.StartBlock > 1<<50 {
+	validSize := a.BlockBytes >= minBlockSize && a.BlockBytes <= maxBlockSize
+	validCount := a.Blocks >= 1 && a.Blocks <= cluster.MaxNodes
+	validStart := a.StartBlock != 0 && a.StartBlock <= 1<<50
+	if !validSize || !validCount || !validStart {
 		return nil, &Error{Op: op, Block: NoBlock, Found: fmt.Sprintf("area %+v", a), Err: ErrCorrupt}
 	}
 	area := make([]byte, a.Blocks*a.BlockBytes)
@@ -105,7 +108,8 @@ func Beating(before, after []Slot) []int {
 	for _, s := range after {
 		old := last[s.Number]
 		changed := s.Sequence != old.Sequence || s.Generation != old.Generation
-		if s.Valid && s.Generation != 0 && s.Node == s.Number && changed {
+		running := s.Valid && s.Generation != 0 && s.Node == s.Number
+		if running && changed {
 			nodes = append(nodes, s.Number)
 		}
 	}

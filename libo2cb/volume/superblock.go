@@ -11,10 +11,9 @@ import (
 
 const opSuper = "read superblock"
 
-// findSuper reads the superblock. Its place depends on the block size, which
-// only it knows, so each size is tried from the smallest up, as the kernel does.
-// The first signature decides: a superblock that then contradicts itself is
-// damage, not a reason to try the next size.
+// findSuper reads the superblock. Its offset depends on the block size, which is stored in the superblock itself. So
+// findSuper tries each size from the smallest up, as the kernel does. It stops at the first signature, even if that
+// superblock is damaged.
 //
 // ocfs2_sb_probe in fs/ocfs2/super.c.
 func findSuper(r io.ReaderAt) (block []byte, blockSize int, err error) {
@@ -31,14 +30,24 @@ func findSuper(r io.ReaderAt) (block []byte, blockSize int, err error) {
 			continue
 		}
 		if isOCFS1(head) || u32(head, 4) == ocfs1Major {
-			return nil, 0, &Error{Op: opSuper, Block: 0, Found: "the header of OCFS version 1 in front of an OCFS2 superblock", Err: ErrOCFS1}
+			return nil, 0, &Error{
+				Op:    opSuper,
+				Block: 0,
+				Found: "the header of OCFS version 1 in front of an OCFS2 superblock",
+				Err:   ErrOCFS1,
+			}
 		}
 		return block, size, nil
 	}
 	if isOCFS1(head) {
 		return nil, 0, &Error{Op: opSuper, Block: 0, Found: fmt.Sprintf("signature %q", ocfs1Signature), Err: ErrOCFS1}
 	}
-	return nil, 0, &Error{Op: opSuper, Block: NoBlock, Found: "no signature \"OCFSV2\" at block 2 for any block size", Err: ErrNotOCFS2}
+	return nil, 0, &Error{
+		Op:    opSuper,
+		Block: NoBlock,
+		Found: "no signature \"OCFSV2\" at block 2 for any block size",
+		Err:   ErrNotOCFS2,
+	}
 }
 
 // isOCFS1 looks for the signature in struct ocfs1_vol_disk_hdr, sector 0.
@@ -47,11 +56,15 @@ func isOCFS1(head []byte) bool {
 	return string(head[signature:signature+len(ocfs1Signature)]) == ocfs1Signature
 }
 
-// probeError makes the error for a device that cannot be probed: one that is
-// too short is simply no volume.
+// probeError returns the error for a failed read during the probe. A device that is too short is ErrNotOCFS2.
 func probeError(err error, blockSize int) error {
 	if errors.Is(err, io.ErrUnexpectedEOF) {
-		return &Error{Op: opSuper, Block: NoBlock, Found: fmt.Sprintf("the device ends before byte %d", max(minBlockSize, blockSize*(superBlockNumber+1))), Err: ErrNotOCFS2}
+		return &Error{
+			Op:    opSuper,
+			Block: NoBlock,
+			Found: fmt.Sprintf("the device ends before byte %d", max(minBlockSize, blockSize*(superBlockNumber+1))),
+			Err:   ErrNotOCFS2,
+		}
 	}
 	return &Error{Op: opSuper, Block: NoBlock, Err: err}
 }
@@ -63,17 +76,27 @@ func checkSuper(block []byte, r io.ReaderAt) (*disk, Features, error) {
 	bad := func(format string, args ...any) (*disk, Features, error) {
 		return nil, Features{}, corrupt(opSuper, superBlockNumber, format, args...)
 	}
-	f := Features{Compat: u32(block, superCompat), Incompat: u32(block, superIncompat), ROCompat: u32(block, superROCompat)}
+	f := readFeatures(block)
 	if f.Has(IncompatMetaECC) && !verifyCheck(block, inodeCheck) {
 		return bad("block checksum does not match")
 	}
 	// A repaired bit may have been one of the features.
-	f = Features{Compat: u32(block, superCompat), Incompat: u32(block, superIncompat), ROCompat: u32(block, superROCompat)}
+	f = readFeatures(block)
 	if major, minor := u16(block, superMajor), u16(block, superMinor); major != majorRevision || minor != minorRevision {
-		return nil, f, &Error{Op: opSuper, Block: superBlockNumber, Found: fmt.Sprintf("revision %d.%d instead of %d.%d", major, minor, majorRevision, minorRevision), Err: ErrUnsupported}
+		return nil, f, &Error{
+			Op:    opSuper,
+			Block: superBlockNumber,
+			Found: fmt.Sprintf("revision %d.%d instead of %d.%d", major, minor, majorRevision, minorRevision),
+			Err:   ErrUnsupported,
+		}
 	}
 	if unknown := f.Incompat &^ uint32(knownIncompat); unknown != 0 {
-		return nil, f, &Error{Op: opSuper, Block: superBlockNumber, Found: fmt.Sprintf("unknown incompatible features %#x", unknown), Err: ErrUnsupported}
+		return nil, f, &Error{
+			Op:    opSuper,
+			Block: superBlockNumber,
+			Found: fmt.Sprintf("unknown incompatible features %#x", unknown),
+			Err:   ErrUnsupported,
+		}
 	}
 	blockBits, clusterBits := u32(block, superBlockBits), u32(block, superClusterBits)
 	if blockBits > 31 || 1<<blockBits != len(block) {
@@ -103,11 +126,19 @@ func checkSuper(block []byte, r io.ReaderAt) (*disk, Features, error) {
 	}, f, nil
 }
 
-// marks are what other users of a disk write in front of the place of an OCFS2
+func readFeatures(super []byte) Features {
+	return Features{
+		Compat:   u32(super, superCompat),
+		Incompat: u32(super, superIncompat),
+		ROCompat: u32(super, superROCompat),
+	}
+}
+
+// marks are the signatures that other formats write before the offset of an OCFS2
 // superblock. mkfs.ocfs2 clears the first MiB of the device (clear_both_ends in its
 // mkfs.c), and leaves nothing but a header for the first OCFS in sectors 0 and 1.
 //
-// The places are those of libblkid in util-linux, libblkid/src.
+// The offsets are from libblkid in util-linux, libblkid/src.
 var marks = []struct {
 	at    int
 	magic string
@@ -127,8 +158,8 @@ var marks = []struct {
 	{4096 - 10, "SWAPSPACE2", "swap space"},
 }
 
-// findOwner looks for the mark of another user in the two blocks before the
-// superblock, and returns the owner's name or nothing.
+// findOwner searches the two blocks before the superblock for the signature of another format. It returns a
+// description of that format, or "".
 func findOwner(r io.ReaderAt, blockSize int) (string, error) {
 	head := make([]byte, superBlockNumber*blockSize)
 	if err := readFull(r, head, 0); err != nil {
@@ -158,10 +189,12 @@ func partitioned(head []byte) bool {
 	used := false
 	for i := range entries {
 		e := head[table+i*entry:][:entry]
-		if e[0]&0x7f != 0 { // active or not: anything else is code
+		if e[0]&0x7f != 0 { // the boot flag of an entry is 0 or 0x80, so this is boot code
 			return false
 		}
-		used = used || e[kind] != 0 && u32(e, first) != 0 && u32(e, length) != 0
+		if e[kind] != 0 && u32(e, first) != 0 && u32(e, length) != 0 {
+			used = true
+		}
 	}
 	return used
 }

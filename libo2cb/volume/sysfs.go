@@ -16,7 +16,7 @@ import (
 	"github.com/o2cb-go/o2cb/internal/blockdev"
 )
 
-// blockDevice is what sysfs says of one block device.
+// blockDevice holds the attributes of one block device in sysfs.
 type blockDevice struct {
 	name      string // kernel's name, below /sys/class/block
 	number    uint64 // device number as in st_rdev
@@ -27,29 +27,34 @@ type blockDevice struct {
 	parent    string // the whole disk, if this is a partition
 	readOnly  bool
 	start     uint64 // of a partition on its disk, in bytes
-	backing   string // loop: path of the file or device that it shows
-	offset    uint64 // loop: where in that it begins, in bytes
-	cached    bool   // loop: what is written goes through this node's page cache
+	backing   string // loop: the path of the backing file or device
+	offset    uint64 // loop: the offset in the backing file, in bytes
+	cached    bool   // loop: writes go through this node's page cache
 	holders   []string
-	slaves    []string // what it is built on
+	slaves    []string // the devices directly below it
 }
 
 // machine is all block devices by kernel name.
 type machine struct {
-	root    string
-	devices map[string]*blockDevice
-	stat    func(path string) (rdev uint64, err error)
-	lies    func(path string) (dev uint64, err error) // the device whose file system a file is on
+	root     string
+	devices  map[string]*blockDevice
+	stat     func(path string) (rdev uint64, err error)
+	deviceOf func(path string) (dev uint64, err error) // the device whose file system a file is on
 }
 
-// list reads all block devices of the machine below root. Devices without a
-// number are hidden ones (paths of NVMe multipath): nobody can open them.
+// list reads all block devices of the machine below root. It skips hidden devices, such as the paths of NVMe multipath,
+// which have no number and cannot be opened.
 func list(root string) (*machine, error) {
 	entries, err := blockdev.List(root)
 	if err != nil {
-		return nil, &Error{Op: "list block devices in", Path: filepath.Join(root, blockdev.ClassDir), Block: NoBlock, Err: err}
+		return nil, &Error{
+			Op:    "list block devices in",
+			Path:  filepath.Join(root, blockdev.ClassDir),
+			Block: NoBlock,
+			Err:   err,
+		}
 	}
-	m := &machine{root: root, devices: map[string]*blockDevice{}, stat: statBlock, lies: statPlace}
+	m := &machine{root: root, devices: map[string]*blockDevice{}, stat: statBlock, deviceOf: statDevice}
 	for _, entry := range entries {
 		if d, ok := describe(entry); ok {
 			m.devices[d.name] = d
@@ -58,9 +63,8 @@ func list(root string) (*machine, error) {
 	return m, nil
 }
 
-// shown returns the block device that a loop device shows, nil when d is none or
-// shows a file.
-func (m *machine) shown(d *blockDevice) *blockDevice {
+// backingDevice returns the block device behind a loop device. It returns nil unless d is a loop device with one.
+func (m *machine) backingDevice(d *blockDevice) *blockDevice {
 	if d.backing == "" {
 		return nil
 	}
@@ -72,7 +76,7 @@ func (m *machine) shown(d *blockDevice) *blockDevice {
 	if below == nil || d.offset == 0 {
 		return below
 	}
-	for _, part := range m.devices { // a partition is the same sectors
+	for _, part := range m.devices { // prefer the partition that begins at the loop device's offset
 		if part.parent == below.name && part.start == d.offset {
 			return part
 		}
@@ -80,13 +84,12 @@ func (m *machine) shown(d *blockDevice) *blockDevice {
 	return below
 }
 
-// around returns the block device with the file system on which the file of a loop device
-// lies, nil when d is none or that is no block device.
-func (m *machine) around(d *blockDevice) *blockDevice {
+// hostDevice returns the block device whose file system holds the backing file of a loop device, or nil.
+func (m *machine) hostDevice(d *blockDevice) *blockDevice {
 	if d.backing == "" {
 		return nil
 	}
-	number, err := m.lies(filepath.Join(m.root, d.backing))
+	number, err := m.deviceOf(filepath.Join(m.root, d.backing))
 	if err != nil {
 		return nil
 	}
@@ -156,8 +159,7 @@ func node(root, name string, stat func(path string) (rdev uint64, err error)) (s
 	return (&machine{root: root, stat: stat}).path(d)
 }
 
-// path returns a node for d: device-mapper's name for people, else devtmpfs's,
-// else whatever node below /dev has the number.
+// path returns a device node for d. It prefers the name in /dev/mapper, then that of devtmpfs, and then searches /dev.
 func (m *machine) path(d *blockDevice) (string, error) {
 	dev := filepath.Join(m.root, "dev")
 	var candidates []string
@@ -178,7 +180,7 @@ func (m *machine) path(d *blockDevice) (string, error) {
 // search walks dev for a node with the number of d.
 func (m *machine) search(dev string, d *blockDevice) (string, error) {
 	var found string
-	// The walk cannot fail: an unreadable corner of /dev hides nothing that can be opened.
+	// Errors are ignored: the nodes in unreadable directories are skipped.
 	_ = filepath.WalkDir(dev, func(path string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {
 			return nil
@@ -190,7 +192,13 @@ func (m *machine) search(dev string, d *blockDevice) (string, error) {
 		return nil
 	})
 	if found == "" {
-		return "", &Error{Op: "find a node for", Path: d.name, Block: NoBlock, Found: "none below " + dev, Err: unix.ENOENT}
+		return "", &Error{
+			Op:    "find a node for",
+			Path:  d.name,
+			Block: NoBlock,
+			Found: "none below " + dev,
+			Err:   unix.ENOENT,
+		}
 	}
 	return found, nil
 }
@@ -207,7 +215,7 @@ func statBlock(path string) (uint64, error) {
 	return uint64(st.Rdev), nil
 }
 
-func statPlace(path string) (uint64, error) {
+func statDevice(path string) (uint64, error) {
 	var st unix.Stat_t
 	err := unix.Stat(path, &st)
 	return uint64(st.Dev), err
@@ -237,18 +245,18 @@ func (m *machine) above(d *blockDevice) []*blockDevice {
 	return found
 }
 
-// below returns d and all that it is built on, the nearest first: what a partition is
-// on, the members of a RAID, the disk that a loop device shows.
+// below returns d and all devices that it is built on, the nearest first: the disk of a partition, the members of a
+// RAID, the backing device of a loop device.
 func (m *machine) below(d *blockDevice) []*blockDevice {
 	return m.descend(d, func(*blockDevice) bool { return false })
 }
 
-// sameSectors is below without the replicas of DRBD or a RAID.
+// sameSectors is like [machine.below], but omits the replicas of DRBD or a RAID.
 func (m *machine) sameSectors(d *blockDevice) []*blockDevice {
 	return m.descend(d, (*blockDevice).replicates)
 }
 
-// descend is below, but does not look under the devices for which last is true.
+// descend is like [machine.below], but stops at the devices for which last returns true.
 func (m *machine) descend(d *blockDevice, last func(*blockDevice) bool) []*blockDevice {
 	found := []*blockDevice{d}
 	add := func(down *blockDevice) {
@@ -264,7 +272,7 @@ func (m *machine) descend(d *blockDevice, last func(*blockDevice) bool) []*block
 		for _, name := range found[i].slaves {
 			add(m.devices[name])
 		}
-		add(m.shown(found[i]))
+		add(m.backingDevice(found[i]))
 	}
 	return found
 }
@@ -292,7 +300,7 @@ func (m *machine) readable() []*blockDevice {
 	return devices
 }
 
-// noMedium tells an empty drive from a failing one.
+// noMedium reports whether an error means an empty or removed drive, and not a failing one.
 func noMedium(err error) bool {
 	return errors.Is(err, unix.ENOMEDIUM) || errors.Is(err, unix.ENXIO) || errors.Is(err, unix.ENODEV)
 }

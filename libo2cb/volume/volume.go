@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 // Package volume reads OCFS2 volumes from the disk: the name of a volume, the cluster that it
-// belongs to, and the area where the nodes write their heartbeats. It writes nothing, needs
-// neither the kernel's ocfs2 module nor another program, and works on block devices and on image
-// files.
+// belongs to, and the area where the nodes write their heartbeats. It needs neither the kernel's
+// ocfs2 module nor another program, and works on block devices and on image files. Only [Rewrite]
+// and [Volume.WriteShutdownNote] write to a volume.
 //
 // [Read] reads an [io.ReaderAt], [Open] a path, and [Scan] and [Find] all block devices of a
 // machine. [ReadSlots] reads the heartbeat blocks, and [FindSlotMap] finds the list of nodes that
@@ -152,10 +152,16 @@ func (v *Volume) readClusterInfo(super []byte) error {
 func (d *disk) area(e extent, sectorSize int) (cluster.Area, error) {
 	const op = "locate heartbeat area"
 	if sectorSize < minBlockSize || sectorSize > d.blockSize || bits.OnesCount(uint(sectorSize)) != 1 {
-		return cluster.Area{}, &Error{Op: op, Block: NoBlock, Found: fmt.Sprintf("sectors of %d bytes, blocks of %d", sectorSize, d.blockSize), Err: ErrSectorSize}
+		return cluster.Area{}, &Error{
+			Op:    op,
+			Block: NoBlock,
+			Found: fmt.Sprintf("sectors of %d bytes, blocks of %d", sectorSize, d.blockSize),
+			Err:   ErrSectorSize,
+		}
 	}
 	if e.blocks < cluster.MaxNodes {
-		return cluster.Area{}, corrupt(op, e.block, "an extent of %d blocks, %d nodes need as many", e.blocks, cluster.MaxNodes)
+		return cluster.Area{}, corrupt(op, e.block, "an extent of %d blocks, %d nodes need as many",
+			e.blocks, cluster.MaxNodes)
 	}
 	a := cluster.Area{
 		BlockBytes: sectorSize,
@@ -207,7 +213,7 @@ const knownIncompat = 0xfffe
 // Has reports whether all the given bits of Incompat are set.
 func (f Features) Has(incompat uint32) bool { return f.Incompat&incompat == incompat }
 
-// hasClusterInfo says whether s_cluster_info means anything.
+// hasClusterInfo reports whether s_cluster_info is valid.
 //
 // ocfs2_clusterinfo_valid in fs/ocfs2/ocfs2.h.
 func (f Features) hasClusterInfo() bool {
@@ -274,7 +280,7 @@ func (e *Error) Error() string {
 // Unwrap returns the cause, so that errors.Is finds this package's errors and errnos.
 func (e *Error) Unwrap() error { return e.Err }
 
-// withPath fills in the device that e concerns.
+// withPath sets the path of an *Error that has none.
 func withPath(err error, path string) error {
 	if e, is := errors.AsType[*Error](err); is && e.Path == "" {
 		e.Path = path

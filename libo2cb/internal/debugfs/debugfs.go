@@ -28,9 +28,8 @@ func Nodes(mount, rel string) []int {
 	return parseNodes(string(text))
 }
 
-// parseNodes parses "0 3 17 ", numbers with blanks between them and a newline
-// at the end; nil when it is something else. o2hb_debug_open in
-// fs/ocfs2/cluster/heartbeat.c, o2net_fill_bitmap in netdebug.c.
+// parseNodes parses a line of node numbers such as "0 3 17 ". It returns nil for any other text.
+// See o2hb_debug_open in fs/ocfs2/cluster/heartbeat.c, and o2net_fill_bitmap in netdebug.c.
 func parseNodes(text string) []int {
 	numbers := []int{}
 	for _, field := range strings.Fields(text) {

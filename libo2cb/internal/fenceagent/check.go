@@ -14,7 +14,7 @@ import (
 	"time"
 )
 
-// checked is what a passed check leaves for the calls of the agent.
+// checked is the result of a successful check: all that is needed to call the agent.
 type checked struct {
 	program string
 	lines   []parameter       // those that the agent gets, with the names that it declares
@@ -38,11 +38,13 @@ func (c *checked) input(plug string, withDelay bool) (input string) {
 func (c *checked) hints(r *result) (hints string) {
 	for _, p := range c.lines {
 		if p.oddity != "" {
-			hints += fmt.Sprintf("; the value in line %d includes %s, so remove that unless it is intended", p.line, p.oddity)
+			hints += fmt.Sprintf("; the value in line %d includes %s, so remove that unless it is intended",
+				p.line, p.oddity)
 		}
 	}
 	verifies := (isOn(c.values["ssl"]) || isOn(c.values["ssl_secure"])) && !isOn(c.values["ssl_insecure"])
-	if text := string(r.stderr.text); verifies && (strings.Contains(text, "Unable to connect") || strings.Contains(text, "SSLError")) {
+	stderr := string(r.stderr.text)
+	if verifies && (strings.Contains(stderr, "Unable to connect") || strings.Contains(stderr, "SSLError")) {
 		hints += "; if this node does not trust the device's certificate, install it, or add the line ssl_insecure=1"
 	}
 	return hints
@@ -94,7 +96,11 @@ func (d *Device) refuse(why string) error {
 func (d *Device) findProgram() (string, error) {
 	paths := []string{d.Agent}
 	if !filepath.IsAbs(d.Agent) {
-		paths = []string{filepath.Join(d.root, "usr/sbin", d.Agent), filepath.Join(d.root, "sbin", d.Agent), filepath.Join(d.root, "usr/local/sbin", d.Agent)}
+		paths = []string{
+			filepath.Join(d.root, "usr/sbin", d.Agent),
+			filepath.Join(d.root, "sbin", d.Agent),
+			filepath.Join(d.root, "usr/local/sbin", d.Agent),
+		}
 	}
 	for _, path := range paths {
 		info, err := os.Stat(path)
@@ -143,7 +149,9 @@ func (d *Device) match(program string, m *metadata) (*checked, error) {
 		given[p.key], c.values[p.key] = p, p.value
 		// Most agents only test whether a flag is present: for them missing_as_off=0 and ssl_insecure=0 mean yes.
 		_, dangerous := refusedValue(p.key, "1")
-		if isFlag := declaration.Content.Type == "boolean" || dangerous != ""; !isFlag || !isOff(p.value) || isSet(declaration.Content.Default) {
+		isFlag := declaration.Content.Type == "boolean" || dangerous != ""
+		omit := isFlag && isOff(p.value) && !isSet(declaration.Content.Default)
+		if !omit {
 			c.lines = append(c.lines, p)
 		}
 	}
@@ -158,7 +166,8 @@ func (d *Device) match(program string, m *metadata) (*checked, error) {
 			return nil, d.refuse("sets " + key + " by default")
 		case isGiven:
 		case p.Content.Default != "" && why != "":
-			problems.add(fmt.Errorf("%s: the default of %s is %s=%s, and %s; %s", d.Path, d.name(), key, p.Content.Default, why, fix))
+			problems.add(fmt.Errorf("%s: the default of %s is %s=%s, and %s; %s",
+				d.Path, d.name(), key, p.Content.Default, why, fix))
 		case p.Content.Default != "":
 			c.values[key] = p.Content.Default
 		case isSet(p.Required) && !isSet(p.Deprecated):
@@ -177,7 +186,9 @@ func (m *metadata) checkParameter(p parameter) error {
 		return errors.New(why + "; " + fix)
 	}
 	for i, word := range strings.Fields(p.value) {
-		if name, _, found := strings.Cut(word, "="); found && i > 0 && isPublic(p.key) && m.find(name) != nil {
+		name, _, found := strings.Cut(word, "=")
+		isParameter := found && m.find(name) != nil
+		if i > 0 && isParameter && isPublic(p.key) {
 			return errors.New("the line has several parameters; write each on its own line")
 		}
 	}

@@ -74,10 +74,14 @@ func (d *Device) set(ctx context.Context, action string) error {
 	confirmed, state := false, strings.ToUpper(action)
 	err := d.eachOutlet(func(c *checked, plug string, i int) error {
 		r, err := d.run(ctx, c, action, c.input(plug, i == 0), c.limit(action))
+		if err != nil {
+			return err
+		}
 		// The agents' library prints this after it has read the state, and a second call would delay the failover.
 		// Several outlets are read again, because they must be off at the same time.
-		confirmed = err == nil && i == 0 && (r.stdout.hasLine("Success: Powered "+state) || r.stdout.hasLine("Success: Already "+state))
-		return err
+		reported := r.stdout.hasLine("Success: Powered "+state) || r.stdout.hasLine("Success: Already "+state)
+		confirmed = i == 0 && reported
+		return nil
 	})
 	if err != nil || confirmed {
 		return err
@@ -183,7 +187,9 @@ type result struct {
 // interpreter that cannot run the agent also exits with 2, but complains.
 func (r *result) accept(action string, status int) bool {
 	saysOff := action == "status" && r.stdout.hasLine("Status: OFF")
-	r.off = action == "status" && status == 2 && (saysOff || len(r.stderr.text) == 0 && !r.stdout.hasLine("Status: ON"))
+	uncontradicted := len(r.stderr.text) == 0 && !r.stdout.hasLine("Status: ON")
+	exitsAsOff := action == "status" && status == 2
+	r.off = exitsAsOff && (saysOff || uncontradicted)
 	return r.off || status == 0 && !saysOff
 }
 
@@ -212,7 +218,8 @@ func (d *Device) run(ctx context.Context, c *checked, action, input string, limi
 		select {
 		case err = <-done:
 		case <-time.After(killGrace):
-			return nil, fmt.Errorf("%s, action %s: %w; the agent cannot be killed", d.name(), action, context.Cause(ctx))
+			return nil, fmt.Errorf("%s, action %s: %w; the agent cannot be killed",
+				d.name(), action, context.Cause(ctx))
 		}
 	}
 	switch {
@@ -225,15 +232,20 @@ func (d *Device) run(ctx context.Context, c *checked, action, input string, limi
 	case errors.Is(err, syscall.ENOEXEC):
 		err = fmt.Errorf("%s has no #! line at its beginning", c.program)
 	}
-	return nil, fmt.Errorf("%s, action %s: %w%s%s", d.name(), action, cmp.Or(err, errors.New("exit status 0")), d.lastWords(r), c.hints(r))
+	return nil, fmt.Errorf("%s, action %s: %w%s%s",
+		d.name(), action, cmp.Or(err, errors.New("exit status 0")), d.errorDetail(r), c.hints(r))
 }
 
-// agentCommand has no arguments, because every user can read a command line.
+// agentCommand returns the command for an agent. It passes no arguments, because every user can read a command line.
 func agentCommand(ctx context.Context, program string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, program)
 	cmd.Dir = "/" // not on a volume, which blocks until the node is fenced
 	// No proxy, no PYTHONPATH: a test in a shell must do what the service does. HOME has the keys of ssh and of clouds.
-	cmd.Env = []string{"PATH=/usr/sbin:/usr/bin:/sbin:/bin:/usr/local/sbin:/usr/local/bin", "HOME=/root", "LC_ALL=C.UTF-8"}
+	cmd.Env = []string{
+		"PATH=/usr/sbin:/usr/bin:/sbin:/bin:/usr/local/sbin:/usr/local/bin",
+		"HOME=/root",
+		"LC_ALL=C.UTF-8",
+	}
 	cmd.WaitDelay = pipeGrace
 	// In its own session the agent has no terminal to ask at. It dies with us, so that it cannot switch a node later.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Pdeathsig: syscall.SIGKILL}
@@ -263,8 +275,8 @@ func (d *Device) execute(cmd *exec.Cmd, action, input string) error {
 	return cmd.Wait()
 }
 
-// dropPriority takes from an agent what it has inherited from the service: the kernel may kill it when memory runs
-// out, and it keeps a raised priority only if a failover waits for it. An agent works without this, so errors are ignored.
+// dropPriority removes the privileges that an agent inherits from the service: protection from the OOM killer, and a
+// raised priority unless the call is urgent. An agent works without this, so errors are ignored.
 func dropPriority(pid int, urgent bool) {
 	path := fmt.Sprintf("/proc/%d/oom_score_adj", pid)
 	if score, _ := smallfile.Read(path); strings.HasPrefix(score, "-") {
@@ -294,17 +306,21 @@ func (o *output) Write(text []byte) (int, error) {
 }
 
 func (o *output) hasLine(want string) bool {
-	return slices.ContainsFunc(strings.Split(string(o.text), "\n"), func(line string) bool { return strings.TrimSpace(line) == want })
+	return slices.ContainsFunc(strings.Split(string(o.text), "\n"), func(line string) bool {
+		return strings.TrimSpace(line) == want
+	})
 }
 
-// lastWords returns a colon and the line of the output that most likely has the cause, without secrets, or "".
-func (d *Device) lastWords(r *result) string {
+// errorDetail returns a colon and the line of the output that most likely has the cause, without secrets, or "".
+func (d *Device) errorDetail(r *result) string {
 	for _, o := range []*output{&r.stderr, &r.stdout} {
 		for _, line := range slices.Backward(strings.Split(d.scrub(string(o.text)), "\n")) {
 			if _, message, found := strings.Cut(line, " ERROR: "); found { // after the time
 				line = message
 			}
-			line = strings.Join(strings.FieldsFunc(line, func(r rune) bool { return r == ' ' || !unicode.IsPrint(r) }), " ")
+			line = strings.Join(strings.FieldsFunc(line, func(r rune) bool {
+				return r == ' ' || !unicode.IsPrint(r)
+			}), " ")
 			if line == "" || strings.HasPrefix(line, "Please use '-h'") {
 				continue
 			}

@@ -110,7 +110,7 @@ func TestTheProgram(t *testing.T) {
 	wantError(t, d.Check(t.Context()), "interpreter")
 }
 
-func TestWhatTheAgentGets(t *testing.T) {
+func TestAgentInput(t *testing.T) {
 	t.Setenv("https_proxy", "http://192.0.2.1")
 	d, program := newDevice(t, "PLUG = 1\nmissing_as_off=0\nssl-insecure=no\npassword='a b '\ndelay=7\n", testMetadata,
 		`off) echo "$# $https_proxy$PWD" >>"$0.input"; echo Success: Powered OFF ;;`)

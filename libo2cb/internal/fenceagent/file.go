@@ -30,7 +30,7 @@ const MaxFile = 16 << 10
 // Load reads the file of a node below a root directory. It runs nothing. The error wraps fs.ErrNotExist if, and only
 // if, the node has no file.
 func Load(root, node string) (*Device, error) {
-	if node == "" || node == "." || node == ".." || strings.ContainsAny(node, "/\x00") {
+	if slices.Contains([]string{"", ".", ".."}, node) || strings.ContainsAny(node, "/\x00") {
 		return nil, fmt.Errorf("no file in %s can have the name %q: %w", Dir, node, fs.ErrNotExist)
 	}
 	root, err := filepath.Abs(cmp.Or(root, "/")) // agents run in another working directory
@@ -105,14 +105,16 @@ func readPrivate(root, path string) (string, error) {
 	case !info.Mode().IsRegular():
 		return "", fmt.Errorf("%s is not a regular file", path)
 	case info.Mode().Perm()&0o077 != 0:
-		return "", fmt.Errorf("%s has mode %04o, but it can contain a password; type chmod 600 %[1]s", path, info.Mode().Perm())
+		return "", fmt.Errorf("%s has mode %04o, but it can contain a password; type chmod 600 %[1]s",
+			path, info.Mode().Perm())
 	}
 	if err := cmp.Or(trust.CheckAlone(root, path), trust.CheckAlone(root, filepath.Dir(path))); err != nil {
 		return "", err
 	}
 	saved, err := io.ReadAll(io.LimitReader(file, MaxFile+1))
 	if err == nil && len(saved) > MaxFile {
-		err = fmt.Errorf("%s is larger than %d KiB; it should have a few lines of the form name=value", path, MaxFile>>10)
+		err = fmt.Errorf("%s is larger than %d KiB; it should have a few lines of the form name=value",
+			path, MaxFile>>10)
 	}
 	return string(saved), err
 }
@@ -171,7 +173,8 @@ func parse(path, saved string) (*Device, error) {
 		seen[p.key] = cmp.Or(seen[p.key], p.line)
 	}
 	if !mayNameAgent {
-		problems.add(fmt.Errorf("%s names no fence agent; add a line such as agent=fence_pve (see man 5 o2cb-fence)", path))
+		problems.add(fmt.Errorf("%s names no fence agent; add a line such as agent=fence_pve (see man 5 o2cb-fence)",
+			path))
 	}
 	if len(problems) > 0 {
 		return nil, problems

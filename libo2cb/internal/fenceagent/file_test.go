@@ -71,7 +71,7 @@ func TestOnlyAMissingFileIsNotExist(t *testing.T) {
 	}
 }
 
-func TestFaultsOfTheText(t *testing.T) {
+func TestSyntaxErrors(t *testing.T) {
 	for text, want := range map[string]string{
 		secret:                                   "f:2: the line does not have the form",
 		"password " + secret + "=":               "f:2: the line does not have the form",

@@ -61,7 +61,8 @@ func (m *metadata) refusal() string {
 	var actions []string
 	for _, a := range m.Actions {
 		// A node that needs "on" before it starts, or runs "on" itself, has not been switched off.
-		if a.Name == "on" && (isSet(a.Automatic) || isSet(a.Required) || isSet(a.OnTarget)) {
+		unfences := isSet(a.Automatic) || isSet(a.Required) || isSet(a.OnTarget)
+		if a.Name == "on" && unfences {
 			return "cuts the node off from its storage or network and leaves it running"
 		}
 		actions = append(actions, a.Name)
@@ -107,7 +108,15 @@ func (m *metadata) nearest(name string) string {
 			names = append(names, p.Name)
 		}
 	}
-	synonyms := map[string]string{"user": "username", "host": "ip", "hostname": "ip", "address": "ip", "vm": "plug", "vmid": "plug", "outlet": "plug"}
+	synonyms := map[string]string{
+		"user":     "username",
+		"host":     "ip",
+		"hostname": "ip",
+		"address":  "ip",
+		"vm":       "plug",
+		"vmid":     "plug",
+		"outlet":   "plug",
+	}
 	return textfile.Nearest(cmp.Or(synonyms[spelling(name)], name), names)
 }
 

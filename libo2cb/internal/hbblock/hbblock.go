@@ -59,11 +59,17 @@ func Valid(block []byte) bool { return CRC(block) == order.Uint32(block[Checksum
 // ReadNote returns the note of a block, or the zero Note.
 func ReadNote(block []byte) Note {
 	ended := order.Uint64(block[noteGeneration:])
-	if !bytes.HasPrefix(block[noteMagic:], []byte(magic)) || ended == 0 || order.Uint64(block[Generation:]) != 0 || !Valid(block) {
+	hasNote := bytes.HasPrefix(block[noteMagic:], []byte(magic)) && ended != 0
+	if !hasNote || order.Uint64(block[Generation:]) != 0 || !Valid(block) {
 		return Note{}
 	}
-	return Note{By: int(block[noteBy]), Time: int64(order.Uint64(block[noteTime:])), Generation: ended, Cause: block[noteCause],
-		Drill: order.Uint64(block[noteDrill:])}
+	return Note{
+		By:         int(block[noteBy]),
+		Time:       int64(order.Uint64(block[noteTime:])),
+		Generation: ended,
+		Cause:      block[noteCause],
+		Drill:      order.Uint64(block[noteDrill:]),
+	}
 }
 
 // End changes a block so that every kernel declares its node dead at the next reading. It keeps the

@@ -27,8 +27,8 @@ const (
 	ClusterName = Superblock + 0x168
 )
 
-// Write writes the image of a volume of cluster web in local mode, with the UUID
-// region and changed by the caller, and returns its path.
+// Write creates the image of a volume of the cluster "web" with a local heartbeat, and returns its path. region is the
+// volume's UUID. The functions in change can edit the image first.
 func Write(tb testing.TB, region string, change ...func(image []byte)) (path string) {
 	tb.Helper()
 	packed, err := os.Open(filepath.Join(moduleRoot(tb), "libo2cb/volume/testdata/classic-1024.img.gz"))

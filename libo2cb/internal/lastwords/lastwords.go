@@ -16,7 +16,7 @@ const (
 	parameter = "sys/module/printk/parameters/always_kmsg_dump" // Y or N
 	backend   = "sys/module/pstore/parameters/backend"
 
-	// mark says that Keep has changed the parameter. It has the boot in which that was.
+	// mark exists if Keep has changed the parameter. It contains the ID of that boot.
 	mark = "run/o2cb/always_kmsg_dump"
 )
 

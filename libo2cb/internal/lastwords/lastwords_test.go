@@ -76,8 +76,8 @@ func TestAnotherBoot(t *testing.T) {
 	}
 }
 
-// TestWithout: an old kernel lacks the parameter, and most virtual machines the store.
-func TestWithout(t *testing.T) {
+// TestWithoutKernelSupport: an old kernel lacks the parameter, and most virtual machines the store.
+func TestWithoutKernelSupport(t *testing.T) {
 	empty := t.TempDir()
 	do(t, empty, Keep)
 	do(t, empty, Restore)

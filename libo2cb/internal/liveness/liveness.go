@@ -51,7 +51,7 @@ type Region struct {
 	own []time.Time // when the last heartbeats of this node were first read
 }
 
-// Observe takes a successful reading, with the times of its start and end. me is the number of this node.
+// Observe records a successful reading, with the times of its start and end. me is the number of this node.
 func (r *Region) Observe(me int, slots []volume.Slot, began, ended time.Time) {
 	if r.Blocks == nil {
 		r.Blocks = map[int]Block{}
@@ -64,7 +64,8 @@ func (r *Region) Observe(me int, slots []volume.Slot, began, ended time.Time) {
 		case known && s == b.last:
 			continue
 		case !s.Valid || s.Node != s.Number:
-			if b.Number, b.Damaged = s.Number, ended; !known {
+			b.Number, b.Damaged = s.Number, ended
+			if !known {
 				b.Changed = ended
 			}
 		case s != b.Slot:
@@ -76,7 +77,8 @@ func (r *Region) Observe(me int, slots []volume.Slot, began, ended time.Time) {
 				b.Alive = prior
 			}
 			if s.Number == me && b.Beating() {
-				r.own = append(r.own[max(len(r.own)-2*int(s.DeadTime/Interval)-8, 0):], ended)
+				keep := 2*int(s.DeadTime/Interval) + 8 // see BeatsSince
+				r.own = append(r.own[max(len(r.own)-keep, 0):], ended)
 			}
 		}
 		b.last = s

@@ -52,15 +52,23 @@ func Silences(c *cluster.Cluster) (map[int]time.Duration, error) {
 		}
 	}
 	for p := range linkPorts(c) {
-		query := sockdiag.Query{Local: netip.AddrPortFrom(netip.Addr{}, uint16(p.local)), Remote: netip.AddrPortFrom(netip.Addr{}, uint16(p.remote)), States: 1 << Established}
+		query := sockdiag.Query{
+			Local:  netip.AddrPortFrom(netip.Addr{}, uint16(p.local)),
+			Remote: netip.AddrPortFrom(netip.Addr{}, uint16(p.remote)),
+			States: 1 << Established,
+		}
 		sockets, err := query.Send(&config, unix.SOCK_DIAG_BY_FAMILY, netlink.Dump)
 		if err != nil {
 			return nil, fmt.Errorf("list the cluster's connections: %w", err)
 		}
 		for _, s := range sockets {
-			address, silence := netip.AddrFrom4([4]byte(s.Remote[:])), time.Duration(s.Info.Last_data_recv)*time.Millisecond
+			address := netip.AddrFrom4([4]byte(s.Remote[:]))
+			silence := time.Duration(s.Info.Last_data_recv) * time.Millisecond
 			for _, n := range c.Nodes {
-				if least, seen := silences[n.Number]; !n.Local && n.Address == address && (!seen || silence < least) {
+				if n.Local || n.Address != address {
+					continue
+				}
+				if least, seen := silences[n.Number]; !seen || silence < least {
 					silences[n.Number] = silence
 				}
 			}

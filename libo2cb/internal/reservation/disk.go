@@ -104,7 +104,8 @@ func onAnyPath[T any](d *Disk, what string, do func(path) (T, error)) (T, error)
 				value, err := do(d.paths[i])
 				results <- result{value, err, i}
 			}()
-			if started++; started < len(d.paths) {
+			started++
+			if started < len(d.paths) {
 				hedge = time.After(hedgeDelay)
 			}
 		}
@@ -114,7 +115,8 @@ func onAnyPath[T any](d *Disk, what string, do func(path) (T, error)) (T, error)
 				d.preferred.Store(int32(r.index))
 				return r.value, nil
 			}
-			if finished++; !errors.Is(failed.err, ErrConflict) {
+			finished++
+			if !errors.Is(failed.err, ErrConflict) {
 				failed = r
 			}
 		case <-hedge:
@@ -221,7 +223,9 @@ func (d *Disk) register(key uint64) (registered []string, err error) {
 // and the error is ErrConflict.
 func (d *Disk) AddPaths(key uint64, registered []string) ([]string, error) {
 	current := d.Paths()
-	registered = slices.DeleteFunc(slices.Clone(registered), func(id string) bool { return !slices.Contains(current, id) })
+	registered = slices.DeleteFunc(slices.Clone(registered), func(id string) bool {
+		return !slices.Contains(current, id)
+	})
 	missing := slices.DeleteFunc(slices.Clone(d.paths), func(p path) bool { return slices.Contains(registered, p.id) })
 	var failures []error
 	for _, p := range answering(missing) {
@@ -309,7 +313,7 @@ func Below(root, name string) ([]*Disk, error) {
 	return disks, nil
 }
 
-// pathOf returns the path that a whole device is, and the ID of its disk.
+// pathOf returns a whole device as a path, and the ID of its disk.
 func pathOf(root string, d blockdev.Device) (p path, id string, err error) {
 	info, err := os.Stat(string(d))
 	if err != nil {
@@ -323,13 +327,15 @@ func pathOf(root string, d blockdev.Device) (p path, id string, err error) {
 	if !k.nvme && !d.Has("device/scsi_disk") {
 		return p, "", fmt.Errorf("%s has %w: it is neither a SCSI nor an NVMe disk", name, ErrUnsupported)
 	}
-	if id = d.Attribute("device/wwid") + d.Attribute("wwid"); id == "" {
+	id = d.Attribute("device/wwid") + d.Attribute("wwid")
+	if id == "" {
 		return p, "", fmt.Errorf("%w on %s: it has no WWID", ErrUnsupported, name)
 	}
 	if k.node, err = volume.Node(root, name); err != nil {
 		k.node = filepath.Join(root, "dev", name) // udev may not have made it yet
 	}
-	return path{name: name, id: fmt.Sprintf("%s:%d", name, info.Sys().(*syscall.Stat_t).Ino), scsi: !k.nvme, commands: k}, id, nil
+	pathID := fmt.Sprintf("%s:%d", name, info.Sys().(*syscall.Stat_t).Ino)
+	return path{name: name, id: pathID, scsi: !k.nvme, commands: k}, id, nil
 }
 
 // addPath adds a whole device to the disk with its ID. multipathMap is empty if the device belongs to none.
@@ -340,7 +346,8 @@ func addPath(disks *[]*Disk, root string, d, multipathMap blockdev.Device) error
 	}
 	i := slices.IndexFunc(*disks, func(disk *Disk) bool { return disk.ID == id })
 	if i < 0 {
-		i, *disks = len(*disks), append(*disks, &Disk{ID: id, Name: d.Name(), root: root})
+		i = len(*disks)
+		*disks = append(*disks, &Disk{ID: id, Name: d.Name(), root: root})
 	}
 	disk := (*disks)[i]
 	if multipathMap != "" {

@@ -26,7 +26,7 @@ func multipathd(words ...string) (string, error) {
 	return string(out), err
 }
 
-// checkMultipathd refuses a map whose key multipathd cannot be told.
+// checkMultipathd fails unless multipathd is configured to accept a key for the disk's map.
 func (d *Disk) checkMultipathd() error {
 	if d.mapID == "" {
 		return nil

@@ -28,7 +28,8 @@ func nbdPathOf(root string, d blockdev.Device) (p path, id string, err error) {
 	}
 	// A key outlasts a detach, so the disk's ID must not have the time of the attach.
 	line, _, _ = strings.Cut(line, " ")
-	return path{name: d.Name(), id: backend, commands: nbdPath{filepath.Join(root, nbdfence.ControlSocket), backend}}, nbdfence.BackendPrefix + line, nil
+	supervisor := nbdPath{socket: filepath.Join(root, nbdfence.ControlSocket), backend: backend}
+	return path{name: d.Name(), id: backend, commands: supervisor}, nbdfence.BackendPrefix + line, nil
 }
 
 func (p nbdPath) ask(r nbdfence.Request) (nbdfence.Reply, error) {

@@ -63,7 +63,9 @@ func (p kernelPath) open(do func(fd int) error) error {
 	if state := p.sysfs.Attribute("device/state"); !p.nvme && state != "running" {
 		return fmt.Errorf("the state of %s is %q", p.name, state)
 	}
-	fd, err := patience.Uninterrupted(func() (int, error) { return unix.Open(p.node, unix.O_RDONLY|unix.O_NONBLOCK|unix.O_CLOEXEC, 0) })
+	fd, err := patience.Uninterrupted(func() (int, error) {
+		return unix.Open(p.node, unix.O_RDONLY|unix.O_NONBLOCK|unix.O_CLOEXEC, 0)
+	})
 	if err != nil {
 		return fmt.Errorf("open %s: %w", p.node, err)
 	}
@@ -71,7 +73,7 @@ func (p kernelPath) open(do func(fd int) error) error {
 	return do(fd)
 }
 
-// ioctl returns the result too. A positive one is the disk's status: a failure, although errno is 0.
+// ioctl returns the result of ioctl(2). A positive result is the disk's status: a failure, although errno is 0.
 func ioctl(fd int, request uintptr, argument unsafe.Pointer) (int, error) {
 	return patience.Uninterrupted(func() (int, error) {
 		result, _, errno := unix.Syscall(unix.SYS_IOCTL, uintptr(fd), request, uintptr(argument))
@@ -93,8 +95,7 @@ func (p kernelPath) change(request uintptr, argument unsafe.Pointer) error {
 			if status, err = ioctl(fd, request, argument); err != nil || status == 0 {
 				return err
 			}
-			// Linux 6.2 and later return the SCSI status for NVMe too.
-			if status == scsiConflict || !p.nvme && status&0xff == scsiConflict || p.nvme && status&nvmeStatusMask == nvmeConflict {
+			if p.isConflict(status) {
 				return ErrConflict
 			}
 		}
@@ -106,7 +107,16 @@ func (p kernelPath) change(request uintptr, argument unsafe.Pointer) error {
 	})
 }
 
-// register sets the key of this path, whichever it had.
+// isConflict reports whether the status of an IOC_PR request is a reservation conflict.
+func (p kernelPath) isConflict(status int) bool {
+	if p.nvme {
+		// Linux 6.2 and later return the SCSI status for NVMe too.
+		return status == scsiConflict || status&nvmeStatusMask == nvmeConflict
+	}
+	return status&0xff == scsiConflict
+}
+
+// register sets the key of this path, and replaces any previous key.
 func (p kernelPath) register(key uint64) error {
 	err := p.change(iocRegister, unsafe.Pointer(&twoKeys{new: key, first: ignoreKey}))
 	if p.nvme && errors.Is(err, ErrConflict) { // NVMe replaces a key only if the request names one
@@ -115,7 +125,7 @@ func (p kernelPath) register(key uint64) error {
 	return err
 }
 
-// replace changes the key of this path if it is old.
+// replace changes the key of this path from old to key. It fails if the path has another key.
 func (p kernelPath) replace(old, key uint64) error {
 	return p.change(iocRegister, unsafe.Pointer(&twoKeys{old: old, new: key}))
 }

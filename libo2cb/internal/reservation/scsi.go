@@ -57,7 +57,9 @@ func reserveIn(fd int, action byte, room int) ([]byte, error) {
 		data, sense := make([]byte, room), make([]byte, 32)
 		command := []byte{scsiReserveIn, action, 0, 0, 0, 0, 0, byte(room >> 8), byte(room), 0}
 		r := &sgRequest{interfaceID: 'S', direction: sgFromDevice, timeout: sgTimeout,
-			command: &command[0], commandLength: uint8(len(command)), data: &data[0], dataLength: uint32(room), sense: &sense[0], senseRoom: uint8(len(sense))}
+			command: &command[0], commandLength: uint8(len(command)),
+			data: &data[0], dataLength: uint32(room),
+			sense: &sense[0], senseRoom: uint8(len(sense))}
 		if _, err := ioctl(fd, sgIO, unsafe.Pointer(r)); err != nil {
 			return nil, err
 		}
@@ -67,7 +69,8 @@ func reserveIn(fd int, action byte, room int) ([]byte, error) {
 		case key == scsiIllegalRequest:
 			return nil, fmt.Errorf("the disk has %w", ErrUnsupported)
 		case key != scsiUnitAttention || attempt == attempts:
-			return nil, fmt.Errorf("the disk answers with status %#x, host status %#x and sense key %#x", r.status, r.hostStatus, key)
+			return nil, fmt.Errorf("the disk answers with status %#x, host status %#x and sense key %#x",
+				r.status, r.hostStatus, key)
 		}
 	}
 }
@@ -116,7 +119,9 @@ func parseSCSI(reservation, keys []byte) (State, error) {
 	const typeOffset = 21
 	state := State{Reserved: binary.BigEndian.Uint32(reservation[4:]) != 0}
 	length := uint64(binary.BigEndian.Uint32(keys[4:]))
-	if length%8 != 0 || length > uint64(len(keys)-scsiHeader) || state.Reserved && len(reservation) <= typeOffset {
+	keysTruncated := length%8 != 0 || length > uint64(len(keys)-scsiHeader)
+	typeMissing := state.Reserved && len(reservation) <= typeOffset
+	if keysTruncated || typeMissing {
 		return State{}, errTruncated
 	}
 	state.OtherType = state.Reserved && reservation[typeOffset]&0xf != scsiAllRegistrants

@@ -59,7 +59,8 @@ func (m Mount) exists() bool {
 // The error is errors.ErrUnsupported before Linux 5.2, and if the module of dlmfs is not loaded.
 func Demote(m Mount) error {
 	if !procfs.New("/").Knows(dlmfsType) { // fsopen would load the module
-		return fmt.Errorf("%w: the module %s is not loaded; to load it: o2cb_ctl load", errors.ErrUnsupported, dlmfsType)
+		return fmt.Errorf("%w: the module %s is not loaded; to load it: o2cb_ctl load",
+			errors.ErrUnsupported, dlmfsType)
 	}
 	child := reexec.Command(jobName, m.UUID, m.Folder, strconv.FormatUint(m.Inode, 10), strconv.FormatBool(m.Global))
 	child.Dir = "/"
@@ -111,7 +112,8 @@ func demote(m Mount) error {
 		return fmt.Errorf("join the lock domain %s: %w", m.UUID, err)
 	}
 	defer time.Sleep(workerTime)
-	return errors.Join(request(root, m.UUID+"/"+lockName), os.NewSyscallError("rmdir", unix.Unlinkat(root, m.UUID, unix.AT_REMOVEDIR)))
+	err = request(root, m.UUID+"/"+lockName)
+	return errors.Join(err, os.NewSyscallError("rmdir", unix.Unlinkat(root, m.UUID, unix.AT_REMOVEDIR)))
 }
 
 // request takes a lock in shared mode, releases it, and removes its file.
@@ -179,6 +181,7 @@ func holdHeartbeat(region string) (release func(), err error) {
 		return nil, fmt.Errorf("the semaphores of heartbeat region %s: %w", region, err)
 	}
 	return func() {
-		_ = semaphore.Do(id, mutexLimit, semaphore.Change{Number: mutex, By: -1, Flags: semaphore.Undo}) // or the exit does
+		// If this fails, the kernel releases the mutex when the process exits.
+		_ = semaphore.Do(id, mutexLimit, semaphore.Change{Number: mutex, By: -1, Flags: semaphore.Undo})
 	}, nil
 }

@@ -16,8 +16,7 @@ import (
 // maxDepth bounds how deep values are nested; a definition of clusters needs five levels.
 const maxDepth = 32
 
-// jsonReader reads a JSON text into a tree with places, which package json does
-// not keep.
+// jsonReader reads JSON into a tree with the offset of each value, which json.Unmarshal does not keep.
 type jsonReader struct {
 	*json.Decoder
 	text string
@@ -106,7 +105,11 @@ func (r *jsonReader) object(n *Node, depth int) error {
 		}
 		v.offset = at
 		if n.Table[key] != nil {
-			return &syntaxError{at, CodeRepeatedKey, fmt.Sprintf("key %q appears twice in one object", textfile.Excerpt(key))}
+			return &syntaxError{
+				offset: at,
+				code:   CodeRepeatedKey,
+				found:  fmt.Sprintf("key %q appears twice in one object", textfile.Excerpt(key)),
+			}
 		}
 		n.Table[key] = v
 		n.keys = append(n.keys, key)

@@ -13,24 +13,25 @@ import (
 )
 
 func parseTOML(text string) (*Node, error) {
-	if at, deep := (&places{text: text}).tooDeep(); deep {
+	if at, deep := (&keyScanner{text: text}).tooDeep(); deep {
 		return nil, &syntaxError{at, CodeSyntax, fmt.Sprintf("values or keys nested more than %d deep", maxDepth)}
 	}
 	var root map[string]any
 	if _, err := toml.Decode(text, &root); err != nil {
 		e := &syntaxError{0, CodeSyntax, "not valid TOML: " + strconv.QuoteToGraphic(err.Error())}
 		if parse, is := errors.AsType[toml.ParseError](err); is {
-			e.offset, e.found = min(max(parse.Position.Start, 0), len(text)), "not valid TOML: "+strconv.QuoteToGraphic(parse.Message)
+			e.offset = min(max(parse.Position.Start, 0), len(text))
+			e.found = "not valid TOML: " + strconv.QuoteToGraphic(parse.Message)
 		}
 		return nil, e
 	}
-	p := &places{text: text, offsets: map[string]int{}, tables: map[string]int{}}
+	p := &keyScanner{text: text, offsets: map[string]int{}, tables: map[string]int{}}
 	p.document()
 	return p.tree("", root), nil
 }
 
-// tree gives the values of the library the places at which they stand.
-func (p *places) tree(path string, value any) *Node {
+// tree converts a value that the TOML library has decoded to a Node with offsets.
+func (p *keyScanner) tree(path string, value any) *Node {
 	n := &Node{offset: p.offsets[path]}
 	switch v := value.(type) {
 	case map[string]any:
@@ -59,17 +60,17 @@ func (p *places) tree(path string, value any) *Node {
 func element(key string) string { return "." + strconv.Quote(key) }
 func index(i int) string        { return fmt.Sprintf("[%d]", i) }
 
-// places finds where the keys of a TOML text stand, which the library keeps to
-// itself. The text is one that the library took.
-type places struct {
+// keyScanner finds the offsets of the keys in a TOML text, which the library does not expose. Except for tooDeep,
+// its methods expect a text that the library has accepted.
+type keyScanner struct {
 	text    string
 	at      int
 	offsets map[string]int // by path, such as ."clusters"[0]."name"
 	tables  map[string]int // how many tables an array of tables has so far
 }
 
-// document goes through the lines of the text.
-func (p *places) document() {
+// document scans the whole text.
+func (p *keyScanner) document() {
 	base := ""
 	for p.blank(); p.at < len(p.text); p.blank() {
 		start := p.at
@@ -88,15 +89,14 @@ func (p *places) document() {
 			p.assignment(base)
 		}
 		if p.at == start {
-			return // no TOML after all
+			return // no progress: the text is invalid
 		}
 	}
 }
 
-// tooDeep finds where brackets or the parts of a key are nested too deep: on
-// these the library takes time that grows with the cube of the depth. Up to the
-// first error of syntax, at which the library stops, it sees what the library sees.
-func (p *places) tooDeep() (offset int, deep bool) {
+// tooDeep finds brackets or dotted keys that are nested too deeply. The library's time grows with the cube of the depth.
+// This scan agrees with the library up to the first syntax error, where the library stops.
+func (p *keyScanner) tooDeep() (offset int, deep bool) {
 	brackets, parts := 0, 0
 	for p.at < len(p.text) {
 		switch p.text[p.at] {
@@ -126,7 +126,7 @@ func (p *places) tooDeep() (offset int, deep bool) {
 }
 
 // arrayTable adds a table to an array of tables and returns its path.
-func (p *places) arrayTable(keys []string) string {
+func (p *keyScanner) arrayTable(keys []string) string {
 	last := len(keys) - 1
 	path := p.resolve(keys[:last]) + element(keys[last])
 	p.tables[path]++
@@ -134,7 +134,7 @@ func (p *places) arrayTable(keys []string) string {
 }
 
 // resolve returns the path of a table: in an array of tables the last one is meant.
-func (p *places) resolve(keys []string) string {
+func (p *keyScanner) resolve(keys []string) string {
 	path := ""
 	for _, key := range keys {
 		path += element(key)
@@ -145,13 +145,13 @@ func (p *places) resolve(keys []string) string {
 	return path
 }
 
-func (p *places) note(path string, offset int) {
+func (p *keyScanner) note(path string, offset int) {
 	if _, there := p.offsets[path]; !there {
 		p.offsets[path] = offset
 	}
 }
 
-func (p *places) assignment(base string) {
+func (p *keyScanner) assignment(base string) {
 	start := p.at
 	for _, key := range p.keys() {
 		base += element(key)
@@ -162,8 +162,8 @@ func (p *places) assignment(base string) {
 	p.value(base)
 }
 
-// value goes past a value.
-func (p *places) value(path string) {
+// value scans a value.
+func (p *keyScanner) value(path string) {
 	switch {
 	case p.skip("["):
 		p.items("]", func(i int) {
@@ -179,8 +179,8 @@ func (p *places) value(path string) {
 	}
 }
 
-// items goes past what stands between brackets.
-func (p *places) items(end string, item func(int)) {
+// items scans the elements of an array or an inline table, including the closing bracket.
+func (p *keyScanner) items(end string, item func(int)) {
 	for i := 0; ; i++ {
 		p.blank()
 		start := p.at
@@ -191,13 +191,13 @@ func (p *places) items(end string, item func(int)) {
 		p.blank()
 		p.skip(",")
 		if p.at == start {
-			return // no TOML after all
+			return // no progress: the text is invalid
 		}
 	}
 }
 
-// keys goes past a key, which may have parts, and the blanks behind it.
-func (p *places) keys() []string {
+// keys scans a dotted key and the spaces after it, and returns its parts.
+func (p *keyScanner) keys() []string {
 	var keys []string
 	for {
 		p.spaces()
@@ -215,7 +215,7 @@ func (p *places) keys() []string {
 	}
 }
 
-// unquote returns the key that a word of the text means.
+// unquote removes the quotes of a key.
 func unquote(word string) string {
 	if strings.HasPrefix(word, "'") {
 		return strings.Trim(word, "'")
@@ -226,8 +226,8 @@ func unquote(word string) string {
 	return word
 }
 
-// quoted goes past a text in quotes.
-func (p *places) quoted() {
+// quoted skips a quoted string.
+func (p *keyScanner) quoted() {
 	quote := p.text[p.at : p.at+1]
 	end := quote
 	if p.peek(strings.Repeat(quote, 3)) {
@@ -247,9 +247,9 @@ func (p *places) quoted() {
 	p.at = len(p.text)
 }
 
-func (p *places) peek(what string) bool { return strings.HasPrefix(p.text[p.at:], what) }
+func (p *keyScanner) peek(what string) bool { return strings.HasPrefix(p.text[p.at:], what) }
 
-func (p *places) skip(what string) bool {
+func (p *keyScanner) skip(what string) bool {
 	if !p.peek(what) {
 		return false
 	}
@@ -257,21 +257,21 @@ func (p *places) skip(what string) bool {
 	return true
 }
 
-func (p *places) spaces() { p.over(" \t") }
+func (p *keyScanner) spaces() { p.over(" \t") }
 
-// blank goes past blanks, line ends and comments.
-func (p *places) blank() {
+// blank skips whitespace and comments.
+func (p *keyScanner) blank() {
 	for p.over(" \t\r\n"); p.peek("#"); p.over(" \t\r\n") {
 		p.until("\n")
 	}
 }
 
-func (p *places) over(set string) {
+func (p *keyScanner) over(set string) {
 	rest := p.text[p.at:]
 	p.at += len(rest) - len(strings.TrimLeft(rest, set))
 }
 
-func (p *places) until(set string) {
+func (p *keyScanner) until(set string) {
 	if n := strings.IndexAny(p.text[p.at:], set); n >= 0 {
 		p.at += n
 		return

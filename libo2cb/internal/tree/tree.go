@@ -36,7 +36,7 @@ type Node struct {
 	keys   []string // of the table, in a fixed order
 }
 
-// kind names what a node is, for people.
+// kind describes the type of a node for a message.
 func (n *Node) kind() string {
 	switch n.Value.(type) {
 	case string:
@@ -55,7 +55,7 @@ func (n *Node) kind() string {
 	return fmt.Sprint(n.Value)
 }
 
-// syntaxError is where a text stops being one of its form.
+// syntaxError is the first error in a JSON or TOML text.
 type syntaxError struct {
 	offset int
 	code   cluster.Code
@@ -64,8 +64,7 @@ type syntaxError struct {
 
 func (e *syntaxError) Error() string { return e.found }
 
-// parse reads a text in its form: JSON when its first character is a brace, with which no TOML
-// starts, and TOML otherwise.
+// parse parses a text as JSON if it begins with a brace, which TOML never does. Otherwise it parses it as TOML.
 func parse(text string) (*Node, error) {
 	if strings.HasPrefix(strings.TrimLeft(text, " \t\r\n"), "{") {
 		return parseJSON(text)
@@ -79,16 +78,16 @@ type Reader struct {
 	Bad      map[*Node]bool // nodes that were already reported, which the rules can skip
 
 	file  string
-	lines []int // where they start
+	lines []int // the offset of each line
 	forms textfile.Forms
 }
 
-// Read reads a text of at most most bytes, in whatever form editors save it. root is nil if it is
-// neither TOML nor JSON. The findings mention name, the file, and what, the kind of text that it should be.
-func Read(name, text string, most int, what string) (r *Reader, root *Node) {
+// Read parses a text of at most limit bytes, in any encoding that editors use. root is nil if it is neither TOML nor
+// JSON. For the findings, name is the file's name, and what describes the expected content.
+func Read(name, text string, limit int, what string) (r *Reader, root *Node) {
 	r = &Reader{file: name, lines: []int{0}, Bad: map[*Node]bool{}}
-	if len(text) > most {
-		r.Add(&Node{}, Fault(CodeFileTooLarge, fmt.Sprintf("more than %d bytes", most), what, "check that this is the right file"))
+	if len(text) > limit {
+		r.Add(&Node{}, Fault(CodeFileTooLarge, fmt.Sprintf("more than %d bytes", limit), what, "check that this is the right file"))
 		return r, nil
 	}
 	plain, forms := textfile.UTF8(text)
@@ -97,7 +96,7 @@ func Read(name, text string, most int, what string) (r *Reader, root *Node) {
 	if err == nil {
 		return r, root
 	}
-	// Its blanks, its quotes or its line ends alone can be the reason.
+	// The only fault may be unusual spaces, quotes or line ends. Try again with plain ones.
 	if retyped := textfile.Retyped(plain, &forms); retyped != plain {
 		if root, err := parse(retyped); err == nil {
 			r.forms, r.lines = forms, lineStarts(retyped)
@@ -142,7 +141,7 @@ func (r *Reader) ReportAt(table *Node, key string, v cluster.Violation) {
 func (r *Reader) place(n *Node) (line, column int) {
 	line, found := slices.BinarySearch(r.lines, n.offset)
 	if !found {
-		line-- // within it
+		line-- // the offset is inside the previous line
 	}
 	return line + 1, n.offset - r.lines[line] + 1
 }
@@ -167,7 +166,13 @@ func (r *Reader) Note(n *Node, form string) {
 // ReportForms adds one warning for each such form.
 func (r *Reader) ReportForms(expected, fix string) {
 	for _, f := range r.forms {
-		v := cluster.Violation{Code: CodeForm, Severity: cluster.SeverityWarning, Found: f.String() + ", understood here", Expected: expected, Mend: fix}
+		v := cluster.Violation{
+			Code:     CodeForm,
+			Severity: cluster.SeverityWarning,
+			Found:    f.String() + ", understood here",
+			Expected: expected,
+			Mend:     fix,
+		}
 		r.Findings = append(r.Findings, v.At(r.file, f.Line, f.Column))
 	}
 }
@@ -183,7 +188,8 @@ func (r *Reader) Table(what string, n *Node, known, required []string) *Node {
 	}
 	for _, key := range n.keys {
 		if !slices.Contains(known, key) && !r.respelled(n, key, known) {
-			r.Add(n.Table[key], Fault(CodeUnknownKey, fmt.Sprintf("%s has the unknown key %q", what, textfile.Excerpt(key)),
+			r.Add(n.Table[key], Fault(CodeUnknownKey,
+				fmt.Sprintf("%s has the unknown key %q", what, textfile.Excerpt(key)),
 				"one of "+strings.Join(known, ", "), "correct or remove it"))
 		}
 	}
@@ -195,8 +201,8 @@ func (r *Reader) Table(what string, n *Node, known, required []string) *Node {
 	return n
 }
 
-// respelled gives a key its own spelling when it differs in capitals, blanks or
-// hyphens only and the table does not have the right one as well. It reports whether it did.
+// respelled accepts a key that differs from a known one only in case, spaces or hyphens, unless the table has both.
+// It reports whether it has added the value under the known key.
 func (r *Reader) respelled(n *Node, key string, known []string) bool {
 	plain := strings.ToLower(strings.NewReplacer("-", "_", " ", "_").Replace(strings.TrimSpace(key)))
 	if !slices.Contains(known, plain) || n.Table[plain] != nil {
@@ -226,15 +232,19 @@ func (r *Reader) Text(n *Node, key string) *string {
 
 // Number is like Text, for an integer.
 func (r *Reader) Number(n *Node, key string) *int64 {
-	return scalar(r, n, key, "a whole number", func(text string) (int64, error) { return strconv.ParseInt(text, 10, 64) })
+	return scalar(r, n, key, "a whole number", func(text string) (int64, error) {
+		return strconv.ParseInt(text, 10, 64)
+	})
 }
 
 // Switch is like Text, for a boolean.
 func (r *Reader) Switch(n *Node, key string) *bool {
-	return scalar(r, n, key, "true or false", func(text string) (bool, error) { return strconv.ParseBool(strings.ToLower(text)) })
+	return scalar(r, n, key, "true or false", func(text string) (bool, error) {
+		return strconv.ParseBool(strings.ToLower(text))
+	})
 }
 
-// scalar returns a value of one type. One in quotes is read by unquote.
+// scalar returns the value of a key as a T. If the value is a string instead, unquote converts it.
 func scalar[T any](r *Reader, n *Node, key, want string, unquote func(string) (T, error)) *T {
 	v := n.Table[key]
 	if v == nil {
