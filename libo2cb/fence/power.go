@@ -3,24 +3,11 @@
 package fence
 
 import (
-	"cmp"
 	"context"
-	"encoding/json"
-	"fmt"
-	"os"
-	"path/filepath"
-	"slices"
-	"strings"
 	"time"
 
-	"github.com/o2cb-go/o2cb/internal/logtext"
-	"github.com/o2cb-go/o2cb/internal/patience"
-	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/power"
-	"github.com/o2cb-go/o2cb/libo2cb/internal/liveness"
-	"github.com/o2cb-go/o2cb/libo2cb/textfile"
-	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 
 // ErrRunning means that a node that should be off writes heartbeats or answers pings.
@@ -109,122 +96,4 @@ func NodesWithDevice() (with, without []string, err error) {
 		}
 	}
 	return with, without, nil
-}
-
-// Event records which node fenced another, when and why.
-type Event struct {
-	Node  string    `json:"node"`
-	By    string    `json:"by"`
-	Time  time.Time `json:"time"`  // by the clock of By
-	Cause string    `json:"cause"` // silence, command, confirmed, watchdog or unknown
-}
-
-// EventOf returns the event of a heartbeat block that has a note. c provides the names of the nodes, and may be nil.
-func EventOf(c *cluster.Cluster, block volume.Slot) Event {
-	const lastTime = 1 << 37 // JSON cannot express a year after 9999
-	return Event{
-		Node:  host.Name(c, block.Number),
-		By:    host.Name(c, block.Fence.By),
-		Time:  time.Unix(min(max(block.Fence.Time, 0), lastTime), 0),
-		Cause: power.Cause(block.Fence),
-	}
-}
-
-// String returns the event as it appears in the logs, without the time.
-func (e Event) String() string { return logtext.Fenced.With(e.Node, e.how()) }
-
-func (e Event) how() string {
-	return cmp.Or(logtext.HowFenced()[e.Cause], logtext.HowFenced()["unknown"]).With(e.By)
-}
-
-// PastEvent records that this node was fenced. The node reads it from its own heartbeat block after
-// the next boot.
-type PastEvent struct {
-	Event
-	LastBeat time.Time `json:"last_beat"` // by this node's clock
-}
-
-const (
-	pastFile    = "var/lib/clinit/fenced" // beside the reasons of resets; one PastEvent in a line
-	maxPast     = 10                      // events
-	maxPastSize = 64 << 10                // bytes
-	// savingTime is how long the start of a heartbeat waits for the disk of that file.
-	savingTime = 2 * time.Second
-	// sameEnd is how far the last heartbeats of one boot can be apart in different regions.
-	sameEnd = 5 * time.Second
-)
-
-// String returns the event as it appears in the log of the fenced node.
-func (e PastEvent) String() string {
-	return logtext.WasFenced.With(e.Time.Local().Format(time.RFC3339), e.how())
-}
-
-// Remember saves and logs the note in this node's own heartbeat block, if it has one. Call it before a
-// heartbeat starts, because the first write erases the note. The notes of one fence in several regions
-// are saved once. root is usually "/".
-func Remember(ctx context.Context, root string, c *cluster.Cluster, own volume.Slot) error {
-	if own.Fence == (volume.Fence{}) {
-		return nil
-	}
-	e := PastEvent{EventOf(c, own), liveness.WallTime(own)}
-	file := filepath.Join(root, pastFile)
-	errTimeout := fmt.Errorf("write %s: the disk does not answer", file)
-	known, err := patience.Do(ctx, savingTime, errTimeout, func() (bool, error) { return e.save(ctx, file) })
-	if known || filepath.Clean(root) != "/" {
-		return err
-	}
-	if log, err := os.OpenFile("/dev/kmsg", os.O_WRONLY, 0); err == nil {
-		_, _ = log.WriteString("<12>o2cb: " + e.String() + "\n") // 12 is the facility user with the level warning
-		_ = log.Close()
-	}
-	return err
-}
-
-// save adds the event to a file, and reports whether the file had it already.
-func (e PastEvent) save(ctx context.Context, file string) (known bool, err error) {
-	if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
-		return false, err
-	}
-	lock, err := textfile.Acquire(ctx, file)
-	if err != nil {
-		return false, err
-	}
-	defer lock.Release()
-	was, err := textfile.Read(file, maxPastSize)
-	if err != nil {
-		return false, err
-	}
-	all := parsePast(was.Text)
-	if slices.ContainsFunc(all, func(old PastEvent) bool {
-		return old.LastBeat.Sub(e.LastBeat).Abs() <= sameEnd || old.Time.Equal(e.Time)
-	}) {
-		return true, nil
-	}
-	var text strings.Builder
-	for _, each := range append(all[max(0, len(all)-maxPast+1):], e) {
-		if err := json.NewEncoder(&text).Encode(each); err != nil {
-			return false, err
-		}
-	}
-	return false, lock.Replace(was, text.String())
-}
-
-// Past returns the last events that [Remember] has saved on the machine below root.
-func Past(root string) ([]PastEvent, error) {
-	src, err := textfile.Read(filepath.Join(root, pastFile), maxPastSize)
-	if err != nil {
-		return nil, err
-	}
-	return parsePast(src.Text), nil
-}
-
-// parsePast parses the content of pastFile. It skips damaged lines.
-func parsePast(text string) (all []PastEvent) {
-	for line := range strings.Lines(text) {
-		var e PastEvent
-		if json.Unmarshal([]byte(line), &e) == nil && e.By != "" {
-			all = append(all, e)
-		}
-	}
-	return all
 }

@@ -3,20 +3,14 @@
 package usage
 
 import (
-	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
-
-	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/internal/dlmfs"
-	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/internal/procfs"
 	"github.com/o2cb-go/o2cb/internal/smallfile"
 	"github.com/o2cb-go/o2cb/libo2cb/stack"
@@ -142,187 +136,6 @@ func (v *View) unreachable(p places, mounts *procfs.Mounts) map[string]string {
 		found[unknownDomain] = u.String()
 	}
 	return found
-}
-
-// handOverTime is the time after which Leave starts no more handovers. Each one joins the domain again,
-// which takes a minute if a live node cannot be reached. The stop has to end within its unit's time limit.
-const handOverTime = time.Minute
-
-// Leave leaves lock domains, wherever they were joined, and returns those that it has left. It
-// hands the values of libo2dlm's locks over to the remaining nodes. The kernel refuses with EBUSY
-// if a process has taken a lock in the meantime.
-func (v *View) Leave(ctx context.Context, names []string) (left []string, err error) {
-	if len(names) == 0 {
-		return nil, nil
-	}
-	mounts, err := v.mounts(ctx)
-	if err != nil {
-		return nil, err
-	}
-	all, err := v.places(mounts)
-	if err != nil {
-		return nil, err
-	}
-	began := time.Now()
-	for _, name := range names {
-		for _, p := range all.domains {
-			if p.name != name {
-				continue
-			}
-			handOver := ctx.Err() == nil && time.Since(began) < handOverTime
-			if err := v.leave(ctx, p, handOver); err != nil && !errors.Is(err, fs.ErrNotExist) {
-				return left, fmt.Errorf("leave lock domain %s: %w", name, err)
-			}
-		}
-		left = append(left, name)
-	}
-	return left, nil
-}
-
-// LeaveIdle leaves a domain if this node has joined it and no process uses it.
-func (v *View) LeaveIdle(ctx context.Context, name string) error {
-	domains, err := v.Domains(ctx)
-	if err != nil {
-		return err
-	}
-	if idle, _ := splitByUse(domains); slices.Contains(idle, name) {
-		_, err = v.Leave(ctx, []string{name})
-	}
-	return err
-}
-
-// leave removes the lock files and the directory of a domain. It works through a descriptor that is verified to be on
-// dlmfs, because the path may lead to another file system by now.
-func (v *View) leave(ctx context.Context, p place, handOver bool) error {
-	release, err := v.claimAll(ctx, p.name)
-	if err != nil {
-		return err
-	}
-	defer release()
-	root, leave := p.root, dlmfs.Leave
-	if v.proc.Own() {
-		if handOver && v.needsHandOver(p.name) {
-			leave = dlmfs.HandOver
-		}
-		f, ok := procfs.OnMagic(root, dlmfs.Magic)
-		if !ok {
-			return &fs.PathError{Op: "open", Path: root, Err: fs.ErrNotExist}
-		}
-		defer f.Close()
-		root = fmt.Sprintf("/proc/self/fd/%d", f.Fd())
-	}
-	err = leave(filepath.Join(root, p.name))
-	if failed, is := errors.AsType[*fs.PathError](err); is {
-		failed.Path = strings.Replace(failed.Path, root, p.root, 1)
-	}
-	return err
-}
-
-// claimAll keeps libo2dlm from requesting the locks of a domain until release is called. An unlink that meets
-// a request can hang until a reboot. It fails with EBUSY if a process keeps its claim on one of the locks.
-func (v *View) claimAll(ctx context.Context, domain string) (release func(), err error) {
-	f, err := os.OpenFile(v.proc.Path(filepath.Join(dlmfs.ClaimDir, domain)), os.O_RDWR|unix.O_NOFOLLOW, 0)
-	if err != nil {
-		return func() {}, nil // no program of libo2dlm has joined the domain
-	}
-	for deadline := time.Now().Add(leaveTimeout); ; {
-		if unix.FcntlFlock(f.Fd(), unix.F_OFD_SETLK, &unix.Flock_t{Type: unix.F_WRLCK}) == nil {
-			return func() { f.Close() }, nil
-		}
-		if time.Now().After(deadline) || patience.Sleep(ctx, leaveTimeout/20) != nil {
-			f.Close()
-			return nil, fmt.Errorf("a process holds or requests one of its locks: %w", unix.EBUSY)
-		}
-	}
-}
-
-// clinitDomain is the lock domain of clinit(8), whose daemons restore their own records.
-const clinitDomain = "clinit"
-
-// needsHandOver reports whether other nodes may lose values when this node leaves a domain.
-func (v *View) needsHandOver(domain string) bool {
-	label, err := smallfile.Read(v.proc.Path("sys/fs/ocfs2/cluster_stack"))
-	otherStack := err == nil && label != "o2cb"
-	if otherStack || domain == clinitDomain {
-		return false
-	}
-	debugfs, err := v.stack.DebugFS()
-	if err != nil {
-		return true
-	}
-	state, _ := smallfile.Read(filepath.Join(debugfs, "o2dlm", domain, "dlm_state"))
-	for line := range strings.Lines(state) {
-		if nodes, found := strings.CutPrefix(line, "Domain Map:"); found { // debug_state_print in fs/ocfs2/dlm/dlmdebug.c
-			return len(strings.Fields(nodes)) != 1
-		}
-	}
-	return true
-}
-
-// threadPrefix begins the name of the kernel's thread for a lock domain, which has 15
-// bytes at most. dlm_launch_thread in fs/ocfs2/dlm/dlmthread.c.
-const threadPrefix = "dlm-"
-
-// leaveTimeout is how long to wait for a process that uses a domain only briefly, for example to list it.
-const leaveTimeout = time.Second
-
-// awaitLeft verifies that the kernel has left all domains. A descriptor of a removed directory keeps its domain joined,
-// and /proc does not show one that is in transit over a socket. The check passes if a volume is mounted: that has a
-// domain too, and the kernel protects its heartbeat.
-func (v *View) awaitLeft(ctx context.Context, clusterName string) error {
-	if !v.proc.Own() {
-		return nil
-	}
-	for deadline := time.Now().Add(leaveTimeout); ; {
-		joined, err := v.joined(ctx)
-		if err != nil || len(joined) == 0 {
-			return err
-		}
-		if time.Now().After(deadline) {
-			if volumes, err := v.Mounted(ctx); err != nil || len(volumes) > 0 {
-				return err
-			}
-			return v.stillJoinedError(ctx, clusterName, joined)
-		}
-		if err := patience.Sleep(ctx, leaveTimeout/20); err != nil {
-			return err
-		}
-	}
-}
-
-// stillJoinedError returns the error for domains that the kernel has not left. It names their users if /proc shows them.
-func (v *View) stillJoinedError(ctx context.Context, clusterName string, joined []string) error {
-	domains, err := v.Domains(ctx)
-	if err != nil {
-		return err
-	}
-	if _, used := splitByUse(domains); len(used) > 0 {
-		return &InUseError{Cluster: clusterName, Domains: used}
-	}
-	e := &InUseError{Cluster: clusterName}
-	for _, name := range joined {
-		e.Domains = append(e.Domains, Domain{
-			Name:   name,
-			Where:  "a deleted directory that a process has open",
-			Unseen: true,
-		})
-	}
-	return e
-}
-
-// joined returns the names of the joined domains. They come from the names of the kernel's threads, and may be truncated.
-func (v *View) joined(ctx context.Context) (names []string, err error) {
-	err = v.proc.Each(ctx, func(pid int) {
-		dir := v.proc.Process(pid)
-		name, thread := strings.CutPrefix(procfs.Command(dir), threadPrefix)
-		if !thread {
-			return
-		}
-		if _, err := os.Readlink(dir + "/exe"); errors.Is(err, fs.ErrNotExist) { // only a kernel thread has none
-			names = append(names, name)
-		}
-	})
-	return names, err
 }
 
 // Private reports whether other users are denied access to the lock domains. A process that has a

@@ -1,0 +1,158 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package fence
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/o2cb-go/o2cb/internal/reexec"
+	"github.com/o2cb-go/o2cb/libo2cb/cluster"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/join"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/keys"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/watch"
+)
+
+// failureLimit is how long Confirm retries a fence that fails.
+const failureLimit = 30 * time.Second
+
+// Confirm waits until no node that the kernel considers dead can write to the reserved disks below
+// a block device. An empty device selects the disks of all mounted volumes. Call it before taking
+// over a dead node's work: before a mount, which replays journals, and before starting that node's
+// services. A heartbeat must be running.
+//
+// It returns at once if all nodes are alive or fenced. Otherwise it waits until a silent node writes again,
+// or fences it when the dead time is over. That does not need the service. With a device, it waits as long
+// on a disk that is not reserved. tell receives progress messages, and may be nil.
+//
+// It fails if a disk has failed or hung for 30 seconds. A child process reads the disks.
+func Confirm(ctx context.Context, device string, tell func(string)) error {
+	m, name := host.Linux("/"), ""
+	if device != "" {
+		var err error
+		if _, name, err = findDevice(device); err != nil {
+			return nil // no heartbeat can run on it
+		}
+	}
+	return confirm(ctx, m, name, func(ctx context.Context) error { return confirmInChild(ctx, name, tell) })
+}
+
+// confirm is Confirm on any machine. If a node may be silent, it calls wait, which runs awaitSilentNodes.
+func confirm(ctx context.Context, m host.Machine, device string, wait func(context.Context) error) error {
+	hasKeys, mounts := keys.Registered(m), device != ""
+	if !hasKeys && !mounts {
+		return nil
+	}
+	c, err := m.Cluster()
+	switch {
+	case err != nil && !hasKeys:
+		return nil // the volume needs no cluster, or the mount will say that it does
+	case err != nil:
+		return err
+	case hasKeys && mounts && c.Mode() == cluster.GlobalHeartbeat:
+		err = keys.AnnounceMount(m, device)
+	}
+	if err != nil || len(keys.Unconnected(m, c)) == 0 {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, 2*c.Timing.DeadTime()+failureLimit) // a node can die during the wait
+	defer cancel()
+	return wait(ctx)
+}
+
+// awaitSilentNodes does the work of Confirm that can block on a disk. It calls say as [keys.Confirm] does.
+func awaitSilentNodes(ctx context.Context, m host.Machine, device string, say func(news, problem string)) error {
+	for device != "" {
+		err := join.BeforeMount(ctx, m, device, func(news string) { say(news, "") })
+		if err == nil {
+			break
+		}
+		say("", err.Error()) // the caller limits the retries
+		if err := m.Sleep(ctx, watch.CalmPause); err != nil {
+			return err
+		}
+	}
+	if !keys.Registered(m) {
+		return nil
+	}
+	return keys.Confirm(ctx, m, device, say)
+}
+
+func confirmInChild(ctx context.Context, name string, tell func(string)) error {
+	child := reexec.Command(confirmJob, name)
+	child.Dir = "/"
+	stream, err := reexec.StartStream(child, nil)
+	if err != nil {
+		return fmt.Errorf("start a process that reads the disks: %w", err)
+	}
+	defer stream.Kill()
+	return follow(ctx, stream.Next, failureLimit, tell)
+}
+
+// follow reads the child's progress until it is done, or has failed or been silent for the limit.
+func follow(ctx context.Context, next func(context.Context, any) error, limit time.Duration, tell func(string)) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	failing := time.AfterFunc(limit, cancel)
+	defer failing.Stop()
+	problem, told := "", map[string]bool{"": true}
+	for {
+		var p progress
+		err := next(ctx, &p)
+		switch {
+		case ctx.Err() != nil:
+			message := fmt.Sprintf("a silent node is not fenced: %s; check the disk, and type: o2cb_ctl fence",
+				cmp.Or(problem, "a disk does not answer"))
+			// The errno tells a late mount that it may try again.
+			return reexec.Failure{Errno: syscall.ETIMEDOUT, Message: message}.Err()
+		case err != nil:
+			return fmt.Errorf("the process that reads the disks gave no answer: %w", err)
+		case p.Done:
+			return p.Err(keys.ErrFenced)
+		}
+		problem = p.Problem
+		if problem == "" {
+			failing.Reset(limit)
+		}
+		if !told[p.News] && tell != nil {
+			tell(p.News)
+		}
+		told[p.News] = true
+	}
+}
+
+// progress is a line of the child's output.
+type progress struct {
+	News    string `json:",omitempty"`
+	Problem string `json:",omitempty"`
+	Done    bool   `json:",omitempty"`
+	reexec.Failure
+}
+
+const confirmJob = "o2cb_ctl confirm-fence"
+
+func init() {
+	reexec.Register(confirmJob, func(args []string) error {
+		if len(args) != 1 {
+			return errors.New("only o2cb_ctl calls this program")
+		}
+		out := json.NewEncoder(os.Stdout) // SIGPIPE ends this process when its parent is gone
+		var mu sync.Mutex
+		send := func(p progress) error {
+			mu.Lock()
+			defer mu.Unlock()
+			return out.Encode(p)
+		}
+		say := func(news, problem string) { _ = send(progress{News: news, Problem: problem}) }
+		err := awaitSilentNodes(context.Background(), host.Linux("/"), args[0], say)
+		return send(progress{Done: true, Failure: reexec.Describe(err, keys.ErrFenced)})
+	})
+}
