@@ -161,7 +161,7 @@ func wantReferences(tb testing.TB, region string, want int) {
 	}
 }
 
-// wantUnlocked fails when somebody holds the mutex of a region.
+// wantUnlocked fails when a process holds the mutex of a region.
 func wantUnlocked(tb testing.TB, region string) {
 	tb.Helper()
 	id, err := semaphore.Find(setKey(region))

@@ -86,7 +86,7 @@ func TestKilledHolder(t *testing.T) {
 	wantUnlocked(t, region)
 }
 
-// A set that is removed while somebody waits for it is looked for again.
+// A set that is removed while a process waits for it is looked for again.
 func TestLockRemovedSet(t *testing.T) {
 	region := regiontest.New(t)
 	first, err := lockSet(t.Context(), region)
@@ -120,7 +120,7 @@ func TestLockRemovedSet(t *testing.T) {
 	}
 }
 
-// waitForWaiter returns when somebody sleeps until the mutex of s is zero.
+// waitForWaiter returns when a process sleeps until the mutex of s is zero.
 // GETZCNT, include/uapi/linux/sem.h.
 func waitForWaiter(t *testing.T, s *set) {
 	t.Helper()

@@ -183,7 +183,7 @@ func TestStopWithDomainWhileOtherUsersExit(t *testing.T) {
 	wantUnlocked(t, region)
 }
 
-// Nobody asks while another user, or another region that beats, stays.
+// vacate is not called while another user or another running region remains.
 func TestStopOneOfSeveralWithDomain(t *testing.T) {
 	kernel, region := started(t, 2)
 	asked := 0

@@ -96,7 +96,7 @@ func TestRows(t *testing.T) {
 		{"any", "none", "9.9.9", "y"},
 		{"any", "next 6.1.20", "6.1.19", "y"},
 		{"any", "next 6.1.20", "6.1.20", "n"},
-		{"any", "next 6.1.20", "6.6.20", "?"}, // nobody looked up 6.6
+		{"any", "next 6.1.20", "6.6.20", "?"}, // the table does not list 6.6
 		{"any", "next 6.1.20", "6.1.0-18-amd64", "?"},
 		{"any", "6.3 6.1.20", "6.3.0", "n"},
 		{"5.8", "6.3 6.1.20", "5.7.1", "n"},

@@ -122,7 +122,7 @@ func TestLocksWithoutDLMFS(t *testing.T) {
 	says(t, err, `"dom"`, "nor in any other")
 }
 
-// What nobody has open is missing while the kernel does not list it.
+// While a join blocks the listing, the report has only the locks that a process has open.
 func TestLocksWhileADomainIsJoined(t *testing.T) {
 	v := lockingView(t)
 	synctest.Test(t, func(t *testing.T) {

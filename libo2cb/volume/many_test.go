@@ -13,7 +13,7 @@ import (
 	"github.com/o2cb-go/o2cb/internal/seeds"
 )
 
-// Of a volume that somebody has copied to another of many slow disks neither is taken,
+// Find refuses a volume that has a copy on one of many slow disks,
 // however long the copy takes to be read.
 func TestFindCopyAmongMany(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
