@@ -137,8 +137,18 @@ func (m *Manager) checkRegionUnused(ctx context.Context, have *cluster.Cluster, 
 		return err
 	}
 	in := &InUseError{Cluster: have.Name}
+	mounts, err := m.usage.Mounted(ctx)
+	if err != nil {
+		return err
+	}
+	device, names := compare.DeviceNumber(m.root, r.Device), []string{"/dev/" + r.Device}
+	for _, mount := range mounts {
+		if mount.Device == device { // it may name the disk by a link, as in /dev/mapper
+			names = append(names, mount.Source)
+		}
+	}
 	for _, v := range users.Mounts {
-		if v.Source == "/dev/"+r.Device {
+		if slices.Contains(names, v.Source) {
 			in.Mounts = append(in.Mounts, v)
 		}
 	}

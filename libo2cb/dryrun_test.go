@@ -139,3 +139,12 @@ func TestPreviewStop(t *testing.T) {
 	_, err = (&DryRun{m}).Regions(t.Context(), true)
 	says(t, err, "heartbeat is local", "o2cb_ctl heartbeat start DEVICE")
 }
+
+func TestPreviewStopOfMappedDisk(t *testing.T) {
+	files := onlineMachine()
+	files["proc/self/mountinfo"] = strings.ReplaceAll(files["proc/self/mountinfo"], "/dev/sda1", "/dev/mapper/data")
+	files["sys/class/block/sda1/dev"] = "98:0\n"
+	m, _ := manager(t, files, Options{})
+	_, err := (&DryRun{m}).StopHeartbeat(t.Context(), "R1")
+	says(t, err, "/dev/mapper/data is mounted on /mnt/volume")
+}

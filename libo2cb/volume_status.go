@@ -14,6 +14,7 @@ import (
 	"github.com/o2cb-go/o2cb/internal/fstab"
 	"github.com/o2cb-go/o2cb/internal/klog"
 	"github.com/o2cb-go/o2cb/internal/latemount"
+	"github.com/o2cb-go/o2cb/internal/mounthelper"
 	"github.com/o2cb-go/o2cb/internal/procfs"
 	"github.com/o2cb-go/o2cb/libo2cb/stack"
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
@@ -155,7 +156,7 @@ func (m *Manager) isMounting(target string) bool {
 	pids, _ := proc.Pids()
 	return slices.ContainsFunc(pids, func(pid int) bool {
 		// Check the name first: reading another program's cmdline can block on a volume.
-		if !strings.HasPrefix(procfs.Command(proc.Process(pid)), "mount.ocfs2") {
+		if !mounthelper.IsProcess(proc.Process(pid)) {
 			return false
 		}
 		line, _ := os.ReadFile(proc.Process(pid) + "/cmdline")

@@ -4,6 +4,8 @@ package libo2cb
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"testing"
 
 	"github.com/o2cb-go/o2cb/internal/fixture"
@@ -117,6 +119,18 @@ func TestMounting(t *testing.T) {
 		if st, err := m.Status(t.Context()); err != nil || len(st.Volumes) != 1 || st.Volumes[0].Mounting != test.want {
 			t.Errorf("%+v: %+v, %v", test, st.Volumes, err)
 		}
+	}
+}
+
+func TestMountHelperOfAnotherUser(t *testing.T) {
+	files := machine()
+	files["proc/70/comm"], files["proc/70/cmdline"] = "mount.ocfs2\n", "mount.ocfs2\x00/data\x00"
+	m, _ := manager(t, files, Options{})
+	if err := os.Chown(filepath.Join(m.root, "proc/70"), os.Geteuid()+1, -1); err != nil {
+		t.Skip("only root can give a file away")
+	}
+	if m.isMounting("/data") {
+		t.Error("a user's process counts as a mount in progress")
 	}
 }
 

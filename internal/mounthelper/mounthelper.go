@@ -7,6 +7,11 @@ package mounthelper
 import (
 	"os"
 	"path/filepath"
+	"strings"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/o2cb-go/o2cb/internal/procfs"
 )
 
 // Name is the name of the helper.
@@ -32,4 +37,14 @@ func Original(root string) string {
 func Unchecked(root string) bool {
 	target, err := filepath.EvalSymlinks(filepath.Join(root, Path))
 	return err == nil && filepath.Base(target) != "o2cb_ctl"
+}
+
+// IsProcess reports whether a directory of /proc belongs to a running helper, ours or the original. Any user can give
+// a process that name, so it must belong to root or to the caller.
+func IsProcess(dir string) bool {
+	var stat unix.Stat_t
+	if !strings.HasPrefix(procfs.Command(dir), Name) || unix.Stat(dir, &stat) != nil {
+		return false
+	}
+	return stat.Uid == 0 || stat.Uid == uint32(os.Geteuid())
 }

@@ -16,7 +16,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -322,13 +321,9 @@ func DeviceNumber(root, name string) string { return blockdev.ByName(root, name)
 // mount.ocfs2 and the original, whose name has a suffix, are one user each.
 func (q *Inquiry) mountsInProgress() int {
 	n := 0
-	// Check the owner too: only root mounts volumes, but any user can give a process that name.
 	processes := procfs.New(q.Root)
 	_ = processes.Each(context.Background(), func(pid int) {
-		var owner unix.Stat_t
-		dir := processes.Process(pid)
-		isHelper := strings.HasPrefix(procfs.Command(dir), mounthelper.Name)
-		if isHelper && unix.Stat(dir, &owner) == nil && owner.Uid == uint32(os.Geteuid()) {
+		if mounthelper.IsProcess(processes.Process(pid)) {
 			n++
 		}
 	})

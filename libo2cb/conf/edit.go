@@ -371,6 +371,9 @@ func (f *File) AddClusters(all ...*cluster.Cluster) error {
 		// New stanzas copy the layout of an existing one, so the first of each kind is added
 		// separately.
 		err := f.addClusters(batch)
+		if err == nil && f.Cluster(c.Name) != nil {
+			err = fmt.Errorf("%q: %w", c.Name, ErrClusterExists)
+		}
 		if err == nil {
 			err = f.Put(c)
 		}

@@ -246,6 +246,12 @@ func TestAddClusters(t *testing.T) {
 	if err := f.AddClusters(several(1000)...); err != nil || len(f.Clusters()) != 1000 {
 		t.Errorf("%d clusters, %v", len(f.Clusters()), err)
 	}
+	withFirstRegion := several(2)
+	withFirstRegion[1].Name = withFirstRegion[0].Name
+	f, _ = Parse("c", nil)
+	if err := f.AddClusters(withFirstRegion...); !errors.Is(err, ErrClusterExists) {
+		t.Errorf("a name twice, with a new kind of stanza: %v", err)
+	}
 	twice := several(3)
 	twice[2].Name = twice[1].Name
 	f, _ = Parse("c", nil)

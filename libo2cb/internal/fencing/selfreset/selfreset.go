@@ -195,7 +195,7 @@ func (s *Service) receiveNotices(ctx context.Context) {
 			}
 			evidence := logtext.FenceNotice.With(host.Name(s.Online(), int(message[0])))
 			// On protected disks this node has done no damage, so "o2cb_ctl why" must not advise a repair.
-			if disks := s.keys.Reports(); s.keys.AllProtected(true) {
+			if disks := s.keys.Reports(); len(disks) > 0 && s.keys.AllProtected(true) {
 				evidence = logtext.KeyRemoved.With(disks[0].Name)
 			}
 			s.declaredDead(evidence)
