@@ -136,7 +136,12 @@ func (m *Member) join(ctx context.Context) (*libo2dlm.Domain, error) {
 			return nil, err
 		}
 	}
-	domain, err := m.joinUnlessUnsafe(ctx)
+	var domain *libo2dlm.Domain
+	err := m.checkJoin(ctx)
+	if err == nil {
+		m.useRegions(ctx)
+		domain, err = m.Join(ctx)
+	}
 	if err != nil && ctx.Err() == nil && !m.nodeIsInDomain() {
 		err = errors.Join(err, m.regions.release(ctx))
 	}

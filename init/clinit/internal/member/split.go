@@ -18,19 +18,24 @@ import (
 	"github.com/o2cb-go/o2cb/libo2dlm"
 )
 
-// joinUnlessUnsafe joins the lock domain, unless that could split it. A daemon that restarts never waits, because its
-// node has stayed in the domain.
+// joinUnlessUnsafe joins the lock domain, unless that could split it. Any goroutine may call it.
 func (m *Member) joinUnlessUnsafe(ctx context.Context) (*libo2dlm.Domain, error) {
-	if m.RegionsFile == "" {
-		return m.Join(ctx)
+	if err := m.checkJoin(ctx); err != nil {
+		return nil, err
 	}
-	if c := KernelCluster(); c != nil && !m.nodeIsInDomain() {
-		if err := split.CheckJoin(ctx, c); err != nil {
-			return nil, err
-		}
-	}
-	m.useRegions(ctx)
 	return m.Join(ctx)
+}
+
+// checkJoin returns an error if a join could split the domain. A daemon that restarts never waits, because its node
+// has stayed in the domain.
+func (m *Member) checkJoin(ctx context.Context) error {
+	if m.RegionsFile == "" || m.nodeIsInDomain() {
+		return nil
+	}
+	if c := KernelCluster(); c != nil {
+		return split.CheckJoin(ctx, c)
+	}
+	return nil
 }
 
 func (m *Member) nodeIsInDomain() bool {
