@@ -135,6 +135,7 @@ type user struct {
 	pid     int
 	start   string // with the pid it identifies the process
 	command string
+	unit    string // its service of systemd, if any
 	uses    []string
 	locks   []string       // files of locks that it has open
 	waits   []usage.Waiter // its threads that wait for locks
@@ -242,7 +243,7 @@ func (e *evicting) identify(found []user) (there []user) {
 		if err != nil {
 			continue
 		}
-		s.start = st.Start
+		s.start, s.unit = st.Start, serviceOf(e.proc.Process(s.pid))
 		for i, file := range s.locks {
 			s.locks[i] = e.lockPath(file)
 		}

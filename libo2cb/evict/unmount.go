@@ -76,6 +76,9 @@ func (e *evicting) unmount(ctx context.Context, m procfs.Mount) error {
 		case m.Namespace != "":
 			return e.endNamespace(ctx, m)
 		default:
+			if restarted, _ := e.find(ctx); len(restarted) > 0 {
+				return fmt.Errorf("%w; new processes have started: %s", err, describeRestarts(restarted))
+			}
 			return fmt.Errorf("%w; no user of it is visible: an overlay or bind mount, or a process that came just now", err)
 		}
 		if err := patience.Sleep(ctx, lookEvery); err != nil {
@@ -297,6 +300,9 @@ func (e *evicting) leaveAll(ctx context.Context, clusterName string) error {
 	}
 	if !users.Empty() {
 		users.Cluster = clusterName
+		if restarted, _ := e.find(ctx); len(restarted) > 0 {
+			return fmt.Errorf("%w; new processes have started: %s", users, describeRestarts(restarted))
+		}
 		return users
 	}
 	return e.leave(ctx, idle)

@@ -83,7 +83,7 @@ type ObstacleError struct{ Obstacles []usage.Obstacle }
 
 // Error returns one line with all obstacles, each with its fix.
 func (e *ObstacleError) Error() string {
-	return "force does not take this down: " + usage.List(e.Obstacles)
+	return "the cluster is in use in a way that force cannot end: " + usage.List(e.Obstacles)
 }
 
 // StuckError lists processes that do not end, not even by SIGKILL. Volumes, lock domains and
@@ -149,7 +149,7 @@ func (c *users) evictAll(ctx context.Context) error {
 	if err != nil || len(left) == 0 {
 		return err
 	}
-	return errors.New("new processes start as fast as they are ended: stop what starts them")
+	return fmt.Errorf("new processes start as fast as they are ended: %s", describeRestarts(left))
 }
 
 // ask asks processes for their locks. It also checks that requests that wait in the kernel make
