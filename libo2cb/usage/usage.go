@@ -81,7 +81,11 @@ func (e *InUseError) Error() string {
 			why = append(why, fmt.Sprintf("lock domain %s was joined through %s (unmount that)", d.Name, d.Where))
 		}
 		if holders := e.stoppable(d.Holders); len(holders) > 0 {
-			why = append(why, fmt.Sprintf("lock domain %s is used by %s (stop the process)", d.Name, listHolders(holders)))
+			fix := "stop the process"
+			if d.Name == clinitDomain {
+				fix = "to move the services and stop this node, type clhalt"
+			}
+			why = append(why, fmt.Sprintf("lock domain %s is used by %s (%s)", d.Name, listHolders(holders), fix))
 		}
 	}
 	for _, w := range e.Waiting {
