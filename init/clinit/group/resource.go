@@ -70,11 +70,20 @@ func (g *Group) Found(id uint64, there bool) bool {
 	return *r != was
 }
 
-// Repair restores addresses that have vanished, and reports whether there were any.
+// Repair restores addresses that have vanished, and reports whether there were any. Each counts as a restart.
 func (g *Group) Repair(now time.Time) (repaired bool) {
 	for _, r := range g.Lasting() {
 		if r.Vanished {
 			g.recordCrash(r.vanishedText(), now)
+		}
+	}
+	return g.Restore(now)
+}
+
+// Restore is like Repair, but counts no restart.
+func (g *Group) Restore(now time.Time) (repaired bool) {
+	for _, r := range g.Lasting() {
+		if r.Vanished {
 			r.Void, repaired, g.Repairs = true, true, true
 		}
 	}

@@ -121,6 +121,14 @@ func (e *Engine) endSurvey(all []Resource, found []Presence) {
 	s.strays = strays
 }
 
+// Restore adds the addresses again that a group has lost together with their link.
+func (e *Engine) Restore(name string) {
+	if g := e.group(name); g != nil && g.Restore(e.Now()) {
+		e.Log.Infof("group %s: the link has returned, and the address is added again", name)
+		e.Changed()
+	}
+}
+
 // strayNames lists the resources of a group that are present and must not be, or returns "".
 func (e *Engine) strayNames(g *group.Group) string {
 	var names []string

@@ -1,0 +1,78 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package watch
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/o2cb-go/o2cb/internal/fstab"
+)
+
+// trigger requests a scan. It has a buffer of one.
+type trigger chan struct{}
+
+func (t trigger) fire() {
+	select {
+	case t <- struct{}{}:
+	default:
+	}
+}
+
+// forwardEvents fires volumes when the mount table or fstab may have changed, and links when an interface or an
+// address has. It returns nil when ctx ends.
+func forwardEvents(ctx context.Context, volumes, links trigger) error {
+	mounts, err := unix.Open("/proc/self/mountinfo", unix.O_RDONLY|unix.O_CLOEXEC, 0)
+	if err != nil {
+		return os.NewSyscallError("open mountinfo", err)
+	}
+	defer unix.Close(mounts)
+	network, err := unix.Socket(unix.AF_NETLINK, unix.SOCK_RAW|unix.SOCK_CLOEXEC|unix.SOCK_NONBLOCK, unix.NETLINK_ROUTE)
+	if err != nil {
+		return os.NewSyscallError("socket", err)
+	}
+	defer unix.Close(network)
+	if err := unix.Bind(network, &unix.SockaddrNetlink{Groups: unix.RTMGRP_LINK | unix.RTMGRP_IPV4_IFADDR | unix.RTMGRP_IPV6_IFADDR}); err != nil {
+		return os.NewSyscallError("bind", err)
+	}
+	// Without inotify, poll(2) ignores the descriptor -1, and the periodic scan finds an edit.
+	files, err := unix.InotifyInit1(unix.IN_CLOEXEC | unix.IN_NONBLOCK)
+	if err == nil {
+		defer unix.Close(files)
+		_, _ = unix.InotifyAddWatch(files, filepath.Dir(fstab.Path), unix.IN_CLOSE_WRITE|unix.IN_MOVED_TO)
+	}
+	canceled, cancel, err := os.Pipe()
+	if err != nil {
+		return err
+	}
+	defer canceled.Close()
+	context.AfterFunc(ctx, func() { _ = cancel.Close() })
+
+	volumes.fire() // for changes before the descriptors were open
+	links.fire()
+	fds := []unix.PollFd{{Fd: int32(mounts), Events: unix.POLLPRI}, {Fd: int32(files), Events: unix.POLLIN},
+		{Fd: int32(network), Events: unix.POLLIN}, {Fd: int32(canceled.Fd()), Events: unix.POLLIN}}
+	mountEvent, fileEvent, networkEvent := &fds[0].Revents, &fds[1].Revents, &fds[2].Revents
+	discard := make([]byte, 4096) // the scans read the whole state, so lost messages do not matter
+	for ctx.Err() == nil {
+		if _, err := unix.Poll(fds, -1); err != nil && !errors.Is(err, unix.EINTR) {
+			return os.NewSyscallError("poll", err)
+		}
+		if *mountEvent != 0 {
+			volumes.fire()
+		}
+		if *fileEvent != 0 {
+			_, _ = unix.Read(files, discard)
+			volumes.fire()
+		}
+		if *networkEvent != 0 {
+			_, _ = unix.Read(network, discard)
+			links.fire()
+		}
+	}
+	return nil
+}
