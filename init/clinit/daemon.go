@@ -26,6 +26,7 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/internal/engine"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/member"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/placement"
+	"github.com/o2cb-go/o2cb/init/clinit/internal/watch"
 	"github.com/o2cb-go/o2cb/internal/control"
 	"github.com/o2cb-go/o2cb/internal/patience"
 )
@@ -62,6 +63,8 @@ type daemon struct {
 	engine        *engine.Engine
 	placement     *placement.Placement
 	hook          hook
+	watcher       *watch.Watcher
+	holder        watch.Holder
 	memberStarted bool      // member.Run was started, which happens once
 	placementDue  time.Time // when the placement must decide again even without an event
 	notifiedAt    time.Time // when systemd was last notified
@@ -111,6 +114,7 @@ func Run(ctx context.Context, c Config) error {
 	serving.Go(func() { control.Serve(server, d.Log, d.serveConn) })
 	hookDone := d.hook.start(d.Config)
 	err = d.loop(ctx)
+	d.holder.Set(nil)
 	close(d.done)
 	close(d.hook.queue)
 	_ = server.Close()
@@ -139,6 +143,7 @@ func newDaemon(c Config) *daemon {
 	d := &daemon{Config: c.withDefaults().withClusterDefaults(), events: make(chan func(), 64), done: make(chan struct{}),
 		changed: make(chan struct{}), memberChanged: make(chan struct{}, 1), standbyTrigger: make(chan struct{}, 1), auditTrigger: make(chan struct{}, 1), hook: newHook()}
 	d.ctx, d.stopBackground = context.WithCancel(context.Background())
+	d.watcher = watch.New(d.Log, func(s watch.State) { d.post(func() { d.placement.SetMachine(s) }) })
 	return d
 }
 
@@ -239,6 +244,7 @@ func (d *daemon) reconcile() {
 	}
 	defer func() { d.placementDue = time.Now().Add(d.placement.NextReconcile(statusInterval)) }()
 	d.placement.Reconcile()
+	d.holder.Set(d.placement.BusyMounts())
 	if record := d.engine.Prepare(); !d.dirty && !record {
 		d.engine.Commit()
 		d.placement.Commit()

@@ -231,6 +231,8 @@ func (d *daemon) groupTrouble(g engine.Group) string {
 		return cmp.Or(placed.Trouble, "clstat says there why")
 	case inCluster && !placed.Owned:
 		return placed.Trouble
+	case d.placement.FaultTrouble(g) != "":
+		return d.placement.FaultTrouble(g)
 	case g.Missing != "" && !stopped && placed.Desired.Frozen:
 		return g.Missing
 	case g.Missing != "" && !stopped:

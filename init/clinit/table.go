@@ -16,6 +16,7 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/internal/lint"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/member"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/ocf"
+	"github.com/o2cb-go/o2cb/init/clinit/internal/standby"
 	"github.com/o2cb-go/o2cb/internal/smallfile"
 	"github.com/o2cb-go/o2cb/internal/trust"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
@@ -146,10 +147,12 @@ func isActive(g engine.Group) bool { return g.Level != "" && g.Level != group.St
 func (d *daemon) applyTable(found conf.Findings) {
 	d.logFindings(found)
 	d.table.warnings = slices.Concat(d.table.Ignored, found)
+	d.watcher.SetNeeds(standby.Needs(d.table.Table))
 	if d.placement.ApplyTable(d.table.Table, d.table.text) && !d.memberStarted {
 		d.memberStarted = true
 		d.background.Go(func() { d.member.Run(d.ctx) })
 		d.watchStandby()
+		d.background.Go(func() { d.watcher.Run(d.ctx) })
 	}
 	d.requestChecks()
 }

@@ -161,6 +161,9 @@ func checkLeave(f *Facts, m Memory) (Memory, string) {
 	case aboutToStart(f) && f.Conflict != "":
 		m.Leaving = HasConflict
 		return m, f.Conflict
+	case f.Fault != "":
+		m.Leaving = HasFault
+		return m, f.Fault
 	case f.Member.Stalled:
 	case f.MissingLocal != "" && !f.Pinned:
 		m.Leaving = NeedsLocal
@@ -368,6 +371,8 @@ func mayRun(f *Facts, m *Memory) Decision {
 		return Decision{State: Ineligible, Why: NeedsPrimary}
 	case f.MissingLocal != "":
 		return Decision{State: Ineligible, Why: NeedsLocal}
+	case f.Fault != "":
+		return Decision{State: Ineligible, Why: HasFault, Detail: f.Fault}
 	}
 	if n := len(m.Failures); n > 0 {
 		if again := m.Failures[n-1] + retryDelay(f, m); f.Now < again {

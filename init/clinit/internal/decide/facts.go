@@ -33,6 +33,7 @@ type Facts struct {
 	Unchecked    bool   // the standby checks have no result yet
 	Outranked    bool   // Unready, and another node is ready
 	MissingLocal string // a local group that it needs and that is down here, while another node is ready; "": none
+	Fault        string // a fault of a volume or a link that keeps it off this node; "": none
 	Yields       bool   // it is free, and a node with fewer groups should take it
 	Pinned       bool   // a colocated group is frozen on this node
 	Colocated    string // a colocated group that is still on this node; "": none
@@ -217,6 +218,7 @@ const (
 	IsExcluded    Reason = "excluded"
 	NeedsPrimary  Reason = "needs its leader"
 	NeedsLocal    Reason = "needs a local group"
+	HasFault      Reason = "a volume or link is lost"
 	DomainSplit   Reason = "the domain is split"
 	ClusterStalls Reason = "the cluster stalls"
 

@@ -26,6 +26,7 @@ type Report struct {
 	Failovers map[string]Failover `json:",omitempty"` // how it acquired them
 	Homes     map[string]string   `json:",omitempty"` // by group, the drained node that the group came from
 	Unchecked bool                `json:",omitempty"` // it has not checked for obstacles yet
+	Links     bool                `json:",omitempty"` // a link that is down would be among the obstacles
 	Frozen    bool                `json:",omitempty"` // its local groups are frozen
 	Sums      map[string]string   `json:",omitempty"` // checksums of the definitions and NFS packages that it may run
 	Volumes   []Volume            // nil: not known yet

@@ -156,6 +156,8 @@ func (p *Placement) explain(name string, x decide.Decision) string {
 		return "it runs only on the node that has group " + p.table.Policy(name).With
 	case decide.NeedsLocal:
 		return "it needs group " + p.missingLocal(name) + ", which is down on this node"
+	case decide.HasFault:
+		return cmp.Or(x.Detail, "it has lost a volume or a link")
 	case decide.DomainSplit:
 		return "the lock domain is split, so it may run on " + strings.Join(p.view.Split, " or ")
 	case decide.ClusterStalls:

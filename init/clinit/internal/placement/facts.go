@@ -47,6 +47,7 @@ func (p *Placement) facts(name string) decide.Facts {
 	}
 	f.Unready, f.Unchecked = !g.Owned && p.unready(name), p.checks.Pending
 	f.Outranked = f.Unready && g.Holder == "" && p.betterNode(name)
+	f.Fault = p.decisiveFault(here)
 	f.Yields = g.Holder == "" && p.yields(name)
 	if local := p.missingLocal(name); local != "" && policy.With == "" && p.betterNode(name) {
 		f.MissingLocal = local

@@ -17,6 +17,7 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/internal/decide"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/engine"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/member"
+	"github.com/o2cb-go/o2cb/init/clinit/internal/watch"
 	"github.com/o2cb-go/o2cb/init/clinit/witness"
 )
 
@@ -73,6 +74,7 @@ type Placement struct {
 	formed        time.Time   // equals view.Joined once this node waits for no other node
 
 	checks     Checks
+	machine    watch.State
 	troubles   map[string]member.Trouble // of the groups here, for the other nodes
 	lastReport *member.Report
 
@@ -98,6 +100,7 @@ type clusterGroup struct {
 	lastOwner   string    // its last owner; stays another node until this one knows why it has acquired the group
 	lastUnowned time.Time // when this node last saw it elsewhere or free
 	failover    member.Failover
+	faults      faultState
 }
 
 // New returns a Placement that continues from the records of the previous daemon.
@@ -222,6 +225,8 @@ type Record struct {
 	Memory  decide.Memory
 	Home    Home    `json:",omitzero"`
 	History []Event `json:"Story,omitempty"` // oldest first
+
+	Volumes []string `json:",omitempty"` // the mount points with which it runs here, and those that it has lost
 
 	// What daemons of commit 8461857 wrote in place of Memory.
 	Failures []time.Time `json:",omitempty"`

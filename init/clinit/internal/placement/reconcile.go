@@ -46,6 +46,7 @@ func (p *Placement) reconcileGroups() {
 		p.trackHome(name)
 		p.observe(name)
 		p.trackFailover(name)
+		p.trackFaults(name)
 		p.haltSpared(name)
 		if g.decision.Action == decide.Resign && view.Owned {
 			continue // Commit is still to resign. Memory records it as done, so it would not be decided again
@@ -159,7 +160,7 @@ func (p *Placement) NextReconcile(longest time.Duration) time.Duration {
 	if len(p.index.guests) > 0 {
 		longest = min(longest, guestPolls*p.PollInterval)
 	}
-	if p.network.CutOff() || p.waitsForOrder || p.evicting {
+	if p.network.CutOff() || p.waitsForOrder || p.evicting || p.faultPending() {
 		longest = min(longest, p.PollInterval)
 	}
 	for _, g := range p.groups {
@@ -198,7 +199,7 @@ func (p *Placement) repair() {
 			p.Engine.Repair(g.Name)
 			p.restartLocal(g)
 		case p.knownThawed(g.Name) && p.view.Groups[g.Name].Owned:
-			p.Engine.Repair(g.Name)
+			p.repairAddresses(g.Name)
 		}
 	}
 }

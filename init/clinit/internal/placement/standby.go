@@ -91,6 +91,9 @@ func (p *Placement) machineObstacle(name string) member.Obstacle {
 		}
 		return member.Obstacle{What: "group " + local + " is down on " + p.Node, Fix: "on " + p.Node + ", type " + fix, Evicted: true, Certain: true}
 	}
+	if f := p.fault(name); f.Kind != 0 {
+		return p.faultObstacle(name, f)
+	}
 	if o := cmp.Or(p.checks.Obstacles[name], p.checks.Obstacles[""]); o.What != "" || p.groups[name] == nil {
 		return o
 	}
@@ -134,7 +137,7 @@ func (p *Placement) obstacle(name string) member.Obstacle {
 // report returns what the other nodes need for clstat.
 func (p *Placement) report() *member.Report {
 	b := &member.Report{Obstacles: make(map[string]member.Obstacle), Troubles: p.troubles, Failovers: make(map[string]member.Failover), Volumes: p.checks.Volumes,
-		Homes: make(map[string]string), Unchecked: p.checks.Pending, Frozen: p.view.Frozen, Sums: p.checks.Sums}
+		Homes: make(map[string]string), Unchecked: p.checks.Pending, Frozen: p.view.Frozen, Sums: p.checks.Sums, Links: p.machine.LinkFaults != nil}
 	p.reportRestarts(b)
 	for name, g := range p.groups {
 		if g.Home.Node != "" {
