@@ -398,6 +398,7 @@ func (a *addition) review(ctx context.Context) error {
 			a.leave(a.own, p.String())
 		}
 	}
+	a.tryAddresses(ctx, at)
 	if a.spec.Has("agent", "guest", "nfs") { // their data may be on a disk that moves with them
 		return nil
 	}

@@ -39,7 +39,7 @@ const (
 )
 
 // readOnlySteps change nothing on a node.
-var readOnlySteps = []string{"look-daemon", "look-service", "check-table", "await-health", "look-storage"}
+var readOnlySteps = []string{"look-daemon", "look-service", "check-table", "await-health", "look-storage", "try-addresses"}
 
 func newSite(t *testing.T) *site {
 	s := &site{script: newScript(t), dir: fixture.TrustedDir(t), daemons: map[string]*clinit.Report{}, started: runningGroup()}
