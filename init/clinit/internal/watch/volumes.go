@@ -4,14 +4,12 @@ package watch
 
 import (
 	"maps"
-	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/o2cb-go/o2cb/init/clinit/unit"
 	"github.com/o2cb-go/o2cb/internal/fstab"
 	"github.com/o2cb-go/o2cb/internal/procfs"
-	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
 
 // scanVolumes returns the mounts and the faults by group. A fault counts only if the next reading has it too: before
@@ -56,7 +54,7 @@ func readMountTable(root string) (*mountTable, error) {
 			t.mayHang = append(t.mayHang, m)
 		}
 	}
-	text, _ := textfile.Text(filepath.Join(root, fstab.Path), fstab.MaxSize) // without it, nothing is to be mounted
+	text, _ := fstab.Read(root) // without it, nothing is to be mounted
 	lines := slices.DeleteFunc(fstab.Parse(text), func(l fstab.Line) bool { return !l.Automatic(unit.HasSystemd()) })
 	for _, l := range lines {
 		if l.IsVolume() && !l.IsBind() {
