@@ -3,14 +3,13 @@
 package textfile
 
 import (
-	"encoding/binary"
 	"fmt"
 	"strings"
 	"unicode"
-	"unicode/utf16"
 	"unicode/utf8"
 
 	"github.com/o2cb-go/o2cb/internal/shellword"
+	"github.com/o2cb-go/o2cb/internal/widetext"
 )
 
 // byteOrderMark is U+FEFF, which some editors put before a text.
@@ -28,50 +27,15 @@ func Decode(saved string) (text string, forms Forms) {
 // UTF8 is like Decode, but leaves line ends unchanged, for parsers that accept any.
 func UTF8(saved string) (text string, forms Forms) {
 	text = saved
-	if order := wideOrder(text); order != nil {
+	if decoded, wide := widetext.Decode(text); wide {
 		forms.Note(1, 1, "UTF-16 text")
-		text = strings.TrimPrefix(narrow(text, order), string(byteOrderMark))
+		text = strings.TrimPrefix(decoded, string(byteOrderMark))
 	}
 	if plain, marked := strings.CutPrefix(text, string(byteOrderMark)); marked {
 		forms.Note(1, 1, "a byte order mark")
 		text = plain
 	}
 	return text, forms
-}
-
-// wideOrder returns the byte order of a text in UTF-16, or nil. Without a mark
-// four characters of ASCII, of which each has a NUL byte, show it.
-func wideOrder(text string) binary.ByteOrder {
-	switch {
-	case strings.HasPrefix(text, "\xff\xfe"):
-		return binary.LittleEndian
-	case strings.HasPrefix(text, "\xfe\xff"):
-		return binary.BigEndian
-	case len(text) < 8:
-		return nil
-	}
-	var wide [2]int // NUL bytes at even and at odd places
-	for i := range 8 {
-		if text[i] == 0 {
-			wide[i%2]++
-		}
-	}
-	switch wide {
-	case [2]int{0, 4}:
-		return binary.LittleEndian
-	case [2]int{4, 0}:
-		return binary.BigEndian
-	}
-	return nil
-}
-
-// narrow returns a text in UTF-16 as UTF-8.
-func narrow(text string, order binary.ByteOrder) string {
-	units := make([]uint16, len(text)/2)
-	for i := range units {
-		units[i] = order.Uint16([]byte(text[2*i : 2*i+2]))
-	}
-	return string(utf16.Decode(units))
 }
 
 // lineFeeds removes the carriage returns at the ends of lines. A text without any
