@@ -19,7 +19,7 @@ import (
 // Forms describes the valid values.
 const Forms = "mail addresses, an http or https URL, the absolute path of a command without arguments, or file:PATH"
 
-// FailureFile has the reason why the last delivery has failed. It does not exist after a success.
+// FailureFile has the reason why the last delivery has failed. All users can read it. It does not exist after a success.
 const FailureFile = "/run/o2cb/notify-failure"
 
 // Recipient is where messages go. Exactly one field is set.
@@ -36,10 +36,11 @@ var address = lazy.Regexp(`^\w[\w.+=%'-]*@[\w.-]+$`)
 // Parse parses a value, and reports whether it has one of the [Forms].
 func Parse(value string) (r Recipient, valid bool) {
 	words := strings.Fields(strings.ReplaceAll(value, ",", " "))
+	if path, is := strings.CutPrefix(value, "file:"); is {
+		return Recipient{File: path}, filepath.IsAbs(path)
+	}
 	if len(strings.Fields(value)) == 1 {
-		if path, is := strings.CutPrefix(value, "file:"); is {
-			return Recipient{File: path}, filepath.IsAbs(path)
-		} else if filepath.IsAbs(value) {
+		if filepath.IsAbs(value) {
 			return Recipient{Command: value}, true
 		} else if u, err := url.Parse(value); err == nil && (u.Scheme == "http" || u.Scheme == "https") {
 			return Recipient{URL: u}, u.Hostname() != ""
@@ -70,7 +71,7 @@ func Resolve(root, value string) (r Recipient, program string, err error) {
 	r, valid := Parse(value)
 	if valid && r.File != "" {
 		path := r.File
-		if value, err = smallfile.Read(filepath.Join(root, path)); err != nil {
+		if value, err = readFile(filepath.Join(root, path)); err != nil {
 			return r, "", err
 		}
 		if r, valid = Parse(value); !valid || r.File != "" {
