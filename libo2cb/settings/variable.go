@@ -37,12 +37,6 @@ const (
 	Notify             = "O2CB_NOTIFY"
 )
 
-// variables returns all of them, those of the init script first, in its order.
-func variables() []string {
-	return []string{Enabled, Stack, BootCluster, HeartbeatThreshold, IdleTimeoutMS, KeepaliveDelayMS, ReconnectDelayMS, FenceMethod, Node, KnownConnections,
-		StorageFencing, IfDeclaredDead, FenceAfter, FenceRestart, WatchdogFencing, LockGroup, Notify}
-}
-
 // Variable returns the variable that holds a setting of the timing: O2CB_IDLE_TIMEOUT_MS for idle_timeout_ms.
 func Variable(s cluster.Setting) string {
 	switch s {
