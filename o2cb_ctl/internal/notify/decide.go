@@ -39,7 +39,7 @@ const (
 	maxPause            = 6 * time.Hour
 	throttleResetTime   = 30 * time.Minute // throttling ends after this time without a change
 
-	minRetry, maxRetry = 15 * time.Second, 5 * time.Minute
+	minRetry, maxRetry = 15 * time.Second, time.Minute
 )
 
 // condition is a verdict without the details that differ between nodes or change with time.
@@ -70,7 +70,7 @@ type observation struct {
 // state is what a node remembers between rounds. It passes between Watch and the child process of a round as JSON.
 // Times are readings of the monotonic clock, and 0 means never. A change is pending until a message reports it.
 type state struct {
-	Reported       condition         `json:"Told"` // as of the last message; only this and Events survive a restart
+	Reported       condition         `json:"Told"` // as of the last message; only this, Events and backlog survive a restart
 	Events         map[string]string // the texts of the pending events, by subject
 	Receipt        []byte            // the last receipt that this node has read or written
 	CheckedReceipt []byte            `json:"Skimmed"` // the last receipt that dropReportedEvents has examined
@@ -89,6 +89,8 @@ type state struct {
 	SentAt        time.Duration
 	Failures      int // consecutive failed deliveries
 	RetryAt       time.Duration
+
+	backlog
 }
 
 func newState(reported condition, now time.Duration) *state {

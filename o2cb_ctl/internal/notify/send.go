@@ -14,7 +14,6 @@ import (
 	"mime"
 	"mime/quotedprintable"
 	"net/http"
-	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -28,38 +27,60 @@ import (
 	"github.com/o2cb-go/o2cb/internal/recipient"
 	"github.com/o2cb-go/o2cb/internal/reexec"
 	"github.com/o2cb-go/o2cb/internal/smallfile"
-	"github.com/o2cb-go/o2cb/libo2cb/settings"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/verdict"
 )
 
-// deliverJob delivers the message in the file that its argument names. It replaces the file's content with the
-// reason of a failure, or with nothing. It succeeds in both cases, so that systemd lists no failed unit.
+// deliverJob makes the delivery in the file that its argument names. It replaces the file's content with the
+// reason of a failure, or with nothing. A second line has the output of an [outputError]. The job succeeds in
+// both cases, so that systemd lists no failed unit.
 const deliverJob = "o2cb_ctl deliver-message"
+
+// delivery is the input of deliverJob.
+type delivery struct {
+	message
+	To string // a value of O2CB_NOTIFY; empty from an older service that still runs during an upgrade
+}
+
+// outputError is a failure with the output of the program or the server. The output may quote a secret, so it is
+// not in the error's text, which is stored and logged.
+type outputError struct{ reason, output string }
+
+func (e *outputError) Error() string { return e.reason }
+
+func outputOf(err error) string {
+	if e, is := errors.AsType[*outputError](err); is {
+		return e.output
+	}
+	return ""
+}
+
+// withOutput adds the output of an [outputError] to its text.
+func withOutput(err error) error {
+	if output := outputOf(err); output != "" {
+		return fmt.Errorf("%v: %s", err, output)
+	}
+	return err
+}
 
 func init() {
 	reexec.Register(deliverJob, func(args []string) error {
 		if len(args) != 1 {
 			return errors.New("want one file")
 		}
-		var m message
+		var d delivery
 		text, err := os.ReadFile(args[0])
-		if err := errors.Join(err, json.Unmarshal(text, &m)); err != nil {
+		if err := errors.Join(err, json.Unmarshal(text, &d)); err != nil {
 			return err
 		}
-		reason := ""
-		if err := deliver(context.Background(), notifySetting(), m); err != nil {
-			reason = err.Error()
+		result := ""
+		if err := deliver(context.Background(), cmp.Or(d.To, notifySetting()), d.message); err != nil {
+			result = err.Error()
+			if d.To != "" { // an older service would store the output
+				result += "\n" + outputOf(err)
+			}
 		}
-		return os.WriteFile(args[0], []byte(reason), 0o600)
+		return os.WriteFile(args[0], []byte(result), 0o600)
 	})
-}
-
-// notifySetting returns this machine's O2CB_NOTIFY. Errors in other lines of the file do not matter here.
-func notifySetting() string {
-	if s, _, _, err := settings.LoadMachine("/"); err == nil {
-		return s.Notify
-	}
-	return ""
 }
 
 // Test sends a test message in the same way as a real one, and returns the recipient as it may be shown.
@@ -68,26 +89,28 @@ func Test(ctx context.Context) (to string, err error) {
 	if value == "" {
 		return "", errors.New("O2CB_NOTIFY is not set; fix: o2cb_ctl configure --notify ADDRESS")
 	}
-	m := message{Time: time.Now(), Verdict: "test", Events: []string{}, Problems: []verdict.Problem{}}
-	m.Sender, _ = os.Hostname()
-	if st, err := verdict.Status(ctx, verdict.Options{}); err == nil && st.Online {
-		m.Cluster, m.Sender = st.Cluster.Name, localNode(st).Name
-	}
-	m.Subject = oneLine("test message of o2cb from "+m.Sender, 120)
-	m.Text = m.Subject + "\n\nMessages about the cluster will arrive in the same way. There is nothing to do.\n"
+	m := notice(ctx, "test", "test message of o2cb from %s", "Messages about the cluster will arrive in the same way. There is nothing to do.")
 	if err := send(ctx, value, m); err != nil {
-		return "", fmt.Errorf("%w; fix: %s", err, recipient.Fix)
+		return "", fmt.Errorf("%w; fix: %s", withOutput(err), recipient.Fix)
 	}
 	return recipient.Redact(value), nil
 }
 
-// send delivers a message, and records the result for the verdict.
-func send(ctx context.Context, value string, m message) (err error) {
-	if unit.HasSystemd() {
-		err = deliverInUnit(ctx, m)
-	} else {
-		err = deliver(ctx, value, m)
+// notice returns a message about the messages themselves. The %s in subject is the name of this node.
+func notice(ctx context.Context, word verdict.Word, subject, text string) message {
+	m := message{Time: time.Now(), Verdict: word, Events: []string{}, Problems: []verdict.Problem{}}
+	m.Sender, _ = os.Hostname()
+	if st, err := verdict.Status(ctx, verdict.Options{}); err == nil && st.Online {
+		m.Cluster, m.Sender = st.Cluster.Name, localNode(st).Name
 	}
+	m.Subject = oneLine(fmt.Sprintf(subject, m.Sender), 120)
+	m.Text = m.Subject + "\n\n" + text + "\n"
+	return m
+}
+
+// send delivers a message, and records the result for the verdict.
+func send(ctx context.Context, value string, m message) error {
+	err := deliverUnconfined(ctx, value, m)
 	if err == nil {
 		_ = os.Remove(recipient.FailureFile) // it rarely exists
 	} else if _, made := smallfile.MakeDirectory(filepath.Dir(recipient.FailureFile)); made == nil {
@@ -96,9 +119,12 @@ func send(ctx context.Context, value string, m message) (err error) {
 	return err
 }
 
-// deliverInUnit leaves the restrictions of the unit o2cb-fence, under which sendmail cannot change its user. It
+// deliverUnconfined leaves the restrictions of the unit o2cb-fence, under which sendmail cannot change its user. It
 // uses a file, because the options --pipe and --wait of systemd-run need D-Bus.
-func deliverInUnit(ctx context.Context, m message) error {
+func deliverUnconfined(ctx context.Context, value string, m message) error {
+	if !unit.HasSystemd() {
+		return deliver(ctx, value, m)
+	}
 	self, err := os.Executable()
 	if err != nil {
 		return err
@@ -108,7 +134,7 @@ func deliverInUnit(ctx context.Context, m message) error {
 		return err
 	}
 	defer os.Remove(file.Name())
-	if err := errors.Join(json.NewEncoder(file).Encode(m), file.Close()); err != nil {
+	if err := errors.Join(json.NewEncoder(file).Encode(delivery{m, value}), file.Close()); err != nil {
 		return err
 	}
 	const limit = deliveryTimeout + 15*time.Second
@@ -118,11 +144,11 @@ func deliverInUnit(ctx context.Context, m message) error {
 	if err := run(ctx, nil, nil, "systemd-run", "--quiet", "--collect", "--service-type=oneshot", "--description=Message about the O2CB cluster",
 		"--property=DefaultDependencies=no", "--property=KillMode=process", fmt.Sprint("--property=TimeoutStartSec=", limit.Seconds()),
 		self, "deliver-message", file.Name()); err != nil {
-		return err
+		return withOutput(err) // systemd-run sees no secret
 	}
-	reason, err := smallfile.Read(file.Name())
-	if reason != "" {
-		return errors.New(reason)
+	result, err := smallfile.Read(file.Name())
+	if reason, output, _ := strings.Cut(result, "\n"); reason != "" {
+		return &outputError{reason, output}
 	}
 	return err
 }
@@ -139,7 +165,7 @@ type message struct {
 	Problems []verdict.Problem `json:"problems"`
 }
 
-// maxLines limits the events and the problems in the text, because chat servers refuse long messages.
+// maxLines limits the events and the problems in the text.
 const maxLines = 20
 
 // compose returns the message about the pending changes of s.
@@ -148,7 +174,9 @@ func compose(c verdict.Cluster, s *state, now time.Time) message {
 	subjects := slices.Sorted(maps.Keys(s.Events))
 	groups, _ := slices.BinarySearch(subjects, "node")
 	for _, subject := range slices.Concat(subjects[groups:], subjects[:groups]) { // the cause comes first
-		m.Events = append(m.Events, oneLine(s.Events[subject], 500))
+		if text := oneLine(s.Events[subject], 500); !slices.Contains(m.Events, text) { // a problem of several groups has several subjects
+			m.Events = append(m.Events, text)
+		}
 	}
 	var problems, reasons []string
 	for _, p := range c.Problems {
@@ -213,7 +241,7 @@ func deliver(ctx context.Context, value string, m message) error {
 	defer stop()
 	switch {
 	case to.URL != nil:
-		if err := post(ctx, to.URL, m); err != nil {
+		if err := post(ctx, new(http.Transport), to.URL, m); err != nil {
 			return fmt.Errorf("webhook on %s: %w", to.URL.Host, err)
 		}
 		return nil
@@ -237,30 +265,6 @@ func mail(to []string, m message) io.Reader {
 	return strings.NewReader(strings.ReplaceAll(text.String(), "\r\n", "\n"))
 }
 
-func post(ctx context.Context, to *url.URL, m message) error {
-	// In a block of code, chat servers keep the layout and ignore mentions. Slack reads <!channel> even there.
-	m.Text = "```\n" + strings.NewReplacer("```", "'''", "<", "&lt;").Replace(m.Text) + "```"
-	body, _ := json.Marshal(m) // it has only plain types
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, to.String(), bytes.NewReader(body))
-	if err != nil {
-		return errors.Unwrap(err) // without the URL
-	}
-	request.Header.Set("Content-Type", "application/json")
-	// A transport follows no redirect, and its errors do not quote the URL. It leaves a URL's password to its caller.
-	if password, has := to.User.Password(); has || to.User.Username() != "" {
-		request.SetBasicAuth(to.User.Username(), password)
-	}
-	response, err := new(http.Transport).RoundTrip(request)
-	if err != nil {
-		return err
-	}
-	defer response.Body.Close()
-	if response.StatusCode/100 != 2 {
-		return fmt.Errorf("status %d %s", response.StatusCode, http.StatusText(response.StatusCode))
-	}
-	return nil
-}
-
 // run runs a program without a shell. Its output goes to a file, not a pipe, because sendmail leaves a process behind.
 func run(ctx context.Context, in io.Reader, env []string, program string, args ...string) error {
 	output, err := os.CreateTemp(scratchDir(), "notify-")
@@ -277,7 +281,7 @@ func run(ctx context.Context, in io.Reader, env []string, program string, args .
 		return nil
 	}
 	printed, _ := io.ReadAll(io.NewSectionReader(output, 0, 200))
-	return errors.New(strings.TrimSuffix(fmt.Sprintf("%s: %v: %s", program, cmp.Or(context.Cause(ctx), err), oneLine(string(printed), 200)), ": "))
+	return &outputError{fmt.Sprintf("%s: %v", program, cmp.Or(context.Cause(ctx), err)), oneLine(string(printed), 200)}
 }
 
 // scratchDir is in memory for root, so that a full disk does not stop the message about it.

@@ -61,7 +61,7 @@ func TestWebhook(t *testing.T) {
 		if _, password, _ := r.BasicAuth(); r.URL.Path == "/secret/moved" {
 			http.Redirect(w, r, "/secret", http.StatusTemporaryRedirect)
 		} else if password != "secret" || r.Header.Get("Content-Type") != "application/json" || json.NewDecoder(r.Body).Decode(&m) != nil {
-			w.WriteHeader(http.StatusForbidden)
+			http.Error(w, "cannot POST "+r.URL.Path, http.StatusForbidden)
 		} else {
 			received <- m
 		}
@@ -70,11 +70,11 @@ func TestWebhook(t *testing.T) {
 	withPassword := strings.Replace(server.URL, "//", "//me:secret@", 1)
 	fails := func(url, want string) {
 		t.Helper()
-		if err := deliver(t.Context(), url, awkward()); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "secret") {
+		if err := withOutput(deliver(t.Context(), url, awkward())); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "secret") {
 			t.Errorf("%s: got %v, want %s", url, err, want)
 		}
 	}
-	fails(server.URL+"/secret", "status 403")
+	fails(server.URL+"/secret", "status 403 Forbidden: cannot POST /...")
 	fails(withPassword+"/secret/moved", "status 307")
 	fails(strings.Replace(withPassword, "http", "https", 1)+"/secret", "tls")
 	if err := deliver(t.Context(), withPassword+"/secret", awkward()); err != nil || len(received) != 1 {
@@ -99,7 +99,8 @@ func TestCommand(t *testing.T) {
 	if got, _ := os.ReadFile(saves + ".got"); err != nil || string(got) != "0 shop alpha down "+m.Subject+"\n"+m.Text {
 		t.Errorf("got %q, %v", got, err)
 	}
-	if err := deliver(t.Context(), command("echo no modem >&2; exit 3"), m); err == nil || !strings.HasSuffix(err.Error(), "exit status 3: no modem") {
+	fails := command("echo no modem >&2; exit 3")
+	if err := deliver(t.Context(), fails, m); err == nil || err.Error() != fails+": exit status 3" || outputOf(err) != "no modem" {
 		t.Errorf("a command that fails gives %v", err)
 	}
 	ctx, stop := context.WithTimeout(t.Context(), 50*time.Millisecond)

@@ -49,28 +49,39 @@ func Watch(ctx context.Context, log logrus.FieldLogger) {
 		}
 	}()
 	var files, fingerprint string
-	var enabled bool
+	var watched settingsWatch
 	var next time.Time
 	var saved json.RawMessage
 	running := make(chan struct{}, maxStuckRounds)
-	for patience.Sleep(ctx, pollTime) == nil {
-		if now := fileFingerprint("/etc/sysconfig/o2cb") + fileFingerprint("/etc/default/o2cb"); now != files {
-			files, enabled, next = now, notifySetting() != "", time.Time{}
-		}
-		if !enabled {
-			saved = nil
-			continue
-		}
-		now := changeFingerprint()
-		if now == fingerprint && time.Now().Before(next) || len(running) == maxStuckRounds {
-			continue
-		}
-		r, err := startRound(ctx, saved, running)
+	run := func(job string, input any) roundResult {
+		r, err := startJob(ctx, job, input, running)
 		if err != nil && ctx.Err() == nil {
-			r = roundResult{saved, idleTime, fmt.Sprintf("cannot check whether a message is due: %v", err)}
+			r = roundResult{saved, idleTime, fmt.Sprintf("cannot check whether a message is due: %s: %v", job, err)}
 		}
-		if fingerprint, saved, next = now, r.State, time.Now().Add(r.Wait); r.Log != "" {
+		if r.Log != "" {
 			log.Warn(r.Log)
+		}
+		return r
+	}
+	watched.update(readSettings(), time.Now())
+	for patience.Sleep(ctx, pollTime) == nil {
+		if len(running) == maxStuckRounds {
+			continue
+		}
+		if now := fileFingerprint("/etc/sysconfig/o2cb") + fileFingerprint("/etc/default/o2cb"); now != files {
+			files, next = now, time.Time{}
+			if changed := watched.update(readSettings(), time.Now()); changed && watched.recipient == "" { // a round publishes too
+				run(publishJob, nil)
+			}
+		}
+		if watched.recipient == "" {
+			saved = nil
+			watched.tellFormer(time.Now(), func(to string) time.Duration { return run(lastMessageJob, to).Wait })
+			continue
+		}
+		if now := changeFingerprint(); now != fingerprint || !time.Now().Before(next) {
+			r := run(roundJob, saved)
+			fingerprint, saved, next = now, r.State, time.Now().Add(r.Wait)
 		}
 	}
 }
@@ -90,15 +101,15 @@ func fileFingerprint(path string) string {
 	return fmt.Sprint(st.Ino, st.Size, st.Ctim)
 }
 
-// startRound runs a round in a child process and returns its answer. running has an element until the child has ended.
-func startRound(ctx context.Context, saved json.RawMessage, running chan struct{}) (roundResult, error) {
-	input, _ := saved.MarshalJSON() // null for nil
+// startJob runs a job in a child process and returns its answer. running has an element until the child has ended.
+func startJob(ctx context.Context, job string, question any, running chan struct{}) (roundResult, error) {
+	input, _ := json.Marshal(question) // it has only plain types
 	answer, output, err := os.Pipe()
 	if err != nil {
 		return roundResult{}, err
 	}
 	defer answer.Close()
-	cmd := reexec.Command(roundJob)
+	cmd := reexec.Command(job)
 	cmd.Dir, cmd.Env, cmd.Stdin, cmd.Stdout = "/", []string{searchPath}, bytes.NewReader(input), output
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	err = cmd.Start()
@@ -129,6 +140,7 @@ const reportedFile = "/var/lib/clinit/told"
 type record struct {
 	condition
 	Events map[string]string `json:",omitempty"`
+	backlog
 }
 
 // roundResult is the answer of a round.
@@ -140,9 +152,7 @@ type roundResult struct {
 
 func init() {
 	reexec.Register(roundJob, func([]string) error {
-		// The priority of fencing is inherited. This process leads its own group, so the call covers all threads.
-		_ = unix.Setpriority(unix.PRIO_PGRP, 0, 0)
-		_ = smallfile.Set("/proc/self/oom_score_adj", "0")
+		dropPriority()
 		var s *state
 		if err := json.NewDecoder(os.Stdin).Decode(&s); err != nil {
 			return err
@@ -164,9 +174,16 @@ func init() {
 	})
 }
 
+// dropPriority gives up the priority that a job inherits from fencing.
+func dropPriority() {
+	// This process leads its own group, so the call covers all threads.
+	_ = unix.Setpriority(unix.PRIO_PGRP, 0, 0)
+	_ = smallfile.Set("/proc/self/oom_score_adj", "0")
+}
+
 // marshalRecord returns the text of reportedFile.
 func (s *state) marshalRecord() []byte {
-	text, _ := json.Marshal(record{s.Reported, s.Events}) // it has only plain types
+	text, _ := json.Marshal(record{s.Reported, s.Events, s.backlog}) // it has only plain types
 	return text
 }
 
@@ -175,7 +192,7 @@ func restore(text []byte, now time.Duration) *state {
 	r := record{condition: condition{Word: verdict.Healthy}}
 	_ = json.Unmarshal(text, &r)
 	s := newState(r.condition, now)
-	s.Events = r.Events
+	s.Events, s.backlog = r.Events, r.backlog
 	return s
 }
 
@@ -189,10 +206,12 @@ func (s *state) round(ctx context.Context) roundResult {
 	}
 	c = withoutOwnFailure(c)
 	o := observationOf(c)
+	s.keepEndedProblems(o.condition)
 	o.busy = o.busy || (s.hasPending() || !o.equal(s.Reported)) && shuttingDown(ctx)
 	now := uptime()
 	due, pending := s.observe(o, now)
 	if !pending {
+		s.retestDelivery(ctx)
 		return roundResult{Wait: idleTime}
 	}
 
@@ -209,7 +228,9 @@ func (s *state) round(ctx context.Context) roundResult {
 		return roundResult{Wait: min(due-now, idleTime)}
 	}
 	m := compose(c, s, time.Now())
-	switch sent, err := s.report(fmt.Sprint(resolved), now, exchange, func() error { return send(ctx, value, m) }); {
+	sent, err := s.report(fmt.Sprint(resolved), now, exchange, func() error { return send(ctx, value, m) })
+	s.recordResult(m, sent, err)
+	switch {
 	case err != nil:
 		return roundResult{Wait: minRetry, Log: fmt.Sprintf("cannot send the message %q, and will retry: %v", m.Subject, err)}
 	case sent:

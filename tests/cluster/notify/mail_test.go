@@ -49,6 +49,8 @@ func TestMailAndWebhook(t *testing.T) {
 		"systemctl daemon-reload; mount /srv/data; systemctl enable --now clinit")
 	awaitHealthy(t, both)
 
+	testRelay(t, both)
+
 	lines, err := guide.Section("docs/operate.md", "Be told")
 	if err != nil || len(lines) < 4 { // the example of a message follows
 		t.Fatalf("got %q and %v, want a command for mail and three for a webhook", lines, err)

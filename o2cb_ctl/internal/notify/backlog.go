@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package notify
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/o2cb-go/o2cb/internal/recipient"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/verdict"
+)
+
+// backlog is what failed deliveries leave to do. A retry describes the present state, so without a backlog it
+// would omit a problem that has ended in the meantime. That is the usual case if the cluster runs the relay.
+type backlog struct {
+	Unsent map[string]unsentProblem `json:",omitempty"` // by the key of the problem
+	Failed bool                     `json:",omitempty"` // this node's last delivery has failed
+}
+
+// unsentProblem is the event that replaces a problem when it ends.
+type unsentProblem struct{ Subject, Text string }
+
+func (c condition) keys() []string { return slices.Concat(c.Shared, c.Own) }
+
+// recordResult updates the backlog with the result of [state.report] for m.
+func (s *state) recordResult(m message, sent bool, err error) {
+	switch {
+	case err != nil:
+		s.Failed = true
+		for _, p := range m.Problems {
+			s.addUnsent(m, p)
+		}
+	case sent:
+		s.backlog = backlog{}
+	case !s.hasPending(): // another node has sent it
+		s.Unsent = nil
+	}
+}
+
+func (s *state) addUnsent(m message, p verdict.Problem) {
+	c, place := conditionOf(verdict.Cluster{Problems: []verdict.Problem{p}}), ""
+	if p.Own {
+		place = "on " + m.Sender + ": "
+	}
+	text := fmt.Sprintf("delayed from %s, when the cluster was %s: %s%s", m.Time.Format(time.DateTime+" MST"), m.Verdict, place, p.Found)
+	for _, key := range c.keys() {
+		if _, known := s.Unsent[key]; known || slices.Contains(s.Reported.keys(), key) {
+			continue
+		}
+		if s.Unsent == nil {
+			s.Unsent = map[string]unsentProblem{}
+		}
+		s.Unsent[key] = unsentProblem{"unsent " + place + key, oneLine(text, 500)}
+	}
+}
+
+// keepEndedProblems turns the unsent problems that the present condition lacks into pending events.
+func (s *state) keepEndedProblems(present condition) {
+	for key, p := range s.Unsent {
+		if slices.Contains(present.keys(), key) {
+			continue
+		}
+		if s.Events == nil {
+			s.Events = map[string]string{}
+		}
+		if s.Events[p.Subject] == "" { // keep the first time
+			s.Events[p.Subject] = p.Text
+		}
+		delete(s.Unsent, key)
+	}
+}
+
+// retestDelivery sends a notice if another node has sent the message that this one could not. Only a delivery
+// proves that this node can send again, and its verdict is degraded until then.
+func (s *state) retestDelivery(ctx context.Context) {
+	if !s.Failed {
+		return
+	}
+	if _, err := os.Stat(recipient.FailureFile); err != nil { // a test message has arrived
+		s.Failed = false
+		return
+	}
+	m := notice(ctx, "test", "%s can send messages again", "An earlier delivery from this node has failed. This message needs no action.")
+	s.Failed = send(ctx, notifySetting(), m) != nil
+}

@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package notify
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strings"
+)
+
+// post sends a message to a webhook. Unlike a client, a transport follows no redirect, and its errors do not quote the URL.
+func post(ctx context.Context, transport http.RoundTripper, to *url.URL, m message) error {
+	format := formatOf(to)
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, to.String(), bytes.NewReader(format.body(m)))
+	if err != nil {
+		return errors.Unwrap(err) // without the URL
+	}
+	request.Header.Set("Content-Type", "application/json")
+	if password, has := to.User.Password(); has || to.User.Username() != "" {
+		request.SetBasicAuth(to.User.Username(), password)
+	}
+	if format == discord || format == discordAsSlack {
+		query := to.Query()
+		query.Set("wait", "true") // otherwise Discord also confirms a message that it drops
+		request.URL.RawQuery = query.Encode()
+		request.Header.Set("User-Agent", "DiscordBot (https://github.com/o2cb-go/o2cb, 1)") // it may block other forms
+	}
+	response, err := transport.RoundTrip(request)
+	if err != nil {
+		return err
+	}
+	defer response.Body.Close()
+	if response.StatusCode/100 == 2 {
+		return nil
+	}
+	answer, _ := io.ReadAll(io.LimitReader(response.Body, 4096)) // the status is enough
+	return &outputError{fmt.Sprintf("status %d %s", response.StatusCode, http.StatusText(response.StatusCode)), oneLine(withoutTokens(string(answer), to), 200)}
+}
+
+// withoutTokens removes the longer words of a URL from an answer, because many servers quote the request.
+func withoutTokens(answer string, to *url.URL) string {
+	const shortestToken = 6
+	for word := range strings.FieldsFuncSeq(to.RequestURI(), func(r rune) bool { return strings.ContainsRune("/?&=%", r) }) {
+		if len(word) >= shortestToken {
+			answer = strings.ReplaceAll(answer, word, "...")
+		}
+	}
+	return answer
+}
