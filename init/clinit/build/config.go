@@ -63,6 +63,9 @@ type Config struct {
 	// Neither of these two replaces the value of another node.
 	Notify string `json:"notify,omitempty"`
 
+	// Uncopied has the shared settings that Write leaves alone, in the form of Settings. Older versions send "".
+	Uncopied string `json:"uncopied,omitempty"`
+
 	// Fence holds the files of the fence devices, including their passwords. Read leaves it nil,
 	// and older versions do not send it. The files are then neither compared nor written.
 	Fence *fencefile.Folder `json:"fence,omitempty"`
@@ -115,9 +118,7 @@ func Read(root string) (Config, error) {
 	if _, valid := recipient.Parse(s.Notify); valid {
 		c.Notify = s.Notify
 	}
-	for _, change := range sharedSettings(s) {
-		c.Settings += change.Variable + "=" + change.Value + "\n"
-	}
+	c.Settings, c.Uncopied = formatSettings(basicSettings(s)), formatSettings(s.Uncopied())
 	return c, nil
 }
 
@@ -128,72 +129,6 @@ func read(path string) (textfile.Snapshot, error) {
 		return textfile.Snapshot{}, err
 	}
 	return textfile.Read(target, maxSize)
-}
-
-// sharedSettings returns the settings that must be equal on all nodes.
-func sharedSettings(s *settings.Settings) []settings.Change {
-	all := []settings.Change{{Variable: settings.Stack, Value: s.Stack}, {Variable: settings.BootCluster, Value: s.BootCluster},
-		{Variable: settings.KnownConnections, Value: s.KnownConnections}}
-	for _, one := range cluster.TimingSettings() {
-		all = append(all, settings.Change{Variable: settings.Variable(one), Value: s.Timing().Get(one)})
-	}
-	return all
-}
-
-// settingsFor returns those settings of c that other supports too, one per line.
-func (c Config) settingsFor(other Config) string {
-	text := c.Settings
-	for _, s := range c.newerSettings(other) {
-		text += s.name + "=" + s.local + "\n"
-	}
-	return text
-}
-
-// newerSetting is a setting that is not in Config.Settings, with its values on two nodes.
-type newerSetting struct{ name, local, remote string }
-
-// newerSettings returns the settings outside Config.Settings that both c and other support.
-func (c Config) newerSettings(other Config) []newerSetting {
-	return slices.DeleteFunc([]newerSetting{
-		{settings.StorageFencing, c.StorageFencing, other.StorageFencing},
-		{settings.FenceAfter, c.FenceAfter, other.FenceAfter},
-		{settings.FenceRestart, c.FenceRestart, other.FenceRestart},
-		{settings.WatchdogFencing, c.WatchdogFencing, other.WatchdogFencing},
-	}, func(s newerSetting) bool { return s.local == "" || s.remote == "" })
-}
-
-// Notifies reports whether c names a recipient for messages.
-func (c Config) Notifies() bool { return c.Notify != "" && c.Notify != "none" }
-
-// notifyDiffers reports whether the recipient of c has to be copied to other.
-func (c Config) notifyDiffers(other Config) bool {
-	return c.Notifies() && other.Notify != "" && other.Notify != c.Notify
-}
-
-// changes returns the settings to write on a node whose configuration is current.
-func (c Config) changes(current Config) ([]settings.Change, error) {
-	text := c.Settings
-	for _, s := range c.newerSettings(current) {
-		if s.local != s.remote { // a file without the variable stays without it
-			text += s.name + "=" + s.local + "\n"
-		}
-	}
-	if c.notifyDiffers(current) {
-		text += settings.Notify + "=" + c.Notify + "\n"
-	}
-	var all []settings.Change
-	for line := range strings.Lines(text) {
-		name, value, _ := strings.Cut(strings.TrimRight(line, "\n"), "=")
-		change := settings.Change{Variable: name, Value: value}
-		if err := change.Check(); err != nil {
-			return nil, err
-		}
-		if slices.Contains([]string{settings.Enabled, settings.Node}, name) {
-			return nil, fmt.Errorf("%s belongs to one node", name)
-		}
-		all = append(all, change)
-	}
-	return all, nil
 }
 
 // Check returns the errors and warnings in the configuration.
@@ -228,13 +163,14 @@ type filePair struct {
 //
 // A file that c lacks is ignored. A file differs if it is private in c and public in other, and so
 // does a fence file that only other has. StorageFencing, FenceAfter, FenceRestart, WatchdogFencing,
-// Notify, Fence, NFS and Guests are compared only if both configurations include them.
+// Notify, Fence, NFS and Guests are compared only if both configurations include them. A default value
+// that is written out is no difference.
 func (c Config) Differences(other Config, node string) []Difference {
 	var all []Difference
 	for _, f := range append([]filePair{
 		{ClusterFile, c.Cluster, other.Cluster, c.ClusterAccess, other.ClusterAccess},
 		{TableFile, c.Table, other.Table, c.TableAccess, other.TableAccess},
-		{SettingsName, c.settingsFor(other), other.settingsFor(c), "", ""},
+		{SettingsName, withDefaults(c.settingsFor(other)), withDefaults(other.settingsFor(c)), "", ""},
 	}, c.nfsPairs(other)...) {
 		switch {
 		case f.local == "":

@@ -50,7 +50,9 @@ func (c Config) Write(ctx context.Context, root string) (archive string, err err
 	if err != nil {
 		return "", err
 	}
-	if len(c.Differences(current, "")) == 0 {
+	// A default that is written out is copied too: older versions compare the text, and only a written timeout replaces the kernel's.
+	sameText := c.Settings == "" || c.Settings == current.Settings
+	if sameText && len(c.Differences(current, "")) == 0 {
 		return "", nil
 	}
 	if archive, err = saveArchive(root, c.Table); err != nil {
