@@ -45,6 +45,11 @@ type target struct {
 // older reports whether the node's clbuild can neither check a configuration nor reload systemd.
 func (t *target) older() bool { return t.there.NFS == nil }
 
+// keepsSettings reports whether a shared setting of the node still differs after the copy.
+func (t *target) keepsSettings(here build.Config) bool {
+	return len(here.UncopiedDifferences(t.there)) > 0 || t.there.Notifies() && !here.Notifies()
+}
+
 // spread checks the configuration on all nodes, asks, copies it, and reloads it.
 func (b *builder) spread(ctx context.Context) (int, error) {
 	config, err := b.readChecked()
@@ -98,7 +103,11 @@ func (b *builder) spread(ctx context.Context) (int, error) {
 		return cli.StatusRefused, nil
 	}
 	child.Republish(ctx, libo2cb.New(libo2cb.Options{}))
-	fmt.Fprintln(b.Out, "all nodes have the same configuration")
+	if names := namesOf(all, func(t *target) bool { return t.keepsSettings(config) }); names != "" {
+		fmt.Fprintf(b.Out, "nothing is left to copy, but the settings named above still differ on %s\n", names)
+	} else {
+		fmt.Fprintln(b.Out, "all nodes have the same configuration")
+	}
 	for _, t := range all {
 		if t.there.Manual && !config.Manual {
 			fmt.Fprintf(b.Out, "%s does not start the cluster at boot; to change that, type there: o2cb_ctl configure --no-start --enabled=true\n", t.Name)
@@ -146,7 +155,8 @@ func (b *builder) look(ctx context.Context, t *target, config build.Config) (err
 		if table, _ := cltab.Parse(build.TableFile, config.Table); table.Syntax() > 0 {
 			t.check.Notes[0] = machine.OlderClinit
 		}
-		if t.there.Cluster != config.Cluster || t.there.Settings != config.Settings {
+		applied := build.Config{Cluster: config.Cluster, Settings: config.Settings}
+		if len(applied.Differences(t.there, t.Name)) > 0 {
 			t.check.Tasks = []string{machine.ApplyTask}
 		}
 	default:
@@ -312,6 +322,9 @@ func (t *target) compare(here build.Config, verbose bool) {
 		if verbose {
 			t.compared.WriteString(d.Diff)
 		}
+	}
+	for _, d := range here.UncopiedDifferences(there) {
+		say("%s; clbuild does not copy it, so write the same value into the settings file of every node", d.Diff)
 	}
 	for _, name := range here.Fence.Changes(there.Fence) {
 		if _, found := here.Fence.Files[name]; !found {
