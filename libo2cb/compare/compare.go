@@ -122,13 +122,13 @@ func (q *Inquiry) compareDeadThreshold(p *Peer, s volume.Slot) {
 // fencing is what a node publishes about its fencing, in the layout of the value block. It holds nothing of the
 // content of a fence file, not even a digest, because those files have passwords.
 type fencing struct {
-	Magic            [4]byte // a later layout may only use the spare bytes, or must change this
+	Magic            [4]byte // a later layout must change this
 	Storage, Restart bool
-	After            [10]byte // the value of O2CB_FENCE_AFTER
-	Files            [32]byte // a bit for each node that has a fence file
-	Notify           bool     // O2CB_NOTIFY is set; its value may be secret
-	Watchdog         uint8    // the seconds of O2CB_WATCHDOG_FENCING plus 1; older versions publish 0
-	_                [14]byte
+	After            [10]byte    // the value of O2CB_FENCE_AFTER
+	Files            [32]byte    // a bit for each node that has a fence file
+	Notify           bool        // O2CB_NOTIFY is set; its value may be secret
+	Watchdog         uint8       // the seconds of O2CB_WATCHDOG_FENCING plus 1; older versions publish 0
+	Uncopied         settingSums // older versions publish zeros
 }
 
 const fencingMagic = "o2cf"
@@ -142,6 +142,8 @@ func (q *Inquiry) readFencing() []byte {
 	}
 	f := fencing{Magic: [4]byte([]byte(fencingMagic)), Storage: s.StorageFencing, Restart: s.FenceRestart, Notify: s.Notify != ""}
 	f.Watchdog = uint8(s.WatchdogFencing + 1)
+	q.uncopied = s.Uncopied()
+	f.Uncopied = sumsOf(q.uncopied)
 	if copy(f.After[:], s.FenceAfter) == 0 {
 		copy(f.After[:], settings.DefaultFenceAfter)
 	}
@@ -181,6 +183,7 @@ func (q *Inquiry) compareFencing(peer int, block []byte) (found []peers.Differen
 	}
 	words := map[bool]string{true: "present", false: "missing"}
 	add(settings.Notify, words[own.Notify], words[theirs.Notify])
+	found = append(found, theirs.Uncopied.differences(q.uncopied)...)
 	for _, n := range q.cluster.Nodes {
 		// A node does not need its own file.
 		if here, there := own.hasFile(n.Number), theirs.hasFile(n.Number); !here && !n.Local || !there && n.Number != peer {

@@ -52,7 +52,12 @@ func TestCompareFencing(t *testing.T) {
 		"before watchdog fencing": {inquiryOn(t, "O2CB_WATCHDOG_FENCING=true\n"), noWatchdog, "[]"},
 		"no recipient":            {inquiryOn(t, "O2CB_NOTIFY=root\n"), inquiryOn(t, ""), "[O2CB_NOTIFY is missing there and present here]"},
 		"another recipient":       {inquiryOn(t, "O2CB_NOTIFY=root\n"), inquiryOn(t, "O2CB_NOTIFY=ops\n"), "[]"},
-		"an older peer":           {inquiryOn(t, "O2CB_STORAGE_FENCING=true\n", all...), &Inquiry{fencing: make([]byte, peers.RecordSize)}, "[]"},
+		"uncopied settings": {inquiryOn(t, "O2CB_LOCK_GROUP=shop\n"), inquiryOn(t, "O2CB_IF_DECLARED_DEAD=warn\n"),
+			"[O2CB_IF_DECLARED_DEAD is warn there and reset here O2CB_LOCK_GROUP is not set there and shop here]"},
+		"another group":        {inquiryOn(t, "O2CB_LOCK_GROUP=a\n"), inquiryOn(t, "O2CB_LOCK_GROUP=b\n"), "[O2CB_LOCK_GROUP is another value there and a here]"},
+		"reset, written out":   {inquiryOn(t, ""), inquiryOn(t, "O2CB_IF_DECLARED_DEAD=Reset\n"), "[]"},
+		"before the checksums": {inquiryOn(t, "O2CB_LOCK_GROUP=shop\nO2CB_IF_DECLARED_DEAD=warn\n"), noWatchdog, "[]"},
+		"an older peer":        {inquiryOn(t, "O2CB_STORAGE_FENCING=true\n", all...), &Inquiry{fencing: make([]byte, peers.RecordSize)}, "[]"},
 	} {
 		if got := fmt.Sprint(c.own.compareFencing(1, c.beta.fencing)); got != c.want {
 			t.Errorf("%s: %s, want %s", name, got, c.want)

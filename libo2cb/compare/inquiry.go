@@ -28,6 +28,7 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/heartbeat"
 	"github.com/o2cb-go/o2cb/libo2cb/peers"
+	"github.com/o2cb-go/o2cb/libo2cb/settings"
 	"github.com/o2cb-go/o2cb/libo2cb/usage"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
@@ -98,10 +99,11 @@ type Inquiry struct {
 	// and in the child.
 	HoldOff func(context.Context) (*os.File, error)
 
-	cluster *cluster.Cluster // nil for none
-	own     peers.Record
-	fencing []byte // this node's
-	report  *Report
+	cluster  *cluster.Cluster // nil for none
+	own      peers.Record
+	fencing  []byte            // this node's
+	uncopied []settings.Change // the values behind the checksums in fencing
+	report   *Report
 }
 
 // Run publishes this node's configuration and, if ask is true, compares the other nodes' with it.
