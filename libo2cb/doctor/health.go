@@ -166,6 +166,9 @@ func compared(report libo2cb.PeerReport) []Result {
 				if d.Setting == settings.Notify && len(p.Differences) == 1 { // clbuild does not copy it
 					fix = "on the node that lacks it, type: o2cb_ctl configure --notify RECIPIENT"
 				}
+				if slices.ContainsFunc(new(settings.Settings).Uncopied(), func(c settings.Change) bool { return c.Variable == d.Setting }) {
+					fix = "write the same " + d.Setting + " into the settings file of every node, then type o2cb_ctl load on each"
+				}
 				// apply keeps a value that was set by hand, unless the settings have one.
 				if setting := cluster.Setting(d.Setting); slices.Contains(cluster.TimingSettings(), setting) {
 					fix = "write the same " + settings.Variable(setting) + " into the settings file of every node, then type o2cb_ctl apply on each"
