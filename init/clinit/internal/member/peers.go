@@ -180,6 +180,7 @@ const maxClusterFile = 1 << 20
 // nodeInfos holds the information of this node and of the others. It belongs to the poller.
 type nodeInfos struct {
 	own       board.Card
+	settings  *settings.Settings // of this node; nil if they cannot be read
 	published time.Time
 	others    map[string]receivedInfo
 }
@@ -190,14 +191,13 @@ type receivedInfo struct {
 }
 
 // localInfo returns the information that this node publishes.
-func localInfo(p Plan) board.Card {
+func localInfo(p Plan, s *settings.Settings) board.Card {
 	c := board.Card{Boot: BootID(), Time: time.Now(), Table: board.Sum(p.Table), Known: p.Connections, Answer: p.Answering}
 	c.Boot = c.Boot[:min(len(c.Boot), 8)]
 	text, _ := textfile.Text(ClusterFile, maxClusterFile)
 	c.Cluster = board.Sum(text)
-	if s, _, _, err := settings.LoadMachine("/"); err == nil {
-		// Settings that may differ between nodes are left out.
-		c.Settings = board.Sum(fmt.Sprintf("%+v %q %q", s.Timing(), s.BootCluster, s.KnownConnections))
+	if s != nil {
+		c.Settings = settingsSum(s, s.Timing())
 	}
 	return c
 }
@@ -206,7 +206,8 @@ func localInfo(p Plan) board.Card {
 func (pl *poller) exchangeInfo(p Plan) {
 	now := time.Now()
 	pl.useRegions(pl.ctx)
-	if c := localInfo(p); !c.Same(pl.infos.own) || now.Sub(pl.infos.published) >= renewPolls*pl.PollInterval {
+	pl.infos.settings, _, _, _ = settings.LoadMachine("/")
+	if c := localInfo(p, pl.infos.settings); !c.Same(pl.infos.own) || now.Sub(pl.infos.published) >= renewPolls*pl.PollInterval {
 		if err := board.Show(pl.ctx, pl.domain, pl.Node, c); err != nil {
 			pl.warn("the card of this node", err)
 			return
@@ -250,6 +251,9 @@ func (n *nodeInfos) nodes(present map[string]peer) []Node {
 	var nodes []Node
 	for name, h := range n.others {
 		r := Node{Name: name, Boot: h.Boot, Connections: fmt.Sprintf("%d/%d", h.Answer, h.Known), Heard: h.at}
+		if h.Settings != n.own.Settings && matchesSettings(h.Settings, n.settings) {
+			h.Settings = n.own.Settings
+		}
 		for _, file := range []struct{ name, own, other string }{
 			{cltab.DefaultPath, n.own.Table, h.Table}, {ClusterFile, n.own.Cluster, h.Cluster}, {"the settings of O2CB", n.own.Settings, h.Settings},
 		} {

@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package member
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/o2cb-go/o2cb/init/clinit/board"
+	"github.com/o2cb-go/o2cb/libo2cb/cluster"
+	"github.com/o2cb-go/o2cb/libo2cb/settings"
+)
+
+// settingsSum returns the checksum for a node's card. Older daemons compare it with theirs, so its input cannot change.
+func settingsSum(s *settings.Settings, written cluster.Timing) string {
+	return board.Sum(fmt.Sprintf("%+v %q %q", written, s.BootCluster, s.KnownConnections))
+}
+
+// matchesSettings reports whether the checksum of another node stands for the same values as s. The checksum depends
+// on which defaults that node has written out, so this tries each combination. There are at most 32.
+func matchesSettings(sum string, s *settings.Settings) bool {
+	if s == nil {
+		return false
+	}
+	defaults := cluster.DefaultTiming()
+	effective := s.Timing().Or(defaults)
+	forms := []cluster.Timing{{}}
+	for _, setting := range cluster.TimingSettings() {
+		var next []cluster.Timing
+		for _, form := range forms {
+			next = append(next, form.Or(effective.Only(setting)))
+			if effective.Get(setting) == defaults.Get(setting) {
+				next = append(next, form)
+			}
+		}
+		forms = next
+	}
+	return slices.ContainsFunc(forms, func(form cluster.Timing) bool { return settingsSum(s, form) == sum })
+}
