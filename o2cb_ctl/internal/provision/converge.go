@@ -17,6 +17,7 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
 	"github.com/o2cb-go/o2cb/libo2cb/fencefile"
+	"github.com/o2cb-go/o2cb/libo2cb/settings"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision/machine"
 )
@@ -58,6 +59,8 @@ type convergence struct {
 	session
 	nodes []*node // that take part
 	files machine.Files
+
+	inherited map[*node]inheritance // settings that are newer than the facts
 }
 
 // nextRound continues the work until it needs another node. serve does a step on this one.
@@ -116,6 +119,7 @@ func (c *convergence) converge(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	c.reportSettings(slices.DeleteFunc(slices.Clone(c.nodes), func(n *node) bool { return slices.Contains(p.join, n) }))
 	if len(added) == 0 {
 		c.outcome.Diffs = c.differences(p.config)
 	} else if c.DryRun { // grow has listed these steps
@@ -140,6 +144,7 @@ func (c *convergence) converge(ctx context.Context) error {
 		if err := c.perform(ctx, p, c.nodes); err != nil {
 			return err
 		}
+		c.inherited = p.inherited
 	}
 	return c.setFiles(ctx)
 }
@@ -351,6 +356,11 @@ func (c *convergence) fileSteps() (power, table []*node, steps []Step) {
 }
 
 func (c *convergence) fenceAfter(n *node) string {
+	for _, s := range c.inherited[n].changes {
+		if s.Variable == settings.FenceAfter {
+			return s.Value
+		}
+	}
 	if n.facts.Fencing == nil {
 		return c.files.Power.After
 	}

@@ -65,6 +65,12 @@ func (d Desired) read(r *request) (present []*node, err error) {
 	if err := r.readWatchdog(d.WatchdogFencing); err != nil {
 		return nil, err
 	}
+	if d.FenceAfter != "" {
+		r.powerSettings = append(r.powerSettings, settings.FenceAfter)
+	}
+	if d.FenceRestart != nil {
+		r.powerSettings = append(r.powerSettings, settings.FenceRestart)
+	}
 	args := []string{d.Cluster}
 	for _, n := range d.Nodes {
 		if err := refused("node", n.Name, cluster.CheckNodeName(n.Name)); err != nil {

@@ -180,10 +180,11 @@ func (s *session) confirmProtection(ctx context.Context, nodes []*node) error {
 }
 
 // inheritFencing returns the step that gives a new machine the settings of a member. It returns nil if the machine has
-// them already, or is too old for them.
+// them already, or is too old for them. Between versions that report Facts.Shared, [inherit] replaces it.
 func inheritFencing(member, n *node) *Step {
 	want, has := member.facts.Fencing, n.facts.Fencing
-	if want == nil || has == nil {
+	inherited := member.facts.Shared != nil && n.facts.Shared != nil
+	if want == nil || has == nil || inherited {
 		return nil
 	}
 	if want.FenceAfter != has.FenceAfter && want.FenceAfter != "" && has.FenceAfter != "" {

@@ -8,9 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/o2cb-go/o2cb/init/clinit/build"
-	"github.com/o2cb-go/o2cb/internal/recipient"
-	"github.com/o2cb-go/o2cb/internal/shellword"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision/machine"
 )
@@ -126,26 +123,4 @@ func describeMount(l machine.Line) string {
 		return fmt.Sprintf("add %s (%s) to /etc/fstab, without mounting it", what, l.Options)
 	}
 	return fmt.Sprintf("mount %s (%s), now and at each boot", what, l.Options)
-}
-
-// lookAtNotify gives the new machine the recipient of a member, unless it has its own.
-func (s *session) lookAtNotify(m *members, n *newcomer) {
-	notifies := func(n *node) bool { return build.Config{Notify: n.facts.Notify}.Notifies() }
-	members := append([]*node{m.own}, m.all...)
-	at := slices.IndexFunc(members, notifies)
-	if at < 0 || notifies(n.node) {
-		return
-	}
-	source := members[at]
-	if n.facts.Notify == "" {
-		s.leave(n.node, "Its older o2cb sends no messages, so it did not get O2CB_NOTIFY. Upgrade it, and type on "+source.name+":", "clbuild")
-		return
-	}
-	n.notify = source.facts.Notify
-	commands := []string{"o2cb_ctl configure --notify-test"}
-	if to, _ := recipient.Parse(n.notify); to.File != "" || to.Command != "" {
-		path := shellword.Quote(to.File + to.Command)
-		commands = slices.Insert(commands, 0, "scp -p "+source.name+":"+path+" "+path)
-	}
-	s.leave(n.node, "It has O2CB_NOTIFY now. To make sure that its messages arrive, type there:", commands...)
 }

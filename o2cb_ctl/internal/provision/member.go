@@ -13,7 +13,6 @@ import (
 
 	"github.com/o2cb-go/o2cb/init/clinit/build"
 	"github.com/o2cb-go/o2cb/internal/patience"
-	"github.com/o2cb-go/o2cb/internal/recipient"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
@@ -106,7 +105,7 @@ type newcomer struct {
 	power    *machine.Power // nil: nothing to copy
 	units    []string       // that only clinit may start
 	watchdog string         // O2CB_WATCHDOG_FENCING; "": nothing to copy
-	notify   string         // O2CB_NOTIFY; "": nothing to copy
+	settings inheritance
 }
 
 // addMember brings a machine into the cluster of this one.
@@ -156,9 +155,7 @@ func (s *session) addMember(ctx context.Context, m *members, word string) error 
 	if added.power != nil {
 		steps = append(steps, Step{[]string{n.name}, describePower(*added.power)})
 	}
-	if added.notify != "" {
-		steps = append(steps, Step{[]string{n.name}, "get " + settings.Notify + "=" + recipient.Redact(added.notify)})
-	}
+	steps = append(steps, added.settings.steps(n)...)
 	if len(added.units) > 0 {
 		steps = append(steps, Step{[]string{n.name}, "stop and disable " + strings.Join(added.units, ", ") + ", which only clinit may start"})
 	}
@@ -217,7 +214,8 @@ func (s *session) lookAtNew(ctx context.Context, m *members, n *newcomer) (probl
 	if err := s.lookAtPower(ctx, m, n); err != nil {
 		return nil, err
 	}
-	s.lookAtNotify(m, n)
+	n.settings = inherit(m.own, m.all, n.node, settings.WatchdogFencing) // that has its own step
+	s.remaining = append(s.remaining, n.settings.tasks...)
 	err = s.lookAtClinit(ctx, m, n)
 	return found, err
 }
@@ -250,7 +248,8 @@ func (s *session) join(ctx context.Context, m *members, n *newcomer, text string
 			return err
 		}
 	}
-	if err = do(ctx, alone, machine.StepStart, machine.Membership{Cluster: s.r.cluster, Config: text, Settings: m.own.facts.Settings, Notify: n.notify}); err != nil {
+	membership := machine.Membership{Cluster: s.r.cluster, Config: text, Settings: m.own.facts.Settings, Notify: n.settings.notify, Shared: n.settings.changes}
+	if err = do(ctx, alone, machine.StepStart, membership); err != nil {
 		return err
 	}
 	for _, mount := range n.mounts {

@@ -137,8 +137,17 @@ func (p plan) run(ctx context.Context, s *session, nodes []*node) error {
 		}
 	}
 	if len(p.join) > 0 {
-		if err := do(ctx, p.join, machine.StepStart, membership); err != nil {
+		err := each(p.join, func(n *node) error {
+			own := membership
+			own.Notify, own.Shared = p.inherited[n].notify, p.inherited[n].changes
+			_, err := call(ctx, n, machine.StepStart, own)
 			return err
+		})
+		if err != nil {
+			return err
+		}
+		for _, n := range p.join {
+			s.remaining = append(s.remaining, p.inherited[n].tasks...)
 		}
 		say("%s: in the cluster %s\n", strings.Join(namesOf(p.join), ", "), r.cluster)
 	}

@@ -40,6 +40,8 @@ type plan struct {
 	watchdog []*node // whose setting of watchdog fencing changes
 	prepare  []preparation
 	gateway  netip.Addr // the known connection that the user has accepted; zero: none
+
+	inherited map[*node]inheritance // for those in join that are new
 }
 
 const (
@@ -53,6 +55,7 @@ func newPlan(r request, nodes []*node) (plan, error) {
 	model := nodes[max(slices.IndexFunc(nodes, func(n *node) bool { return slices.Contains(n.facts.Online, r.cluster) }), 0)]
 	p := plan{slots: r.slots, label: label(r, nodes), settings: model.facts.Settings, fencing: newFencingPlan(r, nodes)}
 	p.watchdog = watchdogChanges(r, nodes)
+	p.inherited = map[*node]inheritance{}
 	var err error
 	if p.config, err = configuration(r, nodes); err != nil {
 		return p, err
@@ -60,6 +63,9 @@ func newPlan(r request, nodes []*node) (plan, error) {
 	for _, n := range nodes {
 		if !slices.Contains(n.facts.Online, r.cluster) || n.facts.Boots != r.cluster || n.facts.Cluster != p.config {
 			p.join = append(p.join, n)
+		}
+		if !n.isMember(r) {
+			p.inherited[n] = inheritAtInit(r, model, nodes, n)
 		}
 		// The scripts and plays of a member may write the old settings file.
 		if !n.isMember(r) || slices.Contains(p.fencing.change, n) || slices.Contains(p.watchdog, n) {
@@ -121,6 +127,9 @@ func (p plan) steps(r request, nodes []*node) []Step {
 	}
 	if p.gateway.IsValid() {
 		steps = append(steps, Step{namesOf(nodes), fmt.Sprintf("start clinit, now and at each boot, to watch the known connection %s", p.gateway)})
+	}
+	for _, n := range p.join {
+		steps = append(steps, p.inherited[n].steps(n)...)
 	}
 	if len(p.join) > 0 {
 		steps = append(steps, Step{namesOf(p.join), "join the cluster " + r.cluster + ", now and at each boot"})

@@ -40,6 +40,8 @@ type request struct {
 	absent      []*node       // members that take no part
 	token       string        // replaces random texts, because all nodes must ask the same questions
 	meetingTime time.Duration // zero means the default
+
+	powerSettings []string // the variables that converge sets together with the fence files
 }
 
 // node is one machine of the cluster.

@@ -40,7 +40,9 @@ func TestNewMachine(t *testing.T) {
 
 	command := fmt.Sprintf("o2cb_ctl init web alpha beta --disk %s --erase %[1]s --mount %s --slots 2", c.Disk(0), mountAt)
 	testUntrustedInit(t, c, command)
+	alpha.MustShell("echo O2CB_LOCK_GROUP=nogroup >>/etc/default/o2cb")
 	alpha.MustShell(command)
+	beta.MustShell("stat -c %G /dlm | grep -x nogroup")
 	testUntrustedService(t, c)
 	beta.MustShell("test -d /dlm/o2cb-peers")
 	doctor := rig.Doctor{TB: t, Node: alpha, Command: "o2cb_ctl doctor --json"}
@@ -59,6 +61,15 @@ func TestNewMachine(t *testing.T) {
 	alpha.MustShell(copyFiles + " --force")
 	rig.Await(t, alpha, "the nodes are the same again", "o2cb_ctl doctor | grep 'the same configuration runs on beta'", "o2cb_ctl doctor")
 	alpha.MustShell("! " + nobody + "o2cb_ctl status | grep 'different configuration'")
+
+	// An edit by hand shows on the other node without any command.
+	beta.MustShell("sed -i /^O2CB_LOCK_GROUP=/d /etc/sysconfig/o2cb")
+	const noGroup = "O2CB_LOCK_GROUP is not set there and nogroup here"
+	rig.Await(t, alpha, "it names the setting", "o2cb_ctl status | grep '"+noGroup+"'", "o2cb_ctl status")
+	says(alpha, "clbuild --yes", noGroup)
+	load := doctor.Advice(noGroup, `^write the same O2CB_LOCK_GROUP .* then type (.+) on each$`)
+	beta.MustShell("echo O2CB_LOCK_GROUP=nogroup >>/etc/sysconfig/o2cb; " + load)
+	rig.Await(t, alpha, "the groups are the same", "o2cb_ctl doctor | grep 'the same configuration runs on beta'", "o2cb_ctl doctor")
 
 	const recipient = "/bin/true"
 	beta.MustShell("o2cb_ctl configure --notify " + recipient)

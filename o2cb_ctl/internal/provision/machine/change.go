@@ -21,6 +21,8 @@ type Membership struct {
 	// Settings are those that all nodes must have alike, as in [build.Config]. "" leaves them as they are.
 	Settings string
 	Notify   string `json:",omitempty"` // O2CB_NOTIFY; "" leaves it as it is
+	// Shared has the other shared settings that Start changes.
+	Shared []settings.Change `json:",omitempty"`
 	// Removed is a node that has left the cluster. Its fence file is removed, so that no later node of that name inherits it.
 	Removed string `json:",omitempty"`
 }
@@ -34,7 +36,8 @@ func (m *Machine) Start(ctx context.Context, c Membership) error {
 	if err != nil {
 		return err
 	}
-	_, err = settings.Edit(ctx, path, settings.Change{Variable: settings.Enabled, Value: "true"}, settings.Change{Variable: settings.BootCluster, Value: c.Cluster})
+	boot := []settings.Change{{Variable: settings.Enabled, Value: "true"}, {Variable: settings.BootCluster, Value: c.Cluster}}
+	_, err = settings.Edit(ctx, path, slices.Concat(c.Shared, boot)...)
 	if err != nil {
 		return err
 	}

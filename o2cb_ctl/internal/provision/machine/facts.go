@@ -44,6 +44,7 @@ type Facts struct {
 	Cluster   string                  // the text of cluster.conf
 	Settings  string                  // that all nodes must have alike
 	Notify    string                  // as in [build.Config]
+	Shared    []settings.Change       // all shared settings that its version knows; nil from an older one
 	Boots     string                  // the cluster that starts at each boot
 	Labels    []string                // by which fstab names disks
 	Fencing   *Fencing                // nil from a version without fencing
@@ -95,8 +96,11 @@ func (m *Machine) Look(ctx context.Context, q Question) (Facts, error) {
 		return f, err
 	}
 	f.Cluster, f.Settings, f.Notify = config.Cluster, config.Settings, config.Notify
-	if s, _, _, err := settings.LoadMachine(m.root); err == nil && s.Enabled {
-		f.Boots = s.BootCluster
+	if s, _, _, err := settings.LoadMachine(m.root); err == nil {
+		f.Shared = s.Shared()
+		if s.Enabled {
+			f.Boots = s.BootCluster
+		}
 	}
 	f.Untrusted = m.untrusted(ctx)
 	fencing := fence.Status(m.root)
