@@ -23,6 +23,36 @@ groups:
           summary: 'The cluster is degraded, as {{ $labels.instance }} sees it'
           fix: 'Run o2cb_ctl status on {{ $labels.instance }}'
 
+      # Without current metrics, no other alert can fire. The second line finds a target that has lost its metrics.
+      - alert: O2CBMetricsAbsent
+        expr: |
+          absent(o2cb_online)
+          or (up and on (job, instance) max_over_time(o2cb_online[1d]) unless on (job, instance) o2cb_online)
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Prometheus gets no metrics of O2CB from {{ or $labels.instance "any node" }}'
+          fix: 'Run the command of /etc/cron.d/o2cb there, or check that o2cb_ctl metrics --listen runs'
+
+      - alert: O2CBNodeUnmonitored
+        expr: max by (job) (sum by (job, instance) (o2cb_node_live)) > count by (job) (o2cb_online)
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $value }} nodes of {{ $labels.job }} are alive, but Prometheus gets metrics from fewer'
+          fix: 'Query o2cb_online, and set up o2cb_ctl metrics on the nodes that it does not list'
+
+      - alert: O2CBMetricsOld
+        expr: time() - node_textfile_mtime_seconds{file=~"(.*/)?o2cb[.]prom"} > 300
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The metrics of O2CB on {{ $labels.instance }} are {{ $value | humanizeDuration }} old'
+          fix: 'Check cron and the clock there, and run the command of /etc/cron.d/o2cb'
+
       - alert: O2CBHeartbeatLate
         expr: o2cb_heartbeat_age_seconds > on (job, instance) group_left () (o2cb_dead_time_seconds / 3)
         labels:

@@ -149,6 +149,12 @@ func TestAlerts(t *testing.T) {
 			named[alert] = true
 		}
 	}
+	for _, gap := range gaps {
+		for _, alert := range gap.want {
+			named[alert] = true
+		}
+	}
+	t.Run("gaps", testGaps)
 	out, err := exec.CommandContext(t.Context(), promtool(t), "check", "rules", repo.Path(pages, "alerts.yml")).CombinedOutput()
 	if err != nil || !strings.Contains(string(out), fmt.Sprintf(" %d rules found", len(named))) {
 		t.Errorf("%v: %s\nonly these are tested: %q", err, out, slices.Sorted(maps.Keys(named)))
