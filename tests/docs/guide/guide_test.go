@@ -169,8 +169,8 @@ func run(t *testing.T, page string, b Block, script string, groups [][]*lab.Node
 			if page == "docs/operate.md" && b.Text == "o2cb_ctl status\n" {
 				checkStatus(t, r.Stdout)
 			}
-			if strings.Contains(b.Text, "/etc/cron.d/o2cb") {
-				group[i].MustShell(`sed -n 's/^\* \* \* \* \* root //p' /etc/cron.d/o2cb | sh -e
+			if strings.Contains(b.Text, "/etc/cron.d/o2cb") { // with the environment of cron
+				group[i].MustShell(`sed -n 's/^\* \* \* \* \* root //p' /etc/cron.d/o2cb | env -i PATH=/usr/bin:/bin /bin/sh -e
 					grep '^o2cb_online.* 1$' /var/lib/prometheus/node-exporter/o2cb.prom`)
 			}
 		}
