@@ -46,6 +46,10 @@ func (s *state) addUnsent(m message, p verdict.Problem) {
 		place = "on " + m.Sender + ": "
 	}
 	text := fmt.Sprintf("delayed from %s, when the cluster was %s: %s%s", m.Time.Format(time.DateTime+" MST"), m.Verdict, place, p.Found)
+	subject := "unsent " // equal subjects on all nodes give one message
+	if len(c.Own) > 0 {
+		subject += place
+	}
 	for _, key := range c.keys() {
 		if _, known := s.Unsent[key]; known || slices.Contains(s.Reported.keys(), key) {
 			continue
@@ -53,7 +57,7 @@ func (s *state) addUnsent(m message, p verdict.Problem) {
 		if s.Unsent == nil {
 			s.Unsent = map[string]unsentProblem{}
 		}
-		s.Unsent[key] = unsentProblem{"unsent " + place + key, oneLine(text, 500)}
+		s.Unsent[key] = unsentProblem{subject + key, oneLine(text, 500)}
 	}
 }
 

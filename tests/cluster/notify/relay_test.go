@@ -40,8 +40,8 @@ func testRelay(t *testing.T, both []*lab.Node) {
 	booted.Together(t, both, "rm /run/relay-down")
 	awaitHealthy(t, both)
 	got := string(alpha.Pull("/run/relay.log")) + string(beta.Pull("/run/relay.log"))
-	if t.Log(got); !strings.Contains(got, "when the cluster was degraded") || !strings.Contains(got, "O2CB_IF_DECLARED_DEAD") {
-		t.Error("no message names the problem that has ended")
+	if t.Log(got); strings.Count(got, "when the cluster was degraded") != 1 || !strings.Contains(got, "O2CB_IF_DECLARED_DEAD") {
+		t.Error("want one message that names the problem that has ended")
 	}
 
 	booted.Together(t, both, "sed -i /^O2CB_NOTIFY=/d /etc/sysconfig/o2cb")
