@@ -13,6 +13,7 @@ import (
 	"github.com/o2cb-go/o2cb/internal/recipient"
 	"github.com/o2cb-go/o2cb/internal/reexec"
 	"github.com/o2cb-go/o2cb/libo2cb"
+	"github.com/o2cb-go/o2cb/libo2cb/fence"
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/child"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/verdict"
@@ -32,7 +33,10 @@ const lastMessageAttempts = 10
 func init() {
 	reexec.Register(publishJob, func([]string) error {
 		dropPriority()
-		child.Republish(context.Background(), libo2cb.New(libo2cb.Options{}))
+		// While a node is dying, the call would hang and keep this node from going offline. The next status publishes too.
+		if f := fence.Status("/"); len(f.Overdue)+len(f.Unrecovered) == 0 {
+			child.Republish(context.Background(), libo2cb.New(libo2cb.Options{}))
+		}
 		return json.NewEncoder(os.Stdout).Encode(roundResult{})
 	})
 	reexec.Register(lastMessageJob, func([]string) error {
