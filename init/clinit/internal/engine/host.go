@@ -22,7 +22,6 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/group"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/access"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/ocf"
-	"github.com/o2cb-go/o2cb/init/clinit/internal/probe"
 	"github.com/o2cb-go/o2cb/init/clinit/process"
 	"github.com/o2cb-go/o2cb/init/clinit/unit"
 	"github.com/o2cb-go/o2cb/internal/libvirt/guest"
@@ -106,6 +105,7 @@ type host struct {
 	HostOptions
 	place    *process.Place
 	units    *unit.Manager
+	probes   prober
 	evicting sync.Map // unit name → evictionEvents, for each stray unit that is being stopped
 
 	procGuard, hookGuard patience.Guard
@@ -118,7 +118,7 @@ const sweepTimeout = 20 * time.Second
 // OpenHost returns the Machine for this host. It kills the processes of an earlier daemon that the record does not
 // name.
 func OpenHost(o HostOptions, saved Record) (Machine, error) {
-	h := &host{HostOptions: o, units: unit.New(o.Log)}
+	h := &host{HostOptions: o, units: unit.New(o.Log), probes: prober{program: o.Program}}
 	if err := os.MkdirAll(o.Dir, 0o755); err != nil {
 		return nil, err
 	}
@@ -153,6 +153,10 @@ func (h *host) Perform(j Job, events Events) {
 	line, id := j.Run.Line, j.ID
 	if line.Unit() != "" {
 		h.performUnit(j, events)
+		return
+	}
+	if own := line.Own(); len(own) == 3 && own[0] == cltab.CheckProgram {
+		h.probes.perform(j, own[1], own[2], events)
 		return
 	}
 	env := []string{"CLINIT_GROUP=" + id.Group, "CLINIT_TAG=" + line.Tag, "CLINIT_LEVEL=" + j.Level}
@@ -193,7 +197,6 @@ func (h *host) hideSecrets(line cltab.Line, c process.Command) process.Command {
 	case line.Agent() != "":
 		c.Own, c.Env = ocf.Command(line, c.Env)
 	case c.Own != nil:
-		c.Own, c.Env = probe.HideURL(c.Own, c.Env)
 	case line.StopMain:
 		// Under eval some shells fork where they would exec, and the signal would miss the program.
 	case h.Private():

@@ -1,50 +1,34 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package probe is the built-in program for HTTP and TCP health checks. See the setting check in cltab(5).
+// Package probe makes the HTTP and TCP health checks. See the setting check in cltab(5).
 package probe
 
 import (
+	"context"
 	"crypto/tls"
 	"errors"
 	"net"
 	"net/http"
-	"net/url"
-	"os"
+	"net/netip"
+	"slices"
 	"strings"
+	"syscall"
+	"time"
 
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
-	"github.com/o2cb-go/o2cb/internal/reexec"
 )
 
-func init() { reexec.Register(cltab.CheckProgram, run) }
-
-// urlVariable holds the URL if the argument is fromVariable.
-const (
-	urlVariable  = "CLINIT_CHECK_URL"
-	fromVariable = "-"
-)
-
-// HideURL moves the URL of a check from the program's arguments, which every user can read, to its
-// environment. Other command lines are returned as they are.
-func HideURL(argv, env []string) (newArgv, newEnv []string) {
-	if len(argv) != 3 || argv[0] != cltab.CheckProgram || argv[1] != cltab.CheckHTTP {
-		return argv, env
+// Run probes a server once. Its only timeout is that of ctx. The error never contains the password of a URL.
+func Run(ctx context.Context, kind, address string) error {
+	if kind == cltab.CheckHTTP {
+		return probeHTTP(ctx, address)
 	}
-	return []string{argv[0], argv[1], fromVariable}, append(env, urlVariable+"="+argv[2])
-}
-
-// run probes once. It has no timeout, because clinit stops it when the check takes too long.
-func run(args []string) error {
-	if len(args) != 2 {
-		return errors.New("only clinit calls this program")
-	}
-	if args[1] == fromVariable {
-		args[1] = os.Getenv(urlVariable)
-	}
-	if args[0] == cltab.CheckHTTP {
-		return probeHTTP(args[1])
-	}
-	return probeTCP(args[1], net.Dial)
+	return probeTCP(address, func(network, address string) (net.Conn, error) {
+		if conn, err := dialFromLoopback(ctx, network, address); err == nil {
+			return conn, nil
+		}
+		return new(net.Dialer).DialContext(ctx, network, address)
+	})
 }
 
 // probeTCP connects to a port. cltab turns tcp:PORT into 127.0.0.1:PORT, which stands for this machine: its
@@ -62,22 +46,57 @@ func probeTCP(address string, dial func(network, address string) (net.Conn, erro
 	return conn.Close()
 }
 
-// probeHTTP requests a page. It accepts a redirect and any certificate, because it tests whether the server works,
-// not who it is.
-func probeHTTP(address string) error {
-	client := http.Client{
-		Transport:     &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}, // #nosec G402
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+// loopbackTimeout ends an attempt whose packets the kernel drops, as it does for a port that is forwarded to a container.
+const loopbackTimeout = 250 * time.Millisecond
+
+// dialFromLoopback connects from the loopback address to another address of this machine. MariaDB and MySQL block
+// any other client address after 100 connections without a login.
+func dialFromLoopback(ctx context.Context, network, address string) (net.Conn, error) {
+	dialer := net.Dialer{Timeout: loopbackTimeout, Control: bindToLoopback}
+	return dialer.DialContext(ctx, network, address)
+}
+
+func bindToLoopback(_, address string, socket syscall.RawConn) error {
+	server, err := netip.ParseAddrPort(address)
+	if err != nil || server.Addr().IsLoopback() || !isLocal(server.Addr()) {
+		return errors.ErrUnsupported
 	}
-	request, err := http.NewRequest(http.MethodGet, address, nil)
+	var source syscall.Sockaddr = &syscall.SockaddrInet4{Addr: [4]byte{127, 0, 0, 1}}
+	if server.Addr().Is6() {
+		source = &syscall.SockaddrInet6{Addr: netip.IPv6Loopback().As16()}
+	}
+	if failed := socket.Control(func(fd uintptr) { err = syscall.Bind(int(fd), source) }); failed != nil {
+		return failed
+	}
+	return err
+}
+
+// isLocal reports whether this machine has an address. Binding to it is cheaper than listing all addresses.
+func isLocal(a netip.Addr) bool {
+	conn, err := net.ListenUDP("udp", net.UDPAddrFromAddrPort(netip.AddrPortFrom(a, 0)))
+	return err == nil && conn.Close() == nil
+}
+
+// maxHeader limits the memory that a server's answer takes in the daemon.
+const maxHeader = 1 << 20
+
+// probeHTTP requests a page on a new connection. A redirect passes, and is not followed.
+func probeHTTP(ctx context.Context, address string) error {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
 	if err != nil {
-		return err
+		return errors.New("the URL is not valid")
 	}
 	request.Header.Set("User-Agent", cltab.CheckProgram)
-	answer, err := client.Do(request)
-	if wrapped, is := errors.AsType[*url.Error](err); is {
-		return wrapped.Err // without the address, which can have a password
+	if user := request.URL.User; user != nil {
+		password, _ := user.Password()
+		request.SetBasicAuth(user.Username(), password)
 	}
+	transport := &http.Transport{DisableKeepAlives: true, MaxResponseHeaderBytes: maxHeader}
+	if request.URL.Scheme == "https" {
+		transport.TLSClientConfig = lenientTLS()
+	}
+	defer transport.CloseIdleConnections() // a pending connection or handshake would outlive ctx
+	answer, err := transport.RoundTrip(request)
 	if err != nil {
 		return err
 	}
@@ -86,4 +105,13 @@ func probeHTTP(address string) error {
 		return errors.New(answer.Status)
 	}
 	return nil
+}
+
+// lenientTLS accepts any certificate, version and cipher. A check tests whether the server works, not whether it is secure.
+func lenientTLS() *tls.Config {
+	config := &tls.Config{InsecureSkipVerify: true, MinVersion: tls.VersionTLS10, Renegotiation: tls.RenegotiateOnceAsClient} // #nosec G402
+	for _, suite := range slices.Concat(tls.CipherSuites(), tls.InsecureCipherSuites()) {
+		config.CipherSuites = append(config.CipherSuites, suite.ID)
+	}
+	return config
 }

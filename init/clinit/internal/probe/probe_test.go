@@ -3,11 +3,16 @@
 package probe
 
 import (
+	"context"
+	"crypto/tls"
+	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 )
 
 // TestRun: an answer is what tells that a server works, whatever its certificate and its port.
@@ -16,6 +21,9 @@ func TestRun(t *testing.T) {
 		switch r.URL.Path {
 		case "/moved":
 			http.Redirect(w, r, "http://192.0.2.1/", http.StatusFound)
+		case "/percent":
+			w.Header().Set("Location", "/100%")
+			w.WriteHeader(http.StatusFound)
 		case "/broken":
 			http.Error(w, "no database", http.StatusInternalServerError)
 		}
@@ -23,12 +31,22 @@ func TestRun(t *testing.T) {
 	plain, secret, gone := httptest.NewServer(handler), httptest.NewTLSServer(handler), httptest.NewServer(handler)
 	defer plain.Close()
 	defer secret.Close()
+	withTLS := func(config *tls.Config) string {
+		s := httptest.NewUnstartedServer(handler)
+		s.TLS = config
+		s.StartTLS()
+		t.Cleanup(s.Close)
+		return s.URL
+	}
+	oldVersion := withTLS(&tls.Config{MinVersion: tls.VersionTLS10, MaxVersion: tls.VersionTLS10})
+	oldCipher := withTLS(&tls.Config{MaxVersion: tls.VersionTLS12, CipherSuites: []uint16{tls.TLS_RSA_WITH_AES_128_GCM_SHA256}})
 	gone.Close()
 	for _, c := range []struct{ kind, address, want string }{
 		{"http", plain.URL, ""}, {"http", plain.URL + "/moved", ""}, {"http", secret.URL, ""}, {"http", plain.URL + "/broken", "500 Internal Server Error"},
+		{"http", plain.URL + "/percent", ""}, {"http", oldVersion, ""}, {"http", oldCipher, ""},
 		{"http", gone.URL, "connection refused"}, {"tcp", plain.Listener.Addr().String(), ""}, {"tcp", gone.Listener.Addr().String(), "connection refused"},
 	} {
-		err := run([]string{c.kind, c.address})
+		err := Run(t.Context(), c.kind, c.address)
 		if err == nil != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s %s: %v, want %q", c.kind, c.address, err, c.want)
 		}
@@ -52,4 +70,57 @@ func TestLoopback(t *testing.T) {
 			t.Errorf("%s with a server on %s: %v", c.address, c.server, err)
 		}
 	}
+}
+
+// A check that is canceled leaves no connection in the daemon, even during a handshake.
+func TestCancel(t *testing.T) {
+	server, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer server.Close()
+	for _, scheme := range []string{"http://", "https://"} {
+		ctx, cancel := context.WithCancel(t.Context())
+		result := make(chan error)
+		go func() { result <- Run(ctx, "http", scheme+server.Addr().String()) }()
+		conn, err := server.Accept()
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer conn.Close()
+		_ = conn.SetDeadline(time.Now().Add(time.Minute))
+		_, _ = conn.Read(make([]byte, 1))
+		cancel()
+		if _, err := io.ReadAll(conn); err != nil || <-result == nil {
+			t.Errorf("%s: the connection stays open, or the check passes: %v", scheme, err)
+		}
+	}
+}
+
+// A server on an address of this machine sees the check come from the loopback address.
+func TestSource(t *testing.T) {
+	all, _ := net.InterfaceAddrs()
+	at := slices.IndexFunc(all, func(a net.Addr) bool { return a.(*net.IPNet).IP.IsGlobalUnicast() })
+	if at < 0 {
+		t.Skip("this machine has no network address")
+	}
+	server, err := net.ListenTCP("tcp", &net.TCPAddr{IP: all[at].(*net.IPNet).IP})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer server.Close()
+	for range 10 { // a busy machine can exceed loopbackTimeout
+		if err := Run(t.Context(), "tcp", server.Addr().String()); err != nil {
+			t.Fatal(err)
+		}
+		conn, err := server.Accept()
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer conn.Close()
+		if conn.RemoteAddr().(*net.TCPAddr).IP.IsLoopback() {
+			return
+		}
+	}
+	t.Error("no check came from the loopback address")
 }
