@@ -27,16 +27,21 @@ func (l Line) Program() string {
 	if match == nil || strings.Contains(l.Command, "||") || strings.Contains(match[0], "PATH=") {
 		return ""
 	}
+	if match[1] == "source" { // a command of bash, which /bin/sh may lack
+		return ""
+	}
 	return match[1]
 }
 
-var mountTest = lazy.Regexp(`^\s*(?:/\S*/)?mountpoint\s+(?:-q\s+)?(/[\w./+@-]*)\s*$`)
+// mountTest matches mountpoint(1) with a literal path, which is plain or in quotes. \x60 is the backquote.
+var mountTest = lazy.Regexp(`^\s*(?:/\S*/)?mountpoint\s+(?:-q\s+)?` +
+	`(?:(/[^\s'"\\$\x60&|;<>()*?[\]{}]*)|'(/(?:[^']|'\\'')*)'|"(/[^"\\$\x60]*)")\s*$`)
 
 // MountPoint returns the path that the line tests with mountpoint(1) before its group starts, or "".
 func (l Line) MountPoint() string {
 	if l.Mode == Test && l.Levels.Has("test") {
 		if match := mountTest().FindStringSubmatch(l.Command); match != nil {
-			return filepath.Clean(match[1])
+			return filepath.Clean(match[1] + strings.ReplaceAll(match[2], `'\''`, "'") + match[3])
 		}
 	}
 	return ""
