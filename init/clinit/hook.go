@@ -6,12 +6,11 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"os/exec"
 	"time"
 
 	"github.com/sirupsen/logrus"
 
-	"github.com/o2cb-go/o2cb/init/clinit/internal/access"
+	"github.com/o2cb-go/o2cb/internal/tablecmd"
 )
 
 // Limits of the hook.
@@ -82,12 +81,7 @@ func (h *hook) start(config Config) <-chan struct{} {
 func (c hookEvent) run() (output []byte, err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), hookTimeout)
 	defer cancel()
-	script, env := c.command, os.Environ()
-	if c.private {
-		script, env = access.HideCommand(script, env)
-	}
-	command := exec.CommandContext(ctx, "/bin/sh", "-c", script)
-	command.WaitDelay = time.Second // a background process may keep the output open
-	command.Env = append(env, "CLINIT_GROUP="+c.group.Name, "CLINIT_LEVEL="+c.group.Level, "CLINIT_STATE="+string(c.group.State))
+	command := tablecmd.Command{Text: c.command, Group: c.group.Name, Level: c.group.Level}.Cmd(ctx, os.Environ())
+	command.Env = append(command.Env, "CLINIT_STATE="+string(c.group.State))
 	return command.CombinedOutput()
 }

@@ -199,3 +199,13 @@ func TestStopIsNoFailure(t *testing.T) {
 		t.Errorf("the log is\n%s", log)
 	}
 }
+
+// A command that searches the command lines of processes finds neither its shell nor its helper, even in a public table.
+func TestCommandDoesNotFindItself(t *testing.T) {
+	t.Parallel()
+	name := newSecret(t)
+	search := "! echo " + name + " | grep -qsf - /proc/[0-9]*/cmdline\n"
+	r := newRig(t, name+":a:run,:test:"+search+name+":b:run,:wait:"+search+":::check:"+name+"="+search)
+	r.start()
+	r.tell(name, "run", Done)
+}

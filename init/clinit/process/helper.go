@@ -9,15 +9,14 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
-	"slices"
 	"strconv"
-	"strings"
 	"syscall"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/internal/reexec"
 	"github.com/o2cb-go/o2cb/internal/smallfile"
+	"github.com/o2cb-go/o2cb/internal/tablecmd"
 )
 
 // HelperName is the program name under which the executable acts as the helper of a line.
@@ -42,10 +41,6 @@ type spec struct {
 	Command string
 	Own     []string `json:",omitempty"`
 }
-
-// privateVariables are the environment variables that are intended for the daemon or the helper, and that a
-// command must not inherit.
-var privateVariables = []string{specEnv, "NOTIFY_SOCKET", "WATCHDOG_PID", "WATCHDOG_USEC", "JOURNAL_STREAM", "LISTEN_PID", "LISTEN_FDS", "LISTEN_FDNAMES"}
 
 func init() {
 	reexec.Register(HelperName, func([]string) error {
@@ -85,7 +80,8 @@ func (s *spec) run() error {
 	if err := s.Output.redirect(s.Name); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 	}
-	environment := withoutPrivate(os.Environ())
+	_ = os.Unsetenv(specEnv)
+	environment := tablecmd.Environment(os.Environ(), nil)
 	program, argv := shell, []string{shell, "-c", s.Command}
 	if s.Own != nil {
 		program, argv = reexec.Program, s.Own
@@ -125,13 +121,6 @@ func statusOf(state *os.ProcessState) int {
 		return bySignal + int(wait.Signal())
 	}
 	return state.ExitCode()
-}
-
-func withoutPrivate(environment []string) []string {
-	return slices.DeleteFunc(environment, func(entry string) bool {
-		name, _, _ := strings.Cut(entry, "=")
-		return slices.Contains(privateVariables, name)
-	})
 }
 
 // writeFile replaces a file atomically.

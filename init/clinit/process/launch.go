@@ -14,6 +14,8 @@ import (
 	"syscall"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/o2cb-go/o2cb/internal/tablecmd"
 )
 
 // canSpawn reports whether a command can be started without the helper.
@@ -50,7 +52,7 @@ func (p *Place) spawn(c Command) (*os.Process, error) {
 		files = []*os.File{null, out, out}
 	}
 	process, err := os.StartProcess(shell, []string{shell, "-c", c.Text}, &os.ProcAttr{
-		Dir: "/", Env: append(withoutPrivate(os.Environ()), c.Env...), Files: files,
+		Dir: "/", Env: tablecmd.Environment(os.Environ(), c.Env), Files: files,
 		Sys: &syscall.SysProcAttr{Setsid: true, UseCgroupFD: true, CgroupFD: int(cgroup.Fd())},
 	})
 	if err != nil {
@@ -124,9 +126,10 @@ func (p *Place) startHelper(c Command) (*os.Process, error) {
 	if c.sink != nil {
 		out, errs = c.sink, c.sink
 	}
-	process, err := os.StartProcess(p.helper, []string{HelperName, s.Name}, &os.ProcAttr{
+	// The arguments do not name the group, because its own pkill -f would find the helper.
+	process, err := os.StartProcess(p.helper, []string{HelperName}, &os.ProcAttr{
 		Dir:   "/",
-		Env:   append(append(os.Environ(), c.Env...), specEnv+"="+string(text)),
+		Env:   append(tablecmd.Environment(os.Environ(), c.Env), specEnv+"="+string(text)),
 		Files: []*os.File{nil, out, errs, reportWriter},
 		Sys:   &syscall.SysProcAttr{Setsid: true},
 	})

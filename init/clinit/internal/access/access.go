@@ -27,12 +27,6 @@ func Private(path, base string) bool {
 	return false
 }
 
-// HideCommand returns a script for sh -c that runs command, and the environment that the script needs.
-// Every user can read the arguments of a process, but not its environment.
-func HideCommand(command string, env []string) (script string, withCommand []string) {
-	return `eval "unset CLINIT_COMMAND; $CLINIT_COMMAND"`, append(env, "CLINIT_COMMAND="+command)
-}
-
 func resolve(path string) (string, error) {
 	path, err := filepath.Abs(path)
 	if err != nil {

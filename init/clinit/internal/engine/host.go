@@ -20,12 +20,12 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/address"
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 	"github.com/o2cb-go/o2cb/init/clinit/group"
-	"github.com/o2cb-go/o2cb/init/clinit/internal/access"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/ocf"
 	"github.com/o2cb-go/o2cb/init/clinit/process"
 	"github.com/o2cb-go/o2cb/init/clinit/unit"
 	"github.com/o2cb-go/o2cb/internal/libvirt/guest"
 	"github.com/o2cb-go/o2cb/internal/patience"
+	"github.com/o2cb-go/o2cb/internal/tablecmd"
 )
 
 // Machine runs the processes and units, and has the addresses. It is this host, or a simulated one. Its methods
@@ -159,7 +159,7 @@ func (h *host) Perform(j Job, events Events) {
 		h.probes.perform(j, own[1], own[2], events)
 		return
 	}
-	env := []string{"CLINIT_GROUP=" + id.Group, "CLINIT_TAG=" + line.Tag, "CLINIT_LEVEL=" + j.Level}
+	var env []string
 	if line.GuestAction() != "" {
 		result := ""
 		if line.Mode != cltab.Check { // the output of a check arrives through a pipe
@@ -176,7 +176,7 @@ func (h *host) Perform(j Job, events Events) {
 	}
 	switch j.Do {
 	case group.Start:
-		h.place.Start(h.hideSecrets(line, command), events)
+		h.place.Start(h.withEnvironment(j, command), events)
 	case group.Adopt:
 		h.place.Resume(command, events)
 	case group.Interrupt:
@@ -191,16 +191,22 @@ func (h *host) Perform(j Job, events Events) {
 	}
 }
 
-// hideSecrets moves what may contain a password from the arguments of a command to its environment.
-func (h *host) hideSecrets(line cltab.Line, c process.Command) process.Command {
+// withEnvironment adds the variables of a line. It also moves what ps(1) must not show from the arguments to the environment.
+func (h *host) withEnvironment(j Job, c process.Command) process.Command {
+	line := j.Run.Line
+	shell := tablecmd.Command{Text: line.Command, Group: j.ID.Group, Tag: line.Tag, Level: j.Level}
 	switch {
 	case line.Agent() != "":
-		c.Own, c.Env = ocf.Command(line, c.Env)
+		c.Own, c.Env = ocf.Command(line, append(c.Env, shell.Variables()...))
 	case c.Own != nil:
-	case line.StopMain:
-		// Under eval some shells fork where they would exec, and the signal would miss the program.
-	case h.Private():
-		c.Text, c.Env = access.HideCommand(c.Text, c.Env)
+		c.Env = append(c.Env, shell.Variables()...)
+	default:
+		server := line.Mode == cltab.Respawn || line.Mode == cltab.Once
+		// For a hidden command some shells fork where they would exec, and a signal to the main process would miss the program.
+		needsExec := line.StopMain && line.Mode != cltab.Check && line.Mode != cltab.Test && j.Level != group.StopLevel
+		shell.Visible = needsExec || server && !h.Private() && !shell.ListsProcesses()
+		shell.Starts = line.Mode == cltab.Wait && j.Level != group.StopLevel
+		c.Text, c.Env = shell.Script(os.Environ())
 	}
 	return c
 }

@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package tablecmd
+
+import (
+	"cmp"
+	"errors"
+	"os"
+	"os/exec"
+	"regexp"
+	"strings"
+
+	"github.com/o2cb-go/o2cb/internal/lazy"
+)
+
+const (
+	sh   = "/bin/sh"
+	bash = "/bin/bash"
+)
+
+var (
+	quoted = lazy.Regexp(`\\.|'[^']*'|"(?:\\.|[^"\\])*"`)
+	// bashSyntax matches what is an error in Debian's /bin/sh, outside quotes.
+	bashSyntax = lazy.Regexp(strings.Join([]string{
+		`[<>]\s*/dev/(?:tcp|udp)/`,
+		`(?:^|[;&|({!]|\b(?:if|then|else|while|until|do)\s)\s*(?:\[\[\s|\(\([^()]*\)\)|source\s)`,
+		`(?:\[|\btest)\s[^;&|]*\s==\s`,
+		`<<<|[<>]\(|\|&|>&\s*/`,
+		`\bset\s[^;&|]*pipefail`,
+	}, "|"))
+
+	// keepsEnvironment matches the programs that change the user and would pass on root's HOME, which that user cannot read.
+	keepsEnvironment = lazy.Regexp(`\b(?:setpriv|chpst|setuidgid|start-stop-daemon)\s`)
+
+	processTool = lazy.Regexp(`\b(?:pgrep|pkill|ps)\s`)
+	fullSearch  = lazy.Regexp(`\b(pgrep|pkill)\s+(?:-(?:[A-Z]{3,}|\d+|[ace])\s+)*(?:-[ace]*f[ace]*|--full)\s+(?:'([^']+)'|"([^"$]+)"|([\w/][\w./:=-]*))`)
+)
+
+// shell returns bash for a command that needs it. Users try their commands in bash, which is also the /bin/sh of
+// some distributions.
+func (c Command) shell() string {
+	code := quoted().ReplaceAllStringFunc(c.Text, func(text string) string {
+		if strings.HasPrefix(text[1:], "/dev/") {
+			return text[1:]
+		}
+		return "_"
+	})
+	// For dash, &> starts the command in the background and succeeds. A line that starts a daemon may rely on that.
+	redirectsBoth := strings.Contains(code, "&>") && !c.Starts
+	if redirectsBoth || bashSyntax().MatchString(code) {
+		if _, err := os.Stat(bash); err == nil {
+			return bash
+		}
+	}
+	return sh
+}
+
+// CheckSyntax returns the shell's complaint about a command, without running it.
+func (c Command) CheckSyntax() error {
+	cmd := exec.Command(c.shell(), "-n")
+	cmd.Stdin = strings.NewReader(c.Text)
+	out, err := cmd.CombinedOutput()
+	if err == nil {
+		return nil
+	}
+	first, _, _ := strings.Cut(string(out), "\n")
+	return errors.New(cmp.Or(first, err.Error()))
+}
+
+// ListsProcesses reports whether the command could find its own shell, if that were Visible.
+func (c Command) ListsProcesses() bool { return processTool().MatchString(c.Text) }
+
+// Finds reports whether the command has a pgrep -f or a pkill -f whose pattern matches the command line of a process.
+// It recognises only their plain forms.
+func (c Command) Finds(commandLine string) (finds, kills bool) {
+	for _, match := range fullSearch().FindAllStringSubmatch(c.Text, -1) {
+		if matches, _ := regexp.MatchString(cmp.Or(match[2:]...), commandLine); matches {
+			finds, kills = true, kills || match[1] == "pkill"
+		}
+	}
+	return finds, kills
+}
