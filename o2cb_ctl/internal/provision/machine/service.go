@@ -9,8 +9,6 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
-	"os"
-	"os/exec"
 	"slices"
 	"strings"
 	"syscall"
@@ -22,6 +20,7 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 	"github.com/o2cb-go/o2cb/internal/pacemaker"
 	"github.com/o2cb-go/o2cb/internal/patience"
+	"github.com/o2cb-go/o2cb/internal/tablecmd"
 	"github.com/o2cb-go/o2cb/internal/trust"
 )
 
@@ -30,7 +29,7 @@ type Service struct {
 	Units     []string
 	Addresses []string // as in the setting address
 	Probe     []string // those of them that no machine may have yet
-	Tests     []string // commands that have to pass
+	Tests     []string // commands that have to pass; see tablecmd.Command.Export
 	New       string   // the lines of the group, unless a table has it already; none of its resources may be active
 }
 
@@ -67,11 +66,11 @@ func (m *Machine) LookAtService(ctx context.Context, s Service) (f ServiceFacts,
 		f.Interfaces = append(f.Interfaces, prefix.String()+" on "+link.Name)
 	}
 	for _, test := range s.Tests {
-		if slices.ContainsFunc(trust.Files(test), func(path string) bool { return trust.Check(path) != nil }) {
+		if slices.ContainsFunc(trust.Files(tablecmd.Unexport(test)), func(path string) bool { return trust.Check(path) != nil }) {
 			continue // the check of the table refuses it
 		}
 		if err := m.shell(ctx, test, cltab.DefaultTestTimeout); err != nil {
-			f.Obstacles = append(f.Obstacles, clinit.Obstacle{What: "the test fails: " + err.Error(), Fix: "prepare the node until that command passes there"})
+			f.Obstacles = append(f.Obstacles, clinit.Obstacle{What: "the test fails: " + err.Error(), Fix: "prepare the node until that command passes there, in the directory / and without the variables of your login"})
 		}
 	}
 	if pacemaker.HasRun(m.root) {
@@ -80,26 +79,15 @@ func (m *Machine) LookAtService(ctx context.Context, s Service) (f ServiceFacts,
 	}
 	table, _ := cltab.Parse(build.TableFile, s.New)
 	for _, l := range table.Lines {
+		if path := m.onlyInLoginPath(ctx, l.Program()); path != "" {
+			f.Obstacles = append(f.Obstacles, clinit.Obstacle{What: l.Program() + " is in your PATH, but not in clinit's", Fix: "write " + path})
+		}
 		if clinit.AgentActive(ctx, l) {
 			f.Obstacles = append(f.Obstacles, clinit.Obstacle{What: "the resource of " + l.Agent() + " is in use, and a second node could start it too",
 				Fix: "stop or unmount it there, and keep it from starting at boot"})
 		}
 	}
 	return f, nil
-}
-
-// shell runs a command of a table. Its text may have a password, so it is not among the arguments, which every user sees.
-func (m *Machine) shell(ctx context.Context, command string, limit time.Duration) error {
-	ctx, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
-	cmd := exec.CommandContext(ctx, "/bin/sh", "-c", `eval "$CLINIT_COMMAND"`)
-	cmd.Dir, cmd.Env, cmd.WaitDelay = "/", append(os.Environ(), "CLINIT_COMMAND="+command), time.Second
-	out, err := cmd.CombinedOutput()
-	if err == nil || errors.Is(err, exec.ErrWaitDelay) {
-		return nil
-	}
-	lines := strings.Split(strings.TrimSpace(string(out)), "\n")
-	return fmt.Errorf("%s: %s", command, cmp.Or(lines[len(lines)-1], err.Error()))
 }
 
 // RunStops runs the stop commands of a new group. That ends a copy which was started by hand, and shows that the commands work.

@@ -39,7 +39,10 @@ func TestLines(t *testing.T) {
 		":::service:site|site:podman::ocf:--name=app heartbeat:podman image=a:1|site:ipaddr2::ocf:heartbeat:IPaddr2 --name=vip ip=::1": spec("site",
 			"agent", "--name=app podman image=a:1", "agent", "ocf::heartbeat:IPaddr2 --name=vip ip=::1"),
 		":::service:site|site:nginx::respawn:unit:nginx.service|site:exim4::respawn:unit:exim4.service": spec("site", "agent", "systemd:nginx", "unit", "lsb:exim4"),
-		":::guest:site='/srv/data/my vm.xml'|:::prefer:site=beta":                                       spec("site", "guest", "/srv/data/my vm.xml", "prefer", "beta"),
+		`:::service:site|site:a::respawn:a b' '|site:c::respawn:c \\`:                                   spec("site", "command", `a b\  `, "command", `c \\ `),
+		":::service:site|site:a::respawn:a|:::address:site=fe80::80/64@eth0|:::check:site=tcp:[fe80::80%eth0]:80|:::check:site=http://[fe80::80%25eth0]/": spec("site",
+			"command", "a", "address", "fe80::80/64@eth0", "check", "tcp:80", "check", "http://[fe80::80]/"),
+		":::guest:site='/srv/data/my vm.xml'|:::prefer:site=beta": spec("site", "guest", "/srv/data/my vm.xml", "prefer", "beta"),
 		":::service:site|site:check:test,:test:hanfs check site|site:serve::wait:hanfs start site|site:watch::respawn:hanfs monitor site|" +
 			"site:leave:stop,:wait:hanfs stop site": spec("site", "nfs", "true"),
 	} {
@@ -67,6 +70,8 @@ func TestWrongOptions(t *testing.T) {
 		"what is a to run":      spec("a", "address", "192.0.2.80"),
 		"omit --address":        spec("a", "nfs", "true", "address", "192.0.2.80"),
 		"an unused IP address":  spec("a", "unit", "a", "address", "www.example.org"),
+		"command run 'a":        spec("a", "command", "run 'a"),
+		`command ask "a`:        spec("a", "unit", "a", "check", `--retries=2 ask "a`),
 		"the whole path":        spec("a", "unit", "a", "volume", "data"),
 	} {
 		if lines, err := s.Lines(); err == nil || !strings.Contains(err.Error(), want) {
@@ -170,4 +175,28 @@ func FuzzRoundTrip(f *testing.F) {
 	f.Fuzz(func(t *testing.T, name string, a uint8, first string, b uint8, second string) {
 		checkRoundTrip(t, spec(name, optionNames[int(a)%len(optionNames)], first, optionNames[int(b)%len(optionNames)], second))
 	})
+}
+
+// The table recognises each path of --volume as a mount point.
+func TestVolumes(t *testing.T) {
+	for _, path := range []string{"/srv/données", "/srv/my data", "/srv/ann's", "/srv/a:b,c=d%", `/srv/$a"\#`} {
+		lines, err := spec("site", "volume", path, "unit", "a").Lines()
+		table, _ := cltab.Parse("cltab", Append("", lines))
+		if got := table.Lines[0].MountPoint(); got != path || err != nil {
+			t.Errorf("%s: got %q, %v", path, got, err)
+		}
+	}
+}
+
+func TestScripts(t *testing.T) {
+	s := spec("shop", "start", "a", "stop", "a", "stop", "b", "test", "a", "volume", "/", "after", "db")
+	lines, err := s.Lines()
+	want := []string{
+		"export CLINIT_GROUP=shop CLINIT_TAG=stop CLINIT_LEVEL=stop;\na",
+		"export CLINIT_GROUP=shop CLINIT_TAG=stop-2 CLINIT_LEVEL=stop;\nb",
+		"export CLINIT_GROUP=shop CLINIT_TAG=test CLINIT_LEVEL=test;\na",
+	}
+	if got := append(s.Scripts(lines, "stop"), s.Scripts(lines, "test")...); !slices.Equal(got, want) || err != nil {
+		t.Errorf("got %q, %v", got, err)
+	}
 }

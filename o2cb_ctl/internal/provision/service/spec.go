@@ -23,6 +23,19 @@ import (
 // Option is a flag of "clinit add" without its dashes, and the flag's value.
 type Option struct{ Name, Value string }
 
+// trimmed returns the value without the blanks around it. A final blank after a backslash belongs to the last
+// word. It gets quotes instead, because the table's parser trims lines too.
+func (o Option) trimmed() string {
+	value := strings.TrimSpace(o.Value)
+	_, blanks, _ := strings.Cut(o.Value, value)
+	backslashes := len(value) - len(strings.TrimRight(value, `\`))
+	if blanks == "" || backslashes%2 == 0 {
+		return value
+	}
+	blank, _ := utf8.DecodeRuneInString(blanks)
+	return strings.TrimSuffix(value, `\`) + "'" + string(blank) + "'"
+}
+
 // Spec describes a service.
 type Spec struct {
 	Name    string
@@ -33,7 +46,7 @@ type Spec struct {
 func (s Spec) Values(name string) (all []string) {
 	for _, o := range s.Options {
 		if o.Name == name {
-			all = append(all, strings.TrimSpace(o.Value))
+			all = append(all, o.trimmed())
 		}
 	}
 	return all
@@ -45,12 +58,13 @@ func (s Spec) Has(names ...string) bool {
 }
 
 var (
-	validName  = lazy.Regexp(`^[\pL\pN_][\pL\pM\pN_.-]*$`)
-	unitSuffix = lazy.Regexp(`\.(service|socket|target|timer|path|mount|automount|swap|slice|scope|device)$`)
-	portCheck  = lazy.Regexp(`^((?:--\S+\s+)*tcp:)(\d+)$`)
-	agentParts = lazy.Regexp(`^((?:-\S+\s+)*)(?:ocf::?)?(\S+:)?(\S*)(.*)$`)
-	unitClass  = lazy.Regexp(`^(?:systemd|service|lsb):`) // as Pacemaker names a unit
-	notInTag   = lazy.Regexp(`[^\pL\pN_.@-]+`)
+	validName    = lazy.Regexp(`^[\pL\pN_][\pL\pM\pN_.-]*$`)
+	unitSuffix   = lazy.Regexp(`\.(service|socket|target|timer|path|mount|automount|swap|slice|scope|device)$`)
+	portCheck    = lazy.Regexp(`^((?:--\S+\s+)*tcp:)(\d+)$`)
+	bracketCheck = lazy.Regexp(`^((?:--\S+\s+)*(tcp|https?):[^\s[]*\[)([^]]+)(].*)$`)
+	agentParts   = lazy.Regexp(`^((?:-\S+\s+)*)(?:ocf::?)?(\S+:)?(\S*)(.*)$`)
+	unitClass    = lazy.Regexp(`^(?:systemd|service|lsb):`) // as Pacemaker names a unit
+	notInTag     = lazy.Regexp(`[^\pL\pN_.@-]+`)
 )
 
 // Lines returns the lines of the table. The table's parser finds the errors that Lines does not.
@@ -60,7 +74,7 @@ func (s Spec) Lines() ([]string, error) {
 	}
 	w := writer{group: s.Name, tags: map[string]bool{}}
 	for _, o := range s.Options {
-		value := strings.TrimSpace(o.Value)
+		value := o.trimmed()
 		if o.Name == "check" {
 			value = s.atAddress(value)
 		}
@@ -72,17 +86,40 @@ func (s Spec) Lines() ([]string, error) {
 	if s.Has("guest") {
 		first = ":::guest:" + s.Name + "=" + shellword.Quote(s.Values("guest")[0])
 	}
-	return slices.Concat([]string{first}, w.lines, w.settings), nil
+	lines := slices.Concat([]string{first}, w.lines, w.settings)
+	return lines, checkSyntax(lines)
 }
 
 // atAddress makes the check tcp:PORT ask the service's address. In a table it asks 127.0.0.1, where a server also answers
 // if no client can reach it.
 func (s Spec) atAddress(check string) string {
 	match := portCheck().FindStringSubmatch(check)
-	if match == nil || !s.Has("address") {
+	addresses := s.Values("address")
+	if match != nil && len(addresses) > 0 {
+		check = match[1] + net.JoinHostPort(hostOf(addresses[0]), match[2])
+	}
+	for _, address := range addresses {
+		check = withZone(check, address)
+	}
+	return check
+}
+
+// withZone adds the interface to a link-local address in the check of a port or a URL. It is unreachable without that.
+func withZone(check, address string) string {
+	_, link, _ := strings.Cut(address, "@")
+	a, err := netip.ParseAddr(hostOf(address))
+	match := bracketCheck().FindStringSubmatch(check)
+	if err != nil || !a.IsLinkLocalUnicast() || link == "" || match == nil {
 		return check
 	}
-	return match[1] + net.JoinHostPort(hostOf(s.Values("address")[0]), match[2])
+	before, scheme, host, after := match[1], match[2], match[3], match[4]
+	if checked, _ := netip.ParseAddr(host); checked != a {
+		return check
+	}
+	if scheme == "tcp" {
+		return before + host + "%" + link + after
+	}
+	return before + host + "%25" + link + after
 }
 
 // hostOf returns an address without its length and interface.
