@@ -62,6 +62,7 @@ func (a *addition) look(ctx context.Context) (found problems, err error) {
 	if a.compareTables(&found); len(found) > 0 {
 		return found, nil
 	}
+	a.checkCommands(&found)
 	if a.checkTable(&found); len(found) > 0 {
 		return found, nil
 	}
@@ -73,7 +74,7 @@ func (a *addition) look(ctx context.Context) (found problems, err error) {
 		}
 	}
 	if !a.spec.Has("after", "with") { // otherwise a test may need the other group
-		question.Tests = a.spec.Values("test")
+		question.Tests = a.spec.Scripts(a.lines, "test")
 	}
 	if a.isNew() {
 		question.New = strings.Join(a.lines, "\n")
@@ -312,7 +313,7 @@ func (a *addition) perform(ctx context.Context) error {
 	if err := do(ctx, a.all, machine.StepDisableUnits, a.units(a.tables[a.own].next.Table)); err != nil {
 		return err
 	}
-	if err := do(ctx, a.stopNodes(), machine.StepRunStops, a.spec.Values("stop")); err != nil {
+	if err := do(ctx, a.stopNodes(), machine.StepRunStops, a.spec.Scripts(a.lines, "stop")); err != nil {
 		return err
 	}
 	if err := a.write(ctx, true); err != nil {
