@@ -59,11 +59,14 @@ type call struct {
 // Run is the program clinit. It returns the exit status.
 func Run(ctx context.Context, args []string, std cli.Streams) int {
 	c := newCall(std)
-	return cli.Execute(ctx, c.cmd, args, c.fail)
+	return cli.Execute(ctx, c.cmd, cloneArguments(args), c.fail)
 }
 
 // run dispatches on the operands. mayBeVerb is false if they follow "--".
 func (c *call) run(ctx context.Context, mayBeVerb bool) (int, error) {
+	if len(c.args) > 1 {
+		hideArguments()
+	}
 	verb := ""
 	if mayBeVerb && len(c.args) > 0 {
 		verb = c.args[0]
