@@ -186,6 +186,8 @@ func (m *Member) Move(ctx context.Context, group, to string) (message string, er
 		}
 	}
 	atTarget, err := k.Move(ctx, name)
+	s.wake()
+	m.wakePeers(s)
 	switch {
 	case atTarget:
 		return "the group is there", nil

@@ -168,6 +168,7 @@ func (m *Member) Resign(group string) {
 		})
 		if s != nil && s.ctx.Err() == nil {
 			_ = s.notify(ctx, group) // after an error the next poll repeats it
+			m.wakePeers(s)
 		}
 	})
 }

@@ -4,7 +4,8 @@
 // groups, and exchanges state with the other daemons. It decides nothing: View returns what it knows, and Acquire,
 // Resign and RequestFailback carry out the caller's decisions.
 //
-// Except to detect a split of the domain (split.go), the daemons communicate only through the lock manager:
+// Except to detect a split of the domain (split.go) and to wake each other (wake.go), the daemons communicate only
+// through the lock manager:
 //   - A note is the value block of a lock: a short text that all nodes can read (notes.go).
 //   - The desired state of a group or a node is set by commands, and stored on every node's disk (command.go).
 //   - A notification tells the other daemons which group to read again (package news, poller.go).
@@ -96,6 +97,7 @@ type session struct {
 	dirty  nameSet // groups that the next poll reads even without a notification
 
 	reportRequests chan reportRequest // from the poller to the reporter
+	woken          chan struct{}      // requests an early poll
 
 	workers                     sync.WaitGroup
 	livePeers                   atomic.Pointer[map[string]peer] // the poller's peers, for other goroutines; the map is never changed
@@ -105,7 +107,7 @@ type session struct {
 
 func (m *Member) newSession(ctx context.Context, domain *libo2dlm.Domain) *session {
 	m.names.update(m.Nodes())
-	s := &session{domain: domain, ctx: ctx, reportRequests: make(chan reportRequest, 1)}
+	s := &session{domain: domain, ctx: ctx, reportRequests: make(chan reportRequest, 1), woken: make(chan struct{}, 1)}
 	s.store = &board.Wishes{Domain: domain, Dir: m.Dir, Node: m.nodeNumber(), Announce: s.notifyDesired}
 	s.livePeers.Store(new(map[string]peer))
 	s.pollProgress.touch()
@@ -128,6 +130,9 @@ func New(o Options) *Member {
 func (m *Member) SetPlan(p Plan) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	if m.active != nil && p.completes(m.plan) {
+		m.active.wake()
+	}
 	m.plan = p
 }
 

@@ -46,6 +46,7 @@ type poller struct {
 
 	peersChangedAt int // the last poll that found such a change; 0: none
 
+	lastPlan      Plan    // the one that was published
 	lastReport    *Report // the last one that was passed to the reporter
 	rewriteReport bool
 }
@@ -69,14 +70,20 @@ const suspectChecks = 5
 
 // sleep waits for the next poll. It returns early when a suspect node is gone, because that node's groups are free.
 func (pl *poller) sleep() {
-	next := time.After(pl.PollInterval)
-	for peers := len(pl.peers); len(pl.peers) == peers; pl.updatePeers(false) {
+	next, woken, early := time.After(pl.PollInterval), pl.woken, 0
+	for peers := len(pl.peers); len(pl.peers) == peers; {
 		var urgent <-chan time.Time
 		if pl.suspects.any() {
 			urgent = time.After(pl.PollInterval / suspectChecks)
 		}
 		select {
 		case <-urgent:
+			pl.updatePeers(false)
+		case <-woken:
+			pl.exchange(pl.currentPlan(), earlyPoll)
+			if early++; early == maxEarlyPolls {
+				woken = nil
+			}
 		case <-next:
 			return
 		case <-pl.ctx.Done():
@@ -85,21 +92,43 @@ func (pl *poller) sleep() {
 	}
 }
 
-// poll publishes this node's changes, and then reads those of the other nodes. View.Published depends on this order.
+// pollKind says how much a poll reads without a notification.
+type pollKind int
+
+const (
+	earlyPoll   pollKind = iota // nothing; it is not counted, because the number of polls serves as a clock
+	regularPoll                 // the next groups of the rotation
+	slowPoll                    // also what seldom changes
+)
+
+// poll does the work of one poll interval.
 func (pl *poller) poll(p Plan) {
-	slow := pl.polls%slowPolls == 0
+	kind := regularPoll
+	if pl.polls%slowPolls == 0 {
+		kind = slowPoll
+	}
 	pl.polls++
 	pl.holdLocalLocks(p.Local)
 	pl.republish()
+	pl.exchange(p, kind)
+}
+
+// exchange publishes this node's changes, and then reads those of the other nodes. View.Published depends on this order.
+func (pl *poller) exchange(p Plan, kind pollKind) {
+	slow := kind == slowPoll
 	pl.publishStatus(p.Groups)
 	pl.publishOffers(p.Groups)
+	if p.completes(pl.lastPlan) {
+		pl.wakePeers(pl.session)
+	}
+	pl.lastPlan = p
 	topics, missed, err := pl.news.Read(pl.ctx, pl.domain)
 	if err != nil {
 		pl.warn("the news", err)
 	}
 	nodes := slow || missed || slices.Contains(topics, news.TopicOf(nodesTopic))
 	pl.updatePeers(nodes)
-	if pl.polls == 1 {
+	if pl.polls == 1 && kind != earlyPoll {
 		pl.watchForSplit(pl.session, pl.ownPresence)
 	}
 	pl.checkOwners(p.Groups)
@@ -107,7 +136,10 @@ func (pl *poller) poll(p Plan) {
 		clear(pl.fresh)
 		pl.peersChanged, nodes = false, true
 	}
-	pl.markStale(p.Groups, topics, slow)
+	pl.markStale(p.Groups, topics)
+	if kind != earlyPoll {
+		pl.rotate(p.Groups, slow)
+	}
 	if nodes {
 		pl.exchangeInfo(p)
 	}
@@ -171,7 +203,7 @@ func (pl *poller) checkOwner(name string, prev Group) {
 }
 
 // markStale chooses the groups that this poll reads.
-func (pl *poller) markStale(groups map[string]GroupPlan, topics []news.Topic, slow bool) {
+func (pl *poller) markStale(groups map[string]GroupPlan, topics []news.Topic) {
 	maps.DeleteFunc(pl.fresh, func(name string, _ bool) bool {
 		p, listed := groups[name]
 		return !listed || pl.bootLevelDue(name, p.Boot) || len(topics) > 0 && slices.Contains(topics, news.TopicOf(name))
@@ -181,6 +213,10 @@ func (pl *poller) markStale(groups map[string]GroupPlan, topics []news.Topic, sl
 		delete(pl.fresh, name)
 	}
 	pl.expireProbes(groups)
+}
+
+// rotate adds the next groups of the rotation to this poll.
+func (pl *poller) rotate(groups map[string]GroupPlan, slow bool) {
 	if len(pl.rotation) == 0 && slow {
 		pl.rotation = slices.Sorted(maps.Keys(groups))
 	}

@@ -52,7 +52,7 @@ func (m *Member) watchForSplit(s *session, ownPresence *libo2dlm.Lease) {
 	if m.Network == nil {
 		return
 	}
-	detector := split.New(split.Options{Node: m.Node, Network: m.Network,
+	detector := split.New(split.Options{Node: m.Node, Network: wakingNetwork{m.Network, s},
 		Own: func() (split.Presence, bool) {
 			token, err := ownPresence.Token()
 			held := err == nil && s.ctx.Err() == nil // the session ends before the presence is released
