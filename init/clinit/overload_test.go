@@ -6,8 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -101,4 +103,16 @@ func TestBlockedTable(t *testing.T) {
 	if wrong := d.reread(); len(wrong) > 0 || d.private() {
 		t.Errorf("the loop has looked at the file: %v, private: %v", wrong, d.private())
 	}
+}
+
+// TestSilentServer: the check of a URL fails at its timeout each time, and runs again.
+func TestSilentServer(t *testing.T) {
+	t.Parallel()
+	silent, err := net.Listen("tcp", "127.0.0.1:0")
+	do(t, err)
+	defer silent.Close()
+	r := newRig(t, "web:a:run,:respawn:exec sleep 1000\n:::check:web=--timeout=50ms --interval=10ms --start-period=0s http://"+silent.Addr().String())
+	r.start()
+	do(t, r.client.Tell(r.context(), "web", "run"))
+	eventually(t, "the check has failed", func() bool { return strings.Contains(r.file("run/report.json"), "times: no answer within 50ms") })
 }
