@@ -8,6 +8,7 @@ import (
 	"errors"
 	"io"
 	"os"
+	"runtime/debug"
 	"strings"
 	"time"
 
@@ -20,7 +21,10 @@ import (
 const program = "o2cb-stall"
 
 func init() {
-	reexec.Register(program, func([]string) error { return serve(os.Stdin, os.Stdout, (*reader).read) })
+	reexec.Register(program, func([]string) error {
+		debug.SetGCPercent(25) // by default, even a small process keeps 4 MiB of garbage
+		return serve(os.Stdin, os.Stdout, (*reader).read)
+	})
 }
 
 // disk is a device that has a heartbeat region or a mounted volume.

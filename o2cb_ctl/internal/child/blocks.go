@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime/debug"
 	"time"
 
 	"github.com/o2cb-go/o2cb/internal/reexec"
@@ -36,6 +37,7 @@ func init() {
 			}
 			defer lock.Close()
 		}
+		debug.SetGCPercent(25) // by default, even a small process keeps 4 MiB of garbage
 		return beat.ServeBlocks(args[0], args[1], os.Stdin, os.Stdout)
 	})
 }

@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
+	"runtime/debug"
 	"strings"
 	"time"
 
@@ -31,6 +32,7 @@ func (c *call) serve() (int, error) {
 	signals := make(chan os.Signal, 4)
 	signal.Notify(signals, unix.SIGTERM, unix.SIGINT, unix.SIGHUP, unix.SIGUSR1)
 	flush := c.setUpService()
+	debug.SetGCPercent(40) // an idle daemon allocates little, so memory matters more than the collector's time
 	// Under memory pressure the kernel would evict the daemon's code. Children do not inherit this, and it may fail.
 	_ = unix.Mlockall(unix.MCL_CURRENT | unix.MCL_ONFAULT)
 	go func() {

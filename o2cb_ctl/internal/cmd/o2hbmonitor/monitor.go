@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"runtime/debug"
 	"strconv"
 	"strings"
 	"syscall"
@@ -100,6 +101,7 @@ func parsePercent(text string) (percent int, bad string) {
 // Run is the program under the name o2hbmonitor, which warns in the system
 // log of heartbeats that are late.
 func Run(ctx context.Context, args []string, std cli.Streams) int {
+	debug.SetGCPercent(25) // by default, even a small process keeps 4 MiB of garbage
 	m, err := Parse(args)
 	switch {
 	case err != nil:
