@@ -16,7 +16,7 @@ const overloadTable = `web:site:run,:respawn:unit:site.service
 web:job:run,:respawn:exec sleep 4711
 :::cluster:web
 :::boot:web=run
-:::check:web=http://127.0.0.1:8080/
+:::check:web=--timeout=2s http://127.0.0.1:8080/
 slow:gate:run,:wait:until test -e /run/open; do sleep 1; done
 :::cluster:slow
 :::boot:slow=stop
