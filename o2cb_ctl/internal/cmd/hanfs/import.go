@@ -31,8 +31,8 @@ that it leaves out, with the reason.
 
 Exit status:
   0  printed
-  1  a file cannot be read, they name no export or no address, or the result needs
-     a correction`,
+  1  a file cannot be read, they name no export or no address, or the result
+     needs a correction`,
 		Example: `  o2cb_ctl hanfs import hanfs.conf nfs1.cntl nfs1.conf > /etc/hanfs/nfs1.conf
   o2cb_ctl hanfs import --namespace nfs2.conf > /etc/hanfs/nfs2.conf`,
 		Args: cobra.MinimumNArgs(1),
