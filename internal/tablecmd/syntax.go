@@ -29,9 +29,6 @@ var (
 		`\bset\s[^;&|]*pipefail`,
 	}, "|"))
 
-	// keepsEnvironment matches the programs that change the user and would pass on root's HOME, which that user cannot read.
-	keepsEnvironment = lazy.Regexp(`\b(?:setpriv|chpst|setuidgid|start-stop-daemon)\s`)
-
 	processTool = lazy.Regexp(`\b(?:pgrep|pkill|ps)\s`)
 	fullSearch  = lazy.Regexp(`\b(pgrep|pkill)\s+(?:-(?:[A-Z]{3,}|\d+|[ace])\s+)*(?:-[ace]*f[ace]*|--full)\s+(?:'([^']+)'|"([^"$]+)"|([\w/][\w./:=-]*))`)
 )

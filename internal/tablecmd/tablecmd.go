@@ -6,13 +6,9 @@ package tablecmd
 
 import (
 	"context"
-	"os"
 	"os/exec"
-	"os/user"
 	"slices"
-	"strconv"
 	"strings"
-	"sync"
 	"syscall"
 	"time"
 
@@ -48,13 +44,6 @@ func Unexport(script string) string { return script[strings.IndexByte(script, '\
 // Script returns the argument for /bin/sh -c, and the variables to add to the daemon's environment with Environment.
 func (c Command) Script(daemon []string) (script string, added []string) {
 	script, added = c.Text, append(c.Variables(), "PATH="+completePath(lookup(daemon, "PATH")))
-	if !keepsEnvironment().MatchString(c.Text) {
-		for _, v := range account() {
-			if lookup(daemon, nameOf(v)) == "" {
-				added = append(added, v)
-			}
-		}
-	}
 	if !c.Visible {
 		script, added = `eval "unset CLINIT_COMMAND; $CLINIT_COMMAND"`, append(added, "CLINIT_COMMAND="+c.Text)
 	}
@@ -98,15 +87,6 @@ func completePath(path string) string {
 	}
 	return strings.Join(dirs, ":")
 }
-
-// account returns the variables of a login, which systemd does not set. Clients need HOME to find files such as ~/.my.cnf.
-var account = sync.OnceValue(func() []string {
-	u, err := user.LookupId(strconv.Itoa(os.Geteuid()))
-	if err != nil {
-		return nil
-	}
-	return []string{"HOME=" + u.HomeDir, "USER=" + u.Username, "LOGNAME=" + u.Username}
-})
 
 func nameOf(variable string) string {
 	name, _, _ := strings.Cut(variable, "=")

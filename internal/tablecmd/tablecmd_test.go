@@ -50,9 +50,8 @@ func TestEnvironment(t *testing.T) {
 	for text, want := range map[string]string{
 		"echo $CLINIT_GROUP $CLINIT_TAG $CLINIT_LEVEL $PWD $USER": "web a b stop / kept",
 		"cat; echo $LOGIN$NOTIFY_SOCKET$CLINIT_COMMAND":           "",
-		"echo $PATH":         "/opt:/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin",
-		"echo $HOME":         lookup(account(), "HOME"),
-		"echo setpriv $HOME": "setpriv",
+		"echo $PATH": "/opt:/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin",
+		"echo $HOME": "",
 	} {
 		c := Command{Text: text, Group: "web", Tag: "a b", Level: "stop"}
 		for _, c := range []Command{c, {Text: c.Export()}} {

@@ -28,7 +28,7 @@ func TestSameCommand(t *testing.T) {
 }
 
 const recordSurroundings = `#!/bin/sh
-echo "$CLINIT_GROUP $CLINIT_TAG $CLINIT_LEVEL $HOME $USER $PWD $(umask) $(readlink /proc/$$/fd/0) $SITE$LOGIN $PATH $LANG" >>/run/seen
+echo "$CLINIT_GROUP $CLINIT_TAG $CLINIT_LEVEL [$HOME] $PWD $(umask) $(readlink /proc/$$/fd/0) $SITE$LOGIN $PATH $LANG" >>/run/seen
 `
 
 const addShop = `cd /etc; umask 077; export LOGIN=yes HOME=/tmp PATH=/opt:$PATH
@@ -58,7 +58,7 @@ func testSameCommand(t *testing.T, c *lab.Cluster) {
 	}
 	for _, n := range c.Nodes() {
 		seen := n.MustRun("sort", "-u", "/run/seen").Stdout
-		if strings.Count(seen, "\n") != 2 || !strings.HasPrefix(seen, "shop stop stop /root root / 0027 /dev/null a b /usr/local/sbin:") {
+		if strings.Count(seen, "\n") != 2 || !strings.HasPrefix(seen, "shop stop stop [] / 0027 /dev/null a b /usr/local/sbin:") {
 			t.Errorf("on %s the test and the stop command saw\n%s", n.Name(), seen)
 		}
 	}
