@@ -38,7 +38,7 @@ func configCheckers() []checker {
 		untested:  map[string]string{"convert the file to Unix": shadowed, "save the file without one": shadowed},
 	}, {
 		name: "settings", read: read(kinds[1]), texts: settingsCases(),
-		sources: []string{"libo2cb/settings/[iklmv]*.go", "libo2cb/cluster/timing.go"}, // the others edit the file
+		sources: []string{"libo2cb/settings/[fiklmpv]*.go", "libo2cb/cluster/timing.go"}, // the others edit the file
 		command: "o2cb_ctl check --json", prepare: edit("s/127.0.0.1/192.0.2.1/"), machines: []machineCase{
 			{setting(`O2CB_BOOTCLUSTER = web\n`), `(o2cb_ctl fmt --fix .*)`, `eval "command $1 --yes"`},
 			{setting(`O2CB_ENABLED=true\nO2CB_BOOTCLUSTER=wbe\n`), `write (\S+)$`, `sed -i "2c$1" etc/default/o2cb`},

@@ -22,8 +22,8 @@ type Intruder struct {
 	BlockBytes int // the block's size; the region's block size unless the size is the problem
 }
 
-// longestDeadTime bounds what a block may say of the time until its node is dead.
-const longestDeadTime = 2 * time.Minute
+// maxDeadTime limits the dead time that is read from a block, and so the wait for that block.
+const maxDeadTime = 2 * time.Minute
 
 // Watch holds the facts that are needed to recognize intruders.
 type Watch struct {
@@ -38,7 +38,7 @@ type Watch struct {
 type candidate struct {
 	area cluster.Area
 	slot volume.Slot
-	wait time.Duration // without a change until nobody beats there
+	wait time.Duration // how long the block must stay unchanged to count as abandoned
 }
 
 // Intruders reads the heartbeat area of v from r until it has found intruders or ruled them out. It
@@ -61,7 +61,7 @@ func Intruders(ctx context.Context, r io.ReaderAt, v *volume.Volume, w Watch) ([
 			return nil, ctx.Err()
 		}
 		elapsed := time.Since(begin)
-		found, err := moved(r, candidates)
+		found, err := rewritten(r, candidates)
 		if err != nil || len(found) > 0 {
 			return found, err
 		}
@@ -80,32 +80,33 @@ func (w Watch) candidates(r io.ReaderAt, v *volume.Volume) ([]candidate, error) 
 		}
 		for _, s := range slots {
 			if w.suspect(s, area, v) {
-				all = append(all, candidate{area: area, slot: s, wait: w.patience(s, time.Now())})
+				all = append(all, candidate{area: area, slot: s, wait: w.waitTime(s, time.Now())})
 			}
 		}
 	}
 	return all, nil
 }
 
-// suspect reports whether a block is that of an intruder, if it is still being written.
+// suspect reports whether a write to this block would come from an intruder.
 func (w Watch) suspect(s volume.Slot, area cluster.Area, v *volume.Volume) bool {
 	allowed := area == v.Area && s.Number != w.Own && w.Known(s.Number)
 	return s.Valid && s.Generation != 0 && !allowed
 }
 
-// patience is how long a block must stay unchanged to count as abandoned. The wall clock can only extend that time.
-func (w Watch) patience(s volume.Slot, now time.Time) time.Duration {
+// waitTime returns how long a block must stay unchanged to count as abandoned. The wall clock can only extend that time.
+func (w Watch) waitTime(s volume.Slot, now time.Time) time.Duration {
 	written := liveness.WallTime(s)
-	dead := min(s.DeadTime, longestDeadTime)
+	dead := min(s.DeadTime, maxDeadTime)
 	age := now.Sub(written)
-	if age > dead || s.Number == w.Own && written.Before(w.Booted) {
+	leftByOwnCrash := s.Number == w.Own && written.Before(w.Booted)
+	if age > dead || leftByOwnCrash {
 		return watchTime
 	}
 	return max(watchTime, dead-max(age, 0))
 }
 
-// layouts returns the heartbeat area of a volume as devices with other sectors show it,
-// the volume's own first.
+// layouts returns the heartbeat area of a volume for each sector size that a node may see.
+// The layout on this node comes first.
 func layouts(v *volume.Volume) []cluster.Area {
 	all := []cluster.Area{v.Area}
 	for _, size := range []int{512, 4096} {
@@ -120,8 +121,8 @@ func layouts(v *volume.Volume) []cluster.Area {
 	return all
 }
 
-// moved reads the areas of candidates again and returns those that were written since.
-func moved(r io.ReaderAt, candidates []candidate) ([]Intruder, error) {
+// rewritten reads the blocks of the candidates again, and returns those that have a new heartbeat.
+func rewritten(r io.ReaderAt, candidates []candidate) ([]Intruder, error) {
 	var found []Intruder
 	now := map[cluster.Area][]volume.Slot{}
 	for _, old := range candidates {
@@ -134,8 +135,8 @@ func moved(r io.ReaderAt, candidates []candidate) ([]Intruder, error) {
 			now[old.area] = slots
 		}
 		i := slices.IndexFunc(slots, func(s volume.Slot) bool { return s.Number == old.slot.Number })
-		if i >= 0 && slots[i].Valid && slots[i].Generation != 0 &&
-			(slots[i].Sequence != old.slot.Sequence || slots[i].Generation != old.slot.Generation) {
+		active := i >= 0 && slots[i].Valid && slots[i].Generation != 0
+		if active && (slots[i].Sequence != old.slot.Sequence || slots[i].Generation != old.slot.Generation) {
 			found = append(found, Intruder{Number: old.slot.Number, BlockBytes: old.area.BlockBytes})
 		}
 	}

@@ -99,7 +99,7 @@ func TestMeter(t *testing.T) {
 		defer m.close()
 		measure := func(want error, least, most time.Duration) {
 			t.Helper()
-			ctx, stop := context.WithTimeout(t.Context(), answerTime)
+			ctx, stop := context.WithTimeout(t.Context(), readTimeout)
 			defer stop()
 			if got, problem := m.measure(ctx); !errors.Is(problem, want) || got < least || got > most {
 				t.Errorf("%v, problem %v; want %v to %v and %v", got, problem, least, most, want)

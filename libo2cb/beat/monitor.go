@@ -3,14 +3,10 @@
 package beat
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"os/exec"
-	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -20,18 +16,17 @@ import (
 	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/debugfs"
-	"github.com/o2cb-go/o2cb/libo2cb/internal/liveness"
 )
 
-// How often a Monitor looks. The C program o2hbmonitor has the same values.
+// The polling intervals of a Monitor. The C program o2hbmonitor has the same values.
 const (
 	slowPoll = 10 * time.Second // while all is well
-	fastPoll = 2 * time.Second  // after a warning, and the least at any time
+	fastPoll = 2 * time.Second  // after a warning; also the minimum
 )
 
-// answerTime is how long a disk may take for its answer before the monitor goes
-// on without it. It asks for no more until that has come.
-const answerTime = time.Second
+// readTimeout is how long a round waits for a disk. A slower read stays pending, and the monitor
+// starts no other on that disk until it completes.
+const readTimeout = time.Second
 
 // Running describes the kernel's cluster for a Monitor.
 type Running struct {
@@ -74,22 +69,22 @@ type Monitor struct {
 	options MonitorOptions
 	now     func() time.Time
 	regions map[string]*watched
-	failed  bool // Look did, last time
+	failed  bool // the last call of Look failed
 }
 
 // watched is what a Monitor remembers of a region.
 type watched struct {
-	device  string
-	meter   *meter // nil while debugfs tells all
-	late    time.Duration
-	trouble bool // with its disk, last time
+	device     string
+	meter      *meter        // nil while the disk need not be read
+	late       time.Duration // the heartbeat's age at the last warning; 0 once it has resumed
+	readFailed bool          // in the last round
 
-	strangers string // what was said of them
+	strangers string // the last warning about unknown nodes
 
 	neighbours map[int]neighbour // by number
 }
 
-// latency is the result of looking at a region.
+// latency is the age of this node's heartbeat in a region, and the error of reading it.
 type latency struct {
 	elapsed time.Duration
 	problem error
@@ -102,7 +97,7 @@ func NewMonitor(o MonitorOptions) *Monitor {
 
 // Run monitors the regions until ctx ends. A hung disk does not block it.
 func (m *Monitor) Run(ctx context.Context) {
-	defer m.forget(nil)
+	defer m.prune(nil)
 	for {
 		begin := m.now()
 		pause := m.round(ctx)
@@ -112,15 +107,15 @@ func (m *Monitor) Run(ctx context.Context) {
 	}
 }
 
-// round looks at all regions once and returns when to do it again, from its begin.
+// round checks all regions once. It returns the time from its start until the next round is due.
 func (m *Monitor) round(ctx context.Context) time.Duration {
 	running, err := m.options.Look()
-	m.failed = m.complain(err, m.failed, "")
+	m.failed = m.warnOnce(err, m.failed, "")
 	if err != nil || running == nil || running.DeadTime == 0 {
-		m.forget(nil)
+		m.prune(nil)
 		return slowPoll
 	}
-	m.forget(running.Regions)
+	m.prune(running.Regions)
 	warn := running.DeadTime * time.Duration(m.options.Percent) / 100
 	left := slowPoll
 	for i, l := range m.measure(ctx, running) {
@@ -139,9 +134,9 @@ func (m *Monitor) round(ctx context.Context) time.Duration {
 	return max(left, fastPoll)
 }
 
-// measure looks at all regions at the same time.
+// measure measures all regions concurrently.
 func (m *Monitor) measure(ctx context.Context, running *Running) []latency {
-	ctx, stop := context.WithTimeout(ctx, answerTime)
+	ctx, stop := context.WithTimeout(ctx, readTimeout)
 	defer stop()
 	found := make([]latency, len(running.Regions))
 	var wait sync.WaitGroup
@@ -160,20 +155,20 @@ func (m *Monitor) measure(ctx context.Context, running *Running) []latency {
 	return found
 }
 
-// measureOne asks debugfs, and where that does not know the disk, which also says who
-// else beats.
+// measureOne returns the heartbeat's age from debugfs, or else from the disk. If other nodes are
+// monitored, it reads the disk in any case.
 func (m *Monitor) measureOne(ctx context.Context, running *Running, r cluster.Region, w *watched) latency {
-	told, err := debugfs.Elapsed(running.DebugFS, r.Name)
+	fromDebugFS, err := debugfs.Elapsed(running.DebugFS, r.Name)
 	if err == nil && len(running.Nodes) == 0 {
 		w.close()
-		return latency{elapsed: told}
+		return latency{elapsed: fromDebugFS}
 	}
 	if w.meter == nil {
 		w.meter = &meter{node: running.Node, now: m.now, start: func() (blockSource, error) { return m.start(r) }}
 	}
 	elapsed, problem := w.meter.measure(ctx)
 	if err == nil {
-		return latency{elapsed: told}
+		return latency{elapsed: fromDebugFS}
 	}
 	return latency{elapsed, problem}
 }
@@ -187,13 +182,13 @@ func (m *Monitor) start(r cluster.Region) (blockSource, error) {
 	return StartBlockReader(child)
 }
 
-// report logs what is worth it. Scripts look for the line "Last ping …".
+// report logs a heartbeat that is late or has resumed. Scripts look for the line "Last ping …".
 func (m *Monitor) report(r cluster.Region, l latency, warn, dead time.Duration) {
 	w := m.regions[r.Name]
-	w.trouble = m.complain(l.problem, w.trouble, "the heartbeat of this node is not seen: ")
+	w.readFailed = m.warnOnce(l.problem, w.readFailed, "the heartbeat of this node is not seen: ")
 	line := logtext.LastPing.With(l.elapsed.Milliseconds(), r.Device, r.Name)
 	if m.options.Verbose != nil {
-		// Nobody may be reading any more; the log is what counts.
+		// The reader may have closed the pipe. Warnings still reach the log.
 		_, _ = fmt.Fprintln(m.options.Verbose, line)
 	}
 	switch {
@@ -210,19 +205,18 @@ func (m *Monitor) report(r cluster.Region, l latency, warn, dead time.Duration) 
 	}
 }
 
-// complain logs an error when trouble begins, and reports whether there is any.
-func (m *Monitor) complain(err error, before bool, prefix string) (trouble bool) {
-	if err != nil && !before {
+// warnOnce logs the first error of a series, and reports whether err is an error.
+func (m *Monitor) warnOnce(err error, failedBefore bool, prefix string) (failed bool) {
+	if err != nil && !failedBefore {
 		m.options.Log.Warn(prefix + err.Error())
 	}
 	return err != nil
 }
 
-// forget drops what is known of all regions but those that are there, on the
-// device that they were on.
-func (m *Monitor) forget(there []cluster.Region) {
+// prune drops the state of each region that is not in current, or has moved to another device.
+func (m *Monitor) prune(current []cluster.Region) {
 	for name, w := range m.regions {
-		if r := (&cluster.Cluster{Regions: there}).Region(name); r == nil || r.Device != w.device {
+		if r := (&cluster.Cluster{Regions: current}).Region(name); r == nil || r.Device != w.device {
 			w.close()
 			delete(m.regions, name)
 		}
@@ -234,179 +228,4 @@ func (w *watched) close() {
 		w.meter.close()
 		w.meter = nil
 	}
-}
-
-// writtenAt estimates when a block was written. The writer's clock counts whole seconds and can step, so the readings
-// before and after the change limit the result.
-func writtenAt(b liveness.Block) time.Time {
-	age := max(0, b.Changed.Sub(liveness.WallTime(b.Slot)))
-	return b.Changed.Add(-min(age, b.Changed.Sub(b.Prior)))
-}
-
-// blockSource is what a meter reads; *BlockReader is one.
-type blockSource interface {
-	Read(ctx context.Context) (Reading, error)
-	Close()
-}
-
-// meter measures on the disk how long ago this node wrote its block of a region.
-// When the disk does not answer, that takes no more time than the context of a
-// measurement has, and the age grows on.
-type meter struct {
-	node   int
-	start  func() (blockSource, error)
-	now    func() time.Time
-	source blockSource
-	region liveness.Region
-	wrote  time.Time // this node's last heartbeat; until that is known, the first measurement
-}
-
-// measure returns the time since the last heartbeat. problem is the error of a
-// failed read. A read that is only slow is not an error.
-func (m *meter) measure(ctx context.Context) (elapsed time.Duration, problem error) {
-	m.wrote = cmp.Or(m.wrote, m.now())
-	problem = m.read(ctx)
-	if ctx.Err() != nil && errors.Is(problem, ctx.Err()) {
-		problem = nil
-	}
-	return m.now().Sub(m.wrote), problem
-}
-
-// read takes one reading, with a new child if the last one has ended.
-func (m *meter) read(ctx context.Context) error {
-	if m.source == nil {
-		source, err := m.start()
-		if err != nil {
-			return err
-		}
-		m.source = source
-	}
-	r, err := m.source.Read(ctx)
-	if errors.Is(err, ErrReaderEnded) {
-		m.close()
-	}
-	if err != nil {
-		return err
-	}
-	first := m.region.Ended.IsZero()
-	m.region.Observe(m.node, r.Slots, r.At, r.At)
-	// A block that looks old at the first reading may only show that the clock has stepped.
-	if own := m.region.Blocks[m.node]; own.Generation != 0 && (!first || r.At.Sub(writtenAt(own)) <= watchTime) {
-		m.wrote = writtenAt(own)
-	}
-	return nil
-}
-
-func (m *meter) close() {
-	if m.source != nil {
-		m.source.Close()
-		m.source = nil
-	}
-}
-
-// neighbour is what a monitor has seen of another node in a region.
-type neighbour struct {
-	liveness.Block
-	silent bool // the log says so
-}
-
-// change is what a reading shows of a neighbour.
-type change string
-
-// The values are in the field event of the log.
-const (
-	noChange change = ""
-	silent   change = "node-silent" // it has stopped to write
-	resumed  change = "node-resumed"
-	left     change = "node-left"   // in order
-	fenced   change = "node-fenced" // another node has ended its heartbeat
-	returned change = "node-reset"  // it writes again, and had not left before
-)
-
-// see takes the node's block after a reading at a time. A node is silent after patience.
-func (n *neighbour) see(b liveness.Block, at time.Time, patience time.Duration) change {
-	before := *n
-	n.Block, n.silent = b, n.silent && b.Slot == before.Slot
-	switch {
-	case before.Generation == 0:
-	case b.Fenced():
-		return fenced
-	case b.Stopped() && before.Beating():
-		return left
-	case b.Stopped():
-	// Between two readings a node can leave and join again, but not one that had stopped writing.
-	case b.Generation != before.Generation && b.Prior.Sub(before.Changed) >= watchTime:
-		return returned
-	case before.silent && !n.silent:
-		return resumed
-	case b.Slot == before.Slot && b.Beating() && !n.silent && at.Sub(writtenAt(b)) >= patience:
-		n.silent = true
-		return silent
-	}
-	return noChange
-}
-
-// reportNeighbours logs which nodes have stopped to write, have left, or were reset. Their blocks show it
-// only until they mount again, and no other log has it.
-func (m *Monitor) reportNeighbours(r cluster.Region, running *Running, patience time.Duration) {
-	w := m.regions[r.Name]
-	if w.meter == nil {
-		return
-	}
-	for _, node := range running.Nodes {
-		n, b := w.neighbours[node], w.meter.region.Blocks[node]
-		last := writtenAt(n.Block)
-		if b.Fenced() { // the monitor may have started after the last heartbeat
-			last = liveness.WallTime(b.Slot)
-		}
-		if what := n.see(b, w.meter.region.Ended, patience); what != noChange && node != running.Node {
-			m.logNeighbour(what, cmp.Or(running.Names[node], fmt.Sprint(node)), r, last)
-		}
-		w.neighbours[node] = n
-	}
-}
-
-// logNeighbour writes one line. last is when the node was seen to write before.
-func (m *Monitor) logNeighbour(what change, node string, r cluster.Region, last time.Time) {
-	log := m.options.Log.WithFields(map[string]any{"event": string(what), "node": node, "region": r.Name, "device": r.Device})
-	at := last.Local().Format(time.DateTime)
-	switch what {
-	case silent:
-		log.Warn(logtext.NodeSilent.With(node, r.Device, at))
-	case resumed:
-		log.Info(logtext.NodeResumed.With(node, r.Device))
-	case left:
-		log.Info(logtext.NodeLeft.With(node, r.Device))
-	case fenced:
-		log.Warn(logtext.NodeFenced.With(node, r.Device, at))
-	case returned:
-		log.Warn(logtext.NodeReset.With(node, r.Device, at))
-	}
-}
-
-// Strangers describes the nodes that write heartbeats to a region but are not in its cluster, or
-// returns "" if there are none. They are dangerous, because this node would replay their journals
-// while they are alive.
-func Strangers(clusterName string, beating []int, has func(number int) bool) string {
-	unknown := slices.DeleteFunc(slices.Clone(beating), has)
-	if len(unknown) == 0 {
-		return ""
-	}
-	numbers := strings.ReplaceAll(strings.Trim(fmt.Sprint(unknown), "[]"), " ", ", ")
-	return fmt.Sprintf("cluster %s has no node of number %s, which beats there: another cluster uses the volume, or this node's cluster.conf lacks nodes",
-		clusterName, numbers)
-}
-
-// reportStrangers logs which nodes beat in a region and must not, once.
-func (m *Monitor) reportStrangers(r cluster.Region, running *Running) {
-	w := m.regions[r.Name]
-	if w.meter == nil || len(running.Nodes) == 0 {
-		return
-	}
-	beating, _ := writersSince(&w.meter.region, w.meter.region.Ended.Add(-watchTime))
-	found := Strangers(running.Cluster, beating, func(number int) bool { return slices.Contains(running.Nodes, number) })
-	if found != "" && found != w.strangers {
-		m.options.Log.Warnf("Region %s on /dev/%s: %s", r.Name, r.Device, found)
-	}
-	w.strangers = found
 }

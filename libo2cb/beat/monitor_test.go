@@ -253,7 +253,7 @@ func TestNeighbour(t *testing.T) {
 				slot = volume.Slot{Valid: true, Generation: uint64(b - '0'), Sequence: uint64(at.Unix())}
 			}
 			region.Observe(1, []volume.Slot{slot}, at, at)
-			if what := n.see(region.Blocks[0], at, 25*time.Second); what != noChange {
+			if what := n.observe(region.Blocks[0], at, 25*time.Second); what != noChange {
 				got = append(got, string(what))
 			}
 		}

@@ -23,7 +23,7 @@ type sectorWatch struct {
 	deadline time.Time
 }
 
-// begin returns the nodes with a recent time stamp.
+// begin returns the nodes with a recent time stamp, and starts watching the others.
 func (w *sectorWatch) begin(r io.ReaderAt, v *volume.Volume) (found []Intruder) {
 	w.pending = nil
 	for _, area := range layouts(v)[1:] {
@@ -42,10 +42,10 @@ func (w *sectorWatch) begin(r io.ReaderAt, v *volume.Volume) (found []Intruder) 
 	return found
 }
 
-// poll returns the other nodes once their blocks have changed.
+// poll returns the watched nodes whose blocks have changed. It returns each node once.
 func (w *sectorWatch) poll(r io.ReaderAt) []Intruder {
 	expired := time.Now().After(w.deadline)
-	found, _ := moved(r, w.pending)
+	found, _ := rewritten(r, w.pending)
 	w.pending = slices.DeleteFunc(w.pending, func(c candidate) bool {
 		return expired || slices.Contains(found, Intruder{Number: c.slot.Number, BlockBytes: c.area.BlockBytes})
 	})

@@ -33,7 +33,7 @@ func TestActsOnlyOnWhatWasSeen(t *testing.T) {
 	} {
 		acted := false
 		err := e.inNamespace(tt.mount, func(procfs.Mount) error { acted = true; return nil })
-		if acted != tt.acts || tt.acts != (err == nil) || !tt.acts && !errors.Is(err, errElsewhere) {
+		if acted != tt.acts || tt.acts != (err == nil) || !tt.acts && !errors.Is(err, errMountChanged) {
 			t.Errorf("%s: acted %v, %v", name, acted, err)
 		}
 	}

@@ -78,48 +78,6 @@ func (e Eviction) String() string {
 	return text
 }
 
-// ObstacleError lists uses of the cluster that [Run] does not end. Nothing was changed.
-type ObstacleError struct{ Obstacles []usage.Obstacle }
-
-// Error returns one line with all obstacles, each with its fix.
-func (e *ObstacleError) Error() string {
-	return "the cluster is in use in a way that force cannot end: " + usage.List(e.Obstacles)
-}
-
-// StuckError lists processes that do not end, not even by SIGKILL. Volumes, lock domains and
-// regions are unchanged.
-type StuckError struct {
-	Processes []usage.Waiter // processes that wait in the kernel, or were killed and have not exited
-}
-
-// Error returns one line that says what the processes wait for.
-func (e *StuckError) Error() string {
-	var why []string
-	for _, p := range e.Processes {
-		if p.Thread != 0 {
-			why = append(why, fmt.Sprintf("%s waits in the kernel for a lock that another node holds, where no signal reaches it (release the lock there)", p))
-		} else {
-			why = append(why, fmt.Sprintf("%s was killed and is still there: it ends when the kernel has done what it asked for, often a read or write of a disk", p))
-		}
-	}
-	return strings.Join(why, "; ")
-}
-
-// EvictError reports a failure after [Run] has begun, and what is still in use.
-type EvictError struct {
-	Err  error
-	Left *usage.InUseError // nil if nothing is left, or if that is not known
-}
-
-func (e *EvictError) Error() string {
-	if e.Left == nil {
-		return e.Err.Error()
-	}
-	return fmt.Sprintf("%v; %v", e.Err, e.Left)
-}
-
-func (e *EvictError) Unwrap() error { return e.Err }
-
 // finder returns the processes that use the cluster.
 type finder func(context.Context) ([]user, error)
 
@@ -184,12 +142,12 @@ func (c *users) ask(ctx context.Context) ([]user, error) {
 	return now, nil
 }
 
-// holding returns the processes that have locks.
+// holding returns the processes that hold locks. It modifies all.
 func holding(all []user) []user {
 	return slices.DeleteFunc(all, func(s user) bool { return len(s.locks) == 0 })
 }
 
-// stuck returns the requests that have been waiting since before.
+// stuck returns the lock requests that are waiting in both snapshots.
 func stuck(before, now []user) (same []usage.Waiter) {
 	for _, b := range before {
 		for _, n := range among([]user{b}, now) {
@@ -201,8 +159,8 @@ func stuck(before, now []user) (same []usage.Waiter) {
 
 // terminateAndKill terminates and then kills the given processes, and returns those that use the cluster
 // afterwards.
-func (c *users) terminateAndKill(ctx context.Context, there []user) ([]user, error) {
-	if err := c.check(there); err != nil { // new ones may have appeared
+func (c *users) terminateAndKill(ctx context.Context, targets []user) ([]user, error) {
+	if err := c.check(targets); err != nil { // new ones may have appeared
 		return nil, err
 	}
 	for _, rung := range []struct {
@@ -210,20 +168,20 @@ func (c *users) terminateAndKill(ctx context.Context, there []user) ([]user, err
 		sig   unix.Signal
 		grace time.Duration
 	}{{Terminate, unix.SIGTERM, c.ladder.Terminate}, {Kill, unix.SIGKILL, c.ladder.Kill}} {
-		err := c.send(ctx, there, c.find, rung.sig, func(s user) { c.act(eviction(rung.act, s, rung.grace)) })
+		err := c.send(ctx, targets, c.find, rung.sig, func(s user) { c.act(eviction(rung.act, s, rung.grace)) })
 		if err != nil {
 			return nil, err
 		}
-		now, err := c.await(ctx, rung.grace, func(now []user) bool { return len(among(there, now)) == 0 })
+		now, err := c.await(ctx, rung.grace, func(now []user) bool { return len(among(targets, now)) == 0 })
 		if err != nil {
 			return nil, err
 		}
-		if there = among(there, now); len(there) == 0 {
+		if targets = among(targets, now); len(targets) == 0 {
 			return now, nil
 		}
 	}
 	e := &StuckError{}
-	for _, s := range there {
+	for _, s := range targets {
 		if len(s.waits) > 0 {
 			e.Processes = append(e.Processes, s.waits...)
 		} else {
@@ -237,36 +195,37 @@ func eviction(act Act, s user, grace time.Duration) Eviction {
 	return Eviction{Act: act, PID: s.pid, Command: s.command, Uses: s.uses, GraceMS: grace.Milliseconds()}
 }
 
-// lookEvery is how often await looks.
-const lookEvery = 100 * time.Millisecond
+// pollInterval is the pause between two checks for processes, and between retries after EBUSY.
+const pollInterval = 100 * time.Millisecond
 
-// await waits until enough returns true for the processes that use the cluster, but at most for
+// await waits until done returns true for the processes that use the cluster, but at most for
 // grace, and returns these processes.
-func (c *users) await(ctx context.Context, grace time.Duration, enough func(now []user) bool) ([]user, error) {
+func (c *users) await(ctx context.Context, grace time.Duration, done func(now []user) bool) ([]user, error) {
 	deadline := time.NewTimer(grace)
 	defer deadline.Stop()
-	for over := false; ; {
+	for expired := false; ; {
 		now, err := c.find(ctx)
-		// ErrDomainsChange can mean that the processes are ending just now, so look again.
-		if leaving := errors.Is(err, usage.ErrDomainsChange) && !over; !leaving && (err != nil || over || enough(now)) {
+		switch {
+		case errors.Is(err, usage.ErrDomainsChange) && !expired:
+		// The processes may be exiting just now, so retry.
+		case err != nil || expired || done(now):
 			return now, err
 		}
 		select {
 		case <-ctx.Done():
 			return nil, context.Cause(ctx)
 		case <-deadline.C:
-			over = true
-		case <-time.After(lookEvery):
+			expired = true
+		case <-time.After(pollInterval):
 		}
 	}
 }
 
-// signalAll sends a signal to those of some that still use the cluster. It calls tell before each
-// one.
+// signalAll sends a signal to the given processes if they still use the cluster. It calls tell before
+// each signal.
 //
-// It finds the process first, which gives it a descriptor, and then looks what the process does. So it
-// cannot hit another process that has got the same number since. Kernels before 5.3 have no such
-// descriptors: for them it compares the start time just before the signal. See pidfd_open(2).
+// It opens a pidfd for each process before that check, so it cannot hit a process that has reused the
+// ID. Kernels before 5.3 lack pidfd_open(2), so it also compares the start time just before the signal.
 func signalAll(ctx context.Context, some []user, find finder, sig unix.Signal, tell func(user)) error {
 	processes := map[int]*os.Process{}
 	for _, s := range some {
@@ -293,17 +252,17 @@ func signalAll(ctx context.Context, some []user, find finder, sig unix.Signal, t
 	return nil
 }
 
-// touchPatience limits how long touching a lock file may take. The kernel blocks it only while
+// touchTimeout limits how long touching a lock file may take. The kernel blocks it only while
 // another process removes the file.
-const touchPatience = time.Second
+const touchTimeout = time.Second
 
-// errTouch is the reason when that time is over.
+// errTouch is the error after touchTimeout.
 var errTouch = errors.New("the lock file is being removed")
 
 // touchAll touches lock files. Programs that watch their lock files take this as a request to
-// release the lock. The others get the same time.
+// release the lock. Other programs do not notice it, but get the same grace period.
 func touchAll(ctx context.Context, files []string) {
-	_, _ = patience.Do(ctx, touchPatience, errTouch, func() (struct{}, error) {
+	_, _ = patience.Do(ctx, touchTimeout, errTouch, func() (struct{}, error) {
 		now := []unix.Timespec{{Nsec: unix.UTIME_NOW}, {Nsec: unix.UTIME_NOW}}
 		for _, file := range files {
 			// If the file is gone, its lock has been released.
@@ -311,61 +270,4 @@ func touchAll(ctx context.Context, files []string) {
 		}
 		return struct{}{}, nil
 	})
-}
-
-// lowestJobSocket is the lowest descriptor number at which o2cb_ctl lock passes its socket to the job.
-const lowestJobSocket = 100
-
-// jobs follows the jobs of o2cb_ctl lock, their supervisor. A job inherits a socket in which an unread
-// message carries the lock's descriptors, so it keeps the lock when the supervisor is killed. /proc does not
-// show which files a message carries. So the socket has to be noted while the supervisor is alive.
-type jobs struct{ bySocket map[string]job }
-
-type job struct {
-	supervisor int
-	lock       string // in words
-}
-
-// orphans notes the sockets of the supervisors, which are given with their locks. It calls found for each
-// process that still holds the lock of a supervisor that has gone. While a supervisor is alive, stopping
-// the job is left to it. One that ends normally empties the socket, so a daemon of its job is not found.
-func (j *jobs) orphans(ctx context.Context, proc procfs.FS, supervisors map[int]string, found func(pid int, lock string)) error {
-	if len(supervisors)+len(j.bySocket) == 0 {
-		return nil
-	}
-	if j.bySocket == nil {
-		j.bySocket = map[string]job{}
-	}
-	return proc.Programs(ctx, func(p procfs.Program) {
-		sockets := procfs.SocketsWithFiles(p.Dir, lowestJobSocket)
-		if len(sockets) == 0 {
-			return
-		}
-		if stat, err := procfs.ReadStat(p.Dir); err == nil && supervisors[stat.Parent] != "" {
-			if socket := ownSocket(proc, stat.Parent); slices.Contains(sockets, socket) {
-				j.bySocket[socket] = job{stat.Parent, supervisors[stat.Parent]}
-			}
-		}
-		for _, socket := range sockets {
-			if known, is := j.bySocket[socket]; is && supervisors[known.supervisor] == "" {
-				found(p.PID, known.lock)
-			}
-		}
-	})
-}
-
-// ownSocket returns the socket that a supervisor has made for its job, or "" if that is ambiguous.
-// A supervisor that is part of another job has also inherited that job's socket.
-func ownSocket(proc procfs.FS, pid int) string {
-	stat, err := procfs.ReadStat(proc.Process(pid))
-	if err != nil {
-		return ""
-	}
-	inherited := procfs.SocketsWithFiles(proc.Process(stat.Parent), lowestJobSocket)
-	own := slices.DeleteFunc(procfs.SocketsWithFiles(proc.Process(pid), lowestJobSocket),
-		func(socket string) bool { return slices.Contains(inherited, socket) })
-	if len(own) != 1 {
-		return ""
-	}
-	return own[0]
 }

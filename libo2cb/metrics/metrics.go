@@ -49,7 +49,7 @@ func (t *Text) Gauge(name, help string) func(value float64, labels ...string) {
 func (t *Text) metric(kind, name, help string) func(value float64, labels ...string) {
 	head := "# HELP " + name + " " + help + "\n# TYPE " + name + " " + kind + "\n"
 	return func(value float64, labels ...string) {
-		t.text.WriteString(head) // once
+		t.text.WriteString(head) // only before the first sample
 		head = ""
 		t.text.WriteString(name)
 		before, after := "{", ""
@@ -62,15 +62,15 @@ func (t *Text) metric(kind, name, help string) func(value float64, labels ...str
 	}
 }
 
-// escape makes a text the value of a label, which has to be UTF-8.
+// escape escapes a label value, and replaces invalid UTF-8.
 func escape(value string) string {
 	return escapes.Replace(strings.ToValidUTF8(value, "\uFFFD"))
 }
 
 var escapes = strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`)
 
-// truth is a fact as a number.
-func truth(is bool) float64 {
+// boolValue returns 1 for true and 0 for false.
+func boolValue(is bool) float64 {
 	if is {
 		return 1
 	}
@@ -79,7 +79,7 @@ func truth(is bool) float64 {
 
 // Status adds the metrics of a status.
 func (t *Text) Status(s libo2cb.Status) {
-	t.Gauge("o2cb_online", "Whether a cluster is online on this node.")(truth(s.Online))
+	t.Gauge("o2cb_online", "Whether a cluster is online on this node.")(boolValue(s.Online))
 	if s.Cluster != nil {
 		t.cluster(s.Cluster)
 	}
@@ -87,11 +87,11 @@ func (t *Text) Status(s libo2cb.Status) {
 	t.volumes(s.Volumes)
 	holders := t.Gauge("o2cb_lock_domain_holders", "Processes of this node that are seen to hold a lock of the domain.")
 	for _, d := range s.Domains {
-		if d.Name != peers.DomainName { // which is the tools' own
+		if d.Name != peers.DomainName { // that domain is internal to o2cb_ctl
 			holders(float64(len(d.Holders)), "domain", d.Name)
 		}
 	}
-	t.Gauge("o2cb_interrupted", "Whether an operation was cut short: o2cb_ctl apply completes it.")(truth(s.Interrupted != nil))
+	t.Gauge("o2cb_interrupted", "Whether an operation was cut short: o2cb_ctl apply completes it.")(boolValue(s.Interrupted != nil))
 	t.Gauge("o2cb_kernel_faults", "Faults of the running kernel that can hang or reset this cluster.")(float64(len(s.KernelFaults)))
 	t.fencing(s.Fencing)
 }
@@ -111,32 +111,32 @@ func (t *Text) volumes(all []libo2cb.VolumeStatus) {
 		for _, state := range []libo2cb.VolumeState{
 			libo2cb.VolumeOK, libo2cb.VolumeNotMounted, libo2cb.VolumeMountedReadOnly, libo2cb.VolumeReadOnly, libo2cb.VolumeFailed,
 		} {
-			add(truth(v.State == state), "mountpoint", v.Target, "state", string(state))
+			add(boolValue(v.State == state), "mountpoint", v.Target, "state", string(state))
 		}
 	}
 	add = t.Gauge("o2cb_volume_unflushed", "Whether the volume is mounted without barrier=1 on a disk with a write cache.")
 	for _, v := range all {
-		add(truth(v.Unflushed), "mountpoint", v.Target)
+		add(boolValue(v.Unflushed), "mountpoint", v.Target)
 	}
 	add = t.Gauge("o2cb_volume_disk_too_small", "Whether the volume is larger than its disk is on this node.")
 	for _, v := range all {
 		if v.Bytes > 0 {
-			add(truth(v.DiskBytes < v.Bytes), "mountpoint", v.Target)
+			add(boolValue(v.DiskBytes < v.Bytes), "mountpoint", v.Target)
 		}
 	}
 }
 
-// nodes writes what is known of each node.
+// nodes adds a gauge with a sample for each node whose fact is known.
 func (t *Text) nodes(name, help string, all []libo2cb.NodeStatus, fact func(libo2cb.NodeStatus) *bool) {
 	add := t.Gauge(name, help)
 	for _, n := range all {
 		if is := fact(n); is != nil {
-			add(truth(*is), "node", n.Name)
+			add(boolValue(*is), "node", n.Name)
 		}
 	}
 }
 
-// regions writes each metric of all heartbeats, as the format wants it.
+// regions adds the metrics of the heartbeat regions. The format requires the samples of a metric to be adjacent.
 func (t *Text) regions(all []libo2cb.RegionStatus) {
 	age := t.Gauge("o2cb_heartbeat_age_seconds", "Time since this node last wrote its heartbeat to the disk.")
 	for _, r := range all {
@@ -152,26 +152,27 @@ func (t *Text) regions(all []libo2cb.RegionStatus) {
 	}
 	danger := t.Gauge("o2cb_heartbeat_danger", "Whether the disk does not answer, or strangers write to it.")
 	for _, r := range all {
-		danger(truth(r.Problem != ""), "region", r.Name, "device", r.Device)
+		danger(boolValue(r.Problem != ""), "region", r.Name, "device", r.Device)
 	}
 }
 
 func (t *Text) fencing(f fence.Report) {
-	t.Gauge("o2cb_fence_service_up", "Whether the service o2cb-fence runs.")(truth(f.Running))
-	t.Gauge("o2cb_storage_fencing_enabled", "Whether O2CB_STORAGE_FENCING is on.")(truth(f.StorageFencing))
+	t.Gauge("o2cb_fence_service_up", "Whether the service o2cb-fence runs.")(boolValue(f.Running))
+	t.Gauge("o2cb_storage_fencing_enabled", "Whether O2CB_STORAGE_FENCING is on.")(boolValue(f.StorageFencing))
 	if !f.Running { // only the service knows the rest
 		return
 	}
-	t.Gauge("o2cb_declared_dead", "Whether this node still runs although the cluster has declared it dead.")(truth(f.DeclaredDead != ""))
+	t.Gauge("o2cb_declared_dead", "Whether this node still runs although the cluster has declared it dead.")(boolValue(f.DeclaredDead != ""))
 	states := t.Gauge("o2cb_fence_disk_state", "The state of storage fencing on the disk: 1 for its state, 0 for the others.")
 	for _, d := range f.Disks {
 		for _, state := range []fence.State{fence.Protected, fence.Waiting, fence.Lost, fence.Off, fence.Unsupported, fence.Failed} {
-			states(truth(d.State == state), "disk", d.Name, "state", string(state))
+			states(boolValue(d.State == state), "disk", d.Name, "state", string(state))
 		}
 	}
 	problem := t.Gauge("o2cb_fence_disk_problem", "Whether storage fencing has failed on the disk, or on one of its paths.")
 	for _, d := range f.Disks {
-		problem(truth(d.State == fence.Failed || d.State == fence.Protected && d.Problem != ""), "disk", d.Name)
+		degraded := d.State == fence.Protected && d.Problem != ""
+		problem(boolValue(d.State == fence.Failed || degraded), "disk", d.Name)
 	}
 	losses := t.metric("counter", "o2cb_fence_reservation_losses_total", "How often the disk has lost its reservation.")
 	for _, d := range f.Disks {
@@ -179,7 +180,7 @@ func (t *Text) fencing(f fence.Report) {
 	}
 	if w := f.Watchdog; w != nil {
 		t.Gauge("o2cb_watchdog_fencing_problem", "Whether watchdog fencing is on, but does not cover this node or another one.")(
-			truth(w.Problem != nil || slices.ContainsFunc(w.Promises, func(p fence.Promise) bool { return p.Problem != nil })))
+			boolValue(w.Problem != nil || slices.ContainsFunc(w.Promises, func(p fence.Promise) bool { return p.Problem != nil })))
 	}
 	t.fenceDevices(f)
 }
@@ -190,12 +191,12 @@ func (t *Text) fenceDevices(f fence.Report) {
 		states := t.Gauge("o2cb_fence_device_state", "The state of the device that switches the node off: 1 for its state, 0 for the others.")
 		for _, d := range f.Devices {
 			for _, state := range []fence.DeviceState{fence.DeviceReady, fence.DeviceUnchecked, fence.DeviceFailed} {
-				states(truth(d.State == state), "node", d.Node, "state", string(state))
+				states(boolValue(d.State == state), "node", d.Node, "state", string(state))
 			}
 		}
 		seconds, _ := strconv.Atoi(f.FenceAfter)
 		t.Gauge("o2cb_fence_after_seconds", "The silence after which this node switches another one off, or 0 if it does not.")(float64(seconds))
-		t.Gauge("o2cb_fence_dry_run", "Whether O2CB_FENCE_AFTER is dry-run.")(truth(f.FenceAfter == settings.DryRun))
+		t.Gauge("o2cb_fence_dry_run", "Whether O2CB_FENCE_AFTER is dry-run.")(boolValue(f.FenceAfter == settings.DryRun))
 	}
 	if len(f.Fenced) > 0 {
 		fenced := t.Gauge("o2cb_node_fenced_timestamp_seconds", "When the node was fenced, until it writes a heartbeat again.")

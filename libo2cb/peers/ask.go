@@ -4,8 +4,10 @@
 // manager (DLM) that the nodes share, and needs no network connection and no daemon.
 //
 // Every node joins the lock domain [DomainName] on dlmfs and keeps three locks in it. The value block
-// of "node-N" is the [Record] of node N, and "fencing-N" holds its settings of fencing. Node N caches
-// the lock "here-N" as long as it is in the domain. A non-blocking request detects that, and the record of a node that has left is ignored.
+// of "node-N" is the [Record] of node N, and "fencing-N" holds its fencing settings. Node N caches
+// the lock "here-N" as long as it is in the domain. A non-blocking request detects that, and the
+// record of a node that has left is ignored.
+//
 // All requests are exclusive, because nodes that mix shared and exclusive requests can deadlock in
 // the kernel (seen on Linux 6.1).
 //
@@ -26,15 +28,10 @@ package peers
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"os/exec"
-	"os/signal"
-	"sync"
-	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -80,8 +77,8 @@ type Reply struct {
 }
 
 const (
-	// defaultPatience is how long Ask waits when its context has no end.
-	defaultPatience = 5 * time.Second
+	// defaultTimeout is how long Ask waits if its context has no deadline.
+	defaultTimeout = 5 * time.Second
 	// margin is how much shorter the child's time limit is than its parent's, so that its last answers arrive in time.
 	margin = 500 * time.Millisecond
 )
@@ -95,14 +92,14 @@ const (
 func (a *Asker) Ask(ctx context.Context, r Request) (Reply, error) {
 	if _, limited := ctx.Deadline(); !limited {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, defaultPatience)
+		ctx, cancel = context.WithTimeout(ctx, defaultTimeout)
 		defer cancel()
 	}
 	lock, err := a.lock(ctx)
 	if err != nil {
 		return Reply{}, err
 	}
-	defer lock.Close() // the child has it too
+	defer lock.Close() // the child's copy keeps the lock
 	deadline, _ := ctx.Deadline()
 	r.Patience = max(time.Until(deadline)-margin, 0).Milliseconds()
 	// The child may outlive this process, so it inherits nothing but the locks: no terminal and no working directory.
@@ -120,7 +117,7 @@ func (a *Asker) Ask(ctx context.Context, r Request) (Reply, error) {
 	return reply, nil
 }
 
-// lock takes the lock file, which another process may need for a moment.
+// lock acquires the lock file. It waits for an earlier child to exit until ctx ends.
 func (a *Asker) lock(ctx context.Context) (*os.File, error) {
 	open := func() (*os.File, error) { return lockfile.Open(a.LockFile) }
 	return lockfile.Take(open, func(f *os.File) error {
@@ -132,7 +129,7 @@ func (a *Asker) lock(ctx context.Context) (*os.File, error) {
 	})
 }
 
-// collect reads answers until the last one, or until no more come.
+// collect reads answers until stepEnd, the end of the stream or the end of ctx.
 func collect(ctx context.Context, stream *reexec.Stream) Reply {
 	reply := Reply{Publish: ErrNoAnswer, Records: map[int][]byte{}, Absent: map[int]bool{}, Errors: map[int]error{}, Fencing: map[int][]byte{}}
 	for {
@@ -177,7 +174,7 @@ const (
 	stepEnd     step = "end" // no answer comes after it
 )
 
-// answer is what a child tells of one step, a line of JSON each.
+// answer is the result of one step. The child sends it as a line of JSON.
 type answer struct {
 	Step    step   `json:"step"`
 	Node    int    `json:"node,omitempty"`
@@ -185,124 +182,4 @@ type answer struct {
 	Fencing []byte `json:"fencing,omitempty"`
 	Absent  bool   `json:"absent,omitempty"`
 	reexec.Failure
-}
-
-// parallel is how many nodes are asked at once: those that do not answer must not
-// keep the others back, and each of them costs a thread.
-const parallel = 16
-
-// Serve is the main function of the child process. It reads a Request from in and writes the
-// results to out. It returns when it has finished or its time limit has passed. Kernel requests may
-// still be pending then, and the process cannot exit until they complete.
-//
-// The lockFiles are the descriptors of the inherited lock files. Serve writes its PID to them and
-// never closes them, because they must stay locked as long as the process exists.
-func Serve(in io.Reader, out io.Writer, lockFiles ...int) error {
-	// The parent may have gone. What was begun is ended all the same.
-	signal.Ignore(syscall.SIGPIPE)
-	var r Request
-	if err := json.NewDecoder(in).Decode(&r); err != nil {
-		return fmt.Errorf("read the request: %w", err)
-	}
-	for _, fd := range lockFiles {
-		notePID(fd)
-	}
-	s := &server{domain: newDomain(r.Mount), out: json.NewEncoder(out)}
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		s.serve(r)
-	}()
-	select {
-	case <-done:
-	case <-time.After(time.Duration(r.Patience) * time.Millisecond):
-	}
-	s.send(answer{Step: stepEnd})
-	return nil
-}
-
-// notePID writes who holds a lock file. It is for people: a failure changes
-// nothing. An *os.File would close the descriptor when it is forgotten.
-func notePID(fd int) {
-	var st unix.Stat_t
-	if err := unix.Fstat(fd, &st); err != nil || st.Mode&unix.S_IFMT != unix.S_IFREG {
-		return
-	}
-	if err := unix.Ftruncate(fd, 0); err == nil {
-		_, _ = unix.Pwrite(fd, fmt.Appendln(nil, os.Getpid()), 0)
-	}
-}
-
-// server serves one request.
-type server struct {
-	domain *domain
-
-	// mu guards the fields below, so the answers of parallel reads do not mix.
-	mu    sync.Mutex
-	out   *json.Encoder
-	ended bool // stepEnd was sent; nothing is written after it
-}
-
-func (s *server) serve(r Request) {
-	if r.Leave {
-		s.send(outcome(answer{Step: stepLeave}, s.domain.leave()))
-		return
-	}
-	err := s.domain.join()
-	if err == nil && r.Fencing != nil {
-		err = s.domain.write(fencingLock(r.Node), r.Fencing)
-	}
-	if err == nil && r.Record != nil {
-		err = s.domain.publish(r.Node, r.Record)
-	}
-	s.send(outcome(answer{Step: stepPublish}, err))
-	if err == nil {
-		s.readAll(r.Ask)
-	}
-}
-
-func (s *server) readAll(nodes []int) {
-	var all sync.WaitGroup
-	turns := make(chan struct{}, parallel)
-	for _, n := range nodes {
-		turns <- struct{}{}
-		if s.over() {
-			break
-		}
-		all.Go(func() {
-			defer func() { <-turns }()
-			block, err := s.domain.read(n)
-			a := answer{Step: stepRead, Node: n, Block: block, Absent: errors.Is(err, errAbsent)}
-			if err == nil {
-				a.Fencing, err = s.domain.fetch(fencingLock(n))
-			}
-			s.send(outcome(a, err))
-		})
-	}
-	all.Wait()
-}
-
-// outcome puts an error into an answer.
-func outcome(a answer, err error) answer {
-	if !a.Absent {
-		a.Failure = reexec.Describe(err)
-	}
-	return a
-}
-
-// send writes an answer. If that fails, its reader has gone.
-func (s *server) send(a answer) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.ended {
-		return
-	}
-	s.ended = a.Step == stepEnd
-	_ = s.out.Encode(a)
-}
-
-func (s *server) over() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.ended
 }

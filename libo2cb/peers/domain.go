@@ -20,15 +20,15 @@ import (
 // DomainName is the lock domain in which the nodes publish.
 const DomainName = "o2cb-peers"
 
-// errAbsent says that a node is not in the domain.
+// errAbsent means that a node is not in the domain.
 var errAbsent = errors.New("not in the domain")
 
 // domain is the lock domain. Each of its methods can wait in the kernel for ever.
 type domain struct {
 	dir string
-	// take takes a lock exclusively: flags are O_NONBLOCK or 0.
+	// take acquires an exclusive lock. flags is O_NONBLOCK or 0.
 	take func(path string, flags int) (int, error)
-	// isDLMFS reports whether a directory lies on dlmfs.
+	// isDLMFS reports whether a directory is on dlmfs.
 	isDLMFS func(path string) (bool, error)
 }
 
@@ -41,7 +41,7 @@ func recordLock(node int) string   { return "node-" + strconv.Itoa(node) }
 func fencingLock(node int) string  { return "fencing-" + strconv.Itoa(node) }
 func presenceLock(node int) string { return "here-" + strconv.Itoa(node) }
 
-// join joins the domain, or finds it joined.
+// join joins the domain, unless this node is already in it.
 func (d *domain) join() error {
 	mount := filepath.Dir(d.dir)
 	is, err := d.isDLMFS(mount)
@@ -58,8 +58,8 @@ func (d *domain) join() error {
 	return nil
 }
 
-// publish makes record the one of node, which is this one, and shows that it is
-// here. In that order: a node that sees this one here may read its record.
+// publish writes this node's record, and then acquires its presence lock. The order matters, because
+// other nodes read the record as soon as they see that lock.
 func (d *domain) publish(node int, record []byte) error {
 	if err := d.write(recordLock(node), record); err != nil {
 		return err
@@ -71,8 +71,7 @@ func (d *domain) publish(node int, record []byte) error {
 	return unix.Close(fd) // the node keeps it cached
 }
 
-// write makes data the value of a lock. What is there already is not written
-// again: a write has to be fetched by all that have read the lock.
+// write sets the value block of a lock, unless it already has that value.
 func (d *domain) write(lock string, data []byte) error {
 	fd, err := d.open(lock, 0)
 	if err != nil {
@@ -92,7 +91,7 @@ func (d *domain) write(lock string, data []byte) error {
 // read returns the value block of another node, and errAbsent when it is not in
 // the domain.
 func (d *domain) read(node int) ([]byte, error) {
-	here, err := d.isHere(node)
+	here, err := d.isPresent(node)
 	if err != nil {
 		return nil, err
 	}
@@ -116,9 +115,9 @@ func (d *domain) fetch(lock string) ([]byte, error) {
 	return block, errors.Join(err, unix.Close(fd), d.unlink(lock))
 }
 
-// isHere reports whether a node, not this one, keeps its presence lock: then a
-// request that must not wait is refused, and its owner not even told of it.
-func (d *domain) isHere(node int) (bool, error) {
+// isPresent reports whether another node caches its presence lock. The DLM then refuses a
+// non-blocking request, without asking that node to release the lock.
+func (d *domain) isPresent(node int) (bool, error) {
 	lock := presenceLock(node)
 	fd, err := d.open(lock, unix.O_NONBLOCK)
 	if errors.Is(err, unix.ETXTBSY) {
@@ -140,13 +139,13 @@ func (d *domain) leave() error {
 
 func (d *domain) unlink(lock string) error { return dlmfs.Unlink(filepath.Join(d.dir, lock)) }
 
-// A lock that another process of this node is just unlinking answers EAGAIN.
+// Opening a lock fails with EAGAIN while another process of this node unlinks it.
 const (
 	unlinkPause    = 10 * time.Millisecond
 	unlinkAttempts = 200
 )
 
-// open opens a lock exclusively, which makes it if there is none.
+// open acquires an exclusive lock, and creates it if necessary.
 func (d *domain) open(lock string, flags int) (int, error) {
 	path := filepath.Join(d.dir, lock)
 	var fd int
@@ -164,8 +163,7 @@ func (d *domain) open(lock string, flags int) (int, error) {
 	return fd, nil
 }
 
-// take opens a lock for writing, which is the exclusive level, and for
-// reading, which the value needs.
+// take opens a lock file. Write access selects the exclusive level, and read access is for the value block.
 func take(path string, flags int) (int, error) {
 	name, err := unix.BytePtrFromString(path)
 	if err != nil {

@@ -37,7 +37,7 @@ type LogLine = klog.Line
 // oldest first. It omits nodes that were admitted later. The result has one entry for each node and
 // setting, sorted by node.
 //
-// o2net_check_handshake and o2net_connect_expired in fs/ocfs2/cluster/tcp.c; o2hb_check_slot in
+// See o2net_check_handshake and o2net_connect_expired in fs/ocfs2/cluster/tcp.c; o2hb_check_slot in
 // fs/ocfs2/cluster/heartbeat.c; dlm_match_nodes, dlm_match_regions,
 // dlm_send_nodeinfo and dlm_send_regions in fs/ocfs2/dlm/dlmdomain.c.
 //
@@ -53,9 +53,9 @@ func Refusals(log []LogLine) []Refusal {
 		}
 		if node, ok := numberIn(p.connected, line.Text); ok {
 			drop(func(r Refusal) bool { return r.Node == node && !r.Connected })
-		} else if node, ok := numberIn(p.letIn, line.Text); ok {
+		} else if node, ok := numberIn(p.admitted, line.Text); ok {
 			drop(func(r Refusal) bool { return r.Node == node && r.Connected })
-		} else if strings.HasPrefix(line.Text, "o2dlm: Joining domain ") { // this node was let in
+		} else if strings.HasPrefix(line.Text, "o2dlm: Joining domain ") { // this node was admitted
 			drop(func(r Refusal) bool { return r.Connected })
 		} else if r, ok := p.refusal(line.Text); ok {
 			r.At = line.At
@@ -67,34 +67,33 @@ func Refusals(log []LogLine) []Refusal {
 	return found
 }
 
-// maxLine is more than the kernel writes in a line: PRINTK_MESSAGE_MAX in
-// kernel/printk/internal.h, with its escapes.
+// maxLine limits the length of a kernel message, including its escapes. See PRINTK_MESSAGE_MAX in
+// kernel/printk/internal.h.
 const maxLine = 8192
 
-// What the kernel logs. mlog in fs/ocfs2/cluster/masklog.h puts "(program,pid,cpu):" and
-// the place in the source before some of it; a program's name has at most 15 bytes,
-// those that are not printable written as "\x1b".
-const place = `^\((?:[^\\]|\\x[0-9a-f]{2}){0,15}?,\d+,\d+\):`
+// mlogPrefix matches the "(program,pid,cpu):" that mlog puts before a message (see
+// fs/ocfs2/cluster/masklog.h). A program's name has at most 15 bytes. Unprintable ones appear as "\x1b".
+const mlogPrefix = `^\((?:[^\\]|\\x[0-9a-f]{2}){0,15}?,\d+,\d+\):`
 
-// patterns are those lines.
+// patterns match the kernel's messages about admitted and refused nodes.
 type patterns struct {
-	connected, letIn, handshake, deadCount, unreachable, joiner, mismatch *regexp.Regexp
+	connected, admitted, handshake, deadCount, unreachable, joiner, mismatch *regexp.Regexp
 }
 
-// compile returns the patterns, which most commands never need.
+// compile compiles the patterns on first use, because most commands never need them.
 var compile = sync.OnceValue(func() patterns {
 	return patterns{
 		connected:   regexp.MustCompile(`^o2net: (?:Connected to|Accepted connection from) node \S+ \(num (\d+)\) at `),
-		letIn:       regexp.MustCompile(`^o2dlm: Node (\d+) joins domain `),
+		admitted:    regexp.MustCompile(`^o2dlm: Node (\d+) joins domain `),
 		handshake:   regexp.MustCompile(`^o2net: (node \S+ \(num (\d+)\) at \S+ uses a (network idle timeout|keepalive delay|heartbeat timeout) of (\d+) ms, but we use (\d+) ms locally.*)`),
-		deadCount:   regexp.MustCompile(place + `o2hb_check_slot:\d+ ERROR: (Node (\d+) on device \S+ has a dead count of (\d+) ms, but our count is (\d+) ms.*)`),
+		deadCount:   regexp.MustCompile(mlogPrefix + `o2hb_check_slot:\d+ ERROR: (Node (\d+) on device \S+ has a dead count of (\d+) ms, but our count is (\d+) ms.*)`),
 		unreachable: regexp.MustCompile(`^o2net: (No connection established with node (\d+) after .*)`),
-		joiner:      regexp.MustCompile(place + `dlm_match_(?:nodes|regions):\d+ ERROR: Domain \S+: ((?:(Node|Region) .* registered in .*?|Local node \d+ has global heartbeat enabled but )?[jJ]oining node (\d+).*)`),
-		mismatch:    regexp.MustCompile(place + `dlm_send_(?:nodeinfo|regions):\d+ ERROR: (node|Region) mismatch -22, node (\d+)`), // -22 is EINVAL
+		joiner:      regexp.MustCompile(mlogPrefix + `dlm_match_(?:nodes|regions):\d+ ERROR: Domain \S+: ((?:(Node|Region) .* registered in .*?|Local node \d+ has global heartbeat enabled but )?[jJ]oining node (\d+).*)`),
+		mismatch:    regexp.MustCompile(mlogPrefix + `dlm_send_(?:nodeinfo|regions):\d+ ERROR: (node|Region) mismatch -22, node (\d+)`), // -22 is EINVAL
 	}
 })
 
-// refusal recognises a line that tells of one.
+// refusal parses a line, and reports whether it describes a refusal.
 func (p patterns) refusal(line string) (Refusal, bool) {
 	if m := p.handshake.FindStringSubmatch(line); m != nil {
 		r := Refusal{Node: number(m[2]), Text: m[1], Theirs: m[4], Own: m[5]}
@@ -103,13 +102,13 @@ func (p patterns) refusal(line string) (Refusal, bool) {
 			r.Setting = string(cluster.IdleTimeout)
 		case "keepalive delay":
 			r.Setting = string(cluster.KeepaliveDelay)
-		default: // (threshold - 1) beats
+		default: // the heartbeat timeout is (threshold - 1) intervals
 			r.Setting = string(cluster.DeadThreshold)
 			r.Own, r.Theirs = strconv.Itoa(number(m[5])/beatMS+1), strconv.Itoa(number(m[4])/beatMS+1)
 		}
 		return r, true
 	}
-	if m := p.deadCount.FindStringSubmatch(line); m != nil { // read on the disk
+	if m := p.deadCount.FindStringSubmatch(line); m != nil { // from the node's heartbeat block
 		return Refusal{Node: number(m[2]), Setting: string(cluster.DeadThreshold), Text: m[1],
 			Own: strconv.Itoa(number(m[4]) / beatMS), Theirs: strconv.Itoa(number(m[3]) / beatMS)}, true
 	}
@@ -137,11 +136,10 @@ func (p patterns) refusal(line string) (Refusal, bool) {
 	return Refusal{}, false
 }
 
-// beatMS is the time between two heartbeats. O2HB_REGION_TIMEOUT_MS in
-// fs/ocfs2/cluster/ocfs2_heartbeat.h.
+// beatMS is the time between two heartbeats. See O2HB_REGION_TIMEOUT_MS in fs/ocfs2/cluster/heartbeat.h.
 const beatMS = 2000
 
-// numberIn returns the number of the node that a line tells of.
+// numberIn returns the node number in a line, if the line matches the pattern.
 func numberIn(pattern *regexp.Regexp, line string) (int, bool) {
 	m := pattern.FindStringSubmatch(line)
 	if m == nil {
@@ -150,8 +148,7 @@ func numberIn(pattern *regexp.Regexp, line string) (int, bool) {
 	return number(m[1]), true
 }
 
-// number returns the number of digits, which are the kernel's; one that is none of a
-// node's when there are too many.
+// number parses decimal digits. On overflow it returns -1, which is not a valid node number.
 func number(digits string) int {
 	n, err := strconv.Atoi(digits)
 	if err != nil {

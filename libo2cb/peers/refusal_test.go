@@ -24,7 +24,7 @@ const (
 	thereRegion   = "(mkdir,730,0):dlm_send_regions:1100 ERROR: Region mismatch -22, node 1"
 	connectedLine = "o2net: Connected to node node1 (num 1) at 10.9.0.2:7777"
 	acceptedLine  = "o2net: Accepted connection from node node1 (num 1) at 10.9.0.2:7777"
-	letInLine     = "o2dlm: Node 1 joins domain o2cb-peers "
+	admittedLine  = "o2dlm: Node 1 joins domain o2cb-peers "
 	joinedLine    = "o2dlm: Joining domain o2cb-peers "
 	otherLine     = "o2net: Connected to node node2 (num 2) at 10.9.0.3:7777"
 )
@@ -51,9 +51,9 @@ func TestRefusals(t *testing.T) {
 		"connected later":   {[]string{heartbeatLine, diskLine, silentLine, connectedLine}, nil},
 		"accepted later":    {[]string{heartbeatLine, acceptedLine}, nil},
 		"another connected": {[]string{keepaliveLine, otherLine}, []Refusal{{Node: 1, Setting: "keepalive_delay_ms", Own: "2000", Theirs: "5000"}}},
-		"let in later":      {[]string{hereLine, regionLine, letInLine}, nil},
+		"let in later":      {[]string{hereLine, regionLine, admittedLine}, nil},
 		"joined later":      {[]string{thereLine, joinedLine}, nil},
-		"refused again":     {[]string{hereLine, letInLine, hereLine}, []Refusal{{Node: 1, Setting: "nodes", Connected: true}}},
+		"refused again":     {[]string{hereLine, admittedLine, hereLine}, []Refusal{{Node: 1, Setting: "nodes", Connected: true}}},
 		"connected, not in": {[]string{connectedLine, hereLine, connectedLine}, []Refusal{{Node: 1, Setting: "nodes", Connected: true}}},
 	} {
 		var log []LogLine
@@ -90,7 +90,7 @@ func TestForgedLines(t *testing.T) {
 			}
 		}
 	}
-	for _, line := range []string{connectedLine, acceptedLine, letInLine, joinedLine} {
+	for _, line := range []string{connectedLine, acceptedLine, admittedLine, joinedLine} {
 		for _, before := range lead {
 			if got := Refusals([]LogLine{{Text: heartbeatLine}, {Text: hereLine}, {Text: before + line}}); len(got) != 2 {
 				t.Errorf("%q takes a real line back", before+line)
@@ -105,7 +105,7 @@ var lead = []string{"tmpfs: Unknown parameter '", "proc: Bad value for '", "x[12
 
 // FuzzRefusals: words that a program makes the kernel log change nothing.
 func FuzzRefusals(f *testing.F) {
-	for _, line := range []string{idleLine, diskLine, silentLine, hereLine, modeLine, thereLine, connectedLine, letInLine, joinedLine, "\x0a" + idleLine} {
+	for _, line := range []string{idleLine, diskLine, silentLine, hereLine, modeLine, thereLine, connectedLine, admittedLine, joinedLine, "\x0a" + idleLine} {
 		f.Add(uint8(0), line)
 	}
 	real := []LogLine{{Text: heartbeatLine}, {Text: hereLine}}

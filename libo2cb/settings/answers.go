@@ -37,7 +37,7 @@ type Answers struct {
 // of the C init script.
 const NoCluster = "none"
 
-// answer is one of them: a pointer to the field, for the variable that it sets.
+// answer links a variable to its field in Answers.
 type answer struct {
 	variable string
 	to       any // **bool, **string or **int64
@@ -95,7 +95,7 @@ func (a Answers) Changes() []Change {
 // MaxAnswers is the maximum size of an answer file in bytes. A file with every answer takes a tenth of it.
 const MaxAnswers = 4 << 10
 
-// answerKeys are the keys of an answer file.
+// answerKeys returns the keys of an answer file.
 func answerKeys() (keys []string) {
 	for _, each := range new(Answers).all() {
 		keys = append(keys, keyOf(each.variable))

@@ -48,8 +48,7 @@ func (c Change) Check() error {
 	}
 	_, findings := Parse(c.Variable, []byte(c.Variable+"="+word))
 	for _, f := range findings {
-		// What counts as false, or not at all, nobody sets on purpose.
-		if f.Severity == cluster.SeverityError && f.Code != cluster.CodeKeepaliveIdle || f.Code == CodeBoolean || f.Code == CodeKnownConnection || f.Code == CodeFencingValue || f.Code == CodeRecipient {
+		if refusesChange(f) {
 			refused.Found, refused.Expected, refused.Mend = f.Found, f.Expected, f.Mend
 			return refused
 		}
@@ -57,17 +56,30 @@ func (c Change) Check() error {
 	return nil
 }
 
-// apply returns the text with the change, and the value that counted before.
+// refusesChange reports whether a finding makes a new value invalid.
+func refusesChange(f Finding) bool {
+	switch f.Code {
+	case CodeBoolean, CodeKnownConnection, CodeFencingValue, CodeRecipient:
+		return true // only a warning in an existing file, but the value would not have its intended effect
+	case cluster.CodeKeepaliveIdle:
+		return false // it depends on a second variable
+	}
+	return f.Severity == cluster.SeverityError
+}
+
+// apply returns the changed text and the variable's previous value.
 func (c Change) apply(text string) (after, was string, err error) {
 	r := &reader{}
 	r.lines(text)
 	lines := strings.Split(text, "\n")
-	a, set := r.counts(c.Variable)
+	a, set := r.lastAssignment(c.Variable)
+	alreadySet := set && !a.refused && a.value == c.Value
+	alreadyDefault := !set && c.Value == ""
 	switch {
-	case set && !a.refused && a.value == c.Value, !set && c.Value == "":
+	case alreadySet, alreadyDefault:
 		return text, a.value, nil
 	case set && a.raw == "" && a.refused:
-		return text, "", nil // more than one word: its error stays, and Edit refuses
+		return text, "", nil // several words cannot be replaced safely, so Edit reports the line's error
 	}
 	word, err := quote(c.Value, a.raw)
 	if err != nil {
@@ -78,24 +90,24 @@ func (c Change) apply(text string) (after, was string, err error) {
 		*line = (*line)[:start] + word + (*line)[start+len(a.raw):]
 		return strings.Join(lines, "\n"), a.value, nil
 	}
-	at := r.place(c.Variable, lines)
+	at := r.insertionIndex(c.Variable, lines)
 	if at == len(lines) {
-		lines = append(lines, "") // the last line gets its end
+		lines = append(lines, "") // add the missing final newline
 	}
 	lines = slices.Insert(lines, at, c.Variable+"="+word)
 	return strings.Join(lines, "\n"), "", nil
 }
 
-// expandedWord is one word with what only a shell understands, and a comment behind
-// it: what a change of that variable replaces as a whole.
+// expandedWord matches one word that may contain shell expansions, and an optional comment.
+// A change replaces such a word as a whole.
 var expandedWord = lazy.Regexp("^(" + `(?:[^ \t"'$\\;&|<>()` + "`]|" + expanded + ")+" + "|" + `"(?:[^"$\\` + "`]|" + expanded + `)*"` + `)(?:[ \t]+#.*|[ \t]*)$`)
 
-// expanded is a command or a variable of which a shell takes the value.
+// expanded matches a command substitution or a variable expansion.
 const expanded = `\$\([^()"'\\` + "`" + `]*\)|` + "`[^`\"'\\\\]*`" + `|\$[A-Za-z0-9_]+|\$\{[^{}"'\\` + "`" + `]*\}`
 
-// counts returns the last assignment of a variable. Of a refused one raw is empty
-// unless it is one word.
-func (r *reader) counts(variable string) (last assignment, set bool) {
+// lastAssignment returns the effective assignment of a variable. If the reader has refused it,
+// raw is empty unless the value is a single word.
+func (r *reader) lastAssignment(variable string) (last assignment, set bool) {
 	for _, a := range append(slices.Clone(r.assignments), r.refused...) {
 		if a.name == variable && a.line > last.line {
 			last, set = a, true
@@ -111,10 +123,9 @@ func (r *reader) counts(variable string) (last assignment, set bool) {
 	return last, set
 }
 
-// place returns the index that the line of a variable gets which the text does not
-// set: behind its commented example, else behind the nearest variable that the
-// template has before it, else at the end.
-func (r *reader) place(variable string, lines []string) int {
+// insertionIndex returns where to insert the line of a missing variable. The first choice is after its
+// commented example, then after the nearest variable that precedes it in the template, then at the end.
+func (r *reader) insertionIndex(variable string, lines []string) int {
 	example := regexp.MustCompile(`^[ \t]*#[# \t]*(?:export[ \t]+)?` + variable + `=`)
 	for i, line := range slices.Backward(lines) {
 		if example.MatchString(line) {
@@ -123,7 +134,7 @@ func (r *reader) place(variable string, lines []string) int {
 	}
 	all := variables()
 	for _, before := range slices.Backward(all[:slices.Index(all, variable)]) {
-		if a, set := r.counts(before); set {
+		if a, set := r.lastAssignment(before); set {
 			return a.line
 		}
 	}
@@ -133,8 +144,8 @@ func (r *reader) place(variable string, lines []string) int {
 	return len(lines)
 }
 
-// quote writes a value as one word in the manner of another: bare, in single or in
-// double quotes, whichever the value allows.
+// quote returns a value as one shell word. It keeps the quotes of the word like if it can.
+// Otherwise it tries no quotes, single quotes and double quotes, in that order.
 func quote(value, like string) (string, error) {
 	if strings.ContainsFunc(value, func(r rune) bool { return r < ' ' || r == 0x7f }) {
 		return "", errUnwritable
@@ -158,5 +169,5 @@ func quote(value, like string) (string, error) {
 	return "", errUnwritable
 }
 
-// bareWord is what means itself to every shell.
+// bareWord matches a word that needs no quotes in any shell.
 var bareWord = lazy.Regexp(`^[A-Za-z0-9_@%+=:,./-]*$`)

@@ -105,7 +105,7 @@ func shellValues(t *testing.T, text string) string {
 	r.lines(text)
 	values := make([]string, 0, len(variables()))
 	for _, name := range variables() {
-		a, _ := r.counts(name)
+		a, _ := r.lastAssignment(name)
 		values = append(values, a.value)
 	}
 	return strings.Join(values, " ")

@@ -18,7 +18,7 @@ func (s *Settings) IgnoresChange(root string) bool {
 	if err != nil {
 		return false
 	}
-	other, second, differing := unread(root, path, s)
+	other, second, differing := ignoredFile(root, path, s)
 	if len(differing) == 0 {
 		return false
 	}

@@ -23,12 +23,12 @@ import (
 // The questions follow the order of the original README. Enabled and cluster come first, so a
 // script that knows only those may end there. The stack and the timing follow.
 type Interview struct {
-	now     Settings
-	answers Answers
-	at      topic
-	pending string // an answer that belongs to the next question
-	script  bool
-	tools   bool // the order is that of ocfs2-tools 1.8
+	now        Settings
+	answers    Answers
+	at         topic
+	pending    string // an answer that belongs to the next question
+	script     bool   // see FromScript
+	stackFirst bool   // ask in the order of ocfs2-tools 1.8
 }
 
 // topic is what a question is about, in the usual order of the questions.
@@ -42,11 +42,11 @@ const (
 	aboutIdle
 	aboutKeepalive
 	aboutReconnect
-	aboutNothing
+	topicCount
 )
 
 // Asked returns the variables that an interview asks for.
-func Asked() []string { return variables()[:aboutNothing] }
+func Asked() []string { return variables()[:topicCount] }
 
 // NewInterview returns an Interview that starts from a machine's current settings.
 func NewInterview(now Settings) *Interview { return &Interview{now: now} }
@@ -59,16 +59,16 @@ func (i *Interview) FromScript() { i.script = true }
 // StackFirst asks for the stack before the cluster, for users who are used to ocfs2-tools 1.8. It
 // must be called before the first answer. A cluster's name in place of the stack becomes the default
 // of the next question.
-func (i *Interview) StackFirst() { i.tools = true }
+func (i *Interview) StackFirst() { i.stackFirst = true }
 
 // next goes on to the next question.
 func (i *Interview) next() {
 	switch {
-	case i.tools && i.at == aboutEnabled:
+	case i.stackFirst && i.at == aboutEnabled:
 		i.at = aboutStack
-	case i.tools && i.at == aboutStack:
+	case i.stackFirst && i.at == aboutStack:
 		i.at = aboutCluster
-	case i.tools && i.at == aboutCluster:
+	case i.stackFirst && i.at == aboutCluster:
 		i.at = aboutThreshold
 	default:
 		i.at++
@@ -76,7 +76,7 @@ func (i *Interview) next() {
 }
 
 // Done reports whether all questions are answered.
-func (i *Interview) Done() bool { return i.at == aboutNothing }
+func (i *Interview) Done() bool { return i.at == topicCount }
 
 // Answers returns the answers so far. Settings that were kept are nil.
 func (i *Interview) Answers() Answers { return i.answers }
@@ -94,14 +94,14 @@ func (i *Interview) Prompt() string {
 	case aboutCluster:
 		return fmt.Sprintf("Cluster to start on boot (Enter \"none\" to clear) [%s]: ", *cmp.Or(i.answers.Cluster, &i.now.BootCluster))
 	case aboutStack:
-		return fmt.Sprintf("Cluster stack backing O2CB [%s]: ", cmp.Or(i.now.Stack, usualStack))
+		return fmt.Sprintf("Cluster stack backing O2CB [%s]: ", cmp.Or(i.now.Stack, defaultStack))
 	}
 	n := i.number()
-	return fmt.Sprintf("Specify %s%s (>=%d) [%d]: ", n.name, n.unit, n.least(), n.now)
+	return fmt.Sprintf("Specify %s%s (>=%d) [%d]: ", n.name, n.unit, n.minimum(), n.now)
 }
 
-// usualStack is the label of the stack that this package is for.
-const usualStack = "o2cb"
+// defaultStack is the label of the stack that this package is for.
+const defaultStack = "o2cb"
 
 // Keep skips the current question and keeps its value without checking it. Call it when the input has ended.
 func (i *Interview) Keep() { i.next() }
@@ -132,11 +132,11 @@ func (i *Interview) Answer(text string) (note string, err error) {
 			return note, nil
 		}
 		err = i.stack(text)
-		if was := cmp.Or(i.now.Stack, usualStack); err == nil && text != "" && text != was {
+		if was := cmp.Or(i.now.Stack, defaultStack); err == nil && text != "" && text != was {
 			note = fmt.Sprintf("the cluster stack changes from %s to %s", was, text)
 		}
 	default:
-		err = i.number().take(text)
+		err = i.number().accept(text)
 	}
 	if err == nil {
 		i.next()
@@ -144,7 +144,7 @@ func (i *Interview) Answer(text string) (note string, err error) {
 	return note, err
 }
 
-// wrongAnswer says what is allowed, in the words of the C init script where it has some.
+// wrongAnswer describes the allowed answers, in the words of the C init script where possible.
 type wrongAnswer string
 
 func (w wrongAnswer) Error() string { return string(w) }
@@ -182,7 +182,7 @@ func (i *Interview) stack(text string) error {
 		return nil
 	}
 	if (Change{Stack, text}).Check() != nil {
-		return wrong("Invalid cluster stack: %s (a label of %d letters or digits, such as %s)", text, stackLabelLength, usualStack)
+		return wrong("Invalid cluster stack: %s (a label of %d letters or digits, such as %s)", text, stackLabelLength, defaultStack)
 	}
 	i.answers.Stack = &text
 	return nil
@@ -199,35 +199,36 @@ func (i *Interview) misplaced(text string) (note string) {
 		return fmt.Sprintf("took %s for the heartbeat dead threshold: the answers have the order of ocfs2-tools 1.4, which asks for no stack", text)
 	}
 	first := i.answers.Cluster
-	inOrder := first != nil && *first != usualStack || text == usualStack
+	inOrder := (first != nil && *first != defaultStack) || text == defaultStack
 	isCluster := text == NoCluster || (Change{BootCluster, text}).Check() == nil
-	if inOrder || !isCluster || first == nil && i.isStack(text) {
+	choosesStack := first == nil && i.isStack(text)
+	if inOrder || !isCluster || choosesStack {
 		return ""
 	}
 	i.answers.Stack, i.answers.Cluster = first, &text
 	if !i.script {
-		i.tools = true // it may be a typo, so the next question is the cluster
+		i.stackFirst = true // it may be a typo, so the next question is the cluster
 		return fmt.Sprintf("took %s for the cluster, because it is not a known cluster stack; press Enter to confirm it", text)
 	}
 	return fmt.Sprintf("took %s for the cluster: the answers have the order of ocfs2-tools 1.8, which asks for the stack first", text)
 }
 
-// isStack reports whether an answer is a stack that somebody has: one of the kernel's,
-// as fs/ocfs2/stackglue.c and the C init script know them, or the one of today.
+// isStack reports whether an answer is the configured stack, or one that ocfs2-tools knows.
 func (i *Interview) isStack(text string) bool {
-	return text == usualStack || text == "pcmk" || text == "cman" || text == i.now.Stack
+	isKnown := text == defaultStack || text == "pcmk" || text == "cman"
+	return isKnown || text == i.now.Stack
 }
 
 // numberQuestion is a question about a number.
 type numberQuestion struct {
 	name, unit string
 	setting    cluster.Setting
-	now        int64   // what Enter keeps; the kernel's own when the file has none
-	answer     **int64 // where it goes
-	below      int64   // the number must stay below it, when it is not 0
+	now        int64   // the current value, or the kernel's default if the file has none
+	answer     **int64 // the field of Answers to set
+	below      int64   // an exclusive upper limit, or 0
 }
 
-// number returns the question about a number that stands.
+// number returns the current question, which must be about a number.
 func (i *Interview) number() numberQuestion {
 	now := i.now.Timing().Or(cluster.DefaultTiming())
 	idle := now.IdleTimeout.Milliseconds()
@@ -246,22 +247,23 @@ func (i *Interview) number() numberQuestion {
 	return numberQuestion{name: "network reconnect delay", unit: " in ms", setting: cluster.ReconnectDelay, now: now.ReconnectDelay.Milliseconds(), answer: &i.answers.ReconnectDelayMS}
 }
 
-func (n numberQuestion) least() uint64 { return cluster.LeastUsual(n.setting) }
+func (n numberQuestion) minimum() uint64 { return cluster.LeastUsual(n.setting) }
 
-// take takes an answer. That a delay stays below the timeout is asked of one that is
-// kept, too: the timeout before it may have been lowered.
-func (n numberQuestion) take(text string) error {
+// accept checks and stores an answer. It compares even an unchanged keepalive delay with the idle
+// timeout, because the previous answer may have lowered the timeout.
+func (n numberQuestion) accept(text string) error {
 	number := n.now
 	if text != "" {
 		if !isDecimal(text) {
-			return wrong("Invalid %s value: %s (a number of at least %d)", n.name, text, n.least())
+			return wrong("Invalid %s value: %s (a number of at least %d)", n.name, text, n.minimum())
 		}
 		read, err := strconv.ParseUint(text, 10, 63)
+		aboveLimit := err == nil && (Change{Variable(n.setting), text}).Check() != nil && read > n.minimum()
 		switch {
-		case errors.Is(err, strconv.ErrRange), err == nil && (Change{Variable(n.setting), text}).Check() != nil && read > n.least():
+		case errors.Is(err, strconv.ErrRange), aboveLimit:
 			return wrong("%s cannot be more than %d", n.name, cluster.TimingLimit())
-		case read < n.least():
-			return wrong("%s cannot be less than %d", n.name, n.least())
+		case read < n.minimum():
+			return wrong("%s cannot be less than %d", n.name, n.minimum())
 		}
 		number = int64(read)
 	}

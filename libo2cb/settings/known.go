@@ -61,26 +61,27 @@ func parseKnown(text string) (known []Connection, dryRun bool, wrong []cluster.V
 	return known, dryRun, wrong
 }
 
-// hostName is a name as DNS and /etc/hosts have it.
+// hostName matches a name in DNS or /etc/hosts.
 var hostName = lazy.Regexp(`^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$`)
 
-// digits and dots alone are an address that is misspelt, and never a name.
+// onlyDigits matches digits and dots. Such a word is a mistyped address, not a host name.
 var onlyDigits = lazy.Regexp(`^[0-9.]+$`)
 
 func isHost(s string) bool {
 	_, err := netip.ParseAddr(s)
-	return err == nil || hostName().MatchString(s) && !onlyDigits().MatchString(s)
+	return err == nil || (hostName().MatchString(s) && !onlyDigits().MatchString(s))
 }
 
-// parseConnection reads one word. fix says what to write if it is no connection.
+// parseConnection parses one word. If the word is invalid, fix says what to write instead.
 func parseConnection(word string) (c Connection, fix string) {
 	rest, tcp := word, false
 	if len(word) > len(tcpWord) && strings.EqualFold(word[:len(tcpWord)], tcpWord) {
 		rest, tcp = word[len(tcpWord):], true
 	}
 	host, port, err := net.SplitHostPort(rest)
-	number, wrong := strconv.ParseUint(port, 10, 16)
-	hasPort := err == nil && wrong == nil && number > 0 && isHost(host)
+	number, portErr := strconv.ParseUint(port, 10, 16)
+	validPort := portErr == nil && number > 0
+	hasPort := err == nil && validPort && isHost(host)
 	switch bare := strings.Trim(rest, "[]"); {
 	case tcp && hasPort:
 		return Connection{host, int(number)}, ""

@@ -3,7 +3,6 @@
 package settings
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -21,16 +20,16 @@ import (
 type assignment struct {
 	name, value  string
 	line, column int    // of the value
-	raw          string // the value as it is written; all behind the sign when it was refused
+	raw          string // the value with its quotes; if refused, everything after the =
 	refused      bool   // only a shell understands the value
 }
 
-// reader collects what a text says and what is wrong with it.
+// reader collects the assignments and findings of a text.
 type reader struct {
 	file        string
 	findings    Findings
 	assignments []assignment // in the order of the text
-	refused     []assignment // that set nothing
+	refused     []assignment // assignments that need a shell, and so set nothing
 }
 
 // Parse parses the text of a settings file. It never fails: the findings report the problems, and
@@ -79,8 +78,7 @@ var (
 	blankLine  = lazy.Regexp(`^[ \t]*(#.*)?$`)
 	assignLine = lazy.Regexp(`^[ \t]*(?:export[ \t]+)?([A-Za-z_][A-Za-z0-9_]*)=(.*)$`)
 
-	// plainValue is one word that means the same to the shell and to a reader
-	// that is none, and a comment behind it.
+	// plainValue matches one word without shell expansions or escapes, and an optional comment.
 	plainValue = lazy.Regexp("^(" + `[^ \t"'$\\;&|<>()~` + "`" + `]*` + "|" + `"[^"$\\` + "`" + `]*"` + "|" + `'[^']*'` + `)(?:[ \t]+#.*|[ \t]*)$`)
 
 	singleQuoted = lazy.Regexp(`'[^']*'`)
@@ -128,8 +126,8 @@ func (r *reader) line(number int, line string) {
 
 // unquote returns the value of a plain word.
 func unquote(word string) (string, error) {
-	// The word of one line is all that the library sees: it knows no positions,
-	// and of a whole file it would join lines and read sections.
+	// The library gets only one word. It reports no positions, and in a whole file it would
+	// join lines and interpret sections.
 	file, err := ini.LoadSources(ini.LoadOptions{
 		KeyValueDelimiters: "=", IgnoreInlineComment: true, IgnoreContinuation: true,
 	}, []byte("word="+word))
@@ -152,7 +150,7 @@ func (r *reader) noAssignment(number int, line string) {
 	r.add(number, len(line)-len(text)+1, tree.Fault(CodeNoAssignment, fmt.Sprintf("%q", textfile.Excerpt(text)), "NAME=VALUE", fix))
 }
 
-// isPlain reports whether a word can be typed after the sign as it is.
+// isPlain reports whether a word can follow the = without quotes.
 func isPlain(word string) bool {
 	return !strings.ContainsFunc(word, func(r rune) bool { return !unicode.IsPrint(r) || strings.ContainsRune("$`\"'\\;&|<>()#", r) })
 }
@@ -162,7 +160,7 @@ func isName(s string) bool {
 	return parts != nil && parts[1] == s
 }
 
-// refuse says what of a value only a shell understands.
+// refuse describes the part of a value that needs a shell.
 func refuse(name, raw string) cluster.Violation {
 	name = textfile.Excerpt(name)
 	open := singleQuoted().ReplaceAllString(raw, "")
@@ -184,62 +182,4 @@ func shellSyntax(name, raw string) cluster.Violation {
 
 func (r *reader) add(line, column int, v cluster.Violation) {
 	r.findings = append(r.findings, v.At(r.file, line, column))
-}
-
-// spacedLine is an assignment, also one that no shell takes for one: with blanks at the
-// sign, or with a colon.
-var spacedLine = lazy.Regexp(`^([ \t]*(?:export[ \t]+)?)([A-Z0-9_]+)[ \t]*[=:][ \t]*(.*)$`)
-
-// toPlain returns the text that a shell reads to the meaning which a text surely has,
-// line for line, and a warning for each form that it removed. What a shell takes as it
-// stands keeps the shell's meaning: o2cb_enabled=true sets another variable.
-func toPlain(name, text string) (string, Findings) {
-	decoded, forms := textfile.Decode(text)
-	lines := strings.Split(decoded, "\n")
-	for i, line := range lines {
-		blanks := textfile.PlainBlanks(line)
-		parts := spacedLine().FindStringSubmatch(blanks)
-		if parts == nil || !slices.Contains(variables(), parts[2]) {
-			continue // a comment, or somebody else's
-		}
-		if blanks != line {
-			forms.Note(i+1, 1, "a no-break space, or a similar character")
-			lines[i] = blanks
-		}
-		if straight := textfile.StraightQuotes(blanks); straight != blanks {
-			forms.Note(i+1, 1, "the quotes of a word processor")
-			blanks, lines[i] = straight, straight
-			parts = spacedLine().FindStringSubmatch(blanks)
-		}
-		if !assignLine().MatchString(blanks) {
-			forms.Note(i+1, 1, "an assignment with a colon, or with spaces around the =")
-			lines[i] = parts[1] + parts[2] + "=" + parts[3]
-		}
-	}
-	var warnings Findings
-	for _, f := range forms {
-		warnings = append(warnings, warning(CodeForm, f.String()+", understood here",
-			"the plain form: the shell of the C init script does not read this one", textfile.FixForms(name)).At(name, f.Line, f.Column))
-	}
-	return strings.Join(lines, "\n"), warnings
-}
-
-// Plain converts the text of a settings file to the form that a shell reads (see [CodeForm]). A
-// text that is already in that form is returned unchanged.
-func Plain(text []byte) []byte {
-	if _, findings := Parse("", text); !slices.ContainsFunc(findings, func(f cluster.Finding) bool { return f.Code == CodeForm }) {
-		return text
-	}
-	plain, _ := toPlain("", string(text))
-	return []byte(plain)
-}
-
-// PlainFile replaces the settings file at path with its Plain form, writing it as Edit does. It
-// fails if the file does not exist.
-func PlainFile(ctx context.Context, path string) error {
-	if _, err := read(path); err != nil {
-		return &Error{Op: "read", Path: path, Err: err}
-	}
-	_, err := textfile.Edit(ctx, path, MaxSize, func(was textfile.Snapshot) (string, error) { return string(Plain([]byte(was.Text))), nil })
-	return err
 }

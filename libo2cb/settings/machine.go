@@ -33,7 +33,7 @@ func LoadMachine(root string) (s *Settings, path string, findings Findings, err 
 	if s, findings, err = Load(path); err != nil {
 		return nil, path, nil, err
 	}
-	if other, second, differing := unread(root, path, s); len(differing) > 0 {
+	if other, second, differing := ignoredFile(root, path, s); len(differing) > 0 {
 		var against []string
 		for _, name := range differing {
 			against = append(against, name+"="+textfile.Excerpt(second.value(name)))
@@ -46,9 +46,9 @@ func LoadMachine(root string) (s *Settings, path string, findings Findings, err 
 	return s, path, findings, nil
 }
 
-// unread returns the settings file that is ignored in favour of path, or nil. differing lists its variables that
+// ignoredFile returns the settings file that is ignored in favour of path, or nil. differing lists its variables that
 // contradict the settings in use. Variables that it does not set are not listed: ocfs2-tools writes only those it knows.
-func unread(root, path string, used *Settings) (other string, second *Settings, differing []string) {
+func ignoredFile(root, path string, used *Settings) (other string, second *Settings, differing []string) {
 	other = filepath.Join(root, defaultFile)
 	if other == path {
 		return "", nil, nil
@@ -61,20 +61,20 @@ func unread(root, path string, used *Settings) (other string, second *Settings, 
 	r := &reader{}
 	r.lines(string(Plain(text)))
 	for _, name := range variables() {
-		if _, set := r.counts(name); set && second.value(name) != used.value(name) {
+		if _, set := r.lastAssignment(name); set && second.value(name) != used.value(name) {
 			differing = append(differing, name)
 		}
 	}
 	return other, second, differing
 }
 
-// value returns what a variable comes to, which is the default where the file is silent.
+// value returns the effective value of a variable, which is its default if the file does not set it.
 func (s *Settings) value(variable string) string {
 	switch variable {
 	case Enabled:
 		return strconv.FormatBool(s.Enabled)
 	case Stack:
-		return cmp.Or(s.Stack, usualStack)
+		return cmp.Or(s.Stack, defaultStack)
 	case BootCluster:
 		return s.BootCluster
 	case Node:
@@ -109,7 +109,7 @@ func (s *Settings) value(variable string) string {
 // O2CB_ENABLED may be misspelt, have an unrecognized value, or be true in a file that is not read.
 // Otherwise it is off on purpose, and the finding has [CodeDisabled].
 func Disabled(root string) (why Finding, is bool, err error) {
-	return missing(root, Enabled, func(s *Settings) bool { return s.Enabled }, func(path string, _ *Settings) Finding {
+	return explainMissing(root, Enabled, func(s *Settings) bool { return s.Enabled }, func(path string, _ *Settings) Finding {
 		return warning(CodeDisabled, Enabled+" is not true", "true", "o2cb_ctl service enable").At(path, lineOf(path, Enabled), 1)
 	})
 }
@@ -118,32 +118,37 @@ func Disabled(root string) (why Finding, is bool, err error) {
 // O2CB_BOOTCLUSTER may be misspelt, set in a file that is not read, or missing. The argument
 // clusters lists the clusters in the configuration.
 func Clusterless(root string, clusters []string) (why Finding, is bool, err error) {
-	return missing(root, BootCluster, func(s *Settings) bool { return s.BootCluster != "" }, func(path string, s *Settings) Finding {
-		return bootCluster(path, s, clusters)
+	return explainMissing(root, BootCluster, func(s *Settings) bool { return s.BootCluster != "" }, func(path string, s *Settings) Finding {
+		return bootClusterWarning(path, s, clusters)
 	})
 }
 
-// missing returns why the machine below root has no value for a variable, and whether it has none.
-// unwanted says it where nothing in the files explains it.
-func missing(root, variable string, has func(*Settings) bool, unwanted func(path string, s *Settings) Finding) (why Finding, is bool, err error) {
+// explainMissing reports whether the machine at root lacks a value for a variable, and why. If no mistake
+// in the files explains it, the finding comes from fallback.
+func explainMissing(root, variable string, has func(*Settings) bool, fallback func(path string, s *Settings) Finding) (why Finding, is bool, err error) {
 	s, path, findings, err := LoadMachine(root)
 	if err != nil || has(s) {
 		return Finding{}, false, err
 	}
-	_, second, _ := unread(root, path, s)
-	if why, found := explaining(findings, variable, second != nil && has(second)); found {
+	_, second, _ := ignoredFile(root, path, s)
+	if why, found := findCause(findings, variable, second != nil && has(second)); found {
 		return why, true, nil
 	}
-	return unwanted(path, s), true, nil
+	return fallback(path, s), true, nil
 }
 
-// explaining returns the finding that says why a variable is not what somebody wrote.
-// elsewhere is that the file which is not read sets it.
-func explaining(findings Findings, variable string, elsewhere bool) (Finding, bool) {
+// findCause returns the finding that explains why an attempt to set a variable had no effect.
+func findCause(findings Findings, variable string, setInIgnoredFile bool) (Finding, bool) {
 	i := slices.IndexFunc(findings, func(f Finding) bool {
-		return f.Code == CodeUnknownVariable && f.Meant == variable ||
-			f.Code == CodeBoolean && variable == Enabled ||
-			f.Code == CodeUnreadFile && elsewhere
+		switch f.Code {
+		case CodeUnknownVariable:
+			return f.Meant == variable
+		case CodeBoolean:
+			return variable == Enabled
+		case CodeUnreadFile:
+			return setInIgnoredFile
+		}
+		return false
 	})
 	if i < 0 {
 		return Finding{}, false
@@ -151,7 +156,7 @@ func explaining(findings Findings, variable string, elsewhere bool) (Finding, bo
 	return findings[i], true
 }
 
-// lineOf returns the line of a settings file that sets a variable, 1 when none does.
+// lineOf returns the number of the line that sets a variable, or 1 if there is none.
 func lineOf(path, variable string) int {
 	text, err := read(path)
 	if err != nil {
@@ -159,7 +164,7 @@ func lineOf(path, variable string) int {
 	}
 	r := &reader{}
 	r.lines(string(Plain(text)))
-	if a, set := r.counts(variable); set {
+	if a, set := r.lastAssignment(variable); set {
 		return a.line
 	}
 	return 1
@@ -176,7 +181,8 @@ const CodeRecipient cluster.Code = "recipient"
 
 // Inspect checks the settings of the machine at root, and returns all problems as warnings: the
 // findings of [LoadMachine], a boot cluster that is not among the given clusters, an unknown lock
-// group, and a recipient that an upgrade would erase. It finds nothing if there is no settings file. Errors come from Path and Load.
+// group, and a recipient that an upgrade would erase. It finds nothing if there is no settings file.
+// Errors come from Path and Load.
 func Inspect(root string, clusters []string) (Findings, error) {
 	s, path, findings, err := LoadMachine(root)
 	if err != nil {
@@ -188,8 +194,8 @@ func Inspect(root string, clusters []string) (Findings, error) {
 	}
 	if s.Enabled && !slices.Contains(clusters, s.BootCluster) {
 		// A misspelt variable is one mistake, not two.
-		if _, explained := explaining(findings, BootCluster, false); s.BootCluster != "" || !explained {
-			findings = append(findings, bootCluster(path, s, clusters))
+		if _, explained := findCause(findings, BootCluster, false); s.BootCluster != "" || !explained {
+			findings = append(findings, bootClusterWarning(path, s, clusters))
 		}
 	}
 	if _, err := dlmfs.GroupID(filepath.Join(cmp.Or(root, "/"), "etc/group"), s.LockGroup); err != nil {
@@ -206,8 +212,8 @@ func Inspect(root string, clusters []string) (Findings, error) {
 	return findings, nil
 }
 
-// bootCluster says that the cluster which is to start at boot is none, or is not there.
-func bootCluster(path string, s *Settings, clusters []string) Finding {
+// bootClusterWarning reports that the boot cluster is not set, or is not in the configuration.
+func bootClusterWarning(path string, s *Settings, clusters []string) Finding {
 	found := fmt.Sprintf("%s is %q, and the configuration has no such cluster", BootCluster, textfile.Excerpt(s.BootCluster))
 	if s.BootCluster == "" {
 		found = BootCluster + " names no cluster to start"
@@ -218,35 +224,3 @@ func bootCluster(path string, s *Settings, clusters []string) Finding {
 	}
 	return warning(CodeUnknownCluster, found, "one of the clusters of the configuration: "+cmp.Or(strings.Join(clusters, ", "), "none yet"), fix).At(path, lineOf(path, BootCluster), 1)
 }
-
-// Codes of the findings in a settings file. Package cluster has the codes for names and timing.
-const (
-	CodeFileTooLarge        cluster.Code = "file-too-large"       // more than MaxSize bytes; nothing was read
-	CodeForm                cluster.Code = "form"                 // a form that people and editors write, but a shell cannot read
-	CodeNUL                 cluster.Code = "nul"                  // a NUL byte, which the shell drops
-	CodeCR                  cluster.Code = "syntax-cr"            // a carriage return, which the shell includes in the value
-	CodeNoAssignment        cluster.Code = "no-assignment"        // a line that is not NAME=VALUE
-	CodeCommandSubstitution cluster.Code = "command-substitution" // $(…) or a command in backticks
-	CodeExpansion           cluster.Code = "variable-expansion"   // $NAME
-	CodeShellSyntax         cluster.Code = "shell-syntax"         // other syntax that only a shell understands
-	CodeUnknownVariable     cluster.Code = "unknown-variable"     // a variable O2CB_… that nothing reads
-	CodeRepeatedVariable    cluster.Code = "repeated-variable"    // a repeated variable; the last assignment applies
-	CodeNumberSyntax        cluster.Code = "number-syntax"        // not a decimal number
-	CodeStack               cluster.Code = "stack"                // a stack name that is not four characters long
-	CodeBoolean             cluster.Code = "boolean"              // neither true nor false, and so false
-)
-
-// Codes of the findings in an answer file.
-const (
-	CodeAnswerSyntax cluster.Code = "syntax"      // not valid TOML
-	CodeUnknownKey   cluster.Code = "unknown-key" // an unknown key
-	CodeType         cluster.Code = "type"        // a value of the wrong type
-	CodeAnswer       cluster.Code = "answer"      // a value that a settings file must not hold
-)
-
-// Aliases for package cluster's types that describe problems in a text.
-type (
-	Finding      = cluster.Finding
-	Findings     = cluster.Findings
-	InvalidError = cluster.InvalidError
-)

@@ -28,7 +28,7 @@ import (
 // MaxSize is the maximum size of a file in bytes. The distributions' files take less than a thirtieth of it.
 const MaxSize = 64 << 10
 
-// The files of the init script, below the root. vendor/common/o2cb.init.sh of ocfs2-tools.
+// The paths of the settings file, relative to the root. See vendor/common/o2cb.init.sh in ocfs2-tools.
 const (
 	sysconfigFile = "etc/sysconfig/o2cb"
 	defaultFile   = "etc/default/o2cb"
@@ -104,7 +104,7 @@ func (e *Error) Unwrap() error { return e.Err }
 func Path(root string) (string, error) {
 	sysconfig, other := filepath.Join(root, sysconfigFile), filepath.Join(root, defaultFile)
 	for _, choice := range []struct {
-		look   string
+		probe  string
 		usable func(fs.FileMode) bool
 		path   string
 	}{
@@ -112,12 +112,12 @@ func Path(root string) (string, error) {
 		{other, fs.FileMode.IsRegular, other},
 		{filepath.Dir(sysconfig), fs.FileMode.IsDir, sysconfig},
 	} {
-		info, err := os.Stat(choice.look)
+		info, err := os.Stat(choice.probe)
 		switch {
 		case err == nil && choice.usable(info.Mode()):
 			return choice.path, nil
 		case err != nil && !errors.Is(err, unix.ENOENT) && !errors.Is(err, unix.ENOTDIR):
-			return "", &Error{Op: "find", Path: choice.look, Err: err}
+			return "", &Error{Op: "find", Path: choice.probe, Err: err}
 		}
 	}
 	return other, nil
@@ -138,7 +138,7 @@ func Load(path string) (*Settings, Findings, error) {
 	return s, findings, nil
 }
 
-// read returns up to one byte more than is allowed, so that Parse can tell.
+// read returns at most MaxSize+1 bytes, so that Parse can detect a file that is too large.
 func read(path string) ([]byte, error) {
 	// O_NONBLOCK: opening a FIFO would wait for its writer.
 	f, err := os.OpenFile(path, os.O_RDONLY|unix.O_NONBLOCK|unix.O_NOCTTY, 0)
@@ -178,7 +178,7 @@ func StartsAtBoot(path string) (bool, error) {
 	return s.Enabled, findings.ErrPermissive()
 }
 
-// linesAbout returns a text whose other lines are empty, so that numbers of lines stay.
+// linesAbout empties all lines that do not mention a variable. That preserves the line numbers.
 func linesAbout(variable, text string) string {
 	plain, _ := toPlain("", text)
 	lines := strings.Split(plain, "\n")

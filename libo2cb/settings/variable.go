@@ -52,7 +52,7 @@ func Variable(s cluster.Setting) string {
 	return FenceMethod
 }
 
-// interpret puts the assignments that count into s.
+// interpret stores the last assignment of each variable in s.
 func (r *reader) interpret(s *Settings) {
 	at := map[string]assignment{}
 	for _, a := range r.assignments {
@@ -76,7 +76,7 @@ func (r *reader) interpret(s *Settings) {
 	}
 }
 
-// variable puts one value into s.
+// variable checks one value and stores it in s.
 func (r *reader) variable(s *Settings, a assignment) {
 	switch a.name {
 	case Enabled:
@@ -132,7 +132,7 @@ func (r *reader) variable(s *Settings, a assignment) {
 	}
 }
 
-// report adds what is wrong with a value.
+// report adds findings at the position of a value.
 func (r *reader) report(a assignment, found ...cluster.Violation) {
 	for _, v := range found {
 		r.add(a.line, a.column, v)
@@ -141,10 +141,11 @@ func (r *reader) report(a assignment, found ...cluster.Violation) {
 
 // isDecimal reports whether the kernel reads a number in base ten: a leading zero makes it octal.
 func isDecimal(text string) bool {
-	return text == "0" || text != "" && text[0] != '0' && strings.Trim(text, "0123456789") == ""
+	allDigits := text != "" && strings.Trim(text, "0123456789") == ""
+	return allDigits && (text == "0" || text[0] != '0')
 }
 
-// number reads a number; 0 when there is none that the kernel takes.
+// number parses a timing value. If the value is invalid, it adds a finding and returns 0.
 func (r *reader) number(a assignment, s cluster.Setting) int {
 	if !isDecimal(a.value) {
 		r.report(a, tree.Fault(CodeNumberSyntax, fmt.Sprintf("%s is %q, which is not a decimal number", a.name, textfile.Excerpt(a.value)),
@@ -153,7 +154,7 @@ func (r *reader) number(a assignment, s cluster.Setting) int {
 	}
 	n, err := strconv.ParseUint(a.value, 10, 64)
 	if err != nil {
-		n = math.MaxUint64 // larger still
+		n = math.MaxUint64 // an overflow, which the range check reports
 	}
 	for _, v := range cluster.CheckTimingAs(Variable(s), s, n) {
 		if v.Severity == cluster.SeverityError {
@@ -168,23 +169,21 @@ func (r *reader) number(a assignment, s cluster.Setting) int {
 const stackLabelLength = 4
 
 func checkStack(label string) []cluster.Violation {
-	isPart := func(r rune) bool {
-		return 'a' <= r && r <= 'z' || 'A' <= r && r <= 'Z' || '0' <= r && r <= '9' || r == '_' || r == '-'
-	}
-	if len(label) == stackLabelLength && strings.TrimFunc(label, isPart) == "" {
+	const allowed = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-"
+	if len(label) == stackLabelLength && strings.Trim(label, allowed) == "" {
 		return nil
 	}
 	return []cluster.Violation{tree.Fault(CodeStack, fmt.Sprintf("%s is %q", Stack, textfile.Excerpt(label)), "a label of four letters or digits", "write o2cb")}
 }
 
-// unknown reports a variable that looks as if it were one of ours.
+// unknown warns about an unknown variable whose name begins with O2CB.
 func (r *reader) unknown(a assignment) {
 	if !strings.HasPrefix(strings.ToUpper(a.name), "O2CB") {
 		return
 	}
 	meant := textfile.Nearest(a.name, variables())
 	for _, known := range variables() {
-		if strings.EqualFold(squeeze(known), squeeze(a.name)) {
+		if strings.EqualFold(normalizeName(known), normalizeName(a.name)) {
 			meant = known
 		}
 	}
@@ -197,123 +196,11 @@ func (r *reader) unknown(a assignment) {
 	r.add(a.line, 1, v)
 }
 
-// squeeze makes the usual misspellings of a variable alike.
-func squeeze(name string) string {
+// normalizeName removes the usual differences of a misspelt name: case, underscores and the suffix MS.
+func normalizeName(name string) string {
 	return strings.TrimSuffix(strings.ReplaceAll(strings.ToUpper(name), "_", ""), "MS")
 }
 
 func warning(code cluster.Code, found, expected, fix string) cluster.Violation {
 	return cluster.Violation{Code: code, Severity: cluster.SeverityWarning, Found: found, Expected: expected, Mend: fix}
-}
-
-// CodeFencingValue reports an unknown value of O2CB_STORAGE_FENCING, O2CB_IF_DECLARED_DEAD,
-// O2CB_FENCE_AFTER, O2CB_FENCE_RESTART or O2CB_WATCHDOG_FENCING.
-const CodeFencingValue cluster.Code = "fencing-value"
-
-// The values of O2CB_IF_DECLARED_DEAD.
-const (
-	Reset = "reset"
-	Warn  = "warn"
-)
-
-// The values of O2CB_FENCE_AFTER, besides [DryRun] and other numbers of seconds.
-const (
-	DefaultFenceAfter = "3"
-	Never             = "never"
-)
-
-// The range of O2CB_FENCE_AFTER in seconds. A node writes a heartbeat every 2 s.
-const minFenceAfter, maxFenceAfter = 3, 600
-
-func (r *reader) fencingSwitch(a assignment) bool {
-	switch strings.ToLower(strings.TrimSpace(a.value)) {
-	case "true", "yes", "on", "1":
-		return true
-	case "false", "no", "off", "0", "":
-	default:
-		r.reportFencing(a, "false", "true or false")
-	}
-	return false
-}
-
-// ifDeclaredDead takes an unknown word for Warn, because such a word must not reset a machine.
-func (r *reader) ifDeclaredDead(a assignment) string {
-	word := strings.ToLower(strings.TrimSpace(a.value))
-	if word == Reset || word == Warn || word == "" {
-		return word
-	}
-	r.reportFencing(a, Warn, Reset+" or "+Warn)
-	return Warn
-}
-
-// fenceAfter takes an unknown word for DryRun, because such a word must not switch a machine off.
-func (r *reader) fenceAfter(a assignment) string {
-	word := strings.ToLower(strings.TrimSpace(a.value))
-	if word == DryRun || word == Never || word == "" {
-		return word
-	}
-	digits := strings.TrimSpace(strings.TrimSuffix(word, "s"))
-	if n, err := strconv.Atoi(digits); err == nil && isDecimal(digits) && minFenceAfter <= n && n <= maxFenceAfter {
-		return digits
-	}
-	r.report(a, warning(CodeFencingValue, fmt.Sprintf("%s is %q, which means %s", a.name, textfile.Excerpt(a.value), DryRun),
-		fmt.Sprintf("%d to %d seconds, %s or %s", minFenceAfter, maxFenceAfter, DryRun, Never), "write one of them"))
-	return DryRun
-}
-
-// The range of O2CB_WATCHDOG_FENCING in seconds. The word true means the minimum. In a network split, only a
-// heartbeat every 2 s postpones the reset.
-const (
-	MinWatchdog = 5
-	MaxWatchdog = 30
-)
-
-// ParseWatchdog returns the seconds that a value of O2CB_WATCHDOG_FENCING means, or 0 for false.
-func ParseWatchdog(value string) (seconds int, err error) {
-	if err := (Change{WatchdogFencing, value}).Check(); err != nil {
-		return 0, err
-	}
-	return new(reader).watchdogFencing(assignment{value: value}), nil
-}
-
-// FormatWatchdog is the reverse of [ParseWatchdog].
-func FormatWatchdog(seconds int) string {
-	if seconds == 0 {
-		return "false"
-	}
-	return strconv.Itoa(seconds)
-}
-
-// watchdogFencing takes an unknown word for false, because such a word must not reset a machine.
-func (r *reader) watchdogFencing(a assignment) int {
-	word := strings.ToLower(strings.TrimSpace(a.value))
-	switch word {
-	case "true", "yes", "on":
-		return MinWatchdog
-	case "false", "no", "off", "0", "":
-		return 0
-	}
-	digits := strings.TrimSpace(strings.TrimSuffix(word, "s"))
-	if n, err := strconv.Atoi(digits); err == nil && isDecimal(digits) && MinWatchdog <= n && n <= MaxWatchdog {
-		return n
-	}
-	r.report(a, warning(CodeFencingValue, fmt.Sprintf("%s is %q, which means false", a.name, textfile.Excerpt(a.value)),
-		fmt.Sprintf("true, false, or %d to %d seconds", MinWatchdog, MaxWatchdog), "to switch it on, write true"))
-	return 0
-}
-
-// garbledFenceAfter reports whether a line of the text was meant to set FenceAfter and does not: the
-// name is misspelt, or the line is no plain assignment. The default would switch machines off.
-func (r *reader) garbledFenceAfter(text string) bool {
-	lines := strings.Split(text, "\n")
-	return slices.ContainsFunc(r.findings, func(f Finding) bool {
-		if f.Code == CodeUnknownVariable {
-			return f.Meant == FenceAfter
-		}
-		return f.Severity == cluster.SeverityError && 0 < f.Line && f.Line <= len(lines) && strings.Contains(strings.ToUpper(lines[f.Line-1]), FenceAfter)
-	})
-}
-
-func (r *reader) reportFencing(a assignment, means, expected string) {
-	r.report(a, warning(CodeFencingValue, fmt.Sprintf("%s is %q, which means %s", a.name, textfile.Excerpt(a.value), means), expected, "write one of the two"))
 }
