@@ -172,7 +172,8 @@ type Server struct {
 
 // Unwell reports whether the server needs an administrator.
 func (s Server) Unwell() bool {
-	return s.State == Failed || s.State == Stalled || s.Exposed != "" || s.DiskError != ""
+	down := s.State == Failed || s.State == Stalled
+	return down || s.Exposed != "" || s.DiskError != ""
 }
 
 // Report is the state of all disks and servers.

@@ -89,7 +89,8 @@ func (p *Package) watchForStop() func() bool {
 	first, firstErr := os.Stat(p.run("served"))
 	return func() bool {
 		now, err := os.Stat(p.run("served"))
-		return firstErr != nil || err != nil || !os.SameFile(first, now) || !now.ModTime().Equal(first.ModTime())
+		notServed := firstErr != nil || err != nil
+		return notServed || !os.SameFile(first, now) || !now.ModTime().Equal(first.ModTime())
 	}
 }
 

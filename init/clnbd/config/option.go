@@ -163,6 +163,7 @@ func (p *parser) options(words []word, known []option, apply func(option, word))
 	for i := 0; i < len(words); i++ {
 		w := normalizeDashes(words[i])
 		o, value, attached := findOption(known, w)
+		numberFollows := i+1 < len(words) && onlyDigits(words[i+1].text)
 		switch {
 		case o == nil:
 			p.unknownOption(w, known)
@@ -173,7 +174,7 @@ func (p *parser) options(words []word, known []option, apply func(option, word))
 		case !o.hasValue && attached:
 			p.errorAt(w, CodeValue, "a value for "+o.name(), "none", "remove the = and the value")
 			continue
-		case o.optionalNumber && !attached && (i+1 == len(words) || strings.Trim(words[i+1].text, "0123456789") != ""):
+		case o.optionalNumber && !attached && !numberFollows:
 			value = word{"", w.column}
 		case o.hasValue && !attached:
 			if i++; i == len(words) {
@@ -195,6 +196,9 @@ func (p *parser) options(words []word, known []option, apply func(option, word))
 		seen[o.name()] = true
 	}
 }
+
+// onlyDigits is also true for an empty text.
+func onlyDigits(text string) bool { return strings.Trim(text, "0123456789") == "" }
 
 func (o *option) name() string { return cmp.Or(o.short, o.long) }
 
@@ -275,12 +279,14 @@ func (p *parser) unknownOption(w word, known []option) {
 func (p *parser) unknownKind(words []word) {
 	first := words[0]
 	device, isDevice := strings.CutPrefix(strings.TrimPrefix(first.text, "/dev/"), "nbd")
+	namesDevice := isDevice && device != "" && onlyDigits(device)
+	isAssignment := strings.Contains(first.text, "=") || (len(words) > 1 && words[1].text == "=")
 	switch {
-	case isDevice && device != "" && strings.Trim(device, "0123456789") == "" && len(words) >= 3:
+	case namesDevice && len(words) >= 3:
 		p.errorAt(first, CodeKind, "a line of nbdtab", clientSyntax, "write "+convertNbdtab(words))
 	case strings.HasPrefix(first.text, "NBD_") || strings.HasPrefix(first.text, "AUTO_GEN"):
 		p.reportForeign(first, "settings of Debian's nbd-client", clientSyntax, "write such a line for each disk, as client data /dev/nbd0 192.0.2.9 10809 -N EXPORT")
-	case strings.HasPrefix(first.text, "[") || len(words) > 1 && words[1].text == "=" || strings.Contains(first.text, "="):
+	case strings.HasPrefix(first.text, "[") || isAssignment:
 		p.reportForeign(first, "settings of nbd-server", serverSyntax, "write such a line for each disk, as server data 10809 /srv/data.img --allow 192.0.2.1")
 	default:
 		p.errorAt(first, CodeKind, "a line that begins with "+textfile.Quote(first.text), "client or server",
@@ -340,7 +346,8 @@ func normalizeDashes(w word) word {
 		return w
 	}
 	bare = strings.TrimLeft(bare, "-")
-	if len(bare) == 1 || len(bare) > 1 && bare[1] >= '0' && bare[1] <= '9' { // -r, -t20
+	numberAttached := len(bare) > 1 && bare[1] >= '0' && bare[1] <= '9'
+	if len(bare) == 1 || numberAttached { // -r, -t20
 		w.text = "-" + bare
 	} else {
 		w.text = "--" + bare

@@ -294,9 +294,10 @@ const (
 func (p *parser) device(w word) int {
 	digits, ok := strings.CutPrefix(strings.TrimPrefix(w.text, "/dev/"), "nbd")
 	n, err := strconv.Atoi(digits)
-	if !ok || err != nil || n < 0 || n > maxAcceptedDevice || digits != strconv.Itoa(n) {
+	wellFormed := ok && err == nil && digits == strconv.Itoa(n)
+	if !wellFormed || n < 0 || n > maxAcceptedDevice {
 		fix := "write /dev/nbd0, or another number"
-		if name := strings.TrimPrefix(w.text, "/dev/"); len(name) == 3 && strings.HasPrefix(name, "nd") && name[2] >= 'a' && name[2] <= 'z' {
+		if name := strings.TrimPrefix(w.text, "/dev/"); isENBDDevice(name) {
 			fix = fmt.Sprintf("write /dev/nbd%d, the kernel's name for it", name[2]-'a')
 		}
 		p.errorAt(w, CodeDevice, "the device "+textfile.Quote(w.text), "/dev/nbdN, a whole device of the kernel's nbd driver", fix)
@@ -307,6 +308,13 @@ func (p *parser) device(w word) int {
 	}
 	p.checkUnique(w, "device", "/dev/nbd"+digits)
 	return n
+}
+
+func isENBDDevice(name string) bool {
+	if len(name) != 3 || !strings.HasPrefix(name, "nd") {
+		return false
+	}
+	return name[2] >= 'a' && name[2] <= 'z'
 }
 
 // routes parses the comma-separated addresses of a server.
@@ -372,7 +380,8 @@ func (p *parser) keyFile(w word) string {
 // reservationFile checks the path of the file in which a server stores the keys of storage fencing.
 func (p *parser) reservationFile(w word, s *Server) string {
 	volatile := slices.ContainsFunc([]string{"/dev/", "/run/", "/var/run/", "/proc/", "/sys/"}, func(dir string) bool { return strings.HasPrefix(w.text, dir) })
-	if !filepath.IsAbs(w.text) || filepath.Clean(w.text) != w.text || w.text == "/" || w.text == s.Resource || volatile {
+	isFilePath := filepath.IsAbs(w.text) && filepath.Clean(w.text) == w.text && w.text != "/"
+	if !isFilePath || w.text == s.Resource || volatile {
 		p.errorAt(w, CodeValue, "the reservation file "+textfile.Quote(w.text), "the whole path of a separate file that survives a reboot",
 			"write a path such as /srv/shared/clnbd/data.reservation")
 		return ""

@@ -36,11 +36,12 @@ func Is(text string) bool {
 		return false
 	}
 	_, err := hex.DecodeString(digits)
-	return err == nil || len(digits) == 32 && len(text) == 38 && alphanumeric(digits) // LVM's
+	isLVM := len(digits) == 32 && len(text) == 38 && alphanumeric(digits)
+	return err == nil || isLVM
 }
 
 func alphanumeric(text string) bool {
-	return !strings.ContainsFunc(text, func(r rune) bool { return !(r >= '0' && r <= '9' || r >= 'a' && r <= 'z') })
+	return strings.Trim(text, "0123456789abcdefghijklmnopqrstuvwxyz") == ""
 }
 
 // Same reports whether two UUIDs are equal, ignoring hyphens and case.

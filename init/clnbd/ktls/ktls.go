@@ -293,7 +293,8 @@ func dropTickets(messages []byte) (rest []byte, err error) {
 		const lifetimeAndAge = 8
 		body := cryptobyte.String(messages[4 : 4+size])
 		var nonce, ticket cryptobyte.String
-		if !body.Skip(lifetimeAndAge) || !body.ReadUint8LengthPrefixed(&nonce) || !body.ReadUint16LengthPrefixed(&ticket) || ticket.Empty() {
+		parsed := body.Skip(lifetimeAndAge) && body.ReadUint8LengthPrefixed(&nonce) && body.ReadUint16LengthPrefixed(&ticket)
+		if !parsed || ticket.Empty() {
 			return nil, malformed("session ticket")
 		}
 		if _, err := parseExtensions(body, "session ticket"); err != nil {

@@ -222,8 +222,9 @@ func (o *clientOffer) parseReply(body cryptobyte.String, retried bool) (*serverR
 		random         []byte
 		sessionID      cryptobyte.String
 	)
-	if !body.ReadUint16(&legacy) || !body.ReadBytes(&random, 32) || !body.ReadUint8LengthPrefixed(&sessionID) || len(sessionID) > 32 ||
-		!body.ReadUint16(&cipher) || !body.ReadUint8(&compression) {
+	hasSessionID := body.ReadUint16(&legacy) && body.ReadBytes(&random, 32) && body.ReadUint8LengthPrefixed(&sessionID)
+	parsed := hasSessionID && body.ReadUint16(&cipher) && body.ReadUint8(&compression)
+	if !parsed || len(sessionID) > 32 {
 		return nil, malformed("ServerHello")
 	}
 	if body.Empty() { // a server of an older version may omit the list
@@ -344,7 +345,10 @@ func (e extensions) parseAccepted() (*serverReply, error) {
 		return nil, violated(illegalParameter, "it chooses a shared key that was not offered")
 	case !usesECDH:
 		return nil, violated(illegalParameter, "it uses the shared key without X25519")
-	case !data.ReadUint16(&group) || !data.ReadUint16LengthPrefixed(&share) || share.Empty() || !data.Empty():
+	}
+	parsed := data.ReadUint16(&group) && data.ReadUint16LengthPrefixed(&share) && data.Empty()
+	switch {
+	case !parsed || share.Empty():
 		return nil, malformed("key_share")
 	case group != uint16(tls.X25519):
 		return nil, violated(illegalParameter, "it chooses %v instead of X25519", tls.CurveID(group))
@@ -360,7 +364,8 @@ func checkEncryptedExtensions(body []byte) error {
 	}
 	if data, present := found[extGroups]; present {
 		var groups cryptobyte.String
-		if !data.ReadUint16LengthPrefixed(&groups) || groups.Empty() || len(groups)%2 != 0 || !data.Empty() {
+		parsed := data.ReadUint16LengthPrefixed(&groups) && data.Empty()
+		if !parsed || groups.Empty() || len(groups)%2 != 0 {
 			return malformed("supported_groups")
 		}
 	}

@@ -93,7 +93,9 @@ func (s *session) readFragment() ([]byte, error) {
 	case kind == recordAlert: // the level does not matter (6)
 		return nil, fmt.Errorf("the server refuses the shared key: %w", tls.AlertError(content[1]))
 	case kind == recordCipher: // it exists for middleboxes, and has one valid form (5)
-		if s.ignored++; encrypted || !bytes.Equal(content, []byte{1}) || len(s.pending) > 0 || s.ignored > maxIgnored {
+		s.ignored++
+		wellFormed := !encrypted && bytes.Equal(content, []byte{1})
+		if !wellFormed || len(s.pending) > 0 || s.ignored > maxIgnored {
 			return nil, violated(unexpectedMessage, "it sends an invalid change_cipher_spec")
 		}
 		return nil, nil

@@ -131,7 +131,8 @@ func (r *record) checkSameMachine(address netip.Addr) error {
 		return nil
 	}
 	n, err := tcp.Neighbour(address)
-	if err != nil || n.Hardware == "" || n.Link != r.Server.Link || n.Hardware == r.Server.Hardware {
+	onSameLink := err == nil && n.Hardware != "" && n.Link == r.Server.Link
+	if !onSameLink || n.Hardware == r.Server.Hardware {
 		return nil // not known to be another machine
 	}
 	return &export.Refused{Why: fmt.Sprintf("this is another machine than %s, which gives the disk, and can have old data", r.Server.Address),

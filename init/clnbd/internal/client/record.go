@@ -115,7 +115,8 @@ func loadRecord(file string) (r record, err error) {
 // first release saved it. That name is printable text, and is the same on all unnamed volumes.
 func isLockTableName(id identity.Identity) bool {
 	name, err := hex.DecodeString(strings.ReplaceAll(id.UUID, "-", ""))
-	return id.Kind == "gfs2" && err == nil && !slices.ContainsFunc(name, func(b byte) bool { return b != 0 && (b < ' ' || b > '~') })
+	isBinary := func(b byte) bool { return b != 0 && (b < ' ' || b > '~') }
+	return id.Kind == "gfs2" && err == nil && !slices.ContainsFunc(name, isBinary)
 }
 
 // contradicts reports whether the disk has a known UUID that differs from id's.

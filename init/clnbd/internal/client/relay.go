@@ -78,7 +78,7 @@ func (r *relay) forward(ctx context.Context, request nbdfence.Request) (nbdfence
 	id, _, _ := strings.Cut(strings.TrimPrefix(request.Backend, nbdfence.BackendPrefix), " ")
 	rec, err := loadRecord(recordPath(r.config.Dir, filepath.Base(id)))
 	switch {
-	case errors.Is(err, os.ErrNotExist), err == nil && (rec.Backend != request.Backend || len(rec.Routes) == 0 || len(rec.Ends) == 0):
+	case errors.Is(err, os.ErrNotExist), err == nil && !rec.supervises(request.Backend):
 		return nbdfence.Reply{}, errors.New("clnbd does not supervise this disk")
 	case err != nil:
 		return nbdfence.Reply{}, err
@@ -98,6 +98,11 @@ func (r *relay) forward(ctx context.Context, request nbdfence.Request) (nbdfence
 		return reply, fmt.Errorf("ask the server %s: %w", rec.Routes[0], neterror.Cause(err))
 	}
 	return reply, nil
+}
+
+// supervises reports whether the record belongs to a backend and lists its connections.
+func (r *record) supervises(backend string) bool {
+	return r.Backend == backend && len(r.Routes) > 0 && len(r.Ends) > 0
 }
 
 // link is the connection for the storage fencing of one disk. Its requests are NBD options, so it stays

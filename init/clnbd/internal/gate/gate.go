@@ -297,7 +297,8 @@ func (s *Session) claim(connection netip.AddrPort) nbdfence.Reply {
 	s.gate.mu.Lock()
 	defer s.gate.mu.Unlock()
 	for other := range s.gate.sessions {
-		if other.client == connection && connection.Addr() == s.client.Addr() && !other.closed && (other.initiator == "" || other.initiator == s.initiator) {
+		isTarget := other.client == connection && connection.Addr() == s.client.Addr() && !other.closed
+		if isTarget && (other.initiator == "" || other.initiator == s.initiator) {
 			other.initiator = s.initiator
 			return result(nil)
 		}

@@ -159,7 +159,8 @@ var errDisconnect = errors.New("the client has disconnected")
 func (c *conn) end(reason error) {
 	ordinary := []error{errDisconnect, io.EOF, syscall.ECONNRESET, syscall.EPIPE}
 	report := !c.closed() && !slices.ContainsFunc(ordinary, func(end error) bool { return errors.Is(reason, end) })
-	if c.close(); report {
+	c.close()
+	if report {
 		c.server.log.printf("closed the connection of %s: %v", c.client, reason)
 	}
 }

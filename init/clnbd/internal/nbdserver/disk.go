@@ -311,7 +311,8 @@ func (d *Disk) fallocate(mode uint32, from, to int64) error {
 // unsupported reports whether the disk cannot do an operation. A device answers EBUSY if it cannot drop its
 // page cache because another program has claimed it.
 func unsupported(err error) bool {
-	return errors.Is(err, errors.ErrUnsupported) || errors.Is(err, unix.EINVAL) || errors.Is(err, unix.ENOTTY) || errors.Is(err, unix.EBUSY)
+	notImplemented := errors.Is(err, errors.ErrUnsupported) || errors.Is(err, unix.EINVAL) || errors.Is(err, unix.ENOTTY)
+	return notImplemented || errors.Is(err, unix.EBUSY)
 }
 
 // zeroes returns a chunk that is never written to.
@@ -345,7 +346,11 @@ func (d *Disk) statPath() pathState {
 		return pathSame
 	}
 	open, err := d.file.Stat()
-	if err != nil || os.SameFile(open, named) || d.device && deviceNumber(open) == deviceNumber(named) {
+	if err != nil {
+		return pathSame
+	}
+	sameDevice := d.device && deviceNumber(open) == deviceNumber(named)
+	if os.SameFile(open, named) || sameDevice {
 		return pathSame
 	}
 	return pathOther

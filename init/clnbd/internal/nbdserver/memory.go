@@ -69,7 +69,8 @@ func getBuffer(n int) []byte {
 		buffers.timer = time.AfterFunc(time.Minute, func() {
 			buffers.Lock()
 			defer buffers.Unlock()
-			if freeBuffers(); buffers.total > 0 {
+			freeBuffers()
+			if buffers.total > 0 {
 				buffers.timer.Reset(time.Minute)
 			} else {
 				buffers.timer = nil

@@ -120,7 +120,8 @@ func (c *conn) runInParts(j *job, in io.Reader) error {
 		return err
 	}
 	for part := range parts {
-		if c.read(part); part.code != 0 {
+		c.read(part)
+		if part.code != 0 {
 			return errors.New("the disk has failed in the middle of a reply")
 		}
 		if err := c.write(part.data); err != nil {
@@ -307,7 +308,8 @@ func (c *conn) modify(j *job, extent *span) {
 		putBuffer(j.data) // now, because a sync can hang for as long as the disk does
 		j.data = nil
 	}
-	if err == nil && !j.more && (!disk.cache || j.flags&cmdFlagFUA != 0) {
+	writeThrough := !disk.cache || j.flags&cmdFlagFUA != 0
+	if err == nil && !j.more && writeThrough {
 		err = disk.syncer.sync(mark)
 	}
 	j.code = c.server.diskResult(j.request, err)
@@ -366,7 +368,8 @@ func (d *Disk) apply(j *job) error {
 	case cmdWriteZeroes:
 		return d.zero(at, length, j.flags&cmdFlagNoHole != 0)
 	}
-	if err := d.write(j.data, at); err != nil || d.cache || d.direct || length < largeRequest {
+	startWriteback := !d.cache && !d.direct && length >= largeRequest
+	if err := d.write(j.data, at); err != nil || !startWriteback {
 		return err
 	}
 	// The disk gets this data now, while the write waits for the running sync to end. Without a flag

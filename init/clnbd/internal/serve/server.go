@@ -197,7 +197,8 @@ func (s *server) maintain() {
 		s.moveClients()
 		return
 	}
-	if s.line.Group != "" || s.removed || s.stopped || s.listenerPID() != 0 || time.Since(s.lastStart) < s.config.Timing.SlowRetry {
+	restartable := s.line.Group == "" && !s.removed && !s.stopped
+	if !restartable || s.listenerPID() != 0 || time.Since(s.lastStart) < s.config.Timing.SlowRetry {
 		return
 	}
 	before := s.failure
@@ -338,7 +339,8 @@ func (s *server) reconcile() {
 		s.config.Log.Warnf("server %s: %s", s.line.ID, s.excess)
 	}
 	s.enforceAllowList(s.config.Timing.Exit)
-	if s.reconciledPID == 0 || s.removed || s.line.TLS == "" || served.TLS == "" {
+	keepsTLS := s.line.TLS != "" && served.TLS != ""
+	if s.reconciledPID == 0 || s.removed || !keepsTLS {
 		return
 	}
 	if err := s.renewKey(); err != nil {

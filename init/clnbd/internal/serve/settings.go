@@ -59,7 +59,8 @@ func excessAccess(served, line config.Server) string {
 // covers reports whether a socket on one address also accepts the connections to another.
 func covers(socket, address netip.Addr) bool {
 	socket, address = socket.Unmap(), address.Unmap()
-	return socket == address || socket.IsUnspecified() && (socket.Is6() || address.Is4())
+	acceptsFamily := socket.Is6() || address.Is4()
+	return socket == address || (socket.IsUnspecified() && acceptsFamily)
 }
 
 // listenAddresses returns the addresses on which a server needs a socket, sorted. The kernel refuses

@@ -57,5 +57,7 @@ func (s Selection) HasDisk(id string) bool { return s.has(Disks, id) }
 func (s Selection) HasServer(id string) bool { return s.has(Servers, id) }
 
 func (s Selection) has(kind, id string) bool {
-	return (s.Kind == "" || s.Kind == kind) && (s.ID == "" || s.ID == id)
+	kindMatches := s.Kind == "" || s.Kind == kind
+	idMatches := s.ID == "" || s.ID == id
+	return kindMatches && idMatches
 }

@@ -114,7 +114,8 @@ func process(pid int) string { return "/proc/" + strconv.Itoa(pid) }
 // stateOf returns the state of a process, or "" if it has ended or has another name.
 func stateOf(pid int, name string) string {
 	stat, err := procfs.ReadStat(process(pid))
-	if err != nil || stat.State == "Z" || stat.State == "X" || procfs.Command(process(pid)) != name {
+	ended := err != nil || stat.State == "Z" || stat.State == "X"
+	if ended || procfs.Command(process(pid)) != name {
 		return ""
 	}
 	return stat.State

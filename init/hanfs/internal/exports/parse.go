@@ -254,7 +254,8 @@ func Skipped(wanted, active []string) []string {
 		}
 	}
 	return slices.DeleteFunc(slices.Clone(wanted), func(client string) bool {
-		return has(active, client) || isName(client) || hasNames && isAddress(client) // the address may be that of a name
+		mayBeNamedHost := hasNames && isAddress(client)
+		return has(active, client) || isName(client) || mayBeNamedHost
 	})
 }
 
@@ -296,7 +297,11 @@ func (l *List) reviewPair(early, late entry) {
 		if early.contains(late) && !slices.Equal(early.options, late.options) {
 			l.warn(late.line, "the options of %s never apply, because %s comes first: write the smaller network first", late.client, early.client)
 		}
-	} else if id := late.fsid(); id != "" && id == early.fsid() && (early.includes(late) || late.includes(early)) {
+		return
+	}
+	id := late.fsid()
+	sameFSID := id != "" && id == early.fsid()
+	if sameFSID && (early.includes(late) || late.includes(early)) {
 		l.warn(late.line, "%s and %s both have fsid=%s, so a client can get the wrong one: remove one fsid", early.directory, late.directory, id)
 	}
 }
@@ -315,7 +320,9 @@ func (l *List) Substitutes(h Host, last []netip.Addr) (keep []netip.Addr, ok boo
 	host := l.entries[slices.IndexFunc(l.entries, func(e entry) bool { return e.client == h.Name && e.directory == h.Directory })]
 	for _, a := range last {
 		for _, e := range l.entries {
-			if network, err := netip.ParsePrefix(e.client); e.directory != h.Directory || !isGroup(e.client) || err == nil && !network.Contains(a) {
+			network, err := netip.ParsePrefix(e.client)
+			otherNetwork := err == nil && !network.Contains(a)
+			if e.directory != h.Directory || !isGroup(e.client) || otherNetwork {
 				continue
 			}
 			if host.wider(e) {
