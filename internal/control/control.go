@@ -80,7 +80,10 @@ func Trusted(conn *net.UnixConn) bool {
 	err = errors.Join(raw.Control(func(fd uintptr) {
 		peer, _ = unix.GetsockoptUcred(int(fd), unix.SOL_SOCKET, unix.SO_PEERCRED)
 	}))
-	return err == nil && peer != nil && (peer.Uid == 0 || int(peer.Uid) == os.Geteuid())
+	if err != nil || peer == nil {
+		return false
+	}
+	return peer.Uid == 0 || int(peer.Uid) == os.Geteuid()
 }
 
 // Ask sends a request and reads its answer. If ctx ends first, it returns the context's cause.

@@ -103,7 +103,11 @@ func withBlock(path string, access int, use func(fd int, block []byte)) {
 // stopping node has restored a frame with an older token.
 func supersedes(saved, current []byte) bool {
 	token := func(frame []byte) uint64 { return binary.LittleEndian.Uint64(frame[frameTokenAt:]) }
-	return IsBlank(current) || current[0] == FrameMagic && token(current) != 0 && token(current) < token(saved)
+	if IsBlank(current) {
+		return true
+	}
+	hasToken := current[0] == FrameMagic && token(current) != 0
+	return hasToken && token(current) < token(saved)
 }
 
 // IsBlank reports whether a value block has only zeros: it was never written, or its value is lost.

@@ -102,7 +102,10 @@ func (l Line) Has(names ...string) bool {
 // IsVolume reports whether the line can mount a volume of a cluster. Without _netdev, a line of the type
 // auto is mounted before the network starts.
 func (l Line) IsVolume() bool {
-	return !l.IsBind() && (l.Type == "ocfs2" || l.MayBeOCFS2() && l.Has("_netdev"))
+	if l.IsBind() {
+		return false
+	}
+	return l.Type == "ocfs2" || (l.MayBeOCFS2() && l.Has("_netdev"))
 }
 
 // IsBind reports whether the line mounts a folder and not a disk.

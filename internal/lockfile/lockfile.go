@@ -61,11 +61,12 @@ func Current(f *os.File) (bool, error) {
 	return err == nil && os.SameFile(held, named), err
 }
 
-// foreign reports whether a file is somebody's whose business this directory is not.
+// foreign reports whether a file belongs to a user other than root, the directory's owner and this process's user.
 func foreign(f *os.File) bool {
 	file, known := owner(f.Name())
 	dir, _ := owner(filepath.Dir(f.Name()))
-	return known && file != 0 && file != dir && int(file) != os.Geteuid()
+	trustedOwner := file == 0 || file == dir || int(file) == os.Geteuid()
+	return known && !trustedOwner
 }
 
 func owner(path string) (uid uint32, known bool) {

@@ -259,7 +259,8 @@ func (f FS) Children(of []Mount) ([]Mount, error) {
 			found = append(found, m)
 			return err
 		})
-		if err != nil && (o.PID == 0 || !Gone(err) && !errors.Is(err, unix.EINVAL)) {
+		processGone := o.PID != 0 && (Gone(err) || errors.Is(err, unix.EINVAL))
+		if err != nil && !processGone {
 			return nil, err
 		}
 	}

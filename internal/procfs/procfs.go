@@ -70,7 +70,9 @@ func (f FS) Each(ctx context.Context, do func(pid int)) error {
 
 // Gone reports whether an error means that a process has exited or is not accessible.
 func Gone(err error) bool {
-	return errors.Is(err, unix.ENOENT) || errors.Is(err, unix.ESRCH) || errors.Is(err, unix.EACCES) || errors.Is(err, unix.EPERM)
+	exited := errors.Is(err, unix.ENOENT) || errors.Is(err, unix.ESRCH)
+	denied := errors.Is(err, unix.EACCES) || errors.Is(err, unix.EPERM)
+	return exited || denied
 }
 
 // Command returns the name of the program of the process or thread in a directory:
@@ -180,7 +182,8 @@ func Unescape(text string) string {
 // Within reports whether a path is a directory or below it.
 func Within(path, dir string) bool {
 	rest, ok := strings.CutPrefix(path, strings.TrimSuffix(dir, "/"))
-	return ok && (rest == "" || rest[0] == '/' || strings.HasPrefix(rest, " (deleted)"))
+	atEndOfName := rest == "" || rest[0] == '/' || strings.HasPrefix(rest, " (deleted)")
+	return ok && atEndOfName
 }
 
 // Knows reports whether /proc/filesystems lists a file system type, or cannot be read. That file

@@ -38,7 +38,8 @@ const Program = "/proc/self/exe"
 // It can use the packages that this package imports, but nothing of main.
 func Register(name string, job func(args []string) error) {
 	words := strings.Fields(name)
-	if filepath.Base(os.Args[0]) != words[0] || len(os.Args) < len(words) || !slices.Equal(os.Args[1:len(words)], words[1:]) || MoreRights() {
+	hasVerb := len(os.Args) >= len(words) && slices.Equal(os.Args[1:len(words)], words[1:])
+	if filepath.Base(os.Args[0]) != words[0] || !hasVerb || MoreRights() {
 		return
 	}
 	SetName(words[0])

@@ -155,12 +155,14 @@ func (w walk) judgeLast(place string, info fs.FileInfo) *Violation {
 // writing to a device such as /dev/null or to a socket does not change it.
 func (w walk) judge(place string, info fs.FileInfo) *Violation {
 	mode, owner := info.Mode(), int(info.Sys().(*syscall.Stat_t).Uid)
+	nonStickyDir := mode.IsDir() && mode&fs.ModeSticky == 0
+	changedByWriting := mode.IsRegular() || mode.Type() == fs.ModeNamedPipe || nonStickyDir
 	switch {
 	case w.isAbove(place):
 		return nil
 	case owner != 0 && owner != w.user:
 		return w.violation(place, owner, mode)
-	case w.isWritable(place, mode) && (mode.IsRegular() || mode.Type() == fs.ModeNamedPipe || mode.IsDir() && mode&fs.ModeSticky == 0):
+	case w.isWritable(place, mode) && changedByWriting:
 		return w.violation(place, 0, mode)
 	}
 	return nil
