@@ -249,7 +249,8 @@ func (b *blockingRequest) lock(claims int) (fd int, err error) {
 		leave := b.awaitTurn(claims)
 		defer leave()
 	}
-	if b.gated && b.level == Exclusive || isNew || b.queues != nil {
+	gatedWriter := b.gated && b.level == Exclusive
+	if gatedWriter || isNew || b.queues != nil {
 		gate, err := b.open(&r.gate, Exclusive)
 		if err != nil {
 			return lockfd.None, openError("gate: open", err)

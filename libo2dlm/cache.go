@@ -51,14 +51,21 @@ type lockCache struct {
 // tryCache keeps the lock whose last hold ends, and reports whether it has. The caller holds Domain.mu.
 func (r *resource) tryCache() bool {
 	d := r.domain
-	if d.cache.off || d.closed || r.serving || r.downgrading || r.mutex != nil || r.first != nil {
+	if d.cache.off || d.closed {
+		return false
+	}
+	inTransition := r.serving || r.downgrading
+	if inTransition || r.mutex != nil || r.first != nil {
 		return false
 	}
 	if !r.inCache && !d.cache.scores.ShouldCache(r.name) {
 		return false
 	}
 	fd := r.grant.prepareReuse()
-	if fd == lockfd.None || !r.signal.NextHolder() || !r.inCache && !r.addToCache(fd) {
+	if fd == lockfd.None || !r.signal.NextHolder() {
+		return false
+	}
+	if !r.inCache && !r.addToCache(fd) {
 		return false
 	}
 	r.cached, r.cachedFD = true, fd

@@ -77,7 +77,8 @@ func (h *Hold) disown() ([]int, error) {
 		time.Sleep(delay)
 		files, err = h.resource.disown()
 	}
-	if h.released.Store(err == nil); err == nil {
+	h.released.Store(err == nil)
+	if err == nil {
 		h.leak.forget()
 	}
 	return files, err

@@ -219,7 +219,8 @@ func (l *Lease) Watch(ctx context.Context) iter.Seq2[Owner, error] {
 			if ctx.Err() != nil {
 				return
 			}
-			if first || !sameError(err, lastErr) || o.Token != last.Token || !bytes.Equal(o.Info, last.Info) {
+			sameOwner := o.Token == last.Token && bytes.Equal(o.Info, last.Info)
+			if first || !sameError(err, lastErr) || !sameOwner {
 				if !yield(o, l.failed(err)) {
 					return
 				}

@@ -139,7 +139,9 @@ func Name(text string) string {
 		if b.Len()+utf8.RuneLen(r)+len(hash) > dlmfs.MaxName {
 			break
 		}
-		if r == '/' || r < ' ' || r == utf8.RuneError || b.Len() == 0 && (r == '$' || r == '.') {
+		forbidden := r == '/' || r < ' ' || r == utf8.RuneError
+		reservedPrefix := b.Len() == 0 && (r == '$' || r == '.')
+		if forbidden || reservedPrefix {
 			r = '_'
 		}
 		b.WriteRune(r)

@@ -237,8 +237,9 @@ func (m *Mutex) refuses(level Level) bool {
 	if level == Exclusive {
 		cached = writable
 	}
-	return m.first != nil || s&writing != 0 || s&readers != 0 && (level == Exclusive || m.releasing) ||
-		m.domain.tryGrace < 0 && s&cached == 0
+	blockedByReaders := s&readers != 0 && (level == Exclusive || m.releasing)
+	busy := m.first != nil || s&writing != 0 || blockedByReaders
+	return busy || (m.domain.tryGrace < 0 && s&cached == 0)
 }
 
 // The state of a Mutex is one word, so that each fast path takes one or two atomic operations.

@@ -140,7 +140,8 @@ func (m *Mutex) advance() {
 		s := m.state.Load()
 		switch {
 		case m.hold == nil:
-			if m.requestLock(w); m.request == nil {
+			m.requestLock(w)
+			if m.request == nil {
 				continue // the request failed
 			}
 			return
@@ -266,7 +267,8 @@ func (m *Mutex) install(h *Hold, level Level) {
 	m.hold, m.grantedAt, m.usedAt = h, time.Now(), time.Now()
 	m.releasing = m.first == nil
 	m.seenUses = m.uses()
-	if m.state.Or(readable); level == Exclusive {
+	m.state.Or(readable)
+	if level == Exclusive {
 		m.state.Or(writable)
 	}
 	m.domain.onContention(h.resource, func() { m.onContention(h) })
@@ -312,7 +314,8 @@ func (m *Mutex) releaseWhenUnused(h *Hold) {
 func (m *Mutex) beginRelease() {
 	m.disableFastPath()
 	m.releasing = m.hold != nil
-	if m.advance(); m.hold != nil {
+	m.advance()
+	if m.hold != nil {
 		m.domain.removeHint(m.hold.resource)
 	}
 	m.enableFastPath()

@@ -112,7 +112,8 @@ func (d *Domain) enqueue(c call) (*waiter, *Hold, error) {
 		r.holders++
 		return nil, r.newHold(), nil
 	}
-	if c.sharedTry() && r.last != nil && r.last.sharedTry() && (!r.held() || r.releasing) {
+	followsSharedTry := c.sharedTry() && r.last != nil && r.last.sharedTry()
+	if followsSharedTry && (!r.held() || r.releasing) {
 		return d.push(r, c), nil, nil // it shares the result of the tries before it
 	}
 	if c.queueing == dontWait && r.busy() {
@@ -123,7 +124,9 @@ func (d *Domain) enqueue(c call) (*waiter, *Hold, error) {
 	if r.held() {
 		r.signal.Fire()
 	}
-	if c.queueing == dontWait && !c.ownDeadline && !r.releasing && (r.mutex != nil || r.pending || r.upgrading) {
+	tryWithoutDeadline := c.queueing == dontWait && !c.ownDeadline
+	behindMutexOrRequest := r.mutex != nil || r.pending || r.upgrading
+	if tryWithoutDeadline && !r.releasing && behindMutexOrRequest {
 		d.expireLater(w)
 	}
 	return w, nil, nil
@@ -169,7 +172,12 @@ func (d *Domain) result(w *waiter) (*Hold, error) {
 // canShare reports whether the call can join the current Shared hold. It must not overtake a
 // waiter, here or elsewhere, so the second holder arms the signal. The caller holds mu.
 func (d *Domain) canShare(r *resource, c call) bool {
-	if c.level != Shared || r.level != Shared || c.mutex != nil || r.mutex != nil || r.first != nil || r.releasing || r.upgrading {
+	bothShared := c.level == Shared && r.level == Shared
+	involvesMutex := c.mutex != nil || r.mutex != nil
+	if !bothShared || involvesMutex {
+		return false
+	}
+	if r.first != nil || r.releasing || r.upgrading {
 		return false
 	}
 	fd := r.grant.descriptor()
@@ -186,7 +194,11 @@ func (d *Domain) canShare(r *resource, c call) bool {
 // busy reports whether a caller holds the resource or waits for it. A lock that a Mutex only
 // caches, or that is being released, is not busy. The caller holds Domain.mu.
 func (r *resource) busy() bool {
-	return r.first != nil || r.held() && !r.releasing && (r.mutex == nil || r.mutex.inUse())
+	if r.first != nil {
+		return true
+	}
+	staysHeld := r.held() && !r.releasing
+	return staysHeld && (r.mutex == nil || r.mutex.inUse())
 }
 
 // admitAfterDowngrade admits the readers that were queued while a downgraded hold still had its
@@ -194,7 +206,8 @@ func (r *resource) busy() bool {
 func (r *resource) admitAfterDowngrade() {
 	r.domain.mu.Lock()
 	defer r.domain.mu.Unlock()
-	if r.level == Shared && r.first != nil && !r.downgrading && !r.releasing && !lockfd.Contended(r.grant.descriptor()) {
+	staysShared := r.level == Shared && !r.downgrading && !r.releasing
+	if staysShared && r.first != nil && !lockfd.Contended(r.grant.descriptor()) {
 		r.admitShared()
 	}
 }

@@ -119,7 +119,8 @@ func tryExpired(ctx context.Context) error {
 // mayShare says that the refusal leaves open whether the lock could be shared.
 func (r *resource) graceFor(q request, mayShare bool) time.Duration {
 	grace := r.domain.tryGrace
-	if grace < 0 && (mayShare && q.level == Shared || hasHint(q.dir, &r.file, hintCache)) {
+	mayJoinReaders := mayShare && q.level == Shared
+	if grace < 0 && (mayJoinReaders || hasHint(q.dir, &r.file, hintCache)) {
 		return DefaultTryGrace
 	}
 	return grace
@@ -138,7 +139,8 @@ func (r *resource) startGrace(q request, grace time.Duration, err error) (stop f
 func (d *Domain) expireLater(w *waiter) {
 	r, q := w.resource, request{waiter: w, serial: w.serial}
 	idle := func() bool {
-		return d.tryGrace > 0 && w.serial == q.serial && w.resource != nil && r.mutex != nil && !r.mutex.inUse()
+		waitsWithGrace := d.tryGrace > 0 && w.serial == q.serial && w.resource != nil
+		return waitsWithGrace && r.mutex != nil && !r.mutex.inUse()
 	}
 	err := fmt.Errorf("%w: a Mutex of this process has it, or an earlier request is still in the kernel", ErrBusy)
 	d.expireAfter(q, max(d.tryGrace, 0), err, idle(), func() bool {
@@ -178,7 +180,8 @@ func (d *Domain) expireAfter(q request, grace time.Duration, err error, wasCache
 
 // sharedTry reports whether the call is a TryLock for the shared level. Such calls queue behind each other.
 func (c call) sharedTry() bool {
-	return c.queueing == dontWait && c.level == Shared && !c.ownDeadline && c.mutex == nil
+	isTryLock := c.queueing == dontWait && !c.ownDeadline && c.mutex == nil
+	return isTryLock && c.level == Shared
 }
 
 // refuse fails a waiter that has left the queue, and the tries that share its result. The caller holds Domain.mu.
