@@ -59,8 +59,11 @@ func splitByHost(lines []logline.Line, hosts map[string]bool) []*boot {
 			l.Host = nextHost(lines[i:], hosts) // a line of journalctl itself
 		}
 		// People add an oops from the console to a file of syslog. What follows it is of that machine too.
-		if l.Host == "" && len(hosts) == 1 && !l.At.Known() && relevant {
-			if added = added || e.kind == kernelOops && (current[""] == nil || len(current[""].events) == 0); added {
+		unstamped := l.Host == "" && !l.At.Known()
+		if unstamped && len(hosts) == 1 && relevant {
+			isFirstEvent := current[""] == nil || len(current[""].events) == 0
+			added = added || (e.kind == kernelOops && isFirstEvent)
+			if added {
 				l.Host = nextHost(nil, hosts)
 			}
 		}
@@ -81,8 +84,10 @@ var ownPrograms = []string{"o2cb", "clinit", "clnbd", "o2hbmonitor", fenceServic
 func (b *boot) add(l logline.Line, e event, relevant bool) {
 	b.lineCount++
 	b.fromDaemon = b.fromDaemon || l.FromDaemon
-	b.hasKernelLines = b.hasKernelLines || relevant || l.At.Uptime >= 0 || l.FromDaemon
-	b.hasOtherPrograms = b.hasOtherPrograms || l.FromDaemon && l.Program != "" && !slices.Contains(ownPrograms, l.Program)
+	isLogLine := relevant || l.At.Uptime >= 0 || l.FromDaemon
+	b.hasKernelLines = b.hasKernelLines || isLogLine
+	fromProgram := l.FromDaemon && l.Program != ""
+	b.hasOtherPrograms = b.hasOtherPrograms || (fromProgram && !slices.Contains(ownPrograms, l.Program))
 	if l.At.Known() {
 		b.last = l.At
 		if !b.first.Known() {
@@ -145,7 +150,11 @@ func (b *boot) endIndex() int {
 }
 
 func endsBoot(k eventKind) bool {
-	return k == selfFenced || k == kernelPanic || k == restarted || k == poweredOff || k == sysrqReset
+	switch k {
+	case selfFenced, kernelPanic, restarted, poweredOff, sysrqReset:
+		return true
+	}
+	return false
 }
 
 // linkBoots sets previous and next for the boots of each machine. It drops the boots of kdump, and text that is

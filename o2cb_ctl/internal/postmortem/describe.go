@@ -118,7 +118,9 @@ func (v *Verdict) describe() {
 		v.describeWatchdog(name, at)
 	case Reboot:
 		v.Summary = fmt.Sprintf("%s was shut down cleanly%s. Nothing failed", name, at)
-		if v.hasEarlierProblems || v.lastWarning != nil && v.lastWarning.severity() > secondary && v.lastWarning.entry.Kind != catalog.Network { // a shutdown stops the network
+		seriousWarning := v.lastWarning != nil && v.lastWarning.severity() > secondary
+		// A warning about the network does not count, because a shutdown stops the network.
+		if v.hasEarlierProblems || (seriousWarning && v.lastWarning.entry.Kind != catalog.Network) {
 			v.Summary = fmt.Sprintf("%s was shut down cleanly%s. It had logged trouble before", name, at)
 		}
 		if v.clusterBusy {
@@ -256,7 +258,8 @@ func (v *Verdict) describeSilent(name, at string) {
 	if v.precursor != nil {
 		v.Summary = fmt.Sprintf("%s ended%s, and its log does not say why", name, at)
 	}
-	if v.lastWarning != nil && !v.leftCleanly && !v.heartbeatUntilEnd && v.lastWarning.entry.Kind != catalog.Peer {
+	ownTrouble := v.lastWarning != nil && v.lastWarning.entry.Kind != catalog.Peer
+	if ownTrouble && !v.leftCleanly && !v.heartbeatUntilEnd {
 		entry := v.lastWarning.meaning()
 		v.Summary = fmt.Sprintf("%s ended%s, and its log does not say why. Its last lines report trouble", name, at)
 		if entry.Meaning != "" {

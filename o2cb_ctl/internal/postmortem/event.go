@@ -112,7 +112,8 @@ func readLines(text string, now time.Time) (lines []logline.Line, hosts map[stri
 // lines, because other programs may quote them.
 func classify(l logline.Line) (event, bool) {
 	e := event{at: l.At}
-	if e.readFence(l); e.kind != irrelevant {
+	e.readFence(l)
+	if e.kind != irrelevant {
 		return e, true
 	}
 	switch l.Program {
@@ -275,7 +276,9 @@ func (e *event) readKernel() {
 func (e *event) readPstoreHeader() {
 	name, rest, found := strings.Cut(e.text, "#")
 	count, part, more := strings.Cut(rest, " Part")
-	if _, err := strconv.Atoi(count + part); found && more && err == nil && !strings.Contains(name, " ") {
+	_, err := strconv.Atoi(count + part)
+	isNumbered := found && more && err == nil
+	if isNumbered && !strings.Contains(name, " ") {
 		e.kind, e.detail = pstoreHeader, name
 	}
 }

@@ -140,7 +140,8 @@ func (b *boot) explainTruncated(v *Verdict) {
 	// A call trace of an oops can name the functions that fence, without a fence.
 	reason := latest(b.events, b.last, endGrace, heartbeatTimeout, quorumLost)
 	traced := reason != nil && strings.Contains(reason.text, "+0x")
-	if (reason == nil || traced) && b.explainExternal(v, b.last) {
+	mayHaveOtherCause := reason == nil || traced
+	if mayHaveOtherCause && b.explainExternal(v, b.last) {
 		v.Certain = !v.Open
 		return
 	}
@@ -149,7 +150,7 @@ func (b *boot) explainTruncated(v *Verdict) {
 		v.Cause = Reboot
 		return
 	}
-	if (reason == nil || traced) && b.pstoreReason != "Panic" && b.explainOops(v) {
+	if mayHaveOtherCause && b.pstoreReason != "Panic" && b.explainOops(v) {
 		return
 	}
 	if reason != nil && (reason.at.Known() || !traced) {
@@ -199,8 +200,12 @@ func (b *boot) canHaveEndedAt(resetTime time.Time) bool {
 		return true
 	}
 	// An idle node ends long after its last line.
-	return b.isCutOff() && b.next != nil && !b.next.first.Clock.IsZero() && resetTime.After(last) && resetTime.Before(local(b.next.first.Clock))
+	beforeNextBoot := b.hasDatedSuccessor() && resetTime.Before(local(b.next.first.Clock))
+	return b.isCutOff() && resetTime.After(last) && beforeNextBoot
 }
+
+// hasDatedSuccessor reports whether the log shows when the next boot began.
+func (b *boot) hasDatedSuccessor() bool { return b.next != nil && !b.next.first.Clock.IsZero() }
 
 // explainUnloggedBoot returns the verdict on the boot before b, of which the log has only clinit's report.
 func (b *boot) explainUnloggedBoot() Verdict {
@@ -243,7 +248,8 @@ func (b *boot) explainHeartbeatTimeout(v *Verdict, timeout event, before []event
 		v.maybePaused = !known && timeout.duration > 2*warning.duration+10*time.Second
 	}
 	v.ioErrors = latest(before, timeout.at, ioErrorWindow, heartbeatIOError) != nil
-	v.maybePaused = (v.maybePaused || warning == nil) && !v.ioErrors && v.silence > 0
+	timingSuggestsPause := v.maybePaused || warning == nil
+	v.maybePaused = timingSuggestsPause && !v.ioErrors && v.silence > 0
 }
 
 // explainQuorumLoss explains why this node was in the minority. If the other nodes were idle before, it had
@@ -355,12 +361,14 @@ func (b *boot) lateWarnings() []event {
 		switch {
 		case e.kind == heartbeatResumed:
 			warnings = nil
-		case (e.kind == heartbeatHung || e.kind == heartbeatLate || e.kind == deadTimeReported) && b.last.Within(causeWindow, e.at):
+		case (e.isSlowHeartbeat() || e.kind == deadTimeReported) && b.last.Within(causeWindow, e.at):
 			warnings = append(warnings, e)
 		}
 	}
 	return warnings
 }
+
+func (e *event) isSlowHeartbeat() bool { return e.kind == heartbeatHung || e.kind == heartbeatLate }
 
 // canReachDeadTime reports whether a silence at the end of a log can have reached the dead time in the lost
 // part. A silence well beyond the dead time did not reset the node.

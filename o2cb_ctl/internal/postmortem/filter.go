@@ -103,7 +103,8 @@ func (s *logFilter) add(raw []byte) {
 func (s *logFilter) filter(text string) {
 	s.count++
 	l := parseLine(text)
-	if !l.FromDaemon && l.Host != "" && l.Program != "" && s.hosts[l.Host] == nil {
+	senderIsGuessed := !l.FromDaemon && l.Host != "" && l.Program != ""
+	if senderIsGuessed && s.hosts[l.Host] == nil {
 		l.Host, l.Program, l.Text = "", "", l.Raw // as in logline.ParseAll
 	}
 	e, relevant := classify(l)
@@ -217,7 +218,8 @@ func (s *logFilter) shrink() {
 			all.first, all.latest = slices.Clone(lines[:2]), slices.Clone(lines[n-2:])
 		}
 		// A flood of different messages must not push out the starts and ends, so it gets only a third of the limit.
-		if s.size > maxFiltered/2 || s.size > maxFiltered/3 && !endsBoot(key.kind) && !slices.Contains([]eventKind{irrelevant, bootStarted, heartbeatTimeout, quorumLost, selfReset}, key.kind) {
+		essential := endsBoot(key.kind) || slices.Contains([]eventKind{irrelevant, bootStarted, heartbeatTimeout, quorumLost, selfReset}, key.kind)
+		if s.size > maxFiltered/2 || (s.size > maxFiltered/3 && !essential) {
 			s.dropped += len(all.first) + len(all.latest)
 			delete(s.series, key)
 			continue
@@ -239,7 +241,8 @@ func (s *logFilter) text() string {
 	}
 	var b strings.Builder
 	for i, text := range texts {
-		if b.WriteString(text); i < len(texts)-1 && !strings.HasSuffix(text, "\n") {
+		b.WriteString(text)
+		if i < len(texts)-1 && !strings.HasSuffix(text, "\n") {
 			b.WriteByte('\n')
 		}
 	}

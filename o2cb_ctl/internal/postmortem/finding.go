@@ -32,6 +32,7 @@ func (b *boot) mainFinding() *finding {
 	}
 	remounted := false
 	for i, e := range slices.Backward(b.events) {
+		isMountProblem := e.kind == mountFailed || (e.entry.Kind == catalog.Mount && e.kind == otherProblem)
 		switch {
 		case e.kind == volumeMounted:
 			remounted = true
@@ -41,7 +42,7 @@ func (b *boot) mainFinding() *finding {
 				f.summary, f.fix = name+" had disk errors, and then found damage on an OCFS2 volume"+atTime(e.at)+noEnd, checkDisk+" "+checkDamage
 			}
 			return f
-		case !remounted && (e.kind == mountFailed || e.entry.Kind == catalog.Mount && e.kind == otherProblem):
+		case !remounted && isMountProblem:
 			return b.mountFinding(i, noEnd)
 		case e.kind == pacemakerFenced && e.node == b.host:
 			return &finding{e.at, "Pacemaker reports that it fenced " + name + atTime(e.at), checkPacemaker, true}
@@ -82,7 +83,9 @@ func (b *boot) worstProblem(end logline.Time, limit time.Duration) *event {
 		}
 		reconnected[e.node] = reconnected[e.node] || e.kind == peerConnected
 		resumed = resumed || e.kind == heartbeatResumed
-		if e.severity() == notAProblem || e.kind == peerIdle && reconnected[e.node] || resumed && (e.kind == heartbeatHung || e.kind == heartbeatLate) {
+		networkRecovered := e.kind == peerIdle && reconnected[e.node]
+		diskRecovered := resumed && e.isSlowHeartbeat()
+		if e.severity() == notAProblem || networkRecovered || diskRecovered {
 			continue
 		}
 		last = cmp.Or(last, &b.events[i])
@@ -108,8 +111,9 @@ const (
 // severity ranks a problem.
 func (e *event) severity() int {
 	entry := e.meaning()
+	isBareStatus := (e.kind == otherProblem || e.kind == mountFailed) && strings.Contains(e.text, "status = ")
 	switch {
-	case e.kind == otherProblem && (entry.Meaning == "" || strings.Contains(e.text, "status = ")), e.kind == mountFailed && strings.Contains(e.text, "status = "):
+	case isBareStatus, e.kind == otherProblem && entry.Meaning == "":
 		return unexplained
 	case entry.Meaning == "":
 		return notAProblem
@@ -202,7 +206,8 @@ func (b *boot) problemAfter(i int, recent []event) *event {
 		number := cmp.Or(e.number, wordAfter(e.text, " node "))
 		dead := slices.ContainsFunc(recent, func(d event) bool { return (d.kind == peerEvicted || d.kind == journalReplay) && d.number == number })
 		reconnected := e.kind == peerIdle && slices.ContainsFunc(b.events[i+1+j:], func(c event) bool { return c.kind == peerConnected && c.node == e.node })
-		if !reconnected && (e.meaning().Kind != catalog.Network || logline.IsNumber(number) && !dead) {
+		aboutLiveNode := logline.IsNumber(number) && !dead
+		if !reconnected && (e.meaning().Kind != catalog.Network || aboutLiveNode) {
 			return &b.events[i+1+j]
 		}
 	}
@@ -216,12 +221,16 @@ const precursorWindow = time.Hour
 // isPersistent reports whether a problem can continue without further messages. The kernel reports only ten
 // hung tasks per boot.
 func (e *event) isPersistent() bool {
-	return e.kind == kernelOops || e.kind == volumeDamaged || e.entry.Fix == checkHung || e.entry.Fix == checkLockup
+	isHang := e.entry.Fix == checkHung || e.entry.Fix == checkLockup
+	return e.kind == kernelOops || e.kind == volumeDamaged || isHang
 }
 
 // isNotable reports whether a problem is worth quoting although the node continued to run.
 func (e *event) isNotable() bool {
-	return e.isPersistent() || e.kind == peerEvicted || e.severity() > unexplained && e.entry.Kind != catalog.Peer
+	if e.isPersistent() || e.kind == peerEvicted {
+		return true
+	}
+	return e.severity() > unexplained && e.entry.Kind != catalog.Peer
 }
 
 // firstProblems quotes the first message of each kind of problem that wanted accepts. elapsed is how long
@@ -230,8 +239,10 @@ func (b *boot) firstProblems(end logline.Time, wanted func(e event, elapsed time
 	var first []event
 	quotes := []Evidence{}
 	for _, e := range b.events {
-		if elapsed, known := end.Since(e.at); known && e.isNotable() && wanted(e, elapsed) && len(first) < maxQuotedProblems &&
-			!slices.ContainsFunc(first, func(f event) bool { return f.kind == e.kind && f.entry == e.entry }) {
+		elapsed, known := end.Since(e.at)
+		quotable := known && e.isNotable() && wanted(e, elapsed)
+		sameProblem := func(f event) bool { return f.kind == e.kind && f.entry == e.entry }
+		if quotable && len(first) < maxQuotedProblems && !slices.ContainsFunc(first, sameProblem) {
 			first, quotes = append(first, e), append(quotes, e.quote())
 		}
 	}
@@ -254,7 +265,9 @@ func (b *boot) findPrecursor(end logline.Time, sign *event) *event {
 		if &b.events[i] == sign || !known {
 			break
 		}
-		if e.isPersistent() && elapsed <= precursorWindow && (elapsed > causeWindow || elapsed > 0 && sign != nil && sign.kind == peerIdle) {
+		precedesIdlePeer := elapsed > 0 && sign != nil && sign.kind == peerIdle
+		earlyEnough := elapsed > causeWindow || precedesIdlePeer
+		if e.isPersistent() && elapsed <= precursorWindow && earlyEnough {
 			return &b.events[i]
 		}
 	}

@@ -74,7 +74,7 @@ func (m Machine) Explain() []Verdict {
 		b.host, b.pstoreBackend = m.Name, m.Store
 	}
 	verdicts := explainAll(linkBoots(all))
-	if last := len(verdicts) - 1; last >= 0 && (verdicts[last].IsRunning() || m.Running && verdicts[last].Open && !verdicts[last].Certain && verdicts[last].Fenced == nil) {
+	if last := len(verdicts) - 1; last >= 0 && m.isCurrentBoot(&verdicts[last]) {
 		verdicts = verdicts[:last]
 	}
 	for i := range verdicts {
@@ -83,6 +83,12 @@ func (m Machine) Explain() []Verdict {
 		verdicts[i].describe()
 	}
 	return verdicts
+}
+
+// isCurrentBoot reports whether the last verdict is about a boot that has not ended.
+func (m Machine) isCurrentBoot(last *Verdict) bool {
+	endIsGuessed := last.Open && !last.Certain && last.Fenced == nil
+	return last.IsRunning() || (m.Running && endIsGuessed)
 }
 
 // endBeforeDump returns the end of the boot whose memory kdump saved at a time. Saving can take an hour.
@@ -111,7 +117,11 @@ func addRecord(all []*boot, end time.Time, lines []logline.Line, from string) []
 		uptime = max(uptime, l.At.Uptime)
 	}
 	// An idle node ends long after its last line. The uptime shows whether this is still the same boot.
-	quiet := b != nil && b.isCutOff() && (uptime > 0 && end.Add(-uptime).Before(b.last.Clock) || uptime <= 0 && next < len(all))
+	sameBoot := next < len(all)
+	if b != nil && uptime > 0 {
+		sameBoot = end.Add(-uptime).Before(b.last.Clock)
+	}
+	quiet := b != nil && b.isCutOff() && sameBoot
 	switch {
 	case b != nil && b.last.Clock.Sub(end) > time.Minute:
 		return all // the node continued to run
@@ -126,7 +136,12 @@ func addRecord(all []*boot, end time.Time, lines []logline.Line, from string) []
 			l.At = logline.ClockTime(end.Add(l.At.Uptime - uptime)) // the journal has no uptime
 		}
 		e, relevant := classify(l)
-		if e.source = from; relevant && e.kind != bootStarted && (!l.At.Known() || end.Sub(l.At.Clock) < causeWindow || e.isNotable()) {
+		if !relevant || e.kind == bootStarted {
+			continue
+		}
+		e.source = from
+		nearEnd := !l.At.Known() || end.Sub(l.At.Clock) < causeWindow
+		if nearEnd || e.isNotable() {
 			b.add(l, e, relevant)
 		}
 	}

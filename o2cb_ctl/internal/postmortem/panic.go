@@ -44,10 +44,11 @@ var panicFixes = []struct {
 // lastOops returns the last fault of the kernel, with the function in which it happened.
 func (b *boot) lastOops() (oops *event, function string) {
 	for i, e := range b.events {
+		partOfOops := oops != nil && (!e.at.Known() || e.at.Within(endGrace, oops.at))
 		switch {
-		case e.kind == kernelOops && (oops == nil || e.at.Known() && !e.at.Within(endGrace, oops.at)):
+		case e.kind == kernelOops && !partOfOops:
 			oops, function = &b.events[i], "" // later lines of one oops, and faults that follow from it, do not count
-		case e.kind == instructionPointer && oops != nil && function == "" && (!e.at.Known() || e.at.Within(endGrace, oops.at)):
+		case e.kind == instructionPointer && partOfOops && function == "":
 			function = e.detail
 		}
 	}
@@ -92,7 +93,10 @@ func problemBefore(events []event, at logline.Time) (problem catalog.Kind) {
 	// A read that fails can look like damage, so the disk comes first.
 	failed := slices.ContainsFunc(events, func(e event) bool {
 		elapsed, known := at.Since(e.at)
-		return (!known || elapsed <= causeWindow) && (e.kind == diskError || e.kind == heartbeatIOError || e.kind == otherProblem && strings.HasSuffix(e.text, "status = -5"))
+		recent := !known || elapsed <= causeWindow
+		reportsEIO := e.kind == otherProblem && strings.HasSuffix(e.text, "status = -5")
+		isIOError := e.kind == diskError || e.kind == heartbeatIOError || reportsEIO
+		return recent && isIOError
 	})
 	switch {
 	case failed:

@@ -75,7 +75,9 @@ func (v *Verdict) AddPeerLogs(logs []NodeLog, number string) {
 	if v.Fenced != nil {
 		s.leftCleanly = false // to the kernel and to older programs, a fence looks like a clean stop
 	}
-	if v.unreachable && v.Fenced == nil && hasFreshHeartbeat(logs, number) && s.evictedAt.IsZero() && s.quorumDecidedAt.IsZero() && !s.rebooted && !s.leftCleanly {
+	expelled := v.Fenced != nil || !s.evictedAt.IsZero() || !s.quorumDecidedAt.IsZero()
+	seenToEnd := expelled || s.rebooted || s.leftCleanly
+	if v.unreachable && !seenToEnd && hasFreshHeartbeat(logs, number) {
 		v.stillRunning, v.Open = true, true
 	} else {
 		v.applyPeerEvidence(s)
@@ -134,8 +136,9 @@ const freshHeartbeatAge = 6 * time.Second
 func (s *peerEvidence) addHeartbeats(log NodeLog, v *Verdict, number string) (found []Evidence) {
 	end := v.at.Clock
 	for _, b := range log.Heartbeats {
-		running := !b.Left && b.Fenced == nil && log.Now.Sub(b.Time).Abs() < freshHeartbeatAge && b.Time.Sub(end) > freshHeartbeatAge
-		if strconv.Itoa(b.Number) != number || b.Time.Sub(end).Abs() > causeWindow || b.Time.After(v.nextBoot(causeWindow)) || running {
+		running := b.isFresh(log.Now) && b.Time.Sub(end) > freshHeartbeatAge
+		ofOtherBoot := b.Time.Sub(end).Abs() > causeWindow || b.Time.After(v.nextBoot(causeWindow)) || running
+		if strconv.Itoa(b.Number) != number || ofOtherBoot {
 			continue
 		}
 		if b.Fenced != nil {
@@ -238,7 +241,8 @@ func ExplainFromPeers(node, number string, logs []NodeLog) (v Verdict, found boo
 	}
 	for _, log := range logs {
 		for _, b := range log.Heartbeats {
-			if b.Fenced != nil && strconv.Itoa(b.Number) == number && !hasFreshHeartbeat(logs, number) && v.at.Clock.Sub(b.Fenced.Time) < causeWindow {
+			wasFenced := b.Fenced != nil && strconv.Itoa(b.Number) == number
+			if wasFenced && !hasFreshHeartbeat(logs, number) && v.at.Clock.Sub(b.Fenced.Time) < causeWindow {
 				v.at.Clock, found = b.Time, true
 			}
 		}
@@ -301,7 +305,7 @@ func (s *peerEvidence) add(l logline.Line, node, number string) bool {
 		if s.disconnectedAt = l.At.Clock; s.idleAt.IsZero() {
 			s.lastAlive = s.disconnectedAt.Add(-s.idleTimeout)
 		}
-	case e.kind == quorumKept && s.evictedAt.IsZero() && (!s.idleAt.IsZero() || !s.disconnectedAt.IsZero()):
+	case e.kind == quorumKept && s.evictedAt.IsZero() && s.lostConnection():
 		s.quorumDecidedAt = l.At.Clock
 	case strings.HasPrefix(l.Text, "o2cb: o2dlm has evicted node "+number+" "):
 		s.evictedAt = l.At.Clock
@@ -316,6 +320,8 @@ func (s *peerEvidence) add(l logline.Line, node, number string) bool {
 	}
 	return true
 }
+
+func (s *peerEvidence) lostConnection() bool { return !s.idleAt.IsZero() || !s.disconnectedAt.IsZero() }
 
 // addMonitorLine records a line of o2hbmonitor, and reports whether it is about the node. That program
 // identifies a node by its name or by its number.
@@ -346,7 +352,8 @@ func (s *peerEvidence) addMonitorLine(l logline.Line, node, number string) bool 
 // Uncertainty returns how long after [Verdict.EndTime] the node can have ended. An idle node logs nothing
 // for hours, so its last line only shows that it still ran.
 func (v *Verdict) Uncertainty() time.Duration {
-	if v.Cause != Silent || v.endLocated || v.boot == nil || v.boot.next == nil || v.at.Clock.IsZero() || v.boot.next.first.Clock.IsZero() {
+	hasBounds := !v.at.Clock.IsZero() && v.boot != nil && v.boot.hasDatedSuccessor()
+	if v.Cause != Silent || v.endLocated || !hasBounds {
 		return 0
 	}
 	return max(0, v.boot.next.first.Clock.Sub(v.at.Clock))
@@ -379,9 +386,10 @@ func (log NodeLog) lastSignOfLife(node, number string, from, until time.Time) ti
 		s.useTimeouts(log)
 		resumed := l.Program == "o2hbmonitor" && logtext.NodeResumed.About(l.Text, node, number)
 		e, _ := classify(l)
+		reconnected := e.kind == peerConnected && e.node == node
 		switch about := s.add(l, node, number); {
 		case l.At.Clock.Before(from):
-		case l.At.Clock.Before(until) && (resumed || e.kind == peerConnected && e.node == node):
+		case l.At.Clock.Before(until) && (resumed || reconnected):
 			heartbeat, alive, lastIdle = time.Time{}, time.Time{}, time.Time{} // it has survived that
 		case !about:
 		case s.lastHeartbeat.After(from) && s.lastHeartbeat.Before(until):
@@ -405,7 +413,12 @@ func (log NodeLog) lastSignOfLife(node, number string, from, until time.Time) ti
 func hasFreshHeartbeat(logs []NodeLog, number string) bool {
 	return slices.ContainsFunc(logs, func(log NodeLog) bool {
 		return slices.ContainsFunc(log.Heartbeats, func(b Heartbeat) bool {
-			return strconv.Itoa(b.Number) == number && !b.Left && b.Fenced == nil && log.Now.Sub(b.Time).Abs() < freshHeartbeatAge
+			return strconv.Itoa(b.Number) == number && b.isFresh(log.Now)
 		})
 	})
+}
+
+// isFresh reports whether the heartbeat is from a node that still runs.
+func (b Heartbeat) isFresh(now time.Time) bool {
+	return !b.Left && b.Fenced == nil && now.Sub(b.Time).Abs() < freshHeartbeatAge
 }

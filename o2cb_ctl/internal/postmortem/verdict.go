@@ -77,9 +77,10 @@ func explainAll(all []*boot) []Verdict {
 // that is not a kernel log.
 func MainVerdict(verdicts []Verdict) (index int, found bool) {
 	last, unplanned, withFinding := -1, -1, -1
+	serious := false // of the verdict at withFinding
 	for i, v := range verdicts {
-		if v.finding != nil && (withFinding < 0 || v.finding.serious || !verdicts[withFinding].finding.serious) {
-			withFinding = i
+		if v.finding != nil && (v.finding.serious || !serious) {
+			withFinding, serious = i, v.finding.serious
 		}
 		if !v.IsRunning() {
 			last = i
@@ -89,7 +90,7 @@ func MainVerdict(verdicts []Verdict) (index int, found bool) {
 		}
 	}
 	switch {
-	case withFinding >= 0 && (last < 0 || unplanned < 0 && verdicts[withFinding].finding.serious):
+	case withFinding >= 0 && last < 0, serious && unplanned < 0:
 		return withFinding, true
 	case last < 0:
 		return len(verdicts) - 1, len(verdicts) > 0
@@ -121,7 +122,8 @@ const maxQuotedProblems = 8
 func (b *boot) evidence(v *Verdict, end logline.Time) []Evidence {
 	quotes := b.firstProblems(end, isEarlier)
 	v.hasEarlierProblems = len(quotes) > 0
-	if v.watchdogActive && (v.Cause == Watchdog || v.Cause == Silent && !v.Open) {
+	mayBeWatchdog := v.Cause == Watchdog || (v.Cause == Silent && !v.Open)
+	if v.watchdogActive && mayBeWatchdog {
 		quotes = slices.Insert(quotes, 0, b.activeWatchdog().quote())
 	}
 	seen := map[string]bool{}
@@ -131,7 +133,10 @@ func (b *boot) evidence(v *Verdict, end logline.Time) []Evidence {
 	}
 	others := 0
 	for _, e := range events {
-		if elapsed, known := end.Since(e.at); known && (elapsed > causeWindow || v.finding != nil && elapsed < -causeWindow) || !v.shouldQuote(e.kind) {
+		elapsed, known := end.Since(e.at)
+		tooEarly := known && elapsed > causeWindow
+		tooLate := known && v.finding != nil && elapsed < -causeWindow
+		if tooEarly || tooLate || !v.shouldQuote(e.kind) {
 			continue
 		}
 		key := fmt.Sprint(e.kind, e.device, e.node, e.number)
@@ -150,14 +155,20 @@ func (b *boot) evidence(v *Verdict, end logline.Time) []Evidence {
 	if v.finding != nil {
 		quotes = append(quotes, b.firstProblems(end, isLater)...)
 	}
-	if b.next != nil && !b.next.first.Clock.IsZero() {
+	if b.hasDatedSuccessor() {
 		quotes = append(quotes, Evidence{b.next.first.Stamp(), "the node started again", ""})
 	}
 	return quotes
 }
 
 func (v *Verdict) shouldQuote(k eventKind) bool {
-	return slices.Contains(quotedKinds, k) || k == selfFenced && v.Cause == Fence || k == peerClosed && v.Cause == Disk || v.IsRunning() && slices.Contains(peerKinds, k)
+	switch {
+	case slices.Contains(quotedKinds, k):
+		return true
+	case k == selfFenced && v.Cause == Fence, k == peerClosed && v.Cause == Disk: // it shows the cause
+		return true
+	}
+	return v.IsRunning() && slices.Contains(peerKinds, k)
 }
 
 func (e *event) quote() Evidence { return Evidence{e.at.Stamp(), strings.TrimSpace(e.text), e.source} }

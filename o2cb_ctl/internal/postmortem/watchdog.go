@@ -45,7 +45,9 @@ func restartedPeers(logs []NodeLog, end time.Time) (nodes []string) {
 	const bootTime = 10 * time.Minute
 	for _, log := range logs {
 		if !slices.ContainsFunc(splitOwnLog(readLines(log.Journal, log.Now)), func(b *boot) bool {
-			return b.hasStart && b.first.Clock.After(end) && b.first.Clock.Sub(end) < bootTime && (b.previous == nil || b.previous.last.Clock.Sub(end) < endGrace)
+			startedSoonAfter := b.hasStart && b.first.Clock.After(end) && b.first.Clock.Sub(end) < bootTime
+			outlivedEnd := b.previous != nil && b.previous.last.Clock.Sub(end) >= endGrace
+			return startedSoonAfter && !outlivedEnd
 		}) {
 			return nil
 		}

@@ -226,8 +226,8 @@ func joinParts(parts []pstorePart) []postmortem.Record {
 // continues reports whether a part belongs to the same record as the parts before it.
 func (p pstorePart) continues(before []pstorePart) bool {
 	last := before[len(before)-1]
-	return p.folder == last.folder && p.id == last.id && p.time.Sub(last.time) <= maxPartGap &&
-		!slices.ContainsFunc(before, func(b pstorePart) bool { return b.number == p.number })
+	sameDump := p.folder == last.folder && p.id == last.id && p.time.Sub(last.time) <= maxPartGap
+	return sameDump && !slices.ContainsFunc(before, func(b pstorePart) bool { return b.number == p.number })
 }
 
 // readPart reads a file whose first line is "Panic#1 Part1".

@@ -343,7 +343,8 @@ func scanEntries(in io.Reader, yield func(entry string) bool) error {
 		if err != nil {
 			return err
 		}
-		if !skip && len(line) > 0 && line[0] != ' ' && !yield(string(line)+"\n") {
+		startsMessage := !skip && len(line) > 0 && line[0] != ' '
+		if startsMessage && !yield(string(line)+"\n") {
 			return nil
 		}
 		skip = more

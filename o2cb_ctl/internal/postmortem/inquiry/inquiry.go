@@ -117,7 +117,9 @@ func (q *Inquiry) withoutTerminal() cli.Streams {
 func (q *Inquiry) askEach(ctx context.Context, nodes []string, ask func(std cli.Streams, i int) error) (unasked []string, err error) {
 	problems := ssh.Each(nodes, func(i int, _ string) error { return ask(q.withoutTerminal(), i) })
 	for i := range nodes {
-		if refused, is := errors.AsType[*ssh.LoginError](problems[i]); is && refused.NeedsAnswer && q.options.Std.CanAsk() && ctx.Err() == nil {
+		refused, is := errors.AsType[*ssh.LoginError](problems[i])
+		needsTerminal := is && refused.NeedsAnswer
+		if needsTerminal && q.options.Std.CanAsk() && ctx.Err() == nil {
 			problems[i] = ask(q.options.Std, i)
 		}
 		if problems[i] != nil {

@@ -118,10 +118,11 @@ func (q *Inquiry) collect(ctx context.Context, std cli.Streams, node string) (fi
 func gapsOf(text []byte, err error) []string {
 	const timedOut, sshFailed = 124, 255
 	exit, exited := errors.AsType[*exec.ExitError](err)
+	ranToEnd := exited && exit.ExitCode() != sshFailed && exit.ExitCode() >= 0
 	switch {
 	case exited && exit.ExitCode() == timedOut:
 		return []string{"no complete answer within " + commandTimeout + " s"}
-	case err != nil && (len(text) == 0 || !exited || exit.ExitCode() == sshFailed || exit.ExitCode() < 0):
+	case err != nil && (len(text) == 0 || !ranToEnd):
 		first, _, _ := strings.Cut(string(redactFailure([]byte(err.Error()))), "\n")
 		return []string{first}
 	}

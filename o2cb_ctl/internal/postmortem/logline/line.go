@@ -74,8 +74,11 @@ func (p *prefixScanner) cutStamp() bool {
 		return true
 	}
 	m, after, found := cutTime(rest)
+	isFirstUptime := m.Uptime >= 0 && p.At.Uptime < 0
+	afterShortPrefix := !p.stamped && p.skipped <= 2 // such as a line number and a host
+	stampExpected := p.skipped == 0 || isFirstUptime || afterShortPrefix
 	switch {
-	case found && (p.skipped == 0 || m.Uptime >= 0 && p.At.Uptime < 0 || !p.stamped && p.skipped <= 2): // such as a line number and a host
+	case found && stampExpected:
 		if m.Uptime >= 0 && p.stamped && p.hostCandidate != "" {
 			p.Host = p.hostCandidate // netconsole, received by a log daemon
 		}
@@ -111,7 +114,7 @@ func (p *prefixScanner) cutWord() bool {
 		if p.stamped && p.skipped == 1 && !p.dmesg {
 			p.Host = p.hostCandidate
 		}
-		if !p.dmesg && (p.stamped || p.hasDigits || p.skipped <= 1) {
+		if !p.dmesg && p.isPlausiblePrefix() {
 			p.Text = p.rest
 		}
 	case !p.stamped && p.cutFileName(word):
@@ -132,18 +135,24 @@ func (p *prefixScanner) cutWord() bool {
 		}
 	default:
 		p.rest = after
-		if _, level, _ := strings.Cut(word, "."); word == "kernel" || word == "-" || word == "|" || slices.Contains(levels, level) {
+		_, level, _ := strings.Cut(word, ".")
+		isSeparator := word == "-" || word == "|"
+		if word == "kernel" || isSeparator || slices.Contains(levels, level) {
 			return true // busybox writes "kern.err" after the host
 		}
 		p.skipped++
 		p.hasDigits = p.hasDigits || strings.ContainsAny(word, "0123456789")
-		if p.hostCandidate = ""; isHost(word) && (p.stamped || p.hasDigits || p.skipped == 1) {
+		p.hostCandidate = ""
+		if isHost(word) && p.isPlausiblePrefix() {
 			p.hostCandidate = word
 		}
 		return p.At.Uptime < 0 || p.skipped == 1
 	}
 	return false
 }
+
+// isPlausiblePrefix reports whether the skipped words look like the prefix of a log line, and not like a sentence.
+func (p *prefixScanner) isPlausiblePrefix() bool { return p.stamped || p.hasDigits || p.skipped <= 1 }
 
 // cutFileName skips what grep and pdsh write before a line: "kern.log:", "kern.log-12-" or "node1: ".
 func (p *prefixScanner) cutFileName(word string) bool {
@@ -152,7 +161,8 @@ func (p *prefixScanner) cutFileName(word string) bool {
 			continue
 		}
 		rest := strings.TrimLeft(p.rest[i+1:], " ")
-		if _, _, found := cutTime(cutPriority(rest)); found || i+1 < len(word) && word[i] == ':' && IsKernelMessage(rest) {
+		innerColon := i+1 < len(word) && word[i] == ':'
+		if _, _, found := cutTime(cutPriority(rest)); found || (innerColon && IsKernelMessage(rest)) {
 			p.rest, p.skipped = rest, 0
 			return true
 		}
@@ -244,7 +254,8 @@ func cutQuote(text string) string {
 		text = strings.TrimLeft(text[len("&gt;"):], " ")
 	}
 	text = strings.TrimLeft(text, ">|# \t")
-	if len(text) > 2 && (text[0] == '"' || text[0] == '`') && text[len(text)-1] == text[0] {
+	opensQuote := len(text) > 2 && (text[0] == '"' || text[0] == '`')
+	if opensQuote && text[len(text)-1] == text[0] {
 		return strings.ReplaceAll(text[1:len(text)-1], `","`, " ")
 	}
 	return text

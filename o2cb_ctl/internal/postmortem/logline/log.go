@@ -42,7 +42,10 @@ func ParseAll(text string, isKnown func(Line) bool) (lines []Line, hosts map[str
 // resolveHost decides whether the first word of a line without a certain sender is a host name.
 // daemons has each host of the log, and whether it has a log daemon. The other hosts write through netconsole.
 func (l *Line) resolveHost(daemons map[string]bool) {
-	if _, known := daemons[l.Host]; l.FromDaemon || known && (l.Program == "" || daemons[l.Host]) || l.Host == "" && l.Program != "" {
+	hasDaemon, isListed := daemons[l.Host]
+	hostIsPlausible := isListed && (l.Program == "" || hasDaemon)
+	onlyProgram := l.Host == "" && l.Program != ""
+	if l.FromDaemon || hostIsPlausible || onlyProgram {
 		return
 	}
 	first, rest := firstWord(l.Raw)
@@ -59,19 +62,24 @@ func (l *Line) resolveHost(daemons map[string]bool) {
 
 // isWrapped reports whether a mail program has moved the end of this message of OCFS2 to the next line.
 func (l Line) isWrapped(raw string, next Line) bool {
-	if l.Program != "" || next.At.Known() || next.FromDaemon || next.Program != "" || len(l.Text) > 300 { // 300 stops the joining after about four lines
+	nextHasPrefix := next.At.Known() || next.FromDaemon || next.Program != ""
+	if l.Program != "" || nextHasPrefix || len(l.Text) > 300 { // 300 stops the joining after about four lines
 		return false
 	}
 	// Without time stamps, only the words tell the rest of a sentence from a new message.
-	if function, message := CutSource(l.Text); !l.At.Known() && (function == "" || strings.HasPrefix(message, "status = -") ||
-		strings.HasPrefix(message, "IO Error ") || strings.Contains(next.Raw, ": ")) {
+	function, message := CutSource(l.Text)
+	looksComplete := function == "" || strings.HasPrefix(message, "status = -") || strings.HasPrefix(message, "IO Error ")
+	if !l.At.Known() && (looksComplete || strings.Contains(next.Raw, ": ")) {
 		return false
 	}
 	word, _ := firstWord(next.Raw)
 	width := len(strings.TrimSpace(raw))
 	// A line was wrapped only if the next word did not fit. The margin is assumed to be between columns 58 and 80.
-	return width <= 80 && width+len(word) >= 58 && (l.Text == "" || IsKernelMessage(l.Text) && !strings.HasSuffix(l.Text, ".") && !IsKernelMessage(next.Raw) ||
-		strings.HasSuffix(l.Text, "ERROR:"))
+	if width > 80 || width+len(word) < 58 {
+		return false
+	}
+	sentenceContinues := IsKernelMessage(l.Text) && !strings.HasSuffix(l.Text, ".") && !IsKernelMessage(next.Raw)
+	return l.Text == "" || sentenceContinues || strings.HasSuffix(l.Text, "ERROR:")
 }
 
 // bootMarkers are lines that appear only at the start of a boot. Which of them comes first depends on the
@@ -118,7 +126,8 @@ func unifyHostNames(lines []Line, hosts map[string]bool) {
 	previous := ""
 	for from := 0; from < len(lines); {
 		host, to := lines[from].Host, from+1
-		for host != "" && to < len(lines) && (lines[to].Host == host || lines[to].Host == "" && lines[to].BootMarker() == 0) {
+		continuesRun := func(l *Line) bool { return l.Host == host || (l.Host == "" && l.BootMarker() == 0) }
+		for host != "" && to < len(lines) && continuesRun(&lines[to]) {
 			to++
 		}
 		if name := permanentName(lines[from:to], lines[to:], previous, len(hosts)); name != "" {
@@ -177,13 +186,17 @@ func permanentName(run, after []Line, previous string, hosts int) string {
 	}
 	elapsed, known := after[0].At.Since(run[len(run)-1].At)
 	age, _ := run[len(run)-1].At.Since(run[0].At)
-	initrd := starts && switches && known && elapsed >= 0 && elapsed < maxSwitchTime && age < maxInitrdTime
-	if !initrd && (!nameless || !starts && !switches) {
+	looksLikeInitrd := starts && switches && age < maxInitrdTime
+	continuesSoon := known && elapsed >= 0 && elapsed < maxSwitchTime
+	initrd := looksLikeInitrd && continuesSoon
+	namelessBoot := nameless && (starts || switches)
+	if !initrd && !namelessBoot {
 		return ""
 	}
 	// In a central log the next line may be of any machine.
 	for _, l := range after[:min(len(after), restartLines)] {
-		if l.Text == JournalStarted || l.Host == host && !nameless && l.At.Within(maxSwitchTime, after[0].At) {
+		keepsName := l.Host == host && !nameless && l.At.Within(maxSwitchTime, after[0].At)
+		if l.Text == JournalStarted || keepsName {
 			return l.Host
 		}
 	}

@@ -86,7 +86,8 @@ func splitLines() bufio.SplitFunc {
 		skipping = skipping && zeros == 0
 		data = data[zeros:]
 		end := bytes.IndexByte(data, '\n') + 1
-		if end == 0 && len(data) < bufferSize && !atEOF || len(data) == 0 {
+		needsMore := end == 0 && len(data) < bufferSize && !atEOF
+		if needsMore || len(data) == 0 {
 			return zeros, nil, nil
 		}
 		if end == 0 && bytes.IndexByte(data, '\r') >= 0 { // a terminal program has saved only carriage returns
@@ -354,15 +355,18 @@ func (r *entryReader) flush() {
 	}
 	host := cmp.Or(f["_HOSTNAME"], f["hostname"], f["host"], f["HOST"])
 	sender := cmp.Or(f["SYSLOG_IDENTIFIER"], f["_COMM"], f["programname"], f["program"], f["PROGRAM"], f["ident"], f["appname"])
-	switch transport := f["_TRANSPORT"]; {
-	case sender == "" && transport == "kernel", sender == "kernel" && (transport == "" || transport == "kernel"):
+	transport := f["_TRANSPORT"]
+	kernelTransport := transport == "kernel" && (sender == "" || sender == "kernel")
+	switch {
+	case kernelTransport, sender == "kernel" && transport == "":
 		sender = "kernel:"
 	case sender == "kernel", sender == "" && transport != "":
 		sender = "unknown[0]:" // any program can call itself kernel
 	case sender != "":
 		sender = strings.ReplaceAll(sender, " ", "_") + "[0]:"
 	}
-	if boot := f["_BOOT_ID"]; boot != r.boot && r.boot != "" && host == r.host && micro > r.micro {
+	continuesJournal := r.boot != "" && host == r.host && micro > r.micro
+	if boot := f["_BOOT_ID"]; boot != r.boot && continuesJournal {
 		r.emit(fmt.Appendf(nil, "%s %s kernel: -- Boot %s --\n", stamp, host, boot))
 	}
 	r.host, r.boot, r.micro = host, f["_BOOT_ID"], micro

@@ -99,7 +99,7 @@ func cutTime(line string) (m Time, rest string, found bool) {
 		}
 	}
 	// journalctl -o short-full: Thu 2026-12-24 04:01:35 UTC
-	if len(first) <= len("Wednesday") && len(rest) > 10 && IsNumber(rest[:4]) && rest[4] == '-' && rest[10] == ' ' && !strings.ContainsAny(first, ":0123456789") {
+	if startsWithDate(rest) && mayBeWeekday(first) {
 		if m, rest, found = cutDate(rest[:10], rest[11:], rest); found {
 			if zone, after := firstWord(rest); zone == strings.ToUpper(zone) {
 				rest = after
@@ -108,6 +108,16 @@ func cutTime(line string) (m Time, rest string, found bool) {
 		}
 	}
 	return cutCalendar(line)
+}
+
+// startsWithDate reports whether a text begins like "2026-12-24 ".
+func startsWithDate(text string) bool {
+	hasSeparators := len(text) > 10 && text[4] == '-' && text[10] == ' '
+	return hasSeparators && IsNumber(text[:4])
+}
+
+func mayBeWeekday(word string) bool {
+	return len(word) <= len("Wednesday") && !strings.ContainsAny(word, ":0123456789")
 }
 
 // cutDate reads 2026-12-24T04:01:35.123+00:00, 2026-12-24 04:01:35, and 1766548895.123 as journalctl
@@ -160,7 +170,8 @@ func cutBracket(line string) (Time, string, bool) {
 		return m, cutCaller(rest), true
 	}
 	minute := len(inside) > 6 && inside[len(inside)-3] == ':' && inside[len(inside)-6] == ' '
-	if minute || IsNumber(strings.Trim(fraction, " ")) && whole[:min(1, len(whole))] == "+" || strings.HasPrefix(inside, "< ") {
+	isRelative := IsNumber(strings.Trim(fraction, " ")) && strings.HasPrefix(whole, "+")
+	if minute || isRelative || strings.HasPrefix(inside, "< ") {
 		return m, cutCaller(rest), true
 	}
 	return m, line, false
@@ -170,7 +181,9 @@ func cutBracket(line string) (Time, string, bool) {
 func cutCaller(line string) string {
 	inside, rest, closed := strings.Cut(strings.TrimPrefix(line, "["), "]")
 	inside = strings.TrimSpace(inside)
-	if !closed || line[0] != '[' || len(inside) < 2 || inside[0] != 'T' && inside[0] != 'C' {
+	bracketed := closed && line[0] == '['
+	namesCaller := len(inside) >= 2 && (inside[0] == 'T' || inside[0] == 'C')
+	if !bracketed || !namesCaller {
 		return line
 	}
 	if _, err := strconv.Atoi(inside[1:]); err != nil {
@@ -249,6 +262,7 @@ func cutCalendar(line string) (Time, string, bool) {
 			continue
 		}
 		n, _ := strconv.Atoi(word[:len(word)-len(unit)])
+		mayBeLineNumber := names == 0 && unit == ""
 		switch dated = true; {
 		case unit == "月" || unit == "월":
 			month = time.Month(n)
@@ -256,7 +270,7 @@ func cutCalendar(line string) (Time, string, bool) {
 			if date, err := time.Parse("2006/01/02", word); err == nil {
 				year, month, day = date.Date()
 			}
-		case n > 1970 && n < 2200 && (names > 0 || unit != ""): // not the number of a line
+		case n > 1970 && n < 2200 && !mayBeLineNumber:
 			year = n
 		case n <= 31:
 			day = n
