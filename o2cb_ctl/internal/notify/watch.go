@@ -207,7 +207,10 @@ func (s *state) round(ctx context.Context) roundResult {
 	c = withoutOwnFailure(c)
 	o := observationOf(c)
 	s.keepEndedProblems(o.condition)
-	o.busy = o.busy || (s.hasPending() || !o.equal(s.Reported)) && shuttingDown(ctx)
+	if !o.busy {
+		hasNews := s.hasPending() || !o.equal(s.Reported)
+		o.busy = hasNews && shuttingDown(ctx)
+	}
 	now := uptime()
 	due, pending := s.observe(o, now)
 	if !pending {

@@ -34,7 +34,9 @@ func (s *session) lookAtClinit(ctx context.Context, m *members, n *newcomer) err
 	}
 	source := m.own
 	for _, member := range m.all {
-		if best, c := states[source], states[member]; !best.Running && (c.Running || c.Enabled && !best.Enabled) {
+		best, c := states[source], states[member]
+		moreActive := c.Running || (c.Enabled && !best.Enabled)
+		if !best.Running && moreActive {
 			source = member
 		}
 	}
@@ -54,7 +56,9 @@ func (s *session) lookAtClinit(ctx context.Context, m *members, n *newcomer) err
 	if err != nil {
 		return err
 	}
-	if len(c.Packages) > 0 && !n.facts.Services || c.Table != "" && !source.facts.Services && strings.Contains(c.Table, "hanfs") {
+	cannotReceive := len(c.Packages) > 0 && !n.facts.Services
+	cannotSend := !source.facts.Services && strings.Contains(c.Table, "hanfs")
+	if cannotReceive || cannotSend {
 		c.Packages = nil
 		s.leave(n.node, "An older o2cb does not copy the files of NFS packages. Type there:", "scp -rp "+source.name+":/etc/hanfs /etc")
 	}
@@ -74,10 +78,11 @@ func (s *session) lookAtClinit(ctx context.Context, m *members, n *newcomer) err
 	everywhere := len(m.all) > 1 && !slices.ContainsFunc(m.all, func(member *node) bool {
 		return states[member].Table != c.Table || !states[member].Running
 	})
+	wouldStart := c.Running || c.Enabled
 	if table.Syntax() > 0 && !n.facts.Services {
 		c.Running, c.Enabled = false, false
 		s.leave(n.node, "clinit was not started: "+machine.OlderClinit.What+". Upgrade o2cb, and type there:", startClinit)
-	} else if group := localGroup(c.Table); group != "" && !everywhere && (c.Running || c.Enabled) {
+	} else if group := localGroup(c.Table); group != "" && !everywhere && wouldStart {
 		c.Running, c.Enabled = false, false
 		s.leave(n.node, fmt.Sprintf("clinit was not started: the group %s would run there too, because it is not in the setting cluster. "+
 			"If only %s may run it, remove it from /etc/cltab on %s. Then type there:", group, source.name, n.name), startClinit)
@@ -116,7 +121,9 @@ func (s *session) setUpClinit(ctx context.Context, n *newcomer) error {
 	if len(missing) > 0 {
 		s.leave(n.node, "clinit was not started, because the machine lacks what /etc/cltab needs: "+strings.Join(missing, ". ")+". Correct that, and type there:", startClinit)
 	}
-	if err != nil || len(missing) > 0 || !n.facts.Services || n.clinit.Table == "" || n.clinit.Access == build.Private { // the notes quote it
+	// The notes of a check quote the table, so a private one is not checked.
+	checkable := n.facts.Services && n.clinit.Table != "" && n.clinit.Access != build.Private
+	if err != nil || len(missing) > 0 || !checkable {
 		return err
 	}
 	check, err := call(ctx, n.node, machine.StepCheckTable, n.clinit)

@@ -65,7 +65,8 @@ func (n *node) usesStorageFencing() bool { return n.facts.Fencing != nil && n.fa
 // because init cannot see the users of other content.
 func (n *node) hasStaleKeys(r request) bool {
 	d := n.facts.Disk
-	return n.needsVolume(r) && !d.Reservation.Shared && (d.Reservation.Keys || d.Reservation.Foreign && d.Volume != nil)
+	hasKeys := d.Reservation.Keys || (d.Reservation.Foreign && d.Volume != nil)
+	return n.needsVolume(r) && !d.Reservation.Shared && hasKeys
 }
 
 // fencingObstacle returns why storage fencing cannot protect the disk, or "".
@@ -203,8 +204,12 @@ func (s *session) lookAtPower(ctx context.Context, m *members, n *newcomer) erro
 		return nil
 	}
 	p, err := call(ctx, m.own, machine.StepLookAtPower, append(namesOf(m.all), n.name))
-	if err != nil || len(p.Files) == 0 && p.After == settings.DefaultFenceAfter && p.Restart != "true" {
+	if err != nil {
 		return err
+	}
+	onlyDefaults := len(p.Files) == 0 && p.After == settings.DefaultFenceAfter && p.Restart != "true"
+	if onlyDefaults {
+		return nil
 	}
 	if !n.facts.Power {
 		s.leave(n.node, fmt.Sprintf("Its older o2cb cannot switch nodes off, so it did not get %s. Upgrade it, and type on %s:", fencefile.Dir, m.own.name), "clbuild")

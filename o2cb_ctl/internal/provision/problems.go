@@ -237,7 +237,8 @@ func (n *node) checkFstab(r request, found *problems) {
 	}
 	for _, l := range d.Listed {
 		// The line of the mount point stays valid if it names the device. The UUID and the label are erased.
-		if own == nil || l != *own || l.Type == "ocfs2" && l.NamesContent() {
+		isOwnLine := own != nil && l == *own
+		if !isOwnLine || (l.Type == "ocfs2" && l.NamesContent()) {
 			found.add(n.name, fmt.Sprintf("/etc/fstab mounts %s on %s, and that is %s: after the disk is erased, the next boot would fail", l.Source, l.Target, r.disk),
 				"remove that line, or name another disk")
 		}
@@ -252,7 +253,11 @@ func (n *node) checkFstab(r request, found *problems) {
 // the command line says to erase it.
 func (n *node) isOurs(r request) bool {
 	v := n.facts.Disk.Volume
-	return v != nil && (v.Cluster == r.cluster || v.Foreign && (r.erase == "" || r.onlyEmpty))
+	if v == nil {
+		return false
+	}
+	keepsContent := r.erase == "" || r.onlyEmpty
+	return v.Cluster == r.cluster || (v.Foreign && keepsContent)
 }
 
 // needsVolume reports whether the disk has to be formatted.

@@ -19,7 +19,8 @@ import (
 // isInteractive reports whether a person will confirm the plan. A script can have a terminal too, but it has an option
 // that answers the question.
 func (s *session) isInteractive() bool {
-	return s.Std.CanAsk() && !s.Yes && !s.JSON && !s.DryRun && s.r.erase == ""
+	scripted := s.Yes || s.JSON || s.r.erase != ""
+	return s.Std.CanAsk() && !scripted && !s.DryRun
 }
 
 // offerWitness asks whether a gateway is to be the known connection of a new cluster of two nodes, and adds that to the plan.
@@ -59,7 +60,8 @@ func witnessGateway(ctx context.Context, nodes []*node) (netip.Addr, error) {
 	found := make([][]netip.Addr, len(nodes))
 	err := each(nodes, func(n *node) error {
 		c, err := call(ctx, n, machine.StepLookAtClinit, struct{}{})
-		mayStart := c.Table == "" || c.Table == machine.EmptyTable || c.Running && c.Enabled
+		hasNoGroups := c.Table == "" || c.Table == machine.EmptyTable
+		mayStart := hasNoGroups || (c.Running && c.Enabled)
 		if err == nil && mayStart {
 			found[slices.Index(nodes, n)], err = call(ctx, n, machine.StepFindGateways, n.address)
 		}

@@ -66,7 +66,8 @@ type job struct{ unit, action, state string }
 
 // isOtherWork reports whether systemd is working on a unit other than the cluster's. The job of a device only waits for udev.
 func (j job) isOtherWork() bool {
-	return j.state == "running" && j.unit != clusterUnit && j.unit != fallbackUnit && !strings.HasSuffix(j.unit, ".device")
+	isOurs := j.unit == clusterUnit || j.unit == fallbackUnit
+	return j.state == "running" && !isOurs && !strings.HasSuffix(j.unit, ".device")
 }
 
 // listJobs returns nil if systemd does not answer.

@@ -70,8 +70,9 @@ func Build(ctx context.Context, args []string, std cli.Streams) int {
 }
 
 func (b *builder) run(ctx context.Context) (int, error) {
+	imports := b.take || b.cmd.Flags().Changed("import")
 	switch {
-	case b.dryRun && (b.undo || b.take || b.cmd.Flags().Changed("import")):
+	case b.dryRun && (b.undo || imports):
 		return 0, cli.BadUsage(errors.New("--dry-run does not go with --undo or --import"))
 	case b.print:
 		config, err := readAll()

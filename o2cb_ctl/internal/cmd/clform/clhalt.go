@@ -98,7 +98,8 @@ func (c *call) halt(ctx context.Context) error {
 func (c *call) warnOfOutage(ctx context.Context, r clinit.Report) error {
 	names := clinit.Kept(c.client.Config)
 	for _, g := range r.Groups {
-		if g.Cluster != nil && g.State != clinit.Configured && g.Summary() == "running" && len(g.Cluster.Standby) == 0 {
+		runsHere := g.Cluster != nil && g.State != clinit.Configured && g.Summary() == "running"
+		if runsHere && len(g.Cluster.Standby) == 0 {
 			names = append(names, g.Name)
 		}
 	}

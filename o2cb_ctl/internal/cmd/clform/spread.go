@@ -86,12 +86,13 @@ func (b *builder) spread(ctx context.Context) (int, error) {
 		fmt.Fprintln(b.Out, cli.DryRunDone)
 		return min(failed, cli.StatusRefused), nil
 	default:
-		if differs || pending != "" {
+		needsConsent := differs || pending != ""
+		if needsConsent {
 			if err := b.agree(ctx, "use the configuration of this node on all nodes?"); err != nil {
 				return 0, err
 			}
 		}
-		agreed := differs || pending != "" || b.force || b.yes
+		agreed := needsConsent || b.force || b.yes
 		failed += b.each(nodes, func(i int, _ cluster.Node) error { return b.apply(ctx, all[i], config, agreed) })
 		if failed > 0 {
 			fmt.Fprintf(b.Err, "%s: not done on %s; done on %s. Correct that, and type the same command again\n", Clbuild,

@@ -96,6 +96,8 @@ func (c *call) waitSettled(ctx context.Context, client *clinit.Client, groups ..
 func (c *call) checkVerbFlags(verb string) error {
 	freezes, named := verb == "freeze" || verb == "thaw", c.cmd.Flags().Changed("node")
 	problem := ""
+	selectsNodes := c.all || named
+	ambiguousNodes := c.all == (c.node != "") || (c.all && named)
 	switch {
 	case c.safe && verb != "drain":
 		problem = "--safe is for drain: clinit drain --safe [NODE]"
@@ -103,9 +105,9 @@ func (c *call) checkVerbFlags(verb string) error {
 		problem = "--back is for undrain: clinit undrain --back [NODE]"
 	case c.keepFrozen && !c.kill && verb != "end":
 		problem = "--keep-frozen is for -k"
-	case (c.all || named) && !freezes:
+	case selectsNodes && !freezes:
 		problem = "--all and --node are for freeze and thaw"
-	case (c.all || named) && (len(c.args) > 1 || c.all == (c.node != "") || c.all && named):
+	case selectsNodes && (len(c.args) > 1 || ambiguousNodes):
 		problem = verb + " takes either a group, --all or --node NODE"
 	default:
 		return nil

@@ -75,8 +75,10 @@ func (e *editFlags) add(f *pflag.FlagSet) {
 // isEdit reports whether the call is an add or a remove. Both words can also name a group of an older table, or a level
 // of the group that is named like this host. Then only a flag makes them verbs.
 func (c *call) isEdit(verb string) (bool, error) {
-	hasEditFlags := len(c.edit.service) > 0 || slices.ContainsFunc([]string{"dry-run", "ssh"}, c.cmd.Flags().Changed) || c.edit.Yes && verb != "drain"
-	isVerb := (verb == wordAdd || verb == wordRemove) && !c.daemon && !c.kill
+	confirmsEdit := c.edit.Yes && verb != "drain"
+	hasEditFlags := len(c.edit.service) > 0 || slices.ContainsFunc([]string{"dry-run", "ssh"}, c.cmd.Flags().Changed) || confirmsEdit
+	controlsDaemon := c.daemon || c.kill
+	isVerb := (verb == wordAdd || verb == wordRemove) && !controlsDaemon
 	otherDaemon := c.config.Table != "" || c.config.Socket != "" || c.config.Dir != ""
 	switch {
 	case hasEditFlags && !isVerb:

@@ -181,8 +181,9 @@ func (c *call) checkStarted(r clnbd.Report, kind clnbd.Kind, id string) bool {
 		}
 	}
 	for _, s := range r.Servers {
+		selected := kind != clnbd.Disks && (id == "" || s.ID == id)
 		for _, text := range []string{s.Exposed, s.Outdated} {
-			if kind != clnbd.Disks && (id == "" || s.ID == id) && text != "" {
+			if selected && text != "" {
 				problems = append(problems, s.ID+": "+text)
 			}
 		}

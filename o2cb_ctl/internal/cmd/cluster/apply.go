@@ -75,12 +75,13 @@ Exit status:
 	return cmd
 }
 
-// confirm shows a preview and asks whether to go on. Without a terminal it has to be
-// said beforehand. A preview that cannot be applied is shown and not asked about: the
-// library says why it cannot be done.
+// confirm shows a preview and asks whether to continue. Without a terminal, --yes is required. If the
+// preview cannot be applied, confirm only shows it, and the library then reports the reason.
 func confirm(ctx context.Context, env *front.Env, p *libo2cb.Preview, yes, asJSON bool) error {
 	offline := len(p.Plan.Offline()) > 0
-	if p.InSync || yes && !offline || len(p.Broken) > 0 && p.Plan.Empty() {
+	confirmed := yes && !offline
+	onlyBroken := len(p.Broken) > 0 && p.Plan.Empty()
+	if p.InSync || confirmed || onlyBroken {
 		return nil
 	}
 	if !asJSON {

@@ -60,10 +60,11 @@ func (f *Force) evict(ctx context.Context, env *front.Env, manager *libo2cb.Mana
 	})
 }
 
-// agree shows a person at a terminal what force would do, and asks. Who asks by --yes, for
-// JSON or without a terminal is a program, and has it done.
+// agree shows what force would do, and asks for confirmation. With --yes, with --json or without a
+// terminal the caller is a program, so it does not ask.
 func (f *Force) agree(ctx context.Context, env *front.Env, c front.Caution, asJSON bool, preview func() (string, error)) error {
-	if !f.On || c.Yes || asJSON || !env.Std.CanAsk() {
+	scripted := c.Yes || asJSON
+	if !f.On || scripted || !env.Std.CanAsk() {
 		return nil
 	}
 	steps, err := preview()

@@ -107,7 +107,8 @@ func (o *offer) add(name, what string) {
 // text for a name, and scripts for completion have expanded what they were given.
 func harmless(name string) bool {
 	return name != "" && !strings.ContainsFunc(name, func(r rune) bool {
-		return !strings.ContainsRune("-_./+=0123456789", r) && (r < 'a' || r > 'z') && (r < 'A' || r > 'Z')
+		isLower, isUpper := 'a' <= r && r <= 'z', 'A' <= r && r <= 'Z'
+		return !isLower && !isUpper && !strings.ContainsRune("-_./+=0123456789", r)
 	})
 }
 

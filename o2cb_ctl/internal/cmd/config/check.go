@@ -76,7 +76,8 @@ Exit status:
 				}
 			}
 			err = cli.Show(env.Std.Out, asJSON, report, func(w io.Writer, r CheckReport) error { return printFindings(w, env.FileName(args), f, r) })
-			if len(args) == 0 && env.Config == libo2cb.DefaultConfig && env.Root == "/" && os.Geteuid() == 0 {
+			isOwnConfig := len(args) == 0 && env.Config == libo2cb.DefaultConfig && env.Root == "/"
+			if isOwnConfig && os.Geteuid() == 0 {
 				warnOfDisks(cmd.Context(), env.Std.Err, f)
 			}
 			if err == nil && len(findings.Errors()) > 0 {

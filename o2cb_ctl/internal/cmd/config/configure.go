@@ -182,7 +182,9 @@ func (c *configuration) run(ctx context.Context) error {
 		said = c.Std.Err
 	}
 	asked := !c.answered && c.answerFile == ""
-	if c.notifyTest && (c.Root != "/" || c.care.DryRun || c.asJSON && asked) {
+	simulated := c.Root != "/" || c.care.DryRun
+	jsonWithoutAnswers := c.asJSON && asked
+	if c.notifyTest && (simulated || jsonWithoutAnswers) {
 		return cli.BadUsage(errors.New("--notify-test sends a real message from this machine: leave out --root, --dry-run and --json"))
 	} else if c.notifyTest && asked {
 		return testMessage(ctx, said)
@@ -232,14 +234,17 @@ func checkWatchdog(root, path string, a file.Answers) (remark string, refusal er
 	f := machine.Fencing{Storage: *cmp.Or(a.StorageFencing, &now.StorageFencing),
 		IfDeclaredDead: strings.ToLower(strings.TrimSpace(*cmp.Or(a.IfDeclaredDead, &now.IfDeclaredDead)))}
 	if a.WatchdogFencing == nil {
-		if now.WatchdogFencing > 0 && (a.StorageFencing != nil && !f.Storage || a.IfDeclaredDead != nil && f.IfDeclaredDead == file.Warn) {
+		disablesStorage := a.StorageFencing != nil && !f.Storage
+		disablesReset := a.IfDeclaredDead != nil && f.IfDeclaredDead == file.Warn
+		if now.WatchdogFencing > 0 && (disablesStorage || disablesReset) {
 			remark = "Watchdog fencing needs storage fencing and --if-declared-dead reset. Without them, a failover takes the dead time.\n" +
 				"To switch it off too, type on every node: o2cb_ctl configure --watchdog-fencing=false\n"
 		}
 		return remark, nil
 	}
 	timeout, _ := file.ParseWatchdog(*a.WatchdogFencing)
-	if timeout == 0 || timeout == now.WatchdogFencing && a.StorageFencing == nil && a.IfDeclaredDead == nil {
+	unchanged := timeout == now.WatchdogFencing && a.StorageFencing == nil && a.IfDeclaredDead == nil
+	if timeout == 0 || unchanged {
 		return "", nil
 	}
 	config, _ := build.Read(root)

@@ -159,7 +159,9 @@ func (m *model) answer(key tea.KeyPressMsg) tea.Cmd {
 		}
 	case name == "enter":
 		m.pending = action{}
-		if a.asks == "" && strings.EqualFold(m.typed, "yes") || a.asks != "" && m.typed != "" && !strings.HasPrefix(m.typed, "-") {
+		confirmed := a.asks == "" && strings.EqualFold(m.typed, "yes")
+		hasArgument := a.asks != "" && m.typed != "" && !strings.HasPrefix(m.typed, "-")
+		if confirmed || hasArgument {
 			return m.execute(a.with(m.at.name, m.typed))
 		}
 		m.note = "nothing was changed"
@@ -175,7 +177,9 @@ func (m *model) answer(key tea.KeyPressMsg) tea.Cmd {
 func (m *model) step(by int) {
 	all := items(m.now)
 	next := slices.Index(all, m.at) + by
-	if m.help || next < 0 || next >= len(all) || by < 0 && m.scrolled > 0 {
+	outOfRange := next < 0 || next >= len(all)
+	scrollsBack := by < 0 && m.scrolled > 0
+	if m.help || outOfRange || scrollsBack {
 		m.scroll(by)
 		return
 	}

@@ -100,13 +100,15 @@ Exit status:
 
 func (c *command) run(ctx context.Context, args []string) error {
 	node := strings.Join(args, "")
-	power := len(args) > 0 || c.test || c.on || c.confirmOff
+	hasPowerFlag := c.test || c.on || c.confirmOff
+	power := len(args) > 0 || hasPowerFlag
 	storage := c.addKey+c.removeKey+c.reserve+c.clear != "" || c.start || c.serve
 	changes := storage || power
+	testsAllNodes := c.test && len(args) == 0
 	switch {
 	case power && (storage || c.disk != ""):
 		return cli.BadUsage(fmt.Errorf("this option takes no node, but %q follows it", node))
-	case power && node == "" && (len(args) > 0 || !c.test):
+	case power && node == "" && !testsAllNodes:
 		return cli.BadUsage(errors.New("name the node"))
 	case c.yes && !power:
 		return cli.BadUsage(errors.New("--yes needs a node"))

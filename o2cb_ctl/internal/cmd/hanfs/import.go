@@ -187,7 +187,9 @@ func convertExport(value string) ([]string, error) {
 		return nil, errors.New("it exports nothing")
 	}
 	for option := range strings.SplitSeq(options, ",") {
-		if name, _, _ := strings.Cut(option, "="); name != option && (name == "access" || name == "ro" || name == "rw" || name == "root") {
+		name, _, hasValue := strings.Cut(option, "=")
+		listsClients := hasValue && slices.Contains([]string{"access", "ro", "rw", "root"}, name)
+		if listsClients {
 			return nil, fmt.Errorf("the option %s= does not exist on Linux: write an EXPORT line with these clients by hand", name)
 		}
 	}

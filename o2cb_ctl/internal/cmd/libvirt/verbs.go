@@ -295,7 +295,8 @@ func (c *command) examine(ctx context.Context) (Report, error) {
 func (c *command) show(r Report) error {
 	err := cli.Show(c.Std.Out, c.asJSON, r, printReport)
 	unsafe := slices.ContainsFunc(r.Guests, func(g guesthook.Guest) bool { return g.State != guesthook.Protected })
-	if err == nil && !r.DryRun && (unsafe || !r.Enabled) {
+	allProtected := r.Enabled && !unsafe
+	if err == nil && !r.DryRun && !allProtected {
 		return cli.ExitStatus(1)
 	}
 	return err

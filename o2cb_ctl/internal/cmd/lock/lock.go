@@ -138,7 +138,10 @@ and 128 plus its number for a signal that ended COMMAND.`,
   o2cb_ctl lock --single-node /run web deploy -- true  # no cluster needed`,
 		Annotations: map[string]string{failure.UsageStatus: strconv.Itoa(statusUsage)},
 		Args: func(cmd *cobra.Command, args []string) error {
-			switch script := cmd.Flags().Changed("command"); {
+			script := cmd.Flags().Changed("command")
+			lacksCommand := !script && len(args) < 3
+			misplacedDash := len(args) >= 3 && cmd.ArgsLenAtDash() != 2
+			switch {
 			case o.wanted.ResetOnce && (script || len(args) != 2):
 				return cli.BadUsage(errors.New("--reset-once runs no command; type: o2cb_ctl lock --reset-once DOMAIN RESOURCE"))
 			case o.wanted.ResetOnce:
@@ -146,7 +149,7 @@ and 128 plus its number for a signal that ended COMMAND.`,
 				return cli.BadUsage(fmt.Errorf("%s is a time, not a domain; type --once=%s", args[0], args[0]))
 			case script && len(args) > 2:
 				return cli.BadUsage(fmt.Errorf("lock wants a COMMAND or -c, not both: %s, and -c %s", strings.Join(args[2:], " "), o.script))
-			case len(args) < 2 || !script && len(args) < 3 || len(args) >= 3 && cmd.ArgsLenAtDash() != 2:
+			case len(args) < 2 || lacksCommand || misplacedDash:
 				return cli.BadUsage(fmt.Errorf("lock wants DOMAIN RESOURCE -- COMMAND; %s", cli.RightForm(cmd)))
 			}
 			return o.check()
@@ -282,7 +285,8 @@ func lock(ctx context.Context, env *front.Env, o lockOptions, domain, resource s
 	}
 	defer revoke()
 	status, err := supervise.Run(ctx, env.Std, argv, held.period.use)
-	if err == nil && held.period != nil && (status == supervise.StatusNotFound || status == supervise.StatusNotRunnable) {
+	looksUnstarted := status == supervise.StatusNotFound || status == supervise.StatusNotRunnable
+	if err == nil && held.period != nil && looksUnstarted {
 		// A shell exits like this if a program is missing, but it may have done part of the job.
 		err = fmt.Errorf("lock %q of domain %q: %s started and exited with %d, so the period is used and no other node runs the job; "+
 			"to allow another run, %s", resource, domain, argv[0], status, o.wanted.resetAdvice(domain, resource))

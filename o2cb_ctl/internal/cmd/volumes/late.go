@@ -43,8 +43,11 @@ const (
 // pendingLine returns the line of a mount point if its late mount is still wanted.
 func pendingLine(p latemount.MountPoint, lines []fstab.Line) (fstab.Line, bool) {
 	i := slices.IndexFunc(lines, func(l fstab.Line) bool { return l.IsVolume() && fstab.Resolve(p.Root, l.Target, nil) == p.Path })
+	if i < 0 || !p.Pending() || isMounted(p.Path) {
+		return fstab.Line{}, false
+	}
 	// Only our mount.ocfs2 makes the checks, and records their result.
-	if i < 0 || !p.Pending() || isMounted(p.Path) || mounthelper.Original(p.Root) == "" || mounthelper.Unchecked(p.Root) {
+	if mounthelper.Original(p.Root) == "" || mounthelper.Unchecked(p.Root) {
 		return fstab.Line{}, false
 	}
 	return lines[i], isMountedAtBoot(lines[i])

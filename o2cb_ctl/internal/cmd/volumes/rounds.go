@@ -45,5 +45,6 @@ func printRounds(w io.Writer, rounds [][]fstab.Line) {
 }
 
 func needsOrder(root string, a, b fstab.Line) bool {
-	return a.Target == b.Target || a.Source == b.Source || dependsOn(root, a, b) || dependsOn(root, b, a)
+	overlap := a.Target == b.Target || a.Source == b.Source
+	return overlap || dependsOn(root, a, b) || dependsOn(root, b, a)
 }

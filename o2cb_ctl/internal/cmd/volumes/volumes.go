@@ -85,7 +85,8 @@ func dependsOn(root string, l, volume fstab.Line) bool {
 	inside := func(path string) bool {
 		return procfs.Within(fstab.Resolve(root, path, nil), fstab.Resolve(root, volume.Target, nil))
 	}
-	return l.Target != volume.Target && inside(l.Target) || l.IsBind() && inside(l.Source)
+	nested := l.Target != volume.Target && inside(l.Target)
+	return nested || (l.IsBind() && inside(l.Source))
 }
 
 // withDependents returns a volume, followed by the lines that depend on it and are not volumes.

@@ -124,8 +124,9 @@ func (m *Machine) readVolume(ctx context.Context, d *Disk, disk string, device *
 	switch {
 	case v.Owner == "":
 		finished := !m.unfinished(ctx, disk, device, v)
+		mayBeOccupied := !known && finished && !v.HeartbeatDevice
 		d.Volume = &Volume{UUID: v.UUID, Label: v.Label, Cluster: v.ClusterName, Slots: v.MaxSlots, Global: v.GlobalHeartbeat,
-			Foreign: !v.LocalMount && v.Stack != stack.Label, Finished: finished, Occupied: occupied || !known && finished && !v.HeartbeatDevice, Beating: nodes}
+			Foreign: !v.LocalMount && v.Stack != stack.Label, Finished: finished, Occupied: occupied || mayBeOccupied, Beating: nodes}
 	case len(nodes) > 0:
 		d.InUse = fmt.Sprintf("node %d of a cluster writes heartbeats to it", nodes[0])
 	case occupied:
@@ -175,7 +176,8 @@ func (m *Machine) unfinished(ctx context.Context, disk string, device *volume.De
 	}
 	out, err := m.output(ctx, "debugfs.ocfs2", "-R", "ls /", m.path(disk))
 	entries := strings.Split(strings.TrimSpace(out), "\n")
-	return err == nil && len(entries) == 2 && strings.HasSuffix(entries[0], " .") && strings.HasSuffix(entries[1], " ..")
+	rootIsEmpty := len(entries) == 2 && strings.HasSuffix(entries[0], " .") && strings.HasSuffix(entries[1], " ..")
+	return err == nil && rootIsEmpty
 }
 
 // watched is the time between two readings of the heartbeats: more than two intervals.

@@ -83,7 +83,8 @@ func (m *Machine) readDisk(ctx context.Context, d *Disk, path string) error {
 func (m *Machine) missing(path string) error {
 	text := path + " does not exist"
 	whole := strings.TrimRight(path, "0123456789")
-	if strings.HasSuffix(whole, "p") && len(whole) > 1 && whole[len(whole)-2] >= '0' && whole[len(whole)-2] <= '9' {
+	followsDigit := len(whole) > 1 && whole[len(whole)-2] >= '0' && whole[len(whole)-2] <= '9'
+	if strings.HasSuffix(whole, "p") && followsDigit { // as in nvme0n1p1
 		whole = whole[:len(whole)-1]
 	}
 	if whole != path && m.has(whole) {
@@ -125,15 +126,19 @@ func (m *Machine) findInFstab(ctx context.Context, d *Disk, path string) error {
 	for _, l := range lines {
 		name, value := l.Tag()
 		tagged := value != "" && slices.ContainsFunc(d.signatures, func(s signature) bool {
-			return name == "UUID" && strings.EqualFold(s.UUID, value) || name == "LABEL" && s.Label == value
+			sameUUID := name == "UUID" && strings.EqualFold(s.UUID, value)
+			sameLabel := name == "LABEL" && s.Label == value
+			return sameUUID || sameLabel
 		})
+		namesDisk := name != "" || strings.HasPrefix(l.Source, "/dev/")
+		requiresDisk := namesDisk && l.Required() && !l.IsBind()
 		switch {
 		case tagged:
 			d.Listed = append(d.Listed, l)
 		case name != "" && !container: // it names the content of another disk, and findfs would read all disks
 		case m.sameDisk(m.device(ctx, l), path):
 			d.Listed = append(d.Listed, l)
-		case container && (name != "" || strings.HasPrefix(l.Source, "/dev/")) && l.Required() && !l.IsBind() && m.device(ctx, l) == "":
+		case container && requiresDisk && m.device(ctx, l) == "":
 			d.Hidden = append(d.Hidden, l)
 		}
 	}

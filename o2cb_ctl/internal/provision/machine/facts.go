@@ -162,7 +162,8 @@ func addresses() (found []netip.Addr) {
 	all, _ := net.InterfaceAddrs()
 	for _, one := range all {
 		prefix, err := netip.ParsePrefix(one.String())
-		if err == nil && prefix.Addr().Is4() && !prefix.Addr().IsLoopback() && !prefix.Addr().IsLinkLocalUnicast() {
+		localOnly := prefix.Addr().IsLoopback() || prefix.Addr().IsLinkLocalUnicast()
+		if err == nil && prefix.Addr().Is4() && !localOnly {
 			found = append(found, prefix.Addr())
 		}
 	}

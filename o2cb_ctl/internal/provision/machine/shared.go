@@ -108,10 +108,12 @@ func (m *Machine) sortMounts(pending []SharedMount) (sorted []SharedMount) {
 		holder, _ := m.holder([]Line{outer}, path)
 		return holder != nil
 	}
+	dependsOn := func(l, outer Line) bool {
+		return contains(outer, l.Target) || (l.IsBind() && contains(outer, l.Source))
+	}
 	ready := func(mount SharedMount) bool {
-		l := mount.Line
 		return !slices.ContainsFunc(pending, func(other SharedMount) bool {
-			return other.Line != l && (contains(other.Line, l.Target) || l.IsBind() && contains(other.Line, l.Source))
+			return other.Line != mount.Line && dependsOn(mount.Line, other.Line)
 		})
 	}
 	for len(pending) > 0 {
@@ -125,7 +127,8 @@ func (m *Machine) sortMounts(pending []SharedMount) (sorted []SharedMount) {
 // describeVolume returns the volume of a line, or the reason to skip the line. It returns neither for another file system.
 func (m *Machine) describeVolume(ctx context.Context, cluster string, l Line) (_ *SharedMount, reason string, err error) {
 	mounted, err := m.mountedOn(l.Target)
-	if err != nil || l.Type != "ocfs2" && (mounted == nil || mounted.Type != "ocfs2") { // the type may be "auto"
+	isOCFS2 := l.Type == "ocfs2" || (mounted != nil && mounted.Type == "ocfs2") // the line's type may be "auto"
+	if err != nil || !isOCFS2 {
 		return nil, "", err
 	}
 	disk := m.device(ctx, l)
