@@ -139,7 +139,7 @@ func (d *daemon) addClusterReport(r *GroupReport, failed string) {
 	c.Down = c.Down || g.Retried && r.Summary() != "running" // otherwise it would alternate between down and degraded
 	ready, blocked := d.placement.Standby(r.Name)
 	for _, b := range blocked {
-		c.Obstacles = append(c.Obstacles, Obstacle{b.Node, b.What, b.Fix, b.Absent, b.Evicted})
+		c.Obstacles = append(c.Obstacles, Obstacle{b.Node, b.Code, b.Subject, b.What, b.Fix, b.Absent, b.Evicted})
 	}
 	if c.Standby = ready; g.Failover.From != "" {
 		c.Failover = &g.Failover

@@ -187,11 +187,13 @@ type Event = placement.Event
 
 // Obstacle is why a node could not take a group over.
 type Obstacle struct {
-	Node   string `json:"node"`
-	What   string `json:"what"`
-	Fix    string `json:"fix"`
-	Absent bool   `json:"absent,omitempty"` // the node's daemon is not in the cluster
-	Left   bool   `json:"left,omitempty"`   // the group has left the node because of it
+	Node    string `json:"node"`
+	Code    string `json:"code,omitempty"`    // the kind of obstacle; an older daemon reports none
+	Subject string `json:"subject,omitempty"` // the mount point, group or line of the table (FILE:NUMBER) that is the cause
+	What    string `json:"what"`
+	Fix     string `json:"fix"`
+	Absent  bool   `json:"absent,omitempty"` // the node's daemon is not in the cluster
+	Left    bool   `json:"left,omitempty"`   // the group has left the node because of it
 }
 
 // ReadReport reads the report file of the daemon that c describes, without contacting the daemon.

@@ -25,6 +25,7 @@ import (
 	"path/filepath"
 
 	"github.com/o2cb-go/o2cb/internal/mounthelper"
+	"github.com/o2cb-go/o2cb/internal/problemcode"
 	"github.com/o2cb-go/o2cb/internal/smallfile"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
@@ -47,8 +48,12 @@ const (
 type Result struct {
 	Check string `json:"check"` // its name: configuration, settings, permissions, kernel, panic, last words, cluster, mounts, heartbeat, storage, fencing, network, nodes, volumes, guests, locks
 	State State  `json:"state"` // ok, warning, error or unknown
-	Found string `json:"found"`
-	Fix   string `json:"fix,omitempty"` // what to do; if it is missing, Found includes the fix
+	// Code names the kind of problem, such as volume-full. Unlike the words of Found, it does not change. It is missing if the state is ok.
+	Code string `json:"code,omitempty"`
+	// Subject is the node, mount point, disk, group or file that has the problem. It is missing for this node as a whole.
+	Subject string `json:"subject,omitempty"`
+	Found   string `json:"found"`
+	Fix     string `json:"fix,omitempty"` // what to do; if it is missing, Found includes the fix
 }
 
 // Report holds the results of all checks, in the order in which to fix them.
@@ -148,10 +153,12 @@ func (e *examination) text(rel string) string {
 	return text
 }
 
+func passed(check, found string) Result { return Result{Check: check, State: OK, Found: found} }
+
 // orOK returns the results of a check or, without any, one that says what is in order.
 func orOK(results []Result, check, found string) []Result {
 	if len(results) == 0 {
-		return []Result{{check, OK, found, ""}}
+		return []Result{passed(check, found)}
 	}
 	return results
 }
@@ -160,24 +167,27 @@ func orOK(results []Result, check, found string) []Result {
 func (e *examination) running(context.Context) []Result {
 	const check = "cluster"
 	if e.unread != nil {
-		return []Result{{check, Error, "the running cluster cannot be read: " + cause(e.unread), ""}}
+		return []Result{{check, Error, "cluster-unreadable", "", "the running cluster cannot be read: " + cause(e.unread), ""}}
 	}
 	results := interrupted(e.status)
 	c := e.status.Cluster
 	if c == nil || !e.status.Online {
-		return append(results, Result{check, Warning, "no cluster is online", startCluster(e.status)})
+		return append(results, Result{check, Warning, problemcode.Offline, "", "no cluster is online", startCluster(e.status)})
 	}
 	if e.preview != nil {
 		for _, region := range e.preview.Broken {
-			results = append(results, Result{check, Warning, "region " + region + " has no device, because its start was cut short", "o2cb_ctl heartbeat stop " + region})
+			results = append(results, Result{check, Warning, "region-without-device", region,
+				"region " + region + " has no device, because its start was cut short", "o2cb_ctl heartbeat stop " + region})
 		}
 		if n := len(e.preview.Plan.Steps); n > 0 {
-			results = append(results, Result{check, Warning, fmt.Sprintf("the running cluster differs from the files; steps to change it: %d, first: %s", n, e.preview.Plan.Steps[0]),
+			results = append(results, Result{check, Warning, problemcode.NotApplied, "",
+				fmt.Sprintf("the running cluster differs from the files; steps to change it: %d, first: %s", n, e.preview.Plan.Steps[0]),
 				"o2cb_ctl plan, then o2cb_ctl apply"})
 		}
 	}
 	for _, u := range c.Unsaved {
-		results = append(results, Result{check, Warning, fmt.Sprintf("%s was set to %s by hand, and is %s after the next start", u.Setting, u.Value, u.Next),
+		results = append(results, Result{check, Warning, "setting-unsaved", u.Variable,
+			fmt.Sprintf("%s was set to %s by hand, and is %s after the next start", u.Setting, u.Value, u.Next),
 			"write " + u.Variable + "=" + u.Value + " into the settings file of every node"})
 	}
 	return orOK(results, check, c.Name+" is online, as the files say")
@@ -191,7 +201,7 @@ func (e *examination) heartbeat(context.Context) []Result {
 		return nil
 	}
 	if len(c.Regions) == 0 {
-		return []Result{{check, OK, "none runs yet: the first mount starts one", ""}}
+		return []Result{passed(check, "none runs yet: the first mount starts one")}
 	}
 	return orOK(regions(c), check, fmt.Sprintf("%d running", len(c.Regions)))
 }
@@ -201,7 +211,7 @@ func (e *examination) mounts(context.Context) []Result {
 	if !mounthelper.Unchecked(e.root) {
 		return nil
 	}
-	return []Result{{"mounts", Warning,
+	return []Result{{"mounts", Warning, "mount-helper-foreign", "",
 		mounthelper.Path + " is not the program of o2cb, so a mount does not check whether unknown nodes use the volume",
 		"install the package o2cb again, or type make install in its source"}}
 }
@@ -214,7 +224,7 @@ func (e *examination) nodes(ctx context.Context) []Result {
 	}
 	report, err := e.manager.Peers(ctx, e.Peers)
 	if err != nil {
-		return []Result{{check, Unknown, cause(err), ""}}
+		return []Result{{check, Unknown, "peers-unknown", "", cause(err), ""}}
 	}
 	return compared(report)
 }

@@ -15,6 +15,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/o2cb-go/o2cb/internal/problemcode"
 	"github.com/o2cb-go/o2cb/internal/trust"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/fence"
@@ -32,7 +33,7 @@ func (e *examination) fencing(context.Context) []Result {
 	f := e.status.Fencing
 	results := declaredDead(f)
 	if f.IfDeclaredDead == settings.Warn {
-		results = append(results, Result{fencingCheck, Warning,
+		results = append(results, Result{fencingCheck, Warning, "no-self-reset", "",
 			"this node keeps running after the cluster has declared it dead, because " + settings.IfDeclaredDead + " is warn",
 			"o2cb_ctl configure --if-declared-dead reset"})
 	}
@@ -53,7 +54,7 @@ func (e *examination) fencing(context.Context) []Result {
 	}
 	results = append(results, e.withoutStorageFencing(exposed)...)
 	if len(protected) > 0 {
-		results = append(results, Result{fencingCheck, OK, "a node that is declared dead cannot write to " + strings.Join(protected, ", "), ""})
+		results = append(results, passed(fencingCheck, "a node that is declared dead cannot write to "+strings.Join(protected, ", ")))
 	}
 	if len(e.status.Mounts) > 0 {
 		return results
@@ -67,11 +68,11 @@ func (e *examination) withoutStorageFencing(disks []fence.Disk) []Result {
 		return nil
 	}
 	if !e.isVirtual() {
-		return []Result{{fencingCheck, OK, "storage fencing is off; a node that loses the disk resets itself. Do not suspend this machine", ""}}
+		return []Result{passed(fencingCheck, "storage fencing is off; a node that loses the disk resets itself. Do not suspend this machine")}
 	}
 	var results []Result
 	for _, d := range disks {
-		r := Result{fencingCheck, Warning,
+		r := Result{fencingCheck, Warning, "pause-can-damage", d.Name,
 			fmt.Sprintf("if this virtual machine is paused for more than %d s and then resumed, it can damage the data on %s", e.status.Cluster.Timing.DeadTimeS, d.Name),
 			"on every node, type: o2cb_ctl configure --storage-fencing"}
 		if d.State == fence.Unsupported {
@@ -88,7 +89,7 @@ func stoppedService(s libo2cb.Status) []Result {
 	if f := s.Fencing; f.Running || f.StorageFencing || len(f.Disks) > 0 || len(s.Mounts) == 0 {
 		return nil
 	}
-	return []Result{{fencingCheck, Warning,
+	return []Result{{fencingCheck, Warning, "fence-service-stopped", "",
 		"the service o2cb-fence does not run, so this node fences no node, sends no message, and would not notice that the cluster has declared it dead", startFence}}
 }
 
@@ -96,7 +97,7 @@ func declaredDead(f fence.Report) []Result {
 	if f.DeclaredDead == "" {
 		return nil
 	}
-	return []Result{{fencingCheck, Error, "the cluster has declared this node dead: " + f.DeclaredDead,
+	return []Result{{fencingCheck, Error, "declared-dead", "", "the cluster has declared this node dead: " + f.DeclaredDead,
 		"poweroff -f -n here, then unmount the volume on all nodes and check it with fsck.ocfs2 -f"}}
 }
 
@@ -104,10 +105,11 @@ func declaredDead(f fence.Report) []Result {
 // is off, only a disk that is reserved can have one.
 func storageFencing(f fence.Report) []Result {
 	if f.StorageFencing && !f.Running {
-		return []Result{{fencingCheck, Error, "storage fencing is on, but the service o2cb-fence does not run, so this node cannot fence a dead node", startFence}}
+		return []Result{{fencingCheck, Error, "fence-service-stopped", "",
+			"storage fencing is on, but the service o2cb-fence does not run, so this node cannot fence a dead node", startFence}}
 	}
 	if len(f.Disks) > 0 && !f.Running {
-		return []Result{{fencingCheck, Error, f.Disks[0].Name + " is reserved, but " + f.Disks[0].Problem, startFence}}
+		return []Result{{fencingCheck, Error, "fence-service-stopped", "", f.Disks[0].Name + " is reserved, but " + f.Disks[0].Problem, startFence}}
 	}
 	var results []Result
 	for _, d := range f.Disks {
@@ -127,7 +129,7 @@ func diskFencing(d fence.Disk, enabled bool) Result {
 		if d.Problem != "" {
 			found += ": " + d.Problem
 		}
-		return Result{fencingCheck, state, found, fix}
+		return Result{fencingCheck, state, "reservation-" + string(d.State), d.Name, found, fix}
 	}
 	switch {
 	case d.State == fence.Protected && d.Problem != "":
@@ -171,7 +173,8 @@ func fencedNodes(f fence.Report) []Result {
 		if d.LeftOff != "" {
 			how += "; it was left off despite " + settings.FenceRestart + ": " + d.LeftOff
 		}
-		results = append(results, Result{fencingCheck, Warning, fmt.Sprintf("%s was fenced at %s: %s", e.Node, e.Time.Local().Format(time.DateTime), how),
+		results = append(results, Result{fencingCheck, Warning, problemcode.NodeFenced, e.Node,
+			fmt.Sprintf("%s was fenced at %s: %s", e.Node, e.Time.Local().Format(time.DateTime), how),
 			fix + "; if it is running, start its cluster and mount its volumes"})
 	}
 	for _, node := range f.Suspects {
@@ -189,7 +192,7 @@ func fencedNodes(f fence.Report) []Result {
 		if p := promiseOf(f, node); p.FenceAfter > 0 {
 			fix = fmt.Sprintf("wait %.0f s for watchdog fencing; after that, %s", p.FenceAfter, fix)
 		}
-		results = append(results, Result{fencingCheck, Warning, found, fix})
+		results = append(results, Result{fencingCheck, Warning, problemcode.NodeSuspected, node, found, fix})
 	}
 	return results
 }
@@ -226,7 +229,8 @@ func deviceFailure(f fence.Report, node, problem string) Result {
 	if found, advice, has := strings.Cut(problem, networkFault); has {
 		problem, fix = found+"automatically", advice
 	}
-	return Result{fencingCheck, Warning, "this node cannot switch " + node + " off, so a failover " + withoutDevice(f, node) + ": " + problem, fix}
+	return Result{fencingCheck, Warning, "fence-device-failed", node,
+		"this node cannot switch " + node + " off, so a failover " + withoutDevice(f, node) + ": " + problem, fix}
 }
 
 // fenceDevices checks whether this node can switch the others off. It says nothing about a cluster without fence devices.
@@ -235,11 +239,12 @@ func (e *examination) fenceDevices(ctx context.Context) []Result {
 	results := fencedNodes(f)
 	with, without, unreadable := e.fenceFiles()
 	if unreadable && len(f.Devices) == 0 {
-		return append(results, Result{fencingCheck, Unknown, "which nodes have a fence device", "run as root"})
+		return append(results, Result{fencingCheck, Unknown, "fence-device-unknown", "", "which nodes have a fence device", "run as root"})
 	}
 	folder, _ := fencefile.Read(e.root) // nil without root
 	for _, name := range folder.Misnamed(slices.Concat(with, without)) {
-		results = append(results, Result{fencingCheck, Warning, fencefile.Dir + "/" + name + " is ignored, because no node has this name",
+		results = append(results, Result{fencingCheck, Warning, "fence-file-misnamed", name,
+			fencefile.Dir + "/" + name + " is ignored, because no node has this name",
 			"if it describes a fence device, rename it to the name of its node: " + strings.Join(without, " or ")})
 	}
 	if len(with) == 0 {
@@ -248,16 +253,19 @@ func (e *examination) fenceDevices(ctx context.Context) []Result {
 	results = append(results, e.testDevices(ctx, with)...)
 	for _, d := range f.Devices {
 		if d.DrillPending && d.State != fence.DeviceFailed && !isFenced(f, d.Node) {
-			results = append(results, Result{fencingCheck, Warning, "the fence device of " + d.Node + " has not been proven: no drill has shown that it switches the right machine off",
+			results = append(results, Result{fencingCheck, Warning, "fence-device-unproven", d.Node,
+				"the fence device of " + d.Node + " has not been proven: no drill has shown that it switches the right machine off",
 				fmt.Sprintf("type o2cb_ctl fence %s, then o2cb_ctl fence --on %[1]s; this switches %[1]s off without a shutdown, so move its services first", d.Node)})
 		}
 	}
 	for _, node := range without {
-		results = append(results, Result{fencingCheck, Warning, node + " has no fence device, although other nodes have one; a failover from it " + withoutDevice(f, node),
+		results = append(results, Result{fencingCheck, Warning, "fence-device-missing", node,
+			node + " has no fence device, although other nodes have one; a failover from it " + withoutDevice(f, node),
 			"write " + fencefile.Dir + "/" + node + " on every node, then type o2cb_ctl fence --test " + node})
 	}
 	if e.status.Online && !f.Running {
-		results = append(results, Result{fencingCheck, Warning, "the service o2cb-fence does not run, so this node does not switch a dead node off", startFence})
+		results = append(results, Result{fencingCheck, Warning, "fence-service-stopped", "",
+			"the service o2cb-fence does not run, so this node does not switch a dead node off", startFence})
 	}
 	return append(results, e.fenceSetting()...)
 }
@@ -296,7 +304,8 @@ func (e *examination) testDevices(ctx context.Context, nodes []string) []Result 
 		results := failedDevices(f)
 		for _, d := range f.Devices {
 			if d.State == fence.DeviceUnchecked && !isFenced(f, d.Node) {
-				results = append(results, Result{fencingCheck, Unknown, "whether the fence device of " + d.Node + " works", "as root, type o2cb_ctl fence --test " + d.Node})
+				results = append(results, Result{fencingCheck, Unknown, "fence-device-unknown", d.Node,
+					"whether the fence device of " + d.Node + " works", "as root, type o2cb_ctl fence --test " + d.Node})
 			}
 		}
 		return results
@@ -318,9 +327,10 @@ func (e *examination) testDevice(ctx context.Context, node string) Result {
 		if d, _ := deviceOf(e.status.Fencing, node); d.State == fence.DeviceFailed {
 			return deviceFailure(e.status.Fencing, node, d.Problem)
 		} else if v.Place != v.Path { // the check of permissions names the folder, once for all nodes
-			return Result{fencingCheck, Unknown, "whether the fence device of " + node + " works", "correct the permissions, then type o2cb_ctl fence --test " + node}
+			return Result{fencingCheck, Unknown, "fence-device-unknown", node,
+				"whether the fence device of " + node + " works", "correct the permissions, then type o2cb_ctl fence --test " + node}
 		}
-		return Result{fencingCheck, Warning, "the fence device of " + node + " was not tested: " + v.Problem(), v.Fix()}
+		return Result{fencingCheck, Warning, "fence-device-unknown", node, "the fence device of " + node + " was not tested: " + v.Problem(), v.Fix()}
 	}
 	if err != nil {
 		problem := err.Error()
@@ -335,25 +345,27 @@ func (e *examination) testDevice(ctx context.Context, node string) Result {
 	if d, _ := deviceOf(e.status.Fencing, node); strings.Contains(d.Problem, networkFault) {
 		return deviceFailure(e.status.Fencing, node, d.Problem)
 	} else if d.State == fence.DeviceFailed {
-		return Result{fencingCheck, Warning, "the fence device of " + node + " answers now, but has failed the last check of the service: " + d.Problem,
+		return Result{fencingCheck, Warning, "fence-device-failed", node,
+			"the fence device of " + node + " answers now, but has failed the last check of the service: " + d.Problem,
 			"the service repeats its check; journalctl -t o2cb-fence shows the result"}
 	}
 	state := map[bool]string{true: "on", false: "off"}[r.On]
-	return Result{fencingCheck, OK, fmt.Sprintf("%s says that %s is %s (%.1f s)", r.Agent, node, state, r.Took.Seconds()), ""}
+	return passed(fencingCheck, fmt.Sprintf("%s says that %s is %s (%.1f s)", r.Agent, node, state, r.Took.Seconds()))
 }
 
 // fenceSetting says what O2CB_FENCE_AFTER means, and warns if an upgrade would erase it.
 func (e *examination) fenceSetting() []Result {
 	after := cmp.Or(e.status.Fencing.FenceAfter, settings.DefaultFenceAfter)
-	r := Result{fencingCheck, OK, "a node with a fence device is switched off after " + after + " s of silence", ""}
+	r := passed(fencingCheck, "a node with a fence device is switched off after "+after+" s of silence")
 	if seconds, _ := strconv.Atoi(after); e.status.Cluster != nil && 0 < e.status.Cluster.Timing.DeadTimeS && e.status.Cluster.Timing.DeadTimeS <= seconds {
-		r = Result{fencingCheck, Warning,
+		r = Result{fencingCheck, Warning, "fence-after-too-long", "",
 			fmt.Sprintf("no node is switched off automatically, because %s=%s is not below the dead time of %d s", settings.FenceAfter, after, e.status.Cluster.Timing.DeadTimeS),
 			"choose a lower value or never, and type on every node: o2cb_ctl configure --fence-after VALUE"}
 	}
 	switch after {
 	case settings.DryRun:
-		r = Result{fencingCheck, Warning, "automatic fencing is a dry run: this node only logs that it would switch a node off",
+		r = Result{fencingCheck, Warning, "fence-dry-run", "",
+			"automatic fencing is a dry run: this node only logs that it would switch a node off",
 			"if o2cb_ctl history shows no false alarm, type on every node: o2cb_ctl configure --fence-after " + settings.DefaultFenceAfter}
 	case settings.Never:
 		r.Found = "automatic fencing is off: a node is only switched off on command"
@@ -370,6 +382,7 @@ func (e *examination) erasedByUpgrade(setting, effect string) []Result {
 	if _, err := os.Stat(e.path("var/lib") + "/dpkg/info/ocfs2-tools.postinst"); err != nil || path != e.path("etc/default/o2cb") { // lintian reports the whole path
 		return nil
 	}
-	return []Result{{fencingCheck, Warning, "the next upgrade of ocfs2-tools erases " + setting + " from /etc/default/o2cb; " + effect,
+	return []Result{{fencingCheck, Warning, "erased-by-upgrade", setting,
+		"the next upgrade of ocfs2-tools erases " + setting + " from /etc/default/o2cb; " + effect,
 		"mkdir -p /etc/sysconfig && cp -n /etc/default/o2cb /etc/sysconfig"}}
 }

@@ -22,7 +22,7 @@ func (e *examination) configuration(ctx context.Context) []Result {
 	path := cmp.Or(e.System.Config, e.path(libo2cb.DefaultConfig))
 	_, findings, err := conf.Load(path)
 	if err != nil {
-		return []Result{{check, Error, err.Error(), ""}}
+		return []Result{{check, Error, "configuration-unreadable", path, err.Error(), ""}}
 	}
 	var results []Result
 	for _, f := range findings {
@@ -37,10 +37,10 @@ func (e *examination) configuration(ctx context.Context) []Result {
 		return results
 	}
 	if err != nil {
-		return append(results, Result{check, Error, cause(err), ""})
+		return append(results, Result{check, Error, "configuration-unusable", path, cause(err), ""})
 	}
 	e.preview, e.wanted = preview, preview.Plan.Want
-	return append(results, Result{check, OK, fmt.Sprintf("cluster %s has %d nodes, and this machine is %s", preview.Cluster, len(e.wanted.Nodes), preview.LocalNode), ""})
+	return append(results, passed(check, fmt.Sprintf("cluster %s has %d nodes, and this machine is %s", preview.Cluster, len(e.wanted.Nodes), preview.LocalNode)))
 }
 
 // cause returns what an error says behind the name of the operation, which nobody asked for.
@@ -57,7 +57,7 @@ func about(check string, f cluster.Finding) Result {
 	if f.Severity == cluster.SeverityWarning {
 		state = Warning
 	}
-	return Result{check, state, fmt.Sprintf("%s:%d: %s", f.File, f.Line, f.Found), f.Mend}
+	return Result{check, state, string(f.Code), f.File, fmt.Sprintf("%s:%d: %s", f.File, f.Line, f.Found), f.Mend}
 }
 
 // settings asks whether the settings file is right, and starts the cluster at boot.
@@ -69,11 +69,11 @@ func (e *examination) settings(context.Context) []Result {
 	}
 	findings, err := settings.Inspect(e.root, clusters)
 	if err != nil {
-		return []Result{{check, Error, err.Error(), ""}}
+		return []Result{{check, Error, "settings-unreadable", "", err.Error(), ""}}
 	}
 	why, disabled, err := settings.Disabled(e.root)
 	if err != nil {
-		return []Result{{check, Error, err.Error(), ""}}
+		return []Result{{check, Error, "settings-unreadable", "", err.Error(), ""}}
 	}
 	var results []Result
 	for _, f := range findings {
@@ -89,7 +89,7 @@ func (e *examination) settings(context.Context) []Result {
 		if e.status.Unconfigured {
 			why.Mend = startCluster(e.status)
 		}
-		results = append(results, Result{check, Warning, "the cluster does not start at boot: " + why.Found, why.Mend})
+		results = append(results, Result{check, Warning, string(why.Code), why.File, "the cluster does not start at boot: " + why.Found, why.Mend})
 	}
 	return orOK(results, check, "the cluster starts at boot")
 }
@@ -97,7 +97,7 @@ func (e *examination) settings(context.Context) []Result {
 // permissions asks whether other users can change what root runs or obeys.
 func (e *examination) permissions(ctx context.Context) (results []Result) {
 	for _, v := range libo2cb.Untrusted(ctx, e.System) {
-		results = append(results, Result{"permissions", Warning, v.Found, v.Mend})
+		results = append(results, Result{"permissions", Warning, string(v.Code), v.File, v.Found, v.Mend})
 	}
 	return append(results, e.openDLMFS()...)
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/o2cb-go/o2cb/internal/problemcode"
 	"github.com/o2cb-go/o2cb/internal/shellword"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
@@ -21,7 +22,8 @@ import (
 func Problems(s libo2cb.Status) []Result {
 	c := s.Cluster
 	if c == nil || !s.Online {
-		return slices.Concat(declaredDead(s.Fencing), []Result{{"cluster", Error, "no cluster is online on this node", startCluster(s)}}, awaitedNodes(s), volumeProblems(s), interrupted(s))
+		return slices.Concat(declaredDead(s.Fencing), []Result{{"cluster", Error, problemcode.Offline, "",
+			"no cluster is online on this node", startCluster(s)}}, awaitedNodes(s), volumeProblems(s), interrupted(s))
 	}
 	found := slices.Concat(declaredDead(s.Fencing), interrupted(s), regions(c), awaitedNodes(s), volumeProblems(s), fencedNodes(s.Fencing), failedDevices(s.Fencing), watchdogProblems(s.Fencing))
 	if len(c.Regions) > 0 {
@@ -43,7 +45,8 @@ func awaitedNodes(s libo2cb.Status) (results []Result) {
 	}
 	for _, n := range s.Cluster.Nodes {
 		if slices.Contains(s.Fencing.Awaited, n.Number) {
-			results = append(results, Result{"heartbeat", Warning, "this node waits for " + n.Name + ", whose heartbeat has stopped without an unmount",
+			results = append(results, Result{"heartbeat", Warning, problemcode.NodeAwaited, n.Name,
+				"this node waits for " + n.Name + ", whose heartbeat has stopped without an unmount",
 				"wait for the dead time; if you have seen that it is off, type: o2cb_ctl fence --confirm-off " + shellword.Quote(n.Name)})
 		}
 	}
@@ -84,7 +87,7 @@ func interrupted(s libo2cb.Status) []Result {
 	if cut.Unreadable != "" {
 		fix = "" // the next change deals with it
 	}
-	return []Result{{"cluster", Warning, cut.String(), fix}}
+	return []Result{{"cluster", Warning, "change-interrupted", "", cut.String(), fix}}
 }
 
 // regions returns the heartbeats that are in danger.
@@ -94,12 +97,13 @@ func regions(c *libo2cb.ClusterStatus) []Result {
 	for _, r := range c.Regions {
 		switch {
 		case len(r.OtherSectors) > 0:
-			results = append(results, Result{check, Error, fmt.Sprintf("%s on %s: %s", r.Name, r.Device, r.Problem),
+			results = append(results, Result{check, Error, "sector-sizes-differ", r.Device, fmt.Sprintf("%s on %s: %s", r.Name, r.Device, r.Problem),
 				"unmount the volume on all nodes now, give them disks with the same sector size (blockdev --getss), and check the volume with fsck.ocfs2 -f"})
 		case r.Problem != "":
-			results = append(results, Result{check, Error, fmt.Sprintf("%s on %s: %s", r.Name, r.Device, r.Problem), ""})
+			results = append(results, Result{check, Error, "region-problem", r.Device, fmt.Sprintf("%s on %s: %s", r.Name, r.Device, r.Problem), ""})
 		case r.AgeMS != nil && *r.AgeMS/1000 > int64(c.Timing.DeadTimeS)/3:
-			results = append(results, Result{check, Error, fmt.Sprintf("this node has written no heartbeat to %s for %d s; after %d s it resets itself", r.Device, *r.AgeMS/1000, c.Timing.DeadTimeS),
+			results = append(results, Result{check, Error, "own-heartbeat-late", r.Device,
+				fmt.Sprintf("this node has written no heartbeat to %s for %d s; after %d s it resets itself", r.Device, *r.AgeMS/1000, c.Timing.DeadTimeS),
 				"check the disk, and the path to it"})
 		}
 	}
@@ -119,28 +123,34 @@ func connections(c *libo2cb.ClusterStatus, f fence.Report) []Result {
 		case slices.ContainsFunc(c.Regions, func(r libo2cb.RegionStatus) bool { return slices.Contains(r.OtherSectors, n.Number) }): // regions says more
 		case isFenced(f, n.Name) || slices.Contains(f.Suspects, n.Name): // fencedNodes says more
 		case n.Live != nil && !*n.Live:
-			results = append(results, Result{check, Warning, n.Name + " has no heartbeat: it is down, offline or has nothing mounted", lookAt(n.Name)})
+			results = append(results, Result{check, Warning, problemcode.NodeDown, n.Name,
+				n.Name + " has no heartbeat: it is down, offline or has nothing mounted", lookAt(n.Name)})
 		case slices.Contains(f.Unrecovered, n.Number):
-			results = append(results, Result{"heartbeat", Error, n.Name + " has rebooted, and this node has missed its death; its old locks block volumes and services",
+			results = append(results, Result{"heartbeat", Error, problemcode.NodeUnrecovered, n.Name,
+				n.Name + " has rebooted, and this node has missed its death; its old locks block volumes and services",
 				"unmount all OCFS2 volumes on " + n.Name + ", or reboot it"})
 		case n.Connected != nil && *n.Connected && slices.Contains(f.Overdue, n.Number):
-			results = append(results, Result{"heartbeat", Warning, fmt.Sprintf("%s is connected, but has stopped writing heartbeats to a disk; volumes and locks can block for %d s", n.Name, c.Timing.DeadTimeS),
+			results = append(results, Result{"heartbeat", Warning, problemcode.NodeLate, n.Name,
+				fmt.Sprintf("%s is connected, but has stopped writing heartbeats to a disk; volumes and locks can block for %d s", n.Name, c.Timing.DeadTimeS),
 				"check the path from " + n.Name + " to the disk"})
 		case n.Connected != nil && *n.Connected:
 			linked = append(linked, n.Name)
 		case n.Live == nil && late:
-			results = append(results, Result{check, Warning, fmt.Sprintf("%s is late with its heartbeat; after %d s it counts as dead", n.Name, c.Timing.DeadTimeS), lookAt(n.Name)})
+			results = append(results, Result{check, Warning, problemcode.NodeLate, n.Name,
+				fmt.Sprintf("%s is late with its heartbeat; after %d s it counts as dead", n.Name, c.Timing.DeadTimeS), lookAt(n.Name)})
 		case n.Live == nil || n.Connected == nil:
 			unknown = append(unknown, n.Name)
 		default:
-			results = append(results, Result{check, Error, fmt.Sprintf("%s has a heartbeat, but does not answer on the network", n.Name), "check the network between the nodes, and " + openPort(n.Port)})
+			results = append(results, Result{check, Error, problemcode.NodeUnreachable, n.Name,
+				fmt.Sprintf("%s has a heartbeat, but does not answer on the network", n.Name), "check the network between the nodes, and " + openPort(n.Port)})
 		}
 	}
 	if len(unknown) > 0 {
-		results = append(results, Result{check, Unknown, "whether " + strings.Join(unknown, ", ") + " is connected", "run as root; if you are root, the disk was slow: try again"})
+		results = append(results, Result{check, Unknown, "connection-unknown", "",
+			"whether " + strings.Join(unknown, ", ") + " is connected", "run as root; if you are root, the disk was slow: try again"})
 	}
 	if len(linked) > 0 {
-		results = append(results, Result{check, OK, "connected to " + strings.Join(linked, ", "), ""})
+		results = append(results, passed(check, "connected to "+strings.Join(linked, ", ")))
 	}
 	return results
 }
@@ -163,9 +173,6 @@ func compared(report libo2cb.PeerReport) []Result {
 			differences := make([]string, len(p.Differences))
 			for i, d := range p.Differences {
 				differences[i] = d.String()
-				if d.Setting == settings.Notify && len(p.Differences) == 1 { // clbuild does not copy it
-					fix = "on the node that lacks it, type: o2cb_ctl configure --notify RECIPIENT"
-				}
 				if slices.ContainsFunc(new(settings.Settings).Uncopied(), func(c settings.Change) bool { return c.Variable == d.Setting }) {
 					fix = "write the same " + d.Setting + " into the settings file of every node, then type o2cb_ctl load on each"
 				}
@@ -174,13 +181,14 @@ func compared(report libo2cb.PeerReport) []Result {
 					fix = "write the same " + settings.Variable(setting) + " into the settings file of every node, then type o2cb_ctl apply on each"
 				}
 			}
-			results = append(results, Result{check, Warning, p.Name + " runs a different configuration: " + strings.Join(differences, "; "), fix})
+			results = append(results, Result{check, Warning, "peer-differs", p.Name,
+				p.Name + " runs a different configuration: " + strings.Join(differences, "; "), fix})
 		default:
-			results = append(results, Result{check, Unknown, "the configuration of " + p.Name + ": " + p.Reason, ""})
+			results = append(results, Result{check, Unknown, "peer-unknown", p.Name, "the configuration of " + p.Name + ": " + p.Reason, ""})
 		}
 	}
 	if len(same) > 0 {
-		results = append(results, Result{check, OK, "the same configuration runs on " + strings.Join(same, ", "), ""})
+		results = append(results, passed(check, "the same configuration runs on "+strings.Join(same, ", ")))
 	}
 	return results
 }

@@ -20,6 +20,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/internal/blockdev"
+	"github.com/o2cb-go/o2cb/internal/problemcode"
 	"github.com/o2cb-go/o2cb/internal/procfs"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/lastwords"
@@ -34,12 +35,13 @@ func (e *examination) kernel(context.Context) []Result {
 	const check = "kernel"
 	results := e.driver()
 	if other := e.status.Stack.ClusterStack; other != "" && other != stack.Label {
-		results = append(results, Result{check, Warning, "the kernel is set to the cluster stack " + other,
+		results = append(results, Result{check, Warning, "other-stack", other, "the kernel is set to the cluster stack " + other,
 			"o2cb_ctl load selects o2cb, once no volume and no cluster of " + other + " is in use"})
 	}
 	if program := e.status.Stack.HeartbeatCtl; program != "" {
 		if _, err := os.Stat(e.path(program)); errors.Is(err, fs.ErrNotExist) {
-			results = append(results, Result{check, Error, fmt.Sprintf("the kernel runs %s to stop a heartbeat after the last umount, and there is no such file", program),
+			results = append(results, Result{check, Error, "heartbeat-program-missing", program,
+				fmt.Sprintf("the kernel runs %s to stop a heartbeat after the last umount, and there is no such file", program),
 				"install the package again, or write the path of ocfs2_hb_ctl to /proc/sys/fs/ocfs2/nm/hb_ctl_path"})
 		}
 	}
@@ -47,11 +49,11 @@ func (e *examination) kernel(context.Context) []Result {
 	if e.status.Cluster == nil && e.wanted != nil {
 		var err error
 		if faults, err = kernelfault.Concerning(e.root, kernelfault.Numbered(e.wanted)...); err != nil {
-			results = append(results, Result{check, Unknown, "whether it has known faults: " + err.Error(), ""})
+			results = append(results, Result{check, Unknown, "kernel-faults-unknown", "", "whether it has known faults: " + err.Error(), ""})
 		}
 	}
 	for _, f := range faults {
-		results = append(results, Result{check, Warning, f.Effect, f.Advice})
+		results = append(results, Result{check, Warning, "kernel-fault", f.Title, f.Effect, f.Advice})
 	}
 	return orOK(results, check, "it has the drivers, and no known fault that concerns this cluster")
 }
@@ -66,18 +68,18 @@ func (e *examination) driver() []Result {
 	}
 	folder := e.path(filepath.Join("lib/modules", release))
 	if _, err := os.Stat(folder); errors.Is(err, fs.ErrNotExist) {
-		return []Result{{check, Error, fmt.Sprintf("the modules of the running kernel, Linux %s, are not installed", release),
+		return []Result{{check, Error, "modules-missing", release, fmt.Sprintf("the modules of the running kernel, Linux %s, are not installed", release),
 			"restart the machine if its kernel was upgraded, or install this version again"}}
 	}
 	// modules.dep(5) has a line for each module, which starts with its file; kernel/fs/ocfs2/ocfs2_stack_o2cb.ko.xz:
 	text, err := os.ReadFile(filepath.Join(folder, "modules.dep"))
 	if err != nil {
-		return []Result{{check, Unknown, "whether it has the driver: " + err.Error(), "depmod -a"}}
+		return []Result{{check, Unknown, "driver-unknown", release, "whether it has the driver: " + err.Error(), "depmod -a"}}
 	}
 	if strings.Contains(string(text), "/"+module+".ko") {
 		return nil
 	}
-	return []Result{{check, Error, fmt.Sprintf("Linux %s has no driver for O2CB", release),
+	return []Result{{check, Error, "driver-missing", release, fmt.Sprintf("Linux %s has no driver for O2CB", release),
 		"start a kernel that has " + module + ": on Debian linux-image-amd64, not the one for clouds"}}
 }
 
@@ -96,11 +98,12 @@ func (e *examination) afterPanic(context.Context) []Result {
 	// With these settings the administrator wants to examine a failed node.
 	examined := e.status.Fencing.IfDeclaredDead == settings.Warn || e.status.Cluster != nil && e.status.Cluster.Timing.FenceMethod == "panic"
 	if restarts == "0" && !examined {
-		results = append(results, Result{check, Warning, "this machine does not restart after a kernel panic",
+		results = append(results, Result{check, Warning, "no-restart-after-panic", "", "this machine does not restart after a kernel panic",
 			set("kernel.panic=30")})
 	}
 	if stops == "0" {
-		results = append(results, Result{check, Warning, "after a kernel oops this machine may keep sending heartbeats while it holds locks that other nodes are waiting for",
+		results = append(results, Result{check, Warning, "no-panic-on-oops", "",
+			"after a kernel oops this machine may keep sending heartbeats while it holds locks that other nodes are waiting for",
 			set("kernel.panic_on_oops=1")})
 	}
 	if restarts == "0" {
@@ -118,13 +121,14 @@ func (e *examination) lastWords(context.Context) []Result {
 	}
 	if store := lastwords.Store(e.root); store != "" {
 		if mounts, err := procfs.New(e.root).Here("pstore"); err == nil && len(mounts) == 0 {
-			return []Result{{check, Warning, "the kernel keeps its last messages in " + store + ", but /sys/fs/pstore is not mounted, so nothing can read them",
+			return []Result{{check, Warning, "pstore-not-mounted", "",
+				"the kernel keeps its last messages in " + store + ", but /sys/fs/pstore is not mounted, so nothing can read them",
 				"mount -t pstore pstore /sys/fs/pstore"}}
 		}
-		return []Result{{check, OK, "the kernel keeps its last messages in " + store + " while the cluster is online", ""}}
+		return []Result{passed(check, "the kernel keeps its last messages in "+store+" while the cluster is online")}
 	}
-	return []Result{{check, OK, "this machine has no place (pstore) for the kernel's last messages, which say why it was reset; " +
-		"a log of its serial console or a start with UEFI would keep them", ""}}
+	return []Result{passed(check, "this machine has no place (pstore) for the kernel's last messages, which say why it was reset; "+
+		"a log of its serial console or a start with UEFI would keep them")}
 }
 
 // virtualSigns are files of the kernel, each with words that only a virtual machine has there.
@@ -201,11 +205,12 @@ func reach(ctx context.Context, check string, from netip.Addr, n cluster.Node) R
 	switch {
 	case err == nil:
 		_ = c.Close()
-		return Result{check, OK, fmt.Sprintf("%s answers on %s", n.Name, to), ""}
+		return passed(check, fmt.Sprintf("%s answers on %s", n.Name, to))
 	case errors.Is(err, unix.ECONNREFUSED):
-		return Result{check, OK, fmt.Sprintf("%s is there; no cluster is online on it, or its firewall refuses TCP port %d", n.Name, n.Port), ""}
+		return passed(check, fmt.Sprintf("%s is there; no cluster is online on it, or its firewall refuses TCP port %d", n.Name, n.Port))
 	}
-	return Result{check, Error, fmt.Sprintf("%s does not answer on %s: %v", n.Name, to, plain(err)), "start it, or " + openPort(n.Port)}
+	return Result{check, Error, problemcode.NodeUnreachable, n.Name,
+		fmt.Sprintf("%s does not answer on %s: %v", n.Name, to, plain(err)), "start it, or " + openPort(n.Port)}
 }
 
 // plain returns the cause of an error of package net.
@@ -234,7 +239,7 @@ func (e *examination) storage(context.Context) []Result {
 			if l.seconds < c.Timing.DeadTimeS {
 				continue
 			}
-			results = append(results, Result{check, Warning,
+			results = append(results, Result{check, Warning, "disk-timeout-too-long", r.Device,
 				fmt.Sprintf("%s: %s for %d s, and this node resets itself after %d s without a heartbeat", r.Device, l.what, l.seconds, c.Timing.DeadTimeS),
 				fmt.Sprintf("%s; or set O2CB_HEARTBEAT_THRESHOLD=%d and restart the cluster, on all nodes together", l.fix, threshold(l.seconds))})
 		}

@@ -29,16 +29,16 @@ func (e *examination) networkSplit(context.Context) []Result {
 	known, dryRun := s.Known()
 	switch {
 	case len(known) == 0:
-		return []Result{{check, OK, byNumber + "; to change that, see THE WITNESS in clinit(8)", ""}}
+		return []Result{passed(check, byNumber+"; to change that, see THE WITNESS in clinit(8)")}
 	case dryRun:
-		return []Result{{check, OK, byNumber + ", because " + settings.KnownConnections + " has the word " + settings.DryRun, ""}}
+		return []Result{passed(check, byNumber+", because "+settings.KnownConnections+" has the word "+settings.DryRun)}
 	}
 	byWitness := fmt.Sprintf("in a network split %s survives if it reaches a known connection, and otherwise %s", lower.Name, higher.Name)
 	if !lower.Local || e.CheckWitness == nil { // only the witness of the lower number acts
-		return []Result{{check, OK, byWitness + "; that needs clinit and the same known connections on " + lower.Name, ""}}
+		return []Result{passed(check, byWitness+"; that needs clinit and the same known connections on "+lower.Name)}
 	}
 	if problem, fix := e.CheckWitness(); problem != "" {
-		return []Result{{check, Warning, byNumber + ", because " + problem, fix}}
+		return []Result{{check, Warning, "witness-inactive", "", byNumber + ", because " + problem, fix}}
 	}
-	return []Result{{check, OK, byWitness, ""}}
+	return []Result{passed(check, byWitness)}
 }

@@ -49,12 +49,12 @@ func volumeProblems(s libo2cb.Status) []Result {
 // diskRisks returns how the disk of a mounted volume can lose data later, although the volume works now.
 func diskRisks(v libo2cb.VolumeStatus) (results []Result) {
 	if v.DiskBytes < v.Bytes {
-		results = append(results, Result{"volumes", Error,
+		results = append(results, Result{"volumes", Error, "disk-too-small", v.Target,
 			fmt.Sprintf("%s has %d MiB, but its disk %s has only %d MiB on this node, so files beyond that give I/O errors here", v.Target, v.Bytes>>20, v.Source, v.DiskBytes>>20),
 			"make this node see the whole disk; for SCSI: echo 1 >/sys/block/DISK/device/rescan, then resize what is on top of it, such as multipath or a partition"})
 	}
 	if v.Unflushed {
-		results = append(results, Result{"volumes", Warning,
+		results = append(results, Result{"volumes", Warning, "volume-unflushed", v.Target,
 			v.Target + " is mounted without barrier=1 and its disk has a write cache, so a power cut can lose synced writes and damage the volume",
 			"mount -o remount,barrier=1 " + shellword.Quote(v.Target)})
 	}
@@ -62,10 +62,11 @@ func diskRisks(v libo2cb.VolumeStatus) (results []Result) {
 }
 
 func volumeResult(v libo2cb.VolumeStatus) Result {
-	r := Result{"volumes", Error, v.Target + " (" + v.Source + ")", "check the disk, unmount the volume on all nodes, then fsck.ocfs2 -f " + v.Source}
+	r := Result{"volumes", Error, "volume-" + string(v.State), v.Target,
+		v.Target + " (" + v.Source + ")", "check the disk, unmount the volume on all nodes, then fsck.ocfs2 -f " + v.Source}
 	switch {
 	case v.State == libo2cb.VolumeOK:
-		r.State, r.Found, r.Fix = OK, r.Found+" is mounted", ""
+		r = passed(r.Check, r.Found+" is mounted")
 		if v.ReadOnly {
 			r.Found += " read-only"
 		}
@@ -168,13 +169,15 @@ func (e *examination) mountable(ctx context.Context, v libo2cb.VolumeStatus) []R
 	}
 	var results []Result
 	if mounthelper.Original(e.root) == "" && !mounthelper.Unchecked(e.root) {
-		results = append(results, Result{check, Error, v.Target + " cannot be mounted: the mount.ocfs2 of ocfs2-tools is missing", "install ocfs2-tools"})
+		results = append(results, Result{check, Error, "mount-helper-missing", v.Target,
+			v.Target + " cannot be mounted: the mount.ocfs2 of ocfs2-tools is missing", "install ocfs2-tools"})
 	}
 	found, problems := e.checkDisk(ctx, check, v.Source, v.Target+" cannot be mounted")
 	results = append(results, problems...)
 	if found != nil && len(problems) == 0 && e.wanted != nil && found.Stack == stack.Label && found.MaxSlots < len(e.wanted.Nodes) {
 		nodes := len(e.wanted.Nodes)
-		results = append(results, Result{check, Warning, fmt.Sprintf("%s has slots for only %d of the %d nodes", v.Target, found.MaxSlots, nodes),
+		results = append(results, Result{check, Warning, "too-few-slots", v.Target,
+			fmt.Sprintf("%s has slots for only %d of the %d nodes", v.Target, found.MaxSlots, nodes),
 			fmt.Sprintf("unmount the volume on all nodes, then type: tunefs.ocfs2 -N %d %s", nodes, found.Device)})
 	}
 	return results
@@ -187,7 +190,8 @@ func (e *examination) checkDisk(ctx context.Context, check, source, failure stri
 		err = heartbeat.Fits(v, e.wanted)
 	}
 	if v != nil && errors.Is(err, heartbeat.ErrStack) {
-		return v, []Result{{check, Error, fmt.Sprintf("%s: the volume is for the cluster stack %q", failure, v.Stack), pacemaker.ConvertVolume(v.Device)}}
+		return v, []Result{{check, Error, "volume-other-stack", source,
+			fmt.Sprintf("%s: the volume is for the cluster stack %q", failure, v.Stack), pacemaker.ConvertVolume(v.Device)}}
 	}
 	return v, diskFailure(ctx, check, source, failure, err)
 }
@@ -197,11 +201,11 @@ func diskFailure(ctx context.Context, check, what, failure string, err error) []
 	case err == nil:
 		return nil
 	case errors.Is(err, unix.EACCES):
-		return []Result{{check, Unknown, what + " is not checked: " + err.Error(), "run as root"}}
+		return []Result{{check, Unknown, "disk-unchecked", what, what + " is not checked: " + err.Error(), "run as root"}}
 	case ctx.Err() != nil:
-		return []Result{{check, Unknown, fmt.Sprintf("the checks of %s did not end within %v", what, checkTime), ""}}
+		return []Result{{check, Unknown, "disk-unchecked", what, fmt.Sprintf("the checks of %s did not end within %v", what, checkTime), ""}}
 	}
-	return []Result{{check, Error, failure + ": " + err.Error(), ""}}
+	return []Result{{check, Error, "disk-unusable", what, failure + ": " + err.Error(), ""}}
 }
 
 // startable makes the checks of a start for the heartbeats that should run and do not: the
@@ -272,7 +276,8 @@ func (e *examination) bootChecks(context.Context) (results []Result) {
 	text, _ := fstab.Read(e.path("/"))
 	for _, l := range fstab.Checked(text) {
 		if l.Type == "ocfs2" {
-			results = append(results, Result{"volumes", Warning, "each boot runs fsck.ocfs2 on " + l.Source + ", although other nodes may have it mounted",
+			results = append(results, Result{"volumes", Warning, "fsck-at-boot", l.Target,
+				"each boot runs fsck.ocfs2 on " + l.Source + ", although other nodes may have it mounted",
 				"in /etc/fstab, write 0 into the last field of the line for " + l.Target})
 		}
 	}
@@ -287,7 +292,8 @@ func unsafeOptions(m procfs.Mount) (results []Result) {
 		{"errors=continue", "this node keeps writing after it has found damage"},
 	} {
 		if slices.Contains(m.Options, o.name) {
-			results = append(results, Result{"volumes", Warning, fmt.Sprintf("%s is mounted with %s, so %s", m.Target, o.name, o.effect),
+			results = append(results, Result{"volumes", Warning, "unsafe-mount-option", m.Target,
+				fmt.Sprintf("%s is mounted with %s, so %s", m.Target, o.name, o.effect),
 				"remove " + o.name + " from /etc/fstab, then unmount the volume and mount it again"})
 		}
 	}
@@ -321,11 +327,12 @@ func (e *examination) unsafeIO(ctx context.Context, mounts *procfs.Mounts, disks
 		writers, readers = appendProcess(writers, p, written), appendProcess(readers, p, read)
 	})
 	if len(writers) > 0 {
-		results = append(results, Result{"volumes", Warning, "a power cut can lose synced writes, because these files are open with O_DIRECT: " + strings.Join(writers, ", "),
+		results = append(results, Result{"volumes", Warning, "direct-writes", "",
+			"a power cut can lose synced writes, because these files are open with O_DIRECT: " + strings.Join(writers, ", "),
 			"turn direct I/O off, and restart the program. MariaDB: innodb_flush_method = fsync and innodb_log_file_buffering = ON. QEMU: cache=writeback"})
 	}
 	if len(readers) > 0 {
-		results = append(results, Result{"volumes", Warning,
+		results = append(results, Result{"volumes", Warning, "cached-disk-reads", "",
 			"the recovery of a dead node can lose synced writes if these readers of a mounted disk use mmap or splice: " + strings.Join(readers, ", "),
 			"stop the program, and read the disk with direct I/O, as dd iflag=direct does"})
 	}

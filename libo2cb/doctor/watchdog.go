@@ -23,14 +23,15 @@ func (e *examination) watchdog(context.Context) []Result {
 	}
 	results := watchdogProblems(f)
 	if e.status.Online && !f.Running {
-		results = append(results, Result{fencingCheck, Warning, "watchdog fencing is on, but the service o2cb-fence does not run, so a failover takes the dead time", startFence})
+		results = append(results, Result{fencingCheck, Warning, "fence-service-stopped", "",
+			"watchdog fencing is on, but the service o2cb-fence does not run, so a failover takes the dead time", startFence})
 	}
 	if near := w.NearReset; near != nil {
 		fix := "remove the cause"
 		if w.Timeout < settings.MaxWatchdog {
 			fix += fmt.Sprintf(", or type on every node: o2cb_ctl configure --watchdog-fencing=%d", min(2*w.Timeout, settings.MaxWatchdog))
 		}
-		results = append(results, Result{fencingCheck, Warning,
+		results = append(results, Result{fencingCheck, Warning, "watchdog-near-reset", "",
 			fmt.Sprintf("watchdog fencing came within %.1f s of resetting this node at %s: %s", near.Left, near.Time.Local().Format(time.DateTime), near.Cause), fix})
 	}
 	if len(results) == 0 && f.Running {
@@ -44,10 +45,11 @@ func (e *examination) watchdog(context.Context) []Result {
 		if covered != nil {
 			found += ", and covers " + strings.Join(covered, ", ")
 		}
-		results = append(results, Result{fencingCheck, OK, found, ""})
+		results = append(results, passed(fencingCheck, found))
 	}
 	if e.isVirtual() {
-		results = append(results, Result{fencingCheck, Warning, fmt.Sprintf("watchdog fencing resets this virtual machine if it is paused for more than about %d s", w.Timeout-1),
+		results = append(results, Result{fencingCheck, Warning, "watchdog-in-virtual-machine", "",
+			fmt.Sprintf("watchdog fencing resets this virtual machine if it is paused for more than about %d s", w.Timeout-1),
 			"if snapshots, backups or migrations pause it for that long, type on every node: o2cb_ctl configure --watchdog-fencing=false"})
 	}
 	return append(results, e.erasedByUpgrade(settings.WatchdogFencing, "that switches watchdog fencing off")...)
@@ -59,10 +61,11 @@ func watchdogProblems(f fence.Report) (results []Result) {
 	w := cmp.Or(f.Watchdog, &fence.Watchdog{})
 	add := func(node string, p *fence.WatchdogProblem) {
 		if p != nil {
-			results = append(results, Result{fencingCheck, Warning, "watchdog fencing does not cover " + node + ": " + p.Found, p.Fix})
+			results = append(results, Result{fencingCheck, Warning, "watchdog-gap", node,
+				"watchdog fencing does not cover " + cmp.Or(node, "this node") + ": " + p.Found, p.Fix})
 		}
 	}
-	add("this node", w.Problem)
+	add("", w.Problem)
 	for _, p := range w.Promises {
 		if !isFenced(f, p.Node) && !slices.Contains(f.Suspects, p.Node) { // fencedNodes says more
 			add(p.Node, p.Problem)

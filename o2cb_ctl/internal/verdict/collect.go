@@ -319,9 +319,9 @@ func findService(root, name string) service {
 func (s service) problems(check, effect string) []Problem {
 	switch {
 	case s.needed && s.stopped:
-		return []Problem{ownProblem(check, doctor.Warning, s.name+" does not run on this node, so "+effect, s.startCommand)}
+		return []Problem{ownProblem(check, doctor.Warning, "daemon-stopped", s.name, s.name+" does not run on this node, so "+effect, s.startCommand)}
 	case s.needed && s.disabled:
-		return []Problem{ownProblem(check, doctor.Warning, s.name+" is not enabled on this node, so after a reboot "+effect, s.enableCommand)}
+		return []Problem{ownProblem(check, doctor.Warning, "daemon-disabled", s.name, s.name+" is not enabled on this node, so after a reboot "+effect, s.enableCommand)}
 	}
 	return nil
 }

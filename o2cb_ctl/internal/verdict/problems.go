@@ -10,6 +10,7 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit"
 	"github.com/o2cb-go/o2cb/init/clnbd"
 	"github.com/o2cb-go/o2cb/internal/latemount"
+	"github.com/o2cb-go/o2cb/internal/problemcode"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/doctor"
@@ -139,14 +140,15 @@ func (f facts) kernelProblems(nodes []Node) []Problem {
 			p.State, p.outage = doctor.Error, true
 		}
 		for _, n := range nodes {
-			if n.isLost() && strings.HasPrefix(r.Found, n.Name+" ") && r.Check != "volumes" {
+			if n.isLost() && problemcode.IsNodeLoss(r.Code) && r.Subject == n.Name {
 				p.Node, p.Own = n.Name, false
 			}
 		}
 		all = append(all, p)
 	}
 	if f.needsApply {
-		all = append(all, ownProblem("cluster", doctor.Warning, "the running cluster differs from the files", "o2cb_ctl plan, then o2cb_ctl apply"))
+		all = append(all, ownProblem("cluster", doctor.Warning, problemcode.NotApplied, "",
+			"the running cluster differs from the files", "o2cb_ctl plan, then o2cb_ctl apply"))
 	}
 	return all
 }
@@ -204,10 +206,11 @@ func (f facts) withGroupProblems(all []Problem, c Cluster) []Problem {
 	}
 	all = append(all, f.clinit.problems(groupsCheck, effect)...)
 	if err := f.clinit.err; err != nil {
-		all = append(all, ownProblem(groupsCheck, doctor.Unknown, "the state of the groups: "+err.Error(), ""))
+		all = append(all, ownProblem(groupsCheck, doctor.Unknown, "daemon-unknown", "clinit", "the state of the groups: "+err.Error(), ""))
 	}
 	for _, found := range f.groupProblems {
-		p := Problem{Result: doctor.Result{Check: groupsCheck, State: doctor.Warning, Found: found.Text, Fix: found.Fix}, Own: found.Own, Node: found.Absent, Groups: found.Groups}
+		p := Problem{Result: doctor.Result{Check: groupsCheck, State: doctor.Warning, Code: found.Code, Subject: found.Subject, Found: found.Text, Fix: found.Fix},
+			Own: found.Own, Node: found.Absent, Groups: found.Groups}
 		if found.Health == clinit.Down && !f.waitsForNodes(found.Groups) {
 			p.State = doctor.Error
 		}
@@ -261,15 +264,15 @@ func ShortList(names []string) string {
 // diskProblems returns the problems of clnbd. Its texts include their fixes.
 func (f facts) diskProblems() []Problem {
 	all := f.clnbd.problems(disksCheck, "nothing attaches or serves the disks of /etc/clnbd.conf")
-	add := func(state doctor.State, what string, reasons ...string) {
+	add := func(state doctor.State, code, subject, what string, reasons ...string) {
 		reasons = slices.DeleteFunc(reasons, func(r string) bool { return r == "" })
 		if len(reasons) > 0 {
 			what += ": " + strings.ReplaceAll(strings.Join(reasons, "; "), "\n", "; ")
 		}
-		all = append(all, ownProblem(disksCheck, state, what, ""))
+		all = append(all, ownProblem(disksCheck, state, code, subject, what, ""))
 	}
 	if err := f.clnbd.err; err != nil {
-		add(doctor.Unknown, "the state of clnbd's disks", err.Error())
+		add(doctor.Unknown, "daemon-unknown", "clnbd", "the state of clnbd's disks", err.Error())
 	}
 	if f.clnbd.report == nil {
 		return all
@@ -280,23 +283,25 @@ func (f facts) diskProblems() []Problem {
 			reset = fmt.Sprintf("this node resets itself in %d s, unless all nodes wait", *d.FenceIn)
 		}
 		if d.State == clnbd.Attaching { // nothing uses it yet
-			add(doctor.Warning, what, d.Why)
+			add(doctor.Warning, "disk-"+string(d.State), d.ID, what, d.Why)
 		} else if d.State != clnbd.Attached {
-			add(doctor.Error, what, d.Why, reset)
+			add(doctor.Error, "disk-"+string(d.State), d.ID, what, d.Why, reset)
 		}
 	}
 	for _, problem := range f.clnbd.report.Untrusted {
-		add(doctor.Warning, problem)
+		add(doctor.Warning, "clnbd-untrusted", "", problem)
 	}
 	for _, s := range f.clnbd.report.Servers {
 		if s.Untrusted != "" {
-			add(doctor.Warning, "server "+s.ID, s.Untrusted)
+			add(doctor.Warning, "clnbd-untrusted", s.ID, "server "+s.ID, s.Untrusted)
 		}
 		what := fmt.Sprintf("server %s (%s), state %s", s.ID, s.Resource, s.State)
 		if s.State == clnbd.Running && s.DiskError == "" && s.Unwell() { // its clients have their disk
-			add(doctor.Warning, what, s.Exposed)
+			add(doctor.Warning, "server-exposed", s.ID, what, s.Exposed)
+		} else if s.State == clnbd.Running && s.Unwell() {
+			add(doctor.Error, "server-disk-error", s.ID, what, s.Why, s.DiskError, s.Exposed)
 		} else if s.Unwell() {
-			add(doctor.Error, what, s.Why, s.DiskError, s.Exposed)
+			add(doctor.Error, "server-"+string(s.State), s.ID, what, s.Why, s.DiskError, s.Exposed)
 		}
 	}
 	return all

@@ -8,8 +8,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
-	"unicode"
 
 	"github.com/o2cb-go/o2cb/init/clinit"
 	"github.com/o2cb-go/o2cb/init/clnbd"
@@ -85,8 +83,8 @@ func (p Problem) Word() Word {
 	return InDanger
 }
 
-func ownProblem(check string, state doctor.State, found, fix string) Problem {
-	return Problem{Result: doctor.Result{Check: check, State: state, Found: found, Fix: fix}, Own: true}
+func ownProblem(check string, state doctor.State, code, subject, found, fix string) Problem {
+	return Problem{Result: doctor.Result{Check: check, State: state, Code: code, Subject: subject, Found: found, Fix: fix}, Own: true}
 }
 
 // judge returns the verdict. It is a pure function of the facts.
@@ -95,13 +93,13 @@ func judge(f facts) Cluster {
 	c.Problems = f.withGroupProblems(f.kernelProblems(c.Nodes), c)
 	c.Problems = append(c.Problems, f.diskProblems()...)
 	if f.notifyErr != nil {
-		c.Problems = append(c.Problems, ownProblem(NotifyCheck, doctor.Warning, "this node cannot send messages: "+f.notifyErr.Error(), recipient.Fix))
+		c.Problems = append(c.Problems, ownProblem(NotifyCheck, doctor.Warning, "notify-failed", "", "this node cannot send messages: "+f.notifyErr.Error(), recipient.Fix))
 	}
 	for _, v := range f.ignoredChanges {
-		c.Problems = append(c.Problems, ownProblem("settings", doctor.Warning, fmt.Sprintf("%s:%d: %s", v.File, v.Line, v.Found), v.Mend))
+		c.Problems = append(c.Problems, ownProblem("settings", doctor.Warning, string(v.Code), v.File, fmt.Sprintf("%s:%d: %s", v.File, v.Line, v.Found), v.Mend))
 	}
 	for _, v := range f.untrusted {
-		c.Problems = append(c.Problems, ownProblem("permissions", doctor.Warning, v.Found, v.Mend))
+		c.Problems = append(c.Problems, ownProblem("permissions", doctor.Warning, string(v.Code), v.File, v.Found, v.Mend))
 	}
 	return c.ranked()
 }
@@ -118,12 +116,9 @@ func (c Cluster) ranked() Cluster {
 	return c
 }
 
-// Matches reports whether a result of [doctor.Examine] is the same problem. Either text can have more
-// details at its end. Numbers do not count, because an age grows between two checks.
+// Matches reports whether a result of [doctor.Examine] is the same problem.
 func (p Problem) Matches(r doctor.Result) bool {
-	words := func(text string) string { return strings.Join(strings.FieldsFunc(text, unicode.IsDigit), "") }
-	a, b := words(p.Found), words(r.Found)
-	return p.Check == r.Check && r.State != doctor.OK && (strings.HasPrefix(a, b) || strings.HasPrefix(b, a))
+	return r.State != doctor.OK && p.Code == r.Code && p.Subject == r.Subject
 }
 
 // AddTo returns an examination with the problems that it lacks.
@@ -131,7 +126,7 @@ func (c Cluster) AddTo(report doctor.Report) doctor.Report {
 	examined := report.Results
 	report.Results = slices.Clone(examined)
 	for _, p := range slices.Concat(c.Problems, c.publicImages()) {
-		if i := slices.IndexFunc(examined, func(r doctor.Result) bool { return p.Matches(r) && strings.HasPrefix(r.Found, p.Node) }); i >= 0 {
+		if i := slices.IndexFunc(examined, p.Matches); i >= 0 {
 			if len(p.Groups) > 0 {
 				report.Results[i].Found = p.Found
 			}
@@ -155,7 +150,8 @@ func (c Cluster) AddTo(report doctor.Report) doctor.Report {
 func (c Cluster) publicImages() (all []Problem) {
 	for _, s := range cmp.Or(c.Clnbd, &clnbd.Report{}).Servers {
 		if s.Public {
-			all = append(all, ownProblem(disksCheck, doctor.Warning, "other users can read and lock the image "+s.Resource, "chmod 600 "+shellword.Quote(s.Resource)))
+			all = append(all, ownProblem(disksCheck, doctor.Warning, "image-public", s.ID,
+				"other users can read and lock the image "+s.Resource, "chmod 600 "+shellword.Quote(s.Resource)))
 		}
 	}
 	return all

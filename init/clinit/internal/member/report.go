@@ -36,9 +36,10 @@ type Report struct {
 
 // Obstacle is why a node could not run a group. Both texts name the node.
 type Obstacle struct {
-	What, Fix string
-	Evicted   bool `json:"Left,omitempty"` // it has forced the group off that node
-	Certain   bool `json:",omitempty"`     // the node would not take the group, even if it is told to
+	Code, Subject string `json:",omitempty"` // see clinit.Obstacle
+	What, Fix     string
+	Evicted       bool `json:"Left,omitempty"` // it has forced the group off that node
+	Certain       bool `json:",omitempty"`     // the node would not take the group, even if it is told to
 }
 
 // Unmounted is the obstacle of a missing mount.
