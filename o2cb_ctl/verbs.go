@@ -150,7 +150,7 @@ func unknownVerb(root *cobra.Command, word string, args []string) error {
 			known = append(known, verb.Name())
 		}
 	}
-	if says := cli.Meant(root.Name(), words, known); strings.HasPrefix(says, "did you mean") {
+	if says := cli.Meant(root.Name(), words, known); cli.CanSuggest(words, known) {
 		return fmt.Errorf("unknown command %q; %s", word, says)
 	}
 	return fmt.Errorf("unknown command %q; see %s --help", word, root.Name())

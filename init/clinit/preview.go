@@ -12,6 +12,7 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 	"github.com/o2cb-go/o2cb/init/clinit/group"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/member"
+	"github.com/o2cb-go/o2cb/internal/logtext"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
 )
 
@@ -75,7 +76,7 @@ type edit struct {
 }
 
 func (e *edit) addEffect(name, format string, args ...any) {
-	e.effects = append(e.effects, "group "+name+" "+fmt.Sprintf(format, args...))
+	e.effects = append(e.effects, logtext.Effect.With(name, fmt.Sprintf(format, args...)))
 }
 
 // readReport finds the groups that run, and the cluster groups that get their first level from the new table.

@@ -85,11 +85,22 @@ func (p *Package) check(s *settings.Settings, list *exports.List, hosts resolved
 	return err
 }
 
+// refusal is a problem of a package, in the form "what: fix".
+type refusal struct{ name, problem string }
+
+func (r refusal) Error() string { return r.name + ": " + r.problem }
+
+// Advice returns the two parts of the problem, for the standby checks of clinit.
+func (r refusal) Advice() (what, fix string) {
+	what, fix, _ = strings.Cut(r.problem, ": ")
+	return what, fix
+}
+
 // refuse returns an error with a line for each problem, or nil.
 func (p *Package) refuse(problems ...[]string) error {
 	var all []error
 	for _, problem := range slices.Concat(problems...) {
-		all = append(all, errors.New(p.name+": "+problem))
+		all = append(all, refusal{p.name, problem})
 	}
 	return errors.Join(all...)
 }

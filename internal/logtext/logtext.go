@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 // Package logtext has the sentences that our programs log and that o2cb_ctl why, history and report parse.
-// It also has the warning of hanfs that clinit add reads from other nodes.
+// It also has the sentences that pass between nodes in a released format without room for a code.
 //
 // Logs outlive an upgrade, and the nodes of a cluster can run different releases. To change a sentence, add a new one
 // and keep reading the old one.
@@ -92,6 +92,15 @@ const (
 	WithoutBarrier = "without barrier=1, so a power cut of the disk loses the data in its write cache"
 	WithoutCommit  = "without commit=1, so a power cut loses more of the latest renames and new directories"
 )
+
+// What clinit tells other nodes.
+const (
+	BlockedBy Sentence = "it waits for group %s" // that group, and why only an administrator can change it
+	Effect    Sentence = "group %s %s"           // group, what a new table does to it
+)
+
+// Duplicate is a finding in cluster.conf: what, line. The C tools' commands leave the line out, since they write no such file.
+const Duplicate Sentence = "%s (first on line %s)"
 
 // Changed is how o2cb_ctl records a command: user, quoted command, steps.
 const Changed Sentence = "%s changed the cluster with %s: %s"

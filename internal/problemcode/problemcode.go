@@ -8,9 +8,11 @@ package problemcode
 
 // Problems of this node.
 const (
-	Offline          = "offline"
-	NotApplied       = "not-applied" // the running cluster differs from the files
-	VolumeNotMounted = "volume-not-mounted"
+	Offline             = "offline"
+	NotApplied          = "not-applied" // the running cluster differs from the files
+	FenceServiceStopped = "fence-service-stopped"
+	DaemonStopped       = "daemon-stopped"
+	VolumeNotMounted    = "volume-not-mounted"
 )
 
 // Why another node takes no part in the cluster. The subject is that node.
@@ -18,16 +20,32 @@ const (
 	NodeAwaited     = "node-awaited"
 	NodeDown        = "node-down"
 	NodeFenced      = "node-fenced"
+	NodeJoining     = "node-joining" // or leaving
 	NodeLate        = "node-late"
 	NodeSuspected   = "node-suspected"
 	NodeUnreachable = "node-unreachable"
 	NodeUnrecovered = "node-unrecovered"
 )
 
+// Problems of clinit and its groups.
+const (
+	NotJoined       = "not-joined"   // this node's clinit is not in the cluster
+	GroupUnread     = "group-unread" // it has not read the group's state yet
+	GroupChanging   = "group-changing"
+	GroupNowhere    = "group-nowhere"
+	GroupStray      = "group-stray"      // a part of it is on a node that does not own it
+	GroupMaintained = "group-maintained" // it is frozen, and its unit was stopped by hand
+	UnknownLevel    = "unknown-level"
+	LineRunning     = "line-running" // the group waits for the end of a line
+	SystemdMissing  = "systemd-missing"
+	// Unclassified is what the older clinit of another node reports.
+	Unclassified = "unclassified"
+)
+
 // IsNodeLoss reports whether a code says why another node takes no part in the cluster.
 func IsNodeLoss(code string) bool {
 	switch code {
-	case NodeAwaited, NodeDown, NodeFenced, NodeLate, NodeSuspected, NodeUnreachable, NodeUnrecovered:
+	case NodeAwaited, NodeDown, NodeFenced, NodeJoining, NodeLate, NodeSuspected, NodeUnreachable, NodeUnrecovered:
 		return true
 	}
 	return false

@@ -91,6 +91,7 @@ type Violation struct {
 	Mend     string   // the fix
 	First    *Subject // for a duplicate, the first occurrence of the value
 	Meant    string   // for a misspelt word, the likely correction
+	Missing  string   // the program, file or other thing that the machine lacks
 }
 
 // withSubject returns the violations with their subject filled in.
@@ -127,6 +128,8 @@ type Finding struct {
 
 	// Meant is the likely correction of a misspelt word. It is empty for other findings.
 	Meant string `json:"-"`
+	// Missing is the program, file or other thing that the machine lacks, if that is the finding.
+	Missing string `json:"-"`
 
 	// Pos combines File, Line and Column. A program that creates a Finding may set either form.
 	Pos Pos `json:"-"`
@@ -171,7 +174,7 @@ func (f *Finding) UnmarshalJSON(text []byte) error {
 func (v Violation) At(file string, line, column int) Finding {
 	return Finding{
 		File: file, Line: line, Column: column, Pos: Pos{file, line, column}, Severity: v.Severity, Code: v.Code,
-		Found: v.Found, Expected: v.Expected, Mend: v.Mend, Permissible: v.Permissible, Meant: v.Meant,
+		Found: v.Found, Expected: v.Expected, Mend: v.Mend, Permissible: v.Permissible, Meant: v.Meant, Missing: v.Missing,
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/o2cb-go/o2cb/internal/logtext"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
@@ -56,7 +57,7 @@ func (m *modeller) clusterStanzas() (heads []*stanza, names []string) {
 			at := m.attribute(s, cluster.AttributeName)
 			m.add(m.valuePos(at), cluster.Violation{
 				Code: CodeDuplicateCluster, Severity: cluster.SeverityError,
-				Found:    fmt.Sprintf("cluster %q appears twice (first on line %d)", textfile.Excerpt(name), was),
+				Found:    logtext.Duplicate.With(fmt.Sprintf("cluster %q appears twice", textfile.Excerpt(name)), was),
 				Expected: "one stanza for each cluster", Mend: "rename or remove one of the two",
 			})
 			continue
@@ -296,7 +297,7 @@ func (r *clusterReader) check() {
 			continue
 		}
 		if v.First != nil {
-			v.Found = fmt.Sprintf("%s (first on line %d)", v.Found, r.subjectPos(*v.First).Line)
+			v.Found = logtext.Duplicate.With(v.Found, r.subjectPos(*v.First).Line)
 		}
 		r.add(r.subjectPos(v.Subject), v)
 	}

@@ -206,21 +206,24 @@ func (e *evicting) find(ctx context.Context) ([]user, error) {
 	}
 	for _, w := range users.Waiting {
 		s := one(w.PID, w.Command)
-		if !slices.ContainsFunc(s.uses, func(use string) bool { return strings.HasPrefix(use, "asked for ") }) {
-			s.uses = append(s.uses, "asked for a lock")
+		if !slices.ContainsFunc(s.uses, func(use string) bool { return strings.HasPrefix(use, requestPrefix) }) {
+			s.uses = append(s.uses, requestPrefix+"a lock")
 		}
 		s.waits = append(s.waits, w)
 	}
 	return e.identify(found), nil
 }
 
+// requestPrefix begins each use that is a request for a lock.
+const requestPrefix = "asked for "
+
 // lockUse describes a lock that a process has open. Gates and helper locks stand for a request.
 func lockUse(h usage.Holder, domain string) string {
 	switch {
 	case h.Requested() != "":
-		return fmt.Sprintf("asked for lock %s of domain %s", h.Requested(), domain)
+		return requestPrefix + fmt.Sprintf("lock %s of domain %s", h.Requested(), domain)
 	case dlmfs.IsGate(h.Resource):
-		return "asked for a lock of domain " + domain
+		return requestPrefix + "a lock of domain " + domain
 	}
 	return fmt.Sprintf("lock %s of domain %s", h.Resource, domain)
 }

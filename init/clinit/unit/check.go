@@ -103,9 +103,9 @@ func warning(found, expected, fix string) conf.Finding {
 
 // missingFinding returns a finding for a missing file. It is only a warning, because another line may mount or
 // create the file.
-func missingFinding(found, expected, fix string) conf.Finding {
+func missingFinding(what, found, expected, fix string) conf.Finding {
 	f := warning(found, expected, fix)
-	f.Code = cltab.CodeMissing
+	f.Code, f.Missing = cltab.CodeMissing, what
 	return f
 }
 
@@ -120,11 +120,11 @@ func (g *graph) check(name string, named map[string]bool) conf.Findings {
 	}
 	var findings conf.Findings
 	if s.masked {
-		findings = append(findings, missingFinding(name+" is masked", "a unit that can start", "type systemctl unmask "+name))
+		findings = append(findings, missingFinding(name, name+" is masked", "a unit that can start", "type systemctl unmask "+name))
 	}
 	for _, file := range s.files {
 		if _, err := os.Stat(file); errors.Is(err, fs.ErrNotExist) {
-			findings = append(findings, missingFinding(file+" is missing", "what "+name+" needs", "install what the unit "+name+" needs"))
+			findings = append(findings, missingFinding(file, file+" is missing", "what "+name+" needs", "install what the unit "+name+" needs"))
 			break
 		}
 	}

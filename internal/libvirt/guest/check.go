@@ -114,14 +114,15 @@ func Check(root, node string, table *cltab.Table) (findings conf.Findings) {
 					Severity: severity, Code: cltab.CodeGuest, Found: m.found, Expected: m.expected, Mend: m.fix})
 			}
 		}
-		lacks := func(m mistake) {
-			findings = append(findings, cluster.Violation{Severity: cluster.SeverityWarning, Code: cltab.CodeMissing, Found: m.found, Expected: m.expected, Mend: m.fix}.At(l.Pos.File, l.Pos.Line, l.Pos.Column))
+		lacks := func(m lack) {
+			findings = append(findings, cluster.Violation{Severity: cluster.SeverityWarning, Code: cltab.CodeMissing, Missing: m.what,
+				Found: m.found, Expected: m.expected, Mend: m.fix}.At(l.Pos.File, l.Pos.Line, l.Pos.Column))
 		}
 		b, wrong := load(locks, l.Group, l.Guest)
 		if report(cluster.SeverityError, wrong); wrong == nil {
 			hosts, _ := b.Hosts() // a volume that fails is reported below
 			if m := unsafeBoot(b, l.Guest.File, len(hosts) > 0); m != nil {
-				lacks(*m)
+				lacks(lack{mistake: *m})
 			} else {
 				report(cluster.SeverityError, unshared(locks, b.Domain))
 				for _, m := range missing(root, l.Guest.File, b.XML, b.Domain) {
@@ -170,8 +171,14 @@ func values(doc *guestlock.Element, places string) (all []string) {
 	return all
 }
 
+// lack is the mistake that the machine lacks something.
+type lack struct {
+	mistake
+	what string
+}
+
 // missing returns what a definition names and the machine below root lacks.
-func missing(root, file string, text []byte, d guestlock.Domain) (all []mistake) {
+func missing(root, file string, text []byte, d guestlock.Domain) (all []lack) {
 	doc, _ := guestlock.ParseElement(text) // d was parsed from it
 	// need reports a thing unless one of some paths exists.
 	need := func(what, fix string, paths ...string) {
@@ -179,7 +186,7 @@ func missing(root, file string, text []byte, d guestlock.Domain) (all []mistake)
 			_, err := os.Stat(filepath.Join(root, path))
 			return !errors.Is(err, fs.ErrNotExist)
 		}) {
-			all = append(all, mistake{what + " is missing", "all that " + file + " names", fix})
+			all = append(all, lack{mistake{what + " is missing", "all that " + file + " names", fix}, what})
 		}
 	}
 	change := ", or change " + file

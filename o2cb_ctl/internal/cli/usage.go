@@ -68,6 +68,11 @@ func Meant(command string, words, known []string) string {
 	return "one of " + strings.Join(known, ", ")
 }
 
+// CanSuggest reports whether Meant finds a likely command. Otherwise it lists the known words.
+func CanSuggest(words, known []string) bool {
+	return textfile.Nearest(words[0], known) != "" || slices.ContainsFunc(words, func(word string) bool { return slices.Contains(known, word) })
+}
+
 // miscounted names the argument that is missing, or the first one too many.
 func miscounted(cmd *cobra.Command, args []string) string {
 	form := strings.Fields(cmd.Use)[1:]

@@ -47,7 +47,7 @@ func (m machine) abandonedLeases(ctx context.Context, sleepers []sleeper) (fault
 	}
 	for _, l := range leases {
 		found := fmt.Sprintf("the owner of lease %q in domain %q has ended, but no other node can take the lease", l.name, l.domain)
-		faults = append(faults, newFault(l.domain, found, "o2cb_ctl locks --pass-on "+shellword.Quote(l.domain)))
+		faults = append(faults, newFault("lease-abandoned", l.domain, found, "o2cb_ctl locks --pass-on "+shellword.Quote(l.domain)))
 	}
 	return faults, nil
 }

@@ -26,8 +26,8 @@ type Fault struct {
 	Domain string `json:"domain"`
 }
 
-func newFault(domain, found, fix string) Fault {
-	return Fault{doctor.Result{Check: "locks", State: doctor.Warning, Found: found, Fix: fix}, domain}
+func newFault(code, domain, found, fix string) Fault {
+	return Fault{doctor.Result{Check: "locks", State: doctor.Warning, Code: code, Subject: domain, Found: found, Fix: fix}, domain}
 }
 
 const (

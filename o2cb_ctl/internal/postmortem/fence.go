@@ -3,6 +3,7 @@
 package postmortem
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -59,7 +60,7 @@ func isConflict(text string) bool {
 }
 
 const (
-	checkPause  = "Was the virtual machine paused, moved or saved? Keep that shorter than the dead time, or take the node offline before."
+	checkPause  = "Was the virtual machine paused, moved or saved? Keep that shorter than %s, or take the node offline before."
 	checkVolume = "Unmount the volume on all nodes, and check it with fsck.ocfs2 -f. Also check the data of your programs: fsck does not find every loss. "
 	useFencing  = " Storage fencing prevents the damage. On every node, type: o2cb_ctl configure --storage-fencing"
 )
@@ -83,9 +84,9 @@ func (v *Verdict) describeDeclaredDead(name, at, byKernel string) {
 	default:
 		v.Summary = byKernel + "it had no key for a reserved disk"
 	}
-	v.Fix = checkPause
+	v.Fix = fmt.Sprintf(checkPause, "the dead time")
 	if v.watchdogActive || v.fencedByWatchdog() {
-		v.Fix = strings.Replace(checkPause, "the dead time", "O2CB_WATCHDOG_FENCING", 1)
+		v.Fix = fmt.Sprintf(checkPause, "O2CB_WATCHDOG_FENCING")
 	}
 	if v.Cause != Paused {
 		v.Fix += " If it was not paused, its disk may have stalled. " + checkDisk

@@ -125,6 +125,9 @@ func findingsOf(err error) []cluster.Finding {
 // their own.
 const UsageStatus = "usage-status"
 
+// UsageFlag is the annotation that limits UsageStatus to command lines with this flag.
+const UsageFlag = "usage-flag"
+
 // Print prints a failure of a verb and returns the exit status: one line for
 // people on standard error and, when the verb was to print JSON, the same for
 // programs on standard output. There, because who parses the output of a verb
@@ -134,7 +137,9 @@ func Print(env *front.Env, verb *cobra.Command, args []string, err error) int {
 		return silent.Status
 	}
 	code := 1
-	if cli.IsUsage(err) && verb.Annotations[UsageStatus] != "" {
+	flag := verb.Annotations[UsageFlag]
+	hasFlag := flag == "" || slices.Contains(args, flag) || slices.Contains(args, flag+"=true")
+	if cli.IsUsage(err) && verb.Annotations[UsageStatus] != "" && hasFlag {
 		code, _ = strconv.Atoi(verb.Annotations[UsageStatus])
 	}
 	if status, is := errors.AsType[cli.StatusError](err); is {

@@ -26,6 +26,7 @@ import (
 	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
+	"github.com/o2cb-go/o2cb/libo2cb/heartbeat"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/child"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 )
@@ -233,8 +234,12 @@ func Unread(name string, args []string, err error) error {
 // SuggestInit rewords an error that advises "o2cb_ctl online" on a machine that has no cluster to bring online.
 func (env *Env) SuggestInit(err error) error {
 	const online = "o2cb_ctl online"
-	if _, unread := os.Stat(env.Path(libo2cb.DefaultConfig)); !errors.Is(unread, fs.ErrNotExist) || env.Config != libo2cb.DefaultConfig ||
-		!strings.Contains(err.Error(), " is online") || !strings.Contains(err.Error(), online) {
+	if _, unread := os.Stat(env.Path(libo2cb.DefaultConfig)); !errors.Is(unread, fs.ErrNotExist) || env.Config != libo2cb.DefaultConfig {
+		return err
+	}
+	// init replaces neither a corrected command line, nor a restart, nor a step in the conversion of a volume.
+	meansOnline := cli.IsUsage(err) || strings.Contains(err.Error(), "o2cb_ctl offline") || errors.Is(err, heartbeat.ErrStack)
+	if meansOnline || !strings.Contains(err.Error(), online) {
 		return err
 	}
 	return cli.Reworded(strings.Replace(err.Error(), online, "o2cb_ctl init", 1), err)

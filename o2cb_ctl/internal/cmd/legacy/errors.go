@@ -12,6 +12,7 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/o2cb-go/o2cb/internal/logtext"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
@@ -161,7 +162,9 @@ func refusedEdit(path string, err error) error {
 }
 
 func withoutLine(found string) string {
-	found, _, _ = strings.Cut(found, " (first on line ")
+	if values := logtext.Duplicate.Parse(found); values != nil {
+		return values[0]
+	}
 	return found
 }
 

@@ -169,7 +169,7 @@ func (o *o2cb) parse(args []string) (done bool, err error) {
 	if line := otherProgram(operands); line != "" {
 		return false, fmt.Errorf("unknown command '%s'; type: %s", operands[0], line)
 	}
-	if says := cli.Meant(o.program, operands, known); strings.HasPrefix(says, "did you mean") {
+	if says := cli.Meant(o.program, operands, known); cli.CanSuggest(operands, known) {
 		return false, fmt.Errorf("unknown command '%s'; %s", operands[0], says)
 	}
 	return false, fmt.Errorf("unknown command '%s'; see %s --help", operands[0], o.program)
