@@ -31,6 +31,13 @@ type Report struct {
 	DeclaredDead string `json:"declared_dead,omitempty"`
 	// Overdue are the numbers of the nodes that have missed five heartbeats on a disk, and are not yet dead there.
 	Overdue []int `json:"overdue,omitempty"`
+	// Beating has, by region, the numbers of the nodes that write heartbeats. A region is missing in its first seconds,
+	// and while this node's own heartbeats do not arrive.
+	Beating map[string][]int `json:"beating,omitempty"`
+	// Late has, by region, those that have missed three heartbeats, and are not yet dead.
+	Late map[string][]int `json:"late,omitempty"`
+	// Established are those whose heartbeat this node has seen for so long that they must have connected.
+	Established []int `json:"established,omitempty"`
 	// Unrecovered are the numbers of the nodes that have rebooted so quickly that the kernel has missed their death.
 	Unrecovered []int `json:"unrecovered,omitempty"`
 	// Awaited are the numbers of the silent nodes for which a mount or a heartbeat of this node is waiting. Only root sees them.
@@ -70,6 +77,8 @@ type Device struct {
 	Agent   string      `json:"agent"` // empty if the node's file has an error
 	State   DeviceState `json:"state"` // ready, unchecked or failed
 	Problem string      `json:"problem,omitempty"`
+	// Fix is set if the network is at fault, and not the device. Problem then ends with it.
+	Fix string `json:"fix,omitempty"`
 	// DrillPending is set until a command has switched the running node off with this address and plug.
 	DrillPending bool `json:"drill_pending,omitempty"`
 	// LeftOff says why this node has not switched the fenced node on again, although FenceRestart is set.

@@ -367,6 +367,7 @@ func TestDroppedPings(t *testing.T) {
 		b.stall(20 * time.Second)
 		time.Sleep(10 * time.Second)
 		w.expect(strings.Contains(a.status().Devices[0].Problem, "answers no ping") && a.logged("allow ICMP echo"), "%+v", a.status())
+		w.expect(strings.Contains(a.status().Devices[0].Fix, "ICMP"), "no fix for doctor: %+v", a.status())
 		time.Sleep(deadTime)
 		w.do(func() { b.dropsPings = 0 })
 		time.Sleep(3 * time.Second)

@@ -162,13 +162,15 @@ func (s *service) publish(set *settings.Settings) {
 	r := Report{Running: true, DeclaredDead: s.selfReset.Evidence(), Disks: append([]Disk{}, disksOf(s.keys.Reports())...), Watchdog: watchdogOf(s.watchdog.Report())}
 	r.follow(set)
 	for _, d := range s.power.Reports() {
-		if r.Devices = append(r.Devices, Device{d.Node, d.Agent, DeviceState(d.State), d.Problem, d.DrillPending, d.LeftOff}); d.Suspect {
+		if r.Devices = append(r.Devices, Device{d.Node, d.Agent, DeviceState(d.State), d.Problem, d.Fix, d.DrillPending, d.LeftOff}); d.Suspect {
 			r.Suspects = append(r.Suspects, d.Node)
 		}
 	}
 	rest := map[string]time.Time{}
 	s.Look(func(v *watch.View) {
 		r.Overdue, r.Unrecovered = v.Overdue(), v.Unrecovered()
+		r.Beating, r.Late = v.Heartbeats(s.Now())
+		r.Established = v.Established()
 		for _, n := range v.Cluster.Nodes {
 			if noted, found := v.LastFence(n.Number); found && !n.Local {
 				r.Fenced = append(r.Fenced, EventOf(v.Cluster, noted.Slot))

@@ -39,9 +39,9 @@ const (
 
 // Report is the state of a node's fence device. Package fence describes the fields.
 type Report struct {
-	Node, Agent, State, Problem, LeftOff string
-	DrillPending                         bool
-	Suspect                              bool
+	Node, Agent, State, Problem, Fix, LeftOff string
+	DrillPending                              bool
+	Suspect                                   bool
 }
 
 // The states of a fence device.
@@ -80,13 +80,13 @@ type peer struct {
 }
 
 type peerState struct {
-	trusted bool  // the device has reported that the machine is on, and has not been caught in a false report
-	lied    bool  // it has reported the machine off while that ran; only a changed file or a restart clears this
-	err     error // of the last check or attempt
-	problem string
-	leftOff string // why the machine was not switched on after this node's last fence of it
-	suspect bool
-	drilled bool
+	trusted      bool  // the device has reported that the machine is on, and has not been caught in a false report
+	lied         bool  // it has reported the machine off while that ran; only a changed file or a restart clears this
+	err          error // of the last check or attempt
+	problem, fix string
+	leftOff      string // why the machine was not switched on after this node's last fence of it
+	suspect      bool
+	drilled      bool
 }
 
 // New returns a service that knows no device yet. It logs the fences of all nodes until ctx ends.
@@ -158,10 +158,10 @@ func (s *Service) Reports() (all []Report) {
 	defer s.mu.Unlock()
 	for _, number := range slices.Sorted(maps.Keys(s.peers)) {
 		p := s.peers[number]
-		r := Report{p.name, p.Agent, Failed, p.state.problem, p.state.leftOff, p.Err == nil && !p.state.drilled, p.state.suspect}
+		r := Report{p.name, p.Agent, Failed, p.state.problem, p.state.fix, p.state.leftOff, p.Err == nil && !p.state.drilled, p.state.suspect}
 		switch err := cmp.Or(p.Err, p.state.err); {
 		case err != nil:
-			r.Problem = err.Error()
+			r.Problem, r.Fix = err.Error(), ""
 		case r.Problem != "":
 		case p.state.trusted:
 			r.State = Ready
@@ -193,13 +193,16 @@ func (s *Service) watchPeer(ctx context.Context, p *peer) {
 		var act, suspected, unanswered bool
 		var beat time.Time
 		var blocks map[cluster.Region]liveness.Block
-		var problem string
+		var problem, fix string
 		r.after, act = delayOf(set)
 		s.Look(func(v *watch.View) {
 			if set.FenceAfter == settings.Never {
 				return
 			}
-			beat, problem = v.LastBeat(p.number), r.problem(v)
+			beat = v.LastBeat(p.number)
+			if problem, fix = r.problem(v); fix != "" {
+				problem += "; " + fix
+			}
 			unanswered = now.Sub(v.Answered[p.number]) > netSilence && now.Sub(beat) < c.Timing.DeadTime()
 			if suspected = r.silent(v, now); suspected {
 				blocks = v.Blocks(p.number)
@@ -210,7 +213,7 @@ func (s *Service) watchPeer(ctx context.Context, p *peer) {
 			exists, active := r.link(s.Machine, c)
 			linkRead, suspected = now, suspected && exists && !active && !commandRuns(s.Machine, p.number)
 		}
-		state, _ := s.change(p, func(state *peerState) { state.suspect, state.problem = suspected, problem })
+		state, _ := s.change(p, func(state *peerState) { state.suspect, state.problem, state.fix = suspected, problem, fix })
 		if problem != before.problem {
 			s.log.Warnf("%s", cmp.Or(problem, "the problem with the automatic fencing of node "+p.name+" has ended"))
 		}
