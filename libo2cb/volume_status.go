@@ -58,6 +58,10 @@ type VolumeStatus struct {
 	DiskBytes uint64 `json:"disk_bytes,omitempty"`
 	// Bytes is the size of a mounted volume, if it could be read. Manager.Status reads no disk, and leaves it 0.
 	Bytes uint64 `json:"bytes,omitempty"`
+	// UsedBytes is the part of Bytes that df(1) shows as used. It is read from the disk, so it can be a minute old.
+	UsedBytes uint64 `json:"used_bytes,omitempty"`
+	// ReservedBytes is the part of UsedBytes that nodes have reserved for their next files. It is read only above 90 %.
+	ReservedBytes uint64 `json:"reserved_bytes,omitempty"`
 	// Kernel is the line of the kernel's log that explains the state. Reading the log may need root.
 	// Most messages of a failed mount name no device, so they can be about another volume.
 	Kernel string `json:"kernel,omitempty"`

@@ -128,7 +128,7 @@ const readVolume = "o2cb_ctl read-volume"
 const readLimit = 2 * time.Second
 
 func init() {
-	register(readVolume, func(ctx context.Context, _ string, devices []string) (*volume.Volume, error) {
+	register(readVolume, func(ctx context.Context, _ string, devices []string) (*measured, error) {
 		// The lock lets at most one process block on a disk. Only root can take it.
 		ctx, stop := context.WithTimeout(ctx, readLimit)
 		defer stop()
@@ -137,8 +137,27 @@ func init() {
 		} else if ctx.Err() != nil {
 			return nil, err
 		}
-		return volume.Open(devices[0])
+		return measure(devices[0])
 	})
+}
+
+// measured is a volume with the results of its method Usage, or with zeros if that has failed.
+type measured struct {
+	volume.Volume
+	Used, Reserved uint64
+}
+
+func measure(device string) (*measured, error) {
+	v, err := volume.Open(device)
+	if err != nil {
+		return nil, err
+	}
+	m := &measured{Volume: *v}
+	if d, err := volume.OpenDevice(device); err == nil {
+		defer d.Close()
+		m.Used, m.Reserved, _ = v.Usage(d) // the size is of use without them
+	}
+	return m, nil
 }
 
 // ReadVolume reads a volume in a child process. It waits for a disk that hangs until ctx ends.
@@ -160,8 +179,8 @@ func ReadSizes(ctx context.Context, volumes []libo2cb.VolumeStatus) {
 	for i := range volumes {
 		if v := &volumes[i]; v.DiskBytes > 0 {
 			wait.Go(func() {
-				if read, err := ReadVolume(ctx, v.Source); err == nil {
-					v.Bytes = read.Size()
+				if read, err := ask[*measured](ctx, "read "+v.Source, readVolume, "/", []string{v.Source}); err == nil {
+					v.Bytes, v.UsedBytes, v.ReservedBytes = read.Size(), read.Used, read.Reserved
 				}
 			})
 		}
