@@ -249,6 +249,9 @@ type Difference struct {
 
 // String returns the difference as "dead_threshold is 31 there and 5 here".
 func (d Difference) String() string {
+	if d.Setting == SettingFile {
+		return fmt.Sprintf("cluster.conf %s there, and %s here", describeFile(d.Theirs), describeFile(d.Own))
+	}
 	return fmt.Sprintf("%s is %s there and %s here", d.Setting, d.Theirs, d.Own)
 }
 
@@ -278,13 +281,29 @@ func Compare(own, theirs Record) []Difference {
 	return found
 }
 
+// Values of SettingFile in a Difference.
+const (
+	fileUnreadable = "not readable"
+	fileApplied    = "what runs"
+)
+
+func describeFile(value string) string {
+	switch value {
+	case fileUnreadable:
+		return "cannot be read"
+	case fileApplied:
+		return "matches the running cluster"
+	}
+	return "has changes that are not applied"
+}
+
 // file says what the configuration file of a node is to what runs there.
 func (r Record) file() string {
 	switch r.File {
 	case Digest{}:
-		return "not readable"
+		return fileUnreadable
 	case r.Layout.Digest():
-		return "what runs"
+		return fileApplied
 	default:
 		return fmt.Sprintf("not what runs (%s)", r.File)
 	}
