@@ -90,6 +90,10 @@ type NodeStatus struct {
 	// not answered for a few seconds, although the kernel waits longer.
 	Live      *bool `json:"live"`
 	Connected *bool `json:"connected"`
+	// Joining says that no connection exists because the node's heartbeat, or this node's, has just begun or does not run.
+	Joining bool `json:"joining,omitempty"`
+
+	closed bool // no connection exists, not even a silent one
 }
 
 // RegionStatus is one heartbeat region.
@@ -111,6 +115,8 @@ type RegionStatus struct {
 	// Problem describes a danger to the heartbeat or its users: a disk that does not respond,
 	// nodes that are not in the cluster, or nodes with another sector size.
 	Problem string `json:"problem,omitempty"`
+
+	serviceRoot string // where to ask o2cb-fence about the region; empty if that does not run
 }
 
 // Status returns the running state. It changes and loads nothing, needs no privilege, and works on
@@ -161,6 +167,7 @@ func (m *Manager) Status(ctx context.Context) (st Status, err error) {
 	if st.Cluster, err = m.clusterStatus(kernel, have, st.Stack.DebugFS); err != nil {
 		return st, err
 	}
+	m.addServiceView(&st, have)
 	st.KernelFaults, err = kernelfault.Concerning(m.root, concerns(have, st.Domains)...)
 	return st, err
 }
@@ -203,6 +210,7 @@ func (m *Manager) clusterStatus(kernel *configfs.FS, have *cluster.Cluster, moun
 		case sockets != nil && len(have.Regions) > 0:
 			node.Connected = new(sockets.To(n, have))
 		}
+		node.closed = node.Connected != nil && !*node.Connected
 		if node.Connected != nil && *node.Connected && sockets.Silent(n, have) {
 			node.Connected = new(false)
 		}
@@ -293,6 +301,9 @@ func readRegion(ctx context.Context, c *ClusterStatus, r *RegionStatus, reader f
 			if silence < beatingLimit {
 				return // a busy disk
 			}
+		}
+		if r.serviceRoot != "" && time.Since(began) > beatingLimit-time.Second && fence.Status(r.serviceRoot).Beating[r.Name] != nil {
+			return // the disk is slow, but a heartbeat has arrived during the wait
 		}
 		r.Problem = fmt.Sprintf("the disk has not answered for %d s; a node that cannot write to it for %d s resets itself",
 			int(silence.Round(time.Second).Seconds()), c.Timing.DeadTimeS)

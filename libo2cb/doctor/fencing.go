@@ -15,6 +15,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/o2cb-go/o2cb/internal/logtext"
 	"github.com/o2cb-go/o2cb/internal/problemcode"
 	"github.com/o2cb-go/o2cb/internal/trust"
 	"github.com/o2cb-go/o2cb/libo2cb"
@@ -89,7 +90,7 @@ func stoppedService(s libo2cb.Status) []Result {
 	if f := s.Fencing; f.Running || f.StorageFencing || len(f.Disks) > 0 || len(s.Mounts) == 0 {
 		return nil
 	}
-	return []Result{{fencingCheck, Warning, "fence-service-stopped", "",
+	return []Result{{fencingCheck, Warning, problemcode.FenceServiceStopped, "",
 		"the service o2cb-fence does not run, so this node fences no node, sends no message, and would not notice that the cluster has declared it dead", startFence}}
 }
 
@@ -105,11 +106,11 @@ func declaredDead(f fence.Report) []Result {
 // is off, only a disk that is reserved can have one.
 func storageFencing(f fence.Report) []Result {
 	if f.StorageFencing && !f.Running {
-		return []Result{{fencingCheck, Error, "fence-service-stopped", "",
+		return []Result{{fencingCheck, Error, problemcode.FenceServiceStopped, "",
 			"storage fencing is on, but the service o2cb-fence does not run, so this node cannot fence a dead node", startFence}}
 	}
 	if len(f.Disks) > 0 && !f.Running {
-		return []Result{{fencingCheck, Error, "fence-service-stopped", "", f.Disks[0].Name + " is reserved, but " + f.Disks[0].Problem, startFence}}
+		return []Result{{fencingCheck, Error, problemcode.FenceServiceStopped, "", f.Disks[0].Name + " is reserved, but " + f.Disks[0].Problem, startFence}}
 	}
 	var results []Result
 	for _, d := range f.Disks {
@@ -161,14 +162,14 @@ const deviceTime = 20 * time.Second
 func fencedNodes(f fence.Report) []Result {
 	var results []Result
 	for _, e := range f.Fenced {
-		_, how, _ := strings.Cut(e.String(), ": ")
-		fix := "start " + e.Node + " again"
+		how := cmp.Or(logtext.HowFenced()[e.Cause], logtext.HowFenced()["unknown"]).With(e.By)
+		verb, fix := "", "start "+e.Node+" again"
 		d, has := deviceOf(f, e.Node)
 		if has {
-			fix = "o2cb_ctl fence --on " + e.Node
+			verb, fix = "type ", "o2cb_ctl fence --on "+e.Node
 		}
 		if e.Cause == "watchdog" { // nothing has switched it off
-			fix = "a node that has reset itself returns after its boot; otherwise check its power, then " + strings.Replace(fix, "o2cb_ctl", "type o2cb_ctl", 1)
+			fix = "a node that has reset itself returns after its boot; otherwise check its power, then " + verb + fix
 		}
 		if d.LeftOff != "" {
 			how += "; it was left off despite " + settings.FenceRestart + ": " + d.LeftOff
@@ -214,20 +215,24 @@ func failedDevices(f fence.Report) []Result {
 	var results []Result
 	for _, d := range f.Devices {
 		if d.State == fence.DeviceFailed {
-			results = append(results, deviceFailure(f, d.Node, d.Problem))
+			results = append(results, deviceFailure(f, d))
 		}
 	}
 	return results
 }
 
-// networkFault precedes the advice in a device's problem if the network is at fault, and not the device.
-const networkFault = "automatically; "
+// networkFix returns the advice for a device's problem if the network is at fault, and otherwise "".
+func networkFix(d fence.Device) string {
+	_, advice, _ := strings.Cut(d.Problem, "automatically; ") // an older service has no Fix
+	return cmp.Or(d.Fix, advice)
+}
 
 // deviceFailure is a warning, because the kernel's timeout still applies.
-func deviceFailure(f fence.Report, node, problem string) Result {
+func deviceFailure(f fence.Report, d fence.Device) Result {
+	node, problem := d.Node, d.Problem
 	fix := "check the device and " + fencefile.Dir + "/" + node + ", then type o2cb_ctl fence --test " + node
-	if found, advice, has := strings.Cut(problem, networkFault); has {
-		problem, fix = found+"automatically", advice
+	if advice := networkFix(d); advice != "" {
+		problem, fix = strings.TrimSuffix(problem, "; "+advice), advice
 	}
 	return Result{fencingCheck, Warning, "fence-device-failed", node,
 		"this node cannot switch " + node + " off, so a failover " + withoutDevice(f, node) + ": " + problem, fix}
@@ -264,7 +269,7 @@ func (e *examination) fenceDevices(ctx context.Context) []Result {
 			"write " + fencefile.Dir + "/" + node + " on every node, then type o2cb_ctl fence --test " + node})
 	}
 	if e.status.Online && !f.Running {
-		results = append(results, Result{fencingCheck, Warning, "fence-service-stopped", "",
+		results = append(results, Result{fencingCheck, Warning, problemcode.FenceServiceStopped, "",
 			"the service o2cb-fence does not run, so this node does not switch a dead node off", startFence})
 	}
 	return append(results, e.fenceSetting()...)
@@ -325,7 +330,7 @@ func (e *examination) testDevice(ctx context.Context, node string) Result {
 	r, err := e.TestFenceDevice(ctx, node)
 	if v, is := errors.AsType[*trust.Violation](err); is {
 		if d, _ := deviceOf(e.status.Fencing, node); d.State == fence.DeviceFailed {
-			return deviceFailure(e.status.Fencing, node, d.Problem)
+			return deviceFailure(e.status.Fencing, d)
 		} else if v.Place != v.Path { // the check of permissions names the folder, once for all nodes
 			return Result{fencingCheck, Unknown, "fence-device-unknown", node,
 				"whether the fence device of " + node + " works", "correct the permissions, then type o2cb_ctl fence --test " + node}
@@ -337,13 +342,13 @@ func (e *examination) testDevice(ctx context.Context, node string) Result {
 		if errors.Is(ctx.Err(), context.DeadlineExceeded) {
 			problem = fmt.Sprintf("no answer within %.0f s", deviceTime.Seconds())
 		}
-		failure := deviceFailure(e.status.Fencing, node, problem)
+		failure := deviceFailure(e.status.Fencing, fence.Device{Node: node, Problem: problem})
 		failure.Found = "the fence device of " + node + " fails its test: " + problem
 		return failure
 	}
 	// The service runs the agent with fewer privileges, and may have met a failure that has ended since.
-	if d, _ := deviceOf(e.status.Fencing, node); strings.Contains(d.Problem, networkFault) {
-		return deviceFailure(e.status.Fencing, node, d.Problem)
+	if d, _ := deviceOf(e.status.Fencing, node); networkFix(d) != "" {
+		return deviceFailure(e.status.Fencing, d)
 	} else if d.State == fence.DeviceFailed {
 		return Result{fencingCheck, Warning, "fence-device-failed", node,
 			"the fence device of " + node + " answers now, but has failed the last check of the service: " + d.Problem,

@@ -12,7 +12,6 @@ import (
 	"github.com/o2cb-go/o2cb/internal/shellword"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
-	"github.com/o2cb-go/o2cb/libo2cb/fence"
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
 )
 
@@ -27,7 +26,7 @@ func Problems(s libo2cb.Status) []Result {
 	}
 	found := slices.Concat(declaredDead(s.Fencing), interrupted(s), regions(c), awaitedNodes(s), volumeProblems(s), fencedNodes(s.Fencing), failedDevices(s.Fencing), watchdogProblems(s.Fencing))
 	if len(c.Regions) > 0 {
-		found = append(found, connections(c, s.Fencing)...)
+		found = append(found, connections(s)...)
 	}
 	found = slices.Concat(found, storageFencing(s.Fencing), stoppedService(s))
 	peers := cmp.Or(s.Peers, &libo2cb.PeerReport{Peers: s.Differing})
@@ -112,12 +111,12 @@ func regions(c *libo2cb.ClusterStatus) []Result {
 
 // connections returns how this node sees each other one while a heartbeat runs. The kernel counts
 // the overdue nodes as alive until their dead time is over.
-func connections(c *libo2cb.ClusterStatus, f fence.Report) []Result {
+func connections(s libo2cb.Status) []Result {
 	const check = "network"
+	c, f, silent := s.Cluster, s.Fencing, s.SilentNodes()
 	var results []Result
 	var linked, unknown []string
 	for _, n := range c.Nodes {
-		late := slices.ContainsFunc(c.Regions, func(r libo2cb.RegionStatus) bool { return slices.Contains(r.Late, n.Number) })
 		switch {
 		case n.Local:
 		case slices.ContainsFunc(c.Regions, func(r libo2cb.RegionStatus) bool { return slices.Contains(r.OtherSectors, n.Number) }): // regions says more
@@ -129,17 +128,20 @@ func connections(c *libo2cb.ClusterStatus, f fence.Report) []Result {
 			results = append(results, Result{"heartbeat", Error, problemcode.NodeUnrecovered, n.Name,
 				n.Name + " has rebooted, and this node has missed its death; its old locks block volumes and services",
 				"unmount all OCFS2 volumes on " + n.Name + ", or reboot it"})
+		// A connection outlasts a power cut by some seconds, so it does not show that the disk is the cause.
 		case n.Connected != nil && *n.Connected && slices.Contains(f.Overdue, n.Number):
 			results = append(results, Result{"heartbeat", Warning, problemcode.NodeLate, n.Name,
-				fmt.Sprintf("%s is connected, but has stopped writing heartbeats to a disk; volumes and locks can block for %d s", n.Name, c.Timing.DeadTimeS),
-				"check the path from " + n.Name + " to the disk"})
+				fmt.Sprintf("%s has stopped writing heartbeats to a disk; volumes and locks can block for %d s", n.Name, c.Timing.DeadTimeS),
+				lookAt(n.Name)})
 		case n.Connected != nil && *n.Connected:
 			linked = append(linked, n.Name)
-		case n.Live == nil && late:
+		case s.IsLate(n) && (n.Live == nil || slices.Contains(silent, n.Name)):
 			results = append(results, Result{check, Warning, problemcode.NodeLate, n.Name,
 				fmt.Sprintf("%s is late with its heartbeat; after %d s it counts as dead", n.Name, c.Timing.DeadTimeS), lookAt(n.Name)})
 		case n.Live == nil || n.Connected == nil:
 			unknown = append(unknown, n.Name)
+		case n.Joining:
+			results = append(results, Result{check, Warning, problemcode.NodeJoining, n.Name, n.Name + " is not connected, while a node joins or leaves", "wait some seconds"})
 		default:
 			results = append(results, Result{check, Error, problemcode.NodeUnreachable, n.Name,
 				fmt.Sprintf("%s has a heartbeat, but does not answer on the network", n.Name), "check the network between the nodes, and " + openPort(n.Port)})
@@ -169,7 +171,7 @@ func compared(report libo2cb.PeerReport) []Result {
 		case libo2cb.PeerSame:
 			same = append(same, p.Name)
 		case libo2cb.PeerDiffers:
-			fix := "type clbuild on the node whose files are right, then o2cb_ctl apply on each node"
+			code, fix := "peer-differs", "type clbuild on the node whose files are right, then o2cb_ctl apply on each node"
 			differences := make([]string, len(p.Differences))
 			for i, d := range p.Differences {
 				differences[i] = d.String()
@@ -178,10 +180,11 @@ func compared(report libo2cb.PeerReport) []Result {
 				}
 				// apply keeps a value that was set by hand, unless the settings have one.
 				if setting := cluster.Setting(d.Setting); slices.Contains(cluster.TimingSettings(), setting) {
+					code = "peer-timing-differs"
 					fix = "write the same " + settings.Variable(setting) + " into the settings file of every node, then type o2cb_ctl apply on each"
 				}
 			}
-			results = append(results, Result{check, Warning, "peer-differs", p.Name,
+			results = append(results, Result{check, Warning, code, p.Name,
 				p.Name + " runs a different configuration: " + strings.Join(differences, "; "), fix})
 		default:
 			results = append(results, Result{check, Unknown, "peer-unknown", p.Name, "the configuration of " + p.Name + ": " + p.Reason, ""})

@@ -31,10 +31,19 @@ func TestProblems(t *testing.T) {
 		"the other node is late": {func(s *libo2cb.Status) {
 			s.Cluster.Nodes[1].Live, s.Cluster.Nodes[1].Connected, s.Cluster.Regions[0].Late = nil, nil, []int{2}
 		}, doctor.Warning, "beta is late with its heartbeat; after 60 s"},
-		"the other node has lost its disk": {func(s *libo2cb.Status) { s.Fencing.Overdue = []int{2} }, doctor.Warning, "beta is connected, but has stopped writing"},
-		"an ordinary user":                 {func(s *libo2cb.Status) { s.Cluster.Nodes[1].Live, s.Cluster.Nodes[1].Connected = nil, nil }, doctor.Unknown, "whether beta is connected"},
-		"a slow disk":                      {func(s *libo2cb.Status) { s.Cluster.Regions[0].AgeMS = &late }, doctor.Error, "this node has written no heartbeat to sdb1 for 21 s; after 60 s"},
-		"a dead disk":                      {func(s *libo2cb.Status) { s.Cluster.Regions[0].Problem = "the disk hangs" }, doctor.Error, "R1 on sdb1: the disk hangs"},
+		"the other node has lost its disk": {func(s *libo2cb.Status) { s.Fencing.Overdue = []int{2} }, doctor.Warning, "beta has stopped writing"},
+		"the kernel still counts a silent node as live": {func(s *libo2cb.Status) {
+			s.Cluster.Nodes[1].Connected, s.Cluster.Regions[0].Late = &no, []int{2}
+		}, doctor.Warning, "beta is late"},
+		"the other node boots": {func(s *libo2cb.Status) {
+			s.Cluster.Nodes[1].Connected, s.Cluster.Nodes[1].Joining = &no, true
+		}, doctor.Warning, "beta is not connected, while a node joins"},
+		"a nearly full volume":         {withUsage(960, 0), doctor.Warning, "/data is 96 % full"},
+		"the nodes have reserved much": {withUsage(960, 400), doctor.OK, ""},
+		"only another node has room":   {withUsage(1000, 200), doctor.Warning, "/data is 100 % full"},
+		"an ordinary user":             {func(s *libo2cb.Status) { s.Cluster.Nodes[1].Live, s.Cluster.Nodes[1].Connected = nil, nil }, doctor.Unknown, "whether beta is connected"},
+		"a slow disk":                  {func(s *libo2cb.Status) { s.Cluster.Regions[0].AgeMS = &late }, doctor.Error, "this node has written no heartbeat to sdb1 for 21 s; after 60 s"},
+		"a dead disk":                  {func(s *libo2cb.Status) { s.Cluster.Regions[0].Problem = "the disk hangs" }, doctor.Error, "R1 on sdb1: the disk hangs"},
 		"a failed mount": {func(s *libo2cb.Status) {
 			s.Volumes = []libo2cb.VolumeStatus{{Source: "LABEL=data", Target: "/data", State: libo2cb.VolumeNotMounted}}
 		}, doctor.Warning, "/data (LABEL=data) is in fstab, but is not mounted"},
@@ -86,5 +95,13 @@ func TestProblemsOfOtherNodes(t *testing.T) {
 		if got := doctor.Problems(s); len(got) != 1 || !strings.Contains(got[0].Found+got[0].Fix, want) {
 			t.Errorf("%+v, want one problem with %q", got, want)
 		}
+	}
+}
+
+// withUsage adds a volume of 1000 MiB.
+func withUsage(used, reserved uint64) func(*libo2cb.Status) {
+	return func(s *libo2cb.Status) {
+		s.Volumes = []libo2cb.VolumeStatus{{Target: "/data", State: libo2cb.VolumeOK,
+			Bytes: 1000 << 20, DiskBytes: 1000 << 20, UsedBytes: used << 20, ReservedBytes: reserved << 20}}
 	}
 }

@@ -176,7 +176,7 @@ const answerLimit = 2 * time.Second
 func (e *examination) network(ctx context.Context) []Result {
 	const check = "network"
 	if c := e.status.Cluster; c != nil && len(c.Regions) > 0 {
-		return connections(c, e.status.Fencing)
+		return connections(e.status)
 	}
 	if e.wanted == nil || e.root != "/" {
 		return nil

@@ -80,8 +80,13 @@ func TestFenceDevices(t *testing.T) {
 }
 
 func TestAdviceForDroppedPings(t *testing.T) {
-	if r := deviceFailure(fence.Report{}, "beta", "beta answers no ping, so it is not fenced automatically; allow ICMP echo"); r.Fix != "allow ICMP echo" {
-		t.Errorf("%+v", r)
+	for name, d := range map[string]fence.Device{
+		"any words":        {Problem: "no pings; allow ICMP echo", Fix: "allow ICMP echo"},
+		"an older service": {Problem: "beta answers no ping, so it is not fenced automatically; allow ICMP echo"},
+	} {
+		if r := deviceFailure(fence.Report{}, d); r.Fix != "allow ICMP echo" || strings.Contains(r.Found, "ICMP") {
+			t.Errorf("%s: %+v", name, r)
+		}
 	}
 }
 

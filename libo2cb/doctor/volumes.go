@@ -53,12 +53,27 @@ func diskRisks(v libo2cb.VolumeStatus) (results []Result) {
 			fmt.Sprintf("%s has %d MiB, but its disk %s has only %d MiB on this node, so files beyond that give I/O errors here", v.Target, v.Bytes>>20, v.Source, v.DiskBytes>>20),
 			"make this node see the whole disk; for SCSI: echo 1 >/sys/block/DISK/device/rescan, then resize what is on top of it, such as multipath or a partition"})
 	}
+	if isNearlyFull(v) {
+		results = append(results, Result{"volumes", Warning, "volume-full", v.Target,
+			fmt.Sprintf("%s is %.0f %% full: %d MiB are free", v.Target, 100*float64(v.UsedBytes)/float64(v.Bytes), (v.Bytes-v.UsedBytes)>>20),
+			"remove files, or enlarge the disk and type: tunefs.ocfs2 -S " + v.Source})
+	}
 	if v.Unflushed {
 		results = append(results, Result{"volumes", Warning, "volume-unflushed", v.Target,
 			v.Target + " is mounted without barrier=1 and its disk has a write cache, so a power cut can lose synced writes and damage the volume",
 			"mount -o remount,barrier=1 " + shellword.Quote(v.Target)})
 	}
 	return results
+}
+
+// isNearlyFull reports whether less than 5 % of a volume are free. What the nodes have reserved can be most of a small
+// volume, and counts as free. But each can use only its own part, so there has to be some other space too.
+func isNearlyFull(v libo2cb.VolumeStatus) bool {
+	if v.ReadOnly || v.UsedBytes > v.Bytes {
+		return false
+	}
+	free := v.Bytes - v.UsedBytes
+	return free+v.ReservedBytes < v.Bytes/20 || free < v.Bytes/200
 }
 
 func volumeResult(v libo2cb.VolumeStatus) Result {

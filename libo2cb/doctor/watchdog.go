@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/o2cb-go/o2cb/internal/problemcode"
 	"github.com/o2cb-go/o2cb/libo2cb/fence"
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
 )
@@ -23,7 +24,7 @@ func (e *examination) watchdog(context.Context) []Result {
 	}
 	results := watchdogProblems(f)
 	if e.status.Online && !f.Running {
-		results = append(results, Result{fencingCheck, Warning, "fence-service-stopped", "",
+		results = append(results, Result{fencingCheck, Warning, problemcode.FenceServiceStopped, "",
 			"watchdog fencing is on, but the service o2cb-fence does not run, so a failover takes the dead time", startFence})
 	}
 	if near := w.NearReset; near != nil {

@@ -59,6 +59,12 @@ func TestVolumeHealth(t *testing.T) {
 	says(doctor, 0, "fix: "+flush)
 	n.MustShell(flush)
 	says(check, 0, "OK")
+	// status reads the disk, so the journal has to be written back first.
+	writeBack := "sync; sync; "
+	n.MustShell("! cat /dev/zero >/tmp/data/large")
+	rig.Await(t, n, "the volume is full", writeBack+check+" | grep '^WARNING: /tmp/data is .* % full'", "df /tmp/data; "+tool+" status --json")
+	n.MustShell("rm /tmp/data/large")
+	rig.Await(t, n, "it has room again", writeBack+check, check)
 	n.MustShell("mount -o remount,ro /tmp/data")
 	fstab(disk, "_netdev,ro")
 	says(check, 0, "OK")

@@ -24,7 +24,7 @@ func TestOverdue(t *testing.T) {
 	rig.Await(t, other, "healthy", check, check)
 
 	stall(t, stalled)
-	rig.Await(t, other, "a warning", check+" | grep '^WARNING: "+stalled.Name()+" is connected, but has stopped writing'", check)
+	rig.Await(t, other, "a warning", check+" | grep '^WARNING: "+stalled.Name()+" has stopped writing'", check)
 	resume(stalled)
 	rig.Await(t, other, "healthy again", check, check)
 }
