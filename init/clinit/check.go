@@ -38,7 +38,7 @@ func Check(ctx context.Context, table *cltab.Table) conf.Findings {
 func CheckStandby(ctx context.Context, table string, packages map[string]string, checked conf.Findings) map[string]Obstacle {
 	node, all := member.NodeName(), make(map[string]Obstacle)
 	for group, o := range standby.Check(ctx, standby.Request{Node: node, Path: cltab.DefaultPath, Text: table, Packages: packages, Findings: &checked}).Obstacles {
-		all[group] = Obstacle{Node: node, What: o.What, Fix: o.Fix}
+		all[group] = Obstacle{Node: node, Code: o.Code, Subject: o.Subject, What: o.What, Fix: o.Fix}
 	}
 	return all
 }

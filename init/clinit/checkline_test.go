@@ -74,7 +74,7 @@ func TestCheckKinds(t *testing.T) {
 	do(t, r.client.Tell(r.context(), "web", "run"))
 	eventually(t, "two of three have not passed", func() bool {
 		return r.group("web").State == Checking && r.group("web").Health() == Degraded &&
-			r.reasons() == "check:test has not passed yet: not fine\ncheck:until has not passed yet: it got no answer in time"
+			r.reasons() == "it does not answer yet: check:test has not passed yet: not fine\nit does not answer yet: check:until has not passed yet: it got no answer in time"
 	})
 	touch(t, filepath.Dir(r.config.Table), "fine")
 	if state, err := r.client.Wait(r.context(), "web", "run"); state != Done || err != nil {

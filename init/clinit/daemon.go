@@ -52,6 +52,8 @@ type daemon struct {
 
 	// The loop writes liveness, and any goroutine may read it.
 	liveness liveness
+	outages  outages
+	silence  silence
 
 	// readMu serializes readTable, so that an older text never replaces a newer one in lastRead. Its holder may block on
 	// the disk, so the loop never takes it, and loads lastRead without it. lastRead is not nil after initialize.

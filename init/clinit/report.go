@@ -20,6 +20,7 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/internal/engine"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/member"
 	"github.com/o2cb-go/o2cb/internal/patience"
+	"github.com/o2cb-go/o2cb/internal/problemcode"
 	"github.com/o2cb-go/o2cb/internal/procfs"
 	"github.com/o2cb-go/o2cb/internal/smallfile"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
@@ -32,6 +33,8 @@ func (d *daemon) report() Report {
 	r := Report{Version: protocolVersion, Syntax: 1, Time: time.Now(), Pid: os.Getpid(), Table: d.Table,
 		Wrong: append(conf.Findings{}, d.table.errs...), Unread: d.hasUnreadEdit(), Halting: d.halting, Groups: []GroupReport{}, Nodes: d.nodeReports(v),
 		Warnings: d.warnings(), Stall: d.placement.Stalled(), Pulse: true}
+	d.outages.started = cmp.Or(d.outages.started, r.Time)
+	r.Started = d.outages.started
 	if !v.Joined.IsZero() && v.All != nil {
 		r.Cluster = &Membership{Formed: d.placement.Formed(), Halted: v.Halted, Here: v.Present, Missing: v.Missing(), Hung: v.Hung, Stale: v.Stale}
 		r.Cluster.Split, r.Cluster.Reboot = v.Split, v.Reboot
@@ -49,19 +52,25 @@ func (d *daemon) report() Report {
 	for _, g := range d.engine.Groups() {
 		report := GroupReport{GroupStatus: GroupStatus{g.Name, g.Shown, g.State}, Wanted: g.Wanted, Lines: []LineReport{}, Frozen: g.Frozen}
 		if why := d.table.Unclear(g.Name); why != "" && g.Wanted == "" {
-			report.State, report.Waits, report.Nowhere = Waiting, why, d.table.Boot[g.Name] != ""
+			report.State, report.Nowhere = Waiting, d.table.Boot[g.Name] != ""
+			report.setWaits("table-unclear", why)
 		}
 		if g.Awaits != "" {
-			report.Waits = "it waits for group " + g.Awaits
+			report.setWaits("group-waiting", "it waits for group "+g.Awaits)
 		}
-		if g.State == group.Done {
-			report.Waits = unknownLevelNotice(g.Name, d.placement.Lines(g.Name), g.Wanted)
+		if level, state := d.placement.Status(g); state == group.Done {
+			lines := d.placement.Lines(g.Name)
+			report.Idle = len(lines) > 0 && level != group.TestLevel && !group.Serves(lines, level)
+			report.setWaits("", "")
+			if report.Idle {
+				report.setWaits(problemcode.UnknownLevel, unknownLevelNotice(g.Name, lines, level))
+			}
 		}
 		if _, inCluster := d.placement.Group(g.Name); g.Frozen && !inCluster {
-			report.Waits = "this node is in maintenance mode, so a failed check does not restart it: clinit thaw --all, or --node " + d.node
+			report.setWaits("group-frozen", "this node is in maintenance mode, so a failed check does not restart it: clinit thaw --all, or --node "+d.node)
 		}
 		if g.Outdated {
-			report.Waits = strings.TrimPrefix(report.Waits+". Its changed lines take effect at the thaw", ". ")
+			report.setWaits("group-outdated", strings.TrimPrefix(report.Waits+". Its changed lines take effect at the thaw", ". "))
 		}
 		for _, l := range d.placement.Lines(g.Name) {
 			if prefix, _ := l.Address(); prefix != "" {
@@ -70,13 +79,18 @@ func (d *daemon) report() Report {
 			}
 		}
 		report.Trouble = d.groupTrouble(g)
+		if g.Stray != "" {
+			report.TroubleCode = problemcode.GroupStray
+		}
 		d.addClusterReport(&report, g.Failed)
 		report.Restarts, report.Cause = d.engine.RecentRestarts(g.Name, d.table.Restarts(g.Name).Within)
 		for _, run := range g.Runs {
 			report.Lines = append(report.Lines, LineReport(run))
 		}
+		d.trackOutage(&report, g, r.Time)
 		r.Groups = append(r.Groups, report)
 	}
+	d.outages.forgetRemoved(r)
 	return r
 }
 
@@ -132,11 +146,12 @@ func (d *daemon) addClusterReport(r *GroupReport, failed string) {
 	}
 	c := &ClusterReport{Node: g.Holder, There: g.Status, Wanted: g.Desired.Level, Frozen: g.Desired.Frozen, Story: g.History, State: string(g.State), Why: g.Why}
 	r.Cluster, r.Node = c, c.Node
-	c.Limited, c.Problems, c.Down = d.placement.SingleNode(r.Name), g.Troubles.Why, g.Troubles.Down
-	if !g.Owned && (r.Trouble != g.Trouble || r.State != Configured) {
-		c.Problems, c.Down = nil, false // this node's own problem with the group takes precedence
+	c.Limited, c.Silent = d.placement.SingleNode(r.Name), slices.Contains(d.silence.nodes(), g.Holder)
+	// This node's own problem with the group takes precedence over those of the owner.
+	if r.TroubleCode != problemcode.GroupStray && r.State == Configured {
+		c.Problems, c.Codes, c.Subjects, c.Down = g.Troubles.Why, g.Troubles.Codes, g.Troubles.Subjects, g.Troubles.Down
 	}
-	c.Down = c.Down || g.Retried && r.Summary() != "running" // otherwise it would alternate between down and degraded
+	c.Down = c.Down || g.Retried && r.phase() != "running" // otherwise it would alternate between down and degraded
 	ready, blocked := d.placement.Standby(r.Name)
 	for _, b := range blocked {
 		c.Obstacles = append(c.Obstacles, Obstacle{b.Node, b.Code, b.Subject, b.What, b.Fix, b.Absent, b.Evicted})
@@ -145,13 +160,13 @@ func (d *daemon) addClusterReport(r *GroupReport, failed string) {
 		c.Failover = &g.Failover
 	}
 	if failed != "" {
-		r.Waits = failed + ". When nothing of it is left here: clinit clear " + r.Name
+		r.setWaits("stop-failed", failed+". When nothing of it is left here: clinit clear "+r.Name)
 	}
 	if g.Owned {
 		c.Node, r.Node, c.There = d.node, d.node, ""
 		if g.Reason == decide.WorksNowhere || g.Reason == decide.LastNode && failed == "" ||
 			g.State == decide.Migrating || g.Reason == decide.NotMigrated || g.Reason == decide.Unmanaged {
-			r.Waits = c.Why
+			r.setWaits("group-stays", c.Why)
 		}
 		return
 	}
@@ -162,14 +177,16 @@ func (d *daemon) addClusterReport(r *GroupReport, failed string) {
 	switch {
 	case d.halting:
 	case v.Joined.IsZero():
-		r.State, r.Waits = Waiting, notJoined
+		r.State = Waiting
+		r.setWaits(problemcode.NotJoined, "this node is not in the cluster: o2cb_ctl status")
 	case v.Halted:
 	case !g.Known:
-		r.Waits = "this node has not read the group's state in the cluster yet"
+		r.setWaits(problemcode.GroupUnread, "this node has not read the group's state in the cluster yet")
 	case c.Node == "" && d.placement.InHandover(r.Name):
-		r.Waits = "the guest has migrated, and its group follows"
+		r.setWaits(problemcode.GroupChanging, "the guest has migrated, and its group follows")
 	case c.Node == "" && g.Known && c.Wanted != "" && c.Wanted != group.StopLevel && r.State == Configured:
-		r.State, r.Nowhere, r.Waits = Waiting, true, "no node runs it"
+		r.State, r.Nowhere = Waiting, true
+		r.setWaits(problemcode.GroupNowhere, "no node runs it")
 		if g.Reason == decide.DomainSplit {
 			r.Waits = c.Why
 		} else if c.NotHere != "" {
@@ -181,8 +198,13 @@ func (d *daemon) addClusterReport(r *GroupReport, failed string) {
 	}
 }
 
-// notJoined is why cluster groups wait on a node that has not joined.
-const notJoined = "this node is not in the cluster: o2cb_ctl status"
+// setWaits sets what a group waits for. An empty text has no code.
+func (g *GroupReport) setWaits(code, text string) {
+	if text == "" {
+		code = ""
+	}
+	g.WaitsCode, g.Waits = code, text
+}
 
 // problemsToPublish returns the problems of the cluster groups on this node, for the other nodes.
 func (d *daemon) problemsToPublish(r Report) map[string]member.Trouble {
@@ -193,8 +215,16 @@ func (d *daemon) problemsToPublish(r Report) map[string]member.Trouble {
 	for _, g := range r.Groups {
 		failing := slices.ContainsFunc(g.Lines, func(l LineReport) bool { return l.Failures > 0 })
 		// The other nodes already know when a group is merely changing its level.
-		if why := g.Why(); g.Cluster != nil && g.Node == d.node && len(why) > 0 && (g.State.Settled() || failing || g.Health() == Down) {
-			all[g.Name] = member.Trouble{Status: g.Level + " " + string(g.State), Down: g.Health() == Down, Why: why}
+		isNews := g.State.Settled() || failing || g.Health() == Down
+		if g.Cluster == nil || g.Node != d.node || !isNews {
+			continue
+		}
+		t := member.Trouble{Status: g.Level + " " + string(g.State), Down: g.Health() == Down}
+		for _, p := range g.Reasons() {
+			t.Why, t.Codes, t.Subjects = append(t.Why, p.Text), append(t.Codes, p.Code), append(t.Subjects, p.Subject)
+		}
+		if t.Why != nil {
+			all[g.Name] = t
 		}
 	}
 	return all
@@ -219,6 +249,7 @@ func (d *daemon) nodeReports(v member.View) []NodeReport {
 func (d *daemon) groupTrouble(g engine.Group) string {
 	placed, inCluster := d.placement.Group(g.Name)
 	_, state := d.placement.Status(g)
+	askOwner := "for the cause, type on " + placed.Holder + ": clinit status " + g.Name
 	stopped := slices.ContainsFunc(g.Runs, func(r engine.Run) bool { return r.Stopped != "" })
 	switch {
 	case g.Stray != "" && placed.Desired.Frozen:
@@ -227,8 +258,10 @@ func (d *daemon) groupTrouble(g engine.Group) string {
 		return g.Stray + " is on this node without it, and stays until this node is in the cluster"
 	case g.Stray != "":
 		return g.Stray + " is on this node without it, and is being removed"
+	case inCluster && !placed.Owned && placed.IsTroubleCut():
+		return askOwner
 	case inCluster && !placed.Owned && placed.Holder != "" && (state == Stuck || state == Failed):
-		return cmp.Or(placed.Trouble, "clstat says there why")
+		return cmp.Or(placed.Trouble, askOwner)
 	case inCluster && !placed.Owned:
 		return placed.Trouble
 	case d.placement.FaultTrouble(g) != "":
@@ -261,12 +294,15 @@ func (p *liveness) age() time.Duration { return procfs.SinceBoot() - time.Durati
 func (p *liveness) alive() bool { return p.age() < 2*livenessInterval }
 
 // renewLiveness updates liveness and the report's modification time, if that is due. A report that could not be
-// written keeps staleTime.
+// written keeps staleTime. It also requests a new report if the health has changed without an event.
 func (d *daemon) renewLiveness(now time.Time) {
 	if d.liveness.age() < livenessInterval {
 		return
 	}
 	d.liveness.last.Store(int64(procfs.SinceBoot()))
+	if d.silence.poll(d.Dir == DefaultDir && d.placement.Stalled() != "") || d.outages.isDue(now) {
+		d.dirty = true
+	}
 	if d.reportWritten {
 		_ = os.Chtimes(d.reportPath(), now, now) // the next report replaces one that is missing
 	}

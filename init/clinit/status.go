@@ -89,6 +89,7 @@ type Report struct {
 	Syntax   int             `json:"syntax,omitempty"` // what the daemon understands of cltab(5): 1 and above have the setting service
 	Time     time.Time       `json:"time"`
 	Pid      int             `json:"pid"`
+	Started  time.Time       `json:"started,omitzero"` // when this daemon wrote its first report
 	Table    string          `json:"table"`
 	Wrong    conf.Findings   `json:"mistakes"`           // errors in the table; the last valid table stays in effect
 	Warnings conf.Findings   `json:"warnings,omitempty"` // lines of the table in use that were probably not meant as they are
@@ -131,6 +132,15 @@ type GroupReport struct {
 	Waits  string       `json:"waits,omitempty"` // what the group is waiting for
 
 	Trouble string `json:"trouble,omitempty"` // what is missing or must not be on this node, or why the group fails on another node
+
+	// The codes of Waits and Trouble; see Problem. An older daemon reports none.
+	WaitsCode   string `json:"waitsCode,omitempty"`
+	TroubleCode string `json:"troubleCode,omitempty"`
+
+	Idle      bool `json:"idle,omitempty"`      // none of its lines has its level, so all of it is stopped
+	Outage    bool `json:"outage,omitempty"`    // it should run and does not answer, and planned work does not explain that
+	Planned   bool `json:"planned,omitempty"`   // it is between two nodes or levels because of a command, and not overdue
+	Recovered bool `json:"recovered,omitempty"` // it has worked for a minute since its last restart
 
 	Restarts int    `json:"restarts,omitempty"` // the number of recent restarts after a failure
 	Cause    string `json:"cause,omitempty"`    // the cause of the last restart
@@ -176,6 +186,9 @@ type ClusterReport struct {
 	Failover  *Failover  `json:"failover,omitempty"`  // set if the group moved to its owner without a command
 
 	Problems []string `json:"problems,omitempty"` // what its owner on another node reports
+	Codes    []string `json:"codes,omitempty"`    // of each of Problems; an older owner reports none
+	Subjects []string `json:"subjects,omitempty"` // likewise
+	Silent   bool     `json:"silent,omitempty"`   // its owner writes no heartbeat, and does not answer on the network
 	Down     bool     `json:"down,omitempty"`     // these keep it from working, or its owner tries it again after a failure
 }
 
@@ -194,6 +207,22 @@ type Obstacle struct {
 	Fix     string `json:"fix"`
 	Absent  bool   `json:"absent,omitempty"` // the node's daemon is not in the cluster
 	Left    bool   `json:"left,omitempty"`   // the group has left the node because of it
+}
+
+// WithoutNode returns the obstacle for a list that names the node itself. Only the texts differ.
+func (o Obstacle) WithoutNode() Obstacle {
+	o.What, o.Fix = member.WithoutNode(o.What, o.Node), member.WithoutNode(o.Fix, o.Node)
+	return o
+}
+
+// StoredLevel returns the level that the cluster wanted for a group when this node was last in it, or "". It needs no daemon.
+func (c Config) StoredLevel(group string) (string, error) {
+	return member.StoredLevel(c.withDefaults().withClusterDefaults().persistentDir, group)
+}
+
+// StoredHalt reports whether the cluster was halted when this node was last in it. It needs no daemon.
+func (c Config) StoredHalt() bool {
+	return member.StoredHalt(c.withDefaults().withClusterDefaults().persistentDir)
 }
 
 // ReadReport reads the report file of the daemon that c describes, without contacting the daemon.

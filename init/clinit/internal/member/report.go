@@ -12,9 +12,11 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/o2cb-go/o2cb/init/clinit/board"
+	"github.com/o2cb-go/o2cb/internal/problemcode"
 	"github.com/o2cb-go/o2cb/libo2dlm"
 )
 
@@ -42,9 +44,15 @@ type Obstacle struct {
 	Certain       bool `json:",omitempty"`     // the node would not take the group, even if it is told to
 }
 
+// WithoutNode shortens a text of an obstacle for a reader who knows the node. A text in another form keeps the name.
+func WithoutNode(text, node string) string {
+	return strings.NewReplacer("on "+node+", ", "", " on "+node, "", node+" has ", "it has ").Replace(text)
+}
+
 // Unmounted is the obstacle of a missing mount.
 func Unmounted(path, node string) Obstacle {
-	return Obstacle{What: path + " is not mounted on " + node, Fix: "on " + node + ", put it into /etc/fstab if it is not there, and type mount " + path}
+	return Obstacle{Code: problemcode.VolumeNotMounted, Subject: path, What: path + " is not mounted on " + node,
+		Fix: "on " + node + ", put it into /etc/fstab if it is not there, and type mount " + path}
 }
 
 // Trouble is what is wrong with a group on its node.
@@ -52,7 +60,12 @@ type Trouble struct {
 	Status string `json:"Says"` // the level and state to which this applies
 	Down   bool
 	Why    []string
+
+	Codes, Subjects []string `json:",omitempty"` // of each of Why
 }
+
+// IsTroubleCut reports whether Trouble was too long for its note. The owner's Report has the whole text, but arrives later.
+func (g Group) IsTroubleCut() bool { return strings.HasSuffix(g.Trouble, ellipsis) }
 
 // Failover describes a move that no command has asked for.
 type Failover struct {
@@ -86,7 +99,7 @@ func (b Report) encode(node string) []byte {
 	w, _ := flate.NewWriter(&packed, flate.BestCompression) // the level is valid
 	_ = json.NewEncoder(w).Encode(b)                        // it has only plain types
 	_ = w.Close()
-	brief := Obstacle{What: node + " has many problems", Fix: "on " + node + ", type clstat"}
+	brief := Obstacle{Code: "many-obstacles", What: node + " has many problems", Fix: "on " + node + ", type clstat"}
 	switch {
 	case packed.Len() <= maxParts*board.MaxNote:
 		return packed.Bytes()

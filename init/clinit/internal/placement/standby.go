@@ -42,7 +42,9 @@ func (p *Placement) SetChecks(c Checks) {
 		p.Changed()
 	}
 	for _, name := range p.names() {
-		if g := p.groups[name]; g.Memory.Failed && strings.HasPrefix(g.Memory.Cause, "line "+cltab.VolumesTag+" ") && !c.Pending && p.machineObstacle(name).What == "" {
+		g := p.groups[name]
+		lackedVolume := g.Memory.Failed && strings.Contains(g.Memory.Cause, cltab.VolumesTag) // no line of a user can have this tag
+		if lackedVolume && !c.Pending && p.machineObstacle(name).What == "" {
 			g.Memory = g.Memory.Clear()
 			p.addEvent(g, "its volumes are mounted now")
 			p.Changed()
@@ -89,7 +91,8 @@ func (p *Placement) machineObstacle(name string) member.Obstacle {
 		if level := p.table.Boot[local]; p.Serves(local, level) && !p.Serves(local, p.local(local).Wanted) {
 			fix = "clinit start " + local
 		}
-		return member.Obstacle{What: "group " + local + " is down on " + p.Node, Fix: "on " + p.Node + ", type " + fix, Evicted: true, Certain: true}
+		return member.Obstacle{Code: "local-group-down", Subject: local,
+			What: "group " + local + " is down on " + p.Node, Fix: "on " + p.Node + ", type " + fix, Evicted: true, Certain: true}
 	}
 	if f := p.fault(name); f.Kind != 0 {
 		return p.faultObstacle(name, f)
@@ -119,17 +122,19 @@ func (p *Placement) obstacle(name string) member.Obstacle {
 	case g == nil:
 		return member.Obstacle{}
 	case unable != "":
-		return member.Obstacle{What: on + unable, Fix: on + "type clstat --why " + name}
+		return member.Obstacle{Code: "node-unable", What: on + unable, Fix: on + "type clstat --why " + name}
 	case g.Memory.Barred || g.Memory.Failed:
 		o := p.machineObstacle(name)
 		if o.Evicted = true; o.What == "" {
+			o.Code, o.Subject = "group-failed-there", name
 			o.What, o.Fix = fmt.Sprintf("%s has failed on %s: %s", name, p.Node, g.Memory.Cause), on+"correct the cause, and type clinit clear "+name
 		}
 		return o
 	case p.table.Policy(name).Roams && p.network.CutOff():
-		return member.Obstacle{What: "no known connection answers " + p.Node, Fix: "check the network of " + p.Node, Evicted: true}
+		return member.Obstacle{Code: "node-isolated",
+			What: "no known connection answers " + p.Node, Fix: "check the network of " + p.Node, Evicted: true}
 	case p.shuttingDown:
-		return member.Obstacle{What: "clinit ends on " + p.Node, Fix: on + "type clform"}
+		return member.Obstacle{Code: "daemon-stopping", What: "clinit ends on " + p.Node, Fix: on + "type clform"}
 	}
 	return p.machineObstacle(name)
 }
@@ -216,6 +221,12 @@ func (p *Placement) Standby(name string) (ready []string, blocked []Blocked) {
 	return p.standby(name, p.Drained())
 }
 
+// HasCandidate reports whether some node could take a group that has no owner.
+func (p *Placement) HasCandidate(name string) bool {
+	ready, _ := p.standby(name, p.Drained())
+	return len(ready) > 0 && !p.frozen(name)
+}
+
 // standby is Standby for any group, and with these nodes drained.
 func (p *Placement) standby(name string, drained []string) (ready []string, blocked []Blocked) {
 	v := &p.view
@@ -224,24 +235,29 @@ func (p *Placement) standby(name string, drained []string) (ready []string, bloc
 		switch o := p.obstacleOn(node, name); {
 		case node == v.Groups[name].Holder || !p.allows(name, node):
 		case len(v.Split) > 0:
-			blocked = append(blocked, Blocked{member.Obstacle{What: "the lock domain is split", Fix: "clstat names the repair"}, node, false})
+			blocked = append(blocked, Blocked{member.Obstacle{Code: "domain-split",
+				What: "the lock domain is split", Fix: "clstat names the repair"}, node, false})
 		case !slices.Contains(v.Present, node):
-			blocked = append(blocked, Blocked{member.Obstacle{What: "node " + node + " is not there", Fix: "start " + node + ", and clinit on it"}, node, true})
+			blocked = append(blocked, Blocked{member.Obstacle{Code: "node-absent",
+				What: "node " + node + " is not there", Fix: "start " + node + ", and clinit on it"}, node, true})
 		case slices.Contains(v.Hung, node): // it has its own entry in the report
 		case slices.Contains(drained, node):
-			blocked = append(blocked, Blocked{member.Obstacle{What: node + " is drained", Fix: "clinit undrain " + node}, node, false})
+			blocked = append(blocked, Blocked{member.Obstacle{Code: "node-drained",
+				What: node + " is drained", Fix: "clinit undrain " + node}, node, false})
 		case o.What != "":
 			blocked = append(blocked, Blocked{o, node, false})
 		default:
 			if conflict := p.conflictOn(node, name); conflict == "" {
 				ready = append(ready, node)
 			} else {
-				conflicts = append(conflicts, Blocked{member.Obstacle{What: node + " has the conflicting group " + conflict, Fix: "add a node, or remove the setting conflicts"}, node, false})
+				conflicts = append(conflicts, Blocked{member.Obstacle{Code: "group-conflict", Subject: conflict,
+					What: node + " has the conflicting group " + conflict, Fix: "add a node, or remove the setting conflicts"}, node, false})
 			}
 		}
 	}
 	if node := p.unknownNode(name); node != "" {
-		blocked = append(blocked, Blocked{member.Obstacle{What: "the setting only names " + node + ", which is not a node of the cluster", Fix: "correct the name in " + p.Table + " on all nodes"}, node, false})
+		blocked = append(blocked, Blocked{member.Obstacle{Code: "unknown-node",
+			What: "the setting only names " + node + ", which is not a node of the cluster", Fix: "correct the name in " + p.Table + " on all nodes"}, node, false})
 	}
 	if len(ready) == 0 && len(blocked) == 0 { // otherwise a conflict is what the table asks for
 		blocked = conflicts

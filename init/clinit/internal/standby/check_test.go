@@ -48,6 +48,8 @@ func TestCheck(t *testing.T) {
 		found := Check(t.Context(), Request{Node: "beta", Path: "cltab", Text: c.lines + "\n:::cluster:web\n"}).Obstacles
 		if o := found["web"]; (len(found) == 0) != (c.what == "") || !strings.Contains(o.What, c.what) || !strings.Contains(o.Fix, c.fix) {
 			t.Errorf("%s: %+v, want %q and %q", c.name, found, c.what, c.fix)
+		} else if o.What != "" && o.Code == "" {
+			t.Errorf("%s has no code: %+v", c.name, o)
 		}
 	}
 }

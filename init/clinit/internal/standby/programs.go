@@ -52,7 +52,7 @@ func Relevant(node string, table *cltab.Table, findings conf.Findings) conf.Find
 			case l.Pos.Line != f.Line:
 				return false
 			case f.Code == cltab.CodeMissing:
-				return unused || mayBeMountedLater(table, l.Group, f.Found) // it begins with the path
+				return unused || mayBeMountedLater(table, l.Group, f.Missing)
 			default:
 				return unused && f.Code == cltab.CodeUnit
 			}
@@ -112,6 +112,6 @@ func Networks(node string, table *cltab.Table) (findings conf.Findings) {
 }
 
 func missing(l cltab.Line, what, fix string) conf.Finding {
-	return cluster.Violation{Severity: cluster.SeverityWarning, Code: cltab.CodeMissing, Found: what + " is missing",
+	return cluster.Violation{Severity: cluster.SeverityWarning, Code: cltab.CodeMissing, Missing: what, Found: what + " is missing",
 		Expected: "it on each node that may run the group", Mend: fix}.At(l.Pos.File, l.Pos.Line, l.Pos.Column)
 }

@@ -84,7 +84,8 @@ func (w Watcher) Watch(ctx context.Context) {
 			if _, ok := w.Next(); !ok {
 				continue // the cause is the cluster, not this node
 			}
-			result.Obstacles = map[string]member.Obstacle{"": {What: fmt.Sprintf("the checks on %s have failed: %v", r.Node, err), Fix: "on " + r.Node + ", type clinit check"}}
+			result.Obstacles = map[string]member.Obstacle{"": {Code: "standby-check-failed",
+				What: fmt.Sprintf("the checks on %s have failed: %v", r.Node, err), Fix: "on " + r.Node + ", type clinit check"}}
 		}
 		w.OnResult(r, result)
 		if due = time.Now().Add(readyInterval); len(result.Obstacles)+len(result.Warnings) > 0 {

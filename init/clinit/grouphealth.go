@@ -1,0 +1,280 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package clinit
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/o2cb-go/o2cb/init/clinit/cltab"
+	"github.com/o2cb-go/o2cb/init/clinit/group"
+	"github.com/o2cb-go/o2cb/internal/problemcode"
+)
+
+// Summary returns the state of the group in the whole cluster, in one usual word: running, stopped, starting,
+// stopping, waiting, failed, stuck, or down if it was started and does not answer. A group of the cluster has the same
+// word on every node.
+func (g GroupReport) Summary() string {
+	switch phase := g.phase(); {
+	case g.hasSilentOwner():
+		return "down"
+	case g.isMaintained():
+		return "stopped"
+	case phase == "running" && g.isBroken():
+		return "down"
+	default:
+		return phase
+	}
+}
+
+// phase is Summary by the level and the state alone.
+func (g GroupReport) phase() string {
+	level, state := g.Level, g.State
+	if there := g.remoteState(); there != "" {
+		level, _, _ = strings.Cut(g.Cluster.There, " ")
+		state = there
+	}
+	switch {
+	case g.ownerHasNotStarted():
+		return "starting"
+	case g.Nowhere && !g.Planned && g.Cluster != nil && slices.ContainsFunc(g.Cluster.Obstacles, func(o Obstacle) bool { return o.Left }):
+		return "failed"
+	case state == Configured && g.Waits != "":
+		return "waiting"
+	case state == Failed || state == Stuck || state == Waiting:
+		return strings.ToLower(string(state))
+	case state == Stopping || state == Halting:
+		return "stopping"
+	case state == Configured, (level == group.StopLevel || g.Idle) && state.Settled():
+		return "stopped"
+	case state.Settled() && level != group.TestLevel:
+		return "running"
+	}
+	return "starting"
+}
+
+// Health returns the health of the group.
+func (g GroupReport) Health() Health {
+	switch {
+	case len(g.Reasons()) == 0:
+		return Healthy
+	case g.isBroken(), g.TroubleCode == problemcode.GroupStray:
+		return Down
+	}
+	return Degraded
+}
+
+// isBroken reports whether the group does not do what was requested, and no planned work explains that.
+func (g GroupReport) isBroken() bool {
+	c := cmp.Or(g.Cluster, &ClusterReport{})
+	switch {
+	case g.hasSilentOwner():
+		return true
+	case g.isMaintained():
+		return false
+	case g.Outage, c.Down, g.WaitsCode == problemcode.UnknownLevel:
+		return true
+	case c.Problems != nil: // its owner has judged them
+		return false
+	case g.State == Failed, g.State == Stuck, g.Nowhere && !g.Planned:
+		return true
+	case g.Trouble != "" && g.TroubleCode != problemcode.GroupStray:
+		return true
+	case slices.ContainsFunc(g.Lines, func(l LineReport) bool { return l.Stopped != "" || l.Phase == group.Resting }):
+		return true
+	}
+	isStarting := (g.State == Starting || g.State == Checking) && g.Wanted != group.StopLevel
+	return isStarting && g.recentRestarts() > 0
+}
+
+// hasSilentOwner reports whether the group should run on a node that seems to be dead.
+func (g GroupReport) hasSilentOwner() bool {
+	c := g.Cluster
+	return c != nil && c.Silent && c.Wanted != group.StopLevel && !g.Idle
+}
+
+// isMaintained reports whether an administrator has frozen the group, and then stopped its unit.
+func (g GroupReport) isMaintained() bool {
+	if g.Cluster != nil && slices.Contains(g.Cluster.Codes, problemcode.GroupMaintained) {
+		return true
+	}
+	return g.Frozen && slices.ContainsFunc(g.Lines, func(l LineReport) bool { return l.Stopped != "" })
+}
+
+// recentRestarts returns the number of restarts that still lower the health.
+func (g GroupReport) recentRestarts() int {
+	if g.Recovered {
+		return 0
+	}
+	return g.Restarts
+}
+
+// remoteState returns the state of a group that another node owns, or "".
+func (g GroupReport) remoteState() State {
+	if g.Cluster == nil || g.State != Configured {
+		return ""
+	}
+	_, state, _ := strings.Cut(g.Cluster.There, " ")
+	return State(state)
+}
+
+// ownerHasNotStarted reports whether a group should run and has an owner, which has not reported any state of it yet.
+func (g GroupReport) ownerHasNotStarted() bool {
+	c := g.Cluster
+	return c != nil && g.State == Configured && c.Node != "" && c.There == "" && c.Wanted != "" && c.Wanted != group.StopLevel
+}
+
+// Where returns the summary with the node, such as "running on beta".
+func (g GroupReport) Where() string {
+	summary := g.Summary()
+	if g.Cluster == nil || g.Cluster.Node == "" || summary == "stopped" {
+		return summary
+	}
+	return summary + " on " + g.Cluster.Node
+}
+
+// manyRestarts is the number of restarts at which a working group counts as degraded.
+const manyRestarts = 3
+
+func timesSuffix(n int) string {
+	if n == 1 {
+		return ""
+	}
+	return fmt.Sprintf(" %d times", n)
+}
+
+// checkSummary describes a check that has failed, or has not passed yet.
+func (l LineReport) checkSummary() string {
+	text := l.Tag + " has not passed yet"
+	if l.Failures > 0 {
+		text = l.Tag + " has failed" + timesSuffix(l.Failures)
+	}
+	switch {
+	case l.Output != "":
+		return text + ": " + l.Output
+	case l.Status == group.StatusLate:
+		return text + ": it got no answer in time"
+	case l.Status > 0:
+		return fmt.Sprintf("%s: status %d", text, l.Status)
+	}
+	return text
+}
+
+// Why lists the group's problems. The list is empty if the group is healthy.
+func (g GroupReport) Why() (why []string) {
+	for _, p := range g.Reasons() {
+		why = append(why, p.Text)
+	}
+	return why
+}
+
+// Reasons is Why with the code and the subject of each problem. It sets no other field.
+func (g GroupReport) Reasons() (all []Problem) {
+	add := func(code, format string, args ...any) {
+		all = append(all, Problem{Code: code, Subject: g.Name, Text: fmt.Sprintf(format, args...)})
+	}
+	c := cmp.Or(g.Cluster, &ClusterReport{})
+	if g.hasSilentOwner() {
+		add("owner-silent", "%s does not answer, and no other node may start the group before it counts as dead", c.Node)
+		return all
+	}
+	if c.Problems != nil {
+		return c.reasons(g.Name)
+	}
+	if g.Waits != "" {
+		add(g.waitsCode(), "%s", g.Waits)
+	}
+	if g.Trouble != "" {
+		add(cmp.Or(g.TroubleCode, "group-failed"), "%s", g.Trouble)
+	} else if state := g.remoteState(); state != "" && !state.Settled() || g.ownerHasNotStarted() {
+		add(problemcode.GroupChanging, "%s", g.progress(c.Wanted))
+	}
+	if c.Frozen && !g.Nowhere { // otherwise Waits mentions it
+		add("group-frozen", "it is frozen, so no node takes it over: clinit thaw %s", g.Name)
+	}
+	if n := g.recentRestarts(); n >= manyRestarts || n > 0 && !g.State.Settled() {
+		add("group-restarted", "it was restarted%s: %s", timesSuffix(n), g.Cause)
+	}
+	for _, l := range g.Lines {
+		if code, text := g.lineProblem(l); code != "" {
+			all = append(all, Problem{Code: code, Subject: g.Name + ":" + l.Tag, Text: text})
+		}
+	}
+	isChanging := g.State != Configured && !g.State.Settled()
+	if len(all) == 0 && isChanging {
+		add(problemcode.GroupChanging, "%s", g.progress(cmp.Or(g.Wanted, group.StopLevel)))
+	} else if len(all) == 0 && (g.Outage || g.Planned) { // it is between two steps
+		add(problemcode.GroupChanging, notAnswering)
+	}
+	return all
+}
+
+const notAnswering = "it does not answer yet"
+
+// progress describes a group that is changing to a level.
+func (g GroupReport) progress(level string) string {
+	if g.phase() == "starting" && (g.Outage || g.Planned) {
+		return notAnswering
+	}
+	return "on its way to level " + level
+}
+
+func (g GroupReport) waitsCode() string {
+	const olderNotJoined = "this node is not in the cluster: o2cb_ctl status"
+	if g.WaitsCode == "" && g.Waits == olderNotJoined {
+		return problemcode.NotJoined
+	}
+	return cmp.Or(g.WaitsCode, problemcode.Unclassified)
+}
+
+// reasons returns what the owner of a group reports.
+func (c *ClusterReport) reasons(name string) (all []Problem) {
+	for i, text := range c.Problems {
+		p := Problem{Code: problemcode.Unclassified, Subject: name, Text: text}
+		if i < min(len(c.Codes), len(c.Subjects)) {
+			p.Code, p.Subject = c.Codes[i], c.Subjects[i]
+		}
+		all = append(all, p)
+	}
+	return all
+}
+
+// lineProblem returns the problem of a line. The code is empty if it has none.
+func (g GroupReport) lineProblem(l LineReport) (code, text string) {
+	isAwaited := l.Mode == string(cltab.Test) || l.Mode == string(cltab.Wait)
+	isCheck, hasFailed := l.Mode == string(cltab.Check), l.Phase == group.Finished && l.Status > 0
+	switch {
+	case l.Stopped != "":
+		code = "unit-stopped"
+		if g.Frozen {
+			code = problemcode.GroupMaintained
+		}
+		return code, fmt.Sprintf("%s was stopped by another program, and stays stopped: systemctl start %[1]s", l.Stopped)
+	case isCheck && !l.Passed && g.State == Checking:
+		return "check-pending", notAnswering + ": " + l.checkSummary()
+	case isCheck && l.Failures > 0:
+		return "check-failed", l.checkSummary()
+	case isCheck && !l.Passed:
+		return "check-pending", l.checkSummary()
+	case isCheck:
+	case l.Phase == group.Resting:
+		return "line-resting", fmt.Sprintf("line %s ended too often too soon and rests before its next start%s", l.Tag, strings.TrimSuffix(": "+l.Output, ": "))
+	case l.Phase == group.BeingDone:
+		return "line-stopping", fmt.Sprintf("line %s is being stopped since %s", l.Tag, l.Since.Format(time.TimeOnly))
+	case hasFailed && isAwaited && l.Status == group.StatusLate:
+		return "line-failed", fmt.Sprintf("line %s ended with status %d: it timed out", l.Tag, l.Status)
+	case hasFailed && l.Output != "":
+		return "line-failed", fmt.Sprintf("line %s failed: %s", l.Tag, l.Output)
+	case hasFailed && isAwaited:
+		return "line-failed", fmt.Sprintf("line %s ended with status %d", l.Tag, l.Status)
+	case isAwaited && l.Phase != group.Finished && !g.State.Settled():
+		if g.Outage {
+			text = notAnswering + ": "
+		}
+		return problemcode.LineRunning, text + fmt.Sprintf("line %s runs since %s", l.Tag, l.Since.Format(time.TimeOnly))
+	}
+	return "", ""
+}

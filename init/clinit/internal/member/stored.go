@@ -1,0 +1,17 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package member
+
+import "github.com/o2cb-go/o2cb/init/clinit/board"
+
+// StoredLevel returns the desired level of a group, as this node has stored it in dir.
+func StoredLevel(dir, group string) (string, error) {
+	desired, err := (&board.Wishes{Dir: dir}).Stored(group)
+	return desired.Level, err
+}
+
+// StoredHalt reports whether the copies in dir say that the cluster is halted.
+func StoredHalt(dir string) bool {
+	level, err := StoredLevel(dir, haltKey)
+	return err == nil && level == haltLevel
+}

@@ -1,0 +1,177 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package clinit
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/o2cb-go/o2cb/init/clinit/cltab"
+	"github.com/o2cb-go/o2cb/init/clinit/group"
+	"github.com/o2cb-go/o2cb/init/clinit/internal/engine"
+	"github.com/o2cb-go/o2cb/init/clinit/internal/member"
+	"github.com/o2cb-go/o2cb/internal/problemcode"
+)
+
+const (
+	handoverLimit = 30 * time.Second // how long a group may have no owner during planned work
+	plannedLimit  = 5 * time.Minute  // how long a planned start, restart or move of a cluster group may take
+	recoveryTime  = time.Minute      // how long a group has to work until its restarts no longer lower its health
+)
+
+// outages tells outages from planned work. A group that starts looks the same in both, so the daemon remembers how
+// each interruption began. Only reports depend on it. It belongs to the loop.
+type outages struct {
+	started time.Time // the first report
+	groups  map[string]*availability
+}
+
+// availability is the recent past of one group.
+type availability struct {
+	coldStart bool // it should have run when this daemon started, and has not been seen to run
+	outage    bool // it has been down, and has not run since
+	owned     bool
+	crashes   int
+	recovered bool
+	level     string
+
+	// Since when it works, does not work, and has no owner. Each is zero while that is not so.
+	working, interrupted, unowned time.Time
+
+	lastWorked time.Time // the last report in which it worked at this level
+	due        time.Time // when one of the limits ends; zero if none applies
+}
+
+// groupFacts is what availability needs besides the group's report.
+type groupFacts struct {
+	level        string // the requested one
+	shouldRun    bool
+	unanswered   bool // a check has reached its limit, even if a stall keeps that from counting
+	hasCandidate bool // some node could take it
+	owned        bool // this daemon has acquired it, and not inherited it from the last one
+	abandoned    bool // its previous owner has died
+	crashes      int
+}
+
+// trackOutage completes the report of a group.
+func (d *daemon) trackOutage(r *GroupReport, g engine.Group, now time.Time) {
+	lines := d.placement.Lines(g.Name)
+	placed, inCluster := d.placement.Group(g.Name)
+	a := d.outages.groups[g.Name]
+	if a == nil {
+		a = new(availability)
+		if inCluster && now.Equal(d.outages.started) {
+			level, _ := member.StoredLevel(d.persistentDir, g.Name) // the member reports a copy that it cannot read
+			a.coldStart = group.Serves(lines, level)
+		}
+		if d.outages.groups == nil {
+			d.outages.groups = make(map[string]*availability)
+		}
+		d.outages.groups[g.Name] = a
+	}
+	f := groupFacts{level: g.Wanted, shouldRun: group.Serves(lines, g.Wanted), unanswered: isUnanswered(lines, g.Runs), crashes: g.Crashes}
+	if inCluster {
+		if !placed.Known || r.WaitsCode == problemcode.NotJoined {
+			a.due = time.Time{}
+			return
+		}
+		f.level = placed.Desired.Level
+		f.shouldRun = d.placement.ShouldRun(g.Name) && group.Serves(lines, f.level)
+		f.hasCandidate = r.Nowhere && d.placement.HasCandidate(g.Name)
+		f.owned, f.abandoned = placed.Owned && !placed.Inherited, placed.Abandoned
+	}
+	a.update(r, f, now)
+}
+
+// isUnanswered reports whether a check that used to pass has failed as often as its line allows.
+func isUnanswered(lines []cltab.Line, runs []engine.Run) bool {
+	for _, r := range runs {
+		atLimit := func(l cltab.Line) bool { return l.Tag == r.Tag && r.Failures >= l.Watch.Retries }
+		if r.Passed && r.Failures > 0 && slices.ContainsFunc(lines, atLimit) {
+			return true
+		}
+	}
+	return false
+}
+
+// update sets Outage, Planned and Recovered in a report.
+func (a *availability) update(r *GroupReport, f groupFacts, now time.Time) {
+	if f.crashes > a.crashes {
+		a.recovered, a.working = false, time.Time{}
+	}
+	if f.level != a.level { // a command begins new work
+		a.level, a.outage = f.level, false
+		a.interrupted, a.lastWorked = time.Time{}, time.Time{}
+	}
+	tookOver := f.owned && !a.owned && (f.abandoned || a.coldStart)
+	a.crashes, a.owned, a.due = f.crashes, f.owned, time.Time{}
+
+	works := r.Summary() == "running" && !f.unanswered
+	interrupted := f.shouldRun && !works && !r.isMaintained()
+	if a.hasLasted(&a.working, works && r.Restarts > 0, recoveryTime, now) {
+		a.recovered = true
+	}
+	r.Recovered = a.recovered && r.Restarts > 0
+	startOverdue := a.hasLasted(&a.interrupted, interrupted && r.Cluster != nil, plannedLimit, now)
+	ownerOverdue := a.hasLasted(&a.unowned, interrupted && r.Nowhere, handoverLimit, now)
+	if works {
+		a.lastWorked = now
+	}
+	if !interrupted {
+		a.coldStart, a.outage = false, false
+		return
+	}
+	failed := r.isBroken() || f.unanswered || tookOver || a.recoversInPlace(r)
+	if r.Nowhere {
+		failed = a.coldStart || !f.hasCandidate || ownerOverdue
+	}
+	a.outage = a.outage || failed || startOverdue
+	r.Outage, r.Planned = a.outage, !a.outage
+}
+
+// recoversInPlace reports whether a group waits for its checks again, although no line has started since it worked.
+// PostgreSQL does that after the crash of a backend.
+func (a *availability) recoversInPlace(r *GroupReport) bool {
+	isNew := func(l LineReport) bool { return l.Mode != string(cltab.Check) && l.Since.After(a.lastWorked) }
+	isServer := func(l LineReport) bool { return l.Mode != string(cltab.Check) }
+	return r.State == Checking && slices.ContainsFunc(r.Lines, isServer) && !slices.ContainsFunc(r.Lines, isNew)
+}
+
+// hasLasted records since when a condition holds, and reports whether it has held for limit.
+func (a *availability) hasLasted(since *time.Time, holds bool, limit time.Duration, now time.Time) bool {
+	if !holds {
+		*since = time.Time{}
+		return false
+	}
+	*since = cmp.Or(*since, now)
+	end := since.Add(limit)
+	if !now.Before(end) {
+		return true
+	}
+	if a.due.IsZero() || end.Before(a.due) {
+		a.due = end
+	}
+	return false
+}
+
+// isDue reports whether a limit has ended since the last report.
+func (o *outages) isDue(now time.Time) bool {
+	for _, a := range o.groups {
+		if !a.due.IsZero() && now.After(a.due) {
+			return true
+		}
+	}
+	return false
+}
+
+// forgetRemoved drops the groups that a report no longer has.
+func (o *outages) forgetRemoved(r Report) {
+	if len(o.groups) == len(r.Groups) {
+		return
+	}
+	maps.DeleteFunc(o.groups, func(name string, _ *availability) bool {
+		return !slices.ContainsFunc(r.Groups, func(g GroupReport) bool { return g.Name == name })
+	})
+}
