@@ -12,6 +12,7 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit"
 	"github.com/o2cb-go/o2cb/init/clinit/build"
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
+	"github.com/o2cb-go/o2cb/internal/logtext"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision/machine"
 )
@@ -62,9 +63,7 @@ func (e *editor) lookAtTables(ctx context.Context) (problems, error) {
 	found, err := e.login(ctx, e.all)
 	if err != nil || len(found) > 0 {
 		for i, p := range found {
-			if strings.HasPrefix(p.Fix, "try: ssh") {
-				found[i].Fix = "all nodes have to be up; if this one is, " + p.Fix
-			}
+			found[i].Fix = "all nodes have to be up; if this one is, " + p.Fix
 		}
 		return found, err
 	}
@@ -183,7 +182,7 @@ func (e *editor) stop(ctx context.Context, nodes ...*node) error {
 func (e *editor) effectSteps(steps []Step, own bool) []Step {
 	for _, n := range e.all {
 		for _, effect := range e.tables[n].check.Effects {
-			if own || !strings.HasPrefix(effect, "group "+e.group+" ") {
+			if own || !logtext.Effect.About(effect, e.group) {
 				steps = addStep(steps, n, effect)
 			}
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 	"github.com/o2cb-go/o2cb/internal/libvirt/guestlock"
 	"github.com/o2cb-go/o2cb/internal/logtext"
+	"github.com/o2cb-go/o2cb/internal/problemcode"
 	"github.com/o2cb-go/o2cb/internal/trust"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
@@ -161,7 +162,7 @@ func (a *addition) checkTable(found *problems) {
 	a.parsed = parsed
 	for _, f := range append(findings, parsed.CheckNames(namesOf(a.all), nil)...) {
 		if line := lineOf(text, f.Line); slices.Contains(a.lines, line) {
-			found.add(a.own.name, f.Found+", in the line "+line, asOption.Replace(f.Mend))
+			found.add(a.own.name, f.Found+", in the line "+line, asOption(f.Mend))
 		} else if f.Severity == cluster.SeverityError {
 			found.add(a.own.name, fmt.Sprintf("%s:%d: %s", build.TableFile, f.Line, f.Found), f.Mend+"; then type clbuild")
 		}
@@ -176,8 +177,19 @@ func (a *addition) checkTable(found *problems) {
 	}
 }
 
-// asOption rewrites advice about a line for the command line.
-var asOption = strings.NewReplacer("write respawn:unit:NAME.service as the mode and the command", "use --unit", "unit:", "--unit ", " as the command", "")
+// asOption returns the advice about a line for the command line, where unit:NAME of the table is --unit NAME.
+func asOption(advice string) string {
+	var options []string
+	for word := range strings.FieldsSeq(advice) {
+		if _, unit, _ := strings.Cut(word, "unit:"); unit != "" {
+			options = append(options, "--unit "+strings.TrimRight(unit, ",;"))
+		}
+	}
+	if options == nil {
+		return advice
+	}
+	return "use " + strings.Join(options, " or ")
+}
 
 func lineOf(text string, number int) string {
 	if lines := strings.Split(text, "\n"); number >= 1 && number <= len(lines) {
@@ -199,7 +211,7 @@ func (a *addition) checkNode(n *node, found *problems) {
 		switch {
 		case !slices.Contains(a.lines, lineOf(t.next.Table, f.Line)):
 		case f.Severity == cluster.SeverityError || f.Code == cltab.CodeEscapes || f.Code == cltab.CodeNames || f.Code == trust.Code || f.Code == guestlock.CodeUnsaved:
-			found.add(n.name, f.Found, asOption.Replace(f.Mend))
+			found.add(n.name, f.Found, asOption(f.Mend))
 			blocked = true
 		case f.Code != cltab.CodeMissing: // the standby's check knows whether the group provides the file itself
 			a.leave(n, f.Found+": "+f.Mend)
@@ -215,8 +227,8 @@ func (a *addition) checkNode(n *node, found *problems) {
 		}
 	}
 	if o, is := t.check.Obstacles[a.group]; is && !blocked {
-		here := strings.NewReplacer("on "+n.name+", ", "", " on "+n.name, "")
-		found.add(n.name, here.Replace(o.What), here.Replace(o.Fix))
+		o = o.WithoutNode()
+		found.add(n.name, o.What, o.Fix)
 	}
 }
 
@@ -254,6 +266,7 @@ func (a *addition) checkAccounts(found *problems) {
 // hasFailed reports whether an earlier start of the group has not worked. The user may have corrected the cause since.
 func (a *addition) hasFailed() bool {
 	g, at := a.state()
+	g.Outage = false // a service that recovers after a failover must not be stopped
 	return at != nil && g.Health() == clinit.Down
 }
 
@@ -354,15 +367,26 @@ func (a *addition) start(ctx context.Context) error {
 		case <-time.After(20 * time.Second):
 		}
 		g, _, _ := a.current(ctx) // the wait reports what fails
-		why := strings.Join(g.Why(), "; ")
-		if strings.Contains(why, "line start runs") {
-			why += "; a server that stays in the foreground needs --command, and not --start"
-		}
-		if why != "" && why != said && !strings.HasPrefix(why, "on its way") {
+		why := waitingFor(g)
+		if why != "" && why != said {
 			a.say("  %s\n", why)
 		}
 		said = why
 	}
+}
+
+// waitingFor says what delays the start of a group, or returns "" if nothing is known.
+func waitingFor(g clinit.GroupReport) string {
+	var all []string
+	for _, p := range g.Reasons() {
+		if p.Code != problemcode.GroupChanging {
+			all = append(all, p.Text)
+		}
+		if p.Code == problemcode.LineRunning && p.Subject == g.Name+":start" {
+			all = append(all, "a server that stays in the foreground needs --command, and not --start")
+		}
+	}
+	return strings.Join(all, "; ")
 }
 
 // current returns the group as its node sees it now, and that node.

@@ -17,6 +17,7 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/build"
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 	"github.com/o2cb-go/o2cb/init/hanfs"
+	"github.com/o2cb-go/o2cb/internal/problemcode"
 	"github.com/o2cb-go/o2cb/internal/recipient"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
@@ -31,6 +32,8 @@ type Note struct {
 	Error     bool `json:",omitempty"`
 	Blocks    bool `json:",omitempty"` // an error, or a missing program: clinit should not start on the machine
 
+	Code    string `json:",omitempty"` // of the finding or the obstacle
+	Place   string `json:",omitempty"` // FILE:LINE of a finding
 	Program string `json:",omitempty"` // that is missing
 	Package string `json:",omitempty"` // the NFS package that hanfs warns of
 	Guest   bool   `json:",omitempty"` // it is about a guest, whose files are on a volume
@@ -94,9 +97,10 @@ func (m *Machine) CheckTable(ctx context.Context, c Clinit) (t TableCheck, err e
 
 func (t *TableCheck) noteFindings(table *cltab.Table, findings conf.Findings) {
 	for _, f := range findings {
-		note := Note{What: fmt.Sprintf("%s:%d: %s", f.File, f.Line, f.Found), Fix: f.Mend, Error: f.Severity == cluster.SeverityError}
+		place := fmt.Sprintf("%s:%d", f.File, f.Line)
+		note := Note{Code: string(f.Code), Place: place, What: place + ": " + f.Found, Fix: f.Mend, Error: f.Severity == cluster.SeverityError}
 		for _, l := range table.Lines {
-			if l.Pos.Line == f.Line && f.Found == l.Program()+" is missing" {
+			if l.Pos.Line == f.Line && f.Missing != "" && f.Missing == l.Program() {
 				note.Program = l.Program()
 			}
 		}
@@ -108,11 +112,13 @@ func (t *TableCheck) noteFindings(table *cltab.Table, findings conf.Findings) {
 // noteObstacles adds the obstacles that no note has yet.
 func (t *TableCheck) noteObstacles() {
 	for _, group := range slices.Sorted(maps.Keys(t.Obstacles)) {
-		o := t.Obstacles[group]
-		anonymous := strings.NewReplacer("on "+o.Node+", ", "", " on "+o.Node, "", o.Node+" has ", "it has ")
-		what := anonymous.Replace(o.What)
-		if !slices.ContainsFunc(t.Notes, func(n Note) bool { return strings.Contains(n.What, what) }) {
-			t.Notes = append(t.Notes, Note{What: "cannot run group " + group + ": " + what, Fix: anonymous.Replace(o.Fix), Blocks: what == "systemd is missing"})
+		o := t.Obstacles[group].WithoutNode()
+		isSame := func(n Note) bool {
+			sameFinding := n.Place != "" && n.Place == o.Subject && n.Code == o.Code
+			return sameFinding || strings.Contains(n.What, o.What) // the errors of hanfs have no codes
+		}
+		if !slices.ContainsFunc(t.Notes, isSame) {
+			t.Notes = append(t.Notes, Note{Code: o.Code, What: "cannot run group " + group + ": " + o.What, Fix: o.Fix, Blocks: o.Code == problemcode.SystemdMissing})
 		}
 	}
 }
@@ -284,8 +290,8 @@ func (m *Machine) publicNotes(ctx context.Context, c Clinit) []Note {
 		if c.Access == build.Private {
 			notes[i].What = "the check of the private cltab has a finding"
 			notes[i].Fix = "to see it, save the table in a file there and type: clinit check FILE"
-			if place, _, _ := strings.Cut(note.What, " "); strings.HasPrefix(place, build.TableFile+":") {
-				notes[i].What = place + " " + notes[i].What
+			if strings.HasPrefix(note.Place, build.TableFile+":") {
+				notes[i].What = note.Place + ": " + notes[i].What
 			}
 		}
 	}
