@@ -19,6 +19,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/internal/dlmfs"
 	"github.com/o2cb-go/o2cb/internal/patience"
+	"github.com/o2cb-go/o2cb/internal/problemcode"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/operation"
 	"github.com/o2cb-go/o2cb/libo2cb/peers"
@@ -302,21 +303,44 @@ func observationOf(c verdict.Cluster) observation {
 }
 
 func conditionOf(c verdict.Cluster) condition {
-	keys := map[bool][]string{}
+	var shared, own []string
 	for _, p := range c.Problems {
-		subjects, kind := []string{"check " + p.Check}, p.Fix // unlike the text, the fix does not change with time
-		if p.Node != "" {
-			subjects, kind = []string{"node " + p.Node}, ""
-		} else if len(p.Groups) > 0 {
-			subjects = p.Groups
-		}
-		own := p.Own && p.Check != "nodes" && p.Check != "cluster" // a change of the files usually concerns all nodes
-		for _, subject := range subjects {
-			keys[own] = append(keys[own], strings.TrimSpace(string(p.Word())+": "+subject+" "+kind))
+		isAboutFiles := p.Check == "nodes" || p.Check == "cluster" // a change of the files usually concerns all nodes
+		switch {
+		case isAboutFiles:
+			p.Subject = "" // each node names the other one
+			shared = append(shared, keysOf(p)...)
+		case p.Own && len(p.Groups) > 0:
+			own = append(own, slices.DeleteFunc(keysOf(p), func(key string) bool { return slices.Contains(own, key) })...)
+		case p.Own: // a file can have two errors of one kind, and the second needs a message too
+			own = append(own, keysOf(p)...)
+		default:
+			shared = append(shared, keysOf(p)...)
 		}
 	}
-	sorted := func(own bool) []string { return slices.Compact(slices.Sorted(slices.Values(keys[own]))) }
-	return condition{c.Verdict, sorted(false), sorted(true)}
+	slices.Sort(shared)
+	slices.Sort(own)
+	return condition{c.Verdict, slices.Compact(shared), own}
+}
+
+// keysOf identifies a problem, once for each of its groups. A lost node and a group that is down pass through many
+// codes, and each is one incident.
+func keysOf(p verdict.Problem) (keys []string) {
+	word, kind := string(p.Word())+": ", p.Code+" "+p.Subject
+	switch {
+	case p.Node != "":
+		return []string{word + "node " + p.Node}
+	case len(p.Groups) == 0:
+		return []string{word + p.Check + " " + kind}
+	case p.Word() == verdict.Down:
+		kind = ""
+	case p.Code == problemcode.Unclassified:
+		kind = p.Fix // unlike the text of an older daemon, it does not change with time
+	}
+	for _, name := range p.Groups {
+		keys = append(keys, strings.TrimSpace(word+name+" "+kind))
+	}
+	return keys
 }
 
 func (o *observation) addNodes(st libo2cb.Status) {

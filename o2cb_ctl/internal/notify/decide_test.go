@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/init/clinit"
+	"github.com/o2cb-go/o2cb/internal/problemcode"
 	"github.com/o2cb-go/o2cb/internal/seeds"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/doctor"
@@ -338,7 +339,7 @@ func TestEvents(t *testing.T) {
 // TestKeys: a second problem of a group needs a message, and a change of the files has the same key on all nodes.
 func TestKeys(t *testing.T) {
 	problem := func(check, found, fix string, own bool, groups ...string) verdict.Problem {
-		return verdict.Problem{Result: doctor.Result{Check: check, State: doctor.Warning, Found: found, Fix: fix}, Own: own, Groups: groups}
+		return verdict.Problem{Result: doctor.Result{Check: check, State: doctor.Warning, Code: problemcode.Unclassified, Found: found, Fix: fix}, Own: own, Groups: groups}
 	}
 	of := func(all ...verdict.Problem) condition { return conditionOf(verdict.Cluster{Problems: all}) }
 	drained := problem("groups", "web has no standby", "clinit undrain beta", false, "web")
