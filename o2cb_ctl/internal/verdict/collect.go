@@ -18,9 +18,11 @@ import (
 	"github.com/o2cb-go/o2cb/init/clnbd"
 	"github.com/o2cb-go/o2cb/init/clnbd/config"
 	"github.com/o2cb-go/o2cb/internal/patience"
+	"github.com/o2cb-go/o2cb/internal/problemcode"
 	"github.com/o2cb-go/o2cb/internal/recipient"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
+	"github.com/o2cb-go/o2cb/libo2cb/conf"
 	"github.com/o2cb-go/o2cb/libo2cb/doctor"
 	"github.com/o2cb-go/o2cb/libo2cb/fencefile"
 	"github.com/o2cb-go/o2cb/libo2cb/peers"
@@ -35,7 +37,11 @@ type facts struct {
 	devices        map[string]string // the kernel's name of the disk of each mounted volume, by mount point
 	hasFenceDevice bool              // this node has a fence file
 	notifyErr      error             // why the messages of O2CB_NOTIFY do not arrive
-	ignoredChanges cluster.Findings  // of the settings file that is not used
+	settings       cluster.Findings  // an unknown boot cluster, and changes of the settings file that is not used
+	startsAtBoot   bool
+	machine        string // see Cluster.Machine
+	justBooted     bool
+	outside        outside
 	untrusted      cluster.Findings
 	clinit         daemon[clinit.Report]
 	frozenGroups   []string         // the groups that run without clinit
@@ -53,14 +59,13 @@ type daemon[Report any] struct {
 
 // Take collects the state of the cluster and returns the verdict. It changes nothing, and touches no volume. If the
 // kernel reports which nodes are live, it waits less than a second for disks, daemons and other nodes.
-// The search for faults of locks can add five seconds.
+// The search for faults of locks can add five seconds. So can a node or a daemon that is joining or leaving.
 func Take(ctx context.Context, o Options) (Cluster, error) {
 	var f facts
 	var others sync.WaitGroup
-	others.Go(func() { f.readClinit(o.root()) })
 	others.Go(func() { f.askClnbd(ctx, o.root()) })
 	others.Go(func() { f.untrusted = libo2cb.Untrusted(ctx, o.System) })
-	f.readSettings(o.root())
+	f.readSettings(o)
 	status, err := Status(ctx, o)
 	others.Wait()
 	if err != nil {
@@ -78,7 +83,30 @@ func Take(ctx context.Context, o Options) (Cluster, error) {
 			f.hasFenceDevice = f.hasFenceDevice || n.Local && exists(filepath.Join(o.root(), fencefile.Dir, n.Name))
 		}
 	}
+	f.readClinit(o.root())
+	for f.clinitIsJoining() && patience.Sleep(ctx, retryPause) == nil {
+		f.readClinit(o.root())
+	}
+	f.readGroupProblems()
+	f.readOutside(o.root())
+	f.readMachine(ctx, o.root())
 	return judge(f).withLockFaults(ctx, o), nil
+}
+
+const (
+	retryPause     = 500 * time.Millisecond
+	daemonJoinTime = 10 * time.Second // from the start of clinit until it has read the groups
+	leaveTime      = 3 * time.Second  // from the end of a node's connection until the end of its heartbeat has been seen
+)
+
+// clinitIsJoining reports whether the daemon has just started, and is about to know the groups. Scripts ask for the
+// status right after an upgrade.
+func (f *facts) clinitIsJoining() bool {
+	r := f.clinit.report
+	if r == nil || !f.hasHeartbeat() {
+		return false
+	}
+	return time.Since(r.Started).Abs() < daemonJoinTime && slices.ContainsFunc(r.Groups, isUnread)
 }
 
 func exists(path string) bool {
@@ -94,28 +122,45 @@ func needsApply(ctx context.Context, m *libo2cb.Manager, cluster string) bool {
 	return err == nil && !preview.Plan.Empty()
 }
 
-func (f *facts) readSettings(root string) {
+func (f *facts) readSettings(o Options) {
+	root := o.root()
 	s, _, findings, err := settings.LoadMachine(root)
 	if err != nil {
 		return // doctor reports it
 	}
+	f.startsAtBoot = s.Enabled
+	f.settings = unknownBootCluster(o)
 	if s.Notify != "" {
 		f.notifyErr = recipient.Check(root, s.Notify)
 	}
 	for _, finding := range findings {
 		if finding.Code == settings.CodeUnreadFile && s.IgnoresChange(root) {
-			f.ignoredChanges = append(f.ignoredChanges, finding)
+			f.settings = append(f.settings, finding)
 		}
 	}
 }
 
+// unknownBootCluster finds a setting with which the next boot would start no cluster. Files with errors are left to doctor.
+func unknownBootCluster(o Options) cluster.Findings {
+	file, _, err := conf.Load(cmp.Or(o.System.Config, filepath.Join(o.root(), libo2cb.DefaultConfig)))
+	if err != nil || len(file.Clusters()) == 0 {
+		return nil
+	}
+	var names []string
+	for _, c := range file.Clusters() {
+		names = append(names, c.Name)
+	}
+	findings, _ := settings.Inspect(o.root(), names)
+	return slices.DeleteFunc(cluster.Findings(findings), func(f cluster.Finding) bool { return f.Code != settings.CodeUnknownCluster })
+}
+
 func (f *facts) readClinit(root string) {
 	d := &f.clinit
-	d.service = findService(root, "clinit")
+	*d = daemon[clinit.Report]{service: findService(root, "clinit")}
 	config := clinit.Config{Dir: filepath.Join(root, clinit.DefaultDir)}
 	switch report, err := clinit.ReadReport(config); {
 	case err == nil:
-		d.report, f.groupProblems = &report, report.Problems()
+		d.report = &report
 	case errors.Is(err, clinit.ErrNoDaemon):
 		d.stopped, f.frozenGroups = true, clinit.Kept(config)
 	default:
@@ -179,6 +224,12 @@ func Status(ctx context.Context, o Options) (libo2cb.Status, error) {
 	o.System.SkipLocks = !o.Details
 	m := libo2cb.New(o.System)
 	st, err := m.Status(ctx)
+	for began := time.Now(); err == nil && mayBeLeaving(st) && time.Since(began) < leaveTime; {
+		if patience.Sleep(ctx, retryPause) != nil {
+			break
+		}
+		st, err = m.Status(ctx)
+	}
 	if err != nil || st.Cluster == nil {
 		return st, err
 	}
@@ -189,6 +240,12 @@ func Status(ctx context.Context, o Options) (libo2cb.Status, error) {
 	}
 	var answer <-chan peerAnswer
 	if ask, join := o.peerPolicy(st); ask {
+		ctx := ctx
+		if slices.ContainsFunc(st.Cluster.Nodes, st.IsLate) || len(st.Fencing.Fenced) > 0 || mayBeLeaving(st) { // the lock manager may wait for that node
+			var stop context.CancelFunc
+			ctx, stop = context.WithTimeout(ctx, queryTimeout)
+			defer stop()
+		}
 		answer = askPeers(ctx, st.Cluster, st.Differing, func(ctx context.Context, options libo2cb.PeerOptions) (libo2cb.PeerReport, error) {
 			options.OnlyIfJoined = !join
 			return m.Peers(ctx, options)
@@ -197,7 +254,7 @@ func Status(ctx context.Context, o Options) (libo2cb.Status, error) {
 	if o.root() == "/" { // the disks are this machine's
 		var sizes sync.WaitGroup
 		sizes.Go(func() { child.ReadSizes(ctx, st.Volumes) })
-		if o.Details || !inferLiveness(ctx, st.Cluster) {
+		if o.Details || !inferLiveness(ctx, st.Cluster, st.Fencing.Beating) {
 			libo2cb.ReadBeating(ctx, st.Cluster, child.TurnReader)
 		}
 		sizes.Wait()
@@ -210,6 +267,15 @@ func Status(ctx context.Context, o Options) (libo2cb.Status, error) {
 	return st, a.err
 }
 
+// mayBeLeaving reports whether a node has lost its connection, and still seems to write heartbeats. That is a fault of
+// the network only if it lasts: an unmount and a power cut begin in the same way.
+func mayBeLeaving(st libo2cb.Status) bool {
+	return st.Cluster != nil && slices.ContainsFunc(st.Cluster.Nodes, func(n libo2cb.NodeStatus) bool {
+		isUnconnected := n.Connected != nil && !*n.Connected
+		return isUnconnected && slices.Contains(st.Fencing.Established, n.Number) && !st.IsLate(n)
+	})
+}
+
 // queryTimeout is how long to wait for disks, daemons and other nodes. They either answer within milliseconds or
 // hang for a long time. The value is just below the second that [Take] promises.
 const queryTimeout = 900 * time.Millisecond
@@ -220,25 +286,31 @@ func kernelKnowsLiveness(c *libo2cb.ClusterStatus) bool {
 	return !slices.ContainsFunc(c.Regions, func(r libo2cb.RegionStatus) bool { return r.Device != "" && r.Beating == nil })
 }
 
-// inferLiveness avoids watching a disk for seconds where debugfs is missing. The kernel connects only to live nodes,
-// so with one region all connected nodes write heartbeats to it. One read then checks the disk. inferLiveness
-// reports false, and changes nothing, unless all nodes are connected and the disk works.
-func inferLiveness(ctx context.Context, c *libo2cb.ClusterStatus) bool {
-	if kernelKnowsLiveness(c) || len(c.Regions) != 1 {
+// inferLiveness avoids watching the disks for seconds where debugfs is missing. watched has the heartbeats that
+// o2cb-fence sees, by region. One read then checks each disk. inferLiveness reports false, and changes nothing,
+// unless it knows all regions and their disks work.
+func inferLiveness(ctx context.Context, c *libo2cb.ClusterStatus, watched map[string][]int) bool {
+	if kernelKnowsLiveness(c) {
 		return false
 	}
 	inferred := *c
 	inferred.Nodes, inferred.Regions = slices.Clone(c.Nodes), slices.Clone(c.Regions)
-	region := &inferred.Regions[0]
-	for _, n := range c.Nodes {
-		if isUnconnectedPeer(n) {
-			return false
+	if len(c.Regions) == 1 && !slices.ContainsFunc(c.Nodes, isUnconnectedPeer) { // the kernel connects only to live nodes
+		watched = map[string][]int{}
+		for _, n := range c.Nodes {
+			watched[c.Regions[0].Name] = append(watched[c.Regions[0].Name], n.Number)
 		}
-		region.Beating = append(region.Beating, n.Number)
+	}
+	for i, r := range c.Regions {
+		inferred.Regions[i].Beating = watched[r.Name]
+	}
+	if !kernelKnowsLiveness(&inferred) {
+		return false
 	}
 	ctx, stop := context.WithTimeout(ctx, queryTimeout)
 	defer stop()
-	if libo2cb.ReadBeating(ctx, &inferred, child.TurnReader); region.Problem != "" {
+	libo2cb.ReadBeating(ctx, &inferred, child.TurnReader)
+	if slices.ContainsFunc(inferred.Regions, func(r libo2cb.RegionStatus) bool { return r.Problem != "" }) {
 		return false
 	}
 	*c = inferred
@@ -319,7 +391,7 @@ func findService(root, name string) service {
 func (s service) problems(check, effect string) []Problem {
 	switch {
 	case s.needed && s.stopped:
-		return []Problem{ownProblem(check, doctor.Warning, "daemon-stopped", s.name, s.name+" does not run on this node, so "+effect, s.startCommand)}
+		return []Problem{ownProblem(check, doctor.Warning, problemcode.DaemonStopped, s.name, s.name+" does not run on this node, so "+effect, s.startCommand)}
 	case s.needed && s.disabled:
 		return []Problem{ownProblem(check, doctor.Warning, "daemon-disabled", s.name, s.name+" is not enabled on this node, so after a reboot "+effect, s.enableCommand)}
 	}

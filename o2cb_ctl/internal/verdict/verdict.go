@@ -11,6 +11,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/init/clinit"
 	"github.com/o2cb-go/o2cb/init/clnbd"
+	"github.com/o2cb-go/o2cb/internal/problemcode"
 	"github.com/o2cb-go/o2cb/internal/recipient"
 	"github.com/o2cb-go/o2cb/internal/shellword"
 	"github.com/o2cb-go/o2cb/libo2cb"
@@ -44,6 +45,8 @@ type Cluster struct {
 	Problems []Problem `json:"problems"` // worst first
 	Nodes    []Node    `json:"nodes"`    // empty while no cluster is online
 	Groups   []Group   `json:"groups"`   // the groups of clinit, including guests and NFS packages
+	// Machine is booting or shutting down, if that explains why the cluster, a volume or a daemon is missing.
+	Machine string `json:"machine,omitempty"`
 	// Clnbd has the disks and servers of clnbd. It is missing if clnbd does not run, or if the user is not root.
 	Clnbd *clnbd.Report `json:"clnbd,omitempty"`
 	libo2cb.Status
@@ -75,9 +78,11 @@ func (p Problem) Word() Word {
 	switch {
 	case p.State == doctor.Unknown:
 		return NotKnown
+	case p.outage:
+		return Down
 	case p.State == doctor.Warning:
 		return Degraded
-	case p.Check == groupsCheck || p.outage:
+	case p.Check == groupsCheck:
 		return Down
 	}
 	return InDanger
@@ -89,19 +94,31 @@ func ownProblem(check string, state doctor.State, code, subject, found, fix stri
 
 // judge returns the verdict. It is a pure function of the facts.
 func judge(f facts) Cluster {
-	c := Cluster{Verdict: Healthy, Status: f.status, Clinit: f.clinit.report, Clnbd: f.clnbd.report, Nodes: f.nodes(), Groups: f.groups()}
+	c := Cluster{Verdict: Healthy, Status: f.status, Clinit: f.clinit.report, Clnbd: f.clnbd.report, Nodes: f.nodes(), Machine: f.machine}
+	c.Groups = f.groups(c.Nodes)
 	c.Problems = f.withGroupProblems(f.kernelProblems(c.Nodes), c)
+	c.Problems = append(c.Problems, f.strandedProblems(c.Groups)...)
 	c.Problems = append(c.Problems, f.diskProblems()...)
+	f.excuseTransitions(c.Problems)
 	if f.notifyErr != nil {
 		c.Problems = append(c.Problems, ownProblem(NotifyCheck, doctor.Warning, "notify-failed", "", "this node cannot send messages: "+f.notifyErr.Error(), recipient.Fix))
 	}
-	for _, v := range f.ignoredChanges {
+	for _, v := range f.settings {
 		c.Problems = append(c.Problems, ownProblem("settings", doctor.Warning, string(v.Code), v.File, fmt.Sprintf("%s:%d: %s", v.File, v.Line, v.Found), v.Mend))
 	}
 	for _, v := range f.untrusted {
 		c.Problems = append(c.Problems, ownProblem("permissions", doctor.Warning, string(v.Code), v.File, v.Found, v.Mend))
 	}
 	return c.ranked()
+}
+
+// Urgency returns the verdict for a monitoring system. Being offline is a part of each reboot, and needs no alarm then.
+func (c Cluster) Urgency() Word {
+	isSerious := func(p Problem) bool { return p.Code != problemcode.Offline && p.Word().Compare(Degraded) > 0 }
+	if c.Verdict == Offline && c.Machine != "" && !slices.ContainsFunc(c.Problems, isSerious) {
+		return Degraded
+	}
+	return c.Verdict
 }
 
 // ranked sorts the problems, and takes the verdict from the worst.
@@ -118,7 +135,7 @@ func (c Cluster) ranked() Cluster {
 
 // Matches reports whether a result of [doctor.Examine] is the same problem.
 func (p Problem) Matches(r doctor.Result) bool {
-	return r.State != doctor.OK && p.Code == r.Code && p.Subject == r.Subject
+	return r.State != doctor.OK && p.Check == r.Check && p.Code == r.Code && p.Subject == r.Subject
 }
 
 // AddTo returns an examination with the problems that it lacks.
@@ -129,6 +146,9 @@ func (c Cluster) AddTo(report doctor.Report) doctor.Report {
 		if i := slices.IndexFunc(examined, p.Matches); i >= 0 {
 			if len(p.Groups) > 0 {
 				report.Results[i].Found = p.Found
+			}
+			if p.Code == problemcode.Offline {
+				report.Results[i].Fix = p.Fix
 			}
 			if p.outage && examined[i].State == doctor.Warning {
 				report.Results[i], report.Warnings, report.Errors = p.Result, report.Warnings-1, report.Errors+1

@@ -118,7 +118,7 @@ func TestStatusOfManyGroups(t *testing.T) {
 
 	c.Node(2).MustShell("echo x >/srv/data/dead") // it keeps the file's lock
 	c.Node(2).PowerOff()
-	whileBlocked("dead", "^node2 +(late|unreachable|suspected)", "degraded|in danger") // only debugfs shows that it still counts as alive
+	whileBlocked("dead", "^node2 +(late|unreachable|suspected)", "degraded|down|in danger") // down if it has a group
 }
 
 // timeStatus logs how long status takes, checks its verdict, and returns its output.

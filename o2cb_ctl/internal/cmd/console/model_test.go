@@ -21,7 +21,7 @@ import (
 func shown(t *testing.T) (*model, *[][]string) {
 	t.Helper()
 	var ran [][]string
-	gone := doctor.Result{Check: "network", State: doctor.Warning, Found: "gamma has no heartbeat: it is down, offline or has nothing mounted", Fix: "o2cb_ctl doctor on gamma"}
+	gone := doctor.Result{Check: "network", State: doctor.Warning, Code: "node-down", Subject: "gamma", Found: "gamma has no heartbeat: it is down, offline or has nothing mounted", Fix: "o2cb_ctl doctor on gamma"}
 	m := &model{root: true, execute: func(words []string) tea.Cmd { ran = append(ran, words); return nil }}
 	for _, msg := range []tea.Msg{
 		tea.WindowSizeMsg{Width: 80, Height: 24},

@@ -94,11 +94,14 @@ func settledVerdict(ctx context.Context, o verdict.Options) verdict.Cluster {
 		if err != nil { // the examination reports it
 			return verdict.Cluster{Verdict: verdict.NotKnown}
 		}
-		if c.Verdict != verdict.Down || !slices.ContainsFunc(c.Clinit.Groups, aboutToStart) || time.Since(began) > settleTime || patience.Sleep(ctx, time.Second) != nil {
+		isStarting := c.Verdict == verdict.Down && c.Clinit != nil && slices.ContainsFunc(c.Clinit.Groups, aboutToStart)
+		if !isStarting || !slices.ContainsFunc(c.Problems, isError) || time.Since(began) > settleTime || patience.Sleep(ctx, time.Second) != nil {
 			return c
 		}
 	}
 }
+
+func isError(p verdict.Problem) bool { return p.State == doctor.Error }
 
 // aboutToStart reports whether a group has no node, although there may be one that can take it.
 func aboutToStart(g clinit.GroupReport) bool {

@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli/failure"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli/front"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/verdict"
 )
@@ -48,11 +49,12 @@ Exit status:
   0  a cluster is online on this node, or with --check: healthy
   1  failure, or with --check: degraded
   2  with --check: down, in danger, or offline
-  3  no cluster is online, or with --check: not known`,
+  3  no cluster is online, or with --check: not known, or a wrong command line`,
 		Example: `  o2cb_ctl status
   sudo o2cb_ctl status --check
   o2cb_ctl status --json | jq '.verdict, .problems[].found'`,
-		Args: cobra.NoArgs,
+		Args:        cobra.NoArgs,
+		Annotations: map[string]string{failure.UsageStatus: "3", failure.UsageFlag: "--check"}, // 1 would be a WARNING
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if check {
 				return checkStatus(cmd.Context(), env)
@@ -200,7 +202,7 @@ func checkStatus(ctx context.Context, env *front.Env) error {
 	default:
 		text = fmt.Sprintf("cluster %s is online", c.Cluster.Name)
 	}
-	service := nagiosStates[c.Verdict]
+	service := nagiosStates[c.Urgency()]
 	if _, err := fmt.Fprintf(env.Std.Out, "%s: %s\n", service.name, cli.Visible(text)); err != nil {
 		return err
 	}

@@ -1,0 +1,104 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package verdict
+
+import (
+	"context"
+	"os/exec"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/o2cb-go/o2cb/internal/problemcode"
+	"github.com/o2cb-go/o2cb/internal/procfs"
+	"github.com/o2cb-go/o2cb/libo2cb"
+	"github.com/o2cb-go/o2cb/libo2cb/doctor"
+)
+
+// The values of Cluster.Machine.
+const (
+	booting      = "booting"
+	shuttingDown = "shutting down"
+)
+
+const (
+	usualBoot   = time.Minute     // a disk may arrive, and a daemon start, after systemd has finished
+	longestBoot = 5 * time.Minute // a boot that hangs explains nothing after this time
+	initTimeout = 10 * time.Second
+)
+
+// readMachine asks the init system whether the machine boots or shuts down. That is slow, so it asks only if something is missing.
+func (f *facts) readMachine(ctx context.Context, root string) {
+	lacksDaemon := f.clinit.needed && f.clinit.stopped || f.clnbd.needed && f.clnbd.stopped
+	lacksVolume := !f.status.Online || slices.ContainsFunc(f.status.Volumes, isNotMounted) || len(f.outside.wanted) > 0
+	if root != "/" || !f.startsAtBoot || !lacksDaemon && !lacksVolume {
+		return
+	}
+	ctx, stop := context.WithTimeout(ctx, initTimeout)
+	defer stop()
+	switch {
+	case exists("/run/systemd/system"):
+		f.machine = systemdState(ctx)
+	case exists("/run/initctl"):
+		f.machine = sysvState(ctx)
+	default:
+		return
+	}
+	uptime := procfs.SinceBoot()
+	if f.machine == booting && uptime > longestBoot {
+		f.machine = ""
+	}
+	f.justBooted = uptime < usualBoot
+}
+
+func systemdState(ctx context.Context) string {
+	out, _ := exec.CommandContext(ctx, "systemctl", "is-system-running").Output() // it fails for each state but running
+	switch strings.TrimSpace(string(out)) {
+	case "initializing", "starting":
+		return booting
+	case "stopping":
+		return shuttingDown
+	}
+	if name := procfs.Command("/proc/1"); name == "systemd-shutdow" { // its last phase answers no question
+		return shuttingDown
+	}
+	return ""
+}
+
+// sysvState looks for the script that changes the runlevel.
+func sysvState(ctx context.Context) string {
+	out, _ := exec.CommandContext(ctx, "runlevel").Output() // it fails until the first level begins
+	_, level, _ := strings.Cut(strings.TrimSpace(string(out)), " ")
+	if level == "0" || level == "6" {
+		return shuttingDown
+	}
+	if exec.CommandContext(ctx, "pidof", "-x", "rc").Run() == nil {
+		return booting
+	}
+	return ""
+}
+
+// excuseTransitions replaces the commands that start something if they would not help: after clhalt --all, and while the
+// machine starts or stops the same things by itself.
+func (f facts) excuseTransitions(all []Problem) {
+	isMounting := slices.ContainsFunc(f.status.Volumes, func(v libo2cb.VolumeStatus) bool { return v.Mounting || v.MountsWhen != "" })
+	wait := "wait, because this machine is " + f.machine
+	for i := range all {
+		p := &all[i]
+		isClinit := p.Code == problemcode.DaemonStopped && p.Subject == f.clinit.name
+		isClnbd := p.Code == problemcode.DaemonStopped && p.Subject == f.clnbd.name
+		startsAtBoot := isClinit && !f.clinit.disabled || isClnbd && !f.clnbd.disabled ||
+			p.Code == problemcode.Offline || p.Code == problemcode.NotJoined
+		awaitsItsMount := p.Code == problemcode.VolumeNotMounted && !isMounting
+		switch {
+		case f.outside.halted && (isClinit || p.Code == problemcode.Offline):
+			p.Fix = "the cluster was halted; to start it on all nodes: clform --all"
+		case f.machine != "" && p.Code == problemcode.FenceServiceStopped && len(f.status.Mounts) == 0: // no data depends on it
+			p.State, p.Fix = doctor.Warning, wait
+		case f.machine != "" && (startsAtBoot || awaitsItsMount):
+			p.Fix = wait
+		case p.Code == problemcode.NotJoined && isMounting:
+			p.Fix = "it joins by itself after the mount"
+		}
+	}
+}
