@@ -25,7 +25,7 @@ func (r *run) runCase(f fault) *history.Case {
 	}
 	r.awaitFencing()
 	c := r.newCase(f.name)
-	c.Allowed = history.Allowed{Clean: f.clean, Outage: f.outage, Services: f.restarts, Causes: f.causes, Fenced: f.fenced, Explained: f.explained}
+	c.Allowed = history.Allowed{Clean: f.clean, Outage: f.outage, Services: f.restarts, Causes: f.causes, Fenced: f.fenced, Explained: f.explained, Planned: f.planned}
 	if f.victims != nil {
 		c.Allowed.Nodes = names(f.victims(s))
 	}

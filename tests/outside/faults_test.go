@@ -34,6 +34,7 @@ type fault struct {
 	restarts []string
 	causes   []string
 	clean    bool
+	planned  bool // it must raise no alarm
 	fenced   bool
 	// overwrites says that old files may be damaged, so that all are read again.
 	overwrites   bool
@@ -84,9 +85,9 @@ var faults = append([]fault{
 	{name: "kill-db", inject: func(s scene) { s.signal("pkill -KILL -x postgres") }, outage: restarted, restarts: []string{history.DB}},
 	{name: "stop-web", inject: func(s scene) { s.signal("pkill -STOP -x web-server") }, outage: restarted, restarts: []string{history.Web}},
 	{name: "kill-attach", disks: networked, inject: scene.killAttach, outage: unnoticed},
-	{name: "reboot", inject: scene.reboot, outage: restarted, victims: activeNode, causes: []string{"reboot"}},
-	{name: "patch", before: scene.preparePatch, inject: scene.patchInTurn, outage: restarted, victims: allNodes, causes: []string{"reboot"}},
-	{name: "patch-forget", before: scene.preparePatch, inject: scene.forgetUndrain, outage: restarted, victims: allNodes, causes: []string{"reboot"}},
+	{name: "reboot", planned: true, inject: scene.reboot, outage: restarted, victims: activeNode, causes: []string{"reboot"}},
+	{name: "patch", planned: true, before: scene.preparePatch, inject: scene.patchInTurn, outage: restarted, victims: allNodes, causes: []string{"reboot"}},
+	{name: "patch-forget", planned: true, before: scene.preparePatch, inject: scene.forgetUndrain, outage: restarted, victims: allNodes, causes: []string{"reboot"}},
 	{name: "remove-add", inject: scene.removeAndAdd, outage: restarted, victims: activeNode, clean: true},
 	{name: "standby", inject: scene.breakStandbys, outage: unnoticed, victims: standbyNodes, clean: true, then: "cut-active"},
 	{name: "upgrade", before: scene.useOlderSyntax, inject: scene.downgradeAndUpgrade, outage: unnoticed},

@@ -145,6 +145,7 @@ func schedule(round []fault, random *rand.Rand) func(func(fault) bool) {
 
 func logVerdict(t *testing.T, v history.Verdict) {
 	t.Logf("%s: %s", v.Fault, report.Word(v))
+	t.Logf("%s: %s", v.Fault, v.CountSamples())
 	for _, violation := range v.Violations {
 		if !slices.Contains(v.New, violation) {
 			t.Logf("known: %s", violation)

@@ -48,11 +48,37 @@ func ask(subject, program string, args ...string) {
 		began := time.Now()
 		out, _ := exec.Command(program, args...).CombinedOutput()
 		e := history.Event{Kind: history.Says, Subject: subject, Took: time.Since(began), Text: strings.TrimSpace(string(out))}
+		if subject == history.Status {
+			e.Critical, e.Running = isCritical(e.Text), runningGroups(e.Text)
+		}
 		if e.Healthy = strings.HasPrefix(e.Text, "healthy"); e.Healthy {
 			e.Text, _, _ = strings.Cut(e.Text, "\n")
 		}
 		emit(e)
 	}
+}
+
+// isCritical reports whether monitoring would raise an alarm for a status. Only offline can be either.
+func isCritical(status string) bool {
+	verdict, _, _ := strings.Cut(status, "\n")
+	if verdict == "offline" {
+		out, _ := exec.Command("o2cb_ctl", "status", "--check").Output() // it fails unless all is well
+		return strings.HasPrefix(string(out), "CRITICAL")
+	}
+	return verdict == "down" || verdict == "in danger"
+}
+
+// runningGroups reads the table of groups in a status.
+func runningGroups(status string) map[string]string {
+	nodes := make(map[string]string)
+	_, table, _ := strings.Cut(status, "\nGROUP ")
+	table, _, _ = strings.Cut(table, "\n\n")
+	for line := range strings.Lines(table) {
+		if row := strings.Fields(line); len(row) > 2 && row[1] == "running" {
+			nodes[row[0]] = row[2]
+		}
+	}
+	return nodes
 }
 
 // programs maps the name of a process to its service.

@@ -38,14 +38,16 @@ const (
 
 // Event is one observation.
 type Event struct {
-	At      time.Duration // since the start of the run
-	Node    string        `json:",omitempty"`
-	Kind    Kind
-	Subject string            `json:",omitempty"`
-	Text    string            `json:",omitempty"`
-	Has     map[string]string `json:",omitempty"` // the value changes when a service restarts
-	Healthy bool              `json:",omitempty"`
-	Took    time.Duration     `json:",omitempty"` // how long the command ran
+	At       time.Duration // since the start of the run
+	Node     string        `json:",omitempty"`
+	Kind     Kind
+	Subject  string            `json:",omitempty"`
+	Text     string            `json:",omitempty"`
+	Has      map[string]string `json:",omitempty"` // the value changes when a service restarts
+	Healthy  bool              `json:",omitempty"`
+	Critical bool              `json:",omitempty"` // status --check would say CRITICAL
+	Running  map[string]string `json:",omitempty"` // the node of each group that status shows as running
+	Took     time.Duration     `json:",omitempty"` // how long the command ran
 }
 
 // Allowed is the harm that a fault may do.
@@ -57,6 +59,7 @@ type Allowed struct {
 	Causes    []string      // the correct answers of "why" for Nodes
 	Fenced    bool          // a fence device may switch Nodes off
 	Explained bool          `json:",omitempty"` // "why" must name one of Causes for each of Nodes
+	Planned   bool          `json:",omitempty"` // it is planned work, and must raise no alarm
 	// Moves is set if Nodes reboot in turn. It has each client's longest wait during "clinit move".
 	Moves map[string]time.Duration `json:",omitempty"`
 }

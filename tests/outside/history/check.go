@@ -36,6 +36,7 @@ func Check(c *Case) []Violation {
 	k.answers()
 	k.plannedWaits()
 	k.health()
+	k.samples()
 	k.why()
 	k.troubles()
 	return k.found
