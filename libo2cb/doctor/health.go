@@ -176,6 +176,7 @@ func compared(report libo2cb.PeerReport) []Result {
 			for i, d := range p.Differences {
 				differences[i] = d.String()
 				if slices.ContainsFunc(new(settings.Settings).Uncopied(), func(c settings.Change) bool { return c.Variable == d.Setting }) {
+					code = "peer-setting-differs"
 					fix = "write the same " + d.Setting + " into the settings file of every node, then type o2cb_ctl load on each"
 				}
 				// apply keeps a value that was set by hand, unless the settings have one.
