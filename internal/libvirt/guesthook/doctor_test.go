@@ -18,8 +18,8 @@ func TestFindings(t *testing.T) {
 		want   string
 	}{
 		"protected":                {Survey{Enabled: true, Guests: guest(Protected), Stopped: []string{"vm2"}, Hosts: both}, "[]"},
-		"no keeper":                {Survey{Enabled: true, Guests: guest(Unprotected), Hosts: both}, "warning its problem"},
-		"twice":                    {Survey{Enabled: true, Guests: guest(Conflict), Hosts: both}, "error its problem"},
+		"no keeper":                {Survey{Enabled: true, Guests: guest(Unprotected), Hosts: both}, "warning guest-unsafe vm1 its problem"},
+		"twice":                    {Survey{Enabled: true, Guests: guest(Conflict), Hosts: both}, "error guest-unsafe vm1 its problem"},
 		"stopped":                  {Survey{Stopped: []string{"vm2"}}, "corrupts their disks: vm2 o2cb_ctl libvirt enable"},
 		"hook deleted":             {Survey{Guests: guest(Protected)}, "corrupts their disks: vm1"},
 		"not loaded":               {Survey{Enabled: true, Stale: []string{"libvirtd"}}, "libvirtd has not loaded"},

@@ -23,7 +23,7 @@ func TestReportFits(t *testing.T) {
 				if distinct {
 					o.What = fmt.Sprint(random.Uint64(), random.Uint64(), random.Uint64(), random.Uint64())
 				}
-				b.Obstacles[name], b.Troubles[name] = o, Trouble{"run DONE", true, []string{o.What}}
+				b.Obstacles[name], b.Troubles[name] = o, Trouble{Status: "run DONE", Down: true, Why: []string{o.What}}
 			}
 			packed := b.encode("beta")
 			got, err := decodeReport(packed)
