@@ -101,6 +101,8 @@ type examination struct {
 	preview *libo2cb.Preview // nil when the files do not say what this machine is to run
 	wanted  *cluster.Cluster // what it is to run, its own node marked; nil without a preview
 	refused cluster.Findings // errors of the settings file
+
+	peers libo2cb.PeerReport // set by the check nodes
 }
 
 // Examine runs all checks. It waits at most a few seconds for other nodes and for disks. The only
@@ -118,6 +120,7 @@ func Examine(ctx context.Context, o Options) (Report, error) {
 	} {
 		r.Results = append(r.Results, check(ctx)...)
 	}
+	adviseOnHandshake(r.Results, e.peers)
 	for _, found := range r.Results {
 		switch found.State {
 		case Error:
@@ -226,5 +229,6 @@ func (e *examination) nodes(ctx context.Context) []Result {
 	if err != nil {
 		return []Result{{check, Unknown, "peers-unknown", "", cause(err), ""}}
 	}
+	e.peers = report
 	return compared(report)
 }

@@ -33,6 +33,7 @@ func Problems(s libo2cb.Status) []Result {
 	// Unknown is no problem here, because a node with the C tools never answers.
 	found = append(found, slices.DeleteFunc(compared(*peers), func(r Result) bool { return r.State == Unknown })...)
 	found = slices.DeleteFunc(found, func(r Result) bool { return r.State == OK })
+	adviseOnHandshake(found, *peers)
 	slices.SortStableFunc(found, func(a, b Result) int { return cmp.Compare(gravity[b.State], gravity[a.State]) })
 	return found
 }

@@ -25,6 +25,9 @@ func TestOtherThreshold(t *testing.T) {
 	}
 	await(t, odd, "grep -q 'THRESHOLD is 31 there and 61 here' /tmp/clinit.log")
 	await(t, healthy, "grep -q 'THRESHOLD is 61 there and 31 here' /tmp/clinit.log")
+	for _, verb := range []string{"doctor", "status"} {
+		await(t, healthy, tool+" "+verb+" >/tmp/said; grep 'correct O2CB_HEARTBEAT_THRESHOLD' /tmp/said && ! grep -E 'firewall|apply on each' /tmp/said")
+	}
 
 	odd.MustRun(tool, "heartbeat", "stop", c.Disk(0)) // as the failed mount does
 	if left := odd.MustShell("find /sys/kernel/config/cluster/*/heartbeat -mindepth 1 -type d").Stdout; strings.TrimSpace(left) != "" {
