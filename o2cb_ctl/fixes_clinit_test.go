@@ -55,7 +55,7 @@ table() { printf '%s\n' "$@" >cltab; }`,
 			"if it belongs to the group": units},
 		untested: map[string]string{"see systemctl status": "it only says where to look when systemd does not answer"},
 	}, {
-		name: "guests", sources: []string{"internal/libvirt/guest/check.go"},
+		name: "guests", sources: []string{"init/clinit/internal/guest/check.go"},
 		elsewhere: map[string]string{"name the XML file": libvirt, "mount its volume, correct": libvirt, "mount its volume, or move": libvirt,
 			"correct it, or type": libvirt, "use the same name": libvirt,
 			"correct the path, or get it": "tests/services/vms/copies_test.go TestCopies",
@@ -65,7 +65,7 @@ table() { printf '%s\n' "$@" >cltab; }`,
 			"make sure that the volume": needs, "if %s last ran": needs},
 		untested: map[string]string{"check the volume": "it only says where to look when a volume fails"},
 	}, {
-		name: "libvirt", sources: []string{"internal/libvirt/guesthook/survey.go"},
+		name: "libvirt", sources: []string{"o2cb_ctl/internal/guesthook/survey.go"},
 		elsewhere: map[string]string{"o2cb_ctl libvirt enable": hook, "run this there": hook, "set cache=": hook, `run "virsh domstate`: hook, `run "o2cb_ctl libvirt status"`: hook,
 			"chmod 600": hookRisks, "chmod 700": hookRisks, "chown -hR root": hookRisks},
 		untested: map[string]string{"sudo o2cb_ctl doctor": "it names no fault", "o2cb_ctl libvirt status": "it only says where to look when a volume fails"},
@@ -73,8 +73,8 @@ table() { printf '%s\n' "$@" >cltab; }`,
 }
 
 const (
-	hook      = "internal/libvirt/guesthook/fixes_test.go TestFixes"
-	hookRisks = "internal/libvirt/guesthook/risk_test.go TestRisks"
+	hook      = "o2cb_ctl/internal/guesthook/fixes_test.go TestFixes"
+	hookRisks = "o2cb_ctl/internal/guesthook/risk_test.go TestRisks"
 )
 
 func lineCases() []textCase {

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
+	"github.com/o2cb-go/o2cb/init/clinit/internal/guest"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/member"
-	"github.com/o2cb-go/o2cb/internal/libvirt/guest"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
 )
 

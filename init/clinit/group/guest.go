@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
-	"github.com/o2cb-go/o2cb/internal/libvirt/guest"
+	"github.com/o2cb-go/o2cb/init/clinit/internal/guest"
 )
 
 // Migration describes the last live migration of a group's guest from this machine.

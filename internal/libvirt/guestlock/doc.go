@@ -2,7 +2,7 @@
 
 // Package guestlock reads the locks that let a libvirt guest with disks on OCFS2 run on one host at
 // a time. It also reads a guest's XML and finds its QEMU. The hook that takes the locks is in
-// internal/libvirt/guesthook.
+// o2cb_ctl/internal/guesthook.
 //
 // Every host that has a QEMU of the guest holds shared flock(2) locks on the guest's lock file and
 // on its images. A start first takes them exclusively, which proves that no other host has the

@@ -20,10 +20,10 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/address"
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 	"github.com/o2cb-go/o2cb/init/clinit/group"
+	"github.com/o2cb-go/o2cb/init/clinit/internal/guest"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/ocf"
 	"github.com/o2cb-go/o2cb/init/clinit/process"
 	"github.com/o2cb-go/o2cb/init/clinit/unit"
-	"github.com/o2cb-go/o2cb/internal/libvirt/guest"
 	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/internal/tablecmd"
 )

@@ -14,8 +14,8 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/internal/await"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/decide"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/engine"
+	"github.com/o2cb-go/o2cb/init/clinit/internal/guest"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/member"
-	"github.com/o2cb-go/o2cb/internal/libvirt/guest"
 	"github.com/o2cb-go/o2cb/internal/seeds"
 )
 

@@ -19,11 +19,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/o2cb-go/o2cb/internal/libvirt/guestdisk"
-	"github.com/o2cb-go/o2cb/internal/libvirt/guesthook"
 	"github.com/o2cb-go/o2cb/internal/libvirt/guestlock"
 	"github.com/o2cb-go/o2cb/internal/shellword"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli/front"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/guesthook"
 )
 
 // command is one call of a verb.
