@@ -63,6 +63,9 @@ func readBoots(ctx context.Context, root string, gaps *[]string) (string, error)
 		if err != nil {
 			return "", err
 		}
+		if boot == 0 && all.Len() == 0 {
+			all.WriteString(readTornBoots(ctx, root, gaps))
+		}
 		fmt.Fprintf(&all, "-- Boot %d --\n%s", boot, text)
 		// The last entry of any user shows how long the machine ran. Only its time and host can be trusted.
 		_, err = journalctl(ctx, root, []string{at, "--lines=1"}, func(entry string) bool {
@@ -76,6 +79,24 @@ func readBoots(ctx context.Context, root string, gaps *[]string) (string, error)
 		}
 	}
 	return all.String(), nil
+}
+
+// readTornBoots returns the messages from before this boot, by their time. A power cut can leave a last entry without
+// a boot ID, and journalctl then finds no earlier boot by its number.
+func readTornBoots(ctx context.Context, root string, gaps *[]string) string {
+	var began time.Time
+	_, err := journalctl(ctx, root, []string{"--boot=0"}, func(entry string) bool {
+		began = postmortem.LoggedAt(entry, time.Now())
+		return began.IsZero()
+	})
+	if err != nil || began.IsZero() {
+		return ""
+	}
+	text, _ := readNewest(ctx, root, gaps, fmt.Sprintf("--until=@%d", began.Unix()-1)) // usually there are none
+	if text == "" {
+		return ""
+	}
+	return "-- Boot -1 --\n" + text
 }
 
 // readNewest returns the last messages, and before them the earlier ones that are about the cluster.

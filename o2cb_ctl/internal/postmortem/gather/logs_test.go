@@ -3,6 +3,8 @@
 package gather
 
 import (
+	"bytes"
+	"encoding/hex"
 	"fmt"
 	"os"
 	"os/exec"
@@ -26,23 +28,49 @@ func program(uid int, name string) string {
 // realJournal returns the root of a machine whose journal has one entry a second.
 func realJournal(t *testing.T, entries ...string) (root string) {
 	t.Helper()
+	root = makeRoot(t, map[string]string{"etc/machine-id": machineID + "\n", "var/log/journal/" + machineID + "/.keep": ""})
+	writeJournal(t, filepath.Join(root, "var/log/journal", machineID, "system.journal"), machineID, epoch, entries)
+	return root
+}
+
+const machineID = "0123456789abcdef0123456789abcdef"
+
+func writeJournal(t *testing.T, path, boot string, begin int, entries []string) {
+	t.Helper()
 	t.Setenv("PATH", os.Getenv("PATH")+":/lib/systemd")
 	writer, err := exec.LookPath("systemd-journal-remote")
 	if err != nil {
 		t.Skip("needs systemd-journal-remote")
 	}
-	const id = "0123456789abcdef0123456789abcdef"
-	root = makeRoot(t, map[string]string{"etc/machine-id": id + "\n", "var/log/journal/" + id + "/.keep": ""})
 	var text strings.Builder
 	for i, entry := range entries {
-		fmt.Fprintf(&text, "__REALTIME_TIMESTAMP=%d000000\n__MONOTONIC_TIMESTAMP=%d000000\n_BOOT_ID=%s\n_HOSTNAME=beta\n%s\n\n", epoch+i, i+1, id, entry)
+		fmt.Fprintf(&text, "__REALTIME_TIMESTAMP=%d000000\n__MONOTONIC_TIMESTAMP=%d000000\n_BOOT_ID=%s\n_HOSTNAME=beta\n%s\n\n", begin+i, i+1, boot, entry)
 	}
-	cmd := exec.Command(writer, "--output="+filepath.Join(root, "var/log/journal", id, "system.journal"), "-")
+	cmd := exec.Command(writer, "--output="+path, "-")
 	cmd.Stdin = strings.NewReader(text.String())
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
-	return root
+}
+
+// TestTornEntry: a power cut has left the last entry of the previous boot without its boot ID.
+func TestTornEntry(t *testing.T) {
+	const fromKernel = "_TRANSPORT=kernel\nSYSLOG_IDENTIFIER=kernel\nMESSAGE="
+	root := realJournal(t, fromKernel+"Linux version 6.1")
+	path, boot := filepath.Join(root, "var/log/journal", machineID, "earlier.journal"), bytes.Repeat([]byte{0x5a}, 16)
+	writeJournal(t, path, hex.EncodeToString(boot), epoch-100, []string{fromKernel + "o2dlm: before the cut", fromKernel + "torn"})
+	data, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	clear(data[bytes.LastIndex(data, boot):][:len(boot)])
+	if err := os.WriteFile(path, data, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	text, err := readBoots(t.Context(), root, new([]string))
+	if err != nil || strings.Count(text, "before the cut") != 1 {
+		t.Errorf("%v:\n%s", err, text)
+	}
 }
 
 func expect(t *testing.T, text string, want map[string]bool) {
