@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/o2cb-go/o2cb/internal/fstab"
 	"github.com/o2cb-go/o2cb/internal/trust"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/admission"
@@ -137,6 +138,7 @@ func configurationCodes() []codeRule {
 		is("E_FILE_CHANGED", "conf.ErrChanged textfile.ErrChanged", conf.ErrChanged, "another program changed the file at the same time"),
 		is("E_FILE_LOCKED", "conf.ErrLocked textfile.ErrLocked", conf.ErrLocked, "another program is editing the file"),
 		is("E_FILE_TOO_LARGE", "conf.ErrTooLarge", conf.ErrTooLarge, "the file would be too large"),
+		is("E_FILE_TOO_LARGE", "fstab.ErrTooLarge", fstab.ErrTooLarge, "fstab is too large"),
 		is("E_NOT_LOADED", "conf.ErrNotLoaded", conf.ErrNotLoaded, "the text was not read from a file"),
 		is("E_MEANING", "conf.ErrMeaning", conf.ErrMeaning, "formatting would change the meaning of the file"),
 		is("E_NOT_REGULAR", "conf.ErrNotRegular textfile.ErrNotRegular", conf.ErrNotRegular, "the file is a directory, a device, a FIFO or a socket"),
