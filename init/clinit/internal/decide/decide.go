@@ -332,6 +332,8 @@ func heldElsewhere(f *Facts, m Memory, ifFree Decision) (Memory, Decision) {
 		ifFree.State, ifFree.Why, ifFree.Detail, ifFree.Until = Elsewhere, HasOwner, l.Holder, 0
 		if m.Failed && m.WorksSince != 0 {
 			ifFree.Until = m.WorksSince + curePolls*f.PollInterval
+		} else if m.Failed && f.HolderUnfit {
+			ifFree.Until = m.offerRetry(f)
 		}
 	}
 	return m, ifFree

@@ -23,7 +23,8 @@ type Facts struct {
 	Cause    string // the cause of the last restart
 	Crashes  int    // changes with each restart after a failure on the group's owner
 
-	OtherReady bool // another node lacks nothing for the group, and has not failed with it lately
+	OtherReady  bool // another node lacks nothing for the group, and has not failed with it lately
+	HolderUnfit bool // another node has the group, but lacks a link, a volume or a local group for it
 
 	Conflict     string // a conflicting group that is on this node; "": none
 	Stray        string // a unit or an address of the group that is on this node without it; "": none

@@ -58,6 +58,16 @@ func (m *Memory) trackHealth(f *Facts) {
 	}
 }
 
+// offerRetry makes this node a standby again after a backoff, and returns when that ends, or 0 if it has. The group
+// cannot be cured on an unfit holder, which keeps it until another node is a standby.
+func (m *Memory) offerRetry(f *Facts) time.Duration {
+	if due := m.ResignedAt + retryPolls*f.PollInterval; f.Now < due {
+		return due
+	}
+	m.Failed = false
+	return 0
+}
+
 // noteCrashes records that the crashes so far have been dealt with. A new daemon cannot do that before it has its
 // lease back.
 func (m *Memory) noteCrashes(f *Facts) {

@@ -44,6 +44,7 @@ func (p *Placement) facts(name string) decide.Facts {
 	fails := here.Ill != "" || here.Broken != "" || f.Restarts > 0
 	if fails || len(p.groups[name].Memory.Failures) > 0 { // otherwise no decision needs this search
 		f.OtherReady = policy.With == "" && p.otherReady(name)
+		f.HolderUnfit = g.Holder != "" && g.Holder != p.Node && p.obstacleOn(g.Holder, name).Certain
 	}
 	f.Unready, f.Unchecked = !g.Owned && p.unready(name), p.checks.Pending
 	f.Outranked = f.Unready && g.Holder == "" && p.betterNode(name)

@@ -88,7 +88,7 @@ func (p *Placement) decide(name string) bool {
 		p.logChange(name, g.decision, decision)
 	}
 	if g.Memory.Failed && !memory.Failed && !f.Lease.Owned {
-		p.addEvent(g, "it works again, so this node is a standby")
+		p.addEvent(g, "this node is a standby again")
 		p.Changed()
 	}
 	decision.ClearTarget = decision.ClearTarget || g.decision.ClearTarget // from an earlier step of this pass

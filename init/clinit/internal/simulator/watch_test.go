@@ -186,3 +186,27 @@ func TestVolumeAndLinkFaults(t *testing.T) {
 		})
 	}
 }
+
+// A group has left a passing fault for a node on which it cannot work, and so cannot be cured.
+func TestReturnFromUnfitNode(t *testing.T) {
+	t.Run("no link", func(t *testing.T) {
+		w := newWatched(t, 1, 2)
+		o := &ordinary{admin: w.admin}
+		w.with(time.Minute, 0, watch.LinkDown)
+		o.strike(groupFaults{exits: true})
+		w.with(2*time.Minute, 0, watch.LinkDown)
+		o.strike(groupFaults{})
+		w.with(longestMove, 0, watch.LinkDown)
+		w.expectOn(0)
+	})
+	t.Run("no local group", func(t *testing.T) {
+		o := newOrdinary(t, 1, 2, withCheck+":::after:g0=g3\n")
+		o.strike(groupFaults{exits: true})
+		o.wait(2 * time.Minute)
+		o.strike(groupFaults{})
+		o.nodes[1-o.home].ailments[localGroup].wrong = failingCheck
+		if o.wait(longestMove); o.runs(0) != o.home {
+			t.Errorf("it runs on %d, want %d", o.runs(0), o.home)
+		}
+	})
+}
