@@ -3,6 +3,7 @@
 package group
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -166,7 +167,7 @@ func (g *Group) Restart(back string, now time.Time) {
 	if g.Ending || g.Final || g.Level == "" || g.Level == StopLevel {
 		return
 	}
-	g.recordCrash(g.Ill(), now)
+	g.recordCrash(cmp.Or(g.Ill(), g.Cause), now)
 	g.Recovers = g.serverEnded()
 	g.Back, g.Relapsed = back, now
 	g.enterLevel(StopLevel, now)

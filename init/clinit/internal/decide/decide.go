@@ -208,6 +208,9 @@ func advance(f *Facts, m *Memory) Decision {
 	case g.Level == next && g.Ill != "":
 		m.noteRestart()
 		return Decision{State: Cleaning, Why: CheckFails, Detail: g.Ill, Action: Restart}
+	case g.Level == next && retestsStop(f, m):
+		m.StayUntil = 0
+		return Decision{State: Cleaning, Action: Restart}
 	case g.Level == next && g.Busy:
 		return Decision{State: Starting}
 	case g.Level == next:

@@ -79,7 +79,6 @@ func (m *Memory) noteCrashes(f *Facts) {
 // checkFailure is the part of checkLeave for a group that has failed on its owner.
 func checkFailure(f *Facts, m Memory) (Memory, string) {
 	g := &f.Local
-	crashesTooOften := f.Crashes != m.Crashes && f.Restarts > f.Table.Restarts
 	switch {
 	case g.Broken != "" && !g.Loops:
 		return recordFailure(f, m, g.Broken)
@@ -87,10 +86,23 @@ func checkFailure(f *Facts, m Memory) (Memory, string) {
 		return afterCrashes(f, m, g.Broken)
 	case g.Ill != "":
 		return afterFailedCheck(f, m)
-	case crashesTooOften && g.Level != group.StopLevel:
+	case crashesTooOften(f, &m) && g.Level != group.StopLevel:
 		return afterCrashes(f, m, fmt.Sprintf("%s, after %d restarts", f.Cause, f.Restarts-1))
 	}
 	return m, ""
+}
+
+// crashesTooOften reports whether a new crash exceeds the allowed restarts.
+func crashesTooOften(f *Facts, m *Memory) bool {
+	return f.Crashes != m.Crashes && f.Restarts > f.Table.Restarts
+}
+
+// retestsStop reports whether a crashing group is restarted to learn if it can move. Its last stop has failed, perhaps
+// long ago, and respawning runs no stop line.
+func retestsStop(f *Facts, m *Memory) bool {
+	crashes := f.Local.Loops || crashesTooOften(f, m)
+	due := m.StayUntil != 0 && f.Now >= m.StayUntil
+	return crashes && due && f.Local.StopFailed && f.OtherReady && !f.Member.Stalled
 }
 
 // afterCrashes decides about a group whose process keeps ending. While it stays, the engine keeps starting it.

@@ -316,3 +316,16 @@ func TestRestartOfGuest(t *testing.T) {
 		w.expect(t, host, 2)
 	}
 }
+
+func TestCrashesLongAfterFailedStop(t *testing.T) {
+	for _, settings := range []string{"", withCheck} {
+		o := newOrdinary(t, 1, 2, settings)
+		o.strike(groupFaults{stopFails: true})
+		o.requestRestart(t, 0)
+		o.expectHealthyAfter(10 * time.Minute)
+		o.strike(groupFaults{exits: true})
+		if o.wait(3 * time.Minute); o.runs(0) != 1-o.home {
+			t.Errorf("with %q it has not moved after %d starts", settings, o.started())
+		}
+	}
+}
