@@ -181,7 +181,7 @@ func aboutToStart(f *Facts) bool {
 
 func resign(f *Facts, m Memory, why Reason) (Memory, Decision) {
 	m.Leaving, m.ResignedAt, m.TargetSince, m.Move = NoReason, f.Now, f.Now, Move{}
-	m.StayUntil, m.StopTries, m.NextStop = 0, 0, 0
+	m.StayUntil, m.StopTries, m.NextStop, m.NoneReady = 0, 0, 0, false
 	if why == IsHalted {
 		m.ResignedAt = 0 // no cooldown when the cluster is formed again
 	}

@@ -131,6 +131,7 @@ type Memory struct {
 	StopTries    int             `json:",omitempty"`          // how often its failed stop was repeated
 	NextStop     time.Duration   `json:",omitempty"`          // when that is next due
 	StayUntil    time.Duration   `json:"Stays,omitempty"`     // until when it stays although it fails
+	NoneReady    bool            `json:",omitempty"`          // it stays with a failing check, and no other node was ready
 	Roamed       bool            `json:",omitempty"`          // it has left this node because of isolation; if it returns, it stays
 	FailbackDone bool            `json:"AskedBack,omitempty"` // since it rejoined, this node has requested a failback or decided against one
 	FreeSince    time.Duration   `json:"Free,omitempty"`      // since when this node could take it; 0: it cannot
@@ -158,6 +159,7 @@ func (m Memory) Clear() Memory {
 // Recovered forgets what was tried to cure the group.
 func (m Memory) Recovered() Memory {
 	m.Unrecovered, m.Attempts, m.Restarted, m.StayUntil = false, 0, 0, 0
+	m.NoneReady = false
 	return m
 }
 

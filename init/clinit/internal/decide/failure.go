@@ -132,7 +132,9 @@ func afterFailedCheck(f *Facts, m Memory) (Memory, string) {
 	}
 	counted := f.Table.Failures > 0 // the setting asks for each failure to be recorded
 	untried := !m.Unrecovered && (f.OtherReady || g.Worked || counted)
-	worthMoving := untried || f.Now >= m.StayUntil
+	newStandby := m.NoneReady && f.OtherReady // it was cleared, undrained or rebooted
+	m.NoneReady = !f.OtherReady
+	worthMoving := untried || newStandby || f.Now >= m.StayUntil
 	if worthMoving && (canMove(f) || counted) {
 		m.Unrecovered = true
 		m.Attempts++

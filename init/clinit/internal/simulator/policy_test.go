@@ -329,3 +329,21 @@ func TestCrashesLongAfterFailedStop(t *testing.T) {
 		}
 	}
 }
+
+// A group that has failed on all nodes does not wait hours for its next attempt when a node becomes a standby.
+func TestRepairedStandbyIsTried(t *testing.T) {
+	for name, announce := range map[string]func(o *ordinary, i int){
+		"clear":  func(o *ordinary, i int) { o.clear(i, 0) },
+		"reboot": func(o *ordinary, i int) { o.powerOff(i, "a reset", time.Minute) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			o := newOrdinary(t, 1, 2, withCheck)
+			o.everywhere(groupFaults{wrong: failingCheck})
+			o.wait(20 * time.Minute)
+			standby := 1 - o.runs(0)
+			o.nodes[standby].ailments[0] = groupFaults{}
+			announce(o, standby)
+			o.expectHealthyAfter(10 * time.Minute)
+		})
+	}
+}
