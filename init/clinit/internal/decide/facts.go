@@ -132,6 +132,7 @@ type Memory struct {
 	NextStop     time.Duration   `json:",omitempty"`          // when that is next due
 	StayUntil    time.Duration   `json:"Stays,omitempty"`     // until when it stays although it fails
 	NoneReady    bool            `json:",omitempty"`          // it stays with a failing check, and no other node was ready
+	Served       bool            `json:",omitempty"`          // it has worked on some node since an administrator last stopped it
 	Roamed       bool            `json:",omitempty"`          // it has left this node because of isolation; if it returns, it stays
 	FailbackDone bool            `json:"AskedBack,omitempty"` // since it rejoined, this node has requested a failback or decided against one
 	FreeSince    time.Duration   `json:"Free,omitempty"`      // since when this node could take it; 0: it cannot

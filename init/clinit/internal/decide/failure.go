@@ -47,11 +47,11 @@ func (m *Memory) trackHealth(f *Facts) {
 	case !f.Desired.Known:
 	case f.Desired.Level == "" || f.Desired.Level == group.StopLevel:
 		*m = m.Recovered()
-		m.WorksSince = 0
+		m.WorksSince, m.Served = 0, false
 	case !works(f):
 		m.WorksSince = 0
 	case m.WorksSince == 0 || f.Crashes != m.Crashes:
-		m.WorksSince = f.Now
+		m.WorksSince, m.Served = f.Now, true
 	case f.Now-m.WorksSince >= curePolls*f.PollInterval:
 		*m = m.Recovered()
 		m.Failed = false

@@ -74,8 +74,9 @@ func (p *Placement) Serves(name, level string) bool { return group.Serves(p.Line
 func (p *Placement) pendingDependency(name string, groups map[string]engine.Group) (pendingDependency string, gone bool) {
 	for _, other := range p.table.After(name) {
 		level, state := p.Status(groups[other])
-		// The group ran beside this failing check before. Only the attempts to cure the check have stopped it.
-		resumes := groups[name].Interrupted && state == group.Failed && p.leftRunning(other)
+		// A failing check stops no follower, so it must not keep one down that was only restarted or moved.
+		ranBefore := groups[name].Interrupted || p.groups[name] != nil && p.groups[name].Memory.Served
+		resumes := ranBefore && state == group.Failed && p.leftRunning(other)
 		if p.ready(other, level, state) || resumes {
 			continue
 		}

@@ -213,19 +213,22 @@ func (p *Placement) mayEvict(g engine.Group) bool {
 // restartLocal restarts a local group whose checks fail. For a cluster group, package decide has the rule, because
 // that can also move to another node.
 func (p *Placement) restartLocal(g engine.Group) {
-	if g.Ill == "" || p.stall != "" {
-		return
+	if g.Ill != "" && p.stall == "" && p.mayRestartLocal(g) {
+		p.Log.Warnf("group %s is restarted: %s", g.Name, g.Ill)
+		p.Engine.Restart(g.Name, g.Wanted)
 	}
+}
+
+// mayRestartLocal reports whether the limits allow another restart of a local group now.
+func (p *Placement) mayRestartLocal(g engine.Group) bool {
 	allowed := p.table.Restarts(g.Name)
 	neverPassed := slices.ContainsFunc(g.Runs, func(r engine.Run) bool { return r.Failures > 0 && !r.Passed })
 	restartedInVain := neverPassed && p.Now().Sub(g.CheckFailedAt) < allowed.Within
 	if restartedInVain && !g.ServerEnded && !p.table.SetsRestarts(g.Name) {
-		return
+		return false
 	}
-	if times, _ := p.Engine.RecentRestarts(g.Name, allowed.Within); times < allowed.Count {
-		p.Log.Warnf("group %s is restarted: %s", g.Name, g.Ill)
-		p.Engine.Restart(g.Name, g.Wanted)
-	}
+	times, _ := p.Engine.RecentRestarts(g.Name, allowed.Within)
+	return times < allowed.Count
 }
 
 // frozen reports whether a group is frozen. A local group is frozen together with its node.

@@ -163,13 +163,17 @@ func (p *Placement) stopResult(name string, id uint64) member.RestartResult {
 	return member.RestartResult{State: string(group.Done)}
 }
 
-// leftRunning reports whether a cluster group keeps running although its checks fail.
+// leftRunning reports whether a group keeps running although its checks fail.
 func (p *Placement) leftRunning(name string) bool {
 	view, clustered := p.lookup(name)
+	if !clustered {
+		g := p.local(name)
+		return g.Ill != "" && !p.mayRestartLocal(g)
+	}
 	if view.Owned {
 		return p.groups[name].decision.Why == decide.WorksNowhere
 	}
-	return clustered && slices.Contains(p.restartsOf(view.Holder).LeftRunning, name)
+	return slices.Contains(p.restartsOf(view.Holder).LeftRunning, name)
 }
 
 // reportRestarts completes this node's report.

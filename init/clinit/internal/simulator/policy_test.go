@@ -347,3 +347,16 @@ func TestRepairedStandbyIsTried(t *testing.T) {
 		})
 	}
 }
+
+// A follower also runs beside a failing check if it has moved meanwhile, or if the check is that of a local group.
+func TestFollowerOfWrongCheck(t *testing.T) {
+	for first, settings := range map[int]string{0: withCheck + ":::after:g1=g0\n:::with:g1=g0\n", localGroup: ":::after:g1=g3\n"} {
+		o := newOrdinary(t, 1, 2, settings)
+		for i := range o.nodes {
+			o.nodes[i].ailments[first].wrong = failingCheck
+		}
+		if o.wait(30 * time.Minute); o.down[1] > 8*time.Minute {
+			t.Errorf("with %q the follower did not run for %v", settings, o.down[1])
+		}
+	}
+}
