@@ -196,7 +196,7 @@ func (g GroupReport) Reasons() (all []Problem) {
 		add("group-frozen", "it is frozen, so no node takes it over: clinit thaw %s", g.Name)
 	}
 	if n := g.recentRestarts(); n >= manyRestarts || n > 0 && !g.State.Settled() {
-		add("group-restarted", "it was restarted%s: %s", timesSuffix(n), g.Cause)
+		add(codeRestarted, "it was restarted%s: %s", timesSuffix(n), g.Cause)
 	}
 	for _, l := range g.Lines {
 		if code, text := g.lineProblem(l); code != "" {
@@ -212,7 +212,10 @@ func (g GroupReport) Reasons() (all []Problem) {
 	return all
 }
 
-const notAnswering = "it does not answer yet"
+const (
+	notAnswering  = "it does not answer yet"
+	codeRestarted = "group-restarted"
+)
 
 // progress describes a group that is changing to a level.
 func (g GroupReport) progress(level string) string {
@@ -254,11 +257,11 @@ func (g GroupReport) lineProblem(l LineReport) (code, text string) {
 		}
 		return code, fmt.Sprintf("%s was stopped by another program, and stays stopped: systemctl start %[1]s", l.Stopped)
 	case isCheck && !l.Passed && g.State == Checking:
-		return "check-pending", notAnswering + ": " + l.checkSummary()
+		return problemcode.CheckPending, notAnswering + ": " + l.checkSummary()
 	case isCheck && l.Failures > 0:
 		return "check-failed", l.checkSummary()
 	case isCheck && !l.Passed:
-		return "check-pending", l.checkSummary()
+		return problemcode.CheckPending, l.checkSummary()
 	case isCheck:
 	case l.Phase == group.Resting:
 		return "line-resting", fmt.Sprintf("line %s ended too often too soon and rests before its next start%s", l.Tag, strings.TrimSuffix(": "+l.Output, ": "))

@@ -36,6 +36,7 @@ const (
 	GroupStray      = "group-stray"      // a part of it is on a node that does not own it
 	GroupMaintained = "group-maintained" // it is frozen, and its unit was stopped by hand
 	UnknownLevel    = "unknown-level"
+	CheckPending    = "check-pending"
 	LineRunning     = "line-running" // the group waits for the end of a line
 	SystemdMissing  = "systemd-missing"
 	// Unclassified is what the older clinit of another node reports.

@@ -163,7 +163,7 @@ func (g *Group) RequestRestart(id uint64, back string, now time.Time) bool {
 	g.Requests = append(g.Requests[max(0, len(g.Requests)-remembered):], id)
 	if !g.Ending && !g.Final && g.Level != "" {
 		g.Restarts, g.Cause, g.Relapsed = nil, "", time.Time{}
-		g.Back = back
+		g.Back, g.Worked = back, false // a second restart would not help a start that is slow or fails
 		if g.Level != StopLevel {
 			g.enterLevel(StopLevel, now)
 		}
@@ -355,6 +355,7 @@ type View struct {
 	Frozen bool   // see Group.Frozen; it is known before a new daemon has joined the cluster
 
 	Loops       bool // it is Broken only because a respawn line keeps exiting
+	PartlyRuns  bool // one of its respawn lines has not ended since the group started
 	ServerEnded bool // its server has ended, and only a restart of the group starts it again
 	StopFailed  bool // a line of its last stop has failed
 	StopOver    bool // it is at StopLevel, and no stop line runs
@@ -375,6 +376,7 @@ func (g *Group) View() View {
 		Level: g.Level, Busy: g.Level != "" && !g.State.Settled(), Ending: g.Ending || g.Final, Held: g.Held,
 		Broken: g.Broken(), Ill: g.Ill(), Worked: g.Worked, Used: g.Used, Stuck: g.State == Stuck, Frozen: g.Frozen,
 		Loops: g.hasRun((*Run).loops) && !g.hasRun((*Run).failed), ServerEnded: g.serverEnded(), Interrupted: g.Interrupted,
+		PartlyRuns: g.hasRun((*Run).neverEnded),
 		StopFailed: g.LastStop != "" || g.Failed != "", StopOver: g.Level == StopLevel && (g.Final || g.State.Settled()),
 		Migration: g.Migration, Migrating: g.migrating(), Booting: g.guestActionRuns(cltab.GuestStart), Away: g.Away,
 	}

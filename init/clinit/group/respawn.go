@@ -24,6 +24,10 @@ func (r *Run) backoff() time.Duration { return backoffs[min(r.Quick, len(backoff
 // loops reports whether a respawn line has failed, because it keeps exiting at once.
 func (r *Run) loops() bool { return r.Phase == Resting && r.Quick >= maxQuickExits }
 
+func (r *Run) neverEnded() bool {
+	return r.Line.Mode == cltab.Respawn && r.Phase == Running && !r.Repeat
+}
+
 // respawn restarts a respawn line whose last run has ended, at once or after its backoff.
 func (g *Group) respawn(r *Run, now time.Time) {
 	if r.backoff() == 0 {

@@ -382,6 +382,9 @@ func waitingFor(g clinit.GroupReport) string {
 		if p.Code != problemcode.GroupChanging {
 			all = append(all, p.Text)
 		}
+		if p.Code == problemcode.CheckPending {
+			all = append(all, "to give a slow server more time, begin the check with an option such as --start-period=10m")
+		}
 		if p.Code == problemcode.LineRunning && p.Subject == g.Name+":start" {
 			all = append(all, "a server that stays in the foreground needs --command, and not --start")
 		}

@@ -104,6 +104,10 @@ func TestDecide(t *testing.T) {
 		{"it comes back after a failure long ago", func(f *Facts, m *Memory) {
 			f.Lease.Holder, f.Table.Prefer, f.Table.Failback, m.Failures = "b", []string{"a"}, true, []time.Duration{time.Second}
 		}, Elsewhere, HasOwner, Failback, 0},
+		{"its daemon has ended, which makes its stop fail", func(f *Facts, _ *Memory) {
+			mine(f, "run")
+			f.Local.Ill, f.Local.ServerEnded, f.Local.StopFailed = "check", true, true
+		}, Running, WorksNowhere, Nothing, 1060 * time.Second},
 		{"asked to move", func(f *Facts, _ *Memory) { mine(f, "run"); f.Lease.MoveRequested = true }, Leaving, MoveRequested, Halt, 0},
 		{"frozen", func(f *Facts, _ *Memory) { mine(f, "run"); f.Desired.Frozen, f.Member.Drained = true, true }, Held, IsFrozen, Nothing, 0},
 		{"it still stops", func(f *Facts, m *Memory) { mine(f, "stop"); f.Local.Ending, m.Leaving = true, MoveRequested }, Leaving, MoveRequested, Nothing, 0},

@@ -107,11 +107,12 @@ func retestsStop(f *Facts, m *Memory) bool {
 
 // afterCrashes decides about a group whose process keeps ending. While it stays, the engine keeps starting it.
 func afterCrashes(f *Facts, m Memory, cause string) (Memory, string) {
-	if m.StayUntil == 0 {
-		m.StayUntil = f.Now + retryPolls*f.PollInterval
-	}
+	m.beginStay(f, f.Local.PartlyRuns)
 	worthMoving := f.OtherReady || f.Now >= m.StayUntil
 	if canMove(f) && worthMoving || f.Table.Failures > 0 {
+		if f.Local.PartlyRuns {
+			m.Attempts++
+		}
 		return recordFailure(f, m, cause)
 	}
 	return m, ""
@@ -124,12 +125,10 @@ func afterFailedCheck(f *Facts, m Memory) (Memory, string) {
 	if deservesRestart(f, &m) {
 		return m, ""
 	}
-	if g.ServerEnded { // there is nothing to keep running
+	if g.ServerEnded && !wouldStick(f) { // there is nothing to keep running
 		return recordFailure(f, m, g.Ill)
 	}
-	if m.StayUntil == 0 {
-		m.StayUntil = f.Now + stayPolls[min(m.Attempts, len(stayPolls)-1)]*f.PollInterval
-	}
+	m.beginStay(f, !g.ServerEnded)
 	counted := f.Table.Failures > 0 // the setting asks for each failure to be recorded
 	untried := !m.Unrecovered && (f.OtherReady || g.Worked || counted)
 	newStandby := m.NoneReady && f.OtherReady // it was cleared, undrained or rebooted
@@ -141,6 +140,18 @@ func afterFailedCheck(f *Facts, m Memory) (Memory, string) {
 		return recordFailure(f, m, g.Ill)
 	}
 	return m, ""
+}
+
+// beginStay sets the time of the next attempt, unless it is set. That is soon, unless the attempt would interrupt a
+// process that runs.
+func (m *Memory) beginStay(f *Facts, interrupts bool) {
+	polls := time.Duration(retryPolls)
+	if interrupts {
+		polls = stayPolls[min(m.Attempts, len(stayPolls)-1)]
+	}
+	if m.StayUntil == 0 {
+		m.StayUntil = f.Now + polls*f.PollInterval
+	}
 }
 
 // deservesRestart reports whether a failing check leads to a restart on the same node.
@@ -164,12 +175,11 @@ func (m *Memory) noteRestart() {
 	}
 }
 
-// canMove reports whether a group that leaves this node could start on another one. If its stop fails again, it is
-// STUCK and runs nowhere.
-func canMove(f *Facts) bool {
-	wouldStick := f.Local.StopFailed && !f.Table.Reset
-	return f.Member.HasStandby && f.Primary.Name == "" && !wouldStick
-}
+// canMove reports whether a group that leaves this node could start on another one.
+func canMove(f *Facts) bool { return f.Member.HasStandby && f.Primary.Name == "" && !wouldStick(f) }
+
+// wouldStick reports whether the group's stop is likely to fail again. If it left, it would be STUCK and run nowhere.
+func wouldStick(f *Facts) bool { return f.Local.StopFailed && !f.Table.Reset }
 
 // recordFailure records that a group has failed on this node, and makes it leave.
 func recordFailure(f *Facts, m Memory, cause string) (Memory, string) {

@@ -360,3 +360,22 @@ func TestFollowerOfWrongCheck(t *testing.T) {
 		}
 	}
 }
+
+// A worker that crashes on all nodes does not keep interrupting the server beside it.
+func TestCrashesBesideServer(t *testing.T) {
+	o := newOrdinary(t, 1, 2, "g0:web:run,:respawn:helper\n")
+	o.everywhere(groupFaults{exits: true})
+	o.crash()
+	moves, owner := 0, o.home
+	for range 3600 {
+		o.wait(time.Second)
+		if now := o.groups[0].lease.node; now >= 0 && now != owner {
+			moves, owner = moves+1, now
+		}
+	}
+	if moves != 2 {
+		t.Errorf("%d moves in an hour", moves)
+	}
+	o.everywhere(groupFaults{})
+	o.expectHealthyAfter(6 * time.Minute)
+}
