@@ -53,7 +53,7 @@ func TestBoot(t *testing.T) {
 			writer := background(neighbour, "write", mountAt+"/neighbour")
 			testBoot(t, system, n, neighbour)
 			stop(t, neighbour, writer)
-			neighbour.MustRun("clinit", "-k")
+			neighbour.MustRun("clinit", "-k", "--wait")
 			if system.name == systemd.name || rig.Soaking() {
 				testBootLocks(t, system, n, neighbour, disk)
 			}
