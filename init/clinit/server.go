@@ -279,7 +279,7 @@ func checkLevel(name string, lines []cltab.Line, level string) (notice string, e
 		meant = cmp.Or(meant, serviceverb.ForGroup(level, name), "clinit move "+name)
 		return "", fmt.Errorf("guest %s has no level %s, only run and stop. Did you mean %s?", name, textfile.Quote(level), meant)
 	}
-	has := fmt.Sprintf("no line of group %s has the level %s; it has %s", name, textfile.Quote(level), strings.Join(levels, ", "))
+	has := fmt.Sprintf("no line of group %s has the level %s; its levels are %s", name, textfile.Quote(level), strings.Join(levels, ", "))
 	if meant != "" {
 		return "", fmt.Errorf("%s. Did you mean %s?", has, meant)
 	}

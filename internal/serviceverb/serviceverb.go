@@ -18,10 +18,11 @@ func ForGroup(word, group string) string {
 		return "clinit list"
 	case "up", "on", "enable", "online", "activate", "resume", "launch", "unmask":
 		verb = "start"
-	case "reload", "force-reload", "try-restart", "condrestart", "reload-or-restart", "reboot", "bounce":
+	case "reload", "force-reload", "try-restart", "condrestart", "reload-or-restart", "reboot", "bounce",
+		"upgrade", "update", "deploy", "redeploy", "rollback", "rebuild", "reconfigure":
 		verb = "restart"
 	case "show", "info", "state", "ps", "health", "describe", "inspect", "details", "cat", "config", "edit", "why", "where",
-		"watch", "top", "is-active", "is-enabled", "is-failed":
+		"watch", "top", "is-active", "is-enabled", "is-failed", "stats", "ping", "pid", "uptime", "monitor", "view", "get":
 		verb = "status"
 	case "log", "journal", "tail", "history", "events":
 		verb = "logs"
