@@ -48,7 +48,7 @@ type availability struct {
 type groupFacts struct {
 	level        string // the requested one
 	shouldRun    bool
-	unanswered   bool // a check has reached its limit, even if a stall keeps that from counting
+	unanswered   bool // see isUnanswered; a stall does not excuse that
 	hasCandidate bool // some node could take it
 	owned        bool // this daemon has acquired it, and not inherited it from the last one
 	abandoned    bool // its previous owner has died
@@ -85,10 +85,14 @@ func (d *daemon) trackOutage(r *GroupReport, g engine.Group, now time.Time) {
 	a.update(r, f, now)
 }
 
-// isUnanswered reports whether a check that used to pass has failed as often as its line allows.
+// isUnanswered reports whether a check that used to pass has failed as often as its line allows, or has waited
+// in vain for longer than a client would.
 func isUnanswered(lines []cltab.Line, runs []engine.Run) bool {
 	for _, r := range runs {
-		atLimit := func(l cltab.Line) bool { return l.Tag == r.Tag && r.Failures >= l.Watch.Retries }
+		atLimit := func(l cltab.Line) bool {
+			hangs := r.Status == group.StatusLate && l.Timeout >= cltab.DefaultTimeout
+			return l.Tag == r.Tag && (r.Failures >= l.Watch.Retries || hangs)
+		}
 		if r.Passed && r.Failures > 0 && slices.ContainsFunc(lines, atLimit) {
 			return true
 		}

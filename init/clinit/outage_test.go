@@ -8,6 +8,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/o2cb-go/o2cb/init/clinit/cltab"
+	"github.com/o2cb-go/o2cb/init/clinit/group"
+	"github.com/o2cb-go/o2cb/init/clinit/internal/engine"
 	"github.com/o2cb-go/o2cb/internal/problemcode"
 )
 
@@ -94,5 +97,16 @@ func TestOlderReports(t *testing.T) {
 	}}
 	if p := r.Problems(); len(p) != 2 || p[0].Code != problemcode.Unclassified || p[1].Code != problemcode.NotJoined || r.Groups[0].Summary() != "down" {
 		t.Errorf("%#v", p)
+	}
+}
+
+// A server that hangs is down at the first timeout, a minute before its restart.
+func TestHangIsAnOutage(t *testing.T) {
+	table, _ := cltab.Parse("cltab", "web:a:run,:respawn:x\n:::check:web=tcp:80")
+	for status, want := range map[int]bool{group.StatusLate: true, 1: false} {
+		runs := []engine.Run{{Tag: "check:tcp", Passed: true, Failures: 1, Status: status}}
+		if got := isUnanswered(table.Lines, runs); got != want {
+			t.Errorf("after one check with status %d: %t", status, got)
+		}
 	}
 }
