@@ -26,6 +26,10 @@ var (
 		`|(?:\S+: res \S+, )?[Ee]rror -(?:92|107|112) (?:when )?send` +
 		`|clinit: (?:checks and time limits |the cluster does not answer))`)
 
+	crashLine   = lazy.Regexp(`^clinit: \S+ (?:ended with status \d+|has failed \([a-z-]+\))$`)
+	runNumber   = lazy.Regexp(`\.\d+ `)
+	runningLine = lazy.Regexp(`^clinit: group \S+ is running$`)
+
 	evictionLine   = lazy.Regexp(`^o2cb: o2dlm has evicted node (\d+) `)
 	connectionLine = lazy.Regexp(`^o2net: (Connected to|Accepted connection from|No longer connected to|Connection to) node (\S+) \(num (\d+)\)`)
 	requestLine    = lazy.Regexp(`^clinit: group (\S+): the cluster wants level (\S+)$`)
@@ -54,7 +58,43 @@ func Condense(events []Happening) []Happening {
 			kept = append(kept, h)
 		}
 	}
-	return kept
+	return foldCrashLoops(kept)
+}
+
+// loopGap is the longest time between two crashes of one loop.
+const loopGap = time.Minute
+
+// foldCrashLoops shows the crashes of a line once, with their number, and only the last return of its group. Any other
+// event of their node ends a loop.
+func foldCrashLoops(events []Happening) []Happening {
+	loops := map[string]map[string]int{} // by node and text, the index of the event that is shown
+	for i := range events {
+		h := &events[i]
+		isCrash := crashLine().MatchString(h.Text)
+		if !isCrash && !runningLine().MatchString(h.Text) {
+			delete(loops, h.Node)
+			continue
+		}
+		if loops[h.Node] == nil {
+			if !isCrash {
+				continue
+			}
+			loops[h.Node] = map[string]int{}
+		}
+		key := runNumber().ReplaceAllString(h.Text, "")
+		h.last = cmp.Or(h.last, h.Time)
+		shown, repeats := loops[h.Node][key]
+		switch earlier := &events[shown]; {
+		case !repeats || h.Time.Sub(earlier.last) > loopGap:
+			loops[h.Node][key] = i
+		case isCrash:
+			earlier.Times, earlier.last = max(earlier.Times, 1)+max(h.Times, 1), h.last
+			h.Text = ""
+		default:
+			earlier.Text, loops[h.Node][key] = "", i
+		}
+	}
+	return slices.DeleteFunc(events, func(h Happening) bool { return h.Text == "" })
 }
 
 type death struct {

@@ -3,6 +3,7 @@
 package postmortem
 
 import (
+	"fmt"
 	"os"
 	"strings"
 	"testing"
@@ -69,4 +70,20 @@ func TestCondenseKeepsRecordOfService(t *testing.T) {
 func TestCondenseKeepsUnexplainedErrors(t *testing.T) {
 	log := logOf(lockInUse, betaGone, "(dlm,7,0):dlm_flush_asts:10 ERROR: status = -107", "o2net: Connected to node beta (num 1) at 192.0.2.2:7777")
 	checkCondensed(t, Timeline(peerLogs(log...)), "No longer", "-107", "Connected")
+}
+
+func TestCondenseFoldsCrashLoop(t *testing.T) {
+	messages := []string{"group web: run DONE"}
+	for run := range 6 {
+		messages = append(messages, fmt.Sprintf("web.a.%d ended with status 1", run), "group web: run STARTING", "group web: run DONE")
+	}
+	var lines []string
+	for _, text := range append(messages, "group web leaves this node: it has failed here") {
+		lines = append(lines, `clinit|level=info msg="`+text+`"`)
+	}
+	events := Timeline(peerLogs(logOf(lines...)...))
+	checkCondensed(t, events, "is running", "status 1", "is running", "leaves")
+	if times := Condense(events)[1].Times; times != 6 {
+		t.Errorf("the crash is counted %d times", times)
+	}
 }
