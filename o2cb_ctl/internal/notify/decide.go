@@ -286,6 +286,13 @@ func observationOf(c verdict.Cluster) observation {
 	if c.Clinit == nil {
 		return o
 	}
+	if members := c.Clinit.Cluster; members != nil {
+		for _, node := range members.Drained {
+			if lost := o.facts["node "+node]; lost.Text != "" {
+				o.facts["node "+node] = fact{lost.Value, lost.Text + "; it is drained, so this may be planned"}
+			}
+		}
+	}
 	o.busy = o.busy || c.Clinit.Halting || c.Clinit.Stall != ""
 	for _, g := range c.Clinit.Groups {
 		state := g.Summary()
