@@ -30,7 +30,7 @@ func (g *Group) advance(now time.Time) {
 			break
 		}
 		if g.Level == StopLevel {
-			g.LastStop = g.stopFailure()
+			g.LastStop, g.Retrying = g.stopFailure(), false
 		}
 		if g.stopLeftovers(now) {
 			g.State = Starting
@@ -63,6 +63,8 @@ func (g *Group) advance(now time.Time) {
 		g.State = Stuck
 	case g.Ending:
 		g.State = Halting
+	case g.Retrying:
+		g.State = Failed
 	}
 }
 

@@ -67,6 +67,7 @@ type Group struct {
 	Recovers    bool     `json:",omitempty"` // a line or the last node has crashed, and the checks have not passed since
 	Interrupted bool     `json:",omitempty"` // it was stopped only because a group that it needs has stopped
 	LastStop    string   `json:",omitempty"` // describes the failed line of its last stop; empty if there was none
+	Retrying    bool     `json:",omitempty"` // that stop runs again
 	Requests    []uint64 `json:",omitempty"` // the IDs of the last restarts that an administrator has requested
 
 	Undo  []cltab.Line `json:",omitempty"` // lines of an earlier table that still have to remove an address or stop an agent
@@ -173,7 +174,7 @@ func (g *Group) RequestRestart(id uint64, back string, now time.Time) bool {
 
 func (g *Group) enterLevel(level string, now time.Time) {
 	served := g.serves() != g.Held || g.Order.Runs && level == StopLevel // a held group still behaves as at its previous level
-	g.Level, g.Repairs = level, false
+	g.Level, g.Repairs, g.Retrying = level, false, false
 	g.Migration, g.Away = Migration{}, ""
 	g.Edited, g.Swept, g.Held = false, false, served != g.serves()
 	for _, r := range g.Runs {
@@ -266,11 +267,17 @@ func (g *Group) StopAgain(now time.Time) {
 		return
 	}
 	g.Failed = ""
-	g.RetryStop(now)
+	g.rerunStop(now)
 }
 
-// RetryStop is like StopAgain, but a STUCK group keeps that state until the stop has succeeded.
+// RetryStop is like StopAgain, but the group stays STUCK or FAILED until the stop has succeeded.
 func (g *Group) RetryStop(now time.Time) {
+	g.rerunStop(now)
+	g.Retrying = !g.Ending
+	g.advance(now)
+}
+
+func (g *Group) rerunStop(now time.Time) {
 	g.Final, g.Ending = false, g.Ending || g.Final
 	for _, r := range g.Runs {
 		r.Void = r.Void || r.Phase == Finished
@@ -377,7 +384,7 @@ func (g *Group) View() View {
 		Broken: g.Broken(), Ill: g.Ill(), Worked: g.Worked, Used: g.Used, Stuck: g.State == Stuck, Frozen: g.Frozen,
 		Loops: g.hasRun((*Run).loops) && !g.hasRun((*Run).failed), ServerEnded: g.serverEnded(), Interrupted: g.Interrupted,
 		PartlyRuns: g.hasRun((*Run).neverEnded),
-		StopFailed: g.LastStop != "" || g.Failed != "", StopOver: g.Level == StopLevel && (g.Final || g.State.Settled()),
+		StopFailed: g.LastStop != "" || g.Failed != "", StopOver: g.Level == StopLevel && (g.Final || g.State.Settled() && !g.Retrying),
 		Migration: g.Migration, Migrating: g.migrating(), Booting: g.guestActionRuns(cltab.GuestStart), Away: g.Away,
 	}
 }
@@ -402,6 +409,9 @@ func (g *Group) settledFailure() string {
 	if !g.State.Settled() {
 		return ""
 	}
+	if g.Retrying {
+		return g.LastStop
+	}
 	return cmp.Or(g.Broken(), g.stopFailure())
 }
 
@@ -415,6 +425,9 @@ func (g *Group) Starts() time.Time {
 		}
 		if g.wants(r) && r.Phase == Resting {
 			return g.due(r)
+		}
+		if g.wants(r) && r.backoff() > 0 && r.Since.After(g.settledAt) { // it has started again after a pause
+			return r.Since
 		}
 		fragile = fragile || g.wants(r) && (r.Line.Mode == cltab.Respawn || r.Left && r.Line.Mode == cltab.Wait && r.Line.Own() == nil)
 	}

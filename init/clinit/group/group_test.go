@@ -370,3 +370,14 @@ func TestBecomesService(t *testing.T) {
 	s.run(second)
 	s.expect("run CHECKING", "2 ask stop", "2 SIGINT a", "3 ask run", "3 start volumes:fstab")
 }
+
+// A line that has paused is not steady just because its last crash is some seconds ago.
+func TestNeverSteady(t *testing.T) {
+	s := newSim(t, "web:a:1:respawn:end:500ms:1")
+	s.ask("1")
+	for range 200 {
+		if s.run(second / 10); s.now.Sub(s.group.Starts()) >= second {
+			t.Fatalf("it counts as started after %q", s.log)
+		}
+	}
+}

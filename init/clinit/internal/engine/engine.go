@@ -259,7 +259,7 @@ func (e *Engine) Abort(name string) { e.apply(name, (*group.Group).Abort) }
 // StopAgain reruns the stop lines of a group after one of them has failed.
 func (e *Engine) StopAgain(name string) { e.apply(name, (*group.Group).StopAgain) }
 
-// RetryStop is like StopAgain, but a STUCK group keeps that state until the stop has succeeded.
+// RetryStop is like StopAgain, but the group stays STUCK or FAILED until the stop has succeeded.
 func (e *Engine) RetryStop(name string) { e.apply(name, (*group.Group).RetryStop) }
 
 // RequestRestart restarts a group once for each ID, and reports whether it did. See group.Group.RequestRestart.

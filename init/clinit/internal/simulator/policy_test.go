@@ -240,7 +240,13 @@ func TestFailedStopIsRepeated(t *testing.T) {
 	o.home = o.runs(0)
 	o.strike(groupFaults{stopFails: true})
 	o.runCommand(0, 0, "stop g0", setTo(group.StopLevel))
-	o.wait(2 * time.Minute)
+	o.wait(time.Minute)
+	for range 200 {
+		o.wait(time.Second)
+		if g := o.nodes[o.home].daemon.here(0); g.State != group.Failed || g.Trouble == "" {
+			t.Fatalf("while its stop is repeated, the group is %s: %q", g.State, g.Trouble)
+		}
+	}
 	o.strike(groupFaults{})
 	o.wait(2 * time.Minute)
 	if g := o.nodes[o.home].daemon.here(0); g.State != group.Done || g.Level != group.StopLevel || o.nodes[o.home].has[0].mounted {
