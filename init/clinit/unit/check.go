@@ -172,7 +172,7 @@ func (g *graph) leftRunning(name string, named map[string]bool) conf.Findings {
 				continue
 			}
 			s := g.unit(unit)
-			if s.missing || s.stopWhenUnneeded || s.kind == "oneshot" && !s.remainAfterExit || s.system && !hasType(unit, "service") {
+			if s.missing || s.stopWhenUnneeded || s.endsByItself() || s.system && !hasType(unit, "service") {
 				continue
 			}
 			needed := g.neededBy(unit, members)

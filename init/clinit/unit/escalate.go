@@ -230,14 +230,14 @@ func (m *Manager) perform(ctx context.Context, conn *dbus.Conn, a action, mode s
 
 // clinitStopping reports whether systemd is stopping clinit, alone or with the system.
 func (m *Manager) clinitStopping(ctx context.Context) bool {
-	for _, unit := range []string{daemonUnit, endUnit} {
-		if s, err := m.fetchState(ctx, unit); err == nil && s.active == "deactivating" {
-			return true
-		}
-	}
 	conn, err := m.connect(ctx)
 	if err != nil {
 		return false
+	}
+	for _, unit := range []string{daemonUnit, endUnit} {
+		if p, err := conn.GetUnitPropertyContext(ctx, unit, "ActiveState"); err == nil && p.Value.Value() == "deactivating" {
+			return true
+		}
 	}
 	state, err := conn.SystemStateContext(ctx)
 	return err == nil && state.Value.Value() == "stopping"

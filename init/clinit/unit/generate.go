@@ -81,11 +81,11 @@ func allow(name string) error {
 	return os.WriteFile(condition(name), nil, 0o644)
 }
 
-// forbid removes the condition file, so that the unit cannot be started.
+// forbid removes the condition file, so that the unit cannot be started. It also undoes markEnabled.
 func forbid(name string) error {
 	err := os.Remove(condition(name))
 	if errors.Is(err, os.ErrNotExist) {
-		return nil
+		err = nil
 	}
-	return err
+	return errors.Join(err, os.RemoveAll(enabledDir(name)))
 }

@@ -8,6 +8,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"os"
 	"slices"
 	"sync"
 	"time"
@@ -34,11 +35,13 @@ type Manager struct {
 	connMu sync.Mutex // guards conn; separate from mu, because Start and Stop must not wait for systemd
 	conn   *dbus.Conn
 
-	// mu guards runs, the fields stopping and kill of each run, and changes to the files in ConditionDir.
+	// mu guards runs, interrupted, the fields stopping and kill of each run, and changes to the files in ConditionDir.
 	//   - Each entry has one goroutine, which removes it before it reports Ended or Emptied.
 	//   - stopping never becomes false again, and a stopping run never creates its condition file.
 	mu   sync.Mutex
 	runs map[process.ID]*run
+
+	interrupted map[string][]string // by failed unit: the units to start when it runs again
 
 	cache memberCache
 }
@@ -54,10 +57,9 @@ type run struct {
 	stopping bool // guarded by the Manager's mutex
 	kill     bool // likewise: SIGKILL is to be sent
 
-	stoppedExternally bool // another program has stopped it, and the log says so
-	started           bool
-	orderDropped      bool // its job no longer blocks other jobs
+	orderDropped bool // its job no longer blocks other jobs
 
+	inbox   *inbox
 	mainPID int           // the process that watchMainPID waits for
 	wake    chan struct{} // ends the current sleep
 	woken   time.Time     // when wake last ended a sleep
@@ -75,7 +77,7 @@ type Observer interface {
 
 // New returns a Manager, which connects to systemd on demand.
 func New(log logrus.FieldLogger) *Manager {
-	return &Manager{log: log, runs: make(map[process.ID]*run)}
+	return &Manager{log: log, runs: make(map[process.ID]*run), interrupted: make(map[string][]string)}
 }
 
 // callTimeout is how long systemd may take to answer.
@@ -93,7 +95,9 @@ func (m *Manager) connect(ctx context.Context) (*dbus.Conn, error) {
 		return m.conn, nil
 	}
 	conn, err := dbus.NewSystemdConnectionContext(context.WithoutCancel(ctx))
-	m.conn = conn
+	if m.conn = conn; err == nil {
+		m.listen(conn)
+	}
 	return conn, err
 }
 
@@ -140,6 +144,7 @@ func (m *Manager) release(r *run) bool {
 	defer m.mu.Unlock()
 	if !r.stopping {
 		delete(m.runs, r.id)
+		_ = os.RemoveAll(enabledDir(r.name)) // Stop tries again, and logs an error
 	}
 	return !r.stopping
 }
@@ -152,7 +157,7 @@ func (m *Manager) start(ctx context.Context, r *run) error {
 	if err != nil {
 		return err
 	}
-	g := m.graph(ctx)
+	g := m.followedGraph(ctx, r)
 	s, backing, services := g.unit(r.name), g.backingServices(r.name), g.services(r.name)
 	if err := errors.Join(g.err, s.exists(), wrapperError(r.name, backing)); err != nil {
 		return err
@@ -170,76 +175,18 @@ func (m *Manager) start(ctx context.Context, r *run) error {
 	for _, unit := range append(services, s) {
 		_ = conn.ResetFailedUnitContext(ctx, unit.name) // it need not have failed
 	}
-	if _, err := conn.StartUnitContext(ctx, r.name, "replace", nil); err != nil {
-		return err
+	// A socket refuses to start once its service runs.
+	m.startOthers(ctx, s.units("TriggeredBy")...)
+	if len(s.schedulers()) == 0 {
+		_, err = conn.StartUnitContext(ctx, r.name, "replace", nil)
 	}
-	for _, socket := range s.units("TriggeredBy") {
-		if _, err := conn.StartUnitContext(ctx, socket, "replace", nil); err != nil {
-			m.log.Warnf("start %s: %v", socket, err)
-		}
-	}
-	return nil
+	return err
 }
 
-// watch polls a unit and reports its changes, until it fails or Stop is called. left reports that some of its
-// members still run. An error means that it never started.
-func (m *Manager) watch(ctx context.Context, r *run) (left bool, err error) {
-	began, ran := time.Now(), make(map[string]bool)
-	for {
-		m.mu.Lock()
-		stopping := r.stopping
-		m.mu.Unlock()
-		if stopping {
-			return true, nil
-		}
-		g := m.graph(ctx)
-		now := g.health(r.name, ran)
-		pause := slowPoll
-		switch err := errors.Join(g.err, now.exists()); {
-		case err != nil:
-			m.log.Warnf("look at %s: %v", r.name, err)
-		case now.active == "active", now.active == "reloading":
-			if !r.started {
-				r.started = true
-				r.events.Started(r.id, now.pid)
-			}
-			r.watchMainPID(now.pid)
-			if r.stoppedExternally {
-				r.stoppedExternally = false
-				r.reportStopped(false)
-			}
-		case now.active == "failed":
-			m.log.Warnf("%s has failed (%s)", now.name, now.result)
-			if l, ok := r.events.(process.Listener); ok {
-				l.Said(r.id, now.failure())
-			}
-			return !m.gone(ctx, r.name), nil
-		case now.active == "inactive" && now.name == g.unit(r.name).name && !r.started && !now.hasJob && time.Since(began) > slowPoll:
-			return !m.gone(ctx, r.name), errors.New(now.name + " did not start; systemctl status says why")
-		case now.active == "inactive" && r.started && !r.stoppedExternally:
-			// A package that is being upgraded does this, and starts it again.
-			r.stoppedExternally = true
-			r.reportStopped(true)
-			m.log.Warnf("%s does not run: it has failed to start, or another program has stopped it. To start it: systemctl start %s", now.name, now.name)
-		case now.active != "inactive" || !r.started:
-			if now.active == "activating" && !r.orderDropped {
-				r.orderDropped = true
-				m.dropStartOrder(ctx, r.name)
-			}
-			pause = fastPoll
-		}
-		if !r.started && g.unit(r.name).active == "active" {
-			r.started = true // a target, one of whose services is stopped
-			r.events.Started(r.id, 0)
-		}
-		r.sleep(pause)
-	}
-}
-
-func (r *run) reportStopped(is bool) {
-	if o, ok := r.events.(Observer); ok {
-		o.Stopped(r.id, is)
-	}
+func (m *Manager) isStopping(r *run) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return r.stopping
 }
 
 // dropStartOrder removes the ordering from the job of a starting unit. clinit.service is ordered after the unit,
@@ -254,10 +201,11 @@ func (m *Manager) dropStartOrder(ctx context.Context, name string) {
 	}
 }
 
-// Intervals at which a unit is polled.
+// Intervals at which a unit is polled. A signal from systemd causes a poll at once.
 const (
-	fastPoll = 100 * time.Millisecond // while it starts or stops
+	fastPoll = 100 * time.Millisecond // while it stops
 	slowPoll = 2 * time.Second
+	idlePoll = 10 * time.Minute // while it runs
 )
 
 // systemdLag is how long systemd may take to notice an event that has woken a run. The run polls fast for that
@@ -265,7 +213,7 @@ const (
 const systemdLag = time.Second
 
 func newRun(id process.ID, name string, events process.Events) *run {
-	return &run{id: id, name: name, events: events, wake: make(chan struct{}, 1)}
+	return &run{id: id, name: name, events: events, inbox: newInbox(), wake: make(chan struct{}, 1)}
 }
 
 // wakeUp ends the current or next sleep.
@@ -276,7 +224,7 @@ func (r *run) wakeUp() {
 	}
 }
 
-// watchMainPID wakes the run when the main process exits, so that a crashed server is restarted at once.
+// watchMainPID wakes the run when the main process exits. Systemd delays its signals while any client is slow to read them.
 func (r *run) watchMainPID(main int) {
 	if main == 0 || main == r.mainPID {
 		return
@@ -289,7 +237,7 @@ func (r *run) watchMainPID(main int) {
 	}()
 }
 
-// sleep waits until the next poll is due, or until wakeUp is called.
+// sleep waits until the next poll is due, until a unit changes, or until wakeUp is called.
 func (r *run) sleep(pause time.Duration) {
 	if time.Since(r.woken) < systemdLag {
 		pause = min(pause, fastPoll)
@@ -297,6 +245,7 @@ func (r *run) sleep(pause time.Duration) {
 	select {
 	case <-r.wake:
 		r.woken = time.Now()
+	case <-r.inbox.changed:
 	case <-time.After(pause):
 	}
 }
@@ -352,7 +301,7 @@ func (m *Manager) stop(ctx context.Context, r *run, started bool) {
 	var reportedStuck time.Time // the last call of Stays
 	began, answered := time.Now(), time.Now()
 	for HasSystemd() && !m.superseded(r) {
-		g := m.graph(ctx)
+		g := m.followedGraph(ctx, r)
 		// If the unit never ran here, a service that requires it does not belong to the group.
 		if started = started || g.runs(r.name) || g.unit(r.name).hasJob; !started && g.err == nil {
 			break

@@ -25,6 +25,10 @@ type state struct {
 	missing         bool   // it has no file; it can still run
 	masked          bool
 	active          string // ActiveState
+	sub             string // SubState
+	invocation      string // identifies its last start
+	conditionsMet   bool   // at its last start
+	initScript      bool   // it was generated from one
 	result          string
 	cgroup          string
 	populated       bool   // its cgroup has processes, which an inactive unit can have too
@@ -36,6 +40,8 @@ type state struct {
 
 	changed          time.Duration // when its state last changed, on the monotonic clock
 	began            time.Duration // when it was last started, likewise
+	ended            time.Duration // when it last ceased to be active, likewise
+	restartDelay     time.Duration // RestartSec
 	timeout          time.Duration // TimeoutStopSec; 0: none
 	signal           unix.Signal   // KillSignal
 	mainOnly         bool          // KillMode sends that signal to the main process only
@@ -49,6 +55,20 @@ type state struct {
 
 // running reports whether systemd counts the unit as started, starting or stopping.
 func (s state) running() bool { return s.active != "inactive" && s.active != "failed" }
+
+// up reports whether the unit has started and is not stopping.
+func (s state) up() bool {
+	return s.active == "active" || s.active == "reloading" || s.active == "refreshing"
+}
+
+// awaitsRestart reports whether the unit has ended, and systemd will start it again.
+func (s state) awaitsRestart() bool { return strings.HasPrefix(s.sub, "auto-restart") }
+
+// crashed reports whether the unit awaits its restart after a failure.
+func (s state) crashed() bool { return s.awaitsRestart() && s.result != "success" }
+
+// endsByItself reports whether the unit is a service that never stays active.
+func (s state) endsByItself() bool { return s.kind == "oneshot" && !s.remainAfterExit }
 
 // alive reports whether anything of the unit runs.
 func (s state) alive() bool { return s.running() || s.populated }
@@ -70,10 +90,13 @@ func hasType(name string, types ...string) bool {
 
 var errNoUnit = errors.New("there is no unit")
 
+// resultUnknown replaces the result of a failure that systemd has already forgotten.
+const resultUnknown = "systemd has restarted it"
+
 // failure returns the last message of a failed unit. If it did not exit by itself, systemd's result says more.
 func (s state) failure() string {
 	see := "see journalctl -u " + s.name
-	if s.result != "exit-code" {
+	if s.result != "exit-code" && s.result != resultUnknown {
 		return fmt.Sprintf("%s has failed (%s); %s", s.name, s.result, see)
 	}
 	return cmp.Or(lastmessage.Journal("_SYSTEMD_UNIT="+s.name, s.began, see), see)
@@ -127,6 +150,10 @@ func stateOf(all map[string]any) state {
 		changed: duration("StateChangeTimestampMonotonic"), timeout: max(duration("TimeoutStopUSec"), duration("TimeoutUSec")),
 		signal: unix.Signal(signal), mainOnly: text("KillMode") != "control-group", refuseManualStop: flag("RefuseManualStop"),
 		began: duration("InactiveExitTimestampMonotonic"), stopWhenUnneeded: flag("StopWhenUnneeded"), related: make(map[string][]string)}
+	invocation, _ := all["InvocationID"].([]byte)
+	s.sub, s.invocation, s.conditionsMet = text("SubState"), string(invocation), flag("ConditionResult") && flag("AssertResult")
+	s.ended, s.restartDelay = duration("ActiveExitTimestampMonotonic"), duration("RestartUSec")
+	s.initScript = strings.HasPrefix(text("SourcePath"), "/etc/init.d/")
 	if job, ok := all["Job"].([]any); ok && len(job) > 0 {
 		number, _ := job[0].(uint32)
 		s.hasJob = number != 0

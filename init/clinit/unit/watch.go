@@ -1,0 +1,182 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package unit
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/o2cb-go/o2cb/init/clinit/process"
+)
+
+// Systemd restarts a crashed unit by its own settings only between these limits. Otherwise the run ends and the
+// caller's backoff applies: a faster loop would use up the group's restarts at once, and a slower one never.
+const (
+	minCrashInterval = time.Second
+	maxRestartDelay  = time.Minute
+)
+
+// restartObserver is an optional interface of a process.Events value. Restarting reports that systemd or a package
+// restarts the unit. Started follows.
+type restartObserver interface {
+	Restarting(id process.ID, crashed bool)
+}
+
+// watcher follows a unit from its start until it fails. It belongs to the goroutine of its run.
+type watcher struct {
+	*run
+	m     *Manager
+	began time.Time
+	ran   map[string]bool // see graph.health
+
+	started    bool          // Started was reported at least once
+	restarting bool          // Started has to be reported again
+	stopped    bool          // another program has stopped the unit, and that was reported
+	upgrading  bool          // it was stopped while dpkg was running
+	invocation string        // the last one that was reported as started
+	since      time.Duration // when that began
+	crashed    string        // the last invocation whose crash was reported
+	crashedAt  time.Time
+}
+
+// watch reports the changes of a unit, until it fails or Stop is called. left reports that some of its members
+// still run. An error means that it never started.
+func (m *Manager) watch(ctx context.Context, r *run) (left bool, err error) {
+	w := &watcher{run: r, m: m, began: time.Now(), crashedAt: time.Now(), since: monotonic() - systemdLag, ran: make(map[string]bool)}
+	for !m.isStopping(r) {
+		g := m.followedGraph(ctx, r)
+		now := g.lineState(r.name, w.ran)
+		crash := w.newCrash(now)
+		pause := slowPoll
+		switch err := errors.Join(g.err, now.exists()); {
+		case err != nil:
+			m.log.Warnf("look at %s: %v", r.name, err)
+		case w.hasFailed(now):
+			w.reportFailure(g, now)
+			return !m.gone(ctx, r.name), nil
+		case crash != "":
+			loops := max(time.Since(w.crashedAt), now.restartDelay) < minCrashInterval
+			w.crashed, w.crashedAt = crash, time.Now()
+			if w.reportFailure(g, now); loops || !w.started {
+				return true, nil
+			}
+			w.reportRestarting(true)
+			continue
+		case now.up():
+			w.onUp(ctx, g, now)
+			pause = idlePoll
+		case now.awaitsRestart() && !now.crashed() && !w.started:
+			w.onUp(ctx, g, now) // its first invocation has already ended with success
+		case now.active == "activating":
+			w.onActivating(ctx, now)
+		case now.running() || now.hasJob:
+		case w.started:
+			w.onStopped(ctx, now)
+		case g.unit(r.name).up():
+			w.onUp(ctx, g, g.unit(r.name)) // a target, one of whose services is stopped
+			continue
+		case time.Since(w.began) > slowPoll:
+			return !m.gone(ctx, r.name), errors.New(now.name + " did not start; systemctl status says why")
+		}
+		r.sleep(pause)
+	}
+	return true, nil
+}
+
+// hasFailed reports whether the unit has failed, and systemd does not restart it in time.
+func (w *watcher) hasFailed(now state) bool {
+	if now.crashed() {
+		return monotonic()-now.changed > maxRestartDelay
+	}
+	// Many programs exit with an error when they are asked to stop.
+	couldNotStart := now.result == "start-limit-hit" || now.result == "resources"
+	wasStopped := w.started && w.inbox.stoppedByJob(now.name) && !couldNotStart
+	return now.active == "failed" && !now.hasJob && !wasStopped
+}
+
+// newCrash returns an invocation that systemd restarts after a failure, or "" if the last one was reported.
+func (w *watcher) newCrash(now state) string {
+	invocation := w.inbox.takeCrash(now.name)
+	if now.crashed() {
+		invocation = now.invocation
+	}
+	if invocation == w.crashed {
+		return ""
+	}
+	return invocation
+}
+
+func (w *watcher) reportFailure(g *graph, now state) {
+	w.m.noteInterrupted(g, w.name)
+	if now.active != "failed" {
+		now.began = w.since // systemd has already set it for the next invocation
+	}
+	if now.result == "success" {
+		now.result = resultUnknown
+	}
+	w.m.log.Warnf("%s has failed (%s)", now.name, now.result)
+	if l, ok := w.events.(process.Listener); ok {
+		l.Said(w.id, now.failure())
+	}
+}
+
+func (w *watcher) onUp(ctx context.Context, g *graph, now state) {
+	if !w.started {
+		w.m.markEnabled(g, w.run)
+	}
+	if now.pid != 0 && now.invocation != w.invocation {
+		w.reportRestarting(false) // it was restarted between two polls
+	}
+	if !w.started || w.restarting {
+		w.events.Started(w.id, now.pid)
+		w.m.resumeInterrupted(ctx, w.name)
+	}
+	w.started, w.restarting, w.upgrading, w.orderDropped = true, false, false, false
+	w.invocation, w.since = now.invocation, now.began
+	w.watchMainPID(now.pid)
+	w.reportStopped(false)
+}
+
+func (w *watcher) onActivating(ctx context.Context, now state) {
+	w.reportRestarting(false)
+	w.reportStopped(false)
+	if now.hasJob && !now.awaitsRestart() && !w.orderDropped {
+		w.orderDropped = true
+		w.m.dropStartOrder(ctx, now.name)
+	}
+}
+
+// onStopped handles a unit that an administrator or a package has stopped. During an upgrade it counts as
+// restarting, so that a failing check does not start a program that is half installed.
+func (w *watcher) onStopped(ctx context.Context, now state) {
+	wasUpgrading := w.upgrading
+	w.upgrading = (wasUpgrading || !w.stopped) && dpkgRuns()
+	if !w.stopped {
+		w.m.log.Warnf("%s does not run: it has failed to start, or another program has stopped it. To start it: systemctl start %s", now.name, now.name)
+	}
+	w.reportStopped(true)
+	switch {
+	case w.upgrading:
+		w.reportRestarting(false)
+	case wasUpgrading && now.initScript:
+		w.m.startOthers(ctx, now.name) // invoke-rc.d starts no script that is disabled, and ignores markEnabled
+	case w.restarting:
+		w.restarting = false
+		w.events.Started(w.id, 0) // no start is pending, so the checks count again
+	}
+}
+
+func (w *watcher) reportRestarting(crashed bool) {
+	if o, ok := w.events.(restartObserver); ok && w.started && (crashed || !w.restarting) {
+		w.restarting = true
+		o.Restarting(w.id, crashed)
+	}
+}
+
+func (w *watcher) reportStopped(stopped bool) {
+	if o, ok := w.events.(Observer); ok && stopped != w.stopped {
+		o.Stopped(w.id, stopped)
+	}
+	w.stopped = stopped
+}

@@ -1,0 +1,111 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package unitfile reads the files of systemd units. A generator cannot ask systemd, and systemd does not report
+// the section [Install] at all. Units that other generators write are not found.
+package unitfile
+
+import (
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// ConfigDir has the administrator's units, and the links of the enabled ones.
+const ConfigDir = "/etc/systemd/system"
+
+// searchPath returns the directories of units, in the order of their precedence.
+func searchPath() []string {
+	return []string{ConfigDir, "/run/systemd/system", "/usr/local/lib/systemd/system", "/usr/lib/systemd/system", "/lib/systemd/system"}
+}
+
+// Unit holds the settings of a unit's file and drop-ins.
+type Unit struct {
+	Name string
+	Path string // its file or that of its template; empty if there is none
+
+	root  string
+	words map[string][]string // by "Section.Key"
+}
+
+// Read reads a unit below root. A missing or masked unit has no settings.
+func Read(root, name string) Unit {
+	u := Unit{Name: name, root: root, words: make(map[string][]string)}
+	names := []string{name}
+	if prefix, instance := split(name); instance != "" {
+		names = append(names, prefix+"@"+filepath.Ext(name))
+	}
+	dropIns := make(map[string]string)
+	for _, name := range names {
+		for _, dir := range searchPath() {
+			path := filepath.Join(dir, name)
+			if _, err := os.Lstat(filepath.Join(root, path)); err == nil && u.Path == "" {
+				u.Path = path
+			}
+			entries, _ := os.ReadDir(filepath.Join(root, path+".d")) // most units have none
+			for _, e := range entries {
+				if filepath.Ext(e.Name()) == ".conf" && dropIns[e.Name()] == "" {
+					dropIns[e.Name()] = filepath.Join(path+".d", e.Name())
+				}
+			}
+		}
+	}
+	if u.parse(u.Path); u.exists() {
+		for _, name := range slices.Sorted(maps.Keys(dropIns)) {
+			u.parse(dropIns[name])
+		}
+	}
+	return u
+}
+
+func (u Unit) exists() bool { return len(u.words) > 0 }
+
+// stem returns the name of a unit without its type.
+func stem(name string) string { return strings.TrimSuffix(name, filepath.Ext(name)) }
+
+func split(name string) (prefix, instance string) {
+	prefix, instance, _ = strings.Cut(stem(name), "@")
+	return prefix, instance
+}
+
+// parse adds the settings of a file. Like systemd, it skips lines that it does not understand: see systemd.syntax(7).
+func (u Unit) parse(path string) {
+	text, _ := os.ReadFile(filepath.Join(u.root, path)) // systemd reports an unreadable unit
+	prefix, instance := split(u.Name)
+	expand := strings.NewReplacer("%i", instance, "%p", prefix, "%n", u.Name, "%N", stem(u.Name), `"`, "")
+	section, pending := "", ""
+	for line := range strings.Lines(string(text)) {
+		if line = strings.TrimSpace(line); strings.HasPrefix(line, "#") || strings.HasPrefix(line, ";") {
+			continue
+		}
+		if start, continues := strings.CutSuffix(line, `\`); continues {
+			pending += start + " "
+			continue
+		}
+		line, pending = pending+line, ""
+		key, value, isSetting := strings.Cut(line, "=")
+		switch key = section + "." + strings.TrimSpace(key); {
+		case strings.HasPrefix(line, "["):
+			section = strings.Trim(line, "[]")
+		case isSetting && value == "":
+			u.words[key] = nil
+		case isSetting:
+			u.words[key] = append(u.words[key], strings.Fields(expand.Replace(value))...)
+		}
+	}
+}
+
+// names returns the unit names in some settings.
+func (u Unit) names(keys ...string) (all []string) {
+	for _, key := range keys {
+		all = append(all, u.words[key]...)
+	}
+	return slices.DeleteFunc(all, func(name string) bool { return strings.ContainsAny(name, "/%") })
+}
+
+// IsTrue reports whether a boolean setting, such as "Socket.Accept", is on.
+func (u Unit) IsTrue(key string) bool {
+	words := u.words[key]
+	return len(words) > 0 && slices.Contains([]string{"1", "yes", "y", "true", "t", "on"}, strings.ToLower(words[len(words)-1]))
+}
