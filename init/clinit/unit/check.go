@@ -31,7 +31,9 @@ func (g *graph) backingServices(name string) []string {
 	if s.kind != "oneshot" || !s.remainAfterExit {
 		return nil
 	}
-	return slices.DeleteFunc(s.units("ConsistsOf", "BoundBy", "RequiredBy", "Triggers"), func(unit string) bool { return !hasType(unit, "service") })
+	return slices.DeleteFunc(s.units("ConsistsOf", "BoundBy", "RequiredBy", "Triggers"), func(unit string) bool {
+		return !hasType(unit, "service") || s.guarded() && g.unit(unit).guarded() // the table has both
+	})
 }
 
 // wrapperError returns an error if a unit only wraps the backing services. The error names the units to use
@@ -115,8 +117,9 @@ func (g *graph) check(name string, named map[string]bool) conf.Findings {
 	if err := s.exists(); err != nil {
 		return conf.Findings{errorFinding(err.Error(), "a unit that this machine has", "install it, or write its name as systemctl list-unit-files prints it")}
 	}
-	if err := wrapperError(name, g.backingServices(name)); err != nil {
-		return conf.Findings{errorFinding(err.Error(), "a unit that has processes", "write unit:"+strings.Join(g.backingServices(name), " or unit:")+" as the command")}
+	backing := slices.DeleteFunc(g.backingServices(name), func(unit string) bool { return named[unit] })
+	if err := wrapperError(name, backing); err != nil {
+		return conf.Findings{errorFinding(err.Error(), "a unit that has processes", "write unit:"+strings.Join(backing, " or unit:")+" as the command")}
 	}
 	var findings conf.Findings
 	if s.masked {

@@ -47,7 +47,7 @@ func (m *Manager) resumeInterrupted(ctx context.Context, name string) {
 	m.mu.Unlock()
 	for _, unit := range units {
 		// A start that the condition skips would still start the units that it wants.
-		if s, err := m.fetchState(ctx, unit); err == nil && (s.allowed || !slices.Contains(s.related["Before"], endUnit)) {
+		if s, err := m.fetchState(ctx, unit); err == nil && (s.allowed || !s.guarded()) {
 			m.startOthers(ctx, unit)
 		}
 	}

@@ -7,8 +7,10 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
+	"github.com/o2cb-go/o2cb/internal/unitfile"
 )
 
 // GeneratorName is the program name under which systemd runs the executable as a generator, to call Generate.
@@ -33,24 +35,84 @@ Before=shutdown.target
 // Generate writes a drop-in for each unit of a table into dir, a directory that systemd reads. The
 // drop-in allows only clinit to start the unit, and makes it stop after clinit at shutdown. If the
 // table has units, clinit.service gets a drop-in too.
-func Generate(table *cltab.Table, dir string) error {
-	var errs []error
+//
+// The units are usually disabled. So Generate also provides what "systemctl enable" would: their aliases, their
+// sockets, timers and paths, and the units in their Also=.
+func Generate(table *cltab.Table, dir string) error { return generate("/", table, dir) }
+
+func generate(root string, table *cltab.Table, dir string) error {
+	g := generator{root: root, dir: dir, units: make(map[string]unitfile.Unit), claims: make(map[string]int)}
 	for _, l := range table.Lines {
-		name := l.Unit()
-		if name == "" {
-			continue
+		if name := l.Unit(); name != "" {
+			g.units[name] = unitfile.Read(root, name)
 		}
-		text := fmt.Sprintf("# Of %s, line %d: clinit(8) starts and stops this unit.\n[Unit]\nBefore=%s %s\nConditionPathExists=%s\n",
-			l.Pos.File, l.Pos.Line, endUnit, daemonUnit, condition(name))
-		if hasType(name, "service") {
-			text += "[Service]\nRestart=no\n"
+	}
+	if len(g.units) == 0 {
+		return nil
+	}
+	for _, u := range g.units {
+		for _, companion := range u.Companions() {
+			g.claims[companion]++
 		}
-		errs = append(errs, writeDropIn(dir, name, text))
 	}
-	if len(errs) > 0 {
-		errs = append(errs, writeDropIn(dir, daemonUnit, daemonDropIn))
+	daemon := daemonDropIn
+	for _, l := range table.Lines {
+		if l.Unit() != "" {
+			g.writeLine(l)
+			daemon += "After=" + l.Unit() + "\n" // keeps systemd from forgetting the unit while it is stopped
+		}
 	}
-	return errors.Join(errs...)
+	return errors.Join(g.err, writeDropIn(dir, daemonUnit, daemon))
+}
+
+// generator writes the files of Generate. It continues after an error, so that all other units get their condition.
+type generator struct {
+	root, dir string
+	units     map[string]unitfile.Unit // those of the table
+	claims    map[string]int           // how many of them name a unit in Also=
+	err       error
+}
+
+func (g *generator) writeLine(l cltab.Line) {
+	u := g.units[l.Unit()]
+	guard := fmt.Sprintf("# Of %s, line %d: clinit(8) starts and stops this unit.\n[Unit]\nConditionPathExists=%s\n",
+		l.Pos.File, l.Pos.Line, condition(u.Name))
+	text := guard + "Before=" + endUnit + " " + daemonUnit + "\n"
+	for _, trigger := range slices.DeleteFunc(u.Triggers(), g.hasLine) {
+		text += "After=" + trigger + "\n" // loads it, so that it appears in TriggeredBy
+		g.write(unitfile.Read(g.root, trigger), guard)
+	}
+	for _, name := range slices.DeleteFunc(u.Companions(), g.hasLine) {
+		companion := unitfile.Read(g.root, name)
+		if companion.Enabled() {
+			continue // the administrator wants it on this node
+		}
+		text += "Wants=" + name + "\n"
+		if g.claims[name] == 1 {
+			g.write(companion, guard+"PartOf="+u.Name+"\n")
+		}
+	}
+	// A unit that refuses a stop is ended with signals, which systemd takes for a crash.
+	mayRestart := l.Mode == cltab.Respawn && !u.IsTrue("Unit.RefuseManualStop")
+	if hasType(u.Name, "service") && !mayRestart {
+		text += "[Service]\nRestart=no\n"
+	}
+	g.write(u, text)
+}
+
+func (g *generator) hasLine(name string) bool {
+	_, has := g.units[name]
+	return has
+}
+
+// write writes the drop-in of a unit, and those of its aliases that no other file has taken.
+func (g *generator) write(u unitfile.Unit, dropIn string) {
+	g.err = errors.Join(g.err, writeDropIn(g.dir, u.Name, dropIn))
+	for _, alias := range u.Aliases() {
+		if unitfile.Read(g.root, alias).Path == "" {
+			g.err = errors.Join(g.err, link(u.Path, filepath.Join(g.dir, alias)))
+		}
+	}
 }
 
 func writeDropIn(dir, name, text string) error {

@@ -70,6 +70,11 @@ func (s state) crashed() bool { return s.awaitsRestart() && s.result != "success
 // endsByItself reports whether the unit is a service that never stays active.
 func (s state) endsByItself() bool { return s.kind == "oneshot" && !s.remainAfterExit }
 
+// guarded reports whether Generate has given the unit a condition.
+func (s state) guarded() bool {
+	return slices.ContainsFunc(s.related["DropInPaths"], func(path string) bool { return filepath.Base(path) == dropInName })
+}
+
 // alive reports whether anything of the unit runs.
 func (s state) alive() bool { return s.running() || s.populated }
 
