@@ -4,8 +4,6 @@ package machine
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -18,17 +16,20 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit"
 	"github.com/o2cb-go/o2cb/init/clinit/unit"
 	"github.com/o2cb-go/o2cb/internal/procfs"
+	"github.com/o2cb-go/o2cb/internal/unitfile"
 )
 
 // Unit describes a systemd unit that a table names.
 type Unit struct {
 	Name    string   // as the table has it
 	ID      string   // as systemd has it; it differs for an alias
-	Enabled []string // the unit and its triggers, as far as they start at boot
+	Enabled []string // the unit and those that go with it, as far as they start at boot
 	Active  []string // the same, as far as they run without clinit
 	User    string   // the account of its processes, unless that is root or dynamic
 	UID     string
 	Owns    string // a file of that account on a shared volume, if there is one near the top
+
+	triggers []string
 }
 
 // properties returns properties of a unit by their names.
@@ -48,14 +49,15 @@ func (m *Machine) lookAtUnit(ctx context.Context, name string) (Unit, error) {
 	if !m.hasSystemd() || strings.Contains(name, "@.") { // the check of the table reports both
 		return u, nil
 	}
-	p, err := m.properties(ctx, name, "Id,TriggeredBy,User,DynamicUser")
+	p, err := m.properties(ctx, name, "Id,TriggeredBy,Triggers,User,DynamicUser")
 	if err != nil {
 		return u, err
 	}
 	if u.ID = p["Id"]; p["User"] != "root" && p["DynamicUser"] != "yes" {
 		u.User = p["User"]
 	}
-	for _, one := range append(strings.Fields(p["TriggeredBy"]), name) {
+	u.triggers = strings.Fields(p["TriggeredBy"])
+	for _, one := range slices.Concat(u.triggers, []string{name}, strings.Fields(p["Triggers"]), unitfile.Read(m.root, name).Companions()) {
 		state, err := m.properties(ctx, one, "UnitFileState,ActiveState")
 		if err != nil {
 			return u, err
@@ -91,64 +93,6 @@ func (m *Machine) lookAtAccount(ctx context.Context, u *Unit) {
 			u.Owns = strings.TrimSpace(found)
 		}
 	}
-}
-
-// DisableUnits keeps systemd from starting units by itself, and stops those that run without clinit.
-func (m *Machine) DisableUnits(ctx context.Context, names []string) error {
-	for _, name := range names {
-		u, err := m.lookAtUnit(ctx, name)
-		if err == nil && len(u.Active) > 0 {
-			err = m.run(ctx, append([]string{"systemctl", "stop", "--"}, u.Active...)...)
-		}
-		for _, one := range u.Enabled {
-			err = errors.Join(err, m.disable(ctx, one))
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// disable disables a unit. systemctl also removes the link to a unit whose file is outside systemd's directories, so that is put back.
-func (m *Machine) disable(ctx context.Context, name string) error {
-	link := m.path("/etc/systemd/system/" + name)
-	target, notLinked := os.Readlink(link)
-	err := m.run(ctx, "systemctl", "--quiet", "--no-reload", "disable", "--", name)
-	if _, gone := os.Lstat(link); notLinked == nil && gone != nil {
-		err = errors.Join(err, os.Symlink(target, link))
-	}
-	return errors.Join(err, m.run(ctx, "systemctl", "daemon-reload"))
-}
-
-// MaskUnits disables units that are about to leave the table, and so lose their guard. It masks and returns those
-// that another unit would still start, as Debian's postgresql.service does with each database.
-func (m *Machine) MaskUnits(ctx context.Context, names []string) (masked []string, err error) {
-	if err := m.DisableUnits(ctx, names); err != nil || !m.hasSystemd() {
-		return nil, err
-	}
-	for _, name := range names {
-		p, err := m.properties(ctx, name, "LoadState,WantedBy,RequiredBy,UpheldBy,BoundBy")
-		if err != nil {
-			return masked, err
-		}
-		starters := strings.Fields(p["WantedBy"] + " " + p["RequiredBy"] + " " + p["UpheldBy"] + " " + p["BoundBy"])
-		at := slices.IndexFunc(starters, func(other string) bool {
-			state, err := m.properties(ctx, other, "UnitFileState,ActiveState")
-			return err != nil || isActive(state) || state["UnitFileState"] == "enabled"
-		})
-		if p["LoadState"] == "masked" { // perhaps by an interrupted call
-			masked = append(masked, name)
-		}
-		if p["LoadState"] != "loaded" || at < 0 {
-			continue
-		}
-		if err := m.run(ctx, "systemctl", "--quiet", "mask", "--", name); err != nil {
-			return masked, fmt.Errorf("%s would start %s on every node, so take that dependency out of it: %w", starters[at], name, err)
-		}
-		masked = append(masked, name)
-	}
-	return masked, nil
 }
 
 // Storage says what would keep the data of a running group from surviving its node.
