@@ -17,6 +17,10 @@ const (
 	maxRestartDelay  = time.Minute
 )
 
+// slowStart is the time after which a start without a crash is reported. The group's checks then wait for it, so a
+// worker that exits every few seconds must not count.
+const slowStart = 5 * time.Second
+
 // restartObserver is an optional interface of a process.Events value. Restarting reports that systemd or a package
 // restarts the unit. Started follows.
 type restartObserver interface {
@@ -126,7 +130,7 @@ func (w *watcher) onUp(ctx context.Context, g *graph, now state) {
 		w.m.markEnabled(g, w.run)
 	}
 	if now.pid != 0 && now.invocation != w.invocation {
-		w.reportRestarting(false) // it was restarted between two polls
+		w.reportRestarting(false) // the new process may not answer yet
 	}
 	if !w.started || w.restarting {
 		w.events.Started(w.id, now.pid)
@@ -139,7 +143,9 @@ func (w *watcher) onUp(ctx context.Context, g *graph, now state) {
 }
 
 func (w *watcher) onActivating(ctx context.Context, now state) {
-	w.reportRestarting(false)
+	if !now.awaitsRestart() && monotonic()-now.changed > slowStart {
+		w.reportRestarting(false)
+	}
 	w.reportStopped(false)
 	if now.hasJob && !now.awaitsRestart() && !w.orderDropped {
 		w.orderDropped = true
