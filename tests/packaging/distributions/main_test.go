@@ -13,5 +13,6 @@ import (
 func TestMain(m *testing.M) {
 	roles := holder.Roles()
 	roles[device.Role] = device.Serve
+	roles["twin-server"], roles["twin-client"], roles["slow-recovery"] = twinServer, twinClient, slowRecovery
 	lab.Main(m, roles)
 }

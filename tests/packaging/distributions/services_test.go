@@ -105,6 +105,7 @@ func TestServices(t *testing.T) {
 			}
 		})
 	}
+	t.Run("twins", func(t *testing.T) { testShortTwins(t, c) })
 }
 
 // checkBuffered checks that MariaDB has no file open with O_DIRECT, also after it has made a new redo log on the volume.
