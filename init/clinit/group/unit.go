@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package group
+
+import "time"
+
+// Restarting records that systemd or a package restarts the unit of a run. The run counts as starting until
+// Started is called again. A crash counts like the failure of any respawn line.
+func (g *Group) Restarting(id uint64, crashed bool, now time.Time) {
+	r := g.findRun(id)
+	if r == nil || r.Phase != Begun && r.Phase != Running {
+		return
+	}
+	if reset := g.resetStartPeriod(now); crashed {
+		g.Recovers = g.Recovers || reset
+		g.recordCrash("line "+r.Line.Tag+" has failed"+r.messageSuffix(), now)
+	}
+	r.Phase, r.Since, r.Repeat, r.Check.Said = Begun, now, true, ""
+	g.advance(now)
+}
