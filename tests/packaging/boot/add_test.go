@@ -147,7 +147,11 @@ func testAddKilled(t *testing.T, alpha, beta *lab.Node) {
 		t.Fatalf("the unit runs on %d nodes", len(on))
 	}
 	for _, n := range []*lab.Node{alpha, beta} {
-		prints(t, n, "systemctl is-enabled site clinit; grep -c service:site /etc/cltab; stat -c %a /etc/cltab", "linked\nenabled\n1\n644\n")
+		state := "linked"
+		if n == on[0] {
+			state = "enabled-runtime"
+		}
+		prints(t, n, "systemctl is-enabled site clinit; grep -c service:site /etc/cltab; stat -c %a /etc/cltab", state+"\nenabled\n1\n644\n")
 		rig.Await(t, n, "the verdict", "o2cb_ctl status --check", "o2cb_ctl status")
 	}
 	prints(t, beta, "head -n 1 /etc/cltab", "# A comment of beta\n")
