@@ -90,10 +90,18 @@ func (in *inbox) follow(name string) bool {
 	return !known
 }
 
+// stoppedByJob reports whether the last invocation of a unit was asked to stop.
 func (in *inbox) stoppedByJob(name string) bool {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	return in.units[name].stoppedByJob
+}
+
+// lags reports whether the signal for a polled state has not arrived. Signals have a connection of their own.
+func (in *inbox) lags(s state) bool {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	return in.units[s.name].changed < s.changed
 }
 
 // takeCrash returns and forgets the last invocation of a unit that has crashed, or "".

@@ -17,6 +17,9 @@ const (
 	maxRestartDelay  = time.Minute
 )
 
+// maxSignalDelay is how long a failed unit waits for the signals that tell a crash from a stop.
+const maxSignalDelay = 2 * time.Second
+
 // slowStart is the time after which a start without a crash is reported. The group's checks then wait for it, so a
 // worker that exits every few seconds must not count.
 const slowStart = 5 * time.Second
@@ -56,6 +59,7 @@ func (m *Manager) watch(ctx context.Context, r *run) (left bool, err error) {
 		switch err := errors.Join(g.err, now.exists()); {
 		case err != nil:
 			m.log.Warnf("look at %s: %v", r.name, err)
+		case now.active == "failed" && r.inbox.lags(now) && monotonic()-now.changed < maxSignalDelay:
 		case w.hasFailed(now):
 			w.reportFailure(g, now)
 			return !m.gone(ctx, r.name), nil
