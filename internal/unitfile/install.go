@@ -41,9 +41,9 @@ func (u Unit) Aliases() (aliases []string) {
 // other way to start. An equal name alone is not enough: mariadb.socket and ssh.socket are optional.
 func (u Unit) Triggers() []string {
 	candidates := u.names("Unit.After", "Unit.Wants", "Unit.Requires", "Unit.BindsTo", "Service.Sockets", "Install.Also")
-	for _, suffix := range triggerTypes() {
-		if name := stem(u.Name) + suffix; u.Static() || u.enabledByPackage(name) {
-			candidates = append(candidates, name)
+	if u.Static() {
+		for _, suffix := range triggerTypes() {
+			candidates = append(candidates, stem(u.Name)+suffix)
 		}
 	}
 	slices.Sort(candidates)
@@ -53,12 +53,6 @@ func (u Unit) Triggers() []string {
 }
 
 func triggerTypes() []string { return []string{".socket", ".timer", ".path"} }
-
-// enabledByPackage reports whether a Debian package has enabled a socket. The record outlives "systemctl disable".
-func (u Unit) enabledByPackage(socket string) bool {
-	_, err := os.Lstat(filepath.Join(u.root, "/var/lib/systemd/deb-systemd-helper-enabled/sockets.target.wants", socket))
-	return err == nil
-}
 
 // activates returns the one unit that a trigger starts, or "".
 func (u Unit) activates() string {
