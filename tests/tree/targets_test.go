@@ -161,7 +161,7 @@ func TestPatternsMatch(t *testing.T) {
 // notOptIn are variables that tests read, but that do not switch a test or a case on. Neither do
 // those that start with UPDATE_, which rewrite the expected results.
 var notOptIn = []string{
-	"PATH", "HOME", "TERM", "TMPDIR", "GORACE", "GODEBUG", "NOTIFY_SOCKET", // of the system and of Go
+	"PATH", "HOME", "TERM", "TMPDIR", "GORACE", "GODEBUG", "NOTIFY_SOCKET", "WATCHDOG_USEC", // of the system and of Go
 	"O2CB_LAB_PACKAGES", // the suite sets it for a part with a release
 	"MODPROBE_OPTIONS",  // the code under test sets it
 	"O2CB_SOAK_SEED",    // repeats a run that failed
