@@ -13,7 +13,7 @@ func (g *Group) Restarting(id uint64, crashed bool, now time.Time) {
 	}
 	if reset := g.resetStartPeriod(now); crashed {
 		g.Recovers = g.Recovers || reset
-		g.recordCrash("line "+r.Line.Tag+" has failed"+r.messageSuffix(), now)
+		g.recordCrash("line "+r.Line.Tag+" failed"+r.messageSuffix(), now)
 	}
 	r.Phase, r.Since, r.Repeat, r.Check.Said = Begun, now, true, ""
 	g.advance(now)
