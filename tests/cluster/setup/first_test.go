@@ -73,7 +73,7 @@ func TestNewMachine(t *testing.T) {
 
 	const recipient = "/bin/true"
 	beta.MustShell("o2cb_ctl configure --notify " + recipient)
-	alpha.MustShell(doctor.Advice("O2CB_NOTIFY is present there and missing here", `type: (.+) RECIPIENT$`) + " " + recipient)
+	alpha.MustShell(doctor.Advice("O2CB_NOTIFY is present there and missing here", `^type (clbuild) on the node whose files are right`) + " --force")
 	doctor.Gone("different configuration")
 
 	beta.MustShell("echo 1500 >/sys/kernel/config/cluster/web/reconnect_delay_ms; o2cb_ctl doctor >/dev/null; true")
