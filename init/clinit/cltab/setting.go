@@ -273,7 +273,7 @@ func (t *Table) Restarts(group string) Restarts {
 	case t.checked[group]:
 		return DefaultRestarts
 	case slices.Contains(t.Services, group):
-		return Restarts{uncheckedRestarts.Count, DefaultRestarts.Within}
+		return Restarts{uncheckedRestarts.Count, 15 * time.Minute} // a unit that crashes once a minute exceeds it
 	}
 	return uncheckedRestarts
 }

@@ -53,6 +53,9 @@ func (g *Group) advance(now time.Time) {
 			g.State = g.startChecks(now)
 		}
 	}
+	if g.State == Done && g.hasRun(func(r *Run) bool { return r.Crashed }) {
+		g.State = Starting // RestartSec or a recovery can take minutes
+	}
 	if g.State == Done && (was != Done || shown != g.Shown) {
 		g.settledAt = now
 		g.Interrupted = false
@@ -212,7 +215,8 @@ func (g *Group) startRun(r *Run, now time.Time) {
 	if r.Status != 0 { // a line that ends with success is a job beside the service, not the service
 		g.Recovers = g.resetStartPeriod(now) || g.Recovers
 	}
-	*r = Run{ID: g.nextID(), Line: r.Line, Phase: Begun, Since: now, Quick: r.Quick, Repeat: r.ID != 0, Up: r.Up}
+	crashed := r.Status != 0 && r.Line.Unit() != ""
+	*r = Run{ID: g.nextID(), Line: r.Line, Phase: Begun, Since: now, Quick: r.Quick, Repeat: r.ID != 0, Up: r.Up, Crashed: crashed}
 	g.Used = g.Used || g.Level != StopLevel && g.Level != TestLevel
 	g.acts = append(g.acts, Act{Start, *r})
 }

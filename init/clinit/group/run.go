@@ -43,6 +43,7 @@ type Run struct {
 	Quick   int  // how often the line has exited in quick succession
 
 	Stopped bool `json:",omitempty"` // another program has stopped its unit
+	Crashed bool `json:",omitempty"` // its unit has failed, and is not active again yet
 
 	Excused time.Duration `json:",omitempty"` // the time in this phase during which the cluster was stalled, or the node overloaded
 
@@ -101,7 +102,7 @@ func blocksNext(l cltab.Line) bool { return l.Mode == cltab.Wait || l.Mode == cl
 // Started records that the process of a run has started, or that its unit is active.
 func (g *Group) Started(id uint64, now time.Time) {
 	if r := g.findRun(id); r != nil && r.Phase == Begun {
-		r.Phase, r.Since, r.Up = Running, now, true
+		r.Phase, r.Since, r.Up, r.Crashed = Running, now, true, false
 		g.advance(now)
 	}
 }

@@ -12,7 +12,7 @@ func (g *Group) Restarting(id uint64, crashed bool, now time.Time) {
 		return
 	}
 	if reset := g.resetStartPeriod(now); crashed {
-		g.Recovers = g.Recovers || reset
+		g.Recovers, r.Crashed = g.Recovers || reset, true
 		g.recordCrash("line "+r.Line.Tag+" failed"+r.messageSuffix(), now)
 	}
 	r.Phase, r.Since, r.Repeat, r.Check.Said = Begun, now, true, ""
