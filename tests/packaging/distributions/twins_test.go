@@ -50,7 +50,7 @@ func TestTwinFaults(t *testing.T) {
 	rig.Soak(t)
 	tw := startTwins(t, twinCluster(t), faultPairs)
 	tw.compare(faultPairs)
-	booted.Await(t, tw.first, "o2cb_ctl status --check; test $? -lt 2")
+	booted.Await(t, tw.first, "clstat") // healthy without a command
 }
 
 // testShortTwins is the short form of TestTwinUnits, for a cluster that exists.
@@ -166,6 +166,7 @@ func (tw twins) add() {
 			added += options
 		case p.options != "":
 			tw.first.MustShell("clinit add " + p.name + prefer + options + " " + tw.expand(p, ours, p.options))
+			tw.first.MustRun("clinit", "--wait", "move", p.name, tw.first.Name()) // a slow node misses its head start
 		default:
 			table += fmt.Sprintf(":::service:%[1]s\n:::prefer:%[1]s=%s\n", p.name, tw.first.Name())
 			for _, unit := range units {
@@ -183,6 +184,11 @@ func (tw twins) add() {
 	if table != "" {
 		for _, n := range []*lab.Node{tw.first, tw.second} {
 			n.MustShell("printf %s " + booted.Quote(table) + " >>/etc/cltab && systemctl daemon-reload && clinit")
+		}
+		for _, p := range tw.pairs {
+			if !p.added && p.options == "" {
+				booted.Await(tw.t, tw.first, "clinit --wait move "+p.name+" "+tw.first.Name())
+			}
 		}
 	}
 }
