@@ -188,7 +188,7 @@ func (r *BlockReader) Read(ctx context.Context) (Reading, error) {
 }
 
 // ReadAllSizes is like Read, but its OtherSectors do not depend on the clocks of the nodes. If a block of another size
-// has an old time stamp, it watches that block for up to three seconds.
+// has an old time stamp, it watches that block for up to five seconds.
 func (r *BlockReader) ReadAllSizes(ctx context.Context) (Reading, error) {
 	var others []Intruder
 	for {

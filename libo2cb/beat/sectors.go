@@ -11,9 +11,6 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 
-// sectorWatchTime is shorter than watchTime, because a block that a crash has left delays each status by it.
-const sectorWatchTime = liveness.Interval + time.Second
-
 // sectorWatch finds the nodes that write heartbeats in blocks of another size. A block whose time stamp is not recent
 // is from a dead node or from one with a wrong clock, and only a change tells which.
 //
@@ -38,7 +35,7 @@ func (w *sectorWatch) begin(r io.ReaderAt, v *volume.Volume) (found []Intruder) 
 			}
 		}
 	}
-	w.deadline = time.Now().Add(sectorWatchTime)
+	w.deadline = time.Now().Add(watchTime)
 	return found
 }
 

@@ -310,7 +310,8 @@ func inferLiveness(ctx context.Context, c *libo2cb.ClusterStatus, watched map[st
 	ctx, stop := context.WithTimeout(ctx, queryTimeout)
 	defer stop()
 	libo2cb.ReadBeating(ctx, &inferred, child.TurnReader)
-	if slices.ContainsFunc(inferred.Regions, func(r libo2cb.RegionStatus) bool { return r.Problem != "" }) {
+	cutShort := ctx.Err() != nil // it may have been watching a node with another sector size
+	if cutShort || slices.ContainsFunc(inferred.Regions, func(r libo2cb.RegionStatus) bool { return r.Problem != "" }) {
 		return false
 	}
 	*c = inferred
