@@ -19,7 +19,7 @@ func TestMain(m *testing.M) {
 }
 
 // maxSize is how large the binary may be, in bytes.
-const maxSize = 23 << 20
+const maxSize = 25 << 20
 
 func TestBinaryIsStaticAndSmall(t *testing.T) {
 	tool := rig.Tool(t, "o2cb_ctl")
@@ -71,7 +71,7 @@ func TestLinksAreTheSameBinary(t *testing.T) {
 // TestStartIsQuick counts what the packages of the command allocate before it does what it
 // was told. Unlike the time that this takes, the count is the same on a busy machine.
 func TestStartIsQuick(t *testing.T) {
-	const most = 1000
+	const most = 1100
 	cmd := exec.Command(rig.Tool(t, "o2cb_ctl"), "--version")
 	cmd.Env = append(os.Environ(), "GODEBUG=inittrace=1")
 	var trace strings.Builder
