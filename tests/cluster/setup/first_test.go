@@ -72,8 +72,8 @@ func TestNewMachine(t *testing.T) {
 	rig.Await(t, alpha, "the groups are the same", "o2cb_ctl doctor | grep 'the same configuration runs on beta'", "o2cb_ctl doctor")
 
 	const recipient = "/bin/true"
-	beta.MustShell("o2cb_ctl configure --notify " + recipient)
-	alpha.MustShell(doctor.Advice("O2CB_NOTIFY is present there and missing here", `^type (clbuild) on the node whose files are right`) + " --force")
+	alpha.MustShell("o2cb_ctl configure --notify " + recipient)
+	alpha.MustShell(doctor.Advice("O2CB_NOTIFY is missing there and present here", `^type (clbuild) on the node whose files are right`) + " --force")
 	doctor.Gone("different configuration")
 
 	beta.MustShell("echo 1500 >/sys/kernel/config/cluster/web/reconnect_delay_ms; o2cb_ctl doctor >/dev/null; true")

@@ -23,7 +23,7 @@ var offers = map[string]string{
 	"ocfs2_hb_ctl -":                    "-I -K -P -S -d -h -n -u",
 	"o2hbmonitor -":                     "-V -i -v -w",
 	"clinit dra":                        "drain",
-	"clinit -c /tmp/cltab web r":        "restart run",
+	"clinit -c /tmp/cltab web r":        "run",
 	"clstat --w":                        "--watch --why",
 	"clform --t":                        "--timeout",
 	"clhalt --f":                        "--force",
