@@ -383,7 +383,7 @@ func waitingFor(g clinit.GroupReport) string {
 			all = append(all, p.Text)
 		}
 		if p.Code == problemcode.CheckPending {
-			all = append(all, "to give a slow server more time, begin the check with an option such as --start-period=10m")
+			all = append(all, "a slow server needs a longer start period: see CHECKS in cltab(5)")
 		}
 		if p.Code == problemcode.LineRunning && p.Subject == g.Name+":start" {
 			all = append(all, "a server that stays in the foreground needs --command, and not --start")
