@@ -277,9 +277,10 @@ func (d *daemon) freezeAll(r request) (names []string, notice string, err error)
 			if why := d.placement.WhyUnknown(); why != "" {
 				return &placement.UnreadyError{Reasons: []string{why}, Unsure: true}
 			}
+			freezesOneNode := frozen && node != ""
 			for _, g := range d.engine.Groups() {
 				switch placed, ok := d.placement.Group(g.Name); {
-				case ok && frozen && node != "" && placed.Desired.Level == group.StopLevel:
+				case ok && freezesOneNode && placed.Desired.Level == group.StopLevel:
 					// A stopped group does not stay with its node, so the thaw of that node could miss it.
 				case ok && (node == "" || placed.Holder == node):
 					names = append(names, g.Name)

@@ -379,12 +379,13 @@ func (g *Group) View() View {
 	if g == nil || g.Over() {
 		return View{}
 	}
+	linesEnded := g.Final || g.State.Settled() && !g.Retrying
 	return View{
 		Level: g.Level, Busy: g.Level != "" && !g.State.Settled(), Ending: g.Ending || g.Final, Held: g.Held,
 		Broken: g.Broken(), Ill: g.Ill(), Worked: g.Worked, Used: g.Used, Stuck: g.State == Stuck, Frozen: g.Frozen,
 		Loops: g.hasRun((*Run).loops) && !g.hasRun((*Run).failed), ServerEnded: g.serverEnded(), Interrupted: g.Interrupted,
 		PartlyRuns: g.hasRun((*Run).neverEnded),
-		StopFailed: g.LastStop != "" || g.Failed != "", StopOver: g.Level == StopLevel && (g.Final || g.State.Settled() && !g.Retrying),
+		StopFailed: g.LastStop != "" || g.Failed != "", StopOver: g.Level == StopLevel && linesEnded,
 		Migration: g.Migration, Migrating: g.migrating(), Booting: g.guestActionRuns(cltab.GuestStart), Away: g.Away,
 	}
 }

@@ -63,5 +63,6 @@ func (g *Group) serverEnded() bool {
 		return true
 	}
 	vanished := g.hasRun(func(r *Run) bool { return r.Vanished && r.Daemon })
-	return vanished && !g.hasRun(func(r *Run) bool { return !isCheck(r.Line) && (r.active() || r.Left) })
+	hasProcess := func(r *Run) bool { return !isCheck(r.Line) && (r.active() || r.Left) }
+	return vanished && !g.hasRun(hasProcess)
 }

@@ -54,7 +54,8 @@ func (g *Group) isStalled() bool { return !g.stalledSince.IsZero() }
 func (r *Run) inconclusive(now time.Time) bool {
 	// The shell reports SIGKILL as 128+9.
 	const killed, slow = 128 + 9, 2 * time.Second
-	return r.Status == killed || now.Sub(r.Since) >= slow && (r.Status != ocfNotRunning || r.Line.Agent() == "")
+	resourceGone := r.Line.Agent() != "" && r.Status == ocfNotRunning
+	return r.Status == killed || now.Sub(r.Since) >= slow && !resourceGone
 }
 
 // SetOverloaded sets the function that reports whether this node is overloaded. Timeouts are then extended, and slow

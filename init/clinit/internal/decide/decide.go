@@ -325,7 +325,9 @@ func heldElsewhere(f *Facts, m Memory, ifFree Decision) (Memory, Decision) {
 	// A less preferred node may have requested its failback first. This node's turn comes when the group has arrived there.
 	queued := p.Rank(f.Node) < p.Rank(l.Target) && p.Rank(l.Target) < len(p.Prefer)
 	if f.Desired.Known && !m.FailbackDone && !f.Member.Drained && !f.Unready && !f.Unchecked && !queued {
-		failback := p.Failback && (l.Target == "" || l.Target == f.Node) && !m.Failed && !m.Barred && p.Rank(f.Node) < p.Rank(l.Holder)
+		noOtherTarget := l.Target == "" || l.Target == f.Node
+		isBetter := !m.Failed && !m.Barred && p.Rank(f.Node) < p.Rank(l.Holder)
+		failback := p.Failback && noOtherTarget && isBetter
 		m.FailbackDone = !failback || l.Target == f.Node // it is on its way
 		if failback && ifFree.State == Acquiring && l.Target == "" && !(p.Roams && f.Member.CutOff) {
 			ifFree.Action = Failback

@@ -102,7 +102,8 @@ func crashesTooOften(f *Facts, m *Memory) bool {
 func retestsStop(f *Facts, m *Memory) bool {
 	crashes := f.Local.Loops || crashesTooOften(f, m)
 	due := m.StayUntil != 0 && f.Now >= m.StayUntil
-	return crashes && due && f.Local.StopFailed && f.OtherReady && !f.Member.Stalled
+	onlyStopPrevents := f.Local.StopFailed && f.OtherReady && !f.Member.Stalled
+	return crashes && due && onlyStopPrevents
 }
 
 // afterCrashes decides about a group whose process keeps ending. While it stays, the engine keeps starting it.

@@ -16,7 +16,7 @@ func settingsSum(s *settings.Settings, written cluster.Timing) string {
 	return board.Sum(fmt.Sprintf("%+v %q %q", written, s.BootCluster, s.KnownConnections))
 }
 
-// matchesSettings reports whether the checksum of another node stands for the same values as s. The checksum depends
+// matchesSettings reports whether the checksum of another node is that of the values in s. The checksum depends
 // on which defaults that node has written out, so this tries each combination. There are at most 32.
 func matchesSettings(sum string, s *settings.Settings) bool {
 	if s == nil {
