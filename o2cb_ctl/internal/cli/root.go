@@ -11,8 +11,6 @@ import (
 	"fmt"
 	"io"
 	"os/signal"
-	"runtime/debug"
-	"strings"
 	"syscall"
 
 	"github.com/spf13/cobra"
@@ -78,30 +76,6 @@ func Fail(cmd *cobra.Command, err error, status int) int {
 		}
 	}
 	return Refuse(cmd.ErrOrStderr(), cmd.Name(), message, status)
-}
-
-// version is stamped by the linker, for packages and make build.
-var version string
-
-// Version returns the version that the command prints. What go install built has
-// no stamp, but the module's version.
-func Version() string {
-	if version != "" {
-		return version
-	}
-	info, ok := debug.ReadBuildInfo()
-	if !ok {
-		return "dev"
-	}
-	return moduleVersion(info.Main.Version)
-}
-
-// moduleVersion writes a module's version as the stamp does, without the v.
-func moduleVersion(version string) string {
-	if number, ok := strings.CutPrefix(version, "v"); ok {
-		return number
-	}
-	return "dev" // a test, or a build without version control
 }
 
 // explained is an error in other words.

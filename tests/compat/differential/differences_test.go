@@ -70,7 +70,7 @@ func (p pair) parts() []part {
 }
 
 var (
-	versionLine = regexp.MustCompile(`(?m)^(o2cb|o2cb_ctl version) (dev|\d\S*)$`)
+	versionLine = regexp.MustCompile(`(?m)^(o2cb|o2cb_ctl version) (\d\S*)$`)
 	// toVerbs is what -h adds to the usage of the C program.
 	toVerbs   = regexp.MustCompile(`(?s)\nThe C program has the same options\..*o2cb_ctl --help\n`)
 	verbsHelp = regexp.MustCompile(`(?s)^o2cb_ctl .*\n\nUsage:\n  o2cb_ctl .*`)
