@@ -157,5 +157,6 @@ func CheckAgents(ctx context.Context, table *cltab.Table) conf.Findings {
 // AgentActive reports whether the OCF resource that a line starts is active on this machine already. It does not run
 // an agent that other users can change.
 func AgentActive(ctx context.Context, l cltab.Line) bool {
-	return l.Agent() != "" && !l.Generated() && trust.Check(ocf.Path(l.Agent())) == nil && ocf.Active(ctx, ocf.Root(), l)
+	startsAgent := l.Agent() != "" && !l.Generated()
+	return startsAgent && trust.Check(ocf.Path(l.Agent())) == nil && ocf.Active(ctx, ocf.Root(), l)
 }

@@ -402,11 +402,16 @@ func (c *Client) moveBack(ctx context.Context, group, to string) error {
 	}
 	table, _, _ := cltab.Load(cmp.Or(before.Table, c.Config.withDefaults().Table))
 	for _, g := range before.Groups {
-		if err != nil || table == nil || g.Cluster == nil || g.Summary() != "running" || table.After(g.Name) == nil {
+		if err != nil || table == nil {
+			break
+		}
+		wasRunning := g.Cluster != nil && g.Summary() == "running"
+		if !wasRunning || table.After(g.Name) == nil {
 			continue
 		}
 		var state State
-		if state, err = c.Wait(ctx, g.Name, g.Cluster.Wanted); state == Failed || state == Stuck {
+		state, err = c.Wait(ctx, g.Name, g.Cluster.Wanted)
+		if state == Failed || state == Stuck {
 			err = failedMove(g.Name, state)
 		}
 	}

@@ -82,7 +82,8 @@ func (d *daemon) clusterCommand(r request, a answer) answer {
 	case "halt", "form":
 		err = d.member.Halt(d.ctx, r.Do == "halt")
 	}
-	if a = d.commandResult(a, err); a.OK && r.Do == "form" {
+	a = d.commandResult(a, err)
+	if a.OK && r.Do == "form" {
 		d.inLoop(d.placement.Form) // stop waiting for other nodes
 	}
 	return a
@@ -159,11 +160,13 @@ func (d *daemon) clear(r request) answer {
 		d.requestChecks()
 		g, _ := d.engine.Group(r.Group)
 		placed, _ := d.placement.Group(r.Group)
-		if _, state := d.placement.Status(g); !placed.Owned && (state == Stuck || state == Failed) && placed.Holder != "" {
+		elsewhere := !placed.Owned && placed.Holder != ""
+		if _, state := d.placement.Status(g); elsewhere && (state == Stuck || state == Failed) {
 			a.Notice = fmt.Sprintf("group %s is %s on %s: type this command there", r.Group, state, placed.Holder)
 		}
 		_, blocked := d.placement.Standby(r.Group)
-		if i := slices.IndexFunc(blocked, func(b placement.Blocked) bool { return b.Evicted && !b.Certain && b.Node != d.node }); i >= 0 && a.Notice == "" {
+		failedElsewhere := func(b placement.Blocked) bool { return b.Evicted && !b.Certain && b.Node != d.node }
+		if i := slices.IndexFunc(blocked, failedElsewhere); i >= 0 && a.Notice == "" {
 			a.Notice = fmt.Sprintf("group %s has failed on %s: to clear that, type this command there", r.Group, blocked[i].Node)
 		}
 	}) {
@@ -183,7 +186,8 @@ func (d *daemon) checkTell(r request) (answer, bool) {
 		g, known := d.engine.Group(r.Group)
 		_, inCluster := d.placement.Group(r.Group)
 		hasClusterGroups = len(d.table.Cluster) > 0
-		startsLocal = known && !inCluster && r.Level != g.Wanted && r.Level != group.StopLevel
+		isLocal := known && !inCluster
+		startsLocal = isLocal && r.Level != g.Wanted && r.Level != group.StopLevel
 	})
 	if startsLocal && (d.member.ReserveLocal(d.ctx, r.Group) || len(d.member.FindClashes(d.ctx, []string{r.Group}, hasClusterGroups)) > 0) {
 		return refuse(codeCluster, d.placement.ClashError(r.Group)), false // safe outside the loop: Clash only formats an error
@@ -203,7 +207,8 @@ func (d *daemon) queryPlacement(query func() error) error {
 	for {
 		behind, err := false, ErrHalting
 		d.inLoop(func() {
-			if behind = d.placement.Outdated(); !behind {
+			behind = d.placement.Outdated()
+			if !behind {
 				err = query()
 			}
 		})
@@ -219,10 +224,16 @@ func (d *daemon) retryWhileStale(r request, attempt func() error) error {
 	for start := time.Now(); ; {
 		err := attempt()
 		refusal, ok := errors.AsType[*placement.UnreadyError](err)
-		if waited := time.Since(start); !ok || waited > startupPolls*d.pollInterval || waited > stalePolls*d.pollInterval && !refusal.Unsure {
+		if !ok {
 			return err
 		}
-		if time.Sleep(d.pollInterval / 4); hungUp(r.conn) {
+		waited := time.Since(start)
+		confirmed := waited > stalePolls*d.pollInterval && !refusal.Unsure
+		if confirmed || waited > startupPolls*d.pollInterval {
+			return err
+		}
+		time.Sleep(d.pollInterval / 4)
+		if hungUp(r.conn) {
 			return err
 		}
 	}
@@ -280,11 +291,12 @@ func (d *daemon) freezeAll(r request) (names []string, notice string, err error)
 			freezesOneNode := frozen && node != ""
 			for _, g := range d.engine.Groups() {
 				switch placed, ok := d.placement.Group(g.Name); {
-				case ok && freezesOneNode && placed.Desired.Level == group.StopLevel:
+				case !ok:
+				case freezesOneNode && placed.Desired.Level == group.StopLevel:
 					// A stopped group does not stay with its node, so the thaw of that node could miss it.
-				case ok && (node == "" || placed.Holder == node):
+				case node == "" || placed.Holder == node:
 					names = append(names, g.Name)
-				case ok && placed.Holder == "" && placed.Desired.Frozen && !frozen:
+				case placed.Holder == "" && placed.Desired.Frozen && !frozen:
 					ownerless = append(ownerless, g.Name)
 				}
 			}

@@ -240,7 +240,8 @@ func (d *daemon) tick() {
 // order lets the next daemon find every process if this one is killed. Finally it publishes the report and wakes the
 // waiting clients.
 func (d *daemon) reconcile() {
-	if !d.dirty && !d.placement.Outdated() && time.Now().Before(d.placementDue) && !d.engine.Prepare() {
+	upToDate := !d.dirty && !d.placement.Outdated() && time.Now().Before(d.placementDue)
+	if upToDate && !d.engine.Prepare() {
 		d.engine.Commit() // routine checks affect neither the cluster nor the files
 		return
 	}

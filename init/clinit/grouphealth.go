@@ -37,10 +37,11 @@ func (g GroupReport) phase() string {
 		level, _, _ = strings.Cut(g.Cluster.There, " ")
 		state = there
 	}
+	unplaced := g.Nowhere && !g.Planned && g.Cluster != nil
 	switch {
 	case g.ownerHasNotStarted():
 		return "starting"
-	case g.Nowhere && !g.Planned && g.Cluster != nil && slices.ContainsFunc(g.Cluster.Obstacles, func(o Obstacle) bool { return o.Left }):
+	case unplaced && slices.ContainsFunc(g.Cluster.Obstacles, func(o Obstacle) bool { return o.Left }):
 		return "failed"
 	case state == Configured && g.Waits != "":
 		return "waiting"
@@ -93,7 +94,8 @@ func (g GroupReport) isBroken() bool {
 // hasSilentOwner reports whether the group should run on a node that seems to be dead.
 func (g GroupReport) hasSilentOwner() bool {
 	c := g.Cluster
-	return c != nil && c.Silent && c.Wanted != group.StopLevel && !g.Idle
+	silent := c != nil && c.Silent
+	return silent && c.Wanted != group.StopLevel && !g.Idle
 }
 
 // isMaintained reports whether an administrator has frozen the group, and then stopped its unit.
@@ -124,7 +126,11 @@ func (g GroupReport) remoteState() State {
 // ownerHasNotStarted reports whether a group should run and has an owner, which has not reported any state of it yet.
 func (g GroupReport) ownerHasNotStarted() bool {
 	c := g.Cluster
-	return c != nil && g.State == Configured && c.Node != "" && c.There == "" && c.Wanted != "" && c.Wanted != group.StopLevel
+	if c == nil || g.State != Configured {
+		return false
+	}
+	shouldRun := c.Wanted != "" && c.Wanted != group.StopLevel
+	return shouldRun && c.Node != "" && c.There == ""
 }
 
 // Where returns the summary with the node, such as "running on beta".

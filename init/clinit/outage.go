@@ -109,7 +109,8 @@ func (a *availability) update(r *GroupReport, f groupFacts, now time.Time) {
 		a.level, a.outage = f.level, false
 		a.interrupted, a.lastWorked = time.Time{}, time.Time{}
 	}
-	tookOver := f.owned && !a.owned && (f.abandoned || a.coldStart)
+	acquired := f.owned && !a.owned
+	tookOver := acquired && (f.abandoned || a.coldStart)
 	a.crashes, a.owned, a.due = f.crashes, f.owned, time.Time{}
 
 	works := r.Summary() == "running" && !f.unanswered

@@ -50,7 +50,8 @@ func PreviewTable(c Config, text string) (p Preview, err error) {
 			p.Left = append(p.Left, g.Name)
 		}
 	}
-	if p.Running = err == nil; !p.Running || text == saved.Table || text == "" {
+	p.Running = err == nil
+	if !p.Running || text == saved.Table || text == "" {
 		return p, nil
 	}
 	e.readReport(report)
@@ -95,8 +96,9 @@ func (e *edit) readReport(r Report) {
 			wanted = append(wanted, g.Name)
 		}
 	}
+	halted := r.Cluster != nil && r.Cluster.Halted
 	for _, name := range e.next.Cluster {
-		if group.Serves(e.next.Group(name), e.next.Boot[name]) && !slices.Contains(wanted, name) && (r.Cluster == nil || !r.Cluster.Halted) {
+		if group.Serves(e.next.Group(name), e.next.Boot[name]) && !slices.Contains(wanted, name) && !halted {
 			e.addEffect(name, "starts on one node")
 		}
 	}
@@ -116,12 +118,16 @@ func (e *edit) previewGroup(g *group.Group) {
 	missing := slices.IndexFunc(e.next.After(name), func(first string) bool {
 		return e.running[first] == "" && !slices.Contains(e.old.After(name), first)
 	})
-	switch leader := e.running[policy.With]; {
-	case wasCluster && !isCluster && e.next.Unclear(name) == "" && group.Serves(e.next.Group(name), e.next.Boot[name]):
+	leader := e.running[policy.With]
+	leaderElsewhere := leader != "" && leader != e.node
+	becomesLocal := wasCluster && !isCluster && e.next.Unclear(name) == ""
+	halting := g.Ending || g.Final
+	switch {
+	case becomesLocal && group.Serves(e.next.Group(name), e.next.Boot[name]):
 		e.addEffect(name, "stops and becomes a local group, which every node starts at its next boot")
-	case g.Ending || g.Final || wasCluster != isCluster || !group.Serves(g.Lines, cmp.Or(g.Back, g.Level)):
+	case halting || wasCluster != isCluster || !group.Serves(g.Lines, cmp.Or(g.Back, g.Level)):
 		e.addEffect(name, "stops")
-	case isCluster && (!policy.Allows(e.node) || leader != "" && leader != e.node):
+	case isCluster && (!policy.Allows(e.node) || leaderElsewhere):
 		e.addEffect(name, "moves to another node")
 	case missing >= 0:
 		e.addEffect(name, "stops until %s runs", e.next.After(name)[missing])

@@ -156,7 +156,8 @@ func (d *daemon) addClusterReport(r *GroupReport, failed string) {
 	for _, b := range blocked {
 		c.Obstacles = append(c.Obstacles, Obstacle{b.Node, b.Code, b.Subject, b.What, b.Fix, b.Absent, b.Evicted})
 	}
-	if c.Standby = ready; g.Failover.From != "" {
+	c.Standby = ready
+	if g.Failover.From != "" {
 		c.Failover = &g.Failover
 	}
 	if failed != "" {
@@ -164,8 +165,9 @@ func (d *daemon) addClusterReport(r *GroupReport, failed string) {
 	}
 	if g.Owned {
 		c.Node, r.Node, c.There = d.node, d.node, ""
-		if g.Reason == decide.WorksNowhere || g.Reason == decide.LastNode && failed == "" ||
-			g.State == decide.Migrating || g.Reason == decide.NotMigrated || g.Reason == decide.Unmanaged {
+		cannotLeave := g.Reason == decide.WorksNowhere || g.Reason == decide.LastNode && failed == ""
+		guestWaits := g.State == decide.Migrating || g.Reason == decide.NotMigrated || g.Reason == decide.Unmanaged
+		if cannotLeave || guestWaits {
 			r.setWaits("group-stays", c.Why)
 		}
 		return
@@ -174,6 +176,7 @@ func (d *daemon) addClusterReport(r *GroupReport, failed string) {
 		c.NotHere = c.Why
 	}
 	v := d.placement.View()
+	shouldRun := g.Known && c.Wanted != "" && c.Wanted != group.StopLevel
 	switch {
 	case d.halting:
 	case v.Joined.IsZero():
@@ -184,7 +187,7 @@ func (d *daemon) addClusterReport(r *GroupReport, failed string) {
 		r.setWaits(problemcode.GroupUnread, "this node has not read the group's state in the cluster yet")
 	case c.Node == "" && d.placement.InHandover(r.Name):
 		r.setWaits(problemcode.GroupChanging, "the guest has migrated, and its group follows")
-	case c.Node == "" && g.Known && c.Wanted != "" && c.Wanted != group.StopLevel && r.State == Configured:
+	case c.Node == "" && shouldRun && r.State == Configured:
 		r.State, r.Nowhere = Waiting, true
 		r.setWaits(problemcode.GroupNowhere, "no node runs it")
 		if g.Reason == decide.DomainSplit {
@@ -251,6 +254,8 @@ func (d *daemon) groupTrouble(g engine.Group) string {
 	_, state := d.placement.Status(g)
 	askOwner := "for the cause, type on " + placed.Holder + ": clinit status " + g.Name
 	stopped := slices.ContainsFunc(g.Runs, func(r engine.Run) bool { return r.Stopped != "" })
+	remote := inCluster && !placed.Owned
+	broken := state == Stuck || state == Failed
 	switch {
 	case g.Stray != "" && placed.Desired.Frozen:
 		return g.Stray + " is on this node without it, and stays while the group is frozen: clinit thaw " + g.Name
@@ -258,11 +263,11 @@ func (d *daemon) groupTrouble(g engine.Group) string {
 		return g.Stray + " is on this node without it, and stays until this node is in the cluster"
 	case g.Stray != "":
 		return g.Stray + " is on this node without it, and is being removed"
-	case inCluster && !placed.Owned && placed.IsTroubleCut():
+	case remote && placed.IsTroubleCut():
 		return askOwner
-	case inCluster && !placed.Owned && placed.Holder != "" && (state == Stuck || state == Failed):
+	case remote && placed.Holder != "" && broken:
 		return cmp.Or(placed.Trouble, askOwner)
-	case inCluster && !placed.Owned:
+	case remote:
 		return placed.Trouble
 	case d.placement.FaultTrouble(g) != "":
 		return d.placement.FaultTrouble(g)

@@ -160,9 +160,12 @@ func (d *daemon) handleInLoop(r request) answer {
 	}
 	g, known := d.engine.Group(r.Group)
 	_, inCluster := d.placement.Group(r.Group)
-	if !known || g.Final && (!inCluster || len(d.table.Group(r.Group)) == 0) { // a cluster group may only be leaving this node
+	// A cluster group may only be leaving this node.
+	removed := g.Final && (!inCluster || len(d.table.Group(r.Group)) == 0)
+	if !known || removed {
 		a := refuse(codeUnknown, &UnknownGroupError{r.Group})
-		if a.Findings = done.Findings; len(a.Findings) > 0 { // the file may have the group
+		a.Findings = done.Findings
+		if len(a.Findings) > 0 { // the file may have the group
 			a.Notice = "the table has errors, so its changes are not used; to see them: clinit check"
 		}
 		return a

@@ -98,7 +98,9 @@ func (d *daemon) boot() {
 	var local []string
 	for name := range d.table.Boot {
 		g, known := d.engine.Group(name)
-		if _, inCluster := d.placement.Group(name); known && !inCluster && g.Wanted == "" && d.table.Unclear(name) == "" {
+		_, inCluster := d.placement.Group(name)
+		isLocal := known && !inCluster
+		if isLocal && g.Wanted == "" && d.table.Unclear(name) == "" {
 			local = append(local, name)
 		}
 	}
@@ -189,7 +191,9 @@ func End(c Config) error { return end(c, ErrHalting) }
 func EndExceptFrozen(c Config) error { return end(c, nil) }
 
 func end(c Config, cause error) error {
-	if saved, err := c.withDefaults().loadState(); saved == nil || cause == nil && saved.Ended && saved.Kept != nil { // only frozen groups are left
+	if saved, err := c.withDefaults().loadState(); saved == nil {
+		return err
+	} else if onlyFrozenLeft := saved.Ended && saved.Kept != nil; onlyFrozenLeft && cause == nil {
 		return err
 	}
 	ctx, cancel := context.WithCancelCause(context.Background())

@@ -78,7 +78,8 @@ func (d *daemon) reread() conf.Findings {
 	}
 	table, findings := cltab.Parse(d.Table, text)
 	t.lastText, t.errs, d.dirty = text, blockingErrors(findings), true
-	if t.transient = false; len(t.errs) == 0 {
+	t.transient = false
+	if len(t.errs) == 0 {
 		t.errs = slices.Concat(d.agentErrors(table, text), droppedGuests(t.Table, table, d.placement.GuestRuns), droppedFrozen(t.Table, table, d.report()))
 		t.transient, findings = len(t.errs) > 0, append(findings, t.errs...)
 	}
@@ -109,7 +110,8 @@ func blockingErrors(findings conf.Findings) conf.Findings {
 // that, and a machine without a cluster shares nothing.
 func (d *daemon) warnings() conf.Findings {
 	return slices.DeleteFunc(slices.Concat(d.table.warnings, d.table.auditWarnings), func(f conf.Finding) bool {
-		if f.Code == cltab.CodeLoneLevel || f.Code == cltab.CodeEverywhere && len(d.table.Cluster) == 0 && !d.lastRead.Load().clustered {
+		sharesNothing := f.Code == cltab.CodeEverywhere && len(d.table.Cluster) == 0 && !d.lastRead.Load().clustered
+		if f.Code == cltab.CodeLoneLevel || sharesNothing {
 			return true
 		}
 		return f.Code == cltab.CodeBoot && !slices.ContainsFunc(d.table.Lines, func(l cltab.Line) bool {

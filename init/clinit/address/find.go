@@ -180,9 +180,11 @@ func routeTo(a netip.Addr) (r route) {
 	}
 	request = binary.NativeEndian.AppendUint32(request, unix.RTM_F_FIB_MATCH)
 	destination, _ := netlink.MarshalAttributes([]netlink.Attribute{{Type: unix.RTA_DST, Data: a.AsSlice()}}) // it has a valid length
-	answer, err := conn.Execute(netlink.Message{Header: netlink.Header{Type: unix.RTM_GETROUTE, Flags: netlink.Request}, Data: append(request, destination...)})
+	header := netlink.Header{Type: unix.RTM_GETROUTE, Flags: netlink.Request}
+	answer, err := conn.Execute(netlink.Message{Header: header, Data: append(request, destination...)})
 	const lengthAt, typeAt = 1, 7
-	if err != nil || len(answer) == 0 || len(answer[0].Data) < unix.SizeofRtMsg || answer[0].Data[typeAt] != unix.RTN_UNICAST {
+	answered := err == nil && len(answer) > 0 && len(answer[0].Data) >= unix.SizeofRtMsg
+	if !answered || answer[0].Data[typeAt] != unix.RTN_UNICAST {
 		return r
 	}
 	r.bits = int(answer[0].Data[lengthAt])

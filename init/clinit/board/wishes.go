@@ -307,7 +307,8 @@ func (w *Wishes) merge(ctx context.Context, group string) (_ Wish, restored bool
 		block, own = decide.Merge(now, own, w.Node)
 		return block, own
 	})
-	if err = w.recordSaveError(group, err); w.unsaved[group] != nil {
+	err = w.recordSaveError(group, err)
+	if w.unsaved[group] != nil {
 		return shared, false, nil // follow the shared wish even with a full disk, but do not acknowledge it
 	}
 	return block, block.Serial != shared.Serial, err

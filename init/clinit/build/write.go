@@ -103,7 +103,8 @@ func replace(ctx context.Context, root, name, text string, access Access) (err e
 	if err != nil {
 		return err
 	}
-	if access == Private || access != Public && name == TableFile && !was.There {
+	newTable := name == TableFile && !was.There
+	if access == Private || access != Public && newTable {
 		if err := makePrivate(path); err != nil {
 			return &textfile.Error{Op: "restrict", Path: path, Err: err}
 		}

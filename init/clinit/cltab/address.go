@@ -65,10 +65,12 @@ func parseAddress(value string) (m floatingAddress, ok bool) {
 	} else if a, err := netip.ParseAddr(text); err == nil && a.Zone() == "" {
 		m.addr, m.prefix = a, a.String()
 	}
-	if m.link = link; !named { // no route tells the interface of a link-local address
+	m.link = link
+	if !named { // no route tells the interface of a link-local address
 		return m, ok && m.addr.IsGlobalUnicast()
 	}
-	return m, ok && m.addr.IsValid() && link != "" && printable(link) && !strings.Contains(link, "/")
+	validLink := link != "" && printable(link) && !strings.Contains(link, "/")
+	return m, ok && m.addr.IsValid() && validLink
 }
 
 // address applies the setting "address". addAddresses generates the lines later.
@@ -110,7 +112,8 @@ func (t *Table) CheckAddresses(nodes []netip.Addr) conf.Findings {
 		l.Number, own.pos.Line = s.number, s.number
 		group, a, column := own.group, own.addr, max(strings.LastIndex(s.line, own.prefix), 0)+1
 		other := slices.IndexFunc(earlier, func(m floatingAddress) bool {
-			return m.group != group && m.addr == a && (m.link == own.link || !a.IsLinkLocalUnicast())
+			sameScope := m.link == own.link || !a.IsLinkLocalUnicast()
+			return m.group != group && m.addr == a && sameScope
 		})
 		switch {
 		case slices.Contains(nodes, a):

@@ -73,7 +73,13 @@ func (l Line) Agent() string {
 // Generated reports whether Parse added the line: for an address, a check or the volumes, or to monitor or
 // stop a resource agent or a guest. The line that starts one of these counts as a line of the file.
 func (l Line) Generated() bool {
-	return l.Mode == Check || l.Own() != nil && l.GuestAction() != GuestStart && (l.Agent() == "" || l.Own()[1] != AgentStart)
+	if l.Mode == Check {
+		return true
+	}
+	if l.Own() == nil || l.GuestAction() == GuestStart {
+		return false
+	}
+	return l.Agent() == "" || l.Own()[1] != AgentStart
 }
 
 // Named reports whether a line starts a resource that has the option --name.

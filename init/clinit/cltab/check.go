@@ -113,7 +113,8 @@ func parseCheck(text string) (kind, command string, ok bool) {
 	}
 	words := strings.Fields(text)
 	scheme, address, _ := strings.Cut(text, ":")
-	switch scheme = strings.ToLower(scheme); {
+	scheme = strings.ToLower(scheme)
+	switch {
 	case len(words) == 0 || strings.HasPrefix(text, unitPrefix):
 		return "", "", false
 	case scheme == "http" || scheme == "https":
@@ -158,7 +159,8 @@ func misspeltCheck(word string) bool {
 	case unicode.IsDigit(first) && strings.Trim(name, "0123456789.") == "":
 		return true
 	}
-	return strings.Contains(name, ":") || strings.EqualFold(name, "tcp") || name != "" && strings.HasPrefix(word, name+"//")
+	urlWithoutColon := name != "" && strings.HasPrefix(word, name+"//")
+	return strings.Contains(name, ":") || strings.EqualFold(name, "tcp") || urlWithoutColon
 }
 
 // addChecks inserts each check after the lines of its group.
@@ -180,14 +182,16 @@ func (p *parser) runLevels(group string) (levels []string, first, last int) {
 		if l.Group != group {
 			continue
 		}
-		if last = i; first < 0 {
+		last = i
+		if first < 0 {
 			first = i
 		}
 		if l.Generated() {
 			continue
 		}
 		for _, level := range l.Levels.Names() {
-			if level != "stop" && level != "test" && l.Mode != Off && !slices.Contains(levels, level) {
+			isRunLevel := level != "stop" && level != "test"
+			if isRunLevel && l.Mode != Off && !slices.Contains(levels, level) {
 				levels = append(levels, level)
 			}
 		}
@@ -212,8 +216,9 @@ func correctCheck(text string) (corrected, fix string) {
 		return text, ""
 	}
 	quoted := quotedText().FindStringSubmatch(text)
+	isJSONArray := strings.HasPrefix(text, `["`) || text == "[]"
 	switch first := words[0]; {
-	case first == "CMD" || first == "CMD-SHELL" || first == "HEALTHCHECK" || strings.HasPrefix(text, `["`) || text == "[]":
+	case slices.Contains([]string{"CMD", "CMD-SHELL", "HEALTHCHECK"}, first) || isJSONArray:
 		corrected, fix = dockerCommand(text), "write only the options and the command, such as curl -f http://127.0.0.1/"
 	case quoted != nil && !strings.ContainsAny(quoted[1][:1], "/.$") && strings.ContainsAny(quoted[1], ": "):
 		if kind, _, _ := parseCheck(quoted[1]); kind == CheckHTTP || kind == CheckTCP {
@@ -235,7 +240,8 @@ func correctCheck(text string) (corrected, fix string) {
 func dockerCommand(text string) string {
 	first := strings.Fields(text)[0]
 	if first == "CMD" || first == "CMD-SHELL" {
-		if text = strings.TrimSpace(strings.TrimPrefix(text, first)); !strings.HasPrefix(text, `["`) {
+		text = strings.TrimSpace(strings.TrimPrefix(text, first))
+		if !strings.HasPrefix(text, `["`) {
 			return text
 		}
 	}

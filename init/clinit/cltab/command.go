@@ -135,7 +135,8 @@ func (p *parser) checkContainers() {
 		stops[l.Group] = stops[l.Group] || l.Mode != Off && l.Levels.Has("stop")
 	}
 	for _, l := range p.table.Lines {
-		if l.Unit() != "" || l.Own() != nil || l.Mode == Off || stops[l.Group] {
+		isShellCommand := l.Unit() == "" && l.Own() == nil
+		if !isShellCommand || l.Mode == Off || stops[l.Group] {
 			continue
 		}
 		for _, e := range managerCommands() {

@@ -102,7 +102,7 @@ func (p *parser) addGuests() {
 		p.line, p.Number = s.line, s.number
 		name, value, ok := cutAssignment(s.value)
 		switch {
-		case !ok || !printable(name) || strings.ContainsFunc(name, unicode.IsSpace) || strings.ContainsAny(name, ",:") || name[0] == '-':
+		case !ok || !validGuestName(name):
 			p.guestError(s.value, textfile.Quote(s.value)+" for guest", guestForm, "write :::guest:"+guestForm)
 		case strings.Trim(name, "+0123456789") == "":
 			p.guestError(name, "the name "+name+", which virsh takes for the ID of any guest", "a name with a letter", "rename the guest")
@@ -116,6 +116,12 @@ func (p *parser) addGuests() {
 			}
 		}
 	}
+}
+
+// validGuestName reports whether a name, which must not be empty, is safe in a table and on a command line.
+func validGuestName(name string) bool {
+	hasSeparator := strings.ContainsFunc(name, unicode.IsSpace) || strings.ContainsAny(name, ",:")
+	return printable(name) && !hasSeparator && name[0] != '-'
 }
 
 func (p *parser) addGuest(l Line) {
@@ -178,12 +184,14 @@ func (g *Guest) option(text string) error {
 	case "--migrate-timeout":
 		g.MigrateTimeout = d
 	case "--uri":
-		if g.URI = value; !namesDestination(value, "qemu") {
+		g.URI = value
+		if !namesDestination(value, "qemu") {
 			return errors.New("--uri=qemu+tls://NODE/system; clinit replaces the word NODE or ADDRESS")
 		}
 		return nil
 	case "--migrate-uri":
-		if g.MigrateURI = value; !namesDestination(value, "tcp", "rdma") {
+		g.MigrateURI = value
+		if !namesDestination(value, "tcp", "rdma") {
 			return errors.New("--migrate-uri=tcp://NODE; clinit replaces the word NODE or ADDRESS")
 		}
 		return nil

@@ -222,7 +222,8 @@ func (p *parser) propagateOnly() {
 			if to.Only == nil {
 				to.Only = policy.Only
 			}
-			if to.Only = slices.DeleteFunc(slices.Clone(to.Only), func(node string) bool { return !policy.Allows(node) }); len(to.Only) == 0 {
+			to.Only = slices.DeleteFunc(slices.Clone(to.Only), func(node string) bool { return !policy.Allows(node) })
+			if len(to.Only) == 0 {
 				p.reportContradiction(group, leader, "only")
 			}
 		}

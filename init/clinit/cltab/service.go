@@ -32,7 +32,9 @@ func NeedsAllVolumes(lines []Line) bool {
 func (t *Table) Syntax() int {
 	for _, s := range t.settings {
 		m, ok := parseAddress(s.value)
-		if t.withLocal || s.name == "service" || s.name == "address" && ok && (m.link == "" || !strings.Contains(m.prefix, "/")) {
+		isAddress := s.name == "address" && ok
+		shortAddress := isAddress && (m.link == "" || !strings.Contains(m.prefix, "/"))
+		if t.withLocal || s.name == "service" || shortAddress {
 			return 1
 		}
 	}
@@ -42,7 +44,8 @@ func (t *Table) Syntax() int {
 // service applies the setting service. It runs before the setting boot, which overrides it.
 func (p *parser) service(s setting) error {
 	for name := range strings.SplitSeq(s.value, ",") {
-		if name = strings.Trim(name, blanks); p.groups[name] {
+		name = strings.Trim(name, blanks)
+		if p.groups[name] {
 			p.services[name], p.table.Boot[name] = p.pos(""), ServiceLevel
 		}
 	}
@@ -78,7 +81,8 @@ func (p *parser) defaultLevels() {
 // local applies the setting local.
 func (p *parser) local(s setting) error {
 	for name := range strings.SplitSeq(s.value, ",") {
-		switch name = strings.Trim(name, blanks); {
+		name = strings.Trim(name, blanks)
+		switch {
 		case !p.groups[name]:
 			p.reportUnknownTarget("group", name)
 		case slices.Contains(p.table.Cluster, name):

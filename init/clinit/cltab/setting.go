@@ -293,7 +293,8 @@ func (p *parser) restarts(s setting) error {
 		return fmt.Errorf("%s=%d/1m", group, MaxRestarts)
 	}
 	n, err := strconv.Atoi(count)
-	if !ok || !both || err != nil || n < 0 || n > MaxRestarts {
+	validCount := err == nil && n >= 0 && n <= MaxRestarts
+	if !ok || !both || !validCount {
 		return form
 	}
 	d, err := parseDuration(within)

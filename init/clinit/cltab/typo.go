@@ -105,7 +105,8 @@ func nearestSetting(s setting, words []string) string {
 // or changed.
 func letters(word string) string {
 	return strings.Map(func(r rune) rune {
-		if r = unicode.ToLower(r); r < 'a' || r > 'z' {
+		r = unicode.ToLower(r)
+		if r < 'a' || r > 'z' {
 			return -1
 		}
 		return r
@@ -147,7 +148,8 @@ func (p *parser) reportMissingGroup(m missingGroup) {
 
 // nearestGroups returns the groups that a name in the setting "cluster" or "service" may be a typo for.
 func (p *parser) nearestGroups(name string) []string {
-	if name = strings.Trim(name, blanks); p.groups[name] {
+	name = strings.Trim(name, blanks)
+	if p.groups[name] {
 		return []string{name}
 	}
 	intended := p.groupsIn(name)
@@ -235,7 +237,8 @@ func reportUnknownName(l *conf.Lines, s setting, kind, name string, all []string
 func (p *parser) checkBoot() {
 	for _, s := range p.table.settings {
 		group, level, ok := cutAssignment(s.value)
-		if s.name != "boot" || !ok || !p.groups[group] || level == "stop" {
+		setsBootLevel := s.name == "boot" && ok && p.groups[group]
+		if !setsBootLevel || level == "stop" {
 			continue
 		}
 		var levels []string

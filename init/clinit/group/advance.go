@@ -82,8 +82,11 @@ func (g *Group) strictStopFailure() string {
 // stopFailure describes a stop line that has failed, or returns "". The failure does not count if only tests have
 // run, because there was nothing to stop.
 func (g *Group) stopFailure() string {
+	if !g.Used || g.Level != StopLevel {
+		return ""
+	}
 	for _, r := range g.Runs {
-		if g.Used && g.Level == StopLevel && g.wants(r) && r.failed() {
+		if g.wants(r) && r.failed() {
 			return "the stop " + r.failure()
 		}
 	}
@@ -160,7 +163,7 @@ func (g *Group) startLines(now time.Time) State {
 				return Checking
 			}
 			return Starting
-		case r.failed() && g.serves() && (g.Strict || l.Agent() != ""):
+		case r.failed() && g.mustSucceed(l):
 			return Failed // the next line may depend on this one, for example on its mount
 		case l.Mode == cltab.Test:
 			tests++
@@ -177,6 +180,9 @@ func (g *Group) startLines(now time.Time) State {
 	}
 	return Done
 }
+
+// mustSucceed reports whether the failure of a line ends the start of the group.
+func (g *Group) mustSucceed(l cltab.Line) bool { return g.serves() && (g.Strict || l.Agent() != "") }
 
 // runsOf returns the current run of a line, and a run of an earlier level or table that has not ended yet.
 func (g *Group) runsOf(l cltab.Line) (current, old *Run) {
@@ -273,7 +279,8 @@ func (g *Group) Arrange(o Order, now time.Time) {
 		return
 	}
 	stops := g.mustStopFor(o)
-	if g.Order = o; stops {
+	g.Order = o
+	if stops {
 		g.Back, g.Interrupted = g.Level, true
 		g.enterLevel(StopLevel, now)
 		return
@@ -285,8 +292,14 @@ func (g *Group) Arrange(o Order, now time.Time) {
 func (g *Group) Heeds(o Order) bool { return o != g.Order || g.mustStopFor(o) }
 
 func (g *Group) mustStopFor(o Order) bool {
-	return o.Gone && g.serves() && !g.Held && !g.Ending && !g.Final
+	if g.Held || g.halting() {
+		return false
+	}
+	return o.Gone && g.serves()
 }
+
+// halting reports whether the group runs its last stop, or kills what that stop has left.
+func (g *Group) halting() bool { return g.Ending || g.Final }
 
 // serves reports whether the group is at a level at which others may use it.
 func (g *Group) serves() bool { return Serves(g.Lines, g.Level) }
@@ -314,7 +327,8 @@ func (g *Group) updateHeld() bool {
 	if g.Held = g.Awaits() != ""; !g.Held {
 		return false
 	}
-	if g.State = Stopping; g.serves() {
+	g.State = Stopping
+	if g.serves() {
 		g.State = Waiting
 	}
 	return true

@@ -38,7 +38,8 @@ func (g *Group) IsCheck(id uint64) bool {
 
 // failing reports whether a check has failed so often that the group does not work.
 func (r *Run) failing() bool {
-	return isCheck(r.Line) && !r.Void && !r.Check.New && r.Check.Fails >= r.Line.Watch.Retries
+	counts := isCheck(r.Line) && !r.Void && !r.Check.New
+	return counts && r.Check.Fails >= r.Line.Watch.Retries
 }
 
 // checkHangs reports whether a check was killed and has not ended. No new run can begin, so each interval counts as
@@ -68,10 +69,11 @@ func (g *Group) startChecks(now time.Time) State {
 			g.Runs = append(g.Runs, r)
 			g.runCheck(r, now)
 		}
+		pending := r == nil || !r.Check.Passed && !r.Check.New
 		switch {
 		case r != nil && r.failing():
 			state = Failed
-		case state == Done && (r == nil || !r.Check.Passed && !r.Check.New):
+		case state == Done && pending:
 			state = Checking
 		}
 	}
@@ -164,7 +166,7 @@ func (r *Run) checkFailure() string {
 // Restart stops the group with its stop lines, and then returns it to the level back. If back is
 // empty, the group stays stopped.
 func (g *Group) Restart(back string, now time.Time) {
-	if g.Ending || g.Final || g.Level == "" || g.Level == StopLevel {
+	if g.halting() || g.Level == "" || g.Level == StopLevel {
 		return
 	}
 	g.recordCrash(cmp.Or(g.Ill(), g.Cause), now)
@@ -176,7 +178,8 @@ func (g *Group) Restart(back string, now time.Time) {
 // recordCrash records that the group, or one of its lines, restarts after a failure. A failure during a stall does
 // not count.
 func (g *Group) recordCrash(why string, now time.Time) {
-	if g.settledAt = now; g.isStalled() {
+	g.settledAt = now
+	if g.isStalled() {
 		return
 	}
 	g.Crashes++

@@ -33,11 +33,14 @@ func equivalent(a, b cltab.Line) bool { return a.Same(b) && a.Levels == b.Levels
 // for a copy of the group, whose actions are not carried out.
 func (g *Group) Preview(lines []cltab.Line, now time.Time) (stops, starts []cltab.Line) {
 	present := slices.DeleteFunc(slices.Clone(g.Runs), func(r *Run) bool {
-		return !g.wants(r) || isCheck(r.Line) || r.Phase == Finished && !r.Left && !addsAddress(r.Line)
+		leftNothing := r.Phase == Finished && !r.Left && !addsAddress(r.Line)
+		return !g.wants(r) || isCheck(r.Line) || leftNothing
 	})
 	for _, l := range lines {
 		known := slices.ContainsFunc(g.Lines, func(old cltab.Line) bool { return old.Same(l) && old.Levels.Has(g.Level) })
-		if !known && l.Levels.Has(g.Level) && l.Mode != cltab.Off && !isCheck(l) && !isCleanup(l) && !testsVolumes(l) {
+		enabled := l.Levels.Has(g.Level) && l.Mode != cltab.Off
+		auxiliary := isCheck(l) || isCleanup(l) || testsVolumes(l)
+		if !known && enabled && !auxiliary {
 			starts = append(starts, l)
 		}
 	}
@@ -97,8 +100,11 @@ func (g *Group) addUndo(l cltab.Line) {
 // resourceRemains reports whether the stop of an old agent has failed or could not begin. In a strict group, the
 // failed stop of any agent counts.
 func (g *Group) resourceRemains() bool {
-	return slices.ContainsFunc(g.Undo, func(l cltab.Line) bool { return l.Agent() != "" }) ||
-		g.strictStopFailure() != "" && slices.ContainsFunc(g.Runs, func(r *Run) bool { return r.Line.Agent() != "" && g.wants(r) && r.failed() })
+	if slices.ContainsFunc(g.Undo, func(l cltab.Line) bool { return l.Agent() != "" }) {
+		return true
+	}
+	agentFailed := func(r *Run) bool { return r.Line.Agent() != "" && g.wants(r) && r.failed() }
+	return g.strictStopFailure() != "" && slices.ContainsFunc(g.Runs, agentFailed)
 }
 
 // effectiveLines returns the lines of the table and of Undo, in the order in which they run. Old addresses are

@@ -119,7 +119,8 @@ func New(name string, lines []cltab.Line, ids func() uint64) *Group {
 // Resume prepares a group that was decoded from JSON for use. It queues actions that find the
 // group's processes. The caller answers each Adopt action with Started, Ended or Lost.
 func (g *Group) Resume(lines []cltab.Line, ids func() uint64) {
-	if g.Lines, g.nextID = lines, ids; len(lines) == 0 || g.Frozen && g.Last != nil {
+	g.Lines, g.nextID = lines, ids
+	if len(lines) == 0 || g.Frozen && g.Last != nil {
 		g.Lines = g.Last
 	}
 	for _, r := range g.Runs {
@@ -209,7 +210,7 @@ func (g *Group) Reread(lines []cltab.Line, now time.Time) {
 			g.Runs = append(g.Runs, &Run{Line: lines[at], Phase: Finished, Since: now})
 		}
 	}
-	if restart && served && !g.Ending && !g.Final {
+	if restart && served && !g.halting() {
 		g.Back = g.Level
 		g.enterLevel(StopLevel, now)
 		return
@@ -287,7 +288,8 @@ func (g *Group) rerunStop(now time.Time) {
 
 // Drop stops all runs of a group that was removed from the table.
 func (g *Group) Drop(now time.Time) {
-	if g.saveCleanups(nil); len(g.Undo) > 0 && !g.Final {
+	g.saveCleanups(nil)
+	if len(g.Undo) > 0 && !g.Final {
 		g.Lines = nil
 		g.Halt(now)
 	} else {
@@ -396,7 +398,11 @@ func (v View) Gone() bool { return v.Level == "" && !v.Used && !v.Ending }
 // Occupies reports whether the group excludes conflicting groups from its machine. It does so while
 // it is running, starting, being tested or stopping.
 func (v View) Occupies() bool {
-	return v.Level != "" && (v.Busy || v.Stuck || v.Level != StopLevel && v.Level != TestLevel)
+	if v.Level == "" {
+		return false
+	}
+	atRunLevel := v.Level != StopLevel && v.Level != TestLevel
+	return v.Busy || v.Stuck || atRunLevel
 }
 
 // Trouble describes why the group does not work at its level or has not stopped. It returns "" if
@@ -430,7 +436,9 @@ func (g *Group) Starts() time.Time {
 		if g.wants(r) && r.backoff() > 0 && r.Since.After(g.settledAt) { // it has started again after a pause
 			return r.Since
 		}
-		fragile = fragile || g.wants(r) && (r.Line.Mode == cltab.Respawn || r.Left && r.Line.Mode == cltab.Wait && r.Line.Own() == nil)
+		if g.wants(r) && (r.Line.Mode == cltab.Respawn || r.leftDaemon()) {
+			fragile = true
+		}
 	}
 	if !fragile {
 		return time.Time{}

@@ -36,15 +36,21 @@ func (r *Run) active() bool { return r.Phase == Begun || r.Phase == Running || r
 func (g *Group) Lasting() []*Run {
 	var all []*Run
 	for _, r := range g.Runs {
-		if r.Phase != Finished || r.Status != 0 && !(g.Repairs && addsAddress(r.Line)) || !g.wants(r) || g.Held {
+		if r.Phase != Finished || !g.wants(r) || g.Held {
 			continue
 		}
-		if addsAddress(r.Line) || r.Left && r.Line.Mode == cltab.Wait && r.Line.Own() == nil && g.serves() {
+		if r.Status != 0 && !(g.Repairs && addsAddress(r.Line)) {
+			continue
+		}
+		if addsAddress(r.Line) || r.leftDaemon() && g.serves() {
 			all = append(all, r)
 		}
 	}
 	return all
 }
+
+// leftDaemon reports whether the shell command of a wait line has left a process in the background.
+func (r *Run) leftDaemon() bool { return r.Left && r.Line.Mode == cltab.Wait && r.Line.Own() == nil }
 
 func addsAddress(l cltab.Line) bool {
 	own := l.Own()
@@ -119,12 +125,13 @@ func (g *Group) Missing() string {
 
 // Misplaced returns the lines whose unit or address must not be on this machine now.
 func (g *Group) Misplaced() []cltab.Line {
-	if g.Level != "" && (!g.State.Settled() || g.Ending || g.Final) {
+	if g.Level != "" && (!g.State.Settled() || g.halting()) {
 		return nil
 	}
 	var all []cltab.Line
 	for _, l := range g.Lines {
-		if l.Mode != cltab.Off && !l.Levels.Has(g.Level) && (l.Unit() != "" || addsAddress(l)) {
+		atOtherLevel := l.Mode != cltab.Off && !l.Levels.Has(g.Level)
+		if atOtherLevel && (l.Unit() != "" || addsAddress(l)) {
 			all = append(all, l)
 		}
 	}

@@ -93,7 +93,8 @@ func (r *Run) messageSuffix() string {
 // stuck reports whether all attempts to stop the run have failed. A hanging check does not count until the group has
 // to stop.
 func (r *Run) stuck() bool {
-	return r.Phase == BeingDone && (r.Signals > len(stopSignals) || r.Stays) && (!isCheck(r.Line) || r.Void)
+	unstoppable := r.Phase == BeingDone && (r.Signals > len(stopSignals) || r.Stays)
+	return unstoppable && (!isCheck(r.Line) || r.Void)
 }
 
 // blocksNext reports whether the next line waits until this one has ended.
@@ -137,13 +138,15 @@ func (g *Group) Ended(id uint64, status int, left bool, now time.Time) {
 	case r.Phase != Begun && r.Phase != Running:
 		return
 	case isCheck(r.Line):
-		if g.recordResult(r, status, now); left {
+		g.recordResult(r, status, now)
+		if left {
 			g.stop(r, Again, now)
 		} else {
 			r.Phase, r.Since = Idle, now
 		}
 	case r.Line.Mode == cltab.Respawn && !r.Void:
-		if r.Status = status; status > 0 {
+		r.Status = status
+		if status > 0 {
 			g.recordCrash(fmt.Sprintf("line %s ended with status %d", r.Line.Tag, status)+r.messageSuffix(), now)
 		} else if status == 0 && left {
 			g.recordCrash("line "+r.Line.Tag+" "+daemonizedHint, now)
@@ -242,14 +245,20 @@ const daemonizedHint = "has put itself into the background: give it the option t
 // may escape the group's control, or returns "" if it does not.
 func (g *Group) Escapes(id uint64, status int, left bool) string {
 	r := g.findRun(id)
-	if r == nil || r.Void || status != 0 || r.Phase != Begun && r.Phase != Running || r.Line.Own() != nil {
+	if r == nil || r.Void || status != 0 {
 		return ""
 	}
+	wasRunning := r.Phase == Begun || r.Phase == Running
+	if !wasRunning || r.Line.Own() != nil {
+		return ""
+	}
+	leftNothing := r.Line.Mode == cltab.Wait && !left
+	strictStart := g.Strict && g.Level != StopLevel && g.Level != TestLevel
+	isStopLine := func(l cltab.Line) bool { return l.Own() == nil && l.Levels.Has(StopLevel) }
 	switch {
 	case r.Line.Mode == cltab.Respawn && left:
 		return "it " + daemonizedHint
-	case r.Line.Mode == cltab.Wait && !left && g.Strict && g.Level != StopLevel && g.Level != TestLevel &&
-		!slices.ContainsFunc(g.Lines, func(l cltab.Line) bool { return l.Own() == nil && l.Levels.Has(StopLevel) }):
+	case leftNothing && strictStart && !slices.ContainsFunc(g.Lines, isStopLine):
 		return "it has left no process: if it has started a service elsewhere, write a line for the level stop that stops it. Otherwise two nodes can run it"
 	}
 	return ""

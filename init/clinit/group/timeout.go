@@ -42,7 +42,8 @@ func (g *Group) Stall(stalls bool, now time.Time) {
 			r.Check.First = now
 		}
 	}
-	if g.stalledSince = now; !stalls {
+	g.stalledSince = now
+	if !stalls {
 		g.stalledSince = time.Time{}
 	}
 }
@@ -74,7 +75,9 @@ func (g *Group) overloadExcuses(r *Run, now time.Time) bool {
 
 // extend adds a second to the timeout of a run that has reached it, if an overload excuses the run.
 func (g *Group) extend(r *Run, now time.Time) bool {
-	if limited := r.Phase == Running || r.Phase == BeingDone && r.Signals > 1 && !r.checkHangs(); !limited || !g.overloadExcuses(r, now) {
+	beingKilled := r.Phase == BeingDone && r.Signals > 1 && !r.checkHangs()
+	limited := r.Phase == Running || beingKilled
+	if !limited || !g.overloadExcuses(r, now) {
 		return false
 	}
 	r.Excused += now.Sub(g.due(r)) + time.Second
@@ -130,7 +133,8 @@ func (g *Group) deadline(r *Run, limit time.Duration) time.Time {
 // timeout returns how long a wait or test line may take, or 0 for no limit. It is not stored in the run, because a
 // stop can become urgent while its line runs, and a new table replaces the run's line.
 func (g *Group) timeout(r *Run) time.Duration {
-	if r.Line.Timeout == 0 && !g.serves() && (g.Strict || g.Ending || g.Back != "") {
+	urgent := g.Strict || g.Ending || g.Back != ""
+	if r.Line.Timeout == 0 && !g.serves() && urgent {
 		return defaultStopTimeout
 	}
 	return r.Line.Timeout

@@ -79,7 +79,8 @@ func ReadHere(name, saved string, networks []Network) (*Result, error) {
 	name = filepath.Base(name)
 	var first string // the first line that is neither blank nor a comment
 	for line := range strings.Lines(text) {
-		if line = strings.TrimSpace(line); line != "" && line[0] != '#' {
+		line = strings.TrimSpace(line)
+		if line != "" && line[0] != '#' {
 			first = line
 			break
 		}
@@ -299,16 +300,17 @@ func convertExport(value string) string {
 
 // skipReason explains what replaces a setting that is not converted.
 func skipReason(name string) string {
+	isOneOf := func(names ...string) bool { return slices.Contains(names, name) }
 	switch {
-	case name == "vg" || name == "lv" || name == "fs" || strings.HasPrefix(name, "fs_"):
+	case isOneOf("vg", "lv", "fs") || strings.HasPrefix(name, "fs_"):
 		return "the tree is mounted on every node, on OCFS2"
-	case name == "nfs_flm_holding_dir" || name == "flm_holding_dir" || name == "propagate_interval" || strings.HasPrefix(name, "nfs_flm_"):
+	case isOneOf("nfs_flm_holding_dir", "flm_holding_dir", "propagate_interval") || strings.HasPrefix(name, "nfs_flm_"):
 		return "no longer needed: the locks of clients are on the shared tree"
 	case name == "maintenance_flag":
 		return "type clinit freeze"
 	case name == "service_restart":
 		return "clinit starts a respawn line again whenever it ends; see restarts in cltab(5)"
-	case name == "external_script" || name == "external_pre_script" || name == "run_script" || name == "halt_script":
+	case isOneOf("external_script", "external_pre_script", "run_script", "halt_script"):
 		return "write what it starts and stops as lines of /etc/cltab"
 	case name == "ip_subnet" || name == "subnet":
 		return "the address tells its network"

@@ -143,7 +143,8 @@ func (k *Keeper) due(ctx context.Context, state *campaignState) bool {
 		return turn == 0
 	}
 	if turn < 0 {
-		if state.unwanted++; state.unwanted%ownerCheckPolls != 0 {
+		state.unwanted++
+		if state.unwanted%ownerCheckPolls != 0 {
 			return false
 		}
 	}

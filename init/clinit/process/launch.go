@@ -25,8 +25,11 @@ import (
 // can only write it afterwards. If the daemon is killed in between, its successor may find an empty cgroup and
 // cannot tell whether the command ran. So only commands that are restarted anyway are spawned.
 func (p *Place) canSpawn(c Command) bool {
+	if !c.Again || c.Own != nil || p.Cgroup == "" {
+		return false
+	}
 	// A signal that the daemon ignores would be ignored by the command.
-	return c.Again && c.Own == nil && p.Cgroup != "" && !signal.Ignored(unix.SIGINT) && !signal.Ignored(unix.SIGHUP)
+	return !signal.Ignored(unix.SIGINT) && !signal.Ignored(unix.SIGHUP)
 }
 
 // spawn starts a command directly in its cgroup. os.ErrNotExist means that the run was stopped before it began.

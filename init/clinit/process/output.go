@@ -155,8 +155,9 @@ func (p *Place) explain(c Command, log *os.File, status int, events Events) {
 	p.mu.Lock()
 	stopped := p.stopping[c.ID] != nil
 	p.mu.Unlock()
+	failedByItself := status > 0 && !killed && !stopped
 	switch main, err := readMain(p.file(c.ID, "pid")); {
-	case !ok || !c.Explain || status <= 0 || killed || stopped:
+	case !ok || !c.Explain || !failedByItself:
 	case log != nil:
 		listener.Said(c.ID, lastmessage.File(log))
 	case c.Output.Log != "":

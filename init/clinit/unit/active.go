@@ -73,7 +73,8 @@ func (f *memberCache) active(g *graph, names []string, running map[string]bool) 
 		if g.runs(name) {
 			active = append(active, name)
 		}
-		if members = g.members(name); g.err == nil {
+		members = g.members(name)
+		if g.err == nil {
 			f.members[name] = members
 		}
 	}

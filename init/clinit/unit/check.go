@@ -150,7 +150,8 @@ func (g *graph) cycle(name string) (conf.Finding, bool) {
 		unit := queue[0]
 		for _, before := range g.unit(unit).units("After") {
 			// Generate removes the order between this target and clinit.
-			if paths[before] != nil || unit == "multi-user.target" && before == daemonUnit || hasType(before, "device", "slice") {
+			orderRemoved := unit == "multi-user.target" && before == daemonUnit
+			if paths[before] != nil || orderRemoved || hasType(before, "device", "slice") {
 				continue
 			}
 			path := append(slices.Clone(paths[unit]), before)
@@ -171,16 +172,19 @@ func (g *graph) leftRunning(name string, named map[string]bool) conf.Findings {
 	seen := slices.Clone(members)
 	for _, member := range members {
 		for _, unit := range g.unit(member).pulledIn() {
-			if slices.Contains(seen, unit) || named[unit] || !stoppable(unit) && !hasType(unit, "mount") {
+			canStop := stoppable(unit) || hasType(unit, "mount")
+			if slices.Contains(seen, unit) || named[unit] || !canStop {
 				continue
 			}
 			s := g.unit(unit)
-			if s.missing || s.stopWhenUnneeded || s.endsByItself() || s.system && !hasType(unit, "service") {
+			needsNoStop := s.missing || s.stopWhenUnneeded || s.endsByItself()
+			if needsNoStop || s.system && !hasType(unit, "service") {
 				continue
 			}
 			needed := g.neededBy(unit, members)
+			privateService := !s.system && needed == "" && hasType(unit, "service")
 			// A service pulls in much of the system, but a target usually lists the parts of one application.
-			if !hasType(member, "target") && (s.system || needed != "" || !hasType(unit, "service")) {
+			if !hasType(member, "target") && !privateService {
 				continue
 			}
 			found := fmt.Sprintf("%s starts %s, which clinit leaves running", member, unit)

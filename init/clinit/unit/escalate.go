@@ -68,8 +68,9 @@ func (e *escalation) next(units []state, jobs map[string]bool, now time.Duration
 	stuck = true
 	for i, s := range units {
 		p, early := e.units[s.name], !e.mayStop(units, i, now)
+		awaitsTurn := s.active == "active" && !jobs[s.name] && early
 		// One job is expedited at a time, for the reason that unblock gives.
-		if s.active == "active" && !jobs[s.name] && early || jobs[s.name] && expedited {
+		if awaitsTurn || jobs[s.name] && expedited {
 			stuck = false
 			continue
 		}
@@ -128,7 +129,8 @@ func (g *graph) waitsForClinit(name string, jobs, skip map[string]bool) bool {
 // does not keep this order while it stops clinit.
 func (e *escalation) mayStop(units []state, i int, now time.Duration) bool {
 	return !slices.ContainsFunc(units[:i], func(other state) bool {
-		return other.running() && hasType(other.name, "service") && other.after(units[i].name) && !e.units[other.name].exhausted(now)
+		stopsFirst := other.running() && hasType(other.name, "service") && other.after(units[i].name)
+		return stopsFirst && !e.units[other.name].exhausted(now)
 	})
 }
 

@@ -67,7 +67,8 @@ func (g *graph) reach(name string, shared map[string]bool) (members, pulled []st
 		s := g.unit(members[i])
 		for _, unit := range s.units("ConsistsOf", "BoundBy", "Triggers") {
 			// A mount stops only with a unit that it names itself.
-			if (stoppable(unit) || hasType(unit, "mount") && slices.Contains(s.units("ConsistsOf"), unit)) && !shared[unit] {
+			canStop := stoppable(unit) || hasType(unit, "mount") && slices.Contains(s.units("ConsistsOf"), unit)
+			if canStop && !shared[unit] {
 				// A timer of a target can start a service that the rest of the system needs too.
 				declared[unit] = declared[unit] || i == 0 || slices.Contains(s.units("ConsistsOf", "BoundBy"), unit)
 				add(unit)
@@ -112,8 +113,10 @@ func (g *graph) neededBy(name string, members []string) string {
 		if slices.Contains(members, unit) {
 			continue
 		}
+		other := g.unit(unit)
 		// While the machine boots, systemd's targets are inactive and need their services all the same.
-		if other := g.unit(unit); other.running() || other.hasJob || other.system && hasType(unit, "target") {
+		systemTarget := other.system && hasType(unit, "target")
+		if other.running() || other.hasJob || systemTarget {
 			return unit
 		}
 	}
@@ -142,7 +145,8 @@ func (g *graph) stopOrder(name string) []state {
 	s := g.unit(name)
 	units := g.members(name)
 	for _, unit := range s.units("TriggeredBy", "RequiredBy") {
-		if (hasType(unit, "service") || slices.Contains(s.units("TriggeredBy"), unit)) && !isClinitUnit(unit) && !slices.Contains(units, unit) {
+		mustStop := hasType(unit, "service") || slices.Contains(s.units("TriggeredBy"), unit)
+		if mustStop && !isClinitUnit(unit) && !slices.Contains(units, unit) {
 			units = append(units, unit)
 		}
 	}
@@ -199,6 +203,7 @@ func (g *graph) health(name string, ran map[string]bool) state {
 	}
 	worst := unit
 	for _, s := range g.services(name) {
+		stoppedLater := s.active == "inactive" && s.changed > unit.changed
 		switch {
 		case s.active == "active":
 			ran[s.name] = s.kind != "oneshot"
@@ -208,7 +213,7 @@ func (g *graph) health(name string, ran map[string]bool) state {
 		case s.active == "failed":
 			worst = s
 			worst.active = "inactive"
-		case s.active == "inactive" && s.changed > unit.changed && s.kind != "oneshot" && len(s.units("TriggeredBy")) == 0:
+		case stoppedLater && s.kind != "oneshot" && len(s.units("TriggeredBy")) == 0:
 			worst = s
 		}
 	}

@@ -95,7 +95,8 @@ func (m *Manager) connect(ctx context.Context) (*dbus.Conn, error) {
 		return m.conn, nil
 	}
 	conn, err := dbus.NewSystemdConnectionContext(context.WithoutCancel(ctx))
-	if m.conn = conn; err == nil {
+	m.conn = conn
+	if err == nil {
 		m.listen(conn)
 	}
 	return conn, err
@@ -303,7 +304,8 @@ func (m *Manager) stop(ctx context.Context, r *run, started bool) {
 	for HasSystemd() && !m.superseded(r) {
 		g := m.followedGraph(ctx, r)
 		// If the unit never ran here, a service that requires it does not belong to the group.
-		if started = started || g.runs(r.name) || g.unit(r.name).hasJob; !started && g.err == nil {
+		started = started || g.runs(r.name) || g.unit(r.name).hasJob
+		if !started && g.err == nil {
 			break
 		}
 		units := g.remaining(r.name)
@@ -375,8 +377,12 @@ func (m *Manager) escalate(ctx context.Context, r *run, e *escalation, g *graph,
 	// Systemd starts no new daemon while the unit's stop job is ordered, so nothing would enforce the limit
 	// after a crash. The order stays while the stop of another unit waits for this one.
 	for _, s := range units {
-		if !r.orderDropped && s.active == "deactivating" && jobs[s.name] && slices.Contains(s.related["Names"], r.name) &&
-			!slices.ContainsFunc(s.related["After"], func(other string) bool { return jobs[other] }) && now-s.changed > dropOrderAfter {
+		stopping := s.active == "deactivating" && jobs[s.name]
+		if r.orderDropped || !stopping || !slices.Contains(s.related["Names"], r.name) {
+			continue
+		}
+		othersWait := slices.ContainsFunc(s.related["After"], func(other string) bool { return jobs[other] })
+		if !othersWait && now-s.changed > dropOrderAfter {
 			r.orderDropped = m.perform(ctx, conn, action{request, s}, ignoreOrder) == nil
 		}
 	}

@@ -66,7 +66,8 @@ func (m *Manager) watch(ctx context.Context, r *run) (left bool, err error) {
 		case crash != "":
 			loops := max(time.Since(w.crashedAt), now.restartDelay) < minCrashInterval
 			w.crashed, w.crashedAt = crash, time.Now()
-			if w.reportFailure(g, now); loops || !w.started {
+			w.reportFailure(g, now)
+			if loops || !w.started {
 				return true, nil
 			}
 			w.reportRestarting(true)
@@ -178,7 +179,8 @@ func (w *watcher) onStopped(ctx context.Context, now state) {
 }
 
 func (w *watcher) reportRestarting(crashed bool) {
-	if o, ok := w.events.(restartObserver); ok && w.started && (crashed || !w.restarting) {
+	unreported := crashed || !w.restarting
+	if o, ok := w.events.(restartObserver); ok && w.started && unreported {
 		w.restarting = true
 		o.Restarting(w.id, crashed)
 	}

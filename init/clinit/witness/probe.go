@@ -60,7 +60,8 @@ func (w *Witness) reload(ctx context.Context, now time.Time) {
 	if v.cluster != nil {
 		timing = Timing{v.cluster.Timing.IdleTimeout, v.cluster.Timing.KeepaliveDelay}
 	}
-	if w.judge == nil || w.judge.Self != v.self || w.judge.Timing != timing || !slices.Equal(v.configured, prev.configured) {
+	sameJudge := w.judge != nil && w.judge.Self == v.self && w.judge.Timing == timing
+	if !sameJudge || !slices.Equal(v.configured, prev.configured) {
 		w.judge = &Judge{Self: v.self, Timing: timing}
 		if err := timing.Check(); err != nil && len(v.known) > 0 {
 			w.Log.Error(err)

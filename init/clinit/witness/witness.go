@@ -242,6 +242,7 @@ func (r Report) String() string {
 
 // equal reports whether two reports are equal, ignoring Since.
 func (r Report) equal(other Report) bool {
-	return r.DryRun == other.DryRun && r.Armed == other.Armed && r.Silent.Equal(other.Silent) &&
-		slices.EqualFunc(r.Known, other.Known, func(a, b Heard) bool { return a.Name == b.Name && a.Answers == b.Answers })
+	sameState := r.DryRun == other.DryRun && r.Armed == other.Armed && r.Silent.Equal(other.Silent)
+	sameAnswer := func(a, b Heard) bool { return a.Name == b.Name && a.Answers == b.Answers }
+	return sameState && slices.EqualFunc(r.Known, other.Known, sameAnswer)
 }

@@ -257,10 +257,12 @@ func (w *Wait) outcome(g engine.Group, level string) *Result {
 		return &Result{State: group.Failed, Node: placed.Holder, Why: "group " + g.Name + ": " + why}
 	}
 	_, cause := w.p.Engine.RecentRestarts(g.Name, 0)
+	failedMeanwhile := g.CheckFailedAt.After(w.start) || crashes >= maxCrashes
+	blockedHere := local && g.Awaits != ""
 	switch {
 	case state == group.Stuck:
 		return &Result{State: state, Node: placed.Holder}
-	case local && g.Level == level && (g.CheckFailedAt.After(w.start) || crashes >= maxCrashes):
+	case local && g.Level == level && failedMeanwhile:
 		return failed(cause)
 	case crashes >= maxCrashes && shown == level:
 		return failed(fmt.Sprintf("it was restarted %d times", crashes))
@@ -270,7 +272,9 @@ func (w *Wait) outcome(g engine.Group, level string) *Result {
 		return nil
 	case guest.Host(o.Trouble) != "" && !w.persists("away "+g.Name):
 		return nil // the daemon on the guest's host may be starting, and would take the group
-	case o.Trouble != "" && (settled || local && g.Awaits != "" || !local && failsEarly(state, o)):
+	case o.Trouble != "" && (settled || blockedHere):
+		return failed(o.Trouble)
+	case o.Trouble != "" && !local && failsEarly(state, o):
 		return failed(o.Trouble)
 	case !settled:
 		return nil
@@ -305,15 +309,18 @@ func (w *Wait) moved(g engine.Group) *Result {
 	r := w.movedOne(g)
 	for _, name := range w.p.Colocated(g.Name) {
 		other, _ := w.p.Group(name)
-		if r == nil || r.Refusal != 0 || r.State == group.Failed || r.State == group.Stuck {
+		accepted := r != nil && r.Refusal == 0
+		if !accepted || r.State == group.Failed || r.State == group.Stuck {
 			break
 		}
 		if !w.p.Serves(name, other.Desired.Level) {
 			continue
 		}
 		companion, _ := w.p.Engine.Group(name)
-		if r = w.movedOne(companion); r != nil && r.State == group.Done && other.Holder != placed.Holder {
-			if r = nil; w.persists("apart from " + name) {
+		r = w.movedOne(companion)
+		if r != nil && r.State == group.Done && other.Holder != placed.Holder {
+			r = nil
+			if w.persists("apart from " + name) {
 				r = refuse(Impossible, "group %s has not followed group %s; clstat --why %[1]s says on %[3]s why not", name, g.Name, other.Holder)
 			}
 		}
@@ -325,10 +332,15 @@ func (w *Wait) movedOne(g engine.Group) *Result {
 	placed, _ := w.p.Group(g.Name)
 	level, state := w.p.Status(g)
 	at, settled := placed.Holder, state.Settled() && level == placed.Desired.Level
-	if r := w.outcome(g, placed.Desired.Level); r != nil && (r.State == group.Stuck || at != "" && at != w.Node || !settled && r.State == group.Failed) {
-		return r
+	if r := w.outcome(g, placed.Desired.Level); r != nil {
+		arrived := at != "" && at != w.Node
+		failedEarly := !settled && r.State == group.Failed
+		if r.State == group.Stuck || arrived || failedEarly {
+			return r
+		}
 	}
 	obstacle := w.p.Obstacle(g)
+	migrationFailed := placed.Target == "" && placed.Failure != "" && at == w.Node
 	switch persists := w.persists(fmt.Sprint(g.Name, at, settled, obstacle)); {
 	case slices.Contains(w.p.View().Hung, at):
 		return refuseHung(at)
@@ -339,7 +351,7 @@ func (w *Wait) movedOne(g engine.Group) *Result {
 	case persists && obstacle != "" && !w.HasTimeout:
 		return refuse(Impossible, "%s", obstacle)
 	case w.p.Migrates(g.Name) && placed.Target != "" && placed.Target != at: // the migration has its own timeout
-	case w.p.Migrates(g.Name) && placed.Target == "" && placed.Failure != "" && at == w.Node:
+	case w.p.Migrates(g.Name) && migrationFailed:
 		return refuseNotMigrated(g.Name, placed)
 	case persists && settled && at == w.Node:
 		return refuse(Impossible, "group %s is on %s: no other node has taken it; clstat --why %[1]s says on each why not", g.Name, at)

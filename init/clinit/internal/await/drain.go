@@ -49,6 +49,7 @@ func (w *Wait) hasLeft(g engine.Group, node string) (gone bool, why *Result) {
 	placed, inCluster := w.p.Group(g.Name)
 	level, state := w.p.Status(g)
 	trouble := w.p.Outcome(g).Trouble
+	stopped := level == group.StopLevel && state == group.Done
 	switch {
 	case !inCluster:
 		return true, nil
@@ -70,7 +71,7 @@ func (w *Wait) hasLeft(g engine.Group, node string) (gone bool, why *Result) {
 		return false, nil
 	case level == group.StopLevel && state == group.Failed && placed.Desired.Level == level:
 		return false, refuse(Stuck, "group %s may still run on %s: %s. To try again, type there: clinit clear %[1]s", g.Name, node, trouble)
-	case level == group.StopLevel && state == group.Done && (placed.Desired.Level == level || placed.Desired.Frozen):
+	case stopped && (placed.Desired.Level == level || placed.Desired.Frozen):
 		return true, nil
 	case placed.Failure != "" && placed.Failure != w.oldFailures[g.Name]:
 		return false, refuseNotMigrated(g.Name, placed)

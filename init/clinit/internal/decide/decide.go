@@ -29,9 +29,10 @@ const (
 // action, and at Decision.Until.
 func Decide(f *Facts, m Memory) (Memory, Decision) {
 	l := &f.Lease
+	otherHolder := l.Holder != "" && l.Holder != f.Node
 	if l.Target != m.Target {
 		m.Target, m.TargetSince = l.Target, f.Now
-	} else if l.Target != "" && l.Holder != "" && l.Holder != f.Node && l.Holder != l.Target {
+	} else if l.Target != "" && otherHolder && l.Holder != l.Target {
 		m.TargetSince = f.Now // the time for the target does not run while the holder stops the group
 	}
 	m.Roamed = m.Roamed && f.Member.CutOff
@@ -137,6 +138,9 @@ func checkLeave(f *Facts, m Memory) (Memory, string) {
 			return m, d.Detail
 		}
 	}
+	wantsStop := f.Desired.Level == group.StopLevel
+	worthMoving := !wantsStop || f.Table.HasColocated // a stopped group need not move
+	mayRoam := f.Table.Roams && !m.Roamed && !wantsStop
 	switch {
 	case m.Leaving != NoReason:
 	case f.Member.ShuttingDown:
@@ -146,7 +150,7 @@ func checkLeave(f *Facts, m Memory) (Memory, string) {
 	case f.Lease.MoveRequested:
 		m.Leaving = MoveRequested
 	case !f.Desired.Known || f.Desired.Frozen:
-	case f.Member.Drained && !f.Pinned && (f.Desired.Level != group.StopLevel || f.Table.HasColocated): // a stopped group need not move
+	case f.Member.Drained && !f.Pinned && worthMoving:
 		m.Leaving = IsDrained
 	case f.Table.Excluded && !f.Table.UnknownNode:
 		m.Leaving = IsExcluded
@@ -154,7 +158,7 @@ func checkLeave(f *Facts, m Memory) (Memory, string) {
 		m.Leaving = NeedsPrimary
 	case f.Member.Halted:
 		m.Leaving = IsHalted
-	case f.Table.Roams && f.Member.Isolated && !m.Roamed && f.Desired.Level != group.StopLevel:
+	case f.Member.Isolated && mayRoam:
 		m.Leaving, m.Roamed = IsIsolated, true
 	case aboutToStart(f) && f.Member.Split:
 		m.Leaving = DomainSplit
@@ -244,12 +248,13 @@ func withoutLease(f *Facts, m Memory) (Memory, Decision) {
 		m.StayUntil = 0
 	}
 	runs := g.Level != "" && (!g.Ending || g.Held)
+	stopping := g.Ending && !g.Held
 	switch {
 	case f.Member.Lost && runs: // the previous daemon held the lease
 		return m, Decision{State: Leaving, Why: ClusterLost, Action: Kill}
 	case elsewhere && runs:
 		return m, Decision{State: Leaving, Why: HasOwner, Detail: l.Holder, Action: Kill}
-	case (g.Stuck || g.Ending && !g.Held) && l.Holder != f.Node:
+	case (g.Stuck || stopping) && l.Holder != f.Node:
 		return m, Decision{State: Ineligible, Why: StillHere}
 	case f.Table.Unable != "" || !f.Member.Joined:
 		return m, mayRun(f, &m)
@@ -269,14 +274,16 @@ func withoutLease(f *Facts, m Memory) (Memory, Decision) {
 	if f.Stray != "" {
 		return m, Decision{State: Ineligible, Why: HasStray, Detail: f.Stray}
 	}
-	if m.FreeSince = free; free == 0 {
+	m.FreeSince = free
+	if free == 0 {
 		m.FreeSince = f.Now
 	}
 	if l.NameClash { // acquire it anyway, in case that local group has stopped
 		d = Decision{State: Ineligible, Why: NameClash}
 	}
 	if until := m.ResignedAt + f.Cooldown; m.ResignedAt != 0 && f.Now < until && l.Target != f.Node {
-		if d.Until = until; !l.NameClash {
+		d.Until = until
+		if !l.NameClash {
 			d.State, d.Why = Waiting, JustLeft
 		}
 		return m, d
@@ -324,12 +331,16 @@ func heldElsewhere(f *Facts, m Memory, ifFree Decision) (Memory, Decision) {
 	}
 	// A less preferred node may have requested its failback first. This node's turn comes when the group has arrived there.
 	queued := p.Rank(f.Node) < p.Rank(l.Target) && p.Rank(l.Target) < len(p.Prefer)
-	if f.Desired.Known && !m.FailbackDone && !f.Member.Drained && !f.Unready && !f.Unchecked && !queued {
+	undecided := f.Desired.Known && !m.FailbackDone
+	ready := !f.Member.Drained && !f.Unready && !f.Unchecked
+	if undecided && ready && !queued {
 		noOtherTarget := l.Target == "" || l.Target == f.Node
 		isBetter := !m.Failed && !m.Barred && p.Rank(f.Node) < p.Rank(l.Holder)
 		failback := p.Failback && noOtherTarget && isBetter
 		m.FailbackDone = !failback || l.Target == f.Node // it is on its way
-		if failback && ifFree.State == Acquiring && l.Target == "" && !(p.Roams && f.Member.CutOff) {
+		wouldRoam := p.Roams && f.Member.CutOff
+		canTake := ifFree.State == Acquiring && !wouldRoam
+		if failback && canTake && l.Target == "" {
 			ifFree.Action = Failback
 		}
 	}
@@ -386,7 +397,8 @@ func mayRun(f *Facts, m *Memory) Decision {
 			return Decision{State: Waiting, Why: HasFailed, Detail: m.Cause, Until: again}
 		}
 	}
-	if f.Lease.Target != f.Node && f.Primary.Name == "" && !member.Formed && f.Now < member.FormDeadline {
+	forming := !member.Formed && f.Now < member.FormDeadline
+	if forming && f.Lease.Target != f.Node && f.Primary.Name == "" {
 		for _, node := range f.Table.Prefer[:f.Table.Rank(f.Node)] {
 			if slices.Contains(member.Missing, node) {
 				return Decision{State: Waiting, Why: WaitsForNode, Detail: node, Until: member.FormDeadline}
@@ -396,8 +408,12 @@ func mayRun(f *Facts, m *Memory) Decision {
 	if f.Conflict != "" && desired.Level != group.StopLevel {
 		return Decision{State: Ineligible, Why: HasConflict, Detail: f.Conflict}
 	}
-	if until := m.TargetSince + TargetPolls*f.PollInterval; f.Lease.Target != "" && f.Lease.Target != f.Node && f.Now < until && f.Primary.Name == "" {
+	until := m.TargetSince + TargetPolls*f.PollInterval
+	if targetsOtherNode(f) && f.Now < until && f.Primary.Name == "" {
 		return Decision{State: Waiting, Why: GoesToTarget, Detail: f.Lease.Target, Until: until}
 	}
 	return Decision{State: Acquiring}
 }
+
+// targetsOtherNode reports whether the group was told to move to another node than this one.
+func targetsOtherNode(f *Facts) bool { return f.Lease.Target != "" && f.Lease.Target != f.Node }

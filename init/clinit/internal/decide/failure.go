@@ -131,7 +131,8 @@ func afterFailedCheck(f *Facts, m Memory) (Memory, string) {
 	}
 	m.beginStay(f, !g.ServerEnded)
 	counted := f.Table.Failures > 0 // the setting asks for each failure to be recorded
-	untried := !m.Unrecovered && (f.OtherReady || g.Worked || counted)
+	worthTrying := f.OtherReady || g.Worked || counted
+	untried := !m.Unrecovered && worthTrying
 	newStandby := m.NoneReady && f.OtherReady // it was cleared, undrained or rebooted
 	m.NoneReady = !f.OtherReady
 	worthMoving := untried || newStandby || f.Now >= m.StayUntil

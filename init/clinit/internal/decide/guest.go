@@ -77,14 +77,22 @@ func Accepts(f Facts, m Memory) Reason {
 // control the guest, so preferences and failures do not count. A drained node acquires the lease too, and then
 // migrates the guest away.
 func mustAcquire(f *Facts) bool {
-	return f.Guest.Here && f.Table.Defined && f.Desired.Known && f.Desired.Level != "" && !f.Member.ShuttingDown && !f.Lease.NameClash &&
-		(!f.Member.Halted && !f.Desired.Frozen || f.Lease.Target == f.Node)
+	if !f.Guest.Here || f.Member.ShuttingDown || f.Lease.NameClash {
+		return false
+	}
+	managed := f.Table.Defined && hasDesiredLevel(f)
+	suspended := f.Member.Halted || f.Desired.Frozen
+	return managed && (!suspended || f.Lease.Target == f.Node)
 }
+
+func hasDesiredLevel(f *Facts) bool { return f.Desired.Known && f.Desired.Level != "" }
 
 // staysFrozen reports whether a frozen guest is left as it is. It still leaves a host that shuts down, and the next host adopts it.
 func staysFrozen(f *Facts) bool {
-	arrives := f.Desired.Level == cltab.GuestLevel && f.Guest.Here && (f.Local.Level == "" || f.Local.Level == group.TestLevel)
-	return f.Desired.Frozen && !arrives && !(f.Member.ShuttingDown && f.Local.Level == cltab.GuestLevel)
+	notStarted := f.Local.Level == "" || f.Local.Level == group.TestLevel
+	arrives := f.Desired.Level == cltab.GuestLevel && f.Guest.Here && notStarted
+	leaves := f.Member.ShuttingDown && f.Local.Level == cltab.GuestLevel
+	return f.Desired.Frozen && !arrives && !leaves
 }
 
 // falseAlarm reports whether the check of QEMU's process has failed although that process runs. The check could not
@@ -107,7 +115,7 @@ func withGuest(f *Facts, m *Memory) (Decision, bool) {
 		return migrating(f, v), true
 	case g.Booting && !f.Member.Stalled: // libvirt would complete the start after a stop that has found nothing
 		return Decision{State: Starting}, true
-	case !f.Desired.Known || staysFrozen(f) || f.Desired.Level == "" || f.Lease.NameClash:
+	case !hasDesiredLevel(f) || staysFrozen(f) || f.Lease.NameClash:
 		return Decision{}, false
 	case !f.Guest.Here:
 		return followGuest(f, m)
@@ -124,13 +132,14 @@ func withGuest(f *Facts, m *Memory) (Decision, bool) {
 // migrating waits for the end of a migration, and cancels one that has become pointless.
 func migrating(f *Facts, v *Move) Decision {
 	to, why := f.Local.Migration.To, ""
+	final := v.Why == ShuttingDown || v.Why == NeedsPrimary
 	switch offer, _ := f.Guest.offer(to); {
 	case !f.Local.Migration.Busy:
 	case f.Member.Halted || f.Desired.Known && f.Desired.Level != cltab.GuestLevel:
 		why = "the guest was told to stop"
 	case v.Target != "" && f.Lease.Target == f.Node && v.Why != NeedsPrimary, staysFrozen(f):
 		why = "the guest was told to stay"
-	case f.Lease.Target != "" && f.Lease.Target != f.Node && f.Lease.Target != to && v.Why != ShuttingDown && v.Why != NeedsPrimary:
+	case targetsOtherNode(f) && f.Lease.Target != to && !final:
 		why = "the guest was told to go to " + f.Lease.Target
 	case slices.Contains(f.Member.Missing, to):
 		why = "clinit on " + to + " has left the cluster"
@@ -149,16 +158,22 @@ func followGuest(f *Facts, m *Memory) (Decision, bool) {
 	host := f.Guest.Host
 	if offer, known := f.Guest.offer(host); known {
 		// While the lease is free, only that offer tells the other nodes that the guest runs.
-		if m.Move.Found = cmp.Or(m.Move.Found, f.Now); !offer.Runs && f.Now < m.Move.Found+offerPolls*f.PollInterval {
+		m.Move.Found = cmp.Or(m.Move.Found, f.Now)
+		if !offer.Runs && f.Now < m.Move.Found+offerPolls*f.PollInterval {
 			return Decision{State: Migrating, Why: LiveMigration, Detail: host, Until: f.Now + f.PollInterval}, true
 		}
 		m.Leaving, m.Move = Migrated, Move{Host: host, Unpublished: true}
 		return withGuest(f, m)
 	}
-	if g := &f.Local; host == "" && g.Level == cltab.GuestLevel && g.Level == f.Desired.Level && g.Ill == "" && g.Broken == "" && !g.Held && !f.Member.Halted && !f.Member.Stalled {
+	g := &f.Local
+	started := g.Level == cltab.GuestLevel && g.Level == f.Desired.Level && !g.Held
+	seemsHealthy := started && g.Ill == "" && g.Broken == ""
+	clusterRuns := !f.Member.Halted && !f.Member.Stalled
+	if host == "" && seemsHealthy && clusterRuns {
 		return stay(f, m) // until its check finds that it has ended or migrated
 	}
-	if host == "" || f.Local.Level != f.Desired.Level || f.Member.ShuttingDown || f.Member.Halted || f.Member.Drained {
+	mustLeave := f.Member.ShuttingDown || f.Member.Halted || f.Member.Drained
+	if host == "" || g.Level != f.Desired.Level || mustLeave {
 		return Decision{}, false
 	}
 	return Decision{State: Held, Why: Unmanaged, Detail: host}, true
@@ -166,14 +181,15 @@ func followGuest(f *Facts, m *Memory) (Decision, bool) {
 
 // departure returns why a running guest has to leave this node, and where to. An empty node is any.
 func departure(f *Facts, m *Memory) (why Reason, to string) {
+	primaryCanMove := f.Primary.Here && !f.Primary.Stuck
 	switch {
 	case f.Primary.Away && f.Guest.PrimaryNode != f.Node:
 		return NeedsPrimary, f.Guest.PrimaryNode
-	case f.Primary.Name != "" && (!f.Member.ShuttingDown || f.Primary.Here && !f.Primary.Stuck):
+	case f.Primary.Name != "" && (!f.Member.ShuttingDown || primaryCanMove):
 		return NoReason, "" // its primary chooses the node
 	case f.Member.ShuttingDown:
 		return ShuttingDown, ""
-	case f.Lease.Target != "" && f.Lease.Target != f.Node:
+	case targetsOtherNode(f):
 		return MoveRequested, f.Lease.Target
 	case f.Lease.MoveRequested && !m.Move.RequestHandled:
 		return MoveRequested, ""
@@ -199,7 +215,8 @@ func depart(f *Facts, m *Memory) (Decision, bool) {
 		v.HandledID, v.Tried = last.ID, append(slices.Clone(v.Tried), last.To)
 		v.Failure = fmt.Sprintf("the migration to %s failed: %s", last.To, last.Failure)
 	}
-	if v.Retry != 0 && f.Now >= v.Retry || why != v.Why || to != v.Target {
+	retryDue := v.Retry != 0 && f.Now >= v.Retry
+	if retryDue || why != v.Why || to != v.Target {
 		v.reset(why, to)
 	}
 	final := why == ShuttingDown || why == NeedsPrimary
@@ -207,10 +224,12 @@ func depart(f *Facts, m *Memory) (Decision, bool) {
 		return stay(f, m)
 	}
 	next := slices.IndexFunc(f.Guest.Offers, func(o Offer) bool {
-		return o.Refusal == "" && (to == "" || o.Node == to) && !slices.Contains(v.Tried, o.Node)
+		matches := to == "" || o.Node == to
+		return o.Refusal == "" && matches && !slices.Contains(v.Tried, o.Node)
 	})
+	noDestination := next < 0 || why == NeedsPrimary && to == ""
 	switch {
-	case final && (next < 0 || len(v.Tried) > 0 || why == NeedsPrimary && to == ""):
+	case final && (noDestination || len(v.Tried) > 0):
 		m.Leaving = why
 		return Decision{}, false
 	case next >= 0 && f.Guest.Queued:
@@ -241,7 +260,8 @@ func stay(f *Facts, m *Memory) (Decision, bool) {
 	pinned := *f
 	pinned.Member.ShuttingDown, pinned.Member.Drained, pinned.Lease.MoveRequested, pinned.Primary.Away = false, false, false, false
 	pinned.Table.Excluded, pinned.Table.Roams, pinned.MissingLocal = false, false, ""
-	if *m, _ = checkLeave(&pinned, *m); m.Leaving != NoReason {
+	*m, _ = checkLeave(&pinned, *m)
+	if m.Leaving != NoReason {
 		return Decision{}, false
 	}
 	return advance(&pinned, m), true

@@ -289,7 +289,8 @@ func (e *Engine) MakeStrict(name string, left bool) {
 // Freeze freezes a group, which then keeps its lines. A thaw applies the lines of the current table.
 func (e *Engine) Freeze(name string, frozen bool) {
 	if g := e.group(name); g != nil && g.Frozen != frozen {
-		if g.Frozen = frozen; !frozen && g.Last != nil {
+		g.Frozen = frozen
+		if !frozen && g.Last != nil {
 			g.Follow(e.lines[name], e.Now())
 		}
 		e.Changed()

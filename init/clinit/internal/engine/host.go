@@ -202,9 +202,13 @@ func (h *host) withEnvironment(j Job, c process.Command) process.Command {
 		c.Env = append(c.Env, shell.Variables()...)
 	default:
 		server := line.Mode == cltab.Respawn || line.Mode == cltab.Once
+		isProbe := line.Mode == cltab.Check || line.Mode == cltab.Test
 		// For a hidden command some shells fork where they would exec, and a signal to the main process would miss the program.
-		needsExec := line.StopMain && line.Mode != cltab.Check && line.Mode != cltab.Test && j.Level != group.StopLevel
-		shell.Visible = needsExec || server && !h.Private() && !shell.ListsProcesses()
+		needsExec := line.StopMain && !isProbe && j.Level != group.StopLevel
+		shell.Visible = needsExec
+		if server && !needsExec {
+			shell.Visible = !h.Private() && !shell.ListsProcesses()
+		}
 		shell.Starts = line.Mode == cltab.Wait && j.Level != group.StopLevel
 		c.Text, c.Env = shell.Script(os.Environ())
 	}

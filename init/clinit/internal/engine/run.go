@@ -53,7 +53,8 @@ func (e *Engine) perform(name string, act group.Act) {
 // result is therefore no change.
 func (e *Engine) trackChange(g *group.Group, do func()) {
 	before := fingerprint(g)
-	if do(); fingerprint(g) != before {
+	do()
+	if fingerprint(g) != before {
 		e.Changed()
 	}
 }
@@ -110,7 +111,8 @@ func (e events) Ended(id process.ID, status int, left bool) {
 	e.deliver(id, func(g *group.Group, now time.Time) {
 		check := g.IsCheck(id.Number)
 		unexpected := slices.ContainsFunc(g.Runs, func(r *group.Run) bool { return r.ID == id.Number && r.Phase != group.BeingDone })
-		if status != 0 && status != process.StatusUnknown && !check && unexpected {
+		failed := status != 0 && status != process.StatusUnknown
+		if failed && !check && unexpected {
 			e.Log.Warnf("%s ended with status %d", id, status)
 		}
 		if text := e.hiddenOutput[id.Number]; text != "" && status != 0 {

@@ -88,7 +88,9 @@ func (e *Engine) misplaced(g *group.Group) []Resource {
 func (e *Engine) usedByOther(r Resource) bool {
 	for _, l := range e.resourceLines[r.Name()] {
 		g := e.group(l.Group)
-		if l.Group != r.Line.Group && !e.cluster[l.Group] || !l.Same(r.Line) && g != nil && (l.Levels.Has(g.Level) || l.Levels.Has(g.Shown)) {
+		inOtherLocalGroup := l.Group != r.Line.Group && !e.cluster[l.Group]
+		atLevel := g != nil && (l.Levels.Has(g.Level) || l.Levels.Has(g.Shown))
+		if inOtherLocalGroup || atLevel && !l.Same(r.Line) {
 			return true
 		}
 	}
@@ -106,7 +108,8 @@ func (e *Engine) endSurvey(all []Resource, found []Presence) {
 		case found[i] == Unknown && slices.Contains(s.strays[g.Name], r), found[i] == Present && r.ID.Number == 0:
 			strays[g.Name] = append(strays[g.Name], r)
 		case found[i] != Unknown && g.Found(r.ID.Number, found[i] == Present):
-			if e.Changed(); g.Missing() != "" {
+			e.Changed()
+			if g.Missing() != "" {
 				e.Log.Warnf("group %s does not work: %s", g.Name, g.Missing())
 			}
 		}

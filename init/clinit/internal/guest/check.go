@@ -119,7 +119,8 @@ func Check(root, node string, table *cltab.Table) (findings conf.Findings) {
 				Found: m.found, Expected: m.expected, Mend: m.fix}.At(l.Pos.File, l.Pos.Line, l.Pos.Column))
 		}
 		b, wrong := load(locks, l.Group, l.Guest)
-		if report(cluster.SeverityError, wrong); wrong == nil {
+		report(cluster.SeverityError, wrong)
+		if wrong == nil {
 			hosts, _ := b.Hosts() // a volume that fails is reported below
 			if m := unsafeBoot(b, l.Guest.File, len(hosts) > 0); m != nil {
 				lacks(lack{mistake: *m})
@@ -229,9 +230,13 @@ func missing(root, file string, text []byte, d guestlock.Domain) (all []lack) {
 		source, kind := device.First("source"), device.Attr("type")
 		// QEMU creates these files, but not their folders.
 		created := values(device, "log@file")
-		switch address := source.First("address"); {
+		address := source.First("address")
+		usesHostLink := device.Name == "interface" && (kind == "bridge" || kind == "direct")
+		pciDevice := device.Name == "hostdev" && kind == "pci"
+		pciInterface := kind == "hostdev" && address.Attr("type") == "pci"
+		switch {
 		case source.Attr("startupPolicy") == "optional":
-		case device.Name == "interface" && (kind == "bridge" || kind == "direct") && source.Attr("network") == "":
+		case usesHostLink && source.Attr("network") == "":
 			name := cmp.Or(source.Attr("bridge"), source.Attr("dev"))
 			need("the interface "+name, "create it as on the other hosts"+change, "sys/class/net/"+name)
 		case kind == "dev":
@@ -240,7 +245,7 @@ func missing(root, file string, text []byte, d guestlock.Domain) (all []lack) {
 			created = append(created, values(device, "source@path")...)
 		case kind == "mdev":
 			need("the mediated device "+address.Attr("uuid"), "create it with mdevctl"+change, "sys/bus/mdev/devices/"+address.Attr("uuid"))
-		case device.Name == "hostdev" && kind == "pci" || kind == "hostdev" && address.Attr("type") == "pci":
+		case pciDevice || pciInterface:
 			name := fmt.Sprintf("%04x:%02x:%02x.%x", number(address, "domain"), number(address, "bus"), number(address, "slot"), number(address, "function"))
 			need("the PCI device "+name, "install the device"+change, "sys/bus/pci/devices/"+name)
 		case kind == "usb" && source.First("vendor") != nil:
@@ -309,7 +314,8 @@ func Losses(root, node string, table *cltab.Table) (findings conf.Findings) {
 		}
 		live, err := locks.Live(d.Name)
 		_, runs := locks.Process(d.Name)
-		if runs = runs && err == nil; runs {
+		runs = runs && err == nil
+		if runs {
 			d = live.Domain
 			for _, image := range b.Unrecorded(live) {
 				warn(cltab.CodeGuest, "data that a failover would lose: "+d.Name+" writes to "+image+", which is neither recorded nor in its definition",
@@ -344,8 +350,14 @@ func isLocal(path string) bool {
 	var fs unix.Statfs_t
 	const gfs2, gpfs, lustre, beegfs = 0x01161970, 0x47504653, 0x0bd00bd0, 0x19830326
 	info, err := os.Stat(path)
-	return err == nil && info.Mode()&os.ModeDevice == 0 && unix.Statfs(path, &fs) == nil && !slices.Contains([]uint32{unix.OCFS2_SUPER_MAGIC, unix.NFS_SUPER_MAGIC,
-		unix.CEPH_SUPER_MAGIC, unix.CIFS_SUPER_MAGIC, unix.SMB2_SUPER_MAGIC, unix.FUSE_SUPER_MAGIC, gfs2, gpfs, lustre, beegfs}, uint32(fs.Type))
+	if err != nil || info.Mode()&os.ModeDevice != 0 || unix.Statfs(path, &fs) != nil {
+		return false
+	}
+	sharedTypes := []uint32{
+		unix.OCFS2_SUPER_MAGIC, unix.NFS_SUPER_MAGIC, unix.CEPH_SUPER_MAGIC, unix.CIFS_SUPER_MAGIC,
+		unix.SMB2_SUPER_MAGIC, unix.FUSE_SUPER_MAGIC, gfs2, gpfs, lustre, beegfs,
+	}
+	return !slices.Contains(sharedTypes, uint32(fs.Type))
 }
 
 // copyLimit is much longer than the hook takes to copy a change.
@@ -357,11 +369,13 @@ func unsaved(root string, d guestlock.Domain, file string, runs bool, live guest
 	local, _ := os.ReadFile(path)
 	saved, _, err := locks.SavedFirmware(d, file)
 	info, _ := os.Stat(path)
+	hasLocalState := info != nil && len(local) > 0
+	runsSteadily := runs && live.Running && !live.Migrating
 	switch hosts, _ := locks.Hosts(d); {
 	case err != nil && !os.IsPermission(err):
 		return err.Error()
-	case err != nil || info == nil || len(local) == 0 || bytes.Equal(local, saved):
-	case runs && live.Running && !live.Migrating && time.Since(info.ModTime()).Abs() > copyLimit:
+	case err != nil || !hasLocalState || bytes.Equal(local, saved):
+	case runsSteadily && time.Since(info.ModTime()).Abs() > copyLimit:
 		return "make sure that the volume has room, and type: o2cb_ctl libvirt disable && o2cb_ctl libvirt enable"
 	case !runs && saved == nil && len(hosts) == 0:
 		return fmt.Sprintf("if %s last ran on this host, start it here once, with virsh start %[1]s, so that the hook copies the file; otherwise rename the file", d.Name)

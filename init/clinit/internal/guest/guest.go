@@ -161,16 +161,19 @@ func (g *guest) start(ctx context.Context) (away string, err error) {
 		fmt.Println("the guest runs already")
 		return "", nil
 	}
-	if away = g.elsewhere(); away != "" {
+	away = g.elsewhere()
+	if away != "" {
 		return away, nil
 	}
 	if err := g.test(); err != nil {
 		return "", err
 	}
-	if err = g.create(ctx); g.runs() {
+	err = g.create(ctx)
+	if g.runs() {
 		return "", nil
 	}
-	if away = g.elsewhere(); away != "" {
+	away = g.elsewhere()
+	if away != "" {
 		return away, nil
 	}
 	if err == nil {
@@ -203,7 +206,8 @@ func (g *guest) check() (away string, err error) {
 	if g.runs() {
 		return "", nil
 	}
-	if away = g.elsewhere(); away != "" {
+	away = g.elsewhere()
+	if away != "" {
 		return away, nil
 	}
 	return "", errors.New("its QEMU does not run")
@@ -298,7 +302,8 @@ func (g *guest) stop(ctx context.Context) (away string, err error) {
 		}
 		g.signal(syscall.SIGTERM)
 	}
-	if g.signal(syscall.SIGKILL); g.runs() {
+	g.signal(syscall.SIGKILL)
+	if g.runs() {
 		return "", errors.New("QEMU outlives SIGKILL")
 	}
 	if ran && !g.Aborted { // the next host would take a lock that is still held for a running guest
@@ -348,7 +353,8 @@ func (g *guest) migrate(ctx context.Context, node string) (away string, err erro
 		return "", fmt.Errorf("the guest is paused, and may run on %s; if it does not: virsh resume %s. The cause: %w", node, g.name, err)
 	}
 	if !g.runs() {
-		if away = g.elsewhere(); away != "" {
+		away = g.elsewhere()
+		if away != "" {
 			return away, nil
 		}
 	}
@@ -378,7 +384,8 @@ func (g *guest) migration(node string) []string {
 	}
 	fill := strings.NewReplacer("NODE", node, "ADDRESS", cmp.Or(address, node)).Replace
 	args := []string{"migrate", "--live", "--auto-converge", "--abort-on-error", "--domain", g.name, "--desturi", fill(cmp.Or(g.URI, uri))}
-	if memory = cmp.Or(g.MigrateURI, memory); memory != "" {
+	memory = cmp.Or(g.MigrateURI, memory)
+	if memory != "" {
 		args = append(args, "--migrateuri", fill(memory))
 	}
 	return args

@@ -55,7 +55,8 @@ func choose(entries []byte, since time.Duration) (message string) {
 		if raw := []byte(nil); json.Unmarshal(entry.Message, &text) != nil && json.Unmarshal(entry.Message, &raw) == nil {
 			text = string(raw) // a message with control characters is a list of numbers
 		}
-		if text = Line(text); severe().MatchString(text) {
+		text = Line(text)
+		if severe().MatchString(text) {
 			return text
 		} else if text != "" {
 			message = text

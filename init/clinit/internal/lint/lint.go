@@ -141,7 +141,11 @@ func mountTypes(root string, args []string) (types []string) {
 func fstabType(root, name string) string {
 	text, _ := fstab.Read(root) // without it, no type is known
 	for _, l := range fstab.Parse(text) {
-		if !l.Automatic(true) && (name == l.Source || filepath.Clean(name) == l.Target || name == systemd.UnitNamePathEscape(l.Target)+".mount") {
+		if l.Automatic(true) {
+			continue
+		}
+		mountUnit := systemd.UnitNamePathEscape(l.Target) + ".mount"
+		if name == l.Source || filepath.Clean(name) == l.Target || name == mountUnit {
 			return l.Type
 		}
 	}
@@ -183,8 +187,10 @@ func loneLevels(lines []cltab.Line, boot string) (findings conf.Findings) {
 				continue
 			}
 			intended, code := misspelt(level, known), cltab.CodeLevels
-			if intended == "" && starts && l.Mode != cltab.Test && !slices.ContainsFunc(known, l.Levels.Has) {
-				if intended = usual; !precedes || l.Mode != cltab.Wait && l.Agent() == "" { // such as a page for maintenance
+			neverStarts := l.Mode != cltab.Test && !slices.ContainsFunc(known, l.Levels.Has)
+			if intended == "" && starts && neverStarts {
+				intended = usual
+				if !precedes || l.Mode != cltab.Wait && l.Agent() == "" { // such as a page for maintenance
 					code = cltab.CodeLoneLevel
 				}
 			}

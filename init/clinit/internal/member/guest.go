@@ -77,7 +77,8 @@ func (pl *poller) publishOffers(groups map[string]GroupPlan) {
 			continue
 		}
 		err := board.Say(pl.ctx, pl.domain, offerNote(name, pl.Node), note)
-		if pl.pollProgress.touch(); err != nil {
+		pl.pollProgress.touch()
+		if err != nil {
 			pl.warn("group "+name, err)
 			continue
 		}
@@ -107,7 +108,8 @@ func (s *session) offers(ctx context.Context, group string, peers map[string]pee
 // target, which ReportFailure clears last.
 func (pl *poller) readGuest(name string, mine bool, token libo2dlm.Token, g *Group) (err error) {
 	if mine || pl.currentPlan().Ordered {
-		if g.Offers, err = pl.offers(pl.ctx, name, pl.peers); mine || err != nil {
+		g.Offers, err = pl.offers(pl.ctx, name, pl.peers)
+		if mine || err != nil {
 			return err
 		}
 	}
@@ -134,12 +136,14 @@ func (m *Member) updateGuestNotes(group string, write func(*session) error, appl
 	go func() {
 		defer s.calls.Done()
 		err := write(s)
-		if m.warnGroup(s, group, err); err == nil {
+		m.warnGroup(s, group, err)
+		if err == nil {
 			_ = s.notify(s.ctx, group) // after an error the next poll repeats it
 		}
 		s.dirty.add(group)
 		m.updateGroup(group, func(g *Group) {
-			if g.Busy = false; err == nil {
+			g.Busy = false
+			if err == nil {
 				apply(g)
 			}
 		})
@@ -165,7 +169,8 @@ func (m *Member) ReportFailure(group, target, why string) {
 		_, err := m.removeTarget(s, group, target)
 		return err
 	}, func(g *Group) {
-		if g.Failure = why; g.Target == target {
+		g.Failure = why
+		if g.Target == target {
 			g.Target = ""
 		}
 	})

@@ -51,7 +51,8 @@ func (pl *poller) findHolder(name string) (node string, token libo2dlm.Token, un
 	}
 	delete(pl.probed, name)
 	o, err := pl.lease(name).Owner(pl.ctx)
-	switch node = pl.names.resolve(string(o.Info)); {
+	node = pl.names.resolve(string(o.Info))
+	switch {
 	case err == nil:
 		pl.names.learn(string(o.Info))
 		if daemon := pl.peers[node]; daemon.pulses && pl.heldByDaemon(name, o.Token) {

@@ -61,7 +61,8 @@ func (m *Member) Acquire(group string) {
 		owned, err := lease.Try([]byte(m.Node))
 		if !owned {
 			s.dirty.add(group) // another node holds it, and may not have sent a notification
-			if m.updateGroup(group, func(g *Group) { g.Busy = false }); err != nil && s.ctx.Err() == nil {
+			m.updateGroup(group, func(g *Group) { g.Busy = false })
+			if err != nil && s.ctx.Err() == nil {
 				m.backOff(group, err)
 			}
 			return
@@ -198,7 +199,8 @@ func (m *Member) RequestFailback(group string) {
 			}
 		}
 		m.updateGroup(group, func(g *Group) {
-			if g.Busy = false; first && err == nil {
+			g.Busy = false
+			if first && err == nil {
 				g.Target = m.Node
 			}
 		})
@@ -220,7 +222,8 @@ func (m *Member) ClearTarget(group, target string) {
 		s.dirty.add(group)
 		m.warnGroup(s, group, err)
 		m.updateGroup(group, func(g *Group) {
-			if g.Busy = false; err == nil && g.Target == target {
+			g.Busy = false
+			if err == nil && g.Target == target {
 				g.Target = ""
 			}
 		})

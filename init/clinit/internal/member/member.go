@@ -119,7 +119,8 @@ func (m *Member) newSession(ctx context.Context, domain *libo2dlm.Domain) *sessi
 func New(o Options) *Member {
 	m := &Member{Options: o, pulseInterval: defaultPulseInterval, joinTried: make(chan struct{}), leases: make(map[string]*heldLease)}
 	m.view.Groups = make(map[string]Group)
-	if m.names.own = o.Node; o.Node == NodeName() {
+	m.names.own = o.Node
+	if o.Node == NodeName() {
 		m.names.host = hostName("/")
 	}
 	m.regions = loadRegionUse(o.RegionsFile)
@@ -163,7 +164,8 @@ func (m *Member) Run(ctx context.Context) {
 			m.runSession(ctx, domain, tried)
 		} else {
 			m.update(func(v *View) { v.JoinErr = err })
-			if tried(); ctx.Err() == nil && lastErr != err.Error() {
+			tried()
+			if ctx.Err() == nil && lastErr != err.Error() {
 				lastErr = err.Error()
 				m.Log.Warnf("groups of the cluster wait: %v", err)
 			}

@@ -75,7 +75,8 @@ func (pl *poller) updatePeers(newcomers bool) {
 			continue
 		}
 		p, found, err := pl.findPeer(pl.ctx, pl.session, node)
-		if pl.pollProgress.touch(); err != nil {
+		pl.pollProgress.touch()
+		if err != nil {
 			return // this node is losing the cluster
 		}
 		if found && known && p.token == 0 {

@@ -81,7 +81,8 @@ func (pl *poller) sleep() {
 			pl.updatePeers(false)
 		case <-woken:
 			pl.exchange(pl.currentPlan(), earlyPoll)
-			if early++; early == maxEarlyPolls {
+			early++
+			if early == maxEarlyPolls {
 				woken = nil
 			}
 		case <-next:
@@ -132,7 +133,8 @@ func (pl *poller) exchange(p Plan, kind pollKind) {
 		pl.watchForSplit(pl.session, pl.ownPresence)
 	}
 	pl.checkOwners(p.Groups)
-	if pl.peersChanged || missed || slow && pl.hasOlderPeer() {
+	newsIncomplete := missed || slow && pl.hasOlderPeer()
+	if pl.peersChanged || newsIncomplete {
 		clear(pl.fresh)
 		pl.peersChanged, nodes = false, true
 	}
@@ -152,7 +154,8 @@ func (pl *poller) exchange(p Plan, kind pollKind) {
 // rewritten after a daemon has joined or left, and each minute.
 func (pl *poller) syncReports(b *Report, nodes bool) {
 	pl.rewriteReport = pl.rewriteReport || pl.rewriteDue() || pl.polls%renewPolls == 0
-	if pl.ownPresence == nil || !nodes && !pl.rewriteReport && b == pl.lastReport {
+	unchanged := !nodes && !pl.rewriteReport && b == pl.lastReport
+	if pl.ownPresence == nil || unchanged {
 		return
 	}
 	if token, _ := pl.ownPresence.Token(); pl.requestReport(reportRequest{token, pl.rewriteReport}) {
@@ -206,7 +209,10 @@ func (pl *poller) checkOwner(name string, prev Group) {
 func (pl *poller) markStale(groups map[string]GroupPlan, topics []news.Topic) {
 	maps.DeleteFunc(pl.fresh, func(name string, _ bool) bool {
 		p, listed := groups[name]
-		return !listed || pl.bootLevelDue(name, p.Boot) || len(topics) > 0 && slices.Contains(topics, news.TopicOf(name))
+		if !listed || pl.bootLevelDue(name, p.Boot) {
+			return true
+		}
+		return len(topics) > 0 && slices.Contains(topics, news.TopicOf(name))
 	})
 	maps.DeleteFunc(pl.unsetSince, func(name string, _ int) bool { _, listed := groups[name]; return !listed })
 	for _, name := range pl.dirty.take() {

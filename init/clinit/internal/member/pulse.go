@@ -102,7 +102,8 @@ func (m *Member) readPulses(s *session, prev map[string]pulse) map[string]pulse 
 		case !p.hung && prev[node].hung:
 			m.Log.Infof("clinit on node %s works again", node)
 		}
-		if now[node] = p; p.hung {
+		now[node] = p
+		if p.hung {
 			hung = append(hung, node)
 		} else if p.missing > 0 || time.Since(began) >= m.pulseInterval {
 			silent = append(silent, node)

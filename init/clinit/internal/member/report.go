@@ -147,7 +147,9 @@ func (r *reporter) run() {
 	for {
 		select {
 		case e := <-r.reportRequests:
-			if b := r.currentPlan().Report; b != nil && e.token != 0 && (e.rewrite || b != r.written) {
+			b := r.currentPlan().Report
+			writeDue := e.rewrite || b != r.written
+			if b != nil && e.token != 0 && writeDue {
 				if r.write(e.token, b) != nil {
 					b = nil // the next request repeats it
 				}

@@ -93,7 +93,8 @@ func between(was, now string) (topics []Topic, missed bool) {
 	}
 	from, _, knew := decode(was)
 	to, topics, knows := decode(now)
-	if !knew || !knows || to == from || to-from > uint64(len(topics)) {
+	advanced := knew && knows && to != from
+	if !advanced || to-from > uint64(len(topics)) {
 		return nil, true
 	}
 	return topics[:to-from], false

@@ -166,7 +166,8 @@ func (s status) works() bool { return s == success || s == degraded }
 
 // active reports whether a monitor has found the resource in any state other than stopped.
 func (s status) active() bool {
-	return s.works() || s == promoted || s == promotedFailed || s == promotedDegraded
+	isPromoted := s == promoted || s == promotedFailed || s == promotedDegraded
+	return s.works() || isPromoted
 }
 
 // refused reports whether the agent could not even try the action.

@@ -138,7 +138,8 @@ func (c *checker) compare() {
 		}
 	}
 	for _, d := range c.metadata.Parameters {
-		if isTrue(d.Required) && d.Content.Default == "" && d.Deprecated == nil && !known[d.Name] {
+		required := isTrue(d.Required) && d.Content.Default == "" && d.Deprecated == nil
+		if required && !known[d.Name] {
 			c.report(cluster.SeverityError, fmt.Sprintf("%s without its required parameter %s", c.agent, d.Name), "a value for it", "give it a value: "+d.Name+"=VALUE")
 		}
 	}
@@ -232,7 +233,10 @@ func (d declaredParameter) expectedType(value string) string {
 		}
 		kind, fits = "one of "+strings.Join(options, ", "), func(v string) bool { return options == nil || slices.Contains(options, v) }
 	}
-	if fits == nil || value == "" || fits(value) || d.Content.Default != "" && !fits(d.Content.Default) {
+	if fits == nil || value == "" || fits(value) {
+		return ""
+	}
+	if d.Content.Default != "" && !fits(d.Content.Default) { // the declared type is wrong
 		return ""
 	}
 	return kind

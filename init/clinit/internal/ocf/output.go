@@ -42,7 +42,9 @@ func newOutput(to io.Writer, env []string) *output {
 	o := &output{to: to}
 	for _, entry := range env {
 		name, value, _ := strings.Cut(entry, "=")
-		if name, is := strings.CutPrefix(name, parameterPrefix); is && value != "" && !isBoolean(value) && secretName().MatchString(name) {
+		name, isParameter := strings.CutPrefix(name, parameterPrefix)
+		mayBeSecret := isParameter && value != "" && !isBoolean(value)
+		if mayBeSecret && secretName().MatchString(name) {
 			o.secrets = append(o.secrets, value)
 		}
 	}
@@ -53,7 +55,8 @@ func newOutput(to io.Writer, env []string) *output {
 // Write implements io.Writer. It never fails: a full log must not break the agent's pipe.
 func (o *output) Write(text []byte) (int, error) {
 	for part := range bytes.Lines(text) {
-		if o.pending = append(o.pending, part...); part[len(part)-1] == '\n' || len(o.pending) >= pipeSize {
+		o.pending = append(o.pending, part...)
+		if part[len(part)-1] == '\n' || len(o.pending) >= pipeSize {
 			o.flush()
 		}
 	}

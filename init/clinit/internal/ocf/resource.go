@@ -160,8 +160,10 @@ func (r resource) stop() result {
 	// A misspelt parameter or a missing program fails every action. That must not leave the group STUCK if
 	// the resource has never run.
 	probe := r.call(cltab.AgentMonitor, noInterval)
+	cannotRun := probe.status.refused() && (done || stop.status.refused())
+	neverRan := done && !hasRun && !probe.status.active()
 	switch {
-	case probe.status == notRunning, probe.status.refused() && (done || stop.status.refused()), done && !hasRun && !probe.status.active():
+	case probe.status == notRunning, cannotRun, neverRan:
 		_, _ = os.Remove(r.marker(started)), os.Remove(r.marker(attempted))
 		return result{}
 	case !done:
@@ -182,7 +184,8 @@ func Active(ctx context.Context, root string, l cltab.Line) bool {
 	r := resource{agent: newAgent(root, argv[2]), instance: argv[3], env: env}
 	if strings.HasSuffix(l.Agent(), ":Filesystem") && !slices.Contains([]string{"ocfs2", "gfs2"}, r.getenv(parameterPrefix+"fstype")) {
 		f, err := os.OpenFile(r.getenv(parameterPrefix+"device"), os.O_RDONLY|os.O_EXCL, 0)
-		if _ = f.Close(); errors.Is(err, syscall.EBUSY) {
+		_ = f.Close()
+		if errors.Is(err, syscall.EBUSY) {
 			return true
 		}
 	}

@@ -24,6 +24,7 @@ func (p *Placement) observe(name string) {
 	g, view := p.groups[name], p.view.Groups[name]
 	prev := g.previous
 	g.previous = view
+	holderKnown := !view.Busy && view.Known && !view.HolderUnknown
 	switch {
 	case view.Owned:
 		if !prev.Owned {
@@ -36,7 +37,7 @@ func (p *Placement) observe(name string) {
 			p.Changed()
 		}
 		p.Engine.MakeStrict(name, view.Inherited && !prev.Owned)
-	case !view.Busy && view.Known && !view.HolderUnknown && view.Holder != p.Node && g.Owned:
+	case holderKnown && view.Holder != p.Node && g.Owned:
 		g.Owned = false
 		p.Changed()
 	}

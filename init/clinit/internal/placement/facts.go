@@ -19,6 +19,7 @@ import (
 func (p *Placement) facts(name string) decide.Facts {
 	g, v, policy := p.view.Groups[name], &p.view, p.table.Policy(name)
 	here := p.local(name)
+	elsewhere := !g.Owned && g.Holder != ""
 	f := decide.Facts{
 		Now: p.Uptime(), PollInterval: p.PollInterval, Cooldown: owner.DefaultPause, Node: p.Node,
 		Table: decide.Policy{Defined: p.index.cluster[name] && len(p.Lines(name)) > 0, Unable: p.unable(name), Prefer: policy.Prefer,
@@ -26,7 +27,7 @@ func (p *Placement) facts(name string) decide.Facts {
 		Local: here.View, Guest: p.guest(name), Stray: here.Stray, Evicting: here.Evicting, Primary: p.primary(policy.With), Colocated: p.colocatedHere(name), Pinned: p.Pinned(name) != "",
 		Desired: decide.Desired{Known: g.Known && v.Synced, Level: g.Desired.Level, Frozen: g.Desired.Frozen},
 		Lease: decide.Lease{Owned: g.Owned, Lost: g.Lost, MoveRequested: g.MoveRequested, NameClash: g.NameClash, Holder: g.Holder, HolderUnknown: g.HolderUnknown, Target: g.Target,
-			Healthy: !g.Owned && g.Holder != "" && g.Status == g.Desired.Level+" "+string(group.Done) && g.Trouble == ""},
+			Healthy: elsewhere && g.Status == g.Desired.Level+" "+string(group.Done) && g.Trouble == ""},
 		Member: decide.Member{Joined: !v.Joined.IsZero(), Lost: errors.Is(v.JoinErr, owner.ErrLost), Formed: p.formed == v.Joined, FormDeadline: p.Uptime() + v.Joined.Add(formPolls*p.PollInterval).Sub(p.Now()),
 			Missing: v.Missing(), Alone: len(v.Present) == 1, Drained: v.Drained, Halted: v.Halted, CutOff: p.network.CutOff(), Isolated: p.isolated(), ShuttingDown: p.shuttingDown && !p.kept[name]},
 	}
@@ -75,7 +76,8 @@ const isolatedPolls = 10
 // isolated reports whether no known connection has answered this node for some time, and another node has
 // one that does.
 func (p *Placement) isolated() bool {
-	if !p.network.CutOff() || slices.ContainsFunc(p.network.Known, func(h witness.Heard) bool { return p.Now().Sub(h.Since) < isolatedPolls*p.PollInterval }) {
+	changedRecently := func(h witness.Heard) bool { return p.Now().Sub(h.Since) < isolatedPolls*p.PollInterval }
+	if !p.network.CutOff() || slices.ContainsFunc(p.network.Known, changedRecently) {
 		return false
 	}
 	return slices.ContainsFunc(p.view.Nodes, func(n member.Node) bool {
@@ -88,7 +90,8 @@ func (p *Placement) hasStandby(policy cltab.Policy) bool {
 	v := &p.view
 	groupsMayStart := !v.Stale && !v.Halted && len(v.Split) == 0
 	return groupsMayStart && slices.ContainsFunc(v.Present, func(node string) bool {
-		return node != p.Node && !slices.Contains(v.Hung, node) && !slices.Contains(v.OthersDrained, node) && policy.Allows(node)
+		available := !slices.Contains(v.Hung, node) && !slices.Contains(v.OthersDrained, node)
+		return node != p.Node && available && policy.Allows(node)
 	})
 }
 
@@ -120,7 +123,11 @@ func (p *Placement) primary(name string) decide.Primary {
 // ignores one that is stuck or frozen, because that will not leave.
 func (p *Placement) colocatedHere(name string) string {
 	for _, other := range p.index.colocated[name] {
-		if g := p.local(other); p.view.Groups[other].Owned && !g.Gone() && !g.Stuck && !g.Held && !p.frozen(other) {
+		g := p.local(other)
+		if !p.view.Groups[other].Owned || g.Gone() {
+			continue
+		}
+		if !g.Stuck && !g.Held && !p.frozen(other) {
 			return other
 		}
 	}

@@ -145,7 +145,9 @@ func (p *Placement) canEscape(name string) bool {
 func (p *Placement) lostVolume(name string) watch.Fault {
 	for _, f := range p.machine.VolumeFaults[name] {
 		hadIt := p.groups[name] != nil && slices.Contains(p.groups[name].Volumes, f.Subject)
-		if f.Kind == watch.Unmounted && hadIt || f.Kind == watch.Covered && (hadIt || !p.local(name).Occupies()) {
+		unmounted := f.Kind == watch.Unmounted && hadIt
+		covered := f.Kind == watch.Covered && (hadIt || !p.local(name).Occupies())
+		if unmounted || covered {
 			return f
 		}
 	}
@@ -194,8 +196,11 @@ func (p *Placement) decisiveFault(g engine.Group) string {
 		return p.faultObstacle(name, f).What
 	}
 	f, moveAt := p.sharedFault(name), p.groups[name].faults.moveAt
+	if f.Kind == 0 {
+		return ""
+	}
 	moveIsDue := moveAt != 0 && p.Uptime() >= moveAt
-	if f.Kind != 0 && (moveIsDue || !g.Occupies() && p.betterNode(name)) {
+	if moveIsDue || !g.Occupies() && p.betterNode(name) {
 		return p.faultObstacle(name, f).What
 	}
 	return ""
@@ -214,7 +219,8 @@ func (p *Placement) faultPending() bool {
 // FaultTrouble describes the lost volume or link of a group that is on this node, or returns "".
 func (p *Placement) FaultTrouble(g engine.Group) string {
 	f := p.fault(g.Name)
-	if f.Kind == 0 || f.Kind == watch.ReadOnly || g.State != group.Done || !g.Occupies() {
+	lost := f.Kind != 0 && f.Kind != watch.ReadOnly
+	if !lost || g.State != group.Done || !g.Occupies() {
 		return ""
 	}
 	o := p.faultObstacle(g.Name, f)

@@ -50,7 +50,8 @@ func (p *Placement) guest(name string) decide.Guest {
 	g.Queued = migrations >= maxMigrations
 	if primary := p.table.Policy(name).With; p.groups[primary] != nil {
 		l := p.view.Groups[primary]
-		if g.PrimaryNode = cmp.Or(p.groups[primary].Memory.Move.Host, l.Target); g.PrimaryNode == "" && l.Holder != p.Node {
+		g.PrimaryNode = cmp.Or(p.groups[primary].Memory.Move.Host, l.Target)
+		if g.PrimaryNode == "" && l.Holder != p.Node {
 			g.PrimaryNode = l.Holder
 		}
 	}
@@ -101,7 +102,8 @@ func (p *Placement) ranked(name string, offers []decide.Offer) []decide.Offer {
 // Destination chooses the target of a guest for the command move. An empty node means any other one.
 func (p *Placement) Destination(name, node string, offers []decide.Offer) (string, error) {
 	holder := p.view.Groups[name].Holder
-	if node = p.nodeOf(node); node == holder {
+	node = p.nodeOf(node)
+	if node == holder {
 		return node, nil
 	}
 	var refusals []string
@@ -123,7 +125,8 @@ func (p *Placement) Destination(name, node string, offers []decide.Offer) (strin
 // Migrates reports whether a move of a group is a live migration.
 func (p *Placement) Migrates(name string) bool {
 	view := p.view.Groups[name]
-	return p.IsGuest(name) && view.Holder != "" && view.Desired.Level == cltab.GuestLevel && !view.Desired.Frozen
+	started := view.Holder != "" && view.Desired.Level == cltab.GuestLevel
+	return p.IsGuest(name) && started && !view.Desired.Frozen
 }
 
 // offer returns this node's offer for a guest, or "" while its readiness is not known. The text has to fit into a
@@ -167,7 +170,8 @@ func readiness(f decide.Facts, m decide.Memory) string {
 // announceGuest publishes where a guest has migrated, or why it has not.
 func (p *Placement) announceGuest(name string, g *clusterGroup) {
 	move := &g.Memory.Move
-	if move.Unpublished = false; g.decision.Action == decide.SetTarget {
+	move.Unpublished = false
+	if g.decision.Action == decide.SetTarget {
 		p.Member.SetTarget(name, move.Host)
 	} else {
 		p.addEvent(g, "it stays: %s", move.Failure)
@@ -215,15 +219,19 @@ func (p *Placement) hosts(name string) bool { return p.IsGuest(name) && p.Engine
 
 // adopts reports whether a guest runs on this node, and its group has yet to start.
 func (p *Placement) adopts(g engine.Group) bool {
-	return g.Level != group.StopLevel && (g.Level != cltab.GuestLevel || g.Held) && p.hosts(g.Name)
+	return g.Level != group.StopLevel && !guestStarted(g) && p.hosts(g.Name)
 }
+
+// guestStarted reports whether the group of a guest has entered its level and waits for no other group.
+func guestStarted(g engine.Group) bool { return g.Level == cltab.GuestLevel && !g.Held }
 
 // inHandover reports whether a guest keeps running while its group stops on the source of a migration, has no owner, or
 // is tested on the destination. It counts as STARTING then: the groups after it neither stop nor start.
 func (p *Placement) inHandover(g engine.Group) bool {
 	view := p.view.Groups[g.Name]
+	guestShouldRun := p.IsGuest(g.Name) && view.Desired.Level == cltab.GuestLevel && !p.view.Halted
 	switch {
-	case !p.IsGuest(g.Name) || view.Desired.Level != cltab.GuestLevel || p.view.Halted || g.Level == cltab.GuestLevel && !g.Held || g.Stuck:
+	case !guestShouldRun || guestStarted(g) || g.Stuck:
 		return false
 	case !view.Owned:
 		return view.Holder == "" && (p.hosts(g.Name) || p.otherHost(g.Name) != "")
@@ -251,7 +259,8 @@ func (p *Placement) GuestRuns(name string) bool {
 // the administrator may be repairing it.
 func (p *Placement) StartedByHand(name string) bool {
 	view := p.view.Groups[name]
-	return view.Desired.Level == group.StopLevel && (!view.Owned || stopped(p.local(name))) && p.hosts(name)
+	groupStopped := view.Desired.Level == group.StopLevel && (!view.Owned || stopped(p.local(name)))
+	return groupStopped && p.hosts(name)
 }
 
 func stopped(g engine.Group) bool { return g.Level == group.StopLevel && g.State == group.Done }

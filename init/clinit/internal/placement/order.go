@@ -31,7 +31,8 @@ func (p *Placement) applyOrder() {
 	for _, name := range slices.Sorted(maps.Keys(groups)) {
 		o := group.Order{Follower: p.pendingFollower(name, groups), Runs: p.adopts(groups[name])}
 		o.First, o.Gone = p.pendingDependency(name, groups)
-		if o.First = p.announceStart(groups[name], o.First); p.frozen(name) {
+		o.First = p.announceStart(groups[name], o.First)
+		if p.frozen(name) {
 			o.Gone = false // an administrator stops it
 		}
 		p.Engine.SetOrder(name, o)
@@ -63,7 +64,8 @@ func (p *Placement) ready(name, level string, state group.State) bool {
 
 // idle reports whether nothing of a group runs that could need another one.
 func (p *Placement) idle(name, level string, state group.State) bool {
-	return state == group.Waiting || level == "" || level == group.TestLevel || !p.Serves(name, level) && state.Settled()
+	notStarted := state == group.Waiting || level == "" || level == group.TestLevel
+	return notStarted || !p.Serves(name, level) && state.Settled()
 }
 
 // Serves reports whether a group offers its service at a level.
@@ -81,10 +83,15 @@ func (p *Placement) pendingDependency(name string, groups map[string]engine.Grou
 			continue
 		}
 		// A dependency that is only checked again, or starts another line, is not gone.
-		stops, down := state == group.Stopping || state == group.Halting, p.statusKnown(other) && !p.Serves(other, level)
-		gone = gone || down || p.statusKnown(other) && (stops || state == group.Stuck)
+		known := p.statusKnown(other)
+		stops := state == group.Stopping || state == group.Halting
+		down := known && !p.Serves(other, level)
+		goingDown := known && (stops || state == group.Stuck)
+		gone = gone || down || goingDown
 		// A guest that has arrived is adopted at once, also to be shut down before a group that stops.
-		stops = stops || p.view.Groups[other].Desired.Level == group.StopLevel && (p.hosts(other) || p.otherHost(other) != "")
+		if !stops && p.view.Groups[other].Desired.Level == group.StopLevel {
+			stops = p.hosts(other) || p.otherHost(other) != ""
+		}
 		if down && !stops || !p.adopts(groups[name]) {
 			pendingDependency = other
 		}
@@ -119,8 +126,10 @@ func (p *Placement) searchLocalDown(name string, visited map[string]bool) string
 		}
 		visited[first] = true
 		g := p.local(first)
-		recovers := !g.CheckFailedAt.IsZero() && p.Now().Sub(g.CheckFailedAt) < p.table.Restarts(first).Within && !p.ready(first, g.Shown, g.State)
-		if g.Ill != "" || g.Broken != "" || g.Stuck || recovers || !p.Serves(first, g.Wanted) {
+		failedRecently := !g.CheckFailedAt.IsZero() && p.Now().Sub(g.CheckFailedAt) < p.table.Restarts(first).Within
+		recovers := failedRecently && !p.ready(first, g.Shown, g.State)
+		fails := g.Ill != "" || g.Broken != "" || g.Stuck
+		if fails || recovers || !p.Serves(first, g.Wanted) {
 			return first
 		}
 		if earlier := p.searchLocalDown(first, visited); earlier != "" {
@@ -133,10 +142,13 @@ func (p *Placement) searchLocalDown(name string, visited map[string]bool) string
 // announceStart delays the start of a group with a remote dependency until the other node can have read that it
 // starts. first is the dependency that the group waits for anyway. It returns the group to wait for.
 func (p *Placement) announceStart(g engine.Group, first string) string {
-	waits := p.Serves(g.Name, g.Level) && g.Awaits != ""
+	serves := p.Serves(g.Name, g.Level)
+	waits := serves && g.Awaits != ""
 	p.setAnnouncesStart(g.Name, waits && first == "")
 	view, clustered := p.lookup(g.Name)
-	if first != "" || !waits && p.Serves(g.Name, g.Level) || !clustered || !view.Owned || p.adopts(g) {
+	started := serves && !waits
+	startsHere := clustered && view.Owned && !started
+	if first != "" || !startsHere || p.adopts(g) {
 		return first
 	}
 	for _, other := range p.table.After(g.Name) {
@@ -167,8 +179,11 @@ func (p *Placement) pendingFollower(name string, groups map[string]engine.Group)
 	})
 	for _, other := range p.table.Followers(name) {
 		remote := p.remote(other) && groups[other].Level == "" // a new daemon does not have the leases of its groups yet
-		if remote && (p.shuttingDown && !(p.IsGuest(name) && p.willStop(groups[other])) || notMember || !clustered) {
-			continue // without the cluster, each node has a local group of this name
+		if remote {
+			ignoredAtShutdown := p.shuttingDown && !(p.IsGuest(name) && p.willStop(groups[other]))
+			if ignoredAtShutdown || notMember || !clustered {
+				continue // without the cluster, each node has a local group of this name
+			}
 		}
 		view, _ := p.lookup(other)
 		level, state := groups[other].Shown, groups[other].State
@@ -178,8 +193,12 @@ func (p *Placement) pendingFollower(name string, groups map[string]engine.Group)
 		if p.shuttingDown && state == group.Stuck {
 			continue // it will not stop, and the daemon has to exit
 		}
+		if !p.idle(other, level, state) {
+			return other
+		}
 		// While the other nodes still see this group as running, a follower can start on any of them.
-		if !p.idle(other, level, state) || remote && (!p.statusKnown(other) || !withdrawn && view.Desired.Level != group.StopLevel) {
+		mayStart := !withdrawn && view.Desired.Level != group.StopLevel
+		if remote && (!p.statusKnown(other) || mayStart) {
 			return other
 		}
 	}
@@ -189,14 +208,21 @@ func (p *Placement) pendingFollower(name string, groups map[string]engine.Group)
 // willStop reports whether a group on another node can be expected to stop without an administrator.
 func (p *Placement) willStop(g engine.Group) bool {
 	v := &p.view
-	return p.WhyUnknown() == "" && len(v.Hung) == 0 && !slices.ContainsFunc(v.Present, p.hasOtherTable) &&
-		!slices.Contains(v.Missing(), v.Groups[g.Name].Holder) && !p.frozen(g.Name) && !p.Outcome(g).Blocked()
+	if p.WhyUnknown() != "" || len(v.Hung) > 0 || slices.ContainsFunc(v.Present, p.hasOtherTable) {
+		return false
+	}
+	holderMissing := slices.Contains(v.Missing(), v.Groups[g.Name].Holder)
+	return !holderMissing && !p.frozen(g.Name) && !p.Outcome(g).Blocked()
 }
 
 // statusKnown reports whether the status of a group is known. A remote owner may not have published it yet.
 func (p *Placement) statusKnown(name string) bool {
 	view, is := p.lookup(name)
-	return !is || view.Owned || view.Known && !view.HolderUnknown && (view.Holder == "" || view.Status != "")
+	if !is || view.Owned {
+		return true
+	}
+	holderKnown := view.Known && !view.HolderUnknown
+	return holderKnown && (view.Holder == "" || view.Status != "")
 }
 
 // Status returns the level and state of a group. For a cluster group, these are the ones on its owner.

@@ -166,7 +166,8 @@ func (p *Placement) SetStall(reason string) {
 	if reason == p.stall {
 		return
 	}
-	if p.stall = reason; reason != "" {
+	p.stall = reason
+	if reason != "" {
 		p.Log.Warnf("checks and time limits do not count: %s", reason)
 	} else {
 		p.Log.Info("checks and time limits count again")
@@ -195,7 +196,8 @@ func (p *Placement) formIfReady() {
 	if mayStillJoin && p.Now().Sub(v.Joined) < formPolls*p.PollInterval {
 		return
 	}
-	if p.Form(); len(missing) > 0 {
+	p.Form()
+	if len(missing) > 0 {
 		p.Log.Warnf("the cluster is formed without %s", strings.Join(missing, ", "))
 	}
 }
@@ -271,7 +273,9 @@ func (p *Placement) Shutdown(keep bool, kept ...string) {
 
 // keep spares a group that runs here, the groups that it needs, and those that could not run anywhere else.
 func (p *Placement) keep(name string) {
-	if g := p.local(name); p.kept[name] || !g.Occupies() || g.Ending && !g.Held { // a stop that waits for a frozen group has not begun
+	g := p.local(name)
+	stopping := g.Ending && !g.Held // a stop that waits for a frozen group has not begun
+	if p.kept[name] || !g.Occupies() || stopping {
 		return
 	}
 	p.kept[name] = true
@@ -299,7 +303,8 @@ func (p *Placement) haltSpared(name string) {
 	if g := p.local(name); g.Ending && !g.Held || g.Gone() {
 		delete(p.kept, name)
 	}
-	if !p.shuttingDown || !p.IsGuest(name) || p.view.Groups[name].Owned || p.kept[name] {
+	spared := p.shuttingDown && p.IsGuest(name)
+	if !spared || p.view.Groups[name].Owned || p.kept[name] {
 		return
 	}
 	if g, known := p.Engine.Group(name); known && !g.Ending && !g.Over {
@@ -354,5 +359,6 @@ func (p *Placement) Orphans() []string {
 // ended reports whether nothing of a group is left on this node, and nothing will be.
 func (p *Placement) ended(name string) bool {
 	g, known := p.Engine.Group(name)
-	return !known || g.Over || g.Stuck && !g.Used
+	stuckBeforeStart := g.Stuck && !g.Used
+	return !known || g.Over || stuckBeforeStart
 }

@@ -28,7 +28,9 @@ func (p *Placement) MayMove(name, node string) error {
 	if policy.With != "" {
 		return fmt.Errorf("group %s runs with group %s; to move both: clinit move %[2]s", name, p.root(name))
 	}
-	if node != "" && !policy.Allows(node) || node == "" && len(policy.Only) == 1 {
+	forbidden := node != "" && !policy.Allows(node)
+	noOtherNode := node == "" && len(policy.Only) == 1
+	if forbidden || noOtherNode {
 		return fmt.Errorf("group %s may only run on %s; see the setting only in %s", name, strings.Join(policy.Only, ", "), p.Table)
 	}
 	if other := p.Pinned(name); other != "" {
@@ -36,7 +38,11 @@ func (p *Placement) MayMove(name, node string) error {
 	}
 	var reasons []string
 	for _, to := range p.view.Present {
-		if to == p.view.Groups[name].Holder || !p.ShouldRun(name) || node != to && (node != "" || !policy.Allows(to) || slices.Contains(p.Drained(), to)) {
+		if to == p.view.Groups[name].Holder || !p.ShouldRun(name) {
+			continue
+		}
+		isCandidate := node == "" && policy.Allows(to) && !slices.Contains(p.Drained(), to)
+		if to != node && !isCandidate {
 			continue
 		}
 		o, conflict := p.obstacleOn(to, name), p.conflictOn(to, name)
@@ -84,7 +90,11 @@ func (p *Placement) MayDrain(node string, drained []string) (moving []string, er
 			moving = p.withFollowers(moving, name) // it may not have started yet
 		}
 		holder := view.Holder
-		if !p.ShouldRun(name) || holder != node && (p.frozen(name) || holder != "" && !slices.Contains(drained, holder) && !p.isMoving(name)) {
+		if !p.ShouldRun(name) {
+			continue
+		}
+		staysOnHolder := holder != "" && !slices.Contains(drained, holder) && !p.isMoving(name)
+		if holder != node && (p.frozen(name) || staysOnHolder) {
 			continue
 		}
 		if before, _ := p.standby(name, drained); holder != node && !slices.Contains(before, node) {
@@ -139,7 +149,9 @@ func (p *Placement) withFollowers(list []string, name string) []string {
 // WhyUnknown returns why this node does not know the state of the cluster, or "".
 func (p *Placement) WhyUnknown() string {
 	v := &p.view
-	if !v.Synced || v.Stale || v.All == nil || slices.ContainsFunc(p.names(), func(name string) bool { return !v.Groups[name].Known || v.Groups[name].HolderUnknown }) {
+	current := v.Synced && !v.Stale && v.All != nil
+	isUnknown := func(name string) bool { return !v.Groups[name].Known || v.Groups[name].HolderUnknown }
+	if !current || slices.ContainsFunc(p.names(), isUnknown) {
 		return "this node does not know the state of the cluster; to see why: o2cb_ctl status"
 	}
 	return ""
@@ -187,8 +199,9 @@ type Home struct {
 func (p *Placement) trackHome(name string) {
 	g, view := p.groups[name], p.view.Groups[name]
 	home, drained := g.Home, p.view.OthersDrained
+	handedOver := view.Owned && !g.Owned && !view.Abandoned
 	switch {
-	case view.Owned && !g.Owned && slices.Contains(drained, g.lastOwner) && p.root(name) == name && !view.Abandoned:
+	case handedOver && slices.Contains(drained, g.lastOwner) && p.root(name) == name:
 		home = Home{Node: g.lastOwner}
 	case !g.Owned:
 		home = Home{}

@@ -26,7 +26,8 @@ func (p *Placement) Reconcile() {
 // reconcileGroups makes one pass over the cluster groups, with a new view.
 func (p *Placement) reconcileGroups() {
 	prev := p.view.Version
-	if p.view = p.Member.View(); p.view.Version != prev {
+	p.view = p.Member.View()
+	if p.view.Version != prev {
 		p.Changed()
 	}
 	p.assignees = nil
@@ -68,7 +69,11 @@ func (p *Placement) reconcileGroups() {
 // reports whether it did.
 func (p *Placement) forget(name string) bool {
 	view, local := p.view.Groups[name], p.local(name)
-	if p.index.cluster[name] || view.Owned || view.Busy || p.groups[name].Owned || local.Level != "" {
+	if p.index.cluster[name] {
+		return false
+	}
+	mayOwn := view.Owned || view.Busy || p.groups[name].Owned
+	if mayOwn || local.Level != "" {
 		return false
 	}
 	delete(p.groups, name)
@@ -83,7 +88,8 @@ func (p *Placement) Outdated() bool { return p.view.Version != p.Member.View().V
 func (p *Placement) decide(name string) bool {
 	g, f := p.groups[name], p.facts(name)
 	memory, decision := decide.Decide(&f, g.Memory)
-	if decision.State != g.decision.State || decision.Why != g.decision.Why || memory.Leaving != g.Memory.Leaving || decision.Action == decide.Migrate {
+	changed := decision.State != g.decision.State || decision.Why != g.decision.Why
+	if changed || memory.Leaving != g.Memory.Leaving || decision.Action == decide.Migrate {
 		p.Changed()
 		p.logChange(name, g.decision, decision)
 	}
@@ -253,7 +259,10 @@ func (p *Placement) syncFrozen() {
 		if view, is := p.lookup(g.Name); is {
 			frozen, known = view.Desired.Frozen, view.Known
 		}
-		p.Engine.Freeze(g.Name, g.Occupies() && (frozen && known || g.Frozen && !known))
+		if !known {
+			frozen = g.Frozen
+		}
+		p.Engine.Freeze(g.Name, g.Occupies() && frozen)
 	}
 }
 
@@ -263,9 +272,12 @@ func (p *Placement) syncFrozen() {
 func (p *Placement) PendingFreeze(names, nodes []string) (node string, absent bool) {
 	for _, node := range slices.Concat(p.view.Present, p.view.Missing()) {
 		b, absent := p.view.Reports[node], !slices.Contains(p.view.Present, node)
-		late := slices.Contains(nodes, node) && !absent && (b == nil || !b.Frozen)
+		acknowledged := b != nil && b.Frozen
+		late := slices.Contains(nodes, node) && !absent && !acknowledged
 		for _, name := range names {
-			late = late || p.view.Groups[name].Holder == node && (absent || b == nil || p.Outcome(p.local(name)).Stale)
+			if !late && p.view.Groups[name].Holder == node {
+				late = absent || b == nil || p.Outcome(p.local(name)).Stale
+			}
 		}
 		if late && node != p.Node {
 			return node, absent

@@ -125,7 +125,8 @@ func (p *Placement) obstacle(name string) member.Obstacle {
 		return member.Obstacle{Code: "node-unable", What: on + unable, Fix: on + "type clstat --why " + name}
 	case g.Memory.Barred || g.Memory.Failed:
 		o := p.machineObstacle(name)
-		if o.Evicted = true; o.What == "" {
+		o.Evicted = true
+		if o.What == "" {
 			o.Code, o.Subject = "group-failed-there", name
 			o.What, o.Fix = fmt.Sprintf("%s has failed on %s: %s", name, p.Node, g.Memory.Cause), on+"correct the cause, and type clinit clear "+name
 		}

@@ -76,7 +76,8 @@ func watchRegion(ctx context.Context, threshold int, read func(context.Context) 
 		if !slices.ContainsFunc(now.Slots, mayWrite) {
 			return nil
 		}
-		if obstacle = findWriter(nodes, threshold, first.Slots, now.Slots); obstacle == nil && time.Since(began) >= writeTime {
+		obstacle = findWriter(nodes, threshold, first.Slots, now.Slots)
+		if obstacle == nil && time.Since(began) >= writeTime {
 			return nil
 		}
 		if patience.Sleep(ctx, readInterval) != nil {

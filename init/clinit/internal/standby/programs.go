@@ -81,9 +81,17 @@ func mountsFileSystem(table *cltab.Table, group string, early bool) bool {
 		if early && l.Group == group && !l.Levels.Has("test") {
 			return false
 		}
-		return slices.Contains(groups, l.Group) && (strings.HasSuffix(l.Agent(), ":Filesystem") || strings.HasSuffix(l.Unit(), ".mount") ||
-			slices.ContainsFunc(strings.Fields(l.Command), func(word string) bool { return filepath.Base(word) == "mount" }))
+		return slices.Contains(groups, l.Group) && isMountLine(l)
 	})
+}
+
+// isMountLine reports whether a line mounts a file system with an agent, a unit or a command.
+func isMountLine(l cltab.Line) bool {
+	if strings.HasSuffix(l.Agent(), ":Filesystem") || strings.HasSuffix(l.Unit(), ".mount") {
+		return true
+	}
+	isMount := func(word string) bool { return filepath.Base(word) == "mount" }
+	return slices.ContainsFunc(strings.Fields(l.Command), isMount)
 }
 
 // interfaces warns of the addresses whose interface this machine lacks.
@@ -101,7 +109,9 @@ func interfaces(table *cltab.Table) (findings conf.Findings) {
 // Networks warns of the addresses for which this machine cannot find the interface or the prefix length.
 func Networks(node string, table *cltab.Table) (findings conf.Findings) {
 	for _, l := range table.Lines {
-		if prefix, name := l.Address(); prefix != "" && table.Policy(l.Group).Allows(node) && (name == "" || !strings.Contains(prefix, "/")) {
+		prefix, name := l.Address()
+		incomplete := name == "" || !strings.Contains(prefix, "/")
+		if prefix != "" && table.Policy(l.Group).Allows(node) && incomplete {
 			if _, link, _ := address.Locate(prefix + "@" + name); link == nil {
 				findings = append(findings, missing(l, "an interface in the network of "+prefix,
 					"connect this machine to that network, or write the address of group "+l.Group+" as ADDRESS/LENGTH@INTERFACE"))

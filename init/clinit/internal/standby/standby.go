@@ -69,8 +69,11 @@ func (w Watcher) Watch(ctx context.Context) {
 		if now := mountedVolumes(); !slices.Equal(now, mounted) {
 			mounted, due = now, time.Time{}
 		}
+		if time.Now().Before(due) {
+			continue
+		}
 		// A child that hangs in the kernel outlives its kill, and the next one would hang too.
-		if time.Now().Before(due) || child != nil && child.Process != nil && child.Process.Signal(syscall.Signal(0)) == nil {
+		if child != nil && child.Process != nil && child.Process.Signal(syscall.Signal(0)) == nil {
 			continue
 		}
 		r, ok := w.Next()
@@ -79,7 +82,8 @@ func (w Watcher) Watch(ctx context.Context) {
 		}
 		start, cmd := time.Now(), w.command(r)
 		result, err := ask(ctx, cmd)
-		if child = nil; err != nil {
+		child = nil
+		if err != nil {
 			child = cmd
 			if _, ok := w.Next(); !ok {
 				continue // the cause is the cluster, not this node
@@ -88,7 +92,8 @@ func (w Watcher) Watch(ctx context.Context) {
 				What: fmt.Sprintf("the checks on %s have failed: %v", r.Node, err), Fix: "on " + r.Node + ", type clinit check"}}
 		}
 		w.OnResult(r, result)
-		if due = time.Now().Add(readyInterval); len(result.Obstacles)+len(result.Warnings) > 0 {
+		due = time.Now().Add(readyInterval)
+		if len(result.Obstacles)+len(result.Warnings) > 0 {
 			// Slow checks get a longer interval, so that they run about a twentieth of the time.
 			due = time.Now().Add(min(max(unreadyInterval, 20*time.Since(start)), readyInterval))
 		}

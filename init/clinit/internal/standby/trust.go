@@ -94,7 +94,8 @@ func violation(kind, path string) *trust.Violation {
 	if kind != kindOutput || v != nil && !v.Mode.IsRegular() {
 		return v
 	}
-	if v, _ = errors.AsType[*trust.Violation](trust.Check(filepath.Dir(path))); v != nil {
+	v, _ = errors.AsType[*trust.Violation](trust.Check(filepath.Dir(path)))
+	if v != nil {
 		v.Path = path
 	}
 	return v

@@ -90,7 +90,8 @@ func (t linkTable) works(l link) bool {
 	for _, other := range t {
 		isParent := other.index == l.parent && slices.Contains([]string{"vlan", "macvlan", "ipvlan"}, l.kind)
 		mayBeGuest := l.kind == "bridge" && (other.kind == "tun" || other.kind == "veth")
-		if isParent || other.master == l.index && !mayBeGuest && (l.kind == "bridge" || l.kind == "bond") {
+		isPort := other.master == l.index && (l.kind == "bridge" || l.kind == "bond")
+		if isParent || isPort && !mayBeGuest {
 			uplinks = append(uplinks, other)
 		}
 	}

@@ -143,12 +143,14 @@ func mayWriteThrough(top, volume procfs.Mount) bool {
 
 // hidden reports whether another mount is on top of a mount, or on a directory above it.
 func (t *mountTable) hidden(m procfs.Mount) bool {
-	if slices.ContainsFunc(t.mounts, func(o procfs.Mount) bool { return o.Parent == m.ID && o.ID != m.ID && o.Target == m.Target }) {
+	onTop := func(o procfs.Mount) bool { return o.Parent == m.ID && o.ID != m.ID && o.Target == m.Target }
+	if slices.ContainsFunc(t.mounts, onTop) {
 		return true
 	}
 	for range t.mounts { // a table that changed during the reading may have a cycle
 		covers := func(o procfs.Mount) bool {
-			return o.Parent == m.Parent && o.Target != m.Target && o.Target != "/" && procfs.Within(m.Target, o.Target)
+			isSibling := o.Parent == m.Parent && o.Target != m.Target
+			return isSibling && o.Target != "/" && procfs.Within(m.Target, o.Target)
 		}
 		if slices.ContainsFunc(t.mounts, covers) {
 			return true

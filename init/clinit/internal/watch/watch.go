@@ -142,7 +142,8 @@ func (w *Watcher) update(change func(*State)) {
 	w.stateMu.Lock()
 	defer w.stateMu.Unlock()
 	before := w.state
-	if change(&w.state); !reflect.DeepEqual(before, w.state) {
+	change(&w.state)
+	if !reflect.DeepEqual(before, w.state) {
 		w.report(w.state)
 	}
 }
