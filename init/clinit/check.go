@@ -28,16 +28,25 @@ import (
 // parser.
 func Check(ctx context.Context, table *cltab.Table) conf.Findings {
 	node := member.NodeName()
-	return standby.Relevant(node, table, slices.Concat(lint.Check("/", table), lint.CheckResourceNames("/", table), CheckNames(table), checkUnits(ctx, table), checkContainers(table),
-		standby.Programs(ctx, node, table), standby.Networks(node, table), checkTable(table), standby.Untrusted(node, table), CheckAgents(ctx, table), CheckGuests(table)))
+	findings := slices.Concat(
+		lint.Check("/", table), lint.CheckResourceNames("/", table), CheckNames(table),
+		checkUnits(ctx, table), checkContainers(table),
+		standby.Programs(ctx, node, table), standby.Networks(node, table),
+		checkTable(table), standby.Untrusted(node, table),
+		CheckAgents(ctx, table), CheckGuests(table),
+	)
+	return standby.Relevant(node, table, findings)
 }
 
 // CheckStandby returns what would keep this node from running the cluster groups of a table, by the names of the groups.
 // packages has the texts to use in place of the files in /etc/hanfs, by the names of the NFS packages. checked is the
 // result of Check for that table.
-func CheckStandby(ctx context.Context, table string, packages map[string]string, checked conf.Findings) map[string]Obstacle {
+func CheckStandby(
+	ctx context.Context, table string, packages map[string]string, checked conf.Findings,
+) map[string]Obstacle {
 	node, all := member.NodeName(), make(map[string]Obstacle)
-	for group, o := range standby.Check(ctx, standby.Request{Node: node, Path: cltab.DefaultPath, Text: table, Packages: packages, Findings: &checked}).Obstacles {
+	r := standby.Request{Node: node, Path: cltab.DefaultPath, Text: table, Packages: packages, Findings: &checked}
+	for group, o := range standby.Check(ctx, r).Obstacles {
 		all[group] = Obstacle{Node: node, Code: o.Code, Subject: o.Subject, What: o.What, Fix: o.Fix}
 	}
 	return all
@@ -81,7 +90,14 @@ func checkTable(table *cltab.Table) conf.Findings {
 	if !ok {
 		return nil
 	}
-	return conf.Findings{cluster.Violation{Severity: cluster.SeverityWarning, Code: trust.Code, Found: v.Problem(), Expected: trust.Rule, Mend: v.Fix()}.At(v.Path, 1, 1)}
+	violation := cluster.Violation{
+		Severity: cluster.SeverityWarning,
+		Code:     trust.Code,
+		Found:    v.Problem(),
+		Expected: trust.Rule,
+		Mend:     v.Fix(),
+	}
+	return conf.Findings{violation.At(v.Path, 1, 1)}
 }
 
 // checkUnits returns what is wrong with the units of a table.
@@ -103,9 +119,14 @@ func sharedUnits(table *cltab.Table) conf.Findings {
 		if !seen {
 			first[l.Unit()] = l
 		} else if other.Group != l.Group {
-			findings = append(findings, cluster.Violation{Severity: cluster.SeverityWarning, Code: cltab.CodeUnit,
-				Found:    fmt.Sprintf("the unit %s, which group %s has in line %d; stopping either group stops it", l.Unit(), other.Group, other.Pos.Line),
-				Expected: "a unit in one group only", Mend: "remove one of the two lines"}.At(l.Pos.File, l.Pos.Line, l.Pos.Column))
+			findings = append(findings, cluster.Violation{
+				Severity: cluster.SeverityWarning,
+				Code:     cltab.CodeUnit,
+				Found: fmt.Sprintf("the unit %s, which group %s has in line %d; stopping either group stops it",
+					l.Unit(), other.Group, other.Pos.Line),
+				Expected: "a unit in one group only",
+				Mend:     "remove one of the two lines",
+			}.At(l.Pos.File, l.Pos.Line, l.Pos.Column))
 		}
 	}
 	return findings
@@ -126,9 +147,14 @@ func checkContainers(table *cltab.Table) (findings conf.Findings) {
 			continue
 		}
 		warn := func(where, fix string) {
-			findings = append(findings, cluster.Violation{Severity: cluster.SeverityWarning, Code: cltab.CodeEscapes,
-				Found:    "a restart policy in " + where + ", so Docker can start the container at boot while another node runs it",
-				Expected: "a container that only clinit starts", Mend: fix + ", and restart the group"}.At(l.Pos.File, l.Pos.Line, l.Pos.Column))
+			findings = append(findings, cluster.Violation{
+				Severity: cluster.SeverityWarning,
+				Code:     cltab.CodeEscapes,
+				Found: "a restart policy in " + where +
+					", so Docker can start the container at boot while another node runs it",
+				Expected: "a container that only clinit starts",
+				Mend:     fix + ", and restart the group",
+			}.At(l.Pos.File, l.Pos.Line, l.Pos.Column))
 		}
 		if run.MatchString(l.Command) {
 			warn("the command", "remove --restart")

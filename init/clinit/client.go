@@ -178,7 +178,8 @@ func (c *Client) Stopped(ctx context.Context) error {
 		if err := c.Gone(ctx); err != nil {
 			return err
 		}
-		if saved, _ := c.savedState(); saved == nil || !saved.Halting || !c.awaitRestart(ctx) { // the successor of a killed daemon completes the stop
+		// The successor of a killed daemon completes the stop.
+		if saved, _ := c.savedState(); saved == nil || !saved.Halting || !c.awaitRestart(ctx) {
 			saved, err := c.savedState()
 			if saved == nil {
 				return err
@@ -220,9 +221,11 @@ func (c *Client) callAcrossRestarts(ctx context.Context, r request) (answer, err
 	for {
 		a, err := c.call(ctx, r)
 		switch {
-		case errors.Is(err, ErrNoDaemon), errors.Is(err, ErrHalting): // a daemon that exits with ErrLeave also answers ErrHalting
+		case errors.Is(err, ErrNoDaemon), errors.Is(err, ErrHalting):
+			// A daemon that exits with ErrLeave also answers ErrHalting.
 			restarted = time.Now()
-		case a.Code == codeSuperseded && a.Level == "" && time.Since(restarted) < 2*restartTimeout: // the new daemon has not read the cluster's state yet
+		case a.Code == codeSuperseded && a.Level == "" && time.Since(restarted) < 2*restartTimeout:
+			// The new daemon has not read the cluster's state yet.
 		default:
 			return a, err
 		}
@@ -244,7 +247,8 @@ func (c *Client) dial(ctx context.Context) (net.Conn, error) {
 	case ctx.Err() != nil:
 		return nil, context.Cause(ctx)
 	case errors.Is(err, fs.ErrPermission):
-		return nil, fmt.Errorf("%s: %w: only the user who runs the daemon, and root, can use it", config.Socket, fs.ErrPermission)
+		return nil, fmt.Errorf("%s: %w: only the user who runs the daemon, and root, can use it",
+			config.Socket, fs.ErrPermission)
 	case errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ECONNREFUSED):
 		return nil, fmt.Errorf("%w: no program listens on %s", ErrNoDaemon, config.Socket)
 	default:
@@ -332,7 +336,8 @@ func (a answer) error(r request) error {
 	switch {
 	case a.Code == codeUnknown:
 		return &UnknownGroupError{r.Group}
-	case a.Code == codeHalting, a.Code == codeRequest && a.Message == io.ErrUnexpectedEOF.Error(): // the daemon stopped reading during a wait
+	case a.Code == codeHalting,
+		a.Code == codeRequest && a.Message == io.ErrUnexpectedEOF.Error(): // the daemon stopped reading during a wait
 		return ErrHalting
 	case a.Code == codeSuperseded:
 		return &SupersededError{Group: r.Group, Level: a.Level}
@@ -438,7 +443,8 @@ func (c *Client) MoveAndWait(ctx context.Context, group, to string) error {
 	case err != nil:
 		return err
 	case to != "" && node != to && state != Stuck:
-		return notMovedError(fmt.Sprintf("group %s is on %s; clstat --why %[1]s says on %[3]s why not there", group, node, to))
+		return notMovedError(fmt.Sprintf("group %s is on %s; clstat --why %[1]s says on %[3]s why not there",
+			group, node, to))
 	case state == Failed || state == Stuck:
 		return failedMove(group, state)
 	}

@@ -31,17 +31,36 @@ func (d *daemon) setUpCluster(saved *state) {
 		regions = filepath.Join(d.Dir, "regions")
 		confirm = func(ctx context.Context, report func(string)) error { return fence.Confirm(ctx, "", report) }
 	}
-	d.member = member.New(member.Options{Node: d.node, PollInterval: d.pollInterval, Join: d.join, Nodes: d.members, Dir: d.persistentDir, RegionsFile: regions, Log: d.Log,
-		Fence:   confirm,
-		Network: network,
+	d.member = member.New(member.Options{
+		Node:         d.node,
+		PollInterval: d.pollInterval,
+		Join:         d.join,
+		Nodes:        d.members,
+		Dir:          d.persistentDir,
+		RegionsFile:  regions,
+		Log:          d.Log,
+		Fence:        confirm,
+		Network:      network,
 		Vacate: func(lost bool) (free bool) {
 			d.inLoop(func() { free = d.placement.Vacate(lost) })
 			return free
 		},
 		Alive:   d.liveness.alive,
-		Changed: func() { wake(d.memberChanged) }})
-	d.placement = placement.New(placement.Options{Node: d.node, Table: d.Table, PollInterval: d.pollInterval, SteadyAfter: d.steadyAfter, Log: d.Log, Engine: d.engine, Member: d.member,
-		Now: time.Now, Uptime: procfs.SinceBoot, Reset: d.reset, Changed: d.markDirty}, saved.Owned)
+		Changed: func() { wake(d.memberChanged) },
+	})
+	d.placement = placement.New(placement.Options{
+		Node:         d.node,
+		Table:        d.Table,
+		PollInterval: d.pollInterval,
+		SteadyAfter:  d.steadyAfter,
+		Log:          d.Log,
+		Engine:       d.engine,
+		Member:       d.member,
+		Now:          time.Now,
+		Uptime:       procfs.SinceBoot,
+		Reset:        d.reset,
+		Changed:      d.markDirty,
+	}, saved.Owned)
 	if d.halting {
 		d.placement.Shutdown(d.keepsFrozen, saved.Kept...)
 	}
@@ -103,7 +122,8 @@ func verdictIsPending(r witness.Report) bool {
 // watchStalls tells the placement when the volumes and locks of the cluster may block.
 func (d *daemon) watchStalls() {
 	if d.stallWatcher != nil {
-		d.background.Go(func() { d.stallWatcher(d.ctx, func(reason string) { d.post(func() { d.placement.SetStall(reason) }) }) })
+		setStall := func(reason string) { d.post(func() { d.placement.SetStall(reason) }) }
+		d.background.Go(func() { d.stallWatcher(d.ctx, setStall) })
 	}
 }
 
@@ -124,7 +144,13 @@ func (d *daemon) watchStandby() {
 	w := standby.Watcher{Program: d.Program, Trigger: d.standbyTrigger,
 		Next: func() (r standby.Request, ok bool) {
 			d.inLoop(func() {
-				r = standby.Request{Node: d.node, Path: d.Table, Text: d.table.text, Private: d.private(), Levels: d.placement.Levels()}
+				r = standby.Request{
+					Node:    d.node,
+					Path:    d.Table,
+					Text:    d.table.text,
+					Private: d.private(),
+					Levels:  d.placement.Levels(),
+				}
 				ok = !d.halting && len(d.table.Cluster) > 0 && d.placement.Stalled() == ""
 			})
 			return r, ok
@@ -132,7 +158,8 @@ func (d *daemon) watchStandby() {
 		OnResult: func(r standby.Request, found standby.Result) {
 			d.post(func() {
 				if r.Text == d.table.text { // otherwise the next check is due
-					d.placement.SetChecks(placement.Checks{Obstacles: found.Obstacles, Volumes: found.Volumes, Sums: found.Sums})
+					checks := placement.Checks{Obstacles: found.Obstacles, Volumes: found.Volumes, Sums: found.Sums}
+					d.placement.SetChecks(checks)
 				}
 			})
 		}}
@@ -145,13 +172,15 @@ func (d *daemon) watchAudit() {
 	w := standby.Watcher{Program: d.Program, Trigger: d.auditTrigger,
 		Next: func() (r standby.Request, ok bool) {
 			d.inLoop(func() {
-				r, ok = standby.Request{Node: d.node, Path: d.Table, Text: d.table.text, Audit: true}, !d.halting && d.placement.Stalled() == ""
+				r = standby.Request{Node: d.node, Path: d.Table, Text: d.table.text, Audit: true}
+				ok = !d.halting && d.placement.Stalled() == ""
 			})
 			return r, ok
 		},
 		OnResult: func(r standby.Request, found standby.Result) {
 			d.post(func() {
-				if r.Text == d.table.text && len(found.Obstacles) == 0 && !slices.Equal(found.Warnings, d.table.auditWarnings) {
+				complete := r.Text == d.table.text && len(found.Obstacles) == 0
+				if complete && !slices.Equal(found.Warnings, d.table.auditWarnings) {
 					d.table.auditWarnings, d.dirty = found.Warnings, true
 					d.logFindings(found.Warnings)
 				}

@@ -45,7 +45,8 @@ func (d *daemon) checkCommand(r request) error {
 	if err != nil || r.Do != "move" {
 		return err
 	}
-	return d.retryWhileStale(r, func() error { return d.queryPlacement(func() error { return d.placement.MayMove(r.Group, r.Node) }) })
+	mayMove := func() error { return d.placement.MayMove(r.Group, r.Node) }
+	return d.retryWhileStale(r, func() error { return d.queryPlacement(mayMove) })
 }
 
 // clusterCommand carries out a cluster-wide request, and completes the answer a.
@@ -167,7 +168,8 @@ func (d *daemon) clear(r request) answer {
 		_, blocked := d.placement.Standby(r.Group)
 		failedElsewhere := func(b placement.Blocked) bool { return b.Evicted && !b.Certain && b.Node != d.node }
 		if i := slices.IndexFunc(blocked, failedElsewhere); i >= 0 && a.Notice == "" {
-			a.Notice = fmt.Sprintf("group %s has failed on %s: to clear that, type this command there", r.Group, blocked[i].Node)
+			a.Notice = fmt.Sprintf("group %s has failed on %s: to clear that, type this command there",
+				r.Group, blocked[i].Node)
 		}
 	}) {
 		return refuse(codeHalting, ErrHalting)
@@ -189,8 +191,10 @@ func (d *daemon) checkTell(r request) (answer, bool) {
 		isLocal := known && !inCluster
 		startsLocal = isLocal && r.Level != g.Wanted && r.Level != group.StopLevel
 	})
-	if startsLocal && (d.member.ReserveLocal(d.ctx, r.Group) || len(d.member.FindClashes(d.ctx, []string{r.Group}, hasClusterGroups)) > 0) {
-		return refuse(codeCluster, d.placement.ClashError(r.Group)), false // safe outside the loop: Clash only formats an error
+	clashes := func() bool { return len(d.member.FindClashes(d.ctx, []string{r.Group}, hasClusterGroups)) > 0 }
+	if startsLocal && (d.member.ReserveLocal(d.ctx, r.Group) || clashes()) {
+		// ClashError only formats an error, so it is safe outside the loop.
+		return refuse(codeCluster, d.placement.ClashError(r.Group)), false
 	}
 	return answer{}, true
 }
@@ -310,7 +314,8 @@ func (d *daemon) freezeAll(r request) (names []string, notice string, err error)
 		notice, err = d.freeze(names, nodes, frozen)
 	}
 	if ownerless != nil {
-		notice = fmt.Sprintf("still frozen, and on no node: %s. To thaw one: clinit thaw %s", joinNames(ownerless), ownerless[0])
+		notice = fmt.Sprintf("still frozen, and on no node: %s. To thaw one: clinit thaw %s",
+			joinNames(ownerless), ownerless[0])
 	}
 	return names, notice, err
 }
@@ -327,20 +332,24 @@ func (d *daemon) freeze(names, nodes []string, frozen bool) (notice string, err 
 		wg.Go(func() { errs[len(names)+i] = d.member.FreezeNode(d.ctx, node, frozen) })
 	}
 	wg.Wait()
-	if at := slices.IndexFunc(errs, func(err error) bool { return err != nil && !errors.Is(err, board.ErrAlone) }); at >= 0 {
+	isFailure := func(err error) bool { return err != nil && !errors.Is(err, board.ErrAlone) }
+	if at := slices.IndexFunc(errs, isFailure); at >= 0 {
 		return "", errs[at]
 	}
 	for start := time.Now(); frozen; time.Sleep(d.pollInterval / 10) {
 		pending, absent := "", false
-		if d.queryPlacement(func() error { pending, absent = d.placement.PendingFreeze(names, nodes); return nil }) != nil || pending == "" {
+		findPending := func() error { pending, absent = d.placement.PendingFreeze(names, nodes); return nil }
+		if d.queryPlacement(findPending) != nil || pending == "" {
 			break
 		}
 		if absent {
-			notice = "warning: clinit does not run on " + pending + ", which has groups. Start it before you edit its table"
+			notice = "warning: clinit does not run on " + pending +
+				", which has groups. Start it before you edit its table"
 			break
 		}
 		if time.Since(start) > confirmPolls*d.pollInterval {
-			notice = "warning: clinit on " + pending + " has not confirmed it. If that is an older version, an edit or its own stop still ends the groups"
+			notice = "warning: clinit on " + pending +
+				" has not confirmed it. If that is an older version, an edit or its own stop still ends the groups"
 			break
 		}
 	}

@@ -117,7 +117,9 @@ func (c *Config) resetNode(why string) {
 func (c Config) withClusterDefaults() Config {
 	system := c.Dir == DefaultDir
 	if c.join == nil {
-		c.join = func(ctx context.Context) (*libo2dlm.Domain, error) { return libo2dlm.Join(ctx, owner.DomainName, nil) }
+		c.join = func(ctx context.Context) (*libo2dlm.Domain, error) {
+			return libo2dlm.Join(ctx, owner.DomainName, nil)
+		}
 	}
 	if c.persistentDir == "" {
 		c.persistentDir = defaultPersistentDir

@@ -142,8 +142,16 @@ func Run(ctx context.Context, c Config) error {
 }
 
 func newDaemon(c Config) *daemon {
-	d := &daemon{Config: c.withDefaults().withClusterDefaults(), events: make(chan func(), 64), done: make(chan struct{}),
-		changed: make(chan struct{}), memberChanged: make(chan struct{}, 1), standbyTrigger: make(chan struct{}, 1), auditTrigger: make(chan struct{}, 1), hook: newHook()}
+	d := &daemon{
+		Config:         c.withDefaults().withClusterDefaults(),
+		events:         make(chan func(), 64),
+		done:           make(chan struct{}),
+		changed:        make(chan struct{}),
+		memberChanged:  make(chan struct{}, 1),
+		standbyTrigger: make(chan struct{}, 1),
+		auditTrigger:   make(chan struct{}, 1),
+		hook:           newHook(),
+	}
 	d.ctx, d.stopBackground = context.WithCancel(context.Background())
 	d.watcher = watch.New(d.Log, func(s watch.State) { d.post(func() { d.placement.SetMachine(s) }) })
 	return d

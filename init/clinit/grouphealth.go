@@ -184,7 +184,8 @@ func (g GroupReport) Reasons() (all []Problem) {
 	}
 	c := cmp.Or(g.Cluster, &ClusterReport{})
 	if g.hasSilentOwner() {
-		add("owner-silent", "%s does not answer, and no other node may start the group before it counts as dead", c.Node)
+		add("owner-silent", "%s does not answer, and no other node may start the group before it counts as dead",
+			c.Node)
 		return all
 	}
 	if c.Problems != nil {
@@ -261,7 +262,8 @@ func (g GroupReport) lineProblem(l LineReport) (code, text string) {
 		if g.Frozen {
 			code = problemcode.GroupMaintained
 		}
-		return code, fmt.Sprintf("%s was stopped by another program, and stays stopped: systemctl start %[1]s", l.Stopped)
+		return code, fmt.Sprintf("%s was stopped by another program, and stays stopped: systemctl start %[1]s",
+			l.Stopped)
 	case isCheck && !l.Passed && g.State == Checking:
 		return problemcode.CheckPending, notAnswering + ": " + l.checkSummary()
 	case isCheck && l.Failures > 0:
@@ -270,7 +272,9 @@ func (g GroupReport) lineProblem(l LineReport) (code, text string) {
 		return problemcode.CheckPending, l.checkSummary()
 	case isCheck:
 	case l.Phase == group.Resting:
-		return "line-resting", fmt.Sprintf("line %s ended too often too soon and rests before its next start%s", l.Tag, strings.TrimSuffix(": "+l.Output, ": "))
+		output := strings.TrimSuffix(": "+l.Output, ": ")
+		return "line-resting", fmt.Sprintf("line %s ended too often too soon and rests before its next start%s",
+			l.Tag, output)
 	case l.Phase == group.BeingDone:
 		return "line-stopping", fmt.Sprintf("line %s is being stopped since %s", l.Tag, l.Since.Format(time.TimeOnly))
 	case hasFailed && isAwaited && l.Status == group.StatusLate:
@@ -283,7 +287,8 @@ func (g GroupReport) lineProblem(l LineReport) (code, text string) {
 		if g.Outage {
 			text = notAnswering + ": "
 		}
-		return problemcode.LineRunning, text + fmt.Sprintf("line %s runs since %s", l.Tag, l.Since.Format(time.TimeOnly))
+		return problemcode.LineRunning, text + fmt.Sprintf("line %s runs since %s",
+			l.Tag, l.Since.Format(time.TimeOnly))
 	}
 	return "", ""
 }

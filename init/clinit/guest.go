@@ -24,9 +24,15 @@ func startsGuest(l cltab.Line) bool { return l.GuestAction() == cltab.GuestStart
 func droppedGuests(old, next *cltab.Table, runs func(name string) bool) (errs conf.Findings) {
 	for _, l := range old.Lines {
 		if startsGuest(l) && !slices.ContainsFunc(next.Group(l.Group), startsGuest) && runs(l.Group) {
-			errs = append(errs, conf.Finding{Pos: conf.Pos{File: l.Pos.File, Line: 1, Column: 1}, Severity: "error", Code: cltab.CodeGuest,
-				Found: "no setting for the guest " + l.Group + ", which runs", Expected: ":::guest:" + l.Group + "=" + l.Guest.File,
-				Mend: "put it back, or shut the guest down with clinit --wait stop " + l.Group + ", and then type clinit again"})
+			errs = append(errs, conf.Finding{
+				Pos:      conf.Pos{File: l.Pos.File, Line: 1, Column: 1},
+				Severity: "error",
+				Code:     cltab.CodeGuest,
+				Found:    "no setting for the guest " + l.Group + ", which runs",
+				Expected: ":::guest:" + l.Group + "=" + l.Guest.File,
+				Mend: "put it back, or shut the guest down with clinit --wait stop " + l.Group +
+					", and then type clinit again",
+			})
 		}
 	}
 	return errs

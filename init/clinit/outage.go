@@ -71,7 +71,12 @@ func (d *daemon) trackOutage(r *GroupReport, g engine.Group, now time.Time) {
 		}
 		d.outages.groups[g.Name] = a
 	}
-	f := groupFacts{level: g.Wanted, shouldRun: group.Serves(lines, g.Wanted), unanswered: isUnanswered(lines, g.Runs), crashes: g.Crashes}
+	f := groupFacts{
+		level:      g.Wanted,
+		shouldRun:  group.Serves(lines, g.Wanted),
+		unanswered: isUnanswered(lines, g.Runs),
+		crashes:    g.Crashes,
+	}
 	if inCluster {
 		if !placed.Known || r.WaitsCode == problemcode.NotJoined {
 			a.due = time.Time{}

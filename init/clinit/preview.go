@@ -63,7 +63,8 @@ func PreviewTable(c Config, text string) (p Preview, err error) {
 	}
 	e.previewFollowers()
 	p.Changed, p.Effects = true, e.effects
-	p.Refused = append(droppedGuests(e.old, e.next, func(name string) bool { return e.running[name] != "" }), droppedFrozen(e.old, e.next, report)...)
+	isRunning := func(name string) bool { return e.running[name] != "" }
+	p.Refused = append(droppedGuests(e.old, e.next, isRunning), droppedFrozen(e.old, e.next, report)...)
 	return p, nil
 }
 

@@ -30,17 +30,38 @@ func (c Config) reportPath() string { return filepath.Join(c.Dir, "report.json")
 
 func (d *daemon) report() Report {
 	v := d.placement.View()
-	r := Report{Version: protocolVersion, Syntax: 1, Time: time.Now(), Pid: os.Getpid(), Table: d.Table,
-		Wrong: append(conf.Findings{}, d.table.errs...), Unread: d.hasUnreadEdit(), Halting: d.halting, Groups: []GroupReport{}, Nodes: d.nodeReports(v),
-		Warnings: d.warnings(), Stall: d.placement.Stalled(), Pulse: true}
+	r := Report{
+		Version:  protocolVersion,
+		Syntax:   1,
+		Time:     time.Now(),
+		Pid:      os.Getpid(),
+		Table:    d.Table,
+		Wrong:    append(conf.Findings{}, d.table.errs...),
+		Unread:   d.hasUnreadEdit(),
+		Halting:  d.halting,
+		Groups:   []GroupReport{},
+		Nodes:    d.nodeReports(v),
+		Warnings: d.warnings(),
+		Stall:    d.placement.Stalled(),
+		Pulse:    true,
+	}
 	d.outages.started = cmp.Or(d.outages.started, r.Time)
 	r.Started = d.outages.started
 	if !v.Joined.IsZero() && v.All != nil {
-		r.Cluster = &Membership{Formed: d.placement.Formed(), Halted: v.Halted, Here: v.Present, Missing: v.Missing(), Hung: v.Hung, Stale: v.Stale}
+		r.Cluster = &Membership{
+			Formed:  d.placement.Formed(),
+			Halted:  v.Halted,
+			Here:    v.Present,
+			Missing: v.Missing(),
+			Hung:    v.Hung,
+			Stale:   v.Stale,
+		}
 		r.Cluster.Split, r.Cluster.Reboot = v.Split, v.Reboot
 		r.Cluster.Drained = d.placement.Drained()
 		r.Cluster.Unused = slices.DeleteFunc(v.Missing(), func(node string) bool {
-			return slices.ContainsFunc(d.table.Cluster, func(name string) bool { return d.table.Policy(name).Allows(node) })
+			return slices.ContainsFunc(d.table.Cluster, func(name string) bool {
+				return d.table.Policy(name).Allows(node)
+			})
 		})
 		if v.SaveErr != nil {
 			r.Cluster.Unsaved = v.SaveErr.Error()
@@ -50,7 +71,12 @@ func (d *daemon) report() Report {
 		r.Network = &network
 	}
 	for _, g := range d.engine.Groups() {
-		report := GroupReport{GroupStatus: GroupStatus{g.Name, g.Shown, g.State}, Wanted: g.Wanted, Lines: []LineReport{}, Frozen: g.Frozen}
+		report := GroupReport{
+			GroupStatus: GroupStatus{g.Name, g.Shown, g.State},
+			Wanted:      g.Wanted,
+			Lines:       []LineReport{},
+			Frozen:      g.Frozen,
+		}
 		if why := d.table.Unclear(g.Name); why != "" && g.Wanted == "" {
 			report.State, report.Nowhere = Waiting, d.table.Boot[g.Name] != ""
 			report.setWaits("table-unclear", why)
@@ -67,10 +93,12 @@ func (d *daemon) report() Report {
 			}
 		}
 		if _, inCluster := d.placement.Group(g.Name); g.Frozen && !inCluster {
-			report.setWaits("group-frozen", "this node is in maintenance mode, so a failed check does not restart it: clinit thaw --all, or --node "+d.node)
+			report.setWaits("group-frozen",
+				"this node is in maintenance mode, so a failed check does not restart it: clinit thaw --all, or --node "+d.node)
 		}
 		if g.Outdated {
-			report.setWaits("group-outdated", strings.TrimPrefix(report.Waits+". Its changed lines take effect at the thaw", ". "))
+			waits := strings.TrimPrefix(report.Waits+". Its changed lines take effect at the thaw", ". ")
+			report.setWaits("group-outdated", waits)
 		}
 		for _, l := range d.placement.Lines(g.Name) {
 			if prefix, _ := l.Address(); prefix != "" {
@@ -144,7 +172,15 @@ func (d *daemon) addClusterReport(r *GroupReport, failed string) {
 	if !ok {
 		return
 	}
-	c := &ClusterReport{Node: g.Holder, There: g.Status, Wanted: g.Desired.Level, Frozen: g.Desired.Frozen, Story: g.History, State: string(g.State), Why: g.Why}
+	c := &ClusterReport{
+		Node:   g.Holder,
+		There:  g.Status,
+		Wanted: g.Desired.Level,
+		Frozen: g.Desired.Frozen,
+		Story:  g.History,
+		State:  string(g.State),
+		Why:    g.Why,
+	}
 	r.Cluster, r.Node = c, c.Node
 	c.Limited, c.Silent = d.placement.SingleNode(r.Name), slices.Contains(d.silence.nodes(), g.Holder)
 	// This node's own problem with the group takes precedence over those of the owner.

@@ -41,7 +41,8 @@ func (d *daemon) listen() (*net.UnixListener, error) {
 	case err != nil:
 		return nil, err
 	case info.Mode().Type() != fs.ModeSocket:
-		return nil, fmt.Errorf("%s is no socket; move it away, or set another path: :::socket:/PATH in %s", d.Socket, d.Table)
+		return nil, fmt.Errorf("%s is no socket; move it away, or set another path: :::socket:/PATH in %s",
+			d.Socket, d.Table)
 	case int(info.Sys().(*syscall.Stat_t).Uid) != os.Geteuid():
 		return nil, fmt.Errorf("%s belongs to another user; set another path: :::socket:/PATH in %s", d.Socket, d.Table)
 	default:
@@ -231,7 +232,15 @@ func (d *daemon) handleWait(r request) answer {
 
 // newWait begins a wait.
 func (d *daemon) newWait(r request) *await.Wait {
-	return await.New(d.placement, await.Request{Goal: await.Goal(r.Do), Group: r.Group, Level: r.Level, Node: r.Node, Groups: r.Groups, ID: r.ID, HasTimeout: r.Limited})
+	return await.New(d.placement, await.Request{
+		Goal:       await.Goal(r.Do),
+		Group:      r.Group,
+		Level:      r.Level,
+		Node:       r.Node,
+		Groups:     r.Groups,
+		ID:         r.ID,
+		HasTimeout: r.Limited,
+	})
 }
 
 // pollWait returns the answer to a wait, or nil if there is none yet. It waits until the status file is up to date,
@@ -266,7 +275,9 @@ func (d *daemon) pollWait(w *await.Wait) *answer {
 
 // These verbs are refused as a level even if they are misspelt. Other verbs are refused only in their exact spelling.
 var (
-	groupVerbs = []string{"restart", "status", "start", "reload", "force-reload", "try-restart", "move", "freeze", "thaw", "clear"}
+	groupVerbs = []string{
+		"restart", "status", "start", "reload", "force-reload", "try-restart", "move", "freeze", "thaw", "clear",
+	}
 	otherVerbs = []string{"check", "drain", "undrain", "help", "version"}
 )
 
@@ -274,15 +285,18 @@ var (
 // instead if the user probably meant another word.
 func checkLevel(name string, lines []cltab.Line, level string) (notice string, err error) {
 	levels := levelsOf(lines)
-	if level == group.StopLevel || slices.ContainsFunc(lines, func(l cltab.Line) bool { return !l.Generated() && l.Levels.Has(level) }) {
+	hasLevel := func(l cltab.Line) bool { return !l.Generated() && l.Levels.Has(level) }
+	if level == group.StopLevel || slices.ContainsFunc(lines, hasLevel) {
 		return "", nil
 	}
 	meant := intendedCommand(name, levels, level)
 	if slices.ContainsFunc(lines, startsGuest) { // no old script stops a guest, and "pause" must not
 		meant = cmp.Or(meant, serviceverb.ForGroup(level, name), "clinit move "+name)
-		return "", fmt.Errorf("guest %s has no level %s, only run and stop. Did you mean %s?", name, textfile.Quote(level), meant)
+		return "", fmt.Errorf("guest %s has no level %s, only run and stop. Did you mean %s?",
+			name, textfile.Quote(level), meant)
 	}
-	has := fmt.Sprintf("no line of group %s has the level %s; its levels are %s", name, textfile.Quote(level), strings.Join(levels, ", "))
+	has := fmt.Sprintf("no line of group %s has the level %s; its levels are %s",
+		name, textfile.Quote(level), strings.Join(levels, ", "))
 	if meant != "" {
 		return "", fmt.Errorf("%s. Did you mean %s?", has, meant)
 	}

@@ -73,11 +73,27 @@ func (d *daemon) initialize(ctx context.Context) error {
 	d.Config = d.withTable(d.table.Table)
 	d.halting, d.keepsFrozen = saved.Halting, saved.Keeps
 	save := func(group, kind, text string) string { return saveOutput(d.Config, group, kind, text) }
-	host, err := engine.OpenHost(engine.HostOptions{Dir: filepath.Join(d.Dir, "runs"), Program: d.Program, Sessions: d.Sessions, Log: d.Log, Private: d.private}, saved.Record)
+	hostOptions := engine.HostOptions{
+		Dir:      filepath.Join(d.Dir, "runs"),
+		Program:  d.Program,
+		Sessions: d.Sessions,
+		Log:      d.Log,
+		Private:  d.private,
+	}
+	host, err := engine.OpenHost(hostOptions, saved.Record)
 	if err != nil {
 		return err
 	}
-	d.engine = engine.New(engine.Options{Log: d.Log, Now: time.Now, Private: d.private, SaveOutput: save, Post: d.post, Changed: d.markDirty, Overload: d.overload}, host, saved.Record, d.table.Table)
+	options := engine.Options{
+		Log:        d.Log,
+		Now:        time.Now,
+		Private:    d.private,
+		SaveOutput: save,
+		Post:       d.post,
+		Changed:    d.markDirty,
+		Overload:   d.overload,
+	}
+	d.engine = engine.New(options, host, saved.Record, d.table.Table)
 	d.setUpCluster(saved)
 	for _, g := range d.engine.Groups() {
 		d.hook.last[g.Name] = GroupStatus{g.Name, g.Shown, g.State} // the last daemon has already run the hook for it
@@ -138,8 +154,17 @@ func (d *daemon) loadFirstTable(saved *state) error {
 }
 
 func (d *daemon) saveState() error {
-	text, err := json.Marshal(state{Version: stateVersion, Boot: member.BootID(), Table: d.table.text, Halting: d.halting,
-		Keeps: d.keepsFrozen, Ended: d.ended, Kept: d.placement.Kept(), Record: d.engine.Record(), Owned: d.placement.Records()})
+	text, err := json.Marshal(state{
+		Version: stateVersion,
+		Boot:    member.BootID(),
+		Table:   d.table.text,
+		Halting: d.halting,
+		Keeps:   d.keepsFrozen,
+		Ended:   d.ended,
+		Kept:    d.placement.Kept(),
+		Record:  d.engine.Record(),
+		Owned:   d.placement.Records(),
+	})
 	if err != nil || bytes.Equal(text, d.lastSaved) && exists(d.statePath()) {
 		return err
 	}
@@ -191,9 +216,12 @@ func End(c Config) error { return end(c, ErrHalting) }
 func EndExceptFrozen(c Config) error { return end(c, nil) }
 
 func end(c Config, cause error) error {
-	if saved, err := c.withDefaults().loadState(); saved == nil {
+	saved, err := c.withDefaults().loadState()
+	if saved == nil {
 		return err
-	} else if onlyFrozenLeft := saved.Ended && saved.Kept != nil; onlyFrozenLeft && cause == nil {
+	}
+	onlyFrozenLeft := saved.Ended && saved.Kept != nil
+	if onlyFrozenLeft && cause == nil {
 		return err
 	}
 	ctx, cancel := context.WithCancelCause(context.Background())
@@ -221,7 +249,8 @@ func stuckError(groups []*group.Group) error {
 	var all []string
 	for _, g := range groups {
 		if (g.Ending || g.Final) && !g.Over() {
-			all = append(all, fmt.Sprintf("%s: %s", g.Name, cmp.Or(g.Failed, "a process outlives SIGKILL, it waits for a device or a file server")))
+			cause := cmp.Or(g.Failed, "a process outlives SIGKILL, it waits for a device or a file server")
+			all = append(all, fmt.Sprintf("%s: %s", g.Name, cause))
 		}
 	}
 	if len(all) == 0 {

@@ -50,7 +50,8 @@ type tableFile struct {
 // inspectTable checks a text of the table against the other files of this machine.
 func (d *daemon) inspectTable(text string, err error) *tableFile {
 	table, _ := cltab.Parse(d.Table, text)
-	return &tableFile{text, err, access.Private(d.Table, d.Dir), exists(member.ClusterFile), CheckNames(table), lint.Check("/", table)}
+	return &tableFile{text, err, access.Private(d.Table, d.Dir),
+		exists(member.ClusterFile), CheckNames(table), lint.Check("/", table)}
 }
 
 // readTable reads the table for the next reread. It may block, so the loop must not call it.
@@ -80,7 +81,8 @@ func (d *daemon) reread() conf.Findings {
 	t.lastText, t.errs, d.dirty = text, blockingErrors(findings), true
 	t.transient = false
 	if len(t.errs) == 0 {
-		t.errs = slices.Concat(d.agentErrors(table, text), droppedGuests(t.Table, table, d.placement.GuestRuns), droppedFrozen(t.Table, table, d.report()))
+		t.errs = slices.Concat(d.agentErrors(table, text),
+			droppedGuests(t.Table, table, d.placement.GuestRuns), droppedFrozen(t.Table, table, d.report()))
 		t.transient, findings = len(t.errs) > 0, append(findings, t.errs...)
 	}
 	d.logFindings(findings, f.names)
@@ -89,7 +91,8 @@ func (d *daemon) reread() conf.Findings {
 	}
 	if len(table.Lines) == 0 && slices.ContainsFunc(d.engine.Groups(), isActive) {
 		t.errs = conf.Findings{{Pos: start, Severity: "error", Code: "cltab-no-lines",
-			Found: "a table without lines, while groups run", Expected: "a table", Mend: "put it back; until then the last one is used. To stop all groups: clinit -k"}}
+			Found: "a table without lines, while groups run", Expected: "a table",
+			Mend: "put it back; until then the last one is used. To stop all groups: clinit -k"}}
 		return t.errs
 	}
 	if text != t.text {
@@ -170,11 +173,17 @@ func droppedFrozen(old, next *cltab.Table, r Report) (errs conf.Findings) {
 				frozen = c.Frozen
 			}
 		}
+		changesKind := slices.Contains(old.Cluster, g.Name) != slices.Contains(next.Cluster, g.Name)
 		if frozen && group.Serves(old.Group(g.Name), level) &&
-			(!group.Serves(next.Group(g.Name), level) || slices.Contains(old.Cluster, g.Name) != slices.Contains(next.Cluster, g.Name)) {
-			errs = append(errs, conf.Finding{Pos: conf.Pos{File: r.Table, Line: 1, Column: 1}, Severity: "error", Code: cltab.CodeOwned,
-				Found: "an edit that would end the frozen group " + g.Name, Expected: "its lines of the level " + level + ", as a group of the same kind",
-				Mend: "undo the edit, or type " + thaw + " and then clinit again"})
+			(!group.Serves(next.Group(g.Name), level) || changesKind) {
+			errs = append(errs, conf.Finding{
+				Pos:      conf.Pos{File: r.Table, Line: 1, Column: 1},
+				Severity: "error",
+				Code:     cltab.CodeOwned,
+				Found:    "an edit that would end the frozen group " + g.Name,
+				Expected: "its lines of the level " + level + ", as a group of the same kind",
+				Mend:     "undo the edit, or type " + thaw + " and then clinit again",
+			})
 		}
 	}
 	return errs
@@ -197,7 +206,8 @@ func (d *daemon) changedAgents(table *cltab.Table) []cltab.Line {
 		g, _ := d.engine.Group(l.Group)
 		placed, _ := d.placement.Group(l.Group)
 		running := l.Levels.Has(g.Level) || l.Levels.Has(placed.Desired.Level) // here, or on another node
-		if running && !slices.ContainsFunc(d.table.Group(l.Group), func(old cltab.Line) bool { return old.Command == l.Command }) {
+		sameCommand := func(old cltab.Line) bool { return old.Command == l.Command }
+		if running && !slices.ContainsFunc(d.table.Group(l.Group), sameCommand) {
 			changed = append(changed, l)
 		}
 	}
@@ -235,7 +245,8 @@ func (d *daemon) agentErrors(table *cltab.Table, text string) conf.Findings {
 		return d.table.agentCheck.errs
 	}
 	return conf.Findings{{Pos: changed[0].Pos, Severity: "error", Code: cltab.CodeAgent,
-		Found: "a line that has changed while it was checked", Expected: "a file that is complete", Mend: "type the command again"}}
+		Found:    "a line that has changed while it was checked",
+		Expected: "a file that is complete", Mend: "type the command again"}}
 }
 
 // The commands of a table may contain passwords, and may print them. The log never quotes the table.

@@ -178,7 +178,8 @@ func ip(args ...string) error {
 func awaitDAD(prefix netip.Prefix, link *net.Interface) error {
 	const limit, pause = 10 * time.Second, 50 * time.Millisecond
 	for began := time.Now(); time.Since(began) < limit; time.Sleep(pause) {
-		out, err := exec.Command("ip", "-6", "-o", "address", "show", "dev", link.Name, "to", prefix.Addr().String()).Output()
+		show := exec.Command("ip", "-6", "-o", "address", "show", "dev", link.Name, "to", prefix.Addr().String())
+		out, err := show.Output()
 		switch text := string(out); {
 		case err != nil:
 			return err
@@ -214,7 +215,8 @@ func remove(root string, a netip.Addr, link *net.Interface) error {
 			continue
 		}
 		if node, found := nodeWith(root, a); found && node.Local {
-			fmt.Fprintf(os.Stderr, "address: %s stays, because it is the address of node %s in cluster.conf\n", a, node.Name)
+			fmt.Fprintf(os.Stderr, "address: %s stays, because it is the address of node %s in cluster.conf\n",
+				a, node.Name)
 			return nil
 		}
 		if a.Is4() {

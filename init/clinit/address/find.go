@@ -148,7 +148,8 @@ func choose(wanted netip.Prefix, links []net.Interface, all []network, r route) 
 	}
 	if len(all) > 0 {
 		best := slices.MaxFunc(all, func(x, y network) int { return rank(x) - rank(y) })
-		named := len(links) == 1 || wanted.Bits() == best.prefix.Bits() // then a route to the previous owner does not matter
+		// If the network is named, a route to the previous owner does not matter.
+		named := len(links) == 1 || wanted.Bits() == best.prefix.Bits()
 		if named || !r.gateway || r.bits <= best.prefix.Bits() {
 			return netip.PrefixFrom(a, cmp.Or(wanted.Bits(), best.prefix.Bits())), best.link, nil
 		}
@@ -179,7 +180,8 @@ func routeTo(a netip.Addr) (r route) {
 		request[0] = unix.AF_INET
 	}
 	request = binary.NativeEndian.AppendUint32(request, unix.RTM_F_FIB_MATCH)
-	destination, _ := netlink.MarshalAttributes([]netlink.Attribute{{Type: unix.RTA_DST, Data: a.AsSlice()}}) // it has a valid length
+	query := []netlink.Attribute{{Type: unix.RTA_DST, Data: a.AsSlice()}}
+	destination, _ := netlink.MarshalAttributes(query) // it has a valid length
 	header := netlink.Header{Type: unix.RTM_GETROUTE, Flags: netlink.Request}
 	answer, err := conn.Execute(netlink.Message{Header: header, Data: append(request, destination...)})
 	const lengthAt, typeAt = 1, 7

@@ -43,7 +43,8 @@ func openARP(link *net.Interface) (int, *unix.SockaddrLinklayer, error) {
 	if err != nil {
 		return -1, nil, err
 	}
-	all := &unix.SockaddrLinklayer{Protocol: protocol, Ifindex: link.Index, Halen: 6, Addr: [8]byte{0xff, 0xff, 0xff, 0xff, 0xff, 0xff}}
+	broadcast := [8]byte{0xff, 0xff, 0xff, 0xff, 0xff, 0xff}
+	all := &unix.SockaddrLinklayer{Protocol: protocol, Ifindex: link.Index, Halen: 6, Addr: broadcast}
 	if err := unix.Bind(fd, all); err != nil {
 		_ = unix.Close(fd)
 		return -1, nil, err
@@ -92,7 +93,8 @@ func Free(a netip.Addr, link *net.Interface) error {
 				continue
 			}
 			// The sender's hardware address is at offset 8, followed by its IP address.
-			if owner := buffer[8:14]; bytes.Equal(buffer[14:18], a.AsSlice()) && !bytes.Equal(owner, link.HardwareAddr) {
+			owner := buffer[8:14]
+			if bytes.Equal(buffer[14:18], a.AsSlice()) && !bytes.Equal(owner, link.HardwareAddr) {
 				return fmt.Errorf("%s answers on %s from %s", a, link.Name, net.HardwareAddr(owner))
 			}
 		}

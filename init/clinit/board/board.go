@@ -40,7 +40,9 @@ func SayFirst(ctx context.Context, d *libo2dlm.Domain, name, text string) (first
 
 // SayIf is a compare-and-set. It is like Say, but writes the note only if replaces returns true for the current note,
 // which is "" for a missing note. It reports whether it wrote the note.
-func SayIf(ctx context.Context, d *libo2dlm.Domain, name, text string, replaces func(there string) bool) (said bool, err error) {
+func SayIf(
+	ctx context.Context, d *libo2dlm.Domain, name, text string, replaces func(there string) bool,
+) (said bool, err error) {
 	h, err := d.Lock(ctx, name, libo2dlm.Exclusive)
 	if err != nil {
 		return false, err
@@ -103,7 +105,9 @@ func (c Card) Same(other Card) bool {
 }
 
 func (c Card) encode() string {
-	return fmt.Sprintf("%s %s %s %s %d/%d %s", c.Table, c.Cluster, c.Settings, c.Boot, min(c.Answer, 99), min(c.Known, 99), strconv.FormatInt(c.Time.Unix(), 36))
+	return fmt.Sprintf("%s %s %s %s %d/%d %s",
+		c.Table, c.Cluster, c.Settings, c.Boot,
+		min(c.Answer, 99), min(c.Known, 99), strconv.FormatInt(c.Time.Unix(), 36))
 }
 
 func decodeCard(text string) (c Card, ok bool) {

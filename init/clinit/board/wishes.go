@@ -240,7 +240,9 @@ func (w *Wishes) recordSaveError(group string, err error) error {
 
 // update replaces a wish and its copies under an exclusive lock. It writes the disk first. If that fails, it returns
 // an unsavedError, and publishes the wish only if force is set. The caller holds mu.
-func (w *Wishes) update(ctx context.Context, group string, force bool, to func(Wish, decide.Copies) (Wish, decide.Copies)) error {
+func (w *Wishes) update(
+	ctx context.Context, group string, force bool, to func(Wish, decide.Copies) (Wish, decide.Copies),
+) error {
 	h, err := w.Domain.Lock(ctx, libo2dlm.Name("w."+group), libo2dlm.Exclusive)
 	if err != nil {
 		return err

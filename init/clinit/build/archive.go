@@ -106,7 +106,8 @@ func archiveFile(archive *tar.Writer, root, name string) error {
 	if accessOf(root, filepath.Join(root, name)) == Private {
 		mode = 0o600
 	}
-	if err := archive.WriteHeader(&tar.Header{Name: name, Mode: mode, Size: int64(len(src.Text)), ModTime: time.Now()}); err != nil {
+	header := &tar.Header{Name: name, Mode: mode, Size: int64(len(src.Text)), ModTime: time.Now()}
+	if err := archive.WriteHeader(header); err != nil {
 		return err
 	}
 	_, err = io.WriteString(archive, src.Text)

@@ -137,7 +137,8 @@ func (c Config) Check() conf.Findings {
 	if c.Table != "" {
 		_, more := cltab.Parse(TableFile, c.Table)
 		for _, f := range more {
-			if f.Code == cltab.CodePlacement { // the daemon uses such a table, so it must not keep a node from being replaced
+			// The daemon uses such a table, so it must not keep a node from being replaced.
+			if f.Code == cltab.CodePlacement {
 				f.Severity, f.Permissible = cluster.SeverityWarning, false
 			}
 			findings = append(findings, f)
@@ -175,13 +176,16 @@ func (c Config) Differences(other Config, node string) []Difference {
 		switch {
 		case f.local == "":
 		case f.local != f.remote:
-			all = append(all, Difference{f.name, string(diff.Diff(node+":"+f.name, []byte(f.remote), f.name, []byte(f.local)))})
+			patch := diff.Diff(node+":"+f.name, []byte(f.remote), f.name, []byte(f.local))
+			all = append(all, Difference{f.name, string(patch)})
 		case f.localAccess == Private && f.remoteAccess == Public:
-			all = append(all, Difference{f.name, fmt.Sprintf("every user can read %s:%s, which is private here\n", node, f.name)})
+			text := fmt.Sprintf("every user can read %s:%s, which is private here\n", node, f.name)
+			all = append(all, Difference{f.name, text})
 		}
 	}
 	if c.notifyDiffers(other) {
-		all = append(all, Difference{settings.Notify, fmt.Sprintf("%s:%s becomes %s\n", node, settings.Notify, recipient.Redact(c.Notify))})
+		text := fmt.Sprintf("%s:%s becomes %s\n", node, settings.Notify, recipient.Redact(c.Notify))
+		all = append(all, Difference{settings.Notify, text})
 	}
 	return slices.Concat(all, c.definitionDifferences(other, node), c.fenceDifferences(other, node))
 }

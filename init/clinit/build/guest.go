@@ -96,7 +96,11 @@ func (c Config) CheckDefinitions(root string) (findings conf.Findings) {
 // checkDefinition ensures that a table or a peer cannot make root write any file except the definition of the
 // named guest.
 func checkDefinition(root, path, name string, text []byte) *cluster.Violation {
-	violation := &cluster.Violation{Severity: cluster.SeverityError, Code: cltab.CodeGuest, Expected: "the XML definition of " + name}
+	violation := &cluster.Violation{
+		Severity: cluster.SeverityError,
+		Code:     cltab.CodeGuest,
+		Expected: "the XML definition of " + name,
+	}
 	d, invalid := guestlock.ParseDomain(text)
 	old, copied, err := readDefinition(root, path)
 	was, _ := guestlock.ParseDomain([]byte(old))
@@ -105,13 +109,16 @@ func checkDefinition(root, path, name string, text []byte) *cluster.Violation {
 	case invalid != nil:
 		violation.Found, violation.Mend = path+": "+invalid.Error(), "correct it"
 	case d.Name != name:
-		violation.Found, violation.Mend = fmt.Sprintf("%s defines the guest %q", path, d.Name), "use the same name in the table and in the file"
+		violation.Found = fmt.Sprintf("%s defines the guest %q", path, d.Name)
+		violation.Mend = "use the same name in the table and in the file"
 	case untrusted:
-		violation.Code, violation.Found, violation.Expected, violation.Mend = trust.Code, "an unsafe definition of a guest: "+v.Problem(), trust.Rule, v.Fix()
+		violation.Code, violation.Found = trust.Code, "an unsafe definition of a guest: "+v.Problem()
+		violation.Expected, violation.Mend = trust.Rule, v.Fix()
 	case err != nil:
 		violation.Found, violation.Mend = err.Error(), "make the file readable"
 	case !copied || old != "" && was.Name != name:
-		violation.Found, violation.Mend = path+" is not replaced, because it is a link or does not define "+name, "move it away, or name another file"
+		violation.Found = path + " is not replaced, because it is a link or does not define " + name
+		violation.Mend = "move it away, or name another file"
 	default:
 		return nil
 	}
@@ -122,8 +129,9 @@ func checkDefinition(root, path, name string, text []byte) *cluster.Violation {
 // an argument for QEMU.
 func (c Config) definitionDifferences(other Config, node string) (all []Difference) {
 	for _, path := range slices.Sorted(maps.Keys(c.changedDefinitions(other).Definitions())) {
-		all = append(all, Difference{path, fmt.Sprintf("%s:%s may contain passwords; to see the lines that differ: ssh %[1]s cat %[3]s | diff - %[4]s\n",
-			node, path, shellword.Quote(shellword.Quote(path)), shellword.Quote(path))})
+		all = append(all, Difference{path,
+			fmt.Sprintf("%s:%s may contain passwords; to see the lines that differ: ssh %[1]s cat %[3]s | diff - %[4]s\n",
+				node, path, shellword.Quote(shellword.Quote(path)), shellword.Quote(path))})
 	}
 	return all
 }

@@ -14,7 +14,8 @@ import (
 
 // basicSettings returns the content of Config.Settings. Older versions compare it as text, so it cannot change.
 func basicSettings(s *settings.Settings) []settings.Change {
-	all := []settings.Change{{Variable: settings.Stack, Value: s.Stack}, {Variable: settings.BootCluster, Value: s.BootCluster},
+	all := []settings.Change{{Variable: settings.Stack, Value: s.Stack},
+		{Variable: settings.BootCluster, Value: s.BootCluster},
 		{Variable: settings.KnownConnections, Value: s.KnownConnections}}
 	for _, one := range cluster.TimingSettings() {
 		all = append(all, settings.Change{Variable: settings.Variable(one), Value: s.Timing().Get(one)})
@@ -61,7 +62,8 @@ func (c Config) UncopiedDifferences(other Config) (all []Difference) {
 	for _, here := range parseSettings(c.Uncopied) {
 		for _, there := range parseSettings(other.Uncopied) {
 			if here.Variable == there.Variable && here.Value != there.Value {
-				text := fmt.Sprintf("%s is %s there and %s here", here.Variable, cmp.Or(there.Value, "not set"), cmp.Or(here.Value, "not set"))
+				text := fmt.Sprintf("%s is %s there and %s here",
+					here.Variable, cmp.Or(there.Value, "not set"), cmp.Or(here.Value, "not set"))
 				all = append(all, Difference{here.Variable, text})
 			}
 		}

@@ -25,7 +25,8 @@ import (
 // private in c becomes private on the machine.
 func (c Config) Write(ctx context.Context, root string) (archive string, err error) {
 	if c.Version != configVersion {
-		return "", fmt.Errorf("a configuration of version %d, and this program knows %d: upgrade the older node", c.Version, configVersion)
+		return "", fmt.Errorf("a configuration of version %d, and this program knows %d: upgrade the older node",
+			c.Version, configVersion)
 	}
 	current, err := Read(root)
 	if err == nil && c.Fence != nil {
@@ -58,7 +59,8 @@ func (c Config) Write(ctx context.Context, root string) (archive string, err err
 	if archive, err = saveArchive(root, c.Table); err != nil {
 		return "", fmt.Errorf("keep the old configuration: %w", err)
 	}
-	if err := errors.Join(c.writeNFS(ctx, root, current), guests.writeDefinitions(ctx, root)); err != nil { // before the table, whose groups need them
+	// These files are written before the table, whose groups need them.
+	if err := errors.Join(c.writeNFS(ctx, root, current), guests.writeDefinitions(ctx, root)); err != nil {
 		return archive, err
 	}
 	path, err := settings.Path(root)
@@ -68,7 +70,8 @@ func (c Config) Write(ctx context.Context, root string) (archive string, err err
 	if err == nil { // with the old O2CB_FENCE_AFTER, a new file could switch a node off
 		err = c.writeFence(root, current)
 	}
-	return archive, errors.Join(err, replace(ctx, root, ClusterFile, c.Cluster, c.ClusterAccess), replace(ctx, root, TableFile, c.Table, c.TableAccess))
+	return archive, errors.Join(err, replace(ctx, root, ClusterFile, c.Cluster, c.ClusterAccess),
+		replace(ctx, root, TableFile, c.Table, c.TableAccess))
 }
 
 // mkdirAllSync is like os.MkdirAll, but the new directories survive a power cut.

@@ -83,12 +83,15 @@ func (p *parser) address(s setting) error {
 		p.reportUnknownTarget("group", m.group)
 		return nil
 	}
-	if slices.ContainsFunc(p.addresses, func(other floatingAddress) bool { return other.group == m.group && other.addr == m.addr }) {
-		p.report(m.prefix, cluster.SeverityError, CodeValue, "the address "+m.addr.String()+" a second time", "an address once", "remove this line")
+	isDuplicate := func(other floatingAddress) bool { return other.group == m.group && other.addr == m.addr }
+	if slices.ContainsFunc(p.addresses, isDuplicate) {
+		p.report(m.prefix, cluster.SeverityError, CodeValue,
+			"the address "+m.addr.String()+" a second time", "an address once", "remove this line")
 		return nil
 	}
 	if device, _, alias := strings.Cut(m.link, ":"); alias {
-		p.report(m.link, cluster.SeverityWarning, CodeValue, "the alias "+textfile.Quote(m.link)+", which ip(8) does not know", "an interface", "write "+device)
+		p.report(m.link, cluster.SeverityWarning, CodeValue,
+			"the alias "+textfile.Quote(m.link)+", which ip(8) does not know", "an interface", "write "+device)
 		m.link = device
 	}
 	m.pos = p.pos("")
@@ -117,12 +120,15 @@ func (t *Table) CheckAddresses(nodes []netip.Addr) conf.Findings {
 		})
 		switch {
 		case slices.Contains(nodes, a):
-			l.Note(column, cluster.SeverityError, CodeAddress, fmt.Sprintf("the address %s, which cluster.conf gives to a node", a),
+			l.Note(column, cluster.SeverityError, CodeAddress,
+				fmt.Sprintf("the address %s, which cluster.conf gives to a node", a),
 				"an address that no machine has", "give group "+group+" an unused address")
 		case other >= 0:
 			m := earlier[other]
-			l.Note(column, cluster.SeverityError, CodeAddress, fmt.Sprintf("the address %s, which group %s has in line %d", a, m.group, m.pos.Line),
-				"an address in one group only", fmt.Sprintf("give group %s another address, or move its lines into group %s", group, m.group))
+			l.Note(column, cluster.SeverityError, CodeAddress,
+				fmt.Sprintf("the address %s, which group %s has in line %d", a, m.group, m.pos.Line),
+				"an address in one group only",
+				fmt.Sprintf("give group %s another address, or move its lines into group %s", group, m.group))
 		}
 		earlier = append(earlier, own)
 	}
@@ -136,11 +142,20 @@ func (p *parser) addAddresses() {
 		levels, first, last := p.runLevels(m.group)
 		list := strings.Join(levels, ",") + ","
 		line := func(tag, what string, levels Levels, mode Mode) Line {
-			return Line{Group: m.group, Tag: tag + ":" + m.addr.String(), Levels: levels, Mode: mode, Pos: m.pos,
-				Command: builtinPrefix + strings.TrimSpace(strings.Join([]string{AddressProgram, what, m.prefix, m.link}, " ")),
-				Timeout: DefaultTestTimeout, StopWait: DefaultStopWait}
+			words := []string{AddressProgram, what, m.prefix, m.link}
+			return Line{
+				Group:    m.group,
+				Tag:      tag + ":" + m.addr.String(),
+				Levels:   levels,
+				Mode:     mode,
+				Pos:      m.pos,
+				Command:  builtinPrefix + strings.TrimSpace(strings.Join(words, " ")),
+				Timeout:  DefaultTestTimeout,
+				StopWait: DefaultStopWait,
+			}
 		}
-		p.table.Lines = slices.Insert(p.table.Lines, last+1, line("no-address", AddressRemove, Levels(negationPrefix+list), Wait))
+		removal := line("no-address", AddressRemove, Levels(negationPrefix+list), Wait)
+		p.table.Lines = slices.Insert(p.table.Lines, last+1, removal)
 		p.table.Lines = slices.Insert(p.table.Lines, first, line("address", AddressAdd, Levels(list), Test))
 	}
 }

@@ -111,14 +111,19 @@ func hasOCFPrefix(text string) bool { return strings.HasPrefix(strings.ToLower(t
 // readAgent parses the line of a resource agent, and returns the line that starts it. The findings never quote a
 // value, which may be a password.
 func (p *parser) readAgent(l Line) (Line, *resource) {
-	r := &resource{source: l.String(), instance: notInInstance().ReplaceAllString(l.Group+"."+l.Tag, "_"), parameters: make(map[string]string),
-		monitor: Line{Timeout: defaultMonitorTimeout, Watch: Watch{Interval: DefaultInterval, Retries: 1}}}
+	r := &resource{
+		source:     l.String(),
+		instance:   notInInstance().ReplaceAllString(l.Group+"."+l.Tag, "_"),
+		parameters: make(map[string]string),
+		monitor:    Line{Timeout: defaultMonitorTimeout, Watch: Watch{Interval: DefaultInterval, Retries: 1}},
+	}
 	if l.Mode == Test {
 		p.agentError(l.Command, "a resource agent in a line of mode test", "the mode ocf", "remove test: from the line")
 	}
 	for _, level := range []string{"stop", "test"} {
 		if l.Levels.Has(level) {
-			p.agentError(string(l.Levels), "a resource agent with the level "+level, "the levels at which the resource runs",
+			p.agentError(string(l.Levels), "a resource agent with the level "+level,
+				"the levels at which the resource runs",
 				"remove the level "+level+": clinit stops the resource at all levels that the line does not have")
 		}
 	}
@@ -128,7 +133,8 @@ func (p *parser) readAgent(l Line) (Line, *resource) {
 		if r.named {
 			fix = "choose another value for --name"
 		}
-		p.agentError(l.Tag, "a second resource that the agents know as "+textfile.Quote(r.instance), "a name for each resource", fix)
+		p.agentError(l.Tag, "a second resource that the agents know as "+textfile.Quote(r.instance),
+			"a name for each resource", fix)
 	}
 	p.instances[r.instance] = [2]string{l.Group, l.Tag}
 	l.Mode, l.Command, l.Timeout, l.Watch = Wait, r.command(AgentStart), unsetTime, r.monitor.Watch
@@ -151,7 +157,8 @@ func (p *parser) readWords(r *resource, command string) {
 		switch {
 		case noInterval().MatchString(w.text):
 			ok = false
-			p.agentError(w.suffix, "a monitor that does not repeat", "a time above 0", "remove the option: clinit monitors every resource, and only the interval of a monitor matters")
+			p.agentError(w.suffix, "a monitor that does not repeat", "a time above 0",
+				"remove the option: clinit monitors every resource, and only the interval of a monitor matters")
 		case strings.HasPrefix(w.text, "-"):
 			if ok = r.option(w.text); !ok {
 				found := "a wrong option or value"
@@ -171,7 +178,8 @@ func (p *parser) readWords(r *resource, command string) {
 		}
 	}
 	if r.agent == "" {
-		p.agentError("", "a line without a resource agent", agentForm, "name the agent, such as ocf:heartbeat:Filesystem")
+		p.agentError("", "a line without a resource agent", agentForm,
+			"name the agent, such as ocf:heartbeat:Filesystem")
 	}
 }
 
@@ -187,9 +195,11 @@ func (p *parser) readAgentName(r *resource, w word) bool {
 		r.agent = provider + ":" + kind
 		return true
 	case !both && agentName().MatchString(provider):
-		p.agentError(w.suffix, "the agent "+textfile.Quote(provider)+" without a provider", agentForm, "write ocf:heartbeat:"+provider+", or name its provider")
+		p.agentError(w.suffix, "the agent "+textfile.Quote(provider)+" without a provider", agentForm,
+			"write ocf:heartbeat:"+provider+", or name its provider")
 	default:
-		p.agentError(w.suffix, "no name of a resource agent", agentForm, "begin with the agent, such as ocf:heartbeat:Filesystem")
+		p.agentError(w.suffix, "no name of a resource agent", agentForm,
+			"begin with the agent, such as ocf:heartbeat:Filesystem")
 	}
 	return false
 }
@@ -199,13 +209,17 @@ func (p *parser) readParameter(r *resource, w word) bool {
 	_, twice := r.parameters[name]
 	switch {
 	case w.text == "op":
-		p.agentError(w.suffix, "an operation of Pacemaker", "options", "write the monitor's times as --interval=10s --timeout=1m, and the others as --start-timeout=2m --stop-timeout=2m")
+		p.agentError(w.suffix, "an operation of Pacemaker", "options",
+			"write the monitor's times as --interval=10s --timeout=1m, and the others as --start-timeout=2m --stop-timeout=2m")
 	case w.text == "meta":
-		p.agentError(w.suffix, "meta attributes of Pacemaker", "parameters of the agent", "remove them; cltab(5) has settings such as restarts and prefer")
+		p.agentError(w.suffix, "meta attributes of Pacemaker", "parameters of the agent",
+			"remove them; cltab(5) has settings such as restarts and prefer")
 	case !both || !parameterName().MatchString(name):
-		p.agentError(w.suffix, "a word that is not a parameter", "NAME=VALUE", `write no spaces around =, and put a value with spaces in quotes: NAME="A VALUE"`)
+		p.agentError(w.suffix, "a word that is not a parameter",
+			"NAME=VALUE", `write no spaces around =, and put a value with spaces in quotes: NAME="A VALUE"`)
 	case twice:
-		p.agentError(w.suffix, "the parameter "+textfile.Quote(name)+" a second time", "each parameter once", "remove one of them")
+		p.agentError(w.suffix, "the parameter "+textfile.Quote(name)+" a second time",
+			"each parameter once", "remove one of them")
 	case name == checkLevel:
 		p.agentError(w.suffix, checkLevel+" as a parameter", "an option", "write --depth instead of "+checkLevel)
 	default:
@@ -220,14 +234,17 @@ func (p *parser) readParameter(r *resource, w word) bool {
 // the value confirms it.
 func (p *parser) checkValue(name, value string, w word) {
 	warn := func(found, fix string) {
-		p.report(w.suffix, cluster.SeverityWarning, CodeAgent, found+" in the parameter "+textfile.Quote(name), "the value itself", fix+", or put the value in quotes")
+		p.report(w.suffix, cluster.SeverityWarning, CodeAgent, found+" in the parameter "+textfile.Quote(name),
+			"the value itself", fix+", or put the value in quotes")
 	}
 	switch {
 	case value == "******":
-		p.report(w.suffix, cluster.SeverityWarning, CodeAgent, "the stars that crm prints for a password, in the parameter "+textfile.Quote(name), "the value itself",
+		p.report(w.suffix, cluster.SeverityWarning, CodeAgent,
+			"the stars that crm prints for a password, in the parameter "+textfile.Quote(name), "the value itself",
 			"write the password, which cibadmin --query shows")
 	case lostCharacter().MatchString(w.raw):
-		p.report(w.suffix, cluster.SeverityWarning, CodeAgent, "a backslash or a quote that is removed from the parameter "+textfile.Quote(name), "the value itself",
+		p.report(w.suffix, cluster.SeverityWarning, CodeAgent,
+			"a backslash or a quote that is removed from the parameter "+textfile.Quote(name), "the value itself",
 			"put the value in single quotes, exactly as the agent needs it")
 	case w.raw != w.text:
 	case shellVariable().MatchString(value):
@@ -290,8 +307,17 @@ func (p *parser) addAgents() {
 	for i, l := range p.table.Lines {
 		if r := p.table.resources[[2]string{l.Group, l.Tag}]; r != nil {
 			derive := func(action string, levels Levels, mode Mode, timeout time.Duration) Line {
-				return Line{Group: l.Group, Tag: fmt.Sprintf("%s:%s", action, l.Tag), Levels: levels, Mode: mode, Command: r.command(action),
-					Pos: l.Pos, Timeout: timeout, StopWait: DefaultStopWait, Watch: l.Watch}
+				return Line{
+					Group:    l.Group,
+					Tag:      fmt.Sprintf("%s:%s", action, l.Tag),
+					Levels:   levels,
+					Mode:     mode,
+					Command:  r.command(action),
+					Pos:      l.Pos,
+					Timeout:  timeout,
+					StopWait: DefaultStopWait,
+					Watch:    l.Watch,
+				}
 			}
 			start, stop := r.timeouts(l.Timeout)
 			monitors[l.Group] = append(monitors[l.Group], derive(AgentMonitor, l.Levels, Check, r.monitor.Timeout))
@@ -362,7 +388,8 @@ func firstWord(text string) (first, rest string, bad *wordError) {
 		case quote == 0 && strings.ContainsRune(typographicQuotes, r):
 			return "", "", &wordError{rest, "the typographic quote " + string(r), `write " instead`}
 		case quote == 0 && rest == `\`:
-			return "", "", &wordError{text, "a backslash at the end of the line", "write the whole resource on one line"}
+			return "", "", &wordError{text, "a backslash at the end of the line",
+				"write the whole resource on one line"}
 		case quote == 0 && (r == '"' || r == '\''):
 			quote = r
 		case quote != 0 && r == quote:

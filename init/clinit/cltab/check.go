@@ -70,7 +70,8 @@ func (p *parser) check(s setting) error {
 		return errors.New(checkForm)
 	}
 	if fix != "" {
-		p.report(value, cluster.SeverityWarning, CodeValue, "a check that the shell will not find as a command", "a URL, a port or a command", fix)
+		p.report(value, cluster.SeverityWarning, CodeValue,
+			"a check that the shell will not find as a command", "a URL, a port or a command", fix)
 	}
 	if !p.groups[group] {
 		p.reportUnknownTarget("group", group)
@@ -129,7 +130,8 @@ func parseCheck(text string) (kind, command string, ok bool) {
 			address = "127.0.0.1:" + address
 		}
 		_, port, err := net.SplitHostPort(address)
-		if _, number := strconv.ParseUint(port, 10, 16); err != nil || number != nil || strings.ContainsAny(address, blanks) {
+		_, portErr := strconv.ParseUint(port, 10, 16)
+		if err != nil || portErr != nil || strings.ContainsAny(address, blanks) {
 			return "", "", false
 		}
 		return builtin(CheckTCP, address)
@@ -219,7 +221,8 @@ func correctCheck(text string) (corrected, fix string) {
 	isJSONArray := strings.HasPrefix(text, `["`) || text == "[]"
 	switch first := words[0]; {
 	case slices.Contains([]string{"CMD", "CMD-SHELL", "HEALTHCHECK"}, first) || isJSONArray:
-		corrected, fix = dockerCommand(text), "write only the options and the command, such as curl -f http://127.0.0.1/"
+		corrected = dockerCommand(text)
+		fix = "write only the options and the command, such as curl -f http://127.0.0.1/"
 	case quoted != nil && !strings.ContainsAny(quoted[1][:1], "/.$") && strings.ContainsAny(quoted[1], ": "):
 		if kind, _, _ := parseCheck(quoted[1]); kind == CheckHTTP || kind == CheckTCP {
 			corrected = quoted[1]
@@ -246,7 +249,8 @@ func dockerCommand(text string) string {
 		}
 	}
 	var args []string
-	if json.Unmarshal([]byte(text), &args) != nil || len(args) == 0 || slices.ContainsFunc(args, func(arg string) bool { return strings.Contains(arg, "\x00") }) {
+	hasNUL := func(arg string) bool { return strings.Contains(arg, "\x00") }
+	if json.Unmarshal([]byte(text), &args) != nil || len(args) == 0 || slices.ContainsFunc(args, hasNUL) {
 		return ""
 	}
 	switch args[0] {

@@ -74,7 +74,8 @@ var escapes = sync.OnceValue(func() []escape {
 		{regexp.MustCompile(commandStart + `service\s+\S+\s+(?:re)?start\b`), "service NAME start", unitFix},
 		{regexp.MustCompile(commandStart + `systemd-run\s`), "systemd-run", "write the command without it"},
 		{regexp.MustCompile(commandStart + `su\s`), "su", "write runuser -u USER -- COMMAND, or setpriv"},
-		{regexp.MustCompile(commandStart + `runuser\s+(?:(?:-?[^-\s]\S*|--\S+)\s+)*?(?:-|-l|--login)\s`), "runuser -l", "write runuser -u USER -- COMMAND, or setpriv"},
+		{regexp.MustCompile(commandStart + `runuser\s+(?:(?:-?[^-\s]\S*|--\S+)\s+)*?(?:-|-l|--login)\s`),
+			"runuser -l", "write runuser -u USER -- COMMAND, or setpriv"},
 	}
 })
 
@@ -84,17 +85,21 @@ func (p *parser) checkCommand(l Line) {
 		return
 	}
 	if l.Mode != Off && strings.HasPrefix(l.Command, heartbeatProvider) {
-		p.report(l.Command, cluster.SeverityWarning, CodeAgent, "a resource agent as a command for the shell", "the mode ocf", "write ocf instead of "+string(l.Mode))
+		p.report(l.Command, cluster.SeverityWarning, CodeAgent, "a resource agent as a command for the shell",
+			"the mode ocf", "write ocf instead of "+string(l.Mode))
 	}
 	if class, _, named := strings.Cut(l.Command, ":"); l.Mode != Off && named && unitClass(class) {
-		p.report(l.Command, cluster.SeverityWarning, CodeUnit, "a resource of Pacemaker as a command for the shell", "unit:NAME.service", unitFix)
+		p.report(l.Command, cluster.SeverityWarning, CodeUnit,
+			"a resource of Pacemaker as a command for the shell", "unit:NAME.service", unitFix)
 	}
 	if unit := l.Unit(); unit != "" || l.Command == unitPrefix {
 		switch {
 		case !unitName().MatchString(unit):
-			p.report(l.Command, cluster.SeverityError, CodeUnit, "the unit "+textfile.Quote(unit), "unit:NAME.service", "write the unit's whole name, as systemctl prints it")
+			p.report(l.Command, cluster.SeverityError, CodeUnit, "the unit "+textfile.Quote(unit),
+				"unit:NAME.service", "write the unit's whole name, as systemctl prints it")
 		case l.Mode == Test || l.Mode == Wait:
-			p.report(l.Command, cluster.SeverityError, CodeUnit, "a unit in a line of mode "+string(l.Mode), "once or respawn",
+			p.report(l.Command, cluster.SeverityError, CodeUnit,
+				"a unit in a line of mode "+string(l.Mode), "once or respawn",
 				"write respawn: the next line starts when the unit is active")
 		}
 		return
@@ -108,7 +113,8 @@ func (p *parser) checkCommand(l Line) {
 }
 
 func (p *parser) reportEscape(l Line, e escape) {
-	p.report(l.Command, cluster.SeverityWarning, CodeEscapes, e.what+", whose processes clinit cannot stop", "a command that stays in its line's cgroup", e.fix)
+	p.report(l.Command, cluster.SeverityWarning, CodeEscapes, e.what+", whose processes clinit cannot stop",
+		"a command that stays in its line's cgroup", e.fix)
 }
 
 // managerCommands returns the commands that ask another daemon to run something. They are safe if the group has a
@@ -117,13 +123,18 @@ var managerCommands = sync.OnceValue(func() []escape {
 	const fix = "add a line for the level stop that ends it: GROUP:TAG:stop,:wait:"
 	compose := "(?:" + containerEngines + `\s+(?:\S+\s+)*?compose|(?:docker|podman)-compose)`
 	return []escape{
-		{regexp.MustCompile(commandStart + `(?:invoke-rc\.d|rc-service)\s+\S+\s+(?:re)?start\b`), "an init script", unitFix},
+		{regexp.MustCompile(commandStart + `(?:invoke-rc\.d|rc-service)\s+\S+\s+(?:re)?start\b`),
+			"an init script", unitFix},
 		{regexp.MustCompile(`/etc/(?:rc\.d/)?init\.d/\S+\s+(?:re)?start\b`), "an init script", unitFix},
-		{regexp.MustCompile(commandStart + `pg_ctlcluster\s(?:.*\s)?(?:re)?start\s`), "pg_ctlcluster", "write respawn:unit:postgresql@VERSION-NAME.service as the mode and the command"},
+		{regexp.MustCompile(commandStart + `pg_ctlcluster\s(?:.*\s)?(?:re)?start\s`), "pg_ctlcluster",
+			"write respawn:unit:postgresql@VERSION-NAME.service as the mode and the command"},
 		{regexp.MustCompile(commandStart + containerEngines + `\s+(?:container\s+)?run\s(?:.*\s)?(?:-\w*d\w*|--detach)\s`), "docker run -d", "write the command without -d, in a respawn line; or " + fix + "docker stop NAME"},
-		{regexp.MustCompile(commandStart + compose + `\s(?:.*\s)?up\s(?:.*\s)?(?:-\w*d\w*|--detach|--wait)\s`), "docker compose up -d", fix + "docker compose -f FILE down"},
-		{regexp.MustCompile(commandStart + compose + `\s(?:.*\s)?(?:re)?start\s`), "docker compose start", fix + "docker compose -f FILE stop"},
-		{regexp.MustCompile(commandStart + containerEngines + `\s+(?:container\s+)?(?:re)?start\s`), "docker start", fix + "docker stop NAME"},
+		{regexp.MustCompile(commandStart + compose + `\s(?:.*\s)?up\s(?:.*\s)?(?:-\w*d\w*|--detach|--wait)\s`),
+			"docker compose up -d", fix + "docker compose -f FILE down"},
+		{regexp.MustCompile(commandStart + compose + `\s(?:.*\s)?(?:re)?start\s`),
+			"docker compose start", fix + "docker compose -f FILE stop"},
+		{regexp.MustCompile(commandStart + containerEngines + `\s+(?:container\s+)?(?:re)?start\s`),
+			"docker start", fix + "docker stop NAME"},
 		{regexp.MustCompile(commandStart + `(?:lxc-start|(?:lxc|incus|virsh|machinectl|supervisorctl|sv|pct|qm)\s+(?:\S+\s+)*?(?:re)?start)\s`), "a command of another manager", fix + "COMMAND"},
 	}
 })

@@ -49,12 +49,14 @@ type Guest struct {
 // unless libvirt owns it. The suffix keeps the text out of files that a shell or cron would run.
 func (g Guest) Copied() bool {
 	path := filepath.Clean(g.File)
-	return strings.HasPrefix(path, "/etc/") && !strings.HasPrefix(path, "/etc/libvirt/qemu/") && strings.HasSuffix(path, ".xml")
+	ownedByLibvirt := strings.HasPrefix(path, "/etc/libvirt/qemu/")
+	return strings.HasPrefix(path, "/etc/") && !ownedByLibvirt && strings.HasSuffix(path, ".xml")
 }
 
 // CopiedGuests returns one line for each guest whose definition is copied to the other nodes.
 func (t *Table) CopiedGuests() []Line {
-	return slices.DeleteFunc(slices.Clone(t.Lines), func(l Line) bool { return l.GuestAction() != GuestStart || !l.Guest.Copied() })
+	notCopied := func(l Line) bool { return l.GuestAction() != GuestStart || !l.Guest.Copied() }
+	return slices.DeleteFunc(slices.Clone(t.Lines), notCopied)
 }
 
 const (
@@ -88,8 +90,17 @@ func (l Line) Migration(node string) Line {
 }
 
 func (l Line) guestLine(action string, levels Levels, mode Mode, timeout time.Duration) Line {
-	return Line{Group: l.Group, Tag: action, Levels: levels, Mode: mode, Command: builtinPrefix + GuestProgram + " " + action + " " + l.Group,
-		Pos: l.Pos, Timeout: timeout, StopWait: DefaultStopWait, Guest: l.Guest}
+	return Line{
+		Group:    l.Group,
+		Tag:      action,
+		Levels:   levels,
+		Mode:     mode,
+		Command:  builtinPrefix + GuestProgram + " " + action + " " + l.Group,
+		Pos:      l.Pos,
+		Timeout:  timeout,
+		StopWait: DefaultStopWait,
+		Guest:    l.Guest,
+	}
 }
 
 // addGuests creates a cluster group for each guest. It runs before the other settings, which may name these
@@ -105,10 +116,13 @@ func (p *parser) addGuests() {
 		case !ok || !validGuestName(name):
 			p.guestError(s.value, textfile.Quote(s.value)+" for guest", guestForm, "write :::guest:"+guestForm)
 		case strings.Trim(name, "+0123456789") == "":
-			p.guestError(name, "the name "+name+", which virsh takes for the ID of any guest", "a name with a letter", "rename the guest")
+			p.guestError(name, "the name "+name+", which virsh takes for the ID of any guest",
+				"a name with a letter", "rename the guest")
 		case p.groups[name]:
 			first := p.table.Group(name)[0].Pos.Line
-			p.guestError(name, fmt.Sprintf("the guest %s, and line %d has a group of that name", textfile.Quote(name), first), "a group that consists of the guest only",
+			p.guestError(name,
+				fmt.Sprintf("the guest %s, and line %d has a group of that name", textfile.Quote(name), first),
+				"a group that consists of the guest only",
 				"remove one of them; put other lines into their own group, and relate it with the settings with and after")
 		default:
 			if g, ok := p.readGuest(value); ok {
@@ -154,14 +168,17 @@ func (p *parser) readGuest(value string) (Guest, bool) {
 		case strings.HasPrefix(w.text, "-"):
 			if err := g.option(w.text); err != nil {
 				name, _, _ := strings.Cut(w.text, "=")
-				p.guestError(w.suffix, "a wrong option or value at "+textfile.Quote(name), "--NAME=VALUE without a space", "write "+err.Error())
+				p.guestError(w.suffix, "a wrong option or value at "+textfile.Quote(name),
+					"--NAME=VALUE without a space", "write "+err.Error())
 				return g, false
 			}
 		case g.File != "":
-			p.guestError(w.suffix, "a second file, "+textfile.Quote(w.text), "one file", "write a line for each guest, and put a path with spaces in quotes")
+			p.guestError(w.suffix, "a second file, "+textfile.Quote(w.text), "one file",
+				"write a line for each guest, and put a path with spaces in quotes")
 			return g, false
 		case !filepath.IsAbs(w.text):
-			p.guestError(w.suffix, "the relative path "+textfile.Quote(w.text), guestForm, "write the whole path of the guest's definition")
+			p.guestError(w.suffix, "the relative path "+textfile.Quote(w.text), guestForm,
+				"write the whole path of the guest's definition")
 			return g, false
 		default:
 			g.File = w.text
@@ -216,5 +233,6 @@ func namesDestination(uri string, schemes ...string) bool {
 
 // resemblesGuest reports whether an unknown setting is a misspelt "guest".
 func resemblesGuest(s setting) bool {
-	return strings.Contains(strings.ToLower(s.value), ".xml") || textfile.Nearest(letters(s.name), []string{"guest"}) != ""
+	namesXML := strings.Contains(strings.ToLower(s.value), ".xml")
+	return namesXML || textfile.Nearest(letters(s.name), []string{"guest"}) != ""
 }

@@ -49,7 +49,8 @@ func Brief(f conf.Finding) string {
 	if f.Line == 0 {
 		f.File, f.Line, f.Column = f.Pos.File, f.Pos.Line, f.Pos.Column
 	}
-	return fmt.Sprintf("%s:%d:%d: %s [%s]; for details type: clinit check", f.File, f.Line, f.Column, f.Severity, f.Code)
+	return fmt.Sprintf("%s:%d:%d: %s [%s]; for details type: clinit check",
+		f.File, f.Line, f.Column, f.Severity, f.Code)
 }
 
 // blanks are the characters that may surround a field. A carriage return remains if an editor has added spaces
@@ -70,18 +71,33 @@ func Load(path string) (*Table, conf.Findings, error) {
 // Parse parses a table. The findings use name as their file name. The returned table contains
 // everything that could be parsed, and must not be run if the findings include errors.
 func Parse(name, text string) (*Table, conf.Findings) {
-	table := &Table{name: name, Boot: make(map[string]string), policies: make(map[string]*Policy), restarts: make(map[string]Restarts),
-		checked: make(map[string]bool), after: make(map[string][]string), unclear: make(map[string]string),
-		resources: make(map[[2]string]*resource)}
-	p := &parser{Lines: conf.Lines{Name: name}, table: table, lineNumbers: make(map[[2]string]int),
-		lineIndex: make(map[[2]string]int), groups: make(map[string]bool), services: make(map[string]conf.Pos), instances: make(map[string][2]string),
-		checkTags: make(map[[2]string]int)}
+	table := &Table{
+		name:      name,
+		Boot:      make(map[string]string),
+		policies:  make(map[string]*Policy),
+		restarts:  make(map[string]Restarts),
+		checked:   make(map[string]bool),
+		after:     make(map[string][]string),
+		unclear:   make(map[string]string),
+		resources: make(map[[2]string]*resource),
+	}
+	p := &parser{
+		Lines:       conf.Lines{Name: name},
+		table:       table,
+		lineNumbers: make(map[[2]string]int),
+		lineIndex:   make(map[[2]string]int),
+		groups:      make(map[string]bool),
+		services:    make(map[string]conf.Pos),
+		instances:   make(map[string][2]string),
+		checkTags:   make(map[[2]string]int),
+	}
 	p.Each(text, MaxSize, p.read)
 	if p.pacemakerLine != nil && len(table.Lines) == 0 {
 		return table, p.pacemakerLine // the errors in the other lines have the same cause
 	}
 	if count := len(table.Lines) + len(table.settings); count > maxLines {
-		table.Lines, table.settings, p.Number = nil, nil, 1 // without its settings, a cluster group would be a local one
+		// Without its settings, a cluster group would be a local one.
+		table.Lines, table.settings, p.Number = nil, nil, 1
 		p.Note(1, cluster.SeverityError, conf.CodeFileTooLarge, fmt.Sprintf("a table of %d lines and settings", count),
 			fmt.Sprintf("at most %d", maxLines), "check that this is the right file")
 		return table, p.Sorted()
@@ -143,7 +159,8 @@ func (p *parser) read(line string) {
 	case text == "" || p.line[0] == '#':
 		return
 	case text[0] == '#':
-		p.report("#", cluster.SeverityWarning, CodeComment, "an indented comment", "a # in the first column", "remove the spaces before it")
+		p.report("#", cluster.SeverityWarning, CodeComment, "an indented comment",
+			"a # in the first column", "remove the spaces before it")
 		return
 	case strings.Contains(p.line, "\x00"):
 		p.report("\x00", cluster.SeverityError, CodeNUL, "a NUL byte", "text", "write the line again")
@@ -157,7 +174,8 @@ func (p *parser) read(line string) {
 		return
 	}
 	if len(fields) < 5 {
-		p.report("", cluster.SeverityError, CodeFields, fmt.Sprintf("%d of 5 fields in %s", len(fields), textfile.Quote(text)),
+		p.report("", cluster.SeverityError, CodeFields,
+			fmt.Sprintf("%d of 5 fields in %s", len(fields), textfile.Quote(text)),
 			"group:tag:levels:mode:command", "add what is missing, or make it a comment with # in the first column")
 		return
 	}
@@ -167,8 +185,15 @@ func (p *parser) read(line string) {
 		}
 		fields[i] = strings.Trim(field, blanks)
 	}
-	l := Line{Group: fields[0], Tag: fields[1], Levels: Levels(fields[2]), Mode: Mode(strings.ToLower(fields[3])), Command: fields[4],
-		Pos: p.pos(""), StopWait: DefaultStopWait}
+	l := Line{
+		Group:    fields[0],
+		Tag:      fields[1],
+		Levels:   Levels(fields[2]),
+		Mode:     Mode(strings.ToLower(fields[3])),
+		Command:  fields[4],
+		Pos:      p.pos(""),
+		StopWait: DefaultStopWait,
+	}
 	if l.Mode == Test {
 		l.Timeout = DefaultTestTimeout
 	}
@@ -207,14 +232,17 @@ func (p *parser) checkLine(l Line, mode string) {
 	for _, f := range []struct{ what, value string }{{"group", l.Group}, {"tag", l.Tag}} {
 		switch {
 		case f.value == "":
-			p.report("", cluster.SeverityError, CodeEmpty, "a line without a "+f.what, "group:tag:levels:mode:command", "name its "+f.what)
+			p.report("", cluster.SeverityError, CodeEmpty, "a line without a "+f.what,
+				"group:tag:levels:mode:command", "name its "+f.what)
 		case !printable(f.value):
-			p.report(f.value, cluster.SeverityError, CodeName, fmt.Sprintf("the %s %s", f.what, textfile.Quote(f.value)),
+			p.report(f.value, cluster.SeverityError, CodeName,
+				fmt.Sprintf("the %s %s", f.what, textfile.Quote(f.value)),
 				"a name without spaces and control characters", "remove them")
 		}
 	}
 	if slices.ContainsFunc(l.Levels.Names(), func(name string) bool { return !printable(name) }) {
-		p.report(string(l.Levels), cluster.SeverityWarning, CodeLevels, "a space in the levels "+textfile.Quote(string(l.Levels)),
+		p.report(string(l.Levels), cluster.SeverityWarning, CodeLevels,
+			"a space in the levels "+textfile.Quote(string(l.Levels)),
 			"levels as characters (12) or as a list (start,run)", "put commas between the levels")
 	}
 	switch {
@@ -229,13 +257,15 @@ func (p *parser) checkLine(l Line, mode string) {
 		}
 		p.report(mode, cluster.SeverityError, CodeMode, "the mode "+textfile.Quote(mode), expected, fix)
 	case l.Command == "" && l.Mode != Off:
-		p.report("", cluster.SeverityError, CodeEmpty, "a line without a command", "group:tag:levels:mode:command", "write the command, or the mode off")
+		p.report("", cluster.SeverityError, CodeEmpty, "a line without a command",
+			"group:tag:levels:mode:command", "write the command, or the mode off")
 	}
 	p.checkCommand(l)
 	if l.Group != "" && l.Tag != "" {
 		key := [2]string{l.Group, l.Tag}
 		if first, twice := p.lineNumbers[key]; twice {
-			p.report(l.Tag, cluster.SeverityError, CodeDuplicate, fmt.Sprintf("the tag %s of group %s a second time", textfile.Quote(l.Tag), textfile.Quote(l.Group)),
+			p.report(l.Tag, cluster.SeverityError, CodeDuplicate,
+				fmt.Sprintf("the tag %s of group %s a second time", textfile.Quote(l.Tag), textfile.Quote(l.Group)),
 				"a tag once in a group", fmt.Sprintf("rename it; the first is in line %d", first))
 		} else {
 			p.lineNumbers[key] = p.Number

@@ -51,7 +51,8 @@ func (p *parser) policy(s setting) error {
 	}
 	if restrictsPlacement(s.name) && !p.groups[group] {
 		if near := textfile.Nearest(group, p.table.Cluster); near != "" {
-			p.report(group, cluster.SeverityError, CodeSettingFor, "the unknown group "+textfile.Quote(group), "a group of the table", "write "+near+", or remove the setting")
+			p.report(group, cluster.SeverityError, CodeSettingFor, "the unknown group "+textfile.Quote(group),
+				"a group of the table", "write "+near+", or remove the setting")
 			return nil
 		}
 		if !p.reportIgnoredRule(s, s.name) {
@@ -74,7 +75,8 @@ func (p *parser) policy(s setting) error {
 			p.colocate(group, leaders)
 		}
 	case "failback":
-		at := slices.Index([]string{"no", "yes", "false", "true", "off", "on", "0", "1", "n", "y"}, strings.ToLower(value))
+		at := slices.Index([]string{"no", "yes", "false", "true", "off", "on", "0", "1", "n", "y"},
+			strings.ToLower(value))
 		to.Failback, ok = at%2 == 1, at >= 0
 	case "onstuck":
 		to.Reset, ok = value == "reset", value == "reset" || value == "wait"
@@ -115,7 +117,8 @@ func (p *parser) policyOf(group string) *Policy {
 	case !p.groups[group]:
 		p.reportUnknownTarget("group", group)
 	case !slices.Contains(p.table.Cluster, group):
-		p.report(group, cluster.SeverityWarning, CodeOwned, "a setting for groups of the cluster, and "+textfile.Quote(group)+" is a group of this node",
+		p.report(group, cluster.SeverityWarning, CodeOwned,
+			"a setting for groups of the cluster, and "+textfile.Quote(group)+" is a group of this node",
 			"a group in the setting cluster", "add the line :::cluster:"+group+", or remove the setting")
 		p.markIgnored()
 	}
@@ -178,12 +181,16 @@ func (p *parser) colocate(group string, leaders []string) {
 	case !p.groups[leader]:
 		p.reportUnknownPartner(leader, group)
 	case len(leaders) > 1 || policy.With != "" && policy.With != leader:
-		refuse(leaders[len(leaders)-1], CodeValue, "a second group for "+textfile.Quote(group)+" to run with", "one group", "write a chain: :::with:A=B and :::with:B=C")
+		refuse(leaders[len(leaders)-1], CodeValue, "a second group for "+textfile.Quote(group)+" to run with",
+			"one group", "write a chain: :::with:A=B and :::with:B=C")
 	case !slices.Contains(t.Cluster, leader):
-		refuse(leader, CodeOwned, "the group "+textfile.Quote(leader)+", which runs on every node", "a group in the setting cluster or local",
+		refuse(leader, CodeOwned, "the group "+textfile.Quote(leader)+", which runs on every node",
+			"a group in the setting cluster or local",
 			"add the line :::cluster:"+leader+", or :::local:"+leader+" if every node is to run it")
 	case slices.Contains(t.colocationChain(leader), group):
-		refuse(leader, CodeValue, "the groups "+textfile.Quote(group)+" and "+textfile.Quote(leader)+" that follow each other", "one group that chooses the node", "remove one of the settings with")
+		refuse(leader, CodeValue,
+			"the groups "+textfile.Quote(group)+" and "+textfile.Quote(leader)+" that follow each other",
+			"one group that chooses the node", "remove one of the settings with")
 	case slices.Contains(t.Cluster, group): // otherwise policyOf has warned
 		policy.With = leader
 	}
@@ -240,17 +247,21 @@ func (p *parser) checkPreferences() {
 		p.line, p.Number = s.line, s.number
 		policy := p.table.Policy(group)
 		if at := slices.IndexFunc(policy.Prefer, func(node string) bool { return !policy.Allows(node) }); at >= 0 {
-			p.report(policy.Prefer[at], cluster.SeverityWarning, CodeValue, "the node "+textfile.Quote(policy.Prefer[at])+", which the setting only excludes",
+			p.report(policy.Prefer[at], cluster.SeverityWarning, CodeValue,
+				"the node "+textfile.Quote(policy.Prefer[at])+", which the setting only excludes",
 				"a node that may run the group", "remove the node, or add it to the setting only")
 		} else if chain := p.table.colocationChain(group); len(chain) > 1 {
-			p.report(group, cluster.SeverityWarning, CodeValue, "a preferred node for "+textfile.Quote(group)+", which runs with another group",
+			p.report(group, cluster.SeverityWarning, CodeValue,
+				"a preferred node for "+textfile.Quote(group)+", which runs with another group",
 				"the group that chooses the node", "write the setting for group "+chain[len(chain)-1])
 		}
 	}
 }
 
 func (p *parser) reportContradiction(group, other, setting string) {
-	p.report(group, cluster.SeverityError, CodeValue, fmt.Sprintf("the groups %s and %s, which the setting %s keeps apart", textfile.Quote(group), textfile.Quote(other), setting),
+	p.report(group, cluster.SeverityError, CodeValue,
+		fmt.Sprintf("the groups %s and %s, which the setting %s keeps apart",
+			textfile.Quote(group), textfile.Quote(other), setting),
 		"groups that can share a node", "remove this setting, or change the setting "+setting)
 }
 
@@ -291,7 +302,8 @@ func (p *parser) after(s setting) error {
 // orderAfter makes a group start after another one, unless that would create a cycle.
 func (p *parser) orderAfter(group, first string) {
 	if t := p.table; first == group || t.startsAfter(first, group) {
-		p.report(first, cluster.SeverityError, CodeValue, "the groups "+textfile.Quote(group)+" and "+textfile.Quote(first)+" that wait for each other",
+		p.report(first, cluster.SeverityError, CodeValue,
+			"the groups "+textfile.Quote(group)+" and "+textfile.Quote(first)+" that wait for each other",
 			"an order", "remove one of the settings after")
 	} else if !slices.Contains(t.after[group], first) {
 		t.after[group] = append(t.after[group], first)

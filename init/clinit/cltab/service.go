@@ -62,7 +62,8 @@ func (p *parser) defaultLevels() {
 			l.Levels = ServiceLevel + ","
 		case p.table.unclear[l.Group] == "": // otherwise the misspelt setting is the cause
 			p.Number = l.Pos.Line
-			p.Note(1, cluster.SeverityWarning, CodeLevels, "a line without a level, which never runs", "a level, or a group in the setting service",
+			p.Note(1, cluster.SeverityWarning, CodeLevels, "a line without a level, which never runs",
+				"a level, or a group in the setting service",
 				"add the line :::service:"+l.Group+" to run the group on one node of the cluster, or write a level")
 			if l.Mode != Off {
 				p.markIgnored()
@@ -70,9 +71,11 @@ func (p *parser) defaultLevels() {
 		}
 	}
 	for name, pos := range p.services {
-		if p.table.Boot[name] == ServiceLevel && !slices.ContainsFunc(p.table.Group(name), func(l Line) bool { return l.Levels.Has(ServiceLevel) }) {
+		startsService := func(l Line) bool { return l.Levels.Has(ServiceLevel) }
+		if p.table.Boot[name] == ServiceLevel && !slices.ContainsFunc(p.table.Group(name), startsService) {
 			p.Number = pos.Line
-			p.Note(1, cluster.SeverityWarning, CodeLevels, "the service "+name+" without a line of the level run", "a line that starts it",
+			p.Note(1, cluster.SeverityWarning, CodeLevels,
+				"the service "+name+" without a line of the level run", "a line that starts it",
 				"leave the level of that line empty, or add the line :::boot:"+name+"=LEVEL")
 		}
 	}
@@ -86,7 +89,8 @@ func (p *parser) local(s setting) error {
 		case !p.groups[name]:
 			p.reportUnknownTarget("group", name)
 		case slices.Contains(p.table.Cluster, name):
-			p.report(name, cluster.SeverityWarning, CodeValue, "the cluster group "+name+" in the setting local", "a group that runs on each node", "remove it from this line")
+			p.report(name, cluster.SeverityWarning, CodeValue, "the cluster group "+name+" in the setting local",
+				"a group that runs on each node", "remove it from this line")
 		default:
 			p.table.Local = append(p.table.Local, name)
 		}
@@ -103,10 +107,19 @@ func (p *parser) addVolumes() {
 			continue
 		}
 		p.table.Services = append(p.table.Services, name)
-		if lines := p.table.Group(name); NeedsAllVolumes(lines) && !slices.ContainsFunc(lines, isGuestLine) { // a guest tests its own images
+		// A guest tests its own images.
+		if lines := p.table.Group(name); NeedsAllVolumes(lines) && !slices.ContainsFunc(lines, isGuestLine) {
 			levels, first, _ := p.runLevels(name)
-			p.table.Lines = slices.Insert(p.table.Lines, first, Line{Group: name, Tag: VolumesTag, Levels: Levels(strings.Join(append(levels, "test,"), ",")),
-				Mode: Test, Command: builtinPrefix + VolumesProgram, Pos: pos, Timeout: DefaultTestTimeout, StopWait: DefaultStopWait})
+			p.table.Lines = slices.Insert(p.table.Lines, first, Line{
+				Group:    name,
+				Tag:      VolumesTag,
+				Levels:   Levels(strings.Join(append(levels, "test,"), ",")),
+				Mode:     Test,
+				Command:  builtinPrefix + VolumesProgram,
+				Pos:      pos,
+				Timeout:  DefaultTestTimeout,
+				StopWait: DefaultStopWait,
+			})
 		}
 	}
 }

@@ -45,9 +45,15 @@ func (t *Table) Setting(name string) (pos conf.Pos) {
 // readSetting records a setting. applySettings applies it later.
 func (p *parser) readSetting(text string) {
 	name, value, found := strings.Cut(text, ":")
-	s := setting{name: strings.ToLower(strings.Trim(name, blanks)), value: strings.Trim(value, blanks), line: p.line, number: p.Number}
+	s := setting{
+		name:   strings.ToLower(strings.Trim(name, blanks)),
+		value:  strings.Trim(value, blanks),
+		line:   p.line,
+		number: p.Number,
+	}
 	if !found {
-		p.report("", cluster.SeverityError, CodeFields, "a setting without a value: "+textfile.Quote(":::"+text), ":::name:value", "add a colon and the value")
+		p.report("", cluster.SeverityError, CodeFields, "a setting without a value: "+textfile.Quote(":::"+text),
+			":::name:value", "add a colon and the value")
 		return
 	}
 	p.table.settings = append(p.table.settings, s)
@@ -62,7 +68,9 @@ func (p *parser) applySettings() {
 			}
 			p.line, p.Number = s.line, s.number
 			if err := p.applySetting(s); err != nil {
-				p.report(s.value, cluster.SeverityError, CodeValue, fmt.Sprintf("%s for %s", textfile.Quote(s.value), s.name), err.Error(), "write :::"+s.name+":"+err.Error())
+				p.report(s.value, cluster.SeverityError, CodeValue,
+					fmt.Sprintf("%s for %s", textfile.Quote(s.value), s.name), err.Error(),
+					"write :::"+s.name+":"+err.Error())
 			}
 		}
 		for _, m := range p.missingGroups {
@@ -209,14 +217,18 @@ func (p *parser) cluster(s setting) error {
 			return errors.New("GROUP,GROUP")
 		case len(name) > maxClusterGroupName || strings.ContainsAny(name, "/="):
 			p.report(name, cluster.SeverityError, CodeName, "the group "+textfile.Quote(name)+" for the cluster",
-				fmt.Sprintf("a name of at most %d bytes without / and =", maxClusterGroupName), "give the group another name")
+				fmt.Sprintf("a name of at most %d bytes without / and =", maxClusterGroupName),
+				"give the group another name")
 			continue
 		case !p.groups[name]:
 			p.missingGroups = append(p.missingGroups, missingGroup{s, name})
 		}
 		for _, l := range p.table.Group(name) {
-			if slices.ContainsFunc(l.Levels.Names(), func(level string) bool { return len(level) > maxClusterLevelName }) {
-				p.report(name, cluster.SeverityError, CodeLevels, fmt.Sprintf("a level of more than %d bytes in line %d, of the cluster's group %s", maxClusterLevelName, l.Pos.Line, textfile.Quote(name)),
+			tooLong := func(level string) bool { return len(level) > maxClusterLevelName }
+			if slices.ContainsFunc(l.Levels.Names(), tooLong) {
+				p.report(name, cluster.SeverityError, CodeLevels,
+					fmt.Sprintf("a level of more than %d bytes in line %d, of the cluster's group %s",
+						maxClusterLevelName, l.Pos.Line, textfile.Quote(name)),
 					"a shorter one", "give the level another name")
 			}
 		}
@@ -228,7 +240,8 @@ func (p *parser) cluster(s setting) error {
 }
 
 func (p *parser) reportUnknownTarget(kind, name string) {
-	p.report(name, cluster.SeverityWarning, CodeSettingFor, fmt.Sprintf("a setting for the %s %s, which the table does not have", kind, textfile.Quote(name)),
+	p.report(name, cluster.SeverityWarning, CodeSettingFor,
+		fmt.Sprintf("a setting for the %s %s, which the table does not have", kind, textfile.Quote(name)),
 		"a "+kind+" of the table", "correct the name, or remove the setting")
 }
 

@@ -79,7 +79,8 @@ func (p *parser) reportIgnoredRule(s setting, word string) bool {
 	if lines == nil {
 		return false
 	}
-	p.report("", cluster.SeverityError, CodePlacement, "a rule that clinit does not understand and ignores", ":::"+word+":GROUP=… for one group",
+	p.report("", cluster.SeverityError, CodePlacement,
+		"a rule that clinit does not understand and ignores", ":::"+word+":GROUP=… for one group",
 		"write "+strings.Join(lines, " and "))
 	p.Findings[len(p.Findings)-1].Permissible = true
 	p.markIgnored()
@@ -134,7 +135,8 @@ func (p *parser) groupsIn(text string) []string {
 // reportMissingGroup reports a name in the setting "cluster" or "service" that matches no group. It may be a typo
 // for a group, which would then run on every node.
 func (p *parser) reportMissingGroup(m missingGroup) {
-	intended := slices.DeleteFunc(p.nearestGroups(m.group), func(group string) bool { return slices.Contains(p.table.Cluster, group) })
+	inCluster := func(group string) bool { return slices.Contains(p.table.Cluster, group) }
+	intended := slices.DeleteFunc(p.nearestGroups(m.group), inCluster)
 	if len(intended) == 0 {
 		p.reportUnknownTarget("group", m.group)
 		return
@@ -143,7 +145,8 @@ func (p *parser) reportMissingGroup(m missingGroup) {
 	for name := range strings.SplitSeq(m.value, ",") {
 		whole = append(whole, p.nearestGroups(name)...)
 	}
-	p.reportUnclear(m.name, "the unknown group "+textfile.Quote(m.group)+" in the setting "+m.name, strings.Join(intended, ","), intended, whole)
+	p.reportUnclear(m.name, "the unknown group "+textfile.Quote(m.group)+" in the setting "+m.name,
+		strings.Join(intended, ","), intended, whole)
 }
 
 // nearestGroups returns the groups that a name in the setting "cluster" or "service" may be a typo for.
@@ -172,10 +175,12 @@ func (p *parser) nearestGroups(name string) []string {
 // word with all the groups of whole.
 func (p *parser) reportUnclear(word, found, intended string, groups, whole []string) {
 	line := ":::" + word + ":" + strings.Join(whole, ",")
-	p.report("", cluster.SeverityError, CodeUnclear, found, intended, "write "+line+"; until then group "+strings.Join(groups, ",")+" does not start")
+	p.report("", cluster.SeverityError, CodeUnclear, found, intended,
+		"write "+line+"; until then group "+strings.Join(groups, ",")+" does not start")
 	p.Findings[len(p.Findings)-1].Permissible = true
 	for _, group := range groups {
-		p.table.unclear[group] = fmt.Sprintf("%s:%d has a misspelt word: write %s", p.Name, p.Number, line) // every user can read this
+		// Every user can read this.
+		p.table.unclear[group] = fmt.Sprintf("%s:%d has a misspelt word: write %s", p.Name, p.Number, line)
 		if word == "service" && p.table.Boot[group] == "" && p.table.Unclear(group) != "" {
 			p.table.Boot[group] = ServiceLevel // so the status shows that it should run
 		}
@@ -186,7 +191,8 @@ func (p *parser) reportUnclear(word, found, intended string, groups, whole []str
 // partner, the group on the other side of the setting.
 func (p *parser) reportUnknownPartner(name, partner string) {
 	others := slices.DeleteFunc(p.table.Groups(), func(group string) bool { return group == partner })
-	p.report(name, cluster.SeverityError, CodeSettingFor, "the unknown group "+textfile.Quote(name), "a group of the table",
+	p.report(name, cluster.SeverityError, CodeSettingFor,
+		"the unknown group "+textfile.Quote(name), "a group of the table",
 		suggest("write %s", name, others, "write the name of a group"))
 }
 
@@ -229,7 +235,8 @@ func reportUnknownName(l *conf.Lines, s setting, kind, name string, all []string
 		return
 	}
 	fix := suggest("did you mean %s?", name, all, "write one of "+strings.Join(all, ", "))
-	l.Note(max(strings.LastIndex(s.line, name), 0)+1, cluster.SeverityWarning, CodeNames, fmt.Sprintf("the unknown %s %s", kind, textfile.Quote(name)),
+	l.Note(max(strings.LastIndex(s.line, name), 0)+1, cluster.SeverityWarning, CodeNames,
+		fmt.Sprintf("the unknown %s %s", kind, textfile.Quote(name)),
 		map[string]string{"node": "a node of the cluster", "interface": "an interface of this machine"}[kind], fix)
 }
 
@@ -254,7 +261,9 @@ func (p *parser) checkBoot() {
 		}
 		fix := suggest("did you mean %s?", level, levels, "write a level of the group")
 		p.line, p.Number = s.line, s.number
-		p.report(level, cluster.SeverityWarning, CodeLevels, fmt.Sprintf("the level %s at boot, which no line of group %s has", textfile.Quote(level), textfile.Quote(group)),
+		p.report(level, cluster.SeverityWarning, CodeLevels,
+			fmt.Sprintf("the level %s at boot, which no line of group %s has",
+				textfile.Quote(level), textfile.Quote(group)),
 			"a level at which the group runs", fix)
 	}
 }

@@ -222,7 +222,16 @@ func (g *Group) startRun(r *Run, now time.Time) {
 		g.Recovers = g.resetStartPeriod(now) || g.Recovers
 	}
 	crashed := r.Status != 0 && r.Line.Unit() != ""
-	*r = Run{ID: g.nextID(), Line: r.Line, Phase: Begun, Since: now, Quick: r.Quick, Repeat: r.ID != 0, Up: r.Up, Crashed: crashed}
+	*r = Run{
+		ID:      g.nextID(),
+		Line:    r.Line,
+		Phase:   Begun,
+		Since:   now,
+		Quick:   r.Quick,
+		Repeat:  r.ID != 0,
+		Up:      r.Up,
+		Crashed: crashed,
+	}
 	g.Used = g.Used || g.Level != StopLevel && g.Level != TestLevel
 	g.acts = append(g.acts, Act{Start, *r})
 }
@@ -298,7 +307,7 @@ func (g *Group) mustStopFor(o Order) bool {
 	return o.Gone && g.serves()
 }
 
-// halting reports whether the group runs its last stop, or kills what that stop has left.
+// halting reports whether the group is stopping for good.
 func (g *Group) halting() bool { return g.Ending || g.Final }
 
 // serves reports whether the group is at a level at which others may use it.

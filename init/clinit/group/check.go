@@ -190,6 +190,7 @@ func (g *Group) recordCrash(why string, now time.Time) {
 // Restarted returns how often the group or one of its lines was restarted after a failure, within
 // the given time before now.
 func (g *Group) Restarted(within time.Duration, now time.Time) int {
-	recent := slices.DeleteFunc(slices.Clone(g.Restarts), func(at time.Time) bool { return at.After(now) || now.Sub(at) > within })
+	outsideWindow := func(at time.Time) bool { return at.After(now) || now.Sub(at) > within }
+	recent := slices.DeleteFunc(slices.Clone(g.Restarts), outsideWindow)
 	return len(recent)
 }

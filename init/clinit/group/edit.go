@@ -37,7 +37,8 @@ func (g *Group) Preview(lines []cltab.Line, now time.Time) (stops, starts []clta
 		return !g.wants(r) || isCheck(r.Line) || leftNothing
 	})
 	for _, l := range lines {
-		known := slices.ContainsFunc(g.Lines, func(old cltab.Line) bool { return old.Same(l) && old.Levels.Has(g.Level) })
+		ranBefore := func(old cltab.Line) bool { return old.Same(l) && old.Levels.Has(g.Level) }
+		known := slices.ContainsFunc(g.Lines, ranBefore)
 		enabled := l.Levels.Has(g.Level) && l.Mode != cltab.Off
 		auxiliary := isCheck(l) || isCleanup(l) || testsVolumes(l)
 		if !known && enabled && !auxiliary {

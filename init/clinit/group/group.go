@@ -174,7 +174,8 @@ func (g *Group) RequestRestart(id uint64, back string, now time.Time) bool {
 }
 
 func (g *Group) enterLevel(level string, now time.Time) {
-	served := g.serves() != g.Held || g.Order.Runs && level == StopLevel // a held group still behaves as at its previous level
+	// A held group still behaves as at its previous level.
+	served := g.serves() != g.Held || g.Order.Runs && level == StopLevel
 	g.Level, g.Repairs, g.Retrying = level, false, false
 	g.Migration, g.Away = Migration{}, ""
 	g.Edited, g.Swept, g.Held = false, false, served != g.serves()
@@ -383,12 +384,26 @@ func (g *Group) View() View {
 	}
 	linesEnded := g.Final || g.State.Settled() && !g.Retrying
 	return View{
-		Level: g.Level, Busy: g.Level != "" && !g.State.Settled(), Ending: g.Ending || g.Final, Held: g.Held,
-		Broken: g.Broken(), Ill: g.Ill(), Worked: g.Worked, Used: g.Used, Stuck: g.State == Stuck, Frozen: g.Frozen,
-		Loops: g.hasRun((*Run).loops) && !g.hasRun((*Run).failed), ServerEnded: g.serverEnded(), Interrupted: g.Interrupted,
-		PartlyRuns: g.hasRun((*Run).neverEnded),
-		StopFailed: g.LastStop != "" || g.Failed != "", StopOver: g.Level == StopLevel && linesEnded,
-		Migration: g.Migration, Migrating: g.migrating(), Booting: g.guestActionRuns(cltab.GuestStart), Away: g.Away,
+		Level:       g.Level,
+		Busy:        g.Level != "" && !g.State.Settled(),
+		Ending:      g.Ending || g.Final,
+		Held:        g.Held,
+		Broken:      g.Broken(),
+		Ill:         g.Ill(),
+		Worked:      g.Worked,
+		Used:        g.Used,
+		Stuck:       g.State == Stuck,
+		Frozen:      g.Frozen,
+		Loops:       g.hasRun((*Run).loops) && !g.hasRun((*Run).failed),
+		ServerEnded: g.serverEnded(),
+		Interrupted: g.Interrupted,
+		PartlyRuns:  g.hasRun((*Run).neverEnded),
+		StopFailed:  g.LastStop != "" || g.Failed != "",
+		StopOver:    g.Level == StopLevel && linesEnded,
+		Migration:   g.Migration,
+		Migrating:   g.migrating(),
+		Booting:     g.guestActionRuns(cltab.GuestStart),
+		Away:        g.Away,
 	}
 }
 
@@ -463,7 +478,8 @@ func (g *Group) MarshalJSON() ([]byte, error) {
 	saved := record{plain: &fields}
 	for _, r := range g.Runs {
 		if isCheck(r.Line) && !r.Void {
-			saved.Checks = append(saved.Checks, &Run{Line: r.Line, Phase: Idle, Since: time.Unix(0, 0).UTC(), Status: r.Status, Check: r.Check})
+			idle := &Run{Line: r.Line, Phase: Idle, Since: time.Unix(0, 0).UTC(), Status: r.Status, Check: r.Check}
+			saved.Checks = append(saved.Checks, idle)
 		}
 	}
 	return json.Marshal(saved)

@@ -77,7 +77,8 @@ func (r *Run) failure() string {
 	case r.Line.GuestAction() != "" && r.Check.Said != "":
 		return "line " + r.Line.Tag + " failed: " + r.Check.Said
 	case r.Line.Agent() != "":
-		return fmt.Sprintf("line %s ended with status %d (%s)", r.Line.Tag, r.Status, ocf.DescribeStatus(r.Status)) + r.messageSuffix()
+		return fmt.Sprintf("line %s ended with status %d (%s)",
+			r.Line.Tag, r.Status, ocf.DescribeStatus(r.Status)) + r.messageSuffix()
 	}
 	return fmt.Sprintf("line %s ended with status %d", r.Line.Tag, r.Status) + r.messageSuffix()
 }

@@ -266,7 +266,8 @@ func (r *Result) convertServices(group string, services []service, addresses []s
 	for _, a := range addresses {
 		address := r.completeAddress(a.value)
 		if address == "" {
-			r.skip(a.where, a.line, "no network of this machine has it: write :::address:"+group+"="+a.value+"/LENGTH@INTERFACE")
+			r.skip(a.where, a.line,
+				"no network of this machine has it: write :::address:"+group+"="+a.value+"/LENGTH@INTERFACE")
 			continue
 		}
 		r.Table = append(r.Table, ":::address:"+group+"="+address)

@@ -98,7 +98,8 @@ func (s *spec) run() error {
 // runAndRecord starts the command, waits for it and writes its exit status to a file. The helper survives SIGINT
 // and SIGTERM during a stop, because the command receives them too.
 func (s *spec) runAndRecord(program string, argv, environment []string) error {
-	command, err := os.StartProcess(program, argv, &os.ProcAttr{Env: environment, Files: []*os.File{os.Stdin, os.Stdout, os.Stderr}})
+	attributes := &os.ProcAttr{Env: environment, Files: []*os.File{os.Stdin, os.Stdout, os.Stderr}}
+	command, err := os.StartProcess(program, argv, attributes)
 	if err != nil {
 		return err
 	}

@@ -162,7 +162,9 @@ func (p *Place) explain(c Command, log *os.File, status int, events Events) {
 		listener.Said(c.ID, lastmessage.File(log))
 	case c.Output.Log != "":
 		listener.Said(c.ID, "see "+c.Output.Log)
-	case c.Output.Journal && err == nil && p.Cgroup != "": // a daemon without cgroups usually lacks root, and cannot read the journal
-		listener.Said(c.ID, lastmessage.Journal("SYSLOG_IDENTIFIER="+c.name(), time.Duration(main.start)*tick, "see journalctl -t "+c.name()))
+	// A daemon without cgroups usually lacks root, and cannot read the journal.
+	case c.Output.Journal && err == nil && p.Cgroup != "":
+		started := time.Duration(main.start) * tick
+		listener.Said(c.ID, lastmessage.Journal("SYSLOG_IDENTIFIER="+c.name(), started, "see journalctl -t "+c.name()))
 	}
 }

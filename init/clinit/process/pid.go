@@ -31,7 +31,8 @@ func retry[T any](call func() (T, error)) (T, error) {
 	for began := time.Now(); ; time.Sleep(time.Second / 4) {
 		value, err := call()
 		errno, _ := errors.AsType[unix.Errno](err)
-		if !slices.Contains([]unix.Errno{unix.ENOMEM, unix.EAGAIN, unix.EMFILE, unix.ENFILE}, errno) || time.Since(began) > 4*time.Minute {
+		transient := slices.Contains([]unix.Errno{unix.ENOMEM, unix.EAGAIN, unix.EMFILE, unix.ENFILE}, errno)
+		if !transient || time.Since(began) > 4*time.Minute {
 			return value, err
 		}
 	}

@@ -99,7 +99,8 @@ func (m *Manager) running(ctx context.Context) (map[string]bool, error) {
 	if err != nil {
 		return nil, err
 	}
-	units, err := conn.ListUnitsFilteredContext(ctx, []string{"active", "activating", "deactivating", "reloading", "refreshing", "maintenance"})
+	activeStates := []string{"active", "activating", "deactivating", "reloading", "refreshing", "maintenance"}
+	units, err := conn.ListUnitsFilteredContext(ctx, activeStates)
 	if err != nil {
 		return nil, err
 	}

@@ -82,7 +82,8 @@ func (g *graph) checkTable(table *cltab.Table) conf.Findings {
 		}
 		findings := g.check(l.Unit(), named)
 		if g.err != nil {
-			findings = conf.Findings{errorFinding(fmt.Sprintf("no answer about %s: %v", l.Unit(), g.err), "an answer from systemd", "see systemctl status "+l.Unit())}
+			findings = conf.Findings{errorFinding(fmt.Sprintf("no answer about %s: %v", l.Unit(), g.err),
+				"an answer from systemd", "see systemctl status "+l.Unit())}
 			g.err, g.cache = nil, make(map[string]state)
 		}
 		for _, f := range findings {
@@ -94,7 +95,13 @@ func (g *graph) checkTable(table *cltab.Table) conf.Findings {
 }
 
 func errorFinding(found, expected, fix string) conf.Finding {
-	return conf.Finding{Severity: cluster.SeverityError, Code: cltab.CodeUnit, Found: found, Expected: expected, Mend: fix}
+	return conf.Finding{
+		Severity: cluster.SeverityError,
+		Code:     cltab.CodeUnit,
+		Found:    found,
+		Expected: expected,
+		Mend:     fix,
+	}
 }
 
 func warning(found, expected, fix string) conf.Finding {
@@ -115,19 +122,23 @@ func missingFinding(what, found, expected, fix string) conf.Finding {
 func (g *graph) check(name string, named map[string]bool) conf.Findings {
 	s := g.unit(name)
 	if err := s.exists(); err != nil {
-		return conf.Findings{errorFinding(err.Error(), "a unit that this machine has", "install it, or write its name as systemctl list-unit-files prints it")}
+		return conf.Findings{errorFinding(err.Error(), "a unit that this machine has",
+			"install it, or write its name as systemctl list-unit-files prints it")}
 	}
 	backing := slices.DeleteFunc(g.backingServices(name), func(unit string) bool { return named[unit] })
 	if err := wrapperError(name, backing); err != nil {
-		return conf.Findings{errorFinding(err.Error(), "a unit that has processes", "write unit:"+strings.Join(backing, " or unit:")+" as the command")}
+		return conf.Findings{errorFinding(err.Error(), "a unit that has processes",
+			"write unit:"+strings.Join(backing, " or unit:")+" as the command")}
 	}
 	var findings conf.Findings
 	if s.masked {
-		findings = append(findings, missingFinding(name, name+" is masked", "a unit that can start", "type systemctl unmask "+name))
+		findings = append(findings,
+			missingFinding(name, name+" is masked", "a unit that can start", "type systemctl unmask "+name))
 	}
 	for _, file := range s.files {
 		if _, err := os.Stat(file); errors.Is(err, fs.ErrNotExist) {
-			findings = append(findings, missingFinding(file, file+" is missing", "what "+name+" needs", "install what the unit "+name+" needs"))
+			findings = append(findings,
+				missingFinding(file, file+" is missing", "what "+name+" needs", "install what the unit "+name+" needs"))
 			break
 		}
 	}
@@ -136,7 +147,8 @@ func (g *graph) check(name string, named map[string]bool) conf.Findings {
 	}
 	if s.refuseManualStop {
 		findings = append(findings, warning(name+" has RefuseManualStop=yes, so clinit can end it only with signals",
-			"a unit that systemctl can stop", "add RefuseManualStop=no to its section [Unit] with systemctl edit "+name))
+			"a unit that systemctl can stop",
+			"add RefuseManualStop=no to its section [Unit] with systemctl edit "+name))
 	}
 	return append(findings, g.leftRunning(name, named)...)
 }
@@ -156,8 +168,11 @@ func (g *graph) cycle(name string) (conf.Finding, bool) {
 			}
 			path := append(slices.Clone(paths[unit]), before)
 			if isClinitUnit(before) {
-				return errorFinding("an ordering cycle that can keep clinit from starting at boot: "+strings.Join(path, " after ")+" after "+name,
-					"a unit that can start before "+before, fmt.Sprintf("take %s out of After= in the file of %s, or remove another step of the cycle", path[1], name)), true
+				chain := strings.Join(path, " after ") + " after " + name
+				return errorFinding("an ordering cycle that can keep clinit from starting at boot: "+chain,
+					"a unit that can start before "+before,
+					fmt.Sprintf("take %s out of After= in the file of %s, or remove another step of the cycle",
+						path[1], name)), true
 			}
 			paths[before], queue = path, append(queue, before)
 		}
@@ -193,7 +208,8 @@ func (g *graph) leftRunning(name string, named map[string]bool) conf.Findings {
 			}
 			seen = append(seen, unit)
 			findings = append(findings, warning(found, "a unit that stops with its group",
-				fmt.Sprintf("if it belongs to the group, add PartOf=%s to its section [Unit] with systemctl edit %s", name, unit)))
+				fmt.Sprintf("if it belongs to the group, add PartOf=%s to its section [Unit] with systemctl edit %s",
+					name, unit)))
 		}
 	}
 	return findings

@@ -85,7 +85,8 @@ func (e *escalation) next(units []state, jobs map[string]bool, now time.Duration
 
 // busy reports whether systemd is stopping one of the units.
 func (e *escalation) busy(units []state, now time.Duration) bool {
-	return slices.ContainsFunc(units, func(s state) bool { return s.active == "deactivating" && !e.units[s.name].exhausted(now) })
+	isStopping := func(s state) bool { return s.active == "deactivating" && !e.units[s.name].exhausted(now) }
+	return slices.ContainsFunc(units, isStopping)
 }
 
 // unblock returns the request, if any, that frees a queued stop job while systemd stops clinit. Call it after next.

@@ -16,7 +16,8 @@ type graph struct {
 }
 
 func (m *Manager) graph(ctx context.Context) *graph {
-	return &graph{fetch: func(name string) (state, error) { return m.fetchState(ctx, name) }, cache: make(map[string]state)}
+	fetch := func(name string) (state, error) { return m.fetchState(ctx, name) }
+	return &graph{fetch: fetch, cache: make(map[string]state)}
 }
 
 func (g *graph) unit(name string) state {

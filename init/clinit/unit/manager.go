@@ -343,7 +343,9 @@ func (m *Manager) gone(ctx context.Context, name string) bool {
 }
 
 // escalate takes the steps of a stop that are due. It reports whether everything has been tried.
-func (m *Manager) escalate(ctx context.Context, r *run, e *escalation, g *graph, units []state, jobs map[string]bool) bool {
+func (m *Manager) escalate(
+	ctx context.Context, r *run, e *escalation, g *graph, units []state, jobs map[string]bool,
+) bool {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	conn, err := m.connect(ctx)

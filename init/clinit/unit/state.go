@@ -72,7 +72,8 @@ func (s state) endsByItself() bool { return s.kind == "oneshot" && !s.remainAfte
 
 // guarded reports whether Generate has given the unit a condition.
 func (s state) guarded() bool {
-	return slices.ContainsFunc(s.related["DropInPaths"], func(path string) bool { return filepath.Base(path) == dropInName })
+	isOurs := func(path string) bool { return filepath.Base(path) == dropInName }
+	return slices.ContainsFunc(s.related["DropInPaths"], isOurs)
 }
 
 // alive reports whether anything of the unit runs.
@@ -149,14 +150,28 @@ func stateOf(all map[string]any) state {
 	}
 	pid, _ := all["MainPID"].(uint32)
 	signal, _ := all["KillSignal"].(int32)
-	s := state{name: text("Id"), missing: text("LoadState") == "not-found", masked: text("LoadState") == "masked",
-		active: text("ActiveState"), result: text("Result"),
-		cgroup: text("ControlGroup"), kind: text("Type"), pid: int(pid), remainAfterExit: flag("RemainAfterExit"),
-		changed: duration("StateChangeTimestampMonotonic"), timeout: max(duration("TimeoutStopUSec"), duration("TimeoutUSec")),
-		signal: unix.Signal(signal), mainOnly: text("KillMode") != "control-group", refuseManualStop: flag("RefuseManualStop"),
-		began: duration("InactiveExitTimestampMonotonic"), stopWhenUnneeded: flag("StopWhenUnneeded"), related: make(map[string][]string)}
+	s := state{
+		name:             text("Id"),
+		missing:          text("LoadState") == "not-found",
+		masked:           text("LoadState") == "masked",
+		active:           text("ActiveState"),
+		result:           text("Result"),
+		cgroup:           text("ControlGroup"),
+		kind:             text("Type"),
+		pid:              int(pid),
+		remainAfterExit:  flag("RemainAfterExit"),
+		changed:          duration("StateChangeTimestampMonotonic"),
+		timeout:          max(duration("TimeoutStopUSec"), duration("TimeoutUSec")),
+		signal:           unix.Signal(signal),
+		mainOnly:         text("KillMode") != "control-group",
+		refuseManualStop: flag("RefuseManualStop"),
+		began:            duration("InactiveExitTimestampMonotonic"),
+		stopWhenUnneeded: flag("StopWhenUnneeded"),
+		related:          make(map[string][]string),
+	}
 	invocation, _ := all["InvocationID"].([]byte)
-	s.sub, s.invocation, s.conditionsMet = text("SubState"), string(invocation), flag("ConditionResult") && flag("AssertResult")
+	s.sub, s.invocation = text("SubState"), string(invocation)
+	s.conditionsMet = flag("ConditionResult") && flag("AssertResult")
 	s.ended, s.restartDelay = duration("ActiveExitTimestampMonotonic"), duration("RestartUSec")
 	s.initScript = strings.HasPrefix(text("SourcePath"), "/etc/init.d/")
 	if job, ok := all["Job"].([]any); ok && len(job) > 0 {
@@ -202,7 +217,9 @@ func filesOf(all map[string]any) (files []string) {
 		files = slices.Insert(files, 0, "/usr/lib/postgresql/"+version+"/bin/postgres")
 	}
 	// Another line may create a file below /run.
-	return slices.DeleteFunc(files, func(path string) bool { return !filepath.IsAbs(path) || strings.HasPrefix(path, "/run/") })
+	return slices.DeleteFunc(files, func(path string) bool {
+		return !filepath.IsAbs(path) || strings.HasPrefix(path, "/run/")
+	})
 }
 
 // monotonic returns the time on the clock of state.changed.

@@ -10,7 +10,8 @@ import (
 
 // schedulers returns the timers and paths of a service that is a job: it runs only when they start it.
 func (s state) schedulers() []string {
-	triggers := slices.DeleteFunc(s.units("TriggeredBy"), func(unit string) bool { return !hasType(unit, "timer", "path") })
+	otherType := func(unit string) bool { return !hasType(unit, "timer", "path") }
+	triggers := slices.DeleteFunc(s.units("TriggeredBy"), otherType)
 	if len(triggers) > 0 && (s.endsByItself() || unitfile.Read("/", s.name).Static()) {
 		return triggers
 	}

@@ -50,7 +50,14 @@ type watcher struct {
 // watch reports the changes of a unit, until it fails or Stop is called. left reports that some of its members
 // still run. An error means that it never started.
 func (m *Manager) watch(ctx context.Context, r *run) (left bool, err error) {
-	w := &watcher{run: r, m: m, began: time.Now(), crashedAt: time.Now(), since: monotonic() - systemdLag, ran: make(map[string]bool)}
+	w := &watcher{
+		run:       r,
+		m:         m,
+		began:     time.Now(),
+		crashedAt: time.Now(),
+		since:     monotonic() - systemdLag,
+		ran:       make(map[string]bool),
+	}
 	for !m.isStopping(r) {
 		g := m.followedGraph(ctx, r)
 		now := g.lineState(r.name, w.ran)

@@ -51,7 +51,8 @@ func (t Timing) verdictWindow() time.Duration { return t.IdleTimeout - t.Keepali
 // Check returns an error if the idle timeout leaves no time for a verdict.
 func (t Timing) Check() error {
 	if t.verdictWindow() < t.minSilence()+time.Second {
-		return fmt.Errorf("an idle timeout of %v leaves the witness no time: set O2CB_IDLE_TIMEOUT_MS to 10000 or more", t.IdleTimeout)
+		return fmt.Errorf("an idle timeout of %v leaves the witness no time: set O2CB_IDLE_TIMEOUT_MS to 10000 or more",
+			t.IdleTimeout)
 	}
 	return nil
 }
@@ -126,8 +127,11 @@ func (j *Judge) Hear(r Round) Verdict {
 	case !hasQuorum(r.Beating, []int{j.Self}):
 		return Verdict{Why: fmt.Sprintf("the kernel does not keep this node of %v", r.Beating)}
 	}
-	return Verdict{Reset: true, Why: fmt.Sprintf("no address has answered for %v, and of the nodes %v, which are alive on disk, the kernel would keep this one, %d",
-		silence.Round(time.Second), r.Beating, j.Self)}
+	return Verdict{
+		Reset: true,
+		Why: fmt.Sprintf("no address has answered for %v, and of the nodes %v, which are alive on disk, the kernel would keep this one, %d",
+			silence.Round(time.Second), r.Beating, j.Self),
+	}
 }
 
 // deadline returns the last moment at which a reset saves the other node. Its idle timeout runs from the last

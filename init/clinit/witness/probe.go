@@ -151,7 +151,8 @@ func probe(targets []target) map[target]bool {
 			}
 		})
 	}
-	_ = ping.Send(echo, deadline, func(a netip.Addr) { record(target{address: a}) }) // without a socket no target answers
+	// Without a socket no target answers.
+	_ = ping.Send(echo, deadline, func(a netip.Addr) { record(target{address: a}) })
 	wait.Wait()
 	return answered
 }

@@ -87,7 +87,13 @@ type Wait struct {
 
 // New begins a wait.
 func New(p *placement.Placement, r Request) *Wait {
-	w := &Wait{Request: r, p: p, start: p.Now(), crashes: make(map[string]crashBaseline), oldFailures: make(map[string]string)}
+	w := &Wait{
+		Request:     r,
+		p:           p,
+		start:       p.Now(),
+		crashes:     make(map[string]crashBaseline),
+		oldFailures: make(map[string]string),
+	}
 	for name, g := range p.View().Groups {
 		w.oldFailures[name] = g.Failure
 	}
@@ -148,7 +154,9 @@ func (w *Wait) surveyed() bool {
 
 // persists reports whether a condition has been true for so long that it will not change without a command.
 func (w *Wait) persists(condition string) bool {
-	if w.p.Stalled() != "" || !w.p.Formed() && !w.p.View().Joined.IsZero() { // a stall or a forming cluster restarts the clock
+	// A stall or a forming cluster restarts the clock.
+	forming := !w.p.Formed() && !w.p.View().Joined.IsZero()
+	if w.p.Stalled() != "" || forming {
 		delete(w.previous, condition)
 	}
 	return w.trueFor(condition) > giveUpPolls*w.p.PollInterval+owner.DefaultPause
@@ -321,7 +329,8 @@ func (w *Wait) moved(g engine.Group) *Result {
 		if r != nil && r.State == group.Done && other.Holder != placed.Holder {
 			r = nil
 			if w.persists("apart from " + name) {
-				r = refuse(Impossible, "group %s has not followed group %s; clstat --why %[1]s says on %[3]s why not", name, g.Name, other.Holder)
+				r = refuse(Impossible, "group %s has not followed group %s; clstat --why %[1]s says on %[3]s why not",
+					name, g.Name, other.Holder)
 			}
 		}
 	}
@@ -354,7 +363,8 @@ func (w *Wait) movedOne(g engine.Group) *Result {
 	case w.p.Migrates(g.Name) && migrationFailed:
 		return refuseNotMigrated(g.Name, placed)
 	case persists && settled && at == w.Node:
-		return refuse(Impossible, "group %s is on %s: no other node has taken it; clstat --why %[1]s says on each why not", g.Name, at)
+		return refuse(Impossible,
+			"group %s is on %s: no other node has taken it; clstat --why %[1]s says on each why not", g.Name, at)
 	}
 	return nil
 }

@@ -55,12 +55,14 @@ func (w *Wait) hasLeft(g engine.Group, node string) (gone bool, why *Result) {
 		return true, nil
 	case node == w.p.Node && g.Stray != "":
 		if placed.Desired.Frozen || !g.Evicting && w.persists("stray") {
-			return false, refuse(Stuck, "%s of group %s is still on %s; clstat --why %[2]s says why", g.Stray, g.Name, node)
+			return false, refuse(Stuck, "%s of group %s is still on %s; clstat --why %[2]s says why",
+				g.Stray, g.Name, node)
 		}
 		return false, nil
 	case node == w.p.Node && w.p.StartedByHand(g.Name):
 		if w.persists("by hand " + g.Name) {
-			return false, refuse(Stuck, "guest %s was started by hand on %s. To adopt and migrate it: clinit start %[1]s", g.Name, node)
+			return false, refuse(Stuck,
+				"guest %s was started by hand on %s. To adopt and migrate it: clinit start %[1]s", g.Name, node)
 		}
 		return false, nil
 	case placed.Holder != node:
@@ -70,13 +72,15 @@ func (w *Wait) hasLeft(g engine.Group, node string) (gone bool, why *Result) {
 	case w.p.Outcome(g).Stale && !w.absent(node):
 		return false, nil
 	case level == group.StopLevel && state == group.Failed && placed.Desired.Level == level:
-		return false, refuse(Stuck, "group %s may still run on %s: %s. To try again, type there: clinit clear %[1]s", g.Name, node, trouble)
+		return false, refuse(Stuck, "group %s may still run on %s: %s. To try again, type there: clinit clear %[1]s",
+			g.Name, node, trouble)
 	case stopped && (placed.Desired.Level == level || placed.Desired.Frozen):
 		return true, nil
 	case placed.Failure != "" && placed.Failure != w.oldFailures[g.Name]:
 		return false, refuseNotMigrated(g.Name, placed)
 	case w.p.Pinned(g.Name) != "":
-		return false, refuse(Impossible, "group %s stays on %s with group %s, which is frozen: clinit thaw %[3]s", g.Name, node, w.p.Pinned(g.Name))
+		return false, refuse(Impossible, "group %s stays on %s with group %s, which is frozen: clinit thaw %[3]s",
+			g.Name, node, w.p.Pinned(g.Name))
 	case placed.Desired.Frozen:
 		return false, refuse(Impossible, "group %s is frozen and stays on %s: clinit thaw %[1]s", g.Name, node)
 	case trouble != "" && (state == group.Halting || state == group.Stopping):
@@ -109,6 +113,7 @@ func (w *Wait) evacuated(node string) *Result {
 		level, state := w.p.Status(g)
 		ready, blocked := w.p.Standby(name)
 		failed := slices.IndexFunc(blocked, func(b placement.Blocked) bool { return b.Evicted })
+		stillOnNode := func(other string) bool { return w.p.View().Groups[other].Holder == node }
 		switch persists := w.persists(fmt.Sprint(name, placed.Holder, level, state)); {
 		case r != nil && r.State == group.Stuck:
 			return refuse(Stuck, "group %s is STUCK on %s; clstat --why %[1]s says there why", name, placed.Holder)
@@ -122,7 +127,7 @@ func (w *Wait) evacuated(node string) *Result {
 			return refuseHung(placed.Holder)
 		case persists && w.absent(placed.Holder):
 			return refuseAbsent(placed.Holder)
-		case persists && w.p.Obstacle(g) != "" && !slices.ContainsFunc(w.Groups, func(other string) bool { return w.p.View().Groups[other].Holder == node }):
+		case persists && w.p.Obstacle(g) != "" && !slices.ContainsFunc(w.Groups, stillOnNode):
 			return &Result{State: group.Failed, Why: w.p.Obstacle(g)}
 		}
 	}
@@ -144,16 +149,19 @@ func (w *Wait) returned(node string) *Result {
 		obstacle = w.p.WhyUnsure(node)
 	}
 	r := &Result{Node: node}
-	if at := slices.IndexFunc(v.Present, func(other string) bool { return other != w.p.Node && v.Reports[other] == nil }); at >= 0 && obstacle == "" {
+	lacksReport := func(other string) bool { return other != w.p.Node && v.Reports[other] == nil }
+	if at := slices.IndexFunc(v.Present, lacksReport); at >= 0 && obstacle == "" {
 		if w.trueFor("silent") < bulletinPolls*w.p.PollInterval {
 			return nil
 		}
-		r.Why = "warning: clinit on " + v.Present[at] + " is an older version, and does not report which groups the drain has brought. Use clinit move for them"
+		r.Why = "warning: clinit on " + v.Present[at] +
+			" is an older version, and does not report which groups the drain has brought. Use clinit move for them"
 	}
 	w.Groups = nil
 	for _, g := range w.p.Engine.Groups() {
 		if placed, _ := w.p.Group(g.Name); placed.Home == node && w.p.ShouldRun(g.Name) && !placed.Desired.Frozen {
-			w.Groups, obstacle = append(w.Groups, g.Name), cmp.Or(obstacle, w.p.WhyUnsure(node), w.p.WhyUnready(g.Name, node))
+			w.Groups = append(w.Groups, g.Name)
+			obstacle = cmp.Or(obstacle, w.p.WhyUnsure(node), w.p.WhyUnready(g.Name, node))
 		}
 	}
 	if obstacle == "" {

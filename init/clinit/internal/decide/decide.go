@@ -129,8 +129,9 @@ func leaseLost(f *Facts, m Memory) (Memory, Decision) {
 // checkLeave sets Memory.Leaving if the group has to leave this node. It also returns the Detail for that reason.
 func checkLeave(f *Facts, m Memory) (Memory, string) {
 	g := &f.Local
-	unknown := g.Used && (!f.Desired.Known || f.Desired.Frozen) // the record of what runs here is lost, and the group must not be stopped yet
-	if g.Level == "" && !unknown {                              // the lease was just acquired: may the group still run here?
+	// The record of what runs here is lost, and the group must not be stopped yet.
+	unknown := g.Used && (!f.Desired.Known || f.Desired.Frozen)
+	if g.Level == "" && !unknown { // the lease was just acquired: may the group still run here?
 		if f.Lease.NameClash {
 			m.Leaving = NameClash
 		} else if d := mayRun(f, &m); d.State != Acquiring {

@@ -60,7 +60,9 @@ const serialStep = 1 << 8
 // Next applies change to the current desired state. It returns the state to share, and the copies to store. micros is
 // the wall clock, which orders the commands of nodes that have not been in contact. It is 0 for a state that no
 // command has set, such as the level at boot, which is then older than any command.
-func Next(shared DesiredState, copies Copies, node byte, micros uint64, change func(*DesiredState)) (DesiredState, Copies) {
+func Next(
+	shared DesiredState, copies Copies, node byte, micros uint64, change func(*DesiredState),
+) (DesiredState, Copies) {
 	if shared.Second != 0 {
 		copies.Replicated = shared
 		copies.Replicated.Second = 0

@@ -106,11 +106,23 @@ func withGuest(f *Facts, m *Memory) (Decision, bool) {
 	g, v := &f.Local, &m.Move
 	switch {
 	case v.Unpublished && m.Leaving == Migrated:
-		return Decision{State: Leaving, Why: Migrated, Detail: v.Host, Action: SetTarget, Until: f.Now + f.PollInterval}, true
+		return Decision{
+			State:  Leaving,
+			Why:    Migrated,
+			Detail: v.Host,
+			Action: SetTarget,
+			Until:  f.Now + f.PollInterval,
+		}, true
 	case m.Leaving != NoReason || g.Stuck || g.Ending:
 		return Decision{}, false
 	case v.Unpublished:
-		return Decision{State: Running, Why: NotMigrated, Detail: v.Failure, Action: ReportFailure, Until: f.Now + f.PollInterval}, true
+		return Decision{
+			State:  Running,
+			Why:    NotMigrated,
+			Detail: v.Failure,
+			Action: ReportFailure,
+			Until:  f.Now + f.PollInterval,
+		}, true
 	case g.Migrating:
 		return migrating(f, v), true
 	case g.Booting && !f.Member.Stalled: // libvirt would complete the start after a stop that has found nothing
@@ -258,7 +270,8 @@ func depart(f *Facts, m *Memory) (Decision, bool) {
 // stay keeps a running guest on this node, whatever would make another group leave. Only its checks can still end it.
 func stay(f *Facts, m *Memory) (Decision, bool) {
 	pinned := *f
-	pinned.Member.ShuttingDown, pinned.Member.Drained, pinned.Lease.MoveRequested, pinned.Primary.Away = false, false, false, false
+	pinned.Member.ShuttingDown, pinned.Member.Drained = false, false
+	pinned.Lease.MoveRequested, pinned.Primary.Away = false, false
 	pinned.Table.Excluded, pinned.Table.Roams, pinned.MissingLocal = false, false, ""
 	*m, _ = checkLeave(&pinned, *m)
 	if m.Leaving != NoReason {

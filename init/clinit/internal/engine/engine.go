@@ -93,8 +93,16 @@ func idOf(name string, r *group.Run) process.ID {
 
 // New returns an engine that resumes from the record of an earlier one.
 func New(o Options, m Machine, saved Record, table *cltab.Table) *Engine {
-	e := &Engine{Options: o, machine: m, logFile: table.Log, lastID: saved.Last,
-		byName: make(map[string]*group.Group), pids: make(map[uint64]int), hiddenOutput: make(map[uint64]string), evictedAt: make(map[string]time.Time)}
+	e := &Engine{
+		Options:      o,
+		machine:      m,
+		logFile:      table.Log,
+		lastID:       saved.Last,
+		byName:       make(map[string]*group.Group),
+		pids:         make(map[uint64]int),
+		hiddenOutput: make(map[uint64]string),
+		evictedAt:    make(map[string]time.Time),
+	}
 	e.survey = survey{next: o.Now(), acted: make(map[string]bool), evicting: make(map[string]bool)}
 	for _, g := range saved.Groups {
 		g.Resume(table.Group(g.Name), e.nextID)
@@ -319,7 +327,8 @@ func (e *Engine) HaltAll(spare func(name string) bool) {
 
 // AllStopped reports whether each group has ended, is stuck, or is one that the caller keeps running.
 func (e *Engine) AllStopped(keeps func(name string) bool) bool {
-	return !slices.ContainsFunc(e.groups, func(g *group.Group) bool { return !g.Over() && g.State != group.Stuck && !keeps(g.Name) })
+	stillStopping := func(g *group.Group) bool { return !g.Over() && g.State != group.Stuck && !keeps(g.Name) }
+	return !slices.ContainsFunc(e.groups, stillStopping)
 }
 
 // On an overloaded node a healthy service answers late, and a restart only adds to the load. The kernel of a virtual

@@ -133,7 +133,9 @@ func OpenHost(o HostOptions, saved Record) (Machine, error) {
 	}
 	ended := h.place.Sweep(saved.Runs(), sweepTimeout)
 	// Checks are never recorded, so killing one deserves no warning.
-	if ended = slices.DeleteFunc(ended, func(name string) bool { return strings.Contains(name, ".check_") }); len(ended) > 0 {
+	isCheck := func(name string) bool { return strings.Contains(name, ".check_") }
+	ended = slices.DeleteFunc(ended, isCheck)
+	if len(ended) > 0 {
 		o.Log.Warnf("ended what no record names: %q", ended)
 	}
 	return h, nil

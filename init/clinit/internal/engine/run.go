@@ -110,7 +110,8 @@ func (e events) Started(id process.ID, pid int) {
 func (e events) Ended(id process.ID, status int, left bool) {
 	e.deliver(id, func(g *group.Group, now time.Time) {
 		check := g.IsCheck(id.Number)
-		unexpected := slices.ContainsFunc(g.Runs, func(r *group.Run) bool { return r.ID == id.Number && r.Phase != group.BeingDone })
+		notBeingStopped := func(r *group.Run) bool { return r.ID == id.Number && r.Phase != group.BeingDone }
+		unexpected := slices.ContainsFunc(g.Runs, notBeingStopped)
 		failed := status != 0 && status != process.StatusUnknown
 		if failed && !check && unexpected {
 			e.Log.Warnf("%s ended with status %d", id, status)
@@ -138,7 +139,8 @@ func (e events) Ended(id process.ID, status int, left bool) {
 func (e events) Said(id process.ID, text string) {
 	e.deliver(id, func(g *group.Group, _ time.Time) {
 		// The checks of URLs and ports are clinit's own, and print no password. A resource agent may.
-		own := slices.ContainsFunc(g.Runs, func(r *group.Run) bool { return r.ID == id.Number && r.Line.Own() != nil && r.Line.Agent() == "" })
+		isBuiltin := func(r *group.Run) bool { return r.ID == id.Number && r.Line.Own() != nil && r.Line.Agent() == "" }
+		own := slices.ContainsFunc(g.Runs, isBuiltin)
 		switch {
 		case own || text == "" || !e.Private():
 		case g.IsCheck(id.Number):
@@ -252,7 +254,18 @@ func (e *Engine) Group(name string) (s Group, known bool) {
 }
 
 func (e *Engine) snapshot(g *group.Group) Group {
-	s := Group{View: g.View(), Name: g.Name, Wanted: cmp.Or(g.Back, g.Level), Shown: g.Shown, State: g.State, Final: g.Final, Over: g.Over(), Failed: g.Failed, CheckFailedAt: g.Relapsed, Awaits: g.Awaits()}
+	s := Group{
+		View:          g.View(),
+		Name:          g.Name,
+		Wanted:        cmp.Or(g.Back, g.Level),
+		Shown:         g.Shown,
+		State:         g.State,
+		Final:         g.Final,
+		Over:          g.Over(),
+		Failed:        g.Failed,
+		CheckFailedAt: g.Relapsed,
+		Awaits:        g.Awaits(),
+	}
 	s.Trouble, s.Missing, s.Crashes, s.LastStart = g.Trouble(), g.Missing(), g.Crashes, g.Starts()
 	s.LastStop, s.Requests = g.LastStop, g.Requests
 	s.Outdated = g.Frozen && g.Last != nil
@@ -262,7 +275,9 @@ func (e *Engine) snapshot(g *group.Group) Group {
 		if r.Stopped {
 			stopped = r.Line.Unit()
 		}
-		s.Runs = append(s.Runs, Run{r.Line.Tag, string(r.Line.Mode), r.Phase, r.Since, e.pids[r.ID], r.Status, stopped, r.Check.Passed, r.Check.Fails + r.Check.Excused, r.Check.Said})
+		s.Runs = append(s.Runs,
+			Run{r.Line.Tag, string(r.Line.Mode), r.Phase, r.Since, e.pids[r.ID], r.Status,
+				stopped, r.Check.Passed, r.Check.Fails + r.Check.Excused, r.Check.Said})
 	}
 	return s
 }

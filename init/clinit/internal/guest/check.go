@@ -37,7 +37,8 @@ func load(locks guestlock.Host, name string, g cltab.Guest) (*guestdisk.Boot, *m
 	file := g.File
 	const expected = "the XML definition of a libvirt guest"
 	// The definition may have a password. The file may be its only copy, so a virsh that fails must not empty it.
-	write := fmt.Sprintf("(umask 077; virsh dumpxml --inactive --security-info %s >%s.new && mv %[2]s.new %[2]s)", shellword.Quote(name), shellword.Quote(file))
+	write := fmt.Sprintf("(umask 077; virsh dumpxml --inactive --security-info %s >%s.new && mv %[2]s.new %[2]s)",
+		shellword.Quote(name), shellword.Quote(file))
 	if info, err := os.Stat(file); err == nil && (!info.Mode().IsRegular() || info.Size() > guestlock.MaxDefinition) {
 		return nil, &mistake{file + " is not a small regular file", expected, "name the XML file, not the image"}
 	}
@@ -49,7 +50,8 @@ func load(locks guestlock.Host, name string, g cltab.Guest) (*guestdisk.Boot, *m
 		return nil, &mistake{file + " does not exist", expected,
 			"correct the path, or get it with clbuild from the node that has it, or type: mkdir -p " + shellword.Quote(filepath.Dir(file)) + " && " + write}
 	case errors.Is(err, fs.ErrNotExist):
-		return nil, &mistake{file + " does not exist", expected, "mount its volume, correct the path, or type: " + write}
+		return nil, &mistake{file + " does not exist", expected,
+			"mount its volume, correct the path, or type: " + write}
 	case err != nil:
 		return nil, &mistake{err.Error(), expected, "make the file readable"}
 	}
@@ -58,9 +60,11 @@ func load(locks guestlock.Host, name string, g cltab.Guest) (*guestdisk.Boot, *m
 	case err != nil:
 		return nil, &mistake{file + ": " + err.Error(), expected, "correct it, or type: " + write}
 	case d.Name != name:
-		return nil, &mistake{fmt.Sprintf("%s defines the guest %q", file, d.Name), fmt.Sprintf("the name %q", name), "use the same name in the table and in the file"}
+		return nil, &mistake{fmt.Sprintf("%s defines the guest %q", file, d.Name),
+			fmt.Sprintf("the name %q", name), "use the same name in the table and in the file"}
 	case d.UUID == "":
-		return nil, &mistake{file + " has no <uuid>", "one UUID for all hosts, which names the guest's lock", "add a line <uuid>…</uuid> with the output of uuidgen"}
+		return nil, &mistake{file + " has no <uuid>", "one UUID for all hosts, which names the guest's lock",
+			"add a line <uuid>…</uuid> with the output of uuidgen"}
 	}
 	b, err := guestdisk.Resolve(locks, text)
 	if err != nil {
@@ -72,7 +76,8 @@ func load(locks guestlock.Host, name string, g cltab.Guest) (*guestdisk.Boot, *m
 // unsafeBoot reports a boot that could lose data.
 func unsafeBoot(b *guestdisk.Boot, file string, running bool) *mistake {
 	if r := b.Check(running); r != nil {
-		return &mistake{"a boot of " + b.Domain.Name + " that could lose data: " + r.Cause, "the images that it last ran with", r.Fix(file, "")}
+		return &mistake{"a boot of " + b.Domain.Name + " that could lose data: " + r.Cause,
+			"the images that it last ran with", r.Fix(file, "")}
 	}
 	return nil
 }
@@ -95,7 +100,8 @@ func unshared(locks guestlock.Host, d guestlock.Domain) *mistake {
 	case err != nil:
 		return &mistake{err.Error(), expected, "check the volume: o2cb_ctl doctor"}
 	case len(images) == 0:
-		return &mistake{"no writable image of " + d.Name + " is on a mounted OCFS2 volume", expected, "mount the volume, or move the image there"}
+		return &mistake{"no writable image of " + d.Name + " is on a mounted OCFS2 volume", expected,
+			"mount the volume, or move the image there"}
 	}
 	return nil
 }
@@ -110,13 +116,28 @@ func Check(root, node string, table *cltab.Table) (findings conf.Findings) {
 		}
 		report := func(severity cluster.Severity, m *mistake) {
 			if m != nil {
-				findings = append(findings, conf.Finding{Pos: l.Pos, File: l.Pos.File, Line: l.Pos.Line, Column: l.Pos.Column,
-					Severity: severity, Code: cltab.CodeGuest, Found: m.found, Expected: m.expected, Mend: m.fix})
+				findings = append(findings, conf.Finding{
+					Pos:      l.Pos,
+					File:     l.Pos.File,
+					Line:     l.Pos.Line,
+					Column:   l.Pos.Column,
+					Severity: severity,
+					Code:     cltab.CodeGuest,
+					Found:    m.found,
+					Expected: m.expected,
+					Mend:     m.fix,
+				})
 			}
 		}
 		lacks := func(m lack) {
-			findings = append(findings, cluster.Violation{Severity: cluster.SeverityWarning, Code: cltab.CodeMissing, Missing: m.what,
-				Found: m.found, Expected: m.expected, Mend: m.fix}.At(l.Pos.File, l.Pos.Line, l.Pos.Column))
+			findings = append(findings, cluster.Violation{
+				Severity: cluster.SeverityWarning,
+				Code:     cltab.CodeMissing,
+				Missing:  m.what,
+				Found:    m.found,
+				Expected: m.expected,
+				Mend:     m.fix,
+			}.At(l.Pos.File, l.Pos.Line, l.Pos.Column))
 		}
 		b, wrong := load(locks, l.Group, l.Guest)
 		report(cluster.SeverityError, wrong)
@@ -132,14 +153,18 @@ func Check(root, node string, table *cltab.Table) (findings conf.Findings) {
 			}
 		}
 		if _, err := os.Lstat(filepath.Join(root, "etc/libvirt/qemu/autostart", l.Group+".xml")); err == nil {
-			report(cluster.SeverityWarning, &mistake{"libvirt starts " + l.Group + " at boot", "a guest that only clinit starts", "run virsh autostart --disable " + l.Group})
+			report(cluster.SeverityWarning,
+				&mistake{"libvirt starts " + l.Group + " at boot",
+					"a guest that only clinit starts", "run virsh autostart --disable " + l.Group})
 		}
 		if _, runs := locks.Process(l.Group); runs {
 			report(cluster.SeverityWarning, snapshots(root, l.Group))
 		}
 		if !warned {
 			warned = true
-			report(cluster.SeverityWarning, &mistake{"no libvirt hook on this host, so it starts no guest", "the hook", "run o2cb_ctl libvirt enable"})
+			report(cluster.SeverityWarning,
+				&mistake{"no libvirt hook on this host, so it starts no guest",
+					"the hook", "run o2cb_ctl libvirt enable"})
 		}
 	}
 	return findings
@@ -207,21 +232,26 @@ func missing(root, file string, text []byte, d guestlock.Domain) (all []lack) {
 		}
 	}
 	if doc.First("os").Attr("firmware") == "efi" {
-		need("the UEFI firmware", "install the package ovmf or edk2-ovmf", "usr/share/qemu/firmware", "etc/qemu/firmware")
+		need("the UEFI firmware", "install the package ovmf or edk2-ovmf",
+			"usr/share/qemu/firmware", "etc/qemu/firmware")
 	}
-	if _, err := exec.LookPath("swtpm_setup"); err != nil && slices.Contains(values(doc, "devices/tpm/backend@type"), "emulator") {
+	emulatesTPM := slices.Contains(values(doc, "devices/tpm/backend@type"), "emulator")
+	if _, err := exec.LookPath("swtpm_setup"); err != nil && emulatesTPM {
 		need("swtpm_setup", "install the packages swtpm and swtpm-tools")
 	}
 	// With autostart, they exist as soon as a call starts libvirt's daemon.
 	const activate = "define it as on the other hosts, and type: virsh %[1]s-start %[2]s && virsh %[1]s-autostart %[2]s"
 	for _, name := range values(doc, "devices/interface/source@network devices/graphics/listen@network") {
-		need("the active network "+name, fmt.Sprintf(activate, "net", shellword.Quote(name)), "run/libvirt/network/"+name+".xml", "etc/libvirt/qemu/networks/autostart/"+name+".xml")
+		need("the active network "+name, fmt.Sprintf(activate, "net", shellword.Quote(name)),
+			"run/libvirt/network/"+name+".xml", "etc/libvirt/qemu/networks/autostart/"+name+".xml")
 	}
 	for _, name := range values(doc, "devices/disk/source@pool") {
-		need("the active storage pool "+name, fmt.Sprintf(activate, "pool", shellword.Quote(name)), "run/libvirt/storage/"+name+".xml", "etc/libvirt/storage/autostart/"+name+".xml")
+		need("the active storage pool "+name, fmt.Sprintf(activate, "pool", shellword.Quote(name)),
+			"run/libvirt/storage/"+name+".xml", "etc/libvirt/storage/autostart/"+name+".xml")
 	}
 	for _, name := range values(doc, "devices/interface/filterref@filter") {
-		need("the network filter "+name, "define it as on the other hosts, with virsh nwfilter-define", "etc/libvirt/nwfilter/"+name+".xml")
+		need("the network filter "+name, "define it as on the other hosts, with virsh nwfilter-define",
+			"etc/libvirt/nwfilter/"+name+".xml")
 	}
 	for _, name := range missingSecrets(doc) {
 		need("the secret "+name, "define it as on the other hosts, with virsh secret-define and virsh secret-set-value")
@@ -244,13 +274,17 @@ func missing(root, file string, text []byte, d guestlock.Domain) (all []lack) {
 		case kind == "file":
 			created = append(created, values(device, "source@path")...)
 		case kind == "mdev":
-			need("the mediated device "+address.Attr("uuid"), "create it with mdevctl"+change, "sys/bus/mdev/devices/"+address.Attr("uuid"))
+			need("the mediated device "+address.Attr("uuid"), "create it with mdevctl"+change,
+				"sys/bus/mdev/devices/"+address.Attr("uuid"))
 		case pciDevice || pciInterface:
-			name := fmt.Sprintf("%04x:%02x:%02x.%x", number(address, "domain"), number(address, "bus"), number(address, "slot"), number(address, "function"))
+			name := fmt.Sprintf("%04x:%02x:%02x.%x",
+				number(address, "domain"), number(address, "bus"), number(address, "slot"), number(address, "function"))
 			need("the PCI device "+name, "install the device"+change, "sys/bus/pci/devices/"+name)
 		case kind == "usb" && source.First("vendor") != nil:
-			if vendor, product := number(source.First("vendor"), "id"), number(source.First("product"), "id"); !hasUSB(root, vendor, product) {
-				need(fmt.Sprintf("the USB device %04x:%04x", vendor, product), "connect it, or add startupPolicy='optional' to its <source> in "+file)
+			vendor, product := number(source.First("vendor"), "id"), number(source.First("product"), "id")
+			if !hasUSB(root, vendor, product) {
+				need(fmt.Sprintf("the USB device %04x:%04x", vendor, product),
+					"connect it, or add startupPolicy='optional' to its <source> in "+file)
 			}
 		}
 		for _, path := range created {
@@ -276,7 +310,8 @@ func hasUSB(root string, vendor, product uint64) bool {
 
 // missingSecrets asks libvirt, because an ephemeral secret has no file. It finds nothing if libvirt does not answer.
 func missingSecrets(doc *guestlock.Element) []string {
-	names := values(doc, "devices/tpm/backend/encryption@secret devices/*/*/secret@uuid devices/*/*/secret@usage devices/*/source/*/secret@uuid devices/*/source/*/secret@usage")
+	names := values(doc,
+		"devices/tpm/backend/encryption@secret devices/*/*/secret@uuid devices/*/*/secret@usage devices/*/source/*/secret@uuid devices/*/source/*/secret@usage")
 	if len(names) == 0 || os.Geteuid() != 0 {
 		return nil
 	}
@@ -293,7 +328,8 @@ func missingSecrets(doc *guestlock.Element) []string {
 func Losses(root, node string, table *cltab.Table) (findings conf.Findings) {
 	locks := guestlock.New(root)
 	for _, l := range table.Lines {
-		if policy := table.Policy(l.Group); l.GuestAction() != cltab.GuestStart || !policy.Allows(node) || len(policy.Only) == 1 {
+		policy := table.Policy(l.Group)
+		if l.GuestAction() != cltab.GuestStart || !policy.Allows(node) || len(policy.Only) == 1 {
 			continue
 		}
 		b, wrong := load(locks, l.Group, l.Guest)
@@ -301,8 +337,13 @@ func Losses(root, node string, table *cltab.Table) (findings conf.Findings) {
 			continue
 		}
 		warn := func(code cluster.Code, found, fix string) {
-			findings = append(findings, cluster.Violation{Severity: cluster.SeverityWarning, Code: code, Found: found,
-				Expected: "a guest that keeps its state on every host", Mend: fix}.At(l.Pos.File, l.Pos.Line, l.Pos.Column))
+			findings = append(findings, cluster.Violation{
+				Severity: cluster.SeverityWarning,
+				Code:     code,
+				Found:    found,
+				Expected: "a guest that keeps its state on every host",
+				Mend:     fix,
+			}.At(l.Pos.File, l.Pos.Line, l.Pos.Column))
 		}
 		d := b.Domain
 		doc, _ := guestlock.ParseElement(b.XML) // d was parsed from it
@@ -318,7 +359,8 @@ func Losses(root, node string, table *cltab.Table) (findings conf.Findings) {
 		if runs {
 			d = live.Domain
 			for _, image := range b.Unrecorded(live) {
-				warn(cltab.CodeGuest, "data that a failover would lose: "+d.Name+" writes to "+image+", which is neither recorded nor in its definition",
+				warn(cltab.CodeGuest,
+					"data that a failover would lose: "+d.Name+" writes to "+image+", which is neither recorded nor in its definition",
 					"make sure that the volume has room, and type: o2cb_ctl libvirt disable && o2cb_ctl libvirt enable")
 			}
 		}
@@ -327,17 +369,21 @@ func Losses(root, node string, table *cltab.Table) (findings conf.Findings) {
 		}
 		for _, path := range written {
 			if isLocal(path) && table.Policy(l.Group).With == "" { // another group can bring the file system along
-				warn(cltab.CodeGuest, "data that a failover would lose: "+d.Name+" writes to "+path+", which is not on shared storage",
+				warn(cltab.CodeGuest,
+					"data that a failover would lose: "+d.Name+" writes to "+path+", which is not on shared storage",
 					"stop the guest, move it to an OCFS2 volume, and correct "+l.Guest.File)
 			}
 		}
 		for _, file := range d.Firmware {
 			if shared, _ := locks.Locate([]guestlock.Image{{File: file}}); len(shared) == 0 {
 				if fix := unsaved(root, d, file, runs, live); fix != "" {
-					warn(guestlock.CodeUnsaved, "a TPM or UEFI variables that a failover would lose: the volume has no current copy of "+file, fix)
+					warn(guestlock.CodeUnsaved,
+						"a TPM or UEFI variables that a failover would lose: the volume has no current copy of "+file,
+						fix)
 				}
 			} else if filepath.Ext(file) == ".permall" && !swtpmMigrates() {
-				warn(cltab.CodeGuest, "a guest that libvirt cannot migrate: "+file+" is on a volume, which needs swtpm 0.8",
+				warn(cltab.CodeGuest,
+					"a guest that libvirt cannot migrate: "+file+" is on a volume, which needs swtpm 0.8",
 					"stop the guest, remove the link, the mount or the <source> that puts its TPM there, and copy that file with its folders to /var/lib/libvirt/swtpm on the host that starts it next")
 			}
 		}

@@ -105,7 +105,8 @@ func (g *guest) record(result string) {
 	if g.Result == "" {
 		return
 	}
-	if err := errors.Join(os.MkdirAll(filepath.Dir(g.Result), 0o700), smallfile.Write(g.Result, []byte(result), 0o600)); err != nil {
+	mkdirErr := os.MkdirAll(filepath.Dir(g.Result), 0o700)
+	if err := errors.Join(mkdirErr, smallfile.Write(g.Result, []byte(result), 0o600)); err != nil {
 		fmt.Fprintln(os.Stderr, err) // the next check finds out where the guest is
 	}
 }
@@ -156,7 +157,8 @@ const arrivalLimit = 2 * time.Minute
 // start boots the guest, unless it runs here or on another host.
 func (g *guest) start(ctx context.Context) (away string, err error) {
 	// An incoming migration ends by itself. If its source has died, libvirt ends its QEMU after about 30 seconds.
-	g.until(ctx, min(g.MigrateTimeout, arrivalLimit), func() bool { return !g.runs() || g.state(ctx) != stateMigrating })
+	migrationEnded := func() bool { return !g.runs() || g.state(ctx) != stateMigrating }
+	g.until(ctx, min(g.MigrateTimeout, arrivalLimit), migrationEnded)
 	if g.runs() {
 		fmt.Println("the guest runs already")
 		return "", nil
@@ -264,7 +266,8 @@ func (g *guest) refreshPools(ctx context.Context, doc *guestlock.Element, option
 		if pool == "" {
 			continue
 		}
-		if _, err := g.call(ctx, callLimit, append(options, "vol-path", "--pool", pool, "--vol", source.Attr("volume"))...); err == nil {
+		args := append(options, "vol-path", "--pool", pool, "--vol", source.Attr("volume"))
+		if _, err := g.call(ctx, callLimit, args...); err == nil {
 			continue
 		}
 		if _, err := g.call(ctx, refreshLimit, append(options, "pool-refresh", "--pool", pool)...); err != nil {
@@ -350,7 +353,8 @@ func (g *guest) migrate(ctx context.Context, node string) (away string, err erro
 	}
 	err = cmp.Or(err, errors.New("libvirt reports success, but QEMU still runs here"))
 	if !g.until(context.Background(), settleLimit, g.settle) {
-		return "", fmt.Errorf("the guest is paused, and may run on %s; if it does not: virsh resume %s. The cause: %w", node, g.name, err)
+		return "", fmt.Errorf("the guest is paused, and may run on %s; if it does not: virsh resume %s. The cause: %w",
+			node, g.name, err)
 	}
 	if !g.runs() {
 		away = g.elsewhere()
@@ -383,7 +387,10 @@ func (g *guest) migration(node string) []string {
 		uri, memory = "qemu+ssh://ADDRESS/system?no_tty=1", "tcp://ADDRESS"
 	}
 	fill := strings.NewReplacer("NODE", node, "ADDRESS", cmp.Or(address, node)).Replace
-	args := []string{"migrate", "--live", "--auto-converge", "--abort-on-error", "--domain", g.name, "--desturi", fill(cmp.Or(g.URI, uri))}
+	args := []string{
+		"migrate", "--live", "--auto-converge", "--abort-on-error",
+		"--domain", g.name, "--desturi", fill(cmp.Or(g.URI, uri)),
+	}
 	memory = cmp.Or(g.MigrateURI, memory)
 	if memory != "" {
 		args = append(args, "--migrateuri", fill(memory))

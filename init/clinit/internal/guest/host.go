@@ -92,7 +92,8 @@ func oneLine(text string) string {
 	var parts []string
 	for line := range strings.Lines(strings.ToValidUTF8(text, "?")) {
 		line = strings.TrimPrefix(line, "error: ")
-		if words := strings.FieldsFunc(line, func(r rune) bool { return r <= ' ' || r >= 0x7f && r < 0xa0 }); len(words) > 0 {
+		isSpaceOrControl := func(r rune) bool { return r <= ' ' || r >= 0x7f && r < 0xa0 }
+		if words := strings.FieldsFunc(line, isSpaceOrControl); len(words) > 0 {
 			parts = append(parts, strings.Join(words, " "))
 		}
 	}

@@ -36,7 +36,8 @@ func Journal(match string, since time.Duration, fallback string) string {
 		brief, cancel := context.WithTimeout(ctx, timeout/4)
 		defer cancel()
 		_ = exec.CommandContext(brief, "journalctl", "--sync").Run()
-		out, err := exec.CommandContext(ctx, "journalctl", "--boot", "--quiet", "--lines=5", "--output=json", "--output-fields=MESSAGE", match).Output()
+		out, err := exec.CommandContext(ctx, "journalctl", "--boot", "--quiet",
+			"--lines=5", "--output=json", "--output-fields=MESSAGE", match).Output()
 		return choose(out, since), err
 	})
 }
@@ -52,7 +53,8 @@ func choose(entries []byte, since time.Duration) (message string) {
 			continue
 		}
 		var text string
-		if raw := []byte(nil); json.Unmarshal(entry.Message, &text) != nil && json.Unmarshal(entry.Message, &raw) == nil {
+		var raw []byte
+		if json.Unmarshal(entry.Message, &text) != nil && json.Unmarshal(entry.Message, &raw) == nil {
 			text = string(raw) // a message with control characters is a list of numbers
 		}
 		text = Line(text)

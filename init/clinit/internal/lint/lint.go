@@ -39,7 +39,8 @@ func Check(root string, table *cltab.Table) (findings conf.Findings) {
 		case !clustered && !slices.Contains(table.Local, name) && table.Unclear(name) == "":
 			findings = append(findings, exclusiveInLocalGroup(root, lines)...)
 		case clustered && table.Boot[name] == "":
-			findings = append(findings, warning(lines[0], cltab.CodeBoot, "the cluster group "+name+" without a level at boot, which starts only by a command", "a level at boot",
+			findings = append(findings, warning(lines[0], cltab.CodeBoot,
+				"the cluster group "+name+" without a level at boot, which starts only by a command", "a level at boot",
 				fmt.Sprintf("add the line :::boot:%s=run with the group's level, or :::boot:%[1]s=stop if you start it by hand", name)))
 		}
 		findings = append(findings, pacemakerAgents(lines)...)
@@ -55,10 +56,12 @@ func pacemakerAgents(lines []cltab.Line) (findings conf.Findings) {
 	for _, l := range lines {
 		switch {
 		case l.Agent() == "heartbeat:ethmonitor":
-			findings = append(findings, warning(l, cltab.CodeAgent, "the agent ethmonitor, which reports only to Pacemaker", "an agent that works alone",
+			findings = append(findings, warning(l, cltab.CodeAgent,
+				"the agent ethmonitor, which reports only to Pacemaker", "an agent that works alone",
 				"remove the line; the setting onisolated moves a group when the network fails"))
 		case l.Agent() == "heartbeat:mysql" && slices.ContainsFunc(l.Own(), replicates):
-			findings = append(findings, warning(l, cltab.CodeAgent, "the agent mysql with replication, which needs Pacemaker", "a database that runs on one node",
+			findings = append(findings, warning(l, cltab.CodeAgent,
+				"the agent mysql with replication, which needs Pacemaker", "a database that runs on one node",
 				"remove replication_user, and put the data on a shared disk"))
 		}
 	}
@@ -66,11 +69,20 @@ func pacemakerAgents(lines []cltab.Line) (findings conf.Findings) {
 }
 
 func warning(l cltab.Line, code cluster.Code, found, expected, fix string) conf.Finding {
-	return cluster.Violation{Severity: cluster.SeverityWarning, Code: code, Found: found, Expected: expected, Mend: fix}.At(l.Pos.File, l.Pos.Line, l.Pos.Column)
+	violation := cluster.Violation{
+		Severity: cluster.SeverityWarning,
+		Code:     code,
+		Found:    found,
+		Expected: expected,
+		Mend:     fix,
+	}
+	return violation.At(l.Pos.File, l.Pos.Line, l.Pos.Column)
 }
 
 // singleHost are the file systems that a mount on two machines damages.
-var singleHost = []string{"ext2", "ext3", "ext4", "xfs", "btrfs", "zfs", "f2fs", "jfs", "reiserfs", "vfat", "exfat", "ntfs", "ntfs3"}
+var singleHost = []string{
+	"ext2", "ext3", "ext4", "xfs", "btrfs", "zfs", "f2fs", "jfs", "reiserfs", "vfat", "exfat", "ntfs", "ntfs3",
+}
 
 var (
 	mountCommand   = lazy.Regexp(`(?:^|[;&|(]|\bexec\s)\s*(?:/\S*/)?mount\s([^;&|)]*)`)
@@ -83,7 +95,8 @@ var (
 func exclusiveInLocalGroup(root string, lines []cltab.Line) conf.Findings {
 	for _, l := range lines {
 		if what := exclusiveResource(root, l); what != "" && l.Mode != cltab.Off {
-			return conf.Findings{warning(l, cltab.CodeEverywhere, what+" in group "+l.Group+", which runs on all nodes at once", "a group of the cluster",
+			return conf.Findings{warning(l, cltab.CodeEverywhere,
+				what+" in group "+l.Group+", which runs on all nodes at once", "a group of the cluster",
 				fmt.Sprintf("add the line :::service:%s to run it on one node at a time, or :::local:%[1]s if no other machine uses the same one", l.Group))}
 		}
 	}
@@ -100,7 +113,8 @@ func exclusiveResource(root string, l cltab.Line) string {
 	case prefix != "" && link != "lo", addressCommand().MatchString(l.Command) && !loopback().MatchString(l.Command),
 		slices.Contains([]string{"IPaddr", "IPaddr2", "IPv6addr"}, agent) && !has("nic=lo"):
 		return "an address"
-	case agent == "LVM-activate" && !has("activation_mode=shared"), agent == "LVM" && (has("exclusive=true") || has("exclusive=yes")):
+	case agent == "LVM-activate" && !has("activation_mode=shared"),
+		agent == "LVM" && (has("exclusive=true") || has("exclusive=yes")):
 		return "an exclusive volume group"
 	case agent == "ZFS":
 		types = []string{"zfs"}
@@ -128,9 +142,11 @@ func mountTypes(root string, args []string) (types []string) {
 		}
 		types = append(types, strings.TrimPrefix(strings.TrimPrefix(arg, "--types="), "-t"), fstabType(root, arg))
 		var stat unix.Stat_t
-		if device := (fstab.Line{Source: arg}).Device(); strings.HasPrefix(device, "/dev/") && unix.Stat(filepath.Join(root, device), &stat) == nil {
+		device := (fstab.Line{Source: arg}).Device()
+		if strings.HasPrefix(device, "/dev/") && unix.Stat(filepath.Join(root, device), &stat) == nil {
 			number := uint64(stat.Rdev) // it has 32 bits on some processors
-			types = append(types, property(root, fmt.Sprintf("run/udev/data/b%d:%d", unix.Major(number), unix.Minor(number)), "E:ID_FS_TYPE"))
+			udevFile := fmt.Sprintf("run/udev/data/b%d:%d", unix.Major(number), unix.Minor(number))
+			types = append(types, property(root, udevFile, "E:ID_FS_TYPE"))
 		}
 	}
 	return types
@@ -181,22 +197,26 @@ func loneLevels(lines []cltab.Line, boot string) (findings conf.Findings) {
 	atUsual := func(l cltab.Line) bool { return l.Levels.Has(usual) }
 	for i, l := range lines {
 		precedes := slices.ContainsFunc(lines[i+1:], atUsual)
-		starts := precedes || boot != "" && slices.ContainsFunc(lines, atUsual) // a group that is started by hand may have one line for each task
+		// A group that is started by hand may have one line for each task.
+		starts := precedes || boot != "" && slices.ContainsFunc(lines, atUsual)
 		for _, level := range wordLevels(l.Levels) {
 			if l.Mode == cltab.Off || slices.Contains(known, level) {
 				continue
 			}
 			intended, code := misspelt(level, known), cltab.CodeLevels
-			neverStarts := l.Mode != cltab.Test && !slices.ContainsFunc(known, l.Levels.Has)
-			if intended == "" && starts && neverStarts {
+			noKnownLevel := !slices.ContainsFunc(known, l.Levels.Has)
+			skippedAtStart := starts && l.Mode != cltab.Test && noKnownLevel
+			if intended == "" && skippedAtStart {
 				intended = usual
 				if !precedes || l.Mode != cltab.Wait && l.Agent() == "" { // such as a page for maintenance
 					code = cltab.CodeLoneLevel
 				}
 			}
 			if intended != "" {
-				findings = append(findings, warning(l, code, fmt.Sprintf("the level %s, which no other line of group %s has", textfile.Quote(level), l.Group),
-					"a level of the group", fmt.Sprintf("write %s instead; if the level is right, confirm it with the line %s:level-%s:%[3]s,:off:", intended, l.Group, level)))
+				findings = append(findings, warning(l, code,
+					fmt.Sprintf("the level %s, which no other line of group %s has", textfile.Quote(level), l.Group),
+					"a level of the group",
+					fmt.Sprintf("write %s instead; if the level is right, confirm it with the line %s:level-%s:%[3]s,:off:", intended, l.Group, level)))
 			}
 		}
 	}
@@ -240,10 +260,13 @@ func CheckResourceNames(root string, table *cltab.Table) (findings conf.Findings
 		return nil
 	}
 	for _, l := range table.Lines {
-		missing := slices.DeleteFunc(slices.Clone(nameDerivedParameters[l.Agent()]), func(name string) bool { return strings.Contains(l.Command, " "+name+"=") })
+		isGiven := func(name string) bool { return strings.Contains(l.Command, " "+name+"=") }
+		missing := slices.DeleteFunc(slices.Clone(nameDerivedParameters[l.Agent()]), isGiven)
 		if len(missing) > 0 && !l.Generated() && !table.Named(l) {
-			findings = append(findings, warning(l, cltab.CodeAgent, fmt.Sprintf("%s without a name, from which it derives %s", l.Agent(), strings.Join(missing, " and ")),
-				"the name that the resource had in Pacemaker", "add --name=NAME with that name; for a resource that never ran there, add --name="+l.Own()[3]))
+			findings = append(findings, warning(l, cltab.CodeAgent,
+				fmt.Sprintf("%s without a name, from which it derives %s", l.Agent(), strings.Join(missing, " and ")),
+				"the name that the resource had in Pacemaker",
+				"add --name=NAME with that name; for a resource that never ran there, add --name="+l.Own()[3]))
 		}
 	}
 	return findings

@@ -26,7 +26,12 @@ var errNotMember = errors.New("this node has left the cluster")
 
 // applyCommand changes the desired state under key by calling write. It then applies the result to the view at once,
 // without waiting for a poll.
-func (m *Member) applyCommand(ctx context.Context, key string, write func(context.Context, *board.Wishes) error, apply func(*View, decide.DesiredState)) error {
+func (m *Member) applyCommand(
+	ctx context.Context,
+	key string,
+	write func(context.Context, *board.Wishes) error,
+	apply func(*View, decide.DesiredState),
+) error {
 	s := m.session()
 	if s == nil {
 		return errNotMember
@@ -48,12 +53,14 @@ func (m *Member) applyCommand(ctx context.Context, key string, write func(contex
 
 // SetLevel sets the desired level of a group.
 func (m *Member) SetLevel(ctx context.Context, group, level string) error {
-	return m.applyCommand(ctx, group, func(ctx context.Context, w *board.Wishes) error { return w.Set(ctx, group, level) }, m.groupUpdater(group))
+	write := func(ctx context.Context, w *board.Wishes) error { return w.Set(ctx, group, level) }
+	return m.applyCommand(ctx, group, write, m.groupUpdater(group))
 }
 
 // Freeze freezes or thaws a group. No node starts, stops or moves a frozen group.
 func (m *Member) Freeze(ctx context.Context, group string, frozen bool) error {
-	return m.applyCommand(ctx, group, func(ctx context.Context, w *board.Wishes) error { return w.Freeze(ctx, group, frozen) }, m.groupUpdater(group))
+	write := func(ctx context.Context, w *board.Wishes) error { return w.Freeze(ctx, group, frozen) }
+	return m.applyCommand(ctx, group, write, m.groupUpdater(group))
 }
 
 func (m *Member) groupUpdater(group string) func(*View, decide.DesiredState) {
@@ -79,7 +86,8 @@ func (m *Member) Drain(ctx context.Context, node string, drained bool) error {
 	if !drained {
 		level = "in use"
 	}
-	return m.applyNodeCommand(ctx, node, func(ctx context.Context, w *board.Wishes, key string) error { return w.Set(ctx, key, level) })
+	write := func(ctx context.Context, w *board.Wishes, key string) error { return w.Set(ctx, key, level) }
+	return m.applyNodeCommand(ctx, node, write)
 }
 
 // DrainIf drains a node unless may, which gets the drained nodes, returns an error. A cluster-wide lock keeps two
@@ -114,11 +122,14 @@ func (m *Member) DrainIf(ctx context.Context, node string, may func(drained []st
 
 // FreezeNode freezes or thaws the local groups of a node.
 func (m *Member) FreezeNode(ctx context.Context, node string, frozen bool) error {
-	return m.applyNodeCommand(ctx, node, func(ctx context.Context, w *board.Wishes, key string) error { return w.Freeze(ctx, key, frozen) })
+	write := func(ctx context.Context, w *board.Wishes, key string) error { return w.Freeze(ctx, key, frozen) }
+	return m.applyNodeCommand(ctx, node, write)
 }
 
 // applyNodeCommand is applyCommand for the desired state of a node.
-func (m *Member) applyNodeCommand(ctx context.Context, node string, change func(ctx context.Context, w *board.Wishes, key string) error) error {
+func (m *Member) applyNodeCommand(
+	ctx context.Context, node string, change func(ctx context.Context, w *board.Wishes, key string) error,
+) error {
 	node = m.names.resolve(cmp.Or(node, m.Node))
 	write := func(ctx context.Context, w *board.Wishes) error {
 		err := change(ctx, w, nodeKey(node))
@@ -142,7 +153,8 @@ func (m *Member) Halt(ctx context.Context, halted bool) error {
 	if !halted {
 		level = "formed"
 	}
-	return m.applyCommand(ctx, haltKey, func(ctx context.Context, w *board.Wishes) error { return w.Set(ctx, haltKey, level) }, (*View).setHalted)
+	write := func(ctx context.Context, w *board.Wishes) error { return w.Set(ctx, haltKey, level) }
+	return m.applyCommand(ctx, haltKey, write, (*View).setHalted)
 }
 
 // CheckNode returns an error if the cluster has no node of that name. It accepts "".

@@ -162,7 +162,8 @@ func (m *Member) ReportFailure(group, target, why string) {
 	m.updateGuestNotes(group, func(s *session) error {
 		text := tokenPrefix(m.token(group)) + why
 		for part := min(len(text)/board.MaxNote, failureParts-1); part >= 0; part-- { // a reader begins with the first
-			if err := board.Say(s.ctx, s.domain, failureNote(group, part), text[part*board.MaxNote:min(len(text), (part+1)*board.MaxNote)]); err != nil {
+			chunk := text[part*board.MaxNote : min(len(text), (part+1)*board.MaxNote)]
+			if err := board.Say(s.ctx, s.domain, failureNote(group, part), chunk); err != nil {
 				return err
 			}
 		}

@@ -122,7 +122,8 @@ func (m *Member) join(ctx context.Context) (*libo2dlm.Domain, error) {
 	if m.regions.path == "" || c == nil || c.Mode() == cluster.GlobalHeartbeat {
 		return m.joinUnlessUnsafe(ctx)
 	}
-	if len(m.regions.Used) > 0 && !slices.ContainsFunc(m.regions.Used, func(name string) bool { return c.Region(name) != nil }) {
+	isActive := func(name string) bool { return c.Region(name) != nil }
+	if len(m.regions.Used) > 0 && !slices.ContainsFunc(m.regions.Used, isActive) {
 		m.markRegionsLost()
 	}
 	if !slices.ContainsFunc(c.Regions, func(r cluster.Region) bool { return r.Device != "" }) {

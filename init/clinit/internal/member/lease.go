@@ -232,7 +232,8 @@ func (m *Member) ClearTarget(group, target string) {
 
 // removeTarget clears the target note of a group if it still names target, and reports whether it did.
 func (m *Member) removeTarget(s *session, group, target string) (bool, error) {
-	return board.SayIf(s.ctx, s.domain, targetNote(group), "", func(current string) bool { return m.names.resolve(current) == target })
+	isTarget := func(current string) bool { return m.names.resolve(current) == target }
+	return board.SayIf(s.ctx, s.domain, targetNote(group), "", isTarget)
 }
 
 // warnGroup logs the error of a call about a group, unless the end of the session has caused it.
@@ -261,7 +262,9 @@ func (m *Member) awaitFence(ctx context.Context, group string) {
 	defer f.Unlock()
 	if !f.validBefore.After(leased) {
 		f.validBefore = time.Now()
-		if f.result = m.Fence(ctx, func(message string) { m.Log.Warnf("group %s: %s", group, message) }); f.result != nil {
+		warn := func(message string) { m.Log.Warnf("group %s: %s", group, message) }
+		f.result = m.Fence(ctx, warn)
+		if f.result != nil {
 			f.validBefore = time.Now() // the other groups have waited long enough
 		}
 	}

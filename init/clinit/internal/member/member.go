@@ -117,7 +117,12 @@ func (m *Member) newSession(ctx context.Context, domain *libo2dlm.Domain) *sessi
 
 // New returns a Member that has not joined yet. Run joins.
 func New(o Options) *Member {
-	m := &Member{Options: o, pulseInterval: defaultPulseInterval, joinTried: make(chan struct{}), leases: make(map[string]*heldLease)}
+	m := &Member{
+		Options:       o,
+		pulseInterval: defaultPulseInterval,
+		joinTried:     make(chan struct{}),
+		leases:        make(map[string]*heldLease),
+	}
 	m.view.Groups = make(map[string]Group)
 	m.names.own = o.Node
 	if o.Node == NodeName() {

@@ -27,7 +27,9 @@ const (
 )
 
 // tryNameLock takes the name lock of a group. busy means that another node holds it at a conflicting level.
-func tryNameLock(ctx context.Context, domain *libo2dlm.Domain, name string, level libo2dlm.Level) (h *libo2dlm.Hold, busy bool, err error) {
+func tryNameLock(
+	ctx context.Context, domain *libo2dlm.Domain, name string, level libo2dlm.Level,
+) (h *libo2dlm.Hold, busy bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, nameLockTimeout)
 	defer cancel()
 	h, err = domain.TryLockContext(ctx, nameLockName(name), level)

@@ -39,7 +39,8 @@ func KernelNodes() []string {
 func NodeName() string { return nodeName("/") }
 
 func nodeName(root string) string {
-	if c, err := operation.ReadCluster(configfs.New(filepath.Join(root, "sys/kernel/config"))); err == nil && c != nil && c.Local() != nil {
+	tree := configfs.New(filepath.Join(root, "sys/kernel/config"))
+	if c, err := operation.ReadCluster(tree); err == nil && c != nil && c.Local() != nil {
 		return c.Local().Name
 	}
 	if n, err := libo2cb.LocalNode(libo2cb.Options{Root: root}); err == nil {
@@ -147,7 +148,8 @@ func (n *names) knownNames(node string) []string {
 // candidates is knownNames plus a guess: the other hosts are probably in the DNS domain of this one.
 func (n *names) candidates(node string) []string {
 	all := n.knownNames(node)
-	if _, domain, has := strings.Cut(n.host, "."); has && !strings.Contains(node, ".") && !slices.Contains(all, node+"."+domain) {
+	_, domain, has := strings.Cut(n.host, ".")
+	if has && !strings.Contains(node, ".") && !slices.Contains(all, node+"."+domain) {
 		all = append(all, node+"."+domain)
 	}
 	return all

@@ -193,7 +193,13 @@ type receivedInfo struct {
 
 // localInfo returns the information that this node publishes.
 func localInfo(p Plan, s *settings.Settings) board.Card {
-	c := board.Card{Boot: BootID(), Time: time.Now(), Table: board.Sum(p.Table), Known: p.Connections, Answer: p.Answering}
+	c := board.Card{
+		Boot:   BootID(),
+		Time:   time.Now(),
+		Table:  board.Sum(p.Table),
+		Known:  p.Connections,
+		Answer: p.Answering,
+	}
 	c.Boot = c.Boot[:min(len(c.Boot), 8)]
 	text, _ := textfile.Text(ClusterFile, maxClusterFile)
 	c.Cluster = board.Sum(text)
@@ -208,7 +214,8 @@ func (pl *poller) exchangeInfo(p Plan) {
 	now := time.Now()
 	pl.useRegions(pl.ctx)
 	pl.infos.settings, _, _, _ = settings.LoadMachine("/")
-	if c := localInfo(p, pl.infos.settings); !c.Same(pl.infos.own) || now.Sub(pl.infos.published) >= renewPolls*pl.PollInterval {
+	renewalDue := now.Sub(pl.infos.published) >= renewPolls*pl.PollInterval
+	if c := localInfo(p, pl.infos.settings); !c.Same(pl.infos.own) || renewalDue {
 		if err := board.Show(pl.ctx, pl.domain, pl.Node, c); err != nil {
 			pl.warn("the card of this node", err)
 			return
@@ -256,7 +263,8 @@ func (n *nodeInfos) nodes(present map[string]peer) []Node {
 			h.Settings = n.own.Settings
 		}
 		for _, file := range []struct{ name, own, other string }{
-			{cltab.DefaultPath, n.own.Table, h.Table}, {ClusterFile, n.own.Cluster, h.Cluster}, {"the settings of O2CB", n.own.Settings, h.Settings},
+			{cltab.DefaultPath, n.own.Table, h.Table}, {ClusterFile, n.own.Cluster, h.Cluster},
+			{"the settings of O2CB", n.own.Settings, h.Settings},
 		} {
 			if _, there := present[name]; there && file.own != file.other {
 				r.Differs = append(r.Differs, file.name)

@@ -52,8 +52,15 @@ type poller struct {
 }
 
 func newPoller(m *Member, s *session) *poller {
-	return &poller{Member: m, session: s, fresh: make(map[string]bool), unsetSince: make(map[string]int), published: make(map[string]groupStatus),
-		probed: make(map[string]probe), offered: make(map[string]string)}
+	return &poller{
+		Member:     m,
+		session:    s,
+		fresh:      make(map[string]bool),
+		unsetSince: make(map[string]int),
+		published:  make(map[string]groupStatus),
+		probed:     make(map[string]probe),
+		offered:    make(map[string]string),
+	}
 }
 
 // run polls until the session ends.

@@ -204,7 +204,8 @@ func (r *reporter) readReports() {
 			text, _ := board.Hear(r.ctx, r.domain, partNote(p.name, part))
 			packed = append(packed, text...)
 		}
-		if b, err := decodeReport(packed); err == nil && crc32.ChecksumIEEE(packed) == binary.BigEndian.Uint32([]byte(head[8:])) {
+		b, err := decodeReport(packed)
+		if err == nil && crc32.ChecksumIEEE(packed) == binary.BigEndian.Uint32([]byte(head[8:])) {
 			all[node], r.heads[node] = b, head
 		}
 	}

@@ -201,7 +201,8 @@ func Command(l cltab.Line, env []string) (argv, newEnv []string) {
 	}
 	milliseconds := func(name string, d time.Duration) string { return fmt.Sprintf("%s=%d", name, d.Milliseconds()) }
 	return l.Own()[:fixedWords], append(env, milliseconds(timeoutVariable, cmp.Or(l.Timeout, defaultAgentTimeout)),
-		milliseconds(intervalVariable, max(l.Watch.Interval, time.Millisecond)), milliseconds(startPeriodVariable, l.Watch.StartPeriod))
+		milliseconds(intervalVariable, max(l.Watch.Interval, time.Millisecond)),
+		milliseconds(startPeriodVariable, l.Watch.StartPeriod))
 }
 
 type parameter struct{ name, value string }

@@ -94,11 +94,14 @@ func (c *checker) unusable(err error) {
 		if near := textfile.Nearest(c.agent.String(), installed(c.agent.root)); near != "" {
 			fix = "did you mean " + near + "?"
 		}
-		c.report(cluster.SeverityError, fmt.Sprintf("the agent %s, which is not installed", c.agent), "the file "+c.agent.path(), fix)
+		c.report(cluster.SeverityError, fmt.Sprintf("the agent %s, which is not installed", c.agent),
+			"the file "+c.agent.path(), fix)
 	case statErr == nil && info.Mode()&0o111 == 0:
-		c.report(cluster.SeverityError, fmt.Sprintf("the agent %s, which is not executable", c.agent), "a program", "type chmod +x "+c.agent.path())
+		c.report(cluster.SeverityError, fmt.Sprintf("the agent %s, which is not executable", c.agent),
+			"a program", "type chmod +x "+c.agent.path())
 	default:
-		c.report(cluster.SeverityWarning, fmt.Sprintf("the agent %s, whose parameters cannot be checked: %v", c.agent, err), "its metadata",
+		c.report(cluster.SeverityWarning,
+			fmt.Sprintf("the agent %s, whose parameters cannot be checked: %v", c.agent, err), "its metadata",
 			fmt.Sprintf("try OCF_ROOT=%s %s meta-data", c.agent.root, c.agent.path()))
 	}
 }
@@ -116,8 +119,10 @@ func installed(root string) []string {
 func (c *checker) compare() {
 	// A time that is not the default is the administrator's choice.
 	action := c.line.Own()[1]
-	if advised := c.metadata.advisedTimeout(action); c.line.Mode == cltab.Wait && c.line.Timeout == cltab.DefaultAgentTimeout && advised > c.line.Timeout {
-		c.report(cluster.SeverityWarning, fmt.Sprintf("%v for the %s of %s", c.line.Timeout, action, c.agent), fmt.Sprintf("the %v that the agent advises", advised),
+	hasDefaultTimeout := c.line.Mode == cltab.Wait && c.line.Timeout == cltab.DefaultAgentTimeout
+	if advised := c.metadata.advisedTimeout(action); hasDefaultTimeout && advised > c.line.Timeout {
+		c.report(cluster.SeverityWarning, fmt.Sprintf("%v for the %s of %s", c.line.Timeout, action, c.agent),
+			fmt.Sprintf("the %v that the agent advises", advised),
 			fmt.Sprintf("add --%s-timeout=%.0fs", action, advised.Seconds()))
 	}
 	if c.line.Generated() {
@@ -125,11 +130,14 @@ func (c *checker) compare() {
 	}
 	given := parameters(c.line)
 	if c.needsPromotion(given) {
-		c.report(cluster.SeverityError, fmt.Sprintf("%s as a promotable resource, which clinit does not support", c.agent), "a resource that runs on one node",
+		c.report(cluster.SeverityError,
+			fmt.Sprintf("%s as a promotable resource, which clinit does not support", c.agent),
+			"a resource that runs on one node",
 			"put its data on a shared disk and run it without replication, or keep it in Pacemaker")
 	}
 	if deprecated(c.metadata.Summary) {
-		c.report(cluster.SeverityWarning, fmt.Sprintf("the deprecated agent %s", c.agent), "a maintained one", "see "+c.manual())
+		c.report(cluster.SeverityWarning, fmt.Sprintf("the deprecated agent %s", c.agent),
+			"a maintained one", "see "+c.manual())
 	}
 	known := make(map[string]bool) // given, also by a misspelt or an old name
 	for _, p := range given {
@@ -140,7 +148,8 @@ func (c *checker) compare() {
 	for _, d := range c.metadata.Parameters {
 		required := isTrue(d.Required) && d.Content.Default == "" && d.Deprecated == nil
 		if required && !known[d.Name] {
-			c.report(cluster.SeverityError, fmt.Sprintf("%s without its required parameter %s", c.agent, d.Name), "a value for it", "give it a value: "+d.Name+"=VALUE")
+			c.report(cluster.SeverityError, fmt.Sprintf("%s without its required parameter %s", c.agent, d.Name),
+				"a value for it", "give it a value: "+d.Name+"=VALUE")
 		}
 	}
 }
@@ -156,10 +165,12 @@ func (c *checker) manual() string {
 // needsPromotion reports whether the resource would start and never serve. The metadata of some agents does not tell.
 func (c *checker) needsPromotion(given []parameter) bool {
 	switch c.agent.String() {
-	case "heartbeat:galera", "heartbeat:mariadb", "heartbeat:rabbitmq-server-ha", "heartbeat:sg_persist", "heartbeat:mpathpersist":
+	case "heartbeat:galera", "heartbeat:mariadb", "heartbeat:rabbitmq-server-ha",
+		"heartbeat:sg_persist", "heartbeat:mpathpersist":
 		return true
 	case "heartbeat:pgsql":
-		return slices.Contains(given, parameter{"rep_mode", "sync"}) || slices.Contains(given, parameter{"rep_mode", "async"})
+		return slices.Contains(given, parameter{"rep_mode", "sync"}) ||
+			slices.Contains(given, parameter{"rep_mode", "async"})
 	}
 	return c.metadata.monitorsOnlyRoles()
 }
@@ -173,12 +184,16 @@ func (c *checker) checkParameter(p parameter) []string {
 		}
 		names = append(names, d.Name)
 	}
-	if p.name == "trace_ra" && p.value != "" && !slices.Contains([]string{"0", "false", "no", "off"}, strings.ToLower(p.value)) {
-		c.report(cluster.SeverityWarning, "trace_ra, with which the agent writes all its parameters to a file that every user can read", "it only for a short test",
+	switchedOff := slices.Contains([]string{"0", "false", "no", "off"}, strings.ToLower(p.value))
+	if p.name == "trace_ra" && p.value != "" && !switchedOff {
+		c.report(cluster.SeverityWarning,
+			"trace_ra, with which the agent writes all its parameters to a file that every user can read",
+			"it only for a short test",
 			"remove it, and delete the files in /var/lib/heartbeat/trace_ra or in trace_dir")
 	}
 	// The agents' shell library reads these, and no agent declares them.
-	if strings.HasPrefix(p.name, metaPrefix) || slices.Contains([]string{"trace_ra", "trace_file", "trace_dir"}, p.name) {
+	isTrace := slices.Contains([]string{"trace_ra", "trace_file", "trace_dir"}, p.name)
+	if strings.HasPrefix(p.name, metaPrefix) || isTrace {
 		return nil
 	}
 	fix, near := "remove it; see "+c.manual(), textfile.Nearest(p.name, names)
@@ -187,7 +202,8 @@ func (c *checker) checkParameter(p parameter) []string {
 	} else if option := strings.ReplaceAll(p.name, "_", "-"); slices.Contains([]string{"interval", "timeout", "start-timeout", "stop-timeout"}, option) {
 		fix = "write it as the option --" + option
 	}
-	c.report(cluster.SeverityError, "the unknown parameter "+textfile.Quote(p.name), "a parameter of "+c.agent.String(), fix)
+	c.report(cluster.SeverityError, "the unknown parameter "+textfile.Quote(p.name),
+		"a parameter of "+c.agent.String(), fix)
 	return []string{near}
 }
 
@@ -204,11 +220,13 @@ func (c *checker) checkDeclared(d declaredParameter, value string) []string {
 		if replacements != nil {
 			fix = "write " + strings.Join(replacements, " or ")
 		}
-		c.report(cluster.SeverityWarning, "the deprecated parameter "+d.Name, "a current parameter of "+c.agent.String(), fix)
+		c.report(cluster.SeverityWarning, "the deprecated parameter "+d.Name,
+			"a current parameter of "+c.agent.String(), fix)
 	}
 	// Only a warning: some agents accept more than they declare.
 	if want := d.expectedType(value); want != "" {
-		c.report(cluster.SeverityWarning, "a value of another type for the parameter "+d.Name, want, "correct the value")
+		c.report(cluster.SeverityWarning,
+			"a value of another type for the parameter "+d.Name, want, "correct the value")
 	}
 	return append(replacements, d.Name)
 }
@@ -231,7 +249,8 @@ func (d declaredParameter) expectedType(value string) string {
 		for _, o := range d.Content.Options {
 			options = append(options, o.Value)
 		}
-		kind, fits = "one of "+strings.Join(options, ", "), func(v string) bool { return options == nil || slices.Contains(options, v) }
+		kind = "one of " + strings.Join(options, ", ")
+		fits = func(v string) bool { return options == nil || slices.Contains(options, v) }
 	}
 	if fits == nil || value == "" || fits(value) {
 		return ""

@@ -36,7 +36,12 @@ func run(root string, args, env []string, out io.Writer) status {
 	if err := os.MkdirAll(r.stateDir(), 0o755); err != nil {
 		fmt.Fprintln(out, err)
 	}
-	action := map[string]func() result{cltab.AgentStart: r.start, cltab.AgentMonitor: r.monitor, cltab.AgentStop: r.stop}[args[0]]
+	actions := map[string]func() result{
+		cltab.AgentStart:   r.start,
+		cltab.AgentMonitor: r.monitor,
+		cltab.AgentStop:    r.stop,
+	}
+	action := actions[args[0]]
 	if action == nil {
 		return unimplemented
 	}
@@ -106,7 +111,8 @@ func exists(path string) bool {
 
 // call runs the agent once. clinit ends it when the line takes too long.
 func (r resource) call(action string, env ...string) result {
-	env = slices.Concat(r.env, []string{"HA_RSCTMP=" + r.stateDir(), parameterPrefix + metaPrefix + "name=" + action}, env)
+	actionEnv := []string{"HA_RSCTMP=" + r.stateDir(), parameterPrefix + metaPrefix + "name=" + action}
+	env = slices.Concat(r.env, actionEnv, env)
 	out := newOutput(r.out, env)
 	s, reason := r.agent.outcome(out.run(r.agent.command(context.Background(), action, r.instance, env)))
 	return result{action, s, cmp.Or(reason, out.failureReason())}
@@ -154,7 +160,8 @@ func (r resource) stop() result {
 	stop := r.call(cltab.AgentStop, noInterval)
 	done := stop.status == success || stop.status == notRunning
 	if hasRun && !done { // a monitor also says "not running" of a resource that is only half stopped
-		fmt.Fprintf(r.out, "the resource may still run. Repair the agent, or stop the resource by hand and remove %s\n", r.marker(started))
+		fmt.Fprintf(r.out, "the resource may still run. Repair the agent, or stop the resource by hand and remove %s\n",
+			r.marker(started))
 		return stop
 	}
 	// A misspelt parameter or a missing program fails every action. That must not leave the group STUCK if
@@ -182,7 +189,8 @@ func Active(ctx context.Context, root string, l cltab.Line) bool {
 	defer cancel()
 	argv, env := Command(l, os.Environ())
 	r := resource{agent: newAgent(root, argv[2]), instance: argv[3], env: env}
-	if strings.HasSuffix(l.Agent(), ":Filesystem") && !slices.Contains([]string{"ocfs2", "gfs2"}, r.getenv(parameterPrefix+"fstype")) {
+	clusterTypes := []string{"ocfs2", "gfs2"}
+	if strings.HasSuffix(l.Agent(), ":Filesystem") && !slices.Contains(clusterTypes, r.getenv(parameterPrefix+"fstype")) {
 		f, err := os.OpenFile(r.getenv(parameterPrefix+"device"), os.O_RDONLY|os.O_EXCL, 0)
 		_ = f.Close()
 		if errors.Is(err, syscall.EBUSY) {

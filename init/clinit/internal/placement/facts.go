@@ -21,15 +21,51 @@ func (p *Placement) facts(name string) decide.Facts {
 	here := p.local(name)
 	elsewhere := !g.Owned && g.Holder != ""
 	f := decide.Facts{
-		Now: p.Uptime(), PollInterval: p.PollInterval, Cooldown: owner.DefaultPause, Node: p.Node,
-		Table: decide.Policy{Defined: p.index.cluster[name] && len(p.Lines(name)) > 0, Unable: p.unable(name), Prefer: policy.Prefer,
-			Failback: policy.Failback, Failures: policy.Failures, Within: policy.Within, Reset: policy.Reset, Roams: policy.Roams},
-		Local: here.View, Guest: p.guest(name), Stray: here.Stray, Evicting: here.Evicting, Primary: p.primary(policy.With), Colocated: p.colocatedHere(name), Pinned: p.Pinned(name) != "",
-		Desired: decide.Desired{Known: g.Known && v.Synced, Level: g.Desired.Level, Frozen: g.Desired.Frozen},
-		Lease: decide.Lease{Owned: g.Owned, Lost: g.Lost, MoveRequested: g.MoveRequested, NameClash: g.NameClash, Holder: g.Holder, HolderUnknown: g.HolderUnknown, Target: g.Target,
-			Healthy: elsewhere && g.Status == g.Desired.Level+" "+string(group.Done) && g.Trouble == ""},
-		Member: decide.Member{Joined: !v.Joined.IsZero(), Lost: errors.Is(v.JoinErr, owner.ErrLost), Formed: p.formed == v.Joined, FormDeadline: p.Uptime() + v.Joined.Add(formPolls*p.PollInterval).Sub(p.Now()),
-			Missing: v.Missing(), Alone: len(v.Present) == 1, Drained: v.Drained, Halted: v.Halted, CutOff: p.network.CutOff(), Isolated: p.isolated(), ShuttingDown: p.shuttingDown && !p.kept[name]},
+		Now:          p.Uptime(),
+		PollInterval: p.PollInterval,
+		Cooldown:     owner.DefaultPause,
+		Node:         p.Node,
+		Table: decide.Policy{
+			Defined:  p.index.cluster[name] && len(p.Lines(name)) > 0,
+			Unable:   p.unable(name),
+			Prefer:   policy.Prefer,
+			Failback: policy.Failback,
+			Failures: policy.Failures,
+			Within:   policy.Within,
+			Reset:    policy.Reset,
+			Roams:    policy.Roams,
+		},
+		Local:     here.View,
+		Guest:     p.guest(name),
+		Stray:     here.Stray,
+		Evicting:  here.Evicting,
+		Primary:   p.primary(policy.With),
+		Colocated: p.colocatedHere(name),
+		Pinned:    p.Pinned(name) != "",
+		Desired:   decide.Desired{Known: g.Known && v.Synced, Level: g.Desired.Level, Frozen: g.Desired.Frozen},
+		Lease: decide.Lease{
+			Owned:         g.Owned,
+			Lost:          g.Lost,
+			MoveRequested: g.MoveRequested,
+			NameClash:     g.NameClash,
+			Holder:        g.Holder,
+			HolderUnknown: g.HolderUnknown,
+			Target:        g.Target,
+			Healthy:       elsewhere && g.Status == g.Desired.Level+" "+string(group.Done) && g.Trouble == "",
+		},
+		Member: decide.Member{
+			Joined:       !v.Joined.IsZero(),
+			Lost:         errors.Is(v.JoinErr, owner.ErrLost),
+			Formed:       p.formed == v.Joined,
+			FormDeadline: p.Uptime() + v.Joined.Add(formPolls*p.PollInterval).Sub(p.Now()),
+			Missing:      v.Missing(),
+			Alone:        len(v.Present) == 1,
+			Drained:      v.Drained,
+			Halted:       v.Halted,
+			CutOff:       p.network.CutOff(),
+			Isolated:     p.isolated(),
+			ShuttingDown: p.shuttingDown && !p.kept[name],
+		},
 	}
 	f.Member.Stalled, f.Member.HasStandby = p.stall != "", p.hasStandby(policy)
 	f.Member.Split = len(v.Split) > 0
@@ -111,7 +147,8 @@ func (p *Placement) primary(name string) decide.Primary {
 	switch {
 	case g == nil:
 	case view.Owned:
-		l.Here = g.Memory.Leaving == decide.NoReason && (!view.MoveRequested || p.IsGuest(name)) // a guest leaves only when it has migrated
+		// A guest leaves only when it has migrated.
+		l.Here = g.Memory.Leaving == decide.NoReason && (!view.MoveRequested || p.IsGuest(name))
 		l.Away, l.Stuck = !l.Here, p.local(name).Stuck
 	case view.Known && !view.Busy && !view.HolderUnknown: // a daemon that has just started does not have its leases yet
 		l.Away = view.Holder != p.Node && (view.Holder != "" || p.local(name).Level == "")

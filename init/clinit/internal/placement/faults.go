@@ -233,17 +233,26 @@ func (p *Placement) faultObstacle(name string, f watch.Fault) (o member.Obstacle
 	case watch.Unmounted:
 		o = member.Unmounted(f.Subject, p.Node)
 	case watch.Covered:
-		o = member.Obstacle{Code: "volume-covered",
-			What: "another mount hides " + f.Subject + " " + on, Fix: on + ", find that mount with findmnt, and unmount it"}
+		o = member.Obstacle{
+			Code: "volume-covered",
+			What: "another mount hides " + f.Subject + " " + on,
+			Fix:  on + ", find that mount with findmnt, and unmount it",
+		}
 	case watch.ReadOnly:
 		o = member.Obstacle{Code: "volume-read-only",
 			What: f.Subject + " is read-only " + on, Fix: on + ", type o2cb_ctl doctor"}
 	case watch.LinkDown:
-		o = member.Obstacle{Code: "link-down",
-			What: "the link of " + f.Subject + " is down " + on, Fix: on + ", check the cable, and type ip link set " + f.Subject + " up"}
+		o = member.Obstacle{
+			Code: "link-down",
+			What: "the link of " + f.Subject + " is down " + on,
+			Fix:  on + ", check the cable, and type ip link set " + f.Subject + " up",
+		}
 	case watch.NoLink:
-		o = member.Obstacle{Code: "link-missing",
-			What: "the interface for " + f.Subject + " is missing " + on, Fix: on + ", bring that interface up, or correct the address"}
+		o = member.Obstacle{
+			Code: "link-missing",
+			What: "the interface for " + f.Subject + " is missing " + on,
+			Fix:  on + ", bring that interface up, or correct the address",
+		}
 	}
 	mayBeCreatedFirst := f.Kind == watch.NoLink && len(p.table.After(name)) > 0
 	o.Subject, o.Evicted, o.Certain = f.Subject, true, !mayBeCreatedFirst

@@ -61,7 +61,8 @@ func (p *Placement) guest(name string) decide.Guest {
 // nodeOf returns the node with a host name, or else the name.
 func (p *Placement) nodeOf(host string) string {
 	short := func(name string) string { name, _, _ = strings.Cut(name, "."); return name }
-	if at := slices.IndexFunc(p.view.All, func(node string) bool { return strings.EqualFold(short(node), short(host)) }); at >= 0 && !slices.Contains(p.view.All, host) {
+	sameShortName := func(node string) bool { return strings.EqualFold(short(node), short(host)) }
+	if at := slices.IndexFunc(p.view.All, sameShortName); at >= 0 && !slices.Contains(p.view.All, host) {
 		return p.view.All[at]
 	}
 	return host
@@ -252,7 +253,8 @@ func (p *Placement) GuestRuns(name string) bool {
 		return p.Engine.HasGuest(name)
 	}
 	view := p.view.Groups[name]
-	return p.remote(name) && view.Desired.Level == cltab.GuestLevel && view.Status == cltab.GuestLevel+" "+string(group.Done)
+	running := cltab.GuestLevel + " " + string(group.Done)
+	return p.remote(name) && view.Desired.Level == cltab.GuestLevel && view.Status == running
 }
 
 // StartedByHand reports whether a guest runs on this node although its group is stopped. clinit does not shut it down:

@@ -73,7 +73,9 @@ func (p *Placement) Serves(name, level string) bool { return group.Serves(p.Line
 
 // pendingDependency returns a group that has to run before the named one, and does not. gone means that a dependency
 // has stopped, or is about to.
-func (p *Placement) pendingDependency(name string, groups map[string]engine.Group) (pendingDependency string, gone bool) {
+func (p *Placement) pendingDependency(
+	name string, groups map[string]engine.Group,
+) (pendingDependency string, gone bool) {
 	for _, other := range p.table.After(name) {
 		level, state := p.Status(groups[other])
 		// A failing check stops no follower, so it must not keep one down that was only restarted or moved.
@@ -152,7 +154,8 @@ func (p *Placement) announceStart(g engine.Group, first string) string {
 		return first
 	}
 	for _, other := range p.table.After(g.Name) {
-		if p.remote(other) && !p.published(g.Name, func(level string, state group.State) bool { return !p.idle(g.Name, level, state) }) {
+		isActive := func(level string, state group.State) bool { return !p.idle(g.Name, level, state) }
+		if p.remote(other) && !p.published(g.Name, isActive) {
 			return other
 		}
 	}
@@ -178,7 +181,8 @@ func (p *Placement) pendingFollower(name string, groups map[string]engine.Group)
 		return !p.ready(name, level, state) && !(p.Serves(name, level) && state == group.Failed)
 	})
 	for _, other := range p.table.Followers(name) {
-		remote := p.remote(other) && groups[other].Level == "" // a new daemon does not have the leases of its groups yet
+		// A new daemon does not have the leases of its groups yet.
+		remote := p.remote(other) && groups[other].Level == ""
 		if remote {
 			ignoredAtShutdown := p.shuttingDown && !(p.IsGuest(name) && p.willStop(groups[other]))
 			if ignoredAtShutdown || notMember || !clustered {

@@ -279,7 +279,8 @@ func (p *Placement) keep(name string) {
 		return
 	}
 	p.kept[name] = true
-	for _, other := range slices.Concat(p.table.After(name), p.index.colocated[name], []string{p.table.Policy(name).With}) {
+	related := slices.Concat(p.table.After(name), p.index.colocated[name], []string{p.table.Policy(name).With})
+	for _, other := range related {
 		p.keep(other)
 	}
 }

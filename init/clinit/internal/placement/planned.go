@@ -31,7 +31,8 @@ func (p *Placement) MayMove(name, node string) error {
 	forbidden := node != "" && !policy.Allows(node)
 	noOtherNode := node == "" && len(policy.Only) == 1
 	if forbidden || noOtherNode {
-		return fmt.Errorf("group %s may only run on %s; see the setting only in %s", name, strings.Join(policy.Only, ", "), p.Table)
+		return fmt.Errorf("group %s may only run on %s; see the setting only in %s",
+			name, strings.Join(policy.Only, ", "), p.Table)
 	}
 	if other := p.Pinned(name); other != "" {
 		return fmt.Errorf("group %s runs with group %s, and is frozen: clinit thaw %[1]s", other, name)
@@ -48,7 +49,8 @@ func (p *Placement) MayMove(name, node string) error {
 		o, conflict := p.obstacleOn(to, name), p.conflictOn(to, name)
 		switch {
 		case conflict != "" && !p.isMoving(conflict):
-			reasons = append(reasons, fmt.Sprintf("group %s conflicts with group %s on %s; move or stop that one first", name, conflict, to))
+			reasons = append(reasons,
+				fmt.Sprintf("group %s conflicts with group %s on %s; move or stop that one first", name, conflict, to))
 		case o.Certain:
 			reasons = append(reasons, fmt.Sprintf("group %s cannot move to %s: %s; %s", name, to, o.What, o.Fix))
 		default:
@@ -118,7 +120,8 @@ func (p *Placement) MayDrain(node string, drained []string) (moving []string, er
 		}) && !p.frozen(name) {
 			continue
 		}
-		why := "has nowhere to go: " + cmp.Or(strings.Join(reasons, ". "), "no other node can run it; to stop it: clinit stop "+name)
+		why := "has nowhere to go: " +
+			cmp.Or(strings.Join(reasons, ". "), "no other node can run it; to stop it: clinit stop "+name)
 		if p.frozen(name) {
 			why = "is frozen, and stays on " + node + "; fix: clinit thaw " + name
 		}
@@ -172,7 +175,9 @@ func (p *Placement) WhyUnsure(node string) string {
 }
 
 func (p *Placement) hasOtherTable(node string) bool {
-	return slices.ContainsFunc(p.view.Nodes, func(n member.Node) bool { return n.Name == node && slices.Contains(n.Differs, cltab.DefaultPath) })
+	return slices.ContainsFunc(p.view.Nodes, func(n member.Node) bool {
+		return n.Name == node && slices.Contains(n.Differs, cltab.DefaultPath)
+	})
 }
 
 // WhyUnready returns why a node could not take a group over, or "".

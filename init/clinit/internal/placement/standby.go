@@ -43,7 +43,8 @@ func (p *Placement) SetChecks(c Checks) {
 	}
 	for _, name := range p.names() {
 		g := p.groups[name]
-		lackedVolume := g.Memory.Failed && strings.Contains(g.Memory.Cause, cltab.VolumesTag) // no line of a user can have this tag
+		// No line of a user can have this tag.
+		lackedVolume := g.Memory.Failed && strings.Contains(g.Memory.Cause, cltab.VolumesTag)
 		if lackedVolume && !c.Pending && p.machineObstacle(name).What == "" {
 			g.Memory = g.Memory.Clear()
 			p.addEvent(g, "its volumes are mounted now")
@@ -55,7 +56,8 @@ func (p *Placement) SetChecks(c Checks) {
 // colocationSet returns a group, and the groups that are to run and would move together with it.
 func (p *Placement) colocationSet(name string) []string {
 	root := p.root(name)
-	return append([]string{name}, slices.DeleteFunc(append(p.Colocated(root), root), func(other string) bool { return other == name || !p.ShouldRun(other) })...)
+	omit := func(other string) bool { return other == name || !p.ShouldRun(other) }
+	return append([]string{name}, slices.DeleteFunc(append(p.Colocated(root), root), omit)...)
 }
 
 // root returns the group that chooses the node for a group.
@@ -91,8 +93,14 @@ func (p *Placement) machineObstacle(name string) member.Obstacle {
 		if level := p.table.Boot[local]; p.Serves(local, level) && !p.Serves(local, p.local(local).Wanted) {
 			fix = "clinit start " + local
 		}
-		return member.Obstacle{Code: "local-group-down", Subject: local,
-			What: "group " + local + " is down on " + p.Node, Fix: "on " + p.Node + ", type " + fix, Evicted: true, Certain: true}
+		return member.Obstacle{
+			Code:    "local-group-down",
+			Subject: local,
+			What:    "group " + local + " is down on " + p.Node,
+			Fix:     "on " + p.Node + ", type " + fix,
+			Evicted: true,
+			Certain: true,
+		}
 	}
 	if f := p.fault(name); f.Kind != 0 {
 		return p.faultObstacle(name, f)
@@ -100,9 +108,11 @@ func (p *Placement) machineObstacle(name string) member.Obstacle {
 	if o := cmp.Or(p.checks.Obstacles[name], p.checks.Obstacles[""]); o.What != "" || p.groups[name] == nil {
 		return o
 	}
-	if b := p.view.Reports[p.groups[name].lastOwner]; b != nil && p.checks.Volumes != nil && cltab.NeedsAllVolumes(p.Lines(name)) {
+	b := p.view.Reports[p.groups[name].lastOwner]
+	if b != nil && p.checks.Volumes != nil && cltab.NeedsAllVolumes(p.Lines(name)) {
 		for _, v := range b.Volumes {
-			if v.Fstab && !slices.ContainsFunc(p.checks.Volumes, func(own member.Volume) bool { return own.Path == v.Path }) {
+			samePath := func(own member.Volume) bool { return own.Path == v.Path }
+			if v.Fstab && !slices.ContainsFunc(p.checks.Volumes, samePath) {
 				return member.Unmounted(v.Path, p.Node)
 			}
 		}
@@ -112,7 +122,8 @@ func (p *Placement) machineObstacle(name string) member.Obstacle {
 
 // unready reports whether the machine lacks something for a group, or for one that moves with it.
 func (p *Placement) unready(name string) bool {
-	return slices.ContainsFunc(p.colocationSet(name), func(other string) bool { return p.machineObstacle(other).What != "" })
+	hasObstacle := func(other string) bool { return p.machineObstacle(other).What != "" }
+	return slices.ContainsFunc(p.colocationSet(name), hasObstacle)
 }
 
 // obstacle returns why this node could not take a group over, as far as only this node can know it.
@@ -128,7 +139,8 @@ func (p *Placement) obstacle(name string) member.Obstacle {
 		o.Evicted = true
 		if o.What == "" {
 			o.Code, o.Subject = "group-failed-there", name
-			o.What, o.Fix = fmt.Sprintf("%s has failed on %s: %s", name, p.Node, g.Memory.Cause), on+"correct the cause, and type clinit clear "+name
+			o.What = fmt.Sprintf("%s has failed on %s: %s", name, p.Node, g.Memory.Cause)
+			o.Fix = on + "correct the cause, and type clinit clear " + name
 		}
 		return o
 	case p.table.Policy(name).Roams && p.network.CutOff():
@@ -142,8 +154,17 @@ func (p *Placement) obstacle(name string) member.Obstacle {
 
 // report returns what the other nodes need for clstat.
 func (p *Placement) report() *member.Report {
-	b := &member.Report{Obstacles: make(map[string]member.Obstacle), Troubles: p.troubles, Failovers: make(map[string]member.Failover), Volumes: p.checks.Volumes,
-		Homes: make(map[string]string), Unchecked: p.checks.Pending, Frozen: p.view.Frozen, Sums: p.checks.Sums, Links: p.machine.LinkFaults != nil}
+	b := &member.Report{
+		Obstacles: make(map[string]member.Obstacle),
+		Troubles:  p.troubles,
+		Failovers: make(map[string]member.Failover),
+		Volumes:   p.checks.Volumes,
+		Homes:     make(map[string]string),
+		Unchecked: p.checks.Pending,
+		Frozen:    p.view.Frozen,
+		Sums:      p.checks.Sums,
+		Links:     p.machine.LinkFaults != nil,
+	}
 	p.reportRestarts(b)
 	for name, g := range p.groups {
 		if g.Home.Node != "" {
@@ -251,14 +272,21 @@ func (p *Placement) standby(name string, drained []string) (ready []string, bloc
 			if conflict := p.conflictOn(node, name); conflict == "" {
 				ready = append(ready, node)
 			} else {
-				conflicts = append(conflicts, Blocked{member.Obstacle{Code: "group-conflict", Subject: conflict,
-					What: node + " has the conflicting group " + conflict, Fix: "add a node, or remove the setting conflicts"}, node, false})
+				conflicts = append(conflicts, Blocked{member.Obstacle{
+					Code:    "group-conflict",
+					Subject: conflict,
+					What:    node + " has the conflicting group " + conflict,
+					Fix:     "add a node, or remove the setting conflicts",
+				}, node, false})
 			}
 		}
 	}
 	if node := p.unknownNode(name); node != "" {
-		blocked = append(blocked, Blocked{member.Obstacle{Code: "unknown-node",
-			What: "the setting only names " + node + ", which is not a node of the cluster", Fix: "correct the name in " + p.Table + " on all nodes"}, node, false})
+		blocked = append(blocked, Blocked{member.Obstacle{
+			Code: "unknown-node",
+			What: "the setting only names " + node + ", which is not a node of the cluster",
+			Fix:  "correct the name in " + p.Table + " on all nodes",
+		}, node, false})
 	}
 	if len(ready) == 0 && len(blocked) == 0 { // otherwise a conflict is what the table asks for
 		blocked = conflicts
@@ -279,7 +307,8 @@ func (p *Placement) conflictOn(node, name string) string {
 }
 
 func (p *Placement) allows(name, node string) bool {
-	return !slices.ContainsFunc(p.colocationSet(name), func(other string) bool { return !p.table.Policy(other).Allows(node) })
+	excludesNode := func(other string) bool { return !p.table.Policy(other).Allows(node) }
+	return !slices.ContainsFunc(p.colocationSet(name), excludesNode)
 }
 
 // unknownNode returns a name in the setting only that no node has. It may be a misspelt standby.
@@ -296,7 +325,8 @@ func (p *Placement) unknownNode(name string) string {
 
 // SingleNode reports whether only one node of the cluster may run a group.
 func (p *Placement) SingleNode(name string) bool {
-	return p.unknownNode(name) == "" && len(slices.DeleteFunc(slices.Clone(p.view.All), func(node string) bool { return !p.allows(name, node) })) == 1
+	excluded := func(node string) bool { return !p.allows(name, node) }
+	return p.unknownNode(name) == "" && len(slices.DeleteFunc(slices.Clone(p.view.All), excluded)) == 1
 }
 
 // betterNode reports whether another node could take a group over.

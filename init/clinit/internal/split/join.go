@@ -44,7 +44,8 @@ func CheckJoin(ctx context.Context, c *cluster.Cluster) error {
 		watchers.Go(func() {
 			if reader, err := blocks.Open(r); err == nil {
 				defer reader.Close()
-				errs[i] = watchRegion(ctx, c.Timing.DeadThreshold, reader.Read, func() []cluster.Node { return unconnectedNodes(c) })
+				unconnected := func() []cluster.Node { return unconnectedNodes(c) }
+				errs[i] = watchRegion(ctx, c.Timing.DeadThreshold, reader.Read, unconnected)
 			}
 		})
 	}
@@ -57,7 +58,8 @@ func unconnectedNodes(c *cluster.Cluster) []cluster.Node {
 	if !known {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(c.Nodes), func(n cluster.Node) bool { return n.Local || hasNumber(connected, n.Number) })
+	isConnected := func(n cluster.Node) bool { return n.Local || hasNumber(connected, n.Number) }
+	return slices.DeleteFunc(slices.Clone(c.Nodes), isConnected)
 }
 
 func hasNumber(nodes []cluster.Node, number int) bool {
@@ -65,7 +67,12 @@ func hasNumber(nodes []cluster.Node, number int) bool {
 }
 
 // watchRegion is CheckJoin for one region. threshold is this node's heartbeat threshold.
-func watchRegion(ctx context.Context, threshold int, read func(context.Context) (beat.Reading, error), unconnected func() []cluster.Node) (obstacle error) {
+func watchRegion(
+	ctx context.Context,
+	threshold int,
+	read func(context.Context) (beat.Reading, error),
+	unconnected func() []cluster.Node,
+) (obstacle error) {
 	ctx, cancel := context.WithTimeout(ctx, connectTime)
 	defer cancel()
 	first, err := read(ctx)

@@ -65,7 +65,10 @@ func (*Pings) Receive(ctx context.Context, got func([]byte)) error { return ping
 func connectedNodes(c *cluster.Cluster) (nodes []cluster.Node, known bool) {
 	nodes = slices.Clone(c.Nodes)
 	if links, err := stall.Silences(c); err == nil {
-		return slices.DeleteFunc(nodes, func(n cluster.Node) bool { _, linked := links[n.Number]; return !linked }), true
+		return slices.DeleteFunc(nodes, func(n cluster.Node) bool {
+			_, linked := links[n.Number]
+			return !linked
+		}), true
 	}
 	sockets, known := compare.Connected("/") // slower, but it works without tcp_diag
 	return slices.DeleteFunc(nodes, func(n cluster.Node) bool { return n.Local || !sockets.To(n, c) }), known

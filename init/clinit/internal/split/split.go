@@ -38,7 +38,11 @@ type Side struct {
 
 // yieldsTo reports whether s is the side to reboot. Both sides get the same result.
 func (s Side) yieldsTo(other Side) bool {
-	return cmp.Or(cmp.Compare(s.Nodes, other.Nodes), cmp.Compare(s.Groups, other.Groups), cmp.Compare(other.First, s.First)) < 0
+	return cmp.Or(
+		cmp.Compare(s.Nodes, other.Nodes),
+		cmp.Compare(s.Groups, other.Groups),
+		cmp.Compare(other.First, s.First),
+	) < 0
 }
 
 // Network reaches the other daemons without the lock manager.
@@ -78,7 +82,12 @@ type Detector struct {
 // New returns a Detector without evidence.
 func New(o Options) *Detector {
 	const maxNodes = 255
-	return &Detector{Options: o, timeout: 500 * time.Millisecond, answers: make(chan message, maxNodes), separate: make(map[string]Side)}
+	return &Detector{
+		Options:  o,
+		timeout:  500 * time.Millisecond,
+		answers:  make(chan message, maxNodes),
+		separate: make(map[string]Side),
+	}
 }
 
 // message is a question or an answer. Other versions read it, so the JSON names must not change.

@@ -63,7 +63,8 @@ func Relevant(node string, table *cltab.Table, findings conf.Findings) conf.Find
 // mayBeMountedLater reports whether a file may be on a file system that the group mounts.
 func mayBeMountedLater(table *cltab.Table, group, path string) bool {
 	system := func(dir string) bool { return strings.HasPrefix(path, dir) }
-	return filepath.IsAbs(path) && !slices.ContainsFunc([]string{"/usr/bin/", "/usr/sbin/", "/usr/lib/", "/bin/", "/sbin/"}, system) && mountsFileSystem(table, group, false)
+	systemDirs := []string{"/usr/bin/", "/usr/sbin/", "/usr/lib/", "/bin/", "/sbin/"}
+	return filepath.IsAbs(path) && !slices.ContainsFunc(systemDirs, system) && mountsFileSystem(table, group, false)
 }
 
 // mountsFileSystem reports whether a group mounts a file system, or follows a group that does. A standby lacks those files.
@@ -99,7 +100,8 @@ func interfaces(table *cltab.Table) (findings conf.Findings) {
 	for _, l := range table.Lines {
 		if _, link := l.Address(); link != "" {
 			if _, err := net.InterfaceByName(link); err != nil {
-				findings = append(findings, missing(l, "the interface "+link, "give the interface this name, or correct the address of group "+l.Group))
+				findings = append(findings, missing(l, "the interface "+link,
+					"give the interface this name, or correct the address of group "+l.Group))
 			}
 		}
 	}
@@ -122,6 +124,12 @@ func Networks(node string, table *cltab.Table) (findings conf.Findings) {
 }
 
 func missing(l cltab.Line, what, fix string) conf.Finding {
-	return cluster.Violation{Severity: cluster.SeverityWarning, Code: cltab.CodeMissing, Missing: what, Found: what + " is missing",
-		Expected: "it on each node that may run the group", Mend: fix}.At(l.Pos.File, l.Pos.Line, l.Pos.Column)
+	return cluster.Violation{
+		Severity: cluster.SeverityWarning,
+		Code:     cltab.CodeMissing,
+		Missing:  what,
+		Found:    what + " is missing",
+		Expected: "it on each node that may run the group",
+		Mend:     fix,
+	}.At(l.Pos.File, l.Pos.Line, l.Pos.Column)
 }

@@ -33,8 +33,13 @@ func Untrusted(node string, table *cltab.Table) (findings conf.Findings) {
 		if kind == kindProgram && v.Owner != 0 {
 			fix = "if the program needs no root, write runuser -u USER -- before it; otherwise " + fix
 		}
-		findings = append(findings, cluster.Violation{Severity: cluster.SeverityWarning, Code: trust.Code,
-			Found: "an unsafe " + kind + ": " + v.Problem(), Expected: trust.Rule, Mend: fix}.At(pos.File, pos.Line, pos.Column))
+		findings = append(findings, cluster.Violation{
+			Severity: cluster.SeverityWarning,
+			Code:     trust.Code,
+			Found:    "an unsafe " + kind + ": " + v.Problem(),
+			Expected: trust.Rule,
+			Mend:     fix,
+		}.At(pos.File, pos.Line, pos.Column))
 	}
 	check := func(pos conf.Pos, kind, path string) { report(pos, kind, violation(kind, path)) }
 	for _, l := range table.Lines {

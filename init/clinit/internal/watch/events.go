@@ -36,7 +36,8 @@ func forwardEvents(ctx context.Context, volumes, links trigger) error {
 		return os.NewSyscallError("socket", err)
 	}
 	defer unix.Close(network)
-	if err := unix.Bind(network, &unix.SockaddrNetlink{Groups: unix.RTMGRP_LINK | unix.RTMGRP_IPV4_IFADDR | unix.RTMGRP_IPV6_IFADDR}); err != nil {
+	changes := &unix.SockaddrNetlink{Groups: unix.RTMGRP_LINK | unix.RTMGRP_IPV4_IFADDR | unix.RTMGRP_IPV6_IFADDR}
+	if err := unix.Bind(network, changes); err != nil {
 		return os.NewSyscallError("bind", err)
 	}
 	// Without inotify, poll(2) ignores the descriptor -1, and the periodic scan finds an edit.

@@ -105,7 +105,8 @@ func readLinks() (linkTable, error) {
 		return nil, err
 	}
 	defer conn.Close()
-	messages, err := conn.Execute(netlink.Message{Header: netlink.Header{Type: unix.RTM_GETLINK, Flags: netlink.Request | netlink.Dump}, Data: make([]byte, unix.SizeofIfInfomsg)})
+	header := netlink.Header{Type: unix.RTM_GETLINK, Flags: netlink.Request | netlink.Dump}
+	messages, err := conn.Execute(netlink.Message{Header: header, Data: make([]byte, unix.SizeofIfInfomsg)})
 	if err != nil {
 		return nil, err
 	}
@@ -124,7 +125,10 @@ func parseLink(data []byte) (link, error) {
 		return link{}, io.ErrUnexpectedEOF
 	}
 	const indexAt, flagsAt = 4, 8
-	l := link{index: binary.NativeEndian.Uint32(data[indexAt:]), running: binary.NativeEndian.Uint32(data[flagsAt:])&unix.IFF_RUNNING != 0}
+	l := link{
+		index:   binary.NativeEndian.Uint32(data[indexAt:]),
+		running: binary.NativeEndian.Uint32(data[flagsAt:])&unix.IFF_RUNNING != 0,
+	}
 	attributes, err := netlink.NewAttributeDecoder(data[unix.SizeofIfInfomsg:])
 	if err != nil {
 		return l, err

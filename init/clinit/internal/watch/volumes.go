@@ -62,7 +62,8 @@ func readMountTable(root string) (*mountTable, error) {
 		}
 	}
 	for _, l := range lines {
-		if l.IsBind() && slices.ContainsFunc(t.listed, func(p mountPoint) bool { return procfs.Within(t.resolve(l.Source), p.path) }) {
+		holdsSource := func(p mountPoint) bool { return procfs.Within(t.resolve(l.Source), p.path) }
+		if l.IsBind() && slices.ContainsFunc(t.listed, holdsSource) {
 			t.listed = append(t.listed, mountPoint{path: t.resolve(l.Target), ocfs2: true})
 		}
 	}
