@@ -168,7 +168,8 @@ func droppedFrozen(old, next *cltab.Table, r Report) (errs conf.Findings) {
 	for _, g := range r.Groups {
 		level, frozen, thaw := g.Level, g.Frozen, "clinit thaw --all"
 		if c := g.Cluster; c != nil {
-			if thaw = "clinit thaw " + g.Name; c.There != "" {
+			thaw = "clinit thaw " + g.Name
+			if c.There != "" {
 				level, _, _ = strings.Cut(c.There, " ")
 				frozen = c.Frozen
 			}
@@ -287,7 +288,8 @@ func (r Report) withoutText() Report {
 	for what, findings := range map[string]conf.Findings{"an error": r.Wrong, "a probable error": r.Warnings} {
 		for i := range findings {
 			f := &findings[i]
-			if f.Found, f.Expected, f.Mend = what, "a valid line", "clinit check"; f.Code == trust.Code {
+			f.Found, f.Expected, f.Mend = what, "a valid line", "clinit check"
+			if f.Code == trust.Code {
 				f.Found = "a file that other users can change"
 			}
 		}

@@ -333,7 +333,8 @@ func (g *Group) Awaits() string {
 
 // updateHeld reports whether the group must wait for another group. If so, it also sets the state.
 func (g *Group) updateHeld() bool {
-	if g.Held = g.Awaits() != ""; !g.Held {
+	g.Held = g.Awaits() != ""
+	if !g.Held {
 		return false
 	}
 	g.State = Stopping

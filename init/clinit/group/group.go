@@ -146,7 +146,8 @@ func (g *Group) Ask(level string, now time.Time) {
 	if g.Ending || g.Final || level == cmp.Or(g.Back, g.Level) {
 		return
 	}
-	if g.Back = ""; level == StopLevel {
+	g.Back = ""
+	if level == StopLevel {
 		g.Interrupted = false
 		g.Restarts, g.Cause = nil, "" // after a stop by hand, earlier failures no longer count
 	}

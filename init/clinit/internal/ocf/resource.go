@@ -136,7 +136,8 @@ func (r resource) start() result {
 	period, _ := time.ParseDuration(r.getenv(startPeriodVariable) + "ms")
 	for deadline := time.Now().Add(period); ; time.Sleep(min(pause, period)) {
 		seen := r.monitor()
-		if seen.action = "monitor after the start"; seen.status.works() || !time.Now().Before(deadline) {
+		seen.action = "monitor after the start"
+		if seen.status.works() || !time.Now().Before(deadline) {
 			return seen
 		}
 	}
