@@ -302,7 +302,8 @@ func readRegion(ctx context.Context, c *ClusterStatus, r *RegionStatus, reader f
 				return // a busy disk
 			}
 		}
-		if r.serviceRoot != "" && time.Since(began) > beatingLimit-time.Second && fence.Status(r.serviceRoot).Beating[r.Name] != nil {
+		waitedFullTime := time.Since(began) > beatingLimit-time.Second
+		if r.serviceRoot != "" && waitedFullTime && fence.Status(r.serviceRoot).Beating[r.Name] != nil {
 			return // the disk is slow, but a heartbeat has arrived during the wait
 		}
 		r.Problem = fmt.Sprintf("the disk has not answered for %d s; a node that cannot write to it for %d s resets itself",
@@ -356,7 +357,8 @@ func markLive(c *ClusterStatus) {
 	for i := range c.Nodes {
 		n := &c.Nodes[i]
 		live := slices.Contains(beating, n.Number)
-		if n.Live == nil && (live || all && !slices.Contains(late, n.Number)) {
+		isKnown := live || all && !slices.Contains(late, n.Number)
+		if n.Live == nil && isKnown {
 			n.Live = &live
 		}
 	}

@@ -78,7 +78,8 @@ func (s Status) SilentNodes() (names []string) {
 			hasStopped = !slices.Contains(beating, n.Number)
 		}
 		isUnconnected := n.Connected != nil && !*n.Connected
-		if isFenced || slices.Contains(s.Fencing.Suspects, n.Name) || hasStopped && isUnconnected {
+		isSilent := hasStopped && isUnconnected
+		if isFenced || slices.Contains(s.Fencing.Suspects, n.Name) || isSilent {
 			names = append(names, n.Name)
 		}
 	}

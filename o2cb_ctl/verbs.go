@@ -197,7 +197,11 @@ func adviceFor(words []string) string {
 // explainServiceName adds clinit's command to the error of a verb that takes no name, as in "status site".
 func explainServiceName(verb *cobra.Command, err error) error {
 	names := verb.Flags().Args()
-	if !cli.IsUsage(err) || len(names) != 1 || verb.ValidateArgs(names) == nil || verb.ValidateArgs(nil) != nil {
+	if !cli.IsUsage(err) || len(names) != 1 {
+		return err
+	}
+	takesNoName := verb.ValidateArgs(names) != nil && verb.ValidateArgs(nil) == nil
+	if !takesNoName {
 		return err
 	}
 	command := serviceverb.ForGroup(cli.VerbPath(verb), names[0])
@@ -243,7 +247,9 @@ func explainHelp(root *cobra.Command) {
 	show := help.Run
 	help.Run = nil
 	help.RunE = func(cmd *cobra.Command, args []string) error {
-		if found, _, err := root.Find(args); len(args) > 0 && (found == nil || found == root || err != nil) {
+		found, _, err := root.Find(args)
+		isUnknown := found == nil || found == root || err != nil
+		if len(args) > 0 && isUnknown {
 			return cli.BadUsage(unknownVerb(root, args[0], args))
 		}
 		show(cmd, args)

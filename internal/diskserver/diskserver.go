@@ -42,7 +42,8 @@ func Avoids(root, device string, local netip.Addr) bool {
 	all, used := paths(root, device), adapters(root, interfaceOf(local))
 	isShared := func(server netip.Addr) bool {
 		other := adapters(root, interfaceOf(sourceFor(server)))
-		return len(used) == 0 || len(other) == 0 || slices.ContainsFunc(other, func(name string) bool { return slices.Contains(used, name) })
+		isUsed := func(name string) bool { return slices.Contains(used, name) }
+		return len(used) == 0 || len(other) == 0 || slices.ContainsFunc(other, isUsed)
 	}
 	return !slices.ContainsFunc(all, func(p path) bool {
 		return !p.cabled && (len(p.servers) == 0 || slices.ContainsFunc(p.servers, isShared))

@@ -88,7 +88,8 @@ func parse(line string) (Line, bool) {
 	}
 	priority, err := strconv.ParseUint(fields[0], 10, 32)
 	microseconds, err2 := strconv.ParseInt(fields[2], 10, 64)
-	return Line{At: time.Duration(microseconds) * time.Microsecond, Text: text}, err == nil && err2 == nil && priority < 8
+	isValid := err == nil && err2 == nil && priority < 8
+	return Line{At: time.Duration(microseconds) * time.Microsecond, Text: text}, isValid
 }
 
 // Now returns the current time on the clock of the kernel's log.

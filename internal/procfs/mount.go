@@ -82,7 +82,8 @@ func (m *Mounts) keep(one Mount) {
 	}
 	key := one.Namespace + " " + one.Device
 	if m.copies[key]++; m.copies[key] > maxCopies {
-		m.ids[uint32(one.ID)] = uint32(slices.IndexFunc(m.Kept, func(k Mount) bool { return k.Namespace == one.Namespace && k.Device == one.Device }))
+		isSameVolume := func(k Mount) bool { return k.Namespace == one.Namespace && k.Device == one.Device }
+		m.ids[uint32(one.ID)] = uint32(slices.IndexFunc(m.Kept, isSameVolume))
 		return
 	}
 	m.ids[uint32(one.ID)] = uint32(len(m.Kept))
@@ -251,7 +252,8 @@ func (f FS) Children(of []Mount) ([]Mount, error) {
 		read[o.Namespace] = true
 		err := f.eachMount(o.PID, func(_ int, line []byte) error {
 			parent, ok := number(line[bytes.IndexByte(line, ' ')+1:])
-			if !ok || len(found) == maxChildren || !slices.ContainsFunc(of, func(m Mount) bool { return m.ID == parent }) {
+			isParent := func(m Mount) bool { return m.ID == parent }
+			if !ok || len(found) == maxChildren || !slices.ContainsFunc(of, isParent) {
 				return nil
 			}
 			m, err := parseMount(line)

@@ -73,6 +73,9 @@ func (u Unit) Companions() []string {
 		companion := Read(u.root, name)
 		prefix, _ := split(name)
 		isTemplate := stem(name) == prefix+"@"
-		return name == u.Name || isTemplate || slices.Contains(others, name) || !companion.exists() || companion.Static()
+		if name == u.Name || isTemplate || slices.Contains(others, name) {
+			return true
+		}
+		return !companion.exists() || companion.Static()
 	})
 }

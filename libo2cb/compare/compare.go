@@ -186,7 +186,10 @@ func (q *Inquiry) compareFencing(peer int, block []byte) (found []peers.Differen
 	found = append(found, theirs.Uncopied.differences(q.uncopied)...)
 	for _, n := range q.cluster.Nodes {
 		// A node does not need its own file.
-		if here, there := own.hasFile(n.Number), theirs.hasFile(n.Number); !here && !n.Local || !there && n.Number != peer {
+		here, there := own.hasFile(n.Number), theirs.hasFile(n.Number)
+		missingHere := !here && !n.Local
+		missingThere := !there && n.Number != peer
+		if missingHere || missingThere {
 			add(fencefile.Dir+"/"+n.Name, words[here], words[there])
 		}
 	}

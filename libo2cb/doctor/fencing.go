@@ -87,7 +87,8 @@ func (e *examination) withoutStorageFencing(disks []fence.Disk) []Result {
 
 // stoppedService reports that o2cb-fence does not run although it has work. With storage fencing, storageFencing says more.
 func stoppedService(s libo2cb.Status) []Result {
-	if f := s.Fencing; f.Running || f.StorageFencing || len(f.Disks) > 0 || len(s.Mounts) == 0 {
+	usesReservations := s.Fencing.StorageFencing || len(s.Fencing.Disks) > 0
+	if s.Fencing.Running || usesReservations || len(s.Mounts) == 0 {
 		return nil
 	}
 	return []Result{{fencingCheck, Warning, problemcode.FenceServiceStopped, "",
@@ -362,7 +363,9 @@ func (e *examination) testDevice(ctx context.Context, node string) Result {
 func (e *examination) fenceSetting() []Result {
 	after := cmp.Or(e.status.Fencing.FenceAfter, settings.DefaultFenceAfter)
 	r := passed(fencingCheck, "a node with a fence device is switched off after "+after+" s of silence")
-	if seconds, _ := strconv.Atoi(after); e.status.Cluster != nil && 0 < e.status.Cluster.Timing.DeadTimeS && e.status.Cluster.Timing.DeadTimeS <= seconds {
+	seconds, _ := strconv.Atoi(after)
+	knowsDeadTime := e.status.Cluster != nil && 0 < e.status.Cluster.Timing.DeadTimeS
+	if knowsDeadTime && e.status.Cluster.Timing.DeadTimeS <= seconds {
 		r = Result{fencingCheck, Warning, "fence-after-too-long", "",
 			fmt.Sprintf("no node is switched off automatically, because %s=%s is not below the dead time of %d s", settings.FenceAfter, after, e.status.Cluster.Timing.DeadTimeS),
 			"choose a lower value or never, and type on every node: o2cb_ctl configure --fence-after VALUE"}

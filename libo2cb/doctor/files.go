@@ -80,7 +80,8 @@ func (e *examination) settings(context.Context) []Result {
 		if f.Code == settings.CodeUnknownCluster && e.wanted == nil {
 			continue // for want of a configuration
 		}
-		if slices.ContainsFunc(e.refused, func(r cluster.Finding) bool { return r.Code == f.Code && r.Line == f.Line }) {
+		isSameFinding := func(r cluster.Finding) bool { return r.Code == f.Code && r.Line == f.Line }
+		if slices.ContainsFunc(e.refused, isSameFinding) {
 			f.Severity = cluster.SeverityError
 		}
 		results = append(results, about(check, f))

@@ -96,7 +96,8 @@ func (e *examination) afterPanic(context.Context) []Result {
 		return "echo " + value + " >>/etc/sysctl.d/20-o2cb.conf && sysctl -w " + value
 	}
 	// With these settings the administrator wants to examine a failed node.
-	examined := e.status.Fencing.IfDeclaredDead == settings.Warn || e.status.Cluster != nil && e.status.Cluster.Timing.FenceMethod == "panic"
+	fencesByPanic := e.status.Cluster != nil && e.status.Cluster.Timing.FenceMethod == "panic"
+	examined := e.status.Fencing.IfDeclaredDead == settings.Warn || fencesByPanic
 	if restarts == "0" && !examined {
 		results = append(results, Result{check, Warning, "no-restart-after-panic", "", "this machine does not restart after a kernel panic",
 			set("kernel.panic=30")})

@@ -38,7 +38,8 @@ const checkTime = 20 * time.Second
 func volumeProblems(s libo2cb.Status) []Result {
 	var results []Result
 	for _, v := range s.Volumes {
-		if v.State != libo2cb.VolumeOK && (s.Online || v.State != libo2cb.VolumeNotMounted || v.MountsWhen != "") {
+		awaitsCluster := !s.Online && v.State == libo2cb.VolumeNotMounted && v.MountsWhen == ""
+		if v.State != libo2cb.VolumeOK && !awaitsCluster {
 			results = append(results, volumeResult(v))
 		}
 		results = append(results, diskRisks(v)...)
@@ -189,7 +190,8 @@ func (e *examination) mountable(ctx context.Context, v libo2cb.VolumeStatus) []R
 	}
 	found, problems := e.checkDisk(ctx, check, v.Source, v.Target+" cannot be mounted")
 	results = append(results, problems...)
-	if found != nil && len(problems) == 0 && e.wanted != nil && found.Stack == stack.Label && found.MaxSlots < len(e.wanted.Nodes) {
+	isUsable := found != nil && len(problems) == 0 && found.Stack == stack.Label
+	if isUsable && e.wanted != nil && found.MaxSlots < len(e.wanted.Nodes) {
 		nodes := len(e.wanted.Nodes)
 		results = append(results, Result{check, Warning, "too-few-slots", v.Target,
 			fmt.Sprintf("%s has slots for only %d of the %d nodes", v.Target, found.MaxSlots, nodes),
@@ -201,7 +203,8 @@ func (e *examination) mountable(ctx context.Context, v libo2cb.VolumeStatus) []R
 // checkDisk makes the checks that precede a heartbeat on a disk. failure begins the message if one fails.
 func (e *examination) checkDisk(ctx context.Context, check, source, failure string) (*volume.Volume, []Result) {
 	v, err := e.CheckVolume(ctx, source)
-	if err == nil && v != nil && !e.status.Online && e.wanted != nil && v.Stack == stack.Label {
+	isO2CBVolume := err == nil && v != nil && v.Stack == stack.Label
+	if isO2CBVolume && !e.status.Online && e.wanted != nil {
 		err = heartbeat.Fits(v, e.wanted)
 	}
 	if v != nil && errors.Is(err, heartbeat.ErrStack) {
@@ -332,10 +335,11 @@ func (e *examination) unsafeIO(ctx context.Context, mounts *procfs.Mounts, disks
 		var written, read string
 		p.Descriptors(func(d procfs.Descriptor) {
 			direct, readOnly := d.Info.Flags&unix.O_DIRECT != 0, d.Info.Flags&unix.O_ACCMODE == unix.O_RDONLY
+			readsThroughCache := !direct && readOnly && !d.Info.Place()
 			switch {
 			case direct && !readOnly && mounts.ByID(d.Mount) != nil:
 				written = d.Path
-			case !direct && readOnly && !d.Info.Place() && disks[d.Path]:
+			case readsThroughCache && disks[d.Path]:
 				read = d.Path
 			}
 		})

@@ -88,7 +88,10 @@ func promiseOf(f fence.Report, node string) fence.Promise {
 // withoutDevice says what a failover from a node depends on if no fence device switches it off. While this node
 // has a problem of its own, the service reports none for the other nodes.
 func withoutDevice(f fence.Report, node string) string {
-	if p, w := promiseOf(f, node), f.Watchdog; w != nil && f.Running && (p.FenceAfter > 0 || p.Problem == nil && w.Problem == nil) {
+	p, w := promiseOf(f, node), f.Watchdog
+	hasNoProblem := w != nil && p.Problem == nil && w.Problem == nil
+	isCovered := w != nil && (p.FenceAfter > 0 || hasNoProblem)
+	if f.Running && isCovered {
 		return "relies on watchdog fencing"
 	}
 	return "takes the dead time"

@@ -43,7 +43,8 @@ func (e *evicting) unmountAll(ctx context.Context) error {
 // last process of that namespace exits.
 func (e *evicting) stillMounted(ctx context.Context, m procfs.Mount) (bool, error) {
 	left, err := e.Users.Mounted(ctx)
-	return slices.ContainsFunc(left, func(l procfs.Mount) bool { return l.ID == m.ID && l.Namespace == m.Namespace }), err
+	isSameMount := func(l procfs.Mount) bool { return l.ID == m.ID && l.Namespace == m.Namespace }
+	return slices.ContainsFunc(left, isSameMount), err
 }
 
 // nextToUnmount returns the latest mount of the first namespace in the list.

@@ -134,7 +134,8 @@ func Decode(block []byte) (Record, error) {
 		return r, fmt.Errorf("%w: %d, this one knows %d", ErrVersion, block[atVersion], version)
 	}
 	mode, fence := block[atMode], int(block[atFence])
-	if mode != codeLocal && mode != codeGlobal || fence >= len(fences()) || block[atNode] > cluster.MaxNodeNumber {
+	isUnknownMode := mode != codeLocal && mode != codeGlobal
+	if isUnknownMode || fence >= len(fences()) || block[atNode] > cluster.MaxNodeNumber {
 		return r, ErrDamaged
 	}
 	number := func(i int) int64 { return int64(binary.BigEndian.Uint32(block[atTiming+4*i:])) }

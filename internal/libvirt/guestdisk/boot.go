@@ -65,6 +65,7 @@ const untrusted = ", but other users can change that record"
 
 // update makes a disk of the definition match the record.
 func (b *Boot) update(d, r *disk) {
+	isFormerImage := func(image string) bool { return slices.Contains(r.Former, image) && !slices.Contains(r.Backing, image) }
 	switch {
 	case b.Tainted && !d.writable():
 	case r.State == detached && b.Tainted:
@@ -75,7 +76,7 @@ func (b *Boot) update(d, r *disk) {
 		b.note("%s is omitted, because it was detached", d.Target)
 	case !sameImage(d, r):
 		b.redirect(d, r)
-	case slices.ContainsFunc(d.Backing, func(image string) bool { return slices.Contains(r.Former, image) && !slices.Contains(r.Backing, image) }):
+	case slices.ContainsFunc(d.Backing, isFormerImage):
 		if d.element.Remove("backingStore"); !b.Tainted {
 			recorded, _ := guestlock.ParseElement([]byte(r.XML)) // without it, libvirt reads the chain from the images
 			d.element.Children = append(d.element.Children, recorded.All("backingStore")...)
@@ -112,7 +113,8 @@ func (b *Boot) redirect(d, r *disk) {
 
 // allowMissingMedium lets the guest boot on a host that lacks the file of a CD.
 func allowMissingMedium(e *guestlock.Element, r *disk) {
-	if r.Removable && r.Image != "" && e.Attr("type") != "network" && e.First("source") != nil {
+	hasMedium := r.Removable && r.Image != ""
+	if hasMedium && e.Attr("type") != "network" && e.First("source") != nil {
 		e.First("source").SetAttr("startupPolicy", "optional")
 	}
 }
@@ -213,7 +215,8 @@ func Accept(h guestlock.Host, definition []byte, targets []string, dryRun bool) 
 // accept puts a disk of the definition in place of its recorded disk r, which may be nil.
 func (b *Boot) accept(d, r *disk) (steps []string) {
 	for _, other := range b.Disks { // an image that the record does not know continues the disk of its name
-		if r == nil && other.State == defined && other.Target == d.Target && !slices.Contains(slices.Collect(maps.Values(b.pairs)), other) {
+		hasSameName := other.State == defined && other.Target == d.Target
+		if r == nil && hasSameName && !slices.Contains(slices.Collect(maps.Values(b.pairs)), other) {
 			r = other
 		}
 	}

@@ -58,7 +58,10 @@ func (b *Boot) Check(running bool) *Refusal {
 	var lacks []string
 	for _, d := range slices.Concat(b.disks, b.added) {
 		r := cmp.Or(b.pairs[d], d)
-		if (!sameImage(d, r) || r.State == plugged && d == r) && r.inUse() && !r.Removable && cmp.Or(refusal.Disk, d.Target) == d.Target {
+		isMissing := !sameImage(d, r) || r.State == plugged && d == r
+		isFixedDisk := r.inUse() && !r.Removable
+		isInDoubt := cmp.Or(refusal.Disk, d.Target) == d.Target
+		if isMissing && isFixedDisk && isInDoubt {
 			lacks = append(lacks, r.Image)
 		}
 	}
@@ -99,7 +102,8 @@ func (b *Boot) checkImages(running bool) {
 	if running {
 		for _, r := range b.Disks {
 			_, err := os.Stat(r.Image)
-			if _, shared, _ := b.host.VolumeOf(r.Image); shared && r.inUse() && images[r.Image] != "" && errors.Is(err, fs.ErrNotExist) {
+			hasVanished := images[r.Image] != "" && errors.Is(err, fs.ErrNotExist)
+			if _, shared, _ := b.host.VolumeOf(r.Image); shared && r.inUse() && hasVanished {
 				b.doubt = &Refusal{Cause: r.Image + " was deleted or renamed while the guest runs", rescue: "do not stop the guest, which still has the data; type on its host: " +
 					fmt.Sprintf("virsh blockcopy %s %s %s --wait --pivot --transient-job", shellword.Quote(b.domain.Name), shellword.Quote(r.Target), shellword.Quote(r.Image+".saved"))}
 			}
@@ -157,7 +161,8 @@ func (b *Boot) checkImage(target string, r *disk) {
 func (b *Boot) Unrecorded(live guestlock.Live) (images []string) {
 	root, _ := guestlock.ParseElement(live.XML) // Live has parsed it
 	for _, d := range disksOf(b.host, root) {
-		if d.writable() && !live.Migrating && !slices.ContainsFunc(slices.Concat(b.disks, b.Disks), func(r *disk) bool { return r.inUse() && sameImage(d, r) }) {
+		isItsRecord := func(r *disk) bool { return r.inUse() && sameImage(d, r) }
+		if d.writable() && !live.Migrating && !slices.ContainsFunc(slices.Concat(b.disks, b.Disks), isItsRecord) {
 			images = append(images, d.Image)
 		}
 	}
@@ -198,8 +203,10 @@ const (
 // write one of them must be able to replace the image too.
 func (g *guest) leadsTo(overlay, image string) bool {
 	for range maxChain {
-		if _, shared, _ := g.host.VolumeOf(overlay); !shared || stamp(overlay) == "" || overlay != realPath(overlay) ||
-			filepath.Dir(overlay) != filepath.Dir(image) && trust.Check(filepath.Dir(overlay)) != nil {
+		if _, shared, _ := g.host.VolumeOf(overlay); !shared || stamp(overlay) == "" || overlay != realPath(overlay) {
+			return false
+		}
+		if dir := filepath.Dir(overlay); dir != filepath.Dir(image) && trust.Check(dir) != nil {
 			return false
 		}
 		if overlay, _ = readHeader(overlay); overlay == image {
@@ -240,7 +247,8 @@ func (g *guest) overlays(images map[string]string) map[string]string {
 		}
 		for _, entry := range entries {
 			path := filepath.Join(dirs[i], entry.Name())
-			if entry.IsDir() && entry.Name() != ".o2cb-guests" && !slices.Contains(dirs[:len(near)], path) && len(dirs) < maxSearch {
+			mayHoldImages := entry.IsDir() && entry.Name() != ".o2cb-guests"
+			if mayHoldImages && !slices.Contains(dirs[:len(near)], path) && len(dirs) < maxSearch {
 				dirs = append(dirs, path)
 			} else if entry.Type().IsRegular() {
 				image, _ := readHeader(path)

@@ -110,7 +110,8 @@ func pair(disks, recorded []*disk, rules ...func(d, r *disk) bool) (map[*disk]*d
 	for _, rule := range rules {
 		for _, d := range disks {
 			at := slices.IndexFunc(left, func(r *disk) bool {
-				return d.Removable == r.Removable && (!d.Removable || d.Target == r.Target) && rule(d, r)
+				isCompatible := d.Removable == r.Removable && (!d.Removable || d.Target == r.Target)
+				return isCompatible && rule(d, r)
 			})
 			if at >= 0 && pairs[d] == nil {
 				pairs[d] = left[at]

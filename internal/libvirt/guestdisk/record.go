@@ -105,7 +105,9 @@ func (g *guest) read(v guestlock.Volume) []string {
 		return nil
 	}
 	g.serials = append(g.serials, r.Serial)
-	if r.Tainted = r.Tainted || trust.Check(path) != nil; r.Serial > g.Serial || r.Serial == g.Serial && g.Tainted {
+	r.Tainted = r.Tainted || trust.Check(path) != nil
+	replacesTainted := r.Serial == g.Serial && g.Tainted
+	if r.Serial > g.Serial || replacesTainted {
 		g.record = r
 	}
 	return r.Volumes
@@ -114,7 +116,8 @@ func (g *guest) read(v guestlock.Volume) []string {
 // olderHost returns a host that has run the guest since the record was written, and has not updated it.
 func (g *guest) olderHost() string {
 	for _, last := range g.older {
-		if g.Serial > 0 && !slices.ContainsFunc(g.Seen, func(s guestlock.LastStart) bool { return s.Host == last.Host && s.Time.Equal(last.Time) }) {
+		isLastStart := func(s guestlock.LastStart) bool { return s.Host == last.Host && s.Time.Equal(last.Time) }
+		if g.Serial > 0 && !slices.ContainsFunc(g.Seen, isLastStart) {
 			return last.Host
 		}
 	}
@@ -130,7 +133,9 @@ func (g *guest) change(edit func()) (err error) {
 			g.Volumes = append(g.Volumes, v.Dir)
 		}
 	}
-	if after, _ := json.Marshal(g.record); slices.Equal(before, after) && slices.Equal(g.serials, slices.Repeat([]int{g.Serial}, len(g.volumes))) {
+	after, _ := json.Marshal(g.record)
+	allCopiesCurrent := slices.Equal(g.serials, slices.Repeat([]int{g.Serial}, len(g.volumes)))
+	if slices.Equal(before, after) && allCopiesCurrent {
 		return nil
 	}
 	g.Serial++

@@ -106,7 +106,8 @@ func (x domainXML) domain() (Domain, error) {
 	}
 	d.Firmware = x.firmware(d.UUID)
 	for _, disk := range x.Disks {
-		if disk.ReadOnly != nil || disk.Shareable != nil || disk.Transient != nil || disk.Device == "cdrom" {
+		isReadOnly := disk.ReadOnly != nil || disk.Device == "cdrom"
+		if isReadOnly || disk.Shareable != nil || disk.Transient != nil {
 			continue
 		}
 		d.Writable = disk.Mirror.addTo(disk.addTo(d.Writable))
@@ -187,7 +188,8 @@ type tpmXML struct {
 // firmware returns the files for [Domain.Firmware]. It knows libvirt's default paths, which the XML may omit.
 func (x domainXML) firmware(uuid string) (files []string) {
 	nvram := cmp.Or(strings.TrimSpace(x.OS.NVRAM.Path), x.OS.NVRAM.Source.File)
-	if (x.OS.Firmware == "efi" || x.OS.Loader.Type == "pflash") && x.OS.Loader.Stateless != "yes" && x.OS.NVRAM.Type == "" {
+	usesUEFI := x.OS.Firmware == "efi" || x.OS.Loader.Type == "pflash"
+	if usesUEFI && x.OS.Loader.Stateless != "yes" && x.OS.NVRAM.Type == "" {
 		nvram = cmp.Or(nvram, "/var/lib/libvirt/qemu/nvram/"+x.Name+"_VARS.fd")
 	}
 	if nvram != "" {

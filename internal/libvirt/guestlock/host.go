@@ -114,7 +114,9 @@ func (h Host) QEMU(name string) (Process, bool) {
 	line, _ := os.ReadFile(p.Dir() + "/cmdline")
 	// More options can follow the name after a comma. A comma within the name is doubled.
 	_, rest, found := bytes.Cut(line, []byte("\x00guest="+strings.ReplaceAll(name, ",", ",,")))
-	if !found || !bytes.HasPrefix(rest, []byte{0}) && (!bytes.HasPrefix(rest, []byte(",")) || bytes.HasPrefix(rest, []byte(",,"))) {
+	endsArgument := bytes.HasPrefix(rest, []byte{0})
+	optionFollows := bytes.HasPrefix(rest, []byte(",")) && !bytes.HasPrefix(rest, []byte(",,"))
+	if !found || !endsArgument && !optionFollows {
 		return Process{}, false
 	}
 	return p, true

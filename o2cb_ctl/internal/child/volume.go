@@ -239,7 +239,9 @@ func FindSource(ctx context.Context, source string) (*volume.Volume, error) {
 		return nil, err
 	}
 	for _, v := range volumes {
-		if devices != nil || tag == "LABEL" && v.Label == value || tag == "UUID" && v.UUID == libo2cb.RegionTarget(value).Region {
+		hasLabel := tag == "LABEL" && v.Label == value
+		hasUUID := tag == "UUID" && v.UUID == libo2cb.RegionTarget(value).Region
+		if devices != nil || hasLabel || hasUUID {
 			return v, nil
 		}
 	}

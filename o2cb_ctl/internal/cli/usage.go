@@ -70,7 +70,8 @@ func Meant(command string, words, known []string) string {
 
 // CanSuggest reports whether Meant finds a likely command. Otherwise it lists the known words.
 func CanSuggest(words, known []string) bool {
-	return textfile.Nearest(words[0], known) != "" || slices.ContainsFunc(words, func(word string) bool { return slices.Contains(known, word) })
+	isKnownWord := func(word string) bool { return slices.Contains(known, word) }
+	return textfile.Nearest(words[0], known) != "" || slices.ContainsFunc(words, isKnownWord)
 }
 
 // miscounted names the argument that is missing, or the first one too many.

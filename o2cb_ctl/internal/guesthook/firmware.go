@@ -38,10 +38,12 @@ func (k *keeper) restoreFirmware(m mode) error {
 			return err
 		}
 		shared, _ := k.host.Locate([]guestlock.Image{{File: file}}) // an error leads only to a needless copy
-		current := len(local) > 0 && (len(shared) > 0 || m == starting && (author == here || saved == nil))
+		startsWithOwnState := m == starting && (author == here || saved == nil)
+		current := len(local) > 0 && (len(shared) > 0 || startsWithOwnState)
 		own := k.Set.volumes()[0].Path(d.UUID, guestlock.FirmwareCopy(here, file))
+		supersedesCopy := current && !bytes.Equal(local, saved)
 		// An older hook restores nothing, so the guest may arrive with a blank TPM.
-		if current && !bytes.Equal(local, saved) || m == incoming && !k.lastIsRecorded() {
+		if supersedesCopy || m == incoming && !k.lastIsRecorded() {
 			if err := k.keep(own, saved, "the copy of "+file); err != nil {
 				return err
 			}
@@ -132,7 +134,9 @@ func (k *keeper) copyFirmware() error {
 	volumes := k.Set.volumes()
 	all, _ := k.host.Volumes() // the guest's own volumes are enough for a failover
 	for _, v := range all {    // its images can return to a volume that they have left
-		if _, err := os.Lstat(v.Path(d.UUID, guestlock.FirmwareHost)); err == nil && !v.ReadOnly && !slices.Contains(volumes, v) && trust.Check(v.Path(d.UUID)) == nil {
+		_, err := os.Lstat(v.Path(d.UUID, guestlock.FirmwareHost))
+		isFormerVolume := err == nil && !slices.Contains(volumes, v)
+		if isFormerVolume && !v.ReadOnly && trust.Check(v.Path(d.UUID)) == nil {
 			volumes = append(volumes, v)
 		}
 	}

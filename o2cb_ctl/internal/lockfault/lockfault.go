@@ -49,7 +49,8 @@ type machine struct {
 func Find(ctx context.Context, system libo2cb.Options, status libo2cb.Status) []Fault {
 	isThisMachine := system.Root == "" || system.Root == "/"
 	hasLocks := status.Online && status.Stack.DLMFS != ""
-	if !isThisMachine || !hasLocks || !seesAllHolders() || hasFailingNode(status) {
+	canInspect := isThisMachine && hasLocks && seesAllHolders()
+	if !canInspect || hasFailingNode(status) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)

@@ -130,7 +130,8 @@ func (s *state) observe(o observation, now time.Duration) (due time.Duration, pe
 	s.PendingSince = cmp.Or(s.PendingSince, now)
 
 	stable := minorSettleTime
-	if len(s.Events) > 0 || o.Word == verdict.Healthy || o.Word != verdict.NotKnown && o.Word.Compare(s.Reported.Word) > 0 {
+	isWorse := o.Word != verdict.NotKnown && o.Word.Compare(s.Reported.Word) > 0
+	if len(s.Events) > 0 || o.Word == verdict.Healthy || isWorse {
 		stable = settleTime
 	}
 	due = min(s.UnsettledAt+stable, s.PendingSince+o.deadTime+maxUnsettled)
@@ -364,7 +365,8 @@ func (o *observation) addNodes(st libo2cb.Status) {
 		} else if n.Number < own.Number {
 			o.rank++
 		}
-		o.busy = o.busy || !isFalse(n.Live) && (overdue || isFalse(n.Connected))
+		isFailing := !isFalse(n.Live) && (overdue || isFalse(n.Connected))
+		o.busy = o.busy || isFailing
 		o.facts["node "+n.Name], o.facts["node "+n.Name+" fenced"] = heartbeat, fact{Value: "no"}
 	}
 	for _, e := range st.Fencing.Fenced {

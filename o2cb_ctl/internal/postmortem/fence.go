@@ -38,13 +38,14 @@ func (v *Verdict) setResetReason(reason string) {
 // checkDeclaredDead revises the verdict on a node that its kernel ended after the other nodes had declared it
 // dead. The kernel can be faster than o2cb-fence, and that service may not run at all.
 func (b *boot) checkDeclaredDead(v *Verdict, end logline.Time) {
-	if v.Cause != Paused && v.Cause != Disk && v.Cause != Fence && v.Cause != Network && v.Cause != Panic {
+	if !slices.Contains([]Cause{Paused, Disk, Fence, Network, Panic}, v.Cause) {
 		return
 	}
 	if reset := latest(b.events, end, selfResetWindow, selfReset); reset != nil && logtext.DeclaredDead.Matches(reset.detail) {
 		v.declaredDead = reset.detail
 	}
-	unrelated := v.Cause == Network || v.Cause == Panic && (strings.HasPrefix(v.reason, outOfMemory) || v.reason == sysrqCrashMessage)
+	isLocalCrash := v.Cause == Panic && (strings.HasPrefix(v.reason, outOfMemory) || v.reason == sysrqCrashMessage)
+	unrelated := v.Cause == Network || isLocalCrash
 	v.writesRefused = !unrelated && latest(b.events, end, conflictWindow, reservationConflict) != nil
 	if v.Cause != Paused && (v.declaredDead != "" || v.writesRefused) {
 		v.panicked, v.Cause = v.Cause == Panic, Fence
@@ -55,8 +56,9 @@ func (b *boot) checkDeclaredDead(v *Verdict, end logline.Time) {
 // layer calls that a "critical nexus" error or a "reservation conflict" error, depending on its version. -52 is EBADE.
 // The server of clnbd answers with the error 1, EPERM.
 func isConflict(text string) bool {
-	return strings.HasPrefix(text, "Write error -52 ") || strings.Contains(text, "critical nexus error") || strings.Contains(text, "reservation conflict") ||
-		strings.HasSuffix(text, ": Other side returned error (1)")
+	fromBlockLayer := strings.Contains(text, "critical nexus error") || strings.Contains(text, "reservation conflict")
+	fromClnbd := strings.HasSuffix(text, ": Other side returned error (1)")
+	return strings.HasPrefix(text, "Write error -52 ") || fromBlockLayer || fromClnbd
 }
 
 const (
@@ -92,7 +94,10 @@ func (v *Verdict) describeDeclaredDead(name, at, byKernel string) {
 		v.Fix += " If it was not paused, its disk may have stalled. " + checkDisk
 	}
 	// Another disk may have refused a write, so a replayed journal outweighs a conflict.
-	if evidence := logtext.DeclaredDead.Parse(v.declaredDead); evidence != nil && logtext.KeyRemoved.Matches(evidence[0]) || v.declaredDead == "" && v.writesRefused || v.fencedByWatchdog() {
+	evidence := logtext.DeclaredDead.Parse(v.declaredDead)
+	lostKey := evidence != nil && logtext.KeyRemoved.Matches(evidence[0])
+	hasOnlyConflict := v.declaredDead == "" && v.writesRefused
+	if lostKey || hasOnlyConflict || v.fencedByWatchdog() {
 		v.Summary += ". The disk refused its writes"
 		return
 	}
@@ -151,7 +156,8 @@ func howFenced(f fence.Event) string {
 
 // ownFence returns the record of a fence that ended this boot. The node finds it later in its heartbeat block.
 func (b *boot) ownFence() *event {
-	if i := slices.IndexFunc(b.events, func(e event) bool { return e.kind == ownFenceFound && e.source == heartbeatBlock }); i >= 0 {
+	isFenceNote := func(e event) bool { return e.kind == ownFenceFound && e.source == heartbeatBlock }
+	if i := slices.IndexFunc(b.events, isFenceNote); i >= 0 {
 		return &b.events[i]
 	}
 	if b.next == nil {
@@ -190,7 +196,8 @@ func (b *boot) addOwnFence(v *Verdict) {
 // canBeFencedAt reports whether a fence that another node saw belongs to this run, and not to the one before or after.
 func (v *Verdict) canBeFencedAt(at time.Time) bool {
 	const clockError = 10 * time.Second // between the two nodes
-	if v.boot != nil && v.boot.next != nil && !v.boot.next.first.Clock.IsZero() && at.Sub(v.boot.next.first.Clock) > clockError {
+	knowsNextBoot := v.boot != nil && v.boot.next != nil && !v.boot.next.first.Clock.IsZero()
+	if knowsNextBoot && at.Sub(v.boot.next.first.Clock) > clockError {
 		return false
 	}
 	return v.Cause != Reboot && v.at.Clock.Sub(at) <= clockError
@@ -204,7 +211,8 @@ func (v *Verdict) setFenced(f fence.Event) {
 		v.Cause = Watchdog
 	}
 	// A node whose last sign of life is a minute old may have been dead before the command.
-	if f.Cause == byCommand && v.Cause == Silent && (v.endLocated || v.unreachable) && f.Time.Sub(v.at.Clock) < time.Minute {
+	endedSilently := v.Cause == Silent && (v.endLocated || v.unreachable)
+	if f.Cause == byCommand && endedSilently && f.Time.Sub(v.at.Clock) < time.Minute {
 		v.Cause, v.Certain = Forced, true
 	}
 }
@@ -260,7 +268,9 @@ func isAboutFence(l logline.Line, node, number string) bool {
 // fenceOf returns the fence of one of the nodes within a minute of at. The eviction follows a fence closely.
 func (b *boot) fenceOf(nodes []string, at logline.Time) *event {
 	for i, e := range slices.Backward(b.events) {
-		if elapsed, known := at.Since(e.at); e.kind == peerFenced && slices.Contains(nodes, e.node) && (!known || elapsed.Abs() < time.Minute) {
+		elapsed, known := at.Since(e.at)
+		mayBeNear := !known || elapsed.Abs() < time.Minute
+		if e.kind == peerFenced && slices.Contains(nodes, e.node) && mayBeNear {
 			return &b.events[i]
 		}
 	}

@@ -205,7 +205,8 @@ func (b *boot) problemAfter(i int, recent []event) *event {
 		}
 		number := cmp.Or(e.number, wordAfter(e.text, " node "))
 		dead := slices.ContainsFunc(recent, func(d event) bool { return (d.kind == peerEvicted || d.kind == journalReplay) && d.number == number })
-		reconnected := e.kind == peerIdle && slices.ContainsFunc(b.events[i+1+j:], func(c event) bool { return c.kind == peerConnected && c.node == e.node })
+		isReconnection := func(c event) bool { return c.kind == peerConnected && c.node == e.node }
+		reconnected := e.kind == peerIdle && slices.ContainsFunc(b.events[i+1+j:], isReconnection)
 		aboutLiveNode := logline.IsNumber(number) && !dead
 		if !reconnected && (e.meaning().Kind != catalog.Network || aboutLiveNode) {
 			return &b.events[i+1+j]

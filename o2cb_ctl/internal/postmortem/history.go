@@ -45,7 +45,8 @@ func Timeline(logs []NodeLog) []Happening {
 			if changesState(text) { // a merge across other events would leave the wrong state as the last one
 				recent = own[max(0, len(own)-1):]
 			}
-			if i := slices.IndexFunc(recent, func(h Happening) bool { return sameMessage(h.Text, text) && l.At.Clock.Sub(h.last) < causeWindow }); i >= 0 {
+			isRepeat := func(h Happening) bool { return sameMessage(h.Text, text) && l.At.Clock.Sub(h.last) < causeWindow }
+			if i := slices.IndexFunc(recent, isRepeat); i >= 0 {
 				if recent[i].last = l.At.Clock; text != shutdownText {
 					recent[i].Times = max(recent[i].Times, 1) + 1
 				}

@@ -59,7 +59,8 @@ func (v *Verdict) AddPeerLogs(logs []NodeLog, number string) {
 			_, text := logline.CutSource(l.Text)
 			text = strings.TrimPrefix(text, fenceService+": ") // a fence is logged to syslog and to the kernel's log
 			e := Evidence{l.At.Stamp(), text, "log of " + log.Node}
-			if !slices.ContainsFunc(v.Evidence, func(old Evidence) bool { return old.From == e.From && sameMessage(old.Text, e.Text) }) {
+			isDuplicate := func(old Evidence) bool { return old.From == e.From && sameMessage(old.Text, e.Text) }
+			if !slices.ContainsFunc(v.Evidence, isDuplicate) {
 				v.Evidence = append(v.Evidence, e)
 			}
 		}

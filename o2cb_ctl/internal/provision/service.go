@@ -150,7 +150,9 @@ func (e *editor) lookAtNext(ctx context.Context, question func(*node) machine.Se
 // state returns the group as its node sees it, or else any daemon, and that node. Without a daemon that knows it, the node is nil.
 func (e *editor) state() (g clinit.GroupReport, at *node) {
 	for _, n := range e.all {
-		if seen, known := machine.GroupOf(e.tables[n].Report, e.group); known && (at == nil || seen.Node == n.name || seen.Node == "" && seen.State == clinit.Failed) {
+		seen, known := machine.GroupOf(e.tables[n].Report, e.group)
+		isAuthoritative := seen.Node == n.name || seen.Node == "" && seen.State == clinit.Failed
+		if known && (at == nil || isAuthoritative) {
 			g, at = seen, n
 		}
 	}

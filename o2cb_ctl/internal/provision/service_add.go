@@ -171,7 +171,8 @@ func (a *addition) checkTable(found *problems) {
 		if name == "ssh.service" || name == "sshd.service" {
 			found.add(a.own.name, "without "+name+" you could not log in on the other nodes", "give the second server its own unit")
 		}
-		if at := slices.IndexFunc(parsed.Lines, func(l cltab.Line) bool { return l.Unit() == name && l.Group != a.group && l.Mode != cltab.Off }); at >= 0 {
+		runsUnitElsewhere := func(l cltab.Line) bool { return l.Unit() == name && l.Group != a.group && l.Mode != cltab.Off }
+		if at := slices.IndexFunc(parsed.Lines, runsUnitElsewhere); at >= 0 {
 			found.add(a.own.name, "group "+parsed.Lines[at].Group+" has "+name+" already", "name another unit, or first type clinit remove "+parsed.Lines[at].Group)
 		}
 	}
@@ -208,9 +209,11 @@ func (a *addition) checkNode(n *node, found *problems) {
 		}
 	}
 	for _, f := range t.check.Findings {
+		isWrong := f.Severity == cluster.SeverityError || f.Code == cltab.CodeNames
+		isUnsafe := f.Code == cltab.CodeEscapes || f.Code == trust.Code || f.Code == guestlock.CodeUnsaved
 		switch {
 		case !slices.Contains(a.lines, lineOf(t.next.Table, f.Line)):
-		case f.Severity == cluster.SeverityError || f.Code == cltab.CodeEscapes || f.Code == cltab.CodeNames || f.Code == trust.Code || f.Code == guestlock.CodeUnsaved:
+		case isWrong || isUnsafe:
 			found.add(n.name, f.Found, asOption(f.Mend))
 			blocked = true
 		case f.Code != cltab.CodeMissing: // the standby's check knows whether the group provides the file itself
@@ -414,7 +417,8 @@ func (a *addition) review(ctx context.Context) error {
 	}
 	// A check that was added to a running group does not fail it.
 	unchecked := slices.ContainsFunc(g.Lines, func(l clinit.LineReport) bool { return l.Mode == string(cltab.Check) && !l.Passed })
-	if report == nil || g.Cluster == nil || g.Summary() != "running" || g.Health() == clinit.Down || unchecked {
+	isRunning := report != nil && g.Cluster != nil && g.Summary() == "running"
+	if !isRunning || g.Health() == clinit.Down || unchecked {
 		return groupError{fmt.Errorf("group %s is %s: %s", a.group, g.Where(), strings.Join(g.Why(), "; "))}
 	}
 	a.result = a.group + " runs on " + g.Node
@@ -430,7 +434,8 @@ func (a *addition) review(ctx context.Context) error {
 	if a.spec.Has("agent", "guest", "nfs") { // their data may be on a disk that moves with them
 		return nil
 	}
-	if a.spec.Has("address") && !slices.ContainsFunc(g.Lines, func(l clinit.LineReport) bool { return l.Mode == string(cltab.Check) }) {
+	isCheckLine := func(l clinit.LineReport) bool { return l.Mode == string(cltab.Check) }
+	if a.spec.Has("address") && !slices.ContainsFunc(g.Lines, isCheckLine) {
 		a.leave(at, a.group+" has no check, so the status does not show whether its address answers. Type the same command with --check tcp:PORT, or with a URL.")
 	}
 	storage, err := call(ctx, at, machine.StepLookAtStorage, a.group)

@@ -211,7 +211,9 @@ func (o Options) peerPolicy(st libo2cb.Status) (ask, join bool) {
 		return true, true
 	}
 	allConnected := !slices.ContainsFunc(st.Cluster.Nodes, isUnconnectedPeer)
-	return (o.Peers || o.Recheck && len(st.Differing) > 0) && len(st.Fencing.Overdue)+len(st.Fencing.Unrecovered) == 0, o.Peers && allConnected
+	isRequested := o.Peers || o.Recheck && len(st.Differing) > 0
+	noNodeFails := len(st.Fencing.Overdue)+len(st.Fencing.Unrecovered) == 0
+	return isRequested && noNodeFails, o.Peers && allConnected
 }
 
 // isUnconnectedPeer reports whether n is another node that is not known to be connected.

@@ -97,7 +97,8 @@ func (f facts) withGroupProblems(all []Problem, c Cluster) []Problem {
 			all = append(all, p)
 			continue
 		}
-		if i := slices.IndexFunc(all, func(o Problem) bool { return o.Node == found.Absent && o.Check != groupsCheck }); i >= 0 {
+		isAboutAbsentNode := func(o Problem) bool { return o.Node == found.Absent && o.Check != groupsCheck }
+		if i := slices.IndexFunc(all, isAboutAbsentNode); i >= 0 {
 			all[i].addGroups(found.Groups, c.Groups)
 			continue
 		}

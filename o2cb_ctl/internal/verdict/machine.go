@@ -29,9 +29,12 @@ const (
 
 // readMachine asks the init system whether the machine boots or shuts down. That is slow, so it asks only if something is missing.
 func (f *facts) readMachine(ctx context.Context, root string) {
-	lacksDaemon := f.clinit.needed && f.clinit.stopped || f.clnbd.needed && f.clnbd.stopped
+	lacksClinit := f.clinit.needed && f.clinit.stopped
+	lacksClnbd := f.clnbd.needed && f.clnbd.stopped
+	lacksDaemon := lacksClinit || lacksClnbd
 	lacksVolume := !f.status.Online || slices.ContainsFunc(f.status.Volumes, isNotMounted) || len(f.outside.wanted) > 0
-	if root != "/" || !f.startsAtBoot || !lacksDaemon && !lacksVolume {
+	isComplete := !lacksDaemon && !lacksVolume
+	if root != "/" || !f.startsAtBoot || isComplete {
 		return
 	}
 	ctx, stop := context.WithTimeout(ctx, initTimeout)
@@ -87,8 +90,10 @@ func (f facts) excuseTransitions(all []Problem) {
 		p := &all[i]
 		isClinit := p.Code == problemcode.DaemonStopped && p.Subject == f.clinit.name
 		isClnbd := p.Code == problemcode.DaemonStopped && p.Subject == f.clnbd.name
-		startsAtBoot := isClinit && !f.clinit.disabled || isClnbd && !f.clnbd.disabled ||
-			p.Code == problemcode.Offline || p.Code == problemcode.NotJoined
+		clinitStarts := isClinit && !f.clinit.disabled
+		clnbdStarts := isClnbd && !f.clnbd.disabled
+		clusterStarts := p.Code == problemcode.Offline || p.Code == problemcode.NotJoined
+		startsAtBoot := clinitStarts || clnbdStarts || clusterStarts
 		awaitsItsMount := p.Code == problemcode.VolumeNotMounted && !isMounting
 		switch {
 		case f.outside.halted && (isClinit || p.Code == problemcode.Offline):

@@ -97,7 +97,8 @@ func (f facts) nodeState(n libo2cb.NodeStatus) string {
 // clinit, a heartbeat on one of this node's volumes shows that the node has mounted it too.
 func (f facts) volumes(n libo2cb.NodeStatus) []string {
 	if r := f.clinit.report; r != nil && r.Cluster != nil && slices.Contains(r.Cluster.Here, n.Name) {
-		if i := slices.IndexFunc(r.Nodes, func(o clinit.NodeReport) bool { return o.Name == n.Name }); i >= 0 && r.Nodes[i].Volumes != nil {
+		isThisNode := func(o clinit.NodeReport) bool { return o.Name == n.Name }
+		if i := slices.IndexFunc(r.Nodes, isThisNode); i >= 0 && r.Nodes[i].Volumes != nil {
 			return r.Nodes[i].Volumes
 		}
 	}
@@ -106,7 +107,8 @@ func (f facts) volumes(n libo2cb.NodeStatus) []string {
 		beats := func(r libo2cb.RegionStatus) bool {
 			return r.Device == f.devices[v.Target] && slices.Contains(r.Beating, n.Number)
 		}
-		if v.State != libo2cb.VolumeNotMounted && (n.Local || c.HeartbeatMode == cluster.LocalHeartbeat && slices.ContainsFunc(c.Regions, beats)) {
+		usesVolume := n.Local || c.HeartbeatMode == cluster.LocalHeartbeat && slices.ContainsFunc(c.Regions, beats)
+		if v.State != libo2cb.VolumeNotMounted && usesVolume {
 			mounted = append(mounted, v.Target)
 		}
 	}
@@ -118,10 +120,12 @@ func (f facts) volumes(n libo2cb.NodeStatus) []string {
 
 func (f facts) fencing(n libo2cb.NodeStatus) []string {
 	service, methods := f.status.Fencing, []string{}
-	if len(service.Disks) > 0 && !slices.ContainsFunc(service.Disks, func(d fence.Disk) bool { return d.State != fence.Protected }) {
+	isUnprotected := func(d fence.Disk) bool { return d.State != fence.Protected }
+	if len(service.Disks) > 0 && !slices.ContainsFunc(service.Disks, isUnprotected) {
 		methods = append(methods, "disk")
 	}
-	if n.Local && f.hasFenceDevice || slices.ContainsFunc(service.Devices, func(d fence.Device) bool { return d.Node == n.Name && d.State != fence.DeviceFailed }) {
+	canFenceNode := func(d fence.Device) bool { return d.Node == n.Name && d.State != fence.DeviceFailed }
+	if n.Local && f.hasFenceDevice || slices.ContainsFunc(service.Devices, canFenceNode) {
 		methods = append(methods, "device")
 	}
 	return methods

@@ -135,7 +135,8 @@ func (c Cluster) ranked() Cluster {
 
 // Matches reports whether a result of [doctor.Examine] is the same problem.
 func (p Problem) Matches(r doctor.Result) bool {
-	return r.State != doctor.OK && p.Check == r.Check && p.Code == r.Code && p.Subject == r.Subject
+	isSame := p.Check == r.Check && p.Code == r.Code && p.Subject == r.Subject
+	return r.State != doctor.OK && isSame
 }
 
 // AddTo returns an examination with the problems that it lacks.

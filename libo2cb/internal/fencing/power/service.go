@@ -209,9 +209,12 @@ func (s *Service) watchPeer(ctx context.Context, p *peer) {
 			}
 		})
 		// The list of connections is slow on a busy server.
-		if age := now.Sub(linkRead); suspected || age >= goodDevicePause || age >= time.Second && (unanswered || r.linkErr != nil) {
+		linkAge := now.Sub(linkRead)
+		needsRecheck := linkAge >= time.Second && (unanswered || r.linkErr != nil)
+		if suspected || linkAge >= goodDevicePause || needsRecheck {
 			exists, active := r.link(s.Machine, c)
-			linkRead, suspected = now, suspected && exists && !active && !commandRuns(s.Machine, p.number)
+			isLinkSilent := exists && !active
+			linkRead, suspected = now, suspected && isLinkSilent && !commandRuns(s.Machine, p.number)
 		}
 		state, _ := s.change(p, func(state *peerState) { state.suspect, state.problem, state.fix = suspected, problem, fix })
 		if problem != before.problem {

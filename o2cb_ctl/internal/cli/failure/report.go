@@ -164,5 +164,9 @@ func Print(env *front.Env, verb *cobra.Command, args []string, err error) int {
 // be parsed may not have come as far as the flag.
 func wantsJSON(verb *cobra.Command, args []string) bool {
 	flag := verb.Flags().Lookup("json")
-	return flag != nil && (flag.Value.String() == "true" || !flag.Changed && slices.Contains(args, "--json"))
+	if flag == nil {
+		return false
+	}
+	isUnparsed := !flag.Changed && slices.Contains(args, "--json")
+	return flag.Value.String() == "true" || isUnparsed
 }

@@ -115,7 +115,8 @@ func (c *call) warnOfOutage(ctx context.Context, r clinit.Report) error {
 
 // stopFrozen stops clinit if it has frozen groups, which a stop of the service would leave running.
 func (c *call) stopFrozen(ctx context.Context, r clinit.Report) error {
-	if !slices.ContainsFunc(r.Groups, func(g clinit.GroupReport) bool { return g.Frozen }) && len(clinit.Kept(c.client.Config)) == 0 {
+	isFrozen := func(g clinit.GroupReport) bool { return g.Frozen }
+	if !slices.ContainsFunc(r.Groups, isFrozen) && len(clinit.Kept(c.client.Config)) == 0 {
 		return nil
 	}
 	if err := c.client.Shutdown(ctx); err != nil {

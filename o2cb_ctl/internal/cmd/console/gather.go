@@ -58,7 +58,8 @@ func (l later) noticed() (lines []line) {
 		lines = append(lines, line{p.Check, p.Found, p.Fix})
 	}
 	for _, r := range l.examined {
-		if (r.State == doctor.Error || r.State == doctor.Warning) && !slices.ContainsFunc(problems, func(p verdict.Problem) bool { return p.Matches(r) }) {
+		isProblem := r.State == doctor.Error || r.State == doctor.Warning
+		if isProblem && !slices.ContainsFunc(problems, func(p verdict.Problem) bool { return p.Matches(r) }) {
 			lines = append(lines, line{r.Check, r.Found, r.Fix})
 		}
 	}

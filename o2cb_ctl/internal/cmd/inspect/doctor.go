@@ -95,7 +95,8 @@ func settledVerdict(ctx context.Context, o verdict.Options) verdict.Cluster {
 			return verdict.Cluster{Verdict: verdict.NotKnown}
 		}
 		isStarting := c.Verdict == verdict.Down && c.Clinit != nil && slices.ContainsFunc(c.Clinit.Groups, aboutToStart)
-		if !isStarting || !slices.ContainsFunc(c.Problems, isError) || time.Since(began) > settleTime || patience.Sleep(ctx, time.Second) != nil {
+		isSettled := !isStarting || !slices.ContainsFunc(c.Problems, isError)
+		if isSettled || time.Since(began) > settleTime || patience.Sleep(ctx, time.Second) != nil {
 			return c
 		}
 	}
@@ -105,7 +106,8 @@ func isError(p verdict.Problem) bool { return p.State == doctor.Error }
 
 // aboutToStart reports whether a group has no node, although there may be one that can take it.
 func aboutToStart(g clinit.GroupReport) bool {
-	return g.Nowhere && g.Cluster != nil && (len(g.Cluster.Standby) > 0 || len(g.Cluster.Obstacles) == 0)
+	mayHaveCandidate := g.Cluster != nil && (len(g.Cluster.Standby) > 0 || len(g.Cluster.Obstacles) == 0)
+	return g.Nowhere && mayHaveCandidate
 }
 
 // printExamination prints a row for each result, its fix below it, and sums them up.

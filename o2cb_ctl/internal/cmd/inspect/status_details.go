@@ -218,7 +218,8 @@ func printFenceDevices(w io.Writer, nodes []libo2cb.NodeStatus, f fence.Report) 
 		default:
 			d := f.Devices[i]
 			state := cmp.Or(words[d.State], string(d.State))
-			if d.State != fence.DeviceFailed && slices.ContainsFunc(f.Fenced, func(e fence.Event) bool { return e.Node == n.Name }) {
+			isOfNode := func(e fence.Event) bool { return e.Node == n.Name }
+			if d.State != fence.DeviceFailed && slices.ContainsFunc(f.Fenced, isOfNode) {
 				state = "the node was fenced"
 			}
 			cli.Printf(w, "Fence device\t%s: %s, %s\n", n.Name, cmp.Or(d.Agent, "unknown agent"), state)
@@ -232,7 +233,8 @@ func printPeers(w io.Writer, r *libo2cb.PeerReport) {
 	if r == nil || len(r.Peers) == 0 {
 		return
 	}
-	if r.Reason != "" && !slices.ContainsFunc(r.Peers, func(p libo2cb.Peer) bool { return p.State != libo2cb.PeerUnknown }) {
+	hasAnswered := func(p libo2cb.Peer) bool { return p.State != libo2cb.PeerUnknown }
+	if r.Reason != "" && !slices.ContainsFunc(r.Peers, hasAnswered) {
 		cli.Printf(w, "Other nodes\tconfiguration unknown: %s\n", r.Reason)
 		return
 	}

@@ -82,7 +82,8 @@ func Parse(args []string) (Call, error) {
 			m.daemon = true
 		}
 	}
-	if err == nil && len(operands) > 0 && !m.help && !m.version {
+	onlyPrints := m.help || m.version
+	if err == nil && len(operands) > 0 && !onlyPrints {
 		err = fmt.Errorf("unexpected argument %q", operands[0])
 	}
 	return m, err

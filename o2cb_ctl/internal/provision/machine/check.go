@@ -70,7 +70,8 @@ func (m *Machine) CheckTable(ctx context.Context, c Clinit) (t TableCheck, err e
 	}
 	checked := clinit.Check(ctx, table)
 	for _, f := range c.addTo(build.Config{}).CheckDefinitions(m.root) { // Check may have found the same
-		checked = append(slices.DeleteFunc(checked, func(old conf.Finding) bool { return old.Line == f.Line && old.Code == f.Code }), f)
+		isSameFinding := func(old conf.Finding) bool { return old.Line == f.Line && old.Code == f.Code }
+		checked = append(slices.DeleteFunc(checked, isSameFinding), f)
 	}
 	t = TableCheck{Findings: append(findings, checked...), Obstacles: clinit.CheckStandby(ctx, c.Table, c.Packages, checked),
 		Effects: preview.Effects, Pending: preview.Changed, Running: preview.Running, Left: preview.Left}
@@ -238,7 +239,8 @@ func (m *Machine) CompareFiles(ctx context.Context, f Files) (c Comparison, err 
 	}
 	if f.Clinit.Table != "" {
 		c.Table = f.Clinit.addTo(now).Differences(now, f.Node)
-		if len(c.Table) > 0 && c.Table[0].Name == build.TableFile && (f.Clinit.Access == build.Private || now.TableAccess == build.Private) {
+		isPrivate := f.Clinit.Access == build.Private || now.TableAccess == build.Private
+		if len(c.Table) > 0 && c.Table[0].Name == build.TableFile && isPrivate {
 			c.Table[0].Diff = fmt.Sprintf("%s:%s changes; it is private, so its lines are not shown\n", f.Node, build.TableFile)
 		}
 		c.Stopped = m.askClinit(ctx) != nil || !m.isEnabled(ctx, "clinit")

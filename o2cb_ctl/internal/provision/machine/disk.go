@@ -195,7 +195,8 @@ func (m *Machine) lookAtUnused(ctx context.Context, disk string) (Disk, error) {
 // IsEmpty reports whether formatting the disk loses nothing. An interrupted mkfs.ocfs2 for this cluster counts as empty.
 func (d Disk) IsEmpty(cluster string) bool {
 	if v := d.Volume; v != nil {
-		return v.Cluster == cluster && !v.Finished && !slices.ContainsFunc(d.Content, func(c string) bool { return c != "ocfs2" })
+		isOtherContent := func(c string) bool { return c != "ocfs2" }
+		return v.Cluster == cluster && !v.Finished && !slices.ContainsFunc(d.Content, isOtherContent)
 	}
 	return d.Blank && len(d.Content) == 0
 }

@@ -198,9 +198,11 @@ func (m *Machine) AwaitHealth(ctx context.Context, group string) (*clinit.Report
 		r := m.report()
 		if r != nil {
 			g, found := GroupOf(r, group)
-			settled := !found || g.Cluster == nil || g.Cluster.Limited || len(g.Cluster.Standby) > 0
+			needsNoStandby := !found || g.Cluster == nil || g.Cluster.Limited
+			settled := needsNoStandby || len(g.Cluster.Standby) > 0
 			differs := slices.ContainsFunc(r.Nodes, func(n clinit.NodeReport) bool { return len(n.Differs) > 0 })
-			if settled && !differs && !slices.ContainsFunc(r.Problems(), func(p clinit.Problem) bool { return slices.Contains(p.Groups, group) }) {
+			concernsGroup := func(p clinit.Problem) bool { return slices.Contains(p.Groups, group) }
+			if settled && !differs && !slices.ContainsFunc(r.Problems(), concernsGroup) {
 				return r, nil
 			}
 		}

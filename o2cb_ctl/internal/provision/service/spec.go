@@ -109,7 +109,8 @@ func withZone(check, address string) string {
 	_, link, _ := strings.Cut(address, "@")
 	a, err := netip.ParseAddr(hostOf(address))
 	match := bracketCheck().FindStringSubmatch(check)
-	if err != nil || !a.IsLinkLocalUnicast() || link == "" || match == nil {
+	needsZone := err == nil && a.IsLinkLocalUnicast()
+	if !needsZone || link == "" || match == nil {
 		return check
 	}
 	before, scheme, host, after := match[1], match[2], match[3], match[4]
@@ -133,10 +134,11 @@ func (s Spec) check() error {
 		return fmt.Errorf("%q cannot be the name of a service: use at most %d letters, digits, - and _", s.Name, maxName)
 	}
 	for i, o := range s.Options {
+		isForbidden := func(r rune) bool { return unicode.IsControl(r) && r != '\t' }
 		switch {
 		case strings.TrimSpace(o.Value) == "":
 			return fmt.Errorf("--%s is empty", o.Name)
-		case strings.ContainsFunc(o.Value, func(r rune) bool { return unicode.IsControl(r) && r != '\t' }) || !utf8.ValidString(o.Value):
+		case strings.ContainsFunc(o.Value, isForbidden) || !utf8.ValidString(o.Value):
 			return fmt.Errorf("--%s has a line break, another control character or invalid UTF-8: put longer commands into a script", o.Name)
 		case slices.Contains(s.Options[:i], o):
 			return fmt.Errorf("--%s %s is given twice", o.Name, o.Value)
