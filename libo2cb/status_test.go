@@ -224,7 +224,7 @@ func TestReadBeatingDanger(t *testing.T) {
 		return exec.Command("sh", "-c", fmt.Sprintf(`n=%d; while read question; do n=$((n+1)); echo '{"slots":[%s,{"Number":7,"Node":7,"Sequence":'$n',"Generation":9,"DeadTime":60000000000,"Valid":true}]}'; done`, now, slot(2, now))), nil
 	})
 	for _, r := range status.Regions {
-		if !strings.Contains(r.Problem, "no node of number 7") {
+		if !strings.Contains(r.Problem, "no node with the number 7") {
 			t.Errorf("region %s: problem %q, want node 7", r.Name, r.Problem)
 		}
 	}

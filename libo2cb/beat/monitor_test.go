@@ -182,7 +182,7 @@ func TestMonitorStrangers(t *testing.T) {
 		w.disk.alive = []int{1, 7}
 		rounds()
 		rounds()
-		w.wantSaid(t, "warning Region R on /dev/sda1: cluster web has no node of number 7, which beats there: "+
+		w.wantSaid(t, "warning Region R on /dev/sda1: cluster web has no node with the number 7, but such a node writes heartbeats to this disk: "+
 			"another cluster uses the volume, or this node's cluster.conf lacks nodes")
 		w.running.Nodes = []int{1, 2, 7}
 		rounds()

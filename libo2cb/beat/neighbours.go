@@ -105,7 +105,7 @@ func Strangers(clusterName string, beating []int, has func(number int) bool) str
 		return ""
 	}
 	numbers := strings.ReplaceAll(strings.Trim(fmt.Sprint(unknown), "[]"), " ", ", ")
-	return fmt.Sprintf("cluster %s has no node of number %s, which beats there: another cluster uses the volume, or this node's cluster.conf lacks nodes",
+	return fmt.Sprintf("cluster %s has no node with the number %s, but such a node writes heartbeats to this disk: another cluster uses the volume, or this node's cluster.conf lacks nodes",
 		clusterName, numbers)
 }
 

@@ -147,7 +147,7 @@ func (e *evicting) affected(ctx context.Context) ([]user, error) {
 }
 
 // errMountChanged means that a path does not lead to the mount that the mount table listed.
-var errMountChanged = errors.New("another mount is there, or none")
+var errMountChanged = errors.New("the mount was removed or replaced")
 
 // inNamespace calls do in the mount namespace of a mount, in the directory that contains the mount
 // point. It first makes sure that the mount is still the one that was examined, because the process

@@ -150,7 +150,7 @@ func (t *Text) regions(all []libo2cb.RegionStatus) {
 			beating(float64(len(r.Beating)), "region", r.Name, "device", r.Device)
 		}
 	}
-	danger := t.Gauge("o2cb_heartbeat_danger", "Whether the disk does not answer, or strangers write to it.")
+	danger := t.Gauge("o2cb_heartbeat_danger", "Whether the disk does not answer, or unknown nodes write heartbeats to it.")
 	for _, r := range all {
 		danger(boolValue(r.Problem != ""), "region", r.Name, "device", r.Device)
 	}
