@@ -26,7 +26,7 @@ func TestHealth(t *testing.T) {
 		{"a stopped daemon holds a lock", Report{Cluster: &Membership{Stale: true}}, Degraded, "clinit on another node is stopped or hangs"},
 		{"a split domain", Report{Cluster: &Membership{Formed: true, Missing: []string{"b"}, Split: []string{"b"}, Reboot: []string{"a"}}}, Down, "fix: reboot a"},
 		{"two nodes have split off", Report{Cluster: &Membership{Split: []string{"c", "d"}, Reboot: []string{"c", "d"}}}, Down, "fix: shut down c, d, and"},
-		{"an edited table", Report{Unread: true, Table: "/etc/cltab"}, Degraded, "/etc/cltab has changed and was not read; fix: type clinit"},
+		{"an edited table", Report{Unread: true, Table: "/etc/cltab"}, Degraded, "/etc/cltab has changed and was not read; fix: type clbuild"},
 		{"a program that does not exist", Report{Groups: []GroupReport{{GroupStatus: status, Lines: []LineReport{{Tag: "a", Mode: "respawn", Phase: "resting"}}}}}, Down, "line a ended too often"},
 		{"the clock has stepped", Report{Pulse: true, Time: time.Unix(1, 0)}, Healthy, ""},
 		{"no check has passed since a restart", Report{Groups: []GroupReport{{GroupStatus: GroupStatus{"web", "run", Checking}, Restarts: 1, Cause: "403"}}}, Down, "restarted: 403"},
