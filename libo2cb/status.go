@@ -3,16 +3,12 @@
 package libo2cb
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net/netip"
 	"os"
-	"os/exec"
 	"slices"
-	"sync"
-	"time"
 
 	"github.com/o2cb-go/o2cb/libo2cb/beat"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
@@ -247,121 +243,6 @@ func contains(list []int, n int) *bool {
 		return nil
 	}
 	return new(slices.Contains(list, n))
-}
-
-// beatingLimit is how long status waits for the disks: a little more than it takes
-// to see that a node does not beat.
-const beatingLimit = 7 * time.Second
-
-// ReadBeating reads the heartbeat regions of c from their disks. Where the kernel has not reported
-// it, it fills in which nodes write heartbeats, and so which nodes are live. It also fills in the
-// problems of every region.
-//
-// The function reader creates the process that reads one region, which must call
-// [beat.ServeBlocks]. All disks are read in parallel, for at most 7 seconds. Values that cannot be
-// read stay unknown.
-func ReadBeating(ctx context.Context, c *ClusterStatus, reader func(device, region string) (*exec.Cmd, error)) {
-	ctx, stop := context.WithTimeout(ctx, beatingLimit)
-	defer stop()
-	var wait sync.WaitGroup
-	for i := range c.Regions {
-		if r := &c.Regions[i]; r.Device != "" {
-			wait.Go(func() { readRegion(ctx, c, r, reader) })
-		}
-	}
-	wait.Wait()
-	markLive(c)
-}
-
-// readRegion reads one region. Where the kernel has said who beats it takes one reading:
-// the kernel names none but the nodes of its cluster.
-func readRegion(ctx context.Context, c *ClusterStatus, r *RegionStatus, reader func(device, region string) (*exec.Cmd, error)) {
-	began := time.Now()
-	cmd, err := reader(r.Device, r.Name)
-	if err != nil {
-		return
-	}
-	var seen beat.Seen
-	if r.Beating != nil {
-		seen, err = freshIn(ctx, cmd)
-	} else {
-		seen, err = beat.Look(ctx, cmd)
-		// A dead node makes the watch last so long that a loaded machine reaches the limit although its disk answers.
-		cutShort := errors.Is(err, context.DeadlineExceeded) && time.Since(seen.At) < beatingLimit/2
-		if err == nil || cutShort && len(seen.Beating) > 0 { // an empty list would deny this node's own heartbeat
-			r.Beating, r.Late = append([]int{}, seen.Beating...), seen.Late
-		}
-		if cutShort {
-			err = nil
-		}
-	}
-	if silence := time.Since(cmp.Or(seen.At, began)); errors.Is(err, context.DeadlineExceeded) {
-		if r.AgeMS != nil { // the kernel knows it better than a short look
-			silence = time.Duration(*r.AgeMS) * time.Millisecond
-			if silence < beatingLimit {
-				return // a busy disk
-			}
-		}
-		waitedFullTime := time.Since(began) > beatingLimit-time.Second
-		if r.serviceRoot != "" && waitedFullTime && fence.Status(r.serviceRoot).Beating[r.Name] != nil {
-			return // the disk is slow, but a heartbeat has arrived during the wait
-		}
-		r.Problem = fmt.Sprintf("the disk has not answered for %d s; a node that cannot write to it for %d s resets itself",
-			int(silence.Round(time.Second).Seconds()), c.Timing.DeadTimeS)
-	}
-	if err == nil {
-		r.Problem = beat.Strangers(c.Name, seen.Beating, func(number int) bool {
-			return slices.ContainsFunc(c.Nodes, func(n NodeStatus) bool { return n.Number == number })
-		})
-	}
-	for _, other := range seen.OtherSectors {
-		if slices.Contains(r.Beating, other.Number) {
-			continue // it has crashed, and returned with the right disk
-		}
-		name := fmt.Sprint("node ", other.Number)
-		if i := slices.IndexFunc(c.Nodes, func(n NodeStatus) bool { return n.Number == other.Number }); i >= 0 {
-			name = c.Nodes[i].Name
-		}
-		r.OtherSectors = append(r.OtherSectors, other.Number)
-		r.Problem = fmt.Sprintf("%s writes heartbeats in sectors of %d bytes, and this node's disk has another size. "+
-			"The nodes do not see each other, and damage the volume if both mount it", name, other.BlockBytes)
-	}
-}
-
-// freshIn returns the nodes that seem to beat, from one reading.
-func freshIn(ctx context.Context, cmd *exec.Cmd) (beat.Seen, error) {
-	reader, err := beat.StartBlockReader(cmd)
-	if err != nil {
-		return beat.Seen{}, err
-	}
-	defer reader.Close()
-	reading, err := reader.ReadAllSizes(ctx)
-	seen := beat.Seen{OtherSectors: reading.OtherSectors}
-	for _, s := range reading.Slots {
-		if beat.Fresh(s, reading.At) {
-			seen.Beating = append(seen.Beating, s.Number)
-		}
-	}
-	return seen, err
-}
-
-// markLive marks the nodes that beat somewhere as live, where the kernel did not
-// say it. The others are not, unless a region is unknown or they may only be late.
-func markLive(c *ClusterStatus) {
-	all := len(c.Regions) > 0
-	var beating, late []int
-	for _, r := range c.Regions {
-		all = all && r.Beating != nil
-		beating, late = append(beating, r.Beating...), append(late, r.Late...)
-	}
-	for i := range c.Nodes {
-		n := &c.Nodes[i]
-		live := slices.Contains(beating, n.Number)
-		isKnown := live || all && !slices.Contains(late, n.Number)
-		if n.Live == nil && isKnown {
-			n.Live = &live
-		}
-	}
 }
 
 // Unsaved is a kernel value that was set by hand. It is not in a settings file, so it will be lost

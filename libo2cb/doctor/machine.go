@@ -7,22 +7,12 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"net"
-	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
-	"sync"
-	"time"
 
-	"golang.org/x/sys/unix"
-
-	"github.com/o2cb-go/o2cb/internal/blockdev"
-	"github.com/o2cb-go/o2cb/internal/problemcode"
 	"github.com/o2cb-go/o2cb/internal/procfs"
-	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/lastwords"
 	"github.com/o2cb-go/o2cb/libo2cb/kernelfault"
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
@@ -166,135 +156,4 @@ func (e *examination) isVirtual() bool {
 		_, err := os.Stat(e.path(deviceTree + node))
 		return err == nil
 	})
-}
-
-// answerLimit is how long another node may take to answer.
-const answerLimit = 2 * time.Second
-
-// network asks whether this node reaches the others. While a heartbeat runs the kernel knows it;
-// before that this process connects to them, which leaves a line in the kernel log of a
-// node that is online.
-func (e *examination) network(ctx context.Context) []Result {
-	const check = "network"
-	if c := e.status.Cluster; c != nil && len(c.Regions) > 0 {
-		return connections(e.status)
-	}
-	if e.wanted == nil || e.root != "/" {
-		return nil
-	}
-	local := e.wanted.Local()
-	results := make([]Result, len(e.wanted.Nodes))
-	var wait sync.WaitGroup
-	for i, n := range e.wanted.Nodes {
-		if !n.Local {
-			wait.Go(func() { results[i] = reach(ctx, check, local.Address, n) })
-		}
-	}
-	wait.Wait()
-	return slices.DeleteFunc(results, func(r Result) bool { return r.Check == "" }) // this node's own
-}
-
-func openPort(port int) string {
-	return fmt.Sprintf("allow TCP port %d in both directions in the firewall of both nodes", port)
-}
-
-// reach connects to a node as the kernel does: from the local node's address.
-func reach(ctx context.Context, check string, from netip.Addr, n cluster.Node) Result {
-	to := netip.AddrPortFrom(n.Address, uint16(n.Port))
-	dialer := net.Dialer{Timeout: answerLimit, LocalAddr: net.TCPAddrFromAddrPort(netip.AddrPortFrom(from, 0))}
-	c, err := dialer.DialContext(ctx, "tcp", to.String())
-	switch {
-	case err == nil:
-		_ = c.Close()
-		return passed(check, fmt.Sprintf("%s answers on %s", n.Name, to))
-	case errors.Is(err, unix.ECONNREFUSED):
-		return passed(check, fmt.Sprintf("%s is there; no cluster is online on it, or its firewall refuses TCP port %d", n.Name, n.Port))
-	}
-	return Result{check, Error, problemcode.NodeUnreachable, n.Name,
-		fmt.Sprintf("%s does not answer on %s: %v", n.Name, to, plain(err)), "start it, or " + openPort(n.Port)}
-}
-
-// plain returns the cause of an error of package net.
-func plain(err error) error {
-	if of, is := errors.AsType[*net.OpError](err); is {
-		err = of.Err
-	}
-	if of, is := errors.AsType[net.Error](err); is && of.Timeout() {
-		return fmt.Errorf("no answer in %v", answerLimit)
-	}
-	return err
-}
-
-// storage asks whether a disk that is only slow for a while makes this node reset itself: what
-// lies under a heartbeat has to give a lost request up, and try again, before the node counts
-// as dead.
-func (e *examination) storage(context.Context) []Result {
-	const check = "storage"
-	c := e.status.Cluster
-	if c == nil || len(c.Regions) == 0 {
-		return nil
-	}
-	var results []Result
-	for _, r := range c.Regions {
-		for _, l := range e.limits(r.Device, max(c.Timing.DeadTimeS/2, 1)) {
-			if l.seconds < c.Timing.DeadTimeS {
-				continue
-			}
-			results = append(results, Result{check, Warning, "disk-timeout-too-long", r.Device,
-				fmt.Sprintf("%s: %s for %d s, and this node resets itself after %d s without a heartbeat", r.Device, l.what, l.seconds, c.Timing.DeadTimeS),
-				fmt.Sprintf("%s; or set O2CB_HEARTBEAT_THRESHOLD=%d and restart the cluster, on all nodes together", l.fix, threshold(l.seconds))})
-		}
-	}
-	return orOK(results, check, fmt.Sprintf("a disk may be silent for %d s", c.Timing.DeadTimeS))
-}
-
-// threshold returns the smallest dead_threshold with which a node lives longer without its disk:
-// (threshold - 1) x 2 seconds, o2hb_write_timeout in fs/ocfs2/cluster/heartbeat.c.
-func threshold(seconds int) int { return seconds/2 + 2 }
-
-// limit is how long something under a disk keeps a request that gets no answer.
-type limit struct {
-	what    string
-	seconds int
-	fix     string
-}
-
-// limits returns those of a block device and of all that it is built on. Their fixes set them to safe seconds.
-func (e *examination) limits(device string, safe int) []limit {
-	if device == "" {
-		return nil
-	}
-	// .../host3/session1/target3:0:0/3:0:0:0/block/sdb/sdb1
-	at, err := blockdev.ByName(e.root, device).Resolve()
-	if err != nil {
-		return nil
-	}
-	var found []limit
-	for _, p := range at.Slaves() {
-		found = append(found, e.limits(p.Name(), safe)...)
-	}
-	disk, name, _ := strings.Cut(string(at), "/block/")
-	if seconds := number(filepath.Join(disk, "timeout")); seconds > 0 {
-		found = append(found, limit{"the kernel waits for a lost request", seconds,
-			fmt.Sprintf("echo %d >/sys/class/block/%s/device/timeout, and keep that with a udev rule", safe, strings.Split(name, "/")[0])})
-	}
-	for dir := disk; len(dir) > 1; dir = filepath.Dir(dir) {
-		session := filepath.Base(dir)
-		if !strings.HasPrefix(session, "session") {
-			continue
-		}
-		if seconds := number(e.path(filepath.Join("sys/class/iscsi_session", session, "recovery_tmo"))); seconds > 0 {
-			// A change of iscsid.conf reaches neither the session nor a target that was discovered before.
-			found = append(found, limit{"iSCSI keeps requests while its connection is broken", seconds,
-				fmt.Sprintf("echo %d >/sys/class/iscsi_session/%s/recovery_tmo && iscsiadm -m node -o update -n node.session.timeo.replacement_timeout -v %[1]d", safe, session)})
-		}
-	}
-	return found
-}
-
-// number returns the number in a file, 0 when there is none.
-func number(path string) int {
-	text, _ := os.ReadFile(path)
-	n, _ := strconv.Atoi(strings.TrimSpace(string(text)))
-	return n
 }
