@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 // Package libo2cb turns /etc/ocfs2/cluster.conf into a running O2CB cluster, and
-// reports what runs:
+// reports its state:
 //
 //	m := libo2cb.New(libo2cb.Options{})
 //	report, err := m.Online(ctx, "")
@@ -14,11 +14,12 @@
 // Do not use this package
 //   - to take locks: use package libo2dlm, which does not need this one;
 //   - with the cluster stacks pcmk and cman: corosync manages their members;
-//   - to learn that a node has lost the cluster: its own kernel resets it then.
+//   - to learn that a node has lost the cluster: the kernel resets such a node.
 //
 // # Packages
 //
-// Text and rules, without a cluster (conf and cluster also compile for macOS, but only Linux can edit a file):
+// Configuration and validation, which need no running cluster (conf and cluster also compile for
+// macOS, but only Linux can edit a file):
 //   - cluster: the model of a cluster, and the rules that make one valid
 //   - conf: parse, check, print, edit and save cluster.conf
 //   - definition: the same cluster as TOML or JSON
@@ -29,9 +30,9 @@
 //   - stack: kernel modules and pseudo file systems
 //   - configfs: the kernel's cluster, read and changed by typed operations
 //   - plan: the steps from one model to another, each with its undo, and their journal
-//   - operation: every change of the kernel's cluster: all or nothing, one at a time
+//   - operation: runs changes of the kernel's cluster one at a time, and rolls back those that fail
 //   - usage: the volumes, lock domains and processes that use the cluster
-//   - evict: ends that use by asking, terminating, killing and unmounting
+//   - evict: stops the processes that use the cluster, and unmounts its volumes
 //
 // Nodes and disks:
 //   - volume: OCFS2 volumes on block devices

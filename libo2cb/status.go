@@ -112,7 +112,7 @@ type RegionStatus struct {
 	// nodes that are not in the cluster, or nodes with another sector size.
 	Problem string `json:"problem,omitempty"`
 
-	serviceRoot string // where to ask o2cb-fence about the region; empty if that does not run
+	serviceRoot string // the root directory for queries to o2cb-fence; empty if the service does not run
 }
 
 // Status returns the running state. It changes and loads nothing, needs no privilege, and works on
@@ -155,26 +155,26 @@ func (m *Manager) Status(ctx context.Context) (st Status, err error) {
 		return st, nil
 	}
 	kernel := configfs.New(st.Stack.ConfigFS)
-	have, err := operation.ReadCluster(kernel)
-	if err != nil || have == nil {
+	current, err := operation.ReadCluster(kernel)
+	if err != nil || current == nil {
 		return st, err
 	}
-	st.Online, st.Differing = isOnline(have), m.differing()
-	if st.Cluster, err = m.clusterStatus(kernel, have, st.Stack.DebugFS); err != nil {
+	st.Online, st.Differing = isOnline(current), m.differing()
+	if st.Cluster, err = m.clusterStatus(kernel, current, st.Stack.DebugFS); err != nil {
 		return st, err
 	}
-	m.addServiceView(&st, have)
-	st.KernelFaults, err = kernelfault.Concerning(m.root, concerns(have, st.Domains)...)
+	m.addServiceView(&st, current)
+	st.KernelFaults, err = kernelfault.Concerning(m.root, concerns(current, st.Domains)...)
 	return st, err
 }
 
-// concerns returns the circumstances of the kernel's cluster in which its faults matter.
-func concerns(have *cluster.Cluster, domains []Domain) []kernelfault.Concern {
-	found := kernelfault.Numbered(have)
-	if slices.ContainsFunc(have.Nodes, func(n cluster.Node) bool { return n.Address.IsUnspecified() }) {
+// concerns returns the properties of the running cluster that expose it to known kernel faults.
+func concerns(current *cluster.Cluster, domains []Domain) []kernelfault.Concern {
+	found := kernelfault.Numbered(current)
+	if slices.ContainsFunc(current.Nodes, func(n cluster.Node) bool { return n.Address.IsUnspecified() }) {
 		found = append(found, kernelfault.HalfNode)
 	}
-	if slices.ContainsFunc(have.Regions, func(r cluster.Region) bool { return r.Device == "" }) {
+	if slices.ContainsFunc(current.Regions, func(r cluster.Region) bool { return r.Device == "" }) {
 		found = append(found, kernelfault.FailedStart)
 	}
 	if slices.ContainsFunc(domains, func(d Domain) bool { return d.Name != peers.DomainName }) {
@@ -187,33 +187,33 @@ func isOnline(c *cluster.Cluster) bool {
 	return localName(c) != "" && (c.Mode() == cluster.LocalHeartbeat || len(c.Regions) > 0)
 }
 
-func (m *Manager) clusterStatus(kernel *configfs.FS, have *cluster.Cluster, mount string) (*ClusterStatus, error) {
-	timing, err := kernel.Timing(have.Name)
+func (m *Manager) clusterStatus(kernel *configfs.FS, current *cluster.Cluster, mount string) (*ClusterStatus, error) {
+	timing, err := kernel.Timing(current.Name)
 	if err != nil {
 		return nil, err
 	}
-	st := &ClusterStatus{Name: have.Name, HeartbeatMode: have.Mode(), Timing: timingStatus(timing),
+	st := &ClusterStatus{Name: current.Name, HeartbeatMode: current.Mode(), Timing: timingStatus(timing),
 		Nodes: []NodeStatus{}, Regions: []RegionStatus{}, Unsaved: m.unsaved(timing)}
 	live := debugfs.Nodes(mount, "o2hb/livenodes")
 	connected := debugfs.Nodes(mount, "o2net/connected_nodes")
-	sockets, _ := compare.Connected(m.root) // where debugfs does not say it
-	for _, n := range have.Nodes {
+	sockets, _ := compare.Connected(m.root) // the fallback if debugfs is unavailable
+	for _, n := range current.Nodes {
 		node := NodeStatus{Name: n.Name, Number: n.Number, Address: n.Address, Port: n.Port, Local: n.Local, Live: contains(live, n.Number)}
 		switch {
 		case n.Local:
 		case connected != nil:
 			node.Connected = contains(connected, n.Number)
-		case sockets != nil && len(have.Regions) > 0:
-			node.Connected = new(sockets.To(n, have))
+		case sockets != nil && len(current.Regions) > 0:
+			node.Connected = new(sockets.To(n, current))
 		}
 		node.closed = node.Connected != nil && !*node.Connected
-		if node.Connected != nil && *node.Connected && sockets.Silent(n, have) {
+		if node.Connected != nil && *node.Connected && sockets.Silent(n, current) {
 			node.Connected = new(false)
 		}
 		st.Nodes = append(st.Nodes, node)
 	}
-	for _, r := range have.Regions {
-		pid, err := kernel.RegionPID(have.Name, r.Name)
+	for _, r := range current.Regions {
+		pid, err := kernel.RegionPID(current.Name, r.Name)
 		if err != nil {
 			return nil, err
 		}
@@ -237,7 +237,7 @@ func timingStatus(t cluster.Timing) Timing {
 	}
 }
 
-// contains reports whether a list has a number; nil when there is no list.
+// contains reports whether list contains n. It returns nil, for unknown, if list is nil.
 func contains(list []int, n int) *bool {
 	if list == nil {
 		return nil
@@ -259,16 +259,15 @@ func (u Unsaved) String() string {
 	return fmt.Sprintf("%s is %s, and %s after the next start: %s=%[2]s in the settings file keeps it", u.Setting, u.Value, u.Next, u.Variable)
 }
 
-// unsaved returns what the kernel's timing has by hand. With settings that cannot be read
-// nothing is known.
-func (m *Manager) unsaved(have cluster.Timing) (all []Unsaved) {
+// unsaved returns the kernel's timing values that were set by hand. It returns nil if the settings cannot be read.
+func (m *Manager) unsaved(current cluster.Timing) (all []Unsaved) {
 	s, _, err := m.settings()
 	if err != nil {
 		return nil
 	}
-	saved, usual := s.Timing(), cluster.DefaultTiming()
+	saved, defaults := s.Timing(), cluster.DefaultTiming()
 	for _, setting := range cluster.TimingSettings() {
-		value, next := have.Get(setting), usual.Get(setting)
+		value, next := current.Get(setting), defaults.Get(setting)
 		if saved.Get(setting) == "" && value != "" && value != next {
 			all = append(all, Unsaved{Setting: setting, Value: value, Next: next, Variable: settings.Variable(setting)})
 		}

@@ -16,9 +16,9 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/fence"
 )
 
-// beatingLimit is how long status waits for the disks: a little more than it takes
-// to see that a node does not beat.
-const beatingLimit = 7 * time.Second
+// regionReadTimeout limits the wait for the disks. It is slightly longer than the time needed to detect that a
+// node writes no heartbeats.
+const regionReadTimeout = 7 * time.Second
 
 // ReadBeating reads the heartbeat regions of c from their disks. Where the kernel has not reported
 // it, it fills in which nodes write heartbeats, and so which nodes are live. It also fills in the
@@ -28,7 +28,7 @@ const beatingLimit = 7 * time.Second
 // [beat.ServeBlocks]. All disks are read in parallel, for at most 7 seconds. Values that cannot be
 // read stay unknown.
 func ReadBeating(ctx context.Context, c *ClusterStatus, reader func(device, region string) (*exec.Cmd, error)) {
-	ctx, stop := context.WithTimeout(ctx, beatingLimit)
+	ctx, stop := context.WithTimeout(ctx, regionReadTimeout)
 	defer stop()
 	var wait sync.WaitGroup
 	for i := range c.Regions {
@@ -40,8 +40,8 @@ func ReadBeating(ctx context.Context, c *ClusterStatus, reader func(device, regi
 	markLive(c)
 }
 
-// readRegion reads one region. Where the kernel has said who beats it takes one reading:
-// the kernel names none but the nodes of its cluster.
+// readRegion reads one region. If the kernel has already listed the live nodes, a single read is enough. That read
+// is still needed, because the kernel does not list nodes outside its cluster.
 func readRegion(ctx context.Context, c *ClusterStatus, r *RegionStatus, reader func(device, region string) (*exec.Cmd, error)) {
 	began := time.Now()
 	cmd, err := reader(r.Device, r.Name)
@@ -50,11 +50,11 @@ func readRegion(ctx context.Context, c *ClusterStatus, r *RegionStatus, reader f
 	}
 	var seen beat.Seen
 	if r.Beating != nil {
-		seen, err = freshIn(ctx, cmd)
+		seen, err = recentHeartbeats(ctx, cmd)
 	} else {
 		seen, err = beat.Look(ctx, cmd)
-		// A dead node makes the watch last so long that a loaded machine reaches the limit although its disk answers.
-		cutShort := errors.Is(err, context.DeadlineExceeded) && time.Since(seen.At) < beatingLimit/2
+		// Detecting a dead node takes most of the timeout, so a loaded machine can exceed it with a working disk.
+		cutShort := errors.Is(err, context.DeadlineExceeded) && time.Since(seen.At) < regionReadTimeout/2
 		if err == nil || cutShort && len(seen.Beating) > 0 { // an empty list would deny this node's own heartbeat
 			r.Beating, r.Late = append([]int{}, seen.Beating...), seen.Late
 		}
@@ -63,13 +63,13 @@ func readRegion(ctx context.Context, c *ClusterStatus, r *RegionStatus, reader f
 		}
 	}
 	if silence := time.Since(cmp.Or(seen.At, began)); errors.Is(err, context.DeadlineExceeded) {
-		if r.AgeMS != nil { // the kernel knows it better than a short look
+		if r.AgeMS != nil { // the kernel's value also covers the time before this read
 			silence = time.Duration(*r.AgeMS) * time.Millisecond
-			if silence < beatingLimit {
+			if silence < regionReadTimeout {
 				return // a busy disk
 			}
 		}
-		waitedFullTime := time.Since(began) > beatingLimit-time.Second
+		waitedFullTime := time.Since(began) > regionReadTimeout-time.Second
 		if r.serviceRoot != "" && waitedFullTime && fence.Status(r.serviceRoot).Beating[r.Name] != nil {
 			return // the disk is slow, but a heartbeat has arrived during the wait
 		}
@@ -95,8 +95,8 @@ func readRegion(ctx context.Context, c *ClusterStatus, r *RegionStatus, reader f
 	}
 }
 
-// freshIn returns the nodes that seem to beat, from one reading.
-func freshIn(ctx context.Context, cmd *exec.Cmd) (beat.Seen, error) {
+// recentHeartbeats reads a region once, and returns the nodes whose last heartbeat is recent.
+func recentHeartbeats(ctx context.Context, cmd *exec.Cmd) (beat.Seen, error) {
 	reader, err := beat.StartBlockReader(cmd)
 	if err != nil {
 		return beat.Seen{}, err
@@ -112,19 +112,19 @@ func freshIn(ctx context.Context, cmd *exec.Cmd) (beat.Seen, error) {
 	return seen, err
 }
 
-// markLive marks the nodes that beat somewhere as live, where the kernel did not
-// say it. The others are not, unless a region is unknown or they may only be late.
+// markLive sets Live for the nodes whose state the kernel did not report. A node is live if it writes heartbeats
+// to any region. Otherwise it is dead, unless it is only late or a region could not be read.
 func markLive(c *ClusterStatus) {
-	all := len(c.Regions) > 0
+	allRead := len(c.Regions) > 0
 	var beating, late []int
 	for _, r := range c.Regions {
-		all = all && r.Beating != nil
+		allRead = allRead && r.Beating != nil
 		beating, late = append(beating, r.Beating...), append(late, r.Late...)
 	}
 	for i := range c.Nodes {
 		n := &c.Nodes[i]
 		live := slices.Contains(beating, n.Number)
-		isKnown := live || all && !slices.Contains(late, n.Number)
+		isKnown := live || allRead && !slices.Contains(late, n.Number)
 		if n.Live == nil && isKnown {
 			n.Live = &live
 		}

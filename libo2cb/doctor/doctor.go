@@ -91,31 +91,31 @@ type Options struct {
 	CheckWitness func() (problem, fix string)
 }
 
-// examination is what the checks look at.
+// examination holds the state that the checks share.
 type examination struct {
 	Options
-	manager *libo2cb.Manager
-	root    string
-	status  libo2cb.Status
-	unread  error            // why status is empty
-	preview *libo2cb.Preview // nil when the files do not say what this machine is to run
-	wanted  *cluster.Cluster // what it is to run, its own node marked; nil without a preview
-	refused cluster.Findings // errors of the settings file
+	manager        *libo2cb.Manager
+	root           string
+	status         libo2cb.Status
+	statusErr      error            // why status is empty
+	preview        *libo2cb.Preview // nil if the configuration cannot be used
+	wanted         *cluster.Cluster // the configured cluster, with the local node marked; nil without a preview
+	settingsErrors cluster.Findings // errors of the settings file
 
-	peers libo2cb.PeerReport // set by the check nodes
+	peers libo2cb.PeerReport // set by e.nodes
 }
 
 // Examine runs all checks. It waits at most a few seconds for other nodes and for disks. The only
 // error is ctx.Err().
 func Examine(ctx context.Context, o Options) (Report, error) {
 	e := &examination{Options: o, manager: libo2cb.New(o.System), root: cmp.Or(o.System.Root, "/")}
-	e.status, e.unread = e.manager.Status(ctx)
+	e.status, e.statusErr = e.manager.Status(ctx)
 	if e.status.Cluster != nil && e.Reader != nil {
 		libo2cb.ReadBeating(ctx, e.status.Cluster, e.Reader)
 	}
 	r := Report{Results: []Result{}}
 	for _, check := range []func(context.Context) []Result{ // in the order in which to fix what they find
-		e.configuration, e.settings, e.permissions, e.kernel, e.afterPanic, e.lastWords, e.running, e.mounts, e.heartbeat, e.startable, e.storage, e.fencing,
+		e.configuration, e.settings, e.permissions, e.kernel, e.afterPanic, e.lastWords, e.running, e.mounts, e.heartbeat, e.stoppedHeartbeats, e.storage, e.fencing,
 		e.watchdog, e.fenceDevices, e.network, e.networkSplit, e.nodes, e.volumes, e.bootChecks, e.dataRisks, e.guests,
 	} {
 		r.Results = append(r.Results, check(ctx)...)
@@ -147,10 +147,10 @@ func (e *examination) guests(ctx context.Context) []Result {
 	return e.CheckGuests(ctx, others)
 }
 
-// path puts the root in front of a path.
+// path returns a path below the root of the examined system.
 func (e *examination) path(rel string) string { return filepath.Join(e.root, rel) }
 
-// text returns a small file of the kernel without its newline, empty when it cannot be read.
+// text returns the content of a small kernel file without its newline, or "" if it cannot be read.
 func (e *examination) text(rel string) string {
 	text, _ := smallfile.Read(e.path(rel))
 	return text
@@ -158,7 +158,7 @@ func (e *examination) text(rel string) string {
 
 func passed(check, found string) Result { return Result{Check: check, State: OK, Found: found} }
 
-// orOK returns the results of a check or, without any, one that says what is in order.
+// orOK returns the results of a check. If there are none, it returns one OK result with the text found.
 func orOK(results []Result, check, found string) []Result {
 	if len(results) == 0 {
 		return []Result{passed(check, found)}
@@ -166,11 +166,11 @@ func orOK(results []Result, check, found string) []Result {
 	return results
 }
 
-// running asks whether the kernel runs what the files say.
+// running checks that the running cluster matches the configuration files.
 func (e *examination) running(context.Context) []Result {
 	const check = "cluster"
-	if e.unread != nil {
-		return []Result{{check, Error, "cluster-unreadable", "", "the running cluster cannot be read: " + cause(e.unread), ""}}
+	if e.statusErr != nil {
+		return []Result{{check, Error, "cluster-unreadable", "", "the running cluster cannot be read: " + cause(e.statusErr), ""}}
 	}
 	results := interrupted(e.status)
 	c := e.status.Cluster
@@ -196,7 +196,7 @@ func (e *examination) running(context.Context) []Result {
 	return orOK(results, check, c.Name+" is online, as the files say")
 }
 
-// heartbeat asks whether the nodes beat where they should.
+// heartbeat checks the running heartbeat regions.
 func (e *examination) heartbeat(context.Context) []Result {
 	const check = "heartbeat"
 	c := e.status.Cluster
@@ -206,7 +206,7 @@ func (e *examination) heartbeat(context.Context) []Result {
 	if len(c.Regions) == 0 {
 		return []Result{passed(check, "none runs yet: the first mount starts one")}
 	}
-	return orOK(regions(c), check, fmt.Sprintf("%d running", len(c.Regions)))
+	return orOK(regionProblems(c), check, fmt.Sprintf("%d running", len(c.Regions)))
 }
 
 // mounts warns if mount(8) does not run our mount.ocfs2.
@@ -219,16 +219,16 @@ func (e *examination) mounts(context.Context) []Result {
 		"install the package o2cb again, or type make install in its source"}}
 }
 
-// nodes asks whether the other nodes run the same configuration.
+// nodes checks that the other nodes run the same configuration.
 func (e *examination) nodes(ctx context.Context) []Result {
 	const check = "nodes"
 	if c := e.status.Cluster; e.Peers.Path == "" || c == nil || len(c.Regions) == 0 {
-		return nil // without a heartbeat nobody can be asked
+		return nil // querying other nodes needs a heartbeat
 	}
 	report, err := e.manager.Peers(ctx, e.Peers)
 	if err != nil {
 		return []Result{{check, Unknown, "peers-unknown", "", cause(err), ""}}
 	}
 	e.peers = report
-	return compared(report)
+	return peerResults(report)
 }

@@ -86,11 +86,11 @@ func TestReach(t *testing.T) {
 	}
 	here := netip.MustParseAddr("127.0.0.1")
 	n := cluster.Node{Name: "beta", Address: here, Port: l.Addr().(*net.TCPAddr).Port}
-	if r := reach(t.Context(), "network", here, n); r.State != OK || !strings.Contains(r.Found, "beta answers on") {
+	if r := probeNode(t.Context(), "network", here, n); r.State != OK || !strings.Contains(r.Found, "beta answers on") {
 		t.Errorf("a node that listens: %+v", r)
 	}
 	_ = l.Close()
-	if r := reach(t.Context(), "network", here, n); r.State != OK || !strings.Contains(r.Found, "no cluster is online on it") {
+	if r := probeNode(t.Context(), "network", here, n); r.State != OK || !strings.Contains(r.Found, "no cluster is online on it") {
 		t.Errorf("one that does not: %+v", r)
 	}
 }

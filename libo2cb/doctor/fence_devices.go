@@ -22,8 +22,8 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
 )
 
-// deviceTime limits the test of the fence devices. They are tested in parallel.
-const deviceTime = 20 * time.Second
+// deviceTestTimeout limits the test of the fence devices. They are tested in parallel.
+const deviceTestTimeout = 20 * time.Second
 
 func deviceOf(f fence.Report, node string) (fence.Device, bool) {
 	i := slices.IndexFunc(f.Devices, func(d fence.Device) bool { return d.Node == node })
@@ -125,7 +125,8 @@ func (e *examination) fenceFiles() (with, without []string, unreadable bool) {
 	return with, without, unreadable
 }
 
-// testDevices asks the devices of some nodes. Without Options.TestFenceDevice it reports what the service has found.
+// testDevices tests the fence devices of the given nodes. Without Options.TestFenceDevice it reports the service's
+// last check.
 func (e *examination) testDevices(ctx context.Context, nodes []string) []Result {
 	f := e.status.Fencing
 	if e.TestFenceDevice == nil {
@@ -138,7 +139,7 @@ func (e *examination) testDevices(ctx context.Context, nodes []string) []Result 
 		}
 		return results
 	}
-	ctx, cancel := context.WithTimeout(ctx, deviceTime)
+	ctx, cancel := context.WithTimeout(ctx, deviceTestTimeout)
 	defer cancel()
 	results := make([]Result, len(nodes))
 	var tests sync.WaitGroup
@@ -163,7 +164,7 @@ func (e *examination) testDevice(ctx context.Context, node string) Result {
 	if err != nil {
 		problem := err.Error()
 		if errors.Is(ctx.Err(), context.DeadlineExceeded) {
-			problem = fmt.Sprintf("no answer within %.0f s", deviceTime.Seconds())
+			problem = fmt.Sprintf("no answer within %.0f s", deviceTestTimeout.Seconds())
 		}
 		failure := deviceFailure(e.status.Fencing, fence.Device{Node: node, Problem: problem})
 		failure.Found = "the fence device of " + node + " fails its test: " + problem

@@ -23,7 +23,7 @@ const (
 	startFence   = "o2cb_ctl fence --start"
 )
 
-// fencing asks whether this node can damage a volume after the cluster has declared it dead.
+// fencing checks whether this node can damage a volume after the cluster has declared it dead.
 func (e *examination) fencing(context.Context) []Result {
 	f := e.status.Fencing
 	results := declaredDead(f)
@@ -57,7 +57,7 @@ func (e *examination) fencing(context.Context) []Result {
 	return orOK(results, fencingCheck, "no volume is mounted")
 }
 
-// withoutStorageFencing says what it means for this machine that some disks accept the writes of a dead node.
+// withoutStorageFencing reports the risk from disks that still accept writes from a node that was declared dead.
 func (e *examination) withoutStorageFencing(disks []fence.Disk) []Result {
 	if len(disks) == 0 {
 		return nil
@@ -79,7 +79,8 @@ func (e *examination) withoutStorageFencing(disks []fence.Disk) []Result {
 	return results
 }
 
-// stoppedService reports that o2cb-fence does not run although it has work. With storage fencing, storageFencing says more.
+// stoppedService reports that o2cb-fence does not run although volumes are mounted. If reservations are in use,
+// storageFencing reports that instead.
 func stoppedService(s libo2cb.Status) []Result {
 	usesReservations := s.Fencing.StorageFencing || len(s.Fencing.Disks) > 0
 	if s.Fencing.Running || usesReservations || len(s.Mounts) == 0 {

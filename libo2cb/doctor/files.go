@@ -15,8 +15,7 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
 )
 
-// configuration asks whether the files say which cluster this machine is in, and as which
-// node.
+// configuration checks that cluster.conf is valid, and that this machine is one of its nodes.
 func (e *examination) configuration(ctx context.Context) []Result {
 	const check = "configuration"
 	path := cmp.Or(e.System.Config, e.path(libo2cb.DefaultConfig))
@@ -26,11 +25,11 @@ func (e *examination) configuration(ctx context.Context) []Result {
 	}
 	var results []Result
 	for _, f := range findings {
-		results = append(results, about(check, f))
+		results = append(results, findingResult(check, f))
 	}
 	preview, err := e.manager.Plan(ctx, "")
 	if wrong, is := errors.AsType[*cluster.InvalidError](err); is {
-		e.refused = wrong.Findings
+		e.settingsErrors = wrong.Findings
 		return results // the next check reports them
 	}
 	if _, is := errors.AsType[*conf.InvalidError](err); is {
@@ -43,7 +42,7 @@ func (e *examination) configuration(ctx context.Context) []Result {
 	return append(results, passed(check, fmt.Sprintf("cluster %s has %d nodes, and this machine is %s", preview.Cluster, len(e.wanted.Nodes), preview.LocalNode)))
 }
 
-// cause returns what an error says behind the name of the operation, which nobody asked for.
+// cause returns the message of an error without the name of the operation, which the user did not request.
 func cause(err error) string {
 	if inner := errors.Unwrap(err); inner != nil {
 		return inner.Error()
@@ -51,8 +50,8 @@ func cause(err error) string {
 	return err.Error()
 }
 
-// about makes a result of what is wrong with a text.
-func about(check string, f cluster.Finding) Result {
+// findingResult converts a finding in a file to a result.
+func findingResult(check string, f cluster.Finding) Result {
 	state := Error
 	if f.Severity == cluster.SeverityWarning {
 		state = Warning
@@ -60,7 +59,7 @@ func about(check string, f cluster.Finding) Result {
 	return Result{check, state, string(f.Code), f.File, fmt.Sprintf("%s:%d: %s", f.File, f.Line, f.Found), f.Mend}
 }
 
-// settings asks whether the settings file is right, and starts the cluster at boot.
+// settings checks that the settings file is valid, and that it starts the cluster at boot.
 func (e *examination) settings(context.Context) []Result {
 	const check = "settings"
 	var clusters []string
@@ -78,13 +77,13 @@ func (e *examination) settings(context.Context) []Result {
 	var results []Result
 	for _, f := range findings {
 		if f.Code == settings.CodeUnknownCluster && e.wanted == nil {
-			continue // for want of a configuration
+			continue // without a configuration, every cluster name is unknown
 		}
 		isSameFinding := func(r cluster.Finding) bool { return r.Code == f.Code && r.Line == f.Line }
-		if slices.ContainsFunc(e.refused, isSameFinding) {
+		if slices.ContainsFunc(e.settingsErrors, isSameFinding) {
 			f.Severity = cluster.SeverityError
 		}
-		results = append(results, about(check, f))
+		results = append(results, findingResult(check, f))
 	}
 	if disabled && why.Code == settings.CodeDisabled {
 		if e.status.Unconfigured {
@@ -95,7 +94,7 @@ func (e *examination) settings(context.Context) []Result {
 	return orOK(results, check, "the cluster starts at boot")
 }
 
-// permissions asks whether other users can change what root runs or obeys.
+// permissions checks whether other users can change the programs and configuration files that root uses.
 func (e *examination) permissions(ctx context.Context) (results []Result) {
 	for _, v := range libo2cb.Untrusted(ctx, e.System) {
 		results = append(results, Result{"permissions", Warning, string(v.Code), v.File, v.Found, v.Mend})

@@ -24,17 +24,17 @@ func Problems(s libo2cb.Status) []Result {
 		return slices.Concat(declaredDead(s.Fencing), []Result{{"cluster", Error, problemcode.Offline, "",
 			"no cluster is online on this node", startCluster(s)}}, awaitedNodes(s), volumeProblems(s), interrupted(s))
 	}
-	found := slices.Concat(declaredDead(s.Fencing), interrupted(s), regions(c), awaitedNodes(s), volumeProblems(s), fencedNodes(s.Fencing), failedDevices(s.Fencing), watchdogProblems(s.Fencing))
+	found := slices.Concat(declaredDead(s.Fencing), interrupted(s), regionProblems(c), awaitedNodes(s), volumeProblems(s), fencedNodes(s.Fencing), failedDevices(s.Fencing), watchdogProblems(s.Fencing))
 	if len(c.Regions) > 0 {
 		found = append(found, connections(s)...)
 	}
 	found = slices.Concat(found, storageFencing(s.Fencing), stoppedService(s))
 	peers := cmp.Or(s.Peers, &libo2cb.PeerReport{Peers: s.Differing})
 	// Unknown is no problem here, because a node with the C tools never answers.
-	found = append(found, slices.DeleteFunc(compared(*peers), func(r Result) bool { return r.State == Unknown })...)
+	found = append(found, slices.DeleteFunc(peerResults(*peers), func(r Result) bool { return r.State == Unknown })...)
 	found = slices.DeleteFunc(found, func(r Result) bool { return r.State == OK })
 	adviseOnHandshake(found, *peers)
-	slices.SortStableFunc(found, func(a, b Result) int { return cmp.Compare(gravity[b.State], gravity[a.State]) })
+	slices.SortStableFunc(found, func(a, b Result) int { return cmp.Compare(severity[b.State], severity[a.State]) })
 	return found
 }
 
@@ -64,14 +64,14 @@ func startCluster(s libo2cb.Status) string {
 	return "o2cb_ctl online"
 }
 
-// gravity orders the states.
-var gravity = map[State]int{OK: 0, Unknown: 1, Warning: 2, Error: 3}
+// severity orders the states from best to worst.
+var severity = map[State]int{OK: 0, Unknown: 1, Warning: 2, Error: 3}
 
 // Worst returns the most severe state among results, or OK if there are none.
 func Worst(results []Result) State {
 	worst := OK
 	for _, r := range results {
-		if gravity[r.State] > gravity[worst] {
+		if severity[r.State] > severity[worst] {
 			worst = r.State
 		}
 	}
@@ -79,19 +79,19 @@ func Worst(results []Result) State {
 }
 
 func interrupted(s libo2cb.Status) []Result {
-	cut := s.Interrupted
-	if cut == nil {
+	change := s.Interrupted
+	if change == nil {
 		return nil
 	}
 	fix := "o2cb_ctl apply completes it, o2cb_ctl undo takes it back"
-	if cut.Unreadable != "" {
+	if change.Unreadable != "" {
 		fix = "" // the next change deals with it
 	}
-	return []Result{{"cluster", Warning, "change-interrupted", "", cut.String(), fix}}
+	return []Result{{"cluster", Warning, "change-interrupted", "", change.String(), fix}}
 }
 
-// regions returns the heartbeats that are in danger.
-func regions(c *libo2cb.ClusterStatus) []Result {
+// regionProblems returns the problems of the running heartbeat regions.
+func regionProblems(c *libo2cb.ClusterStatus) []Result {
 	const check = "heartbeat"
 	var results []Result
 	for _, r := range c.Regions {
@@ -110,21 +110,21 @@ func regions(c *libo2cb.ClusterStatus) []Result {
 	return results
 }
 
-// connections returns how this node sees each other one while a heartbeat runs. The kernel counts
-// the overdue nodes as alive until their dead time is over.
+// connections reports the state of each other node while a heartbeat runs. The kernel counts overdue nodes as
+// alive until their dead time is over.
 func connections(s libo2cb.Status) []Result {
 	const check = "network"
 	c, f, silent := s.Cluster, s.Fencing, s.SilentNodes()
 	var results []Result
-	var linked, unknown []string
+	var connected, unknown []string
 	for _, n := range c.Nodes {
 		switch {
 		case n.Local:
-		case slices.ContainsFunc(c.Regions, func(r libo2cb.RegionStatus) bool { return slices.Contains(r.OtherSectors, n.Number) }): // regions says more
-		case isFenced(f, n.Name) || slices.Contains(f.Suspects, n.Name): // fencedNodes says more
+		case slices.ContainsFunc(c.Regions, func(r libo2cb.RegionStatus) bool { return slices.Contains(r.OtherSectors, n.Number) }): // see regionProblems
+		case isFenced(f, n.Name) || slices.Contains(f.Suspects, n.Name): // see fencedNodes
 		case n.Live != nil && !*n.Live:
 			results = append(results, Result{check, Warning, problemcode.NodeDown, n.Name,
-				n.Name + " has no heartbeat: it is down, offline or has nothing mounted", lookAt(n.Name)})
+				n.Name + " has no heartbeat: it is down, offline or has nothing mounted", silentNodeFix(n.Name)})
 		case slices.Contains(f.Unrecovered, n.Number):
 			results = append(results, Result{"heartbeat", Error, problemcode.NodeUnrecovered, n.Name,
 				n.Name + " has rebooted, and this node has missed its death; its old locks block volumes and services",
@@ -133,37 +133,37 @@ func connections(s libo2cb.Status) []Result {
 		case n.Connected != nil && *n.Connected && slices.Contains(f.Overdue, n.Number):
 			results = append(results, Result{"heartbeat", Warning, problemcode.NodeLate, n.Name,
 				fmt.Sprintf("%s has stopped writing heartbeats to a disk; volumes and locks can block for %d s", n.Name, c.Timing.DeadTimeS),
-				lookAt(n.Name)})
+				silentNodeFix(n.Name)})
 		case n.Connected != nil && *n.Connected:
-			linked = append(linked, n.Name)
+			connected = append(connected, n.Name)
 		case s.IsLate(n) && (n.Live == nil || slices.Contains(silent, n.Name)):
 			results = append(results, Result{check, Warning, problemcode.NodeLate, n.Name,
-				fmt.Sprintf("%s is late with its heartbeat; after %d s it counts as dead", n.Name, c.Timing.DeadTimeS), lookAt(n.Name)})
+				fmt.Sprintf("%s is late with its heartbeat; after %d s it counts as dead", n.Name, c.Timing.DeadTimeS), silentNodeFix(n.Name)})
 		case n.Live == nil || n.Connected == nil:
 			unknown = append(unknown, n.Name)
 		case n.Joining:
 			results = append(results, Result{check, Warning, problemcode.NodeJoining, n.Name, n.Name + " is not connected, while a node joins or leaves", "wait some seconds"})
 		default:
 			results = append(results, Result{check, Error, problemcode.NodeUnreachable, n.Name,
-				fmt.Sprintf("%s has a heartbeat, but does not answer on the network", n.Name), "check the network between the nodes, and " + openPort(n.Port)})
+				fmt.Sprintf("%s has a heartbeat, but does not answer on the network", n.Name), "check the network between the nodes, and " + firewallFix(n.Port)})
 		}
 	}
 	if len(unknown) > 0 {
 		results = append(results, Result{check, Unknown, "connection-unknown", "",
 			"whether " + strings.Join(unknown, ", ") + " is connected", "run as root; if you are root, the disk was slow: try again"})
 	}
-	if len(linked) > 0 {
-		results = append(results, passed(check, "connected to "+strings.Join(linked, ", ")))
+	if len(connected) > 0 {
+		results = append(results, passed(check, "connected to "+strings.Join(connected, ", ")))
 	}
 	return results
 }
 
-func lookAt(node string) string {
+func silentNodeFix(node string) string {
 	return "start " + node + " if it is off; if it is running, type there: o2cb_ctl doctor"
 }
 
-// compared returns which nodes run the same configuration.
-func compared(report libo2cb.PeerReport) []Result {
+// peerResults reports which nodes run the same configuration as this one, and which differ.
+func peerResults(report libo2cb.PeerReport) []Result {
 	const check = "nodes"
 	var results []Result
 	var same []string

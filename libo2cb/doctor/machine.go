@@ -19,8 +19,8 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/stack"
 )
 
-// kernel asks whether the kernel has the drivers, whether they are set up for this stack, and
-// which of its faults concern this cluster.
+// kernel checks that the kernel has the drivers and is set up for this stack. It also reports the known kernel
+// faults that affect this cluster.
 func (e *examination) kernel(context.Context) []Result {
 	const check = "kernel"
 	results := e.driver()
@@ -48,8 +48,8 @@ func (e *examination) kernel(context.Context) []Result {
 	return orOK(results, check, "it has the drivers, and no known fault that concerns this cluster")
 }
 
-// driver returns why the kernel's driver for the stack cannot be loaded; nothing when it is
-// there, or can be.
+// driver reports why the stack's kernel driver cannot be loaded. It returns nil if the driver is loaded or
+// available.
 func (e *examination) driver() []Result {
 	const check, module = "kernel", "ocfs2_stack_o2cb"
 	release := e.text("proc/sys/kernel/osrelease")
@@ -73,8 +73,8 @@ func (e *examination) driver() []Result {
 		"start a kernel that has " + module + ": on Debian linux-image-amd64, not the one for clouds"}}
 }
 
-// afterPanic asks whether a node that has crashed comes back by itself. o2cb(7) of ocfs2-tools
-// wants both values.
+// afterPanic checks that a node restarts automatically after a kernel crash. o2cb(7) of ocfs2-tools requires both
+// sysctl settings.
 func (e *examination) afterPanic(context.Context) []Result {
 	const check = "panic"
 	restarts, stops := e.text("proc/sys/kernel/panic"), e.text("proc/sys/kernel/panic_on_oops")
@@ -103,8 +103,8 @@ func (e *examination) afterPanic(context.Context) []Result {
 	return orOK(results, check, "a node whose kernel fails restarts")
 }
 
-// lastWords asks whether the kernel can keep its last messages, which say why a node was reset. A
-// machine without a place for them works as well.
+// lastWords checks whether pstore keeps the kernel's last messages, which say why a node was reset. A machine
+// without pstore passes, because the cluster does not need it.
 func (e *examination) lastWords(context.Context) []Result {
 	const check = "last words"
 	if e.text("proc/sys/kernel/osrelease") == "" {

@@ -18,12 +18,11 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 )
 
-// answerLimit is how long another node may take to answer.
-const answerLimit = 2 * time.Second
+// dialTimeout limits an attempt to connect to another node.
+const dialTimeout = 2 * time.Second
 
-// network asks whether this node reaches the others. While a heartbeat runs the kernel knows it;
-// before that this process connects to them, which leaves a line in the kernel log of a
-// node that is online.
+// network checks that this node can reach the others. While a heartbeat runs, it reports the kernel's connections.
+// Otherwise it connects to each node, which leaves a line in that node's kernel log if it is online.
 func (e *examination) network(ctx context.Context) []Result {
 	const check = "network"
 	if c := e.status.Cluster; c != nil && len(c.Regions) > 0 {
@@ -37,21 +36,21 @@ func (e *examination) network(ctx context.Context) []Result {
 	var wait sync.WaitGroup
 	for i, n := range e.wanted.Nodes {
 		if !n.Local {
-			wait.Go(func() { results[i] = reach(ctx, check, local.Address, n) })
+			wait.Go(func() { results[i] = probeNode(ctx, check, local.Address, n) })
 		}
 	}
 	wait.Wait()
-	return slices.DeleteFunc(results, func(r Result) bool { return r.Check == "" }) // this node's own
+	return slices.DeleteFunc(results, func(r Result) bool { return r.Check == "" }) // the local node has no result
 }
 
-func openPort(port int) string {
+func firewallFix(port int) string {
 	return fmt.Sprintf("allow TCP port %d in both directions in the firewall of both nodes", port)
 }
 
-// reach connects to a node as the kernel does: from the local node's address.
-func reach(ctx context.Context, check string, from netip.Addr, n cluster.Node) Result {
+// probeNode connects to a node from the local node's address, as the kernel does.
+func probeNode(ctx context.Context, check string, from netip.Addr, n cluster.Node) Result {
 	to := netip.AddrPortFrom(n.Address, uint16(n.Port))
-	dialer := net.Dialer{Timeout: answerLimit, LocalAddr: net.TCPAddrFromAddrPort(netip.AddrPortFrom(from, 0))}
+	dialer := net.Dialer{Timeout: dialTimeout, LocalAddr: net.TCPAddrFromAddrPort(netip.AddrPortFrom(from, 0))}
 	c, err := dialer.DialContext(ctx, "tcp", to.String())
 	switch {
 	case err == nil:
@@ -61,16 +60,16 @@ func reach(ctx context.Context, check string, from netip.Addr, n cluster.Node) R
 		return passed(check, fmt.Sprintf("%s is there; no cluster is online on it, or its firewall refuses TCP port %d", n.Name, n.Port))
 	}
 	return Result{check, Error, problemcode.NodeUnreachable, n.Name,
-		fmt.Sprintf("%s does not answer on %s: %v", n.Name, to, plain(err)), "start it, or " + openPort(n.Port)}
+		fmt.Sprintf("%s does not answer on %s: %v", n.Name, to, dialCause(err)), "start it, or " + firewallFix(n.Port)}
 }
 
-// plain returns the cause of an error of package net.
-func plain(err error) error {
+// dialCause returns the cause of a failed connection, without the operation and the addresses.
+func dialCause(err error) error {
 	if of, is := errors.AsType[*net.OpError](err); is {
 		err = of.Err
 	}
 	if of, is := errors.AsType[net.Error](err); is && of.Timeout() {
-		return fmt.Errorf("no answer in %v", answerLimit)
+		return fmt.Errorf("no answer in %v", dialTimeout)
 	}
 	return err
 }

@@ -27,8 +27,8 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 
-// checkTime limits the checks of the disks. After a crash they can take minutes.
-const checkTime = 20 * time.Second
+// diskCheckTimeout limits the checks of the disks. After a crash they can take minutes.
+const diskCheckTimeout = 20 * time.Second
 
 // volumeProblems returns what is wrong with the volumes of a status. While the cluster is offline, it
 // leaves out those that are not mounted, unless a late mount waits.
@@ -64,8 +64,9 @@ func diskRisks(v libo2cb.VolumeStatus) (results []Result) {
 	return results
 }
 
-// isNearlyFull reports whether less than 5 % of a volume are free. What the nodes have reserved can be most of a small
-// volume, and counts as free. But each can use only its own part, so there has to be some other space too.
+// isNearlyFull reports whether less than 5 % of a volume is free. Space that the nodes have reserved counts as
+// free, because it can be most of a small volume. A node can use only its own reservation, so at least 0.5 % must
+// also be free and unreserved.
 func isNearlyFull(v libo2cb.VolumeStatus) bool {
 	if v.ReadOnly || v.UsedBytes > v.Bytes {
 		return false
@@ -106,7 +107,7 @@ func volumeResult(v libo2cb.VolumeStatus) Result {
 	return r
 }
 
-// lateMountFix returns what ends the wait of a late mount, or "" if that is not known.
+// lateMountFix returns the advice for a late mount that is waiting, or "" if there is none.
 func lateMountFix(v libo2cb.VolumeStatus) string {
 	switch v.WaitReason {
 	case latemount.DiskAbsent:
@@ -121,7 +122,7 @@ func lateMountFix(v libo2cb.VolumeStatus) string {
 
 // volumes reports each volume. For one that is not mounted it makes the checks of a mount.
 func (e *examination) volumes(ctx context.Context) []Result {
-	ctx, stop := context.WithTimeout(ctx, checkTime)
+	ctx, stop := context.WithTimeout(ctx, diskCheckTimeout)
 	defer stop()
 	if e.MeasureVolumes != nil {
 		e.MeasureVolumes(ctx, e.status.Volumes)
@@ -133,7 +134,7 @@ func (e *examination) volumes(ctx context.Context) []Result {
 		if v.State == libo2cb.VolumeNotMounted && !v.Mounting {
 			checks.Go(func() {
 				e.adviseMount(ctx, v, &results[i][0])
-				results[i] = append(e.mountable(ctx, v), results[i]...)
+				results[i] = append(e.mountObstacles(ctx, v), results[i]...)
 			})
 		}
 	}
@@ -174,8 +175,8 @@ func (e *examination) adviseMount(ctx context.Context, v libo2cb.VolumeStatus, r
 	}
 }
 
-// mountable returns what would make a mount fail.
-func (e *examination) mountable(ctx context.Context, v libo2cb.VolumeStatus) []Result {
+// mountObstacles returns the problems that would make a mount fail.
+func (e *examination) mountObstacles(ctx context.Context, v libo2cb.VolumeStatus) []Result {
 	const check = "volumes"
 	if e.CheckVolume == nil {
 		return nil
@@ -218,19 +219,19 @@ func diskFailure(ctx context.Context, check, what, failure string, err error) []
 	case errors.Is(err, unix.EACCES):
 		return []Result{{check, Unknown, "disk-unchecked", what, what + " is not checked: " + err.Error(), "run as root"}}
 	case ctx.Err() != nil:
-		return []Result{{check, Unknown, "disk-unchecked", what, fmt.Sprintf("the checks of %s did not end within %v", what, checkTime), ""}}
+		return []Result{{check, Unknown, "disk-unchecked", what, fmt.Sprintf("the checks of %s did not end within %v", what, diskCheckTimeout), ""}}
 	}
 	return []Result{{check, Error, "disk-unusable", what, failure + ": " + err.Error(), ""}}
 }
 
-// startable makes the checks of a start for the heartbeats that should run and do not: the
-// regions of a global heartbeat, and those of the file heartbeats.
-func (e *examination) startable(ctx context.Context) []Result {
+// stoppedHeartbeats checks whether the configured heartbeats that do not run could start. These are the regions of
+// a global heartbeat, or the volumes in /etc/ocfs2/heartbeats.
+func (e *examination) stoppedHeartbeats(ctx context.Context) []Result {
 	const check = "heartbeat"
 	if e.CheckVolume == nil || e.wanted == nil {
 		return nil
 	}
-	ctx, stop := context.WithTimeout(ctx, checkTime)
+	ctx, stop := context.WithTimeout(ctx, diskCheckTimeout)
 	defer stop()
 	var targets []libo2cb.Target
 	if e.wanted.Mode() == cluster.GlobalHeartbeat {
@@ -243,7 +244,7 @@ func (e *examination) startable(ctx context.Context) []Result {
 	}
 	var results []Result
 	for _, t := range targets {
-		if e.beats(t) {
+		if e.hasHeartbeat(t) {
 			continue
 		}
 		source := cmp.Or(t.Device, "UUID="+t.Region)
@@ -253,8 +254,8 @@ func (e *examination) startable(ctx context.Context) []Result {
 	return results
 }
 
-// beats reports whether the heartbeat of a volume runs.
-func (e *examination) beats(t libo2cb.Target) bool {
+// hasHeartbeat reports whether the heartbeat of a volume runs.
+func (e *examination) hasHeartbeat(t libo2cb.Target) bool {
 	device, _ := filepath.EvalSymlinks(e.path(t.Device))
 	return e.status.Cluster != nil && slices.ContainsFunc(e.status.Cluster.Regions, func(r libo2cb.RegionStatus) bool {
 		return r.Name == t.Region || t.Device != "" && r.Device == filepath.Base(device)

@@ -51,7 +51,7 @@ func TestHeartbeatThatCannotStart(t *testing.T) {
 	e := &examination{root: t.TempDir(), wanted: &cluster.Cluster{Name: "web"}}
 	write(t, e.root, "etc/ocfs2/heartbeats", "/dev/sdb\n")
 	e.CheckVolume = func(context.Context, string) (*volume.Volume, error) { return nil, unix.ENOENT }
-	if got := e.startable(t.Context()); Worst(got) != Error || !strings.HasPrefix(got[0].Found, "no heartbeat can start on /dev/sdb") {
+	if got := e.stoppedHeartbeats(t.Context()); Worst(got) != Error || !strings.HasPrefix(got[0].Found, "no heartbeat can start on /dev/sdb") {
 		t.Errorf("%+v", got)
 	}
 }

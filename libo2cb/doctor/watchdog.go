@@ -68,7 +68,7 @@ func watchdogProblems(f fence.Report) (results []Result) {
 	}
 	add("", w.Problem)
 	for _, p := range w.Promises {
-		if !isFenced(f, p.Node) && !slices.Contains(f.Suspects, p.Node) { // fencedNodes says more
+		if !isFenced(f, p.Node) && !slices.Contains(f.Suspects, p.Node) { // fencedNodes reports those
 			add(p.Node, p.Problem)
 		}
 	}

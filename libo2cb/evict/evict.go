@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package evict ends the use of this node's cluster: it asks processes for their locks,
+// Package evict ends the use of this node's cluster: it asks processes to release their locks,
 // terminates and kills those that use a volume or hold a lock, and unmounts the volumes.
 //
 // To find out who uses the cluster, use package usage, which changes nothing.
@@ -49,7 +49,7 @@ func Run(ctx context.Context, o Options) ([]Eviction, error) {
 	if o.Observe == nil {
 		o.Observe = func(Eviction) {}
 	}
-	e := &evicting{Options: o, proc: procfs.New(o.Root), done: []Eviction{}}
+	e := &evictor{Options: o, proc: procfs.New(o.Root), done: []Eviction{}}
 	err := e.run(ctx)
 	if err != nil && len(e.done) > 0 {
 		err = e.explain(ctx, err)
@@ -57,15 +57,15 @@ func Run(ctx context.Context, o Options) ([]Eviction, error) {
 	return e.done, err
 }
 
-// evicting is the state of one call of Run.
-type evicting struct {
+// evictor holds the state of one call of Run or Preview.
+type evictor struct {
 	Options
 	proc procfs.FS
 	done []Eviction
 	jobs jobs
 }
 
-func (e *evicting) run(ctx context.Context) error {
+func (e *evictor) run(ctx context.Context) error {
 	if err := e.checkObstacles(ctx); err != nil {
 		return err
 	}
@@ -84,12 +84,12 @@ func (e *evicting) run(ctx context.Context) error {
 	return e.stopLocal(ctx)
 }
 
-func (e *evicting) users(find finder) *users {
+func (e *evictor) users(find finder) *users {
 	return &users{ladder: e.Ladder, find: find, send: signalAll, check: e.checkSignals, touch: touchAll, act: e.act}
 }
 
-// checkProc fails if the process numbers below the root are those of another system.
-func (e *evicting) checkProc() error {
+// checkProc fails if the proc file system below the root belongs to another system or PID namespace.
+func (e *evictor) checkProc() error {
 	path := e.proc.Path("proc/self")
 	if self, err := os.Readlink(path); err != nil || self != strconv.Itoa(os.Getpid()) {
 		return fmt.Errorf("%s is not this process: root %s has the processes of another system, so no process was stopped", path, e.Root)
@@ -97,8 +97,8 @@ func (e *evicting) checkProc() error {
 	return nil
 }
 
-// checkFrozen fails while clinit has left groups running. Only their stop lines end them completely.
-func (e *evicting) checkFrozen(ctx context.Context) error {
+// checkFrozen fails if clinit has left frozen groups running. Only their stop lines can stop them completely.
+func (e *evictor) checkFrozen(ctx context.Context) error {
 	domains, _ := e.Users.Domains(ctx) // checkObstacles has reported an error
 	if domains = slices.DeleteFunc(domains, func(d usage.Domain) bool { return d.Frozen == nil }); len(domains) > 0 {
 		return &usage.InUseError{Domains: domains}
@@ -106,15 +106,15 @@ func (e *evicting) checkFrozen(ctx context.Context) error {
 	return nil
 }
 
-// act records an act, just before it is done.
-func (e *evicting) act(a Eviction) {
+// act records and reports an action just before it is taken.
+func (e *evictor) act(a Eviction) {
 	e.Log.WithField("act", string(a.Act)).Debug(a.String())
 	e.done = append(e.done, a)
 	e.Observe(a)
 }
 
-// explain adds to an error what is still in use.
-func (e *evicting) explain(ctx context.Context, err error) error {
+// explain wraps an error with the remaining users of the cluster.
+func (e *evictor) explain(ctx context.Context, err error) error {
 	users, _, findErr := e.Users.Find(context.WithoutCancel(ctx))
 	if findErr != nil || users.Empty() {
 		return &EvictError{Err: err}
@@ -129,7 +129,7 @@ func (e *evicting) explain(ctx context.Context, err error) error {
 // applies only to what the earlier ones leave. Preview does not list SIGKILL. It returns the errors
 // that Run returns before its first action.
 func Preview(ctx context.Context, o Options) ([]Eviction, error) {
-	e := &evicting{Options: o, proc: procfs.New(o.Root)}
+	e := &evictor{Options: o, proc: procfs.New(o.Root)}
 	if err := e.checkObstacles(ctx); err != nil {
 		return nil, err
 	}

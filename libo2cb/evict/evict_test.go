@@ -22,13 +22,13 @@ import (
 var says = fixture.Says
 
 // on returns the state of a Run for the machine below root.
-func on(root string) *evicting {
+func on(root string) *evictor {
 	s := stack.New(root, nil)
-	return &evicting{Options: Options{Root: root, Users: usage.New(root, s), DLMFS: s.DLMFS}, proc: procfs.New(root)}
+	return &evictor{Options: Options{Root: root, Users: usage.New(root, s), DLMFS: s.DLMFS}, proc: procfs.New(root)}
 }
 
 // busyMachine is a machine whose processes use volumes and locks.
-func busyMachine(t testing.TB) (*evicting, string) {
+func busyMachine(t testing.TB) (*evictor, string) {
 	t.Helper()
 	id, err := procfs.MountOf(t.TempDir())
 	if err != nil {

@@ -19,32 +19,32 @@ type user struct {
 	pid     int
 	start   string // with the pid it identifies the process
 	command string
-	unit    string // its service of systemd, if any
+	unit    string // its systemd service, if any
 	uses    []string
-	locks   []string       // files of locks that it has open
+	locks   []string       // the lock files that it has open
 	waits   []usage.Waiter // its threads that wait for locks
 }
 
 func (s user) same(t user) bool { return s.pid == t.pid && s.start == t.start }
 
-// among returns the elements of all that are also in some. Their uses are the current ones.
-func among(some, all []user) (now []user) {
-	for _, a := range all {
-		if slices.ContainsFunc(some, a.same) {
-			now = append(now, a)
+// stillPresent returns the users in current that are also in earlier, with their current uses.
+func stillPresent(earlier, current []user) (present []user) {
+	for _, a := range current {
+		if slices.ContainsFunc(earlier, a.same) {
+			present = append(present, a)
 		}
 	}
-	return now
+	return present
 }
 
 // find returns the processes that use the cluster, sorted by pid.
-func (e *evicting) find(ctx context.Context) ([]user, error) {
+func (e *evictor) find(ctx context.Context) ([]user, error) {
 	users, _, err := e.Users.Find(ctx)
 	if err != nil {
 		return nil, err
 	}
 	var found []user
-	one := func(pid int, command string) *user {
+	userFor := func(pid int, command string) *user {
 		for i := range found {
 			if found[i].pid == pid {
 				return &found[i]
@@ -58,12 +58,12 @@ func (e *evicting) find(ctx context.Context) ([]user, error) {
 		for _, h := range d.Holders {
 			if !h.Locks() {
 				if e.Users.Private() { // otherwise any user may have passed it the directory
-					s := one(h.PID, h.Command)
+					s := userFor(h.PID, h.Command)
 					s.uses = append(s.uses, "domain "+d.Name+" open")
 				}
 				continue
 			}
-			s := one(h.PID, h.Command)
+			s := userFor(h.PID, h.Command)
 			if use := lockUse(h, d.Name); !slices.Contains(s.uses, use) {
 				s.uses = append(s.uses, use)
 			}
@@ -74,7 +74,7 @@ func (e *evicting) find(ctx context.Context) ([]user, error) {
 		}
 	}
 	err = e.jobs.orphans(ctx, e.proc, supervisors, func(pid int, lock string) {
-		s := one(pid, procfs.Command(e.proc.Process(pid)))
+		s := userFor(pid, procfs.Command(e.proc.Process(pid)))
 		s.uses = append(s.uses, "inherited "+lock)
 	})
 	if err != nil {
@@ -82,14 +82,14 @@ func (e *evicting) find(ctx context.Context) ([]user, error) {
 	}
 	for _, v := range users.Mounts {
 		for _, u := range v.Users {
-			s := one(u.PID, u.Command)
+			s := userFor(u.PID, u.Command)
 			for _, use := range u.Uses {
-				s.uses = append(s.uses, fmt.Sprintf("%s on %s", article(use), v.Target))
+				s.uses = append(s.uses, fmt.Sprintf("%s on %s", withArticle(use), v.Target))
 			}
 		}
 	}
 	for _, w := range users.Waiting {
-		s := one(w.PID, w.Command)
+		s := userFor(w.PID, w.Command)
 		if !slices.ContainsFunc(s.uses, func(use string) bool { return strings.HasPrefix(use, requestPrefix) }) {
 			s.uses = append(s.uses, requestPrefix+"a lock")
 		}
@@ -112,8 +112,8 @@ func lockUse(h usage.Holder, domain string) string {
 	return fmt.Sprintf("lock %s of domain %s", h.Resource, domain)
 }
 
-// article writes a use as "its working directory" or "an open file".
-func article(use string) string {
+// withArticle formats a use as "its working directory" or "an open file".
+func withArticle(use string) string {
 	if use == "open file" {
 		return "an " + use
 	}
@@ -124,7 +124,7 @@ func article(use string) string {
 }
 
 // identify adds the start times of the processes, and drops those that have ended.
-func (e *evicting) identify(found []user) (there []user) {
+func (e *evictor) identify(found []user) (alive []user) {
 	for _, s := range found {
 		st, err := procfs.ReadStat(e.proc.Process(s.pid))
 		if err != nil {
@@ -134,14 +134,14 @@ func (e *evicting) identify(found []user) (there []user) {
 		for i, file := range s.locks {
 			s.locks[i] = e.lockPath(file)
 		}
-		there = append(there, s)
+		alive = append(alive, s)
 	}
-	slices.SortFunc(there, func(a, b user) int { return a.pid - b.pid })
-	return there
+	slices.SortFunc(alive, func(a, b user) int { return a.pid - b.pid })
+	return alive
 }
 
 // lockPath returns the path of a lock's file, or "" if dlmfs is not mounted.
-func (e *evicting) lockPath(file string) string {
+func (e *evictor) lockPath(file string) string {
 	mountPoint, err := e.DLMFS()
 	if err != nil {
 		return ""

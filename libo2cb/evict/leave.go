@@ -19,7 +19,7 @@ import (
 // leaveBeforeUnmount leaves the idle lock domains while the volumes keep a local heartbeat running.
 // The C ocfs2_hb_ctl stops it at the last unmount. The other nodes would then recover this node's
 // locks as after a crash, without their values.
-func (e *evicting) leaveBeforeUnmount(ctx context.Context) error {
+func (e *evictor) leaveBeforeUnmount(ctx context.Context) error {
 	have, err := e.Cluster.Running()
 	if err != nil || have == nil || have.Mode() == cluster.GlobalHeartbeat {
 		return err
@@ -39,7 +39,7 @@ func (e *evicting) leaveBeforeUnmount(ctx context.Context) error {
 
 // stopLocal leaves the lock domains, and stops the regions that did not end with their volume. In
 // global mode, Offline does both.
-func (e *evicting) stopLocal(ctx context.Context) error {
+func (e *evictor) stopLocal(ctx context.Context) error {
 	have, err := e.Cluster.Running()
 	if err != nil || have == nil {
 		return err
@@ -61,7 +61,7 @@ func (e *evicting) stopLocal(ctx context.Context) error {
 
 // stop stops a region. The kernel refuses while a volume is still mounted. After a namespace has
 // ended, the kernel unmounts its volumes a little later, and then runs ocfs2_hb_ctl to stop the region.
-func (e *evicting) stop(ctx context.Context, region string) error {
+func (e *evictor) stop(ctx context.Context, region string) error {
 	deadline := time.Now().Add(2 * e.Ladder.Kill)
 	for {
 		if err := context.Cause(ctx); err != nil {
@@ -80,7 +80,7 @@ func (e *evicting) stop(ctx context.Context, region string) error {
 }
 
 // leaveAll leaves all lock domains. It fails if the cluster is still in use.
-func (e *evicting) leaveAll(ctx context.Context, clusterName string) error {
+func (e *evictor) leaveAll(ctx context.Context, clusterName string) error {
 	unlock, err := e.Cluster.Lock(ctx)
 	if err != nil {
 		return err
@@ -100,7 +100,7 @@ func (e *evicting) leaveAll(ctx context.Context, clusterName string) error {
 	return e.leave(ctx, idle)
 }
 
-func (e *evicting) leave(ctx context.Context, domains []string) error {
+func (e *evictor) leave(ctx context.Context, domains []string) error {
 	for _, name := range domains {
 		e.act(Eviction{Act: Leave, Object: name})
 	}

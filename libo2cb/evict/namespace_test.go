@@ -16,7 +16,7 @@ import (
 // A mount is identified by its number in its namespace. By now, the process number can belong to
 // another process, and the path can lead to another file system.
 func TestActsOnlyOnWhatWasSeen(t *testing.T) {
-	e := &evicting{proc: procfs.New("/")}
+	e := &evictor{proc: procfs.New("/")}
 	dir := t.TempDir()
 	id, err := procfs.MountOf(dir)
 	if err != nil {
@@ -41,7 +41,7 @@ func TestActsOnlyOnWhatWasSeen(t *testing.T) {
 
 // The main thread cannot end. If it entered a namespace, /proc/self would show that one's mounts as this machine's.
 func TestLeavesTheMainThreadAlone(t *testing.T) {
-	e := &evicting{proc: procfs.New("/")}
+	e := &evictor{proc: procfs.New("/")}
 	dir := t.TempDir()
 	id, err := procfs.MountOf(dir)
 	before, _ := os.Readlink("/proc/self/cwd")

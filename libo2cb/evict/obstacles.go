@@ -14,8 +14,8 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/usage"
 )
 
-// checkObstacles fails if something uses the cluster that Run does not end.
-func (e *evicting) checkObstacles(ctx context.Context) error {
+// checkObstacles fails if the cluster has a user that Run cannot remove.
+func (e *evictor) checkObstacles(ctx context.Context) error {
 	found, err := e.affected(ctx)
 	if err != nil {
 		return err
@@ -32,7 +32,7 @@ func (e *evicting) checkObstacles(ctx context.Context) error {
 }
 
 // checkSignals fails if one of the processes must not get a signal.
-func (e *evicting) checkSignals(found []user) error {
+func (e *evictor) checkSignals(found []user) error {
 	untouchable, err := e.untouchable(os.Getpid())
 	if err != nil {
 		return err
@@ -59,7 +59,7 @@ func refuseUntouchable(found []user, untouchable map[int]string, others []usage.
 
 // untouchable returns the processes that must not get a signal, each with the reason: process 1,
 // this process, its ancestors, and the leader of its session.
-func (e *evicting) untouchable(self int) (map[int]string, error) {
+func (e *evictor) untouchable(self int) (map[int]string, error) {
 	why := map[int]string{}
 	for pid := self; pid > 0; {
 		s, err := procfs.ReadStat(e.proc.Process(pid))

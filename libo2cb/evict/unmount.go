@@ -20,7 +20,7 @@ import (
 
 // unmountAll unmounts every volume that needs the cluster. It starts with this mount namespace,
 // because that also removes most copies in other namespaces, and with the latest mount.
-func (e *evicting) unmountAll(ctx context.Context) error {
+func (e *evictor) unmountAll(ctx context.Context) error {
 	for previousID := -1; ; {
 		left, err := e.Users.Mounted(ctx)
 		if err != nil || len(left) == 0 {
@@ -41,7 +41,7 @@ func (e *evicting) unmountAll(ctx context.Context) error {
 
 // stillMounted reports whether a mount still exists. A copy in another namespace disappears when the
 // last process of that namespace exits.
-func (e *evicting) stillMounted(ctx context.Context, m procfs.Mount) (bool, error) {
+func (e *evictor) stillMounted(ctx context.Context, m procfs.Mount) (bool, error) {
 	left, err := e.Users.Mounted(ctx)
 	isSameMount := func(l procfs.Mount) bool { return l.ID == m.ID && l.Namespace == m.Namespace }
 	return slices.ContainsFunc(left, isSameMount), err
@@ -60,7 +60,7 @@ func nextToUnmount(left []procfs.Mount) (next procfs.Mount) {
 // unmount unmounts a volume. If the volume is busy, it tries again while the kernel may still be
 // removing a killed process. If a copy in another namespace cannot be unmounted, it ends the
 // processes of that namespace.
-func (e *evicting) unmount(ctx context.Context, m procfs.Mount) error {
+func (e *evictor) unmount(ctx context.Context, m procfs.Mount) error {
 	if e.cannotUnmount(m) {
 		return e.endNamespace(ctx, m)
 	}
@@ -88,7 +88,7 @@ func (e *evicting) unmount(ctx context.Context, m procfs.Mount) error {
 
 // cannotUnmount reports whether a mount in another namespace cannot be unmounted: it belongs to a user
 // namespace, is hidden by another mount, or has another mount on it.
-func (e *evicting) cannotUnmount(m procfs.Mount) bool {
+func (e *evictor) cannotUnmount(m procfs.Mount) bool {
 	if m.Namespace == "" {
 		return false
 	}
@@ -100,19 +100,19 @@ func (e *evicting) cannotUnmount(m procfs.Mount) bool {
 }
 
 // endNamespace ends the processes of a namespace. Its mounts end with them.
-func (e *evicting) endNamespace(ctx context.Context, m procfs.Mount) error {
+func (e *evictor) endNamespace(ctx context.Context, m procfs.Mount) error {
 	return e.users(func(ctx context.Context) ([]user, error) { return e.mountHolders(ctx, m) }).evictAll(ctx)
 }
 
 // mountHolders returns the processes in the namespace of a mount, if the mount still exists.
-func (e *evicting) mountHolders(ctx context.Context, m procfs.Mount) ([]user, error) {
+func (e *evictor) mountHolders(ctx context.Context, m procfs.Mount) ([]user, error) {
 	if mounted, err := e.stillMounted(ctx, m); !mounted {
 		return nil, err
 	}
 	return e.namespaceProcesses(ctx, m)
 }
 
-func (e *evicting) namespaceProcesses(ctx context.Context, m procfs.Mount) (found []user, err error) {
+func (e *evictor) namespaceProcesses(ctx context.Context, m procfs.Mount) (found []user, err error) {
 	err = e.proc.Each(ctx, func(pid int) {
 		if namespace, err := e.proc.NamespaceOf(pid); err == nil && namespace == m.Namespace {
 			found = append(found, user{pid: pid, command: procfs.Command(e.proc.Process(pid)),
@@ -124,7 +124,7 @@ func (e *evicting) namespaceProcesses(ctx context.Context, m procfs.Mount) (foun
 
 // affected returns the processes that use the cluster, and then those that must end before the
 // volumes can be unmounted.
-func (e *evicting) affected(ctx context.Context) ([]user, error) {
+func (e *evictor) affected(ctx context.Context) ([]user, error) {
 	all, err := e.find(ctx)
 	if err != nil {
 		return nil, err
@@ -152,7 +152,7 @@ var errMountChanged = errors.New("the mount was removed or replaced")
 // inNamespace calls do in the mount namespace of a mount, in the directory that contains the mount
 // point. It first makes sure that the mount is still the one that was examined, because the process
 // ID, the path and even the namespace may have been reused since.
-func (e *evicting) inNamespace(m procfs.Mount, do func(procfs.Mount) error) error {
+func (e *evictor) inNamespace(m procfs.Mount, do func(procfs.Mount) error) error {
 	err := thread.Do(func() error {
 		err := os.NewSyscallError("unshare", unix.Unshare(unix.CLONE_FS))
 		if err == nil && m.Namespace != "" {

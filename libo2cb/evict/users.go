@@ -127,7 +127,7 @@ func (c *users) ask(ctx context.Context) ([]user, error) {
 		return before, nil
 	}
 	now, err := c.await(ctx, c.ladder.Ask, func(now []user) bool {
-		left := holding(among(asked, now))
+		left := holding(stillPresent(asked, now))
 		for _, s := range left { // some may have started to watch their files only now
 			c.touch(ctx, s.locks)
 		}
@@ -150,7 +150,7 @@ func holding(all []user) []user {
 // stuck returns the lock requests that are waiting in both snapshots.
 func stuck(before, now []user) (same []usage.Waiter) {
 	for _, b := range before {
-		for _, n := range among([]user{b}, now) {
+		for _, n := range stillPresent([]user{b}, now) {
 			same = append(same, usage.Still(b.waits, n.waits)...)
 		}
 	}
@@ -172,11 +172,11 @@ func (c *users) terminateAndKill(ctx context.Context, targets []user) ([]user, e
 		if err != nil {
 			return nil, err
 		}
-		now, err := c.await(ctx, rung.grace, func(now []user) bool { return len(among(targets, now)) == 0 })
+		now, err := c.await(ctx, rung.grace, func(now []user) bool { return len(stillPresent(targets, now)) == 0 })
 		if err != nil {
 			return nil, err
 		}
-		if targets = among(targets, now); len(targets) == 0 {
+		if targets = stillPresent(targets, now); len(targets) == 0 {
 			return now, nil
 		}
 	}
@@ -240,7 +240,7 @@ func signalAll(ctx context.Context, some []user, find finder, sig unix.Signal, t
 	if err != nil {
 		return err
 	}
-	for _, s := range among(some, now) {
+	for _, s := range stillPresent(some, now) {
 		tell(s)
 		if is, err := procfs.ReadStat(procfs.New("/").Process(s.pid)); err == nil && is.Start != s.start {
 			continue

@@ -54,7 +54,7 @@ func Compare(own, theirs Record) []Difference {
 		add(string(s), cmp.Or(own.Timing.Get(s), "unknown"), cmp.Or(theirs.Timing.Get(s), "unknown"))
 	}
 	if own.File != theirs.File {
-		add(SettingFile, own.file(), theirs.file())
+		add(SettingFile, own.fileState(), theirs.fileState())
 	}
 	return found
 }
@@ -75,8 +75,8 @@ func describeFile(value string) string {
 	return "has changes that are not applied"
 }
 
-// file says what the configuration file of a node is to what runs there.
-func (r Record) file() string {
+// fileState says whether a node's configuration file matches its running cluster.
+func (r Record) fileState() string {
 	switch r.File {
 	case Digest{}:
 		return fileUnreadable

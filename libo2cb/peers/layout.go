@@ -41,21 +41,21 @@ func LayoutOf(c *cluster.Cluster) Layout {
 	for i, n := range nodes {
 		lines[i] = fmt.Sprintf("%d %s %s %d", n.Number, strings.ToLower(n.Name), n.Address, n.Port)
 	}
-	l.Nodes, l.NodeCount = digest(lines), count(len(lines))
+	l.Nodes, l.NodeCount = digest(lines), clampToByte(len(lines))
 
 	var regions []string
-	if l.Mode == cluster.GlobalHeartbeat { // in local mode they come and go with the mounts
+	if l.Mode == cluster.GlobalHeartbeat { // in local mode the regions depend on what is mounted
 		for _, r := range c.Regions {
 			regions = append(regions, strings.ToUpper(strings.ReplaceAll(r.Name, "-", "")))
 		}
 		slices.Sort(regions)
 	}
-	l.Regions, l.RegionCount = digest(regions), count(len(regions))
+	l.Regions, l.RegionCount = digest(regions), clampToByte(len(regions))
 	return l
 }
 
-// count fits a number into a byte of the record.
-func count(n int) int { return min(n, 255) }
+// clampToByte limits a count to the range of its field in the record.
+func clampToByte(n int) int { return min(n, 255) }
 
 // Digest returns one digest of all parts, never zero.
 func (l Layout) Digest() Digest {
@@ -66,9 +66,9 @@ func (l Layout) Digest() Digest {
 func (l Layout) Describe(setting string) string {
 	switch setting {
 	case SettingNodes:
-		return list(l.NodeCount, "node", l.Nodes)
+		return describeList(l.NodeCount, "node", l.Nodes)
 	case SettingRegions:
-		return list(l.RegionCount, "region", l.Regions)
+		return describeList(l.RegionCount, "region", l.Regions)
 	case SettingMode:
 		return string(l.Mode)
 	}
@@ -79,7 +79,7 @@ func (l Layout) Describe(setting string) string {
 func digest(lines []string) Digest {
 	h := sha256.New()
 	for _, line := range lines {
-		// The length keeps the bounds of the lines apart. A hash does not fail.
+		// The length prefix makes the line boundaries unambiguous. Writing to a hash cannot fail.
 		_, _ = fmt.Fprintf(h, "%d %s", len(line), line)
 	}
 	var d Digest
@@ -90,8 +90,8 @@ func digest(lines []string) Digest {
 	return d
 }
 
-// list describes a list by its length and its digest.
-func list(n int, noun string, d Digest) string {
+// describeList describes a list by its length and its digest.
+func describeList(n int, noun string, d Digest) string {
 	if n != 1 {
 		noun += "s"
 	}

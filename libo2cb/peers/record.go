@@ -51,7 +51,7 @@ const (
 	version = 1
 )
 
-// Places in an encoded record. Numbers are big-endian.
+// Offsets in an encoded record. Numbers are big-endian.
 const (
 	atVersion     = 4
 	atNode        = 5
@@ -73,9 +73,8 @@ const (
 	codeGlobal = 2
 )
 
-// fences returns the words for the fence method, in the order of their codes; the
-// last stands for all others.
-func fences() []string { return []string{"", "reset", "panic", "other"} }
+// fenceMethods returns the fence methods, indexed by their codes. The last one stands for any unknown method.
+func fenceMethods() []string { return []string{"", "reset", "panic", "other"} }
 
 // Encode returns the record as a value block. Values that do not fit are clamped, as described at the fields.
 func (r Record) Encode() [RecordSize]byte {
@@ -95,20 +94,20 @@ func (r Record) Encode() [RecordSize]byte {
 	copy(b[atNodes:], r.Layout.Nodes[:])
 	copy(b[atRegions:], r.Layout.Regions[:])
 	copy(b[atFile:], r.File[:])
-	b[atNodeCount] = byte(count(r.Layout.NodeCount))
-	b[atRegionCount] = byte(count(r.Layout.RegionCount))
+	b[atNodeCount] = byte(clampToByte(r.Layout.NodeCount))
+	b[atRegionCount] = byte(clampToByte(r.Layout.RegionCount))
 	copy(b[atName:atChecksum], r.Layout.Name)
-	seal(&b)
+	setChecksum(&b)
 	return b
 }
 
-// seal puts the checksum in.
-func seal(b *[RecordSize]byte) {
+// setChecksum stores the checksum of an encoded record.
+func setChecksum(b *[RecordSize]byte) {
 	binary.BigEndian.PutUint32(b[atChecksum:], crc32.ChecksumIEEE(b[:atChecksum]))
 }
 
 func fenceCode(method string) byte {
-	words := fences()
+	words := fenceMethods()
 	if code := slices.Index(words, method); code >= 0 {
 		return byte(code)
 	}
@@ -131,14 +130,14 @@ func Decode(block []byte) (Record, error) {
 	}
 	mode, fence := block[atMode], int(block[atFence])
 	isUnknownMode := mode != codeLocal && mode != codeGlobal
-	if isUnknownMode || fence >= len(fences()) || block[atNode] > cluster.MaxNodeNumber {
+	if isUnknownMode || fence >= len(fenceMethods()) || block[atNode] > cluster.MaxNodeNumber {
 		return r, ErrDamaged
 	}
 	number := func(i int) int64 { return int64(binary.BigEndian.Uint32(block[atTiming+4*i:])) }
 	milliseconds := func(i int) time.Duration { return time.Duration(number(i)) * time.Millisecond }
 	r.Node = int(block[atNode])
 	r.Timing = cluster.Timing{IdleTimeout: milliseconds(0), KeepaliveDelay: milliseconds(1), ReconnectDelay: milliseconds(2),
-		DeadThreshold: int(number(3)), FenceMethod: fences()[fence]}
+		DeadThreshold: int(number(3)), FenceMethod: fenceMethods()[fence]}
 	r.Layout.Mode = cluster.LocalHeartbeat
 	if mode == codeGlobal {
 		r.Layout.Mode = cluster.GlobalHeartbeat

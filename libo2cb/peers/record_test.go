@@ -76,7 +76,7 @@ func TestDecodeRefuses(t *testing.T) {
 		b := good
 		b[at] = value
 		if sealed {
-			seal(&b)
+			setChecksum(&b)
 		}
 		return b[:]
 	}
@@ -123,7 +123,7 @@ func FuzzDecode(f *testing.F) {
 			b := [RecordSize]byte(data)
 			copy(b[:], magic)
 			b[atVersion] = version
-			seal(&b)
+			setChecksum(&b)
 			try(b[:])
 		}
 	})
