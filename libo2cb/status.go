@@ -198,7 +198,14 @@ func (m *Manager) clusterStatus(kernel *configfs.FS, current *cluster.Cluster, m
 	connected := debugfs.Nodes(mount, "o2net/connected_nodes")
 	sockets, _ := compare.Connected(m.root) // the fallback if debugfs is unavailable
 	for _, n := range current.Nodes {
-		node := NodeStatus{Name: n.Name, Number: n.Number, Address: n.Address, Port: n.Port, Local: n.Local, Live: contains(live, n.Number)}
+		node := NodeStatus{
+			Name:    n.Name,
+			Number:  n.Number,
+			Address: n.Address,
+			Port:    n.Port,
+			Local:   n.Local,
+			Live:    contains(live, n.Number),
+		}
 		switch {
 		case n.Local:
 		case connected != nil:
@@ -217,7 +224,12 @@ func (m *Manager) clusterStatus(kernel *configfs.FS, current *cluster.Cluster, m
 		if err != nil {
 			return nil, err
 		}
-		region := RegionStatus{Name: r.Name, Device: r.Device, PID: pid, Beating: debugfs.Nodes(mount, "o2hb/"+r.Name+"/livenodes")}
+		region := RegionStatus{
+			Name:    r.Name,
+			Device:  r.Device,
+			PID:     pid,
+			Beating: debugfs.Nodes(mount, "o2hb/"+r.Name+"/livenodes"),
+		}
 		if age, err := debugfs.Elapsed(mount, r.Name); err == nil {
 			region.AgeMS = new(age.Milliseconds())
 		}
@@ -256,7 +268,8 @@ type Unsaved struct {
 
 // String describes the pending change and how to prevent it.
 func (u Unsaved) String() string {
-	return fmt.Sprintf("%s is %s, and %s after the next start: %s=%[2]s in the settings file keeps it", u.Setting, u.Value, u.Next, u.Variable)
+	return fmt.Sprintf("%s is %s, and %s after the next start: %s=%[2]s in the settings file keeps it",
+		u.Setting, u.Value, u.Next, u.Variable)
 }
 
 // unsaved returns the kernel's timing values that were set by hand. It returns nil if the settings cannot be read.

@@ -58,7 +58,8 @@ func (m *Manager) isYoung(pid int) bool {
 // IsLate reports whether the heartbeat of a node is overdue on a disk, while the node does not count as dead yet.
 func (s Status) IsLate(n NodeStatus) bool {
 	isLateIn := func(r RegionStatus) bool { return slices.Contains(r.Late, n.Number) }
-	return slices.Contains(s.Fencing.Overdue, n.Number) || s.Cluster != nil && slices.ContainsFunc(s.Cluster.Regions, isLateIn)
+	return slices.Contains(s.Fencing.Overdue, n.Number) ||
+		s.Cluster != nil && slices.ContainsFunc(s.Cluster.Regions, isLateIn)
 }
 
 // SilentNodes returns the names of the other nodes that neither write heartbeats nor answer on the network. That is no

@@ -49,7 +49,8 @@ func runVerbs(ctx context.Context, args []string, std cli.Streams) int {
 	root.SetArgs(args)
 	defer env.Close()
 	if verb, err := root.ExecuteContextC(ctx); err != nil {
-		return failure.Print(env, verb, args, env.SuggestInit(explainUnknown(root, args, explainServiceName(verb, err))))
+		return failure.Print(env, verb, args,
+			env.SuggestInit(explainUnknown(root, args, explainServiceName(verb, err))))
 	}
 	env.Finish(ctx)
 	return 0
@@ -94,7 +95,8 @@ Manual: man o2cb_ctl`,
 	flags := root.PersistentFlags()
 	flags.StringVar(&env.Root, "root", "/", "`PATH` read and write all files below this directory")
 	flags.StringVar(&env.Config, "config", libo2cb.DefaultConfig, "cluster configuration `file`")
-	flags.StringVar(&env.LocalNode, "local-node", os.Getenv("O2CB_NODE"), "`NAME` the node that this host is, if its name is not the host name ($O2CB_NODE)")
+	flags.StringVar(&env.LocalNode, "local-node", os.Getenv("O2CB_NODE"),
+		"`NAME` the node that this host is, if its name is not the host name ($O2CB_NODE)")
 	flags.BoolVar(&env.Verbose, "verbose", false, "log each step to standard error")
 	addGroup(root, "Set up", setup.Verbs(env)...)
 	addGroup(root, "Configuration", config.Verbs(env, service.StartBoot)...)
@@ -125,7 +127,8 @@ func addGroup(root *cobra.Command, title string, verbs ...*cobra.Command) {
 func explainUnknown(root *cobra.Command, args []string, err error) error {
 	if _, flags, ok := strings.Cut(err.Error(), "none of the others can be; ["); ok {
 		flags, _, _ = strings.Cut(flags, "]")
-		return cli.BadUsage(fmt.Errorf("--%s exclude each other: name one", strings.Join(strings.Fields(flags), " and --")))
+		return cli.BadUsage(fmt.Errorf("--%s exclude each other: name one",
+			strings.Join(strings.Fields(flags), " and --")))
 	}
 	var word string
 	if n, _ := fmt.Sscanf(err.Error(), "unknown command %q", &word); n != 1 {

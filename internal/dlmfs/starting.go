@@ -27,13 +27,18 @@ const startingPause = 50 * time.Millisecond
 // MarkStarting makes [AwaitStarted] wait on the machine at root, until done is called or this process ends.
 // A heartbeat must be able to start without /run, so a failure only leaves the mark out.
 func MarkStarting(root string) (done func()) {
-	f, err := os.OpenFile(filepath.Join(root, startingFile), os.O_WRONLY|os.O_CREATE|unix.O_NOFOLLOW|unix.O_NONBLOCK, 0o644)
+	f, err := os.OpenFile(filepath.Join(root, startingFile),
+		os.O_WRONLY|os.O_CREATE|unix.O_NOFOLLOW|unix.O_NONBLOCK, 0o644)
 	if err != nil {
 		return func() {}
 	}
 	_ = f.Chmod(0o644) // whatever the umask is
 	// Several regions can start at once, so each takes its own byte.
-	_ = unix.FcntlFlock(f.Fd(), linux.F_OFD_SETLK, &unix.Flock_t{Type: unix.F_WRLCK, Start: rand.Int64N(math.MaxInt32), Len: 1})
+	_ = unix.FcntlFlock(f.Fd(), linux.F_OFD_SETLK, &unix.Flock_t{
+		Type:  unix.F_WRLCK,
+		Start: rand.Int64N(math.MaxInt32),
+		Len:   1,
+	})
 	return func() { _ = f.Close() }
 }
 

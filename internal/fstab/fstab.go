@@ -73,7 +73,8 @@ func parse(text string) (lines, checked []Line) {
 		}
 		fields = append(fields, "defaults")
 		unescape := procfs.Unescape // fstab has the escapes of the mount table
-		lines = append(lines, Line{unescape(fields[0]), filepath.Clean(unescape(fields[1])), unescape(fields[2]), unescape(fields[3])})
+		lines = append(lines, Line{unescape(fields[0]),
+			filepath.Clean(unescape(fields[1])), unescape(fields[2]), unescape(fields[3])})
 		if len(fields) > 6 && strings.ContainsAny(fields[5], "123456789") {
 			checked = append(checked, lines[len(lines)-1])
 		}
@@ -85,7 +86,8 @@ var escape = strings.NewReplacer(" ", `\040`, "\t", `\011`, "\n", `\012`, "\r", 
 
 // String returns the line for fstab. It never asks for a check at boot: other nodes have the volume mounted.
 func (l Line) String() string {
-	return fmt.Sprintf("%s %s %s %s 0 0", escape.Replace(l.Source), escape.Replace(l.Target), escape.Replace(l.Type), escape.Replace(l.Options))
+	return fmt.Sprintf("%s %s %s %s 0 0",
+		escape.Replace(l.Source), escape.Replace(l.Target), escape.Replace(l.Type), escape.Replace(l.Options))
 }
 
 // OptionList returns the options in their order.
@@ -140,7 +142,8 @@ func (l Line) IsAutomount() bool {
 }
 
 // bootTargets are the units of systemd that each boot starts.
-var bootTargets = []string{"local-fs.target", "remote-fs.target", "multi-user.target", "graphical.target", "default.target"}
+var bootTargets = []string{"local-fs.target", "remote-fs.target",
+	"multi-user.target", "graphical.target", "default.target"}
 
 // Automatic reports whether a machine with or without systemd mounts the line by itself.
 func (l Line) Automatic(systemd bool) bool {
@@ -164,7 +167,9 @@ func (l Line) isMountedBySystemd() bool {
 	case l.IsAutomount():
 		return true
 	case len(wantedBy) > 0:
-		return slices.ContainsFunc(wantedBy, func(unit string) bool { return strings.HasPrefix(unit, "dev-") || slices.Contains(bootTargets, unit) })
+		return slices.ContainsFunc(wantedBy, func(unit string) bool {
+			return strings.HasPrefix(unit, "dev-") || slices.Contains(bootTargets, unit)
+		})
 	}
 	return l.lastOf("auto", "noauto") != "noauto"
 }

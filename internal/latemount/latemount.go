@@ -86,7 +86,8 @@ const (
 
 // Announce records what the process with the claim waits for. The event has its own file, which older versions read.
 func (p MountPoint) Announce(w Wait) error {
-	return errors.Join(os.WriteFile(p.file("reason"), []byte(w.Reason), 0o600), os.WriteFile(p.file("waiting"), []byte(w.Event), 0o600))
+	return errors.Join(os.WriteFile(p.file("reason"), []byte(w.Reason), 0o600),
+		os.WriteFile(p.file("waiting"), []byte(w.Event), 0o600))
 }
 
 // WaitsFor returns what the late mount of p waits for. It returns the zero Wait if no process waits, or if the caller is not root.

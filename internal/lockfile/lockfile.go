@@ -120,7 +120,8 @@ func RemovePublic(path string) {
 		// The kernel grants a read lease only while the file has no writer. See fcntl(2).
 		// hanfs switches leases off. The kernel then answers EINVAL, but only after it has looked for writers.
 		_, err := unix.FcntlInt(f.Fd(), linux.F_SETLEASE, unix.F_RDLCK)
-		if enabled, _ := os.ReadFile("/proc/sys/fs/leases-enable"); err == nil || err == unix.EINVAL && string(enabled) == "0\n" {
+		enabled, _ := os.ReadFile("/proc/sys/fs/leases-enable")
+		if err == nil || err == unix.EINVAL && string(enabled) == "0\n" {
 			_ = os.Remove(path) // otherwise the caller locks the old file
 			return
 		}

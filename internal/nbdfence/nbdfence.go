@@ -110,7 +110,8 @@ func Ask(socket string, r Request) Reply {
 		return refusal
 	}
 	defer conn.Close()
-	ctx, cancel := context.WithTimeoutCause(context.Background(), callerLimit, errors.New("it does not answer; see clnbd status"))
+	ctx, cancel := context.WithTimeoutCause(context.Background(),
+		callerLimit, errors.New("it does not answer; see clnbd status"))
 	defer cancel()
 	var reply Reply
 	if err := control.Ask(ctx, conn, r, &reply); err != nil {
@@ -136,7 +137,10 @@ func connect(socket string) (net.Conn, Reply) {
 			return nil, Failure(fmt.Errorf("ask clnbd: %w", err))
 		}
 		if running {
-			return nil, Reply{Status: Unsupported, Why: "the running clnbd is an older version; type: service clnbd restart"}
+			return nil, Reply{
+				Status: Unsupported,
+				Why:    "the running clnbd is an older version; type: service clnbd restart",
+			}
 		}
 		if main, err := net.Dial("unix", socket); err == nil {
 			_ = main.Close() // nothing was sent

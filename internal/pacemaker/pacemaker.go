@@ -40,7 +40,8 @@ var forms = lazy.Regexp(`(?m)^[ \t]*(?:` +
 	`(Resource: \S+ \(class=|(?:Corosync|Pacemaker) Nodes:|(?:sudo )?pcs (?:-f \S+ )?(?:resource|stonith|constraint|property|cluster) \w)|` +
 	`(totem\s*\{))`)
 
-var kinds = []string{"a CIB of Pacemaker", "a configuration of Pacemaker from crm", "a configuration of Pacemaker from pcs", "a configuration of Corosync"}
+var kinds = []string{"a CIB of Pacemaker", "a configuration of Pacemaker from crm",
+	"a configuration of Pacemaker from pcs", "a configuration of Corosync"}
 
 // Recognise says which file of Pacemaker or Corosync a text in UTF-8 is, or returns "".
 func Recognise(text string) string {

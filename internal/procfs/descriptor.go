@@ -129,7 +129,8 @@ func (p Program) tables() []string {
 		return all // other threads than this kernel's
 	}
 	for _, own := range p.Threads() {
-		if tid, err := strconv.Atoi(filepath.Base(own)); err == nil && tid != p.PID && !shareFiles(p.PID, tid, p.Dir, own) {
+		tid, err := strconv.Atoi(filepath.Base(own))
+		if err == nil && tid != p.PID && !shareFiles(p.PID, tid, p.Dir, own) {
 			all = append(all, own)
 		}
 	}

@@ -45,7 +45,10 @@ func (q Query) Send(config *netlink.Config, kind netlink.HeaderType, flags netli
 		return nil, err
 	}
 	defer conn.Close()
-	messages, err := conn.Execute(netlink.Message{Header: netlink.Header{Type: kind, Flags: netlink.Request | flags}, Data: q.request()})
+	messages, err := conn.Execute(netlink.Message{
+		Header: netlink.Header{Type: kind, Flags: netlink.Request | flags},
+		Data:   q.request(),
+	})
 	for _, m := range messages {
 		attributes, _ := netlink.UnmarshalAttributes(m.Data[min(messageSize, len(m.Data)):])
 		for _, a := range attributes {

@@ -65,7 +65,8 @@ func (c Command) Cmd(ctx context.Context, daemon []string) *exec.Cmd {
 }
 
 // daemonOnly are the variables with which systemd addresses the daemon itself.
-var daemonOnly = []string{"NOTIFY_SOCKET", "WATCHDOG_PID", "WATCHDOG_USEC", "JOURNAL_STREAM", "LISTEN_PID", "LISTEN_FDS", "LISTEN_FDNAMES"}
+var daemonOnly = []string{"NOTIFY_SOCKET", "WATCHDOG_PID", "WATCHDOG_USEC",
+	"JOURNAL_STREAM", "LISTEN_PID", "LISTEN_FDS", "LISTEN_FDNAMES"}
 
 // Environment returns the whole environment of a line. An added variable replaces that of the daemon.
 func Environment(daemon, added []string) []string {
@@ -73,7 +74,9 @@ func Environment(daemon, added []string) []string {
 	for _, v := range added {
 		omitted = append(omitted, nameOf(v))
 	}
-	inherited := slices.DeleteFunc(slices.Clone(daemon), func(v string) bool { return slices.Contains(omitted, nameOf(v)) })
+	inherited := slices.DeleteFunc(slices.Clone(daemon), func(v string) bool {
+		return slices.Contains(omitted, nameOf(v))
+	})
 	return append(inherited, added...)
 }
 

@@ -40,7 +40,8 @@ func (u Unit) Aliases() (aliases []string) {
 // Triggers returns the sockets, timers and paths that start a service, as far as the service names them or has no
 // other way to start. An equal name alone is not enough: mariadb.socket and ssh.socket are optional.
 func (u Unit) Triggers() []string {
-	candidates := u.names("Unit.After", "Unit.Wants", "Unit.Requires", "Unit.BindsTo", "Service.Sockets", "Install.Also")
+	candidates := u.names("Unit.After", "Unit.Wants", "Unit.Requires",
+		"Unit.BindsTo", "Service.Sockets", "Install.Also")
 	if u.Static() {
 		for _, suffix := range triggerTypes() {
 			candidates = append(candidates, stem(u.Name)+suffix)

@@ -17,7 +17,8 @@ const ConfigDir = "/etc/systemd/system"
 
 // searchPath returns the directories of units, in the order of their precedence.
 func searchPath() []string {
-	return []string{ConfigDir, "/run/systemd/system", "/usr/local/lib/systemd/system", "/usr/lib/systemd/system", "/lib/systemd/system"}
+	return []string{ConfigDir, "/run/systemd/system", "/usr/local/lib/systemd/system",
+		"/usr/lib/systemd/system", "/lib/systemd/system"}
 }
 
 // Unit holds the settings of a unit's file and drop-ins.
@@ -107,5 +108,6 @@ func (u Unit) names(keys ...string) (all []string) {
 // IsTrue reports whether a boolean setting, such as "Socket.Accept", is on.
 func (u Unit) IsTrue(key string) bool {
 	words := u.words[key]
-	return len(words) > 0 && slices.Contains([]string{"1", "yes", "y", "true", "t", "on"}, strings.ToLower(words[len(words)-1]))
+	return len(words) > 0 &&
+		slices.Contains([]string{"1", "yes", "y", "true", "t", "on"}, strings.ToLower(words[len(words)-1]))
 }

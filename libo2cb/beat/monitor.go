@@ -193,7 +193,12 @@ func (m *Monitor) report(r cluster.Region, l latency, warn, dead time.Duration) 
 	}
 	switch {
 	case l.elapsed >= warn:
-		log := m.options.Log.WithFields(map[string]any{"event": "late", "region": r.Name, "device": r.Device, "critical": true})
+		log := m.options.Log.WithFields(map[string]any{
+			"event":    "late",
+			"region":   r.Name,
+			"device":   r.Device,
+			"critical": true,
+		})
 		if w.late == 0 {
 			log.Warn(logtext.MayReset.With(dead.Round(time.Second).Seconds(), r.Device))
 		}

@@ -80,7 +80,12 @@ func (m *Monitor) reportNeighbours(r cluster.Region, running *Running, silentAft
 
 // logNeighbour logs a change. last is the time of the node's last heartbeat before it.
 func (m *Monitor) logNeighbour(what change, node string, r cluster.Region, last time.Time) {
-	log := m.options.Log.WithFields(map[string]any{"event": string(what), "node": node, "region": r.Name, "device": r.Device})
+	log := m.options.Log.WithFields(map[string]any{
+		"event":  string(what),
+		"node":   node,
+		"region": r.Name,
+		"device": r.Device,
+	})
 	at := last.Local().Format(time.DateTime)
 	switch what {
 	case silent:
@@ -116,7 +121,9 @@ func (m *Monitor) reportStrangers(r cluster.Region, running *Running) {
 		return
 	}
 	beating, _ := writersSince(&w.meter.region, w.meter.region.Ended.Add(-watchTime))
-	found := Strangers(running.Cluster, beating, func(number int) bool { return slices.Contains(running.Nodes, number) })
+	found := Strangers(running.Cluster, beating, func(number int) bool {
+		return slices.Contains(running.Nodes, number)
+	})
 	if found != "" && found != w.strangers {
 		m.options.Log.Warnf("Region %s on /dev/%s: %s", r.Name, r.Device, found)
 	}

@@ -34,7 +34,8 @@ func (q *Inquiry) compare(p *Peer, reply peers.Reply) {
 		p.Reason = reply.Errors[p.Number].Error()
 	case !answered:
 		p.TimedOut = true
-		p.Reason = fmt.Sprintf("no answer within %s: a node has died, perhaps this one, and is not yet declared dead", q.Patience)
+		p.Reason = fmt.Sprintf("no answer within %s: a node has died, perhaps this one, and is not yet declared dead",
+			q.Patience)
 	default:
 		q.compareRecord(p, block, reply.Fencing[p.Number])
 	}
@@ -140,7 +141,12 @@ func (q *Inquiry) readFencing() []byte {
 	if err != nil {
 		return block
 	}
-	f := fencing{Magic: [4]byte([]byte(fencingMagic)), Storage: s.StorageFencing, Restart: s.FenceRestart, Notify: s.Notify != ""}
+	f := fencing{
+		Magic:   [4]byte([]byte(fencingMagic)),
+		Storage: s.StorageFencing,
+		Restart: s.FenceRestart,
+		Notify:  s.Notify != "",
+	}
 	f.Watchdog = uint8(s.WatchdogFencing + 1)
 	q.uncopied = s.Uncopied()
 	f.Uncopied = sumsOf(q.uncopied)
@@ -179,7 +185,8 @@ func (q *Inquiry) compareFencing(peer int, block []byte) (found []peers.Differen
 	add(settings.FenceAfter, unix.ByteSliceToString(own.After[:]), unix.ByteSliceToString(theirs.After[:]))
 	add(settings.FenceRestart, strconv.FormatBool(own.Restart), strconv.FormatBool(theirs.Restart))
 	if theirs.Watchdog > 0 {
-		add(settings.WatchdogFencing, settings.FormatWatchdog(int(own.Watchdog)-1), settings.FormatWatchdog(int(theirs.Watchdog)-1))
+		add(settings.WatchdogFencing, settings.FormatWatchdog(int(own.Watchdog)-1),
+			settings.FormatWatchdog(int(theirs.Watchdog)-1))
 	}
 	words := map[bool]string{true: "present", false: "missing"}
 	add(settings.Notify, words[own.Notify], words[theirs.Notify])

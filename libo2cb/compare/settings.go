@@ -25,10 +25,18 @@ func sumsOf(all []settings.Change) (sums settingSums) {
 
 // differences compares the checksums of a peer with this node's settings.
 func (sums settingSums) differences(own []settings.Change) (found []peers.Difference) {
-	words := map[uint16]string{checksum(""): "not set", checksum(settings.Reset): settings.Reset, checksum(settings.Warn): settings.Warn}
+	words := map[uint16]string{
+		checksum(""):             "not set",
+		checksum(settings.Reset): settings.Reset,
+		checksum(settings.Warn):  settings.Warn,
+	}
 	for i, s := range own {
 		if sums[i] != 0 && sums[i] != checksum(s.Value) {
-			found = append(found, peers.Difference{Setting: s.Variable, Own: cmp.Or(s.Value, "not set"), Theirs: cmp.Or(words[sums[i]], "another value")})
+			found = append(found, peers.Difference{
+				Setting: s.Variable,
+				Own:     cmp.Or(s.Value, "not set"),
+				Theirs:  cmp.Or(words[sums[i]], "another value"),
+			})
 		}
 	}
 	return found

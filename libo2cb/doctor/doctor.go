@@ -170,12 +170,14 @@ func orOK(results []Result, check, found string) []Result {
 func (e *examination) running(context.Context) []Result {
 	const check = "cluster"
 	if e.statusErr != nil {
-		return []Result{{check, Error, "cluster-unreadable", "", "the running cluster cannot be read: " + cause(e.statusErr), ""}}
+		return []Result{{check, Error, "cluster-unreadable", "",
+			"the running cluster cannot be read: " + cause(e.statusErr), ""}}
 	}
 	results := interrupted(e.status)
 	c := e.status.Cluster
 	if c == nil || !e.status.Online {
-		return append(results, Result{check, Warning, problemcode.Offline, "", "no cluster is online", startCluster(e.status)})
+		return append(results, Result{check, Warning, problemcode.Offline, "",
+			"no cluster is online", startCluster(e.status)})
 	}
 	if e.preview != nil {
 		for _, region := range e.preview.Broken {

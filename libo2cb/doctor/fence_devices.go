@@ -67,7 +67,8 @@ func (e *examination) fenceDevices(ctx context.Context) []Result {
 	results := fencedNodes(f)
 	with, without, unreadable := e.fenceFiles()
 	if unreadable && len(f.Devices) == 0 {
-		return append(results, Result{fencingCheck, Unknown, "fence-device-unknown", "", "which nodes have a fence device", "run as root"})
+		return append(results, Result{fencingCheck, Unknown, "fence-device-unknown", "",
+			"which nodes have a fence device", "run as root"})
 	}
 	folder, _ := fencefile.Read(e.root) // nil without root
 	for _, name := range folder.Misnamed(slices.Concat(with, without)) {
@@ -159,7 +160,8 @@ func (e *examination) testDevice(ctx context.Context, node string) Result {
 			return Result{fencingCheck, Unknown, "fence-device-unknown", node,
 				"whether the fence device of " + node + " works", "correct the permissions, then type o2cb_ctl fence --test " + node}
 		}
-		return Result{fencingCheck, Warning, "fence-device-unknown", node, "the fence device of " + node + " was not tested: " + v.Problem(), v.Fix()}
+		return Result{fencingCheck, Warning, "fence-device-unknown", node,
+			"the fence device of " + node + " was not tested: " + v.Problem(), v.Fix()}
 	}
 	if err != nil {
 		problem := err.Error()

@@ -49,7 +49,8 @@ func (e *examination) fencing(context.Context) []Result {
 	}
 	results = append(results, e.withoutStorageFencing(exposed)...)
 	if len(protected) > 0 {
-		results = append(results, passed(fencingCheck, "a node that is declared dead cannot write to "+strings.Join(protected, ", ")))
+		results = append(results,
+			passed(fencingCheck, "a node that is declared dead cannot write to "+strings.Join(protected, ", ")))
 	}
 	if len(e.status.Mounts) > 0 {
 		return results
@@ -106,7 +107,8 @@ func storageFencing(f fence.Report) []Result {
 			"storage fencing is on, but the service o2cb-fence does not run, so this node cannot fence a dead node", startFence}}
 	}
 	if len(f.Disks) > 0 && !f.Running {
-		return []Result{{fencingCheck, Error, problemcode.FenceServiceStopped, "", f.Disks[0].Name + " is reserved, but " + f.Disks[0].Problem, startFence}}
+		return []Result{{fencingCheck, Error, problemcode.FenceServiceStopped, "",
+			f.Disks[0].Name + " is reserved, but " + f.Disks[0].Problem, startFence}}
 	}
 	var results []Result
 	for _, d := range f.Disks {
@@ -130,7 +132,8 @@ func diskFencing(d fence.Disk, enabled bool) Result {
 	}
 	switch {
 	case d.State == fence.Protected && d.Problem != "":
-		return result(Error, d.Name+" is reserved, but has a problem", "check the paths to the disk; "+inspect+" shows its keys")
+		return result(Error, d.Name+" is reserved, but has a problem",
+			"check the paths to the disk; "+inspect+" shows its keys")
 	case d.State == fence.Failed && enabled:
 		return result(Error, "storage fencing has failed on "+d.Name, inspect+" shows its keys")
 	case d.State == fence.Failed:
@@ -138,13 +141,17 @@ func diskFencing(d fence.Disk, enabled bool) Result {
 	case d.State == fence.Protected || !enabled:
 		return Result{State: OK}
 	case d.State == fence.Lost && d.Problem != "" && len(d.Keys) == 0:
-		return result(Error, d.Name+" has lost its reservation, so a dead node can write to it", "change the disk's setup and check it with "+inspect)
+		return result(Error, d.Name+" has lost its reservation, so a dead node can write to it",
+			"change the disk's setup and check it with "+inspect)
 	case d.State == fence.Lost && len(d.Missing) > 0:
-		return result(Error, d.Name+" has lost its reservation, so a dead node can write to it", "wait some seconds; if that does not help, "+addKeys)
+		return result(Error, d.Name+" has lost its reservation, so a dead node can write to it",
+			"wait some seconds; if that does not help, "+addKeys)
 	case d.State == fence.Lost:
-		return result(Error, d.Name+" has lost its reservation, so a dead node can write to it", "the nodes reserve it again within seconds; if not: "+reserve)
+		return result(Error, d.Name+" has lost its reservation, so a dead node can write to it",
+			"the nodes reserve it again within seconds; if not: "+reserve)
 	case d.State == fence.Unsupported:
-		return result(Warning, "storage fencing cannot protect "+d.Name, "change the disk's setup and check it with "+inspect+", or type o2cb_ctl configure --storage-fencing=false")
+		return result(Warning, "storage fencing cannot protect "+d.Name,
+			"change the disk's setup and check it with "+inspect+", or type o2cb_ctl configure --storage-fencing=false")
 	case d.State == fence.Waiting && len(d.Missing) > 0:
 		return result(Warning, d.Name+" is not reserved yet, because it has no key of "+missing, addKeys)
 	}

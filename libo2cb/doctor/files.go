@@ -39,7 +39,8 @@ func (e *examination) configuration(ctx context.Context) []Result {
 		return append(results, Result{check, Error, "configuration-unusable", path, cause(err), ""})
 	}
 	e.preview, e.wanted = preview, preview.Plan.Want
-	return append(results, passed(check, fmt.Sprintf("cluster %s has %d nodes, and this machine is %s", preview.Cluster, len(e.wanted.Nodes), preview.LocalNode)))
+	return append(results, passed(check, fmt.Sprintf("cluster %s has %d nodes, and this machine is %s",
+		preview.Cluster, len(e.wanted.Nodes), preview.LocalNode)))
 }
 
 // cause returns the message of an error without the name of the operation, which the user did not request.
@@ -89,7 +90,8 @@ func (e *examination) settings(context.Context) []Result {
 		if e.status.Unconfigured {
 			why.Mend = startCluster(e.status)
 		}
-		results = append(results, Result{check, Warning, string(why.Code), why.File, "the cluster does not start at boot: " + why.Found, why.Mend})
+		results = append(results, Result{check, Warning, string(why.Code), why.File,
+			"the cluster does not start at boot: " + why.Found, why.Mend})
 	}
 	return orOK(results, check, "the cluster starts at boot")
 }

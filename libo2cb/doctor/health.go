@@ -24,7 +24,8 @@ func Problems(s libo2cb.Status) []Result {
 		return slices.Concat(declaredDead(s.Fencing), []Result{{"cluster", Error, problemcode.Offline, "",
 			"no cluster is online on this node", startCluster(s)}}, awaitedNodes(s), volumeProblems(s), interrupted(s))
 	}
-	found := slices.Concat(declaredDead(s.Fencing), interrupted(s), regionProblems(c), awaitedNodes(s), volumeProblems(s), fencedNodes(s.Fencing), failedDevices(s.Fencing), watchdogProblems(s.Fencing))
+	found := slices.Concat(declaredDead(s.Fencing), interrupted(s), regionProblems(c), awaitedNodes(s),
+		volumeProblems(s), fencedNodes(s.Fencing), failedDevices(s.Fencing), watchdogProblems(s.Fencing))
 	if len(c.Regions) > 0 {
 		found = append(found, connections(s)...)
 	}
@@ -100,7 +101,8 @@ func regionProblems(c *libo2cb.ClusterStatus) []Result {
 			results = append(results, Result{check, Error, "sector-sizes-differ", r.Device, fmt.Sprintf("%s on %s: %s", r.Name, r.Device, r.Problem),
 				"unmount the volume on all nodes now, give them disks with the same sector size (blockdev --getss), and check the volume with fsck.ocfs2 -f"})
 		case r.Problem != "":
-			results = append(results, Result{check, Error, "region-problem", r.Device, fmt.Sprintf("%s on %s: %s", r.Name, r.Device, r.Problem), ""})
+			results = append(results, Result{check, Error, "region-problem", r.Device,
+				fmt.Sprintf("%s on %s: %s", r.Name, r.Device, r.Problem), ""})
 		case r.AgeMS != nil && *r.AgeMS/1000 > int64(c.Timing.DeadTimeS)/3:
 			results = append(results, Result{check, Error, "own-heartbeat-late", r.Device,
 				fmt.Sprintf("this node has written no heartbeat to %s for %d s; after %d s it resets itself", r.Device, *r.AgeMS/1000, c.Timing.DeadTimeS),
@@ -142,7 +144,8 @@ func connections(s libo2cb.Status) []Result {
 		case n.Live == nil || n.Connected == nil:
 			unknown = append(unknown, n.Name)
 		case n.Joining:
-			results = append(results, Result{check, Warning, problemcode.NodeJoining, n.Name, n.Name + " is not connected, while a node joins or leaves", "wait some seconds"})
+			results = append(results, Result{check, Warning, problemcode.NodeJoining, n.Name,
+				n.Name + " is not connected, while a node joins or leaves", "wait some seconds"})
 		default:
 			results = append(results, Result{check, Error, problemcode.NodeUnreachable, n.Name,
 				fmt.Sprintf("%s has a heartbeat, but does not answer on the network", n.Name), "check the network between the nodes, and " + firewallFix(n.Port)})
@@ -189,7 +192,8 @@ func peerResults(report libo2cb.PeerReport) []Result {
 			results = append(results, Result{check, Warning, code, p.Name,
 				p.Name + " runs a different configuration: " + strings.Join(differences, "; "), fix})
 		default:
-			results = append(results, Result{check, Unknown, "peer-unknown", p.Name, "the configuration of " + p.Name + ": " + p.Reason, ""})
+			results = append(results,
+				Result{check, Unknown, "peer-unknown", p.Name, "the configuration of " + p.Name + ": " + p.Reason, ""})
 		}
 	}
 	if len(same) > 0 {

@@ -39,7 +39,8 @@ func (e *examination) kernel(context.Context) []Result {
 	if e.status.Cluster == nil && e.wanted != nil {
 		var err error
 		if faults, err = kernelfault.Concerning(e.root, kernelfault.Numbered(e.wanted)...); err != nil {
-			results = append(results, Result{check, Unknown, "kernel-faults-unknown", "", "whether it has known faults: " + err.Error(), ""})
+			results = append(results,
+				Result{check, Unknown, "kernel-faults-unknown", "", "whether it has known faults: " + err.Error(), ""})
 		}
 	}
 	for _, f := range faults {
@@ -64,7 +65,8 @@ func (e *examination) driver() []Result {
 	// modules.dep(5) has a line for each module, which starts with its file; kernel/fs/ocfs2/ocfs2_stack_o2cb.ko.xz:
 	text, err := os.ReadFile(filepath.Join(folder, "modules.dep"))
 	if err != nil {
-		return []Result{{check, Unknown, "driver-unknown", release, "whether it has the driver: " + err.Error(), "depmod -a"}}
+		return []Result{{check, Unknown, "driver-unknown", release,
+			"whether it has the driver: " + err.Error(), "depmod -a"}}
 	}
 	if strings.Contains(string(text), "/"+module+".ko") {
 		return nil

@@ -25,7 +25,8 @@ func (e *examination) networkSplit(context.Context) []Result {
 	if higher.Number < lower.Number {
 		lower, higher = higher, lower
 	}
-	byNumber := fmt.Sprintf("in a network split %s survives and %s is reset, even if the cable of %[1]s has failed", lower.Name, higher.Name)
+	byNumber := fmt.Sprintf("in a network split %s survives and %s is reset, even if the cable of %[1]s has failed",
+		lower.Name, higher.Name)
 	known, dryRun := s.Known()
 	switch {
 	case len(known) == 0:
@@ -33,7 +34,8 @@ func (e *examination) networkSplit(context.Context) []Result {
 	case dryRun:
 		return []Result{passed(check, byNumber+", because "+settings.KnownConnections+" has the word "+settings.DryRun)}
 	}
-	byWitness := fmt.Sprintf("in a network split %s survives if it reaches a known connection, and otherwise %s", lower.Name, higher.Name)
+	byWitness := fmt.Sprintf("in a network split %s survives if it reaches a known connection, and otherwise %s",
+		lower.Name, higher.Name)
 	if !lower.Local || e.CheckWitness == nil { // only the witness of the lower number acts
 		return []Result{passed(check, byWitness+"; that needs clinit and the same known connections on "+lower.Name)}
 	}

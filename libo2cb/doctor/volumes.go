@@ -217,9 +217,11 @@ func diskFailure(ctx context.Context, check, what, failure string, err error) []
 	case err == nil:
 		return nil
 	case errors.Is(err, unix.EACCES):
-		return []Result{{check, Unknown, "disk-unchecked", what, what + " is not checked: " + err.Error(), "run as root"}}
+		return []Result{{check, Unknown, "disk-unchecked", what,
+			what + " is not checked: " + err.Error(), "run as root"}}
 	case ctx.Err() != nil:
-		return []Result{{check, Unknown, "disk-unchecked", what, fmt.Sprintf("the checks of %s did not end within %v", what, diskCheckTimeout), ""}}
+		return []Result{{check, Unknown, "disk-unchecked", what,
+			fmt.Sprintf("the checks of %s did not end within %v", what, diskCheckTimeout), ""}}
 	}
 	return []Result{{check, Error, "disk-unusable", what, failure + ": " + err.Error(), ""}}
 }

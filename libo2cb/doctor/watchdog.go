@@ -30,7 +30,8 @@ func (e *examination) watchdog(context.Context) []Result {
 	if near := w.NearReset; near != nil {
 		fix := "remove the cause"
 		if w.Timeout < settings.MaxWatchdog {
-			fix += fmt.Sprintf(", or type on every node: o2cb_ctl configure --watchdog-fencing=%d", min(2*w.Timeout, settings.MaxWatchdog))
+			fix += fmt.Sprintf(", or type on every node: o2cb_ctl configure --watchdog-fencing=%d",
+				min(2*w.Timeout, settings.MaxWatchdog))
 		}
 		results = append(results, Result{fencingCheck, Warning, "watchdog-near-reset", "",
 			fmt.Sprintf("watchdog fencing came within %.1f s of resetting this node at %s: %s", near.Left, near.Time.Local().Format(time.DateTime), near.Cause), fix})

@@ -159,7 +159,12 @@ func serve(ctx context.Context, m host.Machine, log host.Log) {
 
 // publish writes the report if it has changed, or is getting old.
 func (s *service) publish(set *settings.Settings) {
-	r := Report{Running: true, DeclaredDead: s.selfReset.Evidence(), Disks: append([]Disk{}, disksOf(s.keys.Reports())...), Watchdog: watchdogOf(s.watchdog.Report())}
+	r := Report{
+		Running:      true,
+		DeclaredDead: s.selfReset.Evidence(),
+		Disks:        append([]Disk{}, disksOf(s.keys.Reports())...),
+		Watchdog:     watchdogOf(s.watchdog.Report()),
+	}
 	r.follow(set)
 	for _, d := range s.power.Reports() {
 		if r.Devices = append(r.Devices, Device{d.Node, d.Agent, DeviceState(d.State), d.Problem, d.Fix, d.DrillPending, d.LeftOff}); d.Suspect {

@@ -49,7 +49,8 @@ func check(r Request, v *volume.Volume, c *cluster.Cluster) error {
 	case v.ClusterName != "" && v.ClusterName != r.Cluster:
 		return refuse(ErrOtherCluster, "", "cluster %q", v.ClusterName)
 	case v.HeartbeatMode() != c.Mode():
-		return refuse(ErrMode, "tunefs.ocfs2 --update-cluster-stack adapts the volume", "the volume is made for %s heartbeat, the kernel runs %s", v.HeartbeatMode(), c.Mode())
+		return refuse(ErrMode, "tunefs.ocfs2 --update-cluster-stack adapts the volume",
+			"the volume is made for %s heartbeat, the kernel runs %s", v.HeartbeatMode(), c.Mode())
 	case c.Local() == nil:
 		return refuse(ErrNoLocalNode, "bring the cluster online first", "%d nodes, none of them local", len(c.Nodes))
 	}

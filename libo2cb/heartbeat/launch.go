@@ -105,7 +105,11 @@ func (k *Keeper) newRun(c *cluster.Cluster, request Request) (*run, error) {
 		dev.Close()
 		return nil, err
 	}
-	return &run{candidate: candidate{Request: request, volume: v, place: place, dev: dev}, phase: Waiting, expected: expected(c)}, nil
+	return &run{
+		candidate: candidate{Request: request, volume: v, place: place, dev: dev},
+		phase:     Waiting,
+		expected:  expected(c),
+	}, nil
 }
 
 // admit admits this node to all waiting regions in parallel.
@@ -259,7 +263,8 @@ func (l *launch) undo(ctx context.Context) (failure error) {
 		if r.result == nil || !r.result.Started {
 			continue
 		}
-		if _, err := l.keeper.stop(context.WithoutCancel(ctx), l.cluster, r.volume.UUID, Persistent); err != nil && failure == nil {
+		_, err := l.keeper.stop(context.WithoutCancel(ctx), l.cluster, r.volume.UUID, Persistent)
+		if err != nil && failure == nil {
 			failure = err
 		}
 	}

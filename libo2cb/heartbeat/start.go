@@ -266,7 +266,8 @@ func (k *Keeper) startRegion(ctx context.Context, s *set, r Request, v *volume.V
 		return startError(r, v.UUID, err)
 	}
 	if err := ctx.Err(); err != nil {
-		return withCleanup(startError(r, v.UUID, err), k.remove(context.WithoutCancel(ctx), s, r.Cluster, v.UUID, r.Lifetime))
+		return withCleanup(startError(r, v.UUID, err),
+			k.remove(context.WithoutCancel(ctx), s, r.Cluster, v.UUID, r.Lifetime))
 	}
 	return nil
 }

@@ -97,16 +97,20 @@ func (t *Text) Status(s libo2cb.Status) {
 }
 
 func (t *Text) cluster(c *libo2cb.ClusterStatus) {
-	t.Gauge("o2cb_cluster_info", "The cluster in the kernel.")(1, "cluster", c.Name, "heartbeat", string(c.HeartbeatMode))
+	t.Gauge("o2cb_cluster_info", "The cluster in the kernel.")(1,
+		"cluster", c.Name, "heartbeat", string(c.HeartbeatMode))
 	t.Gauge("o2cb_dead_time_seconds", "Silence after which a node is dead, and resets itself.")(float64(c.Timing.DeadTimeS))
 	t.Gauge("o2cb_unsaved_values", "Values that were set by hand, and that the next start forgets.")(float64(len(c.Unsaved)))
-	t.nodes("o2cb_node_live", "Whether the node writes its heartbeat.", c.Nodes, func(n libo2cb.NodeStatus) *bool { return n.Live })
+	t.nodes("o2cb_node_live", "Whether the node writes its heartbeat.", c.Nodes, func(n libo2cb.NodeStatus) *bool {
+		return n.Live
+	})
 	t.nodes("o2cb_node_connected", "Whether this node is connected to the node.", c.Nodes, func(n libo2cb.NodeStatus) *bool { return n.Connected })
 	t.regions(c.Regions)
 }
 
 func (t *Text) volumes(all []libo2cb.VolumeStatus) {
-	add := t.Gauge("o2cb_volume_state", "The state of a volume that is mounted, or that fstab asks for: 1 for its state, 0 for the others.")
+	add := t.Gauge("o2cb_volume_state",
+		"The state of a volume that is mounted, or that fstab asks for: 1 for its state, 0 for the others.")
 	for _, v := range all {
 		for _, state := range []libo2cb.VolumeState{
 			libo2cb.VolumeOK, libo2cb.VolumeNotMounted, libo2cb.VolumeMountedReadOnly, libo2cb.VolumeReadOnly, libo2cb.VolumeFailed,
@@ -114,7 +118,8 @@ func (t *Text) volumes(all []libo2cb.VolumeStatus) {
 			add(boolValue(v.State == state), "mountpoint", v.Target, "state", string(state))
 		}
 	}
-	add = t.Gauge("o2cb_volume_unflushed", "Whether the volume is mounted without barrier=1 on a disk with a write cache.")
+	add = t.Gauge("o2cb_volume_unflushed",
+		"Whether the volume is mounted without barrier=1 on a disk with a write cache.")
 	for _, v := range all {
 		add(boolValue(v.Unflushed), "mountpoint", v.Target)
 	}
@@ -150,7 +155,8 @@ func (t *Text) regions(all []libo2cb.RegionStatus) {
 			beating(float64(len(r.Beating)), "region", r.Name, "device", r.Device)
 		}
 	}
-	danger := t.Gauge("o2cb_heartbeat_danger", "Whether the disk does not answer, or unknown nodes write heartbeats to it.")
+	danger := t.Gauge("o2cb_heartbeat_danger",
+		"Whether the disk does not answer, or unknown nodes write heartbeats to it.")
 	for _, r := range all {
 		danger(boolValue(r.Problem != ""), "region", r.Name, "device", r.Device)
 	}
@@ -163,13 +169,15 @@ func (t *Text) fencing(f fence.Report) {
 		return
 	}
 	t.Gauge("o2cb_declared_dead", "Whether this node still runs although the cluster has declared it dead.")(boolValue(f.DeclaredDead != ""))
-	states := t.Gauge("o2cb_fence_disk_state", "The state of storage fencing on the disk: 1 for its state, 0 for the others.")
+	states := t.Gauge("o2cb_fence_disk_state",
+		"The state of storage fencing on the disk: 1 for its state, 0 for the others.")
 	for _, d := range f.Disks {
 		for _, state := range []fence.State{fence.Protected, fence.Waiting, fence.Lost, fence.Off, fence.Unsupported, fence.Failed} {
 			states(boolValue(d.State == state), "disk", d.Name, "state", string(state))
 		}
 	}
-	problem := t.Gauge("o2cb_fence_disk_problem", "Whether storage fencing has failed on the disk, or on one of its paths.")
+	problem := t.Gauge("o2cb_fence_disk_problem",
+		"Whether storage fencing has failed on the disk, or on one of its paths.")
 	for _, d := range f.Disks {
 		degraded := d.State == fence.Protected && d.Problem != ""
 		problem(boolValue(d.State == fence.Failed || degraded), "disk", d.Name)
@@ -188,7 +196,8 @@ func (t *Text) fencing(f fence.Report) {
 // fenceDevices adds nothing for a cluster that has no fence device and no fenced node.
 func (t *Text) fenceDevices(f fence.Report) {
 	if len(f.Devices) > 0 {
-		states := t.Gauge("o2cb_fence_device_state", "The state of the device that switches the node off: 1 for its state, 0 for the others.")
+		states := t.Gauge("o2cb_fence_device_state",
+			"The state of the device that switches the node off: 1 for its state, 0 for the others.")
 		for _, d := range f.Devices {
 			for _, state := range []fence.DeviceState{fence.DeviceReady, fence.DeviceUnchecked, fence.DeviceFailed} {
 				states(boolValue(d.State == state), "node", d.Node, "state", string(state))
@@ -199,13 +208,15 @@ func (t *Text) fenceDevices(f fence.Report) {
 		t.Gauge("o2cb_fence_dry_run", "Whether O2CB_FENCE_AFTER is dry-run.")(boolValue(f.FenceAfter == settings.DryRun))
 	}
 	if len(f.Fenced) > 0 {
-		fenced := t.Gauge("o2cb_node_fenced_timestamp_seconds", "When the node was fenced, until it writes a heartbeat again.")
+		fenced := t.Gauge("o2cb_node_fenced_timestamp_seconds",
+			"When the node was fenced, until it writes a heartbeat again.")
 		for _, e := range f.Fenced {
 			fenced(float64(e.Time.Unix()), "node", e.Node, "by", e.By, "cause", e.Cause)
 		}
 	}
 	if len(f.Suspects) > 0 {
-		suspected := t.Gauge("o2cb_node_suspected", "1 while the node writes no heartbeat, answers no ping, and has not been switched off.")
+		suspected := t.Gauge("o2cb_node_suspected",
+			"1 while the node writes no heartbeat, answers no ping, and has not been switched off.")
 		for _, node := range f.Suspects {
 			suspected(1, "node", node)
 		}

@@ -131,7 +131,13 @@ func (a *Asker) lock(ctx context.Context) (*os.File, error) {
 
 // collect reads answers until stepEnd, the end of the stream or the end of ctx.
 func collect(ctx context.Context, stream *reexec.Stream) Reply {
-	reply := Reply{Publish: ErrNoAnswer, Records: map[int][]byte{}, Absent: map[int]bool{}, Errors: map[int]error{}, Fencing: map[int][]byte{}}
+	reply := Reply{
+		Publish: ErrNoAnswer,
+		Records: map[int][]byte{},
+		Absent:  map[int]bool{},
+		Errors:  map[int]error{},
+		Fencing: map[int][]byte{},
+	}
 	for {
 		var a answer
 		if stream.Next(ctx, &a) != nil || a.Step == stepEnd {

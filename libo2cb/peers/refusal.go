@@ -129,7 +129,12 @@ func (p patterns) refusal(line string) (Refusal, bool) {
 	}
 	if m := p.mismatch.FindStringSubmatch(line); m != nil { // another node did not let this one join
 		if m[1] == "node" {
-			return Refusal{Node: number(m[2]), Setting: SettingNodes, Connected: true, Text: "it did not let this node join: it has a different list of nodes"}, true
+			return Refusal{
+				Node:      number(m[2]),
+				Setting:   SettingNodes,
+				Connected: true,
+				Text:      "it did not let this node join: it has a different list of nodes",
+			}, true
 		}
 		return Refusal{Node: number(m[2]), Setting: SettingRegions, Connected: true, Text: "it did not let this node join: it has different heartbeat regions or a different heartbeat mode"}, true
 	}

@@ -92,7 +92,8 @@ func (i *Interview) Prompt() string {
 		}
 		return fmt.Sprintf("Load O2CB driver on boot (y/n) [%s]: ", now)
 	case aboutCluster:
-		return fmt.Sprintf("Cluster to start on boot (Enter \"none\" to clear) [%s]: ", *cmp.Or(i.answers.Cluster, &i.now.BootCluster))
+		return fmt.Sprintf("Cluster to start on boot (Enter \"none\" to clear) [%s]: ",
+			*cmp.Or(i.answers.Cluster, &i.now.BootCluster))
 	case aboutStack:
 		return fmt.Sprintf("Cluster stack backing O2CB [%s]: ", cmp.Or(i.now.Stack, defaultStack))
 	}
@@ -171,7 +172,8 @@ func (i *Interview) cluster(text string) error {
 		return nil
 	}
 	if text != NoCluster && (Change{BootCluster, text}).Check() != nil {
-		return wrong("Invalid cluster name: %s (1 to %d letters, digits, - and _, the first one a letter; or none)", text, cluster.MaxClusterName)
+		return wrong("Invalid cluster name: %s (1 to %d letters, digits, - and _, the first one a letter; or none)",
+			text, cluster.MaxClusterName)
 	}
 	i.answers.Cluster = &text
 	return nil
@@ -182,7 +184,8 @@ func (i *Interview) stack(text string) error {
 		return nil
 	}
 	if (Change{Stack, text}).Check() != nil {
-		return wrong("Invalid cluster stack: %s (a label of %d letters or digits, such as %s)", text, stackLabelLength, defaultStack)
+		return wrong("Invalid cluster stack: %s (a label of %d letters or digits, such as %s)",
+			text, stackLabelLength, defaultStack)
 	}
 	i.answers.Stack = &text
 	return nil
@@ -237,14 +240,31 @@ func (i *Interview) number() numberQuestion {
 	}
 	switch i.at {
 	case aboutThreshold:
-		return numberQuestion{name: "heartbeat dead threshold", setting: cluster.DeadThreshold, now: int64(now.DeadThreshold), answer: &i.answers.HeartbeatThreshold}
+		return numberQuestion{
+			name:    "heartbeat dead threshold",
+			setting: cluster.DeadThreshold,
+			now:     int64(now.DeadThreshold),
+			answer:  &i.answers.HeartbeatThreshold,
+		}
 	case aboutIdle:
-		return numberQuestion{name: "network idle timeout", unit: " in ms", setting: cluster.IdleTimeout, now: idle, answer: &i.answers.IdleTimeoutMS}
+		return numberQuestion{
+			name:    "network idle timeout",
+			unit:    " in ms",
+			setting: cluster.IdleTimeout,
+			now:     idle,
+			answer:  &i.answers.IdleTimeoutMS,
+		}
 	case aboutKeepalive:
 		return numberQuestion{name: "network keepalive delay", unit: " in ms", setting: cluster.KeepaliveDelay, now: now.KeepaliveDelay.Milliseconds(),
 			answer: &i.answers.KeepaliveDelayMS, below: idle}
 	}
-	return numberQuestion{name: "network reconnect delay", unit: " in ms", setting: cluster.ReconnectDelay, now: now.ReconnectDelay.Milliseconds(), answer: &i.answers.ReconnectDelayMS}
+	return numberQuestion{
+		name:    "network reconnect delay",
+		unit:    " in ms",
+		setting: cluster.ReconnectDelay,
+		now:     now.ReconnectDelay.Milliseconds(),
+		answer:  &i.answers.ReconnectDelayMS,
+	}
 }
 
 func (n numberQuestion) minimum() uint64 { return cluster.LeastUsual(n.setting) }

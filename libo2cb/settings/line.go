@@ -109,7 +109,13 @@ func (r *reader) line(number int, line string) {
 	column := parts[4] + 1
 	word := plainValue().FindStringSubmatch(raw)
 	if word == nil && name == Notify { // such as a URL without quotes, which must neither be shown nor stop a boot
-		r.assignments = append(r.assignments, assignment{name: name, value: "not a plain value", line: number, column: column, raw: raw})
+		r.assignments = append(r.assignments, assignment{
+			name:   name,
+			value:  "not a plain value",
+			line:   number,
+			column: column,
+			raw:    raw,
+		})
 		return
 	} else if word == nil {
 		r.add(number, column, refuse(name, raw))
@@ -121,7 +127,13 @@ func (r *reader) line(number int, line string) {
 		r.add(number, column, shellSyntax(name, raw))
 		return
 	}
-	r.assignments = append(r.assignments, assignment{name: name, value: value, line: number, column: column, raw: word[1]})
+	r.assignments = append(r.assignments, assignment{
+		name:   name,
+		value:  value,
+		line:   number,
+		column: column,
+		raw:    word[1],
+	})
 }
 
 // unquote returns the value of a plain word.
@@ -147,12 +159,15 @@ func (r *reader) noAssignment(number int, line string) {
 	if name, _, found := strings.Cut(text, "="); found && isName(strings.TrimRight(name, " \t")) {
 		fix = fmt.Sprintf("write %s=VALUE, without spaces around the =", strings.TrimRight(name, " \t"))
 	}
-	r.add(number, len(line)-len(text)+1, tree.Fault(CodeNoAssignment, fmt.Sprintf("%q", textfile.Excerpt(text)), "NAME=VALUE", fix))
+	r.add(number, len(line)-len(text)+1,
+		tree.Fault(CodeNoAssignment, fmt.Sprintf("%q", textfile.Excerpt(text)), "NAME=VALUE", fix))
 }
 
 // isPlain reports whether a word can follow the = without quotes.
 func isPlain(word string) bool {
-	return !strings.ContainsFunc(word, func(r rune) bool { return !unicode.IsPrint(r) || strings.ContainsRune("$`\"'\\;&|<>()#", r) })
+	return !strings.ContainsFunc(word, func(r rune) bool {
+		return !unicode.IsPrint(r) || strings.ContainsRune("$`\"'\\;&|<>()#", r)
+	})
 }
 
 func isName(s string) bool {

@@ -199,7 +199,8 @@ func Inspect(root string, clusters []string) (Findings, error) {
 		}
 	}
 	if _, err := dlmfs.GroupID(filepath.Join(cmp.Or(root, "/"), "etc/group"), s.LockGroup); err != nil {
-		found := fmt.Sprintf("%s is %q, and /etc/group has no such group, so only root can take locks", LockGroup, textfile.Excerpt(s.LockGroup))
+		found := fmt.Sprintf("%s is %q, and /etc/group has no such group, so only root can take locks",
+			LockGroup, textfile.Excerpt(s.LockGroup))
 		findings = append(findings, warning(CodeUnknownGroup, found, "a name in /etc/group, or a number",
 			"create the group or write its number, then type: o2cb_ctl load").At(path, lineOf(path, LockGroup), 1))
 	}
@@ -214,7 +215,8 @@ func Inspect(root string, clusters []string) (Findings, error) {
 
 // bootClusterWarning reports that the boot cluster is not set, or is not in the configuration.
 func bootClusterWarning(path string, s *Settings, clusters []string) Finding {
-	found := fmt.Sprintf("%s is %q, and the configuration has no such cluster", BootCluster, textfile.Excerpt(s.BootCluster))
+	found := fmt.Sprintf("%s is %q, and the configuration has no such cluster",
+		BootCluster, textfile.Excerpt(s.BootCluster))
 	if s.BootCluster == "" {
 		found = BootCluster + " names no cluster to start"
 	}

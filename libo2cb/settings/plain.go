@@ -66,6 +66,8 @@ func PlainFile(ctx context.Context, path string) error {
 	if _, err := read(path); err != nil {
 		return &Error{Op: "read", Path: path, Err: err}
 	}
-	_, err := textfile.Edit(ctx, path, MaxSize, func(was textfile.Snapshot) (string, error) { return string(Plain([]byte(was.Text))), nil })
+	_, err := textfile.Edit(ctx, path, MaxSize, func(was textfile.Snapshot) (string, error) {
+		return string(Plain([]byte(was.Text))), nil
+	})
 	return err
 }

@@ -191,7 +191,8 @@ func (r *reader) unknown(a assignment) {
 	if meant != "" {
 		fix = "write " + meant
 	}
-	v := warning(CodeUnknownVariable, fmt.Sprintf("unknown variable %s, which is ignored", textfile.Excerpt(a.name)), "one of "+strings.Join(variables(), ", "), fix)
+	v := warning(CodeUnknownVariable, fmt.Sprintf("unknown variable %s, which is ignored", textfile.Excerpt(a.name)),
+		"one of "+strings.Join(variables(), ", "), fix)
 	v.Meant = meant
 	r.add(a.line, 1, v)
 }

@@ -112,7 +112,8 @@ func (r *rule) reason(s sample) string {
 		return ""
 	}
 	return slices.MinFunc(current, func(a, b cause) int {
-		return cmp.Or(r.episodes[b].last.Compare(r.episodes[a].last), cmp.Compare(a.kind, b.kind), cmp.Compare(a.name, b.name))
+		return cmp.Or(r.episodes[b].last.Compare(r.episodes[a].last),
+			cmp.Compare(a.kind, b.kind), cmp.Compare(a.name, b.name))
 	}).String()
 }
 

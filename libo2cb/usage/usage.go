@@ -76,7 +76,8 @@ func (e *InUseError) Error() string {
 		case d.Unseen:
 			why = append(why, fmt.Sprintf("lock domain %s is still joined: a process that /proc does not show has its deleted directory open (end that process)", d.Name))
 		case len(d.Frozen) > 0:
-			why = append(why, fmt.Sprintf("frozen groups of clinit run without their daemon: %s (clinit -k)", strings.Join(d.Frozen, ", ")))
+			why = append(why, fmt.Sprintf("frozen groups of clinit run without their daemon: %s (clinit -k)",
+				strings.Join(d.Frozen, ", ")))
 		case d.Where != "":
 			why = append(why, fmt.Sprintf("lock domain %s was joined through %s (unmount that)", d.Name, d.Where))
 		}
@@ -89,10 +90,12 @@ func (e *InUseError) Error() string {
 		}
 	}
 	for _, w := range e.Waiting {
-		why = append(why, fmt.Sprintf("%s waits in the kernel for a lock that another node holds%s (release it there)", w, e.requests(w.PID)))
+		why = append(why, fmt.Sprintf("%s waits in the kernel for a lock that another node holds%s (release it there)",
+			w, e.requests(w.PID)))
 	}
 	for _, r := range e.Regions {
-		why = append(why, fmt.Sprintf("heartbeat runs in region %s on %s (%s)", r.Name, cmp.Or(r.Device, "no device"), "o2cb_ctl heartbeat stop "+r.Name))
+		why = append(why, fmt.Sprintf("heartbeat runs in region %s on %s (%s)",
+			r.Name, cmp.Or(r.Device, "no device"), "o2cb_ctl heartbeat stop "+r.Name))
 	}
 	what := "cluster " + e.Cluster
 	if e.Cluster == "" {

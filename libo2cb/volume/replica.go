@@ -92,7 +92,8 @@ func (m *machine) replicaBelow(d *blockDevice) (string, error) {
 		return "", withPath(err, path)
 	}
 	for _, name := range m.partitions(whole.name) {
-		if part := m.devices[name]; part.start <= uint64(offset) && uint64(offset) < part.start+part.sectors*blockdev.Sector {
+		part := m.devices[name]
+		if part.start <= uint64(offset) && uint64(offset) < part.start+part.sectors*blockdev.Sector {
 			return "", nil
 		}
 	}

@@ -81,7 +81,8 @@ func checkSuper(block []byte, r io.ReaderAt) (*disk, Features, error) {
 	}
 	// A repaired bit may have been one of the features.
 	f = readFeatures(block)
-	if major, minor := u16(block, superMajor), u16(block, superMinor); major != majorRevision || minor != minorRevision {
+	major, minor := u16(block, superMajor), u16(block, superMinor)
+	if major != majorRevision || minor != minorRevision {
 		return nil, f, &Error{
 			Op:    opSuper,
 			Block: superBlockNumber,

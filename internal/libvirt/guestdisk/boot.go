@@ -65,14 +65,18 @@ const untrusted = ", but other users can change that record"
 
 // update makes a disk of the definition match the record.
 func (b *Boot) update(d, r *disk) {
-	isFormerImage := func(image string) bool { return slices.Contains(r.Former, image) && !slices.Contains(r.Backing, image) }
+	isFormerImage := func(image string) bool {
+		return slices.Contains(r.Former, image) && !slices.Contains(r.Backing, image)
+	}
 	switch {
 	case b.Tainted && !d.writable():
 	case r.State == detached && b.Tainted:
 		b.refuse(d.Target, "%s was detached"+untrusted, d.Target)
 	case r.State == detached:
 		devices := b.root.First("devices")
-		devices.Children = slices.DeleteFunc(devices.Children, func(e *guestlock.Element) bool { return e == d.element })
+		devices.Children = slices.DeleteFunc(devices.Children, func(e *guestlock.Element) bool {
+			return e == d.element
+		})
 		b.note("%s is omitted, because it was detached", d.Target)
 	case !sameImage(d, r):
 		b.redirect(d, r)
@@ -103,7 +107,10 @@ func (b *Boot) redirect(d, r *disk) {
 		d.element.Children = append(d.element.Children, recorded.All(name)...)
 	}
 	if d.element.First("driver") == nil {
-		d.element.Children = append(d.element.Children, &guestlock.Element{Name: "driver", Attrs: [][2]string{{"name", "qemu"}}})
+		d.element.Children = append(d.element.Children, &guestlock.Element{
+			Name:  "driver",
+			Attrs: [][2]string{{"name", "qemu"}},
+		})
 	}
 	d.element.First("driver").SetAttr("type", recorded.First("driver").Attr("type"))
 	d.element.SetAttr("type", recorded.Attr("type"))
@@ -168,7 +175,8 @@ func Accept(h guestlock.Host, definition []byte, targets []string, dryRun bool) 
 		return nil, fmt.Errorf("no writable image of %s is on a mounted OCFS2 volume: mount it", b.domain.Name)
 	}
 	if hosts, err := b.Hosts(); err != nil || len(hosts) > 0 {
-		return nil, cmp.Or(err, fmt.Errorf("%s runs on %s: shut it down first", b.domain.Name, strings.Join(hosts, " and ")))
+		return nil, cmp.Or(err, fmt.Errorf("%s runs on %s: shut it down first",
+			b.domain.Name, strings.Join(hosts, " and ")))
 	}
 	root, _ := guestlock.ParseElement(definition) // Resolve has edited its own copy
 	fresh := disksOf(h, root)
@@ -180,7 +188,8 @@ func Accept(h guestlock.Host, definition []byte, targets []string, dryRun bool) 
 	chosen := func(d *disk) bool { return len(targets) == 0 || slices.Contains(targets, d.Target) }
 	for _, d := range fresh {
 		if chosen(d) && b.hasWrongFormat(d) {
-			return nil, fmt.Errorf("%s is a qcow2 image: change the driver type of %s from raw to qcow2", d.Image, d.Target)
+			return nil, fmt.Errorf("%s is a qcow2 image: change the driver type of %s from raw to qcow2",
+				d.Image, d.Target)
 		}
 	}
 	edit := func() {
@@ -221,7 +230,8 @@ func (b *Boot) accept(d, r *disk) (steps []string) {
 		}
 	}
 	if r != nil && !sameImage(d, r) {
-		steps = append(steps, fmt.Sprintf("%s uses %s in place of %s", d.Target, cmp.Or(d.Image, "no medium"), cmp.Or(r.Image, "no medium")))
+		steps = append(steps, fmt.Sprintf("%s uses %s in place of %s",
+			d.Target, cmp.Or(d.Image, "no medium"), cmp.Or(r.Image, "no medium")))
 	} else if r != nil {
 		d.Backing = r.Backing
 	}

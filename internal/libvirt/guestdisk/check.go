@@ -85,7 +85,11 @@ func (b *Boot) checkImages(running bool) {
 			b.checkImage(d.Target, r)
 		}
 		if sameImage(d, r) && b.hasWrongFormat(d) {
-			b.doubt = cmp.Or(b.doubt, &Refusal{Cause: d.Image + " is a qcow2 image, but its driver type is raw", Disk: d.Target, hint: "with driver type qcow2"})
+			b.doubt = cmp.Or(b.doubt, &Refusal{
+				Cause: d.Image + " is a qcow2 image, but its driver type is raw",
+				Disk:  d.Target,
+				hint:  "with driver type qcow2",
+			})
 		}
 		if d.writable() && r != d {
 			b.checkOlderImages(d, r)
@@ -182,7 +186,8 @@ func Verify(h guestlock.Host, definition []byte) (*Refusal, error) {
 			delete(b.pairs, d)
 		case r == nil:
 		case !sameImage(d, r):
-			b.refuse(d.Target, "%s last used %s, but this definition names the older image %s", d.Target, r.Image, d.Image)
+			b.refuse(d.Target, "%s last used %s, but this definition names the older image %s",
+				d.Target, r.Image, d.Image)
 		case r.State == detached:
 			r.State = unused
 		}
@@ -222,7 +227,8 @@ func (g *guest) overlays(images map[string]string) map[string]string {
 	var near []string
 	for _, d := range slices.Concat(g.disks, g.Disks) {
 		for _, image := range append([]string{d.Image}, d.Former...) {
-			if _, shared, _ := g.host.VolumeOf(image); shared && !d.Removable && !slices.Contains(near, filepath.Dir(image)) {
+			_, shared, _ := g.host.VolumeOf(image)
+			if shared && !d.Removable && !slices.Contains(near, filepath.Dir(image)) {
 				near = append(near, filepath.Dir(image))
 			}
 		}

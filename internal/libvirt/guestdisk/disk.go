@@ -88,7 +88,9 @@ func realPath(path string) string {
 // portable strips a running disk's element, so that any host can boot it.
 func portable(e *guestlock.Element) string {
 	e.Remove("privateData", "diskSecretsPlacement", "dataStore", "mirror")
-	e.Children = slices.DeleteFunc(e.Children, func(c *guestlock.Element) bool { return c.Name == "alias" || c.Name == "address" })
+	e.Children = slices.DeleteFunc(e.Children, func(c *guestlock.Element) bool {
+		return c.Name == "alias" || c.Name == "address"
+	})
 	secret := false
 	for layer := e; layer != nil; layer = layer.First("backingStore") {
 		layer.SetAttr("index", "")

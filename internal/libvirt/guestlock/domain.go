@@ -256,7 +256,8 @@ func ReadOwned(path string, owners ...uint32) ([]byte, error) {
 	}
 	defer f.Close()
 	if info, err := f.Stat(); err != nil || !info.Mode().IsRegular() || !slices.Contains(owners, info.Sys().(*syscall.Stat_t).Uid) {
-		return nil, cmp.Or(err, fmt.Errorf("%s is not a file of root; if you trust it, type: chown -R root: %s", path, shellword.Quote(filepath.Dir(path))))
+		return nil, cmp.Or(err, fmt.Errorf("%s is not a file of root; if you trust it, type: chown -R root: %s",
+			path, shellword.Quote(filepath.Dir(path))))
 	}
 	return io.ReadAll(f)
 }

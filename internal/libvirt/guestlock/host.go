@@ -156,7 +156,12 @@ func (h Host) Live(name string) (Live, error) {
 		return Live{}, fmt.Errorf("read %s: %w", path, err)
 	}
 	root, _ := ParseElement(text) // it has just been decoded
-	live := Live{Domain: d, Migrating: strings.HasPrefix(status.Job.Async, "migration"), Running: root.Attr("state") == "running", XML: []byte(root.First("domain").String())}
+	live := Live{
+		Domain:    d,
+		Migrating: strings.HasPrefix(status.Job.Async, "migration"),
+		Running:   root.Attr("state") == "running",
+		XML:       []byte(root.First("domain").String()),
+	}
 	for _, e := range root.All("backups/domainbackup/disks/disk/*") {
 		if file := e.Attr("file"); file != "" {
 			live.Scratch = append(live.Scratch, file)
@@ -201,7 +206,8 @@ func HasHook(program string) bool {
 	}
 	lastRead.Lock()
 	defer lastRead.Unlock()
-	if old := lastRead.file; !os.SameFile(file, old) || file.Size() != old.Size() || !file.ModTime().Equal(old.ModTime()) {
+	old := lastRead.file
+	if !os.SameFile(file, old) || file.Size() != old.Size() || !file.ModTime().Equal(old.ModTime()) {
 		code, err := os.ReadFile(program)
 		if err != nil {
 			return false

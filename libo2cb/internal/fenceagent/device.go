@@ -150,7 +150,9 @@ func (d *Device) target() (device map[string]string, plugs []string) {
 	device["ip"] = strings.ToLower(device["ip"])
 	maps.DeleteFunc(device, func(key, _ string) bool {
 		// The number of a virtual machine is unique in a Proxmox cluster, whichever host it is on.
-		return isTuning(key) || isCredential(key) || oneOf(key, "plug plug_separator username ssh_options command_prompt pve_node vmtype")
+		return isTuning(key) ||
+			isCredential(key) ||
+			oneOf(key, "plug plug_separator username ssh_options command_prompt pve_node vmtype")
 	})
 	return device, plugs
 }

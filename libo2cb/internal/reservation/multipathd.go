@@ -40,7 +40,8 @@ func (d *Disk) checkMultipathd() error {
 	case value == "file":
 		return nil
 	case ofMap:
-		return fmt.Errorf(refusal, ErrUnsupported, d.Name, `set "reservation_key file" for it in the section multipaths`)
+		return fmt.Errorf(refusal, ErrUnsupported, d.Name,
+			`set "reservation_key file" for it in the section multipaths`)
 	default:
 		return fmt.Errorf(refusal, ErrUnsupported, d.Name, `add "reservation_key file" to the section defaults`)
 	}

@@ -193,7 +193,8 @@ func (s Starter) start(ctx context.Context, r startRequest, progress func([]hear
 		}
 	}
 	if waitErr := cmd.Wait(); err != nil {
-		return nil, fmt.Errorf("the process that starts regions gave no answer: %w (%v)", cmp.Or(context.Cause(ctx), err), waitErr)
+		return nil, fmt.Errorf("the process that starts regions gave no answer: %w (%v)",
+			cmp.Or(context.Cause(ctx), err), waitErr)
 	}
 	if err = reply.Err(Reasons()...); err == nil {
 		_ = StartFence(ctx, s.Root) // status and doctor report a service that does not run

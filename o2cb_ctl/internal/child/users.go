@@ -21,7 +21,9 @@ const (
 )
 
 func init() {
-	register(readUsers, func(_ context.Context, _ string, devices []string) (Users, error) { return usersOn(devices[0]) })
+	register(readUsers, func(_ context.Context, _ string, devices []string) (Users, error) {
+		return usersOn(devices[0])
+	})
 	register(writeShutdownNote, func(_ context.Context, _ string, args []string) (inUse bool, err error) {
 		node, err := strconv.Atoi(args[1])
 		if err != nil {

@@ -88,12 +88,20 @@ func readVolumes(ctx context.Context, root string, devices []string) ([]*volume.
 
 // openPatiently is [volume.Open] for a disk that may hang: the read is left behind.
 func openPatiently(device string) (*volume.Volume, error) {
-	return patience.Do(context.Background(), volume.Patience, mute(device), func() (*volume.Volume, error) { return volume.Open(device) })
+	return patience.Do(context.Background(), volume.Patience, mute(device), func() (*volume.Volume, error) {
+		return volume.Open(device)
+	})
 }
 
 // mute is the error of a disk that does not answer.
 func mute(device string) error {
-	return &volume.Error{Op: "read", Path: device, Block: volume.NoBlock, Found: "the disk does not answer", Err: unix.ETIMEDOUT}
+	return &volume.Error{
+		Op:    "read",
+		Path:  device,
+		Block: volume.NoBlock,
+		Found: "the disk does not answer",
+		Err:   unix.ETIMEDOUT,
+	}
 }
 
 // Survey reads the named devices, or finds all volumes, in a child process. It returns

@@ -77,7 +77,9 @@ func CanSuggest(words, known []string) bool {
 // miscounted names the argument that is missing, or the first one too many.
 func miscounted(cmd *cobra.Command, args []string) string {
 	form := strings.Fields(cmd.Use)[1:]
-	names := slices.DeleteFunc(slices.Clone(form), func(word string) bool { return strings.HasPrefix(word, "-") || word == "|" })
+	names := slices.DeleteFunc(slices.Clone(form), func(word string) bool {
+		return strings.HasPrefix(word, "-") || word == "|"
+	})
 	switch {
 	case len(args) < len(names):
 		return fmt.Sprintf("%s: %s is missing", VerbPath(cmd), names[len(args)])
@@ -143,7 +145,8 @@ func OneVerb(cmd *cobra.Command, args []string) error {
 		known = append(known, verb.Name())
 	}
 	if len(args) == 0 {
-		return BadUsage(fmt.Errorf("%s wants one of %s; see %s --help", cmd.Name(), strings.Join(known, ", "), cmd.CommandPath()))
+		return BadUsage(fmt.Errorf("%s wants one of %s; see %s --help",
+			cmd.Name(), strings.Join(known, ", "), cmd.CommandPath()))
 	}
 	return BadUsage(errors.New(cmd.Name() + " does not know " + fmt.Sprintf("%q; ", args[0]) + Meant(cmd.CommandPath(), args, known)))
 }

@@ -117,7 +117,8 @@ func groupOf(message string) string {
 		name, _, _ := strings.Cut(rest, " ")
 		return strings.TrimSuffix(name, ":")
 	}
-	if parts := strings.Split(strings.TrimSuffix(first, ":"), "."); len(parts) == 3 && strings.Trim(parts[2], "0123456789") == "" {
+	parts := strings.Split(strings.TrimSuffix(first, ":"), ".")
+	if len(parts) == 3 && strings.Trim(parts[2], "0123456789") == "" {
 		return parts[0]
 	}
 	return ""

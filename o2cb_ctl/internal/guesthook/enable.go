@@ -39,18 +39,24 @@ func (h Host) Enable(ctx context.Context, program string) (steps []Step, err err
 		return nil, err
 	}
 	if text := script(program); !bytes.Equal(old, text) || !h.Enabled() {
-		steps = append(steps, Step{"write " + guestlock.HookFile, func(context.Context) error { return h.writeScript(text) }})
+		steps = append(steps, Step{"write " + guestlock.HookFile, func(context.Context) error {
+			return h.writeScript(text)
+		}})
 	}
 	changed := len(steps) > 0
 	for _, daemon := range h.daemons() {
 		if changed || !h.hasLoaded(daemon) {
-			steps = append(steps, Step{"reload " + procfs.Command(daemon.Dir()), func(ctx context.Context) error { return h.reload(ctx, daemon) }})
+			steps = append(steps, Step{"reload " + procfs.Command(daemon.Dir()), func(ctx context.Context) error {
+				return h.reload(ctx, daemon)
+			}})
 		}
 	}
 	s, _ := h.Survey(ctx) // protect what it has found; the caller's survey reports the error afterwards
 	for _, g := range s.Guests {
 		if g.State == Unprotected {
-			steps = append(steps, Step{"lock the disks of " + g.Name, func(ctx context.Context) error { return h.protect(ctx, g.Name) }})
+			steps = append(steps, Step{"lock the disks of " + g.Name, func(ctx context.Context) error {
+				return h.protect(ctx, g.Name)
+			}})
 		}
 	}
 	for _, dir := range s.Unregistered {
@@ -61,7 +67,8 @@ func (h Host) Enable(ctx context.Context, program string) (steps []Step, err err
 
 // protect returns when the keeper of a running guest has compared its locks with the guest's disks.
 func (h Host) protect(ctx context.Context, name string) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, startLimit, errors.New("its volume does not respond: run o2cb_ctl status"))
+	ctx, cancel := context.WithTimeoutCause(ctx, startLimit,
+		errors.New("its volume does not respond: run o2cb_ctl status"))
 	defer cancel()
 	live, err := h.Live(name)
 	if _, runs := h.QEMU(name); !runs {
@@ -123,7 +130,8 @@ func (h Host) reload(ctx context.Context, daemon guestlock.Process) error {
 			return context.Cause(ctx)
 		}
 		if time.Now().After(deadline) {
-			return fmt.Errorf("%s has not read %s, which needs libvirt 6.5 or later: check its version, and restart it", name, dir)
+			return fmt.Errorf("%s has not read %s, which needs libvirt 6.5 or later: check its version, and restart it",
+				name, dir)
 		}
 	}
 	if err := os.MkdirAll(h.path(stateDir), 0o755); err != nil {
@@ -148,7 +156,9 @@ func (h Host) Disable(ctx context.Context) (steps []Step, err error) {
 		return nil, err
 	}
 	if old != nil {
-		steps = append(steps, Step{"remove " + guestlock.HookFile, func(context.Context) error { return os.Remove(h.path(guestlock.HookFile)) }})
+		steps = append(steps, Step{"remove " + guestlock.HookFile, func(context.Context) error {
+			return os.Remove(h.path(guestlock.HookFile))
+		}})
 	}
 	names := map[string]string{}
 	guests, _ := h.running() // a keeper without a name is stopped too
@@ -162,7 +172,8 @@ func (h Host) Disable(ctx context.Context) (steps []Step, err error) {
 			continue
 		}
 		steps = append(steps, Step{"unlock the disks of " + cmp.Or(names[uuid], uuid), func(ctx context.Context) error {
-			ctx, cancel := context.WithTimeoutCause(ctx, shortLimit, errors.New("its volume does not respond. The locks are released when it does"))
+			ctx, cancel := context.WithTimeoutCause(ctx, shortLimit,
+				errors.New("its volume does not respond. The locks are released when it does"))
 			defer cancel()
 			return h.stopKeeper(ctx, uuid, cmdQuit)
 		}})
@@ -176,7 +187,9 @@ func (h Host) Disable(ctx context.Context) (steps []Step, err error) {
 	}
 	for _, dir := range s.Registered {
 		v := guestlock.Volume{Dir: dir}
-		steps = append(steps, Step{"remove this host from " + v.Path(), func(context.Context) error { return os.Remove(v.Path("enabled", h.Name())) }})
+		steps = append(steps, Step{"remove this host from " + v.Path(), func(context.Context) error {
+			return os.Remove(v.Path("enabled", h.Name()))
+		}})
 	}
 	return steps, ctx.Err()
 }

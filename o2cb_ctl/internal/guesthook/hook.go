@@ -101,7 +101,8 @@ func (h Host) lockForStart(ctx context.Context, d call, m mode) error {
 	defer cancel()
 	err := h.stopKeeper(short, d.UUID, cmdRelease)
 	if err == nil {
-		long, cancel := context.WithTimeoutCause(ctx, startLimit, errors.New("its volume does not respond: run o2cb_ctl status"))
+		long, cancel := context.WithTimeoutCause(ctx, startLimit,
+			errors.New("its volume does not respond: run o2cb_ctl status"))
 		defer cancel()
 		err = h.startKeeper(long, d, m)
 	}
@@ -288,7 +289,8 @@ func (k *keeper) restoredFile() (path string, saved time.Time) {
 	_ = procfs.New("/").Programs(context.Background(), func(p procfs.Program) {
 		stat, _ := procfs.ReadStat(p.Dir)
 		if !slices.ContainsFunc(k.Daemons, func(daemon guestlock.Process) bool {
-			return daemon.PID == p.PID || daemon.PID == stat.Parent && strings.HasPrefix(procfs.Command(p.Dir), "libvirt_iohelp")
+			return daemon.PID == p.PID ||
+				daemon.PID == stat.Parent && strings.HasPrefix(procfs.Command(p.Dir), "libvirt_iohelp")
 		}) {
 			return
 		}
@@ -296,7 +298,8 @@ func (k *keeper) restoredFile() (path string, saved time.Time) {
 			if d.Info.Flags&unix.O_ACCMODE != unix.O_RDONLY || procfs.Within(d.Path, "/proc") || procfs.Within(d.Path, "/sys") {
 				return
 			}
-			if info, err := os.Stat(d.Link); err == nil && info.Mode().IsRegular() && isMemoryOf(d.Link, k.Set.Domain.UUID) {
+			info, err := os.Stat(d.Link)
+			if err == nil && info.Mode().IsRegular() && isMemoryOf(d.Link, k.Set.Domain.UUID) {
 				path, saved = d.Path, info.ModTime()
 			}
 		})

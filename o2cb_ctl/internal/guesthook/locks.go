@@ -79,7 +79,11 @@ func (s *lockSet) wanted() (locks []*lock, err error) {
 		}
 	}
 	for _, v := range volumes {
-		locks = append(locks, &lock{Path: v.Path(s.Domain.UUID, guestlock.HostPrefix+s.host.Name()), Kind: hostFile, Volume: v})
+		locks = append(locks, &lock{
+			Path:   v.Path(s.Domain.UUID, guestlock.HostPrefix+s.host.Name()),
+			Kind:   hostFile,
+			Volume: v,
+		})
 	}
 	return locks, nil
 }
@@ -129,7 +133,9 @@ func (s *lockSet) stillNeeds(l *lock) bool {
 	if l.Kind == imageFile || l.Kind == backingFile {
 		return attached(l)
 	}
-	return slices.ContainsFunc(s.Locks, func(other *lock) bool { return other.Volume.Dir == l.Volume.Dir && attached(other) })
+	return slices.ContainsFunc(s.Locks, func(other *lock) bool {
+		return other.Volume.Dir == l.Volume.Dir && attached(other)
+	})
 }
 
 func find(locks []*lock, path string) *lock {
@@ -154,9 +160,11 @@ func (s *lockSet) take(l *lock, m mode) (err error) {
 	}
 	switch l.Kind {
 	case hostFile: // Host.Hosts locks it for a moment
-		err = l.wait(unix.LOCK_EX, fmt.Errorf("another host that is also named %s has the guest: give each host its own name", s.host.Name()))
+		err = l.wait(unix.LOCK_EX,
+			fmt.Errorf("another host that is also named %s has the guest: give each host its own name", s.host.Name()))
 	case backingFile: // it needs no gate, so its volume can be read-only
-		err = l.wait(unix.LOCK_SH, fmt.Errorf("another program has locked the backing file %s: wait until it has finished", l.Path))
+		err = l.wait(unix.LOCK_SH,
+			fmt.Errorf("another program has locked the backing file %s: wait until it has finished", l.Path))
 	default:
 		err = s.share(l, m)
 	}
@@ -183,7 +191,8 @@ func (s *lockSet) share(l *lock, m mode) error {
 	case alone && locked:
 		return nil
 	case l.Kind != guestFile:
-		return fmt.Errorf("another guest or program uses %s: run \"o2cb_ctl libvirt status\" on each host to find it", l.Path)
+		return fmt.Errorf("another guest or program uses %s: run \"o2cb_ctl libvirt status\" on each host to find it",
+			l.Path)
 	}
 	// A host that has just been granted its start locks its host file last.
 	for range 10 {

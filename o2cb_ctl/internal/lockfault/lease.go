@@ -46,8 +46,10 @@ func (m machine) abandonedLeases(ctx context.Context, sleepers []sleeper) (fault
 		leases = slices.DeleteFunc(leases, func(l taggedLease) bool { return mayBeHeld(l.target) || l.wasReleased() })
 	}
 	for _, l := range leases {
-		found := fmt.Sprintf("the owner of lease %q in domain %q has ended, but no other node can take the lease", l.name, l.domain)
-		faults = append(faults, newFault("lease-abandoned", l.domain, found, "o2cb_ctl locks --pass-on "+shellword.Quote(l.domain)))
+		found := fmt.Sprintf("the owner of lease %q in domain %q has ended, but no other node can take the lease",
+			l.name, l.domain)
+		faults = append(faults,
+			newFault("lease-abandoned", l.domain, found, "o2cb_ctl locks --pass-on "+shellword.Quote(l.domain)))
 	}
 	return faults, nil
 }
@@ -59,10 +61,14 @@ func (l taggedLease) wasReleased() bool {
 
 func (m machine) taggedLeases(ctx context.Context, sleepers []sleeper) (leases []taggedLease, err error) {
 	mount := m.status.Stack.DLMFS
-	domains, err := patience.Do(ctx, listTimeout, os.ErrDeadlineExceeded, func() ([]string, error) { return smallfile.Directories(mount) })
+	domains, err := patience.Do(ctx, listTimeout, os.ErrDeadlineExceeded, func() ([]string, error) {
+		return smallfile.Directories(mount)
+	})
 	for _, domain := range domains {
 		// An unlink keeps the directory locked, perhaps for good. Each listing would then cost a thread.
-		isLocked := slices.ContainsFunc(sleepers, func(s sleeper) bool { return s.unlinks && s.lock.mayBe(target{domain: domain}) })
+		isLocked := slices.ContainsFunc(sleepers, func(s sleeper) bool {
+			return s.unlinks && s.lock.mayBe(target{domain: domain})
+		})
 		neverPassesOn := domain == peers.DomainName || domain == owner.DomainName
 		if isLocked || neverPassesOn {
 			continue

@@ -45,7 +45,8 @@ func (s *state) addUnsent(m message, p verdict.Problem) {
 	if p.Own {
 		place = "on " + m.Sender + ": "
 	}
-	text := fmt.Sprintf("delayed from %s, when the cluster was %s: %s%s", m.Time.Format(time.DateTime+" MST"), m.Verdict, place, p.Found)
+	text := fmt.Sprintf("delayed from %s, when the cluster was %s: %s%s",
+		m.Time.Format(time.DateTime+" MST"), m.Verdict, place, p.Found)
 	subject := "unsent " // equal subjects on all nodes give one message
 	if len(c.Own) > 0 {
 		subject += place
@@ -87,6 +88,7 @@ func (s *state) retestDelivery(ctx context.Context) {
 		s.Failed = false
 		return
 	}
-	m := notice(ctx, "test", "%s can send messages again", "An earlier delivery from this node has failed. This message needs no action.")
+	m := notice(ctx, "test", "%s can send messages again",
+		"An earlier delivery from this node has failed. This message needs no action.")
 	s.Failed = send(ctx, notifySetting(), m) != nil
 }

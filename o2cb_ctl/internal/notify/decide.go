@@ -282,7 +282,11 @@ func withoutOwnFailure(c verdict.Cluster) verdict.Cluster {
 
 // observationOf reduces the verdict on an online cluster to what the decision needs.
 func observationOf(c verdict.Cluster) observation {
-	o := observation{condition: conditionOf(c), facts: map[string]fact{}, deadTime: time.Duration(c.Cluster.Timing.DeadTimeS) * time.Second}
+	o := observation{
+		condition: conditionOf(c),
+		facts:     map[string]fact{},
+		deadTime:  time.Duration(c.Cluster.Timing.DeadTimeS) * time.Second,
+	}
 	o.addNodes(c.Status)
 	if c.Clinit == nil {
 		return o
@@ -303,7 +307,8 @@ func observationOf(c verdict.Cluster) observation {
 		}
 		f := fact{Value: g.Cluster.Node}
 		if move := g.Cluster.Failover; move != nil && f.Value != "" {
-			f = fact{fmt.Sprint(move.From, move.Time.Unix()), fmt.Sprintf("group %s has moved from %s to %s: %s", g.Name, move.From, f.Value, move.Why)}
+			f = fact{fmt.Sprint(move.From, move.Time.Unix()), fmt.Sprintf("group %s has moved from %s to %s: %s",
+				g.Name, move.From, f.Value, move.Why)}
 		}
 		o.facts["group "+g.Name] = f
 	}
@@ -319,7 +324,9 @@ func conditionOf(c verdict.Cluster) condition {
 			p.Subject = "" // each node names the other one
 			shared = append(shared, keysOf(p)...)
 		case p.Own && len(p.Groups) > 0:
-			own = append(own, slices.DeleteFunc(keysOf(p), func(key string) bool { return slices.Contains(own, key) })...)
+			own = append(own, slices.DeleteFunc(keysOf(p), func(key string) bool {
+				return slices.Contains(own, key)
+			})...)
 		case p.Own: // a file can have two errors of one kind, and the second needs a message too
 			own = append(own, keysOf(p)...)
 		default:

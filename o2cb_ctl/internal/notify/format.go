@@ -66,7 +66,10 @@ func (f format) body(m message) []byte {
 	case slack:
 		return encode(object{"text": codeBlock(m.Text, slackLimit, "&", "&amp;", "<", "&lt;", ">", "&gt;")})
 	case discord:
-		return encode(object{"content": codeBlock(m.Text, discordLimit), "allowed_mentions": object{"parse": []string{}}})
+		return encode(object{
+			"content":          codeBlock(m.Text, discordLimit),
+			"allowed_mentions": object{"parse": []string{}},
+		})
 	case discordAsSlack:
 		return encode(object{"text": codeBlock(m.Text, discordLimit, "<!", "< !", "<@", "< @", "@everyone", "@ everyone", "@here", "@ here")})
 	case googleChat:
@@ -104,10 +107,19 @@ func newCard(text string) card {
 			continue
 		}
 		// A TextBlock would read the * and _ of a command as Markdown.
-		blocks = append(blocks, object{"type": "RichTextBlock", "spacing": spacing, "inlines": []object{{"type": "TextRun", "text": line}}})
+		blocks = append(blocks, object{
+			"type":    "RichTextBlock",
+			"spacing": spacing,
+			"inlines": []object{{"type": "TextRun", "text": line}},
+		})
 		spacing = "none"
 	}
-	content := object{"$schema": "http://adaptivecards.io/schemas/adaptive-card.json", "type": "AdaptiveCard", "version": "1.2", "body": blocks}
+	content := object{
+		"$schema": "http://adaptivecards.io/schemas/adaptive-card.json",
+		"type":    "AdaptiveCard",
+		"version": "1.2",
+		"body":    blocks,
+	}
 	return card{"message", []object{{"contentType": "application/vnd.microsoft.card.adaptive", "contentUrl": nil, "content": content}}}
 }
 

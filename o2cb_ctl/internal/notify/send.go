@@ -89,7 +89,8 @@ func Test(ctx context.Context) (to string, err error) {
 	if value == "" {
 		return "", errors.New("O2CB_NOTIFY is not set; fix: o2cb_ctl configure --notify ADDRESS")
 	}
-	m := notice(ctx, "test", "test message of o2cb from %s", "Messages about the cluster will arrive in the same way. There is nothing to do.")
+	m := notice(ctx, "test", "test message of o2cb from %s",
+		"Messages about the cluster will arrive in the same way. There is nothing to do.")
 	if err := send(ctx, value, m); err != nil {
 		return "", fmt.Errorf("%w; fix: %s", withOutput(err), recipient.Fix)
 	}
@@ -170,7 +171,14 @@ const maxLines = 20
 
 // compose returns the message about the pending changes of s.
 func compose(c verdict.Cluster, s *state, now time.Time) message {
-	m := message{Cluster: c.Cluster.Name, Sender: localNode(c.Status).Name, Time: now, Verdict: c.Verdict, Events: []string{}, Problems: c.Problems}
+	m := message{
+		Cluster:  c.Cluster.Name,
+		Sender:   localNode(c.Status).Name,
+		Time:     now,
+		Verdict:  c.Verdict,
+		Events:   []string{},
+		Problems: c.Problems,
+	}
 	subjects := slices.Sorted(maps.Keys(s.Events))
 	groups, _ := slices.BinarySearch(subjects, "node")
 	for _, subject := range slices.Concat(subjects[groups:], subjects[:groups]) { // the cause comes first

@@ -235,7 +235,10 @@ func (s *state) round(ctx context.Context) roundResult {
 	s.recordResult(m, sent, err)
 	switch {
 	case err != nil:
-		return roundResult{Wait: minRetry, Log: fmt.Sprintf("cannot send the message %q, and will retry: %v", m.Subject, err)}
+		return roundResult{
+			Wait: minRetry,
+			Log:  fmt.Sprintf("cannot send the message %q, and will retry: %v", m.Subject, err),
+		}
 	case sent:
 		return roundResult{Wait: idleTime, Log: "sent to " + recipient.Redact(value) + ": " + m.Subject}
 	}

@@ -39,7 +39,8 @@ func post(ctx context.Context, transport http.RoundTripper, to *url.URL, m messa
 		return nil
 	}
 	answer, _ := io.ReadAll(io.LimitReader(response.Body, 4096)) // the status is enough
-	return &outputError{fmt.Sprintf("status %d %s", response.StatusCode, http.StatusText(response.StatusCode)), oneLine(withoutTokens(string(answer), to), 200)}
+	return &outputError{fmt.Sprintf("status %d %s", response.StatusCode, http.StatusText(response.StatusCode)),
+		oneLine(withoutTokens(string(answer), to), 200)}
 }
 
 // withoutTokens removes the longer words of a URL from an answer, because many servers quote the request.

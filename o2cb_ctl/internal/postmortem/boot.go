@@ -236,7 +236,8 @@ func (b *boot) dropJournalRestart(l logline.Line) {
 		return
 	}
 	for i := len(b.events) - 1; i >= max(0, len(b.events)-16); i-- {
-		if e := b.events[i]; e.kind == cleanShutdown && e.text == logline.JournalStopped && l.At.Within(time.Minute, e.at) {
+		e := b.events[i]
+		if e.kind == cleanShutdown && e.text == logline.JournalStopped && l.At.Within(time.Minute, e.at) {
 			b.events = slices.Delete(b.events, i, i+1)
 		}
 	}

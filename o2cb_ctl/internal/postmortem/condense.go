@@ -40,7 +40,12 @@ var (
 // Condense reduces a [Timeline] to what an administrator asks about. It drops only the events that it knows to be
 // routine, so every failure, restart and move stays, and so does every unknown message.
 func Condense(events []Happening) []Happening {
-	c := condenser{names: map[string]string{}, deaths: map[string][]death{}, levels: map[string]string{}, lost: map[[2]string]bool{}}
+	c := condenser{
+		names:  map[string]string{},
+		deaths: map[string][]death{},
+		levels: map[string]string{},
+		lost:   map[[2]string]bool{},
+	}
 	for _, h := range events {
 		if m := connectionLine().FindStringSubmatch(h.Text); m != nil {
 			c.names[m[3]] = m[2]

@@ -88,7 +88,8 @@ func (v *Verdict) describe() {
 	byKernel := fmt.Sprintf("%s was reset by its own kernel%s: ", name, at)
 	switch {
 	case !v.Certain && v.Open:
-		byKernel = fmt.Sprintf("The log%s ends%s. If the node was reset then, its own kernel has probably done it: ", ofNode(v.Node), at)
+		byKernel = fmt.Sprintf("The log%s ends%s. If the node was reset then, its own kernel has probably done it: ",
+			ofNode(v.Node), at)
 	case !v.Certain:
 		byKernel = fmt.Sprintf("%s was probably reset by its own kernel soon after %s: ", name, v.Time)
 	}
@@ -223,7 +224,8 @@ func (v *Verdict) describeNoEnd(name, at string) {
 	case v.finding != nil:
 		v.Summary, v.Fix = v.finding.summary, v.finding.fix
 	default:
-		v.Summary = fmt.Sprintf("The log%s ends%s without a sign of a reset. It does not show that any node ended", ofNode(v.Node), at)
+		v.Summary = fmt.Sprintf("The log%s ends%s without a sign of a reset. It does not show that any node ended",
+			ofNode(v.Node), at)
 		v.Fix = "If a node was reset, pass a log that includes its next boot, the output of its console, or the log of another node."
 	}
 }

@@ -352,7 +352,8 @@ func restoreSource(text string) string {
 		function, number = "ocfs2_", "0"
 	}
 	number = strings.TrimSpace(number)
-	if whole := "(0,0):" + function + ":" + number + " ERROR: " + message; logline.IsNumber(number) && catalog.Relevant(whole) {
+	whole := "(0,0):" + function + ":" + number + " ERROR: " + message
+	if logline.IsNumber(number) && catalog.Relevant(whole) {
 		return whole
 	}
 	return text
@@ -429,7 +430,11 @@ func (e *event) readProblem(function, whole string) {
 		"Other side returned error", "session recovery timed out", "JBD2: I/O error", "JBD2: Error -5 "):
 		e.kind = diskError
 	case startsWithAny(t, "OCFS2: abort (device ", "Aborting journal on device "):
-		e.setProblem(catalog.Entry{Kind: catalog.Disk, Meaning: "A file system has stopped its journal after an error.", Fix: checkDisk})
+		e.setProblem(catalog.Entry{
+			Kind:    catalog.Disk,
+			Meaning: "A file system has stopped its journal after an error.",
+			Fix:     checkDisk,
+		})
 	case startsWithAny(t, "mount.ocfs2: ", "ocfs2: Unknown parameter", "o2cb: Cluster check failed"),
 		slices.Contains([]string{"ocfs2_fill_super", "ocfs2_initialize_super", "ocfs2_mount_volume", "ocfs2_parse_options", "ocfs2_verify_heartbeat"}, function) && strings.Contains(whole, " ERROR: "):
 		e.kind = mountFailed
@@ -451,7 +456,8 @@ func (e *event) readProblem(function, whole string) {
 
 // isLockFileInUse recognizes the harmless errors that dlmfs logs when a program removes a lock that another one has open.
 func isLockFileInUse(function, message string) bool {
-	return strings.HasSuffix(message, "error -16 from destroy") || function == "dlmfs_evict_inode" && message == "status = -16"
+	return strings.HasSuffix(message, "error -16 from destroy") ||
+		function == "dlmfs_evict_inode" && message == "status = -16"
 }
 
 func (e *event) readSymptom() {
@@ -479,7 +485,11 @@ func (e *event) meaning() catalog.Entry {
 	case heartbeatHung, heartbeatLate, heartbeatTimeout:
 		return catalog.Entry{Kind: catalog.Disk, Meaning: "The heartbeat on the shared disk was late.", Fix: checkDisk}
 	case reservationConflict:
-		return catalog.Entry{Kind: catalog.Disk, Meaning: "A reserved disk refused a request.", Fix: "Check the keys on the disk: o2cb_ctl fence."}
+		return catalog.Entry{
+			Kind:    catalog.Disk,
+			Meaning: "A reserved disk refused a request.",
+			Fix:     "Check the keys on the disk: o2cb_ctl fence.",
+		}
 	case peerIdle:
 		return catalog.Entry{Kind: catalog.Network, Meaning: "Node " + e.node + " did not answer on the network: it was down, or the network had failed.",
 			Fix: "Read the log of " + e.node + ". If it ran at that time, check the network between the nodes."}

@@ -41,7 +41,12 @@ const maxLogLoss = 40 * time.Second
 // explain returns the verdict on a boot. It tries the most reliable evidence first: an end in the log,
 // then clinit's report in the next boot, then the last warnings.
 func (b *boot) explain() Verdict {
-	v := Verdict{Node: b.host, Certain: true, Open: b.next == nil, facts: facts{boot: b, at: logline.NoTime, watchdogActive: b.activeWatchdog() != nil}}
+	v := Verdict{
+		Node:    b.host,
+		Certain: true,
+		Open:    b.next == nil,
+		facts:   facts{boot: b, at: logline.NoTime, watchdogActive: b.activeWatchdog() != nil},
+	}
 	at := b.last
 	switch end := b.endIndex(); {
 	case end >= 0:
@@ -193,7 +198,8 @@ func (b *boot) canHaveEndedAt(resetTime time.Time) bool {
 		return true
 	}
 	local := func(t time.Time) time.Time {
-		return time.Date(cmp.Or(t.Year(), resetTime.Year()), t.Month(), t.Day(), t.Hour(), t.Minute(), t.Second(), 0, time.UTC)
+		return time.Date(cmp.Or(t.Year(), resetTime.Year()), t.Month(),
+			t.Day(), t.Hour(), t.Minute(), t.Second(), 0, time.UTC)
 	}
 	last := local(b.last.Clock)
 	if resetTime.Sub(last).Abs() <= causeWindow {
@@ -209,7 +215,12 @@ func (b *boot) hasDatedSuccessor() bool { return b.next != nil && !b.next.first.
 
 // explainUnloggedBoot returns the verdict on the boot before b, of which the log has only clinit's report.
 func (b *boot) explainUnloggedBoot() Verdict {
-	v := Verdict{Node: b.host, Certain: true, facts: facts{boot: b}, Evidence: []Evidence{{b.resetReport.at.Stamp(), b.resetReport.text, ""}}}
+	v := Verdict{
+		Node:     b.host,
+		Certain:  true,
+		facts:    facts{boot: b},
+		Evidence: []Evidence{{b.resetReport.at.Stamp(), b.resetReport.text, ""}},
+	}
 	v.at = logline.NoTime
 	v.useResetReport(*b.resetReport)
 	v.Time = v.at.String()
@@ -397,5 +408,7 @@ func (b *boot) startOfIOErrors() *event {
 // dead time and some seconds more. A node that still logs after causeWindow has probably kept the quorum.
 func (b *boot) suspectNetwork(v *Verdict) bool {
 	b.findSilentPeers(v, b.last, b.events)
-	return len(v.silentPeers) > 0 && v.silence+maxLogLoss >= defaultIdleTimeout+defaultDeadTime+endGrace && v.silence <= causeWindow
+	return len(v.silentPeers) > 0 &&
+		v.silence+maxLogLoss >= defaultIdleTimeout+defaultDeadTime+endGrace &&
+		v.silence <= causeWindow
 }

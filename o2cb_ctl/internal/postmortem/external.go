@@ -22,7 +22,8 @@ const softdog = "the software watchdog (softdog)"
 
 const checkCorosync = "Find out why the node lost the quorum of corosync: journalctl -b -1 -u corosync."
 
-var pacemakerPrograms = []string{"pacemaker-fenced", "pacemaker-controld", "pacemaker-contr", "pacemaker-fence", "stonith-ng", "crmd"}
+var pacemakerPrograms = []string{"pacemaker-fenced", "pacemaker-controld",
+	"pacemaker-contr", "pacemaker-fence", "stonith-ng", "crmd"}
 
 // The kernel's "watchdog did not stop!" is missing here: a clean shutdown prints it too.
 var resetters = []resetter{

@@ -41,7 +41,8 @@ func (b *boot) checkDeclaredDead(v *Verdict, end logline.Time) {
 	if !slices.Contains([]Cause{Paused, Disk, Fence, Network, Panic}, v.Cause) {
 		return
 	}
-	if reset := latest(b.events, end, selfResetWindow, selfReset); reset != nil && logtext.DeclaredDead.Matches(reset.detail) {
+	reset := latest(b.events, end, selfResetWindow, selfReset)
+	if reset != nil && logtext.DeclaredDead.Matches(reset.detail) {
 		v.declaredDead = reset.detail
 	}
 	isLocalCrash := v.Cause == Panic && (strings.HasPrefix(v.reason, outOfMemory) || v.reason == sysrqCrashMessage)
@@ -279,7 +280,8 @@ func (b *boot) fenceOf(nodes []string, at logline.Time) *event {
 
 // peerFenceFinding describes the fence of another node.
 func (b *boot) peerFenceFinding(e event) *finding {
-	f := &finding{e.at, e.node + " was fenced" + atTime(e.at) + ": " + howFenced(*e.fence), "When it runs again, type o2cb_ctl why there.", true}
+	f := &finding{e.at, e.node + " was fenced" + atTime(e.at) + ": " + howFenced(*e.fence),
+		"When it runs again, type o2cb_ctl why there.", true}
 	if e.fence.Cause != byCommand {
 		f.summary += ". This log does not show what had happened to it"
 	}

@@ -205,7 +205,9 @@ func sizeOf(lines []keptLine) (size int) {
 
 // shrink frees half of the memory. It drops the repeats of older events first, then the oldest lines.
 func (s *logFilter) shrink() {
-	newest := slices.SortedFunc(maps.Values(s.series), func(a, b *series) int { return cmp.Compare(b.lastLine, a.lastLine) })
+	newest := slices.SortedFunc(maps.Values(s.series), func(a, b *series) int {
+		return cmp.Compare(b.lastLine, a.lastLine)
+	})
 	if s.direction < 0 { // journalctl -r
 		slices.Reverse(newest)
 	}
@@ -218,7 +220,8 @@ func (s *logFilter) shrink() {
 			all.first, all.latest = slices.Clone(lines[:2]), slices.Clone(lines[n-2:])
 		}
 		// A flood of different messages must not push out the starts and ends, so it gets only a third of the limit.
-		essential := endsBoot(key.kind) || slices.Contains([]eventKind{irrelevant, bootStarted, heartbeatTimeout, quorumLost, selfReset}, key.kind)
+		essential := endsBoot(key.kind) ||
+			slices.Contains([]eventKind{irrelevant, bootStarted, heartbeatTimeout, quorumLost, selfReset}, key.kind)
 		if s.size > maxFiltered/2 || (s.size > maxFiltered/3 && !essential) {
 			s.dropped += len(all.first) + len(all.latest)
 			delete(s.series, key)

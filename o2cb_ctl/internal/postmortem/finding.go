@@ -62,12 +62,15 @@ func (b *boot) mainFinding() *finding {
 	if entry.Meaning == "" {
 		return &finding{e.at, name + " logged errors" + atTime(e.at) + " whose cause is not known" + noEnd, "Read the lines around them, and the logs of the other nodes. On a running node, type o2cb_ctl doctor.", false}
 	}
-	return &finding{e.at, name + " logged trouble" + atTime(e.at) + ". " + capitalize(entry.Meaning) + noEnd, adviceFor(entry), false}
+	return &finding{e.at, name + " logged trouble" + atTime(e.at) + ". " + capitalize(entry.Meaning) + noEnd,
+		adviceFor(entry), false}
 }
 
 // sawDisconnect reports whether the node of a journal replay had disconnected before. A mount also replays old journals.
 func (b *boot) sawDisconnect(recovery int) bool {
-	return slices.ContainsFunc(b.events[:recovery], func(e event) bool { return e.kind == peerDisconnected && e.number == b.events[recovery].number })
+	return slices.ContainsFunc(b.events[:recovery], func(e event) bool {
+		return e.kind == peerDisconnected && e.number == b.events[recovery].number
+	})
 }
 
 // worstProblem returns the message that best explains the last series of problems before end. It searches
@@ -153,7 +156,8 @@ func (b *boot) peerDeathFinding(i int) *finding {
 	}
 	at := death.at
 	for _, e := range recent {
-		if name := nameOf(e.number, b.events); (e.kind == peerEvicted || e.kind == death.kind) && !slices.Contains(names, name) {
+		name := nameOf(e.number, b.events)
+		if (e.kind == peerEvicted || e.kind == death.kind) && !slices.Contains(names, name) {
 			if names = append(names, name); len(names) == 1 {
 				at = e.at
 			}
@@ -204,7 +208,9 @@ func (b *boot) problemAfter(i int, recent []event) *event {
 			continue
 		}
 		number := cmp.Or(e.number, wordAfter(e.text, " node "))
-		dead := slices.ContainsFunc(recent, func(d event) bool { return (d.kind == peerEvicted || d.kind == journalReplay) && d.number == number })
+		dead := slices.ContainsFunc(recent, func(d event) bool {
+			return (d.kind == peerEvicted || d.kind == journalReplay) && d.number == number
+		})
 		isReconnection := func(c event) bool { return c.kind == peerConnected && c.node == e.node }
 		reconnected := e.kind == peerIdle && slices.ContainsFunc(b.events[i+1+j:], isReconnection)
 		aboutLiveNode := logline.IsNumber(number) && !dead

@@ -45,7 +45,9 @@ func Timeline(logs []NodeLog) []Happening {
 			if changesState(text) { // a merge across other events would leave the wrong state as the last one
 				recent = own[max(0, len(own)-1):]
 			}
-			isRepeat := func(h Happening) bool { return sameMessage(h.Text, text) && l.At.Clock.Sub(h.last) < causeWindow }
+			isRepeat := func(h Happening) bool {
+				return sameMessage(h.Text, text) && l.At.Clock.Sub(h.last) < causeWindow
+			}
 			if i := slices.IndexFunc(recent, isRepeat); i >= 0 {
 				if recent[i].last = l.At.Clock; text != shutdownText {
 					recent[i].Times = max(recent[i].Times, 1) + 1
@@ -62,7 +64,8 @@ func Timeline(logs []NodeLog) []Happening {
 
 // changesState reports whether an event is a step in the life of a machine, a connection or a group.
 func changesState(text string) bool {
-	return startsWithAny(text, bootText, "clinit: group ", takesText, "o2net: Connected to ", "o2net: Accepted ", "o2net: No longer ")
+	return startsWithAny(text, bootText, "clinit: group ", takesText,
+		"o2net: Connected to ", "o2net: Accepted ", "o2net: No longer ")
 }
 
 // InHistory reports whether a line of a log belongs in a [Timeline].

@@ -65,10 +65,12 @@ func (m Machine) Explain() []Verdict {
 		if logtext.DeclaredDead.Matches(r.Text) || logtext.WatchdogExpired.Matches(r.Text) {
 			from = fenceService
 		}
-		all = addRecord(all, r.Time, []logline.Line{{At: logline.Time{Uptime: 0}, Program: "o2cb", Text: logtext.Resets.With(r.Text)}}, from)
+		all = addRecord(all, r.Time,
+			[]logline.Line{{At: logline.Time{Uptime: 0}, Program: "o2cb", Text: logtext.Resets.With(r.Text)}}, from)
 	}
 	for _, f := range m.Fences {
-		all = addRecord(all, f.LastBeat, []logline.Line{{At: logline.Time{Uptime: 0}, Program: "o2cb", Text: f.String()}}, heartbeatBlock)
+		all = addRecord(all, f.LastBeat,
+			[]logline.Line{{At: logline.Time{Uptime: 0}, Program: "o2cb", Text: f.String()}}, heartbeatBlock)
 	}
 	for _, b := range all {
 		b.host, b.pstoreBackend = m.Name, m.Store
@@ -146,6 +148,8 @@ func addRecord(all []*boot, end time.Time, lines []logline.Line, from string) []
 		}
 	}
 	b.last = logline.ClockTime(end)
-	slices.SortStableFunc(b.events, func(x, y event) int { return cmp.Compare(x.at.Clock.UnixMicro(), y.at.Clock.UnixMicro()) })
+	slices.SortStableFunc(b.events, func(x, y event) int {
+		return cmp.Compare(x.at.Clock.UnixMicro(), y.at.Clock.UnixMicro())
+	})
 	return all
 }

@@ -108,7 +108,9 @@ func (s *peerEvidence) linesAboutEnd(lines []logline.Line, v *Verdict, number st
 		age, joins := v.at.Clock.Sub(l.At.Clock), e.kind == peerConnected && e.node == v.Node
 		rebooted := l.Program == "o2hbmonitor" && logtext.NodeReset.About(l.Text, v.Node, number)
 		// A paused node also writes again, just before its kernel resets it.
-		survived := l.Program == "o2hbmonitor" && logtext.NodeResumed.About(l.Text, v.Node, number) && age >= s.maxHeartbeatGap
+		survived := l.Program == "o2hbmonitor" &&
+			logtext.NodeResumed.About(l.Text, v.Node, number) &&
+			age >= s.maxHeartbeatGap
 		switch {
 		case survived, (joins || rebooted) && age >= 0:
 			kept = nil
@@ -214,7 +216,12 @@ func (v *Verdict) applyPeerEvidence(s peerEvidence) {
 
 // ExplainFromPeers returns the verdict on a node that cannot be asked, from the last messages of the others about it.
 func ExplainFromPeers(node, number string, logs []NodeLog) (v Verdict, found bool) {
-	v = Verdict{Node: node, Cause: Silent, Evidence: []Evidence{}, facts: facts{at: logline.NoTime, boot: &boot{}, unreachable: true}}
+	v = Verdict{
+		Node:     node,
+		Cause:    Silent,
+		Evidence: []Evidence{},
+		facts:    facts{at: logline.NoTime, boot: &boot{}, unreachable: true},
+	}
 	for _, log := range logs {
 		var s peerEvidence
 		s.useTimeouts(log)
@@ -223,7 +230,8 @@ func ExplainFromPeers(node, number string, logs []NodeLog) (v Verdict, found boo
 			s.rejoined = s.rejoined || e.kind == peerConnected && e.node == node
 			now, endsAgain := s, s.rejoined && (e.kind == peerIdle || e.kind == peerDisconnected)
 			// The messages about one end lie within twice causeWindow, as in AddPeerLogs.
-			if before := l.At.Clock.Add(-2 * causeWindow); endsAgain || s.disconnectedAt.Before(before) && s.idleAt.Before(before) {
+			before := l.At.Clock.Add(-2 * causeWindow)
+			if endsAgain || s.disconnectedAt.Before(before) && s.idleAt.Before(before) {
 				now = peerEvidence{idleTimeout: s.idleTimeout, maxHeartbeatGap: s.maxHeartbeatGap} // s is of an older end
 			}
 			if l.Program != fenceService && now.add(l, node, number) && !logtext.NodeReset.About(l.Text, node, number) { // that end can be hours ago

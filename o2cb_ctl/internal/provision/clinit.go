@@ -60,7 +60,8 @@ func (s *session) lookAtClinit(ctx context.Context, m *members, n *newcomer) err
 	cannotSend := !source.facts.Services && strings.Contains(c.Table, "hanfs")
 	if cannotReceive || cannotSend {
 		c.Packages = nil
-		s.leave(n.node, "An older o2cb does not copy the files of NFS packages. Type there:", "scp -rp "+source.name+":/etc/hanfs /etc")
+		s.leave(n.node, "An older o2cb does not copy the files of NFS packages. Type there:",
+			"scp -rp "+source.name+":/etc/hanfs /etc")
 	}
 	if c.Table != "" && there.Table != "" && there.Table != c.Table {
 		s.leave(n.node, fmt.Sprintf("Its /etc/cltab differs from the one on %s. It was kept, and clinit was left as it is. "+
@@ -99,7 +100,8 @@ func (s *session) lookAtUnits(n *newcomer, table *cltab.Table) {
 		}
 	}
 	if len(n.units) > 0 && !n.facts.Services {
-		s.leave(n.node, "Its older o2cb does not take the units of the table away from systemd. Type there:", "systemctl disable --now "+strings.Join(n.units, " "))
+		s.leave(n.node, "Its older o2cb does not take the units of the table away from systemd. Type there:",
+			"systemctl disable --now "+strings.Join(n.units, " "))
 		n.units = nil
 	}
 }

@@ -152,7 +152,8 @@ func (c *convergence) converge(ctx context.Context) error {
 // refuseWithAbsent refuses any change: an absent node may use the disk, and would keep the old configuration.
 func (c *convergence) refuseWithAbsent(steps []Step) error {
 	if len(steps) == 0 {
-		c.remaining = append(c.remaining, Task{namesOf(c.r.absent), "This node took no part, so it was not checked.", []string{}})
+		c.remaining = append(c.remaining, Task{namesOf(c.r.absent), "This node took no part, so it was not checked.",
+			[]string{}})
 		return nil
 	}
 	c.outcome.Steps = steps
@@ -256,7 +257,9 @@ func (c *convergence) divide(found *problems) (m *members, added []*node) {
 		n.number = -1
 	}
 	isUnknown := func(n *node) bool {
-		return !slices.ContainsFunc(existing.Nodes, func(member cluster.Node) bool { return strings.EqualFold(member.Name, n.name) })
+		return !slices.ContainsFunc(existing.Nodes, func(member cluster.Node) bool {
+			return strings.EqualFold(member.Name, n.name)
+		})
 	}
 	for _, member := range existing.Nodes {
 		i := find(all, member.Name)
@@ -272,7 +275,8 @@ func (c *convergence) divide(found *problems) (m *members, added []*node) {
 		}
 		n := all[i]
 		if n.address.IsValid() && n.address != member.Address {
-			found.add(n.name, fmt.Sprintf("has the address %s in the cluster, not %s", member.Address, n.address), "use that address, or remove the node and add it again")
+			found.add(n.name, fmt.Sprintf("has the address %s in the cluster, not %s", member.Address, n.address),
+				"use that address, or remove the node and add it again")
 		}
 		n.number, n.address = member.Number, member.Address
 	}
@@ -300,14 +304,16 @@ func (c *convergence) divide(found *problems) (m *members, added []*node) {
 	slices.SortFunc(m.all, byNumber)
 	c.nodes = slices.Concat(m.all, offline, added) // the first node's files and settings are the model for the others
 	if slices.Contains(added, m.own) {
-		found.add(m.own.name, "its /etc/ocfs2/cluster.conf has other nodes: "+names(existing.Nodes), "correct the file, or remove it if nothing uses it")
+		found.add(m.own.name, "its /etc/ocfs2/cluster.conf has other nodes: "+names(existing.Nodes),
+			"correct the file, or remove it if nothing uses it")
 	}
 	if len(offline) == 0 {
 		return m, added
 	}
 	if unlisted {
 		for _, n := range offline {
-			found.add(n.name, "is offline, and a node can be added only while all members run", "type there: o2cb_ctl service start")
+			found.add(n.name, "is offline, and a node can be added only while all members run",
+				"type there: o2cb_ctl service start")
 		}
 	}
 	return m, nil
@@ -375,7 +381,11 @@ func (c *convergence) setFiles(ctx context.Context) error {
 	}
 	return c.change(ctx, steps, false, "", func() error {
 		err := each(power, func(n *node) error {
-			_, err := call(ctx, n, machine.StepSetPower, machine.Power{Files: c.files.Power.Files, After: c.fenceAfter(n), Restart: c.files.Power.Restart})
+			_, err := call(ctx, n, machine.StepSetPower, machine.Power{
+				Files:   c.files.Power.Files,
+				After:   c.fenceAfter(n),
+				Restart: c.files.Power.Restart,
+			})
 			return err
 		})
 		if err != nil {

@@ -131,7 +131,8 @@ func (d Desired) files() (f machine.Files, err error) {
 		}
 		// The agent would switch one machine off, and the cluster would recover the other one while it runs.
 		if twin := slices.IndexFunc(d.Nodes[:i], n.hasSameDevice); twin >= 0 {
-			return f, fmt.Errorf("%s and %s have the same fence device: set the ip or the plug of each node", d.Nodes[twin].Name, n.Name)
+			return f, fmt.Errorf("%s and %s have the same fence device: set the ip or the plug of each node",
+				d.Nodes[twin].Name, n.Name)
 		}
 		if f.Power.Files[n.Name], err = fenceFile(n.FenceDevice); err != nil {
 			return f, fmt.Errorf("the fence device of %s: %w", n.Name, err)
@@ -177,7 +178,8 @@ func readInput(in io.Reader) (input Input, err error) {
 		return input, err
 	}
 	if len(saved) > maxInput {
-		return input, fmt.Errorf("the standard input has more than %d MiB, which is the limit of converge", maxInput>>20)
+		return input, fmt.Errorf("the standard input has more than %d MiB, which is the limit of converge",
+			maxInput>>20)
 	}
 	text, _ := textfile.Decode(string(saved))
 	if offset, err := decodeStrictly(text, &input); err != nil {

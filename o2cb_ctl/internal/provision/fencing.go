@@ -94,9 +94,11 @@ func checkFencing(r request, nodes []*node, found *problems) {
 	switch {
 	case r.fencing == nil:
 	case *r.fencing && !p.on:
-		found.add(first.name, "storage fencing is not possible: "+p.obstacle, "correct that, or leave out --storage-fencing")
+		found.add(first.name, "storage fencing is not possible: "+p.obstacle,
+			"correct that, or leave out --storage-fencing")
 	case !*r.fencing && member != nil && member.usesStorageFencing():
-		found.add(member.name, "has storage fencing on, and init does not switch it off", "leave out --storage-fencing=false, or see: o2cb_ctl fence --help")
+		found.add(member.name, "has storage fencing on, and init does not switch it off",
+			"leave out --storage-fencing=false, or see: o2cb_ctl fence --help")
 	}
 	if r.watchdog != nil && *r.watchdog > 0 {
 		*found = append(*found, watchdogProblems(r, p, nodes)...)
@@ -143,7 +145,8 @@ func (p fencingPlan) step(r request, nodes []*node) (step Step, changes bool) {
 	case p.on && p.obstacle != "":
 		return Step{namesOf(nodes), fmt.Sprintf("use storage fencing, but not for %s: %s", r.disk, p.obstacle)}, changes
 	case p.on && changes:
-		return Step{namesOf(p.change), "switch storage fencing on, so that " + r.disk + " refuses the writes of a dead node"}, true
+		return Step{namesOf(p.change),
+			"switch storage fencing on, so that " + r.disk + " refuses the writes of a dead node"}, true
 	case p.on:
 		return Step{namesOf(nodes), "keep storage fencing on"}, false
 	case changes:
@@ -195,7 +198,8 @@ func inheritFencing(member, n *node) *Step {
 	if want.Storage == has.Storage && want.IfDeclaredDead == has.IfDeclaredDead {
 		return nil
 	}
-	return &Step{[]string{n.name}, fmt.Sprintf("get the settings O2CB_STORAGE_FENCING=%t and O2CB_IF_DECLARED_DEAD=%s", want.Storage, want.IfDeclaredDead)}
+	return &Step{[]string{n.name}, fmt.Sprintf("get the settings O2CB_STORAGE_FENCING=%t and O2CB_IF_DECLARED_DEAD=%s",
+		want.Storage, want.IfDeclaredDead)}
 }
 
 // lookAtPower finds the fence files and the settings that the new machine gets from this one.
@@ -219,7 +223,8 @@ func (s *session) lookAtPower(ctx context.Context, m *members, n *newcomer) erro
 	if len(p.Files) == 0 {
 		return nil
 	}
-	s.leave(n.node, "It has the fence files now. Install their agents, and check there that it reaches the devices:", "o2cb_ctl fence --test")
+	s.leave(n.node, "It has the fence files now. Install their agents, and check there that it reaches the devices:",
+		"o2cb_ctl fence --test")
 	// The members lack a file that was written on this machine for the new one.
 	if _, found := p.Files[n.name]; !found {
 		s.leave(m.own, fmt.Sprintf("No node can switch %s off. Write %s, and type:", n.name, path.Join(fencefile.Dir, n.name)), "clbuild")

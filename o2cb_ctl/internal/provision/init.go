@@ -18,7 +18,11 @@ import (
 // Init makes a cluster and mounts a shared volume on its nodes. args are the operands of the verb:
 // CLUSTER NODE[=ADDRESS]…. Without nodes, Init reads them from cluster.conf, or asks at a terminal.
 func Init(ctx context.Context, o Options, i InitOptions, args []string) error {
-	s := &session{Options: o, local: i.Local, r: request{disk: i.Disk, mount: i.Mount, erase: i.Erase, slots: i.Slots, fencing: i.Fencing}}
+	s := &session{
+		Options: o,
+		local:   i.Local,
+		r:       request{disk: i.Disk, mount: i.Mount, erase: i.Erase, slots: i.Slots, fencing: i.Fencing},
+	}
 	if err := s.r.readWatchdog(i.Watchdog); err != nil {
 		return err
 	}
@@ -64,7 +68,8 @@ func (s *session) run(ctx context.Context, args []string) error {
 	case s.local:
 		return cli.BadUsage(errors.New("--local is for this machine alone: name only the cluster"))
 	case len(args) == 1:
-		return cli.BadUsage(fmt.Errorf("which machines? o2cb_ctl init %s alpha beta; for this one alone add --local", args[0]))
+		return cli.BadUsage(fmt.Errorf("which machines? o2cb_ctl init %s alpha beta; for this one alone add --local",
+			args[0]))
 	}
 	nodes, err := s.r.read(args)
 	if err != nil {

@@ -144,7 +144,8 @@ func (s *session) addMember(ctx context.Context, m *members, word string) error 
 	if err != nil {
 		return err
 	}
-	steps := []Step{{namesOf(m.all), fmt.Sprintf("add %s, number %d, %s, to the running cluster %s", n.name, n.number, n.address, s.r.cluster)}}
+	steps := []Step{{namesOf(m.all), fmt.Sprintf("add %s, number %d, %s, to the running cluster %s",
+		n.name, n.number, n.address, s.r.cluster)}}
 	steps = append(steps, describePreparations(newPreparation(s.r, n, m.own))...)
 	if step := inheritFencing(m.own, n); step != nil {
 		steps = append(steps, *step)
@@ -157,7 +158,8 @@ func (s *session) addMember(ctx context.Context, m *members, word string) error 
 	}
 	steps = append(steps, added.settings.steps(n)...)
 	if len(added.units) > 0 {
-		steps = append(steps, Step{[]string{n.name}, "stop and disable " + strings.Join(added.units, ", ") + ", which only clinit may start"})
+		steps = append(steps, Step{[]string{n.name},
+			"stop and disable " + strings.Join(added.units, ", ") + ", which only clinit may start"})
 	}
 	steps = append(steps, Step{[]string{n.name}, "join the cluster, now and at each boot"})
 	for _, mount := range added.mounts {
@@ -166,7 +168,9 @@ func (s *session) addMember(ctx context.Context, m *members, word string) error 
 	if added.clinit.Table != "" || len(added.clinit.Packages) > 0 {
 		steps = append(steps, Step{[]string{n.name}, describeClinit(added.clinit)})
 	}
-	return s.change(ctx, steps, false, n.name+" is in the cluster "+s.r.cluster, func() error { return s.join(ctx, m, added, text) })
+	return s.change(ctx, steps, false, n.name+" is in the cluster "+s.r.cluster, func() error {
+		return s.join(ctx, m, added, text)
+	})
 }
 
 // freeNumber returns the lowest number that no node has. A node 0 makes some kernels hang, so it is
@@ -248,7 +252,13 @@ func (s *session) join(ctx context.Context, m *members, n *newcomer, text string
 			return err
 		}
 	}
-	membership := machine.Membership{Cluster: s.r.cluster, Config: text, Settings: m.own.facts.Settings, Notify: n.settings.notify, Shared: n.settings.changes}
+	membership := machine.Membership{
+		Cluster:  s.r.cluster,
+		Config:   text,
+		Settings: m.own.facts.Settings,
+		Notify:   n.settings.notify,
+		Shared:   n.settings.changes,
+	}
 	if err = do(ctx, alone, machine.StepStart, membership); err != nil {
 		return err
 	}
@@ -273,7 +283,8 @@ func (s *session) removeMember(ctx context.Context, m *members, name string) err
 	i := find(m.all, name)
 	switch {
 	case i < 0:
-		return fmt.Errorf("the cluster %s has no node %s; it has %s", s.r.cluster, name, strings.Join(namesOf(m.all), ", "))
+		return fmt.Errorf("the cluster %s has no node %s; it has %s",
+			s.r.cluster, name, strings.Join(namesOf(m.all), ", "))
 	case m.all[i] == m.own:
 		return errors.New("this is that machine: type the command on another one of the cluster")
 	}
@@ -300,7 +311,8 @@ func (s *session) removeMember(ctx context.Context, m *members, name string) err
 			"o2cb_ctl configure --no-start --enabled=false", disableInFstab(m), "mv "+clusterFile+" "+clusterFile+".removed")
 	}
 	if folder, err := fencefile.Read("/"); err == nil && len(folder.Files) > 0 {
-		s.leave(gone, "It may still have the passwords of the fence devices. To remove them, type there:", "rm -r "+fencefile.Dir)
+		s.leave(gone, "It may still have the passwords of the fence devices. To remove them, type there:",
+			"rm -r "+fencefile.Dir)
 	}
 	steps := []Step{first, {namesOf(rest), "remove " + gone.name + " from the running cluster " + s.r.cluster}}
 	return s.change(ctx, steps, false, gone.name+" is no longer in the cluster "+s.r.cluster, func() error {

@@ -91,13 +91,18 @@ func meet(ctx context.Context, r request, nodes []*node, found *problems) error 
 			}
 		}
 		var err error
-		failed[slices.Index(free, n)], err = call(ctx, n, machine.StepMeet, machine.Meeting{Own: n.name, Others: others, Limit: r.meetingTime})
+		failed[slices.Index(free, n)], err = call(ctx, n, machine.StepMeet, machine.Meeting{
+			Own:    n.name,
+			Others: others,
+			Limit:  r.meetingTime,
+		})
 		return err
 	})
 	for i, n := range free {
 		for _, other := range free {
 			if failed[i][other.name] != "" {
-				found.add(other.name, fmt.Sprintf("does not answer %s on %s:%s", n.name, other.address, machine.Port), "open TCP port 7777 in its firewall for the other nodes")
+				found.add(other.name, fmt.Sprintf("does not answer %s on %s:%s", n.name, other.address, machine.Port),
+					"open TCP port 7777 in its firewall for the other nodes")
 			}
 		}
 	}
@@ -157,7 +162,13 @@ func (p plan) run(ctx context.Context, s *session, nodes []*node) error {
 	var uuid string
 	var err error
 	if p.format {
-		uuid, err = call(ctx, first, machine.StepFormat, machine.Formatting{Disk: r.disk, Label: p.label, Cluster: r.cluster, Slots: p.slots, OnlyEmpty: r.onlyEmpty})
+		uuid, err = call(ctx, first, machine.StepFormat, machine.Formatting{
+			Disk:      r.disk,
+			Label:     p.label,
+			Cluster:   r.cluster,
+			Slots:     p.slots,
+			OnlyEmpty: r.onlyEmpty,
+		})
 		if err != nil {
 			return err
 		}
@@ -199,7 +210,10 @@ func compareDisks(ctx context.Context, r request, nodes []*node) (err error) {
 	}
 	defer func() {
 		// Also after Ctrl-C.
-		back := do(context.WithoutCancel(ctx), []*node{first}, machine.StepRestore, machine.Marked{Disk: r.disk, Before: before})
+		back := do(context.WithoutCancel(ctx), []*node{first}, machine.StepRestore, machine.Marked{
+			Disk:   r.disk,
+			Before: before,
+		})
 		err = errors.Join(err, back)
 	}()
 	return each(nodes[1:], func(n *node) error {
@@ -223,7 +237,10 @@ func compareVolumes(ctx context.Context, r request, nodes []*node) (done func(),
 			return done, err
 		}
 		done = func() {
-			_ = do(context.WithoutCancel(ctx), []*node{witness}, machine.StepBeat, machine.Beating{Disk: r.disk, Stop: true})
+			_ = do(context.WithoutCancel(ctx), []*node{witness}, machine.StepBeat, machine.Beating{
+				Disk: r.disk,
+				Stop: true,
+			})
 		}
 	}
 	err = each(nodes, func(n *node) error {

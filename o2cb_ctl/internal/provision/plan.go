@@ -116,7 +116,8 @@ func configuration(r request, nodes []*node) (string, error) {
 func (p plan) steps(r request, nodes []*node) []Step {
 	var steps []Step
 	if p.fencing.clear {
-		steps = append(steps, Step{namesOf(nodes[:1]), "remove the reservation and the keys that an earlier cluster has left on " + r.disk})
+		steps = append(steps, Step{namesOf(nodes[:1]),
+			"remove the reservation and the keys that an earlier cluster has left on " + r.disk})
 	}
 	steps = append(steps, describePreparations(p.prepare...)...)
 	if fencing, changes := p.fencing.step(r, nodes); changes || p.format || len(p.join)+len(p.mount) > 0 {
@@ -126,7 +127,8 @@ func (p plan) steps(r request, nodes []*node) []Step {
 		steps = append(steps, watchdogStep(*r.watchdog, p.watchdog))
 	}
 	if p.gateway.IsValid() {
-		steps = append(steps, Step{namesOf(nodes), fmt.Sprintf("start clinit, now and at each boot, to watch the known connection %s", p.gateway)})
+		steps = append(steps, Step{namesOf(nodes),
+			fmt.Sprintf("start clinit, now and at each boot, to watch the known connection %s", p.gateway)})
 	}
 	for _, n := range p.join {
 		steps = append(steps, p.inherited[n].steps(n)...)
@@ -135,16 +137,19 @@ func (p plan) steps(r request, nodes []*node) []Step {
 		steps = append(steps, Step{namesOf(p.join), "join the cluster " + r.cluster + ", now and at each boot"})
 	}
 	if p.format {
-		does := fmt.Sprintf("ERASE %s (%s, %s) and make a volume for up to %s", r.disk, cli.Size(nodes[0].facts.Disk.Size), content(nodes[0]), cli.Plural(p.slots, "node"))
+		does := fmt.Sprintf("ERASE %s (%s, %s) and make a volume for up to %s",
+			r.disk, cli.Size(nodes[0].facts.Disk.Size), content(nodes[0]), cli.Plural(p.slots, "node"))
 		if r.slots == 0 && p.slots < usualSlots {
 			does += ", because the disk is small; --slots sets another number"
 		}
 		steps = append(steps, Step{namesOf(nodes[:1]), does})
 	}
 	if p.foreign {
-		steps = append(steps, Step{namesOf(nodes[:1]), "keep the volume of Pacemaker on " + r.disk + ", and say how to convert it"})
+		steps = append(steps, Step{namesOf(nodes[:1]),
+			"keep the volume of Pacemaker on " + r.disk + ", and say how to convert it"})
 	} else if len(p.mount) > 0 {
-		steps = append(steps, Step{namesOf(p.mount), fmt.Sprintf("mount %s on %s, now and at each boot", r.disk, r.mount)})
+		steps = append(steps, Step{namesOf(p.mount), fmt.Sprintf("mount %s on %s, now and at each boot",
+			r.disk, r.mount)})
 	}
 	return steps
 }

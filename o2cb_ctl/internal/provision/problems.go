@@ -66,7 +66,8 @@ func chooseAddresses(r request, nodes []*node, found *problems) {
 		own := n.facts.Addresses
 		if n.address.IsValid() {
 			if !slices.Contains(own, n.address) {
-				found.add(n.name, fmt.Sprintf("has no address %s; it has %s", n.address, usage.List(own)), "write "+r.addressSyntax(n, "ADDRESS")+" with one of these")
+				found.add(n.name, fmt.Sprintf("has no address %s; it has %s", n.address, usage.List(own)),
+					"write "+r.addressSyntax(n, "ADDRESS")+" with one of these")
 			}
 			continue
 		}
@@ -87,7 +88,8 @@ func chooseAddresses(r request, nodes []*node, found *problems) {
 		case len(known) == 0:
 			found.add(n.name, "has no IPv4 address that others can reach", "give it one: O2CB needs IPv4")
 		default:
-			found.add(n.name, "has several addresses: "+usage.List(known), "say which one the cluster uses: "+r.addressSyntax(n, known[0].String()))
+			found.add(n.name, "has several addresses: "+usage.List(known),
+				"say which one the cluster uses: "+r.addressSyntax(n, known[0].String()))
 		}
 	}
 }
@@ -114,13 +116,15 @@ func checkConfigurations(r request, nodes []*node, found *problems) {
 			}
 		}
 		if len(c.Nodes) != listed {
-			found.add(n.name, fmt.Sprintf("its /etc/ocfs2/cluster.conf has other nodes: %s", names(c.Nodes)), "name all of them, or add one with: o2cb_ctl node add")
+			found.add(n.name, fmt.Sprintf("its /etc/ocfs2/cluster.conf has other nodes: %s", names(c.Nodes)),
+				"name all of them, or add one with: o2cb_ctl node add")
 			continue
 		}
 		for _, member := range nodes {
 			there := c.Node(member.name)
 			if there == nil || member.address.IsValid() && there.Address != member.address {
-				found.add(n.name, fmt.Sprintf("its /etc/ocfs2/cluster.conf has other nodes: %s", names(c.Nodes)), "correct the file, or remove it if nothing uses it")
+				found.add(n.name, fmt.Sprintf("its /etc/ocfs2/cluster.conf has other nodes: %s", names(c.Nodes)),
+					"correct the file, or remove it if nothing uses it")
 				break
 			}
 			member.number = there.Number
@@ -141,7 +145,8 @@ func (n *node) readConfiguration(r request, found *problems) *cluster.Cluster {
 	}
 	for _, other := range file.Clusters() {
 		if other.Name != r.cluster {
-			found.add(n.name, "its /etc/ocfs2/cluster.conf has the cluster "+other.Name, "name that cluster, or remove the file if nothing uses it")
+			found.add(n.name, "its /etc/ocfs2/cluster.conf has the cluster "+other.Name,
+				"name that cluster, or remove the file if nothing uses it")
 			return nil
 		}
 	}
@@ -181,7 +186,8 @@ func (n *node) checkMachine(r request, first *node, found *problems) {
 		found.add(n.name, "has no "+strings.Join(f.Missing, ", "), "install the package ocfs2-tools")
 	}
 	if f.Version != first.facts.Version {
-		found.add(n.name, fmt.Sprintf("has o2cb %s, and %s has %s", f.Version, first.name, first.facts.Version), "install the same version on all nodes")
+		found.add(n.name, fmt.Sprintf("has o2cb %s, and %s has %s", f.Version, first.name, first.facts.Version),
+			"install the same version on all nodes")
 	} else if f.Revision < machine.Revision {
 		found.add(n.name, "has an older o2cb than this machine", "install the same version on all nodes")
 	}
@@ -230,7 +236,8 @@ func (n *node) checkMountPoint(r request, otherwise string, found *problems) {
 func (n *node) checkFstab(r request, found *problems) {
 	own, d := n.facts.Mount.Line, n.facts.Disk
 	if own != nil && own.Type == "ocfs2" && !own.Automatic(!n.facts.Mount.NoSystemd) {
-		found.add(n.name, fmt.Sprintf("/etc/fstab has noauto for %s, so a boot would not mount it", r.mount), "remove that option, or the line")
+		found.add(n.name, fmt.Sprintf("/etc/fstab has noauto for %s, so a boot would not mount it", r.mount),
+			"remove that option, or the line")
 	}
 	if !n.needsVolume(r) {
 		return
@@ -282,11 +289,14 @@ func (n *node) checkDisk(r request, nodes []*node, found *problems) {
 	}
 	switch ours := n.isOurs(r); {
 	case len(d.Mounted) > 0 && !(ours && slices.Contains(d.Mounted, n.facts.Mount.Real)):
-		found.add(n.name, fmt.Sprintf("%s is mounted on %s", r.disk, strings.Join(d.Mounted, ", ")), "name another disk, or unmount this one")
+		found.add(n.name, fmt.Sprintf("%s is mounted on %s", r.disk, strings.Join(d.Mounted, ", ")),
+			"name another disk, or unmount this one")
 	case d.Multipath != "":
-		found.add(n.name, fmt.Sprintf("%s is on one path of the multipath device %s", r.disk, d.Multipath), "name that device, or a partition of it")
+		found.add(n.name, fmt.Sprintf("%s is on one path of the multipath device %s", r.disk, d.Multipath),
+			"name that device, or a partition of it")
 	case len(d.UsedBy) > 0:
-		found.add(n.name, fmt.Sprintf("%s is used by %s", r.disk, strings.Join(d.UsedBy, ", ")), "name another disk; lsblk "+r.disk+" shows what is on it")
+		found.add(n.name, fmt.Sprintf("%s is used by %s", r.disk, strings.Join(d.UsedBy, ", ")),
+			"name another disk; lsblk "+r.disk+" shows what is on it")
 	case d.Busy && !ours:
 		found.add(n.name, "a program uses "+r.disk, "see which: fuser -v "+r.disk)
 	case d.Member != "":
@@ -294,7 +304,8 @@ func (n *node) checkDisk(r request, nodes []*node, found *problems) {
 		found.add(n.name, fmt.Sprintf("%s is part of a RAID or of another device (%s)", r.disk, d.Member),
 			"name the device that is built on it, or another disk; if no machine uses it, type: "+n.wipeCommand(r.disk))
 	case d.InUse != "":
-		found.add(n.name, fmt.Sprintf("%s has %s: %s", r.disk, strings.Join(d.Content, ", "), d.InUse), "unmount it there; if no machine uses it, type: "+n.wipeCommand(r.disk))
+		found.add(n.name, fmt.Sprintf("%s has %s: %s", r.disk, strings.Join(d.Content, ", "), d.InUse),
+			"unmount it there; if no machine uses it, type: "+n.wipeCommand(r.disk))
 	case r.onlyEmpty && n.needsVolume(r) && !d.IsEmpty(r.cluster):
 		has := content(n)
 		if d.Volume == nil && len(d.Content) == 0 {
@@ -322,7 +333,8 @@ func (n *node) checkVolume(r request, nodes []*node, found *problems) {
 			"unmount it there; if no machine uses it, type: "+n.wipeCommand(r.disk))
 	case n.isOurs(r) && v.Foreign:
 		if v.Occupied {
-			found.add(n.name, r.disk+" has a volume of Pacemaker: "+machine.Unclean, "unmount it on all nodes; after a crash, let Pacemaker mount and unmount it once")
+			found.add(n.name, r.disk+" has a volume of Pacemaker: "+machine.Unclean,
+				"unmount it on all nodes; after a crash, let Pacemaker mount and unmount it once")
 		}
 	case n.isOurs(r) && v.Finished && v.Global:
 		found.add(n.name, r.disk+" has a volume for a global heartbeat", "add it by hand: man o2cb_ctl, heartbeat")
@@ -335,6 +347,8 @@ func (n *node) checkVolume(r request, nodes []*node, found *problems) {
 // unknownWriters returns the numbers that write heartbeats to a volume, and belong to no node that is online.
 func unknownWriters(v *machine.Volume, cluster string, nodes []*node) []int {
 	return slices.DeleteFunc(slices.Clone(v.Beating), func(number int) bool {
-		return slices.ContainsFunc(nodes, func(n *node) bool { return n.number == number && slices.Contains(n.facts.Online, cluster) })
+		return slices.ContainsFunc(nodes, func(n *node) bool {
+			return n.number == number && slices.Contains(n.facts.Online, cluster)
+		})
 	})
 }

@@ -57,7 +57,8 @@ func newRelay(own string, nodes []string, last []Round, request []byte) (*relay,
 		case !slices.Contains(nodes, round.Node) || r.rounds[round.Node] != nil:
 			return nil, fmt.Errorf("previous has an unexpected result of the node %q: pass one result of each node that takes part", round.Node)
 		case round.Request != checksum(round.Seed, request):
-			return nil, fmt.Errorf("%s was given another desired cluster than %s: all nodes need the same values", round.Node, own)
+			return nil, fmt.Errorf("%s was given another desired cluster than %s: all nodes need the same values",
+				round.Node, own)
 		}
 		r.rounds[round.Node] = &round
 	}
@@ -122,7 +123,8 @@ func (r *relay) replay(name, id string) (reply []byte, due bool, err error) {
 		r.waiting = true
 		return nil, false, errWaiting
 	case round.Answers[i].Question != id:
-		r.fault = fmt.Errorf("%s has done another step than %s expects: install the same version on all nodes", name, r.own.Node)
+		r.fault = fmt.Errorf("%s has done another step than %s expects: install the same version on all nodes",
+			name, r.own.Node)
 		return nil, false, r.fault
 	}
 	r.used[name]++

@@ -72,7 +72,8 @@ func (s *session) refuse(found problems, err error) error {
 		}
 		return cli.ExitStatus(1)
 	}
-	fmt.Fprintf(s.Std.Err, "Nothing was changed: %s in the way.\n", cli.Plural(len(found), "problem")+map[bool]string{true: " is", false: " are"}[len(found) == 1])
+	fmt.Fprintf(s.Std.Err, "Nothing was changed: %s in the way.\n",
+		cli.Plural(len(found), "problem")+map[bool]string{true: " is", false: " are"}[len(found) == 1])
 	for _, p := range found {
 		cli.Printf(s.Std.Err, "  %s: %s\n      %s\n", strings.Join(p.Nodes, ", "), p.What, p.Fix)
 	}

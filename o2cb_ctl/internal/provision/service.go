@@ -101,7 +101,8 @@ func (e *editor) lookAtTables(ctx context.Context) (problems, error) {
 // unfinished is that the edit is from an interrupted call.
 func (e *editor) checkUnread(n *node, unfinished bool, found *problems) {
 	if r := e.tables[n].Report; r != nil && r.Unread && !unfinished {
-		found.add(n.name, build.TableFile+" was edited, and clinit has not read it", "type clbuild on the node with the right table")
+		found.add(n.name, build.TableFile+" was edited, and clinit has not read it",
+			"type clbuild on the node with the right table")
 	}
 }
 

@@ -118,7 +118,8 @@ func (a *addition) compareTables(found *problems) {
 	var packages map[string]string
 	if a.spec.Has("nfs") {
 		if packages = map[string]string{a.group: own.Packages[a.group]}; packages[a.group] == "" {
-			found.add(a.own.name, "/etc/hanfs/"+a.group+".conf is missing", "o2cb_ctl hanfs sample --help shows how to write it")
+			found.add(a.own.name, "/etc/hanfs/"+a.group+".conf is missing",
+				"o2cb_ctl hanfs sample --help shows how to write it")
 		}
 	}
 	defined := build.Config{Table: strings.Join(a.lines, "\n")}
@@ -131,7 +132,13 @@ func (a *addition) compareTables(found *problems) {
 		has, rest := service.Split(t.Table, a.group)
 		missing, ok := service.Missing(has, a.lines)
 		a.missing[n] = missing
-		t.next = machine.Clinit{Table: service.Append(t.Table, missing), Access: t.Access, Packages: packages, Private: own.Private, Guests: defined.Definitions()}
+		t.next = machine.Clinit{
+			Table:    service.Append(t.Table, missing),
+			Access:   t.Access,
+			Packages: packages,
+			Private:  own.Private,
+			Guests:   defined.Definitions(),
+		}
 		if own.Access == build.Private || slices.ContainsFunc(missing, service.HasSecret) {
 			t.next.Access = build.Private
 		} else if t.Table == "" {
@@ -142,7 +149,8 @@ func (a *addition) compareTables(found *problems) {
 			found.add(n.name, a.group+" exists already, with other options",
 				"to change it, edit "+build.TableFile+" and type clbuild, or first type clinit remove "+a.group)
 		case !slices.Equal(service.Entries(rest), service.Entries(ownRest)):
-			found.add(n.name, "its "+build.TableFile+" differs from the one on "+a.own.name, "type clbuild on the node with the right table")
+			found.add(n.name, "its "+build.TableFile+" differs from the one on "+a.own.name,
+				"type clbuild on the node with the right table")
 		case g.Cluster != nil && g.Cluster.Frozen:
 			found.add(n.name, "group "+a.group+" is frozen", "clinit thaw "+a.group)
 		case t.Report != nil && t.Report.Cluster != nil && t.Report.Cluster.Halted:
@@ -164,16 +172,21 @@ func (a *addition) checkTable(found *problems) {
 		if line := lineOf(text, f.Line); slices.Contains(a.lines, line) {
 			found.add(a.own.name, f.Found+", in the line "+line, asOption(f.Mend))
 		} else if f.Severity == cluster.SeverityError {
-			found.add(a.own.name, fmt.Sprintf("%s:%d: %s", build.TableFile, f.Line, f.Found), f.Mend+"; then type clbuild")
+			found.add(a.own.name, fmt.Sprintf("%s:%d: %s", build.TableFile, f.Line, f.Found),
+				f.Mend+"; then type clbuild")
 		}
 	}
 	for _, name := range a.units(text) {
 		if name == "ssh.service" || name == "sshd.service" {
-			found.add(a.own.name, "without "+name+" you could not log in on the other nodes", "give the second server its own unit")
+			found.add(a.own.name, "without "+name+" you could not log in on the other nodes",
+				"give the second server its own unit")
 		}
-		runsUnitElsewhere := func(l cltab.Line) bool { return l.Unit() == name && l.Group != a.group && l.Mode != cltab.Off }
+		runsUnitElsewhere := func(l cltab.Line) bool {
+			return l.Unit() == name && l.Group != a.group && l.Mode != cltab.Off
+		}
 		if at := slices.IndexFunc(parsed.Lines, runsUnitElsewhere); at >= 0 {
-			found.add(a.own.name, "group "+parsed.Lines[at].Group+" has "+name+" already", "name another unit, or first type clinit remove "+parsed.Lines[at].Group)
+			found.add(a.own.name, "group "+parsed.Lines[at].Group+" has "+name+" already",
+				"name another unit, or first type clinit remove "+parsed.Lines[at].Group)
 		}
 	}
 }
@@ -255,7 +268,8 @@ func (a *addition) checkAccounts(found *problems) {
 			if u.UID == first.UID || u.User != first.User {
 				continue
 			}
-			what := fmt.Sprintf("the user %s has the number %s there, and %s on %s", u.User, cmp.Or(u.UID, "none"), cmp.Or(first.UID, "none"), nodes[0].name)
+			what := fmt.Sprintf("the user %s has the number %s there, and %s on %s",
+				u.User, cmp.Or(u.UID, "none"), cmp.Or(first.UID, "none"), nodes[0].name)
 			const fix = "give it the same number on all nodes, with usermod -u"
 			if file := cmp.Or(first.Owns, u.Owns); file != "" {
 				found.add(n.name, what+", so only one node could use "+file, fix)
@@ -275,7 +289,9 @@ func (a *addition) hasFailed() bool {
 
 // stopNodes returns the nodes that run the stop commands before the group is added.
 func (a *addition) stopNodes() []*node {
-	return slices.DeleteFunc(slices.Clone(a.all), func(n *node) bool { return !a.isNew() || !a.spec.Has("stop") || !a.allows(n) })
+	return slices.DeleteFunc(slices.Clone(a.all), func(n *node) bool {
+		return !a.isNew() || !a.spec.Has("stop") || !a.allows(n)
+	})
 }
 
 func (a *addition) steps() []Step {
@@ -416,7 +432,9 @@ func (a *addition) review(ctx context.Context) error {
 		return err
 	}
 	// A check that was added to a running group does not fail it.
-	unchecked := slices.ContainsFunc(g.Lines, func(l clinit.LineReport) bool { return l.Mode == string(cltab.Check) && !l.Passed })
+	unchecked := slices.ContainsFunc(g.Lines, func(l clinit.LineReport) bool {
+		return l.Mode == string(cltab.Check) && !l.Passed
+	})
 	isRunning := report != nil && g.Cluster != nil && g.Summary() == "running"
 	if !isRunning || g.Health() == clinit.Down || unchecked {
 		return groupError{fmt.Errorf("group %s is %s: %s", a.group, g.Where(), strings.Join(g.Why(), "; "))}

@@ -56,14 +56,16 @@ func (e *editor) lookAtRemoval(ctx context.Context) (found problems, err error) 
 		before, _ := cltab.Parse(build.TableFile, t.Table)
 		for _, other := range before.Groups() {
 			if before.Policy(other).With == e.group || slices.Contains(before.After(other), e.group) {
-				found.add(n.name, "group "+other+" needs group "+e.group, "first type clinit remove "+other+", or delete its setting after or with and type clbuild")
+				found.add(n.name, "group "+other+" needs group "+e.group,
+					"first type clinit remove "+other+", or delete its setting after or with and type clbuild")
 			}
 		}
 		g, _ := machine.GroupOf(t.Report, e.group)
 		switch _, findings := cltab.Parse(build.TableFile, t.next.Table); {
 		case len(found) > 0:
 		case findings.Err() != nil:
-			found.add(n.name, build.TableFile+" has errors in other lines", "clinit check shows them; correct them, and type clbuild")
+			found.add(n.name, build.TableFile+" has errors in other lines",
+				"clinit check shows them; correct them, and type clbuild")
 		case g.Cluster != nil && g.Cluster.Frozen:
 			found.add(n.name, "group "+e.group+" is frozen, so it cannot stop", "clinit thaw "+e.group)
 		}
@@ -101,7 +103,8 @@ func (e *editor) removalSteps() []Step {
 	}
 	steps = e.effectSteps(e.unitSteps(steps), false)
 	if units := e.removedUnits(); len(units) > 0 {
-		steps = append(steps, Step{namesOf(e.all), "leave " + strings.Join(units, " and ") + " disabled, or masked if another unit would start it"})
+		steps = append(steps, Step{namesOf(e.all),
+			"leave " + strings.Join(units, " and ") + " disabled, or masked if another unit would start it"})
 	}
 	for _, n := range e.all {
 		if lines, _ := service.Split(e.tables[n].Table, e.group); len(lines) > 0 {

@@ -134,7 +134,8 @@ func (s *session) reportSettings(members []*node) {
 				names = append(names, setting.Variable)
 			}
 		}
-		if bothReport := n.facts.Notify != "" && members[0].facts.Notify != ""; bothReport && n.notifies() != members[0].notifies() {
+		bothReport := n.facts.Notify != "" && members[0].facts.Notify != ""
+		if bothReport && n.notifies() != members[0].notifies() {
 			names = append(names, settings.Notify)
 		}
 		if len(names) > 0 {

@@ -42,7 +42,8 @@ func watchdogStep(timeout int, nodes []*node) Step {
 	if timeout == 0 {
 		return Step{namesOf(nodes), "switch watchdog fencing off"}
 	}
-	return Step{namesOf(nodes), fmt.Sprintf("switch watchdog fencing on, with a timeout of %d seconds\n%s", timeout, machine.WatchdogPrice(timeout))}
+	return Step{namesOf(nodes), fmt.Sprintf("switch watchdog fencing on, with a timeout of %d seconds\n%s",
+		timeout, machine.WatchdogPrice(timeout))}
 }
 
 func (n *node) usesWatchdog() bool { return n.facts.Watchdog != nil && n.facts.Watchdog.Timeout > 0 }
@@ -50,7 +51,8 @@ func (n *node) usesWatchdog() bool { return n.facts.Watchdog != nil && n.facts.W
 // watchdogObstacles returns why one of the nodes cannot use watchdog fencing with the settings f.
 func (n *node) watchdogObstacles(f machine.Fencing, nodes []*node) []machine.Note {
 	if n.facts.Watchdog == nil {
-		return []machine.Note{{What: "its older o2cb has no watchdog fencing", Fix: "install the same version on all nodes"}}
+		return []machine.Note{{What: "its older o2cb has no watchdog fencing",
+			Fix: "install the same version on all nodes"}}
 	}
 	addresses := map[string][]netip.Addr{}
 	for _, other := range nodes {
@@ -72,7 +74,8 @@ func watchdogProblems(r request, p fencingPlan, nodes []*node) (found problems) 
 		}
 	}
 	if obstacle != "" && len(found) == 0 {
-		found.add(nodes[0].name, "watchdog fencing is not possible: "+r.disk+" cannot be reserved: "+obstacle, machine.WatchdogDiskFix)
+		found.add(nodes[0].name,
+			"watchdog fencing is not possible: "+r.disk+" cannot be reserved: "+obstacle, machine.WatchdogDiskFix)
 	}
 	return found
 }
@@ -96,7 +99,8 @@ func (s *session) adviseWatchdog(p fencingPlan, nodes []*node) {
 }
 
 func (s *session) warnOfWatchdog(nodes []string, what string) {
-	s.remaining = append(s.remaining, Task{nodes, "Warning: " + what + ". A failover can take the dead time. To see the state:", []string{"o2cb_ctl fence"}})
+	s.remaining = append(s.remaining, Task{nodes,
+		"Warning: " + what + ". A failover can take the dead time. To see the state:", []string{"o2cb_ctl fence"}})
 }
 
 // inheritWatchdog returns the step that gives a new machine the setting of this one, or nil. An obstacle is only a

@@ -69,7 +69,9 @@ func witnessGateway(ctx context.Context, nodes []*node) (netip.Addr, error) {
 	})
 	common := slices.Clone(found[0])
 	for i, n := range nodes {
-		common = slices.DeleteFunc(common, func(a netip.Addr) bool { return !slices.Contains(found[i], a) || slices.Contains(n.facts.Addresses, a) })
+		common = slices.DeleteFunc(common, func(a netip.Addr) bool {
+			return !slices.Contains(found[i], a) || slices.Contains(n.facts.Addresses, a)
+		})
 	}
 	if len(common) == 0 {
 		return netip.Addr{}, err

@@ -116,9 +116,11 @@ func (h *Host) become(ctx context.Context, user, sudo string) error {
 		h.sudo = "sudo -n "
 		return nil
 	case !strings.Contains(sudo, "password is required") && !strings.Contains(sudo, "authentication is required"): // sudo, sudo-rs
-		return &LoginError{h.Name, "this user is not root and cannot use sudo: " + lastLine(sudo, nil), "name another user: --ssh 'ssh -l USER'", false}
+		return &LoginError{h.Name, "this user is not root and cannot use sudo: " + lastLine(sudo, nil),
+			"name another user: --ssh 'ssh -l USER'", false}
 	case h.shell.password == "" && !h.shell.std.CanAsk():
-		return &LoginError{h.Name, "sudo wants a password, and there is no terminal to ask for it", "type the command at a terminal, or log in as root", true}
+		return &LoginError{h.Name, "sudo wants a password, and there is no terminal to ask for it",
+			"type the command at a terminal, or log in as root", true}
 	}
 	h.sudo = "sudo -S -p '' "
 	if h.shell.password == "" {

@@ -151,7 +151,9 @@ func unknownBootCluster(o Options) cluster.Findings {
 		names = append(names, c.Name)
 	}
 	findings, _ := settings.Inspect(o.root(), names)
-	return slices.DeleteFunc(cluster.Findings(findings), func(f cluster.Finding) bool { return f.Code != settings.CodeUnknownCluster })
+	return slices.DeleteFunc(cluster.Findings(findings), func(f cluster.Finding) bool {
+		return f.Code != settings.CodeUnknownCluster
+	})
 }
 
 func (f *facts) readClinit(root string) {
@@ -285,7 +287,9 @@ const queryTimeout = 900 * time.Millisecond
 // kernelKnowsLiveness reports whether the kernel lists the live nodes of all regions. If it does not, the disks have
 // to be watched for some seconds.
 func kernelKnowsLiveness(c *libo2cb.ClusterStatus) bool {
-	return !slices.ContainsFunc(c.Regions, func(r libo2cb.RegionStatus) bool { return r.Device != "" && r.Beating == nil })
+	return !slices.ContainsFunc(c.Regions, func(r libo2cb.RegionStatus) bool {
+		return r.Device != "" && r.Beating == nil
+	})
 }
 
 // inferLiveness avoids watching the disks for seconds where debugfs is missing. watched has the heartbeats that
@@ -375,7 +379,8 @@ func findService(root, name string) service {
 	}
 	switch {
 	case !lacks("run/systemd/system"):
-		s.disabled = lacks("etc/systemd/system/*/"+name+".service") && lacks("usr/lib/systemd/system/*/"+name+".service")
+		s.disabled = lacks("etc/systemd/system/*/"+name+".service") &&
+			lacks("usr/lib/systemd/system/*/"+name+".service")
 		s.enableCommand, s.startCommand = "systemctl enable "+name, "systemctl enable --now "+name
 	case !lacks("run/initctl"):
 		s.disabled, s.enableCommand = lacks("etc/rc[2-5].d/S*"+name), "update-rc.d NAME defaults && update-rc.d NAME enable"

@@ -31,14 +31,25 @@ func (f facts) groups(nodes []Node) []Group {
 	if f.clinit.report == nil {
 		if f.table != nil {
 			for _, name := range f.table.Cluster {
-				all = append(all, Group{Name: name, State: f.stateFromOutside(name), Standby: []string{}, Addresses: []string{}})
+				all = append(all, Group{
+					Name:      name,
+					State:     f.stateFromOutside(name),
+					Standby:   []string{},
+					Addresses: []string{},
+				})
 			}
 		}
 		return all
 	}
 	silent := f.status.SilentNodes()
 	for _, r := range f.clinit.report.Groups {
-		g := Group{Name: r.Name, State: r.Summary(), Standby: []string{}, Addresses: append([]string{}, r.Addresses...), Local: r.Cluster == nil}
+		g := Group{
+			Name:      r.Name,
+			State:     r.Summary(),
+			Standby:   []string{},
+			Addresses: append([]string{}, r.Addresses...),
+			Local:     r.Cluster == nil,
+		}
 		if c := r.Cluster; c != nil {
 			g.Node, g.Standby, g.Limited = c.Node, append(g.Standby, c.Standby...), c.Limited
 		}

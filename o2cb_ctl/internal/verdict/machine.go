@@ -84,7 +84,9 @@ func sysvState(ctx context.Context) string {
 // excuseTransitions replaces the commands that start something if they would not help: after clhalt --all, and while the
 // machine starts or stops the same things by itself.
 func (f facts) excuseTransitions(all []Problem) {
-	isMounting := slices.ContainsFunc(f.status.Volumes, func(v libo2cb.VolumeStatus) bool { return v.Mounting || v.MountsWhen != "" })
+	isMounting := slices.ContainsFunc(f.status.Volumes, func(v libo2cb.VolumeStatus) bool {
+		return v.Mounting || v.MountsWhen != ""
+	})
 	wait := "wait, because this machine is " + f.machine
 	for i := range all {
 		p := &all[i]

@@ -94,7 +94,14 @@ func ownProblem(check string, state doctor.State, code, subject, found, fix stri
 
 // judge returns the verdict. It is a pure function of the facts.
 func judge(f facts) Cluster {
-	c := Cluster{Verdict: Healthy, Status: f.status, Clinit: f.clinit.report, Clnbd: f.clnbd.report, Nodes: f.nodes(), Machine: f.machine}
+	c := Cluster{
+		Verdict: Healthy,
+		Status:  f.status,
+		Clinit:  f.clinit.report,
+		Clnbd:   f.clnbd.report,
+		Nodes:   f.nodes(),
+		Machine: f.machine,
+	}
 	c.Groups = f.groups(c.Nodes)
 	c.Problems = f.withGroupProblems(f.kernelProblems(c.Nodes), c)
 	c.Problems = append(c.Problems, f.strandedProblems(c.Groups)...)
@@ -107,7 +114,8 @@ func judge(f facts) Cluster {
 		c.Problems = append(c.Problems, ownProblem("settings", doctor.Warning, string(v.Code), v.File, fmt.Sprintf("%s:%d: %s", v.File, v.Line, v.Found), v.Mend))
 	}
 	for _, v := range f.untrusted {
-		c.Problems = append(c.Problems, ownProblem("permissions", doctor.Warning, string(v.Code), v.File, v.Found, v.Mend))
+		c.Problems = append(c.Problems,
+			ownProblem("permissions", doctor.Warning, string(v.Code), v.File, v.Found, v.Mend))
 	}
 	return c.ranked()
 }

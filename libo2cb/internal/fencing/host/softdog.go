@@ -116,7 +116,8 @@ func lockProgram() {
 	maps, _ := os.ReadFile("/proc/self/maps")
 	for line := range bytes.Lines(maps) {
 		var from, to uintptr
-		if n, _ := fmt.Sscanf(string(line), "%x-%x r", &from, &to); n == 2 && bytes.Contains(line, []byte(" "+program)) {
+		n, _ := fmt.Sscanf(string(line), "%x-%x r", &from, &to)
+		if n == 2 && bytes.Contains(line, []byte(" "+program)) {
 			_, _, _ = unix.Syscall(unix.SYS_MLOCK, from, to-from, 0)
 		}
 	}

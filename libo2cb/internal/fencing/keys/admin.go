@@ -170,7 +170,8 @@ func (v *view) checkClear(ctx context.Context) error {
 	if !v.reserved {
 		return nil
 	}
-	return v.refuseKeyless(ctx, 0, "was fenced on %s and has not come back; if it is off, and not only paused, add --force")
+	return v.refuseKeyless(ctx, 0,
+		"was fenced on %s and has not come back; if it is off, and not only paused, add --force")
 }
 
 // view is a disk as an administrator's command sees it.

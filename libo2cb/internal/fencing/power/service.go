@@ -158,7 +158,8 @@ func (s *Service) Reports() (all []Report) {
 	defer s.mu.Unlock()
 	for _, number := range slices.Sorted(maps.Keys(s.peers)) {
 		p := s.peers[number]
-		r := Report{p.name, p.Agent, Failed, p.state.problem, p.state.fix, p.state.leftOff, p.Err == nil && !p.state.drilled, p.state.suspect}
+		r := Report{p.name, p.Agent, Failed, p.state.problem, p.state.fix,
+			p.state.leftOff, p.Err == nil && !p.state.drilled, p.state.suspect}
 		switch err := cmp.Or(p.Err, p.state.err); {
 		case err != nil:
 			r.Problem, r.Fix = err.Error(), ""
@@ -216,7 +217,9 @@ func (s *Service) watchPeer(ctx context.Context, p *peer) {
 			isLinkSilent := exists && !active
 			linkRead, suspected = now, suspected && isLinkSilent && !commandRuns(s.Machine, p.number)
 		}
-		state, _ := s.change(p, func(state *peerState) { state.suspect, state.problem, state.fix = suspected, problem, fix })
+		state, _ := s.change(p, func(state *peerState) {
+			state.suspect, state.problem, state.fix = suspected, problem, fix
+		})
 		if problem != before.problem {
 			s.log.Warnf("%s", cmp.Or(problem, "the problem with the automatic fencing of node "+p.name+" has ended"))
 		}

@@ -45,7 +45,8 @@ func isAwaited(m host.Machine, node int) bool { return isLocked(waiterFile(m, no
 func Awaited(m host.Machine) (nodes []int) {
 	files, _ := filepath.Glob(m.Path(host.RunDir, "*"+waiterSuffix))
 	for _, file := range files {
-		if node, err := strconv.Atoi(strings.TrimSuffix(filepath.Base(file), waiterSuffix)); err == nil && isAwaited(m, node) {
+		node, err := strconv.Atoi(strings.TrimSuffix(filepath.Base(file), waiterSuffix))
+		if err == nil && isAwaited(m, node) {
 			nodes = append(nodes, node)
 		}
 	}

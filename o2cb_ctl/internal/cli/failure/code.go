@@ -63,7 +63,8 @@ const codeFailed = "E_FAILED"
 // what wraps them, so that a code names the cause as closely as it is known. Codes
 // do not change from release to release.
 func codes() []codeRule {
-	all := [][]codeRule{commandCodes(), clusterCodes(), configurationCodes(), heartbeatCodes(), lockCodes(), wrapperCodes(), systemCodes()}
+	all := [][]codeRule{commandCodes(), clusterCodes(), configurationCodes(),
+		heartbeatCodes(), lockCodes(), wrapperCodes(), systemCodes()}
 	var rules []codeRule
 	for _, group := range all {
 		rules = append(rules, group...)

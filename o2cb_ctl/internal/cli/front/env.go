@@ -51,7 +51,8 @@ type Env struct {
 
 // AddTrust adds the flag of the verbs that start heartbeats.
 func (env *Env) AddTrust(flags *pflag.FlagSet) {
-	flags.BoolVar(&env.trust, "trust-disks", false, "start heartbeats even if a disk seems to belong to another cluster or program")
+	flags.BoolVar(&env.trust, "trust-disks", false,
+		"start heartbeats even if a disk seems to belong to another cluster or program")
 }
 
 // Path puts the root in front of a path. With the usual root a relative path
@@ -234,11 +235,14 @@ func Unread(name string, args []string, err error) error {
 // SuggestInit rewords an error that advises "o2cb_ctl online" on a machine that has no cluster to bring online.
 func (env *Env) SuggestInit(err error) error {
 	const online = "o2cb_ctl online"
-	if _, unread := os.Stat(env.Path(libo2cb.DefaultConfig)); !errors.Is(unread, fs.ErrNotExist) || env.Config != libo2cb.DefaultConfig {
+	_, unread := os.Stat(env.Path(libo2cb.DefaultConfig))
+	if !errors.Is(unread, fs.ErrNotExist) || env.Config != libo2cb.DefaultConfig {
 		return err
 	}
 	// init replaces neither a corrected command line, nor a restart, nor a step in the conversion of a volume.
-	meansOnline := cli.IsUsage(err) || strings.Contains(err.Error(), "o2cb_ctl offline") || errors.Is(err, heartbeat.ErrStack)
+	meansOnline := cli.IsUsage(err) ||
+		strings.Contains(err.Error(), "o2cb_ctl offline") ||
+		errors.Is(err, heartbeat.ErrStack)
 	if meansOnline || !strings.Contains(err.Error(), online) {
 		return err
 	}

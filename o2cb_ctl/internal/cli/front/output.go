@@ -166,7 +166,13 @@ func (env *Env) logChanges() {
 	}
 	who, command := person(), strings.Join(append([]string{filepath.Base(os.Args[0])}, os.Args[1:]...), " ")
 	line := env.changed.line(who, command)
-	fields := map[string]string{"SYSLOG_IDENTIFIER": "o2cb_ctl", "O2CB_EVENT": "change", "O2CB_CLUSTER": env.changed[0].Cluster, "O2CB_USER": who, "O2CB_COMMAND": command}
+	fields := map[string]string{
+		"SYSLOG_IDENTIFIER": "o2cb_ctl",
+		"O2CB_EVENT":        "change",
+		"O2CB_CLUSTER":      env.changed[0].Cluster,
+		"O2CB_USER":         who,
+		"O2CB_COMMAND":      command,
+	}
 	if journal.Send(line, journal.PriNotice, fields) == nil {
 		return
 	}

@@ -61,7 +61,8 @@ Exit status:
 	}
 	cmd.Flags().BoolVar(&take, "take", false, "give this machine the address first")
 	cmd.Flags().BoolVar(&drop, "drop", false, "take the address away from this machine instead")
-	cmd.Flags().BoolVar(&locate, "locate", false, "print where this machine would take the address, unless another one answers for it")
+	cmd.Flags().BoolVar(&locate, "locate", false,
+		"print where this machine would take the address, unless another one answers for it")
 	cmd.MarkFlagsMutuallyExclusive("take", "drop", "locate")
 	return cmd
 }

@@ -183,7 +183,8 @@ func (b *builder) adopt(ctx context.Context) error {
 	}
 	fmt.Fprintf(b.Out, "%s is a file of %s\n", b.imported, r.System)
 	if len(r.NFS) > 0 {
-		b.list("hanfs runs its NFS server. These commands take it over, and say what they leave out", nfsCommands(b.imported, r))
+		b.list("hanfs runs its NFS server. These commands take it over, and say what they leave out",
+			nfsCommands(b.imported, r))
 		return nil
 	}
 	b.list("for "+build.TableFile, r.Table)
@@ -217,7 +218,8 @@ func nfsCommands(file string, r *migrate.Result) []string {
 			name = group
 		}
 	}
-	return []string{"o2cb_ctl hanfs import " + file + " > /etc/hanfs/" + name + ".conf", "o2cb_ctl hanfs import --table " + file + " >> " + build.TableFile}
+	return []string{"o2cb_ctl hanfs import " + file + " > /etc/hanfs/" + name + ".conf",
+		"o2cb_ctl hanfs import --table " + file + " >> " + build.TableFile}
 }
 
 // networks returns those that this machine is in.

@@ -66,7 +66,8 @@ func (c *call) halt(ctx context.Context) error {
 		return err
 	case !c.force && r.Cluster != nil && len(r.Cluster.Here) == 1:
 		if run := running(r); len(run) > 0 {
-			return fmt.Errorf("no other node is there, and these groups run here: %s; %w", strings.Join(run, ", "), errForce)
+			return fmt.Errorf("no other node is there, and these groups run here: %s; %w",
+				strings.Join(run, ", "), errForce)
 		}
 	}
 	if err := c.warnOfOutage(ctx, r); err != nil {
@@ -106,7 +107,8 @@ func (c *call) warnOfOutage(ctx context.Context, r clinit.Report) error {
 	if names == nil || c.force {
 		return nil
 	}
-	fmt.Fprintf(c.Err, "warning: these groups are frozen, or no other node is ready for them: %s\n", strings.Join(names, ", "))
+	fmt.Fprintf(c.Err, "warning: these groups are frozen, or no other node is ready for them: %s\n",
+		strings.Join(names, ", "))
 	if !c.CanAsk() {
 		return nil
 	}
@@ -205,7 +207,9 @@ func (c *call) haltAll(ctx context.Context) (int, error) {
 
 // haltGroups stops all groups of the cluster. Frozen groups are thawed for that, and frozen again.
 func (c *call) haltGroups(ctx context.Context, r clinit.Report) error {
-	frozen := slices.DeleteFunc(r.Groups, func(g clinit.GroupReport) bool { return g.Cluster == nil || !g.Cluster.Frozen || g.Node == "" })
+	frozen := slices.DeleteFunc(r.Groups, func(g clinit.GroupReport) bool {
+		return g.Cluster == nil || !g.Cluster.Frozen || g.Node == ""
+	})
 	err := c.client.Halt(ctx)
 	for _, g := range frozen {
 		if err == nil {

@@ -152,7 +152,8 @@ func (b *builder) look(ctx context.Context, t *target, config build.Config) (err
 	case t.own && os.Geteuid() != 0:
 		t.check.Notes = []machine.Note{{What: "only root can check and reload this node", Fix: "type: sudo clbuild"}}
 	case t.older():
-		t.check.Notes = []machine.Note{{What: "its older o2cb cannot check the files, or say which groups restart", Fix: "type there afterwards: clinit check"}}
+		t.check.Notes = []machine.Note{{What: "its older o2cb cannot check the files, or say which groups restart",
+			Fix: "type there afterwards: clinit check"}}
 		if table, _ := cltab.Parse(build.TableFile, config.Table); table.Syntax() > 0 {
 			t.check.Notes[0] = machine.OlderClinit
 		}

@@ -195,7 +195,8 @@ This makes nginx survive its node:
 	f.StringVarP(&c.config.Table, "cltab", "c", "", "`FILE` the table; default: "+cltab.DefaultPath)
 	f.StringVarP(&c.config.Socket, "socket", "s", "", "`PATH` the daemon's socket, unless the table names one")
 	f.StringVar(&c.config.Dir, "dir", "", "`DIR` the daemon's files; default: /run/clinit")
-	f.BoolVar(&c.safe, "safe", false, "drain: refuse if a group has no other node, and wait until all groups run elsewhere")
+	f.BoolVar(&c.safe, "safe", false,
+		"drain: refuse if a group has no other node, and wait until all groups run elsewhere")
 	f.BoolVar(&c.back, "back", false, "undrain: move back the groups that the drain has moved, and wait for them")
 	f.BoolVar(&c.all, "all", false, "freeze, thaw: all groups of all nodes")
 	f.StringVar(&c.node, "node", "", "`NODE` freeze, thaw: all groups of this node")

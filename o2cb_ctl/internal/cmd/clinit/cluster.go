@@ -36,7 +36,8 @@ func (c *call) cluster(ctx context.Context, verb string) (int, error) {
 		return c.freezeAll(ctx, verb)
 	}
 	if len(args) < v.minArgs || len(args) > v.maxArgs {
-		return 0, cli.BadUsage(fmt.Errorf("%s takes %s; for a group or level of that name type clinit -- %s", verb, v.takes, verb))
+		return 0, cli.BadUsage(fmt.Errorf("%s takes %s; for a group or level of that name type clinit -- %s",
+			verb, v.takes, verb))
 	}
 	client := c.client()
 	args = slices.Concat(args, []string{"", ""}) // an operand that is left out is empty
@@ -171,7 +172,8 @@ func (c *call) freezeAll(ctx context.Context, verb string) (int, error) {
 	}
 	groups, err := change(ctx, c.node)
 	if err == nil {
-		_, err = fmt.Fprintf(c.Out, "%s: %s\n", done, strings.Join(append(groups, "any local groups of "+cmp.Or(c.node, "all nodes")), ", "))
+		_, err = fmt.Fprintf(c.Out, "%s: %s\n",
+			done, strings.Join(append(groups, "any local groups of "+cmp.Or(c.node, "all nodes")), ", "))
 	}
 	if err != nil || verb != "thaw" || !c.waits {
 		return cli.StatusDone, err

@@ -55,7 +55,9 @@ func (x groupIndex) state(group string) clinit.GroupReport {
 
 // hasLevel reports whether a line of the table gives a group the level.
 func (x groupIndex) hasLevel(group, level string) bool {
-	return slices.ContainsFunc(x.table.Group(group), func(l cltab.Line) bool { return !l.Generated() && l.Levels.Has(level) })
+	return slices.ContainsFunc(x.table.Group(group), func(l cltab.Line) bool {
+		return !l.Generated() && l.Levels.Has(level)
+	})
 }
 
 // runLevels returns the levels that start something in a group.

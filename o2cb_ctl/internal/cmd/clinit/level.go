@@ -244,7 +244,8 @@ func stopAndStart(ctx context.Context, client levelClient, group, level string) 
 	}
 	err := tellWithRetry(ctx, client, group, level)
 	if !accepted(err) {
-		return state, fmt.Errorf("%w; group %s may stay stopped. To start it: clinit start %s %s", err, group, group, level)
+		return state, fmt.Errorf("%w; group %s may stay stopped. To start it: clinit start %s %s",
+			err, group, group, level)
 	}
 	if stopErr != nil {
 		return state, fmt.Errorf("%w; group %s was told to start again before its stop was complete", stopErr, group)
@@ -280,7 +281,8 @@ func levelOf(r clinit.Report, group string) (string, error) {
 			level = g.Cluster.Wanted
 		}
 		if level == "" || level == stopLevel {
-			return "", fmt.Errorf("group %s does not run, so there is nothing to restart. To start it: clinit start %s", group, group)
+			return "", fmt.Errorf("group %s does not run, so there is nothing to restart. To start it: clinit start %s",
+				group, group)
 		}
 		return level, nil
 	}

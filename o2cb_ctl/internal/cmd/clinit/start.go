@@ -42,7 +42,8 @@ func (c *call) startAt(ctx context.Context, group, level string) (int, error) {
 	case level == "":
 		return 0, fmt.Errorf("group %s has the levels %s; name one: clinit start %[1]s LEVEL", group, levels)
 	}
-	return 0, cli.BadUsage(fmt.Errorf("start takes one group and one of its levels; group %s has no level %q, only %s", group, level, levels))
+	return 0, cli.BadUsage(fmt.Errorf("start takes one group and one of its levels; group %s has no level %q, only %s",
+		group, level, levels))
 }
 
 // startOrStop requests a level, and says so if the request alone changes nothing. With --wait the daemon says that.

@@ -76,7 +76,9 @@ func (e *editFlags) add(f *pflag.FlagSet) {
 // of the group that is named like this host. Then only a flag makes them verbs.
 func (c *call) isEdit(verb string) (bool, error) {
 	confirmsEdit := c.edit.Yes && verb != "drain"
-	hasEditFlags := len(c.edit.service) > 0 || slices.ContainsFunc([]string{"dry-run", "ssh"}, c.cmd.Flags().Changed) || confirmsEdit
+	hasEditFlags := len(c.edit.service) > 0 ||
+		slices.ContainsFunc([]string{"dry-run", "ssh"}, c.cmd.Flags().Changed) ||
+		confirmsEdit
 	controlsDaemon := c.daemon || c.kill
 	isVerb := (verb == wordAdd || verb == wordRemove) && !controlsDaemon
 	otherDaemon := c.config.Table != "" || c.config.Socket != "" || c.config.Dir != ""
@@ -150,9 +152,11 @@ func (c *call) check(ctx context.Context, files []string) (int, error) {
 		return 0, err
 	}
 	findings = append(findings, clinit.Check(ctx, table)...)
-	r := checkReport{len(findings.Errors()), len(findings.Warnings()), append(conf.Findings{}, findings...), append([]string{}, table.Groups()...)}
+	r := checkReport{len(findings.Errors()), len(findings.Warnings()),
+		append(conf.Findings{}, findings...), append([]string{}, table.Groups()...)}
 	err = cli.Show(c.Out, c.json, r, func(w io.Writer, r checkReport) error {
-		return cli.PrintChecked(w, name, findings, r.Errors, r.Warnings, cli.Plural(len(r.Groups), "group"), cli.Plural(countLines(table), "line"))
+		return cli.PrintChecked(w, name, findings, r.Errors, r.Warnings,
+			cli.Plural(len(r.Groups), "group"), cli.Plural(countLines(table), "line"))
 	})
 	if r.Errors > 0 {
 		return cli.StatusRefused, err

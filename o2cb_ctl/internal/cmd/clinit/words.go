@@ -70,7 +70,8 @@ func (c *call) isServiceVerb(word string) (bool, error) {
 		return true, nil
 	}
 	second := c.args[1]
-	followsGroup := c.groups.hasLevel(word, second) || slices.Contains([]string{wordStop, wordStatus, wordRestart}, second)
+	followsGroup := c.groups.hasLevel(word, second) ||
+		slices.Contains([]string{wordStop, wordStatus, wordRestart}, second)
 	if followsGroup || !c.groups.has(second) {
 		return false, nil
 	}
@@ -82,7 +83,8 @@ func (c *call) isServiceVerb(word string) (bool, error) {
 	case wordStart:
 		instead = "clinit start " + second + " " + cmp.Or(c.groups.defaultLevel(second), "LEVEL")
 	}
-	return false, fmt.Errorf("%s is also a group, and has no level %s; to %[1]s group %[2]s, type: %s", word, second, instead)
+	return false, fmt.Errorf("%s is also a group, and has no level %s; to %[1]s group %[2]s, type: %s",
+		word, second, instead)
 }
 
 // serviceVerb carries out one of serviceVerbs. Only list can come without operands.
@@ -116,7 +118,8 @@ func (c *call) adviceForName(verb, name string) string {
 		return "to see the errors of the table, type: clinit check"
 	}
 	if group := c.groups.groupOfLine(name); group != "" {
-		return fmt.Sprintf("it is a part of group %s; for the whole group, type: %s", group, serviceverb.ForGroup(verb, group))
+		return fmt.Sprintf("it is a part of group %s; for the whole group, type: %s",
+			group, serviceverb.ForGroup(verb, group))
 	}
 	if near := textfile.Nearest(name, c.groups.names()); near != "" {
 		return "did you mean " + serviceverb.ForGroup(verb, near) + "?"

@@ -175,7 +175,8 @@ func (c *call) checkStarted(r clnbd.Report, kind clnbd.Kind, id string) bool {
 		switch {
 		case kind == clnbd.Servers || id != "" && d.ID != id:
 		case d.State != clnbd.Attached:
-			problems = append(problems, fmt.Sprintf("%s is not attached yet: %s", d.ID, d.Why), "retrying; to see the state: clnbd status")
+			problems = append(problems, fmt.Sprintf("%s is not attached yet: %s", d.ID, d.Why),
+				"retrying; to see the state: clnbd status")
 		case d.Outdated != "":
 			problems = append(problems, d.ID+": "+d.Outdated)
 		}
@@ -318,8 +319,11 @@ func (c *call) check(files []string) (int, error) {
 		}
 		found = append(found, checkGroups(file.Servers, table)...)
 	}
-	slices.SortStableFunc(found, func(a, b conf.Finding) int { return max(a.Line, a.Pos.Line) - max(b.Line, b.Pos.Line) })
-	r := checkResult{len(found.Errors()), len(found.Warnings()), append(conf.Findings{}, found...), []string{}, []string{}}
+	slices.SortStableFunc(found, func(a, b conf.Finding) int {
+		return max(a.Line, a.Pos.Line) - max(b.Line, b.Pos.Line)
+	})
+	r := checkResult{len(found.Errors()), len(found.Warnings()),
+		append(conf.Findings{}, found...), []string{}, []string{}}
 	for _, client := range file.Clients {
 		r.Clients = append(r.Clients, client.ID)
 	}
@@ -327,7 +331,8 @@ func (c *call) check(files []string) (int, error) {
 		r.Servers = append(r.Servers, server.ID)
 	}
 	err = cli.Show(c.Out, c.json, r, func(w io.Writer, r checkResult) error {
-		return cli.PrintChecked(w, name, found, r.Errors, r.Warnings, cli.Plural(len(r.Clients), "client"), cli.Plural(len(r.Servers), "server"))
+		return cli.PrintChecked(w, name, found, r.Errors, r.Warnings,
+			cli.Plural(len(r.Clients), "client"), cli.Plural(len(r.Servers), "server"))
 	})
 	if r.Errors > 0 {
 		return cli.StatusRefused, err

@@ -50,7 +50,8 @@ func checkGroups(servers []config.Server, table *cltab.Table) conf.Findings {
 			if slices.ContainsFunc(table.Group(s.Group), func(l cltab.Line) bool { return l.Tag == tag }) {
 				tag = "serve-" + tag
 			}
-			f.Mend = fmt.Sprintf("add to %s on every node: %s:%s:run,:respawn:clnbd serve %s", cltab.DefaultPath, s.Group, tag, s.ID)
+			f.Mend = fmt.Sprintf("add to %s on every node: %s:%s:run,:respawn:clnbd serve %s",
+				cltab.DefaultPath, s.Group, tag, s.ID)
 			if table.Boot[s.Group] == "" {
 				f.Mend += ", and the line :::boot:" + s.Group + "=run"
 			}

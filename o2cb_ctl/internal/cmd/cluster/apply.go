@@ -104,7 +104,13 @@ func PrintPreviewed(ctx context.Context, env *front.Env, p *libo2cb.Preview, asJ
 	if steps := p.Plan.Offline(); len(steps) > 0 {
 		return &libo2cb.NeedsOfflineError{Cluster: p.Cluster, Steps: steps}
 	}
-	would := libo2cb.Report{Cluster: p.Cluster, LocalNode: p.LocalNode, Steps: p.Plan.Steps, Findings: p.Findings, SettingsFindings: p.SettingsFindings}
+	would := libo2cb.Report{
+		Cluster:          p.Cluster,
+		LocalNode:        p.LocalNode,
+		Steps:            p.Plan.Steps,
+		Findings:         p.Findings,
+		SettingsFindings: p.SettingsFindings,
+	}
 	if !p.Loaded {
 		var err error
 		if would.Stack, err = env.DryRun(false).Load(ctx); err != nil {
@@ -185,7 +191,8 @@ Exit status:
 			return printReport(env.Std.Out, report, unchanged, changed)
 		},
 	}
-	cmd.Flags().BoolVar(&o.Previous, "previous", false, "undo the last operation that succeeded, even if a later one failed")
+	cmd.Flags().BoolVar(&o.Previous, "previous", false,
+		"undo the last operation that succeeded, even if a later one failed")
 	care.Add(cmd.Flags())
 	env.AddTimeout(cmd.Flags())
 	cmd.Flags().BoolVar(&asJSON, "json", false, "print JSON")

@@ -20,7 +20,8 @@ import (
 
 // Verbs returns the verbs that bring a cluster up, change it and take it down.
 func Verbs(env *front.Env) []*cobra.Command {
-	return []*cobra.Command{newLoad(env), newUnload(env), newOnline(env), newOffline(env), newPlan(env), newApply(env), newUndo(env)}
+	return []*cobra.Command{newLoad(env), newUnload(env), newOnline(env),
+		newOffline(env), newPlan(env), newApply(env), newUndo(env)}
 }
 
 func newOnline(env *front.Env) *cobra.Command {
@@ -270,7 +271,8 @@ func PublishAfter(env *front.Env, cmd *cobra.Command) {
 	if cmd.CommandPath() == "o2cb_ctl configure" {
 		child.Republish(cmd.Context(), env.Manager(false))
 	}
-	changing := []string{"o2cb_ctl online", "o2cb_ctl apply", "o2cb_ctl undo", "o2cb_ctl import", "o2cb_ctl heartbeat start", "o2cb_ctl heartbeat stop"}
+	changing := []string{"o2cb_ctl online", "o2cb_ctl apply", "o2cb_ctl undo",
+		"o2cb_ctl import", "o2cb_ctl heartbeat start", "o2cb_ctl heartbeat stop"}
 	if slices.Contains(changing, cmd.CommandPath()) {
 		_, _ = env.Manager(false).Publish(cmd.Context(), child.PeerOptions())
 		child.EnsureFence(cmd.Context(), env.Root, env.Std.Err)

@@ -102,7 +102,8 @@ func printPreview(w io.Writer, p *libo2cb.Preview) error {
 		cli.Printf(w, "%s: o2cb_ctl apply completes it, o2cb_ctl undo takes it back\n", p.Interrupted)
 	}
 	for _, region := range p.Broken {
-		cli.Printf(w, "Region %s has no device, because its start was cut short: o2cb_ctl heartbeat stop %[1]s\n", region)
+		cli.Printf(w, "Region %s has no device, because its start was cut short: o2cb_ctl heartbeat stop %[1]s\n",
+			region)
 	}
 	if err := printDiffering(w, p.Peers); err != nil {
 		return err

@@ -226,7 +226,8 @@ func o2cbWords(inventory) []cobra.Completion {
 	for _, v := range legacy.Commands() {
 		list = append(list, cobra.CompletionWithDesc(v.Name, v.Help))
 	}
-	return append(list, "--config-file=\tcluster configuration file", "--help\tusage", "--verbose\tprint each step", "--version")
+	return append(list, "--config-file=\tcluster configuration file", "--help\tusage",
+		"--verbose\tprint each step", "--version")
 }
 
 // o2cbArguments completes behind a verb of o2cb.
@@ -240,7 +241,12 @@ func (t *typed) o2cbArguments(verb string, args []string) source {
 		}
 		return words()
 	}
-	_, operands, wrong := getopt.Parse(args, "", map[string]bool{"ip": true, "port": true, "number": true, "oneline": false})
+	_, operands, wrong := getopt.Parse(args, "", map[string]bool{
+		"ip":      true,
+		"port":    true,
+		"number":  true,
+		"oneline": false,
+	})
 	switch {
 	case wrong != nil, verb == "add-cluster", verb == "list-clusters":
 		return words() // the value of an option, or a name that is to be made up

@@ -75,7 +75,9 @@ Exit status:
 					return err
 				}
 			}
-			err = cli.Show(env.Std.Out, asJSON, report, func(w io.Writer, r CheckReport) error { return printFindings(w, env.FileName(args), f, r) })
+			err = cli.Show(env.Std.Out, asJSON, report, func(w io.Writer, r CheckReport) error {
+				return printFindings(w, env.FileName(args), f, r)
+			})
 			isOwnConfig := len(args) == 0 && env.Config == libo2cb.DefaultConfig && env.Root == "/"
 			if isOwnConfig && os.Geteuid() == 0 {
 				warnOfDisks(cmd.Context(), env.Std.Err, f)
@@ -113,7 +115,8 @@ func noCluster(name string, f *conf.File, findings conf.Findings) conf.Findings 
 func warnOfDisks(ctx context.Context, w io.Writer, f *conf.File) {
 	for _, c := range f.Clusters() {
 		if _, err := child.FindVolumes(ctx, "/", cluster.RegionNames(c.Regions)); err != nil {
-			fmt.Fprintf(w, "o2cb_ctl: warning: the heartbeat of cluster %s cannot start here: %s\n", c.Name, cli.Visible(err.Error()))
+			fmt.Fprintf(w, "o2cb_ctl: warning: the heartbeat of cluster %s cannot start here: %s\n",
+				c.Name, cli.Visible(err.Error()))
 		}
 	}
 }
@@ -214,7 +217,11 @@ func hostFindings(env *front.Env, f *conf.File) (cluster.Findings, error) {
 // localNode reports why online would not know which node this machine is.
 func localNode(env *front.Env, f *conf.File) (v cluster.Violation, wrong bool) {
 	err := libo2cb.CheckHost(env.Options(true), f)
-	v = cluster.Violation{Code: codeNoLocalNode, Severity: cluster.SeverityWarning, Mend: "rename a node, or type: o2cb_ctl configure --no-start --node NAME"}
+	v = cluster.Violation{
+		Code:     codeNoLocalNode,
+		Severity: cluster.SeverityWarning,
+		Mend:     "rename a node, or type: o2cb_ctl configure --no-start --node NAME",
+	}
 	if e, is := errors.AsType[*cluster.LocalNodeError](err); is {
 		v.Found = fmt.Sprintf("%v, %q", e.Err, e.Hostname)
 		v.Expected = "one node with that name; the nodes are " + strings.Join(e.Nodes, ", ")
@@ -222,13 +229,15 @@ func localNode(env *front.Env, f *conf.File) (v cluster.Violation, wrong bool) {
 		return v, len(e.Nodes) > 0 && !twice
 	}
 	if e, is := errors.AsType[*libo2cb.UnknownNodeError](err); is {
-		v.Found = fmt.Sprintf("cluster %s has no node %q, which the settings or options name as this machine", e.Cluster, e.Name)
+		v.Found = fmt.Sprintf("cluster %s has no node %q, which the settings or options name as this machine",
+			e.Cluster, e.Name)
 		v.Expected = "one of " + strings.Join(e.Known, ", ")
 		return v, true
 	}
 	if e, is := errors.AsType[*libo2cb.LocalAddressError](err); is && env.Root == "/" { // the addresses are this machine's
 		v.Code = codeLocalAddress
-		v.Found = fmt.Sprintf("node %s is this machine, but %s is not one of its addresses", e.Node.Name, e.Node.Address)
+		v.Found = fmt.Sprintf("node %s is this machine, but %s is not one of its addresses",
+			e.Node.Name, e.Node.Address)
 		v.Expected = "one of " + strings.Join(e.Addresses(), ", ")
 		v.Mend = "correct ip_address"
 		return v, true

@@ -147,18 +147,26 @@ func (c *configuration) add(flags *pflag.FlagSet) {
 	boolean("enabled", "load the driver and start the cluster at boot; --enabled=false: do not", &c.answers.Enabled)
 	text("stack", "`LABEL` the cluster stack", &c.answers.Stack)
 	text("cluster", "`NAME` the cluster to start at boot; none clears it", &c.answers.Cluster)
-	number("heartbeat-threshold", "`NUMBER` missed heartbeats until a node is dead, plus one; 0: the kernel's default", &c.answers.HeartbeatThreshold)
-	number("idle-timeout-ms", "`MILLISECONDS` silence until a connection is closed; 0: the kernel's default", &c.answers.IdleTimeoutMS)
-	number("keepalive-delay-ms", "`MILLISECONDS` silence until a keepalive packet is sent; 0: the kernel's default", &c.answers.KeepaliveDelayMS)
-	number("reconnect-delay-ms", "`MILLISECONDS` pause before the next attempt to connect; 0: the kernel's default", &c.answers.ReconnectDelayMS)
+	number("heartbeat-threshold", "`NUMBER` missed heartbeats until a node is dead, plus one; 0: the kernel's default",
+		&c.answers.HeartbeatThreshold)
+	number("idle-timeout-ms",
+		"`MILLISECONDS` silence until a connection is closed; 0: the kernel's default", &c.answers.IdleTimeoutMS)
+	number("keepalive-delay-ms",
+		"`MILLISECONDS` silence until a keepalive packet is sent; 0: the kernel's default", &c.answers.KeepaliveDelayMS)
+	number("reconnect-delay-ms",
+		"`MILLISECONDS` pause before the next attempt to connect; 0: the kernel's default", &c.answers.ReconnectDelayMS)
 	text("fence-method", "`METHOD` what a node does when it loses the cluster: reset or panic", &c.answers.FenceMethod)
 	text("node", "`NAME` the node that this host is, if its name is not the host name", &c.answers.Node)
-	text("known-connections", "`ADDRESSES` addresses outside the cluster that answer while the network works", &c.answers.KnownConnections)
+	text("known-connections",
+		"`ADDRESSES` addresses outside the cluster that answer while the network works", &c.answers.KnownConnections)
 	boolean("storage-fencing", "take a dead node's right to write to the shared disks away; --storage-fencing=false: do not", &c.answers.StorageFencing)
-	text("if-declared-dead", "`ACTION` what this node does when it finds that it was declared dead: reset or warn", &c.answers.IfDeclaredDead)
+	text("if-declared-dead", "`ACTION` what this node does when it finds that it was declared dead: reset or warn",
+		&c.answers.IfDeclaredDead)
 	text("fence-after", "`SECONDS` silence until a node with a fence device is switched off: 3 to 600, dry-run or never", &c.answers.FenceAfter)
-	boolean("fence-restart", "switch a node on again after an automatic fence; --fence-restart=false: do not", &c.answers.FenceRestart)
-	text("watchdog-fencing", "`SECONDS` fail over quickly without a fence device: 5 to 30, true (5) or false", &c.answers.WatchdogFencing)
+	boolean("fence-restart",
+		"switch a node on again after an automatic fence; --fence-restart=false: do not", &c.answers.FenceRestart)
+	text("watchdog-fencing",
+		"`SECONDS` fail over quickly without a fence device: 5 to 30, true (5) or false", &c.answers.WatchdogFencing)
 	flags.Lookup("watchdog-fencing").NoOptDefVal = "true"
 	text("notify", "`RECIPIENT` who is told about changes: mail addresses, a URL, a command or file:PATH", &c.answers.Notify)
 	flags.BoolVar(&c.notifyTest, "notify-test", false, "send a test message to that recipient")
@@ -432,7 +440,8 @@ func (c *configuration) follow(ctx context.Context, said io.Writer, path string)
 		}
 		return true, nil
 	case now.Enabled && now.BootCluster != "" && now.BootCluster != st.Cluster.Name:
-		fmt.Fprintf(said, "Cluster %s is online and was not changed; %s\n", st.Cluster.Name, c.adviceForOtherCluster(st.Cluster.Name, now.BootCluster))
+		fmt.Fprintf(said, "Cluster %s is online and was not changed; %s\n",
+			st.Cluster.Name, c.adviceForOtherCluster(st.Cluster.Name, now.BootCluster))
 	case now.Enabled:
 		fmt.Fprintf(said, "Cluster %s is online and was not changed: \"o2cb_ctl plan\" shows what the settings change, \"o2cb_ctl apply\" changes it\n", st.Cluster.Name)
 		return true, nil

@@ -143,7 +143,13 @@ type ImportReport struct {
 }
 
 func newImportReport(i libo2cb.Import, dryRun bool) ImportReport {
-	return ImportReport{Config: i.Config, Changed: i.Changed(), DryRun: dryRun, Clusters: append([]string{}, i.Clusters...), Diff: string(importDiff(i))}
+	return ImportReport{
+		Config:   i.Config,
+		Changed:  i.Changed(),
+		DryRun:   dryRun,
+		Clusters: append([]string{}, i.Clusters...),
+		Diff:     string(importDiff(i)),
+	}
 }
 
 func importDiff(i libo2cb.Import) []byte {

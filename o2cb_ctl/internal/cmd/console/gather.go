@@ -130,7 +130,8 @@ func lookAtLocks(report libo2cb.LockReport) (locks, clinitLocks []line) {
 			list = &clinitLocks
 		}
 		for _, lock := range domain.Resources {
-			*list = append(*list, line{domain.Name + "/" + lock.Name, cli.Dash(usage.List(lock.Holders)), cli.Dash(usage.List(lock.Waiters))})
+			*list = append(*list, line{domain.Name + "/" + lock.Name,
+				cli.Dash(usage.List(lock.Holders)), cli.Dash(usage.List(lock.Waiters))})
 		}
 	}
 	return locks, clinitLocks

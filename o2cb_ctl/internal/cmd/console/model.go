@@ -252,7 +252,8 @@ func helpText() []string {
 	for _, a := range actions() {
 		lines = append(lines, fmt.Sprintf(" %-6s %-18s %s", a.key, a.does, strings.Join(a.with("NAME", "NAME"), " ")))
 	}
-	return append(lines, " L      show or hide the locks of clinit", " space  next page, also PgDn", " b      previous page, also PgUp")
+	return append(lines, " L      show or hide the locks of clinit",
+		" space  next page, also PgDn", " b      previous page, also PgUp")
 }
 
 // section says what kind of thing a line is about.

@@ -82,19 +82,23 @@ Exit status:
 	}
 	flags := cmd.Flags()
 	flags.BoolVar(&c.test, "test", false, "check the fence device of NODE, or of all nodes; switches nothing")
-	flags.BoolVar(&c.confirmOff, "confirm-off", false, "declare NODE dead without a device, because you have seen that it is off")
+	flags.BoolVar(&c.confirmOff, "confirm-off", false,
+		"declare NODE dead without a device, because you have seen that it is off")
 	flags.BoolVar(&c.on, "on", false, "switch NODE on again")
 	flags.BoolVarP(&c.yes, "yes", "y", false, "do not ask before fencing NODE")
 	flags.StringVar(&c.disk, "disk", "", "`DEVICE` read the keys from the disk; needs no cluster")
-	flags.StringVar(&c.addKey, "add-key", "", "`DEVICE` let this machine write to a reserved disk, for fsck.ocfs2 or mkfs.ocfs2")
+	flags.StringVar(&c.addKey, "add-key", "",
+		"`DEVICE` let this machine write to a reserved disk, for fsck.ocfs2 or mkfs.ocfs2")
 	flags.StringVar(&c.removeKey, "remove-key", "", "`DEVICE` take --add-key back")
 	flags.StringVar(&c.reserve, "reserve", "", "`DEVICE` reserve the disk now, although some nodes have no key")
 	flags.StringVar(&c.clear, "clear", "", "`DEVICE` remove the reservation and all keys")
-	flags.BoolVar(&c.force, "force", false, "with --clear: also if a fenced node has not come back, or other programs have keys")
+	flags.BoolVar(&c.force, "force", false,
+		"with --clear: also if a fenced node has not come back, or other programs have keys")
 	flags.BoolVar(&c.start, "start", false, "start the service, unless it runs")
 	flags.BoolVar(&c.serve, "serve", false, "run the service in this process")
 	flags.BoolVar(&c.asJSON, "json", false, "print JSON; alone, or with --disk")
-	cmd.MarkFlagsMutuallyExclusive("disk", "add-key", "remove-key", "reserve", "clear", "start", "serve", "test", "confirm-off", "on")
+	cmd.MarkFlagsMutuallyExclusive("disk", "add-key", "remove-key",
+		"reserve", "clear", "start", "serve", "test", "confirm-off", "on")
 	return []*cobra.Command{cmd}
 }
 
@@ -129,14 +133,17 @@ func (c *command) run(ctx context.Context, args []string) error {
 		if err != nil {
 			return err
 		}
-		return cli.Show(c.Std.Out, c.asJSON, DiskReport{disks}, func(w io.Writer, r DiskReport) error { return printDisks(w, r.Disks) })
+		return cli.Show(c.Std.Out, c.asJSON, DiskReport{disks}, func(w io.Writer, r DiskReport) error {
+			return printDisks(w, r.Disks)
+		})
 	case c.addKey != "":
 		added, err := fence.AddKey(ctx, c.addKey)
 		return c.say(err, added, "This machine can write to "+c.addKey+" now; afterwards type: o2cb_ctl fence --remove-key "+c.addKey,
 			"This machine needs no further key for "+c.addKey+": nothing changed")
 	case c.removeKey != "":
 		removed, err := fence.RemoveKey(ctx, c.removeKey)
-		return c.say(err, removed, "Removed the maintenance key from "+c.removeKey, "This machine has no maintenance key on "+c.removeKey+": nothing changed")
+		return c.say(err, removed, "Removed the maintenance key from "+c.removeKey,
+			"This machine has no maintenance key on "+c.removeKey+": nothing changed")
 	case c.reserve != "":
 		return c.say(fence.Reserve(ctx, c.reserve), true, c.reserve+" is reserved", "")
 	case c.clear != "":
@@ -200,7 +207,8 @@ func (c *command) clearDisk(ctx context.Context) error {
 			return c.say(nil, true, c.clear+" has no reservation and no keys", "")
 		}
 		if c.force {
-			return c.say(nil, true, "Cleared "+c.clear+"; these nodes have registered again: "+strings.Join(back, ", "), "")
+			return c.say(nil, true,
+				"Cleared "+c.clear+"; these nodes have registered again: "+strings.Join(back, ", "), "")
 		}
 	}
 	return fmt.Errorf("%s is not protected now, but these nodes still have storage fencing on: %s; switch it off there and repeat this command, "+
@@ -215,7 +223,8 @@ func printReport(w io.Writer, r fence.Report) error {
 	if r.StorageFencing {
 		storage = "on"
 	}
-	cli.Printf(w, "Service           %s\nIf declared dead  %s\nStorage fencing   %s\n", service, r.IfDeclaredDead, storage)
+	cli.Printf(w, "Service           %s\nIf declared dead  %s\nStorage fencing   %s\n",
+		service, r.IfDeclaredDead, storage)
 	printWatchdog(w, r.Watchdog)
 	if len(r.Devices) > 0 {
 		cli.Printf(w, "Switch off after  %s\n", describeAfter(r.FenceAfter))
@@ -253,7 +262,8 @@ func printWatchdog(w io.Writer, dog *fence.Watchdog) {
 		}
 	}
 	if near := dog.NearReset; near != nil {
-		cli.Printf(w, "  this node came within %.1f s of a reset at %s: %s\n", near.Left, near.Time.Local().Format(time.DateTime), near.Cause)
+		cli.Printf(w, "  this node came within %.1f s of a reset at %s: %s\n",
+			near.Left, near.Time.Local().Format(time.DateTime), near.Cause)
 	}
 }
 
@@ -265,7 +275,8 @@ func printDisks(out io.Writer, disks []fence.Disk) error {
 		if len(d.Keys) == 0 {
 			missing = nil
 		}
-		cli.Printf(w, "%s\t%s\t%s\t%s\n", d.Name, d.State, cli.Dash(strings.Join(d.Keys, ", ")), cli.Dash(strings.Join(missing, ", ")))
+		cli.Printf(w, "%s\t%s\t%s\t%s\n",
+			d.Name, d.State, cli.Dash(strings.Join(d.Keys, ", ")), cli.Dash(strings.Join(missing, ", ")))
 	}
 	if err := w.Flush(); err != nil {
 		return err
@@ -369,7 +380,8 @@ func printPower(out io.Writer, r fence.Report) error {
 	w := tabwriter.NewWriter(out, 0, 8, 2, ' ', 0)
 	fmt.Fprintln(w, "\nNODE\tAGENT\tSTATE\tDRILL")
 	for _, d := range r.Devices {
-		cli.Printf(w, "%s\t%s\t%s\t%s\n", d.Node, cli.Dash(d.Agent), d.State, map[bool]string{true: "pending", false: "-"}[d.DrillPending])
+		cli.Printf(w, "%s\t%s\t%s\t%s\n",
+			d.Node, cli.Dash(d.Agent), d.State, map[bool]string{true: "pending", false: "-"}[d.DrillPending])
 	}
 	if err := w.Flush(); err != nil {
 		return err

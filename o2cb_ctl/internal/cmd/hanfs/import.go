@@ -38,7 +38,10 @@ Exit status:
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, files []string) error {
 			// The toolkit's clients use NFSv3.
-			i := importer{server: server{name: "nfs", v3: true, namespace: namespace}, line: regexp.MustCompile(assignment)}
+			i := importer{
+				server: server{name: "nfs", v3: true, namespace: namespace},
+				line:   regexp.MustCompile(assignment),
+			}
 			for _, file := range files {
 				text, err := os.ReadFile(file)
 				if err != nil {
@@ -57,7 +60,8 @@ Exit status:
 			case len(i.exports) == 0:
 				return fmt.Errorf("no export in %s: XFS lines have them", strings.Join(files, ", "))
 			case len(i.addresses) == 0:
-				return fmt.Errorf("no address in %s: name the file with IP or ip_address too", strings.Join(files, ", "))
+				return fmt.Errorf("no address in %s: name the file with IP or ip_address too",
+					strings.Join(files, ", "))
 			}
 			i.state = path.Join(path.Dir(strings.Fields(i.exports[0])[0]), ".hanfs")
 			if err := i.named([]string{i.name}); err != nil {

@@ -36,7 +36,8 @@ func (s server) readBack(table bool) error {
 		export, _, _ = strings.Cut(export, " #") // a comment, as in exports(5)
 		wanted = append(wanted, export)
 	}
-	return compareValues(slices.Concat(s.addresses, wanted, []string{strings.TrimRight(s.state, "/")}), slices.Concat(addresses, exports, []string{state}))
+	return compareValues(slices.Concat(s.addresses, wanted, []string{strings.TrimRight(s.state, "/")}),
+		slices.Concat(addresses, exports, []string{state}))
 }
 
 func (s server) readBackTable() error {

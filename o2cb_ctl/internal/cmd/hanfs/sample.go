@@ -153,7 +153,8 @@ Exit status:
 	flags := cmd.Flags()
 	flags.BoolVar(&table, "table", false, "print the lines of /etc/cltab")
 	flags.StringArrayVar(&s.addresses, "address", []string{"192.0.2.8"}, "`address` of the server")
-	flags.StringArrayVar(&s.exports, "export", []string{"/srv/data/home 192.0.2.0/24(rw,fsid=0)"}, "`directory` and clients, as exports(5) has them")
+	flags.StringArrayVar(&s.exports, "export", []string{"/srv/data/home 192.0.2.0/24(rw,fsid=0)"},
+		"`directory` and clients, as exports(5) has them")
 	flags.StringVar(&s.state, "state", "/srv/data/.hanfs", "`directory` on OCFS2 for who holds locks")
 	flags.BoolVar(&s.v3, "nfsv3", false, "serve NFSv3 clients too")
 	flags.BoolVar(&s.namespace, "namespace", false, "let a node serve it next to other packages")

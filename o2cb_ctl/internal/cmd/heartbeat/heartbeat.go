@@ -126,7 +126,8 @@ func changeAll(ctx context.Context, env *front.Env, change func(context.Context,
 		cli.Printf(w, "Heartbeat of %s: stopped\n", region)
 	}
 	if len(report.Started)+len(report.Stopped) == 0 {
-		_, err = cli.Printf(w, "Heartbeat of cluster %s: nothing changed, %d regions run\n", report.Cluster, len(report.Running))
+		_, err = cli.Printf(w, "Heartbeat of cluster %s: nothing changed, %d regions run\n",
+			report.Cluster, len(report.Running))
 	}
 	return err
 }
@@ -240,7 +241,8 @@ Exit status:
 			}
 			err = child.CheckHeartbeat(cmd.Context(), env.Root, device)
 			if errors.Is(err, heartbeat.ErrNoCluster) || errors.Is(err, libo2cb.ErrNoCluster) {
-				fmt.Fprintf(env.Std.Err, "o2cb_ctl: %s is not checked: no cluster is online on this node\n", cli.Visible(args[0]))
+				fmt.Fprintf(env.Std.Err, "o2cb_ctl: %s is not checked: no cluster is online on this node\n",
+					cli.Visible(args[0]))
 				return nil
 			}
 			return err

@@ -72,7 +72,8 @@ func addVerdict(text *metrics.Text, c verdict.Cluster) {
 		}
 		add(is, "verdict", string(word))
 	}
-	add = text.Gauge("o2cb_group_standbys", "Nodes that could take a running group over. A group that is limited to one node is left out.")
+	add = text.Gauge("o2cb_group_standbys",
+		"Nodes that could take a running group over. A group that is limited to one node is left out.")
 	for _, g := range c.Groups {
 		if g.NeedsStandby() {
 			add(float64(len(g.Standby)), "group", g.Name)
@@ -106,7 +107,13 @@ func serveMetrics(ctx context.Context, env *front.Env, address string) error {
 		_, _ = text.WriteTo(w) // an error means that the client has disconnected
 	})
 	const timeout = 20 * time.Second // for a slow client, and for slow disks
-	server := &http.Server{Handler: mux, ReadTimeout: timeout, WriteTimeout: timeout, IdleTimeout: 2 * time.Minute, MaxHeaderBytes: 16 << 10}
+	server := &http.Server{
+		Handler:        mux,
+		ReadTimeout:    timeout,
+		WriteTimeout:   timeout,
+		IdleTimeout:    2 * time.Minute,
+		MaxHeaderBytes: 16 << 10,
+	}
 	defer context.AfterFunc(ctx, func() { _ = server.Close() })()
 	cli.Printf(env.Std.Out, "http://%s/metrics\n", listener.Addr())
 	if err := server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {

@@ -21,7 +21,8 @@ import (
 
 // Verbs returns the verbs that show the state and the past of a cluster.
 func Verbs(env *front.Env) []*cobra.Command {
-	return []*cobra.Command{newStatus(env), newDoctor(env), newWhy(env), newHistory(env), newSupportReport(env), newLogsVerb(env), newMetrics(env)}
+	return []*cobra.Command{newStatus(env), newDoctor(env), newWhy(env),
+		newHistory(env), newSupportReport(env), newLogsVerb(env), newMetrics(env)}
 }
 
 func newStatus(env *front.Env) *cobra.Command {
@@ -61,12 +62,18 @@ Exit status:
 			}
 			var online bool
 			err := env.Std.PrintOrWatch(cmd.Context(), watch, asJSON, func(w io.Writer) error {
-				c, err := verdict.Take(cmd.Context(), verdict.Options{System: env.Options(false), Peers: !noPeers, Details: details || asJSON})
+				c, err := verdict.Take(cmd.Context(), verdict.Options{
+					System:  env.Options(false),
+					Peers:   !noPeers,
+					Details: details || asJSON,
+				})
 				if err != nil {
 					return err
 				}
 				online = c.Online
-				return cli.Show(w, asJSON, c, func(w io.Writer, c verdict.Cluster) error { return printStatus(w, c, details) })
+				return cli.Show(w, asJSON, c, func(w io.Writer, c verdict.Cluster) error {
+					return printStatus(w, c, details)
+				})
 			})
 			if err == nil && !online {
 				return cli.ExitStatus(StatusOffline)
@@ -172,7 +179,8 @@ func printGroupTable(w io.Writer, groups []verdict.Group) {
 		if g.NeedsStandby() {
 			standby = cmp.Or(standby, "none")
 		}
-		cli.Printf(w, "%s\t%s\t%s\t%s\t%s\n", g.Name, g.State, cli.Dash(node), cli.Dash(standby), cli.Dash(strings.Join(g.Addresses, ", ")))
+		cli.Printf(w, "%s\t%s\t%s\t%s\t%s\n",
+			g.Name, g.State, cli.Dash(node), cli.Dash(standby), cli.Dash(strings.Join(g.Addresses, ", ")))
 	}
 }
 

@@ -67,9 +67,11 @@ func printStack(w io.Writer, st libo2cb.Status) {
 	case !st.Stack.Ready():
 		cli.Printf(w, "Stack\tnot loaded (o2cb_ctl load)\n")
 	case st.Stack.DLMFS == "":
-		cli.Printf(w, "Stack\t%s, configfs on %s, dlmfs not mounted (o2cb_ctl load)\n", st.Stack.ClusterStack, st.Stack.ConfigFS)
+		cli.Printf(w, "Stack\t%s, configfs on %s, dlmfs not mounted (o2cb_ctl load)\n",
+			st.Stack.ClusterStack, st.Stack.ConfigFS)
 	default:
-		cli.Printf(w, "Stack\t%s, configfs on %s, dlmfs on %s\n", st.Stack.ClusterStack, st.Stack.ConfigFS, st.Stack.DLMFS)
+		cli.Printf(w, "Stack\t%s, configfs on %s, dlmfs on %s\n",
+			st.Stack.ClusterStack, st.Stack.ConfigFS, st.Stack.DLMFS)
 	}
 }
 
@@ -208,7 +210,11 @@ func printFenceDevices(w io.Writer, nodes []libo2cb.NodeStatus, f fence.Report) 
 	case settings.Never:
 		ready = "ready; switches it off only on command"
 	}
-	words := map[fence.DeviceState]string{fence.DeviceReady: ready, fence.DeviceUnchecked: "not checked yet", fence.DeviceFailed: "failed"}
+	words := map[fence.DeviceState]string{
+		fence.DeviceReady:     ready,
+		fence.DeviceUnchecked: "not checked yet",
+		fence.DeviceFailed:    "failed",
+	}
 	for _, n := range nodes {
 		i := slices.IndexFunc(f.Devices, func(d fence.Device) bool { return d.Node == n.Name })
 		switch {

@@ -104,7 +104,8 @@ func explainLog(out io.Writer, name, text string, gaps []string, asJSON bool) er
 	all := postmortem.Explain(text)
 	main, found := postmortem.MainVerdict(all)
 	if !found {
-		return cli.Instead(errors.New(name+" has no messages of a kernel in a known form"), "save the output of journalctl, dmesg or a serial console")
+		return cli.Instead(errors.New(name+" has no messages of a kernel in a known form"),
+			"save the output of journalctl, dmesg or a serial console")
 	}
 	report := inquiry.NewWhyReport(all, main)
 	report.Incomplete = gaps
@@ -349,5 +350,12 @@ func (r *peerFlags) register(flags *pflag.FlagSet) {
 
 // inquiry returns an inquiry with these flags.
 func (r *peerFlags) inquiry(env *front.Env) *inquiry.Inquiry {
-	return inquiry.New(inquiry.Options{Std: env.Std, Root: env.Root, Config: env.Path(env.Config), LocalNode: env.LocalNode, SSH: r.ssh, NoPeers: r.noPeers})
+	return inquiry.New(inquiry.Options{
+		Std:       env.Std,
+		Root:      env.Root,
+		Config:    env.Path(env.Config),
+		LocalNode: env.LocalNode,
+		SSH:       r.ssh,
+		NoPeers:   r.noPeers,
+	})
 }

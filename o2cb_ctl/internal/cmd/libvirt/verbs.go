@@ -244,7 +244,8 @@ Exit status:
 			}
 			if _, err = guestdisk.Accept(host, text, args[1:], false); err == nil {
 				d, _ := guestlock.ParseDomain(text) // Accept has parsed it
-				_, err = cli.PrintLine(env.Std.Out, "accepted. If clinit has failed to start the guest, type: clinit restart "+shellword.Quote(d.Name))
+				_, err = cli.PrintLine(env.Std.Out,
+					"accepted. If clinit has failed to start the guest, type: clinit restart "+shellword.Quote(d.Name))
 			}
 			return err
 		},
@@ -310,12 +311,14 @@ func printReport(out io.Writer, r Report) error {
 	case r.broken != "":
 		cli.Printf(w, "%s; to repair it: o2cb_ctl libvirt enable\n", r.broken)
 	case len(r.stale) > 0:
-		cli.Printf(w, "%s has not loaded the hook; to reload it: o2cb_ctl libvirt enable\n", strings.Join(r.stale, " and "))
+		cli.Printf(w, "%s has not loaded the hook; to reload it: o2cb_ctl libvirt enable\n",
+			strings.Join(r.stale, " and "))
 	default:
 		cli.Printf(w, "the hook is not enabled on this host; to enable it: o2cb_ctl libvirt enable\n")
 	}
 	if len(r.Missing) > 0 {
-		cli.Printf(w, "it is not known to be enabled on %s; run there: o2cb_ctl libvirt enable\n", strings.Join(r.Missing, ", "))
+		cli.Printf(w, "it is not known to be enabled on %s; run there: o2cb_ctl libvirt enable\n",
+			strings.Join(r.Missing, ", "))
 	}
 	for _, risk := range r.Risks {
 		cli.Printf(w, "%s\n  fix: %s\n", risk.Problem, risk.Fix)
@@ -326,7 +329,8 @@ func printReport(out io.Writer, r Report) error {
 	}
 	cli.Printf(w, "GUEST\tSTATE\tHOSTS\tIMAGES\n")
 	for _, g := range r.Guests {
-		cli.Printf(w, "%s\t%s\t%s\t%s\n", g.Name, string(g.State), cmp.Or(strings.Join(g.Hosts, ","), "-"), strings.Join(g.Images, " "))
+		cli.Printf(w, "%s\t%s\t%s\t%s\n",
+			g.Name, string(g.State), cmp.Or(strings.Join(g.Hosts, ","), "-"), strings.Join(g.Images, " "))
 	}
 	for _, g := range r.Guests {
 		if g.Problem != "" {

@@ -133,7 +133,8 @@ func printBench(out io.Writer, report BenchReport) error {
 	w := tabwriter.NewWriter(out, 0, 8, 2, ' ', 0)
 	fmt.Fprintln(w, "OPERATION\tMEDIAN\tMEAN\t99 %\tA SECOND")
 	for _, r := range report.Results {
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", r.What, took(r.MedianNS), took(r.MeanNS), took(r.P99NS), perSecond(r.MeanNS))
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n",
+			r.What, took(r.MedianNS), took(r.MeanNS), took(r.P99NS), perSecond(r.MeanNS))
 	}
 	return w.Flush()
 }
@@ -168,7 +169,8 @@ type benchPlace struct {
 
 func (p *benchPlace) addTo(flags *pflag.FlagSet) {
 	flags.StringVar(&p.mount, "mount", libo2dlm.DefaultMount, "`directory` on which dlmfs is mounted")
-	flags.StringVar(&p.singleNode, "single-node", "", "measure in this plain `directory` instead: this node only, no cluster")
+	flags.StringVar(&p.singleNode, "single-node", "",
+		"measure in this plain `directory` instead: this node only, no cluster")
 }
 
 // options are those by which the domain is joined.

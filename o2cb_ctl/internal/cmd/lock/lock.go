@@ -148,7 +148,8 @@ and 128 plus its number for a signal that ended COMMAND.`,
 			case o.wanted.Once.Given && len(args) > 0 && new(front.Wait).Set(args[0]) == nil:
 				return cli.BadUsage(fmt.Errorf("%s is a time, not a domain; type --once=%s", args[0], args[0]))
 			case script && len(args) > 2:
-				return cli.BadUsage(fmt.Errorf("lock wants a COMMAND or -c, not both: %s, and -c %s", strings.Join(args[2:], " "), o.script))
+				return cli.BadUsage(fmt.Errorf("lock wants a COMMAND or -c, not both: %s, and -c %s",
+					strings.Join(args[2:], " "), o.script))
 			case len(args) < 2 || lacksCommand || misplacedDash:
 				return cli.BadUsage(fmt.Errorf("lock wants DOMAIN RESOURCE -- COMMAND; %s", cli.RightForm(cmd)))
 			}
@@ -169,11 +170,14 @@ and 128 plus its number for a signal that ended COMMAND.`,
 	flags := cmd.Flags()
 	o.wanted.addTo(flags)
 	flags.BoolVarP(&o.noFork, "no-fork", "F", false, "replace o2cb_ctl by the command, which keeps the lock")
-	flags.IntVarP(&o.busyStatus, "conflict-exit-code", "E", statusConflict, "exit `status`, 0 to 255, when the lock was not granted in time")
+	flags.IntVarP(&o.busyStatus, "conflict-exit-code", "E", statusConflict,
+		"exit `status`, 0 to 255, when the lock was not granted in time")
 	flags.StringVarP(&o.script, "command", "c", "", "run this `script` with the shell, instead of a command")
-	flags.Var(periodFlag{&o.wanted.Once}, "once", "run the command only once in the cluster in each minute, or in each period of this `time`, as in --once=1h")
+	flags.Var(periodFlag{&o.wanted.Once}, "once",
+		"run the command only once in the cluster in each minute, or in each period of this `time`, as in --once=1h")
 	flags.Lookup("once").NoOptDefVal = time.Minute.String()
-	flags.BoolVar(&o.wanted.ResetOnce, "reset-once", false, "clear the record of --once, so that the command can run again; type it on every node")
+	flags.BoolVar(&o.wanted.ResetOnce, "reset-once", false,
+		"clear the record of --once, so that the command can run again; type it on every node")
 	cmd.MarkFlagsMutuallyExclusive("once", "reset-once")
 	exclude(cmd)
 	return cmd
@@ -187,9 +191,11 @@ func (r *lockRequest) addTo(flags *pflag.FlagSet) {
 	flags.BoolVar(&r.Fair, "fair", true, "take turns with the other nodes that wait")
 	flags.VarP(&r.Timeout, "timeout", "w", "give up waiting after this `time` (30, 0.5, 5m); 0 is --nonblock")
 	flags.Var(&r.Timeout, "wait", "the same as --timeout `time`")
-	flags.DurationVar(&r.Grace, "grace", libo2dlm.DefaultTryGrace, "how long --nonblock waits for a node that only caches the lock, a `time`; with 0 such a lock is busy")
+	flags.DurationVar(&r.Grace, "grace", libo2dlm.DefaultTryGrace,
+		"how long --nonblock waits for a node that only caches the lock, a `time`; with 0 such a lock is busy")
 	flags.StringVar(&r.Mount, "mount", libo2dlm.DefaultMount, "`directory` on which dlmfs is mounted")
-	flags.StringVar(&r.SingleNode, "single-node", "", "lock in this plain `directory` instead: this node only, no cluster")
+	flags.StringVar(&r.SingleNode, "single-node", "",
+		"lock in this plain `directory` instead: this node only, no cluster")
 }
 
 // exclude says which flags of a request contradict each other.
@@ -234,7 +240,8 @@ func (o *lockOptions) check() error {
 		return cli.BadUsage(fmt.Errorf("--conflict-exit-code %d: an exit status is 0 to %d", o.busyStatus, maxStatus))
 	}
 	if o.wanted.Timeout.Duration < 0 {
-		return cli.BadUsage(fmt.Errorf("--timeout %s: a time to wait is not negative; not to wait at all is --nonblock", &o.wanted.Timeout))
+		return cli.BadUsage(fmt.Errorf("--timeout %s: a time to wait is not negative; not to wait at all is --nonblock",
+			&o.wanted.Timeout))
 	}
 	if once := o.wanted.Once; once.Given && once.Duration < time.Second {
 		return cli.BadUsage(fmt.Errorf("--once=%s: the period must be at least one second", &once))
@@ -384,7 +391,8 @@ func (r *lockRequest) inWords(ctx context.Context, env *front.Env, err error, do
 		case strings.Contains(err.Error(), settings.LockGroup): // a refused join names the setting itself
 			return fmt.Errorf("%w; or run the command as root", err)
 		}
-		return fmt.Errorf("%w; run the command as root, or have root set %s and type: o2cb_ctl load", err, settings.LockGroup)
+		return fmt.Errorf("%w; run the command as root, or have root set %s and type: o2cb_ctl load",
+			err, settings.LockGroup)
 	case r.SingleNode != "" || r.Mount != env.Path(libo2dlm.DefaultMount): // elsewhere the place is wrong
 		return err
 	}

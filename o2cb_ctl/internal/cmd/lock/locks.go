@@ -115,11 +115,15 @@ const statusTimeout = 1500 * time.Millisecond
 // findFaults returns the faults of one domain, or of all when domain is empty.
 func findFaults(ctx context.Context, system libo2cb.Options, domain string) []lockfault.Fault {
 	system.SkipLocks = true
-	status, err := patience.Do(ctx, statusTimeout, os.ErrDeadlineExceeded, func() (libo2cb.Status, error) { return libo2cb.New(system).Status(ctx) })
+	status, err := patience.Do(ctx, statusTimeout, os.ErrDeadlineExceeded, func() (libo2cb.Status, error) {
+		return libo2cb.New(system).Status(ctx)
+	})
 	if err != nil {
 		return nil // configfs blocks while a heartbeat starts, and the table is still useful
 	}
-	return slices.DeleteFunc(lockfault.Find(ctx, system, status), func(f lockfault.Fault) bool { return domain != "" && f.Domain != domain })
+	return slices.DeleteFunc(lockfault.Find(ctx, system, status), func(f lockfault.Fault) bool {
+		return domain != "" && f.Domain != domain
+	})
 }
 
 // printLocks prints a row for each lock.

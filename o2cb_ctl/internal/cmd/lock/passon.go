@@ -27,7 +27,9 @@ func passOn(ctx context.Context, out io.Writer, root, domain string) error {
 	if err != nil {
 		return err
 	}
-	leases, err := patience.Until(ctx, func() ([]string, error) { return dlmfs.TaggedLeases(filepath.Join(mount, domain)) })
+	leases, err := patience.Until(ctx, func() ([]string, error) {
+		return dlmfs.TaggedLeases(filepath.Join(mount, domain))
+	})
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("list the leases: %w", err)
 	}

@@ -259,7 +259,9 @@ func parse(args []string) (line, error) {
 	}
 	l.trust = slices.Contains(l.options, trustOption)
 	// The original would hand nofail to the kernel, which refuses it.
-	l.options = slices.DeleteFunc(l.options, func(o string) bool { return o == trustOption || o == "nofail" || o == "" })
+	l.options = slices.DeleteFunc(l.options, func(o string) bool {
+		return o == trustOption || o == "nofail" || o == ""
+	})
 	// Without this option OCFS2 never flushes the disk's cache. A remount that lacks it switches it off.
 	if !slices.ContainsFunc(l.options, func(o string) bool { return strings.HasPrefix(o, "barrier=") }) {
 		l.options = append(l.options, "barrier=1")

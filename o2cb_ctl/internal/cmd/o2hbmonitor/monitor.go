@@ -63,7 +63,12 @@ type Call struct {
 // ignores: "o2hbmonitor status" must not start a monitor.
 func Parse(args []string) (Call, error) {
 	m := Call{percent: defaultPercent}
-	options, operands, err := getopt.Parse(args, "w:ihvV", map[string]bool{daemonOption: false, waitOption: false, "help": false, "version": false})
+	options, operands, err := getopt.Parse(args, "w:ihvV", map[string]bool{
+		daemonOption: false,
+		waitOption:   false,
+		"help":       false,
+		"version":    false,
+	})
 	for _, o := range options {
 		switch o.Name {
 		case "w":
@@ -155,7 +160,12 @@ func (m Call) run(ctx context.Context, std cli.Streams) error {
 		}
 		return err
 	}
-	options := beat.MonitorOptions{Percent: m.percent, Look: libo2cb.Watched, Child: child.Reader, Log: daemon.SystemLog(Name, m.console(std))}
+	options := beat.MonitorOptions{
+		Percent: m.percent,
+		Look:    libo2cb.Watched,
+		Child:   child.Reader,
+		Log:     daemon.SystemLog(Name, m.console(std)),
+	}
 	if m.verbose {
 		options.Verbose = std.Out
 	}

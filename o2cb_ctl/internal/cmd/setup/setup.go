@@ -109,10 +109,12 @@ Exit status:
 	flags.StringVar(&wanted.Disk, "disk", "", "the shared `disk` or partition, as all nodes call it")
 	flags.StringVar(&wanted.Mount, "mount", "/srv/data", "the `folder` where to mount the volume")
 	flags.StringVar(&wanted.Erase, "erase", "", "erase this `disk` without a question; the same as --disk")
-	flags.IntVar(&wanted.Slots, "slots", 0, "how many nodes can mount the volume at the same time: a `number`; 8, fewer on a small disk")
+	flags.IntVar(&wanted.Slots, "slots", 0,
+		"how many nodes can mount the volume at the same time: a `number`; 8, fewer on a small disk")
 	flags.BoolVar(&wanted.Local, "local", false, "make a cluster of this machine alone")
 	flags.BoolVar(&fencing, "storage-fencing", false, "require storage fencing; --storage-fencing=false: leave it off")
-	flags.StringVar(&wanted.Watchdog, "watchdog-fencing", "", "fail over quickly without a fence device: 5 to 30 `seconds`, true (5) or false")
+	flags.StringVar(&wanted.Watchdog, "watchdog-fencing", "",
+		"fail over quickly without a fence device: 5 to 30 `seconds`, true (5) or false")
 	flags.Lookup("watchdog-fencing").NoOptDefVal = "true"
 	o.add(flags)
 	return cmd

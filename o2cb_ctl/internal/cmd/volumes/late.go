@@ -42,7 +42,9 @@ const (
 
 // pendingLine returns the line of a mount point if its late mount is still wanted.
 func pendingLine(p latemount.MountPoint, lines []fstab.Line) (fstab.Line, bool) {
-	i := slices.IndexFunc(lines, func(l fstab.Line) bool { return l.IsVolume() && fstab.Resolve(p.Root, l.Target, nil) == p.Path })
+	i := slices.IndexFunc(lines, func(l fstab.Line) bool {
+		return l.IsVolume() && fstab.Resolve(p.Root, l.Target, nil) == p.Path
+	})
 	if i < 0 || !p.Pending() || isMounted(p.Path) {
 		return fstab.Line{}, false
 	}
@@ -249,7 +251,8 @@ func unitResult(ctx context.Context, name string) string {
 
 func run(ctx context.Context, program string, args ...string) error {
 	if out, err := exec.CommandContext(ctx, program, args...).CombinedOutput(); err != nil {
-		return fmt.Errorf("%s %s: %w: %s", program, strings.Join(args, " "), err, strings.Join(strings.Fields(string(out)), " "))
+		return fmt.Errorf("%s %s: %w: %s",
+			program, strings.Join(args, " "), err, strings.Join(strings.Fields(string(out)), " "))
 	}
 	return nil
 }

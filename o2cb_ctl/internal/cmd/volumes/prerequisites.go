@@ -132,7 +132,10 @@ func (p *prerequisites) unreachableNode(ctx context.Context, c *libo2cb.ClusterS
 		}
 		if !answers {
 			p.unreachable = node.Number
-			return latemount.Wait{Reason: latemount.NodeUnreachable, Event: fmt.Sprintf("%s answers on TCP port %d", node.Name, node.Port)}
+			return latemount.Wait{
+				Reason: latemount.NodeUnreachable,
+				Event:  fmt.Sprintf("%s answers on TCP port %d", node.Name, node.Port),
+			}
 		}
 	}
 	return latemount.Wait{}

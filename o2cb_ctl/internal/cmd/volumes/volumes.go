@@ -91,7 +91,9 @@ func dependsOn(root string, l, volume fstab.Line) bool {
 
 // withDependents returns a volume, followed by the lines that depend on it and are not volumes.
 func withDependents(root string, lines []fstab.Line, volume fstab.Line) []fstab.Line {
-	others := slices.DeleteFunc(slices.Clone(lines), func(l fstab.Line) bool { return l.IsVolume() || !dependsOn(root, l, volume) })
+	others := slices.DeleteFunc(slices.Clone(lines), func(l fstab.Line) bool {
+		return l.IsVolume() || !dependsOn(root, l, volume)
+	})
 	return append([]fstab.Line{volume}, others...)
 }
 
@@ -111,7 +113,8 @@ func writeDropIns(root, dir string, lines []fstab.Line) error {
 	var errs []error
 	write := func(l fstab.Line, name, text string) {
 		folder := filepath.Join(dir, unit.UnitNamePathEscape(fstab.Resolve(root, l.Target, nil))+".mount.d")
-		errs = append(errs, os.MkdirAll(folder, 0o755), os.WriteFile(filepath.Join(folder, name+".conf"), []byte(text), 0o644))
+		errs = append(errs, os.MkdirAll(folder, 0o755),
+			os.WriteFile(filepath.Join(folder, name+".conf"), []byte(text), 0o644))
 	}
 	for _, l := range lines {
 		if !l.IsVolume() || l.Target == "/" {

@@ -50,7 +50,8 @@ const (
 
 // tables has the rules in the order in which they are tried. The wording of a message says more than
 // its error number, and the number says more than the name of the function.
-var tables = [][]rule{fenceRules, heartbeatRules, networkRules, domainRules, mountRules, volumeRules, numberRules, functionRules}
+var tables = [][]rule{fenceRules, heartbeatRules, networkRules,
+	domainRules, mountRules, volumeRules, numberRules, functionRules}
 
 // Lookup explains a kernel message without its time stamp. The message may have the prefix
 // "(command,pid,cpu):function:line ERROR: ". Lookup returns false if it does not know the message.

@@ -28,7 +28,13 @@ import (
 
 // Machine returns what the machine below root has saved about its last boots.
 func Machine(ctx context.Context, root string) (postmortem.Machine, error) {
-	m := postmortem.Machine{Now: time.Now(), Records: pstoreRecords(root), Dumps: kdumpLogs(root), Store: pstoreBackend(root), Labels: volumeLabels(root)}
+	m := postmortem.Machine{
+		Now:     time.Now(),
+		Records: pstoreRecords(root),
+		Dumps:   kdumpLogs(root),
+		Store:   pstoreBackend(root),
+		Labels:  volumeLabels(root),
+	}
 	var err error
 	if m.Name, err = os.Hostname(); err != nil {
 		return m, err
@@ -147,7 +153,12 @@ func readHeartbeats(ctx context.Context, running *beat.Running) []postmortem.Hea
 
 // heartbeatOf returns what a heartbeat block says. names are those of the nodes, by number.
 func heartbeatOf(s volume.Slot, device string, names map[int]string) postmortem.Heartbeat {
-	b := postmortem.Heartbeat{Number: s.Number, Device: "/dev/" + device, Time: time.Unix(int64(s.Sequence), 0), Left: s.Generation == 0}
+	b := postmortem.Heartbeat{
+		Number: s.Number,
+		Device: "/dev/" + device,
+		Time:   time.Unix(int64(s.Sequence), 0),
+		Left:   s.Generation == 0,
+	}
 	if s.Fence != (volume.Fence{}) {
 		e := fence.EventOf(nil, s)
 		e.Node, e.By = cmp.Or(names[s.Number], e.Node), cmp.Or(names[s.Fence.By], e.By)

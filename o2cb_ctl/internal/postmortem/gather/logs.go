@@ -262,7 +262,8 @@ func readSyslog(root string, gaps *[]string) (string, error) {
 		return "", nil
 	}
 	if info, err := os.Stat(filepath.Join(root, name)); err == nil && info.Size() > maxSyslogBytes {
-		*gaps = append(*gaps, fmt.Sprintf("only the last %d MiB of %s were read; to read all: o2cb_ctl why --log %[2]s", maxSyslogBytes>>20, name))
+		*gaps = append(*gaps, fmt.Sprintf("only the last %d MiB of %s were read; to read all: o2cb_ctl why --log %[2]s",
+			maxSyslogBytes>>20, name))
 	}
 	return readEnd(filepath.Join(root, name), maxSyslogBytes)
 }

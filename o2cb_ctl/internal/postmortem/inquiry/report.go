@@ -138,7 +138,12 @@ func (c Collection) WriteArchive(out io.Writer, missing []byte) error {
 	var err error
 	add := func(name string, text []byte) {
 		if err == nil {
-			err = t.WriteHeader(&tar.Header{Name: "o2cb-report/" + name, Mode: 0o600, Size: int64(len(text)), ModTime: time.Now()})
+			err = t.WriteHeader(&tar.Header{
+				Name:    "o2cb-report/" + name,
+				Mode:    0o600,
+				Size:    int64(len(text)),
+				ModTime: time.Now(),
+			})
 		}
 		if err == nil {
 			_, err = t.Write(text)

@@ -245,7 +245,9 @@ func IsKernelMessage(text string) bool {
 		task, _, found := strings.Cut(text[:min(len(text), 48)], "):") // a task's name has at most 15 bytes, and two numbers follow
 		return found && strings.Contains(task, ",")
 	}
-	return slices.ContainsFunc(messagePrefixes, func(start string) bool { return text != "" && text[0] == start[0] && strings.HasPrefix(text, start) })
+	return slices.ContainsFunc(messagePrefixes, func(start string) bool {
+		return text != "" && text[0] == start[0] && strings.HasPrefix(text, start)
+	})
 }
 
 // cutQuote removes the marks of a quotation in a mail or on a web page, and the quotes of a CSV file.
@@ -314,7 +316,14 @@ func parseSyslog(text string) (Line, bool) {
 		_, rest, _ = strings.Cut(strings.ReplaceAll(rest, `\]`, ""), "]")
 	}
 	rest = strings.TrimPrefix(strings.TrimLeft(rest, " "), "\ufeff")
-	l := Line{At: ClockTime(at), Host: strings.TrimPrefix(fields[2], "-"), Program: fields[3], Text: rest, Raw: rest, FromDaemon: true}
+	l := Line{
+		At:         ClockTime(at),
+		Host:       strings.TrimPrefix(fields[2], "-"),
+		Program:    fields[3],
+		Text:       rest,
+		Raw:        rest,
+		FromDaemon: true,
+	}
 	if l.Program == "kernel" || l.Program == "-" {
 		l.Program = ""
 		l.setKernelText(rest)

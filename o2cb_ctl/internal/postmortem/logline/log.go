@@ -68,7 +68,9 @@ func (l Line) isWrapped(raw string, next Line) bool {
 	}
 	// Without time stamps, only the words tell the rest of a sentence from a new message.
 	function, message := CutSource(l.Text)
-	looksComplete := function == "" || strings.HasPrefix(message, "status = -") || strings.HasPrefix(message, "IO Error ")
+	looksComplete := function == "" ||
+		strings.HasPrefix(message, "status = -") ||
+		strings.HasPrefix(message, "IO Error ")
 	if !l.At.Known() && (looksComplete || strings.Contains(next.Raw, ": ")) {
 		return false
 	}
@@ -303,7 +305,9 @@ func joinRotated(lines []Line) []Line {
 		return lines
 	}
 	sorted := slices.Clone(lines[:parts[0].from])
-	slices.SortStableFunc(parts, func(a, b part) int { return cmp.Compare(clockSince(lines[a.from], lines[b.from]), 0) })
+	slices.SortStableFunc(parts, func(a, b part) int {
+		return cmp.Compare(clockSince(lines[a.from], lines[b.from]), 0)
+	})
 	for i, p := range parts {
 		if i > 0 && clockSince(lines[p.from], lines[parts[i-1].last]) < 0 {
 			return lines

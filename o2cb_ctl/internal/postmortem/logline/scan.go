@@ -69,7 +69,8 @@ func Scan(in io.Reader, yield func(line []byte)) error {
 	}
 	entries.flush()
 	if errors.Is(lines.Err(), io.ErrUnexpectedEOF) {
-		return fmt.Errorf("%w: the compressed file is cut off; copy it again, or unpack what is left and pass that", lines.Err())
+		return fmt.Errorf("%w: the compressed file is cut off; copy it again, or unpack what is left and pass that",
+			lines.Err())
 	}
 	return lines.Err()
 }
@@ -354,7 +355,8 @@ func (r *entryReader) flush() {
 		stamp = time.UnixMicro(micro).Format(time.RFC3339Nano)
 	}
 	host := cmp.Or(f["_HOSTNAME"], f["hostname"], f["host"], f["HOST"])
-	sender := cmp.Or(f["SYSLOG_IDENTIFIER"], f["_COMM"], f["programname"], f["program"], f["PROGRAM"], f["ident"], f["appname"])
+	sender := cmp.Or(f["SYSLOG_IDENTIFIER"], f["_COMM"], f["programname"],
+		f["program"], f["PROGRAM"], f["ident"], f["appname"])
 	transport := f["_TRANSPORT"]
 	kernelTransport := transport == "kernel" && (sender == "" || sender == "kernel")
 	switch {

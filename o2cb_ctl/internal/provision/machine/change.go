@@ -36,7 +36,8 @@ func (m *Machine) Start(ctx context.Context, c Membership) error {
 	if err != nil {
 		return err
 	}
-	boot := []settings.Change{{Variable: settings.Enabled, Value: "true"}, {Variable: settings.BootCluster, Value: c.Cluster}}
+	boot := []settings.Change{{Variable: settings.Enabled, Value: "true"},
+		{Variable: settings.BootCluster, Value: c.Cluster}}
 	_, err = settings.Edit(ctx, path, slices.Concat(c.Shared, boot)...)
 	if err != nil {
 		return err
@@ -78,7 +79,11 @@ func (m *Machine) Beat(ctx context.Context, b Beating) error {
 	}
 	keeper, err := manager.Keeper()
 	if err == nil {
-		_, err = keeper.Start(ctx, heartbeat.Request{Cluster: b.Cluster, Device: m.path(b.Disk), Lifetime: heartbeat.ProcessBound})
+		_, err = keeper.Start(ctx, heartbeat.Request{
+			Cluster:  b.Cluster,
+			Device:   m.path(b.Disk),
+			Lifetime: heartbeat.ProcessBound,
+		})
 	}
 	return err
 }

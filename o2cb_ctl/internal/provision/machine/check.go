@@ -99,7 +99,13 @@ func (m *Machine) CheckTable(ctx context.Context, c Clinit) (t TableCheck, err e
 func (t *TableCheck) noteFindings(table *cltab.Table, findings conf.Findings) {
 	for _, f := range findings {
 		place := fmt.Sprintf("%s:%d", f.File, f.Line)
-		note := Note{Code: string(f.Code), Place: place, What: place + ": " + f.Found, Fix: f.Mend, Error: f.Severity == cluster.SeverityError}
+		note := Note{
+			Code:  string(f.Code),
+			Place: place,
+			What:  place + ": " + f.Found,
+			Fix:   f.Mend,
+			Error: f.Severity == cluster.SeverityError,
+		}
 		for _, l := range table.Lines {
 			if l.Pos.Line == f.Line && f.Missing != "" && f.Missing == l.Program() {
 				note.Program = l.Program()
@@ -119,7 +125,12 @@ func (t *TableCheck) noteObstacles() {
 			return sameFinding || strings.Contains(n.What, o.What) // the errors of hanfs have no codes
 		}
 		if !slices.ContainsFunc(t.Notes, isSame) {
-			t.Notes = append(t.Notes, Note{Code: o.Code, What: "cannot run group " + group + ": " + o.What, Fix: o.Fix, Blocks: o.Code == problemcode.SystemdMissing})
+			t.Notes = append(t.Notes, Note{
+				Code:   o.Code,
+				What:   "cannot run group " + group + ": " + o.What,
+				Fix:    o.Fix,
+				Blocks: o.Code == problemcode.SystemdMissing,
+			})
 		}
 	}
 }
@@ -129,7 +140,9 @@ func (t *TableCheck) checkPackage(table *cltab.Table, name, text string) {
 	at := slices.IndexFunc(table.Lines, func(l cltab.Line) bool {
 		return strings.Contains(l.Command, "hanfs") && slices.Contains(strings.Fields(l.Command), name)
 	})
-	p, err := hanfs.New(name, io.Discard, func(warning string) { t.Notes = append(t.Notes, Note{What: warning, Package: name}) })
+	p, err := hanfs.New(name, io.Discard, func(warning string) {
+		t.Notes = append(t.Notes, Note{What: warning, Package: name})
+	})
 	var exports bool
 	var restart []string
 	if err == nil {
@@ -149,7 +162,8 @@ func (t *TableCheck) checkPackage(table *cltab.Table, name, text string) {
 		if at >= 0 {
 			command = "clinit restart " + table.Lines[at].Group
 		}
-		t.Tasks = append(t.Tasks, fmt.Sprintf("the NFS package %s is served with its old %s; type there: %s", name, strings.Join(restart, ", "), command))
+		t.Tasks = append(t.Tasks, fmt.Sprintf("the NFS package %s is served with its old %s; type there: %s",
+			name, strings.Join(restart, ", "), command))
 	}
 }
 
@@ -183,7 +197,8 @@ func (m *Machine) CheckConfig(ctx context.Context, c build.Config) (TableCheck, 
 	if table, _ := cltab.Parse(build.TableFile, files.Table); len(table.Cluster) > 0 {
 		switch {
 		case m.hasSystemd() && (!t.Running || !m.isEnabled(ctx, "clinit")):
-			t.Tasks = append(t.Tasks, "clinit does not run, or does not start at boot; type there: systemctl enable --now clinit")
+			t.Tasks = append(t.Tasks,
+				"clinit does not run, or does not start at boot; type there: systemctl enable --now clinit")
 		case !t.Running:
 			t.Tasks = append(t.Tasks, "clinit does not run; type there: clform")
 		case !m.isEnabled(ctx, "clinit"):
@@ -241,7 +256,8 @@ func (m *Machine) CompareFiles(ctx context.Context, f Files) (c Comparison, err 
 		c.Table = f.Clinit.addTo(now).Differences(now, f.Node)
 		isPrivate := f.Clinit.Access == build.Private || now.TableAccess == build.Private
 		if len(c.Table) > 0 && c.Table[0].Name == build.TableFile && isPrivate {
-			c.Table[0].Diff = fmt.Sprintf("%s:%s changes; it is private, so its lines are not shown\n", f.Node, build.TableFile)
+			c.Table[0].Diff = fmt.Sprintf("%s:%s changes; it is private, so its lines are not shown\n",
+				f.Node, build.TableFile)
 		}
 		c.Stopped = m.askClinit(ctx) != nil || !m.isEnabled(ctx, "clinit")
 		c.Notes = m.publicNotes(ctx, f.Clinit)

@@ -99,7 +99,8 @@ func (d *Disk) fromSysfs(device blockdev.Device) {
 	whole := device.Disk()
 	for _, name := range []string{"device/wwid", "wwid", "device/serial", "serial"} { // SCSI, NVMe, virtio
 		// Zeros and "(null)" are what drivers report for a disk without one.
-		if text := whole.Attribute(name); strings.Trim(text, "0x ") != "" && text != "(null)" && !strings.Contains(d.Identity, text) {
+		text := whole.Attribute(name)
+		if strings.Trim(text, "0x ") != "" && text != "(null)" && !strings.Contains(d.Identity, text) {
 			d.Identity = strings.TrimSpace(d.Identity + " " + text)
 		}
 	}
@@ -122,7 +123,9 @@ func (d *Disk) fromSysfs(device blockdev.Device) {
 // findInFstab finds the lines that would fail at the next boot if the disk were erased.
 func (m *Machine) findInFstab(ctx context.Context, d *Disk, path string) error {
 	lines, err := m.fstab()
-	container := slices.ContainsFunc(d.signatures, func(s signature) bool { return s.Type == "LVM2_member" || s.Usage == "crypto" })
+	container := slices.ContainsFunc(d.signatures, func(s signature) bool {
+		return s.Type == "LVM2_member" || s.Usage == "crypto"
+	})
 	for _, l := range lines {
 		name, value := l.Tag()
 		tagged := value != "" && slices.ContainsFunc(d.signatures, func(s signature) bool {
@@ -169,7 +172,8 @@ func (m *Machine) Format(ctx context.Context, f Formatting) (string, error) {
 	if err := m.run(ctx, "wipefs", "--all", "--quiet", m.path(f.Disk)); err != nil {
 		return "", err
 	}
-	mkfs := []string{"mkfs.ocfs2", "-q", "-x", "-N", strconv.Itoa(f.Slots), "-L", f.Label, "--cluster-stack=o2cb", "--cluster-name=" + f.Cluster}
+	mkfs := []string{"mkfs.ocfs2", "-q", "-x", "-N", strconv.Itoa(f.Slots),
+		"-L", f.Label, "--cluster-stack=o2cb", "--cluster-name=" + f.Cluster}
 	if d.Size >= journal32Limit {
 		mkfs = append(mkfs, "-J", "block64")
 	}

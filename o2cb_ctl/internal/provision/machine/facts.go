@@ -64,7 +64,14 @@ const Port = "7777"
 
 // Look returns what this machine has.
 func (m *Machine) Look(ctx context.Context, q Question) (Facts, error) {
-	f := Facts{Version: cli.Version(), Revision: Revision, Power: true, Services: true, Clock: time.Now(), Names: map[string][]netip.Addr{}}
+	f := Facts{
+		Version:  cli.Version(),
+		Revision: Revision,
+		Power:    true,
+		Services: true,
+		Clock:    time.Now(),
+		Names:    map[string][]netip.Addr{},
+	}
 	var err error
 	if f.Hostname, err = os.Hostname(); err != nil {
 		return f, err
@@ -104,7 +111,11 @@ func (m *Machine) Look(ctx context.Context, q Question) (Facts, error) {
 	}
 	f.Untrusted = m.untrusted(ctx)
 	fencing := fence.Status(m.root)
-	f.Fencing = &Fencing{Storage: fencing.StorageFencing, IfDeclaredDead: fencing.IfDeclaredDead, FenceAfter: fencing.FenceAfter}
+	f.Fencing = &Fencing{
+		Storage:        fencing.StorageFencing,
+		IfDeclaredDead: fencing.IfDeclaredDead,
+		FenceAfter:     fencing.FenceAfter,
+	}
 	f.Watchdog = LookAtWatchdog(m.root)
 	_, err = exec.LookPath("sysctl")
 	f.Unprepared, f.NoSysctl = m.missingPreparation(), err != nil && !m.hasSystemd()

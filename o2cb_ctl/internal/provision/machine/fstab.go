@@ -80,7 +80,9 @@ func (m *Machine) removeFromFstab(ctx context.Context, remove []Line) error {
 
 // editFstab replaces the file as a whole, and has systemd read it again.
 func (m *Machine) editFstab(ctx context.Context, edit func(string) string) error {
-	_, err := textfile.Edit(ctx, m.path(fstab.Path), fstab.MaxSize, func(was textfile.Snapshot) (string, error) { return edit(was.Text), nil })
+	_, err := textfile.Edit(ctx, m.path(fstab.Path), fstab.MaxSize, func(was textfile.Snapshot) (string, error) {
+		return edit(was.Text), nil
+	})
 	if err != nil || !m.hasSystemd() {
 		return err
 	}

@@ -50,7 +50,8 @@ func execute(cmd *exec.Cmd) ([]byte, error) {
 	var out, messages bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &messages
 	if err := cmd.Run(); err != nil {
-		return nil, fmt.Errorf("%s: %w: %s", strings.Join(cmd.Args, " "), err, strings.TrimSpace(out.String()+messages.String()))
+		return nil, fmt.Errorf("%s: %w: %s",
+			strings.Join(cmd.Args, " "), err, strings.TrimSpace(out.String()+messages.String()))
 	}
 	return out.Bytes(), nil
 }

@@ -140,7 +140,12 @@ func (m *Machine) chooseLine(ctx context.Context, w Mounting) (Line, error) {
 		return Line{}, err
 	}
 	existing := m.lineOf(lines, w.Path)
-	line := *cmp.Or(existing, w.Like, &Line{Source: uuidSource(w.UUID), Target: w.Path, Type: "ocfs2", Options: defaultOptions})
+	line := *cmp.Or(existing, w.Like, &Line{
+		Source:  uuidSource(w.UUID),
+		Target:  w.Path,
+		Type:    "ocfs2",
+		Options: defaultOptions,
+	})
 	if line.IsBind() {
 		return line, nil
 	}
@@ -156,7 +161,8 @@ func (m *Machine) chooseLine(ctx context.Context, w Mounting) (Line, error) {
 	if !m.sameDisk(found, w.Disk) {
 		wrong := line.Source
 		line.Source = w.Disk
-		return line, fmt.Errorf("at boot %s would mean %s, not %s; use this line in /etc/fstab: %s", wrong, cmp.Or(found, "no disk"), w.Disk, line)
+		return line, fmt.Errorf("at boot %s would mean %s, not %s; use this line in /etc/fstab: %s",
+			wrong, cmp.Or(found, "no disk"), w.Disk, line)
 	}
 	return line, nil
 }
@@ -176,7 +182,8 @@ func (m *Machine) mount(ctx context.Context, disk string, l Line) error {
 	}
 	// mount(8) passes nofail to its helper, and the mount.ocfs2 of ocfs2-tools does not know it.
 	options := slices.DeleteFunc(l.OptionList(), func(option string) bool { return option == "nofail" })
-	return m.run(ctx, "mount", "-t", l.Type, "-o", cmp.Or(strings.Join(options, ","), "defaults"), m.path(source), m.path(l.Target))
+	return m.run(ctx, "mount", "-t", l.Type, "-o",
+		cmp.Or(strings.Join(options, ","), "defaults"), m.path(source), m.path(l.Target))
 }
 
 // tellUdev has udev look at a disk again: it sees only what its own machine writes, and systemd waits

@@ -60,7 +60,10 @@ func (m *Machine) LookAtService(ctx context.Context, s Service) (f ServiceFacts,
 			err = checkUnused(ctx, prefix.Addr(), link)
 		}
 		if err != nil {
-			f.Obstacles = append(f.Obstacles, clinit.Obstacle{What: err.Error(), Fix: "choose an unused address in a network of the nodes"})
+			f.Obstacles = append(f.Obstacles, clinit.Obstacle{
+				What: err.Error(),
+				Fix:  "choose an unused address in a network of the nodes",
+			})
 			continue
 		}
 		f.Interfaces = append(f.Interfaces, prefix.String()+" on "+link.Name)
@@ -80,7 +83,10 @@ func (m *Machine) LookAtService(ctx context.Context, s Service) (f ServiceFacts,
 	table, _ := cltab.Parse(build.TableFile, s.New)
 	for _, l := range table.Lines {
 		if path := m.onlyInLoginPath(ctx, l.Program()); path != "" {
-			f.Obstacles = append(f.Obstacles, clinit.Obstacle{What: l.Program() + " is in your PATH, but not in clinit's", Fix: "write " + path})
+			f.Obstacles = append(f.Obstacles, clinit.Obstacle{
+				What: l.Program() + " is in your PATH, but not in clinit's",
+				Fix:  "write " + path,
+			})
 		}
 		if clinit.AgentActive(ctx, l) {
 			f.Obstacles = append(f.Obstacles, clinit.Obstacle{What: "the resource of " + l.Agent() + " is in use, and a second node could start it too",

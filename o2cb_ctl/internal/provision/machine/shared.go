@@ -74,7 +74,12 @@ func (m *Machine) Describe(ctx context.Context, cluster string) (s Shared, err e
 		default:
 			// The new node may lack a symbolic link that the source uses here.
 			mount := s.Mounts[i]
-			mount.Line = Line{Source: filepath.Join(holder.Target, rest), Target: l.Target, Type: l.Type, Options: l.Options}
+			mount.Line = Line{
+				Source:  filepath.Join(holder.Target, rest),
+				Target:  l.Target,
+				Type:    l.Type,
+				Options: l.Options,
+			}
 			s.Mounts, copied = append(s.Mounts, mount), append(copied, l)
 		}
 	}
@@ -99,7 +104,9 @@ const severalLines = "/etc/fstab has several lines for it"
 // sharesTarget reports whether a different line has the same mount point. A new node gets only one line for each, and
 // the other line may restrict access, as remount,bind,ro does.
 func (m *Machine) sharesTarget(lines []Line, l Line) bool {
-	return slices.ContainsFunc(lines, func(other Line) bool { return other != l && m.real(other.Target) == m.real(l.Target) })
+	return slices.ContainsFunc(lines, func(other Line) bool {
+		return other != l && m.real(other.Target) == m.real(l.Target)
+	})
 }
 
 // sortMounts puts each mount after the mounts that contain its mount point or its source, as systemd does at boot.

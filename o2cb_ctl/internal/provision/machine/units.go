@@ -63,7 +63,8 @@ func (m *Machine) lookAtUnit(ctx context.Context, name string) (Unit, error) {
 			return u, err
 		}
 		// A unit that was generated from an init script does not report whether it is enabled.
-		if s := state["UnitFileState"]; s == "enabled" || s == "generated" && m.hasStartLink(strings.TrimSuffix(one, ".service")) {
+		s := state["UnitFileState"]
+		if s == "enabled" || s == "generated" && m.hasStartLink(strings.TrimSuffix(one, ".service")) {
 			u.Enabled = append(u.Enabled, one)
 		}
 		if isActive(state) && !m.has(filepath.Join(unit.ConditionDir, one)) && !m.has(filepath.Join(unit.ConditionDir, name)) {

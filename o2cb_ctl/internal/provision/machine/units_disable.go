@@ -41,7 +41,8 @@ func (m *Machine) DisableUnits(ctx context.Context, names []string) error {
 	for _, name := range names {
 		starter, err := m.starter(ctx, name)
 		if err == nil && starter != "" && !slices.Contains(names, starter) {
-			err = m.writeDropIn(name, guardDropIn, fmt.Sprintf(guardText, starter, filepath.Join(unit.ConditionDir, name)))
+			err = m.writeDropIn(name, guardDropIn,
+				fmt.Sprintf(guardText, starter, filepath.Join(unit.ConditionDir, name)))
 		}
 		if err != nil {
 			return err
@@ -171,7 +172,8 @@ func (m *Machine) maskIfStarted(ctx context.Context, name string) (bool, error) 
 		return p["LoadState"] == "masked", err // perhaps by an interrupted call
 	}
 	if err := m.run(ctx, "systemctl", "--quiet", "mask", "--", name); err != nil {
-		return false, fmt.Errorf("%s would start %s on every node, so take that dependency out of it: %w", starter, name, err)
+		return false, fmt.Errorf("%s would start %s on every node, so take that dependency out of it: %w",
+			starter, name, err)
 	}
 	return true, nil
 }

@@ -101,13 +101,15 @@ func (w *Watchdog) Obstacles(f Fencing, nodes map[string][]netip.Addr) (all []No
 		}
 	}
 	if w.NoSoftdog {
-		add("the kernel has no module softdog", "start a kernel with CONFIG_SOFT_WATCHDOG, or leave out --watchdog-fencing")
+		add("the kernel has no module softdog",
+			"start a kernel with CONFIG_SOFT_WATCHDOG, or leave out --watchdog-fencing")
 	}
 	if !f.Storage {
 		add("storage fencing is off", "add --storage-fencing")
 	}
 	if f.IfDeclaredDead == settings.Warn {
-		add(settings.IfDeclaredDead+" is warn, which forbids a reset", "first type: o2cb_ctl configure --if-declared-dead reset")
+		add(settings.IfDeclaredDead+" is warn, which forbids a reset",
+			"first type: o2cb_ctl configure --if-declared-dead reset")
 	}
 	return all
 }
@@ -122,7 +124,8 @@ func (m *Machine) independentAddresses(ctx context.Context, device string) []net
 	if len(all) == 0 {
 		return nil
 	}
-	if exit, is := errors.AsType[*exec.ExitError](m.run(ctx, "systemd-detect-virt", "--quiet")); !is || exit.ExitCode() != 1 {
+	exit, is := errors.AsType[*exec.ExitError](m.run(ctx, "systemd-detect-virt", "--quiet"))
+	if !is || exit.ExitCode() != 1 {
 		return nil
 	}
 	return all

@@ -131,7 +131,8 @@ func hostOf(address string) string {
 func (s Spec) check() error {
 	const maxName = 23
 	if !validName().MatchString(s.Name) || len(s.Name) > maxName {
-		return fmt.Errorf("%q cannot be the name of a service: use at most %d letters, digits, - and _", s.Name, maxName)
+		return fmt.Errorf("%q cannot be the name of a service: use at most %d letters, digits, - and _",
+			s.Name, maxName)
 	}
 	for i, o := range s.Options {
 		isForbidden := func(r rune) bool { return unicode.IsControl(r) && r != '\t' }

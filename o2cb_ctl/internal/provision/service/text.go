@@ -88,5 +88,7 @@ func Missing(own, wanted []string) (missing []string, ok bool) {
 		return missing, true
 	}
 	changed := slices.ContainsFunc(own, func(line string) bool { return !slices.Contains(wanted, line) })
-	return missing, !changed && !slices.ContainsFunc(missing, func(line string) bool { return !strings.HasPrefix(line, ":::") })
+	return missing, !changed && !slices.ContainsFunc(missing, func(line string) bool {
+		return !strings.HasPrefix(line, ":::")
+	})
 }
