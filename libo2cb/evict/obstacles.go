@@ -75,7 +75,7 @@ func (e *evictor) untouchable(self int) (map[int]string, error) {
 		}
 		pid = s.Parent
 	}
-	why[1] = "the system's first"
+	why[1] = "the init process"
 	why[self] = "this command"
 	return why, nil
 }

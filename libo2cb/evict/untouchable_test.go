@@ -19,7 +19,7 @@ func TestUntouchable(t *testing.T) {
 	files["proc/50/stat"] = stat("1", "50")
 	files["proc/60/stat"] = stat("50", "40")
 	got, err := on(fixture.Lay(t, files, nil)).untouchable(60)
-	want := map[int]string{1: "the system's first", 40: "the leader of this command's session", 50: "which this command runs under", 60: "this command"}
+	want := map[int]string{1: "the init process", 40: "the leader of this command's session", 50: "which this command runs under", 60: "this command"}
 	if err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("untouchable() = %v, %v, want %v", got, err, want)
 	}

@@ -219,7 +219,7 @@ func (l *loading) mountOn(fstype, dir string, magic int64) error {
 		case err != nil:
 			return err
 		}
-		return fmt.Errorf("mount %s on %s succeeded and something else is there (magic %#x)", fstype, target, is)
+		return fmt.Errorf("mount %s on %s succeeded, but another file system is mounted there (magic %#x)", fstype, target, is)
 	})
 }
 

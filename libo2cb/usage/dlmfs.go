@@ -84,15 +84,15 @@ func (v *View) listMount(m procfs.Mount) (names []string, dir string, err error)
 		dir = filepath.Join(v.proc.Process(m.PID), "root", m.Target)
 	}
 	if m.Root != "/" {
-		return nil, dir, errors.New("a part of it is mounted")
+		return nil, dir, errors.New("only a subdirectory of dlmfs is mounted")
 	}
 	f, ok := procfs.OnMagic(dir, dlmfs.Magic)
 	if !ok {
-		return nil, dir, errors.New("something else is there")
+		return nil, dir, errors.New("the mount point is not on dlmfs")
 	}
 	defer f.Close()
 	if id, err := procfs.MountOfFD(int(f.Fd())); err != nil || id != m.ID {
-		return nil, dir, errors.New("another mount is there")
+		return nil, dir, errors.New("another mount hides it")
 	}
 	names, err = smallfile.Directories(dir)
 	return names, dir, err

@@ -30,7 +30,7 @@ func (f *Force) add(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.BoolVar(&f.On, "force", false, "stop the processes that use the cluster, and unmount its volumes")
 	flags.DurationVar(&f.Grace, "grace", libo2cb.DefaultGrace,
-		"how long a process has to end after SIGTERM, with --force")
+		"the `time` that a process has to end after SIGTERM, with --force")
 	cmd.PreRunE = func(*cobra.Command, []string) error {
 		switch {
 		case flags.Changed("grace") && !f.On:
