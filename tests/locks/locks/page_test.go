@@ -39,6 +39,23 @@ func blocks(t *testing.T, language string) (all [][2]string) {
 	return all
 }
 
+// buildAsPageSays types the page's go commands in a new directory beside the checkout, and returns the program.
+func buildAsPageSays(t *testing.T, source string) string {
+	t.Helper()
+	text, err := os.ReadFile(repo.Path(page))
+	if err != nil {
+		t.Fatal(err)
+	}
+	commands := regexp.MustCompile(`(?m)(^    go .*\n)+`).Find(text)
+	const prepare = `ln -s "$1" o2cb; mkdir shop; cd shop; cat >main.go` + "\n"
+	cmd := exec.CommandContext(t.Context(), "sh", "-ec", prepare+string(commands), "sh", repo.Path())
+	cmd.Dir, cmd.Stdin = t.TempDir(), strings.NewReader(source)
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("%s%v: %s", commands, err, out)
+	}
+	return filepath.Join(cmd.Dir, "shop", "shop")
+}
+
 // The programs of the page print what it says, and end when they are told to.
 func TestPagePrograms(t *testing.T) {
 	for i, b := range blocks(t, "go") {
@@ -49,19 +66,7 @@ func TestPagePrograms(t *testing.T) {
 			if source == b[0] {
 				t.Fatal("it joins no domain called shop")
 			}
-			dir, err := os.MkdirTemp(".", "page") // within the module, which has the library
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer os.RemoveAll(dir)
-			file, program := filepath.Join(dir, "main.go"), filepath.Join(t.TempDir(), "program")
-			if err := os.WriteFile(file, []byte(source), 0o600); err != nil {
-				t.Fatal(err)
-			}
-			if out, err := exec.CommandContext(t.Context(), "go", "build", "-o", program, file).CombinedOutput(); err != nil {
-				t.Fatalf("%v: %s", err, out)
-			}
-			cmd := exec.CommandContext(t.Context(), program)
+			cmd := exec.CommandContext(t.Context(), buildAsPageSays(t, source))
 			var said lockedBuffer
 			cmd.Stdout, cmd.Stderr = &said, &said
 			if err := cmd.Start(); err != nil {
@@ -108,12 +113,6 @@ func TestPageCommands(t *testing.T) {
 		return string(out)
 	}
 	for _, b := range blocks(t, "sh") {
-		if path, ok := strings.CutPrefix(strings.TrimSpace(b[0]), "go get "); ok {
-			if out, err := exec.CommandContext(t.Context(), "go", "list", path).CombinedOutput(); err != nil {
-				t.Errorf("%s: %v: %s", path, err, out)
-			}
-			continue
-		}
 		if got, want := run(b[0]+"gunzip <dump.gz\n"), "reindex\nreindex --all\ndump\n"; got != want {
 			t.Errorf("the commands print %q, want %q", got, want)
 		}

@@ -33,7 +33,7 @@ func typeGuide(t *testing.T, root string) {
 	n.MustShell(init.Prepare)
 	deb := rig.Deb(t)
 	n.Push(deb, "/root/"+filepath.Base(deb))
-	n.MustShell("cd /root && sha256sum *.deb >SHA256SUMS && sync")
+	n.MustRun("sync")
 	n.PowerOff()
 	booted.Boot(t, n, name)
 	names := strings.NewReplacer("alpha", n.Name(), "beta", "node1", "192.0.2.1", n.Addr(), "192.0.2.2", "10.9.0.2", "/dev/sdb1", c.Disk(0))
