@@ -39,6 +39,9 @@
 //   - heartbeat: heartbeat regions and their shared reference counts
 //   - admission: whether this node may start a heartbeat on a device
 //   - beat: reads heartbeats: which nodes are alive, and how late they are
+//   - fence: keeps a node that was declared dead from writing again
+//   - stall: reports when volumes and locks may block because of the cluster
+//   - reset: resets this machine, and saves the reason
 //   - peers: records that the nodes exchange through the lock manager
 //   - compare: differences between the configurations of the nodes
 //   - doctor: common causes of trouble, each with its fix

@@ -50,8 +50,7 @@ var NewLadder = evict.NewLadder
 // regions after them. Each stage applies only to the users that remain from the previous one.
 //
 // The name must be empty or match the kernel's cluster. Evict returns its actions in order, even if
-// it fails. If observe is not nil, it is called before each action. Evict needs root and Linux 5.3
-// (pidfd_open, pidfd_send_signal).
+// it fails. If observe is not nil, it is called before each action. Evict needs root.
 //
 // To ask for a lock, Evict touches the lock's file with utimensat(2), which the holder sees as
 // IN_ATTRIB in inotify(7). The holder would also see an open, but that can hang in the kernel.

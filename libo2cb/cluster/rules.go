@@ -41,7 +41,7 @@ const (
 	MaxRegions = 32
 
 	// MaxRegionName is the longest region name in bytes.
-	// O2HB_MAX_REGION_NAME_LEN in fs/ocfs2/cluster/ocfs2_heartbeat.h.
+	// O2HB_MAX_REGION_NAME_LEN in fs/ocfs2/cluster/heartbeat.h.
 	MaxRegionName = 32
 )
 

@@ -12,8 +12,8 @@ import (
 	"time"
 )
 
-// Timing holds a cluster's timeouts. They must be equal on all nodes, but the kernel only logs a
-// peer with a different dead threshold.
+// Timing holds a cluster's timeouts. They should be equal on all nodes. The kernel refuses to connect to a node
+// with a different idle timeout, keepalive delay or dead threshold.
 //
 // A zero field is unknown, or is to be left unchanged.
 type Timing struct {
@@ -25,12 +25,12 @@ type Timing struct {
 }
 
 // heartbeatInterval is the time between two heartbeats of a node. O2HB_REGION_TIMEOUT_MS in
-// fs/ocfs2/cluster/ocfs2_heartbeat.h.
+// fs/ocfs2/cluster/heartbeat.h.
 const heartbeatInterval = 2 * time.Second
 
 // DeadTime returns how long a node must be silent on disk to be declared dead, or 0 if the
 // threshold is unknown. A node that cannot write resets itself after the same time
-// (O2HB_MAX_WRITE_TIMEOUT_MS in fs/ocfs2/cluster/ocfs2_heartbeat.h).
+// (O2HB_MAX_WRITE_TIMEOUT_MS in fs/ocfs2/cluster/heartbeat.h).
 func (t Timing) DeadTime() time.Duration {
 	if t.DeadThreshold == 0 {
 		return 0
@@ -38,10 +38,10 @@ func (t Timing) DeadTime() time.Duration {
 	return time.Duration(t.DeadThreshold-1) * heartbeatInterval
 }
 
-// Setting is the name in configfs of one value of a Timing. The settings file spells it in capitals.
+// Setting is the name in configfs of one value of a Timing. settings.Variable returns its name in the settings file.
 type Setting string
 
-// The settings of a Timing. cluster_attrs in fs/ocfs2/cluster/nodemanager.c,
+// The settings of a Timing. See o2nm_cluster_attrs in fs/ocfs2/cluster/nodemanager.c,
 // o2hb_heartbeat_group_attrs in fs/ocfs2/cluster/heartbeat.c.
 const (
 	IdleTimeout    Setting = "idle_timeout_ms"
@@ -177,7 +177,7 @@ func TimingLimit() uint64 { return min(uint64(MaxTimingNumber), math.MaxInt) }
 // timingLimits returns the lowest values of a setting that the kernel and the dialogue of the C
 // init script (o2cb.init.sh) accept.
 //
-// The kernel ignores a threshold of O2HB_MIN_DEAD_THRESHOLD (fs/ocfs2/cluster/ocfs2_heartbeat.h) or
+// The kernel ignores a threshold of O2HB_MIN_DEAD_THRESHOLD (fs/ocfs2/cluster/heartbeat.h) or
 // less.
 func timingLimits(s Setting) (least, usual uint64) {
 	switch s {

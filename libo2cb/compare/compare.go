@@ -134,7 +134,7 @@ type fencing struct {
 
 const fencingMagic = "o2cf"
 
-// readFencing returns this node's value block. It is empty if the settings cannot be read.
+// readFencing returns this node's value block. It is all zeros if the settings cannot be read.
 func (q *Inquiry) readFencing() []byte {
 	block := make([]byte, peers.RecordSize)
 	s, _, _, err := settings.LoadMachine(q.Root)

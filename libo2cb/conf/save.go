@@ -40,7 +40,7 @@ func Edit(ctx context.Context, path string, edit func(*File) error) error {
 }
 
 // EditPermissive is like Edit, but also accepts errors that both the C tools and the kernel
-// tolerate, such as a node name with a dot.
+// tolerate, such as a cluster name with a dot.
 func EditPermissive(ctx context.Context, path string, edit func(*File) error) error {
 	return change(ctx, path, edit, func(_, after Findings) error {
 		return after.ErrPermissive()

@@ -11,7 +11,7 @@
 //		fmt.Println(r.State, r.Check, r.Found, r.Fix)
 //	}
 //
-// It changes nothing. It uses only package libo2cb.
+// It changes nothing.
 //
 // Do not use it to decide whether a node may go online: Manager.Online refuses what cannot
 // work.
@@ -105,7 +105,7 @@ type examination struct {
 	peers libo2cb.PeerReport // set by e.nodes
 }
 
-// Examine runs all checks. It waits at most a few seconds for other nodes and for disks. The only
+// Examine runs all checks. A check of disks or of fence devices can take up to 20 seconds. The only
 // error is ctx.Err().
 func Examine(ctx context.Context, o Options) (Report, error) {
 	e := &examination{Options: o, manager: libo2cb.New(o.System), root: cmp.Or(o.System.Root, "/")}

@@ -26,8 +26,8 @@ var ErrFenced = keys.ErrFenced
 //
 // Join also empties the device's page cache, so that a mount replays the journals of dead nodes from the disk.
 //
-// Join fails only if this cluster has reserved a disk, and it would refuse this node's writes. The service
-// reports all other problems.
+// Join fails only if ctx ends, or on a disk that this cluster has reserved: if the disk would refuse this node's
+// writes, or if a key of an earlier boot cannot be removed. The service reports all other problems.
 func Join(ctx context.Context, device string) error {
 	// A mount empties the cache only if it changes the device's block size. If the open fails, the mount reports that.
 	if f, err := os.OpenFile(device, os.O_RDONLY|unix.O_NONBLOCK, 0); err == nil {

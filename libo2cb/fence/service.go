@@ -20,8 +20,8 @@
 // calls [Join] and [Confirm] first, and needs the service too. [Status] returns what the service reports.
 // [Inspect], [AddKey], [RemoveKey], [Reserve] and [Clear] are an administrator's commands.
 //
-// All functions but Status need root. They can block for as long as a disk does not answer, except for
-// Status and Confirm.
+// The functions that use disks or fence devices need root. They can block for as long as a disk does not answer,
+// except for Confirm.
 package fence
 
 import (

@@ -21,7 +21,7 @@ import (
 )
 
 // stackO2CB is the label of the kernel's own cluster stack.
-// OCFS2_STACK_PLUGIN_O2CB in fs/ocfs2/stackglue.h.
+// OCFS2_STACK_PLUGIN_O2CB in fs/ocfs2/stackglue.c.
 const stackO2CB = "o2cb"
 
 // check returns an error if this cluster must not write heartbeats to a volume. The

@@ -29,9 +29,9 @@ import (
 // StartAll waits until the kernel has finished all starts, and then stops the regions that it
 // started. Errors are of type *Error and name the region.
 //
-// The kernel gives a node's first region twice as long to detect other nodes (O2HB_LIVE_THRESHOLD
-// in fs/ocfs2/cluster/heartbeat.c). To make the first region unambiguous, the others start only
-// once its thread is running.
+// The kernel gives a node's first region twice as long to detect other nodes (o2hb_region_dev_store in
+// fs/ocfs2/cluster/heartbeat.c). To make the first region unambiguous, the others start only once its thread is
+// running.
 func (k *Keeper) StartAll(ctx context.Context, clusterName string, requests []Request, progress func([]Progress)) ([]Result, error) {
 	k = k.Guarded(nil, nil)
 	names := make([]string, len(requests))

@@ -82,7 +82,8 @@ func (s *Stack) writeRecord(b *priorState) error {
 	return smallfile.Write(path, append(data, '\n'), 0o644)
 }
 
-// removeRecord removes the record. A failure does no harm, because the record is still true.
+// removeRecord removes the record. On a read-only file system the record stays, which is harmless because it is
+// still true.
 func (s *Stack) removeRecord() error {
 	err := os.Remove(s.path(recordFile))
 	if errors.Is(err, unix.ENOENT) || errors.Is(err, unix.EROFS) {

@@ -107,8 +107,8 @@ func where(m procfs.Mount) string {
 }
 
 // unreachable returns the joined domains whose directories cannot be reached, each with its possible location.
-// debugfs lists all domains, including those of volumes (dlm_debug_init, ocfs2_init_super). Without debugfs, any dlmfs
-// that cannot be listed is assumed to have a domain.
+// debugfs lists all domains, including those of volumes (dlm_debug_init, ocfs2_fill_super). Without debugfs, any
+// dlmfs that cannot be listed is assumed to have a domain.
 func (v *View) unreachable(p places, mounts *procfs.Mounts) map[string]string {
 	found := map[string]string{}
 	another := "another dlmfs"

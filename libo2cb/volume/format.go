@@ -23,7 +23,7 @@ const (
 	heartbeatFile    = "heartbeat"      // ocfs2_system_inodes[HEARTBEAT_SYSTEM_INODE]
 	ocfs1Signature   = "OracleCFS"      // OCFS1_VOLUME_SIGNATURE, ocfs1_fs_compat.h of ocfs2-tools
 	ocfs1Major       = 2                // OCFS1_MAJOR_VERSION
-	stackO2CB        = "o2cb"           // OCFS2_CLASSIC_CLUSTER_STACK in fs/ocfs2/ocfs2.h
+	stackO2CB        = "o2cb"           // OCFS2_CLASSIC_CLUSTER_STACK in fs/ocfs2/ocfs2_fs.h
 )
 
 // struct ocfs2_dinode: every inode is one block; the superblock is one too.

@@ -18,12 +18,12 @@ var marks = []struct {
 	owner string
 }{
 	{0, "LUKS\xba\xbe", "a LUKS container"},
-	{0, "\xfc\x4e\x2b\xa9", "a member of a RAID (md)"},       // metadata 1.1
-	{4096, "\xfc\x4e\x2b\xa9", "a member of a RAID (md)"},    // metadata 1.2
-	{24, "LVM2 001", "an LVM physical volume"},               // the label may be
-	{512 + 24, "LVM2 001", "an LVM physical volume"},         // in any of the
-	{1024 + 24, "LVM2 001", "an LVM physical volume"},        // first four sectors
-	{1536 + 24, "LVM2 001", "an LVM physical volume"},        //
+	{0, "\xfc\x4e\x2b\xa9", "a member of a RAID (md)"},    // metadata 1.1
+	{4096, "\xfc\x4e\x2b\xa9", "a member of a RAID (md)"}, // metadata 1.2
+	{24, "LVM2 001", "an LVM physical volume"},            // the label may be in any of the first four sectors
+	{512 + 24, "LVM2 001", "an LVM physical volume"},
+	{1024 + 24, "LVM2 001", "an LVM physical volume"},
+	{1536 + 24, "LVM2 001", "an LVM physical volume"},
 	{512, "EFI PART", "a disk with a partition table (GPT)"}, // sectors of 512 bytes
 	{4096, "EFI PART", "a disk with a partition table (GPT)"},
 	{1024 + 0x38, "\x53\xef", "an ext2, ext3 or ext4 file system"},

@@ -126,7 +126,8 @@ func (d *Disk) send(what string, do func(path) error) error {
 // Read returns the keys and the reservation.
 func (d *Disk) Read() (State, error) { return onAnyPath(d, "read the keys of", path.read) }
 
-// Check reports whether the disk has the right type of reservation. It changes nothing.
+// Check returns an error unless the disk supports the required type of reservation, and multipathd, if it
+// manages the disk, can register new paths. It changes nothing.
 func (d *Disk) Check() error {
 	if err := d.send("check", path.check); err != nil {
 		return err

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package host is the machine on which fencing runs: its root, its clock, its kernel, its disks and its network.
-// The other packages of fencing reach the system only through a [Machine], so that a test can simulate a cluster.
+// Package host abstracts the machine on which fencing runs. The other fencing packages get the clock, the
+// kernel, the disks, the network and the paths of their files from a [Machine], so that a test can simulate a
+// cluster.
 package host
 
 import (
