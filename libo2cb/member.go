@@ -48,10 +48,10 @@ func (m *Manager) CreateCluster(ctx context.Context, name string, commit func() 
 //
 // It returns a [*NotOnlineError] if that cluster is not in the kernel, and a [*plan.ApplyError] if
 // the kernel refuses the node.
-func (m *Manager) AddNode(ctx context.Context, of string, n cluster.Node, commit func() error) ([]plan.Step, error) {
+func (m *Manager) AddNode(ctx context.Context, clusterName string, n cluster.Node, commit func() error) ([]plan.Step, error) {
 	return m.change(ctx, "add node "+n.Name, func(_ context.Context, have *cluster.Cluster) (*cluster.Cluster, error) {
-		if have == nil || have.Name != of {
-			return nil, notOnline(of, have)
+		if have == nil || have.Name != clusterName {
+			return nil, notOnline(clusterName, have)
 		}
 		marked, err := m.markIfLocal(n)
 		if err != nil || slices.Contains(have.Nodes, marked) {
@@ -66,9 +66,9 @@ func (m *Manager) AddNode(ctx context.Context, of string, n cluster.Node, commit
 // RemoveNode removes a node from the kernel's cluster with the given name, and then calls commit as
 // CreateCluster does. It is not an error if the node or the cluster is not in the kernel. The
 // kernel refuses with EBUSY to remove a node that is alive and in use. RemoveNode needs root.
-func (m *Manager) RemoveNode(ctx context.Context, of, node string, commit func() error) ([]plan.Step, error) {
+func (m *Manager) RemoveNode(ctx context.Context, clusterName, node string, commit func() error) ([]plan.Step, error) {
 	return m.change(ctx, "remove node "+node, func(_ context.Context, have *cluster.Cluster) (*cluster.Cluster, error) {
-		if have == nil || have.Name != of || have.Node(node) == nil {
+		if have == nil || have.Name != clusterName || have.Node(node) == nil {
 			return have, nil
 		}
 		want := *have

@@ -64,10 +64,10 @@ func (m *Manager) StartRegions(ctx context.Context, name string, regions []strin
 // regions is nil, it stops all of them. The name must be empty or match the running cluster. A
 // region that is not running is ignored. StopRegions makes all changes or none, and needs root.
 //
-// If no region would remain, it leaves idle lock domains. If volumes are mounted or processes have
-// domains open, it then changes nothing and returns an [*InUseError]. The kernel refuses with EBUSY
-// if the cluster is in use and 3 or fewer regions are running. StopRegions can also fail with
-// [ErrRegionShared], and like StartRegions.
+// Before the last region stops, this node leaves its idle lock domains. StopRegions refuses to stop that region
+// with an [*InUseError] while volumes are mounted or processes have domains open. The kernel refuses with EBUSY
+// if the cluster is in use and 3 or fewer regions are running. StopRegions can also fail with [ErrRegionShared],
+// or with the errors of StartRegions.
 func (m *Manager) StopRegions(ctx context.Context, name string, regions []string) (RegionsReport, error) {
 	return m.setRegions(ctx, "stop heartbeat", name, func(have *cluster.Cluster) ([]cluster.Region, error) {
 		if regions == nil {
@@ -80,10 +80,10 @@ func (m *Manager) StopRegions(ctx context.Context, name string, regions []string
 // AddRegion starts a region in the kernel's cluster with the given name, which must be in global
 // mode, and then calls commit as [Manager.CreateCluster] does. A running region is left alone.
 // AddRegion needs root, and returns the same errors as StartRegions.
-func (m *Manager) AddRegion(ctx context.Context, of, region string, commit func() error) ([]plan.Step, error) {
+func (m *Manager) AddRegion(ctx context.Context, clusterName, region string, commit func() error) ([]plan.Step, error) {
 	desired := func(_ context.Context, have *cluster.Cluster) (*cluster.Cluster, error) {
-		if have == nil || have.Name != of {
-			return nil, notOnline(of, have)
+		if have == nil || have.Name != clusterName {
+			return nil, notOnline(clusterName, have)
 		}
 		if err := requireGlobal(have); err != nil {
 			return nil, err
@@ -97,9 +97,9 @@ func (m *Manager) AddRegion(ctx context.Context, of, region string, commit func(
 // [Manager.CreateCluster] does. It stops nothing if the region is not running, or if that cluster
 // is not online in global mode. RemoveRegion needs root, and returns the same errors as
 // StopRegions.
-func (m *Manager) RemoveRegion(ctx context.Context, of, region string, commit func() error) ([]plan.Step, error) {
+func (m *Manager) RemoveRegion(ctx context.Context, clusterName, region string, commit func() error) ([]plan.Step, error) {
 	desired := func(_ context.Context, have *cluster.Cluster) (*cluster.Cluster, error) {
-		if have == nil || have.Name != of || have.Mode() != cluster.GlobalHeartbeat {
+		if have == nil || have.Name != clusterName || have.Mode() != cluster.GlobalHeartbeat {
 			return have, nil
 		}
 		return replaceRegions(have, cluster.WithoutRegions(have.Regions, []string{region})), nil

@@ -14,12 +14,12 @@ import (
 )
 
 const (
-	joinTime     = 30 * time.Second // from the start of this node's heartbeat until o2cb-fence knows the established nodes
-	linkPatience = 5 * time.Second  // how late a keepalive message may be
+	joinTime           = 30 * time.Second // from the start of this node's heartbeat until o2cb-fence knows the established nodes
+	keepaliveTolerance = 5 * time.Second  // how late a keepalive message may be
 )
 
-// addServiceView adds what o2cb-fence has seen. One look at the kernel cannot tell a node that joins, or one that has
-// just lost its power, from one behind a firewall.
+// addServiceView adds what o2cb-fence has seen. In a single reading of the kernel's state, a node that is
+// joining or has just lost power looks like one behind a firewall.
 func (m *Manager) addServiceView(st *Status, have *cluster.Cluster) {
 	c, service := st.Cluster, st.Fencing
 	hasJustJoined := len(c.Regions) > 0
@@ -28,7 +28,7 @@ func (m *Manager) addServiceView(st *Status, have *cluster.Cluster) {
 		if service.Running {
 			r.Late, r.serviceRoot = service.Late[r.Name], m.root
 		}
-		hasJustJoined = hasJustJoined && (r.PID == 0 || m.isYoung(r.PID))
+		hasJustJoined = hasJustJoined && (r.PID == 0 || m.startedRecently(r.PID))
 	}
 	var silences map[int]time.Duration
 	if len(service.Overdue) > 0 && m.root == "/" {
@@ -38,14 +38,14 @@ func (m *Manager) addServiceView(st *Status, have *cluster.Cluster) {
 		n := &c.Nodes[i]
 		isNew := service.Beating != nil && !slices.Contains(service.Established, n.Number)
 		n.Joining = n.closed && (hasJustJoined || isNew)
-		if silences[n.Number] > time.Duration(c.Timing.KeepaliveDelayMS)*time.Millisecond+linkPatience {
+		if silences[n.Number] > time.Duration(c.Timing.KeepaliveDelayMS)*time.Millisecond+keepaliveTolerance {
 			n.Connected = new(false)
 		}
 	}
 }
 
-// isYoung reports whether a heartbeat thread has run for less than joinTime.
-func (m *Manager) isYoung(pid int) bool {
+// startedRecently reports whether a heartbeat thread has run for less than joinTime.
+func (m *Manager) startedRecently(pid int) bool {
 	const tick = 10 * time.Millisecond // USER_HZ
 	stat, err := procfs.ReadStat(procfs.New(m.root).Process(pid))
 	if err != nil {

@@ -30,15 +30,15 @@ var trustedPaths = []string{
 	"/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin",
 }
 
-// trustLimit ends the check if a link or an agent leads to a file system that hangs.
-const trustLimit = 2 * time.Second
+// trustCheckTimeout ends the check if a link or an agent leads to a file system that hangs.
+const trustCheckTimeout = 2 * time.Second
 
 // Untrusted returns a warning for each file or folder through which another user could make root run or obey
 // something: the configuration, the runtime folders, the fence agents and the recipient of messages. Only root can
 // check the fence agents. Options.Config is the caller's choice, and is not checked.
 func Untrusted(ctx context.Context, o Options) cluster.Findings {
 	root := cmp.Or(o.Root, "/")
-	ctx, cancel := context.WithTimeout(ctx, trustLimit)
+	ctx, cancel := context.WithTimeout(ctx, trustCheckTimeout)
 	defer cancel()
 	var found cluster.Findings
 	var places []string

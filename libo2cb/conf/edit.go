@@ -99,50 +99,50 @@ func (f *File) SetClusterAttribute(name, attribute, value string) error {
 
 // AddNode adds a node after the cluster's last node, with the same layout, and corrects node_count.
 // It fails with ErrUnknownCluster or ErrNodeExists.
-func (f *File) AddNode(of string, n cluster.Node) error {
+func (f *File) AddNode(clusterName string, n cluster.Node) error {
 	return f.edit("add node", n.Name, func() error {
-		if f.clusterStanza(of) == nil {
-			return fmt.Errorf("to cluster %q: %w", of, ErrUnknownCluster)
+		if f.clusterStanza(clusterName) == nil {
+			return fmt.Errorf("to cluster %q: %w", clusterName, ErrUnknownCluster)
 		}
-		if f.memberStanza(cluster.KindNode, of, cluster.AttributeName, n.Name) != nil {
+		if f.memberStanza(cluster.KindNode, clusterName, cluster.AttributeName, n.Name) != nil {
 			return ErrNodeExists
 		}
 		// Each pass parses the whole text, so make both changes in one if they cannot overlap.
 		// They can if the new stanza directly follows that of the cluster.
-		if nodes := f.countNodes(of); nodes > 0 {
-			return f.insertMember(of, nodeStanza(of, n), f.nodeCountChange(of, nodes+1)...)
+		if nodes := f.countNodes(clusterName); nodes > 0 {
+			return f.insertMember(clusterName, nodeStanza(clusterName, n), f.nodeCountChange(clusterName, nodes+1)...)
 		}
-		if err := f.insertMember(of, nodeStanza(of, n)); err != nil {
+		if err := f.insertMember(clusterName, nodeStanza(clusterName, n)); err != nil {
 			return err
 		}
-		f.correctNodeCount(of)
+		f.correctNodeCount(clusterName)
 		return nil
 	})
 }
 
 // RemoveNode removes a node and corrects node_count. It fails with ErrUnknownCluster or ErrUnknownNode.
-func (f *File) RemoveNode(of, name string) error {
+func (f *File) RemoveNode(clusterName, name string) error {
 	return f.edit("remove node", name, func() error {
-		s, err := f.node(of, name)
+		s, err := f.node(clusterName, name)
 		if err != nil {
 			return err
 		}
 		f.remove(s)
-		f.correctNodeCount(of)
+		f.correctNodeCount(clusterName)
 		return nil
 	})
 }
 
 // SetNodeAttribute sets an attribute of a node in place, or adds it below the others. It fails with
 // ErrUnknownCluster or ErrUnknownNode, or with ErrNodeExists if a new name is taken.
-func (f *File) SetNodeAttribute(of, name, attribute, value string) error {
+func (f *File) SetNodeAttribute(clusterName, name, attribute, value string) error {
 	return f.edit("set "+attribute+" of node", name, func() error {
-		s, err := f.node(of, name)
+		s, err := f.node(clusterName, name)
 		if err != nil {
 			return err
 		}
 		renames := attribute == cluster.AttributeName && value != name
-		if renames && f.memberStanza(cluster.KindNode, of, attribute, value) != nil {
+		if renames && f.memberStanza(cluster.KindNode, clusterName, attribute, value) != nil {
 			return fmt.Errorf("to %q: %w", value, ErrNodeExists)
 		}
 		return f.set(value, f.attributeChange(s, attribute, value))
@@ -151,27 +151,27 @@ func (f *File) SetNodeAttribute(of, name, attribute, value string) error {
 
 // AddRegion adds a heartbeat region after the cluster's last region. It fails with
 // ErrUnknownCluster or ErrRegionExists.
-func (f *File) AddRegion(of, region string) error {
+func (f *File) AddRegion(clusterName, region string) error {
 	return f.edit("add heartbeat region", region, func() error {
-		if f.clusterStanza(of) == nil {
-			return fmt.Errorf("to cluster %q: %w", of, ErrUnknownCluster)
+		if f.clusterStanza(clusterName) == nil {
+			return fmt.Errorf("to cluster %q: %w", clusterName, ErrUnknownCluster)
 		}
-		if f.memberStanza(cluster.KindHeartbeat, of, cluster.AttributeRegion, region) != nil {
+		if f.memberStanza(cluster.KindHeartbeat, clusterName, cluster.AttributeRegion, region) != nil {
 			return ErrRegionExists
 		}
-		return f.insertMember(of, regionStanza(of, region))
+		return f.insertMember(clusterName, regionStanza(clusterName, region))
 	})
 }
 
 // RemoveRegion removes a heartbeat region. It fails with ErrUnknownCluster or ErrUnknownRegion.
-func (f *File) RemoveRegion(of, region string) error {
+func (f *File) RemoveRegion(clusterName, region string) error {
 	return f.edit("remove heartbeat region", region, func() error {
-		if f.clusterStanza(of) == nil {
-			return fmt.Errorf("from cluster %q: %w", of, ErrUnknownCluster)
+		if f.clusterStanza(clusterName) == nil {
+			return fmt.Errorf("from cluster %q: %w", clusterName, ErrUnknownCluster)
 		}
-		s := f.memberStanza(cluster.KindHeartbeat, of, cluster.AttributeRegion, region)
+		s := f.memberStanza(cluster.KindHeartbeat, clusterName, cluster.AttributeRegion, region)
 		if s == nil {
-			return fmt.Errorf("of cluster %q: %w", of, ErrUnknownRegion)
+			return fmt.Errorf("of cluster %q: %w", clusterName, ErrUnknownRegion)
 		}
 		f.remove(s)
 		return nil
@@ -199,13 +199,13 @@ func (f *File) edit(op, object string, change func() error) error {
 }
 
 // node finds the stanza of a node.
-func (f *File) node(of, name string) (*stanza, error) {
-	if f.clusterStanza(of) == nil {
-		return nil, fmt.Errorf("of cluster %q: %w", of, ErrUnknownCluster)
+func (f *File) node(clusterName, name string) (*stanza, error) {
+	if f.clusterStanza(clusterName) == nil {
+		return nil, fmt.Errorf("of cluster %q: %w", clusterName, ErrUnknownCluster)
 	}
-	s := f.memberStanza(cluster.KindNode, of, cluster.AttributeName, name)
+	s := f.memberStanza(cluster.KindNode, clusterName, cluster.AttributeName, name)
 	if s == nil {
-		return nil, fmt.Errorf("of cluster %q: %w", of, ErrUnknownNode)
+		return nil, fmt.Errorf("of cluster %q: %w", clusterName, ErrUnknownNode)
 	}
 	return s, nil
 }
@@ -221,11 +221,11 @@ func (f *File) clusterStanza(name string) *stanza {
 }
 
 // membersOf returns the stanzas of the nodes and regions of a cluster.
-func (f *File) membersOf(of string) []*stanza {
+func (f *File) membersOf(clusterName string) []*stanza {
 	var members []*stanza
 	for _, s := range f.tree.stanzas {
-		if f.tree.has(s, cluster.KindNode, cluster.AttributeCluster, of) ||
-			f.tree.has(s, cluster.KindHeartbeat, cluster.AttributeCluster, of) {
+		if f.tree.has(s, cluster.KindNode, cluster.AttributeCluster, clusterName) ||
+			f.tree.has(s, cluster.KindHeartbeat, cluster.AttributeCluster, clusterName) {
 			members = append(members, s)
 		}
 	}
@@ -233,8 +233,8 @@ func (f *File) membersOf(of string) []*stanza {
 }
 
 // memberStanza returns the first stanza of a cluster's member with that value, or nil.
-func (f *File) memberStanza(kind cluster.Kind, of, attribute, value string) *stanza {
-	for _, s := range f.membersOf(of) {
+func (f *File) memberStanza(kind cluster.Kind, clusterName, attribute, value string) *stanza {
+	for _, s := range f.membersOf(clusterName) {
 		if f.tree.has(s, kind, attribute, value) {
 			return s
 		}
@@ -254,17 +254,17 @@ func (f *File) lastStanza(kind cluster.Kind) *stanza {
 }
 
 // correctNodeCount makes node_count the number of nodes.
-func (f *File) correctNodeCount(of string) {
-	if changes := f.nodeCountChange(of, f.countNodes(of)); changes != nil {
+func (f *File) correctNodeCount(clusterName string) {
+	if changes := f.nodeCountChange(clusterName, f.countNodes(clusterName)); changes != nil {
 		f.apply(changes...)
 	}
 }
 
 // countNodes returns the number of a cluster's node stanzas.
-func (f *File) countNodes(of string) int {
+func (f *File) countNodes(clusterName string) int {
 	nodes := 0
 	for _, s := range f.tree.stanzas {
-		if f.tree.has(s, cluster.KindNode, cluster.AttributeCluster, of) {
+		if f.tree.has(s, cluster.KindNode, cluster.AttributeCluster, clusterName) {
 			nodes++
 		}
 	}
@@ -272,8 +272,8 @@ func (f *File) countNodes(of string) int {
 }
 
 // nodeCountChange returns the change that sets node_count, or nil if it has that value.
-func (f *File) nodeCountChange(of string, nodes int) []splice {
-	s, count := f.clusterStanza(of), strconv.Itoa(nodes)
+func (f *File) nodeCountChange(clusterName string, nodes int) []splice {
+	s, count := f.clusterStanza(clusterName), strconv.Itoa(nodes)
 	if f.tree.has(s, cluster.KindCluster, cluster.AttributeNodeCount, count) {
 		return nil
 	}
@@ -345,11 +345,11 @@ func (f *File) putNodes(have, want *cluster.Cluster) error {
 }
 
 // putNode sets the attributes in which n differs from was.
-func (f *File) putNode(of string, was, n cluster.Node) error {
-	old, now := nodeStanza(of, was).values, nodeStanza(of, n).values
+func (f *File) putNode(clusterName string, was, n cluster.Node) error {
+	old, now := nodeStanza(clusterName, was).values, nodeStanza(clusterName, n).values
 	for _, name := range []string{cluster.AttributeNumber, cluster.AttributeAddress, cluster.AttributePort} {
 		if now[name] != old[name] {
-			if err := f.SetNodeAttribute(of, n.Name, name, now[name]); err != nil {
+			if err := f.SetNodeAttribute(clusterName, n.Name, name, now[name]); err != nil {
 				return err
 			}
 		}
@@ -433,16 +433,16 @@ func stanzasOf(c *cluster.Cluster) []newStanza {
 	return all
 }
 
-func regionStanza(of, region string) newStanza {
+func regionStanza(clusterName, region string) newStanza {
 	return newStanza{kind: cluster.KindHeartbeat, values: map[string]string{
-		cluster.AttributeCluster: of,
+		cluster.AttributeCluster: clusterName,
 		cluster.AttributeRegion:  region,
 	}}
 }
 
-func nodeStanza(of string, n cluster.Node) newStanza {
+func nodeStanza(clusterName string, n cluster.Node) newStanza {
 	return newStanza{kind: cluster.KindNode, values: map[string]string{
-		cluster.AttributeCluster: of,
+		cluster.AttributeCluster: clusterName,
 		cluster.AttributeName:    n.Name,
 		cluster.AttributeNumber:  strconv.Itoa(n.Number),
 		cluster.AttributeAddress: n.Address.String(),

@@ -113,15 +113,15 @@ type newStanza struct {
 
 // insertMember adds a node or a region after the cluster's last stanza of that kind. The first of
 // its kind goes where the C tools would write it. The other changes are applied in the same pass.
-func (f *File) insertMember(of string, n newStanza, others ...splice) error {
-	after, model := f.clusterStanza(of), f.lastStanza(n.kind)
-	for _, s := range f.membersOf(of) {
+func (f *File) insertMember(clusterName string, n newStanza, others ...splice) error {
+	after, model := f.clusterStanza(clusterName), f.lastStanza(n.kind)
+	for _, s := range f.membersOf(clusterName) {
 		if s.kind == string(n.kind) {
 			after, model = s, s
 		}
 	}
 	if after.kind != string(n.kind) && n.kind == cluster.KindNode {
-		for _, s := range f.membersOf(of) {
+		for _, s := range f.membersOf(clusterName) {
 			after = s
 		}
 	}

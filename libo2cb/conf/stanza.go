@@ -13,12 +13,12 @@ import (
 // comments directly above the header and directly below the last attribute.
 type stanza struct {
 	kind       string
-	lead       int // index into the lines of the first comment above the head
-	head       int
+	lead       int   // index of the first comment line above the header; equal to head if there is none
+	head       int   // index of the header line
 	attributes []int // indices of the attribute lines, in order
-	end        int   // after the last line
+	end        int   // index after the last line
 
-	// index has the last line of each attribute. Only a stanza of more than
+	// index maps the name of an attribute to the last line that sets it. Only a stanza of more than
 	// shortStanza attributes has one: searching a short stanza is faster.
 	index map[string]int
 }
@@ -35,13 +35,13 @@ type tree struct {
 // treeBuilder groups lines into stanzas.
 type treeBuilder struct {
 	tree
-	open     *stanza // may take attributes
-	last     *stanza // the latest one, open or not
-	comments int     // index of the first comment not yet assigned to a stanza, or -1
-	outside  bool    // an attribute outside a stanza was reported since the last head
-	scanner  *cScanner
+	open            *stanza // the current stanza; nil after a blank line
+	last            *stanza // the latest one, open or not
+	comments        int     // index of the first comment not yet assigned to a stanza, or -1
+	reportedOutside bool    // an attribute outside a stanza was reported since the last head
+	scanner         *cScanner
 
-	attributes []int // of all stanzas, which share this array
+	attributes []int // the backing array for the attributes of all stanzas
 }
 
 // build groups lines into stanzas. The C parser refuses an attribute after a blank line. build
@@ -100,12 +100,12 @@ func (b *treeBuilder) addHead(i int) {
 	}
 	s := &stanza{kind: b.word(i), lead: lead, head: i, end: i + 1}
 	b.stanzas = append(b.stanzas, s)
-	b.open, b.last, b.comments, b.outside = s, s, -1, false
+	b.open, b.last, b.comments, b.reportedOutside = s, s, -1, false
 }
 
 func (b *treeBuilder) addAttribute(i int, l *line) {
-	if b.open == nil && !b.outside {
-		b.outside = true
+	if b.open == nil && !b.reportedOutside {
+		b.reportedOutside = true
 		fix := "put a head such as node: above it"
 		if b.last != nil {
 			fix = "remove the empty line above it: an empty line ends a stanza"
@@ -135,7 +135,7 @@ func (t *tree) value(i int) string {
 // attribute returns the index of the last line in s that sets the named attribute, or -1.
 func (t *tree) attribute(s *stanza, name string) int {
 	if s.index != nil {
-		if i, there := s.index[name]; there {
+		if i, ok := s.index[name]; ok {
 			return i
 		}
 		return -1
@@ -156,13 +156,13 @@ func (t *tree) attributeValue(s *stanza, name string) (string, bool) {
 	return "", false
 }
 
-// has reports whether a stanza is of the kind and gives an attribute that value.
+// has reports whether a stanza is of the given kind and sets attribute to value.
 func (t *tree) has(s *stanza, kind cluster.Kind, attribute, value string) bool {
 	if s.kind != string(kind) {
 		return false
 	}
-	v, there := t.attributeValue(s, attribute)
-	return there && v == value
+	v, ok := t.attributeValue(s, attribute)
+	return ok && v == value
 }
 
 // maxAttributes is the length of the longest result of attributeNames.

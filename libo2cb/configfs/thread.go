@@ -13,7 +13,7 @@ import (
 )
 
 // A region whose start failed or was interrupted has no device, and a thread that ends
-// by itself, at its next beat, up to two seconds later. Until then removing the region
+// by itself, at its next heartbeat, up to two seconds later. Until then removing the region
 // is safe: the kernel stops the thread and waits for it. Afterwards an older kernel
 // stops it once more through a pointer to freed memory, which brings the machine down
 // (seen on 6.1; o2hb_heartbeat_group_drop_item in fs/ocfs2/cluster/heartbeat.c).

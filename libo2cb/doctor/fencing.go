@@ -206,7 +206,7 @@ func isFenced(f fence.Report, node string) bool {
 func (e *examination) erasedByUpgrade(setting, effect string) []Result {
 	// The postinst script of Debian's ocfs2-tools rewrites /etc/default/o2cb with the variables that it knows.
 	path, _ := settings.Path(e.root)
-	if _, err := os.Stat(e.path("var/lib") + "/dpkg/info/ocfs2-tools.postinst"); err != nil || path != e.path("etc/default/o2cb") { // lintian reports the whole path
+	if _, err := os.Stat(e.path("var/lib") + "/dpkg/info/ocfs2-tools.postinst"); err != nil || path != e.path("etc/default/o2cb") { // split, because lintian warns about the whole path
 		return nil
 	}
 	return []Result{{fencingCheck, Warning, "erased-by-upgrade", setting,

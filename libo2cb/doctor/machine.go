@@ -62,7 +62,8 @@ func (e *examination) driver() []Result {
 		return []Result{{check, Error, "modules-missing", release, fmt.Sprintf("the modules of the running kernel, Linux %s, are not installed", release),
 			"restart the machine if its kernel was upgraded, or install this version again"}}
 	}
-	// modules.dep(5) has a line for each module, which starts with its file; kernel/fs/ocfs2/ocfs2_stack_o2cb.ko.xz:
+	// modules.dep(5) has a line for each module, which starts with its path, such as
+	// kernel/fs/ocfs2/ocfs2_stack_o2cb.ko.xz.
 	text, err := os.ReadFile(filepath.Join(folder, "modules.dep"))
 	if err != nil {
 		return []Result{{check, Unknown, "driver-unknown", release,
@@ -79,8 +80,8 @@ func (e *examination) driver() []Result {
 // sysctl settings.
 func (e *examination) afterPanic(context.Context) []Result {
 	const check = "panic"
-	restarts, stops := e.text("proc/sys/kernel/panic"), e.text("proc/sys/kernel/panic_on_oops")
-	if restarts == "" || stops == "" {
+	panicTimeout, panicOnOops := e.text("proc/sys/kernel/panic"), e.text("proc/sys/kernel/panic_on_oops")
+	if panicTimeout == "" || panicOnOops == "" {
 		return nil
 	}
 	var results []Result
@@ -89,17 +90,17 @@ func (e *examination) afterPanic(context.Context) []Result {
 	}
 	// With these settings the administrator wants to examine a failed node.
 	fencesByPanic := e.status.Cluster != nil && e.status.Cluster.Timing.FenceMethod == "panic"
-	examined := e.status.Fencing.IfDeclaredDead == settings.Warn || fencesByPanic
-	if restarts == "0" && !examined {
+	keptForDebugging := e.status.Fencing.IfDeclaredDead == settings.Warn || fencesByPanic
+	if panicTimeout == "0" && !keptForDebugging {
 		results = append(results, Result{check, Warning, "no-restart-after-panic", "", "this machine does not restart after a kernel panic",
 			set("kernel.panic=30")})
 	}
-	if stops == "0" {
+	if panicOnOops == "0" {
 		results = append(results, Result{check, Warning, "no-panic-on-oops", "",
 			"after a kernel oops this machine may keep sending heartbeats while it holds locks that other nodes are waiting for",
 			set("kernel.panic_on_oops=1")})
 	}
-	if restarts == "0" {
+	if panicTimeout == "0" {
 		return results
 	}
 	return orOK(results, check, "a node whose kernel fails restarts")
@@ -124,9 +125,9 @@ func (e *examination) lastWords(context.Context) []Result {
 		"a log of its serial console or a start with UEFI would keep them")}
 }
 
-// virtualSigns are files of the kernel, each with words that only a virtual machine has there.
-// Only x86 has a flag for it in cpuinfo.
-func virtualSigns() map[string][]string {
+// hypervisorMarkers maps files of the kernel to the strings in them that indicate a virtual machine.
+// Only x86 has a hypervisor flag in cpuinfo.
+func hypervisorMarkers() map[string][]string {
 	return map[string][]string{
 		"proc/cpuinfo":                  {" hypervisor", "User Mode Linux"},
 		"proc/sysinfo":                  {"VM00 "}, // z/VM and KVM on s390
@@ -145,11 +146,11 @@ func (e *examination) isVirtual() bool {
 		text, _ := os.ReadFile(e.path(file)) // most machines lack most of the files
 		return slices.ContainsFunc(words, func(word string) bool { return strings.Contains(string(text), word) })
 	}
-	// Xen's control domain and the bare-metal machines of a cloud have the signs of its guests.
+	// Xen's control domain and the bare-metal machines of a cloud have the same markers as guests.
 	if has("proc/xen/capabilities", "control_d") || has("sys/class/dmi/id/product_name", ".metal") {
 		return false
 	}
-	for file, words := range virtualSigns() {
+	for file, words := range hypervisorMarkers() {
 		if has(file, words...) {
 			return true
 		}

@@ -57,13 +57,13 @@ type PastEvent struct {
 }
 
 const (
-	pastFile    = "var/lib/clinit/fenced" // beside the reasons of resets; one PastEvent in a line
+	pastFile    = "var/lib/clinit/fenced" // one PastEvent per line
 	maxPast     = 10                      // events
 	maxPastSize = 64 << 10                // bytes
-	// savingTime is how long the start of a heartbeat waits for the disk of that file.
-	savingTime = 2 * time.Second
-	// sameEnd is how far the last heartbeats of one boot can be apart in different regions.
-	sameEnd = 5 * time.Second
+	// saveTimeout is how long the start of a heartbeat waits for the disk of that file.
+	saveTimeout = 2 * time.Second
+	// sameBootMargin is how far the last heartbeats of one boot can be apart in different regions.
+	sameBootMargin = 5 * time.Second
 )
 
 // String returns the event as it appears in the log of the fenced node.
@@ -81,7 +81,7 @@ func Remember(ctx context.Context, root string, c *cluster.Cluster, own volume.S
 	e := PastEvent{EventOf(c, own), liveness.WallTime(own)}
 	file := filepath.Join(root, pastFile)
 	errTimeout := fmt.Errorf("write %s: the disk does not answer", file)
-	known, err := patience.Do(ctx, savingTime, errTimeout, func() (bool, error) { return e.save(ctx, file) })
+	known, err := patience.Do(ctx, saveTimeout, errTimeout, func() (bool, error) { return e.save(ctx, file) })
 	if known || filepath.Clean(root) != "/" {
 		return err
 	}
@@ -108,7 +108,7 @@ func (e PastEvent) save(ctx context.Context, file string) (known bool, err error
 	}
 	all := parsePast(was.Text)
 	if slices.ContainsFunc(all, func(old PastEvent) bool {
-		return old.LastBeat.Sub(e.LastBeat).Abs() <= sameEnd || old.Time.Equal(e.Time)
+		return old.LastBeat.Sub(e.LastBeat).Abs() <= sameBootMargin || old.Time.Equal(e.Time)
 	}) {
 		return true, nil
 	}

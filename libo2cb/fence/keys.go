@@ -36,7 +36,7 @@ func Join(ctx context.Context, device string) error {
 	}
 	m, name, err := findDevice(device)
 	if err != nil {
-		return nil // it cannot be reserved
+		return nil // only a block device can be reserved
 	}
 	return keys.Join(ctx, m, name)
 }

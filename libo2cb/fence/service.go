@@ -49,9 +49,9 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
 )
 
-// surveyRounds is how many seconds pass between two readings of the settings, the nodes and the disks' paths.
+// reloadRounds is how many seconds pass between two readings of the settings, the nodes and the disks' paths.
 // A new mount or heartbeat is noticed within a second.
-const surveyRounds = 5
+const reloadRounds = 5
 
 // Serve is the service o2cb-fence. It returns nil when ctx ends or the cluster goes offline, and fails if
 // the service already runs. It can reset this machine. With watchdog fencing, it needs up to five seconds to end its promises,
@@ -94,7 +94,8 @@ type service struct {
 	writtenAt time.Time
 }
 
-// startService starts the parts of fencing. They run until ctx ends. The Watcher must run until the watchdog has left.
+// startService starts the parts of fencing. They run until ctx ends. The Watcher must run until watchdog.Leave
+// has returned.
 func startService(ctx context.Context, w *watch.Watcher, log host.Log) *service {
 	s := &service{Watcher: w, log: log}
 	s.keys = keys.New(w, log)
@@ -129,8 +130,8 @@ func serve(ctx context.Context, m host.Machine, log host.Log) {
 		mounts, pending = m.Mounts(), keys.PendingMounts(m)
 		mountsChanged := !slices.Equal(mounts, hadMounts) || !slices.Equal(pending, hadPending)
 		round++
-		surveyDue := round >= surveyRounds || s == nil
-		if surveyDue || m.Changed(s.Online()) || mountsChanged {
+		reloadDue := round >= reloadRounds || s == nil
+		if reloadDue || m.Changed(s.Online()) || mountsChanged {
 			c, err := m.Cluster()
 			if errors.Is(err, host.ErrOffline) {
 				if s == nil {
@@ -139,7 +140,7 @@ func serve(ctx context.Context, m host.Machine, log host.Log) {
 				return
 			}
 			if err != nil { // the cluster is changing, so read it again in the next round
-				round = surveyRounds
+				round = reloadRounds
 				continue
 			}
 			if now, err := m.Settings(); err == nil { // otherwise the last settings stay

@@ -167,7 +167,7 @@ func (k *Keeper) checkRunning(ctx context.Context, c *cluster.Cluster, region cl
 	return checkIntruders(ctx, r, place.Volume, c, dev)
 }
 
-// checkIntruders fails if a machine writes heartbeats to the device that must not.
+// checkIntruders fails if an intruder writes heartbeats to the device.
 func checkIntruders(ctx context.Context, r Request, v *volume.Volume, c *cluster.Cluster, dev *os.File) error {
 	device, err := volume.FileDevice(dev)
 	if err == nil {

@@ -12,7 +12,7 @@
 // A semaphore set belongs to an IPC namespace: a container with its own namespace does not see
 // the count of the host.
 //
-// The C programs differ: here a query never creates a semaphore set, the count goes down only
+// This package differs from the C programs: a query never creates a semaphore set, the count goes down only
 // after the kernel has removed the region, a set without a region is removed, and a wait for
 // the set ends with its context.
 //

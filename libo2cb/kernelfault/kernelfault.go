@@ -12,8 +12,8 @@
 // The table is faults.tsv. It has the version of mainline that fixes a fault, and the versions of
 // the stable series that took the same commit.
 //
-// Do not use it to keep a node from starting: a distribution may have fixed a fault without a
-// version that shows it.
+// Do not use it to keep a node from starting: a distribution may have fixed a fault without changing the
+// kernel's version.
 package kernelfault
 
 import (
@@ -35,11 +35,11 @@ func (k Kernel) Faults() []Fault {
 	if err != nil {
 		panic(err) // the table is part of the program, and tested
 	}
-	return k.among(all)
+	return k.filterFaults(all)
 }
 
-// among returns those of the faults that the kernel has or may have.
-func (k Kernel) among(all []Fault) []Fault {
+// filterFaults returns those of the faults that the kernel has or may have.
+func (k Kernel) filterFaults(all []Fault) []Fault {
 	found := []Fault{}
 	for _, f := range all {
 		cause, fix := k.hasCause(f.from), k.hasFix(f.fixed)
@@ -63,10 +63,10 @@ func Concerning(root string, concerns ...Concern) ([]Fault, error) {
 	case err != nil:
 		return nil, err
 	}
-	others := func(f Fault) bool {
+	irrelevant := func(f Fault) bool {
 		return !slices.Contains(concerns, f.concern) && !(f.concern == everyCluster && f.Certain)
 	}
-	return slices.DeleteFunc(k.Faults(), others), nil
+	return slices.DeleteFunc(k.Faults(), irrelevant), nil
 }
 
 // Numbered returns NodeZero if a cluster has several nodes and one has the number 0.
@@ -78,18 +78,18 @@ func Numbered(c *cluster.Cluster) []Concern {
 	return nil
 }
 
-// answer is whether a kernel has something.
-type answer int
+// presence says whether a kernel contains a commit.
+type presence int
 
 const (
-	no answer = iota
+	no presence = iota
 	perhaps
 	yes
 )
 
 // hasCause reports whether the kernel has the commit that introduced a fault. If the commit was backported to an older
-// series, this one may have it too.
-func (k Kernel) hasCause(s span) answer {
+// series, this kernel may have it too.
+func (k Kernel) hasCause(s commitVersions) presence {
 	if a, listed := k.hasCommit(s); listed {
 		return a
 	}
@@ -102,7 +102,7 @@ func (k Kernel) hasCause(s span) answer {
 
 // hasFix reports whether the kernel has the commit that fixes a fault. The table does not list all backports, so a
 // series that is missing there may have it.
-func (k Kernel) hasFix(s span) answer {
+func (k Kernel) hasFix(s commitVersions) presence {
 	if a, listed := k.hasCommit(s); listed {
 		return a
 	}
@@ -112,8 +112,8 @@ func (k Kernel) hasFix(s span) answer {
 	return perhaps
 }
 
-// hasCommit reports whether the kernel has the commit of a span. listed is false if the span does not cover its series.
-func (k Kernel) hasCommit(s span) (a answer, listed bool) {
+// hasCommit reports whether the kernel has a commit. listed is false if s does not cover the kernel's series.
+func (k Kernel) hasCommit(s commitVersions) (a presence, listed bool) {
 	if s.always || s.mainline != nil && k.Version.compareSeries(*s.mainline) >= 0 {
 		return yes, true
 	}
@@ -159,12 +159,12 @@ type Fault struct {
 	Certain bool `json:"certain"`
 
 	concern Concern
-	from    span
-	fixed   span
+	from    commitVersions
+	fixed   commitVersions
 }
 
-// span lists the first versions that have a commit, in mainline and in the stable series.
-type span struct {
+// commitVersions lists the first versions that have a commit, in mainline and in the stable series.
+type commitVersions struct {
 	always   bool // from the oldest kernel on
 	never    bool // in no version
 	mainline *Version
@@ -194,8 +194,8 @@ func parseTable(text string) ([]Fault, error) {
 		}
 		f := Fault{Subsystem: cells[2], concern: Concern(cells[3]), Title: cells[4], Effect: cells[5], Advice: cells[6]}
 		var err error
-		if f.from, err = parseSpan(cells[0]); err == nil {
-			f.fixed, err = parseSpan(cells[1])
+		if f.from, err = parseCommitVersions(cells[0]); err == nil {
+			f.fixed, err = parseCommitVersions(cells[1])
 		}
 		if err != nil {
 			return nil, fmt.Errorf("faults.tsv:%d: %w", i+2, err)
@@ -205,10 +205,10 @@ func parseTable(text string) ([]Fault, error) {
 	return faults, nil
 }
 
-// parseSpan parses a list of versions. A mainline version has two numbers, and a stable one has three. "any" means all
-// versions, "none" no version, and "next" the next mainline release.
-func parseSpan(text string) (span, error) {
-	var s span
+// parseCommitVersions parses a list of versions. A mainline version has two numbers, and a stable one has three.
+// "any" means all versions, "none" no version, and "next" the next mainline release.
+func parseCommitVersions(text string) (commitVersions, error) {
+	var s commitVersions
 	for _, word := range strings.Fields(text) {
 		switch word {
 		case "any":

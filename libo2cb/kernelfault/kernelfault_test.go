@@ -117,7 +117,7 @@ func TestRows(t *testing.T) {
 			t.Fatal(err)
 		}
 		got := "n"
-		for _, f := range k.among(faults) {
+		for _, f := range k.filterFaults(faults) {
 			got = map[bool]string{true: "y", false: "?"}[f.Certain]
 		}
 		if got != c.want {

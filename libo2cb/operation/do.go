@@ -78,7 +78,7 @@ func (r *Runner) Do(ctx context.Context, o *Operation) (Done, error) {
 			return done, err
 		}
 	}
-	if done.Plan, err = r.retryOnRival(ctx, kernel, o); err == nil && o.Toward != nil {
+	if done.Plan, err = r.retryOnConflict(ctx, kernel, o); err == nil && o.Toward != nil {
 		done.Completed, err = completeNodeZero(kernel, o.Toward, done.Plan.Steps)
 	}
 	if err == nil {
@@ -193,14 +193,14 @@ func (e *NeedsOfflineError) Error() string {
 // The C programs register clusters too, and take no lock. Both want the same cluster, so
 // this program continues from what the other one has done.
 const (
-	rivalAttempts = 20
-	rivalPause    = 50 * time.Millisecond
-	finishTime    = time.Second // how long another program may take to add a node
+	conflictAttempts = 20
+	conflictPause    = 50 * time.Millisecond
+	finishTime       = time.Second // how long another program may take to add a node
 )
 
-// retryOnRival runs an operation and returns the plan that it carried out. If another program
+// retryOnConflict runs an operation and returns the plan that it carried out. If another program
 // changes the cluster at the same time, and the operation has a goal, it plans again.
-func (r *Runner) retryOnRival(ctx context.Context, kernel *configfs.FS, o *Operation) (*plan.Plan, error) {
+func (r *Runner) retryOnConflict(ctx context.Context, kernel *configfs.FS, o *Operation) (*plan.Plan, error) {
 	var taken []plan.Step
 	for attempt := 1; ; attempt++ {
 		p, err := r.planAndRun(ctx, kernel, o)
@@ -212,14 +212,14 @@ func (r *Runner) retryOnRival(ctx context.Context, kernel *configfs.FS, o *Opera
 		}
 		stale := o.Seen == nil && errors.Is(err, plan.ErrStale)
 		rival := errors.Is(err, plan.ErrRival) || stale
-		if o.Toward == nil || !rival || attempt == rivalAttempts {
+		if o.Toward == nil || !rival || attempt == conflictAttempts {
 			return p, err
 		}
 		r.Log.WithError(err).Debug("look again")
 		if e, is := errors.AsType[*plan.ApplyError](err); is {
 			taken = append(taken, e.Left...)
 		}
-		if patience.Sleep(ctx, rivalPause) != nil {
+		if patience.Sleep(ctx, conflictPause) != nil {
 			return nil, err
 		}
 	}
@@ -237,7 +237,7 @@ func readFinished(ctx context.Context, kernel plan.Reader, want *cluster.Cluster
 		if !registering || time.Now().After(deadline) {
 			return have, nil
 		}
-		if patience.Sleep(ctx, rivalPause) != nil {
+		if patience.Sleep(ctx, conflictPause) != nil {
 			return have, nil
 		}
 	}

@@ -35,10 +35,9 @@ func (r *Runner) Journal() (*plan.Journal, error) {
 	return plan.NewJournal(r.path(journalFile), boot), nil
 }
 
-// run takes the steps of a plan, then calls the operation's commit. If either fails, it
-// takes both back. Every change of the kernel's cluster goes through it. The journal
-// has the operation from before the first step until it is done or undone, so that
-// [Runner.recover] can repair what a crash left. The caller holds the lock.
+// run takes the steps of a plan, then calls the operation's commit. If either fails, it undoes the steps. Every
+// change of the kernel's cluster goes through it. The journal has the operation from before the first step until
+// it is done or undone, so that [Runner.recover] can repair what a crash left. The caller holds the lock.
 func (r *Runner) run(ctx context.Context, kernel *configfs.FS, o *Operation, p *plan.Plan) error {
 	journal, err := r.Journal()
 	if err != nil {

@@ -15,7 +15,7 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/plan"
 )
 
-// kernelWithRegions is what a plan is applied to: configfs, and the keeper of the regions. Close it
+// kernelWithRegions implements [plan.Kernel]. It adds starting and stopping regions to configfs. Close it
 // after use.
 type kernelWithRegions struct {
 	*configfs.FS
@@ -27,7 +27,7 @@ type kernelWithRegions struct {
 
 var _ plan.Kernel = (*kernelWithRegions)(nil)
 
-// Close ends a series of additions.
+// Close closes the directory that AddNode keeps open.
 func (k *kernelWithRegions) Close() {
 	if k.nodes != nil {
 		k.nodes.Close()
@@ -62,8 +62,8 @@ func (k *kernelWithRegions) Cluster(name string) (*cluster.Cluster, error) {
 	return c, nil
 }
 
-// AddNode registers a node. It keeps the directory open for the next one, so that many nodes cost
-// little more than the kernel's part.
+// AddNode registers a node. It keeps the directory open for the next one, which saves system calls in a large
+// cluster.
 func (k *kernelWithRegions) AddNode(clusterName string, n cluster.Node) error {
 	if k.nodes == nil || k.nodesCluster != clusterName {
 		k.Close()
@@ -98,8 +98,8 @@ func (k *kernelWithRegions) StopRegions(ctx context.Context, clusterName string,
 	return k.runner.stopRegions(ctx, k.FS, clusterName, names)
 }
 
-// ErrRegionShared means that a region has other users. In global mode it should have only one.
-// Others are left by a program that died, or by a manual start.
+// ErrRegionShared means that a region keeps running because it has further references. In global mode it should
+// have only one. A program that died, or a manual start, can leave more.
 var ErrRegionShared = errors.New("the heartbeat region has other users; one was taken away, stopping it again takes the next")
 
 // Settled waits until no process is starting a region of a global heartbeat, and returns the
@@ -160,8 +160,8 @@ func (r *Runner) stopRegions(ctx context.Context, kernel *configfs.FS, clusterNa
 			return err
 		}
 	}
-	// The lock domain of package peers would keep the regions. The caller's lock keeps inquiries out,
-	// and the next one joins the domain again.
+	// The kernel may refuse to stop the regions while this node is in the lock domain of package peers. The caller's
+	// lock blocks comparisons with other nodes, and the next comparison joins the domain again.
 	if err := r.Users.LeaveIdle(ctx, peers.DomainName); err != nil {
 		return err
 	}

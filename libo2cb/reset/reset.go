@@ -63,14 +63,14 @@ const (
 	maxSize    = 64 << 10 // of the file, in bytes
 )
 
-// diskTime is how long a reset waits for the disk of the file.
-const diskTime = 500 * time.Millisecond
+// writeTimeout is how long a reset waits for the disk of the file.
+const writeTimeout = 500 * time.Millisecond
 
 // Keep appends a reason to a file. It waits at most half a second for the disk.
 func Keep(file, why string) error {
 	r := Reason{Time: time.Now().Round(time.Millisecond), Why: short(why)}
 	errTimeout := fmt.Errorf("write %s: the disk does not answer", file)
-	_, err := patience.Do(context.Background(), diskTime, errTimeout, func() (struct{}, error) {
+	_, err := patience.Do(context.Background(), writeTimeout, errTimeout, func() (struct{}, error) {
 		return struct{}{}, update(file, func(all []Reason) []Reason { return append(all, r) })
 	})
 	return err
@@ -114,7 +114,7 @@ func unlogged(all []Reason) []Reason {
 
 // update locks the file, and replaces its reasons with the result of change.
 func update(file string, change func([]Reason) []Reason) error {
-	ctx, cancel := context.WithTimeout(context.Background(), diskTime)
+	ctx, cancel := context.WithTimeout(context.Background(), writeTimeout)
 	defer cancel()
 	lock, err := textfile.Acquire(ctx, file)
 	if err != nil {

@@ -100,10 +100,10 @@ func (c Change) apply(text string) (after, was string, err error) {
 
 // expandedWord matches one word that may contain shell expansions, and an optional comment.
 // A change replaces such a word as a whole.
-var expandedWord = lazy.Regexp("^(" + `(?:[^ \t"'$\\;&|<>()` + "`]|" + expanded + ")+" + "|" + `"(?:[^"$\\` + "`]|" + expanded + `)*"` + `)(?:[ \t]+#.*|[ \t]*)$`)
+var expandedWord = lazy.Regexp("^(" + `(?:[^ \t"'$\\;&|<>()` + "`]|" + expansionPattern + ")+" + "|" + `"(?:[^"$\\` + "`]|" + expansionPattern + `)*"` + `)(?:[ \t]+#.*|[ \t]*)$`)
 
-// expanded matches a command substitution or a variable expansion.
-const expanded = `\$\([^()"'\\` + "`" + `]*\)|` + "`[^`\"'\\\\]*`" + `|\$[A-Za-z0-9_]+|\$\{[^{}"'\\` + "`" + `]*\}`
+// expansionPattern matches a command substitution or a variable expansion.
+const expansionPattern = `\$\([^()"'\\` + "`" + `]*\)|` + "`[^`\"'\\\\]*`" + `|\$[A-Za-z0-9_]+|\$\{[^{}"'\\` + "`" + `]*\}`
 
 // lastAssignment returns the effective assignment of a variable. If the reader has refused it,
 // raw is empty unless the value is a single word.
@@ -144,15 +144,15 @@ func (r *reader) insertionIndex(variable string, lines []string) int {
 	return len(lines)
 }
 
-// quote returns a value as one shell word. It keeps the quotes of the word like if it can.
+// quote returns a value as one shell word. It keeps the quoting style of oldWord if it can.
 // Otherwise it tries no quotes, single quotes and double quotes, in that order.
-func quote(value, like string) (string, error) {
+func quote(value, oldWord string) (string, error) {
 	if strings.ContainsFunc(value, func(r rune) bool { return r < ' ' || r == 0x7f }) {
 		return "", errUnwritable
 	}
 	styles := []string{"", "'", `"`}
-	if like != "" && strings.Contains(`'"`, like[:1]) {
-		styles = slices.Insert(styles, 0, like[:1])
+	if oldWord != "" && strings.Contains(`'"`, oldWord[:1]) {
+		styles = slices.Insert(styles, 0, oldWord[:1])
 	}
 	for _, mark := range styles {
 		if mark == "" && !bareWord().MatchString(value) {

@@ -205,7 +205,7 @@ func Inspect(root string, clusters []string) (Findings, error) {
 			"create the group or write its number, then type: o2cb_ctl load").At(path, lineOf(path, LockGroup), 1))
 	}
 	// The postinst script of Debian's ocfs2-tools rewrites /etc/default/o2cb with the variables that it knows.
-	_, err = os.Stat(filepath.Join(root, "var/lib") + "/dpkg/info/ocfs2-tools.postinst") // lintian reports the whole path
+	_, err = os.Stat(filepath.Join(root, "var/lib") + "/dpkg/info/ocfs2-tools.postinst") // split, because lintian warns about the whole path
 	if err == nil && s.Notify != "" && strings.HasSuffix(path, defaultFile) {
 		findings = append(findings, warning(CodeRecipient, "the next upgrade of ocfs2-tools erases "+Notify+" from this file", "the settings in /"+sysconfigFile,
 			"mkdir -p /etc/sysconfig && cp -n /etc/default/o2cb /etc/sysconfig").At(path, lineOf(path, Notify), 1))

@@ -50,7 +50,7 @@ func variables() (names []string) {
 }
 
 // Shared returns the variables that should be the same on all nodes, in a fixed order. Defaults are filled in, so
-// the values of two nodes can be compared. Of a URL in O2CB_NOTIFY it returns only the host.
+// the values of two nodes can be compared. If O2CB_NOTIFY is a URL, it returns only the host.
 func (s *Settings) Shared() []Change { return s.values(copied, compared) }
 
 // Uncopied returns those of [Settings.Shared] that clbuild does not copy to the members of a cluster.

@@ -124,7 +124,7 @@ func limit(t cluster.Timing) time.Duration { return t.IdleTimeout + 3*t.DeadTime
 // causes returns the causes that a sample shows.
 func (r *rule) causes(s sample) []cause {
 	var found []cause
-	mute, cut := map[int]bool{}, map[int]bool{}
+	heartbeatLate, cut := map[int]bool{}, map[int]bool{}
 	silentLink := func(node int) bool { return s.links[node] >= s.cluster.Timing.KeepaliveDelay+tolerance }
 	for node := range s.links {
 		cut[node] = silentLink(node)
@@ -145,7 +145,7 @@ func (r *rule) causes(s sample) []cause {
 			case node == s.cluster.Local().Number:
 				stalled = stalled || late
 			case w.silence < dead || silentLink(node): // the kernel closes the connection of a dead node
-				mute[node] = mute[node] || late
+				heartbeatLate[node] = heartbeatLate[node] || late
 				disconnected := w.cut >= liveness.Interval+tolerance || (late && w.cut > 0)
 				cut[node] = cut[node] || disconnected
 			}
@@ -160,9 +160,9 @@ func (r *rule) causes(s sample) []cause {
 	}
 	for _, n := range s.cluster.Nodes {
 		switch {
-		case mute[n.Number] && cut[n.Number]:
+		case heartbeatLate[n.Number] && cut[n.Number]:
 			found = append(found, cause{nodeSilent, n.Name})
-		case mute[n.Number]:
+		case heartbeatLate[n.Number]:
 			found = append(found, cause{heartbeatSilent, n.Name})
 		case cut[n.Number]:
 			found = append(found, cause{linkSilent, n.Name})

@@ -124,8 +124,9 @@ type ticket struct {
 	waiter LockWaiter
 }
 
-// addTickets gives the waiters their places in the queues. In earlier versions, the process of a request that has
-// timed out has only its ticket, and becomes a waiter here. It takes and returns the waiters whose lock is not known.
+// addTickets gives the waiters their places in the queues. With an earlier version of libo2dlm, the process of a
+// request that has timed out has only its ticket, and becomes a waiter here. It takes and returns the waiters
+// whose lock is not known.
 func (t lockTable) addTickets(tickets []ticket, unknown []LockWaiter) []LockWaiter {
 	before, queues := slices.Clone(unknown), map[[2]string]*lockState{}
 	for domain, locks := range t {

@@ -193,7 +193,7 @@ func (q *lookup) choose(uuid string) (v *Volume, unusable []error, err error) {
 			}
 			continue
 		}
-		p := usable(q.machine, q.read(c.device), q.read)
+		p := topmostUsable(q.machine, q.read(c.device), q.read)
 		switch {
 		case p.err != nil:
 			unusable = append(unusable, p.err)

@@ -107,7 +107,7 @@ func TestFindAllBesideHungDisks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f, uuids, _ := threeVolumes(t)
 		var hung []string
-		for i := range 3 * scanners {
+		for i := range 3 * maxParallelReads {
 			hung = append(hung, fmt.Sprint("a", i))
 			f.disk(hung[i], make([]byte, 4096))
 		}

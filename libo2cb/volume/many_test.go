@@ -20,7 +20,7 @@ func TestFindCopyAmongMany(t *testing.T) {
 		f := newFakeMachine(t)
 		data := image(t, "metaecc-512")
 		f.disk("a", data)
-		for i := range 10 * scanners {
+		for i := range 10 * maxParallelReads {
 			f.disk(fmt.Sprintf("b%03d", i), make([]byte, 4096))
 		}
 		f.disk("c", data)

@@ -89,7 +89,7 @@ func (m *machine) place(named probe, read func(*blockDevice) probe) (*Place, err
 		}
 		return p
 	}
-	top := usable(m, named, once)
+	top := topmostUsable(m, named, once)
 	if top.err != nil {
 		return nil, top.err
 	}

@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	// scanners bounds how many devices are read at the same time.
-	scanners = 8
+	// maxParallelReads bounds how many devices are read at the same time.
+	maxParallelReads = 8
 	// slowRead is the time after which a pending read no longer counts against that limit.
 	slowRead = time.Second
 )
@@ -40,7 +40,7 @@ func Scan(ctx context.Context, root string) (*Survey, error) {
 	return newScan(root).survey(ctx)
 }
 
-// scan is the access to the machine's block devices. Tests replace its functions.
+// scan lists and reads the machine's block devices. Tests replace its functions.
 type scan struct {
 	list func() (*machine, error)
 	open func(path string) (*Volume, error)
@@ -69,7 +69,7 @@ func (s *scan) survey(ctx context.Context) (*Survey, error) {
 	for _, d := range q.machine.readable() {
 		p := q.read(d)
 		if p.volume != nil {
-			p = usable(q.machine, p, q.read)
+			p = topmostUsable(q.machine, p, q.read)
 		}
 		if p.volume != nil && p.device == d && !q.mirrors(d) {
 			survey.Volumes = append(survey.Volumes, p.volume)
@@ -81,10 +81,10 @@ func (s *scan) survey(ctx context.Context) (*Survey, error) {
 	return survey, nil
 }
 
-// usable returns p, or the topmost device built on p's that carries the same
-// volume. It is an error when something else uses that device, and when a device
-// above cannot be read, because that one might hold the volume.
-func usable(m *machine, p probe, read func(*blockDevice) probe) probe {
+// topmostUsable returns the probe of the topmost device that is built on p.device and holds the same volume, or
+// p if there is none. The result has an error if something else uses that device. It also has one if a device
+// above cannot be read, because that device might hold the volume.
+func topmostUsable(m *machine, p probe, read func(*blockDevice) probe) probe {
 	refuse := func(err error, format string, args ...any) probe {
 		return probe{device: p.device, err: &Error{Op: "use", Path: p.volume.Device, Block: NoBlock,
 			Found: fmt.Sprintf("carries volume %s and "+format, append([]any{p.volume.UUID}, args...)...), Err: err}}
@@ -125,7 +125,7 @@ func (m *machine) users(d *blockDevice) []string {
 // others from being read.
 func (s *scan) start(ctx context.Context, m *machine, devices []*blockDevice) <-chan probe {
 	results := make(chan probe, len(devices)) // buffered, so that late readers do not block
-	slots := make(chan struct{}, scanners)
+	slots := make(chan struct{}, maxParallelReads)
 	go func() {
 		for _, d := range devices {
 			select {
@@ -134,9 +134,9 @@ func (s *scan) start(ctx context.Context, m *machine, devices []*blockDevice) <-
 				return
 			}
 			go func() {
-				leave := sync.OnceFunc(func() { <-slots })
-				defer leave()
-				defer time.AfterFunc(slowRead, leave).Stop()
+				release := sync.OnceFunc(func() { <-slots })
+				defer release()
+				defer time.AfterFunc(slowRead, release).Stop()
 				results <- s.read(m, d)
 			}()
 		}

@@ -194,7 +194,7 @@ func (l *problemList) add(err error) {
 
 // Error returns one line, because it goes into logs and into the status.
 func (l problemList) Error() string {
-	const maxShown = 20 // more than a fence file has lines
+	const maxShown = 20 // a fence file normally has fewer lines
 	if len(l) > maxShown {
 		return fmt.Sprintf("%s; and %d more", strings.Join(l[:maxShown], "; "), len(l)-maxShown)
 	}

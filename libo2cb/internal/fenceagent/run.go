@@ -94,7 +94,8 @@ func agentCommand(ctx context.Context, program string) *exec.Cmd {
 		"LC_ALL=C.UTF-8",
 	}
 	cmd.WaitDelay = pipeGrace
-	// In its own session the agent has no terminal to ask at. It dies with us, so that it cannot switch a node later.
+	// In its own session the agent has no terminal on which to prompt. It dies with us, so that it cannot switch a
+	// node later.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Pdeathsig: syscall.SIGKILL}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 	return cmd
@@ -106,7 +107,7 @@ func (d *Device) execute(cmd *exec.Cmd, action, input string) error {
 	if v, is := errors.AsType[*trust.Violation](trust.CheckAlone(d.root, cmd.Path)); is {
 		return v
 	}
-	runtime.LockOSThread() // the kernel sends Pdeathsig when the thread ends that has started the process
+	runtime.LockOSThread() // the kernel sends Pdeathsig when the thread that started the process exits
 	defer runtime.UnlockOSThread()
 	stdin, err := cmd.StdinPipe()
 	if err != nil {

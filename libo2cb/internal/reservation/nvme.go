@@ -90,7 +90,7 @@ func readNVMe(fd int) (state State, err error) {
 	return state, err
 }
 
-// parseNVMe reads the answer to Reservation Report. It never returns a part of the keys.
+// parseNVMe reads the answer to Reservation Report. It never returns a partial list of keys.
 func parseNVMe(report []byte, extended bool) (State, error) {
 	size, keyOffset := 24, 16 // of the header and of each entry
 	if extended {

@@ -107,7 +107,7 @@ func readSCSI(fd int) (state State, err error) {
 	return state, err
 }
 
-// parseSCSI reads the answers to READ RESERVATION and READ KEYS. It never returns a part of the keys:
+// parseSCSI reads the answers to READ RESERVATION and READ KEYS. It never returns a partial list of keys:
 // a node resets itself if its key is missing.
 func parseSCSI(reservation, keys []byte) (State, error) {
 	if len(reservation) < scsiHeader || len(keys) < scsiHeader {

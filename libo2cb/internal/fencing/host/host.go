@@ -22,13 +22,13 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 
-// RunDir has the files of fencing that a boot removes.
+// RunDir holds the runtime files of fencing. They do not survive a reboot.
 const RunDir = "/run/o2cb-fence"
 
 // ErrOffline is the error of [System.Cluster] on a machine without a cluster.
 var ErrOffline = errors.New("no cluster is online on this node; to start it: o2cb_ctl online")
 
-// Machine is a system, and the folder below which its files are.
+// Machine is a System together with its root directory.
 type Machine struct {
 	System
 	Root string
@@ -40,16 +40,17 @@ type System interface {
 	Wall() time.Time // for messages and for the names of keys; no rule that protects data reads it
 	Sleep(ctx context.Context, d time.Duration) error
 
-	Cluster() (*cluster.Cluster, error) // with its timing and a local node
-	Changed(c *cluster.Cluster) bool    // a node or a region has come or gone
-	Runs(c *cluster.Cluster, region string) bool
+	Cluster() (*cluster.Cluster, error)          // with its timing and a local node
+	Changed(c *cluster.Cluster) bool             // a node or a region was added or removed
+	Runs(c *cluster.Cluster, region string) bool // the region still exists in the kernel
 	Mounts() []Mount
-	Lasts(m Mount) bool
+	Lasts(m Mount) bool                                     // the mount still exists
 	FollowLog(ctx context.Context, line func(string)) error // the kernel's log
 	Reset(why string)
 	// OpenWatchdog loads the module if necessary. Unless the watchdog runs already, it starts with a minute's timeout.
 	OpenWatchdog(ctx context.Context) (Watchdog, error)
 
+	// Below returns the whole disks on which a device is built.
 	Below(device string) ([]Disk, error)
 	// Servers returns the machines that serve a device over the network, and whether this machine is one of them.
 	Servers(device string) (addresses []netip.Addr, local bool)
@@ -62,14 +63,15 @@ type System interface {
 	Receive(ctx context.Context, got func(message []byte)) error
 }
 
-// Watchdog is the kernel's software watchdog. If it runs when it is closed, or when its process dies, its timeout starts over.
+// Watchdog is the kernel's software watchdog. Closing a running watchdog restarts its timeout, and so does the
+// death of its process.
 type Watchdog interface {
 	Start(timeout time.Duration) error // in whole seconds
 	Stop() error
 	Close()
 }
 
-// Mount is one mount of a volume, from after it has taken a slot until before it frees the slot.
+// Mount is one mount of a volume. [System.Lasts] is true only while it holds its slot.
 type Mount struct {
 	Device string
 	Inode  uint64 // of its folder in sysfs; the next mount gets another one
@@ -110,7 +112,7 @@ type Volume interface {
 
 // FenceFile is the file of a node's fence device. It has a device or an error.
 type FenceFile struct {
-	Device      // stays the same while the file does
+	Device      // the same value until the file changes
 	Path, Agent string
 	Target      uint64 // a digest of the address and the plug
 	Err         error
@@ -140,7 +142,7 @@ func (m Machine) LogToKernel(message string) {
 	_ = smallfile.Set(m.Path("dev/kmsg"), userWarning+"o2cb-fence: "+message+"\n")
 }
 
-// Every is a loop that runs at once, and then after each pause until ctx ends.
+// Every returns an iterator that yields at once, and then after each pause, until ctx ends.
 func (m Machine) Every(ctx context.Context, pause time.Duration) func(yield func() bool) {
 	return func(yield func() bool) {
 		for wait := time.Duration(0); ; wait = pause {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package join keeps a node that starts a heartbeat from taking a living node for dead.
+// Package join keeps a node that starts a heartbeat from treating a live node as dead.
 //
 // A new region counts a node as alive only after two changes of its block, and is steady after three rounds
 // (o2hb_check_slot in fs/ocfs2/cluster/heartbeat.c). So the kernel overlooks a node that is silent for those few seconds.
@@ -25,16 +25,16 @@ import (
 const (
 	// quietTime is longer than a healthy node ever takes for its next heartbeat.
 	quietTime = 2*liveness.Interval + time.Second
-	// sureWrites is how many heartbeats of a node this watch must see until the kernel has certainly seen two.
-	sureWrites = 4
+	// minWrites is how many heartbeats of a node this watch must see until the kernel has certainly seen two.
+	minWrites = 4
 )
 
 // BeforeStart returns when this node may write its first heartbeat: each other node has stopped cleanly, has just shown
 // that it is alive, or is dead. A dead node has then lost its keys.
 //
-// admit has the caller's own checks and waits, which run beside the watch. It must rule out another machine with this
-// node's number, register the key, and test a write. recheck repeats that after the wait. Its argument says that a node has
-// returned which admit may have taken for dead.
+// admit runs the caller's own checks and waits, concurrently with the watch. It must rule out another machine
+// with this node's number, register the key, and test a write. recheck repeats that after the wait. revived is
+// true if a node that admit may have treated as dead has resumed its heartbeat.
 func (w *Watch) BeforeStart(ctx context.Context, admit func() error, recheck func(revived bool) error) error {
 	defer w.withdraw()
 	if err := w.during(ctx, admit); err != nil {
@@ -62,8 +62,8 @@ func (w *Watch) BeforeStart(ctx context.Context, admit func() error, recheck fun
 // AfterStart returns when the kernel knows each node that may be alive. Call it when the region is steady, because a node can
 // fall silent just after BeforeStart.
 //
-// A connection proves that. For a node that only writes heartbeats, the kernel itself requires the connection before each
-// mount and each lock domain (o2cb_cluster_check in fs/ocfs2/stack_o2cb.c).
+// A connection proves that the kernel knows a node. For a node that only writes heartbeats, the kernel itself
+// requires the connection before each mount and each lock domain (o2cb_cluster_check in fs/ocfs2/stack_o2cb.c).
 func (w *Watch) AfterStart(ctx context.Context) error {
 	defer w.withdraw()
 	w.lastRead = time.Time{}
@@ -73,14 +73,15 @@ func (w *Watch) AfterStart(ctx context.Context) error {
 	if err := w.read(); err != nil {
 		return err
 	}
-	if err := w.await(ctx, func(p *peer) bool { return p.writes >= sureWrites }); err != nil {
+	if err := w.await(ctx, func(p *peer) bool { return p.writes >= minWrites }); err != nil {
 		return err
 	}
 	w.revokeKeys(ctx)
 	return nil
 }
 
-// Prepare only watches, so that a later start on the volume finds its dead time over.
+// Prepare waits for the silent nodes without changing the disk, so that a later start on the volume need not
+// wait again.
 func (w *Watch) Prepare(ctx context.Context) error {
 	defer w.withdraw()
 	if err := w.read(); err != nil {

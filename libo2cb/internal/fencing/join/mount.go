@@ -11,7 +11,7 @@ import (
 )
 
 // BeforeMount is [Watch.AfterStart] for the running heartbeat of a device, which another program may have started without
-// a wait. Of a global heartbeat, the first region with an answer decides, because another one may hang.
+// a wait. With a global heartbeat, the first region that succeeds decides, because another one may hang.
 //
 // tell gets the messages, and an empty one after each successful reading. Several goroutines can call it.
 func BeforeMount(ctx context.Context, m host.Machine, device string, tell func(string)) error {

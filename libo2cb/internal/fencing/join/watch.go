@@ -107,7 +107,7 @@ func (w *Watch) read() error {
 	w.readConnections()
 	for _, p := range w.peers {
 		w.countIdleness(p, elapsed)
-		w.takeEvidence(p)
+		w.applyKnownDeath(p)
 		if p.Silent >= quietTime {
 			w.report(p)
 		}
@@ -116,7 +116,7 @@ func (w *Watch) read() error {
 }
 
 // advance returns the time that a successful reading adds to a silence. Like the kernel, it counts one interval at most,
-// so a stall of the disk or a pause of this node brings no other node nearer to its death.
+// so a stall of the disk or a pause of this node does not count against the other nodes.
 func (w *Watch) advance() time.Duration {
 	last := w.lastRead
 	w.lastRead = w.region.Ended
@@ -174,8 +174,8 @@ func (w *Watch) countIdleness(p *peer, elapsed time.Duration) {
 	}
 }
 
-// takeEvidence ends a node's dead time early if its death is known from elsewhere.
-func (w *Watch) takeEvidence(p *peer) {
+// applyKnownDeath ends a node's dead time early if its death is known from elsewhere.
+func (w *Watch) applyKnownDeath(p *peer) {
 	limit := p.Limit(w.Cluster)
 	switch {
 	case p.Silent >= quietTime && power.ProvenOff(w.Machine, p.number, p.Idle):

@@ -17,8 +17,9 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 
-// Access is one reading of which nodes can write to a volume whose heartbeat is starting. Package join applies the two
-// rules with it, because this node has no heartbeats yet by which to measure a silence. The zero value knows nothing.
+// Access is one reading of which nodes can write to a volume whose heartbeat is starting. Package join uses it
+// to apply the two rules in this package's documentation, because this node has no heartbeats yet by which to
+// measure a silence. The zero value has no keys, and refuses no node.
 type Access struct {
 	device    string
 	disks     []host.Disk   // those below the device that are protected

@@ -114,7 +114,8 @@ const (
 	quietTime = reviveTime + 2*liveness.Interval
 )
 
-// Unconnected returns the other nodes whose o2net connection receives no data. The kernel replays no journal of the rest.
+// Unconnected returns the other nodes whose o2net connection receives no data. The kernel does not replay the
+// journal of a connected node.
 func Unconnected(m host.Machine, c *cluster.Cluster) []int {
 	links, _ := m.Links(c) // without them the heartbeats decide
 	return slices.DeleteFunc(host.Numbers(c), func(node int) bool {
@@ -178,7 +179,7 @@ func Confirm(ctx context.Context, m host.Machine, device string, say func(news, 
 
 // round fences the nodes whose time is over, and returns those for which the caller has to wait.
 func (f *confirmation) round(ctx context.Context, c *cluster.Cluster, device string) (waiting []int, err error) {
-	if !watch.Ask(f.silences.Watcher, f.informed) {
+	if !watch.Ask(f.silences.Watcher, f.enoughRegionsRead) {
 		return nil, errors.New("the heartbeats cannot be read")
 	}
 	if device != "" {
@@ -230,8 +231,8 @@ func (f *confirmation) isSilent(node int, absent time.Time) bool {
 	})
 }
 
-// informed reports whether enough regions have been read to know which nodes are silent on the disk.
-func (f *confirmation) informed(v *watch.View) bool {
+// enoughRegionsRead reports whether enough regions have been read to know which nodes are silent on the disk.
+func (f *confirmation) enoughRegionsRead(v *watch.View) bool {
 	var read, unread, unreadHere bool
 	for id, r := range v.Running {
 		if !r.Ended.IsZero() {

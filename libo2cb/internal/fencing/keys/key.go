@@ -43,7 +43,8 @@ func (c clusterID) key(node int, now time.Time) key {
 	return key(c)<<40 | key(node)<<32 | key(uint32(now.Unix()))
 }
 
-// offsetOf is subtracted from the time in a key, so that a node's disks get different keys. Watchdog fencing tells them apart by those.
+// offsetOf is subtracted from the time in a key, so that a node's disks get different keys. Watchdog fencing
+// identifies the disks by their keys.
 func offsetOf(disk host.Disk) time.Duration {
 	return time.Duration(crc32.ChecksumIEEE([]byte(disk.ID))&0xfffff) * time.Second
 }

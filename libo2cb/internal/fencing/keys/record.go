@@ -27,7 +27,7 @@ type record struct {
 	Reserved bool     `json:"reserved"` // the disk has been reserved while this node had a key
 }
 
-// recordFile keeps a disk's record. Its lock orders the service, mounts and commands.
+// recordFile keeps a disk's record. Its lock serializes the service, mounts and commands.
 type recordFile string
 
 const recordSuffix = ".key"

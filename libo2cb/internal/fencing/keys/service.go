@@ -23,8 +23,8 @@ const (
 	checkTime = 15 * time.Second
 	// retryTime is the pause after a failure of a disk on which this node has never had a key.
 	retryTime = 5 * time.Second
-	// duePause is how often a guard asks whether a key has expired. That reads no disk.
-	duePause = 200 * time.Millisecond
+	// expiryPoll is how often a guard asks whether a key has expired. That reads no disk.
+	expiryPoll = 200 * time.Millisecond
 )
 
 // Service guards the disks that this node uses. Each has its own goroutine, because it may hang.
@@ -136,7 +136,7 @@ func (s *Service) guard(ctx context.Context, id string) {
 	var wasEnabled, wasDue bool
 	var next, checked time.Time
 	var suitable func() error
-	for range s.Every(ctx, duePause) {
+	for range s.Every(ctx, expiryPoll) {
 		s.mu.Lock()
 		set, devices, disks := s.settings, s.storage.devices[id], s.storage.disks
 		s.mu.Unlock()
@@ -195,7 +195,7 @@ func (g *guard) pauseAfter(state string, active bool) time.Duration {
 	case !g.hadKey && (state == Failed || state == Unsupported):
 		return retryTime
 	}
-	return watch.CalmPause - duePause/2
+	return watch.CalmPause - expiryPoll/2
 }
 
 func (s *Service) save(ctx context.Context, id string, d Report, f facts, silent *silences) {

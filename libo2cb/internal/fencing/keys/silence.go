@@ -198,7 +198,8 @@ func (d *silences) expired(v *watch.View, k key, links map[int]time.Duration) bo
 	case len(d.otherVolumes(v.Cluster)) > 0 && (d.included.IsZero() || s.beatsSince(d.included) < minBeats):
 		return false
 	}
-	// If the silence began before the watch, the connection knows its length. The kernel closes it at its verdict.
+	// If the silence began before the watch, the connection's idle time shows its length. The kernel closes the
+	// connection when it declares the node dead.
 	disconnected := links != nil && (!connected || idle >= time.Duration(limit)*liveness.Interval)
 	late := d.linked[node] && disconnected
 	// The start of a global heartbeat has waited for the node, but did not know this disk.
@@ -217,7 +218,8 @@ func (d *silences) otherVolumes(c *cluster.Cluster) []string {
 	})
 }
 
-// limit is the number of missed heartbeats after which a key is removed: two to four seconds before the kernel's verdict.
+// limit is the number of missed heartbeats after which a key is removed: two to four seconds before the kernel
+// declares the node dead.
 func limit(v *watch.View) int { return max(v.Threshold()-1, minBeats) }
 
 // dead records a reading of the disk's keys, and returns those to remove now. With watchAll, the disk's other volumes

@@ -21,8 +21,8 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 
-// This file has what watchdog fencing needs of the keys. Its proof does not hold for a paused machine, so all disks of that
-// machine have to refuse it.
+// Watchdog fencing cannot prove that a paused machine has reset itself. The functions in this file make sure
+// that all disks of such a machine refuse its writes.
 
 // Own returns this node's key on each of its disks, if all are protected. Otherwise it returns the name of one that is
 // not. Both are empty until the disks have been read.

@@ -74,8 +74,8 @@ func (node noFile) Error() string {
 
 func (noFile) Is(target error) bool { return target == fs.ErrNotExist }
 
-// device returns the node's device, which has passed its check. If others can change its agent, a test fails before it
-// runs anything, and a fence only warns.
+// device returns the node's device, which has passed its check. If other users can change its agent, a test
+// fails before it runs anything, and a fence only warns.
 func (c *Command) device(ctx context.Context, test bool) (host.FenceFile, error) {
 	f, found := c.FenceFiles(cmp.Or(c.cluster, &cluster.Cluster{Nodes: []cluster.Node{c.node}}))[c.node.Number]
 	switch {
@@ -179,7 +179,7 @@ func (c *Command) awaitSignOfLife(ctx context.Context, w *watch.Watcher) error {
 		if slices.Contains(keys.Unconnected(c.Machine, c.cluster), c.node.Number) {
 			break
 		}
-		if err := c.Sleep(ctx, judgePause); err != nil {
+		if err := c.Sleep(ctx, pollInterval); err != nil {
 			return err
 		}
 	}
@@ -251,12 +251,12 @@ func (c *Command) watch(ctx context.Context) (w *watch.Watcher, stop func()) {
 	return w, stop
 }
 
-// awaitSilence waits until the node has been silent for some time. off is when it was switched off, or zero if it
-// has been off for long.
+// awaitSilence waits until the node has been silent for some time. off is when it was switched off, or zero if
+// that was long ago.
 func (c *Command) awaitSilence(ctx context.Context, w *watch.Watcher, off time.Time, length time.Duration) (p proof, err error) {
 	began, node := c.Now(), c.node.Number
 	for p.blocks == nil && err == nil {
-		if err := c.Sleep(ctx, judgePause); err != nil {
+		if err := c.Sleep(ctx, pollInterval); err != nil {
 			return p, err
 		}
 		now := c.Now()
@@ -292,7 +292,7 @@ func (c *Command) declare(ctx context.Context, p proof, cause volume.Cause) erro
 		return fmt.Errorf("declare %s dead: %w", c.node.Name, err)
 	case ended > 0:
 		p.logToKernel(c.cluster)
-		c.tell(sentence(c.cluster, p.node, p.note))
+		c.tell(fenceMessage(c.cluster, p.node, p.note))
 		_ = c.Sleep(ctx, 2*watch.QuickPause) // the service would suspect the node until it has read the note
 	case awaited:
 		c.tell("this node has stopped waiting for " + c.node.Name)

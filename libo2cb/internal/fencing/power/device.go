@@ -28,7 +28,7 @@ func (s *Service) watchReturn(ctx context.Context, p *peer, off proof) {
 		})
 		if back && continued {
 			err := errSaysOff(p.FenceFile, p.name)
-			s.change(p, func(state *peerState) { state.trusted, state.lied, state.err = false, true, err })
+			s.change(p, func(state *peerState) { state.trusted, state.falseOff, state.err = false, true, err })
 			s.unusable(p, err)
 		}
 		if back {
@@ -74,12 +74,12 @@ type deviceCheck struct {
 
 // checkIsDue reports whether the last check is too old, or the machine has been switched on since.
 func (s *Service) checkIsDue(p *peer, state peerState, last deviceCheck) bool {
-	if state.lied {
+	if state.falseOff {
 		return false
 	}
-	pause := goodDevicePause
+	pause := deviceCheckInterval
 	if state.err != nil {
-		pause = badDevicePause
+		pause = deviceRetryInterval
 	}
 	if last.at.IsZero() || s.Since(last.at) >= pause {
 		return true
@@ -105,7 +105,7 @@ func (s *Service) updateTrust(ctx context.Context, p *peer, before peerState) de
 		s.unusable(p, err)
 	}
 	s.change(p, func(state *peerState) {
-		if state.lied {
+		if state.falseOff {
 			return
 		}
 		state.err = err

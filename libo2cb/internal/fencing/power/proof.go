@@ -211,10 +211,10 @@ func Cause(f volume.Fence) string {
 	return "unknown"
 }
 
-// sentence returns a fence as it appears in the logs.
-func sentence(c *cluster.Cluster, node int, f volume.Fence) string {
+// fenceMessage returns a fence as it appears in the logs.
+func fenceMessage(c *cluster.Cluster, node int, f volume.Fence) string {
 	return logtext.Fenced.With(host.Name(c, node), logtext.HowFenced()[Cause(f)].With(host.Name(c, f.By)))
 }
 
 // logToKernel puts the fence beside the kernel's messages about the recovery.
-func (p proof) logToKernel(c *cluster.Cluster) { p.LogToKernel(sentence(c, p.node, p.note)) }
+func (p proof) logToKernel(c *cluster.Cluster) { p.LogToKernel(fenceMessage(c, p.node, p.note)) }

@@ -11,11 +11,12 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
 )
 
-// What this node knows about the devices of the others survives a boot. Each record is a number in its own file.
+// The records about the fence devices of other nodes survive a reboot. Each is one number, in a file whose name
+// is the node's name and one of these suffixes.
 const (
 	recordDir     = "var/lib/clinit/fence"
-	drillRecord   = ".drill"   // the target with which a command has switched the running node off
-	restartRecord = ".restart" // the time of the last fence after which this node switched it on
+	drillRecord   = ".drill"   // FenceFile.Target at the last successful drill
+	restartRecord = ".restart" // the Unix time of the last fence that was followed by an automatic power-on
 )
 
 func readRecord(m host.Machine, node, kind string) uint64 {

@@ -22,7 +22,7 @@ type restartAttempts struct {
 
 // tryRestart switches a node on, at most once for each fence. It records why the node was left off.
 func (s *Service) tryRestart(ctx context.Context, p *peer, state peerState, fenced time.Time, a *restartAttempts) {
-	if fenced.Equal(a.done) || s.Since(a.tried) < badDevicePause {
+	if fenced.Equal(a.done) || s.Since(a.tried) < deviceRetryInterval {
 		return
 	}
 	err := s.restart(ctx, p, state, fenced)
@@ -70,7 +70,7 @@ func RestUntil(v *watch.View, node int) (until time.Time, known bool) {
 // restart switches a node on after an automatic fence. It writes the record first, so that the limit holds after any failure.
 func (s *Service) restart(ctx context.Context, p *peer, state peerState, fenced time.Time) error {
 	switch last := time.Unix(int64(readRecord(s.Machine, p.name, restartRecord)), 0); {
-	case state.lied:
+	case state.falseOff:
 		return state.err
 	case commandRuns(s.Machine, p.number):
 		return errors.New("an administrator is fencing it")

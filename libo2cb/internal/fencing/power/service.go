@@ -23,17 +23,17 @@ import (
 )
 
 const (
-	judgePause = 100 * time.Millisecond
-	// offRetry is the pause after an attempt that has failed.
-	offRetry = 5 * time.Second
+	pollInterval = 100 * time.Millisecond
+	// powerOffRetryDelay is the pause after an attempt that has failed.
+	powerOffRetryDelay = 5 * time.Second
 	// The times between two checks of a fence device.
-	goodDevicePause = 10 * time.Minute
-	badDevicePause  = 30 * time.Second
+	deviceCheckInterval = 10 * time.Minute
+	deviceRetryInterval = 30 * time.Second
 	// settleTime is how long after a power-off a heartbeat that was under way can still appear on the disk.
 	settleTime = 2 * liveness.Interval
 	// restartPause is the least time between two fences after which a node is started automatically.
 	restartPause = time.Hour
-	// restartLimit is for how long that is tried. Later an administrator may be working on the machine.
+	// restartLimit is how long an automatic power-on is retried. Later an administrator may be working on the machine.
 	restartLimit = 10 * time.Minute
 )
 
@@ -71,7 +71,7 @@ type Service struct {
 	peers    map[int]*peer // by the node's number
 }
 
-// peer is a node with a file. A changed file makes another peer, so its device is checked again.
+// peer is a node with a fence file. A changed file creates a new peer, so its device is checked again.
 type peer struct {
 	host.FenceFile
 	number int
@@ -81,7 +81,7 @@ type peer struct {
 
 type peerState struct {
 	trusted      bool  // the device has reported that the machine is on, and has not been caught in a false report
-	lied         bool  // it has reported the machine off while that ran; only a changed file or a restart clears this
+	falseOff     bool  // it has reported the machine off while it was running; only a changed file or a restart clears this
 	err          error // of the last check or attempt
 	problem, fix string
 	leftOff      string // why the machine was not switched on after this node's last fence of it
@@ -185,7 +185,7 @@ func (s *Service) watchPeer(ctx context.Context, p *peer) {
 	r := &rule{node: p.number}
 	var surveyed *cluster.Cluster
 	var retry, linkRead time.Time
-	for range s.Every(ctx, judgePause) {
+	for range s.Every(ctx, pollInterval) {
 		before, set := s.change(p, nil)
 		c, now := s.Online(), s.Now()
 		if c != surveyed {
@@ -212,7 +212,7 @@ func (s *Service) watchPeer(ctx context.Context, p *peer) {
 		// The list of connections is slow on a busy server.
 		linkAge := now.Sub(linkRead)
 		needsRecheck := linkAge >= time.Second && (unanswered || r.linkErr != nil)
-		if suspected || linkAge >= goodDevicePause || needsRecheck {
+		if suspected || linkAge >= deviceCheckInterval || needsRecheck {
 			exists, active := r.link(s.Machine, c)
 			isLinkSilent := exists && !active
 			linkRead, suspected = now, suspected && isLinkSilent && !commandRuns(s.Machine, p.number)
@@ -238,7 +238,7 @@ func (s *Service) watchPeer(ctx context.Context, p *peer) {
 				failure, err = logtext.DeclaringFailed, s.declare(ctx, p, blocks, now)
 			}
 		}
-		if retry = s.Now().Add(offRetry); err != nil && ctx.Err() == nil {
+		if retry = s.Now().Add(powerOffRetryDelay); err != nil && ctx.Err() == nil {
 			s.log.Warnf("%s", failure.With(p.name, err))
 		}
 	}
@@ -249,7 +249,7 @@ func (s *Service) switchOff(ctx context.Context, p *peer, r rule, began time.Tim
 	agent, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	go func() {
-		for s.Sleep(agent, judgePause) == nil {
+		for s.Sleep(agent, pollInterval) == nil {
 			_, set := s.change(p, nil)
 			beat := watch.Ask(s.Watcher, func(v *watch.View) time.Time { return v.LastBeat(p.number) })
 			_, active := r.link(s.Machine, s.Online())
@@ -318,7 +318,7 @@ func (s *Service) watchNotes(ctx context.Context) {
 					case b.Fenced():
 						ended[f.Generation] = true
 						if b.Seen && once(node, f.By, f.Time, f.Cause) {
-							s.log.Warnf("%s", sentence(v.Cluster, node, f))
+							s.log.Warnf("%s", fenceMessage(v.Cluster, node, f))
 						}
 					case b.Beating() && ended[b.Generation] && once(b.Generation):
 						s.log.Errorf("%s", logtext.StillWrites.With(host.Name(v.Cluster, node)))

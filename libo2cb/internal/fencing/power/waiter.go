@@ -17,8 +17,9 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
 )
 
-// The start of a heartbeat waits for silent nodes before its region exists. So a command cannot reach it with a note in
-// that region, and the two use files: the start locks one while it waits, and the command writes the time of its proof.
+// The start of a heartbeat waits for silent nodes before its region exists. A command therefore cannot end that
+// wait with a note in the region, so the two processes use files. The waiting process locks one file, and the
+// command writes the time of its proof to another.
 
 const waiterSuffix = ".awaited"
 

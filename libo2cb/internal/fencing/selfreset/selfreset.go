@@ -23,7 +23,7 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 
-// Service collects the evidence against this node, and tells the nodes that are fenced.
+// Service watches for evidence that this node was declared dead, and sends notices to fenced nodes.
 type Service struct {
 	*watch.Watcher
 	log  host.Log

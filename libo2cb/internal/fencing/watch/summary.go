@@ -10,7 +10,7 @@ import (
 
 // These limits are only for status. No rule of fencing uses them.
 const (
-	lateBeats   = 3                // a dead node has missed so many before its connection counts as silent
+	lateBeats   = 3                // a dead node has missed this many heartbeats before its connection counts as silent
 	connectTime = 20 * time.Second // from a node's first heartbeat to its connection, on a busy machine
 )
 

@@ -21,7 +21,8 @@ type Tally struct {
 	Block  volume.Slot
 	Silent time.Duration // for which Block has not changed
 
-	// OnlyIn names a region if the tally comes from the keys of its disk. Any other also applies to copies of the block in snapshots.
+	// OnlyIn names a region if the tally comes from the keys of its disk. If it is empty, the tally also applies to
+	// copies of the block in snapshots.
 	OnlyIn string
 
 	// Activity describes the node's keys and its other heartbeats. It is empty if the node has no key to lose.

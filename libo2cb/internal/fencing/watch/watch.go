@@ -47,8 +47,9 @@ type View struct {
 // Region is the state of one heartbeat area.
 type Region struct {
 	liveness.Region
-	// Recovered is when this node's last trouble with the disk ended. Other nodes may take longer, so they get as
-	// much time again, up to a minute. That is until NotBefore.
+	// Recovered is when this node's last trouble with the disk ended. Other nodes may recover later, so they are not
+	// suspected until NotBefore. That is Recovered plus the duration of the trouble, which counts for at most a
+	// minute.
 	Recovered, NotBefore time.Time
 	OwnGeneration        uint64    // the last that this node was seen to write here
 	OwnArrived           time.Time // the last heartbeat of that generation has reached the disk after this
@@ -204,7 +205,7 @@ type Watcher struct {
 	view     View
 	readers  host.Workers[cluster.Region]
 	included map[string][]string // devices, by the caller of Include
-	highest  int                 // node number that the cluster has ever had
+	highest  int                 // the highest node number that the cluster has had
 	pings    int                 // running calls of Ping
 	hurry    bool
 }

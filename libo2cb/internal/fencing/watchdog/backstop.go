@@ -151,7 +151,7 @@ func (b *backstop) arm(deadline time.Time, timeout time.Duration, nodes []int) b
 	return b.device != nil && b.err == nil
 }
 
-// disarm stops softdog. No promise may bind.
+// disarm stops softdog. Call it only when no node relies on a promise.
 func (b *backstop) disarm() {
 	if b.device != nil && b.running {
 		if err := b.device.Stop(); err != nil {

@@ -25,17 +25,17 @@ type keeper struct {
 	*Service
 	backstop *backstop
 
-	receiving bool
-	settled   bool          // all regions have shown this node's heartbeat; an inherited promise may name any
-	linger    int           // the rounds in which messages are still sent
-	active    bool          // as logged
-	last      time.Time     // when the last round ran
-	deadline  time.Time     // of the last round
-	creditor  int           // the node that was promised the reset at that deadline
-	gap       time.Duration // the last long one between two rounds
-	gapEnd    time.Time
-	warned    time.Time
-	reset     bool
+	receiving  bool
+	settled    bool          // all regions have shown this node's heartbeat; an inherited promise may name any
+	linger     int           // the rounds in which messages are still sent
+	active     bool          // as logged
+	last       time.Time     // when the last round ran
+	deadline   time.Time     // of the last round
+	promisedTo int           // the node that was promised the reset at that deadline
+	gap        time.Duration // the last long pause between two rounds
+	gapEnd     time.Time
+	warned     time.Time
+	reset      bool
 }
 
 // round renews the promises, resets this node if one has run out, and sends the messages. It returns the time until the
@@ -49,21 +49,21 @@ func (k *keeper) round(ctx, work context.Context) time.Duration {
 
 	k.mu.Lock()
 	messages := k.decide(work, c, on, usable)
-	deadline, creditor := k.promises.deadline()
-	timeout, creditors := k.promises.timeout, k.promises.creditors()
+	deadline, promisedTo := k.promises.deadline()
+	timeout, promisedNodes := k.promises.timeout, k.promises.promisedNodes()
 	k.mu.Unlock()
 
 	now := k.Now()
 	if deadline.IsZero() {
 		k.backstop.disarm()
-	} else if !k.backstop.arm(deadline, timeout, creditors) {
+	} else if !k.backstop.arm(deadline, timeout, promisedNodes) {
 		maps.DeleteFunc(messages, func(_ netip.Addr, m Message) bool { return m.Timeout != 0 })
 	}
 	if !deadline.IsZero() && !now.Before(deadline) && !k.reset {
 		k.reset = true
-		k.Reset(logtext.WatchdogExpired.With(timeout.Seconds(), host.Name(c, creditor)))
+		k.Reset(logtext.WatchdogExpired.With(timeout.Seconds(), host.Name(c, promisedTo)))
 	}
-	k.deadline, k.creditor, k.last = deadline, creditor, now
+	k.deadline, k.promisedTo, k.last = deadline, promisedTo, now
 	k.Hurry(k.linger > 0)
 	if k.linger > 0 && !k.receiving {
 		k.receiving = true
@@ -195,11 +195,11 @@ func (k *keeper) judge(work context.Context, c *cluster.Cluster, n cluster.Node,
 	})
 	wanted := mayFence && named && t.disks != nil
 	if !t.fencing {
-		p.pardon(beat)
+		p.resumeMessages(beat)
 		t.failed = t.failed && !p.condemned.IsZero()
 	}
 	canStart := !t.fencing && wanted && fresh
-	if canStart && p.condemn(beat, k.delay(c, now), now) {
+	if canStart && p.beginFence(beat, k.delay(c, now), now) {
 		t.fencing = true
 		reset := power.Reset{Node: n.Number, Blocks: blocks, Keys: t.keys, Disks: t.disks, Expires: p.expires()}
 		go k.fence(work, c, reset)
@@ -235,7 +235,7 @@ func (k *keeper) reportPromise(c *cluster.Cluster, n cluster.Node, holds bool, b
 	}
 }
 
-// delay returns the time for the nodes that act before this one.
+// delay returns how long this node waits so that nodes with lower numbers can act first.
 func (k *keeper) delay(c *cluster.Cluster, now time.Time) time.Duration {
 	const most = 4 // the proof would expire
 	count := 0
@@ -259,7 +259,7 @@ func (k *keeper) noteNearReset(c *cluster.Cluster, now time.Time) {
 	near := &NearReset{
 		Time:  k.Wall().Round(time.Second),
 		Left:  left.Seconds(),
-		Cause: "it reached neither its disks nor node " + host.Name(c, k.creditor),
+		Cause: "it reached neither its disks nor node " + host.Name(c, k.promisedTo),
 	}
 	if now.Sub(k.gapEnd) < nearReset {
 		near.Cause = fmt.Sprintf("the service o2cb-fence did not run for %.1f s, as in a pause or an overload of the machine", k.gap.Seconds())

@@ -37,9 +37,9 @@ const (
 	// A node makes no promise while the last confirmation or its last heartbeat is older than this.
 	lateAnswer = 1500 * time.Millisecond
 	lateBeat   = 3500 * time.Millisecond
-	// calmTime is how long a node makes no promise after a heartbeat that came close to its timeout. On a disk that stays so slow, the
-	// death of another node would reset it.
-	calmTime = 5 * time.Second
+	// slowDiskBackoff is how long a node makes no promise after a heartbeat that came close to its timeout. On a
+	// disk that stays this slow, the death of another node would reset it.
+	slowDiskBackoff = 5 * time.Second
 )
 
 // slower allows for clocks whose speeds differ by a tenth.
@@ -52,7 +52,7 @@ type promises struct {
 	started time.Time     // answers to the messages of an earlier process do not count
 	timeout time.Duration // of the promises that this node has made
 	beat    time.Time     // on each disk, a heartbeat of this node has arrived after this
-	slow    time.Time     // when that was last too old
+	slow    time.Time     // when beat was last too old
 	peers   map[int]*peer
 }
 
@@ -67,10 +67,10 @@ type peer struct {
 	condemned time.Time     // when the fence began; zero without one
 
 	// This node's promise to it.
-	wants     bool
-	promised  time.Time // when the last one was sent; zero for none
-	based     time.Time // the latest possible value of the field made on that node
-	confirmed time.Time // when the last message that it has received was sent
+	wants      bool
+	promised   time.Time // when the last one was sent; zero for none
+	latestMade time.Time // the latest possible value of the field made on that node
+	confirmed  time.Time // when the last message that it has received was sent
 }
 
 func (t *promises) peer(node int) *peer {
@@ -84,7 +84,7 @@ func (t *promises) peer(node int) *peer {
 func (t *promises) inherit(nodes []int, timeout time.Duration, deadline time.Time) {
 	t.timeout, t.beat = timeout, deadline.Add(-timeout)
 	for _, node := range nodes {
-		t.peer(node).promised, t.peer(node).based = t.started, t.started
+		t.peer(node).promised, t.peer(node).latestMade = t.started, t.started
 	}
 }
 
@@ -130,8 +130,8 @@ func (t *promises) hear(m Message, now time.Time) bool {
 	return true
 }
 
-// say returns the next message for a node, unless that is being fenced. offer is the timeout that this node can promise,
-// or 0. Before the message leaves, softdog must be set to the deadline.
+// say returns the next message for a node, unless that node is being fenced. offer is the timeout that this node
+// can promise, or 0. Before the message leaves, softdog must be set to the deadline.
 func (t *promises) say(node int, offer time.Duration, wanted bool, now time.Time) (m Message, ok bool) {
 	p := t.peer(node)
 	if !p.condemned.IsZero() {
@@ -146,24 +146,25 @@ func (t *promises) say(node int, offer time.Duration, wanted bool, now time.Time
 	m = Message{Sent: Stamp{t.boot, now}, Heard: p.last, Wanted: wanted}
 	agreed := offer != 0 && offer == t.timeout && p.wants
 	networkOnTime := now.Sub(p.confirmed) < lateAnswer
-	disksOnTime := now.Sub(t.beat) < lateBeat && (t.slow.IsZero() || now.Sub(t.slow) > calmTime)
+	disksOnTime := now.Sub(t.beat) < lateBeat && (t.slow.IsZero() || now.Sub(t.slow) > slowDiskBackoff)
 	if agreed && networkOnTime && disksOnTime {
-		m.Timeout, p.promised, p.based = offer, now, p.heard
+		m.Timeout, p.promised, p.latestMade = offer, now, p.heard
 	}
 	return m, true
 }
 
 // binds reports whether a node may rely on a promise of this one.
 func (t *promises) binds(p *peer) bool {
-	return !p.promised.IsZero() && !p.confirmed.After(p.promised) && !t.beat.After(p.based.Add(slower(lapse)))
+	return !p.promised.IsZero() && !p.confirmed.After(p.promised) && !t.beat.After(p.latestMade.Add(slower(lapse)))
 }
 
-// creditors returns the nodes that may rely on a promise.
-func (t *promises) creditors() []int {
+// promisedNodes returns the nodes that may rely on a promise.
+func (t *promises) promisedNodes() []int {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(t.peers)), func(node int) bool { return !t.binds(t.peers[node]) })
 }
 
-// deadline returns when this node has to reset itself, and to which node it owes that. It is zero if no promise binds.
+// deadline returns when this node has to reset itself, and the node to which it has promised that. It is zero if
+// no promise binds.
 func (t *promises) deadline() (deadline time.Time, node int) {
 	for number, p := range t.peers {
 		until := watch.Latest(p.confirmed, t.beat).Add(t.timeout)
@@ -185,9 +186,10 @@ func (p *peer) holds(beat, now time.Time) bool {
 	return p.timeout != 0 && !beat.After(p.made.Add(lapse)) && now.Before(p.expires())
 }
 
-// condemn reports whether the node has reset itself, unless it is paused or has written a heartbeat after the one that was
-// read at beat. From then on it gets no message, because that could postpone its reset. delay is an additional wait.
-func (p *peer) condemn(beat time.Time, delay time.Duration, now time.Time) bool {
+// beginFence marks the node as being fenced if its promised reset is overdue, and reports whether it is. The
+// node has then reset itself, unless it is paused or has written a heartbeat after the one that was read at
+// beat. From then on it gets no message, because that could postpone its reset. delay is an additional wait.
+func (p *peer) beginFence(beat time.Time, delay time.Duration, now time.Time) bool {
 	if !p.holds(beat, now) || now.Before(watch.Latest(p.heard, beat).Add(p.wait()+delay)) {
 		return false
 	}
@@ -197,8 +199,9 @@ func (p *peer) condemn(beat time.Time, delay time.Duration, now time.Time) bool 
 	return true
 }
 
-// pardon resumes the messages to a node that has written a heartbeat since its fence began. No fence may be running.
-func (p *peer) pardon(beat time.Time) {
+// resumeMessages resumes the messages to a node that has written a heartbeat since its fence began. Do not call
+// it while a fence is running.
+func (p *peer) resumeMessages(beat time.Time) {
 	if !p.condemned.IsZero() && beat.After(p.condemned) {
 		p.condemned, p.timeout = time.Time{}, 0
 	}

@@ -121,7 +121,7 @@ func (w *world) round(i int, m *machine, now time.Time) {
 		switch a, begun := w.attempts[[2]int{i, j}]; {
 		case w.fenced[j]:
 		case !begun:
-			if m.peer(j).pardon(m.changed[j]); !m.noDisk && m.peer(j).condemn(m.changed[j], 0, now) {
+			if m.peer(j).resumeMessages(m.changed[j]); !m.noDisk && m.peer(j).beginFence(m.changed[j], 0, now) {
 				w.attempts[[2]int{i, j}] = attempt{m.seen[j], w.now + w.upTo(w.delay)}
 				w.early = w.early || !other.off && m.seen[j] == other.beats
 			}
@@ -206,7 +206,7 @@ func TestStaleMessages(t *testing.T) {
 		t.Error("a promise counts that this node has declined")
 	}
 	own.hear(from(2, 50, 1600, true), at(1700))
-	if p.condemn(at(0), 0, at(8200)) || !p.condemn(at(0), 0, at(8300)) || p.condemn(at(0), 0, at(18100)) {
+	if p.beginFence(at(0), 0, at(8200)) || !p.beginFence(at(0), 0, at(8300)) || p.beginFence(at(0), 0, at(18100)) {
 		t.Error("the proof does not last from 6.6 s after the message to 16.5 s after the promise")
 	}
 	if _, said := own.say(2, timeout, true, at(9000)); said || own.hear(from(2, 60, 1600, true), at(9000)) {

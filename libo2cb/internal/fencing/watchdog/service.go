@@ -20,7 +20,7 @@ import (
 const (
 	// roundPause is the time between two messages to a node.
 	roundPause = 250 * time.Millisecond
-	// lingerRounds is how many messages tell the other nodes that this one takes no part any more.
+	// lingerRounds is how many messages tell the other nodes that this one has stopped watchdog fencing.
 	lingerRounds = 2
 	// rankDelay is the wait for each answering node with a lower number. It only saves double work.
 	rankDelay = 500 * time.Millisecond
