@@ -66,7 +66,7 @@ func (d *Device) check(ctx context.Context) (*checked, error) {
 	}
 	program, err := d.findProgram()
 	if err != nil {
-		return nil, err
+		return nil, d.withKnownProblems(err)
 	}
 	if target, err := filepath.EvalSymlinks(program); err == nil && refusedAgent(filepath.Base(target)) != "" {
 		return nil, d.refuse(refusedAgent(filepath.Base(target)))
@@ -80,6 +80,27 @@ func (d *Device) check(ctx context.Context) (*checked, error) {
 		return nil, fmt.Errorf("%s is not a fence agent: it prints no valid metadata (%v)", program, err)
 	}
 	return d.match(program, m)
+}
+
+// withKnownProblems adds to an error the problems that Check would report whatever the agent's metadata says. It runs
+// nothing. Use it only if the agent cannot be asked, because the advice is more exact with the metadata.
+func (d *Device) withKnownProblems(err error) error {
+	var problems problemList
+	if why := refusedAgent(d.name()); why != "" {
+		problems.add(d.refuse(why))
+	}
+	unknown := new(metadata)
+	for _, p := range d.parameters {
+		if strings.HasPrefix(p.key, "pcmk_") {
+			problems.add(d.unknownName(unknown, p))
+		} else if refused := unknown.checkParameter(p); refused != nil {
+			problems.add(d.errorAt(p, "%v", refused))
+		}
+	}
+	if len(problems) == 0 {
+		return err
+	}
+	return fmt.Errorf("%w; %w", err, problems)
 }
 
 const useStorageFencing = "storage fencing replaces it: remove the file, and type on every node: o2cb_ctl configure --storage-fencing"

@@ -38,12 +38,17 @@ func Load(root, node string) (*Device, error) {
 		return nil, fmt.Errorf("find the root directory: %v", err) // not ErrNotExist
 	}
 	path := filepath.Join(root, Dir, node)
-	saved, err := readPrivate(root, path)
-	if err != nil {
-		return nil, err
+	saved, refused := readPrivate(root, path)
+	if refused != nil && saved == "" {
+		return nil, refused
 	}
 	d, err := parse(path, saved)
-	if err != nil {
+	switch {
+	case refused != nil && err != nil:
+		return nil, fmt.Errorf("%w; %w", refused, err)
+	case refused != nil:
+		return nil, d.withKnownProblems(refused)
+	case err != nil:
 		return nil, err
 	}
 	d.root = root
@@ -85,7 +90,8 @@ func (d *Device) Untrusted() error {
 	return nil
 }
 
-// readPrivate reads a file that only root can read or replace.
+// readPrivate reads a file that only root can read or replace. If its only fault is that others can read it, the
+// text is returned with the error, so that the errors in its lines can be reported too.
 func readPrivate(root, path string) (string, error) {
 	file, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK|syscall.O_NOCTTY, 0) // a FIFO must not block
 	if errors.Is(err, fs.ErrPermission) {
@@ -98,6 +104,7 @@ func readPrivate(root, path string) (string, error) {
 		return "", err
 	}
 	defer file.Close()
+	var exposed error
 	info, err := file.Stat()
 	switch {
 	case err != nil:
@@ -105,18 +112,21 @@ func readPrivate(root, path string) (string, error) {
 	case !info.Mode().IsRegular():
 		return "", fmt.Errorf("%s is not a regular file", path)
 	case info.Mode().Perm()&0o077 != 0:
-		return "", fmt.Errorf("%s has mode %04o, but it can contain a password; type chmod 600 %[1]s",
+		exposed = fmt.Errorf("%s has mode %04o, but it can contain a password; type chmod 600 %[1]s",
 			path, info.Mode().Perm())
 	}
 	if err := cmp.Or(trust.CheckAlone(root, path), trust.CheckAlone(root, filepath.Dir(path))); err != nil {
-		return "", err
+		return "", cmp.Or(exposed, err)
 	}
 	saved, err := io.ReadAll(io.LimitReader(file, MaxFile+1))
 	if err == nil && len(saved) > MaxFile {
 		err = fmt.Errorf("%s is larger than %d KiB; it should have a few lines of the form name=value",
 			path, MaxFile>>10)
 	}
-	return string(saved), err
+	if err != nil {
+		return "", cmp.Or(exposed, err)
+	}
+	return string(saved), exposed
 }
 
 // parameter is a line name=value. Messages name it by its line: a password on a line of its own can look like a name.
@@ -177,7 +187,7 @@ func parse(path, saved string) (*Device, error) {
 			path))
 	}
 	if len(problems) > 0 {
-		return nil, problems
+		return nil, d.withKnownProblems(problems)
 	}
 	return d, nil
 }

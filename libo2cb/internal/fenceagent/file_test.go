@@ -211,3 +211,35 @@ func FuzzParse(f *testing.F) {
 		}
 	})
 }
+
+// The errors that need no metadata appear together with the one that keeps the agent from running.
+func TestErrorsWithoutTheAgent(t *testing.T) {
+	const wrongLines = "pcmk_host_list=beta\nmethod=cycle\n"
+	const pacemaker, method = "beta:2: names that begin with pcmk_", "beta:3: with a method"
+	for _, c := range []struct {
+		text string
+		mode os.FileMode
+		want []string
+	}{
+		{"agent=fence_x\n" + wrongLines + secret, 0o600, []string{pacemaker, method, "beta:4: the line"}},
+		{"agent=fence_x\n" + wrongLines + secret, 0o644, []string{"chmod 600", pacemaker, method, "beta:4: the line"}},
+		{"agent=fence_x\n" + wrongLines, 0o644, []string{"chmod 600", pacemaker, method}},
+		{"agent=fence_x\nplug=1", 0o644, []string{"chmod 600"}},
+		{"agent=fence_x\nplug=1", 0o666, []string{"chmod 600"}},
+		{"agent=fence_y\n" + wrongLines, 0o600, []string{"not installed", pacemaker, method}},
+		{"agent=fence_scsi\naction=off", 0o600, []string{"must not choose", "leaves it running"}},
+	} {
+		old, program := newDevice(t, "", testMetadata, "")
+		must(t, errors.Join(os.WriteFile(old.Path, []byte(c.text), 0o600), os.Chmod(old.Path, c.mode)))
+		d, err := Load(old.root, "beta")
+		if d != nil {
+			err = d.Check(t.Context())
+		}
+		for _, want := range c.want {
+			wantError(t, err, want)
+		}
+		if _, err := os.Stat(program + ".input"); err == nil {
+			t.Errorf("%q with mode %o: the agent has run", c.text, c.mode)
+		}
+	}
+}
