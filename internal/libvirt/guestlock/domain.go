@@ -89,20 +89,37 @@ func ParseDomain(text []byte) (Domain, error) {
 	return doc.domain()
 }
 
-func (x domainXML) domain() (Domain, error) {
-	d := Domain{Name: x.Name}
-	if strings.TrimSpace(d.Name) == "" {
-		return Domain{}, errors.New("the guest has no <name>")
+// IdentityError reports a definition whose name, UUID or both are invalid.
+type IdentityError struct {
+	Name, UUID error  // nil if there is nothing wrong with it
+	Rest       Domain // without the invalid fields, so that a checker can look for more errors
+}
+
+func (e *IdentityError) Error() string {
+	if e.Name != nil && e.UUID != nil {
+		return e.Name.Error() + "; " + e.UUID.Error()
 	}
-	if strings.ContainsAny(d.Name, "/\n") {
-		return Domain{}, fmt.Errorf("the guest's name %q contains a slash or a line break", d.Name)
+	return cmp.Or(e.Name, e.UUID).Error()
+}
+
+func (x domainXML) domain() (Domain, error) {
+	var d Domain
+	var invalid IdentityError
+	switch {
+	case strings.TrimSpace(x.Name) == "":
+		invalid.Name = errors.New("the guest has no <name>")
+	case strings.ContainsAny(x.Name, "/\n"):
+		invalid.Name = fmt.Errorf("the guest's name %q contains a slash or a line break", x.Name)
+	default:
+		d.Name = x.Name
 	}
 	if digits := strings.ReplaceAll(strings.Join(strings.Fields(x.UUID), ""), "-", ""); digits != "" {
 		b, err := hex.DecodeString(digits)
 		if err != nil || len(b) != 16 {
-			return Domain{}, fmt.Errorf("the guest's <uuid> %q does not have 32 hexadecimal digits", x.UUID)
+			invalid.UUID = fmt.Errorf("the guest's <uuid> %q does not have 32 hexadecimal digits", x.UUID)
+		} else {
+			d.UUID = fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:])
 		}
-		d.UUID = fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:])
 	}
 	d.Firmware = x.firmware(d.UUID)
 	for _, disk := range x.Disks {
@@ -117,6 +134,10 @@ func (x domainXML) domain() (Domain, error) {
 		for layer := disk.Backing; layer != nil; layer = layer.Backing {
 			d.Backing = layer.addTo(d.Backing)
 		}
+	}
+	if invalid.Name != nil || invalid.UUID != nil {
+		invalid.Rest = d
+		return Domain{}, &invalid
 	}
 	return d, nil
 }

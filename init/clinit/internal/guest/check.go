@@ -32,45 +32,70 @@ type mistake struct{ found, expected, fix string }
 
 func (m *mistake) Error() string { return m.found + ": " + m.fix }
 
+// mistakes holds all errors of a definition.
+type mistakes []*mistake
+
+// Error returns one line, because it goes into logs and into the status.
+func (all mistakes) Error() string {
+	var texts []string
+	for _, m := range all {
+		texts = append(texts, m.Error())
+	}
+	return strings.Join(texts, "; ")
+}
+
 // load reads the definition of a guest, or the text that is about to replace it. It gives the guest the disks that it last ran with.
-func load(locks guestlock.Host, name string, g cltab.Guest) (*guestdisk.Boot, *mistake) {
+// If only the name or the UUID is wrong, it also returns a Boot, of which only the fields XML and Domain may be used.
+func load(locks guestlock.Host, name string, g cltab.Guest) (*guestdisk.Boot, mistakes) {
 	file := g.File
 	const expected = "the XML definition of a libvirt guest"
 	// The definition may have a password. The file may be its only copy, so a virsh that fails must not empty it.
 	write := fmt.Sprintf("(umask 077; virsh dumpxml --inactive --security-info %s >%s.new && mv %[2]s.new %[2]s)",
 		shellword.Quote(name), shellword.Quote(file))
 	if info, err := os.Stat(file); err == nil && (!info.Mode().IsRegular() || info.Size() > guestlock.MaxDefinition) {
-		return nil, &mistake{file + " is not a small regular file", expected, "name the XML file, not the image"}
+		return nil, mistakes{&mistake{file + " is not a small regular file", expected, "name the XML file, not the image"}}
 	}
 	text, err := os.ReadFile(file)
 	switch {
 	case g.Proposed != "":
 		text = []byte(g.Proposed)
 	case errors.Is(err, fs.ErrNotExist) && g.Copied():
-		return nil, &mistake{file + " does not exist", expected,
-			"correct the path, or get it with clbuild from the node that has it, or type: mkdir -p " + shellword.Quote(filepath.Dir(file)) + " && " + write}
+		return nil, mistakes{&mistake{file + " does not exist", expected,
+			"correct the path, or get it with clbuild from the node that has it, or type: mkdir -p " + shellword.Quote(filepath.Dir(file)) + " && " + write}}
 	case errors.Is(err, fs.ErrNotExist):
-		return nil, &mistake{file + " does not exist", expected,
-			"mount its volume, correct the path, or type: " + write}
+		return nil, mistakes{&mistake{file + " does not exist", expected,
+			"mount its volume, correct the path, or type: " + write}}
 	case err != nil:
-		return nil, &mistake{err.Error(), expected, "make the file readable"}
+		return nil, mistakes{&mistake{err.Error(), expected, "make the file readable"}}
 	}
+	var wrong mistakes
 	d, err := guestlock.ParseDomain(text)
-	switch {
-	case err != nil:
-		return nil, &mistake{file + ": " + err.Error(), expected, "correct it, or type: " + write}
-	case d.Name != name:
-		return nil, &mistake{fmt.Sprintf("%s defines the guest %q", file, d.Name),
-			fmt.Sprintf("the name %q", name), "use the same name in the table and in the file"}
-	case d.UUID == "":
-		return nil, &mistake{file + " has no <uuid>", "one UUID for all hosts, which names the guest's lock",
-			"add a line <uuid>…</uuid> with the output of uuidgen"}
+	hasUUID := d.UUID != ""
+	if err != nil {
+		wrong = append(wrong, &mistake{file + ": " + err.Error(), expected, "correct it, or type: " + write})
+		invalid, isXML := errors.AsType[*guestlock.IdentityError](err)
+		if !isXML {
+			return nil, wrong
+		}
+		d, hasUUID = invalid.Rest, invalid.Rest.UUID != "" || invalid.UUID != nil
+		d.Name = cmp.Or(d.Name, name)
+	}
+	if d.Name != name {
+		wrong = append(wrong, &mistake{fmt.Sprintf("%s defines the guest %q", file, d.Name),
+			fmt.Sprintf("the name %q", name), "use the same name in the table and in the file"})
+	}
+	if !hasUUID {
+		wrong = append(wrong, &mistake{file + " has no <uuid>", "one UUID for all hosts, which names the guest's lock",
+			"add a line <uuid>…</uuid> with the output of uuidgen"})
+	}
+	if err != nil || !hasUUID { // the record of its disks cannot be looked up
+		return &guestdisk.Boot{XML: text, Domain: d}, wrong
 	}
 	b, err := guestdisk.Resolve(locks, text)
 	if err != nil {
-		return nil, &mistake{err.Error(), "a readable volume", "check the volume: o2cb_ctl doctor"}
+		return nil, append(wrong, &mistake{err.Error(), "a readable volume", "check the volume: o2cb_ctl doctor"})
 	}
-	return b, nil
+	return b, wrong
 }
 
 // unsafeBoot reports a boot that could lose data.
@@ -140,14 +165,23 @@ func Check(root, node string, table *cltab.Table) (findings conf.Findings) {
 			}.At(l.Pos.File, l.Pos.Line, l.Pos.Column))
 		}
 		b, wrong := load(locks, l.Group, l.Guest)
-		report(cluster.SeverityError, wrong)
-		if wrong == nil {
-			hosts, _ := b.Hosts() // a volume that fails is reported below
-			if m := unsafeBoot(b, l.Guest.File, len(hosts) > 0); m != nil {
-				lacks(lack{mistake: *m})
+		for _, m := range wrong {
+			report(cluster.SeverityError, m)
+		}
+		if b != nil {
+			var refusal *mistake
+			if wrong == nil {
+				hosts, _ := b.Hosts() // a volume that fails is reported below
+				refusal = unsafeBoot(b, l.Guest.File, len(hosts) > 0)
+			}
+			if refusal != nil {
+				lacks(lack{mistake: *refusal})
 			} else {
 				report(cluster.SeverityError, unshared(locks, b.Domain))
-				for _, m := range missing(root, l.Guest.File, b.XML, b.Domain) {
+			}
+			for _, m := range missing(root, l.Guest.File, b.XML, b.Domain) {
+				// After a refusal, it is not known which images the guest needs.
+				if refusal == nil || !isImage(locks, b.Domain, m.what) {
 					lacks(m)
 				}
 			}
@@ -168,6 +202,13 @@ func Check(root, node string, table *cltab.Table) (findings conf.Findings) {
 		}
 	}
 	return findings
+}
+
+// isImage reports whether a path is a writable image of a guest, or one of their backing files.
+func isImage(locks guestlock.Host, d guestlock.Domain, path string) bool {
+	return slices.ContainsFunc(slices.Concat(d.Writable, d.Backing), func(image guestlock.Image) bool {
+		return locks.Path(image) == path
+	})
 }
 
 // The places in a definition that name a file of the host: a path of elements, and an attribute after "@".

@@ -8,14 +8,18 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 	"github.com/o2cb-go/o2cb/internal/libvirt/guestlock"
+	"github.com/o2cb-go/o2cb/libo2cb/conf"
 )
 
 // model is a host with one guest. tests/services/vms has the real libvirt.
@@ -138,12 +142,18 @@ func TestURI(t *testing.T) {
 
 func TestCheck(t *testing.T) {
 	const uuid = "<uuid>11111111-2222-4333-8444-555555555555</uuid>"
-	for xml, want := range map[string]string{
-		"":                                  "does not exist",
-		"QFI":                               "not the XML",
-		"<domain><name>vm2</name></domain>": `defines the guest "vm2"`,
-		"<domain><name>vm1</name></domain>": "no <uuid>",
-		"<domain><name>vm1</name>" + uuid + "</domain>": "OCFS2",
+	const devices = "<devices><emulator>/no/qemu</emulator></devices>"
+	for xml, want := range map[string][]string{
+		"":                                  {"does not exist"},
+		"QFI":                               {"not the XML"},
+		"<domain/>":                         {"no <name>", "no <uuid>", "OCFS2"},
+		"<domain><uuid>1</uuid></domain>":   {`no <name>; the guest's <uuid> "1"`, "image of vm1"},
+		"<domain><name>vm1</name></domain>": {"no <uuid>", "OCFS2"},
+
+		"<domain><name>vm2</name>" + devices + "</domain>": {`defines the guest "vm2"`, "no <uuid>", "OCFS2", "/no/qemu"},
+		"<domain><name>vm2</name><uuid>1</uuid></domain>":  {"32 hexadecimal", `defines the guest "vm2"`, "OCFS2"},
+		"<domain><name>vm2</name>" + uuid + "</domain>":    {`defines the guest "vm2"`, "OCFS2"},
+		"<domain><name>vm1</name>" + uuid + "</domain>":    {"OCFS2"},
 	} {
 		root := t.TempDir()
 		file := filepath.Join(root, "vm1.xml")
@@ -154,11 +164,44 @@ func TestCheck(t *testing.T) {
 		}
 		table, _ := cltab.Parse("cltab", ":::guest:vm1="+file+"\n:::only:vm1=alpha\n")
 		findings := Check(root, "alpha", table)
-		if len(findings) != 2 || !strings.Contains(findings.Errors()[0].Found+findings.Errors()[0].Expected, want) || !strings.Contains(findings.Warnings()[0].Mend, "libvirt enable") {
-			t.Errorf("%q: %v, want %q and a warning of the hook", xml, findings, want)
+		wantFindings(t, findings, append(want, "no libvirt hook")...)
+		wantFindings(t, findings.Errors()[:1], want[0])
+		if _, err := (host{guestlock.New(root)}).boot("vm1", file); err == nil || !strings.Contains(err.Error(), want[0]) {
+			t.Errorf("%q: the boot returns %v", xml, err)
 		}
 		if findings := Check(root, "beta", table); len(findings) > 0 {
 			t.Errorf("on a node that never runs it: %v", findings)
 		}
 	}
+}
+
+// wantFindings compares each finding with a part of its text.
+func wantFindings(t *testing.T, findings conf.Findings, want ...string) {
+	t.Helper()
+	if !slices.EqualFunc(findings, want, func(f conf.Finding, part string) bool { return strings.Contains(f.Found, part) }) {
+		t.Errorf("got %v, want %q", findings, want)
+	}
+}
+
+func TestRefusedBootHidesOnlyImages(t *testing.T) {
+	const uuid = "11111111-2222-4333-8444-555555555555"
+	root := t.TempDir()
+	var stat unix.Stat_t
+	if err := unix.Stat(root, &stat); err != nil {
+		t.Fatal(err)
+	}
+	device := uint64(stat.Dev)
+	for name, text := range map[string]string{
+		"proc/self/mountinfo": fmt.Sprintf("30 1 %d:%d / %s rw - ocfs2 /dev/sdb rw\n", unix.Major(device), unix.Minor(device), root),
+		"vm1.xml": "<domain><name>vm1</name><uuid>" + uuid + "</uuid><devices><emulator>/no/qemu</emulator>" +
+			"<disk type='file'><source file='" + root + "/gone'/><target dev='vda'/></disk></devices></domain>",
+		".o2cb-guests/" + uuid + "/disks": "{",
+	} {
+		path := filepath.Join(root, name)
+		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, []byte(text), 0o600)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	table, _ := cltab.Parse("cltab", ":::guest:vm1="+root+"/vm1.xml\n")
+	wantFindings(t, Check(root, "alpha", table), "could lose data", "/no/qemu", "no libvirt hook")
 }

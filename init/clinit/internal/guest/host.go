@@ -34,22 +34,25 @@ func (h host) pid(name string) int {
 
 func (h host) definition(name, file string) error {
 	b, wrong := load(h.locks, name, cltab.Guest{File: file})
-	if wrong == nil && unsafeBoot(b, file, true) == nil { // boot explains a missing image better
-		wrong = unshared(h.locks, b.Domain)
-	}
 	if wrong != nil {
 		return wrong
+	}
+	if unsafeBoot(b, file, true) != nil { // boot explains a missing image better
+		return nil
+	}
+	if m := unshared(h.locks, b.Domain); m != nil {
+		return m
 	}
 	return nil
 }
 
 func (h host) boot(name, file string) (*guestlock.Element, error) {
 	b, wrong := load(h.locks, name, cltab.Guest{File: file})
-	if wrong == nil {
-		wrong = cmp.Or(unsafeBoot(b, file, false), unshared(h.locks, b.Domain))
-	}
 	if wrong != nil {
 		return nil, wrong
+	}
+	if m := cmp.Or(unsafeBoot(b, file, false), unshared(h.locks, b.Domain)); m != nil {
+		return nil, m
 	}
 	for _, change := range b.Changes {
 		fmt.Println(change)
