@@ -61,7 +61,7 @@ func TestSupervisor(t *testing.T) {
 	t.Run("short memory", func(t *testing.T) {
 		length := 8 * time.Second
 		if rig.Soaking() {
-			length = time.Hour
+			length = time.Duration(rig.Rounds(1)) * time.Minute
 		}
 		client.MustRun("mkfs.ext4", "-q", device)
 		client.MustShell("mkdir -p /mnt/disk && mount " + device + " /mnt/disk")
