@@ -35,7 +35,7 @@ func Look(p *volume.Place, c *cluster.Cluster) error {
 	}
 	if p.ReadOnly != "" {
 		return &Refusal{Err: ErrReadOnly,
-			Found: fmt.Sprintf("%s is, and a node shows that it is alive by writing", p.ReadOnly),
+			Found: fmt.Sprintf("%s accepts no writes, and a heartbeat must write", p.ReadOnly),
 			Fix:   "blockdev --setrw /dev/" + p.ReadOnly + " if the disk itself takes writes"}
 	}
 	if p.Cached != "" && len(c.Nodes) > 1 {

@@ -142,7 +142,7 @@ func explainValue(attribute, value string, err error) (reason, fix string) {
 		return "the kernel refused the region: it needs a registered local node, block_bytes equal to the device's logical sector size, " +
 			"start_block above 0 and blocks from 1 to 255, on a block device", ""
 	case is("dev", unix.EIO):
-		return "the heartbeat did not become steady: the device cannot be read or written, another machine beats with this node's number, or a signal ended the wait", ""
+		return "the heartbeat did not become steady: the device cannot be read or written, another machine writes heartbeats with this node's number, or a signal ended the wait", ""
 	case ofRegion && is(attribute, unix.EINVAL, unix.ERANGE, unix.EFBIG):
 		return value + " is not possible for " + attribute, ""
 

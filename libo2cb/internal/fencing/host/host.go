@@ -10,9 +10,6 @@ import (
 	"errors"
 	"net/netip"
 	"path/filepath"
-	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/o2cb-go/o2cb/internal/smallfile"
@@ -164,67 +161,8 @@ func (m Machine) Settings() (*settings.Settings, error) {
 	return s, err
 }
 
-// Regions returns the running regions of a cluster, with the names of their devices as sysfs writes them: cciss!c0d0.
-func Regions(c *cluster.Cluster) (running []cluster.Region) {
-	for _, r := range c.Regions {
-		if r.Device != "" {
-			running = append(running, cluster.Region{Name: r.Name, Device: strings.ReplaceAll(r.Device, "/", "!")})
-		}
-	}
-	return running
-}
-
-// Numbers returns the numbers of a cluster's nodes.
-func Numbers(c *cluster.Cluster) (all []int) {
-	for _, n := range c.Nodes {
-		all = append(all, n.Number)
-	}
-	return all
-}
-
-// Names returns the names of some nodes. See [Name].
-func Names(c *cluster.Cluster, nodes []int) []string {
-	names := []string{}
-	for _, n := range nodes {
-		names = append(names, Name(c, n))
-	}
-	return names
-}
-
-// Name returns the name of a node, or its number if the cluster does not have it. c may be nil.
-func Name(c *cluster.Cluster, number int) string {
-	if c != nil {
-		if i := slices.Index(Numbers(c), number); i >= 0 {
-			return c.Nodes[i].Name
-		}
-	}
-	return strconv.Itoa(number)
-}
-
 // Log takes the messages of the service. Its methods must not block.
 type Log interface {
 	Warnf(format string, args ...any)
 	Errorf(format string, args ...any)
-}
-
-// Workers are goroutines, one for each job. They are cancelled and never waited for, because their disks may hang.
-type Workers[Job comparable] map[Job]context.CancelFunc
-
-// Match starts and cancels goroutines until each job has one. It returns the cancelled jobs.
-func (w Workers[Job]) Match(ctx context.Context, jobs []Job, work func(context.Context, Job)) (cancelled []Job) {
-	for job, cancel := range w {
-		if !slices.Contains(jobs, job) {
-			cancel()
-			delete(w, job)
-			cancelled = append(cancelled, job)
-		}
-	}
-	for _, job := range jobs {
-		if w[job] == nil {
-			ctx, cancel := context.WithCancel(ctx)
-			w[job] = cancel
-			go work(ctx, job)
-		}
-	}
-	return cancelled
 }
