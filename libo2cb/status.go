@@ -10,12 +10,12 @@ import (
 	"os"
 	"slices"
 
+	"github.com/o2cb-go/o2cb/internal/debugfs"
 	"github.com/o2cb-go/o2cb/libo2cb/beat"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/compare"
 	"github.com/o2cb-go/o2cb/libo2cb/configfs"
 	"github.com/o2cb-go/o2cb/libo2cb/fence"
-	"github.com/o2cb-go/o2cb/libo2cb/internal/debugfs"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
 	"github.com/o2cb-go/o2cb/libo2cb/kernelfault"
 	"github.com/o2cb-go/o2cb/libo2cb/operation"

@@ -12,10 +12,10 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/o2cb-go/o2cb/internal/debugfs"
 	"github.com/o2cb-go/o2cb/internal/logtext"
 	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
-	"github.com/o2cb-go/o2cb/libo2cb/internal/debugfs"
 )
 
 // The polling intervals of a Monitor. The C program o2hbmonitor has the same values.

@@ -25,6 +25,8 @@ import (
 // So the daemon registers as a user of every running region, as a mount does. Like the groups, that use outlives the
 // daemon: the next one inherits it, and only a daemon that shuts down for good releases it.
 //
+// The exception is a private region. It must stop with its umount, or the removal of its disk would reset this node.
+//
 // A daemon that cannot join uses no region. A node that writes heartbeats and is not connected, for example because of
 // another threshold, keeps all other nodes from joining and mounting. So its heartbeat must end with its failed mount.
 
@@ -49,32 +51,38 @@ func loadRegionUse(path string) *regionUse {
 	return b
 }
 
-// useRegions calls use, and logs its error.
+// useRegions makes this daemon a user of the running regions that are not private. It logs its errors.
 func (m *Member) useRegions(ctx context.Context) {
-	if err := m.regions.use(ctx); err != nil && ctx.Err() == nil {
+	if m.regions.path == "" {
+		return
+	}
+	c := KernelCluster()
+	if c == nil || c.Mode() == cluster.GlobalHeartbeat {
+		return
+	}
+	private := m.readLiveNodes(c).private(c, m.regions.Used)
+	if err := m.regions.use(ctx, c, private); err != nil && ctx.Err() == nil {
 		m.Log.Warnf("the last umount may end the groups of the cluster: %v", err)
+	}
+	for _, name := range private {
+		if err := m.regions.releaseOne(ctx, name); err != nil && ctx.Err() == nil {
+			m.Log.Warnf("a heartbeat may keep running after its umount: %v", err)
+		}
 	}
 }
 
 // ReleaseRegions ends this node's use of the heartbeat regions. A region without another user stops.
 func (m *Member) ReleaseRegions(ctx context.Context) error { return m.regions.release(ctx) }
 
-// regionTimeout limits the time to become a user of a running region.
+// regionTimeout limits the time to begin or end the use of a running region.
 const regionTimeout = 10 * time.Second
 
-// use makes this daemon a user of all running regions.
-func (u *regionUse) use(ctx context.Context) error {
-	if u.path == "" {
-		return nil
-	}
-	c := KernelCluster()
-	if c == nil || c.Mode() == cluster.GlobalHeartbeat {
-		return nil
-	}
+// use makes this daemon a user of the running regions of c, with some exceptions.
+func (u *regionUse) use(ctx context.Context, c *cluster.Cluster, except []string) error {
 	used := slices.DeleteFunc(slices.Clone(u.Used), func(name string) bool { return c.Region(name) == nil })
 	var errs error
 	for _, r := range c.Regions {
-		if r.Device == "" || slices.Contains(used, r.Name) {
+		if r.Device == "" || slices.Contains(used, r.Name) || slices.Contains(except, r.Name) {
 			continue
 		}
 		ctx, cancel := context.WithTimeout(ctx, regionTimeout)
@@ -102,6 +110,20 @@ func (u *regionUse) save(used []string, lost bool) error {
 		return err
 	}
 	return smallfile.Write(u.path, text, 0o600)
+}
+
+// releaseOne ends the use of a region, if it is used.
+func (u *regionUse) releaseOne(ctx context.Context, name string) error {
+	i := slices.Index(u.Used, name)
+	if i < 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, regionTimeout)
+	defer cancel()
+	if _, _, err := libo2cb.New(libo2cb.Options{}).StopHeartbeat(ctx, name); err != nil {
+		return err
+	}
+	return u.save(slices.Concat(u.Used[:i], u.Used[i+1:]), u.Lost)
 }
 
 // release ends the use of all regions.
