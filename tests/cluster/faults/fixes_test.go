@@ -150,7 +150,7 @@ func TestFixesOfPeer(t *testing.T) {
 	d.Gone("node1")
 
 	peer.MustShell("dmsetup suspend --nolockfs --noudevsync v")
-	d.Advice("has stopped writing heartbeats", `^(check the path from node1 to the disk)$`)
+	d.Advice("has stopped writing heartbeats", `if it is running, type there: (o2cb_ctl doctor)$`)
 	rig.Await(t, peer, "the node reports its disk", "o2cb_ctl status --check | grep -E 'CRITICAL.*(no heartbeat to|has not answered)'", "o2cb_ctl status --check")
 	peer.MustShell("dmsetup resume --noudevsync v")
 	d.Gone("node1")

@@ -115,7 +115,8 @@ func checkBuffered(t *testing.T, n *lab.Node) {
 	expect := func(want string) {
 		t.Helper()
 		files := n.MustShell(`cd /proc/$(pgrep -x mariadbd) && for fd in $(ls fd); do
-			echo $(($(sed -n 's/^flags:\s*//p' fdinfo/$fd) & ` + strconv.Itoa(syscall.O_DIRECT) + `)) $(readlink fd/$fd); done`).Stdout
+			flags=$(sed -n 's/^flags:\s*//p' fdinfo/$fd) || continue # the connection of a check has ended
+			echo $((flags & ` + strconv.Itoa(syscall.O_DIRECT) + `)) $(readlink fd/$fd); done`).Stdout
 		if !strings.Contains(files, "/srv/data/mysql/ib_logfile0") || !strings.Contains(files, "/srv/data/mysql/ibdata1") {
 			t.Fatalf("the redo log or the tables are not among the open files:\n%s", files)
 		}

@@ -12,8 +12,9 @@ import (
 // TestPrivateVolume: the heartbeat of a volume that only one node has mounted, as for a backup, stops after its umount.
 // The heartbeat of the common volume stays, and so does the group.
 func TestPrivateVolume(t *testing.T) {
+	rig.Soak(t) // only the slow stock kernel has debugfs
 	c := lab.Start(t, lab.Nodes(2), lab.Disk("heartbeat", "64M"), lab.Disk("claim", "1M"), lab.Disk("snapshot", "64M"),
-		lab.BootLimit(patience), lab.RunLimit(patience))
+		lab.QEMU(), lab.BootLimit(patience), lab.RunLimit(patience))
 	rig.Load(t, c)
 	rig.OnlineWithDefaults(t, c)
 	rig.Format(c)
