@@ -19,6 +19,7 @@ const (
 	unnoticed  = 20 * time.Second
 	planned    = time.Minute
 	restarted  = 90 * time.Second
+	afterHang  = 135 * time.Second // three checks take up to 90 s, and SIGKILL comes 15 s later
 	afterDeath = 150 * time.Second
 	afterBoot  = 4 * time.Minute
 )
@@ -83,7 +84,7 @@ var faults = append([]fault{
 	{name: "kill-clinit", inject: func(s scene) { s.signal("systemctl kill --kill-whom=main -s KILL clinit") }, outage: unnoticed},
 	{name: "stop-clinit", inject: func(s scene) { s.signal("systemctl kill --kill-whom=main -s STOP clinit") }, outage: unnoticed},
 	{name: "kill-db", inject: func(s scene) { s.signal("pkill -KILL -x postgres") }, outage: restarted, restarts: []string{history.DB}},
-	{name: "stop-web", inject: func(s scene) { s.signal("pkill -STOP -x web-server") }, outage: restarted, restarts: []string{history.Web}},
+	{name: "stop-web", inject: func(s scene) { s.signal("pkill -STOP -x web-server") }, outage: afterHang, restarts: []string{history.Web}},
 	{name: "kill-attach", disks: networked, inject: scene.killAttach, outage: unnoticed},
 	{name: "reboot", planned: true, inject: scene.reboot, outage: restarted, victims: activeNode, causes: []string{"reboot"}},
 	{name: "patch", planned: true, before: scene.preparePatch, inject: scene.patchInTurn, outage: restarted, victims: allNodes, causes: []string{"reboot"}},
