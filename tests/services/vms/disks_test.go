@@ -108,11 +108,17 @@ func (p changing) accept(old, image, advice string) {
 	_, next, _ := strings.Cut(p.do("sed -i s/"+old+"/"+image+"/ "+p.guest.XML+"; "+advice), "type: ")
 	p.do(next)
 	p.boots++
-	rig.Until(p.T, "the guest boots", func() bool { return len(p.guest.Events(virt.Booted)) == p.boots })
+	rig.Until(p.T, "the guest boots", func() bool { return len(p.guest.Events(virt.Booted)) >= p.boots })
+	booted.Await(p.T, p.here, "clinit --wait vm1 run")
 	if !p.guest.Runs(p.here) {
 		p.here, p.there = p.there, p.here
 	}
 	p.guest.AwaitWrites(p.T, p.here)
+	// clinit keeps retrying a failed start, so the guest may also have booted just before the advised restart.
+	if len(p.guest.Events(virt.Booted)) > p.boots {
+		p.boots++
+	}
+	p.guest.WantBoots(p.T, p.boots)
 }
 
 // TestChangedDisks applies each command of virsh that changes the disks of a running guest.
