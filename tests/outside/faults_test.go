@@ -91,7 +91,7 @@ var faults = append([]fault{
 	{name: "patch-forget", planned: true, before: scene.preparePatch, inject: scene.forgetUndrain, outage: restarted, victims: allNodes, causes: []string{"reboot"}},
 	{name: "remove-add", inject: scene.removeAndAdd, outage: restarted, victims: activeNode, clean: true},
 	{name: "standby", inject: scene.breakStandbys, outage: unnoticed, victims: standbyNodes, clean: true, then: "cut-active"},
-	{name: "upgrade", before: scene.useOlderSyntax, inject: scene.downgradeAndUpgrade, outage: unnoticed},
+	{name: "upgrade", inject: scene.downgradeAndUpgrade, outage: unnoticed},
 	{name: "watchdog-on", disks: networked, before: scene.enableWatchdog, inject: scene.cutForGood, outage: afterBoot, victims: activeNode, staysOff: true},
 	{name: "cut-cable", watchdog: true, inject: scene.cutCable, outage: afterDeath, victims: activeNode, causes: byWatchdog, explained: true},
 	{name: "cut-switch", watchdog: true, inject: scene.cutSwitch, outage: afterBoot, victims: allNodes, causes: byWatchdog, explained: true},
@@ -305,32 +305,17 @@ func (s scene) removeAndAdd() {
 	s.administer(s.active, "counter", "systemctl start counter")
 }
 
-// useOlderSyntax rewrites what clinit add has written, as CHANGELOG.md demands before a downgrade.
-func (s scene) useOlderSyntax() {
-	s.administer(s.active, "cltab", `sed -E -i /etc/cltab -e 's|^([a-z]+:[^:]*)::|\1:run,:|' -e 's|^:::address:[a-z]+=[0-9.]+$|&/24@`+s.cluster.Interface()+`|' `+
-		`-e 's|^:::service:(.*)|:::cluster:\1\n:::boot:\1=run\n\1:disk:test,:test:mountpoint -q /srv/data|' && clbuild --yes`)
-	s.settle(s.now())
-}
-
 // downgradeAndUpgrade installs the last release on one node after the other, and then the version under test.
-// Storage fencing is off in between, as docs/fencing.md demands.
 func (s scene) downgradeAndUpgrade() {
-	everywhere := func(name, command string) {
-		for _, n := range []*lab.Node{s.idle, s.active, s.third} {
-			s.administer(n, name, command)
-		}
-	}
-	fences := s.disk.fences && *commitFlag == ""
-	if fences {
-		everywhere("fencing", "o2cb_ctl configure --storage-fencing=false")
-		s.administer(s.idle, "fencing", "o2cb_ctl fence --clear "+s.disk.device)
-	}
 	for _, deb := range []string{releasedPackage, "./o2cb_*.deb"} {
-		everywhere("apt", "apt install --reinstall --allow-downgrades "+deb)
+		for _, n := range []*lab.Node{s.idle, s.active, s.third} {
+			s.administer(n, "apt", "apt install --reinstall --allow-downgrades "+deb)
+		}
 		s.sleep(10 * time.Second)
 	}
-	if fences {
-		everywhere("fencing", "o2cb_ctl configure --storage-fencing")
-		everywhere("fencing", "until o2cb_ctl fence | grep protected; do sleep 1; done")
+	if s.disk.fences && *commitFlag == "" {
+		for _, n := range s.nodes {
+			s.administer(n, "fencing", "until o2cb_ctl fence | grep protected; do sleep 1; done")
+		}
 	}
 }
