@@ -120,10 +120,16 @@ func (u *regionUse) releaseOne(ctx context.Context, name string) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, regionTimeout)
 	defer cancel()
-	if _, _, err := libo2cb.New(libo2cb.Options{}).StopHeartbeat(ctx, name); err != nil {
-		return err
+	// Save first. After a crash in between, the next daemon would otherwise drop the reference of another user.
+	used := u.Used
+	err := u.save(slices.Concat(used[:i], used[i+1:]), u.Lost)
+	if err == nil {
+		_, _, err = libo2cb.New(libo2cb.Options{}).StopHeartbeat(ctx, name)
 	}
-	return u.save(slices.Concat(u.Used[:i], u.Used[i+1:]), u.Lost)
+	if err != nil {
+		return errors.Join(err, u.save(used, u.Lost))
+	}
+	return nil
 }
 
 // release ends the use of all regions.
