@@ -14,7 +14,6 @@ import (
 
 	"github.com/o2cb-go/o2cb/internal/dlmfs"
 	"github.com/o2cb-go/o2cb/internal/patience"
-	"github.com/o2cb-go/o2cb/libo2cb/admission"
 	"github.com/o2cb-go/o2cb/libo2cb/beat"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/join"
@@ -28,9 +27,6 @@ const (
 	FirstRegionTime = 10 * time.Second // if no other region is running on this node
 	NextRegionTime  = 6 * time.Second
 )
-
-// explainTime is how long to watch for an intruder after a failed start. It covers two heartbeats.
-const explainTime = 5 * time.Second
 
 // progressPeriod is how often Request.Progress is called.
 const progressPeriod = time.Second
@@ -77,6 +73,8 @@ type Result struct {
 //
 // If this node has crashed and has several volumes, Start waits until the other nodes have recovered it,
 // at most until the dead time and a minute have passed since the boot. They could miss its death otherwise.
+//
+// The kernel gives up while other nodes keep joining, as when many boot together. Start then tries again.
 //
 // If an intruder has appeared by the time the region is steady, Start stops the region again. All
 // errors are of type *Error, and a failure leaves no region or reference.
@@ -190,6 +188,18 @@ func (k *Keeper) startNew(ctx context.Context, s *set, r candidate, c *cluster.C
 	if len(runningRegions(c)) == 0 || dlmfs.IsStarting(k.root) {
 		defer dlmfs.MarkStarting(k.root)()
 	}
+	for attempt := 1; ; attempt++ {
+		err := k.attemptStart(ctx, s, r, c)
+		if !errors.Is(err, errMembersChanged) || attempt == startAttempts || ctx.Err() != nil {
+			return err
+		}
+		k.tell(fmt.Sprintf("%s: %v; starting the heartbeat again", r.Device, errMembersChanged))
+		r.admitted = false
+	}
+}
+
+// attemptStart is one attempt of startNew.
+func (k *Keeper) attemptStart(ctx context.Context, s *set, r candidate, c *cluster.Cluster) error {
 	if !r.admitted {
 		done := make(chan error, 1)
 		go func() { done <- r.admit(ctx, k, c, new(join.Group)) }()
@@ -208,9 +218,10 @@ func (k *Keeper) startNew(ctx context.Context, s *set, r candidate, c *cluster.C
 	if err != nil {
 		return startError(r.Request, r.volume.UUID, err)
 	}
+	members := r.generations(c)
 	err = k.startRegion(ctx, s, r.Request, r.volume, r.dev, expected(c))
-	if errors.Is(err, unix.EIO) && !r.Trust {
-		return k.explain(ctx, r, c, err)
+	if errors.Is(err, unix.EIO) {
+		return k.explain(ctx, r, c, members, err)
 	}
 	if err != nil {
 		return err
@@ -242,21 +253,6 @@ func (k *Keeper) releaseEarly(r candidate, release func()) (finish func()) {
 		cancel()
 		release()
 	}
-}
-
-// explain finds out whether a start failed because another machine with this node's
-// number started at the same time. The kernel returns EIO for that and for other failures.
-func (k *Keeper) explain(ctx context.Context, r candidate, c *cluster.Cluster, failure error) error {
-	ctx, stop := context.WithTimeout(ctx, explainTime)
-	defer stop()
-	device, err := volume.FileDevice(r.dev)
-	if err == nil {
-		err = admission.Watch(ctx, device, r.volume, c)
-	}
-	if errors.Is(err, admission.ErrNumberTaken) {
-		return startError(r.Request, r.volume.UUID, fmt.Errorf("%w (%w)", err, failure))
-	}
-	return failure
 }
 
 // startRegion starts a region that does not exist.
