@@ -70,6 +70,9 @@ func start(t *testing.T, tree string, k kind, options ...lab.Option) cluster {
 	since("all are members")
 	if k.known || k.table != "" {
 		c.victim.MustRun("systemctl", "start", "clinit")
+		if k.table == groups { // the group resets the node that gets it first
+			c.await(c.victim, "the group runs", `clstat web | grep -q "^web *run *DONE"`)
+		}
 		c.other.MustShell("setsid clinit -d >> /tmp/clinit.log 2>&1 < /dev/null & until clinit -v; do sleep 0.1; done")
 	}
 	return c

@@ -60,7 +60,7 @@ var kinds = []kind{
 		c.Cut(0, 2)
 	}, cause: "clinit", bare: "clinit", seen: silent},
 	{name: "onstuck", nodes: 2, victim: 1, table: groups, end: func(c cluster) {
-		c.await(c.victim, "the group runs", `clstat web | grep -q "^web *run *DONE"`)
+		c.await(c.other, "the node has joined", `clstat --json | grep -q '"node": *"`+c.victim.Name()+`"'`)
 		c.other.MustRun("clinit", "drain", c.victim.Name())
 	}, cause: "clinit", bare: "clinit", seen: silent},
 	{name: "panic", nodes: 2, victim: 1, end: func(c cluster) { c.later("echo c > /proc/sysrq-trigger") }, cause: "panic", bare: silent, seen: silent},
