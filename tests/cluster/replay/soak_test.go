@@ -164,6 +164,11 @@ func TestMountLoop(t *testing.T) {
 	s.finish()
 }
 
+// awaitRequest waits for the process of the service's request. It starts no program for that, because on a busy host
+// pgrep can take longer than the request.
+const awaitRequest = `timeout 60 bash -c 'while :; do for file in /proc/[0-9][0-9][0-9]*/cmdline; do
+	read -r -d "" name <$file && [ "$name" = o2cb-superblock ] && exit; done; done 2>/dev/null'`
+
 // TestOfflineAfterUnmount: the cluster goes offline right after an unmount that meets the service's request.
 func TestOfflineAfterUnmount(t *testing.T) {
 	rig.Soak(t)
@@ -180,7 +185,7 @@ func TestOfflineAfterUnmount(t *testing.T) {
 			}
 			online := "o2cb_ctl online " + rig.Name + "; mount $disk $dir\n"
 			s.each(s.Nodes()[1:], online)
-			for _, wait := range []string{"true", "timeout 60 sh -c 'until pgrep -f ^o2cb-superblock; do :; done'", "sleep 1.1"} {
+			for _, wait := range []string{"true", awaitRequest, "sleep 1.1"} {
 				s.each([]*lab.Node{a}, online+wait+"; umount $dir; o2cb_ctl offline")
 			}
 			if log := s.Node(1).MustRun("dmesg").Stdout; strings.Contains(log, evicted) {
