@@ -27,7 +27,7 @@ const (
 // systemdTimeout limits the wait for a systemd that does not answer.
 const systemdTimeout = time.Minute
 
-// CanSetState reports whether this process may call [Unit.SetState] for the machine at root.
+// CanSetState reports whether a command that any caller can run may call [Unit.SetState] for the machine at root.
 func CanSetState(root string) bool {
 	controlsThisMachine := root == "/" && os.Geteuid() == 0
 	return controlsThisMachine && unit.HasSystemd() && !isInOwnUnit()

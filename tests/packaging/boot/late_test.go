@@ -130,6 +130,9 @@ func TestSlowMounts(t *testing.T) {
 		}
 		// The attempts that systemd has ended have left no user of a heartbeat behind.
 		rig.Await(t, n, "the late mounts have ended", "! "+lateMounts, explain)
+		if system.name == systemd.name { // a start of the unit that is still running would undo the unmount
+			n.MustShell("systemctl is-active o2cb-volumes && grep started /run/o2cb-volumes-already")
+		}
 		n.MustShell(system.booted + "; umount /mnt " + mountAt + " && o2cb_ctl offline")
 
 		// The heartbeats of a node without volumes start together too. A disk with two names gets one user.

@@ -219,12 +219,14 @@ func (w *waiter) mount(ctx context.Context, lines []fstab.Line, volume fstab.Lin
 			}
 		}
 	}
-	// With nothing left to mount, this only corrects the state of the unit.
+	// Correct the state of the unit. A real start would mount a volume again that has just been unmounted.
 	left := slices.ContainsFunc(lines, func(l fstab.Line) bool {
 		return l.IsVolume() && isMountedAtBoot(l) && !isMounted(fstab.Resolve("/", l.Target, nil))
 	})
 	if !left && unit.HasSystemd() && run(ctx, "systemctl", "is-failed", "o2cb-volumes.service") == nil {
-		_ = run(ctx, "systemctl", "--no-block", "--job-mode=ignore-requirements", "start", "o2cb-volumes.service")
+		if err := daemon.VolumesUnit.SetState(ctx, true); err != nil {
+			w.log.Warn(err)
+		}
 	}
 	return nil
 }
