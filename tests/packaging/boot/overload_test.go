@@ -70,6 +70,9 @@ func TestOverload(t *testing.T) {
 		n.MustRun("rm", "/etc/default/o2cb")
 		install(t, n, rig.Deb(t))
 		n.WriteFile("/etc/systemd/system/site.service", []byte(overloadUnit), 0o644)
+		// On a busy host, systemd would otherwise replace the stopped journald too early.
+		n.MustShell(`cd /etc/systemd/system; mkdir -p systemd-journald.service.d
+			printf '[Service]\nWatchdogSec=0\n' >systemd-journald.service.d/test.conf`)
 		n.MustShell(rig.FewGenerators + "\nmkdir -p /opt/www; echo up >/opt/www/index.html; sync")
 		n.PowerOff()
 		bootUp(t, systemd, n)
