@@ -24,8 +24,8 @@ type cost struct {
 	Error string
 }
 
-// TestMountBombs has ten users, each with 65,000 mounts in a namespace of his own. What
-// looks at all of them takes at most twice the time of reading their tables, and no memory.
+// TestMountBombs has ten users, each with 65,000 mounts in a namespace of their own.
+// A command reads these tables only once, and does not keep them in memory.
 func TestMountBombs(t *testing.T) {
 	const users, limitKiB = 10, 64 << 10
 	rig.Soak(t)
@@ -45,7 +45,7 @@ func TestMountBombs(t *testing.T) {
 	reading := costs["reading"]
 	for name, c := range costs {
 		t.Logf("%s: %v, %d KiB", name, c.Took.Round(time.Millisecond), c.KiB)
-		if c.Error != "" || c.Took > 2*reading.Took || c.KiB > limitKiB {
+		if c.Error != "" || c.Took > reading.Took*7/4 || c.KiB > limitKiB {
 			t.Errorf("%s: %+v, and reading alone takes %v", name, c, reading.Took)
 		}
 	}

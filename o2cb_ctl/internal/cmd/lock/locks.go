@@ -115,6 +115,8 @@ const statusTimeout = 1500 * time.Millisecond
 // findFaults returns the faults of one domain, or of all when domain is empty.
 func findFaults(ctx context.Context, system libo2cb.Options, domain string) []lockfault.Fault {
 	system.SkipLocks = true
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel() // a status that has timed out would go on reading mount tables
 	status, err := patience.Do(ctx, statusTimeout, os.ErrDeadlineExceeded, func() (libo2cb.Status, error) {
 		return libo2cb.New(system).Status(ctx)
 	})
