@@ -111,7 +111,7 @@ func TestOverload(t *testing.T) {
 
 	// clinit end cannot run systemctl until it has failed for some seconds.
 	n.MustShell("(clinit --wait slow run; echo $? >/run/waited) >/run/wait.log 2>&1 &")
-	rig.Await(t, n, "the wait has begun", "clstat | grep slow | grep -q STARTING", "clstat")
+	rig.Await(t, n, "the wait has begun", "clstat | grep ^slow | grep -qi starting", "clstat")
 	n.MustShell("pid=$(" + daemon + "); chmod -x /usr/bin/systemctl; kill -ABRT $pid")
 	rig.Await(t, n, "clinit end retries", `[ "$(ps -o etimes= -p "$(pgrep -fx '/usr/sbin/clinit end')")" -ge 3 ]`, "ps axf")
 	n.MustShell("chmod +x /usr/bin/systemctl")
