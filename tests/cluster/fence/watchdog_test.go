@@ -233,7 +233,7 @@ func TestFixesOfWatchdog(t *testing.T) {
 
 	s.mountUnprotected()
 	s.expect(s.a, 0, a.Advice("is not protected by storage fencing", `^(.+) shows why; unmount`), "unsupported")
-	s.expect(s.a, 1, watchdogOn+"=9", "cannot be reserved") // an unchanged value is accepted
+	s.expect(s.a, 1, watchdogOn+"=9", "cannot be reserved")                     // an unchanged value is accepted
 	s.run(s.a, "pid="+servicePID+"; kill -STOP $pid; sleep 7; kill -CONT $pid") // softdog stays open, but must not run
 	s.each(s.both, "umount /mnt")
 	s.awaitPromises("the plain disk is unmounted")
