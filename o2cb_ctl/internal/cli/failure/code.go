@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/internal/fstab"
+	"github.com/o2cb-go/o2cb/internal/libvirt/guestlock"
 	"github.com/o2cb-go/o2cb/internal/trust"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/admission"
@@ -232,6 +233,7 @@ func systemCodes() []codeRule {
 	return []codeRule{
 		is("E_NO_SUCH_FILE", "", unix.ENOENT, "a file is missing"),
 		as[unix.Errno]("E_SYSTEM", "a system call failed (see errno)"),
+		as[*guestlock.IdentityError](codeFailed, "the name or the UUID of a guest is invalid"),
 		as[*libo2cb.OperationError](codeFailed, "an operation failed for another reason"),
 	}
 }
