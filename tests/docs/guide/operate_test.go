@@ -148,7 +148,7 @@ func (o operator) surviveMachine() {
 	for _, n := range o.both { // the move has not undone the stop
 		booted.Await(o.T, n, "! pgrep nginx && ! ip -o address | grep "+serviceAddress)
 	}
-	o.typeOn(o.both[1:], "clstat; clinit undrain; clinit --wait web run; clinit --wait move web beta")
+	o.typeOn(o.both[1:], "clinit thaw --all; clinit undrain; clinit --wait web run; clinit --wait move web beta")
 	o.serves(o.beta, o.alpha)
 }
 
