@@ -143,6 +143,9 @@ func (o operator) surviveMachine() {
 	}
 	o.typeOn(o.both[:1], "echo :::prefer:web=alpha >>/etc/cltab; clbuild --yes; ssh beta grep prefer /etc/cltab")
 	for line := range strings.Lines(step("2. Stop and move it")) {
+		if strings.HasPrefix(line, "clstat") { // it follows the freeze, so its verdict is degraded
+			line = "set +e; " + line + "test $? = 1"
+		}
 		o.typeOn(o.both[1:], line)
 	}
 	for _, n := range o.both { // the move has not undone the stop
