@@ -180,7 +180,7 @@ func (k *Keeper) readSettled(ctx context.Context, op, clusterName string, region
 
 // discardIdle takes the mutex of a region, and discards the region unless it is running.
 func (k *Keeper) discardIdle(ctx context.Context, op, clusterName, region string) error {
-	s, err := k.lock(ctx, region)
+	s, err := k.lock(ctx, clusterName, region)
 	if err != nil {
 		return &Error{Op: op, Cluster: clusterName, Region: region, Err: err}
 	}
@@ -209,7 +209,7 @@ func (k *Keeper) await(ctx context.Context, clusterName, region string) error {
 	if _, counted, err := countReferences(region); err != nil || !counted {
 		return err
 	}
-	s, err := k.lock(ctx, region)
+	s, err := k.lock(ctx, clusterName, region)
 	if err != nil {
 		return err
 	}

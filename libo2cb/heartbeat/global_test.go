@@ -156,7 +156,7 @@ func TestHalfStartedOfSeveral(t *testing.T) {
 			t.Errorf("%s: error %v, want ErrHalfStarted", name, err)
 		}
 	}
-	s, err := lockSet(t.Context(), requests[1].UUID)
+	s, err := lockSet(t.Context(), requests[1].UUID, baseWait)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -232,7 +232,7 @@ func TestStopAllShared(t *testing.T) {
 	if _, err := keeper.StartAll(t.Context(), "web", requests, nil); err != nil {
 		t.Fatal(err)
 	}
-	s, err := lockSet(t.Context(), requests[0].UUID)
+	s, err := lockSet(t.Context(), requests[0].UUID, baseWait)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -215,13 +215,15 @@ func (l *launch) begin(ctx context.Context, runs ...*run) {
 	}
 }
 
-// start starts one region. ctx cancels only the wait for the region's mutex.
+// start starts one region. ctx cancels only the waits before the kernel begins, and further attempts.
 func (l *launch) start(ctx context.Context, r *run) (*Result, error) {
-	set, err := l.keeper.lock(ctx, r.volume.UUID)
+	set, err := l.keeper.lock(ctx, l.cluster, r.volume.UUID)
 	if err != nil {
 		return nil, startError(r.Request, r.volume.UUID, err)
 	}
-	return l.keeper.startAndUnlock(context.WithoutCancel(ctx), set, r.candidate)
+	region := r.candidate
+	region.callerUndoes = true
+	return l.keeper.startAndUnlock(ctx, set, region)
 }
 
 // settle records the outcome of a run.

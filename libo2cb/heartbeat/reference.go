@@ -14,6 +14,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/internal/procfs"
 	"github.com/o2cb-go/o2cb/internal/semaphore"
+	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 )
 
 // Lifetime determines what happens to a reference when the process that took it exits.
@@ -47,9 +48,9 @@ const (
 // semTimeout limits one wait for a semaphore, so that the context is checked regularly.
 const semTimeout = 100 * time.Millisecond
 
-// maxWait is how long a caller waits for another process that starts or stops the same
-// region. The kernel needs about ten seconds, but the wait for a silent node can add the dead time.
-const maxWait = 2 * time.Minute
+// baseWait is how long a caller waits for another process that starts or stops the same region, apart from the time
+// that this process may wait for a silent node. It covers all attempts of a start.
+const baseWait = 2 * time.Minute
 
 // BusyError reports that another process has been starting or stopping a region for too long.
 type BusyError struct {
@@ -60,7 +61,7 @@ type BusyError struct {
 // Error returns one line that names the process.
 func (e *BusyError) Error() string {
 	return fmt.Sprintf("process %d (%s) has been starting or stopping the region for more than %s",
-		e.PID, e.Command, maxWait)
+		e.PID, e.Command, baseWait)
 }
 
 // ForeignError reports that the semaphores of a region, or of the monitor, belong to an unauthorized user.
@@ -77,9 +78,14 @@ type set struct {
 // setKey is the key under which all programs find the set of a region.
 func setKey(region string) int32 { return int32(crc32.ChecksumIEEE([]byte(region))) }
 
+// lockTimeout returns the longest wait for the mutex of a region.
+func (k *Keeper) lockTimeout(clusterName string) time.Duration {
+	return baseWait + k.withTiming(&cluster.Cluster{Name: clusterName}).Timing.DeadTime()
+}
+
 // lock is like lockSet, but warns if the set was replaced.
-func (k *Keeper) lock(ctx context.Context, region string) (*set, error) {
-	s, err := lockSet(ctx, region)
+func (k *Keeper) lock(ctx context.Context, clusterName, region string) (*set, error) {
+	s, err := lockSet(ctx, region, k.lockTimeout(clusterName))
 	if err == nil && s.foreign != nil && k.Warn != nil {
 		k.Warn(fmt.Errorf("heartbeat region %s: %w; they were replaced", region, s.foreign))
 	}
@@ -88,14 +94,14 @@ func (k *Keeper) lock(ctx context.Context, region string) (*set, error) {
 
 // lockSet finds or makes the set of a region and takes its mutex. A set that another
 // user can change is replaced. If this process dies, the kernel releases the mutex.
-func lockSet(ctx context.Context, region string) (*set, error) {
+func lockSet(ctx context.Context, region string, timeout time.Duration) (*set, error) {
 	key := setKey(region)
 	if key == 0 {
 		// IPC_PRIVATE: each semget would make another set.
 		return nil, unix.EINVAL
 	}
 	var replaced *ForeignError
-	for deadline := time.Now().Add(maxWait); ; {
+	for deadline := time.Now().Add(timeout); ; {
 		id, foreign, err := semaphore.Own(ctx, key, semTotal)
 		if err != nil {
 			return nil, err

@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/internal/semaphore"
+	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/regiontest"
 )
 
@@ -33,7 +34,7 @@ func TestMain(m *testing.M) {
 
 // hold takes one reference of each kind, takes the mutex, says so, and waits.
 func hold(region string) int {
-	s, err := lockSet(context.Background(), region)
+	s, err := lockSet(context.Background(), region, baseWait)
 	if err == nil {
 		err = errors.Join(s.take(ProcessBound), s.take(Persistent))
 	}
@@ -89,13 +90,13 @@ func TestKilledHolder(t *testing.T) {
 // A set that is removed while a process waits for it is looked for again.
 func TestLockRemovedSet(t *testing.T) {
 	region := regiontest.New(t)
-	first, err := lockSet(t.Context(), region)
+	first, err := lockSet(t.Context(), region, baseWait)
 	if err != nil {
 		t.Fatal(err)
 	}
 	locked := make(chan *set)
 	go func() {
-		second, err := lockSet(t.Context(), region)
+		second, err := lockSet(t.Context(), region, baseWait)
 		if err != nil {
 			t.Error(err)
 		}
@@ -143,7 +144,7 @@ func waitForWaiter(t *testing.T, s *set) {
 // Under the signals of Go's runtime no call gives up.
 func TestSemOpInterrupted(t *testing.T) {
 	region := regiontest.New(t)
-	s, err := lockSet(t.Context(), region)
+	s, err := lockSet(t.Context(), region, baseWait)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -173,5 +174,19 @@ func TestSemOpInterrupted(t *testing.T) {
 	}
 	if err := <-result; err != nil {
 		t.Error(err)
+	}
+}
+
+// slowKernel has the dead time that multipath often needs.
+type slowKernel struct{ *fakeKernel }
+
+func (slowKernel) Timing(string) (cluster.Timing, error) {
+	return cluster.Timing{DeadThreshold: 121}, nil
+}
+
+func TestLockOutlastsWaitForSilentNode(t *testing.T) {
+	const healthyStart = 242*time.Second + FirstRegionTime
+	if got := New(slowKernel{newFakeKernel()}, nil).lockTimeout("web"); got <= healthyStart {
+		t.Errorf("a second mount gives up after %v, but the first one may take %v", got, healthyStart)
 	}
 }

@@ -100,7 +100,7 @@ func (k *Keeper) Start(ctx context.Context, r Request) (*Result, error) {
 		return nil, &Error{Op: "start", Cluster: r.Cluster, Region: v.UUID, Device: r.Device, Err: ErrGlobal,
 			Mend: "the configuration lists its regions; o2cb_ctl heartbeat start --all starts them"}
 	}
-	set, err := k.lock(ctx, v.UUID)
+	set, err := k.lock(ctx, r.Cluster, v.UUID)
 	if err != nil {
 		return nil, startError(r, v.UUID, err)
 	}
@@ -117,6 +117,8 @@ type candidate struct {
 	admitted bool           // no intruder writes heartbeats there, and this node can write
 	before   *beat.Snapshot // of the region when this node was admitted; nil with Trust
 	peers    *join.Watch    // nil with Trust
+	// callerUndoes lets a cancellation end only the admission. The caller stops the region if it has started.
+	callerUndoes bool
 }
 
 // startAndUnlock calls startLocked, and then releases the region's mutex.
@@ -207,6 +209,9 @@ func (k *Keeper) attemptStart(ctx context.Context, s *set, r candidate, c *clust
 			return err
 		}
 	}
+	if r.callerUndoes {
+		ctx = context.WithoutCancel(ctx)
+	}
 	if r.guard != nil {
 		release, err := r.guard(ctx)
 		if err != nil {
@@ -221,7 +226,7 @@ func (k *Keeper) attemptStart(ctx context.Context, s *set, r candidate, c *clust
 	members := r.generations(c)
 	err = k.startRegion(ctx, s, r.Request, r.volume, r.dev, expected(c))
 	if errors.Is(err, unix.EIO) {
-		return k.explain(ctx, r, c, members, err)
+		return k.handleAbort(ctx, r, c, members, err)
 	}
 	if err != nil {
 		return err

@@ -138,7 +138,7 @@ func TestStartFailsBesideOthers(t *testing.T) {
 	kernel := newFakeKernel()
 	kernel.startErr = unix.EIO
 	device, region := newVolume(t)
-	s, err := lockSet(t.Context(), region)
+	s, err := lockSet(t.Context(), region, baseWait)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -185,7 +185,7 @@ func TestStartCancelledAndBusy(t *testing.T) {
 func TestStartCancelledInQueue(t *testing.T) {
 	kernel := newFakeKernel()
 	device, region := newVolume(t)
-	s, err := lockSet(t.Context(), region)
+	s, err := lockSet(t.Context(), region, baseWait)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -54,7 +54,7 @@ func (k *Keeper) Stop(ctx context.Context, clusterName, region string, l Lifetim
 
 // stop takes the mutex of a region and drops a reference. If that was the last one, it stops the region.
 func (k *Keeper) stop(ctx context.Context, clusterName, region string, l Lifetime) (stopped bool, err error) {
-	set, err := k.lock(ctx, region)
+	set, err := k.lock(ctx, clusterName, region)
 	if err != nil {
 		return false, stopError(clusterName, region, err)
 	}
@@ -183,7 +183,7 @@ type removal struct {
 
 // decide makes sure that another region stays, or that this node is in no lock domain. It then drops the last reference.
 func (k *Keeper) decide(ctx context.Context, s *set, clusterName, region string, l Lifetime, excluding bool) (d removal, err error) {
-	deciding, err := lockSet(ctx, decisionLock)
+	deciding, err := lockSet(ctx, decisionLock, baseWait)
 	if err != nil {
 		return d, err
 	}

@@ -49,7 +49,7 @@ func TestStopBusy(t *testing.T) {
 // region runs without references.
 func TestStopWithoutReferences(t *testing.T) {
 	kernel, region := started(t, 1)
-	s, err := lockSet(t.Context(), region)
+	s, err := lockSet(t.Context(), region, baseWait)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -11,6 +11,8 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/admission"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/configfs"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/hbblock"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 
@@ -19,9 +21,9 @@ import (
 var errMembersChanged = errors.New("other nodes kept joining or leaving")
 
 const (
-	// startAttempts is how often a start is tried that fails with errMembersChanged.
+	// startAttempts limits the attempts at a start that keeps failing with errMembersChanged.
 	startAttempts = 3
-	// minChanges is how many nodes must have joined or left to explain a failure. One cannot use up the rounds.
+	// minChanges is how many nodes must have joined or left to explain a failure. One change cannot use up nine rounds.
 	minChanges = 2
 	// explainTime is how long to watch for an intruder after a failed start. It covers two heartbeats.
 	explainTime = 5 * time.Second
@@ -30,7 +32,7 @@ const (
 // generations maps the number of a node to the generation of its heartbeat, which changes at each start and stop.
 type generations map[int]uint64
 
-// generations reads those of the other nodes. It returns nil if the disk cannot be read.
+// generations reads the heartbeat generations of the other nodes. It returns nil if the disk cannot be read.
 func (r *candidate) generations(c *cluster.Cluster) generations {
 	device, err := volume.FileDevice(r.dev)
 	if err != nil {
@@ -62,13 +64,22 @@ func (now generations) changesSince(before generations) (changes int) {
 	return changes
 }
 
-// explain adds the cause to the failure of a start, because the kernel returns EIO for each of them.
-func (k *Keeper) explain(ctx context.Context, r candidate, c *cluster.Cluster, before generations, failure error) error {
+// handleAbort cleans up after a start that the kernel has aborted. It adds the cause to the failure, because the kernel
+// returns EIO for every cause.
+func (k *Keeper) handleAbort(ctx context.Context, r candidate, c *cluster.Cluster, before generations, failure error) error {
 	changes := r.generations(c).changesSince(before)
-	if err := r.watchForIntruders(ctx, c); errors.Is(err, admission.ErrNumberTaken) {
-		return startError(r.Request, r.volume.UUID, fmt.Errorf("%w (%w)", err, failure))
+	halfStarted := errors.Is(failure, configfs.ErrHalfStarted)
+	if !r.Trust {
+		leftover, _ := r.ownBlock(c) // an unreadable block is not cleared
+		err := r.watchForIntruders(ctx, c)
+		if errors.Is(err, admission.ErrNumberTaken) {
+			return startError(r.Request, r.volume.UUID, fmt.Errorf("%w (%w)", err, failure))
+		}
+		if err == nil && !halfStarted {
+			failure = withCleanup(failure, k.clearBlock(r, c, leftover))
+		}
 	}
-	if changes >= minChanges && !errors.Is(failure, configfs.ErrHalfStarted) {
+	if changes >= minChanges && !halfStarted {
 		return startError(r.Request, r.volume.UUID, fmt.Errorf("%w (%w)", errMembersChanged, failure))
 	}
 	return failure
@@ -76,14 +87,30 @@ func (k *Keeper) explain(ctx context.Context, r candidate, c *cluster.Cluster, b
 
 // watchForIntruders finds a machine with this node's number that has started at the same time.
 func (r *candidate) watchForIntruders(ctx context.Context, c *cluster.Cluster) error {
-	if r.Trust {
-		return nil
-	}
-	ctx, stop := context.WithTimeout(ctx, explainTime)
+	limited, stop := context.WithTimeout(ctx, explainTime)
 	defer stop()
 	device, err := volume.FileDevice(r.dev)
 	if err != nil {
 		return err
 	}
-	return admission.Watch(ctx, device, r.volume, c)
+	err = admission.Watch(limited, device, r.volume, c)
+	if errors.Is(err, context.DeadlineExceeded) {
+		return ctx.Err()
+	}
+	return err
+}
+
+// clearBlock marks this node's block as stopped, which the kernel omits after an aborted start. Otherwise the other
+// nodes, and this node's next start, would wait for the dead time. A block that differs from leftover has another writer.
+func (k *Keeper) clearBlock(r candidate, c *cluster.Cluster, leftover volume.Slot) error {
+	if !leftover.Valid || leftover.Generation == 0 {
+		return nil
+	}
+	if block, err := r.ownBlock(c); err != nil || block != leftover {
+		return err
+	}
+	return host.VolumeAt(k.root, r.volume.Device, r.volume).EditBlock(leftover.Number, func(raw []byte) bool {
+		hbblock.Stop(raw)
+		return true
+	})
 }

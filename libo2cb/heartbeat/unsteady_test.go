@@ -3,15 +3,20 @@
 package heartbeat
 
 import (
+	"context"
 	"errors"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"golang.org/x/sys/unix"
 
+	"github.com/o2cb-go/o2cb/internal/patience"
+	"github.com/o2cb-go/o2cb/libo2cb/admission"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/configfs"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/imagetest"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/liveness"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 
@@ -51,4 +56,69 @@ func TestStartWhileNodesJoin(t *testing.T) {
 			}
 		})
 	}
+}
+
+// abortingKernel aborts its first start while two nodes join. Like Linux, it leaves this node's last heartbeat on the disk.
+func abortingKernel(t *testing.T, device string, aborted func(own volume.Slot)) *fakeKernel {
+	kernel := newFakeKernel()
+	kernel.cluster.Nodes = append(kernel.cluster.Nodes, cluster.Node{Name: "third", Number: 2})
+	kernel.onStart = func() {
+		if kernel.startErr = nil; kernel.starts > 1 {
+			return
+		}
+		kernel.startErr = unix.EIO
+		own := volume.Slot{Number: 1, Generation: 9, Sequence: uint64(time.Now().Unix()), DeadTime: time.Minute}
+		imagetest.Beat(t, device, own)
+		keepWriting(t, device, volume.Slot{Number: 0, Generation: 7, Sequence: 100})
+		keepWriting(t, device, volume.Slot{Number: 2, Generation: 8, Sequence: 100})
+		aborted(own)
+	}
+	return kernel
+}
+
+// keepWriting writes the heartbeats of a block until the test ends.
+func keepWriting(t *testing.T, device string, block volume.Slot) {
+	imagetest.Beat(t, device, block)
+	go func() {
+		for patience.Sleep(t.Context(), liveness.Interval+time.Millisecond) == nil {
+			block.Sequence++
+			imagetest.Beat(t, device, block)
+		}
+	}()
+}
+
+func TestRetryDoesNotWaitForOwnBlock(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		device, _ := newVolume(t)
+		kernel := abortingKernel(t, device, func(volume.Slot) {})
+		began := time.Now()
+		_, err := bootKeeper(t, kernel).Start(t.Context(), Request{Cluster: "web", Device: device})
+		if took := time.Since(began); err != nil || kernel.starts != 2 || took > 30*time.Second {
+			t.Errorf("%d starts in %v with the error %v, want 2 in half the dead time", kernel.starts, took, err)
+		}
+	})
+}
+
+func TestNoRetryWithTakenNumber(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		device, _ := newVolume(t)
+		kernel := abortingKernel(t, device, func(own volume.Slot) { keepWriting(t, device, own) })
+		_, err := bootKeeper(t, kernel).Start(t.Context(), Request{Cluster: "web", Device: device})
+		if !errors.Is(err, admission.ErrNumberTaken) || kernel.starts != 1 {
+			t.Errorf("%d starts and the error %v, want 1 and %v", kernel.starts, err, admission.ErrNumberTaken)
+		}
+	})
+}
+
+func TestCancelledStartAllDoesNotRetry(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		requests := newGlobalVolumes(t, 1)
+		kernel := abortingKernel(t, requests[0].Device, func(volume.Slot) { cancel() })
+		kernel.cluster.HeartbeatMode = cluster.GlobalHeartbeat
+		if _, err := bootKeeper(t, kernel).StartAll(ctx, "web", requests, nil); err == nil || kernel.starts != 1 {
+			t.Errorf("%d starts and the error %v, want 1 and a failure", kernel.starts, err)
+		}
+	})
 }
