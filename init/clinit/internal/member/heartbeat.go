@@ -37,6 +37,8 @@ type regionUse struct {
 	Boot string
 	Used []string // names of regions
 	Lost bool     // all regions stopped while this node was in the lock domain
+
+	shared []string // the running regions in which this daemon has seen another node
 }
 
 func loadRegionUse(path string) *regionUse {
@@ -60,7 +62,9 @@ func (m *Member) useRegions(ctx context.Context) {
 	if c == nil || c.Mode() == cluster.GlobalHeartbeat {
 		return
 	}
-	private := m.readLiveNodes(c).private(c, m.regions.Used)
+	live := m.readLiveNodes(c)
+	m.regions.shared = live.shared(c, m.regions.shared)
+	private := live.private(c, m.regions.Used, m.regions.shared)
 	if err := m.regions.use(ctx, c, private); err != nil && ctx.Err() == nil {
 		m.Log.Warnf("the last umount may end the groups of the cluster: %v", err)
 	}

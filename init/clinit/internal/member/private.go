@@ -26,21 +26,34 @@ func (m *Member) readLiveNodes(c *cluster.Cluster) liveNodes {
 	return live
 }
 
-// private returns the regions in which only this node is alive, such as that of a backup's snapshot.
+// shared returns the running regions in which another node is alive, or that were shared before. A node leaves its regions
+// one after the other, so a single reading can make a shared region look private.
+func (live liveNodes) shared(c *cluster.Cluster, before []string) (regions []string) {
+	local := c.Local()
+	isPeer := func(number int) bool { return local == nil || number != local.Number }
+	for _, r := range c.Regions {
+		if slices.Contains(before, r.Name) || slices.ContainsFunc(live[r.Name], isPeer) {
+			regions = append(regions, r.Name)
+		}
+	}
+	return regions
+}
+
+// private returns the regions that were never shared, such as that of a backup's snapshot.
 //
 // It returns none unless all nodes are alive in one of the used regions. An absent node may return to any region,
 // and must find this node there.
-func (live liveNodes) private(c *cluster.Cluster, used []string) (regions []string) {
+func (live liveNodes) private(c *cluster.Cluster, used, shared []string) (regions []string) {
 	hasAllNodes := func(region string) bool {
 		return !slices.ContainsFunc(c.Nodes, func(n cluster.Node) bool { return !slices.Contains(live[region], n.Number) })
 	}
 	common := slices.IndexFunc(used, hasAllNodes)
-	local := c.Local()
-	if common < 0 || local == nil {
+	if common < 0 {
 		return nil
 	}
 	for _, r := range c.Regions {
-		if r.Name != used[common] && slices.Equal(live[r.Name], []int{local.Number}) {
+		unreadable := len(live[r.Name]) == 0 && slices.Contains(used, r.Name) // only a starting region has no live node
+		if r.Name != used[common] && !slices.Contains(shared, r.Name) && !unreadable {
 			regions = append(regions, r.Name)
 		}
 	}

@@ -24,11 +24,24 @@ func TestPrivateRegions(t *testing.T) {
 		{"the only other node is absent", 2, liveNodes{"A": {4}, "B": {4}}, "A B", ""},
 		{"the common region is not used yet", 2, liveNodes{"A": {4, 5}, "B": {4}}, "B", ""},
 		{"a single node keeps its first region", 1, liveNodes{"A": {4}, "B": {4}}, "B A", "A"},
+		{"a snapshot that is starting", 2, liveNodes{"A": {4, 5}}, "A", "B"},
+		{"a used region cannot be read", 2, liveNodes{"A": {4, 5}}, "A B", ""},
 		{"no debugfs", 2, nil, "A B", ""},
 	} {
 		c := &cluster.Cluster{Nodes: nodes[:test.nodes], Regions: []cluster.Region{{Name: "A"}, {Name: "B"}}}
-		if got := strings.Join(test.live.private(c, strings.Fields(test.used)), " "); got != test.want {
+		if got := strings.Join(test.live.private(c, strings.Fields(test.used), test.live.shared(c, nil)), " "); got != test.want {
 			t.Errorf("%s: the private regions are %q, want %q", test.name, got, test.want)
 		}
+	}
+}
+
+func TestRegionStaysSharedWhilePeerLeaves(t *testing.T) {
+	c := &cluster.Cluster{
+		Nodes:   []cluster.Node{{Number: 4, Local: true}, {Number: 5}},
+		Regions: []cluster.Region{{Name: "A"}, {Name: "B"}},
+	}
+	before, leaving := liveNodes{"A": {4, 5}, "B": {4, 5}}, liveNodes{"A": {4, 5}, "B": {4}}
+	if got := leaving.private(c, []string{"A", "B"}, leaving.shared(c, before.shared(c, nil))); got != nil {
+		t.Errorf("the private regions are %q, want none", got)
 	}
 }
