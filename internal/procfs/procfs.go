@@ -75,8 +75,8 @@ func Gone(err error) bool {
 	return exited || denied
 }
 
-// Command returns the name of the program of the process or thread in a directory:
-// at most 15 bytes, which any process can set to anything.
+// Command returns the name of the program of the process or thread in a directory.
+// A process can set it to any 15 bytes. The name of a kernel thread can be longer.
 func Command(dir string) string {
 	name, err := head(filepath.Join(dir, "comm"))
 	if err != nil {

@@ -118,7 +118,8 @@ func TestRemovable(t *testing.T) {
 		name, pid, comm, version string
 		want                     bool
 	}{
-		{"the thread has not ended yet", "47", "o2hb-1F548B5454", "6.1.176", true},
+		{"the thread has not ended yet", "47", "o2hb-" + region, "6.1.176", true},
+		{"an old kernel truncates its name", "47", "o2hb-1F548B5454", "5.15.0", true},
 		{"its number is another one's now", "47", "kworker/0:1", "6.1.176", false},
 		{"it has ended", "47", "", "6.1.176", false},
 		{"it has ended, the memory is cleared", "", "", "6.1.176", false},

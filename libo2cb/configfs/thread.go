@@ -12,8 +12,8 @@ import (
 	"github.com/o2cb-go/o2cb/internal/procfs"
 )
 
-// A region whose start failed or was interrupted has no device, and a thread that ends
-// by itself, at its next heartbeat, up to two seconds later. Until then removing the region
+// A region whose start failed or was interrupted has no device. Its thread exits
+// at the next heartbeat, up to two seconds later. Until then removing the region
 // is safe: the kernel stops the thread and waits for it. Afterwards an older kernel
 // stops it once more through a pointer to freed memory, which brings the machine down
 // (seen on 6.1; o2hb_heartbeat_group_drop_item in fs/ocfs2/cluster/heartbeat.c).
@@ -26,7 +26,7 @@ func removable(root, region, pid string) bool {
 		return stopsFailedStarts(root)
 	}
 	thread, err := strconv.Atoi(pid)
-	return err == nil && procfs.Command(procfs.New(root).Process(thread)) == threadName(region)
+	return err == nil && isThreadName(procfs.Command(procfs.New(root).Process(thread)), region)
 }
 
 // withThreadPreempted calls f while keeping the thread pid from running: it binds both to one
@@ -40,35 +40,35 @@ func withThreadPreempted(pid string, f func() error) error {
 	}
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
-	var mine unix.CPUSet
-	if unix.SchedGetaffinity(0, &mine) != nil {
+	var oldAffinity unix.CPUSet
+	if unix.SchedGetaffinity(0, &oldAffinity) != nil {
 		return f()
 	}
-	for cpu := range len(mine) * bits.UintSize {
-		if !mine.IsSet(cpu) {
+	for cpu := range len(oldAffinity) * bits.UintSize {
+		if !oldAffinity.IsSet(cpu) {
 			continue
 		}
 		var one unix.CPUSet
 		one.Set(cpu)
 		if unix.SchedSetaffinity(thread, &one) == nil && unix.SchedSetaffinity(0, &one) == nil {
-			defer func() { _ = unix.SchedSetaffinity(0, &mine) }()
+			defer func() { _ = unix.SchedSetaffinity(0, &oldAffinity) }()
 		}
 		break
 	}
 	if before, err := unix.SchedGetAttr(0, 0); err == nil {
-		first := unix.SchedAttr{Size: unix.SizeofSchedAttr, Policy: unix.SCHED_FIFO, Priority: 1}
-		if unix.SchedSetAttr(0, &first, 0) == nil {
+		realtime := unix.SchedAttr{Size: unix.SizeofSchedAttr, Policy: unix.SCHED_FIFO, Priority: 1}
+		if unix.SchedSetAttr(0, &realtime, 0) == nil {
 			defer func() { _ = unix.SchedSetAttr(0, before, 0) }()
 		}
 	}
 	return f()
 }
 
-// threadName returns the name of a region's kernel thread (o2hb_region_dev_store), truncated to
-// TASK_COMM_LEN (include/linux/sched.h).
-func threadName(region string) string {
-	name := "o2hb-" + region
-	return name[:min(len(name), 15)]
+// isThreadName reports whether name is that of a region's kernel thread (o2hb_region_dev_store). Before Linux 5.17,
+// /proc truncates it to TASK_COMM_LEN (include/linux/sched.h).
+func isThreadName(name, region string) bool {
+	full := "o2hb-" + region
+	return name == full || name == full[:min(len(full), 15)]
 }
 
 // kthreadd is the parent of all threads of the kernel, and of no process (rest_init in
@@ -81,8 +81,7 @@ func findThread(root, region string) (int, error) {
 	proc := procfs.New(root)
 	pids, err := proc.Pids()
 	for _, pid := range pids {
-		// Since Linux 5.17 the name is not truncated.
-		if name := procfs.Command(proc.Process(pid)); name != "o2hb-"+region && name != threadName(region) {
+		if !isThreadName(procfs.Command(proc.Process(pid)), region) {
 			continue
 		}
 		if s, err := procfs.ReadStat(proc.Process(pid)); err == nil && s.Parent == kthreadd {

@@ -65,7 +65,7 @@ func TestUnmountDuringRequest(t *testing.T) {
 		if r := unmount.Wait(); r.Status != 0 {
 			t.Fatalf("umount: %s", r.Stderr)
 		}
-		if r := a.Shell("grep -h '^dlm-[0-9A-F]\\{11\\}$\\|^o2hb-[0-9A-F]' /proc/[0-9]*/comm"); r.Stdout != "" {
+		if r := a.Shell("grep -h '^dlm-[0-9A-F]\\{11\\}\\|^o2hb-[0-9A-F]' /proc/[0-9]*/comm"); r.Stdout != "" {
 			t.Errorf("after %s and the unmount, the kernel still runs %s", end, r.Stdout)
 		}
 		if log := b.MustRun("dmesg").Stdout; strings.Contains(log, evicted) {

@@ -19,6 +19,9 @@ import (
 	"github.com/o2cb-go/o2cb/tests/harness/lab"
 )
 
+// interruptedRegion is as long as a volume's UUID. Some kernels truncate the name of its thread, and others do not.
+const interruptedRegion = "1F548B5454764008ABB6D1F903252F86"
+
 // interrupt starts a region so many times, each time sends the waiting thread a signal
 // once the kernel's heartbeat thread is there, and returns what StartRegion said last.
 func interrupt(args []string) int {
@@ -37,7 +40,7 @@ func interrupt(args []string) int {
 		err := interruptOnce(fs, dev)
 		switch {
 		case err == nil: // on a busy machine the signal comes when the region has started
-			if err := fs.RemoveRegion("web", "R"); err != nil {
+			if err := fs.RemoveRegion("web", interruptedRegion); err != nil {
 				return answer("", err)
 			}
 		case !errors.Is(err, unix.EIO) || errors.Is(err, configfs.ErrHalfStarted):
@@ -56,11 +59,11 @@ func interruptOnce(fs *configfs.FS, dev *os.File) error {
 	go func() {
 		runtime.LockOSThread()
 		thread <- unix.Gettid()
-		started <- fs.StartRegion("web", "R", cluster.Area{BlockBytes: 512, StartBlock: 8, Blocks: 255}, dev)
+		started <- fs.StartRegion("web", interruptedRegion, cluster.Area{BlockBytes: 512, StartBlock: 8, Blocks: 255}, dev)
 	}()
 	tid := <-thread
 	for {
-		if pid, err := fs.RegionPID("web", "R"); err == nil && pid != 0 {
+		if pid, err := fs.RegionPID("web", interruptedRegion); err == nil && pid != 0 {
 			break
 		}
 		select {
@@ -85,7 +88,7 @@ func TestInterruptedStart(t *testing.T) {
 	configure(t, c)
 	n := c.Node(0)
 	ask[json.RawMessage](t, n, "online")
-	says(t, ask[string](t, n, "interrupt", "20"), mountPoint+"/cluster/web/heartbeat/R/dev", "signal")
-	n.MustShell("sleep 3; ! ls -d " + mountPoint + "/cluster/web/heartbeat/R") // past the end of the last thread
+	says(t, ask[string](t, n, "interrupt", "20"), mountPoint+"/cluster/web/heartbeat/"+interruptedRegion+"/dev", "signal")
+	n.MustShell("sleep 3; ! ls -d " + mountPoint + "/cluster/web/heartbeat/" + interruptedRegion) // past the end of the last thread
 	ask[json.RawMessage](t, n, "offline")
 }
