@@ -353,7 +353,7 @@ func lazyQueues() func() *fairqueue.Queues {
 // queuesFor returns the queues in which the request takes its turn, or nil if it goes straight to the kernel.
 // A try has no time to wait for a turn. A ticket needs a nonblocking open, which only the o2cb stack allows.
 func (d *Domain) queuesFor(q request) *fairqueue.Queues {
-	if d.fairQueues == nil || q.queueing != wait || d.mustQueue {
+	if d.fairQueues == nil || q.queueing != wait || d.userStack {
 		return nil
 	}
 	return d.fairQueues()

@@ -64,7 +64,7 @@ type Lease struct {
 	pending  *leaseRequest // nil unless a request is in progress
 	wanted   bool          // a call of Campaign or Try waits for its outcome
 	info     []byte        // the argument of that call
-	refuser  []byte        // in a plain directory: the owner's signature at the last refusal
+	refuser  []byte        // with SingleNode: identifies the process that owned the lease when the last request was refused
 	owned    *ownership
 	resigned chan struct{} // closed when the last Resign has returned; nil before the first
 }

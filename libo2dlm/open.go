@@ -225,7 +225,7 @@ func (d *Domain) openFlags(q queueing) (int, error) {
 	switch {
 	case q != dontWait:
 		return 0, nil
-	case d.mustQueue:
+	case d.userStack:
 		return 0, errMustQueue
 	}
 	return unix.O_NONBLOCK, nil

@@ -150,8 +150,8 @@ func (d *Domain) expireLater(w *waiter) {
 	})
 }
 
-// expireAfter ends a try with err after a whole grace at whose start and end the lock was not cached.
-// So a cache that releases late leaves the request time to get the lock. cached is not called after stop.
+// expireAfter fails a try with err after the grace period. The period restarts if the lock was cached at its start or
+// end, so the request has a full period after a cache releases the lock. cached is not called after stop.
 func (d *Domain) expireAfter(q request, grace time.Duration, err error, wasCached bool, cached func() bool) (stop func()) {
 	var mu sync.Mutex
 	var timer *time.Timer // nil after stop
@@ -206,7 +206,7 @@ func (d *Domain) expire(q request, err error) {
 }
 
 // A hint tells the tries of other processes on this node that a lock may be only cached. It is a
-// read lock on a byte: in the file of claims, or in a plain directory in the lock's own file. The
+// read lock on one byte of the claim file, or with SingleNode of the lock's own file. The
 // owner removes it when it finds that a caller holds the lock. Without a hint a try has only its grace.
 type hint int64
 

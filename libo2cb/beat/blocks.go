@@ -140,8 +140,8 @@ var ErrReaderEnded = errors.New("the process that reads the disk has ended")
 type Reading struct {
 	Slots []volume.Slot
 	At    time.Time // when the read completed
-	// OtherSectors are the nodes with a recent heartbeat in blocks of another size. Each is in one
-	// reading only: the first, or a later one if the node's clock is wrong.
+	// OtherSectors lists the live nodes that see the disk with a different sector size. Each is
+	// reported in only one Reading: the first, or a later one if the node's clock is wrong.
 	OtherSectors []Intruder
 
 	undecided bool // a later reading may have more OtherSectors

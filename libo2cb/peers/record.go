@@ -73,7 +73,7 @@ const (
 	codeGlobal = 2
 )
 
-// fenceMethods returns the fence methods, indexed by their codes. The last one stands for any unknown method.
+// fenceMethods returns the fence methods, indexed by their codes. An unknown method gets the last code.
 func fenceMethods() []string { return []string{"", "reset", "panic", "other"} }
 
 // Encode returns the record as a value block. Values that do not fit are clamped, as described at the fields.

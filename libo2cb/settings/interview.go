@@ -15,7 +15,7 @@ import (
 // Interview asks a user for the settings one question at a time, like "configure" of the C init
 // script. It does no I/O, so any user interface can drive it:
 //
-//	for i := NewInterview(now); !i.Done(); {
+//	for i := NewInterview(current); !i.Done(); {
 //		show(i.Prompt())
 //		note, err := i.Answer(fetch()) // after an error the question is asked again
 //	}
@@ -23,7 +23,7 @@ import (
 // The questions follow the order of the original README. Enabled and cluster come first, so a
 // script that knows only those may end there. The stack and the timing follow.
 type Interview struct {
-	now        Settings
+	current    Settings
 	answers    Answers
 	at         topic
 	pending    string // an answer that belongs to the next question
@@ -49,7 +49,7 @@ const (
 func Asked() []string { return variables()[:topicCount] }
 
 // NewInterview returns an Interview that starts from a machine's current settings.
-func NewInterview(now Settings) *Interview { return &Interview{now: now} }
+func NewInterview(current Settings) *Interview { return &Interview{current: current} }
 
 // FromScript declares that the answers were prepared in advance. The Interview then also accepts
 // answers in the order of ocfs2-tools 1.4, which does not ask for the stack. The order of 1.8, with
@@ -86,19 +86,19 @@ func (i *Interview) Answers() Answers { return i.answers }
 func (i *Interview) Prompt() string {
 	switch i.at {
 	case aboutEnabled:
-		now := "n"
-		if i.now.Enabled {
-			now = "y"
+		current := "n"
+		if i.current.Enabled {
+			current = "y"
 		}
-		return fmt.Sprintf("Load O2CB driver on boot (y/n) [%s]: ", now)
+		return fmt.Sprintf("Load O2CB driver on boot (y/n) [%s]: ", current)
 	case aboutCluster:
 		return fmt.Sprintf("Cluster to start on boot (Enter \"none\" to clear) [%s]: ",
-			*cmp.Or(i.answers.Cluster, &i.now.BootCluster))
+			*cmp.Or(i.answers.Cluster, &i.current.BootCluster))
 	case aboutStack:
-		return fmt.Sprintf("Cluster stack backing O2CB [%s]: ", cmp.Or(i.now.Stack, defaultStack))
+		return fmt.Sprintf("Cluster stack backing O2CB [%s]: ", cmp.Or(i.current.Stack, defaultStack))
 	}
 	n := i.number()
-	return fmt.Sprintf("Specify %s%s (>=%d) [%d]: ", n.name, n.unit, n.minimum(), n.now)
+	return fmt.Sprintf("Specify %s%s (>=%d) [%d]: ", n.name, n.unit, n.minimum(), n.current)
 }
 
 // defaultStack is the label of the stack that this package is for.
@@ -133,7 +133,7 @@ func (i *Interview) Answer(text string) (note string, err error) {
 			return note, nil
 		}
 		err = i.stack(text)
-		if was := cmp.Or(i.now.Stack, defaultStack); err == nil && text != "" && text != was {
+		if was := cmp.Or(i.current.Stack, defaultStack); err == nil && text != "" && text != was {
 			note = fmt.Sprintf("the cluster stack changes from %s to %s", was, text)
 		}
 	default:
@@ -201,14 +201,14 @@ func (i *Interview) misplaced(text string) (note string) {
 		i.pending = text
 		return fmt.Sprintf("took %s for the heartbeat dead threshold: the answers have the order of ocfs2-tools 1.4, which asks for no stack", text)
 	}
-	first := i.answers.Cluster
-	inOrder := (first != nil && *first != defaultStack) || text == defaultStack
+	clusterAnswer := i.answers.Cluster
+	inOrder := (clusterAnswer != nil && *clusterAnswer != defaultStack) || text == defaultStack
 	isCluster := text == NoCluster || (Change{BootCluster, text}).Check() == nil
-	choosesStack := first == nil && i.isStack(text)
+	choosesStack := clusterAnswer == nil && i.isStack(text)
 	if inOrder || !isCluster || choosesStack {
 		return ""
 	}
-	i.answers.Stack, i.answers.Cluster = first, &text
+	i.answers.Stack, i.answers.Cluster = clusterAnswer, &text // the answers are swapped
 	if !i.script {
 		i.stackFirst = true // it may be a typo, so the next question is the cluster
 		return fmt.Sprintf("took %s for the cluster, because it is not a known cluster stack; press Enter to confirm it", text)
@@ -219,22 +219,22 @@ func (i *Interview) misplaced(text string) (note string) {
 // isStack reports whether an answer is the configured stack, or one that ocfs2-tools knows.
 func (i *Interview) isStack(text string) bool {
 	isKnown := text == defaultStack || text == "pcmk" || text == "cman"
-	return isKnown || text == i.now.Stack
+	return isKnown || text == i.current.Stack
 }
 
 // numberQuestion is a question about a number.
 type numberQuestion struct {
 	name, unit string
 	setting    cluster.Setting
-	now        int64   // the current value, or the kernel's default if the file has none
+	current    int64   // the current value, or the kernel's default if the file has none
 	answer     **int64 // the field of Answers to set
 	below      int64   // an exclusive upper limit, or 0
 }
 
 // number returns the current question, which must be about a number.
 func (i *Interview) number() numberQuestion {
-	now := i.now.Timing().Or(cluster.DefaultTiming())
-	idle := now.IdleTimeout.Milliseconds()
+	current := i.current.Timing().Or(cluster.DefaultTiming())
+	idle := current.IdleTimeout.Milliseconds()
 	if i.answers.IdleTimeoutMS != nil {
 		idle = *i.answers.IdleTimeoutMS
 	}
@@ -243,7 +243,7 @@ func (i *Interview) number() numberQuestion {
 		return numberQuestion{
 			name:    "heartbeat dead threshold",
 			setting: cluster.DeadThreshold,
-			now:     int64(now.DeadThreshold),
+			current: int64(current.DeadThreshold),
 			answer:  &i.answers.HeartbeatThreshold,
 		}
 	case aboutIdle:
@@ -251,18 +251,18 @@ func (i *Interview) number() numberQuestion {
 			name:    "network idle timeout",
 			unit:    " in ms",
 			setting: cluster.IdleTimeout,
-			now:     idle,
+			current: idle,
 			answer:  &i.answers.IdleTimeoutMS,
 		}
 	case aboutKeepalive:
-		return numberQuestion{name: "network keepalive delay", unit: " in ms", setting: cluster.KeepaliveDelay, now: now.KeepaliveDelay.Milliseconds(),
+		return numberQuestion{name: "network keepalive delay", unit: " in ms", setting: cluster.KeepaliveDelay, current: current.KeepaliveDelay.Milliseconds(),
 			answer: &i.answers.KeepaliveDelayMS, below: idle}
 	}
 	return numberQuestion{
 		name:    "network reconnect delay",
 		unit:    " in ms",
 		setting: cluster.ReconnectDelay,
-		now:     now.ReconnectDelay.Milliseconds(),
+		current: current.ReconnectDelay.Milliseconds(),
 		answer:  &i.answers.ReconnectDelayMS,
 	}
 }
@@ -272,7 +272,7 @@ func (n numberQuestion) minimum() uint64 { return cluster.LeastUsual(n.setting) 
 // accept checks and stores an answer. It compares even an unchanged keepalive delay with the idle
 // timeout, because the previous answer may have lowered the timeout.
 func (n numberQuestion) accept(text string) error {
-	number := n.now
+	number := n.current
 	if text != "" {
 		if !isDecimal(text) {
 			return wrong("Invalid %s value: %s (a number of at least %d)", n.name, text, n.minimum())

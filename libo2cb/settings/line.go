@@ -108,7 +108,8 @@ func (r *reader) line(number int, line string) {
 	name, raw := line[parts[2]:parts[3]], line[parts[4]:parts[5]]
 	column := parts[4] + 1
 	word := plainValue().FindStringSubmatch(raw)
-	if word == nil && name == Notify { // such as a URL without quotes, which must neither be shown nor stop a boot
+	if word == nil && name == Notify {
+		// The value may be a secret URL. An invalid placeholder causes only a warning, which does not show the value.
 		r.assignments = append(r.assignments, assignment{
 			name:   name,
 			value:  "not a plain value",
@@ -178,12 +179,12 @@ func isName(s string) bool {
 // refuse describes the part of a value that needs a shell.
 func refuse(name, raw string) cluster.Violation {
 	name = textfile.Excerpt(name)
-	open := singleQuoted().ReplaceAllString(raw, "")
-	if command := substitution().FindString(open); command != "" {
+	expandable := singleQuoted().ReplaceAllString(raw, "")
+	if command := substitution().FindString(expandable); command != "" {
 		return tree.Fault(CodeCommandSubstitution, fmt.Sprintf("%s has %q, which the shell would run", name, textfile.Excerpt(command)),
 			"a value: the file is read, and never run", "write what the command prints")
 	}
-	if variable := expansion().FindString(open); variable != "" {
+	if variable := expansion().FindString(expandable); variable != "" {
 		return tree.Fault(CodeExpansion, fmt.Sprintf("%s has %q, which the shell would expand", name, textfile.Excerpt(variable)),
 			"a value: the file is read, and never run", "write what it stands for, or put the value in single quotes if the $ is meant")
 	}

@@ -41,15 +41,23 @@ const (
 	ignoreKey      = 1 // PR_FL_IGNORE_KEY
 )
 
-// twoKeys is struct pr_registration and struct pr_preempt. oneKey is struct pr_reservation and struct pr_clear.
+// The arguments of the ioctls, as in include/uapi/linux/pr.h.
 type (
-	twoKeys struct {
-		old, new      uint64
-		first, second uint32
+	prRegistration struct {
+		old, new uint64
+		flags, _ uint32
 	}
-	oneKey struct {
-		key           uint64
-		first, second uint32
+	prPreempt struct {
+		old, new uint64
+		kind, _  uint32
+	}
+	prReservation struct {
+		key     uint64
+		kind, _ uint32
+	}
+	prClear struct {
+		key  uint64
+		_, _ uint32
 	}
 )
 
@@ -118,16 +126,16 @@ func (p kernelPath) isConflict(status int) bool {
 
 // register sets the key of this path, and replaces any previous key.
 func (p kernelPath) register(key uint64) error {
-	err := p.change(iocRegister, unsafe.Pointer(&twoKeys{new: key, first: ignoreKey}))
+	err := p.change(iocRegister, unsafe.Pointer(&prRegistration{new: key, flags: ignoreKey}))
 	if p.nvme && errors.Is(err, ErrConflict) { // NVMe replaces a key only if the request names one
-		err = p.change(iocRegister, unsafe.Pointer(&twoKeys{old: key, new: key, first: ignoreKey}))
+		err = p.change(iocRegister, unsafe.Pointer(&prRegistration{old: key, new: key, flags: ignoreKey}))
 	}
 	return err
 }
 
 // replace changes the key of this path from old to key. It fails if the path has another key.
 func (p kernelPath) replace(old, key uint64) error {
-	return p.change(iocRegister, unsafe.Pointer(&twoKeys{old: old, new: key}))
+	return p.change(iocRegister, unsafe.Pointer(&prRegistration{old: old, new: key}))
 }
 
 // holds fails with ErrConflict unless this path has the key.
@@ -164,11 +172,11 @@ func (p kernelPath) join(key uint64) error {
 }
 
 func (p kernelPath) reserve(key uint64) error {
-	return p.change(iocReserve, unsafe.Pointer(&oneKey{key: key, first: allRegistrants}))
+	return p.change(iocReserve, unsafe.Pointer(&prReservation{key: key, kind: allRegistrants}))
 }
 
 func (p kernelPath) preempt(own, other uint64) error {
-	request := &twoKeys{old: own, new: other, first: allRegistrants}
+	request := &prPreempt{old: own, new: other, kind: allRegistrants}
 	return p.preemptWith(func(command uintptr) error { return p.change(command, unsafe.Pointer(request)) })
 }
 
@@ -189,7 +197,7 @@ func (p kernelPath) preemptWith(send func(command uintptr) error) error {
 func isLIO(d blockdev.Device) bool { return d.Attribute("device/vendor") == "LIO-ORG" }
 
 func (p kernelPath) clear(key uint64) error {
-	return p.change(iocClear, unsafe.Pointer(&oneKey{key: key}))
+	return p.change(iocClear, unsafe.Pointer(&prClear{key: key}))
 }
 
 // read uses the disk's own protocol, because IOC_PR can read keys only since Linux 6.19.

@@ -11,9 +11,9 @@ import (
 )
 
 // BeforeMount is [Watch.AfterStart] for the running heartbeat of a device, which another program may have started without
-// a wait. With a global heartbeat, the first region that succeeds decides, because another one may hang.
+// a wait. With a global heartbeat, it returns as soon as one region passes, because the disk of another may hang.
 //
-// tell gets the messages, and an empty one after each successful reading. Several goroutines can call it.
+// tell receives progress messages, and an empty string after each successful read. It must be safe for concurrent use.
 func BeforeMount(ctx context.Context, m host.Machine, device string, tell func(string)) error {
 	c, err := m.Cluster()
 	if err != nil {

@@ -63,7 +63,7 @@ type Service struct {
 	//   - peers has each other node that has a file. workers has those whose file is usable.
 	//   - pinger runs if there is a worker and automatic fencing is not set to never.
 	//   - settings is set before the first worker starts. It is replaced, never modified.
-	//   - Of a peer, only the field state changes. While state.lied is true, state.trusted is false.
+	//   - Of a peer, only the field state changes. While state.falseOff is true, state.trusted is false.
 	mu       sync.Mutex
 	workers  host.Workers[*peer]
 	pinger   host.Workers[bool]

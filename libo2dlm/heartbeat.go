@@ -1,0 +1,94 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package libo2dlm
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/o2cb-go/o2cb/internal/dlmfs"
+)
+
+const (
+	// clustersDir is the directory below which the heartbeat regions show their devices.
+	clustersDir = dlmfs.Clusters
+
+	// heartbeatPoll is well below the two seconds after which the other nodes take over the locks
+	// of a node that has stopped its heartbeat.
+	heartbeatPoll = 250 * time.Millisecond
+)
+
+// Lost returns a channel that is closed when the last heartbeat region of this node has
+// stopped, or when the Domain is closed. In local mode the C ocfs2_hb_ctl of ocfs2-tools stops
+// the region at the last unmount, even if locks are held. The ocfs2_hb_ctl of this project does not.
+//
+// Within two seconds the other nodes take over this node's locks, so the program must stop using
+// them. This node in turn grants locks that other nodes hold. Lease and Semaphore check the
+// heartbeat after each grant, and fail with ErrOffline. Lock and Mutex do not: a check costs
+// more than an uncontended lock.
+//
+// With a global heartbeat the kernel keeps a region while locks need it. With SingleNode, with
+// another stack than o2cb, and in a container without configfs, only Close closes the channel.
+// A node that loses its connection to the cluster is reset without notice.
+func (d *Domain) Lost() <-chan struct{} {
+	d.lostMu.Lock()
+	defer d.lostMu.Unlock()
+	if d.lost == nil {
+		d.lost = make(chan struct{})
+		go d.monitorHeartbeat(d.lost)
+	}
+	return d.lost
+}
+
+func (d *Domain) monitorHeartbeat(lost chan struct{}) {
+	defer close(lost)
+	poll := time.NewTicker(heartbeatPoll)
+	defer poll.Stop()
+	for ran := false; !d.isClosed(); {
+		state := d.heartbeat()
+		if state == dlmfs.HeartbeatStopped || state == dlmfs.NoCluster && ran {
+			return
+		}
+		ran = ran || state == dlmfs.HeartbeatRunning
+		select {
+		case <-poll.C:
+		case <-d.closing:
+		}
+	}
+}
+
+func (d *Domain) needsHeartbeat() bool { return !d.singleNode && !d.userStack }
+
+func (d *Domain) heartbeat() dlmfs.HeartbeatState {
+	if !d.needsHeartbeat() {
+		return dlmfs.HeartbeatUnknown
+	}
+	return dlmfs.Heartbeat(d.clusters)
+}
+
+var errHeartbeatStopped = fmt.Errorf("the heartbeat of this node has stopped, so its locks exclude no other node: %w", ErrOffline)
+
+// checkHeartbeat returns an error if a grant cannot be trusted. The first call starts the monitor,
+// so later calls also fail if the heartbeat has stopped and started again.
+func (d *Domain) checkHeartbeat() error {
+	if !d.needsHeartbeat() {
+		return nil
+	}
+	select {
+	case <-d.Lost():
+		return d.lostCause()
+	default:
+	}
+	if d.heartbeat() == dlmfs.HeartbeatStopped {
+		return errHeartbeatStopped
+	}
+	return nil
+}
+
+// lostCause returns why the channel of Lost is closed.
+func (d *Domain) lostCause() error {
+	if d.isClosed() {
+		return ErrClosed
+	}
+	return errHeartbeatStopped
+}
