@@ -18,9 +18,18 @@ const (
 	lasting = 45 * time.Second
 	// reconnect is how long a client may need to notice that its service is back.
 	reconnect = 10 * time.Second
+	// nfsReconnect is the same for NFS. Linux tries to connect once in each lease, which hanfs sets to 20 s.
+	nfsReconnect = 20 * time.Second
 	// stale is the age from which a node's last report says nothing about the end of the case.
 	stale = 30 * time.Second
 )
+
+func (c Client) reconnect() time.Duration {
+	if c.Name == NFS || c.Name == NFSNames {
+		return nfsReconnect
+	}
+	return reconnect
+}
 
 // health compares the verdict of status with all clients. A counter says something only about its own node, and
 // nothing about clstat, which covers only the groups.
@@ -32,7 +41,7 @@ func (k *checker) health() {
 		for _, o := range k.Outages(client) {
 			for e := range k.Of(Says) {
 				since := max(o.From, k.booted(e.Node, e.At)) // a node needs time to notice, too
-				during := e.At-e.Took >= since+lasting && e.At <= o.To-reconnect
+				during := e.At-e.Took >= since+lasting && e.At <= o.To-client.reconnect()
 				if e.Healthy && during && (client.Name != Lock || e.Subject == Status && client.Node == e.Node) {
 					k.report("health", e.Subject, "it said healthy on %s when %s had had no answer for %.0f s", e.Node, client, (e.At - o.From).Seconds())
 				}
