@@ -49,7 +49,7 @@ const (
 const semTimeout = 100 * time.Millisecond
 
 // baseWait is how long a caller waits for another process that starts or stops the same region, apart from the time
-// that this process may wait for a silent node. It covers all attempts of a start.
+// that this process may wait for a silent node.
 const baseWait = 2 * time.Minute
 
 // BusyError reports that another process has been starting or stopping a region for too long.

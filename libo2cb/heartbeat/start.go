@@ -196,6 +196,9 @@ func (k *Keeper) startNew(ctx context.Context, s *set, r candidate, c *cluster.C
 			return err
 		}
 		k.tell(fmt.Sprintf("%s: %v; starting the heartbeat again", r.Device, errMembersChanged))
+		if err := r.awaitCalm(ctx, c); err != nil {
+			return err
+		}
 		r.admitted = false
 	}
 }

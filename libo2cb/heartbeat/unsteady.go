@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/libo2cb/admission"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/configfs"
@@ -27,6 +28,11 @@ const (
 	minChanges = 2
 	// explainTime is how long to watch for an intruder after a failed start. It covers two heartbeats.
 	explainTime = 5 * time.Second
+	// calmTime is how long no node must have joined or left before the next attempt. It covers four rounds.
+	calmTime = 8 * time.Second
+	// calmTimeout limits the wait for that.
+	calmTimeout = 40 * time.Second
+	calmPoll    = 250 * time.Millisecond
 )
 
 // generations maps the number of a node to the generation of its heartbeat, which changes at each start and stop.
@@ -62,6 +68,22 @@ func (now generations) changesSince(before generations) (changes int) {
 		}
 	}
 	return changes
+}
+
+// awaitCalm waits until nodes have stopped joining and leaving. Each new attempt is a change for the other nodes too,
+// so immediate retries would keep aborting each other. Nodes that wait here start together, which costs few rounds.
+func (r *candidate) awaitCalm(ctx context.Context, c *cluster.Cluster) error {
+	began := time.Now()
+	members, changed := r.generations(c), began
+	for time.Since(changed) < calmTime && time.Since(began) < calmTimeout {
+		if err := patience.Sleep(ctx, calmPoll); err != nil {
+			return startError(r.Request, r.volume.UUID, err)
+		}
+		if now := r.generations(c); now.changesSince(members) > 0 {
+			members, changed = now, time.Now()
+		}
+	}
+	return nil
 }
 
 // handleAbort cleans up after a start that the kernel has aborted. It adds the cause to the failure, because the kernel

@@ -122,3 +122,24 @@ func TestCancelledStartAllDoesNotRetry(t *testing.T) {
 		}
 	})
 }
+
+func TestRetryWaitsUntilNodesStopJoining(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		device, _ := newVolume(t)
+		const joining = 20 * time.Second
+		kernel := abortingKernel(t, device, func(volume.Slot) {
+			go func() {
+				for round := range uint64(joining / liveness.Interval) {
+					_ = patience.Sleep(t.Context(), liveness.Interval)
+					imagetest.Beat(t, device, volume.Slot{Number: 3, Generation: (round + 1) % 2, Sequence: 100 + round})
+				}
+			}()
+		})
+		kernel.cluster.Nodes = append(kernel.cluster.Nodes, cluster.Node{Name: "fourth", Number: 3})
+		began := time.Now()
+		_, err := bootKeeper(t, kernel).Start(t.Context(), Request{Cluster: "web", Device: device})
+		if took := time.Since(began); err != nil || took < joining+calmTime {
+			t.Errorf("it has ended after %v with the error %v, but nodes joined and left for %v", took, err, joining)
+		}
+	})
+}
