@@ -85,7 +85,7 @@ func (c Config) CheckDefinitions(root string) (findings conf.Findings) {
 	table, _ := cltab.Parse(TableFile, c.Table)
 	for _, l := range table.CopiedGuests() {
 		if text, sent := c.Definitions()[l.Guest.File]; sent {
-			if v := checkDefinition(root, l.Guest.File, l.Group, text); v != nil {
+			for _, v := range checkDefinition(root, l.Guest.File, l.Group, text) {
 				findings = append(findings, v.At(l.Pos.File, l.Pos.Line, l.Pos.Column))
 			}
 		}
@@ -95,34 +95,39 @@ func (c Config) CheckDefinitions(root string) (findings conf.Findings) {
 
 // checkDefinition ensures that a table or a peer cannot make root write any file except the definition of the
 // named guest.
-func checkDefinition(root, path, name string, text []byte) *cluster.Violation {
-	violation := &cluster.Violation{
-		Severity: cluster.SeverityError,
-		Code:     cltab.CodeGuest,
-		Expected: "the XML definition of " + name,
+func checkDefinition(root, path, name string, text []byte) (all []cluster.Violation) {
+	report := func(found, fix string) {
+		all = append(all, cluster.Violation{
+			Severity: cluster.SeverityError,
+			Code:     cltab.CodeGuest,
+			Found:    found,
+			Expected: "the XML definition of " + name,
+			Mend:     fix,
+		})
 	}
-	d, invalid := guestlock.ParseDomain(text)
+	if d, err := guestlock.ParseDomain(text); err != nil {
+		report(path+": "+err.Error(), "correct it")
+	} else if d.Name != name {
+		report(fmt.Sprintf("%s defines the guest %q", path, d.Name), "use the same name in the table and in the file")
+	}
+	if v, untrusted := errors.AsType[*trust.Violation](trust.CheckBelow(root, filepath.Join(root, path))); untrusted {
+		all = append(all, cluster.Violation{
+			Severity: cluster.SeverityError,
+			Code:     trust.Code,
+			Found:    "an unsafe definition of a guest: " + v.Problem(),
+			Expected: trust.Rule,
+			Mend:     v.Fix(),
+		})
+	}
 	old, copied, err := readDefinition(root, path)
 	was, _ := guestlock.ParseDomain([]byte(old))
-	v, untrusted := errors.AsType[*trust.Violation](trust.CheckBelow(root, filepath.Join(root, path)))
-	switch {
-	case invalid != nil:
-		violation.Found, violation.Mend = path+": "+invalid.Error(), "correct it"
-	case d.Name != name:
-		violation.Found = fmt.Sprintf("%s defines the guest %q", path, d.Name)
-		violation.Mend = "use the same name in the table and in the file"
-	case untrusted:
-		violation.Code, violation.Found = trust.Code, "an unsafe definition of a guest: "+v.Problem()
-		violation.Expected, violation.Mend = trust.Rule, v.Fix()
-	case err != nil:
-		violation.Found, violation.Mend = err.Error(), "make the file readable"
-	case !copied || old != "" && was.Name != name:
-		violation.Found = path + " is not replaced, because it is a link or does not define " + name
-		violation.Mend = "move it away, or name another file"
-	default:
-		return nil
+	isOtherFile := old != "" && old != string(text) && was.Name != name
+	if err != nil {
+		report(err.Error(), "make the file readable")
+	} else if !copied || isOtherFile {
+		report(path+" is not replaced, because it is a link or does not define "+name, "move it away, or name another file")
 	}
-	return violation
+	return all
 }
 
 // definitionDifferences shows no lines, because a secret can be anywhere in a definition: in a password, a cookie, or
@@ -151,8 +156,12 @@ func restoreDefinition(ctx context.Context, root, path, text string) error {
 		return nil
 	}
 	d, _ := guestlock.ParseDomain([]byte(text)) // checkDefinition reports the error
-	if v := checkDefinition(root, path, d.Name, []byte(text)); v != nil {
-		return errors.New(v.Found + ": " + v.Mend)
+	var problems []string
+	for _, v := range checkDefinition(root, path, d.Name, []byte(text)) {
+		problems = append(problems, v.Found+": "+v.Mend)
+	}
+	if len(problems) > 0 {
+		return errors.New(strings.Join(problems, "; "))
 	}
 	return replace(ctx, root, path, text, Private)
 }

@@ -146,3 +146,14 @@ func TestDefinitionRefused(t *testing.T) {
 		}
 	}
 }
+
+func TestAllErrorsOfADefinition(t *testing.T) {
+	root := machine(t, map[string]string{ClusterFile: clusterText, vm1File: "<zone/>"})
+	if err := os.Chmod(root+"/etc/clinit", 0o777); err != nil {
+		t.Fatal(err)
+	}
+	c := Config{Table: ":::guest:vm1=" + vm1File + "\n", Guests: &map[string][]byte{vm1File: []byte(definition("vm2", ""))}}
+	if f := c.CheckDefinitions(root); len(f) != 3 {
+		t.Errorf("the check finds %v, want the name, the folder and the old file", f)
+	}
+}
