@@ -53,6 +53,23 @@ func TestRevertToASnapshotWithMemory(t *testing.T) {
 	w.must(alpha.start(g))
 }
 
+func TestRevertToAnOlderImage(t *testing.T) {
+	w := newWorld(t)
+	alpha, old := w.machine("alpha"), w.withImage("a")
+	w.must(alpha.start(old))
+	w.awaitRecord(old, "a")
+	alpha.stop(w.withImage("b"))
+	memory := alpha.save(old, "memory")
+	w.must(os.Chtimes(memory.Name(), time.Time{}, time.Now()))
+	alpha.daemon("echo; read line", memory)
+	alpha.refuses(old, "vda last used") // the memory belongs to no snapshot
+
+	w.write(alpha.path("var/lib/libvirt/qemu/snapshot/vm1/first.xml"),
+		"<domainsnapshot><memory snapshot='external' file='"+memory.Name()+"'/></domainsnapshot>")
+	alpha.refuses(alpha.restoring(old), "vda last used") // virsh restore would write to the backing file
+	w.must(alpha.start(old))
+}
+
 func TestFailedRestoreDoesNotAffectTheNextStart(t *testing.T) {
 	w := newWorld(t)
 	alpha, beta, g := w.machine("alpha"), w.machine("beta"), w.guest(1, w.disk("a"))

@@ -3,6 +3,7 @@
 package vms
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/o2cb-go/o2cb/tests/harness/booted"
@@ -91,7 +92,12 @@ func hookSnapshots(r *hookRig) {
 	}
 	r.heldBy(r.alpha)
 	r.prints(r.alpha, "o2cb_ctl libvirt status", 0, "vm1    protected  alpha ")
-	r.alpha.MustShell("virsh destroy vm1 && virsh snapshot-delete --metadata vm1 first && virsh define " + r.g.XML)
+	overlay := strings.TrimSpace(r.alpha.MustShell("virsh domblklist vm1 | grep -o '/.*'").Stdout)
+	r.destroy(r.alpha)
+	r.free(r.alpha)
+	r.prints(r.beta, "virsh start vm1", 1, "hda last used "+overlay)
+	r.alpha.MustShell("virsh snapshot-delete --metadata vm1 first && virsh define " + r.g.XML)
+	r.alpha.MustRun("o2cb_ctl", "libvirt", "accept", "--yes", r.g.XML)
 }
 
 func hookMigrations(r *hookRig) {

@@ -1,0 +1,133 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package guesthook
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/o2cb-go/o2cb/internal/libvirt/guestlock"
+	"github.com/o2cb-go/o2cb/internal/procfs"
+	"github.com/o2cb-go/o2cb/internal/smallfile"
+)
+
+func (h Host) managedSave(name string) string {
+	return h.path("var/lib/libvirt/qemu/save", name+".save")
+}
+
+// onRestore tells the next keeper that its start restores memory onto the present disks. libvirt makes
+// no such call for "virsh create", which ignores a managed save, or when it reverts both memory and
+// disks to a snapshot.
+func (h Host) onRestore(_ context.Context, c call) error {
+	if images, err := h.Shared(c.Domain); err != nil || len(images) == 0 {
+		return err
+	}
+	if _, err := smallfile.MakeDirectory(h.path(stateDir)); err != nil {
+		return err
+	}
+	return smallfile.Write(h.statePath(c.UUID, ".restore"), nil, 0o600)
+}
+
+// takeRestore reports whether "restore" was called for this start, and removes the record of that call.
+func (h Host) takeRestore(uuid string) bool {
+	path := h.statePath(uuid, ".restore")
+	info, err := os.Stat(path)
+	_ = os.Remove(path)
+	return err == nil && time.Since(info.ModTime()) <= ticketLife // a restore can fail without any further call
+}
+
+// refuseStaleMemory fails if libvirt is restoring memory that was saved before the guest's last
+// start. That memory has caches of the disks as they were then, and would corrupt them.
+func (k *keeper) refuseStaleMemory() error {
+	d := k.Set.Domain
+	path, saved := k.restoredFile()
+	if path == "" {
+		// With --bypass-cache, the I/O helper may already have read the file and exited.
+		if info, err := os.Stat(k.host.managedSave(d.Name)); err == nil {
+			path, saved = k.host.managedSave(d.Name), info.ModTime()
+		}
+	}
+	if path == "" {
+		return nil
+	}
+	for _, v := range k.Set.volumes() {
+		last, _ := v.LastStart(d.UUID)
+		if !last.Time.After(saved) {
+			continue
+		}
+		advice := "start it without this file. If you have also restored its disks, run: touch " + path
+		if strings.HasSuffix(path, "/qemu/save/"+d.Name+".save") {
+			advice = "run: virsh managedsave-remove " + d.Name
+		}
+		return fmt.Errorf("it has run on %s since its memory was saved to %s, so the memory no longer matches its disks: %s", last.Host, path, advice)
+	}
+	return nil
+}
+
+// restoredFile returns the file from which libvirt is restoring the guest, and when it was written.
+// The hook is not told the file's name, but the daemon or its I/O helper has it open.
+func (k *keeper) restoredFile() (path string, saved time.Time) {
+	if len(k.Daemons) == 0 {
+		return "", saved
+	}
+	_ = procfs.New("/").Programs(context.Background(), func(p procfs.Program) {
+		stat, _ := procfs.ReadStat(p.Dir)
+		if !slices.ContainsFunc(k.Daemons, func(daemon guestlock.Process) bool {
+			return daemon.PID == p.PID ||
+				daemon.PID == stat.Parent && strings.HasPrefix(procfs.Command(p.Dir), "libvirt_iohelp")
+		}) {
+			return
+		}
+		p.Descriptors(func(d procfs.Descriptor) {
+			if d.Info.Flags&unix.O_ACCMODE != unix.O_RDONLY || procfs.Within(d.Path, "/proc") || procfs.Within(d.Path, "/sys") {
+				return
+			}
+			info, err := os.Stat(d.Link)
+			if err == nil && info.Mode().IsRegular() && isMemoryOf(d.Link, k.Set.Domain.UUID) {
+				path, saved = d.Path, info.ModTime()
+			}
+		})
+	})
+	return path, saved
+}
+
+// isMemoryOf reports whether a file is a guest's saved memory: a header, followed by the guest's XML.
+func isMemoryOf(path, uuid string) bool {
+	f, err := os.Open(path)
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	start, _ := io.ReadAll(io.LimitReader(f, 4096))
+	return bytes.HasPrefix(start, []byte("LibvirtQemudSave")) && bytes.Contains(start, []byte("<uuid>"+uuid+"</uuid>"))
+}
+
+// revertsToSnapshot reports whether libvirt is reading the memory of one of the guest's external snapshots. Without a
+// call of "restore", that is "virsh snapshot-revert": libvirt has killed QEMU, and starts it with the snapshot's images.
+func (k *keeper) revertsToSnapshot() bool {
+	path, _ := k.restoredFile()
+	memory, err := os.Stat(path)
+	if err != nil {
+		return false
+	}
+	dir := k.host.path("var/lib/libvirt/qemu/snapshot", k.Set.Domain.Name)
+	snapshots, _ := os.ReadDir(dir)
+	return slices.ContainsFunc(snapshots, func(entry os.DirEntry) bool {
+		text, _ := os.ReadFile(filepath.Join(dir, entry.Name()))
+		snapshot, err := guestlock.ParseElement(text)
+		if err != nil {
+			return false
+		}
+		info, err := os.Stat(snapshot.First("memory").Attr("file"))
+		return err == nil && os.SameFile(info, memory)
+	})
+}
