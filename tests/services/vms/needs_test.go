@@ -51,8 +51,8 @@ func TestNeedsOfGuests(t *testing.T) {
 			{"<hostdev type='usb'><source><vendor id='0x1'/><product id='0x2'/></source></hostdev>", "", `connect it, or add (\S+)`, `sed -i "s/<source>/<source $1>/" $xml`},
 			{disk("file='/root/b.raw'"), "touch b.raw", "stop the guest, move it", "mv b.raw /srv/data; sed -i s,/root/b,/srv/data/b, $xml"},
 			{tpm, start + "virsh destroy vm1; " + forget, "if vm1 last ran on this host", start + "virsh destroy vm1"},
-			{tpm, forget + "mv $tpms /srv/data; ln -s /srv/data/swtpm $tpms; " + start + "virsh destroy vm1", "stop the guest, and remove the link",
-				"rm $tpms; virsh create $xml; virsh destroy vm1; test $(grep -c 'Successfully authored TPM' /var/log/swtpm/libvirt/qemu/vm1-swtpm.log) = 1"},
+			{tpm, forget + "mv $tpms /srv/data; ln -s /srv/data/swtpm $tpms; " + start + "virsh destroy vm1", "stop the guest, remove the link",
+				"rm $tpms; cp -a /srv/data/swtpm $tpms; virsh create $xml; virsh destroy vm1; test $(grep -c 'Successfully authored TPM' /var/log/swtpm/libvirt/qemu/vm1-swtpm.log) = 1"},
 			{tpm, start + "o2cb_ctl libvirt disable; " + forget + "touch -d -1min $tpms/*/*/*", `make sure .* type: (.*) \[`,
 				typed + "; until ls /srv/data/.o2cb-guests/*/firmware; do sleep 0.2; done"},
 		} {
