@@ -49,7 +49,7 @@ const (
 const semTimeout = 100 * time.Millisecond
 
 // baseWait is how long a caller waits for another process that starts or stops the same region, apart from the time
-// that this process may wait for a silent node.
+// that this process may wait for other nodes.
 const baseWait = 2 * time.Minute
 
 // BusyError reports that another process has been starting or stopping a region for too long.
@@ -80,7 +80,8 @@ func setKey(region string) int32 { return int32(crc32.ChecksumIEEE([]byte(region
 
 // lockTimeout returns the longest wait for the mutex of a region.
 func (k *Keeper) lockTimeout(clusterName string) time.Duration {
-	return baseWait + k.withTiming(&cluster.Cluster{Name: clusterName}).Timing.DeadTime()
+	const betweenAttempts = (startAttempts - 1) * calmTimeout
+	return baseWait + betweenAttempts + k.withTiming(&cluster.Cluster{Name: clusterName}).Timing.DeadTime()
 }
 
 // lock is like lockSet, but warns if the set was replaced.

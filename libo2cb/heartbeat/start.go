@@ -186,11 +186,11 @@ func (k *Keeper) startNew(ctx context.Context, s *set, r candidate, c *cluster.C
 		begin := time.Now()
 		r.Progress = func(_, expected time.Duration) { progress(time.Since(begin), expected) }
 	}
-	// The mark covers the wait too, because another volume's heartbeat can start meanwhile without knowing the silent node.
-	if len(runningRegions(c)) == 0 || dlmfs.IsStarting(k.root) {
-		defer dlmfs.MarkStarting(k.root)()
-	}
 	for attempt := 1; ; attempt++ {
+		// The mark covers the waits too, because another volume's heartbeat can start meanwhile without knowing the silent node.
+		if len(runningRegions(c)) == 0 || dlmfs.IsStarting(k.root) {
+			defer dlmfs.MarkStarting(k.root)()
+		}
 		err := k.attemptStart(ctx, s, r, c)
 		if !errors.Is(err, errMembersChanged) || attempt == startAttempts || ctx.Err() != nil {
 			return err
@@ -198,6 +198,9 @@ func (k *Keeper) startNew(ctx context.Context, s *set, r candidate, c *cluster.C
 		k.tell(fmt.Sprintf("%s: %v; starting the heartbeat again", r.Device, errMembersChanged))
 		if err := r.awaitCalm(ctx, c); err != nil {
 			return err
+		}
+		if c, err = k.kernel.Cluster(r.Cluster); err != nil { // other regions may have stopped meanwhile
+			return startError(r.Request, r.volume.UUID, err)
 		}
 		r.admitted = false
 	}

@@ -109,15 +109,15 @@ func (k *Keeper) handleAbort(ctx context.Context, r candidate, c *cluster.Cluste
 
 // watchForIntruders finds a machine with this node's number that has started at the same time.
 func (r *candidate) watchForIntruders(ctx context.Context, c *cluster.Cluster) error {
-	limited, stop := context.WithTimeout(ctx, explainTime)
+	ctx, stop := context.WithTimeout(context.WithoutCancel(ctx), explainTime) // a cancelled start must clear its block too
 	defer stop()
 	device, err := volume.FileDevice(r.dev)
 	if err != nil {
 		return err
 	}
-	err = admission.Watch(limited, device, r.volume, c)
+	err = admission.Watch(ctx, device, r.volume, c)
 	if errors.Is(err, context.DeadlineExceeded) {
-		return ctx.Err()
+		return nil
 	}
 	return err
 }

@@ -143,3 +143,20 @@ func TestRetryWaitsUntilNodesStopJoining(t *testing.T) {
 		}
 	})
 }
+
+func TestCancelledStartClearsOwnBlock(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		device, _ := newVolume(t)
+		keeper := bootKeeper(t, abortingKernel(t, device, func(volume.Slot) { cancel() }))
+		request, began := Request{Cluster: "web", Device: device}, time.Now()
+		if _, err := keeper.Start(ctx, request); err == nil {
+			t.Fatal("the cancelled start has succeeded")
+		}
+		_, err := keeper.Start(t.Context(), request)
+		if took := time.Since(began); err != nil || took > 30*time.Second {
+			t.Errorf("the next start ends after %v with the error %v, want half the dead time", took, err)
+		}
+	})
+}
