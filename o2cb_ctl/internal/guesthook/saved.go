@@ -113,10 +113,11 @@ func isMemoryOf(path, uuid string) bool {
 
 // revertsToSnapshot reports whether libvirt is reading the memory of one of the guest's external snapshots. Without a
 // call of "restore", that is "virsh snapshot-revert": libvirt has killed QEMU, and starts it with the snapshot's images.
+// It returns false if one of these was written later, as by a block commit on a host that does not know the snapshot.
 func (k *keeper) revertsToSnapshot() bool {
 	path, _ := k.restoredFile()
 	memory, err := os.Stat(path)
-	if err != nil {
+	if err != nil || k.hasImageWrittenAfter(memory.ModTime().Add(snapshotTime)) {
 		return false
 	}
 	dir := k.host.path("var/lib/libvirt/qemu/snapshot", k.Set.Domain.Name)
@@ -129,5 +130,15 @@ func (k *keeper) revertsToSnapshot() bool {
 		}
 		info, err := os.Stat(snapshot.First("memory").Attr("file"))
 		return err == nil && os.SameFile(info, memory)
+	})
+}
+
+// snapshotTime is how long QEMU may still flush the images after it has saved the memory of a snapshot.
+const snapshotTime = time.Minute
+
+func (k *keeper) hasImageWrittenAfter(t time.Time) bool {
+	return slices.ContainsFunc(k.Set.Domain.Writable, func(image guestlock.Image) bool {
+		info, err := os.Stat(k.host.Path(image))
+		return err == nil && info.Mode().IsRegular() && info.ModTime().After(t)
 	})
 }

@@ -67,6 +67,9 @@ func TestRevertToAnOlderImage(t *testing.T) {
 	w.write(alpha.path("var/lib/libvirt/qemu/snapshot/vm1/first.xml"),
 		"<domainsnapshot><memory snapshot='external' file='"+memory.Name()+"'/></domainsnapshot>")
 	alpha.refuses(alpha.restoring(old), "vda last used") // virsh restore would write to the backing file
+	w.must(os.Chtimes(w.image("a"), time.Time{}, time.Now().Add(2*snapshotTime)))
+	alpha.refuses(old, "vda last used") // the image no longer matches the memory
+	w.must(os.Chtimes(w.image("a"), time.Time{}, time.Now()))
 	w.must(alpha.start(old))
 }
 

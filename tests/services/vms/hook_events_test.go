@@ -87,7 +87,8 @@ func hookRefusedRestores(r *hookRig) {
 func hookSnapshots(r *hookRig) {
 	r.startPaused(r.alpha)
 	r.alpha.MustRun("virsh", "snapshot-create-as", "vm1", "first", "--memspec", virt.Volume+"/first", "--diskspec", "hda,snapshot=external")
-	for range 2 { // at the second revert, the memory is older than the last start
+	r.alpha.MustShell("cd " + virt.Volume + " && touch -c -d -1hour first vm1.qcow2") // an older snapshot
+	for range 2 {                                                                     // at the second revert, the memory is older than the last start
 		r.alpha.MustRun("virsh", "snapshot-revert", "vm1", "first")
 	}
 	r.heldBy(r.alpha)
