@@ -59,15 +59,20 @@ func TestCloseEndsWaits(t *testing.T) {
 }
 
 // A Lock whose context has ended says how to find the holder.
-func TestTimeoutSaysWhatToType(t *testing.T) {
+func TestEndedWaitSaysWhatToType(t *testing.T) {
 	mount := newMount(t)
 	d, other := join(t, mount, libo2dlm.JoinOptions{}), join(t, mount, libo2dlm.JoinOptions{})
 	d.PretendCluster()
 	held := lock(t, other, "r")
-	ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
+	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	_, err := d.Lock(ctx, "r", exc)
-	if !errors.Is(err, context.DeadlineExceeded) || !strings.HasSuffix(err.Error(), "type on each node: o2cb_ctl locks") {
+	result := start(func() error {
+		_, err := d.Lock(ctx, "r", exc)
+		return err
+	})
+	eventually(t, "Lock in the queue", func() bool { return d.Waiting("r") > 0 })
+	cancel()
+	if err := <-result; !errors.Is(err, context.Canceled) || !strings.HasSuffix(err.Error(), "type on each node: o2cb_ctl locks") {
 		t.Errorf("Lock returned %v", err)
 	}
 	release(t, held)
