@@ -153,7 +153,7 @@ func connections(s libo2cb.Status) []Result {
 	}
 	if len(unknown) > 0 {
 		results = append(results, Result{check, Unknown, "connection-unknown", "",
-			"whether " + strings.Join(unknown, ", ") + " is connected", "run as root; if you are root, the disk was slow: try again"})
+			"cannot tell whether " + strings.Join(unknown, ", ") + " is connected", "run as root; if you are root, the disk was slow: try again"})
 	}
 	if len(connected) > 0 {
 		results = append(results, passed(check, "connected to "+strings.Join(connected, ", ")))

@@ -41,7 +41,7 @@ func TestProblems(t *testing.T) {
 		"a nearly full volume":         {withUsage(960, 0), doctor.Warning, "/data is 96 % full"},
 		"the nodes have reserved much": {withUsage(960, 400), doctor.OK, ""},
 		"only another node has room":   {withUsage(1000, 200), doctor.Warning, "/data is 100 % full"},
-		"an ordinary user":             {func(s *libo2cb.Status) { s.Cluster.Nodes[1].Live, s.Cluster.Nodes[1].Connected = nil, nil }, doctor.Unknown, "whether beta is connected"},
+		"an ordinary user":             {func(s *libo2cb.Status) { s.Cluster.Nodes[1].Live, s.Cluster.Nodes[1].Connected = nil, nil }, doctor.Unknown, "cannot tell whether beta is connected"},
 		"a slow disk":                  {func(s *libo2cb.Status) { s.Cluster.Regions[0].AgeMS = &late }, doctor.Error, "this node has written no heartbeat to sdb1 for 21 s; after 60 s"},
 		"a dead disk":                  {func(s *libo2cb.Status) { s.Cluster.Regions[0].Problem = "the disk hangs" }, doctor.Error, "R1 on sdb1: the disk hangs"},
 		"a failed mount": {func(s *libo2cb.Status) {
