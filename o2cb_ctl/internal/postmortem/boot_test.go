@@ -82,10 +82,13 @@ func TestLostEnd(t *testing.T) {
 		"all nodes lost it":              {[]testLine{kernelMessage(471, hangs), kernelMessage(472, "o2hb: all nodes hb write hung, maybe region AB12 (dm-0) is down."), {490, "sshd", "x"}}, Silent},
 		"and so says the lowest node":    {[]testLine{kernelMessage(471, hangs), kernelMessage(472, "o2hb: negotiate timeout approved by master node on region AB12 (dm-0)."), {490, "sshd", "x"}}, Silent},
 		"it lived on":                    {[]testLine{ping, kernelMessage(471, hangs), {530, "sshd", "x"}}, Silent},
-		"the network":                    {[]testLine{kernelMessage(470, isIdle), {510, "sshd", "x"}}, Network},
-		"the network came back":          {[]testLine{kernelMessage(470, isIdle), kernelMessage(480, connects), {510, "sshd", "x"}}, Silent},
-		"the other node was dead":        {[]testLine{kernelMessage(470, isIdle), kernelMessage(500, "o2net: No longer connected to node alpha (num 0) at 192.0.2.1:7777"), {510, "sshd", "x"}}, Silent},
-		"this node was to stay":          {[]testLine{kernelMessage(470, isIdle), kernelMessage(500, "not fencing this node, heartbeating: 2, connected: 1, lowest: 0 (reachable)"), {510, "sshd", "x"}}, Silent},
+		"the network":                    {[]testLine{kernelMessage(470, isIdle), kernelMessage(502, isIdle), {510, "sshd", "x"}}, Network},
+		"a silent recovery":              {[]testLine{kernelMessage(470, isIdle), {510, "sshd", "x"}}, Silent},
+		"two short splits":               {[]testLine{kernelMessage(450, isIdle), kernelMessage(505, isIdle), {510, "sshd", "x"}}, Silent},
+		"the second split lasts":         {[]testLine{kernelMessage(350, isIdle), kernelMessage(470, isIdle), kernelMessage(500, isIdle), {510, "sshd", "x"}}, Network},
+		"the network came back":          {[]testLine{kernelMessage(470, isIdle), kernelMessage(500, isIdle), kernelMessage(501, connects), {510, "sshd", "x"}}, Silent},
+		"the other node was dead":        {[]testLine{kernelMessage(470, isIdle), kernelMessage(500, isIdle), kernelMessage(501, "o2net: No longer connected to node alpha (num 0) at 192.0.2.1:7777"), {510, "sshd", "x"}}, Silent},
+		"this node was to stay":          {[]testLine{kernelMessage(470, isIdle), kernelMessage(500, isIdle), kernelMessage(501, "not fencing this node, heartbeating: 2, connected: 1, lowest: 0 (reachable)"), {510, "sshd", "x"}}, Silent},
 		"too early for the network":      {[]testLine{kernelMessage(470, isIdle), {475, "sshd", "x"}}, Silent},
 		"a disk that the cluster spared": {[]testLine{kernelMessage(400, timeout), {510, "sshd", "x"}}, Silent}, // one of several, in global mode
 	} {

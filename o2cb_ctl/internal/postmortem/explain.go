@@ -407,8 +407,33 @@ func (b *boot) startOfIOErrors() *event {
 // can have lost the quorum in the part that the log has lost. The kernel decides after the idle timeout, the
 // dead time and some seconds more. A node that still logs after causeWindow has probably kept the quorum.
 func (b *boot) suspectNetwork(v *Verdict) bool {
-	b.findSilentPeers(v, b.last, b.events)
+	b.findSilentPeers(v, b.last, lastingIdleReports(b.events, b.last))
 	return len(v.silentPeers) > 0 &&
 		v.silence+maxLogLoss >= defaultIdleTimeout+defaultDeadTime+endGrace &&
 		v.silence <= causeWindow
+}
+
+// lastingIdleReports returns the events without the peerIdle events of connections that had recovered by the time
+// end. The kernel does not log such a recovery. But it repeats its report after each idle timeout while a
+// node is silent: o2net_idle_timer in fs/ocfs2/cluster/tcp.c.
+func lastingIdleReports(events []event, end logline.Time) []event {
+	var kept []event
+	nextReport := make(map[string]logline.Time)
+	for _, e := range slices.Backward(events) {
+		if e.kind == peerIdle {
+			next, repeated := nextReport[e.node]
+			if !repeated {
+				next = end
+			}
+			// A kernel timer can be late by an eighth of its time, and many logs have only whole seconds.
+			timeout := cmp.Or(e.duration, defaultIdleTimeout)
+			if gap, known := next.Since(e.at); known && gap > timeout+timeout/8+2*time.Second {
+				continue
+			}
+			nextReport[e.node] = e.at
+		}
+		kept = append(kept, e)
+	}
+	slices.Reverse(kept)
+	return kept
 }
