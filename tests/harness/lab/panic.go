@@ -14,6 +14,8 @@ const CoreCrash = "lab: the guest's kernel has crashed outside its modules"
 
 var (
 	moduleFrame = regexp.MustCompile(`\+0x[0-9a-f]+/0x[0-9a-f]+ \[\w+\]`)
+	// For a BUG, User Mode Linux gives only "BUG!" as the reason. The place is in the line before.
+	bugPlace = regexp.MustCompile(`BUG: failure at .*`)
 	// A test or the product can cause these panics.
 	provokedPanic = regexp.MustCompile(`(?i)sysrq|kill init|memory\b.*(killable|panic_on_oom)|deadlocked on memory`)
 )
@@ -27,7 +29,12 @@ func lastPanic(console string) (reason string, core bool) {
 		return "", false
 	}
 	reason, _, _ = strings.Cut(console[at+len(prefix):], "\n")
-	return strings.TrimSpace(reason), !provokedPanic.MatchString(reason) && !moduleFrame.MatchString(console)
+	reason = strings.TrimSpace(reason)
+	core = !provokedPanic.MatchString(reason) && !moduleFrame.MatchString(console)
+	if place := bugPlace.FindString(console[:at]); place != "" {
+		reason = strings.TrimSpace(place)
+	}
+	return reason, core
 }
 
 // logPanic logs why the node's kernel has panicked, if it has. The end of the console shows only the trace.

@@ -8,6 +8,7 @@ func TestLastPanic(t *testing.T) {
 	const (
 		panicked = "Kernel panic - not syncing: "
 		fault    = "Kernel mode fault at addr 0x0, ip 0x60042c51"
+		bug      = "BUG: failure at fs/ocfs2/dlm/dlmast.c:462/dlm_send_proxy_ast_msg()!"
 		inKernel = "\r\nCall Trace:\n [<601e220d>] cp_new_stat+0x150/0x166\n"
 		inModule = "\nCall Trace:\n [<72a1c20d>] user_ast+0x150/0x166 [ocfs2_dlmfs]\n"
 	)
@@ -18,6 +19,7 @@ func TestLastPanic(t *testing.T) {
 		{"reboot: Restarting system\n", "", false},
 		{panicked + fault + inKernel, fault, true},
 		{panicked + fault + inModule, fault, false},
+		{bug + "\r\n" + panicked + "BUG!" + inModule, bug, false},
 		{"WARNING:" + inModule + panicked + fault + inKernel, fault, false},
 		{panicked + "sysrq triggered crash" + inKernel, "sysrq triggered crash", false},
 		{panicked + "Attempted to kill init! exitcode=0x200" + inKernel, "Attempted to kill init! exitcode=0x200", false},

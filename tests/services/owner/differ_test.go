@@ -4,6 +4,8 @@ package owner
 
 import (
 	"fmt"
+	"os"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -43,10 +45,9 @@ func TestTablesDiffer(t *testing.T) {
 	single(t, c, there, 0)
 }
 
-// TestLastUmount: in local mode the last umount stops the heartbeat, unless somebody else uses it.
-// The daemon does, so its groups stay. When the heartbeat stops all the
-// same, the node kills them at once. Whether that is in time is not asked here: a busy machine may
-// be late.
+// TestLastUmount: in local mode the last umount stops the heartbeat, unless it has another user.
+// The daemon is one, so its groups stay. If the heartbeat stops anyway, the node kills them.
+// The test does not check how soon, because a busy machine can be late.
 func TestLastUmount(t *testing.T) {
 	c := lab.Start(t, lab.Nodes(2), lab.Disk("heartbeat", "64M"), lab.Disk("claim", "1M"), lab.BootLimit(patience), lab.RunLimit(patience))
 	rig.Load(t, c)
@@ -77,8 +78,26 @@ func TestLastUmount(t *testing.T) {
 		t.Errorf("after the last umount and a kill of the daemon the process is %s, not %s", now, claim)
 	}
 
-	// Somebody takes the heartbeat away by force.
-	here.MustShell("rmdir /sys/kernel/config/cluster/*/heartbeat/*/")
+	// The heartbeat is removed by force, so the other node evicts this one while it still has locks.
+	// Its kernel panics on purpose if it learns of that, which ends the group too.
+	here.ExpectOff()
+	r, err := here.Exec(t.Context(), lab.Command{Args: []string{"timeout", "60", "sh", "-ec",
+		"rmdir /sys/kernel/config/cluster/*/heartbeat/*/; while pgrep -x claim >/dev/null; do sleep 0.1; done"}})
+	killed := err == nil && r.Status == 0
+	if !killed && !panickedAfterEviction(t, here) {
+		t.Fatalf("the group was not killed: %v, status %d, %s", err, r.Status, r.Stderr)
+	}
 	await(t, there, `clstat web | grep -q "^web *run *DONE"`)
-	await(t, here, "! pgrep -x claim")
+}
+
+// evictionNoticed matches the messages with which the lock manager of an evicted node panics.
+var evictionNoticed = regexp.MustCompile(`it thinks this node is dead|told me to kill myself`)
+
+func panickedAfterEviction(t *testing.T, n *lab.Node) bool {
+	t.Helper()
+	console, err := os.ReadFile(n.Console())
+	if err != nil {
+		t.Fatal(err)
+	}
+	return evictionNoticed.Match(console)
 }
