@@ -30,6 +30,18 @@ func TestFsckOnlyForFileSystem(t *testing.T) {
 	}
 }
 
+// TestPanicAfterEviction: this BUG is deliberate, so no update of the kernel prevents it.
+func TestPanicAfterEviction(t *testing.T) {
+	log := logOf("(dlm_thread,77,0):dlm_send_proxy_ast_msg:460 ERROR: sent AST to node 0, it thinks this node is dead!",
+		"kernel BUG at fs/ocfs2/dlm/dlmast.c:462!", "Kernel panic - not syncing: Fatal exception")
+	for _, lines := range []int{2, 3} {
+		v := verdict(t, stamped(time.RFC3339Nano)(log[:lines]))
+		if !strings.Contains(v.Summary, "declared this one dead") || !strings.Contains(v.Fix, "no heartbeat") {
+			t.Errorf("%d lines: %s: %s", lines, v.Summary, v.Fix)
+		}
+	}
+}
+
 func TestWitnessAdvice(t *testing.T) {
 	for mode, want := range map[WitnessMode]string{WitnessOn: checkNetwork, WitnessOff: "run clinit on all nodes.", WitnessDryRun: "dry-run from O2CB_KNOWN_CONNECTIONS on all nodes.", "": "doctor."} {
 		v := answer(t, Machine{Name: "beta", Journal: journalOf(nil), Witness: mode})

@@ -78,12 +78,15 @@ type event struct {
 	at     logline.Time
 	text   string // the message, without the kernel's source location
 	source string // where the message was saved, if not in the log: "pstore", for example
+	// repeats is how many equal messages rsyslog has folded into this line, or 0.
+	repeats int
 
 	device    string        // heartbeatTimeout, heartbeatHung, heartbeatLate
 	region    string        // heartbeatHung, heartbeatLate: the UUID of the volume
 	duration  time.Duration // heartbeatTimeout, heartbeatHung, heartbeatLate, deadTimeReported, peerIdle
 	node      string        // the name of the other node, in events about one
 	number    string        // the number of that node
+	accepted  bool          // peerConnected: the other node has opened the connection, so it has the higher number
 	detail    string        // the reason in an end or a reset, or the function of an instructionPointer
 	resetTime time.Time     // resetReported: in local time, without a zone
 
@@ -119,6 +122,7 @@ func classify(l logline.Line) (event, bool) {
 	switch l.Program {
 	case "":
 		var function string
+		l.Text, e.repeats = unfold(l.Text)
 		l.Text = restoreSource(cutTag(l.Text))
 		function, e.text = logline.CutSource(l.Text)
 		if strings.HasPrefix(function, "o2hb_") && (strings.HasPrefix(e.text, "IO Error ") || e.text == "status = -5") {
@@ -314,10 +318,24 @@ func (e *event) readNetwork() {
 	case before == "o2net: connection to" && strings.HasSuffix(after, " shutdown, state 8"): // TCP_CLOSE_WAIT
 		e.kind = peerClosed
 	case before == "o2net: connected to", before == "o2net: accepted connection from":
-		e.kind = peerConnected
+		e.kind, e.accepted = peerConnected, before != "o2net: connected to"
 	case before == "o2net: no longer connected to":
 		e.kind = peerDisconnected
 	}
+}
+
+// unfold returns the message and the count of rsyslog's "message repeated 2 times: [ text]". Other text stays as it is.
+func unfold(text string) (message string, repeats int) {
+	rest, folded := strings.CutPrefix(text, "message repeated ")
+	if !folded {
+		return text, 0
+	}
+	count, message, _ := strings.Cut(rest, " times: [")
+	repeats, err := strconv.Atoi(count)
+	if err != nil {
+		return text, 0
+	}
+	return strings.TrimSpace(strings.TrimSuffix(message, "]")), repeats
 }
 
 // maxTag is the longest tag or source location before a message. A longer text is a message itself.

@@ -263,75 +263,6 @@ func (b *boot) explainHeartbeatTimeout(v *Verdict, timeout event, before []event
 	v.maybePaused = timingSuggestsPause && !v.ioErrors && v.silence > 0
 }
 
-// explainQuorumLoss explains why this node was in the minority. If the other nodes were idle before, it had
-// lost the network. If they closed their connections, they had declared it dead because it wrote no heartbeat.
-// That can precede its own heartbeat timeout: the kernel does not watch a disk that hangs in the first seconds
-// of a heartbeat, and with short timeouts the other nodes can be faster.
-func (b *boot) explainQuorumLoss(v *Verdict, decision event, before []event) {
-	v.Cause, v.reason = Fence, decision.detail
-	switch {
-	case latest(before, decision.at, maxSilence, peerIdle) != nil:
-		v.Cause = Network
-		b.findSilentPeers(v, decision.at, before)
-	case latest(before, decision.at, maxSilence, peerClosed) != nil:
-		v.Cause, v.peersClosed = Disk, true
-	}
-}
-
-// maxSilence is how long before a quorum decision another node can have fallen silent. A node that has been silent
-// for longer counts as dead already. By default, the kernel decides 66 s after the idle timeout:
-// O2NET_QUORUM_DELAY_MS in fs/ocfs2/cluster/tcp_internal.h.
-const maxSilence = 5 * time.Minute
-
-// findSilentPeers sets which nodes had stopped answering by the time at, and for how long.
-func (b *boot) findSilentPeers(v *Verdict, at logline.Time, before []event) {
-	v.silentPeers, v.silence = nil, 0
-	if _, number, found := strings.Cut(v.reason, "lowest active node "); found {
-		defer func() {
-			if len(v.silentPeers) == 0 {
-				v.silentPeers = []string{nameOf(number, before)}
-			}
-		}()
-	}
-	for _, e := range stillIdle(before) {
-		silence, known := at.Since(e.at)
-		if known && silence > maxSilence {
-			continue // it was dead already
-		}
-		v.silentPeers = append(v.silentPeers, e.node)
-		if known {
-			v.silence = max(v.silence, silence+e.duration)
-		}
-	}
-}
-
-// nameOf returns the name that the log has for a node number.
-func nameOf(number string, events []event) string {
-	for _, e := range events {
-		if e.number == number && e.node != "" {
-			return e.node
-		}
-	}
-	return "node number " + number
-}
-
-// stillIdle returns the first peerIdle event of each node that is still silent after the last event.
-func stillIdle(events []event) []event {
-	var silent []event
-	for _, e := range events {
-		at := slices.IndexFunc(silent, func(s event) bool { return s.node == e.node })
-		switch {
-		case e.kind == peerIdle && at < 0:
-			silent = append(silent, e)
-		case (e.kind == peerConnected || e.kind == peerDisconnected) && at >= 0:
-			silent = slices.Delete(silent, at, at+1)
-		case e.kind == quorumKept:
-			silent = nil // the kernel has decided, and this node stayed
-		}
-	}
-	return silent
-}
-
 // suspectDisk reports whether the heartbeat was late at the end of the log, for so long that the node can
 // have reset itself in the part that the log has lost.
 func (b *boot) suspectDisk(v *Verdict) bool {
@@ -401,39 +332,4 @@ func (b *boot) startOfIOErrors() *event {
 		first, next = &b.events[i], e.at
 	}
 	return first
-}
-
-// suspectNetwork reports whether other nodes were silent at the end of the log, for so long that the kernel
-// can have lost the quorum in the part that the log has lost. The kernel decides after the idle timeout, the
-// dead time and some seconds more. A node that still logs after causeWindow has probably kept the quorum.
-func (b *boot) suspectNetwork(v *Verdict) bool {
-	b.findSilentPeers(v, b.last, lastingIdleReports(b.events, b.last))
-	return len(v.silentPeers) > 0 &&
-		v.silence+maxLogLoss >= defaultIdleTimeout+defaultDeadTime+endGrace &&
-		v.silence <= causeWindow
-}
-
-// lastingIdleReports returns the events without the peerIdle events of connections that had recovered by the time
-// end. The kernel does not log such a recovery. But it repeats its report after each idle timeout while a
-// node is silent: o2net_idle_timer in fs/ocfs2/cluster/tcp.c.
-func lastingIdleReports(events []event, end logline.Time) []event {
-	var kept []event
-	nextReport := make(map[string]logline.Time)
-	for _, e := range slices.Backward(events) {
-		if e.kind == peerIdle {
-			next, repeated := nextReport[e.node]
-			if !repeated {
-				next = end
-			}
-			// A kernel timer can be late by an eighth of its time, and many logs have only whole seconds.
-			timeout := cmp.Or(e.duration, defaultIdleTimeout)
-			if gap, known := next.Since(e.at); known && gap > timeout+timeout/8+2*time.Second {
-				continue
-			}
-			nextReport[e.node] = e.at
-		}
-		kept = append(kept, e)
-	}
-	slices.Reverse(kept)
-	return kept
 }

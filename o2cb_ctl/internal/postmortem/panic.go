@@ -119,6 +119,13 @@ func (b *boot) problemBeforeOops(oops *event) catalog.Kind {
 		i++
 	}
 	problem := problemBefore(b.events[:i], oops.at)
+	learnedOfEviction := func(e event) bool {
+		elapsed, known := oops.at.Since(e.at)
+		return (!known || elapsed <= endGrace) && strings.Contains(e.text, "it thinks this node is dead")
+	}
+	if slices.ContainsFunc(b.events[:i], learnedOfEviction) {
+		return catalog.Peer
+	}
 	if _, function := b.lastOops(); problem == catalog.Bug && isInClusterStack(oops.text, function) {
 		return ""
 	}
@@ -139,6 +146,8 @@ func priorProblemText(problem catalog.Kind) string {
 		return ". Before that, a disk had returned errors"
 	case catalog.Damage:
 		return ". Before that, OCFS2 had found damage on the volume"
+	case catalog.Peer:
+		return ". Before that, another node had declared this one dead"
 	}
 	return ""
 }
@@ -151,6 +160,8 @@ func oopsFix(problem catalog.Kind) string {
 		return checkDisk + then
 	case catalog.Damage:
 		return checkDamage + then
+	case catalog.Peer:
+		return "The kernel stops on purpose then. Find out why this node wrote no heartbeat: a stalled disk, a paused machine, or a heartbeat that was stopped by force."
 	case catalog.Bug:
 		return updateKernel + " A damaged volume can also make this internal check fail. " + checkDamage
 	}
