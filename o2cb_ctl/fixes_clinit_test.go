@@ -139,7 +139,7 @@ func settingCases() []textCase {
 		{"web:a::once:true\n:::servcie:web", `write (\S+);`, ":::servcie:web", "$1"},
 		{"web:a::once:true\n:::service:wbe", `write (\S+);`, ":::service:wbe", "$1"},
 		{local + "restarts:web=x", form + `(.*)`, ":::restarts:web=x", "${1}web$2"},
-		{local + "check:web=5432", form + `(=\S+), GROUP(=\S+) or .*before that (.*)`, ":::check:web=5432", "${1}web$2\n${1}web$3\n${1}web=$4 true"},
+		{local + "check:web=5432", form + `(=\S+), GROUP(=\S+) or .*as in GROUP(=.*)`, ":::check:web=5432", "${1}web$2\n${1}web$3\n${1}web$4"},
 		{local + "timeout:web=x", form + `/TAG(.*)`, ":::timeout:web=x", "${1}web/a$2"},
 		{local + "stopwait:web=x", form + `/TAG(.*)`, ":::stopwait:web=x", "${1}web/a$2"},
 		{local + "stop:web/a=x", form + `/TAG(.*)`, ":::stop:web/a=x", "${1}web/a$2"},

@@ -47,7 +47,7 @@ type Watch struct {
 	StartPeriod time.Duration // failures are ignored for this long after the start, or until a check passes
 }
 
-const checkForm = "GROUP=http://127.0.0.1/, GROUP=tcp:5432 or GROUP=COMMAND; before that --interval=10s --timeout=20s --retries=3 --start-period=1m"
+const checkForm = "GROUP=http://127.0.0.1/, GROUP=tcp:5432 or GROUP=COMMAND; options follow the first =, as in GROUP=--interval=10s --timeout=20s --retries=3 --start-period=1m tcp:5432"
 
 // check applies the setting "check". addChecks inserts the lines later.
 func (p *parser) check(s setting) error {

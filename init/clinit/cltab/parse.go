@@ -87,6 +87,7 @@ func Parse(name, text string) (*Table, conf.Findings) {
 		lineNumbers: make(map[[2]string]int),
 		lineIndex:   make(map[[2]string]int),
 		groups:      make(map[string]bool),
+		rejected:    make(map[string]bool),
 		services:    make(map[string]conf.Pos),
 		instances:   make(map[string][2]string),
 		checkTags:   make(map[[2]string]int),
@@ -122,6 +123,7 @@ type parser struct {
 	lineNumbers map[[2]string]int // by group and tag; includes lines with errors
 	lineIndex   map[[2]string]int // index in table.Lines by group and tag, until generated lines are inserted
 	groups      map[string]bool
+	rejected    map[string]bool // GROUP and GROUP/TAG of each line with errors
 	addresses   []floatingAddress
 	checks      []Line
 	checkTags   map[[2]string]int // by group and tag: the highest number that was appended to the tag, or 1
@@ -211,6 +213,8 @@ func (p *parser) read(line string) {
 		p.groups[l.Group] = true
 		p.lineIndex[[2]string{l.Group, l.Tag}] = len(p.table.Lines)
 		p.table.Lines = append(p.table.Lines, l)
+	} else {
+		p.rejected[l.Group], p.rejected[l.Group+"/"+l.Tag] = true, true
 	}
 }
 

@@ -181,6 +181,16 @@ func TestAddress(t *testing.T) {
 	}
 }
 
+// TestSettingsOfRejectedLine: a typo in a line does not make the settings of its group look wrong.
+func TestSettingsOfRejectedLine(t *testing.T) {
+	for _, setting := range []string{"service:web", "cluster:web", "boot:web=run", "check:web=tcp:80", "timeout:web/a=3", "address:web=192.0.2.9/24@eth0", "prefer:web=alpha"} {
+		_, findings := Parse("cltab", ":::"+setting+"\nweb:a:run,:respwan:true\n")
+		if len(findings) != 1 || findings[0].Code != CodeMode {
+			t.Errorf("%s: %v", setting, findings)
+		}
+	}
+}
+
 func TestWarnings(t *testing.T) {
 	for text, code := range map[string]string{
 		"  # indented\n  # twice":                          "cltab-comment",

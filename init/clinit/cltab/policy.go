@@ -49,7 +49,7 @@ func (p *parser) policy(s setting) error {
 	if !ok {
 		return errors.New(policyForms[s.name])
 	}
-	if restrictsPlacement(s.name) && !p.groups[group] {
+	if restrictsPlacement(s.name) && !p.groups[group] && !p.rejected[group] {
 		if near := textfile.Nearest(group, p.table.Cluster); near != "" {
 			p.report(group, cluster.SeverityError, CodeSettingFor, "the unknown group "+textfile.Quote(group),
 				"a group of the table", "write "+near+", or remove the setting")

@@ -240,6 +240,9 @@ func (p *parser) cluster(s setting) error {
 }
 
 func (p *parser) reportUnknownTarget(kind, name string) {
+	if p.rejected[name] {
+		return // the setting is correct, and the error of its line is reported
+	}
 	p.report(name, cluster.SeverityWarning, CodeSettingFor,
 		fmt.Sprintf("a setting for the %s %s, which the table does not have", kind, textfile.Quote(name)),
 		"a "+kind+" of the table", "correct the name, or remove the setting")
