@@ -135,7 +135,7 @@ func (e *examination) testDevices(ctx context.Context, nodes []string) []Result 
 		for _, d := range f.Devices {
 			if d.State == fence.DeviceUnchecked && !isFenced(f, d.Node) {
 				results = append(results, Result{fencingCheck, Unknown, "fence-device-unknown", d.Node,
-					"whether the fence device of " + d.Node + " works", "as root, type o2cb_ctl fence --test " + d.Node})
+					"cannot tell whether the fence device of " + d.Node + " works", "as root, type o2cb_ctl fence --test " + d.Node})
 			}
 		}
 		return results
@@ -158,7 +158,7 @@ func (e *examination) testDevice(ctx context.Context, node string) Result {
 			return deviceFailure(e.status.Fencing, d)
 		} else if v.Place != v.Path { // the check of permissions names the folder, once for all nodes
 			return Result{fencingCheck, Unknown, "fence-device-unknown", node,
-				"whether the fence device of " + node + " works", "correct the permissions, then type o2cb_ctl fence --test " + node}
+				"cannot tell whether the fence device of " + node + " works", "correct the permissions, then type o2cb_ctl fence --test " + node}
 		}
 		return Result{fencingCheck, Warning, "fence-device-unknown", node,
 			"the fence device of " + node + " was not tested: " + v.Problem(), v.Fix()}

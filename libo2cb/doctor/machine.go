@@ -40,7 +40,7 @@ func (e *examination) kernel(context.Context) []Result {
 		var err error
 		if faults, err = kernelfault.Concerning(e.root, kernelfault.Numbered(e.wanted)...); err != nil {
 			results = append(results,
-				Result{check, Unknown, "kernel-faults-unknown", "", "whether it has known faults: " + err.Error(), ""})
+				Result{check, Unknown, "kernel-faults-unknown", "", "cannot tell whether it has known faults: " + err.Error(), ""})
 		}
 	}
 	for _, f := range faults {
@@ -67,7 +67,7 @@ func (e *examination) driver() []Result {
 	text, err := os.ReadFile(filepath.Join(folder, "modules.dep"))
 	if err != nil {
 		return []Result{{check, Unknown, "driver-unknown", release,
-			"whether it has the driver: " + err.Error(), "depmod -a"}}
+			"cannot tell whether it has the driver: " + err.Error(), "depmod -a"}}
 	}
 	if strings.Contains(string(text), "/"+module+".ko") {
 		return nil
