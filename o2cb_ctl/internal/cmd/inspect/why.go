@@ -27,7 +27,7 @@ import (
 )
 
 func newWhy(env *front.Env) *cobra.Command {
-	var log string
+	var logs []string
 	var asJSON bool
 	var peers peerFlags
 	cmd := &cobra.Command{
@@ -57,9 +57,13 @@ Exit status:
   o2cb_ctl why --log console.txt`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if cmd.Flags().Changed("log") {
+			if len(logs) > 0 {
 				if len(args) > 0 {
 					return cli.BadUsage(errors.New("--log reads a file, and NODE asks a machine: give one of them"))
+				}
+				log := logs[len(logs)-1]
+				if len(logs) > 1 {
+					cli.Printf(env.Std.Err, "warning: only %s is read; type one command for each log\n", log)
 				}
 				text, gaps, err := readLog(env, log)
 				if err != nil {
@@ -77,7 +81,7 @@ Exit status:
 		},
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&log, "log", "", "read this `file`, or standard input if it is -")
+	flags.StringArrayVar(&logs, "log", nil, "read this `file`, or standard input if it is -")
 	peers.register(flags)
 	flags.BoolVar(&asJSON, "json", false, "print JSON")
 	return cmd
