@@ -211,7 +211,12 @@ func TestAfterLocal(t *testing.T) {
 			server := all[0].group("web").Lines[0].Pid
 			crashed := all[0].group("fs").Lines[0].Pid
 			do(t, syscall.Kill(crashed, syscall.SIGKILL))
-			eventually(t, "fs is respawned", func() bool { return all[0].group("fs").Restarts > 0 && all[0].serves("fs")() })
+			// Until the check has passed for the new process, its failures would fall into the start period.
+			eventually(t, "fs is respawned and checked", func() bool {
+				fs := all[0].group("fs")
+				respawned := fs.Restarts > 0 && fs.Lines[0].Pid != 0 && fs.Lines[0].Pid != crashed
+				return respawned && fs.State == Done
+			})
 			if web := all[0].group("web"); web.State != Done || web.Lines[0].Pid != server {
 				t.Fatalf("after one crash of fs, web is %+v", web)
 			}
