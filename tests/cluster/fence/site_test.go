@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/o2cb-go/o2cb/internal/shellword"
 	"github.com/o2cb-go/o2cb/libo2cb/fence"
 	"github.com/o2cb-go/o2cb/tests/harness/lab"
 	"github.com/o2cb-go/o2cb/tests/harness/repo"
@@ -57,13 +58,13 @@ func (s *site) step(name string) {
 	s.Logf("%3.0f s: %s", time.Since(s.began).Seconds(), name)
 }
 
-// unpacked returns a directory of tests/packages.
+// unpacked returns a directory of tests/packages, quoted for the shell.
 func (s *site) unpacked(name string) string {
 	dir, err := filepath.EvalSymlinks(repo.Path(".cache/" + name))
 	if err != nil {
 		s.Fatalf("%v: make packages", err)
 	}
-	return dir
+	return shellword.Quote(dir)
 }
 
 // install gives nodes that have just booted the product, with its mount.ocfs2, and the initiator's programs.
