@@ -79,7 +79,24 @@ func TestPeersWithoutChild(t *testing.T) {
 	}
 }
 
-// While the cluster is changed nobody is asked.
+// A file that changes during a publication is published too, because the old record may have replaced a newer one.
+func TestPublishDuringChange(t *testing.T) {
+	for change, want := range map[string]int{
+		"true": 1,
+		"mkdir -p etc/ocfs2/fence; touch etc/ocfs2/fence/b": 2,
+		"sed -i s/7777/7778/ etc/ocfs2/cluster.conf":        2,
+	} {
+		m, root := guarded(t, onlineMachine())
+		script := `cd "$0"; echo >>runs; ` + change + `; echo '{"step":"publish"}'`
+		r, err := m.Publish(t.Context(), PeerOptions{Path: "/bin/sh", Args: []string{"sh", "-ec", script, root}, Patience: time.Minute})
+		runs, _ := os.ReadFile(filepath.Join(root, "runs"))
+		if err != nil || !r.Published || len(runs) != want {
+			t.Errorf("%s: %d publications, want %d: %+v, %v", change, len(runs), want, r, err)
+		}
+	}
+}
+
+// No node is asked during a change of the cluster.
 func TestPeersWaitForAChange(t *testing.T) {
 	m, _ := guarded(t, onlineMachine())
 	_, unlock, err := m.operations.Lock(t.Context())

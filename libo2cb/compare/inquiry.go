@@ -9,6 +9,7 @@
 package compare
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -148,7 +149,11 @@ func unknownPeers(have *cluster.Cluster) []Peer {
 func (q *Inquiry) run(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, q.Patience)
 	defer cancel()
-	if err := q.ask(ctx); err != nil {
+	err := q.ask(ctx)
+	for errors.Is(err, errOutdated) && ctx.Err() == nil {
+		err = q.ask(ctx)
+	}
+	if err != nil {
 		q.report.Reason = err.Error()
 		for i := range q.report.Peers {
 			q.report.Peers[i].Reason = "no node was asked: " + err.Error()
@@ -221,11 +226,24 @@ func (q *Inquiry) ask(ctx context.Context) error {
 	if reply.Publish != nil {
 		return whyNotPublished(reply.Publish)
 	}
+	if ctx.Err() == nil && q.filesChanged() {
+		return errOutdated
+	}
 	q.report.Published = true
 	for i := range q.report.Peers {
 		q.compare(&q.report.Peers[i], reply)
 	}
 	return nil
+}
+
+var errOutdated = errors.New("the configuration has changed while it was published")
+
+// filesChanged reports whether the published records are outdated. They may then have replaced the newer ones of
+// another process, and the other nodes would keep reporting a difference.
+func (q *Inquiry) filesChanged() bool {
+	_, own, err := q.Look()
+	recordChanged := err == nil && own.Encode() != q.own.Encode()
+	return recordChanged || !bytes.Equal(q.readFencing(), q.fencing)
 }
 
 // checkRefusals returns an error if joining would block. While a live node is disconnected, for
