@@ -289,7 +289,9 @@ func withoutLease(f *Facts, m Memory) (Memory, Decision) {
 		}
 		return m, d
 	}
-	if until := m.FreeSince + acquireDelay(f, &m); f.Now < until && !l.HolderUnknown && !l.NameClash {
+	// A lease whose holder cannot be read may be free, as after a death. So a node that lacks something still waits.
+	skipsDelay := l.NameClash || (l.HolderUnknown && !f.Outranked)
+	if until := m.FreeSince + acquireDelay(f, &m); f.Now < until && !skipsDelay {
 		return m, Decision{State: Waiting, Why: OthersFirst, Until: until}
 	}
 	d.Action = Acquire

@@ -31,6 +31,9 @@ func TestDecide(t *testing.T) {
 		{"free", func(*Facts, *Memory) {}, Acquiring, NoReason, Acquire, 0},
 		{"drained", func(f *Facts, _ *Memory) { f.Member.Drained = true }, Ineligible, IsDrained, Nothing, 0},
 		{"a preferred node is there", func(f *Facts, _ *Memory) { f.Table.Prefer = []string{"b", "a"} }, Waiting, OthersFirst, Nothing, 1002 * time.Second},
+		{"it lacks a program, and the holder cannot be read", func(f *Facts, _ *Memory) {
+			f.Unready, f.Outranked, f.Lease.HolderUnknown = true, true, true
+		}, Waiting, OthersFirst, Nothing, 1004 * time.Second},
 		{"no known connection answers", func(f *Facts, _ *Memory) { f.Member.CutOff = true }, Waiting, OthersFirst, Nothing, 1010 * time.Second},
 		{"cut off, but told to take it", func(f *Facts, _ *Memory) { f.Member.CutOff, f.Lease.Target = true, "a" }, Acquiring, NoReason, Acquire, 0},
 		{"told to go elsewhere", func(f *Facts, _ *Memory) { f.Lease.Target = "b" }, Waiting, GoesToTarget, Nothing, 1020 * time.Second},
