@@ -34,7 +34,7 @@ func TestSandboxes(t *testing.T) {
 // installRuntime is a script that installs Podman and runc from the current directory. A guest has no
 // D-Bus, and its root supports neither pivot_root(2) nor another overlay.
 const installRuntime = `
-	for file in usr/bin/podman usr/bin/runc usr/bin/conmon usr/share/containers usr/lib/*/lib*.so.*; do
+	for file in usr/bin/podman usr/bin/runc usr/bin/conmon usr/lib/podman usr/share/containers usr/lib/*/lib*.so.*; do
 		test -e /$file || test ! -e $file || ln -s "$PWD/$file" /$file
 	done
 	mkdir -p /etc/containers

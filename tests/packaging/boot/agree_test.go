@@ -31,6 +31,9 @@ func TestWaysAgree(t *testing.T) {
 	prepare(t, n)
 	install(t, n, rig.Deb(t))
 	n.WriteFile("/etc/systemd/system/early.service", []byte(earlyUnit), 0o644)
+	// systemd-run --wait needs D-Bus, whose user is missing if its package is only unpacked.
+	n.MustShell(`grep -q ^messagebus: /etc/passwd || echo messagebus:x:65529:65534::/:/usr/sbin/nologin >>/etc/passwd
+		grep -q ^messagebus: /etc/group || echo messagebus:x:65529: >>/etc/group`)
 	n.MustShell("systemctl --root=/ add-wants multi-user.target early.service && sync")
 	n.PowerOff()
 	bootUp(t, systemd, n)
