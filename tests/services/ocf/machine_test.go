@@ -18,7 +18,8 @@ func TestMain(m *testing.M) { lab.Main(m, nil) }
 // mounted below /opt because the user postgres may have no access to the repository.
 const installScript = `set -e
 rm -rf /usr/lib/ocf /usr/libexec/heartbeat /usr/lib/postgresql /usr/share/postgresql /usr/sbin/crm*
-for dir in lib/ocf libexec/heartbeat lib/postgresql share/postgresql; do ln -s /opt/agents/usr/$dir /usr/$dir; done
+cp -r /opt/agents/usr/lib/ocf /usr/lib/ # a copy belongs to root, also if another user has unpacked the agents
+for dir in libexec/heartbeat lib/postgresql share/postgresql; do ln -s /opt/agents/usr/$dir /usr/$dir; done
 [ -e /usr/share/zoneinfo ] || ln -s /opt/agents/usr/share/zoneinfo /usr/share/
 ln -sf /usr/lib/postgresql/*/bin/psql /usr/bin/
 for root in /opt/agents /opt/managers; do
