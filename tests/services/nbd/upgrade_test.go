@@ -207,7 +207,10 @@ func upgradeGroup(t *testing.T, commit string) {
 			}
 		}
 		time.Sleep(2 * time.Second) // of writes
-		from.MustRun("clinit", "--wait", "move", "disk")
+		if r := from.Run("clinit", "--wait", "move", "disk"); r.Status != 0 {
+			const why = "clstat --why disk; cat /tmp/clinit.log"
+			t.Fatalf("move %d: %s\n%s\n%s", i, r.Stderr, old.Shell(why).Stdout, today.Shell(why).Stdout)
+		}
 		client.reattached(i + 1)
 		if r := from.Shell("ss -Htanp sport = 10809 | grep users:"); r.Status != 1 {
 			t.Errorf("%s still serves: %s", from.Name(), r.Stdout)
