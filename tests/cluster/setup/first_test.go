@@ -68,8 +68,10 @@ func TestNewMachine(t *testing.T) {
 	rig.Await(t, alpha, "it names the setting", "o2cb_ctl status | grep '"+noGroup+"'", "o2cb_ctl status")
 	says(alpha, "clbuild --yes", noGroup)
 	load := doctor.Advice(noGroup, `^write the same O2CB_LOCK_GROUP .* then type (.+) on each$`)
-	beta.MustShell("echo O2CB_LOCK_GROUP=nogroup >>/etc/sysconfig/o2cb; " + load)
+	// The advice also works if the service misses the edit.
+	beta.MustShell("pkill -STOP -x o2cb-fence && echo O2CB_LOCK_GROUP=nogroup >>/etc/sysconfig/o2cb && " + load)
 	rig.Await(t, alpha, "the groups are the same", "o2cb_ctl doctor | grep 'the same configuration runs on beta'", "o2cb_ctl doctor")
+	beta.MustShell("pkill -CONT -x o2cb-fence")
 
 	const recipient = "/bin/true"
 	alpha.MustShell("o2cb_ctl configure --notify " + recipient)

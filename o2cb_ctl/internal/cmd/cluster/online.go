@@ -268,7 +268,7 @@ func PublishAfter(env *front.Env, cmd *cobra.Command) {
 	if dryRun, err := cmd.Flags().GetBool("dry-run"); err == nil && dryRun {
 		return
 	}
-	if cmd.CommandPath() == "o2cb_ctl configure" {
+	if slices.Contains([]string{"o2cb_ctl configure", "o2cb_ctl load"}, cmd.CommandPath()) {
 		child.Republish(cmd.Context(), env.Manager(false))
 	}
 	changing := []string{"o2cb_ctl online", "o2cb_ctl apply", "o2cb_ctl undo",
