@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from 2d6f76d by make baseline; DO NOT EDIT.
+// Code generated from 2c7083c by make baseline; DO NOT EDIT.
 
 package released
 
@@ -53,5 +53,7 @@ var _ = func(v *board.Wishes) func(ctx context.Context, group string, frozen boo
 var _ = func(v *board.Wishes) func(group string) bool { return v.Knows }
 var _ = func(v *board.Wishes) func(ctx context.Context, group string) (board.Wish, error) { return v.Look }
 var _ = func(v *board.Wishes) func(ctx context.Context, group string, level string) error { return v.Propose }
+var _ = func(v *board.Wishes) func(ctx context.Context, group string) error { return v.Renew }
 var _ = func(v *board.Wishes) func(ctx context.Context, group string, level string) error { return v.Set }
+var _ = func(v *board.Wishes) func(group string) (board.Wish, error) { return v.Stored }
 var _ = func(v *board.Wishes) func() error { return v.Unsaved }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from 2d6f76d by make baseline; DO NOT EDIT.
+// Code generated from 2c7083c by make baseline; DO NOT EDIT.
 
 package released
 
@@ -47,6 +47,7 @@ var _ = func(v *build.Config) (*string, build.Config) {
 	return &v.WatchdogFencing, build.Config{WatchdogFencing: v.WatchdogFencing}
 }
 var _ = func(v *build.Config) (*string, build.Config) { return &v.Notify, build.Config{Notify: v.Notify} }
+var _ = func(v *build.Config) (*string, build.Config) { return &v.Uncopied, build.Config{Uncopied: v.Uncopied} }
 var _ = func(v *build.Config) (**fencefile.Folder, build.Config) {
 	return &v.Fence, build.Config{Fence: v.Fence}
 }
@@ -71,6 +72,7 @@ var _ = func(v build.Config) func() map[string]string { return v.Packages }
 var _ = func(v *build.Config) func(root string) error { return v.ReadDefinitions }
 var _ = func(v *build.Config) func(root string) error { return v.ReadPackages }
 var _ = func(v *build.Config) func(name string, text string, access build.Access) { return v.SetPackage }
+var _ = func(v build.Config) func(other build.Config) (all []build.Difference) { return v.UncopiedDifferences }
 var _ = func(v build.Config) func(ctx context.Context, root string) (archive string, err error) {
 	return v.Write
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from 2d6f76d by make baseline; DO NOT EDIT.
+// Code generated from 2c7083c by make baseline; DO NOT EDIT.
 
 package released
 
@@ -226,6 +226,9 @@ var _ = func(v *cltab.Line) (*bool, cltab.Line) { return &v.UnitTime, cltab.Line
 var _ = func(v *cltab.Line) (*bool, cltab.Line) { return &v.StopMain, cltab.Line{StopMain: v.StopMain} }
 var _ = func(v *cltab.Line) (*cltab.Watch, cltab.Line) { return &v.Watch, cltab.Line{Watch: v.Watch} }
 var _ = func(v *cltab.Line) (*cltab.Guest, cltab.Line) { return &v.Guest, cltab.Line{Guest: v.Guest} }
+var _ = func(v *cltab.Line) (*time.Duration, cltab.Line) {
+	return &v.CrashStartPeriod, cltab.Line{CrashStartPeriod: v.CrashStartPeriod}
+}
 var _ = func(v cltab.Line) func() (prefix string, link string) { return v.Address }
 var _ = func(v cltab.Line) func() string { return v.Agent }
 var _ = func(v cltab.Line) func() bool { return v.Generated }
@@ -301,6 +304,7 @@ var _ = func(v *cltab.Table) func(l cltab.Line) bool { return v.Named }
 var _ = func(v *cltab.Table) func() bool { return v.Ordered }
 var _ = func(v *cltab.Table) func(group string) cltab.Policy { return v.Policy }
 var _ = func(v *cltab.Table) func(group string) cltab.Restarts { return v.Restarts }
+var _ = func(v *cltab.Table) func(group string) bool { return v.SetsRestarts }
 var _ = func(v *cltab.Table) func(name string) (pos conf.Pos) { return v.Setting }
 var _ = func(v *cltab.Table) func() string { return v.String }
 var _ = func(v *cltab.Table) func() int { return v.Syntax }

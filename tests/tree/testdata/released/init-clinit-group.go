@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from 2d6f76d by make baseline; DO NOT EDIT.
+// Code generated from 2c7083c by make baseline; DO NOT EDIT.
 
 package released
 
@@ -90,6 +90,13 @@ var _ = func(v *group.Group) (*bool, group.Group) { return &v.Edited, group.Grou
 var _ = func(v *group.Group) (*bool, group.Group) { return &v.Worked, group.Group{Worked: v.Worked} }
 var _ = func(v *group.Group) (*time.Time, group.Group) { return &v.Relapsed, group.Group{Relapsed: v.Relapsed} }
 var _ = func(v *group.Group) (*int, group.Group) { return &v.Crashes, group.Group{Crashes: v.Crashes} }
+var _ = func(v *group.Group) (*bool, group.Group) { return &v.Recovers, group.Group{Recovers: v.Recovers} }
+var _ = func(v *group.Group) (*bool, group.Group) {
+	return &v.Interrupted, group.Group{Interrupted: v.Interrupted}
+}
+var _ = func(v *group.Group) (*string, group.Group) { return &v.LastStop, group.Group{LastStop: v.LastStop} }
+var _ = func(v *group.Group) (*bool, group.Group) { return &v.Retrying, group.Group{Retrying: v.Retrying} }
+var _ = func(v *group.Group) (*[]uint64, group.Group) { return &v.Requests, group.Group{Requests: v.Requests} }
 var _ = func(v *group.Group) (*[]cltab.Line, group.Group) { return &v.Undo, group.Group{Undo: v.Undo} }
 var _ = func(v *group.Group) (*bool, group.Group) { return &v.Swept, group.Group{Swept: v.Swept} }
 var _ = func(v *group.Group) (*bool, group.Group) { return &v.Repairs, group.Group{Repairs: v.Repairs} }
@@ -131,10 +138,14 @@ var _ = func(v *group.Group) func(lines []cltab.Line, now time.Time) (stops []cl
 	return v.Preview
 }
 var _ = func(v *group.Group) func(now time.Time) (repaired bool) { return v.Repair }
+var _ = func(v *group.Group) func(id uint64, back string, now time.Time) bool { return v.RequestRestart }
 var _ = func(v *group.Group) func(lines []cltab.Line, now time.Time) { return v.Reread }
 var _ = func(v *group.Group) func(back string, now time.Time) { return v.Restart }
 var _ = func(v *group.Group) func(within time.Duration, now time.Time) int { return v.Restarted }
+var _ = func(v *group.Group) func(id uint64, crashed bool, now time.Time) { return v.Restarting }
+var _ = func(v *group.Group) func(now time.Time) (repaired bool) { return v.Restore }
 var _ = func(v *group.Group) func(lines []cltab.Line, ids func() uint64) { return v.Resume }
+var _ = func(v *group.Group) func(now time.Time) { return v.RetryStop }
 var _ = func(v *group.Group) func(id uint64, text string) { return v.Said }
 var _ = func(v *group.Group) func(overloaded func() bool) { return v.SetOverloaded }
 var _ = func(v *group.Group) func(stalls bool, now time.Time) { return v.Stall }
@@ -207,6 +218,7 @@ var _ = func(v *group.Run) (*bool, group.Run) { return &v.Stays, group.Run{Stays
 var _ = func(v *group.Run) (*group.Next, group.Run) { return &v.Next, group.Run{Next: v.Next} }
 var _ = func(v *group.Run) (*int, group.Run) { return &v.Quick, group.Run{Quick: v.Quick} }
 var _ = func(v *group.Run) (*bool, group.Run) { return &v.Stopped, group.Run{Stopped: v.Stopped} }
+var _ = func(v *group.Run) (*bool, group.Run) { return &v.Crashed, group.Run{Crashed: v.Crashed} }
 var _ = func(v *group.Run) (*time.Duration, group.Run) { return &v.Excused, group.Run{Excused: v.Excused} }
 var _ = func(v *group.Run) (*bool, group.Run) { return &v.Daemon, group.Run{Daemon: v.Daemon} }
 var _ = func(v *group.Run) (*bool, group.Run) { return &v.Vanished, group.Run{Vanished: v.Vanished} }
@@ -260,6 +272,12 @@ var _ = func(v *group.View) (*bool, group.View) { return &v.Worked, group.View{W
 var _ = func(v *group.View) (*bool, group.View) { return &v.Used, group.View{Used: v.Used} }
 var _ = func(v *group.View) (*bool, group.View) { return &v.Stuck, group.View{Stuck: v.Stuck} }
 var _ = func(v *group.View) (*bool, group.View) { return &v.Frozen, group.View{Frozen: v.Frozen} }
+var _ = func(v *group.View) (*bool, group.View) { return &v.Loops, group.View{Loops: v.Loops} }
+var _ = func(v *group.View) (*bool, group.View) { return &v.PartlyRuns, group.View{PartlyRuns: v.PartlyRuns} }
+var _ = func(v *group.View) (*bool, group.View) { return &v.ServerEnded, group.View{ServerEnded: v.ServerEnded} }
+var _ = func(v *group.View) (*bool, group.View) { return &v.StopFailed, group.View{StopFailed: v.StopFailed} }
+var _ = func(v *group.View) (*bool, group.View) { return &v.StopOver, group.View{StopOver: v.StopOver} }
+var _ = func(v *group.View) (*bool, group.View) { return &v.Interrupted, group.View{Interrupted: v.Interrupted} }
 var _ = func(v *group.View) (*group.Migration, group.View) {
 	return &v.Migration, group.View{Migration: v.Migration}
 }

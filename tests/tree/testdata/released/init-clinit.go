@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from 2d6f76d by make baseline; DO NOT EDIT.
+// Code generated from 2c7083c by make baseline; DO NOT EDIT.
 
 package released
 
@@ -52,6 +52,7 @@ var _ = func(v *clinit.Client) func(ctx context.Context, group string, from stri
 var _ = func(v *clinit.Client) func(ctx context.Context) (clinit.Report, error) { return v.Poll }
 var _ = func(v *clinit.Client) func(ctx context.Context) (clinit.Report, error) { return v.Report }
 var _ = func(v *clinit.Client) func(ctx context.Context) error { return v.Reread }
+var _ = func(v *clinit.Client) func(ctx context.Context, group string) (clinit.State, error) { return v.Restart }
 var _ = func(v *clinit.Client) func(ctx context.Context) error { return v.Shutdown }
 var _ = func(v *clinit.Client) func(ctx context.Context) error { return v.ShutdownExceptFrozen }
 var _ = func(v *clinit.Client) func(ctx context.Context) error { return v.Stopped }
@@ -108,6 +109,15 @@ var _ = func(v *clinit.ClusterReport) (**clinit.Failover, clinit.ClusterReport) 
 var _ = func(v *clinit.ClusterReport) (*[]string, clinit.ClusterReport) {
 	return &v.Problems, clinit.ClusterReport{Problems: v.Problems}
 }
+var _ = func(v *clinit.ClusterReport) (*[]string, clinit.ClusterReport) {
+	return &v.Codes, clinit.ClusterReport{Codes: v.Codes}
+}
+var _ = func(v *clinit.ClusterReport) (*[]string, clinit.ClusterReport) {
+	return &v.Subjects, clinit.ClusterReport{Subjects: v.Subjects}
+}
+var _ = func(v *clinit.ClusterReport) (*bool, clinit.ClusterReport) {
+	return &v.Silent, clinit.ClusterReport{Silent: v.Silent}
+}
 var _ = func(v *clinit.ClusterReport) (*bool, clinit.ClusterReport) {
 	return &v.Down, clinit.ClusterReport{Down: v.Down}
 }
@@ -125,6 +135,8 @@ var _ = func(v *clinit.Config) (*func(state string), clinit.Config) {
 var _ = func(v *clinit.Config) (*time.Duration, clinit.Config) {
 	return &v.Watchdog, clinit.Config{Watchdog: v.Watchdog}
 }
+var _ = func(v clinit.Config) func() bool { return v.StoredHalt }
+var _ = func(v clinit.Config) func(group string) (string, error) { return v.StoredLevel }
 
 const _ group.State = clinit.Configured
 
@@ -182,6 +194,24 @@ var _ = func(v *clinit.GroupReport) (*string, clinit.GroupReport) {
 var _ = func(v *clinit.GroupReport) (*string, clinit.GroupReport) {
 	return &v.Trouble, clinit.GroupReport{Trouble: v.Trouble}
 }
+var _ = func(v *clinit.GroupReport) (*string, clinit.GroupReport) {
+	return &v.WaitsCode, clinit.GroupReport{WaitsCode: v.WaitsCode}
+}
+var _ = func(v *clinit.GroupReport) (*string, clinit.GroupReport) {
+	return &v.TroubleCode, clinit.GroupReport{TroubleCode: v.TroubleCode}
+}
+var _ = func(v *clinit.GroupReport) (*bool, clinit.GroupReport) {
+	return &v.Idle, clinit.GroupReport{Idle: v.Idle}
+}
+var _ = func(v *clinit.GroupReport) (*bool, clinit.GroupReport) {
+	return &v.Outage, clinit.GroupReport{Outage: v.Outage}
+}
+var _ = func(v *clinit.GroupReport) (*bool, clinit.GroupReport) {
+	return &v.Planned, clinit.GroupReport{Planned: v.Planned}
+}
+var _ = func(v *clinit.GroupReport) (*bool, clinit.GroupReport) {
+	return &v.Recovered, clinit.GroupReport{Recovered: v.Recovered}
+}
 var _ = func(v *clinit.GroupReport) (*int, clinit.GroupReport) {
 	return &v.Restarts, clinit.GroupReport{Restarts: v.Restarts}
 }
@@ -201,9 +231,10 @@ var _ = func(v *clinit.GroupReport) (**clinit.ClusterReport, clinit.GroupReport)
 	return &v.Cluster, clinit.GroupReport{Cluster: v.Cluster}
 }
 var _ = func(v clinit.GroupReport) func() clinit.Health { return v.Health }
+var _ = func(v clinit.GroupReport) func() (all []clinit.Problem) { return v.Reasons }
 var _ = func(v clinit.GroupReport) func() string { return v.Summary }
 var _ = func(v clinit.GroupReport) func() string { return v.Where }
-var _ = func(v clinit.GroupReport) func() []string { return v.Why }
+var _ = func(v clinit.GroupReport) func() (why []string) { return v.Why }
 var _ clinit.GroupStatus
 var _ = func(v *clinit.GroupStatus) (*string, clinit.GroupStatus) {
 	return &v.Name, clinit.GroupStatus{Name: v.Name}
@@ -279,6 +310,12 @@ var _ = func(v *clinit.Membership) (*[]string, clinit.Membership) {
 var _ = func(v *clinit.Membership) (*bool, clinit.Membership) {
 	return &v.Stale, clinit.Membership{Stale: v.Stale}
 }
+var _ = func(v *clinit.Membership) (*[]string, clinit.Membership) {
+	return &v.Split, clinit.Membership{Split: v.Split}
+}
+var _ = func(v *clinit.Membership) (*[]string, clinit.Membership) {
+	return &v.Reboot, clinit.Membership{Reboot: v.Reboot}
+}
 var _ = func(v *clinit.Membership) (*string, clinit.Membership) {
 	return &v.Unsaved, clinit.Membership{Unsaved: v.Unsaved}
 }
@@ -303,10 +340,15 @@ var _ = func(v *clinit.NodeReport) (*[]string, clinit.NodeReport) {
 }
 var _ clinit.Obstacle
 var _ = func(v *clinit.Obstacle) (*string, clinit.Obstacle) { return &v.Node, clinit.Obstacle{Node: v.Node} }
+var _ = func(v *clinit.Obstacle) (*string, clinit.Obstacle) { return &v.Code, clinit.Obstacle{Code: v.Code} }
+var _ = func(v *clinit.Obstacle) (*string, clinit.Obstacle) {
+	return &v.Subject, clinit.Obstacle{Subject: v.Subject}
+}
 var _ = func(v *clinit.Obstacle) (*string, clinit.Obstacle) { return &v.What, clinit.Obstacle{What: v.What} }
 var _ = func(v *clinit.Obstacle) (*string, clinit.Obstacle) { return &v.Fix, clinit.Obstacle{Fix: v.Fix} }
 var _ = func(v *clinit.Obstacle) (*bool, clinit.Obstacle) { return &v.Absent, clinit.Obstacle{Absent: v.Absent} }
 var _ = func(v *clinit.Obstacle) (*bool, clinit.Obstacle) { return &v.Left, clinit.Obstacle{Left: v.Left} }
+var _ = func(v clinit.Obstacle) func() clinit.Obstacle { return v.WithoutNode }
 
 const _ group.State = clinit.Passed
 
@@ -327,6 +369,10 @@ var _ clinit.Problem
 var _ = func(v *clinit.Problem) (*clinit.Health, clinit.Problem) {
 	return &v.Health, clinit.Problem{Health: v.Health}
 }
+var _ = func(v *clinit.Problem) (*string, clinit.Problem) { return &v.Code, clinit.Problem{Code: v.Code} }
+var _ = func(v *clinit.Problem) (*string, clinit.Problem) {
+	return &v.Subject, clinit.Problem{Subject: v.Subject}
+}
 var _ = func(v *clinit.Problem) (*string, clinit.Problem) { return &v.Text, clinit.Problem{Text: v.Text} }
 var _ = func(v *clinit.Problem) (*string, clinit.Problem) { return &v.Fix, clinit.Problem{Fix: v.Fix} }
 var _ = func(v *clinit.Problem) (*[]string, clinit.Problem) {
@@ -342,6 +388,9 @@ var _ = func(v *clinit.Report) (*int, clinit.Report) { return &v.Version, clinit
 var _ = func(v *clinit.Report) (*int, clinit.Report) { return &v.Syntax, clinit.Report{Syntax: v.Syntax} }
 var _ = func(v *clinit.Report) (*time.Time, clinit.Report) { return &v.Time, clinit.Report{Time: v.Time} }
 var _ = func(v *clinit.Report) (*int, clinit.Report) { return &v.Pid, clinit.Report{Pid: v.Pid} }
+var _ = func(v *clinit.Report) (*time.Time, clinit.Report) {
+	return &v.Started, clinit.Report{Started: v.Started}
+}
 var _ = func(v *clinit.Report) (*string, clinit.Report) { return &v.Table, clinit.Report{Table: v.Table} }
 var _ = func(v *clinit.Report) (*conf.Findings, clinit.Report) { return &v.Wrong, clinit.Report{Wrong: v.Wrong} }
 var _ = func(v *clinit.Report) (*conf.Findings, clinit.Report) {

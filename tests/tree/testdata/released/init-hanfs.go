@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from 2d6f76d by make baseline; DO NOT EDIT.
+// Code generated from 2c7083c by make baseline; DO NOT EDIT.
 
 package released
 
@@ -12,6 +12,7 @@ import (
 
 var _ func(name string, out io.Writer, log func(message string)) (*hanfs.Package, error) = hanfs.New
 var _ hanfs.Package
+var _ = func(v *hanfs.Package) func() ([]string, error) { return v.Addresses }
 var _ = func(v *hanfs.Package) func() error { return v.Check }
 var _ = func(v *hanfs.Package) func() error { return v.Clients }
 var _ = func(v *hanfs.Package) func(ctx context.Context) error { return v.Monitor }
@@ -24,3 +25,6 @@ var _ = func(v *hanfs.Package) func() bool { return v.Status }
 var _ = func(v *hanfs.Package) func() error { return v.Stop }
 var _ = func(v *hanfs.Package) func() (all []error) { return v.Untrusted }
 var _ = func(v *hanfs.Package) func() error { return v.Update }
+var _ = func(v *hanfs.Package) func() (addresses []string, exported []string, state string, err error) {
+	return v.Values
+}

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from 2d6f76d by make baseline; DO NOT EDIT.
+// Code generated from 2c7083c by make baseline; DO NOT EDIT.
 
 package released
 
@@ -20,6 +20,7 @@ var _ func(ctx context.Context, child *exec.Cmd) ([]int, error) = beat.Beating
 var _ beat.BlockReader
 var _ = func(v *beat.BlockReader) func() { return v.Close }
 var _ = func(v *beat.BlockReader) func(ctx context.Context) (beat.Reading, error) { return v.Read }
+var _ = func(v *beat.BlockReader) func(ctx context.Context) (beat.Reading, error) { return v.ReadAllSizes }
 var _ beat.Blocks
 var _ = func(v *beat.Blocks) func() error { return v.Close }
 var _ = func(v *beat.Blocks) func() ([]volume.Slot, error) { return v.Read }

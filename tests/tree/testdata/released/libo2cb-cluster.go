@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from 2d6f76d by make baseline; DO NOT EDIT.
+// Code generated from 2c7083c by make baseline; DO NOT EDIT.
 
 package released
 
@@ -216,6 +216,9 @@ var _ = func(v *cluster.Finding) (*bool, cluster.Finding) {
 	return &v.Permissible, cluster.Finding{Permissible: v.Permissible}
 }
 var _ = func(v *cluster.Finding) (*string, cluster.Finding) { return &v.Meant, cluster.Finding{Meant: v.Meant} }
+var _ = func(v *cluster.Finding) (*string, cluster.Finding) {
+	return &v.Missing, cluster.Finding{Missing: v.Missing}
+}
 var _ = func(v *cluster.Finding) (*cluster.Pos, cluster.Finding) { return &v.Pos, cluster.Finding{Pos: v.Pos} }
 var _ = func(v cluster.Finding) func() ([]byte, error) { return v.MarshalJSON }
 var _ = func(v cluster.Finding) func() cluster.Finding { return v.Plain }
@@ -381,6 +384,9 @@ var _ = func(v *cluster.Violation) (**cluster.Subject, cluster.Violation) {
 }
 var _ = func(v *cluster.Violation) (*string, cluster.Violation) {
 	return &v.Meant, cluster.Violation{Meant: v.Meant}
+}
+var _ = func(v *cluster.Violation) (*string, cluster.Violation) {
+	return &v.Missing, cluster.Violation{Missing: v.Missing}
 }
 var _ = func(v cluster.Violation) func(file string, line int, column int) cluster.Finding { return v.At }
 var _ func(regions []cluster.Region, names []string) []cluster.Region = cluster.WithRegions

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from 2d6f76d by make baseline; DO NOT EDIT.
+// Code generated from 2c7083c by make baseline; DO NOT EDIT.
 
 package released
 
@@ -108,8 +108,8 @@ var _ = func(v *conf.Error) func() error { return v.Unwrap }
 var _ conf.File
 var _ = func(v *conf.File) func(name string) error { return v.AddCluster }
 var _ = func(v *conf.File) func(all ...*cluster.Cluster) error { return v.AddClusters }
-var _ = func(v *conf.File) func(of string, n cluster.Node) error { return v.AddNode }
-var _ = func(v *conf.File) func(of string, region string) error { return v.AddRegion }
+var _ = func(v *conf.File) func(clusterName string, n cluster.Node) error { return v.AddNode }
+var _ = func(v *conf.File) func(clusterName string, region string) error { return v.AddRegion }
 var _ = func(v *conf.File) func() []byte { return v.Bytes }
 var _ = func(v *conf.File) func(name string) *cluster.Cluster { return v.Cluster }
 var _ = func(v *conf.File) func() []*cluster.Cluster { return v.Clusters }
@@ -119,15 +119,15 @@ var _ = func(v *conf.File) func() bool { return v.Missing }
 var _ = func(v *conf.File) func() []byte { return v.Plain }
 var _ = func(v *conf.File) func(c *cluster.Cluster) error { return v.Put }
 var _ = func(v *conf.File) func(name string) error { return v.RemoveCluster }
-var _ = func(v *conf.File) func(of string, name string) error { return v.RemoveNode }
-var _ = func(v *conf.File) func(of string, region string) error { return v.RemoveRegion }
+var _ = func(v *conf.File) func(clusterName string, name string) error { return v.RemoveNode }
+var _ = func(v *conf.File) func(clusterName string, region string) error { return v.RemoveRegion }
 var _ = func(v *conf.File) func(name string, to string) error { return v.RenameCluster }
 var _ = func(v *conf.File) func(ctx context.Context) error { return v.Save }
 var _ = func(v *conf.File) func(name string, attribute string, value string) error {
 	return v.SetClusterAttribute
 }
 var _ = func(v *conf.File) func(name string, mode cluster.HeartbeatMode) error { return v.SetHeartbeatMode }
-var _ = func(v *conf.File) func(of string, name string, attribute string, value string) error {
+var _ = func(v *conf.File) func(clusterName string, name string, attribute string, value string) error {
 	return v.SetNodeAttribute
 }
 var _ conf.Finding
@@ -145,6 +145,7 @@ var _ = func(v *conf.Finding) (*bool, conf.Finding) {
 	return &v.Permissible, conf.Finding{Permissible: v.Permissible}
 }
 var _ = func(v *conf.Finding) (*string, conf.Finding) { return &v.Meant, conf.Finding{Meant: v.Meant} }
+var _ = func(v *conf.Finding) (*string, conf.Finding) { return &v.Missing, conf.Finding{Missing: v.Missing} }
 var _ = func(v *conf.Finding) (*cluster.Pos, conf.Finding) { return &v.Pos, conf.Finding{Pos: v.Pos} }
 var _ = func(v conf.Finding) func() ([]byte, error) { return v.MarshalJSON }
 var _ = func(v conf.Finding) func() cluster.Finding { return v.Plain }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from 2d6f76d by make baseline; DO NOT EDIT.
+// Code generated from 2c7083c by make baseline; DO NOT EDIT.
 
 package released
 
@@ -43,6 +43,9 @@ var _ = func(v *doctor.Options) (*func(ctx context.Context, node string) (fence.
 var _ = func(v *doctor.Options) (*func(ctx context.Context, otherNodes []string) []doctor.Result, doctor.Options) {
 	return &v.CheckGuests, doctor.Options{CheckGuests: v.CheckGuests}
 }
+var _ = func(v *doctor.Options) (*func() (problem string, fix string), doctor.Options) {
+	return &v.CheckWitness, doctor.Options{CheckWitness: v.CheckWitness}
+}
 var _ func(s libo2cb.Status) []doctor.Result = doctor.Problems
 var _ doctor.Report
 var _ = func(v *doctor.Report) (*int, doctor.Report) { return &v.Errors, doctor.Report{Errors: v.Errors} }
@@ -53,6 +56,8 @@ var _ = func(v *doctor.Report) (*[]doctor.Result, doctor.Report) {
 var _ doctor.Result
 var _ = func(v *doctor.Result) (*string, doctor.Result) { return &v.Check, doctor.Result{Check: v.Check} }
 var _ = func(v *doctor.Result) (*doctor.State, doctor.Result) { return &v.State, doctor.Result{State: v.State} }
+var _ = func(v *doctor.Result) (*string, doctor.Result) { return &v.Code, doctor.Result{Code: v.Code} }
+var _ = func(v *doctor.Result) (*string, doctor.Result) { return &v.Subject, doctor.Result{Subject: v.Subject} }
 var _ = func(v *doctor.Result) (*string, doctor.Result) { return &v.Found, doctor.Result{Found: v.Found} }
 var _ = func(v *doctor.Result) (*string, doctor.Result) { return &v.Fix, doctor.Result{Fix: v.Fix} }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from 2d6f76d by make baseline; DO NOT EDIT.
+// Code generated from 2c7083c by make baseline; DO NOT EDIT.
 
 package released
 
@@ -24,6 +24,7 @@ var _ = func(v *fence.Device) (*fence.DeviceState, fence.Device) {
 	return &v.State, fence.Device{State: v.State}
 }
 var _ = func(v *fence.Device) (*string, fence.Device) { return &v.Problem, fence.Device{Problem: v.Problem} }
+var _ = func(v *fence.Device) (*string, fence.Device) { return &v.Fix, fence.Device{Fix: v.Fix} }
 var _ = func(v *fence.Device) (*bool, fence.Device) {
 	return &v.DrillPending, fence.Device{DrillPending: v.DrillPending}
 }
@@ -118,9 +119,17 @@ var _ = func(v *fence.Report) (*string, fence.Report) {
 	return &v.DeclaredDead, fence.Report{DeclaredDead: v.DeclaredDead}
 }
 var _ = func(v *fence.Report) (*[]int, fence.Report) { return &v.Overdue, fence.Report{Overdue: v.Overdue} }
+var _ = func(v *fence.Report) (*map[string][]int, fence.Report) {
+	return &v.Beating, fence.Report{Beating: v.Beating}
+}
+var _ = func(v *fence.Report) (*map[string][]int, fence.Report) { return &v.Late, fence.Report{Late: v.Late} }
+var _ = func(v *fence.Report) (*[]int, fence.Report) {
+	return &v.Established, fence.Report{Established: v.Established}
+}
 var _ = func(v *fence.Report) (*[]int, fence.Report) {
 	return &v.Unrecovered, fence.Report{Unrecovered: v.Unrecovered}
 }
+var _ = func(v *fence.Report) (*[]int, fence.Report) { return &v.Awaited, fence.Report{Awaited: v.Awaited} }
 var _ = func(v *fence.Report) (*string, fence.Report) {
 	return &v.FenceAfter, fence.Report{FenceAfter: v.FenceAfter}
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from 2d6f76d by make baseline; DO NOT EDIT.
+// Code generated from 2c7083c by make baseline; DO NOT EDIT.
 
 package released
 
@@ -22,6 +22,7 @@ var _ func(ctx context.Context, child *exec.Cmd) ([]int, error) = heartbeat.Beat
 var _ heartbeat.BlockReader
 var _ = func(v *heartbeat.BlockReader) func() { return v.Close }
 var _ = func(v *heartbeat.BlockReader) func(ctx context.Context) (beat.Reading, error) { return v.Read }
+var _ = func(v *heartbeat.BlockReader) func(ctx context.Context) (beat.Reading, error) { return v.ReadAllSizes }
 var _ heartbeat.Blocks
 var _ = func(v *heartbeat.Blocks) func() error { return v.Close }
 var _ = func(v *heartbeat.Blocks) func() ([]volume.Slot, error) { return v.Read }
@@ -89,6 +90,9 @@ var _ func(pid int) bool = heartbeat.IsMonitor
 var _ heartbeat.Keeper
 var _ = func(v *heartbeat.Keeper) (*func(error), heartbeat.Keeper) {
 	return &v.Warn, heartbeat.Keeper{Warn: v.Warn}
+}
+var _ = func(v *heartbeat.Keeper) (*func(message string), heartbeat.Keeper) {
+	return &v.Notify, heartbeat.Keeper{Notify: v.Notify}
 }
 var _ = func(v *heartbeat.Keeper) func(ctx context.Context, r heartbeat.Request) (err error) { return v.Check }
 var _ = func(v *heartbeat.Keeper) func(share heartbeat.Guard, exclude heartbeat.Guard) *heartbeat.Keeper {

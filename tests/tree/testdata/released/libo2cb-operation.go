@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from 2d6f76d by make baseline; DO NOT EDIT.
+// Code generated from 2c7083c by make baseline; DO NOT EDIT.
 
 package released
 
@@ -114,10 +114,10 @@ var _ = func(v *operation.Runner) func() (*plan.Interrupted, error) { return v.I
 var _ = func(v *operation.Runner) func() (*plan.Journal, error) { return v.Journal }
 var _ = func(v *operation.Runner) func(kernel *configfs.FS, name string) *heartbeat.Keeper { return v.Keeper }
 var _ = func(v *operation.Runner) func() (*configfs.FS, error) { return v.Kernel }
-var _ = func(v *operation.Runner) func(ctx context.Context) (excluding context.Context, unlock func(), err error) {
+var _ = func(v *operation.Runner) func(ctx context.Context) (locked context.Context, unlock func(), err error) {
 	return v.Lock
 }
-var _ = func(v *operation.Runner) func(ctx context.Context) (excluding context.Context, unlock func(), err error) {
+var _ = func(v *operation.Runner) func(ctx context.Context) (locked context.Context, unlock func(), err error) {
 	return v.LockShared
 }
 var _ = func(v *operation.Runner) func() (*configfs.FS, *cluster.Cluster, error) { return v.Running }

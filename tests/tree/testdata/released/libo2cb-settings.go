@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from 2d6f76d by make baseline; DO NOT EDIT.
+// Code generated from 2c7083c by make baseline; DO NOT EDIT.
 
 package released
 
@@ -268,6 +268,9 @@ var _ = func(v *settings.Finding) (*bool, settings.Finding) {
 var _ = func(v *settings.Finding) (*string, settings.Finding) {
 	return &v.Meant, settings.Finding{Meant: v.Meant}
 }
+var _ = func(v *settings.Finding) (*string, settings.Finding) {
+	return &v.Missing, settings.Finding{Missing: v.Missing}
+}
 var _ = func(v *settings.Finding) (*cluster.Pos, settings.Finding) {
 	return &v.Pos, settings.Finding{Pos: v.Pos}
 }
@@ -336,7 +339,7 @@ const _ ownint = settings.MinWatchdog
 const _ ownstring = settings.Never
 
 var _ = map[bool]string{false: `another value`, settings.Never == "never": `released`}
-var _ func(now settings.Settings) *settings.Interview = settings.NewInterview
+var _ func(current settings.Settings) *settings.Interview = settings.NewInterview
 
 const _ ownstring = settings.NoCluster
 
@@ -416,8 +419,11 @@ var _ = func(v *settings.Settings) (*string, settings.Settings) {
 var _ = func(v *settings.Settings) (*string, settings.Settings) {
 	return &v.Notify, settings.Settings{Notify: v.Notify}
 }
+var _ = func(v *settings.Settings) func(root string) bool { return v.IgnoresChange }
 var _ = func(v *settings.Settings) func() (known []settings.Connection, dryRun bool) { return v.Known }
+var _ = func(v *settings.Settings) func() []settings.Change { return v.Shared }
 var _ = func(v *settings.Settings) func() cluster.Timing { return v.Timing }
+var _ = func(v *settings.Settings) func() []settings.Change { return v.Uncopied }
 
 const _ ownstring = settings.Stack
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from 2d6f76d by make baseline; DO NOT EDIT.
+// Code generated from 2c7083c by make baseline; DO NOT EDIT.
 
 package released
 
@@ -154,6 +154,9 @@ var _ = func(v *volume.Volume) (*volume.Features, volume.Volume) {
 var _ = func(v *volume.Volume) (*cluster.Area, volume.Volume) { return &v.Area, volume.Volume{Area: v.Area} }
 var _ = func(v *volume.Volume) (*string, volume.Volume) { return &v.Owner, volume.Volume{Owner: v.Owner} }
 var _ = func(v *volume.Volume) func() cluster.HeartbeatMode { return v.HeartbeatMode }
+var _ = func(v *volume.Volume) func(r io.ReaderAt) (map[int]int64, error) { return v.ShutdownNotes }
 var _ = func(v *volume.Volume) func() uint64 { return v.Size }
+var _ = func(v *volume.Volume) func(r io.ReaderAt) (used uint64, reserved uint64, err error) { return v.Usage }
+var _ = func(v *volume.Volume) func(f *os.File, node int, now time.Time) error { return v.WriteShutdownNote }
 
 const _ volume.Cause = volume.Watchdog

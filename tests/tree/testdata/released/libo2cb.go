@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from 2d6f76d by make baseline; DO NOT EDIT.
+// Code generated from 2c7083c by make baseline; DO NOT EDIT.
 
 package released
 
@@ -332,10 +332,10 @@ var _ = func(v *libo2cb.LockWaiter) (*string, libo2cb.LockWaiter) {
 }
 var _ = func(v libo2cb.LockWaiter) func() string { return v.String }
 var _ libo2cb.Manager
-var _ = func(v *libo2cb.Manager) func(ctx context.Context, of string, n cluster.Node, commit func() error) ([]plan.Step, error) {
+var _ = func(v *libo2cb.Manager) func(ctx context.Context, clusterName string, n cluster.Node, commit func() error) ([]plan.Step, error) {
 	return v.AddNode
 }
-var _ = func(v *libo2cb.Manager) func(ctx context.Context, of string, region string, commit func() error) ([]plan.Step, error) {
+var _ = func(v *libo2cb.Manager) func(ctx context.Context, clusterName string, region string, commit func() error) ([]plan.Step, error) {
 	return v.AddRegion
 }
 var _ = func(v *libo2cb.Manager) func(ctx context.Context, seen *libo2cb.Preview) (libo2cb.Report, error) {
@@ -386,10 +386,10 @@ var _ = func(v *libo2cb.Manager) func() (*cluster.Cluster, error) { return v.Reg
 var _ = func(v *libo2cb.Manager) func(ctx context.Context, name string, commit func() error) ([]plan.Step, error) {
 	return v.RemoveCluster
 }
-var _ = func(v *libo2cb.Manager) func(ctx context.Context, of string, node string, commit func() error) ([]plan.Step, error) {
+var _ = func(v *libo2cb.Manager) func(ctx context.Context, clusterName string, node string, commit func() error) ([]plan.Step, error) {
 	return v.RemoveNode
 }
-var _ = func(v *libo2cb.Manager) func(ctx context.Context, of string, region string, commit func() error) ([]plan.Step, error) {
+var _ = func(v *libo2cb.Manager) func(ctx context.Context, clusterName string, region string, commit func() error) ([]plan.Step, error) {
 	return v.RemoveRegion
 }
 var _ = func(v *libo2cb.Manager) func(ctx context.Context, target string, progress func(elapsed time.Duration, expected time.Duration)) (*heartbeat.Result, error) {
@@ -439,6 +439,9 @@ var _ = func(v *libo2cb.NodeStatus) (**bool, libo2cb.NodeStatus) {
 }
 var _ = func(v *libo2cb.NodeStatus) (**bool, libo2cb.NodeStatus) {
 	return &v.Connected, libo2cb.NodeStatus{Connected: v.Connected}
+}
+var _ = func(v *libo2cb.NodeStatus) (*bool, libo2cb.NodeStatus) {
+	return &v.Joining, libo2cb.NodeStatus{Joining: v.Joining}
 }
 var _ libo2cb.NotOnlineError
 var _ = func(v *libo2cb.NotOnlineError) (*string, libo2cb.NotOnlineError) {
@@ -704,6 +707,8 @@ var _ = func(v *libo2cb.Status) (*fence.Report, libo2cb.Status) {
 var _ = func(v *libo2cb.Status) (*bool, libo2cb.Status) {
 	return &v.Unconfigured, libo2cb.Status{Unconfigured: v.Unconfigured}
 }
+var _ = func(v libo2cb.Status) func(n libo2cb.NodeStatus) bool { return v.IsLate }
+var _ = func(v libo2cb.Status) func() (names []string) { return v.SilentNodes }
 
 const _ evict.Act = libo2cb.Stop
 
@@ -878,6 +883,9 @@ var _ = func(v *libo2cb.VolumeStatus) (*bool, libo2cb.VolumeStatus) {
 var _ = func(v *libo2cb.VolumeStatus) (*string, libo2cb.VolumeStatus) {
 	return &v.MountsWhen, libo2cb.VolumeStatus{MountsWhen: v.MountsWhen}
 }
+var _ = func(v *libo2cb.VolumeStatus) (*string, libo2cb.VolumeStatus) {
+	return &v.WaitReason, libo2cb.VolumeStatus{WaitReason: v.WaitReason}
+}
 var _ = func(v *libo2cb.VolumeStatus) (*bool, libo2cb.VolumeStatus) {
 	return &v.Mounting, libo2cb.VolumeStatus{Mounting: v.Mounting}
 }
@@ -889,6 +897,12 @@ var _ = func(v *libo2cb.VolumeStatus) (*uint64, libo2cb.VolumeStatus) {
 }
 var _ = func(v *libo2cb.VolumeStatus) (*uint64, libo2cb.VolumeStatus) {
 	return &v.Bytes, libo2cb.VolumeStatus{Bytes: v.Bytes}
+}
+var _ = func(v *libo2cb.VolumeStatus) (*uint64, libo2cb.VolumeStatus) {
+	return &v.UsedBytes, libo2cb.VolumeStatus{UsedBytes: v.UsedBytes}
+}
+var _ = func(v *libo2cb.VolumeStatus) (*uint64, libo2cb.VolumeStatus) {
+	return &v.ReservedBytes, libo2cb.VolumeStatus{ReservedBytes: v.ReservedBytes}
 }
 var _ = func(v *libo2cb.VolumeStatus) (*string, libo2cb.VolumeStatus) {
 	return &v.Kernel, libo2cb.VolumeStatus{Kernel: v.Kernel}

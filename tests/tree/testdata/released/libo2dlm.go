@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from 2d6f76d by make baseline; DO NOT EDIT.
+// Code generated from 2c7083c by make baseline; DO NOT EDIT.
 
 package released
 
@@ -137,6 +137,7 @@ var _ = func(v *libo2dlm.Lease) func(ctx context.Context) (libo2dlm.Owner, error
 var _ = func(v *libo2dlm.Lease) func() bool { return v.PassesOn }
 var _ = func(v *libo2dlm.Lease) func(ctx context.Context, info []byte) error { return v.Proclaim }
 var _ = func(v *libo2dlm.Lease) func(ctx context.Context) (libo2dlm.Owner, error) { return v.Record }
+var _ = func(v *libo2dlm.Lease) func(ctx context.Context) (bool, error) { return v.ReleaseAbandoned }
 var _ = func(v *libo2dlm.Lease) func(ctx context.Context) error { return v.Resign }
 var _ = func(v *libo2dlm.Lease) func(ctx context.Context, info []byte, work func(context.Context) error) error {
 	return v.Run
