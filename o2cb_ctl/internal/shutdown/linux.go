@@ -56,10 +56,10 @@ func (linux) hasPeers(ctx context.Context) bool {
 func mayBeLivePeer(n libo2cb.NodeStatus) bool { return !n.Local && (n.Live == nil || *n.Live) }
 
 // forceOffline uses a child process, because an unmount can hang.
-func (linux) forceOffline(ctx context.Context) error {
+func (linux) forceOffline(ctx context.Context, grace time.Duration) error {
 	_, err := patience.Until(ctx, func() (struct{}, error) {
 		var message strings.Builder
-		cmd := reexec.Command("o2cb_ctl", "offline", "--force", "--yes")
+		cmd := reexec.Command("o2cb_ctl", "offline", "--force", "--yes", "--grace="+grace.String())
 		cmd.Stdout, cmd.Stderr = os.Stdout, &message
 		err := cmd.Run()
 		if err != nil && message.Len() > 0 {

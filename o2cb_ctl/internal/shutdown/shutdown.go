@@ -19,9 +19,12 @@ import (
 
 const (
 	pollInterval = time.Second
-	// The network is up during these steps, so their limits only protect the shutdown from a disk that hangs.
-	forceOfflineLimit = time.Minute
-	syncLimit         = 30 * time.Second
+	// The network is up during these steps, so their limits only protect the shutdown from a disk that hangs. Both may have
+	// to write back a large cache. Together they stay well below the 30 minutes after which systemd forces the reboot.
+	forceOfflineLimit = 9 * time.Minute
+	syncLimit         = 10 * time.Minute
+	// maxGrace leaves time for the unmounts, also after half as long a wait for the release of locks.
+	maxGrace = 5 * time.Minute
 )
 
 // Finish is the last step of the cluster's stop. The init system keeps the network and the disks until it returns. It
@@ -40,6 +43,8 @@ type initSystem interface {
 	// awaitServices waits until all services have stopped, except those that have to stop after the cluster.
 	// It reports false if it cannot tell.
 	awaitServices(context.Context) bool
+	// grace returns the time that a remaining process gets to exit after SIGTERM.
+	grace(context.Context) time.Duration
 	// skipToEnd starts the last phase of the shutdown, which unmounts the file systems. It leaves the network up.
 	skipToEnd(context.Context) error
 }
@@ -49,7 +54,7 @@ type machine interface {
 	// heartbeat reports whether this node writes heartbeats, and returns the cluster's idle timeout.
 	heartbeat() (runs bool, idleTimeout time.Duration)
 	hasPeers(context.Context) bool
-	forceOffline(context.Context) error
+	forceOffline(ctx context.Context, grace time.Duration) error
 	writeNotes(context.Context)
 	warn(message string)
 	sync()
@@ -65,7 +70,7 @@ func finish(ctx context.Context, system initSystem, m machine) {
 	// The init system would kill the remaining processes too, but only after the network has stopped.
 	limited, cancel := context.WithTimeout(ctx, forceOfflineLimit)
 	defer cancel()
-	cause := m.forceOffline(limited)
+	cause := m.forceOffline(limited, system.grace(limited))
 	m.writeNotes(ctx)
 	runs, idleTimeout := m.heartbeat()
 	if !runs || !m.hasPeers(ctx) {

@@ -18,7 +18,7 @@ import (
 
 const idleTimeout = 30 * time.Second
 
-// model is a machine with its init system. Its sync and its reboot hang.
+// model is a machine with its init system. Its forced stop, its sync and its reboot hang.
 type model struct {
 	stopsAt      string // the step that stops the heartbeat
 	alone        bool
@@ -46,12 +46,41 @@ func (*model) clusterStopIsOver(context.Context) bool { return true }
 func (m *model) awaitServices(context.Context) bool   { m.record("await"); return !m.unknownOrder }
 func (m *model) skipToEnd(context.Context) error      { m.record("skip"); return nil }
 func (m *model) hasPeers(context.Context) bool        { return !m.alone }
-func (m *model) forceOffline(context.Context) error   { m.record("force"); return nil }
+func (*model) grace(context.Context) time.Duration    { return maxGrace }
 func (m *model) writeNotes(context.Context)           { m.record("notes") }
 func (*model) warn(string)                            {}
 func (m *model) sync()                                { m.record("sync"); time.Sleep(time.Hour) }
 func (m *model) end(g goal)                           { m.record(string(g)); time.Sleep(time.Hour) }
 func (m *model) reset(string)                         { m.record("reset") }
+
+func (m *model) forceOffline(ctx context.Context, _ time.Duration) error {
+	m.record("force")
+	<-ctx.Done()
+	return ctx.Err()
+}
+
+func TestTimeBeforeLastPhase(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := &model{stopsAt: "skip", times: map[string]time.Time{}}
+		finish(t.Context(), m, m)
+		time.Sleep(time.Hour) // for the abandoned calls
+		force, sync := m.times["sync"].Sub(m.times["force"]), m.times["skip"].Sub(m.times["sync"])
+		if force <= maxGrace*3/2 || sync < 5*time.Minute || force+sync > min(20*time.Minute, stopTimeout-idleTimeout) {
+			t.Errorf("the forced stop gets %v, and the sync %v", force, sync)
+		}
+	})
+}
+
+func TestGrace(t *testing.T) {
+	for span, want := range map[string]time.Duration{
+		"": 90 * time.Second, "2min 30s": 150 * time.Second, "45s": 45 * time.Second, "500ms": 10 * time.Second,
+		"1h": maxGrace, "2d": maxGrace, "infinity": maxGrace, "0": maxGrace,
+	} {
+		if got := parseGrace(span); got != want {
+			t.Errorf("%q: got %v, want %v", span, got, want)
+		}
+	}
+}
 
 func TestFinish(t *testing.T) {
 	for name, c := range map[string]struct {

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/daemon"
 )
 
@@ -16,7 +17,7 @@ import (
 const clusterUnit, fallbackUnit = "o2cb-cluster.service", "o2cb-cluster-stop.service"
 
 // stopTimeout covers the steps that follow awaitServices.
-const stopTimeout = 5 * time.Minute
+const stopTimeout = forceOfflineLimit + syncLimit + 5*time.Minute
 
 type systemd struct {
 	target   goal
@@ -55,6 +56,26 @@ func (s systemd) awaitServices(ctx context.Context) bool {
 		previous = jobs
 	}
 	return false
+}
+
+// grace returns DefaultTimeoutStopSec, which systemd also applies to the processes that are left in its last phase.
+func (systemd) grace(ctx context.Context) time.Duration {
+	out, _ := exec.CommandContext(ctx, "systemctl", "show", "--property=DefaultTimeoutStopUSec").Output()
+	_, span, _ := strings.Cut(string(out), "=")
+	return parseGrace(strings.TrimSpace(span))
+}
+
+// parseGrace converts a time span of systemctl, such as "1min 30s".
+func parseGrace(span string) time.Duration {
+	const systemdDefault = 90 * time.Second
+	grace, err := time.ParseDuration(strings.NewReplacer("min", "m", " ", "").Replace(span))
+	switch {
+	case span == "": // systemd has not answered
+		return systemdDefault
+	case err != nil || grace == 0: // days, or no limit
+		return maxGrace
+	}
+	return min(max(grace, libo2cb.DefaultGrace), maxGrace)
 }
 
 func (s systemd) skipToEnd(ctx context.Context) error {

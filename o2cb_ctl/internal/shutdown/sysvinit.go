@@ -9,6 +9,9 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"time"
+
+	"github.com/o2cb-go/o2cb/libo2cb"
 )
 
 type sysvinit struct {
@@ -41,6 +44,9 @@ func (s sysvinit) awaitServices(context.Context) bool {
 	killer := s.script("sendsigs")
 	return killer != "" && killer < s.script("o2cb")
 }
+
+// grace is short, because sendsigs has already given the processes their time.
+func (sysvinit) grace(context.Context) time.Duration { return libo2cb.DefaultGrace }
 
 func (s sysvinit) skipToEnd(ctx context.Context) error {
 	var errs []error

@@ -21,13 +21,18 @@ var (
 // networkStopped is what the network's service writes to the console.
 const networkStopped = "the network has stopped"
 
+// A mounted image keeps the volume busy without a process.
+const (
+	makeImage  = "truncate -s 8M " + mountAt + "/image && mkfs.ext4 -q " + mountAt + "/image"
+	mountImage = "modprobe loop; mount -o loop,ro " + mountAt + "/image /mnt"
+)
+
 // TestBusyShutdown shuts down the node with the lower number while its cluster is in use. The neighbour would
 // lose a network split, and must notice nothing.
 func TestBusyShutdown(t *testing.T) {
 	forEachInit(t, func(t *testing.T, system initSystem) {
 		c, n, neighbour := installedIn(t, system)
-		neighbour.MustShell("truncate -s 8M " + mountAt + "/image && mkfs.ext4 -q " + mountAt + "/image")
-		const mountImage = "modprobe loop; mount -o loop,ro " + mountAt + "/image /mnt"
+		neighbour.MustShell(makeImage)
 		shutDown := func(busy string, command []string, end *regexp.Regexp) (console string) {
 			t.Helper()
 			bootUp(t, system, n)
@@ -161,4 +166,51 @@ func TestShutdownEndsWait(t *testing.T) {
 		neighbour.MustRun("umount", mountAt)
 		rig.Undamaged(t, neighbour, c.Disk(0))
 	})
+}
+
+// TestShutdownWithSlowDisk: a reboot with a busy volume loses no file of a local disk that needs 80 s for its writeback.
+func TestShutdownWithSlowDisk(t *testing.T) {
+	rig.Soak(t)
+	c, n, neighbour := installedIn(t, systemd, lab.Disk("backup", "512M"), lab.Memory("768M"))
+	neighbour.MustShell(makeImage)
+	disk := c.Disk(1)
+	bootUp(t, systemd, n)
+	serves(t, systemd, n, neighbour)
+	addServices(c, systemd, n)
+	n.MustShell(`set -e; ` + mountImage + `
+		# The guard has to extend this limit.
+		mkdir /run/systemd/system/o2cb-cluster.service.d
+		printf '[Service]\nTimeoutStopSec=20\n' >/run/systemd/system/o2cb-cluster.service.d/short.conf
+		systemctl daemon-reload
+		modprobe -a dm-mod dm-delay; mkfs.ext4 -F -q -b 4096 -E lazy_itable_init=0 ` + disk + `
+		DM_DISABLE_UDEV=1 dmsetup create slow --table "0 1048576 delay ` + disk + ` 0 0 ` + disk + ` 0 500"
+		losetup --direct-io=on /dev/loop5 /dev/mapper/slow
+		cd /sys/block/loop5/queue; echo none >scheduler; echo 4 >nr_requests; echo 64 >max_sectors_kb; echo 0 >wbt_lat_usec || true
+		mkdir -p /backup; mount /dev/loop5 /backup
+		yes | head -c 1M >/run/want; for i in $(seq 40); do cat /run/want >>/backup/file$i; done`)
+	began := time.Now()
+	rig.ShutDown(t, n, 6*time.Minute, systemd.reboot...)
+	t.Logf("off after %v", time.Since(began).Round(time.Second))
+	neighbour.MustShell("mount " + disk + " /mnt && yes | head -c 1M >/tmp/want")
+	prints(t, neighbour, "for f in /mnt/file*; do cmp -s $f /tmp/want && echo; done | wc -l", "40\n")
+	unharmed(t, neighbour)
+}
+
+// TestShutdownWithSlowExit: a program needs 25 s after SIGTERM to save its state on the volume. It outlives its unit, as
+// the jobs of cron do.
+func TestShutdownWithSlowExit(t *testing.T) {
+	rig.Soak(t)
+	c, n, neighbour := installedIn(t, systemd)
+	bootUp(t, systemd, n)
+	serves(t, systemd, n, neighbour)
+	addServices(c, systemd, n)
+	n.WriteFile("/usr/local/bin/job", []byte(`#!/usr/bin/perl
+		$SIG{HUP} = 'IGNORE'; $SIG{TERM} = sub { $end ||= time + 25 };
+		open STATE, '>state'; sleep 1 until $end && time >= $end;
+		print STATE "saved\n";`), 0o755)
+	n.MustShell("systemd-run -p KillMode=process sh -c '(cd " + mountAt + "; exec job) & exec sleep 9999'")
+	rig.Await(t, n, "the job runs", "test -e "+mountAt+"/state", "ps axf")
+	rig.ShutDown(t, n, 6*time.Minute, systemd.reboot...)
+	prints(t, neighbour, "cat "+mountAt+"/state", "saved\n")
+	unharmed(t, neighbour)
 }
