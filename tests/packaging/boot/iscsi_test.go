@@ -74,6 +74,40 @@ func TestLateStorage(t *testing.T) {
 	awaitTimed(t, alpha, "the heartbeat runs", "systemctl is-active o2cb-cluster && o2cb_ctl heartbeat status | grep sda")
 }
 
+// TestSecondTarget: after a power cut the volume's target is late, and another one is on time. The session of that one
+// makes open-iscsi.service succeed. To save time, a login gives up after 15 s.
+func TestSecondTarget(t *testing.T) {
+	rig.Soak(t)
+	c := lab.Start(t, lab.Nodes(2), lab.Names("alpha", "target"), lab.Userland(booted.Root(t, "bookworm-systemd-installed")),
+		lab.Memory("512M"), lab.Disk("data", "1025M"), lab.KeepRoot("768M"), lab.BootLimit(patience), lab.RunLimit(patience))
+	alpha, target := c.Node(0), c.Node(1)
+	serveISCSI(target, c.Disk(0))
+	initOnISCSI(t, c.Nodes()[:1], target)
+	const portal = "10.9.0.103"
+	target.MustShell(`set -e; ip address add ` + portal + `/16 dev ` + c.Interface() + `
+		cd /sys/kernel/config/target; group=iscsi/` + iqn + `:backup/tpgt_1; mkdir -p $group; cd $group
+		mkdir np/0.0.0.0:3260 acls/` + iqn + `:alpha; echo 0 >attrib/authentication; echo 1 >enable`)
+	record := "iscsiadm -m node -T " + iqn + ":backup -p " + portal
+	alpha.MustShell("set -e\n" + record + " -o new\n" + record + ` -o update -n node.startup -v automatic
+		iscsiadm -m node -T ` + iqn + `:data -o update -n node.session.initial_login_retry_max -v 1; sync`)
+	bootBeforeTarget := func() {
+		t.Helper()
+		address := target.Addr() + "/24 dev " + c.Interface()
+		goOff(t, alpha, systemd.off)
+		target.MustShell("ip address del " + address)
+		booted.PowerOn(t, alpha, systemd.name)
+		awaitTimed(t, alpha, "the unit hides the failed login", "systemctl is-active open-iscsi && ! iscsiadm -m session | grep :data")
+		target.MustShell("ip address add " + address)
+	}
+	bootBeforeTarget()
+	awaitTimed(t, alpha, "the service runs", "mountpoint /srv/data && "+runsHere)
+
+	// Without a late mount, the start of the cluster has to repeat the login.
+	alpha.MustShell(": >/etc/fstab; echo /dev/sda >/etc/ocfs2/heartbeats")
+	bootBeforeTarget()
+	awaitTimed(t, alpha, "the heartbeat runs", "systemctl is-active o2cb-cluster && o2cb_ctl heartbeat status | grep sda")
+}
+
 // onISCSI returns the cluster that "o2cb_ctl init" and "clinit add" make on an iSCSI disk, with Debian's settings for open-iscsi.
 func onISCSI(t *testing.T) (c *lab.Cluster, alpha, beta *lab.Node) {
 	c = lab.Start(t, lab.Nodes(3), lab.Names("alpha", "beta", "target"), lab.Userland(booted.Root(t, "bookworm-systemd-installed")),

@@ -17,15 +17,17 @@ import (
 // iscsiLogin repeats the boot's login to the iSCSI targets. open-iscsi gives up after two minutes, and many
 // storage systems need longer to start.
 type iscsiLogin struct {
-	succeeded atomic.Bool // used only without systemd
+	succeeded atomic.Bool // loginAll has left no target out
 }
 
-// retry starts a login if the last one has failed. It does not wait, because the disk may arrive in another way.
+// retry starts a login unless the last one has reached all targets. It does not wait, because the disk may arrive in another way.
 func (l *iscsiLogin) retry(ctx context.Context) {
 	if unit.HasSystemd() {
 		const service = "open-iscsi.service"
 		if unitResult(ctx, service) == "exit-code" { // a login that the administrator has stopped has another result
 			_ = run(ctx, "systemctl", "--no-block", "start", service) // the next round tries again
+		} else if !l.succeeded.Load() && run(ctx, "systemctl", "is-active", service) == nil {
+			go l.loginAll(ctx) // the unit also succeeds if one target has a session already, and the others fail
 		}
 		return
 	}
@@ -43,8 +45,9 @@ func (l *iscsiLogin) loginAll(ctx context.Context) {
 		return
 	}
 	defer lock.Close()
-	const sessionExists, noTargets = 15, 21 // see iscsiadm(8)
+	// See iscsiadm(8). The status for an existing session is no success, because it hides the failures of other targets.
+	const noTargets = 21
 	cmd := exec.CommandContext(ctx, "iscsiadm", "-m", "node", "--loginall=automatic")
 	_ = cmd.Run() // the exit status says more
-	l.succeeded.Store(slices.Contains([]int{0, sessionExists, noTargets}, cmd.ProcessState.ExitCode()))
+	l.succeeded.Store(slices.Contains([]int{0, noTargets}, cmd.ProcessState.ExitCode()))
 }
