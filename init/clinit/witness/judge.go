@@ -43,6 +43,10 @@ const linkTolerance = 1500 * time.Millisecond
 // minSilence returns how long the network has to be silent for a verdict.
 func (t Timing) minSilence() time.Duration { return max(t.IdleTimeout/3, silenceFloor) }
 
+// maxKnownAge returns how long before the other node the known connections may fall silent, and still count as evidence.
+// An older silence has another cause, such as a new firewall rule.
+func (t Timing) maxKnownAge() time.Duration { return 2 * t.IdleTimeout }
+
 // verdictWindow returns how long after the last answer a reset still saves the other node. That node decides about
 // its quorum (dead_threshold + 2) × 2 s after it has dropped the connection. By then it must have seen this node dead
 // on disk, which takes up to (dead_threshold + 1) × 2 s. That leaves a margin of three seconds.
@@ -63,7 +67,7 @@ type Judge struct {
 	Self   int // the number of this node
 	Timing Timing
 
-	armed  bool      // a known connection has answered before
+	known  time.Time // when a known connection last answered
 	pinged time.Time // when another node last answered ping
 	quiet  time.Time // the end of the first round in which no probe was answered; zero: the last round had an answer
 	silent time.Time // when the rounds without any answer began; zero: the last one had one
@@ -80,13 +84,15 @@ type Verdict struct {
 func (j *Judge) Silent() time.Time { return j.silent }
 
 // Armed reports whether a known connection has ever answered.
-func (j *Judge) Armed() bool { return j.armed }
+func (j *Judge) Armed() bool { return !j.known.IsZero() }
 
 // Hear records a round and returns the verdict.
 func (j *Judge) Hear(r Round) Verdict {
 	paused := !j.last.IsZero() && r.Began.Sub(j.last) > maxRoundGap
 	j.last = r.Ended
-	j.armed = j.armed || r.Known
+	if r.Known {
+		j.known = r.Ended
+	}
 	if r.Peer {
 		j.pinged = r.Ended
 	}
@@ -108,8 +114,10 @@ func (j *Judge) Hear(r Round) Verdict {
 	}
 	silence := r.Ended.Sub(j.silent)
 	switch {
-	case !j.armed:
+	case !j.Armed():
 		return Verdict{Why: "no known connection has answered yet"}
+	case j.silent.Sub(j.known) > j.Timing.maxKnownAge():
+		return Verdict{Why: "the known connections failed long before the other node, so their silence proves nothing"}
 	case j.pinged.IsZero() && r.Link.IsZero():
 		return Verdict{Why: "no other node has answered ping or has a connection to this one, so their silence proves nothing"}
 	case silence < j.Timing.minSilence():

@@ -111,6 +111,8 @@ func TestJudgeNeedsEvidence(t *testing.T) {
 		{"no ping, and the network breaks", usual, 10, never, 10, 19},
 		{"no ping, the router fails, and later the network", usual, 10, never, 50, 62},
 		{"ping, and the network breaks", usual, 10, 10, 10, 19},
+		{"the router fails long before the network", usual, 10, 80, 80, -1},
+		{"no ping, and the router fails long before the network", usual, 10, never, 80, -1},
 		{"the router fails too long after the connection", usual, 35, 10, 10, -1},
 		{"the router fails too long after ping", usual, 35, 10, never, -1},
 	} {

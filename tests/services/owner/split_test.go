@@ -116,3 +116,29 @@ func (s split) clientsLost(here, there *lab.Node) {
 	await(s.t, here, "clstat --json | jq -e '[.network.known[].answers] == [true, true]'")
 	there.MustRun("clinit", "--wait", "move", "web", here.Name())
 }
+
+// TestSplitAfterDeadGateway: the known connection has been silent for long when the standby loses its cable. The node
+// with the group survives, as it would without a known connection.
+func TestSplitAfterDeadGateway(t *testing.T) {
+	rig.Soak(t)
+	s := split{lab.Start(t, lab.Nodes(2), lab.Disk("heartbeat", "64M"), lab.Disk("claim", "1M"), lab.BootLimit(patience), lab.RunLimit(patience)), t, table}
+	healthy, broken := s.Node(0), s.Node(1)
+	const gateway = "10.9.0.254" // the witness cannot tell that the other node has this address
+	broken.MustShell("ip address add " + gateway + "/32 dev lo")
+	s.join(healthy)
+	s.join(broken)
+	rig.Format(s.Cluster)
+	rig.Heartbeat(t, s.Cluster)
+	for _, n := range s.Nodes() {
+		n.WriteFile("/etc/default/o2cb", []byte("O2CB_KNOWN_CONNECTIONS="+gateway+"\n"), 0o644)
+		install(t, s.Cluster, n, table+":::prefer:web=node0\n:::failback:web=yes\n")
+	}
+	await(t, healthy, webRuns+" && clstat --json | jq -e .network.armed")
+	broken.MustShell("ip address del " + gateway + "/32 dev lo")
+	rig.AwaitProblem(t, healthy, "known connection .* has not answered")
+	evidenceExpires := time.After(45 * time.Second) // over two idle timeouts
+	t.Log(healthy.MustShell("o2cb_ctl doctor | grep 'have stopped answering'").Stdout)
+	<-evidenceExpires
+	s.cut(broken, [2]int{0, 1})
+	healthy.MustShell("pgrep -x claim && grep 'failed long before' /tmp/clinit.log")
+}

@@ -15,13 +15,15 @@ import (
 
 // checkWitness is CheckWitness of doctor.Options for the system below root.
 func checkWitness(root string) (problem, fix string) {
+	const nameRouter = "if that lasts, name a router that answers pings on every node: o2cb_ctl configure --no-start --known-connections ADDRESS"
 	report, err := clinit.ReadReport(clinit.Config{Dir: filepath.Join(root, clinit.DefaultDir)})
 	switch {
 	case errors.Is(err, clinit.ErrNoDaemon):
 		return "clinit does not run here to watch the known connections", "touch " + cltab.DefaultPath + " && " + startClinit()
 	case err == nil && (report.Network == nil || !report.Network.Armed):
-		return "no known connection has answered clinit yet",
-			"if that lasts, name a router that answers pings on every node: o2cb_ctl configure --no-start --known-connections ADDRESS"
+		return "no known connection has answered clinit yet", nameRouter
+	case err == nil && report.Network.CutOff():
+		return "the known connections have stopped answering", nameRouter
 	}
 	return "", "" // the verdict reports any other error
 }
