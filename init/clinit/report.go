@@ -19,6 +19,7 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/internal/decide"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/engine"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/member"
+	"github.com/o2cb-go/o2cb/init/clinit/internal/split"
 	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/internal/problemcode"
 	"github.com/o2cb-go/o2cb/internal/procfs"
@@ -47,6 +48,9 @@ func (d *daemon) report() Report {
 	}
 	d.outages.started = cmp.Or(d.outages.started, r.Time)
 	r.Started = d.outages.started
+	if unconnected, is := errors.AsType[*split.UnconnectedError](v.JoinErr); is {
+		r.Awaits = unconnected.Node
+	}
 	if !v.Joined.IsZero() && v.All != nil {
 		r.Cluster = &Membership{
 			Formed:  d.placement.Formed(),

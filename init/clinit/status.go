@@ -99,6 +99,7 @@ type Report struct {
 	Groups   []GroupReport   `json:"groups"`
 	Nodes    []NodeReport    `json:"nodes,omitempty"`   // the other cluster nodes that have reported
 	Cluster  *Membership     `json:"cluster,omitempty"` // nil if this node is not in a cluster
+	Awaits   string          `json:"awaits,omitempty"`  // an unconnected node whose daemon has joined, so that this one must not join alone
 	Stall    string          `json:"stall,omitempty"`   // why volumes and locks may block; failed checks do not count during a stall
 	Pulse    bool            `json:"pulse,omitempty"`   // the daemon updates the report's modification time every few seconds
 	Silent   time.Duration   `json:"-"`                 // the time since that update, if the daemon is stopped or hangs

@@ -73,6 +73,7 @@ type Member struct {
 	resigning     sync.WaitGroup
 
 	fencing fencing
+	members split.Members
 
 	mu     sync.Mutex
 	view   View

@@ -29,11 +29,11 @@ func (m *Member) joinUnlessUnsafe(ctx context.Context) (*libo2dlm.Domain, error)
 // checkJoin returns an error if a join could split the domain. A daemon that restarts never waits, because its node
 // has stayed in the domain.
 func (m *Member) checkJoin(ctx context.Context) error {
-	if m.RegionsFile == "" || m.nodeIsInDomain() {
+	if m.RegionsFile == "" || m.Network == nil || m.nodeIsInDomain() {
 		return nil
 	}
 	if c := KernelCluster(); c != nil {
-		return split.CheckJoin(ctx, c)
+		return m.members.CheckJoin(ctx, c, m.Network, m.Node)
 	}
 	return nil
 }

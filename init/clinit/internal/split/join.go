@@ -31,12 +31,21 @@ const (
 // The kernel makes the same check (o2cb_cluster_check), but only for nodes of which it has seen several heartbeats.
 //
 // A disk that cannot be read is no reason to wait. Nor is a silent node: the start of the heartbeat has waited for it.
-func CheckJoin(ctx context.Context, c *cluster.Cluster) error {
+//
+// It also returns an [UnconnectedError] for a member whose disks this node does not use. self is the name of this daemon.
+func (m *Members) CheckJoin(ctx context.Context, c *cluster.Cluster, network Network, self string) error {
 	if len(unconnectedNodes(c)) == 0 {
 		return nil
 	}
 	errs := make([]error, len(c.Regions))
 	var watchers sync.WaitGroup
+	var others []string
+	for _, n := range c.Nodes {
+		if !n.Local {
+			others = append(others, n.Name)
+		}
+	}
+	watchers.Go(func() { m.ask(ctx, network, self, others) })
 	for i, r := range c.Regions {
 		if r.Device == "" {
 			continue
@@ -50,7 +59,7 @@ func CheckJoin(ctx context.Context, c *cluster.Cluster) error {
 		})
 	}
 	watchers.Wait()
-	return cmp.Or(ctx.Err(), cmp.Or(errs...))
+	return cmp.Or(ctx.Err(), cmp.Or(errs...), m.checkConnected(network.Connected()))
 }
 
 func unconnectedNodes(c *cluster.Cluster) []cluster.Node {

@@ -6,7 +6,7 @@
 // fs/ocfs2/dlm/dlmdomain.c). If a member is paused at that moment, the two nodes have separate domains of one name, and
 // both can hold each lease. The kernel never merges them.
 //
-// [CheckJoin] says when a join is unsafe. A [Detector] finds a split that has happened anyway.
+// [Members.CheckJoin] says when a join is unsafe. A [Detector] finds a split that has happened anyway.
 package split
 
 import (
@@ -75,6 +75,7 @@ type Options struct {
 type Detector struct {
 	Options
 	timeout  time.Duration // for answers
+	attempts int           // how often a question is sent in that time
 	answers  chan message
 	separate map[string]Side // the nodes that are proven to be in another domain
 }
@@ -85,6 +86,7 @@ func New(o Options) *Detector {
 	return &Detector{
 		Options:  o,
 		timeout:  500 * time.Millisecond,
+		attempts: 2,
 		answers:  make(chan message, maxNodes),
 		separate: make(map[string]Side),
 	}
@@ -125,15 +127,14 @@ func (d *Detector) receive(packet []byte) {
 
 // ask returns the presences of those nodes that answer in time. It repeats the question, which may get lost.
 func (d *Detector) ask(ctx context.Context, nodes []string) map[string]Presence {
-	const attempts = 2
 	nonce, answers := rand.Text(), make(map[string]Presence)
-	for range attempts {
+	for range d.attempts {
 		for _, node := range nodes {
 			if _, answered := answers[node]; !answered {
 				d.send(node, nonce, nil)
 			}
 		}
-		attempt, cancel := context.WithTimeout(ctx, d.timeout/attempts)
+		attempt, cancel := context.WithTimeout(ctx, d.timeout/time.Duration(d.attempts))
 		for len(answers) < len(nodes) && attempt.Err() == nil {
 			select {
 			case m := <-d.answers:
