@@ -93,7 +93,7 @@ func typePages(t *testing.T, nodes int, pages ...string) {
 		for _, b := range blocks(t, page) {
 			replaces := page == "docs/operate.md" && strings.Contains(b.Text, "\nmount /srv/data\n")
 			if replaces { // people name a disk in several ways; tests/packaging/boot has the UUID that init writes
-				c.Node(1).MustShell("sed -i 's|^" + c.Disk(0) + " /srv/data |LABEL=data\t/srv/data/\t|' /etc/fstab && grep ^LABEL /etc/fstab")
+				c.Node(1).MustShell("sed -i 's|^LABEL=data /srv/data |" + c.Disk(0) + "\t/srv/data/\t|' /etc/fstab && grep ^/dev.*/srv/data/ /etc/fstab")
 			}
 			run(t, page, b, strings.NewReplacer(names...).Replace(b.Text), places(c, b.Where))
 			if replaces {

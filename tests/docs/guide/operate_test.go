@@ -109,7 +109,7 @@ const isOffline = "o2cb_ctl status | head -n 1 | grep ^offline"
 
 // addVolumes adds one volume with init and one by hand, while a process keeps the first volume busy.
 func (o operator) addVolumes(third string) {
-	lines := o.section("Add a volume", 5)
+	lines := o.section("Add a volume", 6)
 	o.typeOn(o.both, "systemd-run --unit busy --working-directory /srv/data sleep infinity")
 	o.typeOn(o.both[:1], lines[0]+" --erase /dev/sdd1\necho hello >/srv/archive/greeting")
 	byHand := strings.NewReplacer("/dev/sdd1", third, "archive", "by-hand")
