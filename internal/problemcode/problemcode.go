@@ -12,6 +12,8 @@ const (
 	NotApplied          = "not-applied" // the running cluster differs from the files
 	FenceServiceStopped = "fence-service-stopped"
 	DaemonStopped       = "daemon-stopped"
+	VolumeCopy          = "volume-copy"
+	VolumeDiffers       = "volume-differs"
 	VolumeNotMounted    = "volume-not-mounted"
 )
 

@@ -25,7 +25,7 @@ import (
 )
 
 // compare sets the state of a peer from the reply.
-func (q *Inquiry) compare(p *Peer, reply peers.Reply) {
+func (q *Inquiry) compare(ctx context.Context, p *Peer, reply peers.Reply) {
 	block, answered := reply.Records[p.Number]
 	switch {
 	case reply.Absent[p.Number]:
@@ -38,6 +38,12 @@ func (q *Inquiry) compare(p *Peer, reply peers.Reply) {
 			q.Patience)
 	default:
 		q.compareRecord(p, block, reply.Fencing[p.Number])
+		if p.State == Unknown {
+			return
+		}
+		if found := q.compareMounts(ctx, p.Number, reply.Mounts[p.Number]); len(found) > 0 {
+			p.State, p.Differences = Differs, append(p.Differences, found...)
+		}
 	}
 }
 

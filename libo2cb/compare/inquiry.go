@@ -24,6 +24,7 @@ import (
 	"github.com/o2cb-go/o2cb/internal/blockdev"
 	"github.com/o2cb-go/o2cb/internal/dlmfs"
 	"github.com/o2cb-go/o2cb/internal/mounthelper"
+	"github.com/o2cb-go/o2cb/internal/mountsource"
 	"github.com/o2cb-go/o2cb/internal/procfs"
 	"github.com/o2cb-go/o2cb/internal/smallfile"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
@@ -104,6 +105,7 @@ type Inquiry struct {
 	own      peers.Record
 	fencing  []byte            // this node's
 	uncopied []settings.Change // the values behind the checksums in fencing
+	mounts   map[string]mountsource.Source
 	report   *Report
 }
 
@@ -216,6 +218,9 @@ func (q *Inquiry) ask(ctx context.Context) error {
 	record := q.own.Encode()
 	q.fencing = q.readFencing()
 	request.Record, request.Fencing = record[:], q.fencing
+	now := time.Now() // before the reading, so that no unmount is older
+	q.mounts = q.readMounts()
+	request.Mounts = encodeMounts(q.mounts, now)
 	for _, p := range q.report.Peers {
 		request.Ask = append(request.Ask, p.Number)
 	}
@@ -231,7 +236,7 @@ func (q *Inquiry) ask(ctx context.Context) error {
 	}
 	q.report.Published = true
 	for i := range q.report.Peers {
-		q.compare(&q.report.Peers[i], reply)
+		q.compare(ctx, &q.report.Peers[i], reply)
 	}
 	return nil
 }

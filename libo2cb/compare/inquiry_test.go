@@ -3,6 +3,7 @@
 package compare
 
 import (
+	"context"
 	"os"
 	"path/filepath"
 	"slices"
@@ -24,7 +25,7 @@ func compared(reply peers.Reply, own peers.Record, numbers ...int) []Peer {
 	q := &Inquiry{own: own, report: &r, Options: Options{Patience: DefaultPatience}}
 	for _, n := range numbers {
 		p := Peer{Number: n, State: Unknown}
-		q.compare(&p, reply)
+		q.compare(context.Background(), &p, reply)
 		r.Peers = append(r.Peers, p)
 	}
 	return r.Peers

@@ -8,10 +8,12 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/o2cb-go/o2cb/internal/mountsource"
 	"github.com/o2cb-go/o2cb/internal/problemcode"
 	"github.com/o2cb-go/o2cb/internal/shellword"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
+	"github.com/o2cb-go/o2cb/libo2cb/peers"
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
 )
 
@@ -30,11 +32,11 @@ func Problems(s libo2cb.Status) []Result {
 		found = append(found, connections(s)...)
 	}
 	found = slices.Concat(found, storageFencing(s.Fencing), stoppedService(s))
-	peers := cmp.Or(s.Peers, &libo2cb.PeerReport{Peers: s.Differing})
+	report := cmp.Or(s.Peers, &libo2cb.PeerReport{Peers: s.Differing})
 	// Unknown is no problem here, because a node with the C tools never answers.
-	found = append(found, slices.DeleteFunc(peerResults(*peers), func(r Result) bool { return r.State == Unknown })...)
+	found = append(found, slices.DeleteFunc(peerResults(*report), func(r Result) bool { return r.State == Unknown })...)
 	found = slices.DeleteFunc(found, func(r Result) bool { return r.State == OK })
-	adviseOnHandshake(found, *peers)
+	adviseOnHandshake(found, *report)
 	slices.SortStableFunc(found, func(a, b Result) int { return cmp.Compare(severity[b.State], severity[a.State]) })
 	return found
 }
@@ -126,7 +128,7 @@ func connections(s libo2cb.Status) []Result {
 		case isFenced(f, n.Name) || slices.Contains(f.Suspects, n.Name): // see fencedNodes
 		case n.Live != nil && !*n.Live:
 			results = append(results, Result{check, Warning, problemcode.NodeDown, n.Name,
-				n.Name + " has no heartbeat: it is down, offline or has nothing mounted", silentNodeFix(n.Name)})
+				n.Name + " has no heartbeat: it is down, offline, has nothing mounted, or uses another disk or a copy", silentNodeFix(n.Name)})
 		case slices.Contains(f.Unrecovered, n.Number):
 			results = append(results, Result{"heartbeat", Error, problemcode.NodeUnrecovered, n.Name,
 				n.Name + " has rebooted, and this node has missed its death; its old locks block volumes and services",
@@ -176,9 +178,13 @@ func peerResults(report libo2cb.PeerReport) []Result {
 			same = append(same, p.Name)
 		case libo2cb.PeerDiffers:
 			code, fix := "peer-differs", "type clbuild on the node whose files are right, then o2cb_ctl apply on each node"
-			differences := make([]string, len(p.Differences))
-			for i, d := range p.Differences {
-				differences[i] = d.String()
+			var differences []string
+			for _, d := range p.Differences {
+				if d.Path != "" {
+					results = append(results, mountDifference(p.Name, d))
+					continue
+				}
+				differences = append(differences, d.String())
 				if slices.ContainsFunc(new(settings.Settings).Uncopied(), func(c settings.Change) bool { return c.Variable == d.Setting }) {
 					code = "peer-setting-differs"
 					fix = "write the same " + d.Setting + " into the settings file of every node, then type o2cb_ctl load on each"
@@ -188,6 +194,9 @@ func peerResults(report libo2cb.PeerReport) []Result {
 					code = "peer-timing-differs"
 					fix = "write the same " + settings.Variable(setting) + " into the settings file of every node, then type o2cb_ctl apply on each"
 				}
+			}
+			if differences == nil && len(p.Differences) > 0 {
+				continue
 			}
 			results = append(results, Result{check, Warning, code, p.Name,
 				p.Name + " runs a different configuration: " + strings.Join(differences, "; "), fix})
@@ -200,4 +209,17 @@ func peerResults(report libo2cb.PeerReport) []Result {
 		results = append(results, passed(check, "the same configuration runs on "+strings.Join(same, ", ")))
 	}
 	return results
+}
+
+// mountDifference reports a mount point behind which another node has other storage.
+func mountDifference(node string, d peers.Difference) Result {
+	const publish = "; then type o2cb_ctl status on both nodes"
+	r := Result{"volumes", Warning, problemcode.VolumeDiffers, node + ":" + d.Path,
+		fmt.Sprintf("%s is %s on %s, and %s here", d.Path, d.Theirs, node, d.Own),
+		"on the wrong node, correct /etc/fstab, with UUID= for the volume, and mount " + d.Path + " again" + publish}
+	if d.Setting == mountsource.SettingDisk {
+		r.State, r.Code = Error, problemcode.VolumeCopy
+		r.Fix = "unmount the copy now, connect its node to the shared disk, and reboot that node" + publish
+	}
+	return r
 }

@@ -4,7 +4,8 @@
 // manager (DLM) that the nodes share, and needs no network connection and no daemon.
 //
 // Every node joins the lock domain [DomainName] on dlmfs and keeps three locks in it. The value block
-// of "node-N" is the [Record] of node N, and "fencing-N" holds its fencing settings. Node N caches
+// of "node-N" is the [Record] of node N. "fencing-N" holds its fencing settings, and "mounts-N"
+// its mounts. Node N caches
 // the lock "here-N" as long as it is in the domain. A non-blocking request detects that, and the
 // record of a node that has left is ignored.
 //
@@ -74,6 +75,8 @@ type Reply struct {
 	Errors  map[int]error
 	// Fencing holds Request.Fencing of the nodes in Records. It is all zeros for a node that has published none.
 	Fencing map[int][]byte
+	// Mounts holds Request.Mounts in the same way.
+	Mounts map[int][]byte
 }
 
 const (
@@ -137,6 +140,7 @@ func collect(ctx context.Context, stream *reexec.Stream) Reply {
 		Absent:  map[int]bool{},
 		Errors:  map[int]error{},
 		Fencing: map[int][]byte{},
+		Mounts:  map[int][]byte{},
 	}
 	for {
 		var a answer
@@ -151,7 +155,7 @@ func collect(ctx context.Context, stream *reexec.Stream) Reply {
 		case a.Message != "":
 			reply.Errors[a.Node] = a.Err()
 		default:
-			reply.Records[a.Node], reply.Fencing[a.Node] = a.Block, a.Fencing
+			reply.Records[a.Node], reply.Fencing[a.Node], reply.Mounts[a.Node] = a.Block, a.Fencing, a.Mounts
 		}
 	}
 }
@@ -163,7 +167,8 @@ type Request struct {
 	Record []byte `json:"record,omitempty"` // what to publish
 	// Fencing is published in a second lock, because a Record fills its value block.
 	Fencing []byte `json:"fencing,omitempty"`
-	Ask     []int  `json:"ask,omitempty"` // the numbers of the nodes whose records are wanted
+	Mounts  []byte `json:"mounts,omitempty"` // for a third lock
+	Ask     []int  `json:"ask,omitempty"`    // the numbers of the nodes whose records are wanted
 	// Leave makes the child leave the domain and do nothing else.
 	Leave bool `json:"leave,omitempty"`
 	// Patience is the time limit in milliseconds. Ask sets it.
@@ -186,6 +191,7 @@ type answer struct {
 	Node    int    `json:"node,omitempty"`
 	Block   []byte `json:"block,omitempty"`
 	Fencing []byte `json:"fencing,omitempty"`
+	Mounts  []byte `json:"mounts,omitempty"`
 	Absent  bool   `json:"absent,omitempty"`
 	reexec.Failure
 }

@@ -23,6 +23,7 @@ type Difference struct {
 	Setting string `json:"setting"`
 	Own     string `json:"own"`
 	Theirs  string `json:"theirs"`
+	Path    string `json:"path,omitempty"` // the mount point, for the settings volume and volume_disk
 }
 
 // String returns the difference as "dead_threshold is 31 there and 5 here".
@@ -30,7 +31,7 @@ func (d Difference) String() string {
 	if d.Setting == SettingFile {
 		return fmt.Sprintf("cluster.conf %s there, and %s here", describeFile(d.Theirs), describeFile(d.Own))
 	}
-	return fmt.Sprintf("%s is %s there and %s here", d.Setting, d.Theirs, d.Own)
+	return fmt.Sprintf("%s is %s there and %s here", cmp.Or(d.Path, d.Setting), d.Theirs, d.Own)
 }
 
 // Compare returns the differences between two records. A configuration file is reported only if it
@@ -40,7 +41,7 @@ func Compare(own, theirs Record) []Difference {
 	var found []Difference
 	add := func(setting, own, theirs string) {
 		if own != theirs {
-			found = append(found, Difference{setting, own, theirs})
+			found = append(found, Difference{Setting: setting, Own: own, Theirs: theirs})
 		}
 	}
 	a, b := own.Layout, theirs.Layout

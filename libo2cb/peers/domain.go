@@ -39,6 +39,7 @@ func newDomain(mount string) *domain {
 
 func recordLock(node int) string   { return "node-" + strconv.Itoa(node) }
 func fencingLock(node int) string  { return "fencing-" + strconv.Itoa(node) }
+func mountsLock(node int) string   { return "mounts-" + strconv.Itoa(node) }
 func presenceLock(node int) string { return "here-" + strconv.Itoa(node) }
 
 // join joins the domain, unless this node is already in it.

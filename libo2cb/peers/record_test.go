@@ -206,29 +206,29 @@ func TestCompare(t *testing.T) {
 	}{
 		"nothing":      {func(*Record) {}, nil},
 		"another node": {func(r *Record) { r.Node = 7 }, nil},
-		"threshold":    {func(r *Record) { r.Timing.DeadThreshold = 61 }, []Difference{{"dead_threshold", "31", "61"}}},
-		"missing":      {func(r *Record) { r.Timing.FenceMethod = "" }, []Difference{{"fence_method", "panic", "unknown"}}},
-		"two":          {func(r *Record) { r.Timing.IdleTimeout, r.Timing.KeepaliveDelay = 1e9, 5e8 }, []Difference{{"idle_timeout_ms", "30000", "1000"}, {"keepalive_delay_ms", "2000", "500"}}},
+		"threshold":    {func(r *Record) { r.Timing.DeadThreshold = 61 }, []Difference{{Setting: "dead_threshold", Own: "31", Theirs: "61"}}},
+		"missing":      {func(r *Record) { r.Timing.FenceMethod = "" }, []Difference{{Setting: "fence_method", Own: "panic", Theirs: "unknown"}}},
+		"two":          {func(r *Record) { r.Timing.IdleTimeout, r.Timing.KeepaliveDelay = 1e9, 5e8 }, []Difference{{Setting: "idle_timeout_ms", Own: "30000", Theirs: "1000"}, {Setting: "keepalive_delay_ms", Own: "2000", Theirs: "500"}}},
 		"nodes": {func(r *Record) {
 			r.Layout.Nodes, r.Layout.NodeCount = Digest{1}, 1
 			r.File = r.Layout.Digest()
-		}, []Difference{{"nodes", "2 nodes (" + own.Layout.Nodes.String() + ")", "1 node (010000000000)"}}},
+		}, []Difference{{Setting: "nodes", Own: "2 nodes (" + own.Layout.Nodes.String() + ")", Theirs: "1 node (010000000000)"}}},
 		"regions": {func(r *Record) {
 			r.Layout.Regions = Digest{2}
 			r.File = r.Layout.Digest()
-		}, []Difference{{"regions", "2 regions (" + own.Layout.Regions.String() + ")", "2 regions (020000000000)"}}},
+		}, []Difference{{Setting: "regions", Own: "2 regions (" + own.Layout.Regions.String() + ")", Theirs: "2 regions (020000000000)"}}},
 		"mode, which implies the regions": {func(r *Record) {
 			c := global()
 			c.HeartbeatMode = ""
 			r.Layout = LayoutOf(c)
 			r.File = r.Layout.Digest()
-		}, []Difference{{"heartbeat_mode", "global", "local"}}},
+		}, []Difference{{Setting: "heartbeat_mode", Own: "global", Theirs: "local"}}},
 		"name": {func(r *Record) {
 			r.Layout.Name = "db"
 			r.File = r.Layout.Digest()
-		}, []Difference{{"cluster_name", "web", "db"}}},
-		"an edited file": {func(r *Record) { r.File = Digest{1} }, []Difference{{"file", "what runs", "not what runs (010000000000)"}}},
-		"no file":        {func(r *Record) { r.File = Digest{} }, []Difference{{"file", "what runs", "not readable"}}},
+		}, []Difference{{Setting: "cluster_name", Own: "web", Theirs: "db"}}},
+		"an edited file": {func(r *Record) { r.File = Digest{1} }, []Difference{{Setting: "file", Own: "what runs", Theirs: "not what runs (010000000000)"}}},
+		"no file":        {func(r *Record) { r.File = Digest{} }, []Difference{{Setting: "file", Own: "what runs", Theirs: "not readable"}}},
 	} {
 		theirs := own
 		tt.change(&theirs)
@@ -243,7 +243,7 @@ func TestCompare(t *testing.T) {
 			}
 		}
 	}
-	if got := (Difference{"dead_threshold", "31", "61"}).String(); got != "dead_threshold is 61 there and 31 here" {
+	if got := (Difference{Setting: "dead_threshold", Own: "31", Theirs: "61"}).String(); got != "dead_threshold is 61 there and 31 here" {
 		t.Error(got)
 	}
 }

@@ -83,6 +83,9 @@ func (s *server) serve(r Request) {
 	if err == nil && r.Fencing != nil {
 		err = s.domain.write(fencingLock(r.Node), r.Fencing)
 	}
+	if err == nil && r.Mounts != nil {
+		err = s.domain.write(mountsLock(r.Node), r.Mounts)
+	}
 	if err == nil && r.Record != nil {
 		err = s.domain.publish(r.Node, r.Record)
 	}
@@ -106,6 +109,9 @@ func (s *server) readAll(nodes []int) {
 			a := answer{Step: stepRead, Node: n, Block: block, Absent: errors.Is(err, errAbsent)}
 			if err == nil {
 				a.Fencing, err = s.domain.fetch(fencingLock(n))
+			}
+			if err == nil {
+				a.Mounts, err = s.domain.fetch(mountsLock(n))
 			}
 			s.send(withError(a, err))
 		})

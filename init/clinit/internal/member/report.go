@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/init/clinit/board"
+	"github.com/o2cb-go/o2cb/internal/mountsource"
 	"github.com/o2cb-go/o2cb/internal/problemcode"
 	"github.com/o2cb-go/o2cb/libo2dlm"
 )
@@ -32,6 +33,7 @@ type Report struct {
 	Frozen    bool                `json:",omitempty"` // its local groups are frozen
 	Sums      map[string]string   `json:",omitempty"` // checksums of the definitions and NFS packages that it may run
 	Volumes   []Volume            // nil: not known yet
+	Mounts    map[string]Mount    `json:",omitempty"` // by mount point; nil from an older daemon
 
 	Restarts *Restarts `json:",omitempty"` // nil from a daemon that cannot restart a group on request
 }
@@ -80,6 +82,12 @@ type Volume struct {
 	Fstab bool `json:",omitempty"` // it is mounted at boot
 }
 
+// Mount is the storage behind a mount point that a group may need.
+type Mount struct {
+	mountsource.Source
+	Absent []string `json:",omitempty"` // the nodes that wrote no heartbeats to its disk at the last check
+}
+
 // A report is compressed JSON, split over several notes. The head note has the token of the daemon's presence (8
 // bytes), the checksum (4) and the number of parts (1). It is written last.
 const (
@@ -105,6 +113,8 @@ func (b Report) encode(node string) []byte {
 		return packed.Bytes()
 	case b.Troubles != nil || b.Failovers != nil || b.Sums != nil:
 		b.Troubles, b.Failovers, b.Sums = nil, nil, nil
+	case b.Mounts != nil:
+		b.Mounts = nil
 	case b.Obstacles[""] != brief:
 		b.Obstacles = map[string]Obstacle{"": brief}
 	default:

@@ -83,7 +83,7 @@ func (p *Placement) facts(name string) decide.Facts {
 		f.OtherReady = policy.With == "" && p.otherReady(name)
 		f.HolderUnfit = g.Holder != "" && g.Holder != p.Node && p.obstacleOn(g.Holder, name).Certain
 	}
-	f.Unready, f.Unchecked = !g.Owned && p.unready(name), p.checks.Pending
+	f.Unready, f.Unchecked = !g.Owned && p.unready(name), p.checks.Pending || p.awaitsOwnerMounts(name)
 	f.Outranked = f.Unready && g.Holder == "" && p.betterNode(name)
 	f.Fault = p.decisiveFault(here)
 	f.Yields = g.Holder == "" && p.yields(name)

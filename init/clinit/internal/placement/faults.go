@@ -73,6 +73,7 @@ func stoppedByHand(g engine.Group) bool {
 // trackFaults updates what this node remembers about the volumes and links of a group.
 func (p *Placement) trackFaults(name string) {
 	p.trackVolumes(name)
+	p.trackOwnerMounts(name)
 	p.clearPassedFaults(name)
 	switch state := &p.groups[name].faults; {
 	case !p.view.Groups[name].Owned || p.sharedFault(name).Kind == 0 || !p.canEscape(name):
@@ -194,6 +195,9 @@ func (p *Placement) decisiveFault(g engine.Group) string {
 	}
 	if f := p.lostVolume(name); f.Kind != 0 {
 		return p.faultObstacle(name, f).What
+	}
+	if why := p.wrongVolume(name); why != "" {
+		return why
 	}
 	f, moveAt := p.sharedFault(name), p.groups[name].faults.moveAt
 	if f.Kind == 0 {

@@ -101,6 +101,7 @@ type clusterGroup struct {
 	lastUnowned time.Time // when this node last saw it elsewhere or free
 	failover    member.Failover
 	faults      faultState
+	ownerMounts ownerMounts
 }
 
 // New returns a Placement that continues from the records of the previous daemon.
@@ -215,6 +216,7 @@ func (p *Placement) Clear(name string) bool {
 		return false
 	}
 	g.Memory, g.reset = g.Memory.Clear(), false
+	g.ownerMounts = ownerMounts{} // the administrator accepts this node's volumes, unless the group has an owner
 	p.addEvent(g, "it was cleared")
 	p.Engine.StopAgain(name)
 	p.Changed()

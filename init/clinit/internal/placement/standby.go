@@ -12,6 +12,7 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 	"github.com/o2cb-go/o2cb/init/clinit/group"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/member"
+	"github.com/o2cb-go/o2cb/internal/problemcode"
 )
 
 // Checks is what this node has found out about its own machine.
@@ -19,6 +20,7 @@ type Checks struct {
 	Pending   bool                       // there is no result yet
 	Obstacles map[string]member.Obstacle // by group; that of "" concerns all groups
 	Volumes   []member.Volume
+	Mounts    map[string]member.Mount
 	Sums      map[string]string // see member.Report
 }
 
@@ -105,6 +107,10 @@ func (p *Placement) machineObstacle(name string) member.Obstacle {
 	if f := p.fault(name); f.Kind != 0 {
 		return p.faultObstacle(name, f)
 	}
+	differs := p.mountObstacle(name)
+	if differs.Code == problemcode.VolumeDiffers { // it explains missing files
+		return differs
+	}
 	if o := cmp.Or(p.checks.Obstacles[name], p.checks.Obstacles[""]); o.What != "" || p.groups[name] == nil {
 		return o
 	}
@@ -117,7 +123,7 @@ func (p *Placement) machineObstacle(name string) member.Obstacle {
 			}
 		}
 	}
-	return member.Obstacle{}
+	return differs
 }
 
 // unready reports whether the machine lacks something for a group, or for one that moves with it.
@@ -159,6 +165,7 @@ func (p *Placement) report() *member.Report {
 		Troubles:  p.troubles,
 		Failovers: make(map[string]member.Failover),
 		Volumes:   p.checks.Volumes,
+		Mounts:    p.checks.Mounts,
 		Homes:     make(map[string]string),
 		Unchecked: p.checks.Pending,
 		Frozen:    p.view.Frozen,

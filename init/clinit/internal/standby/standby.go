@@ -118,7 +118,7 @@ func ask(ctx context.Context, cmd *exec.Cmd) (Result, error) {
 func mountedVolumes() (volumes []string) {
 	mounts, _ := procfs.New("/").Here("ocfs2") // the checks would fail too
 	for _, m := range mounts {
-		volumes = append(volumes, fmt.Sprint(m.Target, m.ReadOnly, slices.Contains(m.Options, "ro")))
+		volumes = append(volumes, fmt.Sprint(m.Target, m.Device, m.Root, m.ReadOnly, slices.Contains(m.Options, "ro")))
 	}
 	return volumes
 }
