@@ -12,6 +12,7 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/compare"
 	"github.com/o2cb-go/o2cb/libo2cb/evict"
 	"github.com/o2cb-go/o2cb/libo2cb/heartbeat"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/overlap"
 	"github.com/o2cb-go/o2cb/libo2cb/plan"
 	"github.com/o2cb-go/o2cb/libo2cb/stack"
 )
@@ -129,8 +130,7 @@ func (d *DryRun) StopHeartbeat(ctx context.Context, target string) (Heartbeat, e
 	return Heartbeat{Region: name, Device: region.Device, References: users}, err
 }
 
-// checkRegionUnused returns an error if region r is still needed: by its mounted volume or, if it
-// is the only region, by a lock domain.
+// checkRegionUnused returns an error if region r is still needed: by its mounted volume or by a lock domain.
 func (m *Manager) checkRegionUnused(ctx context.Context, have *cluster.Cluster, r cluster.Region) error {
 	users, _, err := m.usage.Find(ctx)
 	if err != nil {
@@ -152,8 +152,12 @@ func (m *Manager) checkRegionUnused(ctx context.Context, have *cluster.Cluster, 
 			in.Mounts = append(in.Mounts, v)
 		}
 	}
-	if len(have.Regions) == 1 {
-		in.Domains = users.Domains
+	if len(users.Domains) > 0 {
+		remaining := slices.DeleteFunc(slices.Clone(have.Regions), func(o cluster.Region) bool { return o.Name == r.Name || o.Device == "" })
+		dependents := overlap.Find(ctx, m.root, have.Nodes, r, remaining).Dependents(remaining)
+		if len(remaining) == 0 || len(dependents) > 0 {
+			in.Domains = users.Domains
+		}
 	}
 	if in.Empty() {
 		return nil

@@ -81,13 +81,14 @@ func (m *Manager) Keeper() (*heartbeat.Keeper, error) {
 //
 // While the region's volume is mounted, the kernel refuses with EBUSY and the user remains. The
 // kernel does not protect dlmfs lock domains in this way, so other nodes would get the locks that
-// are held here. StopHeartbeat therefore does not stop this node's last region while processes have
-// domains open. It returns an [*InUseError], which also matches EBUSY.
+// are held here. While processes have domains open, StopHeartbeat therefore keeps this node's last
+// region, and for each other node one region that it uses or used last.
+// It returns an [*InUseError], which also matches EBUSY.
 //
 // Like [Manager.Offline], it leaves the domains that no process has open, even if the kernel then
 // refuses the stop. A process can still join a domain between the check and the stop.
 //
-// It waits for other changes of the cluster ([ErrLocked]) only if this is the node's last region.
+// It waits for other changes of the cluster ([ErrLocked]) only for such a region.
 func (m *Manager) StopHeartbeat(ctx context.Context, target string) (region string, stopped bool, err error) {
 	keeper, name, err := m.keeper()
 	if err != nil {

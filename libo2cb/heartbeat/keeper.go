@@ -33,6 +33,7 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/beat"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/overlap"
 )
 
 // Kernel is a Keeper's interface to the kernel. *configfs.FS implements it.
@@ -69,20 +70,23 @@ type Keeper struct {
 	system host.System // nil except in tests
 
 	share, exclude Guard // nil for none
+
+	// findOverlap is overlap.Find, or nil on a node without lock domains.
+	findOverlap func(context.Context, string, []cluster.Node, cluster.Region, []cluster.Region) overlap.Alternatives
 }
 
 // New returns a Keeper for the clusters of kernel.
 //
-// The function vacate is called, with the region's mutex held, before this node's last running
-// region is removed. If it returns an error, the region stays. It must make sure that the node is
-// in no lock domain afterwards. The kernel allows the last region to stop while a dlmfs domain is
-// joined, and two seconds later other nodes would get the locks that are held here. It may be nil
-// on a node without such domains.
+// The function vacate is called, with the region's mutex held, before a region is removed that lock
+// domains may need (see [Keeper.Stop]). If it returns an error, the region stays. It must make sure
+// that the node is in no lock domain afterwards. The kernel allows such a region to stop while a dlmfs
+// domain is joined, and two seconds later other nodes would get the locks that are held here. It may
+// be nil on a node without such domains.
 func New(kernel Kernel, vacate func(ctx context.Context) error) *Keeper {
 	if vacate == nil {
-		vacate = func(context.Context) error { return nil }
+		return &Keeper{kernel: kernel, vacate: func(context.Context) error { return nil }, root: "/"}
 	}
-	return &Keeper{kernel: kernel, vacate: vacate, root: "/"}
+	return &Keeper{kernel: kernel, vacate: vacate, findOverlap: overlap.Find, root: "/"}
 }
 
 func (k *Keeper) machine() host.Machine {
@@ -145,8 +149,8 @@ type Guard func(ctx context.Context) (release func(), err error)
 
 // Guarded returns a Keeper that takes locks at two critical points. Start holds share while it
 // passes a new region to the kernel, so that the cluster cannot be removed at that moment. Stop
-// holds exclude while it removes this node's last region, so that no process joins a lock domain.
-// With a guard held, the Keeper waits for no disk except the last region's. StartAll and StopAll
+// holds exclude while it removes a region that lock domains need, so that no process joins one.
+// With a guard held, only that region's disk can block the Keeper. StartAll and StopAll
 // leave both locks to their caller.
 func (k *Keeper) Guarded(share, exclude Guard) *Keeper {
 	guarded := *k

@@ -7,6 +7,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -14,6 +16,7 @@ import (
 	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/internal/semaphore"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/overlap"
 )
 
 // Stop drops one reference, and stops the region if that was the last. The result stopped is false
@@ -25,13 +28,15 @@ import (
 //
 // The last reference is dropped only after the kernel has removed the region. If that fails, as it
 // does with EBUSY while the volume is mounted, the count is unchanged. The kernel does not protect
-// dlmfs lock domains, whose locks pass to other nodes once this node has no heartbeat. So before
-// removing the node's last region, Stop calls the vacate function of New, and keeps the region and
-// its count if that fails.
+// dlmfs lock domains, whose locks pass to any node that no longer sees a heartbeat of this one. So
+// they need this node's last region, and for each other node one region that it uses or used last.
+// Before removing a region that they may need, Stop calls the vacate function of New, and keeps the
+// region and its count if that fails.
 //
-// Stopping takes up to 2 seconds, the kernel's heartbeat interval. The context cancels only vacate
-// and the wait for other callers that start or stop the same region. Calls for different regions
-// may run concurrently, and each waits only for its own disk.
+// Stopping takes up to 2 seconds, the kernel's heartbeat interval. If other regions run, Stop first
+// reads their disks in a child process. That takes up to 5 seconds without debugfs, and 8 if a disk
+// hangs. The context cancels only that, vacate, and the wait for other callers that start or stop
+// the same region. Calls for different regions may run concurrently.
 //
 // The error is an *Error that wraps ErrGlobal, ErrNotRunning, ErrHalfStarted, the kernel's errno,
 // the error of vacate, or ctx.Err().
@@ -129,7 +134,7 @@ func stopError(clusterName, region string, err error) error {
 	return &Error{Op: "stop", Cluster: clusterName, Region: region, Err: err}
 }
 
-// decisionLock names the semaphore set that serializes the decisions whether a region is this node's last one.
+// decisionLock names the semaphore set that serializes the decisions whether lock domains need a region.
 // It is never held while waiting for a disk, so that a hung disk does not block the unmounts on other disks.
 const decisionLock = "which region stays"
 
@@ -140,24 +145,28 @@ const (
 	settlePoll = 500 * time.Millisecond
 )
 
-// remove removes a region from the kernel, unless it is this node's last one and a lock domain needs it. The caller
-// holds the mutex s. The last reference, of lifetime l, is dropped first, so that concurrent stops of other regions do
-// not rely on this one. It is restored if the kernel refuses.
+// remove removes a region from the kernel, unless a lock domain needs it. The caller holds the mutex s. The last reference,
+// of lifetime l, is dropped first, so that concurrent stops of other regions do not rely on this one. It is restored if
+// the kernel refuses.
 //
-// While the last region is removed, k.exclude keeps all processes from joining a lock domain.
+// While a region that lock domains would need is removed, k.exclude keeps all processes from joining one.
 func (k *Keeper) remove(ctx context.Context, s *set, clusterName, region string, l Lifetime) error {
 	release := func() {}
 	defer func() { release() }()
-	excluding := false
+	p := preparation{excluding: k.exclude == nil}
 	for deadline := time.Now().Add(settleTime); ; {
-		d, err := k.decide(ctx, s, clusterName, region, l, excluding || k.exclude == nil)
+		d, err := k.decide(ctx, s, clusterName, region, l, p)
 		switch {
+		case err == nil && d.needsComparison:
+			p.compared = d.remaining
+			p.alternatives = k.findOverlap(ctx, k.root, d.cluster.Nodes, *d.cluster.Region(region), d.remaining)
+			continue
 		case err == nil && d.needsExclusion:
 			if release, err = k.exclude(ctx); err != nil {
 				release = func() {}
 				return err
 			}
-			excluding = true
+			p.excluding = true
 			continue
 		case err == nil:
 			err = k.kernel.RemoveRegion(clusterName, region)
@@ -174,31 +183,52 @@ func (k *Keeper) remove(ctx context.Context, s *set, clusterName, region string,
 	}
 }
 
-// removal is the result of decide.
-type removal struct {
-	dropped        bool // the region's last reference was dropped
-	needsExclusion bool // it is the last region, so the caller must take k.exclude and ask again
-	unsettled      bool // another region is starting or stopping, so a retry may succeed
+// preparation has the results of the slow steps, which remove takes for decide while decisionLock is free.
+type preparation struct {
+	excluding    bool                 // k.exclude is held, or there is none
+	compared     []cluster.Region     // the other regions whose disks were read
+	alternatives overlap.Alternatives // found there; nil before the first comparison
 }
 
-// decide makes sure that another region stays, or that this node is in no lock domain. It then drops the last reference.
-func (k *Keeper) decide(ctx context.Context, s *set, clusterName, region string, l Lifetime, excluding bool) (d removal, err error) {
+// removal is the result of decide.
+type removal struct {
+	cluster         *cluster.Cluster
+	remaining       []cluster.Region // the other regions that keep running
+	dropped         bool             // the region's last reference was dropped
+	needsComparison bool             // the caller must compare the region with the remaining ones and ask again
+	needsExclusion  bool             // lock domains need the region, so the caller must take k.exclude and ask again
+	unsettled       bool             // another region is starting or stopping, so a retry may succeed
+}
+
+// decide makes sure that the remaining regions are enough for lock domains, or that this node is in none. It then drops the
+// last reference.
+func (k *Keeper) decide(ctx context.Context, s *set, clusterName, region string, l Lifetime, p preparation) (d removal, err error) {
 	deciding, err := lockSet(ctx, decisionLock, baseWait)
 	if err != nil {
 		return d, err
 	}
 	defer func() { err = cmp.Or(err, deciding.remove()) }()
-	c, err := k.kernel.Cluster(clusterName)
-	if err != nil {
+	if d.cluster, err = k.kernel.Cluster(clusterName); err != nil {
 		return d, err
 	}
-	stays, unsettled := otherRegions(c, region)
-	d.unsettled = unsettled
-	if !stays {
-		if !excluding {
-			return removal{needsExclusion: true}, nil
+	d.remaining, d.unsettled = otherRegions(d.cluster, region)
+	isLast, dependents := len(d.remaining) == 0, p.alternatives.Dependents(d.remaining)
+	// All nodes have the same global regions, and the kernel pins those.
+	isLocal := d.cluster.Mode() != cluster.GlobalHeartbeat && isRunning(d.cluster, region)
+	outdated := p.alternatives == nil || len(dependents) > 0 && !slices.Equal(p.compared, d.remaining)
+	if k.findOverlap != nil && isLocal && !isLast && outdated {
+		d.needsComparison = true
+		return d, nil
+	}
+	if isLast || len(dependents) > 0 {
+		if !p.excluding {
+			d.needsExclusion = true
+			return d, nil
 		}
 		if err := k.vacate(ctx); err != nil {
+			if !isLast {
+				err = fmt.Errorf("no other heartbeat is known to be shared with %s: %w", strings.Join(dependents, ", "), err)
+			}
 			return d, err
 		}
 	}
@@ -210,18 +240,18 @@ func (k *Keeper) decide(ctx context.Context, s *set, clusterName, region string,
 	return d, s.drop(l)
 }
 
-// otherRegions reports whether any region except name keeps running, and whether any is starting or stopping.
-func otherRegions(c *cluster.Cluster, name string) (stays, unsettled bool) {
+// otherRegions returns the regions except name that keep running, and reports whether any is starting or stopping.
+func otherRegions(c *cluster.Cluster, name string) (remaining []cluster.Region, unsettled bool) {
 	for _, r := range c.Regions {
 		switch {
 		case r.Name == name || r.Device == "":
 		case inTransition(r.Name):
 			unsettled = true
 		default:
-			stays = true
+			remaining = append(remaining, r)
 		}
 	}
-	return stays, unsettled
+	return remaining, unsettled
 }
 
 // inTransition reports whether a region is starting or stopping: its mutex is held, and it has no references.

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/overlap"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/regiontest"
 
 	"github.com/o2cb-go/o2cb/internal/semaphore"
@@ -183,7 +184,7 @@ func TestStopWithDomainWhileOtherUsersExit(t *testing.T) {
 	wantUnlocked(t, region)
 }
 
-// vacate is not called while another user or another running region remains.
+// vacate is not called while another user or another shared region remains.
 func TestStopOneOfSeveralWithDomain(t *testing.T) {
 	kernel, region := started(t, 2)
 	asked := 0
@@ -195,9 +196,35 @@ func TestStopOneOfSeveralWithDomain(t *testing.T) {
 	if _, err := keeper.Stop(t.Context(), "web", region, Persistent); !errors.Is(err, unix.EBUSY) || asked != 1 {
 		t.Errorf("beside a region without a heartbeat: %v, asked %d times", err, asked)
 	}
-	kernel.cluster.Regions = append(kernel.cluster.Regions, cluster.Region{Name: "other", Device: "sdz"})
-	if stopped, err := keeper.Stop(t.Context(), "web", region, Persistent); !stopped || err != nil || asked != 1 {
-		t.Errorf("beside a region that beats: %t, %v, asked %d times", stopped, err, asked)
+	kernel.cluster.Regions = append(kernel.cluster.Regions, cluster.Region{Name: "other", Device: "missing"})
+	_, err := keeper.Stop(t.Context(), "web", region, Persistent)
+	if !errors.Is(err, unix.EBUSY) || !strings.Contains(err.Error(), "shared with other") {
+		t.Errorf("beside an unreadable region: %v", err)
+	}
+	wantReferences(t, region, 1)
+	keeper.findOverlap = func(context.Context, string, []cluster.Node, cluster.Region, []cluster.Region) overlap.Alternatives {
+		return overlap.Alternatives{"other": {"other"}}
+	}
+	if stopped, err := keeper.Stop(t.Context(), "web", region, Persistent); !stopped || err != nil || asked != 2 {
+		t.Errorf("beside a shared region: %t, %v, asked %d times", stopped, err, asked)
+	}
+}
+
+// The alternative stops while the disks are read. The result then depends on the third region.
+func TestStopAfterAlternativeHasStopped(t *testing.T) {
+	for _, third := range []string{"shared", "private"} {
+		kernel, region := started(t, 1)
+		kernel.cluster.Regions = append(kernel.cluster.Regions, cluster.Region{Name: "second", Device: "sdb"}, cluster.Region{Name: third, Device: "sdc"})
+		keeper := New(kernel, inUse(t, region, new(int)))
+		keeper.findOverlap = func(context.Context, string, []cluster.Node, cluster.Region, []cluster.Region) overlap.Alternatives {
+			if kernel.RemoveRegion("web", "second") == nil {
+				return overlap.Alternatives{"other": {"second"}}
+			}
+			return overlap.Alternatives{"other": {"shared"}}
+		}
+		if stopped, err := keeper.Stop(t.Context(), "web", region, Persistent); stopped != (third == "shared") {
+			t.Errorf("beside a %s region: %t, %v", third, stopped, err)
+		}
 	}
 }
 

@@ -116,7 +116,7 @@ func (r *Runner) CheckUsers(ctx context.Context, have *cluster.Cluster) (idle []
 func (r *Runner) Vacate(ctx context.Context, clusterName string) error {
 	err := r.Users.Vacate(ctx, clusterName)
 	if _, is := errors.AsType[*usage.InUseError](err); is {
-		return fmt.Errorf("this is the last heartbeat of this node, without which the other nodes take over its locks, and %w", err)
+		return fmt.Errorf("without this heartbeat other nodes would take over the locks of this node, and %w", err)
 	}
 	return err
 }
