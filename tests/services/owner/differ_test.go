@@ -5,7 +5,6 @@ package owner
 import (
 	"fmt"
 	"os"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -88,10 +87,13 @@ func TestLastUmount(t *testing.T) {
 		t.Fatalf("the group was not killed: %v, status %d, %s", err, r.Status, r.Stderr)
 	}
 	await(t, there, `clstat web | grep -q "^web *run *DONE"`)
+	if _, err := here.Exec(t.Context(), lab.Command{Args: []string{"true"}}); err != nil && !panickedAfterEviction(t, here) {
+		t.Errorf("%s has gone off for another reason than its eviction: %v", here.Name(), err)
+	}
 }
 
-// evictionNoticed matches the messages with which the lock manager of an evicted node panics.
-var evictionNoticed = regexp.MustCompile(`it thinks this node is dead|told me to kill myself`)
+// evictionPanic is what dlm_send_proxy_ast_msg in fs/ocfs2/dlm/dlmast.c logs just before its BUG.
+const evictionPanic = "it thinks this node is dead"
 
 func panickedAfterEviction(t *testing.T, n *lab.Node) bool {
 	t.Helper()
@@ -99,5 +101,5 @@ func panickedAfterEviction(t *testing.T, n *lab.Node) bool {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return evictionNoticed.Match(console)
+	return strings.Contains(string(console), evictionPanic)
 }
