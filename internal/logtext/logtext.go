@@ -37,6 +37,7 @@ const (
 	HeartbeatEnded  Sentence = "another node has ended its heartbeat on %s"  // device
 	PartlyFenced    Sentence = "another node has fenced it on %s, but not all its disks are protected"
 	FenceNotice     Sentence = "node %s has reported over the network that it has fenced this node"
+	HeartbeatHung   Sentence = "its heartbeat on %s has hung for the dead time, and node %s has started without it"
 )
 
 // What o2cb-fence logs about a node. The first value is the node, except in WasFenced.

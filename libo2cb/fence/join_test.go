@@ -4,6 +4,7 @@ package fence
 
 import (
 	"errors"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -157,6 +158,80 @@ func TestLoneStallWithLocks(t *testing.T) {
 		a = w.powerOn(a.node)
 		a.check(a.startRegion("sda"))
 		w.expect(!w.hasKey(b, 0) && !get(w, b.runs), "the stalled node still has its key or its locks")
+	})
+}
+
+// TestLoneStallWithoutKeys: only the notice keeps the stalled node from writing after the replay of its journal.
+func TestLoneStallWithoutKeys(t *testing.T) {
+	simulate(t, 4, func(w *world, _ int) {
+		a, b, device := w.share("plain")
+		a.unmount(device)
+		time.Sleep(w.between(5*time.Second, 7*time.Second))
+		b.stall(3 * deadTime)
+		a.check(a.startRegion(device))
+		w.expect(!get(w, b.runs), "the stalled node still runs")
+	})
+}
+
+// TestSnapshotOfUnconnectedNode: node0 mounts only a snapshot, in which node1 is silent. That resets node1 in no case.
+func TestSnapshotOfUnconnectedNode(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		sameUUID   bool
+		age, stall time.Duration // of the snapshot when the original stalls
+	}{
+		"healthy":       {sameUUID: true},
+		"short stall":   {sameUUID: true, stall: deadTime - 10*time.Second},
+		"another UUID":  {stall: 3 * deadTime},
+		"earlier block": {sameUUID: true, age: 10 * time.Second, stall: 3 * deadTime},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, 1, func(w *world, _ int) {
+				a, b, device := w.share("plain")
+				a.unmount(device)
+				time.Sleep(5 * time.Second)
+				w.clone(device, "vdx")
+				if c.sameUUID {
+					w.do(func() { w.volumes["vdx"].uuid = w.volumes[device].uuid })
+				}
+				time.Sleep(c.age)
+				b.stall(c.stall)
+				a.check(a.mount("vdx"))
+				time.Sleep(5 * time.Second)
+				w.expectUnharmed()
+			})
+		})
+	}
+}
+
+// TestOtherThreshold: only a live node with another threshold prevents a heartbeat.
+func TestOtherThreshold(t *testing.T) {
+	simulate(t, 4, func(w *world, variant int) {
+		a, b, device := w.share(layouts[variant/2])
+		a.unmount(device)
+		w.do(func() { b.extraDeadTime = time.Minute })
+		err := a.mount(device)
+		w.expect(err != nil && strings.Contains(err.Error(), "is 61 on node1 and 31 here"), "got %v", err)
+		w.expect(get(w, func() bool { return len(a.regions) == 0 }), "the heartbeat has started")
+		if variant%2 == 0 {
+			b.powerCut()
+		} else {
+			b.shutDown(device)
+		}
+		a.check(a.mount(device))
+	})
+}
+
+// TestOtherThresholdTogether: neither node sees the other before its own first heartbeat.
+func TestOtherThresholdTogether(t *testing.T) {
+	simulate(t, 1, func(w *world, _ int) {
+		a, b, device := w.share("plain")
+		a.unmount(device)
+		b.unmount(device)
+		w.do(func() { b.extraDeadTime, w.split = time.Minute, true }) // such nodes do not connect
+		time.AfterFunc(time.Second, func() { b.runRegion(device) })
+		err := a.startRegion(device)
+		w.expect(err != nil && strings.Contains(err.Error(), "is 61 on node1"), "got %v", err)
 	})
 }
 

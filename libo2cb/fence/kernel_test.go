@@ -42,6 +42,8 @@ type boot struct {
 	skew     time.Duration // of its wall clock
 	stalled  time.Time     // until then its disks do not answer
 
+	extraDeadTime time.Duration // in its heartbeat blocks
+
 	regions   map[string]*region // by device
 	mounts    map[string]uint64  // the inode, by device
 	mounting  string
@@ -287,7 +289,7 @@ func (b *boot) heartbeat(v *ocfs2, r *region) {
 	}
 	r.peers[b.number], r.wrote, v.written[b.number] = &sample{}, b.uptime(), time.Now()
 	v.blocks[b.number] = volume.Slot{Number: b.number, Node: b.number, Sequence: uint64(b.wall().Unix()), Generation: r.generation,
-		DeadTime: threshold * liveness.Interval, Valid: true}
+		DeadTime: threshold*liveness.Interval + b.extraDeadTime, Valid: true}
 }
 
 // nodeDown recovers a node that is dead in all regions. The lock manager needs a moment first.

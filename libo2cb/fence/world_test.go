@@ -358,8 +358,13 @@ func (w *world) checkPowerOff(by *process, n *node) {
 	}
 }
 
-// checkReset: the service resets only a node that was fenced or recovered, or as watchdog fencing predicts.
+// checkReset: the service resets only a node that was fenced or recovered, or whose heartbeat has expired, or as watchdog
+// fencing predicts.
 func (w *world) checkReset(b *boot, why string) {
+	hung := logtext.Sentence(logtext.DeclaredDead.With(logtext.HeartbeatHung)).Parse(why)
+	if hung != nil && time.Since(w.volumes[hung[0]].written[b.number]) >= deadTime {
+		return
+	}
 	if !b.declaredDead && (!b.mayReset || logtext.DeclaredDead.Matches(why)) {
 		w.violation("%s resets itself without a cause: %s", b.name, why)
 	}

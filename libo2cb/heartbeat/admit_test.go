@@ -5,6 +5,7 @@ package heartbeat
 import (
 	"context"
 	"errors"
+	"net/netip"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -29,6 +30,8 @@ type justBooted struct {
 func (s justBooted) Now() time.Time { return time.Unix(0, 0).Add(time.Since(s.boot)) }
 
 func (justBooted) Links(*cluster.Cluster) (map[int]time.Duration, error) { return nil, nil }
+
+func (justBooted) Send(netip.Addr, []byte) error { return nil }
 
 // bootKeeper returns a Keeper on such a machine.
 func bootKeeper(t *testing.T, kernel *fakeKernel) *Keeper {
@@ -83,9 +86,9 @@ func TestStartAwaitsSilentNode(t *testing.T) {
 	}{
 		"alive":                    {resumes: []time.Duration{0}, want: 2 * time.Second},
 		"paused":                   {resumes: []time.Duration{20 * time.Second}, want: 20 * time.Second},
-		"dead":                     {resumes: []time.Duration{never}, want: 62 * time.Second},
+		"dead":                     {resumes: []time.Duration{never}, want: 63 * time.Second},
 		"trusted":                  {resumes: []time.Duration{never}, trust: true},
-		"dead in two regions":      {resumes: []time.Duration{never, never}, global: true, want: 62 * time.Second},
+		"dead in two regions":      {resumes: []time.Duration{never, never}, global: true, want: 63 * time.Second},
 		"alive in only one region": {resumes: []time.Duration{never, 0}, global: true, want: 2 * time.Second},
 	} {
 		synctest.Test(t, func(t *testing.T) {

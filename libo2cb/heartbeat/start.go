@@ -67,6 +67,7 @@ type Result struct {
 //   - the kernel has a local node (ErrNoLocalNode)
 //   - package admission allows the heartbeat, which takes five seconds longer after a crash
 //   - this node can write its block (see [volume.Rewrite])
+//   - no node with another dead threshold writes heartbeats to the volume
 //
 // If another node has not stopped its heartbeat on the volume and is silent, Start waits until that node
 // writes again or the dead time has passed. On a reserved disk it then removes that node's key.

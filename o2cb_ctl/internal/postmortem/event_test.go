@@ -51,6 +51,7 @@ func TestOwnSentences(t *testing.T) {
 		{"o2cb", "", logtext.ShutdownShortened.With("/dev/loop0 uses /srv"), resets("could not stop its heartbeat", "--dry-run")},
 		{"o2cb", "", logtext.Resets.With(logtext.ShutdownHung.With("poweroff")), resets("could not stop its heartbeat", "--dry-run")},
 		{"o2cb", "", dead(logtext.FenceNotice.With("alpha")), mayHaveLost},
+		{"o2cb", "", dead(logtext.HeartbeatHung.With("sdb", "alpha")), mayHaveLost},
 		{"o2cb", "this node resets itself: group web could not leave it: a process hangs",
 			logtext.Resets.With(logtext.GroupStuck.With("web", "a process hangs")), resets("a process hangs", ":::onstuck:GROUP=reset")},
 		{"clinit", `level=warning msg="this node has reset itself at 2026-12-24 04:00:00: a: b"`, `level=warning msg="` + logtext.HasReset.With(at, "a: b") + `"`,

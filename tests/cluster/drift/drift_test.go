@@ -190,7 +190,9 @@ func TestTimeouts(t *testing.T) {
 	rig.Online(t, c)
 	c.Node(1).MustShell("echo 7 > /sys/kernel/config/cluster/web/heartbeat/dead_threshold")
 	rig.Format(c)
-	rig.Heartbeat(t, c)
+	for _, n := range c.Nodes() { // without the checks, as ocfs2-tools starts it
+		n.MustRun(rig.Tool(t, "o2cb_ctl"), "heartbeat", "start", "--trust-disks", c.Disk(0))
+	}
 	for i, want := range []string{"7", "5"} {
 		other := c.Node(1 - i).Name()
 		r := eventually(t, c.Node(i), other+" differs", func(r report) bool { return r.of(other).State == "differs" })

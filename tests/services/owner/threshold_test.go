@@ -19,7 +19,9 @@ func TestOtherThreshold(t *testing.T) {
 	rig.OnlineWithDefaults(t, c)
 	odd.MustShell("echo 61 >/sys/kernel/config/cluster/" + rig.Name + "/heartbeat/dead_threshold")
 	rig.Format(c)
-	rig.Heartbeat(t, c)
+	for _, n := range c.Nodes() { // without the checks, as ocfs2-tools starts it
+		n.MustRun(tool, "heartbeat", "start", "--trust-disks", c.Disk(0))
+	}
 	for _, n := range c.Nodes() {
 		install(t, c, n, sleeperTable)
 	}

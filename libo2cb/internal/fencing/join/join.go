@@ -30,7 +30,7 @@ const (
 )
 
 // BeforeStart returns when this node may write its first heartbeat: each other node has stopped cleanly, has just shown
-// that it is alive, or is dead. A dead node has then lost its keys.
+// that it is alive, or is dead. A dead node has then lost its keys. It fails beside a live node with another threshold.
 //
 // admit runs the caller's own checks and waits, concurrently with the watch. It must rule out another machine
 // with this node's number, register the key, and test a write. recheck repeats that after the wait. revived is
@@ -55,16 +55,27 @@ func (w *Watch) BeforeStart(ctx context.Context, admit func() error, recheck fun
 			return err
 		}
 	}
-	w.revokeKeys(ctx)
+	if err := w.checkThresholds(); err != nil {
+		return err
+	}
+	w.fenceDead(ctx)
 	return nil
 }
 
 // AfterStart returns when the kernel knows each node that may be alive. Call it when the region is steady, because a node can
-// fall silent just after BeforeStart.
+// fall silent just after BeforeStart. It fails if a node with another threshold has started at the same time.
+func (w *Watch) AfterStart(ctx context.Context) error {
+	if err := w.awaitKernel(ctx); err != nil {
+		return err
+	}
+	return w.checkThresholds()
+}
+
+// awaitKernel waits until each node is known to the kernel or dead, and fences the dead ones.
 //
 // A connection proves that the kernel knows a node. For a node that only writes heartbeats, the kernel itself
 // requires the connection before each mount and each lock domain (o2cb_cluster_check in fs/ocfs2/stack_o2cb.c).
-func (w *Watch) AfterStart(ctx context.Context) error {
+func (w *Watch) awaitKernel(ctx context.Context) error {
 	defer w.withdraw()
 	w.lastRead = time.Time{}
 	for _, p := range w.peers {
@@ -76,7 +87,7 @@ func (w *Watch) AfterStart(ctx context.Context) error {
 	if err := w.await(ctx, func(p *peer) bool { return p.writes >= minWrites }); err != nil {
 		return err
 	}
-	w.revokeKeys(ctx)
+	w.fenceDead(ctx)
 	return nil
 }
 
@@ -156,21 +167,52 @@ func (w *Watch) endLastBoot() error {
 	})
 }
 
-// revokeKeys fences the dead nodes. Otherwise one could resume after this node has joined a lock domain without it.
-// A failure does not prevent the heartbeat: the service and the mount try again, and the mount depends on it.
-func (w *Watch) revokeKeys(ctx context.Context) {
-	current := func() bool { return w.Since(w.lastRead) < quietTime }
+// checkThresholds fails if a live node has another threshold. The two could never connect, so neither could mount or join a
+// lock domain. The node with the lower value would also take over the other's locks during a short pause.
+func (w *Watch) checkThresholds() error {
+	ours := w.Cluster.Timing.DeadThreshold
+	written := uint32(int64(ours) * liveness.Interval.Milliseconds()) // a huge value overflows in the block too
+	for _, node := range host.Numbers(w.Cluster) {
+		p := w.peers[node]
+		if p == nil || p.writes == 0 || w.isDead(p) {
+			continue
+		}
+		if theirs := int(p.Block.DeadTime / liveness.Interval); theirs != 0 && uint32(p.Block.DeadTime.Milliseconds()) != written {
+			return fmt.Errorf("O2CB_HEARTBEAT_THRESHOLD is %d on %s and %d here, so the nodes cannot connect; "+
+				"to use its value, type: o2cb_ctl configure --no-start --heartbeat-threshold %[1]d && o2cb_ctl offline && o2cb_ctl online %[4]s",
+				theirs, host.Name(w.Cluster, node), ours, w.Cluster.Name)
+		}
+	}
+	return nil
+}
+
+// fenceDead takes the keys of the dead nodes, and notifies them. Otherwise one could resume after this node has joined a lock
+// domain without it.
+func (w *Watch) fenceDead(ctx context.Context) {
 	var notices sync.WaitGroup
 	defer notices.Wait()
 	for _, p := range w.peers {
-		if p.connected() || p.Activity == "" || p.Idle < p.Limit(w.Cluster) {
-			continue
-		}
-		removed, err := w.access.Revoke(ctx, w.Machine, w.Cluster, p.number, current, w.Tell)
-		if err != nil {
-			w.Tell(fmt.Sprintf("cannot fence %s yet: %v", host.Name(w.Cluster, p.number), err))
-		} else if len(removed) > 0 {
+		if removed := w.revokeKeys(ctx, p); len(removed) > 0 {
 			notices.Go(func() { selfreset.NotifyRevoked(ctx, w.Machine, w.Cluster, p.Block, removed) })
+		} else if p.linked == 0 && p.Expired(w.Cluster) {
+			// A node that has long been dead must not delay each mount.
+			region, awaited := w.Volume.Superblock().UUID, p.endWait != nil
+			notices.Go(func() { selfreset.NotifyExpired(ctx, w.Machine, w.Cluster, region, p.Block, awaited) })
 		}
 	}
+}
+
+// revokeKeys removes the keys of a node if it is dead, and returns them. A failure does not prevent the heartbeat: the
+// service and the mount try again, and the mount depends on it.
+func (w *Watch) revokeKeys(ctx context.Context, p *peer) []uint64 {
+	if p.connected() || p.Activity == "" || p.Idle < p.Limit(w.Cluster) {
+		return nil
+	}
+	current := func() bool { return w.Since(w.lastRead) < quietTime }
+	removed, err := w.access.Revoke(ctx, w.Machine, w.Cluster, p.number, current, w.Tell)
+	if err != nil {
+		w.Tell(fmt.Sprintf("cannot fence %s yet: %v", host.Name(w.Cluster, p.number), err))
+		return nil
+	}
+	return removed
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package selfreset resets a node that the cluster has declared dead, and that runs again after a pause. The evidence is a
+// Package selfreset resets a node that the cluster has declared dead, and that runs after a pause or with a hung disk. The evidence is a
 // lost key, a replayed journal, an ended heartbeat, or a notice over the network, whichever comes first.
 package selfreset
 
@@ -156,10 +156,20 @@ func NotifyRevoked(ctx context.Context, m host.Machine, c *cluster.Cluster, expi
 	for _, k := range removed {
 		values = append(values, expired.Generation^k)
 	}
-	to := c.Nodes[slices.Index(host.Numbers(c), expired.Number)]
-	for range time.Second / watch.QuickPause {
+	notify(ctx, m, c, expired.Number, values, noticeRepeats)
+}
+
+// noticeRepeats is how many notices span a second.
+const noticeRepeats = 1 + int(time.Second/watch.QuickPause)
+
+// notify sends a notice count times, with pauses in between.
+func notify(ctx context.Context, m host.Machine, c *cluster.Cluster, node int, values []uint64, count int) {
+	to := c.Nodes[slices.Index(host.Numbers(c), node)]
+	for i := range count {
+		if i > 0 {
+			_ = m.Sleep(ctx, watch.QuickPause) // after a cancellation the rest is sent at once
+		}
 		sendNotices(m, c, to, values)
-		_ = m.Sleep(ctx, watch.QuickPause) // after a cancellation the rest is sent at once
 	}
 }
 
@@ -188,8 +198,11 @@ func (s *Service) receiveNotices(ctx context.Context) {
 		if !found {
 			return
 		}
-		values := s.noticeValues()
+		values, hung := s.noticeValues(), s.hungHeartbeats()
 		for i := 1; i+8 <= len(message); i += 8 {
+			if device, expired := hung[binary.BigEndian.Uint64(message[i:])]; expired {
+				s.declaredDead(logtext.HeartbeatHung.With(device, host.Name(s.Online(), int(message[0]))))
+			}
 			if own := slices.Contains(values, binary.BigEndian.Uint64(message[i:])); !own {
 				continue
 			}
