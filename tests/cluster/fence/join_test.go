@@ -40,6 +40,29 @@ func background(n *lab.Node, script string) *lab.Process {
 	return n.Start(lab.Command{Args: []string{"sh", "-ec", "exec 2>&1; " + script}})
 }
 
+// holdDeployLock starts a job that holds an exclusive lock until /tmp/release appears.
+func holdDeployLock(n *lab.Node) *lab.Process {
+	job := background(n, "o2cb_ctl lock web deploy -- sh -c 'echo held; until rm /tmp/release 2>/dev/null; do sleep 0.5; done'")
+	job.WaitLine("held")
+	return job
+}
+
+// requestDeployLock starts a job that retries until it gets that lock, and then prints "granted".
+func requestDeployLock(n *lab.Node) *lab.Process {
+	return background(n, "until o2cb_ctl lock web deploy -- echo granted 2>/dev/null; do sleep 1; done")
+}
+
+// expectHandover fails if the waiter has got the lock while the job on a node holds it, or does not get it afterwards.
+func (s *site) expectHandover(n *lab.Node, holder, waiter *lab.Process) {
+	s.Helper()
+	if strings.Contains(waiter.Stdout(), "granted") {
+		s.Fatal("both nodes have held the exclusive lock")
+	}
+	s.run(n, "touch /tmp/release")
+	s.expectSuccess(holder)
+	s.expectSuccess(waiter)
+}
+
 // expectWaiting fails if a mount ends during a short silence.
 func (s *site) expectWaiting(mount *lab.Process) {
 	s.Helper()
@@ -67,8 +90,7 @@ func TestJoinDuringPause(t *testing.T) {
 	s := newLoneSite(t, true, 0)
 	for _, moment := range []string{"before", "after"} {
 		s.step("a pause " + moment + " the first heartbeat")
-		holder := background(s.b, "o2cb_ctl lock web deploy -- sh -c 'echo held; until rm /tmp/release 2>/dev/null; do sleep 0.5; done'")
-		holder.WaitLine("held")
+		holder := holdDeployLock(s.b)
 		if moment == "before" {
 			s.b.Pause()
 		}
@@ -77,16 +99,11 @@ func TestJoinDuringPause(t *testing.T) {
 			s.awaitHeartbeats(0, 0, 1)
 			s.b.Pause()
 		}
-		job := background(s.a, "until o2cb_ctl lock web deploy -- echo granted 2>/dev/null; do sleep 1; done")
+		job := requestDeployLock(s.a)
 		s.expectWaiting(mount)
 		s.b.Resume()
 		s.expectSuccess(mount)
-		if strings.Contains(job.Stdout(), "granted") {
-			t.Fatal("both nodes have held the exclusive lock")
-		}
-		s.run(s.b, "touch /tmp/release")
-		s.expectSuccess(holder)
-		s.expectSuccess(job)
+		s.expectHandover(s.b, holder, job)
 		s.run(s.a, "umount /srv")
 		s.awaitHeartbeats(0, 1, 2)
 	}
@@ -143,12 +160,19 @@ func TestJoinDuringLongStall(t *testing.T) {
 }
 
 // newTwoVolumeSite has two volumes on plain disks, which no node has mounted.
-func newTwoVolumeSite(t *testing.T, threshold int) *site {
-	c := lab.Start(t, lab.Nodes(2), lab.Disk("first", "64M"), lab.Disk("second", "64M"))
-	s := &site{T: t, lab: c, a: c.Node(0), b: c.Node(1), both: c.Nodes(), began: time.Now(), usualTimeouts: true, threshold: threshold}
-	s.install(s.both...)
+func newTwoVolumeSite(t *testing.T, threshold int, options ...lab.Option) *site {
+	s := newPlainSite(t, options...)
+	s.threshold = threshold
 	s.online(false, s.both...)
-	s.run(s.b, makeVolume+c.Disk(0)+"; "+makeVolume+c.Disk(1))
+	s.run(s.b, makeVolume+s.lab.Disk(0)+"; "+makeVolume+s.lab.Disk(1))
+	return s
+}
+
+// newPlainSite has two empty plain disks, and a cluster with the default timeouts that is not online.
+func newPlainSite(t *testing.T, options ...lab.Option) *site {
+	c := lab.Start(t, append(options, lab.Nodes(2), lab.Disk("first", "64M"), lab.Disk("second", "64M"))...)
+	s := &site{T: t, lab: c, a: c.Node(0), b: c.Node(1), both: c.Nodes(), began: time.Now(), usualTimeouts: true}
+	s.install(s.both...)
 	return s
 }
 
