@@ -8,7 +8,8 @@
 //	status, err := m.Status(ctx)
 //	report, err = m.Offline(ctx, "")
 //
-// Every call compares first and changes only what differs, so a second call changes nothing. A
+// Every call compares first and changes only what differs, so a second call changes nothing. The
+// exception is [Manager.StartHeartbeat], which adds a reference each time. A
 // change that fails is rolled back. Only one change runs at a time, even across processes.
 //
 // Do not use this package

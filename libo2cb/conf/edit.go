@@ -282,8 +282,16 @@ func (f *File) nodeCountChange(clusterName string, nodes int) []splice {
 
 // Put makes the file's cluster with the name of c equal to c, with as few edits as possible. It
 // adds the cluster if it is missing. It ignores the timing and the local node, which cluster.conf
-// does not store. It returns the error of the first edit that fails.
+// does not store. It returns the error of the first edit that fails. If two nodes of c have the same
+// name, it fails with ErrNodeExists and changes nothing.
 func (f *File) Put(c *cluster.Cluster) error {
+	names := map[string]bool{}
+	for _, n := range c.Nodes {
+		if names[n.Name] {
+			return f.edit("add node", n.Name, func() error { return ErrNodeExists })
+		}
+		names[n.Name] = true
+	}
 	have := f.Cluster(c.Name)
 	if have == nil {
 		if err := f.AddCluster(c.Name); err != nil {

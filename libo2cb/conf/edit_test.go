@@ -259,3 +259,11 @@ func TestAddClusters(t *testing.T) {
 		t.Errorf("a name twice: %v", err)
 	}
 }
+
+func TestPutRefusesTwoNodesOfOneName(t *testing.T) {
+	f, _ := Parse("cluster.conf", []byte(aligned))
+	err := f.Put(&cluster.Cluster{Name: "web", Nodes: []cluster.Node{testNode("a", 0), testNode("a", 1)}})
+	if !errors.Is(err, ErrNodeExists) || string(f.Bytes()) != aligned {
+		t.Errorf("got %v, and the text\n%s", err, f.Bytes())
+	}
+}
