@@ -3,6 +3,7 @@
 package dlmfs
 
 import (
+	"errors"
 	"fmt"
 	"io/fs"
 	"math"
@@ -31,6 +32,10 @@ const (
 	TicketField  = 2 * FieldSize // the queue for RequestField; its bytes are places in the queue, not claim files
 	HintFields   = 3 * FieldSize // two fields: the lock may be only cached, by Lock or by a Mutex
 )
+
+// ErrNotAdmitted means that a process has kept its mark for all locks since this one joined the domain.
+var ErrNotAdmitted = errors.New("a stopped process or a paused container of this node blocks the domain; " +
+	"resume it, and share " + ClaimDir + " with all containers")
 
 // FindMark returns the range of a mark that another open of the directory has between the offsets
 // from and to. If the kernel does not answer, the whole range counts as marked.

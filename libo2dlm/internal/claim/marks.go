@@ -26,14 +26,13 @@ const (
 	blanketField = domainSlot + dlmfs.RequestField
 )
 
-var errNotAdmitted = fmt.Errorf("%w, or is stopped and has another %s; continue that process, or share this directory with it",
-	ErrClaimed, dlmfs.ClaimDir)
+var errNotAdmitted = fmt.Errorf("%w, or %w", ErrClaimed, dlmfs.ErrNotAdmitted)
 
 // Marks are the marks of one process in a domain's directory, except those of its wait threads.
 type Marks struct {
 	marker
 	dir      int         // the directory, under the number that the wait threads know
-	admitted atomic.Bool // see isAdmitted
+	admitted atomic.Bool // see IsAdmitted
 
 	// mu guards the fields below. Without the blanket mark, each mark in needed is set.
 	mu      sync.Mutex
@@ -59,7 +58,7 @@ func openMarks(dir int, claimFile int) (*Marks, error) {
 		return nil, err
 	}
 	// Each request checks this too. The wait keeps the first TryLock of a free lock from failing.
-	for began := time.Now(); !m.isAdmitted() && time.Since(began) < admissionTimeout; {
+	for began := time.Now(); !m.IsAdmitted() && time.Since(began) < admissionTimeout; {
 		time.Sleep(lockfd.MaxRetry)
 	}
 	return m, nil
@@ -75,10 +74,13 @@ func (m *Marks) close() {
 	_ = dlmfs.Close(m.fd)
 }
 
-// isAdmitted reports whether all other groups mark each of their requests. Once that is true it
+// IsAdmitted reports whether all other groups mark each of their requests. Once that is true it
 // stays true, because they see that this process has joined.
-func (m *Marks) isAdmitted() bool {
-	if !m.admitted.Load() && !m.seesForeign(blanketField) {
+func (m *Marks) IsAdmitted() bool { return m.isAdmittedVia(m.marker) }
+
+// isAdmittedVia looks through an open of the calling thread. A wait thread does not have m.fd.
+func (m *Marks) isAdmittedVia(own marker) bool {
+	if !m.admitted.Load() && !own.seesForeign(blanketField) {
 		m.admitted.Store(true)
 	}
 	return m.admitted.Load()
@@ -127,7 +129,7 @@ func hintField(at lockfd.Offset, kind int64) int64 {
 
 // TryRequest sets the request mark of a lock. It fails with ErrClaimed if another group holds or requests the lock.
 func (m *Marks) TryRequest(at lockfd.Offset) (Mark, error) {
-	if !m.isAdmitted() {
+	if !m.IsAdmitted() {
 		return Mark{}, errNotAdmitted
 	}
 	mark, alone, err := m.add(slotOf(at) + dlmfs.RequestField)

@@ -78,7 +78,7 @@ func TestJoinEndsBlanket(t *testing.T) {
 		mark.Drop()
 	}
 	late := member(t, dir, t.TempDir())
-	for !late.isAdmitted() {
+	for !late.IsAdmitted() {
 		time.Sleep(time.Millisecond)
 	}
 	wantRequest(t, "the covered request", late, marked, ErrClaimed)

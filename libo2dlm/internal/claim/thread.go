@@ -12,9 +12,13 @@ import (
 // directory, so it lasts as long as the request even if the process is killed. Use it only on that thread.
 type ThreadMark struct {
 	marker
-	process *Marks
-	thread  *waitthread.Thread
-	slot    int64
+	// The interface hides the methods of Marks that use the process's descriptor.
+	process interface {
+		hasBlanket() bool
+		isAdmittedVia(marker) bool
+	}
+	thread *waitthread.Thread
+	slot   int64
 }
 
 // OnThread returns the calling wait thread's mark for a lock. The mark is not set yet.
@@ -57,7 +61,7 @@ func (t ThreadMark) Await(onBlock func()) error {
 
 // try sets the mark, and keeps it if no other group has one.
 func (t ThreadMark) try() (bool, error) {
-	if !t.process.isAdmitted() {
+	if !t.process.isAdmittedVia(t.marker) {
 		return false, nil
 	}
 	if err := t.Set(); err != nil {

@@ -16,19 +16,52 @@ import (
 	"github.com/o2cb-go/o2cb/libo2dlm/internal/lockfd"
 )
 
+// keptFile is a descriptor that a wait thread keeps.
+type keptFile struct {
+	lockfd.Identity
+	owned bool // the pool's user keeps it open; any other number can be reused at any time
+}
+
+// isValid reports whether the number still refers to a file that the thread needs. Call it on the
+// thread when its table is private, so that the answer cannot change.
+func (f keptFile) isValid() bool {
+	if f.owned {
+		return f.Unchanged()
+	}
+	if f.FD == unix.Stderr { // it may be redirected, or closed and reused; all locks have FD_CLOEXEC
+		if flags, err := unix.FcntlInt(uintptr(f.FD), unix.F_GETFD, 0); err == nil && flags&unix.FD_CLOEXEC == 0 {
+			return true
+		}
+	}
+	// The identity is not enough: it may be that of a lock already, and pollers share theirs with inotify(7).
+	poller, err := isPoller("/proc/thread-self/fd/" + strconv.Itoa(f.FD))
+	return poller || err != nil && f.Unchanged()
+}
+
+// isPoller reports whether a link in /proc refers to an epoll(7) or an eventfd(2).
+func isPoller(link string) (bool, error) {
+	var buf [32]byte
+	n, err := unix.Readlink(link, buf[:])
+	if err != nil {
+		return false, err
+	}
+	target := string(buf[:n])
+	return target == "anon_inode:[eventpoll]" || target == "anon_inode:[eventfd]", nil
+}
+
 // keptFiles returns the descriptors that a wait thread keeps, in ascending order. They are the
 // needed ones, standard error, and the pollers, which the Go runtime may use on any thread.
-func keptFiles(needed ...int) ([]lockfd.Identity, error) {
+func keptFiles(needed ...int) ([]keptFile, error) {
 	pollers, err := pollerFiles()
 	if err != nil {
 		return nil, err
 	}
 	numbers := append(append(pollers, unix.Stderr), needed...)
 	slices.Sort(numbers)
-	var kept []lockfd.Identity
+	var kept []keptFile
 	for _, fd := range slices.Compact(numbers) {
 		if f, err := lockfd.Identify(fd); err == nil { // skip closed descriptors
-			kept = append(kept, f)
+			kept = append(kept, keptFile{f, slices.Contains(needed, fd)})
 		}
 	}
 	return kept, nil
@@ -46,8 +79,7 @@ func pollerFiles() ([]int, error) {
 	}
 	var files []int
 	for _, e := range entries {
-		target, err := os.Readlink(filepath.Join(table, e.Name()))
-		if err != nil || target != "anon_inode:[eventpoll]" && target != "anon_inode:[eventfd]" {
+		if poller, _ := isPoller(filepath.Join(table, e.Name())); !poller {
 			continue // another kind of file, or closed since the listing
 		}
 		fd, err := strconv.Atoi(e.Name())
@@ -65,7 +97,7 @@ func pollerFiles() ([]int, error) {
 //
 // A kept number that now refers to another file is closed too. That file may be a lock, and the
 // thread would still hold it after the process is killed.
-func unshareFiles(kept []lockfd.Identity) error {
+func unshareFiles(kept []keptFile) error {
 	const unshare = 1 << 1 // CLOSE_RANGE_UNSHARE, include/uapi/linux/close_range.h
 	err := closeRange(kept[len(kept)-1].FD+1, -1, unshare)
 	if err == unix.ENOSYS {
@@ -76,7 +108,7 @@ func unshareFiles(kept []lockfd.Identity) error {
 	}
 	next := 0
 	for _, f := range kept {
-		if !f.Unchanged() {
+		if !f.isValid() {
 			continue
 		}
 		if next < f.FD {
@@ -90,12 +122,12 @@ func unshareFiles(kept []lockfd.Identity) error {
 }
 
 // unshareOneByOne implements unshareFiles on kernels without close_range(2).
-func unshareOneByOne(kept []lockfd.Identity) error {
+func unshareOneByOne(kept []keptFile) error {
 	if err := linux.Unshare(linux.CLONE_FILES); err != nil {
 		return err
 	}
 	keeps := func(fd int) bool {
-		return slices.ContainsFunc(kept, func(f lockfd.Identity) bool { return f.FD == fd && f.Unchanged() })
+		return slices.ContainsFunc(kept, func(f keptFile) bool { return f.FD == fd && f.isValid() })
 	}
 	// The table is private now, so this must not fail. Make room for the listing's descriptor.
 	spare := 0

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -264,5 +265,36 @@ func TestUnshareOneByOneWithFullTable(t *testing.T) {
 	})
 	if err != nil {
 		t.Error(err)
+	}
+}
+
+// A poller's number can be reused while NewPool lists the pollers, or by a file with the same inode.
+func TestOnlyPollersAreKept(t *testing.T) {
+	pool, dir := newTestPool(t)
+	lock, _, err := dlmfs.Take(dir, &[]byte("lock\x00")[0], lockfd.Exclusive.Access())
+	if err != nil {
+		t.Fatal(err)
+	}
+	timer, err := unix.TimerfdCreate(unix.CLOCK_MONOTONIC, unix.TFD_CLOEXEC)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, fd := range []int{lock, timer} {
+		defer unix.Close(fd)
+		id, err := lockfd.Identify(fd)
+		if err != nil {
+			t.Fatal(err)
+		}
+		kept := append(slices.Clone(pool.socket.kept), keptFile{Identity: id})
+		slices.SortFunc(kept, func(a, b keptFile) int { return a.FD - b.FD })
+		thread := newThread(&fdSocket{kept: kept})
+		thread.do(func() {
+			for _, f := range kept {
+				if has := f.Unchanged(); has != (f.FD != fd) {
+					t.Errorf("descriptor %d was reused; the thread has %d: %v", fd, f.FD, has)
+				}
+			}
+		})
+		thread.stop()
 	}
 }

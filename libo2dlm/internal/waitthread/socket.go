@@ -19,8 +19,8 @@ import (
 type fdSocket struct {
 	threadEnd, processEnd int
 
-	needed []int             // the descriptors given to NewPool, and threadEnd
-	kept   []lockfd.Identity // all descriptors that a new thread keeps, in ascending order
+	needed []int      // the descriptors given to NewPool, and threadEnd
+	kept   []keptFile // all descriptors that a new thread keeps, in ascending order
 
 	mu      sync.Mutex // held from the send of a message to its receive
 	message *message

@@ -14,6 +14,12 @@
 // When the lock is granted, the thread passes the descriptor to the process's table over
 // a Unix socket. If a seccomp filter denies it a private table, it shares the process's.
 //
+// # Descriptors
+//
+// Code on a wait thread may use only the descriptors given to [NewPool], those that it has opened
+// itself, and those from [Thread.Lend]. Any other number is closed there, or names another file. It must
+// not open files with package os, whose poller and finalizers work in the process's table.
+//
 // # Mutexes
 //
 //   - Pool.mu guards the idle threads and their timer.
