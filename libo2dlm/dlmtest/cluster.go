@@ -23,6 +23,9 @@
 //   - a lock level that a node's kernel still caches from an earlier hold
 //   - the fencing of a node
 //
+// The race detector knows that a lock orders its holders, also on different nodes. Do not wait for a lock under
+// testing/synctest: the wait is a system call, so the fake clock stops and no timeout expires.
+//
 // To run a program without a cluster, you need only SingleNode, not this package.
 package dlmtest
 
