@@ -17,7 +17,8 @@ const DefaultLeasePoll = time.Second
 // LeaseOptions are the options of Domain.Lease.
 type LeaseOptions struct {
 	// Poll is how often Campaign requests the lease, and how often the owner checks whether it was
-	// asked to resign. Each request costs a message. The default is DefaultLeasePoll.
+	// asked to resign. Each request costs a message, and a refusal another one every two seconds.
+	// The default is DefaultLeasePoll.
 	Poll time.Duration
 
 	// PassOn declares that no work of the owner outlives its process. When the process ends, even by
@@ -121,7 +122,7 @@ func (l *Lease) Campaign(ctx context.Context, info []byte) error {
 func (l *Lease) campaign(ctx context.Context, info []byte, passOn bool) error {
 	for {
 		owned, err := l.try(ctx, info, passOn)
-		if owned || err != nil {
+		if owned || err != nil && !errors.Is(err, ErrTooManyWaiters) {
 			return err
 		}
 		if err := sleep(ctx, l.poll); err != nil {
@@ -144,7 +145,7 @@ func sleep(ctx context.Context, d time.Duration) error {
 
 // Try requests the lease once, and reports whether this process now owns it. It takes about a
 // millisecond, and at most a second if a node has just died. It returns the same errors as
-// Campaign.
+// Campaign, and ErrTooManyWaiters.
 func (l *Lease) Try(info []byte) (bool, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), tryLimit)
 	defer cancel()

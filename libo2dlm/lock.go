@@ -55,7 +55,7 @@ func (l Level) mode() lockfd.Mode { return lockfd.Mode(l) }
 
 // Lock waits until it holds the resource at the given level. An Exclusive hold excludes all
 // other holders, and a Shared hold excludes Exclusive ones. That covers other nodes, this
-// process, and other processes of this node that use this package or flock(2) on the lock's file.
+// process, and other processes of this node that use this package.
 //
 // Calls of one process are served in order, and consecutive Shared calls together. Locking
 // a resource twice without a Release deadlocks, unless both calls are Shared and no exclusive
@@ -110,20 +110,28 @@ func (d *Domain) await(ctx context.Context, w *waiter) (*Hold, error) {
 	select {
 	case <-w.ready:
 	case <-ctx.Done():
-		if d.dequeue(w) {
-			return nil, d.notGranted(ctx)
+		if resource := w.call.resource; d.dequeue(w) {
+			return nil, d.notGranted(ctx, resource)
 		}
 		<-w.ready // the grant came first
 	}
 	return d.result(w)
 }
 
-// notGranted returns the error of a wait whose context has ended.
-func (d *Domain) notGranted(ctx context.Context) error {
-	if d.singleNode {
-		return fmt.Errorf("%w while another process or goroutine held the lock", ctx.Err())
+// notGranted returns the error of a wait whose context has ended. The kernel does not say why a
+// request waits, so the error names only a cause that this process can see.
+func (d *Domain) notGranted(ctx context.Context, resource string) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	switch r := d.resources[resource]; {
+	case r != nil && r.holders > 0:
+		return fmt.Errorf("%w while this process held the lock", ctx.Err())
+	case !d.closed && d.dir.Claims != nil && !d.dir.Claims.Marks.IsAdmitted():
+		return fmt.Errorf("%w: %w", ctx.Err(), dlmfs.ErrNotAdmitted)
+	case d.singleNode:
+		return fmt.Errorf("%w before the lock was granted", ctx.Err())
 	}
-	return fmt.Errorf("%w while another holder had the lock; to see who, type on each node: o2cb_ctl locks", ctx.Err())
+	return fmt.Errorf("%w before the lock was granted; to see why, type on each node: o2cb_ctl locks", ctx.Err())
 }
 
 // Name returns a valid resource name for any text, such as a job's name or a path. A valid

@@ -54,7 +54,7 @@ func (m *Mutex) lockQueued(ctx context.Context, level Level) error {
 	case <-ctx.Done():
 	}
 	if m.dequeue(w) {
-		return m.domain.notGranted(ctx)
+		return m.domain.notGranted(ctx, m.resource)
 	}
 	return <-w.ready // the grant came first
 }

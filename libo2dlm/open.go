@@ -218,7 +218,7 @@ func (r *resource) pollFlock(dir *lockdir.Dir, name *lockfd.Name, fd int, level 
 var errRefused = fmt.Errorf("%w: another node holds or caches it (%w)", ErrBusy, unix.ETXTBSY)
 
 // errMustQueue is the result of a nonblocking request that cannot be made safely.
-var errMustQueue = fmt.Errorf("%w: another process or node holds or caches it", ErrBusy)
+var errMustQueue = fmt.Errorf("%w: it was not granted in time", ErrBusy)
 
 // openFlags returns the flags of open(2) for a kind of request, or errMustQueue.
 func (d *Domain) openFlags(q queueing) (int, error) {

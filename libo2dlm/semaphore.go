@@ -69,7 +69,7 @@ func (d *Domain) Semaphore(name string, n int) *Semaphore {
 // A waiter that is stopped, or killed together with its agent, delays each call by two seconds, or by
 // half of the time until the deadline of ctx.
 //
-// When ctx ends, Acquire returns its error at once. Otherwise it fails like Lease.Campaign.
+// When ctx ends, Acquire returns its error at once. Otherwise it fails like Lease.Try.
 func (s *Semaphore) Acquire(ctx context.Context) (*Permit, error) {
 	p, err := s.acquire(ctx)
 	return p, s.failed(err)
@@ -119,7 +119,10 @@ func (s *Semaphore) TryAcquire() (*Permit, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), tryLimit)
 	defer cancel()
 	p, err := s.try(ctx)
-	if p == nil && (err == nil || errors.Is(err, context.DeadlineExceeded)) {
+	switch {
+	case errors.Is(err, context.DeadlineExceeded):
+		err = fmt.Errorf("%w: no permit was granted within %v", ErrBusy, tryLimit)
+	case p == nil && err == nil:
 		err = fmt.Errorf("%w: all %d permits are taken", ErrBusy, len(s.permits))
 	}
 	return p, s.failed(err)

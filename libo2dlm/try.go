@@ -110,7 +110,7 @@ func (d *Domain) tryLockContext(ctx context.Context, c call) (*Hold, error) {
 func tryExpired(ctx context.Context) error {
 	err := ctx.Err()
 	if errors.Is(err, context.DeadlineExceeded) {
-		return fmt.Errorf("%w: it was not released in time (%w)", ErrBusy, err)
+		return fmt.Errorf("%w: it was not granted in time (%w)", ErrBusy, err)
 	}
 	return err
 }

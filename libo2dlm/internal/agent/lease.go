@@ -53,7 +53,7 @@ func (s *Server) take(req Request) (Response, error) {
 	if plain {
 		resp.FDs, resp.Found, err = openPlainLease(dir, &name)
 	} else {
-		resp.FDs, err = openLease(dir, &name)
+		resp.FDs, err = s.openLease(dir, &name)
 	}
 	if err != nil {
 		return resp, err
@@ -85,9 +85,8 @@ func (s *Server) take(req Request) (Response, error) {
 }
 
 // openLease makes a nonblocking request for a lease on dlmfs. It returns the descriptors of the
-// lock and of a private claim. After a refusal it leaves the lease's file in place, because
-// creating it again sends a message to all nodes, and one of them may be dying.
-func openLease(dir *lockdir.Dir, name *lockfd.Name) (files []int, err error) {
+// lock and of a private claim.
+func (s *Server) openLease(dir *lockdir.Dir, name *lockfd.Name) (files []int, err error) {
 	mark, err := dir.Claims.Marks.TryRequest(lockfd.OffsetOf(name))
 	if err != nil {
 		return nil, err
@@ -101,10 +100,7 @@ func openLease(dir *lockdir.Dir, name *lockfd.Name) (files []int, err error) {
 		_ = dlmfs.Close(claimFD)
 		return nil, refusal("fcntl", err)
 	}
-	fd, created, err := dlmfs.Take(dir.FD, &name[0], lockfd.Exclusive.Access()|unix.O_NONBLOCK)
-	if created { // an agent that is killed while it removes the lease leaves the tag
-		setTag(dir, unix.ByteSliceToString(name[:]), false)
-	}
+	fd, err := s.request(dir, name)
 	if err == nil {
 		// The DLM does not exclude processes of this node, and one in a container has its own claim file.
 		if err = lockfd.Flock(fd, lockfd.Exclusive, unix.LOCK_NB); err == nil {

@@ -17,6 +17,7 @@ import (
 	"github.com/o2cb-go/o2cb/internal/reexec"
 	"github.com/o2cb-go/o2cb/internal/smallfile"
 	"github.com/o2cb-go/o2cb/libo2dlm/internal/lockdir"
+	"github.com/o2cb-go/o2cb/libo2dlm/internal/threadlimit"
 )
 
 // Locks is the part of a libo2dlm.Domain that a Server uses.
@@ -42,6 +43,8 @@ type Server struct {
 	bootID   string   // of this node's running kernel
 	noBootID error    // why bootID is empty; only leases without PassOn need it
 	probes   sync.Map // a channel for each running probe, by guard; it is closed at the end
+
+	inspections inspections
 
 	mu      sync.Mutex          // guards custody; each entry has its own mutex for its files
 	custody map[string]*custody // by lease name
@@ -164,7 +167,7 @@ func failFirstRequest(conn reexec.Conn, cause error) error {
 
 // handle executes a request and sends the response.
 func (s *Server) handle(ctx context.Context, conn reexec.Conn, req Request, files []int) {
-	resp, err := s.Do(ctx, req, files)
+	resp, err := s.doWithinLimit(ctx, req, files)
 	resp.ID, resp.Failure, resp.Files = req.ID, reexec.Describe(err, errorKinds()...), len(resp.FDs)
 	if req.Op == OpTake && err == nil {
 		if s.sendLease(conn, req, resp) != nil { // the client has exited
@@ -174,6 +177,17 @@ func (s *Server) handle(ctx context.Context, conn reexec.Conn, req Request, file
 	}
 	_ = conn.Send(resp, resp.FDs) // if the client has exited, closing the descriptors releases the lock
 	reexec.Close(resp.FDs)
+}
+
+// doWithinLimit is Do, and counts the thread of a request that does not go through Locks.
+func (s *Server) doWithinLimit(ctx context.Context, req Request, files []int) (Response, error) {
+	if req.Op == OpTake || req.Op == OpProbe {
+		if err := threadlimit.Process.Acquire(); err != nil {
+			return Response{}, err
+		}
+		defer threadlimit.Process.Release()
+	}
+	return s.Do(ctx, req, files)
 }
 
 // custody is the agent's copy of the descriptors of a lease.

@@ -15,6 +15,7 @@ import (
 	"github.com/o2cb-go/o2cb/internal/smallfile"
 	"github.com/o2cb-go/o2cb/libo2dlm/internal/lockdir"
 	"github.com/o2cb-go/o2cb/libo2dlm/internal/lockfd"
+	"github.com/o2cb-go/o2cb/libo2dlm/internal/threadlimit"
 	"github.com/o2cb-go/o2cb/libo2dlm/internal/waitthread"
 )
 
@@ -94,6 +95,7 @@ func (q *Queues) start(t *ticket, name string, retain func() func(), call func()
 		q.mu.Lock()
 		delete(q.threads, name)
 		q.mu.Unlock()
+		threadlimit.Process.Release()
 		release()
 	}
 }
@@ -105,7 +107,7 @@ func Bypassed() bool { return false }
 func (q *Queues) admit(name string) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if len(q.threads) >= maxThreads || q.threads[name] {
+	if len(q.threads) >= maxThreads || q.threads[name] || threadlimit.Process.AcquireOnThread() != nil {
 		return false
 	}
 	q.threads[name] = true

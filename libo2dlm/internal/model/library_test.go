@@ -8,6 +8,7 @@ type program struct {
 	run      int  // processes of a node with the same number share a claim file
 	isolated bool // it cannot open a claim file
 	released bool // it sets no marks
+	foreign  bool // it reads the file as a backup does: without claim, mark, gate or flock
 }
 
 type call uint8
@@ -17,6 +18,10 @@ const (
 	remove
 	upgrade
 	downgrade
+	read    // of a foreign program
+	take    // a candidate's request for a lease
+	inspect // its shared request after a refusal
+	retake  // its second request, after that one was granted
 )
 
 type step uint8
@@ -68,7 +73,14 @@ func (p *process) flock() level {
 func (p *process) endCall(held level) { *p = process{held: held, claim: held} }
 
 func (p *process) openFailed() {
-	if p.call == remove {
+	switch p.call {
+	case take:
+		p.call, p.level, p.step = inspect, shared, opens
+		return
+	case retake:
+		p.call, p.level, p.step = remove, shared, opens
+		return
+	case remove:
 		p.step = locksDirectory
 		return
 	}
@@ -94,6 +106,24 @@ var starts = []start{
 	{"downgrades", process{call: downgrade, held: exclusive, level: shared, claim: shared}},
 }
 
+var (
+	foreignStarts = []start{
+		{"reads like rsync", process{call: read, level: shared}},
+		{"reads like tar", process{call: read, level: shared, nonblocking: true}},
+	}
+	leaseStarts = []start{{"tries the lease", process{call: take, level: exclusive, claim: exclusive, nonblocking: true}}}
+)
+
+func (c *setup) startsOf(p program) []start {
+	switch {
+	case p.foreign:
+		return foreignStarts
+	case c.lease:
+		return leaseStarts
+	}
+	return starts
+}
+
 // begin starts a call if the claims and the marks admit it.
 func (w *world) begin(i int, p process) bool {
 	if current := w.processes[i]; current.step != idle || current.held != p.held || w.omits != nil && w.omits(p) {
@@ -105,7 +135,7 @@ func (w *world) begin(i int, p process) bool {
 	self := w.programs[i]
 	for j, other := range w.programs {
 		switch sameGroup := self.run == other.run && !self.isolated && !other.isolated; {
-		case j == i, other.node != self.node:
+		case j == i, other.node != self.node, self.foreign, other.foreign:
 		case sameGroup && w.claimExcludes(w.processes[j], p):
 			return false
 		case !sameGroup && !self.released && !other.released && w.processes[j].hasRequestMark():
@@ -113,8 +143,8 @@ func (w *world) begin(i int, p process) bool {
 		}
 	}
 	unknown := w.nodes[self.node].level == none
-	p.isNew = unknown && !p.nonblocking
-	skipsGate := w.noGate || w.newNameSkipsGate && unknown && p.nonblocking
+	p.isNew = unknown && !p.nonblocking && !self.foreign
+	skipsGate := w.noGate || w.lease || w.newNameSkipsGate && unknown && p.nonblocking
 	if p.step = opens; (p.level == exclusive || p.isNew) && !skipsGate {
 		p.step = atGate
 	}
@@ -141,6 +171,16 @@ func (p *process) hasRequestMark() bool { return p.step != idle }
 func (w *world) advance(i int) (action string) {
 	p, at := &w.processes[i], w.programs[i].node
 	switch p.step {
+	case opens:
+		switch {
+		case p.call != inspect:
+		case w.refusalRemoves:
+			p.call, p.step = remove, locksDirectory
+			return "decides to remove the file"
+		case w.programs[i].released:
+			p.endCall(none)
+			return "gives up"
+		}
 	case atGate:
 		for j, other := range w.programs {
 			if other.node != at && w.processes[j].hasGate {
@@ -176,7 +216,10 @@ func (w *world) afterOpen(i int) (action string) {
 	case p.isNew:
 		n.close(shared)
 		p.step, p.isNew = opens, false
-	case p.call == remove, unwanted:
+	case p.call == inspect:
+		n.close(shared)
+		p.call, p.level, p.step = retake, exclusive, opens
+	case p.call == remove, p.call == read, unwanted:
 		n.close(p.level)
 		p.openFailed()
 	case !w.flockIsBusy(i):
@@ -217,6 +260,10 @@ func (w *world) release(i int) (action string) {
 		return "abandons its upgrade"
 	}
 	w.nodes[w.programs[i].node].close(p.held)
+	if w.lease {
+		*p = process{call: remove, level: exclusive, claim: exclusive, nonblocking: true, step: opens}
+		return "resigns"
+	}
 	if p.held = none; p.step == idle {
 		p.claim = none
 	}

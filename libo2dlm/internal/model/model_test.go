@@ -25,7 +25,10 @@ type setup struct {
 	omits    func(process) bool // selects calls that no program makes
 	maxCalls uint8              // of all programs together; 0 means any number
 
-	noGate, newNameSkipsGate, removalSkipsClaim, dropBesideUpgrade bool
+	lease  bool               // the lock is a lease
+	judges func(process) bool // selects the calls that must end; nil means all
+
+	noGate, newNameSkipsGate, removalSkipsClaim, dropBesideUpgrade, refusalRemoves bool
 }
 
 type world struct {
@@ -59,7 +62,7 @@ func (c *setup) next(s state, visit func(state, event)) (fault string) {
 		took("process", i, w.advance(i))
 		took("process", i, w.release(i))
 	}
-	if !moves && slices.ContainsFunc(s.processes[:], func(p process) bool { return p.step != idle }) {
+	if !moves && slices.ContainsFunc(s.processes[:], func(p process) bool { return p.step != idle && (c.judges == nil || c.judges(p)) }) {
 		return hang
 	}
 	for i, program := range c.programs {
@@ -69,7 +72,7 @@ func (c *setup) next(s state, visit func(state, event)) (fault string) {
 				return stall
 			}
 		case idle:
-			for _, call := range starts {
+			for _, call := range c.startsOf(program) {
 				if w.begin(i, call.process) {
 					took("process", i, call.name)
 				}
@@ -149,5 +152,26 @@ func TestReleasedNeedsClaimFile(t *testing.T) {
 	run(t, []testCase{
 		{"in the container", setup{programs: []program{plain, oldContainer, second}, omits: removals}, hang},
 		{"on the host", setup{programs: []program{oldPlain, container, second}, omits: removals}, hang},
+	})
+}
+
+// No rule protects a request from a foreign reader. But a candidate can safely remove a lease that its node has
+// Shared, because a reader then sends no request. After a mere refusal it cannot.
+func TestForeignReader(t *testing.T) {
+	rsync := func(p process) bool { return p.call == read && !p.nonblocking }
+	tar := func(p process) bool { return p.call == read && p.nonblocking }
+	ours := func(p process) bool { return p.call != read }
+	reader, otherReader := program{foreign: true}, program{node: 1, foreign: true}
+	one, both := []program{plain, reader, second}, []program{plain, reader, {node: 1}, otherReader}
+	run(t, []testCase{
+		{"a lock and tar", setup{programs: one, judges: ours, omits: func(p process) bool { return rsync(p) || removals(p) }}, hang},
+		{"a removal and rsync", setup{programs: one, judges: ours, omits: tar}, stall},
+		{"a released candidate and tar", setup{programs: []program{oldPlain, reader, second}, lease: true, judges: ours, omits: rsync}, hang},
+		{"a refusal removes the lease beside tar", setup{programs: one, lease: true, refusalRemoves: true, judges: removals, omits: rsync}, hang},
+		{"a refusal removes the lease beside rsync", setup{programs: one, lease: true, refusalRemoves: true, judges: removals, omits: tar}, stall},
+		{"candidates alone", setup{programs: []program{plain, {node: 1}, third}, lease: true}, ""},
+		{"candidates and rsync", setup{programs: both, lease: true, judges: ours, omits: tar}, ""},
+		{"candidates remove beside any reader", setup{programs: both, lease: true, judges: removals}, ""},
+		{"three nodes", setup{programs: []program{plain, reader, second, {node: 2, foreign: true}}, lease: true, judges: removals}, ""},
 	})
 }

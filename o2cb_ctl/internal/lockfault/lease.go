@@ -29,11 +29,8 @@ type taggedLease struct {
 }
 
 // abandonedLeases finds the leases with PassOn that this node still has, although no process has them open.
-func (m machine) abandonedLeases(ctx context.Context, sleepers []sleeper) (faults []Fault, err error) {
-	leases, err := m.taggedLeases(ctx, sleepers)
-	if err != nil {
-		return nil, err
-	}
+func (m machine) abandonedLeases(ctx context.Context, domains []string) (faults []Fault, err error) {
+	leases := m.taggedLeases(domains)
 	for _, pause := range []time.Duration{0, confirmAfter} {
 		if len(leases) == 0 {
 			return nil, nil
@@ -59,18 +56,24 @@ func (l taggedLease) wasReleased() bool {
 	return err != nil || !os.SameFile(tag, l.tag)
 }
 
-func (m machine) taggedLeases(ctx context.Context, sleepers []sleeper) (leases []taggedLease, err error) {
-	mount := m.status.Stack.DLMFS
-	domains, err := patience.Do(ctx, listTimeout, os.ErrDeadlineExceeded, func() ([]string, error) {
-		return smallfile.Directories(mount)
+// leaseDomains returns the domains that may have leases, and can be listed now.
+func (m machine) leaseDomains(ctx context.Context, sleepers []sleeper) []string {
+	domains, _ := patience.Do(ctx, listTimeout, os.ErrDeadlineExceeded, func() ([]string, error) {
+		return smallfile.Directories(m.status.Stack.DLMFS)
 	})
-	for _, domain := range domains {
+	return slices.DeleteFunc(domains, func(domain string) bool {
 		// An unlink keeps the directory locked, perhaps for good. Each listing would then cost a thread.
 		isLocked := slices.ContainsFunc(sleepers, func(s sleeper) bool {
 			return s.unlinks && s.lock.mayBe(target{domain: domain})
 		})
-		neverPassesOn := domain == peers.DomainName || domain == owner.DomainName
-		if isLocked || neverPassesOn {
+		return isLocked || domain == peers.DomainName
+	})
+}
+
+func (m machine) taggedLeases(domains []string) (leases []taggedLease) {
+	mount := m.status.Stack.DLMFS
+	for _, domain := range domains {
+		if domain == owner.DomainName { // its leases never pass on
 			continue
 		}
 		names, _ := dlmfs.TaggedLeases(filepath.Join(mount, domain)) // the node may have left it
@@ -81,5 +84,5 @@ func (m machine) taggedLeases(ctx context.Context, sleepers []sleeper) (leases [
 			}
 		}
 	}
-	return leases, err
+	return leases
 }

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 // Package lockfault finds the locks of this node that do not move without help: requests that are stuck in the
-// kernel, and leases that should have passed on. It takes no lock, and reports nothing when in doubt.
+// kernel, leases that should have passed on, and the effects of a backup that reads dlmfs.
+// It takes no lock, and reports nothing when in doubt.
 package lockfault
 
 import (
@@ -60,10 +61,12 @@ func Find(ctx context.Context, system libo2cb.Options, status libo2cb.Status) []
 	if err != nil {
 		return nil
 	}
-	// Both can block while a process joins a domain.
+	// All of these can block while a process joins a domain.
 	stuck, _ := patience.Until(ctx, func() ([]Fault, error) { return m.stuckRequests(ctx, sleepers) })
-	abandoned, _ := patience.Until(ctx, func() ([]Fault, error) { return m.abandonedLeases(ctx, sleepers) })
-	return append(stuck, abandoned...)
+	domains := m.leaseDomains(ctx, sleepers)
+	read, _ := patience.Until(ctx, func() ([]Fault, error) { return append(m.foreignReaders(sleepers), m.blockedLeases(domains)...), nil })
+	abandoned, _ := patience.Until(ctx, func() ([]Fault, error) { return m.abandonedLeases(ctx, domains) })
+	return slices.Concat(stuck, abandoned, read)
 }
 
 // seesAllHolders reports whether this process may read the descriptors of all processes. Root may not in a

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"testing"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/fence"
 )
@@ -94,6 +96,26 @@ func TestIsRecovering(t *testing.T) {
 	} {
 		if isRecovering(stack) != want {
 			t.Errorf("want %v for\n%s", want, stack)
+		}
+	}
+}
+
+func TestIsForeignRead(t *testing.T) {
+	const take = unix.O_CLOEXEC | unix.O_NOFOLLOW
+	for name, c := range map[string]struct {
+		flags        uint64
+		byPath, want bool
+	}{
+		"cat":               {0, true, true},
+		"a backup in Go":    {take, true, true},
+		"tar":               {take | unix.O_NONBLOCK | unix.O_NOCTTY, false, true},
+		"libo2dlm":          {take, false, false},
+		"a try of libo2dlm": {take | unix.O_NONBLOCK, false, false},
+		"the C library":     {unix.O_CREAT, true, false},
+		"a writer":          {unix.O_RDWR, true, false},
+	} {
+		if isForeignRead(c.flags, c.byPath) != c.want {
+			t.Errorf("%s: want %v", name, c.want)
 		}
 	}
 }

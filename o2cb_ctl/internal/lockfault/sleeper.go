@@ -25,6 +25,7 @@ type sleeper struct {
 	sleeps   string // it changes when the thread wakes up
 	unlinks  bool
 	mayQueue bool // it opens the lock without O_NONBLOCK, or its flags are not known
+	foreign  bool // see isForeignRead
 	inDLM    bool // it is inside the lock manager, which waits for a reply or a recovery
 }
 
@@ -43,7 +44,9 @@ func (m machine) sleepers(ctx context.Context) (all []sleeper, err error) {
 			}
 			s.inDLM = strings.Contains(stack, "[ocfs2_dlm]")
 			var flags uint64
-			s.lock, flags = readCall(dir)
+			var byPath bool
+			s.lock, flags, byPath = readCall(dir)
+			s.foreign = !s.unlinks && s.lock.name != "" && isForeignRead(flags, byPath)
 			s.mayQueue = !s.unlinks && flags&unix.O_NONBLOCK == 0
 			all = append(all, s)
 		}

@@ -46,7 +46,8 @@ func (m machine) stuckRequests(ctx context.Context, sleepers []sleeper) (faults 
 	for _, s := range suspects {
 		if !reported[s.lock] && procfs.Sleeps(s.dir) == s.sleeps {
 			reported[s.lock] = true
-			faults = append(faults, newFault("lock-request-stuck", s.lock.domain, m.describe(s), "reboot this node; no signal ends that process"))
+			faults = append(faults, newFault("lock-request-stuck", s.lock.domain, m.describe(s),
+				"reboot this node; no signal ends that process. To prevent it, "+m.excludeAdvice()))
 		}
 	}
 	return faults, err

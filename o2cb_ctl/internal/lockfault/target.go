@@ -37,35 +37,36 @@ func (t target) String() string {
 }
 
 // readCall returns the lock and the flags of the openat(2) or unlinkat(2) in which a thread sleeps.
-// It returns zeros for any other call. See proc_pid_syscall(5).
-func readCall(dir string) (lock target, flags uint64) {
+// byPath says that the call names no open directory. It returns zeros for any other call. See proc_pid_syscall(5).
+func readCall(dir string) (lock target, flags uint64, byPath bool) {
 	text, _ := smallfile.Read(filepath.Join(dir, "syscall")) // Sscanf then fails
 	var call, at, address uint64
 	if _, err := fmt.Sscanf(text, "%d %v %v %v", &call, &at, &address, &flags); err != nil {
-		return target{}, 0
+		return target{}, 0, false
 	}
 	if call != unix.SYS_OPENAT && call != unix.SYS_UNLINKAT {
-		return target{}, 0
+		return target{}, 0, false
 	}
+	byPath = int32(at) == unix.AT_FDCWD
 	path, ok := readString(dir, address)
 	if !ok {
-		return target{}, flags
+		return target{}, flags, byPath
 	}
 	if !filepath.IsAbs(path) {
 		link := "cwd"
-		if fd := int32(at); fd != unix.AT_FDCWD {
-			link = fmt.Sprint("fd/", fd)
+		if !byPath {
+			link = fmt.Sprint("fd/", int32(at))
 		}
 		parent, err := os.Readlink(filepath.Join(dir, link))
 		if err != nil {
-			return target{}, flags
+			return target{}, flags, byPath
 		}
 		if path == "" {
-			return cancelledTarget(dir, parent), flags
+			return cancelledTarget(dir, parent), flags, byPath
 		}
 		path = filepath.Join(parent, path)
 	}
-	return named(filepath.Base(filepath.Dir(path)), filepath.Base(path)), flags
+	return named(filepath.Base(filepath.Dir(path)), filepath.Base(path)), flags, byPath
 }
 
 // readString returns a path from the memory of a thread.

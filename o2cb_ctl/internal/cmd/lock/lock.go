@@ -378,6 +378,8 @@ func takesValue(flag *pflag.Flag) bool { return flag != nil && flag.NoOptDefVal 
 func (r *lockRequest) inWords(ctx context.Context, env *front.Env, err error, domain, resource string) error {
 	object := fmt.Sprintf("lock %q of domain %q", resource, domain)
 	switch {
+	case errors.Is(err, dlmfs.ErrNotAdmitted):
+		return cli.Reworded(fmt.Sprintf("%s: not granted; %v", object, dlmfs.ErrNotAdmitted), err)
 	case errors.Is(err, context.DeadlineExceeded):
 		return cli.Reworded(fmt.Sprintf("%s: not granted within %s; %s", object, &r.Timeout, r.holder(ctx, env, domain, resource)), err)
 	case errors.Is(err, libo2dlm.ErrBusy):
@@ -427,7 +429,9 @@ func missingForLocks(env *front.Env) (missing, fix string) {
 	return "", ""
 }
 
-// holder says who has a lock that another wants.
+const unknownCause = "to see why, type as root on each node: o2cb_ctl locks"
+
+// holder says what this node knows about a lock that was not granted.
 func (r *lockRequest) holder(ctx context.Context, env *front.Env, domain, resource string) string {
 	if r.SingleNode != "" {
 		return "another process of this node holds it"
@@ -437,15 +441,15 @@ func (r *lockRequest) holder(ctx context.Context, env *front.Env, domain, resour
 		report, err = report.Only(domain)
 	}
 	if err != nil || len(report.Domains) == 0 {
-		return "o2cb_ctl locks shows who holds it"
+		return unknownCause
 	}
 	all := report.Domains[0].Resources
 	at := slices.IndexFunc(all, func(l libo2cb.LockResource) bool { return l.Name == resource })
 	switch {
 	case at >= 0 && len(all[at].Holders) > 0:
 		return "held on this node by " + usage.List(all[at].Holders)
-	case os.Geteuid() != 0:
-		return "another node holds it, or a process of another user"
+	case len(report.SilentNodes) > 0:
+		return fmt.Sprintf("node %s does not answer; check that node and its network", report.SilentNodes[0])
 	}
-	return "another node holds it"
+	return unknownCause
 }

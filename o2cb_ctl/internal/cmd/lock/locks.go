@@ -51,11 +51,12 @@ for programs that use libo2dlm, such as lock, locks knows which lock they wait f
 
 If a free lock is not granted, type locks on each node. It shows who is first in
 the queue, which processes are stopped, and which nodes do not answer. It also
-names requests that are stuck in the kernel, and leases that should have passed on.
-On a very busy node that search can add five seconds.
+names requests that are stuck in the kernel, backups that read locks as files, and
+leases that should have passed on. On a very busy node that search can add five
+seconds.
 
 With --pass-on it frees these leases of DOMAIN instead. A leader leaves such a lease
-when its container ends.
+when its container ends, and so does a backup that reads /dlm.
 
 With --watch it prints again whenever something has changed, until an interrupt; with
 --json, one document after the other.

@@ -9,6 +9,8 @@ import (
 	"io"
 	"io/fs"
 	"path/filepath"
+	"slices"
+	"time"
 
 	"github.com/o2cb-go/o2cb/internal/dlmfs"
 	"github.com/o2cb-go/o2cb/internal/patience"
@@ -17,7 +19,12 @@ import (
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 )
 
-// passOn releases the abandoned leases of a domain. It runs after each stop of a service, so it is
+// refusedTimeout bounds the work on refused leases. They normally have an owner on another
+// node, and the stop of a standby must not wait if that node is dead.
+const refusedTimeout = 5 * time.Second
+
+// passOn releases the abandoned leases of a domain, and those that a reader has left cached on this node.
+// It runs after each stop of a service, so it is
 // no error if there are none, or if this node is not in the domain.
 func passOn(ctx context.Context, out io.Writer, root, domain string) error {
 	mount, err := stack.New(root, nil).DLMFS()
@@ -27,24 +34,42 @@ func passOn(ctx context.Context, out io.Writer, root, domain string) error {
 	if err != nil {
 		return err
 	}
-	leases, err := patience.Until(ctx, func() ([]string, error) {
-		return dlmfs.TaggedLeases(filepath.Join(mount, domain))
-	})
+	list := func(find func(string) ([]string, error)) ([]string, error) {
+		return patience.Until(ctx, func() ([]string, error) { return find(filepath.Join(mount, domain)) })
+	}
+	var refused []string
+	leases, err := list(dlmfs.TaggedLeases)
+	if err == nil {
+		refused, err = list(dlmfs.RefusedLeases)
+	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("list the leases: %w", err)
 	}
-	if len(leases) == 0 {
+	if len(leases)+len(refused) == 0 {
 		return nil
 	}
 	d, err := libo2dlm.Join(ctx, domain, &libo2dlm.JoinOptions{Mount: mount})
 	if err != nil {
 		return err
 	}
-	var failures []error
-	for _, name := range leases {
+	release := func(ctx context.Context, name string) error {
 		free, err := d.Lease(name, nil).ReleaseAbandoned(ctx)
 		if free {
 			cli.Printf(out, "lease %s is free\n", name)
+		}
+		return err
+	}
+	var failures []error
+	for _, name := range leases {
+		failures = append(failures, release(ctx, name))
+	}
+	ctx, cancel := context.WithTimeout(ctx, refusedTimeout)
+	defer cancel()
+	for _, name := range slices.DeleteFunc(refused, func(name string) bool { return slices.Contains(leases, name) }) {
+		err := release(ctx, name)
+		if errors.Is(err, context.DeadlineExceeded) {
+			cli.Printf(out, "no answer about lease %s within %v; if a lease stays blocked, type this command again\n", name, refusedTimeout)
+			break
 		}
 		failures = append(failures, err)
 	}

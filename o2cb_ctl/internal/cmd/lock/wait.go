@@ -169,7 +169,7 @@ func closeInherited() error {
 }
 
 // reasons are the errors that the parent tells apart.
-func reasons() []error { return append(child.Reasons(), errOtherCommand) }
+func reasons() []error { return append(child.Reasons(), errOtherCommand, dlmfs.ErrNotAdmitted) }
 
 // serve takes the lock and sends it to the parent, or why it was not granted. Nothing is
 // released here: that would undo the flock for all that have the open file. Nor is a request

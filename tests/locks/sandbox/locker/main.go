@@ -6,6 +6,9 @@
 //	locker drop DOMAIN TIME      does the same with ReleaseAndDrop
 //	locker pass-on DOMAIN LEASE  wins a lease with PassOn, and exits without Resign
 //	locker stay DOMAIN LEASE     does the same without PassOn
+//	locker lead DOMAIN LEASE     runs as a candidate, and prints when it leads
+//	locker permit DOMAIN NAME    waits for the only permit of a semaphore, and keeps it
+//	locker keys DOMAIN RATE      locks so many new keys a second, and prints each change of the result
 //	locker try DOMAIN LEASE      prints whether the lease is free
 //	locker time-out DOMAIN LOCK  gives up waiting for a lock, and keeps running
 //	locker hang CALL PATH        makes a call that the kernel never ends: try, wait, unlink or cancelled
@@ -13,11 +16,14 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"strconv"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -49,6 +55,19 @@ func main() {
 		if os.Getpid() == 1 { // otherwise the agent sometimes releases the lease before the kernel kills it
 			must(unix.Kill(-1, unix.SIGSTOP))
 		}
+	case "lead":
+		must(d.Lease(arg, nil).Run(ctx, nil, func(ctx context.Context) error {
+			fmt.Println("leads")
+			<-ctx.Done()
+			return nil
+		}))
+	case "permit":
+		_, err := d.Semaphore(arg, 1).Acquire(ctx)
+		must(err)
+		fmt.Println("leads")
+		time.Sleep(time.Hour)
+	case "keys":
+		lockKeys(d, arg)
 	case "time-out":
 		timeOut(d, arg)
 		fmt.Println("timed out")
@@ -82,6 +101,35 @@ func loop(d *libo2dlm.Domain, duration string, release func(*libo2dlm.Hold) erro
 		time.Sleep(rand.N(50 * time.Millisecond))
 	}
 	fmt.Println(grants, "grants")
+}
+
+// lockKeys is a server with one lock for each key. Its clients do not wait for each other.
+func lockKeys(d *libo2dlm.Domain, rate string) {
+	perSecond, err := strconv.Atoi(rate)
+	must(err)
+	var last atomic.Value
+	for key, next := 0, time.Now(); ; key++ {
+		next = next.Add(time.Second / time.Duration(perSecond))
+		time.Sleep(time.Until(next))
+		go func() {
+			ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
+			defer cancel()
+			h, err := d.Lock(ctx, strconv.Itoa(key), libo2dlm.Exclusive)
+			result := "granted"
+			switch {
+			case errors.Is(err, context.DeadlineExceeded):
+				return
+			case errors.Is(err, libo2dlm.ErrTooManyWaiters):
+				result = "refused"
+			default:
+				must(err)
+				must(h.ReleaseAndDrop())
+			}
+			if last.Swap(result) != result {
+				fmt.Println(result, err)
+			}
+		}()
+	}
 }
 
 // timeOut leaves a cancelled request in the kernel. Another node must hold the lock.

@@ -1,0 +1,83 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package threadlimit keeps the calls that can block in the kernel below the process's limit of threads.
+// Each such call occupies a thread while a node is dead, and a Go program crashes if it cannot start another.
+//
+// The count is global, because all domains of a process share the limit.
+package threadlimit
+
+import (
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/o2cb-go/o2cb/libo2dlm/internal/lockfd"
+)
+
+const (
+	// unchecked is how many calls are always admitted. Most programs stay below it, and never read a limit.
+	unchecked = 8
+
+	// maxAge is how long a measurement is used. Other processes of the cgroup start threads too.
+	maxAge = 100 * time.Millisecond
+)
+
+// Process is the budget of this process.
+var Process = Budget{read: readLimits}
+
+// Budget counts calls. It is safe for concurrent use.
+type Budget struct {
+	read  func() (threads int, limits []limit)
+	calls atomic.Int64
+
+	mu       sync.Mutex // guards the fields below; no other mutex is locked under it
+	measured time.Time
+	tightest limit // zero if no limit is known
+	allowed  int   // the calls that fit below tightest
+	full     bool  // the last measurement has refused its call
+}
+
+// Acquire counts a call until Release, or fails with lockfd.ErrTooManyWaiters.
+func (b *Budget) Acquire() error { return b.acquire(true) }
+
+// AcquireOnThread is Acquire for a wait thread, which must not read files. It relies on the last measurement.
+func (b *Budget) AcquireOnThread() error { return b.acquire(false) }
+
+// Add counts a call that cannot be refused.
+func (b *Budget) Add() { b.calls.Add(1) }
+
+// Release ends a call.
+func (b *Budget) Release() { b.calls.Add(-1) }
+
+func (b *Budget) acquire(mayRead bool) error {
+	calls := int(b.calls.Add(1))
+	if calls <= unchecked {
+		return nil
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	mayGrow := b.exceeds(calls) && !b.full
+	if mayRead && (mayGrow || time.Since(b.measured).Abs() > maxAge) { // testing/synctest has another clock
+		b.measure(calls)
+	}
+	if !b.exceeds(calls) {
+		return nil
+	}
+	b.Release()
+	return fmt.Errorf("%w: %d, and the process is near its limit of %d threads; raise %s",
+		lockfd.ErrTooManyWaiters, calls-1, b.tightest.max, b.tightest.setting)
+}
+
+func (b *Budget) exceeds(calls int) bool { return b.tightest.max != 0 && calls > b.allowed }
+
+// measure reads the limits. If that fails, as without a free descriptor, the last result stays.
+func (b *Budget) measure(calls int) {
+	threads, limits := b.read()
+	for i, l := range limits {
+		if allowed := l.allows(calls-1, threads); i == 0 || allowed < b.allowed {
+			b.tightest, b.allowed = l, allowed
+		}
+	}
+	b.measured, b.full = time.Now(), b.exceeds(calls)
+}
