@@ -20,7 +20,7 @@ import (
 
 // content is what a file has, by its name. It is too large for the inode.
 func content(file string) []byte {
-	return bytes.Repeat(record(strings.TrimSuffix(filepath.Base(file), ".tmp")), 4096/recordSize)
+	return bytes.Repeat(record(strings.TrimSuffix(filepath.Base(file), history.OldName)), 4096/recordSize)
 }
 
 func createFile(file string) error {
@@ -81,7 +81,7 @@ func storedFiles(pattern string, first int) ([]string, error) {
 	var names []string
 	for _, file := range files {
 		name := filepath.Base(file)
-		number, err := strconv.Atoi(name)
+		number, err := strconv.Atoi(strings.TrimSuffix(name, history.OldName))
 		if err != nil {
 			continue
 		}

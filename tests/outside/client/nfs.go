@@ -72,9 +72,9 @@ func renameFiles() error {
 				time.Sleep(interval - time.Since(turn)%interval)
 				number := strconv.FormatInt(last.Add(1), 10)
 				file := filepath.Join(dir, number)
-				err := createFile(file + ".tmp")
+				err := createFile(file + history.OldName)
 				if err == nil {
-					err = os.Rename(file+".tmp", file)
+					err = os.Rename(file+history.OldName, file)
 				}
 				emit(outcome(history.NFSNames, number, err))
 			}

@@ -2,7 +2,16 @@
 
 package history
 
-import "slices"
+import (
+	"slices"
+	"time"
+)
+
+// OldName is the suffix that a file of NFSNames has before it is renamed.
+const OldName = ".tmp"
+
+// renameWindow is the "about 2 s" for which docs/hanfs.md says that a rename can be lost.
+const renameWindow = 3 * time.Second
 
 // Ledgers are the clients whose writes are read back.
 var Ledgers = []string{DB, Web, NFS, NFSNames, Lock}
@@ -38,8 +47,26 @@ func (k *checker) writes() {
 	for _, client := range Ledgers {
 		if reason, failed := k.Unread[client]; failed {
 			k.report("read", client, "its writes cannot be read back: %s", reason)
-		} else if kept, lost := k.Split(client); len(lost) > 0 {
-			k.report("writes", client, "%d of %d acknowledged writes are lost, from %s to %s", len(lost), len(lost)+len(kept), lost[0], lost[len(lost)-1])
+			continue
+		}
+		kept, lost := k.Split(client)
+		rule := "writes"
+		if client == NFSNames && !slices.ContainsFunc(lost, func(write string) bool { return !k.isRecentRename(write) }) {
+			rule = "rename"
+		}
+		if len(lost) > 0 {
+			k.report(rule, client, "%d of %d acknowledged writes are lost, from %s to %s", len(lost), len(lost)+len(kept), lost[0], lost[len(lost)-1])
 		}
 	}
+}
+
+// isRecentRename reports whether a file is intact under its old name, and was renamed just before the server failed.
+func (c *Case) isRecentRename(write string) bool {
+	for e := range c.Of(Ack) {
+		if e.Subject == NFSNames && e.Text == write {
+			followed := func(o Outage) bool { return o.To > c.Struck && e.At <= o.From && o.From-e.At <= renameWindow }
+			return slices.Contains(c.Stored[NFSNames], write+OldName) && slices.ContainsFunc(c.Outages(Client{Name: NFSNames}), followed)
+		}
+	}
+	return false
 }
