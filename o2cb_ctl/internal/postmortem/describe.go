@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 	"time"
 
@@ -29,6 +30,8 @@ type facts struct {
 	ioErrors    bool          // the disk returned errors, and did not hang
 	maybePaused bool          // the log cannot tell a hung disk from a paused machine
 	peersClosed bool          // the other nodes closed their connections to this one
+
+	fullBuffer bool // see suggestsFullBuffer
 
 	witness WitnessMode // the present setting of the node
 
@@ -136,6 +139,9 @@ func (v *Verdict) describe() {
 		v.Fix = "Look for reboot -f, for Alt+SysRq+B and for clinit at that time: read the end of that boot's log, and /var/lib/clinit/verdict."
 	case Silent:
 		v.describeSilent(name, at)
+	}
+	if v.fullBuffer && slices.Contains([]Cause{Disk, Oops, Panic}, v.Cause) { // the logs of other nodes can change the cause
+		v.describeFullBuffer()
 	}
 	if v.Fenced != nil {
 		v.describeFenced(name, at)

@@ -9,7 +9,7 @@
 //	logline      splits the text into lines with a time, a host and a program
 //	event.go     classifies each line as an event; package catalog explains the errors of OCFS2
 //	boot.go      groups the events by machine and by boot
-//	explain.go   chooses the cause of each end, with panic.go, fence.go, watchdog.go and external.go
+//	explain.go   chooses the cause of each end, with panic.go, buffer.go, fence.go, watchdog.go and external.go
 //	finding.go   says what a log without an end is about
 //	describe.go  writes the summary and the fix
 //

@@ -65,6 +65,7 @@ func (b *boot) explain() Verdict {
 		v.Cause, v.Certain, v.clusterBusy = Reboot, true, true
 	}
 	b.checkDeclaredDead(&v, at)
+	v.fullBuffer = b.suggestsFullBuffer(&v, at)
 	if v.IsRunning() && b.ownFence() == nil {
 		v.finding = b.mainFinding()
 	} else if v.Cause == Silent || v.Cause == Reboot {

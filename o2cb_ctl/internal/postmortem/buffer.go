@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package postmortem
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/postmortem/logline"
+)
+
+// This file recognises fault 21 of docs/kernel-faults.md: requests to a silent node fill a send buffer.
+
+const enlargeBuffers = "Enlarge the send buffers on each node: o2cb_ctl doctor prints the command. This is fault 21 in kernel-faults.md."
+
+// suggestsFullBuffer reports whether a full send buffer can have caused an end at that time.
+func (b *boot) suggestsFullBuffer(v *Verdict, at logline.Time) bool {
+	switch {
+	case v.Cause == Disk:
+		return !v.ioErrors && !v.peersClosed && b.heartbeatStoppedAtDeath(at, v.silence)
+	case v.Cause == Oops, v.Cause == Panic && v.afterOops:
+		oops, function := b.lastOops()
+		return oops != nil && isInClusterStack(oops.text, function) && slices.ContainsFunc(b.events, func(e event) bool {
+			elapsed, known := oops.at.Since(e.at)
+			// A signal (ERESTARTSYS) can interrupt a send only while it waits for the buffer.
+			return (!known || elapsed.Abs() <= endGrace) && strings.HasPrefix(e.text, "sendmsg returned -512 ")
+		})
+	}
+	return false
+}
+
+// heartbeatStoppedAtDeath reports whether a silence of the heartbeat began when the kernel gave up a node.
+// The heartbeat thread then evicts that node from the lock domains, unless it is blocked.
+func (b *boot) heartbeatStoppedAtDeath(at logline.Time, silence time.Duration) bool {
+	const margin = 6 * time.Second // three heartbeats
+	last := latest(b.events, at, silence+margin, peerDisconnected, peerEvicted)
+	if last == nil || last.kind != peerDisconnected {
+		return false
+	}
+	elapsed, known := at.Since(last.at)
+	closedByPeer := latest(b.events, last.at, margin, peerClosed) != nil
+	return known && elapsed >= silence-margin && !closedByPeer
+}
+
+// describeFullBuffer adds to the summary and the fix.
+func (v *Verdict) describeFullBuffer() {
+	if v.Cause == Disk {
+		v.Summary += ". But the disk may be fine: the heartbeat stopped when another node was declared dead, and a full send buffer to that node can block it"
+		v.Fix = enlargeBuffers + " If they are large enough, check the path to the disk: dmesg, multipath -ll."
+		return
+	}
+	v.Summary += ". A program got a signal while its request waited for the full send buffer to a silent node"
+	v.Fix = enlargeBuffers
+}
