@@ -65,7 +65,7 @@ var (
 	networked   = []string{"iscsi", "clnbd"}
 )
 
-var faults = append([]fault{
+var faults = slices.Concat([]fault{
 	{name: "cut-active", inject: func(s scene) { s.cutPower(s.active) }, outage: afterDeath, victims: activeNode},
 	{name: "cut-idle", inject: func(s scene) { s.cutPower(s.idle) }, outage: afterDeath, victims: idleNode},
 	{name: "cut-all", inject: scene.cutAll, outage: afterBoot, victims: allNodes, overwrites: true},
@@ -98,7 +98,7 @@ var faults = append([]fault{
 	{name: "kill-fence", watchdog: true, inject: func(s scene) { s.signal("systemctl kill --kill-whom=main -s KILL o2cb-fence") }, outage: unnoticed},
 	{name: "restart-fence", watchdog: true, inject: func(s scene) { s.signal("systemctl restart o2cb-fence") }, outage: unnoticed},
 	{name: "stop-fence", watchdog: true, inject: scene.stopFence, outage: afterDeath, victims: activeNode, causes: byWatchdog},
-}, joinFaults()...)
+}, joinFaults(), busyFaults())
 
 // awaitPromise returns when a client has just been told that a write is done: a rename over NFS, a commit or a
 // file. A power cut at that moment shows whether it was true.

@@ -141,7 +141,7 @@ func (r *run) makeMachines() {
 		hosts = append(hosts, "store")
 	}
 	options := []lab.Option{lab.Nodes(len(hosts)), lab.Names(hosts...), lab.Userland(booted.Root(t, r.debian.name+"-"+r.root)),
-		lab.Memory("512M"), lab.Disk("data", diskSize), lab.WriteCache(), lab.KeepRoot("768M"), lab.NoPanicReboot(),
+		lab.Memory(guestMemory()), lab.Disk("data", diskSize), lab.WriteCache(), lab.KeepRoot("768M"), lab.NoPanicReboot(),
 		lab.BootLimit(booted.Patience), lab.RunLimit(booted.Patience)}
 	if *stockFlag {
 		options = append(options, lab.QEMU(), lab.Processors(2), booted.Kernel(t, r.debian.name))

@@ -99,7 +99,7 @@ func (r *run) checkFence(victim *lab.Node, limit time.Duration) {
 // withWatchdog returns a fault as it is with watchdog fencing.
 func (f fault) withWatchdog() fault {
 	switch f.name {
-	case "cut-active", "cut-idle":
+	case "cut-active", "cut-idle", "busy-cut", "busy-kill":
 		f.causes = append(slices.Clone(f.causes), "fence")
 	case "pause-jump", "pause-still", "server-errors": // after server-errors, the first reset can leave a node alone without its disk
 		f.causes = append(slices.Clone(f.causes), "watchdog")

@@ -10,6 +10,7 @@
 //	client serve             on a node: the web server
 //	client count             on a node: count under a cluster lock
 //	client watch             on a node: report what runs there
+//	client load FLAG…        on a node: see package load
 //	client stored NAME FROM  on a node: print the stored writes of a client
 //
 // write, files, pages, records and watch print events of package history, one on a line. The host adds the time.
@@ -21,6 +22,7 @@ import (
 	"fmt"
 	"os"
 
+	"github.com/o2cb-go/o2cb/tests/harness/load"
 	"github.com/o2cb-go/o2cb/tests/outside/history"
 )
 
@@ -50,10 +52,12 @@ func run(args []string) error {
 	switch {
 	case len(args) == 1 && roles[args[0]] != nil:
 		return roles[args[0]]()
+	case len(args) > 0 && args[0] == "load":
+		os.Exit(load.Main(args[1:]))
 	case len(args) == 3 && args[0] == "stored":
 		return printStored(args[1], args[2])
 	}
-	return errors.New("usage: client write | files | pages | records | rows | serve | count | watch | stored NAME FROM")
+	return errors.New("usage: client write | files | pages | records | rows | serve | count | watch | load FLAG… | stored NAME FROM")
 }
 
 // together returns a role that runs clients until one of them cannot start.
