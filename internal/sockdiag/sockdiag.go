@@ -14,10 +14,31 @@ import (
 
 // From include/uapi/linux/inet_diag.h.
 const (
-	messageSize   = 72 // struct inet_diag_msg
-	messageRemote = 24 // idiag_dst
-	attributeInfo = 2  // INET_DIAG_INFO, a struct tcp_info
+	attributeInfo   = 2 // INET_DIAG_INFO, a struct tcp_info
+	attributeMemory = 7 // INET_DIAG_SKMEMINFO, an array of uint32
 )
+
+// Destroy is the message that aborts a connection: SOCK_DESTROY of include/uapi/linux/sock_diag.h. It needs
+// CAP_NET_ADMIN, and a kernel with CONFIG_INET_DIAG_DESTROY.
+const Destroy = 21
+
+// header is struct inet_diag_msg.
+type header struct {
+	Family, State, _, _   uint8
+	LocalPort, RemotePort [2]byte
+	Local, Remote         [16]byte // an IPv4 address has the first four bytes
+	_                     uint32
+	Cookie                [2]uint32
+	_, _, Queued, _, _    uint32
+}
+
+func (h header) end(address [16]byte, port [2]byte) netip.AddrPort {
+	a := netip.AddrFrom16(address)
+	if h.Family == unix.AF_INET {
+		a = netip.AddrFrom4([4]byte(address[:]))
+	}
+	return netip.AddrPortFrom(a, binary.BigEndian.Uint16(port[:]))
+}
 
 // Values of a Query that match every connection.
 const (
@@ -34,8 +55,10 @@ type Query struct {
 
 // Socket is one connection in the kernel's answer.
 type Socket struct {
-	Remote [16]byte // an IPv4 address has the first four bytes
-	Info   unix.TCPInfo
+	Query          // selects only this socket
+	Queued     int // bytes that the other end has not acknowledged; for a listener, its backlog
+	SendBuffer int // in bytes
+	Info       unix.TCPInfo
 }
 
 // Send sends the query as a message of the given type, and returns the connections that have statistics.
@@ -50,21 +73,38 @@ func (q Query) Send(config *netlink.Config, kind netlink.HeaderType, flags netli
 		Data:   q.request(),
 	})
 	for _, m := range messages {
-		attributes, _ := netlink.UnmarshalAttributes(m.Data[min(messageSize, len(m.Data)):])
-		for _, a := range attributes {
-			if a.Type == attributeInfo {
-				s := Socket{Remote: [16]byte(m.Data[messageRemote:])}
-				copy(unsafe.Slice((*byte)(unsafe.Pointer(&s.Info)), unsafe.Sizeof(s.Info)), a.Data)
-				found = append(found, s)
-			}
+		if s, hasInfo := parse(m.Data); hasInfo {
+			found = append(found, s)
 		}
 	}
 	return found, err
 }
 
+func parse(message []byte) (s Socket, hasInfo bool) {
+	var h header
+	size, err := binary.Decode(message, binary.NativeEndian, &h)
+	if err != nil {
+		return s, false
+	}
+	s.Local, s.Remote = h.end(h.Local, h.LocalPort), h.end(h.Remote, h.RemotePort)
+	s.States, s.Cookie, s.Queued = 1<<h.State, uint64(h.Cookie[1])<<32|uint64(h.Cookie[0]), int(h.Queued)
+	attributes, _ := netlink.UnmarshalAttributes(message[size:])
+	for _, a := range attributes {
+		const sendBuffer = 3 * 4 // SK_MEMINFO_SNDBUF
+		switch {
+		case a.Type == attributeInfo:
+			copy(unsafe.Slice((*byte)(unsafe.Pointer(&s.Info)), unsafe.Sizeof(s.Info)), a.Data)
+			hasInfo = true
+		case a.Type == attributeMemory && len(a.Data) >= sendBuffer+4:
+			s.SendBuffer = int(binary.NativeEndian.Uint32(a.Data[sendBuffer:]))
+		}
+	}
+	return s, hasInfo
+}
+
 // request returns a struct inet_diag_req_v2.
 func (q Query) request() []byte {
-	b := []byte{unix.AF_INET, unix.IPPROTO_TCP, 1 << (attributeInfo - 1), 0}
+	b := []byte{unix.AF_INET, unix.IPPROTO_TCP, 1<<(attributeInfo-1) | 1<<(attributeMemory-1), 0}
 	if q.Local.Addr().Is6() {
 		b[0] = unix.AF_INET6
 	}

@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/o2cb-go/o2cb/internal/procfs"
+	"github.com/o2cb-go/o2cb/internal/sysctl"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/lastwords"
 	"github.com/o2cb-go/o2cb/libo2cb/kernelfault"
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
@@ -85,20 +86,17 @@ func (e *examination) afterPanic(context.Context) []Result {
 		return nil
 	}
 	var results []Result
-	set := func(value string) string {
-		return "echo " + value + " >>/etc/sysctl.d/20-o2cb.conf && sysctl -w " + value
-	}
 	// With these settings the administrator wants to examine a failed node.
 	fencesByPanic := e.status.Cluster != nil && e.status.Cluster.Timing.FenceMethod == "panic"
 	keptForDebugging := e.status.Fencing.IfDeclaredDead == settings.Warn || fencesByPanic
 	if panicTimeout == "0" && !keptForDebugging {
 		results = append(results, Result{check, Warning, "no-restart-after-panic", "", "this machine does not restart after a kernel panic",
-			set("kernel.panic=30")})
+			sysctl.Command(e.root, "kernel.panic", "30")})
 	}
 	if panicOnOops == "0" {
 		results = append(results, Result{check, Warning, "no-panic-on-oops", "",
 			"after a kernel oops this machine may keep sending heartbeats while it holds locks that other nodes are waiting for",
-			set("kernel.panic_on_oops=1")})
+			sysctl.Command(e.root, "kernel.panic_on_oops", "1")})
 	}
 	if panicTimeout == "0" {
 		return results

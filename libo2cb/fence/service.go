@@ -15,6 +15,7 @@
 //     When such a promise of another node has run out, it removes that node's keys and ends its heartbeat.
 //
 // It also keeps the other nodes' journals out of the page cache, so that a replay reads them from the disk.
+// And it closes the connection to a dead node if the kernel cannot.
 //
 // The start of a heartbeat and mount.ocfs2 register this node's key. A program that calls mount(2) itself
 // calls [Join] and [Confirm] first, and needs the service too. [Status] returns what the service reports.
@@ -102,6 +103,7 @@ func startService(ctx context.Context, w *watch.Watcher, log host.Log) *service 
 	s.power = power.New(ctx, w, log, func() bool { return s.keys.AllProtected(false) })
 	s.selfReset = selfreset.New(ctx, w, log, s.keys)
 	s.watchdog = watchdog.Start(ctx, w, log, s.keys)
+	go w.CloseDeadLinks(ctx, w.Online, log)
 	return s
 }
 

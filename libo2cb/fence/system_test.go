@@ -154,6 +154,9 @@ func (p *process) Reset(why string) {
 	})
 }
 
+// CloseDeadLinks has nothing to do: the model has no send buffers.
+func (*process) CloseDeadLinks(context.Context, func() *cluster.Cluster, host.Log) {}
+
 func (p *process) Links(*cluster.Cluster) (map[int]time.Duration, error) {
 	idle := map[int]time.Duration{}
 	p.w.do(func() {

@@ -160,13 +160,10 @@ func (s *Socket) Reset() error {
 	return nil
 }
 
-// destroyMessage is SOCK_DESTROY of include/uapi/linux/sock_diag.h.
-const destroyMessage = 21
-
 // destroy is Reset for a connection that the kernel encrypts, which refuses connect(2) (tls_disconnect in
 // net/tls/tls_main.c). The cookie makes sure that it ends this connection and no other.
 func (s *Socket) destroy() error {
-	failed := s.sendDiag(destroyMessage, netlink.Acknowledge)
+	failed := s.sendDiag(sockdiag.Destroy, netlink.Acknowledge)
 	health, err := s.Health()
 	switch {
 	case err != nil:

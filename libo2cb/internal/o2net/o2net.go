@@ -21,6 +21,8 @@ import (
 // Established is the state of a connection in the kernel's list. include/net/tcp_states.h.
 const Established = 1
 
+const listening = 10
+
 // List returns the TCP connections of process 1, which is in the node manager's network namespace.
 // It falls back to the connections of this process. known is false if neither can be read.
 func List(root string) (all []procfs.Connection, known bool) {
@@ -43,7 +45,54 @@ func IsLink(local, remote int, n cluster.Node, c *cluster.Cluster) bool {
 // sock_diag(7), because /proc/net/tcp does not have that time.
 func Silences(c *cluster.Cluster) (map[int]time.Duration, error) {
 	silences := map[int]time.Duration{}
-	var config netlink.Config // the node manager's sockets are in the network namespace of the first process
+	sockets, err := find(c, 1<<Established)
+	if err != nil {
+		return nil, err
+	}
+	for _, s := range sockets {
+		silence := time.Duration(s.Info.Last_data_recv) * time.Millisecond
+		if least, seen := silences[s.Node.Number]; !seen || silence < least {
+			silences[s.Node.Number] = silence
+		}
+	}
+	return silences, nil
+}
+
+// Socket is a socket of the node manager.
+type Socket struct {
+	sockdiag.Socket
+	Node cluster.Node // at the other end; for the listener, the local node
+}
+
+// Sockets returns the connections to other nodes. It adds the listener if a node would connect to it.
+func Sockets(c *cluster.Cluster) ([]Socket, error) { return find(c, 1<<Established|1<<listening) }
+
+func find(c *cluster.Cluster, states uint32) (found []Socket, err error) {
+	for p := range linkPorts(c) {
+		query := sockdiag.Query{
+			Local:  netip.AddrPortFrom(netip.Addr{}, uint16(p.local)),
+			Remote: netip.AddrPortFrom(netip.Addr{}, uint16(p.remote)),
+			States: states,
+		}
+		sockets, err := send(query, unix.SOCK_DIAG_BY_FAMILY, netlink.Dump)
+		if err != nil {
+			return nil, fmt.Errorf("list the cluster's connections: %w", err)
+		}
+		for _, s := range sockets {
+			for _, n := range c.Nodes {
+				isListener := n.Local && s.States == 1<<listening && s.Local == netip.AddrPortFrom(n.Address, uint16(p.local))
+				if isListener || !n.Local && n.Address == s.Remote.Addr() {
+					found = append(found, Socket{s, n})
+				}
+			}
+		}
+	}
+	return found, nil
+}
+
+// send sends a query in the network namespace of the first process, where the node manager's sockets are.
+func send(q sockdiag.Query, kind netlink.HeaderType, flags netlink.HeaderFlags) ([]sockdiag.Socket, error) {
+	var config netlink.Config
 	if first, err := os.Open("/proc/1/ns/net"); err == nil {
 		defer first.Close()
 		theirs, _ := first.Stat()
@@ -51,30 +100,7 @@ func Silences(c *cluster.Cluster) (map[int]time.Duration, error) {
 			config.NetNS = int(first.Fd())
 		}
 	}
-	for p := range linkPorts(c) {
-		query := sockdiag.Query{
-			Local:  netip.AddrPortFrom(netip.Addr{}, uint16(p.local)),
-			Remote: netip.AddrPortFrom(netip.Addr{}, uint16(p.remote)),
-			States: 1 << Established,
-		}
-		sockets, err := query.Send(&config, unix.SOCK_DIAG_BY_FAMILY, netlink.Dump)
-		if err != nil {
-			return nil, fmt.Errorf("list the cluster's connections: %w", err)
-		}
-		for _, s := range sockets {
-			address := netip.AddrFrom4([4]byte(s.Remote[:]))
-			silence := time.Duration(s.Info.Last_data_recv) * time.Millisecond
-			for _, n := range c.Nodes {
-				if n.Local || n.Address != address {
-					continue
-				}
-				if least, seen := silences[n.Number]; !seen || silence < least {
-					silences[n.Number] = silence
-				}
-			}
-		}
-	}
-	return silences, nil
+	return q.Send(&config, kind, flags)
 }
 
 // ports selects connections. Zero matches any port.

@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/o2cb-go/o2cb/internal/shellword"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
@@ -222,7 +223,7 @@ func newPreparation(r request, n, model *node) preparation {
 	p := preparation{n, n.facts.Unprepared}
 	p.Sysctls = maps.Clone(p.Sysctls)
 	if n.isMember(r) {
-		p.Sysctls = nil
+		p.Sysctls, p.BufferFixes = nil, nil
 	}
 	// With these settings the administrator wants to examine a failed node, so it must not restart.
 	s, _ := settings.Parse(machine.SettingsFile, []byte(model.facts.Settings))
@@ -245,13 +246,19 @@ func describePreparations(all ...preparation) (steps []Step) {
 		if p.MoveSettings {
 			add(p.node, "move the settings to "+machine.SettingsFile+", where an upgrade of ocfs2-tools does not erase them")
 		}
-		var values []string
-		for _, name := range slices.Sorted(maps.Keys(p.Sysctls)) {
-			values = append(values, name+"="+p.Sysctls[name])
+		describe := func(prefix, purpose string) {
+			var values []string
+			for _, name := range slices.Sorted(maps.Keys(p.Sysctls)) {
+				if strings.HasPrefix(name, prefix) {
+					values = append(values, name+"="+shellword.Quote(p.Sysctls[name]))
+				}
+			}
+			if len(values) > 0 {
+				add(p.node, "set "+strings.Join(values, " and ")+" in "+machine.SysctlFile+", so that "+purpose)
+			}
 		}
-		if len(values) > 0 {
-			add(p.node, "set "+strings.Join(values, " and ")+" in "+machine.SysctlFile+", so that a node whose kernel fails restarts")
-		}
+		describe("kernel.", "a node whose kernel fails restarts")
+		describe("net.", "a busy node survives the death of another; each TCP connection can then queue 2 MiB")
 	}
 	return steps
 }
@@ -266,6 +273,10 @@ func (s *session) prepare(ctx context.Context, all ...preparation) error {
 		}
 		if len(p.Sysctls) > 0 && p.facts.NoSysctl {
 			s.leave(p.node, "Nothing reads "+machine.SysctlFile+" at boot. Install the package procps.")
+		}
+		if len(p.BufferFixes) > 0 {
+			s.leave(p.node, "Its TCP send buffers are too small, so under load it can crash when another node dies. Type this, and then reboot it: "+
+				strings.Join(p.BufferFixes, " && "))
 		}
 	}
 	return each(nodes, func(n *node) error {

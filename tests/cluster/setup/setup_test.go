@@ -166,6 +166,7 @@ func TestMembers(t *testing.T) {
 	}
 	gamma.MustShell("find /etc/ocfs2/fence/beta -perm 600 | xargs -r cat | grep Tr0ub4dor && grep ^O2CB_FENCE_AFTER=never /etc/sysconfig/o2cb")
 	gamma.MustShell("grep -x 1 /proc/sys/kernel/panic_on_oops")
+	gamma.MustShell("ss -Htmn dport = 7777 | grep tb2097152")
 	gamma.MustShell("test -s " + mountAt + "/alpha && touch " + mountAt + "/gamma")
 	if r := alpha.Run("o2cb_ctl", "node", "add", "delta"); r.Status != 1 || !strings.Contains(r.Stderr, "delta: ssh cannot log in") {
 		t.Errorf("a machine that does not exist: %d, %s", r.Status, r.Stderr)

@@ -58,6 +58,8 @@ type System interface {
 	Ping(to []netip.Addr, limit time.Duration, answered func(netip.Addr)) error
 	Send(to netip.Addr, message []byte) error
 	Receive(ctx context.Context, got func(message []byte)) error
+	// CloseDeadLinks runs until ctx ends. It aborts the o2net connections that [o2net.StuckFinder] finds.
+	CloseDeadLinks(ctx context.Context, online func() *cluster.Cluster, log Log)
 }
 
 // Watchdog is the kernel's software watchdog. Closing a running watchdog restarts its timeout, and so does the

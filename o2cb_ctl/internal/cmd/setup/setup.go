@@ -80,8 +80,9 @@ a node then resets itself if it loses its disks and the network together, or is 
 For a new cluster of two nodes, init at a terminal offers their gateway as the known
 connection. The node that still reaches it then survives a network split.
 
-A machine that joins gets kernel.panic and kernel.panic_on_oops, unless you have set
-them. The settings of all nodes move to /etc/sysconfig/o2cb.
+A machine that joins gets kernel.panic, kernel.panic_on_oops and a larger
+net.ipv4.tcp_wmem, unless you have set them.
+The settings of all nodes move to /etc/sysconfig/o2cb.
 
 Without NODE, init takes the cluster and its nodes from this machine's cluster.conf.
 Without that file, it asks at a terminal.

@@ -13,14 +13,14 @@ import (
 	"strings"
 
 	"github.com/o2cb-go/o2cb/internal/smallfile"
+	"github.com/o2cb-go/o2cb/internal/sysctl"
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
 )
 
 // The files that Prepare writes.
 const (
 	SettingsFile = "/etc/sysconfig/o2cb"
-	// SysctlFile has a low number, so that the administrator's files override it.
-	SysctlFile = "/etc/sysctl.d/20-o2cb.conf"
+	SysctlFile   = sysctl.File
 	// debianSettings is rewritten by each upgrade of Debian's ocfs2-tools.
 	debianSettings = "/etc/default/o2cb"
 )
@@ -29,58 +29,31 @@ const (
 type Preparation struct {
 	Sysctls      map[string]string // the values to set, by name
 	MoveSettings bool              // to SettingsFile
+	// BufferFixes are commands that enlarge the send buffers, where the administrator has configured smaller ones.
+	BufferFixes []string `json:",omitempty"`
 }
 
 // missingPreparation returns what Prepare has to do on this machine.
 func (m *Machine) missingPreparation() Preparation {
 	path, _ := settings.Path(m.root)
-	p := Preparation{MoveSettings: path == m.path(debianSettings)}
-	if _, err := os.Lstat(m.path(SysctlFile)); err == nil {
-		return p // the administrator may have emptied it
+	p := Preparation{Sysctls: map[string]string{}, MoveSettings: path == m.path(debianSettings)}
+	_, err := os.Lstat(m.path(SysctlFile))
+	hasFile := err == nil // the administrator may have emptied it
+	maySet := func(name string) bool { return !hasFile && sysctl.Source(m.root, name) == "" }
+	for name, value := range map[string]string{"kernel.panic": "30", "kernel.panic_on_oops": "1"} { // as in o2cb(7) of ocfs2-tools
+		if running, _ := smallfile.Read(sysctl.Path(m.root, name)); running == "0" && maySet(name) {
+			p.Sysctls[name] = value
+		}
 	}
-	p.Sysctls = map[string]string{"kernel.panic": "30", "kernel.panic_on_oops": "1"} // as in o2cb(7) of ocfs2-tools
-	configured := m.configuredSysctls()
-	maps.DeleteFunc(p.Sysctls, func(name, _ string) bool {
-		running, _ := smallfile.Read(m.sysctlPath(name))
-		return running != "0" || slices.ContainsFunc(configured, func(pattern string) bool {
-			matches, _ := filepath.Match(m.sysctlPath(pattern), m.sysctlPath(name))
-			return matches
-		})
-	})
+	for name, value := range sysctl.ForSendBuffer(m.root) {
+		if maySet(name) {
+			p.Sysctls[name] = value
+		} else {
+			p.BufferFixes = append(p.BufferFixes, sysctl.Command(m.root, name, value))
+		}
+	}
+	slices.Sort(p.BufferFixes)
 	return p
-}
-
-func (m *Machine) sysctlPath(name string) string {
-	return m.path("/proc/sys/" + strings.ReplaceAll(name, ".", "/"))
-}
-
-// configuredSysctls returns the names and patterns in the files of sysctl.d(5) and on the kernel's command line.
-func (m *Machine) configuredSysctls() (names []string) {
-	files := map[string]string{"": m.path("/etc/sysctl.conf")}
-	for _, folder := range []string{"/lib", "/usr/lib", "/usr/local/lib", "/run", "/etc"} { // a later file hides one of the same name
-		found, _ := filepath.Glob(m.path(folder + "/sysctl.d/*.conf"))
-		for _, file := range found {
-			files[filepath.Base(file)] = file
-		}
-	}
-	for _, file := range files {
-		text, _ := smallfile.Read(file)
-		for line := range strings.Lines(text) { // a comment matches no name
-			name, _, _ := strings.Cut(line, "=")
-			names = append(names, strings.Trim(name, "- \t\r\n"))
-		}
-	}
-	cmdline, _ := smallfile.Read(m.path("/proc/cmdline"))
-	for word := range strings.FieldsSeq(strings.ReplaceAll(cmdline, "-", "_")) {
-		name, _, _ := strings.Cut(word, "=")
-		if name == "panic" { // oops=panic shows in the running value
-			name = "sysctl.kernel.panic"
-		}
-		if name, is := strings.CutPrefix(name, "sysctl."); is {
-			names = append(names, name)
-		}
-	}
-	return names
 }
 
 // Prepare moves the settings, and sets the sysctls now and for each boot.
@@ -93,7 +66,7 @@ func (m *Machine) Prepare(_ context.Context, p Preparation) error {
 	if len(p.Sysctls) == 0 {
 		return nil
 	}
-	text := "# Written by o2cb_ctl: a node whose kernel fails restarts, so that the other nodes get its locks.\n"
+	text := "# Written by o2cb_ctl, so that the cluster survives the failure of a node. See init in o2cb_ctl(8).\n"
 	for _, name := range slices.Sorted(maps.Keys(p.Sysctls)) {
 		text += name + " = " + p.Sysctls[name] + "\n"
 	}
@@ -101,7 +74,7 @@ func (m *Machine) Prepare(_ context.Context, p Preparation) error {
 	err := m.commit(SysctlFile, text, 0o644)
 	for name, value := range p.Sysctls {
 		if err == nil {
-			err = smallfile.Set(m.sysctlPath(name), value)
+			err = smallfile.Set(sysctl.Path(m.root, name), value)
 		}
 	}
 	return err

@@ -50,6 +50,21 @@ func TestAdministratorsSysctls(t *testing.T) {
 	}
 }
 
+func TestPrepareSendBuffer(t *testing.T) {
+	const running, raised = "/proc/sys/net/ipv4/tcp_wmem", "4096 2097152 4194304\n"
+	f := newStockMachine(t)
+	f.write(running, "4096 16384 4194304\n")
+	f.write("/etc/sysctl.conf", "net.ipv4.tcp_wmem = 4096 16384 4194304\n")
+	if p := f.missingPreparation(); len(p.Sysctls) != 2 || len(p.BufferFixes) != 1 || !strings.Contains(p.BufferFixes[0], ">>/etc/sysctl.conf") {
+		t.Errorf("beside the administrator's value it would do %+v", p)
+	}
+	f.write("/etc/sysctl.conf", "")
+	f.must(f.Prepare(t.Context(), f.missingPreparation()))
+	if f.read(running) != raised || !strings.HasSuffix(f.read(SysctlFile), "\nnet.ipv4.tcp_wmem = "+raised) {
+		t.Errorf("the kernel has %q, and the file %q", f.read(running), f.read(SysctlFile))
+	}
+}
+
 func TestPrepare(t *testing.T) {
 	const own = "# mine\nO2CB_NODE=alpha\nO2CB_STORAGE_FENCING=true\nOTHER=1\n"
 	for old, want := range map[string]string{"": settings.Template(), own: own, "# driver." + debianAdvice + "\n" + own: "# driver.\n" + own} {

@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package doctor
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/o2cb-go/o2cb/internal/sysctl"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/o2net"
+)
+
+// sendBuffers warns if requests to a silent node can fill the send buffer of its connection. See fault 21 in
+// docs/kernel-faults.md.
+func (e *examination) sendBuffers(context.Context) []Result {
+	if e.wanted == nil || len(e.wanted.Nodes) < 2 {
+		return nil
+	}
+	raised := sysctl.ForSendBuffer(e.root)
+	var causes, fixes []string
+	for _, name := range slices.Sorted(maps.Keys(raised)) {
+		causes = append(causes, name+" is too low")
+		fixes = append(fixes, sysctl.Command(e.root, name, raised[name]))
+	}
+	fix := strings.Join(fixes, " && ")
+	if size := e.smallestSendBuffer(); size < sysctl.SendBuffer {
+		causes = append(causes, fmt.Sprintf("a socket of the cluster has only %d KiB", size>>10))
+		if fix != "" {
+			fix += "  # then "
+		}
+		fix += "reboot this node, or stop and start its cluster: a socket keeps its buffer"
+	}
+	if causes == nil {
+		return nil
+	}
+	return []Result{{"network", Warning, "send-buffer-small", "",
+		"under load, a full send buffer can crash this node when another one dies: " + strings.Join(causes, ", and "), fix}}
+}
+
+// smallestSendBuffer looks at the node manager's sockets. It returns at most sysctl.SendBuffer.
+func (e *examination) smallestSendBuffer() int {
+	size := sysctl.SendBuffer
+	if e.root != "/" || !e.status.Online {
+		return size
+	}
+	sockets, _ := o2net.Sockets(e.wanted) // without sock_diag(7), only the parameters are checked
+	for _, s := range sockets {
+		size = min(size, s.SendBuffer)
+	}
+	return size
+}
