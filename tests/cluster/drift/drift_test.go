@@ -49,7 +49,7 @@ func testSame(t *testing.T, c *lab.Cluster) {
 	if !strings.Contains(nobody, "configuration unknown: only root may ask") {
 		t.Errorf("status of nobody says %s", nobody)
 	}
-	if holders := n.MustShell("cd /dlm/o2cb-peers && ls").Stdout; holders != "fencing-0\nhere-0\nnode-0\n" {
+	if holders := n.MustShell("cd /dlm/o2cb-peers && ls").Stdout; holders != "fencing-0\nhere-0\nmounts-0\nnode-0\n" {
 		t.Errorf("after a status there are the locks %q", holders)
 	}
 }
