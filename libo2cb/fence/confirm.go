@@ -33,13 +33,14 @@ const failureLimit = 30 * time.Second
 // or fences it when the dead time is over. That does not need the service. With a device, it waits as long
 // on a disk that is not reserved. tell receives progress messages, and may be nil.
 //
-// It fails if a disk has failed or hung for 30 seconds. A child process reads the disks.
+// It fails with ENOTBLK or ENOENT if device is not the path of a block device, such as a mount point or LABEL=data.
+// It also fails if a disk has failed or hung for 30 seconds. A child process reads the disks.
 func Confirm(ctx context.Context, device string, tell func(string)) error {
 	m, name := host.Linux("/"), ""
 	if device != "" {
 		var err error
 		if _, name, err = findDevice(device); err != nil {
-			return nil // no heartbeat can run on it
+			return fmt.Errorf("confirm fencing: %w; name the block device of the volume", err)
 		}
 	}
 	return confirm(ctx, m, name, func(ctx context.Context) error { return confirmInChild(ctx, name, tell) })

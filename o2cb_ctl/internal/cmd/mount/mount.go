@@ -137,6 +137,9 @@ func fenceFirst(ctx context.Context, device string, confirm bool, stderr io.Writ
 	if !confirm {
 		return nil
 	}
+	if _, err := blockdev.ByPath(device).LinkedName(); err != nil {
+		return nil // not a block device, so no heartbeat can run on it
+	}
 	return fence.Confirm(ctx, device, func(news string) { cli.Printf(stderr, "%s: %s\n", Name, news) })
 }
 
