@@ -182,64 +182,93 @@ func delayOf(set *settings.Settings) (after time.Duration, act bool) {
 
 // watchPeer switches a node off when the rule suspects it, until ctx ends.
 func (s *Service) watchPeer(ctx context.Context, p *peer) {
-	r := &rule{node: p.number}
-	var surveyed *cluster.Cluster
-	var retry, linkRead time.Time
+	o := &observer{rule: rule{node: p.number}}
+	var retry time.Time
 	for range s.Every(ctx, pollInterval) {
 		before, set := s.change(p, nil)
-		c, now := s.Online(), s.Now()
-		if c != surveyed {
-			surveyed, r.replicated = c, slices.ContainsFunc(host.Regions(c), func(r cluster.Region) bool { return onDRBD(s.Machine, r.Device) })
-		}
-		var act, suspected, unanswered bool
-		var beat time.Time
-		var blocks map[cluster.Region]liveness.Block
-		var problem, fix string
-		r.after, act = delayOf(set)
-		s.Look(func(v *watch.View) {
-			if set.FenceAfter == settings.Never {
-				return
-			}
-			beat = v.LastBeat(p.number)
-			if problem, fix = r.problem(v); fix != "" {
-				problem += "; " + fix
-			}
-			unanswered = now.Sub(v.Answered[p.number]) > netSilence && now.Sub(beat) < c.Timing.DeadTime()
-			if suspected = r.silent(v, now); suspected {
-				blocks = v.Blocks(p.number)
-			}
-		})
-		// The list of connections is slow on a busy server.
-		linkAge := now.Sub(linkRead)
-		needsRecheck := linkAge >= time.Second && (unanswered || r.linkErr != nil)
-		if suspected || linkAge >= deviceCheckInterval || needsRecheck {
-			exists, active := r.link(s.Machine, c)
-			isLinkSilent := exists && !active
-			linkRead, suspected = now, suspected && isLinkSilent && !commandRuns(s.Machine, p.number)
-		}
+		seen := s.observe(o, set)
 		state, _ := s.change(p, func(state *peerState) {
-			state.suspect, state.problem, state.fix = suspected, problem, fix
+			state.suspect, state.problem, state.fix = seen.suspected, seen.problem, seen.fix
 		})
-		if problem != before.problem {
-			s.log.Warnf("%s", cmp.Or(problem, "the problem with the automatic fencing of node "+p.name+" has ended"))
-		}
-		if suspected && !before.suspect {
-			s.log.Warnf("%s", logtext.Suspects.With(p.name, fmt.Sprintf("%.1f", now.Sub(beat).Seconds())))
-			if !act {
-				s.log.Warnf("%s", logtext.DryRun.With(p.name))
-			}
-		}
-		if !suspected || !act || now.Before(retry) {
+		s.logChanges(p, before, seen)
+		if !seen.suspected || !seen.mayAct || seen.at.Before(retry) {
 			continue
 		}
 		failure, err := logtext.PowerOffFailed, errors.New("its fence device has not passed the check; type: o2cb_ctl fence --test "+p.name)
 		if state.trusted {
-			if err = s.switchOff(ctx, p, *r, now); err == nil {
-				failure, err = logtext.DeclaringFailed, s.declare(ctx, p, blocks, now)
+			if err = s.switchOff(ctx, p, o.rule, seen.at); err == nil {
+				failure, err = logtext.DeclaringFailed, s.declare(ctx, p, seen.blocks, seen.at)
 			}
 		}
-		if retry = s.Now().Add(powerOffRetryDelay); err != nil && ctx.Err() == nil {
+		retry = s.Now().Add(powerOffRetryDelay)
+		if err != nil && ctx.Err() == nil {
 			s.log.Warnf("%s", failure.With(p.name, err))
+		}
+	}
+}
+
+// observer is the state that observe keeps between two polls of a node.
+type observer struct {
+	rule     rule
+	surveyed *cluster.Cluster // the cluster for which rule.replicated was set
+	linkRead time.Time
+}
+
+// observation is the result of one poll of a node.
+type observation struct {
+	at, lastBeat time.Time
+	suspected    bool
+	mayAct       bool                              // the settings allow switching a suspect off
+	blocks       map[cluster.Region]liveness.Block // the heartbeat blocks of a suspect
+	problem, fix string                            // why automatic fencing does not work
+}
+
+// observe applies the rule to a node once. It switches nothing off.
+func (s *Service) observe(o *observer, set *settings.Settings) observation {
+	r, c, now := &o.rule, s.Online(), s.Now()
+	if c != o.surveyed {
+		o.surveyed = c
+		r.replicated = slices.ContainsFunc(host.Regions(c), func(r cluster.Region) bool { return onDRBD(s.Machine, r.Device) })
+	}
+	seen := observation{at: now}
+	r.after, seen.mayAct = delayOf(set)
+	var unanswered bool
+	s.Look(func(v *watch.View) {
+		if set.FenceAfter == settings.Never {
+			return
+		}
+		seen.lastBeat = v.LastBeat(r.node)
+		seen.problem, seen.fix = r.problem(v)
+		if seen.fix != "" {
+			seen.problem += "; " + seen.fix
+		}
+		unanswered = now.Sub(v.Answered[r.node]) > netSilence && now.Sub(seen.lastBeat) < c.Timing.DeadTime()
+		seen.suspected = r.silent(v, now)
+		if seen.suspected {
+			seen.blocks = v.Blocks(r.node)
+		}
+	})
+	// The list of connections is slow on a busy server.
+	linkAge := now.Sub(o.linkRead)
+	needsRecheck := linkAge >= time.Second && (unanswered || r.linkErr != nil)
+	if seen.suspected || linkAge >= deviceCheckInterval || needsRecheck {
+		exists, active := r.link(s.Machine, c)
+		isLinkSilent := exists && !active
+		o.linkRead = now
+		seen.suspected = seen.suspected && isLinkSilent && !commandRuns(s.Machine, r.node)
+	}
+	return seen
+}
+
+// logChanges logs a problem that has begun or ended, and a new suspicion.
+func (s *Service) logChanges(p *peer, before peerState, seen observation) {
+	if seen.problem != before.problem {
+		s.log.Warnf("%s", cmp.Or(seen.problem, "the problem with the automatic fencing of node "+p.name+" has ended"))
+	}
+	if seen.suspected && !before.suspect {
+		s.log.Warnf("%s", logtext.Suspects.With(p.name, fmt.Sprintf("%.1f", seen.at.Sub(seen.lastBeat).Seconds())))
+		if !seen.mayAct {
+			s.log.Warnf("%s", logtext.DryRun.With(p.name))
 		}
 	}
 }
