@@ -124,7 +124,7 @@ func TestRegionsRefused(t *testing.T) {
 			func(m *Manager) error { _, err := m.StartRegions(t.Context(), "", nil); return err }, ErrNoRegions, []string{"o2cb add-heartbeat"}},
 		{"start beside a half", func(f map[string]string) {
 			f["sys/kernel/config/cluster/web/heartbeat/"+regionA+"/dev"] = "\n"
-			f["sys/kernel/config/cluster/web/heartbeat/"+regionA+"/pid"] = "471\n" // of no thread any more
+			f["sys/kernel/config/cluster/web/heartbeat/"+regionA+"/pid"] = "4711000\n" // of no thread any more
 		},
 			func(m *Manager) error { _, err := m.StartRegions(t.Context(), "", nil); return err }, heartbeat.ErrHalfStarted, []string{regionA, "reboot"}},
 		{"stop below a mount", func(f map[string]string) {

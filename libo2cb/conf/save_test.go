@@ -335,3 +335,19 @@ func TestSaveReportsWhereItFails(t *testing.T) {
 	}
 	wantFile(t, path, web, 0o600)
 }
+
+func TestSaveRefusesErrors(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "cluster.conf")
+	writeFile(t, path, web, 0o600)
+	f, _, err := Load(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := f.AddNode("web", testNode("n", 255)); err != nil {
+		t.Fatal(err)
+	}
+	if err := f.Save(t.Context()); !errors.As(err, new(*InvalidError)) {
+		t.Errorf("Save() = %v, want an InvalidError", err)
+	}
+	wantFile(t, path, web, 0o600)
+}

@@ -25,7 +25,7 @@ var web = map[string]string{
 	"cluster/web/heartbeat/mode":                                             "global\n",
 	"cluster/web/heartbeat/dead_threshold":                                   "31\n",
 	"cluster/web/heartbeat/1F548B5454764008ABB6D1F903252F86/dev":             "sda1\n",
-	"cluster/web/heartbeat/1F548B5454764008ABB6D1F903252F86/pid":             "471\n",
+	"cluster/web/heartbeat/1F548B5454764008ABB6D1F903252F86/pid":             "4711000\n",
 	"cluster/web/heartbeat/1F548B5454764008ABB6D1F903252F86/blocks":          "255\n",
 	"cluster/web/heartbeat/1F548B5454764008ABB6D1F903252F86/start_block":     "2048\n",
 	"cluster/web/heartbeat/1F548B5454764008ABB6D1F903252F86/block_bytes":     "512\n",

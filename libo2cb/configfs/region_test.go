@@ -24,7 +24,7 @@ func TestDropFailed(t *testing.T) {
 		pid  string // what the attribute holds
 		half bool
 	}{
-		{"interrupted", "471\n", true},
+		{"interrupted", "4711000\n", true},
 		{"refused", "", false},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -170,5 +170,20 @@ func TestFindThread(t *testing.T) {
 		if got, err := findThread(root, region); got != want || err != nil {
 			t.Errorf("%s: %d, %v, want %d", region, got, err, want)
 		}
+	}
+}
+
+// Removing such a region can crash the kernel.
+func TestRemoveHalfStartedRegion(t *testing.T) {
+	fs, root := fixture(t, web)
+	region := filepath.Join(root, "cluster/web/heartbeat/R")
+	if err := os.Mkdir(region, 0o755); err != nil {
+		t.Fatal(err)
+	}
+	for name, value := range map[string]string{"dev": "", "blocks": "255\n", "pid": "4711000\n"} { // no process has that PID
+		put(t, filepath.Join(region, name), value)
+	}
+	if err := fs.RemoveRegion("web", "R"); !errors.Is(err, ErrHalfStarted) {
+		t.Errorf("RemoveRegion() = %v, want ErrHalfStarted", err)
 	}
 }
