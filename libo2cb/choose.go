@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/o2cb-go/o2cb/internal/procfs"
 	"github.com/o2cb-go/o2cb/internal/smallfile"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
@@ -169,7 +170,7 @@ func (m *Manager) markLocal(c *cluster.Cluster) (*cluster.Cluster, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the addresses of this host: %w", err)
 	}
-	if !onHost(hosts, local.Address) {
+	if !onHost(hosts, local.Address) && !procfs.New(m.root).Image() { // an image has no addresses yet
 		return nil, &LocalAddressError{Node: *local, Hosts: hosts}
 	}
 	marked := *c
@@ -210,7 +211,7 @@ func (m *Manager) local(c *cluster.Cluster) (*cluster.Node, error) {
 		}
 		hostname, err := smallfile.Read(m.path("proc/sys/kernel/hostname")) // proc(5)
 		if err != nil {
-			return nil, fmt.Errorf("read the host name: %w", err)
+			return nil, fmt.Errorf("read the host name: %w; name this node with --local-node or O2CB_NODE", err)
 		}
 		return c.LocalNode(hostname)
 	}

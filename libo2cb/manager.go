@@ -30,6 +30,8 @@ const DefaultConfig = "/etc/ocfs2/cluster.conf"
 // Options configure a Manager. The zero value manages this machine with its usual files.
 type Options struct {
 	// Root is the root directory of the managed system. Empty means "/". It does not apply to Config.
+	// It may be an empty folder or an image. Calls that only read or preview then see a machine with
+	// nothing loaded. Such a machine has no host name, so set LocalNode.
 	Root string
 	// Config is the configuration file. Empty means DefaultConfig under Root.
 	Config string

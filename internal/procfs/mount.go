@@ -230,6 +230,9 @@ func (f FS) eachMount(pid int, do func(id int, line []byte) error) error {
 		}
 		return bad == nil
 	})
+	if err != nil && f.Image() {
+		return nil
+	}
 	if err == nil && bad != nil {
 		err = fmt.Errorf("read %s: %w", path, bad)
 	}

@@ -38,6 +38,27 @@ func (f FS) Path(rel string) string { return filepath.Join(f.root, rel) }
 // Own reports whether f shows the processes of this machine.
 func (f FS) Own() bool { return f.root == "/" }
 
+// Image reports whether the root is a folder in which no kernel runs: its proc, sys and dlm are missing or empty.
+// An image has no processes and no mounts. This machine is never an image, even if its /proc is not mounted.
+func (f FS) Image() bool {
+	if f.Own() {
+		return false
+	}
+	root, err := os.Stat(f.root)
+	own, ownErr := os.Stat("/")
+	if err != nil || ownErr != nil || os.SameFile(root, own) {
+		return false
+	}
+	for _, dir := range []string{"proc", "sys", "dlm"} {
+		entries, err := os.ReadDir(f.Path(dir))
+		unreadable := err != nil && !errors.Is(err, fs.ErrNotExist)
+		if unreadable || len(entries) > 0 {
+			return false
+		}
+	}
+	return true
+}
+
 // Process returns the directory of a process.
 func (f FS) Process(pid int) string { return f.Path("proc/" + strconv.Itoa(pid)) }
 
@@ -49,6 +70,9 @@ func (f FS) Pids() ([]int, error) {
 			pids = append(pids, pid)
 		}
 	})
+	if err != nil && f.Image() {
+		return nil, nil
+	}
 	slices.Sort(pids)
 	return pids, err
 }

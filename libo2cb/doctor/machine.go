@@ -24,6 +24,9 @@ import (
 // faults that affect this cluster.
 func (e *examination) kernel(context.Context) []Result {
 	const check = "kernel"
+	if procfs.New(e.root).Image() {
+		return nil
+	}
 	results := e.driver()
 	if other := e.status.Stack.ClusterStack; other != "" && other != stack.Label {
 		results = append(results, Result{check, Warning, "other-stack", other, "the kernel is set to the cluster stack " + other,
@@ -61,7 +64,8 @@ func (e *examination) driver() []Result {
 	folder := e.path(filepath.Join("lib/modules", release))
 	if _, err := os.Stat(folder); errors.Is(err, fs.ErrNotExist) {
 		return []Result{{check, Error, "modules-missing", release, fmt.Sprintf("the modules of the running kernel, Linux %s, are not installed", release),
-			"restart the machine if its kernel was upgraded, or install this version again"}}
+			"after an upgrade of the kernel, reboot; in a container, load the modules on its host; " +
+				"to see the steps without loading anything, type: o2cb_ctl online --dry-run"}}
 	}
 	// modules.dep(5) has a line for each module, which starts with its path, such as
 	// kernel/fs/ocfs2/ocfs2_stack_o2cb.ko.xz.

@@ -15,6 +15,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/internal/diskfull"
 	"github.com/o2cb-go/o2cb/internal/lockfile"
+	"github.com/o2cb-go/o2cb/internal/procfs"
 )
 
 // lockFile makes processes that change the cluster wait for each other. It is never removed,
@@ -53,6 +54,9 @@ func LockOf(ctx context.Context) *os.File {
 
 // flock takes the lock file; how is LOCK_EX or LOCK_SH of flock(2).
 func (r *Runner) flock(ctx context.Context, how int) (locked context.Context, unlock func(), err error) {
+	if procfs.New(r.Root).Image() { // a success would hide a wrong root
+		return nil, nil, fmt.Errorf("no kernel runs below %s: %s: %w; correct --root, or use --dry-run", r.Root, r.path("proc/self"), unix.ENOENT)
+	}
 	limited, cancel := context.WithTimeoutCause(ctx, r.Wait, ErrLocked)
 	defer cancel()
 	f, err := r.TakeLock(limited, how)

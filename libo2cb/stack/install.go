@@ -12,6 +12,9 @@ import (
 	"github.com/o2cb-go/o2cb/internal/smallfile"
 )
 
+// previewAdvice names the command that works on a machine that cannot load the stack.
+const previewAdvice = "to see the steps without loading anything, type: o2cb_ctl online --dry-run"
+
 // installAdvice returns advice on how to get a module that the running kernel lacks: install the
 // distribution's package or, if an upgrade has removed this kernel's modules, reboot.
 func (h host) installAdvice() string {
@@ -24,7 +27,8 @@ func (h host) installAdvice() string {
 		return err == nil
 	})
 	if !there {
-		return fmt.Sprintf("the modules of the running kernel, %s, are not in /lib/modules: after an upgrade of the kernel reboot; in a container load them on its host", release)
+		return fmt.Sprintf("the modules of the running kernel, %s, are not in /lib/modules: after an upgrade of the kernel reboot; in a container load them on its host; %s",
+			release, previewAdvice)
 	}
 	return h.kernelPackage(release)
 }

@@ -31,4 +31,14 @@ func TestMissingModuleNamesThePackage(t *testing.T) {
 	if got := (host{root: root}).installAdvice(); !strings.Contains(got, "reboot") || strings.Contains(got, "apt") {
 		t.Errorf("after an upgrade: %q", got)
 	}
+	if got := (host{root: root}).explainModprobe("Module configfs not found"); !strings.Contains(got, "o2cb_ctl online --dry-run") {
+		t.Errorf("in a container: %q", got)
+	}
+}
+
+func TestLoadRefusesImage(t *testing.T) {
+	actions, err := New(t.TempDir(), nil).Load(t.Context(), nil)
+	if err == nil || !strings.Contains(err.Error(), "no kernel runs") {
+		t.Errorf("Load() = %v, %v", actions, err)
+	}
 }

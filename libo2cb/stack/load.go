@@ -9,11 +9,13 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"syscall"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/internal/diskfull"
 	"github.com/o2cb-go/o2cb/internal/dlmfs"
+	"github.com/o2cb-go/o2cb/internal/procfs"
 	"github.com/o2cb-go/o2cb/internal/smallfile"
 )
 
@@ -42,6 +44,9 @@ func (e *ActiveStackError) Error() string {
 // It fails with an [*ActiveStackError] while a file system or a domain of
 // another stack is in use.
 func (s *Stack) Load(ctx context.Context, observe func(Action)) ([]Action, error) {
+	if procfs.New(s.root).Image() { // its modules must not get into this machine's kernel
+		return nil, fmt.Errorf("load: no kernel runs below %s: %s: %w; %s", s.root, s.path("proc/self"), syscall.ENOENT, previewAdvice)
+	}
 	l := &loading{Stack: s, ctx: ctx, done: newActions(observe)}
 	err := l.run()
 	return l.done.list, err

@@ -168,6 +168,9 @@ func (s *Stack) Mounts(fstype string) ([]Mount, error) {
 // hasType reports whether the kernel knows a file system type. /proc/filesystems has one per line,
 // after a tab. "nodev" precedes it if the type needs no device.
 func (s *Stack) hasType(fstype string) (bool, error) {
+	if procfs.New(s.root).Image() {
+		return false, nil
+	}
 	text, err := smallfile.Read(s.path("proc/filesystems"))
 	if err != nil {
 		return false, err

@@ -41,6 +41,9 @@ type host struct {
 // mount mounts a pseudo file system, on which no program may run and no device may be used.
 func (host) mount(source, target, fstype string) error {
 	err := unix.Mount(source, target, fstype, unix.MS_NOSUID|unix.MS_NODEV|unix.MS_NOEXEC, "")
+	if errors.Is(err, os.ErrPermission) { // as in a container
+		return fmt.Errorf("mount %s on %s: %w; %s", fstype, target, err, previewAdvice)
+	}
 	if err != nil {
 		return fmt.Errorf("mount %s on %s: %w", fstype, target, err)
 	}
@@ -129,8 +132,8 @@ func (h host) findModprobe() (string, error) {
 	}
 	program, err := exec.LookPath("modprobe")
 	if err != nil {
-		return "", fmt.Errorf("modprobe is neither in %s nor in PATH; install kmod: %w",
-			strings.Join(h.places, " nor in "), err)
+		return "", fmt.Errorf("modprobe is neither in %s nor in PATH; install kmod: %w; in a container load the modules on its host; %s",
+			strings.Join(h.places, " nor in "), err, previewAdvice)
 	}
 	return program, nil
 }

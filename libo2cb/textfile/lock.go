@@ -29,8 +29,8 @@ type Lock struct {
 
 // Acquire waits until it holds the lock for target, a path returned by Resolve. The lock excludes
 // editors in this and other processes. Acquire creates the last directory of the path with mode
-// 0755 if it is missing, and removes the leftovers of killed editors. The lock file, .NAME.lock,
-// stays next to the file.
+// 0755 if it is missing, and likewise a directory etc just above it. It removes the leftovers of
+// killed editors. The lock file, .NAME.lock, stays next to the file.
 //
 // The error is an *Error. It wraps ErrLocked if another editor does not finish before ctx ends, or
 // within Wait if ctx has no deadline. It wraps ErrNotRegular if target is not a regular file.
@@ -55,8 +55,14 @@ func (l *Lock) Release() {
 	_ = l.held.Close() // nothing was written through it
 }
 
-// makeDirectory creates dir if it is missing, and syncs its parent.
+// makeDirectory creates dir if it is missing, and syncs its parent. It also creates the etc of an
+// empty root. Any other missing parent is an error, because the path is probably misspelt.
 func makeDirectory(dir string) error {
+	if parent := filepath.Dir(dir); filepath.Base(parent) == "etc" {
+		if err := makeDirectory(parent); err != nil {
+			return err
+		}
+	}
 	if made, err := smallfile.MakeDirectory(dir); !made || err != nil {
 		return err
 	}

@@ -395,10 +395,17 @@ func TestScanCancelled(t *testing.T) {
 }
 
 func TestScanWithoutSysfs(t *testing.T) {
-	if _, err := Scan(t.Context(), t.TempDir()); !errors.Is(err, unix.ENOENT) {
+	root := t.TempDir()
+	if _, err := Scan(t.Context(), root); err != nil {
+		t.Errorf("an empty root: %v", err)
+	}
+	if err := os.MkdirAll(filepath.Join(root, "proc/self"), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := Scan(t.Context(), root); !errors.Is(err, unix.ENOENT) {
 		t.Errorf("error %v, want ENOENT", err)
 	}
-	if _, err := Find(t.Context(), t.TempDir(), "00"); !errors.Is(err, unix.ENOENT) {
+	if _, err := Find(t.Context(), root, "00"); !errors.Is(err, unix.ENOENT) {
 		t.Errorf("error %v, want ENOENT", err)
 	}
 }

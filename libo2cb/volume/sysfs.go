@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/internal/blockdev"
+	"github.com/o2cb-go/o2cb/internal/procfs"
 )
 
 // blockDevice holds the attributes of one block device in sysfs.
@@ -46,7 +47,7 @@ type machine struct {
 // which have no number and cannot be opened.
 func list(root string) (*machine, error) {
 	entries, err := blockdev.List(root)
-	if err != nil {
+	if err != nil && !procfs.New(root).Image() {
 		return nil, &Error{
 			Op:    "list block devices in",
 			Path:  filepath.Join(root, blockdev.ClassDir),
