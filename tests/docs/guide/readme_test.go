@@ -5,11 +5,14 @@ package guide
 import (
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
+	"syscall"
 	"testing"
 
+	"github.com/o2cb-go/o2cb/internal/usertest"
 	"github.com/o2cb-go/o2cb/tests/harness/lab"
 	"github.com/o2cb-go/o2cb/tests/harness/repo"
 	"github.com/o2cb-go/o2cb/tests/harness/rig"
@@ -86,12 +89,34 @@ func (e example) compare(t *testing.T, printed string) {
 	}
 }
 
-// TestReadme types the README's examples and compares their output. TestWebGuide in packaging/distributions types
+// TestTryIt types the README's commands that need only Go. Root runs the product as an ordinary user.
+func TestTryIt(t *testing.T) {
+	checkout, user := t.TempDir(), (*syscall.Credential)(nil)
+	if os.Geteuid() == 0 {
+		checkout, user = usertest.Dir(t), &syscall.Credential{Uid: usertest.Nobody, Gid: usertest.Nobody}
+	}
+	for _, e := range examples(t, "$") {
+		if strings.HasPrefix(e.command, "go ") { // it needs the caller's caches, and must not replace the bin/o2cb_ctl of other tests
+			command := strings.Replace(e.command, "-o bin/", `-o "$1"/bin/`, 1)
+			e.compare(t, output(t, "env", "--chdir", repo.Path("."), "TMPDIR="+t.TempDir(), "sh", "-c", command, "sh", checkout))
+			if user != nil {
+				output(t, "chown", "-R", fmt.Sprint(user.Uid), checkout)
+			}
+			continue
+		}
+		cmd := exec.CommandContext(t.Context(), "sh", "-c", e.command)
+		cmd.Dir, cmd.Env, cmd.SysProcAttr = checkout, []string{"PATH=/usr/bin:/bin"}, &syscall.SysProcAttr{Credential: user}
+		printed, err := cmd.CombinedOutput()
+		if err != nil {
+			t.Errorf("%s: %v", e.command, err)
+		}
+		e.compare(t, string(printed))
+	}
+}
+
+// TestReadme types the README's examples for root and compares their output. TestWebGuide in packaging/distributions types
 // its service.
 func TestReadme(t *testing.T) {
-	for _, e := range examples(t, "$") {
-		e.compare(t, output(t, "env", "--chdir", repo.Path("."), "TMPDIR="+t.TempDir(), "sh", "-c", e.command))
-	}
 	program := buildLockExample(t)
 
 	c := lab.Start(t, lab.Nodes(1), lab.Names("alpha"), lab.Disk("data", "64M"), lab.BootLimit(patience), lab.RunLimit(patience))
