@@ -24,8 +24,6 @@ import (
 	"github.com/o2cb-go/o2cb/libo2dlm"
 )
 
-// its job
-
 // Config configures a daemon and locates its files. The zero value describes the system's daemon.
 // The settings socket, clstat and log in the table take precedence.
 type Config struct {

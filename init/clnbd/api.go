@@ -106,6 +106,8 @@ func (e *UnknownError) Error() string {
 }
 
 // InUseError reports that a disk cannot be detached because it is in use.
+//
+// Deprecated: no function returns this type. [Client.Stop] reports a disk in use with a plain error.
 type InUseError struct {
 	Client config.Client
 	Users  []string // "mounted on /srv", …

@@ -3,6 +3,8 @@
 // Package export negotiates a disk with an NBD server, and can read from that disk before the
 // connection is passed on. It requests only features that the kernel's driver supports. The
 // protocol is specified in proto.md of the nbd project.
+//
+// This package exists for clnbd itself. Other programs should use package clnbd.
 package export
 
 import (
@@ -123,7 +125,7 @@ func (n *negotiation) greet() error {
 	if err := binary.Read(n.conn, binary.BigEndian, &greeting); err != nil {
 		if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 			return &Refused{"the server closed the connection before its greeting",
-				"it lets other machines in, or fewer connections: see its list of clients, --shared=0 of qemu-nbd, maxconnections of nbd-server"}
+				"check the server's allowed clients and its connection limit: --shared=0 of qemu-nbd, maxconnections of nbd-server"}
 		}
 		return fmt.Errorf("wait for the server's greeting: %w", err)
 	}
@@ -163,7 +165,7 @@ func (n *negotiation) readReply(option uint32) (kind uint32, data []byte, err er
 	}
 	n.awaitingTLSResult = false // the server has accepted the certificate
 	if head.Magic != magicReply || head.Option != option || head.Length > maxReply {
-		return 0, nil, &Refused{"the server's answer is not one of the protocol", "check the port, and that the server is whole"}
+		return 0, nil, &Refused{"invalid NBD reply", "check the port"}
 	}
 	data = make([]byte, head.Length)
 	if _, err := io.ReadFull(n.conn, data); err != nil {
@@ -233,7 +235,7 @@ func (n *negotiation) list() ([]string, error) {
 			return names, err
 		}
 		if kind != repServer || len(data) < 4 || binary.BigEndian.Uint32(data) > uint32(len(data)-4) {
-			return nil, &Refused{"the server's list of disks is not one of the protocol", ""}
+			return nil, &Refused{"invalid NBD reply in the list of disks", ""}
 		}
 		names = append(names, string(data[4:4+binary.BigEndian.Uint32(data)]))
 	}
@@ -262,7 +264,7 @@ func (n *negotiation) choose(name string) (Export, error) {
 		case kind == repAck:
 			return e, e.check()
 		case kind != repInfo || len(data) < 2:
-			return e, &Refused{"the server's answer about a disk is not one of the protocol", ""}
+			return e, &Refused{"invalid NBD reply about a disk", ""}
 		}
 		switch info := data[2:]; binary.BigEndian.Uint16(data) {
 		case infoExport:
@@ -412,7 +414,7 @@ func NewDisk(conn io.ReadWriter, e Export) *Disk { return &Disk{conn: conn, expo
 // past the end of the disk.
 func (d *Disk) ReadAt(p []byte, at int64) (int, error) {
 	if at < 0 {
-		return 0, errors.New("a place before the disk's start")
+		return 0, errors.New("negative offset")
 	}
 	block := int64(max(d.export.MinBlock, 512))
 	from, to := at/block*block, (at+int64(len(p))+block-1)/block*block
@@ -448,7 +450,7 @@ func (d *Disk) read(at int64, length int) ([]byte, error) {
 		return nil, err
 	}
 	if reply.Magic != magicSimple || reply.Handle != d.handle {
-		return nil, &Refused{"the server's answer is not one of the protocol", ""}
+		return nil, &Refused{"invalid NBD reply", ""}
 	}
 	if reply.Error != 0 {
 		return nil, &Refused{fmt.Sprintf("the server answers with error %d", reply.Error), "see its log"}

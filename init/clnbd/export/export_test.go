@@ -94,7 +94,7 @@ func TestRefused(t *testing.T) {
 		"wants TLS":                  say(greeting(), reply(optGo, errTLS)),
 		"no disk of that name":       say(greeting(), reply(optGo, errUnknown)),
 		"error 99":                   say(greeting(), reply(optGo, repError|99)),
-		"not one of the protocol":    say(greeting(), "a lot of rubbish that is no reply"),
+		"invalid NBD reply":          say(greeting(), "a lot of rubbish that is no reply"),
 		"does not say its size":      say(greeting(), reply(optGo, repAck)),
 		"about a disk":               say(greeting(), reply(optGo, repServer)),
 		"without end":                many,
@@ -131,7 +131,7 @@ func TestTLS(t *testing.T) {
 		"does not offer TLS":                  say(greeting(), reply(optStartTLS, errPolicy, "TLS not allowed on this server"), disk(1<<20, 1, 512)),
 		"without it this disk is not used":    say(greeting(), reply(optStartTLS, errUnsup), disk(1<<20, 1, 512)),
 		"and without it this disk is not use": say(greeting(), reply(optStartTLS, repInfo), disk(1<<20, 1, 512)),
-		"not one of the protocol":             say(greeting(), disk(1<<20, 1, 512)),
+		"invalid NBD reply":                   say(greeting(), disk(1<<20, 1, 512)),
 		"does not accept this machine's cert": say(greeting(), ready),
 	} {
 		s := &script{Reader: bytes.NewReader(said)}

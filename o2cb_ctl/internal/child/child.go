@@ -144,7 +144,7 @@ func (s Starter) Start(ctx context.Context, r heartbeat.Request) (*heartbeat.Res
 			r.Progress(p[0].Elapsed, p[0].Expected)
 		}
 	}
-	if err := Answers(ctx, r.Device); err != nil {
+	if err := CheckResponds(ctx, r.Device); err != nil {
 		return nil, &heartbeat.Error{Op: "start", Cluster: r.Cluster, Device: r.Device, Err: err}
 	}
 	results, err := s.start(ctx, newStartRequest(r.Cluster, false, r), progress)

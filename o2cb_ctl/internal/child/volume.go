@@ -118,9 +118,9 @@ func Survey(ctx context.Context, root string, devices []string) (volumes []*volu
 	return a.Volumes, problems, nil
 }
 
-// Answers makes sure that a disk does, as a process that opens it otherwise hangs,
-// with the locks that it holds.
-func Answers(ctx context.Context, device string) error {
+// CheckResponds fails if a disk does not respond. A process that opened such a disk would hang
+// while it holds its locks.
+func CheckResponds(ctx context.Context, device string) error {
 	_, problems, err := Survey(ctx, "/", []string{device})
 	for _, p := range problems {
 		if errors.Is(p, unix.ETIMEDOUT) {
@@ -277,7 +277,7 @@ func RegionOn(ctx context.Context, target libo2cb.Target) (string, error) {
 	if target.Device == "" {
 		return target.Region, nil
 	}
-	if err := Answers(ctx, target.Device); err != nil {
+	if err := CheckResponds(ctx, target.Device); err != nil {
 		return "", err
 	}
 	return libo2cb.RegionOf(target.Device)

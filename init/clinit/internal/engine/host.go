@@ -136,7 +136,7 @@ func OpenHost(o HostOptions, saved Record) (Machine, error) {
 	isCheck := func(name string) bool { return strings.Contains(name, ".check_") }
 	ended = slices.DeleteFunc(ended, isCheck)
 	if len(ended) > 0 {
-		o.Log.Warnf("ended what no record names: %q", ended)
+		o.Log.Warnf("killed leftover processes: %q", ended)
 	}
 	return h, nil
 }

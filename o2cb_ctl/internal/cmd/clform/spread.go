@@ -255,18 +255,18 @@ func (b *builder) copy(ctx context.Context, t *target, config build.Config) erro
 			return err
 		}
 	}
-	_, taken := b.send(ctx, t, config, "--take")
-	if taken == nil && t.older() {
-		_, taken = b.remote(ctx, t.Node, nil, "[ ! -d /run/systemd/system ] || systemctl daemon-reload")
+	_, sendErr := b.send(ctx, t, config, "--take")
+	if sendErr == nil && t.older() {
+		_, sendErr = b.remote(ctx, t.Node, nil, "[ ! -d /run/systemd/system ] || systemctl daemon-reload")
 	}
 	there, err := b.fetch(ctx, t.Node)
 	if err != nil {
-		return fmt.Errorf("it is not known which files it has: %w", cmp.Or(taken, err))
+		return fmt.Errorf("it is not known which files it has: %w", cmp.Or(sendErr, err))
 	}
 	if err := checkCopied(config, there); err != nil {
-		return errors.Join(taken, err)
+		return errors.Join(sendErr, err)
 	}
-	return notReloaded(taken)
+	return notReloaded(sendErr)
 }
 
 func notReloaded(err error) error {

@@ -21,7 +21,7 @@ func checkedRegion(ctx context.Context, env *front.Env, of, operand string) (str
 		return target.Region, err
 	}
 	device := target.Below(env.Root).Device
-	if err := child.Answers(ctx, device); err != nil {
+	if err := child.CheckResponds(ctx, device); err != nil {
 		return "", err
 	}
 	place, err := volume.Locate("/", device)
