@@ -8,6 +8,8 @@
 // [Look] compares the device with the other devices of this machine. [Watch] reads which nodes
 // write to it, and [Confirm] reads that again after the start. All three only read.
 //
+// This package exists for the product itself. Other programs should start at package libo2cb.
+//
 // To learn which nodes are alive, use package beat.
 package admission
 

@@ -4,6 +4,8 @@
 // and whether a machine writes there that should not. It starts and stops nothing, and writes
 // to no disk.
 //
+// This package exists for the product itself. Other programs should start at package libo2cb.
+//
 // If a disk does not answer, the process that reads it hangs, and not even SIGKILL ends it. A
 // program that must not hang reads in a child process, see [BlockReader].
 //

@@ -3,6 +3,8 @@
 // Package evict ends the use of this node's cluster: it asks processes to release their locks,
 // terminates and kills those that use a volume or hold a lock, and unmounts the volumes.
 //
+// This package exists for the product itself. Other programs should start at package libo2cb.
+//
 // To find out who uses the cluster, use package usage, which changes nothing.
 package evict
 

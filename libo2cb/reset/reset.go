@@ -8,6 +8,8 @@
 //	}
 //	reset.Now(why)
 //
+// This package exists for the product itself. Other programs should start at package libo2cb.
+//
 // After the restart, Read returns the reasons.
 //
 // If the restart can wait until programs have ended and data is written, use systemctl reboot.

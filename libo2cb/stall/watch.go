@@ -10,6 +10,8 @@
 //   - A node writes heartbeats, but its network connection is silent or lost.
 //   - After one of these, the kernel replays the journal of a dead node.
 //
+// This package exists for the product itself. Other programs should start at package libo2cb.
+//
 // It cannot see that another node has lost a disk which has no heartbeat region.
 //
 // The package needs root, but not debugfs. It writes nothing. A child process, o2cb-stall, reads the disks, so

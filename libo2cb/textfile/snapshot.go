@@ -8,6 +8,8 @@
 //		return edited(was.Text), nil
 //	})
 //
+// This package exists for the product itself. Other programs should start at package libo2cb.
+//
 // Do not use it for a file that programs append to, or that they keep open.
 package textfile
 

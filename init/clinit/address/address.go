@@ -4,6 +4,8 @@
 // Before it adds an address, it checks that no other machine answers for it. Afterwards it
 // announces the new location to the neighbours.
 //
+// This package exists for clinit itself. Other programs should use the packages clinit and cltab.
+//
 // Address lines run as a separate process of the program that imports this package, so killing the
 // daemon does not interrupt them.
 package address

@@ -5,6 +5,8 @@
 //   - A note is a short text under a name, in memory only. [Say] writes it and [Hear] reads it.
 //   - A [Card] is a note with a node's status and configuration checksums. [Show] writes it and [Seek] reads it.
 //   - A [Wish] is the desired state of a group. [Wishes] replicates it to the disk of every node.
+//
+// This package exists for clinit itself. Other programs should use the packages clinit and cltab.
 package board
 
 import (

@@ -4,6 +4,8 @@
 // cluster.conf, clinit's table, the files of guests, NFS packages and fence devices, and the settings that
 // are not specific to a node. It reads, compares and writes them on one machine. The caller
 // transfers them between machines.
+//
+// This package exists for clinit itself. Other programs should use the packages clinit and cltab.
 package build
 
 import (

@@ -10,6 +10,8 @@
 //	g.Started(1, now)
 //	g.Ended(1, 0, false, now)
 //
+// This package exists for clinit itself. Other programs should use the packages clinit and cltab.
+//
 // A Group can be saved as JSON, so that a new daemon can resume the work of one that was killed. It
 // is not safe for concurrent use.
 package group

@@ -3,6 +3,8 @@
 // Package migrate converts the configurations of older cluster managers: OpenMosix::HA, the NFS
 // toolkit of Serviceguard, and Linuxha.net. It converts only what has a certain equivalent, and
 // lists everything else with its position.
+//
+// This package exists for clinit itself. Other programs should use the packages clinit and cltab.
 package migrate
 
 import (

@@ -8,6 +8,8 @@
 //	err := k.Keep(ctx, func(ctx context.Context) error {
 //		return clinit.Run(ctx, config) // returns when nothing runs any more
 //	})
+//
+// This package exists for clinit itself. Other programs should use the packages clinit and cltab.
 package owner
 
 import (

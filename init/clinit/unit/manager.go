@@ -2,6 +2,8 @@
 
 // Package unit runs the lines of a table that are systemd units. Only clinit starts, watches and
 // stops such a unit: Generate adds a condition to it that only a Manager satisfies.
+//
+// This package exists for clinit itself. Other programs should use the packages clinit and cltab.
 package unit
 
 import (

@@ -2,6 +2,8 @@
 
 // Package witness is a tiebreaker: it helps the right node to survive a network partition between two nodes.
 //
+// This package exists for clinit itself. Other programs should use the packages clinit and cltab.
+//
 // The kernel then keeps the node with the lower number, even if it is that node's network that
 // failed. Addresses outside the cluster, the known connections, distinguish the two cases. If the
 // node that the kernel would keep gets no replies at all, it resets itself early enough for the
