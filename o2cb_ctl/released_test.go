@@ -94,3 +94,18 @@ func flagLines(flags *pflag.FlagSet) []string {
 	})
 	return lines
 }
+
+// TestReleasedProblems looks for the problem codes of the last release. tests/tree compares the list with the source.
+func TestReleasedProblems(t *testing.T) {
+	list, err := os.ReadFile("../internal/problemcode/codes.txt")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var codes []string
+	for line := range strings.Lines(string(list)) {
+		code, _, _ := strings.Cut(line, ":")
+		codes = append(codes, code)
+	}
+	holdReleased(t, "problems.txt", codes, "keep the problem code: alerts and other nodes compare it",
+		func(code string) bool { return slices.Contains(codes, code) })
+}
