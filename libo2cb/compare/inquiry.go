@@ -5,6 +5,8 @@
 // configuration and asks for the others through package peers. If a node does not answer, it
 // uses the heartbeat blocks and the kernel's log.
 //
+// This package exists for the product itself. Other programs should start at package libo2cb.
+//
 // Do not use it to compare configuration files that are not in use.
 package compare
 

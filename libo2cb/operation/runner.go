@@ -5,6 +5,8 @@
 // undoes them if one fails. Each operation is recorded in a journal under /run before its first
 // step, so a process can be killed at any moment and the next one continues.
 //
+// This package exists for the product itself. Other programs should start at package libo2cb.
+//
 // Do not use it to read the kernel's cluster: that needs neither exclusion nor privilege.
 package operation
 

@@ -3,6 +3,8 @@
 // Package peers finds the nodes of a running cluster whose configuration differs. It uses the lock
 // manager (DLM) that the nodes share, and needs no network connection and no daemon.
 //
+// This package exists for the product itself. Other programs should start at package libo2cb.
+//
 // Every node joins the lock domain [DomainName] on dlmfs and keeps three locks in it. The value block
 // of "node-N" is the [Record] of node N. "fencing-N" holds its fencing settings, and "mounts-N"
 // its mounts. Node N caches

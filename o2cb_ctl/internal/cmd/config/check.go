@@ -29,7 +29,7 @@ import (
 )
 
 func newCheck(env *front.Env) *cobra.Command {
-	var asJSON bool
+	var asJSON, strict bool
 	cmd := &cobra.Command{
 		Use:   "check [FILE]",
 		Short: "Find all errors in a cluster.conf",
@@ -46,7 +46,7 @@ enforce: online --permissive accepts it.
 
 Exit status:
   0  no errors; there may be warnings
-  1  errors, or the file cannot be read`,
+  1  errors, warnings with --strict, or the file cannot be read`,
 		Example: `  o2cb_ctl check                  # then: o2cb_ctl online
   o2cb_ctl check --json new.conf
   ssh beta cat /etc/ocfs2/cluster.conf | o2cb_ctl check -`,
@@ -79,16 +79,19 @@ Exit status:
 				return printFindings(w, env.FileName(args), f, r)
 			})
 			isOwnConfig := len(args) == 0 && env.Config == libo2cb.DefaultConfig && env.Root == "/"
+			warnings := report.Warnings + len(report.KernelFaults) + len(report.Host) + len(report.Settings)
 			if isOwnConfig && os.Geteuid() == 0 {
-				warnOfDisks(cmd.Context(), env.Std.Err, f)
+				warnings += warnOfDisks(cmd.Context(), env.Std.Err, f)
 			}
-			if err == nil && len(findings.Errors()) > 0 {
+			failed := report.Errors > 0 || strict && warnings > 0
+			if err == nil && failed {
 				return cli.ExitStatus(1)
 			}
 			return err
 		},
 	}
 	cmd.Flags().BoolVar(&asJSON, "json", false, "print JSON")
+	cmd.Flags().BoolVar(&strict, "strict", false, "fail on warnings too")
 	return cmd
 }
 
@@ -111,14 +114,16 @@ func noCluster(name string, f *conf.File, findings conf.Findings) conf.Findings 
 }
 
 // warnOfDisks prints a warning for each cluster whose heartbeat regions are not all on a
-// disk that is theirs. It says nothing about the file, and changes no exit status.
-func warnOfDisks(ctx context.Context, w io.Writer, f *conf.File) {
+// disk that is theirs. It returns the number of warnings.
+func warnOfDisks(ctx context.Context, w io.Writer, f *conf.File) (warnings int) {
 	for _, c := range f.Clusters() {
 		if _, err := child.FindVolumes(ctx, "/", cluster.RegionNames(c.Regions)); err != nil {
 			fmt.Fprintf(w, "o2cb_ctl: warning: the heartbeat of cluster %s cannot start here: %s\n",
 				c.Name, cli.Visible(err.Error()))
+			warnings++
 		}
 	}
+	return warnings
 }
 
 // CheckReport is what check --json prints.
