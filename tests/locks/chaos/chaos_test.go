@@ -90,8 +90,10 @@ func testStorm(tb lab.TB, c *lab.Cluster) {
 	if wrong := r.end(); len(wrong) != 0 {
 		tb.Errorf("%d violations:\n%s", len(wrong), first(wrong))
 	}
-	if r.history.Count()[history.Lease] == 0 {
-		tb.Errorf("nobody has owned a lease")
+	for _, how := range []history.How{history.Lease, history.Rejoined} {
+		if r.history.Count()[how] == 0 {
+			tb.Errorf("no program has succeeded with %v", how)
+		}
 	}
 	if n := r.history.Len(); n < leastOperations {
 		tb.Errorf("%d operations say too little, want %d", n, leastOperations)

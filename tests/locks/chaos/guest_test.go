@@ -37,6 +37,7 @@ type guest struct {
 // program is a process that uses locks.
 type program struct {
 	*lab.Process
+	cgroup string        // empty unless it runs in a container
 	doomed bool          // it is killed, so that its history may break off
 	gone   chan struct{} // closed when it has ended
 	died   int64         // the host's time then
@@ -83,11 +84,20 @@ func (g *guest) readClock(tb lab.TB, worker string) {
 	p.Wait()
 }
 
-// start starts a program.
-func (g *guest) start(tb lab.TB, worker string, number uint32, domain, disk string, resources, goroutines int) *program {
+// cgroups is where a guest mounts the cgroups of its containers.
+const cgroups = "/tmp/cgroups"
+
+// start starts a program. A container has its own cgroup and its own /run.
+func (g *guest) start(tb lab.TB, worker string, number uint32, domain, disk string, inContainer bool) *program {
 	tb.Helper()
 	args := []string{installed(worker), "use", fmt.Sprint(number), domain, disk, fmt.Sprint(resources), fmt.Sprint(goroutines)}
-	p := &program{Process: g.node.Start(lab.Command{Args: args}), gone: make(chan struct{})}
+	var cgroup string
+	if inContainer {
+		cgroup = fmt.Sprint(cgroups, "/", number)
+		g.node.MustShell(fmt.Sprintf("test -d %s || { mkdir %[1]s && mount -t cgroup2 none %[1]s; }; mkdir %s", cgroups, cgroup))
+		args = append([]string{"sh", "-c", `echo $$ >$0/cgroup.procs && exec ` + ownRun + `"$@"`, cgroup}, args...)
+	}
+	p := &program{Process: g.node.Start(lab.Command{Args: args}), cgroup: cgroup, gone: make(chan struct{})}
 	go func() {
 		<-p.Done()
 		p.died = hostNow()

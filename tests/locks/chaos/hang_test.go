@@ -5,11 +5,13 @@ package chaos
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
 
 	"github.com/o2cb-go/o2cb/tests/harness/lab"
+	"github.com/o2cb-go/o2cb/tests/locks/chaos/history"
 )
 
 // startLimit and endLimit are how long a program may take to join the domain, and all
@@ -31,6 +33,21 @@ func (r *run) awaitStart(p *program) {
 		}
 		if time.Now().After(deadline) {
 			r.tb.Fatalf("a program has not joined after %v\n%s", startLimit, r.hang(p))
+		}
+	}
+}
+
+// awaitLock waits until a program has held a lock.
+func (r *run) awaitLock(p *program) {
+	r.tb.Helper()
+	r.awaitStart(p)
+	isLock := func(op history.Op) bool { return op.How != history.Lease }
+	for deadline := time.Now().Add(endLimit); ; time.Sleep(100 * time.Millisecond) {
+		if l, err := history.ReadLog(p.Stdout()); err == nil && slices.ContainsFunc(l.Ops, isLock) {
+			return
+		}
+		if time.Now().After(deadline) {
+			r.tb.Fatalf("a program has got no lock for %v\n%s", endLimit, r.hang(p))
 		}
 	}
 }

@@ -28,6 +28,8 @@ type run struct {
 	guests   []*guest // by node, of its latest boot
 	gone     []*guest // of boots before
 	started  uint32   // programs
+	old      int      // of them, released workers
+	frozen   int      // of them, containers that were frozen
 	history  history.History
 }
 
@@ -55,15 +57,24 @@ func begin(tb lab.TB, c *lab.Cluster, worker, domain string, released ...string)
 	return r
 }
 
-// start starts a program. If there are released workers, every second program is one of them, each in turn.
+// start starts a program. If there are released workers, every second program of releasedNode is one of them.
+// That node has no containers, because early releases need a shared /run.
 func (r *run) start(g *guest) *program {
 	r.tb.Helper()
 	r.started++
 	worker := r.worker
-	if len(r.released) > 0 && r.started%2 == 0 {
-		worker = r.released[int(r.started/2)%len(r.released)]
+	if len(r.released) > 0 && g == r.guests[releasedNode] && len(g.programs)%2 == 0 {
+		worker = r.released[r.old%len(r.released)]
+		r.old++
 	}
-	return g.start(r.tb, worker, r.started, r.domain, r.cluster.Disk(1), resources, goroutines)
+	return g.start(r.tb, worker, r.started, r.domain, r.cluster.Disk(1), false)
+}
+
+// startContainer starts a program in a container.
+func (r *run) startContainer(g *guest) *program {
+	r.tb.Helper()
+	r.started++
+	return g.start(r.tb, r.worker, r.started, r.domain, r.cluster.Disk(1), true)
 }
 
 // end ends the programs and returns what is wrong with their history.
@@ -93,8 +104,9 @@ func (r *run) end() []error {
 	r.tb.Logf("%d operations (%v) of %d programs, %d of them found no value; programs ended in %v, judged in %v",
 		r.history.Len(), r.history.Count(), r.started, r.history.Lost(), ended.Sub(stopped).Round(time.Millisecond), time.Since(ended).Round(time.Millisecond))
 	if len(r.released) > 0 {
-		r.tb.Logf("%d of the programs were built against released commits", r.started/2)
+		r.tb.Logf("%d of the programs were built against released commits", r.old)
 	}
+	r.tb.Logf("%d containers were frozen", r.frozen)
 	return wrong
 }
 

@@ -41,12 +41,13 @@ const (
 
 // storm goes on for d: processes die, messages are late, lost or cut off for a
 // while. In the middle of each squall a node dies, the first by a power cut, the
-// next by a partition that does not end, and comes back.
+// next by a partition that does not end, and comes back. Before that a container is frozen.
 func (r *run) storm(d time.Duration) {
 	r.tb.Helper()
 	squalls := max(2, int(d/squall))
 	for i := range squalls {
 		r.gusts(d / time.Duration(2*squalls))
+		r.freeze(r.guests[i%releasedNode])
 		victim := 1 + rand.IntN(len(r.guests)-1)
 		if i%2 == 0 {
 			r.cutPower(victim)
@@ -85,6 +86,25 @@ func (r *run) killOne(g *guest) {
 	alive := g.alive()
 	alive[rand.IntN(len(alive))].kill()
 	r.start(g)
+}
+
+// frozenFor outlasts the time for which Join waits for a busy container.
+const frozenFor = 3 * time.Second
+
+// freeze leaves one container on a guest, and freezes it while another program joins. That program must get locks after the thaw.
+func (r *run) freeze(g *guest) {
+	r.tb.Helper()
+	for _, p := range g.alive() {
+		p.kill()
+	}
+	container := r.startContainer(g)
+	r.awaitLock(container)
+	g.node.MustShell("echo 1 >" + container.cgroup + "/cgroup.freeze")
+	newcomer := r.start(g)
+	time.Sleep(frozenFor)
+	g.node.MustShell("echo 0 >" + container.cgroup + "/cgroup.freeze")
+	r.awaitLock(newcomer)
+	r.frozen++
 }
 
 // cutPower cuts the power of a node, and turns it on again when the others have

@@ -5,10 +5,9 @@
 //
 // A program notes each hold with the moment at which the lock had come and the
 // one at which it was about to be given back, what it found in a register that
-// the lock guards, what it wrote there, and its fencing token. Three things are
-// looked for. No exclusive hold overlaps another hold of its resource. The
-// registers are linearizable, to the checker of package porcupine: every holder
-// finds what the last one has written. And tokens grow.
+// the lock guards, what it wrote there, and its fencing token. Package porcupine
+// then checks three things: no exclusive hold overlaps another hold of its resource,
+// every holder finds what the last one has written, and tokens grow.
 //
 // # Time
 //

@@ -101,7 +101,7 @@ func (h *History) check(patience time.Duration) (wrong []error) {
 	}
 	for p, ops := range h.places() {
 		if p.register == Block || ops[0].How == Lease {
-			if err := exclusive(ops); err != nil {
+			if err := exclusive(ops, patience); err != nil {
 				wrong = append(wrong, fmt.Errorf("resource %d: %w", p.resource, err))
 			}
 		}

@@ -23,10 +23,11 @@ const (
 	Upgraded       // the part of a hold that is exclusive after TryUpgrade
 	Mutex          // Lock or RLock of a Mutex
 	Lease          // Campaign or Run of a Lease, whose register is a File
+	Rejoined       // Lock through a Domain that is joined for this one hold
 	ways
 )
 
-var names = [ways]string{"Lock", "TryLock", "Lock with deadline", "Downgrade", "TryUpgrade", "Mutex", "Lease"}
+var names = [ways]string{"Lock", "TryLock", "Lock with deadline", "Downgrade", "TryUpgrade", "Mutex", "Lease", "Lock after Join"}
 
 func (h How) String() string { return names[h] }
 

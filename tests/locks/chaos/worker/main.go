@@ -71,7 +71,7 @@ func use(args []string) error {
 	if err != nil {
 		return err
 	}
-	record := newRecorder(process, goroutines+1)
+	record := newRecorder(process, goroutines+2)
 	mutexes := make([]*libo2dlm.Mutex, resources)
 	for i := range mutexes {
 		// What is idle is given back within the test.
@@ -84,6 +84,10 @@ func use(args []string) error {
 	}
 	owner := newUser(d, mutexes, files, record.goroutine(goroutines))
 	all.Go(func() { owner.own(stop) })
+	if joinsWhileLocking {
+		visitor := newUser(nil, mutexes, files, record.goroutine(goroutines+1))
+		all.Go(func() { visitor.visit(stop, args[1]) })
+	}
 	all.Wait()
 	if err := d.Close(); err != nil {
 		record.complain(err)

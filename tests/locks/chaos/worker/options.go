@@ -12,3 +12,5 @@ var _ leaseRunner = (*libo2dlm.Lease)(nil)
 func joinOptions(process uint32) *libo2dlm.JoinOptions {
 	return &libo2dlm.JoinOptions{Fair: process%3 != 0}
 }
+
+const joinsWhileLocking = true

@@ -18,3 +18,6 @@ func joinOptions(process uint32) *libo2dlm.JoinOptions {
 	}
 	return opts
 }
+
+// Up to version 0.2.0, a Join can make a wait thread keep a lock of another Domain.
+const joinsWhileLocking = false

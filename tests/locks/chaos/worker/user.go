@@ -37,6 +37,35 @@ func (u *user) run(ctx context.Context) {
 	}
 }
 
+// visit joins and closes domains until ctx ends, while the other goroutines hold locks.
+func (u *user) visit(ctx context.Context, domain string) {
+	for ; ctx.Err() == nil; pace() {
+		if err := u.visitOnce(ctx, domain); err != nil && !errors.Is(err, context.Canceled) {
+			u.record.complain(err)
+			return
+		}
+		time.Sleep(rand.N(200 * time.Millisecond))
+	}
+}
+
+// visitOnce holds a lock in a second domain. Meanwhile it joins the first one again, and uses a lock there.
+func (u *user) visitOnce(ctx context.Context, domain string) (err error) {
+	second, err := libo2dlm.Join(ctx, domain+" 2", nil)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, second.Close()) }()
+	h, err := second.Lock(ctx, name(rand.IntN(len(u.mutexes))), libo2dlm.Exclusive)
+	if err != nil {
+		return err
+	}
+	defer u.release(h)
+	if u.domain, err = libo2dlm.Join(ctx, domain, joinOptions(rand.Uint32())); err != nil {
+		return err
+	}
+	return errors.Join(u.lock(ctx, rand.IntN(len(u.mutexes)), libo2dlm.Exclusive, history.Rejoined), u.domain.Close())
+}
+
 // pace waits for the next full second while the file /tmp/slow exists. All goroutines wake together, so they still compete.
 func pace() {
 	if _, err := os.Stat("/tmp/slow"); err == nil {
