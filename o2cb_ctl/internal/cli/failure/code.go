@@ -214,7 +214,7 @@ func lockCodes() []codeRule {
 func wrapperCodes() []codeRule {
 	return []codeRule{
 		is("E_CANCELLED", "", context.Canceled, "the command was interrupted"),
-		is("E_TIMEOUT", "", context.DeadlineExceeded, "the time limit was reached"),
+		is("E_TIMEOUT", "dlmfs.ErrNotAdmitted", context.DeadlineExceeded, "the time limit was reached"),
 		is("E_PERMISSION", "", unix.EACCES, "permission denied"),
 		is("E_PERMISSION", "", unix.EPERM, "permission denied"),
 		as[*plan.ApplyError]("E_STEP_FAILED", "a step failed, and those before it were undone unless the message says otherwise"),
