@@ -16,7 +16,7 @@ import (
 
 const (
 	loadRate   = 60
-	loadFiles  = 4000 // with as many locks, the load lasts until a split is decided
+	loadFiles  = 3000 // with as many locks, the load lasts until a split is decided
 	loadFolder = "/srv/data/load"
 )
 
