@@ -64,6 +64,9 @@ func bootFiles(root string) (files []string) {
 	for _, name := range slices.Sorted(maps.Keys(folders)) {
 		files = append(files, folders[name]+name)
 	}
+	if _, err := os.Stat(filepath.Join(root, "/run/systemd/system")); err == nil {
+		return files // systemd reads sysctl.conf only if one of them links to it
+	}
 	return append(files, "/etc/sysctl.conf")
 }
 

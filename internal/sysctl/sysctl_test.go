@@ -46,7 +46,7 @@ func TestForSendBuffer(t *testing.T) {
 func TestCommand(t *testing.T) {
 	const line = "kernel.panic = 0\n"
 	for want, files := range map[string][]string{
-		"echo kernel.panic=30 >>" + File:                      {commandLine, "panic=0"},
+		"echo kernel.panic=30 >>" + File:                      {commandLine, "panic=0", "/etc/sysctl.conf", line, "/run/systemd/system/a.service", ""},
 		"echo kernel.panic=30 >>/etc/sysctl.d/90-a.conf":      {File, line, "/etc/sysctl.d/90-a.conf", line, "/usr/lib/sysctl.d/50-b.conf", line},
 		"echo kernel.panic=30 >>/etc/sysctl.d/50-b_o2cb.conf": {File, line, "/usr/lib/sysctl.d/50-b.conf", line},
 		"(echo; echo kernel.panic=30) >>/etc/sysctl.conf":     {"/etc/sysctl.conf", line + "# no newline"},
