@@ -216,7 +216,7 @@ func mountDifference(node string, d peers.Difference) Result {
 	const publish = "; then type o2cb_ctl status on both nodes"
 	r := Result{"volumes", Warning, problemcode.VolumeDiffers, node + ":" + d.Path,
 		fmt.Sprintf("%s is %s on %s, and %s here", d.Path, d.Theirs, node, d.Own),
-		"on the wrong node, correct /etc/fstab, with UUID= for the volume, and mount " + d.Path + " again" + publish}
+		"on the wrong node, unmount " + d.Path + ", correct /etc/fstab with UUID= for the volume, and mount it again" + publish}
 	if d.Setting == mountsource.SettingDisk {
 		r.State, r.Code = Error, problemcode.VolumeCopy
 		r.Fix = "unmount the copy now, connect its node to the shared disk, and reboot that node" + publish

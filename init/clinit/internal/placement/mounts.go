@@ -70,7 +70,7 @@ func (p *Placement) mountObstacle(name string) (first member.Obstacle) {
 		}
 		sameUUID := own.UUID != "" && own.UUID == theirs.UUID
 		o := member.Obstacle{Code: problemcode.VolumeDiffers, Subject: path,
-			Fix: "on the wrong node, correct /etc/fstab, with UUID= for the volume, and mount " + path + " again"}
+			Fix: "on the wrong node, unmount " + path + ", correct /etc/fstab with UUID= for the volume, and mount it again"}
 		switch otherVolume := own.IsOtherVolume(theirs.Source); {
 		case !mounted && theirs.IsBind():
 			o = member.Unmounted(path, p.Node)
@@ -86,7 +86,7 @@ func (p *Placement) mountObstacle(name string) (first member.Obstacle) {
 			o.Code, o.Fix = problemcode.VolumeCopy, "unmount the copy now, connect its node to the shared disk, and reboot that node"
 			o.What = fmt.Sprintf("%s and %s have two disks with the same UUID for %s", p.Node, owner, path)
 		case sameUUID && own.ReadOnly && !theirs.ReadOnly:
-			o.Code, o.Fix = "volume-mounted-read-only", on+"remove ro from /etc/fstab, and mount "+path+" again"
+			o.Code, o.Fix = "volume-mounted-read-only", on+"remove ro from /etc/fstab, unmount "+path+" and mount it again"
 			o.What = fmt.Sprintf("%s is read-only on %s, but writable on %s", path, p.Node, owner)
 		default:
 			continue
