@@ -202,20 +202,30 @@ func TestCopiedDisk(t *testing.T) {
 	u.expectHealthy()
 }
 
-// TestCopiedSecondDisk: the nodes share one volume, and one of them has a snapshot in place of the other volume.
-func TestCopiedSecondDisk(t *testing.T) {
-	rig.Soak(t) // clinit needs debugfs for this, which only the slow stock kernel has
-	u := newUnequal(t, lab.QEMU())
+// mountSnapshot lets the nodes share one volume. One of them has a snapshot in place of the other volume.
+func (u unequal) mountSnapshot() {
+	u.Helper()
 	u.mount(u.right, dataLine, otherLine)
 	u.run(u.right, "sync; "+copyData)
 	u.mount(u.wrong, otherLine, "SPARE /data ocfs2 barrier=1")
+}
+
+// TestSnapshotInVerdict: the verdict names a mounted snapshot without clinit.
+func TestSnapshotInVerdict(t *testing.T) {
+	rig.Soak(t)
+	u := newUnequal(t)
+	u.mountSnapshot()
+	u.wrong.Shell("o2cb_ctl status")
+	rig.AwaitProblem(t, u.right, "^/data is another disk with the same UUID on node1")
+	u.mount(u.wrong, dataLine)
+	u.expectHealthy()
+}
+
+// TestSnapshotIsNoStandby: clinit finds it too.
+func TestSnapshotIsNoStandby(t *testing.T) {
+	rig.Soak(t) // only the slow stock kernel has debugfs
+	u := newUnequal(t, lab.QEMU())
+	u.mountSnapshot()
 	u.serve(ordersTable)
 	u.expectProblem("orders has no standby: .* two disks with the same UUID")
-	// node1 sees it only when the heartbeat of node0 in the snapshot is older than the dead time.
-	rig.AwaitProblem(t, u.right, "^/data is another disk with the same UUID on node1")
-	// The node has no init, so the test takes the steps of a reboot.
-	u.run(u.wrong, "clinit -k --wait; while pgrep -fx 'clinit -d'; do sleep 0.2; done")
-	u.mount(u.wrong, dataLine)
-	daemon(u.wrong)
-	u.expectHealthy()
 }
