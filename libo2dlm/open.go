@@ -129,6 +129,9 @@ func (r *resource) setPlainGate(gate int) {
 // acquire opens the lock's file and takes its flock. It starts again if the file was removed in between.
 func (r *resource) acquire(dir *lockdir.Dir, level Level, q queueing) (int, error) {
 	for {
+		if q == wait && !r.hasWaiter() { // after Close, a test may be removing the directory
+			return lockfd.None, lockfd.ErrNoWaiter
+		}
 		fd, err := r.open(dir, &r.file, level, q)
 		if err != nil {
 			return lockfd.None, err
