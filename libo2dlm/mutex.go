@@ -10,6 +10,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/o2cb-go/o2cb/libo2dlm/internal/threadlimit"
 )
 
 const (
@@ -180,13 +182,18 @@ func (m *Mutex) Token() Token {
 }
 
 // Locker returns a sync.Locker that calls m.Lock, without a context, and m.Unlock. Its Lock
-// panics if m.Lock fails, for example after the domain is closed.
+// panics if m.Lock fails, for example after the domain is closed. After ErrTooManyWaiters it retries.
 func (m *Mutex) Locker() sync.Locker { return locker{m} }
 
 type locker struct{ *Mutex }
 
 func (l locker) Lock() {
-	if err := l.Mutex.Lock(context.Background()); err != nil {
+	err := l.Mutex.Lock(context.Background())
+	for errors.Is(err, ErrTooManyWaiters) {
+		threadlimit.Pause()
+		err = l.Mutex.Lock(context.Background())
+	}
+	if err != nil {
 		panic(err)
 	}
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/o2cb-go/o2cb/internal/dlmfs"
 	"github.com/o2cb-go/o2cb/libo2dlm"
 	"github.com/o2cb-go/o2cb/libo2dlm/internal/lockfd"
+	"github.com/o2cb-go/o2cb/libo2dlm/internal/threadlimit"
 )
 
 // wantCause cancels a waiting Lock, and checks its error.
@@ -116,4 +117,33 @@ func TestDomainsShareThreadLimit(t *testing.T) {
 		}
 	}
 	release(t, lock(t, holder, "afterwards"))
+}
+
+// A burst of requests for free locks needs few threads, so the limit must refuse none.
+func TestBurstAtThreadLimit(t *testing.T) {
+	d := join(t, newMount(t), libo2dlm.JoinOptions{})
+	// Other calls have filled the budget. They end soon.
+	others := 0
+	for threadlimit.Process.Acquire() == nil {
+		others++
+	}
+	results := make(chan error)
+	for i := range 20 {
+		go func() {
+			h, err := d.Lock(t.Context(), fmt.Sprint(i), exc)
+			if err == nil {
+				err = h.Release()
+			}
+			results <- err
+		}()
+	}
+	time.Sleep(20 * time.Millisecond)
+	for range others {
+		threadlimit.Process.Release()
+	}
+	for range 20 {
+		if err := <-results; err != nil {
+			t.Error(err)
+		}
+	}
 }

@@ -112,7 +112,7 @@ func (k *Keeper) campaign(ctx context.Context, lease *libo2dlm.Lease) error {
 			if errors.Is(err, libo2dlm.ErrOffline) {
 				return ErrLost
 			}
-			if owned || err != nil {
+			if owned || err != nil && !errors.Is(err, libo2dlm.ErrTooManyWaiters) {
 				return err
 			}
 			state = campaignState{}
@@ -205,7 +205,7 @@ func (k *Keeper) Release(ctx context.Context) error {
 	for {
 		owned, err := lease.Try([]byte(k.Node))
 		switch {
-		case err != nil:
+		case err != nil && !errors.Is(err, libo2dlm.ErrTooManyWaiters):
 			return err
 		case owned && lease.Left() == libo2dlm.LeftElsewhere:
 			return ErrElsewhere

@@ -182,7 +182,7 @@ func (s *Server) handle(ctx context.Context, conn reexec.Conn, req Request, file
 // doWithinLimit is Do, and counts the thread of a request that does not go through Locks.
 func (s *Server) doWithinLimit(ctx context.Context, req Request, files []int) (Response, error) {
 	if req.Op == OpTake || req.Op == OpProbe {
-		if err := threadlimit.Process.Acquire(); err != nil {
+		if err := threadlimit.Process.Await(); err != nil {
 			return Response{}, err
 		}
 		defer threadlimit.Process.Release()

@@ -8,6 +8,7 @@ package threadlimit
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -21,6 +22,9 @@ const (
 
 	// maxAge is how long a measurement is used. Other processes of the cgroup start threads too.
 	maxAge = 100 * time.Millisecond
+
+	// stallTime tells blocked calls from a burst: none of them has ended for so long.
+	stallTime = time.Second
 )
 
 // Process is the budget of this process.
@@ -30,12 +34,14 @@ var Process = Budget{read: readLimits}
 type Budget struct {
 	read  func() (threads int, limits []limit)
 	calls atomic.Int64
+	ended atomic.Bool // a call has ended since IsBurst looked
 
 	mu       sync.Mutex // guards the fields below; no other mutex is locked under it
 	measured time.Time
-	tightest limit // zero if no limit is known
-	allowed  int   // the calls that fit below tightest
-	full     bool  // the last measurement has refused its call
+	tightest limit     // zero if no limit is known
+	allowed  int       // the calls that fit below tightest
+	full     bool      // the last measurement has refused its call
+	progress time.Time // when IsBurst last saw that a call had ended
 }
 
 // Acquire counts a call until Release, or fails with lockfd.ErrTooManyWaiters.
@@ -48,7 +54,35 @@ func (b *Budget) AcquireOnThread() error { return b.acquire(false) }
 func (b *Budget) Add() { b.calls.Add(1) }
 
 // Release ends a call.
-func (b *Budget) Release() { b.calls.Add(-1) }
+func (b *Budget) Release() {
+	b.calls.Add(-1)
+	if !b.ended.Load() {
+		b.ended.Store(true)
+	}
+}
+
+// IsBurst reports whether a refused call should retry after a Pause. Calls also count while they only wait
+// for a processor, and those end soon.
+func (b *Budget) IsBurst() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.ended.Swap(false) || b.progress.IsZero() {
+		b.progress = time.Now()
+	}
+	return time.Since(b.progress).Abs() < stallTime
+}
+
+// Pause waits before a retry. It needs no thread.
+func Pause() { time.Sleep(rand.N(20 * time.Millisecond)) }
+
+// Await is Acquire, but waits for the end of a burst.
+func (b *Budget) Await() error {
+	for ; ; Pause() {
+		if err := b.Acquire(); err == nil || !b.IsBurst() {
+			return err
+		}
+	}
+}
 
 func (b *Budget) acquire(mayRead bool) error {
 	calls := int(b.calls.Add(1))
@@ -64,7 +98,7 @@ func (b *Budget) acquire(mayRead bool) error {
 	if !b.exceeds(calls) {
 		return nil
 	}
-	b.Release()
+	b.calls.Add(-1)
 	return fmt.Errorf("%w: %d, and the process is near its limit of %d threads; raise %s",
 		lockfd.ErrTooManyWaiters, calls-1, b.tightest.max, b.tightest.setting)
 }

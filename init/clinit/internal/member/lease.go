@@ -62,7 +62,7 @@ func (m *Member) Acquire(group string) {
 		if !owned {
 			s.dirty.add(group) // another node holds it, and may not have sent a notification
 			m.updateGroup(group, func(g *Group) { g.Busy = false })
-			if err != nil && s.ctx.Err() == nil {
+			if err != nil && s.ctx.Err() == nil && !errors.Is(err, libo2dlm.ErrTooManyWaiters) { // that passes soon
 				m.backOff(group, err)
 			}
 			return
