@@ -56,7 +56,8 @@ const installRuntime = `
 `
 
 // bootCluster boots nodes with systemd and our package. They have a heartbeat and the lock group shop, as in docs/security.md.
-func bootCluster(t *testing.T, nodes int) *lab.Cluster {
+// The scripts run on each node before its boot.
+func bootCluster(t *testing.T, nodes int, scripts ...string) *lab.Cluster {
 	t.Helper()
 	program := build(t, "./locker")
 	c := lab.Start(t, lab.Nodes(nodes), lab.Disk("data", "64M"), lab.Memory("512M"), lab.KeepRoot("512M"))
@@ -67,6 +68,9 @@ func bootCluster(t *testing.T, nodes int) *lab.Cluster {
 	}
 	rig.Format(c)
 	rig.Configure(c)
+	for _, script := range scripts {
+		rig.Together(t, c.Nodes(), script)
+	}
 	rig.Together(t, c.Nodes(), "set -e; cd "+booted.Quote(repo.Path(".cache/containers"))+installRuntime+`
 		rm -f /etc/init.d/*
 		DEBIAN_FRONTEND=noninteractive dpkg --force-depends --install /tmp/o2cb.deb
