@@ -41,7 +41,10 @@ func highestNode(s scene) []*lab.Node { return s.nodes[len(s.nodes)-1:] }
 
 // prepareLoad makes files whose locks no node has cached.
 func (s scene) prepareLoad() {
-	s.administer(s.active, "files", fmt.Sprintf("mkdir -p %s; cd %[1]s; test -e %d || seq 0 %[2]d | xargs touch; sync", loadFolder, loadFiles-1))
+	const batch = 500 // an emulated machine needs a minute for that many
+	for first := 0; first < loadFiles; first += batch {
+		s.administer(s.active, "files", fmt.Sprintf("mkdir -p %s; cd %[1]s; test -e %[3]d || seq %[2]d %[3]d | xargs touch; sync", loadFolder, first, first+batch-1))
+	}
 	for _, n := range s.nodes {
 		s.inject(n, "echo 2 >/proc/sys/vm/drop_caches")
 	}
@@ -61,7 +64,7 @@ func (s scene) startLoad(busy ...*lab.Node) (kill func()) {
 		p.WaitLine("joined")
 		loads = append(loads, p)
 	}
-	for _, n := range busy {
+	for _, n := range slices.Compact(busy) {
 		s.inject(n, "ls -f "+loadFolder+" >/run/listing; touch /run/load")
 	}
 	s.sleep(2 * time.Second)
