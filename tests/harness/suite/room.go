@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"fmt"
 	"os"
+	"runtime"
 	"time"
 )
 
@@ -24,6 +25,27 @@ const (
 	// spareMemory is what the nodes of one more test may take, in bytes.
 	spareMemory = 2 << 30
 )
+
+// slowCall is the time of a system call above which a host counts as slow. Mitigations for old processors cause that.
+const slowCall = 400 * time.Nanosecond
+
+// plannedProcessors returns how many processors the recorded costs may fill. Each call of a guest takes several of the
+// host, so a test puts more than twice its recorded load on a slow host.
+func plannedProcessors() int {
+	const calls = 100
+	quickest := time.Hour
+	for range 100 {
+		began := time.Now()
+		for range calls {
+			os.Getppid()
+		}
+		quickest = min(quickest, time.Since(began)/calls)
+	}
+	if quickest > slowCall {
+		return max(1, runtime.GOMAXPROCS(0)/2)
+	}
+	return runtime.GOMAXPROCS(0)
+}
 
 // room judges whether this machine has room for one more test. Most tests wait for
 // heartbeats most of the time, but not all at once: their number is no measure.

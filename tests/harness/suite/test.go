@@ -8,7 +8,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"time"
 
@@ -47,7 +46,7 @@ func newTest(p *testPackage, name string, flags []string) *test {
 // machine has room for. When ctx ends those that run are killed, no other begins, and the
 // failures that come of it are not shown.
 func runAll(ctx context.Context, commands, tests []*test, jobs int, logs string, report *results.Report) {
-	queue := newQueue(tests, readRecord(recorded), runtime.GOMAXPROCS(0))
+	queue := newQueue(tests, readRecord(recorded), plannedProcessors())
 	ended := make(chan *test)
 	running, beside := 0, 0 // tests and commands
 	wait := func(tick <-chan time.Time) {
