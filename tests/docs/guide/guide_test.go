@@ -167,6 +167,10 @@ func run(t *testing.T, page string, b Block, script string, groups [][]*lab.Node
 			}
 			t.Logf("%s:%d, %s:\n%s%s", page, b.Line, group[i].Name(), r.Stdout, r.Stderr)
 			if page == "docs/operate.md" && b.Text == "o2cb_ctl status\n" {
+				// status waits less than a second for the other nodes, and shows "?" on a busy host.
+				for try := 0; try < 20 && strings.Contains(r.Stdout, " ? "); try++ {
+					r = group[i].MustShell(b.Text)
+				}
 				checkStatus(t, r.Stdout)
 			}
 			if strings.Contains(b.Text, "/etc/cron.d/o2cb") { // with the environment of cron
