@@ -43,7 +43,7 @@ func awaitRefusal(t *testing.T, n *lab.Node, path string) {
 	rig.Await(t, n, "the lease is refused", "test $(stat -c %Y "+path+") = 1", "ls -lAR /dlm")
 }
 
-// testBackupOfStandbys: both standbys get the shared level when the leader ends. One of them leads all the same.
+// testBackupOfStandbys: both standbys get the shared level when the leader ends. One of them still becomes the leader.
 func testBackupOfStandbys(t *testing.T, c *lab.Cluster, lease string, end func(leader *lab.Process)) {
 	candidate, path := "exec "+locker+" lead jobs "+lease, "/dlm/jobs/"+lease
 	leader := start(c.Node(0), candidate)
