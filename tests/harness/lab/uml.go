@@ -36,7 +36,7 @@ func newUML(p packages, conf *config) (*uml, error) {
 	}
 	u.packages, u.userland = p, conf.userland
 	// Without ptrace.c the kernel does not start on a processor with more registers than it knows.
-	libraries := []string{"ptrace"}
+	libraries := []string{"ptrace", "turns"}
 	if conf.writeCache {
 		libraries = append(libraries, "cache")
 	}
@@ -44,7 +44,11 @@ func newUML(p packages, conf *config) (*uml, error) {
 	if err != nil {
 		return nil, err
 	}
-	u.env = append(u.env, variable)
+	seats, err := userDir("seats")
+	if err != nil {
+		return nil, err
+	}
+	u.env = append(u.env, variable, "O2CB_LAB_TURNS="+filepath.Join(seats, "turns"))
 	u.load, err = moduleFiles(u.tree, "overlay")
 	return u, err
 }

@@ -3,6 +3,7 @@
 package main
 
 import (
+	"encoding/binary"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -28,26 +29,33 @@ func balance(guest int, allowed unix.CPUSet) {
 				}
 			}
 		}
-		time.Sleep(rand.N(4 * time.Second)) // so that the waiting guests do not all move at once
+		time.Sleep(rand.N(2 * time.Second)) // so that the waiting guests do not all move at once
 	}
 }
 
-// waitTime returns how long a process has waited for a processor, or 0 if the kernel does not say.
+// waitTime returns how long a guest has waited for a processor or for its turn. An unreadable figure counts as 0.
 func waitTime(pid int) (waited time.Duration) {
 	text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/schedstat", pid))
 	var ran time.Duration
 	_, _ = fmt.Sscan(string(text), &ran, &waited)
+	if turns, err := os.Open(os.Getenv("O2CB_LAB_TURNS")); err == nil {
+		defer turns.Close()
+		const slots = 4096 // see preload/turns.c
+		var slot [8]byte
+		_, _ = turns.ReadAt(slot[:], int64(pid%slots*len(slot)))
+		waited += time.Duration(binary.NativeEndian.Uint64(slot[:]))
+	}
 	return waited
 }
 
-// idleTimes returns how long each processor was idle. See proc_stat(5).
+// idleTimes returns how long each processor was idle, or did work of a low priority. See proc_stat(5).
 func idleTimes() map[int]time.Duration {
 	text, _ := os.ReadFile("/proc/stat") // without it, no guest moves
 	times := map[int]time.Duration{}
 	for line := range strings.Lines(string(text)) {
 		var processor, user, nice, system, idle int
 		if _, err := fmt.Sscanf(line, "cpu%d %d %d %d %d", &processor, &user, &nice, &system, &idle); err == nil && line[3] != ' ' {
-			times[processor] = time.Duration(idle) * 10 * time.Millisecond
+			times[processor] = time.Duration(nice+idle) * 10 * time.Millisecond
 		}
 	}
 	return times
