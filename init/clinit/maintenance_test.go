@@ -28,6 +28,17 @@ func history(shared string) string {
 	return strings.Join(strings.Fields(string(text)), " ")
 }
 
+// awaitHistory waits until the log ends with an entry, and then empties it. Polling history would lose an entry that
+// arrives between its read and its removal.
+func awaitHistory(t *testing.T, shared, entry string) {
+	t.Helper()
+	eventually(t, "the log ends with "+entry, func() bool {
+		text, _ := os.ReadFile(filepath.Join(shared, "log"))
+		return strings.HasSuffix(string(text), entry+"\n")
+	})
+	history(shared)
+}
+
 func (r *rig) serves(name string) func() bool {
 	return func() bool { return r.group(name).GroupStatus == GroupStatus{name, "run", Done} }
 }
@@ -54,7 +65,7 @@ func TestDrainSafely(t *testing.T) {
 	put(t, all, "web", 1)
 	put(t, all, "web", 0)
 	do(t, a.client.DrainSafely(a.context(), "node1"))
-	eventually(t, "the server has started", func() bool { return strings.HasSuffix(history(shared), "+web") })
+	awaitHistory(t, shared, "+web")
 	stranded, is := errors.AsType[*StrandedError](a.client.DrainSafely(a.context(), ""))
 	if !is || stranded.Error() != "group web has nowhere to go: node1 is drained; fix: clinit undrain node1" || history(shared) != "" {
 		t.Fatalf("after a forgotten undrain: %v", stranded)
@@ -191,7 +202,8 @@ func TestFrozenGroupKeepsWhatItNeeds(t *testing.T) {
 		t.Fatalf("at the stop the groups did %q", h)
 	}
 	r.start()
-	eventually(t, "the stopped group starts as at a boot", func() bool { return r.serves("own")() && strings.Contains(history(shared), "+own") })
+	eventually(t, "the stopped group starts as at a boot", r.serves("own"))
+	awaitHistory(t, shared, "+own")
 	r.stop(ErrLeave)                                             // as after a crash
 	do(t, os.Remove(filepath.Join(r.config.Dir, "report.json"))) // its process is this one
 	do(t, r.client.Shutdown(r.context()))
