@@ -68,11 +68,8 @@ func (s *state) keepEndedProblems(present condition) {
 		if slices.Contains(present.keys(), key) {
 			continue
 		}
-		if s.Events == nil {
-			s.Events = map[string]string{}
-		}
 		if s.Events[p.Subject] == "" { // keep the first time
-			s.Events[p.Subject] = p.Text
+			s.addEvent(p.Subject, p.Text)
 		}
 		delete(s.Unsent, key)
 	}

@@ -57,6 +57,7 @@ func (c condition) equal(other condition) bool {
 type fact struct {
 	Value string // empty if it is not known at the moment
 	Text  string
+	Cause string // the subject of the event that leads to this one, if any
 }
 
 // observation is the input of one decision.
@@ -64,9 +65,15 @@ type observation struct {
 	condition
 	facts    map[string]fact // by subject
 	busy     bool            // more changes are about to follow
+	stalled  bool            // busy, and locks may hang
+	leaving  bool            // busy, because this node is leaving the cluster or is outside it
+	running  []string        // the groups that work
 	rank     int             // the number of live nodes with lower numbers
 	deadTime time.Duration
 }
+
+// turn is how long this node lets other nodes send first.
+func (o observation) turn() time.Duration { return time.Duration(min(o.rank, maxRank)) * turnDelay }
 
 // state is what a node remembers between rounds. It passes between Watch and the child process of a round as JSON.
 // Times are readings of the monotonic clock, and 0 means never. A change is pending until a message reports it.
@@ -76,8 +83,9 @@ type state struct {
 	Receipt        []byte            // the last receipt that this node has read or written
 	CheckedReceipt []byte            `json:"Skimmed"` // the last receipt that dropReportedEvents has examined
 
-	Last   condition         // as of the last round
-	Values map[string]string // the last known value of each fact
+	Last         condition         // as of the last round
+	Values       map[string]string // the last known value of each fact
+	ShuttingDown bool              // as of the last round
 
 	GraceEnd     time.Duration // when startGrace ends
 	ChangedAt    time.Duration `json:"Changed"`  // the last change
@@ -91,6 +99,10 @@ type state struct {
 	Failures      int // consecutive failed deliveries
 	RetryAt       time.Duration
 
+	// The message is the alarm about a stall. It leaves no receipt, so its events stay pending, as on the other nodes.
+	preliminary bool
+
+	outageTimer
 	backlog
 }
 
@@ -117,6 +129,7 @@ func (s *state) observe(o observation, now time.Duration) (due time.Duration, pe
 	} else if o.Word == verdict.Healthy {
 		s.GraceEnd = 0
 	}
+	alarm := s.alarmDue(o, now)
 	if !s.hasPending() {
 		return 0, false
 	}
@@ -131,33 +144,48 @@ func (s *state) observe(o observation, now time.Duration) (due time.Duration, pe
 
 	stable := minorSettleTime
 	isWorse := o.Word != verdict.NotKnown && o.Word.Compare(s.Reported.Word) > 0
-	if len(s.Events) > 0 || o.Word == verdict.Healthy || isWorse {
+	onlyCrash := len(s.Events) == 1 && s.Events[crashSubject] != ""
+	if onlyCrash {
+		stable = crashSettleTime
+	} else if len(s.Events) > 0 || o.Word == verdict.Healthy || isWorse {
 		stable = settleTime
 	}
 	due = min(s.UnsettledAt+stable, s.PendingSince+o.deadTime+maxUnsettled)
-	if len(s.Events) == 0 {
+	if len(s.Events) == 0 || onlyCrash {
 		due = max(due, s.GraceEnd)
 	}
-	if !s.HasNewProblem {
-		due = max(due, min(s.SentAt+s.pause(), s.ChangedAt+throttleResetTime))
+	due += o.turn()
+	s.preliminary = alarm != 0 && s.HasStalled && now < due
+	if alarm != 0 {
+		due = min(due, alarm)
 	}
-	return max(due+time.Duration(min(o.rank, maxRank))*turnDelay, s.RetryAt), true
+	if !s.HasNewProblem {
+		due = max(due, min(s.SentAt+s.pause(), s.ChangedAt+throttleResetTime)+o.turn())
+	}
+	return max(due, s.RetryAt), true
 }
 
-// recordEvents reports whether a fact has become an event. The first value of a subject is not an event, because it may be old.
+// recordEvents reports whether a fact has become an event. The first value of a subject may be old, so it is an event
+// only while its cause is pending.
 func (s *state) recordEvents(facts map[string]fact) (happened bool) {
 	values := map[string]string{}
 	for subject, f := range facts {
 		was := s.Values[subject]
-		if values[subject] = cmp.Or(f.Value, was); was != "" && values[subject] != was && f.Text != "" {
-			if s.Events == nil {
-				s.Events = map[string]string{}
-			}
-			s.Events[subject], happened = f.Text, true
+		isRecent := was != "" || s.Events[f.Cause] != ""
+		if values[subject] = cmp.Or(f.Value, was); isRecent && values[subject] != was && f.Text != "" {
+			s.addEvent(subject, f.Text)
+			happened = true
 		}
 	}
 	s.Values = values
 	return happened
+}
+
+func (s *state) addEvent(subject, text string) {
+	if s.Events == nil {
+		s.Events = map[string]string{}
+	}
+	s.Events[subject] = text
 }
 
 // pause is the shortest time between the last message and another one about the same problems.
@@ -171,7 +199,10 @@ func (s *state) pause() time.Duration {
 // report sends the pending changes, unless the cluster's receipt shows that another node has sent them.
 // For exchange, see [exchangeReceipt].
 func (s *state) report(to string, now time.Duration, exchange func(next []byte) []byte, send func() error) (sent bool, err error) {
-	receipt := exchange(nil)
+	var receipt []byte
+	if !s.preliminary {
+		receipt = exchange(nil)
+	}
 	fresh := !dlmfs.IsBlank(receipt) && !bytes.Equal(receipt, s.Receipt) // an old receipt is about an earlier change, even an identical one
 	if s.HasNewProblem {
 		s.Count = 0
@@ -189,17 +220,26 @@ func (s *state) report(to string, now time.Duration, exchange func(next []byte) 
 			s.Failures++
 			return false, err
 		}
+		if s.preliminary {
+			s.Reported, s.Failures, s.RetryAt = s.Last, 0, 0
+			return true, nil
+		}
 		sent = true
 		if written := exchange(s.newReceipt(to)); written != nil {
 			receipt = written
 		}
 	}
+	s.markReported(receipt, now)
+	return sent, nil
+}
+
+// markReported records that a message has reported all pending changes.
+func (s *state) markReported(receipt []byte, now time.Duration) {
 	if receipt != nil {
 		s.Receipt = receipt
 	}
 	s.Reported, s.Events, s.PendingSince, s.HasNewProblem = s.Last, nil, 0, false
 	s.Count, s.SentAt, s.Failures, s.RetryAt = s.Count+1, now, 0, 0
-	return sent, nil
 }
 
 // A receipt says what the cluster's last message was about. It is the value block of this lock in the
@@ -230,10 +270,17 @@ func (s *state) coveredBy(receipt []byte, to string) bool {
 	return slices.Equal(s.Last.Own, s.Reported.Own) && bytes.HasPrefix(receipt, s.newReceipt(to)[:size])
 }
 
+// dropReportedCrash drops the event of this node's crash if the cluster has a receipt.
+func (s *state) dropReportedCrash(exchange func(next []byte) []byte) {
+	if s.Events[crashSubject] != "" && !dlmfs.IsBlank(exchange(nil)) {
+		delete(s.Events, crashSubject)
+	}
+}
+
 // dropReportedEvents drops the pending events if another node has just reported them. This cannot wait for
 // this node's turn, because a later message may replace that receipt.
 func (s *state) dropReportedEvents(to string, exchange func(next []byte) []byte) {
-	if len(s.Events) == 0 {
+	if len(s.Events) == 0 || s.preliminary {
 		return
 	}
 	if r := exchange(nil); len(r) > countOffset && !bytes.Equal(r, s.Receipt) && !bytes.Equal(r, s.CheckedReceipt) {
@@ -288,27 +335,36 @@ func observationOf(c verdict.Cluster) observation {
 		deadTime:  time.Duration(c.Cluster.Timing.DeadTimeS) * time.Second,
 	}
 	o.addNodes(c.Status)
+	o.busy = o.leaving || o.stalled
 	if c.Clinit == nil {
 		return o
 	}
 	if members := c.Clinit.Cluster; members != nil {
 		for _, node := range members.Drained {
 			if lost := o.facts["node "+node]; lost.Text != "" {
-				o.facts["node "+node] = fact{lost.Value, lost.Text + "; it is drained, so this may be planned"}
+				o.facts["node "+node] = fact{Value: lost.Value, Text: lost.Text + "; it is drained, so this may be planned"}
 			}
 		}
 	}
-	o.busy = o.busy || c.Clinit.Halting || c.Clinit.Stall != ""
+	o.leaving = o.leaving || c.Clinit.Halting
+	o.stalled = o.stalled || c.Clinit.Stall != ""
+	o.busy = o.leaving || o.stalled
 	for _, g := range c.Clinit.Groups {
 		state := g.Summary()
 		o.busy = o.busy || state == "starting" || state == "stopping"
+		if state == "running" {
+			o.running = append(o.running, g.Name)
+		}
 		if g.Cluster == nil {
 			continue
 		}
 		f := fact{Value: g.Cluster.Node}
 		if move := g.Cluster.Failover; move != nil && f.Value != "" {
-			f = fact{fmt.Sprint(move.From, move.Time.Unix()), fmt.Sprintf("group %s has moved from %s to %s: %s",
-				g.Name, move.From, f.Value, move.Why)}
+			f = fact{
+				Value: fmt.Sprint(move.From, move.Time.Unix()),
+				Text:  fmt.Sprintf("group %s has moved from %s to %s: %s", g.Name, move.From, f.Value, move.Why),
+				Cause: "node " + move.From,
+			}
 		}
 		o.facts["group "+g.Name] = f
 	}
@@ -361,23 +417,23 @@ func keysOf(p verdict.Problem) (keys []string) {
 func (o *observation) addNodes(st libo2cb.Status) {
 	own := localNode(st)
 	if len(st.Cluster.Regions) == 0 || isFalse(own.Live) { // a node without a heartbeat sees no other
-		o.busy = true
+		o.leaving = true
 		return
 	}
-	o.busy = len(st.Fencing.Suspects) > 0
+	o.stalled = len(st.Fencing.Suspects) > 0
 	for _, n := range st.Cluster.Nodes {
 		heartbeat, overdue := fact{Value: "live"}, slices.Contains(st.Fencing.Overdue, n.Number)
 		if overdue || isFalse(n.Live) {
-			heartbeat = fact{"lost", "node " + n.Name + " has stopped writing heartbeats"}
+			heartbeat = fact{Value: "lost", Text: "node " + n.Name + " has stopped writing heartbeats"}
 		} else if n.Number < own.Number {
 			o.rank++
 		}
 		isFailing := !isFalse(n.Live) && (overdue || isFalse(n.Connected))
-		o.busy = o.busy || isFailing
+		o.stalled = o.stalled || isFailing
 		o.facts["node "+n.Name], o.facts["node "+n.Name+" fenced"] = heartbeat, fact{Value: "no"}
 	}
 	for _, e := range st.Fencing.Fenced {
-		o.facts["node "+e.Node+" fenced"] = fact{"yes", e.String()}
+		o.facts["node "+e.Node+" fenced"] = fact{Value: "yes", Text: e.String()}
 	}
 }
 

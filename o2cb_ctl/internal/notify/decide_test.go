@@ -30,6 +30,9 @@ type world struct {
 	nodes    []*simulated
 	problems []string // shared ones, each "word: subject"
 	busy     bool
+	stalled  bool
+	leaving  bool
+	running  []string
 	web      fact
 	receipt  []byte
 	noLocks  bool
@@ -57,11 +60,11 @@ func (w *world) boot(i int) {
 
 func (w *world) observation(i int) observation {
 	o := observation{condition: condition{verdict.Healthy, slices.Clone(w.problems), w.nodes[i].own},
-		facts: map[string]fact{"group web": w.web}, busy: w.busy, deadTime: deadTime}
+		facts: map[string]fact{"group web": w.web}, busy: w.busy, stalled: w.stalled, leaving: w.leaving, running: w.running, deadTime: deadTime}
 	for j, n := range w.nodes {
 		subject := fmt.Sprint("node ", j)
 		if o.facts[subject] = (fact{Value: "live"}); n.dead {
-			o.facts[subject], o.Shared = fact{"lost", "lost"}, append(o.Shared, "degraded: "+subject)
+			o.facts[subject], o.Shared = fact{Value: "lost", Text: "lost"}, append(o.Shared, "degraded: "+subject)
 		} else if j < i {
 			o.rank++
 		}
@@ -90,7 +93,9 @@ func (w *world) run(d time.Duration) {
 			if n.dead || n.unset {
 				continue
 			}
+			n.dropReportedCrash(w.exchange)
 			if due, news := n.observe(w.observation(i), w.now); !news || due > w.now {
+				n.acceptAlarm("ops", w.now, w.exchange)
 				n.dropReportedEvents("ops", w.exchange)
 				continue
 			}
@@ -121,8 +126,8 @@ func (w *world) powerCut() {
 	w.nodes[0].dead, w.busy = true, true
 	w.run(deadTime)
 	w.problems, w.web = []string{"down: web"}, fact{}
-	w.run(20 * time.Second)
-	w.problems, w.web, w.busy = nil, fact{"1 0", "moved"}, false
+	w.run(2 * pollTime) // too short for an alarm
+	w.problems, w.web, w.busy = nil, fact{Value: "1 0", Text: "moved"}, false
 }
 
 func TestPowerCut(t *testing.T) {
@@ -194,8 +199,8 @@ func TestOwnTroubleAndRetry(t *testing.T) {
 func TestUnsettledCluster(t *testing.T) {
 	w := newWorld(1)
 	w.run(time.Minute)
-	w.problems, w.busy = []string{"down: web"}, true
-	w.expect(t, deadTime+maxUnsettled+2*pollTime, "0: down []")
+	w.problems, w.busy = []string{"degraded: web"}, true
+	w.expect(t, deadTime+maxUnsettled+2*pollTime, "0: degraded []")
 }
 
 // TestFlapping: a service that fails for an hour gives a few messages, a power cut meanwhile is reported at once, and so is the end.
@@ -285,7 +290,7 @@ func TestNoAllClearOverOwnTrouble(t *testing.T) {
 func TestEventSurvivesRestart(t *testing.T) {
 	w := newWorld(1)
 	w.expect(t, time.Minute)
-	w.nodes[0].cannotSend, w.web = true, fact{"1 0", "moved"}
+	w.nodes[0].cannotSend, w.web = true, fact{Value: "1 0", Text: "moved"}
 	w.expect(t, time.Minute)
 	w.nodes[0].cannotSend = false
 	w.boot(0)
@@ -296,7 +301,7 @@ func TestEventSurvivesRestart(t *testing.T) {
 func TestOldEvent(t *testing.T) {
 	w := newWorld(2)
 	w.expect(t, time.Minute)
-	w.web = fact{"1 0", "moved"}
+	w.web = fact{Value: "1 0", Text: "moved"}
 	w.expect(t, 20*time.Second, "0: healthy [group web]")
 	w.problems = []string{"degraded: web"}
 	w.expect(t, 10*time.Minute, "0: degraded []")

@@ -101,12 +101,13 @@ func mockTeams(_ *http.Request, body []byte) (shown string, err error) {
 type recorder struct {
 	request *http.Request
 	body    []byte
+	answer  string
 }
 
 func (r *recorder) RoundTrip(request *http.Request) (_ *http.Response, err error) {
 	r.request = request
 	r.body, err = io.ReadAll(request.Body)
-	return &http.Response{StatusCode: http.StatusOK, Body: http.NoBody}, err
+	return &http.Response{StatusCode: http.StatusOK, Body: io.NopCloser(strings.NewReader(r.answer))}, err
 }
 
 func posted(t *testing.T, address string, m message) (r recorder) {
@@ -116,6 +117,24 @@ func posted(t *testing.T, address string, m message) (r recorder) {
 		t.Fatalf("%s: %v, %v", address, r.request, err)
 	}
 	return r
+}
+
+func TestTeamsErrorWithStatusOK(t *testing.T) {
+	const throttled = "Microsoft Teams endpoint returned HTTP error 429"
+	for _, c := range []struct {
+		host, answer string
+		fails        bool
+	}{
+		{"shop.webhook.office.com", "1", false},
+		{"shop.webhook.office.com", throttled, true},
+		{"shop.webhook.office.com", "Webhook message delivery failed with error: not found", true},
+		{"chat.example.org", throttled, false},
+	} {
+		err := post(t.Context(), &recorder{answer: c.answer}, &url.URL{Scheme: "https", Host: c.host}, awkward())
+		if (err != nil) != c.fails || c.fails && outputOf(err) != c.answer {
+			t.Errorf("%+v: got %v", c, withOutput(err))
+		}
+	}
 }
 
 // outage returns alpha's verdict on a cluster in which some groups are down.

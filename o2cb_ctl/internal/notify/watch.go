@@ -73,6 +73,9 @@ func Watch(ctx context.Context, log logrus.FieldLogger) {
 			if changed := watched.update(readSettings(), time.Now()); changed && watched.recipient == "" { // a round publishes too
 				run(publishJob, nil)
 			}
+			if watched.recipient == "" {
+				MarkStopped()
+			}
 		}
 		if watched.recipient == "" {
 			saved = nil
@@ -161,16 +164,24 @@ func init() {
 		if first {
 			text, _ := os.ReadFile(reportedFile)
 			s = restore(text, uptime())
+			if hasCrashed("/") {
+				host, _ := os.Hostname()
+				s.addCrash(host)
+			}
 		}
-		before := s.marshalRecord()
+		before, wasShuttingDown := s.marshalRecord(), s.ShuttingDown
 		r := s.round(context.Background())
-		r.State, _ = json.Marshal(s) // it has only plain types
-		if err := json.NewEncoder(os.Stdout).Encode(r); err != nil || !first && bytes.Equal(before, s.marshalRecord()) {
+		r.State, _ = json.Marshal(s)                           // it has only plain types
+		mustMark := first || s.ShuttingDown != wasShuttingDown // a shutdown may unmount /var before the service ends
+		if err := json.NewEncoder(os.Stdout).Encode(r); err != nil || !mustMark && bytes.Equal(before, s.marshalRecord()) {
 			return err
 		}
 		// This comes after the answer, because the disk may be full or hang.
 		_, _ = smallfile.MakeDirectory(filepath.Dir(reportedFile))
-		return smallfile.Commit(reportedFile, "", s.marshalRecord(), 0o644)
+		if err := smallfile.Commit(reportedFile, "", s.marshalRecord(), 0o644); err != nil || !mustMark {
+			return err
+		}
+		return markBoot("/", !s.ShuttingDown)
 	})
 }
 
@@ -207,10 +218,17 @@ func (s *state) round(ctx context.Context) roundResult {
 	c = withoutOwnFailure(c)
 	o := observationOf(c)
 	s.keepEndedProblems(o.condition)
-	if !o.busy {
-		hasNews := s.hasPending() || !o.equal(s.Reported)
-		o.busy = hasNews && shuttingDown(ctx)
+	hasNews := s.hasPending() || !o.equal(s.Reported)
+	if s.ShuttingDown = (hasNews || s.ShuttingDown) && shuttingDown(ctx); s.ShuttingDown {
+		o.busy, o.leaving = true, true
 	}
+	exchange := func(next []byte) []byte {
+		if c.Peers == nil || !c.Peers.Published { // this node is not in the domain, or its locks hang
+			return nil
+		}
+		return exchangeReceipt(ctx, c.Stack.DLMFS, next)
+	}
+	s.dropReportedCrash(exchange)
 	now := uptime()
 	due, pending := s.observe(o, now)
 	if !pending {
@@ -218,15 +236,10 @@ func (s *state) round(ctx context.Context) roundResult {
 		return roundResult{Wait: idleTime}
 	}
 
-	exchange := func(next []byte) []byte {
-		if c.Peers == nil || !c.Peers.Published { // this node is not in the domain, or its locks hang
-			return nil
-		}
-		return exchangeReceipt(ctx, c.Stack.DLMFS, next)
-	}
 	value := notifySetting()
 	resolved, _, _ := recipient.Resolve("/", value) // send reports the error
 	if due > now {
+		s.acceptAlarm(fmt.Sprint(resolved), now, exchange)
 		s.dropReportedEvents(fmt.Sprint(resolved), exchange)
 		return roundResult{Wait: min(due-now, idleTime)}
 	}

@@ -35,12 +35,20 @@ func post(ctx context.Context, transport http.RoundTripper, to *url.URL, m messa
 		return err
 	}
 	defer response.Body.Close()
-	if response.StatusCode/100 == 2 {
+	accepted := response.StatusCode/100 == 2
+	if accepted && format != teamsConnector {
 		return nil
 	}
 	answer, _ := io.ReadAll(io.LimitReader(response.Body, 4096)) // the status is enough
-	return &outputError{fmt.Sprintf("status %d %s", response.StatusCode, http.StatusText(response.StatusCode)),
-		oneLine(withoutTokens(string(answer), to), 200)}
+	reason := fmt.Sprintf("status %d %s", response.StatusCode, http.StatusText(response.StatusCode))
+	if accepted {
+		// A connector answers 200 even if it is throttled, or if its channel is gone.
+		if !bytes.Contains(answer, []byte("delivery failed")) && !bytes.Contains(answer, []byte("returned HTTP error")) {
+			return nil
+		}
+		reason = "Teams has not delivered the message"
+	}
+	return &outputError{reason, oneLine(withoutTokens(string(answer), to), 200)}
 }
 
 // withoutTokens removes the longer words of a URL from an answer, because many servers quote the request.

@@ -115,7 +115,7 @@ func (f facts) withGroupProblems(all []Problem, c Cluster) []Problem {
 		}
 		if slices.ContainsFunc(c.Nodes, func(n Node) bool { return n.Name == found.Absent && n.State == up }) {
 			p.Code, p.Found = "peer-daemon-absent", "clinit does not run on "+found.Absent+", or has not joined yet"
-			p.Fix = "on " + found.Absent + ", type: " + f.clinit.startCommand
+			p.Fix = "wait if it is booting; otherwise, on " + found.Absent + ", type: " + f.clinit.startCommand
 			p.Groups = nil
 			p.addGroups(found.Groups, c.Groups)
 		}

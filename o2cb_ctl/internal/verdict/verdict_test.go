@@ -33,7 +33,7 @@ func TestAbsentClinit(t *testing.T) {
 		change     func(*libo2cb.Status)
 		state, fix string
 	}{
-		"live":   {func(*libo2cb.Status) {}, up, "on beta, type: start clinit"},
+		"live":   {func(*libo2cb.Status) {}, up, "wait if it is booting; otherwise, on beta, type: start clinit"},
 		"down":   {func(s *libo2cb.Status) { s.Cluster.Nodes[1].Live = new(false) }, noHeartbeat, "start beta if it is off"},
 		"fenced": {func(s *libo2cb.Status) { s.Fencing.Fenced = []fence.Event{{Node: "beta", By: "alpha"}} }, fenced, "start beta again"},
 		"silent": {func(s *libo2cb.Status) { s.Fencing.Suspects = []string{"beta"} }, suspected, "--confirm-off beta"},

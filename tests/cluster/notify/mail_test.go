@@ -72,7 +72,9 @@ func TestMailAndWebhook(t *testing.T) {
 		alpha.MustShell(moveToAlpha + " && sync")
 		booted.Await(t, beta, `clstat --json | grep -q '"node": *"alpha"'`)
 		alpha.PowerOff()
-		r.expect(both[1:], "node alpha", "cluster web is degraded", "group web has moved from alpha to beta", "fix: ")
+		if !r.expectFailover(both[1:], "cluster web is degraded", "group web has moved from alpha to beta", "fix: ") {
+			t.Error("the outage was not reported while it lasted")
+		}
 		booted.Boot(t, alpha, "systemd")
 		awaitHealthy(t, both)
 		r.expect(both, "healthy", "cluster web is healthy again")

@@ -83,6 +83,18 @@ func (r *reader) expect(nodes []*lab.Node, told string, words ...string) {
 	}
 }
 
+// expectFailover is expect for the death of alpha. It reports whether an alarm came first, which a short outage lacks.
+func (r *reader) expectFailover(nodes []*lab.Node, words ...string) (alarmed bool) {
+	r.Helper()
+	rig.Until(r, "a message arrives", func() bool { return len(r.inbox()) > r.read })
+	if first := r.inbox()[r.read]; strings.Contains(first, "cluster web is down") {
+		r.Log(first)
+		r.read, alarmed = r.read+1, true
+	}
+	r.expect(nodes, `"degraded".*node alpha`, words...)
+	return alarmed
+}
+
 func awaitHealthy(t *testing.T, nodes []*lab.Node) {
 	t.Helper()
 	for _, n := range nodes {

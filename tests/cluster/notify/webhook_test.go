@@ -64,7 +64,7 @@ func TestPowerCut(t *testing.T) {
 		rig.Await(t, n, "web is on alpha", `clstat --json | grep -q '"node": *"alpha"'`, "clstat")
 	}
 	alpha.PowerOff()
-	r.expect(all[1:], "node alpha", "cluster web is degraded", "node alpha has stopped writing heartbeats", "group web has moved from alpha to", "fix: ")
+	r.expectFailover(all[1:], "cluster web is degraded", "node alpha has stopped writing heartbeats", "group web has moved from alpha to", "fix: ")
 	if rig.Soaking() {
 		alpha.Boot()
 		alpha.MustRun(rig.Tool(t, "o2cb_ctl"), "configure", "--notify", url+hookPath) // the guest has lost its files

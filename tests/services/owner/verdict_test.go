@@ -44,7 +44,7 @@ func TestVerdict(t *testing.T) {
 	standby.MustShell("clinit -k --wait")
 	awaitVerdict(t, "degraded", 1, active, standby)
 	there, here := rig.AwaitProblem(t, active, "node1"), rig.AwaitProblem(t, standby, "clinit does not run")
-	if there != "on node1, type: "+here {
+	if there != "wait if it is booting; otherwise, on node1, type: "+here {
 		t.Errorf("the active node advises %q, and the standby %q", there, here)
 	}
 	if r := active.Run("o2cb_ctl", "doctor"); r.Status != 0 || !strings.Contains(r.Stdout, there) {

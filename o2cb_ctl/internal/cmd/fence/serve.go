@@ -35,8 +35,12 @@ func serve(ctx context.Context, stderr io.Writer) error {
 		stderr = io.Discard
 	}
 	go notify.Watch(ctx, daemon.SystemLog("o2cb-notify", stderr))
-	if err := fence.Serve(ctx, daemon.SystemLog(child.FenceService, stderr)); err != nil || ctx.Err() != nil {
+	if err := fence.Serve(ctx, daemon.SystemLog(child.FenceService, stderr)); err != nil {
 		return err
+	}
+	notify.MarkStopped()
+	if ctx.Err() != nil {
+		return nil
 	}
 	return cli.ExitStatus(statusOffline)
 }

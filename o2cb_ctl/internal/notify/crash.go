@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package notify
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/o2cb-go/o2cb/internal/patience"
+	"github.com/o2cb-go/o2cb/internal/smallfile"
+)
+
+// A node that boots after a crash has a pending event. It drops the event when it finds any receipt, because then
+// a survivor has reported the crash, or another node that has booted. A power cut of all nodes leaves no receipt.
+const (
+	crashSubject    = "node"                             // sorts before the other events
+	crashSettleTime = settleTime + (maxRank+1)*turnDelay // every survivor has its turn first
+
+	// bootFile has the ID of the boot while the service runs. The ID of an earlier boot shows a crash.
+	bootFile = reportedFile + ".boot"
+)
+
+// bootIDs returns the ID in bootFile and that of this boot. An ID that cannot be read is empty.
+func bootIDs(root string) (marked, current string) {
+	marked, _ = smallfile.Read(filepath.Join(root, bootFile))
+	current, _ = smallfile.Read(filepath.Join(root, smallfile.BootID))
+	return marked, current
+}
+
+func hasCrashed(root string) bool {
+	marked, current := bootIDs(root)
+	return marked != "" && current != "" && marked != current
+}
+
+// markBoot writes bootFile, or removes it if the service is about to end cleanly.
+func markBoot(root string, running bool) error {
+	path := filepath.Join(root, bootFile)
+	switch marked, current := bootIDs(root); {
+	case running && marked != current:
+		return smallfile.Commit(path, "", []byte(current+"\n"), 0o644)
+	case !running && marked != "":
+		if err := os.Remove(path); err != nil {
+			return err
+		}
+		return smallfile.SyncDirectory(filepath.Dir(path))
+	}
+	return nil
+}
+
+// MarkStopped records that this node has stopped sending messages cleanly, so that its next boot reports no crash.
+func MarkStopped() {
+	const limit = 2 * time.Second // the disk may hang; a failure costs one needless message at most
+	_, _ = patience.Do(context.Background(), limit, os.ErrDeadlineExceeded, func() (struct{}, error) {
+		return struct{}{}, markBoot("/", false)
+	})
+}
+
+func (s *state) addCrash(host string) {
+	s.addEvent(crashSubject, "all nodes seem to have lost their power or crashed: "+host+
+		" has booted without a shutdown, and found no node that has reported this")
+}
