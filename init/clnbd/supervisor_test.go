@@ -71,7 +71,8 @@ func TestOtherDisk(t *testing.T) {
 		t.Errorf("identity %v", d.Identity)
 	}
 	for words, change := range map[string]func(){
-		"a disk of 2097152 bytes, and the disk here is one of 1048576": func() { b.server.disk = ext4(2<<20, 0xaa) },
+		"a disk of 2097152 bytes, and the disk here is one of 1048576": func() { b.server.disk = ext4(2<<20, 0xbb) },
+		"a disk of 524288 bytes, and the disk here is one of 1048576":  func() { b.server.disk = ext4(1<<19, 0xaa) },
 		"the identity ext4 " + uuidOf(0xbb) + ", and":                  func() { b.server.disk = ext4(1<<20, 0xbb) },
 		"the identity size only, and":                                  func() { b.server.disk = make([]byte, 1<<20) },
 		"a disk without fua":                                           func() { b.server.flags = export.HasFlags | export.Flush },
@@ -84,6 +85,33 @@ func TestOtherDisk(t *testing.T) {
 		}
 		b.server.restartWith(func() { b.server.disk, b.server.flags = ext4(1<<20, 0xaa), goodFlags })
 		b.until(Attached, "")
+	}
+}
+
+// TestLargerDisk: a disk with a known UUID may grow. The device gets the new size when it is attached again.
+func TestLargerDisk(t *testing.T) {
+	b := newBench(t, "-r")
+	b.until(Attached, "")
+	b.server.restartWith(func() { b.server.disk = make([]byte, 2<<20) })
+	b.until(Refused, "a disk of 2097152 bytes")
+	b.server.restartWith(func() { b.server.disk = ext4(1<<20, 0xaa) })
+	b.known(0xaa)
+
+	before := b.kernel.taken()
+	b.server.restartWith(func() { b.server.disk = ext4(2<<20, 0xaa) })
+	b.sockets(before + 1)
+	if d := b.until(Attached, ""); d.Size != 1<<20 {
+		t.Errorf("after the reconnect: %+v", d)
+	}
+
+	if _, err := b.client.Stop(t.Context(), Disks, "data", false); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := b.client.Start(t.Context(), Disks, "data"); err != nil {
+		t.Fatal(err)
+	}
+	if d := b.until(Attached, ""); d.Size != 2<<20 {
+		t.Errorf("after detach and attach: %+v", d)
 	}
 }
 

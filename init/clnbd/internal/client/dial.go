@@ -252,7 +252,7 @@ func (r *record) checkCompatible(o offer) error {
 	// exempt, because it is only a hint. Our server stops offering it when its line gets --group, but still executes it.
 	const required = export.Flush | export.FUA | export.WriteZeroes
 	switch lost := r.Export.Flags & required &^ o.export.Flags; {
-	case o.export.Size != r.Export.Size:
+	case !r.acceptsSize(o):
 		return &wrongDiskError{found: fmt.Sprintf("a disk of %d bytes", o.export.Size), wanted: fmt.Sprintf("one of %d", r.Export.Size)}
 	case r.contradicts(o.identity):
 		return wrongIdentity(o.identity, r.Identity.String())

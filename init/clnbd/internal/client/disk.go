@@ -313,7 +313,7 @@ func (d *disk) installProbe(p *probe, r record) (*probe, error) {
 		p.close()
 		return d.probe, nil // the kernel's connection has changed, and the new one has its own probe
 	}
-	if d.rec.contradicts(p.identity) || p.export.Size != r.Export.Size {
+	if d.rec.contradicts(p.identity) || !d.rec.acceptsSize(p.offer) {
 		p.close()
 		return nil, fmt.Errorf("the server gives new clients another disk, %s: this one will be refused when the server restarts; stop what uses it, then type clnbd detach %s and clnbd attach %[2]s",
 			p.identity, r.Line.ID)

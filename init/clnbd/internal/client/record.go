@@ -124,6 +124,13 @@ func (r *record) contradicts(id identity.Identity) bool {
 	return r.Identity.UUID != "" && !identity.Same(r.Identity.UUID, id.UUID)
 }
 
+// acceptsSize reports whether an offer has the size of the attached disk, or is that disk after it has grown. Only a
+// UUID can show the latter. The device keeps its size until it is attached again.
+func (r *record) acceptsSize(o offer) bool {
+	sameUUID := r.Identity.UUID != "" && !r.contradicts(o.identity)
+	return o.export.Size == r.Export.Size || (sameUUID && o.export.Size > r.Export.Size)
+}
+
 // blockSize is as small as the server allows, because a heartbeat writes 512 bytes.
 func (r *record) blockSize() uint32 { return max(r.Export.MinBlock, 512) }
 

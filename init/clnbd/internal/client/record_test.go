@@ -3,6 +3,7 @@
 package client
 
 import (
+	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -88,5 +89,15 @@ func TestRenewedKey(t *testing.T) {
 	}
 	if left, err := os.ReadDir(dir); err != nil || len(left) > 0 {
 		t.Errorf("left: %v, %v", left, err)
+	}
+}
+
+// TestProbeOfLargerDisk: a supervisor that starts after the disk has grown does not warn of another disk.
+func TestProbeOfLargerDisk(t *testing.T) {
+	id := identity.Identity{Kind: "vfat", UUID: "1234-ABCD"}
+	d := &disk{state: attached, rec: record{Identity: id, Export: export.Export{Size: 1 << 20}}}
+	p := &probe{offer: offer{identity: id, export: export.Export{Size: 2 << 20}}, conn: new(net.TCPConn)}
+	if got, err := d.installProbe(p, d.rec); got != p || err != nil {
+		t.Errorf("the probe was refused: %v", err)
 	}
 }
