@@ -102,6 +102,9 @@ func (s *session) initialize(ctx context.Context, nodes []*node) error {
 	if err != nil {
 		return err
 	}
+	if err := s.offerWatchdog(ctx, &p, nodes); err != nil { // first, because it replaces the plan
+		return err
+	}
 	if err := s.offerWitness(ctx, &p, nodes); err != nil {
 		return err
 	}
@@ -116,7 +119,7 @@ func (s *session) perform(ctx context.Context, p plan, nodes []*node) error {
 		if err == nil && p.fencing.obstacle == "" {
 			err = s.confirmProtection(ctx, nodes)
 		}
-		if err == nil {
+		if err == nil && !p.watchdogDeclined {
 			s.adviseWatchdog(p.fencing, nodes)
 		}
 		return err

@@ -42,7 +42,8 @@ type plan struct {
 	prepare  []preparation
 	gateway  netip.Addr // the known connection that the user has accepted; zero: none
 
-	inherited map[*node]inheritance // for those in join that are new
+	inherited        map[*node]inheritance // for those in join that are new
+	watchdogDeclined bool                  // the user has answered no, and needs no hint
 }
 
 const (

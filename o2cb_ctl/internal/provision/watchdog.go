@@ -3,9 +3,11 @@
 package provision
 
 import (
+	"context"
 	"fmt"
 	"net/netip"
 	"slices"
+	"strings"
 
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
@@ -80,21 +82,56 @@ func watchdogProblems(r request, p fencingPlan, nodes []*node) (found problems) 
 	return found
 }
 
-// adviseWatchdog suggests watchdog fencing where it is unlikely to reset a healthy node. It warns if the setting is on,
-// and cannot work.
-func (s *session) adviseWatchdog(p fencingPlan, nodes []*node) {
-	if s.r.watchdog != nil {
-		return
+// proposedWatchdog is the timeout that init proposes, in seconds. With the shortest one, a path to the disk that stalls
+// for a few seconds after a node's death resets the survivor.
+const proposedWatchdog = 15
+
+// suitsWatchdog reports whether watchdog fencing is off, would work, and is unlikely to reset a healthy node.
+func suitsWatchdog(r request, p fencingPlan, nodes []*node) bool {
+	sharesNetwork := func(n *node) bool { return !slices.Contains(n.facts.Disk.Independent, n.address) }
+	if len(nodes) < 2 || slices.ContainsFunc(nodes, (*node).usesWatchdog) || slices.ContainsFunc(nodes, sharesNetwork) {
+		return false
 	}
-	found := watchdogProblems(s.r, p, nodes)
-	if slices.ContainsFunc(nodes, (*node).usesWatchdog) {
-		for _, problem := range found {
+	return len(watchdogProblems(r, p, nodes)) == 0
+}
+
+func (s *session) describeWatchdog() {
+	s.say("The disk does not use the cluster's network, so watchdog fencing could shorten a failover to about half a minute.\n")
+	for line := range strings.SplitSeq(machine.WatchdogPrice(proposedWatchdog), "\n") { // say escapes a line break in a value
+		s.say("%s\n", line)
+	}
+	s.say("A node also resets if its disks stall for about %d seconds just when another node dies.\n", proposedWatchdog-1)
+}
+
+// offerWatchdog asks whether to switch watchdog fencing on, and makes a new plan after a yes. An empty plan needs no
+// confirmation, so a script may run it at a terminal without --yes. That gets no question.
+func (s *session) offerWatchdog(ctx context.Context, p *plan, nodes []*node) error {
+	mayAsk := s.r.watchdog == nil && s.isInteractive() && len(p.steps(s.r, nodes)) > 0
+	if !mayAsk || !suitsWatchdog(s.r, p.fencing, nodes) {
+		return nil
+	}
+	s.describeWatchdog()
+	err := s.Std.Ask(ctx, fmt.Sprintf("Use watchdog fencing with a timeout of %d seconds?", proposedWatchdog), cli.ErrRefused)
+	if err == nil {
+		s.r.watchdog = new(proposedWatchdog)
+		*p, err = newPlan(s.r, nodes)
+	} else if ctx.Err() == nil {
+		p.watchdogDeclined, err = true, nil
+	}
+	return err
+}
+
+// adviseWatchdog suggests watchdog fencing where it suits the nodes. It warns if the setting is on, and cannot work.
+func (s *session) adviseWatchdog(p fencingPlan, nodes []*node) {
+	switch {
+	case s.r.watchdog != nil:
+	case slices.ContainsFunc(nodes, (*node).usesWatchdog):
+		for _, problem := range watchdogProblems(s.r, p, nodes) {
 			s.warnOfWatchdog(problem.Nodes, problem.What)
 		}
-	} else if len(nodes) > 1 && len(found)+len(s.remaining) == 0 &&
-		!slices.ContainsFunc(nodes, func(n *node) bool { return !slices.Contains(n.facts.Disk.Independent, n.address) }) {
-		s.say("The disk does not use the cluster's network, so watchdog fencing could shorten a failover to seconds.\n%s\n"+
-			"To switch it on, repeat this command with --watchdog-fencing.\n", machine.WatchdogPrice(settings.MinWatchdog))
+	case len(s.remaining) == 0 && suitsWatchdog(s.r, p, nodes):
+		s.describeWatchdog()
+		s.say("To switch it on, repeat this command with --watchdog-fencing=%d.\n", proposedWatchdog)
 	}
 }
 

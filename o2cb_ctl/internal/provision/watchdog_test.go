@@ -76,6 +76,66 @@ func TestInitWatchdog(t *testing.T) {
 	}
 }
 
+// TestWatchdogOffer: only the yes of a person switches watchdog fencing on. Where no answer is typed, a question would
+// consume the name of the disk.
+func TestWatchdogOffer(t *testing.T) {
+	for name, c := range map[string]struct {
+		answers string
+		prepare func(*script)
+		hint    bool
+	}{
+		"accepted":    {"y\n", func(*script) {}, false},
+		"the default": {"\n", func(*script) {}, false},
+		"with a gateway": {"y\ny\n", func(s *script) {
+			s.facts["alpha"].Settings, s.answers["find-gateways"] = "O2CB_KNOWN_CONNECTIONS=\n", []string{"192.0.2.254"}
+		}, false},
+		"--yes":              {"", func(s *script) { s.Yes = true }, true},
+		"--erase":            {"", func(s *script) { s.r.erase = s.r.disk }, true},
+		"--dry-run":          {"", func(s *script) { s.DryRun = true }, false},
+		"--watchdog-fencing": {"", func(s *script) { s.r.watchdog = new(5) }, false},
+		"on already":         {"", func(s *script) { s.facts["beta"].Watchdog.Timeout = 5 }, false},
+		"one network":        {"", func(s *script) { s.facts["beta"].Disk.Independent = nil }, false},
+		"no softdog":         {"", func(s *script) { s.facts["beta"].Watchdog.NoSoftdog = true }, false},
+		"no storage fencing": {"", func(s *script) { s.r.fencing = new(false) }, false},
+		"nothing to do": {"", func(s *script) {
+			config := string(s.running("alpha", "beta").file.Bytes())
+			s.all(func(f *machine.Facts) {
+				f.Cluster, f.Boots, f.Fencing.Storage = config, "web", true
+				f.Disk.Volume = &machine.Volume{UUID: "77D9", Cluster: "web", Slots: 8, Finished: true}
+				f.Disk.Mounted, f.Disk.Listed = []string{"/srv/data"}, []machine.Line{sharedLine}
+				f.Mount = machine.MountPoint{Real: "/srv/data", Device: "/dev/sdb1", Type: "ocfs2", Line: &sharedLine}
+			})
+		}, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newFencingScript(t)
+			screen := terminal(t, c.answers+"/dev/sdb1\n\n")
+			s.Std.In, s.Std.Err, s.r.erase = screen, screen, ""
+			s.all(func(f *machine.Facts) { f.Watchdog, f.Disk.Independent = &machine.Watchdog{}, f.Addresses })
+			c.prepare(s)
+			if err := s.init(); err != nil {
+				t.Fatalf("%v\n%s", err, &s.out)
+			}
+			accepted := strings.HasPrefix(c.answers, "y")
+			for text, want := range map[string]bool{
+				"for about 14 seconds.\nIf one switch":             c.answers != "" || c.hint,
+				"switch watchdog fencing on, with a timeout of 15": accepted,
+				"repeat this command with --watchdog-fencing=15":   c.hint,
+				"to watch the known connection":                    name == "with a gateway",
+			} {
+				if strings.Contains(s.out.String(), text) != want {
+					t.Errorf("want %q: %v, got\n%s", text, want, &s.out)
+				}
+			}
+			for _, step := range []string{"set-fencing alpha", "set-fencing beta"} {
+				if q := s.questions[step]; strings.Contains(q, `"Watchdog":"15"`) != accepted {
+					t.Errorf("%s gets %s", step, q)
+				}
+			}
+		})
+	}
+}
+
 func TestAddWatchdog(t *testing.T) {
 	const applied, set, joined = "apply alpha, apply beta, ", "set-fencing gamma, ", "start gamma"
 	for name, c := range map[string]struct {

@@ -74,8 +74,9 @@ again: it does what is still missing.
 A new cluster gets storage fencing if the disk supports it on all nodes: see
 o2cb_ctl fence --help. An existing cluster keeps its setting.
 
-Only --watchdog-fencing changes watchdog fencing. It shortens a failover to seconds, but
-a node then resets itself if it loses its disks and the network together, or is paused.
+Watchdog fencing shortens a failover, but a node then resets itself if it loses its disks
+and the network together, or is paused. At a terminal, init offers it to real machines
+whose disk does not use the cluster's network. Otherwise only --watchdog-fencing changes it.
 
 For a new cluster of two nodes, init at a terminal offers their gateway as the known
 connection. The node that still reaches it then survives a network split.
