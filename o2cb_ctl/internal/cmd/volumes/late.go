@@ -45,7 +45,7 @@ func pendingLine(p latemount.MountPoint, lines []fstab.Line) (fstab.Line, bool) 
 	i := slices.IndexFunc(lines, func(l fstab.Line) bool {
 		return l.IsVolume() && fstab.Resolve(p.Root, l.Target, nil) == p.Path
 	})
-	if i < 0 || !p.Pending() || isMounted(p.Path) {
+	if i < 0 || !p.Pending() || isMounted(lines[i], p.Path) {
 		return fstab.Line{}, false
 	}
 	// Only our mount.ocfs2 makes the checks, and records their result.
@@ -65,18 +65,27 @@ func isMountedAtBoot(l fstab.Line) bool {
 // would mount that volume with l, although its late mount may be cancelled.
 func missingVolume(lines []fstab.Line, l fstab.Line) string {
 	for _, v := range lines {
-		if v.IsVolume() && dependsOn("/", l, v) && !isMounted(fstab.Resolve("/", v.Target, nil)) {
+		if v.IsVolume() && dependsOn("/", l, v) && !isMounted(v, fstab.Resolve("/", v.Target, nil)) {
 			return v.Target
 		}
 	}
 	return ""
 }
 
-// isMounted reports whether a volume is mounted on a path. After an error it
+// isMounted reports whether a line is mounted on path, its resolved target. After an error it
 // reports true, so that nothing is mounted twice.
-func isMounted(path string) bool {
-	table, err := procfs.New("/").Here("ocfs2")
-	return err != nil || slices.ContainsFunc(table, func(m procfs.Mount) bool { return m.Target == path })
+func isMounted(l fstab.Line, path string) bool {
+	table, err := procfs.New("/").Here()
+	return err != nil || slices.ContainsFunc(table, func(m procfs.Mount) bool { return m.Target == path && allowsType(l, m.Type) })
+}
+
+// allowsType reports whether a mount of this type can be the line's disk. A line with "auto" need not be OCFS2:
+// cloud-init writes one with _netdev for a scratch disk.
+func allowsType(l fstab.Line, mounted string) bool {
+	if l.Type == "auto" {
+		return mounted != "autofs" // only the trigger of an automount
+	}
+	return slices.Contains(strings.Split(l.Type, ","), mounted)
 }
 
 // startLateMounts starts a process for each pending volume. It waits for none of them.
@@ -87,7 +96,7 @@ func startLateMounts(ctx context.Context, env *front.Env, lines []fstab.Line) er
 			continue
 		}
 		p := latemount.MountPoint{Root: env.Root, Path: fstab.Resolve(env.Root, l.Target, nil)}
-		if isMounted(p.Path) {
+		if isMounted(l, p.Path) {
 			errs = append(errs, p.Cancel()) // an older mount.ocfs2 does not record the mount
 		}
 		if _, wanted := pendingLine(p, lines); !wanted {
@@ -221,7 +230,7 @@ func (w *waiter) mount(ctx context.Context, lines []fstab.Line, volume fstab.Lin
 	}
 	// Correct the state of the unit. A real start would mount a volume again that has just been unmounted.
 	left := slices.ContainsFunc(lines, func(l fstab.Line) bool {
-		return l.IsVolume() && isMountedAtBoot(l) && !isMounted(fstab.Resolve("/", l.Target, nil))
+		return l.IsVolume() && isMountedAtBoot(l) && !isMounted(l, fstab.Resolve("/", l.Target, nil))
 	})
 	if !left && unit.HasSystemd() && run(ctx, "systemctl", "is-failed", "o2cb-volumes.service") == nil {
 		if err := daemon.VolumesUnit.SetState(ctx, true); err != nil {
