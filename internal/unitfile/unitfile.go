@@ -76,7 +76,7 @@ func (u Unit) parse(path string) {
 	prefix, instance := split(u.Name)
 	expand := strings.NewReplacer("%i", instance, "%p", prefix, "%n", u.Name, "%N", stem(u.Name), `"`, "")
 	section, pending := "", ""
-	for line := range strings.Lines(string(text)) {
+	for line := range strings.Lines(strings.TrimPrefix(string(text), "\ufeff")) {
 		if line = strings.TrimSpace(line); strings.HasPrefix(line, "#") || strings.HasPrefix(line, ";") {
 			continue
 		}
