@@ -66,8 +66,14 @@ func (e *syntaxError) Error() string { return e.found }
 
 // parse parses a text as JSON if it begins with a brace, which TOML never does. Otherwise it parses it as TOML.
 func parse(text string) (*Node, error) {
-	if strings.HasPrefix(strings.TrimLeft(text, " \t\r\n"), "{") {
+	start := strings.TrimLeft(text, " \t\r\n")
+	if strings.HasPrefix(start, "{") {
 		return parseJSON(text)
+	}
+	for _, mark := range []string{"//", "/*", "```"} { // a comment or a Markdown fence that was copied with the text
+		if strings.HasPrefix(start, mark) {
+			return nil, &syntaxError{len(text) - len(start), CodeSyntax, fmt.Sprintf("neither TOML nor JSON: it begins with %q", mark)}
+		}
 	}
 	return parseTOML(text)
 }
