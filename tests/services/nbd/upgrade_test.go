@@ -207,7 +207,9 @@ func upgradeGroup(t *testing.T, commit string) {
 			}
 		}
 		time.Sleep(2 * time.Second) // of writes
-		if r := from.Run("clinit", "--wait", "move", "disk"); r.Status != 0 {
+		// Without a node, the group returns if the other node needs over five seconds to take it.
+		to := []*machine{today, old, today}[i]
+		if r := from.Run("clinit", "--wait", "move", "disk", to.Name()); r.Status != 0 {
 			const why = "clstat --why disk; cat /tmp/clinit.log"
 			t.Fatalf("move %d: %s\n%s\n%s", i, r.Stderr, old.Shell(why).Stdout, today.Shell(why).Stdout)
 		}
