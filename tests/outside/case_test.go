@@ -52,6 +52,9 @@ func (r *run) runCase(f fault) *history.Case {
 	} else {
 		r.settle(c.Repaired)
 	}
+	if r.webhook {
+		r.sleep(30 * time.Second) // for the last message
+	}
 	r.cut(c)
 	if f.overwrites {
 		clear(r.unchecked)
@@ -68,7 +71,7 @@ func (r *run) runCase(f fault) *history.Case {
 }
 
 func (r *run) newCase(fault string) *history.Case {
-	return &history.Case{Version: r.product.version, Seed: *seedFlag, Fault: fault, Disk: r.disk.name, Nodes: names(r.nodes), Without: r.without, Begin: r.now()}
+	return &history.Case{Version: r.product.version, Seed: *seedFlag, Fault: fault, Disk: r.disk.name, Nodes: names(r.nodes), Without: r.without, Webhook: r.webhook, Begin: r.now()}
 }
 
 // awaitReports waits until each node has reported its services three times in a case. The rules need that before the fault.

@@ -85,6 +85,7 @@ var faults = slices.Concat([]fault{
 	{name: "stop-clinit", inject: func(s scene) { s.signal("systemctl kill --kill-whom=main -s STOP clinit") }, outage: unnoticed},
 	{name: "kill-db", inject: func(s scene) { s.signal("pkill -KILL -x postgres") }, outage: restarted, restarts: []string{history.DB}},
 	{name: "stop-web", inject: func(s scene) { s.signal("pkill -STOP -x web-server") }, outage: afterHang, restarts: []string{history.Web}},
+	{name: "break-web", inject: scene.breakWebServer, outage: afterBoot, restarts: []string{history.Web}},
 	{name: "kill-attach", disks: networked, inject: scene.killAttach, outage: unnoticed},
 	{name: "reboot", planned: true, inject: scene.reboot, outage: restarted, victims: activeNode, causes: []string{"reboot"}},
 	{name: "patch", planned: true, before: scene.preparePatch, inject: scene.patchInTurn, outage: restarted, victims: allNodes, causes: []string{"reboot"}},
@@ -280,6 +281,20 @@ func (s scene) fillVolume() {
 func (s scene) signal(command string) {
 	s.inject(s.active, command)
 	s.sleep(20 * time.Second)
+}
+
+// breakWebServer is a bad deployment: on each node, the server exits at its start.
+func (s scene) breakWebServer() {
+	deploy := func(program string) {
+		for _, n := range s.nodes {
+			s.inject(n, "ln -sf "+program+" /usr/local/bin/web-server")
+		}
+	}
+	deploy("/bin/false")
+	s.inject(s.active, "pkill -KILL -x web-server")
+	s.sleep(70 * time.Second)
+	deploy(clientProgram)
+	s.administer(s.active, "clear", "clinit clear web")
 }
 
 func (s scene) killAttach() {

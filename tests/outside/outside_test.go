@@ -21,18 +21,20 @@ import (
 )
 
 var (
-	faultsFlag   = flag.String("faults", "cut-all,watchdog-on", "the faults, in order and separated by commas; all: each one, in an order from the seed")
-	thirdFlag    = flag.Int("third", 0, "take only one third of the faults: 1, 2 or 3")
-	disksFlag    = flag.String("disks", "iscsi", "the kinds of disks, separated by commas: plain, iscsi, clnbd, or all")
-	timeFlag     = flag.Duration("time", 0, "repeat the faults for this long on each disk")
-	seedFlag     = flag.Uint64("seed", 1, "chooses the nodes, the moments and the order of the faults")
-	fenceFlag    = flag.Bool("fence", false, "give each node a fence device")
-	watchdogFlag = flag.Bool("watchdog", false, "make the cluster with watchdog fencing; it needs the disk iscsi or clnbd")
-	nfsFlag      = flag.Bool("nfs", false, "also type the NFS guide, whose mount options make the volume safer than init leaves it")
-	debianFlag   = flag.String("debian", "12", "the release of Debian on the machines: 12 or 13")
-	stockFlag    = flag.Bool("stock-kernel", false, "boot that release's own kernel in QEMU, with two processors on each node")
-	commitFlag   = flag.String("commit", "", "test the package and the guides of this commit, not those of the working tree")
-	reportFlag   = flag.String("report", "", "the folder for the records and the report (default .cache/outside in the repository)")
+	faultsFlag          = flag.String("faults", "cut-all,watchdog-on", "the faults, in order and separated by commas; all: each one, in an order from the seed")
+	thirdFlag           = flag.Int("third", 0, "take only one third of the faults: 1, 2 or 3")
+	disksFlag           = flag.String("disks", "iscsi", "the kinds of disks, separated by commas: plain, iscsi, clnbd, or all")
+	timeFlag            = flag.Duration("time", 0, "repeat the faults for this long on each disk")
+	seedFlag            = flag.Uint64("seed", 1, "chooses the nodes, the moments and the order of the faults")
+	fenceFlag           = flag.Bool("fence", false, "give each node a fence device")
+	watchdogFlag        = flag.Bool("watchdog", false, "make the cluster with watchdog fencing; it needs the disk iscsi or clnbd")
+	watchdogSecondsFlag = flag.Int("watchdog-seconds", 0, "the timeout of watchdog fencing, if not the default")
+	messagesFlag        = flag.Bool("messages", false, "give the cluster a webhook, and compare its messages with the web client")
+	nfsFlag             = flag.Bool("nfs", false, "also type the NFS guide, whose mount options make the volume safer than init leaves it")
+	debianFlag          = flag.String("debian", "12", "the release of Debian on the machines: 12 or 13")
+	stockFlag           = flag.Bool("stock-kernel", false, "boot that release's own kernel in QEMU, with two processors on each node")
+	commitFlag          = flag.String("commit", "", "test the package and the guides of this commit, not those of the working tree")
+	reportFlag          = flag.String("report", "", "the folder for the records and the report (default .cache/outside in the repository)")
 )
 
 // reportFolder returns the absolute path of the folder for the records and the report.
@@ -146,6 +148,13 @@ func schedule(round []fault, random *rand.Rand) func(func(fault) bool) {
 func logVerdict(t *testing.T, v history.Verdict) {
 	t.Logf("%s: %s", v.Fault, report.Word(v))
 	t.Logf("%s: %s", v.Fault, v.CountSamples())
+	if v.Webhook {
+		all, reported := v.LongOutages()
+		t.Logf("%s: %d outages of over a minute, %d reported while they lasted", v.Fault, all, reported)
+		for e := range v.Of(history.Message) {
+			t.Logf("message after %.0f s: %s", (e.At - v.Struck).Seconds(), e.Text)
+		}
+	}
 	for _, violation := range v.Violations {
 		if !slices.Contains(v.New, violation) {
 			t.Logf("known: %s", violation)

@@ -3,6 +3,7 @@
 package outside
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"path/filepath"
 	"slices"
@@ -31,6 +32,7 @@ type setup struct {
 	product  product
 	fence    bool     // each node has a fence device
 	watchdog bool     // watchdog fencing is on; for Pacemaker, sbd
+	webhook  bool     // the client's machine receives the messages
 	masked   string   // units that the nodes do not need
 	without  []string // see history.Case
 }
@@ -77,6 +79,9 @@ func (r *run) formCluster() {
 	command := "o2cb_ctl init web " + strings.Join(names(r.nodes), " ") + " --yes --disk " + r.disk.device + " --erase " + r.disk.device
 	if r.watchdog {
 		command += " --watchdog-fencing"
+		if *watchdogSecondsFlag > 0 {
+			command += fmt.Sprint("=", *watchdogSecondsFlag)
+		}
 	}
 	booted.Together(r.t, r.nodes[:1], command)
 	if r.disk.fences && *commitFlag == "" {
@@ -98,6 +103,7 @@ func (r *run) watchNodes() {
 // second one is the last release, if a fault needs it.
 func start(t *testing.T, d disk, products []product, random *rand.Rand) *run {
 	s := newSetup(d, products[0])
+	s.webhook = *messagesFlag
 	if !*nfsFlag {
 		// The package's server would run on every node, which the rules count as several owners.
 		s.without, s.masked = []string{history.NFS, history.NFSNames}, "nfs-server"
@@ -114,6 +120,9 @@ func start(t *testing.T, d disk, products []product, random *rand.Rand) *run {
 	}
 	r.formCluster()
 	r.addServices()
+	if s.webhook {
+		booted.Together(t, r.nodes, "o2cb_ctl configure --notify http://"+r.client.Addr()+"/")
+	}
 	r.note("save the disks")
 	booted.Together(t, r.machines(), "sync")
 	r.restore = r.cluster.Save()
@@ -283,6 +292,9 @@ func (r *run) startClients() {
 	if r.has(history.NFS) {
 		r.typeBlocks(r.page("hanfs.md"), 2, 3)
 		r.listen(r.client, "files")
+	}
+	if r.webhook {
+		r.listen(r.client, "messages")
 	}
 	r.listen(r.client, "write")
 	var err error

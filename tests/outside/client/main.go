@@ -6,6 +6,7 @@
 //	client files             on the client machine: use the NFS server
 //	client pages             on the client machine: use only the web server, and retry at once
 //	client records           on the client machine: only overwrite records over NFS
+//	client messages          on the client machine: receive the cluster's messages
 //	client rows              on the client machine: print the stored rows
 //	client serve             on a node: the web server
 //	client count             on a node: count under a cluster lock
@@ -13,7 +14,7 @@
 //	client load FLAG…        on a node: see package load
 //	client stored NAME FROM  on a node: print the stored writes of a client
 //
-// write, files, pages, records and watch print events of package history, one on a line. The host adds the time.
+// write, files, pages, records, messages and watch print events of package history, one on a line. The host adds the time.
 package main
 
 import (
@@ -47,7 +48,7 @@ func main() {
 
 func run(args []string) error {
 	roles := map[string]func() error{"write": together(writeRows, requestPages), "files": together(overwriteRecords, renameFiles),
-		"pages": probePages, "records": overwriteRecords,
+		"pages": probePages, "records": overwriteRecords, "messages": receiveMessages,
 		"rows": printRows, "serve": serve, "count": count, "watch": watch}
 	switch {
 	case len(args) == 1 && roles[args[0]] != nil:
@@ -57,7 +58,7 @@ func run(args []string) error {
 	case len(args) == 3 && args[0] == "stored":
 		return printStored(args[1], args[2])
 	}
-	return errors.New("usage: client write | files | pages | records | rows | serve | count | watch | load FLAG… | stored NAME FROM")
+	return errors.New("usage: client write | files | pages | records | messages | rows | serve | count | watch | load FLAG… | stored NAME FROM")
 }
 
 // together returns a role that runs clients until one of them cannot start.

@@ -30,6 +30,7 @@ const (
 	LostLock Kind = "lost-lock" // the client Subject was told that its lock is gone
 	Runs     Kind = "runs"      // the node has the services and addresses in Has
 	Says     Kind = "says"      // the command Subject, status or clstat, printed Text
+	Message  Kind = "message"   // the webhook received Text
 	Reset    Kind = "reset"     // the node went off by itself; Text is the end of its console
 	Fenced   Kind = "fenced"    // the node's fence device switched it off
 	Boot     Kind = "boot"      // the node was turned on
@@ -82,6 +83,7 @@ type Case struct {
 	Disk    string
 	Nodes   []string
 	Without []string `json:",omitempty"` // clients and commands that this cluster does not run
+	Webhook bool     `json:",omitempty"` // the cluster sends messages
 	Allowed Allowed
 
 	// The cluster is healthy at Begin. The fault lasts from Struck to Repaired.

@@ -37,6 +37,7 @@ func Check(c *Case) []Violation {
 	k.plannedWaits()
 	k.health()
 	k.samples()
+	k.messages()
 	k.why()
 	k.troubles()
 	return k.found
