@@ -23,7 +23,7 @@ func clinitCheckers() []checker {
 		read: func(text string) cluster.Findings {
 			table, findings := cltab.Parse("cltab", text)
 			return cluster.Findings(slices.Concat(findings, table.CheckNames([]string{"alpha", "beta"}, []string{"lo", "eth0"}),
-				table.CheckAddresses([]netip.Addr{netip.MustParseAddr("192.0.2.1")})))
+				table.CheckStartPeriods(), table.CheckAddresses([]netip.Addr{netip.MustParseAddr("192.0.2.1")})))
 		},
 	}, {
 		name: "agents", sources: []string{"init/clinit/internal/ocf/*.go"}, command: "clinit check --json cltab", prepare: installAgents, machines: installedAgentCases(),
@@ -139,7 +139,9 @@ func settingCases() []textCase {
 		{"web:a::once:true\n:::servcie:web", `write (\S+);`, ":::servcie:web", "$1"},
 		{"web:a::once:true\n:::service:wbe", `write (\S+);`, ":::service:wbe", "$1"},
 		{local + "restarts:web=x", form + `(.*)`, ":::restarts:web=x", "${1}web$2"},
-		{local + "check:web=5432", form + `(=\S+), GROUP(=\S+) or .*as in GROUP(=.*)`, ":::check:web=5432", "${1}web$2\n${1}web$3\n${1}web$4"},
+		{local + "check:web=5432", form + `(=\S+), GROUP(=\S+) or .*as in GROUP(=.*)`, ":::check:web=5432", "${1}web$2\n${1}db$3\n${1}db$4"},
+		{local + "check:web=http://127.0.0.1/\nweb:db:run,:respawn:redis-server", `give each database .* such as (.*)`, "", "$1"},
+		{local + "check:web=http://127.0.0.1/\nweb:db:run,:respawn:mongod", `begin this check .* such as (.*)`, "http:", "$1 http:"},
 		{local + "timeout:web=x", form + `/TAG(.*)`, ":::timeout:web=x", "${1}web/a$2"},
 		{local + "stopwait:web=x", form + `/TAG(.*)`, ":::stopwait:web=x", "${1}web/a$2"},
 		{local + "stop:web/a=x", form + `/TAG(.*)`, ":::stop:web/a=x", "${1}web/a$2"},

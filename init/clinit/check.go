@@ -30,7 +30,7 @@ func Check(ctx context.Context, table *cltab.Table) conf.Findings {
 	node := member.NodeName()
 	findings := slices.Concat(
 		lint.Check("/", table), lint.CheckResourceNames("/", table), CheckNames(table),
-		checkUnits(ctx, table), checkContainers(table),
+		checkUnits(ctx, table), checkContainers(table), table.CheckStartPeriods(),
 		standby.Programs(ctx, node, table), standby.Networks(node, table),
 		checkTable(table), standby.Untrusted(node, table),
 		CheckAgents(ctx, table), CheckGuests(table),

@@ -3,10 +3,15 @@
 package cltab
 
 import (
+	"fmt"
+	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/o2cb-go/o2cb/internal/lazy"
+	"github.com/o2cb-go/o2cb/libo2cb/cluster"
+	"github.com/o2cb-go/o2cb/libo2cb/conf"
 )
 
 // A restart throws away the progress of a recovery. So a check without the option --start-period waits longer where
@@ -27,34 +32,153 @@ var (
 	databaseAgent = lazy.Regexp(`\b(pgsql|mysql|mariadb|redis|oracle|db2)$`)
 )
 
-// namesDatabase reports whether a line starts or checks a database.
-func namesDatabase(l Line) bool {
+// databaseName returns the word or port that shows that a line starts or checks a database, or "".
+func databaseName(l Line) string {
 	switch {
 	case l.Mode == Test || l.Mode == Off:
-		return false
+		return ""
 	case l.Unit() != "":
-		return databaseUnit().MatchString(l.Unit())
+		return databaseUnit().FindString(l.Unit())
+	case l.Own() != nil && l.Mode == Check:
+		return databasePort().FindString(l.Command)
 	case l.Own() != nil:
-		return l.Mode == Check && databasePort().MatchString(l.Command)
+		return ""
 	}
-	return databaseWord().MatchString(l.Command)
+	return databaseWord().FindString(l.Command)
 }
 
-// defaultStartPeriods completes the checks that lack the option --start-period.
-func (p *parser) defaultStartPeriods() {
-	databases := make(map[string]bool)
-	for _, l := range slices.Concat(p.table.Lines, p.checks) {
-		if p.table.checked[l.Group] && namesDatabase(l) {
-			databases[l.Group] = true
+// A probe is a kind of check that fails while its database recovers. An open port does not show that.
+type probe struct {
+	database func() *regexp.Regexp // matches the result of databaseName
+	command  func() *regexp.Regexp
+	example  string
+}
+
+var (
+	probes = []probe{
+		{lazy.Regexp(`post|pg_|psql|5432`), lazy.Regexp(`\b(pg_isready|psql)\b`), "pg_isready -q"},
+		{lazy.Regexp(`mariadb|3306`), mysqlProbe, "mariadb-admin ping"},
+		{lazy.Regexp(`mysql`), mysqlProbe, "mysqladmin ping"},
+		{lazy.Regexp(`redis|6379`), redisProbe, "redis-cli ping | grep -q PONG"},
+		{lazy.Regexp(`valkey`), redisProbe, "valkey-cli ping | grep -q PONG"},
+	}
+	mysqlProbe = lazy.Regexp(`\b(mariadb-|mysql)admin\b.*\b(ping|status)\b`)
+	redisProbe = lazy.Regexp(`\b(redis|valkey)-cli\b.*\bPONG\b`) // the client exits with 0 after the answer LOADING
+
+	databaseClient = lazy.Regexp(`\b(pg_isready|psql|(mariadb-|mysql)admin|(redis|valkey)-cli)\b`)
+	hidesFailure   = lazy.Regexp(`;|\|\|`)
+)
+
+func (p probe) matches(check Line) bool {
+	command := strings.TrimSuffix(check.Command, "|| exit 1")
+	return check.Own() == nil && p.command().MatchString(command) && !hidesFailure().MatchString(command)
+}
+
+func onlyStops(l Line) bool { return slices.Equal(l.Levels.Names(), []string{"stop"}) }
+
+func isHTTPCheck(l Line) bool {
+	return strings.HasPrefix(l.Command, builtinPrefix+CheckProgram+" "+CheckHTTP+" ")
+}
+
+// groupDatabases is what the lines of one group say about its databases.
+type groupDatabases struct {
+	lines   []Line // those that name a database, including checks
+	checks  []Line // the checks among them
+	hasMore bool   // the group also runs something else
+
+	awaits, example string // the results of readiness
+}
+
+// readiness returns the tags of the checks that show that all databases are ready. If a database has no such check,
+// it returns no tags, but an example of that check if one is known.
+func (d *groupDatabases) readiness() (awaits, example string) {
+	var tags []string
+	unused := slices.Clone(d.checks)
+	for _, l := range d.lines {
+		name := databaseName(l)
+		kind := slices.IndexFunc(probes, func(p probe) bool { return p.database().MatchString(name) })
+		if kind < 0 {
+			return "", ""
+		}
+		p := probes[kind]
+		if l.Mode == Check && p.matches(l) {
+			tags = append(tags, l.Tag)
+			continue
+		}
+		isServer := l.Mode != Check && !onlyStops(l) && (l.Mode == Respawn || !databaseClient().MatchString(l.Command))
+		if at := slices.IndexFunc(unused, p.matches); isServer && at >= 0 {
+			unused = slices.Delete(unused, at, at+1) // a second server needs its own check
+		} else if isServer || !slices.ContainsFunc(d.checks, p.matches) {
+			return "", p.example
 		}
 	}
-	for i := range p.checks {
-		switch check := &p.checks[i]; {
-		case check.Watch.StartPeriod != unsetTime:
-		case databases[check.Group]:
-			check.Watch.StartPeriod = databaseStartPeriod
+	return strings.Join(tags, " "), ""
+}
+
+// databasesByGroup has an entry for each group with a check.
+func (p *parser) databasesByGroup() map[string]*groupDatabases {
+	groups := make(map[string]*groupDatabases)
+	for _, check := range p.checks {
+		groups[check.Group] = new(groupDatabases)
+	}
+	for _, l := range slices.Concat(p.table.Lines, p.checks) {
+		d := groups[l.Group]
+		if d == nil {
+			continue
+		}
+		switch {
+		case databaseName(l) == "":
+			d.hasMore = d.hasMore || !onlyStops(l) && !l.Generated() && l.Mode != Test && l.Mode != Off
+		case l.Mode == Check:
+			d.lines, d.checks = append(d.lines, l), append(d.checks, l)
 		default:
+			d.lines = append(d.lines, l)
+		}
+	}
+	for _, d := range groups {
+		d.awaits, d.example = d.readiness()
+	}
+	return groups
+}
+
+// defaultStartPeriods completes the checks that lack the option --start-period. Whether the last stop was clean
+// does not matter, because no node knows that after a power cut of all nodes.
+func (p *parser) defaultStartPeriods() {
+	groups := p.databasesByGroup()
+	for i := range p.checks {
+		check := &p.checks[i]
+		if check.Watch.StartPeriod != unsetTime {
+			continue
+		}
+		d := groups[check.Group]
+		if isHTTPCheck(*check) {
+			check.Awaits = d.awaits
+		}
+		if len(d.lines) == 0 || check.Awaits != "" {
 			check.Watch.StartPeriod, check.CrashStartPeriod = DefaultStartPeriod, crashStartPeriod
+			continue
+		}
+		check.Watch.StartPeriod = databaseStartPeriod
+		if isHTTPCheck(*check) && d.hasMore {
+			p.table.slowChecks = append(p.table.slowChecks, slowCheck(*check, d.example))
 		}
 	}
 }
+
+func slowCheck(check Line, example string) conf.Finding {
+	fix := "begin this check with the longest time that a recovery takes, such as --start-period=10m"
+	if example != "" {
+		fix = fmt.Sprintf("give each database its own check, such as :::check:%s=%s", check.Group, example)
+	}
+	return cluster.Violation{
+		Severity: cluster.SeverityWarning,
+		Code:     CodeValue,
+		Found:    "an HTTP check that can delay a failover by an hour, because a database of its group may be recovering",
+		Expected: "a check that shows when the database is ready, or the option --start-period",
+		Mend:     fix,
+	}.At(check.Pos.File, check.Pos.Line, check.Pos.Column)
+}
+
+// CheckStartPeriods warns of HTTP checks that get the start period of a database, because no check shows when that
+// database is ready.
+func (t *Table) CheckStartPeriods() conf.Findings { return slices.Clone(t.slowChecks) }

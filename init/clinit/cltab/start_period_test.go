@@ -3,6 +3,9 @@
 package cltab
 
 import (
+	"fmt"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 )
@@ -27,6 +30,45 @@ func TestStartPeriods(t *testing.T) {
 		if got := [2]time.Duration{l.Watch.StartPeriod, l.CrashStartPeriod}; got != c.want {
 			t.Errorf("%s with the check %s: %v, want %v", c.command, c.check, got, c.want)
 		}
+	}
+}
+
+func TestHTTPCheckBesideDatabase(t *testing.T) {
+	const (
+		redis    = "web:r:run,:respawn:redis-server\n"
+		postgres = "web:p:run,:respawn:unit:postgresql@17-main.service\n"
+		ping     = ":::check:web=redis-cli ping | grep -q PONG\n"
+		isReady  = ":::check:web=runuser -u postgres -- pg_isready -q || exit 1\n"
+	)
+	for _, c := range []struct{ lines, awaits, advice string }{
+		{redis + ping, "check:redis-cli", ""},
+		{redis + postgres + ping + isReady, "check:redis-cli check:runuser", ""},
+		{postgres + isReady + ":::check:web=tcp:5432\nweb:m:run,:wait:psql -f /srv/schema", "check:runuser", ""},
+		{"web:up:run,:wait:pg_ctl start\nweb:down:stop,:wait:pg_ctl stop\n" + isReady, "check:runuser", ""},
+		{"web:m:run,:respawn:unit:mariadb.service\n:::check:web=mysqladmin ping", "check:mysqladmin", ""},
+		{redis, "", "grep -q PONG"},
+		{redis + ":::check:web=redis-cli ping", "", "grep -q PONG"},
+		{postgres + ":::check:web=tcp:5432", "", "pg_isready"},
+		{postgres + ":::check:web=pg_isready || true", "", "pg_isready"},
+		{redis + postgres + ping, "", "pg_isready"},
+		{postgres + isReady + "web:q:run,:respawn:unit:postgresql@17-old.service", "", "pg_isready"},
+		{redis + ping + "web:m:run,:respawn:mongod", "", "--start-period=10m"},
+	} {
+		table := mustParse(t, "web:a:run,:respawn:shop\n:::check:web=http://127.0.0.1/\n"+c.lines)
+		check, want := table.Lines[slices.IndexFunc(table.Lines, isHTTPCheck)], time.Minute
+		if c.awaits == "" {
+			want = time.Hour
+		}
+		if check.Awaits != c.awaits || check.Watch.StartPeriod != want {
+			t.Errorf("%q: the check has %v after %q", c.lines, check.Watch.StartPeriod, check.Awaits)
+		}
+		if got := table.CheckStartPeriods(); len(got) != min(len(c.advice), 1) || !strings.Contains(fmt.Sprint(got), c.advice) {
+			t.Errorf("%q: got %v, want %q", c.lines, got, c.advice)
+		}
+	}
+	alone := mustParse(t, "db:a:run,:respawn:unit:elasticsearch.service\n:::check:db=http://127.0.0.1:9200/")
+	if got := alone.CheckStartPeriods(); len(got) > 0 {
+		t.Errorf("the check of the database itself gives %v", got)
 	}
 }
 

@@ -94,6 +94,9 @@ type Line struct {
 
 	// CrashStartPeriod replaces Watch.StartPeriod after the service or its node has crashed, unless it is 0.
 	CrashStartPeriod time.Duration `json:",omitempty"`
+	// Awaits has the tags of the checks of databases, separated by spaces. The start period of this check begins
+	// when they have passed.
+	Awaits string `json:",omitempty"`
 }
 
 // unitPrefix marks a command that names a unit of systemd.
@@ -138,6 +141,8 @@ type Table struct {
 
 	// Ignored holds the findings of Parse about lines that have no effect, although the table probably needs them.
 	Ignored conf.Findings
+
+	slowChecks conf.Findings // see CheckStartPeriods
 
 	policies map[string]*Policy
 	restarts map[string]Restarts

@@ -101,6 +101,14 @@ func (g *Group) startPeriod(r *Run) time.Duration {
 	return r.Line.Watch.StartPeriod
 }
 
+// awaitsDatabase reports whether a check depends on a database whose own check is still in its start period.
+func (g *Group) awaitsDatabase(r *Run) bool {
+	tags := strings.Fields(r.Line.Awaits)
+	return g.hasRun(func(database *Run) bool {
+		return slices.Contains(tags, database.Line.Tag) && !database.Check.Passed && database.Check.Fails == 0
+	})
+}
+
 // reportsRecovery reports whether a check has found that PostgreSQL replays its log. After the crash of a backend it
 // does so without ending its main process.
 func (r *Run) reportsRecovery() bool {
@@ -125,7 +133,7 @@ func (g *Group) recordResult(r *Run, status int, now time.Time) {
 	case status < 0: // unknown, because the daemon that started it has died
 	case g.isStalled(), r.inconclusive(now) && g.overloadExcuses(r, now):
 		c.Excused++
-	case !c.Passed && g.hasRun((*Run).comesBack):
+	case !c.Passed && (g.hasRun((*Run).comesBack) || g.awaitsDatabase(r)):
 		c.First = now
 	case c.Passed && r.reportsRecovery():
 		g.resetStartPeriod(now)

@@ -168,3 +168,21 @@ func TestStartingUnit(t *testing.T) {
 		t.Error("the check never counts")
 	}
 }
+
+// TestCheckAwaitsDatabase: the minute of an HTTP check begins when the database is ready. If it never is, its own
+// check fails after the hour.
+func TestCheckAwaitsDatabase(t *testing.T) {
+	for result, left := range map[string]time.Duration{"end:0s:0": time.Minute, "end:0s:2": 30 * time.Minute} {
+		s := newSim(t, "web:a:run,:respawn:stay\n:::check:web=http://127.0.0.1/\n:::check:web=pg_isready")
+		s.group.Lines[1].Command, s.group.Lines[2].Command = "end:0s:1", "end:0s:2"
+		s.ask("run")
+		s.run(30 * time.Minute)
+		s.group.Lines[2].Command, s.group.Runs[2].Line.Command = result, result
+		if s.run(left - 5*second); s.group.State != Checking {
+			t.Errorf("%s: %s too early: %s", result, s.group.State, s.group.Ill())
+		}
+		if s.run(15 * second); s.group.State != Failed {
+			t.Errorf("%s: still %s", result, s.group.State)
+		}
+	}
+}
