@@ -16,15 +16,18 @@ import (
 	"github.com/o2cb-go/o2cb/tests/harness/rig"
 )
 
-// prepareDatabases masks the root's other servers. The kernel of the guests lacks some of Redis's protections.
-const prepareDatabases = `
+// preparePostgreSQL also masks the root's other servers.
+const preparePostgreSQL = `
 systemctl -q mask nfs-server nbd-server open-iscsi iscsid rpcbind rpcbind.socket nfs-client.target nfs-blkmap
+pg_conftool 15 main set recovery_init_sync_method syncfs
+pg_conftool 15 main set data_directory /srv/data/postgresql`
+
+// prepareDatabases adds MariaDB and Redis. The kernel of the guests lacks some of Redis's protections.
+const prepareDatabases = preparePostgreSQL + `
 systemctl -q disable mariadb mariadb.socket # as on Debian 13; the socket would start a server that its package has left stopped
 mkdir /etc/systemd/system/redis-server.service.d
 printf '[Service]\nPrivateUsers=no\n' >/etc/systemd/system/redis-server.service.d/lab.conf
-printf '[server]\ndatadir=/srv/data/mysql\ninnodb_flush_method=fsync\ninnodb_log_file_buffering=ON\n' >/etc/mysql/mariadb.conf.d/90-cluster.cnf
-pg_conftool 15 main set recovery_init_sync_method syncfs
-pg_conftool 15 main set data_directory /srv/data/postgresql`
+printf '[server]\ndatadir=/srv/data/mysql\ninnodb_flush_method=fsync\ninnodb_log_file_buffering=ON\n' >/etc/mysql/mariadb.conf.d/90-cluster.cnf`
 
 // TestDatabases: with a plain clinit add, MariaDB and Redis survive an upgrade of their packages on both nodes,
 // and PostgreSQL completes a long recovery after a failover.
@@ -62,26 +65,36 @@ func testDatabaseUpgrades(t *testing.T, owner, standby *lab.Node) {
 	owner.MustShell("clinit --wait mariadb stop && clinit --wait redis stop")
 }
 
+const (
+	psql    = "runuser -u postgres -- psql -At "
+	fillLog = psql + "-c checkpoint -c 'create table t as select generate_series(1, 330000)'"
+)
+
 func testLongRecovery(t *testing.T, owner, standby *lab.Node) {
-	const psql, log = "runuser -u postgres -- psql -At ", " /var/log/postgresql/postgresql-15-main.log"
 	owner.MustShell("cp -a /var/lib/postgresql/15/main /srv/data/postgresql && " +
 		"clinit add db --unit postgresql@15-main --address 10.9.0.81 --check 'pg_isready -q' --prefer " + owner.Name())
 	installRole(t, standby, "slow-recovery")
 	standby.MustShell("systemd-run /opt/slow-recovery")
-	owner.MustShell(psql + "-c checkpoint -c 'create table t as select generate_series(1, 330000)'")
+	owner.MustShell(fillLog)
 	owner.PowerOff()
-	booted.Await(t, standby, "grep 'redo starts'"+log)
+	awaitLongRecovery(t, standby)
+}
+
+// awaitLongRecovery wants PostgreSQL to replay the log of fillLog slowly, and without a restart.
+func awaitLongRecovery(t *testing.T, n *lab.Node) {
+	const log = " /var/log/postgresql/postgresql-15-main.log"
+	booted.Await(t, n, "grep 'redo starts'"+log)
 	began := time.Now()
-	r := standby.Shell("o2cb_ctl status --check")
+	r := n.Shell("o2cb_ctl status --check")
 	if t.Log(r.Stdout); r.Status == 0 {
 		t.Error("the verdict is healthy during the recovery")
 	}
-	booted.Together(t, []*lab.Node{standby}, "until [ $(grep -cE 'redo (starts|done)'"+log+") -gt 1 ]; do sleep 3; done")
-	took, redo := time.Since(began), standby.MustShell("grep -E 'redo (starts|done)'"+log).Stdout
+	booted.Together(t, []*lab.Node{n}, "until [ $(grep -cE 'redo (starts|done)'"+log+") -gt 1 ]; do sleep 3; done")
+	took, redo := time.Since(began), n.MustShell("grep -E 'redo (starts|done)'"+log).Stdout
 	if t.Log(redo); strings.Count(redo, "redo starts") != 1 || took < recoveryTime {
-		t.Fatalf("the recovery has ended or begun again after %v:\n%s", took, standby.Shell("journalctl --no-pager -u clinit").Stdout)
+		t.Fatalf("the recovery has ended or begun again after %v:\n%s", took, n.Shell("journalctl --no-pager -u clinit").Stdout)
 	}
-	booted.Await(t, standby, psql+"-c 'select count(*) from t' | grep -x 330000 && clstat db | grep 'run *DONE'")
+	booted.Await(t, n, psql+"-c 'select count(*) from t' | grep -x 330000 && clstat db | grep 'run *DONE'")
 }
 
 // slowRecovery limits how fast PostgreSQL reads its log, as with a large database on a slow disk.

@@ -14,5 +14,6 @@ func TestMain(m *testing.M) {
 	roles := holder.Roles()
 	roles[device.Role] = device.Serve
 	roles["twin-server"], roles["twin-client"], roles["slow-recovery"] = twinServer, twinClient, slowRecovery
+	roles["shop"] = shop
 	lab.Main(m, roles)
 }
