@@ -68,6 +68,7 @@ type observation struct {
 	stalled  bool            // busy, and locks may hang
 	leaving  bool            // busy, because this node is leaving the cluster or is outside it
 	running  []string        // the groups that work
+	stopped  []string        // the groups that a command has stopped
 	rank     int             // the number of live nodes with lower numbers
 	deadTime time.Duration
 }
@@ -354,6 +355,8 @@ func observationOf(c verdict.Cluster) observation {
 		o.busy = o.busy || state == "starting" || state == "stopping"
 		if state == "running" {
 			o.running = append(o.running, g.Name)
+		} else if state == "stopped" && len(g.Reasons()) == 0 {
+			o.stopped = append(o.stopped, g.Name)
 		}
 		if g.Cluster == nil {
 			continue

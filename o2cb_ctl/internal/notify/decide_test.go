@@ -32,7 +32,7 @@ type world struct {
 	busy     bool
 	stalled  bool
 	leaving  bool
-	running  []string
+	stopped  []string
 	web      fact
 	receipt  []byte
 	noLocks  bool
@@ -60,13 +60,18 @@ func (w *world) boot(i int) {
 
 func (w *world) observation(i int) observation {
 	o := observation{condition: condition{verdict.Healthy, slices.Clone(w.problems), w.nodes[i].own},
-		facts: map[string]fact{"group web": w.web}, busy: w.busy, stalled: w.stalled, leaving: w.leaving, running: w.running, deadTime: deadTime}
+		facts: map[string]fact{"group web": w.web}, busy: w.busy, stalled: w.stalled, leaving: w.leaving, stopped: w.stopped, deadTime: deadTime}
 	for j, n := range w.nodes {
 		subject := fmt.Sprint("node ", j)
 		if o.facts[subject] = (fact{Value: "live"}); n.dead {
 			o.facts[subject], o.Shared = fact{Value: "lost", Text: "lost"}, append(o.Shared, "degraded: "+subject)
 		} else if j < i {
 			o.rank++
+		}
+	}
+	for _, group := range []string{"web", "cache"} {
+		if !slices.Contains(o.keys(), downPrefix+group) && !slices.Contains(w.stopped, group) {
+			o.running = append(o.running, group)
 		}
 	}
 	for _, key := range slices.Concat(o.Shared, o.Own) {

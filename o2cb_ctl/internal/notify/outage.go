@@ -20,26 +20,25 @@ const downPrefix = string(verdict.Down) + ": "
 type outageTimer struct {
 	DownAt, UpAt time.Duration // when it began, and when it ended
 	HasStalled   bool          // the cluster has stalled since DownAt
-	HaveRun      []string      // the groups that have run during startGrace, which no longer excuses them
+	HaveRun      []string      // the groups that have run since their last planned stop
 }
 
 // alarmDue records an observation, and returns when the alarm is due. It returns 0 if there is no new outage.
 func (s *state) alarmDue(o observation, now time.Duration) time.Duration {
-	inGrace := now < s.GraceEnd
-	if inGrace {
-		s.HaveRun = slices.Compact(slices.Sorted(slices.Values(slices.Concat(s.HaveRun, o.running))))
-	}
+	// A first start can have the verdict "down" too, for example while clinit add starts the daemons.
+	s.HaveRun = slices.Compact(slices.Sorted(slices.Values(slices.Concat(s.HaveRun, o.running))))
+	s.HaveRun = slices.DeleteFunc(s.HaveRun, func(group string) bool { return o.leaving || slices.Contains(o.stopped, group) })
 	reported := s.Reported.keys()
 	isNewOutage := func(key string) bool {
 		group, isDown := strings.CutPrefix(key, downPrefix)
-		return isDown && !slices.Contains(reported, key) && (!inGrace || slices.Contains(s.HaveRun, group))
+		return isDown && !slices.Contains(reported, key) && slices.Contains(s.HaveRun, group)
 	}
 	if s.UpAt != 0 && now-s.UpAt > settleTime { // a service that keeps crashing also runs for moments
 		s.DownAt, s.HasStalled = 0, false
 	}
 	isOwn := slices.ContainsFunc(o.Own, isNewOutage)
 	mayAlarm := !o.stalled || o.rank == 0 // without receipts, every node would send
-	if o.leaving || !isOwn && !(mayAlarm && slices.ContainsFunc(o.Shared, isNewOutage)) {
+	if !isOwn && !(mayAlarm && slices.ContainsFunc(o.Shared, isNewOutage)) {
 		s.UpAt = cmp.Or(s.UpAt, now)
 		return 0
 	}

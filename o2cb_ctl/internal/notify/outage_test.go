@@ -48,6 +48,16 @@ func TestNoAlarmForRestartOrShutdown(t *testing.T) {
 	w.expect(t, 2*time.Minute)
 }
 
+// TestNoAlarmForStart: db is new, and web was stopped.
+func TestNoAlarmForStart(t *testing.T) {
+	w := newWorld(2)
+	w.run(time.Minute)
+	w.stopped = []string{"web"}
+	w.run(time.Minute)
+	w.problems, w.stopped, w.busy = []string{"down: db", "down: web"}, nil, true
+	w.expect(t, 2*time.Minute)
+}
+
 func TestOutageOfLocalGroup(t *testing.T) {
 	w := newWorld(4)
 	w.run(time.Minute)
@@ -57,9 +67,9 @@ func TestOutageOfLocalGroup(t *testing.T) {
 
 func TestOutageSoonAfterStart(t *testing.T) {
 	w := newWorld(2)
-	w.problems, w.running = []string{"down: db"}, []string{"web"}
+	w.problems = []string{"down: db"}
 	w.expect(t, time.Minute)
-	w.problems, w.running = []string{"down: db", "down: web"}, nil
+	w.problems = []string{"down: db", "down: web"}
 	w.expect(t, alarmTime, "0: down []")
 }
 

@@ -50,6 +50,9 @@ func TestBlackout(t *testing.T) {
 		}
 	}
 	booted.Together(t, both, "until [ -e /var/lib/clinit/told.boot ]; do sleep 1; done; sync")
+	if got := messages(both); strings.Contains(got, "cluster web is down") {
+		t.Errorf("clinit add has caused an alarm:\n%s", got)
+	}
 	owner, _ := shopNodes(t, both)
 	owner.MustShell(fillLog)
 	for _, n := range both {
