@@ -14,6 +14,8 @@ import (
 
 	"github.com/mdlayher/netlink"
 	"golang.org/x/sys/unix"
+
+	"github.com/o2cb-go/o2cb/internal/ifaddr"
 )
 
 var (
@@ -88,12 +90,12 @@ type network struct {
 
 // networks returns the addresses of the interfaces whose network contains a.
 func networks(a netip.Addr, links []net.Interface) (found []network, err error) {
+	all, err := ifaddr.ByIndex()
+	if err != nil {
+		return nil, err
+	}
 	for _, link := range links {
-		all, err := prefixes(&link)
-		if err != nil {
-			return nil, err
-		}
-		for _, own := range all {
+		for _, own := range all[link.Index] {
 			if own.Contains(a) {
 				found = append(found, network{own, &link})
 			}

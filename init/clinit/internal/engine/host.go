@@ -24,6 +24,7 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/internal/ocf"
 	"github.com/o2cb-go/o2cb/init/clinit/process"
 	"github.com/o2cb-go/o2cb/init/clinit/unit"
+	"github.com/o2cb-go/o2cb/internal/ifaddr"
 	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/internal/tablecmd"
 )
@@ -294,19 +295,17 @@ func addressesOf(name string) map[netip.Addr]bool {
 	if err != nil {
 		return nil
 	}
+	addresses, err := ifaddr.ByIndex()
+	if err != nil {
+		return nil
+	}
 	has := make(map[netip.Addr]bool)
 	for _, link := range all {
 		if name != "" && link.Name != name {
 			continue
 		}
-		list, err := link.Addrs()
-		if err != nil {
-			return nil
-		}
-		for _, one := range list {
-			if p, err := netip.ParsePrefix(one.String()); err == nil {
-				has[p.Addr()] = true
-			}
+		for _, p := range addresses[link.Index] {
+			has[p.Addr()] = true
 		}
 	}
 	return has
