@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/o2cb-go/o2cb/init/clinit/group"
@@ -243,10 +244,9 @@ func ReadReport(c Config) (Report, error) {
 	} else if statErr == nil && r.Pulse && time.Since(info.ModTime()) > livenessTimeout {
 		r.Silent = time.Since(info.ModTime())
 	}
-	if err == nil {
-		if _, procErr := os.Stat(fmt.Sprintf("/proc/%d", r.Pid)); procErr != nil {
-			err = ErrNoDaemon
-		}
+	// With hidepid, /proc does not show the daemon to other users.
+	if err == nil && (r.Pid <= 0 || errors.Is(syscall.Kill(r.Pid, 0), syscall.ESRCH)) {
+		err = ErrNoDaemon
 	}
 	return r, err
 }
