@@ -27,7 +27,7 @@ func (p *Package) exportsLink() string { return p.path("etc/exports.d", "hanfs-"
 
 // createExportFiles creates what exportfs expects. A namespace also needs them as mount points.
 func (p *Package) createExportFiles() error {
-	if err := os.MkdirAll(filepath.Dir(p.exportsLink()), 0o755); err != nil || exists(p.path("etc/exports")) {
+	if err := smallfile.MakeDirectories(filepath.Dir(p.exportsLink())); err != nil || exists(p.path("etc/exports")) {
 		return err
 	}
 	return os.WriteFile(p.path("etc/exports"), nil, 0o644)

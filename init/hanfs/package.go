@@ -28,6 +28,7 @@ import (
 	"github.com/o2cb-go/o2cb/init/hanfs/internal/settings"
 	"github.com/o2cb-go/o2cb/internal/lazy"
 	"github.com/o2cb-go/o2cb/internal/lockfile"
+	"github.com/o2cb-go/o2cb/internal/smallfile"
 )
 
 // Package is a named NFS server. Its settings are in /etc/hanfs/NAME.conf.
@@ -127,7 +128,7 @@ const lockLimit = 15 * time.Minute
 
 // lock locks a file in /run. The lock lasts until the file is closed.
 func lock(path string, limit time.Duration) (*os.File, error) {
-	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+	if err := smallfile.MakeDirectories(filepath.Dir(path)); err != nil {
 		return nil, err
 	}
 	lockfile.RemovePublic(path) // the shell script of earlier versions has created it with mode 0644

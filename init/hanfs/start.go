@@ -63,7 +63,7 @@ func (p *Package) Start(force bool) error {
 
 func (p *Package) serve(s *settings.Settings, list *exports.List, hosts resolved, force bool) error {
 	err := sequence(
-		func() error { return os.MkdirAll(p.run(""), 0o755) },
+		func() error { return smallfile.MakeDirectories(p.run("")) },
 		func() error { return smallfile.Write(p.run("settings"), []byte(s.Text), 0o644) },
 		p.createExportFiles,
 		func() error { return p.createNamespace(s) })

@@ -18,12 +18,13 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/internal/lockfile"
+	"github.com/o2cb-go/o2cb/internal/smallfile"
 )
 
 // Claim creates dir and makes this process the only daemon in it, until the returned file is
 // closed. It fails with unix.EWOULDBLOCK if another daemon is running. See [lockfile.LockSole].
 func Claim(dir, name string) (*os.File, error) {
-	if err := os.MkdirAll(dir, 0o755); err != nil {
+	if err := smallfile.MakeDirectories(dir); err != nil {
 		return nil, err
 	}
 	lock, err := os.OpenFile(filepath.Join(dir, name), os.O_RDWR|os.O_CREATE, 0o600)

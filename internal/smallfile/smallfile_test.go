@@ -49,3 +49,19 @@ func TestMakeDirectoryIgnoresTheUmask(t *testing.T) {
 		t.Errorf("%+v, %v; want mode 0755", info, err)
 	}
 }
+
+func TestMakeDirectories(t *testing.T) {
+	defer unix.Umask(unix.Umask(0o077))
+	old := filepath.Join(t.TempDir(), "old")
+	if err := errors.Join(os.Mkdir(old, 0o700), MakeDirectories(old), MakeDirectories(old+"/a/b/")); err != nil {
+		t.Fatal(err)
+	}
+	for dir, want := range map[string]fs.FileMode{old: 0o700, old + "/a": 0o755, old + "/a/b": 0o755} {
+		if info, err := os.Stat(dir); err != nil || info.Mode().Perm() != want {
+			t.Errorf("%s: got %v, %v, want mode %v", dir, info, err, want)
+		}
+	}
+	if MakeDirectories(os.DevNull) == nil {
+		t.Error("a device counts as a directory")
+	}
+}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/internal/logtext"
 	"github.com/o2cb-go/o2cb/internal/patience"
+	"github.com/o2cb-go/o2cb/internal/smallfile"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/power"
@@ -94,7 +95,7 @@ func Remember(ctx context.Context, root string, c *cluster.Cluster, own volume.S
 
 // save adds the event to a file, and reports whether the file had it already.
 func (e PastEvent) save(ctx context.Context, file string) (known bool, err error) {
-	if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
+	if err := smallfile.MakeDirectories(filepath.Dir(file)); err != nil {
 		return false, err
 	}
 	lock, err := textfile.Acquire(ctx, file)

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/internal/diskfull"
+	"github.com/o2cb-go/o2cb/internal/smallfile"
 )
 
 // Journal records the progress of an [Apply] on disk, so that the next process can recover after a
@@ -122,7 +123,7 @@ func (j *Journal) begin(e Entry) error {
 	if err != nil {
 		return fmt.Errorf("note the plan: %w", err)
 	}
-	if err := os.MkdirAll(filepath.Dir(j.path), 0o755); err != nil {
+	if err := smallfile.MakeDirectories(filepath.Dir(j.path)); err != nil {
 		return fmt.Errorf("note the plan: %w", err)
 	}
 	temp := j.path + ".new"
@@ -351,6 +352,7 @@ func (j *Journal) writeNote(suffix string, f Failure) error {
 	text, err := json.Marshal(f)
 	if err == nil {
 		err = os.WriteFile(j.path+suffix, append(text, '\n'), 0o644)
+		_ = os.Chmod(j.path+suffix, 0o644) // whatever the umask: status needs no privilege
 	}
 	if diskfull.Is(err) {
 		err = errors.Join(err, j.Forget())

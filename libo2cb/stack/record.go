@@ -76,7 +76,7 @@ func (s *Stack) writeRecord(b *priorState) error {
 		return err
 	}
 	path := s.path(recordFile)
-	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+	if err := smallfile.MakeDirectories(filepath.Dir(path)); err != nil {
 		return err
 	}
 	return smallfile.Write(path, append(data, '\n'), 0o644)

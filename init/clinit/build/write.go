@@ -82,7 +82,7 @@ func mkdirAllSync(path string) error {
 	if err := mkdirAllSync(filepath.Dir(path)); err != nil {
 		return err
 	}
-	return errors.Join(os.MkdirAll(path, 0o755), smallfile.SyncDirectory(filepath.Dir(path)))
+	return errors.Join(smallfile.MakeDirectories(path), smallfile.SyncDirectory(filepath.Dir(path)))
 }
 
 // replace writes a file of the machine below root. A new table is private unless it is known to be public.

@@ -31,7 +31,7 @@ func Keep(root string) error {
 		return err
 	}
 	file := filepath.Join(root, mark)
-	if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
+	if err := smallfile.MakeDirectories(filepath.Dir(file)); err != nil {
 		return err
 	}
 	if err := os.WriteFile(file, []byte("boot "+boot+"\n"), 0o644); err != nil {

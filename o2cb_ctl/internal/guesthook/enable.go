@@ -134,7 +134,7 @@ func (h Host) reload(ctx context.Context, daemon guestlock.Process) error {
 				name, dir)
 		}
 	}
-	if err := os.MkdirAll(h.path(stateDir), 0o755); err != nil {
+	if err := smallfile.MakeDirectories(h.path(stateDir)); err != nil {
 		return err
 	}
 	return os.WriteFile(h.path(stateDir, name+".reloaded"), []byte("\n"), 0o644)
@@ -240,7 +240,7 @@ func (h Host) readScript() ([]byte, error) {
 // writeScript prepares the file outside qemu.d, because libvirt runs every file in that directory.
 func (h Host) writeScript(text []byte) error {
 	path := h.path(guestlock.HookFile)
-	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+	if err := smallfile.MakeDirectories(filepath.Dir(path)); err != nil {
 		return err
 	}
 	return smallfile.Commit(path, filepath.Dir(filepath.Dir(path)), text, 0o755)

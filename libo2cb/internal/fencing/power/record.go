@@ -4,7 +4,6 @@ package power
 
 import (
 	"fmt"
-	"os"
 	"strconv"
 
 	"github.com/o2cb-go/o2cb/internal/smallfile"
@@ -26,7 +25,7 @@ func readRecord(m host.Machine, node, kind string) uint64 {
 }
 
 func writeRecord(m host.Machine, node, kind string, value uint64) error {
-	if err := os.MkdirAll(m.Path(recordDir), 0o755); err != nil {
+	if err := smallfile.MakeDirectories(m.Path(recordDir)); err != nil {
 		return err
 	}
 	return smallfile.Commit(m.Path(recordDir, node+kind), m.Path(recordDir), fmt.Appendln(nil, value), 0o644)

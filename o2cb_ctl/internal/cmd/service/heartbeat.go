@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/o2cb-go/o2cb/internal/smallfile"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/heartbeat"
@@ -116,7 +117,7 @@ func (s *service) acquireHeartbeat(target libo2cb.Target, regionLocks *sync.Map)
 	if err != nil {
 		return false, err
 	}
-	if err := os.MkdirAll(filepath.Dir(s.markerFile(region)), 0o755); err != nil {
+	if err := smallfile.MakeDirectories(filepath.Dir(s.markerFile(region))); err != nil {
 		return false, err
 	}
 	if err := os.WriteFile(s.markerFile(result.Volume.UUID), nil, 0o644); err != nil {

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/internal/fstab"
+	"github.com/o2cb-go/o2cb/internal/smallfile"
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/child"
@@ -104,7 +105,7 @@ func (m *Machine) Mount(ctx context.Context, w Mounting) error {
 	case mounted == nil && line.Automatic(true):
 		err = m.mount(ctx, w.Disk, line)
 	case mounted == nil:
-		err = os.MkdirAll(m.path(w.Path), 0o755)
+		err = smallfile.MakeDirectories(m.path(w.Path))
 	case !m.isMountOf(mounted, w.Disk) || line.IsBind() && !m.sameFolder(line.Source, w.Path):
 		err = fmt.Errorf("something other than %s is mounted on %s; unmount it", line.Source, w.Path)
 	}
@@ -177,7 +178,7 @@ func (m *Machine) mount(ctx context.Context, disk string, l Line) error {
 		}
 		source = disk
 	}
-	if err := os.MkdirAll(m.path(l.Target), 0o755); err != nil {
+	if err := smallfile.MakeDirectories(m.path(l.Target)); err != nil {
 		return err
 	}
 	// mount(8) passes nofail to its helper, and the mount.ocfs2 of ocfs2-tools does not know it.

@@ -16,6 +16,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/internal/lockfile"
 	"github.com/o2cb-go/o2cb/internal/reexec"
+	"github.com/o2cb-go/o2cb/internal/smallfile"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/child"
 )
 
@@ -228,7 +229,7 @@ func (*Machine) Settle(ctx context.Context, _ struct{}) error {
 }
 
 func lockChanges(ctx context.Context) (*os.File, error) {
-	if err := os.MkdirAll(filepath.Dir(changeLock), 0o755); err != nil {
+	if err := smallfile.MakeDirectories(filepath.Dir(changeLock)); err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, changeLimit,

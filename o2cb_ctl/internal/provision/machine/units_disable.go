@@ -113,7 +113,7 @@ func (m *Machine) dropInPath(name, file string) string {
 
 func (m *Machine) writeDropIn(name, file, text string) error {
 	path := m.dropInPath(name, file)
-	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+	if err := smallfile.MakeDirectories(filepath.Dir(path)); err != nil {
 		return err
 	}
 	return smallfile.Write(path, []byte(text), 0o644)
