@@ -58,7 +58,7 @@ func generate(root string, table *cltab.Table, dir string) error {
 	daemon := daemonDropIn
 	for _, l := range table.Lines {
 		if l.Unit() != "" {
-			g.writeLine(l)
+			g.writeLine(l, slices.Contains(table.Cluster, l.Group))
 			daemon += "After=" + l.Unit() + "\n" // keeps systemd from forgetting the unit while it is stopped
 		}
 	}
@@ -73,14 +73,21 @@ type generator struct {
 	err       error
 }
 
-func (g *generator) writeLine(l cltab.Line) {
+// writeLine writes the drop-ins for a line. moves says that its group is a cluster group.
+func (g *generator) writeLine(l cltab.Line, moves bool) {
+	write := func(u unitfile.Unit, dropIn string) {
+		if moves && u.HasCalendar() {
+			dropIn += timerDropIn
+		}
+		g.write(u, dropIn)
+	}
 	u := g.units[l.Unit()]
 	guard := fmt.Sprintf("# Of %s, line %d: clinit(8) starts and stops this unit.\n[Unit]\nConditionPathExists=%s\n",
 		l.Pos.File, l.Pos.Line, condition(u.Name))
 	text := guard + "Before=" + endUnit + " " + daemonUnit + "\n"
 	for _, trigger := range slices.DeleteFunc(u.Triggers(), g.hasLine) {
 		text += "After=" + trigger + "\n" // loads it, so that it appears in TriggeredBy
-		g.write(unitfile.Read(g.root, trigger), guard)
+		write(unitfile.Read(g.root, trigger), guard)
 	}
 	for _, name := range slices.DeleteFunc(u.Companions(), g.hasLine) {
 		companion := unitfile.Read(g.root, name)
@@ -89,7 +96,7 @@ func (g *generator) writeLine(l cltab.Line) {
 		}
 		text += "Wants=" + name + "\n"
 		if g.claims[name] == 1 {
-			g.write(companion, guard+"PartOf="+u.Name+"\n")
+			write(companion, guard+"PartOf="+u.Name+"\n")
 		}
 	}
 	// A unit that refuses a stop is ended with signals, which systemd takes for a crash.
@@ -97,7 +104,7 @@ func (g *generator) writeLine(l cltab.Line) {
 	if hasType(u.Name, "service") && !mayRestart {
 		text += "[Service]\nRestart=no\n"
 	}
-	g.write(u, text)
+	write(u, text)
 }
 
 func (g *generator) hasLine(name string) bool {

@@ -165,6 +165,9 @@ func (m *Manager) start(ctx context.Context, r *run) error {
 	if err := errors.Join(g.err, s.exists(), wrapperError(r.name, backing)); err != nil {
 		return err
 	}
+	if err := g.skipMissedRuns(r.name, stampDir); err != nil {
+		m.log.Warnf("a timer of %s may repeat its last run: %v", r.name, err)
+	}
 	m.mu.Lock()
 	if r.stopping {
 		m.mu.Unlock()
