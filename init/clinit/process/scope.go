@@ -131,8 +131,12 @@ func (s session) empty() bool {
 	return !s.valid() || errors.Is(unix.Kill(-s.pid, 0), unix.ESRCH)
 }
 
-// defaultMount is where this package mounts cgroup2 if it is not mounted yet.
-const defaultMount = "/sys/fs/cgroup"
+// If cgroup2 is not mounted yet, this package mounts it on defaultMount, or on fallbackMount if cgroup v1 is there.
+// The two versions can coexist, because runs need no controller.
+const (
+	defaultMount  = "/sys/fs/cgroup"
+	fallbackMount = "/run/clinit-cgroup2"
+)
 
 // chooseCgroup creates the parent cgroup of the runs below base, or reuses that of an earlier daemon.
 func (p *Place) chooseCgroup(base, earlier string) error {
@@ -204,13 +208,17 @@ func cgroup2Mount() (string, error) {
 	if len(mounts) > 0 {
 		return mounts[0].Target, nil
 	}
-	if isMountPoint(defaultMount) {
-		return "", fmt.Errorf("no cgroup2 is mounted, and %s is taken", defaultMount)
+	target := defaultMount
+	if isMountPoint(target) {
+		target = fallbackMount
+		if err := os.MkdirAll(target, 0o755); err != nil {
+			return "", err
+		}
 	}
-	if err := unix.Mount("none", defaultMount, "cgroup2", unix.MS_NOSUID|unix.MS_NODEV|unix.MS_NOEXEC, ""); err != nil {
-		return "", fmt.Errorf("mount cgroup2 on %s: %w", defaultMount, err)
+	if err := unix.Mount("none", target, "cgroup2", unix.MS_NOSUID|unix.MS_NODEV|unix.MS_NOEXEC, ""); err != nil {
+		return "", fmt.Errorf("mount cgroup2 on %s: %w", target, err)
 	}
-	return defaultMount, nil
+	return target, nil
 }
 
 // isMountPoint reports whether a directory is on a different file system from its parent. It misses a bind mount

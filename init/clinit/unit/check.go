@@ -37,12 +37,13 @@ func (g *graph) backingServices(name string) []string {
 }
 
 // wrapperError returns an error if a unit only wraps the backing services. The error names the units to use
-// instead.
+// instead. Debian's packages reload and restart those through the wrapper, but only if it is enabled.
 func wrapperError(name string, backing []string) error {
 	if len(backing) == 0 {
 		return nil
 	}
-	return fmt.Errorf("%s has no processes of its own; write unit:%s", name, strings.Join(backing, " or unit:"))
+	return fmt.Errorf("%s has no processes of its own; leave it enabled, and write unit:%s",
+		name, strings.Join(backing, " or unit:"))
 }
 
 // Check returns an error if clinit cannot run the unit as it is installed on this system.
@@ -63,7 +64,7 @@ func Check(ctx context.Context, name string) error {
 
 // CheckTable checks the units of a table against systemd, which needs root. It reports errors for
 // units that clinit cannot run. It warns about anything that clinit would leave running, or could
-// stop only with signals.
+// stop only with signals, and about services whose crash it would not notice.
 func CheckTable(ctx context.Context, table *cltab.Table) conf.Findings {
 	m := New(nil)
 	defer m.close()
@@ -81,6 +82,9 @@ func (g *graph) checkTable(table *cltab.Table) conf.Findings {
 			continue
 		}
 		findings := g.check(l.Unit(), named)
+		if findings.Err() == nil && !slices.ContainsFunc(table.Group(l.Group), isServiceCheck) {
+			findings = append(findings, g.unwatched(l, named)...)
+		}
 		if g.err != nil {
 			findings = conf.Findings{errorFinding(fmt.Sprintf("no answer about %s: %v", l.Unit(), g.err),
 				"an answer from systemd", "see systemctl status "+l.Unit())}
@@ -151,6 +155,27 @@ func (g *graph) check(name string, named map[string]bool) conf.Findings {
 			"add RefuseManualStop=no to its section [Unit] with systemctl edit "+name))
 	}
 	return append(findings, g.leftRunning(name, named)...)
+}
+
+// isServiceCheck reports whether a line is a check, other than the monitor of a resource agent.
+func isServiceCheck(l cltab.Line) bool { return l.Mode == cltab.Check && l.Agent() == "" }
+
+// unwatched warns about the services of a line that can stay active after their daemon has died.
+func (g *graph) unwatched(l cltab.Line, named map[string]bool) (findings conf.Findings) {
+	for _, s := range append([]state{g.unit(l.Unit())}, g.services(l.Unit())...) {
+		if l.Mode == cltab.Off || !s.remainAfterExit && !s.noMainPID {
+			continue
+		}
+		hasLine := func(unit string) bool { return named[unit] && hasType(unit, "service") }
+		servesOthers := len(g.backingServices(s.name)) > 0 || slices.ContainsFunc(s.units("ConsistsOf", "BoundBy", "RequiredBy"), hasLine)
+		if s.kind == "oneshot" && (l.Mode != cltab.Respawn || servesOthers) {
+			continue // it only prepares something
+		}
+		findings = append(findings, warning(s.name+" can stay active after its daemon has died, so clinit would not notice a crash",
+			"a check, or a unit whose main process systemd watches",
+			"add a check, with --check of clinit add or with :::check:"+l.Group+"= in the table"))
+	}
+	return findings
 }
 
 // cycle finds a unit that starts after clinit. Generate orders it before clinit too, and systemd breaks

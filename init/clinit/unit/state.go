@@ -35,6 +35,7 @@ type state struct {
 	kind            string // Type of a service
 	pid             int
 	remainAfterExit bool
+	noMainPID       bool // it forks, and systemd neither reads nor guesses its main process
 	hasJob          bool
 	allowed         bool // clinit has started it for a line
 
@@ -174,6 +175,7 @@ func stateOf(all map[string]any) state {
 	s.conditionsMet = flag("ConditionResult") && flag("AssertResult")
 	s.ended, s.restartDelay = duration("ActiveExitTimestampMonotonic"), duration("RestartUSec")
 	s.initScript = strings.HasPrefix(text("SourcePath"), "/etc/init.d/")
+	s.noMainPID = s.kind == "forking" && text("PIDFile") == "" && !flag("GuessMainPID")
 	if job, ok := all["Job"].([]any); ok && len(job) > 0 {
 		number, _ := job[0].(uint32)
 		s.hasJob = number != 0
@@ -229,21 +231,30 @@ func monotonic() time.Duration {
 	return time.Duration(now.Nano())
 }
 
-// cgroupMounts returns where systemd may have mounted version 2 of the cgroups.
-func cgroupMounts() []string { return []string{"/sys/fs/cgroup", "/sys/fs/cgroup/unified"} }
+// cgroupMounts returns where systemd has its cgroups: with version 2, with both versions, and with version 1.
+func cgroupMounts() []string {
+	return []string{"/sys/fs/cgroup", "/sys/fs/cgroup/unified", "/sys/fs/cgroup/systemd"}
+}
 
 // populated reports whether a cgroup below systemd's root has processes.
 func populated(cgroup string) bool {
-	if cgroup == "" {
-		return false
+	return cgroup != "" &&
+		slices.ContainsFunc(cgroupMounts(), func(mount string) bool { return hasProcesses(filepath.Join(mount, cgroup)) })
+}
+
+// hasProcesses reports whether the cgroup in a directory, or one of its descendants, has processes.
+func hasProcesses(dir string) bool {
+	if text, err := os.ReadFile(filepath.Join(dir, "cgroup.events")); err == nil {
+		return strings.Contains(string(text), "populated 1")
 	}
-	for _, mount := range cgroupMounts() {
-		text, err := os.ReadFile(filepath.Join(mount, cgroup, "cgroup.events"))
-		if err == nil {
-			return strings.Contains(string(text), "populated 1")
-		}
+	// Version 1 has no such summary.
+	if tasks, _ := os.ReadFile(filepath.Join(dir, "tasks")); len(tasks) > 0 {
+		return true
 	}
-	return false
+	entries, _ := os.ReadDir(dir) // it may be gone, or not mounted here
+	return slices.ContainsFunc(entries, func(e os.DirEntry) bool {
+		return e.IsDir() && hasProcesses(filepath.Join(dir, e.Name()))
+	})
 }
 
 // HasSystemd reports whether systemd runs this system, as sd_booted(3) does.
