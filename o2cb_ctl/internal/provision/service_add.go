@@ -102,7 +102,23 @@ func (a *addition) look(ctx context.Context) (found problems, err error) {
 		}
 	}
 	a.checkAccounts(&found)
+	a.checkDrained(&found)
 	return found, nil
+}
+
+// checkDrained refuses a new group if all nodes that may run it are drained.
+func (a *addition) checkDrained(found *problems) {
+	var drained []string
+	for _, t := range a.tables {
+		if t.Report != nil && t.Report.Cluster != nil {
+			drained = append(drained, t.Report.Cluster.Drained...)
+		}
+	}
+	isAvailable := func(n *node) bool { return a.allows(n) && !slices.Contains(drained, n.name) }
+	if at := slices.IndexFunc(a.all, a.allows); at >= 0 && a.isNew() && !slices.ContainsFunc(a.all, isAvailable) {
+		name := a.all[at].name
+		found.add(name, "it is drained, and no other node could run "+a.group, "clinit undrain "+name)
+	}
 }
 
 // isNew reports whether no node has the group yet.
@@ -216,6 +232,9 @@ func lineOf(text string, number int) string {
 func (a *addition) checkNode(n *node, found *problems) {
 	t := a.tables[n]
 	blocked := len(t.facts.Obstacles) > 0
+	if o := t.facts.NoCgroups; o != nil {
+		found.add(n.name, o.What, o.Fix)
+	}
 	for _, u := range t.facts.Units {
 		if u.ID != u.Name { // disabling it would remove the alias
 			found.add(n.name, u.Name+" is only another name of "+u.ID, "write --unit "+u.ID)
@@ -294,8 +313,22 @@ func (a *addition) stopNodes() []*node {
 	})
 }
 
+// timerSteps adds what the new lines change for timers with Persistent=.
+func (a *addition) timerSteps(steps []Step) []Step {
+	for _, n := range a.all {
+		for _, u := range a.tables[n].facts.Units {
+			if len(u.Persistent) > 0 && !slices.Contains(a.units(a.tables[n].Table), u.Name) {
+				steps = addStep(steps, n, "override Persistent= of "+strings.Join(u.Persistent, " and ")+", so that a move repeats no job",
+					"A run that is due during an outage is skipped.",
+					"Your own drop-in can keep the setting: see TIMERS in cltab(5).")
+			}
+		}
+	}
+	return steps
+}
+
 func (a *addition) steps() []Step {
-	steps := a.unitSteps([]Step{})
+	steps := a.timerSteps(a.unitSteps([]Step{}))
 	for _, n := range a.stopNodes() {
 		steps = addStep(steps, n, "stop a copy that runs already, with the command of --stop")
 	}

@@ -80,6 +80,14 @@ func withNFSWarning(name, warning string) func(*site) {
 	}
 }
 
+// withCgroups gives the kernel of beta these file systems, and mounts none.
+func withCgroups(types string) func(*site) {
+	return func(s *site) {
+		s.writeOn("beta", "/proc/filesystems", types)
+		s.writeOn("beta", "/proc/self/mountinfo", "")
+	}
+}
+
 func withActiveAgent(s *site) {
 	s.skipTableCheck()
 	s.t.Setenv("OCF_ROOT", s.dir)
@@ -126,6 +134,10 @@ func TestAddServiceRefuses(t *testing.T) {
 		"frozen":  {server, (*site).freeze, bothNodes, "frozen", "clinit thaw web"},
 		"untrusted configuration": {server, func(s *site) { s.must(os.Chmod(s.dir+"/beta"+clusterFile, 0o666)) },
 			"beta", "users other than root", "chmod go-w"},
+
+		"no cgroup2": {server, withCgroups("nodev\tcgroup\n"), "beta", "its kernel lacks", "CONFIG_CGROUPS"},
+		"drained": {server + ", only beta", func(s *site) { s.daemons["beta"].Cluster = &clinit.Membership{Drained: []string{"beta"}} },
+			"beta", "no other node could run web", "clinit undrain beta"},
 
 		// Their tables.
 		"other options": {"command sleep 5", withTable(webTable), bothNodes, "exists already", "clinit remove web"},
@@ -223,6 +235,8 @@ func TestAddServiceAccepts(t *testing.T) {
 		"a lesser finding":              {server, withFinding(4, cluster.Violation{Severity: cluster.SeverityWarning}), "beta: the finding: its fix"},
 		"a node that may not run it":    {"unit db, only alpha", withUnits(unitOf("101", "/srv/db"), unitOf("102", "")), "\n  alpha: be ready"},
 		"a user without files":          {"unit db", withUnits(unitOf("101", ""), unitOf("102", "")), "Before the service keeps files"},
+		"cgroup2 is not mounted yet":    {server, withCgroups("nodev\tcgroup2\n"), noTasks},
+		"a persistent timer":            {"unit db", withUnits(machine.Unit{}, machine.Unit{Persistent: []string{"db.timer"}}), "beta: override Persistent= of db.timer"},
 		"a running unit":                {"unit db", withUnits(machine.Unit{}, running), "beta: disable db.socket and db.service in systemd\n  beta: stop db.service"},
 		"NFS without commit":            {"nfs true", withRiskyMount("web", logtext.WithoutCommit), logtext.WithoutCommit},
 		"another NFS package":           {"nfs true", withRiskyMount("home", logtext.WithoutSync), noTasks},

@@ -14,12 +14,16 @@ import (
 	"syscall"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/o2cb-go/o2cb/init/clinit"
 	"github.com/o2cb-go/o2cb/init/clinit/address"
 	"github.com/o2cb-go/o2cb/init/clinit/build"
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 	"github.com/o2cb-go/o2cb/internal/pacemaker"
 	"github.com/o2cb-go/o2cb/internal/patience"
+	"github.com/o2cb-go/o2cb/internal/procfs"
+	"github.com/o2cb-go/o2cb/internal/smallfile"
 	"github.com/o2cb-go/o2cb/internal/tablecmd"
 	"github.com/o2cb-go/o2cb/internal/trust"
 )
@@ -38,7 +42,8 @@ type ServiceFacts struct {
 	Units      []Unit
 	Interfaces []string // for each address, such as "192.0.2.80/24 on eth0"
 	Obstacles  []clinit.Obstacle
-	Pacemaker  bool `json:",omitempty"` // it runs, or starts at boot
+	Pacemaker  bool             `json:",omitempty"` // it runs, or starts at boot
+	NoCgroups  *clinit.Obstacle `json:",omitempty"` // why the machine can run no cluster group
 }
 
 // LookAtService returns what a machine has of a service, and what is in its way there.
@@ -46,6 +51,7 @@ func (m *Machine) LookAtService(ctx context.Context, s Service) (f ServiceFacts,
 	for _, note := range m.untrusted(ctx) {
 		f.Obstacles = append(f.Obstacles, clinit.Obstacle{What: note.What, Fix: note.Fix})
 	}
+	f.NoCgroups = m.checkCgroups()
 	for _, name := range s.Units {
 		u, err := m.lookAtUnit(ctx, name)
 		if err != nil {
@@ -94,6 +100,24 @@ func (m *Machine) LookAtService(ctx context.Context, s Service) (f ServiceFacts,
 		}
 	}
 	return f, nil
+}
+
+// checkCgroups returns why clinit has no cgroup2 or would get none, or nil. It mounts nothing.
+func (m *Machine) checkCgroups() *clinit.Obstacle {
+	mounts, err := procfs.New(m.root).Here("cgroup2")
+	types, _ := smallfile.Read(m.path("/proc/filesystems"))
+	switch {
+	case err != nil || types == "": // unknown
+	case len(mounts) > 0:
+		if target := mounts[0].Target; errors.Is(unix.Access(m.path(target), unix.W_OK), unix.EROFS) {
+			return &clinit.Obstacle{What: "clinit needs cgroup2, but " + target + " is read-only", Fix: "type there: mount -o remount,rw " + target}
+		}
+	case !slices.Contains(strings.Fields(types), "cgroup2"):
+		return &clinit.Obstacle{What: "clinit needs cgroup2, which its kernel lacks", Fix: "boot a kernel with CONFIG_CGROUPS"}
+	case m.report() != nil:
+		return &clinit.Obstacle{What: "clinit runs without cgroup2, so it starts no cluster group", Fix: "restart clinit there; if it cannot mount cgroup2, its log says why"}
+	}
+	return nil
 }
 
 // RunStops runs the stop commands of a new group. That ends a copy which was started by hand, and shows that the commands work.
