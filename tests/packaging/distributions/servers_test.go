@@ -55,17 +55,21 @@ func TestDiskGuide(t *testing.T) {
 }
 
 // TestWebGuide types the README's three commands on two new machines. The page answers after a power cut, and after a
-// reboot of both. Then the service is removed, and docs/web-server.md sets it up again.
+// reboot of both. Then the service is removed, and docs/web-server.md sets it up again. The machines have cgroup v1
+// and are hardened, and an ordinary user gets the same verdict as root.
 //
 // CI has time for one service, with a shorter dead time and no reboot. It takes the guide's, which is the README's with a test.
 func TestWebGuide(t *testing.T) {
 	each(t, func(t *testing.T, root string) {
-		c := booted.Machines(t, root, 2, rig.FewGenerators+"\napt-get install nginx >/dev/null", lab.Names("alpha", "beta"), lab.Disk("data", "256M"))
+		c := booted.Machines(t, root, 2, rig.FewGenerators+"\napt-get install nginx >/dev/null"+cgroupV1, lab.Names("alpha", "beta"), lab.Disk("data", "256M"))
 		alpha, beta := c.Node(0), c.Node(1)
+		booted.Together(t, c.Nodes(), harden)
 		booted.Install(t, c.Nodes())
+		configure := strictUmask + collectMessages
 		if !rig.Soaking() {
-			booted.Together(t, c.Nodes(), "o2cb_ctl configure --no-start --heartbeat-threshold 11")
+			configure += " --heartbeat-threshold 11"
 		}
+		booted.Together(t, c.Nodes(), configure)
 		names := []string{"192.0.2.80", "10.9.0.80", "/dev/sdb1", c.Disk(0)}
 		shown := func(command string) string {
 			words, err := guide.Shown("README.md", command, names...)
@@ -75,9 +79,9 @@ func TestWebGuide(t *testing.T) {
 			return strings.Join(words, " ")
 		}
 		add, status := shown("clinit add"), shown("o2cb_ctl status")
-		booted.Answer(t, alpha, shown("o2cb_ctl init"), "type the name of the disk", c.Disk(0))
+		booted.Answer(t, alpha, strictUmask+shown("o2cb_ctl init"), "type the name of the disk", c.Disk(0))
 		if rig.Soaking() {
-			booted.Answer(t, alpha, add, "(y/n)", "y")
+			booted.Answer(t, alpha, strictUmask+add, "(y/n)", "y")
 			t.Log(alpha.MustShell(status).Stdout)
 			owner, other := alpha, beta
 			if owner.Shell("pgrep -x nginx").Status != 0 {
@@ -97,13 +101,21 @@ func TestWebGuide(t *testing.T) {
 		for i, b := range p.Blocks {
 			if i == len(p.Blocks)-1 {
 				compareStatus(t, alpha, status)
+				for _, n := range c.Nodes() {
+					booted.Await(t, n, asNobody+status+" | head -n 1 | grep ^healthy")
+				}
 				alpha.PowerOff()
 			}
+			b.Text = strings.Replace(b.Text, "clinit add", strictUmask+"clinit add", 1)
 			p.Type(t, b)
 			if got := p.Places[b.Where][0].MustRun("cat", "/root/typed").Stdout; strings.Contains(b.Text, "curl") && !strings.Contains(got, "still here") {
 				t.Errorf("%s:%d: the server says %q", p.Name, b.Line, got)
 			}
 		}
+		if rig.Soaking() { // the message comes 20 seconds after the failover
+			booted.Await(t, beta, "grep 'site has moved from alpha to beta' /var/log/messages.o2cb")
+		}
+		beta.MustShell("test -s /var/log/messages.o2cb")
 	})
 }
 
