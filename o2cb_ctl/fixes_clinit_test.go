@@ -52,7 +52,7 @@ table() { printf '%s\n' "$@" >cltab; }`,
 	}, {
 		name: "units", sources: []string{"init/clinit/unit/check.go"},
 		elsewhere: map[string]string{"install it": units, "install what the unit": units, "type systemctl unmask": units, "write unit:": units, "add RefuseManualStop": units, "take %s out of After=": units,
-			"if it belongs to the group": units},
+			"if it belongs to the group": units, "add a check": "tests/packaging/distributions/hardened_test.go TestUnusualUnits"},
 		untested: map[string]string{"see systemctl status": "it only says where to look when systemd does not answer"},
 	}, {
 		name: "guests", sources: []string{"init/clinit/internal/guest/check.go"},
