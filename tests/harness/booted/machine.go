@@ -20,6 +20,8 @@ for unit in getty.target systemd-logind.service systemd-user-sessions.service db
 	apt-daily.timer apt-daily-upgrade.timer dpkg-db-backup.timer e2scrub_all.timer fstrim.timer systemd-random-seed.service; do
 	ln -sf /dev/null $unit
 done
+mkdir -p systemd-udev-trigger.service.d
+printf '[Service]\nExecStart=\nExecStart=-udevadm trigger --type=all --action=add --prioritized-subsystem=module,block,net --subsystem-nomatch=tty\n' >systemd-udev-trigger.service.d/no-terminals.conf
 echo 'APT::Get::Assume-Yes "true"; APT::Install-Recommends "false";' >/etc/apt/apt.conf.d/99test
 echo 'Binary::apt::APT::Keep-Downloaded-Packages "true";' >>/etc/apt/apt.conf.d/99test # for --reinstall
 echo force-unsafe-io >/etc/dpkg/dpkg.cfg.d/test

@@ -101,6 +101,8 @@ func (u *uml) program(h hardware) program {
 		// Or the kernel measures at each start, for a second, which code is the quickest for a
 		// RAID 6 (the function is called so in 6.1 and in 7.2), and how long a loop takes.
 		"initcall_blacklist=raid6_select_algo,raid6_init", "lpj=30000000",
+		// Without this there are 512 more devices. udev examines each at boot, and systemd half of them at each reload.
+		"pty.legacy_count=0",
 		"con=null", "con0=null,fd:1",
 		"ssl=null", fmt.Sprintf("ssl0=fd:%d", controlFD),
 		fmt.Sprintf("vec0:transport=fd,fd=%d,depth=64,gro=0,mac=%s", networkFD, h.mac),
