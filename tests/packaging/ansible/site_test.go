@@ -42,7 +42,7 @@ type site struct {
 // newSite boots machines, installs the collection, and writes the inventory and the playbook of the page. The page's
 // nodes that are not in names are left out of the inventory.
 func newSite(t *testing.T, release string, names ...string) *site {
-	c := booted.Machines(t, release+"-systemd-ansible", len(names), `mkdir /srv/repository && mv /root/o2cb_*.deb /srv/repository/o2cb.deb && ln -s /var/cache/apt/archives /srv/repository
+	c := booted.Machines(t, release+"-systemd-ansible", len(names), rig.FewGenerators+"\n"+`mkdir /srv/repository && mv /root/o2cb_*.deb /srv/repository/o2cb.deb && ln -s /var/cache/apt/archives /srv/repository
 		rm -rf /etc/apt/sources.list.d/* /var/lib/apt/lists/* /var/cache/apt/*.bin
 		echo 'deb [trusted=yes] file:/srv/repository ./' >/etc/apt/sources.list
 		useradd -m ann && echo 'ann ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/ann && mkdir /home/ann/.ssh`,
