@@ -43,7 +43,7 @@ const (
 // collectMessages installs a recipient of messages, which appends them to /var/log/messages.o2cb.
 const collectMessages = `printf '#!/bin/sh\ncat >>/var/log/messages.o2cb\n' >/usr/local/sbin/collect
 chmod 700 /usr/local/sbin/collect
-o2cb_ctl configure --no-start --notify /usr/local/sbin/collect`
+o2cb_ctl configure --no-start --notify /usr/local/sbin/collect --notify-test`
 
 const unusualUnits = `
 cd /etc/systemd/system

@@ -115,6 +115,7 @@ func TestWebGuide(t *testing.T) {
 		if rig.Soaking() { // the message comes 20 seconds after the failover
 			booted.Await(t, beta, "grep 'site has moved from alpha to beta' /var/log/messages.o2cb")
 		}
+		beta.MustShell("test -s /var/log/messages.o2cb")
 	})
 }
 
