@@ -121,3 +121,15 @@ func TestArchiveKeepsPrivate(t *testing.T) {
 		t.Errorf("after Undo the table has mode %v", mode)
 	}
 }
+
+func TestArchiveLeavesItsParentPublic(t *testing.T) {
+	root := machine(t, map[string]string{ClusterFile: clusterText})
+	if _, err := saveArchive(root, ""); err != nil {
+		t.Fatal(err)
+	}
+	for dir, want := range map[string]os.FileMode{ArchiveFolder: 0o700, filepath.Dir(ArchiveFolder): 0o755} {
+		if info, err := os.Stat(filepath.Join(root, dir)); err != nil || info.Mode().Perm() != want {
+			t.Errorf("%s: %v, %v; want the mode %v", dir, info, err, want)
+		}
+	}
+}

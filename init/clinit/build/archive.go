@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
+	"github.com/o2cb-go/o2cb/internal/smallfile"
 	"github.com/o2cb-go/o2cb/libo2cb/fencefile"
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
 )
@@ -64,6 +65,9 @@ func saveArchive(root, nextTable string) (string, error) {
 		return "", err
 	}
 	folder := filepath.Join(root, ArchiveFolder)
+	if err := smallfile.MakeDirectories(filepath.Dir(folder)); err != nil { // the parent has public files
+		return "", err
+	}
 	if err := os.MkdirAll(folder, 0o700); err != nil {
 		return "", err
 	}
