@@ -168,7 +168,7 @@ func (p *parser) defaultStartPeriods() {
 func slowCheck(check Line, example string) conf.Finding {
 	fix := "begin this check with the longest time that a recovery takes, such as --start-period=10m"
 	if example != "" {
-		fix = fmt.Sprintf("give each database its own check, such as :::check:%s=%s", check.Group, example)
+		fix = fmt.Sprintf("give each database its own check, with its port and password if it needs them, such as :::check:%s=%s", check.Group, example)
 	}
 	return cluster.Violation{
 		Severity: cluster.SeverityWarning,
