@@ -118,6 +118,7 @@ var (
 var notCommands = []string{"clnbd reservation", "clnbd authority", "o2cb --divert", "o2cb ocfs2",
 	"--allow", "--group", "--reservation-file", "--tls", // of a line in clnbd.conf
 	"--interval", "--name", "--start-timeout", // of an agent's line in cltab
+	"--start-period", // of a check in cltab
 }
 
 // wrongAdvice returns what a text names that does not exist, and how many commands it has checked.
