@@ -163,7 +163,6 @@ func TestPatternsMatch(t *testing.T) {
 var notOptIn = []string{
 	"PATH", "HOME", "TERM", "TMPDIR", "GORACE", "GODEBUG", "NOTIFY_SOCKET", "WATCHDOG_USEC", // of the system and of Go
 	"O2CB_LAB_PACKAGES", // the suite sets it for a part with a release
-	"O2CB_LAB_TURNS",    // the lab sets it for the supervisor of a guest
 	"MODPROBE_OPTIONS",  // the code under test sets it
 	"O2CB_SOAK_SEED",    // repeats a run that failed
 }

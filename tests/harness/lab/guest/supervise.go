@@ -53,10 +53,6 @@ func supervise(args []string) error {
 		syscall.CloseOnExec(firstFD + i)
 		files = append(files, uintptr(firstFD+i))
 	}
-	var allowed unix.CPUSet
-	if err := unix.SchedGetaffinity(0, &allowed); err != nil {
-		return fmt.Errorf("list the processors: %w", err)
-	}
 	if err := pin(args[2]); err != nil {
 		return err
 	}
@@ -82,9 +78,6 @@ func supervise(args []string) error {
 		awaitEnd(lifelineFD)
 		killGroup(pid)
 	}()
-	if args[2] != "any" {
-		go balance(pid, allowed)
-	}
 	os.Exit(reapGroup(pid))
 	return nil
 }
