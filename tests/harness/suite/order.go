@@ -52,8 +52,8 @@ type queue struct {
 // busyShare is the planned load of each processor. The rest is for the peaks of the tests.
 const busyShare = 0.85
 
-func newQueue(tests []*test, costs map[string]cost, processors int) *queue {
-	q := &queue{costs: costs, waiting: slices.Clone(tests), spare: busyShare * float64(processors)}
+func newQueue(tests []*test, costs map[string]cost, processors float64) *queue {
+	q := &queue{costs: costs, waiting: slices.Clone(tests), spare: busyShare * processors}
 	slices.SortStableFunc(q.waiting, func(a, b *test) int { return cmp.Compare(q.cost(b).seconds, q.cost(a).seconds) })
 	return q
 }

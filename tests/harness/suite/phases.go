@@ -21,11 +21,10 @@ type phase struct {
 var needMounts = []string{"packaging/ansible", "packaging/distributions", "services/vms", "outside"}
 
 // alone are the packages with time limits that guests would miss on a busy machine.
-// With -rest each has its own phase.
-var alone = []struct{ name, title string }{
-	{"services/ocf", "Resource agents, alone: a busy machine makes their monitors time out:"},
-	{"services/vms", "Virtual machines, alone: on a busy machine, QEMU needs minutes to start in a node:"},
-	{"outside", "The test from outside, alone: it judges times with the default timeouts:"},
+// With -rest they run in these phases. The virtual machines run while the test from outside sets up its cluster.
+var alone = []phase{
+	{"Resource agents, alone: a busy machine makes their monitors time out:", []string{"./services/ocf"}},
+	{"Virtual machines and the test from outside, alone: they have the default timeouts:", []string{"./outside", "./services/vms"}},
 }
 
 // phases returns what the options ask for.
@@ -61,9 +60,10 @@ func arrange(o *options, packages []find.Package, mayMount bool) []phase {
 	if o.rest {
 		all[0].title = "All other tests on real kernels:"
 		for _, a := range alone {
-			if i := slices.Index(all[0].packages, "./"+a.name); i >= 0 {
-				all[0].packages = slices.Delete(all[0].packages, i, i+1)
-				all = append(all, phase{a.title, []string{"./" + a.name}})
+			a.packages = slices.DeleteFunc(slices.Clone(a.packages), func(p string) bool { return !slices.Contains(all[0].packages, p) })
+			all[0].packages = slices.DeleteFunc(all[0].packages, func(p string) bool { return slices.Contains(a.packages, p) })
+			if len(a.packages) > 0 {
+				all = append(all, a)
 			}
 		}
 	}

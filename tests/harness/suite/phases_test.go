@@ -58,7 +58,7 @@ func TestNames(t *testing.T) {
 	}
 	dirs := slices.Clone(needMounts)
 	for _, a := range alone {
-		dirs = append(dirs, a.name)
+		dirs = append(dirs, a.packages...)
 	}
 	for _, dir := range dirs {
 		if _, err := os.Stat(repo.Path("tests", dir)); err != nil {

@@ -30,8 +30,8 @@ const (
 const slowCall = 400 * time.Nanosecond
 
 // plannedProcessors returns how many processors the recorded costs may fill. Each call of a guest takes several of the
-// host, so a test puts more than twice its recorded load on a slow host.
-func plannedProcessors() int {
+// host, so a test puts about twice its recorded load on a slow host. The plan can be generous, because room checks the real load.
+func plannedProcessors() float64 {
 	const calls = 100
 	quickest := time.Hour
 	for range 100 {
@@ -42,9 +42,9 @@ func plannedProcessors() int {
 		quickest = min(quickest, time.Since(began)/calls)
 	}
 	if quickest > slowCall {
-		return max(1, runtime.GOMAXPROCS(0)/2)
+		return 0.7 * float64(runtime.GOMAXPROCS(0))
 	}
-	return runtime.GOMAXPROCS(0)
+	return float64(runtime.GOMAXPROCS(0))
 }
 
 // room judges whether this machine has room for one more test. Most tests wait for
