@@ -99,7 +99,7 @@ func testAddRefusals(t *testing.T, alpha, beta *lab.Node, spare string) {
 		"beta: the user site has the number 902 there, and 901 on alpha", "alpha, beta: the test fails: test -e")
 	beta.MustShell("usermod -u 901 site && systemctl restart site && ip address del 10.9.0.80/24 dev vec0")
 
-	beta.MustShell("mkfs.ext4 -q " + spare + " && mount " + spare + " /mnt")
+	beta.MustShell("mkfs.ext4 -q -b 4096 " + spare + " && mount " + spare + " /mnt")
 	says(t, alpha, "clinit add db --agent 'Filesystem device="+spare+" directory=/srv/db fstype=ext4'", 1, "beta: the resource of heartbeat:Filesystem is in use")
 	beta.MustShell("umount /mnt")
 

@@ -73,7 +73,8 @@ func refuses(t *testing.T, n *lab.Node, command, want string) {
 // testRefusals: init changes nothing without consent, and nothing that would spoil the next boot.
 func testRefusals(t *testing.T, c *lab.Cluster, command string) {
 	alpha, beta, disk := c.Node(0), c.Node(1), c.Disk(0)
-	beta.MustShell("mkfs.ext4 -q " + disk + ` && echo "UUID=$(blkid -p -s UUID -o value ` + disk + `) /old ext4 defaults 0 2" >/etc/fstab`)
+	// With smaller blocks, sector 6 has random bytes. The lab's kernel can take them for a partition table of ADFS, whose checksum has 8 bits.
+	beta.MustShell("mkfs.ext4 -q -b 4096 " + disk + ` && echo "UUID=$(blkid -p -s UUID -o value ` + disk + `) /old ext4 defaults 0 2" >/etc/fstab`)
 	alpha.MustShell("echo '" + disk + " " + volumeAt + " ocfs2 noauto' >/etc/fstab")
 	r := alpha.Shell(command + " --dry-run")
 	for _, want := range []string{"on /old, and that is " + disk, "alpha: /etc/fstab has noauto for " + volumeAt} {
