@@ -118,8 +118,9 @@ func leftOpen(threads int) error {
 	if open := openOnDLMFS(); len(open) != 0 {
 		return fmt.Errorf("left open: %q", open)
 	}
-	// The runtime starts some of its own: for signals, timers and each processor.
-	if now := entriesIn("/proc/self/task"); now > threads+8+runtime.GOMAXPROCS(0) {
+	// The runtime starts some of its own: for signals, timers and each processor. It also keeps one for
+	// each system call that has overlapped with others, and on a busy host even short calls do.
+	if now := entriesIn("/proc/self/task"); now > threads+16+runtime.GOMAXPROCS(0) {
 		return fmt.Errorf("%d threads, %d at the start", now, threads)
 	}
 	return nil
