@@ -53,12 +53,17 @@ type Blocks struct {
 //
 // The error is an *Error that wraps [ErrOtherVolume], an error of package volume, or an errno.
 // Reading a disk needs root or, by convention, membership in the group disk.
-func OpenBlocks(device, region string) (*Blocks, error) {
+func OpenBlocks(device, region string) (*Blocks, error) { return openBlocks(device, region, nil) }
+
+// openBlocks does not read the superblock again if v is the volume from an earlier call.
+func openBlocks(device, region string, v *volume.Volume) (*Blocks, error) {
 	d, err := volume.OpenDevice(device)
 	if err != nil {
 		return nil, blocksError(region, device, err)
 	}
-	v, err := volume.Read(d, d.SectorSize())
+	if v == nil {
+		v, err = volume.Read(d, d.SectorSize())
+	}
 	if err == nil && !strings.EqualFold(v.UUID, region) {
 		err = fmt.Errorf("%w: UUID %s", ErrOtherVolume, v.UUID)
 	}
@@ -98,35 +103,28 @@ type answer struct {
 // in the format of [BlockReader]. It is the main function of a child process that may hang in place
 // of its parent. It returns nil at the end of in, which comes when the parent exits.
 //
-// If the region cannot be read, ServeBlocks sends the error as its reply, and reopens the device
-// for the next request. It returns only errors from in and out.
+// If the region cannot be read, ServeBlocks sends the error as its reply. It returns only errors from in
+// and out. It closes the device after each reading, because an open one cannot be removed after an unmount.
 func ServeBlocks(device, region string, in io.Reader, out io.Writer) error {
-	var blocks *Blocks
+	var known *volume.Volume // nil after an error
 	var sectors sectorWatch
-	defer func() {
-		if blocks != nil {
-			blocks.Close()
-		}
-	}()
 	encoder := json.NewEncoder(out)
 	questions := bufio.NewScanner(in)
 	for questions.Scan() {
 		var slots []volume.Slot
 		var others []Intruder
-		var err error
-		if blocks == nil {
-			if blocks, err = OpenBlocks(device, region); err == nil {
-				others = sectors.begin(blocks.device, blocks.volume)
-			}
-		} else {
-			others = sectors.poll(blocks.device)
-		}
+		blocks, err := openBlocks(device, region, known)
 		if err == nil {
+			if known == nil {
+				others = sectors.begin(blocks.device, blocks.volume)
+			} else {
+				others = sectors.poll(blocks.device)
+			}
 			slots, err = blocks.Read()
-		}
-		if err != nil && blocks != nil {
 			blocks.Close()
-			blocks = nil
+		}
+		if known = nil; err == nil {
+			known = blocks.volume
 		}
 		if err := encoder.Encode(answer{slots, others, sectors.undecided(), reexec.Describe(err)}); err != nil {
 			return err

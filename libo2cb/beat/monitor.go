@@ -45,14 +45,14 @@ type Running struct {
 	IdleTimeout time.Duration
 }
 
-// MonitorOptions configure a Monitor. All fields except Verbose are required.
+// MonitorOptions configure a Monitor. All fields except Child and Verbose are required.
 type MonitorOptions struct {
 	// Percent is the share of the dead time, from 1 to 99, after which a missing heartbeat causes a warning.
 	Percent int
 	// Look returns the running cluster, or nil if there is none.
 	Look func() (*Running, error)
 	// Child creates the command that reads the blocks of a region (see [StartBlockReader]). It is
-	// used if debugfs does not report the age of a heartbeat.
+	// used if debugfs does not report the age of a heartbeat. If it is nil, one copy of this program reads all regions.
 	Child func(device, region string) (*exec.Cmd, error)
 	// Log receives each warning, and an info message when a region's heartbeat resumes. The fields
 	// event, region, device and node repeat the message for programs. The field critical marks
@@ -69,6 +69,7 @@ type Monitor struct {
 	options MonitorOptions
 	now     func() time.Time
 	regions map[string]*watched
+	reader  sharedReader
 	failed  bool // the last call of Look failed
 }
 
@@ -175,6 +176,13 @@ func (m *Monitor) measureOne(ctx context.Context, running *Running, r cluster.Re
 
 // start starts the child that reads a region.
 func (m *Monitor) start(r cluster.Region) (blockSource, error) {
+	if m.options.Child == nil {
+		path, err := DevicePath("/", r.Device)
+		if err != nil {
+			return nil, err
+		}
+		return m.reader.open(path, r.Name)
+	}
 	child, err := m.options.Child(r.Device, r.Name)
 	if err != nil {
 		return nil, err

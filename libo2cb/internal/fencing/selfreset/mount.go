@@ -140,6 +140,9 @@ func (s *Service) demoteOnRequest(ctx context.Context, m host.Mount, v host.Volu
 func (s *Service) dropJournals(ctx context.Context, m host.Mount, me int) {
 	v, failures := s.openMount(ctx, m), 0
 	for range s.Every(ctx, watch.CalmPause) {
+		if !s.Lasts(m) { // the device may be about to be removed
+			continue
+		}
 		err := v.DropJournals(me)
 		failures++
 		if err == nil {

@@ -23,7 +23,6 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/beat"
 	"github.com/o2cb-go/o2cb/libo2cb/heartbeat"
-	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/child"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli/getopt"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/daemon"
@@ -163,7 +162,6 @@ func (m Call) run(ctx context.Context, std cli.Streams) error {
 	options := beat.MonitorOptions{
 		Percent: m.percent,
 		Look:    libo2cb.Watched,
-		Child:   child.Reader,
 		Log:     daemon.SystemLog(Name, m.console(std)),
 	}
 	if m.verbose {
