@@ -88,3 +88,14 @@ func launchFence(ctx context.Context, ended func(error)) error {
 	}()
 	return nil
 }
+
+// exitLimit is how long a stop waits for a service to exit. The stop has succeeded even if the service takes longer.
+const exitLimit = 3 * time.Second
+
+// AwaitExit waits a moment for a service that is about to exit, so that the next command of a script no longer finds it.
+func AwaitExit(ctx context.Context, runs func() bool) {
+	ctx, cancel := context.WithTimeout(ctx, exitLimit)
+	defer cancel()
+	for runs() && patience.Sleep(ctx, 25*time.Millisecond) == nil {
+	}
+}

@@ -15,7 +15,9 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit"
 	"github.com/o2cb-go/o2cb/internal/latemount"
 	"github.com/o2cb-go/o2cb/libo2cb"
+	"github.com/o2cb-go/o2cb/libo2cb/fence"
 	"github.com/o2cb-go/o2cb/libo2cb/stack"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/child"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli/front"
 )
@@ -128,6 +130,9 @@ func (f *Force) Offline(ctx context.Context, env *front.Env, name string, asJSON
 	}
 	if done.Report, err = manager.Offline(ctx, name); err == nil {
 		_ = latemount.CancelAll(env.Root) // their processes also notice that the cluster is offline
+		if env.Root == "/" && done.Changed() {
+			child.AwaitExit(ctx, func() bool { return fence.Status(env.Root).Running })
+		}
 	}
 	return done, err
 }

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/libo2cb/heartbeat"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/child"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cmd/o2hbmonitor"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/daemon"
 )
@@ -49,5 +50,6 @@ func (s *service) stopMonitor() error {
 	if err := process.Signal(unix.SIGTERM); err != nil && !errors.Is(err, os.ErrProcessDone) {
 		return fmt.Errorf("stop %s, process %d: %w", o2hbmonitor.Name, pid, err)
 	}
+	child.AwaitExit(s.ctx, func() bool { return heartbeat.IsMonitor(pid) })
 	return nil
 }
