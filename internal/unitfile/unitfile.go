@@ -28,18 +28,49 @@ type Unit struct {
 
 	root  string
 	words map[string][]string // by "Section.Key"
+	last  map[string]Setting
 }
 
 // Read reads a unit below root. A missing or masked unit has no settings.
-func Read(root, name string) Unit {
-	u := Unit{Name: name, root: root, words: make(map[string][]string)}
+func Read(root, name string) Unit { return read(root, name, searchPath(), false) }
+
+// ReadGenerated is like Read, but also reads the drop-ins of a unit that has no file, such as a mount of fstab.
+func ReadGenerated(root, name string) Unit { return read(root, name, searchPath(), true) }
+
+// ReadManager reads the settings of systemd itself.
+func ReadManager(root string) Unit {
+	return read(root, "system.conf", []string{"/etc/systemd", "/run/systemd", "/usr/lib/systemd"}, true)
+}
+
+// Names returns the units with a suffix, such as ".mount", that have a file.
+func Names(root, suffix string) (names []string) {
+	for _, dir := range searchPath() {
+		entries, _ := os.ReadDir(filepath.Join(root, dir))
+		for _, e := range entries {
+			if filepath.Ext(e.Name()) == suffix {
+				names = append(names, e.Name())
+			}
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// Setting is one assignment.
+type Setting struct{ Value, File string }
+
+// Last returns the last assignment of a setting, such as "Mount.Type". It is zero if there is none.
+func (u Unit) Last(key string) Setting { return u.last[key] }
+
+func read(root, name string, dirs []string, generated bool) Unit {
+	u := Unit{Name: name, root: root, words: make(map[string][]string), last: make(map[string]Setting)}
 	names := []string{name}
 	if prefix, instance := split(name); instance != "" {
 		names = append(names, prefix+"@"+filepath.Ext(name))
 	}
 	dropIns := make(map[string]string)
 	for _, name := range names {
-		for _, dir := range searchPath() {
+		for _, dir := range dirs {
 			path := filepath.Join(dir, name)
 			if _, err := os.Lstat(filepath.Join(root, path)); err == nil && u.Path == "" {
 				u.Path = path
@@ -52,7 +83,7 @@ func Read(root, name string) Unit {
 			}
 		}
 	}
-	if u.parse(u.Path); u.exists() {
+	if u.parse(u.Path); u.exists() || generated {
 		for _, name := range slices.Sorted(maps.Keys(dropIns)) {
 			u.parse(dropIns[name])
 		}
@@ -90,8 +121,9 @@ func (u Unit) parse(path string) {
 		case strings.HasPrefix(line, "["):
 			section = strings.Trim(line, "[]")
 		case isSetting && value == "":
-			u.words[key] = nil
+			u.words[key], u.last[key] = nil, Setting{}
 		case isSetting:
+			u.last[key] = Setting{strings.TrimSpace(value), path}
 			u.words[key] = append(u.words[key], strings.Fields(expand.Replace(value))...)
 		}
 	}

@@ -15,14 +15,18 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/o2cb-go/o2cb/internal/fstab"
 	"github.com/o2cb-go/o2cb/internal/latemount"
 	"github.com/o2cb-go/o2cb/internal/mounthelper"
+	"github.com/o2cb-go/o2cb/internal/mountunit"
 	"github.com/o2cb-go/o2cb/internal/pacemaker"
 	"github.com/o2cb-go/o2cb/internal/procfs"
 	"github.com/o2cb-go/o2cb/internal/shellword"
+	"github.com/o2cb-go/o2cb/internal/unitfile"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/heartbeat"
+	"github.com/o2cb-go/o2cb/libo2cb/settings"
 	"github.com/o2cb-go/o2cb/libo2cb/stack"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
@@ -262,4 +266,23 @@ func (e *examination) hasHeartbeat(t libo2cb.Target) bool {
 	return e.status.Cluster != nil && slices.ContainsFunc(e.status.Cluster.Regions, func(r libo2cb.RegionStatus) bool {
 		return r.Name == t.Region || t.Device != "" && r.Device == filepath.Base(device)
 	})
+}
+
+// mountTimeouts finds the user's own timeouts with which systemd would end a mount while it waits for a dead node.
+func (e *examination) mountTimeouts(context.Context) (results []Result) {
+	set, _, _, err := settings.LoadMachine(e.root)
+	if _, noSystemd := os.Stat(e.path("run/systemd/system")); err != nil || noSystemd != nil {
+		return nil
+	}
+	deadTime := set.Timing().DeadTime()
+	needed := mountunit.AfterCrash(deadTime)
+	text, _ := fstab.Read(e.root)
+	for _, u := range mountunit.Find(e.root, fstab.Parse(text)) {
+		if timeout, ok := unitfile.ParseTimeout(u.Timeout.Value); ok && timeout < needed {
+			results = append(results, Result{"volumes", Warning, "mount-timeout-short", u.Target,
+				fmt.Sprintf("systemd ends the mount of %s after %.0f s, but after a crash it can take %.0f s", u.Target, timeout.Seconds(), needed.Seconds()),
+				fmt.Sprintf("in %s, write %s=%.0f, and type: systemctl daemon-reload", u.Timeout.File, u.Key, mountunit.Timeout(deadTime).Seconds())})
+		}
+	}
+	return results
 }

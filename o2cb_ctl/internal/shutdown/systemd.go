@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/o2cb-go/o2cb/internal/unitfile"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/daemon"
 )
@@ -68,11 +69,11 @@ func (systemd) grace(ctx context.Context) time.Duration {
 // parseGrace converts a time span of systemctl, such as "1min 30s".
 func parseGrace(span string) time.Duration {
 	const systemdDefault = 90 * time.Second
-	grace, err := time.ParseDuration(strings.NewReplacer("min", "m", " ", "").Replace(span))
+	grace, ok := unitfile.ParseTimeout(span)
 	switch {
 	case span == "": // systemd has not answered
 		return systemdDefault
-	case err != nil || grace == 0: // days, or no limit
+	case !ok:
 		return maxGrace
 	}
 	return min(max(grace, libo2cb.DefaultGrace), maxGrace)

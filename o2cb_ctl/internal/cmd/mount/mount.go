@@ -35,6 +35,7 @@ import (
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli/front"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli/getopt"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/daemon"
 )
 
 // Name is the name of the program.
@@ -50,9 +51,6 @@ unless you give barrier=. See o2cb(7).
 
 // failed is the exit status of the original program after any failure.
 const failed = 1
-
-// changeWait is how long a mount waits for a change of the cluster, such as its start.
-const changeWait = 5 * time.Minute
 
 // longWait is more than the checks and the start of a heartbeat take after an ordinary crash.
 const longWait = 25 * time.Second
@@ -149,7 +147,7 @@ func fenceFirst(ctx context.Context, device string, confirm bool, stderr io.Writ
 // release removes the first.
 func admit(ctx context.Context, device string, stderr io.Writer) (release func() error, err error) {
 	unexplained := time.AfterFunc(longWait, func() {
-		cli.Printf(stderr, "%s: still checking that no other machine uses %s; after a crash this can take two minutes with watchdog fencing, or if this machine's clock is wrong\n", Name, device)
+		cli.Printf(stderr, "%s: still checking that no other machine uses %s; this can take two minutes for a fresh copy of a volume, or after a crash with watchdog fencing or a wrong clock\n", Name, device)
 	})
 	defer unexplained.Stop()
 	notify := func(message string) {
@@ -165,7 +163,7 @@ func admit(ctx context.Context, device string, stderr io.Writer) (release func()
 	if v.Stack != stack.Label {
 		return nothing, child.CheckStack("/", v) // for one node, or for Pacemaker
 	}
-	m := libo2cb.New(libo2cb.Options{Starter: child.Starter{Root: "/", Notify: notify}, Wait: changeWait})
+	m := libo2cb.New(libo2cb.Options{Starter: child.Starter{Root: "/", Notify: notify}, Wait: daemon.MountTimeout("/")})
 	if v.GlobalHeartbeat { // in local mode, the region's semaphore has this effect
 		if err := dlmfs.AwaitStarted(ctx, "/"); err != nil {
 			return nil, err

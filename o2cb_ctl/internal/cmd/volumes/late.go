@@ -24,6 +24,7 @@ import (
 	"github.com/o2cb-go/o2cb/internal/fstab"
 	"github.com/o2cb-go/o2cb/internal/latemount"
 	"github.com/o2cb-go/o2cb/internal/mounthelper"
+	"github.com/o2cb-go/o2cb/internal/mountunit"
 	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/internal/procfs"
 	"github.com/o2cb-go/o2cb/internal/reexec"
@@ -65,7 +66,7 @@ func isMountedAtBoot(l fstab.Line) bool {
 // would mount that volume with l, although its late mount may be cancelled.
 func missingVolume(lines []fstab.Line, l fstab.Line) string {
 	for _, v := range lines {
-		if v.IsVolume() && dependsOn("/", l, v) && !isMounted(v, fstab.Resolve("/", v.Target, nil)) {
+		if v.IsVolume() && dependsOnAny("/", l, withDependents("/", lines, v)) && v != l && !isMounted(v, fstab.Resolve("/", v.Target, nil)) {
 			return v.Target
 		}
 	}
@@ -221,12 +222,8 @@ func (w *waiter) mount(ctx context.Context, lines []fstab.Line, volume fstab.Lin
 	if err := mountLine(ctx, volume); err != nil {
 		return err
 	}
-	for _, l := range withDependents("/", lines, volume)[1:] {
-		if isMountedAtBoot(l) && missingVolume(lines, l) == "" {
-			if err := mountLine(ctx, l); err != nil {
-				w.log.Warnf("%s is not mounted: %v", l.Target, err)
-			}
-		}
+	if err := mountDependents(ctx, lines, []fstab.Line{volume}, mountLine); err != nil {
+		w.log.Warn(err)
 	}
 	// Correct the state of the unit. A real start would mount a volume again that has just been unmounted.
 	left := slices.ContainsFunc(lines, func(l fstab.Line) bool {
@@ -240,14 +237,38 @@ func (w *waiter) mount(ctx context.Context, lines []fstab.Line, volume fstab.Lin
 	return nil
 }
 
+// mountDependents mounts the lines that depend on some volumes, if the boot would mount them and none of their volumes is missing.
+func mountDependents(ctx context.Context, lines, volumes []fstab.Line, mount func(context.Context, fstab.Line) error) error {
+	var dependents []fstab.Line
+	for _, v := range volumes {
+		if v.IsVolume() && v.Target != "/" {
+			dependents = append(dependents, withDependents("/", lines, v)[1:]...)
+		}
+	}
+	var errs []error
+	for _, l := range lines {
+		if slices.Contains(dependents, l) && isMountedAtBoot(l) && missingVolume(lines, l) == "" {
+			if err := mount(ctx, l); err != nil {
+				errs = append(errs, fmt.Errorf("%s is not mounted: %w", l.Target, err))
+			}
+		}
+	}
+	return errors.Join(errs...)
+}
+
 func mountLine(ctx context.Context, l fstab.Line) error {
-	path := fstab.Resolve("/", l.Target, nil)
-	name := units.UnitNamePathEscape(path) + ".mount"
+	name := mountunit.Name("/", l)
 	// systemd merges this with a job that the disk's arrival has started. But if the unit's time limit is shorter
 	// than the wait for a silent node, it would end each attempt.
 	if unit.HasSystemd() && !(l.IsVolume() && unitResult(ctx, name) == "timeout") {
 		return run(ctx, "systemctl", "start", "--", name)
 	}
+	return mountDirectly(ctx, l)
+}
+
+// mountDirectly does not ask systemd, whose job could wait for the calling unit.
+func mountDirectly(ctx context.Context, l fstab.Line) error {
+	path := fstab.Resolve("/", l.Target, nil)
 	if run(ctx, "mountpoint", "-q", path) == nil {
 		return nil
 	}

@@ -20,7 +20,7 @@ func mountRounds(root string, lines []fstab.Line) (rounds [][]fstab.Line) {
 		next := 0
 		for i, round := range rounds {
 			for _, earlier := range round {
-				if needsOrder(root, earlier, l) {
+				if needsOrder(root, earlier, l) || dependsOnAny(root, l, withDependents(root, lines, earlier)) {
 					next = i + 1
 				}
 			}

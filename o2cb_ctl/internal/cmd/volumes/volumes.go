@@ -11,13 +11,15 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
-	"github.com/coreos/go-systemd/v22/unit"
 	"github.com/spf13/cobra"
 
 	"github.com/o2cb-go/o2cb/internal/fstab"
 	"github.com/o2cb-go/o2cb/internal/latemount"
+	"github.com/o2cb-go/o2cb/internal/mountunit"
 	"github.com/o2cb-go/o2cb/internal/procfs"
+	"github.com/o2cb-go/o2cb/internal/unitfile"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli/front"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/daemon"
@@ -29,7 +31,7 @@ const verb = "ocfs2-step"
 // New makes the verb.
 func New(env *front.Env) *cobra.Command {
 	return &cobra.Command{
-		Use:    verb + " list | rounds | order FOLDER | start | wait PATH | stop | started | stopped | begin-shutdown | finish-shutdown",
+		Use:    verb + " list | rounds | dependents | order FOLDER | start | wait PATH | stop | started | stopped | begin-shutdown | finish-shutdown",
 		Short:  "Do a step of the service ocfs2",
 		Hidden: true,
 		Args:   cobra.RangeArgs(1, 2),
@@ -63,6 +65,8 @@ func New(env *front.Env) *cobra.Command {
 			case step == "rounds":
 				printRounds(env.Std.Out, mountRounds(env.Root, lines))
 				return nil
+			case step == "dependents" && env.Root == "/":
+				return mountDependents(cmd.Context(), lines, lines, mountDirectly)
 			case step == "order" && operand != "":
 				return writeDropIns(env.Root, operand, lines)
 			case step == "start":
@@ -89,12 +93,20 @@ func dependsOn(root string, l, volume fstab.Line) bool {
 	return nested || (l.IsBind() && inside(l.Source))
 }
 
-// withDependents returns a volume, followed by the lines that depend on it and are not volumes.
+// withDependents returns a volume, followed by the lines that depend on it and are not volumes. A line
+// can also depend on it through an earlier one, such as a bind mount.
 func withDependents(root string, lines []fstab.Line, volume fstab.Line) []fstab.Line {
-	others := slices.DeleteFunc(slices.Clone(lines), func(l fstab.Line) bool {
-		return l.IsVolume() || !dependsOn(root, l, volume)
-	})
-	return append([]fstab.Line{volume}, others...)
+	all := []fstab.Line{volume}
+	for _, l := range lines {
+		if !l.IsVolume() && dependsOnAny(root, l, all) {
+			all = append(all, l)
+		}
+	}
+	return all
+}
+
+func dependsOnAny(root string, l fstab.Line, others []fstab.Line) bool {
+	return slices.ContainsFunc(others, func(other fstab.Line) bool { return dependsOn(root, l, other) })
 }
 
 const (
@@ -103,18 +115,14 @@ const (
 	beforeGroups = "[Unit]\nBefore=o2cb-mounts.target o2cb-shutdown.service\n"
 	// systemd 252 and later give a line with x-systemd.wanted-by none of the dependencies of a network file system.
 	afterCluster = "[Unit]\nAfter=o2cb-cluster.service o2cb-cluster-stop.service remote-fs-pre.target\n"
-	// After a crash, the checks of mount.ocfs2 can take longer than the 90 seconds that systemd allows.
-	longTimeout = "[Mount]\nTimeoutSec=5min\n"
 )
 
 // writeDropIns adds to the mount units of the volumes what a shutdown needs to keep its order: groups,
 // volumes, cluster, network. dir is the output folder of a generator.
 func writeDropIns(root, dir string, lines []fstab.Line) error {
-	var errs []error
+	errs := []error{writeTimeouts(root, dir, lines)}
 	write := func(l fstab.Line, name, text string) {
-		folder := filepath.Join(dir, unit.UnitNamePathEscape(fstab.Resolve(root, l.Target, nil))+".mount.d")
-		errs = append(errs, os.MkdirAll(folder, 0o755),
-			os.WriteFile(filepath.Join(folder, name+".conf"), []byte(text), 0o644))
+		errs = append(errs, writeDropIn(dir, mountunit.Name(root, l), name, text))
 	}
 	for _, l := range lines {
 		if !l.IsVolume() || l.Target == "/" {
@@ -126,9 +134,37 @@ func writeDropIns(root, dir string, lines []fstab.Line) error {
 		if l.Has("x-systemd.wanted-by", "x-systemd.required-by") {
 			write(l, "o2cb", afterCluster)
 		}
-		if !l.Has("x-systemd.mount-timeout") {
-			write(l, "o2cb-timeout", longTimeout)
+	}
+	return errors.Join(errs...)
+}
+
+// writeTimeouts keeps systemd from ending a wait for a silent node. It changes no timeout that the user has written.
+func writeTimeouts(root, dir string, lines []fstab.Line) error {
+	var errs []error
+	timeout := daemon.MountTimeout(root)
+	write := func(unit, section, key string) {
+		// The name sorts first, so that any other drop-in overrides this one.
+		errs = append(errs, writeDropIn(dir, unit, "00-o2cb-timeout", fmt.Sprintf("[%s]\n%s=%.0f\n", section, key, timeout.Seconds())))
+	}
+	inherited, _ := unitfile.ParseTimeout(unitfile.ReadManager(root).Last("Manager.DefaultTimeoutStartSec").Value)
+	for _, u := range mountunit.Find(root, lines) {
+		if u.Timeout.Value == "" && inherited < timeout {
+			write(u.Name, "Mount", "TimeoutSec")
+		}
+	}
+	if timeout > mountunit.MinTimeout {
+		const start, stop = "TimeoutStartSec", "TimeoutStopSec"
+		for name, key := range map[string]string{"cluster": start, "cluster-start": start, "volumes": start, "volumes-start": start, "mount@": stop} {
+			unit := "o2cb-" + name + ".service"
+			if !strings.HasPrefix(unitfile.Read(root, unit).Last("Service."+key).File, unitfile.ConfigDir) {
+				write(unit, "Service", key)
+			}
 		}
 	}
 	return errors.Join(errs...)
+}
+
+func writeDropIn(dir, unit, name, text string) error {
+	folder := filepath.Join(dir, unit+".d")
+	return errors.Join(os.MkdirAll(folder, 0o755), os.WriteFile(filepath.Join(folder, name+".conf"), []byte(text), 0o644))
 }
