@@ -24,8 +24,10 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/internal/procfs"
+	"github.com/o2cb-go/o2cb/internal/shellword"
 	"github.com/o2cb-go/o2cb/libo2cb/beat"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/hbrecord"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 
@@ -43,7 +45,7 @@ func Look(p *volume.Place, c *cluster.Cluster) error {
 	if p.Cached != "" && len(c.Nodes) > 1 {
 		return &Refusal{Err: ErrCached,
 			Found: fmt.Sprintf("loop device %s writes through this node's page cache", p.Cached),
-			Fix:   "losetup --direct-io=on /dev/" + p.Cached + ", or name the disk itself"}
+			Fix:   "name the disk itself; for an image, name the device that this prints: losetup --direct-io=on --find --show FILE"}
 	}
 	return nil
 }
@@ -58,7 +60,8 @@ func sameDevice(p *volume.Place, running string) error {
 		Found: fmt.Sprintf("region %s runs on %s, which is not %s but carries a volume with the same UUID",
 			p.Volume.UUID, running, p.Volume.Device),
 		Fix: "if " + running + " is a disk below DRBD or a RAID, restart the cluster on this node (service o2cb restart); " +
-			"otherwise one of the two is a copy: detach it, or give it a UUID of its own (tunefs.ocfs2 -U)"}
+			"if " + p.Volume.Device + " is a second path to the same disk, it is no copy, and a new UUID would damage the volume; " +
+			"only if it is a copy that no node has mounted, type: tunefs.ocfs2 --cloned-volume " + shellword.Quote(p.Volume.Device)}
 }
 
 // Watch checks which nodes write heartbeats to the region of v, against c, the kernel's cluster.
@@ -88,7 +91,9 @@ func checkIntruders(v *volume.Volume, c *cluster.Cluster, find func(beat.Watch) 
 	known := func(number int) bool {
 		return slices.ContainsFunc(c.Nodes, func(n cluster.Node) bool { return n.Number == number })
 	}
-	watch := beat.Watch{Own: own.Number, Known: known, Booted: time.Now().Add(-procfs.SinceBoot())}
+	watch := beat.Watch{Own: own.Number, Known: known, Booted: time.Now().Add(-procfs.SinceBoot()),
+		Expired: func(s volume.Slot) bool { return hbrecord.Ended("/").Has(s, s.DeadTime) },
+		Wrote:   hbrecord.Started("/").HasGeneration}
 	if running := c.Region(v.UUID); running != nil && running.Device != "" {
 		watch.Own = noNode
 	}

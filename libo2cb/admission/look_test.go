@@ -24,7 +24,7 @@ func TestLook(t *testing.T) {
 	}{
 		"a disk":                        {volume.Place{Device: "sda"}, two, nil, nil, ""},
 		"read-only below":               {volume.Place{Device: "dm-0", ReadOnly: "sdb"}, two, nil, ErrReadOnly, "--setrw /dev/sdb"},
-		"a cached loop device":          {volume.Place{Device: "loop0", Cached: "loop0"}, two, nil, ErrCached, "--direct-io=on /dev/loop0"},
+		"a cached loop device":          {volume.Place{Device: "loop0", Cached: "loop0"}, two, nil, ErrCached, "--direct-io=on --find --show FILE"},
 		"one node needs no other's eye": {volume.Place{Device: "loop0", Cached: "loop0"}, two[:1], nil, nil, ""},
 		"it runs on this device":        {volume.Place{Device: "dm-0", Related: []string{"dm-0", "sda"}}, two, running("sda"), nil, ""},
 		"a name with a slash":           {volume.Place{Device: "cciss!c0d0", Related: []string{"cciss!c0d0"}}, two, running("cciss/c0d0"), nil, ""},

@@ -32,6 +32,10 @@ type Watch struct {
 	// Booted is when this machine started. An older block with this node's number may have been
 	// left by its own crash.
 	Booted time.Time
+	// Expired reports whether the block of another node is known not to have changed for its dead time. It may be nil.
+	Expired func(volume.Slot) bool
+	// Wrote reports whether this boot has written a block, which is then a copy in a snapshot. It may be nil.
+	Wrote func(volume.Slot) bool
 }
 
 // candidate is the block of a node that has not stopped cleanly.
@@ -52,9 +56,12 @@ type candidate struct {
 // It returns an error from r, a [*volume.Error], or ctx.Err().
 func Intruders(ctx context.Context, r io.ReaderAt, v *volume.Volume, w Watch) ([]Intruder, error) {
 	candidates, err := w.candidates(r, v)
-	if err != nil || len(candidates) == 0 {
+	if err != nil {
 		return nil, err
 	}
+	candidates = slices.DeleteFunc(candidates, func(c candidate) bool {
+		return c.slot.Number != w.Own && w.Expired != nil && w.Expired(c.slot)
+	})
 	begin := time.Now()
 	for len(candidates) > 0 {
 		if patience.Sleep(ctx, watchPause) != nil {
@@ -99,7 +106,8 @@ func (w Watch) waitTime(s volume.Slot, now time.Time) time.Duration {
 	dead := min(s.DeadTime, maxDeadTime)
 	age := now.Sub(written)
 	leftByOwnCrash := s.Number == w.Own && written.Before(w.Booted)
-	if age > dead || leftByOwnCrash {
+	copied := s.Number == w.Own && w.Wrote != nil && w.Wrote(s)
+	if age > dead || leftByOwnCrash || copied {
 		return watchTime
 	}
 	return max(watchTime, dead-max(age, 0))

@@ -181,8 +181,9 @@ func (b *boot) live(node int) bool {
 }
 
 // startRegion starts a heartbeat as package heartbeat does.
-func (b *boot) startRegion(device string) error {
-	p := b.process()
+func (b *boot) startRegion(device string) error { return b.startRegionIn(b.process(), device) }
+
+func (b *boot) startRegionIn(p *process, device string) error {
 	c, _ := p.Cluster()
 	v, _ := p.Volume(device)
 	peers := &join.Watch{Machine: p.machine(), Cluster: c, Volume: v, Device: device, Group: new(join.Group),
@@ -193,7 +194,13 @@ func (b *boot) startRegion(device string) error {
 		}
 		return v.EditBlock(b.number, func([]byte) bool { return true })
 	}
-	if err := peers.BeforeStart(b.ctx, admit, func(bool) error { return admit() }); err != nil {
+	var err error
+	if b.w.quickReboot {
+		err = p.afterCrash(peers, admit)
+	} else {
+		err = peers.BeforeStart(b.ctx, admit, func(bool) error { return admit() })
+	}
+	if err != nil {
 		return err
 	}
 	b.runRegion(device)

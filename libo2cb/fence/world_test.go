@@ -36,10 +36,11 @@ const (
 )
 
 type world struct {
-	t      *testing.T
-	random *rand.Rand // for the test's own goroutine
-	began  time.Time
-	global bool
+	t           *testing.T
+	random      *rand.Rand // for the test's own goroutine
+	began       time.Time
+	global      bool
+	quickReboot bool // starts make the checks after a crash; without them, a test finds what the other rules prevent alone
 
 	mu      sync.Mutex // guards all state of the simulation; never held during a wait
 	nodes   []*node

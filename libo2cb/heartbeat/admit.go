@@ -53,27 +53,10 @@ func (r *candidate) inspect(ctx context.Context, k *Keeper, c *cluster.Cluster, 
 		k.tell(message)
 		lookAhead()
 	})
-	crashes := sync.OnceValue(func() []traces { return k.findCrashes(ctx, c, r.volume) })
-	admit := func() error {
-		recovered := make(chan error, 1)
-		go func() { recovered <- k.awaitRecovery(ctx, c, r.volume, crashes) }()
-		if err := admission.Watch(ctx, device, r.volume, c); err != nil {
-			return err
-		}
-		if err := <-recovered; err != nil {
-			return err
-		}
-		return r.finishChecks(ctx, k, c, device)
-	}
-	recheck := func(revived bool) error {
-		if revived { // that node has yet to notice the death of the last boot
-			if err := k.awaitRecovery(ctx, c, r.volume, crashes); err != nil {
-				return err
-			}
-		}
-		return r.finishChecks(ctx, k, c, device)
-	}
-	return r.peers.BeforeStart(ctx, admit, recheck)
+	reboot := k.newReboot(ctx, r.peers)
+	check := func() error { return admission.Watch(ctx, device, r.volume, c) }
+	prepare := func() error { return r.finishChecks(ctx, k, c, device) }
+	return reboot.BeforeStart(ctx, check, prepare)
 }
 
 // finishChecks looks for intruders again after a wait, and then prepares the writes. A machine with this node's number

@@ -11,6 +11,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/hbrecord"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 
@@ -22,7 +23,7 @@ const armPoll = 100 * time.Millisecond
 // and would keep its locks while the other nodes take them over.
 //
 // before is this node's block from before the start.
-func (r *candidate) awaitArmed(ctx context.Context, c *cluster.Cluster, before volume.Slot) error {
+func (r *candidate) awaitArmed(ctx context.Context, root string, c *cluster.Cluster, before volume.Slot) error {
 	steady, err := r.ownBlock(c)
 	if err != nil {
 		return err
@@ -30,6 +31,8 @@ func (r *candidate) awaitArmed(ctx context.Context, c *cluster.Cluster, before v
 	if steady == before { // a program's own Kernel need not write heartbeats
 		return nil
 	}
+	// Without this record, the mount of a fresh snapshot waits for the dead time.
+	_ = hbrecord.Started(root).Save(r.volume.UUID, hbrecord.Record{Block: steady})
 	// Counting the readings leaves out the time in which the disk hangs.
 	for range c.Timing.DeadTime() / armPoll {
 		if err := patience.Sleep(ctx, armPoll); err != nil {

@@ -47,41 +47,12 @@ func TestFindCrashes(t *testing.T) {
 			t.Fatal(err)
 		}
 		got := ""
-		for _, crash := range k.findCrashes(t.Context(), &kernel.cluster, v) {
-			got += names[crash.volume.Device]
+		crashes, _ := k.findCrashes(t.Context(), &kernel.cluster, v)
+		for _, crash := range crashes {
+			got += names[crash.Volume.Device]
 		}
 		if got != tt.want {
 			t.Errorf("%s: watches %q, want %q", name, got, tt.want)
-		}
-	}
-}
-
-func TestUnnoticed(t *testing.T) {
-	own, peer := volume.Slot{Number: 1, Valid: true, Generation: 8}, volume.Slot{Valid: true, Generation: 7, Sequence: 100}
-	writes, restarted := peer, peer
-	writes.Sequence, restarted.Generation = 104, 9
-	fenced, both, onlyPeer := volume.Slot{Number: 1, Valid: true}, []int{0, 1}, []int{0}
-	for name, tt := range map[string]struct {
-		own, peer            volume.Slot
-		before, mounted      []int
-		watched, early, want bool
-	}{
-		"a survivor":                     {own, writes, both, both, true, true, true},
-		"a survivor that was paused":     {own, writes, both, both, true, false, true},
-		"recovered":                      {own, writes, both, onlyPeer, true, true, false},
-		"fenced":                         {fenced, writes, both, both, true, true, false},
-		"fenced and recovered":           {fenced, writes, onlyPeer, onlyPeer, true, true, false},
-		"too soon to tell":               {own, peer, both, both, false, true, true},
-		"the peer is dead too":           {own, peer, both, both, true, true, false},
-		"the peer has booted too":        {own, restarted, both, both, true, true, false},
-		"only locks":                     {own, writes, nil, nil, true, true, true},
-		"only locks, after the verdict":  {own, writes, nil, nil, true, false, false},
-		"not mounted":                    {own, writes, onlyPeer, onlyPeer, true, true, true},
-		"not mounted, after the verdict": {own, writes, onlyPeer, onlyPeer, true, false, false},
-	} {
-		now := traces{own: tt.own, peers: []volume.Slot{tt.peer}, mounted: tt.mounted}
-		if got := now.unnoticed(traces{own: own, peers: []volume.Slot{peer}, mounted: tt.before}, tt.watched, tt.early); got != tt.want {
-			t.Errorf("%s: %v", name, got)
 		}
 	}
 }

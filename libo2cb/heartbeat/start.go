@@ -74,6 +74,7 @@ type Result struct {
 //
 // If this node has crashed and has several volumes, Start waits until the other nodes have recovered it,
 // at most until the dead time and a minute have passed since the boot. They could miss its death otherwise.
+// That takes only seconds if the heartbeats of all those volumes start concurrently.
 //
 // The kernel gives up while other nodes keep joining, as when many boot together. Start then tries again.
 //
@@ -238,7 +239,7 @@ func (k *Keeper) attemptStart(ctx context.Context, s *set, r candidate, c *clust
 	if err != nil {
 		return err
 	}
-	if err = r.awaitArmed(ctx, k.withTiming(c), before); err != nil {
+	if err = r.awaitArmed(ctx, k.root, k.withTiming(c), before); err != nil {
 		err = startError(r.Request, r.volume.UUID, err)
 	} else {
 		err = k.confirm(ctx, r)

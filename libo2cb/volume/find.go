@@ -224,7 +224,7 @@ func ambiguous(uuid string, a, b *Volume) error {
 		a, b = b, a
 	}
 	return &Error{Op: "find", Block: NoBlock, Err: ErrAmbiguous,
-		Found: fmt.Sprintf("UUID %s is on %s and on %s, of which one may be a copy; detach the copy, or give it a new UUID: tunefs.ocfs2 --cloned-volume COPY", uuid, a.Device, b.Device)}
+		Found: fmt.Sprintf("UUID %s is on %s and on %s, of which one may be a copy; a second path to the same disk is no copy; detach the copy, or give it a new UUID while no node has it mounted: tunefs.ocfs2 --cloned-volume COPY", uuid, a.Device, b.Device)}
 }
 
 // notFound returns a one-line error that wraps ErrNotFound and the first three problems.

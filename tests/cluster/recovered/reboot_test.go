@@ -64,6 +64,20 @@ func TestQuickReboot(t *testing.T) {
 	wantBothVolumes(t, startMounts(victim), survivor, victim)
 }
 
+// TestQuickRebootTogether: the mounts run concurrently, as in a boot, and free the survivor before the dead time is over.
+// The survivor runs the service of the last release.
+func TestQuickRebootTogether(t *testing.T) {
+	rig.Soak(t)
+	release := rig.BuildRelease(t, rig.LastRelease(t)).Program
+	survivor, victim := twoVolumes(t, "_netdev")
+	survivor.Push(release, "/root/o2cb_ctl")
+	survivor.MustShell("pkill -x o2cb-fence; while pgrep -x o2cb-fence; do sleep 0.2; done; /root/o2cb_ctl fence --start")
+	crash(victim)
+	mounts := victim.Start(lab.Command{Args: []string{"sh", "-c", "mount /mnt/0 & mount /mnt/1 && wait $!"}})
+	survivor.MustRun("timeout", "45", "cat", "/mnt/0/file")
+	wantBothVolumes(t, mounts, survivor, victim)
+}
+
 // TestQuickRebootAfterUnmount: the first volume shows no crash. A pause delays the survivor's verdict.
 func TestQuickRebootAfterUnmount(t *testing.T) {
 	rig.Soak(t)

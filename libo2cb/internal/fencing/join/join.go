@@ -194,7 +194,7 @@ func (w *Watch) fenceDead(ctx context.Context) {
 	for _, p := range w.peers {
 		if removed := w.revokeKeys(ctx, p); len(removed) > 0 {
 			notices.Go(func() { selfreset.NotifyRevoked(ctx, w.Machine, w.Cluster, p.Block, removed) })
-		} else if p.linked == 0 && p.Expired(w.Cluster) {
+		} else if p.linked == 0 && (p.Expired(w.Cluster) || p.remembered) {
 			// A node that has long been dead must not delay each mount.
 			region, awaited := w.Volume.Superblock().UUID, p.endWait != nil
 			notices.Go(func() { selfreset.NotifyExpired(ctx, w.Machine, w.Cluster, region, p.Block, awaited) })

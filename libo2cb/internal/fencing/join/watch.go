@@ -44,7 +44,11 @@ type peer struct {
 	writes    int // changes of its block
 	linked    int // readings in a row with an active connection
 	provenOff bool
-	endWait   func() // nil unless the wait was announced
+	// remembered says that the block had expired before this watch, and that the node has no key. That is not
+	// part of the tally, which also applies to disks on which the node may have one.
+	remembered bool
+	recorded   bool   // its expiry was passed on to later boots
+	endWait    func() // nil unless the wait was announced
 }
 
 // connected reports whether the kernel counts the node as alive. One reading could show a probe of the node's port.
@@ -74,6 +78,8 @@ func (w *Watch) isDead(p *peer) bool {
 		return p.Silent >= quietTime
 	case w.Since(w.troubled) < quietTime: // its heartbeat may be about to arrive
 		return false
+	case p.remembered && p.Activity == "":
+		return true
 	case p.Activity != "" && p.Idle < limit: // its key may be just about to expire too
 		return p.Silent >= limit+quietTime
 	}
@@ -136,7 +142,9 @@ func (w *Watch) countSilence(b liveness.Block, elapsed time.Duration) {
 			delete(w.peers, b.Number)
 		}
 	case p == nil:
-		w.peers[b.Number] = &peer{number: b.Number, Tally: w.savedTally(b.Slot)}
+		p = &peer{number: b.Number, Tally: w.savedTally(b.Slot)}
+		p.remembered = p.Remembered(w.Machine, w.Cluster) && keys.HasNoKey(w.Machine, w.Cluster, w.Device, p.number)
+		w.peers[b.Number] = p
 	case p.Block == b.Slot:
 		p.Silent += elapsed
 	default:
@@ -144,8 +152,7 @@ func (w *Watch) countSilence(b liveness.Block, elapsed time.Duration) {
 			w.revived = true
 		}
 		p.withdraw()
-		p.Tally, p.provenOff = watch.Tally{Block: b.Slot}, false
-		p.writes++
+		*p = peer{Tally: watch.Tally{Block: b.Slot}, number: p.number, writes: p.writes + 1, linked: p.linked}
 		w.Group.noteWrite(b.Number, b.Alive)
 	}
 }
@@ -199,15 +206,29 @@ func (w *Watch) savedTally(block volume.Slot) watch.Tally {
 func (w *Watch) report(p *peer) {
 	v := w.Volume.Superblock()
 	p.Save(w.Machine)
-	alive := p.connected() || w.Since(w.Group.lastWrite(p.number)) < quietTime
-	dead := p.Expired(w.Cluster) || w.isDead(p)
-	if alive || dead || p.endWait != nil {
+	if p.Expired(w.Cluster) && !p.recorded {
+		p.recorded = true
+		p.Remember(w.Machine, w.Cluster, v.UUID)
+	}
+	alive := p.linked > 0 || w.Since(w.Group.lastWrite(p.number)) < quietTime
+	dead := p.Expired(w.Cluster) || p.remembered || w.isDead(p)
+	if alive {
+		p.withdraw()
+	}
+	if alive || dead || p.endWait != nil || w.hasSentLately(p.number) {
 		return
 	}
 	p.endWait = power.AnnounceWait(w.Machine, p.number)
 	w.Tell(fmt.Sprintf("waiting up to %.0f s for %s, whose heartbeat on %s has stopped without an unmount; "+
 		"if you have seen that it is off, type: o2cb_ctl fence --confirm-off %[2]s",
 		(p.Limit(w.Cluster) - p.Silent).Seconds(), host.Name(w.Cluster, p.number), cmp.Or(v.Device, w.Device)))
+}
+
+// hasSentLately reports whether a node's connection may be silent only because its keepalive message is late.
+func (w *Watch) hasSentLately(node int) bool {
+	links, _ := w.Links(w.Cluster)
+	idle, connected := links[node]
+	return connected && idle < w.Cluster.Timing.KeepaliveDelay+quietTime
 }
 
 // Group connects the watches of regions that start together. A node that writes to one of them is alive for all, as

@@ -14,6 +14,7 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/watch"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/reservation"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 
@@ -69,6 +70,17 @@ func ReadAccess(m host.Machine, c *cluster.Cluster, device string) Access {
 		a.elsewhere = append(a.elsewhere, blocks...)
 	}
 	return a
+}
+
+// HasNoKey reports whether a node certainly has no key on the disks below a device. Unlike [Access], it tells
+// a disk without reservations from one that does not answer.
+func HasNoKey(m host.Machine, c *cluster.Cluster, device string, node int) bool {
+	failed := func(err error) bool { return err != nil && !errors.Is(err, reservation.ErrUnsupported) }
+	disks, err := m.Below(device)
+	return !failed(err) && !slices.ContainsFunc(disks, func(disk host.Disk) bool {
+		v := &view{Machine: m, disk: disk, cluster: c}
+		return failed(v.read()) || keyOf(v.keys, node) != 0
+	})
 }
 
 // mayBeLogicalVolume reports whether a device belongs to the device mapper, and is not a multipath map or one of its partitions.

@@ -11,6 +11,7 @@ import (
 	"github.com/o2cb-go/o2cb/internal/smallfile"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/hbrecord"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/liveness"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
@@ -64,22 +65,36 @@ func (t Tally) Save(m host.Machine) {
 	_ = smallfile.Write(tallyFile(m, t.Block), text, 0o600)
 }
 
+// Remember passes an expired tally on to later boots, unless it comes from keys. A failure only costs time.
+func (t Tally) Remember(m host.Machine, c *cluster.Cluster, region string) {
+	if t.Expired(c) && t.OnlyIn == "" && t.Block.Valid && !t.Remembered(m, c) {
+		_ = hbrecord.Ended(m.Root).Save(region, hbrecord.Record{Block: t.Block, Silent: t.Silent})
+	}
+}
+
+// Remembered reports whether any boot has seen the tally's block expire. Without the reboot, the kernel would still hold
+// that verdict, because a dead node stays dead until its block changes (o2hb_check_slot in fs/ocfs2/cluster/heartbeat.c).
+func (t Tally) Remembered(m host.Machine, c *cluster.Cluster) bool {
+	return hbrecord.Ended(m.Root).Has(t.Block, t.Limit(c))
+}
+
 // SaveDeaths saves a tally for each heartbeat that has just expired in a running region. So a survivor can
-// unmount a volume and mount it again without a wait.
+// mount the volume again, also after a reboot, without a wait.
 func (w *Watcher) SaveDeaths() {
-	var deaths []Tally
+	deaths := map[Tally]string{} // the region of each
 	w.Look(func(v *View) {
-		for _, r := range v.Running {
+		for id, r := range v.Running {
 			for node, b := range r.Blocks {
 				missed := r.BeatsSince(b.Changed)
 				justExpired := missed >= v.Threshold() && missed <= v.Threshold()+4
 				if justExpired && node != v.Me && b.Generation != 0 {
-					deaths = append(deaths, Tally{Block: b.Slot, Silent: time.Duration(missed) * liveness.Interval})
+					deaths[Tally{Block: b.Slot, Silent: time.Duration(missed) * liveness.Interval}] = id.Name
 				}
 			}
 		}
 	})
-	for _, t := range deaths {
+	for t, region := range deaths {
 		t.Save(w.Machine)
+		go t.Remember(w.Machine, w.Online(), region) // the local disk may be slow
 	}
 }

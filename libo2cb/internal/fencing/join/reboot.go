@@ -1,0 +1,268 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package join
+
+import (
+	"context"
+	"encoding/binary"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/o2cb-go/o2cb/libo2cb/cluster"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/hbblock"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/hbrecord"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/liveness"
+	"github.com/o2cb-go/o2cb/libo2cb/volume"
+)
+
+const (
+	// verdictMargin is how much later than the dead time another kernel declares a node dead, unless it is paused or its disk stalls.
+	verdictMargin = 3 * liveness.Interval
+	// recoveryLimit is how long after the dead time a recovery is awaited.
+	recoveryLimit = time.Minute
+	// proofWrites is how many heartbeats of a node prove that its kernel has acted on a change of this node's block. The round of
+	// the first may have read the block too early. That of the second writes before it examines the blocks (o2hb_do_disk_heartbeat).
+	proofWrites = 3
+)
+
+// Reboot delays a heartbeat after a crash with several volumes, until the other nodes have declared the last boot dead.
+//
+// A kernel does that only when a node is dead in all regions at once. If the node returns to one region while another still
+// counts its last boot as alive, its locks stay held and it cannot mount. See fault 17 in docs/kernel-faults.md. With a single
+// region the new heartbeat reveals the death, and so it shortens the failover. The regions of a global heartbeat start together.
+type Reboot struct {
+	Watch *Watch
+	// Find reads the volumes on which the last boot has left a heartbeat. It returns none if the volume of Watch can be the
+	// only one. complete is false if a disk is absent.
+	Find func() (crashes []Traces, complete bool)
+	// Read reads one of those volumes again. One that cannot be read has no traces.
+	Read func(*volume.Volume) Traces
+
+	crashes  []Traces
+	complete bool
+}
+
+// BeforeStart is [Watch.BeforeStart] with the wait for the recovery. check must rule out another machine with this
+// node's number. prepare must repeat that without a wait, register the key and test a write. It is called several times.
+func (r *Reboot) BeforeStart(ctx context.Context, check, prepare func() error) error {
+	return r.Watch.BeforeStart(ctx, func() error { return r.admit(ctx, check, prepare) }, func(revived bool) error {
+		if revived { // that node has yet to notice the death of the last boot
+			if err := r.awaitRecovery(ctx); err != nil {
+				return err
+			}
+		}
+		return prepare()
+	})
+}
+
+// admit runs the check and the wait in parallel.
+func (r *Reboot) admit(ctx context.Context, check, prepare func() error) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	found, recovered := make(chan []Traces, 1), make(chan error, 1)
+	go func() {
+		err := context.Canceled
+		defer func() {
+			close(found)
+			recovered <- err
+		}()
+		if w := r.Watch; w.Cluster.Mode() != cluster.GlobalHeartbeat && w.Uptime() < r.limit() {
+			r.crashes, r.complete = r.Find()
+		}
+		found <- r.crashes
+		err = r.awaitRecovery(ctx)
+	}()
+	if err := check(); err != nil {
+		return err
+	}
+	for _, t := range <-found {
+		if t.Volume.UUID == r.Watch.Volume.Superblock().UUID && t.own.Generation != 0 && prepare() == nil {
+			r.clear(t)
+		}
+	}
+	if err := <-recovered; err != nil {
+		return err
+	}
+	return prepare()
+}
+
+func (r *Reboot) limit() time.Duration { return r.Watch.Cluster.Timing.DeadTime() + recoveryLimit }
+
+// clear ends the last boot's heartbeat on this volume. When the starts on all volumes have done that, the other nodes
+// recover this one at once. A failure only costs time.
+//
+// The record comes first. Without it, a start that follows a killed one would take the crash for an unmount.
+func (r *Reboot) clear(t Traces) {
+	cleared := t.own
+	cleared.Generation = 0
+	if hbrecord.Ended(r.Watch.Root).Save(t.Volume.UUID, hbrecord.Record{Block: cleared}) != nil {
+		return
+	}
+	_ = r.Watch.Volume.EditBlock(t.own.Number, func(raw []byte) bool {
+		unchanged := binary.LittleEndian.Uint64(raw[hbblock.Generation:]) == t.own.Generation
+		hbblock.Stop(raw)
+		return unchanged
+	})
+}
+
+// awaitRecovery waits on the known volumes, and then on those whose disk was late.
+func (r *Reboot) awaitRecovery(ctx context.Context) error {
+	if err := r.await(ctx); err != nil || r.complete || len(r.crashes) == 0 {
+		return err
+	}
+	if crashes, complete := r.Find(); complete && len(crashes) > len(r.crashes) {
+		r.crashes, r.complete = crashes, true
+		return r.await(ctx)
+	}
+	return nil
+}
+
+func (r *Reboot) await(ctx context.Context) error {
+	w := r.Watch
+	var all []*crash
+	for _, first := range r.crashes {
+		all = append(all, &crash{first: first, now: first, writes: map[int]int{}})
+	}
+	for begin, said := w.Now(), false; w.Uptime() < r.limit(); {
+		watched := w.Since(begin) >= quietTime
+		for _, c := range all {
+			c.update(r.Read(c.first.Volume), w.Now())
+		}
+		if !r.pending(all, watched) {
+			return ctx.Err()
+		}
+		if watched && !said {
+			said = true
+			w.Tell(fmt.Sprintf("waiting up to %.0f s before using %s, until the other nodes have recovered this node after its crash",
+				(r.limit() - w.Uptime()).Seconds(), w.Volume.Superblock().Device))
+		}
+		if err := w.Sleep(ctx, liveness.Interval/4); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// pending reports whether another node may still count the last boot as alive. watched says that each working node has
+// written since the first reading.
+func (r *Reboot) pending(all []*crash, watched bool) bool {
+	w := r.Watch
+	// A survivor's path to one disk can stall, so its heartbeats on all volumes count.
+	survives := func(node int) bool {
+		return !watched || slices.ContainsFunc(all, func(c *crash) bool { return c.now.continues(c.first, node) })
+	}
+	early, proven := w.Uptime() < w.Cluster.Timing.DeadTime()+verdictMargin, r.complete
+	for _, c := range all {
+		if c.now.own.Fence != (volume.Fence{}) || c.isProven(survives) {
+			continue
+		}
+		if !c.ended.IsZero() && (early || w.Since(c.ended) < quietTime) {
+			return true
+		}
+		proven = false
+	}
+	return slices.ContainsFunc(all, func(c *crash) bool {
+		return !c.now.restarted(c.first) && c.now.unnoticed(c.first, watched, early && !proven)
+	})
+}
+
+// crash follows one volume during a wait.
+type crash struct {
+	first, now Traces
+	ended      time.Time   // when a reading first showed that this boot has cleared or replaced the old heartbeat
+	writes     map[int]int // of each node since then
+}
+
+func (c *crash) update(now Traces, at time.Time) {
+	if !c.ended.IsZero() {
+		for _, peer := range now.peers {
+			if now.continues(c.now, peer.Number) {
+				c.writes[peer.Number]++
+			}
+		}
+	} else if now.cleared || now.restarted(c.first) {
+		c.ended = at
+	}
+	c.now = now
+}
+
+// isProven reports whether each survivor on the volume has seen the end of the old heartbeat.
+func (c *crash) isProven(survives func(node int) bool) bool {
+	return c.now.own.Valid && !slices.ContainsFunc(c.now.peers, func(peer volume.Slot) bool {
+		_, wasThere := c.first.earlier(peer)
+		return wasThere && survives(peer.Number) && c.writes[peer.Number] < proofWrites
+	})
+}
+
+// Traces is one reading of what the nodes have left on a volume.
+type Traces struct {
+	Volume *volume.Volume
+
+	own     volume.Slot
+	cleared bool          // a start has cleared own after a crash
+	peers   []volume.Slot // the heartbeats of other nodes that have not ended
+	mounted []int         // the slot map; it is read only after a crash
+}
+
+// ReadTraces reads a volume. It blocks while the disk does.
+func ReadTraces(m host.Machine, c *cluster.Cluster, v host.Volume) Traces {
+	t := Traces{Volume: v.Superblock()}
+	blocks, _ := v.Heartbeats(t.Volume.Area.Blocks)
+	for _, b := range blocks {
+		if b.Number == c.Local().Number {
+			t.own, t.cleared = b, b.Generation == 0 && hbrecord.Ended(m.Root).Has(b, 0)
+		} else if b.Valid && b.Generation != 0 {
+			t.peers = append(t.peers, b)
+		}
+	}
+	if t.Crashed() {
+		t.mounted, _, _, _ = v.Slots(-1) // a heartbeat device has none
+	}
+	return t
+}
+
+// Crashed reports whether this node's block has a heartbeat that neither a stop nor a fence has ended.
+func (t Traces) Crashed() bool { return t.cleared || t.own.Valid && t.own.Generation != 0 }
+
+// restarted reports whether another start has finished its own wait, and has written this node's block since the first reading.
+func (t Traces) restarted(first Traces) bool {
+	return t.own.Valid && t.own != first.own && !t.cleared && t.own.Fence == volume.Fence{}
+}
+
+// earlier returns this reading's block of the heartbeat that has written a later block.
+func (t Traces) earlier(later volume.Slot) (volume.Slot, bool) {
+	for _, b := range t.peers {
+		if b.Number == later.Number && b.Generation == later.Generation {
+			return b, true
+		}
+	}
+	return volume.Slot{}, false
+}
+
+// continues reports whether a node has continued its heartbeat since another reading.
+func (t Traces) continues(before Traces, node int) bool {
+	return slices.ContainsFunc(t.peers, func(peer volume.Slot) bool {
+		old, wasThere := before.earlier(peer)
+		return peer.Number == node && wasThere && peer != old
+	})
+}
+
+// unnoticed reports whether another node may still count the last boot as alive on the volume. watched says that each
+// working node has written since the first reading, and early that the dead time may not be over.
+func (t Traces) unnoticed(first Traces, watched, early bool) bool {
+	return t.Crashed() && slices.ContainsFunc(t.peers, func(peer volume.Slot) bool {
+		old, wasThere := first.earlier(peer)
+		switch {
+		case !wasThere: // it has started since, as after a power cut of all nodes
+			return false
+		case watched && peer == old: // it is dead too
+			return false
+		case slices.Contains(t.mounted, peer.Number): // its recovery takes this node out of the slot map
+			// A node that was never seen there may have held locks without a mount.
+			return slices.Contains(t.mounted, t.own.Number) || early && !slices.Contains(first.mounted, t.own.Number)
+		}
+		return early
+	})
+}

@@ -1,0 +1,105 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package hbrecord keeps facts about heartbeat blocks in local files, for later starts of a heartbeat.
+//
+// A record has the whole block. Each heartbeat changes a block, and each start draws a random generation
+// (o2hb_region_dev_store in fs/ocfs2/cluster/heartbeat.c). So an outdated record matches nothing.
+package hbrecord
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/o2cb-go/o2cb/internal/patience"
+	"github.com/o2cb-go/o2cb/internal/smallfile"
+	"github.com/o2cb-go/o2cb/libo2cb/volume"
+)
+
+const (
+	// maxRecords limits a store, because each copy of a volume is a new region. The oldest records go first.
+	maxRecords = 128
+	// diskTimeout is how long a call waits for the local disk.
+	diskTimeout = 2 * time.Second
+)
+
+// Record is a block, and how long it was seen not to change.
+type Record struct {
+	Block  volume.Slot
+	Silent time.Duration
+}
+
+// Store is a directory with at most one record for each region and node.
+type Store string
+
+// Ended has the heartbeats that are over: expired ones of other nodes, and those that this node has cleared after its crash.
+// It survives a reboot.
+func Ended(root string) Store { return Store(filepath.Join(root, "var/lib/clinit/ended-heartbeats")) }
+
+// Started has a block of each heartbeat that this boot has started. It must not survive a reboot, because a clone of the
+// machine would then take the heartbeats of its original for its own.
+func Started(root string) Store { return Store(filepath.Join(root, "run/o2cb-fence/started")) }
+
+// Save replaces the record of the block's node in a region.
+func (s Store) Save(region string, r Record) error {
+	_, err := patience.Do(context.Background(), diskTimeout, os.ErrDeadlineExceeded, func() (none struct{}, _ error) {
+		if err := smallfile.MakeDirectories(string(s)); err != nil {
+			return none, err
+		}
+		s.prune()
+		text, _ := json.Marshal(r) // it has only plain types
+		return none, smallfile.Commit(filepath.Join(string(s), region+suffix(r.Block.Number)), string(s), text, 0o600)
+	})
+	return err
+}
+
+func suffix(node int) string { return fmt.Sprintf(".%d", node) }
+
+// prune makes room for one record.
+func (s Store) prune() {
+	entries, _ := os.ReadDir(string(s))
+	var files []fs.FileInfo
+	for _, e := range entries {
+		if info, err := e.Info(); err == nil {
+			files = append(files, info)
+		}
+	}
+	slices.SortFunc(files, func(a, b fs.FileInfo) int { return b.ModTime().Compare(a.ModTime()) })
+	for _, old := range files[min(len(files), maxRecords-1):] {
+		_ = os.Remove(filepath.Join(string(s), old.Name())) // another process may prune too
+	}
+}
+
+// Has reports whether exactly this block was recorded in any region, with at least the given silence.
+func (s Store) Has(block volume.Slot, silent time.Duration) bool {
+	return slices.ContainsFunc(s.load(block.Number), func(r Record) bool { return r.Block == block && r.Silent >= silent })
+}
+
+// HasGeneration reports whether any block of the same heartbeat was recorded.
+func (s Store) HasGeneration(block volume.Slot) bool {
+	return slices.ContainsFunc(s.load(block.Number), func(r Record) bool { return r.Block.Generation == block.Generation })
+}
+
+// load returns the records of a node, except for those that are damaged or cannot be read.
+func (s Store) load(node int) []Record {
+	all, _ := patience.Do(context.Background(), diskTimeout, os.ErrDeadlineExceeded, func() (all []Record, _ error) {
+		entries, err := os.ReadDir(string(s))
+		for _, e := range entries {
+			if filepath.Ext(e.Name()) != suffix(node) {
+				continue
+			}
+			var r Record
+			text, _ := os.ReadFile(filepath.Join(string(s), e.Name()))
+			if json.Unmarshal(text, &r) == nil && r.Block.Valid {
+				all = append(all, r)
+			}
+		}
+		return all, err
+	})
+	return all
+}

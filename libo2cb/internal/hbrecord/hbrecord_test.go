@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package hbrecord
+
+import (
+	"fmt"
+	"os"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/o2cb-go/o2cb/libo2cb/volume"
+)
+
+func TestRecordsDoNotPileUp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) { // a slow disk must not cause a timeout
+		s, block := Ended(t.TempDir()), volume.Slot{Number: 2, Valid: true}
+		for _, regions := range []int{1, maxRecords + 3} {
+			for i := range regions + 3 {
+				block.Generation++
+				if err := s.Save(fmt.Sprint(i%regions), Record{block, time.Minute}); err != nil {
+					t.Fatal(err)
+				}
+			}
+			if files, _ := os.ReadDir(string(s)); len(files) > min(regions, maxRecords) || !s.Has(block, time.Minute) {
+				t.Errorf("%d regions have %d files, or the last record is lost", regions, len(files))
+			}
+		}
+	})
+}
+
+// TestDamagedRecord changes each byte of a record, and cuts it at each byte. It must never match a later heartbeat.
+func TestDamagedRecord(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, block := Ended(t.TempDir()), volume.Slot{Number: 2, Valid: true, Generation: 1<<63 + 1, Sequence: 98}
+		if err := s.Save("R", Record{block, time.Minute}); err != nil {
+			t.Fatal(err)
+		}
+		later := block
+		later.Sequence += 2
+		if !s.Has(block, time.Minute) || s.Has(block, 2*time.Minute) || !s.HasGeneration(later) {
+			t.Error("the intact record is misread")
+		}
+		text, _ := os.ReadFile(string(s) + "/R.2")
+		for i := range text {
+			for _, damaged := range []string{string(text[:i]), string(text[:i]) + "1" + string(text[i+1:])} {
+				if err := os.WriteFile(string(s)+"/R.2", []byte(damaged), 0o600); err != nil || s.Has(later, 0) {
+					t.Errorf("%s matches, or %v", damaged, err)
+				}
+			}
+		}
+	})
+}
