@@ -80,11 +80,11 @@ func (r regionRequest) read() (a regionAnswer, err error) {
 // sharedReader reads any number of regions in one child process, which runs while a region is open. The zero value is ready for use.
 type sharedReader struct {
 	mu     sync.Mutex   // guards the fields below, and the regions of each child
-	child  *readerChild // nil if none runs
+	child  *sharedChild // nil if none runs
 	lastID int
 }
 
-type readerChild struct {
+type sharedChild struct {
 	process  *os.Process
 	requests io.Writer
 	ended    chan struct{}
@@ -94,7 +94,7 @@ type readerChild struct {
 // sharedRegion is a blockSource. Like a [BlockReader], it has at most one pending request.
 type sharedRegion struct {
 	reader  *sharedReader
-	child   *readerChild
+	child   *sharedChild
 	request regionRequest
 	answers chan regionAnswer
 	pending bool
@@ -110,7 +110,7 @@ func (s *sharedReader) open(device, region string) (blockSource, error) {
 		if err != nil {
 			return nil, fmt.Errorf("heartbeat: start a reader: %w", err)
 		}
-		child := &readerChild{cmd.Process, requests, make(chan struct{}), map[int]*sharedRegion{}}
+		child := &sharedChild{cmd.Process, requests, make(chan struct{}), map[int]*sharedRegion{}}
 		s.child = child
 		go func() {
 			s.deliver(child, out)
@@ -124,7 +124,7 @@ func (s *sharedReader) open(device, region string) (blockSource, error) {
 }
 
 // deliver passes the answers of a child to its regions, until the child ends.
-func (s *sharedReader) deliver(child *readerChild, out io.Reader) {
+func (s *sharedReader) deliver(child *sharedChild, out io.Reader) {
 	defer close(child.ended)
 	for answers, err := json.NewDecoder(out), error(nil); err == nil; {
 		var a regionAnswer
@@ -141,7 +141,7 @@ func (s *sharedReader) deliver(child *readerChild, out io.Reader) {
 }
 
 // kill does not wait, because the child may hang in the kernel. The caller holds mu.
-func (s *sharedReader) kill(child *readerChild) {
+func (s *sharedReader) kill(child *sharedChild) {
 	_ = child.process.Kill() // it may have ended
 	if s.child == child {
 		s.child = nil

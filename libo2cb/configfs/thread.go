@@ -5,6 +5,7 @@ package configfs
 import (
 	"math/bits"
 	"runtime"
+	"slices"
 	"strconv"
 
 	"golang.org/x/sys/unix"
@@ -80,7 +81,7 @@ const kthreadd = 2
 func findThread(root, region string) (int, error) {
 	proc := procfs.New(root)
 	pids, err := proc.Pids()
-	for _, pid := range pids {
+	for _, pid := range slices.Backward(pids) { // each mount looks for a thread that has just started
 		if !isThreadName(procfs.Command(proc.Process(pid)), region) {
 			continue
 		}

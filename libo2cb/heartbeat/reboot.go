@@ -43,7 +43,7 @@ func (k *Keeper) findCrashes(ctx context.Context, c *cluster.Cluster, v *volume.
 			continue
 		}
 		known[other.UUID] = true
-		if t := k.readTraces(ctx, other, c); t.Crashed() {
+		if t := k.readTraces(ctx, other, c); t.Crashed() && !k.hasStarted(c.Name, other.UUID) {
 			crashes, several = append(crashes, t), true
 		}
 	}
@@ -51,6 +51,13 @@ func (k *Keeper) findCrashes(ctx context.Context, c *cluster.Cluster, v *volume.
 		return nil, true
 	}
 	return crashes, !missing
+}
+
+// hasStarted asks the kernel again whether a region runs. A boot mounts its volumes concurrently, and the heartbeat of
+// a faster mount looks like that of a crash.
+func (k *Keeper) hasStarted(clusterName, region string) bool {
+	c, err := k.kernel.Cluster(clusterName)
+	return err == nil && isRunning(c, region)
 }
 
 // bootVolumes returns the volumes that fstab mounts at boot, if there are several. missing says that the disk of one is not attached yet.

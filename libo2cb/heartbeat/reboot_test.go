@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/imagetest"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
@@ -53,6 +54,13 @@ func TestFindCrashes(t *testing.T) {
 		}
 		if got != tt.want {
 			t.Errorf("%s: watches %q, want %q", name, got, tt.want)
+		}
+		if tt.want == "b" {
+			before := kernel.cluster
+			kernel.cluster.Regions = []cluster.Region{{Name: crashes[0].Volume.UUID, Device: "b"}}
+			if crashes, _ := k.findCrashes(t.Context(), &before, v); len(crashes) > 0 {
+				t.Errorf("%s: a heartbeat that has just started counts as a crash", name)
+			}
 		}
 	}
 }

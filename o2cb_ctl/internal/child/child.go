@@ -135,6 +135,8 @@ func startHere(ctx context.Context, r startRequest, send func(startReply) error)
 type Starter struct {
 	Root   string
 	Notify func(message string) // see [heartbeat.Keeper]; it may be nil
+	// Responded is a device that the caller has just read, so that Start need not check it in one more process.
+	Responded string
 }
 
 // Start is that of [heartbeat.Keeper].
@@ -144,8 +146,10 @@ func (s Starter) Start(ctx context.Context, r heartbeat.Request) (*heartbeat.Res
 			r.Progress(p[0].Elapsed, p[0].Expected)
 		}
 	}
-	if err := CheckResponds(ctx, r.Device); err != nil {
-		return nil, &heartbeat.Error{Op: "start", Cluster: r.Cluster, Device: r.Device, Err: err}
+	if r.Device != s.Responded {
+		if err := CheckResponds(ctx, r.Device); err != nil {
+			return nil, &heartbeat.Error{Op: "start", Cluster: r.Cluster, Device: r.Device, Err: err}
+		}
 	}
 	results, err := s.start(ctx, newStartRequest(r.Cluster, false, r), progress)
 	if err != nil {

@@ -83,6 +83,7 @@ func TestPlainBoots(t *testing.T) {
 		w.Log("idle: ", w.do(b, "sleep 10; idle"))
 		w.timedShutdown("shutdown, eight volumes", b)
 		w.timedBoot("boot, eight volumes", 8, b)
+		w.Log(w.do(b, "! dmesg | grep 'o2cb: waiting' && systemd-analyze blame | head -n 14"))
 		w.do(b, `fstab 0; echo "${D[1]} /v1 ocfs2 _netdev,noauto,x-systemd.automount 0 0" >>/etc/fstab
 			systemd-run -q -p DefaultDependencies=no sh -c 'cd /v0; exec sleep 999'`)
 		w.timedShutdown("shutdown with a busy volume", b)

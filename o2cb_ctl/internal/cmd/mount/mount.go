@@ -163,7 +163,7 @@ func admit(ctx context.Context, device string, stderr io.Writer) (release func()
 	if v.Stack != stack.Label {
 		return nothing, child.CheckStack("/", v) // for one node, or for Pacemaker
 	}
-	m := libo2cb.New(libo2cb.Options{Starter: child.Starter{Root: "/", Notify: notify}, Wait: daemon.MountTimeout("/")})
+	m := libo2cb.New(libo2cb.Options{Starter: child.Starter{Root: "/", Notify: notify, Responded: device}, Wait: daemon.MountTimeout("/")})
 	if v.GlobalHeartbeat { // in local mode, the region's semaphore has this effect
 		if err := dlmfs.AwaitStarted(ctx, "/"); err != nil {
 			return nil, err
