@@ -60,7 +60,7 @@ func Find(root string, lines []fstab.Line) (units []Unit) {
 		units = append(units, u)
 	}
 	for _, name := range unitfile.Names(root, ".mount") {
-		file := unitfile.Read(root, name)
+		file := unitfile.ReadGenerated(root, name)
 		l := fstab.Line{Type: cmp.Or(file.Last("Mount.Type").Value, "auto"), Options: file.Last("Mount.Options").Value}
 		if l.IsVolume() && !slices.ContainsFunc(units, func(u Unit) bool { return u.Name == name }) {
 			units = append(units, Unit{name, cmp.Or(file.Last("Mount.Where").Value, name), file.Last("Mount." + key), key})

@@ -34,7 +34,8 @@ type Unit struct {
 // Read reads a unit below root. A missing or masked unit has no settings.
 func Read(root, name string) Unit { return read(root, name, searchPath(), false) }
 
-// ReadGenerated is like Read, but also reads the drop-ins of a unit that has no file, such as a mount of fstab.
+// ReadGenerated is like Read, but also reads the drop-ins of a unit that has no file, such as a mount of fstab, and those
+// for all units of its type.
 func ReadGenerated(root, name string) Unit { return read(root, name, searchPath(), true) }
 
 // ReadManager reads the settings of systemd itself.
@@ -67,6 +68,9 @@ func read(root, name string, dirs []string, generated bool) Unit {
 	names := []string{name}
 	if prefix, instance := split(name); instance != "" {
 		names = append(names, prefix+"@"+filepath.Ext(name))
+	}
+	if generated {
+		names = append(names, strings.TrimPrefix(filepath.Ext(name), "."))
 	}
 	dropIns := make(map[string]string)
 	for _, name := range names {

@@ -28,6 +28,7 @@ import (
 	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/internal/procfs"
 	"github.com/o2cb-go/o2cb/internal/reexec"
+	"github.com/o2cb-go/o2cb/internal/shellword"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli/front"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/daemon"
@@ -256,6 +257,30 @@ func mountDependents(ctx context.Context, lines, volumes []fstab.Line, mount fun
 	return errors.Join(errs...)
 }
 
+// restoreDependents mounts the dependent lines of all volumes. It refuses a line that lies on another missing mount,
+// because its files would go to the disk below.
+func restoreDependents(ctx context.Context, lines []fstab.Line) error {
+	others := slices.Clone(lines)
+	for _, u := range mountunit.Find("/", nil) {
+		others = append(others, fstab.Line{Target: u.Target})
+	}
+	return mountDependents(ctx, lines, lines, func(ctx context.Context, l fstab.Line) error {
+		for _, other := range others {
+			needed := filepath.IsAbs(other.Target) && other.Target != l.Target && dependsOn("/", l, other)
+			if needed && !isMountPoint(other.Target) && !isMountPoint(l.Target) {
+				return fmt.Errorf("it needs %s; mount that, and type: mount %s", other.Target, shellword.Quote(l.Target))
+			}
+		}
+		return mountDirectly(ctx, l)
+	})
+}
+
+func isMountPoint(path string) bool {
+	table, _ := procfs.New("/").Here()
+	path = fstab.Resolve("/", path, nil)
+	return path == "/" || slices.ContainsFunc(table, func(m procfs.Mount) bool { return m.Target == path })
+}
+
 func mountLine(ctx context.Context, l fstab.Line) error {
 	name := mountunit.Name("/", l)
 	// systemd merges this with a job that the disk's arrival has started. But if the unit's time limit is shorter
@@ -269,7 +294,7 @@ func mountLine(ctx context.Context, l fstab.Line) error {
 // mountDirectly does not ask systemd, whose job could wait for the calling unit.
 func mountDirectly(ctx context.Context, l fstab.Line) error {
 	path := fstab.Resolve("/", l.Target, nil)
-	if run(ctx, "mountpoint", "-q", path) == nil {
+	if isMountPoint(path) {
 		return nil
 	}
 	return run(ctx, "mount", path)

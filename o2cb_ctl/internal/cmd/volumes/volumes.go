@@ -66,7 +66,7 @@ func New(env *front.Env) *cobra.Command {
 				printRounds(env.Std.Out, mountRounds(env.Root, lines))
 				return nil
 			case step == "dependents" && env.Root == "/":
-				return mountDependents(cmd.Context(), lines, lines, mountDirectly)
+				return restoreDependents(cmd.Context(), lines)
 			case step == "order" && operand != "":
 				return writeDropIns(env.Root, operand, lines)
 			case step == "start":
