@@ -228,6 +228,7 @@ func TestNeighbour(t *testing.T) {
 		"it comes back from a hang":     {"1111xxxx11", "node-silent node-resumed"},
 		"it was reset":                  {"1111xxxx22", "node-silent node-reset"},
 		"it was reset at once":          {"1111xx2222", "node-reset"},
+		"its next boot clears it":       {"1111cc2222", "node-reset"},
 		"it leaves":                     {"1111......", "node-left"},
 		"it leaves and returns":         {"1111..2222", "node-left"},
 		"it leaves between two looks":   {"1111222222", ""},
@@ -248,7 +249,9 @@ func TestNeighbour(t *testing.T) {
 			case 'f':
 				slot.Generation, slot.Fence = 0, volume.Fence{Generation: 1}
 			case '.':
-				slot.Generation = 0
+				slot.Generation, slot.DeadTime = 0, time.Minute
+			case 'c':
+				slot.Generation, slot.DeadTime = 0, 0
 			default:
 				slot = volume.Slot{Valid: true, Generation: uint64(b - '0'), Sequence: uint64(at.Unix())}
 			}

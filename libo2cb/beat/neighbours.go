@@ -43,8 +43,8 @@ func (n *neighbour) observe(b liveness.Block, at time.Time, silentAfter time.Dur
 	case before.Generation == 0:
 	case b.Fenced():
 		return fenced
-	case b.Stopped() && before.Beating() && b.Sequence == before.Sequence && b.Prior.Sub(before.Changed) >= watchTime:
-		return returned // its next boot has cleared the block; an unmount writes the time too
+	case b.Cleared():
+		return returned
 	case b.Stopped() && before.Beating():
 		return left
 	case b.Stopped():

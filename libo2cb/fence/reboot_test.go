@@ -23,7 +23,7 @@ const intruderWatch = 5 * time.Second
 func (p *process) afterCrash(peers *join.Watch, prepare func() error) error {
 	read := func(v *volume.Volume) join.Traces {
 		open, _ := p.Volume(v.Device)
-		return join.ReadTraces(p.machine(), peers.Cluster, open)
+		return join.ReadTraces(peers.Cluster, open)
 	}
 	find := func() (crashes []join.Traces, complete bool) {
 		for _, device := range slices.Sorted(maps.Keys(p.w.volumes)) {

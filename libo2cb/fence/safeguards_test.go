@@ -20,7 +20,7 @@ type safeguard struct {
 
 var safeguards = []safeguard{
 	{"a cleared heartbeat counts as an unmount", "join/reboot.go",
-		"return t.cleared || ", "return ", "QuickReboot.*", "counts its last boot as alive"},
+		"return t.own.Cleared() || ", "return ", "QuickReboot.*", "counts its last boot as alive"},
 	{"a node returns before the survivors have read its cleared blocks", "join/reboot.go",
 		"c.writes[peer.Number] < proofWrites", "c.ended.IsZero()", "QuickReboot.*", "counts its last boot as alive"},
 	{"a heartbeat is ended without a promise", "watchdog/promise.go",

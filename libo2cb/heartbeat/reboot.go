@@ -85,7 +85,7 @@ func (k *Keeper) bootVolumes(ctx context.Context) (volumes []*volume.Volume, mis
 // readTraces reads a volume. One that cannot be read has no traces.
 func (k *Keeper) readTraces(ctx context.Context, v *volume.Volume, c *cluster.Cluster) join.Traces {
 	t, _ := patience.Do(ctx, volume.Patience, unix.ETIMEDOUT, func() (join.Traces, error) {
-		return join.ReadTraces(k.machine(), c, host.VolumeAt(k.root, v.Device, v)), nil
+		return join.ReadTraces(c, host.VolumeAt(k.root, v.Device, v)), nil
 	})
 	return t
 }

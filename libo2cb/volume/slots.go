@@ -35,6 +35,11 @@ type Slot struct {
 	Fence Fence `json:",omitzero"`
 }
 
+// Cleared reports whether the node has crashed, and its next boot has ended the old heartbeat without writing a new one.
+func (s Slot) Cleared() bool {
+	return s.Valid && s.Generation == 0 && s.DeadTime == 0 && s.Fence == Fence{}
+}
+
 // Fence is the note that a node leaves in the block of another one, when it ends that node's heartbeat.
 // It stays there until the fenced node writes a heartbeat again.
 type Fence struct {

@@ -83,6 +83,13 @@ func End(block []byte, n Note) {
 	Stop(block)
 }
 
+// Clear is like Stop, for a heartbeat that a crash of this node has left. It also erases the dead time, which the kernel
+// always writes, and ignores if it is zero. So the crash stays visible.
+func Clear(block []byte) {
+	order.PutUint32(block[DeadMillis:], 0)
+	Stop(block)
+}
+
 // Stop is like End, but leaves no note. The block then looks as it does after an unmount.
 func Stop(block []byte) {
 	order.PutUint64(block[Generation:], 0)

@@ -18,11 +18,12 @@ import (
 
 	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/internal/smallfile"
+	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 
 const (
-	// maxRecords limits a store, because each copy of a volume is a new region. The oldest records go first.
+	// maxRecords limits the records of regions that do not run, because each copy of a volume is a new region. The oldest records go first.
 	maxRecords = 128
 	// diskTimeout is how long a call waits for the local disk.
 	diskTimeout = 2 * time.Second
@@ -37,21 +38,20 @@ type Record struct {
 // Store is a directory with at most one record for each region and node.
 type Store string
 
-// Ended has the heartbeats that are over: expired ones of other nodes, and those that this node has cleared after its crash.
-// It survives a reboot.
+// Ended has the expired heartbeats of other nodes. It survives a reboot.
 func Ended(root string) Store { return Store(filepath.Join(root, "var/lib/clinit/ended-heartbeats")) }
 
 // Started has a block of each heartbeat that this boot has started. It must not survive a reboot, because a clone of the
 // machine would then take the heartbeats of its original for its own.
 func Started(root string) Store { return Store(filepath.Join(root, "run/o2cb-fence/started")) }
 
-// Save replaces the record of the block's node in a region.
-func (s Store) Save(region string, r Record) error {
+// Save replaces the record of the block's node in a region. To make room, it never removes those of the running regions.
+func (s Store) Save(region string, r Record, running ...cluster.Region) error {
 	_, err := patience.Do(context.Background(), diskTimeout, os.ErrDeadlineExceeded, func() (none struct{}, _ error) {
 		if err := smallfile.MakeDirectories(string(s)); err != nil {
 			return none, err
 		}
-		s.prune()
+		s.prune(running)
 		text, _ := json.Marshal(r) // it has only plain types
 		return none, smallfile.Commit(filepath.Join(string(s), region+suffix(r.Block.Number)), string(s), text, 0o600)
 	})
@@ -61,11 +61,12 @@ func (s Store) Save(region string, r Record) error {
 func suffix(node int) string { return fmt.Sprintf(".%d", node) }
 
 // prune makes room for one record.
-func (s Store) prune() {
+func (s Store) prune(running []cluster.Region) {
 	entries, _ := os.ReadDir(string(s))
 	var files []fs.FileInfo
 	for _, e := range entries {
-		if info, err := e.Info(); err == nil {
+		runs := slices.ContainsFunc(running, func(r cluster.Region) bool { return r.Name+filepath.Ext(e.Name()) == e.Name() })
+		if info, err := e.Info(); err == nil && !runs {
 			files = append(files, info)
 		}
 	}

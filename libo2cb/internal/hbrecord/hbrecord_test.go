@@ -9,21 +9,26 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 
 func TestRecordsDoNotPileUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { // a slow disk must not cause a timeout
 		s, block := Ended(t.TempDir()), volume.Slot{Number: 2, Valid: true}
+		mounted := block
+		if err := s.Save("mounted", Record{Block: mounted}); err != nil {
+			t.Fatal(err)
+		}
 		for _, regions := range []int{1, maxRecords + 3} {
 			for i := range regions + 3 {
 				block.Generation++
-				if err := s.Save(fmt.Sprint(i%regions), Record{block, time.Minute}); err != nil {
+				if err := s.Save(fmt.Sprint(i%regions), Record{block, time.Minute}, cluster.Region{Name: "mounted"}); err != nil {
 					t.Fatal(err)
 				}
 			}
-			if files, _ := os.ReadDir(string(s)); len(files) > min(regions, maxRecords) || !s.Has(block, time.Minute) {
-				t.Errorf("%d regions have %d files, or the last record is lost", regions, len(files))
+			if files, _ := os.ReadDir(string(s)); len(files) > 1+min(regions, maxRecords) || !s.Has(mounted, 0) || !s.Has(block, time.Minute) {
+				t.Errorf("%d regions have %d files, or a needed record is lost", regions, len(files))
 			}
 		}
 	})

@@ -12,7 +12,7 @@ import (
 
 // idleCost prints, for 20 idle seconds: the nanoseconds on the processor of o2cb-fence and of o2hbmonitor with its
 // children, the reads of the disk, and the service's resident and private memory in KiB.
-const idleCost = `fence=$(pgrep -x o2cb-fence) monitor=$(pgrep -x o2hbmonitor; pgrep -f 'read-block[s]')
+const idleCost = `fence=$(pgrep -x o2cb-fence) monitor=$(pgrep -x o2hbmonitor; pgrep -f 'read-region[s]')
 used() { for p; do cat /proc/$p/task/*/schedstat; done | awk '{ ns += $1 } END { printf "%.0f", ns }'; }
 reads() { awk '{ print $1 }' /sys/block/ubda/stat; }
 a=$(used $fence) b=$(used $monitor) c=$(reads)

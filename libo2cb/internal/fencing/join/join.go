@@ -162,7 +162,7 @@ func (w *Watch) endLastBoot() error {
 		return nil
 	}
 	return w.Volume.EditBlock(me, func(raw []byte) bool {
-		hbblock.Stop(raw)
+		hbblock.Clear(raw)
 		return true
 	})
 }

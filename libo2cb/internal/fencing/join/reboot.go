@@ -12,7 +12,6 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/hbblock"
-	"github.com/o2cb-go/o2cb/libo2cb/internal/hbrecord"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/liveness"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
@@ -92,17 +91,10 @@ func (r *Reboot) limit() time.Duration { return r.Watch.Cluster.Timing.DeadTime(
 
 // clear ends the last boot's heartbeat on this volume. When the starts on all volumes have done that, the other nodes
 // recover this one at once. A failure only costs time.
-//
-// The record comes first. Without it, a start that follows a killed one would take the crash for an unmount.
 func (r *Reboot) clear(t Traces) {
-	cleared := t.own
-	cleared.Generation = 0
-	if hbrecord.Ended(r.Watch.Root).Save(t.Volume.UUID, hbrecord.Record{Block: cleared}) != nil {
-		return
-	}
 	_ = r.Watch.Volume.EditBlock(t.own.Number, func(raw []byte) bool {
 		unchanged := binary.LittleEndian.Uint64(raw[hbblock.Generation:]) == t.own.Generation
-		hbblock.Stop(raw)
+		hbblock.Clear(raw)
 		return unchanged
 	})
 }
@@ -182,7 +174,7 @@ func (c *crash) update(now Traces, at time.Time) {
 				c.writes[peer.Number]++
 			}
 		}
-	} else if now.cleared || now.restarted(c.first) {
+	} else if now.own.Cleared() || now.restarted(c.first) {
 		c.ended = at
 	}
 	c.now = now
@@ -201,18 +193,17 @@ type Traces struct {
 	Volume *volume.Volume
 
 	own     volume.Slot
-	cleared bool          // a start has cleared own after a crash
 	peers   []volume.Slot // the heartbeats of other nodes that have not ended
 	mounted []int         // the slot map; it is read only after a crash
 }
 
 // ReadTraces reads a volume. It blocks while the disk does.
-func ReadTraces(m host.Machine, c *cluster.Cluster, v host.Volume) Traces {
+func ReadTraces(c *cluster.Cluster, v host.Volume) Traces {
 	t := Traces{Volume: v.Superblock()}
 	blocks, _ := v.Heartbeats(t.Volume.Area.Blocks)
 	for _, b := range blocks {
 		if b.Number == c.Local().Number {
-			t.own, t.cleared = b, b.Generation == 0 && hbrecord.Ended(m.Root).Has(b, 0)
+			t.own = b
 		} else if b.Valid && b.Generation != 0 {
 			t.peers = append(t.peers, b)
 		}
@@ -223,12 +214,13 @@ func ReadTraces(m host.Machine, c *cluster.Cluster, v host.Volume) Traces {
 	return t
 }
 
-// Crashed reports whether this node's block has a heartbeat that neither a stop nor a fence has ended.
-func (t Traces) Crashed() bool { return t.cleared || t.own.Valid && t.own.Generation != 0 }
+// Crashed reports whether this node's block has a heartbeat that neither a stop nor a fence has ended. A cleared one counts, because
+// the start that has cleared it may have been killed before the end of its wait.
+func (t Traces) Crashed() bool { return t.own.Cleared() || t.own.Valid && t.own.Generation != 0 }
 
 // restarted reports whether another start has finished its own wait, and has written this node's block since the first reading.
 func (t Traces) restarted(first Traces) bool {
-	return t.own.Valid && t.own != first.own && !t.cleared && t.own.Fence == volume.Fence{}
+	return t.own.Valid && t.own != first.own && !t.own.Cleared() && t.own.Fence == volume.Fence{}
 }
 
 // earlier returns this reading's block of the heartbeat that has written a later block.

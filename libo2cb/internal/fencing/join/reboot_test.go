@@ -12,7 +12,7 @@ func TestUnnoticed(t *testing.T) {
 	own, peer := volume.Slot{Number: 1, Valid: true, Generation: 8}, volume.Slot{Valid: true, Generation: 7, Sequence: 100}
 	writes, restarted := peer, peer
 	writes.Sequence, restarted.Generation = 104, 9
-	fenced, both, onlyPeer := volume.Slot{Number: 1, Valid: true}, []int{0, 1}, []int{0}
+	fenced, both, onlyPeer := volume.Slot{Number: 1, Valid: true, Fence: volume.Fence{Generation: 8}}, []int{0, 1}, []int{0}
 	for name, tt := range map[string]struct {
 		own, peer            volume.Slot
 		before, mounted      []int

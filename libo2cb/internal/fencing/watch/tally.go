@@ -68,7 +68,7 @@ func (t Tally) Save(m host.Machine) {
 // Remember passes an expired tally on to later boots, unless it comes from keys. A failure only costs time.
 func (t Tally) Remember(m host.Machine, c *cluster.Cluster, region string) {
 	if t.Expired(c) && t.OnlyIn == "" && t.Block.Valid && !t.Remembered(m, c) {
-		_ = hbrecord.Ended(m.Root).Save(region, hbrecord.Record{Block: t.Block, Silent: t.Silent})
+		_ = hbrecord.Ended(m.Root).Save(region, hbrecord.Record{Block: t.Block, Silent: t.Silent}, c.Regions...)
 	}
 }
 

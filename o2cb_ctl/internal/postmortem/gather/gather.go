@@ -157,7 +157,7 @@ func heartbeatOf(s volume.Slot, device string, names map[int]string) postmortem.
 		Number: s.Number,
 		Device: "/dev/" + device,
 		Time:   time.Unix(int64(s.Sequence), 0),
-		Left:   s.Generation == 0,
+		Left:   s.Generation == 0 && !s.Cleared(),
 	}
 	if s.Fence != (volume.Fence{}) {
 		e := fence.EventOf(nil, s)
