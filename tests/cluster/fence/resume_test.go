@@ -21,6 +21,9 @@ func TestNotice(t *testing.T) {
 	const acl = "/sys/kernel/config/target/iscsi/" + iqn + ":disk0/tpgt_1/acls/" + iqn + ":node1"
 	s := newSite(t, lab.Disk("data", "64M"))
 	s.threshold = 7
+	if rig.Soaking() { // with a hung disk, status takes eight seconds, and must end before the kernel resets the node
+		s.threshold = 16
+	}
 	s.serveISCSI(1)
 	// By default the target closes a silent session after 45 s, which is also less than the dead time.
 	s.run(s.server, "cd "+acl+"/attrib; echo 3 > nopin_timeout; echo 5 > nopin_response_timeout")
