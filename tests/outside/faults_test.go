@@ -93,6 +93,7 @@ var faults = slices.Concat([]fault{
 	{name: "remove-add", inject: scene.removeAndAdd, outage: restarted, victims: activeNode, clean: true},
 	{name: "standby", inject: scene.breakStandbys, outage: unnoticed, victims: standbyNodes, clean: true, then: "cut-active"},
 	{name: "upgrade", inject: scene.downgradeAndUpgrade, outage: unnoticed},
+	{name: "upgrade-cut", inject: scene.cutDuringUpgrade, outage: afterDeath, victims: activeNode},
 	{name: "watchdog-on", disks: networked, before: scene.enableWatchdog, inject: scene.cutForGood, outage: afterBoot, victims: activeNode, staysOff: true},
 	{name: "cut-cable", watchdog: true, inject: scene.cutCable, outage: afterDeath, victims: activeNode, causes: byWatchdog, explained: true},
 	{name: "cut-switch", watchdog: true, inject: scene.cutSwitch, outage: afterBoot, victims: allNodes, causes: byWatchdog, explained: true},
@@ -320,14 +321,27 @@ func (s scene) removeAndAdd() {
 	s.administer(s.active, "counter", "systemctl start counter")
 }
 
+const testedPackage = "./o2cb_*.deb"
+
+func (s scene) installInTurn(deb string, nodes ...*lab.Node) {
+	for _, n := range nodes {
+		s.administer(n, "apt", "apt install --reinstall --allow-downgrades "+deb+" && sync")
+	}
+	s.sleep(10 * time.Second)
+}
+
+// cutDuringUpgrade cuts the power of the active node while one survivor has the last release, and one is upgraded.
+func (s scene) cutDuringUpgrade() {
+	s.installInTurn(releasedPackage, s.idle, s.active, s.third)
+	s.installInTurn(testedPackage, s.idle, s.active)
+	s.cutPower(s.active)
+	s.installInTurn(testedPackage, s.third)
+}
+
 // downgradeAndUpgrade installs the last release on one node after the other, and then the version under test.
 func (s scene) downgradeAndUpgrade() {
-	for _, deb := range []string{releasedPackage, "./o2cb_*.deb"} {
-		for _, n := range []*lab.Node{s.idle, s.active, s.third} {
-			s.administer(n, "apt", "apt install --reinstall --allow-downgrades "+deb)
-		}
-		s.sleep(10 * time.Second)
-	}
+	s.installInTurn(releasedPackage, s.idle, s.active, s.third)
+	s.installInTurn(testedPackage, s.idle, s.active, s.third)
 	if s.disk.fences && *commitFlag == "" {
 		for _, n := range s.nodes {
 			s.administer(n, "fencing", "until o2cb_ctl fence | grep protected; do sleep 1; done")

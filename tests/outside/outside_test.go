@@ -55,7 +55,7 @@ func TestOutside(t *testing.T) {
 	chosen := choose(t, "-faults", *faultsFlag, faults, func(f fault) string { return f.name })
 	chosenDisks := choose(t, "-disks", *disksFlag, disks, func(d disk) string { return d.name })
 	products := []product{productUnderTest(t)}
-	if slices.ContainsFunc(chosen, func(f fault) bool { return f.name == "upgrade" }) {
+	if slices.ContainsFunc(chosen, func(f fault) bool { return f.name == "upgrade" || f.name == "upgrade-cut" }) {
 		products = append(products, lastRelease(t))
 	}
 	var verdicts []history.Verdict
