@@ -4,6 +4,7 @@ package selfreset
 
 import (
 	"context"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -40,7 +41,7 @@ func TestEndedHeartbeat(t *testing.T) {
 type scripted struct {
 	host.System
 	readings  string
-	unmounted bool
+	unmounted atomic.Bool
 	reason    string
 }
 
@@ -50,7 +51,7 @@ type scriptedVolume struct {
 }
 
 func (s *scripted) Sleep(ctx context.Context, d time.Duration) error { return patience.Sleep(ctx, d) }
-func (s *scripted) Lasts(host.Mount) bool                            { return !s.unmounted }
+func (s *scripted) Lasts(host.Mount) bool                            { return !s.unmounted.Load() }
 func (s *scripted) Volume(string) (host.Volume, error)               { return scriptedVolume{scripted: s}, nil }
 func (s *scripted) Below(string) ([]host.Disk, error)                { return nil, nil }
 func (s *scripted) Reset(why string)                                 { s.reason = why }
@@ -76,7 +77,7 @@ func (v scriptedVolume) Slots(node int) (nodes []int, slot int, generation uint3
 	case 'e':
 		return nil, -1, 0, unix.EIO
 	}
-	v.unmounted = letter == 'u'
+	v.unmounted.Store(letter == 'u')
 	return []int{0}, -1, 0, nil
 }
 
