@@ -17,14 +17,14 @@ import (
 
 const restartServers = "clnbd stop server\nclnbd start server"
 
-// An nbdOperator types the procedures on nodes whose disks come from clnbd.
+// An nbdOperator types procedures on nodes whose disks come from clnbd.
 type nbdOperator struct {
 	operator
 	server []*lab.Node // one machine
 	page   *booted.Page
 }
 
-// TestProceduresOnNetworkDisk types procedures of docs/operate.md on disks of clnbd. A client checks its disk only when
+// TestProceduresOnNetworkDisk types the procedures of docs/operate.md on disks of clnbd. A client checks its disk only when
 // it reconnects, so the servers restart after each procedure.
 func TestProceduresOnNetworkDisk(t *testing.T) {
 	rig.Soak(t)
@@ -41,6 +41,10 @@ func TestProceduresOnNetworkDisk(t *testing.T) {
 	o.follow("change an address", o.renumber)
 	o.follow("add a volume", o.addVolume)
 	o.follow("upgrade and reboot", o.patch)
+	o.follow("replace the disk", o.replaceDisk)
+	o.follow("remove and add a node", func() {
+		o.typeOn(o.both[:1], "o2cb_ctl node remove beta --yes\no2cb_ctl node add beta --yes")
+	})
 }
 
 // newNBDOperator types docs/clnbd.md.
@@ -56,7 +60,7 @@ func newNBDOperator(t *testing.T) *nbdOperator {
 	o := &nbdOperator{
 		operator: operator{t, nodes[0], nodes[1], nodes[:2], strings.NewReplacer("/dev/sdd1", "/dev/nbd1", "192.0.2.12", newAddress)},
 		server:   server,
-		page:     booted.Read(t, "docs/operate.md", places, "-S /dev/sdc1", "-S /dev/nbd0"),
+		page:     booted.Read(t, "docs/operate.md", places, "-S /dev/sdc1", "-S /dev/nbd0", "/dev/sdc1", "/dev/nbd2"),
 	}
 	o.typeOn(o.both[:1], "echo hello >/srv/data/greeting")
 	return o
@@ -72,8 +76,8 @@ func (o *nbdOperator) follow(name string, procedure func()) {
 			mountpoint $dir
 			dd if=/etc/fstab of=$dir/$(hostname) conv=fsync status=none
 		done`)
-	o.typeOn(o.both, `until clnbd status && o2cb_ctl status --check || [ $SECONDS -gt 60 ]; do sleep 2; done >/dev/null
-		clnbd status; o2cb_ctl status --check`)
+	// The report of o2cb-fence can show the restart a moment after the disk has returned.
+	o.typeOn(o.both, `until clnbd status && o2cb_ctl status --check; do [ $SECONDS -lt 60 ] || exit 1; sleep 2; done`)
 	o.Logf("done after %v: %s", time.Since(began).Round(time.Second), name)
 }
 
@@ -115,6 +119,18 @@ func (o *nbdOperator) raiseThreshold() {
 	o.typeOn(o.both, strings.Join(o.section("Start again", 2), "\n"))
 }
 
+func (o *nbdOperator) replaceDisk() {
+	o.addDisk("new", 2)
+	o.typeOn(o.both[:1], "clinit --wait stop job")
+	o.typeOn(o.both, "systemctl disable --now clinit; rm /etc/cltab")
+	o.block("-L data2")
+	o.block("umount --all-targets")
+	o.typeOn(o.both, `findmnt /srv/data | grep /dev/nbd2
+		sed -i s/dev-nbd0/dev-nbd2/ /etc/fstab; systemctl daemon-reload
+		if o2cb_ctl heartbeat status | grep nbd0; then exit 1; fi
+		clnbd detach data; sed -i '/^client data /d' /etc/clnbd.conf; clnbd start`)
+}
+
 func (o *nbdOperator) patch() {
 	o.typeOn(o.both[:1], "apt-get -qq install --reinstall /root/o2cb_*.deb >/dev/null")
 	booted.Await(o.T, o.alpha, "clinit drain --safe")
@@ -125,9 +141,9 @@ func (o *nbdOperator) patch() {
 
 func (o *nbdOperator) renumber() {
 	lines := o.section("Change the address of a node", 2)
-	o.typeOn(o.both[1:], "clhalt\nip address del "+o.beta.Addr()+"/24 dev vec0; ip address add "+newAddress+"/24 dev vec0")
+	o.typeOn(o.both[1:], "clhalt\nclnbd detach data\nip address del "+o.beta.Addr()+"/24 dev vec0; ip address add "+newAddress+"/24 dev vec0")
 	o.typeOn(o.server, "sed -i 's/,"+o.beta.Addr()+"$/,"+newAddress+"/' /etc/clnbd.conf\n"+restartServers)
 	o.typeOn(o.both, `sed 's/^`+o.beta.Addr()+`\b/`+newAddress+`/' /etc/hosts >/tmp/hosts; cat /tmp/hosts >/etc/hosts`+"\n"+lines[0])
 	o.typeOn(o.both[:1], lines[1])
-	o.typeOn(o.both[1:], "clform")
+	o.typeOn(o.both[1:], "clnbd attach data\nclform")
 }
