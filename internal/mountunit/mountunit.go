@@ -31,7 +31,7 @@ func AfterCrash(deadTime time.Duration) time.Duration { return deadTime + 90*tim
 // Unit mounts a volume.
 type Unit struct {
 	Name, Target string
-	// Timeout is the user's own limit, and Key the name of that setting. Timeout is zero if there is none.
+	// Timeout is the limit that the user has set, or the zero value. Key is the name of that setting.
 	Timeout unitfile.Setting
 	Key     string
 }

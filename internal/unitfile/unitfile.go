@@ -60,7 +60,7 @@ func Names(root, suffix string) (names []string) {
 // Setting is one assignment.
 type Setting struct{ Value, File string }
 
-// Last returns the last assignment of a setting, such as "Mount.Type". It is zero if there is none.
+// Last returns the last assignment of a setting, such as "Mount.Type". It returns the zero value if the setting is unset.
 func (u Unit) Last(key string) Setting { return u.last[key] }
 
 func read(root, name string, dirs []string, generated bool) Unit {
