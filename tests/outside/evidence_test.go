@@ -106,6 +106,10 @@ func (r *run) askWhy(c *history.Case, bootedAt map[*lab.Node]time.Time) {
 		if err == nil {
 			err = json.Unmarshal([]byte(out), &answer)
 		}
+		if err != nil && r.lostJournal(n) {
+			r.note("journalctl cannot read the earlier boots of %s either: %s", n.Name(), out)
+			continue
+		}
 		if err != nil {
 			r.commandFailed("why", "o2cb_ctl why %s: %v\n%s", n.Name(), err, out)
 			continue
@@ -116,4 +120,11 @@ func (r *run) askWhy(c *history.Case, bootedAt map[*lab.Node]time.Time) {
 			}
 		}
 	}
+}
+
+// lostJournal reports whether journald has set a damaged file aside, and no message of an earlier kernel can be read.
+func (r *run) lostJournal(n *lab.Node) bool {
+	out, err := r.try(n, time.Minute, fmt.Sprintf("ls /var/log/journal/*/system@*.journal~ >/dev/null && journalctl -q --until=@%d _TRANSPORT=kernel 2>/dev/null | wc -l",
+		r.bootedAt[n].Unix()-1))
+	return err == nil && strings.TrimSpace(out) == "0"
 }

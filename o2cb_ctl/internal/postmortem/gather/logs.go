@@ -92,11 +92,39 @@ func readTornBoots(ctx context.Context, root string, gaps *[]string) string {
 	if err != nil || began.IsZero() {
 		return ""
 	}
-	text, _ := readNewest(ctx, root, gaps, fmt.Sprintf("--until=@%d", began.Unix()-1)) // usually there are none
+	until := fmt.Sprintf("--until=@%d", began.Unix()-1)
+	text, _ := readNewest(ctx, root, gaps, until) // usually there are none
+	if text == "" {
+		text = readForward(ctx, root, gaps, until)
+	}
 	if text == "" {
 		return ""
 	}
 	return "-- Boot -1 --\n" + text
+}
+
+// readForward returns the last messages of a damaged journal. If a power cut has left an index that points to
+// unwritten entries, journalctl finds nothing from the end. From the beginning it reads up to the damage.
+func readForward(ctx context.Context, root string, gaps *[]string, options ...string) string {
+	var kept excerpt
+	warnings, err := journalctl(ctx, root, journalMatches(options...), func(entry string) bool {
+		kept.add(entry)
+		return true
+	})
+	log := kept.nodeLog()
+	*gaps = slices.Concat(*gaps, log.Gaps, damagedFiles(warnings))
+	if err != nil {
+		*gaps = append(*gaps, err.Error())
+	}
+	return log.Journal
+}
+
+// damagedFiles turns the warnings of journalctl into gaps.
+func damagedFiles(warnings string) (gaps []string) {
+	for warning := range strings.Lines(warnings) {
+		gaps = append(gaps, "journalctl: "+strings.TrimSpace(warning))
+	}
+	return gaps
 }
 
 // readNewest returns the last messages, and before them the earlier ones that are about the cluster.
@@ -173,9 +201,7 @@ func Since(ctx context.Context, root string, from time.Time) (postmortem.NodeLog
 	if begin.After(from) {
 		log.Gaps = append(log.Gaps, "its journal begins at "+formatTime(begin))
 	}
-	for warning := range strings.Lines(warnings) { // about damaged files
-		log.Gaps = append(log.Gaps, "journalctl: "+strings.TrimSpace(warning))
-	}
+	log.Gaps = append(log.Gaps, damagedFiles(warnings)...)
 	return log, err
 }
 

@@ -73,6 +73,40 @@ func TestTornEntry(t *testing.T) {
 	}
 }
 
+// TestTornFile: a power cut has interrupted the writing of the previous boot's journal.
+func TestTornFile(t *testing.T) {
+	root := realJournal(t, kernel+"Linux version 6.1")
+	var entries []string
+	sources := []string{kernel, program(0, "clinit"), program(0, "systemd")}
+	for i := range 60 {
+		entries = append(entries, fmt.Sprintf("%sentry %d.", sources[i%len(sources)], i))
+	}
+	path := filepath.Join(root, "var/log/journal", machineID, "earlier.journal")
+	writeJournal(t, path, strings.Repeat("5a", 16), epoch-200, entries)
+	data, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	read := func(data []byte) (text string, gaps []string) {
+		if err = os.WriteFile(path, data, 0o600); err == nil {
+			text, err = readBoots(t.Context(), root, &gaps)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		return text, gaps
+	}
+	for lost := 20; lost > 12; lost-- {
+		clear(data[bytes.Index(data, fmt.Appendf(nil, "entry %d.", lost)):])
+		if text, _ := read(data); strings.Count(text, "entry 1.") != 1 {
+			t.Errorf("with zeros from entry %d on, the earlier boot is missing:\n%s", lost, text)
+		}
+	}
+	if _, gaps := read(data[:len(data)/2]); !strings.Contains(strings.Join(gaps, "\n"), "earlier.journal") {
+		t.Errorf("the gaps do not name the truncated file: %q", gaps)
+	}
+}
+
 func expect(t *testing.T, text string, want map[string]bool) {
 	t.Helper()
 	for part, present := range want {
