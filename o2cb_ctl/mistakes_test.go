@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/o2cb-go/o2cb/internal/shellword"
 )
 
 // mistakesTable is the table of TestMistakes.
@@ -131,7 +133,7 @@ service() { o2cb_ctl service "$2"; }
 		cmd := exec.CommandContext(t.Context(), "sh", "-c", names+script)
 		cmd.Env = append(os.Environ(), "ROOT="+root)
 		output, err := cmd.CombinedOutput()
-		return strings.ReplaceAll(string(output), root, ""), err == nil
+		return strings.NewReplacer(" --root="+shellword.Quote(root), "", root, "").Replace(string(output)), err == nil
 	}
 }
 

@@ -5,14 +5,16 @@ package legacy
 import (
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 
 	"github.com/o2cb-go/o2cb/internal/logtext"
+	"github.com/o2cb-go/o2cb/internal/shellword"
+	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli/front"
 )
 
 // otherProgram returns the command line of o2cb_ctl for words that were given to o2cb, or "". The
@@ -89,11 +91,22 @@ func withoutLine(found string) string {
 
 // warnOfZero warns if the C program's rule has given a new node the number 0. The argument in is
 // the cluster without that node.
-func warnOfZero(w io.Writer, program string, in *cluster.Cluster, n cluster.Node) {
+func warnOfZero(env *front.Env, program string, in *cluster.Cluster, n cluster.Node) {
 	if n.Number != 0 {
 		return
 	}
 	number, _ := (&cluster.Cluster{Nodes: append(in.Nodes[:len(in.Nodes):len(in.Nodes)], n)}).FreeNumber()
-	fmt.Fprintf(w, "%s: warning: node %s has the number 0, with which Linux 5.8 to 5.18 hangs at the second mount; to change it: o2cb_ctl -H -t node -n %s -a number=%d\n",
-		program, n.Name, n.Name, number)
+	fmt.Fprintf(env.Std.Err, "%s: warning: node %s has the number 0, with which Linux 5.8 to 5.18 hangs at the second mount; to change it: o2cb_ctl%s -H -t node -n %s -a number=%d\n",
+		program, n.Name, fileFlags(env, "--config"), n.Name, number)
+}
+
+// fileFlags returns the flags that make a suggested command edit the same file, and not that of this machine.
+func fileFlags(env *front.Env, configFlag string) (flags string) {
+	if env.Root != "/" {
+		flags += " --root=" + shellword.Quote(env.Root)
+	}
+	if env.Config != libo2cb.DefaultConfig {
+		flags += " " + configFlag + "=" + shellword.Quote(env.Config)
+	}
+	return flags
 }

@@ -109,7 +109,7 @@ func (c *classic) createNode(ctx context.Context) error {
 	}
 	warn := func(err error) error {
 		if number := c.attributes.find(cluster.AttributeNumber); err == nil && (number == nil || !number.given) {
-			warnOfZero(c.Std.Err, "o2cb_ctl", in, n)
+			warnOfZero(&c.Env, "o2cb_ctl", in, n)
 		}
 		return err
 	}

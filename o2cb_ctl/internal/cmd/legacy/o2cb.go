@@ -258,8 +258,8 @@ func (o *o2cb) explain(err error) error {
 	case errors.Is(err, conf.ErrClusterExists):
 		return fmt.Errorf("cluster '%s' already exists", e.Object)
 	case errors.Is(err, conf.ErrNodeExists):
-		return fmt.Errorf("node '%s' already exists; to change it type: o2cb_ctl -H -n %s -a ip_address=ADDRESS",
-			e.Object, e.Object)
+		return fmt.Errorf("node '%s' already exists; to change it type: o2cb_ctl%s -H -n %s -a ip_address=ADDRESS",
+			e.Object, fileFlags(&o.Env, "--config"), e.Object)
 	case errors.Is(err, conf.ErrRegionExists):
 		return fmt.Errorf("heartbeat region '%s' already exists", e.Object)
 	}
@@ -273,7 +273,7 @@ func (o *o2cb) unknownCluster(name string) error {
 		return fmt.Errorf("unknown cluster '%s'; did you mean '%s'?", name, near)
 	}
 	if len(known) == 0 {
-		return fmt.Errorf("unknown cluster '%s'; to add it type: o2cb add-cluster %s", name, name)
+		return fmt.Errorf("unknown cluster '%s'; to add it type: o2cb%s add-cluster %s", name, fileFlags(&o.Env, "--config-file"), name)
 	}
 	return fmt.Errorf("unknown cluster '%s'; %s has %s", name, o.file(), strings.Join(known, ", "))
 }

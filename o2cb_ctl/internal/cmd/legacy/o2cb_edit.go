@@ -115,7 +115,7 @@ func (o *o2cb) addNode(ctx context.Context) error {
 		return err
 	}
 	if given.number < 0 {
-		warnOfZero(o.Std.Err, o.program, in, n)
+		warnOfZero(&o.Env, o.program, in, n)
 	}
 	o.say("Added node '%s' in cluster '%s' having ip '%s', port '%d' and number '%d'",
 		n.Name, of, n.Address, n.Port, n.Number)
