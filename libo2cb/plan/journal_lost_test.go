@@ -10,10 +10,20 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// devFull returns the path of a file that is always full. Some sandboxes let only root write to it.
+func devFull(t *testing.T) string {
+	t.Helper()
+	const path = "/dev/full"
+	if err := unix.Access(path, unix.W_OK); errors.Is(err, unix.EACCES) {
+		t.Skipf("%s: %v", path, err)
+	}
+	return path
+}
+
 // fullUp makes the file system full for everything that is written from now on.
 func fullUp(t *testing.T, j *Journal) {
 	t.Helper()
-	full, err := os.OpenFile("/dev/full", os.O_WRONLY, 0)
+	full, err := os.OpenFile(devFull(t), os.O_WRONLY, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -71,7 +81,7 @@ func TestFailureWithoutRoom(t *testing.T) {
 	if err := j.Keep(); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.Symlink("/dev/full", j.path+failedNote); err != nil {
+	if err := os.Symlink(devFull(t), j.path+failedNote); err != nil {
 		t.Fatal(err)
 	}
 	if err := j.Fail(Failure{Operation: "apply"}); !errors.Is(err, unix.ENOSPC) {

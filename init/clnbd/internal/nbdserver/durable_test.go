@@ -163,6 +163,9 @@ func TestFailedSyncDropsThePageCache(t *testing.T) {
 }
 
 func TestFullDisk(t *testing.T) {
+	if err := unix.Access("/dev/full", unix.W_OK); errors.Is(err, unix.EACCES) {
+		t.Skipf("/dev/full: %v", err) // some sandboxes let only root write to it
+	}
 	f := prepare(t, image(t, page), false, true)
 	full := must(os.OpenFile("/dev/full", os.O_RDWR, 0))
 	defer full.Close()
