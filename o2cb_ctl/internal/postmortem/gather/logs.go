@@ -51,6 +51,10 @@ func readBoots(ctx context.Context, root string, gaps *[]string) (string, error)
 	for boot := 1 - maxBoots; boot <= 0; boot++ {
 		at := "--boot=" + strconv.Itoa(boot)
 		text, err := readNewest(ctx, root, gaps, at)
+		torn, last := readTornBoot(ctx, root, at, gaps)
+		if len(torn) > 0 {
+			text, err = strings.Join(joinEntries(text, torn), ""), nil
+		}
 		if text == "" {
 			if ctx.Err() != nil {
 				return "", ctx.Err()
@@ -64,26 +68,25 @@ func readBoots(ctx context.Context, root string, gaps *[]string) (string, error)
 			return "", err
 		}
 		if boot == 0 && all.Len() == 0 {
-			all.WriteString(readTornBoots(ctx, root, gaps))
+			all.WriteString(readUnnumberedBoots(ctx, root, gaps))
 		}
 		fmt.Fprintf(&all, "-- Boot %d --\n%s", boot, text)
 		// The last entry of any user shows how long the machine ran. Only its time and host can be trusted.
-		_, err = journalctl(ctx, root, []string{at, "--lines=1"}, func(entry string) bool {
-			if words := strings.Fields(entry); len(words) > 2 && !strings.HasSuffix(text, entry) {
-				fmt.Fprintf(&all, "%s %s journal[1]: the last entry of this boot\n", words[0], words[1])
+		if last == "" {
+			if _, err := journalctl(ctx, root, []string{at, "--lines=1"}, func(entry string) bool { last = entry; return true }); err != nil {
+				return "", err
 			}
-			return true
-		})
-		if err != nil {
-			return "", err
+		}
+		if words := strings.Fields(last); len(words) > 2 && !strings.HasSuffix(text, last) {
+			fmt.Fprintf(&all, "%s %s journal[1]: the last entry of this boot\n", words[0], words[1])
 		}
 	}
 	return all.String(), nil
 }
 
-// readTornBoots returns the messages from before this boot, by their time. A power cut can leave a last entry without
+// readUnnumberedBoots returns the messages from before this boot, by their time. A power cut can leave a last entry without
 // a boot ID, and journalctl then finds no earlier boot by its number.
-func readTornBoots(ctx context.Context, root string, gaps *[]string) string {
+func readUnnumberedBoots(ctx context.Context, root string, gaps *[]string) string {
 	var began time.Time
 	_, err := journalctl(ctx, root, []string{"--boot=0"}, func(entry string) bool {
 		began = postmortem.LoggedAt(entry, time.Now())
@@ -97,6 +100,7 @@ func readTornBoots(ctx context.Context, root string, gaps *[]string) string {
 	if text == "" {
 		text = readForward(ctx, root, gaps, until)
 	}
+	text = addTorn(ctx, root, text, time.Time{}, gaps, func(_ string, at time.Time) bool { return at.Before(began) })
 	if text == "" {
 		return ""
 	}
@@ -167,10 +171,11 @@ func readAround(ctx context.Context, root string, at time.Time, gaps *[]string) 
 		text.WriteString(entry)
 		return true
 	})
-	if text.Len() == 0 && begin.After(from) {
+	log := addTorn(ctx, root, text.String(), from, gaps, func(_ string, at time.Time) bool { return at.Before(until) })
+	if log == "" && begin.After(from) {
 		return readSyslog(root, gaps) // the journal does not reach back that far
 	}
-	return text.String(), err
+	return log, err
 }
 
 // Since returns what this machine has logged about the cluster from a time on, and which parts are missing.
@@ -198,6 +203,7 @@ func Since(ctx context.Context, root string, from time.Time) (postmortem.NodeLog
 		return true
 	})
 	log := kept.nodeLog()
+	log.Journal = addTorn(ctx, root, log.Journal, from, &log.Gaps, func(entry string, _ time.Time) bool { return postmortem.InHistory(entry) })
 	if begin.After(from) {
 		log.Gaps = append(log.Gaps, "its journal begins at "+formatTime(begin))
 	}

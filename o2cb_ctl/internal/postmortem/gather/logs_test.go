@@ -5,6 +5,7 @@ package gather
 import (
 	"bytes"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -104,6 +105,40 @@ func TestTornFile(t *testing.T) {
 	}
 	if _, gaps := read(data[:len(data)/2]); !strings.Contains(strings.Join(gaps, "\n"), "earlier.journal") {
 		t.Errorf("the gaps do not name the truncated file: %q", gaps)
+	}
+}
+
+// TestTornIndex: a power cut has lost the first message of a program, which the index already lists.
+// Every reader still returns each message before it once.
+func TestTornIndex(t *testing.T) {
+	root := realJournal(t, kernel+"Linux version 6.1")
+	entries := []string{program(1000, "clinit") + "forged", program(0, "cron") + "unrelated"}
+	for i := range 60 {
+		entries = append(entries, fmt.Sprintf("%so2net: entry %d.", kernel, i))
+	}
+	path := filepath.Join(root, "var/log/journal", machineID, "earlier.journal")
+	writeJournal(t, path, strings.Repeat("5a", 16), epoch-200, append(entries, program(0, "clinit")+"lost", program(0, "clnbd")+"lost"))
+	data, err := os.ReadFile(path)
+	if err != nil || isTorn(path) {
+		t.Fatalf("the whole file is unreadable or counts as torn: %v", err)
+	}
+	for kept := 59; kept > 0; kept -= 14 {
+		clear(data[bytes.Index(data, fmt.Appendf(nil, "entry %d.", kept)):])
+		if err := errors.Join(os.WriteFile(path, data, 0o600), os.Chtimes(path, time.Time{}, time.Unix(epoch, 0))); err != nil {
+			t.Fatal(err)
+		}
+		machine, err1 := Machine(t.Context(), root)
+		around, err2 := Around(t.Context(), root, time.Unix(epoch-150, 0))
+		since, err3 := Since(t.Context(), root, time.Unix(epoch-200, 0))
+		if err := errors.Join(err1, err2, err3); err != nil {
+			t.Fatal(err)
+		}
+		for reader, text := range map[string]string{"Machine": machine.Journal, "Around": around.Journal, "Since": since.Journal} {
+			if got := strings.Count(text, "o2net: entry"); got != kept {
+				t.Errorf("%s returns %d of %d messages", reader, got, kept)
+			}
+			expect(t, text, map[string]bool{"forged": false, "unrelated": false})
+		}
 	}
 }
 
