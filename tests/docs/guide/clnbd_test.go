@@ -38,6 +38,7 @@ func TestProceduresOnNetworkDisk(t *testing.T) {
 		o.block("o2cb_ctl check")
 	})
 	o.follow("make the disk larger", o.enlarge)
+	o.follow("save and restore", o.restore) // it reboots beta, which would lose a changed address
 	o.follow("change an address", o.renumber)
 	o.follow("add a volume", o.addVolume)
 	o.follow("upgrade and reboot", o.patch)
@@ -146,4 +147,18 @@ func (o *nbdOperator) renumber() {
 	o.typeOn(o.both, `sed 's/^`+o.beta.Addr()+`\b/`+newAddress+`/' /etc/hosts >/tmp/hosts; cat /tmp/hosts >/etc/hosts`+"\n"+lines[0])
 	o.typeOn(o.both[:1], lines[1])
 	o.typeOn(o.both[1:], "clnbd attach data\nclform")
+}
+
+// restore removes the package and the configuration from beta, and restores them from the archive.
+func (o *nbdOperator) restore() {
+	lines := o.section("Save and restore the configuration", 9)
+	o.typeOn(o.both[1:], strings.Join(lines[:5], "\n"))
+	o.typeOn(o.both[1:], `clhalt; clnbd stop
+		apt-get -qq purge o2cb >/dev/null
+		rm -rf /etc/ocfs2/* /etc/sysconfig/o2cb /etc/clnbd.* /var/lib/clnbd
+		sed -i /ocfs2/d /etc/fstab
+		apt-get -qq install /root/o2cb_*.deb >/dev/null
+		`+strings.Join(lines[5:8], "\n"))
+	booted.Reboot(o.T, o.beta, "systemd")
+	booted.Await(o.T, o.beta, "mountpoint /srv/data")
 }
