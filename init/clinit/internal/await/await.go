@@ -152,11 +152,15 @@ func (w *Wait) surveyed() bool {
 	return w.p.Engine.Surveyed(w.survey)
 }
 
+// maxStale is how long a lock manager that does not answer can extend a wait. A stopped program can block it for ever.
+const maxStale = 5 * time.Minute
+
 // persists reports whether a condition has been true for so long that it will not change without a command.
 func (w *Wait) persists(condition string) bool {
-	// A stall or a forming cluster restarts the clock.
+	// A stall, a forming cluster or a stale view restarts the clock.
 	forming := !w.p.Formed() && !w.p.View().Joined.IsZero()
-	if w.p.Stalled() != "" || forming {
+	stale := w.p.View().Stale && w.trueFor("stale") < maxStale
+	if w.p.Stalled() != "" || forming || stale {
 		delete(w.previous, condition)
 	}
 	return w.trueFor(condition) > giveUpPolls*w.p.PollInterval+owner.DefaultPause

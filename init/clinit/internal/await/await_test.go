@@ -4,8 +4,11 @@ package await
 
 import (
 	"testing"
+	"time"
 
 	"github.com/o2cb-go/o2cb/init/clinit/group"
+	"github.com/o2cb-go/o2cb/init/clinit/internal/engine"
+	"github.com/o2cb-go/o2cb/init/clinit/internal/member"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/placement"
 	"github.com/o2cb-go/o2cb/internal/logtext"
 )
@@ -19,5 +22,38 @@ func TestFailedStopWaitsForStuck(t *testing.T) {
 		if !failsEarly(state, placement.Outcome{Trouble: logtext.BlockedBy.With("db, which is STUCK")}) {
 			t.Errorf("the wait continues for a blocked group that is %s", state)
 		}
+	}
+}
+
+// fixedView is a member whose view never changes.
+type fixedView struct {
+	placement.Member
+	view member.View
+}
+
+func (m fixedView) View() member.View { return m.view }
+
+// A stale view does not show that nothing changes. But the wait must still end if the view stays stale.
+func TestStaleViewExtendsWait(t *testing.T) {
+	duration := func(stale bool) time.Duration {
+		now := time.Now()
+		p := placement.New(placement.Options{
+			PollInterval: time.Second,
+			Engine:       new(engine.Engine),
+			Member:       fixedView{view: member.View{Stale: stale}},
+			Now:          func() time.Time { return now },
+		}, nil)
+		p.Reconcile()
+		w := New(p, Request{})
+		for ; now.Sub(w.start) < time.Hour; now = now.Add(time.Second) {
+			w.previous, w.conditions = w.conditions, make(map[string]time.Time)
+			if w.persists("no owner") {
+				break
+			}
+		}
+		return now.Sub(w.start)
+	}
+	if fresh, stale := duration(false), duration(true); (stale - fresh).Round(time.Minute) != maxStale {
+		t.Errorf("a wait ends after %v, and with a stale view after %v; want %v more", fresh, stale, maxStale)
 	}
 }
