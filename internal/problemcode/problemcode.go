@@ -31,16 +31,17 @@ const (
 
 // Problems of clinit and its groups.
 const (
-	NotJoined       = "not-joined"   // this node's clinit is not in the cluster
-	GroupUnread     = "group-unread" // it has not read the group's state yet
-	GroupChanging   = "group-changing"
-	GroupNowhere    = "group-nowhere"
-	GroupStray      = "group-stray"      // a part of it is on a node that does not own it
-	GroupMaintained = "group-maintained" // it is frozen, and its unit was stopped by hand
-	UnknownLevel    = "unknown-level"
-	CheckPending    = "check-pending"
-	LineRunning     = "line-running" // the group waits for the end of a line
-	SystemdMissing  = "systemd-missing"
+	NotJoined        = "not-joined"   // this node's clinit is not in the cluster
+	GroupUnread      = "group-unread" // it has not read the group's state yet
+	GroupChanging    = "group-changing"
+	GroupFailedThere = "group-failed-there"
+	GroupNowhere     = "group-nowhere"
+	GroupStray       = "group-stray"      // a part of it is on a node that does not own it
+	GroupMaintained  = "group-maintained" // it is frozen, and its unit was stopped by hand
+	UnknownLevel     = "unknown-level"
+	CheckPending     = "check-pending"
+	LineRunning      = "line-running" // the group waits for the end of a line
+	SystemdMissing   = "systemd-missing"
 	// Unclassified is what the older clinit of another node reports.
 	Unclassified = "unclassified"
 )

@@ -306,6 +306,19 @@ func (a *addition) hasFailed() bool {
 	return at != nil && g.Health() == clinit.Down
 }
 
+// failedStandbys returns the nodes that are no standby only because the group has failed there.
+func (a *addition) failedStandbys() []*node {
+	g, _ := a.state()
+	if g.Cluster == nil {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(a.all), func(n *node) bool {
+		return !slices.ContainsFunc(g.Cluster.Obstacles, func(o clinit.Obstacle) bool {
+			return o.Node == n.name && o.Code == problemcode.GroupFailedThere && o.Subject == a.group
+		})
+	})
+}
+
 // stopNodes returns the nodes that run the stop commands before the group is added.
 func (a *addition) stopNodes() []*node {
 	return slices.DeleteFunc(slices.Clone(a.all), func(n *node) bool {
@@ -354,6 +367,9 @@ func (a *addition) steps() []Step {
 	for _, n := range a.where(func(t *table) bool { return !t.Running || !t.Enabled }) {
 		steps = addStep(steps, n, "start clinit, now and at each boot")
 	}
+	for _, n := range a.failedStandbys() {
+		steps = addStep(steps, n, "forget that "+a.group+" has failed there")
+	}
 	if g, _ := a.state(); g.Summary() == "running" && !a.hasFailed() {
 		return a.effectSteps(steps, true)
 	}
@@ -384,13 +400,15 @@ func (a *addition) perform(ctx context.Context) error {
 	if err := a.write(ctx, true); err != nil {
 		return err
 	}
+	toClear := a.failedStandbys()
 	if _, at := a.state(); a.hasFailed() {
 		if err := a.stop(ctx, at); err != nil {
 			return err
 		}
-		if err := do(ctx, a.all, machine.StepClearGroup, a.group); err != nil {
-			return err
-		}
+		toClear = a.all
+	}
+	if err := do(ctx, toClear, machine.StepClearGroup, a.group); err != nil {
+		return err
 	}
 	err := a.start(ctx)
 	if err == nil {

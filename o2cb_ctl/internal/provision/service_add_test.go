@@ -344,6 +344,26 @@ func TestAddFailedService(t *testing.T) {
 	}
 }
 
+// TestAddRecoveredService: a service that has recovered on another node keeps running, and gets its standby back.
+func TestAddRecoveredService(t *testing.T) {
+	for obstacle, clears := range map[clinit.Obstacle]bool{
+		{Node: "alpha", Code: "group-failed-there", Subject: "web"}: true,
+		{Node: "alpha", Code: "group-failed-there", Subject: "db"}:  false,
+		{Node: "alpha", Code: "volume-differs", Subject: "/srv"}:    false,
+	} {
+		s := newSite(t)
+		s.check(s.add(server), serviceAdded, success)
+		recovered := runningGroup()
+		recovered.Cluster.Standby, recovered.Cluster.Obstacles = nil, []clinit.Obstacle{obstacle}
+		s.know(recovered)
+		if clears {
+			s.check(s.add(server), unitsDisabled+", "+tablesWritten+", clear-group alpha, set-level alpha", "alpha: forget that web has failed")
+		} else {
+			s.check(s.add(server), serviceAdded, "web has these options already")
+		}
+	}
+}
+
 // TestAddServerAsStart: a start command that does not end gets one hint.
 func TestAddServerAsStart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -182,6 +182,16 @@ func testSecondService(t *testing.T, alpha, beta *lab.Node) {
 	says(t, alpha, add, 4, "group job", "job.service", "type the same command again")
 	alpha.MustShell("touch /srv/data/job")
 	says(t, alpha, add, 0, "job runs on", "can take it over")
+
+	// It fails on its node, and recovers on the other one before the command is typed again.
+	failing := runsOn("job", alpha, beta)[0]
+	failing.MustShell(`mkdir -p /run/systemd/system/job.service.d
+		printf '[Service]\nExecStartPre=/usr/bin/false\n' >/run/systemd/system/job.service.d/fails.conf
+		systemctl daemon-reload; systemctl kill -s KILL job`)
+	rig.Await(t, failing, "the failover", "o2cb_ctl status | grep 'clinit clear job' && clinit start job --wait", "clstat --why")
+	failing.MustShell("rm /run/systemd/system/job.service.d/fails.conf; systemctl daemon-reload")
+	prints(t, failing, "systemctl is-active job", "failed\n")
+	says(t, alpha, add, 0, "forget that job has failed", "can take it over")
 	says(t, alpha, "clinit remove site", 1, "group job needs group site")
 
 	killAt(t, alpha, "edit-table", "clinit remove job")

@@ -144,7 +144,7 @@ func (p *Placement) obstacle(name string) member.Obstacle {
 		o := p.machineObstacle(name)
 		o.Evicted = true
 		if o.What == "" {
-			o.Code, o.Subject = "group-failed-there", name
+			o.Code, o.Subject = problemcode.GroupFailedThere, name
 			o.What = fmt.Sprintf("%s has failed on %s: %s", name, p.Node, g.Memory.Cause)
 			o.Fix = on + "correct the cause, and type clinit clear " + name
 		}

@@ -147,6 +147,8 @@ func (m *Machine) MaskUnits(ctx context.Context, names []string) (masked []strin
 		return nil, err
 	}
 	for _, name := range names {
+		// A failure would keep systemd's state "degraded". The command fails for a unit that is not loaded.
+		_ = m.run(ctx, "systemctl", "reset-failed", "--", name)
 		isMasked, err := m.maskIfStarted(ctx, name)
 		if isMasked {
 			masked = append(masked, name)
