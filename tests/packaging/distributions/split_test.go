@@ -108,7 +108,7 @@ func TestRebootRepairsSplit(t *testing.T) {
 		booted.Await(t, n, "o2cb_ctl status | grep 'fix: reboot beta'")
 	}
 	booted.Await(t, beta, "clstat --why | grep 'so it may run on alpha' || "+jobRuns)
-	t.Log(beta.MustShell("! " + jobRuns + " && journalctl -b -u clinit -n 20 --no-pager").Stdout)
+	t.Log(beta.MustShell("journalctl -b -o short-precise -n 50 --no-pager -t clinit -t kernel; ! " + jobRuns).Stdout)
 
 	booted.Reboot(t, beta, "systemd")
 	booted.Await(t, alpha, isHealthy)

@@ -52,7 +52,12 @@ func (m *Member) watchForSplit(s *session, ownPresence *libo2dlm.Lease) {
 	if m.Network == nil {
 		return
 	}
+	alone := true
 	detector := split.New(split.Options{Node: m.Node, Network: wakingNetwork{m.Network, s},
+		Alone: func() bool {
+			alone = alone && len(m.viewWithoutGroups().Present) <= 1
+			return alone
+		},
 		Own: func() (split.Presence, bool) {
 			token, err := ownPresence.Token()
 			held := err == nil && s.ctx.Err() == nil // the session ends before the presence is released

@@ -63,6 +63,8 @@ type Options struct {
 	Own func() (p Presence, held bool)
 	// IsFree reports whether a presence lease certainly has no owner in this node's domain.
 	IsFree func(ctx context.Context, name string) bool
+	// Alone reports whether no other daemon has shared this one's domain since it joined. It may be nil.
+	Alone func() bool
 }
 
 // Detector finds the daemons that are in another domain.
@@ -151,9 +153,15 @@ func (d *Detector) ask(ctx context.Context, nodes []string) map[string]Presence 
 
 // Check returns those of the missing nodes that are in another domain. The evidence lasts until a node is no longer
 // missing or no longer connected, because its groups can outlive its daemon.
+//
+// An unconnected node may have been declared dead, and must not prevent the failover. But a daemon that was always alone
+// asks such a node too: it answers seconds before the kernel connects, and a mount can follow the connection at once.
 func (d *Detector) Check(ctx context.Context, missing []string) []string {
 	suspects := d.connectedAmong(missing)
 	maps.DeleteFunc(d.separate, func(node string, _ Side) bool { return !slices.Contains(suspects, node) })
+	if d.Alone != nil && d.Alone() {
+		suspects = missing
+	}
 	before := d.ask(ctx, suspects)
 	maps.DeleteFunc(before, func(_ string, p Presence) bool { return !d.IsFree(ctx, p.Name) })
 	for node, after := range d.ask(ctx, slices.Collect(maps.Keys(before))) {

@@ -84,6 +84,23 @@ func TestEvidenceLasts(t *testing.T) {
 	})
 }
 
+// A daemon that has joined alone finds the split before a volume can be mounted. A dead node never blocks it.
+func TestSplitBeforeConnection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p, alone := newPair(), true
+		p.connected, p.a.Alone = nil, func() bool { return alone }
+		if !p.isSplit(t) {
+			t.Error("the split is not found")
+		}
+		if p.token = 0; p.isSplit(t) {
+			t.Error("the evidence outlasts node b")
+		}
+		if p.token, alone = 1, false; p.isSplit(t) {
+			t.Error("a member that was declared dead prevents the failover")
+		}
+	})
+}
+
 func TestSideToReboot(t *testing.T) {
 	for _, c := range []struct{ stays, reboots Side }{
 		{Side{2, 0, "b"}, Side{1, 5, "a"}},
