@@ -306,10 +306,11 @@ func (a *addition) hasFailed() bool {
 	return at != nil && g.Health() == clinit.Down
 }
 
-// failedStandbys returns the nodes that are no standby only because the group has failed there.
+// failedStandbys returns the nodes that are no standby only because the group has failed there. With failback it
+// returns none, because clearing them could move a working service.
 func (a *addition) failedStandbys() []*node {
 	g, _ := a.state()
-	if g.Cluster == nil {
+	if g.Cluster == nil || a.parsed.Policy(a.group).Failback {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(a.all), func(n *node) bool {

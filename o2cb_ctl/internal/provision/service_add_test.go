@@ -358,6 +358,9 @@ func TestAddRecoveredService(t *testing.T) {
 		s.know(recovered)
 		if clears {
 			s.check(s.add(server), unitsDisabled+", "+tablesWritten+", clear-group alpha, set-level alpha", "alpha: forget that web has failed")
+			s.know(recovered)
+			s.write(build.TableFile, webTable+":::prefer:web=alpha\n:::failback:web=yes\n")
+			s.check(s.add(server+", prefer alpha"), serviceAdded, success)
 		} else {
 			s.check(s.add(server), serviceAdded, "web has these options already")
 		}
