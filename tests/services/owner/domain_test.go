@@ -58,6 +58,7 @@ func TestSplitDomain(t *testing.T) {
 	rig.Together(t, c.Nodes(), "umount -a -l -t debugfs")
 	await(t, joiner, "grep 'domain is split' /tmp/clinit.log")
 	t.Logf("the split is found %v after the pause", time.Since(resumed))
+	await(t, joiner, "ss -Ht state established '( sport 7777 or dport 7777 )' | grep .") // a restarted daemon asks only connected nodes
 
 	const refuses = "clstat --why web | grep 'split, so it may run on node1'"
 	joiner.MustShell("touch /tmp/ready; clinit clear web; clinit web run")

@@ -72,8 +72,9 @@ type Member struct {
 	joinTried     chan struct{} // closed after the first attempt to join
 	resigning     sync.WaitGroup
 
-	fencing fencing
-	members split.Members
+	fencing   fencing
+	members   split.Members
+	freshJoin atomic.Bool // this node was outside the domain before the next session
 
 	mu     sync.Mutex
 	view   View

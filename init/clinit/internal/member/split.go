@@ -32,6 +32,7 @@ func (m *Member) checkJoin(ctx context.Context) error {
 	if m.RegionsFile == "" || m.Network == nil || m.nodeIsInDomain() {
 		return nil
 	}
+	m.freshJoin.Store(true)
 	if c := KernelCluster(); c != nil {
 		return m.members.CheckJoin(ctx, c, m.Network, m.Node)
 	}
@@ -52,7 +53,7 @@ func (m *Member) watchForSplit(s *session, ownPresence *libo2dlm.Lease) {
 	if m.Network == nil {
 		return
 	}
-	alone := true
+	alone := m.freshJoin.Swap(false) // after a restart, the earlier members are unknown
 	detector := split.New(split.Options{Node: m.Node, Network: wakingNetwork{m.Network, s},
 		Alone: func() bool {
 			alone = alone && len(m.viewWithoutGroups().Present) <= 1

@@ -63,7 +63,7 @@ type Options struct {
 	Own func() (p Presence, held bool)
 	// IsFree reports whether a presence lease certainly has no owner in this node's domain.
 	IsFree func(ctx context.Context, name string) bool
-	// Alone reports whether no other daemon has shared this one's domain since it joined. It may be nil.
+	// Alone reports whether no other daemon has shared the domain since this node joined. It may be nil.
 	Alone func() bool
 }
 
@@ -80,6 +80,7 @@ type Detector struct {
 	attempts int           // how often a question is sent in that time
 	answers  chan message
 	separate map[string]Side // the nodes that are proven to be in another domain
+	provenAt map[string]time.Time
 }
 
 // New returns a Detector without evidence.
@@ -91,6 +92,7 @@ func New(o Options) *Detector {
 		attempts: 2,
 		answers:  make(chan message, maxNodes),
 		separate: make(map[string]Side),
+		provenAt: make(map[string]time.Time),
 	}
 }
 
@@ -156,17 +158,22 @@ func (d *Detector) ask(ctx context.Context, nodes []string) map[string]Presence 
 //
 // An unconnected node may have been declared dead, and must not prevent the failover. But a daemon that was always alone
 // asks such a node too: it answers seconds before the kernel connects, and a mount can follow the connection at once.
+// That evidence lasts for answerLifetime.
 func (d *Detector) Check(ctx context.Context, missing []string) []string {
 	suspects := d.connectedAmong(missing)
-	maps.DeleteFunc(d.separate, func(node string, _ Side) bool { return !slices.Contains(suspects, node) })
-	if d.Alone != nil && d.Alone() {
+	alone := d.Alone != nil && d.Alone()
+	maps.DeleteFunc(d.separate, func(node string, _ Side) bool {
+		isRecent := alone && time.Since(d.provenAt[node]) < answerLifetime
+		return !isRecent && !slices.Contains(suspects, node)
+	})
+	if alone {
 		suspects = missing
 	}
 	before := d.ask(ctx, suspects)
 	maps.DeleteFunc(before, func(_ string, p Presence) bool { return !d.IsFree(ctx, p.Name) })
 	for node, after := range d.ask(ctx, slices.Collect(maps.Keys(before))) {
 		if after.Token == before[node].Token {
-			d.separate[node] = after.Side
+			d.separate[node], d.provenAt[node] = after.Side, time.Now()
 		}
 	}
 	return slices.Sorted(maps.Keys(d.separate))

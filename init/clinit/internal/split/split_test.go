@@ -7,6 +7,7 @@ import (
 	"slices"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/o2cb-go/o2cb/libo2dlm"
 )
@@ -92,7 +93,10 @@ func TestSplitBeforeConnection(t *testing.T) {
 		if !p.isSplit(t) {
 			t.Error("the split is not found")
 		}
-		if p.token = 0; p.isSplit(t) {
+		if p.token = 0; !p.isSplit(t) {
+			t.Error("one missing answer has removed the evidence")
+		}
+		if time.Sleep(answerLifetime); p.isSplit(t) {
 			t.Error("the evidence outlasts node b")
 		}
 		if p.token, alone = 1, false; p.isSplit(t) {
