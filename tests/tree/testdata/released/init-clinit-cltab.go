@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from 2c7083c by make baseline; DO NOT EDIT.
+// Code generated from a765c17 by make baseline; DO NOT EDIT.
 
 package released
 
@@ -229,6 +229,7 @@ var _ = func(v *cltab.Line) (*cltab.Guest, cltab.Line) { return &v.Guest, cltab.
 var _ = func(v *cltab.Line) (*time.Duration, cltab.Line) {
 	return &v.CrashStartPeriod, cltab.Line{CrashStartPeriod: v.CrashStartPeriod}
 }
+var _ = func(v *cltab.Line) (*string, cltab.Line) { return &v.Awaits, cltab.Line{Awaits: v.Awaits} }
 var _ = func(v cltab.Line) func() (prefix string, link string) { return v.Address }
 var _ = func(v cltab.Line) func() string { return v.Agent }
 var _ = func(v cltab.Line) func() bool { return v.Generated }
@@ -296,6 +297,7 @@ var _ = func(v *cltab.Table) (*conf.Findings, cltab.Table) { return &v.Ignored, 
 var _ = func(v *cltab.Table) func(group string) []string { return v.After }
 var _ = func(v *cltab.Table) func(nodes []netip.Addr) conf.Findings { return v.CheckAddresses }
 var _ = func(v *cltab.Table) func(nodes []string, interfaces []string) conf.Findings { return v.CheckNames }
+var _ = func(v *cltab.Table) func() conf.Findings { return v.CheckStartPeriods }
 var _ = func(v *cltab.Table) func() []cltab.Line { return v.CopiedGuests }
 var _ = func(v *cltab.Table) func(group string) []string { return v.Followers }
 var _ = func(v *cltab.Table) func(name string) []cltab.Line { return v.Group }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from 2c7083c by make baseline; DO NOT EDIT.
+// Code generated from a765c17 by make baseline; DO NOT EDIT.
 
 package released
 
@@ -410,6 +410,7 @@ var _ = func(v *clinit.Report) (*[]clinit.NodeReport, clinit.Report) {
 var _ = func(v *clinit.Report) (**clinit.Membership, clinit.Report) {
 	return &v.Cluster, clinit.Report{Cluster: v.Cluster}
 }
+var _ = func(v *clinit.Report) (*string, clinit.Report) { return &v.Awaits, clinit.Report{Awaits: v.Awaits} }
 var _ = func(v *clinit.Report) (*string, clinit.Report) { return &v.Stall, clinit.Report{Stall: v.Stall} }
 var _ = func(v *clinit.Report) (*bool, clinit.Report) { return &v.Pulse, clinit.Report{Pulse: v.Pulse} }
 var _ = func(v *clinit.Report) (*time.Duration, clinit.Report) {

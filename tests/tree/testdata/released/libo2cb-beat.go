@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from 2c7083c by make baseline; DO NOT EDIT.
+// Code generated from a765c17 by make baseline; DO NOT EDIT.
 
 package released
 
@@ -104,3 +104,7 @@ var _ beat.Watch
 var _ = func(v *beat.Watch) (*int, beat.Watch) { return &v.Own, beat.Watch{Own: v.Own} }
 var _ = func(v *beat.Watch) (*func(number int) bool, beat.Watch) { return &v.Known, beat.Watch{Known: v.Known} }
 var _ = func(v *beat.Watch) (*time.Time, beat.Watch) { return &v.Booted, beat.Watch{Booted: v.Booted} }
+var _ = func(v *beat.Watch) (*func(volume.Slot) bool, beat.Watch) {
+	return &v.Expired, beat.Watch{Expired: v.Expired}
+}
+var _ = func(v *beat.Watch) (*func(volume.Slot) bool, beat.Watch) { return &v.Wrote, beat.Watch{Wrote: v.Wrote} }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from 2c7083c by make baseline; DO NOT EDIT.
+// Code generated from a765c17 by make baseline; DO NOT EDIT.
 
 package released
 
@@ -29,6 +29,7 @@ var _ = func(v *peers.Difference) (*string, peers.Difference) { return &v.Own, p
 var _ = func(v *peers.Difference) (*string, peers.Difference) {
 	return &v.Theirs, peers.Difference{Theirs: v.Theirs}
 }
+var _ = func(v *peers.Difference) (*string, peers.Difference) { return &v.Path, peers.Difference{Path: v.Path} }
 var _ = func(v peers.Difference) func() string { return v.String }
 var _ = func(v peers.Digest) [6]byte { return v }
 var _ = func(v [6]byte) peers.Digest { return v }
@@ -94,11 +95,13 @@ var _ = func(v *peers.Reply) (*map[int]error, peers.Reply) { return &v.Errors, p
 var _ = func(v *peers.Reply) (*map[int][]byte, peers.Reply) {
 	return &v.Fencing, peers.Reply{Fencing: v.Fencing}
 }
+var _ = func(v *peers.Reply) (*map[int][]byte, peers.Reply) { return &v.Mounts, peers.Reply{Mounts: v.Mounts} }
 var _ peers.Request
 var _ = func(v *peers.Request) (*string, peers.Request) { return &v.Mount, peers.Request{Mount: v.Mount} }
 var _ = func(v *peers.Request) (*int, peers.Request) { return &v.Node, peers.Request{Node: v.Node} }
 var _ = func(v *peers.Request) (*[]byte, peers.Request) { return &v.Record, peers.Request{Record: v.Record} }
 var _ = func(v *peers.Request) (*[]byte, peers.Request) { return &v.Fencing, peers.Request{Fencing: v.Fencing} }
+var _ = func(v *peers.Request) (*[]byte, peers.Request) { return &v.Mounts, peers.Request{Mounts: v.Mounts} }
 var _ = func(v *peers.Request) (*[]int, peers.Request) { return &v.Ask, peers.Request{Ask: v.Ask} }
 var _ = func(v *peers.Request) (*bool, peers.Request) { return &v.Leave, peers.Request{Leave: v.Leave} }
 var _ = func(v *peers.Request) (*int64, peers.Request) {

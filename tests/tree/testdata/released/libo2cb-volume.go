@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from 2c7083c by make baseline; DO NOT EDIT.
+// Code generated from a765c17 by make baseline; DO NOT EDIT.
 
 package released
 
@@ -108,6 +108,7 @@ var _ = func(v *volume.Slot) (*time.Duration, volume.Slot) {
 }
 var _ = func(v *volume.Slot) (*bool, volume.Slot) { return &v.Valid, volume.Slot{Valid: v.Valid} }
 var _ = func(v *volume.Slot) (*volume.Fence, volume.Slot) { return &v.Fence, volume.Slot{Fence: v.Fence} }
+var _ = func(v volume.Slot) func() bool { return v.Cleared }
 var _ volume.SlotMap
 var _ = func(v *volume.SlotMap) func(d *volume.Device, except int) error { return v.DropJournals }
 var _ = func(v *volume.SlotMap) func(r io.ReaderAt, node int) (nodes []int, slot int, generation uint32, err error) {
