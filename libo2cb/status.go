@@ -11,6 +11,7 @@ import (
 	"slices"
 
 	"github.com/o2cb-go/o2cb/internal/debugfs"
+	"github.com/o2cb-go/o2cb/internal/lsm"
 	"github.com/o2cb-go/o2cb/libo2cb/beat"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/compare"
@@ -51,6 +52,9 @@ type Status struct {
 	Fencing fence.Report `json:"fencing"`
 	// Unconfigured reports that the configuration file does not exist, as on a new machine.
 	Unconfigured bool `json:"unconfigured,omitempty"`
+	// SocketLabel is set if a program that SELinux confines can crash this node. It is "old" if an older version or
+	// ocfs2-tools has started the cluster, and "refused" if the policy has refused the kernel's label for its socket.
+	SocketLabel string `json:"socket_label,omitempty"`
 }
 
 // ClusterStatus describes the kernel's cluster.
@@ -164,6 +168,7 @@ func (m *Manager) Status(ctx context.Context) (st Status, err error) {
 		return st, err
 	}
 	m.addServiceView(&st, current)
+	st.SocketLabel = string(lsm.CheckListener(m.root))
 	st.KernelFaults, err = kernelfault.Concerning(m.root, concerns(current, st.Domains)...)
 	return st, err
 }

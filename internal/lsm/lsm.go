@@ -44,6 +44,13 @@ func selinuxType(label string) string {
 
 const ownLabel = "proc/self/attr/current"
 
+// Confined reports whether SELinux or AppArmor can deny this process access.
+func Confined(root string) bool {
+	label := read(root, ownLabel)
+	_, enforced := enforcedProfile(label)
+	return enforced || selinuxType(label) != ""
+}
+
 // deniedError is an error to which Explain has added its advice.
 type deniedError struct{ error }
 

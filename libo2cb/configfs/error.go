@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/o2cb-go/o2cb/internal/lsm"
 )
 
 // because puts reason and fix into err if it is an *Error caused by errno, and
@@ -73,6 +75,9 @@ func explain(op, base, value string, err error) (reason, fix string) {
 	case errors.Is(err, unix.EACCES), errors.Is(err, unix.EPERM):
 		if op == "read" || op == "list" || op == "open" {
 			return "", ""
+		}
+		if lsm.IsRoot() && lsm.Confined("/") {
+			return lsm.Advice("/"), ""
 		}
 		return "only root may change the cluster", "run the command as root"
 	case errors.Is(err, unix.EROFS):

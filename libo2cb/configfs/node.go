@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/o2cb-go/o2cb/internal/lsm"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 )
 
@@ -201,7 +202,7 @@ func (f *FS) Nodes(clusterName string) (*Nodes, error) {
 }
 
 // Add registers a node. If the node is marked Local, it is this machine, and the kernel starts
-// listening on its address and port.
+// listening on its address and port. With SELinux, that socket gets the kernel's label if the policy allows it.
 //
 // Add writes the attributes in the order that the kernel requires, and reads them back. On any
 // failure it removes the node again. If that fails too, both errors are joined. The errnos are:
@@ -220,11 +221,18 @@ func (a *Nodes) Add(n cluster.Node) error {
 		return because(err, unix.EEXIST, "the cluster has a node of this name", "")
 	}
 	for _, attribute := range nodeAttributes(n) {
-		if err := a.set(n.Name+"/"+attribute.name, attribute.value); err != nil {
+		if err := a.setAttribute(n.Name, attribute); err != nil {
 			return withCleanup(explainListen(err, n), dropNode(a.group, n.Name))
 		}
 	}
 	return nil
+}
+
+func (a *Nodes) setAttribute(node string, attribute attribute) error {
+	if attribute.name != "local" {
+		return a.set(node+"/"+attribute.name, attribute.value)
+	}
+	return lsm.Listen(lsm.KernelLabel("/"), a.group.path+"/"+node, func() error { return a.set(node+"/local", attribute.value) })
 }
 
 func (a *Nodes) set(rel, value string) error {

@@ -115,7 +115,7 @@ func Examine(ctx context.Context, o Options) (Report, error) {
 	}
 	r := Report{Results: []Result{}}
 	for _, check := range []func(context.Context) []Result{ // in the order in which to fix what they find
-		e.configuration, e.settings, e.permissions, e.kernel, e.afterPanic, e.lastWords, e.running, e.mounts, e.heartbeat, e.stoppedHeartbeats, e.storage, e.fencing,
+		e.configuration, e.settings, e.permissions, e.kernel, e.confinement, e.afterPanic, e.lastWords, e.running, e.mounts, e.heartbeat, e.stoppedHeartbeats, e.storage, e.fencing,
 		e.watchdog, e.fenceDevices, e.network, e.sendBuffers, e.networkSplit, e.nodes, e.volumes, e.bootChecks, e.mountTimeouts, e.dataRisks, e.guests,
 	} {
 		r.Results = append(r.Results, check(ctx)...)

@@ -31,7 +31,7 @@ func Problems(s libo2cb.Status) []Result {
 	if len(c.Regions) > 0 {
 		found = append(found, connections(s)...)
 	}
-	found = slices.Concat(found, storageFencing(s.Fencing), stoppedService(s))
+	found = slices.Concat(found, storageFencing(s.Fencing), stoppedService(s), oldListener(s))
 	report := cmp.Or(s.Peers, &libo2cb.PeerReport{Peers: s.Differing})
 	// Unknown is no problem here, because a node with the C tools never answers.
 	found = append(found, slices.DeleteFunc(peerResults(*report), func(r Result) bool { return r.State == Unknown })...)

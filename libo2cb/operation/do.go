@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/o2cb-go/o2cb/internal/lsm"
 	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/configfs"
@@ -83,6 +84,9 @@ func (r *Runner) Do(ctx context.Context, o *Operation) (Done, error) {
 	}
 	if err == nil {
 		r.keepLastWords(done.Plan.Want != nil)
+		if fault := lsm.CheckListener(r.Root); fault != "" {
+			r.Log.Warnf("%s; %s", fault.Problem(), fault.Fix())
+		}
 	}
 	return done, err
 }

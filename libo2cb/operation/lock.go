@@ -15,6 +15,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/internal/diskfull"
 	"github.com/o2cb-go/o2cb/internal/lockfile"
+	"github.com/o2cb-go/o2cb/internal/lsm"
 	"github.com/o2cb-go/o2cb/internal/procfs"
 )
 
@@ -182,6 +183,8 @@ func (r *Runner) isLocked(path string) (bool, error) {
 // withAccessFix adds the fix to an error about permissions or a full disk.
 func withAccessFix(err error) error {
 	switch {
+	case errors.Is(err, unix.EACCES) && lsm.IsRoot() && lsm.Confined("/"):
+		return lsm.Explain(err)
 	case errors.Is(err, unix.EACCES), errors.Is(err, unix.EPERM):
 		return fmt.Errorf("only root may change the cluster: %w; run the command as root", err)
 	case errors.Is(err, unix.EROFS):

@@ -5,6 +5,7 @@ package front
 import (
 	"context"
 
+	"github.com/o2cb-go/o2cb/internal/lsm"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/daemon"
@@ -14,6 +15,11 @@ import (
 // unit the state of the cluster. If that fails, the command has still succeeded.
 func (env *Env) Finish(ctx context.Context) {
 	env.logChanges()
+	if len(env.changed) > 0 {
+		if fault := lsm.CheckListener(env.Root); fault != "" {
+			env.notify("warning: " + fault.Problem() + "; " + fault.Fix())
+		}
+	}
 	concernsUnit := len(env.changed) > 0 || env.StartsOrStops
 	if !concernsUnit || !daemon.CanSetState(env.Root) {
 		return

@@ -1,0 +1,90 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package lsm
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strconv"
+)
+
+// This file works around fault 22 of docs/kernel-faults.md. The cluster's listening socket gets the label of the thread that
+// makes a node local, and accepted connections inherit it. SELinux lets every program use a socket with the kernel's label.
+//
+// The label of that socket cannot be read. So sticky bits in configfs record it, and disappear together with the socket:
+// the bit of the node's directory means that the label was requested, and that of its attribute local that it was refused.
+
+// Listen calls makeLocal, which writes the attribute local in the node's directory, so that the kernel's new socket gets the
+// label. If the policy refuses that, the socket gets the usual label. Without a label, Listen only calls makeLocal.
+func Listen(label, nodeDir string, makeLocal func() error) error {
+	if label == "" {
+		return makeLocal()
+	}
+	setSticky(nodeDir) // first, so that no reader sees a new socket as an old one
+	if err := WithSocketLabel(label, makeLocal); !errors.Is(err, ErrLabelRefused) {
+		return err
+	}
+	setSticky(filepath.Join(nodeDir, "local"))
+	return makeLocal()
+}
+
+// ListenerFault says why a confined program can crash this node. It is empty if the socket is no reason for that.
+type ListenerFault string
+
+// The faults of the listening socket.
+const (
+	OldListener     ListenerFault = "old"     // an older version or ocfs2-tools has started the cluster
+	RefusedListener ListenerFault = "refused" // the policy has refused the label, so a reboot does not help
+)
+
+// Problem describes the fault.
+func (f ListenerFault) Problem() string {
+	const risk = "a service that SELinux confines can crash the node, because "
+	if f == RefusedListener {
+		return risk + "the policy has refused the kernel's label for the cluster's socket"
+	}
+	return risk + "an older o2cb or ocfs2-tools has opened the cluster's socket"
+}
+
+// Fix says what ends the fault.
+func (f ListenerFault) Fix() string {
+	if f == RefusedListener {
+		return "let the policy allow it, and reboot the node: see SELinux in install.md"
+	}
+	return "drain the node if it runs services, and reboot it"
+}
+
+// CheckListener returns the fault of the cluster's socket while SELinux enforces its policy. The node with the highest number
+// has none, because it accepts no connections.
+func CheckListener(root string) ListenerFault {
+	if !Enforcing(root) {
+		return ""
+	}
+	local, own, highest := "", 0, 0
+	nodes, _ := fs.Glob(os.DirFS(root), "sys/kernel/config/cluster/*/node/*")
+	for _, node := range nodes {
+		number, _ := strconv.Atoi(read(root, node+"/num"))
+		highest = max(highest, number)
+		if local == "" && read(root, node+"/local") == "1" {
+			local, own = filepath.Join(root, node), number
+		}
+	}
+	if local == "" || own == highest {
+		return ""
+	}
+	if dir, err := os.Stat(local); err == nil && dir.Mode()&fs.ModeSticky == 0 {
+		return OldListener
+	}
+	if attribute, err := os.Stat(local + "/local"); err == nil && attribute.Mode()&fs.ModeSticky != 0 {
+		return RefusedListener
+	}
+	return ""
+}
+
+func setSticky(path string) {
+	if info, err := os.Stat(path); err == nil {
+		_ = os.Chmod(path, info.Mode()|fs.ModeSticky) // the cluster must start even without the record
+	}
+}

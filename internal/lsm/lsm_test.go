@@ -1,0 +1,105 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package lsm
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"golang.org/x/sys/unix"
+)
+
+func write(t *testing.T, root, path, text string) {
+	t.Helper()
+	path = filepath.Join(root, path)
+	if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, []byte(text), 0o644)); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestOwnLabel(t *testing.T) {
+	for _, c := range []struct {
+		label, advice     string
+		confined, selinux bool
+	}{
+		{"", "SELinux or AppArmor", false, false},
+		{"kernel\x00", "SELinux or AppArmor", false, false}, // SELinux without a policy
+		{"unconfined\n", "SELinux or AppArmor", false, false},
+		{":lxd:shop (complain)\n", "SELinux or AppArmor", false, false},
+		{"/usr/bin/shop (enforce)\n", "the profile /usr/bin/shop;", true, false},
+		{"system_u:system_r:init_t:s0\x00", "as init_t;", true, true},
+		{"system_u:system_r:container_t:s0:c1,c2\x00", "label=disable", true, true},
+	} {
+		root := t.TempDir()
+		write(t, root, ownLabel, c.label)
+		if !strings.Contains(Advice(root), c.advice) || Confined(root) != c.confined || (KernelLabel(root) != "") != c.selinux {
+			t.Errorf("%q: advice %q, confined %t, kernel's label %q", c.label, Advice(root), Confined(root), KernelLabel(root))
+		}
+	}
+}
+
+func TestExplain(t *testing.T) {
+	err := Explain(fmt.Errorf("join: %w", Explain(unix.EACCES)))
+	want := 1
+	if os.Geteuid() != 0 || !IsRoot() {
+		want = 0
+	}
+	if strings.Count(err.Error(), Advice("/")) != want || !errors.Is(err, unix.EACCES) {
+		t.Errorf("want the advice %d times: %v", want, err)
+	}
+	if Explain(nil) != nil || Explain(unix.ENOENT) != unix.ENOENT {
+		t.Error("another error was changed")
+	}
+}
+
+func TestEnforcedProfiles(t *testing.T) {
+	root := t.TempDir()
+	write(t, root, "sys/kernel/security/apparmor/profiles", "my shop (enforce)\nb (complain)\nc (unconfined)\nd (kill)\n")
+	if got := EnforcedProfiles(root); !slices.Equal(got, []string{"my shop", "d"}) {
+		t.Errorf("got %q", got)
+	}
+}
+
+func TestCheckListener(t *testing.T) {
+	const nodes = "sys/kernel/config/cluster/web/node/"
+	root := t.TempDir()
+	want := func(when string, fault ListenerFault) {
+		t.Helper()
+		if got := CheckListener(root); got != fault {
+			t.Errorf("%s: %q, want %q", when, got, fault)
+		}
+	}
+	write(t, root, "sys/fs/selinux/enforce", "1")
+	want("offline", "")
+	write(t, root, nodes+"alpha/num", "9\n")
+	write(t, root, nodes+"alpha/local", "1\n")
+	write(t, root, nodes+"beta/num", "2\n")
+	want("with the highest number", "")
+	write(t, root, nodes+"gamma/num", "10\n")
+	want("below another node", OldListener)
+	write(t, root, "sys/fs/selinux/enforce", "0")
+	want("permissive", "")
+	write(t, root, "sys/fs/selinux/enforce", "1")
+
+	dir := filepath.Join(root, nodes, "alpha")
+	setSticky(dir)
+	want("with the label", "")
+
+	// The kernel may refuse the label itself. If it does not, this refuses the socket.
+	listens := false
+	err := Listen("no label", dir, func() error {
+		if CheckListener(root) != RefusedListener {
+			return unix.EACCES
+		}
+		listens = true
+		return nil
+	})
+	if err != nil || !listens {
+		t.Errorf("after a refusal: listens %t, %v", listens, err)
+	}
+}

@@ -1,0 +1,44 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package doctor
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/o2cb-go/o2cb/internal/lsm"
+	"github.com/o2cb-go/o2cb/internal/shellword"
+	"github.com/o2cb-go/o2cb/libo2cb"
+)
+
+// confinement examines SELinux and AppArmor. See fault 22 in docs/kernel-faults.md.
+func (e *examination) confinement(context.Context) []Result {
+	results := oldListener(e.status)
+	if fault := lsm.ListenerFault(e.status.SocketLabel); fault == lsm.RefusedListener {
+		results = append(results, Result{"kernel", Warning, "socket-label-refused", "", fault.Problem(), fault.Fix()})
+	}
+	if lsm.Enforcing(e.root) {
+		for _, path := range lsm.UnlabeledVolumes(e.root) {
+			fix := "type on every node: restorecon " + shellword.Quote(path)
+			if e.status.SocketLabel != "" { // restorecon is confined too
+				fix = "after the reboot, " + fix
+			}
+			results = append(results, Result{"volumes", Warning, "volume-unlabeled", path,
+				path + " has no SELinux label on this node, so a confined service cannot use it", fix})
+		}
+	}
+	// This is no warning, because Debian enforces some profiles by default, and their rules cannot be read from the kernel.
+	if count := len(lsm.EnforcedProfiles(e.root)); count > 0 {
+		results = append(results, passed("kernel", fmt.Sprintf("AppArmor enforces profiles (%d). If one denies TCP, "+
+			"its program can crash this node by using a volume: see AppArmor in security.md", count)))
+	}
+	return results
+}
+
+// oldListener reports a socket that the next start of the cluster would label.
+func oldListener(s libo2cb.Status) []Result {
+	if fault := lsm.ListenerFault(s.SocketLabel); fault == lsm.OldListener {
+		return []Result{{"kernel", Warning, "socket-label-old", "", fault.Problem(), fault.Fix()}}
+	}
+	return nil
+}
