@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/internal/linux"
+	"github.com/o2cb-go/o2cb/internal/lsm"
 	"github.com/o2cb-go/o2cb/internal/thread"
 )
 
@@ -75,7 +76,7 @@ func takeShared(dir int, name *byte, flags int) (fd int, created bool, err error
 			}
 		}
 	})
-	if err == unix.EACCES {
+	if err == unix.EACCES && !lsm.IsRoot() {
 		err = fmt.Errorf("%w; if this user is in O2CB_LOCK_GROUP, root restores the group's permissions with: o2cb_ctl load", err)
 	}
 	return fd, created, err

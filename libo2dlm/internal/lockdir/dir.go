@@ -21,6 +21,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/internal/dlmfs"
 	"github.com/o2cb-go/o2cb/internal/linux"
+	"github.com/o2cb-go/o2cb/internal/lsm"
 	"github.com/o2cb-go/o2cb/libo2dlm/internal/claim"
 	"github.com/o2cb-go/o2cb/libo2dlm/internal/lockfd"
 	"github.com/o2cb-go/o2cb/libo2dlm/internal/waitthread"
@@ -121,7 +122,7 @@ func Open(mount, domain string, singleNode bool) (int, error) {
 		case unix.ENOTDIR, unix.ELOOP:
 			return -1, fmt.Errorf("not a directory: %w", err)
 		default:
-			if err == unix.EACCES && !singleNode {
+			if err == unix.EACCES && !singleNode && !lsm.IsRoot() {
 				return -1, fmt.Errorf("open: %w; %s", err, groupAdvice)
 			}
 			return -1, fmt.Errorf("open: %w", err)
@@ -146,7 +147,7 @@ func makeDomain(root int, domain string, singleNode bool) error {
 func openRoot(mount string, singleNode bool) (int, error) {
 	root, err := lockfd.OpenPath(unix.AT_FDCWD, mount, 0)
 	if err != nil {
-		if singleNode {
+		if singleNode || err == unix.EACCES {
 			return -1, fmt.Errorf("open %s: %w", mount, err)
 		}
 		return -1, fmt.Errorf("open %s: %w; to mount dlmfs type: o2cb_ctl load", mount, err)
@@ -189,7 +190,7 @@ func mkdirError(err error, singleNode bool) error {
 	case err == unix.EINVAL:
 		return fmt.Errorf("mkdir: %w: %w; type: o2cb_ctl online, and if that does not start one: "+
 			"o2cb_ctl heartbeat start DEVICE", err, lockfd.ErrOffline)
-	case err == unix.EACCES || err == unix.EPERM:
+	case (err == unix.EACCES || err == unix.EPERM) && !lsm.IsRoot():
 		return fmt.Errorf("mkdir: %w: joining a domain needs write permission in the mount point; %s", err, groupAdvice)
 	case err == unix.EROFS:
 		return fmt.Errorf("mkdir: %w; add the mount point of dlmfs to ReadWritePaths= of the unit, or mount it writable in the container", err)
