@@ -40,6 +40,7 @@ func (d *daemon) setUpCluster(saved *state) {
 		RegionsFile:  regions,
 		Log:          d.Log,
 		Fence:        confirm,
+		Hazard:       d.hazard,
 		Network:      network,
 		Vacate: func(lost bool) (free bool) {
 			d.inLoop(func() { free = d.placement.Vacate(lost) })

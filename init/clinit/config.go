@@ -12,6 +12,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/init/clinit/internal/member"
 	"github.com/o2cb-go/o2cb/init/clinit/owner"
+	"github.com/o2cb-go/o2cb/internal/lsm"
 	"github.com/o2cb-go/o2cb/internal/procfs"
 	"github.com/o2cb-go/o2cb/libo2cb/reset"
 	"github.com/o2cb-go/o2cb/libo2cb/stall"
@@ -60,6 +61,7 @@ type Config struct {
 	members        func() []string                              // the names of all nodes; nil: they are not known
 	stallWatcher   func(ctx context.Context, tell func(string)) // reports when the cluster stalls
 	overload       func() string                                // returns why this machine is overloaded, or ""
+	hazard         func() string                                // returns why the start of a group could crash this node, or ""
 	networkWatcher func(tell func(witness.Report))              // replaces the witness in tests
 }
 
@@ -139,10 +141,18 @@ func (c Config) withClusterDefaults() Config {
 		c.stallWatcher = stall.Watch
 	}
 	if system {
-		c.overload = procfs.New("/").Overload
+		c.overload, c.hazard = procfs.New("/").Overload, socketHazard
 	}
 	if c.members == nil {
 		c.members = member.KernelNodes
 	}
 	return c
+}
+
+// socketHazard reports the time between an upgrade and the next reboot on a node with SELinux.
+func socketHazard() string {
+	if fault := lsm.CheckListener("/"); fault == lsm.OldListener {
+		return "no group starts until a reboot: " + fault.Problem()
+	}
+	return ""
 }

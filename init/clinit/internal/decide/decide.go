@@ -380,6 +380,8 @@ func mayRun(f *Facts, m *Memory) Decision {
 		return Decision{State: Held, Why: IsFrozen}
 	case member.Split:
 		return Decision{State: Ineligible, Why: DomainSplit}
+	case member.Hazard != "":
+		return Decision{State: Ineligible, Why: Unable, Detail: member.Hazard}
 	case m.Barred:
 		return Decision{State: Ineligible, Why: IsBarred, Detail: m.Cause}
 	case desired.Level == "":

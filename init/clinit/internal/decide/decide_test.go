@@ -59,6 +59,11 @@ func TestDecide(t *testing.T) {
 		{"drained, and a frozen group runs with it", func(f *Facts, _ *Memory) { mine(f, "run"); f.Member.Drained, f.Pinned = true, true }, Running, NoReason, Nothing, 0},
 		{"tested", func(f *Facts, _ *Memory) { mine(f, "test") }, Starting, NoReason, SetLevel, 0},
 		{"it runs", func(f *Facts, _ *Memory) { mine(f, "run") }, Running, NoReason, Nothing, 0},
+		{"free, and a start could crash the node", func(f *Facts, _ *Memory) { f.Member.Hazard = "old socket" }, Ineligible, Unable, Nothing, 0},
+		{"it runs despite that", func(f *Facts, _ *Memory) { mine(f, "run"); f.Member.Hazard = "old socket" }, Running, NoReason, Nothing, 0},
+		{"its daemon restarts despite that", func(f *Facts, _ *Memory) {
+			f.Local, f.Member.Hazard = group.View{Level: "run", Used: true}, "old socket"
+		}, Acquiring, NoReason, Acquire, 0},
 		{"free in a split domain", func(f *Facts, _ *Memory) { f.Member.Split = true }, Ineligible, DomainSplit, Nothing, 0},
 		{"tested in a split domain", func(f *Facts, _ *Memory) { mine(f, "test"); f.Member.Split = true }, Leaving, DomainSplit, Halt, 0},
 		{"it runs in a split domain", func(f *Facts, _ *Memory) { mine(f, "run"); f.Member.Split = true }, Running, NoReason, Nothing, 0},

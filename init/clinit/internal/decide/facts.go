@@ -105,13 +105,14 @@ type Member struct {
 	Missing      []string      // nodes whose daemon is not in the cluster
 	Alone        bool          // no other node is present
 	Drained      bool
-	Halted       bool // all cluster groups are to stop
-	CutOff       bool // no known connection answers this node
-	Isolated     bool // CutOff for some time, while another node has a known connection that answers
-	Stalled      bool // a node is being recovered or the disk does not answer, so services block through no fault of their own
-	Split        bool // the lock domain is split, so any group may run on another node
-	HasStandby   bool // another node is known to be able to take the group
-	ShuttingDown bool // this daemon shuts down for good
+	Halted       bool   // all cluster groups are to stop
+	CutOff       bool   // no known connection answers this node
+	Isolated     bool   // CutOff for some time, while another node has a known connection that answers
+	Stalled      bool   // a node is being recovered or the disk does not answer, so services block through no fault of their own
+	Split        bool   // the lock domain is split, so any group may run on another node
+	Hazard       string // why the start of a group could crash this node; a running group stays
+	HasStandby   bool   // another node is known to be able to take the group
+	ShuttingDown bool   // this daemon shuts down for good
 }
 
 // Memory is what a node remembers about a group between decisions. The state file keeps it across a restart or an

@@ -51,6 +51,8 @@ type Options struct {
 	// Vacate reports whether no cluster group is left on this node. If lost is set, the node has lost its heartbeat, and
 	// Vacate must kill the groups first.
 	Vacate func(lost bool) bool
+	// Hazard returns the value for View.Hazard. It may be nil.
+	Hazard func() string
 	// Fence returns when no dead node can write to this node's disks; see Confirm in package fence. It may be nil.
 	Fence func(ctx context.Context, report func(string)) error
 }

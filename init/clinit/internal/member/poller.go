@@ -115,6 +115,10 @@ func (pl *poller) poll(p Plan) {
 	if pl.polls%slowPolls == 0 {
 		kind = slowPoll
 	}
+	if kind == slowPoll && pl.Hazard != nil { // the first poll is a slow one, so this precedes every start
+		hazard := pl.Hazard()
+		pl.update(func(v *View) { v.Hazard = hazard })
+	}
 	pl.polls++
 	pl.holdLocalLocks(p.Local)
 	pl.republish()

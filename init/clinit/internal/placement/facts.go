@@ -68,7 +68,7 @@ func (p *Placement) facts(name string) decide.Facts {
 		},
 	}
 	f.Member.Stalled, f.Member.HasStandby = p.stall != "", p.hasStandby(policy)
-	f.Member.Split = len(v.Split) > 0
+	f.Member.Split, f.Member.Hazard = len(v.Split) > 0, v.Hazard
 	f.Table.Excluded, f.Table.HasColocated = !policy.Allows(p.Node), len(p.index.colocated[name]) > 0
 	f.Table.UnknownNode = slices.ContainsFunc(policy.Only, func(node string) bool { return !hasNode(v.All, node) })
 	allowed := p.table.Restarts(name)
