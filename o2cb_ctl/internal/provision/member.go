@@ -168,7 +168,16 @@ func (s *session) addMember(ctx context.Context, m *members, word string) error 
 	if added.clinit.Table != "" || len(added.clinit.Packages) > 0 {
 		steps = append(steps, Step{[]string{n.name}, describeClinit(added.clinit)})
 	}
-	return s.change(ctx, steps, false, n.name+" is in the cluster "+s.r.cluster, func() error {
+	var labelings []labeling
+	for _, member := range m.all {
+		for _, mount := range added.mounts {
+			labelings = append(labelings, missingLabels(member, mount.Path)...)
+		}
+	}
+	return s.change(ctx, addLabelSteps(steps, labelings), false, n.name+" is in the cluster "+s.r.cluster, func() error {
+		if err := setLabels(ctx, labelings); err != nil {
+			return err
+		}
 		return s.join(ctx, m, added, text)
 	})
 }

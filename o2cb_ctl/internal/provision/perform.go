@@ -183,8 +183,8 @@ func (p plan) run(ctx context.Context, s *session, nodes []*node) error {
 			defer done()
 		}
 	}
-	if len(p.mount) == 0 {
-		return nil
+	if err := setLabels(ctx, p.selinux); err != nil || len(p.mount) == 0 {
+		return err
 	}
 	err = do(ctx, p.mount, machine.StepMount, machine.Mounting{Disk: r.disk, UUID: uuid, Path: r.mount})
 	if err != nil {

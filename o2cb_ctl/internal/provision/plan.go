@@ -37,6 +37,7 @@ type plan struct {
 	slots    int
 	label    string
 	mount    []*node // that do not have the volume mounted, or not at each boot
+	selinux  []labeling
 	fencing  fencingPlan
 	watchdog []*node // whose setting of watchdog fencing changes
 	prepare  []preparation
@@ -77,6 +78,7 @@ func newPlan(r request, nodes []*node) (plan, error) {
 		if n.facts.Mount.Device == "" || n.facts.Mount.Line == nil {
 			p.mount = append(p.mount, n)
 		}
+		p.selinux = append(p.selinux, missingLabels(n, n.facts.Mount.Real)...)
 	}
 	p.foreign = !p.format && nodes[0].facts.Disk.Volume.Foreign
 	if p.slots == 0 {
@@ -153,7 +155,7 @@ func (p plan) steps(r request, nodes []*node) []Step {
 		steps = append(steps, Step{namesOf(p.mount), fmt.Sprintf("mount %s on %s, now and at each boot",
 			r.disk, r.mount)})
 	}
-	return steps
+	return addLabelSteps(steps, p.selinux)
 }
 
 // content says what is on the disk that would be lost.

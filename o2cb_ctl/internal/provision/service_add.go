@@ -103,22 +103,8 @@ func (a *addition) look(ctx context.Context) (found problems, err error) {
 	}
 	a.checkAccounts(&found)
 	a.checkDrained(&found)
+	a.checkJoined(&found)
 	return found, nil
-}
-
-// checkDrained refuses a new group if all nodes that may run it are drained.
-func (a *addition) checkDrained(found *problems) {
-	var drained []string
-	for _, t := range a.tables {
-		if t.Report != nil && t.Report.Cluster != nil {
-			drained = append(drained, t.Report.Cluster.Drained...)
-		}
-	}
-	isAvailable := func(n *node) bool { return a.allows(n) && !slices.Contains(drained, n.name) }
-	if at := slices.IndexFunc(a.all, a.allows); at >= 0 && a.isNew() && !slices.ContainsFunc(a.all, isAvailable) {
-		name := a.all[at].name
-		found.add(name, "it is drained, and no other node could run "+a.group, "clinit undrain "+name)
-	}
 }
 
 // isNew reports whether no node has the group yet.
@@ -232,8 +218,10 @@ func lineOf(text string, number int) string {
 func (a *addition) checkNode(n *node, found *problems) {
 	t := a.tables[n]
 	blocked := len(t.facts.Obstacles) > 0
-	if o := t.facts.NoCgroups; o != nil {
-		found.add(n.name, o.What, o.Fix)
+	for _, o := range []*clinit.Obstacle{t.facts.NoCgroups, t.facts.SELinux} {
+		if o != nil {
+			found.add(n.name, o.What, o.Fix)
+		}
 	}
 	for _, u := range t.facts.Units {
 		if u.ID != u.Name { // disabling it would remove the alias

@@ -20,6 +20,7 @@ import (
 	"github.com/o2cb-go/o2cb/internal/fixture"
 	"github.com/o2cb-go/o2cb/internal/libvirt/guestlock"
 	"github.com/o2cb-go/o2cb/internal/logtext"
+	"github.com/o2cb-go/o2cb/internal/problemcode"
 	"github.com/o2cb-go/o2cb/internal/trust"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
@@ -88,6 +89,19 @@ func withCgroups(types string) func(*site) {
 	}
 }
 
+func withOldSocket(s *site) {
+	const nodes = "/sys/kernel/config/cluster/web/node/"
+	for path, text := range map[string]string{"/sys/fs/selinux/enforce": "1", nodes + "beta/local": "1", nodes + "beta/num": "1", nodes + "alpha/num": "2"} {
+		s.writeOn("beta", path, text)
+	}
+}
+
+func withDaemonOutside(s *site) {
+	g := clinit.GroupReport{Waits: "outside", WaitsCode: problemcode.NotJoined, Nowhere: true, Cluster: &clinit.ClusterReport{}}
+	g.Name, g.State = "db", clinit.Waiting
+	s.answers["look-daemon beta"] = &clinit.Report{Syntax: 1, Groups: []clinit.GroupReport{g}}
+}
+
 func withActiveAgent(s *site) {
 	s.skipTableCheck()
 	s.t.Setenv("OCF_ROOT", s.dir)
@@ -136,6 +150,10 @@ func TestAddServiceRefuses(t *testing.T) {
 			"beta", "users other than root", "chmod go-w"},
 
 		"no cgroup2": {server, withCgroups("nodev\tcgroup\n"), "beta", "its kernel lacks", "CONFIG_CGROUPS"},
+		"old socket": {server, withOldSocket, "beta", "SELinux confines can crash", "reboot"},
+		"no heartbeat": {server + ", only beta", func(s *site) { s.answers["look-service beta"] = machine.ServiceFacts{NoHeartbeat: true} },
+			"beta", "no heartbeat runs", "mount a volume"},
+		"no daemon has joined": {server + ", only beta", withDaemonOutside, "beta", "has not joined", "journalctl -u clinit"},
 		"drained": {server + ", only beta", func(s *site) { s.daemons["beta"].Cluster = &clinit.Membership{Drained: []string{"beta"}} },
 			"beta", "no other node could run web", "clinit undrain beta"},
 

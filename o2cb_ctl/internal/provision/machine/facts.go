@@ -13,6 +13,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/init/clinit/build"
 	"github.com/o2cb-go/o2cb/internal/blockdev"
+	"github.com/o2cb-go/o2cb/internal/lsm"
 	"github.com/o2cb-go/o2cb/internal/smallfile"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/fence"
@@ -55,6 +56,7 @@ type Facts struct {
 	Mount     MountPoint
 
 	Untrusted  []Note      `json:",omitempty"` // what other users can change, although root obeys it
+	Unlabeled  []string    `json:",omitempty"` // the mount points of volumes without an SELinux label
 	Unprepared Preparation // what it lacks; empty from a version without that step
 	NoSysctl   bool        // it has neither systemd nor sysctl(8), so a boot sets no sysctls
 }
@@ -65,12 +67,13 @@ const Port = "7777"
 // Look returns what this machine has.
 func (m *Machine) Look(ctx context.Context, q Question) (Facts, error) {
 	f := Facts{
-		Version:  cli.Version(),
-		Revision: Revision,
-		Power:    true,
-		Services: true,
-		Clock:    time.Now(),
-		Names:    map[string][]netip.Addr{},
+		Version:   cli.Version(),
+		Revision:  Revision,
+		Power:     true,
+		Services:  true,
+		Clock:     time.Now(),
+		Unlabeled: lsm.UnlabeledVolumes(m.root),
+		Names:     map[string][]netip.Addr{},
 	}
 	var err error
 	if f.Hostname, err = os.Hostname(); err != nil {

@@ -39,11 +39,13 @@ type Service struct {
 
 // ServiceFacts is the answer of LookAtService.
 type ServiceFacts struct {
-	Units      []Unit
-	Interfaces []string // for each address, such as "192.0.2.80/24 on eth0"
-	Obstacles  []clinit.Obstacle
-	Pacemaker  bool             `json:",omitempty"` // it runs, or starts at boot
-	NoCgroups  *clinit.Obstacle `json:",omitempty"` // why the machine can run no cluster group
+	Units       []Unit
+	Interfaces  []string // for each address, such as "192.0.2.80/24 on eth0"
+	Obstacles   []clinit.Obstacle
+	Pacemaker   bool             `json:",omitempty"` // it runs, or starts at boot
+	NoCgroups   *clinit.Obstacle `json:",omitempty"` // why the machine can run no cluster group
+	SELinux     *clinit.Obstacle `json:",omitempty"` // likewise
+	NoHeartbeat bool             `json:",omitempty"`
 }
 
 // LookAtService returns what a machine has of a service, and what is in its way there.
@@ -51,7 +53,10 @@ func (m *Machine) LookAtService(ctx context.Context, s Service) (f ServiceFacts,
 	for _, note := range m.untrusted(ctx) {
 		f.Obstacles = append(f.Obstacles, clinit.Obstacle{What: note.What, Fix: note.Fix})
 	}
-	f.NoCgroups = m.checkCgroups()
+	f.NoCgroups, f.SELinux = m.checkCgroups(), m.checkSELinux(ctx)
+	if c, err := m.manager().Registered(); err == nil && c != nil {
+		f.NoHeartbeat = len(c.Regions) == 0
+	}
 	for _, name := range s.Units {
 		u, err := m.lookAtUnit(ctx, name)
 		if err != nil {

@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package provision
+
+import (
+	"slices"
+
+	"github.com/o2cb-go/o2cb/init/clinit"
+	"github.com/o2cb-go/o2cb/internal/problemcode"
+)
+
+// This file refuses a new group that no node would start, before its service is stopped.
+
+// checkDrained refuses a new group if all nodes that may run it are drained.
+func (a *addition) checkDrained(found *problems) {
+	var drained []string
+	for _, t := range a.tables {
+		if t.Report != nil && t.Report.Cluster != nil {
+			drained = append(drained, t.Report.Cluster.Drained...)
+		}
+	}
+	isAvailable := func(n *node) bool { return a.allows(n) && !slices.Contains(drained, n.name) }
+	if at := slices.IndexFunc(a.all, a.allows); at >= 0 && a.isNew() && !slices.ContainsFunc(a.all, isAvailable) {
+		name := a.all[at].name
+		found.add(name, "it is drained, and no other node could run "+a.group, "clinit undrain "+name)
+	}
+}
+
+// checkJoined refuses a new group if no daemon that may run it can join the cluster.
+func (a *addition) checkJoined(found *problems) {
+	var outside problems
+	isOutside := func(p clinit.Problem) bool { return p.Code == problemcode.NotJoined }
+	for _, n := range a.all {
+		switch t := a.tables[n]; {
+		case !a.allows(n):
+		case t.facts.NoHeartbeat:
+			outside.add(n.name, "no heartbeat runs, so clinit cannot join the cluster",
+				"mount a volume there, or type there: o2cb_ctl heartbeat start DEVICE")
+		case t.Report != nil && slices.ContainsFunc(t.Report.Problems(), isOutside):
+			outside.add(n.name, "clinit runs, but has not joined the cluster", "its log says why; type there: journalctl -u clinit")
+		default:
+			return
+		}
+	}
+	if a.isNew() && len(*found) == 0 { // another problem, such as an unmounted volume, is the better explanation
+		*found = outside
+	}
+}
