@@ -52,6 +52,9 @@ elif [ -d /run/systemd/system ]; then
 fi
 udevadm control --reload >/dev/null 2>&1 || :
 /usr/lib/o2cb/fence-service restart || :
+if grep -qsx 1 /sys/fs/selinux/enforce && timeout 20 /usr/lib/o2cb/sbin/o2cb_ctl status --json 2>/dev/null | grep -q '"socket-label-old"'; then
+	echo "o2cb: reboot this node. Until then, a service that SELinux confines can crash it, and clinit starts no cluster group here" >&2
+fi
 
 %preun
 # The cluster and what is mounted stay up.
@@ -127,6 +130,7 @@ systemctl --no-reload $volumes o2cb-volumes.service >/dev/null 2>&1 || :
 /usr/lib/o2cb/mount-helper
 /usr/lib/o2cb/names
 /usr/lib/o2cb/sbin
+/usr/libexec/o2cb
 %doc /usr/lib/o2cb/man
 /usr/lib/systemd/system/*
 /usr/lib/systemd/system-generators/*

@@ -204,6 +204,9 @@ const (
 // script returns the hook. It is not a link to the program, because it must keep working after the
 // package was removed or downgraded: libvirt kills every guest whose "reconnect" fails.
 func script(program string) []byte {
+	if program == "/usr/libexec/o2cb/sbin/o2cb_ctl" { // the rpm has a link to it, at the only path that its older versions have
+		program = "/usr/lib/o2cb/sbin/o2cb_ctl"
+	}
 	run := `"$program"`
 	if dir := filepath.Dir(program); dir != "/usr/sbin" && dir != "/usr/bin" {
 		run = "/usr/bin/env " + run // libvirtd's AppArmor profile allows only programs in these directories

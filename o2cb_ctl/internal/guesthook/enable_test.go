@@ -168,3 +168,10 @@ func TestScriptFailsOnlyToRefuse(t *testing.T) {
 		}
 	}
 }
+
+// TestScriptOfRPM: after a downgrade, a hook that names /usr/libexec would start guests without locks.
+func TestScriptOfRPM(t *testing.T) {
+	if text := string(script("/usr/libexec/o2cb/sbin/o2cb_ctl")); !strings.Contains(text, "program='/usr/lib/o2cb/sbin/o2cb_ctl'") {
+		t.Error(text)
+	}
+}

@@ -64,7 +64,7 @@ boots() {
 }
 whose() {
 	if [ ! -e "$1" ]; then [ -L "$1" ] && echo dangling || echo none; return; fi
-	case $(readlink -f "$1") in /usr/lib/o2cb/* | */o2cb-*.service) echo ours ;; *) echo theirs ;; esac
+	case $(readlink -f "$1") in /usr/lib/o2cb/* | /usr/libexec/o2cb/* | */o2cb-*.service) echo ours ;; *) echo theirs ;; esac
 }
 row() { printf '%-15s| %-6s| %-8s| %-6s| %-8s| %-9s| %-7s| %-8s| %-12s| %s\n' "$@" | sed 's/ *$//' >&3; }
 step() {
@@ -120,6 +120,6 @@ for enabled in "o2cb ocfs2" o2cb ocfs2; do
 	step 'remove ours' change -e o2cb
 	rm -f /etc/sysconfig/o2cb
 done
-echo "left behind: $(find /usr/bin /usr/sbin /usr/share/man /usr/lib/systemd /usr/lib/o2cb /etc/init.d /etc/systemd -name '*o2*b*' -o -name clstat | xargs)" >&3
+echo "left behind: $(find /usr/bin /usr/sbin /usr/share/man /usr/lib/systemd /usr/lib/o2cb /usr/libexec /etc/init.d /etc/systemd -name '*o2*b*' -o -name clstat | xargs)" >&3
 grep -iE 'warning|error|fail|not found' "$work/log" >&3
 exit 0
