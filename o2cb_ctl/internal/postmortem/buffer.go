@@ -7,27 +7,37 @@ import (
 	"strings"
 	"time"
 
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/postmortem/catalog"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/postmortem/logline"
 )
 
-// This file recognises fault 21 of docs/kernel-faults.md: requests to a silent node fill a send buffer.
+// This file recognises the failed sends of docs/kernel-faults.md. In fault 21, requests to a silent node fill a send buffer.
+// In fault 22, a security module denies a request.
 
 const enlargeBuffers = "Enlarge the send buffers on each node: o2cb_ctl doctor prints the command. This is fault 21 in kernel-faults.md."
 
 // suggestsFullBuffer reports whether a full send buffer can have caused an end at that time.
 func (b *boot) suggestsFullBuffer(v *Verdict, at logline.Time) bool {
-	switch {
-	case v.Cause == Disk:
+	if v.Cause == Disk {
 		return !v.ioErrors && !v.peersClosed && b.heartbeatStoppedAtDeath(at, v.silence)
-	case v.Cause == Oops, v.Cause == Panic && v.afterOops:
-		oops, function := b.lastOops()
-		return oops != nil && isInClusterStack(oops.text, function) && slices.ContainsFunc(b.events, func(e event) bool {
-			elapsed, known := oops.at.Since(e.at)
-			// A signal (ERESTARTSYS) can interrupt a send only while it waits for the buffer.
-			return (!known || elapsed.Abs() <= endGrace) && strings.HasPrefix(e.text, "sendmsg returned -512 ")
-		})
 	}
-	return false
+	// A signal (ERESTARTSYS) can interrupt a send only while it waits for the buffer.
+	return b.crashedAfterSend(v, at, "-512")
+}
+
+// crashedAfterSend reports whether the cluster stack crashed right after a send had failed with that result.
+func (b *boot) crashedAfterSend(v *Verdict, at logline.Time, result string) bool {
+	switch oops, function := b.lastOops(); {
+	case v.Cause == Panic && v.reason == "BUG!": // an architecture without a trap for BUG() prints no oops
+	case (v.Cause == Oops || v.Cause == Panic && v.afterOops) && oops != nil && isInClusterStack(oops.text, function):
+		at = oops.at
+	default:
+		return false
+	}
+	return slices.ContainsFunc(b.events, func(e event) bool {
+		elapsed, known := at.Since(e.at)
+		return (!known || elapsed.Abs() <= endGrace) && strings.HasPrefix(e.text, "sendmsg returned "+result+" ")
+	})
 }
 
 // heartbeatStoppedAtDeath reports whether a silence of the heartbeat began when the kernel gave up a node.
@@ -52,4 +62,10 @@ func (v *Verdict) describeFullBuffer() {
 	}
 	v.Summary += ". A program got a signal while its request waited for the full send buffer to a silent node"
 	v.Fix = enlargeBuffers
+}
+
+// describeDeniedSend adds to the summary, and replaces the fix.
+func (v *Verdict) describeDeniedSend() {
+	v.Summary += ". A confined program needed a cluster lock, and SELinux or AppArmor denied the request that the kernel sent in its name"
+	v.Fix = catalog.AllowSends
 }

@@ -41,3 +41,29 @@ func TestFullBuffer(t *testing.T) {
 		}
 	}
 }
+
+func TestDeniedSend(t *testing.T) {
+	const (
+		denied = "(shop,811,0):o2net_send_tcp_msg:954 ERROR: sendmsg returned -13 instead of 96"
+		bug    = "kernel BUG at fs/ocfs2/dlm/dlmmaster.c:1342!"
+		panics = "Kernel panic - not syncing: Fatal exception"
+	)
+	at := kernelMessage
+	for name, c := range map[string]struct {
+		log   []testLine
+		named bool
+	}{
+		"an oops":         {[]testLine{at(500, denied), at(500, bug)}, true},
+		"a panic":         {[]testLine{at(500, denied), at(500, bug), at(500, panics)}, true},
+		"only the panic":  {[]testLine{at(500, denied), at(500, "Kernel panic - not syncing: BUG!")}, true},
+		"another error":   {[]testLine{at(500, strings.Replace(denied, "-13", "-131", 1)), at(500, bug)}, false},
+		"an older denial": {[]testLine{at(400, denied), at(900, bug)}, false},
+	} {
+		for _, format := range []string{"journalctl", "console with callers"} {
+			v := verdict(t, formats[format](slices.Concat(before, c.log)))
+			if strings.Contains(v.Summary, "SELinux or AppArmor") != c.named || strings.Contains(v.Fix, "fault 22") != c.named {
+				t.Errorf("%s, %s: %s\n%s", name, format, v.Summary, v.Fix)
+			}
+		}
+	}
+}

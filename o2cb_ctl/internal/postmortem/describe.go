@@ -32,6 +32,7 @@ type facts struct {
 	peersClosed bool          // the other nodes closed their connections to this one
 
 	fullBuffer bool // see suggestsFullBuffer
+	deniedSend bool // a send failed with EACCES before the crash
 
 	witness WitnessMode // the present setting of the node
 
@@ -142,6 +143,9 @@ func (v *Verdict) describe() {
 	}
 	if v.fullBuffer && slices.Contains([]Cause{Disk, Oops, Panic}, v.Cause) { // the logs of other nodes can change the cause
 		v.describeFullBuffer()
+	}
+	if v.deniedSend && (v.Cause == Oops || v.Cause == Panic) {
+		v.describeDeniedSend()
 	}
 	if v.Fenced != nil {
 		v.describeFenced(name, at)

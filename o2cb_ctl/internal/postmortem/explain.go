@@ -65,7 +65,7 @@ func (b *boot) explain() Verdict {
 		v.Cause, v.Certain, v.clusterBusy = Reboot, true, true
 	}
 	b.checkDeclaredDead(&v, at)
-	v.fullBuffer = b.suggestsFullBuffer(&v, at)
+	v.fullBuffer, v.deniedSend = b.suggestsFullBuffer(&v, at), b.crashedAfterSend(&v, at, "-13")
 	if v.IsRunning() && b.ownFence() == nil {
 		v.finding = b.mainFinding()
 	} else if v.Cause == Silent || v.Cause == Reboot {

@@ -32,6 +32,9 @@ type Entry struct {
 	Meaning, Fix string
 }
 
+// AllowSends is the fix for a lock request that a security module has denied.
+const AllowSends = "With AppArmor, allow TCP in the program's profile; with SELinux, type o2cb_ctl doctor (fault 22 in kernel-faults.md)."
+
 // A rule gives an entry to the messages that match both of its patterns. A pattern is a list of
 // alternatives separated by "|". Each is a fragment to find, in which "*" stands for any text.
 // The alternative "#5" finds the error number -5.

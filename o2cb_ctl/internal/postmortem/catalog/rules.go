@@ -117,6 +117,8 @@ var networkRules = []rule{
 		"Check that this host has the address in cluster.conf, and that the port is free: o2cb_ctl doctor."},
 	{ocfs2Only, "while creating socket|unable to create socket", Resource,
 		"The kernel could not create a socket for the cluster.", ""},
+	{ocfs2Only, "sendmsg returned -13 ", Config,
+		"SELinux or AppArmor denied a lock request of a confined program, which can crash the kernel.", AllowSends},
 	{ocfs2Only, "setting TCP_NODELAY failed|sendmsg returned|sendpage of size|TCP stack not ready", Network,
 		"The kernel could not send on the connection to another node.", checkPeer},
 	{ocfs2Only, "onnected to node|ccepted connection from", Info,
