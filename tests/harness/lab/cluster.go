@@ -134,7 +134,7 @@ func makeDisks(dir string, specs []diskSpec) ([]string, error) {
 	return files, nil
 }
 
-// makeRoots makes the disks of KeepRoot, each with an empty file system.
+// makeRoots makes the disks of KeepRoot and WholeRoot.
 func (c *Cluster) makeRoots(dir string) ([]string, error) {
 	if c.config.rootSize == 0 {
 		return nil, nil
@@ -153,6 +153,9 @@ func (c *Cluster) makeRoots(dir string) ([]string, error) {
 	}
 	for _, file := range files {
 		cmd := exec.Command(mkfs, "-q", "-F", file)
+		if c.config.wholeRoot != "" {
+			cmd.Args = append(cmd.Args, "-d", c.config.wholeRoot)
+		}
 		cmd.Env = c.packages.env(mkfs)
 		if out, err := cmd.CombinedOutput(); err != nil {
 			return nil, fmt.Errorf("%s: %w: %s", cmd, err, out)

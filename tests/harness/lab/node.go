@@ -199,6 +199,7 @@ func (n *Node) hardware(init []string) (hardware, error) {
 		return hardware{}, err
 	}
 	b := &wire.Boot{Hostname: n.name, Address: n.Addr(), Repository: repository, Files: files, Init: init, TimerSlack: c.config.timerSlack}
+	b.WholeRoot = c.config.wholeRoot != ""
 	b.Unreadable = unreadable(cmp.Or(c.config.userland, "/"))
 	unpacked, err := findPackages()
 	if err != nil {

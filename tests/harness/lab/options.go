@@ -27,6 +27,8 @@ type config struct {
 	runLimit     time.Duration
 	userland     string // directory of another root than the host's; "" for that
 	rootSize     int64  // bytes of the disk that keeps what a node writes to its root; 0: memory
+	wholeRoot    string // directory that is copied to that disk; "": the disk has only the changes
+	selinux      bool
 	lastWords    bool
 	writeCache   bool
 	kernelDir    string // unpacked packages with the stock kernel; "" for the lab's own
@@ -161,6 +163,23 @@ func Userland(dir string) Option {
 			return fmt.Errorf("userland: %s is not the root of a system", abs)
 		}
 		c.userland = abs
+		return nil
+	}
+}
+
+// WholeRoot is like KeepRoot, but each disk starts with a copy of the root in a directory, including its extended
+// attributes. SELinux needs that. The root must have the kernel's modules, and the nodes do not see the repository.
+func WholeRoot(dir, size string) Option {
+	return func(c *config) error {
+		c.wholeRoot = dir
+		return KeepRoot(size)(c)
+	}
+}
+
+// SELinux boots Debian's stock kernel with SELinux in place of AppArmor. User Mode Linux always has SELinux.
+func SELinux() Option {
+	return func(c *config) error {
+		c.selinux = true
 		return nil
 	}
 }

@@ -38,6 +38,7 @@ type qemu struct {
 	env       []string
 	cacheMode string // of the shared disks
 	load      []string
+	security  string // a parameter of the kernel, or ""
 	userland  string // of the nodes; "" for the host's
 }
 
@@ -77,6 +78,9 @@ func newQEMU(p packages, conf *config) (*qemu, error) {
 	}
 	q := &qemu{packages: p, emulator: emulator, kernel: kernel, tree: trees[0], guestTree: source.guestPath(trees[0]),
 		cacheMode: "writethrough", load: load, userland: conf.userland}
+	if conf.selinux {
+		q.security = " security=selinux"
+	}
 	if conf.writeCache {
 		variable, err := preload(p, "cache")
 		if err != nil {
@@ -125,7 +129,7 @@ func (q *qemu) program(h hardware) program {
 		// What protects nobody here and is slow to emulate: mitigations, the self-tests of
 		// ciphers, and the firmware's word on which device has which interrupt.
 		// With random addresses QEMU would translate the C library again for each program.
-		"-append", fmt.Sprintf("console=ttyS0 quiet panic=%d mitigations=off cryptomgr.notests acpi=noirq no_timer_check norandmaps net.ifnames=0 rdinit=/init", h.panicTimeout),
+		"-append", fmt.Sprintf("console=ttyS0 quiet panic=%d mitigations=off cryptomgr.notests acpi=noirq no_timer_check norandmaps net.ifnames=0 rdinit=/init%s", h.panicTimeout, q.security),
 		"-chardev", "stdio,id=console,signal=off", "-serial", "chardev:console",
 		"-device", "virtio-serial-pci",
 		"-chardev", fmt.Sprintf("socket,id=control,fd=%d", controlFD),

@@ -113,7 +113,7 @@ func setUp(conf *wire.Boot) (host *os.File, release string, err error) {
 		return nil, "", fmt.Errorf("uname: %w", err)
 	}
 	release = unix.ByteSliceToString(uts.Release[:])
-	if err := linkModules(conf.ModuleTree, release); err != nil {
+	if err := linkModules(conf, release); err != nil {
 		return nil, "", err
 	}
 	if err := unix.Sethostname([]byte(conf.Hostname)); err != nil {
@@ -156,9 +156,9 @@ func logToConsole() error {
 }
 
 // linkModules makes modprobe find the modules of the running kernel.
-func linkModules(tree, release string) error {
+func linkModules(conf *wire.Boot, release string) error {
 	link := filepath.Join("/lib/modules", release)
-	if tree == link {
+	if conf.ModuleTree == link || conf.WholeRoot {
 		return nil
 	}
 	if err := os.MkdirAll(filepath.Dir(link), 0o755); err != nil {
@@ -167,7 +167,7 @@ func linkModules(tree, release string) error {
 	if err := os.RemoveAll(link); err != nil {
 		return err
 	}
-	return os.Symlink(tree, link)
+	return os.Symlink(conf.ModuleTree, link)
 }
 
 // forgetHost replaces what the host's /etc says about names and about clusters.

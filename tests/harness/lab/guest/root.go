@@ -136,6 +136,9 @@ func existing(path string) string {
 
 // layRoot mounts the root that the node is to have: the host's or another.
 func layRoot(conf *wire.Boot, fresh bool) error {
+	if conf.WholeRoot { // the layer only tells the next boot that the root is not fresh
+		return errors.Join(os.MkdirAll(layer("root"), 0o755), mount(scratchDir, rootDir, "", unix.MS_BIND, ""))
+	}
 	below := hostDir
 	if conf.Userland != nil {
 		below = userlandDir
@@ -214,7 +217,7 @@ func layHost(conf *wire.Boot) error {
 // over a directory of the guest's own that hides it: a clone may lie in /tmp.
 func showRepository(conf *wire.Boot) error {
 	dir, files := conf.Repository, conf.Files
-	if isDir(filepath.Join(rootDir, dir)) {
+	if conf.WholeRoot || isDir(filepath.Join(rootDir, dir)) {
 		return nil
 	}
 	return overlay(conf, "repository", filepath.Join(rootDir, dir), filepath.Join(hostDir, files))

@@ -22,6 +22,7 @@ type Boot struct {
 	Host       Source        // the host's root
 	Packages   *Source       // a directory of unpacked packages laid over the host's root, or nil
 	Userland   *Source       // another root than the host's, with neither the host's files nor Packages; or nil
+	WholeRoot  bool          // the disk Root has all files, and not only the changes
 	Tree       *Source       // what ModuleTree is, where the userland does not have it; or nil
 	Unreadable []string      // what the lab's user may not read of the host's state; the guest has it empty
 	Untrusted  []string      // what users other than root can change on the host; in the guest only root can

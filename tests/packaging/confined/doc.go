@@ -1,0 +1,7 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package confined tests the rpm under SELinux and AppArmor. It needs root.
+//
+// CI uses Debian's SELinux policy. The other tests of SELinux need Red Hat's, in the folder that O2CB_POLICY names:
+// tests/README.md says how to build it.
+package confined

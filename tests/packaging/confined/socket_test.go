@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package confined
+
+import "testing"
+
+// TestSocketLabel: with Debian's policy, a confined nginx on the lower node serves a page that the other node has written.
+// Without the kernel's label on the cluster's socket, that crashes the node.
+func TestSocketLabel(t *testing.T) {
+	s := start(t, debianRoot(t), install+configure)
+	s.run(s.alpha, "setenforce 1; systemctl stop o2cb")
+
+	// The C tools set no label. The verdict knows that, but only while it matters.
+	const old = "o2cb_ctl status --json | grep -q socket-label-old"
+	s.run(s.alpha, "o2cb_ctl load; o2cb.ocfs2-tools register-cluster web; "+old)
+	s.want(s.alpha, "setenforce 0; "+old, 1, "")
+	s.run(s.alpha, "setenforce 1; o2cb_ctl offline")
+
+	// No policy allows a socket with the label of a file.
+	s.want(s.alpha, `printf system_u:object_r:etc_t:s0 >/root/label
+		unshare --mount sh -c 'mount --bind /root/label /sys/fs/selinux/initial_contexts/kernel && o2cb_ctl online'`,
+		0, "(?s)is online.*warning: .* the policy has refused")
+	s.run(s.alpha, "o2cb_ctl doctor --json | grep -q socket-label-refused")
+	s.want(s.alpha, old, 1, "")
+
+	s.run(s.alpha, "o2cb_ctl offline; systemctl restart o2cb")
+	s.want(s.alpha, "o2cb_ctl doctor --json | grep socket-label", 1, "")
+	s.run(s.alpha, "setenforce 0; mkfs.ocfs2 -q -x -N 2 $DISK")
+	s.runOnBoth("mount -t ocfs2 -o context=system_u:object_r:httpd_sys_content_t:s0 $DISK /srv/data; mkdir -p /srv/data/www")
+	s.want(s.alpha, "systemctl start nginx; setenforce 1; ps -o label= -C nginx", 0, ":httpd_t:")
+	s.wantPage(s.beta, "alpha")
+}
