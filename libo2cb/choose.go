@@ -173,10 +173,9 @@ func (m *Manager) markLocal(c *cluster.Cluster) (*cluster.Cluster, error) {
 	if !onHost(hosts, local.Address) && !procfs.New(m.root).Image() { // an image has no addresses yet
 		return nil, &LocalAddressError{Node: *local, Hosts: hosts}
 	}
-	marked := *c
-	marked.Nodes = slices.Clone(c.Nodes)
+	marked := c.Clone()
 	marked.Node(local.Name).Local = true
-	return &marked, nil
+	return marked, nil
 }
 
 // LocalNode returns this machine's node in the configuration, as [Manager.Online] would choose it.

@@ -183,13 +183,10 @@ func (m *Manager) Export(name string) (_ *definition.Definition, err error) {
 		}
 		clusters = []*cluster.Cluster{one}
 	}
-	d := &definition.Definition{}
 	for _, c := range clusters {
-		timed := *c
-		timed.Timing = timing
-		d.Clusters = append(d.Clusters, &timed)
+		c.Timing = timing
 	}
-	return d, nil
+	return &definition.Definition{Clusters: clusters}, nil
 }
 
 // ExportRunning returns the definition of the kernel's cluster. If name is not empty and that

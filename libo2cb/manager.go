@@ -36,7 +36,8 @@ type Options struct {
 	// Config is the configuration file. Empty means DefaultConfig under Root.
 	Config string
 	// File is the content of Config, if the caller has already loaded it. Online, Register,
-	// Plan and Apply then use it and do not read the file again.
+	// Plan and Apply then use it and do not read the file again. They see later edits of it, so do
+	// not edit it while one of them runs.
 	File *conf.File
 	// LocalNode is the name of this machine's node. If it is empty, the setting O2CB_NODE or else
 	// the host name is used, as described at [cluster.Cluster.LocalNode].

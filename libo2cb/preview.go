@@ -110,7 +110,8 @@ func (p *Preview) wasInterrupted() bool {
 	return p.Interrupted != nil && p.Interrupted.Unreadable == ""
 }
 
-// Live returns the preview without the steps that need the cluster offline.
+// Live returns the preview without the steps that need the cluster offline. The result shares its
+// clusters and findings with p.
 func (p *Preview) Live() *Preview {
 	live := *p
 	live.Plan = p.Plan.Live()

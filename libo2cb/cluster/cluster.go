@@ -70,6 +70,16 @@ func (c *Cluster) Mode() HeartbeatMode {
 	return cmp.Or(c.HeartbeatMode, LocalHeartbeat)
 }
 
+// Clone returns a copy of c that shares no memory with it. It returns nil if c is nil.
+func (c *Cluster) Clone() *Cluster {
+	if c == nil {
+		return nil
+	}
+	clone := *c
+	clone.Nodes, clone.Regions = slices.Clone(c.Nodes), slices.Clone(c.Regions)
+	return &clone
+}
+
 // Node returns the node called name, or nil. The pointer is into c.Nodes.
 func (c *Cluster) Node(name string) *Node {
 	for i := range c.Nodes {
@@ -80,7 +90,7 @@ func (c *Cluster) Node(name string) *Node {
 	return nil
 }
 
-// Region returns the heartbeat region called name, or nil.
+// Region returns the heartbeat region called name, or nil. The pointer is into c.Regions.
 func (c *Cluster) Region(name string) *Region {
 	for i := range c.Regions {
 		if c.Regions[i].Name == name {

@@ -87,6 +87,9 @@ func (f *File) SetHeartbeatMode(name string, mode cluster.HeartbeatMode) error {
 
 // SetClusterAttribute sets an attribute of a cluster in place, or adds it below
 // the others. It fails with ErrUnknownCluster. To change the name use RenameCluster.
+//
+// The attributes are name, node_count and heartbeat_mode. Any other is written too, but all
+// readers ignore it, and Findings warns of it.
 func (f *File) SetClusterAttribute(name, attribute, value string) error {
 	return f.edit("set "+attribute+" of cluster", name, func() error {
 		s := f.clusterStanza(name)
@@ -135,6 +138,9 @@ func (f *File) RemoveNode(clusterName, name string) error {
 
 // SetNodeAttribute sets an attribute of a node in place, or adds it below the others. It fails with
 // ErrUnknownCluster or ErrUnknownNode, or with ErrNodeExists if a new name is taken.
+//
+// The attributes are name, cluster, number, ip_address and ip_port: see [cluster.AttributeName].
+// Any other is written too, but all readers ignore it, and Findings warns of it.
 func (f *File) SetNodeAttribute(clusterName, name, attribute, value string) error {
 	return f.edit("set "+attribute+" of node", name, func() error {
 		s, err := f.node(clusterName, name)
@@ -282,9 +288,13 @@ func (f *File) nodeCountChange(clusterName string, nodes int) []splice {
 
 // Put makes the file's cluster with the name of c equal to c, with as few edits as possible. It
 // adds the cluster if it is missing. It ignores the timing and the local node, which cluster.conf
-// does not store. It returns the error of the first edit that fails. If two nodes of c have the same
-// name, it fails with ErrNodeExists and changes nothing.
-func (f *File) Put(c *cluster.Cluster) error {
+// does not store. Existing nodes and regions keep their order. To change a cluster's name, use
+// RenameCluster: Put would add a second cluster.
+//
+// If an edit fails, Put returns its error and changes nothing. It fails with ErrNodeExists if two
+// nodes of c have the same name.
+func (f *File) Put(c *cluster.Cluster) (err error) {
+	defer f.restoreOnError(f.source, &err)
 	names := map[string]bool{}
 	for _, n := range c.Nodes {
 		if names[n.Name] {
@@ -292,7 +302,7 @@ func (f *File) Put(c *cluster.Cluster) error {
 		}
 		names[n.Name] = true
 	}
-	have := f.Cluster(c.Name)
+	have := f.find(c.Name)
 	if have == nil {
 		if err := f.AddCluster(c.Name); err != nil {
 			return err
@@ -311,9 +321,16 @@ func (f *File) Put(c *cluster.Cluster) error {
 	return f.putNodes(have, c)
 }
 
+// restoreOnError restores the text unless *err is nil. Call it with defer.
+func (f *File) restoreOnError(text string, err *error) {
+	if *err != nil && f.source != text {
+		f.parse(text)
+	}
+}
+
 func (f *File) putRegions(have, want *cluster.Cluster) error {
-	for _, r := range have.Regions {
-		if want.Region(r.Name) == nil {
+	for i, r := range have.Regions {
+		if want.Region(r.Name) == nil || slices.Contains(have.Regions[:i], r) {
 			if err := f.RemoveRegion(want.Name, r.Name); err != nil {
 				return err
 			}
@@ -330,22 +347,27 @@ func (f *File) putRegions(have, want *cluster.Cluster) error {
 }
 
 func (f *File) putNodes(have, want *cluster.Cluster) error {
-	for _, n := range have.Nodes {
-		if want.Node(n.Name) == nil {
+	// RemoveNode removes the first node of a name, so the last of several remains.
+	last := make(map[string]int, len(have.Nodes))
+	for i, n := range have.Nodes {
+		last[n.Name] = i
+	}
+	for i, n := range have.Nodes {
+		if want.Node(n.Name) == nil || last[n.Name] != i {
 			if err := f.RemoveNode(want.Name, n.Name); err != nil {
 				return err
 			}
 		}
 	}
 	for _, n := range want.Nodes {
-		was := have.Node(n.Name)
-		if was == nil {
+		i, exists := last[n.Name]
+		if !exists {
 			if err := f.AddNode(want.Name, n); err != nil {
 				return err
 			}
 			continue
 		}
-		if err := f.putNode(want.Name, *was, n); err != nil {
+		if err := f.putNode(want.Name, have.Nodes[i], n); err != nil {
 			return err
 		}
 	}
@@ -367,8 +389,9 @@ func (f *File) putNode(clusterName string, was, n cluster.Node) error {
 
 // AddClusters adds clusters with their nodes and regions at the end of the file, as Put does. It is
 // faster, because it parses the text a few times in total instead of once for each stanza. It fails
-// with ErrClusterExists if a cluster is already in the file.
-func (f *File) AddClusters(all ...*cluster.Cluster) error {
+// with ErrClusterExists if a cluster is already in the file. After an error the file is unchanged.
+func (f *File) AddClusters(all ...*cluster.Cluster) (err error) {
+	defer f.restoreOnError(f.source, &err)
 	var batch []*cluster.Cluster
 	for _, c := range all {
 		hasModels := !slices.ContainsFunc(stanzasOf(c), func(s newStanza) bool { return f.lastStanza(s.kind) == nil })
@@ -379,7 +402,7 @@ func (f *File) AddClusters(all ...*cluster.Cluster) error {
 		// New stanzas copy the layout of an existing one, so the first of each kind is added
 		// separately.
 		err := f.addClusters(batch)
-		if err == nil && f.Cluster(c.Name) != nil {
+		if err == nil && f.find(c.Name) != nil {
 			err = fmt.Errorf("%q: %w", c.Name, ErrClusterExists)
 		}
 		if err == nil {

@@ -34,6 +34,9 @@ import (
 const MaxSize = 1 << 20
 
 // File is a parsed cluster.conf together with its exact text. It is not safe for concurrent use.
+//
+// Its methods return copies and keep none of their arguments. To change a cluster, change the
+// result of [File.Cluster] and pass it to [File.Put].
 type File struct {
 	name     string // for positions
 	tooLarge bool
@@ -59,10 +62,10 @@ func Parse(name string, data []byte) (*File, Findings) {
 	f := &File{name: name}
 	if len(data) > MaxSize {
 		f.refuseSize(string(data))
-		return f, f.findings
+		return f, f.Findings()
 	}
 	f.parse(string(data))
-	return f, f.findings
+	return f, f.Findings()
 }
 
 // parse replaces the text of the file. If the text has findings, an editor may have saved it in a
@@ -110,19 +113,28 @@ func (f *File) refuseSize(text string) {
 }
 
 // Findings returns the problems in the file's current text, including edits.
-func (f *File) Findings() Findings { return f.findings }
+func (f *File) Findings() Findings { return slices.Clone(f.findings) }
 
 // Bytes returns the current text, which is the original if nothing was edited. It is empty for a
 // file that Load refused as too large.
 func (f *File) Bytes() []byte { return []byte(f.source) }
 
-// Clusters returns the clusters in the order of the file. It omits the second of two clusters with
+// Clusters returns copies of the clusters in the order of the file. It omits the second of two clusters with
 // the same name, and nodes and regions that belong to no cluster. A value that could not be parsed
 // has a finding, and is -1 for a number or zero for an address.
-func (f *File) Clusters() []*cluster.Cluster { return f.clusters }
+func (f *File) Clusters() []*cluster.Cluster {
+	all := slices.Clone(f.clusters)
+	for i, c := range all {
+		all[i] = c.Clone()
+	}
+	return all
+}
 
-// Cluster returns the cluster called name, or nil.
-func (f *File) Cluster(name string) *cluster.Cluster {
+// Cluster returns a copy of the cluster called name, or nil. Use [File.Put] to store a changed copy.
+func (f *File) Cluster(name string) *cluster.Cluster { return f.find(name).Clone() }
+
+// find returns the file's own model of a cluster, or nil. The caller must not change it.
+func (f *File) find(name string) *cluster.Cluster {
 	for _, c := range f.clusters {
 		if c.Name == name {
 			return c
@@ -152,7 +164,7 @@ func Load(path string) (*File, Findings, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	return f, f.findings, nil
+	return f, f.Findings(), nil
 }
 
 // Missing reports whether Load found no file.

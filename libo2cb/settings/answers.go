@@ -55,12 +55,13 @@ func (a *Answers) all() []answer {
 	}
 }
 
-// Or returns a with its nil fields filled in from other.
+// Or returns a with its nil fields filled in with copies of the values in other.
 func (a Answers) Or(other Answers) Answers {
 	all, others := reflect.ValueOf(&a).Elem(), reflect.ValueOf(other)
 	for i := range all.NumField() {
-		if field := all.Field(i); field.IsNil() {
-			field.Set(others.Field(i))
+		if field, value := all.Field(i), others.Field(i).Elem(); field.IsNil() && value.IsValid() {
+			field.Set(reflect.New(value.Type()))
+			field.Elem().Set(value)
 		}
 	}
 	return a

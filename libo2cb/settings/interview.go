@@ -78,8 +78,8 @@ func (i *Interview) next() {
 // Done reports whether all questions are answered.
 func (i *Interview) Done() bool { return i.at == topicCount }
 
-// Answers returns the answers so far. Settings that were kept are nil.
-func (i *Interview) Answers() Answers { return i.answers }
+// Answers returns a copy of the answers so far. Settings that were kept are nil.
+func (i *Interview) Answers() Answers { return Answers{}.Or(i.answers) }
 
 // Prompt returns the current question with its default in brackets, as the C init script prints it
 // (vendor/common/o2cb.init.sh in ocfs2-tools).

@@ -212,3 +212,14 @@ func FuzzInterview(f *testing.F) {
 		}
 	})
 }
+
+func TestAnswersAreCopies(t *testing.T) {
+	i := NewInterview(Settings{})
+	if _, err := i.Answer("y"); err != nil {
+		t.Fatal(err)
+	}
+	*i.Answers().Enabled = false
+	if !*i.Answers().Enabled {
+		t.Error("a change of the result has changed the interview")
+	}
+}
