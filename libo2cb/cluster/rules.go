@@ -5,6 +5,7 @@ package cluster
 import (
 	"fmt"
 	"net/netip"
+	"strings"
 	"sync"
 )
 
@@ -162,7 +163,32 @@ func (c *Cluster) Check() []Violation {
 	}
 	found = append(found, c.checkLoopback()...)
 	found = append(found, c.checkDuplicateNodes()...)
+	found = append(found, c.checkSameHost()...)
 	return append(found, c.checkRegions()...)
+}
+
+// checkSameHost warns about different names that match the same host name. [Cluster.LocalNode]
+// fails on that host.
+func (c *Cluster) checkSameHost() []Violation {
+	var found []Violation
+	earlier := make(map[string][]string, len(c.Nodes)) // by their first label in lower case
+	for i, n := range c.Nodes[:min(len(c.Nodes), MaxNodes)] {
+		label, _, _ := strings.Cut(strings.ToLower(n.Name), ".")
+		for _, other := range earlier[label] {
+			if other != n.Name && (matchesHost(other, n.Name) || matchesHost(n.Name, other)) {
+				found = append(found, Violation{
+					Subject: Subject{KindNode, i, AttributeName},
+					Code:    CodeDuplicateName, Severity: SeverityWarning,
+					Found:    fmt.Sprintf("nodes %q and %q match the same host name", shorten(other), shorten(n.Name)),
+					Expected: "names that differ in more than case or domain",
+					Mend:     "name each node after its own host",
+				})
+				break
+			}
+		}
+		earlier[label] = append(earlier[label], n.Name)
+	}
+	return found
 }
 
 // checkLoopback warns about loopback addresses, which other nodes cannot reach. They are allowed in

@@ -27,6 +27,8 @@ type modeller struct {
 	members  map[string]map[string][]*stanza // by kind, then by the name of the cluster
 	strays   []*stanza                       // members of a cluster that the file does not have
 	adopted  map[*stanza]bool                // strays that are checked as members of a cluster
+
+	badHeader int // the number of a line at which a header is missing or misspelt, or 0
 }
 
 // model reads the clusters of a tree.
@@ -40,6 +42,7 @@ func model(name string, t *tree) ([]*cluster.Cluster, Findings) {
 	for _, s := range heads {
 		m.cluster(s)
 	}
+	m.postponeFixes()
 	return m.clusters, m.findings
 }
 
@@ -75,16 +78,26 @@ func (m *modeller) clusterStanzas() (heads []*stanza, names []string) {
 func (m *modeller) checkSpelling(s *stanza) {
 	known := attributeNames(s.kind)
 	if known == nil {
+		fix := spellingFix(s.kind, stanzaNames(), "remove it with its attributes")
+		if kind := m.guessKind(s.attributes); kind != "" {
+			fix = "write " + kind
+			m.badHeader = m.lines[s.head].number
+		}
 		m.add(m.wordPos(s.head), cluster.Violation{
 			Code: CodeUnknownStanza, Severity: cluster.SeverityWarning,
 			Found:    fmt.Sprintf("unknown stanza %q, which is ignored", textfile.Excerpt(s.kind)),
 			Expected: "cluster, node or heartbeat",
-			Mend:     spellingFix(s.kind, stanzaNames(), "remove it with its attributes"),
+			Mend:     fix,
 		})
 		return
 	}
 	var seen [maxAttributes]int // the line of each known attribute, or 0
+	merged, mergedKind := m.mergedStanza(s)
 	for _, i := range s.attributes {
+		if i == merged {
+			m.reportMerged(s, i, mergedKind)
+			return
+		}
 		if m.lines[i].valueless {
 			continue // already reported as a syntax error
 		}
@@ -348,11 +361,18 @@ func (m *modeller) reportMissing(s *stanza, attribute string, permissible bool) 
 			}
 		}
 	}
+	fix := fmt.Sprintf("add %s = VALUE", attribute)
+	if next := s.head + 1; next < len(m.lines) && m.lines[next].kind == headLine && m.word(next) == s.kind {
+		if attribute != required(s.kind)[0] {
+			return // one finding is enough: a second removal would delete the other header
+		}
+		fix = "remove this line: the header appears twice"
+	}
 	m.add(m.wordPos(s.head), cluster.Violation{
 		Code: CodeMissingAttribute, Severity: cluster.SeverityError, Permissible: permissible,
 		Found:    fmt.Sprintf("a %s without %s", s.kind, attribute),
 		Expected: "each of " + strings.Join(required(s.kind), ", "),
-		Mend:     fmt.Sprintf("add %s = VALUE", attribute),
+		Mend:     fix,
 	})
 }
 

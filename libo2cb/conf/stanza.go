@@ -14,7 +14,7 @@ import (
 type stanza struct {
 	kind       string
 	lead       int   // index of the first comment line above the header; equal to head if there is none
-	head       int   // index of the header line
+	head       int   // index of the header line, or of the first attribute if the header is missing
 	attributes []int // indices of the attribute lines, in order
 	end        int   // index after the last line
 
@@ -39,13 +39,14 @@ type treeBuilder struct {
 	last            *stanza // the latest one, open or not
 	comments        int     // index of the first comment not yet assigned to a stanza, or -1
 	reportedOutside bool    // an attribute outside a stanza was reported since the last head
+	placed          int     // index after the last line that placeOutside has examined
 	scanner         *cScanner
 
 	attributes []int // the backing array for the attributes of all stanzas
 }
 
 // build groups lines into stanzas. The C parser refuses an attribute after a blank line. build
-// reports it, and adds it to the stanza above.
+// reports it, and adds it to the stanza above or to a new one.
 func build(name, text string, lines []line) (tree, Findings) {
 	b := &treeBuilder{tree: tree{text: text, lines: lines}, comments: -1, scanner: &cScanner{name: name, text: text}}
 	b.attributes = make([]int, 0, len(lines))
@@ -65,7 +66,7 @@ func build(name, text string, lines []line) (tree, Findings) {
 }
 
 func (b *treeBuilder) add(i int) {
-	switch l := &b.lines[i]; l.kind {
+	switch b.lines[i].kind {
 	case commentLine:
 		if b.comments < 0 {
 			b.comments = i
@@ -74,9 +75,9 @@ func (b *treeBuilder) add(i int) {
 		b.closeComments(i)
 		b.open = nil
 	case headLine:
-		b.addHead(i)
+		b.addHead(i, b.word(i))
 	case attributeLine:
-		b.addAttribute(i, l)
+		b.addAttribute(i)
 	case brokenLine:
 		b.comments = -1
 		if b.open != nil {
@@ -93,25 +94,44 @@ func (b *treeBuilder) closeComments(i int) {
 	b.comments = -1
 }
 
-func (b *treeBuilder) addHead(i int) {
+func (b *treeBuilder) addHead(i int, kind string) {
 	lead := i
 	if b.comments >= 0 {
 		lead = b.comments
 	}
-	s := &stanza{kind: b.word(i), lead: lead, head: i, end: i + 1}
+	s := &stanza{kind: kind, lead: lead, head: i, end: i + 1}
 	b.stanzas = append(b.stanzas, s)
 	b.open, b.last, b.comments, b.reportedOutside = s, s, -1, false
 }
 
-func (b *treeBuilder) addAttribute(i int, l *line) {
-	if b.open == nil && !b.reportedOutside {
-		b.reportedOutside = true
-		fix := "put a head such as node: above it"
-		if b.last != nil {
-			fix = "remove the empty line above it: an empty line ends a stanza"
+// placeOutside reports the attributes from line i on, which are outside a stanza. If they look like
+// a stanza of their own, it opens one for them.
+func (b *treeBuilder) placeOutside(i int) {
+	lines := b.attributesFrom(i)
+	b.placed = lines[len(lines)-1] + 1
+	separate := b.last == nil || slices.ContainsFunc(lines, func(j int) bool { return b.conflicts(b.last.kind, b.last.attributes, j) })
+	fix := "remove the empty line above it: an empty line ends a stanza"
+	if separate {
+		fix = "put a head such as node: above it"
+	}
+	if kind := b.guessKind(lines); separate && kind != "" {
+		b.addHead(i, kind)
+		if i > 0 && b.lines[i-1].kind == brokenLine {
+			return // that line is probably the header, and has its own finding
 		}
-		b.scanner.report(l, l.wordStart, CodeSyntaxOutside, "attribute "+textfile.Excerpt(b.word(i))+" is outside a stanza",
-			"a stanza header first", fix)
+		fix = headerFix(kind)
+	} else if b.reportedOutside {
+		return
+	}
+	b.reportedOutside = true
+	l := &b.lines[i]
+	b.scanner.report(l, l.wordStart, CodeSyntaxOutside, "attribute "+textfile.Excerpt(b.word(i))+" is outside a stanza",
+		"a stanza header first", fix)
+}
+
+func (b *treeBuilder) addAttribute(i int) {
+	if b.open == nil && i >= b.placed {
+		b.placeOutside(i)
 	}
 	if b.last == nil {
 		return
