@@ -102,7 +102,7 @@ func (m *Manager) configuredCluster(name string) (*cluster.Cluster, conf.Finding
 	file := m.file
 	if file == nil {
 		var err error
-		if file, _, err = conf.Load(m.config); err != nil {
+		if file, _, err = conf.Load(m.configPath()); err != nil {
 			return nil, nil, err
 		}
 	}
@@ -132,7 +132,7 @@ func (m *Manager) choose(file *conf.File, name string) (*cluster.Cluster, error)
 		}
 		name = s.BootCluster
 	}
-	e := &UnknownClusterError{Config: m.config, Name: name, Missing: file.Missing()}
+	e := &UnknownClusterError{Config: m.configPath(), Name: name, Missing: file.Missing()}
 	for _, c := range clusters {
 		if name != "" && c.Name == name {
 			return c, nil
@@ -182,7 +182,7 @@ func (m *Manager) markLocal(c *cluster.Cluster) (*cluster.Cluster, error) {
 // The cluster need not be online, and the node's address need not be up.
 func LocalNode(o Options) (*cluster.Node, error) {
 	m := New(o)
-	file, _, err := conf.Load(m.config)
+	file, _, err := conf.Load(m.configPath())
 	if err != nil {
 		return nil, err
 	}

@@ -73,7 +73,7 @@ func (m *Manager) Import(ctx context.Context, d *definition.Definition, o Import
 	if err := m.checkTimings(d.Clusters); err != nil {
 		return Import{}, err
 	}
-	i := Import{Config: m.config}
+	i := Import{Config: m.configPath()}
 	merge := func(f *conf.File) error {
 		i.Before = f.Bytes()
 		var added []*cluster.Cluster
@@ -105,15 +105,15 @@ func (m *Manager) Import(ctx context.Context, d *definition.Definition, o Import
 func (m *Manager) editConfig(ctx context.Context, dryRun bool, edit func(*conf.File) error) error {
 	switch {
 	case dryRun:
-		_, _, err := conf.Preview(m.config, edit)
+		_, _, err := conf.Preview(m.configPath(), edit)
 		if e, is := errors.AsType[*conf.InvalidError](err); is && m.permissive {
 			return e.Findings.ErrPermissive()
 		}
 		return err
 	case m.permissive:
-		return conf.EditPermissive(ctx, m.config, edit)
+		return conf.EditPermissive(ctx, m.configPath(), edit)
 	}
-	return conf.Edit(ctx, m.config, edit)
+	return conf.Edit(ctx, m.configPath(), edit)
 }
 
 // checkTimings compares the timing of each cluster with the settings, or with the kernel's defaults
@@ -164,7 +164,7 @@ func (i *Import) merge(f *conf.File, c *cluster.Cluster, replace bool) error {
 // would spread to other nodes. For an unknown name it returns an [*UnknownClusterError].
 func (m *Manager) Export(name string) (_ *definition.Definition, err error) {
 	defer explain("export", &err)
-	file, findings, err := conf.Load(m.config)
+	file, findings, err := conf.Load(m.configPath())
 	if err != nil {
 		return nil, err
 	}

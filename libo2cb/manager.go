@@ -13,6 +13,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/o2cb-go/o2cb/internal/rootpath"
 	"github.com/o2cb-go/o2cb/internal/silent"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
@@ -29,7 +30,8 @@ const DefaultConfig = "/etc/ocfs2/cluster.conf"
 
 // Options configure a Manager. The zero value manages this machine with its usual files.
 type Options struct {
-	// Root is the root directory of the managed system. Empty means "/". It does not apply to Config.
+	// Root is the root directory of the managed system. Empty means "/". It is not prepended to Config.
+	// Symbolic links to the files that a Manager writes are resolved inside it, as after chroot(2).
 	// It may be an empty folder or an image. Calls that only read or preview then see a machine with
 	// nothing loaded. Such a machine has no host name, so set LocalNode.
 	Root string
@@ -140,6 +142,9 @@ func New(o Options) *Manager {
 }
 
 func (m *Manager) path(rel string) string { return filepath.Join(m.root, rel) }
+
+// configPath returns the path at which to open the configuration.
+func (m *Manager) configPath() string { return rootpath.Confine(m.root, m.config) }
 
 // hostAddresses returns the IPv4 addresses of this host's interfaces.
 func hostAddresses() ([]netip.Prefix, error) {

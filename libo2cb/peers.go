@@ -7,11 +7,11 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
 
 	"golang.org/x/sys/unix"
 
+	"github.com/o2cb-go/o2cb/internal/rootpath"
 	"github.com/o2cb-go/o2cb/internal/smallfile"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/compare"
@@ -84,7 +84,7 @@ const differingFile = "run/o2cb/differing.json"
 
 // saveDiffering ignores errors: only root can write the file, and the caller has its result anyway.
 func (m *Manager) saveDiffering(all []Peer) {
-	path := filepath.Join(m.root, differingFile)
+	path := rootpath.JoinNoFollow(m.root, differingFile)
 	differing := slices.DeleteFunc(slices.Clone(all), func(p Peer) bool { return p.State != PeerDiffers })
 	if len(differing) == 0 {
 		_ = os.Remove(path)
@@ -95,7 +95,7 @@ func (m *Manager) saveDiffering(all []Peer) {
 }
 
 func (m *Manager) differing() (saved []Peer) {
-	text, err := os.ReadFile(filepath.Join(m.root, differingFile))
+	text, err := os.ReadFile(rootpath.JoinNoFollow(m.root, differingFile))
 	if err != nil || json.Unmarshal(text, &saved) != nil {
 		return nil
 	}
@@ -131,7 +131,7 @@ func (m *Manager) ownRecord(have *cluster.Cluster) peers.Record {
 	}
 	// If the file cannot be read, the digest stays zero. Other nodes may report that as a
 	// difference.
-	if file, _, err := conf.Load(m.config); err == nil {
+	if file, _, err := conf.Load(m.configPath()); err == nil {
 		if c := file.Cluster(have.Name); c != nil {
 			r.File = peers.LayoutOf(c).Digest()
 		}

@@ -164,7 +164,7 @@ func replaceRegions(have *cluster.Cluster, regions []cluster.Region) *cluster.Cl
 
 // configuredRegions returns the regions that the configuration has for a cluster.
 func (m *Manager) configuredRegions(name string) ([]cluster.Region, error) {
-	file, findings, err := conf.Load(m.config)
+	file, findings, err := conf.Load(m.configPath())
 	if err != nil {
 		return nil, err
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/internal/linux"
 	"github.com/o2cb-go/o2cb/internal/patience"
+	"github.com/o2cb-go/o2cb/internal/rootpath"
 )
 
 // The kernel lets a node join a domain as soon as it sees its own first heartbeat. It may not know the other nodes yet,
@@ -27,7 +28,7 @@ const startingPause = 50 * time.Millisecond
 // MarkStarting makes [AwaitStarted] wait on the machine at root, until done is called or this process ends.
 // A heartbeat must be able to start without /run, so a failure only leaves the mark out.
 func MarkStarting(root string) (done func()) {
-	f, err := os.OpenFile(filepath.Join(root, startingFile),
+	f, err := os.OpenFile(rootpath.JoinNoFollow(root, startingFile),
 		os.O_WRONLY|os.O_CREATE|unix.O_NOFOLLOW|unix.O_NONBLOCK, 0o644)
 	if err != nil {
 		return func() {}
@@ -44,7 +45,7 @@ func MarkStarting(root string) (done func()) {
 
 // IsStarting reports whether a process has called [MarkStarting], and is not done.
 func IsStarting(root string) bool {
-	f, err := os.OpenFile(filepath.Join(root, startingFile), os.O_RDONLY|unix.O_NONBLOCK, 0)
+	f, err := os.OpenFile(rootpath.JoinNoFollow(root, startingFile), os.O_RDONLY|unix.O_NONBLOCK, 0)
 	if err != nil {
 		return false // another program starts the heartbeats, or a container has its own /run
 	}

@@ -18,6 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/internal/lockfile"
+	"github.com/o2cb-go/o2cb/internal/rootpath"
 	"github.com/o2cb-go/o2cb/internal/smallfile"
 )
 
@@ -29,12 +30,12 @@ type MountPoint struct{ Root, Path string }
 
 // file names a file by a hash, because a path can be longer than a file name.
 func (p MountPoint) file(kind string) string {
-	return filepath.Join(p.Root, dir, fmt.Sprintf("%x.%s", sha256.Sum256([]byte(p.Path)), kind))
+	return rootpath.Join(p.Root, dir, fmt.Sprintf("%x.%s", sha256.Sum256([]byte(p.Path)), kind))
 }
 
 func (p MountPoint) open(kind string) (*os.File, error) {
 	for _, dir := range []string{filepath.Dir(dir), dir} {
-		if _, err := smallfile.MakeDirectory(filepath.Join(p.Root, dir)); err != nil {
+		if _, err := smallfile.MakeDirectory(rootpath.Join(p.Root, dir)); err != nil {
 			return nil, err
 		}
 	}
@@ -52,7 +53,7 @@ func (p MountPoint) Cancel() error {
 
 // CancelAll is Cancel for all mount points. It leaves no file on a machine that has not tried to mount a volume.
 func CancelAll(root string) error {
-	if _, err := os.Stat(filepath.Join(root, dir)); err != nil {
+	if _, err := os.Stat(rootpath.Join(root, dir)); err != nil {
 		return nil
 	}
 	return MountPoint{Root: root}.Cancel()

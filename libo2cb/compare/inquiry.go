@@ -28,6 +28,7 @@ import (
 	"github.com/o2cb-go/o2cb/internal/mounthelper"
 	"github.com/o2cb-go/o2cb/internal/mountsource"
 	"github.com/o2cb-go/o2cb/internal/procfs"
+	"github.com/o2cb-go/o2cb/internal/rootpath"
 	"github.com/o2cb-go/o2cb/internal/smallfile"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/heartbeat"
@@ -200,7 +201,7 @@ func (q *Inquiry) ask(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	asker := peers.Asker{Path: q.Path, Args: q.Args, LockFile: q.path(peersFile), Keep: []*os.File{held}}
+	asker := peers.Asker{Path: q.Path, Args: q.Args, LockFile: rootpath.JoinNoFollow(q.Root, peersFile), Keep: []*os.File{held}}
 	request := peers.Request{Mount: mount, Node: q.own.Node}
 	if unsafe := q.unsafeToJoin(ctx, q.cluster); unsafe != nil {
 		// Stay in the domain if the check only timed out.

@@ -15,6 +15,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/internal/logtext"
 	"github.com/o2cb-go/o2cb/internal/patience"
+	"github.com/o2cb-go/o2cb/internal/rootpath"
 	"github.com/o2cb-go/o2cb/internal/smallfile"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
@@ -80,7 +81,7 @@ func Remember(ctx context.Context, root string, c *cluster.Cluster, own volume.S
 		return nil
 	}
 	e := PastEvent{EventOf(c, own), liveness.WallTime(own)}
-	file := filepath.Join(root, pastFile)
+	file := rootpath.Join(root, pastFile)
 	errTimeout := fmt.Errorf("write %s: the disk does not answer", file)
 	known, err := patience.Do(ctx, saveTimeout, errTimeout, func() (bool, error) { return e.save(ctx, file) })
 	if known || filepath.Clean(root) != "/" {
@@ -124,7 +125,7 @@ func (e PastEvent) save(ctx context.Context, file string) (known bool, err error
 
 // Past returns the last events that [Remember] has saved on the machine below root.
 func Past(root string) ([]PastEvent, error) {
-	src, err := textfile.Read(filepath.Join(root, pastFile), maxPastSize)
+	src, err := textfile.Read(rootpath.Join(root, pastFile), maxPastSize)
 	if err != nil {
 		return nil, err
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/o2cb-go/o2cb/internal/rootpath"
 	"github.com/o2cb-go/o2cb/internal/smallfile"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
@@ -54,15 +55,16 @@ func (r *Runner) run(ctx context.Context, kernel *configfs.FS, o *Operation, p *
 	if steps := p.Offline(); len(steps) > 0 {
 		return &NeedsOfflineError{Cluster: p.Have.Name, Steps: steps}
 	}
+	config := rootpath.Confine(r.Root, r.Config)
 	if o.Commit != nil {
 		// Do not change the kernel if the file that follows cannot be written.
-		if err := textfile.Rehearse(r.Config); err != nil {
+		if err := textfile.Rehearse(config); err != nil {
 			return err
 		}
 	}
 	entry := plan.Entry{Operation: o.Name, PID: os.Getpid(), Begun: time.Now(), Plan: p}
 	if o.Commit != nil {
-		entry.Commit = &plan.Commit{Path: r.Config}
+		entry.Commit = &plan.Commit{Path: config}
 	}
 	if err := journal.Begin(entry); err != nil {
 		return withAccessFix(err)

@@ -17,12 +17,15 @@ import (
 	"github.com/o2cb-go/o2cb/internal/lockfile"
 	"github.com/o2cb-go/o2cb/internal/lsm"
 	"github.com/o2cb-go/o2cb/internal/procfs"
+	"github.com/o2cb-go/o2cb/internal/rootpath"
 )
 
 // lockFile makes processes that change the cluster wait for each other. It is never removed,
 // because a lock on a removed file excludes no other process. The kernel releases the lock when its
 // process dies.
 const lockFile = "run/o2cb/lock"
+
+func (r *Runner) lockPath() string { return rootpath.JoinNoFollow(r.Root, lockFile) }
 
 // LockWait is how long a change waits for the change of another process before it fails with
 // [ErrLocked]. [Runner].Wait overrides it.
@@ -56,7 +59,8 @@ func LockOf(ctx context.Context) *os.File {
 // flock takes the lock file; how is LOCK_EX or LOCK_SH of flock(2).
 func (r *Runner) flock(ctx context.Context, how int) (locked context.Context, unlock func(), err error) {
 	if procfs.New(r.Root).Image() { // a success would hide a wrong root
-		return nil, nil, fmt.Errorf("no kernel runs below %s: %s: %w; correct --root, or use --dry-run", r.Root, r.path("proc/self"), unix.ENOENT)
+		return nil, nil, fmt.Errorf("%w below %s: %s: %w; correct --root, or use --dry-run",
+			rootpath.ErrNoKernel, r.Root, r.path("proc/self"), unix.ENOENT)
 	}
 	limited, cancel := context.WithTimeoutCause(ctx, r.Wait, ErrLocked)
 	defer cancel()
@@ -89,11 +93,11 @@ const fallbackLockDir = "proc/1/fd"
 // openLock opens the file that is locked. If /run cannot be written, it opens the existing lock
 // file, or else a directory: umount must be able to stop a heartbeat then, too.
 func (r *Runner) openLock() (*os.File, error) {
-	f, err := openLock(r.path(lockFile))
+	f, err := openLock(r.lockPath())
 	if !diskfull.Is(err) {
 		return f, err
 	}
-	if f, err := os.OpenFile(r.path(lockFile), os.O_RDONLY|unix.O_NOFOLLOW, 0); err == nil {
+	if f, err := os.OpenFile(r.lockPath(), os.O_RDONLY|unix.O_NOFOLLOW, 0); err == nil {
 		return f, nil
 	}
 	if f, err := os.Open(r.path(fallbackLockDir)); err == nil {
@@ -132,12 +136,12 @@ func openLock(path string) (*os.File, error) {
 
 // UnderWay reports whether a process is changing the cluster right now.
 func (r *Runner) UnderWay() (bool, error) {
-	f, err := os.Open(r.path(lockFile))
+	f, err := os.Open(r.lockPath())
 	if errors.Is(err, unix.ENOENT) {
 		return false, nil
 	}
 	if errors.Is(err, unix.EACCES) {
-		return r.isLocked(r.path(lockFile))
+		return r.isLocked(r.lockPath())
 	}
 	if err != nil {
 		return false, err

@@ -3,6 +3,7 @@
 package settings
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io/fs"
@@ -10,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/o2cb-go/o2cb/internal/rootpath"
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
 
@@ -63,7 +65,7 @@ func Edit(ctx context.Context, path string, changes ...Change) (Edited, error) {
 		return Edited{Path: target}, err
 	}
 	if root, is := strings.CutSuffix(path, sysconfigFile); is {
-		updateIgnored(ctx, root+defaultFile, done.Changed)
+		updateIgnored(ctx, rootpath.Join(cmp.Or(root, "."), defaultFile), done.Changed)
 	}
 	return done, nil
 }

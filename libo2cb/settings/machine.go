@@ -13,6 +13,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/internal/dlmfs"
 	"github.com/o2cb-go/o2cb/internal/recipient"
+	"github.com/o2cb-go/o2cb/internal/rootpath"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
@@ -49,7 +50,7 @@ func LoadMachine(root string) (s *Settings, path string, findings Findings, err 
 // ignoredFile returns the settings file that is ignored in favour of path, or nil. differing lists its variables that
 // contradict the settings in use. Variables that it does not set are not listed: ocfs2-tools writes only those it knows.
 func ignoredFile(root, path string, used *Settings) (other string, second *Settings, differing []string) {
-	other = filepath.Join(root, defaultFile)
+	other = rootpath.Join(root, defaultFile)
 	if other == path {
 		return "", nil, nil
 	}

@@ -22,6 +22,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/o2cb-go/o2cb/internal/rootpath"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 )
 
@@ -98,11 +99,11 @@ func (e *Error) Unwrap() error { return e.Err }
 // Path returns the path under root of the file that the init script reads. It prefers an existing
 // file in /etc/sysconfig, then one in /etc/default, and otherwise chooses the directory that
 // exists. The file need not exist. If a directory on the path cannot be searched, the error is an
-// *Error.
+// *Error. A symbolic link that would leave root is resolved inside it, as after chroot(2).
 //
 // See vendor/common/o2cb.init.sh in ocfs2-tools.
 func Path(root string) (string, error) {
-	sysconfig, other := filepath.Join(root, sysconfigFile), filepath.Join(root, defaultFile)
+	sysconfig, other := rootpath.Join(root, sysconfigFile), rootpath.Join(root, defaultFile)
 	for _, choice := range []struct {
 		probe  string
 		usable func(fs.FileMode) bool
@@ -110,7 +111,7 @@ func Path(root string) (string, error) {
 	}{
 		{sysconfig, fs.FileMode.IsRegular, sysconfig},
 		{other, fs.FileMode.IsRegular, other},
-		{filepath.Dir(sysconfig), fs.FileMode.IsDir, sysconfig},
+		{rootpath.Join(root, filepath.Dir(sysconfigFile)), fs.FileMode.IsDir, sysconfig},
 	} {
 		info, err := os.Stat(choice.probe)
 		switch {

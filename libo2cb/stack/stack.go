@@ -25,6 +25,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/internal/dlmfs"
 	"github.com/o2cb-go/o2cb/internal/procfs"
+	"github.com/o2cb-go/o2cb/internal/rootpath"
 	"github.com/o2cb-go/o2cb/internal/silent"
 	"github.com/o2cb-go/o2cb/internal/smallfile"
 )
@@ -69,7 +70,7 @@ func New(root string, log logrus.FieldLogger) *Stack {
 	}
 }
 
-func (s *Stack) path(rel string) string { return filepath.Join(s.root, rel) }
+func (s *Stack) path(rel string) string { return rootpath.Join(s.root, rel) }
 
 // ConfigFS returns the mount point of configfs: /sys/kernel/config, or else its entry in the mount
 // table. It fails with [ErrNotMounted] if there is none.

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
+	"github.com/o2cb-go/o2cb/internal/rootpath"
 	"github.com/o2cb-go/o2cb/internal/smallfile"
 	"github.com/o2cb-go/o2cb/libo2cb/fencefile"
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
@@ -39,7 +40,7 @@ func configFiles(root, nextTable string) ([]string, error) {
 	for _, name := range nfsNames(root) {
 		names = append(names, nfsPath(name)[1:])
 	}
-	own, _ := read(filepath.Join(root, TableFile)) // archiveFile reports the error
+	own, _ := read(rootpath.Join(root, TableFile)) // archiveFile reports the error
 	for _, c := range []Config{{Table: own.Text}, {Table: nextTable}} {
 		err = errors.Join(err, c.ReadDefinitions(root))
 		for _, path := range slices.Sorted(maps.Keys(*c.Guests)) {
@@ -64,7 +65,7 @@ func saveArchive(root, nextTable string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	folder := filepath.Join(root, ArchiveFolder)
+	folder := rootpath.Join(root, ArchiveFolder)
 	if err := smallfile.MakeDirectories(filepath.Dir(folder)); err != nil { // the parent has public files
 		return "", err
 	}
@@ -102,12 +103,12 @@ func saveArchive(root, nextTable string) (string, error) {
 
 // archiveFile adds a file to an archive, unless it is missing.
 func archiveFile(archive *tar.Writer, root, name string) error {
-	src, err := read(filepath.Join(root, name))
+	src, err := read(rootpath.Join(root, name))
 	if err != nil || !src.There {
 		return err
 	}
 	mode := int64(0o644)
-	if accessOf(root, filepath.Join(root, name)) == Private {
+	if accessOf(root, rootpath.Join(root, name)) == Private {
 		mode = 0o600
 	}
 	header := &tar.Header{Name: name, Mode: mode, Size: int64(len(src.Text)), ModTime: time.Now()}
@@ -120,7 +121,7 @@ func archiveFile(archive *tar.Writer, root, name string) error {
 
 // listArchives returns the paths of all archives, oldest first.
 func listArchives(root string) ([]string, error) {
-	all, err := filepath.Glob(filepath.Join(root, ArchiveFolder, "*.tar"))
+	all, err := filepath.Glob(rootpath.Join(root, ArchiveFolder, "*.tar"))
 	slices.Sort(all)
 	return all, err
 }
@@ -176,8 +177,8 @@ func Added(root, archive string) ([]string, error) {
 	var added []string
 	for _, name := range names {
 		_, kept := texts[name]
-		if _, missing := os.Stat(filepath.Join(root, name)); !kept && missing == nil {
-			added = append(added, filepath.Join(root, name))
+		if _, missing := os.Stat(rootpath.Join(root, name)); !kept && missing == nil {
+			added = append(added, rootpath.Join(root, name))
 		}
 	}
 	return added, err

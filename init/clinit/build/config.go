@@ -12,7 +12,6 @@ import (
 	"cmp"
 	"fmt"
 	"path"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -21,6 +20,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 	"github.com/o2cb-go/o2cb/internal/recipient"
+	"github.com/o2cb-go/o2cb/internal/rootpath"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
 	"github.com/o2cb-go/o2cb/libo2cb/fencefile"
@@ -100,12 +100,12 @@ func Read(root string) (Config, error) {
 		text   *string
 		access *Access
 	}{{ClusterFile, &c.Cluster, &c.ClusterAccess}, {TableFile, &c.Table, &c.TableAccess}} {
-		src, err := read(filepath.Join(root, f.name))
+		src, err := read(rootpath.Join(root, f.name))
 		if err != nil {
 			return c, err
 		}
 		*f.text, _ = textfile.Decode(src.Text)
-		*f.access = accessOf(root, filepath.Join(root, f.name))
+		*f.access = accessOf(root, rootpath.Join(root, f.name))
 	}
 	s, _, findings, err := settings.LoadMachine(root)
 	if err == nil {

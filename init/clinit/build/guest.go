@@ -15,6 +15,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 	"github.com/o2cb-go/o2cb/internal/libvirt/guestlock"
+	"github.com/o2cb-go/o2cb/internal/rootpath"
 	"github.com/o2cb-go/o2cb/internal/shellword"
 	"github.com/o2cb-go/o2cb/internal/trust"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
@@ -43,7 +44,7 @@ func (c *Config) ReadDefinitions(root string) error {
 // libvirt's directory.
 func readDefinition(root, path string) (text string, copied bool, err error) {
 	base, _ := filepath.EvalSymlinks(root) // if it fails, no path is in /etc
-	target, err := resolve(filepath.Join(root, path))
+	target, err := resolve(rootpath.Join(root, path))
 	if err != nil || !(cltab.Guest{File: filepath.Join("/", strings.TrimPrefix(target, base))}).Copied() {
 		return "", false, nil
 	}
@@ -110,7 +111,7 @@ func checkDefinition(root, path, name string, text []byte) (all []cluster.Violat
 	} else if d.Name != name {
 		report(fmt.Sprintf("%s defines the guest %q", path, d.Name), "use the same name in the table and in the file")
 	}
-	if v, untrusted := errors.AsType[*trust.Violation](trust.CheckBelow(root, filepath.Join(root, path))); untrusted {
+	if v, untrusted := errors.AsType[*trust.Violation](trust.CheckBelow(root, rootpath.Join(root, path))); untrusted {
 		all = append(all, cluster.Violation{
 			Severity: cluster.SeverityError,
 			Code:     trust.Code,

@@ -11,6 +11,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/o2cb-go/o2cb/internal/rootpath"
 )
 
 const nfsDir = "/etc/hanfs"
@@ -31,10 +33,10 @@ func nfsName(path string) (string, bool) {
 
 // nfsNames returns the packages that have a file on the machine below root.
 func nfsNames(root string) (names []string) {
-	entries, _ := os.ReadDir(filepath.Join(root, nfsDir)) // it need not exist
+	entries, _ := os.ReadDir(rootpath.Join(root, nfsDir)) // it need not exist
 	for _, e := range entries {
 		name, is := nfsName(nfsDir + "/" + e.Name())
-		if info, err := os.Stat(filepath.Join(root, nfsPath(name))); is && err == nil && info.Mode().IsRegular() {
+		if info, err := os.Stat(rootpath.Join(root, nfsPath(name))); is && err == nil && info.Mode().IsRegular() {
 			names = append(names, name)
 		}
 	}
@@ -45,7 +47,7 @@ func nfsNames(root string) (names []string) {
 func (c *Config) ReadPackages(root string) error {
 	c.NFS = &nfsFiles{}
 	for _, name := range nfsNames(root) {
-		path := filepath.Join(root, nfsPath(name))
+		path := rootpath.Join(root, nfsPath(name))
 		src, err := read(path)
 		if err != nil {
 			return err

@@ -12,6 +12,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/access"
+	"github.com/o2cb-go/o2cb/internal/rootpath"
 	"github.com/o2cb-go/o2cb/internal/smallfile"
 	"github.com/o2cb-go/o2cb/libo2cb/fencefile"
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
@@ -90,12 +91,12 @@ func replace(ctx context.Context, root, name, text string, access Access) (err e
 	if text == "" {
 		return nil
 	}
-	path, err := textfile.Resolve(filepath.Join(root, name))
+	path, err := textfile.Resolve(rootpath.Join(root, name))
 	if err == nil && (filepath.Dir(name) == nfsDir || cltab.Guest{File: name}.Copied()) {
 		err = mkdirAllSync(filepath.Dir(path))
 	}
 	if err != nil {
-		return &textfile.Error{Op: "write", Path: filepath.Join(root, name), Err: err}
+		return &textfile.Error{Op: "write", Path: rootpath.Join(root, name), Err: err}
 	}
 	lock, err := textfile.Acquire(ctx, path)
 	if err != nil {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/internal/procfs"
 	"github.com/o2cb-go/o2cb/internal/reexec"
+	"github.com/o2cb-go/o2cb/internal/rootpath"
 	"github.com/o2cb-go/o2cb/internal/smallfile"
 )
 
@@ -32,7 +33,7 @@ type Host struct{ root string }
 // to the files of libvirt, the host name and the mount table, but not to images and processes.
 func New(root string) Host { return Host{cmp.Or(root, "/")} }
 
-func (h Host) path(parts ...string) string { return filepath.Join(h.root, filepath.Join(parts...)) }
+func (h Host) path(parts ...string) string { return rootpath.Join(h.root, parts...) }
 
 // Name returns the name under which this host appears in [Host.Hosts]: its host name without the domain.
 func (h Host) Name() string {

@@ -17,6 +17,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/o2cb-go/o2cb/internal/lazy"
+	"github.com/o2cb-go/o2cb/internal/rootpath"
 	"github.com/o2cb-go/o2cb/internal/trust"
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
@@ -37,7 +38,7 @@ func Load(root, node string) (*Device, error) {
 	if err != nil {
 		return nil, fmt.Errorf("find the root directory: %v", err) // not ErrNotExist
 	}
-	path := filepath.Join(root, Dir, node)
+	path := rootpath.Join(root, Dir, node)
 	saved, refused := readPrivate(root, path)
 	if refused != nil && saved == "" {
 		return nil, refused
@@ -57,7 +58,7 @@ func Load(root, node string) (*Device, error) {
 
 // Programs returns the programs that the valid files of a machine name.
 func Programs(root string) (paths []string) {
-	entries, _ := os.ReadDir(filepath.Join(root, Dir)) // only root can read it
+	entries, _ := os.ReadDir(rootpath.Join(root, Dir)) // only root can read it
 	for _, entry := range entries {
 		if d, err := Load(root, entry.Name()); err == nil {
 			paths = append(paths, d.programs()...)

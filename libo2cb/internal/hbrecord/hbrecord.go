@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/internal/patience"
+	"github.com/o2cb-go/o2cb/internal/rootpath"
 	"github.com/o2cb-go/o2cb/internal/smallfile"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
@@ -39,11 +40,11 @@ type Record struct {
 type Store string
 
 // Ended has the expired heartbeats of other nodes. It survives a reboot.
-func Ended(root string) Store { return Store(filepath.Join(root, "var/lib/clinit/ended-heartbeats")) }
+func Ended(root string) Store { return Store(rootpath.Join(root, "var/lib/clinit/ended-heartbeats")) }
 
 // Started has a block of each heartbeat that this boot has started. It must not survive a reboot, because a clone of the
 // machine would then take the heartbeats of its original for its own.
-func Started(root string) Store { return Store(filepath.Join(root, "run/o2cb-fence/started")) }
+func Started(root string) Store { return Store(rootpath.Join(root, "run/o2cb-fence/started")) }
 
 // Save replaces the record of the block's node in a region. To make room, it never removes those of the running regions.
 func (s Store) Save(region string, r Record, running ...cluster.Region) error {

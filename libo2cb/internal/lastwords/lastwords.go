@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/o2cb-go/o2cb/internal/rootpath"
 	"github.com/o2cb-go/o2cb/internal/smallfile"
 )
 
@@ -22,7 +23,7 @@ const (
 
 // Keep enables recording for all resets, unless it is already enabled.
 func Keep(root string) error {
-	now, err := smallfile.ReadIfThere(filepath.Join(root, parameter))
+	now, err := smallfile.ReadIfThere(rootpath.Join(root, parameter))
 	if now != "N" || err != nil {
 		return err
 	}
@@ -30,19 +31,19 @@ func Keep(root string) error {
 	if err != nil {
 		return err
 	}
-	file := filepath.Join(root, mark)
+	file := rootpath.Join(root, mark)
 	if err := smallfile.MakeDirectories(filepath.Dir(file)); err != nil {
 		return err
 	}
 	if err := os.WriteFile(file, []byte("boot "+boot+"\n"), 0o644); err != nil {
 		return err
 	}
-	return smallfile.Set(filepath.Join(root, parameter), "Y")
+	return smallfile.Set(rootpath.Join(root, parameter), "Y")
 }
 
 // Restore undoes Keep. An ordinary reboot is then not recorded, because the UEFI store wears out.
 func Restore(root string) error {
-	changed, err := smallfile.ReadIfThere(filepath.Join(root, mark))
+	changed, err := smallfile.ReadIfThere(rootpath.Join(root, mark))
 	if changed == "" || err != nil {
 		return err
 	}
@@ -51,11 +52,11 @@ func Restore(root string) error {
 		return err
 	}
 	if changed == strings.TrimSpace("boot "+boot) {
-		if err := smallfile.Set(filepath.Join(root, parameter), "N"); err != nil {
+		if err := smallfile.Set(rootpath.Join(root, parameter), "N"); err != nil {
 			return err
 		}
 	}
-	return os.Remove(filepath.Join(root, mark))
+	return os.Remove(rootpath.Join(root, mark))
 }
 
 // Store returns the name of the kernel's store, such as erst or efi_pstore. It is empty on a machine

@@ -29,6 +29,7 @@ import (
 	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/internal/procfs"
 	"github.com/o2cb-go/o2cb/internal/reexec"
+	"github.com/o2cb-go/o2cb/internal/rootpath"
 	"github.com/o2cb-go/o2cb/internal/smallfile"
 )
 
@@ -47,7 +48,7 @@ func New(root string) Host {
 	return Host{guestlock.New(root), root}
 }
 
-func (h Host) path(parts ...string) string { return filepath.Join(h.root, filepath.Join(parts...)) }
+func (h Host) path(parts ...string) string { return rootpath.Join(h.root, parts...) }
 
 // startTime returns when the guest's QEMU was started.
 func (h Host) startTime(name string) time.Time {

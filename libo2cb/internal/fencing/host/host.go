@@ -9,9 +9,9 @@ import (
 	"context"
 	"errors"
 	"net/netip"
-	"path/filepath"
 	"time"
 
+	"github.com/o2cb-go/o2cb/internal/rootpath"
 	"github.com/o2cb-go/o2cb/internal/smallfile"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/reservation"
@@ -127,7 +127,7 @@ type Device interface {
 }
 
 // Path returns the path of a file of the machine.
-func (m Machine) Path(names ...string) string { return filepath.Join(m.Root, filepath.Join(names...)) }
+func (m Machine) Path(names ...string) string { return rootpath.Join(m.Root, names...) }
 
 // Since returns the time since t by the machine's clock.
 func (m Machine) Since(t time.Time) time.Duration { return m.Now().Sub(t) }

@@ -24,6 +24,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/o2cb-go/o2cb/internal/patience"
+	"github.com/o2cb-go/o2cb/internal/rootpath"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
 	"github.com/o2cb-go/o2cb/libo2cb/heartbeat"
@@ -55,13 +56,35 @@ func (env *Env) AddTrust(flags *pflag.FlagSet) {
 		"start heartbeats even if a disk seems to belong to another cluster or program")
 }
 
-// Path puts the root in front of a path. With the usual root a relative path
-// stays relative to the working directory.
+// Path puts the root in front of a path, and keeps its symbolic links inside the root. With the usual
+// root a relative path stays relative to the working directory.
 func (env *Env) Path(name string) string {
 	if env.Root == "/" {
 		return name
 	}
-	return filepath.Join(env.Root, name)
+	return rootpath.Join(env.Root, name)
+}
+
+// HeartbeatsFile returns the path of the list of heartbeats, which is next to the configuration.
+func (env *Env) HeartbeatsFile() string {
+	return env.Path(filepath.Join(filepath.Dir(env.Config), libo2cb.BootHeartbeats))
+}
+
+// RefuseRoot returns an error if --root was given. It is for verbs that can only change this machine.
+func (env *Env) RefuseRoot() error {
+	if env.Root == "" || filepath.Clean(env.Root) == "/" {
+		return nil
+	}
+	return cli.BadUsage(errors.New("this acts on the running machine: leave out --root"))
+}
+
+// AdviseForImage replaces the advice of an error about a root without a kernel. The library advises
+// --dry-run, which does not suit every command. Other errors are returned unchanged.
+func (env *Env) AdviseForImage(err error, advice string) error {
+	if !errors.Is(err, rootpath.ErrNoKernel) {
+		return err
+	}
+	return cli.Reworded(fmt.Sprintf("%v below %s; correct --root, or %s", rootpath.ErrNoKernel, env.Root, advice), err)
 }
 
 // Manager returns the front door of the library, as the flags have it.

@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"strings"
 	"time"
 
@@ -14,6 +13,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/init/clinit"
 	"github.com/o2cb-go/o2cb/internal/latemount"
+	"github.com/o2cb-go/o2cb/internal/rootpath"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/fence"
 	"github.com/o2cb-go/o2cb/libo2cb/stack"
@@ -51,7 +51,7 @@ func (f *Force) evict(ctx context.Context, env *front.Env, manager *libo2cb.Mana
 		return nil, nil
 	}
 	// Frozen groups may run without their daemon. They must not outlive the leases of this node.
-	if c := (clinit.Config{Dir: filepath.Join(env.Root, clinit.DefaultDir)}); len(clinit.Kept(c)) > 0 {
+	if c := (clinit.Config{Dir: rootpath.Join(env.Root, clinit.DefaultDir)}); len(clinit.Kept(c)) > 0 {
 		if err := clinit.End(c); err != nil {
 			return nil, fmt.Errorf("stop the frozen groups of clinit: %w", err)
 		}

@@ -211,7 +211,7 @@ func hostFindings(env *front.Env, f *conf.File) (cluster.Findings, error) {
 	if v, wrong := localNode(env, f); wrong {
 		findings = append(findings, v.At(name, 1, 1))
 	}
-	_, lines, err := libo2cb.ReadBootHeartbeats(filepath.Join(filepath.Dir(name), libo2cb.BootHeartbeats))
+	_, lines, err := libo2cb.ReadBootHeartbeats(env.HeartbeatsFile())
 	for _, f := range lines {
 		f.Severity = cluster.SeverityWarning
 		findings = append(findings, f)
@@ -287,7 +287,7 @@ func spelledFiles(env *front.Env, args []string) ([]spelled, error) {
 		return nil, err
 	}
 	settings := spelled{set, lookAtSettings, file.PlainFile}
-	if len(args) > 0 && filepath.Base(name) == filepath.Base(set) {
+	if len(args) > 0 && (name == set || filepath.Base(args[0]) == "o2cb") {
 		settings.name = name
 		return []spelled{settings}, nil
 	}

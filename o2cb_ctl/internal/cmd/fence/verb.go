@@ -120,8 +120,8 @@ func (c *command) run(ctx context.Context, args []string) error {
 		return cli.BadUsage(errors.New("--force is for --clear"))
 	case c.asJSON && changes:
 		return cli.BadUsage(errors.New("--json goes alone, or with --disk"))
-	case c.Root != "/" && (changes || c.disk != ""):
-		return cli.BadUsage(errors.New("this acts on the running machine: leave out --root"))
+	case c.RefuseRoot() != nil && (changes || c.disk != ""):
+		return c.RefuseRoot()
 	case power:
 		return c.runPower(ctx, node)
 	case c.serve:

@@ -33,7 +33,7 @@ func (s *service) startHeartbeats(have *cluster.Cluster) error {
 	if have == nil || have.Mode() != cluster.LocalHeartbeat {
 		return nil
 	}
-	targets, findings, err := libo2cb.ReadBootHeartbeats(s.heartbeatsFile())
+	targets, findings, err := libo2cb.ReadBootHeartbeats(s.HeartbeatsFile())
 	if err != nil {
 		return err
 	}
@@ -60,7 +60,7 @@ func (s *service) startHeartbeats(have *cluster.Cluster) error {
 			s.say("Starting heartbeat on %s: %s", target, word(started[i], "OK", "Failed"))
 		}
 		if target.Device == "" && errors.Is(errs[i], volume.ErrAmbiguous) {
-			errs[i] = fmt.Errorf("%w; or write the right device instead of the UUID in %s", errs[i], s.heartbeatsFile())
+			errs[i] = fmt.Errorf("%w; or write the right device instead of the UUID in %s", errs[i], s.HeartbeatsFile())
 		}
 	}
 	return errors.Join(append([]error{findings.Err()}, errs...)...)
@@ -71,7 +71,7 @@ func (s *service) checkHeartbeats(c *cluster.Cluster) error {
 	if c.Mode() != cluster.LocalHeartbeat {
 		return nil
 	}
-	targets, findings, err := libo2cb.ReadBootHeartbeats(s.heartbeatsFile())
+	targets, findings, err := libo2cb.ReadBootHeartbeats(s.HeartbeatsFile())
 	if err = errors.Join(err, findings.Err()); err != nil || len(targets) == 0 {
 		return err
 	}
@@ -86,10 +86,6 @@ func (s *service) checkHeartbeats(c *cluster.Cluster) error {
 		err = errors.Join(err, heartbeat.Fits(v, c))
 	}
 	return err
-}
-
-func (s *service) heartbeatsFile() string {
-	return filepath.Join(filepath.Dir(s.Path(s.Config)), libo2cb.BootHeartbeats)
 }
 
 // acquireHeartbeat acquires a reference on one heartbeat, unless the service already holds one.
@@ -127,7 +123,7 @@ func (s *service) acquireHeartbeat(target libo2cb.Target, regionLocks *sync.Map)
 }
 
 func (s *service) markerFile(region string) string {
-	return filepath.Join(s.Path("/"+markerDir), region)
+	return s.Path(filepath.Join("/", markerDir, region))
 }
 
 // ownHeartbeats examines the error of a failed offline. If the service's own heartbeats are the

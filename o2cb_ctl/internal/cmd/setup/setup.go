@@ -21,7 +21,17 @@ import (
 
 // Verbs returns the verbs of this package and their hidden helper.
 func Verbs(env *front.Env) []*cobra.Command {
-	return []*cobra.Command{newInit(env), newNode(env), newConverge(env), newStep(env)}
+	node := newNode(env)
+	verbs := []*cobra.Command{newInit(env), node, newConverge(env), newStep(env)}
+	for _, verb := range slices.Concat(verbs, node.Commands()) {
+		verb.PreRunE = func(cmd *cobra.Command, _ []string) error {
+			if dryRun, _ := cmd.Flags().GetBool("dry-run"); dryRun || cmd == node {
+				return nil
+			}
+			return env.RefuseRoot()
+		}
+	}
+	return verbs
 }
 
 func newStep(env *front.Env) *cobra.Command {
