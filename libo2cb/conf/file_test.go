@@ -52,7 +52,7 @@ heartbeat:
 	if !reflect.DeepEqual(f.Clusters(), want) {
 		t.Errorf("Clusters: %s", show(f))
 	}
-	if f.Cluster("two") != f.Clusters()[1] || f.Cluster("x") != nil {
+	if !reflect.DeepEqual(f.Cluster("two"), want[1]) || f.Cluster("x") != nil {
 		t.Error("Cluster finds the wrong one")
 	}
 }

@@ -24,7 +24,8 @@ import (
 // the effective one is kept. Comments stay with the line that they precede, and those above the
 // first stanza stay at the top.
 //
-// For a file with syntax errors Format returns an *InvalidError. The result has the same meaning to
+// For a file with syntax errors, or with two stanzas under one header, Format returns an
+// *InvalidError. The result has the same meaning to
 // the C tools as the file, and formatting it again changes nothing. Format verifies the result by
 // parsing it. It fails with ErrMeaning if the meaning has changed, and with ErrTooLarge if the
 // result exceeds MaxSize.
@@ -46,6 +47,9 @@ func format(f *File) (*File, error) {
 	}
 	if f.save != f.source {
 		f, _ = Parse(f.name, []byte(f.save))
+	}
+	if err := f.checkHeaders(); err != nil {
+		return nil, err
 	}
 	w := &formatter{tree: &f.tree}
 	w.file()

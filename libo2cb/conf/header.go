@@ -76,6 +76,10 @@ func (t *tree) mergedStanza(s *stanza) (line int, kind string) {
 
 func headerFix(kind string) string { return fmt.Sprintf("put the header %s: above it", kind) }
 
+func postponedFix(line int) string {
+	return fmt.Sprintf("first correct the header at line %d, then check again", line)
+}
+
 // reportMerged reports that a stanza of the given kind begins on line i of s. It is only a warning,
 // because the C tools accept the file.
 func (m *modeller) reportMerged(s *stanza, i int, kind string) {
@@ -99,7 +103,21 @@ func (m *modeller) postponeFixes() {
 	for i := range m.findings {
 		switch f := &m.findings[i]; f.Code {
 		case cluster.CodeNodeCount, cluster.CodeNoRegion, CodeUnknownCluster:
-			f.Mend = fmt.Sprintf("first correct the header at line %d, then check again", m.badHeader)
+			f.Mend = postponedFix(m.badHeader)
 		}
 	}
+}
+
+// checkHeaders returns an *InvalidError if two stanzas share a header. The canonical form keeps only
+// the last value of an attribute, and so would erase the first stanza.
+func (f *File) checkHeaders() error {
+	m := &modeller{tree: &f.tree, name: f.name}
+	for _, s := range m.stanzas {
+		if i, kind := m.mergedStanza(s); i >= 0 && isStanza(s.kind) {
+			m.reportMerged(s, i, kind)
+			m.findings[0].Severity = cluster.SeverityError
+			return m.findings.Err()
+		}
+	}
+	return nil
 }

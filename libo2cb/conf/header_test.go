@@ -109,3 +109,10 @@ func TestFixesLoseNothing(t *testing.T) {
 		}
 	}
 }
+
+func TestFormatErasesNoMergedNode(t *testing.T) {
+	f, _ := conf.Parse("f", []byte(strings.Replace(string(sampleFile(t, "web").Bytes()), "n1\n\nnode:", "n1", 1)))
+	if text, err := conf.Format(f); err == nil || !strings.Contains(err.Error(), "put the header node:") {
+		t.Errorf("%v\n%s", err, text)
+	}
+}

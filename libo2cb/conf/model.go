@@ -363,10 +363,10 @@ func (m *modeller) reportMissing(s *stanza, attribute string, permissible bool) 
 	}
 	fix := fmt.Sprintf("add %s = VALUE", attribute)
 	if next := s.head + 1; next < len(m.lines) && m.lines[next].kind == headLine && m.word(next) == s.kind {
-		if attribute != required(s.kind)[0] {
-			return // one finding is enough: a second removal would delete the other header
-		}
 		fix = "remove this line: the header appears twice"
+		if attribute != required(s.kind)[0] { // a second removal would delete the other header
+			fix = postponedFix(m.lines[s.head].number)
+		}
 	}
 	m.add(m.wordPos(s.head), cluster.Violation{
 		Code: CodeMissingAttribute, Severity: cluster.SeverityError, Permissible: permissible,

@@ -61,7 +61,7 @@ func Preview(path string, edit func(*File) error) (before, after []byte, err err
 }
 
 // FormatFile converts the file at path to its canonical form (see Format), saving it as Edit does.
-// It refuses a file with syntax errors with an *InvalidError. It accepts other errors, because the
+// It refuses the same files as Format, with an *InvalidError. It accepts other errors, because the
 // meaning does not change.
 func FormatFile(ctx context.Context, path string) error {
 	return change(ctx, path, (*File).Format, func(_, _ Findings) error { return nil })

@@ -116,10 +116,10 @@ func (b *treeBuilder) placeOutside(i int) {
 	}
 	if kind := b.guessKind(lines); separate && kind != "" {
 		b.addHead(i, kind)
-		if i > 0 && b.lines[i-1].kind == brokenLine {
-			return // that line is probably the header, and has its own finding
-		}
 		fix = headerFix(kind)
+		if i > 0 && b.lines[i-1].kind == brokenLine { // probably the header, which has its own finding
+			fix = postponedFix(b.lines[i-1].number)
+		}
 	} else if b.reportedOutside {
 		return
 	}
