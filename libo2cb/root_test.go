@@ -17,8 +17,8 @@ import (
 func TestWritesStayInRoot(t *testing.T) {
 	root, host := t.TempDir(), t.TempDir()
 	m := libo2cb.New(libo2cb.Options{Root: root})
-	fixture.Write(t, root, host+"/keep", "")
-	fixture.Write(t, host, "o2cb/differing.json", "[]")
+	fixture.Write(t, root, map[string]string{host + "/keep": ""})
+	fixture.Write(t, host, map[string]string{"o2cb/differing.json": "[]"})
 	for _, name := range []string{"etc", "run"} {
 		if err := os.Symlink(host, filepath.Join(root, name)); err != nil {
 			t.Fatal(err)

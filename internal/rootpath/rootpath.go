@@ -9,6 +9,7 @@ package rootpath
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -17,8 +18,8 @@ import (
 // ErrNoKernel means that an operation needs a kernel, but the root is only a folder or an image.
 var ErrNoKernel = errors.New("no kernel runs")
 
-// maxLinks is the limit of path_resolution(7).
-const maxLinks = 40
+// maxLinks is the limit of filepath.EvalSymlinks. The kernel's is lower.
+const maxLinks = 255
 
 // loopMark follows the name of a link that leads into a loop. Its NUL makes every system call fail.
 const loopMark = "\x00 (a loop of symbolic links)"
@@ -38,9 +39,9 @@ func JoinNoFollow(root, name string) string {
 // path. path includes the root, and need not exist. It is returned unchanged if it does not begin
 // with root, or if none of its links would leave the root. An empty root means "/".
 //
-// For a loop of links, the result names a link and cannot be opened.
+// For a loop of links, the result cannot be opened.
 func Confine(root, path string) string {
-	if root == "" || filepath.Clean(root) == "/" {
+	if isOwn(root) {
 		return path
 	}
 	name, err := filepath.Rel(root, path)
@@ -57,6 +58,23 @@ func Confine(root, path string) string {
 	return filepath.Join(root, resolved)
 }
 
+// CheckPrefix returns an error if a file whose path begins with prefix is a link that leaves the root.
+func CheckPrefix(root, prefix string) error {
+	if isOwn(root) {
+		return nil
+	}
+	entries, _ := os.ReadDir(filepath.Dir(prefix)) // it need not exist
+	for _, entry := range entries {
+		path := filepath.Join(filepath.Dir(prefix), entry.Name())
+		if strings.HasPrefix(path, prefix) && Confine(root, path) != path {
+			return fmt.Errorf("%s is a symbolic link that leads out of %s: remove it", path, root)
+		}
+	}
+	return nil
+}
+
+func isOwn(root string) bool { return root == "" || filepath.Clean(root) == "/" }
+
 // resolve follows the links in name. leaves reports whether the kernel might leave the root on its way.
 func resolve(root, name string) (resolved string, leaves bool) {
 	resolved = "/"
@@ -70,7 +88,7 @@ func resolve(root, name string) (resolved string, leaves bool) {
 			continue
 		}
 		if links++; links > maxLinks {
-			return next + loopMark, true
+			return next + loopMark, leaves
 		}
 		if filepath.IsAbs(target) {
 			resolved, leaves = "/", true

@@ -94,10 +94,11 @@ func (w *world) newBoot(n *node, seed uint64, skew time.Duration) *boot {
 		regions: map[string]*region{}, mounts: map[string]uint64{}, links: map[int]*link{}, fencing: map[int]bool{}}
 	b.session = session{n.number, (len(n.boots) + 1) / 2} // every other reboot logs in with a new ISID
 	b.ctx, b.cancel = context.WithCancel(context.Background())
+	kept := filepath.Join(n.dir, fmt.Sprint(len(n.boots)-1), "var") // it survives a reboot
 	n.boot, n.boots = b, append(n.boots, b)
-	if err := errors.Join(os.MkdirAll(b.root+host.RunDir, 0o755), os.MkdirAll(b.root+"/etc/default", 0o755), os.MkdirAll(n.dir+"/var", 0o755),
+	if err := errors.Join(os.MkdirAll(b.root+host.RunDir, 0o755), os.MkdirAll(b.root+"/etc/default", 0o755), os.MkdirAll(kept, 0o755),
 		os.MkdirAll(b.root+"/proc/sys/kernel/random", 0o755), os.WriteFile(b.root+"/proc/sys/kernel/random/boot_id", []byte(b.root), 0o644),
-		os.Symlink(n.dir+"/var", b.root+"/var"), os.WriteFile(b.root+"/etc/default/o2cb", []byte(n.settings), 0o644)); err != nil {
+		os.Rename(kept, b.root+"/var"), os.WriteFile(b.root+"/etc/default/o2cb", []byte(n.settings), 0o644)); err != nil {
 		w.t.Error(err)
 	}
 	go b.keepAlive(time.Duration(b.random.Int64N(int64(keepalive))))

@@ -33,7 +33,11 @@ func (r *Runner) Journal() (*plan.Journal, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the identity of this boot: %w", err)
 	}
-	return plan.NewJournal(r.path(journalFile), boot), nil
+	path := rootpath.JoinNoFollow(r.Root, journalFile)
+	if err := rootpath.CheckPrefix(r.Root, path); err != nil { // a journal has several files, and knows no root
+		return nil, err
+	}
+	return plan.NewJournal(path, boot), nil
 }
 
 // run takes the steps of a plan, then calls the operation's commit. If either fails, it undoes the steps. Every

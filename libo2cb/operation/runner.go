@@ -14,12 +14,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"time"
 
 	"github.com/sirupsen/logrus"
 	"golang.org/x/sys/unix"
 
-	"github.com/o2cb-go/o2cb/internal/rootpath"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/configfs"
 	"github.com/o2cb-go/o2cb/libo2cb/heartbeat"
@@ -60,7 +60,7 @@ type Runner struct {
 	Log  logrus.FieldLogger
 }
 
-func (r *Runner) path(rel string) string { return rootpath.Join(r.Root, rel) }
+func (r *Runner) path(rel string) string { return filepath.Join(r.Root, rel) }
 
 // Kernel returns the system's configfs. It fails with [stack.ErrNotMounted].
 func (r *Runner) Kernel() (*configfs.FS, error) {

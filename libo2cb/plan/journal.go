@@ -11,7 +11,6 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
-	"syscall"
 	"time"
 
 	"github.com/o2cb-go/o2cb/internal/diskfull"
@@ -128,7 +127,7 @@ func (j *Journal) begin(e Entry) error {
 		return fmt.Errorf("note the plan: %w", err)
 	}
 	temp := j.path + ".new"
-	if j.file, err = os.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_TRUNC|syscall.O_NOFOLLOW, 0o644); err != nil {
+	if j.file, err = os.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o644); err != nil {
 		return fmt.Errorf("note the plan: %w", err)
 	}
 	err = j.file.Chmod(0o644) // whatever the umask: status needs no privilege
@@ -352,7 +351,8 @@ func (j *Journal) writeNote(suffix string, f Failure) error {
 	f.Boot = j.boot
 	text, err := json.Marshal(f)
 	if err == nil {
-		err = smallfile.Overwrite(j.path+suffix, append(text, '\n'), 0o644) // status needs no privilege
+		err = os.WriteFile(j.path+suffix, append(text, '\n'), 0o644)
+		_ = os.Chmod(j.path+suffix, 0o644) // whatever the umask: status needs no privilege
 	}
 	if diskfull.Is(err) {
 		err = errors.Join(err, j.Forget())

@@ -18,6 +18,7 @@ import (
 	"github.com/o2cb-go/o2cb/internal/dlmfs"
 	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/internal/procfs"
+	"github.com/o2cb-go/o2cb/internal/rootpath"
 	"github.com/o2cb-go/o2cb/internal/smallfile"
 )
 
@@ -98,7 +99,7 @@ func (v *View) leave(ctx context.Context, p place, handOver bool) error {
 // claimAll keeps libo2dlm from requesting the locks of a domain until release is called. An unlink that meets
 // a request can hang until a reboot. It fails with EBUSY if a process keeps its claim on one of the locks.
 func (v *View) claimAll(ctx context.Context, domain string) (release func(), err error) {
-	f, err := os.OpenFile(v.proc.Path(filepath.Join(dlmfs.ClaimDir, domain)), os.O_RDWR|unix.O_NOFOLLOW, 0)
+	f, err := os.OpenFile(rootpath.JoinNoFollow(v.proc.Path(""), filepath.Join(dlmfs.ClaimDir, domain)), os.O_RDWR|unix.O_NOFOLLOW, 0)
 	if err != nil {
 		return func() {}, nil // no program of libo2dlm has joined the domain
 	}

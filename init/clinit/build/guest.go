@@ -111,7 +111,7 @@ func checkDefinition(root, path, name string, text []byte) (all []cluster.Violat
 	} else if d.Name != name {
 		report(fmt.Sprintf("%s defines the guest %q", path, d.Name), "use the same name in the table and in the file")
 	}
-	if v, untrusted := errors.AsType[*trust.Violation](trust.CheckBelow(root, rootpath.Join(root, path))); untrusted {
+	if v, untrusted := errors.AsType[*trust.Violation](trust.CheckBelow(root, filepath.Join(root, path))); untrusted {
 		all = append(all, cluster.Violation{
 			Severity: cluster.SeverityError,
 			Code:     trust.Code,

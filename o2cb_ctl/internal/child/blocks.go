@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/internal/reexec"
+	"github.com/o2cb-go/o2cb/internal/rootpath"
 	"github.com/o2cb-go/o2cb/internal/smallfile"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/beat"
@@ -58,19 +59,23 @@ const turnDir = "/run/o2cb"
 // TurnReader is Reader for a process that waits its turn, so that of many calls
 // of status only one hangs over a disk. Only root's queue up.
 func TurnReader(device, region string) (*exec.Cmd, error) {
-	return readInTurn(device, region, "read-")
+	return readInTurn("/", device, region, "read-")
 }
 
 // readInTurn has the processes of each purpose in a queue of their own.
-func readInTurn(device, region, purpose string) (*exec.Cmd, error) {
+func readInTurn(root, device, region, purpose string) (*exec.Cmd, error) {
 	cmd, err := Reader(device, region)
 	if err != nil || os.Geteuid() != 0 {
 		return cmd, err
 	}
-	if _, err := smallfile.MakeDirectory(turnDir); err != nil { // other users look for the journal there
+	dir, err := filepath.Abs(rootpath.Join(root, turnDir))
+	if err != nil {
 		return nil, err
 	}
-	cmd.Args = append(cmd.Args, filepath.Join(turnDir, purpose+filepath.Base(region)))
+	if _, err := smallfile.MakeDirectory(dir); err != nil { // other users look for the journal there
+		return nil, err
+	}
+	cmd.Args = append(cmd.Args, filepath.Join(dir, purpose+filepath.Base(region)))
 	return cmd, nil
 }
 
@@ -85,8 +90,12 @@ func init() {
 }
 
 // PeerOptions has this program ask the other nodes.
-func PeerOptions() libo2cb.PeerOptions {
-	return libo2cb.PeerOptions{Path: reexec.Program, Args: reexec.Command(askPeers).Args, Blocks: remember(blocksOf)}
+func PeerOptions() libo2cb.PeerOptions { return PeerOptionsAt("/") }
+
+// PeerOptionsAt is like PeerOptions, but keeps its lock files below root.
+func PeerOptionsAt(root string) libo2cb.PeerOptions {
+	read := func(ctx context.Context, r cluster.Region) ([]volume.Slot, error) { return blocksOf(ctx, root, r) }
+	return libo2cb.PeerOptions{Path: reexec.Program, Args: reexec.Command(askPeers).Args, Blocks: remember(read)}
 }
 
 // Republish shows the other nodes a change of this node's files, if it has published its configuration before.
@@ -116,8 +125,8 @@ func remember(read func(context.Context, cluster.Region) ([]volume.Slot, error))
 }
 
 // blocksOf reads the blocks of a region once, in a process that may hang. Only one of many does.
-func blocksOf(ctx context.Context, r cluster.Region) ([]volume.Slot, error) {
-	cmd, err := readInTurn(r.Device, r.Name, "ask-") // status reads the disk for longer at the same time
+func blocksOf(ctx context.Context, root string, r cluster.Region) ([]volume.Slot, error) {
+	cmd, err := readInTurn(root, r.Device, r.Name, "ask-") // status reads the disk for longer at the same time
 	if err != nil {
 		return nil, err
 	}

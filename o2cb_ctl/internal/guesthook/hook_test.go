@@ -229,8 +229,9 @@ func TestLocksLastAsLongAsQEMU(t *testing.T) {
 
 // daemon starts a process that looks like libvirtd, and has some files open.
 func (m *machine) daemon(script string, files ...*os.File) *exec.Cmd {
-	_ = os.Symlink("/bin/sh", m.path("libvirtd"))
-	cmd := exec.Command(m.path("libvirtd"), "-c", script)
+	program := m.path() + "/libvirtd"
+	_ = os.Symlink("/bin/sh", program)
+	cmd := exec.Command(program, "-c", script)
 	cmd.ExtraFiles = files
 	_, err := cmd.StdinPipe()
 	m.w.must(err)

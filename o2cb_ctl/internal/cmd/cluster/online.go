@@ -274,7 +274,7 @@ func PublishAfter(env *front.Env, cmd *cobra.Command) {
 	changing := []string{"o2cb_ctl online", "o2cb_ctl apply", "o2cb_ctl undo",
 		"o2cb_ctl import", "o2cb_ctl heartbeat start", "o2cb_ctl heartbeat stop"}
 	if slices.Contains(changing, cmd.CommandPath()) {
-		_, _ = env.Manager(false).Publish(cmd.Context(), child.PeerOptions())
+		_, _ = env.Manager(false).Publish(cmd.Context(), child.PeerOptionsAt(env.Root))
 		child.EnsureFence(cmd.Context(), env.Root, env.Std.Err)
 	}
 }

@@ -49,7 +49,7 @@ Exit status:
 				return err
 			}
 			if !noPeers && preview.Plan.Have != nil {
-				report, err := env.Manager(permissive).Peers(cmd.Context(), child.PeerOptions())
+				report, err := env.Manager(permissive).Peers(cmd.Context(), child.PeerOptionsAt(env.Root))
 				if err != nil {
 					return err
 				}

@@ -148,8 +148,11 @@ func judge(ctx context.Context, env *front.Env) verdict.Cluster {
 
 // examine makes the checks of doctor.
 func examine(ctx context.Context, env *front.Env) []doctor.Result {
-	report, _ := doctor.Examine(ctx, doctor.Options{System: env.Options(false), Reader: child.TurnReader, MeasureVolumes: child.ReadSizes,
-		CheckGuests: guesthook.New(env.Root).Examine}) // it fails only when the console closes
+	o := doctor.Options{System: env.Options(false), MeasureVolumes: child.ReadSizes, CheckGuests: guesthook.New(env.Root).Examine}
+	if env.Root == "/" { // the disks and their lock files are this machine's
+		o.Reader = child.TurnReader
+	}
+	report, _ := doctor.Examine(ctx, o) // it fails only when the console closes
 	return report.Results
 }
 

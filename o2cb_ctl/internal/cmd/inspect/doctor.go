@@ -53,7 +53,7 @@ Exit status:
 			o := doctor.Options{System: env.Options(false), CheckGuests: guesthook.New(env.Root).Examine}
 			o.CheckWitness = func() (problem, fix string) { return checkWitness(env.Root) }
 			if !noPeers {
-				o.Peers = child.PeerOptions()
+				o.Peers = child.PeerOptionsAt(env.Root)
 			}
 			if env.Root == "/" { // the disks are this machine's
 				o.Reader, o.CheckVolume, o.MeasureVolumes = child.TurnReader, child.CheckVolume, child.ReadSizes

@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/o2cb-go/o2cb/internal/shellword"
 	file "github.com/o2cb-go/o2cb/libo2cb/settings"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli/front"
@@ -18,7 +19,7 @@ func (s *service) enable() error {
 			return err
 		}
 	}
-	return s.start()
+	return s.AdviseForImage(s.start(), "write only the file with: o2cb_ctl --root="+shellword.Quote(s.Root)+" configure --no-start --enabled")
 }
 
 // disable disables the service at boot, and stops it. It changes nothing if the cluster is in use.
@@ -29,7 +30,7 @@ func (s *service) disable() error {
 	if err := s.setEnabled(false); err != nil {
 		return err
 	}
-	return s.stop()
+	return s.AdviseForImage(s.stop(), "write only the file with: o2cb_ctl --root="+shellword.Quote(s.Root)+" configure --no-start --enabled=false")
 }
 
 // setEnabled writes O2CB_ENABLED to the settings file if its value differs.

@@ -204,7 +204,7 @@ func (s *service) register() error {
 		return err
 	}
 	dialogue.succeed(report, have)
-	_, _ = manager.Publish(ctx, child.PeerOptions())
+	_, _ = manager.Publish(ctx, child.PeerOptionsAt(s.Root))
 	s.startMonitor()
 	child.EnsureFence(ctx, s.Root, s.Std.Err)
 	return s.startHeartbeats(have)

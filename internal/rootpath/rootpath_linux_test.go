@@ -16,7 +16,7 @@ import (
 // TestJoinAgreesWithKernel compares Join with RESOLVE_IN_ROOT of openat2(2).
 func TestJoinAgreesWithKernel(t *testing.T) {
 	top := t.TempDir()
-	fixture.Write(t, top, "image/a/b/file", "")
+	fixture.Write(t, top, map[string]string{"image/a/b/file": ""})
 	links := map[string]string{"absolute": "/a/b", "relative": "a/b", "above": "../../a/b", "chain": "absolute",
 		"back": "absolute/../b", "top": "/", "loop": "/loop", "dangling": "/a/new", "../alias": "image"}
 	for name, target := range links {
