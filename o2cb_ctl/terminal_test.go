@@ -204,21 +204,24 @@ func openTerminal(t testing.TB) (keyboard, terminal *os.File) {
 	return keyboard, terminal
 }
 
-func TestCreateWarnsOfNames(t *testing.T) {
+func TestEditsPrintNewWarnings(t *testing.T) {
 	root := t.TempDir()
 	for _, c := range []struct{ args, want string }{
-		{"-t cluster -n web", ""},
-		{"-t cluster -n 9web", `o2cb_ctl: warning: cluster name "9web" starts with '9'`},
-		{"-t node -n 1st -a cluster=web -a number=1 -a ip_address=192.0.2.1 -a ip_port=7777", `o2cb_ctl: warning: node name "1st" starts with '1'`},
+		{"-C -t cluster -n web", ""},
+		{"-C -t cluster -n 9web", `o2cb_ctl: warning: cluster name "9web" starts with '9'`},
+		{"-C -t node -n 1st -a cluster=web -a number=1 -a ip_address=192.0.2.1 -a ip_port=7777", `o2cb_ctl: warning: node name "1st" starts with '1'`},
+		{"-C -t node -n beta -a cluster=web -a number=2 -a ip_address=127.0.1.1 -a ip_port=7777", "o2cb_ctl: warning: loopback address 127.0.1.1 in a cluster of 2 nodes"},
+		{"-H -n beta -a ip_port=7000", ""},
+		{"-H -n 1st -a name=BETA", `o2cb_ctl: warning: nodes "BETA" and "beta" match the same host name`},
 	} {
 		keyboard, terminal := openTerminal(t)
-		cmd := exec.CommandContext(t.Context(), "o2cb_ctl", append([]string{"--root", root, "-C"}, strings.Fields(c.args)...)...)
+		cmd := exec.CommandContext(t.Context(), "o2cb_ctl", append([]string{"--root", root}, strings.Fields(c.args)...)...)
 		cmd.Stderr = terminal
 		err := cmd.Run()
 		_ = terminal.Close()
 		shown, _ := io.ReadAll(keyboard) // it ends with EIO
 		if got, _, _ := strings.Cut(string(shown), ";"); err != nil || got != c.want {
-			t.Errorf("-C %s: %v, and prints %q, want %q", c.args, err, shown, c.want)
+			t.Errorf("%s: %v, and prints %q, want %q", c.args, err, shown, c.want)
 		}
 	}
 }

@@ -343,7 +343,7 @@ func (c *configuration) given(ctx context.Context) (file.Answers, error) {
 func (c *configuration) preview(said io.Writer, path string, answers file.Answers) error {
 	done, err := withoutSecrets(file.Preview(path, answers.Changes()...))
 	if err != nil {
-		return front.Explain(c.Std.Err, err, true)
+		return c.explainRefusal(path, err)
 	}
 	for _, change := range done.Changed {
 		fmt.Fprintf(said, "%s=%s, now %q\n", change.Variable, change.Is, change.Was)
@@ -361,11 +361,27 @@ func (c *configuration) write(ctx context.Context, said io.Writer, path string, 
 	done, err := withoutSecrets(file.Edit(ctx, path, answers.Changes()...))
 	if err != nil {
 		fmt.Fprintln(said, "Failed")
-		return done, front.Explain(c.Std.Err, err, true)
+		return done, c.explainRefusal(path, err)
 	}
 	_, err = fmt.Fprintln(said, "OK")
 	front.PrintWarnings(c.Std.Err, c.remarks(done))
 	return done, err
+}
+
+// explainRefusal explains why the settings were not written. It blames the file only for errors
+// that the file had before.
+func (c *configuration) explainRefusal(path string, err error) error {
+	invalid, is := errors.AsType[*file.InvalidError](err)
+	if !is {
+		return err
+	}
+	f := invalid.Findings[0]
+	_, saved, _ := file.Load(path) // the edit has just read it
+	if slices.ContainsFunc(saved.Errors(), func(old file.Finding) bool { return old.Code == f.Code }) {
+		return front.Explain(c.Std.Err, err, true)
+	}
+	return cli.Reworded(fmt.Sprintf("nothing was changed: %s; expected %s; correct the options or answers [%s]",
+		f.Found, f.Expected, f.Code), err)
 }
 
 // remarks returns what is odd about the settings now: in their file, beside it, and beside
@@ -436,7 +452,8 @@ func (c *configuration) follow(ctx context.Context, said io.Writer, path string)
 	switch {
 	case now.Enabled && !st.Online:
 		if err := c.start(ctx); err != nil {
-			return false, fmt.Errorf("the settings are written, and will be used at the next boot; start now: %w", err)
+			return false, fmt.Errorf("the settings are written, and will be used at the next boot; start now: %w",
+				c.AdviseForImage(err, "add --no-start to write only the file"))
 		}
 		return true, nil
 	case now.Enabled && now.BootCluster != "" && now.BootCluster != st.Cluster.Name:

@@ -3,6 +3,7 @@
 package legacy
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -57,6 +58,36 @@ func isMode(text string) bool {
 	mode := cluster.HeartbeatMode(text)
 	return mode == cluster.LocalHeartbeat || mode == cluster.GlobalHeartbeat
 }
+
+// editFile changes the configuration atomically, with the file locked, and prints its new warnings.
+func editFile(ctx context.Context, env *front.Env, program string, change func(*conf.File) error) error {
+	path := env.Path(env.Config)
+	var before, after conf.Findings
+	err := conf.EditPermissive(ctx, path, func(f *conf.File) error {
+		before = f.Findings()
+		err := change(f)
+		after = f.Findings()
+		return err
+	})
+	if err == nil {
+		printNewWarnings(env, program, before, after)
+	}
+	return refusedEdit(path, err)
+}
+
+// printNewWarnings prints the warnings that an edit has caused. It prints only at a terminal,
+// because scripts expect the silence of the C programs.
+func printNewWarnings(env *front.Env, program string, before, after conf.Findings) {
+	if !cli.IsTerminal(env.Std.Err) {
+		return
+	}
+	for _, f := range after.WarningsSince(before) {
+		cli.Printf(env.Std.Err, "%s: warning: %s; expected %s; fix: %s\n", program, f.Found, f.Expected, f.Mend)
+	}
+}
+
+// runOnMachine is the advice for a command that needs a kernel, if its root is an image.
+const runOnMachine = "type the command on the running machine"
 
 // refusedEdit rewords the findings of an edit that was not saved. Their line numbers are those of a
 // text that was never written. An error that the file already has keeps its real line.

@@ -47,13 +47,13 @@ func (c *classic) run(ctx context.Context) error {
 		_, err := fmt.Fprintf(c.Std.Out, "o2cb_ctl version %s\n", cli.Version())
 		return err
 	case "C":
-		return c.create(ctx)
+		return c.AdviseForImage(c.create(ctx), "leave out -i to change only the file")
 	case "D":
-		return c.delete(ctx)
+		return c.AdviseForImage(c.delete(ctx), "leave out -u to change only the file")
 	case "I":
 		return c.info()
 	default:
-		return c.change(ctx)
+		return c.AdviseForImage(c.change(ctx), runOnMachine)
 	}
 }
 
@@ -75,7 +75,7 @@ func (c *classic) edit(ctx context.Context, change func(*conf.File) error) error
 	if _, err := c.load(); err != nil {
 		return err
 	}
-	return refusedEdit(c.file(), conf.EditPermissive(ctx, c.file(), change))
+	return editFile(ctx, &c.Env, "o2cb_ctl", change)
 }
 
 // loadWith reads the configuration and applies a change without saving it.
@@ -96,7 +96,11 @@ func (c *classic) changeKernelAndFile(
 	if err := f.Findings().ErrPermissive(); err != nil {
 		return err
 	}
+	_, before, _ := conf.Load(c.file()) // Save reports an unreadable file
 	steps, err := install(func() error { return f.Save(ctx) })
+	if err == nil {
+		printNewWarnings(&c.Env, "o2cb_ctl", before, f.Findings())
+	}
 	if len(steps) > 0 {
 		fmt.Fprintf(c.Std.Out, "%s %s %s\n", title(c.kind), name, done)
 	}
@@ -137,10 +141,35 @@ const classicUsage = `Usage: o2cb_ctl -C -n <object> -t <type> [-i] [-a <attribu
        o2cb_ctl -V
 `
 
-// classicHelp is the output of -h: the usage of the C program, and a pointer to our own verbs.
+// classicHelp is the output of -h: the usage of the C program, its options, and a pointer to our own verbs.
 const classicHelp = classicUsage + `
-The C program has the same options. For the commands, such as check, online,
-status and lock, see o2cb_ctl --help
+The C program has the same options. They work on /etc/ocfs2/cluster.conf.
+
+  -C             create an object; with -i, in the running kernel too
+  -D             delete an object; with -u, from the running kernel too
+  -I             show objects as stanzas (-z), or one on each line (-o)
+  -H             change attributes
+  -n OBJECT      a name, the number of a node, or the UUID of a region
+  -t TYPE        cluster, node or heartbeat
+  -a NAME=VALUE  an attribute; repeat -a for each one
+  --config FILE  use another file
+  --root PATH    read and write all files below this directory
+
+Attributes of a node (-C needs the first three):
+  cluster        the name of its cluster
+  ip_address     its IPv4 address, which the other nodes can reach
+  ip_port        its TCP port, usually 7777
+  number         0 to 254, unique in the cluster; begin with 1
+  name           its host name; -C takes it from -n
+A cluster has name and online (yes or no), which -H can change.
+A heartbeat has region, which -C takes from -n, and cluster.
+
+Examples:
+  o2cb_ctl -C -n web -t cluster
+  o2cb_ctl -C -n alpha -t node -a cluster=web -a number=1 \
+      -a ip_address=192.0.2.1 -a ip_port=7777
+
+For the commands, such as check, online, status and lock, see o2cb_ctl --help
 `
 
 // ClassicLetters are the options of the C program, in the syntax of getopt(3).

@@ -28,25 +28,11 @@ func (c *classic) create(ctx context.Context) error {
 	}
 	switch c.kind {
 	case cluster.KindNode:
-		return c.warnOfNames(c.createNode(ctx), cluster.CheckNodeName)
+		return c.createNode(ctx)
 	case cluster.KindHeartbeat:
 		return c.createRegions(ctx)
 	}
-	return c.warnOfNames(c.createClusters(ctx), cluster.CheckClusterName)
-}
-
-// warnOfNames prints the warnings about the names of the new objects, unless err says that their creation failed.
-// It returns err. It prints only at a terminal, because scripts expect the silence of the C program.
-func (c *classic) warnOfNames(err error, check func(name string) []cluster.Violation) error {
-	if err != nil || !cli.IsTerminal(c.Std.Err) {
-		return err
-	}
-	for _, name := range c.objects {
-		for _, v := range check(name) {
-			cli.Printf(c.Std.Err, "o2cb_ctl: warning: %s; expected %s; fix: %s\n", v.Found, v.Expected, v.Mend)
-		}
-	}
-	return nil
+	return c.createClusters(ctx)
 }
 
 // createClusters adds all the clusters or none. Like the C program, it ignores attributes.

@@ -4,6 +4,7 @@ package legacy
 
 import (
 	"context"
+	"strconv"
 	"syscall"
 
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
@@ -54,12 +55,18 @@ func (c *classic) deleteRunning(ctx context.Context) error {
 
 // drop removes the named objects from f and returns them.
 func (c *classic) drop(f *conf.File) ([]object, error) {
+	if err := c.checkOneKind(f); err != nil {
+		return nil, err
+	}
 	if err := c.checkKind(f); err != nil {
 		return nil, err
 	}
 	var dropped []object
 	for _, name := range c.objects {
 		o, err := c.chooseOne(f, name, c.attributes)
+		if err == nil {
+			err = c.checkOneNode(f, name, o)
+		}
 		if err != nil {
 			return nil, err
 		}
@@ -69,6 +76,35 @@ func (c *classic) drop(f *conf.File) ([]object, error) {
 		}
 	}
 	return dropped, nil
+}
+
+// checkOneKind refuses a word that names objects of two types, unless -t has chosen one.
+func (c *classic) checkOneKind(f *conf.File) error {
+	if c.kind != "" {
+		return nil
+	}
+	for _, name := range c.objects {
+		if kinds := kindsNamed(f, name); len(kinds) > 1 {
+			return refusalf(syscall.EINVAL, "%q names a %s and a %s, so nothing was deleted: add -t %[3]s or -t %[2]s",
+				name, kinds[0], kinds[1])
+		}
+	}
+	return nil
+}
+
+// checkOneNode refuses a word that is the name of the chosen node and the number of another.
+func (c *classic) checkOneNode(f *conf.File, name string, chosen object) error {
+	number, err := strconv.Atoi(name)
+	if err != nil || chosen.kind != cluster.KindNode || chosen.name() != name {
+		return nil
+	}
+	for _, other := range c.attributes.filter(objectsOf(f, cluster.KindNode)) {
+		if other.node.Number == number && other.name() != name {
+			return refusalf(syscall.EINVAL, "%q is the name of one node and the number of node %s, so nothing was deleted: add -a name=%[1]s, or use -n %[2]s",
+				name, other.name())
+		}
+	}
+	return nil
 }
 
 func (o object) removeFrom(f *conf.File) error {

@@ -72,15 +72,20 @@ func (c *classic) checkAndLoad() (*conf.File, error) {
 // type, it takes that from the first object: a cluster's name, a node's name or number, or
 // a region, in this order.
 func (c *classic) checkKind(f *conf.File) error {
-	for _, kind := range []cluster.Kind{cluster.KindCluster, cluster.KindNode, cluster.KindHeartbeat} {
-		if c.kind == "" && len(byNameOrNumber(objectsOf(f, kind), c.objects[0])) > 0 {
-			c.kind = kind
-		}
-	}
 	if c.kind == "" {
-		return refusalf(syscall.ENOENT, "%s has no cluster, node or heartbeat region %q", c.file(), c.objects[0])
+		kinds := kindsNamed(f, c.objects[0])
+		if len(kinds) == 0 {
+			return refusalf(syscall.ENOENT, "%s has no cluster, node or heartbeat region %q", c.file(), c.objects[0])
+		}
+		c.kind = kinds[0]
 	}
 	return c.attributes.check(c.kind)
+}
+
+// kindsNamed returns the types that have an object with that name or number.
+func kindsNamed(f *conf.File, name string) []cluster.Kind {
+	all := []cluster.Kind{cluster.KindCluster, cluster.KindNode, cluster.KindHeartbeat}
+	return slices.DeleteFunc(all, func(kind cluster.Kind) bool { return len(byNameOrNumber(objectsOf(f, kind), name)) == 0 })
 }
 
 // objectsOf returns all objects of a kind in the order of the file.

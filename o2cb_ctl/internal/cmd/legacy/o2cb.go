@@ -100,7 +100,7 @@ func RunO2CB(ctx context.Context, args []string, std cli.Streams) int {
 		err = o.setOperands(o.args)
 	}
 	if err == nil {
-		err = o.verb.run(o, ctx)
+		err = o.AdviseForImage(o.verb.run(o, ctx), runOnMachine)
 	}
 	var silent cli.SilentError
 	switch {
@@ -239,7 +239,7 @@ func (o *o2cb) edit(ctx context.Context, change func(*conf.File) error) error {
 	if _, err := o.load(); err != nil {
 		return err
 	}
-	return o.explain(refusedEdit(o.file(), conf.EditPermissive(ctx, o.file(), change)))
+	return o.explain(editFile(ctx, &o.Env, o.program, change))
 }
 
 // explain rewords a refused edit to match the message of the C program.
@@ -258,7 +258,7 @@ func (o *o2cb) explain(err error) error {
 	case errors.Is(err, conf.ErrClusterExists):
 		return fmt.Errorf("cluster '%s' already exists", e.Object)
 	case errors.Is(err, conf.ErrNodeExists):
-		return fmt.Errorf("node '%s' already exists; to change it type: o2cb_ctl%s -H -n %s -a ip_address=ADDRESS",
+		return fmt.Errorf("node '%s' already exists; to change it type: o2cb_ctl%s -H -t node -n %s -a ip_address=ADDRESS",
 			e.Object, fileFlags(&o.Env, "--config"), e.Object)
 	case errors.Is(err, conf.ErrRegionExists):
 		return fmt.Errorf("heartbeat region '%s' already exists", e.Object)
