@@ -237,7 +237,7 @@ func TestCopyTable(t *testing.T) {
 	from.must(os.Remove(from.path("/etc/cltab")))
 	from.write("/private/cltab", table)
 	from.must(os.Chmod(from.path("/private"), 0o700))
-	from.link("/etc/cltab", "/private/cltab")
+	from.must(os.Symlink("../private/cltab", from.path("/etc/cltab")))
 	if c, err := from.LookAtClinit(t.Context(), struct{}{}); c.Access != build.Private || err != nil {
 		t.Errorf("through a link: %+v, %v", c, err)
 	}
