@@ -66,7 +66,12 @@ func run(args []string) error {
 		return err
 	}
 	if args[0] == cltab.AddressAdd {
-		return Take(prefix, link)
+		err := Take(prefix, link)
+		if errors.Is(err, errAwaitsCarrier) { // the group starts, and the daemon restores the missing address later
+			fmt.Fprintln(os.Stderr, "address:", err)
+			return nil
+		}
+		return err
 	}
 	late := time.After(announceDelay)
 	defend(prefix.Addr(), link)
@@ -110,7 +115,7 @@ const announceDelay = 5 * time.Second
 // Take adds an address to this machine, unless another machine answers for it, and waits until the
 // address is usable. It announces the address to the neighbours. A background process repeats the
 // announcement after five seconds, and every second while a node of the O2CB cluster is missing.
-// Take refuses the address of a node.
+// Take refuses the address of a node. It also fails while NetworkManager waits for the interface's carrier.
 func Take(prefix netip.Prefix, link *net.Interface) error {
 	if err := refuseNode(prefix.Addr()); err != nil {
 		return err
@@ -121,6 +126,9 @@ func Take(prefix netip.Prefix, link *net.Interface) error {
 	if !hasAddress(link, prefix.Addr()) {
 		if err := Free(prefix.Addr(), link); err != nil {
 			return err
+		}
+		if awaitsCarrier(link) {
+			return fmt.Errorf("%s cannot be added to %s yet: %w", prefix.Addr(), link.Name, errAwaitsCarrier)
 		}
 		arguments := []string{"address", "add", prefix.String(), "dev", link.Name}
 		if prefix.Addr().Is6() {

@@ -160,7 +160,8 @@ func choose(wanted netip.Prefix, links []net.Interface, all []network, r route) 
 	if r.gateway {
 		why = "this machine reaches it only through a gateway"
 	}
-	return wanted, nil, fmt.Errorf("%s: %s: choose an address in a network that ip address lists, or write it like %[1]s/%[3]d@eth0", a, why, min(a.BitLen()-8, 64))
+	return wanted, nil, fmt.Errorf("%s: %s: check that its link is up, or choose an address in a network that ip address lists; "+
+		"if this node never has an address in that network, write it like %[1]s/%[3]d@eth0", a, why, min(a.BitLen()-8, 64))
 }
 
 // route is an entry of the kernel's routing tables.

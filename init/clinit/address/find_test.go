@@ -30,7 +30,7 @@ func TestChoose(t *testing.T) {
 		{"a gateway within the network", "10.0.1.9", "10.0.0.1/16", "", route{24, 1, true}, "like 10.0.1.9/24@eth0"},
 		{"a named network, and a route to the last owner", "10.0.1.9/24", "", "10.0.1.1/24", route{32, 1, true}, "10.0.1.9/24@eth1"},
 		{"a tunnel for everything", "2001:db8::9", "", "", route{0, 1, false}, "like 2001:db8::9/64@eth0"},
-		{"no route", "10.0.1.9", "", "", route{}, "no interface is in its network"},
+		{"no route", "10.0.1.9", "", "", route{}, "no interface is in its network: check that its link is up"},
 	} {
 		var all []network
 		for i, own := range []string{c.eth0, c.eth1} {

@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package address
+
+import (
+	"context"
+	"errors"
+	"net"
+	"net/netip"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"time"
+)
+
+// NetworkManager removes all addresses from an interface that has lost its carrier. If an address appears there
+// afterwards, it assumes that another program manages the interface. It then does not restore the node's own address
+// and routes when the carrier returns.
+
+var errAwaitsCarrier = errors.New("the link is down, and NetworkManager must configure it first; check the cable and the switch")
+
+// awaitsCarrier reports whether NetworkManager will configure an interface when its carrier returns. The kernel's flags
+// cannot tell: an empty bridge has no carrier either, and NetworkManager may not have noticed the return yet.
+func awaitsCarrier(link *net.Interface) bool {
+	all, _ := prefixes(link) // after an error there are none
+	if slices.ContainsFunc(all, func(p netip.Prefix) bool { return p.Addr().IsGlobalUnicast() }) {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	defer cancel()
+	return hasPendingProfile(link.Name, func(args ...string) string {
+		cmd := exec.CommandContext(ctx, "nmcli", append([]string{"--get-values"}, args...)...)
+		cmd.Env = append(os.Environ(), "LC_ALL=C")
+		out, _ := cmd.Output() // it is empty if NetworkManager is not installed or does not run
+		return strings.TrimSpace(string(out))
+	})
+}
+
+// hasPendingProfile reports whether a device is unavailable, and has a profile that starts automatically. query returns
+// the output of nmcli --get-values.
+func hasPendingProfile(device string, query func(args ...string) string) bool {
+	const unavailable = "20 " // NM_DEVICE_STATE_UNAVAILABLE
+	deviceType, state, _ := strings.Cut(query("GENERAL.TYPE,GENERAL.STATE", "device", "show", device), "\n")
+	if !strings.HasPrefix(state, unavailable) {
+		return false
+	}
+	for line := range strings.FieldsSeq(query("AUTOCONNECT,ACTIVE,UUID,TYPE", "connection", "show")) {
+		profile, pending := strings.CutPrefix(line, "yes:no:")
+		if !pending {
+			continue
+		}
+		uuid, profileType, _ := strings.Cut(profile, ":")
+		name := query("connection.interface-name", "connection", "show", "uuid", uuid)
+		// A profile can also select its device in other ways. Its type is a longer name, such as 802-3-ethernet.
+		if name == device || name == "" && strings.HasSuffix(profileType, deviceType) {
+			return true
+		}
+	}
+	return false
+}
