@@ -3,27 +3,61 @@
 package provision
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"net"
+	"net/netip"
+	"net/url"
 	"slices"
 
+	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision/machine"
 )
 
-// tryAddresses warns of the addresses that a standby cannot reach. The group's checks cannot tell, because their packets
+// tryAddresses warns of the addresses and ports that a standby cannot reach. The group's checks cannot tell, because their packets
 // never leave the owner.
 func (a *addition) tryAddresses(ctx context.Context, owner *node) {
 	at := slices.IndexFunc(a.all, func(n *node) bool { return n != owner && a.allows(n) })
 	if at < 0 || !a.spec.Has("address", "nfs") {
 		return
 	}
-	question := machine.ServiceAddresses{Addresses: a.spec.Values("address")}
+	question := machine.ServiceAddresses{Addresses: a.spec.Values("address"), Ports: urlPorts(a.parsed, a.group)}
 	if a.spec.Has("nfs") {
 		question.Package = a.group
 	}
 	silent, _ := call(ctx, a.all[at], machine.StepTryAddresses, question) // an older node cannot try
 	for _, address := range silent {
+		if port, err := netip.ParseAddrPort(address); err == nil {
+			a.leave(owner, fmt.Sprintf("%s cannot connect to %s, so try it from a client. If firewalld blocks the port, type on every node: "+
+				"firewall-cmd --add-port=%d/tcp && firewall-cmd --permanent --add-port=%[3]d/tcp", a.all[at].name, port, port.Port()))
+			continue
+		}
 		a.leave(owner, fmt.Sprintf("%s cannot reach the address %s, so try it from a client. A firewall or a missing route may be the cause. "+
 			"In a cloud, an address works only after the provider has assigned it to the machine.", a.all[at].name, address))
 	}
+}
+
+// urlPorts returns the ports of a group's URL checks that name an IP address. It omits TCP checks, because MariaDB
+// blocks a machine that often connects without a login.
+func urlPorts(table *cltab.Table, group string) (ports []netip.AddrPort) {
+	for _, l := range table.Lines {
+		words := l.Own()
+		if l.Group != group || len(words) != 3 || words[0] != cltab.CheckProgram || words[1] != cltab.CheckHTTP {
+			continue
+		}
+		u, err := url.Parse(words[2])
+		if err != nil {
+			continue
+		}
+		defaultPort := "80"
+		if u.Scheme == "https" {
+			defaultPort = "443"
+		}
+		port, err := netip.ParseAddrPort(net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), defaultPort)))
+		if err == nil && !slices.Contains(ports, port) {
+			ports = append(ports, port)
+		}
+	}
+	return ports
 }

@@ -3,28 +3,27 @@
 package provision
 
 import (
-	"errors"
-	"strings"
+	"fmt"
 	"testing"
 
-	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision/machine"
+	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 )
 
-func TestAddTriesAddress(t *testing.T) {
-	for name, c := range map[string]struct {
-		answer any
-		warns  bool
-	}{
-		"it answers":    {[]string{}, false},
-		"it is silent":  {[]string{"192.0.2.80"}, true},
-		"an older node": {errors.New("unknown step"), false},
-	} {
-		s := newSite(t)
-		s.answers["look-service"], s.answers["check-table"] = machine.ServiceFacts{}, struct{}{}
-		s.answers["try-addresses alpha"] = c.answer
-		s.must(s.add(server + ", address 192.0.2.80"))
-		if strings.Contains(s.out.String(), "alpha cannot reach the address 192.0.2.80") != c.warns {
-			t.Errorf("%s: add prints:\n%s", name, s.out.String())
-		}
+func TestURLPorts(t *testing.T) {
+	table, findings := cltab.Parse("cltab", `web:a:run,:respawn:true
+other:a:run,:respawn:true
+:::check:web=http://192.0.2.80/
+:::check:web=http://192.0.2.80:80/again
+:::check:web=--interval=5s HTTPS://ann:secret@[2001:DB8::80]/
+:::check:web="http://192.0.2.80:8080/"
+:::check:web=http://localhost:81/
+:::check:web=tcp:192.0.2.80:3306
+:::check:other=http://192.0.2.80:82/
+`)
+	if err := findings.Err(); err != nil {
+		t.Fatal(err)
+	}
+	if got, want := fmt.Sprint(urlPorts(table, "web")), "[192.0.2.80:80 [2001:db8::80]:443 192.0.2.80:8080]"; got != want {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }

@@ -45,6 +45,12 @@ func TestVolumesAndLinks(t *testing.T) {
 	const holds = "ls -l /proc/$(jq .pid /run/clinit/report.json)/fd | grep /srv/data"
 	healthy()
 
+	t.Log("the standby finds a closed port, and a bridge without a carrier gets an address")
+	endsWith(t, there, `echo '{"Addresses":["192.0.2.80"],"Ports":["192.0.2.80:81"]}' | o2cb_ctl init-step try-addresses`, 0, "192.0.2.80:81")
+	here.MustShell(`set -e; ip link add empty up type bridge; ip link add unused master empty type veth
+		until ip link show empty | grep NO-CARRIER; do sleep 0.1; done
+		o2cb_ctl announce --take 198.51.100.80/24@empty; ip address show empty | grep 198.51.100.80`)
+
 	t.Log("commands that fail, also with the next daemon")
 	restartDaemon(here)
 	await(t, here, holds)

@@ -21,11 +21,13 @@ var StepTryAddresses = answer("try-addresses", (*Machine).TryAddresses)
 
 // ServiceAddresses names the addresses of a service that runs on another node.
 type ServiceAddresses struct {
-	Addresses []string // as in the setting address
-	Package   string   // of hanfs; may be empty
+	Addresses []string         // as in the setting address
+	Package   string           // of hanfs; may be empty
+	Ports     []netip.AddrPort `json:",omitempty"` // TCP ports on these addresses; older machines ignore them
 }
 
-// TryAddresses returns the addresses that do not answer this machine.
+// TryAddresses returns the addresses that do not answer this machine. For the others, it returns the ports that
+// accept no connection, as ADDRESS:PORT.
 func (m *Machine) TryAddresses(ctx context.Context, s ServiceAddresses) (silent []string, err error) {
 	if p, err := hanfs.New(s.Package, io.Discard, func(string) {}); err == nil {
 		if s.Addresses, err = p.Addresses(); err != nil {
@@ -35,23 +37,49 @@ func (m *Machine) TryAddresses(ctx context.Context, s ServiceAddresses) (silent 
 	for _, text := range s.Addresses {
 		text, _, _ = strings.Cut(text, "@")
 		text, _, _ = strings.Cut(text, "/")
-		if a, err := netip.ParseAddr(text); err == nil && a.IsGlobalUnicast() && !addressAnswers(ctx, a) {
+		a, err := netip.ParseAddr(text)
+		if err != nil || !a.IsGlobalUnicast() {
+			continue
+		}
+		if closed, anyOpen := tryPorts(ctx, a, s.Ports); anyOpen || addressAnswers(ctx, a) {
+			silent = append(silent, closed...)
+		} else {
 			silent = append(silent, text)
 		}
 	}
 	return silent, ctx.Err()
 }
 
-// addressAnswers pings an address. Many firewalls drop that, so it also tries the port of ssh, which the nodes need for
-// each other. A refusal is an answer too.
-func addressAnswers(ctx context.Context, a netip.Addr) (answered bool) {
-	const timeout = 3 * time.Second
-	if err := ping.Send([]netip.Addr{a}, time.Now().Add(timeout), func(netip.Addr) { answered = true }); err == nil && answered {
-		return true
+// tryPorts connects to the ports of one address. By default, firewalld allows pings and ssh, but no service.
+func tryPorts(ctx context.Context, a netip.Addr, ports []netip.AddrPort) (closed []string, anyOpen bool) {
+	for _, port := range ports {
+		switch {
+		case port.Addr() != a:
+		case tryPort(ctx, port) == nil:
+			anyOpen = true
+		default:
+			closed = append(closed, port.String())
+		}
 	}
-	conn, err := (&net.Dialer{Timeout: timeout}).DialContext(ctx, "tcp", netip.AddrPortFrom(a, 22).String())
+	return closed, anyOpen
+}
+
+const reachTimeout = 3 * time.Second
+
+func tryPort(ctx context.Context, port netip.AddrPort) error {
+	conn, err := (&net.Dialer{Timeout: reachTimeout}).DialContext(ctx, "tcp", port.String())
 	if err == nil {
 		_ = conn.Close()
 	}
+	return err
+}
+
+// addressAnswers pings an address. Many firewalls drop that, so it also tries the port of ssh, which the nodes need for
+// each other. A refusal is an answer too.
+func addressAnswers(ctx context.Context, a netip.Addr) (answered bool) {
+	if err := ping.Send([]netip.Addr{a}, time.Now().Add(reachTimeout), func(netip.Addr) { answered = true }); err == nil && answered {
+		return true
+	}
+	err := tryPort(ctx, netip.AddrPortFrom(a, 22))
 	return err == nil || errors.Is(err, syscall.ECONNREFUSED)
 }
