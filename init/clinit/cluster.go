@@ -132,8 +132,8 @@ func (d *daemon) watchStalls() {
 // the cluster offline, and o2cb_ctl check shows the warnings.
 func (d *daemon) knownConnections() ([]settings.Connection, bool) {
 	s, path, _, err := settings.LoadMachine("/")
+	d.failures.Report(d.Log.Warnf, "known connections: "+path, err)
 	if err != nil {
-		d.Log.Warnf("known connections: %s: %v", path, err)
 		return nil, false
 	}
 	return s.Known()

@@ -28,6 +28,7 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/internal/placement"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/watch"
 	"github.com/o2cb-go/o2cb/internal/control"
+	"github.com/o2cb-go/o2cb/internal/errorlog"
 	"github.com/o2cb-go/o2cb/internal/patience"
 )
 
@@ -49,6 +50,7 @@ type daemon struct {
 	background     sync.WaitGroup  // the goroutines of the member and the watchers
 	ctx            context.Context // of these goroutines; independent of the ctx of Run, because a halt needs the cluster
 	stopBackground context.CancelFunc
+	failures       errorlog.Filter
 
 	// The loop writes liveness, and any goroutine may read it.
 	liveness liveness
@@ -261,17 +263,13 @@ func (d *daemon) reconcile() {
 		d.placement.Commit()
 		return
 	}
-	if err := d.saveState(); err != nil {
-		d.Log.Errorf("what runs is not written down, and would be lost with this daemon: %v", err)
-	}
+	d.failures.Report(d.Log.Errorf, "what runs is not written down, and would be lost with this daemon", d.saveState())
 	d.engine.Commit()
 	d.placement.Commit()
 	r := d.report()
 	d.placement.SetTroubles(d.problemsToPublish(r))
 	d.placement.Publish()
-	if err := d.publish(r); err != nil {
-		d.Log.Errorf("write the status: %v", err)
-	}
+	d.failures.Report(d.Log.Errorf, "write the status", d.publish(r))
 	d.dirty = false
 	close(d.changed)
 	d.changed = make(chan struct{})

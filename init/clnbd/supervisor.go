@@ -49,6 +49,7 @@ import (
 	"github.com/o2cb-go/o2cb/init/clnbd/ktls"
 	"github.com/o2cb-go/o2cb/internal/control"
 	"github.com/o2cb-go/o2cb/internal/lockfile"
+	"github.com/o2cb-go/o2cb/internal/lsm"
 	"github.com/o2cb-go/o2cb/internal/reexec"
 	"github.com/o2cb-go/o2cb/internal/silent"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
@@ -172,7 +173,7 @@ func Run(ctx context.Context, c Config) error {
 	defer listener.Close()
 	attempts, err := s.start(file, supervision.Selection{})
 	if err != nil {
-		c.Log.Error(err) // the other disks and servers still need a supervisor
+		c.Log.Error(lsm.Explain(err)) // the other disks and servers still need a supervisor
 	}
 	go control.Serve(listener, c.Log, s.serveConn)
 	attempts.Wait(ctx)

@@ -18,6 +18,8 @@ import (
 	"github.com/o2cb-go/o2cb/init/hanfs/internal/nfsd"
 	"github.com/o2cb-go/o2cb/init/hanfs/internal/program"
 	"github.com/o2cb-go/o2cb/init/hanfs/internal/settings"
+	"github.com/o2cb-go/o2cb/internal/errorlog"
+	"github.com/o2cb-go/o2cb/internal/lsm"
 	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/internal/procfs"
 	"github.com/o2cb-go/o2cb/internal/reexec"
@@ -43,11 +45,12 @@ func (p *Package) Monitor(ctx context.Context) error {
 	defer cancel()
 	stopped, pending, j := p.watchForStop(), probes{}, judge{Package: p}
 	excuse := j.watchStalls(ctx)
+	var failures errorlog.Filter
 	for {
 		var fault error
 		maintenance := exists(p.run("maintenance"))
 		if !maintenance {
-			fault = p.health(s, pending)
+			fault = lsm.Explain(p.health(s, pending))
 		}
 		if stopped() {
 			return fmt.Errorf("%s was stopped", p.name)
@@ -57,7 +60,7 @@ func (p *Package) Monitor(ctx context.Context) error {
 		}
 		pause := time.Second
 		if fault == nil {
-			p.repair(s)
+			failures.Report(p.logf, p.name, p.repair(s))
 			p.warnOfTwins()
 			pause = time.Duration(s.Interval) * time.Second
 		}
@@ -145,10 +148,10 @@ func (j *judge) failed(fault error, stall string, maintenance bool) bool {
 
 // repair undoes what an administrator or another program may have done to the server. It also exports to
 // the hosts whose names have begun to resolve.
-func (p *Package) repair(s *settings.Settings) {
+func (p *Package) repair(s *settings.Settings) error {
 	served, found := p.servedTable()
 	if !found || exists(p.run("maintenance")) {
-		return
+		return nil
 	}
 	// The lookups come before the lock, so that a stop does not wait for DNS.
 	table, complete, inside := served, true, onceEach()
@@ -158,13 +161,13 @@ func (p *Package) repair(s *settings.Settings) {
 	_ = p.inside(func() error { complete = allExported(table, inside); return nil }) // the second call reports an error
 	held, err := lock(p.lockFile(), 0)
 	if err != nil {
-		return // a start or a stop is under way
+		return nil // a start or a stop is under way
 	}
 	defer held.Close()
 	if now, _ := p.servedTable(); now != served {
-		return
+		return nil
 	}
-	err = p.inside(func() (err error) {
+	return p.inside(func() (err error) {
 		if !exists(p.servingFile()) {
 			err = p.markServing()
 		}
@@ -176,9 +179,6 @@ func (p *Package) repair(s *settings.Settings) {
 		}
 		return err
 	})
-	if err != nil {
-		p.logf("%s: %v", p.name, err)
-	}
 }
 
 // allExported reports whether every client of every directory is exported. A host that exportfs leaves

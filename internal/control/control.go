@@ -17,6 +17,7 @@ import (
 	"github.com/sirupsen/logrus"
 	"golang.org/x/sys/unix"
 
+	"github.com/o2cb-go/o2cb/internal/errorlog"
 	"github.com/o2cb-go/o2cb/internal/lockfile"
 	"github.com/o2cb-go/o2cb/internal/smallfile"
 )
@@ -52,13 +53,14 @@ func Listen(path string) (*net.UnixListener, error) {
 func Serve(socket *net.UnixListener, log logrus.FieldLogger, converse func(*net.UnixConn)) {
 	var clients sync.WaitGroup
 	defer clients.Wait()
+	var failures errorlog.Filter
 	for {
 		conn, err := socket.AcceptUnix()
 		if errors.Is(err, net.ErrClosed) {
 			return
 		}
 		if err != nil {
-			log.Errorf("accept a client: %v", err)
+			failures.Report(log.Errorf, "accept a client", err)
 			time.Sleep(time.Second) // out of descriptors
 			continue
 		}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/internal/debugfs"
 	"github.com/o2cb-go/o2cb/internal/logtext"
+	"github.com/o2cb-go/o2cb/internal/lsm"
 	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 )
@@ -79,6 +80,7 @@ type watched struct {
 	meter      *meter        // nil while the disk need not be read
 	late       time.Duration // the heartbeat's age at the last warning; 0 once it has resumed
 	readFailed bool          // in the last round
+	diskFailed bool          // the same for latency.diskProblem
 
 	strangers string // the last warning about unknown nodes
 
@@ -89,6 +91,8 @@ type watched struct {
 type latency struct {
 	elapsed time.Duration
 	problem error
+
+	diskProblem error // the age is from debugfs, and the disk cannot be read
 }
 
 // NewMonitor returns a Monitor. It does not access the system.
@@ -169,9 +173,9 @@ func (m *Monitor) measureOne(ctx context.Context, running *Running, r cluster.Re
 	}
 	elapsed, problem := w.meter.measure(ctx)
 	if err == nil {
-		return latency{elapsed: fromDebugFS}
+		return latency{elapsed: fromDebugFS, diskProblem: problem}
 	}
-	return latency{elapsed, problem}
+	return latency{elapsed: elapsed, problem: problem}
 }
 
 // start starts the child that reads a region.
@@ -194,6 +198,7 @@ func (m *Monitor) start(r cluster.Region) (blockSource, error) {
 func (m *Monitor) report(r cluster.Region, l latency, warn, dead time.Duration) {
 	w := m.regions[r.Name]
 	w.readFailed = m.warnOnce(l.problem, w.readFailed, "the heartbeat of this node is not seen: ")
+	w.diskFailed = m.warnOnce(l.diskProblem, w.diskFailed, "the heartbeats of the other nodes are not seen: ")
 	line := logtext.LastPing.With(l.elapsed.Milliseconds(), r.Device, r.Name)
 	if m.options.Verbose != nil {
 		// The reader may have closed the pipe. Warnings still reach the log.
@@ -221,7 +226,7 @@ func (m *Monitor) report(r cluster.Region, l latency, warn, dead time.Duration) 
 // warnOnce logs the first error of a series, and reports whether err is an error.
 func (m *Monitor) warnOnce(err error, failedBefore bool, prefix string) (failed bool) {
 	if err != nil && !failedBefore {
-		m.options.Log.Warn(prefix + err.Error())
+		m.options.Log.Warn(prefix + lsm.Explain(err).Error())
 	}
 	return err != nil
 }

@@ -37,6 +37,7 @@ import (
 	"github.com/sirupsen/logrus"
 	"golang.org/x/sys/unix"
 
+	"github.com/o2cb-go/o2cb/internal/errorlog"
 	"github.com/o2cb-go/o2cb/internal/lockfile"
 	"github.com/o2cb-go/o2cb/internal/silent"
 	"github.com/o2cb-go/o2cb/internal/smallfile"
@@ -93,6 +94,7 @@ type service struct {
 
 	written   []byte // the last report
 	writtenAt time.Time
+	failures  errorlog.Filter
 }
 
 // startService starts the parts of fencing. They run until ctx ends. The Watcher must run until watchdog.Leave
@@ -126,6 +128,7 @@ func serve(ctx context.Context, m host.Machine, log host.Log) {
 	var s *service
 	var mounts []host.Mount
 	var pending []string
+	failures := errorlog.Filter{Tolerate: 2} // a reading can fail while the cluster changes
 	set, round := &settings.Settings{FenceAfter: settings.DryRun}, 0
 	for range m.Every(ctx, watch.CalmPause) {
 		hadMounts, hadPending := mounts, pending
@@ -141,16 +144,19 @@ func serve(ctx context.Context, m host.Machine, log host.Log) {
 				}
 				return
 			}
-			if err != nil { // the cluster is changing, so read it again in the next round
+			failures.Report(log.Errorf, "cannot read the cluster, so fencing may not work", err)
+			if err != nil {
 				round = reloadRounds
 				continue
 			}
-			if now, err := m.Settings(); err == nil { // otherwise the last settings stay
+			now, err := m.Settings()
+			failures.Report(log.Errorf, "cannot read the settings, so fencing does not follow them", err)
+			if err == nil {
 				set = now
 			}
 			round = 0
 			if s == nil {
-				s = startService(ctx, watch.New(watching, m, c), log)
+				s = startService(ctx, watch.NewLogging(watching, m, c, log), log)
 				defer s.watchdog.Leave()
 			}
 			s.update(ctx, c, set, mounts)
@@ -194,9 +200,7 @@ func (s *service) publish(set *settings.Settings) {
 		return
 	}
 	saved, _ := json.Marshal(savedReport{r, os.Getpid(), uptime(s.Root), rest})
-	if err := smallfile.Write(s.Path(reportFile), saved, 0o644); err != nil && changed {
-		s.log.Warnf("status will not show this service: %v", err)
-	}
+	s.failures.Report(s.log.Warnf, "status will not show this service", smallfile.Write(s.Path(reportFile), saved, 0o644))
 	s.written, s.writtenAt = text, s.Now()
 }
 

@@ -21,6 +21,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/init/clinit/internal/pidfd"
 	"github.com/o2cb-go/o2cb/init/clinit/process"
+	"github.com/o2cb-go/o2cb/internal/errorlog"
 )
 
 // The units of clinit itself.
@@ -306,6 +307,7 @@ func (m *Manager) stop(ctx context.Context, r *run, started bool) {
 	var e *escalation
 	var reportedStuck time.Time // the last call of Stays
 	began, answered := time.Now(), time.Now()
+	var failures errorlog.Filter
 	for HasSystemd() && !m.superseded(r) {
 		g := m.followedGraph(ctx, r)
 		// If the unit never ran here, a service that requires it does not belong to the group.
@@ -319,7 +321,7 @@ func (m *Manager) stop(ctx context.Context, r *run, started bool) {
 		pause := min(max(time.Since(began)/10, fastPoll), time.Second)
 		if err = cmp.Or(g.err, err); err != nil {
 			// Without an answer from systemd, another node must not start the unit.
-			m.log.Warnf("stop %s: %v", r.name, err)
+			failures.Report(m.log.Warnf, "stop "+r.name, err)
 			stuck, pause = time.Since(answered) > defaultStopTimeout, slowPoll
 		} else if len(units) == 0 {
 			break

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/init/clinit/process"
+	"github.com/o2cb-go/o2cb/internal/errorlog"
 )
 
 // Systemd restarts a crashed unit by its own settings only between these limits. Otherwise the run ends and the
@@ -58,6 +59,7 @@ func (m *Manager) watch(ctx context.Context, r *run) (left bool, err error) {
 		since:     monotonic() - systemdLag,
 		ran:       make(map[string]bool),
 	}
+	var failures errorlog.Filter
 	for !m.isStopping(r) {
 		g := m.followedGraph(ctx, r)
 		now := g.lineState(r.name, w.ran)
@@ -65,7 +67,7 @@ func (m *Manager) watch(ctx context.Context, r *run) (left bool, err error) {
 		pause := slowPoll
 		switch err := errors.Join(g.err, now.exists()); {
 		case err != nil:
-			m.log.Warnf("look at %s: %v", r.name, err)
+			failures.Report(m.log.Warnf, "look at "+r.name, err)
 		case now.active == "failed" && r.inbox.lags(now) && monotonic()-now.changed < maxSignalDelay:
 		case w.hasFailed(now):
 			w.reportFailure(g, now)

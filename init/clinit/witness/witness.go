@@ -24,6 +24,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/o2cb-go/o2cb/internal/errorlog"
 	"github.com/o2cb-go/o2cb/internal/logtext"
 	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
@@ -58,7 +59,8 @@ type Witness struct {
 	last       Report
 	lastLogged string // the reason of the last verdict that was logged
 
-	noLinks bool // the kernel has failed to list its connections, and that is logged
+	failures errorlog.Filter
+	noLinks  bool // the kernel has failed to list its connections, and that is logged
 }
 
 // The intervals between two rounds of probes, and between two readings of the settings.
@@ -135,7 +137,7 @@ func (w *Witness) aliveOnDisk(ctx context.Context) []int {
 	if w.disks == nil {
 		var err error
 		if w.disks, err = openDisks(w.config.cluster.Regions); err != nil {
-			w.Log.Warnf("the witness does not see who is alive on disk: %v", err)
+			w.failures.Report(w.Log.Warnf, "the witness does not see who is alive on disk", err)
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)

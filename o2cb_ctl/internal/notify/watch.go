@@ -26,6 +26,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/init/clinit"
 	"github.com/o2cb-go/o2cb/init/clinit/unit"
+	"github.com/o2cb-go/o2cb/internal/lsm"
 	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/internal/recipient"
 	"github.com/o2cb-go/o2cb/internal/reexec"
@@ -49,6 +50,7 @@ func Watch(ctx context.Context, log logrus.FieldLogger) {
 		}
 	}()
 	var files, fingerprint string
+	lastLine := map[string]string{} // by job
 	var watched settingsWatch
 	var next time.Time
 	var saved json.RawMessage
@@ -56,10 +58,15 @@ func Watch(ctx context.Context, log logrus.FieldLogger) {
 	run := func(job string, input any) roundResult {
 		r, err := startJob(ctx, job, input, running)
 		if err != nil && ctx.Err() == nil {
-			r = roundResult{saved, idleTime, fmt.Sprintf("cannot check whether a message is due: %s: %v", job, err)}
+			r = roundResult{State: saved, Wait: idleTime, Failed: true,
+				Log: fmt.Sprintf("cannot check whether a message is due: %s: %v", job, lsm.Explain(err))}
 		}
-		if r.Log != "" {
+		if repeated := r.Failed && r.Log == lastLine[job]; r.Log != "" && !repeated {
 			log.Warn(r.Log)
+		}
+		lastLine[job] = r.Log
+		if len(running) == maxStuckRounds && err != nil {
+			log.Warnf("no messages are sent while %d checks hang in the kernel; type o2cb_ctl status", maxStuckRounds)
 		}
 		return r
 	}
@@ -148,9 +155,10 @@ type record struct {
 
 // roundResult is the answer of a round.
 type roundResult struct {
-	State json.RawMessage
-	Wait  time.Duration // until the next round, unless something changes
-	Log   string
+	State  json.RawMessage
+	Wait   time.Duration // until the next round, unless something changes
+	Log    string
+	Failed bool // the check has failed, and Log says why
 }
 
 func init() {
@@ -211,7 +219,7 @@ func restore(text []byte, now time.Duration) *state {
 func (s *state) round(ctx context.Context) roundResult {
 	c, err := verdict.Take(ctx, verdict.Options{Peers: true, Unattended: true})
 	if err != nil {
-		return roundResult{Wait: idleTime, Log: fmt.Sprintf("cannot check whether a message is due: %v", err)}
+		return roundResult{Wait: idleTime, Failed: true, Log: fmt.Sprintf("cannot check whether a message is due: %v", lsm.Explain(err))}
 	} else if !c.Online { // the cluster is changing
 		return roundResult{Wait: settleTime}
 	}
@@ -250,7 +258,7 @@ func (s *state) round(ctx context.Context) roundResult {
 	case err != nil:
 		return roundResult{
 			Wait: minRetry,
-			Log:  fmt.Sprintf("cannot send the message %q, and will retry: %v", m.Subject, err),
+			Log:  fmt.Sprintf("cannot send the message %q, and will retry: %v", m.Subject, lsm.Explain(err)),
 		}
 	case sent:
 		return roundResult{Wait: idleTime, Log: "sent to " + recipient.Redact(value) + ": " + m.Subject}

@@ -24,6 +24,7 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/internal/ocf"
 	"github.com/o2cb-go/o2cb/init/clinit/process"
 	"github.com/o2cb-go/o2cb/init/clinit/unit"
+	"github.com/o2cb-go/o2cb/internal/errorlog"
 	"github.com/o2cb-go/o2cb/internal/ifaddr"
 	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/internal/tablecmd"
@@ -107,6 +108,7 @@ type host struct {
 	place    *process.Place
 	units    *unit.Manager
 	probes   prober
+	failures errorlog.Filter
 	evicting sync.Map // unit name → evictionEvents, for each stray unit that is being stopped
 
 	procGuard, hookGuard patience.Guard
@@ -244,9 +246,7 @@ func (h *host) Survey(all []Resource, done func([]Presence)) {
 			}
 		}
 		active, err := h.units.Active(ctx, units)
-		if err != nil {
-			h.Log.Warnf("look for units that run: %v", err)
-		}
+		h.failures.Report(h.Log.Warnf, "look for units that run", err)
 		found, links := make([]Presence, len(all)), make(addressCache)
 		for i, r := range all {
 			if a, link, ok := addressOf(r.Line); ok {

@@ -58,19 +58,22 @@ func (m *Member) useRegions(ctx context.Context) {
 	if m.regions.path == "" {
 		return
 	}
-	c := KernelCluster()
-	if c == nil || c.Mode() == cluster.GlobalHeartbeat {
+	c, err := readKernelCluster()
+	if err != nil && !errors.Is(err, os.ErrNotExist) { // a node or a region may just have been removed
+		m.failures.Report(m.Log.Warnf, "cannot read the cluster, so its nodes and disks are not watched", err)
+	}
+	if err != nil || c == nil || c.Mode() == cluster.GlobalHeartbeat {
 		return
 	}
 	live := m.readLiveNodes(c)
 	m.regions.shared = live.shared(c, m.regions.shared)
 	private := live.private(c, m.regions.Used, m.regions.shared)
 	if err := m.regions.use(ctx, c, private); err != nil && ctx.Err() == nil {
-		m.Log.Warnf("the last umount may end the groups of the cluster: %v", err)
+		m.failures.Report(m.Log.Warnf, "the last umount may end the groups of the cluster", err)
 	}
 	for _, name := range private {
 		if err := m.regions.releaseOne(ctx, name); err != nil && ctx.Err() == nil {
-			m.Log.Warnf("a heartbeat may keep running after its umount: %v", err)
+			m.failures.Report(m.Log.Warnf, "a heartbeat may keep running after its umount", err)
 		}
 	}
 }

@@ -85,7 +85,7 @@ const retryPolls = 60
 
 // backOff records an error of Acquire, and clears it after retryPolls.
 func (m *Member) backOff(group string, err error) {
-	m.Log.Errorf("group %s: ask for its lease: %v", group, err)
+	m.failures.Report(m.Log.Errorf, "group "+group+": ask for its lease", err)
 	m.updateGroup(group, func(g *Group) { g.AcquireError = err.Error() })
 	time.AfterFunc(retryPolls*m.PollInterval, func() {
 		m.updateGroup(group, func(g *Group) {

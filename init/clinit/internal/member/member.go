@@ -29,6 +29,8 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/board"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/split"
 	"github.com/o2cb-go/o2cb/init/clinit/owner"
+	"github.com/o2cb-go/o2cb/internal/errorlog"
+	"github.com/o2cb-go/o2cb/internal/lsm"
 	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/libo2dlm"
 )
@@ -73,6 +75,7 @@ type Member struct {
 	pulseInterval time.Duration // defaultPulseInterval, except in tests
 	joinTried     chan struct{} // closed after the first attempt to join
 	resigning     sync.WaitGroup
+	failures      errorlog.Filter
 
 	fencing   fencing
 	members   split.Members
@@ -172,6 +175,7 @@ func (m *Member) Run(ctx context.Context) {
 			lastErr = ""
 			m.runSession(ctx, domain, tried)
 		} else {
+			err = lsm.Explain(err)
 			m.update(func(v *View) { v.JoinErr = err })
 			tried()
 			if ctx.Err() == nil && lastErr != err.Error() {

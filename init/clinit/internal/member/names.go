@@ -17,11 +17,15 @@ import (
 
 // KernelCluster returns this node's cluster as registered in the kernel, or nil if there is none.
 func KernelCluster() *cluster.Cluster {
-	c, err := operation.ReadCluster(configfs.New("/sys/kernel/config"))
+	c, err := readKernelCluster()
 	if err != nil {
 		return nil
 	}
 	return c
+}
+
+func readKernelCluster() (*cluster.Cluster, error) {
+	return operation.ReadCluster(configfs.New("/sys/kernel/config"))
 }
 
 // KernelNodes returns the names of the nodes of that cluster.

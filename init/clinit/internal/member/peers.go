@@ -77,7 +77,8 @@ func (pl *poller) updatePeers(newcomers bool) {
 		p, found, err := pl.findPeer(pl.ctx, pl.session, node)
 		pl.pollProgress.touch()
 		if err != nil {
-			return // this node is losing the cluster
+			pl.warn("node "+node, err)
+			return
 		}
 		if found && known && p.token == 0 {
 			p = prev // its owner record is not readable yet

@@ -176,7 +176,7 @@ func (pl *poller) syncReports(b *Report, nodes bool) {
 
 func (pl *poller) warn(what string, err error) {
 	if pl.ctx.Err() == nil {
-		pl.Log.Warnf("%s: what the cluster wants: %v", what, err)
+		pl.failures.Report(pl.Log.Warnf, what+": exchange the state with the cluster", err)
 	}
 }
 

@@ -160,7 +160,10 @@ func (r *reporter) run() {
 			b := r.currentPlan().Report
 			writeDue := e.rewrite || b != r.written
 			if b != nil && e.token != 0 && writeDue {
-				if r.write(e.token, b) != nil {
+				if err := r.write(e.token, b); err != nil {
+					if r.ctx.Err() == nil {
+						r.failures.Report(r.Log.Warnf, "publish this node's report", err)
+					}
 					b = nil // the next request repeats it
 				}
 				r.written = b

@@ -13,6 +13,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/o2cb-go/o2cb/internal/errorlog"
 	"github.com/o2cb-go/o2cb/internal/patience"
 )
 
@@ -122,6 +123,7 @@ const (
 
 // repeat calls scan after each event. If a scan fails, the last state remains.
 func (w *Watcher) repeat(ctx context.Context, events trigger, scan func() error) {
+	var failures errorlog.Filter
 	for {
 		select {
 		case <-ctx.Done():
@@ -130,9 +132,7 @@ func (w *Watcher) repeat(ctx context.Context, events trigger, scan func() error)
 		case <-time.After(scanInterval):
 		}
 		start := time.Now()
-		if err := scan(); err != nil {
-			w.log.Warnf("check the volumes and links: %v", err)
-		}
+		failures.Report(w.log.Warnf, "check the volumes and links", scan())
 		// A host of containers has long tables, and changes them all the time.
 		_ = patience.Sleep(ctx, min(20*time.Since(start), maxPause))
 	}

@@ -22,6 +22,7 @@ import (
 	"github.com/o2cb-go/o2cb/init/clnbd/internal/keyfile"
 	"github.com/o2cb-go/o2cb/init/clnbd/internal/supervision"
 	"github.com/o2cb-go/o2cb/init/clnbd/tcp"
+	"github.com/o2cb-go/o2cb/internal/lsm"
 )
 
 // The states of a disk. They are the values of clnbd.State.
@@ -199,6 +200,7 @@ func (d *disk) setStalled() (*tcp.Socket, []tcp.Ends) {
 
 // setFailed records the failure of an attempt to connect. It returns the delay until the next attempt.
 func (d *disk) setFailed(err error) time.Duration {
+	err = lsm.Explain(err)
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.why != err.Error() {

@@ -27,6 +27,7 @@ import (
 	"github.com/o2cb-go/o2cb/init/clnbd/driver"
 	"github.com/o2cb-go/o2cb/init/clnbd/internal/rootonly"
 	"github.com/o2cb-go/o2cb/init/clnbd/internal/supervision"
+	"github.com/o2cb-go/o2cb/internal/errorlog"
 	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/libo2cb/kernelfault"
 	"github.com/o2cb-go/o2cb/libo2cb/stack"
@@ -113,11 +114,13 @@ const allDevices = -1
 
 // receiveFailures handles the driver's notifications of failed connections.
 func (m *Manager) receiveFailures(k Kernel) {
+	var failures errorlog.Filter
 	for {
 		index, err := k.Dead()
 		if m.ctx.Err() != nil {
 			return
 		}
+		failures.Report(m.config.Log.Warnf, "receive the notifications of the nbd driver", err)
 		if err != nil { // notifications were lost
 			index = allDevices
 			_ = patience.Sleep(m.ctx, m.config.Timing.Retry)

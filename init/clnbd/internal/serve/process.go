@@ -30,6 +30,7 @@ import (
 	"github.com/o2cb-go/o2cb/init/clnbd/key"
 	"github.com/o2cb-go/o2cb/internal/control"
 	"github.com/o2cb-go/o2cb/internal/lockfile"
+	"github.com/o2cb-go/o2cb/internal/lsm"
 	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/internal/reexec"
 )
@@ -76,6 +77,7 @@ type serverProcess struct {
 
 // run serves the disk until ctx ends. It returns when the last write has ended.
 func (p *serverProcess) run(ctx context.Context) (err error) {
+	defer func() { err = lsm.Explain(err) }()
 	lock, err := p.files.claim()
 	if err != nil {
 		return err

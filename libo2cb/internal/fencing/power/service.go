@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/internal/logtext"
+	"github.com/o2cb-go/o2cb/internal/lsm"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/watch"
@@ -139,7 +140,7 @@ func (s *Service) Follow(ctx context.Context, set *settings.Settings) bool {
 }
 
 func (s *Service) unusable(p *peer, err error) {
-	s.log.Warnf("cannot use the fence device of node %s: %v", p.name, err)
+	s.log.Warnf("cannot use the fence device of node %s: %v", p.name, lsm.Explain(err))
 }
 
 // change calls do, which may be nil, with the state of a peer. It returns the new state and the settings.

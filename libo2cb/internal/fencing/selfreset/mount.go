@@ -7,7 +7,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/o2cb-go/o2cb/internal/errorlog"
 	"github.com/o2cb-go/o2cb/internal/logtext"
+	"github.com/o2cb-go/o2cb/internal/lsm"
 	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
@@ -42,11 +44,13 @@ func (s *Service) watchMount(ctx context.Context, m host.Mount) {
 		return
 	}
 	me, own := s.Online().Local().Number, journal{slot: -1}
+	failures := errorlog.Filter{Tolerate: settledReadings} // a reading can race with another node's write
 	read := func(v host.Volume) (nodes []int, j journal, ok bool) {
 		if !s.Lasts(m) {
 			return nil, j, false
 		}
 		nodes, slot, generation, err := v.Slots(me)
+		failures.Report(s.log.Warnf, "cannot watch the slot map of "+m.Device, err)
 		return nodes, journal{slot, generation}, err == nil
 	}
 	journalChanged := func(v host.Volume) bool {
@@ -112,7 +116,7 @@ func (s *Service) openMount(ctx context.Context, m host.Mount) host.Volume {
 			return v
 		}
 		if !warned && s.Lasts(m) {
-			s.log.Warnf("cannot watch the slot map of %s: %v", m.Device, err)
+			s.log.Warnf("cannot watch the slot map of %s: %v", m.Device, lsm.Explain(err))
 		}
 		warned = true
 	}

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/internal/logtext"
+	"github.com/o2cb-go/o2cb/internal/lsm"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/keys"
@@ -215,7 +216,7 @@ func (s *Service) receiveNotices(ctx context.Context) {
 		}
 	})
 	if err != nil {
-		s.log.Warnf("cannot receive ICMP, so this node may notice late that it was fenced: %v", err)
+		s.log.Warnf("cannot receive ICMP, so this node may notice late that it was fenced: %v", lsm.Explain(err))
 	}
 }
 
@@ -230,7 +231,7 @@ func (s *Service) watchKernelLog(ctx context.Context) {
 		}
 	})
 	if err != nil {
-		s.log.Warnf("cannot read the kernel's log, so this node may not notice that it was fenced: %v", err)
+		s.log.Warnf("cannot read the kernel's log, so this node may not notice that it was fenced: %v", lsm.Explain(err))
 	}
 }
 

@@ -6,12 +6,15 @@ package watch
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"net/netip"
 	"slices"
 	"sync"
 	"time"
 
+	"github.com/o2cb-go/o2cb/internal/errorlog"
+	"github.com/o2cb-go/o2cb/internal/silent"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/liveness"
@@ -194,6 +197,7 @@ func Latest(times ...time.Time) time.Time { return slices.MaxFunc(times, time.Ti
 type Watcher struct {
 	host.Machine
 	ctx context.Context
+	log host.Log
 
 	// mu guards the fields below. It is never held during a call of the machine, except to read its clock.
 	//
@@ -212,7 +216,12 @@ type Watcher struct {
 
 // New watches the regions of a cluster until ctx ends.
 func New(ctx context.Context, m host.Machine, c *cluster.Cluster) *Watcher {
-	w := &Watcher{Machine: m, ctx: ctx, readers: host.Workers[cluster.Region]{}, included: map[string][]string{},
+	return NewLogging(ctx, m, c, silent.Or(nil))
+}
+
+// NewLogging is like New, and logs why a region cannot be read.
+func NewLogging(ctx context.Context, m host.Machine, c *cluster.Cluster, log host.Log) *Watcher {
+	w := &Watcher{Machine: m, ctx: ctx, log: log, readers: host.Workers[cluster.Region]{}, included: map[string][]string{},
 		view: View{Regions: map[cluster.Region]*Region{}, Answered: map[int]time.Time{}}}
 	w.Follow(c)
 	return w
@@ -275,6 +284,10 @@ func (w *Watcher) match() {
 // read reads a volume's blocks until ctx ends. After an error no heartbeat of this node is counted, so all rules wait.
 func (w *Watcher) read(ctx context.Context, id cluster.Region) {
 	var source host.Volume
+	failures := errorlog.Filter{Tolerate: 5} // the device may just have been removed
+	report := func(err error) {
+		failures.Report(w.log.Warnf, "cannot read the heartbeats on "+id.Device+", which fencing needs", err)
+	}
 	change := func(do func(*View)) {
 		w.Look(func(v *View) {
 			if ctx.Err() == nil {
@@ -290,7 +303,11 @@ func (w *Watcher) read(ctx context.Context, id cluster.Region) {
 		}
 		if source == nil {
 			found, err := w.Volume(id.Device)
-			if err != nil || id.Name != "" && found.Superblock().UUID != id.Name {
+			if err == nil && id.Name != "" && found.Superblock().UUID != id.Name {
+				err = errors.New("the device no longer has the volume " + id.Name)
+			}
+			if err != nil {
+				report(err)
 				continue
 			}
 			source = found
@@ -302,6 +319,7 @@ func (w *Watcher) read(ctx context.Context, id cluster.Region) {
 		} else {
 			source = nil
 		}
+		report(err)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/o2cb-go/o2cb/internal/lsm"
 	"github.com/o2cb-go/o2cb/internal/reexec"
 	"github.com/o2cb-go/o2cb/internal/smallfile"
 	"github.com/o2cb-go/o2cb/libo2cb/fence"
@@ -36,7 +37,7 @@ func serve(ctx context.Context, stderr io.Writer) error {
 	}
 	go notify.Watch(ctx, daemon.SystemLog("o2cb-notify", stderr))
 	if err := fence.Serve(ctx, daemon.SystemLog(child.FenceService, stderr)); err != nil {
-		return err
+		return lsm.Explain(err)
 	}
 	notify.MarkStopped()
 	if ctx.Err() != nil {

@@ -19,6 +19,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/o2cb-go/o2cb/internal/lsm"
 	"github.com/o2cb-go/o2cb/internal/reexec"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/beat"
@@ -150,6 +151,7 @@ func (m Call) lock(ctx context.Context) (unlock func() error, err error) {
 func (m Call) run(ctx context.Context, std cli.Streams) error {
 	reexec.SetName(Name)
 	unlock, err := m.lock(ctx)
+	err = lsm.Explain(err)
 	if m.daemon {
 		reportStart(err)
 	}
