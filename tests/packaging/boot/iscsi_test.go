@@ -78,11 +78,20 @@ func TestLateStorage(t *testing.T) {
 // makes open-iscsi.service succeed. To save time, a login gives up after 15 s.
 func TestSecondTarget(t *testing.T) {
 	rig.Soak(t)
+	for _, unit := range []string{"open-iscsi", "iscsi"} { // Oracle Linux has only the second name
+		t.Run(unit, func(t *testing.T) { testSecondTarget(t, unit) })
+	}
+}
+
+func testSecondTarget(t *testing.T, unit string) {
 	c := lab.Start(t, lab.Nodes(2), lab.Names("alpha", "target"), lab.Userland(booted.Root(t, "bookworm-systemd-installed")),
 		lab.Memory("512M"), lab.Disk("data", "1025M"), lab.KeepRoot("768M"), lab.BootLimit(patience), lab.RunLimit(patience))
 	alpha, target := c.Node(0), c.Node(1)
 	serveISCSI(target, c.Disk(0))
 	initOnISCSI(t, c.Nodes()[:1], target)
+	alpha.MustShell(`set -e; systemctl --no-reload disable open-iscsi
+		sed /^Alias=/d /lib/systemd/system/open-iscsi.service >/etc/systemd/system/` + unit + `.service
+		rm /lib/systemd/system/open-iscsi.service /etc/init.d/open-iscsi; systemctl --no-reload enable ` + unit)
 	const portal = "10.9.0.103"
 	target.MustShell(`set -e; ip address add ` + portal + `/16 dev ` + c.Interface() + `
 		cd /sys/kernel/config/target; group=iscsi/` + iqn + `:backup/tpgt_1; mkdir -p $group; cd $group
@@ -96,7 +105,7 @@ func TestSecondTarget(t *testing.T) {
 		goOff(t, alpha, systemd.off)
 		target.MustShell("ip address del " + address)
 		booted.PowerOn(t, alpha, systemd.name)
-		awaitTimed(t, alpha, "the unit hides the failed login", "systemctl is-active open-iscsi && ! iscsiadm -m session | grep :data")
+		awaitTimed(t, alpha, "the unit hides the failed login", "systemctl is-active "+unit+" && ! iscsiadm -m session | grep :data")
 		target.MustShell("ip address add " + address)
 	}
 	bootBeforeTarget()

@@ -7,10 +7,12 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"sync/atomic"
 
+	"github.com/sirupsen/logrus"
+
 	"github.com/o2cb-go/o2cb/init/clinit/unit"
+	"github.com/o2cb-go/o2cb/internal/errorlog"
 	"github.com/o2cb-go/o2cb/internal/lockfile"
 )
 
@@ -18,27 +20,34 @@ import (
 // storage systems need longer to start.
 type iscsiLogin struct {
 	succeeded atomic.Bool // loginAll has left no target out
+	failures  errorlog.Filter
 }
 
+// iscsiUnits are the names of the unit that logs in: on Debian, and on Oracle Linux and SUSE.
+var iscsiUnits = []string{"open-iscsi.service", "iscsi.service"}
+
 // retry starts a login unless the last one has reached all targets. It does not wait, because the disk may arrive in another way.
-func (l *iscsiLogin) retry(ctx context.Context) {
+func (l *iscsiLogin) retry(ctx context.Context, log logrus.FieldLogger) {
 	if unit.HasSystemd() {
-		const service = "open-iscsi.service"
-		if unitResult(ctx, service) == "exit-code" { // a login that the administrator has stopped has another result
-			_ = run(ctx, "systemctl", "--no-block", "start", service) // the next round tries again
-		} else if !l.succeeded.Load() && run(ctx, "systemctl", "is-active", service) == nil {
-			go l.loginAll(ctx) // the unit also succeeds if one target has a session already, and the others fail
+		for _, service := range iscsiUnits {
+			if unitResult(ctx, service) == "exit-code" { // a login that the administrator has stopped has another result
+				_ = run(ctx, "systemctl", "--no-block", "start", service) // the next round tries again
+				return
+			}
+		}
+		if !l.succeeded.Load() && run(ctx, "systemctl", append([]string{"is-active"}, iscsiUnits...)...) == nil {
+			go l.loginAll(ctx, log) // the unit also succeeds if one target has a session already, and the others fail
 		}
 		return
 	}
 	enabled, _ := filepath.Glob("/etc/rc[S2-5].d/S[0-9][0-9]open-iscsi")
 	if startedByInit() && len(enabled) > 0 && !l.succeeded.Load() {
-		go l.loginAll(ctx)
+		go l.loginAll(ctx, log)
 	}
 }
 
 // loginAll runs the command of the init script. The script itself hides a failure, and mounts the volumes of fstab.
-func (l *iscsiLogin) loginAll(ctx context.Context) {
+func (l *iscsiLogin) loginAll(ctx context.Context, log logrus.FieldLogger) {
 	// A second iscsiadm would take the pending session of the first for a success.
 	lock, err := lockfile.Take(func() (*os.File, error) { return lockfile.Open("/run/o2cb/iscsi-login") }, lockfile.LockSole)
 	if err != nil {
@@ -46,8 +55,13 @@ func (l *iscsiLogin) loginAll(ctx context.Context) {
 	}
 	defer lock.Close()
 	// See iscsiadm(8). The status for an existing session is no success, because it hides the failures of other targets.
-	const noTargets = 21
+	const sessionExists, noTargets = 15, 21
 	cmd := exec.CommandContext(ctx, "iscsiadm", "-m", "node", "--loginall=automatic")
-	_ = cmd.Run() // the exit status says more
-	l.succeeded.Store(slices.Contains([]int{0, noTargets}, cmd.ProcessState.ExitCode()))
+	err = cmd.Run()
+	switch status := cmd.ProcessState.ExitCode(); {
+	case status == 0 || status == noTargets:
+		l.succeeded.Store(true)
+	case status != sessionExists && ctx.Err() == nil:
+		l.failures.Report(log.Warnf, "the iSCSI login has failed, and is repeated: "+cmd.String(), err)
+	}
 }

@@ -21,8 +21,10 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/o2cb-go/o2cb/init/clinit/unit"
+	"github.com/o2cb-go/o2cb/internal/errorlog"
 	"github.com/o2cb-go/o2cb/internal/fstab"
 	"github.com/o2cb-go/o2cb/internal/latemount"
+	"github.com/o2cb-go/o2cb/internal/lsm"
 	"github.com/o2cb-go/o2cb/internal/mounthelper"
 	"github.com/o2cb-go/o2cb/internal/mountunit"
 	"github.com/o2cb-go/o2cb/internal/patience"
@@ -134,7 +136,7 @@ func mountLate(ctx context.Context, env *front.Env, path string) error {
 		err = errors.New("the service was stopped")
 	}
 	if err != nil {
-		w.log.Warnf("the late mount of %s is cancelled: %v; to mount it: mount %[1]s", path, err)
+		w.log.Warnf("the late mount of %s is cancelled: %v; to mount it: mount %[1]s", path, lsm.Explain(err))
 	}
 	if errors.Is(err, errDisabled) {
 		return nil // "systemctl start o2cb" continues the boot's work
@@ -159,19 +161,21 @@ type waiter struct {
 // wait returns nil when the volume is mounted, or the late mount is not wanted any more.
 func (w *waiter) wait(ctx context.Context) error {
 	w.announce(until("its disk answers"))
+	var failures errorlog.Filter
 	for attempts := 0; ; {
-		lines, _ := readFstab(w.point.Root) // the administrator may have removed the line
+		lines, err := readFstab(w.point.Root) // the administrator may have removed the line
 		line, wanted := pendingLine(w.point, lines)
 		if !wanted {
-			return nil
+			return err
 		}
 		var backoff time.Duration
 		wait, err := w.needs.missing(ctx, lines, line)
 		if err = cmp.Or(err, ctx.Err()); err != nil {
 			return err
 		}
+		failures.Report(w.log.Warnf, w.point.Path+" cannot be mounted yet", w.needs.failure)
 		if wait.Reason == latemount.DiskAbsent || wait.Reason == latemount.ClusterOffline && w.startsCluster {
-			w.iscsi.retry(ctx)
+			w.iscsi.retry(ctx, w.log)
 		}
 		if wait.Reason == latemount.ClusterOffline && w.startsCluster {
 			w.startsCluster = w.startCluster(ctx)

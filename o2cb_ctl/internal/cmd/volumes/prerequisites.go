@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"net"
 	"net/netip"
 	"slices"
@@ -30,21 +31,29 @@ type prerequisites struct {
 	env         *front.Env
 	wasOnline   bool
 	users       userHistory
-	unreachable int // the number of the node that did not answer last time
+	unreachable int   // the number of the node that did not answer last time
+	failure     error // the error that made the last call of missing wait, if any
 }
 
 // until returns a wait that no decision depends on.
 func until(event string) latemount.Wait { return latemount.Wait{Event: event} }
+
+// failed is like until, for a wait that an error has caused.
+func (p *prerequisites) failed(err error, event string) latemount.Wait {
+	p.failure = err
+	return until(event)
+}
 
 // errDisabled ends the wait, because an administrator who starts such a cluster by hand may want to check the volume.
 var errDisabled = errors.New("the boot does not start the cluster")
 
 // missing returns what the mount has to wait for, or the zero Wait. An error means that the wait is over.
 func (p *prerequisites) missing(ctx context.Context, lines []fstab.Line, l fstab.Line) (latemount.Wait, error) {
+	p.failure = nil
 	st, err := p.env.Manager(true).Status(ctx)
 	switch {
 	case err != nil:
-		return until("o2cb_ctl status works again"), nil
+		return p.failed(err, "o2cb_ctl status works again"), nil
 	case p.wasOnline && !st.Online:
 		return latemount.Wait{}, errors.New("the cluster was stopped")
 	}
@@ -54,6 +63,8 @@ func (p *prerequisites) missing(ctx context.Context, lines []fstab.Line, l fstab
 	}
 	v, err := findVolume(ctx, l)
 	switch {
+	case errors.Is(err, fs.ErrPermission):
+		return p.failed(err, diskReadable), nil
 	case v == nil:
 		return latemount.Wait{Reason: latemount.DiskAbsent, Event: "its disk arrives"}, err
 	case v.Stack != stack.Label:
@@ -62,7 +73,7 @@ func (p *prerequisites) missing(ctx context.Context, lines []fstab.Line, l fstab
 	// The check of the nodes takes seconds. The slot map is read again after it, so that an unmount in that time is seen.
 	before, err := child.ReadUsers(ctx, v.Device)
 	if err != nil {
-		return until(diskReadable), nil
+		return p.failed(err, diskReadable), nil
 	}
 	p.users.observe(before)
 	var wait latemount.Wait
@@ -73,7 +84,7 @@ func (p *prerequisites) missing(ctx context.Context, lines []fstab.Line, l fstab
 	users, err := child.ReadUsers(ctx, v.Device)
 	switch {
 	case err != nil:
-		return until(diskReadable), nil
+		return p.failed(err, diskReadable), nil
 	case p.users.unmountedByHand(users, self):
 		return latemount.Wait{Reason: latemount.Unmounted, Event: "another node has mounted it again"}, nil
 	case st.Online:
@@ -92,7 +103,7 @@ func localNode(c *libo2cb.ClusterStatus) libo2cb.NodeStatus {
 }
 
 // findVolume returns the volume of a line, or nil if its disk is absent. A disk that is present
-// and has no volume is an error: a restore writes the superblock first.
+// and has no volume is an error: a restore writes the superblock first. Denied access is an error too.
 func findVolume(ctx context.Context, l fstab.Line) (*volume.Volume, error) {
 	device := l.Device()
 	if l.NamesContent() && !unit.HasSystemd() { // systemd waits for the link of udev, and mount(8) does not
@@ -101,6 +112,9 @@ func findVolume(ctx context.Context, l fstab.Line) (*volume.Volume, error) {
 		}
 	}
 	v, err := child.ReadVolume(ctx, device)
+	if errors.Is(err, fs.ErrPermission) {
+		return nil, err
+	}
 	unreadable := ctx.Err() != nil || errors.Is(err, context.DeadlineExceeded) || errors.As(err, new(syscall.Errno))
 	if unreadable || blockdev.ByPath(device).Size() == 0 {
 		err = nil
@@ -115,7 +129,7 @@ func (p *prerequisites) unreachableNode(ctx context.Context, c *libo2cb.ClusterS
 	if !v.GlobalHeartbeat {
 		var err error
 		if users, err = child.HeartbeatingNodes(ctx, v); err != nil {
-			return until(diskReadable)
+			return p.failed(err, diskReadable)
 		}
 	}
 	local := localNode(c)
