@@ -66,12 +66,7 @@ func run(args []string) error {
 		return err
 	}
 	if args[0] == cltab.AddressAdd {
-		err := Take(prefix, link)
-		if errors.Is(err, errAwaitsCarrier) { // the group starts, and the daemon restores the missing address later
-			fmt.Fprintln(os.Stderr, "address:", err)
-			return nil
-		}
-		return err
+		return Take(prefix, link)
 	}
 	late := time.After(announceDelay)
 	defend(prefix.Addr(), link)
@@ -128,7 +123,8 @@ func Take(prefix netip.Prefix, link *net.Interface) error {
 			return err
 		}
 		if awaitsCarrier(link) {
-			return fmt.Errorf("%s cannot be added to %s yet: %w", prefix.Addr(), link.Name, errAwaitsCarrier)
+			return fmt.Errorf("%s: the link of %s is down, and NetworkManager must configure it first: check the cable and the switch",
+				prefix.Addr(), link.Name)
 		}
 		arguments := []string{"address", "add", prefix.String(), "dev", link.Name}
 		if prefix.Addr().Is6() {

@@ -4,7 +4,6 @@ package address
 
 import (
 	"context"
-	"errors"
 	"net"
 	"net/netip"
 	"os"
@@ -17,8 +16,6 @@ import (
 // NetworkManager removes all addresses from an interface that has lost its carrier. If an address appears there
 // afterwards, it assumes that another program manages the interface. It then does not restore the node's own address
 // and routes when the carrier returns.
-
-var errAwaitsCarrier = errors.New("the link is down, and NetworkManager must configure it first; check the cable and the switch")
 
 // awaitsCarrier reports whether NetworkManager will configure an interface when its carrier returns. The kernel's flags
 // cannot tell: an empty bridge has no carrier either, and NetworkManager may not have noticed the return yet.
@@ -33,11 +30,11 @@ func awaitsCarrier(link *net.Interface) bool {
 		cmd := exec.CommandContext(ctx, "nmcli", append([]string{"--get-values"}, args...)...)
 		cmd.Env = append(os.Environ(), "LC_ALL=C")
 		out, _ := cmd.Output() // it is empty if NetworkManager is not installed or does not run
-		return strings.TrimSpace(string(out))
+		return strings.TrimSuffix(string(out), "\n")
 	})
 }
 
-// hasPendingProfile reports whether a device is unavailable, and has a profile that starts automatically. query returns
+// hasPendingProfile reports whether a device is unavailable, and has an automatic profile with an address. query returns
 // the output of nmcli --get-values.
 func hasPendingProfile(device string, query func(args ...string) string) bool {
 	const unavailable = "20 " // NM_DEVICE_STATE_UNAVAILABLE
@@ -51,9 +48,15 @@ func hasPendingProfile(device string, query func(args ...string) string) bool {
 			continue
 		}
 		uuid, profileType, _ := strings.Cut(profile, ":")
-		name := query("connection.interface-name", "connection", "show", "uuid", uuid)
+		settings := strings.Split(query("connection.interface-name,ipv4.method,ipv6.method", "connection", "show", "uuid", uuid), "\n")
+		if len(settings) < 3 { // the port of a bond or bridge has no IP settings
+			continue
+		}
+		name, ipv4, ipv6 := settings[0], settings[1], settings[2]
 		// A profile can also select its device in other ways. Its type is a longer name, such as 802-3-ethernet.
-		if name == device || name == "" && strings.HasSuffix(profileType, deviceType) {
+		matches := name == device || name == "" && strings.HasSuffix(profileType, deviceType)
+		setsAddress := ipv4 != "disabled" || ipv6 == "manual" || ipv6 == "dhcp" // "auto" is only the default
+		if matches && setsAddress {
 			return true
 		}
 	}

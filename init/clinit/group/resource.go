@@ -35,11 +35,13 @@ func (r *Run) active() bool { return r.Phase == Begun || r.Phase == Running || r
 // background. The caller checks these results periodically, and reports them with Found.
 func (g *Group) Lasting() []*Run {
 	var all []*Run
+	// A lost link can fail a check, and then the restart. Only a cluster group is started again after that.
+	retries := g.Repairs || !g.Strict && !g.Relapsed.IsZero()
 	for _, r := range g.Runs {
 		if r.Phase != Finished || !g.wants(r) || g.Held {
 			continue
 		}
-		if r.Status != 0 && !(g.Repairs && addsAddress(r.Line)) {
+		if r.Status != 0 && !(retries && addsAddress(r.Line)) {
 			continue
 		}
 		if addsAddress(r.Line) || r.leftDaemon() && g.serves() {

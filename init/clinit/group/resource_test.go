@@ -78,6 +78,20 @@ func TestAddress(t *testing.T) {
 	}
 }
 
+// TestAddressFailsAtRestart: a local group keeps trying to add its address if a failed check has restarted it.
+func TestAddressFailsAtRestart(t *testing.T) {
+	s := newSim(t, withAddress("192.0.2.1/24"))
+	s.ask("run")
+	s.does("start", "add 192.0.2.1/24")
+	s.group.Restart("run", s.now)
+	s.does("restart", "remove 192.0.2.1/24, add 192.0.2.1/24")
+	r := s.group.Lasting()[0]
+	r.Status = 1
+	s.group.Found(r.ID, false)
+	s.group.Repair(s.now)
+	s.does("repair", "add 192.0.2.1/24")
+}
+
 // TestAgentEdited: the agents are stopped with their old parameters, in the reverse order.
 func TestAgentEdited(t *testing.T) {
 	const table = "web:fs:run,:ocf:heartbeat:Filesystem a=old\nweb:db:run,:ocf:heartbeat:pgsql a=db\n"
