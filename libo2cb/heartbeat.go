@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/o2cb-go/o2cb/internal/procfs"
 	"github.com/o2cb-go/o2cb/libo2cb/configfs"
 	"github.com/o2cb-go/o2cb/libo2cb/heartbeat"
 	"github.com/o2cb-go/o2cb/libo2cb/stack"
@@ -177,7 +178,7 @@ const (
 // UUID. The priority ranges from 0, the highest, to 7.
 //
 // It fails with [ErrNoCluster], with the kernel's error if there is no such region, with unix.ESRCH
-// while the region has no thread, and with unix.EPERM without CAP_SYS_ADMIN.
+// while the region has no thread in this PID namespace, and with unix.EPERM without CAP_SYS_ADMIN.
 func (m *Manager) PrioritizeHeartbeat(target string, priority int) (err error) {
 	defer explain(fmt.Sprintf("raise the I/O priority of the heartbeat on %s to %d", target, priority), &err)
 	kernel, name, err := m.onlineCluster()
@@ -191,6 +192,9 @@ func (m *Manager) PrioritizeHeartbeat(target string, priority int) (err error) {
 	pid, err := kernel.RegionPID(name, region)
 	if err != nil {
 		return err
+	}
+	if !procfs.New(m.root).HasHostPIDs() {
+		return fmt.Errorf("its thread is outside this PID namespace: %w; repeat the command on the host", unix.ESRCH)
 	}
 	if pid == 0 { // to ioprio_set, 0 means the caller
 		return fmt.Errorf("region %s has no heartbeat thread: %w", region, unix.ESRCH)

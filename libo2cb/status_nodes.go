@@ -30,6 +30,9 @@ func (m *Manager) addServiceView(st *Status, have *cluster.Cluster) {
 		}
 		hasJustJoined = hasJustJoined && (r.PID == 0 || m.startedRecently(r.PID))
 	}
+	if len(c.Regions) > 0 && !procfs.New(m.root).HasHostPIDs() { // the PIDs of the threads mean nothing here
+		hasJustJoined = service.Running && service.Beating == nil
+	}
 	var silences map[int]time.Duration
 	if len(service.Overdue) > 0 && m.root == "/" {
 		silences, _ = o2net.Silences(have) // without them, the retransmissions show the silence a little later

@@ -140,7 +140,7 @@ func (d *daemon) publish(r Report) error {
 	if private {
 		r = r.withoutText()
 	}
-	text, err := json.Marshal(r)
+	text, err := json.Marshal(savedReport{r, procfs.PIDNamespace()})
 	err = errors.Join(err, replaceFile(d.reportPath(), text))
 	d.reportWritten = err == nil
 	return errors.Join(err, d.changeStatusFile(func() error { return replaceFile(d.Status, []byte(b.String())) }))

@@ -44,9 +44,12 @@ const stateVersion = 1
 
 func (c Config) statePath() string { return filepath.Join(c.Dir, "state") }
 
+// lockName is the file that a daemon locks while it runs.
+const lockName = "lock"
+
 // lockDir makes this the only daemon in its directory.
 func (d *daemon) lockDir() error {
-	lock, err := control.Claim(d.Dir, "lock")
+	lock, err := control.Claim(d.Dir, lockName)
 	if errors.Is(err, unix.EWOULDBLOCK) {
 		return fmt.Errorf("%w in %s", ErrRunning, d.Dir)
 	}

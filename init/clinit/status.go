@@ -8,14 +8,15 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/o2cb-go/o2cb/init/clinit/group"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/member"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/placement"
 	"github.com/o2cb-go/o2cb/init/clinit/witness"
+	"github.com/o2cb-go/o2cb/internal/procfs"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
 )
 
@@ -227,14 +228,20 @@ func (c Config) StoredHalt() bool {
 	return member.StoredHalt(c.withDefaults().withClusterDefaults().persistentDir)
 }
 
+// savedReport is the content of the report file.
+type savedReport struct {
+	Report
+	PIDNamespace string `json:"pid_namespace"`
+}
+
 // ReadReport reads the report file of the daemon that c describes, without contacting the daemon.
 // It returns ErrNoDaemon if no daemon is running.
 func ReadReport(c Config) (Report, error) {
-	var r Report
+	var r savedReport
 	c = c.withDefaults()
 	text, err := os.ReadFile(c.reportPath())
 	if errors.Is(err, fs.ErrNotExist) {
-		return r, ErrNoDaemon
+		return Report{}, ErrNoDaemon
 	}
 	if err == nil {
 		err = json.Unmarshal(text, &r)
@@ -244,9 +251,8 @@ func ReadReport(c Config) (Report, error) {
 	} else if statErr == nil && r.Pulse && time.Since(info.ModTime()) > livenessTimeout {
 		r.Silent = time.Since(info.ModTime())
 	}
-	// With hidepid, /proc does not show the daemon to other users.
-	if err == nil && (r.Pid <= 0 || errors.Is(syscall.Kill(r.Pid, 0), syscall.ESRCH)) {
+	if err == nil && procfs.DaemonExited(r.Pid, r.PIDNamespace, filepath.Join(c.Dir, lockName)) {
 		err = ErrNoDaemon
 	}
-	return r, err
+	return r.Report, err
 }

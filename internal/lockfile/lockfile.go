@@ -92,6 +92,21 @@ func LockSole(f *os.File) error {
 	}
 }
 
+// IsLocked reports whether a file has a lock that conflicts with the mode how of flock(2). If it has none, IsLocked
+// holds that lock for a moment.
+func IsLocked(path string, how int) (bool, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return false, err
+	}
+	defer f.Close()
+	err = unix.Flock(int(f.Fd()), how|unix.LOCK_NB)
+	if errors.Is(err, unix.EWOULDBLOCK) {
+		return true, nil
+	}
+	return false, err
+}
+
 // RemovePublic removes a lock file that other users can read, unless a process has it open for writing. A change
 // of its mode would not affect a user who already has it open. Like [LockSole], it waits up to a second.
 func RemovePublic(path string) {

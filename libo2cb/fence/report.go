@@ -5,15 +5,13 @@ package fence
 import (
 	"cmp"
 	"encoding/json"
-	"errors"
 	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
 	"time"
 
-	"golang.org/x/sys/unix"
-
+	"github.com/o2cb-go/o2cb/internal/procfs"
 	"github.com/o2cb-go/o2cb/internal/smallfile"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/keys"
@@ -143,7 +141,8 @@ type Disk struct {
 }
 
 const (
-	reportFile = host.RunDir + "/report.json"
+	reportFile  = host.RunDir + "/report.json"
+	serviceLock = host.RunDir + "/service.lock"
 	// The service writes its report at least every refreshTime seconds. After staleTime it counts as hanging.
 	refreshTime = 5
 	staleTime   = 20
@@ -152,8 +151,9 @@ const (
 // savedReport is the content of reportFile.
 type savedReport struct {
 	Report
-	PID    int     `json:"pid"`
-	Uptime float64 `json:"uptime"`
+	PID          int     `json:"pid"`
+	PIDNamespace string  `json:"pid_namespace"`
+	Uptime       float64 `json:"uptime"`
 	// RestUntil is when each node with a fence device may be switched on, by the machine's monotonic clock.
 	RestUntil map[string]time.Time `json:"rest_until,omitempty"`
 }
@@ -185,13 +185,11 @@ func loadReport(root string) (saved savedReport) {
 		return savedReport{}
 	}
 	stale := uptime(root)-saved.Uptime >= staleTime
-	if stale || (filepath.Clean(root) == "/" && hasExited(saved.PID)) {
+	if stale || (filepath.Clean(root) == "/" && procfs.DaemonExited(saved.PID, saved.PIDNamespace, serviceLock)) {
 		return savedReport{}
 	}
 	return saved
 }
-
-func hasExited(pid int) bool { return pid <= 0 || errors.Is(unix.Kill(pid, 0), unix.ESRCH) }
 
 func disksOf(reports []keys.Report) (disks []Disk) {
 	for _, d := range reports {

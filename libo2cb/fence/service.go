@@ -39,6 +39,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/internal/errorlog"
 	"github.com/o2cb-go/o2cb/internal/lockfile"
+	"github.com/o2cb-go/o2cb/internal/procfs"
 	"github.com/o2cb-go/o2cb/internal/silent"
 	"github.com/o2cb-go/o2cb/internal/smallfile"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
@@ -63,7 +64,7 @@ func Serve(ctx context.Context, log logrus.FieldLogger) error {
 		return err
 	}
 	// A file that stays open for writing would keep /run from being remounted read-only.
-	lock, err := os.OpenFile(host.RunDir+"/service.lock", os.O_RDONLY|os.O_CREATE, 0o600)
+	lock, err := os.OpenFile(serviceLock, os.O_RDONLY|os.O_CREATE, 0o600)
 	if err != nil {
 		return err
 	}
@@ -199,7 +200,7 @@ func (s *service) publish(set *settings.Settings) {
 	if !changed && s.Since(s.writtenAt) < refreshTime*time.Second {
 		return
 	}
-	saved, _ := json.Marshal(savedReport{r, os.Getpid(), uptime(s.Root), rest})
+	saved, _ := json.Marshal(savedReport{r, os.Getpid(), procfs.PIDNamespace(), uptime(s.Root), rest})
 	s.failures.Report(s.log.Warnf, "status will not show this service", smallfile.Write(s.Path(reportFile), saved, 0o644))
 	s.written, s.writtenAt = text, s.Now()
 }

@@ -8,6 +8,7 @@ import (
 	"os"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -58,13 +59,18 @@ func statProcess(pid int) (m mainProcess, ended bool, err error) {
 }
 
 // String returns the content of a pid file.
-func (m mainProcess) String() string { return fmt.Sprintf("%d %d\n", m.pid, m.start) }
+func (m mainProcess) String() string {
+	return fmt.Sprintf("%d %d %s\n", m.pid, m.start, procfs.PIDNamespace())
+}
 
-// readMain reads a pid file.
+// readMain reads a pid file. For a file from another PID namespace it returns the zero value, which is never alive.
 func readMain(path string) (mainProcess, error) {
 	text, err := os.ReadFile(path)
 	if err != nil {
 		return mainProcess{}, err
+	}
+	if fields := strings.Fields(string(text)); len(fields) > 2 && fields[2] != procfs.PIDNamespace() {
+		return mainProcess{}, nil
 	}
 	var m mainProcess
 	_, err = fmt.Sscan(string(text), &m.pid, &m.start)

@@ -117,7 +117,7 @@ func (h Host) reload(ctx context.Context, daemon guestlock.Process) error {
 		return &os.PathError{Op: "watch", Path: dir, Err: err}
 	}
 	for deadline := time.Now().Add(reloadLimit); daemon.Alive(); {
-		if err := unix.Kill(daemon.PID, unix.SIGHUP); err != nil && err != unix.ESRCH {
+		if err := procfs.Signal(daemon.PID, unix.SIGHUP); err != nil && err != unix.ESRCH {
 			return os.NewSyscallError("kill", err)
 		}
 		_ = events.SetReadDeadline(time.Now().Add(2 * time.Second))

@@ -44,6 +44,8 @@ func TestConfirmOffWithGlobalHeartbeat(t *testing.T) {
 	s.expect(s.a, 0, "o2cb_ctl fence --yes --confirm-off node1", "confirmed that it is off")
 	s.expectKeys(s.a, regionDisk, "reserved [0]")
 	s.awaitHeartbeats(0, 0, 2) // the kernel and the service see the ended heartbeat
+	s.run(s.a, "mount --bind /srv /srv; mount --make-shared /srv")
+	s.mountPrefix = "unshare --pid --fork --mount-proc --propagation unchanged " // as a container does
 	s.expectMountFences(1, dataDisk, thaw)
 }
 

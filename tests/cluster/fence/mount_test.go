@@ -63,7 +63,7 @@ func (s *site) freezeBusyWriter() (thaw func()) {
 func (s *site) expectMountFences(disk int, device string, thaw func()) {
 	s.Helper()
 	began := time.Now()
-	s.step("node0 has mounted\n" + s.run(s.a, "mount -t ocfs2 "+device+" /srv"))
+	s.step("node0 has mounted\n" + s.run(s.a, s.mountPrefix+"mount -t ocfs2 "+device+" /srv"))
 	if keys := s.owners(s.a, device); keys != "reserved [0]" {
 		s.Errorf("after the mount, %s is %s: node1 still has its key", device, keys)
 	}

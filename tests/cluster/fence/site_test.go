@@ -41,6 +41,8 @@ type site struct {
 	keyFile string
 	// tlsKey encrypts the connections of clnbd. It may be nil.
 	tlsKey []byte
+	// mountPrefix is a command that runs the mount of expectMountFences.
+	mountPrefix string
 	// beforeThaw runs in pauseAndFence, after the fence. It may be nil.
 	beforeThaw func()
 }

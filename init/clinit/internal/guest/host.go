@@ -17,6 +17,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 	"github.com/o2cb-go/o2cb/internal/libvirt/guestlock"
+	"github.com/o2cb-go/o2cb/internal/procfs"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
 )
 
@@ -73,7 +74,7 @@ func (h host) holders(name, file string) (others []string, here bool, err error)
 	return slices.DeleteFunc(all, func(host string) bool { return host == h.locks.Name() }), here, err
 }
 
-func (host) kill(pid int, signal syscall.Signal) { _ = syscall.Kill(pid, signal) } // the caller looks at the result
+func (host) kill(pid int, signal syscall.Signal) { _ = procfs.Signal(pid, signal) } // the caller looks at the result
 
 func (host) virsh(ctx context.Context, args ...string) (string, error) {
 	var errs strings.Builder

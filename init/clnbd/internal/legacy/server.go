@@ -309,7 +309,7 @@ func kill(all []process, timeout time.Duration) ([]process, error) {
 	var failed error
 	for _, p := range remaining {
 		// SIGTERM would wait for a stopped process to continue. nbd-server has nothing to save.
-		if err := unix.Kill(p.pid, unix.SIGKILL); err != nil && !errors.Is(err, unix.ESRCH) {
+		if err := procfs.Signal(p.pid, unix.SIGKILL); err != nil && !errors.Is(err, unix.ESRCH) {
 			failed = errors.Join(failed, fmt.Errorf("kill process %d: %w", p.pid, err))
 		}
 	}

@@ -230,21 +230,56 @@ func (f serverFiles) terminate(timeout time.Duration) error {
 	if pid == os.Getpid() {
 		return errors.New("this program already runs the server")
 	}
+	signalled := false
 	for _, signal := range []unix.Signal{unix.SIGTERM, unix.SIGKILL} {
 		if pid == 0 || f.pid() != pid {
 			return nil
 		}
-		if err := errors.Join(unix.Kill(pid, signal), unix.Kill(pid, unix.SIGCONT)); err != nil && !errors.Is(err, unix.ESRCH) {
-			return fmt.Errorf("kill process %d: %w", pid, err)
+		if f.isServer(pid) {
+			signalled = true
+			if err := cmp.Or(procfs.Signal(pid, signal), procfs.Signal(pid, unix.SIGCONT)); err != nil && !errors.Is(err, unix.ESRCH) {
+				return fmt.Errorf("kill process %d: %w", pid, err)
+			}
 		}
 		for deadline := time.Now().Add(timeout / 2); f.pid() == pid && time.Now().Before(deadline); {
 			time.Sleep(10 * time.Millisecond)
 		}
 	}
-	if f.pid() == pid {
+	switch {
+	case f.pid() != pid:
+		return nil
+	case signalled || isExiting(pid):
 		return fmt.Errorf("SIGKILL has not ended process %d: check whether its disk hangs, then repeat the command", pid)
 	}
-	return nil
+	return fmt.Errorf("the server is process %d of another PID namespace: stop it there", pid)
+}
+
+// isServer reports whether a process has the server's PID file open. If the server runs in another PID namespace,
+// its number names an unrelated process here.
+func (f serverFiles) isServer(pid int) bool {
+	proc := procfs.New("/")
+	dir := filepath.Join(proc.Process(pid), "fd")
+	own, _ := os.Stat(f.path(".pid"))
+	entries, err := os.ReadDir(dir)
+	denied := errors.Is(err, fs.ErrPermission)
+	for _, e := range entries {
+		link := filepath.Join(dir, e.Name())
+		target, err := os.Readlink(link)
+		denied = denied || errors.Is(err, fs.ErrPermission)
+		if filepath.Ext(target) != ".pid" { // another file may be on a disk that hangs
+			continue
+		}
+		if info, err := os.Stat(link); err == nil && os.SameFile(info, own) {
+			return true
+		}
+	}
+	return denied && proc.HasHostPIDs() // a confined supervisor must still be able to stop a server
+}
+
+// isExiting reports whether a process has closed its descriptors, and may still wait for a disk.
+func isExiting(pid int) bool {
+	stat, _ := procfs.ReadStat(procfs.New("/").Process(pid))
+	return stat.State == "Z" || stat.State == "D"
 }
 
 // programReplaced reports whether the program of a process was removed or replaced since its start.

@@ -128,7 +128,7 @@ func end(pid int, name string) error {
 			if stateOf(pid, name) == "" {
 				return true
 			}
-			_, _ = unix.Kill(pid, unix.SIGCONT), unix.Kill(pid, signal) // the next call sees the result
+			_, _ = procfs.Signal(pid, unix.SIGCONT), procfs.Signal(pid, signal) // the next call sees the result
 			return false
 		}
 	}
@@ -185,7 +185,7 @@ func (d Daemon) EndForeign() error {
 func Terminate(name, text string) {
 	for _, pid := range named(name) {
 		if line, _ := os.ReadFile(process(pid) + "/cmdline"); strings.Contains(string(line), text) {
-			_ = unix.Kill(pid, unix.SIGTERM) // it may have ended
+			_ = procfs.Signal(pid, unix.SIGTERM) // it may have ended
 		}
 	}
 }

@@ -7,16 +7,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 
-	"golang.org/x/sys/unix"
-
-	"github.com/o2cb-go/o2cb/internal/smallfile"
 	"github.com/o2cb-go/o2cb/libo2cb/beat"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
@@ -137,30 +130,4 @@ func usersOn(ctx context.Context, m host.Machine, disk host.Disk, length time.Du
 	}
 	slices.Sort(users)
 	return slices.Compact(users), nil
-}
-
-// A mount can wait in the kernel until a silent node is declared dead, and it appears in sysfs only after
-// that. With a global heartbeat the service would not know its disk. So a file names the device and the process.
-
-const pendingSuffix = ".mounting"
-
-// AnnounceMount tells the service to guard a device until it is mounted, or this process ends.
-func AnnounceMount(m host.Machine, device string) error {
-	return smallfile.Write(m.Path(host.RunDir, device+pendingSuffix), []byte(strconv.Itoa(os.Getpid())), 0o600)
-}
-
-// PendingMounts returns the announced devices, and removes the files that are outdated.
-func PendingMounts(m host.Machine) (devices []string) {
-	files, _ := filepath.Glob(m.Path(host.RunDir, "*"+pendingSuffix))
-	for _, file := range files {
-		device := strings.TrimSuffix(filepath.Base(file), pendingSuffix)
-		text, _ := smallfile.Read(file)
-		pid, _ := strconv.Atoi(text)
-		if slices.Contains(mountedDevices(m), device) || pid <= 0 || errors.Is(unix.Kill(pid, 0), unix.ESRCH) {
-			_ = os.Remove(file)
-			continue
-		}
-		devices = append(devices, device)
-	}
-	return devices
 }

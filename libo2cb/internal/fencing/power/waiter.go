@@ -3,7 +3,6 @@
 package power
 
 import (
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -13,6 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/o2cb-go/o2cb/internal/lockfile"
 	"github.com/o2cb-go/o2cb/internal/smallfile"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
 )
@@ -56,12 +56,8 @@ func Awaited(m host.Machine) (nodes []int) {
 
 // isLocked reports whether a file has a lock that conflicts with the mode how.
 func isLocked(file string, how int) bool {
-	f, err := os.Open(file)
-	if err != nil {
-		return false
-	}
-	defer f.Close()
-	return errors.Is(unix.Flock(int(f.Fd()), how|unix.LOCK_NB), unix.EWOULDBLOCK)
+	locked, _ := lockfile.IsLocked(file, how) // a missing file has no lock
+	return locked
 }
 
 // publish passes the proof to the starts that wait for its node.

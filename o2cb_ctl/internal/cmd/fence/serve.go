@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/internal/lsm"
+	"github.com/o2cb-go/o2cb/internal/procfs"
 	"github.com/o2cb-go/o2cb/internal/reexec"
 	"github.com/o2cb-go/o2cb/internal/smallfile"
 	"github.com/o2cb-go/o2cb/libo2cb/fence"
@@ -61,7 +62,8 @@ func closeInherited() {
 // surviveShutdown keeps sysvinit from killing the service before it has unmounted the volumes.
 func surviveShutdown() (undo func()) {
 	const list = "/run/sendsigs.omit.d/" + child.FenceService
-	if fence.Status("/").Running || os.WriteFile(list, []byte(strconv.Itoa(os.Getpid())+"\n"), 0o644) != nil {
+	inContainer := !procfs.New("/").HasHostPIDs() // the host would spare an unrelated process
+	if inContainer || fence.Status("/").Running || os.WriteFile(list, []byte(strconv.Itoa(os.Getpid())+"\n"), 0o644) != nil {
 		return func() {} // only sysvinit has that folder
 	}
 	return func() { _ = os.Remove(list) }
