@@ -218,7 +218,7 @@ func (e *examination) mounts(context.Context) []Result {
 	}
 	return []Result{{"mounts", Warning, "mount-helper-foreign", "",
 		mounthelper.Path + " is not the program of o2cb, so a mount does not check whether unknown nodes use the volume",
-		"install the package o2cb again, or type make install in its source"}}
+		"install the package o2cb again, or type make install in its source; a package made with DESTDIR must replace the helper itself, see docs/install.md"}}
 }
 
 // nodes checks that the other nodes run the same configuration.
