@@ -10,6 +10,7 @@ package problemcode
 const (
 	Offline             = "offline"
 	NotApplied          = "not-applied" // the running cluster differs from the files
+	BootFails           = "boot-fails"
 	FenceServiceStopped = "fence-service-stopped"
 	DaemonStopped       = "daemon-stopped"
 	VolumeCopy          = "volume-copy"

@@ -5,6 +5,8 @@
 package unitfile
 
 import (
+	"errors"
+	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
@@ -25,6 +27,8 @@ func searchPath() []string {
 type Unit struct {
 	Name string
 	Path string // its file or that of its template; empty if there is none
+	// Incomplete reports that the caller may not read one of its files.
+	Incomplete bool
 
 	root  string
 	words map[string][]string // by "Section.Key"
@@ -63,6 +67,9 @@ type Setting struct{ Value, File string }
 // Last returns the last assignment of a setting, such as "Mount.Type". It returns the zero value if the setting is unset.
 func (u Unit) Last(key string) Setting { return u.last[key] }
 
+// Words returns the words of all assignments of a list, such as "Service.Environment", without double quotes.
+func (u Unit) Words(key string) []string { return slices.Clone(u.words[key]) }
+
 func read(root, name string, dirs []string, generated bool) Unit {
 	u := Unit{Name: name, root: root, words: make(map[string][]string), last: make(map[string]Setting)}
 	names := []string{name}
@@ -79,7 +86,8 @@ func read(root, name string, dirs []string, generated bool) Unit {
 			if _, err := os.Lstat(filepath.Join(root, path)); err == nil && u.Path == "" {
 				u.Path = path
 			}
-			entries, _ := os.ReadDir(filepath.Join(root, path+".d")) // most units have none
+			entries, err := os.ReadDir(filepath.Join(root, path+".d")) // most units have none
+			u.Incomplete = u.Incomplete || errors.Is(err, fs.ErrPermission)
 			for _, e := range entries {
 				if filepath.Ext(e.Name()) == ".conf" && dropIns[e.Name()] == "" {
 					dropIns[e.Name()] = filepath.Join(path+".d", e.Name())
@@ -106,8 +114,9 @@ func split(name string) (prefix, instance string) {
 }
 
 // parse adds the settings of a file. Like systemd, it skips lines that it does not understand: see systemd.syntax(7).
-func (u Unit) parse(path string) {
-	text, _ := os.ReadFile(filepath.Join(u.root, path)) // systemd reports an unreadable unit
+func (u *Unit) parse(path string) {
+	text, err := os.ReadFile(filepath.Join(u.root, path)) // systemd reports an unreadable unit
+	u.Incomplete = u.Incomplete || errors.Is(err, fs.ErrPermission)
 	prefix, instance := split(u.Name)
 	expand := strings.NewReplacer("%i", instance, "%p", prefix, "%n", u.Name, "%N", stem(u.Name), `"`, "")
 	section, pending := "", ""

@@ -22,7 +22,6 @@ import (
 	"github.com/o2cb-go/o2cb/internal/recipient"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
-	"github.com/o2cb-go/o2cb/libo2cb/conf"
 	"github.com/o2cb-go/o2cb/libo2cb/doctor"
 	"github.com/o2cb-go/o2cb/libo2cb/fencefile"
 	"github.com/o2cb-go/o2cb/libo2cb/peers"
@@ -39,7 +38,8 @@ type facts struct {
 	notifyErr      error             // why the messages of O2CB_NOTIFY do not arrive
 	settings       cluster.Findings  // an unknown boot cluster, and changes of the settings file that is not used
 	startsAtBoot   bool
-	machine        string // see Cluster.Machine
+	bootProblems   []Problem // why the next boot would not start the running cluster
+	machine        string    // see Cluster.Machine
 	justBooted     bool
 	outside        outside
 	untrusted      cluster.Findings
@@ -65,7 +65,11 @@ func Take(ctx context.Context, o Options) (Cluster, error) {
 	var others sync.WaitGroup
 	others.Go(func() { f.askClnbd(ctx, o.root()) })
 	others.Go(func() { f.untrusted = libo2cb.Untrusted(ctx, o.System) })
-	f.readSettings(o)
+	boot := readNextBoot(o.root())
+	if o.System.File == nil && cmp.Or(o.System.Config, boot.configPath()) == boot.configPath() {
+		o.System.File = boot.config // parse it only once
+	}
+	f.readSettings(boot)
 	status, err := Status(ctx, o)
 	others.Wait()
 	if err != nil {
@@ -78,6 +82,7 @@ func Take(ctx context.Context, o Options) (Cluster, error) {
 		}
 	}
 	if status.Online {
+		f.bootProblems = boot.problems(ctx, status.Cluster)
 		f.needsApply = status.Interrupted == nil && needsApply(ctx, libo2cb.New(o.System), status.Cluster.Name)
 		for _, n := range status.Cluster.Nodes {
 			f.hasFenceDevice = f.hasFenceDevice || n.Local && exists(filepath.Join(o.root(), fencefile.Dir, n.Name))
@@ -122,35 +127,36 @@ func needsApply(ctx context.Context, m *libo2cb.Manager, cluster string) bool {
 	return err == nil && !preview.Plan.Empty()
 }
 
-func (f *facts) readSettings(o Options) {
-	root := o.root()
-	s, _, findings, err := settings.LoadMachine(root)
-	if err != nil {
+func (f *facts) readSettings(b nextBoot) {
+	root, s := b.root, b.settings
+	if s == nil {
 		return // doctor reports it
 	}
 	f.startsAtBoot = s.Enabled
-	f.settings = unknownBootCluster(o)
+	f.settings = unknownBootCluster(b)
 	if s.Notify != "" {
 		f.notifyErr = recipient.Check(root, s.Notify)
 	}
-	for _, finding := range findings {
+	for _, finding := range b.findings {
 		if finding.Code == settings.CodeUnreadFile && s.IgnoresChange(root) {
 			f.settings = append(f.settings, finding)
 		}
 	}
 }
 
-// unknownBootCluster finds a setting with which the next boot would start no cluster. Files with errors are left to doctor.
-func unknownBootCluster(o Options) cluster.Findings {
-	file, _, err := conf.Load(cmp.Or(o.System.Config, filepath.Join(o.root(), libo2cb.DefaultConfig)))
-	if err != nil || len(file.Clusters()) == 0 {
+// unknownBootCluster finds a setting with which the next boot would start no cluster.
+func unknownBootCluster(b nextBoot) cluster.Findings {
+	if b.config == nil || !b.settings.Enabled {
 		return nil
 	}
 	var names []string
-	for _, c := range file.Clusters() {
+	for _, c := range b.config.Clusters() {
 		names = append(names, c.Name)
 	}
-	findings, _ := settings.Inspect(o.root(), names)
+	if len(names) == 0 || slices.Contains(names, b.settings.BootCluster) || b.readUnit().hasOwnConfig {
+		return nil
+	}
+	findings, _ := settings.Inspect(b.root, names)
 	return slices.DeleteFunc(cluster.Findings(findings), func(f cluster.Finding) bool {
 		return f.Code != settings.CodeUnknownCluster
 	})

@@ -73,6 +73,9 @@ const (
 	NotifyCheck = "notify"
 )
 
+// settingsCheck is the check of package doctor that says whether the cluster starts at boot.
+const settingsCheck = "settings"
+
 // Word returns the verdict on an online cluster that has only this problem.
 func (p Problem) Word() Word {
 	switch {
@@ -110,8 +113,9 @@ func judge(f facts) Cluster {
 	if f.notifyErr != nil {
 		c.Problems = append(c.Problems, ownProblem(NotifyCheck, doctor.Warning, "notify-failed", "", "this node cannot send messages: "+f.notifyErr.Error(), recipient.Fix))
 	}
+	c.Problems = append(c.Problems, f.bootProblems...)
 	for _, v := range f.settings {
-		c.Problems = append(c.Problems, ownProblem("settings", doctor.Warning, string(v.Code), v.File, fmt.Sprintf("%s:%d: %s", v.File, v.Line, v.Found), v.Mend))
+		c.Problems = append(c.Problems, ownProblem(settingsCheck, doctor.Warning, string(v.Code), v.File, fmt.Sprintf("%s:%d: %s", v.File, v.Line, v.Found), v.Mend))
 	}
 	for _, v := range f.untrusted {
 		c.Problems = append(c.Problems,
@@ -171,6 +175,11 @@ func (c Cluster) AddTo(report doctor.Report) doctor.Report {
 		case doctor.Warning:
 			report.Warnings++
 		}
+	}
+	if slices.ContainsFunc(c.Problems, func(p Problem) bool { return p.Code == problemcode.BootFails }) {
+		report.Results = slices.DeleteFunc(report.Results, func(r doctor.Result) bool {
+			return r.Check == settingsCheck && r.State == doctor.OK
+		})
 	}
 	return report
 }

@@ -38,6 +38,7 @@ func TestWaysAgree(t *testing.T) {
 	n.PowerOff()
 	bootUp(t, systemd, n)
 
+	t.Run("next boot", func(t *testing.T) { testNextBoot(t, n) })
 	t.Run("from other units", func(t *testing.T) { testFromUnits(t, n) })
 	t.Run("verbs", func(t *testing.T) { testVerbs(t, n) })
 	t.Run("only the state changes", func(t *testing.T) { testOnlyState(t, n) })
@@ -66,6 +67,18 @@ func clusterIs(t *testing.T, n *lab.Node, script, want string) {
 	if got := n.MustShell("for way in " + ways + `; do $way >/dev/null; printf '%s ' $?; done`).Stdout; got != want {
 		t.Errorf("after %s, %s end with %q, want %q\n%s%s%s", script, ways, got, want, r.Stdout, r.Stderr, n.Shell("journalctl -n 20 -u 'o2cb*'").Stdout)
 	}
+}
+
+// testNextBoot: status notices that systemd would not start the cluster, and its fixes work.
+func testNextBoot(t *testing.T, n *lab.Node) {
+	const problem, earlyLink = "next boot", "/etc/systemd/system/multi-user.target.wants/early.service"
+	rig.AwaitRepair(t, n, problem)
+	n.MustShell("systemctl --no-reload disable o2cb")
+	rig.AwaitRepair(t, n, problem) // early.service still starts it
+	n.MustRun("rm", earlyLink)
+	rig.TypeFix(t, n, problem)
+	n.MustShell("systemctl --no-reload add-wants multi-user.target early && systemctl --no-reload mask o2cb")
+	rig.TypeFix(t, n, problem)
 }
 
 // testFromUnits: a unit that calls the init script does not wait for itself.
