@@ -126,7 +126,7 @@ func (m *Manager) Status(ctx context.Context) (st Status, err error) {
 	defer explain("status", &err)
 	st = Status{Domains: []Domain{}, Mounts: []stack.Mount{}, Volumes: []VolumeStatus{},
 		KernelFaults: []kernelfault.Fault{}, Fencing: fence.Status(m.root)}
-	_, err = os.Stat(m.config)
+	_, err = os.Stat(m.configPath())
 	st.Unconfigured = errors.Is(err, os.ErrNotExist)
 	if st.Stack, err = m.stack.State(); err != nil {
 		return st, err

@@ -257,7 +257,7 @@ func Status(ctx context.Context, o Options) (libo2cb.Status, error) {
 			defer stop()
 		}
 		answer = askPeers(ctx, st.Cluster, st.Differing, func(ctx context.Context, options libo2cb.PeerOptions) (libo2cb.PeerReport, error) {
-			options.OnlyIfJoined = !join
+			options.OnlyIfJoined, options.Blocks = !join, child.PeerOptionsAt(o.root()).Blocks
 			return m.Peers(ctx, options)
 		})
 	}
