@@ -39,3 +39,16 @@ func TestWritesStayInRoot(t *testing.T) {
 		t.Errorf("outside the root: %q", files)
 	}
 }
+
+// Several nodes may link to one fence file, so the removal of a node must remove only its link.
+func TestRemoveLinkedFenceFile(t *testing.T) {
+	for _, target := range []string{"alpha", "../fence/alpha", "/etc/ocfs2/fence/alpha", "/alpha"} {
+		root := t.TempDir()
+		fixture.Write(t, root, map[string]string{"etc/ocfs2/fence/alpha": "agent = fence_virsh\n"})
+		fixture.Link(t, root, map[string]string{"etc/ocfs2/fence/beta": target})
+		err := fencefile.Remove(root, "beta")
+		if left, _ := os.ReadDir(filepath.Join(root, fencefile.Dir)); err != nil || len(left) != 1 || left[0].Name() != "alpha" {
+			t.Errorf("with a link to %s: %v, and the folder has %v", target, err, left)
+		}
+	}
+}
