@@ -11,6 +11,7 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/definition"
+	"github.com/o2cb-go/o2cb/libo2cb/doctor"
 	"github.com/o2cb-go/o2cb/libo2cb/fencefile"
 )
 
@@ -49,6 +50,30 @@ func TestRemoveLinkedFenceFile(t *testing.T) {
 		err := fencefile.Remove(root, "beta")
 		if left, _ := os.ReadDir(filepath.Join(root, fencefile.Dir)); err != nil || len(left) != 1 || left[0].Name() != "alpha" {
 			t.Errorf("with a link to %s: %v, and the folder has %v", target, err, left)
+		}
+	}
+}
+
+// Root and Config may each be absolute or relative. The link leads to a broken file on the host.
+func TestReadsStayInRoot(t *testing.T) {
+	root, host := t.TempDir(), t.TempDir()
+	fixture.Write(t, host, map[string]string{"cluster.conf": "broken\n"})
+	fixture.Write(t, root, map[string]string{host + "/cluster.conf": "cluster:\n\tname = web\n\tnode_count = 1\n" +
+		"node:\n\tname = alpha\n\tcluster = web\n\tnumber = 1\n\tip_address = 192.0.2.1\n\tip_port = 7777\n"})
+	fixture.Link(t, root, map[string]string{"etc/ocfs2": host})
+	t.Chdir(root)
+	for _, o := range []libo2cb.Options{
+		{Root: root}, {Root: ".", Config: root + libo2cb.DefaultConfig}, {Root: root, Config: "." + libo2cb.DefaultConfig},
+	} {
+		o.LocalNode = "alpha"
+		report, err := doctor.Examine(t.Context(), doctor.Options{System: o})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, r := range report.Results {
+			if r.Check == "configuration" && r.State != doctor.OK {
+				t.Errorf("Root %q, Config %q: %+v", o.Root, o.Config, r)
+			}
 		}
 	}
 }

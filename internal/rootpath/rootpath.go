@@ -44,7 +44,7 @@ func Confine(root, path string) string {
 	if isOwn(root) {
 		return path
 	}
-	name, err := filepath.Rel(root, path)
+	name, err := relative(root, path)
 	if err != nil || !filepath.IsLocal(name) {
 		return path
 	}
@@ -71,6 +71,16 @@ func CheckPrefix(root, prefix string) error {
 		}
 	}
 	return nil
+}
+
+// relative is like filepath.Rel, but each argument may be absolute or relative to the working directory.
+func relative(root, path string) (string, error) {
+	root, rootErr := filepath.Abs(root)
+	path, pathErr := filepath.Abs(path)
+	if err := errors.Join(rootErr, pathErr); err != nil {
+		return "", err
+	}
+	return filepath.Rel(root, path)
 }
 
 func isOwn(root string) bool { return root == "" || filepath.Clean(root) == "/" }

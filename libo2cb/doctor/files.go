@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/o2cb-go/o2cb/internal/rootpath"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
@@ -18,7 +19,7 @@ import (
 // configuration checks that cluster.conf is valid, and that this machine is one of its nodes.
 func (e *examination) configuration(ctx context.Context) []Result {
 	const check = "configuration"
-	path := cmp.Or(e.System.Config, e.path(libo2cb.DefaultConfig))
+	path := rootpath.Confine(e.root, cmp.Or(e.System.Config, e.path(libo2cb.DefaultConfig)))
 	_, findings, err := conf.Load(path)
 	if err != nil {
 		return []Result{{check, Error, "configuration-unreadable", path, err.Error(), ""}}
