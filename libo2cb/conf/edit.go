@@ -54,8 +54,7 @@ func (f *File) RemoveCluster(name string) error {
 		if s == nil {
 			return ErrUnknownCluster
 		}
-		f.remove(append(f.membersOf(name), s)...)
-		return nil
+		return f.remove(append(f.membersOf(name), s)...)
 	})
 }
 
@@ -124,13 +123,16 @@ func (f *File) AddNode(clusterName string, n cluster.Node) error {
 }
 
 // RemoveNode removes a node and corrects node_count. It fails with ErrUnknownCluster or ErrUnknownNode.
+// Like the other removals, it fails with an *InvalidError if two stanzas share the header that it would remove.
 func (f *File) RemoveNode(clusterName, name string) error {
 	return f.edit("remove node", name, func() error {
 		s, err := f.node(clusterName, name)
 		if err != nil {
 			return err
 		}
-		f.remove(s)
+		if err := f.remove(s); err != nil {
+			return err
+		}
 		f.correctNodeCount(clusterName)
 		return nil
 	})
@@ -179,8 +181,7 @@ func (f *File) RemoveRegion(clusterName, region string) error {
 		if s == nil {
 			return fmt.Errorf("of cluster %q: %w", clusterName, ErrUnknownRegion)
 		}
-		f.remove(s)
-		return nil
+		return f.remove(s)
 	})
 }
 

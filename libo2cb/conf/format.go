@@ -48,7 +48,7 @@ func format(f *File) (*File, error) {
 	if f.save != f.source {
 		f, _ = Parse(f.name, []byte(f.save))
 	}
-	if err := f.checkHeaders(); err != nil {
+	if err := f.checkHeaders(f.tree.stanzas); err != nil {
 		return nil, err
 	}
 	w := &formatter{tree: &f.tree}

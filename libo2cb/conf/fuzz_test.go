@@ -70,7 +70,7 @@ func FuzzEdit(f *testing.F) {
 			if c.Name == "fuzz" || c.Name == "" {
 				continue
 			}
-			if err := file.RemoveCluster(c.Name); err != nil {
+			if err := file.RemoveCluster(c.Name); err != nil && file.checkHeaders(file.tree.stanzas) == nil {
 				t.Fatal(err)
 			}
 		}

@@ -108,11 +108,11 @@ func (m *modeller) postponeFixes() {
 	}
 }
 
-// checkHeaders returns an *InvalidError if two stanzas share a header. The canonical form keeps only
-// the last value of an attribute, and so would erase the first stanza.
-func (f *File) checkHeaders() error {
+// checkHeaders returns an *InvalidError if one of the stanzas contains a second one without a header.
+// Formatting would erase the first of the two, and a removal would erase both.
+func (f *File) checkHeaders(stanzas []*stanza) error {
 	m := &modeller{tree: &f.tree, name: f.name}
-	for _, s := range m.stanzas {
+	for _, s := range stanzas {
 		if i, kind := m.mergedStanza(s); i >= 0 && isStanza(s.kind) {
 			m.reportMerged(s, i, kind)
 			m.findings[0].Severity = cluster.SeverityError

@@ -3,6 +3,7 @@
 package conf_test
 
 import (
+	"errors"
 	"regexp"
 	"slices"
 	"strings"
@@ -114,5 +115,33 @@ func TestFormatErasesNoMergedNode(t *testing.T) {
 	f, _ := conf.Parse("f", []byte(strings.Replace(string(sampleFile(t, "web").Bytes()), "n1\n\nnode:", "n1", 1)))
 	if text, err := conf.Format(f); err == nil || !strings.Contains(err.Error(), "put the header node:") {
 		t.Errorf("%v\n%s", err, text)
+	}
+}
+
+func TestRemovalErasesNoMergedStanza(t *testing.T) {
+	const (
+		web    = "cluster:\n\tname = web\n\tnode_count = 2\n"
+		alpha  = "\tname = alpha\n\tcluster = web\n\tnumber = 1\n\tip_address = 192.0.2.1\n\tip_port = 7777\n"
+		beta   = "\tname = beta\n\tcluster = web\n\tnumber = 2\n\tip_address = 192.0.2.2\n\tip_port = 7777\n"
+		region = "0123456789ABCDEF0123456789ABCDEF"
+	)
+	for _, c := range []struct {
+		text   string
+		remove func(*conf.File) error
+	}{
+		{web + "node:\n" + alpha + beta, func(f *conf.File) error { return f.RemoveNode("web", "beta") }},
+		{web + "heartbeat:\n\tcluster = web\n\tregion = " + region + "\n" + alpha, func(f *conf.File) error { return f.RemoveRegion("web", region) }},
+		{web + "\tname = db\n\tnode_count = 0\nnode:\n" + alpha, func(f *conf.File) error { return f.RemoveCluster("db") }},
+	} {
+		f, _ := conf.Parse("f", []byte(c.text))
+		invalid, is := errors.AsType[*conf.InvalidError](c.remove(f))
+		if !is || string(f.Bytes()) != c.text {
+			t.Fatalf("%q has become %q", c.text, f.Bytes())
+		}
+		fixed := followFix(strings.Split(c.text, "\n"), invalid.Findings[0], "")
+		f, _ = conf.Parse("f", []byte(strings.Join(fixed, "\n")))
+		if err := c.remove(f); err != nil || f.Cluster("web").Node("alpha") == nil {
+			t.Errorf("after the fix: %v\n%s", err, f.Bytes())
+		}
 	}
 }

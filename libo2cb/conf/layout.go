@@ -225,12 +225,16 @@ func (f *File) attributeOrder(model *stanza, n newStanza) []string {
 }
 
 // remove deletes stanzas with their comments, and the blank lines that become redundant.
-func (f *File) remove(stanzas ...*stanza) {
+func (f *File) remove(stanzas ...*stanza) error {
+	if err := f.checkHeaders(stanzas); err != nil {
+		return err
+	}
 	changes := make([]splice, 0, len(stanzas))
 	for _, s := range stanzas {
 		changes = append(changes, f.removal(s))
 	}
 	f.apply(changes...)
+	return nil
 }
 
 func (f *File) removal(s *stanza) splice {

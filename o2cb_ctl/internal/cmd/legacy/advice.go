@@ -100,7 +100,8 @@ func refusedEdit(path string, err error) error {
 	if _, saved, loadErr := conf.Load(path); loadErr == nil {
 		for _, old := range saved {
 			sameFinding := old.Code == f.Code && withoutLine(old.Found) == withoutLine(f.Found)
-			if old.Severity == cluster.SeverityError && sameFinding {
+			if sameFinding && (old.Severity == cluster.SeverityError || old.Line == f.Line) {
+				old.Severity = f.Severity // a missing header is only a warning until it prevents a removal
 				return cli.Reworded(old.String(), err)
 			}
 		}
