@@ -34,7 +34,7 @@ func TestUpgradeWithoutReboot(t *testing.T) {
 	s.await(s.alpha, "clstat --why site | grep 'no group starts until a reboot'")
 	s.run(s.alpha, "o2cb_ctl status | grep 'can crash the node'; o2cb_ctl status --json | grep socket-label-old")
 	s.want(s.alpha, "clinit add other --command 'sleep 1000'", 1, "can crash the node")
-	s.want(s.alpha, "o2cb_ctl status; pgrep nginx", 2, "")
+	s.want(s.alpha, "pgrep nginx", 1, "")
 
 	// The highest number accepts no connection, so beta needs no reboot. A repeated init labels the volume.
 	s.run(s.beta, upgrade)

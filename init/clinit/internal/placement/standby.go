@@ -141,7 +141,7 @@ func (p *Placement) obstacle(name string) member.Obstacle {
 	case unable != "":
 		return member.Obstacle{Code: "node-unable", What: on + unable, Fix: on + "type clstat --why " + name}
 	case p.view.Hazard != "":
-		return member.Obstacle{Code: "node-unable", What: on + p.view.Hazard, Fix: "reboot " + p.Node}
+		return member.Obstacle{Code: "node-unable", What: on + p.view.Hazard, Fix: "reboot " + p.Node, Certain: !p.view.Groups[name].Owned}
 	case g.Memory.Barred || g.Memory.Failed:
 		o := p.machineObstacle(name)
 		o.Evicted = true
