@@ -82,8 +82,8 @@ func TestNetworkDisk(t *testing.T) {
 		cp -a /var/www/html /srv/data/www; head -c 4M /dev/urandom >/root/large; cp /root/large /srv/data/www`)
 	s.want(s.alpha, "systemctl start nginx; ps -o label= -C nginx", 0, ":httpd_t:")
 	s.run(s.alpha, `for scheduler in $(tr -d '[]' </sys/block/nbd0/queue/scheduler); do
-			cat /sys/block/nbd0/queue/scheduler; echo $scheduler >/sys/block/nbd0/queue/scheduler; sync; echo 3 >/proc/sys/vm/drop_caches
-			curl -sS -m 120 localhost/large | cmp - /root/large; dmesg | grep -c 'result -13' || :
+			echo $scheduler >/sys/block/nbd0/queue/scheduler; sync; echo 3 >/proc/sys/vm/drop_caches
+			curl -sS -m 120 localhost/large | cmp - /root/large
 		done`)
-	s.want(s.alpha, "dmesg | grep -E 'nbd0.*(failed|error)'", 1, "")
+	s.want(s.alpha, "dmesg | grep 'nbd0.*result -13'", 1, "")
 }
