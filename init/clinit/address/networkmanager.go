@@ -24,14 +24,18 @@ func awaitsCarrier(link *net.Interface) bool {
 	if slices.ContainsFunc(all, func(p netip.Prefix) bool { return p.Addr().IsGlobalUnicast() }) {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second) // D-Bus gives up after 25
 	defer cancel()
-	return hasPendingProfile(link.Name, func(args ...string) string {
+	pending := hasPendingProfile(link.Name, func(args ...string) string {
 		cmd := exec.CommandContext(ctx, "nmcli", append([]string{"--get-values"}, args...)...)
 		cmd.Env = append(os.Environ(), "LC_ALL=C")
 		out, _ := cmd.Output() // it is empty if NetworkManager is not installed or does not run
 		return strings.TrimSuffix(string(out), "\n")
 	})
+	if ctx.Err() != nil { // a failed start is repeated, but lost routes need an administrator
+		return link.Flags&net.FlagRunning == 0
+	}
+	return pending
 }
 
 // hasPendingProfile reports whether a device is unavailable, and has an automatic profile with an address. query returns

@@ -94,7 +94,8 @@ func TestSwitchOutage(t *testing.T) {
 		await(servicesAnswer)
 		t.Logf("after %q, all services answer within %v", during, time.Since(began).Round(time.Second))
 	}
-	outage("sleep 150") // the retries reach their longest pause
+	// The retries reach their longest pause. For a while, NetworkManager does not answer.
+	outage("sleep 60 && systemctl kill -s STOP NetworkManager && sleep 45 && systemctl kill -s CONT NetworkManager && sleep 30")
 
 	const withoutRestart = ": >/run/named && sleep 25 && test ! -s /run/named && ip address show lan1 | grep 10.8.1.80"
 	n.MustShell(`printf '[main]\nignore-carrier=*\n' >/etc/NetworkManager/conf.d/server.conf && systemctl restart NetworkManager && nm-online -s`)
@@ -125,7 +126,7 @@ func TestFirewalld(t *testing.T) {
 		return "set -e\n" + strings.ReplaceAll(strings.Join(lines, "\n"), "192.0.2.", "10.9.0.")
 	}
 	booted.Install(t, c.Nodes())
-	booted.Together(t, c.Nodes(), "systemctl start firewalld\n"+follow("guide"))
+	booted.Together(t, c.Nodes(), "systemctl start firewalld; until firewall-cmd --state; do systemctl is-active firewalld || exit; done\n"+follow("guide"))
 	booted.Init(t, c.Nodes(), c.Disk(0))
 	const add = "clinit add site --yes --unit nginx --address 10.9.0.80 --check http://10.9.0.80/ 2>&1"
 	output := strings.Join(strings.Fields(c.Node(0).MustShell(add).Stdout), " ")
