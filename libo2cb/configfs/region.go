@@ -84,7 +84,7 @@ func dropFailed(group *dir, name string) error {
 // dropUnfinished removes a region that has no device, if that is safe. pid is the value of its pid
 // attribute.
 func dropUnfinished(group *dir, name, pid string) error {
-	return withThreadPreempted(pid, func() error {
+	return withThreadPreempted(host, name, pid, func() error {
 		if !removable(host, name, pid) {
 			return halfStarted(group, name)
 		}

@@ -83,8 +83,21 @@ func TestWithThreadPreempted(t *testing.T) {
 	if err := unix.SchedSetAttr(0, original, 0); err != nil {
 		t.Fatal(err)
 	}
+	root, container, pid := t.TempDir(), t.TempDir(), strconv.Itoa(thread.Process.Pid)
+	put(t, filepath.Join(root, "proc", pid, "comm"), "o2hb-R\n")
+	put(t, filepath.Join(container, "proc", pid, "comm"), "o2hb-R\n")
+	namespaces := filepath.Join(container, "proc/self/ns")
+	if err := errors.Join(os.MkdirAll(namespaces, 0o755), os.Symlink("pid:[1]", namespaces+"/pid")); err != nil {
+		t.Fatal(err)
+	}
+	for name, root := range map[string]string{"another PID namespace": container, "a reused PID": host} {
+		err := withThreadPreempted(root, "R", pid, func() error { return unix.EBUSY })
+		if affinity(thread.Process.Pid, &theirs); err != unix.EBUSY || theirs != before {
+			t.Errorf("%s: %v, and the unrelated process runs on processors %v", name, err, theirs)
+		}
+	}
 	ran := 0
-	err = withThreadPreempted(strconv.Itoa(thread.Process.Pid), func() error {
+	err = withThreadPreempted(root, "R", pid, func() error {
 		ran++
 		affinity(0, &during)
 		affinity(thread.Process.Pid, &theirs)
@@ -100,7 +113,7 @@ func TestWithThreadPreempted(t *testing.T) {
 	if err != unix.EBUSY || ran != 1 || after != before || policy() != was {
 		t.Errorf("afterwards: %v after %d runs, processors %v, policy %d", err, ran, after, policy())
 	}
-	if err := withThreadPreempted("none", func() error { ran++; return nil }); err != nil || ran != 2 {
+	if err := withThreadPreempted(root, "R", "none", func() error { ran++; return nil }); err != nil || ran != 2 {
 		t.Errorf("without a thread: %v after %d runs", err, ran)
 	}
 }

@@ -33,10 +33,10 @@ func removable(root, region, pid string) bool {
 // withThreadPreempted calls f while keeping the thread pid from running: it binds both to one
 // processor, and gives f a higher priority. Otherwise, on a busy machine, the thread can exit
 // between f's check and its removal of the region, which crashes the kernel. f is called even if
-// the scheduling cannot be changed.
-func withThreadPreempted(pid string, f func() error) error {
+// the scheduling cannot be changed. It leaves an unrelated process with that number alone.
+func withThreadPreempted(root, region, pid string, f func() error) error {
 	thread, err := strconv.Atoi(pid)
-	if err != nil {
+	if err != nil || !removable(root, region, pid) {
 		return f()
 	}
 	runtime.LockOSThread()
@@ -51,7 +51,8 @@ func withThreadPreempted(pid string, f func() error) error {
 		}
 		var one unix.CPUSet
 		one.Set(cpu)
-		if unix.SchedSetaffinity(thread, &one) == nil && unix.SchedSetaffinity(0, &one) == nil {
+		// A container may see the thread in the host's /proc, but its system calls use its own PIDs.
+		if procfs.New(root).HasHostPIDs() && unix.SchedSetaffinity(thread, &one) == nil && unix.SchedSetaffinity(0, &one) == nil {
 			defer func() { _ = unix.SchedSetaffinity(0, &oldAffinity) }()
 		}
 		break
