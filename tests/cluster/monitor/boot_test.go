@@ -63,4 +63,12 @@ func TestNextBootAndContainers(t *testing.T) {
 	n.MustShell("kill -KILL $(pgrep -x -P $(pgrep -x unshare) o2cb-fence)")
 	pod.Wait()
 	expect("o2cb-fence does not run", "", container) // its PID was 1, which exists everywhere
+
+	script := "sh " + repo.Path("init/sysv/clnbd")
+	n.MustShell("ln -sf o2cb_ctl /usr/sbin/clnbd && : >/etc/clnbd.conf && " + script + " start")
+	for _, prefix := range []string{container, "unshare --pid --fork "} {
+		n.MustShell(prefix + script + " stop 2>&1 | grep 'another PID namespace'")
+	}
+	n.MustShell(script + " status && " + script + " stop")
+	rig.Await(t, n, "the supervisor exits", "clnbd status; test $? = 3", "clnbd status")
 }
