@@ -82,11 +82,11 @@ func (r *reader) variable(s *Settings, a assignment) {
 	case Enabled:
 		s.Enabled = a.value == "true"
 		if a.value != "true" && a.value != "false" {
-			fix := "write one of the two"
+			v := warning(CodeBoolean, fmt.Sprintf("%s is %q, which means false", a.name, textfile.Excerpt(a.value)), "true or false", "write one of the two")
 			if slices.Contains([]string{"true", "yes", "on", "1", "y", "t", "enabled"}, strings.ToLower(a.value)) {
-				fix = "write " + Enabled + "=true"
+				v.Meant, v.Mend = "true", "write "+Enabled+"=true"
 			}
-			r.report(a, warning(CodeBoolean, fmt.Sprintf("%s is %q, which means false", a.name, textfile.Excerpt(a.value)), "true or false", fix))
+			r.report(a, v)
 		}
 	case Stack:
 		s.Stack = a.value

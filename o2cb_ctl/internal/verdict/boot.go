@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/o2cb-go/o2cb/internal/problemcode"
 	"github.com/o2cb-go/o2cb/internal/procfs"
@@ -46,6 +47,12 @@ func readNextBoot(root string) nextBoot {
 
 func (b nextBoot) path(name string) string { return filepath.Join(b.root, name) }
 
+// inContainer reports whether /etc may be that of an image. A file that is missing there may exist on the host.
+func (b nextBoot) inContainer() bool {
+	proc := procfs.New(b.root)
+	return !proc.HasHostPIDs() || !proc.HasHostName()
+}
+
 func (b nextBoot) configPath() string { return b.path(libo2cb.DefaultConfig) }
 
 func bootFailure(subject, cause, fix string) []Problem {
@@ -59,7 +66,10 @@ func firstFatal(findings cluster.Findings) []Problem {
 	if !is {
 		return nil
 	}
-	f := invalid.Findings[0]
+	return findingFailure(invalid.Findings[0])
+}
+
+func findingFailure(f cluster.Finding) []Problem {
 	return bootFailure(f.File, fmt.Sprintf("%s:%d: %s", f.File, f.Line, f.Found), f.Mend)
 }
 
@@ -75,20 +85,20 @@ func restoreFix(path string) string {
 	return "copy " + shellword.Quote(path) + " from another node, or from a backup"
 }
 
-// problems returns why the boot would fail. It returns nil unless the settings start the running cluster.
+// problems returns why the boot would fail. It returns nil unless the settings are meant to start the running cluster.
 func (b nextBoot) problems(ctx context.Context, running *libo2cb.ClusterStatus) []Problem {
 	local := slices.IndexFunc(running.Nodes, func(n libo2cb.NodeStatus) bool { return n.Local })
 	if local < 0 || b.settings == nil {
 		return nil
 	}
 	if fatal := firstFatal(cluster.Findings(b.findings)); fatal != nil { // the error may hide the variables
-		enabled, _ := settings.StartsAtBoot(b.settingsPath)
-		if enabled && cmp.Or(b.settings.BootCluster, running.Name) == running.Name {
+		enabled, err := settings.StartsAtBoot(b.settingsPath)
+		if (enabled || err != nil) && cmp.Or(b.settings.BootCluster, running.Name) == running.Name {
 			return fatal
 		}
 	}
 	if !b.settings.Enabled || b.settings.BootCluster != running.Name {
-		return nil
+		return b.mistypedSetting(running.Name)
 	}
 	all := b.disabledService()
 	if other := b.settings.Stack; other != "" && other != stack.Label {
@@ -98,10 +108,25 @@ func (b nextBoot) problems(ctx context.Context, running *libo2cb.ClusterStatus) 
 	return append(all, b.configProblems(ctx, running.Nodes[local])...)
 }
 
+// mistypedSetting reports a typing error that makes the boot skip the running cluster.
+func (b nextBoot) mistypedSetting(running string) []Problem {
+	var why settings.Finding
+	switch {
+	case b.settings.BootCluster == running:
+		why, _, _ = settings.Disabled(b.root) // doctor reports an unreadable file
+	case b.settings.Enabled:
+		why, _, _ = settings.Clusterless(b.root, nil)
+	}
+	if why.Code == settings.CodeUnknownVariable || why.Code == settings.CodeBoolean && why.Meant == "true" {
+		return findingFailure(why)
+	}
+	return nil
+}
+
 func (b nextBoot) configProblems(ctx context.Context, local libo2cb.NodeStatus) []Problem {
 	path, name, unit := b.configPath(), b.settings.BootCluster, b.readUnit()
 	switch {
-	case unit.hasOwnConfig:
+	case unit.hasOwnConfig, b.configErr == nil && b.config.Missing() && b.inContainer():
 		return nil
 	case b.configErr != nil:
 		return unreadable(path, b.configErr)
@@ -148,7 +173,7 @@ func (b nextBoot) nodeProblems(ctx context.Context, c *cluster.Cluster, local li
 	} else if own != nil {
 		subject, fix = own.Name, "o2cb_ctl configure --no-start --node "+shellword.Quote(own.Name)
 	}
-	for _, choice := range b.nodeChoices(c, unit) {
+	for _, choice := range b.nodeChoices(c, local, unit) {
 		if choice.node == nil {
 			return bootFailure(subject, choice.source+" does not identify a node of cluster "+c.Name, fix)
 		}
@@ -172,7 +197,7 @@ type nodeChoice struct {
 
 // nodeChoices returns the choices that this process can predict. There are two if the current host name differs from
 // the stored one: the init system sets the stored one, but DHCP or a script may change it again.
-func (b nextBoot) nodeChoices(c *cluster.Cluster, unit bootUnit) (all []nodeChoice) {
+func (b nextBoot) nodeChoices(c *cluster.Cluster, local libo2cb.NodeStatus, unit bootUnit) (all []nodeChoice) {
 	switch name := b.settings.Node; {
 	case unit.mayNameNode:
 		return nil
@@ -188,11 +213,15 @@ func (b nextBoot) nodeChoices(c *cluster.Cluster, unit bootUnit) (all []nodeChoi
 		all = append(all, nodeChoice{node, fmt.Sprintf("the host name %q%s", name, where)})
 	}
 	current, err := smallfile.Read(b.path("proc/sys/kernel/hostname"))
-	if err == nil {
-		add(current, "")
-	}
 	if stored := b.storedHostName(); stored != "" && stored != current && b.appliesStoredHostName() {
 		add(stored, " in /etc/hostname")
+		// If the node still has the name under which it runs, no program has overridden the stored one.
+		running := cluster.Cluster{Nodes: []cluster.Node{{Name: local.Name}}}
+		if same, _ := running.LocalNode(current); err == nil && same == nil {
+			add(current, ", if DHCP or a script sets it again,")
+		}
+	} else if err == nil {
+		add(current, "")
 	}
 	return all
 }
@@ -201,10 +230,21 @@ func (b nextBoot) nodeChoices(c *cluster.Cluster, unit bootUnit) (all []nodeChoi
 func (b nextBoot) storedHostName() string {
 	for _, name := range b.activeLines("etc/hostname") {
 		if short, _, _ := strings.Cut(name, "."); short != "localhost" && !strings.ContainsAny(name, "?$") {
+			if b.hasSystemd() {
+				return strings.Map(dropInvalid, name)
+			}
 			return name
 		}
 	}
 	return ""
+}
+
+// dropInvalid removes the characters that systemd removes from a host name, such as an underscore.
+func dropInvalid(r rune) rune {
+	if r <= unicode.MaxASCII && (unicode.IsLetter(r) || unicode.IsDigit(r) || r == '-' || r == '.') {
+		return r
+	}
+	return -1
 }
 
 func (b nextBoot) appliesStoredHostName() bool {

@@ -91,6 +91,9 @@ func (b nextBoot) readUnit() (u bootUnit) {
 // disabledService reports that the init system would not run the cluster's service. If that service is not
 // installed, the administrator starts the cluster in another way.
 func (b nextBoot) disabledService() []Problem {
+	if b.inContainer() {
+		return nil
+	}
 	if b.hasSysvinit() && exists(b.path(clusterScript)) {
 		if s := findService(b.root, "o2cb"); s.disabled && !b.mayStartIndirectly() {
 			return bootFailure(s.name, "the service o2cb is not enabled", s.enableCommand)
