@@ -91,14 +91,18 @@ func (b nextBoot) problems(ctx context.Context, running *libo2cb.ClusterStatus) 
 	if local < 0 || b.settings == nil {
 		return nil
 	}
+	name := running.Name
+	if b.config != nil && b.config.Cluster(name) == nil && b.config.Cluster(b.settings.BootCluster) != nil {
+		name = b.settings.BootCluster // it was renamed in both files
+	}
 	if fatal := firstFatal(cluster.Findings(b.findings)); fatal != nil { // the error may hide the variables
 		enabled, err := settings.StartsAtBoot(b.settingsPath)
-		if (enabled || err != nil) && cmp.Or(b.settings.BootCluster, running.Name) == running.Name {
+		if (enabled || err != nil) && cmp.Or(b.settings.BootCluster, name) == name {
 			return fatal
 		}
 	}
-	if !b.settings.Enabled || b.settings.BootCluster != running.Name {
-		return b.mistypedSetting(running.Name)
+	if !b.settings.Enabled || b.settings.BootCluster != name {
+		return b.mistypedSetting(name)
 	}
 	all := b.disabledService()
 	if other := b.settings.Stack; other != "" && other != stack.Label {

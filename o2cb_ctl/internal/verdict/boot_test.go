@@ -56,6 +56,7 @@ func TestNextBoot(t *testing.T) {
 		"other UTS namespace":       {files: files{host: "x"}, links: files{"proc/self/ns/uts": "uts:[4026532001]"}},
 		"not started at boot":       {files: files{host: "x", set: "O2CB_BOOTCLUSTER=web\n"}},
 		"other boot cluster":        {files: files{host: "x", set: enabled + "O2CB_BOOTCLUSTER=db\n"}},
+		"renamed cluster":           {files: files{host: "x", set: enabled + "O2CB_BOOTCLUSTER=db\n", config: strings.ReplaceAll(good, "web", "db")}, want: "--node a"},
 		"node in the settings":      {files: files{host: "x", set: enabled + "O2CB_NODE=a\n"}},
 		"wrong node there":          {files: files{set: enabled + "O2CB_NODE=x\n"}, want: `O2CB_NODE="x"`},
 		"node in the unit":          {files: files{host: "x", dropIn: "[Service]\nEnvironment=A=1 'O2CB_NODE=a'\n"}},
