@@ -119,6 +119,7 @@ var notCommands = []string{"clnbd reservation", "clnbd authority", "o2cb --diver
 	"--allow", "--group", "--reservation-file", "--tls", // of a line in clnbd.conf
 	"--interval", "--name", "--start-timeout", // of an agent's line in cltab
 	"--start-period", // of a check in cltab
+	"--security-opt", // of podman
 }
 
 // wrongAdvice returns what a text names that does not exist, and how many commands it has checked.

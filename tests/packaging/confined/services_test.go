@@ -62,12 +62,11 @@ func TestServicesFailover(t *testing.T) {
 	s.alpha.PowerOff()
 	third.MustRun("touch", "/tmp/cut")
 	s.await(s.beta, "runuser -u postgres -- psql -c 'table greetings' | grep 'still here'")
-	s.want(s.beta, "journalctl -q -o cat -u o2cb-fence", 0, "(?i)removed.*key|key.*removed")
+	s.want(s.beta, "journalctl -q -o cat -u o2cb-fence", 0, "fenced node alpha: it cannot write to sda")
 	if r := writer.Wait(); r.Status != 0 {
 		t.Errorf("the NFS client: %+v", r)
 	}
 	s.want(s.beta, "cat /srv/data/home/file", 0, "^before\nafter\n$")
-	s.run(s.beta, "journalctl -b -q -o cat | grep avc: | grep -v sshd_t || :")
 }
 
 // TestNetworkDisk: with Debian's stock kernel, a confined nginx reads from a volume on clnbd. Before Linux 6.18, the driver

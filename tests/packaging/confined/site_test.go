@@ -57,7 +57,6 @@ func start(t *testing.T, root, prepare string, options ...lab.Option) *site {
 	c := lab.Start(t, append([]lab.Option{lab.Names("alpha", "beta"), lab.Disk("data", "512M"), lab.Memory("768M"),
 		lab.WholeRoot(root, "1500M"), lab.BootLimit(booted.Patience), lab.RunLimit(booted.Patience)}, options...)...)
 	s := &site{T: t, lab: c, alpha: c.Node(0), beta: c.Node(1), both: c.Nodes()[:2]}
-	debug(s)
 	for _, n := range c.Nodes() {
 		n.Push(rig.RPM(t), "/opt/o2cb.rpm")
 	}
@@ -65,7 +64,7 @@ func start(t *testing.T, root, prepare string, options ...lab.Option) *site {
 		sed -i s,/var/www/html,/srv/data/www, /etc/nginx/sites-available/default
 		. /etc/selinux/config
 		find /etc /opt /srv /usr /var -xdev -cnewer /opt/o2cb.rpm >/tmp/new
-		ls -d /etc/host* /etc/mtab /opt/* >>/tmp/new
+		ls -d /etc/host* /etc/mtab /etc/resolv.conf /opt/* >>/tmp/new
 		grep -vxE '/(etc|usr|usr/(lib|share|bin)|var|var/lib)' /tmp/new | setfiles -F -f - /etc/selinux/$SELINUXTYPE/contexts/files/file_contexts
 		sync`)
 	for _, n := range s.both {
