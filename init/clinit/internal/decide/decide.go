@@ -163,6 +163,9 @@ func checkLeave(f *Facts, m Memory) (Memory, string) {
 		m.Leaving, m.Roamed = IsIsolated, true
 	case aboutToStart(f) && f.Member.Split:
 		m.Leaving = DomainSplit
+	case aboutToStart(f) && f.Member.Hazard != "" && f.Restarts == 0: // a restart after a failure adds no risk
+		m.Leaving = Unable
+		return m, f.Member.Hazard
 	case aboutToStart(f) && f.Conflict != "":
 		m.Leaving = HasConflict
 		return m, f.Conflict

@@ -60,6 +60,7 @@ func TestDecide(t *testing.T) {
 		{"tested", func(f *Facts, _ *Memory) { mine(f, "test") }, Starting, NoReason, SetLevel, 0},
 		{"it runs", func(f *Facts, _ *Memory) { mine(f, "run") }, Running, NoReason, Nothing, 0},
 		{"free, and a start could crash the node", func(f *Facts, _ *Memory) { f.Member.Hazard = "old socket" }, Ineligible, Unable, Nothing, 0},
+		{"stopped, and a start could crash the node", func(f *Facts, _ *Memory) { mine(f, "stop"); f.Member.Hazard = "old socket" }, Leaving, Unable, Halt, 0},
 		{"it runs despite that", func(f *Facts, _ *Memory) { mine(f, "run"); f.Member.Hazard = "old socket" }, Running, NoReason, Nothing, 0},
 		{"its daemon restarts despite that", func(f *Facts, _ *Memory) {
 			f.Local, f.Member.Hazard = group.View{Level: "run", Used: true}, "old socket"
