@@ -24,20 +24,23 @@ func FileLabel(path string) string {
 	return strings.TrimRight(string(label[:n]), "\x00")
 }
 
-// UnlabeledVolumes returns the mount points of the writable OCFS2 volumes whose top folder has no label on this node.
-// mkfs.ocfs2 sets none, and each node keeps the label that it has read at the mount. So this reads no disk.
-func UnlabeledVolumes(root string) (paths []string) {
+// IsUnlabeled reports whether a label is the one that SELinux uses for a file without a label.
+func IsUnlabeled(label string) bool { return selinuxType(label) == "unlabeled_t" }
+
+// VolumeLabels returns the labels of the top folders of the writable OCFS2 volumes, by mount point. mkfs.ocfs2 sets none.
+// Each node keeps the label that it has read at the mount. So this reads no disk, and nodes can differ.
+func VolumeLabels(root string) map[string]string {
 	if KernelLabel(root) == "" {
 		return nil
 	}
+	labels := map[string]string{}
 	mounts, _ := procfs.New(root).Here("ocfs2")
 	for _, m := range mounts {
-		isWritableTop := m.Root == "/" && !m.ReadOnly && !slices.Contains(m.Options, "ro")
-		if isWritableTop && selinuxType(FileLabel(filepath.Join(root, m.Target))) == "unlabeled_t" {
-			paths = append(paths, m.Target)
+		if m.Root == "/" && !m.ReadOnly && !slices.Contains(m.Options, "ro") {
+			labels[m.Target] = FileLabel(filepath.Join(root, m.Target))
 		}
 	}
-	return paths
+	return labels
 }
 
 // SetFileLabel labels one file.

@@ -7,7 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strconv"
+	"slices"
 )
 
 // This file works around fault 22 of docs/kernel-faults.md. The cluster's listening socket gets the label of the thread that
@@ -53,27 +53,21 @@ func (f ListenerFault) Fix() string {
 	if f == RefusedListener {
 		return "let the policy allow it, and reboot the node: see SELinux in install.md"
 	}
-	return "drain the node if it runs services, and reboot it"
+	return "move or stop the node's services, and reboot it"
 }
 
-// CheckListener returns the fault of the cluster's socket while SELinux enforces its policy. The node with the highest number
-// has none, because it accepts no connections.
+// CheckListener returns the fault of the cluster's socket while SELinux enforces its policy. That includes the node with
+// the highest number: it accepts no connection yet, but a node can be added at any time.
 func CheckListener(root string) ListenerFault {
 	if !Enforcing(root) {
 		return ""
 	}
-	local, own, highest := "", 0, 0
 	nodes, _ := fs.Glob(os.DirFS(root), "sys/kernel/config/cluster/*/node/*")
-	for _, node := range nodes {
-		number, _ := strconv.Atoi(read(root, node+"/num"))
-		highest = max(highest, number)
-		if local == "" && read(root, node+"/local") == "1" {
-			local, own = filepath.Join(root, node), number
-		}
-	}
-	if local == "" || own == highest {
+	at := slices.IndexFunc(nodes, func(node string) bool { return read(root, node+"/local") == "1" })
+	if at < 0 {
 		return ""
 	}
+	local := filepath.Join(root, nodes[at])
 	if dir, err := os.Stat(local); err == nil && dir.Mode()&fs.ModeSticky == 0 {
 		return OldListener
 	}

@@ -5,6 +5,8 @@ package doctor
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/o2cb-go/o2cb/internal/lsm"
 	"github.com/o2cb-go/o2cb/internal/shellword"
@@ -17,14 +19,15 @@ func (e *examination) confinement(context.Context) []Result {
 	if fault := lsm.ListenerFault(e.status.SocketLabel); fault == lsm.RefusedListener {
 		results = append(results, Result{"kernel", Warning, "socket-label-refused", "", fault.Problem(), fault.Fix()})
 	}
-	if lsm.Enforcing(e.root) {
-		for _, path := range lsm.UnlabeledVolumes(e.root) {
-			fix := "type on every node: restorecon " + shellword.Quote(path)
+	labels := lsm.VolumeLabels(e.root)
+	for _, path := range slices.Sorted(maps.Keys(labels)) {
+		if lsm.IsUnlabeled(labels[path]) && lsm.Enforcing(e.root) {
+			fix := "type on this node: restorecon " + shellword.Quote(path)
 			if e.status.SocketLabel != "" { // restorecon is confined too
 				fix = "after the reboot, " + fix
 			}
 			results = append(results, Result{"volumes", Warning, "volume-unlabeled", path,
-				path + " has no SELinux label on this node, so a confined service cannot use it", fix})
+				path + " has no SELinux label on this node, so a confined service may be denied access", fix})
 		}
 	}
 	// This is no warning, because Debian enforces some profiles by default, and their rules cannot be read from the kernel.

@@ -169,10 +169,8 @@ func (s *session) addMember(ctx context.Context, m *members, word string) error 
 		steps = append(steps, Step{[]string{n.name}, describeClinit(added.clinit)})
 	}
 	var labelings []labeling
-	for _, member := range m.all {
-		for _, mount := range added.mounts {
-			labelings = append(labelings, missingLabels(member, mount.Path)...)
-		}
+	for _, mount := range added.mounts {
+		labelings = append(labelings, missingLabels(m.all, mount.Path)...)
 	}
 	return s.change(ctx, addLabelSteps(steps, labelings), false, n.name+" is in the cluster "+s.r.cluster, func() error {
 		if err := setLabels(ctx, labelings); err != nil {
@@ -215,6 +213,7 @@ func (s *session) lookAtNew(ctx context.Context, m *members, n *newcomer) (probl
 	}
 	chooseAddresses(s.r, all, &found)
 	n.checkMachine(s.r, m.own, &found)
+	checkOldSockets(m.all, n.node, &found)
 	if n.facts.Cluster != m.own.facts.Cluster {
 		n.readConfiguration(s.r, &found)
 	}

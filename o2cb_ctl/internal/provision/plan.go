@@ -78,8 +78,8 @@ func newPlan(r request, nodes []*node) (plan, error) {
 		if n.facts.Mount.Device == "" || n.facts.Mount.Line == nil {
 			p.mount = append(p.mount, n)
 		}
-		p.selinux = append(p.selinux, missingLabels(n, n.facts.Mount.Real)...)
 	}
+	p.selinux = missingLabels(nodes, model.facts.Mount.Real)
 	p.foreign = !p.format && nodes[0].facts.Disk.Volume.Foreign
 	if p.slots == 0 {
 		p.slots = max(len(nodes)+1, int(min(usualSlots, nodes[0].facts.Disk.Size/diskPerSlot)))

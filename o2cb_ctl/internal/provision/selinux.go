@@ -3,38 +3,55 @@
 package provision
 
 import (
+	"cmp"
 	"context"
-	"slices"
 
+	"github.com/o2cb-go/o2cb/internal/lsm"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision/machine"
 )
 
 // labeling gives a volume that a node has mounted already its SELinux label. A new mount gets it from machine.StepMount.
 type labeling struct {
 	node *node
-	path string
+	machine.Labeling
 }
 
-// missingLabels returns a labeling for each of these mount points that has no label on the node.
-func missingLabels(n *node, paths ...string) (missing []labeling) {
-	for _, path := range paths {
-		if slices.Contains(n.facts.Unlabeled, path) {
-			missing = append(missing, labeling{n, path})
+// missingLabels returns a labeling for each node on which a mount point has no label. If another node sees one, an
+// administrator has set it there. It is on the disk already, and the default must not replace it.
+func missingLabels(nodes []*node, path string) (missing []labeling) {
+	want := machine.Labeling{Path: path}
+	for _, n := range nodes {
+		if label := n.facts.SELinuxLabels[path]; !lsm.IsUnlabeled(label) {
+			want.Label = cmp.Or(want.Label, label)
+		}
+	}
+	for _, n := range nodes {
+		if lsm.IsUnlabeled(n.facts.SELinuxLabels[path]) {
+			missing = append(missing, labeling{n, want})
 		}
 	}
 	return missing
 }
 
+// checkOldSockets refuses a new node that would connect to an old socket. A service that runs on that member could then crash it.
+func checkOldSockets(members []*node, added *node, found *problems) {
+	for _, n := range members {
+		if n.facts.OldSocket && n.number < added.number {
+			found.add(n.name, lsm.OldListener.Problem(), lsm.OldListener.Fix())
+		}
+	}
+}
+
 func addLabelSteps(steps []Step, labelings []labeling) []Step {
 	for _, l := range labelings {
-		steps = addStep(steps, l.node, "give the folder "+l.path+" an SELinux label")
+		steps = addStep(steps, l.node, "give the folder "+l.Path+" an SELinux label")
 	}
 	return steps
 }
 
 func setLabels(ctx context.Context, labelings []labeling) error {
 	for _, l := range labelings {
-		if err := do(ctx, []*node{l.node}, machine.StepLabel, l.path); err != nil {
+		if err := do(ctx, []*node{l.node}, machine.StepLabel, l.Labeling); err != nil {
 			return err
 		}
 	}

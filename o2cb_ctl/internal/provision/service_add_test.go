@@ -91,7 +91,7 @@ func withCgroups(types string) func(*site) {
 
 func withOldSocket(s *site) {
 	const nodes = "/sys/kernel/config/cluster/web/node/"
-	for path, text := range map[string]string{"/sys/fs/selinux/enforce": "1", nodes + "beta/local": "1", nodes + "beta/num": "1", nodes + "alpha/num": "2"} {
+	for path, text := range map[string]string{"/sys/fs/selinux/enforce": "1", nodes + "beta/local": "1"} {
 		s.writeOn("beta", path, text)
 	}
 }

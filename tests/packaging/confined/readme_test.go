@@ -26,7 +26,7 @@ func TestFirstBlocks(t *testing.T) {
 	s.run(s.alpha, "mkfs.ocfs2 -q -x -N 2 -L data $DISK")
 	s.runOnBoth(`mkdir /srv/data; echo "$DISK /srv/data ocfs2 _netdev,barrier=1 0 0" >>/etc/fstab
 		udevadm trigger --settle $DISK; systemctl daemon-reload; /sbin/ocfs2.init start`)
-	s.runOnBoth("o2cb_ctl doctor | grep 'on every node: restorecon /srv/data'; restorecon /srv/data")
+	s.runOnBoth("o2cb_ctl doctor | grep 'on this node: restorecon /srv/data'; restorecon /srv/data")
 	s.want(s.beta, "o2cb_ctl doctor | grep SELinux", 1, "")
 	s.want(s.alpha, "cp -a /var/www/html /srv/data/www; systemctl enable --now nginx; ps -o label= -C nginx", 0, ":httpd_t:")
 	s.wantPage(s.beta, "alpha")

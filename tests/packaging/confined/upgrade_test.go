@@ -36,10 +36,11 @@ func TestUpgradeWithoutReboot(t *testing.T) {
 	s.want(s.alpha, "clinit add other --command 'sleep 1000'", 1, "can crash the node")
 	s.want(s.alpha, "pgrep nginx", 1, "")
 
-	// The highest number accepts no connection, so beta needs no reboot. A repeated init labels the volume.
-	s.run(s.beta, upgrade)
+	// A repeated init labels the volume on alpha, and keeps the label that an administrator has set on beta.
+	s.run(s.beta, upgrade+"chcon -t public_content_t /srv/data")
+	booted.Reboot(t, s.beta, "systemd")
 	s.want(s.alpha, "o2cb_ctl init web alpha beta --yes --disk $DISK", 0, "an SELinux label")
-	s.runOnBoth("ls -Zd /srv/data | grep :var_t:; ls -Zd /srv/data/other | grep :unlabeled_t:")
+	s.runOnBoth("ls -Zd /srv/data | grep :public_content_t:; ls -Zd /srv/data/other | grep :unlabeled_t:")
 	s.await(s.beta, "curl -fs 10.9.0.80")
 	s.want(s.beta, "clinit --wait move site alpha", 1, "reboot")
 	s.want(s.alpha, "journalctl -q -u nginx | grep Started", 1, "")

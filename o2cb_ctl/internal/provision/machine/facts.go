@@ -55,8 +55,10 @@ type Facts struct {
 	Disk      Disk
 	Mount     MountPoint
 
+	SELinuxLabels map[string]string `json:",omitempty"` // of the mounted volumes, by mount point
+	OldSocket     bool              `json:",omitempty"` // see lsm.OldListener
+
 	Untrusted  []Note      `json:",omitempty"` // what other users can change, although root obeys it
-	Unlabeled  []string    `json:",omitempty"` // the mount points of volumes without an SELinux label
 	Unprepared Preparation // what it lacks; empty from a version without that step
 	NoSysctl   bool        // it has neither systemd nor sysctl(8), so a boot sets no sysctls
 }
@@ -67,14 +69,14 @@ const Port = "7777"
 // Look returns what this machine has.
 func (m *Machine) Look(ctx context.Context, q Question) (Facts, error) {
 	f := Facts{
-		Version:   cli.Version(),
-		Revision:  Revision,
-		Power:     true,
-		Services:  true,
-		Clock:     time.Now(),
-		Unlabeled: lsm.UnlabeledVolumes(m.root),
-		Names:     map[string][]netip.Addr{},
+		Version:  cli.Version(),
+		Revision: Revision,
+		Power:    true,
+		Services: true,
+		Clock:    time.Now(),
+		Names:    map[string][]netip.Addr{},
 	}
+	f.SELinuxLabels, f.OldSocket = lsm.VolumeLabels(m.root), lsm.CheckListener(m.root) == lsm.OldListener
 	var err error
 	if f.Hostname, err = os.Hostname(); err != nil {
 		return f, err

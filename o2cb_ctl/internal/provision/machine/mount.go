@@ -125,7 +125,7 @@ func (m *Machine) Mount(ctx context.Context, w Mounting) error {
 	if m.root == "/" { // the first status on another node can then compare the two
 		_, _ = m.manager().Publish(ctx, child.PeerOptions())
 	}
-	return m.Label(ctx, w.Path)
+	return m.Label(ctx, Labeling{Path: w.Path})
 }
 
 func (m *Machine) sameFolder(a, b string) bool {

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"github.com/o2cb-go/o2cb/init/clinit"
@@ -15,25 +14,37 @@ import (
 	"github.com/o2cb-go/o2cb/internal/shellword"
 )
 
-// StepLabel exists only on machines that report Facts.Unlabeled.
+// StepLabel exists only on machines that report Facts.SELinuxLabels.
 var StepLabel = order("label", (*Machine).Label)
 
+// Labeling is the argument of StepLabel.
+type Labeling struct {
+	Path  string // the mount point
+	Label string // that another node sees; "": the policy's default
+}
+
 // Label gives the top folder of a mounted volume an SELinux label, if it has none. It changes nothing below that folder.
-//
-// It does not call restorecon(8). That program is confined, so it could crash a node whose socket is old.
-func (m *Machine) Label(ctx context.Context, path string) error {
-	path = m.real(path)
-	if !slices.Contains(lsm.UnlabeledVolumes(m.root), path) {
+func (m *Machine) Label(ctx context.Context, l Labeling) error {
+	path := m.real(l.Path)
+	if !lsm.IsUnlabeled(lsm.VolumeLabels(m.root)[path]) {
 		return nil
 	}
-	label, err := m.output(ctx, "matchpathcon", "-n", "-m", "dir", path)
-	if label = strings.TrimSpace(label); err != nil || label == "<<none>>" { // the policy has no rule, as for /mnt/shop/data
-		label = lsm.FileLabel(m.path(filepath.Dir(path)))
+	if l.Label == "" {
+		l.Label = m.defaultLabel(ctx, path)
 	}
-	if err := lsm.SetFileLabel(m.path(path), label); err != nil {
-		return fmt.Errorf("set the SELinux label of %s to %s: %w; mount it with the option context=", path, label, err)
+	if err := lsm.SetFileLabel(m.path(path), l.Label); err != nil {
+		return fmt.Errorf("set the SELinux label of %s to %s: %w; mount it with the option context=", path, l.Label, err)
 	}
 	return nil
+}
+
+// defaultLabel returns what restorecon(8) would set. That program is confined, so it could crash a node whose socket is old.
+func (m *Machine) defaultLabel(ctx context.Context, path string) string {
+	label, err := m.output(ctx, "matchpathcon", "-n", "-m", "dir", path)
+	if label = strings.TrimSpace(label); err != nil || label == "<<none>>" { // the policy has no rule, as for /mnt/shop/data
+		return lsm.FileLabel(m.path(filepath.Dir(path)))
+	}
+	return label
 }
 
 // checkSELinux returns why SELinux keeps this machine from running a cluster group, or nil.
@@ -49,7 +60,8 @@ func (m *Machine) checkSELinux(ctx context.Context) *clinit.Obstacle {
 	worksInUnit := func(command ...string) bool {
 		return m.run(ctx, append([]string{"systemd-run", "--quiet", "--collect", "--service-type=oneshot"}, command...)...) == nil
 	}
-	if worksInUnit(program, "service", "online-status") || !worksInUnit("true") {
+	probe := []string{program, "service", "online-status"}
+	if worksInUnit(probe...) || m.run(ctx, probe...) != nil || !worksInUnit("true") {
 		return nil
 	}
 	return &clinit.Obstacle{
