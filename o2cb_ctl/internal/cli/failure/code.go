@@ -215,7 +215,7 @@ func wrapperCodes() []codeRule {
 	return []codeRule{
 		is("E_CANCELLED", "", context.Canceled, "the command was interrupted"),
 		is("E_TIMEOUT", "dlmfs.ErrNotAdmitted", context.DeadlineExceeded, "the time limit was reached"),
-		is("E_PERMISSION", "", unix.EACCES, "permission denied"),
+		is("E_PERMISSION", "lsm.ErrLabelRefused", unix.EACCES, "permission denied"),
 		is("E_PERMISSION", "", unix.EPERM, "permission denied"),
 		as[*plan.ApplyError]("E_STEP_FAILED", "a step failed, and those before it were undone unless the message says otherwise"),
 		as[*configfs.Error]("E_KERNEL", "the kernel's configfs refused an operation (see errno)"),
@@ -231,7 +231,7 @@ func wrapperCodes() []codeRule {
 // systemCodes are the rules for what else the system said.
 func systemCodes() []codeRule {
 	return []codeRule{
-		is("E_NO_SUCH_FILE", "", unix.ENOENT, "a file is missing"),
+		is("E_NO_SUCH_FILE", "rootpath.ErrNoKernel", unix.ENOENT, "a file is missing"),
 		as[unix.Errno]("E_SYSTEM", "a system call failed (see errno)"),
 		as[*guestlock.IdentityError](codeFailed, "the name or the UUID of a guest is invalid"),
 		as[*libo2cb.OperationError](codeFailed, "an operation failed for another reason"),
