@@ -61,14 +61,14 @@ type daemon[Report any] struct {
 // kernel reports which nodes are live, it waits less than a second for disks, daemons and other nodes.
 // The search for faults of locks can add five seconds. So can a node or a daemon that is joining or leaving.
 func Take(ctx context.Context, o Options) (Cluster, error) {
-	var f facts
-	var others sync.WaitGroup
-	others.Go(func() { f.askClnbd(ctx, o.root()) })
-	others.Go(func() { f.untrusted = libo2cb.Untrusted(ctx, o.System) })
 	boot := readNextBoot(o.root())
 	if o.System.File == nil && cmp.Or(o.System.Config, boot.configPath()) == boot.configPath() {
 		o.System.File = boot.config // parse it only once
 	}
+	var f facts
+	var others sync.WaitGroup
+	others.Go(func() { f.askClnbd(ctx, o.root()) })
+	others.Go(func() { f.untrusted = libo2cb.Untrusted(ctx, o.System) })
 	f.readSettings(boot)
 	status, err := Status(ctx, o)
 	others.Wait()
