@@ -41,13 +41,14 @@ func (p *Placement) trackOwnerMounts(name string) {
 }
 
 // reportPolls is for how many polls after its join a node expects the reports of the others. An older daemon has none.
-const reportPolls = 10
+// A busy node can need most of that time for its checks.
+const reportPolls = 60
 
 // awaitsOwnerMounts reports whether this node has just joined, and cannot compare its mounts with the owner's yet. A
 // failback could then stop the group in vain.
 func (p *Placement) awaitsOwnerMounts(name string) bool {
 	o := p.groups[name].ownerMounts
-	unread := o.node != "" && o.report == nil
+	unread := o.node != "" && len(o.mounts) == 0 // a report has none if its checks have timed out
 	return unread && len(p.checks.Mounts) > 0 && p.Now().Sub(p.view.Joined) < reportPolls*p.PollInterval
 }
 
