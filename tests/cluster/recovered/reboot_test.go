@@ -109,6 +109,36 @@ func TestQuickRebootWithoutMount(t *testing.T) {
 	rig.Await(t, survivor, "the survivor acquires the lock", "test -e /tmp/acquired", "dmesg")
 }
 
+// TestQuickRebootWithLateDisk: the nodes use only locks. The victim starts two heartbeats at once, and cannot see its third disk yet.
+func TestQuickRebootWithLateDisk(t *testing.T) {
+	rig.Soak(t)
+	t.Parallel()
+	c := lab.Start(t, lab.Nodes(2), lab.Disk("first", "64M"), lab.Disk("second", "64M"), lab.Disk("third", "64M"), lab.KeepRoot("128M"))
+	survivor, victim := c.Node(0), c.Node(1)
+	disks := []string{c.Disk(0), c.Disk(1), c.Disk(2)}
+	for _, disk := range disks {
+		format(survivor, disk, extended)
+	}
+	for _, n := range c.Nodes() {
+		install(t, n)
+	}
+	rig.OnlineWithDefaults(t, c)
+	start := func(disks []string) string {
+		return "echo " + strings.Join(disks, " ") + " | xargs -n1 -P3 o2cb_ctl heartbeat start"
+	}
+	rig.Together(t, c.Nodes(), start(disks)+" && sync")
+	for name, n := range map[string]*lab.Node{"other": survivor, "deploy": victim} {
+		n.Start(lab.Command{Args: []string{"o2cb_ctl", "lock", "web", name, "--", "sh", "-c", "echo held; sleep 999"}}).WaitLine("held")
+	}
+	crash(victim)
+	victim.MustRun("rm", disks[2])
+	survivor.Start(lab.Command{Args: []string{"o2cb_ctl", "lock", "web", "deploy", "--", "touch", "/tmp/acquired"}})
+	if r := victim.Start(lab.Command{Args: []string{"sh", "-c", start(disks[:2])}}).Wait(); r.Status != 0 {
+		t.Fatalf("the heartbeats after the reboot: %s", r.Stderr)
+	}
+	rig.Await(t, survivor, "the survivor acquires the lock", "test -e /tmp/acquired", "dmesg")
+}
+
 // TestQuickRebootOfAll: the node that comes second does not wait for the dead time.
 func TestQuickRebootOfAll(t *testing.T) {
 	rig.Soak(t)
