@@ -69,7 +69,13 @@ func sameDevice(p *volume.Place, running string) error {
 // heartbeats are accepted. Watch takes as long as [beat.Intruders]. It returns a [*Refusal] or the
 // error from reading the device.
 func Watch(ctx context.Context, device io.ReaderAt, v *volume.Volume, c *cluster.Cluster) error {
+	root := "/"
+	if d, is := device.(hbrecord.Device); is {
+		device, root = d.ReaderAt, d.Root
+	}
 	return checkIntruders(v, c, func(w beat.Watch) ([]beat.Intruder, error) {
+		w.Expired = func(s volume.Slot) bool { return hbrecord.Ended(root).Has(s, s.DeadTime) }
+		w.Wrote = hbrecord.Started(root).HasGeneration
 		return beat.Intruders(ctx, device, v, w)
 	})
 }
@@ -91,9 +97,7 @@ func checkIntruders(v *volume.Volume, c *cluster.Cluster, find func(beat.Watch) 
 	known := func(number int) bool {
 		return slices.ContainsFunc(c.Nodes, func(n cluster.Node) bool { return n.Number == number })
 	}
-	watch := beat.Watch{Own: own.Number, Known: known, Booted: time.Now().Add(-procfs.SinceBoot()),
-		Expired: func(s volume.Slot) bool { return hbrecord.Ended("/").Has(s, s.DeadTime) },
-		Wrote:   hbrecord.Started("/").HasGeneration}
+	watch := beat.Watch{Own: own.Number, Known: known, Booted: time.Now().Add(-procfs.SinceBoot())}
 	if running := c.Region(v.UUID); running != nil && running.Device != "" {
 		watch.Own = noNode
 	}

@@ -14,12 +14,8 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 
-// How long blocks are watched for a change, and how often. A heartbeat begins one interval
-// after the last one and takes as long as the disk does.
-const (
-	watchTime  = 2*liveness.Interval + time.Second
-	watchPause = liveness.Interval / 8
-)
+// watchPause is the time between two readings of blocks that are watched for a change.
+const watchPause = liveness.Interval / 8
 
 // Beating returns the numbers of the nodes whose heartbeat blocks in a region change, in ascending
 // order. For child, see [StartBlockReader].
@@ -64,7 +60,7 @@ func Fresh(s volume.Slot, now time.Time) bool {
 	return s.Valid && s.Generation != 0 && now.Sub(liveness.WallTime(s)) < s.DeadTime
 }
 
-// watchBlocks reads until each running heartbeat has changed, at least twice and at most for watchTime.
+// watchBlocks reads until each running heartbeat has changed, at least twice and at most for liveness.QuietTime.
 func watchBlocks(ctx context.Context, read func(context.Context) (Reading, error)) (Seen, error) {
 	var region liveness.Region
 	var seen Seen
@@ -83,7 +79,7 @@ func watchBlocks(ctx context.Context, read func(context.Context) (Reading, error
 			}
 		}
 		complete := all && !now.undecided && now.At.After(first)
-		if complete || now.At.Sub(first) >= watchTime {
+		if complete || now.At.Sub(first) >= liveness.QuietTime {
 			return seen, nil
 		}
 		if patience.Sleep(ctx, watchPause) != nil {

@@ -58,7 +58,7 @@ func TestWatchBlocks(t *testing.T) {
 	}{
 		{"all beat", &disk{alive: []int{0, 3}}, []int{0, 3}, liveness.Interval + watchPause},
 		{"one left in order", &disk{alive: []int{3}, left: []int{0}}, []int{3}, liveness.Interval + watchPause},
-		{"one died", &disk{alive: []int{3}, dead: []int{0}}, []int{3}, watchTime + watchPause},
+		{"one died", &disk{alive: []int{3}, dead: []int{0}}, []int{3}, liveness.QuietTime + watchPause},
 		{"nobody ever", &disk{}, nil, watchPause},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -108,9 +108,9 @@ func (w Watch) waitTime(s volume.Slot, now time.Time) time.Duration {
 	leftByOwnCrash := s.Number == w.Own && written.Before(w.Booted)
 	copied := s.Number == w.Own && w.Wrote != nil && w.Wrote(s)
 	if age > dead || leftByOwnCrash || copied {
-		return watchTime
+		return liveness.QuietTime
 	}
-	return max(watchTime, dead-max(age, 0))
+	return max(liveness.QuietTime, dead-max(age, 0))
 }
 
 // layouts returns the heartbeat area of a volume for each sector size that a node may see.

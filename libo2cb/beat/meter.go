@@ -65,7 +65,7 @@ func (m *meter) read(ctx context.Context) error {
 	first := m.region.Ended.IsZero()
 	m.region.Observe(m.node, r.Slots, r.At, r.At)
 	// A block that looks old at the first reading may only show that the clock has stepped.
-	if own := m.region.Blocks[m.node]; own.Generation != 0 && (!first || r.At.Sub(writtenAt(own)) <= watchTime) {
+	if own := m.region.Blocks[m.node]; own.Generation != 0 && (!first || r.At.Sub(writtenAt(own)) <= liveness.QuietTime) {
 		m.wrote = writtenAt(own)
 	}
 	return nil

@@ -49,7 +49,7 @@ func (n *neighbour) observe(b liveness.Block, at time.Time, silentAfter time.Dur
 		return left
 	case b.Stopped():
 		// A node can leave and rejoin between two readings. So a new generation means a reset only after a silence.
-	case b.Generation != before.Generation && b.Prior.Sub(before.Changed) >= watchTime:
+	case b.Generation != before.Generation && b.Prior.Sub(before.Changed) >= liveness.QuietTime:
 		return returned
 	case before.silent && !n.silent:
 		return resumed
@@ -122,7 +122,7 @@ func (m *Monitor) reportStrangers(r cluster.Region, running *Running) {
 	if w.meter == nil || len(running.Nodes) == 0 {
 		return
 	}
-	beating, _ := writersSince(&w.meter.region, w.meter.region.Ended.Add(-watchTime))
+	beating, _ := writersSince(&w.meter.region, w.meter.region.Ended.Add(-liveness.QuietTime))
 	found := Strangers(running.Cluster, beating, func(number int) bool {
 		return slices.Contains(running.Nodes, number)
 	})

@@ -35,7 +35,7 @@ func (w *sectorWatch) begin(r io.ReaderAt, v *volume.Volume) (found []Intruder) 
 			}
 		}
 	}
-	w.deadline = time.Now().Add(watchTime)
+	w.deadline = time.Now().Add(liveness.QuietTime)
 	return found
 }
 

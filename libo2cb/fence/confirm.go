@@ -43,11 +43,11 @@ func Confirm(ctx context.Context, device string, tell func(string)) error {
 			return fmt.Errorf("confirm fencing: %w; name the block device of the volume", err)
 		}
 	}
-	return confirm(ctx, m, name, func(ctx context.Context) error { return confirmInChild(ctx, name, tell) })
+	return confirmOn(ctx, m, name, func(ctx context.Context) error { return confirmInChild(ctx, name, tell) })
 }
 
-// confirm is Confirm on any machine. If a node may be silent, it calls wait, which runs awaitSilentNodes.
-func confirm(ctx context.Context, m host.Machine, device string, wait func(context.Context) error) error {
+// confirmOn is Confirm on any machine. If a node may be silent, it calls wait, which runs awaitSilentNodes.
+func confirmOn(ctx context.Context, m host.Machine, device string, wait func(context.Context) error) error {
 	hasKeys, mounts := keys.Registered(m), device != ""
 	if !hasKeys && !mounts {
 		return nil
@@ -69,7 +69,7 @@ func confirm(ctx context.Context, m host.Machine, device string, wait func(conte
 	return wait(ctx)
 }
 
-// awaitSilentNodes does the work of Confirm that can block on a disk. It calls say as [keys.Confirm] does.
+// awaitSilentNodes does the work of Confirm that can block on a disk. It calls say as [keys.AwaitFenced] does.
 func awaitSilentNodes(ctx context.Context, m host.Machine, device string, say func(news, problem string)) error {
 	for device != "" {
 		err := join.BeforeMount(ctx, m, device, func(news string) { say(news, "") })
@@ -84,7 +84,7 @@ func awaitSilentNodes(ctx context.Context, m host.Machine, device string, say fu
 	if !keys.Registered(m) {
 		return nil
 	}
-	return keys.Confirm(ctx, m, device, say)
+	return keys.AwaitFenced(ctx, m, device, say)
 }
 
 func confirmInChild(ctx context.Context, name string, tell func(string)) error {

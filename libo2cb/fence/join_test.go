@@ -364,7 +364,7 @@ func TestConfirmAwaitsRevival(t *testing.T) {
 		a.unmount(device)
 		go silences["pause"](b, 20*time.Second)
 		a.runRegion(device)
-		a.check(keys.Confirm(a.ctx, a.process().machine(), device, func(string, string) {}))
+		a.check(keys.AwaitFenced(a.ctx, a.process().machine(), device, func(string, string) {}))
 		w.do(func() { w.checkStart(a, w.volumes[device]) })
 	})
 }

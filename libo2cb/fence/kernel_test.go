@@ -187,7 +187,7 @@ func (b *boot) startRegion(device string) error { return b.startRegionIn(b.proce
 func (b *boot) startRegionIn(p *process, device string) error {
 	c, _ := p.Cluster()
 	v, _ := p.Volume(device)
-	peers := &join.Watch{Machine: p.machine(), Cluster: c, Volume: v, Device: device, Group: new(join.Group),
+	peers := &join.PeerWatch{Machine: p.machine(), Cluster: c, Volume: v, Device: device, Group: new(join.Group),
 		Tell: func(message string) { p.Warnf("start: %s", message) }}
 	admit := func() error {
 		if err := keys.Join(b.ctx, p.machine(), device); err != nil {
@@ -390,7 +390,7 @@ func (b *boot) mount(device string) error {
 	if err := keys.Join(b.ctx, p.machine(), device); err != nil {
 		return err
 	}
-	err := confirm(b.ctx, p.machine(), device, func(ctx context.Context) error {
+	err := confirmOn(b.ctx, p.machine(), device, func(ctx context.Context) error {
 		return awaitSilentNodes(ctx, p.machine(), device, func(news, _ string) {
 			if strings.HasPrefix(news, "fenced") {
 				p.Warnf("mount: %s", news)

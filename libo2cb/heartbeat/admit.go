@@ -16,6 +16,7 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/fence"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/join"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/hbrecord"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 
@@ -37,7 +38,7 @@ func (r *candidate) admit(ctx context.Context, k *Keeper, c *cluster.Cluster, gr
 	return nil
 }
 
-// inspect runs the checks and the waits that precede the first heartbeat, in parallel.
+// inspect runs the checks and the waits that precede the first heartbeat. [join.Reboot.BeforeStart] lists their order.
 func (r *candidate) inspect(ctx context.Context, k *Keeper, c *cluster.Cluster, group *join.Group) error {
 	device, err := volume.FileDevice(r.dev)
 	if err != nil {
@@ -54,9 +55,14 @@ func (r *candidate) inspect(ctx context.Context, k *Keeper, c *cluster.Cluster, 
 		lookAhead()
 	})
 	reboot := k.newReboot(ctx, r.peers)
-	check := func() error { return admission.Watch(ctx, device, r.volume, c) }
+	check := func() error { return k.watchIntruders(ctx, device, r.volume, c) }
 	prepare := func() error { return r.finishChecks(ctx, k, c, device) }
 	return reboot.BeforeStart(ctx, check, prepare)
+}
+
+// watchIntruders is [admission.Watch] with the records below the Keeper's root.
+func (k *Keeper) watchIntruders(ctx context.Context, device io.ReaderAt, v *volume.Volume, c *cluster.Cluster) error {
+	return admission.Watch(ctx, hbrecord.Device{ReaderAt: device, Root: k.root}, v, c)
 }
 
 // finishChecks looks for intruders again after a wait, and then prepares the writes. A machine with this node's number
@@ -72,18 +78,22 @@ func (r *candidate) finishChecks(ctx context.Context, k *Keeper, c *cluster.Clus
 // A start that fails later leaves a region that some kernels cannot remove.
 func (r *candidate) prepareWrites(ctx context.Context, k *Keeper, c *cluster.Cluster) error {
 	r.rememberFence(ctx, k.root, c)
-	if err := fence.Join(ctx, r.Device); err != nil {
+	registerKey := fence.Join
+	if r.registerKey != nil {
+		registerKey = r.registerKey
+	}
+	if err := registerKey(ctx, r.Device); err != nil {
 		return err
 	}
 	return volume.Rewrite(r.dev, r.volume.Area, c.Local().Number)
 }
 
-func newWatch(m host.Machine, c *cluster.Cluster, v *volume.Volume, group *join.Group, tell func(string)) *join.Watch {
+func newWatch(m host.Machine, c *cluster.Cluster, v *volume.Volume, group *join.Group, tell func(string)) *join.PeerWatch {
 	name, err := blockdev.ByPath(v.Device).LinkedName()
 	if err != nil {
 		name = "" // it cannot be reserved
 	}
-	return &join.Watch{
+	return &join.PeerWatch{
 		Machine: m,
 		Cluster: c,
 		Volume:  host.VolumeAt(m.Root, v.Device, v),
@@ -123,9 +133,9 @@ func (r *candidate) rememberFence(ctx context.Context, root string, c *cluster.C
 	}
 }
 
-// confirm follows the start. It makes sure that no intruder has started beside this node, and that the kernel has
+// checkAfterStart makes sure that no intruder has started beside this node, and that the kernel has
 // overlooked no other node.
-func (k *Keeper) confirm(ctx context.Context, r candidate) error {
+func (k *Keeper) checkAfterStart(ctx context.Context, r candidate) error {
 	if r.before == nil {
 		return nil
 	}

@@ -115,7 +115,7 @@ func (k *Keeper) Check(ctx context.Context, r Request) (err error) {
 	if c.Mode() == cluster.GlobalHeartbeat {
 		return k.checkGlobal(ctx, c)
 	}
-	return checkIntruders(ctx, r, v, c, dev)
+	return k.checkIntruders(ctx, r, v, c, dev)
 }
 
 // watchLimit ends the check of a region whose disk hangs. Any other check ends earlier.
@@ -164,14 +164,14 @@ func (k *Keeper) checkRunning(ctx context.Context, c *cluster.Cluster, region cl
 		return err
 	}
 	defer dev.Close()
-	return checkIntruders(ctx, r, place.Volume, c, dev)
+	return k.checkIntruders(ctx, r, place.Volume, c, dev)
 }
 
 // checkIntruders fails if an intruder writes heartbeats to the device.
-func checkIntruders(ctx context.Context, r Request, v *volume.Volume, c *cluster.Cluster, dev *os.File) error {
+func (k *Keeper) checkIntruders(ctx context.Context, r Request, v *volume.Volume, c *cluster.Cluster, dev *os.File) error {
 	device, err := volume.FileDevice(dev)
 	if err == nil {
-		err = admission.Watch(ctx, device, v, c)
+		err = k.watchIntruders(ctx, device, v, c)
 	}
 	if err != nil {
 		return startError(r, v.UUID, err)

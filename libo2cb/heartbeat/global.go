@@ -50,7 +50,7 @@ func (k *Keeper) StartAll(ctx context.Context, clusterName string, requests []Re
 	if progress == nil {
 		progress = func([]Progress) {}
 	}
-	if err := l.admit(ctx, c, progress); err != nil {
+	if err := l.admitAll(ctx, c, progress); err != nil {
 		return nil, err
 	}
 	if err := l.run(ctx, progress); err != nil {

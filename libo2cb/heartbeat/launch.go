@@ -112,8 +112,8 @@ func (k *Keeper) newRun(c *cluster.Cluster, request Request) (*run, error) {
 	}, nil
 }
 
-// admit admits this node to all waiting regions in parallel.
-func (l *launch) admit(ctx context.Context, c *cluster.Cluster, progress func([]Progress)) error {
+// admitAll admits this node to all waiting regions in parallel.
+func (l *launch) admitAll(ctx context.Context, c *cluster.Cluster, progress func([]Progress)) error {
 	waiting := l.waiting()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

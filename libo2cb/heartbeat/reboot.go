@@ -17,23 +17,26 @@ import (
 )
 
 // newReboot returns the wait after a crash, for the start that w belongs to.
-func (k *Keeper) newReboot(ctx context.Context, w *join.Watch) *join.Reboot {
+func (k *Keeper) newReboot(ctx context.Context, w *join.PeerWatch) *join.Reboot {
 	return &join.Reboot{
 		Watch: w,
-		Find:  func() ([]join.Traces, bool) { return k.findCrashes(ctx, w.Cluster, w.Volume.Superblock()) },
+		Find:  func() ([]join.Traces, bool) { return k.findCrashes(ctx, w.Cluster, w.Volume.Superblock(), volume.Scan) },
 		Read:  func(v *volume.Volume) join.Traces { return k.readTraces(ctx, v, w.Cluster) },
 	}
 }
+
+// scanFunc is the type of [volume.Scan].
+type scanFunc func(ctx context.Context, root string) (*volume.Survey, error)
 
 // findCrashes returns the volumes on which the last boot has left a heartbeat, unless v can be the only one.
 // complete is false if a disk of fstab is absent.
 //
 // An unrelated disk can hang, so all disks are read only if v shows a crash. Otherwise fstab names the volumes.
-func (k *Keeper) findCrashes(ctx context.Context, c *cluster.Cluster, v *volume.Volume) (crashes []join.Traces, complete bool) {
+func (k *Keeper) findCrashes(ctx context.Context, c *cluster.Cluster, v *volume.Volume, scan scanFunc) (crashes []join.Traces, complete bool) {
 	others, missing := k.bootVolumes(ctx)
 	if own := k.readTraces(ctx, v, c); own.Crashed() {
 		crashes = append(crashes, own)
-		if survey, err := volume.Scan(ctx, k.root); err == nil {
+		if survey, err := scan(ctx, k.root); err == nil {
 			others = append(others, survey.Volumes...)
 		}
 	}

@@ -48,7 +48,7 @@ func TestFindCrashes(t *testing.T) {
 			t.Fatal(err)
 		}
 		got := ""
-		crashes, _ := k.findCrashes(t.Context(), &kernel.cluster, v)
+		crashes, _ := k.findCrashes(t.Context(), &kernel.cluster, v, volume.Scan)
 		for _, crash := range crashes {
 			got += names[crash.Volume.Device]
 		}
@@ -58,7 +58,7 @@ func TestFindCrashes(t *testing.T) {
 		if tt.want == "b" {
 			before := kernel.cluster
 			kernel.cluster.Regions = []cluster.Region{{Name: crashes[0].Volume.UUID, Device: "b"}}
-			if crashes, _ := k.findCrashes(t.Context(), &before, v); len(crashes) > 0 {
+			if crashes, _ := k.findCrashes(t.Context(), &before, v, volume.Scan); len(crashes) > 0 {
 				t.Errorf("%s: a heartbeat that has just started counts as a crash", name)
 			}
 		}

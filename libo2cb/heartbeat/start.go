@@ -66,15 +66,17 @@ type Result struct {
 //   - the volume and the kernel are in local mode (ErrMode, ErrGlobal)
 //   - the kernel has a local node (ErrNoLocalNode)
 //   - package admission allows the heartbeat, which takes five seconds longer after a crash
-//   - this node can write its block (see [volume.Rewrite])
-//   - no node with another dead threshold writes heartbeats to the volume
+//
+// It then registers this node's key if the disk needs one, and tests a write to its block (see [volume.Rewrite]). It may also
+// clear the heartbeat that a crash has left there. After the following waits, and before the first heartbeat, it checks
+// that no live node on the volume has another dead threshold.
 //
 // If another node has not stopped its heartbeat on the volume and is silent, Start waits until that node
 // writes again or the dead time has passed. On a reserved disk it then removes that node's key.
 //
 // If this node has crashed and has several volumes, Start waits until the other nodes have recovered it,
 // at most until the dead time and a minute have passed since the boot. They could miss its death otherwise.
-// That takes only seconds if the heartbeats of all those volumes start concurrently.
+// That takes only seconds if the heartbeats of all those volumes start concurrently, and the recovery frees this node's slots.
 //
 // The kernel gives up while other nodes keep joining, as when many boot together. Start then tries again.
 //
@@ -116,11 +118,13 @@ type candidate struct {
 	place    *volume.Place // nil if Trust is set and the device could not be located
 	dev      *os.File
 	guard    Guard
-	admitted bool           // no intruder writes heartbeats there, and this node can write
-	before   *beat.Snapshot // of the region when this node was admitted; nil with Trust
-	peers    *join.Watch    // nil with Trust
+	admitted bool            // no intruder writes heartbeats there, and this node can write
+	before   *beat.Snapshot  // of the region when this node was admitted; nil with Trust
+	peers    *join.PeerWatch // nil with Trust
 	// callerUndoes lets a cancellation end only the admission. The caller stops the region if it has started.
 	callerUndoes bool
+	// registerKey replaces fence.Join in tests, which have no block device.
+	registerKey func(ctx context.Context, device string) error
 }
 
 // startAndUnlock calls startLocked, and then releases the region's mutex.
@@ -242,7 +246,7 @@ func (k *Keeper) attemptStart(ctx context.Context, s *set, r candidate, c *clust
 	if err = r.awaitArmed(ctx, k.root, k.withTiming(c), before); err != nil {
 		err = startError(r.Request, r.volume.UUID, err)
 	} else {
-		err = k.confirm(ctx, r)
+		err = k.checkAfterStart(ctx, r)
 	}
 	if err != nil {
 		return withCleanup(err, k.remove(context.WithoutCancel(ctx), s, r.Cluster, r.volume.UUID, r.Lifetime))

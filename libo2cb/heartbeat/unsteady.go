@@ -14,6 +14,7 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/configfs"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/hbblock"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/liveness"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 
@@ -26,8 +27,6 @@ const (
 	startAttempts = 3
 	// minChanges is how many nodes must have joined or left to explain a failure. One change cannot use up nine rounds.
 	minChanges = 2
-	// explainTime is how long to watch for an intruder after a failed start. It covers two heartbeats.
-	explainTime = 5 * time.Second
 	// calmTime is how long no node must have joined or left before the next attempt. It covers four rounds.
 	calmTime = 8 * time.Second
 	// calmTimeout limits the wait for that.
@@ -93,7 +92,7 @@ func (k *Keeper) handleAbort(ctx context.Context, r candidate, c *cluster.Cluste
 	halfStarted := errors.Is(failure, configfs.ErrHalfStarted)
 	if !r.Trust {
 		leftover, _ := r.ownBlock(c) // an unreadable block is not cleared
-		err := r.watchForIntruders(ctx, c)
+		err := k.watchAfterAbort(ctx, r, c)
 		if errors.Is(err, admission.ErrNumberTaken) {
 			return startError(r.Request, r.volume.UUID, fmt.Errorf("%w (%w)", err, failure))
 		}
@@ -107,15 +106,15 @@ func (k *Keeper) handleAbort(ctx context.Context, r candidate, c *cluster.Cluste
 	return failure
 }
 
-// watchForIntruders finds a machine with this node's number that has started at the same time.
-func (r *candidate) watchForIntruders(ctx context.Context, c *cluster.Cluster) error {
-	ctx, stop := context.WithTimeout(context.WithoutCancel(ctx), explainTime) // a cancelled start must clear its block too
+// watchAfterAbort finds a machine with this node's number that has started at the same time.
+func (k *Keeper) watchAfterAbort(ctx context.Context, r candidate, c *cluster.Cluster) error {
+	ctx, stop := context.WithTimeout(context.WithoutCancel(ctx), liveness.QuietTime) // a cancelled start must clear its block too
 	defer stop()
 	device, err := volume.FileDevice(r.dev)
 	if err != nil {
 		return err
 	}
-	err = admission.Watch(ctx, device, r.volume, c)
+	err = k.watchIntruders(ctx, device, r.volume, c)
 	if errors.Is(err, context.DeadlineExceeded) {
 		return nil
 	}

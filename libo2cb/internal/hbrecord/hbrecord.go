@@ -10,6 +10,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -45,6 +46,13 @@ func Ended(root string) Store { return Store(rootpath.Join(root, "var/lib/clinit
 // Started has a block of each heartbeat that this boot has started. It must not survive a reboot, because a clone of the
 // machine would then take the heartbeats of its original for its own.
 func Started(root string) Store { return Store(rootpath.Join(root, "run/o2cb-fence/started")) }
+
+// Device is an open disk, with the root of the machine whose records apply to it. It passes that root through
+// admission.Watch, whose released signature has none.
+type Device struct {
+	io.ReaderAt
+	Root string
+}
 
 // Save replaces the record of the block's node in a region. To make room, it never removes those of the running regions.
 func (s Store) Save(region string, r Record, running ...cluster.Region) error {

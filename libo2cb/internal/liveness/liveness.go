@@ -16,6 +16,10 @@ import (
 // Interval is how often a node writes its block: O2HB_REGION_TIMEOUT_MS in fs/ocfs2/cluster/heartbeat.h.
 const Interval = 2 * time.Second
 
+// QuietTime is longer than a healthy node ever takes for its next heartbeat. A heartbeat begins one interval
+// after the last one, and takes as long as the disk does.
+const QuietTime = 2*Interval + time.Second
+
 // Block is the state of one node's heartbeat block.
 type Block struct {
 	// Slot is the last valid content. Like the kernel, the tracker ignores a block with a wrong checksum. It also

@@ -6,11 +6,13 @@
 // (o2hb_check_slot in fs/ocfs2/cluster/heartbeat.c). So the kernel overlooks a node that is silent for those few seconds.
 // This node would then form its own lock domains, which never merge, and replay the journal of a node that still writes.
 //
-// A [Watch] gives such a node the whole dead time, before the first heartbeat and again when the region is steady.
+// A [PeerWatch] gives such a node the whole dead time, before the first heartbeat and again when the region is steady.
+// "Flow: a mount" in docs/architecture.md lists all waits in their order.
 package join
 
 import (
 	"context"
+	"encoding/binary"
 	"fmt"
 	"sync"
 	"time"
@@ -22,22 +24,18 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/internal/liveness"
 )
 
-const (
-	// quietTime is longer than a healthy node ever takes for its next heartbeat.
-	quietTime = 2*liveness.Interval + time.Second
-	// minWrites is how many heartbeats of a node this watch must see until the kernel has certainly seen two.
-	minWrites = 4
-)
+// minWrites is how many heartbeats of a node this watch must see until the kernel has certainly seen two.
+const minWrites = 4
 
 // BeforeStart returns when this node may write its first heartbeat: each other node has stopped cleanly, has just shown
 // that it is alive, or is dead. A dead node has then lost its keys. It fails beside a live node with another threshold.
 //
-// admit runs the caller's own checks and waits, concurrently with the watch. It must rule out another machine
+// check runs the caller's own checks and waits, concurrently with the watch. It must rule out another machine
 // with this node's number, register the key, and test a write. recheck repeats that after the wait. revived is
-// true if a node that admit may have treated as dead has resumed its heartbeat.
-func (w *Watch) BeforeStart(ctx context.Context, admit func() error, recheck func(revived bool) error) error {
+// true if a node that check may have treated as dead has resumed its heartbeat.
+func (w *PeerWatch) BeforeStart(ctx context.Context, check func() error, recheck func(revived bool) error) error {
 	defer w.withdraw()
-	if err := w.during(ctx, admit); err != nil {
+	if err := w.during(ctx, check); err != nil {
 		return err
 	}
 	if w.awaitsAny(w.recentlyActive()) {
@@ -47,11 +45,11 @@ func (w *Watch) BeforeStart(ctx context.Context, admit func() error, recheck fun
 		if err := w.await(ctx, w.recentlyActive()); err != nil {
 			return err
 		}
-		revived := w.revived
+		revived := w.revived // the readings during recheck change the field
 		if err := w.during(ctx, func() error { return recheck(revived) }); err != nil {
 			return err
 		}
-		if err := w.await(ctx, w.recentlyActive()); err != nil {
+		if err := w.await(ctx, w.recentlyActive()); err != nil { // a node may have fallen silent during recheck
 			return err
 		}
 	}
@@ -64,7 +62,7 @@ func (w *Watch) BeforeStart(ctx context.Context, admit func() error, recheck fun
 
 // AfterStart returns when the kernel knows each node that may be alive. Call it when the region is steady, because a node can
 // fall silent just after BeforeStart. It fails if a node with another threshold has started at the same time.
-func (w *Watch) AfterStart(ctx context.Context) error {
+func (w *PeerWatch) AfterStart(ctx context.Context) error {
 	if err := w.awaitKernel(ctx); err != nil {
 		return err
 	}
@@ -75,7 +73,7 @@ func (w *Watch) AfterStart(ctx context.Context) error {
 //
 // A connection proves that the kernel knows a node. For a node that only writes heartbeats, the kernel itself
 // requires the connection before each mount and each lock domain (o2cb_cluster_check in fs/ocfs2/stack_o2cb.c).
-func (w *Watch) awaitKernel(ctx context.Context) error {
+func (w *PeerWatch) awaitKernel(ctx context.Context) error {
 	defer w.withdraw()
 	w.lastRead = time.Time{}
 	for _, p := range w.peers {
@@ -93,7 +91,7 @@ func (w *Watch) awaitKernel(ctx context.Context) error {
 
 // Prepare waits for the silent nodes without changing the disk, so that a later start on the volume need not
 // wait again.
-func (w *Watch) Prepare(ctx context.Context) error {
+func (w *PeerWatch) Prepare(ctx context.Context) error {
 	defer w.withdraw()
 	if err := w.read(); err != nil {
 		return err
@@ -102,13 +100,13 @@ func (w *Watch) Prepare(ctx context.Context) error {
 }
 
 // recentlyActive returns a test for the nodes that have written a heartbeat a moment ago, or write one from now on.
-func (w *Watch) recentlyActive() func(*peer) bool {
+func (w *PeerWatch) recentlyActive() func(*peer) bool {
 	since := w.Now().Add(-watch.LateBeat)
 	return func(p *peer) bool { return w.Group.lastWrite(p.number).After(since) }
 }
 
 // during reads the volume while a step runs, and once more afterwards.
-func (w *Watch) during(ctx context.Context, step func() error) error {
+func (w *PeerWatch) during(ctx context.Context, step func() error) error {
 	began := w.Now()
 	running, stop := context.WithCancel(ctx)
 	result := make(chan error, 1)
@@ -133,7 +131,7 @@ func (w *Watch) during(ctx context.Context, step func() error) error {
 }
 
 // await reads the volume until no node is left to wait for.
-func (w *Watch) await(ctx context.Context, alive func(*peer) bool) error {
+func (w *PeerWatch) await(ctx context.Context, alive func(*peer) bool) error {
 	for w.awaitsAny(alive) {
 		if err := w.Sleep(ctx, watch.QuickPause); err != nil {
 			return err
@@ -145,7 +143,7 @@ func (w *Watch) await(ctx context.Context, alive func(*peer) bool) error {
 	return nil
 }
 
-func (w *Watch) awaitsAny(alive func(*peer) bool) bool {
+func (w *PeerWatch) awaitsAny(alive func(*peer) bool) bool {
 	for _, p := range w.peers {
 		if !p.connected() && !alive(p) && !w.isDead(p) {
 			return true
@@ -156,20 +154,28 @@ func (w *Watch) awaitsAny(alive func(*peer) bool) bool {
 
 // endLastBoot clears the heartbeat that a crash of this node has left. The first heartbeat would do that now, if it did
 // not have to wait. So the survivors recover this node at once, and nodes that boot together do not wait for each other.
-func (w *Watch) endLastBoot() error {
-	me := w.Cluster.Local().Number
-	if own := w.region.Blocks[me]; own.Generation == 0 || own.Seen {
+func (w *PeerWatch) endLastBoot() error {
+	own := w.region.Blocks[w.Cluster.Local().Number]
+	if own.Generation == 0 || own.Seen { // a block that has changed during the watch is not from the last boot
 		return nil
 	}
-	return w.Volume.EditBlock(me, func(raw []byte) bool {
+	return w.clearOwnBlock(own.Generation)
+}
+
+// clearOwnBlock ends the heartbeat of the last boot, which has the given generation. Any other generation means that a
+// fence or a new heartbeat has written the block since, and the block then stays as it is.
+// The caller must have ruled out another machine with this node's number.
+func (w *PeerWatch) clearOwnBlock(generation uint64) error {
+	return w.Volume.EditBlock(w.Cluster.Local().Number, func(raw []byte) bool {
+		unchanged := binary.LittleEndian.Uint64(raw[hbblock.Generation:]) == generation
 		hbblock.Clear(raw)
-		return true
+		return unchanged
 	})
 }
 
 // checkThresholds fails if a live node has another threshold. The two could never connect, so neither could mount or join a
 // lock domain. The node with the lower value would also take over the other's locks during a short pause.
-func (w *Watch) checkThresholds() error {
+func (w *PeerWatch) checkThresholds() error {
 	ours := w.Cluster.Timing.DeadThreshold
 	written := uint32(int64(ours) * liveness.Interval.Milliseconds()) // a huge value overflows in the block too
 	for _, node := range host.Numbers(w.Cluster) {
@@ -188,7 +194,7 @@ func (w *Watch) checkThresholds() error {
 
 // fenceDead takes the keys of the dead nodes, and notifies them. Otherwise one could resume after this node has joined a lock
 // domain without it.
-func (w *Watch) fenceDead(ctx context.Context) {
+func (w *PeerWatch) fenceDead(ctx context.Context) {
 	var notices sync.WaitGroup
 	defer notices.Wait()
 	for _, p := range w.peers {
@@ -204,11 +210,11 @@ func (w *Watch) fenceDead(ctx context.Context) {
 
 // revokeKeys removes the keys of a node if it is dead, and returns them. A failure does not prevent the heartbeat: the
 // service and the mount try again, and the mount depends on it.
-func (w *Watch) revokeKeys(ctx context.Context, p *peer) []uint64 {
+func (w *PeerWatch) revokeKeys(ctx context.Context, p *peer) []uint64 {
 	if p.connected() || p.Activity == "" || p.Idle < p.Limit(w.Cluster) {
 		return nil
 	}
-	current := func() bool { return w.Since(w.lastRead) < quietTime }
+	current := func() bool { return w.Since(w.lastRead) < liveness.QuietTime }
 	removed, err := w.access.Revoke(ctx, w.Machine, w.Cluster, p.number, current, w.Tell)
 	if err != nil {
 		w.Tell(fmt.Sprintf("cannot fence %s yet: %v", host.Name(w.Cluster, p.number), err))

@@ -10,7 +10,7 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
 )
 
-// BeforeMount waits like [Watch.AfterStart] for the running heartbeat of a device, which another program may have started without
+// BeforeMount waits like [PeerWatch.AfterStart] for the running heartbeat of a device, which another program may have started without
 // a wait. With a global heartbeat, it returns as soon as one region passes, because the disk of another may hang.
 //
 // tell receives progress messages, and an empty string after each successful read. It must be safe for concurrent use.
@@ -30,7 +30,7 @@ func BeforeMount(ctx context.Context, m host.Machine, device string, tell func(s
 		go func() {
 			v, err := m.Volume(r.Device)
 			if err == nil {
-				w := &Watch{Machine: m, Cluster: c, Volume: v, Device: r.Device, Group: group, Tell: tell}
+				w := &PeerWatch{Machine: m, Cluster: c, Volume: v, Device: r.Device, Group: group, Tell: tell}
 				w.onRead = func() { tell("") }
 				err = w.awaitKernel(ctx)
 			}

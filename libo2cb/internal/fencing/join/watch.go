@@ -18,9 +18,9 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 
-// Watch follows the other nodes on one volume while its heartbeat starts. The caller sets all exported fields.
+// PeerWatch follows the other nodes on one volume while its heartbeat starts. The caller sets all exported fields.
 // It is not safe for concurrent use.
-type Watch struct {
+type PeerWatch struct {
 	host.Machine
 	Cluster *cluster.Cluster // with its timing and a local node
 	Volume  host.Volume
@@ -62,32 +62,32 @@ func (p *peer) withdraw() {
 }
 
 // withdraw ends the announcements of all waits.
-func (w *Watch) withdraw() {
+func (w *PeerWatch) withdraw() {
 	for _, p := range w.peers {
 		p.withdraw()
 	}
 }
 
 // isDead reports whether this node may start without a node.
-func (w *Watch) isDead(p *peer) bool {
+func (w *PeerWatch) isDead(p *peer) bool {
 	limit := p.Limit(w.Cluster)
 	switch {
 	case p.provenOff, w.access.Refuses(p.number):
 		return true
 	case !p.Block.Valid: // the kernel ignores such a block, but one reading may have raced with a write
-		return p.Silent >= quietTime
-	case w.Since(w.troubled) < quietTime: // its heartbeat may be about to arrive
+		return p.Silent >= liveness.QuietTime
+	case w.Since(w.troubled) < liveness.QuietTime: // its heartbeat may be about to arrive
 		return false
 	case p.remembered && p.Activity == "":
 		return true
 	case p.Activity != "" && p.Idle < limit: // its key may be just about to expire too
-		return p.Silent >= limit+quietTime
+		return p.Silent >= limit+liveness.QuietTime
 	}
 	return p.Silent >= limit
 }
 
 // read reads the volume once, and updates the peers.
-func (w *Watch) read() error {
+func (w *PeerWatch) read() error {
 	me, began := w.Cluster.Local().Number, w.Now()
 	blocks, err := w.Volume.Heartbeats(slices.Max(host.Numbers(w.Cluster)) + 1)
 	if err != nil {
@@ -114,7 +114,7 @@ func (w *Watch) read() error {
 	for _, p := range w.peers {
 		w.countIdleness(p, elapsed)
 		w.applyKnownDeath(p)
-		if p.Silent >= quietTime {
+		if p.Silent >= liveness.QuietTime {
 			w.report(p)
 		}
 	}
@@ -123,7 +123,7 @@ func (w *Watch) read() error {
 
 // advance returns the time that a successful reading adds to a silence. Like the kernel, it counts one interval at most,
 // so a stall of the disk or a pause of this node does not count against the other nodes.
-func (w *Watch) advance() time.Duration {
+func (w *PeerWatch) advance() time.Duration {
 	last := w.lastRead
 	w.lastRead = w.region.Ended
 	if last.IsZero() {
@@ -133,7 +133,7 @@ func (w *Watch) advance() time.Duration {
 }
 
 // countSilence updates a peer from its block in the last reading.
-func (w *Watch) countSilence(b liveness.Block, elapsed time.Duration) {
+func (w *PeerWatch) countSilence(b liveness.Block, elapsed time.Duration) {
 	p := w.peers[b.Number]
 	switch {
 	case b.Stopped() || b.Fenced():
@@ -148,7 +148,7 @@ func (w *Watch) countSilence(b liveness.Block, elapsed time.Duration) {
 	case p.Block == b.Slot:
 		p.Silent += elapsed
 	default:
-		if p.Silent >= quietTime && p.Block.Generation == b.Generation {
+		if p.Silent >= liveness.QuietTime && p.Block.Generation == b.Generation {
 			w.revived = true
 		}
 		p.withdraw()
@@ -158,7 +158,7 @@ func (w *Watch) countSilence(b liveness.Block, elapsed time.Duration) {
 }
 
 // readConnections finds the connected peers. It reads the keys only if they matter for one of the others.
-func (w *Watch) readConnections() {
+func (w *PeerWatch) readConnections() {
 	unconnected, anyUnconnected := keys.Unconnected(w.Machine, w.Cluster), false
 	for _, p := range w.peers {
 		p.linked++
@@ -173,7 +173,7 @@ func (w *Watch) readConnections() {
 }
 
 // countIdleness measures how long a node has had no activity that would let it keep its key.
-func (w *Watch) countIdleness(p *peer, elapsed time.Duration) {
+func (w *PeerWatch) countIdleness(p *peer, elapsed time.Duration) {
 	if activity := w.access.Activity(p.number); activity != p.Activity {
 		p.Activity, p.Idle = activity, 0
 	} else {
@@ -182,10 +182,10 @@ func (w *Watch) countIdleness(p *peer, elapsed time.Duration) {
 }
 
 // applyKnownDeath ends a node's dead time early if its death is known from elsewhere.
-func (w *Watch) applyKnownDeath(p *peer) {
+func (w *PeerWatch) applyKnownDeath(p *peer) {
 	limit := p.Limit(w.Cluster)
 	switch {
-	case p.Silent >= quietTime && power.ProvenOff(w.Machine, p.number, p.Idle):
+	case p.Silent >= liveness.QuietTime && power.ProvenOff(w.Machine, p.number, p.Idle):
 		p.provenOff = true
 		p.Silent, p.Idle = limit, limit
 	case p.Expired(w.Cluster):
@@ -198,19 +198,19 @@ func (w *Watch) applyKnownDeath(p *peer) {
 	}
 }
 
-func (w *Watch) savedTally(block volume.Slot) watch.Tally {
+func (w *PeerWatch) savedTally(block volume.Slot) watch.Tally {
 	return watch.LoadTally(w.Machine, w.Volume.Superblock().UUID, block)
 }
 
 // report tells other processes and the user about a silence that has become long.
-func (w *Watch) report(p *peer) {
+func (w *PeerWatch) report(p *peer) {
 	v := w.Volume.Superblock()
 	p.Save(w.Machine)
 	if p.Expired(w.Cluster) && !p.recorded {
 		p.recorded = true
 		p.Remember(w.Machine, w.Cluster, v.UUID)
 	}
-	alive := p.linked > 0 || w.Since(w.Group.lastWrite(p.number)) < quietTime
+	alive := p.linked > 0 || w.Since(w.Group.lastWrite(p.number)) < liveness.QuietTime
 	dead := p.Expired(w.Cluster) || p.remembered || w.isDead(p)
 	if alive {
 		p.withdraw()
@@ -225,10 +225,10 @@ func (w *Watch) report(p *peer) {
 }
 
 // hasSentLately reports whether a node's connection may be silent only because its keepalive message is late.
-func (w *Watch) hasSentLately(node int) bool {
+func (w *PeerWatch) hasSentLately(node int) bool {
 	links, _ := w.Links(w.Cluster)
 	idle, connected := links[node]
-	return connected && idle < w.Cluster.Timing.KeepaliveDelay+quietTime
+	return connected && idle < w.Cluster.Timing.KeepaliveDelay+liveness.QuietTime
 }
 
 // Group connects the watches of regions that start together. A node that writes to one of them is alive for all, as

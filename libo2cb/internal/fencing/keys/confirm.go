@@ -105,12 +105,12 @@ func Remove(ctx context.Context, m host.Machine, c *cluster.Cluster, node int, o
 }
 
 const (
-	// readLimit is how long Confirm waits for the first reading of a region. A global heartbeat can
+	// readLimit is how long AwaitFenced waits for the first reading of a region. A global heartbeat can
 	// have a disk that never answers.
 	readLimit = 5 * time.Second
 	// reviveTime is how long the kernel takes to see that a silent node is alive.
 	reviveTime = minBeats * liveness.Interval
-	// quietTime is longer than a healthy node ever keeps Confirm waiting.
+	// quietTime is longer than a healthy node ever keeps AwaitFenced waiting.
 	quietTime = reviveTime + 2*liveness.Interval
 )
 
@@ -124,7 +124,7 @@ func Unconnected(m host.Machine, c *cluster.Cluster) []int {
 	})
 }
 
-// confirmation is the work of Confirm on one disk.
+// confirmation is the work of AwaitFenced on one disk.
 type confirmation struct {
 	guard
 	silences  *silences
@@ -132,9 +132,9 @@ type confirmation struct {
 	suspected map[key]time.Time // when the node of each key was last silent
 }
 
-// Confirm waits until no silent node has a key on the reserved disks below a device, or below all mounted volumes if
+// AwaitFenced waits until no silent node has a key on the reserved disks below a device, or below all mounted volumes if
 // device is empty. After each round it calls say, with what it waits for and with the problem of a disk.
-func Confirm(ctx context.Context, m host.Machine, device string, say func(news, problem string)) error {
+func AwaitFenced(ctx context.Context, m host.Machine, device string, say func(news, problem string)) error {
 	c, err := m.Cluster()
 	if err != nil {
 		return err

@@ -6,7 +6,7 @@
 //   - A silent node loses its key on a disk before another node replays its journal there.
 //   - A node keeps its key while it writes a heartbeat anywhere on that disk, or in a region that this node runs.
 //
-// The [Service] applies them to the disks in use, [Access] to a volume whose heartbeat starts, and [Confirm] to one that
+// The [Service] applies them to the disks in use, [Access] to a volume whose heartbeat starts, and [AwaitFenced] to one that
 // is about to be mounted.
 package keys
 
