@@ -17,6 +17,8 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/admission"
 	"github.com/o2cb-go/o2cb/libo2cb/beat"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/join"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 
@@ -93,7 +95,8 @@ func (k *Keeper) open(r *Request, c *cluster.Cluster, how int) (*os.File, *volum
 // Check returns an error if this node must not write heartbeats to a device or mount its volume. It
 // writes nothing. It makes the checks of Start, even for a running region, except that it does not
 // test whether the block is writable. In global mode it checks the volume's location and the
-// running regions, which determine the nodes that a mount considers dead.
+// running regions, which determine the nodes that a mount considers dead. It compares the dead thresholds only if the
+// heartbeat does not run yet.
 func (k *Keeper) Check(ctx context.Context, r Request) (err error) {
 	defer func() {
 		if e, is := errors.AsType[*Error](err); is {
@@ -112,10 +115,19 @@ func (k *Keeper) Check(ctx context.Context, r Request) (err error) {
 	if err := checkPlace(r, v, place, c); err != nil {
 		return err
 	}
+	running := isRunning(c, v.UUID)
 	if c.Mode() == cluster.GlobalHeartbeat {
-		return k.checkGlobal(ctx, c)
+		running, err = len(runningRegions(c)) > 0, k.checkGlobal(ctx, c)
+	} else {
+		err = k.checkIntruders(ctx, r, v, c, dev)
 	}
-	return k.checkIntruders(ctx, r, v, c, dev)
+	if err != nil || running { // a node that joins later with another threshold is the one to refuse
+		return err
+	}
+	if err := join.ProbeThresholds(ctx, k.machine(), k.withTiming(c), host.VolumeAt(k.root, r.Device, v)); err != nil {
+		return startError(r, v.UUID, err)
+	}
+	return nil
 }
 
 // watchLimit ends the check of a region whose disk hangs. Any other check ends earlier.

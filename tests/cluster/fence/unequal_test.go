@@ -109,6 +109,11 @@ func TestThresholdRefused(t *testing.T) {
 			if s.block(0, 0).Valid {
 				t.Error("node0 has written a heartbeat")
 			}
+			s.run(s.a, "dmesg | grep 'no heartbeat can start.*is 31 on node1 and 7 here'")
+			if mode == "local" {
+				s.expect(s.a, 1, "o2cb_ctl heartbeat check "+disk, "is 31 on node1 and 7 here")
+				s.run(s.a, "echo "+disk+" /srv ocfs2 _netdev 0 0 >>/etc/fstab; o2cb_ctl doctor | tr -s ' \\n' ' ' | grep 'is 31 on node1 and 7 here'")
+			}
 			s.run(s.b, "o2cb_ctl lock new-domain deploy -- true")
 			_, advice, _ := strings.Cut(refusal, "type: ")
 			advice, _, _ = strings.Cut(advice, ";")

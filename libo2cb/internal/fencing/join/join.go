@@ -173,25 +173,6 @@ func (w *PeerWatch) clearOwnBlock(generation uint64) error {
 	})
 }
 
-// checkThresholds fails if a live node has another threshold. The two could never connect, so neither could mount or join a
-// lock domain. The node with the lower value would also take over the other's locks during a short pause.
-func (w *PeerWatch) checkThresholds() error {
-	ours := w.Cluster.Timing.DeadThreshold
-	written := uint32(int64(ours) * liveness.Interval.Milliseconds()) // a huge value overflows in the block too
-	for _, node := range host.Numbers(w.Cluster) {
-		p := w.peers[node]
-		if p == nil || p.writes == 0 || w.isDead(p) {
-			continue
-		}
-		if theirs := int(p.Block.DeadTime / liveness.Interval); theirs != 0 && uint32(p.Block.DeadTime.Milliseconds()) != written {
-			return fmt.Errorf("O2CB_HEARTBEAT_THRESHOLD is %d on %s and %d here, so the nodes cannot connect; "+
-				"to use its value, type: o2cb_ctl configure --no-start --heartbeat-threshold %[1]d && o2cb_ctl offline && o2cb_ctl online %[4]s",
-				theirs, host.Name(w.Cluster, node), ours, w.Cluster.Name)
-		}
-	}
-	return nil
-}
-
 // fenceDead takes the keys of the dead nodes, and notifies them. Otherwise one could resume after this node has joined a lock
 // domain without it.
 func (w *PeerWatch) fenceDead(ctx context.Context) {

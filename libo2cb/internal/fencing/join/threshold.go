@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package join
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/o2cb-go/o2cb/libo2cb/cluster"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/watch"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/liveness"
+	"github.com/o2cb-go/o2cb/libo2cb/volume"
+)
+
+// checkThresholds fails if a live node has another threshold. It also logs that, because no user reads the error in a boot.
+func (w *PeerWatch) checkThresholds() error {
+	for _, node := range host.Numbers(w.Cluster) {
+		p := w.peers[node]
+		if p == nil || p.writes == 0 || w.isDead(p) {
+			continue
+		}
+		if err := compareThreshold(w.Cluster, p.Block); err != nil {
+			w.LogToKernel(fmt.Sprintf("no heartbeat can start on %s: %v", w.Volume.Superblock().Device, err))
+			return err
+		}
+	}
+	return nil
+}
+
+// ProbeThresholds fails if a start on the volume would, because a live node has another threshold. It writes nothing.
+// It waits only if a block has another threshold, and then at most for [liveness.QuietTime].
+func ProbeThresholds(ctx context.Context, m host.Machine, c *cluster.Cluster, v host.Volume) error {
+	var region liveness.Region
+	me, nodes, began := c.Local().Number, host.Numbers(c), m.Now()
+	for range m.Every(ctx, watch.QuickPause) {
+		blocks, err := v.Heartbeats(slices.Max(nodes) + 1)
+		if err != nil {
+			return err
+		}
+		region.Observe(me, blocks, m.Now(), m.Now())
+		undecided := false
+		for _, node := range nodes {
+			b := region.Blocks[node]
+			mismatch := compareThreshold(c, b.Slot)
+			if mismatch == nil || node == me || b.Generation == 0 {
+				continue
+			}
+			if b.Beating() {
+				return mismatch
+			}
+			undecided = true
+		}
+		if !undecided || m.Since(began) >= liveness.QuietTime {
+			return nil
+		}
+	}
+	return ctx.Err()
+}
+
+// compareThreshold fails if the writer of a block has another threshold. The two nodes could never connect, so neither could
+// mount or join a lock domain. The node with the lower value would also take over the other's locks during a short pause.
+func compareThreshold(c *cluster.Cluster, block volume.Slot) error {
+	ours, theirs := c.Timing.DeadThreshold, int(block.DeadTime/liveness.Interval)
+	written := uint32(int64(ours) * liveness.Interval.Milliseconds()) // a huge value overflows in the block too
+	if theirs == 0 || uint32(block.DeadTime.Milliseconds()) == written {
+		return nil
+	}
+	return fmt.Errorf("O2CB_HEARTBEAT_THRESHOLD is %d on %s and %d here, so the nodes cannot connect; "+
+		"to use its value, type: o2cb_ctl configure --no-start --heartbeat-threshold %[1]d && o2cb_ctl offline && o2cb_ctl online %[4]s",
+		theirs, host.Name(c, block.Number), ours, c.Name)
+}
