@@ -15,22 +15,32 @@ import (
 type safeguard struct {
 	never          string // what must never happen
 	file, old, new string // the file is in internal/fencing
-	test, finds    string
+	test, finds    string // a test in internal/fencing begins with its package
 }
 
 var safeguards = []safeguard{
 	{"a cleared heartbeat counts as an unmount", "join/reboot.go",
-		"return t.own.Cleared() || ", "return ", "QuickReboot.*", "counts its last boot as alive"},
+		"return t.own.Cleared() || ", "return ", `QuickReboot\w*`, "counts its last boot as alive"},
 	{"a node returns before the survivors have read its cleared blocks", "join/reboot.go",
-		"c.writes[peer.Number] < proofWrites", "c.ended.IsZero()", "QuickReboot.*", "counts its last boot as alive"},
+		"c.writes[peer.Number] < proofWrites", "false", "join.RecoveryIsAwaited", "the wait ends in second"},
+	{"a survivor's second heartbeat counts as proof that it has read a cleared block", "join/reboot.go",
+		"proofWrites = 3", "proofWrites = 2", "join.RecoveryIsAwaited", "the wait ends in second"},
+	{"cleared blocks count as proof of a recovery", "join/reboot.go",
+		"case endSeen:", "case endSeen:\n\t\t\tcontinue", "QuickRebootWithLateDisk", "counts its last boot as alive"},
+	{"a block is cleared although its generation has changed", "join/join.go",
+		"return unchanged", "return unchanged || true", "join.OwnBlockAfterCrash", "a_new_generation"},
+	{"a remembered node is not awaited although it has a key", "join/watch.go",
+		" && keys.HasNoKey(w.Machine, w.Cluster, w.Device, p.number)", "", "join.WaitBeforeStart", "remembered_with_a_key"},
+	{"a node obeys a notice of expiry before its heartbeat has hung for the dead time", "selfreset/expired.go",
+		">= v.Cluster.Timing.DeadTime()", ">= 0", "selfreset.ExpiryNotice", "hung for less"},
 	{"a heartbeat is ended without a promise", "watchdog/promise.go",
-		"p.timeout != 0 && !beat.After", "!beat.After", "NeverEarly", "running node"},
+		"p.timeout != 0 && !beat.After", "!beat.After", "watchdog.NeverEarly", "running node"},
 	{"a heartbeat is ended before the promised time", "watchdog/promise.go",
 		"slower(p.timeout + grace)", "p.timeout - grace", "WatchdogCable", "although it runs"},
 	{"the promised time ignores a slow clock", "watchdog/promise.go",
-		"slower(p.timeout + grace)", "p.timeout + grace", "NeverEarly", "running node"},
+		"slower(p.timeout + grace)", "p.timeout + grace", "watchdog.NeverEarly", "running node"},
 	{"a promise counts after it has lapsed", "watchdog/promise.go",
-		"!beat.After(p.made.Add(lapse)) && ", "", "NeverEarly", "running node"},
+		"!beat.After(p.made.Add(lapse)) && ", "", "watchdog.NeverEarly", "running node"},
 	{"a heartbeat is ended while a disk accepts its node", "keys/watchdog.go",
 		"!o.protected() || keyOf(o.keys, node) != 0", "keyOf(o.keys, node) != 0", "WatchdogLostReservation", "accepts its writes"},
 	{"a heartbeat is ended by a node that lacks a disk of its victim", "keys/watchdog.go",
@@ -72,7 +82,7 @@ var safeguards = []safeguard{
 		"safe == nil {", "true {", "WatchdogLateNote", "overwrites a later heartbeat"},
 }
 
-// TestSafeguards takes each safeguard out, and fails unless a simulation notices. That compiles for minutes, so without
+// TestSafeguards takes each safeguard out, and fails unless a test notices. That compiles for minutes, so without
 // O2CB_SOAK it only checks that the list is up to date.
 func TestSafeguards(t *testing.T) {
 	for _, s := range safeguards {
@@ -90,14 +100,14 @@ func TestSafeguards(t *testing.T) {
 			if os.WriteFile(changed, []byte(strings.Replace(string(source), s.old, s.new, 1)), 0o644) != nil || os.WriteFile(overlay, text, 0o644) != nil {
 				t.Fatal("cannot write the overlay")
 			}
-			pkg := "."
-			if s.test == "NeverEarly" {
-				pkg = "../internal/fencing/watchdog"
+			pkg, test := ".", s.test
+			if folder, name, found := strings.Cut(s.test, "."); found {
+				pkg, test = "../internal/fencing/"+folder, name
 			}
-			cmd := exec.CommandContext(t.Context(), "go", "test", "-overlay", overlay, "-vet=off", "-count=1", "-failfast", "-run", "^Test"+s.test+"$", pkg)
+			cmd := exec.CommandContext(t.Context(), "go", "test", "-overlay", overlay, "-vet=off", "-count=1", "-failfast", "-run", "^Test"+test+"$", pkg)
 			cmd.Env = append(os.Environ(), "O2CB_SOAK=3")
 			if out, err := cmd.CombinedOutput(); err == nil || !strings.Contains(string(out), s.finds) {
-				t.Errorf("Test%s does not say %q: %v\n%.2000s", s.test, s.finds, err, out)
+				t.Errorf("Test%s does not say %q: %v\n%.2000s", test, s.finds, err, out)
 			}
 		})
 	}

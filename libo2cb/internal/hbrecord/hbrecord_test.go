@@ -3,8 +3,10 @@
 package hbrecord
 
 import (
+	"errors"
 	"fmt"
 	"os"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -55,4 +57,30 @@ func TestDamagedRecord(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestRecordMatchesOnlyItsHeartbeat(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := Started(t.TempDir())
+		block, torn := volume.Slot{Number: 2, Valid: true, Generation: 7}, volume.Slot{Number: 3, Generation: 9}
+		if err := errors.Join(s.Save("R", Record{Block: block}), s.Save("R", Record{Block: torn})); err != nil || !s.Has(block, 0) {
+			t.Fatalf("the record is lost, or %v", err)
+		}
+		for name, b := range map[string]volume.Slot{
+			"another generation": {Number: 2, Valid: true, Generation: 8},
+			"another node":       {Number: 12, Valid: true, Generation: 7},
+			"a torn block":       torn,
+		} {
+			if s.Has(b, 0) || s.HasGeneration(b) {
+				t.Errorf("%s matches", name)
+			}
+		}
+	})
+}
+
+// A clone of the machine has its /var, and must not take the heartbeats of the original for its own.
+func TestOnlyEndedSurvivesReboot(t *testing.T) {
+	if !strings.HasPrefix(string(Started("/")), "/run/") || !strings.HasPrefix(string(Ended("/")), "/var/lib/") {
+		t.Errorf("the stores are %s and %s", Started("/"), Ended("/"))
+	}
 }
