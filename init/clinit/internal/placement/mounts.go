@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/member"
@@ -77,8 +78,11 @@ func (p *Placement) mountObstacle(name string) (first member.Obstacle) {
 			o = member.Unmounted(path, p.Node)
 		case otherVolume || sameUUID && own.Folder != theirs.Folder:
 			o.What = fmt.Sprintf("%s is %s on %s, but %s on %s", path, own, p.Node, theirs, owner)
+			// After a rename on one node, the others show the same folder as deleted.
+			maybeRenamed := strings.HasSuffix(own.Folder, "//deleted") || strings.HasSuffix(theirs.Folder, "//deleted")
 			// A bind mount that the group does not name may be meant to differ.
-			o.Certain = watched && (otherVolume || !needsAll) && !p.IsGuest(name)
+			wrongFolder := !needsAll && !maybeRenamed
+			o.Certain = watched && (otherVolume || wrongFolder) && !p.IsGuest(name)
 			if !hasOwner {
 				o.Fix += "; if " + p.Node + " is right, type there: clinit clear " + name
 			}
