@@ -52,7 +52,7 @@ func (d *domain) join() error {
 	if !is {
 		return &os.PathError{Op: "join", Path: mount, Err: errors.New("not a dlmfs (o2cb_ctl load)")}
 	}
-	err = dlmfs.Retry(func() error { return unix.Mkdir(d.dir, 0o755) })
+	err = dlmfs.RetryJoin(func() error { return unix.Mkdir(d.dir, 0o755) })
 	if err != nil && !errors.Is(err, unix.EEXIST) {
 		return &os.PathError{Op: "mkdir", Path: d.dir, Err: err}
 	}

@@ -140,7 +140,7 @@ func makeDomain(root int, domain string, singleNode bool) error {
 	if singleNode {
 		return dlmfs.Retry(func() error { return unix.Mkdirat(root, domain, 0o700) })
 	}
-	return dlmfs.MakeDomain(root, domain)
+	return dlmfs.RetryJoin(func() error { return dlmfs.MakeDomain(root, domain) })
 }
 
 // openRoot opens the mount point and checks it with checkRoot.
