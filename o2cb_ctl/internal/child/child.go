@@ -18,6 +18,9 @@ import (
 	"syscall"
 	"time"
 
+	"golang.org/x/sys/unix"
+
+	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/internal/reexec"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/admission"
@@ -61,7 +64,7 @@ func ask[Answer any](ctx context.Context, doing, name, root string, args []strin
 }
 
 // startRegions is the job that starts regions. A process that is killed while the kernel starts a region
-// leaves one that only a reboot removes. So the job has its own session, and finishes even if the command is killed.
+// leaves one that only a reboot removes. So the job has its own session, and outlives a command that is killed.
 const startRegions = "o2cb_ctl start-regions"
 
 // startRequest is the input of the job.
@@ -91,6 +94,10 @@ func init() {
 		if err := json.NewDecoder(os.Stdin).Decode(&r); err != nil {
 			return fmt.Errorf("read what is to be started: %w", err)
 		}
+		// Only the caller would drop the reference of a local region. A global heartbeat does not count its users.
+		if !r.All {
+			ctx = cancelWithReader(ctx, unix.Stdout)
+		}
 		out := json.NewEncoder(os.Stdout)
 		var mu sync.Mutex
 		send := func(reply startReply) error {
@@ -101,6 +108,20 @@ func init() {
 		results, err := startHere(ctx, r, send)
 		return send(startReply{Results: results, Done: true, Failure: reexec.Describe(err, Reasons()...)})
 	})
+}
+
+// cancelWithReader returns a context that ends when a pipe has lost its reader. A failed write would show that too, but
+// the last waits of a start write nothing.
+func cancelWithReader(ctx context.Context, pipe int) context.Context {
+	ctx, cancel := context.WithCancel(ctx)
+	go func() {
+		// Without any requested event, poll(2) waits for POLLERR.
+		_, err := patience.Uninterrupted(func() (int, error) { return unix.Poll([]unix.PollFd{{Fd: int32(pipe)}}, -1) })
+		if err == nil {
+			cancel()
+		}
+	}()
+	return ctx
 }
 
 // startHere starts regions in this process.

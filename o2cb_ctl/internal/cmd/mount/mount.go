@@ -13,12 +13,16 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"syscall"
 	"time"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/internal/blockdev"
 	"github.com/o2cb-go/o2cb/internal/dlmfs"
@@ -76,6 +80,7 @@ func Run(ctx context.Context, args []string, std cli.Streams) int {
 	}
 	ctx, stop := cli.CatchSignals(ctx)
 	defer stop()
+	endWithParent()
 	device := libo2cb.DeviceTarget(l.device).Device
 	folder, _ := filepath.Abs(l.folder)
 	point := latemount.MountPoint{Root: "/", Path: fstab.Resolve("/", folder, nil)}
@@ -114,6 +119,15 @@ func Run(ctx context.Context, args []string, std cli.Streams) int {
 	return status
 }
 
+// endWithParent asks the kernel for SIGTERM when mount(8) ends. A caller with a time limit often kills only that
+// process, and does not expect a mount a minute later. Any other parent, such as a shell, may end first on purpose.
+func endWithParent() {
+	if name, _ := os.ReadFile(fmt.Sprintf("/proc/%d/comm", os.Getppid())); string(name) == "mount\n" {
+		runtime.LockOSThread() // the request would end with its thread
+		_ = unix.Prctl(unix.PR_SET_PDEATHSIG, uintptr(unix.SIGTERM), 0, 0, 0)
+	}
+}
+
 // isTransient reports whether the checks could not be made, so that a late mount may make them again. Any
 // other error is a refusal. Its cause may only seem to go away, as when an unknown node is paused.
 func isTransient(err error) bool {
@@ -145,6 +159,9 @@ func fenceFirst(ctx context.Context, device string, confirm bool, stderr io.Writ
 // starts it, because only a node that writes heartbeats is seen by a machine that mounts at the
 // same moment. The original program then counts itself as a second user of that heartbeat, and
 // release removes the first.
+//
+// admit also becomes a user of a heartbeat that already exists. That one may still be starting, or may be about to
+// stop. The original program would then start it again without any check or wait.
 func admit(ctx context.Context, device string, stderr io.Writer) (release func() error, err error) {
 	unexplained := time.AfterFunc(longWait, func() {
 		cli.Printf(stderr, "%s: still checking that no other machine uses %s; this can take two minutes for a fresh copy of a volume, or after a crash with watchdog fencing or a wrong clock\n", Name, device)
@@ -168,13 +185,6 @@ func admit(ctx context.Context, device string, stderr io.Writer) (release func()
 		if err := dlmfs.AwaitStarted(ctx, "/"); err != nil {
 			return nil, err
 		}
-	}
-	running, err := m.Heartbeats()
-	if err != nil {
-		return nil, err
-	}
-	runs := slices.ContainsFunc(running, func(h libo2cb.Heartbeat) bool { return h.Region == v.UUID && h.Device != "" })
-	if runs || v.GlobalHeartbeat {
 		return nothing, child.CheckHeartbeat(ctx, "/", device)
 	}
 	started, err := m.StartHeartbeat(ctx, device, nil)
@@ -185,7 +195,7 @@ func admit(ctx context.Context, device string, stderr io.Writer) (release func()
 		_, _, err := m.StopHeartbeat(context.WithoutCancel(ctx), v.UUID)
 		return err
 	}
-	if !started.Started { // another process was faster, and may not have checked
+	if !started.Started { // another process has started it, and may not have checked
 		if err := child.CheckHeartbeat(ctx, "/", device); err != nil {
 			return nil, errors.Join(err, release())
 		}
