@@ -87,6 +87,7 @@ func TestPlainBoots(t *testing.T) {
 		w.timedShutdown("shutdown, eight volumes", b)
 		w.timedBoot("boot, eight volumes", 8, b)
 		w.Log(w.do(b, "! dmesg | grep 'o2cb: waiting' && systemd-analyze blame | head -n 14"))
+		w.stopAndStart(b)
 		w.do(b, `fstab 0; echo "${D[1]} /v1 ocfs2 _netdev,noauto,x-systemd.automount 0 0" >>/etc/fstab
 			systemd-run -q -p DefaultDependencies=no sh -c 'cd /v0; exec sleep 999'`)
 		w.timedShutdown("shutdown with a busy volume", b)
@@ -104,6 +105,29 @@ func TestPlainBoots(t *testing.T) {
 		}
 		w.event("mount -a, seven more volumes", b, "mount -a")
 	})
+}
+
+// TestPlainStockKernel measures the stop and the shutdown with Debian's kernel. Unlike User Mode Linux it has debugfs, so
+// an unmount need not watch the disks. alpha runs without an init, because the emulator is slow.
+func TestPlainStockKernel(t *testing.T) {
+	rig.Soak(t)
+	playTwins(t, 2, 8, func(w *twin) {
+		a, b := w.a, w.b
+		w.do(b, "fstab {0..7}")
+		w.cut(b)
+		w.do(a, `for d in "${D[@]}"; do format $d || exit; done; fstab {0..7}; /etc/init.d/o2cb start && mount -aF`)
+		w.timedBoot("boot, eight volumes", 8, b)
+		w.do(b, "test -e /sys/kernel/debug/o2hb/livenodes")
+		w.stopAndStart(b)
+		w.timedShutdown("shutdown, eight volumes", b)
+	}, lab.QEMU())
+}
+
+// stopAndStart compares the service ocfs2 on a node that has mounted eight volumes.
+func (w *twin) stopAndStart(n *lab.Node) {
+	w.event("ocfs2 stop, eight volumes", n, "systemctl stop ocfs2")
+	time.Sleep(4 * time.Second) // the other node sees that the heartbeats have ended
+	w.event("ocfs2 start, eight volumes", n, "systemctl start ocfs2")
 }
 
 // eightVolumes makes the volumes, puts them into fstab, and switches both machines off.

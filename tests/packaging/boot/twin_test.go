@@ -67,12 +67,12 @@ type twinRow struct {
 
 // playTwins runs a script on both sides, and compares them. Each event must succeed with our package. If it succeeds
 // with the C tools too, it must leave the same state. The times are only logged.
-func playTwins(t *testing.T, nodes, disks int, script func(*twin)) {
+func playTwins(t *testing.T, nodes, disks int, script func(*twin), more ...lab.Option) {
 	theirs, ours := &twin{}, &twin{ours: true}
 	for name, side := range map[string]*twin{"C": theirs, "ours": ours} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			side.start(t, nodes, disks)
+			side.start(t, nodes, disks, more...)
 			script(side)
 		})
 	}
@@ -88,13 +88,13 @@ func playTwins(t *testing.T, nodes, disks int, script func(*twin)) {
 }
 
 // start installs the packages. The machines then run without an init.
-func (w *twin) start(t *testing.T, nodes, disks int) {
+func (w *twin) start(t *testing.T, nodes, disks int, more ...lab.Option) {
 	options := []lab.Option{lab.Nodes(nodes), lab.Names([]string{"alpha", "beta"}[:nodes]...), lab.Memory("768M"), lab.KeepRoot("384M"),
 		lab.BootLimit(patience), lab.RunLimit(patience)}
 	for i := range disks {
 		options = append(options, lab.Disk(fmt.Sprint("d", i), "56M"))
 	}
-	c := lab.Start(t, options...)
+	c := lab.Start(t, append(options, more...)...)
 	if w.T, w.a = t, c.Node(0); nodes > 1 {
 		w.b = c.Node(1)
 	}
