@@ -20,12 +20,17 @@ func ListJobs(limit time.Duration) ([]byte, error) {
 // for a restart before version 244, which lacks RestartKillSignal. It does so after a slow start before version 246,
 // which lacks TimeoutStartFailureMode.
 func WillRestart(unit string, jobs []byte) bool {
+	action, state := JobOf(unit, jobs)
+	startTimedOut := action == "start" && state == "running" // a start that follows a stop is waiting
+	return action == "restart" || startTimedOut
+}
+
+// JobOf finds the job of a unit in the output of ListJobs. The state is "waiting", "running", or "" without a job.
+func JobOf(unit string, jobs []byte) (action, state string) {
 	for line := range strings.Lines(string(jobs)) {
 		if fields := strings.Fields(line); len(fields) >= 4 && fields[1] == unit {
-			job, state := fields[2], fields[3]
-			startTimedOut := job == "start" && state == "running" // a start that follows a stop is waiting
-			return job == "restart" || startTimedOut
+			return fields[2], fields[3]
 		}
 	}
-	return false
+	return "", ""
 }

@@ -67,6 +67,8 @@ func (p *prerequisites) missing(ctx context.Context, lines []fstab.Line, l fstab
 		return p.failed(err, diskReadable), nil
 	case v == nil:
 		return latemount.Wait{Reason: latemount.DiskAbsent, Event: "its disk arrives"}, err
+	case v.Stack != stack.Label && hasWaitingJob(l):
+		return until(unitsStarted), nil
 	case v.Stack != stack.Label:
 		return latemount.Wait{}, nil
 	}
@@ -76,6 +78,9 @@ func (p *prerequisites) missing(ctx context.Context, lines []fstab.Line, l fstab
 		return p.failed(err, diskReadable), nil
 	}
 	p.users.observe(before)
+	if st.Online && hasWaitingJob(l) {
+		return until(unitsStarted), nil
+	}
 	var wait latemount.Wait
 	self := -1
 	if st.Online {
@@ -96,7 +101,11 @@ func (p *prerequisites) missing(ctx context.Context, lines []fstab.Line, l fstab
 	return latemount.Wait{Reason: latemount.ClusterOffline, Event: "the cluster is online"}, nil
 }
 
-const diskReadable = "its disk can be read"
+const (
+	diskReadable = "its disk can be read"
+	// An attempt before this event would wait for systemd's job, and a stop of the service would wait for the attempt.
+	unitsStarted = "systemd has started the units that it needs"
+)
 
 func localNode(c *libo2cb.ClusterStatus) libo2cb.NodeStatus {
 	return c.Nodes[slices.IndexFunc(c.Nodes, func(node libo2cb.NodeStatus) bool { return node.Local })]

@@ -33,15 +33,19 @@ func mountRounds(root string, lines []fstab.Line) (rounds [][]fstab.Line) {
 	return rounds
 }
 
-// printRounds prints a line for each round, with its mount points as fstab spells them.
+// printRounds prints a line for each round, with its mount points.
 func printRounds(w io.Writer, rounds [][]fstab.Line) {
 	for _, round := range rounds {
-		var targets []string
-		for _, l := range round {
-			targets = append(targets, strings.Split(l.String(), " ")[1])
-		}
-		fmt.Fprintln(w, strings.Join(targets, " "))
+		fmt.Fprintln(w, strings.Join(escapedTargets(round), " "))
 	}
+}
+
+// escapedTargets returns the mount points of some lines as fstab spells them.
+func escapedTargets(lines []fstab.Line) (targets []string) {
+	for _, l := range lines {
+		targets = append(targets, strings.Split(l.String(), " ")[1])
+	}
+	return targets
 }
 
 func needsOrder(root string, a, b fstab.Line) bool {
