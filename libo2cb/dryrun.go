@@ -115,7 +115,7 @@ func (d *DryRun) StopHeartbeat(ctx context.Context, target string) (Heartbeat, e
 	if err != nil {
 		return Heartbeat{}, fmt.Errorf("stop heartbeat on %s: %w", target, err)
 	}
-	name, err := RegionOf(target)
+	name, err := m.regionToStop(target)
 	if err != nil {
 		return Heartbeat{}, fmt.Errorf("stop heartbeat: %w", err)
 	}
@@ -154,7 +154,7 @@ func (m *Manager) checkRegionUnused(ctx context.Context, have *cluster.Cluster, 
 	}
 	if len(users.Domains) > 0 {
 		remaining := slices.DeleteFunc(slices.Clone(have.Regions), func(o cluster.Region) bool { return o.Name == r.Name || o.Device == "" })
-		dependents := overlap.Find(ctx, m.root, have.Nodes, r, remaining).Dependents(remaining)
+		dependents := overlap.Find(ctx, m.root, have.Nodes, r, remaining, overlap.LowerFirst).Dependents(remaining)
 		if len(remaining) == 0 || len(dependents) > 0 {
 			in.Domains = users.Domains
 		}

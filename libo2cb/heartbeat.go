@@ -6,10 +6,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"golang.org/x/sys/unix"
 
+	"github.com/o2cb-go/o2cb/internal/blockdev"
 	"github.com/o2cb-go/o2cb/internal/procfs"
 	"github.com/o2cb-go/o2cb/libo2cb/configfs"
 	"github.com/o2cb-go/o2cb/libo2cb/heartbeat"
@@ -78,7 +80,7 @@ func (m *Manager) Keeper() (*heartbeat.Keeper, error) {
 
 // StopHeartbeat removes one user of a region, and stops the region when no user remains. The target
 // is a device or a volume's UUID. The result stopped reports whether the region is gone.
-// StopHeartbeat needs root.
+// The device need not hold that volume any more. StopHeartbeat needs root.
 //
 // While the region's volume is mounted, the kernel refuses with EBUSY and the user remains. The
 // kernel does not protect dlmfs lock domains in this way, so other nodes would get the locks that
@@ -95,12 +97,32 @@ func (m *Manager) StopHeartbeat(ctx context.Context, target string) (region stri
 	if err != nil {
 		return "", false, fmt.Errorf("stop heartbeat on %s: %w", target, err)
 	}
-	region, err = RegionOf(target)
+	region, err = m.regionToStop(target)
 	if err != nil {
 		return "", false, fmt.Errorf("stop heartbeat: %w", err)
 	}
 	stopped, err = keeper.Stop(ctx, name, region, heartbeat.Persistent)
 	return region, stopped, err
+}
+
+// regionToStop is [RegionOf], but also finds the region that still runs on an overwritten or failed device.
+func (m *Manager) regionToStop(target string) (string, error) {
+	region, err := RegionOf(target)
+	device := targetOf(target).Device
+	if device == "" {
+		return region, err
+	}
+	running, _ := m.Heartbeats() // the stop reports such an error
+	if slices.ContainsFunc(running, func(h Heartbeat) bool { return h.Region == region }) {
+		return region, nil
+	}
+	number := blockdev.ByPath(device).Number()
+	for _, h := range running {
+		if number != "" && h.Device != "" && blockdev.ByName(m.root, h.Device).Number() == number {
+			return h.Region, nil
+		}
+	}
+	return region, err
 }
 
 // Heartbeats returns the running regions and the number of users of each. The list is empty if

@@ -6,3 +6,6 @@ package semaphore
 
 // stat is IPC_STAT. include/uapi/linux/ipc.h.
 const stat = 2
+
+// setStat is IPC_SET.
+const setStat = 1

@@ -208,7 +208,13 @@ func (e *examination) heartbeat(context.Context) []Result {
 	if len(c.Regions) == 0 {
 		return []Result{passed(check, "none runs yet: the first mount starts one")}
 	}
-	return orOK(regionProblems(c), check, fmt.Sprintf("%d running", len(c.Regions)))
+	results := orOK(regionProblems(c), check, fmt.Sprintf("%d running", len(c.Regions)))
+	for _, r := range c.Regions {
+		if r.Kept != "" {
+			results = append(results, passed(check, r.Kept+"; see HEARTBEAT in o2cb(7)"))
+		}
+	}
+	return results
 }
 
 // mounts warns if mount(8) does not run our mount.ocfs2.

@@ -32,7 +32,8 @@ func (r *candidate) awaitArmed(ctx context.Context, root string, c *cluster.Clus
 		return nil
 	}
 	// Without this record, the mount of a fresh snapshot waits for the dead time.
-	_ = hbrecord.Started(root).Save(r.volume.UUID, hbrecord.Record{Block: steady}, c.Regions...)
+	records := hbrecord.Started(root)
+	_ = records.Save(r.volume.UUID, hbrecord.Record{Block: steady, Source: records.FindSource(r.volume.UUID, before)}, c.Regions...)
 	// Counting the readings leaves out the time in which the disk hangs.
 	for range c.Timing.DeadTime() / armPoll {
 		if err := patience.Sleep(ctx, armPoll); err != nil {

@@ -63,6 +63,9 @@ type Keeper struct {
 	// Notify, if not nil, gets a message when a start has to wait for another node, or has fenced
 	// one. Several goroutines may call it at once. Set it before the first call.
 	Notify func(message string)
+	// Domains, if not nil, reports whether this node has joined a lock domain, and whether a process uses one. It only saves
+	// work: without it, the Keeper assumes a domain and asks vacate about its users. Set it before the first call.
+	Domains func(ctx context.Context) (joined, used bool)
 
 	kernel Kernel
 	vacate func(ctx context.Context) error
@@ -72,7 +75,7 @@ type Keeper struct {
 	share, exclude Guard // nil for none
 
 	// findOverlap is overlap.Find, or nil on a node without lock domains.
-	findOverlap func(context.Context, string, []cluster.Node, cluster.Region, []cluster.Region) overlap.Alternatives
+	findOverlap func(context.Context, string, []cluster.Node, cluster.Region, []cluster.Region, overlap.Rule) overlap.Comparison
 }
 
 // New returns a Keeper for the clusters of kernel.

@@ -7,7 +7,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -15,6 +14,7 @@ import (
 	"github.com/o2cb-go/o2cb/internal/procfs"
 	"github.com/o2cb-go/o2cb/internal/semaphore"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/kept"
 )
 
 // Lifetime determines what happens to a reference when the process that took it exits.
@@ -76,7 +76,7 @@ type set struct {
 }
 
 // setKey is the key under which all programs find the set of a region.
-func setKey(region string) int32 { return int32(crc32.ChecksumIEEE([]byte(region))) }
+func setKey(region string) int32 { return kept.SetKey(region) }
 
 // lockTimeout returns the longest wait for the mutex of a region.
 func (k *Keeper) lockTimeout(clusterName string) time.Duration {

@@ -202,8 +202,8 @@ func TestStopOneOfSeveralWithDomain(t *testing.T) {
 		t.Errorf("beside an unreadable region: %v", err)
 	}
 	wantReferences(t, region, 1)
-	keeper.findOverlap = func(context.Context, string, []cluster.Node, cluster.Region, []cluster.Region) overlap.Alternatives {
-		return overlap.Alternatives{"other": {"other"}}
+	keeper.findOverlap = func(context.Context, string, []cluster.Node, cluster.Region, []cluster.Region, overlap.Rule) overlap.Comparison {
+		return alternatives("other")
 	}
 	if stopped, err := keeper.Stop(t.Context(), "web", region, Persistent); !stopped || err != nil || asked != 2 {
 		t.Errorf("beside a shared region: %t, %v, asked %d times", stopped, err, asked)
@@ -216,11 +216,11 @@ func TestStopAfterAlternativeHasStopped(t *testing.T) {
 		kernel, region := started(t, 1)
 		kernel.cluster.Regions = append(kernel.cluster.Regions, cluster.Region{Name: "second", Device: "sdb"}, cluster.Region{Name: third, Device: "sdc"})
 		keeper := New(kernel, inUse(t, region, new(int)))
-		keeper.findOverlap = func(context.Context, string, []cluster.Node, cluster.Region, []cluster.Region) overlap.Alternatives {
+		keeper.findOverlap = func(context.Context, string, []cluster.Node, cluster.Region, []cluster.Region, overlap.Rule) overlap.Comparison {
 			if kernel.RemoveRegion("web", "second") == nil {
-				return overlap.Alternatives{"other": {"second"}}
+				return alternatives("second")
 			}
-			return overlap.Alternatives{"other": {"shared"}}
+			return alternatives("shared")
 		}
 		if stopped, err := keeper.Stop(t.Context(), "web", region, Persistent); stopped != (third == "shared") {
 			t.Errorf("beside a %s region: %t, %v", third, stopped, err)
@@ -239,4 +239,9 @@ func TestStartCancelledWithDomain(t *testing.T) {
 	if !errors.Is(err, context.Canceled) || !errors.Is(err, unix.EBUSY) || asked != 1 || kernel.regions() != 1 {
 		t.Errorf("%v, asked %d times, %d regions", err, asked, kernel.regions())
 	}
+}
+
+// alternatives returns a comparison in which the other node finds this one in the given regions.
+func alternatives(regions ...string) overlap.Comparison {
+	return overlap.Comparison{Alternatives: map[string][]string{"other": regions}}
 }

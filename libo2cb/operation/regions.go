@@ -12,6 +12,7 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/configfs"
 	"github.com/o2cb-go/o2cb/libo2cb/heartbeat"
 	"github.com/o2cb-go/o2cb/libo2cb/peers"
+	"github.com/o2cb-go/o2cb/libo2cb/usage"
 )
 
 // ErrRegionShared means that a region keeps running because it has further references. In global mode it should
@@ -121,6 +122,10 @@ func (r *Runner) Keeper(kernel *configfs.FS, name string) *heartbeat.Keeper {
 	k := heartbeat.New(kernel, func(ctx context.Context) error { return r.Vacate(ctx, name) })
 	k.Warn = func(err error) { r.Log.Warn(err) }
 	k.Notify = func(message string) { r.Log.Warn(message) }
+	k.Domains = func(ctx context.Context) (joined, used bool) {
+		domains, _, err := r.Users.Look(ctx)
+		return err != nil || len(domains) > 0, slices.ContainsFunc(domains, usage.Domain.Used)
+	}
 	guard := func(lock func(context.Context) (context.Context, func(), error)) heartbeat.Guard {
 		return func(ctx context.Context) (func(), error) {
 			_, unlock, err := lock(ctx)

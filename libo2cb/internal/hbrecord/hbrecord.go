@@ -15,6 +15,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/o2cb-go/o2cb/internal/patience"
@@ -35,6 +36,9 @@ const (
 type Record struct {
 	Block  volume.Slot
 	Silent time.Duration
+	Source string `json:",omitempty"` // see FindSource
+
+	region string // set by load
 }
 
 // Store is a directory with at most one record for each region and node.
@@ -103,7 +107,7 @@ func (s Store) load(node int) []Record {
 			if filepath.Ext(e.Name()) != suffix(node) {
 				continue
 			}
-			var r Record
+			r := Record{region: strings.TrimSuffix(e.Name(), suffix(node))}
 			text, _ := os.ReadFile(filepath.Join(string(s), e.Name()))
 			if json.Unmarshal(text, &r) == nil && r.Block.Valid {
 				all = append(all, r)

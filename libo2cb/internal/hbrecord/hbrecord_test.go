@@ -25,7 +25,7 @@ func TestRecordsDoNotPileUp(t *testing.T) {
 		for _, regions := range []int{1, maxRecords + 3} {
 			for i := range regions + 3 {
 				block.Generation++
-				if err := s.Save(fmt.Sprint(i%regions), Record{block, time.Minute}, cluster.Region{Name: "mounted"}); err != nil {
+				if err := s.Save(fmt.Sprint(i%regions), Record{Block: block, Silent: time.Minute}, cluster.Region{Name: "mounted"}); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -40,7 +40,7 @@ func TestRecordsDoNotPileUp(t *testing.T) {
 func TestDamagedRecord(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, block := Ended(t.TempDir()), volume.Slot{Number: 2, Valid: true, Generation: 1<<63 + 1, Sequence: 98}
-		if err := s.Save("R", Record{block, time.Minute}); err != nil {
+		if err := s.Save("R", Record{Block: block, Silent: time.Minute}); err != nil {
 			t.Fatal(err)
 		}
 		later := block

@@ -75,6 +75,12 @@ func (h history) state(node int) state {
 	return pending
 }
 
+// isGone reports whether a node is known to have left the region. A silent node may only be paused.
+func (h history) isGone(node int) bool {
+	declaredDead := len(h.liveNodes) > 0 || slices.Contains(h.expired, node)
+	return h.state(node) == silent && (h.blocks[node].Generation == 0 || declaredDead)
+}
+
 // usedLast reports whether a node is silent in the stopping region, and has used this one at least as recently. Only the
 // node's own clock can tell that, so it is never asked about a region in which the node is alive.
 func (h history) usedLast(node int, stopping history) bool {

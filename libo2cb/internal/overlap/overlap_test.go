@@ -3,6 +3,7 @@
 package overlap
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"testing"
@@ -16,10 +17,12 @@ import (
 
 // disk is a region with the block of one other node.
 type disk struct {
-	last                        uint64 // the time in the block; 0 if it was never written
-	writing, ended              bool
-	staleLive                   bool // the kernel has not seen the end yet
-	snapshot, hung, failed, bad bool
+	last                                   uint64 // the time in the block; 0 if it was never written
+	unmounted, restarting, fenced, expired bool
+	pauseAfter                             time.Duration // of the writing; 0 for never
+	writing, ended                         bool
+	staleLive                              bool // the kernel has not seen the end yet
+	snapshot, hung, failed, bad            bool
 }
 
 func (d disk) read(t *testing.T, node int, began time.Time, hasDebugFS bool) (reading, error) {
@@ -35,7 +38,19 @@ func (d disk) read(t *testing.T, node int, began time.Time, hasDebugFS bool) (re
 		b.Generation = 0
 	}
 	if d.writing {
-		b.Sequence += uint64(time.Since(began).Truncate(liveness.Interval).Seconds())
+		b.Sequence += uint64(min(time.Since(began), cmp.Or(d.pauseAfter, time.Hour)).Truncate(liveness.Interval).Seconds())
+	}
+	if d.restarting { // each heartbeat writes twice
+		b.Generation += uint64(time.Since(began) / (2 * liveness.Interval))
+	}
+	if d.fenced {
+		b.Fence.Generation = 7
+	}
+	if !d.unmounted && !d.ended {
+		r.mounted = []int{node}
+	}
+	if d.expired {
+		r.expired = []int{node}
 	}
 	if d.last != 0 {
 		r.blocks = map[int]volume.Slot{node: b}
@@ -47,6 +62,17 @@ func (d disk) read(t *testing.T, node int, began time.Time, hasDebugFS bool) (re
 		}
 	}
 	return r, nil
+}
+
+// compare plays a stop of the region A, beside B. The other node is beta, with the number 1.
+func compare(t *testing.T, q query, a, b disk, hasDebugFS bool) (found Comparison, needed bool, took time.Duration) {
+	synctest.Test(t, func(t *testing.T) {
+		q.Peers, q.Stopping, q.Remaining = map[string]int{"beta": 1}, cluster.Region{Name: "A"}, []cluster.Region{{Name: "B"}}
+		disks, began := map[string]disk{"A": a, "B": b}, time.Now()
+		found = q.watch(t.Context(), func(r cluster.Region) (reading, error) { return disks[r.Name].read(t, 1, began, hasDebugFS) })
+		took = time.Since(began)
+	})
+	return found, len(found.Dependents(q.Remaining)) > 0, took
 }
 
 func TestTwoNodes(t *testing.T) {
@@ -72,6 +98,11 @@ func TestTwoNodes(t *testing.T) {
 		"off, an equal snapshot":          {disk{last: 100, ended: true, snapshot: true}, left, false},
 		"off, beside a foreign snapshot":  {left, disk{last: 110, ended: true, snapshot: true}, true},
 		"crashed, beside private":         {crashed, disk{}, true},
+		"crashed, left the other earlier": {crashed, disk{last: 98, ended: true}, true},
+		"crashed there long before":       {crashed, disk{last: 90}, true},
+		"fenced with both":                {disk{last: 100, ended: true, fenced: true}, disk{last: 98, ended: true, fenced: true}, false},
+		"off, beside a damaged block":     {left, disk{last: 110, bad: true}, true},
+		"shared beside damaged":           {shared, disk{last: 100, writing: true, bad: true}, true},
 		"crashed with both":               {crashed, disk{last: 98}, false},
 		"crashed, two equal copies":       {disk{last: 100, snapshot: true}, disk{last: 100, snapshot: true}, true},
 		"crashed, older snapshot of copy": {disk{last: 50, snapshot: true}, disk{last: 100, snapshot: true}, false},
@@ -85,17 +116,15 @@ func TestTwoNodes(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			for _, hasDebugFS := range []bool{false, true} {
-				synctest.Test(t, func(t *testing.T) {
-					q := query{Peers: map[string]int{"beta": 1}, Stopping: cluster.Region{Name: "A"}, Remaining: []cluster.Region{{Name: "B"}}}
-					disks, began := map[string]disk{"A": c.stopping, "B": c.other}, time.Now()
-					found := q.watch(t.Context(), func(r cluster.Region) (reading, error) { return disks[r.Name].read(t, 1, began, hasDebugFS) })
-					if needed := len(found.Dependents(q.Remaining)) > 0; needed != c.needed {
-						t.Errorf("debugfs %t: needed is %t", hasDebugFS, needed)
+				for _, rule := range []Rule{AnyShared, OnlyMounted, LowerFirst} {
+					_, needed, took := compare(t, query{Rule: rule}, c.stopping, c.other, hasDebugFS)
+					if needed != c.needed {
+						t.Errorf("debugfs %t, rule %d: needed is %t", hasDebugFS, rule, needed)
 					}
-					if took := time.Since(began); hasDebugFS && !c.needed && took > 0 {
+					if hasDebugFS && !c.needed && took > 0 {
 						t.Errorf("a harmless stop waits for %v", took)
 					}
-				})
+				}
 			}
 		})
 	}
@@ -116,5 +145,100 @@ func TestThreeNodes(t *testing.T) {
 		if got := found.Dependents(q.Remaining[:count]); !slices.Equal(got, want) {
 			t.Errorf("%d regions remain: got %v, want %v", count, got, want)
 		}
+	}
+}
+
+// The other node has not mounted the remaining volume, so it may be stopping that region.
+func TestBothNodesStop(t *testing.T) {
+	bare := disk{last: 100, writing: true, unmounted: true}
+	paused := bare
+	paused.pauseAfter = MaxAge + 2*liveness.Interval
+	for name, c := range map[string]struct {
+		query           query
+		stopping, other disk
+		needed, waits   bool
+	}{
+		"no lock domain":        {query{Rule: AnyShared}, bare, bare, false, false},
+		"an unmount":            {query{Rule: OnlyMounted}, bare, bare, true, false},
+		"a hung disk":           {query{Rule: OnlyMounted}, disk{hung: true}, bare, true, false},
+		"a failed disk":         {query{Rule: OnlyMounted}, disk{failed: true}, bare, false, false},
+		"the other has chosen":  {query{Rule: OnlyMounted}, disk{last: 900, ended: true}, bare, false, false},
+		"the higher node":       {query{Rule: LowerFirst, Own: 2}, bare, bare, true, false},
+		"the lower node":        {query{Rule: LowerFirst}, bare, bare, false, true},
+		"the other node pauses": {query{Rule: LowerFirst}, bare, paused, true, true},
+	} {
+		for _, hasDebugFS := range []bool{false, true} {
+			_, needed, took := compare(t, c.query, c.stopping, c.other, hasDebugFS)
+			if needed != c.needed || took > 2*MaxAge != c.waits {
+				t.Errorf("%s, debugfs %t: needed is %t after %v", name, hasDebugFS, needed, took)
+			}
+		}
+	}
+}
+
+// The kernel counts a node as alive only after two changes of one heartbeat.
+func TestHeartbeatThatHasJustStarted(t *testing.T) {
+	shared := disk{last: 100, writing: true}
+	for _, other := range []disk{{last: 100, writing: true, pauseAfter: liveness.Interval}, {last: 100, writing: true, restarting: true}} {
+		if _, needed, _ := compare(t, query{}, shared, other, false); !needed {
+			t.Errorf("%+v replaces a shared region", other)
+		}
+	}
+}
+
+// Neither a damaged block nor the readings before an error count as signs of life.
+func TestDoubtfulReadings(t *testing.T) {
+	block := func(second uint64, valid bool) reading {
+		return reading{blocks: map[int]volume.Slot{1: {Sequence: second, Generation: 7, Valid: valid}}}
+	}
+	h := history{}.next(block(1, true), nil).next(block(2, true), nil)
+	if got := h.next(block(3, false), nil).next(block(4, true), nil).state(1); got != pending {
+		t.Errorf("after a damaged block: state %d", got)
+	}
+	if got := h.next(reading{}, errors.New("I/O error")).next(block(3, true), nil).state(1); got != pending {
+		t.Errorf("after an error: state %d", got)
+	}
+}
+
+func TestGone(t *testing.T) {
+	for name, c := range map[string]struct {
+		disk             disk
+		hasDebugFS, gone bool
+	}{
+		"alive":             {disk{last: 100, writing: true}, true, false},
+		"paused":            {disk{last: 100, staleLive: true}, true, false},
+		"paused or dead":    {disk{last: 100}, false, false},
+		"one write so far":  {disk{last: 100, writing: true, pauseAfter: liveness.Interval, expired: true}, false, false},
+		"unreadable":        {disk{failed: true}, true, false},
+		"dead":              {disk{last: 100}, true, true},
+		"recorded as dead":  {disk{last: 100, expired: true}, false, true},
+		"heartbeat stopped": {disk{last: 100, ended: true}, false, true},
+	} {
+		if found, _, _ := compare(t, query{}, c.disk, disk{}, c.hasDebugFS); slices.Contains(found.Gone, "beta") != c.gone {
+			t.Errorf("%s: %+v", name, found)
+		}
+	}
+}
+
+// Both volumes are clones, so only this node's record shows which is the snapshot.
+func TestKnownSource(t *testing.T) {
+	left, usedSince := disk{last: 100, ended: true, snapshot: true}, disk{last: 110, ended: true, snapshot: true}
+	for _, c := range []struct {
+		source   string
+		snapshot disk
+		needed   bool
+	}{{"B", left, false}, {"C", left, true}, {"B", usedSince, true}} {
+		if _, needed, _ := compare(t, query{Source: c.source}, c.snapshot, left, true); needed != c.needed {
+			t.Errorf("%+v: needed is %t", c, needed)
+		}
+	}
+}
+
+// Only LowerFirst lets the lower node choose, however long it has watched.
+func TestUnmountNeverChooses(t *testing.T) {
+	h := history{reading: reading{blocks: map[int]volume.Slot{1: {Generation: 7, Valid: true}}}, readings: 1}
+	h.writes[1] = graceWrites
+	if now, later := (query{Rule: OnlyMounted}).replaces(h, h, 1); now || later {
+		t.Errorf("now %t, later %t", now, later)
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/internal/debugfs"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/hbrecord"
 	"github.com/o2cb-go/o2cb/libo2cb/stack"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
@@ -20,6 +21,8 @@ type reading struct {
 	blocks    map[int]volume.Slot // by node
 	liveNodes []int               // according to the kernel; empty without debugfs
 	original  bool                // see isOriginal
+	mounted   []int               // the nodes in the slot map; empty if it cannot be read
+	expired   []int               // the nodes whose block is recorded as silent for the dead time; only for the stopping region
 }
 
 func (q query) read(region cluster.Region) (reading, error) {
@@ -27,6 +30,10 @@ func (q query) read(region cluster.Region) (reading, error) {
 	if err != nil {
 		return reading{}, err
 	}
+	return q.readDevice(path, region)
+}
+
+func (q query) readDevice(path string, region cluster.Region) (reading, error) {
 	device, err := volume.OpenDevice(path)
 	if err != nil {
 		return reading{}, err
@@ -45,9 +52,15 @@ func (q query) read(region cluster.Region) (reading, error) {
 		liveNodes: debugfs.Nodes(mount, "o2hb/"+region.Name+"/livenodes"),
 		original:  isOriginal(device, v),
 	}
+	if slots, err := volume.FindSlotMap(device); err == nil {
+		r.mounted, _ = slots.Nodes(device)
+	}
 	blocks, err := volume.ReadSlots(device, v.Area)
 	for _, b := range blocks {
 		r.blocks[b.Number] = b
+		if region == q.Stopping && len(r.liveNodes) == 0 && hbrecord.Ended(q.Root).Has(b, b.DeadTime) {
+			r.expired = append(r.expired, b.Number)
+		}
 	}
 	return r, err
 }

@@ -23,7 +23,7 @@ func TestUmountWithDebugfs(t *testing.T) {
 	rig.Soak(t)
 	t.Parallel()
 	s := newTwoVolumeSite(t, 0, lab.QEMU())
-	s.each(s.both, "mountpoint -q /sys/kernel/debug || mount -t debugfs none /sys/kernel/debug")
+	s.each(s.both, mountDebugfs)
 	s.unmountUnderLock()
 }
 
@@ -33,10 +33,8 @@ func (s *site) unmountUnderLock() {
 	unmount := func(folder string, running ...string) {
 		s.Helper()
 		s.step("umount " + folder)
-		got := s.run(s.a, "umount "+folder+"; sed s,^,/dev/, /sys/kernel/config/cluster/*/heartbeat/*/dev | sort")
-		if got != strings.Join(running, "\n") {
-			s.Fatalf("heartbeats run on %q, want %q", got, running)
-		}
+		s.run(s.a, "umount "+folder)
+		s.expectRunning(s.a, running...)
 		s.step("unmounted")
 	}
 	// A heartbeat that has stayed still counts its former mount as a user.
@@ -64,8 +62,17 @@ func (s *site) unmountUnderLock() {
 	s.run(s.b, "umount /srv")
 	s.b.PowerOff()
 	unmount("/srv", first, second)
-	unmount("/mnt", first)
+	s.expectKept(first)
+	s.step("the kept heartbeat ends with the lock")
+	s.run(s.a, "touch /tmp/release")
+	s.expectSuccess(holder)
+	s.awaitOnly(s.a)
+	rig.Await(s, s.a, "the end of the retries", "! pgrep -f '^o2cb-kept'", explain)
 	if rig.Soaking() {
+		s.run(s.a, mountFirst)
+		holder = holdDeployLock(s.a)
+		unmount("/srv", first, second)
+		unmount("/mnt", first)
 		s.step("a snapshot has a copy of the last heartbeat of node1")
 		s.run(s.a, s.copyFirstDisk()+"; yes | tunefs.ocfs2 --cloned-volume "+second+"; "+mountSecond+"; "+remountFirst)
 		unmount("/srv", first, second)

@@ -166,8 +166,8 @@ func newHeartbeatStop(env *front.Env) *cobra.Command {
 		Short: "Remove a user of a volume's heartbeat; the last one stops it",
 		Long: `stop removes one user, and stops the region when it has no user left. It refuses, and
 names the users, while the volume is mounted, or while a program has a lock domain open
-and no other region runs: without a heartbeat the other nodes would take over its
-locks. It first leaves lock domains that no program has open.
+and another node needs the region: without a common heartbeat that node would take over
+the locks. It first leaves lock domains that no program has open.
 
 With --all it stops all regions of a global heartbeat, unless a volume is mounted or a
 lock domain open.
@@ -197,8 +197,17 @@ Exit status:
 	return cmd
 }
 
+// stopTarget leaves a device as it is, because it may hold no volume any more.
+func stopTarget(ctx context.Context, env *front.Env, operand string) (string, error) {
+	target, err := libo2cb.ParseTarget(operand)
+	if err != nil {
+		return "", err
+	}
+	return child.Responding(ctx, target.Below(env.Root))
+}
+
 func stopHeartbeat(ctx context.Context, env *front.Env, target string) error {
-	region, err := env.RegionOf(ctx, target)
+	region, err := stopTarget(ctx, env, target)
 	if err != nil {
 		return fmt.Errorf("stop heartbeat: %w", err)
 	}
@@ -326,7 +335,7 @@ func previewHeartbeat(ctx context.Context, env *front.Env, args []string, stop, 
 	var err error
 	if stop {
 		preview, steps = would.StopHeartbeat, [2]string{"stop heartbeat region %s\n", "remove a user from heartbeat region %s\n"}
-		target, err = env.RegionOf(ctx, args[0])
+		target, err = stopTarget(ctx, env, args[0])
 	} else {
 		var named libo2cb.Target
 		named, err = libo2cb.ParseTarget(args[0])

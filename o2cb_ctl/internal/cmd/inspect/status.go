@@ -111,6 +111,13 @@ func printStatus(out io.Writer, c verdict.Cluster, details bool) error {
 			cli.Printf(out, "  fix: %s\n", p.Fix)
 		}
 	}
+	if c.Cluster != nil {
+		for _, r := range c.Cluster.Regions {
+			if r.Kept != "" {
+				cli.Printf(out, "  note: %s; see HEARTBEAT in o2cb(7)\n", r.Kept)
+			}
+		}
+	}
 	w := tabwriter.NewWriter(out, 0, 8, 2, ' ', 0)
 	printNodeTable(w, c.Nodes)
 	printFailovers(w, c.Nodes)

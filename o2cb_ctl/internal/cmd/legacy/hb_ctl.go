@@ -36,6 +36,7 @@ type heartbeatControl struct {
 	target   libo2cb.Target // the device of -d, or the region of -u
 	priority int
 	service  string
+	unmount  bool // this is the command line that the kernel uses after an unmount
 }
 
 // parseHeartbeatControl reads the options as the C program does.
@@ -70,7 +71,7 @@ func parseHeartbeatControl(args []string) (heartbeatControl, error) {
 		c.service = operands[0]
 	}
 	if c.action == 'K' && uuid != "" && c.service == "" {
-		c.service = "ocfs2"
+		c.service, c.unmount = "ocfs2", true
 	}
 	c.priority, err = strconv.Atoi(priority)
 	needsService := c.action == 'S' || c.action == 'K'
@@ -141,7 +142,7 @@ func (c heartbeatControl) run(ctx context.Context, out, stderr io.Writer) error 
 	target := c.target.String()
 	if c.action != 'S' {
 		var err error
-		if target, err = child.RegionOn(ctx, c.target); err != nil {
+		if target, err = child.Responding(ctx, c.target); err != nil {
 			return err
 		}
 	}
@@ -150,6 +151,9 @@ func (c heartbeatControl) run(ctx context.Context, out, stderr io.Writer) error 
 		_, err := m.StartHeartbeat(ctx, target, nil)
 		return err
 	case 'K':
+		if c.unmount {
+			return child.StopAfterUnmount(ctx, m, target)
+		}
 		_, _, err := m.StopHeartbeat(ctx, target)
 		return err
 	case 'I':

@@ -1,0 +1,168 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package heartbeat
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/o2cb-go/o2cb/libo2cb/cluster"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/kept"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/overlap"
+)
+
+func (n *lockingNode) must(err error) {
+	n.t.Helper()
+	if err != nil {
+		n.t.Fatal(err)
+	}
+}
+
+func (n *lockingNode) addUser() {
+	s, err := lockSet(n.t.Context(), n.region, baseWait)
+	n.must(err)
+	n.must(errors.Join(s.take(Persistent), s.unlock()))
+}
+
+func (n *lockingNode) mount() {
+	n.addUser()
+	n.must(os.MkdirAll(filepath.Join(n.root, "sys/fs/ocfs2", n.fake.cluster.Regions[0].Device), 0o755))
+}
+
+func (n *lockingNode) unmount() (retry bool) {
+	n.must(os.RemoveAll(filepath.Join(n.root, "sys")))
+	retry, _ = n.StopAfterUnmount(n.t.Context(), "web", n.region)
+	return retry
+}
+
+func (n *lockingNode) retry() (done bool) { return n.retryOnce(n.t.Context(), "web", n.region) }
+
+func newKeptRegion(t *testing.T) *lockingNode {
+	n := newLockingNode(t)
+	if !n.unmount() || n.rules[0] != overlap.OnlyMounted {
+		t.Fatalf("the unmount asks for no retry, or has the rules %v", n.rules)
+	}
+	wantReferences(t, n.region, 1)
+	return n
+}
+
+func TestRetry(t *testing.T) {
+	for name, c := range map[string]struct {
+		change         func(*lockingNode)
+		stops, vacates bool
+	}{
+		"the lock is in use":             {func(n *lockingNode) { n.found.Gone = []string{"other"} }, false, false},
+		"no lock, and a live node":       {func(n *lockingNode) { n.used, n.joined = false, false }, false, false},
+		"no lock, and the node has left": {func(n *lockingNode) { n.used, n.found.Gone = false, []string{"other"} }, true, true},
+		"another region is shared":       {func(n *lockingNode) { n.found = alternatives(n.second) }, true, false},
+		"the last region":                {func(n *lockingNode) { n.used = false; n.must(n.fake.RemoveRegion("web", n.second)) }, false, false},
+		"the regions change": {func(n *lockingNode) {
+			n.found = alternatives(n.second)
+			n.onCompare = func() {
+				n.fake.cluster.Regions = append(n.fake.cluster.Regions[:2], cluster.Region{Name: "third", Device: "sdc"})
+			}
+		}, false, false},
+	} {
+		n := newKeptRegion(t)
+		c.change(n)
+		if done := n.retry(); done != c.stops || isRunning(&n.fake.cluster, n.region) == c.stops || n.vacated > 1 != c.vacates {
+			t.Errorf("%s: done %t, regions %v, vacated %d", name, done, n.fake.cluster.Regions, n.vacated)
+		}
+		wantUnlocked(t, n.region)
+	}
+}
+
+func TestRetryDropsOnlyTheLeftover(t *testing.T) {
+	for name, c := range map[string]struct {
+		events     func(*lockingNode)
+		done       bool
+		references int
+	}{
+		"a later user":           {(*lockingNode).addUser, false, 2},
+		"that user has ended":    {func(n *lockingNode) { n.addUser(); n.must(n.stopByHand()) }, true, -1},
+		"dropped beside a mount": {func(n *lockingNode) { n.mount(); n.must(n.stopByHand()); n.addUser(); n.unmount() }, true, 1},
+		"stopped and started": {func(n *lockingNode) {
+			region := n.fake.cluster.Regions[0]
+			n.must(n.stopByHand())
+			n.fake.cluster.Regions = append(n.fake.cluster.Regions, region)
+			n.addUser()
+		}, true, 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			n := newKeptRegion(t)
+			n.found = alternatives(n.second)
+			c.events(n)
+			if done := n.retry(); done != c.done {
+				t.Errorf("done is %t", done)
+			}
+			wantReferences(t, n.region, c.references)
+		})
+	}
+}
+
+func TestLaterUnmount(t *testing.T) {
+	n := newKeptRegion(t)
+	for _, n.used = range []bool{true, false} {
+		n.mount()
+		if retry := n.unmount(); retry != n.used {
+			t.Errorf("locks in use: %t; retry: %t", n.used, retry)
+		}
+	}
+	wantReferences(t, n.region, -1)
+}
+
+func TestUnmountWithoutReference(t *testing.T) {
+	n := newLockingNode(t)
+	s, err := lockSet(t.Context(), n.region, baseWait)
+	n.must(err)
+	n.must(s.remove())
+	n.unmount()
+	wantReferences(t, n.region, 1)
+}
+
+// A user types the kernel's command line while the volume is mounted.
+func TestMountedIsNotKept(t *testing.T) {
+	n := newLockingNode(t)
+	n.mount()
+	for range 2 {
+		if retry, _ := n.StopAfterUnmount(t.Context(), "web", n.region); retry {
+			t.Error("the mount's reference would be dropped")
+		}
+	}
+}
+
+func TestKeptForAnotherUser(t *testing.T) {
+	n := newLockingNode(t)
+	n.must(os.Symlink("/proc", filepath.Join(n.root, "proc")))
+	region, logged := n.fake.cluster.Regions[0], ""
+	n.Notify = func(message string) { logged = message }
+	before := kept.Describe(n.root, region)
+	n.mount()
+	retry := n.unmount()
+	notice := kept.Describe(n.root, region)
+	if retry || !strings.Contains(notice, region.Device) || !strings.HasPrefix(logged, notice) {
+		t.Errorf("retry %t; status says %q, and the log %q", retry, notice, logged)
+	}
+	n.mount()
+	if after := kept.Describe(n.root, region); before+after != "" {
+		t.Errorf("before the unmount: %q; after a new mount: %q", before, after)
+	}
+}
+
+func TestRetryStopEndsWithRegion(t *testing.T) {
+	n := newKeptRegion(t)
+	n.used = false
+	ended := make(chan error, 1)
+	go func() { ended <- n.RetryStop(t.Context(), "web", n.region) }()
+	for !isLocked("retry "+n.region) && len(ended) == 0 {
+		time.Sleep(time.Millisecond)
+	}
+	n.must(n.stopByHand())
+	n.must(<-ended)
+	wantReferences(t, n.region, -1)
+	wantReferences(t, "retry "+n.region, -1)
+}

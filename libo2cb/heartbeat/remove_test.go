@@ -1,0 +1,198 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package heartbeat
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/o2cb-go/o2cb/internal/semaphore"
+	"github.com/o2cb-go/o2cb/libo2cb/cluster"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/overlap"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/regiontest"
+)
+
+// lockingNode has two regions, and a program that uses a lock domain. The other node needs the first region.
+type lockingNode struct {
+	*Keeper
+	t              *testing.T
+	fake           *fakeKernel
+	region, second string
+	joined, used   bool
+	found          overlap.Comparison
+	onCompare      func()
+	rules          []overlap.Rule // of each comparison
+	excluding      bool
+	vacated        int
+}
+
+func newLockingNode(t *testing.T) *lockingNode {
+	n := &lockingNode{t: t, second: regiontest.New(t), joined: true, used: true, found: alternatives(), onCompare: func() {}}
+	n.fake, n.region = started(t, 1)
+	n.fake.cluster.Regions = append(n.fake.cluster.Regions, cluster.Region{Name: n.second, Device: "sdb"})
+	n.Keeper = New(n.fake, func(context.Context) error {
+		n.vacated++
+		if !n.excluding || !isLocked(decisionLock) {
+			t.Error("a process can join, or another region can stop, during the decision")
+		}
+		if n.used {
+			return unix.EBUSY
+		}
+		return nil
+	}).Guarded(nil, func(context.Context) (func(), error) {
+		n.excluding = true
+		return func() { n.excluding = false }, nil
+	})
+	n.root = t.TempDir()
+	n.Domains = func(context.Context) (bool, bool) { return n.joined, n.used }
+	n.findOverlap = func(_ context.Context, _ string, _ []cluster.Node, _ cluster.Region, _ []cluster.Region, rule overlap.Rule) overlap.Comparison {
+		if n.excluding {
+			t.Error("a hung disk would block all joins")
+		}
+		n.rules = append(n.rules, rule)
+		defer n.onCompare()
+		return n.found
+	}
+	return n
+}
+
+func isLocked(name string) bool {
+	id, _ := semaphore.Find(setKey(name))
+	held, err := semaphore.Value(id, semMutex)
+	return err == nil && held == 1
+}
+
+func (n *lockingNode) stopByHand() error {
+	_, err := n.Stop(n.t.Context(), "web", n.region, Persistent)
+	return err
+}
+
+// onRemove is a Kernel that calls a function before each removal.
+type onRemove struct {
+	Kernel
+	call func()
+}
+
+func (k onRemove) RemoveRegion(clusterName, name string) error {
+	k.call()
+	return k.Kernel.RemoveRegion(clusterName, name)
+}
+
+func TestStateDuringRemoval(t *testing.T) {
+	n := newLockingNode(t)
+	n.used = false
+	n.kernel = onRemove{n.fake, func() {
+		if !n.excluding || !inTransition(n.region) {
+			t.Error("a join, or the stop of another region, can rely on this one")
+		}
+	}}
+	if err := n.stopByHand(); err != nil || n.excluding || n.vacated != 1 {
+		t.Errorf("%v; excluding: %t; vacated: %d", err, n.excluding, n.vacated)
+	}
+}
+
+func TestExclusionFails(t *testing.T) {
+	n := newLockingNode(t)
+	n.exclude = func(context.Context) (func(), error) { return nil, unix.ETIMEDOUT }
+	if err := n.stopByHand(); !errors.Is(err, unix.ETIMEDOUT) || n.fake.regions() != 2 {
+		t.Errorf("%v, %d regions", err, n.fake.regions())
+	}
+}
+
+// A region that is starting or stopping is no alternative. The stop waits for it for a limited time.
+func TestAlternativeInTransition(t *testing.T) {
+	n := newLockingNode(t)
+	n.found = alternatives(n.second)
+	second, err := lockSet(t.Context(), n.second, baseWait)
+	if err != nil {
+		t.Fatal(err)
+	}
+	synctest.Test(t, func(t *testing.T) {
+		if _, err := n.Stop(t.Context(), "web", n.region, Persistent); !errors.Is(err, unix.EBUSY) {
+			t.Fatalf("beside a region in transition: %v", err)
+		}
+		time.AfterFunc(FirstRegionTime, func() { _ = second.take(Persistent) })
+		if _, err := n.Stop(t.Context(), "web", n.region, Persistent); err != nil {
+			t.Errorf("after its start: %v", err)
+		}
+	})
+}
+
+// A region whose starter has died has no reference, and keeps running.
+func TestAlternativeWithoutReference(t *testing.T) {
+	n := newLockingNode(t)
+	second, err := lockSet(t.Context(), n.second, baseWait)
+	n.must(err)
+	n.must(second.unlock())
+	if inTransition(n.second) {
+		t.Error("the region counts as starting or stopping")
+	}
+}
+
+func TestHalfStartedIsNoAlternative(t *testing.T) {
+	n := newLockingNode(t)
+	n.found, n.fake.cluster.Regions[1].Device = overlap.Comparison{}, ""
+	if err := n.stopByHand(); !errors.Is(err, unix.EBUSY) {
+		t.Error(err)
+	}
+}
+
+func TestRuleOfComparison(t *testing.T) {
+	for why, want := range map[occasion][2]overlap.Rule{ // without a domain, and with one
+		requested:   {overlap.AnyShared, overlap.LowerFirst},
+		unmounted:   {overlap.AnyShared, overlap.OnlyMounted},
+		retried:     {overlap.LowerFirst, overlap.LowerFirst},
+		failedStart: {overlap.AnyShared, overlap.AnyShared},
+	} {
+		n := newLockingNode(t)
+		r := removal{Keeper: n.Keeper, region: n.region, occasion: why}
+		for _, n.joined = range []bool{false, true} {
+			r.compare(t.Context(), decision{cluster: &n.fake.cluster})
+		}
+		n.Domains = nil
+		r.compare(t.Context(), decision{cluster: &n.fake.cluster})
+		if [2]overlap.Rule(n.rules) != want || n.rules[2] != want[1] {
+			t.Errorf("occasion %d: rules %v", why, n.rules)
+		}
+	}
+}
+
+// The other node stops the alternative just after the first comparison.
+func TestOutdatedComparison(t *testing.T) {
+	for name, event := range map[string]func(*lockingNode){
+		"a third region stops": func(n *lockingNode) { _ = n.fake.RemoveRegion("web", "third") },
+		"the decision is late": func(n *lockingNode) { n.fake.onRead = func() { time.Sleep(overlap.MaxAge + time.Second) } },
+	} {
+		n := newLockingNode(t)
+		n.fake.cluster.Regions = append(n.fake.cluster.Regions, cluster.Region{Name: "third", Device: "sdc"})
+		n.found = alternatives(n.second)
+		n.onCompare = func() {
+			n.found = alternatives()
+			event(n)
+		}
+		synctest.Test(t, func(t *testing.T) {
+			if _, err := n.Stop(t.Context(), "web", n.region, Persistent); !errors.Is(err, unix.EBUSY) {
+				t.Errorf("%s: %v", name, err)
+			}
+		})
+	}
+}
+
+// A region starts while the stop waits for the exclusion. Even if an earlier comparison names it, it is read again.
+func TestRegionReturnsBeforeExclusion(t *testing.T) {
+	n := newLockingNode(t)
+	n.found = alternatives("third")
+	exclude := n.exclude
+	n.exclude = func(ctx context.Context) (func(), error) {
+		n.fake.cluster.Regions = append(n.fake.cluster.Regions, cluster.Region{Name: "third", Device: "sdc"})
+		return exclude(ctx)
+	}
+	if err := n.stopByHand(); err != nil || len(n.rules) != 2 {
+		t.Errorf("%v after %d comparisons", err, len(n.rules))
+	}
+}

@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package overlap
+
+import (
+	"context"
+	"encoding/binary"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/o2cb-go/o2cb/libo2cb/cluster"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/hbrecord"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/imagetest"
+	"github.com/o2cb-go/o2cb/libo2cb/volume"
+)
+
+var twoNodes = []cluster.Node{{Name: "alpha", Number: 2, Local: true}, {Name: "beta", Number: 1}}
+
+func TestReadDevice(t *testing.T) {
+	region := cluster.Region{Name: "00000000000000000000000000000103"}
+	const hash = 1<<5 ^ 3
+	q := query{Root: t.TempDir(), Stopping: region}
+	dead := volume.Slot{Number: 1, Node: 1, Sequence: 100, Generation: 7, DeadTime: time.Minute, Valid: true}
+	for _, c := range []struct {
+		hash   uint32
+		silent time.Duration
+		want   bool
+	}{{hash, time.Minute, true}, {hash + 1, time.Second, false}} {
+		path := imagetest.Write(t, region.Name, func(image []byte) { binary.LittleEndian.PutUint32(image[imagetest.Superblock+0x104:], c.hash) })
+		imagetest.Beat(t, path, dead)
+		if err := hbrecord.Ended(q.Root).Save(region.Name, hbrecord.Record{Block: dead, Silent: c.silent}); err != nil {
+			t.Fatal(err)
+		}
+		r, err := q.readDevice(path, region)
+		if err != nil || r.blocks[1] != dead || r.original != c.want || slices.Contains(r.expired, 1) != c.want || len(r.mounted) > 0 {
+			t.Errorf("%+v: %+v, %v", c, r, err)
+		}
+		if _, err := q.readDevice(path, cluster.Region{Name: "another"}); err == nil {
+			t.Error("the blocks of another volume were read")
+		}
+	}
+}
+
+func TestFindWithoutAnswer(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	for _, remaining := range [][]cluster.Region{nil, {{Name: "B"}}} {
+		got := Find(ctx, t.TempDir(), twoNodes, cluster.Region{Name: "A"}, remaining, AnyShared)
+		if !slices.Equal(got.Dependents(remaining), []string{"beta"}) || got.Gone != nil {
+			t.Errorf("beside %v: %+v", remaining, got)
+		}
+	}
+}
+
+func TestSourceOfSnapshot(t *testing.T) {
+	root := t.TempDir()
+	records := hbrecord.Started(root)
+	for i, c := range []struct {
+		region string
+		before uint64 // the generation in this node's block
+		want   string
+	}{{"main", 0, ""}, {"copy", 1, "main"}, {"copy", 0, "main"}, {"other", 99, ""}, {"main", 1, ""}} {
+		source := records.FindSource(c.region, volume.Slot{Number: 2, Generation: c.before, Valid: true})
+		err := records.Save(c.region, hbrecord.Record{Block: volume.Slot{Number: 2, Generation: uint64(i + 1), Valid: true}, Source: source})
+		if q := newQuery(root, twoNodes, cluster.Region{Name: c.region}, nil, AnyShared); err != nil || q.Source != c.want || q.Own != 2 {
+			t.Errorf("%+v: %+v, %v", c, q, err)
+		}
+	}
+}
