@@ -128,7 +128,8 @@ func TestFirewalld(t *testing.T) {
 	booted.Install(t, c.Nodes())
 	booted.Together(t, c.Nodes(), "systemctl start firewalld; until firewall-cmd --state; do systemctl is-active firewalld || exit; done\n"+follow("guide"))
 	booted.Init(t, c.Nodes(), c.Disk(0))
-	const add = "clinit add site --yes --unit nginx --address 10.9.0.80 --check http://10.9.0.80/ 2>&1"
+	const add = "clinit add site --yes --unit nginx --address 10.9.0.80 --check http://10.9.0.80/ 2>&1 ||" +
+		" { journalctl -u clinit | head -n 200; ssh beta 'top -bn 1 | head -n 20; journalctl -u clinit | head -n 200'; exit 1; }"
 	output := strings.Join(strings.Fields(c.Node(0).MustShell(add).Stdout), " ")
 	advice := regexp.MustCompile(`firewall-cmd .*/tcp`).FindString(output)
 	if advice == "" {
