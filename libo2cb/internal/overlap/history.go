@@ -10,13 +10,9 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/internal/liveness"
 )
 
-const (
-	// quietTime is longer than a healthy node takes for its next heartbeat.
-	quietTime = 2*liveness.Interval + time.Second
-	// minWrites is how many changes of a block prove that both kernels have seen each other, even if the
-	// heartbeat has just started. See O2HB_LIVE_THRESHOLD in fs/ocfs2/cluster/heartbeat.h.
-	minWrites = 2
-)
+// minWrites is how many changes of a block prove that both kernels have seen each other, even if the
+// heartbeat has just started. See O2HB_LIVE_THRESHOLD in fs/ocfs2/cluster/heartbeat.h.
+const minWrites = 2
 
 // state says what another node does in a region.
 type state int
@@ -69,7 +65,7 @@ func (h history) state(node int) state {
 		return silent
 	case slices.Contains(h.liveNodes, node), h.writes[node] >= minWrites:
 		return live
-	case h.writes[node] == 0 && (len(h.liveNodes) > 0 || watched > quietTime):
+	case h.writes[node] == 0 && (len(h.liveNodes) > 0 || watched > liveness.QuietTime):
 		return silent
 	}
 	return pending
@@ -94,7 +90,7 @@ func (h history) usedLast(node int, stopping history) bool {
 	case !h.original: // the node may have written this block to another disk
 		return !stopping.original && lead > 0
 	case crashed: // its regions have not written at the same moment
-		return lead > -quietTime
+		return lead > -liveness.QuietTime
 	}
 	return lead >= 0
 }

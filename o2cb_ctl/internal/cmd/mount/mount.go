@@ -192,8 +192,7 @@ func admit(ctx context.Context, device string, stderr io.Writer) (release func()
 		return nil, err
 	}
 	release = func() error {
-		_, _, err := m.StopHeartbeat(context.WithoutCancel(ctx), v.UUID)
-		return err
+		return child.StopAfterUnmount(context.WithoutCancel(ctx), m, v.UUID)
 	}
 	if !started.Started { // another process has started it, and may not have checked
 		if err := child.CheckHeartbeat(ctx, "/", device); err != nil {
