@@ -251,14 +251,15 @@ func TestKernelStartsWithoutSignals(t *testing.T) {
 
 func TestOwnBlockAfterAbort(t *testing.T) {
 	for name, tt := range map[string]struct {
-		setup   func(s *site)
-		during  func(s *site)
-		stopped bool
+		setup         func(s *site)
+		during        func(s *site)
+		stopped, twin bool
 	}{
 		"aborted":                  {stopped: true},
 		"its thread may still run": {setup: func(s *site) { s.kernel.startErr = errors.Join(unix.EIO, configfs.ErrHalfStarted) }},
 		"intruders are not sought": {setup: func(s *site) { s.Trust = true }},
-		"a slow twin":              {during: func(s *site) { afterSeconds(4, func() { s.write(1, 5) }) }},
+		"a slow twin":              {twin: true, during: func(s *site) { afterSeconds(4, func() { s.write(1, 5) }) }},
+		"one node has joined":      {during: func(s *site) { s.write(0, 7) }, stopped: true},
 		"an unknown node":          {during: func(s *site) { s.write(7, 5); afterSeconds(2, func() { s.write(7, 5) }) }},
 		"a torn block":             {during: func(s *site) { s.editOwn(func(raw []byte) { raw[hbblock.Checksum]++ }) }},
 		"a write in progress": {during: func(s *site) {
@@ -279,6 +280,9 @@ func TestOwnBlockAfterAbort(t *testing.T) {
 			err := s.start(t.Context())
 			if own, _ := s.ownBlock(&s.kernel.cluster); !errors.Is(err, unix.EIO) || (own.Generation == 0) != tt.stopped {
 				t.Errorf("the block is %+v, and the error %v", own, err)
+			}
+			if errors.Is(err, admission.ErrNumberTaken) != tt.twin || s.kernel.starts != 1 {
+				t.Errorf("%d starts and the error %v", s.kernel.starts, err)
 			}
 		})
 	}

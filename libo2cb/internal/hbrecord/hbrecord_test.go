@@ -11,6 +11,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
@@ -82,5 +84,44 @@ func TestRecordMatchesOnlyItsHeartbeat(t *testing.T) {
 func TestOnlyEndedSurvivesReboot(t *testing.T) {
 	if !strings.HasPrefix(string(Started("/")), "/run/") || !strings.HasPrefix(string(Ended("/")), "/var/lib/") {
 		t.Errorf("the stores are %s and %s", Started("/"), Ended("/"))
+	}
+}
+
+func TestOldestRecordGoesFirst(t *testing.T) {
+	dir := t.TempDir()
+	for i := range int64(maxRecords) {
+		file := fmt.Sprintf("%s/%d.2", dir, i)
+		if err := errors.Join(os.WriteFile(file, nil, 0o600), os.Chtimes(file, time.Time{}, time.Unix(1000+i, 0))); err != nil {
+			t.Fatal(err)
+		}
+	}
+	Store(dir).prune(nil)
+	if _, err := os.Stat(dir + "/0.2"); err == nil {
+		t.Error("the oldest record stays")
+	}
+}
+
+func TestHalfReadRecordIsIgnored(t *testing.T) {
+	dir, block := t.TempDir(), volume.Slot{Number: 2, Valid: true}
+	err := os.WriteFile(dir+"/R.2", []byte(`{"Block": {"Number": 2, "Valid": true, "Sequence": "98"}}`), 0o600)
+	if err != nil || Store(dir).Has(block, 0) {
+		t.Errorf("the record matches, or %v", err)
+	}
+}
+
+// A pipe without data stands for a local disk that hangs. The clock of package synctest would stop during the read.
+func TestHangingRecordIsIgnored(t *testing.T) {
+	dir := t.TempDir()
+	if err := unix.Mkfifo(dir+"/R.2", 0o600); err != nil {
+		t.Fatal(err)
+	}
+	writer, err := os.OpenFile(dir+"/R.2", os.O_RDWR, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer writer.Close()
+	release := time.AfterFunc(15*diskTimeout, func() { writer.Close() })
+	if found := Store(dir).Has(volume.Slot{Number: 2, Valid: true}, 0); !release.Stop() || found {
+		t.Error("the call has waited for the disk, or has found a record")
 	}
 }

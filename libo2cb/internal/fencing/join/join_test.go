@@ -157,6 +157,7 @@ func TestWaitAfterStart(t *testing.T) {
 	}
 	playWaits(t, map[string]waitCase{
 		"connected":                   {func(m *machine) { m.linked = true }, outcome{}},
+		"alone":                       {func(m *machine) { m.sda.blocks = map[int]volume.Slot{me: running(me)} }, outcome{}},
 		"four heartbeats":             {func(m *machine) { m.sda.writes(2, 60) }, outcome{second: 8}},
 		"three heartbeats":            {func(m *machine) { m.sda.writes(2, 6) }, outcome{second: 21, notices: 5}},
 		"alive before the start":      {earlier, outcome{second: 15, notices: 5}},

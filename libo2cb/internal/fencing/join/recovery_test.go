@@ -64,7 +64,8 @@ func TestRecoveryIsAwaited(t *testing.T) {
 			onSDB(m, 5, func(b *volume.Slot) { b.Generation++ })
 			m.at(2, func() { m.sda.mounted = []int{other} })
 		}, 10},
-		"only locks": {func(m *machine) { survive(m); onlyLocks(m) }, 18},
+		"a survivor without a mount": {func(m *machine) { survive(m); m.at(2, func() { onlyLocks(m) }) }, 18},
+		"only locks":                 {func(m *machine) { survive(m); onlyLocks(m) }, 18},
 		"only locks and all known volumes are cleared": {func(m *machine) { survive(m); onlyLocks(m); onSDB(m, 1, clearBlock) }, 18},
 		"a killed start has cleared both":              {func(m *machine) { survive(m); m.sda.edit(me, clearBlock); m.sdb.edit(me, clearBlock); m.recoverAt(30) }, 30},
 		"fenced":                                       {func(m *machine) { survive(m); m.at(3, func() { m.sda.edit(me, fence); m.sdb.edit(me, fence) }) }, 3},
@@ -126,6 +127,10 @@ func TestOwnBlockAfterCrash(t *testing.T) {
 		"only another volume is listed": {setup: func(m *machine, r *Reboot) {
 			r.Find = func() ([]Traces, bool) { return []Traces{r.Read(m.sdb.Superblock())}, true }
 		}},
+		"cleared before and stopped since": {setup: func(m *machine, _ *Reboot) {
+			m.sda.edit(me, clearBlock)
+			m.at(1, func() { m.sda.edit(me, func(b *volume.Slot) { b.DeadTime = limit }) })
+		}},
 		"long after the boot": {setup: func(m *machine, _ *Reboot) { m.boot = m.boot.Add(-time.Hour) }},
 	} {
 		play(t, name, func(t *testing.T, m *machine) {
@@ -178,8 +183,10 @@ func TestEachSurvivorMustSeeTheEnd(t *testing.T) {
 	if c.state(func(int) bool { return true }) != endUnseen || c.state(func(node int) bool { return node == 0 }) != endSeen {
 		t.Errorf("only node 0 has written, but the counts are %v", c.writes)
 	}
-	if (Traces{}).restarted(first) {
-		t.Error("a volume that cannot be read counts as restarted")
+	for _, own := range []volume.Slot{{}, {Valid: true, Fence: volume.Fence{Generation: 8}}} {
+		if (Traces{own: own}).restarted(first) {
+			t.Errorf("%+v counts as a new heartbeat", own)
+		}
 	}
 }
 

@@ -9,10 +9,13 @@ import (
 	"encoding/binary"
 	"fmt"
 	"net/netip"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/internal/logtext"
 	"github.com/o2cb-go/o2cb/internal/patience"
@@ -174,6 +177,7 @@ func TestEvidence(t *testing.T) {
 		"the kernel's message":       {logged(thread, 7), 1},
 		"a failed first write":       {logged(thread, 8), 0},
 		"no generation yet":          {logged(thread, 0), 0},
+		"a truncated message":        {func(t *testing.T, n *node) { logged(thread, 7)(t, n); n.logLine = strings.TrimSuffix(n.logLine, ")") }, 0},
 		"another thread's message":   {logged("(cat,1,0):o2hb_check_own_slot:582", 7), 0},
 		"another function's message": {logged("(o2hb-A,1,0):ocfs2_lookup:1", 7), 0},
 		"the setting only warns": {func(t *testing.T, n *node) {
@@ -268,13 +272,14 @@ func TestCareOfMount(t *testing.T) {
 		replaced, demote bool
 		drops, demotions int32
 	}{
-		"mounted":                 {readings: "ssssssss", drops: 3},
-		"with a fast failover":    {readings: "ssssssss", demote: true, drops: 3, demotions: 1},
-		"a changing slot map":     {readings: "---ssss", demote: true, drops: 3},
-		"without a slot":          {readings: "--------", demote: true, drops: 3},
-		"unmounted":               {readings: "su--", drops: 1},
-		"a volume of Pacemaker":   {readings: "s--", stack: "pcmk"},
-		"the device has new data": {readings: "s--", replaced: true, drops: 3},
+		"mounted":                    {readings: "ssssssss", drops: 3},
+		"with a fast failover":       {readings: "ssssssss", demote: true, drops: 3, demotions: 1},
+		"a changing slot map":        {readings: "---ssss", demote: true, drops: 3},
+		"without a slot":             {readings: "--------", demote: true, drops: 3},
+		"one reading after an error": {readings: "se-s", drops: 3},
+		"unmounted":                  {readings: "su--", drops: 1},
+		"a volume of Pacemaker":      {readings: "s--", stack: "pcmk"},
+		"the device has new data":    {readings: "s--", replaced: true, drops: 3},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), 2500*time.Millisecond)
@@ -296,4 +301,42 @@ func TestCareOfMount(t *testing.T) {
 			}
 		})
 	}
+}
+
+// lateDisk is a scripted mount whose device cannot be opened at first.
+type lateDisk struct {
+	*scripted
+	from time.Time
+}
+
+func (d lateDisk) Volume(device string) (host.Volume, error) {
+	if time.Now().Before(d.from) {
+		return nil, unix.EIO
+	}
+	return d.scripted.Volume(device)
+}
+
+func TestReplayAfterFailedOpen(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		d := lateDisk{&scripted{readings: "s--"}, time.Now().Add(5 * time.Second)}
+		s := &Service{Watcher: watch.New(ctx, host.Machine{System: d}, &cluster.Cluster{Nodes: []cluster.Node{{Number: me, Local: true}}}), log: d}
+		s.watchMount(ctx, host.Mount{Device: "sda"})
+		if got := s.Evidence(); got != logtext.JournalReplayed.With("sda") {
+			t.Errorf("the evidence is %q", got)
+		}
+	})
+}
+
+// A packet can be lost, and the receiver needs time to reset.
+func TestNoticesSpanOneSecond(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, block, began := newNode(t), heartbeat(other, 7, 100), time.Now()
+		NotifyExpired(t.Context(), n.service.Machine, n.service.Online(), "A", block, true)
+		NotifyRevoked(t.Context(), n.service.Machine, n.service.Online(), block, []uint64{0xcb})
+		if took := time.Since(began); len(n.notices) != 10 || took != 2*time.Second {
+			t.Errorf("two calls send %d notices in %v", len(n.notices), took)
+		}
+	})
 }

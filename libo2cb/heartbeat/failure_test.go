@@ -1,0 +1,116 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package heartbeat
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/o2cb-go/o2cb/internal/semaphore"
+	"github.com/o2cb-go/o2cb/libo2cb/admission"
+	"github.com/o2cb-go/o2cb/libo2cb/cluster"
+	"github.com/o2cb-go/o2cb/libo2cb/volume"
+)
+
+func TestCheckFindsIntruder(t *testing.T) {
+	playSite(t, "beside a running region", func(t *testing.T, s *site) {
+		s.kernel.cluster.Regions = []cluster.Region{{Name: s.UUID, Device: "disk"}}
+		keepWriting(t, s.Device, s.write(7, 9))
+		if err := s.keeper.Check(t.Context(), s.Request); !errors.Is(err, admission.ErrOtherNodes) {
+			t.Errorf("the error is %v", err)
+		}
+	})
+}
+
+func TestUnusableDiskIsRefused(t *testing.T) {
+	playSite(t, "another program has formatted it", func(t *testing.T, s *site) {
+		if _, err := s.dev.WriteAt([]byte("LUKS\xba\xbe"), 0); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := s.keeper.Start(t.Context(), s.Request); !errors.Is(err, volume.ErrOccupied) {
+			t.Errorf("the error is %v", err)
+		}
+	})
+	playSite(t, "it fails after the checks", func(t *testing.T, s *site) {
+		s.guard = func(context.Context) (func(), error) { s.loseDisk(); return func() {}, nil }
+		if err := s.start(t.Context()); err == nil || s.kernel.starts != 0 {
+			t.Errorf("%d starts and the error %v", s.kernel.starts, err)
+		}
+	})
+}
+
+func TestCancellationInKernel(t *testing.T) {
+	playSite(t, "an aborted start clears its block", func(t *testing.T, s *site) {
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		s.kernel.startErr, s.kernel.onStart = unix.EIO, func() { s.write(1, 9); cancel() }
+		err := s.start(ctx)
+		if own, _ := s.ownBlock(&s.kernel.cluster); err == nil || own.Generation != 0 {
+			t.Errorf("the block is %+v, and the error %v", own, err)
+		}
+	})
+	playSite(t, "StartAll stops its regions itself", func(t *testing.T, s *site) {
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		s.callerUndoes, s.kernel.onStart = true, cancel
+		if err := s.start(ctx); err != nil || s.kernel.regions() != 1 {
+			t.Errorf("%d regions and the error %v", s.kernel.regions(), err)
+		}
+	})
+}
+
+// The count of a running region is lost when another user's semaphores are replaced. Our stop must not end that region.
+func TestReplacedCountKeepsEarlierUser(t *testing.T) {
+	playSite(t, "running", func(t *testing.T, s *site) {
+		s.kernel.cluster.Regions = []cluster.Region{{Name: s.UUID, Device: "disk"}}
+		set, err := s.keeper.lock(t.Context(), s.Cluster, s.UUID)
+		if err != nil {
+			t.Fatal(err)
+		}
+		set.foreign = new(ForeignError)
+		if _, err := s.keeper.startAndUnlock(t.Context(), set, s.candidate); err != nil {
+			t.Error(err)
+		}
+		wantReferences(t, s.UUID, 2)
+	})
+}
+
+func TestFailedCountStopsOnlyNewRegion(t *testing.T) {
+	for name, running := range map[string]int{"new": 0, "running": 1} {
+		playSite(t, name, func(t *testing.T, s *site) {
+			s.kernel.cluster.Regions = []cluster.Region{{Name: s.UUID, Device: "disk"}}[:running]
+			set, err := s.keeper.lock(t.Context(), s.Cluster, s.UUID)
+			if err != nil {
+				t.Fatal(err)
+			}
+			const highest = 32767 // SEMVMX
+			if err := semaphore.Do(set.id, semTimeout, semaphore.Change{Number: semCount, By: highest}); err != nil {
+				t.Fatal(err)
+			}
+			if _, err := s.keeper.startAndUnlock(t.Context(), set, s.candidate); !errors.Is(err, unix.ERANGE) || s.kernel.regions() != running {
+				t.Errorf("%d regions and the error %v", s.kernel.regions(), err)
+			}
+		})
+	}
+}
+
+func TestLaunchBesideOtherStarts(t *testing.T) {
+	playSite(t, "a region of another process is not undone", func(t *testing.T, s *site) {
+		l := &launch{keeper: s.keeper, cluster: s.Cluster, runs: []*run{{candidate: s.candidate, result: &Result{}}}}
+		if err := errors.Join(s.start(t.Context()), l.undo(t.Context())); err != nil || s.kernel.regions() != 1 {
+			t.Errorf("%d regions and the error %v", s.kernel.regions(), err)
+		}
+	})
+	playSite(t, "the first region has no thread yet", func(t *testing.T, s *site) {
+		s.kernel.hidden = true
+		select {
+		case <-(&launch{keeper: s.keeper}).threadStarted(t.Context(), &run{candidate: s.candidate}):
+			t.Error("the other regions may start")
+		case <-time.After(time.Second):
+		}
+	})
+}
