@@ -43,15 +43,30 @@
 // the others have declared it dead and recovered it. With the default timeouts that takes 60 to
 // 80 seconds, unless a fence device switches the node off.
 //
-// A running program can lose a lock in two cases:
+// # What exclusion depends on
 //
-//   - Its machine is paused for longer than the dead time, and then resumed. The program is
+// Nodes exclude each other only while they write heartbeats to a common volume. They must do so
+// before they join the domain. Two nodes can hold the same lock in cases such as these:
+//
+//   - They have no volume in common. That can also result if they unmount different volumes at
+//     the same moment.
+//   - The domain is split, because one node joined while the other was silent but not dead. Join
+//     guards against that if it can read /run/o2cb and /sys/kernel/config. For the limits, see
+//     WAITS BEFORE A MOUNT in o2cb(7).
+//   - The disk of a lone node hangs for the dead time, and another node starts. The first one
+//     keeps its locks until it is reset.
+//   - A machine is paused for longer than the dead time, and then resumed. The program is
 //     not told. The service o2cb-fence resets the node a moment later if it shares a mounted
 //     volume with another node, or if storage fencing is on. Otherwise it may keep running.
-//   - The node has a local heartbeat and the C ocfs2_hb_ctl of ocfs2-tools, which stops the
+//   - A node has a local heartbeat and the C ocfs2_hb_ctl of ocfs2-tools, which stops the
 //     heartbeat at the last unmount even if locks are held. Other nodes get them two seconds
 //     later. Keep a heartbeat running there, or watch [Domain.Lost]. The ocfs2_hb_ctl of this
 //     project keeps the heartbeat while a lock is held.
+//
+// A program that uses the C library is excluded only if it runs on another node.
+//
+// Exclude /dlm from backups and scans. Reading a file there requests its lock, which can block a
+// lease or hang the lock.
 //
 // A request that a holder sent before it died can arrive after the next holder has started.
 // No lock prevents that. A service outside the cluster must check a fencing [Token].

@@ -5,7 +5,7 @@
 //
 // This package exists for the product itself. Other programs should start at package libo2cb.
 //
-// Every node joins the lock domain [DomainName] on dlmfs and keeps three locks in it. The value block
+// Every node joins the lock domain [DomainName] on dlmfs and keeps four locks in it. The value block
 // of "node-N" is the [Record] of node N. "fencing-N" holds its fencing settings, and "mounts-N"
 // its mounts. Node N caches
 // the lock "here-N" as long as it is in the domain. A non-blocking request detects that, and the
