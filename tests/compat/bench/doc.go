@@ -7,7 +7,7 @@
 //
 // The compared programs run in turn, in one run on one machine. The result is the ratio to C,
 // the median over all rounds: below 1 this project is faster. Such a benchmark fails only if
-// a command fails. Run it on an idle machine. README.md and docs/performance.md have the results.
+// a command fails. Run it on an idle machine. README.md has the methods, and docs/performance.md the results.
 //
 // Two benchmarks compare whole lock implementations, through the programs of package worker:
 //

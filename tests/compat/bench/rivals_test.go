@@ -37,7 +37,7 @@ var servers = []struct{ name, version, script, ready string }{
 }
 
 // BenchmarkRivals compares Domain.Lock with the locks of etcd, Redis and PostgreSQL. The servers
-// run on the second node. It prints the table of locks in docs/performance.md.
+// run on the second node. It prints a table of ratios.
 func BenchmarkRivals(b *testing.B) {
 	unpacked, err := filepath.EvalSymlinks(repo.Path(".cache/rivals"))
 	if err != nil {

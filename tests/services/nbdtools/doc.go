@@ -4,5 +4,5 @@
 // Only the test of block devices needs a guest. For an ordinary user, clnbd runs in a user namespace.
 //
 // The tests use qemu-img, qemu-io, nbdinfo and nbdcopy as clients. BenchmarkServers (make bench-nbd) compares
-// the server's speed with that of nbd-server, nbdkit and qemu-nbd. docs/performance.md has the results.
+// the server's speed with that of nbd-server, nbdkit and qemu-nbd.
 package nbdtools
