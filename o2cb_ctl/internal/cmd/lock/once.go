@@ -45,11 +45,12 @@ func (o onceRun) began() time.Time { return time.Unix(int64(min(o.Period, 1<<40)
 // periodFlag is the value of --once.
 type periodFlag struct{ *front.Wait }
 
-// Set suggests hours for a number of days, which is not a unit of time.ParseDuration.
+// Set explains why days are no unit. A period of a day can skip a daily job when summer time begins.
 func (p periodFlag) Set(text string) error {
 	if number, ok := strings.CutSuffix(strings.ToLower(text), "d"); ok {
-		if days, err := strconv.ParseUint(number, 10, 16); err == nil {
-			return fmt.Errorf("the largest unit is h; type --once=%dh", days*24)
+		if _, err := strconv.ParseUint(number, 10, 16); err == nil {
+			return errors.New("the largest unit is h, and the period should be well below the time between two runs; " +
+				"for a daily job, type --once=1h")
 		}
 	}
 	return p.Wait.Set(text)
