@@ -77,6 +77,9 @@ type Options struct {
 	// Logger receives a debug message for each change, and a warning when a heartbeat waits for
 	// another node. If it is nil, nothing is logged.
 	Logger logrus.FieldLogger
+	// WarnOfHandOver gets a message if this node has left a lock domain, and could not hand all values
+	// and tokens over to the other nodes. If it is nil, Logger gets the message as a warning.
+	WarnOfHandOver func(message string)
 }
 
 // Manager controls the cluster of one system. It has no state other than its options, and is safe
@@ -125,6 +128,9 @@ func New(o Options) *Manager {
 	m.log = silent.Or(m.log)
 	m.stack = stack.New(m.root, m.log)
 	m.usage = usage.New(m.root, m.stack)
+	if m.usage.Warn = o.WarnOfHandOver; m.usage.Warn == nil {
+		m.usage.Warn = func(message string) { m.log.Warn(message) }
+	}
 	m.operations = &operation.Runner{
 		Root:       m.root,
 		Config:     m.config,

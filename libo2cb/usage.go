@@ -57,9 +57,12 @@ const (
 var ErrDomainsChange = usage.ErrDomainsChange
 
 // Locks returns the holders and waiters of the locks on this node. See [usage.View.Locks].
-func (m *Manager) Locks(ctx context.Context) (r LockReport, err error) {
+func (m *Manager) Locks(ctx context.Context) (LockReport, error) { return m.LocksIn(ctx, "") }
+
+// LocksIn is like Locks for one domain, or for all if domain is empty. See [usage.View.LocksIn].
+func (m *Manager) LocksIn(ctx context.Context, domain string) (r LockReport, err error) {
 	defer explain("locks", &err)
-	if r, err = m.usage.Locks(ctx); r.WaitsForNode() {
+	if r, err = m.usage.LocksIn(ctx, domain); r.WaitsForNode() {
 		r.SilentNodes, _ = patience.Do(ctx, time.Second, nil, m.silentNodes) // configfs blocks while a heartbeat starts
 	}
 	return r, err
@@ -88,7 +91,7 @@ func (m *Manager) silentNodes() (names []string, err error) {
 }
 
 // LockNames returns the sorted names of the locks that this node knows, by domain and without
-// gates. Like Locks, it waits at most a second.
+// gates. Like Locks, it waits at most a second for each answer of the kernel.
 func (m *Manager) LockNames(ctx context.Context) (_ map[string][]string, err error) {
 	defer explain("lock names", &err)
 	return m.usage.LockNames(ctx)

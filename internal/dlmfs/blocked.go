@@ -4,6 +4,8 @@ package dlmfs
 
 import (
 	"os"
+	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -24,15 +26,16 @@ func MarkRefused(dir int, lease string) {
 
 // RefusedLeases returns the files in a domain's directory that MarkRefused has marked.
 func RefusedLeases(domain string) (leases []string, err error) {
-	files, err := os.ReadDir(domain)
-	for _, f := range files {
-		if IsGate(f.Name()) {
+	names, err := allNames(domain)
+	for _, name := range names {
+		if IsGate(name) {
 			continue
 		}
-		if info, err := f.Info(); err == nil && info.ModTime().Equal(time.Unix(refusedTime, 0)) {
-			leases = append(leases, f.Name())
+		if info, err := os.Lstat(filepath.Join(domain, name)); err == nil && info.ModTime().Equal(time.Unix(refusedTime, 0)) {
+			leases = append(leases, name)
 		}
 	}
+	slices.Sort(leases)
 	return leases, err
 }
 
@@ -56,15 +59,16 @@ func BlockedTag(lease string) string {
 
 // BlockedLeases returns the names in the current BlockedTags of a domain's directory.
 func BlockedLeases(domain string) (leases []string, err error) {
-	files, err := os.ReadDir(domain)
-	for _, f := range files {
-		lease, isTag := strings.CutPrefix(f.Name(), blockedPrefix)
+	names, err := allNames(domain)
+	for _, name := range names {
+		lease, isTag := strings.CutPrefix(name, blockedPrefix)
 		if !isTag {
 			continue
 		}
-		if info, err := f.Info(); err == nil && time.Since(info.ModTime()).Abs() < BlockedTagLifetime {
+		if info, err := os.Lstat(filepath.Join(domain, name)); err == nil && time.Since(info.ModTime()).Abs() < BlockedTagLifetime {
 			leases = append(leases, lease)
 		}
 	}
+	slices.Sort(leases)
 	return leases, err
 }

@@ -7,6 +7,7 @@ import (
 	"encoding/binary"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -15,11 +16,27 @@ import (
 // FrameMagic is the first byte of a value block that libo2dlm has written.
 const FrameMagic = 0xd1
 
-// frameTokenAt is the offset of the fencing token in such a block.
-const frameTokenAt = 8
+// Offsets in such a block.
+const (
+	frameFlagsAt = 2 // not zero if the lock has a value
+	frameTokenAt = 8
+)
 
-// handOverLimit bounds each of the two passes over a domain's locks. A lock takes a few milliseconds.
+// handOverLimit bounds each of the two passes over a domain's locks. A lock can take a few milliseconds.
 const handOverLimit = 15 * time.Second
+
+// Skipped counts the locks that were not handed over. Each one may have lost its value and its token.
+type Skipped struct {
+	Unread int
+	Values int // read with a value, and not restored
+	Tokens int // read with only a token, and not restored
+}
+
+// savedLock is a lock with the frame that it had before the node left.
+type savedLock struct {
+	name  string
+	frame []byte
+}
 
 // HandOver is like Leave, but the other nodes keep the values of libo2dlm.
 //
@@ -28,18 +45,33 @@ const handOverLimit = 15 * time.Second
 // the values, leaves, joins again, and writes the lost ones to their new masters. The second
 // leave moves none of these locks, and takes about four seconds like the first.
 //
-// No request waits for a holder, so a lock that another node has is skipped. The stack must be
-// o2cb: with pcmk a refused request hangs.
-func HandOver(domain string) error {
-	var values map[string][]byte
-	if err := leaveAfter(domain, func() { values = readValues(domain) }); err != nil || len(values) == 0 {
-		return err
+// No request waits for a holder, so a lock that another node has is neither handed over nor counted.
+// The stack must be o2cb: with pcmk a refused request hangs.
+func HandOver(domain string) (Skipped, error) { return handOver(domain, withBlock) }
+
+// blockAccess is the type of withBlock.
+type blockAccess func(path string, access int, use func(fd int, block []byte) error) error
+
+func handOver(domain string, with blockAccess) (skipped Skipped, err error) {
+	var values, tokens []savedLock
+	if err := leaveAfter(domain, func() { values, tokens, skipped.Unread = readFrames(domain, with) }); err != nil {
+		return Skipped{}, err
+	}
+	skipped.Values, skipped.Tokens = len(values), len(tokens)
+	if len(values)+len(tokens) == 0 {
+		return skipped, nil
 	}
 	// EEXIST means that a program has joined first, such as a job of cron.
 	if err := rejoin(domain); err != nil && err != unix.EEXIST {
-		return nil // the heartbeat has stopped, and the other nodes have recovered the locks as after a crash
+		return skipped, nil // the heartbeat has stopped, and the other nodes have recovered the locks as after a crash
 	}
-	return leaveAfter(domain, func() { restoreValues(domain, values) })
+	err = leaveAfter(domain, func() {
+		// Values go first, because a lost token restarts from the clock.
+		deadline := time.Now().Add(handOverLimit)
+		skipped.Values -= restoreFrames(domain, values, deadline, with)
+		skipped.Tokens -= restoreFrames(domain, tokens, deadline, with)
+	})
+	return skipped, err
 }
 
 // rejoin creates the domain with its usual mode, because it stays if a program starts to use it.
@@ -52,51 +84,69 @@ func rejoin(domain string) error {
 	return MakeDomain(int(mount.Fd()), filepath.Base(domain))
 }
 
-// readValues returns the value blocks of the locks that no other node has exclusively, by name. It asks
+// readFrames returns the locks that have a value, and those that have only a token. It asks
 // for the shared level, which needs no gate.
-func readValues(domain string) map[string][]byte {
-	values := map[string][]byte{}
-	locks, _ := os.ReadDir(domain) // Leave reports the error
+func readFrames(domain string, with blockAccess) (values, tokens []savedLock, unread int) {
+	names, _ := ValueLocks(domain) // Leave reports the error
+	// The oldest go first, because a lock that is in regular use was created soon after the join.
+	slices.Reverse(names)
 	deadline := time.Now().Add(handOverLimit)
-	for _, l := range locks {
-		if l.Name()[0] == '.' || time.Now().After(deadline) { // gates and other helper locks start with a dot
-			continue
-		}
-		withBlock(filepath.Join(domain, l.Name()), unix.O_RDONLY, func(_ int, block []byte) {
-			if block[0] == FrameMagic {
-				values[l.Name()] = block
-			}
-		})
-	}
-	return values
-}
-
-// restoreValues writes the values that are lost. The node has just joined, so its
-// requests convert nothing and need no gate.
-func restoreValues(domain string, values map[string][]byte) {
-	deadline := time.Now().Add(handOverLimit)
-	for name, value := range values {
+	for i, name := range names {
 		if time.Now().After(deadline) {
-			return
+			return values, tokens, unread + len(names) - i
 		}
-		withBlock(filepath.Join(domain, name), unix.O_RDWR, func(fd int, block []byte) {
-			if supersedes(value, block) {
-				_ = WriteBlock(fd, value) // if that fails, the next holder finds the value lost
+		err := with(filepath.Join(domain, name), unix.O_RDONLY, func(_ int, block []byte) error {
+			switch {
+			case block[0] != FrameMagic:
+			case block[frameFlagsAt] != 0:
+				values = append(values, savedLock{name, block})
+			default:
+				tokens = append(tokens, savedLock{name, block})
 			}
+			return nil
 		})
+		if err != nil {
+			unread++
+		}
 	}
+	return values, tokens, unread
 }
 
-// withBlock calls use with the value block of a lock, if this node gets it at once.
-func withBlock(path string, access int, use func(fd int, block []byte)) {
+// restoreFrames writes the frames that are lost, and returns the number of locks that need no more work.
+// The node has just joined, so its requests convert nothing and need no gate.
+func restoreFrames(domain string, locks []savedLock, deadline time.Time, with blockAccess) (done int) {
+	for _, l := range locks {
+		if time.Now().After(deadline) {
+			break
+		}
+		err := with(filepath.Join(domain, l.name), unix.O_RDWR, func(fd int, block []byte) error {
+			if !supersedes(l.frame, block) {
+				return nil
+			}
+			return WriteBlock(fd, l.frame)
+		})
+		if err == nil {
+			done++
+		}
+	}
+	return done
+}
+
+// withBlock calls use with the value block of a lock. It does nothing if another node has the lock.
+func withBlock(path string, access int, use func(fd int, block []byte) error) error {
 	fd, _, err := Take(unix.AT_FDCWD, &append([]byte(path), 0)[0], access|unix.O_NONBLOCK)
+	if err == unix.ETXTBSY {
+		return nil
+	}
 	if err != nil {
-		return
+		return err
 	}
 	defer Close(fd)
-	if block, err := ReadBlock(fd); err == nil {
-		use(fd, block)
+	block, err := ReadBlock(fd)
+	if err != nil {
+		return err
 	}
+	return use(fd, block)
 }
 
 // supersedes reports whether a saved frame should replace the current block: the block is lost, or another

@@ -3,7 +3,7 @@
 package dlmfs
 
 import (
-	"os"
+	"slices"
 	"strings"
 )
 
@@ -16,20 +16,21 @@ func PassOnTag(lease string) string { return hashedName(passOnPrefix, lease, Max
 
 // TaggedLeases returns the leases in a domain's directory that have a [PassOnTag].
 func TaggedLeases(domain string) (leases []string, err error) {
-	files, err := os.ReadDir(domain)
+	names, err := allNames(domain)
 	tags := map[string]bool{}
-	for _, f := range files {
-		if strings.HasPrefix(f.Name(), passOnPrefix) {
-			tags[f.Name()] = true
+	for _, name := range names {
+		if strings.HasPrefix(name, passOnPrefix) {
+			tags[name] = true
 		}
 	}
 	if len(tags) == 0 {
 		return nil, err
 	}
-	for _, f := range files {
-		if !IsGate(f.Name()) && tags[PassOnTag(f.Name())] {
-			leases = append(leases, f.Name())
+	for _, name := range names {
+		if !IsGate(name) && tags[PassOnTag(name)] {
+			leases = append(leases, name)
 		}
 	}
+	slices.Sort(leases)
 	return leases, err
 }

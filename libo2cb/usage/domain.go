@@ -50,6 +50,7 @@ type Holder struct {
 	Job      string `json:"job,omitempty"`      // the command that the process runs, if it is o2cb_ctl lock
 
 	request string // see lock.request
+	listing bool   // see lock.listing
 }
 
 // Requested returns the lock that the process asks for, if Resource is its gate, a helper lock
@@ -76,19 +77,20 @@ const listTimeout = time.Second
 
 // ErrDomainsChange means that a process is joining or leaving a lock domain, which can block for as
 // long as a node does not respond. It matches unix.EBUSY.
-var ErrDomainsChange = fmt.Errorf("a process is joining or leaving a lock domain, try again when it is done: %w",
-	unix.EBUSY)
+var ErrDomainsChange = fmt.Errorf("the kernel does not list the locks, probably because a process is joining or "+
+	"leaving a lock domain, or removing a lock; try again: %w", unix.EBUSY)
 
 // Domains returns the lock domains that this node has joined, sorted by name, with the holders that
 // this process may see. It includes the domains of every dlmfs in any mount namespace, those in
 // which a process still holds a lock after an unmount, and those that the kernel lists in debugfs.
-// It fails with [ErrDomainsChange] if the list is unavailable.
+// It fails with [ErrDomainsChange] if the list is unavailable. It waits up to five seconds for a
+// process that only lists a domain.
 func (v *View) Domains(ctx context.Context) ([]Domain, error) {
 	mounts, err := v.mounts(ctx)
 	if err != nil {
 		return nil, err
 	}
-	return v.domains(ctx, mounts, allFiles)
+	return v.settledDomains(ctx, mounts)
 }
 
 // Look returns the domains, like Domains, and the volumes that are mounted only in other mount
@@ -129,6 +131,28 @@ const (
 	likelyFiles
 )
 
+// listingWait is how long a process that lists a domain may take before it counts as a user.
+const listingWait = 5 * time.Second
+
+// settledDomains returns the domains for a decision to leave them. It waits while a domain is only being
+// listed, as by each status. That takes long enough to be seen if the domain has many locks.
+func (v *View) settledDomains(ctx context.Context, mounts *procfs.Mounts) ([]Domain, error) {
+	for deadline := time.Now().Add(listingWait); ; {
+		isLast := !time.Now().Before(deadline)
+		domains, err := v.domains(ctx, mounts, allFiles)
+		if isLast || !slices.ContainsFunc(domains, Domain.isOnlyListed) {
+			return domains, err
+		}
+		if err := patience.Sleep(ctx, listingWait/50); err != nil {
+			return nil, err
+		}
+	}
+}
+
+func (d Domain) isOnlyListed() bool {
+	return len(d.Holders) > 0 && !slices.ContainsFunc(d.Holders, func(h Holder) bool { return !h.listing })
+}
+
 func (v *View) domains(ctx context.Context, mounts *procfs.Mounts, files search) ([]Domain, error) {
 	known := map[string]*Domain{}
 	domain := func(name string) *Domain {
@@ -154,7 +178,7 @@ func (v *View) domains(ctx context.Context, mounts *procfs.Mounts, files search)
 		}
 		d := domain(l.domain)
 		h := Holder{PID: pid, Command: procfs.Command(v.proc.Process(pid)), Resource: l.resource, request: l.request}
-		h.Job = v.job(pid, h.Command)
+		h.Job, h.listing = v.job(pid, h.Command), l.listing
 		if !slices.Contains(d.Holders, h) {
 			d.Holders = append(d.Holders, h)
 		}
@@ -189,7 +213,7 @@ func (h Holder) impliedBy(other Holder) bool {
 	if other.PID != h.PID {
 		return false
 	}
-	return other.Locks() || (other.request != "" && h.request == "")
+	return other.Locks() || (other.request != "" && h.request == "") || (h.listing && !other.listing && h.request == other.request)
 }
 
 // frozenGroups returns the same groups as clinit.Kept, from clinit's state file. No process has a lock open for them.

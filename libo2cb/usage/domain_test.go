@@ -5,6 +5,7 @@ package usage
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -15,6 +16,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/internal/dlmfs"
+	"github.com/o2cb-go/o2cb/internal/fixture"
+	"github.com/o2cb-go/o2cb/libo2cb/stack"
 )
 
 func TestDomainsAndTheirHolders(t *testing.T) {
@@ -102,5 +105,42 @@ func TestLeaveBesideARequest(t *testing.T) {
 	}
 	if left, err := v.Leave(t.Context(), []string{"idle"}); len(left) != 1 || err != nil {
 		t.Errorf("after the request: left %q, %v", left, err)
+	}
+}
+
+func TestFindWaitsForAListing(t *testing.T) {
+	const joins, lists, brief = unix.O_DIRECTORY, unix.O_DIRECTORY | unix.O_NONBLOCK, listingWait/5 - 1
+	for name, c := range map[string]struct {
+		flags      int
+		open, wait time.Duration
+		used       int
+	}{
+		"a listing":         {lists, brief, listingWait / 5, 0},
+		"a stopped listing": {lists, time.Hour, listingWait, 1},
+		"a user":            {joins, brief, 0, 1},
+	} {
+		files := onlineMachine()
+		files["proc/13/fdinfo/7"] = fmt.Sprintf("flags:\t0%o\nmnt_id:\t35\n", c.flags)
+		root := fixture.Lay(t, files, map[string]string{"proc/13/fd/7": "ROOT/dlm/idle"})
+		synctest.Test(t, func(t *testing.T) {
+			defer time.AfterFunc(c.open, func() { _ = os.Remove(filepath.Join(root, "proc/13/fd/7")) }).Stop()
+			began := time.Now()
+			users, _, err := New(root, stack.New(root, nil)).Find(t.Context())
+			if err != nil || len(users.Domains) != c.used || time.Since(began) != c.wait {
+				t.Errorf("%s: %v, %v after %v", name, users, err, time.Since(began))
+			}
+		})
+	}
+}
+
+// The leave of the large domain fails here, which shows the order.
+func TestLeaveSmallDomainsFirst(t *testing.T) {
+	files := onlineMachine()
+	files["dlm/big/a"], files["dlm/big/directory/b"], files["dlm/small/a"] = "", "", ""
+	v, _ := view(t, files)
+	left, err := v.Leave(t.Context(), []string{"big", "small"})
+	says(t, err, "leave lock domain big")
+	if !reflect.DeepEqual(left, []string{"small"}) {
+		t.Errorf("left %q", left)
 	}
 }

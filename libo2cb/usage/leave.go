@@ -28,7 +28,7 @@ const handOverTime = time.Minute
 
 // Leave leaves lock domains, wherever they were joined, and returns those that it has left. It
 // hands the values of libo2dlm's locks over to the remaining nodes. The kernel refuses with EBUSY
-// if a process has taken a lock in the meantime.
+// if a process has taken a lock in the meantime. [View].Warn is told of an incomplete handover.
 func (v *View) Leave(ctx context.Context, names []string) (left []string, err error) {
 	if len(names) == 0 {
 		return nil, nil
@@ -42,19 +42,48 @@ func (v *View) Leave(ctx context.Context, names []string) (left []string, err er
 		return nil, err
 	}
 	began := time.Now()
-	for _, name := range names {
-		for _, p := range all.domains {
-			if p.name != name {
-				continue
-			}
-			handOver := ctx.Err() == nil && time.Since(began) < handOverTime
-			if err := v.leave(ctx, p, handOver); err != nil && !errors.Is(err, fs.ErrNotExist) {
-				return left, fmt.Errorf("leave lock domain %s: %w", name, err)
-			}
+	pending, sizes := smallestFirst(all.domains, names)
+	for ; len(pending) > 0; pending = pending[1:] {
+		p := pending[0]
+		hasTime := ctx.Err() == nil && time.Since(began) < handOverTime
+		if failure := v.leave(ctx, p, sizes[p], hasTime); failure != nil && !errors.Is(failure, fs.ErrNotExist) {
+			err = fmt.Errorf("leave lock domain %s: %w", p.name, failure)
+			break
 		}
-		left = append(left, name)
 	}
-	return left, nil
+	for _, name := range names {
+		if !slices.ContainsFunc(pending, func(p place) bool { return p.name == name }) {
+			left = append(left, name)
+		}
+	}
+	return left, err
+}
+
+// smallestFirst returns the named domains and their numbers of locks. A large domain comes last,
+// because it can use up handOverTime.
+func smallestFirst(all []place, names []string) (sorted []place, sizes map[place]int) {
+	sizes = map[place]int{}
+	for _, p := range all {
+		if slices.Contains(names, p.name) {
+			locks, _ := dlmfs.ValueLocks(filepath.Join(p.root, p.name)) // the leave reports the error
+			sorted, sizes[p] = append(sorted, p), len(locks)
+		}
+	}
+	slices.SortStableFunc(sorted, func(a, b place) int { return sizes[a] - sizes[b] })
+	return sorted, sizes
+}
+
+// warnOfSkipped reports the locks of a domain that were not handed over.
+func (v *View) warnOfSkipped(domain string, s dlmfs.Skipped) {
+	if s == (dlmfs.Skipped{}) || v.Warn == nil || domain == ownDomain {
+		return
+	}
+	effect := "tokens may restart from the clock"
+	if s.Unread+s.Values > 0 {
+		effect = "values may be lost, and " + effect
+	}
+	v.Warn(fmt.Sprintf("the handover of lock domain %s is incomplete (names not read: %d, values not restored: %d, "+
+		"tokens not restored: %d); %s; see offline in o2cb_ctl(8)", domain, s.Unread, s.Values, s.Tokens, effect))
 }
 
 // LeaveIdle leaves a domain if this node has joined it and no process uses it.
@@ -71,17 +100,15 @@ func (v *View) LeaveIdle(ctx context.Context, name string) error {
 
 // leave removes the lock files and the directory of a domain. It works through a descriptor that is verified to be on
 // dlmfs, because the path may lead to another file system by now.
-func (v *View) leave(ctx context.Context, p place, handOver bool) error {
+func (v *View) leave(ctx context.Context, p place, size int, hasTime bool) error {
 	release, err := v.claimAll(ctx, p.name)
 	if err != nil {
 		return err
 	}
 	defer release()
-	root, leave := p.root, dlmfs.Leave
+	root, sharesValues := p.root, false
 	if v.proc.Own() {
-		if handOver && v.needsHandOver(p.name) {
-			leave = dlmfs.HandOver
-		}
+		sharesValues = v.needsHandOver(p.name)
 		f, ok := procfs.OnMagic(root, dlmfs.Magic)
 		if !ok {
 			return &fs.PathError{Op: "open", Path: root, Err: fs.ErrNotExist}
@@ -89,7 +116,13 @@ func (v *View) leave(ctx context.Context, p place, handOver bool) error {
 		defer f.Close()
 		root = fmt.Sprintf("/proc/self/fd/%d", f.Fd())
 	}
-	err = leave(filepath.Join(root, p.name))
+	var skipped dlmfs.Skipped
+	if dir := filepath.Join(root, p.name); sharesValues && hasTime {
+		skipped, err = dlmfs.HandOver(dir)
+	} else if err = dlmfs.Leave(dir); err == nil && sharesValues {
+		skipped.Unread = size
+	}
+	v.warnOfSkipped(p.name, skipped)
 	if failed, is := errors.AsType[*fs.PathError](err); is {
 		failed.Path = strings.Replace(failed.Path, root, p.root, 1)
 	}

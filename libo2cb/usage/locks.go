@@ -7,10 +7,10 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -135,15 +135,19 @@ func (e *UnknownDomainError) Unwrap() error { return unix.ENOENT }
 // processes have open on dlmfs and the threads that wait in the kernel. It sees only the processes
 // whose descriptors it may read. Root sees all.
 //
-// On dlmfs it opens only directories, which can block during a join or a leave. After a second it
-// continues without their lists, and abandons the goroutine that waits in the kernel.
-func (v *View) Locks(ctx context.Context) (LockReport, error) {
+// On dlmfs it opens only directories, which can block during a join or a leave. After a second without
+// an answer it continues without their lists, and abandons the goroutine that waits in the kernel.
+func (v *View) Locks(ctx context.Context) (LockReport, error) { return v.LocksIn(ctx, "") }
+
+// LocksIn is like Locks followed by [LockReport.Only], but does not list the locks of other domains.
+// If only is empty, it reports all domains.
+func (v *View) LocksIn(ctx context.Context, only string) (LockReport, error) {
 	mounts, err := v.mounts(ctx)
 	if err != nil {
 		return LockReport{}, err
 	}
 	t := lockTable{}
-	names, err := v.listLocks(ctx, mounts)
+	names, err := v.listLocks(ctx, mounts, only)
 	changing := errors.Is(err, ErrDomainsChange)
 	if err != nil && !changing {
 		return LockReport{}, err
@@ -165,6 +169,9 @@ func (v *View) Locks(ctx context.Context) (LockReport, error) {
 			if dlmfs.QueueOf(l.resource) != "" {
 				tickets = append(tickets, ticket{l, LockWaiter{PID: pid, Command: command}})
 			}
+			if guarded, is := strings.CutPrefix(l.resource, dlmfs.GatePrefix); is && only != "" && l.domain != only {
+				t.resource(l.domain, guarded) // otherwise its waiter would be reported as one for an unknown lock
+			}
 			t.resource(l.domain, l.resource).add(pid, command, l)
 		}
 	})
@@ -181,6 +188,9 @@ func (v *View) Locks(ctx context.Context) (LockReport, error) {
 		r.Domains = append(r.Domains, t.report(domain))
 	}
 	v.describeProcesses(&r)
+	if only != "" {
+		return r.Only(only)
+	}
 	return r, nil
 }
 
@@ -213,43 +223,51 @@ func (v *View) describeProcesses(r *LockReport) {
 }
 
 // LockNames returns the sorted names of the locks that this node knows, by domain and without
-// gates. Like Locks, it waits at most a second.
+// gates. Like Locks, it waits at most a second for each answer of the kernel.
 func (v *View) LockNames(ctx context.Context) (map[string][]string, error) {
-	all, err := v.listLocks(ctx, &procfs.Mounts{})
+	all, err := v.listLocks(ctx, &procfs.Mounts{}, "")
 	if err != nil {
 		return nil, err
 	}
 	for domain, names := range all {
-		all[domain] = slices.DeleteFunc(names, dlmfs.IsGate)
-		slices.Sort(all[domain])
+		names = slices.DeleteFunc(names, dlmfs.IsGate)
+		slices.Sort(names)
+		all[domain] = slices.Compact(names)
 	}
 	return all, nil
 }
 
-// listLocks lists the locks of all domains on the dlmfs in use here and on these mounts.
-func (v *View) listLocks(ctx context.Context, mounts *procfs.Mounts) (map[string][]string, error) {
-	return patience.Do(ctx, listTimeout, ErrDomainsChange, func() (map[string][]string, error) {
+// listLocks lists the locks of all domains on the dlmfs in use here and on these mounts. A name appears
+// once for each dlmfs that has it. If only is not empty, the other domains have empty lists.
+func (v *View) listLocks(ctx context.Context, mounts *procfs.Mounts, only string) (map[string][]string, error) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	// A long list is not a blocked one, so each answer of the kernel restarts the timeout.
+	blocked := time.AfterFunc(listTimeout, func() { cancel(ErrDomainsChange) })
+	defer blocked.Stop()
+	progress := func() error {
+		blocked.Reset(listTimeout)
+		return context.Cause(ctx)
+	}
+	return patience.Until(ctx, func() (map[string][]string, error) {
 		found, err := v.places(mounts)
 		if err != nil {
 			return nil, err
 		}
 		all := map[string][]string{}
 		for _, p := range found.domains {
-			entries, err := os.ReadDir(filepath.Join(p.root, p.name))
+			if only != "" && p.name != only {
+				all[p.name] = nil
+				continue
+			}
+			names, err := dlmfs.List(filepath.Join(p.root, p.name), progress)
 			if errors.Is(err, unix.ENOENT) {
 				continue // left meanwhile
 			}
 			if err != nil && !errors.Is(err, unix.EACCES) { // a user may see a domain, but not its locks
 				return nil, err
 			}
-			if _, known := all[p.name]; !known {
-				all[p.name] = nil
-			}
-			for _, e := range entries {
-				if !slices.Contains(all[p.name], e.Name()) {
-					all[p.name] = append(all[p.name], e.Name())
-				}
-			}
+			all[p.name] = append(all[p.name], names...)
 		}
 		return all, nil
 	})
@@ -304,9 +322,15 @@ const ownDomain = "o2cb-peers"
 // withoutGates returns the locks, each with the processes at its gate as waiters.
 func withoutGates(all []LockResource) []LockResource {
 	all = slices.Clone(all)
+	busyGates := map[string]int{}
 	for i, l := range all {
-		at := slices.IndexFunc(all, func(g LockResource) bool { return g.Gate && g.Name == dlmfs.Gate(l.Name) })
-		if at < 0 || l.Gate {
+		if l.Gate && len(l.Holders)+len(l.Waiters) > 0 {
+			busyGates[l.Name] = i
+		}
+	}
+	for i, l := range all {
+		at, found := busyGates[dlmfs.Gate(l.Name)]
+		if !found || l.Gate {
 			continue
 		}
 		all[i].Waiters = slices.Clone(l.Waiters)

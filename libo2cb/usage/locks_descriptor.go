@@ -23,6 +23,7 @@ type lock struct {
 	open     LockLevel // the level at which the lock was opened; empty for O_PATH
 	flocked  LockLevel // of the flock(2) that the descriptor has; empty for none
 	cached   bool      // the process has released the lock, and keeps it for a moment
+	listing  bool      // the process only lists the directory
 	request  string    // for a helper lock or the directory: the lock that the process waits for, if known
 }
 
@@ -170,6 +171,7 @@ func (v *View) lockOf(d procfs.Descriptor, mounts *procfs.Mounts) (l lock, ok bo
 		return l, l.domain != ""
 	}
 	l.open, l.flocked = levels(d.Info)
+	l.listing = dlmfs.IsListing(d.Info.Flags)
 	return l, l.domain != ""
 }
 

@@ -101,8 +101,12 @@ func (u lockUse) blockedBy(all []lockUse) bool {
 // addWaiting assigns the processes that wait in the kernel to their locks, and returns those whose lock is unknown.
 // A thread in open(2) has no descriptor yet, so the lock is inferred from the process's request or from its gate.
 func (t lockTable) addWaiting(all []Waiter) []LockWaiter {
-	left := []LockWaiter{}
+	left, seen := []LockWaiter{}, map[int]bool{}
 	for _, w := range all {
+		if seen[w.PID] { // a process can have thousands of waiting threads
+			continue
+		}
+		seen[w.PID] = true
 		waiter := LockWaiter{PID: w.PID, Command: w.Command, Kernel: true}
 		to := &left
 		if s := t.requestedBy(w.PID); s != nil {
@@ -111,9 +115,7 @@ func (t lockTable) addWaiting(all []Waiter) []LockWaiter {
 		} else if s := t.behindGate(w.PID); s != nil {
 			to = &s.waiters
 		}
-		if !slices.Contains(*to, waiter) { // several threads of a process count once
-			*to = append(*to, waiter)
-		}
+		*to = append(*to, waiter)
 	}
 	return left
 }
@@ -128,6 +130,9 @@ type ticket struct {
 // request that has timed out has only its ticket, and becomes a waiter here. It takes and returns the waiters
 // whose lock is not known.
 func (t lockTable) addTickets(tickets []ticket, unknown []LockWaiter) []LockWaiter {
+	if len(tickets) == 0 {
+		return unknown
+	}
 	before, queues := slices.Clone(unknown), map[[2]string]*lockState{}
 	for domain, locks := range t {
 		for name, s := range locks {

@@ -5,6 +5,7 @@ package usage
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -15,7 +16,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/o2cb-go/o2cb/internal/dlmfs"
 	"github.com/o2cb-go/o2cb/internal/fixture"
+	"github.com/o2cb-go/o2cb/internal/procfs"
 	"github.com/o2cb-go/o2cb/libo2cb/peers"
 	"github.com/o2cb-go/o2cb/libo2cb/stack"
 	"github.com/o2cb-go/o2cb/libo2dlm"
@@ -238,4 +241,36 @@ func cachedIn(t *testing.T, file string) bool {
 		}
 	}
 	return len(lists) == 1 && len(locks) == 1 && isCached(lists[0], locks[0])
+}
+
+func TestLocksIn(t *testing.T) {
+	v := lockingView(t)
+	all, err := v.Locks(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, domain := range []string{"dom", "idle"} {
+		want, _ := all.Only(domain)
+		if got, err := v.LocksIn(t.Context(), domain); err != nil || !reflect.DeepEqual(got, want) {
+			t.Errorf("LocksIn(%s) =\n%+v, %v, want\n%+v", domain, got, err, want)
+		}
+	}
+	_, err = v.LocksIn(t.Context(), "none")
+	says(t, err, "dom, idle, o2cb-peers")
+	if names, err := v.listLocks(t.Context(), &procfs.Mounts{}, "idle"); err != nil || names["dom"] != nil {
+		t.Errorf("another domain was listed: %q, %v", names, err)
+	}
+}
+
+// The gate of a long name is a hash, so the allocations count how often one is looked up.
+func TestPlainIsLinear(t *testing.T) {
+	const locks = 500
+	var d LockDomain
+	for i := range locks {
+		name := fmt.Sprintf("%030d", i)
+		d.Resources = append(d.Resources, LockResource{Name: dlmfs.Gate(name), Gate: true}, LockResource{Name: name})
+	}
+	if n := testing.AllocsPerRun(1, func() { LockReport{Domains: []LockDomain{d}}.Plain() }); n > 20*locks {
+		t.Errorf("%v allocations for %d locks", n, locks)
+	}
 }

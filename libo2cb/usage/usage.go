@@ -37,6 +37,9 @@ type Stack interface {
 
 // View inspects the users of one system's cluster. It caches nothing.
 type View struct {
+	// Warn, if not nil, gets a message for each domain that was left without a complete handover.
+	Warn func(message string)
+
 	proc  procfs.FS
 	stack Stack
 }
@@ -202,7 +205,7 @@ func (v *View) Find(ctx context.Context) (e *InUseError, idle []string, err erro
 	if e.Mounts, err = v.volumes(ctx, all); err != nil {
 		return nil, nil, err
 	}
-	domains, err := v.domains(ctx, all, allFiles)
+	domains, err := v.settledDomains(ctx, all)
 	if err != nil {
 		return nil, nil, err
 	}

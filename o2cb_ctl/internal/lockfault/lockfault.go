@@ -48,6 +48,11 @@ type machine struct {
 // Find returns the faults of this machine, which has the given status. It finds none without root,
 // and none while another node is failing, because any lock can wait for that node.
 func Find(ctx context.Context, system libo2cb.Options, status libo2cb.Status) []Fault {
+	return FindIn(ctx, system, status, "")
+}
+
+// FindIn is like Find for one domain, or for all if only is empty.
+func FindIn(ctx context.Context, system libo2cb.Options, status libo2cb.Status, only string) []Fault {
 	isThisMachine := system.Root == "" || system.Root == "/"
 	hasLocks := status.Online && status.Stack.DLMFS != ""
 	canInspect := isThisMachine && hasLocks && seesAllHolders()
@@ -63,10 +68,11 @@ func Find(ctx context.Context, system libo2cb.Options, status libo2cb.Status) []
 	}
 	// All of these can block while a process joins a domain.
 	stuck, _ := patience.Until(ctx, func() ([]Fault, error) { return m.stuckRequests(ctx, sleepers) })
-	domains := m.leaseDomains(ctx, sleepers)
+	isOther := func(domain string) bool { return only != "" && domain != only }
+	domains := slices.DeleteFunc(m.leaseDomains(ctx, sleepers), isOther)
 	read, _ := patience.Until(ctx, func() ([]Fault, error) { return append(m.foreignReaders(sleepers), m.blockedLeases(domains)...), nil })
 	abandoned, _ := patience.Until(ctx, func() ([]Fault, error) { return m.abandonedLeases(ctx, domains) })
-	return slices.Concat(stuck, abandoned, read)
+	return slices.DeleteFunc(slices.Concat(stuck, abandoned, read), func(f Fault) bool { return isOther(f.Domain) })
 }
 
 // seesAllHolders reports whether this process may read the descriptors of all processes. Root may not in a

@@ -42,6 +42,7 @@ func TestMain(m *testing.M) {
 		"mixed":      role(mixed),
 		"many":       role(many),
 		"newnames":   role(newNames),
+		"oldnames":   role(oldNames),
 		"own":        role(own),
 		"run":        runLease,
 		"poll":       role(poll),

@@ -39,6 +39,8 @@ type regionUse struct {
 	Lost bool     // all regions stopped while this node was in the lock domain
 
 	shared []string // the running regions in which this daemon has seen another node
+
+	warn func(message string) // the stop of the last region also leaves the idle lock domains of other programs
 }
 
 func loadRegionUse(path string) *regionUse {
@@ -131,7 +133,7 @@ func (u *regionUse) releaseOne(ctx context.Context, name string) error {
 	used := u.Used
 	err := u.save(slices.Concat(used[:i], used[i+1:]), u.Lost)
 	if err == nil {
-		_, _, err = libo2cb.New(libo2cb.Options{}).StopHeartbeat(ctx, name)
+		_, _, err = libo2cb.New(libo2cb.Options{WarnOfHandOver: u.warn}).StopHeartbeat(ctx, name)
 	}
 	if err != nil {
 		return errors.Join(err, u.save(used, u.Lost))
@@ -143,7 +145,7 @@ func (u *regionUse) releaseOne(ctx context.Context, name string) error {
 func (u *regionUse) release(ctx context.Context) error {
 	var errs error
 	for _, name := range u.Used {
-		_, _, err := libo2cb.New(libo2cb.Options{}).StopHeartbeat(ctx, name)
+		_, _, err := libo2cb.New(libo2cb.Options{WarnOfHandOver: u.warn}).StopHeartbeat(ctx, name)
 		errs = errors.Join(errs, err)
 	}
 	return errors.Join(errs, u.save(nil, u.Lost))

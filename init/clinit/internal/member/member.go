@@ -136,6 +136,7 @@ func New(o Options) *Member {
 		m.names.host = hostName("/")
 	}
 	m.regions = loadRegionUse(o.RegionsFile)
+	m.regions.warn = func(message string) { m.Log.Warn(message) }
 	return m
 }
 

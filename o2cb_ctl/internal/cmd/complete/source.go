@@ -145,10 +145,11 @@ func inCluster(name string, from source) source {
 	}
 }
 
-// lockNames returns the locks that this node knows, by domain. It has no context: it
-// ends by itself, after as long as a person who pressed Tab is kept waiting.
+// lockNames returns the locks that this node knows, by domain. It gives up soon, because the user has pressed Tab.
 func lockNames(env *front.Env) map[string][]string {
-	all, err := env.Manager(true).LockNames(context.Background())
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	all, err := env.Manager(true).LockNames(ctx)
 	if err != nil {
 		return nil
 	}

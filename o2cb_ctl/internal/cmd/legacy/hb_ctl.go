@@ -16,6 +16,7 @@ import (
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/child"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli/getopt"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/daemon"
 )
 
 // HeartbeatControlUsage is the usage of the C program ocfs2_hb_ctl.
@@ -135,6 +136,8 @@ func (c heartbeatControl) run(ctx context.Context, out, stderr io.Writer) error 
 		Find:    child.FindVolumes,
 		Starter: child.Starter{Root: "/", Notify: notify},
 		Wait:    umountWait,
+		// After an unmount, the kernel runs this program without a standard error.
+		WarnOfHandOver: func(message string) { daemon.SystemLog("ocfs2_hb_ctl", stderr).Warn(message) },
 	})
 	if strings.Contains(c.target.Region, "/") {
 		return fmt.Errorf("-u %s: not a UUID; -d takes a device", c.target.Region)

@@ -436,10 +436,7 @@ func (r *lockRequest) holder(ctx context.Context, env *front.Env, domain, resour
 	if r.SingleNode != "" {
 		return "another process of this node holds it"
 	}
-	report, err := env.Manager(true).Locks(ctx)
-	if err == nil {
-		report, err = report.Only(domain)
-	}
+	report, err := env.Manager(true).LocksIn(ctx, domain)
 	if err != nil || len(report.Domains) == 0 {
 		return unknownCause
 	}

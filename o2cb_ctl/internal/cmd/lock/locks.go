@@ -40,8 +40,8 @@ func newLocks(env *front.Env) *cobra.Command {
 		Short: "Show who holds and who waits for cluster-wide locks on this node",
 		Long: `locks shows the lock domains that this node has joined, or only DOMAIN: their locks,
 the level at which each is held, and the processes of this node that hold it or wait
-for it. It changes nothing, takes no lock, and never waits longer than two seconds.
-Without root it shows only your own processes.
+for it. It changes nothing, takes no lock, and waits at most two seconds for the
+cluster. Without root it shows only your own processes.
 
 A lock without a holder here may be held on another node, or cached by this one. A
 process that takes a lock again and again keeps it for some milliseconds after its release,
@@ -96,10 +96,7 @@ Exit status:
 func locks(ctx context.Context, env *front.Env, o locksOptions, domain string) (Report, error) {
 	faults, system := make(chan []lockfault.Fault, 1), env.Options(false)
 	go func() { faults <- findFaults(ctx, system, domain) }()
-	report, err := env.Manager(false).Locks(ctx)
-	if err == nil && domain != "" {
-		report, err = report.Only(domain)
-	}
+	report, err := env.Manager(false).LocksIn(ctx, domain)
 	problems := <-faults
 	if errors.Is(err, libo2cb.ErrDomainsChange) && len(problems) > 0 { // a stuck removal hides its domain
 		report.Domains, err = []libo2cb.LockDomain{}, nil
@@ -124,9 +121,7 @@ func findFaults(ctx context.Context, system libo2cb.Options, domain string) []lo
 	if err != nil {
 		return nil // configfs blocks while a heartbeat starts, and the table is still useful
 	}
-	return slices.DeleteFunc(lockfault.Find(ctx, system, status), func(f lockfault.Fault) bool {
-		return domain != "" && f.Domain != domain
-	})
+	return lockfault.FindIn(ctx, system, status, domain)
 }
 
 // printLocks prints a row for each lock.
