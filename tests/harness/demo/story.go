@@ -94,6 +94,7 @@ func (s *story) heartbeat(c *lab.Cluster) {
 	}
 	rig.Heartbeat(s.tb, c)
 	s.must(c.Node(0), "o2cb_ctl status --details")
+	s.say("The ? means that alpha cannot tell what beta has mounted. This demo uses only locks, and mounts no volume.")
 }
 
 func (s *story) count(c *lab.Cluster) {
