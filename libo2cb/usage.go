@@ -4,6 +4,7 @@ package libo2cb
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -61,9 +62,11 @@ func (m *Manager) Locks(ctx context.Context) (LockReport, error) { return m.Lock
 
 // LocksIn is like Locks for one domain, or for all if domain is empty. See [usage.View.LocksIn].
 func (m *Manager) LocksIn(ctx context.Context, domain string) (r LockReport, err error) {
-	defer explain("locks", &err)
 	if r, err = m.usage.LocksIn(ctx, domain); r.WaitsForNode() {
 		r.SilentNodes, _ = patience.Do(ctx, time.Second, nil, m.silentNodes) // configfs blocks while a heartbeat starts
+	}
+	if _, isUnknown := errors.AsType[*UnknownDomainError](err); !isUnknown { // that error needs no context
+		explain("locks", &err)
 	}
 	return r, err
 }
