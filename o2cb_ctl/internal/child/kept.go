@@ -7,11 +7,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"syscall"
 
 	"github.com/o2cb-go/o2cb/internal/reexec"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/heartbeat"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/daemon"
 )
 
 // retryStop is the process that repeats the stop of a kept heartbeat. It inherits its caller's rights. The service
@@ -23,7 +25,8 @@ func init() {
 		if len(args) != 1 {
 			return errors.New("only o2cb_ctl calls this program")
 		}
-		keeper, name, err := onlineKeeper(libo2cb.New(libo2cb.Options{}))
+		warn := func(message string) { daemon.SystemLog(retryStop, io.Discard).Warn(message) }
+		keeper, name, err := onlineKeeper(libo2cb.New(libo2cb.Options{WarnOfHandOver: warn}))
 		if err != nil {
 			return err
 		}
