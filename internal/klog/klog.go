@@ -92,10 +92,11 @@ func parse(line string) (Line, bool) {
 	return Line{At: time.Duration(microseconds) * time.Microsecond, Text: text}, isValid
 }
 
-// Now returns the current time on the clock of the kernel's log.
+// Now returns the current time on the clock of the kernel's log. NTP does not adjust that clock, so CLOCK_MONOTONIC
+// would drift away from it by a minute or so in a month.
 func Now() time.Duration {
 	var now unix.Timespec
-	if unix.ClockGettime(unix.CLOCK_MONOTONIC, &now) != nil {
+	if unix.ClockGettime(unix.CLOCK_MONOTONIC_RAW, &now) != nil {
 		return 0
 	}
 	return time.Duration(now.Nano())
