@@ -16,3 +16,15 @@ import (
 func Is(err error) bool {
 	return errors.Is(err, unix.ENOSPC) || errors.Is(err, unix.EDQUOT) || errors.Is(err, unix.EROFS)
 }
+
+// At reports whether the file system of a path has almost no bytes or no inodes left. A little room comes and goes
+// as programs replace their files, so it does not count.
+func At(path string) bool {
+	var s unix.Statfs_t
+	if unix.Statfs(path, &s) != nil {
+		return false
+	}
+	const fewBlocks, fewInodes = 256, 64
+	// A file system without a limit has a total of 0.
+	return s.Bfree < min(fewBlocks, s.Blocks/10) || s.Ffree < min(fewInodes, s.Files/10)
+}
