@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
+	"github.com/o2cb-go/o2cb/init/clinit/internal/standby"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
 )
 
@@ -57,7 +58,7 @@ func TestRestartPolicy(t *testing.T) {
 			t.Fatal(err)
 		}
 		table, _ := cltab.Parse("cltab", "shop:a:run,:wait:"+strings.ReplaceAll(c.command, "FILE", file)+"\n")
-		if got := checkContainers(table).Warnings(); len(got) != c.warnings {
+		if got := standby.Containers(table).Warnings(); len(got) != c.warnings {
 			t.Errorf("%q with %q: got %v, want %d warnings", c.command, c.setting, got, c.warnings)
 		}
 	}
@@ -74,5 +75,14 @@ func TestAgentActive(t *testing.T) {
 		if got := slices.ContainsFunc(table.Lines, func(l cltab.Line) bool { return AgentActive(t.Context(), l) }); got != want {
 			t.Errorf("%s: got %v", agent, got)
 		}
+	}
+}
+
+// TestAuditOfContainers: the daemon's audit, whose warnings lower the health, finds a restart policy.
+func TestAuditOfContainers(t *testing.T) {
+	const table = "web:a:run,:respawn:docker run --restart=always nginx\n:::cluster:web\n"
+	found := standby.Check(t.Context(), standby.Request{Text: table, Audit: true}).Warnings
+	if len(found) != 1 || found[0].Code != cltab.CodeEscapes {
+		t.Errorf("%v", found)
 	}
 }

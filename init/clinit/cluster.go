@@ -167,8 +167,9 @@ func (d *daemon) watchStandby() {
 	d.background.Go(func() { w.Watch(d.ctx) })
 }
 
-// watchAudit starts the periodic search for files of the table that other users can change, and for guest state that
-// exists only on this node. The files may be on a volume that hangs, so no start waits for the result.
+// watchAudit starts the periodic search for files of the table that other users can change, for guest state that
+// exists only on this node, and for restart policies of containers.
+// The files may be on a volume that hangs, so no start waits for the result.
 func (d *daemon) watchAudit() {
 	w := standby.Watcher{Program: d.Program, Trigger: d.auditTrigger,
 		Next: func() (r standby.Request, ok bool) {

@@ -33,7 +33,7 @@ type tableState struct {
 	agentCheck agentCheck
 	warnings   conf.Findings // probable mistakes in the table in use
 
-	auditWarnings conf.Findings // files that other users can change, and guest state that exists only on this node
+	auditWarnings conf.Findings // what watchAudit has found
 }
 
 // tableFile is what the loop needs from /etc. Other goroutines read it from the disk, which may block. It is
