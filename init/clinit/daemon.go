@@ -30,6 +30,7 @@ import (
 	"github.com/o2cb-go/o2cb/internal/control"
 	"github.com/o2cb-go/o2cb/internal/errorlog"
 	"github.com/o2cb-go/o2cb/internal/patience"
+	"github.com/o2cb-go/o2cb/internal/spare"
 )
 
 // daemon is the state of one call of Run.
@@ -69,6 +70,7 @@ type daemon struct {
 	hook          hook
 	watcher       *watch.Watcher
 	holder        watch.Holder
+	reserve       reserve
 	memberStarted bool      // member.Run was started, which happens once
 	placementDue  time.Time // when the placement must decide again even without an event
 	notifiedAt    time.Time // when systemd was last notified
@@ -258,18 +260,20 @@ func (d *daemon) reconcile() {
 	defer func() { d.placementDue = time.Now().Add(d.placement.NextReconcile(statusInterval)) }()
 	d.placement.Reconcile()
 	d.holder.Set(d.placement.BusyMounts())
-	if record := d.engine.Prepare(); !d.dirty && !record {
+	record := d.engine.Prepare()
+	if !d.dirty && !record {
 		d.engine.Commit()
 		d.placement.Commit()
 		return
 	}
-	d.failures.Report(d.Log.Errorf, "what runs is not written down, and would be lost with this daemon", d.saveState())
+	d.saveBeforeCommit(record)
 	d.engine.Commit()
 	d.placement.Commit()
 	r := d.report()
 	d.placement.SetTroubles(d.problemsToPublish(r))
 	d.placement.Publish()
 	d.failures.Report(d.Log.Errorf, "write the status", d.publish(r))
+	d.renewReserve()
 	d.dirty = false
 	close(d.changed)
 	d.changed = make(chan struct{})
@@ -337,8 +341,8 @@ func (d *daemon) haltComplete() bool {
 
 // finish removes the status file and the report. It keeps the state only if groups are frozen or stuck.
 func (d *daemon) finish() error {
-	_ = d.changeStatusFile(func() error { return os.Remove(d.Status) })
-	_ = os.Remove(d.reportPath())
+	_ = d.changeStatusFile(func() error { return d.spares().Remove(d.Status) })
+	_ = spare.JSON(d.reportPath()).Remove()
 	d.ended = true
 	kept, err := d.placement.Kept(), stuckError(d.engine.Record().Groups)
 	if len(kept) == 0 && err == nil {

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"io/fs"
 	"net"
 	"os"
 	"path/filepath"
@@ -194,7 +195,7 @@ db:stop:stop:wait:kill -0 $(cat DIR/db) && echo alive > DIR/stopped
 			t.Errorf("%s runs on", file)
 		}
 	}
-	if left, _ := filepath.Glob(r.config.Dir + "/*"); fmt.Sprint(left) != fmt.Sprint([]string{r.config.Dir + "/lock", r.config.Dir + "/runs"}) {
+	if left, _ := fs.Glob(os.DirFS(r.config.Dir), "*"); fmt.Sprint(left) != "[lock report.json.spare runs runs.spare state.spare]" {
 		t.Errorf("left: %q", left)
 	}
 	if err := r.client.Reread(r.context()); !errors.Is(err, ErrNoDaemon) {

@@ -23,7 +23,7 @@ import (
 	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/internal/problemcode"
 	"github.com/o2cb-go/o2cb/internal/procfs"
-	"github.com/o2cb-go/o2cb/internal/smallfile"
+	"github.com/o2cb-go/o2cb/internal/spare"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
 )
 
@@ -141,9 +141,11 @@ func (d *daemon) publish(r Report) error {
 		r = r.withoutText()
 	}
 	text, err := json.Marshal(savedReport{r, procfs.PIDNamespace()})
-	err = errors.Join(err, replaceFile(d.reportPath(), text))
-	d.reportWritten = err == nil
-	return errors.Join(err, d.changeStatusFile(func() error { return replaceFile(d.Status, []byte(b.String())) }))
+	err = errors.Join(err, markIfStale(d.reportPath(), spare.JSON(d.reportPath()).Write(text, 0o644)))
+	d.reportWritten, d.reserve.reportSize = err == nil, len(text)
+	return errors.Join(err, d.changeStatusFile(func() error {
+		return markIfStale(d.Status, d.spares().Write(d.Status, []byte(b.String()), 0o644))
+	}))
 }
 
 // changeStatusFile writes or removes the status file, which may be on a volume that blocks. While it blocks, the
@@ -160,9 +162,8 @@ func (d *daemon) changeStatusFile(change func() error) error {
 // staleTime is the modification time of a file that could not be replaced. Setting it works even on a full disk.
 var staleTime = time.Unix(0, 0)
 
-// replaceFile replaces a file that users and programs read. If that fails, it marks the old file with staleTime.
-func replaceFile(path string, text []byte) error {
-	err := smallfile.Write(path, text, 0o644)
+// markIfStale returns the error of replacing a file. After a failure, it marks the old file with staleTime.
+func markIfStale(path string, err error) error {
 	if err != nil {
 		_ = os.Chtimes(path, staleTime, staleTime) // the file may not exist
 	}

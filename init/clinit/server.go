@@ -54,7 +54,12 @@ func (d *daemon) listen() (*net.UnixListener, error) {
 			return nil, err
 		}
 	}
-	return control.Listen(d.Socket)
+	var socket *net.UnixListener
+	err = d.spares().MakeRoom(func() (err error) {
+		socket, err = control.Listen(d.Socket)
+		return err
+	})
+	return socket, err
 }
 
 // serveConn answers the requests of one connection, in order.

@@ -24,7 +24,8 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/internal/member"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/placement"
 	"github.com/o2cb-go/o2cb/internal/control"
-	"github.com/o2cb-go/o2cb/internal/smallfile"
+	"github.com/o2cb-go/o2cb/internal/diskfull"
+	"github.com/o2cb-go/o2cb/internal/spare"
 )
 
 // state is what a daemon saves before each action, so that the next daemon can resume its work.
@@ -77,7 +78,7 @@ func (d *daemon) initialize(ctx context.Context) error {
 	d.halting, d.keepsFrozen = saved.Halting, saved.Keeps
 	save := func(group, kind, text string) string { return saveOutput(d.Config, group, kind, text) }
 	hostOptions := engine.HostOptions{
-		Dir:      filepath.Join(d.Dir, "runs"),
+		Dir:      d.runsDir(),
 		Program:  d.Program,
 		Sessions: d.Sessions,
 		Log:      d.Log,
@@ -171,10 +172,22 @@ func (d *daemon) saveState() error {
 	if err != nil || bytes.Equal(text, d.lastSaved) && exists(d.statePath()) {
 		return err
 	}
-	if err = smallfile.Write(d.statePath(), text, 0o600); err == nil {
+	if err = spare.JSON(d.statePath()).Write(text, 0o600); err == nil {
 		d.lastSaved = text
 	}
 	return err
+}
+
+// saveBeforeCommit saves the state. hasActions says that runs are about to be started or stopped.
+//
+// If there is no room for it, the old state is removed. With that state, the next daemon would restart lines that have
+// moved to another node. Without a state, it kills what it finds in the cgroups, and runs the stop lines of its cluster groups.
+func (d *daemon) saveBeforeCommit(hasActions bool) {
+	err := d.saveState()
+	d.failures.Report(d.Log.Errorf, "what runs is not written down, and would be lost with this daemon", err)
+	if hasActions && diskfull.Is(err) && d.engine.Record().Cgroup != "" {
+		d.failures.Report(d.Log.Errorf, "remove the outdated state", d.removeState())
+	}
 }
 
 func exists(path string) bool {
@@ -202,9 +215,9 @@ func (c Config) loadState() (*state, error) {
 	return &s, nil
 }
 
-// removeState deletes the saved state. Call it only when nothing runs.
+// removeState deletes the saved state.
 func (d *daemon) removeState() error {
-	err := os.Remove(d.statePath())
+	err := spare.JSON(d.statePath()).Remove()
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}

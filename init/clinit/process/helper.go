@@ -14,8 +14,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/o2cb-go/o2cb/init/clinit/internal/runfiles"
 	"github.com/o2cb-go/o2cb/internal/reexec"
-	"github.com/o2cb-go/o2cb/internal/smallfile"
 	"github.com/o2cb-go/o2cb/internal/tablecmd"
 )
 
@@ -109,8 +109,7 @@ func (s *spec) runAndRecord(program string, argv, environment []string) error {
 		os.Exit(statusNotStarted)
 	}
 	if err := writeFile(s.Status, strconv.Itoa(statusOf(state))); err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		os.Exit(statusNotStarted)
+		os.Exit(statusOf(state)) // only the next daemon needs the file, and it takes an unknown status for a failure
 	}
 	os.Exit(0)
 	return nil
@@ -126,15 +125,10 @@ func statusOf(state *os.ProcessState) int {
 
 // writeFile replaces a file atomically.
 func writeFile(path, text string) error {
-	return smallfile.Write(path, []byte(text), 0o644)
+	return runfiles.Spares(filepath.Dir(path)).Write(path, []byte(text), 0o644)
 }
 
 // createExclusive creates a file with its content atomically, and fails if it exists.
 func createExclusive(path, text string) error {
-	temp := fmt.Sprintf("%s.%d", path, os.Getpid())
-	if err := os.WriteFile(temp, []byte(text), 0o644); err != nil {
-		return err
-	}
-	defer os.Remove(temp)
-	return os.Link(temp, path)
+	return runfiles.Spares(filepath.Dir(path)).Create(path, []byte(text), 0o644)
 }

@@ -65,11 +65,12 @@ func (p *Place) spawn(c Command) (*os.Process, error) {
 	if err == nil {
 		err = writeFile(p.file(c.ID, "pid"), main.String())
 	}
-	if err != nil {
+	if err != nil && !c.Listen { // a command that writes to this daemon is of no use to the next one
 		_ = process.Kill()
 		_, _ = process.Wait()
+		return nil, err
 	}
-	return process, err
+	return process, nil
 }
 
 // findMain returns the main process of a run that has no pid file, because the daemon was killed too early. That

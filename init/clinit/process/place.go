@@ -22,6 +22,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/o2cb-go/o2cb/init/clinit/internal/runfiles"
 )
 
 // Place starts, tracks and stops the runs of one daemon. Each run is contained in a cgroup or a session. Its
@@ -253,7 +255,7 @@ func (p *Place) Resume(c Command, events Events) {
 // run's end first, or the next daemon would conclude that it never started.
 func (p *Place) Forget(id ID) {
 	for _, kind := range []string{"pid", "status"} {
-		_ = os.Remove(p.file(id, kind)) // not every run has both
+		_ = runfiles.Spares(p.dir).Remove(p.file(id, kind)) // not every run has both
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/o2cb-go/o2cb/init/clinit/internal/runfiles"
 	"github.com/o2cb-go/o2cb/internal/procfs"
 )
 
@@ -154,7 +155,7 @@ func (p *Place) chooseCgroup(base, earlier string) error {
 }
 
 // systemRunDir is Place.dir of the system's daemon.
-const systemRunDir = "/run/clinit/runs"
+const systemRunDir = runfiles.SystemDir
 
 // cgroupName returns the name of the parent cgroup for a daemon that has its files in dir. Two daemons that shared
 // a cgroup would kill each other's processes.
@@ -299,7 +300,7 @@ func (p *Place) removeStaleFiles(known []ID) {
 	}
 	for _, f := range files {
 		if name := strings.TrimSuffix(f.Name(), filepath.Ext(f.Name())); !isKnown(name, known) {
-			_ = os.Remove(filepath.Join(p.dir, f.Name()))
+			_ = runfiles.Spares(p.dir).Remove(filepath.Join(p.dir, f.Name()))
 		}
 	}
 }

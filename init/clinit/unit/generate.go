@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
+	"github.com/o2cb-go/o2cb/init/clinit/internal/runfiles"
 	"github.com/o2cb-go/o2cb/internal/unitfile"
 )
 
@@ -147,12 +148,12 @@ func allow(name string) error {
 	if err := os.MkdirAll(ConditionDir, 0o755); err != nil {
 		return err
 	}
-	return os.WriteFile(condition(name), nil, 0o644)
+	return runfiles.SystemSpares().Write(condition(name), nil, 0o644)
 }
 
 // forbid removes the condition file, so that the unit cannot be started. It also undoes markEnabled.
 func forbid(name string) error {
-	err := os.Remove(condition(name))
+	err := runfiles.SystemSpares().Remove(condition(name))
 	if errors.Is(err, os.ErrNotExist) {
 		err = nil
 	}

@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
+	"github.com/o2cb-go/o2cb/init/clinit/internal/runfiles"
+	"github.com/o2cb-go/o2cb/internal/diskfull"
 	"github.com/o2cb-go/o2cb/internal/reexec"
 )
 
@@ -33,7 +35,7 @@ func init() {
 func run(root string, args, env []string, out io.Writer) status {
 	r := resource{agent: newAgent(root, args[1]), instance: args[2], env: env, out: out}
 	// Agents keep their state here. On Debian only systemd or Pacemaker creates the directory.
-	if err := os.MkdirAll(r.stateDir(), 0o755); err != nil {
+	if err := r.makeStateDir(); err != nil {
 		fmt.Fprintln(out, err)
 	}
 	actions := map[string]func() result{
@@ -98,11 +100,20 @@ func (r resource) marker(kind string) string {
 	return filepath.Join(r.stateDir(), "clinit-"+r.instance+"."+kind)
 }
 
-func (r resource) mark(kind string) {
-	if err := os.WriteFile(r.marker(kind), nil, 0o644); err != nil {
+func (r resource) makeStateDir() error {
+	return runfiles.SystemSpares().MakeRoom(func() error { return os.MkdirAll(r.stateDir(), 0o755) })
+}
+
+// mark creates a marker. It prints the error that it returns.
+func (r resource) mark(kind string) error {
+	err := cmp.Or(r.makeStateDir(), runfiles.SystemSpares().Write(r.marker(kind), nil, 0o644))
+	if err != nil {
 		fmt.Fprintln(r.out, err)
 	}
+	return err
 }
+
+func (r resource) unmark(kind string) { _ = runfiles.SystemSpares().Remove(r.marker(kind)) }
 
 func exists(path string) bool {
 	_, err := os.Stat(path)
@@ -126,12 +137,15 @@ func (r resource) monitor() result { return r.call(cltab.AgentMonitor) }
 
 // start starts the resource, and succeeds when its monitor does.
 func (r resource) start() result {
-	r.mark(attempted)
+	if err := r.mark(attempted); diskfull.Is(err) { // without a marker, a failed stop could count as complete
+		return result{cltab.AgentStart, genericError, err.Error()}
+	}
 	if start := r.call(cltab.AgentStart, noInterval); !start.status.works() {
 		return start
 	}
-	r.mark(started)
-	_ = os.Remove(r.marker(attempted))
+	if os.Rename(r.marker(attempted), r.marker(started)) != nil { // a rename needs no room
+		_ = r.mark(started)
+	}
 	const pause = time.Second
 	period, _ := time.ParseDuration(r.getenv(startPeriodVariable) + "ms")
 	for deadline := time.Now().Add(period); ; time.Sleep(min(pause, period)) {
@@ -148,16 +162,16 @@ func (r resource) start() result {
 // The stop lines also run before each start. As in Pacemaker, a resource that clinit has not started is probed
 // first, because some agents act in any stop: MailTo sends a mail.
 func (r resource) stop() result {
-	if !exists(r.marker(started)) && !exists(r.marker(attempted)) {
+	hasRun := exists(r.marker(started))
+	if !hasRun && !exists(r.marker(attempted)) {
 		probe := r.call(cltab.AgentMonitor, noInterval)
 		if probe.status == notRunning {
 			return result{}
 		}
-		if probe.status.active() {
-			r.mark(started)
+		if hasRun = probe.status.active(); hasRun {
+			_ = r.mark(started)
 		}
 	}
-	hasRun := exists(r.marker(started))
 	stop := r.call(cltab.AgentStop, noInterval)
 	done := stop.status == success || stop.status == notRunning
 	if hasRun && !done { // a monitor also says "not running" of a resource that is only half stopped
@@ -172,7 +186,8 @@ func (r resource) stop() result {
 	neverRan := done && !hasRun && !probe.status.active()
 	switch {
 	case probe.status == notRunning, cannotRun, neverRan:
-		_, _ = os.Remove(r.marker(started)), os.Remove(r.marker(attempted))
+		r.unmark(started)
+		r.unmark(attempted)
 		return result{}
 	case !done:
 		return stop

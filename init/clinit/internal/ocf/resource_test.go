@@ -242,3 +242,12 @@ func TestStartPeriod(t *testing.T) {
 		}
 	}
 }
+
+// TestStopWithoutMarker: a failed stop of an active resource is a failure, also if no marker can be written.
+func TestStopWithoutMarker(t *testing.T) {
+	b := newBench(t, `cd "$OCF_ROOT"; test $1 = stop && touch half && exit 1; test ! -e half || exit 7`)
+	fixture.Write(t, b.root, map[string]string{"state": "not a directory"})
+	if got, out := b.do("stop", ""); got == success {
+		t.Errorf("the stop counts as complete: %s", out)
+	}
+}
