@@ -143,6 +143,7 @@ type Disk struct {
 const (
 	reportFile  = host.RunDir + "/report.json"
 	serviceLock = host.RunDir + "/service.lock"
+	reportRoom  = 64 << 10 // the bytes that are reserved for a report, in case /run fills up
 	// The service writes its report at least every refreshTime seconds. After staleTime it counts as hanging.
 	refreshTime = 5
 	staleTime   = 20

@@ -42,6 +42,7 @@ import (
 	"github.com/o2cb-go/o2cb/internal/procfs"
 	"github.com/o2cb-go/o2cb/internal/silent"
 	"github.com/o2cb-go/o2cb/internal/smallfile"
+	"github.com/o2cb-go/o2cb/internal/spare"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/keys"
@@ -74,7 +75,8 @@ func Serve(ctx context.Context, log logrus.FieldLogger) error {
 	} else if err != nil {
 		return err
 	}
-	defer os.Remove(reportFile)
+	_ = spare.JSON(reportFile).Reserve(reportRoom) // publish logs it if /run is full already
+	defer func() { _ = spare.JSON(reportFile).Remove() }()
 	logging, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
 	queue := logQueue{silent.Or(log), make(chan func(), 256)}
@@ -201,7 +203,7 @@ func (s *service) publish(set *settings.Settings) {
 		return
 	}
 	saved, _ := json.Marshal(savedReport{r, os.Getpid(), procfs.PIDNamespace(), uptime(s.Root), rest})
-	s.failures.Report(s.log.Warnf, "status will not show this service", smallfile.Write(s.Path(reportFile), saved, 0o644))
+	s.failures.Report(s.log.Warnf, "status will not show this service", spare.JSON(s.Path(reportFile)).Write(saved, 0o644))
 	s.written, s.writtenAt = text, s.Now()
 }
 

@@ -24,6 +24,7 @@ import (
 	"unicode"
 
 	"github.com/o2cb-go/o2cb/init/clinit/unit"
+	"github.com/o2cb-go/o2cb/internal/diskfull"
 	"github.com/o2cb-go/o2cb/internal/recipient"
 	"github.com/o2cb-go/o2cb/internal/reexec"
 	"github.com/o2cb-go/o2cb/internal/smallfile"
@@ -112,6 +113,9 @@ func notice(ctx context.Context, word verdict.Word, subject, text string) messag
 // send delivers a message, and records the result for the verdict.
 func send(ctx context.Context, value string, m message) error {
 	err := deliverUnconfined(ctx, value, m)
+	if err != nil && unit.HasSystemd() && diskfull.At("/run") { // systemd-run needs room there
+		err = deliver(ctx, value, m)
+	}
 	if err == nil {
 		_ = os.Remove(recipient.FailureFile) // it rarely exists
 	} else if _, made := smallfile.MakeDirectory(filepath.Dir(recipient.FailureFile)); made == nil {
@@ -275,12 +279,11 @@ func mail(to []string, m message) io.Reader {
 
 // run runs a program without a shell. Its output goes to a file, not a pipe, because sendmail leaves a process behind.
 func run(ctx context.Context, in io.Reader, env []string, program string, args ...string) error {
-	output, err := os.CreateTemp(scratchDir(), "notify-")
+	output, err := outputFile()
 	if err != nil {
 		return err
 	}
 	defer output.Close()
-	_ = os.Remove(output.Name())
 	cmd := exec.CommandContext(ctx, program, args...)
 	cmd.Dir, cmd.Env, cmd.Stdin, cmd.Stdout, cmd.Stderr = "/", append(env, searchPath), in, output, output
 	cmd.SysProcAttr, cmd.WaitDelay = &syscall.SysProcAttr{Setpgid: true}, time.Second
@@ -290,6 +293,18 @@ func run(ctx context.Context, in io.Reader, env []string, program string, args .
 	}
 	printed, _ := io.ReadAll(io.NewSectionReader(output, 0, 200))
 	return &outputError{fmt.Sprintf("%s: %v", program, cmp.Or(context.Cause(ctx), err)), oneLine(string(printed), 200)}
+}
+
+// outputFile returns an empty file without a name.
+func outputFile() (*os.File, error) {
+	if diskfull.At(scratchDir()) {
+		return smallfile.InMemory("notify", nil)
+	}
+	file, err := os.CreateTemp(scratchDir(), "notify-")
+	if err == nil {
+		_ = os.Remove(file.Name())
+	}
+	return file, err
 }
 
 // scratchDir is in memory for root, so that a full disk does not stop the message about it.
