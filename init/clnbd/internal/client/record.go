@@ -21,7 +21,7 @@ import (
 	"github.com/o2cb-go/o2cb/init/clnbd/identity"
 	"github.com/o2cb-go/o2cb/init/clnbd/internal/keyfile"
 	"github.com/o2cb-go/o2cb/init/clnbd/tcp"
-	"github.com/o2cb-go/o2cb/internal/smallfile"
+	"github.com/o2cb-go/o2cb/internal/spare"
 )
 
 // record is the persistent state of a disk. The relay and the next supervisor, which may be of another
@@ -66,7 +66,10 @@ func (r *record) write(dir string) error {
 	if err != nil {
 		return err
 	}
-	if err := smallfile.Write(recordPath(dir, r.Line.ID), text, 0o600); err != nil {
+	file := spare.JSON(recordPath(dir, r.Line.ID))
+	// A reconnect needs the record, also while /run is full. The next write tries again.
+	defer func() { _ = file.Reserve(2 * len(text)) }()
+	if err := file.Write(text, 0o600); err != nil {
 		return fmt.Errorf("remember the disk %s: %w", r.Line.ID, err)
 	}
 	return nil
@@ -77,7 +80,9 @@ func (r *record) remove(dir string) error {
 	if r.Line.TLS != "" {
 		_ = os.Remove(r.keyCopyPath(dir)) // the next attach replaces it anyway
 	}
-	return os.Remove(recordPath(dir, r.Line.ID))
+	path := recordPath(dir, r.Line.ID)
+	_ = spare.JSON(path).Release() // likewise
+	return os.Remove(path)
 }
 
 // loadRecords returns the readable records of a directory, and the errors of the others.
