@@ -151,6 +151,10 @@ type Disk struct {
 	Cipher     string  `json:"cipher,omitempty"`           // set for an encrypted connection
 	Outdated   string  `json:"outdated,omitempty"`         // how the disk differs from the current configuration, and the fix
 	FenceIn    *int    `json:"fence_in_seconds,omitempty"` // seconds until this node resets itself, for a stalled disk with a heartbeat
+
+	// The parts of Warning that announce an outage. An older supervisor reports neither.
+	KeyExpiry     string `json:"key_expiry,omitempty"`     // a certificate has expired or expires soon
+	ReconnectRisk string `json:"reconnect_risk,omitempty"` // other reasons why the next reconnect may fail
 }
 
 // Server is the state of a disk that this machine exports.
@@ -167,6 +171,7 @@ type Server struct {
 	Exposed  string `json:"exposed,omitempty"`  // access that the server grants although the configuration does not
 
 	DiskError string `json:"disk_error,omitempty"` // describes failed requests to the server's disk, and the fix
+	KeyExpiry string `json:"key_expiry,omitempty"` // the part of Warning about a certificate that has expired or expires soon
 
 	Untrusted string `json:"untrusted,omitempty"` // its files that users other than root can change, with the fixes
 	Public    bool   `json:"public,omitempty"`    // other users can read and lock its image

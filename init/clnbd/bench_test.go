@@ -18,9 +18,8 @@ import (
 	"testing"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/sirupsen/logrus"
+	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/init/clnbd/driver"
 	"github.com/o2cb-go/o2cb/init/clnbd/export"
@@ -411,7 +410,10 @@ func (b *bench) known(uuid byte) {
 // warned waits until status warns of the disk.
 func (b *bench) warned(words string) {
 	b.Helper()
-	for end := time.Now().Add(time.Minute); !strings.Contains(b.until(Attached, "").Warning, words); time.Sleep(time.Millisecond) {
+	warns := func(d Disk) bool {
+		return strings.Contains(d.Warning, words) && strings.Contains(d.ReconnectRisk, words)
+	}
+	for end := time.Now().Add(time.Minute); !warns(b.until(Attached, "")); time.Sleep(time.Millisecond) {
 		if time.Now().After(end) { // only a bug takes so long
 			b.Fatalf("no warning of %q: %+v", words, b.until(Attached, ""))
 		}

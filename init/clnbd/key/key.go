@@ -183,33 +183,41 @@ func (k *Key) String() string {
 
 // Expires returns the earliest expiry time of the certificates. No new connection succeeds after
 // that. The file must have certificates.
-func (k *Key) Expires() time.Time { return k.firstToExpire().NotAfter }
+func (k *Key) Expires() time.Time { return firstToExpire(k.certificates()).NotAfter }
 
-func (k *Key) firstToExpire() *x509.Certificate {
-	all := slices.Concat([]*x509.Certificate{k.own.Leaf}, k.issuers, k.trusted)
+func (k *Key) certificates() []*x509.Certificate {
+	return slices.Concat([]*x509.Certificate{k.own.Leaf}, k.issuers, k.trusted)
+}
+
+func firstToExpire(all []*x509.Certificate) *x509.Certificate {
 	return slices.MinFunc(all, func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) })
 }
 
-// expiryNotice is how long before its expiry a certificate causes a warning.
-const expiryNotice = 30 * 24 * time.Hour
+// expiryNotice returns how long before its expiry a certificate causes a warning. Programs usually renew a short-lived
+// certificate when a third of its life is left.
+func expiryNotice(c *x509.Certificate) time.Duration {
+	return min(30*24*time.Hour, c.NotAfter.Sub(c.NotBefore)/4)
+}
 
-// Warning returns a warning if a certificate has expired or expires soon, and "" otherwise.
+// Warning returns a warning if a certificate has expired or expires soon, and "" otherwise. Soon means within 30 days,
+// or within a quarter of its life if that is less.
 func (k *Key) Warning(now time.Time) string {
 	if k.shared != nil {
 		return ""
 	}
-	first, which := k.firstToExpire(), "its certificate"
+	due := slices.DeleteFunc(k.certificates(), func(c *x509.Certificate) bool { return c.NotAfter.Sub(now) >= expiryNotice(c) })
+	if len(due) == 0 {
+		return ""
+	}
+	first, which := firstToExpire(due), "its certificate"
 	if first != k.own.Leaf {
 		which = fmt.Sprintf("the certificate of its authority %q", first.Subject)
 	}
-	end := first.NotAfter
-	switch day := end.Format(time.DateOnly); {
-	case now.After(end):
+	day := first.NotAfter.Format(time.DateOnly)
+	if now.After(first.NotAfter) {
 		return which + " expired on " + day + ", and no new connection succeeds"
-	case now.Add(expiryNotice).After(end):
-		return which + " expires on " + day + ", and no new connection succeeds after that"
 	}
-	return ""
+	return which + " expires on " + day + ", and no new connection succeeds after that"
 }
 
 // Config returns the TLS configuration of a client for a server with one of the given names or addresses.

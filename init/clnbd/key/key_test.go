@@ -175,6 +175,23 @@ func TestWarning(t *testing.T) {
 	}
 }
 
+// TestShortLife: a certificate that is renewed after two thirds of its life causes no warning, and does not hide the
+// expiry of its authority.
+func TestShortLife(t *testing.T) {
+	now := time.Now()
+	k := newAuthority(t).key("alpha", now.Add(24*time.Hour))
+	k.own.Leaf.NotBefore = now
+	for age, warns := range map[time.Duration]bool{0: false, 17 * time.Hour: false, 19 * time.Hour: true} {
+		if w := k.Warning(now.Add(age)); (w != "") != warns {
+			t.Errorf("after %v: %q", age, w)
+		}
+	}
+	k.trusted[0].NotAfter = now.AddDate(0, 0, 20)
+	if w := k.Warning(now); !strings.Contains(w, "its authority") {
+		t.Errorf("an authority with 20 days left: %q", w)
+	}
+}
+
 // TestWarningOfAuthority: the warning names an authority that expires before the machine's certificate, also an
 // intermediate one.
 func TestWarningOfAuthority(t *testing.T) {

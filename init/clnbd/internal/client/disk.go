@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"io/fs"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -70,6 +69,7 @@ type disk struct {
 
 	serverFlags      export.Flags // the server's current offer; the kernel keeps rec.Export.Flags
 	reconnectWarning string       // why the next reconnect may fail
+	warningPersists  bool         // the last two checks have both set reconnectWarning
 	routeWarning     string       // the routes that are refused, and why
 	outdated         string       // how the disk differs from the configuration, and the fix
 }
@@ -361,14 +361,17 @@ func (d *disk) setReconnectWarning(err error) {
 	if warning != "" && warning != d.reconnectWarning {
 		d.log.Warn(warning)
 	}
+	d.warningPersists = warning != "" && d.reconnectWarning != ""
 	d.reconnectWarning = warning
 }
 
 func (d *disk) setRouteWarning(warning string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	if warning != "" && warning != d.routeWarning {
+		d.log.Warn(warning)
+	}
 	d.routeWarning = warning
-	d.log.Warn(warning)
 }
 
 func (d *disk) setOutdated(advice string) {
@@ -381,6 +384,7 @@ func (d *disk) setOutdated(advice string) {
 type Report struct {
 	ID, Device, State, Why, Route string
 	Warning, Cipher, Outdated     string
+	KeyExpiry, ReconnectRisk      string
 	Size                          uint64
 	Identity                      identity.Identity
 	ReadOnly                      bool
@@ -398,7 +402,8 @@ func (d *disk) report() Report {
 	if !r.attached() {
 		return report
 	}
-	report.Route, report.Warning = r.Routes[0].String(), d.warnings()
+	report.Route = r.Routes[0].String()
+	d.addWarnings(&report)
 	var stall time.Duration
 	if d.state != attached {
 		stall = time.Since(d.since)
@@ -419,10 +424,14 @@ func (d *disk) report() Report {
 	return report
 }
 
-// warnings returns the risks of an attached disk, one on each line. The caller holds mu.
-func (d *disk) warnings() string {
+// addWarnings adds the risks of an attached disk, one on each line. The caller holds mu.
+func (d *disk) addWarnings(report *Report) {
 	r := &d.rec
-	all := []string{r.flushWarning(d.serverFlags), d.reconnectWarning, d.routeWarning, r.pinWarning(),
-		keyfile.ExpiryWarning(r.Line.TLS, r.KeyCopy), r.cipherWarning()}
-	return strings.Join(slices.DeleteFunc(all, func(w string) bool { return w == "" }), "\n")
+	report.KeyExpiry = keyfile.ExpiryWarning(r.Line.TLS, r.KeyCopy)
+	report.ReconnectRisk = supervision.JoinLines(d.routeWarning, r.pinWarning())
+	report.Warning = supervision.JoinLines(r.flushWarning(d.serverFlags), d.reconnectWarning, report.ReconnectRisk,
+		report.KeyExpiry, r.cipherWarning())
+	if d.warningPersists { // one check can fail while the server restarts
+		report.ReconnectRisk = supervision.JoinLines(d.reconnectWarning, report.ReconnectRisk)
+	}
 }

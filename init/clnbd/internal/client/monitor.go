@@ -15,6 +15,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/init/clnbd/export"
 	"github.com/o2cb-go/o2cb/init/clnbd/identity"
+	"github.com/o2cb-go/o2cb/init/clnbd/internal/supervision"
 	"github.com/o2cb-go/o2cb/init/clnbd/ktls"
 )
 
@@ -30,7 +31,9 @@ func (d *disk) monitor(ctx context.Context) {
 	}
 	defer writes.close()
 	timing := d.config.Timing
-	routesChecked := false
+	afterRefusal := 12 * timing.Poll // a minute, because the server may log each connection that it refuses
+	routesAccepted := false
+	var routesCheckedAt time.Time
 	for delay := time.Duration(0); ; {
 		select {
 		case <-time.After(delay):
@@ -47,19 +50,19 @@ func (d *disk) monitor(ctx context.Context) {
 		if err := writes.add(filepath.Join(d.config.Root, r.Line.Path())); err != nil {
 			d.log.Debug(err)
 		}
-		if !routesChecked {
+		if !routesAccepted && time.Since(routesCheckedAt) >= afterRefusal {
 			if !r.Server.Address.IsValid() { // an earlier supervisor did not record it
 				r.identifyServer()
 			}
-			d.checkOtherRoutes(ctx, r)
-			routesChecked = true
+			routesAccepted = d.checkOtherRoutes(ctx, r)
+			routesCheckedAt = time.Now()
 		}
 		var err error
 		if p == nil {
 			p, err = d.reopenProbe(ctx, r)
 		}
 		if err != nil {
-			delay = 12 * timing.Poll // a minute, because the server may log each connection that it refuses
+			delay = afterRefusal
 		} else if p != nil {
 			err = d.refreshIdentity(ctx, p)
 		}
@@ -89,20 +92,21 @@ func (d *disk) refreshIdentity(ctx context.Context, p *probe) error {
 }
 
 // checkOtherRoutes tries each route that is not in use. A route to a second server is then reported
-// before it is needed.
-func (d *disk) checkOtherRoutes(ctx context.Context, r record) {
-	var refusals error
+// before it is needed. The result is false if a route was refused.
+func (d *disk) checkOtherRoutes(ctx context.Context, r record) bool {
+	var refusals string
 	for _, route := range r.Routes[1:] {
 		conn, _, err := r.dialRoute(ctx, route, d.config.Timing.Response)
 		if err == nil {
 			_ = conn.Close()
 		} else if errors.As(err, new(*export.Refused)) {
-			refusals = errors.Join(refusals, fmt.Errorf("%s is not used: %w", route, err))
+			refusals = supervision.JoinLines(refusals, fmt.Sprintf("%s is not used: %v", route, err))
 		}
 	}
-	if refusals != nil && ctx.Err() == nil {
-		d.setRouteWarning(refusals.Error())
+	if ctx.Err() == nil {
+		d.setRouteWarning(refusals)
 	}
+	return refusals == ""
 }
 
 // probe is a second connection to the server, over which the disk's identity is read. A read of the

@@ -13,7 +13,6 @@ import (
 	"github.com/o2cb-go/o2cb/init/clnbd/config"
 	"github.com/o2cb-go/o2cb/init/clnbd/export"
 	"github.com/o2cb-go/o2cb/init/clnbd/identity"
-	"github.com/o2cb-go/o2cb/init/clnbd/internal/keyfile"
 	"github.com/o2cb-go/o2cb/init/clnbd/internal/keytest"
 )
 
@@ -50,11 +49,11 @@ func TestTrimLost(t *testing.T) {
 // TestFlush: the advice is for the server that gives the disk now.
 func TestFlush(t *testing.T) {
 	d := disk{rec: record{Line: config.Client{ID: "data"}}}
-	if w := d.warnings(); !strings.Contains(w, "nbd-server needs sync = true") {
+	if w := warningsOf(&d); !strings.Contains(w, "nbd-server needs sync = true") {
 		t.Errorf("without flush: %q", w)
 	}
 	d.serverFlags = export.HasFlags | export.Flush
-	if w := d.warnings(); !strings.Contains(w, "type clnbd detach data and clnbd attach data") {
+	if w := warningsOf(&d); !strings.Contains(w, "type clnbd detach data and clnbd attach data") {
 		t.Errorf("after the server has got flush: %q", w)
 	}
 }
@@ -75,7 +74,9 @@ func TestRenewedKey(t *testing.T) {
 		}
 		_ = os.Remove(file)
 	}
-	if w := keyfile.ExpiryWarning(file, r.KeyCopy); !strings.HasPrefix(w, file+": its certificate expires on ") {
+	var report Report
+	(&disk{rec: r}).addWarnings(&report)
+	if w := report.KeyExpiry; !strings.HasPrefix(w, file+": its certificate expires on ") {
 		t.Errorf("%q", w)
 	}
 	if err := r.write(dir); err != nil {
@@ -100,4 +101,10 @@ func TestProbeOfLargerDisk(t *testing.T) {
 	if got, err := d.installProbe(p, d.rec); got != p || err != nil {
 		t.Errorf("the probe was refused: %v", err)
 	}
+}
+
+func warningsOf(d *disk) string {
+	var r Report
+	d.addWarnings(&r)
+	return r.Warning
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/o2cb-go/o2cb/init/clnbd/config"
 	"github.com/o2cb-go/o2cb/init/clnbd/internal/rootonly"
 	"github.com/o2cb-go/o2cb/init/clnbd/key"
+	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/internal/shellword"
 	"github.com/o2cb-go/o2cb/internal/smallfile"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
@@ -46,6 +47,13 @@ func ExpiryWarning(file, keyCopy string) string {
 		return file + ": " + w + "; write a new certificate into it and type clnbd start"
 	}
 	return ""
+}
+
+// OriginalExpiryWarning is ExpiryWarning for a standby, which has no copy yet. It returns "" while the file's disk stalls.
+func OriginalExpiryWarning(guard *patience.Guard, file string) string {
+	const limit = 300 * time.Millisecond
+	warning, _ := patience.Try(guard, limit, func() (string, error) { return ExpiryWarning(file, file), nil })
+	return warning
 }
 
 // Check implements clnbd.CheckKeys.
@@ -101,7 +109,7 @@ func keyWarnings(at conf.Pos, path string, info fs.FileInfo, k *key.Key) conf.Fi
 		found = append(found, rootonly.Findings(at, config.CodeKey, path)...)
 	}
 	if w := k.Warning(time.Now()); w != "" {
-		warn(path+": "+w, "a certificate that is valid for 30 days or longer", "write a new one into the file and type clnbd start")
+		warn(path+": "+w, "a certificate that does not expire soon", "write a new one into the file and type clnbd start")
 	}
 	return found
 }

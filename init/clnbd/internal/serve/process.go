@@ -227,7 +227,7 @@ func (p *serverProcess) checkAccess(timeout time.Duration) fileAccess {
 		found := fileAccess{Public: lockfile.Public(line.Resource)}
 		// A user who can replace the image with a link has root serve any file.
 		for _, v := range rootonly.Violations(line.Resource, gate.File(p.root, line), line.TLS) {
-			found.Untrusted = joinLines(found.Untrusted, v.Error())
+			found.Untrusted = supervision.JoinLines(found.Untrusted, v.Error())
 		}
 		p.mu.Lock()
 		defer p.mu.Unlock()

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
@@ -18,6 +17,7 @@ import (
 	"github.com/o2cb-go/o2cb/init/clnbd/internal/keyfile"
 	"github.com/o2cb-go/o2cb/init/clnbd/internal/legacy"
 	"github.com/o2cb-go/o2cb/init/clnbd/internal/supervision"
+	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/internal/smallfile"
 )
 
@@ -32,6 +32,7 @@ type server struct {
 
 	failure   string // why the last start or stop failed, or ""
 	lastStart time.Time
+	keyGuard  patience.Guard
 
 	removed       bool // its line is no longer in the configuration
 	stopped       bool // maintain must not restart it, even if the stop has left processes running
@@ -219,11 +220,6 @@ func causeSuffix(cause string) string {
 	return ": " + cause
 }
 
-// joinLines joins the texts that are not empty with newlines.
-func joinLines(texts ...string) string {
-	return strings.Join(slices.DeleteFunc(texts, func(text string) bool { return text == "" }), "\n")
-}
-
 // report returns the state of the server. It asks the process, so it can take seconds.
 func (s *server) report() Report {
 	r := Report{ID: s.line.ID, Port: s.line.Port, Resource: s.line.Resource, Group: s.line.Group, State: running, PID: s.listenerPID()}
@@ -233,12 +229,13 @@ func (s *server) report() Report {
 	if r.PID == 0 {
 		r.State, r.Why, r.Warning = failed, s.failure, s.legacyWarning()
 		if r.Group != "" {
-			r.State = standby
+			r.State, r.KeyExpiry = standby, keyfile.OriginalExpiryWarning(&s.keyGuard, s.line.TLS)
+			r.Warning = supervision.JoinLines(r.Warning, r.KeyExpiry)
 		}
 		return r
 	}
 	if r.PID == s.reconciledPID { // otherwise its group has restarted it, with the new line
-		r.Outdated, r.Exposed = s.outdated, joinLines(s.excess, r.Exposed)
+		r.Outdated, r.Exposed = s.outdated, supervision.JoinLines(s.excess, r.Exposed)
 	}
 	served := s.startSettings()
 	if s.files.pid() != 0 {
@@ -249,14 +246,15 @@ func (s *server) report() Report {
 			served, r.DiskError, r.Untrusted, r.Public = a.Line, a.DiskError, a.Untrusted, a.Public
 		}
 		if a.Replaced {
-			r.Exposed = joinLines(r.Exposed, fmt.Sprintf("%s was replaced or removed, and this server still writes to the old disk: move that one back, or type %s",
+			r.Exposed = supervision.JoinLines(r.Exposed, fmt.Sprintf("%s was replaced or removed, and this server still writes to the old disk: move that one back, or type %s",
 				served.Resource, s.restartCommand()))
 		}
 	}
 	r.Port, r.Resource = served.Port, served.Resource
-	r.Warning = joinLines(s.legacyWarning(), s.programWarning(r.PID))
+	r.Warning = supervision.JoinLines(s.legacyWarning(), s.programWarning(r.PID))
 	if served.TLS != "" && s.line.TLS != "" {
-		r.Warning = joinLines(r.Warning, keyfile.ExpiryWarning(s.line.TLS, s.files.path(".key")))
+		r.KeyExpiry = keyfile.ExpiryWarning(s.line.TLS, s.files.path(".key"))
+		r.Warning = supervision.JoinLines(r.Warning, r.KeyExpiry)
 	}
 	return r
 }
@@ -344,7 +342,7 @@ func (s *server) reconcile() {
 		return
 	}
 	if err := s.renewKey(); err != nil {
-		s.outdated = joinLines(s.outdated, err.Error()+"; this server keeps its old key")
+		s.outdated = supervision.JoinLines(s.outdated, err.Error()+"; this server keeps its old key")
 	}
 }
 

@@ -5,6 +5,8 @@
 package supervision
 
 import (
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/sirupsen/logrus"
@@ -60,4 +62,9 @@ func (s Selection) has(kind, id string) bool {
 	kindMatches := s.Kind == "" || s.Kind == kind
 	idMatches := s.ID == "" || s.ID == id
 	return kindMatches && idMatches
+}
+
+// JoinLines joins the texts that are not empty, for a report.
+func JoinLines(lines ...string) string {
+	return strings.Join(slices.DeleteFunc(lines, func(line string) bool { return line == "" }), "\n")
 }
