@@ -17,6 +17,7 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 	"github.com/o2cb-go/o2cb/init/clnbd"
 	"github.com/o2cb-go/o2cb/init/clnbd/config"
+	"github.com/o2cb-go/o2cb/internal/diskfull"
 	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/internal/problemcode"
 	"github.com/o2cb-go/o2cb/internal/recipient"
@@ -41,6 +42,7 @@ type facts struct {
 	bootProblems   []Problem // why the next boot would not start the running cluster
 	machine        string    // see Cluster.Machine
 	justBooted     bool
+	runIsFull      bool
 	outside        outside
 	untrusted      cluster.Findings
 	clinit         daemon[clinit.Report]
@@ -94,6 +96,7 @@ func Take(ctx context.Context, o Options) (Cluster, error) {
 	}
 	f.readGroupProblems()
 	f.readOutside(o.root())
+	f.runIsFull = diskfull.At(filepath.Join(o.root(), "run"))
 	f.readMachine(ctx, o.root())
 	return judge(f).withLockFaults(ctx, o), nil
 }

@@ -81,12 +81,20 @@ func (f facts) diskProblems() []Problem {
 			add(doctor.Warning, "disk-"+string(d.State), d.ID, what, d.Why)
 		} else if d.State != clnbd.Attached {
 			add(doctor.Error, "disk-"+string(d.State), d.ID, what, d.Why, reset)
+		} else if d.ReconnectRisk != "" {
+			add(doctor.Warning, "disk-reconnect-risk", d.ID, "disk "+d.ID+" may hang at its next reconnect", d.ReconnectRisk)
+		}
+		if d.KeyExpiry != "" {
+			add(doctor.Warning, "disk-key-expiry", d.ID, "disk "+d.ID, d.KeyExpiry)
 		}
 	}
 	for _, problem := range f.clnbd.report.Untrusted {
 		add(doctor.Warning, "clnbd-untrusted", "", problem)
 	}
 	for _, s := range f.clnbd.report.Servers {
+		if s.KeyExpiry != "" {
+			add(doctor.Warning, "server-key-expiry", s.ID, "server "+s.ID, s.KeyExpiry)
+		}
 		if s.Untrusted != "" {
 			add(doctor.Warning, "clnbd-untrusted", s.ID, "server "+s.ID, s.Untrusted)
 		}

@@ -63,7 +63,8 @@ type Problem struct {
 	Node   string   `json:"node,omitempty"`   // the other node that it concerns
 	Groups []string `json:"groups,omitempty"` // the groups that it concerns
 
-	outage bool // something is unavailable on all nodes, but no data is in danger
+	outage  bool // something is unavailable on all nodes, but no data is in danger
+	inDoubt bool // a full /run may be the cause, which package doctor does not know
 }
 
 // The checks that this package adds to those of package doctor.
@@ -110,6 +111,7 @@ func judge(f facts) Cluster {
 	c.Problems = append(c.Problems, f.strandedProblems(c.Groups)...)
 	c.Problems = append(c.Problems, f.diskProblems()...)
 	f.excuseTransitions(c.Problems)
+	c.Problems = f.withFullRun(c.Problems)
 	if f.notifyErr != nil {
 		c.Problems = append(c.Problems, ownProblem(NotifyCheck, doctor.Warning, "notify-failed", "", "this node cannot send messages: "+f.notifyErr.Error(), recipient.Fix))
 	}
@@ -157,10 +159,10 @@ func (c Cluster) AddTo(report doctor.Report) doctor.Report {
 	report.Results = slices.Clone(examined)
 	for _, p := range slices.Concat(c.Problems, c.publicImages()) {
 		if i := slices.IndexFunc(examined, p.Matches); i >= 0 {
-			if len(p.Groups) > 0 {
+			if len(p.Groups) > 0 || p.inDoubt {
 				report.Results[i].Found = p.Found
 			}
-			if p.Code == problemcode.Offline {
+			if p.Code == problemcode.Offline || p.inDoubt {
 				report.Results[i].Fix = p.Fix
 			}
 			if p.outage && examined[i].State == doctor.Warning {

@@ -174,3 +174,24 @@ func TestLateMount(t *testing.T) {
 		}
 	}
 }
+
+// TestWarningsOfClnbd: only the fields that announce an outage count, whatever the text of Warning is.
+func TestWarningsOfClnbd(t *testing.T) {
+	for want, report := range map[string]clnbd.Report{
+		"healthy":                      {Disks: []clnbd.Disk{{State: clnbd.Attached, Warning: "text"}}},
+		"degraded disk-key-expiry":     {Disks: []clnbd.Disk{{State: clnbd.Attached, KeyExpiry: "text"}}},
+		"degraded disk-reconnect-risk": {Disks: []clnbd.Disk{{State: clnbd.Attached, ReconnectRisk: "text"}}},
+		"degraded server-key-expiry":   {Servers: []clnbd.Server{{State: clnbd.Standby, KeyExpiry: "text"}}},
+	} {
+		f := pair()
+		f.clnbd.report = &report
+		c := judge(f)
+		got := string(c.Verdict)
+		for _, p := range c.Problems {
+			got += " " + p.Code
+		}
+		if got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
