@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/init/clinit/owner"
-	"github.com/o2cb-go/o2cb/internal/smallfile"
+	"github.com/o2cb-go/o2cb/internal/spare"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/beat"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
@@ -118,7 +118,12 @@ func (u *regionUse) save(used []string, lost bool) error {
 	if err != nil {
 		return err
 	}
-	return smallfile.Write(u.path, text, 0o600)
+	file := spare.JSON(u.path)
+	if err := file.Write(text, 0o600); err != nil {
+		return err
+	}
+	_ = file.Reserve(2 * len(text)) // the next save tries again
+	return nil
 }
 
 // releaseOne ends the use of a region, if it is used.
@@ -148,7 +153,12 @@ func (u *regionUse) release(ctx context.Context) error {
 		_, _, err := libo2cb.New(libo2cb.Options{WarnOfHandOver: u.warn}).StopHeartbeat(ctx, name)
 		errs = errors.Join(errs, err)
 	}
-	return errors.Join(errs, u.save(nil, u.Lost))
+	err := u.save(nil, u.Lost)
+	if err != nil && !u.Lost {
+		// No record means the same. With the old one, the next daemon would drop the reference of another user.
+		err = spare.JSON(u.path).Remove()
+	}
+	return errors.Join(errs, err)
 }
 
 // join joins the lock domain of the groups. With local heartbeat, a domain is useless once the heartbeat under which
