@@ -9,15 +9,15 @@ import (
 	"github.com/o2cb-go/o2cb/tests/harness/rig"
 )
 
-// TestUnitOnOneNode: a unit of a cluster group is stopped on the node that does not have the group, whether
-// its package has started it, an administrator, or a daemon whose record is lost.
-func TestUnitOnOneNode(t *testing.T) {
+// systemdPair boots two nodes with systemd and a heartbeat. prepare runs on each before that boot.
+func systemdPair(t *testing.T, prepare func(node)) (a, b node) {
+	t.Helper()
 	c := lab.Start(t, lab.Nodes(2), lab.Memory("768M"), lab.KeepRoot("1G"), lab.Disk("heartbeat", "64M"), lab.BootLimit(patience), lab.RunLimit(patience))
-	a, b := node{c.Node(0), t}, node{c.Node(1), t}
+	a, b = node{c.Node(0), t}, node{c.Node(1), t}
 	for _, n := range []node{a, b} {
 		install(t, n.Node)
 		rig.Alone(n.Node)
-		n.units(map[string]string{"db.service": sleeper, "shop.target": "[Unit]\nWants=front.service\n", "front.service": sleeper})
+		prepare(n)
 		n.MustShell("sync")
 		n.PowerOff()
 		n.BootInit("/lib/systemd/systemd")
@@ -28,6 +28,15 @@ func TestUnitOnOneNode(t *testing.T) {
 	rig.OnlineWithDefaults(t, c)
 	rig.Format(c)
 	rig.Heartbeat(t, c)
+	return a, b
+}
+
+// TestUnitOnOneNode: a unit of a cluster group is stopped on the node that does not have the group, whether
+// its package has started it, an administrator, or a daemon whose record is lost.
+func TestUnitOnOneNode(t *testing.T) {
+	a, b := systemdPair(t, func(n node) {
+		n.units(map[string]string{"db.service": sleeper, "shop.target": "[Unit]\nWants=front.service\n", "front.service": sleeper})
+	})
 	const (
 		up   = `clstat db | grep "^db *run *DONE" && systemctl is-active db && systemctl is-active front`
 		down = "test $(systemctl is-active db front | grep -cx inactive) = 2"
