@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package klog reads the kernel's log.
+// Package klog reads and writes the kernel's log.
 //
 // Any program can make the kernel log arbitrary text within one of its lines. Only the beginning of
 // a record can therefore be trusted: Line.Text starts with the kernel's own words.

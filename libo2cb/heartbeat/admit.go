@@ -8,8 +8,7 @@ import (
 	"sync"
 
 	"github.com/o2cb-go/o2cb/internal/blockdev"
-	"github.com/o2cb-go/o2cb/internal/rootpath"
-	"github.com/o2cb-go/o2cb/internal/smallfile"
+	"github.com/o2cb-go/o2cb/internal/klog"
 	"github.com/o2cb-go/o2cb/libo2cb/admission"
 	"github.com/o2cb-go/o2cb/libo2cb/beat"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
@@ -118,8 +117,7 @@ func (k *Keeper) withTiming(c *cluster.Cluster) *cluster.Cluster {
 
 // tell reports a wait to the caller and to the kernel's log, which the console shows during a boot.
 func (k *Keeper) tell(message string) {
-	const userWarning = "<12>"
-	_ = smallfile.Set(rootpath.Join(k.root, "dev/kmsg"), userWarning+"o2cb: "+message+"\n")
+	klog.Warn(k.root, "o2cb: "+message)
 	if k.Notify != nil {
 		k.Notify(message)
 	}

@@ -7,13 +7,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"syscall"
 
+	"github.com/o2cb-go/o2cb/internal/klog"
 	"github.com/o2cb-go/o2cb/internal/reexec"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/heartbeat"
-	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/daemon"
 )
 
 // retryStop is the process that repeats the stop of a kept heartbeat. It inherits its caller's rights. The service
@@ -25,7 +24,7 @@ func init() {
 		if len(args) != 1 {
 			return errors.New("only o2cb_ctl calls this program")
 		}
-		warn := func(message string) { daemon.SystemLog(retryStop, io.Discard).Warn(message) }
+		warn := func(message string) { klog.Warn("/", "o2cb: "+message) }
 		keeper, name, err := onlineKeeper(libo2cb.New(libo2cb.Options{WarnOfHandOver: warn}))
 		if err != nil {
 			return err

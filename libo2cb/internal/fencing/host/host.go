@@ -11,8 +11,8 @@ import (
 	"net/netip"
 	"time"
 
+	"github.com/o2cb-go/o2cb/internal/klog"
 	"github.com/o2cb-go/o2cb/internal/rootpath"
-	"github.com/o2cb-go/o2cb/internal/smallfile"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/reservation"
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
@@ -137,8 +137,7 @@ func (m Machine) Uptime() time.Duration { return m.Since(time.Unix(0, 0)) }
 
 // LogToKernel writes a message to the kernel's log, from where it also reaches the system log.
 func (m Machine) LogToKernel(message string) {
-	const userWarning = "<12>"
-	_ = smallfile.Set(m.Path("dev/kmsg"), userWarning+"o2cb-fence: "+message+"\n")
+	klog.Warn(m.Root, "o2cb-fence: "+message)
 }
 
 // Every returns an iterator that yields at once, and then after each pause, until ctx ends.
