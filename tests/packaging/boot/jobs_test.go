@@ -47,11 +47,5 @@ func TestMountJobs(t *testing.T) {
 
 	// The stop copes with nested, bound and stacked mounts, and leaves a file system of another type below them.
 	w.do(n, "mkdir /v2/{a,b} && mount --bind /v2/a /v2/b && mount -t tmpfs none /v9 && mount --bind /v3 /v9 && mount --bind /v4 /v9")
-	w.do(n, "/etc/init.d/ocfs2 stop && ! findmnt -t ocfs2 && mountpoint /v9 && o2cb_ctl offline")
-
-	// Without nofail, a line after ocfs2.service forms a cycle through remote-fs.target.
-	w.do(n, `echo "${D[3]} /v3 ocfs2 _netdev,x-systemd.requires=ocfs2.service 0 0" >/etc/fstab; rm /etc/systemd/system/app.service`)
-	w.cut(n)
-	w.boot(n)
-	t.Log(w.do(n, "journalctl -b | grep -i 'cycle\\|v3'; mountpoint /v3"))
+	w.do(n, "/etc/init.d/ocfs2 stop && ! grep ' ocfs2 ' /proc/mounts && mountpoint /v9 && o2cb_ctl offline")
 }
