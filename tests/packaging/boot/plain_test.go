@@ -120,7 +120,7 @@ func TestPlainStockKernel(t *testing.T) {
 		w.do(b, "test -e /sys/kernel/debug/o2hb/livenodes")
 		w.stopAndStart(b)
 		w.timedShutdown("shutdown, eight volumes", b)
-	}, lab.QEMU())
+	}, withStockKernel)
 }
 
 // stopAndStart compares the service ocfs2 on a node that has mounted eight volumes.

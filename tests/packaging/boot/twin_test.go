@@ -50,9 +50,10 @@ idle() {
 // twin is one of the two sides.
 type twin struct {
 	*testing.T
-	ours    bool
-	a, b    *lab.Node // alpha and beta; b is nil if there is only one machine
-	prelude string
+	ours     bool
+	a, b     *lab.Node // alpha and beta; b is nil if there is only one machine
+	prelude  string
+	emulated bool // see withStockKernel
 
 	rows []twinRow
 }
@@ -67,12 +68,15 @@ type twinRow struct {
 
 // playTwins runs a script on both sides, and compares them. Each event must succeed with our package. If it succeeds
 // with the C tools too, it must leave the same state. The times are only logged.
-func playTwins(t *testing.T, nodes, disks int, script func(*twin), more ...lab.Option) {
+func playTwins(t *testing.T, nodes, disks int, script func(*twin), options ...func(*twin)) {
 	theirs, ours := &twin{}, &twin{ours: true}
 	for name, side := range map[string]*twin{"C": theirs, "ours": ours} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			side.start(t, nodes, disks, more...)
+			for _, option := range options {
+				option(side)
+			}
+			side.start(t, nodes, disks)
 			script(side)
 		})
 	}
@@ -87,14 +91,21 @@ func playTwins(t *testing.T, nodes, disks int, script func(*twin), more ...lab.O
 	})
 }
 
+// withStockKernel boots Debian's kernel in an emulator. alpha then has the C tools on both sides, which leaves the
+// host's processors to beta.
+func withStockKernel(w *twin) { w.emulated = true }
+
 // start installs the packages. The machines then run without an init.
-func (w *twin) start(t *testing.T, nodes, disks int, more ...lab.Option) {
+func (w *twin) start(t *testing.T, nodes, disks int) {
 	options := []lab.Option{lab.Nodes(nodes), lab.Names([]string{"alpha", "beta"}[:nodes]...), lab.Memory("768M"), lab.KeepRoot("384M"),
 		lab.BootLimit(patience), lab.RunLimit(patience)}
 	for i := range disks {
 		options = append(options, lab.Disk(fmt.Sprint("d", i), "56M"))
 	}
-	c := lab.Start(t, append(options, more...)...)
+	if w.emulated {
+		options = append(options, lab.QEMU())
+	}
+	c := lab.Start(t, options...)
 	if w.T, w.a = t, c.Node(0); nodes > 1 {
 		w.b = c.Node(1)
 	}
@@ -109,7 +120,7 @@ func (w *twin) start(t *testing.T, nodes, disks int, more ...lab.Option) {
 	w.prelude += twinFunctions
 	inParallel(c.Nodes(), func(n *lab.Node) {
 		prepare(t, n)
-		if w.ours {
+		if w.ours && (!w.emulated || n == w.b) {
 			install(t, n, rig.Deb(t))
 		} else {
 			n.MustRun("systemctl", "--root=/", "enable", "o2cb", "ocfs2")
