@@ -113,7 +113,7 @@ func TestPlainStockKernel(t *testing.T) {
 	rig.Soak(t)
 	playTwins(t, 2, 8, func(w *twin) {
 		a, b := w.a, w.b
-		w.do(b, "fstab {0..7}")
+		w.do(b, "OPTIONS=,x-systemd.device-timeout=10min fstab {0..7}")
 		w.cut(b)
 		w.do(a, `for d in "${D[@]}"; do format $d || exit; done; fstab {0..7}; /etc/init.d/o2cb start && mount -aF`)
 		w.timedBoot("boot, eight volumes", 8, b)
