@@ -15,6 +15,7 @@ import (
 	"github.com/o2cb-go/o2cb/internal/procfs"
 	"github.com/o2cb-go/o2cb/libo2cb/configfs"
 	"github.com/o2cb-go/o2cb/libo2cb/heartbeat"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/kept"
 	"github.com/o2cb-go/o2cb/libo2cb/stack"
 )
 
@@ -23,9 +24,10 @@ var ErrNoCluster = errors.New("no cluster is online (o2cb_ctl online)")
 
 // Heartbeat describes a running region of the kernel's cluster and counts its users.
 type Heartbeat struct {
-	Region     string `json:"region"`           // the volume's UUID
-	Device     string `json:"device,omitempty"` // the kernel's short name; empty while the region is starting
-	References int    `json:"references"`       // the count that the C helpers share
+	Region     string `json:"region"`             // the volume's UUID
+	Device     string `json:"device,omitempty"`   // the kernel's short name; empty while the region is starting
+	References int    `json:"references"`         // the count that the C helpers share
+	Leftover   bool   `json:"leftover,omitempty"` // one reference belongs to a mount that has ended, because locks needed the region
 }
 
 // StartHeartbeat adds a user to the heartbeat of a volume in local mode, and starts the heartbeat
@@ -113,16 +115,14 @@ func (m *Manager) regionToStop(target string) (string, error) {
 		return region, err
 	}
 	running, _ := m.Heartbeats() // the stop reports such an error
-	if slices.ContainsFunc(running, func(h Heartbeat) bool { return h.Region == region }) {
-		return region, nil
-	}
 	number := blockdev.ByPath(device).Number()
-	for _, h := range running {
-		if number != "" && h.Device != "" && blockdev.ByName(m.root, h.Device).Number() == number {
-			return h.Region, nil
-		}
+	onDevice := slices.DeleteFunc(running, func(h Heartbeat) bool {
+		return number == "" || h.Device == "" || blockdev.ByName(m.root, h.Device).Number() != number
+	})
+	if len(onDevice) == 0 || slices.ContainsFunc(onDevice, func(h Heartbeat) bool { return h.Region == region }) {
+		return region, err
 	}
-	return region, err
+	return onDevice[0].Region, nil
 }
 
 // Heartbeats returns the running regions and the number of users of each. The list is empty if
@@ -142,7 +142,7 @@ func (m *Manager) Heartbeats() ([]Heartbeat, error) {
 	}
 	all := make([]Heartbeat, len(states))
 	for i, s := range states {
-		all[i] = Heartbeat{Region: s.Name, Device: s.Device, References: s.References}
+		all[i] = Heartbeat{Region: s.Name, Device: s.Device, References: s.References, Leftover: kept.HasLeftover(m.root, s.Name)}
 	}
 	return all, err
 }

@@ -3,13 +3,13 @@
 package heartbeat
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"time"
 
 	"github.com/o2cb-go/o2cb/internal/semaphore"
+	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/kept"
 )
 
@@ -34,22 +34,33 @@ func (k *Keeper) StopAfterUnmount(ctx context.Context, clusterName, region strin
 		if device == "" || stopped && err == nil {
 			return stopped, err
 		}
-		marks, reason := s.marks()|kept.AfterUnmount, "it has another user, such as clinit or o2cb_ctl heartbeat start"
-		if err != nil {
-			marks, reason = marks|kept.Leftover, cmp.Or(errors.Unwrap(err), err).Error()
-			if n, _ := s.count(); n == 0 { // or the next user's reference would pass for the leftover
-				err = withCleanup(err, s.take(Persistent))
-			}
-		}
-		k.tell(fmt.Sprintf("%s: %.600s", kept.Notice(k.root, device), reason)) // the kernel refuses a long line
-		retry = semaphore.SetMarks(s.id, marks) == nil && marks&kept.Leftover != 0
+		retry = k.keep(s, device, err)
 		return false, err
 	})
 	return retry, err
 }
 
+// keep marks and logs a region that runs on without a mount. refusal is the error of its stop, or nil if it has another user.
+// keep reports whether the region has a leftover reference.
+func (k *Keeper) keep(s *set, device string, refusal error) bool {
+	marks, reason := s.marks()|kept.AfterUnmount, "it has another user, such as clinit or o2cb_ctl heartbeat start"
+	if refusal != nil {
+		if e, is := errors.AsType[*Error](refusal); is {
+			refusal = e.Err
+		}
+		reason = refusal.Error()
+		// Without a reference, that of the next user would pass for the leftover.
+		if n, _ := s.count(); n > 0 || s.take(Persistent) == nil {
+			marks |= kept.Leftover
+		}
+	}
+	k.tell(fmt.Sprintf("%s: %.600s", kept.Notice(k.root, device), reason)) // the kernel refuses a long line
+	return semaphore.SetMarks(s.id, marks) == nil && marks&kept.Leftover != 0
+}
+
 // RetryStop repeats a stop that [Keeper.StopAfterUnmount] could not complete, every ten seconds until the reference of
-// that unmount is gone. It drops no other reference. The process must be able to see the users of all lock domains.
+// that unmount is gone. It waits while the region has other references. These have no names, so a Stop of an unmounted region
+// counts as that of a later user. The process must be able to see the users of all lock domains.
 //
 // Even while no lock is in use, it leaves this node's last region running, and the only one that is shared with a live node.
 //
@@ -69,10 +80,10 @@ func (k *Keeper) RetryStop(ctx context.Context, clusterName, region string) erro
 	return errors.Join(ctx.Err(), sole.remove())
 }
 
-// awaitRetry waits for retryInterval. It returns false at once when the region's set is removed.
+// awaitRetry waits for retryInterval. It returns false at once without a leftover reference, or when the region stops.
 func awaitRetry(region string) bool {
 	id, err := semaphore.Find(setKey(region))
-	if err != nil {
+	if err != nil || (&set{id: id}).marks()&kept.Leftover == 0 {
 		return false
 	}
 	const never = -1 << 14 // no region has so many references
@@ -102,10 +113,10 @@ func (k *Keeper) unmarkIfOnlyMounted(s *set, clusterName, region string) {
 	}
 }
 
-// unmountedDevice returns the device of a running region whose volume is not mounted, or "".
+// unmountedDevice returns the device of a running local region whose volume is not mounted, or "".
 func (k *Keeper) unmountedDevice(clusterName, region string) string {
 	c, err := k.kernel.Cluster(clusterName)
-	if err != nil || !isRunning(c, region) || kept.IsMounted(k.root, c.Region(region).Device) {
+	if err != nil || c.Mode() == cluster.GlobalHeartbeat || !isRunning(c, region) || kept.IsMounted(k.root, c.Region(region).Device) {
 		return ""
 	}
 	return c.Region(region).Device

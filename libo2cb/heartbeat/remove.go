@@ -48,6 +48,7 @@ type removal struct {
 	clusterName, region string
 	lifetime            Lifetime // of the last reference
 	occasion            occasion
+	allowed             bool // no lock domain needs the region
 
 	// The slow steps, which run while decisionLock is free, leave their results here.
 	endExclusion func() // nil unless exclude is held
@@ -61,7 +62,14 @@ type removal struct {
 // remove undoes the start of a region, unless a lock domain needs it. The caller holds the mutex s.
 func (k *Keeper) remove(ctx context.Context, s *set, clusterName, region string, l Lifetime) error {
 	r := removal{Keeper: k, set: s, clusterName: clusterName, region: region, lifetime: l, occasion: failedStart}
-	return r.run(ctx)
+	err := r.run(ctx)
+	if r.allowed { // if the kernel refuses, the region has a user that will stop it
+		return err
+	}
+	if device := k.unmountedDevice(clusterName, region); device != "" {
+		k.keep(s, device, err)
+	}
+	return err
 }
 
 // run removes the region from the kernel, unless a lock domain needs it. The last reference is dropped first, so that
@@ -85,6 +93,7 @@ func (r *removal) run(ctx context.Context) error {
 			r.endExclusion = end
 			continue
 		case err == nil:
+			r.allowed = true
 			err = r.kernel.RemoveRegion(r.clusterName, r.region)
 			if err != nil && d.dropped {
 				err = withCleanup(err, r.set.take(r.lifetime))
@@ -175,7 +184,7 @@ func (r *removal) decide(ctx context.Context) (d decision, err error) {
 		case isLast:
 			return d, err
 		default:
-			return d, fmt.Errorf("no other heartbeat is sure to stay shared with %s: %w; for other ways, see HEARTBEAT in o2cb(7)",
+			return d, fmt.Errorf("no other heartbeat is sure to stay shared with %s: %w; see HEARTBEAT in o2cb(7)",
 				strings.Join(dependents, ", "), err)
 		}
 	}

@@ -81,7 +81,8 @@ type Result struct {
 // The kernel gives up while other nodes keep joining, as when many boot together. Start then tries again.
 //
 // If an intruder has appeared by the time the region is steady, Start stops the region again. All
-// errors are of type *Error, and a failure leaves no region or reference.
+// errors are of type *Error, and a failure leaves no region or reference. The exception is a region that a lock domain
+// needs by then. It stays as after [Keeper.StopAfterUnmount].
 //
 // If ctx ends while another caller is starting or stopping the same region, Start returns at once.
 // After the kernel has begun, it cannot be interrupted safely. Start then waits until it has

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/kept"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/overlap"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/regiontest"
 
@@ -235,9 +236,15 @@ func TestStartCancelledWithDomain(t *testing.T) {
 	kernel.onStart = cancel
 	device, region := newVolume(t)
 	asked := 0
-	_, err := New(kernel, inUse(t, region, &asked)).Start(ctx, Request{Cluster: "web", Device: device})
+	keeper := New(kernel, inUse(t, region, &asked))
+	keeper.root = t.TempDir()
+	_, err := keeper.Start(ctx, Request{Cluster: "web", Device: device})
 	if !errors.Is(err, context.Canceled) || !errors.Is(err, unix.EBUSY) || asked != 1 || kernel.regions() != 1 {
 		t.Errorf("%v, asked %d times, %d regions", err, asked, kernel.regions())
+	}
+	wantReferences(t, region, 1)
+	if !kept.HasLeftover("/", region) {
+		t.Error("nothing would report or end the region")
 	}
 }
 

@@ -34,9 +34,14 @@ func Describe(root string, r cluster.Region) string {
 	return Notice(root, r.Device)
 }
 
+// HasLeftover reports whether a region has the mark Leftover.
+func HasLeftover(root, region string) bool {
+	return semaphore.ListedMarks(root, SetKey(region))&Leftover != 0
+}
+
 // Notice is the warning for the device of a kept heartbeat.
 func Notice(root, device string) string {
-	return "do not detach or reuse " + DiskName(root, device) + ", whose heartbeat keeps running after the unmount"
+	return "do not detach or reuse " + DiskName(root, device) + ", whose heartbeat keeps running without a mount"
 }
 
 // DiskName returns the path by which users know a device.

@@ -24,6 +24,7 @@ func init() {
 		if len(args) != 1 {
 			return errors.New("only o2cb_ctl calls this program")
 		}
+		CloseInherited()
 		warn := func(message string) { klog.Warn("/", "o2cb: "+message) }
 		keeper, name, err := onlineKeeper(libo2cb.New(libo2cb.Options{WarnOfHandOver: warn}))
 		if err != nil {
@@ -44,9 +45,13 @@ func StopAfterUnmount(ctx context.Context, m *libo2cb.Manager, region string) er
 	if !retry {
 		return err
 	}
+	return errors.Join(err, startRetry(region))
+}
+
+func startRetry(region string) error {
 	cmd := reexec.Command(retryStop, region)
 	cmd.Dir, cmd.SysProcAttr = "/", &syscall.SysProcAttr{Setsid: true}
-	return errors.Join(err, cmd.Start())
+	return cmd.Start()
 }
 
 func onlineKeeper(m *libo2cb.Manager) (*heartbeat.Keeper, string, error) {

@@ -166,4 +166,20 @@ func TestKeptBesideLastingProgram(t *testing.T) {
 	s.expect(s.a, 0, "o2cb_ctl heartbeat stop --dry-run "+second, "stop heartbeat region")
 	s.expect(s.a, 0, "o2cb_ctl heartbeat stop "+second, "stopped")
 	s.expectRunning(s.a, first)
+	s.run(s.a, s.copyFirstDisk()+"; "+renew+second+"; o2cb_ctl heartbeat start "+second+"; "+s.copyFirstDisk())
+	s.expect(s.a, 0, "o2cb_ctl heartbeat stop "+second, "stopped")
+	s.expectRunning(s.a, first)
+
+	s.step("a script under a lock kills its mount of the volume that node1 has used")
+	s.run(s.a, "dd if=/dev/zero bs=64k count=1 oflag=direct of="+second+"; "+makeVolume+second+"; "+mountSecond+"; umount /srv")
+	s.run(s.a, "o2cb_ctl lock web job -- sh -c 'dmesg -C; "+mountFirst+` &
+		until [ $(`+listHeartbeats+` | wc -w) = 2 ]; do sleep 0.1; done; kill -KILL $!
+		until dmesg | grep detach; do sleep 1; done' >/dev/null`)
+	s.awaitOnly(s.a)
+
+	s.step("the service stops the last heartbeat, which a lock has kept")
+	s.run(s.a, "o2cb_ctl lock web job -- umount /mnt")
+	s.expectRunning(s.a, second)
+	s.run(s.a, "o2cb_ctl service stop")
+	s.expectRunning(s.a)
 }

@@ -28,7 +28,7 @@ const statusOffline = 3
 // serve runs the service in this process.
 func serve(ctx context.Context, stderr io.Writer) error {
 	reexec.SetName(child.FenceService)
-	closeInherited()
+	child.CloseInherited()
 	raisePriority()
 	defer surviveShutdown()()
 	ctx, stop := cli.CatchSignals(ctx)
@@ -45,18 +45,6 @@ func serve(ctx context.Context, stderr io.Writer) error {
 		return nil
 	}
 	return cli.ExitStatus(statusOffline)
-}
-
-// closeInherited closes what the script that has started the cluster had open, such as its lock file.
-func closeInherited() {
-	open, _ := os.ReadDir("/proc/self/fd")
-	for _, entry := range open {
-		fd, _ := strconv.Atoi(entry.Name())
-		flags, err := unix.FcntlInt(uintptr(fd), unix.F_GETFD, 0)
-		if err == nil && fd > 2 && flags&unix.FD_CLOEXEC == 0 {
-			_ = unix.Close(fd)
-		}
-	}
 }
 
 // surviveShutdown keeps sysvinit from killing the service before it has unmounted the volumes.

@@ -128,7 +128,8 @@ func (s *service) markerFile(region string) string {
 
 // ownHeartbeats examines the error of a failed offline. If the service's own heartbeats are the
 // only users of the cluster, it returns their regions. Otherwise it returns nil.
-func (s *service) ownHeartbeats(err error) ([]cluster.Region, error) {
+// A heartbeat that an unmount has kept for locks counts too, because no lock is in use any more.
+func (s *service) ownHeartbeats(err error) ([]libo2cb.Heartbeat, error) {
 	var used *libo2cb.InUseError
 	if !errors.As(err, &used) || len(used.Regions) == 0 || len(used.Mounts)+len(used.Domains)+len(used.Waiting) > 0 {
 		return nil, nil
@@ -137,13 +138,19 @@ func (s *service) ownHeartbeats(err error) ([]cluster.Region, error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, r := range used.Regions {
-		ours := func(h libo2cb.Heartbeat) bool { return h.Region == r.Name && h.References == 1 }
-		if _, err := os.Stat(s.markerFile(r.Name)); err != nil || !slices.ContainsFunc(running, ours) {
+	for _, h := range running {
+		own := 0
+		if _, err := os.Stat(s.markerFile(h.Region)); err == nil {
+			own++
+		}
+		if h.Leftover {
+			own++
+		}
+		if own == 0 || h.References == 0 || h.References > own {
 			return nil, nil // the region has another user
 		}
 	}
-	return used.Regions, nil
+	return running, nil
 }
 
 // stopOwnHeartbeats stops the regions that ownHeartbeats returns for err. It reports whether there
@@ -153,11 +160,14 @@ func (s *service) stopOwnHeartbeats(err error) (ended bool, failure error) {
 	if err != nil || len(own) == 0 {
 		return false, err
 	}
-	for _, r := range own {
-		if _, _, err := s.Manager(false).StopHeartbeat(s.ctx, r.Name); err != nil {
-			return true, err
+	for _, h := range own {
+		for range h.References {
+			// The retry of an unmount may have been faster.
+			if _, _, err := s.Manager(false).StopHeartbeat(s.ctx, h.Region); err != nil && !errors.Is(err, heartbeat.ErrNotRunning) {
+				return true, err
+			}
 		}
-		if err := os.Remove(s.markerFile(r.Name)); err != nil {
+		if err := os.Remove(s.markerFile(h.Region)); err != nil && !errors.Is(err, os.ErrNotExist) {
 			return true, err
 		}
 	}
