@@ -148,7 +148,8 @@ func Run(ctx context.Context, c Config) error {
 		return err
 	}
 	defer lock.Close()
-	if err := os.WriteFile(lock.Name(), fmt.Appendln(nil, os.Getpid()), 0o600); err != nil {
+	writePID := func() error { return os.WriteFile(lock.Name(), fmt.Appendln(nil, os.Getpid()), 0o600) }
+	if err := c.forManagers().Spares().MakeRoom(writePID); err != nil {
 		return err
 	}
 	file, err := readConfig(c.File)
@@ -165,12 +166,16 @@ func Run(ctx context.Context, c Config) error {
 	if err := os.Remove(c.Socket); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	listener, err := control.Listen(c.Socket)
+	listener, err := c.forManagers().Listen(c.Socket)
 	if err != nil {
 		return err
 	}
 	defer s.disks.Close()
 	defer listener.Close()
+	const spareFiles = 16 // enough for several starts
+	if err := c.forManagers().Spares().Fill(spareFiles); err != nil {
+		c.Log.Warnf("renew the spare files: %v", err)
+	}
 	attempts, err := s.start(file, supervision.Selection{})
 	if err != nil {
 		c.Log.Error(lsm.Explain(err)) // the other disks and servers still need a supervisor

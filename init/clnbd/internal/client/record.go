@@ -66,10 +66,8 @@ func (r *record) write(dir string) error {
 	if err != nil {
 		return err
 	}
-	file := spare.JSON(recordPath(dir, r.Line.ID))
-	// A reconnect needs the record, also while /run is full. The next write tries again.
-	defer func() { _ = file.Reserve(2 * len(text)) }()
-	if err := file.Write(text, 0o600); err != nil {
+	defer r.reserve(dir)
+	if err := spare.JSON(recordPath(dir, r.Line.ID)).Write(text, 0o600); err != nil {
 		return fmt.Errorf("remember the disk %s: %w", r.Line.ID, err)
 	}
 	return nil
@@ -83,6 +81,13 @@ func (r *record) remove(dir string) error {
 	path := recordPath(dir, r.Line.ID)
 	_ = spare.JSON(path).Release() // likewise
 	return os.Remove(path)
+}
+
+// reserve keeps room for the record, because a reconnect must write it even if /run is full.
+func (r *record) reserve(dir string) {
+	if text, err := json.Marshal(r); err == nil {
+		_ = spare.JSON(recordPath(dir, r.Line.ID)).Reserve(2 * len(text)) // the next write tries again
+	}
 }
 
 // loadRecords returns the readable records of a directory, and the errors of the others.

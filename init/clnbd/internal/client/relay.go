@@ -38,7 +38,7 @@ type relay struct {
 func StartRelay(ctx context.Context, c supervision.Config, supervisorSocket string) (stop func()) {
 	socket := supervisorSocket + nbdfence.SocketSuffix
 	_ = os.Remove(socket) // Listen reports a file that could not be removed
-	listener, err := control.Listen(socket)
+	listener, err := c.Listen(socket)
 	if err != nil {
 		c.Log.Errorf("storage fencing does not work on this machine: %v", err)
 		return func() {}
