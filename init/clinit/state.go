@@ -24,7 +24,6 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/internal/member"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/placement"
 	"github.com/o2cb-go/o2cb/internal/control"
-	"github.com/o2cb-go/o2cb/internal/diskfull"
 	"github.com/o2cb-go/o2cb/internal/spare"
 )
 
@@ -37,6 +36,7 @@ type state struct {
 	Keeps   bool     `json:",omitempty"` // frozen groups are spared
 	Ended   bool     `json:",omitempty"` // the daemon has stopped all other groups, so the next one starts them as at a boot
 	Kept    []string `json:",omitempty"` // the groups that outlive it because of a freeze; libo2cb/usage reads this too
+	Lost    bool     `json:",omitempty"` // a save has failed, so groups may run that this state does not name
 	engine.Record
 	Owned map[string]placement.Record // groups of the cluster
 }
@@ -78,11 +78,12 @@ func (d *daemon) initialize(ctx context.Context) error {
 	d.halting, d.keepsFrozen = saved.Halting, saved.Keeps
 	save := func(group, kind, text string) string { return saveOutput(d.Config, group, kind, text) }
 	hostOptions := engine.HostOptions{
-		Dir:      d.runsDir(),
-		Program:  d.Program,
-		Sessions: d.Sessions,
-		Log:      d.Log,
-		Private:  d.private,
+		Dir:        d.runsDir(),
+		Program:    d.Program,
+		Sessions:   d.Sessions,
+		Log:        d.Log,
+		Private:    d.private,
+		RecordLost: saved.Lost,
 	}
 	host, err := engine.OpenHost(hostOptions, saved.Record)
 	if err != nil {
@@ -180,14 +181,40 @@ func (d *daemon) saveState() error {
 
 // saveBeforeCommit saves the state. hasActions says that runs are about to be started or stopped.
 //
-// If there is no room for it, the old state is removed. With that state, the next daemon would restart lines that have
-// moved to another node. Without a state, it kills what it finds in the cgroups, and runs the stop lines of its cluster groups.
+// After a failure, the old state stays only while the next daemon could safely resume from it. It must not restart
+// lines that have stopped or moved to another node.
 func (d *daemon) saveBeforeCommit(hasActions bool) {
 	err := d.saveState()
 	d.failures.Report(d.Log.Errorf, "what runs is not written down, and would be lost with this daemon", err)
-	if hasActions && diskfull.Is(err) && d.engine.Record().Cgroup != "" {
+	d.engine.KeepFiles(nil)
+	if err == nil {
+		return
+	}
+	if old, _ := d.loadState(); old != nil && !hasActions && !slices.ContainsFunc(old.Groups, d.levelChanged) {
+		d.engine.KeepFiles(old.Runs())
+		return
+	}
+	d.lastSaved = nil
+	if d.markStateLost() != nil {
 		d.failures.Report(d.Log.Errorf, "remove the outdated state", d.removeState())
 	}
+}
+
+func (d *daemon) levelChanged(saved *group.Group) bool {
+	g, _ := d.engine.Group(saved.Name)
+	return g.Level != saved.Level
+}
+
+// markStateLost overwrites the state in place, which needs no room. The next daemon then kills the processes that it
+// finds, and runs the stop lines of the cluster groups whose leases it inherits.
+func (d *daemon) markStateLost() error {
+	lost := state{Version: stateVersion, Boot: member.BootID(), Lost: true, Kept: d.placement.Kept(), Record: d.engine.Record()}
+	lost.Groups = nil
+	text, err := json.Marshal(lost)
+	if err != nil {
+		return err
+	}
+	return spare.JSON(d.statePath()).Overwrite(text, 0o600)
 }
 
 func exists(path string) bool {
@@ -225,7 +252,7 @@ func (d *daemon) removeState() error {
 }
 
 // End stops the groups that an earlier daemon has left running, and waits for them. It does nothing
-// if a daemon is running or nothing was left.
+// if a daemon is running or nothing was left. It returns ErrStuck if that daemon could not record its groups.
 func End(c Config) error { return end(c, ErrHalting) }
 
 // EndExceptFrozen is like End, but the frozen groups keep running.
@@ -235,6 +262,9 @@ func end(c Config, cause error) error {
 	saved, err := c.withDefaults().loadState()
 	if saved == nil {
 		return err
+	}
+	if saved.Lost {
+		return c.withDefaults().lostStateError()
 	}
 	onlyFrozenLeft := saved.Ended && saved.Kept != nil
 	if onlyFrozenLeft && cause == nil {
@@ -246,6 +276,18 @@ func end(c Config, cause error) error {
 		return err
 	}
 	return nil
+}
+
+// lostStateError returns why End cannot stop the groups, or nil if a daemon is running.
+func (c Config) lostStateError() error {
+	lock, err := control.Claim(c.Dir, lockName)
+	if errors.Is(err, unix.EWOULDBLOCK) {
+		return nil
+	}
+	if err == nil {
+		_ = lock.Close()
+	}
+	return fmt.Errorf("%w: the last daemon could not record its groups in %s; make room there, start clinit, and stop it again", ErrStuck, c.Dir)
 }
 
 // Kept returns the groups that the last daemon has left running because they, or groups that need them, are frozen.

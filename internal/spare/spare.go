@@ -167,6 +167,15 @@ func (j JSON) Write(text []byte, mode fs.FileMode) error {
 	return j.pool().replace(string(j), text, mode, true)
 }
 
+// Overwrite replaces the text of an existing file in place. It is not atomic, but a shorter text needs no room.
+func (j JSON) Overwrite(text []byte, mode fs.FileMode) error {
+	wasSpare := isSpare(string(j))
+	if err := overwrite(string(j), text, mode, true); err != nil || wasSpare {
+		return err
+	}
+	return os.Chmod(string(j), mode) // it is too small for the pool
+}
+
 // Remove removes the file. Its room stays reserved for the next daemon.
 func (j JSON) Remove() error { return j.pool().Remove(string(j)) }
 

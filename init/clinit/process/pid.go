@@ -9,12 +9,14 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/init/clinit/internal/pidfd"
 	"github.com/o2cb-go/o2cb/internal/procfs"
+	"github.com/o2cb-go/o2cb/internal/smallfile"
 )
 
 // mainProcess identifies the first process of a run: the command, or the helper that waits for it. It includes the
@@ -60,7 +62,18 @@ func statProcess(pid int) (m mainProcess, ended bool, err error) {
 
 // String returns the content of a pid file.
 func (m mainProcess) String() string {
-	return fmt.Sprintf("%d %d %s\n", m.pid, m.start, procfs.PIDNamespace())
+	return fmt.Sprintf("%d %d %s\n%s\n", m.pid, m.start, procfs.PIDNamespace(), bootID())
+}
+
+var bootID = sync.OnceValue(func() string {
+	id, _ := smallfile.Read("/" + smallfile.BootID) // empty when it cannot be read
+	return id
+})
+
+// isFromThisBoot reports whether a pid file has the current boot ID. An older file may name an unrelated process group.
+func isFromThisBoot(path string) bool {
+	text, _ := os.ReadFile(path)
+	return slices.Contains(strings.Fields(string(text)), bootID())
 }
 
 // readMain reads a pid file. For a file from another PID namespace it returns the zero value, which is never alive.

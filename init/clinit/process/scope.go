@@ -7,6 +7,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -256,50 +257,60 @@ func (p *Place) scope(id ID) scope {
 	return session(main)
 }
 
-// Sweep stops the processes in cgroups that belong to no known run, because their record was lost.
-// It waits up to limit for them to exit, and returns the names of these cgroups.
+// Sweep stops the processes in cgroups or sessions that belong to no known run, because their record was lost.
+// It waits up to limit for them to exit, and returns the names of these runs.
 func (p *Place) Sweep(known []ID, limit time.Duration) []string {
-	p.removeStaleFiles(known)
-	if p.Cgroup == "" || p.shared {
-		return nil
-	}
-	entries, err := os.ReadDir(p.Cgroup)
-	if err != nil {
-		return nil
-	}
-	var names []string
-	var scopes []scope
-	for _, e := range entries {
-		if !e.IsDir() || isKnown(e.Name(), known) {
-			continue
-		}
-		c := cgroup(filepath.Join(p.Cgroup, e.Name()))
-		if !c.remove() {
-			names = append(names, e.Name())
-			scopes = append(scopes, c)
-			c.signal(unix.SIGTERM)
-		}
-	}
-	began := time.Now()
+	scopes := p.allScopes()
+	maps.DeleteFunc(scopes, func(name string, s scope) bool { return isKnown(name, known) || s.remove() })
+	names := slices.Sorted(maps.Keys(scopes))
 	for _, s := range scopes {
-		for !s.remove() && time.Since(began) < limit {
-			if time.Since(began) > limit/2 {
+		s.signal(unix.SIGTERM)
+	}
+	for began := time.Now(); len(scopes) > 0 && time.Since(began) < limit; time.Sleep(pollInterval) {
+		for name, s := range scopes {
+			if s.remove() {
+				delete(scopes, name)
+			} else if time.Since(began) > limit/2 {
 				s.kill()
 			}
-			time.Sleep(pollInterval)
 		}
 	}
+	p.removeStaleFiles(known, scopes)
 	return names
 }
 
-// removeStaleFiles removes the files of runs that are not in known.
-func (p *Place) removeStaleFiles(known []ID) {
+// allScopes returns the cgroups or sessions that certainly belong to this Place, by the names of their runs.
+func (p *Place) allScopes() map[string]scope {
+	scopes := make(map[string]scope)
+	if p.Cgroup == "" {
+		files, _ := os.ReadDir(p.dir)
+		for _, f := range files {
+			path := filepath.Join(p.dir, f.Name())
+			if name, ok := strings.CutSuffix(f.Name(), ".pid"); ok && isFromThisBoot(path) {
+				if main, err := readMain(path); err == nil {
+					scopes[name] = session(main)
+				}
+			}
+		}
+	} else if !p.shared {
+		entries, _ := os.ReadDir(p.Cgroup)
+		for _, e := range entries {
+			if e.IsDir() {
+				scopes[e.Name()] = cgroup(filepath.Join(p.Cgroup, e.Name()))
+			}
+		}
+	}
+	return scopes
+}
+
+// removeStaleFiles removes the files of runs that are neither known nor still running.
+func (p *Place) removeStaleFiles(known []ID, running map[string]scope) {
 	files, err := os.ReadDir(p.dir)
 	if err != nil {
 		return
 	}
 	for _, f := range files {
-		if name := strings.TrimSuffix(f.Name(), filepath.Ext(f.Name())); !isKnown(name, known) {
+		if name := strings.TrimSuffix(f.Name(), filepath.Ext(f.Name())); !isKnown(name, known) && running[name] == nil {
 			_ = runfiles.Spares(p.dir).Remove(filepath.Join(p.dir, f.Name()))
 		}
 	}

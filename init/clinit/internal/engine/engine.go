@@ -46,6 +46,7 @@ type Engine struct {
 	hiddenOutput  map[uint64]string // the output of checks by run, until their status is known
 	lastID        uint64            // the last run ID in use
 	toForget      []process.ID      // ended runs whose files the next Commit removes
+	keepFiles     []process.ID      // see KeepFiles
 	machine       Machine
 	cluster       map[string]bool         // the names of the cluster groups
 	lines         map[string][]cltab.Line // the table's lines by group

@@ -5,6 +5,7 @@ package engine
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"net/netip"
 	"os"
@@ -100,6 +101,8 @@ type HostOptions struct {
 	Sessions bool   // use sessions in place of cgroups
 	Log      logrus.FieldLogger
 	Private  func() bool // reports whether the commands of the table must be hidden
+
+	RecordLost bool // the last daemon could not save its record
 }
 
 // host is the real Machine.
@@ -116,7 +119,7 @@ type host struct {
 }
 
 // sweepTimeout is how long processes that no record names may take to end.
-const sweepTimeout = 20 * time.Second
+var sweepTimeout = 20 * time.Second
 
 // OpenHost returns the Machine for this host. It kills the processes of an earlier daemon that the record does not
 // name.
@@ -138,6 +141,11 @@ func OpenHost(o HostOptions, saved Record) (Machine, error) {
 	// Checks are never recorded, so killing one deserves no warning.
 	isCheck := func(name string) bool { return strings.Contains(name, ".check_") }
 	ended = slices.DeleteFunc(ended, isCheck)
+	if o.RecordLost { // no group would wait for these processes, so a second copy could start
+		if left := slices.DeleteFunc(h.place.Sweep(saved.Runs(), 0), isCheck); len(left) > 0 {
+			return nil, fmt.Errorf("processes of %q outlive SIGKILL; start clinit again when they have ended, or reboot", left)
+		}
+	}
 	if len(ended) > 0 {
 		o.Log.Warnf("killed leftover processes: %q", ended)
 	}

@@ -25,12 +25,21 @@ func (e *Engine) Prepare() (record bool) {
 	return slices.ContainsFunc(e.acts, func(a act) bool { return a.Run.Line.Mode != cltab.Check })
 }
 
+// KeepFiles sets the runs whose files Commit must keep, because an outdated record names them. Without the files, the
+// next daemon would conclude that they never started.
+func (e *Engine) KeepFiles(runs []process.ID) { e.keepFiles = runs }
+
 // Commit carries out the actions that Prepare has collected.
 func (e *Engine) Commit() {
-	for _, id := range e.toForget {
-		e.machine.Forget(id)
-	}
+	ended := e.toForget
 	e.toForget = nil
+	for _, id := range ended {
+		if slices.Contains(e.keepFiles, id) {
+			e.toForget = append(e.toForget, id)
+		} else {
+			e.machine.Forget(id)
+		}
+	}
 	acts := e.acts
 	e.acts = nil
 	for _, a := range acts {
