@@ -164,10 +164,10 @@ func TestMountLoop(t *testing.T) {
 	s.finish()
 }
 
-// awaitRequest waits for the process of the service's request. It starts no program for that, because on a busy host
-// pgrep can take longer than the request.
-const awaitRequest = `timeout 60 bash -c 'while :; do for file in /proc/[0-9][0-9][0-9]*/cmdline; do
-	read -r -d "" name <$file && [ "$name" = o2cb-superblock ] && exit; done; done 2>/dev/null'`
+// awaitRequest waits for the process of the service's request. It looks only at the newest threads, because on a busy host
+// a search of all processes takes longer than the request.
+const awaitRequest = `timeout 60 bash -c 'while read -r _ _ _ _ newest </proc/loadavg; do for pid in $newest $((newest - 2)); do
+	read -r -d "" name </proc/$pid/cmdline && [ "$name" = o2cb-superblock ] && exit; done; done 2>/dev/null'`
 
 // TestOfflineAfterUnmount: the cluster goes offline right after an unmount that meets the service's request.
 func TestOfflineAfterUnmount(t *testing.T) {
@@ -183,10 +183,11 @@ func TestOfflineAfterUnmount(t *testing.T) {
 				s.each(s.Nodes()[:1], "yes | mkfs.ocfs2 -q -F -x -b 4096 -N 3 -J size=4M --global-heartbeat --cluster-stack=o2cb --cluster-name="+rig.Name+" $disk")
 				s.each(s.Nodes(), "o2cb add-heartbeat "+rig.Name+" $disk; o2cb heartbeat-mode "+rig.Name+" global")
 			}
-			online := "o2cb_ctl online " + rig.Name + "; mount $disk $dir\n"
-			s.each(s.Nodes()[1:], online)
-			for _, wait := range []string{"true", awaitRequest, "sleep 1.1"} {
-				s.each([]*lab.Node{a}, online+wait+"; umount $dir; o2cb_ctl offline")
+			const online, mount = "o2cb_ctl online " + rig.Name + "; ", "mount $disk $dir"
+			s.each(s.Nodes()[1:], online+mount)
+			// On a busy host, the request can be over before mount(8) has returned.
+			for _, steps := range []string{mount, awaitRequest + " & " + mount + "; wait $!", mount + "; sleep 1.1"} {
+				s.each([]*lab.Node{a}, online+steps+"; umount $dir; o2cb_ctl offline")
 			}
 			if log := s.Node(1).MustRun("dmesg").Stdout; strings.Contains(log, evicted) {
 				t.Errorf("the node was evicted:\n%s", log)
