@@ -16,7 +16,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"os"
 	"strconv"
 	"syscall"
@@ -28,6 +27,7 @@ import (
 	"github.com/o2cb-go/o2cb/internal/procfs"
 	"github.com/o2cb-go/o2cb/internal/reexec"
 	"github.com/o2cb-go/o2cb/internal/semaphore"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/kept"
 )
 
 // lockName is the name of the superblock's lock: type S, block 2, generation 0. See ocfs2_build_lock_name
@@ -164,7 +164,7 @@ const mutexLimit = time.Minute
 // the mount would make umount fail instead.
 func holdHeartbeat(region string) (release func(), err error) {
 	const mutex = 0
-	id, err := semaphore.Find(int32(crc32.ChecksumIEEE([]byte(region))))
+	id, err := semaphore.Find(kept.SetKey(region))
 	trusted := false
 	if err == nil {
 		trusted, err = semaphore.Trusted(id)
