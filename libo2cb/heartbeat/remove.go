@@ -26,6 +26,8 @@ const (
 	// region would remain.
 	settleTime = FirstRegionTime + 5*time.Second
 	settlePoll = 500 * time.Millisecond
+	// maxExpired lets an unmount end on a node that is too busy to act on any comparison in time.
+	maxExpired = 3
 )
 
 // occasion says why a region stops.
@@ -57,6 +59,7 @@ type removal struct {
 	comparison   overlap.Comparison
 	compared     []cluster.Region // the other regions whose disks were read; nil before the first comparison
 	comparedAt   time.Time
+	expired      int // how many comparisons were too old for their decision
 }
 
 // remove undoes the start of a region, unless a lock domain needs it. The caller holds the mutex s.
@@ -117,6 +120,16 @@ func (r *removal) allowJoins() {
 
 // compare reads the disks of the region and of the remaining ones.
 func (r *removal) compare(ctx context.Context, d decision) {
+	if r.compared != nil && slices.Equal(r.compared, d.remaining) {
+		r.expired++
+	}
+	if r.expired == maxExpired { // in doubt the region stays
+		for node := range r.comparison.Alternatives {
+			r.comparison.Alternatives[node] = nil
+		}
+		r.expired = 0
+		return
+	}
 	joined := true
 	if r.Domains != nil {
 		joined, r.domainUsed = r.Domains(ctx)
@@ -204,7 +217,7 @@ func (r *removal) isOutdated(remaining []cluster.Region) bool {
 		return true
 	case len(r.comparison.Dependents(remaining)) > 0: // another region may do
 		return changed
-	case r.rule == overlap.AnyShared:
+	case r.rule == overlap.AnyShared, len(r.comparison.Alternatives) == 0:
 		return false
 	}
 	// The other node may have relied on a region that has stopped here since.

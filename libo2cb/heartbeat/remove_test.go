@@ -183,6 +183,23 @@ func TestOutdatedComparison(t *testing.T) {
 	}
 }
 
+func TestEachDecisionIsLate(t *testing.T) {
+	for _, isShared := range []bool{true, false} {
+		n := newLockingNode(t)
+		if n.found = (overlap.Comparison{}); isShared {
+			n.found = alternatives(n.second)
+		}
+		n.fake.onRead = func() { time.Sleep(overlap.MaxAge + time.Second) }
+		synctest.Test(t, func(t *testing.T) {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+			defer cancel()
+			if stopped, err := n.Stop(ctx, "web", n.region, Persistent); stopped == isShared || len(n.rules) > maxExpired {
+				t.Errorf("shared %t: %v after %d comparisons", isShared, err, len(n.rules))
+			}
+		})
+	}
+}
+
 // A region starts while the stop waits for the exclusion. Even if an earlier comparison names it, it is read again.
 func TestRegionReturnsBeforeExclusion(t *testing.T) {
 	n := newLockingNode(t)
