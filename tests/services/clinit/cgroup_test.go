@@ -114,18 +114,21 @@ func TestSlowExit(t *testing.T) {
 	n.tell(0, "db", "stop", "--wait")
 }
 
-// fullRun starts a second daemon and fills its folder. The processes must continue, and clinit and clstat must
-// report the failure.
+// fullRun starts a second daemon and fills its folder. The processes must continue, and a new one starts. Once the
+// spare files are gone too, clinit and clstat must report the failure.
 func fullRun(n node) {
 	n.t.Helper()
 	second := []string{"-c", "/tmp/second.tab", "--dir", "/tmp/second"}
 	tell := func(status int, args ...string) { n.t.Helper(); n.tell(status, append(second, args...)...) }
-	n.WriteFile("/tmp/second.tab", []byte("old:a:run:respawn:exec sleep 3000\nnew:a:run:respawn:exec sleep 3001\n"), 0o644)
-	n.MustShell(`mkdir /tmp/second && mount -t tmpfs -o size=128k none /tmp/second
+	n.WriteFile("/tmp/second.tab", []byte("old:a:run:respawn:exec sleep 3000\nnew:a:run:respawn:exec sleep 3001\nspare:a:run:respawn:exec sleep 3002\n"), 0o644)
+	n.MustShell(`mkdir /tmp/second && mount -t tmpfs -o size=1m none /tmp/second
 		setsid clinit -d -c /tmp/second.tab --dir /tmp/second </dev/null >/tmp/second.log 2>&1 &`)
 	n.await("the second daemon is up", "clinit -c /tmp/second.tab --dir /tmp/second --wait old run")
 	server := strings.TrimSpace(n.MustShell("pgrep -f '^sleep 3000'").Stdout)
 	n.Shell("cat /dev/zero >/tmp/second/full")
+	tell(0, "--wait", "spare", "run")
+	n.MustShell(`cd /tmp/second; daemon=$(jq .pid report.json); kill -STOP $daemon
+		find . -type f -path '*.spare*' -delete; cat /dev/zero >>full; kill -CONT $daemon`)
 	tell(4, "--wait", "new", "run")
 	if r := n.Run("clstat", "--dir", "/tmp/second"); r.Status != 1 || !strings.Contains(r.Stdout, "df /tmp/second") {
 		n.t.Errorf("clstat with a full disk: status %d, %s%s", r.Status, r.Stdout, r.Stderr)
