@@ -90,7 +90,7 @@ func (p Pool) Remove(path string) error {
 	return os.Remove(path)
 }
 
-// MakeRoom calls create, which needs an inode for something other than a regular file. While there is none, it deletes
+// MakeRoom calls create, which makes a socket or a directory. While the file system is full, MakeRoom deletes
 // a spare file and retries. It keeps half of them.
 func (p Pool) MakeRoom(create func() error) error {
 	err, files := create(), p.files()

@@ -109,7 +109,7 @@ func TestHalfReadRecordIsIgnored(t *testing.T) {
 	}
 }
 
-// A pipe without data stands for a local disk that hangs. The clock of package synctest would stop during the read.
+// An empty pipe simulates a hung local disk. The clock of package synctest would stop during the read.
 func TestHangingRecordIsIgnored(t *testing.T) {
 	dir := t.TempDir()
 	if err := unix.Mkfifo(dir+"/R.2", 0o600); err != nil {

@@ -16,7 +16,7 @@ import (
 	"github.com/o2cb-go/o2cb/internal/procfs"
 )
 
-// After a lost record, nothing starts while a process outlives SIGKILL. A zombie stands in for it.
+// If the record is lost and a process survives SIGKILL, no line starts. The test simulates that process with a zombie.
 func TestSurvivorOfLostRecord(t *testing.T) {
 	defer func(old time.Duration) { sweepTimeout = old }(sweepTimeout)
 	sweepTimeout = 50 * time.Millisecond
