@@ -126,12 +126,23 @@ func (r *resource) graceFor(q request, mayShare bool) time.Duration {
 	return grace
 }
 
-// startGrace ends a try with err after the grace, which it extends while another process shows a hint.
-// The caller calls stop before the request ends.
+// startGrace ends a try with err after the grace. It extends the grace while another process shows a hint, and
+// while the request is only slow. The caller calls stop before the request ends.
 func (r *resource) startGrace(q request, grace time.Duration, err error) (stop func()) {
 	name := r.file
 	cached := func() bool { return hasHint(q.dir, &name, hintCache, hintMutex) }
-	return r.domain.expireAfter(q, grace, err, cached(), cached)
+	return r.domain.expireAfter(q, grace, err, cached(), func() bool {
+		return cached() || q.dir.Threads != nil && !r.isBlocked()
+	})
+}
+
+// isBlocked reports whether the request's wait thread waits for another process or node. On a busy
+// machine, the start of that thread alone can take longer than the grace.
+func (r *resource) isBlocked() bool {
+	r.domain.mu.Lock()
+	w := r.kernelWait
+	r.domain.mu.Unlock()
+	return w != nil && w.IsBlocked()
 }
 
 // expireLater ends a try that is queued behind a Mutex or a cancelled request of this process. The caller
@@ -150,9 +161,9 @@ func (d *Domain) expireLater(w *waiter) {
 	})
 }
 
-// expireAfter fails a try with err after the grace period. The period restarts if the lock was cached at its start or
-// end, so the request has a full period after a cache releases the lock. cached is not called after stop.
-func (d *Domain) expireAfter(q request, grace time.Duration, err error, wasCached bool, cached func() bool) (stop func()) {
+// expireAfter fails a try with err after the grace period. The period restarts if the lock may have been free at its start or
+// end, so the request has a full period after a cache releases the lock. mayBeFree is not called after stop.
+func (d *Domain) expireAfter(q request, grace time.Duration, err error, seemedFree bool, mayBeFree func() bool) (stop func()) {
 	var mu sync.Mutex
 	var timer *time.Timer // nil after stop
 	mu.Lock()
@@ -163,8 +174,8 @@ func (d *Domain) expireAfter(q request, grace time.Duration, err error, wasCache
 		if timer == nil {
 			return
 		}
-		before := wasCached
-		if wasCached = cached(); before || wasCached {
+		before := seemedFree
+		if seemedFree = mayBeFree(); before || seemedFree {
 			timer.Reset(grace)
 			return
 		}

@@ -139,6 +139,25 @@ func TestTryOfFreeLockOutlastsGrace(t *testing.T) {
 	})
 }
 
+// A reader beside a reader of another process needs a wait thread. The grace does not limit that thread's own work.
+func TestSharedTryBesideReaderOutlastsGrace(t *testing.T) {
+	eachJoiner(t, func(t *testing.T, join joiner, mount string) {
+		d := join(t, mount, libo2dlm.JoinOptions{TryGrace: time.Nanosecond, NoCache: true})
+		defer release(t, lockAt(t, join(t, mount, libo2dlm.JoinOptions{}), "r", shared))
+		const rounds = 40
+		var refusals []error
+		for range rounds {
+			if err := tryOnce(d, shared); err != nil {
+				refusals = append(refusals, err)
+			}
+			eventually(t, "the request has ended", func() bool { return d.Requests() == 0 })
+		}
+		if len(refusals) > rounds/2 { // a stall within open(2) can outlast so short a grace
+			t.Errorf("%d of %d tries failed: %v", len(refusals), rounds, refusals[0])
+		}
+	})
+}
+
 // The refusal of a try does not reach a call of Lock that has queued behind it.
 func TestRefusedTryLeavesWaiters(t *testing.T) {
 	eachJoiner(t, func(t *testing.T, join joiner, mount string) {

@@ -28,12 +28,13 @@
 //     It is locked before the send and unlocked after the receive, often by another goroutine.
 //
 // None of them is acquired while another is held. A [Thread] has no mutex: one goroutine at a
-// time uses it between Get and Put. Only [Wait.Cancel] may be called concurrently.
+// time uses it between Get and Put. Only [Wait.Cancel] and [Wait.IsBlocked] may be called concurrently.
 package waitthread
 
 import (
 	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -263,6 +264,22 @@ type Wait struct {
 	tid   int          // the wait thread; 0 until it has started
 	name  lockfd.Name  // argument of open(2); an empty name fails with ENOENT
 	bytes unix.Flock_t // argument of fcntl(2); F_UNLCK never blocks
+
+	steps atomic.Uint32 // counts the starts and ends of calls that can block, so it is odd during one
+}
+
+// settleTime is enough for a call that does not have to wait.
+const settleTime = 2 * time.Millisecond
+
+// IsBlocked reports whether the thread waits in Open, Poll or Lock. It looks twice, because
+// a stall of the whole machine may have interrupted a call that is about to return.
+func (w *Wait) IsBlocked() bool {
+	step := w.steps.Load()
+	if step%2 == 0 {
+		return false
+	}
+	time.Sleep(settleTime)
+	return w.steps.Load() == step
 }
 
 // Reset clears an earlier cancellation. Call it before each request.
@@ -317,6 +334,8 @@ func (w *Wait) prepare(setArgs func()) error {
 
 // Open opens the lock called name in the directory dir, and blocks until it is granted.
 func (w *Wait) Open(dir int, name *lockfd.Name, mode lockfd.Mode, flags int) (int, error) {
+	w.steps.Add(1)
+	defer w.steps.Add(1)
 	for delay := lockfd.MinRetry; ; delay = min(2*delay, lockfd.MaxRetry) {
 		if err := w.prepare(func() { w.name = *name }); err != nil {
 			return lockfd.None, err
@@ -336,6 +355,8 @@ func (w *Wait) Open(dir int, name *lockfd.Name, mode lockfd.Mode, flags int) (in
 // Poll calls try at growing intervals until it succeeds or fails, or the request is cancelled. The intervals
 // vary, so that two requests do not keep refusing each other.
 func (w *Wait) Poll(try func() (done bool, err error)) error {
+	w.steps.Add(1)
+	defer w.steps.Add(1)
 	for delay := lockfd.MinRetry / 8; !w.isCancelled(); delay = min(2*delay, lockfd.MaxRetry) {
 		if done, err := try(); done || err != nil {
 			return err
@@ -352,6 +373,8 @@ func (w *Wait) Lock(fd int, bytes unix.Flock_t, onBlock func() func()) error {
 	if err != unix.EAGAIN && err != unix.EACCES {
 		return err
 	}
+	w.steps.Add(1)
+	defer w.steps.Add(1)
 	defer onBlock()()
 	if err := w.prepare(func() { w.bytes = bytes }); err != nil {
 		return err
