@@ -85,6 +85,11 @@ func (p *serverProcess) run(ctx context.Context) (err error) {
 	defer lock.Close()
 	if p.line.Group != "" {
 		defer os.Remove(p.files.path(".key")) // the next start copies it again
+	} else {
+		// A supervisor reads this process's error as soon as the lock is free, so a copy keeps it until the exit.
+		if _, err := unix.FcntlInt(lock.Fd(), unix.F_DUPFD_CLOEXEC, 0); err != nil {
+			return fmt.Errorf("keep %s open: %w", lock.Name(), err)
+		}
 	}
 	// The last server may have answered writes from the page cache, and ours assumes that none is left there.
 	// With --cache the next flush of a client does this. Linux reports an error only once, and that client needs it.

@@ -18,12 +18,15 @@ import (
 	"time"
 
 	"github.com/sirupsen/logrus"
+	"golang.org/x/sys/unix"
 
+	"github.com/o2cb-go/o2cb/init/clnbd/config"
 	"github.com/o2cb-go/o2cb/init/clnbd/export"
 	"github.com/o2cb-go/o2cb/init/clnbd/internal/keyfile"
 	"github.com/o2cb-go/o2cb/init/clnbd/internal/keytest"
 	"github.com/o2cb-go/o2cb/init/clnbd/key"
 	"github.com/o2cb-go/o2cb/internal/nbdfence"
+	"github.com/o2cb-go/o2cb/internal/reexec"
 	"github.com/o2cb-go/o2cb/internal/usertest"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
 )
@@ -188,4 +191,41 @@ func (h *host) askGate(from string, requests ...nbdfence.Request) (reply nbdfenc
 // unwell is the condition of clnbd.Server.Unwell.
 func unwell(r Report) bool {
 	return r.State == failed || r.State == stalled || r.Exposed != "" || r.DiskError != ""
+}
+
+// TestErrorBeforeUnlock: a server counts as running until it has written its last error. Otherwise clnbd stop
+// could miss that the final flush has failed. A full pipe delays the write.
+func TestErrorBeforeUnlock(t *testing.T) {
+	h := newHost(t)
+	files := h.files
+	line, err := json.Marshal(config.Server{ID: "data", Resource: h.image + ".missing"})
+	h.must(err)
+	h.must(os.WriteFile(files.path(".conf"), line, 0o600))
+	r, w, err := os.Pipe()
+	h.must(err)
+	defer r.Close()
+	size, err := unix.FcntlInt(w.Fd(), unix.F_GETPIPE_SZ, 0)
+	h.must(err)
+	_, err = w.Write(make([]byte, size))
+	h.must(err)
+	cmd := reexec.Command(serverProgram, files.path(".conf"))
+	cmd.Stderr = w
+	h.must(errors.Join(cmd.Start(), w.Close()))
+	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); time.Sleep(10 * time.Millisecond) {
+		if pid, _ := os.ReadFile(files.path(".pid")); len(pid) > 0 {
+			break
+		}
+	}
+	for range 30 {
+		if files.pid() != cmd.Process.Pid {
+			t.Error("the server does not hold its lock, and has not written its error")
+			break
+		}
+		time.Sleep(10 * time.Millisecond)
+	}
+	text, err := io.ReadAll(r)
+	h.must(err)
+	if err := cmd.Wait(); err == nil || len(text) == size || files.pid() != 0 {
+		t.Errorf("the server has ended with %v and %q, and process %d has its lock", err, text[size:], files.pid())
+	}
 }
