@@ -112,9 +112,9 @@ func TestOverload(t *testing.T) {
 	// Only the wait survives the daemon, and not the request before it. A group can start before that request
 	// is answered, so its state does not prove that the wait has begun.
 	n.MustShell("clinit slow run")
-	n.MustShell("(clinit --wait slow run; echo $? >/run/waited) >/run/wait.log 2>&1 &")
+	n.MustShell("(clinit --wait slow run; echo $? >/run/waited) >/run/wait.log 2>&1 & echo $! >/run/waiter")
 	rig.Await(t, n, "the wait has begun", `clstat | grep ^slow | grep -qi starting &&
-		[ "$(ps -o etimes= -p "$(pgrep -fx 'clinit --wait slow run')")" -ge 10 ]`, "clstat; ps axf")
+		[ "$(ps -o etimes= -p "$(cat /run/waiter)")" -ge 10 ]`, "clstat; ps axf")
 	// clinit end cannot run systemctl until it has failed for some seconds.
 	n.MustShell("pid=$(" + daemon + "); chmod -x /usr/bin/systemctl; kill -ABRT $pid")
 	rig.Await(t, n, "clinit end retries", `[ "$(ps -o etimes= -p "$(pgrep -fx '/usr/sbin/clinit end')")" -ge 3 ]`, "ps axf")
