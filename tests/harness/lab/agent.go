@@ -31,7 +31,9 @@ func buildAgent() (string, error) {
 		return "", err
 	}
 	return buildOnce(filepath.Join(dir, "guest-"+key), func(binary string) error {
-		cmd := exec.Command("go", "build", "-trimpath", "-buildvcs=false", "-ldflags=-s -w", "-o", binary, "./harness/lab/guest")
+		// With the compiler flags of the Makefile, the standard library is already in the build cache.
+		cmd := exec.Command("go", "build", "-trimpath", "-gcflags=all=-dwarf=false", "-buildvcs=false", "-ldflags=-s -w",
+			"-o", binary, "./harness/lab/guest")
 		cmd.Dir = filepath.Join(repository, "tests")
 		cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOFLAGS=")
 		if out, err := cmd.CombinedOutput(); err != nil {
