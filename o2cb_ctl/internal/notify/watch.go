@@ -31,6 +31,7 @@ import (
 	"github.com/o2cb-go/o2cb/internal/recipient"
 	"github.com/o2cb-go/o2cb/internal/reexec"
 	"github.com/o2cb-go/o2cb/internal/smallfile"
+	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/fence"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/verdict"
 )
@@ -39,6 +40,7 @@ const (
 	pollTime       = 4 * time.Second
 	idleTime       = time.Minute // between rounds, if no change is visible from outside
 	roundTimeout   = 2 * time.Minute
+	compareTimeout = 15 * time.Second
 	maxStuckRounds = 8 // rounds that hang in the kernel
 )
 
@@ -217,7 +219,8 @@ func restore(text []byte, now time.Duration) *state {
 
 // round takes the verdict, and sends a message if one is due.
 func (s *state) round(ctx context.Context) roundResult {
-	c, err := verdict.Take(ctx, verdict.Options{Peers: true, Unattended: true})
+	options := verdict.Options{Peers: true, Unattended: true}
+	c, err := verdict.Take(ctx, options)
 	if err != nil {
 		return roundResult{Wait: idleTime, Failed: true, Log: fmt.Sprintf("cannot check whether a message is due: %v", lsm.Explain(err))}
 	} else if !c.Online { // the cluster is changing
@@ -230,8 +233,9 @@ func (s *state) round(ctx context.Context) roundResult {
 	if s.ShuttingDown = (hasNews || s.ShuttingDown) && shuttingDown(ctx); s.ShuttingDown {
 		o.busy, o.leaving = true, true
 	}
+	mayLock := locksAnswer(c.Peers, o, func() bool { return options.CompareAgain(ctx, c.Status, compareTimeout).Published })
 	exchange := func(next []byte) []byte {
-		if c.Peers == nil || !c.Peers.Published { // this node is not in the domain, or its locks hang
+		if !mayLock {
 			return nil
 		}
 		return exchangeReceipt(ctx, c.Stack.DLMFS, next)
@@ -264,6 +268,18 @@ func (s *state) round(ctx context.Context) roundResult {
 		return roundResult{Wait: idleTime, Log: "sent to " + recipient.Redact(value) + ": " + m.Subject}
 	}
 	return roundResult{Wait: idleTime, Log: "another node has sent a message, so this one does not send: " + m.Subject}
+}
+
+// locksAnswer reports whether a round may open the lock of the receipt. A round that hangs there cannot exit, so
+// a comparison of the nodes must first show that this node is in the domain and that its locks work.
+//
+// The verdict's comparison times out on a busy node, which then does not even join the domain. So retry is called,
+// except while the locks are expected to fail: it would only delay an alarm or a shutdown.
+func locksAnswer(comparison *libo2cb.PeerReport, o observation, retry func() bool) bool {
+	if comparison == nil {
+		return false
+	}
+	return comparison.Published || !o.stalled && !o.leaving && retry()
 }
 
 // shuttingDown reports whether systemd is stopping this machine. The problems that this causes need no message.

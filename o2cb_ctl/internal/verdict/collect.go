@@ -252,17 +252,14 @@ func Status(ctx context.Context, o Options) (libo2cb.Status, error) {
 		defer stop()
 	}
 	var answer <-chan peerAnswer
-	if ask, join := o.peerPolicy(st); ask {
+	if ask, _ := o.peerPolicy(st); ask {
 		ctx := ctx
 		if slices.ContainsFunc(st.Cluster.Nodes, st.IsLate) || len(st.Fencing.Fenced) > 0 || mayBeLeaving(st) { // the lock manager may wait for that node
 			var stop context.CancelFunc
 			ctx, stop = context.WithTimeout(ctx, queryTimeout)
 			defer stop()
 		}
-		answer = askPeers(ctx, st.Cluster, st.Differing, func(ctx context.Context, options libo2cb.PeerOptions) (libo2cb.PeerReport, error) {
-			options.OnlyIfJoined, options.Blocks = !join, child.PeerOptionsAt(o.root()).Blocks
-			return m.Peers(ctx, options)
-		})
+		answer = o.compare(ctx, m, st)
 	}
 	if o.root() == "/" { // the disks are this machine's
 		var sizes sync.WaitGroup
@@ -278,6 +275,22 @@ func Status(ctx context.Context, o Options) (libo2cb.Status, error) {
 	a := <-answer
 	st.Peers = &a.report
 	return st, a.err
+}
+
+// compare starts the comparison with the other nodes.
+func (o Options) compare(ctx context.Context, m *libo2cb.Manager, st libo2cb.Status) <-chan peerAnswer {
+	_, join := o.peerPolicy(st)
+	return askPeers(ctx, st.Cluster, st.Differing, func(ctx context.Context, options libo2cb.PeerOptions) (libo2cb.PeerReport, error) {
+		options.OnlyIfJoined, options.Blocks = !join, child.PeerOptionsAt(o.root()).Blocks
+		return m.Peers(ctx, options)
+	})
+}
+
+// CompareAgain repeats the comparison in st.Peers with another timeout. After an error, the report is not published.
+func (o Options) CompareAgain(ctx context.Context, st libo2cb.Status, timeout time.Duration) libo2cb.PeerReport {
+	ctx, stop := context.WithTimeout(ctx, timeout)
+	defer stop()
+	return (<-o.compare(ctx, libo2cb.New(o.System), st)).report
 }
 
 // mayBeLeaving reports whether a node has lost its connection, and still seems to write heartbeats. That is a fault of

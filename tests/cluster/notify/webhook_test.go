@@ -10,7 +10,19 @@ import (
 	"github.com/o2cb-go/o2cb/tests/harness/rig"
 )
 
-// TestPowerCut: the node that would send dies. One of the other two tells that, and in make soak also the recovery.
+// delayComparisons has the effect of a high load: each comparison of the nodes times out, although the locks work.
+// Only a round of the notifications that waits longer gets an answer.
+const delayComparisons = `mkdir -p /run/o2cb
+	while :; do
+		flock /run/o2cb/peers sh -c 'until pgrep -O 8 -f "notify-roun[d]"; do sleep 1; done'
+		while pgrep -f "notify-roun[d]"; do sleep 1; done
+	done >/dev/null`
+
+// peersDomain is a shell word for the folder of the lock domain that has the receipt.
+const peersDomain = `"$(awk '$3 == "ocfs2_dlmfs" { print $2; exit }' /proc/mounts)/o2cb-peers"`
+
+// TestPowerCut: the node that would send dies, and only one of the other two reports that.
+// In make soak, that node is slow, and it also reports the recovery.
 func TestPowerCut(t *testing.T) {
 	c := lab.Start(t, lab.Nodes(3), lab.Names("alpha", "beta", "gamma"), lab.Disk("data", "192M"))
 	alpha, gamma, all := c.Node(0), c.Node(2), c.Nodes()
@@ -32,6 +44,9 @@ func TestPowerCut(t *testing.T) {
 			}
 		}
 		awaitHealthy(t, all)
+	}
+	if rig.Soaking() {
+		c.Node(1).Start(lab.Command{Args: []string{"sh", "-c", delayComparisons}})
 	}
 	rig.Format(c)
 	start(all)
@@ -62,6 +77,8 @@ func TestPowerCut(t *testing.T) {
 	alpha.MustShell(moveToAlpha)
 	for _, n := range all {
 		rig.Await(t, n, "web is on alpha", `clstat --json | grep -q '"node": *"alpha"'`, "clstat")
+		// While a node is missing, the others do not join by themselves.
+		rig.Await(t, n, "the node has joined the domain of the receipt", "test -d "+peersDomain, "o2cb_ctl status --details")
 	}
 	alpha.PowerOff()
 	r.expectFailover(all[1:], "cluster web is degraded", "node alpha has stopped writing heartbeats", "group web has moved from alpha to", "fix: ")
@@ -73,5 +90,5 @@ func TestPowerCut(t *testing.T) {
 	}
 
 	// A lock that stayed open could not be removed, and would keep the node from leaving the cluster.
-	rig.Await(t, gamma, "the lock of the receipt is free", `rm "$(awk '$3 == "ocfs2_dlmfs" { print $2; exit }' /proc/mounts)/o2cb-peers/told"`, "o2cb_ctl status --details")
+	rig.Await(t, gamma, "the lock of the receipt is free", "rm "+peersDomain+"/told", "o2cb_ctl status --details")
 }
