@@ -153,7 +153,7 @@ type Disk struct {
 	FenceIn    *int    `json:"fence_in_seconds,omitempty"` // seconds until this node resets itself, for a stalled disk with a heartbeat
 
 	// The parts of Warning that announce an outage. An older supervisor reports neither.
-	KeyExpiry     string `json:"key_expiry,omitempty"`     // a certificate has expired or expires soon
+	KeyExpiry     string `json:"key_expiry,omitempty"`     // a certificate is not valid now, or expires soon
 	ReconnectRisk string `json:"reconnect_risk,omitempty"` // other reasons why the next reconnect may fail
 }
 
@@ -171,7 +171,7 @@ type Server struct {
 	Exposed  string `json:"exposed,omitempty"`  // access that the server grants although the configuration does not
 
 	DiskError string `json:"disk_error,omitempty"` // describes failed requests to the server's disk, and the fix
-	KeyExpiry string `json:"key_expiry,omitempty"` // the part of Warning about a certificate that has expired or expires soon
+	KeyExpiry string `json:"key_expiry,omitempty"` // the part of Warning about a certificate that is not valid now, or expires soon
 
 	Untrusted string `json:"untrusted,omitempty"` // its files that users other than root can change, with the fixes
 	Public    bool   `json:"public,omitempty"`    // other users can read and lock its image

@@ -181,7 +181,7 @@ func (k *Key) String() string {
 	return b.String()
 }
 
-// Expires returns the earliest expiry time of the certificates. No new connection succeeds after
+// Expires returns the earliest expiry time of the certificates. New connections can fail after
 // that. The file must have certificates.
 func (k *Key) Expires() time.Time { return firstToExpire(k.certificates()).NotAfter }
 
@@ -199,25 +199,43 @@ func expiryNotice(c *x509.Certificate) time.Duration {
 	return min(30*24*time.Hour, c.NotAfter.Sub(c.NotBefore)/4)
 }
 
-// Warning returns a warning if a certificate has expired or expires soon, and "" otherwise. Soon means within 30 days,
-// or within a quarter of its life if that is less.
+// Warning returns a warning if a certificate is not valid yet, has expired or expires soon, and "" otherwise.
+// Soon means within 30 days, or within a quarter of its life if that is less.
 func (k *Key) Warning(now time.Time) string {
 	if k.shared != nil {
 		return ""
+	}
+	for _, c := range k.certificates() {
+		if now.Before(c.NotBefore) && !k.mayBeUnused(c) { // the next authority is often added early
+			return fmt.Sprintf("%s is valid only from %s by this machine's clock, and no new connection succeeds before that",
+				k.describe(c), c.NotBefore.Format(time.DateTime+" MST"))
+		}
 	}
 	due := slices.DeleteFunc(k.certificates(), func(c *x509.Certificate) bool { return c.NotAfter.Sub(now) >= expiryNotice(c) })
 	if len(due) == 0 {
 		return ""
 	}
-	first, which := firstToExpire(due), "its certificate"
-	if first != k.own.Leaf {
-		which = fmt.Sprintf("the certificate of its authority %q", first.Subject)
-	}
-	day := first.NotAfter.Format(time.DateOnly)
+	first := firstToExpire(due)
+	verb, effect := "expires", "no new connection succeeds after that"
 	if now.After(first.NotAfter) {
-		return which + " expired on " + day + ", and no new connection succeeds"
+		verb, effect = "expired", "no new connection succeeds"
 	}
-	return which + " expires on " + day + ", and no new connection succeeds after that"
+	if k.mayBeUnused(first) {
+		effect = "should be removed from the file if no machine depends on it. Otherwise " + effect
+	}
+	return fmt.Sprintf("%s %s on %s, and %s", k.describe(first), verb, first.NotAfter.Format(time.DateOnly), effect)
+}
+
+// mayBeUnused reports whether c is one of several authorities. The file does not say which ones the other machines need.
+func (k *Key) mayBeUnused(c *x509.Certificate) bool {
+	return c != k.own.Leaf && len(k.trusted) > 1 && slices.Contains(k.trusted, c)
+}
+
+func (k *Key) describe(c *x509.Certificate) string {
+	if c == k.own.Leaf {
+		return "its certificate"
+	}
+	return fmt.Sprintf("the certificate of its authority %q", c.Subject)
 }
 
 // Config returns the TLS configuration of a client for a server with one of the given names or addresses.

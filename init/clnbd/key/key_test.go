@@ -210,6 +210,43 @@ func TestWarningOfAuthority(t *testing.T) {
 	}
 }
 
+// TestNotValidYet: an early renewal causes a warning, and the early addition of a second authority does not.
+func TestNotValidYet(t *testing.T) {
+	now := time.Now()
+	k := newAuthority(t).key("alpha", now.AddDate(1, 0, 0))
+	next := newAuthority(t).certificate
+	next.NotBefore, k.trusted = now.Add(time.Hour), append(k.trusted, next)
+	if w := k.Warning(now); w != "" {
+		t.Errorf("with the next authority: %q", w)
+	}
+	k.own.Leaf.NotBefore = now.Add(time.Hour)
+	if w := k.Warning(now); !strings.HasPrefix(w, "its certificate is valid only from ") {
+		t.Errorf("before its time: %q", w)
+	}
+	if w := k.Warning(now.Add(2 * time.Hour)); w != "" {
+		t.Errorf("in its time: %q", w)
+	}
+}
+
+// TestFormerAuthority: connections work beside an expired authority, and the warning says what ends it.
+func TestFormerAuthority(t *testing.T) {
+	file := newAuthority(t).file("alpha", time.Now().AddDate(1, 0, 0))
+	former, _ := (&authority{T: t}).sign("former", time.Now().AddDate(0, 0, -1))
+	k, err := Parse(file + string(encode(former)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := shake(t, k, k, "alpha"); err != nil {
+		t.Error(err)
+	}
+	if w := k.Warning(time.Now()); !strings.Contains(w, `"CN=former" expired`) || !strings.Contains(w, "should be removed from the file") {
+		t.Errorf("with it: %q", w)
+	}
+	if k, err = Parse(file); err != nil || k.Warning(time.Now()) != "" {
+		t.Errorf("without it: %+v, %v", k, err)
+	}
+}
+
 // TestShared: a shared key is one line of text, as psktool writes it, and its copy is the same.
 func TestShared(t *testing.T) {
 	const text = "clnbd:00112233445566778899aabbccddeeff\n"

@@ -109,7 +109,7 @@ func keyWarnings(at conf.Pos, path string, info fs.FileInfo, k *key.Key) conf.Fi
 		found = append(found, rootonly.Findings(at, config.CodeKey, path)...)
 	}
 	if w := k.Warning(time.Now()); w != "" {
-		warn(path+": "+w, "a certificate that does not expire soon", "write a new one into the file and type clnbd start")
+		warn(path+": "+w, "a valid certificate that does not expire soon", "write a new one into the file and type clnbd start")
 	}
 	return found
 }
