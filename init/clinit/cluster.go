@@ -159,7 +159,8 @@ func (d *daemon) watchStandby() {
 		OnResult: func(r standby.Request, found standby.Result) {
 			d.post(func() {
 				if r.Text == d.table.text { // otherwise the next check is due
-					checks := placement.Checks{Obstacles: found.Obstacles, Volumes: found.Volumes, Mounts: found.Mounts, Sums: found.Sums}
+					checks := placement.Checks{Obstacles: found.Obstacles, Volumes: found.Volumes, Mounts: found.Mounts,
+						Sums: found.Sums, RunIsFull: found.RunIsFull}
 					d.placement.SetChecks(checks)
 				}
 			})

@@ -47,7 +47,9 @@ func TestFullRun(t *testing.T) {
 	endDaemon("KILL")
 	daemon(full)
 	await(t, full, `clstat web | grep "running on node1"`)
-	full.MustShell("! pgrep -x claim && clinit --wait undrain && clinit --wait move web node0")
+	full.MustShell("! pgrep -x claim && clinit --wait undrain")
+	await(t, other, `clinit drain --safe 2>&1 | grep "/run is full on node0"`) // planned work does not rely on the full node
+	full.MustShell("! pgrep -x claim && clinit --wait move web node0")
 
 	if rig.Soaking() {
 		t.Log("a stop fails")
@@ -73,4 +75,9 @@ func TestFullRun(t *testing.T) {
 	makeRoom()
 	rig.AwaitRepair(t, full, "/run is full")
 	single(t, c, other, 0)
+	if rig.Soaking() {
+		t.Log("with room, the drain is allowed")
+		await(t, other, "clinit drain --safe")
+		await(t, full, sleeperRuns)
+	}
 }

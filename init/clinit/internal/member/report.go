@@ -31,6 +31,7 @@ type Report struct {
 	Unchecked bool                `json:",omitempty"` // it has not checked for obstacles yet
 	Links     bool                `json:",omitempty"` // a link that is down would be among the obstacles
 	Frozen    bool                `json:",omitempty"` // its local groups are frozen
+	RunIsFull bool                `json:",omitempty"` // no obstacle, because many services start without room in /run
 	Sums      map[string]string   `json:",omitempty"` // checksums of the definitions and NFS packages that it may run
 	Volumes   []Volume            // nil: not known yet
 	Mounts    map[string]Mount    `json:",omitempty"` // by mount point; nil from an older daemon

@@ -115,7 +115,11 @@ func (p *Placement) MayDrain(node string, drained []string) (moving []string, er
 		}
 		if slices.ContainsFunc(ready, func(other string) bool {
 			why := p.WhyUnsure(other)
-			reasons, refusal.Unsure = append(reasons, why), refusal.Unsure || why != "" && !p.hasOtherTable(other)
+			refusal.Unsure = refusal.Unsure || why != "" && !p.hasOtherTable(other)
+			if why == "" && p.hasFullRun(other) {
+				why = "/run is full on " + other + ", so the group may fail there; fix: on " + other + ", make room in /run"
+			}
+			reasons = append(reasons, why)
 			return why == ""
 		}) && !p.frozen(name) {
 			continue
@@ -172,6 +176,14 @@ func (p *Placement) WhyUnsure(node string) string {
 		return node + " has not checked yet whether it can run the groups"
 	}
 	return ""
+}
+
+func (p *Placement) hasFullRun(node string) bool {
+	if node == p.Node {
+		return p.checks.RunIsFull
+	}
+	report := p.view.Reports[node]
+	return report != nil && report.RunIsFull
 }
 
 func (p *Placement) hasOtherTable(node string) bool {

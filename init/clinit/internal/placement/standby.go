@@ -22,6 +22,7 @@ type Checks struct {
 	Volumes   []member.Volume
 	Mounts    map[string]member.Mount
 	Sums      map[string]string // see member.Report
+	RunIsFull bool
 }
 
 // Differs returns the files that this node and another one both need, and whose contents differ. It is only for
@@ -172,6 +173,7 @@ func (p *Placement) report() *member.Report {
 		Unchecked: p.checks.Pending,
 		Frozen:    p.view.Frozen,
 		Sums:      p.checks.Sums,
+		RunIsFull: p.checks.RunIsFull,
 		Links:     p.machine.LinkFaults != nil,
 	}
 	p.reportRestarts(b)
