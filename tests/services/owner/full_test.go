@@ -77,7 +77,7 @@ func TestFullRun(t *testing.T) {
 	single(t, c, other, 0)
 	if rig.Soaking() {
 		t.Log("with room, the drain is allowed")
-		await(t, other, "clinit drain --safe")
+		await(t, other, "clinit undrain node0 && clinit drain --safe")
 		await(t, full, sleeperRuns)
 	}
 }
