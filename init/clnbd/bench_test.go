@@ -37,6 +37,7 @@ type fakeKernel struct {
 	disk    driver.Disk
 	socket  int // a duplicate; 0 without a disk
 	sockets int // how many it has taken
+	opened  int // for how many more attempts to attach another program has the device open
 }
 
 func newFakeKernel(t *testing.T) *fakeKernel {
@@ -86,6 +87,10 @@ func (k *fakeKernel) take(socket int) error {
 func (k *fakeKernel) Connect(disk driver.Disk, socket int) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
+	if k.opened > 0 {
+		k.opened--
+		return unix.EBUSY
+	}
 	if k.socket != 0 {
 		return unix.EBUSY
 	}

@@ -60,6 +60,31 @@ func TestMissingDriver(t *testing.T) {
 	b.until(Attached, "")
 }
 
+// TestOpenDevice: a start outlasts udev's probe of a new device, and reports a device that stays open.
+func TestOpenDevice(t *testing.T) {
+	b := newBench(t, "-r")
+	b.until(Attached, "")
+	start := func(opened int) Disk {
+		if _, err := b.client.Stop(t.Context(), Disks, "data", false); err != nil {
+			t.Fatal(err)
+		}
+		b.kernel.mu.Lock()
+		b.kernel.opened = opened
+		b.kernel.mu.Unlock()
+		r, _ := b.client.Start(t.Context(), Disks, "data") // the report has the result
+		if len(r.Disks) != 1 {
+			t.Fatalf("%+v", r)
+		}
+		return r.Disks[0]
+	}
+	if d := start(3); d.State != Attached {
+		t.Errorf("open for a moment: %+v", d)
+	}
+	if d := start(1e6); d.State != Attaching || !strings.Contains(d.Why, "busy") {
+		t.Errorf("always open: %+v", d)
+	}
+}
+
 // TestOtherDisk: a server that comes back with something else does not get its place.
 func TestOtherDisk(t *testing.T) {
 	b := newBench(t, "-r")

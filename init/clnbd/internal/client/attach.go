@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/o2cb-go/o2cb/init/clnbd/driver"
 	"github.com/o2cb-go/o2cb/init/clnbd/internal/keyfile"
 	"github.com/o2cb-go/o2cb/init/clnbd/internal/supervision"
@@ -17,11 +19,19 @@ import (
 	"github.com/o2cb-go/o2cb/internal/patience"
 )
 
+// busyRetries is how often an attach is repeated before a busy device counts as a failure. The driver refuses a device
+// that is open, and udev opens each one right after the driver is loaded.
+const busyRetries = 5
+
 // run keeps the disk attached until ctx ends. It sleeps while the connection works.
 func (d *disk) run(ctx context.Context) {
+	retries := busyRetries
 	for ctx.Err() == nil {
 		if !d.checkAttached() {
-			if err := d.attach(ctx); err != nil {
+			if err := d.attach(ctx); errors.Is(err, unix.EBUSY) && retries > 0 {
+				retries--
+				_ = patience.Sleep(ctx, d.config.Timing.Retry)
+			} else if err != nil {
 				d.backOff(ctx, err)
 			}
 			continue
