@@ -30,7 +30,7 @@ func TestAttach(t *testing.T) {
 	if r := client.Shell("blockdev --getsize64 " + device); strings.TrimSpace(r.Stdout) != "0" {
 		t.Errorf("after detach the device has %s bytes", r.Stdout)
 	}
-	client.clnbd(0, "attach", "data")
+	client.MustShell("{ sleep 2 >/dev/null 2>&1 & } 3<" + device + "; clnbd attach data") // udev opens a device like that
 	uuid := strings.TrimSpace(client.MustRun("blkid", "-p", "-s", "UUID", "-o", "value", device).Stdout)
 	if d := client.disk(); d.Identity.Kind != "ext4" || d.Identity.UUID != uuid {
 		t.Errorf("identity %v, and blkid says %s", d.Identity, uuid)
