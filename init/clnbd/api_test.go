@@ -5,6 +5,7 @@ package clnbd
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -17,6 +18,7 @@ import (
 	"github.com/o2cb-go/o2cb/init/clnbd/config"
 	"github.com/o2cb-go/o2cb/init/clnbd/internal/supervision"
 	"github.com/o2cb-go/o2cb/init/clnbd/key"
+	"github.com/o2cb-go/o2cb/internal/fixture"
 	"github.com/o2cb-go/o2cb/internal/lockfile"
 	"github.com/o2cb-go/o2cb/internal/usertest"
 )
@@ -118,9 +120,7 @@ func TestRelativeDir(t *testing.T) {
 	if err := errors.Join(os.Mkdir("run", 0o755), os.WriteFile(image, make([]byte, 512), 0o600)); err != nil {
 		t.Fatal(err)
 	}
-	free := newFakeServer(t)
-	free.stop()
-	_, port, _ := strings.Cut(free.address, ":")
+	port := fmt.Sprint(fixture.ReservePort(t).Port())
 	file, _ := config.Parse("clnbd.conf", "server data "+port+" "+image+" --allow 127.0.0.2 --listen 127.0.0.1")
 	s := newSupervisor(t.Context(), Config{File: "clnbd.conf", Dir: "run"}.withDefaults())
 	_, err := s.start(file, supervision.Selection{})

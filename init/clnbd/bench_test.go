@@ -25,6 +25,7 @@ import (
 	"github.com/o2cb-go/o2cb/init/clnbd/export"
 	"github.com/o2cb-go/o2cb/init/clnbd/internal/client"
 	"github.com/o2cb-go/o2cb/init/clnbd/internal/supervision"
+	"github.com/o2cb-go/o2cb/internal/fixture"
 )
 
 // fakeKernel is the driver as far as a supervisor sees it: it keeps a socket until that is
@@ -163,7 +164,7 @@ type fakeServer struct {
 const goodFlags = export.HasFlags | export.Flush | export.FUA
 
 func newFakeServer(t *testing.T) *fakeServer {
-	s := &fakeServer{t: t, address: "127.0.0.1:0", disk: make([]byte, 1<<20), flags: goodFlags}
+	s := &fakeServer{t: t, address: fixture.ReservePort(t).String(), disk: make([]byte, 1<<20), flags: goodFlags}
 	s.start()
 	t.Cleanup(s.stop)
 	return s
@@ -175,7 +176,7 @@ func (s *fakeServer) start() {
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	s.l, s.address = l, l.Addr().String()
+	s.l = l
 	go func() {
 		for {
 			conn, err := l.Accept()

@@ -21,6 +21,7 @@ import (
 	"github.com/o2cb-go/o2cb/init/clnbd/internal/gate"
 	"github.com/o2cb-go/o2cb/init/clnbd/internal/nbdserver"
 	"github.com/o2cb-go/o2cb/init/clnbd/internal/supervision"
+	"github.com/o2cb-go/o2cb/internal/fixture"
 	"github.com/o2cb-go/o2cb/internal/nbdfence"
 	"github.com/o2cb-go/o2cb/internal/smallfile"
 )
@@ -42,7 +43,7 @@ func (s *gatedServer) must(err error) {
 }
 
 func newGatedServer(t *testing.T) *gatedServer {
-	s := &gatedServer{T: t, line: config.Server{ID: "data", Resource: filepath.Join(t.TempDir(), "data.img")}, address: "127.0.0.1:0", stop: func() {}}
+	s := &gatedServer{T: t, line: config.Server{ID: "data", Resource: filepath.Join(t.TempDir(), "data.img")}, address: fixture.ReservePort(t).String(), stop: func() {}}
 	s.must(os.WriteFile(s.line.Resource, make([]byte, 1<<20), 0o600))
 	s.restart()
 	t.Cleanup(func() { s.stop() })
@@ -63,7 +64,7 @@ func (s *gatedServer) restart() {
 	s.must(err)
 	server := nbdserver.New(c)
 	go server.Serve(listener)
-	s.address, s.stop = listener.Addr().String(), func() {
+	s.stop = func() {
 		_ = listener.Close() // Serve may not have begun
 		s.must(server.Shutdown(context.Background()))
 		s.must(disk.Close())

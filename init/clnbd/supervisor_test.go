@@ -14,6 +14,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/init/clnbd/export"
 	"github.com/o2cb-go/o2cb/init/clnbd/key"
+	"github.com/o2cb-go/o2cb/internal/fixture"
 )
 
 // TestRestart: a server that restarts gets its disk's connection back.
@@ -412,9 +413,7 @@ func TestChangedDisk(t *testing.T) {
 	}
 
 	// A server that is not there, and then another line.
-	stopped := newFakeServer(t)
-	stopped.stop()
-	away := "client data /dev/nbd0 " + strings.Replace(stopped.address, ":", " ", 1) + " -r\n"
+	away := "client data /dev/nbd0 " + strings.Replace(fixture.ReservePort(t).String(), ":", " ", 1) + " -r\n"
 	for _, text := range []string{away, string(line)} {
 		if err := os.WriteFile(b.config.File, []byte(text), 0o644); err != nil {
 			t.Fatal(err)

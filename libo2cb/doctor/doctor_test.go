@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/o2cb-go/o2cb/internal/fixture"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 )
@@ -80,7 +81,7 @@ func TestStorage(t *testing.T) {
 
 // TestReach: a node answers, or is there without a cluster.
 func TestReach(t *testing.T) {
-	l, err := net.Listen("tcp4", "127.0.0.1:0")
+	l, err := net.Listen("tcp4", fixture.ReservePort(t).String())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -14,17 +14,18 @@ import (
 	"github.com/sirupsen/logrus"
 	"github.com/sirupsen/logrus/hooks/test"
 
+	"github.com/o2cb-go/o2cb/internal/fixture"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
 )
 
 // A connection that is made counts as an answer, and so does one that is refused.
 func TestTCP(t *testing.T) {
-	server, err := net.Listen("tcp", "127.0.0.1:0")
+	at := fixture.ReservePort(t)
+	server, err := net.Listen("tcp", at.String())
 	if err != nil {
 		t.Fatal(err)
 	}
-	at := netip.MustParseAddrPort(server.Addr().String())
 	open := target{at.Addr(), at.Port()}
 	if !probe([]target{open})[open] {
 		t.Error("an open port does not answer")

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/o2cb-go/o2cb/internal/fixture"
 	"github.com/o2cb-go/o2cb/tests/harness/repo"
 )
 
@@ -39,17 +40,15 @@ func TestWithoutTesting(t *testing.T) {
 	if err := os.Remove(filepath.Join(incomplete, "user-mode-linux.deb")); err != nil {
 		t.Fatal(err)
 	}
-	closed := httptest.NewServer(nil)
 	good := serve(t, newer(unpatched))
 	cases := []struct{ name, mirror, reason string }{
-		{"closed port", closed.URL, "Connection refused"},
+		{"closed port", "http://" + fixture.ReservePort(t).String(), "Connection refused"},
 		{"no such suite", serve(t, stable), "404"},
 		{"download fails", serve(t, incomplete), "user-mode-linux.deb 404"},
 		{"other code", serve(t, newer("other code")), "does not fit"},
 		{"code twice", serve(t, newer(unpatched+"\n"+unpatched)), "does not fit"},
 	}
 	release := serve(t, stable)
-	closed.Close() // last, so that no other server gets its port
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()

@@ -13,6 +13,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/o2cb-go/o2cb/internal/fixture"
 )
 
 // TestRun: an answer is what tells that a server works, whatever its certificate and its port.
@@ -28,7 +30,7 @@ func TestRun(t *testing.T) {
 			http.Error(w, "no database", http.StatusInternalServerError)
 		}
 	})
-	plain, secret, gone := httptest.NewServer(handler), httptest.NewTLSServer(handler), httptest.NewServer(handler)
+	plain, secret, gone := httptest.NewServer(handler), httptest.NewTLSServer(handler), fixture.ReservePort(t).String()
 	defer plain.Close()
 	defer secret.Close()
 	withTLS := func(config *tls.Config) string {
@@ -40,11 +42,10 @@ func TestRun(t *testing.T) {
 	}
 	oldVersion := withTLS(&tls.Config{MinVersion: tls.VersionTLS10, MaxVersion: tls.VersionTLS10})
 	oldCipher := withTLS(&tls.Config{MaxVersion: tls.VersionTLS12, CipherSuites: []uint16{tls.TLS_RSA_WITH_AES_128_GCM_SHA256}})
-	gone.Close()
 	for _, c := range []struct{ kind, address, want string }{
 		{"http", plain.URL, ""}, {"http", plain.URL + "/moved", ""}, {"http", secret.URL, ""}, {"http", plain.URL + "/broken", "500 Internal Server Error"},
 		{"http", plain.URL + "/percent", ""}, {"http", oldVersion, ""}, {"http", oldCipher, ""},
-		{"http", gone.URL, "connection refused"}, {"tcp", plain.Listener.Addr().String(), ""}, {"tcp", gone.Listener.Addr().String(), "connection refused"},
+		{"http", "http://" + gone, "connection refused"}, {"tcp", plain.Listener.Addr().String(), ""}, {"tcp", gone, "connection refused"},
 	} {
 		err := Run(t.Context(), c.kind, c.address)
 		if err == nil != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {

@@ -41,7 +41,7 @@ func newHost(t *testing.T) *host {
 	// The path of the server's socket is longer than the address of a socket can be.
 	c := supervision.Config{File: filepath.Join(dir, "clnbd.conf"), Dir: filepath.Join(dir, strings.Repeat("run", 40)), Root: "/", Log: log,
 		Timing: supervision.Timing{Retry: time.Minute, Response: time.Minute, Exit: time.Minute}} // only a bug takes so long
-	h := &host{T: t, files: filesOf(c.Dir, "data"), image: filepath.Join(dir, `100%s a\b;$(id).img`), port: reservePort(t), log: hook}
+	h := &host{T: t, files: filesOf(c.Dir, "data"), image: filepath.Join(dir, `100%s a\b;$(id).img`), port: int(fixture.ReservePort(t).Port()), log: hook}
 	h.must(os.Mkdir(c.Dir, 0o755))
 	h.must(os.WriteFile(h.image, make([]byte, 1<<20), 0o600))
 	h.restart(c)
@@ -56,26 +56,6 @@ func (h *host) restart(c supervision.Config) { h.Manager = NewManager(c) }
 func (h *host) stop(selected supervision.Selection) error {
 	_, err := h.Stop(selected)
 	return err
-}
-
-// reservePort returns a port that the kernel gives to no other test. A server can still listen on it.
-func reservePort(t *testing.T) int {
-	fd, err := unix.Socket(unix.AF_INET, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = unix.Close(fd) })
-	if err := unix.Bind(fd, &unix.SockaddrInet4{}); err != nil {
-		t.Fatal(err)
-	}
-	address, err := unix.Getsockname(fd)
-	if err == nil {
-		err = unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_REUSEADDR, 1)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	return address.(*unix.SockaddrInet4).Port
 }
 
 func (h *host) must(err error) {
