@@ -31,7 +31,7 @@ func clnbdCheckers() []checker {
 			{"echo clnbd:00112233445566778899aabbccddeeff >'my key'", `make a new file with (.*) FILE`, `$1 new; sed -i 's/my key/new/' conf`},
 		},
 		elsewhere: map[string]string{"add to ": groups, ", and the line :::boot:": groups, "convert it": images,
-			"write a new one into the file": "init/clnbd/internal/keyfile/keyfile_test.go TestRenewedCertificate"},
+			"replace that certificate in the file": "init/clnbd/internal/keyfile/keyfile_test.go TestRenewedCertificate"},
 		untested: map[string]string{"type sudo clnbd check": "it names no fault", "nothing, if a client": "it asks for nothing"},
 	}}
 }

@@ -215,20 +215,31 @@ func (k *Key) Warning(now time.Time) string {
 	if len(due) == 0 {
 		return ""
 	}
-	first := firstToExpire(due)
-	verb, effect := "expires", "no new connection succeeds after that"
-	if now.After(first.NotAfter) {
-		verb, effect = "expired", "no new connection succeeds"
+	effect, advice := "machines that depend on it cannot connect", " (if there are none, remove it)"
+	if needed := slices.DeleteFunc(slices.Clone(due), k.mayBeUnused); len(needed) > 0 {
+		due, effect, advice = needed, "no new connection succeeds", ""
 	}
-	if k.mayBeUnused(first) {
-		effect = "should be removed from the file if no machine depends on it. Otherwise " + effect
+	first, verb := firstToExpire(due), "expired"
+	if !now.After(first.NotAfter) {
+		verb, effect = "expires", effect+" after that"
 	}
-	return fmt.Sprintf("%s %s on %s, and %s", k.describe(first), verb, first.NotAfter.Format(time.DateOnly), effect)
+	return fmt.Sprintf("%s %s on %s, and %s%s", k.describe(first), verb, first.NotAfter.Format(time.DateOnly), effect, advice)
 }
 
-// mayBeUnused reports whether c is one of several authorities. The file does not say which ones the other machines need.
+// mayBeUnused reports whether c is one of several authorities, and this machine's certificate does not depend on it.
+// The file does not say which ones the other machines need.
 func (k *Key) mayBeUnused(c *x509.Certificate) bool {
-	return c != k.own.Leaf && len(k.trusted) > 1 && slices.Contains(k.trusted, c)
+	if c == k.own.Leaf || len(k.trusted) < 2 || !slices.Contains(k.trusted, c) {
+		return false
+	}
+	// A renewed authority keeps its key, so several can have signed.
+	return !k.isSignedBy(c) || slices.ContainsFunc(k.trusted, func(other *x509.Certificate) bool { return other != c && k.isSignedBy(other) })
+}
+
+// isSignedBy reports whether an authority has signed the machine's certificate or an intermediate one.
+func (k *Key) isSignedBy(authority *x509.Certificate) bool {
+	signed := func(c *x509.Certificate) bool { return c.CheckSignatureFrom(authority) == nil }
+	return signed(k.own.Leaf) || slices.ContainsFunc(k.issuers, signed)
 }
 
 func (k *Key) describe(c *x509.Certificate) string {

@@ -219,6 +219,10 @@ func TestNotValidYet(t *testing.T) {
 	if w := k.Warning(now); w != "" {
 		t.Errorf("with the next authority: %q", w)
 	}
+	k.trusted[0].NotBefore, next.NotBefore = next.NotBefore, k.trusted[0].NotBefore
+	if w := k.Warning(now); !strings.HasPrefix(w, `the certificate of its authority "CN=company" is valid only from `) {
+		t.Errorf("signed by the next authority: %q", w)
+	}
 	k.own.Leaf.NotBefore = now.Add(time.Hour)
 	if w := k.Warning(now); !strings.HasPrefix(w, "its certificate is valid only from ") {
 		t.Errorf("before its time: %q", w)
@@ -239,8 +243,11 @@ func TestFormerAuthority(t *testing.T) {
 	if err := shake(t, k, k, "alpha"); err != nil {
 		t.Error(err)
 	}
-	if w := k.Warning(time.Now()); !strings.Contains(w, `"CN=former" expired`) || !strings.Contains(w, "should be removed from the file") {
+	if w := k.Warning(time.Now()); !strings.Contains(w, `"CN=former" expired`) || !strings.Contains(w, "remove it") {
 		t.Errorf("with it: %q", w)
+	}
+	if w := k.Warning(time.Now().AddDate(0, 0, 355)); !strings.HasPrefix(w, "its certificate expires on ") {
+		t.Errorf("it hides the machine's certificate: %q", w)
 	}
 	if k, err = Parse(file); err != nil || k.Warning(time.Now()) != "" {
 		t.Errorf("without it: %+v, %v", k, err)

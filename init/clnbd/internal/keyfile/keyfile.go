@@ -44,7 +44,7 @@ func ExpiryWarning(file, keyCopy string) string {
 		return err.Error()
 	}
 	if w := k.Warning(time.Now()); w != "" {
-		return file + ": " + w + "; write a new certificate into it and type clnbd start"
+		return file + ": " + w + "; replace that certificate in the file and type clnbd start"
 	}
 	return ""
 }
@@ -109,7 +109,7 @@ func keyWarnings(at conf.Pos, path string, info fs.FileInfo, k *key.Key) conf.Fi
 		found = append(found, rootonly.Findings(at, config.CodeKey, path)...)
 	}
 	if w := k.Warning(time.Now()); w != "" {
-		warn(path+": "+w, "a valid certificate that does not expire soon", "write a new one into the file and type clnbd start")
+		warn(path+": "+w, "a valid certificate that does not expire soon", "replace that certificate in the file and type clnbd start")
 	}
 	return found
 }

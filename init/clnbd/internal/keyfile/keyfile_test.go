@@ -79,7 +79,7 @@ func TestRenewedCertificate(t *testing.T) {
 	path := filepath.Join(fixture.TrustedDir(t), "key")
 	file, _ := config.Parse("clnbd.conf", "client data /dev/nbd0 192.0.2.9 10809 --tls "+path)
 	keytest.SelfSigned(t, path, time.Now().AddDate(0, 0, 10))
-	if findings := Check(file); len(findings) != 1 || !strings.HasPrefix(findings[0].Mend, "write a new one into the file") {
+	if findings := Check(file); len(findings) != 1 || !strings.HasPrefix(findings[0].Mend, "replace that certificate in the file") {
 		t.Fatal(findings)
 	}
 	keytest.SelfSigned(t, path, time.Now().AddDate(1, 0, 0))
