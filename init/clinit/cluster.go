@@ -41,6 +41,7 @@ func (d *daemon) setUpCluster(saved *state) {
 		Log:          d.Log,
 		Fence:        confirm,
 		Hazard:       d.hazard,
+		RunIsFull:    d.runIsFull,
 		Network:      network,
 		Vacate: func(lost bool) (free bool) {
 			d.inLoop(func() { free = d.placement.Vacate(lost) })
@@ -159,8 +160,7 @@ func (d *daemon) watchStandby() {
 		OnResult: func(r standby.Request, found standby.Result) {
 			d.post(func() {
 				if r.Text == d.table.text { // otherwise the next check is due
-					checks := placement.Checks{Obstacles: found.Obstacles, Volumes: found.Volumes, Mounts: found.Mounts,
-						Sums: found.Sums, RunIsFull: found.RunIsFull}
+					checks := placement.Checks{Obstacles: found.Obstacles, Volumes: found.Volumes, Mounts: found.Mounts, Sums: found.Sums}
 					d.placement.SetChecks(checks)
 				}
 			})

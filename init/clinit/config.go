@@ -12,6 +12,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/init/clinit/internal/member"
 	"github.com/o2cb-go/o2cb/init/clinit/owner"
+	"github.com/o2cb-go/o2cb/internal/diskfull"
 	"github.com/o2cb-go/o2cb/internal/lsm"
 	"github.com/o2cb-go/o2cb/internal/procfs"
 	"github.com/o2cb-go/o2cb/libo2cb/reset"
@@ -62,6 +63,7 @@ type Config struct {
 	stallWatcher   func(ctx context.Context, tell func(string)) // reports when the cluster stalls
 	overload       func() string                                // returns why this machine is overloaded, or ""
 	hazard         func() string                                // returns why the start of a group could crash this node, or ""
+	runIsFull      func() bool                                  // reports whether /run has almost no room
 	networkWatcher func(tell func(witness.Report))              // replaces the witness in tests
 }
 
@@ -142,6 +144,7 @@ func (c Config) withClusterDefaults() Config {
 	}
 	if system {
 		c.overload, c.hazard = procfs.New("/").Overload, socketHazard
+		c.runIsFull = func() bool { return diskfull.At("/run") }
 	}
 	if c.members == nil {
 		c.members = member.KernelNodes

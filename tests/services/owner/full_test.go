@@ -47,6 +47,9 @@ func TestFullRun(t *testing.T) {
 	endDaemon("KILL")
 	daemon(full)
 	await(t, full, `clstat web | grep "running on node1"`)
+	if rig.Soaking() { // the refusal takes half a minute
+		full.MustShell(`clinit undrain --back 2>&1 | grep "/run is full on node0"`)
+	}
 	full.MustShell("! pgrep -x claim && clinit --wait undrain")
 	await(t, other, `clinit drain --safe 2>&1 | grep "/run is full on node0"`) // planned work does not rely on the full node
 	full.MustShell("! pgrep -x claim && clinit --wait move web node0")

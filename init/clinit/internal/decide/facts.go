@@ -30,9 +30,9 @@ type Facts struct {
 	Stray        string // a unit or an address of the group that is on this node without it; "": none
 	Evicting     bool   // Stray is being removed
 	Primary      Primary
-	Unready      bool   // the standby checks have found that this machine lacks something
+	Unready      bool   // the standby checks have found that this machine lacks something, or its /run is full
 	Unchecked    bool   // the standby checks have no result yet
-	Outranked    bool   // Unready, and another node is ready
+	Outranked    bool   // Unready, and another node is better prepared
 	MissingLocal string // a local group that it needs and that is down here, while another node is ready; "": none
 	Fault        string // a fault of a volume or a link that keeps it off this node; "": none
 	Yields       bool   // it is free, and a node with fewer groups should take it

@@ -55,6 +55,8 @@ type Options struct {
 	Vacate func(lost bool) bool
 	// Hazard returns the value for View.Hazard. It may be nil.
 	Hazard func() string
+	// RunIsFull returns the value for View.RunIsFull. It may be nil.
+	RunIsFull func() bool
 	// Fence returns when no dead node can write to this node's disks; see Confirm in package fence. It may be nil.
 	Fence func(ctx context.Context, report func(string)) error
 }

@@ -119,6 +119,11 @@ func (pl *poller) poll(p Plan) {
 		hazard := pl.Hazard()
 		pl.update(func(v *View) { v.Hazard = hazard })
 	}
+	if pl.RunIsFull != nil {
+		if full := pl.RunIsFull(); full != pl.View().RunIsFull {
+			pl.update(func(v *View) { v.RunIsFull = full })
+		}
+	}
 	pl.polls++
 	pl.holdLocalLocks(p.Local)
 	pl.republish()

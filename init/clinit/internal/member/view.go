@@ -20,7 +20,8 @@ type View struct {
 	Hung    []string  // present nodes whose daemon is stopped or hangs
 	Stale   bool      // a poll has not returned for some time, so the view may be outdated
 
-	Hazard string // why the start of a group could crash this node, and the fix; "": it could not
+	Hazard    string // why the start of a group could crash this node, and the fix; "": it could not
+	RunIsFull bool   // a service that writes to /run may fail to start on this node
 
 	Split  []string // missing nodes whose daemon is proven to be in a separate lock domain
 	Reboot []string // the nodes to reboot in order to repair that

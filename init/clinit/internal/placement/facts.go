@@ -83,8 +83,9 @@ func (p *Placement) facts(name string) decide.Facts {
 		f.OtherReady = policy.With == "" && p.otherReady(name)
 		f.HolderUnfit = g.Holder != "" && g.Holder != p.Node && p.obstacleOn(g.Holder, name).Certain
 	}
-	f.Unready, f.Unchecked = !g.Owned && p.unready(name), p.checks.Pending || p.awaitsOwnerMounts(name)
-	f.Outranked = f.Unready && g.Holder == "" && p.betterNode(name)
+	lacks := !g.Owned && p.unready(name)
+	f.Unready, f.Unchecked = lacks || !g.Owned && v.RunIsFull, p.checks.Pending || p.awaitsOwnerMounts(name)
+	f.Outranked = f.Unready && g.Holder == "" && (lacks && p.betterNode(name) || p.standbyHasRoom(name))
 	f.Fault = p.decisiveFault(here)
 	f.Yields = g.Holder == "" && p.yields(name)
 	if local := p.missingLocal(name); local != "" && policy.With == "" && p.betterNode(name) {

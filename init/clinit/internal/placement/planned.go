@@ -116,9 +116,7 @@ func (p *Placement) MayDrain(node string, drained []string) (moving []string, er
 		if slices.ContainsFunc(ready, func(other string) bool {
 			why := p.WhyUnsure(other)
 			refusal.Unsure = refusal.Unsure || why != "" && !p.hasOtherTable(other)
-			if why == "" && p.hasFullRun(other) {
-				why = "/run is full on " + other + ", so the group may fail there; fix: on " + other + ", make room in /run"
-			}
+			why = cmp.Or(why, p.whyNoRoom(other))
 			reasons = append(reasons, why)
 			return why == ""
 		}) && !p.frozen(name) {
@@ -178,12 +176,12 @@ func (p *Placement) WhyUnsure(node string) string {
 	return ""
 }
 
-func (p *Placement) hasFullRun(node string) bool {
-	if node == p.Node {
-		return p.checks.RunIsFull
+// whyNoRoom returns why planned work avoids a node with a full /run, or "" if it has room.
+func (p *Placement) whyNoRoom(node string) string {
+	if !p.hasFullRun(node) {
+		return ""
 	}
-	report := p.view.Reports[node]
-	return report != nil && report.RunIsFull
+	return "/run is full on " + node + ", so the group may fail there; fix: on " + node + ", make room in /run"
 }
 
 func (p *Placement) hasOtherTable(node string) bool {
@@ -192,7 +190,7 @@ func (p *Placement) hasOtherTable(node string) bool {
 	})
 }
 
-// WhyUnready returns why a node could not take a group over, or "".
+// WhyUnready returns why a group should not move back to a node, or "".
 func (p *Placement) WhyUnready(name, node string) string {
 	ready, blocked := p.standby(name, p.Drained())
 	if at := slices.IndexFunc(blocked, func(b Blocked) bool { return b.Node == node }); at >= 0 {
@@ -201,7 +199,7 @@ func (p *Placement) WhyUnready(name, node string) string {
 	if !slices.Contains(ready, node) {
 		return node + " cannot take group " + name + "; to see why, type there: clstat --why " + name
 	}
-	return ""
+	return p.whyNoRoom(node)
 }
 
 // Home is the node that a group has left because of a drain. The group's next node remembers it, because the drained

@@ -22,7 +22,6 @@ type Checks struct {
 	Volumes   []member.Volume
 	Mounts    map[string]member.Mount
 	Sums      map[string]string // see member.Report
-	RunIsFull bool
 }
 
 // Differs returns the files that this node and another one both need, and whose contents differ. It is only for
@@ -173,7 +172,7 @@ func (p *Placement) report() *member.Report {
 		Unchecked: p.checks.Pending,
 		Frozen:    p.view.Frozen,
 		Sums:      p.checks.Sums,
-		RunIsFull: p.checks.RunIsFull,
+		RunIsFull: p.view.RunIsFull,
 		Links:     p.machine.LinkFaults != nil,
 	}
 	p.reportRestarts(b)
@@ -338,6 +337,20 @@ func (p *Placement) unknownNode(name string) string {
 func (p *Placement) SingleNode(name string) bool {
 	excluded := func(node string) bool { return !p.allows(name, node) }
 	return p.unknownNode(name) == "" && len(slices.DeleteFunc(slices.Clone(p.view.All), excluded)) == 1
+}
+
+func (p *Placement) hasFullRun(node string) bool {
+	if node == p.Node {
+		return p.view.RunIsFull
+	}
+	report := p.view.Reports[node]
+	return report != nil && report.RunIsFull
+}
+
+// standbyHasRoom reports whether a node with room in /run could take a group over.
+func (p *Placement) standbyHasRoom(name string) bool {
+	ready, _ := p.Standby(name)
+	return slices.ContainsFunc(ready, func(node string) bool { return !p.hasFullRun(node) })
 }
 
 // betterNode reports whether another node could take a group over.

@@ -318,6 +318,50 @@ func TestSpread(t *testing.T) {
 	}
 }
 
+// setRunFull fills /run on a node or makes room there, and lets the other nodes learn of it.
+func (a *admin) setRunFull(i int, full bool) {
+	m := a.nodes[i].daemon.member
+	m.view.RunIsFull = full
+	m.publish()
+	a.pass(a.t, 5*time.Second)
+}
+
+// TestFullRunComesLast: the preferred node gets no group while its /run is full, unless no other node is left.
+func TestFullRunComesLast(t *testing.T) {
+	for seed := range uint64(seeds.Count(2, 10)) {
+		a := newAdmin(t, seed, 3, ":::prefer:g0=node0\n:::failback:g0=yes\n")
+		a.moveTo(0, 0, 0)
+		a.settle("a move")
+		a.setRunFull(0, true)
+		a.drainSafely(0, 0)
+		before := a.starts()
+		a.runCommand(0, maxGroups, "undrain --back", setTo("no"))
+		if r := a.result(t, 0, await.Request{Goal: await.Returned, Node: "node0"}); !strings.Contains(r.Why, "/run is full on node0") {
+			t.Fatalf("seed %d: the move back ends with %+v", seed, r)
+		}
+		if a.settle("an undrain"); a.starts() != before {
+			t.Fatalf("seed %d: a failback has changed %q to %q", seed, before, a.starts())
+		}
+		a.setRunFull(0, false)
+		a.settle("a repair") // soon after the node has joined, a failback follows
+		if a.undrainBack(0, 0); a.runs(0) != 0 {
+			t.Fatalf("seed %d: with room, g0 stays on node%d", seed, a.runs(0))
+		}
+
+		a.setRunFull(0, true)
+		a.moveTo(0, 0, 1)
+		a.settle("a move")
+		if a.drainSafely(0, 1); a.runs(0) != 2 {
+			t.Fatalf("seed %d: the drain has moved g0 to node%d", seed, a.runs(0))
+		}
+		if a.drainSafely(0, 2) {
+			t.Fatalf("seed %d: the last node with room was drained", seed)
+		}
+		a.powerOff(2, "* power", day)
+		a.settle("a power cut")
+	}
+}
+
 // TestLeaseOfKeptGroup: a daemon that only stops a kept group releases its lease, although a slow poll has not found the owner.
 func TestLeaseOfKeptGroup(t *testing.T) {
 	a := newAdmin(t, 1, 2, "")

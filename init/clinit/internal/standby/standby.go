@@ -17,7 +17,6 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/init/clinit/internal/member"
-	"github.com/o2cb-go/o2cb/internal/diskfull"
 	"github.com/o2cb-go/o2cb/internal/procfs"
 	"github.com/o2cb-go/o2cb/internal/reexec"
 )
@@ -54,12 +53,10 @@ type Watcher struct {
 	OnResult func(Request, Result)
 }
 
-// Watch checks until ctx ends: when it is asked to, when a volume is mounted or unmounted, when /run becomes full or
-// has room again, and every few minutes.
+// Watch checks when it is asked to, when a volume is mounted or unmounted, and every few minutes, until ctx ends.
 func (w Watcher) Watch(ctx context.Context) {
 	var due time.Time
 	var mounted []string
-	var runIsFull bool
 	var child *exec.Cmd
 	for {
 		select {
@@ -71,9 +68,6 @@ func (w Watcher) Watch(ctx context.Context) {
 		}
 		if now := mountedVolumes(); !slices.Equal(now, mounted) {
 			mounted, due = now, time.Time{}
-		}
-		if now := diskfull.At("/run"); now != runIsFull {
-			runIsFull, due = now, time.Time{}
 		}
 		if time.Now().Before(due) {
 			continue
@@ -98,7 +92,6 @@ func (w Watcher) Watch(ctx context.Context) {
 				What: fmt.Sprintf("the checks on %s have failed: %v", r.Node, err),
 				Fix:  "on " + r.Node + ", type clinit check"}}
 		}
-		result.RunIsFull = runIsFull
 		w.OnResult(r, result)
 		due = time.Now().Add(readyInterval)
 		if len(result.Obstacles)+len(result.Warnings) > 0 {
