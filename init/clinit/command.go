@@ -202,7 +202,7 @@ func (d *daemon) checkTell(r request) (answer, bool) {
 // How long a command waits for the other nodes, in poll intervals.
 const (
 	stalePolls   = 3  // for a change that has just happened there
-	confirmPolls = 10 // for a node to confirm a freeze
+	confirmPolls = 10 // for a node to confirm a freeze, or to publish its first report
 	startupPolls = 70 // for the standby checks of a node that has just started, which may take a minute
 )
 
@@ -256,10 +256,14 @@ func hungUp(conn *net.UnixConn) (closed bool) {
 
 // evacuate drains a node unless a group would have nowhere to go. It returns the groups that are interrupted.
 func (d *daemon) evacuate(r request) (moving []string, err error) {
-	node := r.Node
+	node, reportsDue := r.Node, time.Now().Add(confirmPolls*d.pollInterval)
 	err = d.retryWhileStale(r, func() error {
 		return d.member.DrainIf(d.ctx, node, func(drained []string) error {
 			return d.queryPlacement(func() (err error) {
+				// Without its report, a node seems to have no obstacle.
+				if other := d.placement.LacksReport(); other != "" && time.Now().Before(reportsDue) {
+					return &placement.UnreadyError{Reasons: []string{other + " has not reported its state yet"}, Unsure: true}
+				}
 				moving, err = d.placement.MayDrain(cmp.Or(node, d.node), drained)
 				return err
 			})

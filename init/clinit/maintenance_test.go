@@ -101,6 +101,22 @@ func TestDrainSafely(t *testing.T) {
 	}
 }
 
+// TestDrainToRestartedNode: a drain does not overtake the first report of a daemon that has just started.
+func TestDrainToRestartedNode(t *testing.T) {
+	t.Parallel()
+	all, _ := servers(t, 2, logged("web")+":::cluster:web\n", patient, func(c *Config) {
+		isFull := c.node == "node1"
+		c.runIsFull = func() bool { return isFull }
+	})
+	a, b := all[0], all[1]
+	put(t, all, "web", 0)
+	b.stop(nil)
+	b.start()
+	if _, refused := errors.AsType[*StrandedError](a.client.DrainSafely(a.context(), "")); !refused {
+		t.Errorf("the drain was accepted, and the group is %+v", a.group("web"))
+	}
+}
+
 // TestDrainBothAtOnce: of two drains that each rely on the other node, one is refused.
 func TestDrainBothAtOnce(t *testing.T) {
 	t.Parallel()

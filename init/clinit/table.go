@@ -155,8 +155,9 @@ func (d *daemon) applyTable(found conf.Findings) {
 	d.watcher.SetNeeds(standby.Needs(d.table.Table))
 	if d.placement.ApplyTable(d.table.Table, d.table.text) && !d.memberStarted {
 		d.memberStarted = true
-		d.background.Go(func() { d.member.Run(d.ctx) })
 		d.watchStandby()
+		d.placement.Publish() // the first report has to say that the checks are pending
+		d.background.Go(func() { d.member.Run(d.ctx) })
 		d.background.Go(func() { d.watcher.Run(d.ctx) })
 	}
 	d.requestChecks()

@@ -143,18 +143,16 @@ const bulletinPolls = 10
 
 // returned answers when a node is ready for the groups that its drain has moved. It stores their names in w.Groups.
 func (w *Wait) returned(node string) *Result {
-	v := w.p.View()
 	obstacle := w.p.WhyUnknown()
 	if w.absent(node) {
 		obstacle = w.p.WhyUnsure(node)
 	}
 	r := &Result{Node: node}
-	lacksReport := func(other string) bool { return other != w.p.Node && v.Reports[other] == nil }
-	if at := slices.IndexFunc(v.Present, lacksReport); at >= 0 && obstacle == "" {
+	if other := w.p.LacksReport(); other != "" && obstacle == "" {
 		if w.trueFor("silent") < bulletinPolls*w.p.PollInterval {
 			return nil
 		}
-		r.Why = "warning: clinit on " + v.Present[at] +
+		r.Why = "warning: clinit on " + other +
 			" is an older version, and does not report which groups the drain has brought. Use clinit move for them"
 	}
 	w.Groups = nil

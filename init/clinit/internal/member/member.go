@@ -133,6 +133,7 @@ func New(o Options) *Member {
 		leases:        make(map[string]*heldLease),
 	}
 	m.view.Groups = make(map[string]Group)
+	m.view.RunIsFull = o.RunIsFull != nil && o.RunIsFull() // the first report precedes the first poll
 	m.names.own = o.Node
 	if o.Node == NodeName() {
 		m.names.host = hostName("/")
@@ -203,7 +204,10 @@ func (m *Member) runSession(ctx context.Context, domain *libo2dlm.Domain, joined
 		case <-sessionCtx.Done():
 		}
 	}()
-	m.update(func(v *View) { *v = View{Joined: time.Now(), Groups: v.Groups, Nodes: v.Nodes}; m.active = s })
+	m.update(func(v *View) {
+		*v = View{Joined: time.Now(), RunIsFull: v.RunIsFull, Groups: v.Groups, Nodes: v.Nodes}
+		m.active = s
+	})
 	joined()
 	m.startMonitors(s)
 	s.workers.Go((&reporter{Member: m, session: s, heads: make(map[string]string)}).run)
@@ -213,7 +217,7 @@ func (m *Member) runSession(ctx context.Context, domain *libo2dlm.Domain, joined
 		m.markRegionsLost()
 	}
 	m.update(func(v *View) {
-		*v = View{JoinErr: owner.ErrLost, Groups: v.Groups, Nodes: v.Nodes}
+		*v = View{JoinErr: owner.ErrLost, RunIsFull: v.RunIsFull, Groups: v.Groups, Nodes: v.Nodes}
 		for name, g := range v.Groups {
 			m.setGroup(name, Group{Owned: g.Owned, Lost: g.Owned, Inherited: g.Inherited, Busy: g.Busy})
 		}

@@ -162,6 +162,17 @@ func (p *Placement) WhyUnknown() string {
 	return ""
 }
 
+// LacksReport returns a present node whose report has not arrived, or "". Its daemon has just started, or is an old
+// version that publishes none.
+func (p *Placement) LacksReport() string {
+	for _, node := range p.view.Present {
+		if node != p.Node && p.view.Reports[node] == nil {
+			return node
+		}
+	}
+	return ""
+}
+
 // WhyUnsure returns why this node does not know whether a node would take groups, or "".
 func (p *Placement) WhyUnsure(node string) string {
 	v := &p.view
