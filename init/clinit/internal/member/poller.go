@@ -120,7 +120,7 @@ func (pl *poller) poll(p Plan) {
 		pl.update(func(v *View) { v.Hazard = hazard })
 	}
 	if pl.RunIsFull != nil {
-		if full := pl.RunIsFull(); full != pl.View().RunIsFull {
+		if full := pl.RunIsFull(); full != pl.viewWithoutGroups().RunIsFull {
 			pl.update(func(v *View) { v.RunIsFull = full })
 		}
 	}
