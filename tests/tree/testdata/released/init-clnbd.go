@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from a765c17 by make baseline; DO NOT EDIT.
+// Code generated from b6e53e6 by make baseline; DO NOT EDIT.
 
 package released
 
@@ -75,6 +75,10 @@ var _ = func(v *clnbd.Disk) (*string, clnbd.Disk) { return &v.Warning, clnbd.Dis
 var _ = func(v *clnbd.Disk) (*string, clnbd.Disk) { return &v.Cipher, clnbd.Disk{Cipher: v.Cipher} }
 var _ = func(v *clnbd.Disk) (*string, clnbd.Disk) { return &v.Outdated, clnbd.Disk{Outdated: v.Outdated} }
 var _ = func(v *clnbd.Disk) (**int, clnbd.Disk) { return &v.FenceIn, clnbd.Disk{FenceIn: v.FenceIn} }
+var _ = func(v *clnbd.Disk) (*string, clnbd.Disk) { return &v.KeyExpiry, clnbd.Disk{KeyExpiry: v.KeyExpiry} }
+var _ = func(v *clnbd.Disk) (*string, clnbd.Disk) {
+	return &v.ReconnectRisk, clnbd.Disk{ReconnectRisk: v.ReconnectRisk}
+}
 
 const _ clnbd.Kind = clnbd.Disks
 
@@ -133,6 +137,9 @@ var _ = func(v *clnbd.Server) (*string, clnbd.Server) { return &v.Outdated, clnb
 var _ = func(v *clnbd.Server) (*string, clnbd.Server) { return &v.Exposed, clnbd.Server{Exposed: v.Exposed} }
 var _ = func(v *clnbd.Server) (*string, clnbd.Server) {
 	return &v.DiskError, clnbd.Server{DiskError: v.DiskError}
+}
+var _ = func(v *clnbd.Server) (*string, clnbd.Server) {
+	return &v.KeyExpiry, clnbd.Server{KeyExpiry: v.KeyExpiry}
 }
 var _ = func(v *clnbd.Server) (*string, clnbd.Server) {
 	return &v.Untrusted, clnbd.Server{Untrusted: v.Untrusted}

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from a765c17 by make baseline; DO NOT EDIT.
+// Code generated from b6e53e6 by make baseline; DO NOT EDIT.
 
 package released
 
@@ -76,6 +76,7 @@ var _ = func(v *cluster.Cluster) (*cluster.Timing, cluster.Cluster) {
 	return &v.Timing, cluster.Cluster{Timing: v.Timing}
 }
 var _ = func(v *cluster.Cluster) func() []cluster.Violation { return v.Check }
+var _ = func(v *cluster.Cluster) func() *cluster.Cluster { return v.Clone }
 var _ = func(v *cluster.Cluster) func() (int, bool) { return v.FreeNumber }
 var _ = func(v *cluster.Cluster) func() *cluster.Node { return v.Local }
 var _ = func(v *cluster.Cluster) func(hostname string) (*cluster.Node, error) { return v.LocalNode }

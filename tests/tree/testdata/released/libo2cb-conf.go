@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from a765c17 by make baseline; DO NOT EDIT.
+// Code generated from b6e53e6 by make baseline; DO NOT EDIT.
 
 package released
 
@@ -107,7 +107,7 @@ var _ = func(v *conf.Error) func() string { return v.Error }
 var _ = func(v *conf.Error) func() error { return v.Unwrap }
 var _ conf.File
 var _ = func(v *conf.File) func(name string) error { return v.AddCluster }
-var _ = func(v *conf.File) func(all ...*cluster.Cluster) error { return v.AddClusters }
+var _ = func(v *conf.File) func(all ...*cluster.Cluster) (err error) { return v.AddClusters }
 var _ = func(v *conf.File) func(clusterName string, n cluster.Node) error { return v.AddNode }
 var _ = func(v *conf.File) func(clusterName string, region string) error { return v.AddRegion }
 var _ = func(v *conf.File) func() []byte { return v.Bytes }
@@ -117,7 +117,7 @@ var _ = func(v *conf.File) func() conf.Findings { return v.Findings }
 var _ = func(v *conf.File) func() error { return v.Format }
 var _ = func(v *conf.File) func() bool { return v.Missing }
 var _ = func(v *conf.File) func() []byte { return v.Plain }
-var _ = func(v *conf.File) func(c *cluster.Cluster) error { return v.Put }
+var _ = func(v *conf.File) func(c *cluster.Cluster) (err error) { return v.Put }
 var _ = func(v *conf.File) func(name string) error { return v.RemoveCluster }
 var _ = func(v *conf.File) func(clusterName string, name string) error { return v.RemoveNode }
 var _ = func(v *conf.File) func(clusterName string, region string) error { return v.RemoveRegion }

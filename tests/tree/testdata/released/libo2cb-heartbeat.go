@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from a765c17 by make baseline; DO NOT EDIT.
+// Code generated from b6e53e6 by make baseline; DO NOT EDIT.
 
 package released
 
@@ -94,12 +94,18 @@ var _ = func(v *heartbeat.Keeper) (*func(error), heartbeat.Keeper) {
 var _ = func(v *heartbeat.Keeper) (*func(message string), heartbeat.Keeper) {
 	return &v.Notify, heartbeat.Keeper{Notify: v.Notify}
 }
+var _ = func(v *heartbeat.Keeper) (*func(ctx context.Context) (joined bool, used bool), heartbeat.Keeper) {
+	return &v.Domains, heartbeat.Keeper{Domains: v.Domains}
+}
 var _ = func(v *heartbeat.Keeper) func(ctx context.Context, r heartbeat.Request) (err error) { return v.Check }
 var _ = func(v *heartbeat.Keeper) func(share heartbeat.Guard, exclude heartbeat.Guard) *heartbeat.Keeper {
 	return v.Guarded
 }
 var _ = func(v *heartbeat.Keeper) func(region string) (n int, ok bool, err error) { return v.References }
 var _ = func(v *heartbeat.Keeper) func(clusterName string) ([]heartbeat.RegionState, error) { return v.Regions }
+var _ = func(v *heartbeat.Keeper) func(ctx context.Context, clusterName string, region string) error {
+	return v.RetryStop
+}
 var _ = func(v *heartbeat.Keeper) func(ctx context.Context, clusterName string) error { return v.Settle }
 var _ = func(v *heartbeat.Keeper) func(ctx context.Context, r heartbeat.Request) (*heartbeat.Result, error) {
 	return v.Start
@@ -109,6 +115,9 @@ var _ = func(v *heartbeat.Keeper) func(ctx context.Context, clusterName string, 
 }
 var _ = func(v *heartbeat.Keeper) func(ctx context.Context, clusterName string, region string, l heartbeat.Lifetime) (stopped bool, err error) {
 	return v.Stop
+}
+var _ = func(v *heartbeat.Keeper) func(ctx context.Context, clusterName string, region string) (retry bool, err error) {
+	return v.StopAfterUnmount
 }
 var _ = func(v *heartbeat.Keeper) func(ctx context.Context, clusterName string, regions []string) (stopped []string, err error) {
 	return v.StopAll

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from a765c17 by make baseline; DO NOT EDIT.
+// Code generated from b6e53e6 by make baseline; DO NOT EDIT.
 
 package released
 
@@ -186,6 +186,7 @@ var _ = func(v *usage.UnknownDomainError) (*[]string, usage.UnknownDomainError) 
 var _ = func(v *usage.UnknownDomainError) func() string { return v.Error }
 var _ = func(v *usage.UnknownDomainError) func() error { return v.Unwrap }
 var _ usage.View
+var _ = func(v *usage.View) (*func(message string), usage.View) { return &v.Warn, usage.View{Warn: v.Warn} }
 var _ = func(v *usage.View) func(ctx context.Context) ([]usage.Domain, error) { return v.Domains }
 var _ = func(v *usage.View) func(ctx context.Context) ([]stack.Mount, error) { return v.Elsewhere }
 var _ = func(v *usage.View) func(ctx context.Context) (e *usage.InUseError, idle []string, err error) {
@@ -198,6 +199,7 @@ var _ = func(v *usage.View) func(ctx context.Context, names []string) (left []st
 var _ = func(v *usage.View) func(ctx context.Context, name string) error { return v.LeaveIdle }
 var _ = func(v *usage.View) func(ctx context.Context) (map[string][]string, error) { return v.LockNames }
 var _ = func(v *usage.View) func(ctx context.Context) (usage.LockReport, error) { return v.Locks }
+var _ = func(v *usage.View) func(ctx context.Context, only string) (usage.LockReport, error) { return v.LocksIn }
 var _ = func(v *usage.View) func(ctx context.Context) ([]usage.Domain, []stack.Mount, error) { return v.Look }
 var _ = func(v *usage.View) func(ctx context.Context) ([]usage.Mount, error) { return v.Mounted }
 var _ = func(v *usage.View) func(ctx context.Context) ([]usage.Obstacle, error) { return v.Obstacles }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Code generated from a765c17 by make baseline; DO NOT EDIT.
+// Code generated from b6e53e6 by make baseline; DO NOT EDIT.
 
 package released
 
@@ -166,6 +166,9 @@ var _ = func(v *libo2cb.Heartbeat) (*string, libo2cb.Heartbeat) {
 }
 var _ = func(v *libo2cb.Heartbeat) (*int, libo2cb.Heartbeat) {
 	return &v.References, libo2cb.Heartbeat{References: v.References}
+}
+var _ = func(v *libo2cb.Heartbeat) (*bool, libo2cb.Heartbeat) {
+	return &v.Leftover, libo2cb.Heartbeat{Leftover: v.Leftover}
 }
 var _ libo2cb.Holder
 var _ = func(v *libo2cb.Holder) (*int, libo2cb.Holder) { return &v.PID, libo2cb.Holder{PID: v.PID} }
@@ -361,7 +364,10 @@ var _ = func(v *libo2cb.Manager) func(ctx context.Context) ([]stack.Action, erro
 var _ = func(v *libo2cb.Manager) func(ctx context.Context) (_ map[string][]string, err error) {
 	return v.LockNames
 }
-var _ = func(v *libo2cb.Manager) func(ctx context.Context) (r libo2cb.LockReport, err error) { return v.Locks }
+var _ = func(v *libo2cb.Manager) func(ctx context.Context) (libo2cb.LockReport, error) { return v.Locks }
+var _ = func(v *libo2cb.Manager) func(ctx context.Context, domain string) (r libo2cb.LockReport, err error) {
+	return v.LocksIn
+}
 var _ = func(v *libo2cb.Manager) func(ctx context.Context, name string) (libo2cb.Report, error) {
 	return v.Offline
 }
@@ -512,6 +518,9 @@ var _ = func(v *libo2cb.Options) (*bool, libo2cb.Options) {
 var _ = func(v *libo2cb.Options) (*logrus.FieldLogger, libo2cb.Options) {
 	return &v.Logger, libo2cb.Options{Logger: v.Logger}
 }
+var _ = func(v *libo2cb.Options) (*func(message string), libo2cb.Options) {
+	return &v.WarnOfHandOver, libo2cb.Options{WarnOfHandOver: v.WarnOfHandOver}
+}
 var _ func(operand string) (libo2cb.Target, error) = libo2cb.ParseTarget
 var _ libo2cb.Peer
 var _ = func(v *libo2cb.Peer) (*string, libo2cb.Peer) { return &v.Name, libo2cb.Peer{Name: v.Name} }
@@ -615,6 +624,9 @@ var _ = func(v *libo2cb.RegionStatus) (*[]int, libo2cb.RegionStatus) {
 var _ = func(v *libo2cb.RegionStatus) (*string, libo2cb.RegionStatus) {
 	return &v.Problem, libo2cb.RegionStatus{Problem: v.Problem}
 }
+var _ = func(v *libo2cb.RegionStatus) (*string, libo2cb.RegionStatus) {
+	return &v.Kept, libo2cb.RegionStatus{Kept: v.Kept}
+}
 var _ func(uuid string) libo2cb.Target = libo2cb.RegionTarget
 var _ libo2cb.RegionsReport
 var _ = func(v *libo2cb.RegionsReport) (*string, libo2cb.RegionsReport) {
@@ -706,6 +718,9 @@ var _ = func(v *libo2cb.Status) (*fence.Report, libo2cb.Status) {
 }
 var _ = func(v *libo2cb.Status) (*bool, libo2cb.Status) {
 	return &v.Unconfigured, libo2cb.Status{Unconfigured: v.Unconfigured}
+}
+var _ = func(v *libo2cb.Status) (*string, libo2cb.Status) {
+	return &v.SocketLabel, libo2cb.Status{SocketLabel: v.SocketLabel}
 }
 var _ = func(v libo2cb.Status) func(n libo2cb.NodeStatus) bool { return v.IsLate }
 var _ = func(v libo2cb.Status) func() (names []string) { return v.SilentNodes }
