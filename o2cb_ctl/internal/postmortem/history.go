@@ -95,7 +95,7 @@ func historyText(l logline.Line) string {
 	switch l.Program {
 	case "":
 		if relevant && e.kind != pstoreHeader && e.kind != kdumpBoot {
-			return e.text
+			return Redact(e.text) // the reason for a reset can quote a stop line
 		}
 		if startsWithAny(message, driverPrefixes...) {
 			return message
@@ -112,7 +112,7 @@ func historyText(l logline.Line) string {
 	case fenceService:
 		return fenceService + ": " + l.Text
 	case "o2cb":
-		return l.Text
+		return Redact(l.Text)
 	case "o2cb_ctl":
 		if logtext.Changed.Matches(l.Text) {
 			return l.Text
@@ -198,8 +198,9 @@ var (
 	// misspeltSetting matches the quoted word in the reason why a group with a misspelt setting does not start.
 	misspeltSetting = lazy.Regexp(`(:\d+ has the unknown (?:setting|group)) "(?:[^"\\]|\\.)*"`)
 
-	// commandOutput matches a message that ends with what a line, a check or the hook has printed.
-	commandOutput = lazy.Regexp(`(?s)^(.*?(?:check:\S+ (?:has failed|has not passed yet|failed)(?: \d+ times)?|` +
+	// commandOutput matches a message that ends with what a line, a check or the hook has printed. The checks of
+	// resource agents and guests have tags of their own.
+	commandOutput = lazy.Regexp(`(?s)^(.*?(?:(?:check:\S+|monitor:\S+|guest-check) (?:has failed|has not passed yet|failed)(?: \d+ times)?|` +
 		`line \S+ (?:failed|ended with status \d+(?: \([^)]*\))?|ends again and again|ended too often[a-z ]*)|` +
 		`the hook for group \S+, \S+: (?:exit status \d+|signal: [a-z ]+|[^:]*)): )(.*)$`)
 

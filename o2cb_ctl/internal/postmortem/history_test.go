@@ -40,6 +40,7 @@ func TestRoutineEvents(t *testing.T) {
 	const (
 		create = `: create cluster web; set the heartbeat mode of cluster web to local; and 2 more`
 		remove = `: remove node alpha, number 1, 192.0.2.1 port 7777, the local node; remove cluster web`
+		stuck  = "this node resets itself: group web could not leave it: the stop line b ended with status 3: "
 	)
 	for logged, want := range map[string]string{
 		"Linux version 6.1.0-59-amd64 (debian-kernel@lists.debian.org) #1 SMP":                             "the machine starts, with Linux 6.1.0-59-amd64",
@@ -54,6 +55,8 @@ func TestRoutineEvents(t *testing.T) {
 		`clinit|level=info msg="group web: 3 DONE"`:                                                        "clinit: group web has reached level 3",
 		`clinit|level=info msg="group web: run FAILED"`:                                                    "clinit: group web: run FAILED",
 		`clinit|level=info msg="group web is this node's"`:                                                 "clinit: this node takes group web",
+		"o2cb: " + stuck + "SECRET":                                                                        "o2cb: " + stuck + Omitted,
+		"o2cb|" + stuck + "SECRET":                                                                         stuck + Omitted,
 		"ocfs2: Registered cluster interface o2cb":                                                         "",
 		"o2dlm: Node 1 joins domain o2cb-peers ( 0 1 ) 2 nodes":                                            "",
 		"o2dlm: Node 1 joins domain clinit":                                                                "o2dlm: Node 1 joins domain clinit",
@@ -80,6 +83,8 @@ func TestRedact(t *testing.T) {
 		"it leaves this node: line a ended with status 1: SECRET, after 3 restarts":                                "it leaves this node: line a ended with status 1: (omitted)",
 		"line db ended with status 1 (generic error): SECRET":                                                      "line db ended with status 1 (generic error): (omitted)",
 		"line a ends again and again: SECRET":                                                                      "line a ends again and again: (omitted)",
+		"monitor:db failed 3 times: SECRET":                                                                        "monitor:db failed 3 times: (omitted)",
+		"guest-check has failed: SECRET":                                                                           "guest-check has failed: (omitted)",
 		"line a failed: SECRET":                                                                                    "line a failed: (omitted)",
 
 		// These stay as they are.
