@@ -12,7 +12,7 @@ import (
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/postmortem/logline"
 )
 
-// TestOwnSentences reads each sentence twice: as the release e525375 logs it, and as logtext has it today.
+// TestOwnSentences reads each sentence twice: as a release logs it, and as logtext has it today.
 // Never change a released line here, because such logs still exist.
 func TestOwnSentences(t *testing.T) {
 	const at, iso = "2026-12-24 04:00:00", "2026-12-24T04:00:06Z"
@@ -48,10 +48,14 @@ func TestOwnSentences(t *testing.T) {
 			dead(logtext.JournalReplayed.With("sdb")), mayHaveLost},
 		{"o2cb", "this node resets itself: the cluster has declared it dead: another node has ended its heartbeat on sdb",
 			dead(logtext.HeartbeatEnded.With("sdb")), mayHaveLost},
-		{"o2cb", "", logtext.ShutdownShortened.With("/dev/loop0 uses /srv"), resets("could not stop its heartbeat", "--dry-run")},
-		{"o2cb", "", logtext.Resets.With(logtext.ShutdownHung.With("poweroff")), resets("could not stop its heartbeat", "--dry-run")},
-		{"o2cb", "", dead(logtext.FenceNotice.With("alpha")), mayHaveLost},
-		{"o2cb", "", dead(logtext.HeartbeatHung.With("sdb", "alpha")), mayHaveLost},
+		{"o2cb", "the shutdown cannot stop the heartbeat, and skips the stop of the network so that no other node resets itself: /dev/loop0 uses /srv",
+			logtext.ShutdownShortened.With("/dev/loop0 uses /srv"), resets("could not stop its heartbeat", "--dry-run")},
+		{"o2cb", "this node resets itself: its shutdown could not stop the heartbeat, and the kernel's poweroff has hung",
+			logtext.Resets.With(logtext.ShutdownHung.With("poweroff")), resets("could not stop its heartbeat", "--dry-run")},
+		{"o2cb", "this node resets itself: the cluster has declared it dead: node alpha has reported over the network that it has fenced this node",
+			dead(logtext.FenceNotice.With("alpha")), mayHaveLost},
+		{"o2cb", "this node resets itself: the cluster has declared it dead: its heartbeat on sdb has hung for the dead time, and node alpha has started without it",
+			dead(logtext.HeartbeatHung.With("sdb", "alpha")), mayHaveLost},
 		{"o2cb", "this node resets itself: group web could not leave it: a process hangs",
 			logtext.Resets.With(logtext.GroupStuck.With("web", "a process hangs")), resets("a process hangs", ":::onstuck:GROUP=reset")},
 		{"clinit", `level=warning msg="this node has reset itself at 2026-12-24 04:00:00: a: b"`, `level=warning msg="` + logtext.HasReset.With(at, "a: b") + `"`,
@@ -71,8 +75,10 @@ func TestOwnSentences(t *testing.T) {
 		{fenceService, "cannot switch node beta off: timeout; the kernel's timeout applies", logtext.PowerOffFailed.With("beta", "timeout"), isEvidence},
 		{fenceService, "has switched node beta off, but cannot declare it dead: timeout; the kernel's timeout applies", logtext.DeclaringFailed.With("beta", "timeout"), isEvidence},
 		{fenceService, "node beta was declared dead, and writes heartbeats again: its fence device has not switched it off", logtext.StillWrites.With("beta"), isEvidence},
-		{fenceService, "", logtext.Restarted.With("beta"), isEvidence},
-		{fenceService, "", logtext.LeftOff.With("beta", "it was switched on less than an hour ago", "beta"), isEvidence},
+		{fenceService, "has switched node beta on again, because O2CB_FENCE_RESTART is set",
+			logtext.Restarted.With("beta"), isEvidence},
+		{fenceService, "leaves node beta off: it was switched on less than an hour ago; to start it: o2cb_ctl fence --on beta",
+			logtext.LeftOff.With("beta", "it was switched on less than an hour ago", "beta"), isEvidence},
 
 		{"o2hbmonitor", "Last ping 30020 msecs ago on /dev/dm-0, AB12", logtext.LastPing.With(30020, "dm-0", "AB12"),
 			means(func(e event) bool {
