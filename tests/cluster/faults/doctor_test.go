@@ -91,6 +91,7 @@ func TestDoctorDataRisks(t *testing.T) {
 // of them is dead, which takes a minute.
 func TestSilentNetwork(t *testing.T) {
 	t.Parallel()
+	rig.Soak(t) // CI runs monitor.TestStatusAnswers
 	c := lab.Start(t, lab.Nodes(2), lab.Disk("data", "64M"))
 	rig.Configure(c)
 	tool := rig.Tool(t, "o2cb_ctl")

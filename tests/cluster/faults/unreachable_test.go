@@ -22,12 +22,15 @@ func TestUnreachablePeer(t *testing.T) {
 	n, peer, tool := c.Node(0), c.Node(1), rig.Tool(t, "o2cb_ctl")
 	peer.MustRun(tool, "heartbeat", "start", c.Disk(0))
 	right := rig.Config(c)
-	for _, tt := range []struct{ name, config string }{
+	for i, tt := range []struct{ name, config string }{
 		{"an address with a typing error", strings.Replace(right, "10.9.0.2", "10.9.0.22", 1)},
 		{"a number that the other one does not know", strings.Replace(right, "number = 0", "number = 3", 1)},
 		{"dropped packets", right},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
+			if i > 0 {
+				rig.Soak(t) // CI runs the first cause
+			}
 			n.MustRun(tool, "offline")
 			n.WriteFile(rig.ConfigPath, []byte(tt.config), 0o644)
 			if tt.config == right {

@@ -14,7 +14,10 @@ import (
 func TestMain(m *testing.M) { lab.Main(m, nil) }
 
 // TestUserMode is a cluster's life on the release's User Mode Linux.
-func TestUserMode(t *testing.T) { live(t) }
+func TestUserMode(t *testing.T) {
+	rig.Soak(t) // CI runs mixed.TestDebianFirst and stack.TestStockKernel
+	live(t)
+}
 
 // live brings a cluster of two nodes up and down again.
 func live(t *testing.T, options ...lab.Option) {

@@ -16,6 +16,7 @@ import (
 // TestWhy ends the four nodes of a cluster, each in another way. The console of each says why.
 func TestWhy(t *testing.T) {
 	t.Parallel()
+	rig.Soak(t) // CI runs resets.TestResets and resets.TestRecords
 	c := lab.Start(t, lab.Nodes(4), lab.Disk("data", "64M"))
 	rig.Online(t, c)
 	rig.Format(c)

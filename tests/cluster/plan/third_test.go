@@ -17,6 +17,7 @@ import (
 // each node, while a volume is written to on both and a lock is held: nothing is
 // interrupted. Then it is removed again.
 func TestThirdNode(t *testing.T) {
+	rig.Soak(t) // CI runs setup.TestMembers
 	c := lab.Start(t, lab.Nodes(3), lab.Disk("data", "128M"))
 	tool := rig.Tool(t, "o2cb_ctl")
 	first, second, third := c.Node(0), c.Node(1), c.Node(2)

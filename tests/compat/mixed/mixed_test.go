@@ -106,7 +106,11 @@ func bothDo(t *testing.T, nodes []node, script func(side) string) {
 }
 
 func TestDebianFirst(t *testing.T) { together(t, debian, ours(t)) }
-func TestOursFirst(t *testing.T)   { together(t, ours(t), debian) }
+
+func TestOursFirst(t *testing.T) {
+	rig.Soak(t) // CI runs TestDebianFirst
+	together(t, ours(t), debian)
+}
 
 // together runs the life of a cluster with one side on each node.
 func together(t *testing.T, sides ...side) {
