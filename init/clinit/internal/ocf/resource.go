@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
+	"github.com/o2cb-go/o2cb/init/clinit/internal/networkmanager"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/runfiles"
 	"github.com/o2cb-go/o2cb/internal/diskfull"
 	"github.com/o2cb-go/o2cb/internal/reexec"
@@ -33,7 +34,7 @@ func init() {
 
 // run performs an action, and returns the exit status of its line. The last line of the output says why it failed.
 func run(root string, args, env []string, out io.Writer) status {
-	r := resource{agent: newAgent(root, args[1]), instance: args[2], env: env, out: out}
+	r := resource{agent: newAgent(root, args[1]), instance: args[2], env: env, out: out, checkLink: networkmanager.Check}
 	// Agents keep their state here. On Debian only systemd or Pacemaker creates the directory.
 	if err := r.makeStateDir(); err != nil {
 		fmt.Fprintln(out, err)
@@ -63,6 +64,8 @@ type resource struct {
 	instance string
 	env      []string
 	out      io.Writer
+
+	checkLink func(name string) error // refuses an interface that must not get an address now
 }
 
 // result is the outcome of an action.
@@ -137,6 +140,13 @@ func (r resource) monitor() result { return r.call(cltab.AgentMonitor) }
 
 // start starts the resource, and succeeds when its monitor does.
 func (r resource) start() result {
+	// Without nic, these agents look for a route, and find none while NetworkManager waits.
+	addsAddress := slices.Contains([]string{"IPaddr", "IPaddr2", "IPv6addr"}, r.agent.kind)
+	if nic := r.getenv(parameterPrefix + "nic"); addsAddress && nic != "" {
+		if err := r.checkLink(nic); err != nil {
+			return result{cltab.AgentStart, genericError, err.Error()}
+		}
+	}
 	if err := r.mark(attempted); diskfull.Is(err) { // without a marker, a failed stop could count as complete
 		return result{cltab.AgentStart, genericError, err.Error()}
 	}

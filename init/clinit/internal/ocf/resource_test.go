@@ -251,3 +251,28 @@ func TestStopWithoutMarker(t *testing.T) {
 		t.Errorf("the stop counts as complete: %s", out)
 	}
 }
+
+// An agent adds no address while NetworkManager waits for the link.
+func TestAddressAwaitsLink(t *testing.T) {
+	b := newBench(t, obedient)
+	b.install("test:IPaddr2", "#!/bin/sh\necho called", 0o755)
+	for _, c := range []struct {
+		agent, nic string
+		starts     bool
+	}{{"IPaddr2", "eth1", false}, {"IPaddr2", "eth2", true}, {"IPaddr2", "", true}, {"A", "eth1", true}} {
+		var out strings.Builder
+		env := []string{"HA_RSCTMP=" + t.TempDir(), parameterPrefix + "nic=" + c.nic}
+		r := resource{agent: newAgent(b.root, "test:"+c.agent), instance: "ip", env: env, out: &out}
+		r.checkLink = func(name string) error {
+			if name == "eth2" {
+				return nil
+			}
+			return fmt.Errorf("the link of %s is down", name)
+		}
+		end := r.start()
+		refused := strings.Contains(end.reason, "eth1 is down") && out.Len() == 0
+		if end.status.works() != c.starts || refused == c.starts {
+			t.Errorf("%+v: %v, with the output %q", c, end, out.String())
+		}
+	}
+}

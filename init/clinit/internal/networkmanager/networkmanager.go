@@ -1,11 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package address
+// Package networkmanager finds out when an address must not be added to an interface.
+//
+// NetworkManager removes all addresses from an interface that has lost its carrier. If an address appears there
+// afterwards, it assumes that another program manages the interface. It then does not restore the node's own address
+// and routes when the carrier returns.
+package networkmanager
 
 import (
 	"context"
+	"fmt"
 	"net"
-	"net/netip"
 	"os"
 	"os/exec"
 	"slices"
@@ -13,15 +18,19 @@ import (
 	"time"
 )
 
-// NetworkManager removes all addresses from an interface that has lost its carrier. If an address appears there
-// afterwards, it assumes that another program manages the interface. It then does not restore the node's own address
-// and routes when the carrier returns.
+// Check returns an error if an address must not be added to the named interface now. It accepts an unknown name.
+func Check(name string) error {
+	if link, err := net.InterfaceByName(name); err != nil || !awaitsCarrier(link) {
+		return nil
+	}
+	return fmt.Errorf("the link of %s is down, and NetworkManager must configure it first: check the cable and the switch", name)
+}
 
 // awaitsCarrier reports whether NetworkManager will configure an interface when its carrier returns. The kernel's flags
 // cannot tell: an empty bridge has no carrier either, and NetworkManager may not have noticed the return yet.
 func awaitsCarrier(link *net.Interface) bool {
-	all, _ := prefixes(link) // after an error there are none
-	if slices.ContainsFunc(all, func(p netip.Prefix) bool { return p.Addr().IsGlobalUnicast() }) {
+	all, _ := link.Addrs() // after an error there are none
+	if slices.ContainsFunc(all, func(a net.Addr) bool { n, ok := a.(*net.IPNet); return ok && n.IP.IsGlobalUnicast() }) {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second) // D-Bus gives up after 25

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package address
+package networkmanager
 
 import "testing"
 
