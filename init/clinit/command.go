@@ -202,7 +202,7 @@ func (d *daemon) checkTell(r request) (answer, bool) {
 // How long a command waits for the other nodes, in poll intervals.
 const (
 	stalePolls   = 3  // for a change that has just happened there
-	confirmPolls = 10 // for a node to confirm a freeze, or to publish its first report
+	confirmPolls = 10 // for a node to join, to confirm a freeze, or to publish its first report
 	startupPolls = 70 // for the standby checks of a node that has just started, which may take a minute
 )
 
@@ -231,8 +231,11 @@ func (d *daemon) retryWhileStale(r request, attempt func() error) error {
 		if !ok {
 			return err
 		}
-		waited := time.Since(start)
-		confirmed := waited > stalePolls*d.pollInterval && !refusal.Unsure
+		waited, lag := time.Since(start), stalePolls*d.pollInterval
+		if refusal.Absent {
+			lag = confirmPolls * d.pollInterval
+		}
+		confirmed := waited > lag && !refusal.Unsure
 		if confirmed || waited > startupPolls*d.pollInterval {
 			return err
 		}

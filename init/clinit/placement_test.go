@@ -118,7 +118,10 @@ func TestWaitsWithoutTarget(t *testing.T) {
 	do(t, client.Drain(ctx, drained.config.node))
 	do(t, client.Drained(ctx, drained.config.node))
 	eventually(t, "the other node has the group", last.serves("web"))
-	do(t, client.Move(ctx, "web"))
+	eventually(t, "it works", func() bool { return last.group("web").State == Done })
+	if err := client.Move(ctx, "web"); err == nil || !strings.Contains(err.Error(), "clinit undrain "+drained.config.node) {
+		t.Errorf("a move without a target: %v", err)
+	}
 	if _, _, err := client.Moved(ctx, "web", last.config.node); err == nil || !strings.Contains(err.Error(), "no other node has taken it") {
 		t.Errorf("moving to no other node: %v", err)
 	}

@@ -36,6 +36,9 @@ type Report struct {
 	Volumes   []Volume            // nil: not known yet
 	Mounts    map[string]Mount    `json:",omitempty"` // by mount point; nil from an older daemon
 
+	Refusals map[string]Obstacle `json:",omitempty"` // why it would not start a group that is moved to it; "": any group
+	Allowed  []string            `json:",omitzero"`  // the groups that its table lets it run; nil unless the tables differ
+
 	Restarts *Restarts `json:",omitempty"` // nil from a daemon that cannot restart a group on request
 }
 
@@ -114,6 +117,8 @@ func (b Report) encode(node string) []byte {
 		return packed.Bytes()
 	case b.Troubles != nil || b.Failovers != nil || b.Sums != nil:
 		b.Troubles, b.Failovers, b.Sums = nil, nil, nil
+	case b.Refusals != nil || b.Allowed != nil:
+		b.Refusals, b.Allowed = nil, nil
 	case b.Mounts != nil:
 		b.Mounts = nil
 	case b.Obstacles[""] != brief:

@@ -95,6 +95,7 @@ type clusterGroup struct {
 	status         string       // the published level and state
 	revision       uint64       // of status
 	offer          string       // see member.GroupPlan
+	inBackoff      bool         // it has failed here so recently that this node would miss a move
 	announcesStart bool         // it is published as starting, although it still waits
 
 	lastOwner   string    // its last owner; stays another node until this one knows why it has acquired the group

@@ -4,11 +4,13 @@ package placement
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
+	"github.com/o2cb-go/o2cb/init/clinit/group"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/member"
 )
 
@@ -18,11 +20,13 @@ import (
 type UnreadyError struct {
 	Reasons []string
 	Unsure  bool // that state is not known yet
+	Absent  bool // a node is missing, whose daemon may be about to join
 }
 
 func (e *UnreadyError) Error() string { return strings.Join(e.Reasons, "\n") }
 
-// MayMove refuses a move that the table forbids, or after which the group would only come back. An empty node is any other one.
+// MayMove refuses a move that the table forbids, or that would stop a working group which the other node would not
+// start. An empty node is any other one.
 func (p *Placement) MayMove(name, node string) error {
 	policy := p.table.Policy(name)
 	if policy.With != "" {
@@ -37,30 +41,77 @@ func (p *Placement) MayMove(name, node string) error {
 	if other := p.Pinned(name); other != "" {
 		return fmt.Errorf("group %s runs with group %s, and is frozen: clinit thaw %[1]s", other, name)
 	}
-	var reasons []string
-	for _, to := range p.view.Present {
-		if to == p.view.Groups[name].Holder || !p.ShouldRun(name) {
-			continue
-		}
-		isCandidate := node == "" && policy.Allows(to) && !slices.Contains(p.Drained(), to)
-		if to != node && !isCandidate {
-			continue
-		}
-		o, conflict := p.obstacleOn(to, name), p.conflictOn(to, name)
-		switch {
-		case conflict != "" && !p.isMoving(conflict):
-			reasons = append(reasons,
-				fmt.Sprintf("group %s conflicts with group %s on %s; move or stop that one first", name, conflict, to))
-		case o.Certain:
-			reasons = append(reasons, fmt.Sprintf("group %s cannot move to %s: %s; %s", name, to, o.What, o.Fix))
-		default:
-			return nil
-		}
-	}
-	if reasons == nil {
+	holder, protected := p.view.Groups[name].Holder, p.works(name) && !p.Migrates(name)
+	if !p.ShouldRun(name) || node != "" && node == holder {
 		return nil
 	}
-	return &UnreadyError{Reasons: reasons}
+	if protected && len(p.view.Split) > 0 {
+		return errors.New(splitRefusal(name))
+	}
+	refusal := new(UnreadyError)
+	for _, to := range p.view.All {
+		if to == holder || to != node && (node != "" || !policy.Allows(to)) {
+			continue
+		}
+		why, present := "", slices.Contains(p.view.Present, to)
+		switch {
+		case node != "" && !present: // the member refuses it
+			return nil
+		case node != "":
+			why = p.whyNoMove(name, to, protected)
+		case !protected && (!present || slices.Contains(p.Drained(), to)):
+			continue
+		case !present:
+			why, refusal.Absent = cannotMove(name, to, absentObstacle(to)), true
+		case slices.Contains(p.Drained(), to):
+			why = cannotMove(name, to, drainedObstacle(to))
+		case protected && slices.Contains(p.view.Hung, to):
+			why = cannotMove(name, to, member.Obstacle{What: "clinit on " + to + " is stopped or hangs", Fix: "restart it there"})
+		default:
+			why = p.whyNoMove(name, to, protected)
+		}
+		if why == "" {
+			return nil
+		}
+		refusal.Reasons = append(refusal.Reasons, why)
+	}
+	if refusal.Reasons == nil {
+		return nil
+	}
+	return refusal
+}
+
+// whyNoMove returns why a group must not move to a present node, or "". protected means that the move would stop a
+// working service.
+func (p *Placement) whyNoMove(name, to string, protected bool) string {
+	if conflict := p.conflictOn(to, name); conflict != "" && !p.isMoving(conflict) {
+		return fmt.Sprintf("group %s conflicts with group %s on %s; move or stop that one first", name, conflict, to)
+	}
+	o := p.obstacleOn(to, name)
+	_, state := p.Status(p.local(name))
+	starting := state == group.Starting || state == group.Checking
+	if o.Certain && (p.works(name) || starting) {
+		return cannotMove(name, to, o)
+	}
+	if !protected {
+		return ""
+	}
+	if refusal := p.refusalOn(to, name); refusal.What != "" {
+		return cannotMove(name, to, refusal)
+	}
+	// A node that is not ready may try, as long as the group can return after a failure.
+	if back := p.refusalOn(p.view.Groups[name].Holder, name); o.What != "" && back.What != "" {
+		return cannotMove(name, to, o) + ". If it failed there, it could not return: " + back.What
+	}
+	return ""
+}
+
+func cannotMove(name, to string, o member.Obstacle) string {
+	return fmt.Sprintf("group %s cannot move to %s: %s; %s", name, to, o.What, o.Fix)
+}
+
+func splitRefusal(name string) string {
+	return "the lock domain is split, so group " + name + " would not start again; clstat names the repair"
 }
 
 // isMoving reports whether a group was told to go to another node.
@@ -82,7 +133,7 @@ func (p *Placement) Drained() []string {
 // the groups that have to work after the drain: those that move, and those that stop meanwhile.
 func (p *Placement) MayDrain(node string, drained []string) (moving []string, err error) {
 	if why := p.WhyUnknown(); why != "" {
-		return nil, &UnreadyError{[]string{why}, true}
+		return nil, &UnreadyError{Reasons: []string{why}, Unsure: true}
 	}
 	refusal, again := new(UnreadyError), slices.Contains(drained, node)
 	drained = slices.DeleteFunc(slices.Clone(drained), func(other string) bool { return other == node })
@@ -116,7 +167,7 @@ func (p *Placement) MayDrain(node string, drained []string) (moving []string, er
 		if slices.ContainsFunc(ready, func(other string) bool {
 			why := p.WhyUnsure(other)
 			refusal.Unsure = refusal.Unsure || why != "" && !p.hasOtherTable(other)
-			why = cmp.Or(why, p.whyNoRoom(other))
+			why = cmp.Or(why, withFix(p.refusalOn(other, name)), p.whyNoRoom(other))
 			reasons = append(reasons, why)
 			return why == ""
 		}) && !p.frozen(name) {
@@ -206,6 +257,9 @@ func (p *Placement) WhyUnready(name, node string) string {
 	ready, blocked := p.standby(name, p.Drained())
 	if at := slices.IndexFunc(blocked, func(b Blocked) bool { return b.Node == node }); at >= 0 {
 		return blocked[at].What + "; fix: " + blocked[at].Fix
+	}
+	if why := withFix(p.refusalOn(node, name)); why != "" {
+		return why
 	}
 	if !slices.Contains(ready, node) {
 		return node + " cannot take group " + name + "; to see why, type there: clstat --why " + name

@@ -170,6 +170,9 @@ func (p *Placement) NextReconcile(longest time.Duration) time.Duration {
 		longest = min(longest, p.PollInterval)
 	}
 	for _, g := range p.groups {
+		if left := p.backoffLeft(g); left > 0 {
+			longest = min(longest, left)
+		}
 		switch {
 		case g.decision.Action == decide.Acquire, g.decision.Action == decide.Failback:
 			longest = min(longest, g.lastAcquire.Add(p.PollInterval).Sub(p.Now()))
@@ -186,6 +189,7 @@ func (p *Placement) repair() {
 	for _, g := range p.Engine.Groups() {
 		cluster := p.groups[g.Name]
 		if cluster != nil {
+			p.trackBackoff(cluster)
 			p.statusPending = p.acknowledge(g.Name) || p.statusPending || !p.steady(g)
 			p.evicting = p.evicting || p.mayEvict(g)
 			if cluster.outcome != p.outcomeToPublish(g) {

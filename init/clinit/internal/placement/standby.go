@@ -139,25 +139,41 @@ func (p *Placement) obstacle(name string) member.Obstacle {
 	case g == nil:
 		return member.Obstacle{}
 	case unable != "":
-		return member.Obstacle{Code: "node-unable", What: on + unable, Fix: on + "type clstat --why " + name}
+		return member.Obstacle{Code: codeUnable, What: on + unable, Fix: on + "type clstat --why " + name}
 	case p.view.Hazard != "":
-		return member.Obstacle{Code: "node-unable", What: on + p.view.Hazard, Fix: "reboot " + p.Node, Certain: !p.view.Groups[name].Owned}
+		return member.Obstacle{Code: codeUnable, What: on + p.view.Hazard, Fix: "reboot " + p.Node, Certain: !p.view.Groups[name].Owned}
 	case g.Memory.Barred || g.Memory.Failed:
 		o := p.machineObstacle(name)
-		o.Evicted = true
 		if o.What == "" {
-			o.Code, o.Subject = problemcode.GroupFailedThere, name
-			o.What = fmt.Sprintf("%s has failed on %s: %s", name, p.Node, g.Memory.Cause)
-			o.Fix = on + "correct the cause, and type clinit clear " + name
+			o = p.failure(name)
 		}
+		o.Evicted = true
 		return o
 	case p.table.Policy(name).Roams && p.network.CutOff():
 		return member.Obstacle{Code: "node-isolated",
 			What: "no known connection answers " + p.Node, Fix: "check the network of " + p.Node, Evicted: true}
 	case p.shuttingDown:
-		return member.Obstacle{Code: "daemon-stopping", What: "clinit ends on " + p.Node, Fix: on + "type clform"}
+		return member.Obstacle{Code: codeStopping, What: "clinit ends on " + p.Node, Fix: on + "type clform"}
 	}
 	return p.machineObstacle(name)
+}
+
+// failure is the obstacle of a group that has failed on this node.
+func (p *Placement) failure(name string) member.Obstacle {
+	return member.Obstacle{
+		Code:    problemcode.GroupFailedThere,
+		Subject: name,
+		What:    fmt.Sprintf("%s has failed on %s: %s", name, p.Node, p.groups[name].Memory.Cause),
+		Fix:     "on " + p.Node + ", correct the cause, and type clinit clear " + name,
+	}
+}
+
+func absentObstacle(node string) member.Obstacle {
+	return member.Obstacle{Code: "node-absent", What: "node " + node + " is not there", Fix: "start " + node + ", and clinit on it"}
+}
+
+func drainedObstacle(node string) member.Obstacle {
+	return member.Obstacle{Code: "node-drained", What: node + " is drained", Fix: "clinit undrain " + node}
 }
 
 // report returns what the other nodes need for clstat.
@@ -176,6 +192,7 @@ func (p *Placement) report() *member.Report {
 		Links:     p.machine.LinkFaults != nil,
 	}
 	p.reportRestarts(b)
+	p.reportRefusals(b)
 	for name, g := range p.groups {
 		if g.Home.Node != "" {
 			b.Homes[name] = g.Home.Node
@@ -270,12 +287,10 @@ func (p *Placement) standby(name string, drained []string) (ready []string, bloc
 			blocked = append(blocked, Blocked{member.Obstacle{Code: "domain-split",
 				What: "the lock domain is split", Fix: "clstat names the repair"}, node, false})
 		case !slices.Contains(v.Present, node):
-			blocked = append(blocked, Blocked{member.Obstacle{Code: "node-absent",
-				What: "node " + node + " is not there", Fix: "start " + node + ", and clinit on it"}, node, true})
+			blocked = append(blocked, Blocked{absentObstacle(node), node, true})
 		case slices.Contains(v.Hung, node): // it has its own entry in the report
 		case slices.Contains(drained, node):
-			blocked = append(blocked, Blocked{member.Obstacle{Code: "node-drained",
-				What: node + " is drained", Fix: "clinit undrain " + node}, node, false})
+			blocked = append(blocked, Blocked{drainedObstacle(node), node, false})
 		case o.What != "":
 			blocked = append(blocked, Blocked{o, node, false})
 		default:

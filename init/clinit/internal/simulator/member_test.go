@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/decide"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/member"
 	"github.com/o2cb-go/o2cb/init/clinit/owner"
@@ -418,12 +419,17 @@ func (m *simMember) updatePeers() {
 		}
 		if other := &m.w.nodes[i]; other != m.n && other.present {
 			here, cards = append(here, other.name), append(cards, member.Node{Name: other.name, Connections: other.connections})
+			if m.w.comparesTables && other.file.text != m.n.file.text {
+				cards[len(cards)-1].Differs = []string{cltab.DefaultPath}
+			}
 			if other.hung {
 				hung = append(hung, other.name)
 			}
 		}
 	}
-	same := func(a, b member.Node) bool { return a.Name == b.Name && a.Connections == b.Connections }
+	same := func(a, b member.Node) bool {
+		return a.Name == b.Name && a.Connections == b.Connections && slices.Equal(a.Differs, b.Differs)
+	}
 	if m.view.All == nil || !slices.EqualFunc(cards, m.view.Nodes, same) || !slices.Equal(hung, m.view.Hung) ||
 		!slices.Equal(drained, m.view.OthersDrained) || !maps.Equal(bulletins, m.view.Reports) {
 		m.view.OthersDrained, m.view.Reports = drained, bulletins

@@ -121,6 +121,8 @@ type world struct {
 		node   int
 	}
 
+	comparesTables bool // a node learns that another one has a different table
+
 	faults  int
 	gap     time.Duration // mean time between two faults
 	fault   time.Duration // the next one

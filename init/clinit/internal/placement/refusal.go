@@ -1,0 +1,167 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package placement
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/o2cb-go/o2cb/init/clinit/internal/member"
+	"github.com/o2cb-go/o2cb/init/clinit/internal/watch"
+)
+
+// A restart or a move stops a group before any node has decided to start it. So each node publishes in advance which
+// groups it would refuse to start. Unlike an obstacle, a refusal is not shown by clstat, and affects no failover.
+
+// The codes of the obstacles by which a daemon of 0.4.0 or earlier shows a refusal.
+const (
+	codeUnable   = "node-unable"
+	codeStopping = "daemon-stopping"
+)
+
+// works reports whether a cluster group offers its service, or may do so because its owner has not reported yet.
+func (p *Placement) works(name string) bool {
+	if !p.ShouldRun(name) || p.view.Groups[name].Holder == "" {
+		return false
+	}
+	g := p.local(name)
+	level, state := p.Status(g)
+	return !p.statusKnown(name) || p.ready(name, level, state) && p.Outcome(g).Trouble == ""
+}
+
+// restartRefusal returns why this node would not start a group, although it holds the lease.
+func (p *Placement) restartRefusal(name string) member.Obstacle {
+	on := "on " + p.Node + ", "
+	if p.view.Hazard != "" {
+		return member.Obstacle{What: on + p.view.Hazard, Fix: "reboot " + p.Node}
+	}
+	if p.IsGuest(name) && !p.Engine.ProtectsGuests() {
+		return member.Obstacle{What: on + "the libvirt hook is not enabled", Fix: on + "type o2cb_ctl libvirt enable"}
+	}
+	for _, f := range p.machine.VolumeFaults[name] {
+		if f.Kind == watch.Covered {
+			return p.faultObstacle(name, f)
+		}
+	}
+	for _, other := range p.table.Policy(name).Conflicts {
+		// Each node knows where the cluster groups are, and whether they are about to leave.
+		concerns := p.groups[other] == nil || p.view.Groups[name].Owned
+		if concerns && p.local(other).Occupies() {
+			return member.Obstacle{What: p.Node + " runs the conflicting group " + other, Fix: on + "type clinit stop " + other}
+		}
+	}
+	return member.Obstacle{}
+}
+
+// nodeRefusal returns why this node would start no group at all.
+func (p *Placement) nodeRefusal() member.Obstacle {
+	switch on := "on " + p.Node + ", "; {
+	case p.shuttingDown:
+		return member.Obstacle{What: "clinit is stopping on " + p.Node, Fix: on + "type clform"}
+	case p.view.Hazard != "":
+		return member.Obstacle{What: on + p.view.Hazard, Fix: "reboot " + p.Node}
+	}
+	return member.Obstacle{}
+}
+
+// refusal returns why this node would not take a group that is moved to it.
+func (p *Placement) refusal(name string) member.Obstacle {
+	g, here, on := p.groups[name], p.local(name), "on "+p.Node+", "
+	owned, why := p.view.Groups[name].Owned, on+"type clstat --why "+name
+	switch unable := p.unable(name); {
+	case g == nil:
+		return member.Obstacle{}
+	case unable != "":
+		return member.Obstacle{What: on + unable, Fix: why}
+	case g.Memory.Barred || g.inBackoff:
+		return p.failure(name)
+	case !owned && here.Stuck:
+		return member.Obstacle{What: "group " + name + " has left processes on " + p.Node + " that cannot be stopped", Fix: why}
+	case !owned && here.Stray != "":
+		return member.Obstacle{What: here.Stray + " is active on " + p.Node + " without its group", Fix: on + "stop or remove it"}
+	}
+	return p.restartRefusal(name)
+}
+
+// backoffLeft returns for how long this node would still miss a move of a group that has failed here.
+func (p *Placement) backoffLeft(g *clusterGroup) time.Duration {
+	return max(g.Memory.MissesMovesUntil(p.PollInterval)-p.Uptime(), 0)
+}
+
+// trackBackoff has the report published again when a backoff begins or ends.
+func (p *Placement) trackBackoff(g *clusterGroup) {
+	if is := p.backoffLeft(g) > 0; is != g.inBackoff {
+		g.inBackoff = is
+		p.Changed()
+	}
+}
+
+// tableAllows reports whether this node's table lets it run a cluster group.
+func (p *Placement) tableAllows(name string) bool {
+	return p.index.cluster[name] && len(p.Lines(name)) > 0 && p.table.Policy(name).Allows(p.Node)
+}
+
+// reportRefusals completes this node's report.
+func (p *Placement) reportRefusals(report *member.Report) {
+	if slices.ContainsFunc(p.view.Present, p.hasOtherTable) {
+		report.Allowed = slices.DeleteFunc(append([]string{}, p.names()...), func(name string) bool { return !p.tableAllows(name) })
+	}
+	if o := p.nodeRefusal(); o.What != "" {
+		report.Refusals = map[string]member.Obstacle{"": o}
+		return
+	}
+	report.Refusals = make(map[string]member.Obstacle)
+	for name := range p.groups {
+		if o := p.refusal(name); o.What != "" {
+			report.Refusals[name] = o
+		}
+	}
+}
+
+// refusalOn returns why a node would not start a working group, or a working one that moves with it.
+func (p *Placement) refusalOn(node, name string) member.Obstacle {
+	for _, other := range p.colocationSet(name) {
+		if !p.works(other) {
+			continue
+		}
+		var o member.Obstacle
+		switch report := p.view.Reports[node]; {
+		case !p.table.Policy(other).Allows(node):
+			o.What, o.Fix = "the setting \"only\" of group "+other+" does not name "+node, "add it in "+p.Table+", and type clbuild"
+		case node == p.Node:
+			o = cmp.Or(p.nodeRefusal(), p.refusal(other))
+		case report == nil:
+		case report.Allowed != nil && !slices.Contains(report.Allowed, other):
+			o.What, o.Fix = "the table on "+node+" does not let it run group "+other, "on the node with the right table, type clbuild"
+		default:
+			o = cmp.Or(report.Refusals[""], report.Refusals[other])
+			if old := report.Obstacles[other]; old.Code == codeUnable || old.Code == codeStopping {
+				o = cmp.Or(o, old)
+			}
+		}
+		if o.What != "" {
+			return o
+		}
+	}
+	return member.Obstacle{}
+}
+
+// refusesFailback reports whether this node could not start all that a failback of a group would stop.
+func (p *Placement) refusesFailback(name string) bool {
+	if !p.works(name) {
+		return false
+	}
+	// A group that only the owner's table has may run with this one.
+	report := p.view.Reports[p.view.Groups[name].Holder]
+	lacksGroup := report != nil && slices.ContainsFunc(report.Allowed, func(other string) bool { return p.groups[other] == nil })
+	return lacksGroup || p.refusalOn(p.Node, name).What != "" || p.conflictOn(p.Node, name) != ""
+}
+
+// withFix returns an obstacle as a message, or "" if there is none.
+func withFix(o member.Obstacle) string {
+	if o.What == "" {
+		return ""
+	}
+	return o.What + "; fix: " + o.Fix
+}
