@@ -11,7 +11,7 @@
 //   - [Worker]: one answer for each of many requests.
 //   - [Conn]: messages in both directions, with open files.
 //
-// Each job is registered next to its code. Search for reexec.Register to find them all.
+// Each job is registered next to its code. "Processes" in docs/architecture.md lists them all.
 package reexec
 
 import (
