@@ -81,8 +81,9 @@ func newOffline(env *front.Env) *cobra.Command {
 		Use:   "offline [CLUSTER]",
 		Short: "Stop the cluster on this node",
 		Long: `offline removes the cluster from the kernel. While the cluster is in use (a mounted
-volume, an open lock domain, a running heartbeat region) offline refuses, lists the
-users, and says how to end each. It leaves lock domains that no program has open.
+volume, an open lock domain, a running local heartbeat) offline refuses, lists the
+users, and says how to end each. It stops a global heartbeat, and leaves lock domains
+that no program has open.
 
 With --force it stops these users. It prints each step before it takes it:
 
