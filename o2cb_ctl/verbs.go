@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/o2cb-go/o2cb/internal/logtext"
 	"github.com/o2cb-go/o2cb/internal/serviceverb"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
@@ -145,7 +146,7 @@ func unknownVerb(root *cobra.Command, word string, args []string) error {
 	}
 	words = withoutFlags(root, words)
 	if advice := adviceFor(words); advice != "" {
-		return fmt.Errorf("unknown command %q; %s", word, advice)
+		return fmt.Errorf(logtext.UnknownVerb+" %q; %s", word, advice)
 	}
 	var known []string
 	for _, verb := range root.Commands() {
@@ -154,9 +155,9 @@ func unknownVerb(root *cobra.Command, word string, args []string) error {
 		}
 	}
 	if says := cli.Meant(root.Name(), words, known); cli.CanSuggest(words, known) {
-		return fmt.Errorf("unknown command %q; %s", word, says)
+		return fmt.Errorf(logtext.UnknownVerb+" %q; %s", word, says)
 	}
-	return fmt.Errorf("unknown command %q; see %s --help", word, root.Name())
+	return fmt.Errorf(logtext.UnknownVerb+" %q; see %s --help", word, root.Name())
 }
 
 // withoutFlags drops the flags after the first word, and the values of those that all verbs have.

@@ -100,6 +100,9 @@ const (
 	Effect    Sentence = "group %s %s"           // group, what a new table does to it
 )
 
+// UnknownVerb begins the error of o2cb_ctl for a verb that it lacks. Another node concludes that the version is too old.
+const UnknownVerb = "unknown command"
+
 // Duplicate is a finding in cluster.conf: what, line. The C tools' commands leave the line out, since they write no such file.
 const Duplicate Sentence = "%s (first on line %s)"
 

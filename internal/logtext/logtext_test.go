@@ -13,6 +13,7 @@ func TestReleasedSentences(t *testing.T) {
 
 		"it waits for group db, which is STUCK": BlockedBy.With("db, which is STUCK"),
 		"group web is restarted":                Effect.With("web", "is restarted"),
+		"unknown command":                       UnknownVerb,
 
 		"another node has fenced it on sdb, but not all its disks are protected":    PartlyFenced.With("sdb"),
 		"alpha declared it dead after its watchdog had expired":                     HowFenced()["watchdog"].With("alpha"),

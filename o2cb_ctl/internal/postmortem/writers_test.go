@@ -145,6 +145,16 @@ func TestOutputIsOmitted(t *testing.T) {
 	})
 }
 
+// TestReleaseOmitsOutputOfHook: the same holds for the hook, which TestDaemonLeaksNoOutput runs.
+func TestReleaseOmitsOutputOfHook(t *testing.T) {
+	for _, format := range logFormats(t, "init/clinit/hook.go", "start", "Warnf") {
+		message := fmt.Sprintf(format, "web", group.Done, "exit status 4: SECRET")
+		if strings.Contains(releasedOutput.ReplaceAllString(message, "$1"), "SECRET") {
+			t.Errorf("a node of version 0.4.0 keeps the output in %q", message)
+		}
+	}
+}
+
 // TestOwnReasonsStay: if a line has printed nothing, report and history omit nothing.
 func TestOwnReasonsStay(t *testing.T) {
 	eachLine(t, func(lines []cltab.Line, l cltab.Line) {
@@ -227,11 +237,12 @@ func TestRoutineIsHidden(t *testing.T) {
 // TestCrashLoopIsFolded: history shows the crashes of a line or a unit once, although the group works between them.
 func TestCrashLoopIsFolded(t *testing.T) {
 	expectFolded := func(format string, values func(run uint64) []any) {
-		var log []testLine
+		var events []Happening // read one by one, because Timeline already merges the repeats in a quiet log
 		for run := range uint64(3) {
-			log = append(log, byClinit(float64(10*run), format, values(run)...), byClinit(float64(10*run+1), "group web: run DONE"))
+			events = slices.Concat(events, condensed(byClinit(float64(10*run), format, values(run)...)),
+				condensed(byClinit(float64(10*run+1), "group web: run DONE")))
 		}
-		if got := condensed(log...); len(got) != 2 || got[0].Times != 3 {
+		if got := Condense(events); len(got) != 2 || got[0].Times != 3 {
 			t.Errorf("history does not fold %q: %v", format, got)
 		}
 	}

@@ -3,6 +3,7 @@
 package decide
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -92,5 +93,15 @@ func TestFalseAlarmReadsTheGroup(t *testing.T) {
 		if falseAlarm(&f) != want {
 			t.Errorf("%q is a false alarm: %t, want %t", g.Ill(), !want, want)
 		}
+	}
+}
+
+// TestCauseNamesTheLine: package placement clears a failure after a late mount if its cause has the tag of that test.
+func TestCauseNamesTheLine(t *testing.T) {
+	line := cltab.Line{Tag: cltab.VolumesTag, Levels: "test,", Mode: cltab.Test}
+	g := group.Group{Level: group.TestLevel, Runs: []*group.Run{{Line: line, Phase: group.Finished, Status: 1}}}
+	m, _ := checkFailure(&Facts{Local: group.View{Broken: g.Broken()}}, Memory{})
+	if !strings.Contains(m.Cause, cltab.VolumesTag) {
+		t.Errorf("the cause is %q", m.Cause)
 	}
 }

@@ -18,6 +18,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/o2cb-go/o2cb/internal/logtext"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
@@ -168,7 +169,7 @@ func (q *Inquiry) ask(ctx context.Context, std cli.Streams, name string, answer 
 	if err == nil {
 		err = json.Unmarshal(out, answer)
 	}
-	if failed, is := errors.AsType[*ssh.CommandError](err); is && strings.Contains(failed.Message, "unknown command") {
+	if failed, is := errors.AsType[*ssh.CommandError](err); is && strings.Contains(failed.Message, logtext.UnknownVerb) {
 		return fmt.Errorf("%s: its version of o2cb_ctl is too old", name)
 	}
 	if err != nil {
