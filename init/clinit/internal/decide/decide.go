@@ -294,7 +294,7 @@ func withoutLease(f *Facts, m Memory) (Memory, Decision) {
 	}
 	// A lease whose holder cannot be read may be free, as after a death. So a node that lacks something still waits.
 	skipsDelay := l.NameClash || (l.HolderUnknown && !f.Outranked)
-	if until := m.FreeSince + acquireDelay(f, &m); f.Now < until && !skipsDelay {
+	if until := max(m.FreeSince, f.ColdUntil) + acquireDelay(f, &m); f.Now < until && !skipsDelay {
 		return m, Decision{State: Waiting, Why: OthersFirst, Until: until}
 	}
 	d.Action = Acquire

@@ -26,7 +26,8 @@ type Facts struct {
 	OtherReady  bool // another node lacks nothing for the group, and has not failed with it lately
 	HolderUnfit bool // another node has the group, but lacks a link, a volume or a local group for it
 
-	RefusesFailback bool // this node would not start the group, or one that moves with it
+	ColdUntil       time.Duration // until when a cold start reserves the group for other nodes; 0: it does not
+	RefusesFailback bool          // this node would not start the group, or one that moves with it
 
 	Conflict     string // a conflicting group that is on this node; "": none
 	Stray        string // a unit or an address of the group that is on this node without it; "": none

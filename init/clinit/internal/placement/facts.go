@@ -89,6 +89,7 @@ func (p *Placement) facts(name string) decide.Facts {
 	f.Fault = p.decisiveFault(here)
 	f.RefusesFailback = policy.Failback && elsewhere && !p.groups[name].Memory.FailbackDone && p.refusesFailback(name)
 	f.Yields = g.Holder == "" && p.yields(name)
+	f.ColdUntil = p.coldStartDelay(name)
 	if local := p.missingLocal(name); local != "" && policy.With == "" && p.betterNode(name) {
 		f.MissingLocal = local
 	}
@@ -203,10 +204,15 @@ func (p *Placement) Lines(name string) []cltab.Line { return p.index.lines[name]
 
 // yields reports whether this node leaves a free group to an equally suitable node that has fewer groups.
 func (p *Placement) yields(name string) bool {
+	return p.groups[name].lastOwner != "" && p.assignee(name) != "" && p.assignee(name) != p.Node
+}
+
+// assignee returns the node that spread has chosen for a group, or "".
+func (p *Placement) assignee(name string) string {
 	if p.assignees == nil {
 		p.assignees = p.spread()
 	}
-	return p.assignees[name] != "" && p.assignees[name] != p.Node
+	return p.assignees[name]
 }
 
 // spread assigns a node to each group that has become free, if this node is among the best for it by all rules. The
@@ -222,7 +228,7 @@ func (p *Placement) spread() map[string]string {
 			load[view.Holder]++
 		case view.Busy && last != p.Node: // this node is about to acquire it
 			load[p.Node]++
-		case name == root && last != "" && view.Target == "":
+		case name == root && (last != "" || p.inColdStart(name)) && view.Target == "":
 			free = append(free, name)
 		}
 	}

@@ -65,6 +65,7 @@ type Placement struct {
 	shuttingDown  bool              // Shutdown was called
 	kept          map[string]bool   // the groups that keep running despite the shutdown
 	assignees     map[string]string // the cached result of spread; nil at the start of each pass
+	shares        map[string]bool   // the same for ownShare
 	groups        map[string]*clusterGroup
 	view          member.View // the snapshot of the last pass
 	revisions     uint64      // the last revision that any group was given
@@ -72,6 +73,9 @@ type Placement struct {
 	evicting      bool        // a stray is to be removed
 	statusPending bool        // a published status will soon change without an event
 	formed        time.Time   // equals view.Joined once this node waits for no other node
+
+	presentCount int           // the number of present nodes in the last pass
+	lastArrival  time.Duration // the uptime at which that number last grew
 
 	checks     Checks
 	machine    watch.State
@@ -97,6 +101,9 @@ type clusterGroup struct {
 	offer          string       // see member.GroupPlan
 	inBackoff      bool         // it has failed here so recently that this node would miss a move
 	announcesStart bool         // it is published as starting, although it still waits
+
+	hadOwner  bool          // this daemon has seen it on some node
+	coldSince time.Duration // the uptime at which its cold start has begun; 0: it had none
 
 	lastOwner   string    // its last owner; stays another node until this one knows why it has acquired the group
 	lastUnowned time.Time // when this node last saw it elsewhere or free

@@ -32,6 +32,7 @@ func (p *Placement) reconcileGroups() {
 	}
 	p.assignees = nil
 	p.formIfReady()
+	p.trackColdStart()
 	p.haltClashes()
 	p.syncFrozen()
 	p.acceptRestarts()

@@ -129,7 +129,7 @@ func guestWorld(t *testing.T, seed uint64, nodes, guests int, settings string) *
 	w.nodes, w.groups, w.after, w.fault = make([]node, nodes), make([]service, guests), nil, 1000*day
 	w.sought = []string{"spins", "flaps", "hangs"}
 	for g := range w.groups {
-		w.groups[g] = service{spec: spec{first: -1, conflict: -1, with: -1}, lease: lease{lockResource: lockResource{master: -1}, node: -1}, target: note{lockResource: lockResource{master: -1}}, moveTarget: -1}
+		w.groups[g] = newService()
 		settings += fmt.Sprintf(":::guest:g%d=/srv/g%[1]d.xml\n", g)
 	}
 	for i := range w.nodes {

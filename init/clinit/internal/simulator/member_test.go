@@ -33,8 +33,8 @@ type reading struct {
 	plan            member.Plan
 	stage           int
 	drained, halted decide.DesiredState
-	groups          [maxGroups]member.Group
-	counts          [maxGroups]int
+	groups          []member.Group
+	counts          []int
 }
 
 // The stages of a poll. One stage for each group follows.
@@ -72,7 +72,7 @@ func (m *simMember) update(g int, change func(*member.Group)) {
 	if change(&is); is == was {
 		return
 	}
-	groups := make(map[string]member.Group, maxGroups) // the placement may still read the old map
+	groups := make(map[string]member.Group, len(m.w.groups)) // the placement may still read the old map
 	maps.Copy(groups, m.view.Groups)
 	groups[groupNames[g]], m.view.Groups = is, groups
 	m.publish()
@@ -229,7 +229,7 @@ func (m *simMember) poll() {
 		return // a poll would find nothing new
 	}
 	if m.reading == nil {
-		m.reading = &reading{plan: m.plan}
+		m.reading = &reading{plan: m.plan, groups: make([]member.Group, len(w.groups)), counts: make([]int, len(w.groups))}
 	}
 	pause := -1 // the stage before which this poll takes a second
 	if w.calm < 2 && w.oneIn(4) {

@@ -26,19 +26,19 @@ type admin struct {
 }
 
 // localGroup runs on every node. The others are groups of the cluster.
-const localGroup = maxGroups - 1
+const localGroup = 3
 
 func newAdmin(t *testing.T, seed uint64, nodes int, settings string) *admin {
 	w := newWorld(seed)
 	w.after, w.witness = nil, false
-	w.nodes, w.groups = make([]node, nodes), make([]service, maxGroups)
+	w.nodes, w.groups = make([]node, nodes), make([]service, localGroup+1)
 	if *story {
 		w.story = func(line string) { fmt.Println(line) }
 	}
 	a := &admin{world: w, t: t, did: make(map[string]int)}
 	for g := range w.groups {
-		w.groups[g] = service{spec: spec{first: -1, conflict: -1, with: -1, local: g == localGroup},
-			lease: lease{lockResource: lockResource{master: -1}, node: -1}, target: note{lockResource: lockResource{master: -1}}, moveTarget: -1}
+		w.groups[g] = newService()
+		w.groups[g].local = g == localGroup
 		a.table += fmt.Sprintf(groupLines+":::boot:%[1]s=run\n", groupNames[g], "server")
 	}
 	a.table = strings.Replace(a.table, ":::cluster:g3\n", ":::local:g3\n:::check:g3=answers\n", 1) + settings
@@ -72,7 +72,7 @@ func (a *admin) expectAll(after string) {
 }
 
 // starts returns where and since when the server of each group runs.
-func (a *admin) starts() (all [maxGroups]string) {
+func (a *admin) starts() (all [localGroup + 1]string) {
 	for g := range a.groups {
 		for i := range a.nodes {
 			if a.nodes[i].alive(g) {
@@ -182,7 +182,7 @@ func (a *admin) patch(at, i int, forgets bool) {
 // freezeAll is clinit freeze --all, or thaw.
 func (a *admin) freezeAll(at int, frozen bool) {
 	for k := range maxGroups + len(a.nodes) {
-		if k != localGroup {
+		if k < localGroup || k >= maxGroups {
 			a.runCommand(at, k, fmt.Sprint("freeze wish ", k, frozen), func(x *decide.DesiredState) { x.Frozen = frozen })
 		}
 	}

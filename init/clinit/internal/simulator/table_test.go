@@ -12,12 +12,19 @@ import (
 )
 
 var (
-	nodeNames  = [maxNodes]string{"node0", "node1", "node2", "node3", "node4"}
-	groupNames = [maxGroups]string{"g0", "g1", "g2", "g3"}
+	nodeNames  = numbered("node", maxNodes)
+	groupNames = numbered("g", maxGroups)
 )
 
-func nodeIndex(name string) int  { return slices.Index(nodeNames[:], name) }
-func groupIndex(name string) int { return slices.Index(groupNames[:], name) }
+func numbered(prefix string, count int) (names []string) {
+	for i := range count {
+		names = append(names, fmt.Sprint(prefix, i))
+	}
+	return names
+}
+
+func nodeIndex(name string) int  { return slices.Index(nodeNames, name) }
+func groupIndex(name string) int { return slices.Index(groupNames, name) }
 
 // groupLines are the lines of each group. Machine.start defines what the commands do.
 const groupLines = `%[1]s:mount:run,more,:wait:mount

@@ -19,10 +19,16 @@ import (
 // The size of the largest world. Each group has a desired state, each node one that says whether it is
 // drained, and the last desired state is whether the cluster is halted.
 const (
-	maxNodes  = 5
-	maxGroups = 4
+	maxNodes  = 16
+	maxGroups = 32
 	numStates = maxGroups + maxNodes + 1
 	haltState = numStates - 1
+)
+
+// The size of the largest random world.
+const (
+	randomNodes  = 5
+	randomGroups = 4
 )
 
 // checked is the bit of the first fault. It needs a table with a check.
@@ -95,6 +101,12 @@ type service struct {
 	movedAt time.Duration           // when it was last told to move
 	served  [maxNodes]time.Duration // when its server last ran on each node
 	absent  [maxNodes]time.Duration // when each node last had nothing of it
+}
+
+// newService returns a group without settings, which no node has had yet.
+func newService() service {
+	unused := lockResource{master: -1}
+	return service{spec: spec{first: -1, conflict: -1, with: -1}, lease: lease{lockResource: unused, node: -1}, target: note{lockResource: unused}, moveTarget: -1}
 }
 
 type delayedCall struct {
@@ -194,8 +206,8 @@ func (w *world) violate(kind, format string, args ...any) {
 // newWorld makes a cluster of two to five nodes and one to four groups.
 func newWorld(seed uint64) *world {
 	w := &world{rng: rand.New(rand.NewPCG(seed, 1)), now: 1000 * time.Second, states: make(map[[2]decide.State]int), counts: make(map[string]int)}
-	w.nodes = make([]node, 2+w.rng.IntN(2)*(1+w.rng.IntN(maxNodes-2)))
-	w.groups = make([]service, 1+w.rng.IntN(maxGroups))
+	w.nodes = make([]node, 2+w.rng.IntN(2)*(1+w.rng.IntN(randomNodes-2)))
+	w.groups = make([]service, 1+w.rng.IntN(randomGroups))
 	w.gap = []time.Duration{time.Minute, 3 * time.Minute, 6 * time.Minute, 15 * time.Minute}[w.rng.IntN(4)]
 	w.witness = w.oneIn(2)
 	w.fault, w.kinds = w.now+100*time.Second, w.rng.Uint32()|w.rng.Uint32() // a seed with fewer kinds goes deeper
