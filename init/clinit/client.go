@@ -430,14 +430,18 @@ func (c *Client) MoveAndWait(ctx context.Context, group, to string) error {
 	if err != nil {
 		return err
 	}
-	from := ""
+	a, err := c.call(ctx, request{Do: "move", Group: group, Node: to})
+	if err != nil {
+		return err
+	}
+	from := a.Node
 	for _, g := range before.Groups {
-		if g.Name == group && g.Node != to {
+		if g.Name == group && from == "" { // an older daemon does not name the owner
 			from = g.Node
 		}
 	}
-	if err := c.MoveTo(ctx, group, to); err != nil {
-		return err
+	if from == to {
+		from = ""
 	}
 	switch node, state, err := c.Moved(ctx, group, from); {
 	case err != nil:

@@ -60,6 +60,7 @@ func (d *daemon) clusterCommand(r request, a answer) answer {
 	}
 	switch r.Do {
 	case "move":
+		a.Node = d.member.ReadHolder(d.ctx, r.Group)
 		if a.Message, err = d.move(r.Group, r.Node); err != nil {
 			return refuse(codeCluster, fmt.Errorf("group %s: %w", r.Group, err))
 		}

@@ -211,6 +211,22 @@ func (m *Member) Move(ctx context.Context, group, to string) (message string, er
 	return "the group leaves its node", nil
 }
 
+// ReadHolder asks the lock manager for the owner of a group, because the view may not have it yet. It returns "" if
+// there is none, or if that is not known.
+func (m *Member) ReadHolder(ctx context.Context, group string) string {
+	s := m.session()
+	if s == nil {
+		return ""
+	}
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	name, err := (&owner.Keeper{Domain: s.domain, Group: group}).Owner(ctx)
+	if err != nil {
+		return ""
+	}
+	return m.names.resolve(name)
+}
+
 // daemonStartTimeout is how long a move waits for a daemon that may have just been started.
 const daemonStartTimeout = 3 * time.Second
 

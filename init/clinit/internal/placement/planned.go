@@ -41,6 +41,9 @@ func (p *Placement) MayMove(name, node string) error {
 	if other := p.Pinned(name); other != "" {
 		return fmt.Errorf("group %s runs with group %s, and is frozen: clinit thaw %[1]s", other, name)
 	}
+	if !p.view.Groups[name].Known { // the daemon has just joined
+		return &UnreadyError{Reasons: []string{ErrNotSynced.Error()}, Unsure: true}
+	}
 	holder, protected := p.view.Groups[name].Holder, p.works(name) && !p.Migrates(name)
 	if !p.ShouldRun(name) || node != "" && node == holder {
 		return nil
