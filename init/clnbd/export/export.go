@@ -13,6 +13,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"strings"
 	"syscall"
 )
@@ -262,7 +263,7 @@ func (n *negotiation) choose(name string) (Export, error) {
 		case kind == repAck && !hasSize:
 			return e, &Refused{"the server gives a disk and does not say its size", ""}
 		case kind == repAck:
-			return e, e.check()
+			return e, e.check(os.Getpagesize())
 		case kind != repInfo || len(data) < 2:
 			return e, &Refused{"invalid NBD reply about a disk", ""}
 		}
@@ -306,17 +307,17 @@ func (n *negotiation) chooseByExportName(name string) (Export, error) {
 			return e, fmt.Errorf("read the server's answer: %w", err)
 		}
 	}
-	return e, e.check()
+	return e, e.check(os.Getpagesize())
 }
 
-// Page is the maximum block size of a kernel device in bytes.
+// Page is the maximum block size of a device in bytes. A kernel with larger pages would take more, but all nodes
+// must accept the same disks.
 const Page = 4096
 
-// minRequestLimit is the lowest limit that can be set for the kernel's requests. clnbd's own requests fit too.
-const minRequestLimit = 16 << 10
-
 // check refuses an export from which the kernel cannot create a device.
-func (e Export) check() error {
+func (e Export) check(pageSize int) error {
+	// The kernel does not limit its requests to less than a page, and clnbd's own have up to 16 KiB.
+	minRequestLimit := uint32(max(pageSize, 16<<10))
 	switch {
 	case e.Size == 0 || e.Size%512 != 0 || e.Size > 1<<62:
 		return &Refused{fmt.Sprintf("the server's disk has %d bytes", e.Size), "give it a multiple of 512"}

@@ -175,7 +175,7 @@ func FuzzNegotiate(f *testing.F) {
 	f.Add(say("NBDMAGICIHAVEOPT", uint16(1), reply(optGo, errUnsup), uint64(1024), uint16(1), make([]byte, 124)), "x")
 	f.Fuzz(func(t *testing.T, said []byte, name string) {
 		e, _, err := negotiate(said, name)
-		if err == nil && e.check() != nil {
+		if err == nil && e.check(os.Getpagesize()) != nil {
 			t.Fatalf("%q gives %+v", said, e)
 		}
 	})
@@ -234,5 +234,15 @@ func TestProbe(t *testing.T) {
 	err := NewDisk(ours, Export{Size: 16384, MinBlock: 1}).Probe()
 	if !errors.As(err, new(*Refused)) || !strings.Contains(err.Error(), "last block") {
 		t.Error(err)
+	}
+}
+
+// TestLimitBelowPage: queue_max_sectors_store in the kernel refuses a limit of less than a page.
+func TestLimitBelowPage(t *testing.T) {
+	e := Export{Size: 1 << 30, MinBlock: 512, MaxBlock: 32 << 10}
+	for pageSize, usable := range map[int]bool{4 << 10: true, 16 << 10: true, 64 << 10: false} {
+		if err := e.check(pageSize); (err == nil) != usable {
+			t.Errorf("requests of 32 KiB with pages of %d bytes: %v", pageSize, err)
+		}
 	}
 }

@@ -214,7 +214,8 @@ func (d *Disk) verify(want []byte, at, length int64) error {
 	}
 	defer f.Close()
 	medium := &Disk{file: f, fd: int(f.Fd()), block: 1}
-	if medium.useDirect(max(d.block, page)) != nil {
+	// A file system's blocks can be as large as a page, and Btrfs serves a smaller read from the cache.
+	if medium.useDirect(max(d.block, int64(os.Getpagesize()))) != nil {
 		d.dropCache() // the best that a file system without direct I/O allows
 	}
 	return medium.inBlocks(at, length, func(_ []byte, _ int64, part []byte, done int64) error {

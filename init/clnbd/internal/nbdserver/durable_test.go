@@ -12,6 +12,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+const page = 4096
+
 func TestEveryChangeReportsItsSync(t *testing.T) {
 	for _, cache := range []bool{false, true} {
 		f := prepare(t, image(t, page), false, cache)

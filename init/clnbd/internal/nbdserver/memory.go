@@ -26,8 +26,6 @@ const (
 	// that do not read their replies cannot stall the heartbeats of the others.
 	connReserve = 2 * chunk
 	overhead    = 16 << 10 // of a request, mostly for the stack of its goroutine
-
-	page = 4096
 )
 
 // buffers keeps free buffers for reuse. They are outside Go's heap, which would grow to a multiple of their size.
