@@ -135,7 +135,7 @@ func (l *outputTail) lastLine() string {
 	<-l.done
 	if raw, err := l.pipe.SyscallConn(); err == nil { // a busy machine may not have run the reader in time
 		_ = raw.Control(func(fd uintptr) {
-			part := make([]byte, 64<<10) // as much as a pipe holds
+			part := make([]byte, 16*os.Getpagesize()) // as much as a pipe holds
 			if n, err := unix.Read(int(fd), part); err == nil {
 				l.add(part[:n])
 			}

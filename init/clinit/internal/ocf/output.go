@@ -21,8 +21,8 @@ import (
 // reasonPrefix begins the line in which an agent says why it has failed.
 const reasonPrefix = "ocf-exit-reason:"
 
-// pipeSize is how much a pipe holds, and the length at which a line is cut.
-const pipeSize = 64 << 10
+// maxLine is the length at which a line is cut.
+const maxLine = 64 << 10
 
 // secretName matches the names of parameters whose values are removed from an agent's output.
 var secretName = lazy.Regexp(`(?i)pass|pwd|secret|token|credential|key$`)
@@ -56,7 +56,7 @@ func newOutput(to io.Writer, env []string) *output {
 func (o *output) Write(text []byte) (int, error) {
 	for part := range bytes.Lines(text) {
 		o.pending = append(o.pending, part...)
-		if part[len(part)-1] == '\n' || len(o.pending) >= pipeSize {
+		if part[len(part)-1] == '\n' || len(o.pending) >= maxLine {
 			o.flush()
 		}
 	}
@@ -102,7 +102,7 @@ func (o *output) run(cmd *exec.Cmd) error {
 	<-copied
 	if raw, err := from.SyscallConn(); err == nil { // the rest is in the pipe
 		_ = raw.Control(func(fd uintptr) {
-			rest := make([]byte, pipeSize)
+			rest := make([]byte, 16*os.Getpagesize()) // as much as a pipe holds
 			if n, err := unix.Read(int(fd), rest); err == nil {
 				_, _ = o.Write(rest[:n])
 			}
