@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/o2cb-go/o2cb/internal/fixture"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 )
 
@@ -22,7 +23,7 @@ func TestForceAsks(t *testing.T) {
 	for _, verb := range []string{"offline", "unload"} {
 		t.Run(verb, func(t *testing.T) {
 			root := onlineMachine(t)
-			keyboard, terminal := openTerminal(t)
+			keyboard, terminal := fixture.Terminal(t)
 			cmd := exec.CommandContext(t.Context(), "o2cb_ctl", "--root", root, verb, "--force")
 			cmd.Stdin, cmd.Stdout, cmd.Stderr = terminal, terminal, terminal
 			cmd.SysProcAttr = &unix.SysProcAttr{Setsid: true, Setctty: true}

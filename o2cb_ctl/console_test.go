@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/o2cb-go/o2cb/internal/fixture"
 )
 
 // TestConsole opens the console on a terminal, and leaves the terminal as it was.
@@ -28,7 +30,7 @@ func TestConsole(t *testing.T) {
 // openConsole waits until the console of a machine shows a text, and closes it.
 func openConsole(t *testing.T, root, text string) {
 	t.Helper()
-	keyboard, terminal := openTerminal(t)
+	keyboard, terminal := fixture.Terminal(t)
 	if err := unix.IoctlSetWinsize(int(terminal.Fd()), unix.TIOCSWINSZ, &unix.Winsize{Row: 24, Col: 80}); err != nil {
 		t.Fatal(err)
 	}
@@ -59,7 +61,7 @@ func openConsole(t *testing.T, root, text string) {
 
 // TestInitAsks types the answers of init. The disk is none, so nothing is changed.
 func TestInitAsks(t *testing.T) {
-	keyboard, terminal := openTerminal(t)
+	keyboard, terminal := fixture.Terminal(t)
 	cmd := exec.CommandContext(t.Context(), "o2cb_ctl", "init")
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = terminal, terminal, terminal
 	cmd.SysProcAttr = &unix.SysProcAttr{Setsid: true, Setctty: true}
