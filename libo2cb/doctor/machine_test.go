@@ -38,3 +38,15 @@ func TestPanicForExamination(t *testing.T) {
 	e.status.Fencing.IfDeclaredDead = "warn"
 	expectWarning(t, e.afterPanic(t.Context()), "")
 }
+
+// TestDebianKernel has the names in Debian's package lists, for each processor that make dist builds for.
+func TestDebianKernel(t *testing.T) {
+	for arch, want := range map[string]string{
+		"amd64": "linux-image-amd64", "arm64": "linux-image-arm64", "s390x": "linux-image-s390x",
+		"ppc64le": "linux-image-powerpc64le", "arm": "linux-image-armmp", "386": "linux-image-686-pae",
+	} {
+		if got := debianKernel(arch); got != want {
+			t.Errorf("%s: %s, want %s", arch, got, want)
+		}
+	}
+}
