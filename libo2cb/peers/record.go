@@ -137,7 +137,7 @@ func Decode(block []byte) (Record, error) {
 	milliseconds := func(i int) time.Duration { return time.Duration(number(i)) * time.Millisecond }
 	r.Node = int(block[atNode])
 	r.Timing = cluster.Timing{IdleTimeout: milliseconds(0), KeepaliveDelay: milliseconds(1), ReconnectDelay: milliseconds(2),
-		DeadThreshold: int(number(3)), FenceMethod: fenceMethods()[fence]}
+		DeadThreshold: int(min(number(3), math.MaxInt)), FenceMethod: fenceMethods()[fence]}
 	r.Layout.Mode = cluster.LocalHeartbeat
 	if mode == codeGlobal {
 		r.Layout.Mode = cluster.GlobalHeartbeat
