@@ -14,7 +14,6 @@ import (
 // TestStockKernel runs the product on the kernel that Debian's users run, with
 // two processors and debugfs, and takes one lock from both nodes.
 func TestStockKernel(t *testing.T) {
-	rig.Soak(t) // CI runs stack.TestStockKernel and locks.TestBasics
 	c := lab.Start(t, lab.QEMU(), lab.Processors(2), lab.Nodes(2), lab.Disk("data", "64M"))
 	o2cbCtl := rig.Tool(t, "o2cb_ctl")
 	rig.OnlineWithDefaults(t, c)
