@@ -41,14 +41,15 @@ apt_cache() {
 	apt-cache $sources -o "Dir::State::Lists=$lists" -o "Dir::Cache=$apt" "$@"
 }
 
-# from_release has the functions below take packages of that release of Debian.
+# from_release RELEASE [ARCHITECTURE] makes the functions below take packages of that release of Debian.
 from_release() {
-	lists=$apt/$1 updated=
+	lists=$apt/$1${2:+-$2} updated=
 	mkdir -p "$lists"
 	echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] ${DEBIAN_MIRROR:-http://deb.debian.org/debian} $1 main" >"$apt/$1.list"
 	sources="-o Dir::Etc::SourceList=$apt/$1.list -o Dir::Etc::SourceParts=/dev/null -o Dir::Cache::pkgcache= -o Dir::Cache::srcpkgcache= -o Dir::State::status=/dev/null"
 	# By default, apt-get update succeeds although the only mirror does not answer.
 	sources="$sources -o APT::Update::Error-Mode=any"
+	[ $# -lt 2 ] || sources="$sources -o APT::Architecture=$2 -o APT::Architectures=$2"
 }
 
 # update fetches the package lists once per run.

@@ -17,7 +17,8 @@ import (
 // buildAgent returns the path of the agent that becomes process 1 of a guest. It
 // is built when its sources have changed, and else taken from the repository's
 // cache: even a build that finds nothing to do costs more than half a boot.
-func buildAgent() (string, error) {
+// arch is a GOARCH, or "" for the host's.
+func buildAgent(arch string) (string, error) {
 	repository, err := repo.Find()
 	if err != nil {
 		return "", err
@@ -30,12 +31,12 @@ func buildAgent() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return buildOnce(filepath.Join(dir, "guest-"+key), func(binary string) error {
+	return buildOnce(filepath.Join(dir, "guest"+arch+"-"+key), func(binary string) error {
 		// With the compiler flags of the Makefile, the standard library is already in the build cache.
 		cmd := exec.Command("go", "build", "-trimpath", "-gcflags=all=-dwarf=false", "-buildvcs=false", "-ldflags=-s -w",
 			"-o", binary, "./harness/lab/guest")
 		cmd.Dir = filepath.Join(repository, "tests")
-		cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOFLAGS=")
+		cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOFLAGS=", "GOARCH="+arch)
 		if out, err := cmd.CombinedOutput(); err != nil {
 			return fmt.Errorf("build the agent in %s: %w\n%s", cmd.Dir, err, out)
 		}

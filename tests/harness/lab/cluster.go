@@ -19,9 +19,9 @@ type Cluster struct {
 	tb        TB
 	config    *config
 	packages  packages
-	machine   machine
-	agent     string // path of the program that is process 1 of a guest
-	dir       string // of this process, for sockets and initramfs; short, for socket names
+	machine   machine // of all nodes except those of ARM64
+	agent     string  // path of the program that is process 1 of a guest, and supervises it on the host
+	dir       string  // of this process, for sockets and initramfs; short, for socket names
 	memoryDir string
 	diskDir   string
 	consoles  string
@@ -64,7 +64,7 @@ func newCluster(tb TB, options []Option) (*Cluster, error) {
 	if c.machine, err = newMachine(c.packages, conf); err != nil {
 		return nil, err
 	}
-	if c.agent, err = buildAgent(); err != nil {
+	if c.agent, err = buildAgent(""); err != nil {
 		return nil, err
 	}
 	if c.diskDir, err = diskDir(conf); err != nil {
@@ -92,9 +92,17 @@ func newCluster(tb TB, options []Option) (*Cluster, error) {
 		if i < len(conf.names) {
 			name = conf.names[i]
 		}
-		c.nodes = append(c.nodes, &Node{
-			cluster: c, index: i, name: name, console: filepath.Join(c.consoles, name+".console"),
-		})
+		n := &Node{cluster: c, index: i, name: name, console: filepath.Join(c.consoles, name+".console"), config: conf, machine: c.machine, agent: c.agent}
+		if system, isARM := conf.armNodes[i]; isARM {
+			n.config = conf.forARM(system)
+			if n.machine, err = newMachine(c.packages, n.config); err != nil {
+				return nil, err
+			}
+			if n.agent, err = buildAgent(n.config.arch); err != nil {
+				return nil, err
+			}
+		}
+		c.nodes = append(c.nodes, n)
 	}
 	return c, nil
 }
@@ -225,11 +233,16 @@ func (c *Cluster) Kernel() string {
 }
 
 // Disk returns the device of the disk that option Disk number i made, in a guest.
-func (c *Cluster) Disk(i int) string {
+func (c *Cluster) Disk(i int) string { return c.diskOn(c.machine, i) }
+
+// Disk is like [Cluster.Disk], and also right for a node of [ARM64].
+func (n *Node) Disk(i int) string { return n.cluster.diskOn(n.machine, i) }
+
+func (c *Cluster) diskOn(m machine, i int) string {
 	if i < 0 || i >= len(c.disks) {
 		c.tb.Fatalf("lab: no disk %d: there are %d", i, len(c.disks))
 	}
-	return c.machine.disk(i)
+	return m.disk(i)
 }
 
 // Interface returns the name of the network interface in a guest.

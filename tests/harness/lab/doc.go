@@ -16,6 +16,8 @@
 // network 10.9.0.0/24, of which this process is the switch: no frame leaves it. No
 // cluster module is loaded and neither configfs nor debugfs is mounted.
 //
+// With ARM64, a node is an emulated machine with that processor, and runs a Debian of its own.
+//
 // Every guest is dead when its test has ended, and when the test's process has
 // ended in whatever way.
 //

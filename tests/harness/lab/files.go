@@ -37,7 +37,7 @@ func (n *Node) push(hostPath, guestPath string) error {
 		return err
 	}
 	c := putCommand(guestPath, info.Mode()&^0o022)
-	if n.cluster.machine.freshFiles() {
+	if n.machine.freshFiles() {
 		// The guest reads it itself, which is faster by far than its serial line.
 		c.input = path
 	} else {

@@ -24,6 +24,9 @@ type Node struct {
 	index   int
 	name    string
 	console string
+	config  *config
+	machine machine
+	agent   string // path of the program that is its process 1
 
 	mu      sync.Mutex
 	guest   *guest // the latest boot, nil before the first
@@ -125,8 +128,8 @@ func (n *Node) boot(init []string) error {
 			return fmt.Errorf("boot %s: it is on", n.name)
 		}
 	}
-	starts := c.machine.starts()
-	limit := c.config.bootLimit / time.Duration(starts)
+	starts := n.machine.starts()
+	limit := n.config.bootLimit / time.Duration(starts)
 	for {
 		err := n.start(init, limit)
 		starts--
@@ -155,7 +158,7 @@ func (n *Node) start(init []string, limit time.Duration) error {
 	if err != nil {
 		return fmt.Errorf("boot %s: %w", n.name, err)
 	}
-	g, network, err := startGuest(c.agent, c.machine, c.packages, h, console)
+	g, network, err := startGuest(c.agent, n.machine, c.packages, h, console)
 	if err != nil {
 		return fmt.Errorf("boot %s: %w", n.name, err)
 	}
@@ -163,7 +166,7 @@ func (n *Node) start(init []string, limit time.Duration) error {
 	c.network.attach(n.index, network)
 	ctx, stop := context.WithTimeoutCause(context.Background(), limit, notUpError{limit})
 	defer stop()
-	if c.machine.starts() > 1 {
+	if n.machine.starts() > 1 {
 		var cancel context.CancelCauseFunc
 		ctx, cancel = context.WithCancelCause(ctx)
 		defer cancel(nil)
@@ -198,27 +201,27 @@ func (n *Node) hardware(init []string) (hardware, error) {
 	if err != nil {
 		return hardware{}, err
 	}
-	b := &wire.Boot{Hostname: n.name, Address: n.Addr(), Repository: repository, Files: files, Init: init, TimerSlack: c.config.timerSlack}
-	b.WholeRoot = c.config.wholeRoot != ""
-	b.Unreadable = unreadable(cmp.Or(c.config.userland, "/"))
+	b := &wire.Boot{Hostname: n.name, Address: n.Addr(), Repository: repository, Files: files, Init: init, TimerSlack: n.config.timerSlack}
+	b.WholeRoot = n.config.wholeRoot != ""
+	b.Unreadable = unreadable(cmp.Or(n.config.userland, "/"))
 	unpacked, err := findPackages()
 	if err != nil {
 		return hardware{}, err
 	}
-	b.Untrusted = untrusted(repository, unpacked, c.config.userland != "")
+	b.Untrusted = untrusted(repository, unpacked, n.config.userland != "")
 	for _, other := range c.nodes {
 		b.Hosts = append(b.Hosts, wire.Host{Name: other.name, Address: other.Addr()})
 	}
-	c.machine.describe(b)
+	n.machine.describe(b)
 	h := hardware{
 		name:         filepath.Base(c.dir) + "-" + n.name,
 		initramfs:    filepath.Join(c.dir, n.name+".cpio"),
 		dir:          c.dir,
 		mac:          fmt.Sprintf("% x", macOf(n.index)),
-		memory:       c.config.memory,
+		memory:       n.config.memory,
 		memoryDir:    c.memoryDir,
-		processors:   c.config.processors,
-		panicTimeout: c.config.panicTimeout,
+		processors:   n.config.processors,
+		panicTimeout: n.config.panicTimeout,
 		disks:        c.disks,
 		clock:        n.clock(),
 		monitor:      n.monitor(),
@@ -228,13 +231,13 @@ func (n *Node) hardware(init []string) (hardware, error) {
 	}
 	if c.roots != nil {
 		h.root = c.roots[n.index]
-		b.Root = c.machine.disk(len(c.disks))
+		b.Root = n.machine.disk(len(c.disks))
 	}
-	if c.config.lastWords {
+	if n.config.lastWords {
 		h.lastWords = filepath.Join(c.diskDir, n.name+".erst")
 	}
 	h.mac = strings.ReplaceAll(h.mac, " ", ":")
-	return h, writeInitramfs(h.initramfs, c.agent, c.machine.modules(), b)
+	return h, writeInitramfs(h.initramfs, n.agent, n.machine.modules(), b)
 }
 
 // running returns the guest, or an error that says why there is none.

@@ -34,6 +34,17 @@ type config struct {
 	kernelDir    string // unpacked packages with the stock kernel; "" for the lab's own
 	panicTimeout int    // kernel.panic
 	timerSlack   time.Duration
+	arch         string            // the GOARCH of the nodes; "" for the host's
+	armNodes     map[int]armSystem // the nodes that differ from the others, by their index
+}
+
+// armSystem is what an arm64 node boots.
+type armSystem struct{ kernelDir, userland string }
+
+// forARM returns the configuration of an arm64 node.
+func (c config) forARM(system armSystem) *config {
+	c.arch, c.qemu, c.kernelDir, c.userland, c.memory = "arm64", true, system.kernelDir, system.userland, max(c.memory, 1<<30)
+	return &c
 }
 
 type diskSpec struct {
@@ -215,6 +226,19 @@ func KernelFrom(dir string) Option {
 	return func(c *config) (err error) {
 		c.kernelDir, err = filepath.Abs(dir)
 		return err
+	}
+}
+
+// ARM64 makes one node an emulated arm64 machine with at least 1G of memory. kernelDir and userland are folders of
+// "tests/packages arm64". Its disks can have other names than those of the other nodes: use [Node.Disk].
+// It cannot run this machine's programs, so RunSelf does not work there.
+func ARM64(node int, kernelDir, userland string) Option {
+	return func(c *config) error {
+		if c.armNodes == nil {
+			c.armNodes = make(map[int]armSystem)
+		}
+		c.armNodes[node] = armSystem{kernelDir, userland}
+		return nil
 	}
 }
 

@@ -28,9 +28,26 @@ const qemuPort = "o2cb.lab"
 // disk, because nobody is to change what is below an overlay.
 const nineOptions = "trans=virtio,version=9p2000.L,msize=512000,cache=loose"
 
+// board is what differs between the processors that QEMU emulates.
+type board struct {
+	emulator string
+	kernels  string   // a pattern for the stock kernel
+	args     []string // for the emulator
+	boot     string   // parameters of the kernel
+}
+
+// boards are by config.arch.
+var boards = map[string]board{
+	// The firmware's table of interrupts is slow to emulate.
+	"": {"qemu-system-x86_64", "boot/vmlinuz-*-amd64", nil, "console=ttyS0 acpi=noirq no_timer_check"},
+	// This processor has pages of 4, 16 and 64 KiB, and no pointer authentication, which is slow to emulate.
+	"arm64": {"qemu-system-aarch64", "boot/vmlinuz-*-arm64*", []string{"-M", "virt", "-cpu", "neoverse-n1"}, "console=ttyAMA0"},
+}
+
 // qemu runs nodes as the stock kernel in QEMU's software emulation.
 type qemu struct {
 	packages  packages
+	board     board
 	emulator  string
 	kernel    string
 	tree      string
@@ -44,7 +61,8 @@ type qemu struct {
 
 // newQEMU finds the emulator, the stock kernel and its modules.
 func newQEMU(p packages, conf *config) (*qemu, error) {
-	emulator, err := p.program("qemu-system-x86_64")
+	board := boards[conf.arch]
+	emulator, err := p.program(board.emulator)
 	if err != nil {
 		return nil, err
 	}
@@ -52,9 +70,9 @@ func newQEMU(p packages, conf *config) (*qemu, error) {
 	if conf.kernelDir != "" {
 		source = packages{dir: conf.kernelDir}
 	}
-	kernels := source.glob("boot/vmlinuz-*-amd64")
+	kernels := source.glob(board.kernels)
 	if len(kernels) == 0 {
-		return nil, fmt.Errorf("no boot/vmlinuz-*-amd64: %s", fix)
+		return nil, fmt.Errorf("no %s: %s", board.kernels, fix)
 	}
 	kernel := kernels[0]
 	release := strings.TrimPrefix(filepath.Base(kernel), "vmlinuz-")
@@ -65,8 +83,10 @@ func newQEMU(p packages, conf *config) (*qemu, error) {
 	if err := indexModules(p, trees[0], release); err != nil {
 		return nil, err
 	}
-	if kernel, err = unpackKernel(p, kernel); err != nil {
-		return nil, err
+	if conf.arch == "" {
+		if kernel, err = unpackKernel(p, kernel); err != nil {
+			return nil, err
+		}
 	}
 	wanted := qemuModules
 	if conf.rootSize > 0 {
@@ -76,7 +96,7 @@ func newQEMU(p packages, conf *config) (*qemu, error) {
 	if err != nil {
 		return nil, err
 	}
-	q := &qemu{packages: p, emulator: emulator, kernel: kernel, tree: trees[0], guestTree: source.guestPath(trees[0]),
+	q := &qemu{packages: p, board: board, emulator: emulator, kernel: kernel, tree: trees[0], guestTree: source.guestPath(trees[0]),
 		cacheMode: "writethrough", load: load, userland: conf.userland}
 	if conf.selinux {
 		q.security = " security=selinux"
@@ -126,10 +146,9 @@ func (q *qemu) program(h hardware) program {
 		"-accel", "tcg,thread=multi",
 		"-m", fmt.Sprintf("%dM", h.memory>>20), "-smp", fmt.Sprint(h.processors),
 		"-kernel", q.kernel, "-initrd", h.initramfs,
-		// What protects nobody here and is slow to emulate: mitigations, the self-tests of
-		// ciphers, and the firmware's word on which device has which interrupt.
+		// Mitigations and the self-tests of ciphers protect nothing here, and are slow to emulate.
 		// With random addresses QEMU would translate the C library again for each program.
-		"-append", fmt.Sprintf("console=ttyS0 quiet panic=%d mitigations=off cryptomgr.notests acpi=noirq no_timer_check norandmaps net.ifnames=0 rdinit=/init%s", h.panicTimeout, q.security),
+		"-append", fmt.Sprintf("%s quiet panic=%d mitigations=off cryptomgr.notests norandmaps net.ifnames=0 rdinit=/init%s", q.board.boot, h.panicTimeout, q.security),
 		"-chardev", "stdio,id=console,signal=off", "-serial", "chardev:console",
 		"-device", "virtio-serial-pci",
 		"-chardev", fmt.Sprintf("socket,id=control,fd=%d", controlFD),
@@ -138,7 +157,7 @@ func (q *qemu) program(h hardware) program {
 		"-device", "virtio-net-pci,netdev=net,romfile=,mac=" + h.mac,
 		"-qmp", "unix:" + escape(h.monitor) + ",server=on,wait=off",
 	}
-	args = append(args, nine("host", "/")...)
+	args = slices.Concat(args, q.board.args, nine("host", "/"))
 	if q.userland != "" {
 		args = append(args, nine("userland", q.userland)...)
 		args = append(args, nine("modules", q.tree)...)

@@ -38,12 +38,13 @@ func unlock(main *os.File, size wire.Size) (child, in *os.File, err error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	var number, copied int
+	var number uint32
+	var copied int
 	ctlErr := raw.Control(func(fd uintptr) {
 		if err = unix.IoctlSetPointerInt(int(fd), unix.TIOCSPTLCK, 0); err != nil {
 			return
 		}
-		if number, err = unix.IoctlGetInt(int(fd), unix.TIOCGPTN); err != nil {
+		if number, err = unix.IoctlGetUint32(int(fd), unix.TIOCGPTN); err != nil {
 			return
 		}
 		copied, err = unix.FcntlInt(fd, unix.F_DUPFD_CLOEXEC, 0)

@@ -8,6 +8,7 @@
 //	unit seeds    make check: the tests that use package seeds, with all seeds
 //	unit tools    make test-all: the tests that need tcsh or systemd-journal-remote
 //	unit race     make test-all: the command's tests under the race detector
+//	unit cross    make test-all: the tests that depend on the byte order or on the size of an int, under qemu-user
 //	unit fuzz     make fuzz: each fuzz test, for -fuzztime
 //
 // With -n it only prints what it would run. The race detector is off if the machine has no C compiler.
@@ -45,11 +46,11 @@ func main() {
 	flag.Parse()
 	syscall.Umask(0o022) // the product does not trust a test's files if their group can write them
 	sets := map[string]func([]find.Package) error{
-		"plain": runPlain, "all": runAll, "seeds": runSeeds, "tools": runTools, "race": runRace, "fuzz": runFuzz,
+		"plain": runPlain, "all": runAll, "seeds": runSeeds, "tools": runTools, "race": runRace, "cross": runProcessors, "fuzz": runFuzz,
 	}
 	run := sets[flag.Arg(0)]
 	if run == nil || flag.NArg() != 1 {
-		fmt.Fprintln(os.Stderr, "usage: unit [-n] [-fuzztime COUNT] plain|all|seeds|tools|race|fuzz")
+		fmt.Fprintln(os.Stderr, "usage: unit [-n] [-fuzztime COUNT] plain|all|seeds|tools|race|cross|fuzz")
 		os.Exit(2)
 	}
 	product, err := find.Packages(repo.Path())
@@ -81,6 +82,9 @@ func (s selection) run(title string) error {
 	flags := []string{"-vet=off", "-timeout=20m", "-run=" + only, fmt.Sprintf("-skip=^uid%d$", os.Geteuid())}
 	if s.fresh {
 		flags = append(flags, "-count=1")
+	}
+	if s.exec != "" {
+		flags = append(flags, `-exec="`+s.exec+`"`)
 	}
 	// Many tests wait most of the time.
 	waiting := []string{fmt.Sprint("-p=", max(4, runtime.GOMAXPROCS(0))), "-parallel=8"}

@@ -23,6 +23,7 @@ type selection struct {
 	tests  []string // all if empty
 	fresh  bool     // ignore cached results
 	env    []string
+	exec   string // a program that runs the test programs, or ""
 	raced  []string
 	others []string
 }
