@@ -122,6 +122,22 @@ func TestDisconnectOnABusyDisk(t *testing.T) {
 	}
 }
 
+// The kernel counts the unread bytes in a C int. A wrong count would make a clean disconnect look like an abort.
+func TestDisconnectIsFoundInTheSocket(t *testing.T) {
+	listener := must(net.Listen("tcp", "127.0.0.1:0"))
+	defer listener.Close()
+	client := must(net.Dial("tcp", listener.Addr().String()))
+	socket := must(listener.Accept())
+	defer socket.Close()
+	must(client.Write(encodeRequest(request{command: cmdDisconnect}, nil)))
+	client.Close()
+	c := &conn{server: new(Server), socket: socket, input: input{source: socket}}
+	until(t, "the server's kernel sees the end", c.hungUp)
+	if found, counted := c.endsWithDisconnect(), c.server.drained.Load(); !found || counted != requestSize {
+		t.Errorf("found the disconnect: %t, in %d bytes; want %d", found, counted, requestSize)
+	}
+}
+
 func TestReadAheadIsLimited(t *testing.T) {
 	f := prepare(t, image(t, page), false, false).listen()
 	f.drained.Store(maxDrained + 1)
