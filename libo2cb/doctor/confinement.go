@@ -19,11 +19,14 @@ func (e *examination) confinement(context.Context) []Result {
 	if fault := lsm.ListenerFault(e.status.SocketLabel); fault == lsm.RefusedListener {
 		results = append(results, Result{"kernel", Warning, "socket-label-refused", "", fault.Problem(), fault.Fix()})
 	}
-	labels := lsm.VolumeLabels(e.root)
-	for _, path := range slices.Sorted(maps.Keys(labels)) {
-		if lsm.IsUnlabeled(labels[path]) && lsm.Enforcing(e.root) {
+	volumes := lsm.Volumes(e.root)
+	for _, path := range slices.Sorted(maps.Keys(volumes)) {
+		if v := volumes[path]; lsm.IsUnlabeled(v.Label) && lsm.Enforcing(e.root) {
 			fix := "type on this node: restorecon " + shellword.Quote(path)
-			if e.status.SocketLabel != "" { // restorecon is confined too
+			if !v.StoresLabels {
+				fix = "this policy stores no labels on OCFS2, so add a mount option with your service's label to /etc/fstab, " +
+					"such as context=system_u:object_r:httpd_sys_content_t:s0; then unmount the volume and mount it again"
+			} else if e.status.SocketLabel != "" { // restorecon is confined too
 				fix = "after the reboot, " + fix
 			}
 			results = append(results, Result{"volumes", Warning, "volume-unlabeled", path,

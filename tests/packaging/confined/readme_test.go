@@ -78,3 +78,23 @@ func TestWebFailover(t *testing.T) {
 		s.wantPage(victim, "10.9.0.80")
 	}
 }
+
+// TestPermissiveFailover types the README's three commands with Debian's policy, which stores no labels on OCFS2.
+// It then cuts the power of the node that has the service.
+func TestPermissiveFailover(t *testing.T) {
+	rig.Soak(t)
+	s := start(t, debianRoot(t), install)
+	s.runOnBoth("[ $(getenforce) = Permissive ]")
+	s.run(s.alpha, "o2cb_ctl init web alpha --yes --disk $DISK --erase $DISK")
+	s.run(s.alpha, "o2cb_ctl node add beta --yes")
+	s.run(s.alpha, "o2cb_ctl init web alpha beta --yes --disk $DISK")
+	s.runOnBoth("ls -Zd /srv/data | grep :unlabeled_t:")
+
+	s.run(s.alpha, "cp -a /var/www/html /srv/data/www; systemctl start nginx")
+	s.run(s.alpha, addSite+"; clinit --wait move site alpha")
+	s.await(s.alpha, healthy)
+	s.wantPage(s.beta, "10.9.0.80")
+	s.run(s.alpha, "echo last words >/srv/data/www/alpha.html; sync")
+	s.alpha.PowerOff()
+	s.await(s.beta, "curl -s -m 5 10.9.0.80/alpha.html | grep 'last words'")
+}

@@ -2,7 +2,10 @@
 
 package confined
 
-import "testing"
+import (
+	"regexp"
+	"testing"
+)
 
 // TestSocketLabel: with Debian's policy, a confined nginx on the lower node serves a page that the other node has written.
 // Without the kernel's label on the cluster's socket, that crashes the node.
@@ -25,8 +28,14 @@ func TestSocketLabel(t *testing.T) {
 
 	s.run(s.alpha, "o2cb_ctl offline; systemctl restart o2cb")
 	s.want(s.alpha, "o2cb_ctl doctor --json | grep socket-label", 1, "")
-	s.run(s.alpha, "setenforce 0; mkfs.ocfs2 -q -x -N 2 $DISK")
-	s.runOnBoth("mount -t ocfs2 -o context=system_u:object_r:httpd_sys_content_t:s0 $DISK /srv/data; mkdir -p /srv/data/www")
+
+	// This policy stores no labels on OCFS2. init sets none, and doctor names the mount option.
+	s.run(s.alpha, "setenforce 0; "+initCluster)
+	advice := s.want(s.alpha, "setenforce 1; o2cb_ctl doctor || :; setenforce 0", 0, "(?s)/srv/data has no SELinux label.*context=")
+	option := regexp.MustCompile(`context=[\w:]+`).FindString(advice)
+	s.runOnBoth(`sed -i '\,/srv/data,s/_netdev/&,` + option + `/' /etc/fstab; systemctl daemon-reload
+		umount /srv/data; mount /srv/data; mkdir -p /srv/data/www`)
 	s.want(s.alpha, "systemctl start nginx; setenforce 1; ps -o label= -C nginx", 0, ":httpd_t:")
+	s.want(s.alpha, "o2cb_ctl doctor --json | grep volume-unlabeled", 1, "")
 	s.wantPage(s.beta, "alpha")
 }
