@@ -3,6 +3,7 @@
 package stall
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -170,20 +171,23 @@ func (r *reader) read(blocks int) (slots []volume.Slot, err error) {
 type child struct {
 	worker  *reexec.Worker
 	started time.Time // the last attempt
+	err     error     // why the last process did not start, or has ended; nil after an answer
 }
 
 // restartPause is the least time between two starts of a child that keeps failing.
 const restartPause = 5 * time.Second
 
 // ask returns the state of the disks. If the child is slow or has ended, each state has only its Disk.
-func (c *child) ask(ctx context.Context, q request) []diskState {
+// A slow child is no error.
+func (c *child) ask(ctx context.Context, q request) ([]diskState, error) {
 	if len(q.Disks) == 0 {
 		c.stop()
-		return nil
+		return nil, nil
 	}
 	if c.worker == nil && time.Since(c.started) >= restartPause {
 		c.started = time.Now()
-		c.worker, _ = reexec.StartWorker(reexec.Command(program)) // after a failure, a later call tries again
+		worker, err := reexec.StartWorker(reexec.Command(program)) // after a failure, a later call tries again
+		c.worker, c.err = worker, cmp.Or(err, c.err)
 	}
 	if c.worker != nil {
 		ctx, cancel := context.WithTimeout(ctx, 2*answerTime)
@@ -191,10 +195,15 @@ func (c *child) ask(ctx context.Context, q request) []diskState {
 		text, _ := json.Marshal(q) // it has only strings and a number
 		line, err := c.worker.Ask(ctx, text)
 		var states []diskState
-		if err == nil && json.Unmarshal(line.Text, &states) == nil {
-			return states
+		if err == nil {
+			err = json.Unmarshal(line.Text, &states)
 		}
-		if slow := err != nil && err == ctx.Err(); !slow {
+		if err == nil {
+			c.err = nil
+			return states, nil
+		}
+		if slow := err == ctx.Err(); !slow {
+			c.err = err
 			c.stop()
 		}
 	}
@@ -202,7 +211,7 @@ func (c *child) ask(ctx context.Context, q request) []diskState {
 	for _, d := range q.Disks {
 		states = append(states, diskState{Disk: d})
 	}
-	return states
+	return states, c.err
 }
 
 // stop ends the process. It does not wait, because the process may hang in the kernel.

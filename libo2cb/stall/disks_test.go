@@ -70,8 +70,12 @@ func TestChild(t *testing.T) {
 	q := request{Disks: []disk{{Device: "no-such-device", Folder: t.TempDir()}}}
 	var c child
 	defer c.stop()
+	hasFailed := func() bool {
+		states, err := c.ask(t.Context(), q)
+		return err == nil && states[0].Failed
+	}
 	for range 2 {
-		for deadline := time.Now().Add(time.Minute); !c.ask(t.Context(), q)[0].Failed; c.started = (time.Time{}) {
+		for deadline := time.Now().Add(time.Minute); !hasFailed(); c.started = (time.Time{}) {
 			if time.Now().After(deadline) {
 				t.Fatal("the child does not answer")
 			}
@@ -80,7 +84,14 @@ func TestChild(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if states := c.ask(t.Context(), request{}); states != nil || c.worker != nil {
+	c.started = time.Now().Add(time.Hour) // no restart
+	for deadline := time.Now().Add(time.Minute); c.worker != nil && time.Now().Before(deadline); {
+		hasFailed()
+	}
+	if _, err := c.ask(t.Context(), q); err == nil {
+		t.Error("a child that has ended is no error")
+	}
+	if states, err := c.ask(t.Context(), request{}); states != nil || err != nil || c.worker != nil {
 		t.Errorf("without disks: %v, %v", states, c.worker)
 	}
 }

@@ -28,6 +28,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/o2cb-go/o2cb/internal/errorlog"
 	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/internal/procfs"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
@@ -49,12 +50,36 @@ const (
 // at most the sum of the idle timeout, three dead times and 15 s, which is 225 s by default. A disk
 // with a local heartbeat counts for as long as it is unavailable, because the kernel resets a node
 // that is the only one to lose it. The cluster need not be online when Watch starts.
+//
+// A failure to read the cluster's state is not a stall, and Watch keeps trying.
 func Watch(ctx context.Context, tell func(reason string)) {
-	var current atomic.Pointer[layout]
-	current.Store(&layout{})
-	go followLayout(ctx, &current)
 	var disks child
 	defer disks.stop()
+	w := watcher{readLayout: readLayout, readDisks: disks.ask, readLinks: Silences}
+	w.run(ctx, tell)
+}
+
+// watcher takes the samples. Tests replace its functions.
+type watcher struct {
+	readLayout func(root string) (layout, error)
+	readDisks  func(context.Context, request) ([]diskState, error)
+	readLinks  func(*cluster.Cluster) (map[int]time.Duration, error)
+
+	failures errorlog.Filter
+}
+
+// report logs a lasting error once. An error must never reach tell: that would switch the caller's checks off.
+func (w *watcher) report(ctx context.Context, subject string, err error) {
+	if ctx.Err() == nil {
+		w.failures.Report(errorlog.LogOf(ctx), "a stall of the cluster may go unnoticed: cannot read "+subject, err)
+	}
+}
+
+func (w *watcher) run(ctx context.Context, tell func(reason string)) {
+	w.failures.Tolerate = 5 // a read can fail while the cluster changes
+	var current atomic.Pointer[layout]
+	current.Store(&layout{})
+	go w.followLayout(ctx, &current)
 	var r rule
 	told := ""
 	ticker := time.NewTicker(samplePause)
@@ -66,9 +91,12 @@ func Watch(ctx context.Context, tell func(reason string)) {
 		case <-ticker.C:
 		}
 		l := current.Load()
-		s := sample{cluster: l.cluster, disks: disks.ask(ctx, l.request)}
+		disks, err := w.readDisks(ctx, l.request)
+		w.report(ctx, "the disks", err)
+		s := sample{cluster: l.cluster, disks: disks}
 		if len(s.disks) > 0 { // the kernel has no connections without a heartbeat
-			s.links, _ = Silences(l.cluster) // the disks still show most stalls
+			s.links, err = w.readLinks(l.cluster)
+			w.report(ctx, "the state of the connections", err) // the disks still show most stalls
 			s.recovering = r.stalled() && recovering("/")
 		}
 		s.at = time.Now()
@@ -80,9 +108,10 @@ func Watch(ctx context.Context, tell func(reason string)) {
 }
 
 // followLayout keeps current up to date. It has its own goroutine because configfs can block.
-func followLayout(ctx context.Context, current *atomic.Pointer[layout]) {
+func (w *watcher) followLayout(ctx context.Context, current *atomic.Pointer[layout]) {
 	for pause := time.Duration(0); patience.Sleep(ctx, pause) == nil; pause = layoutPause {
-		if l, err := readLayout("/"); err == nil { // an error means that the cluster has just changed
+		l, err := w.readLayout("/")
+		if w.report(ctx, "the kernel's configuration", err); err == nil {
 			current.Store(&l)
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/o2cb-go/o2cb/init/hanfs"
+	"github.com/o2cb-go/o2cb/internal/errorlog"
 	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/libo2cb/stall"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
@@ -149,7 +150,8 @@ Exit status:
 				}
 				cancel()
 			}()
-			stall.Watch(ctx, func(reason string) {
+			logf := func(format string, args ...any) { fmt.Fprintf(cmd.ErrOrStderr(), format+"\n", args...) }
+			stall.Watch(errorlog.WithLog(ctx, logf), func(reason string) {
 				if _, err = fmt.Fprintln(cmd.OutOrStdout(), reason); err != nil {
 					cancel()
 				}
