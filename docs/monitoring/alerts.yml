@@ -251,6 +251,16 @@ groups:
           summary: 'No node could take the group {{ $labels.group }} over'
           fix: 'Run o2cb_ctl status on a node of the cluster'
 
+      # A fixed number of days would always fire for a short-lived certificate.
+      - alert: O2CBCertificateExpiry
+        expr: o2cb_clnbd_certificate_expiry_timestamp_seconds and o2cb_clnbd_certificate_warning == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'A certificate of the clnbd {{ $labels.kind }} {{ $labels.id }} on {{ $labels.instance }} expires soon or is not valid. Its expiry: {{ $value | humanizeTimestamp }}'
+          fix: 'Run clnbd status there. Replace the certificate that it names, and run clnbd start'
+
       - alert: O2CBTimeoutsDiffer
         expr: max by (job) (o2cb_dead_time_seconds) != min by (job) (o2cb_dead_time_seconds)
         for: 5m

@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"net"
 	"syscall"
+	"time"
 
 	"github.com/o2cb-go/o2cb/init/clnbd/config"
 	"github.com/o2cb-go/o2cb/init/clnbd/identity"
@@ -155,6 +156,8 @@ type Disk struct {
 	// The parts of Warning that announce an outage. An older supervisor reports neither.
 	KeyExpiry     string `json:"key_expiry,omitempty"`     // a certificate is not valid now, or expires soon
 	ReconnectRisk string `json:"reconnect_risk,omitempty"` // other reasons why the next reconnect may fail
+
+	KeyValidUntil time.Time `json:"key_valid_until,omitzero"` // when the first certificate of the key file expires
 }
 
 // Server is the state of a disk that this machine exports.
@@ -175,6 +178,8 @@ type Server struct {
 
 	Untrusted string `json:"untrusted,omitempty"` // its files that users other than root can change, with the fixes
 	Public    bool   `json:"public,omitempty"`    // other users can read and lock its image
+
+	KeyValidUntil time.Time `json:"key_valid_until,omitzero"` // when the first certificate of the key file expires
 }
 
 // Unwell reports whether the server needs an administrator.

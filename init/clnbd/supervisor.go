@@ -292,13 +292,13 @@ func publicDisk(d client.Report) Disk {
 	return Disk{ID: d.ID, Device: d.Device, State: State(d.State), Why: d.Why, Route: d.Route, Size: d.Size,
 		Identity: d.Identity, ReadOnly: d.ReadOnly, Stall: d.Stall, Reattached: d.Reattached, Resent: d.Resent,
 		Warning: d.Warning, Cipher: d.Cipher, Outdated: d.Outdated, FenceIn: d.FenceIn,
-		KeyExpiry: d.KeyExpiry, ReconnectRisk: d.ReconnectRisk}
+		KeyExpiry: d.KeyExpiry, KeyValidUntil: d.KeyValidUntil, ReconnectRisk: d.ReconnectRisk}
 }
 
 func publicServer(s serve.Report) Server {
 	return Server{ID: s.ID, Port: s.Port, Resource: s.Resource, State: State(s.State), Why: s.Why, PID: s.PID,
 		Group: s.Group, Warning: s.Warning, Outdated: s.Outdated, Exposed: s.Exposed, DiskError: s.DiskError,
-		Untrusted: s.Untrusted, Public: s.Public, KeyExpiry: s.KeyExpiry}
+		Untrusted: s.Untrusted, Public: s.Public, KeyExpiry: s.KeyExpiry, KeyValidUntil: s.KeyValidUntil}
 }
 
 // Serve runs the server with the given ID until ctx ends. The server must belong to a group, and a

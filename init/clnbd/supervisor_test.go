@@ -481,3 +481,36 @@ func TestChangedOther(t *testing.T) {
 	}
 	b.until(Attached, "")
 }
+
+// TestStartAfterRepair: start reports a new attempt, not the failure from before a repair.
+func TestStartAfterRepair(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "clnbd.key")
+	b := newBench(t, "-r --tls "+file)
+	start := func(state State, why string) {
+		t.Helper()
+		r, err := b.client.Start(t.Context(), Disks, "data")
+		if err != nil || len(r.Disks) != 1 || r.Disks[0].State != state || !strings.Contains(r.Disks[0].Why, why) {
+			t.Fatalf("%+v, %v; want %s and %q", r.Disks, err, state, why)
+		}
+	}
+	b.until(Attaching, file)
+	b.end()
+	b.config.timing.Retry, b.config.timing.SlowRetry = time.Hour, time.Hour // only a start causes an attempt
+	b.run()
+	b.until(Attaching, file)
+	if err := key.Make(file); err != nil {
+		t.Fatal(err)
+	}
+	start(Refused, "the server does not offer TLS")
+
+	// The same holds for a disk that waits for a new connection.
+	b = newBench(t, "-r")
+	b.until(Attached, "")
+	b.end()
+	b.config.timing.SlowRetry = time.Hour
+	b.run()
+	b.server.restartWith(func() { b.server.disk = make([]byte, 2<<20) })
+	b.until(Refused, "2097152 bytes")
+	b.server.restartWith(func() { b.server.disk = make([]byte, 1<<20) })
+	start(Attached, "")
+}

@@ -37,10 +37,11 @@ type cluster struct {
 	alpha, beta    *libo2cb.Status
 	group, verdict string
 	standbys       int
+	expiring       int // 1 if clnbd warns of its certificate
 }
 
 func fine() cluster {
-	return cluster{known(healthy("alpha", "beta")), known(healthy("beta", "alpha")), "0", "healthy", 1}
+	return cluster{known(healthy("alpha", "beta")), known(healthy("beta", "alpha")), "0", "healthy", 1, 0}
 }
 
 func (c cluster) reports() map[string]string {
@@ -80,6 +81,7 @@ var faults = map[string]struct {
 	"the verdict down":      {func(c *cluster) { c.verdict = "down" }, 2 * time.Minute, []string{"O2CBStatusCritical"}},
 	"the verdict in danger": {func(c *cluster) { c.verdict = "in danger" }, 2 * time.Minute, []string{"O2CBStatusCritical"}},
 	"the verdict degraded":  {func(c *cluster) { c.verdict = "degraded" }, 15 * time.Minute, []string{"O2CBStatusDegraded"}},
+	"an old certificate":    {func(c *cluster) { c.expiring = 1 }, 5 * time.Minute, []string{"O2CBCertificateExpiry"}},
 	"no standby":            {func(c *cluster) { c.standbys = 0 }, 5 * time.Minute, []string{"O2CBNoStandby"}},
 
 	"a small disk":       {func(c *cluster) { c.beta.Volumes[0].Bytes, c.beta.Volumes[0].DiskBytes = 2, 1 }, 0, []string{"O2CBDiskTooSmall"}},

@@ -88,6 +88,8 @@ func (c cluster) report(s libo2cb.Status) string {
 		fmt.Fprintf(&out, "o2cb_verdict{verdict=%q} %d\n", word, map[bool]int{true: 1}[word == c.verdict])
 	}
 	fmt.Fprintf(&out, "o2cb_groups_health %s\no2cb_group_health{group=\"shop\",node=\"alpha\"} %[1]s\no2cb_group_standbys{group=\"shop\"} %d\n", c.group, c.standbys)
+	const disk = `{kind="disk",id="data"}`
+	fmt.Fprintf(&out, "o2cb_clnbd_certificate_expiry_timestamp_seconds%s 86400\no2cb_clnbd_certificate_warning%[1]s %d\n", disk, c.expiring)
 	return out.String()
 }
 

@@ -42,6 +42,7 @@ type disk struct {
 
 	connectionFailed chan struct{} // wakes run
 	contentChanged   chan struct{} // wakes monitor
+	retryRequested   chan struct{} // ends run's pause after a failed attempt
 	tried            chan struct{} // closed when the first attempt to attach has a result
 	triedOnce        sync.Once
 
@@ -67,6 +68,10 @@ type disk struct {
 	socket *tcp.Socket // the kernel's connection; nil if an earlier supervisor has opened it
 	probe  *probe      // nil until monitor has opened another one
 
+	failed bool // the last attempt to connect has failed
+	// The channels of retry. The first wait for an attempt to begin, and the others for its result.
+	nextWaiters, waiters []chan struct{}
+
 	serverFlags      export.Flags // the server's current offer; the kernel keeps rec.Export.Flags
 	reconnectWarning string       // why the next reconnect may fail
 	warningPersists  bool         // the last two checks have both set reconnectWarning
@@ -82,7 +87,7 @@ func newDisk(c supervision.Config, k Kernel, r record) *disk {
 	}
 	return &disk{config: c, kernel: k, index: r.Line.Device, log: c.Log.WithField("disk", r.Line.ID),
 		connectionFailed: make(chan struct{}, 1), contentChanged: make(chan struct{}, 1), tried: make(chan struct{}),
-		rec: r, state: state, since: time.Now()}
+		retryRequested: make(chan struct{}, 1), rec: r, state: state, since: time.Now()}
 }
 
 // start starts the disk's goroutines. They run until stop is called or ctx ends.
@@ -108,7 +113,44 @@ func (d *disk) stop() {
 	<-d.done
 }
 
-func (d *disk) markTried() { d.triedOnce.Do(func() { close(d.tried) }) }
+// retry returns a channel that is closed when the disk's state is a current result. After a failure that takes
+// a new attempt, because the caller may have just repaired the cause.
+func (d *disk) retry() <-chan struct{} {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if !d.failed {
+		return d.tried
+	}
+	result := make(chan struct{})
+	d.nextWaiters = append(d.nextWaiters, result)
+	wake(d.retryRequested)
+	return result
+}
+
+// beginAttempt records that an attempt to connect begins. It serves all calls of retry so far.
+func (d *disk) beginAttempt() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.waiters, d.nextWaiters = append(d.waiters, d.nextWaiters...), nil
+	select {
+	case <-d.retryRequested:
+	default:
+	}
+}
+
+// markTried records that an attempt has a result. A success also serves the calls of retry during the attempt.
+func (d *disk) markTried() {
+	d.triedOnce.Do(func() { close(d.tried) })
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if !d.failed {
+		d.waiters, d.nextWaiters = append(d.waiters, d.nextWaiters...), nil
+	}
+	for _, result := range d.waiters {
+		close(result)
+	}
+	d.waiters = nil
+}
 
 // wake sends a signal on a channel with a buffer of one, unless a signal is pending.
 func wake(c chan<- struct{}) {
@@ -178,7 +220,7 @@ func (d *disk) setConnected(r record, c *candidate, p *probe) time.Duration {
 	stall := time.Since(d.since)
 	d.replaceProbe(p)
 	d.rec, d.socket, d.serverFlags = r, c.socket, c.export.Flags
-	d.state, d.why, d.since = attached, "", time.Now()
+	d.state, d.why, d.since, d.failed = attached, "", time.Now(), false
 	wake(d.contentChanged) // a program may format the disk before its device is watched
 	return stall
 }
@@ -206,7 +248,7 @@ func (d *disk) setFailed(err error) time.Duration {
 	if d.why != err.Error() {
 		d.log.Warn(err)
 	}
-	d.why = err.Error()
+	d.why, d.failed = err.Error(), true
 	switch {
 	case errors.As(err, new(*wrongDiskError)), !d.rec.attached() && errors.As(err, new(*export.Refused)):
 		d.state = refused
@@ -385,6 +427,7 @@ type Report struct {
 	ID, Device, State, Why, Route string
 	Warning, Cipher, Outdated     string
 	KeyExpiry, ReconnectRisk      string
+	KeyValidUntil                 time.Time
 	Size                          uint64
 	Identity                      identity.Identity
 	ReadOnly                      bool
@@ -427,7 +470,8 @@ func (d *disk) report() Report {
 // addWarnings adds the risks of an attached disk, one on each line. The caller holds mu.
 func (d *disk) addWarnings(report *Report) {
 	r := &d.rec
-	report.KeyExpiry = keyfile.ExpiryWarning(r.Line.TLS, r.KeyCopy)
+	expiry := keyfile.ReadExpiry(r.Line.TLS, r.KeyCopy)
+	report.KeyExpiry, report.KeyValidUntil = expiry.Warning, expiry.Time
 	report.ReconnectRisk = supervision.JoinLines(d.routeWarning, r.pinWarning())
 	report.Warning = supervision.JoinLines(r.flushWarning(d.serverFlags), d.reconnectWarning, report.ReconnectRisk,
 		report.KeyExpiry, r.cipherWarning())

@@ -215,7 +215,7 @@ func (m *Manager) Close() {
 	}
 }
 
-// Attempts are the first attempts to attach some disks.
+// Attempts are the attempts to connect some disks that a Start waits for.
 type Attempts []attempt
 
 // attempt has the channels of a disk as they were under the manager's lock. Another request may
@@ -258,7 +258,7 @@ func (m *Manager) Start(file *config.File, selected supervision.Selection) (atte
 			m.add(line)
 		}
 		d := m.disks[line.ID]
-		attempts = append(attempts, attempt{d.tried, d.done})
+		attempts = append(attempts, attempt{d.retry(), d.done})
 	}
 	return attempts, found, err
 }

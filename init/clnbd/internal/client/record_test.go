@@ -81,6 +81,9 @@ func TestRenewedKey(t *testing.T) {
 	if w := report.KeyExpiry; !strings.HasPrefix(w, file+": its certificate expires on ") {
 		t.Errorf("%q", w)
 	}
+	if days := time.Until(report.KeyValidUntil).Hours() / 24; days < 9 || days > 11 {
+		t.Errorf("valid until %v", report.KeyValidUntil)
+	}
 	if err := r.write(dir); err != nil {
 		t.Fatal(err)
 	}

@@ -33,27 +33,35 @@ func Copy(from, to string) error {
 	return nil
 }
 
-// ExpiryWarning warns of a key file whose certificates expire soon. It reads the copy that is in use, and
-// returns "" if there is none.
-func ExpiryWarning(file, keyCopy string) string {
+// Expiry describes the certificates of a key file. It is zero if there are none.
+type Expiry struct {
+	Time    time.Time // when the first of them expires
+	Warning string    // one is not valid now, or expires soon
+}
+
+// ReadExpiry describes the copy of a key file that is in use.
+func ReadExpiry(file, keyCopy string) (e Expiry) {
 	if _, err := os.Stat(keyCopy); err != nil {
-		return ""
+		return e
 	}
 	k, err := key.Load(keyCopy)
 	if err != nil {
-		return err.Error()
+		return Expiry{Warning: err.Error()}
+	}
+	if k.Shared() == nil {
+		e.Time = k.Expires()
 	}
 	if w := k.Warning(time.Now()); w != "" {
-		return file + ": " + w + "; replace that certificate in the file and type clnbd start"
+		e.Warning = file + ": " + w + "; replace that certificate in the file and type clnbd start"
 	}
-	return ""
+	return e
 }
 
-// OriginalExpiryWarning is ExpiryWarning for a standby, which has no copy yet. It returns "" while the file's disk stalls.
-func OriginalExpiryWarning(guard *patience.Guard, file string) string {
+// ReadOriginalExpiry is ReadExpiry for a standby, which has no copy yet. It returns zero while the file's disk stalls.
+func ReadOriginalExpiry(guard *patience.Guard, file string) Expiry {
 	const limit = 300 * time.Millisecond
-	warning, _ := patience.Try(guard, limit, func() (string, error) { return ExpiryWarning(file, file), nil })
-	return warning
+	e, _ := patience.Try(guard, limit, func() (Expiry, error) { return ReadExpiry(file, file), nil })
+	return e
 }
 
 // Check implements clnbd.CheckKeys.

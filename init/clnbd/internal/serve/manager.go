@@ -146,6 +146,7 @@ type Report struct {
 	ID, Resource, State, Why, Group                  string
 	Warning, Outdated, Exposed, DiskError, Untrusted string
 	KeyExpiry                                        string
+	KeyValidUntil                                    time.Time
 	Port, PID                                        int
 	Public                                           bool
 }

@@ -40,12 +40,12 @@ func TestServerKey(t *testing.T) {
 	keytest.SelfSigned(t, file, time.Now().AddDate(0, 0, 10))
 	h.apply("--allow 127.0.0.2 --tls " + file)
 	v := h.servers["data"]
-	if r := v.report(); r.Outdated != "" || !strings.HasPrefix(r.Warning, file+": its certificate expires on ") || r.KeyExpiry != r.Warning {
+	if r := v.report(); r.Outdated != "" || !strings.HasPrefix(r.Warning, file+": its certificate expires on ") || r.KeyExpiry != r.Warning || r.KeyValidUntil.IsZero() {
 		t.Errorf("%+v", r)
 	}
 	line := v.line
 	line.ID, line.Group = "other", "disk"
-	if r := newServer(v.config, line, nil).report(); r.State != standby || r.KeyExpiry == "" {
+	if r := newServer(v.config, line, nil).report(); r.State != standby || r.KeyExpiry == "" || r.KeyValidUntil.IsZero() {
 		t.Errorf("a standby: %+v", r)
 	}
 	if info, err := os.Stat(v.files.path(".key")); err != nil || info.Mode().Perm() != 0o600 {

@@ -229,7 +229,8 @@ func (s *server) report() Report {
 	if r.PID == 0 {
 		r.State, r.Why, r.Warning = failed, s.failure, s.legacyWarning()
 		if r.Group != "" {
-			r.State, r.KeyExpiry = standby, keyfile.OriginalExpiryWarning(&s.keyGuard, s.line.TLS)
+			expiry := keyfile.ReadOriginalExpiry(&s.keyGuard, s.line.TLS)
+			r.State, r.KeyExpiry, r.KeyValidUntil = standby, expiry.Warning, expiry.Time
 			r.Warning = supervision.JoinLines(r.Warning, r.KeyExpiry)
 		}
 		return r
@@ -253,7 +254,8 @@ func (s *server) report() Report {
 	r.Port, r.Resource = served.Port, served.Resource
 	r.Warning = supervision.JoinLines(s.legacyWarning(), s.programWarning(r.PID))
 	if served.TLS != "" && s.line.TLS != "" {
-		r.KeyExpiry = keyfile.ExpiryWarning(s.line.TLS, s.files.path(".key"))
+		expiry := keyfile.ReadExpiry(s.line.TLS, s.files.path(".key"))
+		r.KeyExpiry, r.KeyValidUntil = expiry.Warning, expiry.Time
 		r.Warning = supervision.JoinLines(r.Warning, r.KeyExpiry)
 	}
 	return r

@@ -14,6 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/o2cb-go/o2cb/init/clnbd"
 	"github.com/o2cb-go/o2cb/libo2cb/metrics"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli/front"
@@ -62,7 +63,7 @@ func writeMetrics(ctx context.Context, env *front.Env, out io.Writer) error {
 	return err
 }
 
-// addVerdict adds the verdict, and the state of clinit's groups.
+// addVerdict adds the verdict, the state of clinit's groups, and the certificates of clnbd.
 func addVerdict(text *metrics.Text, c verdict.Cluster) {
 	add := text.Gauge("o2cb_verdict", "The first line of o2cb_ctl status: 1 for that verdict, 0 for the others.")
 	for _, word := range verdict.Words() {
@@ -79,6 +80,9 @@ func addVerdict(text *metrics.Text, c verdict.Cluster) {
 			add(float64(len(g.Standby)), "group", g.Name)
 		}
 	}
+	if c.Clnbd != nil {
+		addCertificates(text, c.Clnbd)
+	}
 	if c.Clinit == nil {
 		return
 	}
@@ -88,6 +92,33 @@ func addVerdict(text *metrics.Text, c verdict.Cluster) {
 	for _, g := range c.Clinit.Groups {
 		add(float64(g.Health()), "group", g.Name, "node", g.Node)
 	}
+}
+
+// addCertificates adds the disks and servers whose key file has certificates.
+func addCertificates(text *metrics.Text, r *clnbd.Report) {
+	each := func(visit func(validUntil time.Time, warning string, labels ...string)) {
+		for _, d := range r.Disks {
+			if !d.KeyValidUntil.IsZero() {
+				visit(d.KeyValidUntil, d.KeyExpiry, "kind", "disk", "id", d.ID)
+			}
+		}
+		for _, s := range r.Servers {
+			if !s.KeyValidUntil.IsZero() {
+				visit(s.KeyValidUntil, s.KeyExpiry, "kind", "server", "id", s.ID)
+			}
+		}
+	}
+	add := text.Gauge("o2cb_clnbd_certificate_expiry_timestamp_seconds", "When the first certificate in the key file of a disk or server expires.")
+	each(func(validUntil time.Time, _ string, labels ...string) { add(float64(validUntil.Unix()), labels...) })
+	add = text.Gauge("o2cb_clnbd_certificate_warning",
+		"1 if a certificate is not valid now, or expires within 30 days and within a quarter of its lifetime.")
+	each(func(_ time.Time, warning string, labels ...string) {
+		value := 0.0
+		if warning != "" {
+			value = 1
+		}
+		add(value, labels...)
+	})
 }
 
 // serveMetrics answers requests until ctx ends.

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/init/clinit"
+	"github.com/o2cb-go/o2cb/init/clnbd"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/fence"
 	"github.com/o2cb-go/o2cb/libo2cb/metrics"
@@ -89,6 +90,26 @@ func TestMetricsOfGroups(t *testing.T) {
 	}
 }
 
+// TestMetricsOfCertificates: a disk without a certificate has no sample, because 0 would mean that it has expired.
+func TestMetricsOfCertificates(t *testing.T) {
+	var text metrics.Text
+	addVerdict(&text, verdict.Cluster{Clnbd: &clnbd.Report{
+		Disks:   []clnbd.Disk{{ID: "plain"}, {ID: "data", KeyValidUntil: time.Unix(1000, 0), KeyExpiry: "soon"}},
+		Servers: []clnbd.Server{{ID: "plain"}, {ID: "data", KeyValidUntil: time.Unix(2000, 0)}},
+	}})
+	var out strings.Builder
+	if _, err := text.WriteTo(&out); err != nil {
+		t.Fatal(err)
+	}
+	const want = `o2cb_clnbd_certificate_expiry_timestamp_seconds{kind="disk",id="data"} 1000
+o2cb_clnbd_certificate_expiry_timestamp_seconds{kind="server",id="data"} 2000
+o2cb_clnbd_certificate_warning{kind="disk",id="data"} 1
+o2cb_clnbd_certificate_warning{kind="server",id="data"} 0`
+	if got := strings.Join(regexp.MustCompile(`(?m)^o2cb_clnbd.*`).FindAllString(out.String(), -1), "\n"); got != want {
+		t.Errorf("got\n%s", got)
+	}
+}
+
 // TestMonitoringNames: the alerts and the dashboard use metrics that there are.
 func TestMonitoringNames(t *testing.T) {
 	yes := true
@@ -99,7 +120,8 @@ func TestMonitoringNames(t *testing.T) {
 	}, Domains: []libo2cb.Domain{{Name: "jobs"}}, Volumes: []libo2cb.VolumeStatus{{Bytes: 1}},
 		Fencing: fence.Report{Running: true, Disks: make([]fence.Disk, 1), Watchdog: &fence.Watchdog{},
 			Devices: make([]fence.Device, 1), Fenced: make([]fence.Event, 1), Suspects: []string{"beta"}}})
-	addVerdict(&text, verdict.Cluster{Groups: []verdict.Group{{State: "running"}}, Clinit: &clinit.Report{Groups: make([]clinit.GroupReport, 1)}})
+	addVerdict(&text, verdict.Cluster{Groups: []verdict.Group{{State: "running"}}, Clinit: &clinit.Report{Groups: make([]clinit.GroupReport, 1)},
+		Clnbd: &clnbd.Report{Disks: []clnbd.Disk{{KeyValidUntil: time.Now()}}}})
 	var there strings.Builder
 	if _, err := text.WriteTo(&there); err != nil {
 		t.Fatal(err)
