@@ -39,7 +39,8 @@ type Options struct {
 	Config string
 	// File is the content of Config, if the caller has already loaded it. Online, Register,
 	// Plan and Apply then use it and do not read the file again. They see later edits of it, so do
-	// not edit it while one of them runs.
+	// not edit it while one of them runs. They do not see a change to the result of
+	// [conf.File.Cluster] until it is passed to [conf.File.Put].
 	File *conf.File
 	// LocalNode is the name of this machine's node. If it is empty, the setting O2CB_NODE or else
 	// the host name is used, as described at [cluster.Cluster.LocalNode].

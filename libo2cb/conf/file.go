@@ -112,7 +112,7 @@ func (f *File) refuseSize(text string) {
 	f.syntax = f.findings
 }
 
-// Findings returns the problems in the file's current text, including edits.
+// Findings returns a copy of the problems in the file's current text, including edits.
 func (f *File) Findings() Findings { return slices.Clone(f.findings) }
 
 // Bytes returns the current text, which is the original if nothing was edited. It is empty for a
@@ -121,7 +121,7 @@ func (f *File) Bytes() []byte { return []byte(f.source) }
 
 // Clusters returns copies of the clusters in the order of the file. It omits the second of two clusters with
 // the same name, and nodes and regions that belong to no cluster. A value that could not be parsed
-// has a finding, and is -1 for a number or zero for an address.
+// has a finding, and is -1 for a number or zero for an address. To change a cluster, see [File.Cluster].
 func (f *File) Clusters() []*cluster.Cluster {
 	all := slices.Clone(f.clusters)
 	for i, c := range all {
@@ -130,7 +130,9 @@ func (f *File) Clusters() []*cluster.Cluster {
 	return all
 }
 
-// Cluster returns a copy of the cluster called name, or nil. Use [File.Put] to store a changed copy.
+// Cluster returns a copy of the cluster called name, or nil. A change to the copy does not reach the file,
+// and no error says so: pass the changed copy to [File.Put]. Before version 0.4.0, Cluster and Clusters
+// returned the file's own clusters, and a program could change them in place.
 func (f *File) Cluster(name string) *cluster.Cluster { return f.find(name).Clone() }
 
 // find returns the file's own model of a cluster, or nil. The caller must not change it.
