@@ -47,7 +47,7 @@ func diskCases() []textCase {
 	whole := func(text, fix string) textCase { return textCase{text, fix, text, "$1"} }
 	return []textCase{
 		{clientLine + "\x01", `write the line again`, "\x01", ""},
-		{clientLine + `-N "a b`, `write the second quote`, "a b", `a b"`},
+		{clientLine + `-N "a b`, `add the closing quote`, "a b", `a b"`},
 		{"module merge_requests=8", `remove it`, "module merge_requests=8", ""},
 		{client("client", "cleint"), `write (\w+)`, "cleint", "$1"},
 		{"note", `begin it with one of them, or make it a comment with #`, "note", "#note"},
@@ -62,8 +62,8 @@ func diskCases() []textCase {
 		{client("nbd0", "ndb"), `write (\S+), the`, "/dev/ndb", "$1"},
 		{client("nbd0", "nbd40000"), `use a smaller number`, "40000", "4"},
 		{client(".9", ".9:10809"), `correct it; the port is the next field`, ":10809", ""},
-		{client("10809", "nbd-port"), `write the server's, (\d+)`, "nbd-port", "$1"},
-		{server("/srv/", ""), `write it from / on`, "data.img", "/srv/data.img"},
+		{client("10809", "nbd-port"), `write the server's port, which is (\d+)`, "nbd-port", "$1"},
+		{server("/srv/", ""), `begin the path with /`, "data.img", "/srv/data.img"},
 		{server("--allow 192.0.2.1", ""), `add (\S+) ADDRESS,ADDRESS`, ".img", ".img $1 192.0.2.1,192.0.2.2"},
 		{server("192.0.2.1", "alpha"), `correct it`, "alpha", "192.0.2.1"},
 		{server(".1", ".1/24"), `write (\S+) for that machine, or (\S+) for`, "192.0.2.1/24", "$1,$2"},
@@ -103,7 +103,7 @@ func optionCases() []textCase {
 		serverLine: {"-s 10G", "-l /x", "--multi-file", "--copy-on-write"},
 	} {
 		for _, option := range options {
-			fix := `(join .*)?remove (it|the option)`
+			fix := `(combine .*)?remove (it|the option)`
 			if strings.Contains(option, " ") && option != "-l /x" {
 				fix = `remove the option and its value`
 			}

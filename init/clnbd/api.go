@@ -21,9 +21,9 @@ import (
 // Errors returned by Client.
 var (
 	// ErrNoSupervisor means that no supervisor is listening on the socket.
-	ErrNoSupervisor = errors.New("the supervisor does not run: systemctl start clnbd, or clnbd -d")
+	ErrNoSupervisor = errors.New("the supervisor does not run; to start it, type: systemctl start clnbd, or clnbd -d")
 	// ErrNotRoot means that the caller lacks permission to use the socket.
-	ErrNotRoot = errors.New("only root may do this: sudo clnbd")
+	ErrNotRoot = errors.New("only root may do this; repeat the command with sudo")
 )
 
 // Client sends requests to a supervisor. The zero value connects to the system's supervisor.
@@ -64,7 +64,7 @@ func (c *Client) ask(ctx context.Context, r Request) (Report, error) {
 	}
 	var a Answer
 	if err := control.Ask(ctx, conn, r, &a); err != nil {
-		return Report{}, fmt.Errorf("ask the supervisor: %w", err)
+		return Report{}, fmt.Errorf("cannot query the supervisor: %w", err)
 	}
 	if a.Error != "" {
 		return a.Report, errors.New(a.Error)
@@ -103,7 +103,7 @@ type UnknownError struct {
 }
 
 func (e *UnknownError) Error() string {
-	return fmt.Sprintf("no %s %s; %s names them all", cmp.Or(e.Kind, "client or server"), e.ID, e.File)
+	return fmt.Sprintf("no %s %s; see %s for the valid names", cmp.Or(e.Kind, "client or server"), e.ID, e.File)
 }
 
 // InUseError reports that a disk cannot be detached because it is in use.

@@ -48,7 +48,7 @@ func TestServeRefuses(t *testing.T) {
 	if err := Serve(t.Context(), c, "dat"); !errors.As(err, new(*UnknownError)) {
 		t.Errorf("an unknown one: %v", err)
 	}
-	if err := Serve(t.Context(), c, "data"); err == nil || !strings.Contains(err.Error(), "/srv/none is not there") {
+	if err := Serve(t.Context(), c, "data"); err == nil || !strings.Contains(err.Error(), "/srv/none does not exist") {
 		t.Errorf("without its disk: %v", err)
 	}
 }

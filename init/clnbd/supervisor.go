@@ -102,7 +102,7 @@ func (c Config) forManagers() supervision.Config {
 }
 
 // ErrRunning means that another supervisor is already running.
-var ErrRunning = errors.New("another clnbd runs")
+var ErrRunning = errors.New("another clnbd supervisor is already running")
 
 // ConfigError reports errors in the configuration.
 type ConfigError struct{ Findings conf.Findings }
@@ -174,7 +174,7 @@ func Run(ctx context.Context, c Config) error {
 	defer listener.Close()
 	const spareFiles = 16 // enough for several starts
 	if err := c.forManagers().Spares().Fill(spareFiles); err != nil {
-		c.Log.Warnf("renew the spare files: %v", err)
+		c.Log.Warnf("cannot reserve space for a time when /run is full: %v", err)
 	}
 	attempts, err := s.start(file, supervision.Selection{})
 	if err != nil {
@@ -186,7 +186,7 @@ func Run(ctx context.Context, c Config) error {
 	// Reading a page of this program from a disk could wait for this program. So each page stays in
 	// memory once it was used.
 	if err := unix.Mlockall(unix.MCL_CURRENT | unix.MCL_FUTURE | unix.MCL_ONFAULT); err != nil {
-		c.Log.Warnf("keep this program in memory: %v", err)
+		c.Log.Warnf("cannot lock clnbd in memory, so it may hang under memory pressure: %v", err)
 	}
 	var polling sync.WaitGroup
 	polling.Go(func() { s.servers.Poll(ctx) })
@@ -227,7 +227,7 @@ func (s *supervisor) serveConn(conn *net.UnixConn) {
 		err = json.NewEncoder(conn).Encode(a)
 	}
 	if err != nil {
-		s.config.Log.Warnf("a client: %v", err)
+		s.config.Log.Warnf("cannot answer a clnbd command: %v", err)
 	}
 }
 
@@ -249,7 +249,7 @@ func (s *supervisor) handle(r Request) error {
 		attempts.Wait(ctx)
 		return err
 	}
-	return fmt.Errorf("this supervisor does not know the request %q: is it older than the command?", r.Do)
+	return fmt.Errorf("the supervisor does not know the request %q, so it may be older than the command; restart the supervisor", r.Do)
 }
 
 // start begins to attach the selected disks, and starts the selected servers.
@@ -315,7 +315,7 @@ func Serve(ctx context.Context, c Config, id string) error {
 		return &UnknownError{Servers, id, c.File}
 	}
 	if file.Servers[i].Group == "" {
-		return fmt.Errorf("server %s runs all the time: to have a group of clinit run it, add --group GROUP to its line", id)
+		return fmt.Errorf("server %s belongs to no group, so the supervisor runs it: to let a group of clinit run it, add --group GROUP to its line", id)
 	}
 	return serve.RunInGroup(ctx, c.forManagers(), file.Servers[i])
 }
@@ -339,7 +339,7 @@ func CheckKeys(file *config.File) conf.Findings { return keyfile.Check(file) }
 func Exempt() error {
 	flusher, err := unix.PrctlRetInt(unix.PR_GET_IO_FLUSHER, 0, 0, 0, 0)
 	if err != nil {
-		return fmt.Errorf("serve a disk: %w", err)
+		return fmt.Errorf("cannot exempt this process from waiting for memory: %w", err)
 	}
 	if flusher == 1 {
 		return disableOOMKill()
@@ -347,7 +347,7 @@ func Exempt() error {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	if err := unix.Prctl(unix.PR_SET_IO_FLUSHER, 1, 0, 0, 0); err != nil {
-		return fmt.Errorf("serve a disk: %w", err)
+		return fmt.Errorf("cannot exempt this process from waiting for memory: %w", err)
 	}
 	if err := ktls.PreferChaCha20(); err != nil {
 		return err
@@ -365,7 +365,7 @@ func Exempt() error {
 // memory, could then never be written. The service's unit does the same.
 func disableOOMKill() error {
 	if err := os.WriteFile("/proc/self/oom_score_adj", []byte("-1000"), 0); err != nil {
-		return fmt.Errorf("keep the kernel from killing this program: %w", err)
+		return fmt.Errorf("cannot protect this process from the OOM killer: %w", err)
 	}
 	return nil
 }

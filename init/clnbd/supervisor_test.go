@@ -51,7 +51,7 @@ func TestMissingDriver(t *testing.T) {
 	}
 	b.run()
 	b.until(Attaching, "this kernel has no nbd driver")
-	if r, err := b.client.Status(ctx); err != nil || len(r.Servers) != 1 || !strings.Contains(r.Servers[0].Why, "/nowhere is not there") {
+	if r, err := b.client.Status(ctx); err != nil || len(r.Servers) != 1 || !strings.Contains(r.Servers[0].Why, "/nowhere does not exist") {
 		t.Errorf("the server was not tried: %+v, %v", r, err)
 	}
 	if _, err := b.client.Start(ctx, Disks, "data"); err == nil || !strings.Contains(err.Error(), "this kernel has no nbd driver") {
@@ -97,11 +97,11 @@ func TestOtherDisk(t *testing.T) {
 		t.Errorf("identity %v", d.Identity)
 	}
 	for words, change := range map[string]func(){
-		"a disk of 2097152 bytes, and the disk here is one of 1048576": func() { b.server.disk = ext4(2<<20, 0xbb) },
-		"a disk of 524288 bytes, and the disk here is one of 1048576":  func() { b.server.disk = ext4(1<<19, 0xaa) },
-		"the identity ext4 " + uuidOf(0xbb) + ", and":                  func() { b.server.disk = ext4(1<<20, 0xbb) },
-		"the identity size only, and":                                  func() { b.server.disk = make([]byte, 1<<20) },
-		"a disk without fua":                                           func() { b.server.flags = export.HasFlags | export.Flush },
+		"a disk of 2097152 bytes, but this machine expects one of 1048576": func() { b.server.disk = ext4(2<<20, 0xbb) },
+		"a disk of 524288 bytes, but this machine expects one of 1048576":  func() { b.server.disk = ext4(1<<19, 0xaa) },
+		"the identity ext4 " + uuidOf(0xbb) + ", but":                      func() { b.server.disk = ext4(1<<20, 0xbb) },
+		"the identity size only, but":                                      func() { b.server.disk = make([]byte, 1<<20) },
+		"a disk without fua":                                               func() { b.server.flags = export.HasFlags | export.Flush },
 	} {
 		before := b.kernel.taken()
 		b.server.restartWith(change)
@@ -222,7 +222,7 @@ func TestNewImage(t *testing.T) {
 	b.server.replace(ext4(1<<20, 0xbb))
 	b.end() // this closes the probe
 	b.run()
-	b.warned("gives new clients another disk, ext4 " + uuidOf(0xbb))
+	b.warned("now offers a different disk, ext4 " + uuidOf(0xbb))
 	b.known(0xaa)
 	b.server.restartWith(func() {})
 	b.until(Refused, uuidOf(0xbb))
@@ -235,7 +235,7 @@ func TestOneConnection(t *testing.T) {
 	b.server.setHandler(func(c net.Conn) { _ = c.Close() })
 	b.end()
 	b.run()
-	b.warned("the server gives no second connection")
+	b.warned("the server refuses a second connection")
 	b.server.setHandler(nil)
 	b.end()
 	b.run()
@@ -270,7 +270,7 @@ func TestLargestRequest(t *testing.T) {
 	b.until(Attached, "")
 	is("60\n")
 	b.server.restartWith(func() { b.server.maxRequest = 32768 })
-	b.until(Refused, "takes 32768 bytes in a request")
+	b.until(Refused, "accepts at most 32768 bytes in a request")
 	b.server.restartWith(func() { b.server.maxRequest = 0 })
 	b.until(Attached, "")
 	if _, err := b.client.Stop(t.Context(), Disks, "data", false); err != nil {
@@ -282,15 +282,15 @@ func TestLargestRequest(t *testing.T) {
 // TestPinned: with -i only that disk is attached.
 func TestPinned(t *testing.T) {
 	b := newBench(t, "-r -i "+strings.ToUpper(uuidOf(0xaa)))
-	b.until(Refused, "knows no UUID")
+	b.until(Refused, "finds no UUID")
 	b.server.restartWith(func() { b.server.disk = ext4(1<<20, 0xaa) })
 	b.until(Attached, "")
 }
 
-// TestThisMachine: a disk of this very machine cannot be written over the network.
+// TestThisMachine: a disk of is on this machine cannot be written over the network.
 func TestThisMachine(t *testing.T) {
 	b := newBench(t, "")
-	b.until(Refused, "this very machine")
+	b.until(Refused, "is on this machine")
 	if b.kernel.taken() != 0 {
 		t.Error("the kernel got it")
 	}
@@ -302,8 +302,8 @@ func TestStrangeServers(t *testing.T) {
 	b := newBench(t, "-r")
 	b.until(Attached, "")
 	for words, handler := range map[string]func(net.Conn){
-		"no NBD server":    func(c net.Conn) { _, _ = c.Write([]byte("SSH-2.0-OpenSSH_9.2p1\r\n")) },
-		"closed the conne": func(c net.Conn) { _ = c.Close() },
+		"not an NBD server": func(c net.Conn) { _, _ = c.Write([]byte("SSH-2.0-OpenSSH_9.2p1\r\n")) },
+		"closed the conne":  func(c net.Conn) { _ = c.Close() },
 	} {
 		b.server.restartWith(func() { b.server.handler = handler })
 		b.until(Stalled, words)
@@ -370,7 +370,7 @@ func TestOne(t *testing.T) {
 func TestNoTLS(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "clnbd.key")
 	b := newBench(t, "-r --tls "+file)
-	b.until(Attaching, file+" is not there")
+	b.until(Attaching, file+" does not exist")
 	if err := key.Make(file); err != nil {
 		t.Fatal(err)
 	}
@@ -449,17 +449,17 @@ func TestConfirmed(t *testing.T) {
 	b.server.restartWith(func() { b.server.disk = ext4(1<<20, 0xbb) })
 	b.until(Refused, "write -i "+uuidOf(0xbb))
 	start(0xcc)
-	b.until(Refused, "the disk here is "+uuidOf(0xcc))
+	b.until(Refused, "this machine expects "+uuidOf(0xcc))
 	start(0xbb)
 	b.until(Attached, "")
 	b.sockets(3)
 
 	// A wrong one changes nothing as long as the connection lives, and status warns.
 	start(0xcc)
-	b.warned("the configuration still wants " + uuidOf(0xcc))
+	b.warned("still has -i " + uuidOf(0xcc))
 	b.known(0xbb)
 	start(0xbb)
-	if w := b.until(Attached, "").Warning; strings.Contains(w, "wants") {
+	if w := b.until(Attached, "").Warning; strings.Contains(w, "still has -i") {
 		t.Error(w)
 	}
 	b.sockets(3)

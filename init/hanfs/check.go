@@ -77,8 +77,8 @@ func (p *Package) check(s *settings.Settings, list *exports.List, hosts resolved
 		return err
 	}
 	if s.NFSv3 {
-		_, err = fmt.Fprintf(p.out, "%s: after a move no client gets a new lock for %d s, since NFSv3 clients do not say when they are back; "+
-			"without NFSV3 that ends with the last one\n", p.name, (min(s.Grace, nfsd.MaxV3Grace)+9)/10*10)
+		_, err = fmt.Fprintf(p.out, "%s: after a move no client gets a new lock for %d s, because NFSv3 clients do not report when they have reclaimed theirs; "+
+			"without NFSV3, the wait ends when the last client is back\n", p.name, (min(s.Grace, nfsd.MaxV3Grace)+9)/10*10)
 	} else {
 		_, err = fmt.Fprintf(p.out, "%s: after a move new locks wait until all clients are back, for %d s at most\n", p.name, s.Grace)
 	}
@@ -179,7 +179,7 @@ func checkShared(dir string) []string {
 	if info, err := os.Stat(dir); err != nil || !info.IsDir() {
 		return []string{dir + " is not a directory: mount its volume, or make it"}
 	} else if unix.Statfs(dir, &fs) != nil || fs.Type != unix.OCFS2_SUPER_MAGIC {
-		return []string{dir + " is not on OCFS2, so that another node does not have it: mount the volume"}
+		return []string{dir + " is not on OCFS2, so other nodes cannot reach it: mount the volume"}
 	}
 	return nil
 }
@@ -195,7 +195,7 @@ func (p *Package) checkState(s *settings.Settings) (problems []string) {
 	}
 	problems = checkShared(dir)
 	if m, found := p.mountOf(dir); found && slices.Contains(m.Options, "localflocks") {
-		problems = append(problems, fmt.Sprintf("the volume of %s is mounted with localflocks, so that two nodes could serve %s: mount it without that option", s.State, p.name))
+		problems = append(problems, fmt.Sprintf("the volume of %s is mounted with localflocks, so two nodes could serve %s at once: mount it without that option", s.State, p.name))
 	}
 	if isReadOnly(dir) {
 		problems = append(problems, "the volume of "+s.State+" is read-only: mount it with rw")
@@ -222,18 +222,18 @@ func checkAddresses(s *settings.Settings) (problems []string) {
 // checkNames checks the names by which clients know the server.
 func checkNames(s *settings.Settings) (problems []string) {
 	if known := state.Dir(s.State).Scope(); known != "" && known != s.Scope {
-		problems = append(problems, fmt.Sprintf("clients know this server as %s and would lose their locks to one called %s: write SCOPE=%[1]s", known, s.Scope))
+		problems = append(problems, fmt.Sprintf("clients know this server as %s and would lose their locks if it were called %s: write SCOPE=%[1]s", known, s.Scope))
 	}
 	if !s.NFSv3 {
 		return problems
 	}
 	for _, ip := range s.IPs() {
 		if getent("hosts", ip) == "" {
-			problems = append(problems, ip+" has no name, so that NFSv3 clients would not hear of a move and lose their locks: write one into /etc/hosts")
+			problems = append(problems, ip+" has no host name, so NFSv3 clients would miss a move and lose their locks: add a name to /etc/hosts")
 		}
 	}
 	if !s.Namespace && !rpcbindAnswers() {
-		problems = append(problems, "rpcbind does not answer: systemctl enable --now rpcbind")
+		problems = append(problems, "rpcbind does not answer: type systemctl enable --now rpcbind")
 	}
 	return problems
 }
@@ -264,7 +264,7 @@ func daemons(s *settings.Settings) []string {
 func (p *Package) endForeign(s *settings.Settings) error {
 	for _, name := range daemons(s) {
 		if d := p.daemon(name); len(d.Foreign()) > 0 {
-			p.logf("%s of the system's own NFS server still runs, and would answer for the package's: ending it", name)
+			p.logf("%s of the system's own NFS server still runs, and would answer in place of the package's: stopping it", name)
 			if err := d.EndForeign(); err != nil {
 				return err
 			}
@@ -276,7 +276,7 @@ func (p *Package) endForeign(s *settings.Settings) error {
 func (p *Package) warnOfForeign(s *settings.Settings) {
 	for _, name := range daemons(s) {
 		if !s.Namespace && len(p.daemon(name).Foreign()) > 0 {
-			p.logf("%s: %s of the system's own NFS server still runs: hanfs start ends it", p.name, name)
+			p.logf("%s: %s of the system's own NFS server still runs: hanfs start will stop it", p.name, name)
 		}
 	}
 }
@@ -289,19 +289,19 @@ func (p *Package) checkOtherServers(s *settings.Settings) (problems []string) {
 	links, _ := filepath.Glob(p.path("etc/rc[2-5].d/S??nfs-kernel-server"))
 	switch started, err := p.startSettings(); {
 	case program.Do(time.Minute, "systemctl", "is-enabled", distribution.Unit) == nil:
-		problems = append(problems, "the system starts its own NFS server: systemctl disable --now "+distribution.Unit)
+		problems = append(problems, "the system starts its own NFS server: type systemctl disable --now "+distribution.Unit)
 	case len(links) > 0 && !exists(p.path("run/systemd/system")): // Debian has these links under systemd too, which ignores them
-		problems = append(problems, "the system starts its own NFS server: update-rc.d nfs-kernel-server disable; service nfs-kernel-server stop")
+		problems = append(problems, "the system starts its own NFS server: type update-rc.d nfs-kernel-server disable; service nfs-kernel-server stop")
 	case exists(p.run("")) && (err != nil || !started.Namespace): // the machine's server is this package's
 	case nfsd.Server{Control: p.path(nfsd.Proc)}.Running():
-		problems = append(problems, fmt.Sprintf("this machine already serves NFS: systemctl stop %s, or hanfs stop with the name of the other package; "+
-			"with NAMESPACE=yes in %s both can be served", distribution.Unit, s.File))
+		problems = append(problems, fmt.Sprintf("this machine already serves NFS: type systemctl stop %s, or hanfs stop with the name of the other package; "+
+			"to serve both, write NAMESPACE=yes into %s", distribution.Unit, s.File))
 	case p.portInUse():
-		problems = append(problems, "another program listens on port 2049: stop it; ss -ltnp names it")
+		problems = append(problems, "another program listens on port 2049: stop it; to find it, type ss -ltnp")
 	}
 	// The locks of such a mount need the system's own rpc.statd, and there can be only one.
 	if mounts := p.v3Mounts(); s.NFSv3 && len(mounts) > 0 && len(p.daemon(statd).Foreign()) > 0 {
-		problems = append(problems, "rpc.statd is in use by the NFSv3 mounts of this machine itself, so that it cannot run for the package: "+
+		problems = append(problems, "this machine's own NFSv3 mounts use rpc.statd, so it cannot run for the package: "+
 			"mount them with vers=4 or nolock: "+strings.Join(mounts, " "))
 	}
 	return append(problems, p.checkExportFiles()...)

@@ -107,7 +107,7 @@ func TestChangesAfterUpgrade(t *testing.T) {
 		f.warnOfChanges(s, list)
 		f.expect(release, "")
 		f.warnOfChanges(f.configure("EXPORT=/srv/a/ *(rw)\nGRACE=30"))
-		f.expect(release, "applies them\nnfs: a change of GRACE applies only after")
+		f.expect(release, "to apply them, type: hanfs start nfs\nnfs: a change of GRACE applies only after")
 	}
 }
 

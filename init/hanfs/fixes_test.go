@@ -37,7 +37,7 @@ func TestFixes(t *testing.T) {
 		{good + "THREAD=4", `there is no setting THREAD: .* (THREADS)`, "THREAD", "$1"},
 		{good + "THREADS=4\nTHREADS=5", `already set in line 4`, "THREADS=4", ""},
 		{good + "ADDRESS=nfs", `write it like (\S+), (\S+) or (\S+)`, "=nfs", "=$1\nADDRESS=$2\nADDRESS=$3"},
-		{"ADDRESS=192.0.2.8\nSTATE=state\n" + export + "*", `write its whole path`, "=state", "=/nowhere/state"},
+		{"ADDRESS=192.0.2.8\nSTATE=state\n" + export + "*", `write its absolute path`, "=state", "=/nowhere/state"},
 		{good + "SCOPE=a/b", `use at most 64 letters`, "a/b", "a-b"},
 		{good + "THREADS=0", `at least (\d+)`, "=0", "=$1"},
 		{good + "GRACE=5", `at least \d+; write (\S+)`, "GRACE=5", "$1"},

@@ -22,7 +22,7 @@ func TestRemovedDuringProbe(t *testing.T) {
 		{true, "7 /srv/a\n", nil, ""},
 		{false, "17 /srv/a\n", nil, ""},
 		{false, "", os.ErrNotExist, "/srv/a does not answer"},
-		{false, "7 /srv/a\n", nil, "mount that again"},
+		{false, "7 /srv/a\n", nil, "mount the volume again"},
 	} {
 		f := newFixture(t, "nfs")
 		f.write(f.run("exports"), "/srv/a *(rw)\n")
@@ -100,7 +100,7 @@ func TestMonitorAfterFailure(t *testing.T) {
 func TestTwins(t *testing.T) {
 	f := newFixture(t, "nfs")
 	f.write(f.run("served"), "")
-	for i, c := range [][2]string{{"192.0.2.1", ""}, {"192.0.2.1", ""}, {"192.0.2.2", "192.0.2.2 and 192.0.2.1 both call themselves Linux NFSv4.2 web"}, {"192.0.2.1", ""}} {
+	for i, c := range [][2]string{{"192.0.2.1", ""}, {"192.0.2.1", ""}, {"192.0.2.2", "192.0.2.2 and 192.0.2.1 both use the client name Linux NFSv4.2 web"}, {"192.0.2.1", ""}} {
 		f.write(f.path("proc/fs/nfsd/clients/1/info"), fmt.Sprintf("address: \"%s:80%d\"\nname: \"Linux NFSv4.2 web\"\n", c[0], i))
 		f.warnOfTwins()
 		f.expect(fmt.Sprint("check ", i), c[1])

@@ -130,7 +130,7 @@ func (p *Package) sendNotices(s *settings.Settings, names string, ifNone func() 
 		for _, ip := range ips {
 			// It continues in the background.
 			if err := program.Do(program.VolumeLimit, distribution.Notifier, "-f", "-P", dir.List(ip), "-v", ip); err != nil {
-				return explain(err, "%s: NFSv3 clients were not told to claim their locks", p.name)
+				return explain(err, "%s: NFSv3 clients were not told to reclaim their locks", p.name)
 			}
 		}
 		return nil

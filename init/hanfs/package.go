@@ -192,7 +192,7 @@ func (p *Package) activeSettings() (*settings.Settings, error) {
 func (p *Package) servedSettings() (*settings.Settings, error) {
 	s, err := p.activeSettings()
 	if err == nil && !p.served() {
-		err = fmt.Errorf("%s is not served here: hanfs start %[1]s", p.name)
+		err = fmt.Errorf("%s is not served here; to serve it, type: hanfs start %[1]s", p.name)
 	}
 	return s, err
 }

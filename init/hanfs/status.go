@@ -99,7 +99,7 @@ func (p *Package) warnOfTwins() {
 			continue
 		}
 		if len(others) > 0 {
-			p.logf("%s: %s and %s both call themselves %s, and end each other's locks: set nfs4_unique_id of the module nfs on one of them",
+			p.logf("%s: %s and %s both use the client name %s, and cancel each other's locks: set nfs4_unique_id of the module nfs on one of them",
 				p.name, c.Address, strings.Join(others, ", "), c.Name)
 		}
 		known[c.Name], lines = append(others, c.Address), fmt.Appendln(lines, c.Address, c.Name)

@@ -53,7 +53,7 @@ func (p *Package) stillServed(err error) error {
 	if !p.served() {
 		return err
 	}
-	return explain(err, "%s is still served with its previous exports: correct that, and type hanfs start %[1]s", p.name)
+	return explain(err, "%s is still served with its previous exports: correct the error, and type hanfs start %[1]s", p.name)
 }
 
 // update applies the EXPORT lines to a package that is being served. Clients keep their locks.
@@ -145,7 +145,7 @@ func (p *Package) warnOfChanges(s *settings.Settings, list *exports.List) {
 		return
 	}
 	if p.exportsChanged(active, list) {
-		p.logf("%s: the EXPORT lines in %s differ from what is served: hanfs start %[1]s applies them", p.name, s.File)
+		p.logf("%s: the EXPORT lines in %s differ from the active exports; to apply them, type: hanfs start %[1]s", p.name, s.File)
 	}
 	p.warnOfRestart(s)
 }

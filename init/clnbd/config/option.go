@@ -33,11 +33,11 @@ type option struct {
 }
 
 // earlyAcknowledgement is the advice for ENBD's option -a.
-const earlyAcknowledgement = "remove it: a write counts as done only when the server has it, or a crash loses it"
+const earlyAcknowledgement = "remove it: a crash would lose the writes that have not reached the server yet"
 
 const wantsTLS = "remove all options for TLS and write --tls /etc/clnbd.key once; make that file with clnbd key /etc/clnbd.key, and copy it to all machines"
 
-const joinDisks = "join the disks by LVM or mdadm, name the result, and remove the option"
+const joinDisks = "combine the disks with LVM or mdadm, name the combined device, and remove the option"
 
 var clientOptions = []option{
 	{short: "-N", long: "--export", aliases: "name", hasValue: true, client: func(p *parser, c *Client, value word) {
@@ -49,7 +49,7 @@ var clientOptions = []option{
 	{short: "-i", long: "--identity", hasValue: true, client: func(p *parser, c *Client, value word) {
 		if !identity.Is(value.text) {
 			p.warnAt(value, CodeIgnored, "the identity "+textfile.Quote(value.text)+", which is not a UUID and is not used", "the UUID of the data, as blkid prints it",
-				"remove the option and its value: clnbd notices another disk by its data")
+				"remove the option and its value: clnbd identifies a disk by its content")
 			return
 		}
 		c.Identity = value.text
@@ -67,32 +67,32 @@ var clientOptions = []option{
 	{long: "--tls", hasValue: true, client: func(p *parser, c *Client, value word) { c.TLS = p.keyFile(value) }},
 	{short: "-n", aliases: "C connections", hasValue: true, optionalNumber: true, client: func(p *parser, _ *Client, value word) {
 		if value.text != "1" && value.text != "" { // without a value it is nbd-client's -nofork
-			p.warnAt(value, CodeIgnored, textfile.Quote(value.text)+" connections, which are read as 1", "one: a write that waits in a second one can overwrite a later write",
+			p.warnAt(value, CodeIgnored, textfile.Quote(value.text)+" connections, which are read as 1", "one, because a delayed write on a second connection could overwrite a later write",
 				"remove the option and its value; name the server's other addresses as further routes")
 		}
 	}},
 	{short: "-a", refused: earlyAcknowledgement},
-	{short: "-b", hasValue: true, ignored: "the server says which blocks it can take"},
-	{short: "-p", hasValue: true, optionalNumber: true, ignored: "the kernel watches the connection, and clnbd gives it another one"},
+	{short: "-b", hasValue: true, ignored: "the server reports its block sizes"},
+	{short: "-p", hasValue: true, optionalNumber: true, ignored: "the kernel monitors the connection, and clnbd reconnects"},
 	{short: "-x", hasValue: true, optionalNumber: true, client: func(p *parser, _ *Client, value word) {
 		if value.text == "" {
 			p.errorAt(value, CodeRefused, "the option -x of nbd-client", "a line without it", wantsTLS)
 			return
 		}
-		p.warnAt(value, CodeIgnored, "the option -x of ENBD, which is not used", "none: clnbd tries without end", "remove the option and its value")
+		p.warnAt(value, CodeIgnored, "the option -x of ENBD, which is not used", "none: clnbd retries indefinitely", "remove the option and its value")
 	}},
 	{short: "-s", refused: wantsTLS},
 	{short: "-c", hasValue: true, refused: wantsTLS},
-	{long: "--persist", origin: nbdClient, ignored: "clnbd always connects again"},
+	{long: "--persist", origin: nbdClient, ignored: "clnbd always reconnects"},
 	{long: "--nofork", origin: nbdClient, ignored: "clnbd has one process for all disks"},
-	{long: "--swap", aliases: "systemd-mark m", origin: nbdClient, ignored: "clnbd always protects itself from short memory"},
-	{long: "--block-size", aliases: "size B", hasValue: true, origin: nbdClient, ignored: "the server says it"},
-	{long: "--dead-timeout", aliases: "T", hasValue: true, origin: nbdClient, ignored: "reads and writes wait as long as the server is away"},
-	{long: "--no-optgo", aliases: "nonetlink preinit g L P", origin: nbdClient, ignored: "clnbd finds out what server and kernel can do"},
+	{long: "--swap", aliases: "systemd-mark m", origin: nbdClient, ignored: "clnbd always protects itself against a memory shortage"},
+	{long: "--block-size", aliases: "size B", hasValue: true, origin: nbdClient, ignored: "the server reports this value"},
+	{long: "--dead-timeout", aliases: "T", hasValue: true, origin: nbdClient, ignored: "reads and writes wait as long as the server is unreachable"},
+	{long: "--no-optgo", aliases: "nonetlink preinit g L P", origin: nbdClient, ignored: "clnbd detects the features of the server and the kernel"},
 	{long: "--identifier", hasValue: true, origin: nbdClient, ignored: "clnbd chooses it"},
 	{long: "--enable-tls", origin: nbdClient, refused: wantsTLS},
 	{long: "--certfile", aliases: "keyfile cacertfile tlshostname priority F K A H y", hasValue: true, origin: nbdClient, refused: wantsTLS},
-	{long: "--unix", aliases: "u", origin: nbdClient, refused: "remove it: a disk of this machine is attached by losetup"},
+	{long: "--unix", aliases: "u", origin: nbdClient, refused: "remove it: use losetup to attach an image on this machine"},
 }
 
 const (
@@ -138,22 +138,22 @@ var serverOptions = []option{
 		s.Group = value.text
 	}},
 	{long: "--reservation-file", hasValue: true, server: func(p *parser, s *Server, value word) { s.ReservationFile = p.reservationFile(value, s) }},
-	{short: "-i", hasValue: true, ignored: "a client knows the disk by its data"},
+	{short: "-i", hasValue: true, ignored: "a client identifies the disk by its content"},
 	{short: "-b", hasValue: true, ignored: "clients ask for the blocks that they need"},
 	{short: "-t", hasValue: true, ignored: "the server waits for clients as long as they need"},
-	{short: "-x", hasValue: true, ignored: "clients try without end"},
-	{short: "-F", hasValue: true, ignored: "there is one port"},
+	{short: "-x", hasValue: true, ignored: "clients retry indefinitely"},
+	{short: "-F", hasValue: true, ignored: "a server uses only one port"},
 	{short: "-h", hasValue: true, ignored: "the kernel caches the image"},
 	{short: "-w", hasValue: true, ignored: "the driver orders the writes"},
 	{short: "-a", refused: earlyAcknowledgement},
 	{short: "-s", hasValue: true, refused: "remove the option and its value; give a new image its size with truncate -s"},
 	{short: "-l", hasValue: true, refused: joinDisks},
-	{long: "--sync", aliases: "flush fua", origin: nbdServer, ignored: "it is always on, but for --cache"},
+	{long: "--sync", aliases: "flush fua", origin: nbdServer, ignored: "it is always on, unless the line has --cache"},
 	{long: "--max-connections", aliases: "maxconnections M", hasValue: true, origin: nbdServer, ignored: "a client needs a second connection after a failure of the network"},
 	{long: "--authfile", aliases: "authorize-file", hasValue: true, origin: nbdServer, refused: "write the addresses into the line instead: --allow ADDRESS,ADDRESS"},
 	{long: "--force-tls", aliases: "forcetls force_tls", origin: nbdServer, refused: wantsTLS},
 	{long: "--certfile", aliases: "keyfile cacertfile tlsprio", hasValue: true, origin: nbdServer, refused: wantsTLS},
-	{long: "--copy-on-write", aliases: "copyonwrite c", origin: nbdServer, refused: "remove it: each client would have a disk of its own; use -r for a disk that is only read"},
+	{long: "--copy-on-write", aliases: "copyonwrite c", origin: nbdServer, refused: "remove it: each client would see a private copy of the disk; for a read-only disk, use -r"},
 	{long: "--multi-file", aliases: "multifile m", origin: nbdServer, refused: joinDisks},
 }
 

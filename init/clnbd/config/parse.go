@@ -129,7 +129,7 @@ func (p *parser) split(line string) ([]word, bool) {
 		}
 		w, end := nextWord(line, at)
 		if end < 0 {
-			p.errorAt(word{column: at + 1}, CodeQuote, "a quote without its end", `"a path with spaces"`, "write the second quote")
+			p.errorAt(word{column: at + 1}, CodeQuote, "a quote that is not closed", `"a path with spaces"`, "add the closing quote")
 			return nil, false
 		}
 		words = append(words, w)
@@ -242,7 +242,7 @@ func (p *parser) server(kind word, words []word) Server {
 	before := len(p.Findings)
 	p.options(rest, serverOptions, func(o option, value word) { o.server(p, &s, value) })
 	if len(s.Allow) == 0 && !p.failedSince(before) {
-		p.errorAt(kind, CodeAllow, "a server that does not say who may connect", "the addresses of its clients, which alone can write to the disk",
+		p.errorAt(kind, CodeAllow, "a server without a list of allowed clients", "the addresses of the clients that may use the disk",
 			"add --allow ADDRESS,ADDRESS")
 	}
 	return s
@@ -322,7 +322,7 @@ func (p *parser) routes(w word) []string {
 	var routes []string
 	for _, route := range splitCommas(w) {
 		if !isHost(route.text) {
-			p.errorAt(route, CodeAddress, "the address "+textfile.Quote(route.text), "an address or a name, several of one server between commas", "correct it; the port is the next field")
+			p.errorAt(route, CodeAddress, "the address "+textfile.Quote(route.text), "an address or a host name, or several of one server separated by commas", "correct it; the port is the next field")
 			continue
 		}
 		routes = append(routes, route.text)
@@ -352,7 +352,7 @@ func isHost(text string) bool {
 func (p *parser) port(w word) int {
 	n, err := strconv.Atoi(w.text)
 	if err != nil || n < 1 || n > 65535 {
-		p.errorAt(w, CodePort, "the port "+textfile.Quote(w.text), "a number from 1 to 65535", "write the server's, 10809 unless it was given another")
+		p.errorAt(w, CodePort, "the port "+textfile.Quote(w.text), "a number from 1 to 65535", "write the server's port, which is 10809 by default")
 		return 0
 	}
 	return n
@@ -361,8 +361,8 @@ func (p *parser) port(w word) int {
 // resource checks the path of an exported image or device.
 func (p *parser) resource(w word) string {
 	if !filepath.IsAbs(w.text) || filepath.Clean(w.text) != w.text || w.text == "/" {
-		p.errorAt(w, CodeResource, "the resource "+textfile.Quote(w.text), "the whole path of one image or block device",
-			"write it from / on; several disks are joined by LVM or mdadm")
+		p.errorAt(w, CodeResource, "the resource "+textfile.Quote(w.text), "the absolute path of one image or block device",
+			"begin the path with /; to serve several disks as one, combine them with LVM or mdadm")
 		return ""
 	}
 	return w.text
@@ -371,7 +371,7 @@ func (p *parser) resource(w word) string {
 // keyFile checks the path of a key file.
 func (p *parser) keyFile(w word) string {
 	if !filepath.IsAbs(w.text) || filepath.Clean(w.text) != w.text || w.text == "/" {
-		p.errorAt(w, CodeValue, "the key file "+textfile.Quote(w.text), "the whole path of a file that clnbd key has made", "write /etc/clnbd.key")
+		p.errorAt(w, CodeValue, "the key file "+textfile.Quote(w.text), "the absolute path of a file that clnbd key has made", "write /etc/clnbd.key")
 		return ""
 	}
 	return w.text
@@ -382,7 +382,7 @@ func (p *parser) reservationFile(w word, s *Server) string {
 	volatile := slices.ContainsFunc([]string{"/dev/", "/run/", "/var/run/", "/proc/", "/sys/"}, func(dir string) bool { return strings.HasPrefix(w.text, dir) })
 	isFilePath := filepath.IsAbs(w.text) && filepath.Clean(w.text) == w.text && w.text != "/"
 	if !isFilePath || w.text == s.Resource || volatile {
-		p.errorAt(w, CodeValue, "the reservation file "+textfile.Quote(w.text), "the whole path of a separate file that survives a reboot",
+		p.errorAt(w, CodeValue, "the reservation file "+textfile.Quote(w.text), "the absolute path of a separate file that survives a reboot",
 			"write a path such as /srv/shared/clnbd/data.reservation")
 		return ""
 	}

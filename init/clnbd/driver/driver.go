@@ -199,7 +199,7 @@ func subscribe(family genetlink.Family) (*genetlink.Conn, error) {
 		return nil, fmt.Errorf("open netlink: %w", err)
 	}
 	if err := conn.JoinGroup(family.Groups[at].ID); err != nil {
-		return nil, errors.Join(fmt.Errorf("listen to the nbd driver: %w", err), conn.Close())
+		return nil, errors.Join(fmt.Errorf("cannot receive events from the nbd driver: %w", err), conn.Close())
 	}
 	return conn, nil
 }

@@ -131,10 +131,10 @@ func (n *negotiation) greet() error {
 		return fmt.Errorf("wait for the server's greeting: %w", err)
 	}
 	if string(greeting.Server[:]) != magicServer {
-		return &Refused{fmt.Sprintf("what answers is no NBD server: it says %q", greeting.Server[:]), "check the port"}
+		return &Refused{fmt.Sprintf("the program on this port is not an NBD server: it sent %q", greeting.Server[:]), "check the port"}
 	}
 	if string(greeting.Option[:]) != magicOption || greeting.Flags&fixedNewstyle == 0 {
-		return &Refused{"the server speaks an old form of the protocol", "use nbd-server 3.10 or newer, nbdkit or qemu-nbd"}
+		return &Refused{"the server uses an old version of the NBD protocol", "use nbd-server 3.10 or newer, nbdkit or qemu-nbd"}
 	}
 	n.pads = greeting.Flags&noZeroes == 0
 	return binary.Write(n.conn, binary.BigEndian, uint32(greeting.Flags&(fixedNewstyle|noZeroes)))
@@ -184,10 +184,10 @@ func (n *negotiation) readReply(option uint32) (kind uint32, data []byte, err er
 	case errUnsup:
 		return 0, nil, &Refused{"the server does not know an option" + detail, ""}
 	case errPolicy:
-		return 0, nil, &Refused{"the server does not give the disk to this machine" + detail,
+		return 0, nil, &Refused{"the server denies this machine access to the disk" + detail,
 			"see the server's log: this machine is not in its list of clients, or the image cannot be opened"}
 	case errTLS:
-		return 0, nil, &Refused{"the server wants TLS" + detail, "add --tls FILE to this disk's line, with the server's key file"}
+		return 0, nil, &Refused{"the server requires TLS" + detail, "add --tls FILE to this disk's line, with the server's key file"}
 	case errUnknown:
 		return 0, nil, &Refused{"the server has no disk of that name" + detail, "name one with -N"}
 	}
@@ -201,7 +201,7 @@ func (n *negotiation) startTLS() error {
 	}
 	kind, _, err := n.readReply(optStartTLS)
 	if n.lastReply&repError != 0 || err == nil && kind != repAck {
-		return &Refused{"the server does not offer TLS, and without it this disk is not used", "add --tls FILE to the server's line, or turn TLS on there"}
+		return &Refused{"the server does not offer TLS, which this disk's line requires", "add --tls FILE to the server's line, or turn TLS on there"}
 	}
 	return err
 }
@@ -230,7 +230,7 @@ func (n *negotiation) list() ([]string, error) {
 		kind, data, err := n.readReply(optList)
 		var refused *Refused
 		if errors.As(err, &refused) {
-			return nil, &Refused{"the server does not tell its disks' names", "name one with -N"}
+			return nil, &Refused{"the server does not list its disks", "name one with -N"}
 		}
 		if err != nil || kind == repAck {
 			return names, err
@@ -261,7 +261,7 @@ func (n *negotiation) choose(name string) (Export, error) {
 		case err != nil:
 			return e, err
 		case kind == repAck && !hasSize:
-			return e, &Refused{"the server gives a disk and does not say its size", ""}
+			return e, &Refused{"the server does not report the size of the disk", ""}
 		case kind == repAck:
 			return e, e.check(os.Getpagesize())
 		case kind != repInfo || len(data) < 2:
@@ -281,7 +281,7 @@ func (n *negotiation) choose(name string) (Export, error) {
 			}
 		}
 	}
-	return e, &Refused{"the server answers without end", ""}
+	return e, &Refused{"the server sends too many replies", ""}
 }
 
 // chooseByExportName selects a disk on a server that lacks optGo. That server closes the connection if it has no
@@ -320,11 +320,11 @@ func (e Export) check(pageSize int) error {
 	minRequestLimit := uint32(max(pageSize, 16<<10))
 	switch {
 	case e.Size == 0 || e.Size%512 != 0 || e.Size > 1<<62:
-		return &Refused{fmt.Sprintf("the server's disk has %d bytes", e.Size), "give it a multiple of 512"}
+		return &Refused{fmt.Sprintf("the server's disk has %d bytes", e.Size), "change its size to a multiple of 512 bytes"}
 	case e.MinBlock == 0 || e.MinBlock&(e.MinBlock-1) != 0 || e.MinBlock > Page:
-		return &Refused{fmt.Sprintf("the server wants blocks of %d bytes, and the kernel's are 512 to %d", e.MinBlock, Page), ""}
+		return &Refused{fmt.Sprintf("the server requires blocks of %d bytes, but the kernel supports only 512 to %d", e.MinBlock, Page), ""}
 	case e.MaxBlock != 0 && e.MaxBlock < minRequestLimit:
-		return &Refused{fmt.Sprintf("the server takes %d bytes in a request, and the kernel needs %d", e.MaxBlock, minRequestLimit), ""}
+		return &Refused{fmt.Sprintf("the server accepts at most %d bytes in a request, but the kernel needs %d", e.MaxBlock, minRequestLimit), ""}
 	}
 	return nil
 }
@@ -372,7 +372,7 @@ func (h *Handshake) Option(option uint32, data []byte) (reply []byte, ok bool, e
 		}
 		reply = data
 	}
-	return nil, false, &Refused{"the server answers without end", ""}
+	return nil, false, &Refused{"the server sends too many replies", ""}
 }
 
 // Choose ends the handshake by selecting the named disk. An empty name selects the server's only disk.
@@ -469,7 +469,7 @@ func (d *Disk) Probe() error {
 		return &Refused{fmt.Sprintf("the server's disk of %d bytes is smaller than its blocks of %d", d.export.Size, block), ""}
 	}
 	if _, err := d.read(last, int(block)); err != nil {
-		return fmt.Errorf("the disk's last block, which the server says it has: %w", err)
+		return fmt.Errorf("cannot read the last block of the server's disk: %w", err)
 	}
 	return nil
 }

@@ -87,23 +87,23 @@ func TestRefused(t *testing.T) {
 	}
 	for words, said := range map[string][]byte{
 		"before its greeting":        nil,
-		"is no NBD server":           []byte("HTTP/1.1 400 Bad Request\r\n\r\n"),
-		"an old form":                say("NBDMAGIC", uint64(0x00420281861253), uint64(512), uint32(0), make([]byte, 124)),
-		"to this machine":            say(greeting(), reply(optGo, errPolicy, "not you")),
+		"is not an NBD server":       []byte("HTTP/1.1 400 Bad Request\r\n\r\n"),
+		"an old version":             say("NBDMAGIC", uint64(0x00420281861253), uint64(512), uint32(0), make([]byte, 124)),
+		"denies this machine":        say(greeting(), reply(optGo, errPolicy, "not you")),
 		`it says "not you"`:          say(greeting(), reply(optGo, errPolicy, "not you")),
-		"wants TLS":                  say(greeting(), reply(optGo, errTLS)),
+		"requires TLS":               say(greeting(), reply(optGo, errTLS)),
 		"no disk of that name":       say(greeting(), reply(optGo, errUnknown)),
 		"error 99":                   say(greeting(), reply(optGo, repError|99)),
 		"invalid NBD reply":          say(greeting(), "a lot of rubbish that is no reply"),
-		"does not say its size":      say(greeting(), reply(optGo, repAck)),
+		"does not report the size":   say(greeting(), reply(optGo, repAck)),
 		"about a disk":               say(greeting(), reply(optGo, repServer)),
-		"without end":                many,
+		"too many replies":           many,
 		"has 0 bytes":                say(greeting(), disk(0, 1, 1)),
 		"has 513 bytes":              say(greeting(), disk(513, 1, 1)),
 		"has 18446744073709551104 b": say(greeting(), disk(1<<64-512, 1, 1)),
 		"blocks of 65536":            say(greeting(), disk(1<<20, 1, 65536)),
 		"blocks of 0":                say(greeting(), disk(1<<20, 1, 0)),
-		"takes 8192 bytes":           say(greeting(), limited(1<<20, 1, 512, 8192)),
+		"at most 8192 bytes":         say(greeting(), limited(1<<20, 1, 512, 8192)),
 		"blocks of 768":              say(greeting(), disk(1<<20, 1, 768)),
 	} {
 		_, _, err := negotiate(said, "data")
@@ -114,7 +114,7 @@ func TestRefused(t *testing.T) {
 	for words, said := range map[string][]byte{
 		`has 2 disks: ["a" "b"]`: say(greeting(), reply(optGo, errUnknown), reply(optList, repServer, uint32(1), "a"), reply(optList, repServer, uint32(1), "b"), reply(optList, repAck)),
 		"has 0 disks":            say(greeting(), reply(optGo, errUnknown), reply(optList, repAck)),
-		"does not tell":          say(greeting(), reply(optGo, errUnknown), reply(optList, errPolicy)),
+		"does not list":          say(greeting(), reply(optGo, errUnknown), reply(optList, errPolicy)),
 		"list of disks":          say(greeting(), reply(optGo, errUnknown), reply(optList, repServer, uint32(99), "a")),
 	} {
 		if _, _, err := negotiate(said, ""); !errors.As(err, new(*Refused)) || !strings.Contains(err.Error(), words) {
@@ -129,8 +129,8 @@ func TestTLS(t *testing.T) {
 	for words, said := range map[string][]byte{
 		"":                                    say(greeting(), ready, disk(1<<20, 1, 512)),
 		"does not offer TLS":                  say(greeting(), reply(optStartTLS, errPolicy, "TLS not allowed on this server"), disk(1<<20, 1, 512)),
-		"without it this disk is not used":    say(greeting(), reply(optStartTLS, errUnsup), disk(1<<20, 1, 512)),
-		"and without it this disk is not use": say(greeting(), reply(optStartTLS, repInfo), disk(1<<20, 1, 512)),
+		"this disk's line requires":           say(greeting(), reply(optStartTLS, errUnsup), disk(1<<20, 1, 512)),
+		"which this disk's line requires":     say(greeting(), reply(optStartTLS, repInfo), disk(1<<20, 1, 512)),
 		"invalid NBD reply":                   say(greeting(), disk(1<<20, 1, 512)),
 		"does not accept this machine's cert": say(greeting(), ready),
 	} {

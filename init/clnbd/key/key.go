@@ -58,7 +58,7 @@ func (k *Key) Shared() *Shared { return k.shared }
 func Load(path string) (*Key, error) {
 	text, err := textfile.Text(path, maxSize)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("%s is not there: copy it from another machine, or make the first one with clnbd key %[1]s", path)
+		return nil, fmt.Errorf("%s does not exist: copy it from another machine, or make the first one with clnbd key %[1]s", path)
 	}
 	if err != nil {
 		return nil, err
@@ -97,7 +97,7 @@ func Parse(text string) (*Key, error) {
 		}
 	}
 	if k.private == nil {
-		return nil, errors.New("there is no private key: clnbd key FILE makes a file with all that is needed")
+		return nil, errors.New("there is no private key: add it to the file, or make a complete file with clnbd key FILE")
 	}
 	if err := k.classify(all); err != nil {
 		return nil, err

@@ -116,7 +116,7 @@ func stays(t *testing.T, n *lab.Node) {
 	t.Helper()
 	n.MustShell("mount --bind /bin/false $(readlink -f $(command -v ip))")
 	n.MustRun("clinit", "drain")
-	booted.Await(t, n, `clstat nfs | grep -q STUCK && journalctl -b | grep -q "no other node may serve it: left are the address `+nfsAddress+`"`)
+	booted.Await(t, n, `clstat nfs | grep -q STUCK && journalctl -b | grep -q "no other node may serve it (still active: the address `+nfsAddress+`"`)
 	n.MustShell("umount $(readlink -f $(command -v ip)) && clinit clear nfs")
 	booted.Await(t, n, "test ! -e /run/hanfs/nfs")
 }

@@ -37,7 +37,7 @@ func changeAccess(t *testing.T, server, client *lab.Node, others string) {
 	refused(t, client, write, "Read-only file system")
 
 	export("10.9.0.0/24(rw,fsid=0)", work)
-	says(t, server, "hanfs status nfs", "hanfs start nfs applies them")
+	says(t, server, "hanfs status nfs", "to apply them, type: hanfs start nfs")
 	says(t, server, "hanfs start nfs", "its new exports apply now")
 	client.MustShell(write)
 	m := monitor(server)

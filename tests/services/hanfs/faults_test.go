@@ -32,12 +32,12 @@ EXPORT="/srv/data/backup old.invalid(rw)"
 	} else {
 		n.MustShell("echo 192.0.2.6 old.invalid >>/etc/hosts")
 	}
-	m.WaitLine("exported again")
+	m.WaitLine("renewed the exports")
 	r := n.MustShell("hanfs status nfs && hanfs stop nfs")
 	if !strings.Contains(r.Stdout, "/srv/data/backup") || strings.Count(r.Stdout, "10.9.0.0/24") != 1 || !strings.Contains(r.Stderr, "are one machine") {
 		t.Errorf("hanfs status: %s%s", r.Stdout, r.Stderr)
 	}
-	if said := m.Wait().Stdout; strings.Count(said, "exported again") != 1 {
+	if said := m.Wait().Stdout; strings.Count(said, "renewed the exports") != 1 {
 		t.Errorf("the monitor says: %s", said)
 	}
 

@@ -25,7 +25,7 @@ func TestFixesOfCheck(t *testing.T) {
 		{"umount /srv/data; volume ,localflocks", `mount it without that option`, "umount /srv/data; volume"},
 		{"umount /srv/data; volume ,ro", `is read-only: mount it with rw`, "umount /srv/data; volume ,rw"},
 		{"chmod 777 /srv/data", `: (chmod go-w /srv/data)`, typed},
-		{"ln -s /root /srv/data/.hanfs; chown -h nobody /srv/data/.hanfs", `(\S+) is a link .*: remove the link`, `rm $1`},
+		{"ln -s /root /srv/data/.hanfs; chown -h nobody /srv/data/.hanfs", `(\S+) is a symbolic link .*: remove the link`, `rm $1`},
 		{"echo 'EXPORT=/srv/data/home old.invalid(rw,fsid=0,no_root_squash)' >>$conf; echo hosts: files >/etc/nsswitch.conf",
 			`client (\S+) cannot be resolved: add it to DNS or /etc/hosts`, `echo 192.0.2.9 $1 >>/etc/hosts`},
 		{"echo 'EXPORT=/srv/data/home 192.0.2.9(rw,fsid=0)' >>$conf", `and (\S+) are one machine.*remove one of the two`, `sed -i /$1/d $conf`},
@@ -34,11 +34,11 @@ func TestFixesOfCheck(t *testing.T) {
 		{"echo ADDRESS=2001:db8::8/64@lo >>$conf; echo 1 >/proc/sys/net/ipv6/conf/lo/disable_ipv6", `IPv6 is off on lo: .* remove (\S+)`, `sed -i "\\|$1|d" $conf`},
 		{"mv /usr/sbin/nfsdcld /tmp", `(\S+) is missing: install`, `mv /tmp/nfsdcld $1`},
 		{"echo 'EXPORT=/srv/data/home guest(ro,fsid=0)' >>$conf", `write its address in EXPORT`, "sed -i s/guest/192.0.2.7/ $conf"},
-		{"hanfs start nfs; sed -i /192.0.2.7/d $conf", `(hanfs start nfs) applies them`, typed},
+		{"hanfs start nfs; sed -i /192.0.2.7/d $conf", `to apply them, type: (hanfs start nfs)`, typed},
 		{"echo THREADS=3 >>$conf; echo GRACE=70 >>$conf; sed -i /GRACE=60/d $conf", `applies only after the package has been stopped`, "hanfs stop nfs; hanfs start nfs; hanfs stop nfs"},
 		{"sed 's/home/other/; s/.hanfs/.other/; s/100/101/' $conf >/etc/hanfs/other.conf; mkdir /srv/data/other; hanfs start other",
 			`already serves NFS: .* or (hanfs stop) with the name of the other package`, `$1 other`},
-		{"systemctl enable nfs-server.service", `its own NFS server: (systemctl disable) --now (\S+)`, `$1 $2`}, // systemd does not run here
+		{"systemctl enable nfs-server.service", `its own NFS server: type (systemctl disable) --now (\S+)`, `$1 $2`}, // systemd does not run here
 	} {
 		n.MustShell(prelude + f.provoke)
 		said := n.Run("hanfs", "check", "nfs").Stderr

@@ -69,7 +69,7 @@ esac`)
 	}
 	m := monitor(n)
 	n.MustShell("exportfs -ua")
-	m.WaitLine("exported again")
+	m.WaitLine("renewed the exports")
 	await(t, n, "exportfs -s | grep 2001:db8::5")
 	// monitor ends with the package.
 	n.MustRun("hanfs", "stop", "nfs")

@@ -17,7 +17,7 @@ func TestNamespace(t *testing.T) {
 	m := monitor(n)
 	inside := "nsenter --net --mount --target $(cat /run/hanfs/nfs/rpc.mountd) "
 	n.MustShell(inside + "exportfs -ua")
-	m.WaitLine("exported again")
+	m.WaitLine("renewed the exports")
 	n.MustShell(inside + "exportfs -s | grep /srv/data/home")
 	n.MustShell("kill -KILL $(cat /run/hanfs/nfs/rpc.mountd)")
 	failed(t, m, "rpc.mountd does not run")
@@ -26,7 +26,7 @@ func TestNamespace(t *testing.T) {
 	n.MustRun("hanfs", "start", "--force", "nfs")
 	m = monitor(n)
 	n.MustShell(inside + "exportfs -ua")
-	m.WaitLine("exported again")
+	m.WaitLine("renewed the exports")
 	n.MustRun("hanfs", "stop", "nfs")
 	failed(t, m, "")
 }

@@ -37,7 +37,7 @@ func TestTraps(t *testing.T) {
 	await(t, here, "grep -q -w "+client.Name()+" /run/hanfs/nfs/names")
 	other.MustRun("hostname", client.Name())
 	mount(other)
-	m.WaitLine("both call themselves Linux NFSv4.2 " + client.Name())
+	m.WaitLine("both use the client name Linux NFSv4.2 " + client.Name())
 	first.WaitLine("lost")
 	other.MustShell("umount /mnt; hostname " + other.Name())
 

@@ -31,7 +31,7 @@ func TestV3(t *testing.T) {
 	for _, n := range []*lab.Node{here, there} {
 		portmapper(n)
 	}
-	refused(t, here, "hanfs check nfs", address+" has no name")
+	refused(t, here, "hanfs check nfs", address+" has no host name")
 	for _, n := range c.Nodes() {
 		n.MustShell("echo " + address + " nfs >> /etc/hosts; echo " + second + " nfs-too >> /etc/hosts")
 	}
@@ -73,7 +73,7 @@ func TestV3(t *testing.T) {
 	// The same without a name.
 	there.MustRun("hanfs", "stop", "nfs")
 	there.MustShell("sed -i /" + address + "/d /etc/hosts")
-	refused(t, there, "hanfs start nfs", address+" has no name")
+	refused(t, there, "hanfs start nfs", address+" has no host name")
 	there.MustRun("hanfs", "start", "--force", "nfs")
 	stall(t, holders[client])
 	if r := other.RunSelf("try", "/mnt/first"); r.Status != 0 {

@@ -64,7 +64,7 @@ func TestStockKernel(t *testing.T) {
 	m.await("the disk is attached", "clnbd status")
 	m.MustRun("cmp", image, device)
 	m.outlast(m)
-	if log := m.MustRun("cat", "/tmp/clnbd.log").Stdout; strings.Contains(log, "waiting until it ends by itself") {
+	if log := m.MustRun("cat", "/tmp/clnbd.log").Stdout; strings.Contains(log, "waiting for the old connection to time out") {
 		t.Errorf("a connection was not reset: %s", log)
 	}
 }

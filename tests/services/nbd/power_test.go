@@ -32,14 +32,14 @@ func TestPowerCut(t *testing.T) {
 	serve(other)
 	client.configure(fmt.Sprintf("client data %s %s,%s 10809 -t 5", device, server.Addr(), other.Addr()))
 	client.supervise()
-	client.await("the second server is noticed", "clnbd status | grep -q '"+other.Addr()+":10809 is not used: this is another machine'")
+	client.await("the second server is noticed", "clnbd status | grep -q '"+other.Addr()+":10809 is not used: this address belongs to a different machine'")
 	writer := client.StartSelf("write", device, "0")
 	writer.WaitLine("writing")
 	for range cuts {
 		before := client.disk().Reattached
 		time.Sleep(3 * time.Second) // of writes
 		server.PowerOff()
-		client.await("the second server is refused", "clnbd status | grep -q '"+other.Addr()+":10809: this is another machine'")
+		client.await("the second server is refused", "clnbd status | grep -q '"+other.Addr()+":10809: this address belongs to a different machine'")
 		server.Boot()
 		server.install()
 		serve(server)

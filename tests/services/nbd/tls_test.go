@@ -73,7 +73,7 @@ func TestTLS(t *testing.T) {
 	}
 	client.clnbd(0, "detach", "data")
 	client.configure("client data " + device + " " + server.Addr() + " 10809")
-	if said := client.clnbd(4, "attach", "data"); !strings.Contains(said, "the server wants TLS") {
+	if said := client.clnbd(4, "attach", "data"); !strings.Contains(said, "the server requires TLS") {
 		t.Errorf("without --tls: %s", said)
 	}
 	client.clnbd(0, "key", keyFile)

@@ -170,7 +170,7 @@ func TestUpgradeGroup(t *testing.T) {
 func upgradeGroup(t *testing.T, commit string) {
 	release, stale := rig.BuildRelease(t, commit).Program, oldProgram
 	if runsNBDServer(commit) {
-		stale = "this server is still nbd-server"
+		stale = "nbd-server from before an upgrade still serves this disk"
 	}
 	c, machines := start(t, 3, lab.Disk("heartbeat", "64M"), lab.Disk("data", "16M"))
 	rig.Load(t, c)

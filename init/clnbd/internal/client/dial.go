@@ -135,14 +135,14 @@ func (r *record) checkSameMachine(address netip.Addr) error {
 	if !onSameLink || n.Hardware == r.Server.Hardware {
 		return nil // not known to be another machine
 	}
-	return &export.Refused{Why: fmt.Sprintf("this is another machine than %s, which gives the disk, and can have old data", r.Server.Address),
-		Mend: "name several addresses of one machine only"}
+	return &export.Refused{Why: fmt.Sprintf("this address belongs to a different machine than the disk's server %s, and may have stale data", r.Server.Address),
+		Mend: "list only addresses of one machine in the disk's line"}
 }
 
 // negotiate performs the handshake, and reads the disk's identity.
 func (r *record) negotiate(ctx context.Context, conn *net.TCPConn) (o offer, err error) {
 	if isLocal(conn) && !r.Line.ReadOnly {
-		return o, &export.Refused{Why: "the server is this very machine: under memory pressure it would wait for itself",
+		return o, &export.Refused{Why: "the server is on this machine, which could deadlock under memory pressure",
 			Mend: "attach its disk read-only (-r), or use the image itself, with losetup"}
 	}
 	var h *export.Handshake
@@ -212,7 +212,7 @@ type wrongDiskError struct {
 }
 
 func (e *wrongDiskError) Error() string {
-	text := fmt.Sprintf("the server has %s, and the disk here is %s: what reads and writes it waits until the server has that one again", e.found, e.wanted)
+	text := fmt.Sprintf("the server offers %s, but this machine expects %s: reads and writes wait until the server offers the expected disk", e.found, e.wanted)
 	if e.uuid != "" {
 		text += fmt.Sprintf("; if it was being formatted when the server stopped, write -i %s into its line and type clnbd start", e.uuid)
 	}
@@ -229,11 +229,11 @@ func (r *record) accept(o offer) error {
 	pinned := r.Line.Identity
 	switch {
 	case readOnly && r.attached():
-		return &wrongDiskError{found: "a read-only disk", wanted: "writable"}
+		return &wrongDiskError{found: "a read-only disk", wanted: "a writable one"}
 	case readOnly:
-		return &export.Refused{Why: "the server gives the disk read-only", Mend: "attach it with -r, or let the server have it writable"}
+		return &export.Refused{Why: "the server offers the disk read-only", Mend: "add -r to the disk's line, or make the disk writable on the server"}
 	case pinned != "" && o.identity.UUID == "":
-		return &wrongDiskError{found: "a disk on which clnbd knows no UUID, so that -i cannot be used", wanted: pinned}
+		return &wrongDiskError{found: "a disk on which clnbd finds no UUID to compare with -i", wanted: pinned}
 	case pinned != "" && !identity.Same(pinned, o.identity.UUID):
 		return wrongIdentity(o.identity, pinned)
 	}
@@ -259,7 +259,7 @@ func (r *record) checkCompatible(o offer) error {
 	case o.export.MinBlock > r.blockSize():
 		return &wrongDiskError{found: fmt.Sprintf("a disk with blocks of %d bytes", o.export.MinBlock), wanted: fmt.Sprintf("one with %d", r.blockSize())}
 	case lost != 0:
-		return &wrongDiskError{found: "a disk without " + lost.String(), wanted: "one with that"}
+		return &wrongDiskError{found: "a disk without " + lost.String(), wanted: "one with that feature"}
 	}
 	return nil
 }

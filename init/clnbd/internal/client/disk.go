@@ -359,7 +359,7 @@ func (d *disk) installProbe(p *probe, r record) (*probe, error) {
 	}
 	if d.rec.contradicts(p.identity) || !d.rec.acceptsSize(p.offer) {
 		p.close()
-		return nil, fmt.Errorf("the server gives new clients another disk, %s: this one will be refused when the server restarts; stop what uses it, then type clnbd detach %s and clnbd attach %[2]s",
+		return nil, fmt.Errorf("the server now offers a different disk, %s, so the next reconnect will fail; to use the new disk, stop using the old one, then type clnbd detach %s and clnbd attach %[2]s",
 			p.identity, r.Line.ID)
 	}
 	d.probe, d.serverFlags = p, p.export.Flags
@@ -384,7 +384,7 @@ func (d *disk) setIdentity(p *probe, id identity.Identity) error {
 	if d.probe != p || id == d.rec.Identity {
 		return nil
 	}
-	d.log.Infof("what lies on the disk now: %s", id)
+	d.log.Infof("the disk's identity is now %s", id)
 	d.rec.Identity = id
 	if w := d.rec.pinWarning(); w != "" {
 		d.log.Warn(w)

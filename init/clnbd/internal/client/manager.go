@@ -89,7 +89,7 @@ func checkKernelVersion() error {
 	if err != nil || k.Version.AtLeast(5, 14) {
 		return nil
 	}
-	return fmt.Errorf("this is Linux %s, whose nbd driver answers a slow server with I/O errors: clnbd needs 5.14 or newer; use iSCSI there", k.Release)
+	return fmt.Errorf("the nbd driver of Linux %s returns I/O errors if a server is slow: clnbd needs 5.14 or newer; upgrade the kernel, or use iSCSI", k.Release)
 }
 
 // ensureKernel opens the driver unless it is open. The caller holds mu.
@@ -120,7 +120,7 @@ func (m *Manager) receiveFailures(k Kernel) {
 		if m.ctx.Err() != nil {
 			return
 		}
-		failures.Report(m.config.Log.Warnf, "receive the notifications of the nbd driver", err)
+		failures.Report(m.config.Log.Warnf, "cannot receive the notifications of the nbd driver", err)
 		if err != nil { // notifications were lost
 			index = allDevices
 			_ = patience.Sleep(m.ctx, m.config.Timing.Retry)
@@ -196,7 +196,7 @@ func (m *Manager) Adopt() error {
 			continue
 		}
 		r.reserve(m.config.Dir) // an older version has reserved nothing
-		d.log.Infof("%s taken over", r.Line.Path())
+		d.log.Infof("%s taken over from the previous supervisor", r.Line.Path())
 		m.disks[r.Line.ID] = d
 		d.start(m.ctx)
 	}
@@ -294,9 +294,9 @@ func (m *Manager) reconcile(file *config.File) {
 			d.start(m.ctx)
 		}
 		if configured {
-			d.setOutdated(fmt.Sprintf("%s has another line for this disk: to use it, type clnbd detach %s and clnbd attach %[2]s", m.config.File, id))
+			d.setOutdated(fmt.Sprintf("the line for this disk in %s has changed: to apply it, type clnbd detach %s and clnbd attach %[2]s", m.config.File, id))
 		} else {
-			d.setOutdated(fmt.Sprintf("%s has no line for this disk any more: clnbd detach %s takes it away", m.config.File, id))
+			d.setOutdated(fmt.Sprintf("%s has no line for this disk any more: to detach the disk, type clnbd detach %s", m.config.File, id))
 		}
 	}
 	for id := range m.pending {

@@ -76,7 +76,7 @@ func (d *disk) monitor(ctx context.Context) {
 func (d *disk) reopenProbe(ctx context.Context, r record) (*probe, error) {
 	p, err := r.openProbe(ctx, d.config.Timing.Response)
 	if err != nil {
-		return nil, fmt.Errorf("the server gives no second connection, and may refuse the next one after a failure of the network: %w", err)
+		return nil, fmt.Errorf("the server refuses a second connection, so a reconnect after a network failure may fail too: %w", err)
 	}
 	return d.installProbe(p, r)
 }
@@ -166,7 +166,7 @@ type writeWatcher struct{ inotify *os.File }
 func newWriteWatcher(notify func()) (*writeWatcher, error) {
 	fd, err := unix.InotifyInit1(unix.IN_CLOEXEC | unix.IN_NONBLOCK)
 	if err != nil {
-		return nil, fmt.Errorf("watch who writes to a disk: %w", err)
+		return nil, fmt.Errorf("cannot watch the disks for writes: %w", err)
 	}
 	w := &writeWatcher{os.NewFile(uintptr(fd), "inotify")}
 	go func() {
@@ -188,7 +188,7 @@ func (w *writeWatcher) add(device string) error {
 		return nil
 	}
 	if _, err := unix.InotifyAddWatch(int(w.inotify.Fd()), device, unix.IN_CLOSE_WRITE); err != nil {
-		return &os.PathError{Op: "watch who writes to", Path: device, Err: err}
+		return &os.PathError{Op: "watch for writes to", Path: device, Err: err}
 	}
 	return nil
 }

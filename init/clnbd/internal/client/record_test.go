@@ -67,8 +67,8 @@ func TestRenewedKey(t *testing.T) {
 	r := record{Line: config.Client{ID: "data", TLS: file}, Backend: "clnbd data 1"}
 	r.KeyCopy = r.keyCopyPath(dir)
 	for want, write := range map[string]func(){
-		"is not there: copy it": func() {},
-		"":                      func() { keytest.SelfSigned(t, file, time.Now().AddDate(0, 0, 10)) },
+		"does not exist: copy it": func() {},
+		"":                        func() { keytest.SelfSigned(t, file, time.Now().AddDate(0, 0, 10)) },
 	} {
 		write()
 		if advice := r.renewKey(); !strings.Contains(advice, want) || want == "" && advice != "" {

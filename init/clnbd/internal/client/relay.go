@@ -95,7 +95,7 @@ func (r *relay) forward(ctx context.Context, request nbdfence.Request) (nbdfence
 	request.Backend = ""
 	reply, err := l.send(ctx, &rec, request)
 	if err != nil {
-		return reply, fmt.Errorf("ask the server %s: %w", rec.Routes[0], neterror.Cause(err))
+		return reply, fmt.Errorf("cannot query the server %s: %w", rec.Routes[0], neterror.Cause(err))
 	}
 	return reply, nil
 }

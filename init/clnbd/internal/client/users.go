@@ -27,7 +27,7 @@ type InUseError struct {
 }
 
 func (e *InUseError) Error() string {
-	return fmt.Sprintf("%s is %s: end that first; detach --force %s gives it I/O errors, and a node whose heartbeat is there resets itself",
+	return fmt.Sprintf("cannot detach %s: it is %s; stop using it first. With clnbd detach --force %s its users get I/O errors, and this node resets itself if it has a heartbeat on the disk",
 		e.Client.Path(), strings.Join(e.Users, " and "), e.Client.ID)
 }
 

@@ -326,7 +326,7 @@ func markerLock(kind int16) *unix.Flock_t {
 	return &unix.Flock_t{Type: kind, Whence: io.SeekStart, Start: 1 << 30, Len: 1}
 }
 
-const secondServerRefusal = "a second server line gives the same disk writable, and its clients cannot be fenced; remove that line, or add -r to it"
+const secondServerRefusal = "a second server line serves the same disk writable, and its clients cannot be fenced; remove that line, or add -r to it"
 
 // openMarker opens a disk and takes the shared lock.
 func openMarker(resource string) (*os.File, error) {

@@ -106,7 +106,7 @@ func (d *Disk) useDirect(block int64) error {
 		_, err = unix.FcntlInt(uintptr(d.fd), unix.F_SETFL, flags|unix.O_DIRECT)
 	}
 	if err != nil {
-		return fmt.Errorf("turn direct I/O on: %w", err)
+		return fmt.Errorf("cannot enable direct I/O: %w", err)
 	}
 	d.direct, d.block = true, block
 	return nil

@@ -120,7 +120,7 @@ func (n *negotiation) handle(data []byte) error {
 	case n.option == optStartTLS:
 		return n.startTLS(data)
 	case needsTLS && n.option == optExportName: // which has no error reply
-		return errors.New("it does not use TLS; give it the key file")
+		return errors.New("the client does not use TLS; add --tls with the key file to its line")
 	case needsTLS:
 		n.reply(repErrTLS, []byte("this disk needs TLS"))
 	case n.option == optExportName:
@@ -172,7 +172,7 @@ func (n *negotiation) describe() ([]byte, error) {
 
 func (n *negotiation) exportName(name string) error {
 	if !n.selects(name) {
-		return fmt.Errorf("it asked for the disk %.100q, and this one is %q", name, n.server.config.Name)
+		return fmt.Errorf("the client asked for the disk %.100q, but this port serves %q", name, n.server.config.Name)
 	}
 	if err := n.server.config.Disk.checkPath(); err != nil {
 		return err

@@ -184,7 +184,7 @@ func (f serverFiles) spawn(timing supervision.Timing, onExit func()) error {
 	for deadline := time.Now().Add(supervision.StartTimeout); time.Now().Before(deadline); {
 		select {
 		case err := <-ended:
-			return errors.New(cmp.Or(f.firstErrorLine(), fmt.Sprintf("its process has ended at once: %v", err)))
+			return errors.New(cmp.Or(f.firstErrorLine(), fmt.Sprintf("its process exited right after the start: %v", err)))
 		case <-time.After(10 * time.Millisecond):
 		}
 		if _, err := f.ask(serverRequest{Do: "status"}, timing.Response); err == nil {
@@ -251,7 +251,7 @@ func (f serverFiles) terminate(timeout time.Duration) error {
 	case signalled || isExiting(pid):
 		return fmt.Errorf("SIGKILL has not ended process %d: check whether its disk hangs, then repeat the command", pid)
 	}
-	return fmt.Errorf("the server is process %d of another PID namespace: stop it there", pid)
+	return fmt.Errorf("the server is process %d of another PID namespace: stop it from that namespace", pid)
 }
 
 // isServer reports whether a process has the server's PID file open. If the server runs in another PID namespace,

@@ -91,7 +91,7 @@ func groupError(line config.Server) error {
 func (m *Manager) reconcile(file *config.File) {
 	entries, err := os.ReadDir(m.config.Dir)
 	if err != nil {
-		m.config.Log.Errorf("find the servers that run: %v", err)
+		m.config.Log.Errorf("cannot list the running servers: %v", err)
 	}
 	for _, e := range entries {
 		name, isServer := strings.CutPrefix(e.Name(), filePrefix)

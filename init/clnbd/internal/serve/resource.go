@@ -32,7 +32,7 @@ func CheckResource(path string, raw bool) error {
 	info, err := os.Stat(path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return fmt.Errorf("%s is not there; to make an image of 10 GB, type (umask 077 && truncate -s 10G %s)", path, shellword.Quote(path))
+		return fmt.Errorf("%s does not exist; to make an image of 10 GB, type (umask 077 && truncate -s 10G %s)", path, shellword.Quote(path))
 	case err != nil:
 		return err
 	case !info.Mode().IsRegular() && info.Mode().Type() != fs.ModeDevice:
@@ -53,7 +53,7 @@ func CheckResource(path string, raw bool) error {
 		return err
 	}
 	if size == 0 || size%512 != 0 {
-		return fmt.Errorf("%s has %d bytes, and a disk has a multiple of 512; truncate -s gives an image another size", path, size)
+		return fmt.Errorf("%s has %d bytes, but the size of a disk must be a multiple of 512; resize the image with truncate -s", path, size)
 	}
 	return nil
 }
@@ -135,7 +135,7 @@ func dropPageCache(path string) error {
 		return err
 	}
 	if err := unix.IoctlSetInt(int(f.Fd()), unix.BLKFLSBUF, 0); err != nil {
-		return fmt.Errorf("forget what %s had: %w", path, err)
+		return fmt.Errorf("cannot drop the cached data of %s: %w", path, err)
 	}
 	return nil
 }

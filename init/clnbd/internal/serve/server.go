@@ -112,7 +112,7 @@ func (s *server) recordStart(line config.Server, err error) error {
 		s.failure = err.Error()
 		return fmt.Errorf("server %s: %w", line.ID, err)
 	}
-	s.config.Log.Infof("server %s gives %s at port %d", line.ID, line.Resource, line.Port)
+	s.config.Log.Infof("server %s serves %s on port %d", line.ID, line.Resource, line.Port)
 	return nil
 }
 
@@ -204,7 +204,7 @@ func (s *server) maintain() {
 	}
 	before := s.failure
 	if before == "" {
-		s.config.Log.Warnf("server %s has ended, and is started again%s", s.line.ID, causeSuffix(s.files.firstErrorLine()))
+		s.config.Log.Warnf("server %s has exited, and is being restarted%s", s.line.ID, causeSuffix(s.files.firstErrorLine()))
 		_ = os.Rename(s.files.path(".log"), s.files.path(".crash")) // the start would truncate it
 	}
 	if err := s.start(); err != nil && s.failure != before {
@@ -247,7 +247,7 @@ func (s *server) report() Report {
 			served, r.DiskError, r.Untrusted, r.Public = a.Line, a.DiskError, a.Untrusted, a.Public
 		}
 		if a.Replaced {
-			r.Exposed = supervision.JoinLines(r.Exposed, fmt.Sprintf("%s was replaced or removed, and this server still writes to the old disk: move that one back, or type %s",
+			r.Exposed = supervision.JoinLines(r.Exposed, fmt.Sprintf("%s was replaced or removed, and this server still writes to the old disk: move the old disk back, or type %s",
 				served.Resource, s.restartCommand()))
 		}
 	}
@@ -321,17 +321,17 @@ func (s *server) reconcile() {
 	s.reconciledPID = s.listenerPID()
 	switch {
 	case s.removed:
-		stop := "clnbd stop server " + s.line.ID + " ends it"
+		stop := "to stop the server, type clnbd stop server " + s.line.ID
 		if s.line.Group != "" {
 			stop = "remove it from the group " + s.line.Group + " of clinit too"
 		}
 		s.outdated = fmt.Sprintf("%s has no line for this server any more: %s", s.config.File, stop)
 		// The file may have been saved empty by mistake, and a node resets itself without its heartbeat disk.
-		s.excess = "this server still accepts the clients of its last line"
+		s.excess = "this server still accepts the clients that its removed line allowed"
 	case served.Group != "" && s.line.Group == "":
 		s.outdated = fmt.Sprintf("the group %s still runs this server: remove its line from the group, or add --group %[1]s again", served.Group)
 	case !sameSettings(served, s.line):
-		s.outdated = fmt.Sprintf("this server runs with older settings and gives %s: to use the line in %s, type %s; its clients wait until then",
+		s.outdated = fmt.Sprintf("this server still runs with older settings, and serves %s: to apply the line in %s, type %s; its clients wait during the restart",
 			served.Resource, s.config.File, s.restartCommand())
 		s.excess = excessAccess(served, s.line)
 	}
@@ -395,7 +395,7 @@ func (s *server) enforceAllowList(timeout time.Duration) {
 
 // evict stops a server that runs outside of the group that its line names. The group may be on another node.
 func (s *server) evict() {
-	s.config.Log.Warnf("server %s is stopped: its line has --group %s, and only that group may run it", s.line.ID, s.line.Group)
+	s.config.Log.Warnf("stopping server %s: its line has --group %s, and only that group may run it", s.line.ID, s.line.Group)
 	s.enforceErr = nil
 	if err := s.stop(); err != nil {
 		s.enforceErr = fmt.Errorf("server %s still runs outside of its group %s: %w", s.line.ID, s.line.Group, err)
@@ -476,12 +476,12 @@ func (s *server) legacyWarning() string {
 	if !s.legacyExists() {
 		return ""
 	}
-	const harm = "it can hide write errors of the disk, and cannot fence a node"
+	const harm = "nbd-server can hide write errors of the disk, and cannot fence a node"
 	if s.legacy.PID() != 0 && s.line.Group != "" {
-		return fmt.Sprintf("this server is still nbd-server from before an upgrade: %s; the next move of the group replaces it, and so does %s", harm, s.restartCommand())
+		return fmt.Sprintf("nbd-server from before an upgrade still serves this disk: %s; to replace it, move the group or type %s", harm, s.restartCommand())
 	}
 	if s.legacy.PID() != 0 {
-		return fmt.Sprintf("this server is still nbd-server from before an upgrade: %s; it could not be replaced%s", harm, causeSuffix(s.failure))
+		return fmt.Sprintf("nbd-server from before an upgrade still serves this disk: %s; clnbd could not replace it%s", harm, causeSuffix(s.failure))
 	}
 	var clients []string
 	for _, address := range s.legacy.Clients() {

@@ -173,7 +173,7 @@ func TestServerFailures(t *testing.T) {
 	h.must(err)
 	defer l.Close()
 	for options, want := range map[string]string{
-		"":                   fmt.Sprintf("another program has port %d", h.port),
+		"":                   fmt.Sprintf("another program listens on port %d", h.port),
 		"--listen 192.0.2.9": "does not have the address 192.0.2.9",
 		"--tls /dev/null/k":  "/dev/null/k",
 	} {

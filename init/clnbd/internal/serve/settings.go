@@ -33,7 +33,7 @@ func sameSettings(served, line config.Server) bool {
 func excessAccess(served, line config.Server) string {
 	var all []string
 	if served.Resource != line.Resource {
-		all = append(all, "gives "+served.Resource)
+		all = append(all, "serves "+served.Resource)
 	}
 	if line.ReadOnly && !served.ReadOnly {
 		all = append(all, "accepts writes")
@@ -112,7 +112,7 @@ func listenOn(at netip.AddrPort) (net.Listener, error) {
 	}
 	switch {
 	case errors.Is(err, unix.EADDRINUSE):
-		return nil, fmt.Errorf("another program has port %d: stop it, or choose another port; ss -ltnp names it", at.Port())
+		return nil, fmt.Errorf("another program listens on port %d: stop it, or choose another port; to find it, type: ss -ltnp", at.Port())
 	case errors.Is(err, unix.EADDRNOTAVAIL):
 		return nil, fmt.Errorf("this machine does not have the address %s: correct --listen", at.Addr())
 	}

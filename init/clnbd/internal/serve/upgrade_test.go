@@ -173,7 +173,7 @@ func TestTakeOverChanged(t *testing.T) {
 func TestTakeOverFails(t *testing.T) {
 	o := newOldServer(t, "--allow 127.0.0.0/24")
 	o.must(os.Rename(o.image, o.image+".away"))
-	if got := o.apply("--allow 127.0.0.2"); got.PID != o.first || !strings.Contains(got.Warning, "is not there") {
+	if got := o.apply("--allow 127.0.0.2"); got.PID != o.first || !strings.Contains(got.Warning, "does not exist") {
 		t.Errorf("%+v", got)
 	}
 	o.want("true true false")

@@ -74,7 +74,7 @@ func (d Daemon) Start(cmd *exec.Cmd, ready func(Daemon) bool) error {
 		return fmt.Errorf("%s does not work: it is not ready after %v", d.Name, startLimit)
 	}
 	if len(ended) > 0 {
-		return fmt.Errorf("%s does not work: it has ended with %v; see its messages, and /etc/nfs.conf", d.Name, <-ended)
+		return fmt.Errorf("%s does not work: it has exited with %v; see its messages, and /etc/nfs.conf", d.Name, <-ended)
 	}
 	return nil
 }
@@ -135,7 +135,7 @@ func end(pid int, name string) error {
 	if program.Poll(termLimit, endedBy(unix.SIGTERM)) || program.Poll(killLimit, endedBy(unix.SIGKILL)) {
 		return nil
 	}
-	return fmt.Errorf("%s, process %d, does not end", name, pid)
+	return fmt.Errorf("cannot stop %s, process %d", name, pid)
 }
 
 // named returns the processes of a name in the network namespace of the calling thread. The kernel

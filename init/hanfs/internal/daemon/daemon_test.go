@@ -42,7 +42,7 @@ func TestStartAndStop(t *testing.T) {
 // TestEndsEarly: a daemon that ends before it is ready is an error, without a wait for the limit.
 func TestEndsEarly(t *testing.T) {
 	err := Daemon{Name: "sh", Dir: t.TempDir()}.Start(exec.Command("sh", "-c", "exit 3"), opened)
-	if err == nil || !strings.Contains(err.Error(), "sh does not work: it has ended with exit status 3") {
+	if err == nil || !strings.Contains(err.Error(), "sh does not work: it has exited with exit status 3") {
 		t.Errorf("got %v", err)
 	}
 }

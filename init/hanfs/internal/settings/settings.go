@@ -62,7 +62,7 @@ const maxSize = 4 << 20
 func Load(file, name string) (*Settings, error) {
 	f, err := os.Open(file)
 	if errors.Is(err, os.ErrNotExist) {
-		return nil, fmt.Errorf("%s is missing: o2cb_ctl hanfs sample %s makes it", file, name)
+		return nil, fmt.Errorf("%s is missing: to print a sample, type o2cb_ctl hanfs sample %s", file, name)
 	}
 	if err != nil {
 		return nil, err
@@ -209,7 +209,7 @@ func (p *parser) assignment(line string) {
 		return
 	}
 	if !p.set(name, value) {
-		p.fail("there is no setting %s: ADDRESS, EXPORT, STATE, GRACE, NFSV3, NAMESPACE, SCOPE, THREADS, INTERVAL", name)
+		p.fail("there is no setting %s: use ADDRESS, EXPORT, STATE, GRACE, NFSV3, NAMESPACE, SCOPE, THREADS or INTERVAL", name)
 		return
 	}
 	if before := p.seen[name]; before != 0 && name != "ADDRESS" && name != "EXPORT" {
@@ -230,7 +230,7 @@ func (p *parser) set(name, value string) bool {
 		p.export(value)
 	case "STATE":
 		if p.State = trimSlashes(value); !isPath(p.State) {
-			p.fail("STATE=%s is not a directory: write its whole path, without spaces", value)
+			p.fail("STATE=%s is not a directory: write its absolute path, without spaces", value)
 		}
 	case "SCOPE":
 		if p.Scope = value; !scopePattern().MatchString(value) {

@@ -52,7 +52,7 @@ func TestParse(t *testing.T) {
 CONF:2: ADDRESS=300.0.2.8/24 is not an IP address: write it like 192.0.2.9, 192.0.2.9/24 or 192.0.2.9/24@eth0
 CONF:4: EXPORT: "(rw)" is not a client with its options: write 192.0.2.0/24(rw), without a space before the bracket
 CONF:5: GRACE=5 must be a number of at least 10; write GRACE=60
-CONF:6: there is no setting FOO: ADDRESS, EXPORT, STATE, GRACE, NFSV3, NAMESPACE, SCOPE, THREADS, INTERVAL
+CONF:6: there is no setting FOO: use ADDRESS, EXPORT, STATE, GRACE, NFSV3, NAMESPACE, SCOPE, THREADS or INTERVAL
 CONF:7: NFSV3=maybe is neither yes nor no
 CONF:8: the value of EXPORT does not end with "
 CONF:9: this is not NAME=VALUE

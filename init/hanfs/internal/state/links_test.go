@@ -72,7 +72,7 @@ func TestLinksOfUsers(t *testing.T) {
 		must(t, os.Lchown(top+c.ofUser, nobody, nobody))
 		_, err := d.Lock(true)
 		for _, err := range []error{err, d.RecordSlash(true)} {
-			if err == nil || !strings.Contains(err.Error(), c.link+" is a link") {
+			if err == nil || !strings.Contains(err.Error(), c.link+" is a symbolic link") {
 				t.Errorf("%+v: got %v", c, err)
 			}
 		}

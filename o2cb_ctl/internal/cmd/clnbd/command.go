@@ -57,7 +57,7 @@ clnbd -d                          run the supervisor, in the foreground`,
 1  refused or failed
 2  wrong command line
 3  the supervisor does not run
-4  a disk is not attached yet, or a server does not run, has disk errors or gives more access than its line`,
+4  a disk is not attached yet, or a server does not run, has disk errors or grants more access than its line allows`,
 		},
 		RunE: func(cmd *cobra.Command, args []string) error { return cli.Result(c.run(cmd.Context(), args)) },
 	})
@@ -119,7 +119,7 @@ func (c *call) runVerb(ctx context.Context, verb string, operands []string) (int
 		return c.startOrStop(ctx, true, clnbd.Disks, operands)
 	case "detach":
 		if len(operands) == 0 {
-			return 0, cli.BadUsage(errors.New("detach which disk? clnbd stop client detaches all"))
+			return 0, cli.BadUsage(errors.New("detach needs the name of a disk; to detach all disks, type: clnbd stop client"))
 		}
 		return c.startOrStop(ctx, false, clnbd.Disks, operands)
 	case "start", "stop":
@@ -143,7 +143,7 @@ func (c *call) runVerb(ctx context.Context, verb string, operands []string) (int
 // startOrStop starts or stops the lines with the given IDs. Without IDs it applies to all lines of the kind.
 func (c *call) startOrStop(ctx context.Context, start bool, kind clnbd.Kind, ids []string) (int, error) {
 	if slices.Contains(ids, "") { // the supervisor would take it for all
-		return 0, cli.BadUsage(errors.New("an empty name"))
+		return 0, cli.BadUsage(errors.New("the name of a disk or server is empty"))
 	}
 	if len(ids) == 0 {
 		ids = []string{""}
@@ -356,7 +356,7 @@ func (c *call) key(files []string) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	_, err = fmt.Fprintf(c.Out, "%[1]s is made. Copy it to all machines, readable for root only, and add --tls %[1]s to the disk's lines.\n", path)
+	_, err = fmt.Fprintf(c.Out, "Created %[1]s. Copy it to all machines, readable for root only, and add --tls %[1]s to the disk's lines.\n", path)
 	return cli.StatusDone, err
 }
 

@@ -21,7 +21,7 @@ func mayServe(servers []config.Server, id, group string, table *cltab.Table) err
 			continue
 		}
 		if s.Group != group {
-			return fmt.Errorf("only clinit starts the server %s, on one node at a time; to have it here, type: clinit move %s NODE", id, s.Group)
+			return fmt.Errorf("only clinit starts the server %s, on one node at a time; to move it, type: clinit move %s NODE", id, s.Group)
 		}
 		return checkGroups([]config.Server{s}, table).Err()
 	}

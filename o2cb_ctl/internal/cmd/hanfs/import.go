@@ -58,9 +58,9 @@ Exit status:
 			}
 			switch {
 			case len(i.exports) == 0:
-				return fmt.Errorf("no export in %s: XFS lines have them", strings.Join(files, ", "))
+				return fmt.Errorf("no export in %s: also name the file that sets XFS", strings.Join(files, ", "))
 			case len(i.addresses) == 0:
-				return fmt.Errorf("no address in %s: name the file with IP or ip_address too",
+				return fmt.Errorf("no address in %s: also name the file that sets IP or ip_address",
 					strings.Join(files, ", "))
 			}
 			i.state = path.Join(path.Dir(strings.Fields(i.exports[0])[0]), ".hanfs")
@@ -75,7 +75,7 @@ Exit status:
 		},
 	}
 	cmd.Flags().BoolVar(&table, "table", false, "print the lines of /etc/cltab")
-	cmd.Flags().BoolVar(&namespace, "namespace", false, "let a node serve it next to other packages")
+	cmd.Flags().BoolVar(&namespace, "namespace", false, "let a node serve it beside other packages")
 	return cmd
 }
 
@@ -107,7 +107,7 @@ func (i *importer) read(file, plain string) {
 			why = i.take(strings.ToUpper(s.name), s.value)
 		}
 		if why != "" {
-			i.notes = append(i.notes, fmt.Sprintf("%s:%d: %s is not taken over: %s", file, s.line, s.name, why))
+			i.notes = append(i.notes, fmt.Sprintf("%s:%d: %s is not imported: %s", file, s.line, s.name, why))
 		}
 	}
 }
@@ -123,16 +123,16 @@ var dropped = map[string]string{
 	"VG": onVolume, "LV": onVolume, "FS": onVolume, "FS_NAME": onVolume, "FS_DIRECTORY": onVolume, "FS_TYPE": onVolume,
 	"FS_MOUNT_OPT": onVolume, "FS_UMOUNT_OPT": onVolume, "FS_FSCK_OPT": onVolume, "VGCHANGE": onVolume,
 	"LOCK_MIGRATION": always, "NFS_FLM_HOLDING_DIR": always, "FLM_HOLDING_DIR": always, "PROPAGATE_INTERVAL": always, "NFS_FLM_MONITOR": always, "NFS_FLM_RESTART": always,
-	"SUBNET": "the interface has it", "IP_SUBNET": "the interface has it",
-	"MAINTENANCE_FLAG": "clinit freeze, or the file /run/hanfs/PACKAGE/maintenance",
+	"SUBNET": "hanfs uses the subnet of the network interface", "IP_SUBNET": "hanfs uses the subnet of the network interface",
+	"MAINTENANCE_FLAG": "use clinit freeze, or the file /run/hanfs/PACKAGE/maintenance",
 	"NFS_SERVICE_NAME": monitored, "NFS_SERVICE_CMD": monitored, "MONITOR_DAEMONS_RETRY": monitored, "PORTMAP_RETRY": monitored,
-	"PACKAGE_TYPE": "every group of the cluster moves", "AUTO_RUN": "the table has the setting boot", "PKG_SWITCHING_ENABLED": "the table has the setting boot",
+	"PACKAGE_TYPE": "every cluster group can fail over", "AUTO_RUN": "use the setting boot in /etc/cltab", "PKG_SWITCHING_ENABLED": "use the setting boot in /etc/cltab",
 }
 
 const (
 	onVolume  = "the directories are on OCFS2, which every node has mounted"
 	always    = "locks always move, and nothing is copied"
-	monitored = "hanfs monitor has its own"
+	monitored = "hanfs monitor does this without a setting"
 )
 
 // take takes over a setting, or says why not.

@@ -46,9 +46,9 @@ func TestImport(t *testing.T) {
 	}{
 		{[]string{legacy, control}, nil,
 			[]string{"ADDRESS=192.0.2.50\n", `EXPORT="/srv/home 192.0.2.0/24(rw)"`, `EXPORT="/srv/pub *(ro)"`, `EXPORT="/srv/all *(rw)"`, "STATE=/srv/.hanfs\n", "NFSV3=yes\n"},
-			[]string{"a:5: LOCK_MIGRATION is not taken over: locks always move", "a:6: NFS_FLM_HOLDING_DIR", "b:1: VG", "b:3: SUBNET"}},
+			[]string{"a:5: LOCK_MIGRATION is not imported: locks always move", "a:6: NFS_FLM_HOLDING_DIR", "b:1: VG", "b:3: SUBNET"}},
 		{[]string{modular}, nil, []string{`EXPORT="/srv/home 192.0.2.0/24(rw)"`, "INTERVAL=30\n"},
-			[]string{"a:5: fs_mount_opt", "a:7: PROPAGATE_INTERVAL", "a:9: script_log_file is not taken over: hanfs has no such setting"}},
+			[]string{"a:5: fs_mount_opt", "a:7: PROPAGATE_INTERVAL", "a:9: script_log_file is not imported: hanfs has no such setting"}},
 		{[]string{modular}, []string{"--namespace"}, []string{"STATE=/srv/.hanfs-nfs1\n", "NAMESPACE=yes\n"}, nil},
 		{[]string{modular}, []string{"--table"}, []string{"nfs1:serve:run,:wait:hanfs start nfs1\n", ":::prefer:nfs1=alpha,beta\n"}, nil},
 	} {
@@ -102,7 +102,7 @@ func TestImportAccess(t *testing.T) {
 		if err != nil || strings.Count(out, "EXPORT=") != 1 || !strings.Contains(out, `EXPORT="/srv/a 2001:db8::/64(ro)"`) {
 			t.Errorf("%s: %v, the settings are\n%s", line, err, out)
 		}
-		if !strings.HasPrefix(notes, "a:1: XFS is not taken over: ") || !strings.Contains(notes, note) {
+		if !strings.HasPrefix(notes, "a:1: XFS is not imported: ") || !strings.Contains(notes, note) {
 			t.Errorf("%s: want a note with %q, got %q", line, note, notes)
 		}
 	}

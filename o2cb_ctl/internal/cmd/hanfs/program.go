@@ -43,12 +43,12 @@ func newCall(std cli.Streams) *call {
 			"Its settings are in /etc/hanfs/PACKAGE.conf. o2cb_ctl hanfs sample makes them.",
 		Annotations: map[string]string{
 			cli.Forms: `
-hanfs check PACKAGE    find what would keep the package from running here
+hanfs check PACKAGE    check whether the package could run on this node
 hanfs start PACKAGE    serve it, or apply changed EXPORT lines
 hanfs stop PACKAGE     stop serving it
 hanfs status PACKAGE   print whether it is served here, its exports and its risks
 hanfs monitor PACKAGE  watch it, and exit with 1 when it fails
-hanfs notify PACKAGE   tell neighbours and NFSv3 clients again where it is
+hanfs notify PACKAGE   announce its address to the network and NFSv3 clients again
 hanfs clients PACKAGE  list its clients and their locks`,
 			cli.Statuses: `
 0  done
@@ -103,7 +103,7 @@ func (c *call) do(words []string) (int, error) {
 	}
 	// Another user cannot see the server's clients or the files of its daemons, and would get wrong results.
 	if !c.root && words[0] != "check" {
-		return 0, fmt.Errorf("%s needs root: sudo hanfs %[1]s %s", words[0], words[1])
+		return 0, fmt.Errorf("%s needs root; type: sudo hanfs %[1]s %s", words[0], words[1])
 	}
 	switch words[0] {
 	case "check":

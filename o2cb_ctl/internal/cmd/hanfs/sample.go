@@ -13,7 +13,7 @@ import (
 	"github.com/o2cb-go/o2cb/init/hanfs"
 )
 
-// server is an NFS server that moves between nodes, as its two files have it.
+// server is an NFS server that moves between nodes, for its two files have it.
 type server struct {
 	name      string
 	addresses []string // perhaps with /LENGTH and @INTERFACE
@@ -28,12 +28,12 @@ type server struct {
 // settings returns /etc/hanfs/NAME.conf.
 func (s server) settings() string {
 	var b strings.Builder
-	b.WriteString("# The address that clients mount from. Each node has to have an address of the same network.\n")
+	b.WriteString("# The address that clients mount from. Each node needs its own address in the same network.\n")
 	for _, a := range s.addresses {
 		fmt.Fprintf(&b, "ADDRESS=%s\n", a)
 	}
 	b.WriteString(`
-# A directory on OCFS2 and who may mount it, as exports(5) has it. With fsid=0 NFSv4 clients
+# A directory on OCFS2 and its clients, in the format of exports(5). With fsid=0 NFSv4 clients
 # mount it as ADDRESS:/, and it is the only one.
 # Mount the volume with sync,commit=1,barrier=1 on every node. Without sync, a power cut loses
 # data that clients have written with fsync.
@@ -46,20 +46,20 @@ func (s server) settings() string {
 		fmt.Fprintf(&b, "EXPORT=%s\n", quote+e+quote)
 	}
 	fmt.Fprintf(&b, `
-# Where the nodes keep who holds locks: a directory on OCFS2 of its own, which is not exported.
+# Where the nodes record which clients hold locks: a separate directory on OCFS2 that is not exported.
 STATE=%s
 
-# How long clients may take after a move to claim their locks, in seconds. Less than 60 is not safe.
+# How long clients may take after a move to reclaim their locks, in seconds. Less than 60 is not safe.
 GRACE=60
 
-# With yes NFSv3 clients are served too. Then every move takes all of that time.
+# With yes, NFSv3 clients are served too. Every move then takes the whole GRACE time.
 NFSV3=%s
 `, s.state, yesNo(s.v3))
 	if s.namespace {
 		b.WriteString("\n# A network namespace of its own, so that a node can serve several packages.\nNAMESPACE=yes\n")
 	}
 	if s.interval != "" {
-		fmt.Fprintf(&b, "\n# How often the server is looked at, in seconds.\nINTERVAL=%s\n", s.interval)
+		fmt.Fprintf(&b, "\n# How often the server is checked, in seconds.\nINTERVAL=%s\n", s.interval)
 	}
 	return b.String()
 }
@@ -112,11 +112,13 @@ func newHanfs() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "hanfs",
 		Short: "Settings for an NFS server that moves between nodes",
-		Long: `hanfs prints the files that the program hanfs(8) goes by: /etc/hanfs/PACKAGE.conf, and
-with --table the lines of /etc/cltab that have clinit(8) run it on one node of the
+		Long: `hanfs prints the files that configure the program hanfs(8): /etc/hanfs/PACKAGE.conf, and
+with --table the lines of /etc/cltab that make clinit(8) run it on one node of the
 cluster.`,
 		Args: cobra.NoArgs,
-		RunE: func(*cobra.Command, []string) error { return errors.New("hanfs what? See o2cb_ctl hanfs --help") },
+		RunE: func(*cobra.Command, []string) error {
+			return errors.New("hanfs needs a command; see o2cb_ctl hanfs --help")
+		},
 	}
 	cmd.AddCommand(newSample(), newImport(), newStalls())
 	return cmd
@@ -127,9 +129,9 @@ func newSample() *cobra.Command {
 	s := server{name: "nfs"}
 	cmd := &cobra.Command{
 		Use:   "sample [PACKAGE]",
-		Short: "Print settings to begin with",
-		Long: `sample prints the settings of an NFS server that moves between nodes, as
-/etc/hanfs/PACKAGE.conf has them, or with --table its lines of /etc/cltab.
+		Short: "Print sample settings",
+		Long: `sample prints the settings of an NFS server that moves between nodes, for
+/etc/hanfs/PACKAGE.conf, or with --table its lines of /etc/cltab.
 
 Exit status:
   0  printed
@@ -154,10 +156,10 @@ Exit status:
 	flags.BoolVar(&table, "table", false, "print the lines of /etc/cltab")
 	flags.StringArrayVar(&s.addresses, "address", []string{"192.0.2.8"}, "`address` of the server")
 	flags.StringArrayVar(&s.exports, "export", []string{"/srv/data/home 192.0.2.0/24(rw,fsid=0)"},
-		"`directory` and clients, as exports(5) has them")
-	flags.StringVar(&s.state, "state", "/srv/data/.hanfs", "`directory` on OCFS2 for who holds locks")
+		"`directory` and clients, in the format of exports(5)")
+	flags.StringVar(&s.state, "state", "/srv/data/.hanfs", "`directory` on OCFS2 for the records of clients with locks")
 	flags.BoolVar(&s.v3, "nfsv3", false, "serve NFSv3 clients too")
-	flags.BoolVar(&s.namespace, "namespace", false, "let a node serve it next to other packages")
-	flags.StringSliceVar(&s.prefer, "prefer", nil, "`nodes` that take it first")
+	flags.BoolVar(&s.namespace, "namespace", false, "let a node serve it beside other packages")
+	flags.StringSliceVar(&s.prefer, "prefer", nil, "preferred `nodes`")
 	return cmd
 }
