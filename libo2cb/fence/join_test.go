@@ -11,6 +11,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/internal/fixture"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/keys"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/liveness"
 )
 
 // layouts are the kinds of disks on which two nodes share a volume.
@@ -108,6 +109,17 @@ func TestPairs(t *testing.T) {
 			})
 		}
 	}
+}
+
+// quickMount is more than a mount takes that waits for no node. The kernel's four rounds take 6 s of it.
+const quickMount = 8 * time.Second
+
+// globalRounds is how much longer the kernel takes for the first region of a global heartbeat.
+func (w *world) globalRounds() time.Duration {
+	if w.global {
+		return 2 * liveness.Interval
+	}
+	return 0
 }
 
 // took returns how long a function takes.
@@ -265,7 +277,7 @@ func TestDeadTimeIsAwaitedOnce(t *testing.T) {
 		w.expect(a.logged("waiting up to 57 s for node1"), "the wait is not announced")
 		a.unmount(device)
 		second := took(func() { a.check(a.mount(device)) })
-		w.expect(second < 6*time.Second, "the second mount takes %v", second)
+		w.expect(second < quickMount, "the second mount takes %v", second)
 	})
 }
 
@@ -279,7 +291,7 @@ func TestSurvivorMountsAgain(t *testing.T) {
 		w.clone(device, "vdx")
 		for _, device := range []string{device, "vdx"} {
 			again := took(func() { a.check(a.mount(device)) })
-			w.expect(again < 6*time.Second, "the mount of %s takes %v", device, again)
+			w.expect(again < quickMount, "the mount of %s takes %v", device, again)
 		}
 	})
 }
@@ -292,7 +304,7 @@ func TestFencedNodeIsNotAwaited(t *testing.T) {
 		time.Sleep(deadTime + 10*time.Second)
 		a.shutDown(device)
 		again := took(func() { w.powerOn(a.node).bringUp(device) }) - bootTime
-		w.expect(again < 6*time.Second, "the mount takes %v", again)
+		w.expect(again < quickMount+w.globalRounds(), "the mount takes %v", again)
 	})
 }
 
@@ -307,7 +319,7 @@ func TestBootTogether(t *testing.T) {
 		first.Go(func() { a.bringUp(device) })
 		time.Sleep(time.Duration(variant%2) * w.between(0, 80*time.Second))
 		both := took(func() { b.bringUp(device); first.Wait() }) - bootTime
-		w.expect(both < 15*time.Second, "the mounts end %v after the later one has begun", both)
+		w.expect(both < 9*time.Second+quickMount+w.globalRounds(), "the mounts end %v after the later one has begun", both)
 		time.Sleep(deadTime + 10*time.Second)
 		w.expectUnharmed()
 	})
@@ -352,7 +364,7 @@ func TestProofEndsTheWait(t *testing.T) {
 			w.do(func() { b.plug = b.number })
 			a.check(command.Off(a.ctx))
 		}
-		w.await(15*time.Second, "the volume is mounted", func() bool { return a.mounts[device] != 0 })
+		w.await(9*time.Second+quickMount+w.globalRounds(), "the volume is mounted", func() bool { return a.mounts[device] != 0 })
 	})
 }
 

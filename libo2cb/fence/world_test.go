@@ -33,6 +33,7 @@ const (
 	threshold = 31
 	deadTime  = (threshold - 1) * liveness.Interval
 	keepalive = 2 * time.Second
+	maxNodes  = 64
 )
 
 type world struct {
@@ -40,13 +41,15 @@ type world struct {
 	random      *rand.Rand // for the test's own goroutine
 	began       time.Time
 	global      bool
-	quickReboot bool // starts make the checks after a crash; without them, a test finds what the other rules prevent alone
+	quickReboot bool          // starts make the checks after a crash; without them, a test finds what the other rules prevent alone
+	slowChecks  time.Duration // the longest time that a start takes to test a write
 
 	mu      sync.Mutex // guards all state of the simulation; never held during a wait
 	nodes   []*node
 	disks   []*disk
 	volumes map[string]*ocfs2 // by device
 	split   bool
+	aborts  int // starts that a kernel has given up
 	story   []string
 }
 
@@ -60,8 +63,9 @@ type node struct {
 	settings string
 	inactive string // a logical volume that is not active here
 
-	unplugged bool // from the cluster's network
-	serves    bool // the disks
+	unplugged   bool // from the cluster's network
+	serves      bool // the disks
+	lastRelease bool // it starts its heartbeats as version 0.4.0 does
 
 	plug        int           // the node that its fence file names; -1 without a file
 	lying       bool          // its device reports "off", and switches nothing
@@ -101,8 +105,8 @@ type ocfs2 struct {
 	disk         *disk
 	blocks       map[int]volume.Slot
 	written      map[int]time.Time // when each node sent its last heartbeat
-	slots        [4]*boot
-	replays      [4]uint32
+	slots        [maxNodes]*boot
+	replays      [maxNodes]uint32
 	writeDelay   time.Duration // of the next note
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/o2cb-go/o2cb/internal/procfs"
 	"github.com/o2cb-go/o2cb/internal/semaphore"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/join"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/kept"
 )
 
@@ -80,8 +81,11 @@ func setKey(region string) int32 { return kept.SetKey(region) }
 
 // lockTimeout returns the longest wait for the mutex of a region.
 func (k *Keeper) lockTimeout(clusterName string) time.Duration {
-	const betweenAttempts = (startAttempts - 1) * calmTimeout
-	return baseWait + betweenAttempts + k.withTiming(&cluster.Cluster{Name: clusterName}).Timing.DeadTime()
+	c, err := k.kernel.Cluster(clusterName)
+	if err != nil {
+		c = &cluster.Cluster{Name: clusterName}
+	}
+	return baseWait + join.RetryTime(c) + k.withTiming(c).Timing.DeadTime()
 }
 
 // lock is like lockSet, but warns if the set was replaced.

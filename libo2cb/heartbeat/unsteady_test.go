@@ -5,6 +5,8 @@ package heartbeat
 import (
 	"context"
 	"errors"
+	"fmt"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -53,6 +55,41 @@ func TestStartWhileNodesJoin(t *testing.T) {
 			}
 			if kernel.starts != tt.starts || !errors.Is(err, want) {
 				t.Errorf("%s: %d starts and the error %v, want %d and %v", name, kernel.starts, err, tt.starts, want)
+			}
+		})
+	}
+}
+
+// TestRetryInLargeCluster: the nodes never stop joining, so the limit or the caller ends the start.
+func TestRetryInLargeCluster(t *testing.T) {
+	for deadline, want := range map[time.Duration]struct {
+		err  error
+		took time.Duration // at least
+	}{time.Hour: {unix.EIO, 4 * time.Minute}, 100 * time.Second: {context.DeadlineExceeded, 100 * time.Second}} {
+		synctest.Test(t, func(t *testing.T) {
+			kernel := newFakeKernel()
+			for number := 2; number < 6; number++ {
+				kernel.cluster.Nodes = append(kernel.cluster.Nodes, cluster.Node{Name: fmt.Sprint("node", number), Number: number})
+			}
+			device, _ := newVolume(t)
+			kernel.startErr = unix.EIO
+			kernel.onStart = func() {
+				for _, number := range []int{0, 2} {
+					imagetest.Beat(t, device, volume.Slot{Number: number, Generation: uint64(kernel.starts % 2), Sequence: 100})
+				}
+			}
+			keeper, retries := bootKeeper(t, kernel), 0
+			keeper.Notify = func(message string) { retries += strings.Count(message, "again") }
+			ctx, cancel := context.WithTimeout(t.Context(), deadline)
+			defer cancel()
+			began := time.Now()
+			_, err := keeper.Start(ctx, Request{Cluster: "web", Device: device})
+			if took := time.Since(began); !errors.Is(err, want.err) || took < want.took || took > want.took+90*time.Second || retries != 1 {
+				t.Fatalf("%d starts in %v, with %d messages and the error %v", kernel.starts, took, retries, err)
+			}
+			text := err.Error()
+			if want.err == unix.EIO && (kernel.starts <= 3 || strings.Count(text, device) != 1 || !strings.Contains(text, "kept joining or leaving; ")) {
+				t.Errorf("%d starts, and the error %q", kernel.starts, text)
 			}
 		})
 	}
@@ -138,7 +175,7 @@ func TestRetryWaitsUntilNodesStopJoining(t *testing.T) {
 		kernel.cluster.Nodes = append(kernel.cluster.Nodes, cluster.Node{Name: "fourth", Number: 3})
 		began := time.Now()
 		_, err := bootKeeper(t, kernel).Start(t.Context(), Request{Cluster: "web", Device: device})
-		if took := time.Since(began); err != nil || took < joining+calmTime {
+		if took := time.Since(began); err != nil || took < joining+4*liveness.Interval {
 			t.Errorf("it has ended after %v with the error %v, but nodes joined and left for %v", took, err, joining)
 		}
 	})

@@ -11,8 +11,8 @@ import (
 	"github.com/o2cb-go/o2cb/tests/harness/rig"
 )
 
-// TestManyNodesJoin: a node joins in each round of the heartbeat, so the kernels of the first nodes give up.
-// All nodes must still get a heartbeat, and share one lock.
+// TestManyNodesJoin: a node joins in each round of the heartbeat, so the kernels of the first nodes give up. With
+// --trust-disks they wait for no window. All nodes must still get a heartbeat, and share one lock.
 func TestManyNodesJoin(t *testing.T) {
 	rig.Soak(t)
 	c := lab.Start(t, lab.Nodes(10), lab.Disk("data", "64M"))
@@ -20,9 +20,13 @@ func TestManyNodesJoin(t *testing.T) {
 	rig.OnlineWithDefaults(t, c)
 	rig.Format(c)
 	tool := rig.Tool(t, "o2cb_ctl")
+	const window = 8 // the seconds for which the first node waits
 	var starts []*lab.Process
 	for i, n := range c.Nodes() {
-		script := fmt.Sprintf("sleep %.1f; %s heartbeat start %s", 1.7*float64(i), tool, c.Disk(0))
+		script := fmt.Sprintf("sleep %.1f; %s heartbeat start --trust-disks %s", window+1.7*float64(i), tool, c.Disk(0))
+		if i == 0 {
+			script = tool + " heartbeat start " + c.Disk(0)
+		}
 		starts = append(starts, n.Start(lab.Command{Args: []string{"sh", "-c", script}}))
 	}
 	refusals := 0

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -35,6 +36,8 @@ type PeerWatch struct {
 	lastRead time.Time // zero after a failure
 	troubled time.Time // when this node last had trouble with the disk
 	revived  bool      // a heartbeat has continued after a silence
+	// gathering is set while a start in a large cluster may have to follow the first heartbeat of another node.
+	gathering bool
 }
 
 // peer is another node whose heartbeat has not ended.
@@ -102,24 +105,34 @@ func (w *PeerWatch) read() error {
 	if w.peers == nil {
 		w.peers = map[int]*peer{}
 	}
+	started := false
 	for _, node := range host.Numbers(w.Cluster) {
 		if b, written := w.region.Blocks[node]; written && node != me {
 			w.countSilence(b, elapsed)
+			started = started || isNewWrite(b) && b.Started.Equal(w.region.Ended)
 		}
 	}
+	w.Group.noteReading(w.region.Ended, started)
 	if len(w.peers) == 0 {
 		return nil
 	}
 	w.readConnections()
+	var awaited []*peer
 	for _, p := range w.peers {
 		w.countIdleness(p, elapsed)
 		w.applyKnownDeath(p)
-		if p.Silent >= liveness.QuietTime {
-			w.report(p)
+		if p.Silent >= liveness.QuietTime && w.report(p) {
+			awaited = append(awaited, p)
 		}
+	}
+	if len(awaited) > 0 {
+		w.Tell(w.describeWait(awaited))
 	}
 	return nil
 }
+
+// isNewWrite reports whether a block has a heartbeat that was written after the first reading.
+func isNewWrite(b liveness.Block) bool { return b.Generation != 0 && !b.Prior.IsZero() }
 
 // advance returns the time that a successful reading adds to a silence. Like the kernel, it counts one interval at most,
 // so a stall of the disk or a pause of this node does not count against the other nodes.
@@ -145,6 +158,10 @@ func (w *PeerWatch) countSilence(b liveness.Block, elapsed time.Duration) {
 		p = &peer{number: b.Number, Tally: w.savedTally(b.Slot)}
 		p.remembered = p.Remembered(w.Machine, w.Cluster) && keys.HasNoKey(w.Machine, w.Cluster, w.Device, p.number)
 		w.peers[b.Number] = p
+		if w.gathering && isNewWrite(b) { // a wait for its second heartbeat would miss the window
+			p.writes = 1
+			w.Group.noteWrite(b.Number, b.Prior)
+		}
 	case p.Block == b.Slot:
 		p.Silent += elapsed
 	default:
@@ -202,8 +219,8 @@ func (w *PeerWatch) savedTally(block volume.Slot) watch.Tally {
 	return watch.LoadTally(w.Machine, w.Volume.Superblock().UUID, block)
 }
 
-// report tells other processes and the user about a silence that has become long.
-func (w *PeerWatch) report(p *peer) {
+// report tells other processes about a silence that has become long. It returns true when it announces a wait.
+func (w *PeerWatch) report(p *peer) bool {
 	v := w.Volume.Superblock()
 	p.Save(w.Machine)
 	if p.Expired(w.Cluster) && !p.recorded {
@@ -216,12 +233,35 @@ func (w *PeerWatch) report(p *peer) {
 		p.withdraw()
 	}
 	if alive || dead || p.endWait != nil || w.hasSentLately(p.number) {
-		return
+		return false
 	}
 	p.endWait = power.AnnounceWait(w.Machine, p.number)
-	w.Tell(fmt.Sprintf("waiting up to %.0f s for %s, whose heartbeat on %s has stopped without an unmount; "+
-		"if you have seen that it is off, type: o2cb_ctl fence --confirm-off %[2]s",
-		(p.Limit(w.Cluster) - p.Silent).Seconds(), host.Name(w.Cluster, p.number), cmp.Or(v.Device, w.Device)))
+	return true
+}
+
+// maxNames limits the nodes that a message names. o2cb_ctl status lists all.
+const maxNames = 5
+
+// describeWait returns one message for the wait for some silent nodes.
+func (w *PeerWatch) describeWait(awaited []*peer) string {
+	var numbers []int
+	var longest time.Duration
+	for _, p := range awaited {
+		numbers, longest = append(numbers, p.number), max(longest, p.Limit(w.Cluster)-p.Silent)
+	}
+	slices.Sort(numbers)
+	names, device := host.Names(w.Cluster, numbers), cmp.Or(w.Volume.Superblock().Device, w.Device)
+	if len(names) == 1 {
+		return fmt.Sprintf("waiting up to %.0f s for %s, whose heartbeat on %s has stopped without an unmount; "+
+			"if you have seen that it is off, type: o2cb_ctl fence --confirm-off %[2]s", longest.Seconds(), names[0], device)
+	}
+	if len(names) > maxNames {
+		names = append(names[:maxNames-1], fmt.Sprintf("%d more nodes", len(names)-maxNames+1))
+	}
+	last := len(names) - 1
+	return fmt.Sprintf("waiting up to %.0f s for %s and %s, whose heartbeats on %s have stopped without an unmount; "+
+		"for each node that you have seen to be off, type: o2cb_ctl fence --confirm-off NODE",
+		longest.Seconds(), strings.Join(names[:last], ", "), names[last], device)
 }
 
 // hasSentLately reports whether a node's connection may be silent only because its keepalive message is late.
@@ -236,6 +276,7 @@ func (w *PeerWatch) hasSentLately(node int) bool {
 type Group struct {
 	mu     sync.Mutex
 	writes map[int]time.Time // by node; its last heartbeat was written after this
+	window window
 }
 
 func (g *Group) noteWrite(node int, after time.Time) {
