@@ -291,7 +291,7 @@ func TestPlannedWork(t *testing.T) {
 
 // TestSpread: the groups of a node that is drained or dies go to the nodes with the fewest, and no other group moves.
 func TestSpread(t *testing.T) {
-	even, tries := 0, seeds.Count(4, 20)
+	even, tries := 0, seeds.Count(12, 20)
 	for seed := range uint64(tries) {
 		a := newAdmin(t, seed, 4, "")
 		for g := range localGroup {
