@@ -96,7 +96,7 @@ func TestCheckMoves(t *testing.T) {
 		story = append(story, e.What)
 	}
 	text := strings.Join(story, "\n")
-	if !strings.Contains(text, "it is restarted: check:test failed 2 times: no answer") || !strings.Contains(text, "it leaves this node: it has failed here, because check:test failed 2 times: no answer") {
+	if !strings.Contains(text, "the group is restarted: check:test failed 2 times: no answer") || !strings.Contains(text, "the group leaves this node: the group has failed on this node: check:test failed 2 times: no answer") {
 		t.Errorf("the story is\n%s", text)
 	}
 	// While a group is frozen, an administrator repairs it.

@@ -447,7 +447,7 @@ func (c *Client) MoveAndWait(ctx context.Context, group, to string) error {
 	case err != nil:
 		return err
 	case to != "" && node != to && state != Stuck:
-		return notMovedError(fmt.Sprintf("group %s is on %s; clstat --why %[1]s says on %[3]s why not there",
+		return notMovedError(fmt.Sprintf("group %s is on %s instead of %s; to see why, type on %[3]s: clstat --why %[1]s",
 			group, node, to))
 	case state == Failed || state == Stuck:
 		return failedMove(group, state)

@@ -117,7 +117,7 @@ func TestOwned(t *testing.T) {
 	for first == last {
 		first = where(t, all, "more")
 	}
-	if err := other.client.Move(other.context(), "nobody"); err == nil || !strings.Contains(err.Error(), "is not the cluster's") {
+	if err := other.client.Move(other.context(), "nobody"); err == nil || !strings.Contains(err.Error(), "is not a cluster group") {
 		t.Errorf("moving another group: %v", err)
 	}
 	all[first].stop(nil)
@@ -166,7 +166,9 @@ func TestForm(t *testing.T) {
 		c.pollInterval = 500 * time.Millisecond // it waits for sixty of them
 	})
 	client, ctx := &all[0].client, all[0].context()
-	eventually(t, "it waits for the third node", func() bool { return strings.Contains(all[0].group("web").Waits, "it waits for node node2 until") })
+	eventually(t, "it waits for the third node", func() bool {
+		return strings.Contains(all[0].group("web").Waits, "waits for its preferred node node2 until")
+	})
 	do(t, client.Form(ctx))
 	if where(t, all, "run") != 0 {
 		t.Error("a node that still waits has it")
@@ -178,7 +180,7 @@ func TestForm(t *testing.T) {
 	do(t, all[1].client.Halt(ctx))
 	eventually(t, "halted it runs nowhere", func() bool {
 		g := all[0].group("web")
-		return g.State == Configured && g.Cluster != nil && g.Cluster.Node == "" && g.Cluster.NotHere == "the cluster is halted: clform"
+		return g.State == Configured && g.Cluster != nil && g.Cluster.Node == "" && g.Cluster.NotHere == "the cluster is halted; to start its groups again, type: clform"
 	})
 	do(t, client.Form(ctx))
 	where(t, all, "run")

@@ -30,9 +30,9 @@ func (d *daemon) checkCommand(r request) error {
 		return ErrHalting
 	}
 	if !inCluster && slices.Contains([]string{"tell", "move", "freeze", "thaw"}, r.Do) {
-		return fmt.Errorf("group %s is not the cluster's: write :::cluster:%[1]s in %s", r.Group, d.Table)
+		return fmt.Errorf("group %s is not a cluster group; to make it one, write :::cluster:%[1]s in %s", r.Group, d.Table)
 	}
-	err := errors.New("it has no groups of the cluster: write :::cluster:GROUP in " + d.Table)
+	err := errors.New("its table has no cluster group; to add one, write :::cluster:GROUP in " + d.Table)
 	if joining {
 		err = d.member.Wait(d.ctx)
 	}
@@ -126,7 +126,7 @@ const offerTimeout = 6 * time.Second
 // Notices about a command that a reboot could undo.
 const (
 	aloneNotice   = "no other node has been told yet: only this node remembers it over a reboot"
-	unsavedNotice = "this node cannot store it for a reboot: "
+	unsavedNotice = "this node cannot save the command, and will forget it at a reboot: "
 )
 
 // commandResult adds the result of a cluster-wide command to an answer. A command that only this node has stored
@@ -156,7 +156,7 @@ func (d *daemon) clear(r request) answer {
 	a := answer{Version: protocolVersion, OK: true}
 	if !d.inLoop(func() {
 		if !d.placement.Clear(r.Group) {
-			a = refuse(codeCluster, fmt.Errorf("group %s is not the cluster's", r.Group))
+			a = refuse(codeCluster, fmt.Errorf("group %s is not a cluster group", r.Group))
 			return
 		}
 		d.requestChecks()
@@ -357,7 +357,7 @@ func (d *daemon) freeze(names, nodes []string, frozen bool) (notice string, err 
 		}
 		if time.Since(start) > confirmPolls*d.pollInterval {
 			notice = "warning: clinit on " + pending +
-				" has not confirmed it. If that is an older version, an edit or its own stop still ends the groups"
+				" has not confirmed the freeze. If it is an older version, editing its table or stopping it still stops the groups"
 			break
 		}
 	}

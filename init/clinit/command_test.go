@@ -25,7 +25,7 @@ func TestRivalStopped(t *testing.T) {
 	do(t, client.Tell(ctx, "db", "run"))
 	eventually(t, "the rival runs", func() bool { return all[0].group("db").State == Done && all[0].group("db").Level == "run" })
 	do(t, client.Tell(ctx, "web", "run"))
-	eventually(t, "it keeps the group away", func() bool { return strings.Contains(all[0].group("web").Waits, "group db is here") })
+	eventually(t, "it keeps the group away", func() bool { return strings.Contains(all[0].group("web").Waits, "conflicts with group db") })
 	do(t, client.Tell(ctx, "db", "stop"))
 	eventually(t, "the rival is stopped, and the group runs", all[0].runsAt("run"))
 }
@@ -59,7 +59,7 @@ func TestFullDisk(t *testing.T) {
 	eventually(t, "clstat names the disk", func() bool {
 		r, err := ReadReport(here.config)
 		health, why := r.Health()
-		return err == nil && health == Degraded && strings.Contains(strings.Join(why, "\n"), "cannot store it for a reboot")
+		return err == nil && health == Degraded && strings.Contains(strings.Join(why, "\n"), "cannot save them, and will forget them at a reboot")
 	})
 	do(t, other.client.Tell(other.context(), "web", "run"))
 	do(t, other.client.Drain(other.context(), here.config.node))
@@ -108,7 +108,7 @@ func TestReleasedState(t *testing.T) {
 	})
 	eventually(t, "it says that the group has failed here", func() bool {
 		g := all[0].group("web")
-		return strings.Contains(g.Waits, "line start ended with status 1: clinit clear web") && len(g.Cluster.Story) > 0
+		return strings.Contains(g.Waits, "clinit clear web. Last failure: line start ended with status 1") && len(g.Cluster.Story) > 0
 	})
 	do(t, all[0].client.Clear(all[0].context(), "web"))
 	eventually(t, "cleared, it has the level that was typed", all[0].runsAt("more"))

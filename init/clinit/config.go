@@ -109,7 +109,7 @@ const resetReasonFile = "verdict"
 // resetNode resets this machine, so that another node can take over.
 func (c *Config) resetNode(why string) {
 	if err := reset.Keep(filepath.Join(c.persistentDir, resetReasonFile), why); err != nil {
-		c.Log.Warnf("the reason of the reset is not kept: %v", err)
+		c.Log.Warnf("cannot save the reason for the reset: %v", err)
 	}
 	reset.Now(why)
 }

@@ -356,7 +356,7 @@ func TestRefusals(t *testing.T) {
 	if err := os.WriteFile(filepath.Dir(r.config.Table)+"/theirs", []byte("x"), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	if err := Run(r.context(), r.config); err == nil || !strings.Contains(err.Error(), "is no socket") {
+	if err := Run(r.context(), r.config); err == nil || !strings.Contains(err.Error(), "is not a socket") {
 		t.Errorf("a file in the socket's place: %v", err)
 	}
 	if r.file("theirs") != "x" {

@@ -200,7 +200,7 @@ func (g GroupReport) Reasons() (all []Problem) {
 		add(problemcode.GroupChanging, "%s", g.progress(c.Wanted))
 	}
 	if c.Frozen && !g.Nowhere { // otherwise Waits mentions it
-		add("group-frozen", "it is frozen, so no node takes it over: clinit thaw %s", g.Name)
+		add("group-frozen", "it is frozen, so no node takes it over; to unfreeze it, type: clinit thaw %s", g.Name)
 	}
 	if n := g.recentRestarts(); n >= manyRestarts || n > 0 && !g.State.Settled() {
 		add(codeRestarted, "it was restarted%s: %s", timesSuffix(n), g.Cause)
@@ -262,7 +262,7 @@ func (g GroupReport) lineProblem(l LineReport) (code, text string) {
 		if g.Frozen {
 			code = problemcode.GroupMaintained
 		}
-		return code, fmt.Sprintf("%s was stopped by another program, and stays stopped: systemctl start %[1]s",
+		return code, fmt.Sprintf("%s was stopped by another program, and stays stopped; to start it, type: systemctl start %[1]s",
 			l.Stopped)
 	case isCheck && !l.Passed && g.State == Checking:
 		return problemcode.CheckPending, notAnswering + ": " + l.checkSummary()
@@ -276,7 +276,7 @@ func (g GroupReport) lineProblem(l LineReport) (code, text string) {
 		return "line-resting", fmt.Sprintf("line %s ended too often too soon and rests before its next start%s",
 			l.Tag, output)
 	case l.Phase == group.BeingDone:
-		return "line-stopping", fmt.Sprintf("line %s is being stopped since %s", l.Tag, l.Since.Format(time.TimeOnly))
+		return "line-stopping", fmt.Sprintf("line %s has been stopping since %s", l.Tag, l.Since.Format(time.TimeOnly))
 	case hasFailed && isAwaited && l.Status == group.StatusLate:
 		return "line-failed", fmt.Sprintf("line %s ended with status %d: it timed out", l.Tag, l.Status)
 	case hasFailed && l.Output != "":
@@ -287,7 +287,7 @@ func (g GroupReport) lineProblem(l LineReport) (code, text string) {
 		if g.Outage {
 			text = notAnswering + ": "
 		}
-		return problemcode.LineRunning, text + fmt.Sprintf("line %s runs since %s",
+		return problemcode.LineRunning, text + fmt.Sprintf("line %s has been running since %s",
 			l.Tag, l.Since.Format(time.TimeOnly))
 	}
 	return "", ""

@@ -30,7 +30,7 @@ func droppedGuests(old, next *cltab.Table, runs func(name string) bool) (errs co
 				Code:     cltab.CodeGuest,
 				Found:    "no setting for the guest " + l.Group + ", which runs",
 				Expected: ":::guest:" + l.Group + "=" + l.Guest.File,
-				Mend: "put it back, or shut the guest down with clinit --wait stop " + l.Group +
+				Mend: "restore the setting, or shut the guest down with clinit --wait stop " + l.Group +
 					", and then type clinit again",
 			})
 		}

@@ -51,7 +51,7 @@ func (h *hook) enqueueChanges(r Report, command string, private bool, log logrus
 		select {
 		case h.queue <- hookEvent{command, private, g.GroupStatus}:
 		default:
-			log.Warnf("the hook is too slow, and does not hear that group %s is %s", g.Name, g.State)
+			log.Warnf("the hook is too slow, so it is not told that group %s is %s", g.Name, g.State)
 		}
 	}
 	return reached

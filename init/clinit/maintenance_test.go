@@ -171,7 +171,7 @@ func TestMaintenanceMode(t *testing.T) {
 		eventually(t, "the freeze is known", func() bool { return r.group("web").Cluster.Frozen })
 		for _, ending := range []string{strings.ReplaceAll(edited, "web", "site"), strings.ReplaceAll(edited, "own:a:run,", "own:a:more,"), edited + ":::cluster:own\n"} {
 			r.write(ending)
-			if err := r.client.Reread(r.context()); err == nil || !strings.Contains(err.Error(), "would end the frozen group") {
+			if err := r.client.Reread(r.context()); err == nil || !strings.Contains(err.Error(), "would stop the frozen group") {
 				t.Fatalf("%s reads a table that ends a frozen group: %v", r.config.node, err)
 			}
 		}

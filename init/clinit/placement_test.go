@@ -270,7 +270,7 @@ func TestFails(t *testing.T) {
 	t.Parallel()
 	all, shared := servers(t, 2, "web:fit:test:test:test -e DIR/fit\n"+server+"web:start:run,:wait:test ! -e SHARED/$CLINIT_GROUP.broken\n:::failures:web=1/1h\n")
 	eventually(t, "no node can", func() bool {
-		return strings.Contains(all[0].group("web").Waits, "fit ended with status 1: clinit clear web") && all[1].group("web").Cluster.NotHere != ""
+		return strings.Contains(all[0].group("web").Waits, "clinit clear web. Last failure: line fit ended with status 1") && all[1].group("web").Cluster.NotHere != ""
 	})
 	touch(t, filepath.Dir(all[1].config.Table), "fit")
 	do(t, all[1].client.Clear(all[1].context(), "web"))
@@ -335,7 +335,7 @@ func TestTablesDiffer(t *testing.T) {
 	eventually(t, "it runs there", func() bool { return other.group("web").State == Done })
 	eventually(t, "the lock is taken", func() bool {
 		_ = all[0].client.Undrain(all[0].context(), "")
-		return strings.Contains(all[0].group("web").Waits, "write :::cluster into")
+		return strings.Contains(all[0].group("web").Waits, "add :::cluster:web to")
 	})
 }
 

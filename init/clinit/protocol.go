@@ -81,7 +81,7 @@ var (
 	// context of Run, it stops the frozen groups too.
 	ErrHalting = errors.New("all groups halting")
 	// ErrStuck means that the daemon exited while groups were still running. The next daemon adopts them.
-	ErrStuck = errors.New("not all groups have ended")
+	ErrStuck = errors.New("not all groups have stopped")
 	// ErrNotMoved means that a group does not work on the node to which it was to move.
 	ErrNotMoved = errors.New("a group has failed to move")
 	// ErrLeave is the cause with which a program cancels the context of Run to end the

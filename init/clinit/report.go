@@ -98,7 +98,7 @@ func (d *daemon) report() Report {
 		}
 		if _, inCluster := d.placement.Group(g.Name); g.Frozen && !inCluster {
 			report.setWaits("group-frozen",
-				"this node is in maintenance mode, so a failed check does not restart it: clinit thaw --all, or --node "+d.node)
+				"this node is in maintenance mode, so a failed check does not restart the group; to end that mode, type: clinit thaw --all, or --node "+d.node)
 		}
 		if g.Outdated {
 			waits := strings.TrimPrefix(report.Waits+". Its changed lines take effect at the thaw", ". ")
@@ -202,7 +202,7 @@ func (d *daemon) addClusterReport(r *GroupReport, failed string) {
 		c.Failover = &g.Failover
 	}
 	if failed != "" {
-		r.setWaits("stop-failed", failed+". When nothing of it is left here: clinit clear "+r.Name)
+		r.setWaits("stop-failed", failed+". When no part of the group runs on this node any more, type: clinit clear "+r.Name)
 	}
 	if g.Owned {
 		c.Node, r.Node, c.There = d.node, d.node, ""
@@ -222,7 +222,7 @@ func (d *daemon) addClusterReport(r *GroupReport, failed string) {
 	case d.halting:
 	case v.Joined.IsZero():
 		r.State = Waiting
-		r.setWaits(problemcode.NotJoined, "this node is not in the cluster: o2cb_ctl status")
+		r.setWaits(problemcode.NotJoined, "this node is not in the cluster; to see why, type: o2cb_ctl status")
 	case v.Halted:
 	case !g.Known:
 		r.setWaits(problemcode.GroupUnread, "this node has not read the group's state in the cluster yet")
@@ -234,7 +234,7 @@ func (d *daemon) addClusterReport(r *GroupReport, failed string) {
 		if g.Reason == decide.DomainSplit {
 			r.Waits = c.Why
 		} else if c.NotHere != "" {
-			r.Waits += ", and not this one: " + c.NotHere
+			r.Waits += ". This node does not start it: " + c.NotHere
 		}
 	}
 	if r.State == Configured {
@@ -299,11 +299,11 @@ func (d *daemon) groupTrouble(g engine.Group) string {
 	broken := state == Stuck || state == Failed
 	switch {
 	case g.Stray != "" && placed.Desired.Frozen:
-		return g.Stray + " is on this node without it, and stays while the group is frozen: clinit thaw " + g.Name
+		return g.Stray + " is active on this node without its group, and stays while the group is frozen; to unfreeze it, type: clinit thaw " + g.Name
 	case g.Stray != "" && !placed.Known:
-		return g.Stray + " is on this node without it, and stays until this node is in the cluster"
+		return g.Stray + " is active on this node without its group, and stays until this node is in the cluster"
 	case g.Stray != "":
-		return g.Stray + " is on this node without it, and is being removed"
+		return g.Stray + " is active on this node without its group, and is being removed"
 	case remote && placed.IsTroubleCut():
 		return askOwner
 	case remote && placed.Holder != "" && broken:
@@ -317,7 +317,7 @@ func (d *daemon) groupTrouble(g engine.Group) string {
 	case g.Missing != "" && !stopped:
 		return g.Missing + ": clinit restart " + g.Name + ". With a check, clinit would know whether it works"
 	case inCluster && g.Level == group.StopLevel && g.State == Failed:
-		return "something of it may still run. To run its stop lines again: clinit clear " + g.Name
+		return "parts of the group may still be running. To run its stop lines again: clinit clear " + g.Name
 	case d.placement.IsGuest(g.Name) && g.Level == group.StopLevel:
 		return d.placement.Outcome(g).Trouble
 	}

@@ -44,5 +44,5 @@ func (d *daemon) renewReserve() {
 		spare.JSON(d.statePath()).Reserve(len(d.lastSaved)+growth),
 		d.spares().Fill(lines*filesPerLine+extraFiles),
 		spare.JSON(d.reportPath()).Reserve(d.reserve.reportSize+growth))
-	d.failures.Report(d.Log.Warnf, "renew the spare files", err)
+	d.failures.Report(d.Log.Warnf, "cannot renew the spare files", err)
 }

@@ -41,7 +41,7 @@ func (d *daemon) listen() (*net.UnixListener, error) {
 	case err != nil:
 		return nil, err
 	case info.Mode().Type() != fs.ModeSocket:
-		return nil, fmt.Errorf("%s is no socket; move it away, or set another path: :::socket:/PATH in %s",
+		return nil, fmt.Errorf("%s is not a socket; move it away, or set another path: :::socket:/PATH in %s",
 			d.Socket, d.Table)
 	case int(info.Sys().(*syscall.Stat_t).Uid) != os.Geteuid():
 		return nil, fmt.Errorf("%s belongs to another user; set another path: :::socket:/PATH in %s", d.Socket, d.Table)
@@ -87,7 +87,7 @@ func (d *daemon) serveConn(conn *net.UnixConn) {
 		if err == nil {
 			err = json.Unmarshal(line, &r)
 		}
-		a := refuse(codeRequest, fmt.Errorf("no request: one JSON document a line, of at most %d bytes", maxRequest))
+		a := refuse(codeRequest, fmt.Errorf("invalid request: send one JSON document per line, of at most %d bytes", maxRequest))
 		if err == nil {
 			r.conn = conn
 			a = d.handle(r)
@@ -305,7 +305,7 @@ func checkLevel(name string, lines []cltab.Line, level string) (notice string, e
 	if meant != "" {
 		return "", fmt.Errorf("%s. Did you mean %s?", has, meant)
 	}
-	return has + ". So all of the group stops", nil
+	return has + ". So the whole group stops", nil
 }
 
 // intendedCommand returns the command that was probably meant by a word that is none of a group's levels. It returns ""

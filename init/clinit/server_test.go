@@ -119,7 +119,7 @@ func TestCheckLevel(t *testing.T) {
 	table, _ := cltab.Parse("cltab", "web:a:run,test:respawn:x\nweb:b:12:once:x\nweb:c:plan:off:\n:::address:web=192.0.2.9/24@eth0")
 	for _, c := range []struct{ level, notice, refusal string }{
 		{"run", "", ""}, {"1", "", ""}, {"12", "", ""}, {"plan", "", ""}, {"stop", "", ""},
-		{"0", "all of the group stops", ""}, {"off", "its levels are run, test, 12, 1, 2, plan", ""}, {"halt", "stops", ""},
+		{"0", "the whole group stops", ""}, {"off", "its levels are run, test, 12, 1, 2, plan", ""}, {"halt", "stops", ""},
 		{"rnu", "", "clinit start web run?"}, {"RUN", "", "clinit start web run?"}, {"plna", "", "clinit start web plan?"},
 		{"restart", "", "clinit restart web"}, {"statsu", "", "clinit status web"}, {"start", "", "clinit start web?"}, {"reload", "", "clinit restart web"},
 		{"upgrade", "", "clinit restart web"},

@@ -105,7 +105,7 @@ func TestMisspeltStandby(t *testing.T) {
 	t.Parallel()
 	all := nodes(t, filepath.Join(t.TempDir(), "dlm"), 2, preferred+":::only:web=node0,nodel\n")
 	for _, r := range all {
-		allReport(t, []*rig{r}, "web has no standby: the setting only names nodel, which is not a node of the cluster; fix: correct the name in "+r.config.Table+" on all nodes")
+		allReport(t, []*rig{r}, "web has no standby: the setting \"only\" names nodel, which is not a node of the cluster; fix: correct the name in "+r.config.Table+" on all nodes")
 	}
 	for _, r := range all {
 		r.write(preferred + ":::only:web=node0,node1\n")

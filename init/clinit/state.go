@@ -185,7 +185,7 @@ func (d *daemon) saveState() error {
 // lines that have stopped or moved to another node.
 func (d *daemon) saveBeforeCommit(hasActions bool) {
 	err := d.saveState()
-	d.failures.Report(d.Log.Errorf, "what runs is not written down, and would be lost with this daemon", err)
+	d.failures.Report(d.Log.Errorf, "cannot save the state file, so a restarted daemon may not know which groups are running", err)
 	d.engine.KeepFiles(nil)
 	if err == nil {
 		return
@@ -196,7 +196,7 @@ func (d *daemon) saveBeforeCommit(hasActions bool) {
 	}
 	d.lastSaved = nil
 	if d.markStateLost() != nil {
-		d.failures.Report(d.Log.Errorf, "remove the outdated state", d.removeState())
+		d.failures.Report(d.Log.Errorf, "cannot remove the outdated state file", d.removeState())
 	}
 }
 
@@ -233,7 +233,7 @@ func (c Config) loadState() (*state, error) {
 	}
 	var s state
 	if err := json.Unmarshal(text, &s); err != nil || s.Version != stateVersion {
-		c.Log.Errorf("%s is not a record of this version: what it names is ended (%v)", c.statePath(), err)
+		c.Log.Errorf("the state file %s is damaged or from another version, so clinit stops the processes that the last daemon started (%v)", c.statePath(), err)
 		return nil, nil
 	}
 	if s.Boot != member.BootID() {
@@ -307,7 +307,7 @@ func stuckError(groups []*group.Group) error {
 	var all []string
 	for _, g := range groups {
 		if (g.Ending || g.Final) && !g.Over() {
-			cause := cmp.Or(g.Failed, "a process outlives SIGKILL, it waits for a device or a file server")
+			cause := cmp.Or(g.Failed, "a process has survived SIGKILL, and probably waits for a disk or a file server")
 			all = append(all, fmt.Sprintf("%s: %s", g.Name, cause))
 		}
 	}

@@ -74,7 +74,7 @@ func ReadStatus(path string) (Status, error) {
 	for line := range strings.Lines(string(text)) {
 		fields := strings.Fields(line)
 		if len(fields) != 4 {
-			return s, fmt.Errorf("%s is no status file: %q", path, line)
+			return s, fmt.Errorf("%s is not a status file: %q", path, line)
 		}
 		g := GroupStatus{fields[1], fields[2], State(fields[3])}
 		if g.Level == noLevel {

@@ -112,7 +112,7 @@ func locate(text string) (netip.Prefix, *net.Interface, error) {
 	case err != nil:
 		return wanted, nil, err
 	case name != "" && len(links) == 0:
-		return wanted, nil, fmt.Errorf("%s: this machine has no interface %s: ip link lists them", wanted.Addr(), name)
+		return wanted, nil, fmt.Errorf("%s: this machine has no interface %s; to list the interfaces, type: ip link", wanted.Addr(), name)
 	case name != "" && wanted.Bits() > 0:
 		return wanted, &links[0], nil
 	}

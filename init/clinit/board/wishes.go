@@ -43,7 +43,7 @@ func encode(w Wish) []byte {
 
 func decode(block []byte) (Wish, error) {
 	if len(block) < headSize {
-		return Wish{}, fmt.Errorf("a wish of %d bytes", len(block))
+		return Wish{}, fmt.Errorf("the stored level has an invalid size of %d bytes", len(block))
 	}
 	level, frozen := strings.CutSuffix(string(block[headSize:]), frozenMark)
 	return Wish{Serial: binary.BigEndian.Uint64(block), Second: block[headSize-1], Level: level, Frozen: frozen}, nil
@@ -63,7 +63,7 @@ func read(h *libo2dlm.Hold) (Wish, error) {
 
 // ErrAlone means that a wish is stored only on this node's disk so far. It is lost if this node
 // fails and does not return.
-var ErrAlone = errors.New("no other node has it yet")
+var ErrAlone = errors.New("no other node has stored the command yet")
 
 // Wishes is one node's replica of the desired states of all groups. Every node reads each changed state and keeps a
 // copy on its disk, so the states survive a restart of all nodes. It is safe for concurrent use.

@@ -158,7 +158,7 @@ func Undo(ctx context.Context, root string) (string, error) {
 			continue
 		}
 		if _, isNFS := nfsName("/" + name); !isNFS && !slices.Contains(names, name) {
-			err = errors.Join(err, fmt.Errorf("%s: %s is no file of the configuration", last, name))
+			err = errors.Join(err, fmt.Errorf("%s: %s is not a configuration file", last, name))
 			continue
 		}
 		err = errors.Join(err, replace(ctx, root, "/"+name, f.text, f.access))

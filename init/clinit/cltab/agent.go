@@ -244,7 +244,7 @@ func (p *parser) checkValue(name, value string, w word) {
 			"write the password, which cibadmin --query shows")
 	case lostCharacter().MatchString(w.raw):
 		p.report(w.suffix, cluster.SeverityWarning, CodeAgent,
-			"a backslash or a quote that is removed from the parameter "+textfile.Quote(name), "the value itself",
+			"a backslash or a quote that clinit would remove from the parameter "+textfile.Quote(name), "the value itself",
 			"put the value in single quotes, exactly as the agent needs it")
 	case w.raw != w.text:
 	case shellVariable().MatchString(value):

@@ -85,12 +85,12 @@ func (p *parser) checkCommand(l Line) {
 		return
 	}
 	if l.Mode != Off && strings.HasPrefix(l.Command, heartbeatProvider) {
-		p.report(l.Command, cluster.SeverityWarning, CodeAgent, "a resource agent as a command for the shell",
+		p.report(l.Command, cluster.SeverityWarning, CodeAgent, "a resource agent that would be run as a shell command",
 			"the mode ocf", "write ocf instead of "+string(l.Mode))
 	}
 	if class, _, named := strings.Cut(l.Command, ":"); l.Mode != Off && named && unitClass(class) {
 		p.report(l.Command, cluster.SeverityWarning, CodeUnit,
-			"a resource of Pacemaker as a command for the shell", "unit:NAME.service", unitFix)
+			"a Pacemaker resource that would be run as a shell command", "unit:NAME.service", unitFix)
 	}
 	if unit := l.Unit(); unit != "" || l.Command == unitPrefix {
 		switch {

@@ -123,7 +123,7 @@ func (p *parser) addGuests() {
 			p.guestError(name,
 				fmt.Sprintf("the guest %s, and line %d has a group of that name", textfile.Quote(name), first),
 				"a group that consists of the guest only",
-				"remove one of them; put other lines into their own group, and relate it with the settings with and after")
+				"remove one of them; put other lines into their own group, and link the two groups with the settings \"with\" and \"after\"")
 		default:
 			if g, ok := p.readGuest(value); ok {
 				p.addGuest(Line{Group: name, Pos: p.pos(""), Guest: g})

@@ -118,7 +118,7 @@ func (p *parser) policyOf(group string) *Policy {
 		p.reportUnknownTarget("group", group)
 	case !slices.Contains(p.table.Cluster, group):
 		p.report(group, cluster.SeverityWarning, CodeOwned,
-			"a setting for groups of the cluster, and "+textfile.Quote(group)+" is a group of this node",
+			"a setting for cluster groups, but "+textfile.Quote(group)+" is a local group",
 			"a group in the setting cluster", "add the line :::cluster:"+group+", or remove the setting")
 		p.markIgnored()
 	}
@@ -190,7 +190,7 @@ func (p *parser) colocate(group string, leaders []string) {
 	case slices.Contains(t.colocationChain(leader), group):
 		refuse(leader, CodeValue,
 			"the groups "+textfile.Quote(group)+" and "+textfile.Quote(leader)+" that follow each other",
-			"one group that chooses the node", "remove one of the settings with")
+			"one group that chooses the node", "remove one of the settings \"with\"")
 	case slices.Contains(t.Cluster, group): // otherwise policyOf has warned
 		policy.With = leader
 	}
@@ -248,8 +248,8 @@ func (p *parser) checkPreferences() {
 		policy := p.table.Policy(group)
 		if at := slices.IndexFunc(policy.Prefer, func(node string) bool { return !policy.Allows(node) }); at >= 0 {
 			p.report(policy.Prefer[at], cluster.SeverityWarning, CodeValue,
-				"the node "+textfile.Quote(policy.Prefer[at])+", which the setting only excludes",
-				"a node that may run the group", "remove the node, or add it to the setting only")
+				"the node "+textfile.Quote(policy.Prefer[at])+", which the setting \"only\" excludes",
+				"a node that may run the group", "remove the node, or add it to the setting \"only\"")
 		} else if chain := p.table.colocationChain(group); len(chain) > 1 {
 			p.report(group, cluster.SeverityWarning, CodeValue,
 				"a preferred node for "+textfile.Quote(group)+", which runs with another group",
@@ -304,7 +304,7 @@ func (p *parser) orderAfter(group, first string) {
 	if t := p.table; first == group || t.startsAfter(first, group) {
 		p.report(first, cluster.SeverityError, CodeValue,
 			"the groups "+textfile.Quote(group)+" and "+textfile.Quote(first)+" that wait for each other",
-			"an order", "remove one of the settings after")
+			"an order", "remove one of the settings \"after\"")
 	} else if !slices.Contains(t.after[group], first) {
 		t.after[group] = append(t.after[group], first)
 	}

@@ -316,7 +316,7 @@ func skipReason(name string) string {
 	case isOneOf("external_script", "external_pre_script", "run_script", "halt_script"):
 		return "write what it starts and stops as lines of /etc/cltab"
 	case name == "ip_subnet" || name == "subnet":
-		return "the address tells its network"
+		return "clinit finds the network from the address"
 	case strings.HasPrefix(name, "dependency_"):
 		return "see after in cltab(5)"
 	case strings.HasPrefix(name, "monitor_") || strings.HasPrefix(name, "nfs_service_") || name == "portmap_retry":
@@ -386,7 +386,7 @@ func (r *Result) convertElement(name string, path []string, text string) {
 	case path[0] == "clstart_config" && last == "autostart_apps":
 		r.skip(where, text, "for no, type clform --noapps")
 	case path[0] == "clstart_config" && last == "allow_single_node":
-		r.skip(where, text, "one node always may: the cluster's locks keep a group single")
+		r.skip(where, text, "one node is always enough: the cluster's locks keep a group from running twice")
 	case strings.EqualFold(name, "appconf.xml"):
 		r.skip(where, text, appconfAdvice)
 	default:

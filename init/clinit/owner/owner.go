@@ -36,7 +36,7 @@ var (
 	ErrAsked = errors.New("the group was asked to move")
 	// ErrLost means that this node has lost the cluster. Another node starts the group within two
 	// seconds, so it must be killed, not stopped gracefully.
-	ErrLost = errors.New("this node has lost the cluster, and with it the group")
+	ErrLost = errors.New("this node has dropped out of the cluster, and no longer owns the group")
 	// ErrElsewhere means that the lease was taken by hand from a live node, where the group may
 	// still be running.
 	ErrElsewhere = errors.New("the group may still run on another node, whose lease was taken away by hand")

@@ -221,7 +221,7 @@ func (m *Manager) perform(ctx context.Context, conn *dbus.Conn, a action, mode s
 			m.log.Warnf("systemd does not stop %s. To see why: systemctl status %s", s.name, s.name)
 			return nil
 		}
-		m.log.Warnf("%s does not end: SIGKILL", s.name)
+		m.log.Warnf("%s has not stopped in time, and gets SIGKILL", s.name)
 		return conn.KillUnitWithTarget(ctx, s.name, dbus.All, int32(unix.SIGKILL))
 	case expedite:
 		m.log.Warnf("the stop of %s has waited too long for other units, and begins now", s.name)

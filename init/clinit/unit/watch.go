@@ -67,7 +67,7 @@ func (m *Manager) watch(ctx context.Context, r *run) (left bool, err error) {
 		pause := slowPoll
 		switch err := errors.Join(g.err, now.exists()); {
 		case err != nil:
-			failures.Report(m.log.Warnf, "look at "+r.name, err)
+			failures.Report(m.log.Warnf, "cannot read the state of "+r.name, err)
 		case now.active == "failed" && r.inbox.lags(now) && monotonic()-now.changed < maxSignalDelay:
 		case w.hasFailed(now):
 			w.reportFailure(g, now)

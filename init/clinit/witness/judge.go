@@ -129,11 +129,11 @@ func (j *Judge) Hear(r Round) Verdict {
 	case r.Ended.After(j.deadline(r)):
 		return Verdict{Why: "the last answer of another node came too long ago for a reset to save it"}
 	case !slices.Contains(r.Beating, j.Self):
-		return Verdict{Why: "the disk does not say who is alive"}
+		return Verdict{Why: "the witness cannot read from the disk which nodes are alive"}
 	case len(r.Beating) == 1:
 		return Verdict{Why: "no other node is alive on disk"}
 	case !hasQuorum(r.Beating, []int{j.Self}):
-		return Verdict{Why: fmt.Sprintf("the kernel does not keep this node of %v", r.Beating)}
+		return Verdict{Why: fmt.Sprintf("the kernel resets this node by itself if it stays cut off (live nodes: %v)", r.Beating)}
 	}
 	return Verdict{
 		Reset: true,

@@ -41,13 +41,13 @@ func TestJudge(t *testing.T) {
 		why    string
 	}{
 		{"cut off, and the kernel would keep it", 0, true, Round{Beating: both}, true, "of the nodes [0 1]"},
-		{"cut off, and the kernel resets it", 1, true, Round{Beating: both}, false, "the kernel does not keep"},
-		{"one of three", 0, true, Round{Beating: []int{0, 1, 2}}, false, "the kernel does not keep"},
+		{"cut off, and the kernel resets it", 1, true, Round{Beating: both}, false, "the kernel resets this node by itself"},
+		{"one of three", 0, true, Round{Beating: []int{0, 1, 2}}, false, "the kernel resets this node by itself"},
 		{"the other node answers", 0, true, Round{Beating: both, Peer: true}, false, "answers"},
 		{"a known connection answers", 0, true, Round{Beating: both, Known: true}, false, "answers"},
 		{"the other node is dead", 0, true, Round{Beating: []int{0}}, false, "no other node is alive"},
-		{"the disk says nothing", 0, true, Round{}, false, "the disk does not say"},
-		{"this node does not beat", 0, true, Round{Beating: []int{1}}, false, "the disk does not say"},
+		{"the disk says nothing", 0, true, Round{}, false, "cannot read from the disk"},
+		{"this node does not beat", 0, true, Round{Beating: []int{1}}, false, "cannot read from the disk"},
 		{"no known connection has ever answered", 0, false, Round{Beating: both}, false, "no known connection has answered yet"},
 	} {
 		t.Run(test.name, func(t *testing.T) {

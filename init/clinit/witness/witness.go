@@ -137,7 +137,7 @@ func (w *Witness) aliveOnDisk(ctx context.Context) []int {
 	if w.disks == nil {
 		var err error
 		if w.disks, err = openDisks(w.config.cluster.Regions); err != nil {
-			w.failures.Report(w.Log.Warnf, "the witness does not see who is alive on disk", err)
+			w.failures.Report(w.Log.Warnf, "the witness cannot read from the disk which nodes are alive", err)
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
@@ -174,7 +174,7 @@ func (w *Witness) act(v Verdict) {
 		w.Log.Error(logtext.Resets.With(v.Why))
 		w.reset(v.Why)
 	case v.Reset && w.lastLogged != dryRunLogged:
-		w.Log.Errorf("this node would reset itself, but for %s: %s", settings.DryRun, v.Why)
+		w.Log.Errorf("%s is set, but otherwise this node would reset itself now: %s", settings.DryRun, v.Why)
 		w.lastLogged = dryRunLogged
 	case !v.Reset && w.lastLogged != v.Why:
 		w.Log.Warnf("the network is silent since %s: %s", w.judge.Silent().Format(time.TimeOnly), v.Why)
@@ -193,7 +193,7 @@ func (w *Witness) reset(why string) {
 	}
 	if w.Note != "" {
 		if err := reset.Keep(w.Note, why); err != nil {
-			w.Log.Warnf("the reason of the reset is not kept: %v", err)
+			w.Log.Warnf("cannot save the reason for the reset: %v", err)
 		}
 	}
 	w.Reset()
@@ -209,7 +209,7 @@ func (w *Witness) logPastResets() {
 		w.Log.Warn(logtext.HasReset.With(r.Time.Local().Format(time.DateTime), r.Why))
 	}
 	if err != nil {
-		w.Log.Warnf("read why this node has reset itself: %v", err)
+		w.Log.Warnf("cannot read why this node has reset itself: %v", err)
 	}
 }
 

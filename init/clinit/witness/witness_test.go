@@ -77,7 +77,7 @@ func TestVerdict(t *testing.T) {
 		w.act(Verdict{Reset: true, Why: "nobody answers"})
 		_, err := os.Stat(w.Note)
 		if dryRun {
-			if resets != 0 || err == nil || len(hook.AllEntries()) != 1 || !strings.Contains(hook.LastEntry().Message, "would reset itself, but for dry-run: nobody answers") {
+			if resets != 0 || err == nil || len(hook.AllEntries()) != 1 || !strings.Contains(hook.LastEntry().Message, "dry-run is set, but otherwise this node would reset itself now: nobody answers") {
 				t.Errorf("a dry run: %d resets, %v, %v", resets, err, hook.AllEntries())
 			}
 			continue

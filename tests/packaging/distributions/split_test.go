@@ -107,7 +107,7 @@ func TestRebootRepairsSplit(t *testing.T) {
 	for _, n := range c.Nodes()[:2] {
 		booted.Await(t, n, "o2cb_ctl status | grep 'fix: reboot beta'")
 	}
-	booted.Await(t, beta, "clstat --why | grep 'so it may run on alpha' || "+jobRuns)
+	booted.Await(t, beta, "clstat --why | grep 'may already be running on alpha' || "+jobRuns)
 	t.Log(beta.MustShell("journalctl -b -o short-precise -n 50 --no-pager -t clinit -t kernel; ! " + jobRuns).Stdout)
 
 	booted.Reboot(t, beta, "systemd")

@@ -56,7 +56,7 @@ func TestUnitOnOneNode(t *testing.T) {
 	b.tell(0, "freeze", "db")
 	b.await("the group is frozen", "clstat --why db | grep frozen")
 	b.MustRun("systemctl", "start", "front") // it has no condition
-	b.await("clstat names the target", "clstat --why db | grep 'shop.target is on this node'")
+	b.await("clstat names the target", "clstat --why db | grep 'shop.target is active on this node'")
 	b.active("front", "active")
 	b.tell(0, "thaw", "db")
 	b.await("the service of the target is stopped", down)

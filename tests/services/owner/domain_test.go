@@ -60,7 +60,7 @@ func TestSplitDomain(t *testing.T) {
 	t.Logf("the split is found %v after the pause", time.Since(resumed))
 	await(t, joiner, "ss -Ht state established '( sport 7777 or dport 7777 )' | grep .") // a restarted daemon asks only connected nodes
 
-	const refuses = "clstat --why web | grep 'split, so it may run on node1'"
+	const refuses = "clstat --why web | grep 'split, so the group may already be running on node1'"
 	joiner.MustShell("touch /tmp/ready; clinit clear web; clinit web run")
 	await(t, joiner, refuses+" || test -e /tmp/runs")
 	joiner.MustShell("test ! -e /tmp/runs")

@@ -87,7 +87,7 @@ func TestForm(t *testing.T) {
 		t.Errorf("a halted node is in the cluster: %s", r.Stdout)
 	}
 	await(t, here, `clstat | grep -q "node node1 is not there"`)
-	if r := here.Run("clhalt"); r.Status != 1 || !strings.Contains(r.Stderr, "these groups run here: web") {
+	if r := here.Run("clhalt"); r.Status != 1 || !strings.Contains(r.Stderr, "these groups would stop: web") {
 		t.Errorf("halting the last node: %d, %s", r.Status, r.Stderr)
 	}
 	there.MustRun("clform")

@@ -203,7 +203,7 @@ func (w *Wait) atLevel(g engine.Group) *Result {
 	case placed.Holder == "":
 		return w.refuseOwnerless(g.Name)
 	case placed.Desired.Frozen && level != w.Level:
-		return refuse(Impossible, "group %s is frozen, and goes to level %s after: clinit thaw %[1]s", g.Name, w.Level)
+		return refuse(Impossible, "group %s is frozen, and goes to level %s only after you type: clinit thaw %[1]s", g.Name, w.Level)
 	case w.absent(placed.Holder):
 		return refuseAbsent(placed.Holder)
 	case obstacle != "":
@@ -215,9 +215,9 @@ func (w *Wait) atLevel(g engine.Group) *Result {
 func (w *Wait) refuseOwnerless(name string) *Result {
 	why := ""
 	if placed, _ := w.p.Group(name); placed.Why != "" {
-		why = " (this one: " + placed.Why + ")"
+		why = " (on this node: " + placed.Why + ")"
 	}
-	return refuse(Impossible, "no node has taken group %s%s; clstat --why %[1]s says on each why not", name, why)
+	return refuse(Impossible, "no node has taken group %s%s; to see why, type on each node: clstat --why %[1]s", name, why)
 }
 
 func refuseHung(node string) *Result {
@@ -231,7 +231,7 @@ func (w *Wait) absent(node string) bool {
 }
 
 func refuseAbsent(node string) *Result {
-	return refuse(Impossible, "clinit does not run on %s, which has the group: start it there", node)
+	return refuse(Impossible, "clinit does not run on %s, which owns the group: start clinit there", node)
 }
 
 // crashBaseline is a group's number of crashes on one node when the wait began.
@@ -297,7 +297,7 @@ func (w *Wait) outcome(g engine.Group, level string) *Result {
 		if !w.persists("stray") {
 			return nil
 		}
-		return failed(g.Stray + " is still here")
+		return failed(g.Stray + " is still active on this node")
 	}
 	return &Result{State: state, Node: placed.Holder}
 }
@@ -316,7 +316,7 @@ func failsEarly(state group.State, o placement.Outcome) bool {
 func (w *Wait) moved(g engine.Group) *Result {
 	placed, inCluster := w.p.Group(g.Name)
 	if !inCluster {
-		return refuse(Impossible, "group %s is not the cluster's any more", g.Name)
+		return refuse(Impossible, "group %s is no longer a cluster group", g.Name)
 	}
 	r := w.movedOne(g)
 	for _, name := range w.p.Colocated(g.Name) {
@@ -333,7 +333,7 @@ func (w *Wait) moved(g engine.Group) *Result {
 		if r != nil && r.State == group.Done && other.Holder != placed.Holder {
 			r = nil
 			if w.persists("apart from " + name) {
-				r = refuse(Impossible, "group %s has not followed group %s; clstat --why %[1]s says on %[3]s why not",
+				r = refuse(Impossible, "group %s has not followed group %s; to see why, type on %[3]s: clstat --why %[1]s",
 					name, g.Name, other.Holder)
 			}
 		}
@@ -368,7 +368,7 @@ func (w *Wait) movedOne(g engine.Group) *Result {
 		return refuseNotMigrated(g.Name, placed)
 	case persists && settled && at == w.Node:
 		return refuse(Impossible,
-			"group %s is on %s: no other node has taken it; clstat --why %[1]s says on each why not", g.Name, at)
+			"group %s is on %s: no other node has taken it; to see why, type on each node: clstat --why %[1]s", g.Name, at)
 	}
 	return nil
 }

@@ -68,7 +68,7 @@ func (w *Wait) hasLeft(g engine.Group, node string) (gone bool, why *Result) {
 	case placed.Holder != node:
 		return placed.Known && !placed.HolderUnknown, nil
 	case state == group.Stuck:
-		return false, refuse(Stuck, "group %s is STUCK on %s; clstat --why %[1]s says there why", g.Name, node)
+		return false, refuse(Stuck, "group %s is STUCK on %s; to see why, type there: clstat --why %[1]s", g.Name, node)
 	case w.p.Outcome(g).Stale && !w.absent(node):
 		return false, nil
 	case level == group.StopLevel && state == group.Failed && placed.Desired.Level == level:
@@ -79,10 +79,10 @@ func (w *Wait) hasLeft(g engine.Group, node string) (gone bool, why *Result) {
 	case placed.Failure != "" && placed.Failure != w.oldFailures[g.Name]:
 		return false, refuseNotMigrated(g.Name, placed)
 	case w.p.Pinned(g.Name) != "":
-		return false, refuse(Impossible, "group %s stays on %s with group %s, which is frozen: clinit thaw %[3]s",
+		return false, refuse(Impossible, "group %s stays on %s with group %s, which is frozen; to unfreeze it, type: clinit thaw %[3]s",
 			g.Name, node, w.p.Pinned(g.Name))
 	case placed.Desired.Frozen:
-		return false, refuse(Impossible, "group %s is frozen and stays on %s: clinit thaw %[1]s", g.Name, node)
+		return false, refuse(Impossible, "group %s is frozen and stays on %s; to unfreeze it, type: clinit thaw %[1]s", g.Name, node)
 	case trouble != "" && (state == group.Halting || state == group.Stopping):
 		return false, refuse(Stuck, "group %s stays on %s: %s", g.Name, node, trouble)
 	case w.absent(node):
@@ -116,7 +116,7 @@ func (w *Wait) evacuated(node string) *Result {
 		stillOnNode := func(other string) bool { return w.p.View().Groups[other].Holder == node }
 		switch persists := w.persists(fmt.Sprint(name, placed.Holder, level, state)); {
 		case r != nil && r.State == group.Stuck:
-			return refuse(Stuck, "group %s is STUCK on %s; clstat --why %[1]s says there why", name, placed.Holder)
+			return refuse(Stuck, "group %s is STUCK on %s; to see why, type there: clstat --why %[1]s", name, placed.Holder)
 		case r != nil && (len(ready) == 0 || persists):
 			return r
 		case placed.Holder == "" && len(ready) == 0 && failed >= 0:

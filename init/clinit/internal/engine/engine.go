@@ -110,7 +110,7 @@ func New(o Options, m Machine, saved Record, table *cltab.Table) *Engine {
 		e.add(g)
 	}
 	if len(saved.Groups) > 0 {
-		o.Log.Infof("going on with %d lines of %d groups", len(saved.Runs()), len(saved.Groups))
+		o.Log.Infof("taking over %d lines of %d groups from the previous daemon", len(saved.Runs()), len(saved.Groups))
 	}
 	return e
 }

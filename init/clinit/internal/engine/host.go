@@ -133,7 +133,7 @@ func OpenHost(o HostOptions, saved Record) (Machine, error) {
 	} else {
 		place, err := process.Find(o.Dir, o.Program, saved.Cgroup)
 		if err != nil {
-			o.Log.Warnf("no cgroups, so a process that makes a session of its own is not stopped: %v", err)
+			o.Log.Warnf("no cgroups, so clinit cannot stop a process that starts its own session: %v", err)
 		}
 		h.place = place
 	}
@@ -143,7 +143,7 @@ func OpenHost(o HostOptions, saved Record) (Machine, error) {
 	ended = slices.DeleteFunc(ended, isCheck)
 	if o.RecordLost { // no group would wait for these processes, so a second copy could start
 		if left := slices.DeleteFunc(h.place.Sweep(saved.Runs(), 0), isCheck); len(left) > 0 {
-			return nil, fmt.Errorf("processes of %q outlive SIGKILL; start clinit again when they have ended, or reboot", left)
+			return nil, fmt.Errorf("processes of %q have survived SIGKILL; start clinit again when they have exited, or reboot", left)
 		}
 	}
 	if len(ended) > 0 {
@@ -198,7 +198,7 @@ func (h *host) Perform(j Job, events Events) {
 		h.place.Signal(id, unix.SIGTERM, line.StopMain, events)
 	case group.Kill:
 		if line.Mode != cltab.Check { // SIGKILL is the normal way to stop a check
-			h.Log.Warnf("%s does not end: SIGKILL", id)
+			h.Log.Warnf("%s has not stopped in time, and gets SIGKILL", id)
 		}
 		h.place.Signal(id, unix.SIGKILL, false, events)
 	}
@@ -254,7 +254,7 @@ func (h *host) Survey(all []Resource, done func([]Presence)) {
 			}
 		}
 		active, err := h.units.Active(ctx, units)
-		h.failures.Report(h.Log.Warnf, "look for units that run", err)
+		h.failures.Report(h.Log.Warnf, "cannot list the running units", err)
 		found, links := make([]Presence, len(all)), make(addressCache)
 		for i, r := range all {
 			if a, link, ok := addressOf(r.Line); ok {

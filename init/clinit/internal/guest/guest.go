@@ -145,7 +145,7 @@ func (g *guest) test() error {
 	case g.runs():
 		return nil
 	case !g.protected():
-		return errors.New("the libvirt hook is not enabled: o2cb_ctl libvirt enable")
+		return errors.New("the libvirt hook is not enabled; to enable it, type: o2cb_ctl libvirt enable")
 	}
 	return g.definition(g.name, g.File)
 }
@@ -307,7 +307,7 @@ func (g *guest) stop(ctx context.Context) (away string, err error) {
 	}
 	g.signal(syscall.SIGKILL)
 	if g.runs() {
-		return "", errors.New("QEMU outlives SIGKILL")
+		return "", errors.New("QEMU has survived SIGKILL")
 	}
 	if ran && !g.Aborted { // the next host would take a lock that is still held for a running guest
 		g.until(ctx, signalLimit, func() bool { _, here, _ := g.holders(g.name, g.File); return !here })
@@ -353,7 +353,7 @@ func (g *guest) migrate(ctx context.Context, node string) (away string, err erro
 	}
 	err = cmp.Or(err, errors.New("libvirt reports success, but QEMU still runs here"))
 	if !g.until(context.Background(), settleLimit, g.settle) {
-		return "", fmt.Errorf("the guest is paused, and may run on %s; if it does not: virsh resume %s. The cause: %w",
+		return "", fmt.Errorf("the guest is paused, and may already be running on %s; if it is not, type: virsh resume %s. The cause: %w",
 			node, g.name, err)
 	}
 	if !g.runs() {

@@ -179,7 +179,7 @@ func (m *Member) Move(ctx context.Context, group, to string) (message string, er
 		return "", err
 	}
 	if desired.Frozen {
-		return "", fmt.Errorf("it is frozen: clinit thaw %s", group)
+		return "", fmt.Errorf("it is frozen; to unfreeze it, type: clinit thaw %s", group)
 	}
 	k := owner.Keeper{Domain: s.domain, Group: group}
 	name := "" // the name that the target's daemon uses for itself
@@ -202,9 +202,9 @@ func (m *Member) Move(ctx context.Context, group, to string) (message string, er
 	m.wakePeers(s)
 	switch {
 	case atTarget:
-		return "the group is there", nil
+		return "the group is already on that node", nil
 	case to != "" && errors.Is(err, libo2dlm.ErrNoOwner):
-		return "no node has the group now, and " + to + " is to take it", nil
+		return "no node has the group now, and " + to + " will take it", nil
 	case err != nil:
 		return "", err
 	}
@@ -250,7 +250,7 @@ func (m *Member) checkTarget(ctx context.Context, s *session, node string) (name
 	}
 	desired, err := m.nodeDesired(ctx, s, node)
 	if err == nil && desired.Level == drainLevel {
-		err = fmt.Errorf("node %s is drained: clinit undrain %[1]s", node)
+		err = fmt.Errorf("node %s is drained; to let it run groups again, type: clinit undrain %[1]s", node)
 	}
 	return p.name, err
 }

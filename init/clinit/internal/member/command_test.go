@@ -36,7 +36,7 @@ func TestMoveIsRefused(t *testing.T) {
 	settle(a, hung)
 	a.update(func(v *View) { v.setHung([]string{"hung"}) })
 	for _, move := range []struct{ group, to, want string }{
-		{"g0", "drained", "node drained is drained: clinit undrain drained"},
+		{"g0", "drained", "node drained is drained; to let it run groups again, type: clinit undrain drained"},
 		{"g0", "absent", "not in the cluster on node absent; type there: clform"},
 		{"g0", "hung", "on node hung is stopped or hangs"},
 		{"g1", "", "on node hung is stopped or hangs"},

@@ -191,7 +191,7 @@ func (m *Member) MoveGuest(ctx context.Context, group, to string) (message strin
 	}
 	m.updateGroup(group, func(g *Group) { g.Target = to; g.calls++ }) // a --wait may follow before the next poll
 	if to == m.group(group).Holder {
-		return "the group is there", nil
+		return "the group is already on that node", nil
 	}
 	return "the guest migrates to " + to, nil
 }

@@ -184,7 +184,7 @@ func (m *Member) Run(ctx context.Context) {
 			tried()
 			if ctx.Err() == nil && lastErr != err.Error() {
 				lastErr = err.Error()
-				m.Log.Warnf("groups of the cluster wait: %v", err)
+				m.Log.Warnf("cluster groups cannot start on this node yet: %v", err)
 			}
 		}
 		if patience.Sleep(ctx, joinRetryInterval) != nil {
@@ -251,7 +251,7 @@ func (m *Member) Wait(ctx context.Context) error {
 	case v.JoinErr != nil:
 		return v.JoinErr
 	}
-	return errors.New("it has not tried yet: o2cb_ctl status")
+	return errors.New("clinit has not tried to join yet; to see why, type: o2cb_ctl status")
 }
 
 // View returns a snapshot of what this node knows about the cluster.

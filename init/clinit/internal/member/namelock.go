@@ -76,7 +76,7 @@ func (m *Member) FindClashes(ctx context.Context, names []string, member bool) [
 	for _, name := range names {
 		is, err := isClusterGroup(ctx, domain, name)
 		if err != nil {
-			m.Log.Warnf("group %s: whether the cluster has one of that name: %v", name, err)
+			m.Log.Warnf("group %s: cannot check whether a cluster group has the same name: %v", name, err)
 		}
 		if is {
 			found = append(found, name)

@@ -66,7 +66,7 @@ func TestOlderLongName(t *testing.T) {
 	if v := a.View(); v.Groups["g0"].Holder != "b" || v.Groups["g0"].Target != "b" || len(v.Missing()) > 0 {
 		t.Errorf("%+v, missing %q", v.Groups["g0"], v.Missing())
 	}
-	if got, err := a.Move(t.Context(), "g0", "b"); got != "the group is there" || older.hear(targetNote("g0")) != "b.example.com" {
+	if got, err := a.Move(t.Context(), "g0", "b"); got != "the group is already on that node" || older.hear(targetNote("g0")) != "b.example.com" {
 		t.Errorf("move: %q, %v", got, err)
 	}
 	if err := a.Drain(t.Context(), "b", true); !errors.Is(err, board.ErrAlone) {

@@ -218,7 +218,7 @@ func (pl *poller) exchangeInfo(p Plan) {
 	renewalDue := now.Sub(pl.infos.published) >= renewPolls*pl.PollInterval
 	if c := localInfo(p, pl.infos.settings); !c.Same(pl.infos.own) || renewalDue {
 		if err := board.Show(pl.ctx, pl.domain, pl.Node, c); err != nil {
-			pl.warn("the card of this node", err)
+			pl.warn("the information about this node", err)
 			return
 		}
 		pl.infos.own, pl.infos.published = c, now

@@ -181,7 +181,7 @@ func (pl *poller) syncReports(b *Report, nodes bool) {
 
 func (pl *poller) warn(what string, err error) {
 	if pl.ctx.Err() == nil {
-		pl.failures.Report(pl.Log.Warnf, what+": exchange the state with the cluster", err)
+		pl.failures.Report(pl.Log.Warnf, what+": cannot exchange the state with the cluster", err)
 	}
 }
 

@@ -168,7 +168,7 @@ func (r *reporter) run() {
 			if b != nil && e.token != 0 && writeDue {
 				if err := r.write(e.token, b); err != nil {
 					if r.ctx.Err() == nil {
-						r.failures.Report(r.Log.Warnf, "publish this node's report", err)
+						r.failures.Report(r.Log.Warnf, "cannot publish this node's report", err)
 					}
 					b = nil // the next request repeats it
 				}

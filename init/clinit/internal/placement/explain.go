@@ -29,7 +29,7 @@ func (p *Placement) observe(name string) {
 	case view.Owned:
 		if !prev.Owned {
 			g.Owned = true
-			p.addEvent(g, "it is this node's")
+			p.addEvent(g, "this node now owns the group")
 			p.Log.Infof("group %s is this node's", name)
 			if view.Abandoned && g.lastOwner != "" && g.lastOwner != p.Node {
 				p.Engine.ExpectRecovery(name)
@@ -45,10 +45,14 @@ func (p *Placement) observe(name string) {
 		p.Log.Infof("group %s: the cluster wants level %s", name, view.Desired.Level)
 	}
 	if view.Known && prev.Desired.Frozen != view.Desired.Frozen {
-		p.addEvent(g, "frozen: %t", view.Desired.Frozen)
+		event := "the group was thawed"
+		if view.Desired.Frozen {
+			event = "the group was frozen"
+		}
+		p.addEvent(g, "%s", event)
 	}
 	if view.Holder != prev.Holder && view.Holder != "" && view.Holder != p.Node {
-		p.addEvent(g, "%s has it", view.Holder)
+		p.addEvent(g, "node %s now owns the group", view.Holder)
 	}
 }
 
@@ -58,22 +62,23 @@ func (p *Placement) logChange(name string, prev, now decide.Decision) {
 	p.Log.Debugf("group %s: %s: %s", name, now.State, why)
 	switch {
 	case now.Action == decide.Restart:
-		p.addEvent(g, "it is restarted: %s", why)
+		p.addEvent(g, "the group is restarted: %s", why)
 		p.Log.Warnf("group %s is restarted: %s", name, why)
 	case now.Action == decide.Migrate, now.Action == decide.Cancel, now.Why == decide.Unmanaged:
 		p.addEvent(g, "%s", why)
 		p.Log.Infof("group %s: %s", name, why)
 	case now.Why == decide.WorksNowhere:
-		p.addEvent(g, "it does not work, and stays: %s", now.Detail)
-		p.Log.Errorf("group %s: %s: %s", name, now.Detail, why)
+		p.addEvent(g, "the group does not work, but stays on this node: %s", now.Detail)
+		p.Log.Errorf("group %s: %s. Cause: %s", name, why, now.Detail)
 	case now.State == decide.Stuck && prev.State != decide.Stuck:
 		why := p.stuckReason(name)
-		p.addEvent(g, "it cannot leave: %s", why)
-		p.Log.Errorf("group %s stays with this node, and runs nowhere: %s. The stop is repeated; to do that now: clinit clear %s", name, why, name)
+		p.addEvent(g, "the group could not be stopped on this node: %s", why)
+		p.Log.Errorf("group %s is down: it could not be stopped on this node, so no other node may start it. "+
+			"clinit retries the stop; to retry now, type: clinit clear %[1]s. Cause: %s", name, why)
 	case now.State == decide.Leaving && prev.State != decide.Leaving:
-		p.addEvent(g, "it leaves this node: %s", why)
+		p.addEvent(g, "the group leaves this node: %s", why)
 		if now.Action == decide.Kill {
-			p.Log.Errorf("group %s is killed here: %s", name, why)
+			p.Log.Errorf("group %s is being killed on this node: %s", name, why)
 		} else {
 			p.Log.Infof("group %s leaves this node: %s", name, why)
 		}
@@ -82,7 +87,7 @@ func (p *Placement) logChange(name string, prev, now decide.Decision) {
 
 // stuckReason returns what keeps a group from leaving this node.
 func (p *Placement) stuckReason(name string) string {
-	return cmp.Or(p.local(name).Failed, "a process outlives SIGKILL")
+	return cmp.Or(p.local(name).Failed, "a process has survived SIGKILL, and probably waits for a disk or a file server")
 }
 
 // explain describes a decision to the administrator, with the command to type if one helps. It returns "" if there is
@@ -91,81 +96,82 @@ func (p *Placement) explain(name string, x decide.Decision) string {
 	until := func() string { return p.Now().Add(x.Until - p.Uptime()).Format(time.TimeOnly) }
 	switch x.Why {
 	case decide.NotJoined:
-		return "this node is not in the cluster: o2cb_ctl status"
+		return "this node is not in the cluster; to see why, type: o2cb_ctl status"
 	case decide.NotKnown:
-		return "what the cluster wants is not known yet"
+		return "this node has not read the group's requested level yet"
 	case decide.NotInTable:
-		return "the table does not give it to the cluster, or has no lines for it"
+		return p.Table + " on this node has no lines for the group, or does not make it a cluster group; " +
+			"to compare the nodes' tables, type: clbuild --dry-run"
 	case decide.Unable:
 		return x.Detail
 	case decide.StillHere:
-		return "what it has left here does not end"
+		return "the group's previous run on this node has not stopped yet"
 	case decide.IsDrained:
-		return "this node is drained: clinit undrain " + p.Node
+		return "this node is drained; to let it run groups again, type: clinit undrain " + p.Node
 	case decide.IsHalted:
-		return "the cluster is halted: clform"
+		return "the cluster is halted; to start its groups again, type: clform"
 	case decide.IsFrozen:
-		return "it is frozen: clinit thaw " + name
+		return "the group is frozen; to unfreeze it, type: clinit thaw " + name
 	case decide.IsBarred:
-		return fmt.Sprintf("it has failed here too often, the last time because %s: clinit clear %s", x.Detail, name)
+		return fmt.Sprintf("the group has failed too often on this node; to allow it here again, type: clinit clear %s. Last failure: %s",
+			name, x.Detail)
 	case decide.NoLevel:
-		return "no level was asked for yet: clinit start " + name
+		return "the group has not been started yet; to start it, type: clinit start " + name
 	case decide.HasConflict:
-		return "group " + x.Detail + " is here, with which it has a conflict"
+		return "the group conflicts with group " + x.Detail + ", which is on this node (setting conflicts in cltab)"
 	case decide.HasFailed:
 		if x.Until == 0 {
-			return "it has failed here, because " + cmp.Or(x.Detail, p.groups[name].Memory.Cause)
+			return "the group has failed on this node: " + cmp.Or(x.Detail, p.groups[name].Memory.Cause)
 		}
-		return fmt.Sprintf("it has failed here, because %s; this node tries again at %s", x.Detail, until())
+		return fmt.Sprintf("the group has failed on this node, which tries again at %s. Last failure: %s", until(), x.Detail)
 	case decide.CheckFails:
 		return x.Detail
 	case decide.WorksNowhere:
-		why := "no other node got it to work"
+		why, cause := "no other node got it to work", ""
 		if stop := p.local(name).LastStop; stop != "" {
-			why = stop
+			why, cause = "its last stop has failed", ". The failed stop: "+stop
 		}
-		return fmt.Sprintf("%s, so it stays here until %s. To try again now: clinit restart %s. If it does work, correct its check in %s", why, until(), name, p.Table)
+		return fmt.Sprintf("the group's check fails, and %s, so it stays on this node until %s. To try again now, type: clinit restart %s. "+
+			"If the service works, correct its check in %s%s", why, until(), name, p.Table, cause)
 	case decide.WaitsForNode:
-		return fmt.Sprintf("it waits for node %s until %s: clform", x.Detail, until())
+		return fmt.Sprintf("the group waits for its preferred node %s until %s; to start without that node, type: clform --timeout 1s", x.Detail, until())
 	case decide.GoesToTarget:
-		return fmt.Sprintf("it was told to move to %s, which has until %s to take it", x.Detail, until())
+		return fmt.Sprintf("the group is moving to %s; if that node has not taken it by %s, another node may", x.Detail, until())
 	case decide.OthersFirst:
-		return "other nodes may take it first, until " + until()
+		return "this node waits until " + until() + ", so that a more suitable node can take the group first"
 	case decide.JustLeft:
-		return "it has just left this node; other nodes may take it first, until " + until()
+		return "the group has just left this node, which will not take it back before " + until()
 	case decide.HasOwner:
-		return "node " + x.Detail + " has it"
+		return "node " + x.Detail + " owns the group"
 	case decide.NameClash:
-		return nameClash
+		return "another node runs a local group with the same name; add :::cluster:" + name + " to " + p.Table + " on that node"
 	case decide.IsIsolated:
-		return "no known connection answers this node, and another node has one that does"
+		return "no address in O2CB_KNOWN_CONNECTIONS answers this node, but another node still gets answers; check this node's network"
 	case decide.MoveRequested:
-		return "it was told to move"
+		return "a move was requested"
 	case decide.ShuttingDown:
-		return "clinit ends on this node"
+		return "clinit is stopping on this node"
 	case decide.ClusterLost:
-		return "this node has lost the cluster, and other nodes start the group"
+		return "this node has dropped out of the cluster, so another node will start the group"
 	case decide.CannotStop:
-		return "something of it does not end"
+		return "the group could not be stopped: a stop line has failed, or a process has survived SIGKILL"
 	case decide.LastNode:
-		return "something of it does not end; this node resets itself as soon as another one can take the group"
+		return "the group could not be stopped. This node resets itself as soon as another one can take the group (setting onstuck in cltab)"
 	case decide.HasStray:
-		return x.Detail + " is here without it, and has to be removed first"
+		return x.Detail + " is active on this node outside clinit's control. The group starts here only after clinit has stopped or removed it"
 	case decide.IsExcluded:
-		return "the setting only names other nodes: " + strings.Join(p.table.Policy(name).Only, ", ")
+		return "the group may run only on " + strings.Join(p.table.Policy(name).Only, ", ") + " (setting only in cltab)"
 	case decide.NeedsPrimary:
-		return "it runs only on the node that has group " + p.table.Policy(name).With
+		return "the group runs only on the node that has group " + p.table.Policy(name).With + " (setting with in cltab)"
 	case decide.NeedsLocal:
-		return "it needs group " + p.missingLocal(name) + ", which is down on this node"
+		return "the group needs group " + p.missingLocal(name) + ", which is down on this node"
 	case decide.HasFault:
-		return cmp.Or(x.Detail, "it has lost a volume or a link")
+		return cmp.Or(x.Detail, "a volume or a network link that the group needs has failed on this node")
 	case decide.DomainSplit:
-		return "the lock domain is split, so it may run on " + strings.Join(p.view.Split, " or ")
+		return "the lock domain is split, so the group may already be running on " + strings.Join(p.view.Split, " or ") +
+			"; for the repair, type: clstat"
 	case decide.ClusterStalls:
-		return "its failure does not count yet: " + p.stall
+		return "clinit ignores the group's failure while the cluster is stalled: " + p.stall
 	}
 	return p.explainGuest(x)
 }
-
-// nameClash explains why a cluster group runs nowhere when the tables differ.
-const nameClash = "another node runs a group of its own of that name: write :::cluster into its table too"

@@ -104,7 +104,7 @@ func (p *Placement) facts(name string) decide.Facts {
 // unable returns why this node cannot run a group at all, or "".
 func (p *Placement) unable(name string) string {
 	if !p.Engine.StopsAllProcesses() {
-		return "without cgroup2 a stop could leave processes here: this node never runs it"
+		return "the kernel has no cgroup2, so a stop could leave processes behind, and the node runs no cluster group"
 	}
 	return p.view.Groups[name].AcquireError
 }

@@ -21,7 +21,7 @@ const (
 	// guestPolls is how soon the daemon notices that the libvirt hook was enabled, or that a guest was started by hand.
 	guestPolls = 3
 
-	noHook = "the libvirt hook is not enabled: o2cb_ctl libvirt enable"
+	noHook = "the libvirt hook is not enabled; to enable it, type: o2cb_ctl libvirt enable"
 )
 
 // IsGuest reports whether a group is a libvirt guest.
@@ -158,11 +158,11 @@ func readiness(f decide.Facts, m decide.Memory) string {
 	case decide.HasFailed, decide.IsBarred:
 		return "the guest has failed there"
 	case decide.ShuttingDown:
-		return "its clinit ends"
+		return "its clinit is stopping"
 	case decide.IsDrained:
 		return "it is drained"
 	case decide.IsExcluded:
-		return "the setting only names other nodes"
+		return `the setting "only" excludes it`
 	default:
 		return string(why)
 	}
@@ -175,7 +175,7 @@ func (p *Placement) announceGuest(name string, g *clusterGroup) {
 	if g.decision.Action == decide.SetTarget {
 		p.Member.SetTarget(name, move.Host)
 	} else {
-		p.addEvent(g, "it stays: %s", move.Failure)
+		p.addEvent(g, "the guest stays on this node: %s", move.Failure)
 		p.Log.Errorf("group %s stays on this node: %s", name, move.Failure)
 		p.Member.ReportFailure(name, move.Target, move.Failure)
 	}
@@ -188,15 +188,15 @@ func (p *Placement) explainGuest(x decide.Decision) string {
 	case decide.Unprotected:
 		return noHook
 	case decide.LiveMigration:
-		return "it migrates to " + x.Detail
+		return "the guest migrates to " + x.Detail
 	case decide.IsQueued:
-		return "it migrates after other guests of this node"
+		return "the guest waits until other guests of this node have migrated"
 	case decide.NeedsOffer:
-		return "it has to migrate, and waits for a node that accepts it"
+		return "the guest has to migrate, and waits for a node that accepts it"
 	case decide.IsCanceled:
 		return "its migration is aborted: " + x.Detail
 	case decide.NotMigrated:
-		return "it has to leave this node, but " + x.Detail
+		return "the guest has to leave this node, but " + x.Detail
 	case decide.Migrated:
 		return "the guest has migrated"
 	case decide.Unmanaged:

@@ -225,7 +225,7 @@ func (p *Placement) Clear(name string) bool {
 	}
 	g.Memory, g.reset = g.Memory.Clear(), false
 	g.ownerMounts = ownerMounts{} // the administrator accepts this node's volumes, unless the group has an owner
-	p.addEvent(g, "it was cleared")
+	p.addEvent(g, "the group's failures on this node were cleared")
 	p.Engine.StopAgain(name)
 	p.Changed()
 	return true
@@ -335,7 +335,7 @@ func (p *Placement) Vacate(lost bool) bool {
 			return false // the previous daemon could not use the heartbeat
 		}
 		if p.local(name).Level != "" {
-			p.Log.Errorf("group %s: this node has lost the cluster, and with it the group", name)
+			p.Log.Errorf("group %s: this node has dropped out of the cluster, so the group is killed on it", name)
 			p.Engine.Abort(name)
 		}
 		g.Owned = false

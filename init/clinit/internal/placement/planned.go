@@ -35,11 +35,11 @@ func (p *Placement) MayMove(name, node string) error {
 	forbidden := node != "" && !policy.Allows(node)
 	noOtherNode := node == "" && len(policy.Only) == 1
 	if forbidden || noOtherNode {
-		return fmt.Errorf("group %s may only run on %s; see the setting only in %s",
+		return fmt.Errorf("group %s may only run on %s (setting only in %s)",
 			name, strings.Join(policy.Only, ", "), p.Table)
 	}
 	if other := p.Pinned(name); other != "" {
-		return fmt.Errorf("group %s runs with group %s, and is frozen: clinit thaw %[1]s", other, name)
+		return fmt.Errorf("group %s runs with group %s, and is frozen; to unfreeze it, type: clinit thaw %[1]s", other, name)
 	}
 	if !p.view.Groups[name].Known { // the daemon has just joined
 		return &UnreadyError{Reasons: []string{ErrNotSynced.Error()}, Unsure: true}
@@ -114,7 +114,7 @@ func cannotMove(name, to string, o member.Obstacle) string {
 }
 
 func splitRefusal(name string) string {
-	return "the lock domain is split, so group " + name + " would not start again; clstat names the repair"
+	return "the lock domain is split, so group " + name + " would not start again; for the repair, type: clstat"
 }
 
 // isMoving reports whether a group was told to go to another node.
@@ -234,7 +234,7 @@ func (p *Placement) WhyUnsure(node string) string {
 	case !slices.Contains(v.Present, node):
 		return "node " + node + " is not there"
 	case p.hasOtherTable(node):
-		return node + " has another table; fix: on the node with the right one, type clbuild"
+		return node + " has a different table; fix: on the node with the right one, type clbuild"
 	case node == p.Node && p.checks.Pending, b != nil && b.Unchecked:
 		return node + " has not checked yet whether it can run the groups"
 	}

@@ -142,7 +142,7 @@ func (p *Placement) Commit() {
 			if g.decision.Action == decide.Acquire {
 				p.Member.Acquire(name)
 			} else {
-				p.addEvent(g, "it is asked back from %s", p.view.Groups[name].Holder)
+				p.addEvent(g, "this node has asked %s to hand the group back", p.view.Groups[name].Holder)
 				p.Member.RequestFailback(name)
 			}
 		case decide.Resign:
@@ -152,7 +152,7 @@ func (p *Placement) Commit() {
 		case decide.Reset:
 			if !g.reset {
 				g.reset = true
-				p.Log.Errorf("group %s: this node resets itself, so that another one can have it", name)
+				p.Log.Errorf("group %s: this node resets itself, so that another node can run the group", name)
 				p.Reset(logtext.GroupStuck.With(name, p.stuckReason(name)))
 			}
 		}
@@ -200,8 +200,8 @@ func (p *Placement) repair() {
 		switch {
 		case cluster != nil && p.mayEvict(g):
 			if p.Engine.Evict(g.Name) {
-				p.addEvent(cluster, "%s was here without it, and is removed", g.Stray)
-				p.Log.Errorf("group %s does not run on this node, but %s was here: it is removed", g.Name, g.Stray)
+				p.addEvent(cluster, "%s was active on this node without the group, and is removed", g.Stray)
+				p.Log.Errorf("group %s does not run on this node, but %s was active here, so clinit stops or removes it", g.Name, g.Stray)
 				p.Changed()
 			}
 		case p.shuttingDown || g.Ending:

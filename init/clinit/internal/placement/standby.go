@@ -153,7 +153,7 @@ func (p *Placement) obstacle(name string) member.Obstacle {
 		return member.Obstacle{Code: "node-isolated",
 			What: "no known connection answers " + p.Node, Fix: "check the network of " + p.Node, Evicted: true}
 	case p.shuttingDown:
-		return member.Obstacle{Code: codeStopping, What: "clinit ends on " + p.Node, Fix: on + "type clform"}
+		return member.Obstacle{Code: codeStopping, What: "clinit is stopping on " + p.Node, Fix: on + "type clform"}
 	}
 	return p.machineObstacle(name)
 }
@@ -285,7 +285,7 @@ func (p *Placement) standby(name string, drained []string) (ready []string, bloc
 		case node == v.Groups[name].Holder || !p.allows(name, node):
 		case len(v.Split) > 0:
 			blocked = append(blocked, Blocked{member.Obstacle{Code: "domain-split",
-				What: "the lock domain is split", Fix: "clstat names the repair"}, node, false})
+				What: "the lock domain is split", Fix: "type clstat, and follow its advice"}, node, false})
 		case !slices.Contains(v.Present, node):
 			blocked = append(blocked, Blocked{absentObstacle(node), node, true})
 		case slices.Contains(v.Hung, node): // it has its own entry in the report
@@ -309,7 +309,7 @@ func (p *Placement) standby(name string, drained []string) (ready []string, bloc
 	if node := p.unknownNode(name); node != "" {
 		blocked = append(blocked, Blocked{member.Obstacle{
 			Code: "unknown-node",
-			What: "the setting only names " + node + ", which is not a node of the cluster",
+			What: `the setting "only" names ` + node + ", which is not a node of the cluster",
 			Fix:  "correct the name in " + p.Table + " on all nodes",
 		}, node, false})
 	}

@@ -92,7 +92,7 @@ func startBars() map[string]startBar {
 	return map[string]startBar{
 		"a start could crash the node": {advice: "reboot node", onOwner: true, end: reboot,
 			begin: func(a *admin, i int) { a.changeView(i, func(v *member.View) { v.Hazard = "old socket" }) }},
-		"a split domain":  {advice: "clstat names the repair", everywhere: true, begin: split("node9"), end: split()},
+		"a split domain":  {advice: "type:? clstat", everywhere: true, begin: split("node9"), end: split()},
 		"frozen":          {advice: "clinit thaw g0", everywhere: true, byMember: true, begin: freeze(true), end: freeze(false)},
 		"no lease":        {advice: "clstat --why g0", begin: leaseError("no memory"), end: leaseError("")},
 		"barred":          {advice: "clinit clear g0", begin: failedOn("g0", true), end: clearGroup(0)},

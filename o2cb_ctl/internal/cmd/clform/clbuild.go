@@ -54,7 +54,7 @@ func newBuilder(std cli.Streams) *builder {
 	f.BoolVar(&b.dryRun, "dry-run", false, "show what would happen, and change nothing")
 	f.BoolVarP(&b.yes, "yes", "y", false, "do not ask")
 	f.BoolVar(&b.force, "force", false, "do not ask, and continue if a node has errors")
-	f.BoolVar(&b.undo, "undo", false, "restore on this node what was replaced last")
+	f.BoolVar(&b.undo, "undo", false, "restore the files that the last clbuild replaced on this node")
 	f.StringVar(&b.imported, "import", "", "`FILE` take what clinit can use from another cluster manager's file")
 	// For the other nodes:
 	f.BoolVar(&b.print, "print", false, "")
@@ -266,9 +266,9 @@ func (b *builder) add(ctx context.Context, r *migrate.Result) error {
 		return err
 	}
 	if archive == "" {
-		_, err = fmt.Fprintln(b.Out, "all of it was there")
+		_, err = fmt.Fprintln(b.Out, "nothing was changed: the table and the settings already have all of it")
 		return err
 	}
-	fmt.Fprintln(b.Out, "written; clbuild --undo takes it back")
+	fmt.Fprintln(b.Out, "written; to undo it, type: clbuild --undo")
 	return b.reload(ctx)
 }

@@ -42,7 +42,7 @@ func newForm(std cli.Streams) *form {
 2  wrong command line`,
 		},
 	}, f.run)
-	f.cmd.Flags().BoolVar(&f.noapps, "noapps", false, "run no cluster group until clform is called without this")
+	f.cmd.Flags().BoolVar(&f.noapps, "noapps", false, "run no cluster group until clform is called without this flag")
 	f.cmd.Flags().BoolVar(&f.all, "all", false, "do it on all nodes, over ssh")
 	f.cmd.Flags().DurationVar(&f.timeout, "timeout", time.Minute, "`TIME` how long to wait for the other nodes")
 	return f
@@ -147,7 +147,7 @@ func (f *form) gather(ctx context.Context) (*clinit.Membership, error) {
 			if st, err := libo2cb.New(libo2cb.Options{}).Status(ctx); err != nil || !st.Online {
 				return nil, cmp.Or(err, errors.New("the services have started, but the cluster is not online; to see why: o2cb_ctl service start"))
 			}
-			_, err := fmt.Fprintln(f.Out, "this node is up; its table gives no group to the cluster")
+			_, err := fmt.Fprintln(f.Out, "this node is up; its table has no cluster group")
 			return nil, err
 		}
 		if m := r.Cluster; m != nil {
@@ -160,7 +160,7 @@ func (f *form) gather(ctx context.Context) (*clinit.Membership, error) {
 				return m, nil
 			}
 		} else if time.Now().After(end) {
-			return nil, errors.New("this node has not joined the cluster: o2cb_ctl status")
+			return nil, errors.New("this node has not joined the cluster; to see why, type: o2cb_ctl status")
 		}
 		if patience.Sleep(ctx, pause) != nil {
 			return nil, context.Cause(ctx)

@@ -40,7 +40,7 @@ func newHalt(std cli.Streams) *halter {
 2  wrong command line`,
 		},
 	}, h.run)
-	h.cmd.Flags().BoolVar(&h.force, "force", false, "also if no other node can take the groups that run here")
+	h.cmd.Flags().BoolVar(&h.force, "force", false, "continue even if no other node can take this node's groups")
 	h.cmd.Flags().BoolVar(&h.all, "all", false, "stop the whole cluster, over ssh; no group runs until clform")
 	return h
 }
@@ -66,7 +66,7 @@ func (c *call) halt(ctx context.Context) error {
 		return err
 	case !c.force && r.Cluster != nil && len(r.Cluster.Here) == 1:
 		if run := running(r); len(run) > 0 {
-			return fmt.Errorf("no other node is there, and these groups run here: %s; %w",
+			return fmt.Errorf("this is the last node in the cluster, so these groups would stop: %s; %w",
 				strings.Join(run, ", "), errForce)
 		}
 	}
@@ -239,7 +239,7 @@ func (c *call) quiet(ctx context.Context) error {
 		}
 		if time.Since(said) > remind {
 			said = time.Now()
-			fmt.Fprintf(c.Err, "still there: %s; clstat says why\n", strings.Join(run, ", "))
+			fmt.Fprintf(c.Err, "waiting for these groups to stop: %s; to see why, type: clstat\n", strings.Join(run, ", "))
 		}
 		if err := patience.Sleep(ctx, pause); err != nil {
 			return err

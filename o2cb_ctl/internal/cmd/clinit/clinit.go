@@ -82,7 +82,7 @@ func (c *call) run(ctx context.Context, mayBeVerb bool) (int, error) {
 		return cli.StatusDone, c.editTable(ctx, verb)
 	case c.daemon || c.kill:
 		if len(c.args) > 0 || c.daemon && c.kill {
-			return 0, cli.BadUsage(errors.New("-d and -k take no arguments, and not each other"))
+			return 0, cli.BadUsage(errors.New("-d and -k take no arguments, and cannot be combined"))
 		}
 		if c.daemon {
 			return c.serve()

@@ -21,7 +21,7 @@ type clusterVerb struct {
 }
 
 var clusterVerbs = map[string]clusterVerb{
-	"move":    {1, 2, "a group, and the node that is to have it"},
+	"move":    {1, 2, "a group, and optionally the node to move it to"},
 	"freeze":  {1, 1, "a group, --all or --node NODE"},
 	"thaw":    {1, 1, "a group, --all or --node NODE"},
 	"clear":   {1, 1, "a group"},

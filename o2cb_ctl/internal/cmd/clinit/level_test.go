@@ -91,7 +91,7 @@ own:a:restart,status,run:respawn:exec sleep 1000
 		{"restart web", 0, "", "", 5},
 		{"-v --wait own status", 0, "own status DONE", "", 5},
 		{"-v --wait own restart", 0, "own restart DONE", "", 5},
-		{"-v --wait web 0", 0, "web 0 DONE", "all of the group stops", 5},
+		{"-v --wait web 0", 0, "web 0 DONE", "the whole group stops", 5},
 	} {
 		status, out, errs := typed(strings.Fields(c.words)...)
 		if status != c.status || !strings.Contains(out, c.out) || !strings.Contains(errs, c.errs) || c.errs == "" && errs != "" {

@@ -54,10 +54,10 @@ func (c *call) startOrStop(ctx context.Context, group, level string) (int, error
 	}
 	switch g, cluster := c.groups.state(group), c.groups.report.Cluster; {
 	case g.Cluster != nil && g.Cluster.Frozen:
-		c.notify("group %s is frozen, so this takes effect after: clinit thaw %[1]s", group)
+		c.notify("group %s is frozen, so this takes effect after you type: clinit thaw %[1]s", group)
 	case level == wordStop:
 	case g.Cluster != nil && cluster != nil && cluster.Halted:
-		c.notify("the cluster is halted, so group %s starts after: clform --all", group)
+		c.notify("the cluster is halted, so group %s starts after you type: clform --all", group)
 	case requestedLevel(g) == level && g.Health() == clinit.Down:
 		c.notify("group %s was already started, and is down; to see why, type: clinit status %[1]s", group)
 	}

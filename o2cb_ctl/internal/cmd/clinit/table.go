@@ -39,7 +39,7 @@ type editFlags struct {
 var serviceFlags = [][2]string{
 	{"unit", "`NAME` add: a systemd unit to run"},
 	{"command", "`COMMAND` add: a server that stays in the foreground"},
-	{"start", "`COMMAND` add: a command that starts the service, and ends"},
+	{"start", "`COMMAND` add: a command that starts the service and then exits"},
 	{"stop", "`COMMAND` add: a command that stops it"},
 	{"agent", "`AGENT` add: an OCF resource agent, with its parameters"},
 	{"guest", "`FILE` add: the definition of a libvirt guest"},

@@ -80,9 +80,9 @@ func TestHabits(t *testing.T) {
 		{"-- stop book", 1, "no such group: stop", ""},
 		{"stop book", 0, "", "book stop"},
 		{"book run", 0, "", "book run"},
-		{"book off", 0, "all of the group stops", "book off"},
+		{"book off", 0, "the whole group stops", "book off"},
 		{"start book", 0, "", "book run"},
-		{"book 999", 0, "all of the group stops", "book 999"},
+		{"book 999", 0, "the whole group stops", "book 999"},
 		{"book stop", 0, "", "book stop"},
 	})
 }
