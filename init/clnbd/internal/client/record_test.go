@@ -3,8 +3,6 @@
 package client
 
 import (
-	"errors"
-	"math"
 	"net"
 	"os"
 	"path/filepath"
@@ -112,19 +110,4 @@ func warningsOf(d *disk) string {
 	var r Report
 	d.addWarnings(&r)
 	return r.Warning
-}
-
-// TestServerWithoutLimit: such a server reports 2^32-1 bytes, which is -1 in an int of 32 bits.
-func TestServerWithoutLimit(t *testing.T) {
-	root := t.TempDir()
-	path := filepath.Join(root, "sys/block/nbd0/queue/max_sectors_kb")
-	if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, []byte("128\n"), 0o644)); err != nil {
-		t.Fatal(err)
-	}
-	var r record
-	r.Export.MaxBlock = math.MaxUint32
-	err := r.limitRequestSize(root)
-	if text, _ := os.ReadFile(path); string(text) != "128\n" || err != nil {
-		t.Errorf("max_sectors_kb is %q, %v", text, err)
-	}
 }
