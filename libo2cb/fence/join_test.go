@@ -273,7 +273,7 @@ func TestDeadTimeIsAwaitedOnce(t *testing.T) {
 		b.powerCut()
 		a = w.powerOn(a.node)
 		first := took(func() { a.bringUp(device) }) - bootTime
-		w.expect(first > deadTime && first < deadTime+20*time.Second, "the first mount takes %v", first)
+		w.expect(first > deadTime && first < deadTime+14*time.Second+quickMount+w.globalRounds(), "the first mount takes %v", first)
 		w.expect(a.logged("waiting up to 57 s for node1"), "the wait is not announced")
 		a.unmount(device)
 		second := took(func() { a.check(a.mount(device)) })
