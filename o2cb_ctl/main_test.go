@@ -4,6 +4,7 @@ package main
 
 import (
 	"os"
+	"os/signal"
 	"path/filepath"
 	"syscall"
 	"testing"
@@ -16,6 +17,10 @@ import (
 func TestMain(m *testing.M) {
 	if filepath.Ext(os.Args[0]) == ".test" { // not in the commands, whose umask a test may set
 		syscall.Umask(0o022) // the product does not trust a script's files if their group can write them
+		// A shell starts a background job with SIGINT ignored, and the commands would inherit that. They inherit no handler.
+		if signal.Ignored(os.Interrupt) {
+			signal.Notify(make(chan os.Signal, 1), os.Interrupt)
+		}
 	}
 	testscript.Main(m, map[string]func(){
 		"o2cb_ctl":     main,
