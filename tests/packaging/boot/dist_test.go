@@ -4,6 +4,7 @@ package boot
 
 import (
 	"debug/elf"
+	"errors"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -18,6 +19,10 @@ import (
 // folder with a blank in its name, and looks into the one that comes out.
 func TestDist(t *testing.T) {
 	dist := filepath.Join(t.TempDir(), "my packages")
+	notes, old := filepath.Join(dist, "notes.txt"), filepath.Join(dist, "o2cb_0.1.0_amd64.deb")
+	if err := errors.Join(os.Mkdir(dist, 0o755), os.WriteFile(notes, nil, 0o644), os.WriteFile(old, nil, 0o644)); err != nil {
+		t.Fatal(err)
+	}
 	cmd := exec.CommandContext(t.Context(), "make", "-s", "-C", repo.Path(), "dist", "ARCH=arm64", "DIST="+dist)
 	cmd.Env = append(os.Environ(), "PATH="+pathWithout(t, "rpmbuild"))
 	out, err := cmd.CombinedOutput()
@@ -26,6 +31,9 @@ func TestDist(t *testing.T) {
 	}
 	if !strings.Contains(string(out), "left out the .rpm: rpmbuild is missing") {
 		t.Errorf("it does not say that there is no rpm: %s", out)
+	}
+	if err := os.Remove(notes); err != nil {
+		t.Errorf("it has deleted a file of the user: %v", err)
 	}
 	found, err := filepath.Glob(filepath.Join(dist, "*"))
 	if err != nil || len(found) != 1 || !strings.HasSuffix(found[0], "_arm64.deb") {
