@@ -44,11 +44,14 @@ table() { printf '%s\n' "$@" >cltab; }`,
 			{`shop "docker compose -f $ROOT/c.yml up"; printf 'services:\n web:\n  restart: always\n' >c.yml`, `remove the lines with (\S+) from`, `sed -i "/$1/d" c.yml`},
 		},
 	}, {
-		name: "programs", sources: []string{"init/clinit/internal/standby/programs.go"}, command: "clinit check --json cltab", machines: []machineCase{
+		name: "programs", sources: []string{"init/clinit/internal/standby/programs.go"}, command: "PATH=$PATH:$ROOT clinit check --json cltab",
+		prepare: "cp /bin/true ip", // the check only looks for it, and this machine may lack it
+		machines: []machineCase{
 			{`echo "web:a:run,:respawn:$ROOT/server" >cltab`, `install what the line web:a needs`, `cp /bin/true server`},
 			{`printf '%s\n' web:a::once:true :::service:web :::address:web=203.0.113.9 >cltab`, `connect this machine .* as ADDRESS/LENGTH@INTERFACE`, `sed -i 's|113.9|&/24@lo|' cltab`},
 		},
-		untested: map[string]string{"give the interface this name": "only a standby reports it; the fix of clinit check for it is followed"},
+		untested: map[string]string{"give the interface this name": "only a standby reports it; the fix of clinit check for it is followed",
+			"install iproute2": "it needs Debian's archive, which the lab's machines cannot reach"},
 	}, {
 		name: "units", sources: []string{"init/clinit/unit/check.go"},
 		elsewhere: map[string]string{"install it": units, "install what the unit": units, "type systemctl unmask": units, "write unit:": units, "add RefuseManualStop": units, "take %s out of After=": units,

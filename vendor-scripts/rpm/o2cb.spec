@@ -12,6 +12,7 @@ URL:            https://github.com/o2cb-go/o2cb
 Requires:       kmod
 Requires:       util-linux
 Recommends:     ocfs2-tools
+Recommends:     iproute
 Suggests:       fence-agents
 
 # One static binary: nothing to strip, nothing to look for.

@@ -32,6 +32,10 @@ func TestARM64(t *testing.T) {
 			if got := s.run(s.arm, "getconf PAGESIZE"); got != fmt.Sprint(c.pageSize) {
 				t.Fatalf("the pages have %s bytes, want %d", got, c.pageSize)
 			}
+			// This small system has no iproute2.
+			if got := s.run(s.arm, `printf '%s\n' web:a::once:true :::service:web :::address:web=192.0.2.9/24@lo | clinit check -`); !strings.Contains(got, "ip is missing") {
+				t.Errorf("clinit check accepts an address without ip: %s", got)
+			}
 			s.mount(s.arm)
 			s.mount(s.amd)
 			s.count()

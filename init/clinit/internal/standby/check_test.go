@@ -17,6 +17,9 @@ import (
 
 func TestCheck(t *testing.T) {
 	t.Setenv("OCF_ROOT", t.TempDir())
+	programs := t.TempDir() // the check only looks for ip, and this machine may lack it
+	fixture.Link(t, programs, map[string]string{"ip": "/bin/true"})
+	t.Setenv("PATH", os.Getenv("PATH")+":"+programs)
 	for _, c := range []struct{ name, lines, what, fix string }{
 		{"all is there", "web:a:run,:respawn:while sleep 1; do :; done\nweb:t:test:test:mountpoint -q /\n:::address:web=192.0.2.9/24@lo", "", ""},
 		{"a program", "web:a:run,:respawn:A=1 exec no-such-server -x", "no-such-server is missing on beta", "on beta, install what the line web:a needs"},
@@ -120,5 +123,19 @@ nfs:b:run,:wait:hanfs start missing
 	want := map[string]string{"the definition of vm1": board.Sum("/etc/clinit/vm1.xml"), "/etc/hanfs/home.conf": board.Sum("/etc/hanfs/home.conf")}
 	if got := sums(root, text+":::guest:other=/etc/clinit/other.xml\n", own); !maps.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+// TestAddressNeedsIP: without ip(8), a move would stop the service and then fail.
+func TestAddressNeedsIP(t *testing.T) {
+	table, _ := cltab.Parse("cltab", "web:a:run,:once:true\n:::address:web=192.0.2.9/24@lo\n")
+	var programs []string
+	for _, l := range table.Lines {
+		if program, fix := neededProgram(l); strings.Contains(fix, "iproute2") {
+			programs = append(programs, program)
+		}
+	}
+	if len(programs) != 1 || programs[0] != "ip" {
+		t.Errorf("the address needs %q", programs)
 	}
 }

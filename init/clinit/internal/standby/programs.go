@@ -20,7 +20,7 @@ import (
 func Programs(ctx context.Context, node string, table *cltab.Table) (findings conf.Findings) {
 	has := make(map[string]bool)
 	for _, l := range table.Lines {
-		program := l.Program()
+		program, fix := neededProgram(l)
 		if program == "" || l.Mode == cltab.Off || !table.Policy(l.Group).Allows(node) {
 			continue
 		}
@@ -28,10 +28,18 @@ func Programs(ctx context.Context, node string, table *cltab.Table) (findings co
 			has[program] = installed(ctx, program)
 		}
 		if !has[program] && !mayBeMountedLater(table, l.Group, program) {
-			findings = append(findings, missing(l, program, "install what the line "+l.Group+":"+l.Tag+" needs"))
+			findings = append(findings, missing(l, program, fix))
 		}
 	}
 	return findings
+}
+
+// neededProgram returns the program that a line runs, or "", and what to do if it is missing.
+func neededProgram(l cltab.Line) (program, fix string) {
+	if prefix, _ := l.Address(); prefix != "" {
+		return "ip", "install iproute2, or iproute on an rpm system, for the address of group " + l.Group
+	}
+	return l.Program(), "install what the line " + l.Group + ":" + l.Tag + " needs"
 }
 
 // installed reports whether the shell finds a program, or has a command of that name.
