@@ -25,6 +25,8 @@ import (
 	"strings"
 	"sync"
 
+	"golang.org/x/sys/cpu"
+
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 )
 
@@ -64,7 +66,8 @@ func Concerning(root string, concerns ...Concern) ([]Fault, error) {
 		return nil, err
 	}
 	irrelevant := func(f Fault) bool {
-		return !slices.Contains(concerns, f.concern) && !(f.concern == everyCluster && f.Certain)
+		unavoidable := f.concern == everyCluster || f.concern == bigEndian && cpu.IsBigEndian
+		return !slices.Contains(concerns, f.concern) && !(unavoidable && f.Certain)
 	}
 	return slices.DeleteFunc(k.Faults(), irrelevant), nil
 }
@@ -145,8 +148,10 @@ const (
 	FailedStart Concern = "failed-start" // the kernel has a heartbeat region without a device
 )
 
-// everyCluster marks a fault that needs no special circumstance.
-const everyCluster Concern = "all"
+const (
+	everyCluster Concern = "all"        // the fault needs no special circumstance
+	bigEndian    Concern = "big-endian" // it needs only such a processor
+)
 
 // Fault is a known fault of a kernel. Its JSON form is stable.
 type Fault struct {

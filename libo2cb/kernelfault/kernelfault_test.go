@@ -3,7 +3,11 @@
 package kernelfault
 
 import (
+	"runtime"
+	"slices"
 	"testing"
+
+	"github.com/o2cb-go/o2cb/internal/fixture"
 )
 
 // versions are texts as distributions print them. faults has an answer for each of the
@@ -131,5 +135,16 @@ func TestNoVersion(t *testing.T) {
 		if k, err := Identify(release, "", ""); err == nil {
 			t.Errorf("%q is %v", release, k)
 		}
+	}
+}
+
+// TestBigEndianFault: on s390x, Linux 6.12.9 mounts no volume.
+func TestBigEndianFault(t *testing.T) {
+	root := t.TempDir()
+	fixture.Write(t, root, map[string]string{"proc/sys/kernel/osrelease": "6.12.9\n", "proc/version": "Linux version 6.12.9\n"})
+	faults, err := Concerning(root)
+	found := slices.ContainsFunc(faults, func(f Fault) bool { return f.concern == bigEndian })
+	if want := runtime.GOARCH == "s390x"; err != nil || found != want {
+		t.Errorf("on %s: %v, %v", runtime.GOARCH, faults, err)
 	}
 }
