@@ -399,16 +399,16 @@ func isOops(text string) bool {
 		"general protection fault", "invalid opcode: ", "divide error: ", "Unable to handle kernel ", "Internal error: Oops", "Fixing recursive fault")
 }
 
-// faultingFunction reads the instruction pointer of an oops or a warning, as x86 and ARM print it.
+// faultingFunction reads the instruction pointer of an oops or a warning, as x86, ARM, s390 and POWER print it.
 func faultingFunction(text string) string {
-	if !startsWithAny(text, "RIP", "IP: ", "EIP", "pc : ", "PC is at ") {
+	if !startsWithAny(text, "RIP", "IP: ", "EIP", "pc : ", "PC is at ", "Krnl PSW ", "NIP [") {
 		return ""
 	}
 	before, _, found := strings.Cut(text, "+0x")
 	if !found {
 		return ""
 	}
-	return before[strings.LastIndexAny(before, ": ")+1:]
+	return before[strings.LastIndexAny(before, ": (")+1:]
 }
 
 // symptoms are warnings of the kernel that often come before an end, but do not cause one.

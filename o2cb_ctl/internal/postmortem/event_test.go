@@ -109,3 +109,17 @@ func TestOwnSentences(t *testing.T) {
 		}
 	}
 }
+
+func TestFaultingFunctionOnEachProcessor(t *testing.T) {
+	for _, line := range []string{
+		"RIP: 0010:o2net_shutdown_sc+0x66/0x120 [ocfs2_nodemanager]",
+		"pc : o2net_shutdown_sc+0x66/0x120 [ocfs2_nodemanager]",
+		"PC is at o2net_shutdown_sc+0x66/0x120 [ocfs2_nodemanager]",
+		"Krnl PSW : 0704e00180000000 000003ff7fe692ca (o2net_shutdown_sc+0x66/0x120 [ocfs2_nodemanager])",
+		"NIP [c008000001a24c10] o2net_shutdown_sc+0x66/0x120 [ocfs2_nodemanager]",
+	} {
+		if got := faultingFunction(line); got != "o2net_shutdown_sc" {
+			t.Errorf("%s: %q", line, got)
+		}
+	}
+}
