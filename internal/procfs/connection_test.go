@@ -7,19 +7,25 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
+
+	"golang.org/x/sys/cpu"
 )
 
 func TestConnections(t *testing.T) {
-	// As a little-endian machine writes it.
-	path := filepath.Join(t.TempDir(), "tcp")
-	err := os.WriteFile(path, []byte(`  sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt
+	text := `  sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt
    0: 0100000A:2A39 0200000A:C001 01 00000000:00000000
    1: 0100000A:2A39 0300000A:C001 05 00000000:00000000 01:00000275 00000012     0        0 4711 1
    2: B80D0120000000000000000001000000:2A39 0000000000000000FFFF00000300000A:0016 08 0
    3: rubbish
-`), 0o600)
-	if err != nil {
+`
+	if cpu.IsBigEndian { // each word of an address is in the machine's byte order
+		text = strings.NewReplacer("0100000A", "0A000001", "0200000A", "0A000002", "0300000A", "0A000003",
+			"B80D0120000000000000000001000000", "20010DB8000000000000000000000001", "FFFF0000", "0000FFFF").Replace(text)
+	}
+	path := filepath.Join(t.TempDir(), "tcp")
+	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	at := netip.MustParseAddrPort

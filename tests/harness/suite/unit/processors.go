@@ -20,15 +20,25 @@ var emulated = []string{"s390x", "arm"}
 // processorTests selects the tests that depend on the byte order or on the size of an int, by package. A test that
 // starts its own program again cannot be among them, because the host's kernel does not run that program.
 var processorTests = map[string]string{
+	"init/clinit/address":           ".",
+	"init/clinit/internal/watch":    ".",
 	"init/clnbd/identity":           ".",
 	"init/clnbd/internal/client":    "ServerWithoutLimit",
 	"init/clnbd/internal/nbdserver": "Disconnect|Abandoned|LeftClient|ReadAhead",
+	"init/clnbd/ktls":               "Records",
+	"init/hanfs/internal/state":     ".",
 	"internal/ifaddr":               ".",
+	"internal/procfs":               "Connections",
 	"internal/semaphore":            "Own$",
 	"libo2cb/internal/reservation":  ".",
+	"libo2cb/kernelfault":           "BigEndian",
 	"libo2cb/peers":                 "EncodedBytes|RoundTrip",
 	"libo2cb/volume":                "^Test(Read|SlotMap|Recovery|Seal|Replica$|Size|WholeFolios)",
+	"libo2dlm/internal/claim":       ".",
+	"libo2dlm/internal/contention":  ".",
+	"libo2dlm/internal/lockfd":      ".",
 	"libo2dlm/internal/valueblock":  ".",
+	"libo2dlm/internal/waitthread":  ".",
 	"o2cb_ctl/internal/supervise":   "Foreground",
 }
 
