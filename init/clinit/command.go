@@ -45,8 +45,23 @@ func (d *daemon) checkCommand(r request) error {
 	if err != nil || r.Do != "move" {
 		return err
 	}
-	mayMove := func() error { return d.placement.MayMove(r.Group, r.Node) }
-	return d.retryWhileStale(r, func() error { return d.queryPlacement(mayMove) })
+	return d.checkMove(r)
+}
+
+// checkMove refuses a move that the placement forbids. It waits for a node whose daemon has just started.
+func (d *daemon) checkMove(r request) error {
+	d.member.CompareTables(d.ctx)
+	reportsDue := time.Now().Add(confirmPolls * d.pollInterval)
+	return d.retryWhileStale(r, func() error {
+		err := d.queryPlacement(func() error { return d.placement.MayMove(r.Group, r.Node) })
+		if refusal, ok := errors.AsType[*placement.UnreadyError](err); ok && refusal.Unreported {
+			if time.Now().After(reportsDue) {
+				return nil
+			}
+			refusal.Unsure = true
+		}
+		return err
+	})
 }
 
 // clusterCommand carries out a cluster-wide request, and completes the answer a.

@@ -122,7 +122,7 @@ func TestWaitsWithoutTarget(t *testing.T) {
 	if err := client.Move(ctx, "web"); err == nil || !strings.Contains(err.Error(), "clinit undrain "+drained.config.node) {
 		t.Errorf("a move without a target: %v", err)
 	}
-	if _, _, err := client.Moved(ctx, "web", last.config.node); err == nil || !strings.Contains(err.Error(), "no other node has taken it") {
+	if _, _, err := client.Moved(ctx, "web", last.config.node); err == nil || !strings.Contains(err.Error(), "no other node has taken it: "+drained.config.node+" is drained") {
 		t.Errorf("moving to no other node: %v", err)
 	}
 	do(t, client.Freeze(ctx, "web"))

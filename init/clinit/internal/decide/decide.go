@@ -332,7 +332,7 @@ func acquireDelay(f *Facts, m *Memory) time.Duration {
 // once, if it is preferred and ready. ifFree is what this node would do if the group were free.
 func heldElsewhere(f *Facts, m Memory, ifFree Decision) (Memory, Decision) {
 	l, p := &f.Lease, &f.Table
-	if (f.Unready || f.RefusesFailback) && f.Now > f.Member.FormDeadline+failbackPolls*f.PollInterval {
+	if f.Unready && f.Now > f.Member.FormDeadline+failbackPolls*f.PollInterval {
 		m.FailbackDone = true // a repair days later must not move a running service
 	}
 	// A less preferred node may have requested its failback first. This node's turn comes when the group has arrived there.

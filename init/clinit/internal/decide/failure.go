@@ -210,13 +210,13 @@ func retryDelay(f *Facts, m *Memory) time.Duration {
 	return backoff(f, firstRetryPolls, max(m.Tries-1, 0))
 }
 
-// MissesMovesUntil returns until when the backoff after a failure would outlast the time that the target of a move has
-// to take the group. It returns 0 if the group has not failed here.
-func (m *Memory) MissesMovesUntil(pollInterval time.Duration) time.Duration {
+// BackoffEnd returns until when a group that is moved to this node would wait, because it has failed here. It returns 0
+// if it has not.
+func (m *Memory) BackoffEnd(pollInterval time.Duration) time.Duration {
 	if len(m.Failures) == 0 {
 		return 0
 	}
-	return m.Failures[len(m.Failures)-1] + (retryPolls-TargetPolls)*pollInterval
+	return m.Failures[len(m.Failures)-1] + retryPolls*pollInterval
 }
 
 // retryStop adds to a decision that a failed stop runs again, when that is due. This node keeps the lease meanwhile.

@@ -196,6 +196,15 @@ func (m *Member) Move(ctx context.Context, group, to string) (message string, er
 		if err := errors.Join(board.Say(ctx, s.domain, targetNote(group), name), s.notify(ctx, group)); err != nil {
 			return "", err
 		}
+	} else if holder := m.group(group).Holder; holder != "" {
+		// After a recent move to the owner, that node is still the target, and would take the group back at once.
+		removed, err := m.removeTarget(s, group, holder)
+		if removed {
+			err = s.notify(ctx, group)
+		}
+		if err != nil {
+			return "", err
+		}
 	}
 	atTarget, err := k.Move(ctx, name)
 	s.wake()
@@ -205,6 +214,8 @@ func (m *Member) Move(ctx context.Context, group, to string) (message string, er
 		return "the group is already on that node", nil
 	case to != "" && errors.Is(err, libo2dlm.ErrNoOwner):
 		return "no node has the group now, and " + to + " will take it", nil
+	case errors.Is(err, libo2dlm.ErrNoOwner):
+		return "", fmt.Errorf("no node runs it now; to see why, type: clstat --why %s", group)
 	case err != nil:
 		return "", err
 	}

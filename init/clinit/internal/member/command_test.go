@@ -24,6 +24,34 @@ func TestDrainIsStoredElsewhere(t *testing.T) {
 	}
 }
 
+// A move to any other node cancels an earlier one to the owner.
+func TestMoveAfterMoveToOwner(t *testing.T) {
+	_, a, b := pair(t, 1)
+	a.acquire("g0", running)
+	for _, to := range []string{"a", ""} {
+		settle(a, b)
+		if _, err := b.Move(t.Context(), "g0", to); err != nil {
+			t.Fatal(err)
+		}
+		if settle(a, b); a.step().Groups["g0"].Target != to {
+			t.Errorf("after the move to %q: %+v", to, a.step().Groups["g0"])
+		}
+	}
+}
+
+// A node publishes an edit of its table at once, and a move reads that without waiting for the poller.
+func TestCompareTables(t *testing.T) {
+	_, a, b := pair(t, 1)
+	settle(a, b)
+	if a.CompareTables(t.Context()); len(a.View().Nodes[0].Differs) != 0 {
+		t.Errorf("with equal tables: %+v", a.View().Nodes)
+	}
+	b.poll(Plan{Groups: b.groups, Ordered: true, Table: ":::cluster:g0\n"})
+	if a.CompareTables(t.Context()); len(a.View().Nodes[0].Differs) != 1 {
+		t.Errorf("after an edit: %+v", a.View().Nodes)
+	}
+}
+
 // A move that cannot work is refused, and the group is left alone.
 func TestMoveIsRefused(t *testing.T) {
 	c := newCluster(t, "a", "drained", "hung", "absent")
@@ -40,6 +68,7 @@ func TestMoveIsRefused(t *testing.T) {
 		{"g0", "absent", "not in the cluster on node absent; type there: clform"},
 		{"g0", "hung", "on node hung is stopped or hangs"},
 		{"g1", "", "on node hung is stopped or hangs"},
+		{"g2", "", "no node runs it now; to see why, type: clstat --why g2"},
 	} {
 		if _, err := a.Move(t.Context(), move.group, move.to); err == nil || !strings.Contains(err.Error(), move.want) {
 			t.Errorf("move %s %s: %v", move.group, move.to, err)

@@ -147,7 +147,7 @@ func New(o Options) *Member {
 func (m *Member) SetPlan(p Plan) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.active != nil && p.completes(m.plan) {
+	if m.active != nil && (p.completes(m.plan) || p.Table != m.plan.Table) {
 		m.active.wake()
 	}
 	m.plan = p

@@ -248,6 +248,34 @@ func (pl *poller) exchangeInfo(p Plan) {
 	}
 }
 
+// compareTimeout limits CompareTables, because a read can block while a node is dying.
+const compareTimeout = 2 * time.Second
+
+// CompareTables adds to the view that a node has just published a different table, which the poller would learn only
+// at its next poll.
+func (m *Member) CompareTables(ctx context.Context) {
+	s := m.session()
+	if s == nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, compareTimeout)
+	defer cancel()
+	own := board.Sum(m.currentPlan().Table)
+	for node, p := range *s.livePeers.Load() {
+		if c, found, _ := board.Seek(ctx, s.domain, p.name); !found || c.Table == own { // the poller reports a failing domain
+			continue
+		}
+		m.update(func(v *View) {
+			v.Nodes = slices.Clone(v.Nodes)
+			for i, n := range v.Nodes {
+				if n.Name == node && !slices.Contains(n.Differs, cltab.DefaultPath) {
+					v.Nodes[i].Differs = append([]string{cltab.DefaultPath}, n.Differs...)
+				}
+			}
+		})
+	}
+}
+
 // sameNode ignores Heard, which changes each minute.
 func sameNode(a, b Node) bool {
 	return a.Name == b.Name && a.Boot == b.Boot && a.Connections == b.Connections && slices.Equal(a.Differs, b.Differs)

@@ -138,6 +138,7 @@ func (pl *poller) exchange(p Plan, kind pollKind) {
 	if p.completes(pl.lastPlan) {
 		pl.wakePeers(pl.session)
 	}
+	edited := p.Table != pl.lastPlan.Table
 	pl.lastPlan = p
 	topics, missed, err := pl.news.Read(pl.ctx, pl.domain)
 	if err != nil {
@@ -158,8 +159,13 @@ func (pl *poller) exchange(p Plan, kind pollKind) {
 	if kind != earlyPoll {
 		pl.rotate(p.Groups, slow)
 	}
-	if nodes {
+	if nodes || edited {
 		pl.exchangeInfo(p)
+	}
+	if edited { // a move on another node depends on it
+		if err := pl.notify(pl.ctx, nodesTopic); err != nil {
+			pl.warn("the information about this node", err)
+		}
 	}
 	pl.readStale(p, nodes || !pl.viewWithoutGroups().Synced)
 	pl.syncReports(p.Report, nodes)

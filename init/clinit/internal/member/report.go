@@ -39,6 +39,8 @@ type Report struct {
 	Refusals map[string]Obstacle `json:",omitempty"` // why it would not start a group that is moved to it; "": any group
 	Allowed  []string            `json:",omitzero"`  // the groups that its table lets it run; nil unless the tables differ
 
+	Colocated map[string][]string `json:",omitempty"` // by owned group, the working ones that move with it; only with Allowed
+
 	Restarts *Restarts `json:",omitempty"` // nil from a daemon that cannot restart a group on request
 }
 
@@ -118,7 +120,7 @@ func (b Report) encode(node string) []byte {
 	case b.Troubles != nil || b.Failovers != nil || b.Sums != nil:
 		b.Troubles, b.Failovers, b.Sums = nil, nil, nil
 	case b.Refusals != nil || b.Allowed != nil:
-		b.Refusals, b.Allowed = nil, nil
+		b.Refusals, b.Allowed, b.Colocated = nil, nil, nil
 	case b.Mounts != nil:
 		b.Mounts = nil
 	case b.Obstacles[""] != brief:

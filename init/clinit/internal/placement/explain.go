@@ -142,6 +142,9 @@ func (p *Placement) explain(name string, x decide.Decision) string {
 	case decide.JustLeft:
 		return "the group has just left this node, which will not take it back before " + until()
 	case decide.HasOwner:
+		if why := withFix(p.failbackRefusal(name)); why != "" {
+			return "node " + x.Detail + " owns the group, and the failback waits: " + why
+		}
 		return "node " + x.Detail + " owns the group"
 	case decide.NameClash:
 		return "another node runs a local group with the same name; add :::cluster:" + name + " to " + p.Table + " on that node"

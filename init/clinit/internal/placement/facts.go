@@ -87,7 +87,7 @@ func (p *Placement) facts(name string) decide.Facts {
 	f.Unready, f.Unchecked = lacks || !g.Owned && v.RunIsFull, p.checks.Pending || p.awaitsOwnerMounts(name)
 	f.Outranked = f.Unready && g.Holder == "" && (lacks && p.betterNode(name) || p.standbyHasRoom(name))
 	f.Fault = p.decisiveFault(here)
-	f.RefusesFailback = policy.Failback && elsewhere && !p.groups[name].Memory.FailbackDone && p.refusesFailback(name)
+	f.RefusesFailback = p.failbackRefusal(name).What != ""
 	f.Yields = g.Holder == "" && p.yields(name)
 	f.ColdUntil = p.coldStartDelay(name)
 	if local := p.missingLocal(name); local != "" && policy.With == "" && p.betterNode(name) {

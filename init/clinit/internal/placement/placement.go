@@ -99,7 +99,7 @@ type clusterGroup struct {
 	status         string       // the published level and state
 	revision       uint64       // of status
 	offer          string       // see member.GroupPlan
-	inBackoff      bool         // it has failed here so recently that this node would miss a move
+	inBackoff      bool         // it has failed here so recently that this node would delay its start
 	announcesStart bool         // it is published as starting, although it still waits
 
 	hadOwner  bool          // this daemon has seen it on some node

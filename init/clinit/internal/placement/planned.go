@@ -21,6 +21,8 @@ type UnreadyError struct {
 	Reasons []string
 	Unsure  bool // that state is not known yet
 	Absent  bool // a node is missing, whose daemon may be about to join
+
+	Unreported bool // a node that has published no report is not known to refuse. An old version never publishes one
 }
 
 func (e *UnreadyError) Error() string { return strings.Join(e.Reasons, "\n") }
@@ -58,20 +60,21 @@ func (p *Placement) MayMove(name, node string) error {
 		}
 		why, present := "", slices.Contains(p.view.Present, to)
 		switch {
-		case node != "" && !present: // the member refuses it
+		case node != "" && !protected && !present: // the member refuses it
 			return nil
-		case node != "":
-			why = p.whyNoMove(name, to, protected)
-		case !protected && (!present || slices.Contains(p.Drained(), to)):
+		case node == "" && !protected && (!present || slices.Contains(p.Drained(), to)):
 			continue
 		case !present:
 			why, refusal.Absent = cannotMove(name, to, absentObstacle(to)), true
-		case slices.Contains(p.Drained(), to):
+		case node == "" && slices.Contains(p.Drained(), to): // the member refuses a named one
 			why = cannotMove(name, to, drainedObstacle(to))
 		case protected && slices.Contains(p.view.Hung, to):
 			why = cannotMove(name, to, member.Obstacle{What: "clinit on " + to + " is stopped or hangs", Fix: "restart it there"})
 		default:
 			why = p.whyNoMove(name, to, protected)
+		}
+		if why == "" && protected {
+			why = p.whyMoveWaits(name, to, refusal)
 		}
 		if why == "" {
 			return nil
@@ -82,6 +85,20 @@ func (p *Placement) MayMove(name, node string) error {
 		return nil
 	}
 	return refusal
+}
+
+// whyMoveWaits returns why it is not known yet whether a node would start a group, or "". It marks the refusal.
+func (p *Placement) whyMoveWaits(name, to string, refusal *UnreadyError) string {
+	o := member.Obstacle{Fix: "try again in a minute"}
+	switch report := p.view.Reports[to]; {
+	case to != p.Node && report == nil:
+		o.What, refusal.Unreported = to+" has not reported its state yet", true
+	case p.isUnchecked(to):
+		o.What, refusal.Unsure = to+" has not checked yet whether it can run the group", true
+	default:
+		return ""
+	}
+	return cannotMove(name, to, o)
 }
 
 // whyNoMove returns why a group must not move to a present node, or "". protected means that the move would stop a
@@ -101,6 +118,10 @@ func (p *Placement) whyNoMove(name, to string, protected bool) string {
 	}
 	if refusal := p.refusalOn(to, name); refusal.What != "" {
 		return cannotMove(name, to, refusal)
+	}
+	// A daemon of 0.4.0 or earlier never says what its table allows, and a newer one says it a few polls late.
+	if report := p.view.Reports[to]; p.hasOtherTable(to) && (report == nil || report.Allowed == nil) {
+		return cannotMove(name, to, member.Obstacle{What: to + " has a different table", Fix: tableFix})
 	}
 	// A node that is not ready may try, as long as the group can return after a failure.
 	if back := p.refusalOn(p.view.Groups[name].Holder, name); o.What != "" && back.What != "" {
@@ -229,16 +250,20 @@ func (p *Placement) LacksReport() string {
 
 // WhyUnsure returns why this node does not know whether a node would take groups, or "".
 func (p *Placement) WhyUnsure(node string) string {
-	v := &p.view
-	switch b := v.Reports[node]; {
-	case !slices.Contains(v.Present, node):
+	switch {
+	case !slices.Contains(p.view.Present, node):
 		return "node " + node + " is not there"
 	case p.hasOtherTable(node):
 		return node + " has a different table; fix: on the node with the right one, type clbuild"
-	case node == p.Node && p.checks.Pending, b != nil && b.Unchecked:
+	case p.isUnchecked(node):
 		return node + " has not checked yet whether it can run the groups"
 	}
 	return ""
+}
+
+func (p *Placement) isUnchecked(node string) bool {
+	report := p.view.Reports[node]
+	return node == p.Node && p.checks.Pending || report != nil && report.Unchecked
 }
 
 // whyNoRoom returns why planned work avoids a node with a full /run, or "" if it has room.

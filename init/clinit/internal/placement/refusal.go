@@ -84,9 +84,9 @@ func (p *Placement) refusal(name string) member.Obstacle {
 	return p.restartRefusal(name)
 }
 
-// backoffLeft returns for how long this node would still miss a move of a group that has failed here.
+// backoffLeft returns for how long this node would still delay the start of a group that has failed here.
 func (p *Placement) backoffLeft(g *clusterGroup) time.Duration {
-	return max(g.Memory.MissesMovesUntil(p.PollInterval)-p.Uptime(), 0)
+	return max(g.Memory.BackoffEnd(p.PollInterval)-p.Uptime(), 0)
 }
 
 // trackBackoff has the report published again when a backoff begins or ends.
@@ -106,6 +106,13 @@ func (p *Placement) tableAllows(name string) bool {
 func (p *Placement) reportRefusals(report *member.Report) {
 	if slices.ContainsFunc(p.view.Present, p.hasOtherTable) {
 		report.Allowed = slices.DeleteFunc(append([]string{}, p.names()...), func(name string) bool { return !p.tableAllows(name) })
+		report.Colocated = make(map[string][]string)
+		for name := range p.groups {
+			working := slices.DeleteFunc(p.colocationSet(name)[1:], func(other string) bool { return !p.works(other) })
+			if p.view.Groups[name].Owned && p.root(name) == name && len(working) > 0 {
+				report.Colocated[name] = working
+			}
+		}
 	}
 	if o := p.nodeRefusal(); o.What != "" {
 		report.Refusals = map[string]member.Obstacle{"": o}
@@ -133,7 +140,7 @@ func (p *Placement) refusalOn(node, name string) member.Obstacle {
 			o = cmp.Or(p.nodeRefusal(), p.refusal(other))
 		case report == nil:
 		case report.Allowed != nil && !slices.Contains(report.Allowed, other):
-			o.What, o.Fix = "the table on "+node+" does not let it run group "+other, "on the node with the right table, type clbuild"
+			o = tableObstacle(node, other)
 		default:
 			o = cmp.Or(report.Refusals[""], report.Refusals[other])
 			if old := report.Obstacles[other]; old.Code == codeUnable || old.Code == codeStopping {
@@ -147,15 +154,30 @@ func (p *Placement) refusalOn(node, name string) member.Obstacle {
 	return member.Obstacle{}
 }
 
-// refusesFailback reports whether this node could not start all that a failback of a group would stop.
-func (p *Placement) refusesFailback(name string) bool {
-	if !p.works(name) {
-		return false
+// failbackRefusal returns why this node could not start all that a pending failback of a group would stop.
+func (p *Placement) failbackRefusal(name string) member.Obstacle {
+	view, policy, g := p.view.Groups[name], p.table.Policy(name), p.groups[name]
+	pending := policy.Failback && !view.Owned && g != nil && !g.Memory.FailbackDone
+	if !pending || !p.works(name) {
+		return member.Obstacle{}
 	}
-	// A group that only the owner's table has may run with this one.
-	report := p.view.Reports[p.view.Groups[name].Holder]
-	lacksGroup := report != nil && slices.ContainsFunc(report.Allowed, func(other string) bool { return p.groups[other] == nil })
-	return lacksGroup || p.refusalOn(p.Node, name).What != "" || p.conflictOn(p.Node, name) != ""
+	if report := p.view.Reports[view.Holder]; report != nil {
+		for _, other := range report.Colocated[name] {
+			if !p.tableAllows(other) {
+				return tableObstacle(p.Node, other)
+			}
+		}
+	}
+	if conflict := p.conflictOn(p.Node, name); conflict != "" {
+		return member.Obstacle{What: p.Node + " has the conflicting group " + conflict, Fix: "move or stop that one first"}
+	}
+	return p.refusalOn(p.Node, name)
+}
+
+const tableFix = "on the node with the right table, type clbuild"
+
+func tableObstacle(node, name string) member.Obstacle {
+	return member.Obstacle{What: "the table on " + node + " does not let it run group " + name, Fix: tableFix}
 }
 
 // withFix returns an obstacle as a message, or "" if there is none.

@@ -55,6 +55,9 @@ func (m *simMember) SetPlan(p member.Plan) {
 		m.w.changed = true
 	}
 	m.plan = p
+	if m.w.omitsAllowed && m.n.i == 1 && p.Report != nil {
+		p.Report.Allowed = nil
+	}
 }
 
 func (m *simMember) joined() bool { return !m.view.Joined.IsZero() }

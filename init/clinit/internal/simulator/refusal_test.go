@@ -97,6 +97,8 @@ func startBars() map[string]startBar {
 		"no lease":        {advice: "clstat --why g0", begin: leaseError("no memory"), end: leaseError("")},
 		"barred":          {advice: "clinit clear g0", begin: failedOn("g0", true), end: clearGroup(0)},
 		"a fresh failure": {advice: "clinit clear g0", begin: failedOn("g0", false), end: clearGroup(0)},
+		"the end of a backoff": {advice: "clinit clear g0", end: clearGroup(0),
+			begin: func(a *admin, i int) { failedOn("g0", false)(a, i); a.pass(a.t, 30*time.Second) }},
 		"g1 is barred":    {advice: "clinit clear g1", begin: failedOn("g1", true), end: clearGroup(1)},
 		"a dead link":     {advice: "ip link set eth0 up", begin: faultOn(watch.LinkDown), end: faultOn(0)},
 		"a hidden volume": {advice: "unmount it", onOwner: true, begin: faultOn(watch.Covered), end: faultOn(0)},
@@ -104,13 +106,18 @@ func startBars() map[string]startBar {
 			begin: command(maxGroups+1, setTo(yes)), end: command(maxGroups+1, setTo("no"))},
 		"the daemon stops": {advice: "clform", end: reboot,
 			begin: func(a *admin, i int) { a.inLoop(i, func(d *daemon) { d.placement.Shutdown(false) }) }},
-		"no daemon": {advice: "start node1|node1 is not there", byMember: true,
+		"no daemon": {advice: "start node1|node1 is not there",
 			begin: func(a *admin, i int) { a.killDaemon(&a.nodes[i], day) },
 			end:   func(a *admin, i int) { a.nodes[i].startsAt = a.now }},
 		"a local group is down": {settings: ":::after:g0=g3\n", advice: "clinit start g3",
 			begin: local(group.StopLevel), end: local("run")},
 		"a table without the group": {advice: "clbuild", end: restoreTable,
 			begin: func(a *admin, i int) { a.install(i, regexp.MustCompile(`(?m)^.*g1.*\n`).ReplaceAllString(a.table, "")) }},
+		"an older daemon with another table": {advice: "clbuild", end: restoreTable,
+			begin: func(a *admin, i int) {
+				a.omitsAllowed = true
+				a.install(i, regexp.MustCompile(`(?m)^.*g1.*\n`).ReplaceAllString(a.table, ""))
+			}},
 		"the setting only": {advice: "setting .?only|clinit stop g0", end: restoreTable,
 			begin: func(a *admin, _ int) {
 				for i := range a.nodes {
@@ -280,6 +287,45 @@ func TestMoveWithoutReturn(t *testing.T) {
 	a.pass(t, 5*time.Second)
 	if err := a.tryMove("node1"); err == nil || !strings.Contains(err.Error(), "mount /srv") {
 		t.Errorf("the refusal is: %v", err)
+	}
+}
+
+// A move waits for the checks and the report of a daemon that has just started.
+func TestMoveWaitsForNewDaemon(t *testing.T) {
+	a, release := afterDrain(t, "")
+	expect := func(what string, is func(*placement.UnreadyError) bool) {
+		for _, node := range []string{"", "node1"} {
+			if refusal, ok := errors.AsType[*placement.UnreadyError](a.tryMove(node)); !ok || !is(refusal) {
+				t.Fatalf("%s, the move to %q ends with %v", what, node, refusal)
+			}
+		}
+	}
+	expect("before the checks", func(e *placement.UnreadyError) bool { return e.Unsure })
+	release()
+	a.changeView(0, func(v *member.View) { v.Reports = nil })
+	a.nodes[0].daemon.placement.Reconcile()
+	expect("before the report", func(e *placement.UnreadyError) bool { return e.Unreported })
+}
+
+// A failback outlasts a refusal on a node that has joined long ago. It ignores the groups that do not move with it.
+func TestLateFailback(t *testing.T) {
+	for settings, waits := range map[string]bool{"": false, ":::with:g2=g0\n": true} {
+		a, release := afterDrain(t, ":::failback:g0=yes\n"+settings)
+		a.runCommand(0, 2, "start g2", setTo("run"))
+		a.pass(t, 15*time.Minute)
+		a.install(1, regexp.MustCompile(`(?m)^.*g2.*\n`).ReplaceAllString(a.table, ""))
+		a.pass(t, time.Minute)
+		release()
+		if a.pass(t, longestMove); waits != (a.runs(0) == 0) {
+			t.Errorf("with %q, the groups run on %q", settings, a.starts())
+		}
+		if why := fmt.Sprintf("%+v", a.nodes[1].daemon.placed(0)); waits != strings.Contains(why, "the failback waits") {
+			t.Errorf("with %q, node1 says %s", settings, why)
+		}
+		a.install(1, a.table)
+		if a.pass(t, longestMove); a.runs(0) != 1 {
+			t.Errorf("with %q and equal tables, the groups run on %q", settings, a.starts())
+		}
 	}
 }
 
