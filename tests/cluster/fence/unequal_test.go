@@ -68,8 +68,14 @@ func (s *site) unmountUnderLock() {
 	s.expectSuccess(holder)
 	s.awaitOnly(s.a)
 	rig.Await(s, s.a, "the end of the retries", "! pgrep -f '^o2cb-kept'", explain)
+
+	s.step("the other volume has left the mount table but not its lock domain, as in a slow parallel unmount")
+	s.run(s.a, mountFirst+"; cd /mnt; setsid sleep 999 >/dev/null 2>&1 </dev/null & echo $! >/tmp/busy; cd /; umount -l /mnt")
+	unmount("/srv", second)
+	s.run(s.a, "kill $(cat /tmp/busy)")
 	if rig.Soaking() {
-		s.run(s.a, mountFirst)
+		rig.Await(s, s.a, "the end of the unmount", `test -z "$(`+listHeartbeats+`)"`, explain)
+		s.run(s.a, mountSecond+"; "+mountFirst)
 		holder = holdDeployLock(s.a)
 		unmount("/srv", first, second)
 		unmount("/mnt", first)
