@@ -5,6 +5,8 @@ package fence
 import (
 	"strings"
 	"testing"
+
+	"github.com/o2cb-go/o2cb/tests/harness/rig"
 )
 
 // TestKilledWhileWaiting kills mounts that wait for a dead node. The dead time is so long that no wait ends by itself.
@@ -53,4 +55,18 @@ func TestJoinDomainAfterCrash(t *testing.T) {
 	if log := s.run(s.a, "dmesg | grep dlm_request_join || true"); !strings.Contains(log, "Error -112") {
 		t.Errorf("no join has failed with EHOSTDOWN, so the test shows nothing: %s", log)
 	}
+}
+
+// abandonMount mounts a disk of node0 for a caller that gives up and closes its pipes. The volume is not mounted afterwards.
+// The original program is paused, so that the signal of our helper reaches it before it can exit.
+func (s *site) abandonMount(disk string) {
+	s.Helper()
+	s.step("a caller gives up on mount")
+	s.run(s.a, `{ mount -t ocfs2 `+disk+` /srv 2>&1 & echo $! >/tmp/mount; } | true
+		until pkill -STOP -f '^mount.ocfs2 -o' || ! kill -0 $(cat /tmp/mount); do sleep 0.05; done
+		kill -KILL $(cat /tmp/mount) || true
+		sleep 1
+		pkill -CONT -f '^mount.ocfs2 -o' || true`)
+	rig.Await(s, s.a, "the end of the helper", "! pgrep -f '^[^ ]*mount[.]ocfs2|^o2cb_ctl start-regions'", explain)
+	s.run(s.a, "! mountpoint -q /srv || umount /srv")
 }

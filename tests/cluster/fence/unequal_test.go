@@ -68,6 +68,8 @@ func (s *site) unmountUnderLock() {
 	s.expectSuccess(holder)
 	s.awaitOnly(s.a)
 	rig.Await(s, s.a, "the end of the retries", "! pgrep -f '^o2cb-kept'", explain)
+	s.abandonMount(first)
+	s.expectRunning(s.a, second)
 
 	s.step("the other volume has left the mount table but not its lock domain, as in a slow parallel unmount")
 	s.run(s.a, mountFirst+"; cd /mnt; setsid sleep 999 >/dev/null 2>&1 </dev/null & echo $! >/tmp/busy; cd /; umount -l /mnt")
