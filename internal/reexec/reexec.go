@@ -24,8 +24,11 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
+
+	"golang.org/x/sys/unix"
 )
 
 // Program is the path of the running program, even if its file has been replaced.
@@ -64,6 +67,29 @@ func StartPiped(cmd *exec.Cmd) (in io.WriteCloser, out io.Reader, err error) {
 		return nil, nil, err
 	}
 	return in, out, cmd.Start()
+}
+
+// StartDetached starts a job that outlives this process, in its own session.
+func StartDetached(name string, args ...string) error {
+	cmd := Command(name, args...)
+	cmd.Dir, cmd.SysProcAttr = "/", &syscall.SysProcAttr{Setsid: true}
+	if err := cmd.Start(); err != nil {
+		return err
+	}
+	go func() { _ = cmd.Wait() }() // a daemon would collect zombies
+	return nil
+}
+
+// CloseInherited closes the files that a lasting process has inherited, such as a script's lock file.
+func CloseInherited() {
+	open, _ := os.ReadDir("/proc/self/fd")
+	for _, entry := range open {
+		fd, _ := strconv.Atoi(entry.Name())
+		flags, err := unix.FcntlInt(uintptr(fd), unix.F_GETFD, 0)
+		if err == nil && fd > 2 && flags&unix.FD_CLOEXEC == 0 {
+			_ = unix.Close(fd)
+		}
+	}
 }
 
 // MoreRights reports whether the program runs with more privileges than the user who started it.

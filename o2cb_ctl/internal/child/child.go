@@ -14,7 +14,6 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
-	"strconv"
 	"sync"
 	"syscall"
 	"time"
@@ -146,7 +145,7 @@ func startHere(ctx context.Context, r startRequest, send func(startReply) error)
 	result, err := keeper.Start(ctx, requests[0])
 	if failed, is := errors.AsType[*heartbeat.Error](err); is && failed.Region != "" && r.Root == "/" {
 		if users, _, _ := keeper.References(failed.Region); users > 0 { // locks may have kept the region
-			_ = startRetry(failed.Region) // status reports the region in any case
+			_ = reexec.StartDetached(retryStop, failed.Region) // status reports the region in any case
 		}
 	}
 	if err != nil {
@@ -245,16 +244,4 @@ func init() {
 func CheckHeartbeat(ctx context.Context, root, device string) error {
 	_, err := ask[struct{}](ctx, "check "+device, checkHeartbeat, root, []string{device})
 	return err
-}
-
-// CloseInherited closes the files that a lasting process has inherited, such as a script's lock file.
-func CloseInherited() {
-	open, _ := os.ReadDir("/proc/self/fd")
-	for _, entry := range open {
-		fd, _ := strconv.Atoi(entry.Name())
-		flags, err := unix.FcntlInt(uintptr(fd), unix.F_GETFD, 0)
-		if err == nil && fd > 2 && flags&unix.FD_CLOEXEC == 0 {
-			_ = unix.Close(fd)
-		}
-	}
 }

@@ -146,19 +146,18 @@ func (u *regionUse) releaseOne(ctx context.Context, name string) error {
 	return nil
 }
 
-// release ends the use of all regions.
+// release ends the use of all regions. If a lock still needs one, the process o2cb-kept repeats its stop.
 func (u *regionUse) release(ctx context.Context) error {
-	var errs error
-	for _, name := range u.Used {
-		_, _, err := libo2cb.New(libo2cb.Options{WarnOfHandOver: u.warn}).StopHeartbeat(ctx, name)
-		errs = errors.Join(errs, err)
-	}
+	// Save first. With the old record, the next daemon would drop the reference of another user.
+	used := u.Used
 	err := u.save(nil, u.Lost)
 	if err != nil && !u.Lost {
-		// No record means the same. With the old one, the next daemon would drop the reference of another user.
-		err = spare.JSON(u.path).Remove()
+		err = spare.JSON(u.path).Remove() // no record means the same
 	}
-	return errors.Join(errs, err)
+	for _, name := range used {
+		err = errors.Join(err, libo2cb.New(libo2cb.Options{WarnOfHandOver: u.warn}).ReleaseHeartbeat(ctx, name))
+	}
+	return err
 }
 
 // join joins the lock domain of the groups. With local heartbeat, a domain is useless once the heartbeat under which

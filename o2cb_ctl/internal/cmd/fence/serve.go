@@ -28,7 +28,7 @@ const statusOffline = 3
 // serve runs the service in this process.
 func serve(ctx context.Context, stderr io.Writer) error {
 	reexec.SetName(child.FenceService)
-	child.CloseInherited()
+	reexec.CloseInherited()
 	raisePriority()
 	defer surviveShutdown()()
 	ctx, stop := cli.CatchSignals(ctx)
