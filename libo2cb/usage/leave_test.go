@@ -5,11 +5,16 @@ package usage
 import (
 	"errors"
 	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
 	"strings"
 	"testing"
 	"testing/synctest"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/o2cb-go/o2cb/internal/dlmfs"
 )
 
 func TestOnlyVolumesMayStayJoined(t *testing.T) {
@@ -45,5 +50,39 @@ func TestOnlyVolumesMayStayJoined(t *testing.T) {
 				t.Errorf("%s: got %v", name, err)
 			}
 		})
+	}
+}
+
+// A claim file that cannot be opened may have claims. Any other kind of file has none, and must not block a shutdown.
+func TestLeaveWithUnreadableClaims(t *testing.T) {
+	for name, c := range map[string]struct {
+		create func(path string) error
+		leaves bool
+	}{
+		"a socket": {func(path string) error { return unix.Mknod(path, unix.S_IFSOCK|0o600, 0) }, true},
+		"a link":   {func(path string) error { return os.Symlink("other", path) }, true},
+		"a folder": {func(path string) error { return os.Mkdir(path, 0o700) }, true},
+		"a running program, which even root cannot write": {func(path string) error {
+			if err := exec.Command("cp", "/bin/sh", path).Run(); err != nil {
+				return err
+			}
+			shell := &exec.Cmd{Path: path, Args: []string{"sh"}}
+			input, err := shell.StdinPipe()
+			if err != nil {
+				return err
+			}
+			t.Cleanup(func() { input.Close(); _ = shell.Wait() })
+			return shell.Start()
+		}, false},
+	} {
+		files := onlineMachine()
+		files["run/o2cb/dlm/other"] = ""
+		v, root := view(t, files)
+		if err := c.create(filepath.Join(root, dlmfs.ClaimDir, "idle")); err != nil {
+			t.Fatal(err)
+		}
+		if left, err := v.Leave(t.Context(), []string{"idle"}); (len(left) == 1) != c.leaves || (err == nil) != c.leaves {
+			t.Errorf("%s: left %q, %v", name, left, err)
+		}
 	}
 }
