@@ -36,3 +36,13 @@ func TestClinitReleasesHeartbeats(t *testing.T) {
 	s.run(s.a, "o2cb_ctl service stop")
 	s.expectRunning(s.a)
 }
+
+// TestMountWithUnreadableCluster: a mount that cannot read the cluster must not skip fencing, or leave its heartbeat.
+func TestMountWithUnreadableCluster(t *testing.T) {
+	rig.Soak(t)
+	t.Parallel()
+	s := newTwoVolumeSite(t, 0)
+	s.expect(s.a, 1, "echo x >/tmp/x; unshare -m sh -c 'mount --bind /tmp/x /sys/kernel/config/cluster/web/idle_timeout_ms; "+
+		"mount -t ocfs2 "+s.lab.Disk(0)+" /srv'", "cannot read the running cluster")
+	s.expectRunning(s.a)
+}

@@ -18,6 +18,7 @@ func TestIsTransient(t *testing.T) {
 	for err, want := range map[error]bool{
 		volume.ErrNotOCFS2:                                  false,
 		fmt.Errorf("read: %w", syscall.EIO):                 true,
+		errClusterUnreadable:                                true,
 		libo2cb.ErrNoCluster:                                true,
 		&admission.Refusal{Err: admission.ErrOtherNodes}:    false,
 		&admission.Refusal{Err: admission.ErrNumberTaken}:   false,
