@@ -94,10 +94,6 @@ func init() {
 		if err := json.NewDecoder(os.Stdin).Decode(&r); err != nil {
 			return fmt.Errorf("read what is to be started: %w", err)
 		}
-		// Only the caller would drop the reference of a local region. A global heartbeat does not count its users.
-		if !r.All {
-			ctx = cancelWithReader(ctx, unix.Stdout)
-		}
 		out := json.NewEncoder(os.Stdout)
 		var mu sync.Mutex
 		send := func(reply startReply) error {
@@ -105,9 +101,18 @@ func init() {
 			defer mu.Unlock()
 			return out.Encode(reply)
 		}
-		results, err := startHere(ctx, r, send)
+		results, err := startHere(r.boundToCaller(ctx, unix.Stdout), r, send)
 		return send(startReply{Results: results, Done: true, Failure: reexec.Describe(err, Reasons()...)})
 	})
+}
+
+// boundToCaller returns the context of a start whose caller reads a pipe. Only the caller would drop the reference of a
+// local region, so that start ends with the caller. A global heartbeat does not count its users.
+func (r startRequest) boundToCaller(ctx context.Context, pipe int) context.Context {
+	if r.All {
+		return ctx
+	}
+	return cancelWithReader(ctx, pipe)
 }
 
 // cancelWithReader returns a context that ends when a pipe has lost its reader. A failed write would show that too, but

@@ -14,7 +14,10 @@ func TestCancelWithReader(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer writer.Close()
-	ctx := cancelWithReader(t.Context(), int(writer.Fd()))
+	ctx := startRequest{}.boundToCaller(t.Context(), int(writer.Fd()))
+	if global := (startRequest{All: true}).boundToCaller(t.Context(), int(writer.Fd())); global != t.Context() {
+		t.Error("the start of a global heartbeat ends with its caller")
+	}
 	if _, err := writer.WriteString("progress"); err != nil || ctx.Err() != nil {
 		t.Fatalf("with a reader: %v, %v", err, ctx.Err())
 	}

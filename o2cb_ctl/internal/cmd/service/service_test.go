@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/internal/fixture"
+	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli/front"
@@ -62,6 +63,26 @@ func TestDryRunRefuses(t *testing.T) {
 		err := s.run(action, "")
 		if e, _ := errors.AsType[cli.StatusError](err); e.Status != want {
 			t.Errorf("%s: status %d (%v), want %d; it printed %q", action, e.Status, err, want, said.String())
+		}
+	}
+}
+
+// TestHasOtherUser: the stop of the service drops only its own references, and those of former mounts.
+func TestHasOtherUser(t *testing.T) {
+	s := &service{Env: &front.Env{Root: fixture.Lay(t, map[string]string{markerDir + "/OWN": ""}, nil)}}
+	for h, want := range map[libo2cb.Heartbeat]bool{
+		{Region: "OWN"}:                                  true,
+		{Region: "OWN", References: 1}:                   false,
+		{Region: "OWN", References: 2}:                   true,
+		{Region: "OWN", References: 2, Leftover: true}:   false,
+		{Region: "OWN", References: 3, Leftover: true}:   true,
+		{Region: "OTHER"}:                                true,
+		{Region: "OTHER", References: 1}:                 true,
+		{Region: "OTHER", References: 1, Leftover: true}: false,
+		{Region: "OTHER", References: 2, Leftover: true}: true,
+	} {
+		if got := s.hasOtherUser(h); got != want {
+			t.Errorf("%+v: got %t, want %t", h, got, want)
 		}
 	}
 }
