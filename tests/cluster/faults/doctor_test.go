@@ -54,9 +54,11 @@ func TestDoctor(t *testing.T) {
 		return strings.Contains(n.Run(tool, "doctor").Stdout, "connected to node1")
 	})
 	checks(0, "OK: cluster web is online\n")
-	if text := n.MustRun(tool, "status").Stdout; !strings.HasPrefix(text, "healthy\n\nNODE ") {
-		t.Errorf("status does not begin with healthy:\n%s", text)
+	note := "do not detach or reuse " + c.Disk(0) + ", whose heartbeat keeps running without a mount; see HEARTBEAT in o2cb(7)"
+	if text := n.MustRun(tool, "status").Stdout; !strings.HasPrefix(text, "healthy\n  note: "+note+"\n\nNODE ") {
+		t.Errorf("status does not begin with healthy and the note:\n%s", text)
 	}
+	says(0, "do not detach or reuse "+c.Disk(0))
 	peer.MustShell("echo 1500 > /sys/kernel/config/cluster/web/reconnect_delay_ms && " + tool + " status")
 	says(0, "warning nodes node1 runs a different configuration: reconnect_delay_ms is 1500 there and")
 	n.MustShell("echo /sbin/nothing > /proc/sys/fs/ocfs2/nm/hb_ctl_path")
