@@ -23,6 +23,7 @@ func TestKilledWhileWaiting(t *testing.T) {
 		t.Helper()
 		s.await(s.a, "true", func() string { return is(s.a.Shell(script).Status == 0) })
 	}
+	s.expect(s.a, 1, mount+"/none", "mkdir -p /srv/none")
 	s.run(s.b, mount)
 
 	s.step("node1 dies while the heartbeat of the first mount starts")

@@ -30,3 +30,15 @@ func TestIsTransient(t *testing.T) {
 		}
 	}
 }
+
+func TestCheckFolder(t *testing.T) {
+	dir := t.TempDir()
+	for folder, want := range map[string]error{dir: nil, dir + "/none": syscall.ENOENT, "/dev/null": syscall.ENOTDIR, "/dev/null/x": syscall.ENOTDIR} {
+		if err := (line{folder: folder}).checkFolder(); !errors.Is(err, want) {
+			t.Errorf("%s: got %v, want %v", folder, err, want)
+		}
+		if err := (line{folder: folder, options: []string{"remount"}}).checkFolder(); err != nil {
+			t.Errorf("remount of %s: %v", folder, err)
+		}
+	}
+}
