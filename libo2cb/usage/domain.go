@@ -6,9 +6,11 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -18,6 +20,8 @@ import (
 	"github.com/o2cb-go/o2cb/internal/dlmfs"
 	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/internal/procfs"
+	"github.com/o2cb-go/o2cb/internal/smallfile"
+	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/stack"
 )
 
@@ -172,7 +176,7 @@ func (v *View) domains(ctx context.Context, mounts *procfs.Mounts, files search)
 	if files == likelyFiles {
 		wanted = mayBeLock(mounts, known)
 	}
-	err = v.eachLock(ctx, mounts, wanted, func(pid int, l lock) {
+	addHolder := func(pid int, l lock) {
 		if l.open == "" {
 			l.request, l.resource = l.resource, "" // O_PATH holds no lock, but keeps the domain joined
 		}
@@ -182,9 +186,11 @@ func (v *View) domains(ctx context.Context, mounts *procfs.Mounts, files search)
 		if !slices.Contains(d.Holders, h) {
 			d.Holders = append(d.Holders, h)
 		}
-	})
-	if err != nil {
-		return nil, err
+	}
+	if len(known) > 0 || !v.hasOnlyVolumeDomains(ctx) {
+		if err := v.eachLock(ctx, mounts, wanted, addHolder); err != nil {
+			return nil, err
+		}
 	}
 	for name, where := range v.unreachable(places, mounts) {
 		if d := domain(name); !slices.ContainsFunc(d.Holders, Holder.Locks) {
@@ -206,6 +212,37 @@ func (v *View) domains(ctx context.Context, mounts *procfs.Mounts, files search)
 		all = append(all, *d)
 	}
 	return all, nil
+}
+
+// The kernel's threads of a region and of a mounted volume have these prefixes before the UUID.
+const (
+	regionThreadPrefix = "o2hb-"    // o2hb_region_dev_store in fs/ocfs2/cluster/heartbeat.c
+	volumeThreadPrefix = "ocfs2dc-" // ocfs2_dlm_init in fs/ocfs2/dlmglue.c
+)
+
+// hasOnlyVolumeDomains reports whether the kernel's threads prove that each joined domain is that of a volume.
+// No other domain can have an open file then, which saves a scan of all open files.
+//
+// Each domain has a thread from before its join until after its leave, in whichever dlmfs it is. The proof needs a
+// region's thread with its whole name, which is too long for any process. That is missing in another PID namespace,
+// with hidepid, and before Linux 5.17.
+func (v *View) hasOnlyVolumeDomains(ctx context.Context) bool {
+	var domains, volumes []string
+	var seesKernel, unreadable bool
+	err := v.proc.Each(ctx, func(pid int) {
+		thread, err := smallfile.Read(filepath.Join(v.proc.Process(pid), "comm"))
+		if err != nil {
+			unreadable = unreadable || !errors.Is(err, unix.ENOENT) && !errors.Is(err, unix.ESRCH)
+		} else if name, is := strings.CutPrefix(thread, threadPrefix); is {
+			domains = append(domains, name)
+		} else if name, is := strings.CutPrefix(thread, volumeThreadPrefix); is && len(name) == cluster.MaxRegionName {
+			volumes = append(volumes, name)
+		} else if name, is := strings.CutPrefix(thread, regionThreadPrefix); is && len(name) == cluster.MaxRegionName {
+			seesKernel = true
+		}
+	})
+	isOther := func(domain string) bool { return !slices.Contains(volumes, domain) }
+	return err == nil && seesKernel && !unreadable && !slices.ContainsFunc(domains, isOther)
 }
 
 // impliedBy reports whether other says more about the same process than h, which holds no lock.
