@@ -443,6 +443,10 @@ func (d *disk) report() Report {
 	report := Report{ID: r.Line.ID, Device: r.Line.Path(), State: d.state, Why: d.why, Size: r.Export.Size, Identity: r.Identity,
 		ReadOnly: r.Line.ReadOnly, Reattached: r.Reattached, Resent: r.Resent, Outdated: d.outdated}
 	if !r.attached() {
+		if r.Line.TLS != "" { // each attempt copies the key file, but only a successful one sets KeyCopy
+			expiry := keyfile.ReadExpiry(r.Line.TLS, r.keyCopyPath(d.config.Dir))
+			report.KeyExpiry, report.KeyValidUntil, report.Warning = expiry.Warning, expiry.Time, expiry.Warning
+		}
 		return report
 	}
 	report.Route = r.Routes[0].String()

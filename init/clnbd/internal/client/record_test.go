@@ -13,6 +13,7 @@ import (
 	"github.com/o2cb-go/o2cb/init/clnbd/config"
 	"github.com/o2cb-go/o2cb/init/clnbd/export"
 	"github.com/o2cb-go/o2cb/init/clnbd/identity"
+	"github.com/o2cb-go/o2cb/init/clnbd/internal/keyfile"
 	"github.com/o2cb-go/o2cb/init/clnbd/internal/keytest"
 )
 
@@ -93,6 +94,26 @@ func TestRenewedKey(t *testing.T) {
 	}
 	if left, err := os.ReadDir(dir); err != nil || len(left) > 0 {
 		t.Errorf("left: %v, %v", left, err)
+	}
+}
+
+// TestExpiryBeforeAttach: a disk reports the expired certificate that keeps it from being attached.
+func TestExpiryBeforeAttach(t *testing.T) {
+	dir := t.TempDir()
+	file, end := filepath.Join(dir, "clnbd.key"), time.Now().Add(-time.Hour).Truncate(time.Second)
+	keytest.SelfSigned(t, file, end)
+	d := &disk{state: attaching, rec: record{Line: config.Client{ID: "data", TLS: file}}}
+	d.config.Dir = dir
+	if err := keyfile.Copy(file, d.rec.keyCopyPath(dir)); err != nil { // as each attempt does
+		t.Fatal(err)
+	}
+	r := d.report()
+	if !r.KeyValidUntil.Equal(end) || !strings.HasPrefix(r.KeyExpiry, file+": its certificate expired on ") || r.Warning != r.KeyExpiry {
+		t.Errorf("%+v", r)
+	}
+	d.rec.Line.TLS = ""
+	if r := d.report(); !r.KeyValidUntil.IsZero() || r.Warning != "" {
+		t.Errorf("without --tls: %+v", r)
 	}
 }
 

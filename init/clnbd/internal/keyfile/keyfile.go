@@ -57,7 +57,7 @@ func ReadExpiry(file, keyCopy string) (e Expiry) {
 	return e
 }
 
-// ReadOriginalExpiry is ReadExpiry for a standby, which has no copy yet. It returns zero while the file's disk stalls.
+// ReadOriginalExpiry is ReadExpiry for a server that does not run, and may have no copy. It returns zero while the file's disk stalls.
 func ReadOriginalExpiry(guard *patience.Guard, file string) Expiry {
 	const limit = 300 * time.Millisecond
 	e, _ := patience.Try(guard, limit, func() (Expiry, error) { return ReadExpiry(file, file), nil })

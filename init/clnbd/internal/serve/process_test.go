@@ -48,6 +48,10 @@ func TestServerKey(t *testing.T) {
 	if r := newServer(v.config, line, nil).report(); r.State != standby || r.KeyExpiry == "" || r.KeyValidUntil.IsZero() {
 		t.Errorf("a standby: %+v", r)
 	}
+	line.Group = ""
+	if r := newServer(v.config, line, nil).report(); r.State != failed || r.KeyExpiry == "" || r.KeyValidUntil.IsZero() {
+		t.Errorf("a failed server: %+v", r)
+	}
 	if info, err := os.Stat(v.files.path(".key")); err != nil || info.Mode().Perm() != 0o600 {
 		t.Errorf("the copy: %v, %v", info, err)
 	}
@@ -57,6 +61,9 @@ func TestServerKey(t *testing.T) {
 	v.reconcile()
 	if r := v.report(); !strings.Contains(r.Outdated, "there is no private key") || !strings.Contains(r.Outdated, "keeps its old key") || r.Warning == "" {
 		t.Errorf("%+v", r)
+	}
+	if r := newServer(v.config, line, nil).report(); r.KeyExpiry != "" {
+		t.Errorf("a failed server repeats the error of its key file: %+v", r)
 	}
 	if err := os.Remove(file); err != nil {
 		t.Fatal(err)

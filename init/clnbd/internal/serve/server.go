@@ -229,8 +229,11 @@ func (s *server) report() Report {
 	if r.PID == 0 {
 		r.State, r.Why, r.Warning = failed, s.failure, s.legacyWarning()
 		if r.Group != "" {
-			expiry := keyfile.ReadOriginalExpiry(&s.keyGuard, s.line.TLS)
-			r.State, r.KeyExpiry, r.KeyValidUntil = standby, expiry.Warning, expiry.Time
+			r.State = standby
+		}
+		// If the key file cannot be loaded, Why of a failed server already says so.
+		if expiry := keyfile.ReadOriginalExpiry(&s.keyGuard, s.line.TLS); r.State == standby || !expiry.Time.IsZero() {
+			r.KeyExpiry, r.KeyValidUntil = expiry.Warning, expiry.Time
 			r.Warning = supervision.JoinLines(r.Warning, r.KeyExpiry)
 		}
 		return r

@@ -175,8 +175,11 @@ func (c *call) checkStarted(r clnbd.Report, kind clnbd.Kind, id string) bool {
 		switch {
 		case kind == clnbd.Servers || id != "" && d.ID != id:
 		case d.State != clnbd.Attached:
-			problems = append(problems, fmt.Sprintf("%s is not attached yet: %s", d.ID, d.Why),
-				"retrying; to see the state: clnbd status")
+			problems = append(problems, fmt.Sprintf("%s is not attached yet: %s", d.ID, d.Why))
+			if d.KeyExpiry != "" { // the server does not say why it refuses a certificate
+				problems = append(problems, d.ID+": "+d.KeyExpiry)
+			}
+			problems = append(problems, "retrying; to see the state: clnbd status")
 		case d.Outdated != "":
 			problems = append(problems, d.ID+": "+d.Outdated)
 		}

@@ -25,6 +25,7 @@ func TestStart(t *testing.T) {
 	defer l.Close()
 	report := clnbd.Report{
 		Disks: []clnbd.Disk{{ID: "new", State: clnbd.Attached}, {ID: "away", State: clnbd.Attaching, Why: "no answer"},
+			{ID: "expired", State: clnbd.Refused, Why: "bad certificate", KeyExpiry: "its certificate expired"},
 			{ID: "old", State: clnbd.Attached, Outdated: "type clnbd detach old"}},
 		Servers: []clnbd.Server{{ID: "data", State: clnbd.Running, Outdated: "type clnbd stop server data"},
 			{ID: "open", State: clnbd.Running, Exposed: "it accepts writes"}},
@@ -47,6 +48,7 @@ func TestStart(t *testing.T) {
 	}{
 		{"attach new", "", 0},
 		{"attach away", "clnbd: away is not attached yet: no answer\nclnbd: retrying", 4},
+		{"attach expired", "bad certificate\nclnbd: expired: its certificate expired\nclnbd: retrying", 4},
 		{"attach old", "clnbd: old: type clnbd detach old\n", 4},
 		{"start server data", "clnbd: data: type clnbd stop server data\n", 4},
 		{"start client new", "", 0},
