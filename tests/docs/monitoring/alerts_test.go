@@ -163,6 +163,16 @@ func TestAlerts(t *testing.T) {
 	}
 }
 
+// TestServerOutsideCluster: the alerts of such a server are those that clnbd(8) names.
+func TestServerOutsideCluster(t *testing.T) {
+	all, server := series{}, cluster{alpha: &libo2cb.Status{}, group: "0", verdict: "offline", standbys: 1}
+	all.add(server.reports(), 20)
+	server.expiring = 1
+	all.add(server.reports(), 20)
+	run(t, "1m", test{Name: "server", Interval: "1m", Series: all.inputs(), Queries: []query{
+		firing(19*time.Minute, "O2CBOffline"), firing(39*time.Minute, "O2CBOffline", "O2CBCertificateExpiry")}})
+}
+
 // TestTexts: an alert says what to check, with the node and the disk.
 func TestTexts(t *testing.T) {
 	all, late := series{}, fine()

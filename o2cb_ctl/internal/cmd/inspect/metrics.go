@@ -29,7 +29,8 @@ func newMetrics(env *front.Env) *cobra.Command {
 		Long: `metrics prints the state of this node in the text format of Prometheus: the verdict
 of status, which nodes are live and connected, the age of the heartbeat, and the
 state of volumes, storage fencing and the groups of clinit. It does not ask other
-nodes. It leaves out what it cannot see: only root sees which nodes are live.
+nodes. It leaves out what it cannot see: only root sees which nodes are live,
+and when clnbd's certificates expire.
 
 With --listen it serves current metrics at /metrics until it is stopped. Anyone who
 can reach the address can read them: there is no password.
