@@ -49,3 +49,29 @@ func TestMountJobs(t *testing.T) {
 	w.do(n, "mkdir /v2/{a,b} && mount --bind /v2/a /v2/b && mount -t tmpfs none /v9 && mount --bind /v3 /v9 && mount --bind /v4 /v9")
 	w.do(n, "/etc/init.d/ocfs2 stop && ! grep ' ocfs2 ' /proc/mounts && mountpoint /v9 && o2cb_ctl offline")
 }
+
+// TestDeviceUnknownToUdev: systemd waits in vain for a device file that mknod has made.
+func TestDeviceUnknownToUdev(t *testing.T) {
+	rig.Soak(t)
+	t.Parallel()
+	w := &twin{ours: true}
+	w.start(t, 1, 2)
+	n := w.a
+	w.do(n, `set -e
+		for i in 0 1; do format -M local ${D[$i]}; done
+		line() { echo "/dev/shared-$1 /v$1 ocfs2 _netdev,nofail,x-systemd.device-timeout=10$2 0 0"; }
+		{ line 0; line 1 ,x-systemd.requires=ready.service; } >/etc/fstab
+		printf '[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/test -e /run/ready\n' >/etc/systemd/system/ready.service`)
+	w.cut(n)
+	n.BootInit(systemd.program[0])
+	explain := "systemctl list-jobs; journalctl -b --no-pager -t o2cb-mount; " + systemd.explain
+	// The files come late, so that the service ocfs2 cannot mount them however slow the boot is.
+	rig.Await(t, n, "both late mounts wait", "test $(journalctl -b -t o2cb-mount | grep -c 'its disk arrives') = 2", explain)
+	w.do(n, "for i in 0 1; do mknod /dev/shared-$i b $(stat -c '%Hr %Lr' ${D[$i]}); done")
+	t.Log("the device files exist")
+	rig.Await(t, n, "the late mount of /v0", "mountpoint /v0", explain)
+	t.Log("/v0 is mounted")
+	rig.Await(t, n, "a failed attempt for /v1", "journalctl -b -t o2cb-mount | grep '/v1 is not mounted'", explain)
+	w.do(n, "! mountpoint /v1 && touch /run/ready && systemctl start ready")
+	rig.Await(t, n, "the late mount of /v1", "mountpoint /v1", explain)
+}

@@ -288,8 +288,8 @@ func isMountPoint(path string) bool {
 func mountLine(ctx context.Context, l fstab.Line) error {
 	name := mountunit.Name("/", l)
 	// systemd merges this with a job that the disk's arrival has started. But if the unit's time limit is shorter
-	// than the wait for a silent node, it would end each attempt.
-	if unit.HasSystemd() && !(l.IsVolume() && unitResult(ctx, name) == "timeout") {
+	// than the wait for a silent node, it would end each attempt. So would a device file that udev does not know.
+	if unit.HasSystemd() && !(l.IsVolume() && (unitResult(ctx, name) == "timeout" || lacksOnlyUdev(ctx, l, name))) {
 		return run(ctx, "systemctl", "start", "--", name)
 	}
 	return mountDirectly(ctx, l)
