@@ -148,16 +148,23 @@ func (u *regionUse) releaseOne(ctx context.Context, name string) error {
 
 // release ends the use of all regions. If a lock still needs one, the process o2cb-kept repeats its stop.
 func (u *regionUse) release(ctx context.Context) error {
-	// Save first. With the old record, the next daemon would drop the reference of another user.
+	return u.releaseEach(func(name string) error {
+		return libo2cb.New(libo2cb.Options{WarnOfHandOver: u.warn}).ReleaseHeartbeat(ctx, name)
+	})
+}
+
+// releaseEach removes each region from the record just before its release. After a kill in between, the next daemon
+// neither drops the reference of another user, nor forgets the remaining regions.
+func (u *regionUse) releaseEach(release func(name string) error) (errs error) {
 	used := u.Used
-	err := u.save(nil, u.Lost)
-	if err != nil && !u.Lost {
-		err = spare.JSON(u.path).Remove() // no record means the same
+	for i, name := range used {
+		err := u.save(used[i+1:], u.Lost)
+		if err != nil && !u.Lost {
+			err = spare.JSON(u.path).Remove() // the old record would be worse than none
+		}
+		errs = errors.Join(errs, err, release(name))
 	}
-	for _, name := range used {
-		err = errors.Join(err, libo2cb.New(libo2cb.Options{WarnOfHandOver: u.warn}).ReleaseHeartbeat(ctx, name))
-	}
-	return err
+	return errs
 }
 
 // join joins the lock domain of the groups. With local heartbeat, a domain is useless once the heartbeat under which

@@ -3,6 +3,7 @@
 package member
 
 import (
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -15,5 +16,22 @@ func TestRetryOfReleaseIsLinked(t *testing.T) {
 	out, _ := reexec.Command("o2cb-kept", "-test.run", "^$").CombinedOutput()
 	if !strings.Contains(string(out), "o2cb-kept needs") {
 		t.Errorf("got %q, want the usage of the job", out)
+	}
+}
+
+// A release takes seconds for each region, so a daemon can be killed during it.
+func TestRecordDuringRelease(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "regions")
+	use := loadRegionUse(path)
+	if err := use.save([]string{"a", "b", "c"}, false); err != nil {
+		t.Fatal(err)
+	}
+	var inherited []string
+	err := use.releaseEach(func(name string) error {
+		inherited = append(inherited, name+":"+strings.Join(loadRegionUse(path).Used, ""))
+		return nil
+	})
+	if got, want := strings.Join(inherited, " "), "a:bc b:c c:"; got != want || err != nil {
+		t.Errorf("during each release, the record has %q, want %q; %v", got, want, err)
 	}
 }
