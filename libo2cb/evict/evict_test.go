@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
@@ -55,6 +56,27 @@ func TestEvictFinds(t *testing.T) {
 	}
 	if err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("find() =\n%+v, %v, want\n%+v", got, err, want)
+	}
+}
+
+// Process 12 is seen with its lock, but has ended when its start time is read. Its job keeps the lock.
+func TestSupervisorEndsDuringTheSearch(t *testing.T) {
+	e, root := busyMachine(t)
+	e.jobs.bySocket = map[string]job{"socket:[7]": {12, "lock res of domain dom"}}
+	fixture.Write(t, root, map[string]string{
+		"proc/12/comm":       "o2cb_ctl\n",
+		"proc/40/comm":       "sleep\n",
+		"proc/40/stat":       "40 (sleep) S 1 1 1 0 -1 0 0 0 0 0 0 0 0 0 20 0 1 0 4000 1 1\n",
+		"proc/40/fdinfo/100": "mnt_id:\t9\nscm_fds: 2\n",
+	})
+	fixture.Link(t, root, map[string]string{"proc/12/fd/50": "/memfd:o2cb-job sh (deleted)", "proc/40/fd/100": "socket:[7]"})
+	if err := os.RemoveAll(filepath.Join(root, "proc/12/stat")); err != nil {
+		t.Fatal(err)
+	}
+	got, err := e.find(t.Context())
+	want := user{pid: 40, start: "4000", command: "sleep", uses: []string{"inherited lock res of domain dom"}}
+	if err != nil || !slices.ContainsFunc(got, func(s user) bool { return reflect.DeepEqual(s, want) }) {
+		t.Errorf("find() =\n%+v, %v, which lacks\n%+v", got, err, want)
 	}
 }
 

@@ -5,6 +5,7 @@ package evict
 import (
 	"context"
 	"fmt"
+	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -26,6 +27,8 @@ type user struct {
 }
 
 func (s user) same(t user) bool { return s.pid == t.pid && s.start == t.start }
+
+func byPID(a, b user) int { return a.pid - b.pid }
 
 // stillPresent returns the users in current that are also in earlier, with their current uses.
 func stillPresent(earlier, current []user) (present []user) {
@@ -73,13 +76,6 @@ func (e *evictor) find(ctx context.Context) ([]user, error) {
 			s.locks = append(s.locks, filepath.Join(d.Name, h.Resource))
 		}
 	}
-	err = e.jobs.orphans(ctx, e.proc, supervisors, func(pid int, lock string) {
-		s := userFor(pid, procfs.Command(e.proc.Process(pid)))
-		s.uses = append(s.uses, "inherited "+lock)
-	})
-	if err != nil {
-		return nil, err
-	}
 	for _, v := range users.Mounts {
 		for _, u := range v.Users {
 			s := userFor(u.PID, u.Command)
@@ -95,7 +91,22 @@ func (e *evictor) find(ctx context.Context) ([]user, error) {
 		}
 		s.waits = append(s.waits, w)
 	}
-	return e.identify(found), nil
+	// A supervisor can end during this search. The result must have either the supervisor or its job.
+	found = e.identify(found)
+	identified := len(found)
+	maps.DeleteFunc(supervisors, func(pid int, _ string) bool {
+		return !slices.ContainsFunc(found, func(s user) bool { return s.pid == pid })
+	})
+	err = e.jobs.orphans(ctx, e.proc, supervisors, func(pid int, lock string) {
+		s := userFor(pid, procfs.Command(e.proc.Process(pid)))
+		s.uses = append(s.uses, "inherited "+lock)
+	})
+	if err != nil {
+		return nil, err
+	}
+	found = append(found[:identified], e.identify(found[identified:])...)
+	slices.SortFunc(found, byPID)
+	return found, nil
 }
 
 // requestPrefix begins each use that is a request for a lock.
@@ -136,7 +147,7 @@ func (e *evictor) identify(found []user) (alive []user) {
 		}
 		alive = append(alive, s)
 	}
-	slices.SortFunc(alive, func(a, b user) int { return a.pid - b.pid })
+	slices.SortFunc(alive, byPID)
 	return alive
 }
 
