@@ -29,11 +29,13 @@ type Cluster struct {
 	roots     []string // one for each node, with KeepRoot
 	network   *network
 	nodes     []*Node
+	intended  intendedHeartbeats
 }
 
 // Start boots a cluster, its nodes side by side, and returns when all of them can
 // run commands. The test fails if something is missing on this machine (the message
-// has the command that gets it) or a node does not come up. At the end of the test
+// has the command that gets it) or a node does not come up, and if it leaves a heartbeat
+// without a user (see [Node.LeavesHeartbeats]). At the end of the test
 // every guest is killed; if the test has failed by then, the consoles are kept and
 // their paths logged.
 func Start(tb TB, options ...Option) *Cluster {
@@ -48,6 +50,7 @@ func Start(tb TB, options ...Option) *Cluster {
 	if err := c.bootAll(); err != nil {
 		tb.Fatalf("lab: %v", err)
 	}
+	tb.Cleanup(c.checkHeartbeats)
 	tb.Logf("lab: %d nodes, Linux %s, up in %v", len(c.nodes), c.Kernel(), time.Since(began).Round(time.Millisecond))
 	return c
 }

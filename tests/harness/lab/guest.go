@@ -27,6 +27,8 @@ type guest struct {
 	group    atomic.Int64  // of its processes, 0 until it has started
 	dead     chan struct{} // closed when no process of it is left and the session has ended
 	exit     error         // how the supervisor ended; valid after dead
+	paused   atomic.Bool
+	intended intendedHeartbeats
 }
 
 // startGuest turns a machine on. network is our end of its packets.

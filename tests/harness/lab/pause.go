@@ -28,7 +28,11 @@ func (n *Node) Freeze() (thaw func()) {
 	tb.Helper()
 	if n.cluster.config.qemu {
 		n.tellQEMU("stop")
-		return func() { n.tellQEMU("cont") }
+		n.latest().paused.Store(true)
+		return func() {
+			n.tellQEMU("cont")
+			n.latest().paused.Store(false)
+		}
 	}
 	n.Pause()
 	time.Sleep(stopTime) // its clock would go back if it still ran
@@ -96,6 +100,7 @@ func (n *Node) signal(s unix.Signal) error {
 	case <-g.dead: // another process may have its number by now
 		return ErrOff
 	default:
+		g.paused.Store(s == unix.SIGSTOP)
 		return unix.Kill(-int(g.group.Load()), s)
 	}
 }

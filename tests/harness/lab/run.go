@@ -16,6 +16,7 @@ func (n *Node) Launch(c Command) (*Process, error) {
 	if err != nil {
 		return nil, n.explain(g, c.String(), err)
 	}
+	g.intended.addStarts(c.Args)
 	p := newProcess(n, g, c)
 	spec := wire.Command{Args: c.Args, Env: c.Env, Dir: c.Dir, HostFile: c.hostFile, Input: c.input}
 	if err := g.session.start(p, spec); err != nil {
