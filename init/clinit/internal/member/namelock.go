@@ -11,6 +11,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/init/clinit/board"
 	"github.com/o2cb-go/o2cb/init/clinit/owner"
+	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/libo2dlm"
 )
 
@@ -39,10 +40,22 @@ func tryNameLock(
 	return h, false, err
 }
 
+// askOwner asks for the owner of a lease, and repeats that while it is unknown. A free lease gives that answer too, if
+// the lock manager takes a second or another process asks at the same moment.
+func askOwner(ctx context.Context, ask func(context.Context) (string, error)) error {
+	const attempts, pause = 5, 200 * time.Millisecond
+	for attempt := 1; ; attempt++ {
+		_, err := ask(ctx)
+		if !errors.Is(err, libo2dlm.ErrOwnerUnknown) || attempt == attempts || patience.Sleep(ctx, pause) != nil {
+			return err
+		}
+	}
+}
+
 // isClusterGroup reports whether another node runs a cluster group of that name.
 func isClusterGroup(ctx context.Context, domain *libo2dlm.Domain, name string) (bool, error) {
 	k := owner.Keeper{Domain: domain, Group: name}
-	if _, err := k.Owner(ctx); err == nil || errors.Is(err, libo2dlm.ErrOwnerUnknown) {
+	if err := askOwner(ctx, k.Owner); err == nil || errors.Is(err, libo2dlm.ErrOwnerUnknown) {
 		return true, nil // its daemon may be dead, and hold no lock
 	} else if !errors.Is(err, libo2dlm.ErrNoOwner) {
 		return false, nil // the name is not valid for a cluster group
@@ -65,13 +78,15 @@ func (m *Member) FindClashes(ctx context.Context, names []string, member bool) [
 	if len(names) == 0 {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
+	joinCtx, cancel := context.WithTimeout(ctx, joinTimeout)
 	defer cancel()
-	domain, err := m.joinUnlessUnsafe(ctx)
+	domain, err := m.joinUnlessUnsafe(joinCtx)
 	if err != nil {
 		return nil
 	}
 	defer domain.Close()
+	ctx, cancel = context.WithTimeout(ctx, callTimeout) // not the rest of the join's time: a late answer counts as a clash
+	defer cancel()
 	var found []string
 	for _, name := range names {
 		is, err := isClusterGroup(ctx, domain, name)

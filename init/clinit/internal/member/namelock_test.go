@@ -3,7 +3,9 @@
 package member
 
 import (
+	"context"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/o2cb-go/o2cb/libo2dlm"
@@ -56,4 +58,22 @@ func TestReserveDuringClose(t *testing.T) {
 	if guarded(t, l, "web") {
 		t.Error("a lock of the ended session is held")
 	}
+}
+
+// One slow answer must not keep a local group from starting. An owner that stays unknown does.
+func TestUnknownOwnerIsAskedAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for unknown, want := range map[int]error{0: libo2dlm.ErrNoOwner, 2: libo2dlm.ErrNoOwner, 1000: libo2dlm.ErrOwnerUnknown} {
+			asked := 0
+			err := askOwner(t.Context(), func(context.Context) (string, error) {
+				if asked++; asked <= unknown {
+					return "", libo2dlm.ErrOwnerUnknown
+				}
+				return "", libo2dlm.ErrNoOwner
+			})
+			if err != want {
+				t.Errorf("with %d unclear answers: %v, want %v", unknown, err, want)
+			}
+		}
+	})
 }
