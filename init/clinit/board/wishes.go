@@ -152,12 +152,16 @@ func (w *Wishes) Set(ctx context.Context, group, level string) error {
 // Propose sets the desired level of a group that has none yet, and returns at once. A wish that a
 // user has set on any node takes precedence, however late that node joins.
 func (w *Wishes) Propose(ctx context.Context, group, level string) error {
-	_, err := w.write(ctx, group, 0, func(wish *Wish) {
-		if wish.Level == "" {
-			wish.Level = level
+	first := false
+	w.mu.Lock()
+	err := w.recordSaveError(group, w.update(ctx, group, true, func(shared Wish, own decide.Copies) (Wish, decide.Copies) {
+		if first = shared.Level == ""; !first {
+			return shared, own // all nodes propose at once, and each new serial would be stored by all
 		}
-	})
-	if err != nil {
+		return decide.Next(shared, own, w.Node, 0, func(wish *Wish) { wish.Level = cmp.Or(wish.Level, level) })
+	}))
+	w.mu.Unlock()
+	if err != nil || !first {
 		return err
 	}
 	return w.announce(ctx, group)
@@ -287,21 +291,9 @@ func (w *Wishes) Look(ctx context.Context, group string) (Wish, error) {
 func (w *Wishes) merge(ctx context.Context, group string) (_ Wish, restored bool, _ error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	h, err := w.Domain.Lock(ctx, libo2dlm.Name("w."+group), libo2dlm.Shared)
-	if err != nil {
-		return Wish{}, false, err
-	}
-	block, err := read(h)
-	if err := errors.Join(err, h.Release()); err != nil {
-		return Wish{}, false, err
-	}
-	own, err := w.load(group)
-	if err != nil {
-		return Wish{}, false, err
-	}
-	next, mine := decide.Merge(block, own, w.Node)
-	if next == block && mine == own {
-		return block, false, w.recordSaveError(group, nil)
+	block, accepted, err := w.accept(ctx, group)
+	if err != nil || accepted {
+		return block, false, err
 	}
 	shared := block
 	err = w.update(ctx, group, false, func(now Wish, own decide.Copies) (Wish, decide.Copies) {
@@ -314,4 +306,32 @@ func (w *Wishes) merge(ctx context.Context, group string) (_ Wish, restored bool
 		return shared, false, nil // follow the shared wish even with a full disk, but do not acknowledge it
 	}
 	return block, block.Serial != shared.Serial, err
+}
+
+// accept reads the shared wish. If this node has nothing to add to it, accept stores a copy and reports true. It takes
+// only the shared lock, because an exclusive one makes all other nodes request theirs again. The caller holds mu.
+func (w *Wishes) accept(ctx context.Context, group string) (block Wish, accepted bool, err error) {
+	h, err := w.Domain.Lock(ctx, libo2dlm.Name("w."+group), libo2dlm.Shared)
+	if err != nil {
+		return Wish{}, false, err
+	}
+	defer func() { err = errors.Join(err, h.Release()) }()
+	if block, err = read(h); err != nil {
+		return Wish{}, false, err
+	}
+	own, err := w.load(group)
+	if err != nil {
+		return Wish{}, false, err
+	}
+	next, mine := decide.Merge(block, own, w.Node)
+	if next != block {
+		return block, false, nil
+	}
+	var unsaved error
+	if mine != own {
+		if err := w.save(ctx, group, mine); err != nil {
+			unsaved = unsavedError{err}
+		}
+	}
+	return block, true, w.recordSaveError(group, unsaved)
 }

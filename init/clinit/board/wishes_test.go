@@ -279,3 +279,31 @@ func TestFullDisk(t *testing.T) {
 		t.Errorf("with room again: %+v, %v, %v", got, err, all[1].Unsaved())
 	}
 }
+
+// TestManyNodesPropose: in a cold start all nodes propose the same level. Only the first proposal and one
+// acknowledgement may cost an exclusive lock for all to read again.
+func TestManyNodesPropose(t *testing.T) {
+	t.Parallel()
+	_, all := nodes(t, 4)
+	announced := 0
+	for _, n := range all {
+		n.Announce = func(context.Context, string) error { announced++; return nil }
+		if err := n.Propose(t.Context(), "web", "run"); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if announced != 1 {
+		t.Errorf("%d proposals were announced, want 1", announced)
+	}
+	all[1].expect(t, "run")
+	reader, err := all[0].Domain.Lock(t.Context(), "w.web", libo2dlm.Shared)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer reader.Release()
+	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	defer cancel()
+	if got, err := all[2].Look(ctx, "web"); got.Level != "run" || err != nil || !all[2].Knows("web") {
+		t.Errorf("a third node does not store its copy beside a reader: %+v, %v", got, err)
+	}
+}
