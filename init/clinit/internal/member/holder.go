@@ -18,7 +18,7 @@ import (
 // The kernel remembers notes and owner records, because this node keeps a lock on each. It does not remember another
 // node's lease: a refused request leaves no lock, and the name is forgotten after eight seconds. So the poller probes
 // a lease only after an event, and never while its owner is suspect. The presence of that node shows when it is gone.
-// It is probed at each poll, so its name is never forgotten.
+// It is probed every few seconds (presence.go), so its name is never forgotten.
 
 // probePolls is for how many polls a probe is trusted if nothing happens.
 const probePolls = 600

@@ -9,7 +9,7 @@
 //   - A note is the value block of a lock: a short text that all nodes can read (notes.go).
 //   - The desired state of a group or a node is set by commands, and stored on every node's disk (command.go).
 //   - A notification tells the other daemons which group to read again (package news, poller.go).
-//   - The presence is a lease that a daemon holds while it is in the cluster (peers.go).
+//   - The presence is a lease that a daemon holds while it is in the cluster (peers.go, presence.go).
 //   - The pulse is a note that a daemon changes regularly, to show that it does not hang (pulse.go).
 //   - A report has the details that clstat shows about other nodes (report.go).
 package member

@@ -58,10 +58,9 @@ func (m *Member) findPeer(ctx context.Context, s *session, node string) (p peer,
 	return peer{}, false, nil
 }
 
-// updatePeers acquires this node's presence, and checks which peers are still present. With newcomers it also looks
-// for daemons that have joined.
-func (pl *poller) updatePeers(newcomers bool) {
-	if newcomers {
+// updatePeers acquires this node's presence, and probes those of the other nodes that are in the scope.
+func (pl *poller) updatePeers(scope probeScope) {
+	if scope == dueAndAbsent || scope == allNodes {
 		pl.names.update(pl.Nodes())
 	}
 	if err := pl.acquirePresence(); err != nil {
@@ -69,17 +68,24 @@ func (pl *poller) updatePeers(newcomers bool) {
 		return
 	}
 	all, present, peers := pl.names.all(), []string{pl.Node}, make(map[string]peer)
+	inScope, left := pl.inScope(scope), false
 	for _, node := range all {
-		prev, known := pl.peers[node]
-		if pl.names.resolve(node) == pl.Node || !known && !newcomers {
+		if pl.names.resolve(node) == pl.Node {
 			continue
 		}
-		p, found, err := pl.findPeer(pl.ctx, pl.session, node)
-		pl.pollProgress.touch()
-		if err != nil {
-			pl.warn("node "+node, err)
-			return
+		prev, known := pl.peers[node]
+		p, found := prev, known
+		if inScope(node) {
+			var err error
+			pl.presenceProbed[node] = time.Now()
+			p, found, err = pl.findPeer(pl.ctx, pl.session, node)
+			pl.pollProgress.touch()
+			if err != nil {
+				pl.warn("node "+node, err)
+				return
+			}
 		}
+		left = left || known && !found && !pl.suspects.has(node) // each daemon probes a suspect itself
 		if found && known && p.token == 0 {
 			p = prev // its owner record is not readable yet
 		}
@@ -87,8 +93,14 @@ func (pl *poller) updatePeers(newcomers bool) {
 			present, peers[node] = append(present, node), p
 		}
 	}
+	if left && scope < knownPeers && len(pl.peers) > watchedPeers {
+		_ = pl.notify(pl.ctx, nodesTopic) // after an error the next poll repeats it
+		pl.wakePeers(pl.session)
+		pl.wake()
+	}
 	if !maps.Equal(peers, pl.peers) {
-		pl.peers, pl.peersChanged, pl.peersChangedAt = peers, true, pl.polls
+		pl.markStaleAfter(peers)
+		pl.peers, pl.peersChangedAt = peers, pl.polls
 		pl.livePeers.Store(&peers)
 	}
 	if v := pl.viewWithoutGroups(); !slices.Equal(v.Present, present) || !slices.Equal(v.All, all) {
@@ -97,6 +109,25 @@ func (pl *poller) updatePeers(newcomers bool) {
 			v.All, v.Present = all, present
 			v.setHung(v.Hung)
 		})
+	}
+}
+
+// markStaleAfter chooses the groups to read again after a change of the peers. A daemon that has left may have taken
+// notes with it, so all are read. One that has joined notifies of its changes, unless it is older.
+func (pl *poller) markStaleAfter(peers map[string]peer) {
+	for node, prev := range pl.peers {
+		pl.peersChanged = pl.peersChanged || peers[node] != prev
+	}
+	for node, p := range peers {
+		if _, known := pl.peers[node]; known {
+			continue
+		}
+		pl.peersChanged = pl.peersChanged || !p.pulses
+		for name, g := range pl.View().Groups {
+			if g.Holder == node || pl.lastPlan.Groups[name].Guest { // how these are read depends on the peers
+				pl.dirty.add(name)
+			}
+		}
 	}
 }
 

@@ -12,9 +12,9 @@ import (
 	"github.com/o2cb-go/o2cb/libo2dlm"
 )
 
-// An idle poll costs the same with any number of groups. It reads the notifications, the presence of the other nodes,
+// An idle poll costs the same with any number of groups. It reads the notifications, the presence of some other nodes,
 // and a few groups in rotation in case a notification was lost. A group is read at once after a notification for it.
-// All groups are read when notifications were missed, or when a daemon has joined or left.
+// All groups are read when notifications were missed, or when a daemon has left.
 
 const (
 	slowPolls    = 5 // polls between two readings of what seldom changes
@@ -42,9 +42,10 @@ type poller struct {
 
 	ownPresence  *libo2dlm.Lease // nil before the first poll
 	peers        map[string]peer // the other present nodes; replaced, never modified
-	peersChanged bool            // a daemon has joined or left since all groups were read
+	peersChanged bool            // all groups must be read again; see markStaleAfter
 
-	peersChangedAt int // the last poll that found such a change; 0: none
+	presenceProbed map[string]time.Time // by node
+	peersChangedAt int                  // the last poll that found that a daemon has joined or left; 0: none
 
 	lastPlan      Plan    // the one that was published
 	lastReport    *Report // the last one that was passed to the reporter
@@ -60,6 +61,8 @@ func newPoller(m *Member, s *session) *poller {
 		published:  make(map[string]groupStatus),
 		probed:     make(map[string]probe),
 		offered:    make(map[string]string),
+
+		presenceProbed: make(map[string]time.Time),
 	}
 }
 
@@ -85,7 +88,7 @@ func (pl *poller) sleep() {
 		}
 		select {
 		case <-urgent:
-			pl.updatePeers(false)
+			pl.updatePeers(suspectPeers)
 		case <-woken:
 			pl.exchange(pl.currentPlan(), earlyPoll)
 			early++
@@ -144,8 +147,18 @@ func (pl *poller) exchange(p Plan, kind pollKind) {
 	if err != nil {
 		pl.warn("the news", err)
 	}
-	nodes := slow || missed || slices.Contains(topics, news.TopicOf(nodesTopic))
-	pl.updatePeers(nodes)
+	nodes := slow
+	switch {
+	case missed || slices.Contains(topics, news.TopicOf(nodesTopic)):
+		nodes = true
+		pl.updatePeers(allNodes)
+	case slow:
+		pl.updatePeers(dueAndAbsent)
+	case kind == earlyPoll:
+		pl.updatePeers(suspectPeers)
+	default:
+		pl.updatePeers(duePeers)
+	}
 	if pl.polls == 1 && kind != earlyPoll {
 		pl.watchForSplit(pl.session, pl.ownPresence)
 	}
@@ -391,6 +404,6 @@ func (pl *poller) readDesired(name, boot string) (board.Wish, error) {
 // must not wait for it, even if it is the preferred node.
 func (pl *poller) checkLastHolder(prev Group, holder string) {
 	if _, present := pl.peers[prev.Holder]; present && holder == "" {
-		pl.updatePeers(false)
+		pl.updatePeers(knownPeers)
 	}
 }
