@@ -22,7 +22,7 @@ func TestServices(t *testing.T) {
 			r.mount("first boot", r.nodes)
 			var table strings.Builder
 			for i := range groups {
-				fmt.Fprintf(&table, ":::service:s%d\ns%[1]d:svc::respawn:/bin/sleep 7%03[1]d\n", i)
+				fmt.Fprintf(&table, ":::service:s%d\ns%[1]d:svc::respawn:echo $$ >/tmp/service.%[1]d; exec sleep infinity\n", i)
 			}
 			each(t, r.nodes, func(_ int, n *lab.Node) { n.WriteFile("/etc/cltab", []byte(table.String()), 0o644) })
 			rig.Together(t, r.nodes, "setsid clinit -d >/tmp/clinit.log 2>&1 </dev/null &")
@@ -40,12 +40,15 @@ func TestServices(t *testing.T) {
 	}
 }
 
+// listServices starts no program: ps on each node would take a quarter of the host's processors.
+const listServices = `for file in /tmp/service.*; do read -r pid <"$file" && [ -d "/proc/$pid" ] && echo "${file##*.}"; done 2>/dev/null`
+
 // awaitServices waits until each service runs, and returns their number on each node. None may run twice.
 func awaitServices(t *testing.T, title string, nodes []*lab.Node, groups int) (spread []int) {
 	began, found := time.Now(), make([][]string, len(nodes))
 	if !rig.Poll(5*time.Minute, 3*time.Second, func() bool {
 		each(t, nodes, func(i int, n *lab.Node) {
-			found[i] = strings.Fields(n.Shell("ps -C sleep -o args= | grep -o '7[0-9][0-9][0-9]'").Stdout)
+			found[i] = strings.Fields(n.Shell(listServices).Stdout)
 		})
 		all := slices.Sorted(slices.Values(slices.Concat(found...)))
 		if len(slices.Compact(slices.Clone(all))) < len(all) {

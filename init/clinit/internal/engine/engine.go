@@ -229,10 +229,14 @@ func (e *Engine) Restart(name, back string) {
 // RecentRestarts returns how often a group or one of its lines was recently restarted after a failure, and the last
 // cause.
 func (e *Engine) RecentRestarts(name string, within time.Duration) (times int, why string) {
-	if g := e.group(name); g != nil {
-		return g.Restarted(within, e.Now()), g.Cause
+	g := e.group(name)
+	if g == nil {
+		return 0, ""
 	}
-	return 0, ""
+	if len(g.Restarts) > 0 { // each pass asks for each group, and reading the clock can be a system call
+		times = g.Restarted(within, e.Now())
+	}
+	return times, g.Cause
 }
 
 // SetOrder records which other groups must start or stop before this one.

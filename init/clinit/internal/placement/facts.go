@@ -18,10 +18,10 @@ import (
 // facts collects what Decide has to know about a group.
 func (p *Placement) facts(name string) decide.Facts {
 	g, v, policy := p.view.Groups[name], &p.view, p.table.Policy(name)
-	here := p.local(name)
+	here, at := p.local(name), p.passStart
 	elsewhere := !g.Owned && g.Holder != ""
 	f := decide.Facts{
-		Now:          p.Uptime(),
+		Now:          at.uptime,
 		PollInterval: p.PollInterval,
 		Cooldown:     owner.DefaultPause,
 		Node:         p.Node,
@@ -57,7 +57,7 @@ func (p *Placement) facts(name string) decide.Facts {
 			Joined:       !v.Joined.IsZero(),
 			Lost:         errors.Is(v.JoinErr, owner.ErrLost),
 			Formed:       p.formed == v.Joined,
-			FormDeadline: p.Uptime() + v.Joined.Add(formPolls*p.PollInterval).Sub(p.Now()),
+			FormDeadline: at.uptime + v.Joined.Add(formPolls*p.PollInterval).Sub(at.now),
 			Missing:      v.Missing(),
 			Alone:        len(v.Present) == 1,
 			Drained:      v.Drained,

@@ -74,6 +74,12 @@ type Placement struct {
 	statusPending bool        // a published status will soon change without an event
 	formed        time.Time   // equals view.Joined once this node waits for no other node
 
+	// passStart is when the last pass began. Reading the clocks for each group would be most of its cost.
+	passStart struct {
+		now    time.Time
+		uptime time.Duration
+	}
+
 	presentCount int           // the number of present nodes in the last pass
 	lastArrival  time.Duration // the uptime at which that number last grew
 

@@ -31,6 +31,7 @@ func (p *Placement) reconcileGroups() {
 		p.Changed()
 	}
 	p.assignees = nil
+	p.passStart.now, p.passStart.uptime = p.Now(), p.Uptime()
 	p.formIfReady()
 	p.trackColdStart()
 	p.haltClashes()

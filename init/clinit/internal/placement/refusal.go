@@ -86,7 +86,10 @@ func (p *Placement) refusal(name string) member.Obstacle {
 
 // backoffLeft returns for how long this node would still delay the start of a group that has failed here.
 func (p *Placement) backoffLeft(g *clusterGroup) time.Duration {
-	return max(g.Memory.BackoffEnd(p.PollInterval)-p.Uptime(), 0)
+	if end := g.Memory.BackoffEnd(p.PollInterval); end > 0 {
+		return max(end-p.Uptime(), 0)
+	}
+	return 0
 }
 
 // trackBackoff has the report published again when a backoff begins or ends.

@@ -214,7 +214,7 @@ const failoverPolls = 60
 func (p *Placement) trackFailover(name string) {
 	g, view := p.groups[name], p.view.Groups[name]
 	if !view.Owned {
-		g.failover, g.lastUnowned = member.Failover{}, p.Now()
+		g.failover, g.lastUnowned = member.Failover{}, p.passStart.now
 		if view.Holder != "" {
 			g.lastOwner = view.Holder
 		}
