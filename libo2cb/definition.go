@@ -42,7 +42,7 @@ type ClusterDiffersError struct {
 
 // Error returns one line that includes the fix.
 func (e *ClusterDiffersError) Error() string {
-	return fmt.Sprintf("%s has another cluster %s: look at what would change with --replace --dry-run, then change it with --replace",
+	return fmt.Sprintf("%s already has a different cluster named %s: see what would change with --replace --dry-run, then change it with --replace",
 		e.Config, e.Cluster)
 }
 
@@ -56,7 +56,7 @@ type TimingElsewhereError struct {
 
 // Error returns one line that includes the fix.
 func (e *TimingElsewhereError) Error() string {
-	return fmt.Sprintf("the timing of cluster %s belongs into %s, and nothing was imported: write there first: %s",
+	return fmt.Sprintf("the timing of cluster %s belongs in %s, so nothing was imported; first write these lines there: %s",
 		e.Cluster, e.Path, strings.Join(e.Lines, " "))
 }
 

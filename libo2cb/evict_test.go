@@ -42,5 +42,5 @@ func TestEvictWithObstacles(t *testing.T) {
 	if !errors.As(err, &e) || len(done) != 0 {
 		t.Errorf("Evict() = %v, %v", done, err)
 	}
-	says(t, err, "evict: the cluster is in use in a way that force cannot end: inner is mounted on /bind/sub (umount /bind/sub)")
+	says(t, err, "evict: the cluster is in use in a way that --force cannot stop: inner is mounted on /bind/sub (umount /bind/sub)")
 }

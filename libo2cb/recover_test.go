@@ -77,7 +77,7 @@ func TestFirstRegionIsRolledBack(t *testing.T) {
 	region := regiontest.New(t)
 	m, _, _ := quietGlobal(t)
 	_, err := m.AddRegion(t.Context(), "web", region, func() error { return errors.New("disk full") })
-	says(t, err, "disk full", "could not be set back: stop heartbeat region "+region)
+	says(t, err, "disk full", "could not be restored: stop heartbeat region "+region)
 	if i, err := m.Interrupted(); i == nil || err != nil {
 		t.Errorf("the region runs, and Interrupted() = %v, %v", i, err)
 	}
@@ -92,7 +92,7 @@ func TestForeignEditIsNoCommit(t *testing.T) {
 		}
 		return errors.New("the file changed")
 	})
-	says(t, err, "the file changed", "could not be set back: stop heartbeat region "+region)
+	says(t, err, "the file changed", "could not be restored: stop heartbeat region "+region)
 }
 
 // The way back is not cancelled.

@@ -104,7 +104,7 @@ func (m *Manager) Undo(ctx context.Context) (report Report, err error) {
 			return nil, err
 		}
 		if o.Seen != nil && (o.Seen.PID != back.entry.PID || !o.Seen.Begun.Equal(back.entry.Begun)) {
-			return nil, fmt.Errorf("%s by process %d is not what was shown: %w",
+			return nil, fmt.Errorf("%s by process %d is not the operation that was shown: %w",
 				back.entry.Operation, back.entry.PID, plan.ErrStale)
 		}
 		op.Name = "undo of " + back.entry.Operation

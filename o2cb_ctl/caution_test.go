@@ -68,8 +68,8 @@ func TestTimeout(t *testing.T) {
 		t.Fatal(err)
 	}
 	for timeout, says := range map[string]string{
-		"0.1": "the time is up; --timeout 100ms was over\n",
-		"0":   "o2cb_ctl: --timeout 0s: want a time of more than 0\n",
+		"0.1": "the time is up; --timeout 100ms has expired\n",
+		"0":   "o2cb_ctl: --timeout 0s: the time must be more than 0\n",
 	} {
 		var out, errs bytes.Buffer
 		status := runVerbs(t.Context(), []string{"--root", root, "offline", "--timeout", timeout}, cli.Streams{In: strings.NewReader(""), Out: &out, Err: &errs})

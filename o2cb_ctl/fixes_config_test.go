@@ -55,7 +55,7 @@ func configCheckers() []checker {
 		name: "definition", read: read(kinds[2]), texts: definitionCases(kinds[2].clean),
 		sources:   []string{"libo2cb/definition/*.go", "libo2cb/internal/tree/tree.go"},
 		elsewhere: map[string]string{"import it, and export it again": "o2cb_ctl/fixes_config_test.go TestFixOfDefinitionForms"},
-		untested:  map[string]string{"export again with the program": "there is only one version of the format"},
+		untested:  map[string]string{"export it again with this version": "there is only one version of the format"},
 	}}
 }
 
@@ -91,7 +91,7 @@ func confCases(clean string) []textCase {
 		{with("alpha", "alpha.example.org"), `write "(\w+)", which fits`, "alpha.example.org", "$1"},
 		{with("alpha", "_alpha"), `name the node after its host`, "_alpha", "alpha"},
 		{with("alpha", "1st"), `nothing breaks; a name that starts with a letter`, "1st", "first"},
-		{with("web", "_web"), `before the first volume is made, rename the cluster`, "_web", "web", "_web", "web"},
+		{with("web", "_web"), `rename the cluster before you make the first volume`, "_web", "web", "_web", "web"},
 		{with("= 0", "= 255"), `give the node a number`, "255", "1"},
 		{with("= 0", "= zero"), `write the number in decimal digits`, "zero", "0"},
 		{with("= 0", "= -1"), `correct the number`, "-1", "1"},
@@ -140,7 +140,7 @@ func confCases(clean string) []textCase {
 		{with("number = 0", "number 0"), `write (\w+ =) VALUE;`, "number", "$1"},
 		{with("\tnumber", "\n\tnumber"), `remove the empty line above it`, "\n\tnumber", "\tnumber"},
 		{with("cluster:\n", ""), `put the header (\w+:)`, "# ours\n", "$1\n"},
-		{clean + "\n\tname = db\n", `put a head such as`, "\tname = db", "cluster:\n\tnode_count = 0\n\tname = db"},
+		{clean + "\n\tname = db\n", `put a header such as`, "\tname = db", "cluster:\n\tnode_count = 0\n\tname = db"},
 		{with("node:", "host:"), `write (\w+)$`, "host", "$1"},
 		{with("node:", "host:"), `first correct the header`, "host", "node"},
 		{with("node:", "node:\nnode:"), `remove this line`, "node:\n", ""},

@@ -14,7 +14,7 @@ func TestForceFlags(t *testing.T) {
 	for _, verb := range []string{"offline", "unload"} {
 		for args, says := range map[string]string{
 			"--grace 5s":          "o2cb_ctl: --grace is for --force\n",
-			"--force --grace -1s": "o2cb_ctl: --grace -1s: want a time of 0s or more\n",
+			"--force --grace -1s": "o2cb_ctl: --grace -1s: the time must be 0s or more\n",
 			"--force --grace 5":   `o2cb_ctl: invalid argument "5" for "--grace" flag`,
 		} {
 			var out, err bytes.Buffer

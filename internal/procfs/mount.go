@@ -224,7 +224,7 @@ func (f FS) eachMount(pid int, do func(id int, line []byte) error) error {
 	err := Lines(path, func(line []byte) bool {
 		id, ok := number(line)
 		if !ok {
-			bad = fmt.Errorf("%.100q is no mount", line)
+			bad = fmt.Errorf("%.100q is not a valid mount entry", line)
 		} else {
 			bad = do(id, line)
 		}
@@ -290,7 +290,7 @@ func parseMount(line []byte) (Mount, error) {
 	place, rest, ok := strings.Cut(string(line), string(separator))
 	fields, kind := strings.Split(place, " "), strings.SplitN(rest, " ", 3)
 	if !ok || len(fields) < 6 || len(kind) < 3 {
-		return Mount{}, fmt.Errorf("%.100q is no mount", line)
+		return Mount{}, fmt.Errorf("%.100q is not a valid mount entry", line)
 	}
 	m := Mount{Device: fields[2], Root: Unescape(fields[3]), Target: Unescape(fields[4]),
 		Type: kind[0], Source: Unescape(kind[1]), Options: strings.Split(kind[2], ","), ReadOnly: strings.HasPrefix(fields[5], "ro")}

@@ -259,9 +259,9 @@ func reason(call string, errno unix.Errno) string {
 	case errno == unix.EACCES, errno == unix.EPERM:
 		return "the semaphores are root's: run the command as root"
 	case errno == unix.ERANGE:
-		return "the semaphore counts as far as it can, to 32767 users: stop some of them"
+		return "the semaphore has reached its limit of 32767 users: stop some of them"
 	case errno == unix.ENOSYS:
-		return "this processor's kernel has the call since Linux 5.1: update the kernel"
+		return "on this processor, the system call needs Linux 5.1 or later: update the kernel"
 	case errno == unix.EIDRM:
 		return "another process has just removed the semaphores: run the command again"
 	}
@@ -271,7 +271,7 @@ func reason(call string, errno unix.Errno) string {
 // noSets says that the system has as many semaphores as it may. now are the limits: of
 // one set, of all sets together, of one call, and the number of sets.
 func noSets(now []string) string {
-	const text = "the system may have no more sets of semaphores"
+	const text = "the system has reached its limit of semaphore sets"
 	const all, sets = "1024000000", "32000" // what Linux itself starts with
 	if len(now) != 4 {
 		return text + ": raise kernel.sem, or remove unused ones (ipcs -s, ipcrm -s ID)"

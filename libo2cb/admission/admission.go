@@ -39,7 +39,7 @@ func Look(p *volume.Place, c *cluster.Cluster) error {
 	}
 	if p.ReadOnly != "" {
 		return &Refusal{Err: ErrReadOnly,
-			Found: fmt.Sprintf("%s accepts no writes, and a heartbeat must write", p.ReadOnly),
+			Found: fmt.Sprintf("%s is read-only, so no heartbeat can be written to it", p.ReadOnly),
 			Fix:   "blockdev --setrw /dev/" + p.ReadOnly + " if the disk itself takes writes"}
 	}
 	if p.Cached != "" && len(c.Nodes) > 1 {
@@ -119,7 +119,7 @@ func refuse(found []beat.Intruder, own cluster.Node, v *volume.Volume, clusterNa
 			return &Refusal{Err: ErrOtherSectors,
 				Found: fmt.Sprintf("node %d writes blocks of %d bytes to volume %s, and %s has sectors of %d",
 					i.Number, i.BlockBytes, v.UUID, v.Device, v.Area.BlockBytes),
-				Fix: "use a device with the same sectors on all nodes"}
+				Fix: "use a device with the same sector size on all nodes"}
 		}
 		if i.Number == own.Number {
 			return &Refusal{Err: ErrNumberTaken,

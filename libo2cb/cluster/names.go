@@ -27,7 +27,7 @@ func CheckClusterName(name string) []Violation {
 		broken = append(broken, tooLong("cluster name", name, MaxClusterName, len(name) <= maxDirectoryName))
 	}
 	broken = append(broken, checkCharacters("cluster name", name)...)
-	const fix = "before the first volume is made, rename the cluster; later each volume carries its name"
+	const fix = "rename the cluster before you make the first volume, because each volume stores the cluster's name"
 	return append(broken, checkStart("cluster name", name, fix, fix)...)
 }
 
@@ -49,7 +49,7 @@ func CheckNodeName(name string) []Violation {
 			Code: CodeNameCharacters, Severity: SeverityWarning,
 			Found:    fmt.Sprintf("node name %q has a '.'", shorten(name)),
 			Expected: "the host name up to its first dot",
-			Mend: fmt.Sprintf("write %q, which fits the host with and without its domain; %q fits only a host that is called so in full",
+			Mend: fmt.Sprintf("write %q, which fits the host with and without its domain; %q fits only a host with exactly that name",
 				shorten(host), shorten(name)),
 		})
 	} else {
@@ -124,7 +124,7 @@ func checkDirectoryName(what, name string) []Violation {
 		return []Violation{{
 			Code: CodeNameUnsafe, Severity: SeverityError,
 			Found:    fmt.Sprintf("%s %q has %s", what, shorten(name), why),
-			Expected: "a name that can be a directory's, of [-a-zA-Z0-9_]",
+			Expected: "a valid directory name, made of [-a-zA-Z0-9_]",
 			Mend:     "take it out",
 		}}
 	}

@@ -243,7 +243,7 @@ func (c *Cluster) checkRegions() []Violation {
 		found = append(found, Violation{
 			Subject: Subject{KindHeartbeat, MaxRegions, AttributeRegion},
 			Code:    CodeTooManyRegions, Severity: SeverityError,
-			Found:    fmt.Sprintf("%d regions: this one is the first too many", len(c.Regions)),
+			Found:    fmt.Sprintf("%d regions: this is the first one over the limit", len(c.Regions)),
 			Expected: fmt.Sprintf("at most %d", MaxRegions), Mend: "remove regions",
 		})
 	}
@@ -285,7 +285,7 @@ func (c *Cluster) checkDuplicateNodes() []Violation {
 	if len(c.Nodes) > MaxNodes {
 		found = append(found, Violation{
 			Subject: Subject{KindNode, MaxNodes, AttributeName}, Code: CodeTooManyNodes, Severity: SeverityError,
-			Found:    fmt.Sprintf("%d nodes: this one is the first too many", len(c.Nodes)),
+			Found:    fmt.Sprintf("%d nodes: this is the first one over the limit", len(c.Nodes)),
 			Expected: fmt.Sprintf("at most %d", MaxNodes),
 			Mend:     "remove nodes, and lower the node_count of cluster.conf",
 		})

@@ -71,7 +71,7 @@ func whyNotPublished(err error) error {
 	case errors.Is(err, unix.EINVAL):
 		return fmt.Errorf("the kernel refused to let this node join: it has no heartbeat, or the other nodes have a different configuration: %w", err)
 	case errors.Is(err, peers.ErrNoAnswer):
-		return fmt.Errorf("%w: a node has died, perhaps, and is not yet declared dead", err)
+		return fmt.Errorf("%w: a node may have died, and is not yet declared dead", err)
 	case errors.Is(err, unix.ENOTCONN):
 		return fmt.Errorf("a node that is alive cannot be reached over the cluster's network: %w", err)
 	}
@@ -120,7 +120,7 @@ func (q *Inquiry) compareDeadThreshold(p *Peer, s volume.Slot) {
 		return
 	}
 	if p.State == Unknown {
-		p.State, p.Reason = Differs, "its heartbeat says so"
+		p.State, p.Reason = Differs, "its heartbeat shows a different dead time"
 	}
 	p.Differences = append(p.Differences,
 		peers.Difference{Setting: string(cluster.DeadThreshold), Own: own, Theirs: theirs})

@@ -292,7 +292,7 @@ func needsRoot(err error) error {
 // Reasons not to join the peers' lock domain.
 var (
 	errNotOnline   = errors.New("no cluster is online")
-	errNoLocalNode = errors.New("this host is no registered node of the cluster")
+	errNoLocalNode = errors.New("this host is not a registered node of the cluster")
 	errNoHeartbeat = errors.New("no heartbeat runs on this node")
 	errStarting    = errors.New("the heartbeat of this node is still starting")
 	errNotJoined   = errors.New("not compared yet; to compare, type: o2cb_ctl status")

@@ -96,7 +96,7 @@ func TestUnsafeToJoin(t *testing.T) {
 		"unknown device":       {map[string]string{"sys/class/block/sda1/dev": ""}, nil, "heartbeat start DEVICE"},
 		"no heartbeat":         {nil, func(c *cluster.Cluster) { c.Regions = nil }, "no heartbeat runs"},
 		"half started":         {nil, func(c *cluster.Cluster) { c.Regions[0].Device = "" }, "no heartbeat runs"},
-		"no local node":        {nil, func(c *cluster.Cluster) { c.Nodes[0].Local = false }, "no registered node"},
+		"no local node":        {nil, func(c *cluster.Cluster) { c.Nodes[0].Local = false }, "not a registered node"},
 		"global, the C program": {map[string]string{"proc/sys/fs/ocfs2/nm/hb_ctl_path": "/nowhere\n"},
 			func(c *cluster.Cluster) { c.HeartbeatMode = cluster.GlobalHeartbeat }, ""},
 	} {

@@ -39,7 +39,7 @@ func followFix(lines []string, f conf.Finding, original string) []string {
 		return words != nil
 	}
 	switch {
-	case says(`put (?:the header|a head such as) (\w+:)`):
+	case says(`put (?:the header|a header such as) (\w+:)`):
 		return slices.Insert(lines, at, words[1])
 	case says(`add \w+ = VALUE`):
 		return slices.Insert(lines, at+1, original)

@@ -142,11 +142,11 @@ const (
 	formComment         = "an indented comment"
 	formHead            = "a stanza header that is not written as node:"
 	formName            = "an attribute that is not written as an indented name = VALUE"
-	formTrailingComment = "a comment after a value or a head"
+	formTrailingComment = "a comment after a value or a stanza header"
 	formQuotes          = "a value in quotes"
-	formNetwork         = "an address with the length of its network"
+	formNetwork         = "an address with a prefix length"
 	formPort            = "an address with its port"
-	formRegion          = "a region in small letters or with hyphens"
+	formRegion          = "a region in lower case or with hyphens"
 )
 
 // head converts line i if it is clearly a stanza header, and returns the kind of the stanza. It

@@ -108,7 +108,7 @@ func (f *FS) CreateCluster(name string) error {
 	}
 	err = root.mkdir(name)
 	err = because(err, unix.EEXIST, "the cluster exists", "")
-	return because(err, unix.ENOSPC, "the kernel carries one cluster, and another one exists", "o2cb_ctl offline")
+	return because(err, unix.ENOSPC, "the kernel supports only one cluster, and another one exists", "o2cb_ctl offline")
 }
 
 // RemoveCluster removes a cluster that has neither nodes nor regions.

@@ -85,10 +85,10 @@ func explain(op, base, value string, err error) (reason, fix string) {
 	case errors.Is(err, unix.ENOMEM):
 		return "the kernel has no memory left for it", "free some, or raise MemoryMax= of the unit that runs this"
 	case errors.Is(err, unix.EMFILE):
-		return "this process has as many files open as it may",
+		return "this process has reached its limit of open files",
 			"raise the limit: ulimit -n, or LimitNOFILE= of its unit"
 	case errors.Is(err, unix.ENFILE):
-		return "this machine has as many files open as it may", "raise the limit: sysctl fs.file-max"
+		return "this machine has reached its limit of open files", "raise the limit: sysctl fs.file-max"
 	}
 	if op != "write" {
 		return "", ""
@@ -125,7 +125,7 @@ func explainValue(attribute, value string, err error) (reason, fix string) {
 	case is("ipv4_port", unix.EBUSY):
 		return "the port of a node can be set once only", addAgain
 	case is("ipv4_port", unix.EINVAL, unix.ERANGE):
-		return value + " is not a port from 1 to 65534", "choose one; 7777 is the custom"
+		return value + " is not a port from 1 to 65534", "choose one; 7777 is the usual port"
 
 	// The value of local is always 1, so explainListen explains the errors that concern the address.
 	case is("local", unix.EBUSY):
@@ -134,14 +134,14 @@ func explainValue(attribute, value string, err error) (reason, fix string) {
 		return "a node can be local only with port, address and number", ""
 
 	case is("idle_timeout_ms", unix.EINVAL), is("keepalive_delay_ms", unix.EINVAL):
-		return "the kernel wants idle_timeout_ms above keepalive_delay_ms, both above 0, and no change while a peer is connected",
+		return "idle_timeout_ms must be above keepalive_delay_ms, and both above 0; neither can change while a peer is connected",
 			"take the cluster offline, or raise the idle timeout first and lower the keepalive delay first"
 	case is("reconnect_delay_ms", unix.EINVAL):
 		return "the delay must be a number above 0", ""
 	case is("fence_method", unix.EINVAL):
-		return "the kernel knows the methods reset and panic", ""
+		return "the valid methods are reset and panic", ""
 	case is("mode", unix.EINVAL):
-		return "the kernel knows the modes local and global", ""
+		return "the valid modes are local and global", ""
 
 	case is("dev", unix.EINVAL):
 		return "the kernel refused the region: it needs a registered local node, block_bytes equal to the device's logical sector size, " +

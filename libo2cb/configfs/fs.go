@@ -112,7 +112,7 @@ func checkName(op, parent, name string, limit int) error {
 		e.Reason = fmt.Sprintf("the name %q is not one path component", name)
 	case len(name) > limit:
 		e.Err = unix.ENAMETOOLONG
-		e.Reason = fmt.Sprintf("the name %q has %d bytes and may have %d", name, len(name), limit)
+		e.Reason = fmt.Sprintf("the name %q has %d bytes, and the limit is %d", name, len(name), limit)
 	default:
 		return nil
 	}

@@ -173,7 +173,7 @@ func TestErrorIsOneLineWithEverything(t *testing.T) {
 		{newError("write", "/c/web/node/b/num", "300", unix.ERANGE),
 			`write "300" to /c/web/node/b/num: a node number is 0 to 254 (numerical result out of range); choose a free number in that range`},
 		{newError("write", "/c/web/node/b/ipv4_port", "0", unix.EINVAL),
-			`write "0" to /c/web/node/b/ipv4_port: 0 is not a port from 1 to 65534 (invalid argument); choose one; 7777 is the custom`},
+			`write "0" to /c/web/node/b/ipv4_port: 0 is not a port from 1 to 65534 (invalid argument); choose one; 7777 is the usual port`},
 		{newError("write", "/c/web/heartbeat/R/blocks", "256", unix.EINVAL),
 			`write "256" to /c/web/heartbeat/R/blocks: 256 is not possible for blocks (invalid argument)`},
 		{newError("mkdir", "/c/web", "", unix.EPERM),

@@ -218,7 +218,7 @@ func (a *Nodes) Add(n cluster.Node) error {
 		return err
 	}
 	if err := a.group.mkdir(n.Name); err != nil {
-		return because(err, unix.EEXIST, "the cluster has a node of this name", "")
+		return because(err, unix.EEXIST, "the cluster already has a node of this name", "")
 	}
 	for _, attribute := range nodeAttributes(n) {
 		if err := a.setAttribute(n.Name, attribute); err != nil {

@@ -64,7 +64,7 @@ func makeRegion(group *dir, name string) error {
 		err = group.mkdir(name)
 	}
 	return because(err, unix.EEXIST,
-		"the kernel takes it for another region that runs: the CRC of their names is the same",
+		"the kernel confuses this region with a running one, because the CRC of their names is the same",
 		"give one of the two volumes another UUID: tunefs.ocfs2 -U DEVICE")
 }
 

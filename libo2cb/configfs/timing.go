@@ -118,7 +118,7 @@ func (c timingChange) apply(d *dir) error {
 	e := newError("write", d.path+"/"+c.name, c.to, ErrIgnored)
 	e.Reason = "the value stays " + is
 	if c.name == "heartbeat/dead_threshold" || c.name == "heartbeat/threshold" {
-		e.Reason += ": the kernel takes none below 3, and none while a heartbeat runs"
+		e.Reason += ": the kernel accepts no value below 3, and no change while a heartbeat runs"
 		e.Mend = "take the cluster offline to change it"
 	}
 	return e

@@ -79,7 +79,7 @@ func (b *binder) definition(root *tree.Node) *Definition {
 	root = b.Table("the definition", root, []string{keyVersion, keyClusters}, []string{keyClusters})
 	if v := valueOr(b.Number(root, keyVersion), Version); v != Version {
 		b.Add(root.Table[keyVersion], tree.Fault(CodeVersion, fmt.Sprintf("version %d", v), fmt.Sprint(Version),
-			"export again with the program that is to import, or import with a newer one"))
+			"export it again with this version of o2cb_ctl, or import it with a newer version"))
 	}
 	seen := map[string]bool{}
 	clusters := b.List(root, keyClusters)
@@ -159,7 +159,7 @@ func (b *binder) node(n *tree.Node) cluster.Node {
 	text := b.text(n, keyAddress)
 	address, err := netip.ParseAddr(text)
 	if network, prefixErr := netip.ParsePrefix(text); prefixErr == nil {
-		b.Note(n.Table[keyAddress], "an address with the length of its network")
+		b.Note(n.Table[keyAddress], "an address with a prefix length")
 		address, err = network.Addr(), nil
 	}
 	fix := "write the address itself: host names are not looked up"

@@ -195,7 +195,7 @@ func (e *examination) running(context.Context) []Result {
 			fmt.Sprintf("%s was set to %s by hand, and is %s after the next start", u.Setting, u.Value, u.Next),
 			"write " + u.Variable + "=" + u.Value + " into the settings file of every node"})
 	}
-	return orOK(results, check, c.Name+" is online, as the files say")
+	return orOK(results, check, c.Name+" is online, and matches the configuration files")
 }
 
 // heartbeat checks the running heartbeat regions.

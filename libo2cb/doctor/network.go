@@ -57,7 +57,7 @@ func probeNode(ctx context.Context, check string, from netip.Addr, n cluster.Nod
 		_ = c.Close()
 		return passed(check, fmt.Sprintf("%s answers on %s", n.Name, to))
 	case errors.Is(err, unix.ECONNREFUSED):
-		return passed(check, fmt.Sprintf("%s is there; no cluster is online on it, or its firewall refuses TCP port %d",
+		return passed(check, fmt.Sprintf("%s is reachable, but no cluster is online on it, or its firewall refuses TCP port %d",
 			n.Name, n.Port))
 	}
 	return Result{check, Error, problemcode.NodeUnreachable, n.Name,

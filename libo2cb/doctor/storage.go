@@ -32,7 +32,7 @@ func (e *examination) storage(context.Context) []Result {
 				fmt.Sprintf("%s; or set O2CB_HEARTBEAT_THRESHOLD=%d and restart the cluster, on all nodes together", l.fix, minDeadThreshold(l.seconds))})
 		}
 	}
-	return orOK(results, check, fmt.Sprintf("a disk may be silent for %d s", c.Timing.DeadTimeS))
+	return orOK(results, check, fmt.Sprintf("the cluster tolerates a disk outage of %d s", c.Timing.DeadTimeS))
 }
 
 // minDeadThreshold returns the smallest dead_threshold with which a node survives a disk stall of the given

@@ -280,7 +280,7 @@ func (e *examination) mountTimeouts(context.Context) (results []Result) {
 	for _, u := range mountunit.Find(e.root, fstab.Parse(text)) {
 		if timeout, ok := unitfile.ParseTimeout(u.Timeout.Value); ok && timeout < needed {
 			results = append(results, Result{"volumes", Warning, "mount-timeout-short", u.Target,
-				fmt.Sprintf("systemd ends the mount of %s after %.0f s, but after a crash it can take %.0f s", u.Target, timeout.Seconds(), needed.Seconds()),
+				fmt.Sprintf("systemd cancels the mount of %s after %.0f s, but after a crash the mount can take %.0f s", u.Target, timeout.Seconds(), needed.Seconds()),
 				fmt.Sprintf("in %s, write %s=%.0f, and type: systemctl daemon-reload", u.Timeout.File, u.Key, mountunit.Timeout(deadTime).Seconds())})
 		}
 	}

@@ -14,7 +14,7 @@ type ObstacleError struct{ Obstacles []usage.Obstacle }
 
 // Error returns one line with all obstacles, each with its fix.
 func (e *ObstacleError) Error() string {
-	return "the cluster is in use in a way that force cannot end: " + usage.List(e.Obstacles)
+	return "the cluster is in use in a way that --force cannot stop: " + usage.List(e.Obstacles)
 }
 
 // StuckError lists processes that do not end, not even by SIGKILL. Volumes, lock domains and
@@ -30,7 +30,7 @@ func (e *StuckError) Error() string {
 		if p.Thread != 0 {
 			why = append(why, fmt.Sprintf("%s waits in the kernel for a lock that another node holds, where no signal reaches it (release the lock there)", p))
 		} else {
-			why = append(why, fmt.Sprintf("%s was killed and is still there: it ends when the kernel has done what it asked for, often a read or write of a disk", p))
+			why = append(why, fmt.Sprintf("%s was killed but has not exited: it waits for a system call to finish, often a read or write of a disk", p))
 		}
 	}
 	return strings.Join(why, "; ")

@@ -48,7 +48,7 @@ func refuseUntouchable(found []user, untouchable map[int]string, others []usage.
 		if why, ok := untouchable[s.pid]; ok {
 			obstacles = append(obstacles, usage.Obstacle{
 				What: fmt.Sprintf("process %d (%s), %s, has %s", s.pid, s.command, why, strings.Join(s.uses, ", ")),
-				Mend: "let it leave by itself, or run this command from elsewhere"})
+				Mend: "make that process stop using it, or run this command from another session"})
 		}
 	}
 	if obstacles = append(obstacles, others...); len(obstacles) > 0 {

@@ -78,7 +78,7 @@ func (e *evictor) unmount(ctx context.Context, m procfs.Mount) error {
 			if restarted, _ := e.find(ctx); len(restarted) > 0 {
 				return fmt.Errorf("%w; new processes have started: %s", err, describeRestarts(restarted))
 			}
-			return fmt.Errorf("%w; no user of it is visible: an overlay or bind mount, or a process that came just now",
+			return fmt.Errorf("%w; no user of it is visible: an overlay or bind mount, or a process that has just started, may be using it",
 				err)
 		}
 		if err := patience.Sleep(ctx, pollInterval); err != nil {

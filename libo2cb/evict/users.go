@@ -107,7 +107,7 @@ func (c *users) evictAll(ctx context.Context) error {
 	if err != nil || len(left) == 0 {
 		return err
 	}
-	return fmt.Errorf("new processes start as fast as they are ended: %s", describeRestarts(left))
+	return fmt.Errorf("new processes start as fast as they are stopped: %s", describeRestarts(left))
 }
 
 // ask asks processes for their locks. It also checks that requests that wait in the kernel make

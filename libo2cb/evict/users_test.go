@@ -130,9 +130,9 @@ func TestLadder(t *testing.T) {
 		"who is asked is not a file": {actors: []*actor{lockHolder(7, true, immortal), person(8, "file", polite)}, acts: []string{"ask 7", "terminate 8"}, took: 3 * time.Second},
 		"an heir gets SIGTERM first": {actors: []*actor{reborn(7, 1)}, acts: []string{"terminate 7", "terminate 8"}, took: 6 * time.Second},
 		"heirs without end": {actors: []*actor{reborn(7, 9)}, acts: []string{"terminate 7", "terminate 8", "terminate 9"}, took: 9 * time.Second,
-			says: "new processes start as fast as they are ended"},
+			says: "new processes start as fast as they are stopped"},
 		"who cannot be killed": {actors: []*actor{person(7, "file", immortal)}, acts: []string{"terminate 7", "kill 7"}, took: 15 * time.Second,
-			says: "process 7 (prog) was killed and is still there"},
+			says: "process 7 (prog) was killed but has not exited"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -140,7 +140,7 @@ func explainPinned(err error, running int) error {
 		return err
 	}
 	explained := *e
-	explained.Found = fmt.Sprintf("%d regions run, and while %d or fewer do the kernel holds them all for the users of the cluster", running, pinCutOff)
+	explained.Found = fmt.Sprintf("%d regions run, and with %d or fewer the kernel lets none of them stop while the cluster is in use", running, pinCutOff)
 	return &explained
 }
 
@@ -199,7 +199,7 @@ func (k *Keeper) globalCluster(op, clusterName string) (*cluster.Cluster, error)
 	}
 	if c.Mode() != cluster.GlobalHeartbeat {
 		return nil, &Error{Op: op, Cluster: clusterName, Err: ErrLocal,
-			Mend: fmt.Sprintf("o2cb heartbeat-mode %s global, then offline and online, makes it global", clusterName)}
+			Mend: fmt.Sprintf("to make it global, type o2cb heartbeat-mode %s global, then take the cluster offline and online again", clusterName)}
 	}
 	return c, nil
 }

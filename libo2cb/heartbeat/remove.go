@@ -197,7 +197,7 @@ func (r *removal) decide(ctx context.Context) (d decision, err error) {
 		case isLast:
 			return d, err
 		default:
-			return d, fmt.Errorf("no other heartbeat is sure to stay shared with %s: %w; see HEARTBEAT in o2cb(7)",
+			return d, fmt.Errorf("this may be the last heartbeat shared with %s: %w; see HEARTBEAT in o2cb(7)",
 				strings.Join(dependents, ", "), err)
 		}
 	}

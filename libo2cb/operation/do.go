@@ -99,7 +99,7 @@ func (r *Runner) keepLastWords(online bool) {
 		change = lastwords.Keep
 	}
 	if err := change(r.Root); err != nil {
-		r.Log.WithError(err).Debug("whether the kernel keeps its last messages stays as it is")
+		r.Log.WithError(err).Debug("cannot change whether the kernel saves its last messages")
 	}
 }
 
@@ -139,7 +139,7 @@ func (r *Runner) dropRecord() {
 		err = journal.Forget()
 	}
 	if err != nil {
-		r.Log.WithError(err).Debug("the note of what was done stays")
+		r.Log.WithError(err).Debug("cannot remove the record of the last operation")
 	}
 }
 
@@ -188,7 +188,7 @@ func (e *NeedsOfflineError) Error() string {
 	case len(needs) == 1 && needs[plan.PeerDown]:
 		why, fix = "that node is connected", "take the node offline there first"
 	case len(needs) == 1 && needs[plan.Unmount]:
-		why, fix = "it is in use", "unmount its volumes and end the programs with locks first"
+		why, fix = "it is in use", "first unmount its volumes, and stop the programs that hold locks"
 	}
 	return fmt.Sprintf("cluster %s cannot be changed now, because %s: %s; %s",
 		e.Cluster, why, strings.Join(steps, "; "), fix)

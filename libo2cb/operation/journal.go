@@ -75,7 +75,7 @@ func (r *Runner) run(ctx context.Context, kernel *configfs.FS, o *Operation, p *
 	}
 	err = r.takeSteps(ctx, journal, kernel, p)
 	if lost := journal.Lost(); lost != nil {
-		r.Log.WithError(lost).Warnf("undo will not take back this %s", o.Name)
+		r.Log.WithError(lost).Warnf("cannot record this %s, so o2cb_ctl undo cannot revert it", o.Name)
 	}
 	if err == nil {
 		// A commit can fail after the file has its new content. The kernel then keeps the change
@@ -125,7 +125,7 @@ func (r *Runner) rollBack(ctx context.Context, kernel *configfs.FS, p *plan.Plan
 	if _, err := plan.Revert(ctx, k, p.Steps); err != nil {
 		return &plan.ApplyError{
 			Err:     why,
-			UndoErr: fmt.Errorf("the kernel's cluster could not be set back: %w", err),
+			UndoErr: fmt.Errorf("the running cluster could not be restored: %w", err),
 			Left:    p.Steps,
 		}
 	}
@@ -155,7 +155,7 @@ func (r *Runner) end(journal *plan.Journal, o *Operation, err error) error {
 		err = errors.Join(journal.ClearFailure(), journal.Forget(), journal.NoteFiled(done), journal.End())
 	}
 	if err != nil {
-		r.Log.WithError(err).Debug("the note of what was done stays")
+		r.Log.WithError(err).Debug("cannot update the record of the last operation")
 	}
 	return nil
 }
@@ -172,7 +172,7 @@ func (r *Runner) Failed(operation string, err error) error {
 		journalErr = journal.Fail(plan.Failure{Operation: operation, PID: os.Getpid(), Time: time.Now()})
 	}
 	if journalErr != nil {
-		r.Log.WithError(journalErr).Debug("the failure is not noted")
+		r.Log.WithError(journalErr).Debug("cannot record the failure")
 	}
 	return fmt.Errorf("%s: %w", operation, err)
 }
@@ -186,7 +186,7 @@ func (r *Runner) Interrupted() (*plan.Interrupted, error) {
 	}
 	i, err := journal.Read()
 	if errors.Is(err, plan.ErrUnreadable) {
-		return plan.Unknown(fmt.Errorf("%w; the next change puts it aside", err)), nil
+		return plan.Unknown(fmt.Errorf("%w; the next change to the cluster ignores it", err)), nil
 	}
 	if i == nil || err != nil {
 		return nil, err
@@ -219,7 +219,7 @@ func (r *Runner) recover(ctx context.Context, kernel *configfs.FS) (*plan.Interr
 	switch {
 	case errors.Is(err, plan.ErrUnreadable):
 		// The journal is only a hint. The kernel shows what is there.
-		r.Log.WithError(err).Warn("it is put aside")
+		r.Log.WithError(err).Warn("ignoring the unreadable record of an earlier operation")
 		return nil, journal.PutAside()
 	case i == nil || err != nil:
 		return nil, err
@@ -230,7 +230,7 @@ func (r *Runner) recover(ctx context.Context, kernel *configfs.FS) (*plan.Interr
 	case Committed(i.Entry):
 		return nil, journal.End()
 	}
-	r.Log.WithField("operation", i.Operation).Debug("undo what was cut short")
+	r.Log.WithField("operation", i.Operation).Debug("undoing an interrupted operation")
 	k := &kernelWithRegions{FS: kernel, runner: r}
 	defer k.Close()
 	_, err = plan.Revert(ctx, k, i.Taken())
@@ -238,7 +238,7 @@ func (r *Runner) recover(ctx context.Context, kernel *configfs.FS) (*plan.Interr
 		err = end
 	}
 	if err != nil {
-		return i, fmt.Errorf("%s, and cannot be undone; it stays as it is: %w", i, err)
+		return i, fmt.Errorf("%s, and cannot be undone, so the cluster stays partly changed: %w", i, err)
 	}
 	return i, nil
 }

@@ -192,9 +192,9 @@ func withAccessFix(err error) error {
 	case errors.Is(err, unix.EACCES), errors.Is(err, unix.EPERM):
 		return fmt.Errorf("only root may change the cluster: %w; run the command as root", err)
 	case errors.Is(err, unix.EROFS):
-		return fmt.Errorf("a change keeps its lock and its journal below /run: %w; make that writable (mount -o remount,rw /run)", err)
+		return fmt.Errorf("cannot write the lock and the journal of this change below /run: %w; make that writable (mount -o remount,rw /run)", err)
 	case errors.Is(err, unix.ENOSPC):
-		return fmt.Errorf("a change keeps its lock and its journal below /run: %w; make room there (df /run, df -i /run)", err)
+		return fmt.Errorf("cannot write the lock and the journal of this change below /run: %w; make room there (df /run, df -i /run)", err)
 	}
 	return err
 }

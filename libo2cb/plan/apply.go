@@ -67,7 +67,7 @@ var ErrNeedsOffline = errors.New("it needs the cluster offline")
 var ErrRival = errors.New("another program is changing this cluster")
 
 // ErrNotReached means that every step succeeded, but the kernel's cluster still differs from the desired one.
-var ErrNotReached = errors.New("the kernel's cluster is not what the steps lead to")
+var ErrNotReached = errors.New("after the steps, the running cluster differs from the plan")
 
 // ApplyError reports why a plan failed. If UndoErr is nil, the kernel is back in its previous
 // state, except after [ErrRival].
@@ -92,7 +92,7 @@ func (e *ApplyError) Error() string {
 		for i, s := range e.Left {
 			left[i] = s.String()
 		}
-		fmt.Fprintf(&b, "; undoing failed (%v), and these steps stay: %s", e.UndoErr, strings.Join(left, "; "))
+		fmt.Fprintf(&b, "; undoing failed (%v), and these steps remain in effect: %s", e.UndoErr, strings.Join(left, "; "))
 	case len(e.Undone) == 1:
 		b.WriteString("; the step before was undone")
 	case len(e.Undone) > 1:

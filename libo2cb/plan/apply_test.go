@@ -146,7 +146,7 @@ func TestApplyReportsWhatIsLeft(t *testing.T) {
 	if !errors.As(err, &e) || !errors.Is(err, unix.EIO) || !errors.Is(err, unix.EBUSY) || len(e.Left) != 3 || len(e.Undone) != 0 {
 		t.Fatalf("Apply() = %#v", err)
 	}
-	if !strings.HasSuffix(err.Error(), "and these steps stay: create cluster web; set the heartbeat mode of cluster web to local; add node b, number 1, 10.0.0.2 port 7777") {
+	if !strings.HasSuffix(err.Error(), "and these steps remain in effect: create cluster web; set the heartbeat mode of cluster web to local; add node b, number 1, 10.0.0.2 port 7777") {
 		t.Errorf("the message does not end with what is left: %s", err)
 	}
 	if last := s.calls[len(s.calls)-1]; last != "drop b" {

@@ -41,7 +41,7 @@ func NewJournal(path, boot string) *Journal { return &Journal{path: path, boot: 
 // ErrUnreadable means that this version cannot read the journal: it is incomplete, was written by
 // another version, or is not a journal. Only the history is lost. The kernel still has the current
 // state.
-var ErrUnreadable = errors.New("the note of an operation cannot be read")
+var ErrUnreadable = errors.New("the record of an operation cannot be read")
 
 // journalVersion is the version of new entries. The first release wrote none.
 const journalVersion = 1
@@ -121,14 +121,14 @@ func (j *Journal) begin(e Entry) error {
 	e.Version, e.Boot, j.last = journalVersion, j.boot, len(e.Plan.Steps)-1
 	line, err := json.Marshal(e)
 	if err != nil {
-		return fmt.Errorf("note the plan: %w", err)
+		return fmt.Errorf("cannot record the plan: %w", err)
 	}
 	if err := smallfile.MakeDirectories(filepath.Dir(j.path)); err != nil {
-		return fmt.Errorf("note the plan: %w", err)
+		return fmt.Errorf("cannot record the plan: %w", err)
 	}
 	temp := j.path + ".new"
 	if j.file, err = os.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o644); err != nil {
-		return fmt.Errorf("note the plan: %w", err)
+		return fmt.Errorf("cannot record the plan: %w", err)
 	}
 	err = j.file.Chmod(0o644) // whatever the umask: status needs no privilege
 	if err == nil {
@@ -138,7 +138,7 @@ func (j *Journal) begin(e Entry) error {
 		err = os.Rename(temp, j.path)
 	}
 	if err != nil {
-		return fmt.Errorf("note the plan: %w", errors.Join(err, j.close()))
+		return fmt.Errorf("cannot record the plan: %w", errors.Join(err, j.close()))
 	}
 	return nil
 }
@@ -176,10 +176,10 @@ func (j *Journal) close() error {
 // End removes the journal, because the operation has finished or changed nothing.
 func (j *Journal) End() error {
 	if err := j.close(); err != nil {
-		return fmt.Errorf("end the note of the plan: %w", err)
+		return fmt.Errorf("cannot close the record of the plan: %w", err)
 	}
 	if err := os.Remove(j.path); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("end the note of the plan: %w", err)
+		return fmt.Errorf("cannot close the record of the plan: %w", err)
 	}
 	return nil
 }
@@ -190,10 +190,10 @@ func (j *Journal) Keep() error {
 		return nil
 	}
 	if err := j.close(); err != nil {
-		return fmt.Errorf("keep the plan: %w", err)
+		return fmt.Errorf("cannot save the plan for undo: %w", err)
 	}
 	if err := os.Rename(j.path, j.lastPath()); err != nil {
-		return fmt.Errorf("keep the plan: %w", err)
+		return fmt.Errorf("cannot save the plan for undo: %w", err)
 	}
 	return nil
 }
@@ -203,10 +203,10 @@ func (j *Journal) Keep() error {
 func (j *Journal) PutAside() error {
 	aside := j.path + ".bad"
 	if err := os.RemoveAll(aside); err != nil {
-		return fmt.Errorf("put the note of an operation aside: %w", err)
+		return fmt.Errorf("cannot move the record of an operation aside: %w", err)
 	}
 	if err := os.Rename(j.path, aside); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("put the note of an operation aside: %w", err)
+		return fmt.Errorf("cannot move the record of an operation aside: %w", err)
 	}
 	return nil
 }
@@ -255,7 +255,7 @@ func parseJournal(data []byte) (*Interrupted, error) {
 	lines := bytes.Split(data, []byte("\n"))
 	lines = lines[:len(lines)-1]
 	if len(lines) == 0 {
-		return nil, errors.New("line 1 is not whole")
+		return nil, errors.New("line 1 is incomplete")
 	}
 	var i Interrupted
 	if err := json.Unmarshal(lines[0], &i.Entry); err != nil {
@@ -358,7 +358,7 @@ func (j *Journal) writeNote(suffix string, f Failure) error {
 		err = errors.Join(err, j.Forget())
 	}
 	if err != nil {
-		return fmt.Errorf("note an operation: %w", err)
+		return fmt.Errorf("cannot record an operation: %w", err)
 	}
 	return nil
 }

@@ -90,7 +90,7 @@ type OtherClusterError struct {
 
 // Error returns one line with the fix.
 func (e *OtherClusterError) Error() string {
-	return fmt.Sprintf("cluster %s cannot go online: the kernel carries one cluster and has %s; o2cb_ctl offline %s",
+	return fmt.Sprintf("cluster %s cannot go online: the kernel supports only one cluster, and has %s; first type: o2cb_ctl offline %s",
 		e.Wanted, e.Running, e.Running)
 }
 
@@ -103,7 +103,7 @@ type RegionsError struct {
 // Error returns one line with the regions and the fix.
 func (e *RegionsError) Error() string {
 	names := cluster.RegionNames(e.Regions)
-	return fmt.Sprintf("cluster %s cannot go offline: heartbeat runs in %s; o2cb_ctl heartbeat stop %s",
+	return fmt.Sprintf("cluster %s cannot go offline: heartbeat runs in %s; first type: o2cb_ctl heartbeat stop %s",
 		e.Cluster, strings.Join(names, ", "), names[0])
 }
 

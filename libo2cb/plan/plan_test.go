@@ -102,7 +102,7 @@ func TestOtherCluster(t *testing.T) {
 	if !errors.As(err, &e) || e.Running != "db" || e.Wanted != "web" {
 		t.Fatalf("Between() = %v", err)
 	}
-	if want := "cluster web cannot go online: the kernel carries one cluster and has db; o2cb_ctl offline db"; err.Error() != want {
+	if want := "cluster web cannot go online: the kernel supports only one cluster, and has db; first type: o2cb_ctl offline db"; err.Error() != want {
 		t.Errorf("got  %s\nwant %s", err, want)
 	}
 }
@@ -126,7 +126,7 @@ func TestRemovalSteps(t *testing.T) {
 	}
 	_, err := Between(alive(web()), nil)
 	var e *RegionsError
-	if !errors.As(err, &e) || err.Error() != "cluster web cannot go offline: heartbeat runs in R; o2cb_ctl heartbeat stop R" {
+	if !errors.As(err, &e) || err.Error() != "cluster web cannot go offline: heartbeat runs in R; first type: o2cb_ctl heartbeat stop R" {
 		t.Errorf("removal of a living cluster: %v", err)
 	}
 }

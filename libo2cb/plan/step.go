@@ -73,7 +73,7 @@ func (s Step) check() error {
 		return fmt.Errorf("kind %q is unknown", s.Kind)
 	}
 	if missing || s.Cluster == "" {
-		return fmt.Errorf("%s lacks what it concerns", s.Kind)
+		return fmt.Errorf("the step %s does not name its object", s.Kind)
 	}
 	return nil
 }

@@ -89,7 +89,7 @@ var (
 // line reads one line.
 func (r *reader) line(number int, line string) {
 	if i := strings.IndexByte(line, '\r'); i >= 0 {
-		r.add(number, i+1, tree.Fault(CodeCR, "a carriage return, which the shell takes for a part of the value",
+		r.add(number, i+1, tree.Fault(CodeCR, "a carriage return, which the shell reads as a part of the value",
 			"a plain value", "remove it"))
 		return
 	}

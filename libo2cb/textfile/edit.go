@@ -79,7 +79,7 @@ func checkReplaceable(path string) error {
 		fix  string
 	}{
 		{path, linux.STATX_ATTR_MOUNT_ROOT, unix.EBUSY,
-			"the file itself is a mount point, as containers have it: edit it where it is mounted from, or mount its directory"},
+			"the file itself is a mount point, as is common in containers: edit it where it is mounted from, or mount its directory"},
 		{path, linux.STATX_ATTR_IMMUTABLE, unix.EPERM, "the file is immutable: chattr -i " + path},
 		{path, linux.STATX_ATTR_APPEND, unix.EPERM, "the file is append-only: chattr -a " + path},
 		{dir, linux.STATX_ATTR_IMMUTABLE, unix.EPERM, "its directory is immutable: chattr -i " + dir},

@@ -62,7 +62,7 @@ func (l *Lock) Replace(was Snapshot, text string) error {
 }
 
 func errChanged(path string) error {
-	return &Error{Op: "write", Path: path, Err: ErrChanged, Mend: "look at it and repeat the edit"}
+	return &Error{Op: "write", Path: path, Err: ErrChanged, Mend: "check the file, and repeat the command"}
 }
 
 // replace atomically replaces the file with text.

@@ -38,7 +38,7 @@ func (d *disk) lookup(n uint64, name string) (uint64, error) {
 func lookupInline(inode []byte, n, size uint64, name string) (uint64, error) {
 	room := len(inode) - inlineData
 	if count := int(u16(inode, inlineCount)); count > room || size > uint64(count) {
-		return 0, corrupt("read "+systemDirectory, n, "%d bytes of inline data of %d, room is for %d",
+		return 0, corrupt("read "+systemDirectory, n, "%d bytes of inline data of %d, but there is room for %d",
 			size, count, room)
 	}
 	return search(inode[inlineData:inlineData+int(size)], n, name)

@@ -47,7 +47,7 @@ func TestSystemDirectoryTreeDamaged(t *testing.T) {
 	}{
 		{"number", func(_, leaf []byte) { put64(leaf, extentBlock, 1) }, "it is block 1"},
 		{"generation", func(_, leaf []byte) { put32(leaf, extentFSGeneration, 1) }, "generation 0x1 "},
-		{"count", func(_, leaf []byte) { put16(leaf, extentList+listCount, 1000) }, "room is for 60"},
+		{"count", func(_, leaf []byte) { put16(leaf, extentList+listCount, 1000) }, "there is room for 60"},
 		{"loop", func(_, leaf []byte) {
 			put16(leaf, extentList+listDepth, 1)
 			put64(leaf, extentList+listRecords+recordBlock, treeBlock)

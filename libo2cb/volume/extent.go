@@ -27,7 +27,7 @@ func (d *disk) walk(node []byte, at int, n uint64, depth int, what string, budge
 	}
 	used, capacity := int(u16(node, at+listUsed)), (len(node)-at-listRecords)/recordSize
 	if count := int(u16(node, at+listCount)); count > capacity || used > count {
-		return nil, corrupt(op, n, "extent list with %d of %d records, room is for %d", used, count, capacity)
+		return nil, corrupt(op, n, "extent list with %d of %d records, but there is room for %d", used, count, capacity)
 	}
 	var found []extent
 	for i := range used {

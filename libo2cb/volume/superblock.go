@@ -112,7 +112,7 @@ func checkSuper(block []byte, r io.ReaderAt) (*disk, Features, error) {
 		return bad("no root or no system directory")
 	}
 	if n := u16(block, superMaxSlots); n > maxSlots {
-		return bad("%d node slots, at most %d can be", n, maxSlots)
+		return bad("%d node slots, but the limit is %d", n, maxSlots)
 	}
 	clusterLog := uint(clusterBits - blockBits)
 	return &disk{

@@ -158,7 +158,7 @@ func (d *disk) area(e extent, sectorSize int) (cluster.Area, error) {
 		}
 	}
 	if e.blocks < cluster.MaxNodes {
-		return cluster.Area{}, corrupt(op, e.block, "an extent of %d blocks, %d nodes need as many",
+		return cluster.Area{}, corrupt(op, e.block, "an extent of %d blocks, but %d nodes need one block each",
 			e.blocks, cluster.MaxNodes)
 	}
 	a := cluster.Area{

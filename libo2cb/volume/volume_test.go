@@ -168,7 +168,7 @@ func TestReadDamaged(t *testing.T) {
 		{"directory size", func(e *editor) { put64(e.systemDir(), inodeSize, 1025) }, ErrCorrupt, "size of 1025 bytes"},
 		{"directory too large", func(e *editor) { put64(e.systemDir(), inodeSize, 1<<62) }, ErrCorrupt, "size of"},
 		{"directory without extents", func(e *editor) { put16(e.systemDir(), inodeBody+listUsed, 0) }, ErrCorrupt, "extents for 0 of"},
-		{"extent count", func(e *editor) { put16(e.systemDir(), inodeBody+listCount, 52) }, ErrCorrupt, "room is for 51"},
+		{"extent count", func(e *editor) { put16(e.systemDir(), inodeBody+listCount, 52) }, ErrCorrupt, "there is room for 51"},
 		{"extents used", func(e *editor) { put16(e.systemDir(), inodeBody+listUsed, 60) }, ErrCorrupt, "with 60 of"},
 		{"extent outside", func(e *editor) { put64(e.systemDir(), inodeBody+listRecords+recordBlock, 1<<40) }, ErrCorrupt, "the volume has"},
 		{"extent empty", func(e *editor) { put16(e.systemDir(), inodeBody+listRecords+recordLeafClusters, 0) }, ErrCorrupt, "extent of 0 blocks"},

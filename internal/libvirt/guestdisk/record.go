@@ -101,7 +101,7 @@ func (g *guest) read(v guestlock.Volume) []string {
 		g.damage = err
 		return nil
 	case r.Serial <= 0 || slices.Contains(r.Disks, nil):
-		g.damage = errors.New(path + " is no record of disks")
+		g.damage = errors.New(path + " is not a record of a guest's disks")
 		return nil
 	}
 	g.serials = append(g.serials, r.Serial)

@@ -297,11 +297,11 @@ func refusedAgent(name string) string {
 	case oneOf(name, "sbd watchdog"):
 		return "relies on the node to reset itself, and cannot see whether it is off"
 	case oneOf(name, "crosslink"):
-		return "takes a node that answers no ping for switched off"
+		return "assumes that a node is off if it answers no ping"
 	case oneOf(name, "docker"):
-		return "stops a container, and leaves the kernel running that has the volumes"
+		return "stops only a container, and the kernel that has mounted the volumes keeps running"
 	case oneOf(name, "zvm zvmip"):
-		return "takes a machine that does not exist for switched off"
+		return "reports a machine that does not exist as switched off"
 	case oneOf(name, "ovh rcd_serial"):
 		return "can only restart a machine"
 	case oneOf(name, "legacy"):
@@ -322,7 +322,7 @@ func refusedValue(key, value string) (why, fix string) {
 	case key == "method" && !strings.EqualFold(value, "onoff"):
 		return "with a method other than onoff, the agent can report success before the power is off", "write method=onoff"
 	case key == "vmtype" && strings.EqualFold(value, "lxc"):
-		return "stopping a container leaves the kernel running that has the volumes", "name a virtual machine"
+		return "stopping a container does not stop the kernel that has mounted the volumes", "name a virtual machine"
 	case isOff(value):
 	case key == "missing_as_off":
 		return "with missing_as_off, a machine that the device does not find counts as off", remove

@@ -168,7 +168,7 @@ func parse(path, saved string) (*Device, error) {
 		case seen[p.key] != 0:
 			problems.add(d.duplicate(p, seen[p.key]))
 		case p.key == "action":
-			problems.add(d.errorAt(p, "the file must not choose the action, because a reboot is no proof; remove the line"))
+			problems.add(d.errorAt(p, "the file must not choose the action, because a reboot does not prove that the node is off; remove the line"))
 		case p.key != "agent":
 			d.parameters = append(d.parameters, p)
 		case strings.HasSuffix(p.value, "external/sbd"):

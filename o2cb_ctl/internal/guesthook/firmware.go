@@ -77,7 +77,7 @@ func (k *keeper) keep(name string, content []byte, what string) error {
 		return nil
 	}
 	name += fmt.Sprintf(".%08x", crc32.ChecksumIEEE(content))
-	k.log(fmt.Sprintf("has other state than %s, whose content is kept in %s", what, name))
+	k.log(fmt.Sprintf("has a different state than %s, whose content is kept in %s", what, name))
 	return commit(name, content)
 }
 

@@ -125,7 +125,7 @@ func (s *session) addMember(ctx context.Context, m *members, word string) error 
 		n.number = freeNumber(m.all)
 	}
 	if n.number > cluster.MaxNodeNumber {
-		return errors.New("the cluster has as many nodes as there can be")
+		return errors.New("the cluster already has the maximum number of nodes")
 	}
 	added := &newcomer{node: n}
 	found, err := s.login(ctx, append(slices.Clone(m.all), n))

@@ -123,7 +123,7 @@ func (r *relay) replay(name, id string) (reply []byte, due bool, err error) {
 		r.waiting = true
 		return nil, false, errWaiting
 	case round.Answers[i].Question != id:
-		r.fault = fmt.Errorf("%s has done another step than %s expects: install the same version on all nodes",
+		r.fault = fmt.Errorf("%s has done a different step than %s expects: install the same version on all nodes",
 			name, r.own.Node)
 		return nil, false, r.fault
 	}

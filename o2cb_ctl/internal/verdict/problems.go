@@ -75,7 +75,7 @@ func (f facts) diskProblems() []Problem {
 	for _, d := range f.clnbd.report.Disks {
 		what, reset := fmt.Sprintf("disk %s (%s) is %s", d.ID, d.Device, d.State), ""
 		if d.FenceIn != nil {
-			reset = fmt.Sprintf("this node resets itself in %d s, unless all nodes wait", *d.FenceIn)
+			reset = fmt.Sprintf("this node resets itself in %d s, unless all nodes wait for the disk", *d.FenceIn)
 		}
 		if d.State == clnbd.Attaching { // nothing uses it yet
 			add(doctor.Warning, "disk-"+string(d.State), d.ID, what, d.Why)

@@ -38,7 +38,7 @@ func TestDoctor(t *testing.T) {
 	}
 
 	checks(2, "CRITICAL: no cluster is online")
-	says(0, "warning cluster no cluster is online fix: o2cb_ctl online", "ok network node1 is there; no cluster is online on it")
+	says(0, "warning cluster no cluster is online fix: o2cb_ctl online", "ok network node1 is reachable, but no cluster is online on it")
 	c.Cut(0, 1)
 	says(1, "error network node1 does not answer on 10.9.0.2:7777: no answer in 2s fix: start it, or allow TCP port 7777")
 	c.Heal()

@@ -34,7 +34,7 @@ func fieldCases() []fieldCase {
 		{"a cluster that no boot starts", "sed -i 's/^O2CB_ENABLED=.*/O2CB_ENABLED=false/; s/^O2CB_BOOTCLUSTER=.*/O2CB_BOOTCLUSTER=ocfs2/' " + settingsPath + "; " +
 			script + " force-reload >/dev/null; echo $?" + online, back},
 		{"a node that was renamed", "cp " + rig.ConfigPath + " /saved; sed -i 's/name = node0/name = nodeX/' " + rig.ConfigPath + "; " +
-			script + " restart 2>&1; echo $?" + online + "; mv /saved " + rig.ConfigPath, "cluster web stays online, because it would not come back: .*host name.*\n6\nCluster 'web' is online\n$"},
+			script + " restart 2>&1; echo $?" + online + "; mv /saved " + rig.ConfigPath, "cluster web stays online, because it could not be started again: .*host name.*\n6\nCluster 'web' is online\n$"},
 		{"no semaphores left", `mkfs.ocfs2 -q -x -F -b 4096 -C 4096 -N 2 -J size=4M --cluster-stack=o2cb --cluster-name=web /dev/ubda
 			was=$(cat /proc/sys/kernel/sem); echo '250 32000 32 0' >/proc/sys/kernel/sem
 			said=$(ocfs2_hb_ctl -S -d /dev/ubda o2cb 2>&1); echo "$? $said"

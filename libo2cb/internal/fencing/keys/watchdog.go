@@ -74,7 +74,7 @@ func Exclude(ctx context.Context, m host.Machine, c *cluster.Cluster, node int, 
 	for _, id := range slices.Sorted(slices.Values(ids)) {
 		i := slices.IndexFunc(disks, func(d host.Disk) bool { return d.ID == id })
 		if i < 0 {
-			return errors.New("this node does not use all its disks any more")
+			return errors.New("this node no longer uses all disks of that node")
 		}
 		o, err := (&guard{Machine: m, disk: disks[i], hadKey: true, tell: tell}).remove(ctx, c, func(keys []key) []key {
 			return slices.DeleteFunc(slices.Clone(keys), func(k key) bool {

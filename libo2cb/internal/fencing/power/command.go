@@ -297,7 +297,7 @@ func (c *Command) declare(ctx context.Context, p proof, cause volume.Cause) erro
 	case awaited:
 		c.tell("this node has stopped waiting for " + c.node.Name)
 	case len(host.Regions(c.cluster)) > 0:
-		c.tell("the heartbeats of " + c.node.Name + " have ended already on the disks of this node")
+		c.tell("the heartbeats of " + c.node.Name + " have already stopped on the disks of this node")
 	default:
 		c.tell("this node runs no heartbeat, so it has not declared " + c.node.Name + " dead; another node may fence it as silent, and switch it on again")
 	}

@@ -146,7 +146,7 @@ func Print(env *front.Env, verb *cobra.Command, args []string, err error) int {
 		code = status.Status
 	}
 	if env.TimeIsUp() {
-		err = fmt.Errorf("%w; --timeout %s was over", err, &env.Timeout)
+		err = fmt.Errorf("%w; --timeout %s has expired", err, &env.Timeout)
 	}
 	message := err.Error()
 	if env.Verbose {
@@ -154,7 +154,7 @@ func Print(env *front.Env, verb *cobra.Command, args []string, err error) int {
 	}
 	if wantsJSON(verb, args) {
 		if failed := cli.PrintJSON(env.Std.Out, NewReport(err)); failed != nil {
-			message = fmt.Sprintf("%s; and so failed its report: %v", message, failed)
+			message = fmt.Sprintf("%s; printing the error also failed: %v", message, failed)
 		}
 	}
 	return cli.Refuse(env.Std.Err, "o2cb_ctl", message, code)

@@ -163,7 +163,7 @@ func (env *Env) Limit(cmd *cobra.Command) error {
 		return nil
 	}
 	if env.Timeout.Duration <= 0 {
-		return cli.BadUsage(fmt.Errorf("--timeout %s: want a time of more than 0", &env.Timeout))
+		return cli.BadUsage(fmt.Errorf("--timeout %s: the time must be more than 0", &env.Timeout))
 	}
 	env.limited, env.endLimit = context.WithTimeout(cmd.Context(), env.Timeout.Duration)
 	cmd.SetContext(env.limited)

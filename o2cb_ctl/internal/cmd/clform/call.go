@@ -97,7 +97,7 @@ func (c *call) service(ctx context.Context, name, action string) error {
 // services returns those of a cluster in the order of their start.
 func services() []string { return []string{"o2cb", "ocfs2", "clinit"} }
 
-var errForce = errors.New("to do it anyway: --force")
+var errForce = errors.New("to do it anyway, add --force")
 
 // needCluster refuses a machine that has no cluster.conf yet.
 func needCluster() error {

@@ -44,7 +44,7 @@ func newBuilder(std cli.Streams) *builder {
 		Annotations: map[string]string{
 			cli.Forms: "clbuild  check, ask, copy and reload",
 			cli.Statuses: `
-0  all nodes have the same
+0  all nodes have the same configuration
 1  they do not, or a node has an error or was not reached
 2  wrong command line`,
 		},
@@ -55,7 +55,7 @@ func newBuilder(std cli.Streams) *builder {
 	f.BoolVarP(&b.yes, "yes", "y", false, "do not ask")
 	f.BoolVar(&b.force, "force", false, "do not ask, and continue if a node has errors")
 	f.BoolVar(&b.undo, "undo", false, "restore the files that the last clbuild replaced on this node")
-	f.StringVar(&b.imported, "import", "", "`FILE` take what clinit can use from another cluster manager's file")
+	f.StringVar(&b.imported, "import", "", "`FILE` import services from another cluster manager's configuration")
 	// For the other nodes:
 	f.BoolVar(&b.print, "print", false, "")
 	f.BoolVar(&b.take, "take", false, "")
@@ -73,7 +73,7 @@ func (b *builder) run(ctx context.Context) (int, error) {
 	imports := b.take || b.cmd.Flags().Changed("import")
 	switch {
 	case b.dryRun && (b.undo || imports):
-		return 0, cli.BadUsage(errors.New("--dry-run does not go with --undo or --import"))
+		return 0, cli.BadUsage(errors.New("--dry-run cannot be combined with --undo or --import"))
 	case b.print:
 		config, err := readAll()
 		if err != nil {
@@ -133,7 +133,7 @@ func (b *builder) reload(ctx context.Context) error {
 }
 
 // errDifferent means that the user has not agreed.
-var errDifferent = errors.New("nothing was changed; clbuild --yes does not ask")
+var errDifferent = errors.New("nothing was changed; to skip the question, type: clbuild --yes")
 
 // agree asks, unless --yes or --force has answered.
 func (b *builder) agree(ctx context.Context, question string) error {
@@ -183,7 +183,7 @@ func (b *builder) adopt(ctx context.Context) error {
 	}
 	fmt.Fprintf(b.Out, "%s is a file of %s\n", b.imported, r.System)
 	if len(r.NFS) > 0 {
-		b.list("hanfs runs its NFS server. These commands take it over, and say what they leave out",
+		b.list("hanfs can run its NFS server. These commands import the settings, and list those that they omit",
 			nfsCommands(b.imported, r))
 		return nil
 	}

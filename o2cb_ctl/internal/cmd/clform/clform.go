@@ -117,7 +117,7 @@ func (f *form) here(ctx context.Context) error {
 		text += "; without " + strings.Join(m.Missing, ", ")
 	}
 	if f.noapps {
-		text += "; no group runs until clform"
+		text += "; no group runs until you type clform"
 	}
 	_, err = fmt.Fprintln(f.Out, text)
 	return err

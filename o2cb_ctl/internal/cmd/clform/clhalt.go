@@ -184,7 +184,7 @@ func (c *call) haltAll(ctx context.Context) (int, error) {
 		return 0, err
 	}
 	if run := running(r); len(run) > 0 && !c.force {
-		return 0, fmt.Errorf("these groups run: %s; %w", strings.Join(run, ", "), errForce)
+		return 0, fmt.Errorf("these groups are still running: %s; %w", strings.Join(run, ", "), errForce)
 	}
 	if r.Cluster != nil {
 		if err := c.haltGroups(ctx, r); err != nil {

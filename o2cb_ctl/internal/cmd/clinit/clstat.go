@@ -194,7 +194,7 @@ func newStatCall(std cli.Streams) *statCall {
 	s := &statCall{Streams: std}
 	s.cmd = cli.NewProgram(std, &cobra.Command{
 		Use:  Clstat,
-		Long: "clstat shows how the groups of clinit are. It answers at once, whatever hangs.",
+		Long: "clstat shows the state of clinit's groups. It answers at once, even if the cluster hangs.",
 		Annotations: map[string]string{
 			cli.Forms: `
 clstat [GROUP...]  show all groups, or some`,

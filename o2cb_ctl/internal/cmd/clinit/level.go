@@ -86,7 +86,7 @@ func (c *call) setLevel(ctx context.Context, group, level string) (status int, e
 // exitStatus returns the exit status for the state in which a group has settled, and prints a failure.
 func (c *call) exitStatus(group string, state clinit.State) int {
 	if state == clinit.Failed || state == clinit.Stuck {
-		fmt.Fprintf(c.Err, "clinit: group %s is %s; clstat --why %s says why\n", group, state, group)
+		fmt.Fprintf(c.Err, "clinit: group %s is %s; to see why, type: clstat --why %s\n", group, state, group)
 		return statusFailed
 	}
 	return cli.StatusDone

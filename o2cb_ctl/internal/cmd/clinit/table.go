@@ -45,7 +45,7 @@ var serviceFlags = [][2]string{
 	{"guest", "`FILE` add: the definition of a libvirt guest"},
 	{"address", "`ADDRESS` add: an unused IP address that moves with the service"},
 	{"check", "`CHECK` add: a URL, tcp:PORT or a command that shows that the service works"},
-	{"test", "`COMMAND` add: what has to pass on a node before the service starts there"},
+	{"test", "`COMMAND` add: a command that must succeed on a node before the service starts there"},
 	{"volume", "`DIR` add: a mount point that it needs; default: all OCFS2 volumes of fstab"},
 	{"after", "`GROUP` add: start it after this group"},
 	{"with", "`GROUP` add: run it on the node of this group"},

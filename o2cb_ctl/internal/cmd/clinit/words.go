@@ -41,7 +41,7 @@ func (c *call) groupCommand(ctx context.Context, verb string) (status int, err e
 	case isVerb:
 		status, err = c.serviceVerb(ctx, verb, c.args[1:])
 	case len(c.args) > 2:
-		err = cli.Instead(errors.New("more than a group and a level"), c.adviceForWords())
+		err = cli.Instead(errors.New("too many arguments: expected at most a group and a level"), c.adviceForWords())
 	default:
 		status, err = c.levelCommand(ctx)
 	}

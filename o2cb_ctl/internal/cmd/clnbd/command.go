@@ -420,7 +420,7 @@ func diskNotes(d clnbd.Disk) string {
 		text += indent(fmt.Sprintf("reads and writes have waited for %.0f s", d.Stall))
 	}
 	if d.FenceIn != nil {
-		text += indent(fmt.Sprintf("this node resets itself in %d s, unless all nodes wait", *d.FenceIn))
+		text += indent(fmt.Sprintf("this node resets itself in %d s, unless all nodes wait for the disk", *d.FenceIn))
 	}
 	return text + indent(d.Warning) + indent(d.Outdated)
 }

@@ -126,7 +126,7 @@ func PrintPreviewed(ctx context.Context, env *front.Env, p *libo2cb.Preview, asJ
 // printLeftOut says which steps --live leaves out.
 func printLeftOut(w io.Writer, p *libo2cb.Preview) {
 	for _, step := range p.Plan.Offline() {
-		cli.Printf(w, "o2cb_ctl: left out, it needs the cluster offline: %s\n", step)
+		cli.Printf(w, "o2cb_ctl: skipped, because it needs the cluster offline: %s\n", step)
 	}
 }
 

@@ -38,7 +38,7 @@ func (f *Force) add(cmd *cobra.Command) {
 		case flags.Changed("grace") && !f.On:
 			return errors.New("--grace is for --force")
 		case f.Grace < 0:
-			return fmt.Errorf("--grace %s: want a time of 0s or more", f.Grace)
+			return fmt.Errorf("--grace %s: the time must be 0s or more", f.Grace)
 		}
 		return nil
 	}

@@ -312,7 +312,7 @@ func lookAtSettings(name string, text []byte) ([]byte, []conf.Finding) {
 func fixForm(ctx context.Context, env *front.Env, f spelled, yes bool) error {
 	_, text, err := env.Text(ctx, f.name)
 	if err != nil {
-		return fmt.Errorf("fix the form of a file: %w", err)
+		return fmt.Errorf("cannot fix the file's format: %w", err)
 	}
 	plain, findings := f.look(f.name, text)
 	if bytes.Equal(text, plain) {

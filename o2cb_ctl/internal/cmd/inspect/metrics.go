@@ -88,8 +88,8 @@ func addVerdict(text *metrics.Text, c verdict.Cluster) {
 		return
 	}
 	health, _ := c.Clinit.Health()
-	text.Gauge("o2cb_groups_health", "Of all groups of clinit: 0 healthy, 1 degraded, 2 down; clstat says why.")(float64(health))
-	add = text.Gauge("o2cb_group_health", "Of a group: 0 healthy, 1 degraded, 2 down; with the node that has it.")
+	text.Gauge("o2cb_groups_health", "The health of all groups of clinit: 0 healthy, 1 degraded, 2 down; clstat says why.")(float64(health))
+	add = text.Gauge("o2cb_group_health", "The health of a group: 0 healthy, 1 degraded, 2 down; with the node that owns it.")
 	for _, g := range c.Clinit.Groups {
 		add(float64(g.Health()), "group", g.Name, "node", g.Node)
 	}

@@ -179,9 +179,9 @@ func deviceOf(r libo2cb.RegionStatus) string {
 		return r.Device
 	}
 	if len(r.Beating) == 0 {
-		return r.Device + ", no node is seen to beat there"
+		return r.Device + ", with no heartbeat seen from any node"
 	}
-	return fmt.Sprintf("%s, nodes %s beat there", r.Device, strings.Trim(fmt.Sprint(r.Beating), "[]"))
+	return fmt.Sprintf("%s, with heartbeats from nodes %s", r.Device, strings.Trim(fmt.Sprint(r.Beating), "[]"))
 }
 
 func holders(d libo2cb.Domain) string {
@@ -192,7 +192,7 @@ func holders(d libo2cb.Domain) string {
 		return "frozen groups: " + strings.Join(d.Frozen, ", ")
 	}
 	if len(d.Holders) == 0 {
-		return "joined, no lock open that may be seen here"
+		return "joined, with no open lock that this user can see"
 	}
 	return d.Processes()
 }

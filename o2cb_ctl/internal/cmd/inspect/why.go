@@ -59,7 +59,7 @@ Exit status:
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(logs) > 0 {
 				if len(args) > 0 {
-					return cli.BadUsage(errors.New("--log reads a file, and NODE asks a machine: give one of them"))
+					return cli.BadUsage(errors.New("--log and NODE cannot be combined: name either a log file or a node"))
 				}
 				log := logs[len(logs)-1]
 				if len(logs) > 1 {
@@ -108,7 +108,7 @@ func explainLog(out io.Writer, name, text string, gaps []string, asJSON bool) er
 	all := postmortem.Explain(text)
 	main, found := postmortem.MainVerdict(all)
 	if !found {
-		return cli.Instead(errors.New(name+" has no messages of a kernel in a known form"),
+		return cli.Instead(errors.New(name+" has no kernel messages in a known format"),
 			"save the output of journalctl, dmesg or a serial console")
 	}
 	report := inquiry.NewWhyReport(all, main)

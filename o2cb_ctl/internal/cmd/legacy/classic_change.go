@@ -70,7 +70,7 @@ func (c *classic) changeClusters(ctx context.Context, objects []object) error {
 		if err != nil && name != nil {
 			restore := func(f *conf.File) error { return f.RenameCluster(want.Name, was) }
 			if restoreErr := c.edit(context.WithoutCancel(ctx), restore); restoreErr != nil {
-				err = fmt.Errorf("%w; then, while the old name was brought back: %w", err, restoreErr)
+				err = fmt.Errorf("%w; restoring the old name also failed: %w", err, restoreErr)
 			}
 		}
 		if err != nil {

@@ -54,7 +54,7 @@ Exit status:
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if o.duration <= 0 {
-				return cli.BadUsage(fmt.Errorf("--time %s: it takes some time to measure something", o.duration))
+				return cli.BadUsage(fmt.Errorf("--time %s: the time must be more than 0", o.duration))
 			}
 			o.wanted.Domain = args[0]
 			report, err := o.measure(cmd.Context(), env)

@@ -87,7 +87,7 @@ Exit status:
 	flags := cmd.Flags()
 	flags.BoolVarP(&o.all, "all", "a", false, "show gates and the domain that o2cb_ctl uses itself, too")
 	flags.BoolVar(&o.json, "json", false, "print JSON")
-	flags.BoolVar(&o.passOn, "pass-on", false, "free the leases that ended leaders have left on this node")
+	flags.BoolVar(&o.passOn, "pass-on", false, "free the leases that leaders left on this node when they exited")
 	flags.BoolVar(&o.watch, "watch", false, "print again whenever something has changed")
 	return cmd
 }
@@ -146,7 +146,7 @@ func printLocks(out io.Writer, report Report) error {
 		fmt.Fprintln(w, "a process is joining or leaving a domain or removing a lock: only locks that are open are shown")
 	}
 	if len(report.Waiters) > 0 {
-		cli.Printf(w, "waiting for a lock that is not known: %s\n", usage.List(report.Waiters))
+		cli.Printf(w, "waiting for an unidentified lock: %s\n", usage.List(report.Waiters))
 	}
 	printCauses(w, report)
 	if os.Geteuid() != 0 {

@@ -38,7 +38,7 @@ billing  invoices  exclusive  12 writer, 13 c\x1b (without flock)  14 reader (in
 billing  idle      -          -                                     -
 empty    -         -          -                                     -
 a process is joining or leaving a domain or removing a lock: only locks that are open are shown
-waiting for a lock that is not known: 16 y (in the kernel)
+waiting for an unidentified lock: 16 y (in the kernel)
 another node holds a lock or is ahead in its queue; type on the other nodes: o2cb_ctl locks
 `
 	squeeze := func(s string) string { return strings.Join(strings.Fields(s), " ") }

@@ -225,7 +225,7 @@ func (m Call) daemonize(std cli.Streams) error {
 	err = cmd.Start()
 	input.Close()
 	if err != nil {
-		return fmt.Errorf("go to the background: %w", err)
+		return fmt.Errorf("cannot start in the background: %w", err)
 	}
 	said, err := bufio.NewReader(reports).ReadString('\n')
 	switch said = strings.TrimSuffix(said, "\n"); {

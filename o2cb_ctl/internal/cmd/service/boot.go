@@ -80,7 +80,7 @@ func (s *service) explainBoot(enabled bool) {
 	}
 	isMistake := why.Code != file.CodeDisabled && why.Code != file.CodeUnknownCluster
 	if err == nil && is && isMistake {
-		s.sayWhy("a boot starts less than the settings seem to say", why)
+		s.sayWhy("the next boot does not start the cluster, probably because of a mistake in the settings", why)
 	}
 }
 

@@ -54,7 +54,7 @@ func (s *service) previewStop(action string) error {
 	restarts := (action == "restart" || action == "force-reload") && s.appliesTo(have)
 	if restarts {
 		if err := s.checkRestart(have.Name); err != nil {
-			err = fmt.Errorf("cluster %s stays online, because it would not come back: %w", have.Name, err)
+			err = fmt.Errorf("cluster %s stays online, because it could not be started again: %w", have.Name, err)
 			return front.Explain(s.Std.Err, err, true)
 		}
 	}

@@ -62,6 +62,6 @@ func (l *iscsiLogin) loginAll(ctx context.Context, log logrus.FieldLogger) {
 	case status == 0 || status == noTargets:
 		l.succeeded.Store(true)
 	case status != sessionExists && ctx.Err() == nil:
-		l.failures.Report(log.Warnf, "the iSCSI login has failed, and is repeated: "+cmd.String(), err)
+		l.failures.Report(log.Warnf, "the iSCSI login has failed, and will be retried: "+cmd.String(), err)
 	}
 }

@@ -272,7 +272,7 @@ func restoreDependents(ctx context.Context, lines []fstab.Line) error {
 		for _, other := range others {
 			needed := filepath.IsAbs(other.Target) && other.Target != l.Target && dependsOn("/", l, other)
 			if needed && !isMountPoint(other.Target) && !isMountPoint(l.Target) {
-				return fmt.Errorf("it needs %s; mount that, and type: mount %s", other.Target, shellword.Quote(l.Target))
+				return fmt.Errorf("it needs %s, which is not mounted; mount %[1]s first, then type: mount %s", other.Target, shellword.Quote(l.Target))
 			}
 		}
 		return mountDirectly(ctx, l)
