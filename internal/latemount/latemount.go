@@ -22,6 +22,9 @@ import (
 	"github.com/o2cb-go/o2cb/internal/smallfile"
 )
 
+// ErrMembersChanged is the usual reason why the kernel aborts the start of a heartbeat. A boot repeats such a start.
+var ErrMembersChanged = errors.New("other nodes kept joining or leaving")
+
 const dir = "run/o2cb/mounts"
 
 // MountPoint is a mount point, given by its path without symbolic links, on the machine at Root.

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/o2cb-go/o2cb/internal/latemount"
 	"github.com/o2cb-go/o2cb/libo2cb/admission"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/configfs"
@@ -15,9 +16,6 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/internal/liveness"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
-
-// errMembersChanged is the usual reason why the kernel aborts a start. Package join explains it.
-var errMembersChanged = errors.New("other nodes kept joining or leaving")
 
 // disk returns the volume as package join reads it.
 func (r *candidate) disk(k *Keeper) host.Volume {
@@ -31,7 +29,7 @@ func (k *Keeper) handleAbort(ctx context.Context, r candidate, c *cluster.Cluste
 	explained := failure
 	if !halfStarted && join.ReadMembers(c, r.disk(k)).ExplainAbort(before) {
 		explained = &Error{Op: "start", Cluster: r.Cluster, Region: r.volume.UUID, Device: r.Device,
-			Err:  abortError{errMembersChanged, failure},
+			Err:  abortError{latemount.ErrMembersChanged, failure},
 			Mend: "repeat the command when they have finished; to see them, type: o2cb_ctl heartbeat status"}
 	}
 	if r.Trust {

@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/o2cb-go/o2cb/internal/latemount"
 	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/libo2cb/admission"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
@@ -88,7 +89,7 @@ func TestRetryInLargeCluster(t *testing.T) {
 				t.Fatalf("%d starts in %v, with %d messages and the error %v", kernel.starts, took, retries, err)
 			}
 			text := err.Error()
-			if want.err == unix.EIO && (kernel.starts <= 3 || strings.Count(text, device) != 1 || !strings.Contains(text, "kept joining or leaving; ")) {
+			if want.err == unix.EIO && (!errors.Is(err, latemount.ErrMembersChanged) || kernel.starts <= 3 || strings.Count(text, device) != 1 || !strings.Contains(text, "kept joining or leaving; ")) {
 				t.Errorf("%d starts, and the error %q", kernel.starts, text)
 			}
 		})
@@ -156,6 +157,23 @@ func TestCancelledStartAllDoesNotRetry(t *testing.T) {
 		kernel.cluster.HeartbeatMode = cluster.GlobalHeartbeat
 		if _, err := bootKeeper(t, kernel).StartAll(ctx, "web", requests, nil); err == nil || kernel.starts != 1 {
 			t.Errorf("%d starts and the error %v, want 1 and a failure", kernel.starts, err)
+		}
+	})
+}
+
+// TestStartAllWhileNodesJoin: the service o2cb knows by this error that a later start can succeed.
+func TestStartAllWhileNodesJoin(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		requests, kernel := newGlobalVolumes(t, 1), newFakeKernel()
+		kernel.cluster.Nodes = append(kernel.cluster.Nodes, cluster.Node{Name: "third", Number: 2})
+		kernel.cluster.HeartbeatMode, kernel.startErr = cluster.GlobalHeartbeat, unix.EIO
+		kernel.onStart = func() {
+			for _, number := range []int{0, 2} {
+				imagetest.Beat(t, requests[0].Device, volume.Slot{Number: number, Generation: uint64(kernel.starts), Sequence: 100})
+			}
+		}
+		if _, err := bootKeeper(t, kernel).StartAll(t.Context(), "web", requests, nil); !errors.Is(err, latemount.ErrMembersChanged) || kernel.starts != 3 {
+			t.Errorf("%d starts and the error %v, want 3 and %v", kernel.starts, err, latemount.ErrMembersChanged)
 		}
 	})
 }

@@ -8,9 +8,13 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/o2cb-go/o2cb/internal/latemount"
+	"github.com/o2cb-go/o2cb/internal/reexec"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/admission"
+	"github.com/o2cb-go/o2cb/libo2cb/heartbeat"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/child"
 )
 
 // TestIsTransient: an error that is not known to be transient ends the late mount.
@@ -28,6 +32,14 @@ func TestIsTransient(t *testing.T) {
 		if isTransient(err) != want {
 			t.Errorf("%v: transient is %t", err, !want)
 		}
+	}
+}
+
+// TestAbortedStartIsTransient: the late mount stays pending after other nodes have aborted each attempt of a start.
+func TestAbortedStartIsTransient(t *testing.T) {
+	aborted := &heartbeat.Error{Op: "start", Err: errors.Join(latemount.ErrMembersChanged, syscall.EIO)}
+	if fromChild := reexec.Describe(aborted, child.Reasons()...).Err(child.Reasons()...); !isTransient(fromChild) {
+		t.Errorf("%v cancels the late mount", fromChild)
 	}
 }
 

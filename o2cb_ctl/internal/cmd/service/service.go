@@ -36,8 +36,8 @@ const (
 	serviceNotConfigured = 6
 	serviceNotRunning    = 7
 
-	// start --wait did not find a heartbeat's disk or the node's address. The LSB reserves 150 to
-	// 199 for applications. o2cb-cluster.service retries after this status.
+	// start --wait did not find a heartbeat's disk or the node's address, or other nodes kept aborting it.
+	// The LSB reserves 150 to 199 for applications. o2cb-cluster.service retries after this status.
 	serviceDiskAway = 150
 
 	// is-enabled could not read the settings. As an ExecCondition= (systemd.service(5)), this
@@ -143,7 +143,8 @@ Exit status:
   4  not root
   6  not configured: no such cluster, or files with errors
   7  reload: no cluster is online
-  150  start --wait: a heartbeat's disk or this node's address is absent
+  150  start --wait: a heartbeat's disk or this node's address is absent, or other
+       nodes kept joining or leaving
   255  is-enabled: the settings cannot be read`,
 		Example: `  o2cb_ctl service start
   o2cb_ctl service online web

@@ -11,8 +11,11 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/internal/fixture"
+	"github.com/o2cb-go/o2cb/internal/latemount"
+	"github.com/o2cb-go/o2cb/internal/reexec"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/child"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli/front"
 )
@@ -22,6 +25,7 @@ import (
 func TestAwaitDisks(t *testing.T) {
 	away := fmt.Errorf("region X: %w", volume.ErrNotFound)
 	other := errors.New("the cluster has no node of this name")
+	aborted := reexec.Describe(latemount.ErrMembersChanged, child.Reasons()...).Err(child.Reasons()...) // a child starts the regions
 	for _, test := range []struct {
 		name   string
 		wait   time.Duration
@@ -32,6 +36,9 @@ func TestAwaitDisks(t *testing.T) {
 		{"late", time.Minute, []error{away, nil}, 0},
 		{"never", time.Nanosecond, []error{away}, serviceDiskAway},
 		{"not waited for", 0, []error{away}, serviceFailed},
+		{"nodes keep joining at boot", time.Minute, []error{aborted}, serviceDiskAway},
+		{"nodes keep joining after a late disk", time.Minute, []error{away, aborted}, serviceDiskAway},
+		{"nodes keep joining at another time", 0, []error{aborted}, serviceFailed},
 		{"another failure", time.Minute, []error{other}, serviceFailed},
 	} {
 		var said bytes.Buffer

@@ -132,7 +132,7 @@ func mountLate(ctx context.Context, env *front.Env, path string) error {
 	defer stop()
 	w := &waiter{point: p, log: daemon.SystemLog("o2cb-mount", io.Discard), needs: prerequisites{env: env},
 		startsCluster: startedByInit()}
-	if err = w.wait(ctx); ctx.Err() != nil {
+	if err = w.wait(ctx, w.mount); ctx.Err() != nil {
 		err = errors.New("the service was stopped")
 	}
 	if err != nil {
@@ -159,7 +159,7 @@ type waiter struct {
 }
 
 // wait returns nil when the volume is mounted, or the late mount is not wanted any more.
-func (w *waiter) wait(ctx context.Context) error {
+func (w *waiter) wait(ctx context.Context, mount func(context.Context, []fstab.Line, fstab.Line) error) error {
 	w.announce(until("its disk answers"))
 	var failures errorlog.Filter
 	for attempts := 0; ; {
@@ -182,7 +182,7 @@ func (w *waiter) wait(ctx context.Context) error {
 		}
 		if wait.Event == "" {
 			// A signal does not end the attempt: the stop that sent it has to see the result.
-			err := w.point.Attempt(ctx, func() error { return w.mount(context.WithoutCancel(ctx), lines, line) })
+			err := w.point.Attempt(ctx, func() error { return mount(context.WithoutCancel(ctx), lines, line) })
 			if attempts++; err == nil || attempts == maxAttempts || !w.point.Pending() {
 				return err
 			}
@@ -207,12 +207,13 @@ func (w *waiter) announce(wait latemount.Wait) {
 	}
 }
 
-// startCluster repeats the boot's start of the cluster. It reports whether a disk or the node's address is still absent.
+// startCluster repeats the boot's start of the cluster. It reports whether a later start can succeed: a disk or the
+// node's address is still absent, or other nodes kept joining.
 func (w *waiter) startCluster(ctx context.Context) (again bool) {
-	const absent = 150
+	const tryLater = 150
 	cmd := reexec.Command("o2cb_ctl", "service", "start", "--wait=1s")
 	_ = w.point.Attempt(ctx, cmd.Run) // the exit status says more
-	return cmd.ProcessState.ExitCode() == absent
+	return cmd.ProcessState.ExitCode() == tryLater
 }
 
 // mount mounts a volume, and then the lines that could not be mounted without it.
