@@ -11,12 +11,14 @@ import (
 	"io/fs"
 	"net"
 	"os"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"time"
 
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 	"github.com/o2cb-go/o2cb/internal/control"
+	"github.com/o2cb-go/o2cb/internal/lockfile"
 	"github.com/o2cb-go/o2cb/internal/patience"
 )
 
@@ -151,12 +153,12 @@ func (c *Client) ShutdownExceptFrozen(ctx context.Context) error {
 	return c.send(ctx, request{Do: "shutdown", KeepFrozen: true})
 }
 
-// Gone waits until the daemon has exited.
+// Gone waits until the daemon has exited. That includes the release of its heartbeats.
 func (c *Client) Gone(ctx context.Context) error {
 	for {
 		conn, err := c.dial(ctx)
 		if errors.Is(err, ErrNoDaemon) {
-			return nil
+			return c.awaitUnlock(ctx)
 		}
 		if err != nil {
 			return err
@@ -170,6 +172,27 @@ func (c *Client) Gone(ctx context.Context) error {
 		}
 	}
 }
+
+// awaitUnlock waits for a daemon that has closed its socket. It holds its lock until it has released the heartbeats.
+// The wait also ends if the next daemon answers, because the lock is then that daemon's.
+func (c *Client) awaitUnlock(ctx context.Context) error {
+	path := filepath.Join(c.Config.withDefaults().Dir, lockName)
+	for {
+		if locked, _ := lockfile.IsLocked(path, syscall.LOCK_SH); !locked { // after an error, only the socket counts
+			return nil
+		}
+		if conn, err := c.dial(ctx); err == nil {
+			_ = conn.Close()
+			return nil
+		}
+		if err := patience.Sleep(ctx, unlockInterval); err != nil {
+			return err
+		}
+	}
+}
+
+// unlockInterval is short, because most daemons exit right after they have closed the socket.
+const unlockInterval = 25 * time.Millisecond
 
 // Stopped is like Gone, for use after Shutdown. It returns ErrStuck if the daemon exited without
 // having stopped every group.
