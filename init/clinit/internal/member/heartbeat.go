@@ -16,6 +16,7 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/beat"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
+	"github.com/o2cb-go/o2cb/libo2cb/heartbeat"
 	"github.com/o2cb-go/o2cb/libo2cb/stack"
 	"github.com/o2cb-go/o2cb/libo2cb/usage"
 	"github.com/o2cb-go/o2cb/libo2dlm"
@@ -153,6 +154,33 @@ func (u *regionUse) release(ctx context.Context) error {
 	})
 }
 
+// heartbeatManager is the part of libo2cb.Manager that ends the use of a region.
+type heartbeatManager interface {
+	Heartbeats() ([]libo2cb.Heartbeat, error)
+	StopHeartbeat(ctx context.Context, target string) (region string, stopped bool, err error)
+	ReleaseHeartbeat(ctx context.Context, region string) error
+}
+
+// releaseAfterFailedJoin is release for a daemon that will try again in a few seconds. If a region has another user, it
+// only drops the reference. ReleaseHeartbeat would log that region at each attempt, and start another o2cb-kept.
+//
+// If the other user ends meanwhile, a lock can refuse the stop. The region then stays in the record for the next attempt.
+func (u *regionUse) releaseAfterFailedJoin(ctx context.Context, m heartbeatManager) error {
+	running, _ := m.Heartbeats() // after an error, each region gets a full release
+	var refused []string
+	err := u.releaseEach(func(name string) error {
+		if !slices.ContainsFunc(running, func(h libo2cb.Heartbeat) bool { return h.Region == name && h.References > 1 }) {
+			return m.ReleaseHeartbeat(ctx, name)
+		}
+		_, _, err := m.StopHeartbeat(ctx, name)
+		if err != nil && !errors.Is(err, heartbeat.ErrNotRunning) {
+			refused = append(refused, name)
+		}
+		return err
+	})
+	return errors.Join(err, u.save(refused, u.Lost))
+}
+
 // releaseEach removes each region from the record just before its release. After a kill in between, the next daemon
 // neither drops the reference of another user, nor forgets the remaining regions.
 func (u *regionUse) releaseEach(release func(name string) error) (errs error) {
@@ -197,7 +225,7 @@ func (m *Member) join(ctx context.Context) (*libo2dlm.Domain, error) {
 		domain, err = m.Join(ctx)
 	}
 	if err != nil && ctx.Err() == nil && !m.nodeIsInDomain() {
-		err = errors.Join(err, m.regions.release(ctx))
+		err = errors.Join(err, m.regions.releaseAfterFailedJoin(ctx, libo2cb.New(libo2cb.Options{WarnOfHandOver: m.regions.warn})))
 	}
 	return domain, err
 }

@@ -3,11 +3,15 @@
 package member
 
 import (
+	"context"
+	"errors"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/o2cb-go/o2cb/internal/reexec"
+	"github.com/o2cb-go/o2cb/libo2cb"
+	"github.com/o2cb-go/o2cb/libo2cb/heartbeat"
 )
 
 // A program that links this package, and nothing of o2cb_ctl, can repeat a release.
@@ -34,4 +38,52 @@ func TestRecordDuringRelease(t *testing.T) {
 	if got, want := strings.Join(inherited, " "), "a:bc b:c c:"; got != want || err != nil {
 		t.Errorf("during each release, the record has %q, want %q; %v", got, want, err)
 	}
+}
+
+// recordingManager records the calls for its regions.
+type recordingManager struct {
+	running    []libo2cb.Heartbeat
+	stopErrors map[string]error
+	calls      []string
+}
+
+func (m *recordingManager) Heartbeats() ([]libo2cb.Heartbeat, error) { return m.running, nil }
+
+func (m *recordingManager) StopHeartbeat(_ context.Context, region string) (string, bool, error) {
+	m.calls = append(m.calls, "stop "+region)
+	return region, false, m.stopErrors[region]
+}
+
+func (m *recordingManager) ReleaseHeartbeat(_ context.Context, region string) error {
+	m.calls = append(m.calls, "release "+region)
+	return nil
+}
+
+// Each region gets one call, because a second one could drop the reference of another user.
+func TestReleaseAfterFailedJoin(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "regions")
+	use := loadRegionUse(path)
+	if err := use.save([]string{"kept", "refused", "gone", "last"}, false); err != nil {
+		t.Fatal(err)
+	}
+	refusal := errors.New("a lock needs the region")
+	m := &recordingManager{
+		running: []libo2cb.Heartbeat{
+			{Region: "kept", References: 2, Leftover: true}, {Region: "refused", References: 2},
+			{Region: "gone", References: 2}, {Region: "last", References: 1},
+		},
+		stopErrors: map[string]error{"refused": refusal, "gone": heartbeat.ErrNotRunning},
+	}
+	attempt := func(wantCalls, wantRecord string, wantErr error) {
+		t.Helper()
+		m.calls = nil
+		err := use.releaseAfterFailedJoin(t.Context(), m)
+		calls, record := strings.Join(m.calls, ", "), strings.Join(loadRegionUse(path).Used, " ")
+		if calls != wantCalls || record != wantRecord || !errors.Is(err, wantErr) {
+			t.Errorf("got the calls %q, the record %q and %v; want %q, %q and %v", calls, record, err, wantCalls, wantRecord, wantErr)
+		}
+	}
+	attempt("stop kept, stop refused, stop gone, release last", "refused", refusal)
+	m.running = []libo2cb.Heartbeat{{Region: "refused", References: 1}}
+	attempt("release refused", "", nil)
 }
