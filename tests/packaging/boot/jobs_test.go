@@ -51,27 +51,34 @@ func TestMountJobs(t *testing.T) {
 }
 
 // TestDeviceUnknownToUdev: systemd waits in vain for a device file that mknod has made.
+// /v2 has an ordinary device, but requires a unit that fails during the boot.
 func TestDeviceUnknownToUdev(t *testing.T) {
 	rig.Soak(t)
 	t.Parallel()
 	w := &twin{ours: true}
-	w.start(t, 1, 2)
+	w.start(t, 1, 3)
 	n := w.a
 	w.do(n, `set -e
-		for i in 0 1; do format -M local ${D[$i]}; done
+		for i in 0 1 2; do format -M local ${D[$i]}; done
 		line() { echo "/dev/shared-$1 /v$1 ocfs2 _netdev,nofail,x-systemd.device-timeout=10$2 0 0"; }
 		{ line 0; line 1 ,x-systemd.requires=ready.service; } >/etc/fstab
+		echo "${D[2]} /v2 ocfs2 _netdev,nofail,x-systemd.requires=ready.service 0 0" >>/etc/fstab
+		mkdir /etc/systemd/system/ready.service.d
+		printf '[Unit]\nBefore=o2cb-volumes.service\n' >/etc/systemd/system/ready.service.d/order.conf
 		printf '[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/test -e /run/ready\n' >/etc/systemd/system/ready.service`)
 	w.cut(n)
 	n.BootInit(systemd.program[0])
 	explain := "systemctl list-jobs; journalctl -b --no-pager -t o2cb-mount; " + systemd.explain
 	// The files come late, so that the service ocfs2 cannot mount them however slow the boot is.
 	rig.Await(t, n, "both late mounts wait", "test $(journalctl -b -t o2cb-mount | grep -c 'its disk arrives') = 2", explain)
+	if r := n.Shell("! mountpoint /v2 && journalctl -b -t ocfs2 | grep '/v2 requires ready.service'"); r.Status != 0 {
+		t.Errorf("the service ocfs2 has ignored the failed unit: %s%s", r.Stdout, n.Shell("journalctl -b -t ocfs2").Stdout)
+	}
 	w.do(n, "for i in 0 1; do mknod /dev/shared-$i b $(stat -c '%Hr %Lr' ${D[$i]}); done")
 	t.Log("the device files exist")
 	rig.Await(t, n, "the late mount of /v0", "mountpoint /v0", explain)
 	t.Log("/v0 is mounted")
 	rig.Await(t, n, "a failed attempt for /v1", "journalctl -b -t o2cb-mount | grep '/v1 is not mounted'", explain)
 	w.do(n, "! mountpoint /v1 && touch /run/ready && systemctl start ready")
-	rig.Await(t, n, "the late mount of /v1", "mountpoint /v1", explain)
+	rig.Await(t, n, "the late mounts of /v1 and /v2", "mountpoint /v1 && mountpoint /v2", explain)
 }

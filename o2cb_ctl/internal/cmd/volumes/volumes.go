@@ -31,7 +31,7 @@ const verb = "ocfs2-step"
 // New makes the verb.
 func New(env *front.Env) *cobra.Command {
 	return &cobra.Command{
-		Use:    verb + " list | rounds | await-jobs | dependents | order FOLDER | start | wait PATH | stop | started | stopped | begin-shutdown | finish-shutdown",
+		Use:    verb + " list | rounds | await-jobs | required PATH | dependents | order FOLDER | start | wait PATH | stop | started | stopped | begin-shutdown | finish-shutdown",
 		Short:  "Do a step of the service ocfs2",
 		Hidden: true,
 		Args:   cobra.RangeArgs(1, 2),
@@ -69,6 +69,8 @@ func New(env *front.Env) *cobra.Command {
 				waiting, err := awaitMountJobs(cmd.Context(), env.Root, lines, listJobs)
 				fmt.Fprintln(env.Std.Out, strings.Join(escapedTargets(waiting), "\n"))
 				return err
+			case step == "required" && env.Root == "/":
+				return checkRequired(cmd.Context(), lines, operand)
 			case step == "dependents" && env.Root == "/":
 				return restoreDependents(cmd.Context(), lines)
 			case step == "order" && operand != "":
