@@ -20,6 +20,7 @@ func TestClinitReleasesHeartbeats(t *testing.T) {
 	for _, n := range s.both {
 		rig.Await(t, n, "clinit uses both heartbeats", "test $(o2cb_ctl heartbeat status | grep -c ' 2$') = 2", explain)
 	}
+	s.run(s.a, "clinit --wait all stop") // a running group keeps the volumes busy
 	s.each(s.both, "umount -a -t ocfs2")
 	const stop = "kill $(cat /tmp/clinit); while [ -e /proc/$(cat /tmp/clinit)/exe ]; do sleep 0.5; done"
 
