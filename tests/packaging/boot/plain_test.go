@@ -107,20 +107,32 @@ func TestPlainBoots(t *testing.T) {
 	})
 }
 
-// TestPlainStockKernel measures the stop and the shutdown with Debian's kernel. Unlike User Mode Linux it has debugfs, so
+// TestPlainStockKernel measures unmounts with Debian's kernel. Unlike User Mode Linux it has debugfs, so
 // an unmount need not watch the disks. alpha runs without an init, because the emulator is slow.
 func TestPlainStockKernel(t *testing.T) {
 	rig.Soak(t)
-	playTwins(t, 2, 8, func(w *twin) {
-		a, b := w.a, w.b
-		w.do(b, "OPTIONS=,x-systemd.device-timeout=10min fstab {0..7}")
-		w.cut(b)
-		w.do(a, `for d in "${D[@]}"; do format $d || exit; done; fstab {0..7}; /etc/init.d/o2cb start && mount -aF`)
-		w.timedBoot("boot, eight volumes", 8, b)
-		w.do(b, "test -e /sys/kernel/debug/o2hb/livenodes")
-		w.stopAndStart(b)
-		w.timedShutdown("shutdown, eight volumes", b)
-	}, withStockKernel)
+	playTwins(t, 2, 8, func(w *twin) { w.unmounts("true") }, withStockKernel)
+}
+
+// TestPlainOpenFiles: the same with as many open files as a server has. An unmount must not read them all.
+func TestPlainOpenFiles(t *testing.T) {
+	rig.Soak(t)
+	playTwins(t, 2, 8, func(w *twin) { w.unmounts("open_files") }, withStockKernel)
+}
+
+// unmounts boots beta with eight volumes, runs a script there, and compares the three ways to unmount.
+func (w *twin) unmounts(script string) {
+	a, b := w.a, w.b
+	w.do(b, "OPTIONS=,x-systemd.device-timeout=10min fstab {0..7}")
+	w.cut(b)
+	w.do(a, `for d in "${D[@]}"; do format $d || exit; done; fstab {0..7}; /etc/init.d/o2cb start && mount -aF`)
+	w.timedBoot("boot, eight volumes", 8, b)
+	w.do(b, "test -e /sys/kernel/debug/o2hb/livenodes && "+script)
+	w.event("umount, one of eight volumes", b, "umount /v7")
+	time.Sleep(4 * time.Second) // the other node sees that the heartbeat has ended
+	w.event("mount, one of eight volumes", b, "mount /v7")
+	w.stopAndStart(b)
+	w.timedShutdown("shutdown, eight volumes", b)
 }
 
 // stopAndStart compares the service ocfs2 on a node that has mounted eight volumes.

@@ -40,6 +40,11 @@ left() {
 	done
 	echo clusters: ${#clusters[@]}, heartbeats: ${#regions[@]}, mounts: $(findmnt -rno TARGET -t ocfs2 | sort), open: $open, processes: $processes
 }
+ticks() { local _ user nice system rest; read -r _ user nice system rest </proc/stat; ticks=$((user + nice + system)); }
+open_files() { # 10,000, which stay open until the last phase of a shutdown
+	systemd-run -q -p DefaultDependencies=no bash -c 'for p in {1..20}; do (for i in {1..500}; do exec {fd}</etc/fstab; done; exec sleep infinity) & done; wait' || return
+	until [ $(pgrep -cxf 'sleep infinity') = 20 ]; do sleep 1; done
+}
 reads() { cat /sys/block/ubd[a-h]/stat | awk '{ n += $1 } END { print n }'; }
 idle() {
 	local before=$(reads); sleep 20
@@ -63,7 +68,15 @@ type twinRow struct {
 	event  string
 	status int
 	took   time.Duration
-	left   string // empty if it is not compared
+	left   string        // empty if it is not compared
+	busy   time.Duration // the processor time of the guest, if it is known; the rest of took is waiting
+}
+
+func (r twinRow) String() string {
+	if r.busy == 0 {
+		return fmt.Sprintf("%.1f s, status %d", r.took.Seconds(), r.status)
+	}
+	return fmt.Sprintf("%.1f s, busy for %.1f s, status %d", r.took.Seconds(), r.busy.Seconds(), r.status)
 }
 
 // playTwins runs a script on both sides, and compares them. Each event must succeed with our package. If it succeeds
@@ -83,7 +96,7 @@ func playTwins(t *testing.T, nodes, disks int, script func(*twin), options ...fu
 	t.Cleanup(func() {
 		for i, o := range ours.rows[:min(len(ours.rows), len(theirs.rows))] {
 			c := theirs.rows[i]
-			t.Logf("| %s | %.1f s, status %d | %.1f s, status %d |", o.event, c.took.Seconds(), c.status, o.took.Seconds(), o.status)
+			t.Logf("| %s | %v | %v |", o.event, c, o)
 			if c.status == 0 && c.left != o.left {
 				t.Errorf("%s leaves\n%s\nand with the C tools\n%s", o.event, o.left, c.left)
 			}
@@ -143,33 +156,42 @@ func (w *twin) do(n *lab.Node, script string) string {
 func (w *twin) event(name string, n *lab.Node, script string) string {
 	w.Helper()
 	const mark = "\n=== "
-	r := n.Run("bash", "-c", w.prelude+"began=${EPOCHREALTIME/./}; { "+script+"; }; status=$?\n"+
-		`echo "`+mark+`$((${EPOCHREALTIME/./} - began))us $(left)"; exit $status`)
+	r := n.Run("bash", "-c", w.prelude+"ticks; ticks_before=$ticks began=${EPOCHREALTIME/./}; { "+script+"; }; status=$?\n"+
+		`ticks; echo "`+mark+`$((${EPOCHREALTIME/./} - began))us $((ticks - ticks_before))0ms $(left)"; exit $status`)
 	out, result, _ := strings.Cut(r.Stdout, mark)
 	span, left, _ := strings.Cut(strings.TrimSpace(result), " ")
 	took, err := time.ParseDuration(span)
+	busy, left := cutBusy(left)
 	if err != nil || w.ours && r.Status != 0 {
 		w.Errorf("%s: status %d: %s", name, r.Status, r.Stdout)
 	}
-	w.record(twinRow{name, r.Status, took, left}, out)
+	w.record(twinRow{name, r.Status, took, left, busy}, out)
 	return out
 }
 
-// timed compares a step that the host drives. check is a script that says whether it has succeeded.
+// cutBusy splits the processor time from the beginning of a script's output. It is zero if the script has failed earlier.
+func cutBusy(output string) (busy time.Duration, rest string) {
+	span, rest, _ := strings.Cut(output, " ")
+	busy, _ = time.ParseDuration(span)
+	return busy, rest
+}
+
+// timed compares a boot, which the host drives. check is a script that says whether it has succeeded.
 func (w *twin) timed(name string, step func(), n *lab.Node, check string) {
 	w.Helper()
 	began := time.Now()
 	step()
 	took := time.Since(began)
-	r := n.Run("bash", "-c", w.prelude+check+" && left")
+	r := n.Run("bash", "-c", w.prelude+"ticks; echo -n ${ticks}0ms ''; "+check+" && left")
 	if w.ours && r.Status != 0 {
 		w.Errorf("%s: %s: %s%s", name, check, r.Stdout, n.Shell(systemd.explain).Stdout)
 	}
-	w.record(twinRow{name, r.Status, took, r.Stdout}, "")
+	busy, left := cutBusy(r.Stdout)
+	w.record(twinRow{name, r.Status, took, left, busy}, "")
 }
 
 func (w *twin) record(row twinRow, output string) {
-	w.Logf("%s: %v, status %d\n%s", row.event, row.took.Round(time.Second/10), row.status, output)
+	w.Logf("%s: %v\n%s", row.event, row, output)
 	w.rows = append(w.rows, row)
 }
 
