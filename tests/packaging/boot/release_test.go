@@ -53,7 +53,7 @@ func TestClinitReleasesUnderSystemd(t *testing.T) {
 		awaitUsed(n, 2)
 	}
 
-	// The first release of alpha takes 12 seconds, because beta writes heartbeats without a mount.
+	// beta keeps writing heartbeats without a mount, so a plain stop of the first region would take 12 seconds on alpha.
 	w.do(w.a, "clinit --wait all stop") // a running group keeps the volumes busy
 	inParallel(both, func(n *lab.Node) { w.do(n, "umount /v0 /v1") })
 	check(w.a, "the stop of clinit ends all heartbeats", fmt.Sprintf("systemctl stop clinit && ! systemctl is-failed clinit && test "+count+" = 0", ""))
