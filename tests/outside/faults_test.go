@@ -334,8 +334,13 @@ func (s scene) installInTurn(deb string, nodes ...*lab.Node) {
 func (s scene) cutDuringUpgrade() {
 	s.installInTurn(releasedPackage, s.idle, s.active, s.third)
 	s.installInTurn(testedPackage, s.idle, s.active)
+	cutAt := time.Now()
 	s.cutPower(s.active)
+	s.administer(s.idle, "ssh", "until ssh "+s.active.Name()+" true; do sleep 1; done")
+	s.checkLogs(s.idle, cutAt)
+	byRelease := s.checkLogs(s.third, cutAt)
 	s.installInTurn(testedPackage, s.third)
+	s.compareHistories(byRelease, s.checkLogs(s.third, cutAt), cutAt)
 }
 
 // downgradeAndUpgrade installs the last release on one node after the other, and then the version under test.
