@@ -305,7 +305,7 @@ func (c *Client) call(ctx context.Context, r request) (answer, error) {
 	go func() {
 		for patience.Sleep(ctx, livenessInterval) == nil {
 			if err := c.checkHung(ctx, grace); err != nil {
-				cancel(fmt.Errorf("%w. If it continues, it may still carry out this command", err))
+				cancel(fmt.Errorf("%w. If the daemon resumes, it may still carry out this command", err))
 			}
 		}
 	}()

@@ -57,7 +57,7 @@ func (r *Runner) startRegions(ctx context.Context, kernel *configfs.FS, clusterN
 	requests := make([]heartbeat.Request, len(volumes))
 	for i, v := range volumes {
 		if v.UUID != missing[i] {
-			return fmt.Errorf("region %s is volume %s: write the region as the volume's UUID in the configuration",
+			return fmt.Errorf("region %s is volume %s: write the region as the volume's UUID in the configuration, in upper case and without hyphens",
 				missing[i], v.UUID)
 		}
 		requests[i] = heartbeat.Request{Device: v.Device, UUID: v.UUID, Trust: r.TrustDisks}

@@ -26,7 +26,7 @@ func Command(service, action string) ([]string, error) {
 	}
 	script, err := initScript(service)
 	if err != nil {
-		return nil, fmt.Errorf("%s %s: neither systemd nor an init script: %w", action, service, err)
+		return nil, fmt.Errorf("cannot %s %s: systemd does not run, and the init script is missing: %w", action, service, err)
 	}
 	return []string{script, action}, nil
 }

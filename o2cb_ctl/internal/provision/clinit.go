@@ -85,7 +85,7 @@ func (s *session) lookAtClinit(ctx context.Context, m *members, n *newcomer) err
 		s.leave(n.node, "clinit was not started: "+machine.OlderClinit.What+". Upgrade o2cb, and type there:", startClinit)
 	} else if group := localGroup(c.Table); group != "" && !everywhere && wouldStart {
 		c.Running, c.Enabled = false, false
-		s.leave(n.node, fmt.Sprintf("clinit was not started: the group %s would run there too, because it is not in the setting cluster. "+
+		s.leave(n.node, fmt.Sprintf("clinit was not started: the group %s would run there too, because no :::cluster: line names it. "+
 			"If only %s may run it, remove it from /etc/cltab on %s. Then type there:", group, source.name, n.name), startClinit)
 	}
 	n.clinit = c

@@ -171,7 +171,7 @@ func parse(t *testing.T, r lab.Result) answer {
 		if err := json.Unmarshal([]byte(r.Stdout), &a); err != nil {
 			t.Fatalf("%v: %s", err, r.Stdout)
 		}
-	} else if strings.Contains(r.Stderr, "have logged no end of") {
+	} else if strings.Contains(r.Stderr, "have logged no failure or shutdown of") {
 		a.Cause = silent
 	}
 	return a

@@ -114,7 +114,7 @@ func Reserve(ctx context.Context, m host.Machine, device string) error {
 		if !v.hasKey() {
 			return fmt.Errorf("this node has no key on %s; mount the volume, and type: o2cb_ctl configure --storage-fencing", v.disk.Name)
 		}
-		const refusal = "uses a volume on %s and has no key; switch storage fencing on there, or unmount the volume"
+		const refusal = "uses a volume on %s and has no key; switch storage fencing on there (o2cb_ctl configure --storage-fencing), or unmount the volume"
 		if err := v.refuseKeyless(ctx, reviveTime, refusal); err != nil {
 			return err
 		}

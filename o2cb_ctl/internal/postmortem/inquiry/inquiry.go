@@ -230,7 +230,7 @@ func (q *Inquiry) Why(ctx context.Context, name string) (WhyReport, error) {
 // noVerdictError returns the error that says why no end of a node was found.
 func (q *Inquiry) noVerdictError(name string, err error) error {
 	if err != nil {
-		return fmt.Errorf("%w; the other nodes have logged no end of %s", err, name)
+		return fmt.Errorf("%w; the other nodes have logged no failure or shutdown of %s", err, name)
 	}
 	if len(q.gaps) > 0 {
 		return fmt.Errorf("found no end of %s in the logs, which are incomplete: %s", name, strings.Join(q.gaps, "; "))
