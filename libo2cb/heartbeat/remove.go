@@ -11,6 +11,8 @@ import (
 	"strings"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/internal/semaphore"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
@@ -26,6 +28,10 @@ const (
 	// region would remain.
 	settleTime = FirstRegionTime + 5*time.Second
 	settlePoll = 500 * time.Millisecond
+	// An unmount repeats a removal that the kernel refuses, for about three seconds.
+	maxRefusals = 6
+	leavePoll   = 500 * time.Millisecond
+
 	// maxExpired lets an unmount end on a node that is too busy to act on any comparison in time.
 	maxExpired = 3
 )
@@ -51,6 +57,7 @@ type removal struct {
 	lifetime            Lifetime // of the last reference
 	occasion            occasion
 	allowed             bool // no lock domain needs the region
+	refusals            int  // by the kernel
 
 	// The slow steps, which run while decisionLock is free, leave their results here.
 	endExclusion func() // nil unless exclude is held
@@ -99,9 +106,17 @@ func (r *removal) run(ctx context.Context) error {
 			r.allowed = true
 			err = r.kernel.RemoveRegion(r.clusterName, r.region)
 			if err != nil && d.dropped {
-				err = withCleanup(err, r.set.take(r.lifetime))
+				if failed := r.set.take(r.lifetime); failed != nil {
+					return withCleanup(err, failed)
+				}
 			}
-			return err
+			if !r.isLeavingDomain(err) {
+				return err
+			}
+			if patience.Sleep(ctx, leavePoll) != nil {
+				return err
+			}
+			continue
 		case !d.unsettled || r.occasion == retried || time.Now().After(deadline):
 			return err
 		}
@@ -109,6 +124,16 @@ func (r *removal) run(ctx context.Context) error {
 			return err
 		}
 	}
+}
+
+// isLeavingDomain reports whether the kernel may have refused only because it is still leaving the volume's lock domain.
+// A killed process that had the domain open releases the region's mutex first.
+func (r *removal) isLeavingDomain(refusal error) bool {
+	if r.occasion != unmounted || !errors.Is(refusal, unix.EBUSY) || r.unmountedDevice(r.clusterName, r.region) == "" {
+		return false
+	}
+	r.refusals++
+	return r.refusals <= maxRefusals
 }
 
 func (r *removal) allowJoins() {
