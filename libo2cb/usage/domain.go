@@ -220,12 +220,18 @@ const (
 	volumeThreadPrefix = "ocfs2dc-" // ocfs2_dlm_init in fs/ocfs2/dlmglue.c
 )
 
+// The kernel's first thread is the parent of all others. rest_init in init/main.c.
+const (
+	firstThread    = "kthreadd"
+	firstThreadPID = 2
+)
+
 // hasOnlyVolumeDomains reports whether the kernel's threads prove that each joined domain is that of a volume.
 // No other domain can have an open file then, which saves a scan of all open files.
 //
 // Each domain has a thread from before its join until after its leave, in whichever dlmfs it is. The proof needs a
 // region's thread with its whole name, which is too long for any process. That is missing in another PID namespace,
-// with hidepid, and before Linux 5.17.
+// with hidepid, and before Linux 5.17. After the last region has stopped, the kernel's first thread takes its place.
 func (v *View) hasOnlyVolumeDomains(ctx context.Context) bool {
 	var domains, volumes []string
 	var seesKernel, unreadable bool
@@ -239,6 +245,10 @@ func (v *View) hasOnlyVolumeDomains(ctx context.Context) bool {
 			volumes = append(volumes, name)
 		} else if name, is := strings.CutPrefix(thread, regionThreadPrefix); is && len(name) == cluster.MaxRegionName {
 			seesKernel = true
+		} else if pid == firstThreadPID && thread == firstThread {
+			// The domains of another stack have no such threads.
+			label, _ := smallfile.Read(v.proc.Path("sys/fs/ocfs2/cluster_stack"))
+			seesKernel = seesKernel || label == "o2cb"
 		}
 	})
 	isOther := func(domain string) bool { return !slices.Contains(volumes, domain) }
