@@ -274,7 +274,7 @@ func (m *Member) checkNotHung(node string) error {
 }
 
 func errHung(node string) error {
-	return fmt.Errorf("clinit on node %s is stopped or hangs; continue it there with kill -CONT, or kill it and start it again", node)
+	return fmt.Errorf("clinit on node %s is stopped or hangs, or was killed; restart it there, or continue it with kill -CONT", node)
 }
 
 // ResignOrphans releases the leases that a dead daemon has left on this node. No part of these groups may run here.

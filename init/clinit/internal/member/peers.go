@@ -84,6 +84,9 @@ func (pl *poller) updatePeers(scope probeScope) {
 				pl.warn("node "+node, err)
 				return
 			}
+			// A probe that is not answered in time looks like a presence without a record. So a second one must confirm it.
+			doubtful := found && !known && p.token == 0 && !pl.unconfirmed[node]
+			pl.unconfirmed[node], found = doubtful, found && !doubtful
 		}
 		left = left || known && !found && !pl.suspects.has(node) // each daemon probes a suspect itself
 		if found && known && p.token == 0 {

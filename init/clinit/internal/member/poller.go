@@ -45,6 +45,7 @@ type poller struct {
 	peersChanged bool            // all groups must be read again; see markStaleAfter
 
 	presenceProbed map[string]time.Time // by node
+	unconfirmed    map[string]bool      // the absent nodes whose last probe has found a presence without a record
 	peersChangedAt int                  // the last poll that found that a daemon has joined or left; 0: none
 
 	lastPlan      Plan    // the one that was published
@@ -63,6 +64,7 @@ func newPoller(m *Member, s *session) *poller {
 		offered:    make(map[string]string),
 
 		presenceProbed: make(map[string]time.Time),
+		unconfirmed:    make(map[string]bool),
 	}
 }
 

@@ -42,7 +42,7 @@ func (pl *poller) inScope(scope probeScope) func(node string) bool {
 	all := scope >= knownPeers || pl.hasOlderPeer() || len(pl.suspects.all())+len(pl.viewWithoutGroups().Hung) >= watchedPeers
 	return func(node string) bool {
 		if _, known := pl.peers[node]; !known {
-			return scope == dueAndAbsent || scope == allNodes
+			return scope == dueAndAbsent || scope == allNodes || pl.unconfirmed[node]
 		}
 		old := time.Since(pl.presenceProbed[node]) >= presencePolls*pl.PollInterval
 		return all || old || slices.Contains(watched, node) || pl.suspects.has(node)

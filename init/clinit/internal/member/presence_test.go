@@ -7,6 +7,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/o2cb-go/o2cb/libo2dlm"
 )
 
 // rack returns the members of a cluster that is larger than what one daemon watches. Their probes never get old.
@@ -58,8 +60,9 @@ func TestPresencesAreProbedInShares(t *testing.T) {
 	}
 }
 
-// All nodes learn of killed daemons as soon as one node has polled, even if no live daemon watches some of them.
-func TestKilledDaemonsAreNoticed(t *testing.T) {
+// All nodes learn of presences that end without a notification as soon as one node has polled, even if no live daemon
+// watches some of them.
+func TestLostPresencesAreNoticed(t *testing.T) {
 	nodes := rack(t)
 	watcher, killed, others := nodes[0], nodes[1:watchedPeers+2], nodes[watchedPeers+2:]
 	for _, n := range killed {
@@ -81,5 +84,21 @@ func TestJoinReadsNoGroup(t *testing.T) {
 	c.join("b", 0)
 	if a.updatePeers(allNodes); len(a.peers) != 1 || a.peersChanged {
 		t.Errorf("the peers are %v, and all groups are read again: %t", a.peers, a.peersChanged)
+	}
+}
+
+// On a busy node, the probe of a dead node's presence can give the same answer as this one.
+func TestPresenceWithoutRecordIsConfirmed(t *testing.T) {
+	c := newCluster(t, "a", "b")
+	a := c.join("a", 0)
+	c.join("b", 0)
+	h, err := c.domain().Lock(t.Context(), "h.b.info", libo2dlm.Exclusive)
+	c.must(err)
+	defer h.Release()
+	if a.updatePeers(allNodes); len(a.peers) != 0 {
+		t.Errorf("one unclear answer adds %v", a.peers)
+	}
+	if a.updatePeers(duePeers); len(a.peers) != 1 {
+		t.Error("the next poll does not add the peer")
 	}
 }

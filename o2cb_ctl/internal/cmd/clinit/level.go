@@ -281,7 +281,7 @@ func levelOf(r clinit.Report, group string) (string, error) {
 			level = g.Cluster.Wanted
 		}
 		if level == "" || level == stopLevel {
-			return "", fmt.Errorf("group %s does not run, so there is nothing to restart. To start it: clinit start %s",
+			return "", fmt.Errorf("group %s is not set to run, so there is nothing to restart. To start it: clinit start %s",
 				group, group)
 		}
 		return level, nil
