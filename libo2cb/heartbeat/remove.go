@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/o2cb-go/o2cb/internal/dlmfs"
 	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/internal/semaphore"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
@@ -60,7 +61,8 @@ type removal struct {
 	refusals            int  // by the kernel
 
 	// The slow steps, which run while decisionLock is free, leave their results here.
-	endExclusion func() // nil unless exclude is held
+	endExclusion func()   // nil unless exclude is held
+	unblockJoins []func() // one for each successful vacate
 	rule         overlap.Rule
 	domainUsed   bool
 	comparison   overlap.Comparison
@@ -85,7 +87,8 @@ func (k *Keeper) remove(ctx context.Context, s *set, clusterName, region string,
 // run removes the region from the kernel, unless a lock domain needs it. The last reference is dropped first, so that
 // concurrent stops of other regions do not rely on this one. It is restored if the kernel refuses.
 //
-// While a region that lock domains would need is removed, exclude keeps all processes from joining one.
+// While a region that lock domains would need is removed, exclude keeps our commands from joining one, and a mark the
+// programs that use libo2dlm.
 func (r *removal) run(ctx context.Context) error {
 	defer r.allowJoins()
 	for deadline := time.Now().Add(settleTime); ; {
@@ -136,7 +139,23 @@ func (r *removal) isLeavingDomain(refusal error) bool {
 	return r.refusals <= maxRefusals
 }
 
+// vacateAndBlockJoins calls vacate. If that succeeds, programs wait with their joins until allowJoins. The kernel would
+// accept a join for as long as the region's thread runs, and that domain would outlive the heartbeat.
+func (r *removal) vacateAndBlockJoins(ctx context.Context) error {
+	unblock := dlmfs.MarkStarting(r.root)
+	if err := r.vacate(ctx); err != nil {
+		unblock()
+		return err
+	}
+	r.unblockJoins = append(r.unblockJoins, unblock)
+	return nil
+}
+
 func (r *removal) allowJoins() {
+	for _, unblock := range r.unblockJoins {
+		unblock()
+	}
+	r.unblockJoins = nil
 	if r.endExclusion != nil {
 		r.endExclusion()
 		r.endExclusion = nil
@@ -214,7 +233,7 @@ func (r *removal) decide(ctx context.Context) (d decision, err error) {
 			d.needsExclusion = true
 			return d, nil
 		}
-		switch err := r.vacate(ctx); {
+		switch err := r.vacateAndBlockJoins(ctx); {
 		case err == nil:
 		case outdated:
 			d.needsComparison = true

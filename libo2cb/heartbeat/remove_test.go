@@ -5,12 +5,15 @@ package heartbeat
 import (
 	"context"
 	"errors"
+	"os"
+	"path/filepath"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"golang.org/x/sys/unix"
 
+	"github.com/o2cb-go/o2cb/internal/dlmfs"
 	"github.com/o2cb-go/o2cb/internal/semaphore"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/overlap"
@@ -211,5 +214,23 @@ func TestRegionReturnsBeforeExclusion(t *testing.T) {
 	}
 	if err := n.stopByHand(); err != nil || len(n.rules) != 2 {
 		t.Errorf("%v after %d comparisons", err, len(n.rules))
+	}
+}
+
+// The kernel needs up to two seconds to remove a region. A program that joined meanwhile would be left without a heartbeat.
+func TestJoinsWaitDuringRemoval(t *testing.T) {
+	n := newLockingNode(t)
+	n.must(os.MkdirAll(filepath.Join(n.root, "run/o2cb"), 0o755))
+	if err := n.stopByHand(); err == nil || dlmfs.IsStarting(n.root) {
+		t.Errorf("the stop beside a lock ends with %v, or joins still wait", err)
+	}
+	n.used = false
+	n.kernel = onRemove{n.fake, func() {
+		if !dlmfs.IsStarting(n.root) {
+			t.Error("a program can join during the removal")
+		}
+	}}
+	if err := n.stopByHand(); err != nil || dlmfs.IsStarting(n.root) {
+		t.Errorf("the stop ends with %v, or joins still wait", err)
 	}
 }
