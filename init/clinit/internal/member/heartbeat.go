@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/init/clinit/owner"
+	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/internal/spare"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/beat"
@@ -71,12 +72,38 @@ func (m *Member) useRegions(ctx context.Context) {
 	live := m.readLiveNodes(c)
 	m.regions.shared = live.shared(c, m.regions.shared)
 	private := live.private(c, m.regions.Used, m.regions.shared)
-	if err := m.regions.use(ctx, c, private); err != nil && ctx.Err() == nil {
+	if err := m.regions.use(ctx, c, slices.Concat(private, inTransition(c, m.regions.Used))); err != nil && ctx.Err() == nil {
 		m.failures.Report(m.Log.Warnf, "cannot keep the heartbeat running for clinit, so unmounting the last volume may stop the cluster groups on this node", err)
 	}
 	for _, name := range private {
 		if err := m.regions.releaseOne(ctx, name); err != nil && ctx.Err() == nil {
 			m.failures.Report(m.Log.Warnf, "a heartbeat may keep running after its umount", err)
+		}
+	}
+}
+
+// inTransition returns the regions that another process is starting or stopping. To become a user of one would start it
+// again after an interrupted mount or an unmount.
+func inTransition(c *cluster.Cluster, used []string) (regions []string) {
+	for _, r := range c.Regions {
+		if r.Device == "" || slices.Contains(used, r.Name) {
+			continue
+		}
+		if n, counted, _ := heartbeat.New(nil, nil).References(r.Name); counted && n == 0 {
+			regions = append(regions, r.Name)
+		}
+	}
+	return regions
+}
+
+// awaitRegions waits for the regions in transition. During the start of the first one, the kernel may not know the other
+// nodes yet, and the C tools do not make a join wait for that.
+func (m *Member) awaitRegions(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, regionTimeout)
+	defer cancel()
+	for c := KernelCluster(); c != nil && len(inTransition(c, m.regions.Used)) > 0; c = KernelCluster() {
+		if patience.Sleep(ctx, regionTimeout/50) != nil {
+			return
 		}
 	}
 }
@@ -221,6 +248,7 @@ func (m *Member) join(ctx context.Context) (*libo2dlm.Domain, error) {
 	var domain *libo2dlm.Domain
 	err := m.checkJoin(ctx)
 	if err == nil {
+		m.awaitRegions(ctx)
 		m.useRegions(ctx)
 		domain, err = m.Join(ctx)
 	}

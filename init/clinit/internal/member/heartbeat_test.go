@@ -4,13 +4,19 @@ package member
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
+	"hash/crc32"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/o2cb-go/o2cb/internal/reexec"
+	"github.com/o2cb-go/o2cb/internal/semaphore"
 	"github.com/o2cb-go/o2cb/libo2cb"
+	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/heartbeat"
 )
 
@@ -86,4 +92,24 @@ func TestReleaseAfterFailedJoin(t *testing.T) {
 	attempt("stop kept, stop refused, stop gone, release last", "refused", refusal)
 	m.running = []libo2cb.Heartbeat{{Region: "refused", References: 1}}
 	attempt("release refused", "", nil)
+}
+
+// A region has no user while a mount starts it or an unmount stops it.
+func TestRegionInTransitionIsNotUsed(t *testing.T) {
+	c := &cluster.Cluster{Regions: []cluster.Region{{Name: rand.Text(), Device: "sda"}, {Name: rand.Text(), Device: "sdb"}}}
+	starting := c.Regions[0].Name // the other one was started by hand, and has no semaphores
+	id, _, err := semaphore.Own(t.Context(), int32(crc32.ChecksumIEEE([]byte(starting))), 2)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer semaphore.Remove(id)
+	if got := inTransition(c, nil); !slices.Equal(got, []string{starting}) {
+		t.Errorf("without a user: %q", got)
+	}
+	if err := semaphore.Do(id, time.Second, semaphore.Change{Number: 1, By: 1}); err != nil {
+		t.Fatal(err)
+	}
+	if got := inTransition(c, nil); got != nil {
+		t.Errorf("with a user: %q", got)
+	}
 }
