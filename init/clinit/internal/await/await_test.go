@@ -42,6 +42,7 @@ func TestStaleViewExtendsWait(t *testing.T) {
 			Engine:       new(engine.Engine),
 			Member:       fixedView{view: member.View{Stale: stale}},
 			Now:          func() time.Time { return now },
+			Uptime:       func() time.Duration { return time.Hour },
 		}, nil)
 		p.Reconcile()
 		w := New(p, Request{})

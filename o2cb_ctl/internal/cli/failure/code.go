@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/internal/fstab"
+	"github.com/o2cb-go/o2cb/internal/latemount"
 	"github.com/o2cb-go/o2cb/internal/libvirt/guestlock"
 	"github.com/o2cb-go/o2cb/internal/trust"
 	"github.com/o2cb-go/o2cb/libo2cb"
@@ -224,6 +225,7 @@ func wrapperCodes() []codeRule {
 		as[*file.Error]("E_FILE", "the settings cannot be read (see errno)"),
 		as[*volume.Error]("E_DEVICE", "a device cannot be read (see errno)"),
 		as[*heartbeat.Error]("E_HEARTBEAT", "an operation on a heartbeat region failed"),
+		is("E_HEARTBEAT", "latemount.ErrMembersChanged", latemount.ErrMembersChanged, "an operation on a heartbeat region failed"),
 		as[*libo2dlm.Error]("E_LOCK", "an operation on a lock failed"),
 	}
 }

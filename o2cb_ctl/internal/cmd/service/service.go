@@ -143,8 +143,8 @@ Exit status:
   4  not root
   6  not configured: no such cluster, or files with errors
   7  reload: no cluster is online
-  150  start --wait: a heartbeat's disk or this node's address is absent, or other
-       nodes kept joining or leaving
+  150  start --wait: a heartbeat's disk or this node's address is absent, or
+       other nodes kept joining or leaving
   255  is-enabled: the settings cannot be read`,
 		Example: `  o2cb_ctl service start
   o2cb_ctl service online web
