@@ -19,7 +19,7 @@ func (s *session) lookAtMounts(ctx context.Context, m *members, n *newcomer, fou
 		return err
 	}
 	skip := func(target, reason string) {
-		s.leave(n.node, fmt.Sprintf("the fstab line for %s is not copied from %s: %s. Add it to /etc/fstab if %s needs it.",
+		s.leave(n.node, fmt.Sprintf("%s is not copied from %s: %s. Add it to /etc/fstab if %s needs it.",
 			target, m.own.name, reason, n.name))
 	}
 	for _, skipped := range shared.Skipped {

@@ -43,7 +43,7 @@ func TestPlainTools(t *testing.T) {
 		w.do(a, "umount /v2 && fstab 1 && echo '/v1/www /v9 none bind,_netdev 0 0' >>/etc/fstab && unit 0 && systemctl daemon-reload && mount -a")
 		w.event("restart ocfs2, with a bind mount", a, "systemctl restart ocfs2 && grep saved /v9/file")
 		if w.ours { // the volume of the unit file is not mounted
-			w.advice(a, "echo '/v0 /v1/www none bind,_netdev 0 0' >>/etc/fstab && /etc/init.d/ocfs2 start && ! mountpoint /v1/www", "it needs (/v0);")
+			w.advice(a, "echo '/v0 /v1/www none bind,_netdev 0 0' >>/etc/fstab && /etc/init.d/ocfs2 start && ! mountpoint /v1/www", "it needs (/v0), which is not mounted")
 		}
 		w.event("stop ocfs2", a, "systemctl stop ocfs2")
 		w.event("stop o2cb", a, "systemctl stop o2cb")
