@@ -67,6 +67,9 @@ func TestCheck(t *testing.T) {
 		{"value lost", func(h *History) { h.ops[at].Old = 0 }, ErrRegister},
 		{"value lost with a node", func(h *History) { h.ops[at].Old = 0; h.AddLoss(h.ops[at].Call-50, h.ops[at].Call+500) }, nil},
 		{"value not lost with a node", func(h *History) { h.AddLoss(h.ops[at].Call-50, h.ops[at].Call+500) }, nil},
+		{"cached copy of a lost value", func(h *History) { h.loseAfter(at-1, h.ops[at-1]) }, nil},
+		{"older copy of a lost value", func(h *History) { h.loseAfter(at-1, h.ops[at-2]) }, ErrRegister},
+		{"writer finds a lost value", func(h *History) { h.loseAfter(at-1, h.ops[at-1]); h.ops[at].Old = h.ops[at-1].New }, ErrRegister},
 		{"file lost with a node", func(h *History) {
 			for i := range h.ops {
 				h.ops[i].Register = File
@@ -99,6 +102,16 @@ func TestCheck(t *testing.T) {
 			}
 		})
 	}
+}
+
+// loseAfter loses the value of a turn. One reader finds it lost, and a later one finds what another turn has written.
+func (h *History) loseAfter(turn int, found Op) {
+	end := h.ops[turn].Return
+	h.AddLoss(end+5, end+10)
+	late := readerOf(found, 2, end+50, 5)
+	late.Token = h.ops[turn].Token
+	h.ops = append(h.ops, readerOf(Op{}, 1, end+20, 5), late)
+	h.ops[turn+1].Old = 0
 }
 
 // readerOf is a shared hold that finds what a writer left.
