@@ -29,7 +29,6 @@ type Cluster struct {
 	roots     []string // one for each node, with KeepRoot
 	network   *network
 	nodes     []*Node
-	intended  intendedHeartbeats
 }
 
 // Start boots a cluster, its nodes side by side, and returns when all of them can

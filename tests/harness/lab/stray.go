@@ -25,13 +25,6 @@ func (n *Node) LeavesHeartbeats(why string) {
 	}
 }
 
-// LeavesHeartbeats calls [Node.LeavesHeartbeats] for each node, and lasts for the whole test.
-func (c *Cluster) LeavesHeartbeats(why string) {
-	c.tb.Helper()
-	c.tb.Logf("lab: the nodes may keep heartbeats: %s", why)
-	c.intended.add(anyDisk)
-}
-
 // intendedHeartbeats are the disks whose heartbeats need no user. mu guards disks.
 type intendedHeartbeats struct {
 	mu    sync.Mutex
@@ -85,13 +78,13 @@ const findUser = `ls -l /proc/[0-9]*/fd 2>/dev/null | grep -q ' /dlm/' || grep -
 const describeStrays = `grep ocfs2 /proc/mounts; ls /dlm; ps -e -o pid,stat,args | grep -v '\['; dmesg | grep -i o2cb | tail -n 5`
 
 const (
-	strayTime  = 30 * time.Second // outlasts a retry of a stop, with its comparison
+	strayTime  = time.Minute      // outlasts two retries of a stop, with their comparisons
 	answerTime = 10 * time.Second // a node that takes longer hangs, as its test has intended
 )
 
 // checkHeartbeats fails the test if a heartbeat runs without a reason. It skips the nodes that are off or paused.
 func (c *Cluster) checkHeartbeats() {
-	if c.tb.Failed() || c.intended.has(anyDisk) {
+	if c.tb.Failed() {
 		return
 	}
 	began := time.Now()
