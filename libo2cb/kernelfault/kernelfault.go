@@ -40,6 +40,12 @@ func (k Kernel) Faults() []Fault {
 	return k.filterFaults(all)
 }
 
+// ProgramFaults returns the faults of this kernel that harm programs on a shared volume, but not the cluster.
+// [Concerning] leaves them out, so they change no verdict and raise no alert.
+func (k Kernel) ProgramFaults() []Fault {
+	return slices.DeleteFunc(k.Faults(), func(f Fault) bool { return f.concern != openFiles || !f.Certain })
+}
+
 // filterFaults returns those of the faults that the kernel has or may have.
 func (k Kernel) filterFaults(all []Fault) []Fault {
 	found := []Fault{}
@@ -151,6 +157,7 @@ const (
 const (
 	everyCluster Concern = "all"        // the fault needs no special circumstance
 	bigEndian    Concern = "big-endian" // it needs only such a processor
+	openFiles    Concern = "open-files" // programs on several nodes use the same file
 )
 
 // Fault is a known fault of a kernel. Its JSON form is stable.

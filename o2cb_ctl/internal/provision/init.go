@@ -98,6 +98,7 @@ func (s *session) initialize(ctx context.Context, nodes []*node) error {
 	if err := s.refuse(s.look(ctx, nodes)); err != nil {
 		return err
 	}
+	s.warnOfKernels(nodes...)
 	p, err := newPlan(s.r, nodes)
 	if err != nil {
 		return err

@@ -12,6 +12,7 @@ import (
 	"text/tabwriter"
 
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision/machine"
 )
 
 // Report is what init, node add and node remove print with --json.
@@ -129,6 +130,23 @@ func (s *session) report(r Report, line string) error {
 		}
 	}
 	return err
+}
+
+// warnOfKernels prints each fault of the nodes' kernels that harms programs on a volume. Such a fault stops no command.
+func (s *session) warnOfKernels(nodes ...*node) {
+	var faults []machine.Note
+	affected := map[machine.Note][]string{}
+	for _, n := range nodes {
+		for _, fault := range n.facts.Faults {
+			if affected[fault] == nil {
+				faults = append(faults, fault)
+			}
+			affected[fault] = append(affected[fault], n.name)
+		}
+	}
+	for _, fault := range faults {
+		s.say("Warning: the kernel of %s has a fault: %s.\n  %s\n", strings.Join(affected[fault], ", "), fault.What, fault.Fix)
+	}
 }
 
 // printNodes prints what the nodes have reported.

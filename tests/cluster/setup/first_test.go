@@ -41,7 +41,11 @@ func TestNewMachine(t *testing.T) {
 	command := fmt.Sprintf("o2cb_ctl init web alpha beta --disk %s --erase %[1]s --mount %s --slots 2", c.Disk(0), mountAt)
 	testUntrustedInit(t, c, command)
 	alpha.MustShell("echo O2CB_LOCK_GROUP=nogroup >>/etc/default/o2cb")
-	alpha.MustShell(command)
+	beforePlan, _, _ := strings.Cut(alpha.MustShell(command).Stdout, "Plan:")
+	hasFault := strings.Contains(alpha.Shell("o2cb_ctl doctor --no-peers").Stdout, "removes or replaces a file")
+	if strings.Contains(beforePlan, "Warning: the kernel of alpha, beta has a fault") != hasFault {
+		t.Errorf("doctor finds the kernel's fault: %t, but init says:\n%s", hasFault, beforePlan)
+	}
 	beta.MustShell("stat -c %G /dlm | grep -x nogroup")
 	testUntrustedService(t, c)
 	beta.MustShell("test -d /dlm/o2cb-peers")
