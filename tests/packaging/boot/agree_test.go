@@ -40,6 +40,8 @@ func TestWaysAgree(t *testing.T) {
 
 	t.Run("next boot", func(t *testing.T) { testNextBoot(t, n) })
 	t.Run("from other units", func(t *testing.T) { testFromUnits(t, n) })
+	t.Run("monitor", func(t *testing.T) { testMonitorOfScript(t, n) })
+	t.Run("global heartbeat without a region", func(t *testing.T) { testStopWithoutRegion(t, n) })
 	t.Run("verbs", func(t *testing.T) { testVerbs(t, n) })
 	t.Run("only the state changes", func(t *testing.T) { testOnlyState(t, n) })
 	t.Run("volumes", func(t *testing.T) { testVolumeVerbs(t, n, c.Disk(0)) })
@@ -94,6 +96,28 @@ func testFromUnits(t *testing.T, n *lab.Node) {
 	const inOwnUnit = "systemd-run --wait --unit o2cb-cluster-test "
 	clusterIs(t, n, inOwnUnit+"o2cb_ctl offline && systemctl is-active o2cb && systemctl start o2cb", allOnline)
 	clusterIs(t, n, "o2cb_ctl offline && "+inOwnUnit+"o2cb_ctl online && ! systemctl is-active o2cb && systemctl stop o2cb", allOffline)
+}
+
+// testMonitorOfScript: a monitor runs while the cluster is online, even if the caller of the init script is a container that ends.
+func testMonitorOfScript(t *testing.T, n *lab.Node) {
+	const explain = "systemctl status o2hbmonitor; pgrep -a o2hbmonitor"
+	clusterIs(t, n, "systemctl stop o2hbmonitor; systemd-run --wait env -u INVOCATION_ID /etc/init.d/o2cb start", allOnline)
+	rig.Await(t, n, "the monitor outlives the caller", "systemctl is-active o2hbmonitor", explain)
+
+	clusterIs(t, n, "systemctl stop o2hbmonitor; /etc/init.d/o2cb restart", allOnline)
+	rig.Await(t, n, "the unit's monitor waits for that of the script", "test $(pgrep -cx -r S,R o2hbmonitor) = 2", explain)
+	clusterIs(t, n, "systemctl stop o2cb && ! pgrep -ax -r S,R o2hbmonitor", allOffline)
+}
+
+// testStopWithoutRegion: each stop removes the cluster that a failed start has registered for mkfs.ocfs2.
+func testStopWithoutRegion(t *testing.T, n *lab.Node) {
+	const registered = "test -d /sys/kernel/config/cluster/" + rig.Name
+	n.MustRun("o2cb", "heartbeat-mode", rig.Name, "global")
+	for start, stop := range map[string]string{"/etc/init.d/o2cb start": "service o2cb stop", "systemctl start o2cb": "systemctl stop o2cb"} {
+		n.MustShell("! " + start + " && " + registered + " && " + stop)
+		rig.Await(t, n, "the cluster is gone after "+stop, "! "+registered, "journalctl -n 20 -u 'o2cb*'")
+	}
+	clusterIs(t, n, "o2cb heartbeat-mode "+rig.Name+" local; systemctl reset-failed", allOffline)
 }
 
 // testVerbs begins and ends with the cluster offline. CI types each start at a terminal, and each stop from a pipe.

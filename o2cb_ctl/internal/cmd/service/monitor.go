@@ -33,10 +33,20 @@ func (s *service) stopMonitor() error {
 	if !s.monitor {
 		return nil
 	}
-	pid, err := heartbeat.MonitorPID()
-	if err != nil || pid == 0 {
+	active, err := heartbeat.MonitorPID()
+	if err != nil || active == 0 {
 		return err
 	}
+	// The unit's monitor may be waiting for the active one. It must end first, or it would take over.
+	if waiting := daemon.MonitorOfUnit(s.ctx); waiting != 0 && waiting != active {
+		if err := s.endMonitor(waiting); err != nil {
+			return err
+		}
+	}
+	return s.endMonitor(active)
+}
+
+func (s *service) endMonitor(pid int) error {
 	// Open a pidfd before checking the process, in case its PID is reused. Kernels before 5.3 have
 	// no pidfds.
 	process, err := os.FindProcess(pid)
