@@ -43,6 +43,13 @@
 // the others have declared it dead and recovered it. With the default timeouts that takes 60 to
 // 80 seconds, unless a fence device switches the node off.
 //
+// # Files on a shared volume
+//
+// Open a file only after you have the lock, or call its Stat method after each grant. OCFS2 appends
+// at the size that this node has last seen, so a write would otherwise overwrite what the previous
+// holder has appended. That also applies to a leader: open its files in the function that
+// [Lease.Run] calls. Hold the lock of a database from its open to its close.
+//
 // # What exclusion depends on
 //
 // Nodes exclude each other only while they write heartbeats to a common volume. They must do so
