@@ -3,9 +3,12 @@
 package dlmfs
 
 import (
+	"context"
+	"errors"
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -33,5 +36,29 @@ func TestStartingMark(t *testing.T) {
 	defer MarkStarting(root)() // a user's lock must not block a start
 	if IsStarting(root) {
 		t.Error("a user's lock blocks the joins")
+	}
+}
+
+// configfs blocks its readers while a region stops. Here an empty FIFO does that.
+func TestAwaitStartedKeepsDeadline(t *testing.T) {
+	root := t.TempDir()
+	region := filepath.Join(Clusters, "web/heartbeat/A")
+	fixture.Write(t, root, map[string]string{startingFile: "", region + "/pid": ""})
+	device := filepath.Join(root, region, "dev")
+	if err := unix.Mkfifo(device, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	writer, err := os.OpenFile(device, os.O_RDWR, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer writer.Close()
+	defer time.AfterFunc(time.Minute, func() { writer.Close() }).Stop()
+	defer MarkStarting(root)()
+
+	ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
+	defer cancel()
+	if err := AwaitStarted(ctx, root); !errors.Is(err, context.DeadlineExceeded) {
+		t.Errorf("got %v, want the end of the context", err)
 	}
 }
