@@ -68,6 +68,15 @@ func TestCheck(t *testing.T) {
 		{"value lost with a node", func(h *History) { h.ops[at].Old = 0; h.AddLoss(h.ops[at].Call-50, h.ops[at].Call+500) }, nil},
 		{"value not lost with a node", func(h *History) { h.AddLoss(h.ops[at].Call-50, h.ops[at].Call+500) }, nil},
 		{"cached copy of a lost value", func(h *History) { h.loseAfter(at-1, h.ops[at-1]) }, nil},
+		{"upgrade restores a lost value", func(h *History) {
+			h.loseAfter(at-1, h.ops[at-1])
+			h.ops[at].Old = h.ops[at-1].New
+			h.ops[at].How = Upgraded
+		}, nil},
+		{"cached copy without its token", func(h *History) {
+			h.loseAfter(at-1, h.ops[at-1])
+			h.ops[len(h.ops)-1].Token = 0
+		}, ErrRegister},
 		{"older copy of a lost value", func(h *History) { h.loseAfter(at-1, h.ops[at-2]) }, ErrRegister},
 		{"writer finds a lost value", func(h *History) { h.loseAfter(at-1, h.ops[at-1]); h.ops[at].Old = h.ops[at-1].New }, ErrRegister},
 		{"file lost with a node", func(h *History) {
