@@ -5,6 +5,7 @@ package libo2cb
 import (
 	"context"
 	"errors"
+	"sync"
 
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/evict"
@@ -44,10 +45,11 @@ const DefaultGrace = evict.DefaultGrace
 // long before that to release their locks. If grace is 0, there is no pause between the stages.
 var NewLadder = evict.NewLadder
 
-// Evict ends all use of the cluster, so that [Manager.Offline] can follow. It asks processes to
+// Evict ends all use of the cluster, so that [Manager.Offline] can follow. It cancels the late mounts, sends SIGTERM to
+// each running mount.ocfs2, and waits up to the dead time for these. It then asks processes to
 // release their locks, terminates and then kills those that use a volume or a lock domain, and
 // unmounts the volumes. In local mode it leaves the lock domains before the unmounts, and stops the
-// regions after them. Each stage applies only to the users that remain from the previous one.
+// regions after them. The volumes and regions that the fewest nodes use go first. Each stage applies only to the users that remain from the previous one.
 //
 // The name must be empty or match the kernel's cluster. Evict returns its actions in order, even if
 // it fails. If observe is not nil, it is called before each action. Evict needs root.
@@ -66,11 +68,31 @@ var NewLadder = evict.NewLadder
 //   - [*EvictError]: any error after the first action. That includes the end of ctx, which is
 //     checked between actions and during waits.
 //
-// If the Manager's root belongs to another system, nothing is changed. Evict does not prevent other
-// processes from changing the cluster or starting to use it.
-func (m *Manager) Evict(
+// If the Manager's root belongs to another system, nothing is changed.
+//
+// While Evict runs, mounts and starts of local heartbeats fail, and programs that use libo2dlm wait with their joins.
+// That ends when it returns. [Manager.ForceOffline] leaves no such gap before the cluster is offline.
+func (m *Manager) Evict(ctx context.Context, name string, ladder Ladder, observe func(Eviction)) ([]Eviction, error) {
+	return m.evict(ctx, name, m.eviction(ladder, observe))
+}
+
+// ForceOffline is [Manager.Evict] followed by [Manager.Offline], and returns the results of both. No mount and no
+// program that uses libo2dlm can begin to use the cluster in between.
+func (m *Manager) ForceOffline(
 	ctx context.Context, name string, ladder Ladder, observe func(Eviction),
-) (_ []Eviction, err error) {
+) ([]Eviction, Report, error) {
+	offline := sync.OnceValues(func() (Report, error) { return m.Offline(ctx, name) })
+	options := m.eviction(ladder, observe)
+	options.Then = func() { _, _ = offline() } // its results are returned below
+	evicted, err := m.evict(ctx, name, options)
+	if err != nil {
+		return evicted, Report{}, err
+	}
+	report, err := offline() // without a cluster it has not run yet, and may have to repair an interrupted change
+	return evicted, report, err
+}
+
+func (m *Manager) evict(ctx context.Context, name string, options evict.Options) (_ []Eviction, err error) {
 	defer explain("evict", &err)
 	// Taking the lock waits for a change in progress, and fails early without root.
 	_, unlock, err := m.operations.Lock(ctx)
@@ -85,7 +107,7 @@ func (m *Manager) Evict(
 	if name != "" && name != have.Name {
 		return []Eviction{}, &NotOnlineError{Name: name, Online: have.Name}
 	}
-	return evict.Run(ctx, m.eviction(ladder, observe))
+	return evict.Run(ctx, options)
 }
 
 func (m *Manager) eviction(ladder Ladder, observe func(Eviction)) evict.Options {
@@ -115,7 +137,7 @@ func (e evictable) Running() (*cluster.Cluster, error) {
 
 func (e evictable) StopHeartbeat(ctx context.Context, region string) (stopped bool, err error) {
 	_, stopped, err = e.m.StopHeartbeat(ctx, region)
-	if errors.Is(err, heartbeat.ErrNotRunning) {
+	if errors.Is(err, heartbeat.ErrNotRunning) || errors.Is(err, ErrNoCluster) { // another process was quicker
 		return true, nil
 	}
 	return stopped, err

@@ -91,7 +91,10 @@ func (m *Manager) Keeper() (*heartbeat.Keeper, error) {
 // It returns an [*InUseError], which also matches EBUSY.
 //
 // Like [Manager.Offline], it leaves the domains that no process has open, even if the kernel then
-// refuses the stop. A process can still join a domain between the check and the stop.
+// refuses the stop. Programs that use libo2dlm wait with their joins until the stop has ended. A C program can still
+// join between the check and the stop, and so can a program that stalls just before its join.
+//
+// If the volume is being mounted, StopHeartbeat first waits for the end of that mount.
 //
 // It waits for other changes of the cluster ([ErrLocked]) only for such a region.
 func (m *Manager) StopHeartbeat(ctx context.Context, target string) (region string, stopped bool, err error) {

@@ -39,7 +39,7 @@ func (e *evictor) leaveBeforeUnmount(ctx context.Context) error {
 
 // stopLocal leaves the lock domains, and stops the regions that did not end with their volume. In
 // global mode, Offline does both.
-func (e *evictor) stopLocal(ctx context.Context) error {
+func (e *evictor) stopLocal(ctx context.Context, order stopOrder) error {
 	have, err := e.Cluster.Running()
 	if err != nil || have == nil {
 		return err
@@ -50,9 +50,26 @@ func (e *evictor) stopLocal(ctx context.Context) error {
 	if err := e.leaveAll(ctx, have.Name); err != nil {
 		return err
 	}
+	order.sort(have.Regions)
 	for _, r := range have.Regions {
-		e.act(Eviction{Act: Stop, Object: r.Name})
 		if err := e.stop(ctx, r.Name); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// stopRunning stops those of the regions that still run.
+func (e *evictor) stopRunning(ctx context.Context, regions []string) error {
+	for _, region := range regions {
+		have, err := e.Cluster.Running()
+		if err != nil || have == nil {
+			return err
+		}
+		if have.Region(region) == nil {
+			continue
+		}
+		if err := e.stop(ctx, region); err != nil {
 			return err
 		}
 	}
@@ -62,6 +79,7 @@ func (e *evictor) stopLocal(ctx context.Context) error {
 // stop stops a region. The kernel refuses while a volume is still mounted. After a namespace has
 // ended, the kernel unmounts its volumes a little later, and then runs ocfs2_hb_ctl to stop the region.
 func (e *evictor) stop(ctx context.Context, region string) error {
+	e.act(Eviction{Act: Stop, Object: region})
 	deadline := time.Now().Add(2 * e.Ladder.Kill)
 	for {
 		if err := context.Cause(ctx); err != nil {

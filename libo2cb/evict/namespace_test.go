@@ -64,7 +64,7 @@ func TestMountEndsByItself(t *testing.T) {
 				fixture.Write(t, root, map[string]string{"proc/self/mountinfo": base})
 			}
 		}
-		if err := e.unmountAll(t.Context()); len(e.done) != 1 || (err == nil) != ends {
+		if err := e.unmountAll(t.Context(), nil); len(e.done) != 1 || (err == nil) != ends {
 			t.Errorf("ends %v: %v after %v", ends, err, e.done)
 		}
 	}

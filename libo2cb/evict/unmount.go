@@ -18,19 +18,25 @@ import (
 	"github.com/o2cb-go/o2cb/internal/thread"
 )
 
-// unmountAll unmounts every volume that needs the cluster. It starts with this mount namespace,
-// because that also removes most copies in other namespaces, and with the latest mount.
-func (e *evictor) unmountAll(ctx context.Context) error {
+// unmountAll unmounts every volume that needs the cluster. Among those that the order allows, it starts with this mount
+// namespace, because that also removes most copies in other namespaces, and with the latest mount.
+func (e *evictor) unmountAll(ctx context.Context, order stopOrder) error {
 	for previousID := -1; ; {
 		left, err := e.Users.Mounted(ctx)
 		if err != nil || len(left) == 0 {
 			return err
 		}
-		next := nextToUnmount(left)
+		if err := context.Cause(ctx); err != nil {
+			return err
+		}
+		next := nextToUnmount(order.leastShared(left))
 		if next.ID == previousID {
 			return fmt.Errorf("unmount %s: it is mounted again: stop what mounts it", next.Target)
 		}
 		previousID = next.ID
+		if err := e.stopRunning(ctx, order.before(next, left)); err != nil {
+			return err
+		}
 		if err := e.unmount(ctx, next); err != nil {
 			if mounted, checkErr := e.stillMounted(ctx, next); mounted || checkErr != nil {
 				return err

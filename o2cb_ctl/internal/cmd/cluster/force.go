@@ -44,23 +44,26 @@ func (f *Force) add(cmd *cobra.Command) {
 	}
 }
 
-// evict ends the use of the cluster, if that was asked for, and prints each act
-// before it happens unless it is for JSON, which has it afterwards.
-func (f *Force) evict(ctx context.Context, env *front.Env, manager *libo2cb.Manager, name string, asJSON bool) ([]libo2cb.Eviction, error) {
+// takeOffline removes the cluster. With force it first ends its use, and prints each action before it is taken.
+// JSON has the actions afterwards.
+func (f *Force) takeOffline(ctx context.Context, env *front.Env, name string, asJSON bool) (done ForcedOffline, err error) {
+	manager := env.Manager(false)
 	if !f.On {
-		return nil, nil
+		done.Report, err = manager.Offline(ctx, name)
+		return done, err
 	}
 	// Frozen groups may run without their daemon. They must not outlive the leases of this node.
 	if c := (clinit.Config{Dir: rootpath.Join(env.Root, clinit.DefaultDir)}); len(clinit.Kept(c)) > 0 {
 		if err := clinit.End(c); err != nil {
-			return nil, fmt.Errorf("stop the frozen groups of clinit: %w", err)
+			return done, fmt.Errorf("stop the frozen groups of clinit: %w", err)
 		}
 	}
-	return manager.Evict(ctx, name, libo2cb.NewLadder(f.Grace), func(e libo2cb.Eviction) {
+	done.Evicted, done.Report, err = manager.ForceOffline(ctx, name, libo2cb.NewLadder(f.Grace), func(e libo2cb.Eviction) {
 		if !asJSON {
 			cli.PrintLine(env.Std.Out, e)
 		}
 	})
+	return done, err
 }
 
 // agree shows what force would do, and asks for confirmation. With --yes, with --json or without a
@@ -122,13 +125,8 @@ func (o ForcedOffline) Text() string {
 
 // Offline takes the cluster offline, by force if that was asked for.
 func (f *Force) Offline(ctx context.Context, env *front.Env, name string, asJSON bool) (ForcedOffline, error) {
-	var done ForcedOffline
-	var err error
-	manager := env.Manager(false)
-	if done.Evicted, err = f.evict(ctx, env, manager, name, asJSON); err != nil {
-		return done, err
-	}
-	if done.Report, err = manager.Offline(ctx, name); err == nil {
+	done, err := f.takeOffline(ctx, env, name, asJSON)
+	if err == nil {
 		_ = latemount.CancelAll(env.Root) // their processes also notice that the cluster is offline
 		if env.Root == "/" && done.Changed() {
 			child.AwaitExit(ctx, func() bool { return fence.Status(env.Root).Running })

@@ -1,0 +1,164 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package startlock orders the mounts and the starts of heartbeats on a node against the stops that could undo them.
+//
+// The references to a heartbeat have no names, so a stop cannot tell from them who needs it. These three rules fill that gap:
+//
+//   - A mount or a start holds a claim on its region. A stop by hand waits for it. It could otherwise take the mount's
+//     reference, and the mount.ocfs2 of ocfs2-tools would start the region again without our checks. See [Claim].
+//   - offline --force forbids claims, and cancels those that exist. So nothing starts behind its back. See [Forbid].
+//   - A start that relies on an older heartbeat makes programs wait as soon as that one stops. See [FollowStops].
+//
+// Each state is a lock on a byte of one file, which the kernel releases when the process ends. In each rule, both sides
+// first take their own lock, and then test the other's. So at least one of them sees the other.
+//
+// A heartbeat must be able to start and stop without /run. If the file cannot be opened, no rule applies.
+package startlock
+
+import (
+	"context"
+	"errors"
+	"hash/crc32"
+	"os"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/o2cb-go/o2cb/internal/dlmfs"
+	"github.com/o2cb-go/o2cb/internal/linux"
+	"github.com/o2cb-go/o2cb/internal/patience"
+	"github.com/o2cb-go/o2cb/internal/rootpath"
+)
+
+// file also has the flock(2) of package operation, which is independent of locks on bytes. Only root can open it.
+const file = "run/o2cb/lock"
+
+// A span is a range of bytes in the file. All locks are shared, so several processes can be in one state.
+type span struct{ start, length int64 }
+
+var (
+	forbidden = span{start: 0, length: 1}
+	following = span{start: 1, length: 1}
+	allClaims = span{start: 2, length: 1 << 32}
+)
+
+// claimOf returns the byte of a region. If two regions get the same one, a stop only waits longer.
+func claimOf(region string) span {
+	return span{start: allClaims.start + int64(crc32.ChecksumIEEE([]byte(region))), length: 1}
+}
+
+// pollInterval is the time between two tests of another process's lock.
+const pollInterval = 50 * time.Millisecond
+
+// ErrGoingOffline is the reason why a claim is refused or cancelled.
+var ErrGoingOffline = errors.New("o2cb_ctl offline --force is stopping the cluster on this node")
+
+// Claim announces a mount or a start of a region on the machine at root, until release is called.
+// It fails with [ErrGoingOffline] while claims are forbidden. If they are forbidden later, the returned context ends
+// with that cause.
+func Claim(ctx context.Context, root, region string) (claimed context.Context, release func(), err error) {
+	unlock := lock(root, claimOf(region))
+	if IsForbidden(root) {
+		unlock()
+		return nil, nil, ErrGoingOffline
+	}
+	claimed, cancel := context.WithCancelCause(ctx)
+	stop := onceTrue(func() bool { return IsForbidden(root) }, func() { cancel(ErrGoingOffline) })
+	return claimed, func() {
+		stop()
+		cancel(nil)
+		unlock()
+	}, nil
+}
+
+// IsClaimed reports whether a mount or a start of a region is in progress.
+func IsClaimed(root, region string) bool { return isLocked(root, claimOf(region)) }
+
+// HasClaims reports whether any mount or start is in progress.
+func HasClaims(root string) bool { return isLocked(root, allClaims) }
+
+// Forbid refuses new claims until allow is called, and cancels the existing ones. They take some time to end: see [HasClaims].
+func Forbid(root string) (allow func()) { return lock(root, forbidden) }
+
+// IsForbidden reports whether a process has called [Forbid].
+func IsForbidden(root string) bool { return isLocked(root, forbidden) }
+
+// FollowStops is for the start of a region, until done is called. As soon as any process makes programs wait with their
+// joins ([dlmfs.MarkStarting]), this one does so too, for the rest of its start.
+//
+// Without this, the only older region could stop during the start. The new one would then be the first heartbeat, and a
+// program could form its lock domain alone before the kernel knows the other nodes.
+func FollowStops(root string) (done func()) {
+	unlock := lock(root, following)
+	unmark := func() {}
+	mark := func() {
+		unmark = dlmfs.MarkStarting(root)
+		unlock()
+	}
+	if dlmfs.IsStarting(root) {
+		mark()
+		return unmark
+	}
+	stop := onceTrue(func() bool { return dlmfs.IsStarting(root) }, mark)
+	return func() {
+		stop()
+		unmark()
+		unlock()
+	}
+}
+
+// followTimeout is far more than a running process needs to see a mark.
+const followTimeout = 10 * time.Second
+
+var errNotFollowed = errors.New("a process that starts another heartbeat does not respond")
+
+// AwaitFollowers is for a stop that has called [dlmfs.MarkStarting]. It waits until each start has a mark of its own.
+func AwaitFollowers(ctx context.Context, root string) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, followTimeout, errNotFollowed)
+	defer cancel()
+	for isLocked(root, following) {
+		if err := patience.Sleep(ctx, pollInterval); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// onceTrue calls do in another goroutine as soon as a condition is true. After stop has returned, do is not running.
+func onceTrue(condition func() bool, do func()) (stop func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		for patience.Sleep(ctx, pollInterval) == nil {
+			if condition() {
+				do()
+				return
+			}
+		}
+	}()
+	return func() {
+		cancel()
+		<-ended
+	}
+}
+
+// lock takes a lock that belongs to the open file, so that it also counts for other goroutines. unlock may be called twice.
+func lock(root string, s span) (unlock func()) {
+	f, err := os.OpenFile(rootpath.JoinNoFollow(root, file), os.O_RDONLY|os.O_CREATE|unix.O_NOFOLLOW|unix.O_NONBLOCK, 0o600)
+	if err != nil {
+		return func() {}
+	}
+	_ = unix.FcntlFlock(f.Fd(), linux.F_OFD_SETLK, &unix.Flock_t{Type: unix.F_RDLCK, Start: s.start, Len: s.length})
+	return func() { _ = f.Close() }
+}
+
+func isLocked(root string, s span) bool {
+	f, err := os.OpenFile(rootpath.JoinNoFollow(root, file), os.O_RDONLY|unix.O_NOFOLLOW|unix.O_NONBLOCK, 0)
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	test := unix.Flock_t{Type: unix.F_WRLCK, Start: s.start, Len: s.length}
+	return unix.FcntlFlock(f.Fd(), linux.F_OFD_GETLK, &test) == nil && test.Type != unix.F_UNLCK
+}
