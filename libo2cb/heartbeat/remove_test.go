@@ -15,6 +15,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/internal/dlmfs"
 	"github.com/o2cb-go/o2cb/internal/semaphore"
+	"github.com/o2cb-go/o2cb/internal/startlock"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/overlap"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/regiontest"
@@ -232,5 +233,16 @@ func TestJoinsWaitDuringRemoval(t *testing.T) {
 	}}
 	if err := n.stopByHand(); err != nil || dlmfs.IsStarting(n.root) {
 		t.Errorf("the stop ends with %v, or joins still wait", err)
+	}
+}
+
+// A start that has begun beside the last region must keep the programs waiting when that one stops.
+func TestRemovalHandsMarkToStart(t *testing.T) {
+	n := newLockingNode(t)
+	n.must(os.MkdirAll(filepath.Join(n.root, "run/o2cb"), 0o755))
+	n.used = false
+	defer startlock.FollowStops(n.root)()
+	if err := n.stopByHand(); err != nil || !dlmfs.IsStarting(n.root) {
+		t.Errorf("the stop ends with %v, or a program can join during the start", err)
 	}
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/internal/dlmfs"
 	"github.com/o2cb-go/o2cb/internal/fixture"
+	"github.com/o2cb-go/o2cb/internal/startlock"
 	"github.com/o2cb-go/o2cb/libo2cb/admission"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/configfs"
@@ -363,6 +364,35 @@ func TestStartSavesNoteOfFence(t *testing.T) {
 		err := s.start(t.Context())
 		if saved, _ := os.ReadDir(filepath.Join(s.keeper.root, "var/lib/clinit")); err != nil || len(saved) == 0 {
 			t.Errorf("the note is lost, or %v", err)
+		}
+	})
+}
+
+// A stop by hand leaves the reference of a mount in progress alone. The mount itself can release it.
+func TestStopDuringMount(t *testing.T) {
+	playSite(t, "claimed", func(t *testing.T, s *site) {
+		if err := s.start(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		_, release, err := startlock.Claim(t.Context(), s.keeper.root, s.UUID)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer release()
+		if _, err := s.keeper.Stop(t.Context(), s.Cluster, s.UUID, Persistent); !errors.Is(err, unix.EBUSY) || len(s.kernel.cluster.Regions) != 1 {
+			t.Errorf("the stop ends with %v, and leaves %v", err, s.kernel.cluster.Regions)
+		}
+		if _, err := s.keeper.StopAfterUnmount(t.Context(), s.Cluster, s.UUID); err != nil || len(s.kernel.cluster.Regions) != 0 {
+			t.Errorf("the release ends with %v, and leaves %v", err, s.kernel.cluster.Regions)
+		}
+	})
+}
+
+func TestNoStartDuringForce(t *testing.T) {
+	playSite(t, "forbidden", func(t *testing.T, s *site) {
+		defer startlock.Forbid(s.keeper.root)()
+		if _, err := s.keeper.Start(t.Context(), s.Request); !errors.Is(err, startlock.ErrGoingOffline) || len(s.kernel.cluster.Regions) != 0 {
+			t.Errorf("the start ends with %v, and leaves %v", err, s.kernel.cluster.Regions)
 		}
 	})
 }

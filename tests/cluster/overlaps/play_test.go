@@ -78,7 +78,7 @@ func (g *game) install() {
 	script := "set -e; mkdir /disk; : >/etc/fstab; mv /sbin/mount.ocfs2 /sbin/mount.ocfs2.ocfs2-tools\n" +
 		"for name in o2cb ocfs2_hb_ctl clinit clstat mount.ocfs2; do ln -sf " + cmp.Or(*program, rig.Tool(g, "o2cb_ctl")) + " /usr/sbin/$name; done\n" +
 		"ln -sf " + cmp.Or(*program, rig.Tool(g, "o2cb_ctl")) + " /usr/sbin/o2cb_ctl\n" +
-		`printf ':::service:all\nall:main::respawn:/bin/sleep 7777\n' >/etc/cltab` + "\n"
+		`printf ':::cluster:all\n:::boot:all=run\nall:main:run:respawn:/bin/sleep 7777\n' >/etc/cltab` + "\n"
 	if g.begins("global") {
 		mkfs += " --global-heartbeat"
 	}
