@@ -6,7 +6,9 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"time"
 
+	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/evict"
 	"github.com/o2cb-go/o2cb/libo2cb/heartbeat"
@@ -64,7 +66,8 @@ var NewLadder = evict.NewLadder
 //     session leader, or to remove a loop device, swap, an NFS server or another file system on a
 //     volume. Nothing is changed.
 //   - [*StuckError]: a process waited in the kernel for a lock during the whole time that holders
-//     had to release theirs. No signal is sent.
+//     had to release theirs. No signal is sent. If another node does not answer, Evict first waits until
+//     it does or is declared dead.
 //   - [*EvictError]: any error after the first action. That includes the end of ctx, which is
 //     checked between actions and during waits.
 //
@@ -119,6 +122,10 @@ func (m *Manager) eviction(ladder Ladder, observe func(Eviction)) evict.Options 
 		Ladder:  ladder,
 		Observe: observe,
 		Log:     m.log,
+		SilentNodes: func() []string {
+			names, _ := patience.Do(context.Background(), time.Second, nil, m.silentNodes) // configfs may block
+			return names
+		},
 	}
 }
 

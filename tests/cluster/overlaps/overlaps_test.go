@@ -54,6 +54,7 @@ func TestFixed(t *testing.T) {
 		{"force-during-mount", " | 0 mount:a | 5 force"},
 		{"join-during-force", "mounted:p mounted:a | 0 force | 11 join"},
 		{"join-during-global-force", "global mounted:a | 0 force | 2 join"},
+		{"force-during-blocked-join", "mounted:a | 0 pause:17 | 0.5 join | 2 force"},
 		{"interrupted-force", "mounted:p mounted:a | 0 force interrupt:2 | 13 join"},
 		{"stop-before-first-heartbeat", "large beating:b | 0 mount:a | 1 stop-heartbeat:b | 9.5 pause:20 | 9 join"},
 		{"stop-after-first-heartbeat", "beating:b | 0 mount:a | 2.5 pause:20 | 2.5 stop-heartbeat:b | 6 join"},
