@@ -168,22 +168,29 @@ func readPage(t *testing.T) string {
 	return string(page)
 }
 
-// testExamples types the page's blocks.
+// testExamples types the page's blocks, and its other advice for scripts.
 func testExamples(t *testing.T, c *lab.Cluster) {
+	const log = mountPoint + "/report.log"
+	c.Node(0).MustRun("touch", log)
 	rig.Together(t, c.Nodes(), blockOfPage(t, "report.log"))
-	expectLines(t, c, mountPoint+"/report.log", 2)
+	rig.Together(t, c.Nodes(), "o2cb_ctl lock --timeout 1m jobs report -c 'echo inside on $(hostname) >>"+log+" 2>&1'")
+	expectLines(t, c, log, 4)
 
 	rig.Together(t, c.Nodes(), blockOfPage(t, "shop.db"))
 
 	const app = mountPoint + "/app"
-	c.Node(0).MustShell("cp /bin/dash " + app + "; cp /bin/true " + app + ".new")
-	running := c.Node(1).Start(lab.Command{Args: []string{app, "-c", "echo running; until [ -e /tmp/replaced ]; do sleep 0.1; done; umask"}})
-	running.WaitLine("running")
-	c.Node(0).MustShell(blockOfPage(t, "app.old"))
-	c.Node(1).MustRun("touch", "/tmp/replaced")
-	if r := running.Wait(); r.Status != 0 {
-		t.Errorf("the replaced program has failed: %+v", r)
+	c.Node(0).MustRun("cp", "/bin/dash", app)
+	for deployment := range 2 {
+		replaced := "/tmp/replaced" + strconv.Itoa(deployment)
+		running := c.Node(1).Start(lab.Command{Args: []string{app, "-c", "echo running; until [ -e " + replaced + " ]; do sleep 0.1; done; umask"}})
+		running.WaitLine("running")
+		c.Node(0).MustShell("sleep 1; cp /bin/dash " + app + ".new\n" + blockOfPage(t, "app.old"))
+		c.Node(1).MustShell("fuser " + app + ".old.* && touch " + replaced)
+		if r := running.Wait(); r.Status != 0 {
+			t.Errorf("the replaced program has failed: %+v", r)
+		}
 	}
+	rig.Together(t, c.Nodes(), "! fuser "+app+".old.*")
 }
 
 // testMovedFolder crashes the second node, so it comes last.
