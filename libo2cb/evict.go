@@ -122,6 +122,7 @@ func (m *Manager) eviction(ladder Ladder, observe func(Eviction)) evict.Options 
 		Ladder:  ladder,
 		Observe: observe,
 		Log:     m.log,
+		Notify:  m.notifyOfWait,
 		SilentNodes: func() []string {
 			names, _ := patience.Do(context.Background(), time.Second, nil, m.silentNodes) // configfs may block
 			return names

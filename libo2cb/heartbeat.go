@@ -13,6 +13,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/internal/blockdev"
 	"github.com/o2cb-go/o2cb/internal/procfs"
+	"github.com/o2cb-go/o2cb/internal/startlock"
 	"github.com/o2cb-go/o2cb/libo2cb/configfs"
 	"github.com/o2cb-go/o2cb/libo2cb/heartbeat"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/kept"
@@ -105,6 +106,9 @@ func (m *Manager) StopHeartbeat(ctx context.Context, target string) (region stri
 	region, err = m.regionToStop(target)
 	if err != nil {
 		return "", false, fmt.Errorf("stop heartbeat: %w", err)
+	}
+	if m.notifyOfWait != nil && startlock.IsClaimed(m.root, region) {
+		m.notifyOfWait("waiting for the end of a mount or a start of " + region)
 	}
 	stopped, err = keeper.Stop(ctx, name, region, heartbeat.Persistent)
 	return region, stopped, err

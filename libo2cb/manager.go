@@ -81,6 +81,8 @@ type Options struct {
 	// WarnOfHandOver gets a message if this node has left a lock domain, and could not hand all values
 	// and tokens over to the other nodes. If it is nil, Logger gets the message as a warning.
 	WarnOfHandOver func(message string)
+	// NotifyOfWait, if not nil, gets a message when a stop has to wait for a mount, or for a node that does not answer.
+	NotifyOfWait func(message string)
 }
 
 // Manager controls the cluster of one system. It has no state other than its options, and is safe
@@ -96,6 +98,7 @@ type Manager struct {
 	undoOptions   UndoOptions
 	assumeOffline bool // ignore the kernel's cluster; see [DryRun.CheckOnline]
 	log           logrus.FieldLogger
+	notifyOfWait  func(message string) // may be nil
 	stack         *stack.Stack
 	usage         *usage.View
 	operations    *operation.Runner
@@ -105,16 +108,17 @@ type Manager struct {
 // New returns a Manager. It does not access the system.
 func New(o Options) *Manager {
 	m := &Manager{
-		root:        "/",
-		config:      o.Config,
-		file:        o.File,
-		localNode:   o.LocalNode,
-		permissive:  o.Permissive,
-		skipLocks:   o.SkipLocks,
-		defaults:    o.Timing,
-		undoOptions: o.Undo,
-		log:         o.Logger,
-		addresses:   hostAddresses,
+		root:         "/",
+		config:       o.Config,
+		file:         o.File,
+		localNode:    o.LocalNode,
+		permissive:   o.Permissive,
+		skipLocks:    o.SkipLocks,
+		defaults:     o.Timing,
+		undoOptions:  o.Undo,
+		log:          o.Logger,
+		notifyOfWait: o.NotifyOfWait,
+		addresses:    hostAddresses,
 	}
 	if o.Root != "" {
 		m.root = filepath.Clean(o.Root)

@@ -43,31 +43,61 @@ func (e *evictor) readStopOrder(ctx context.Context) (stopOrder, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
+	beats := make(map[string][]volume.Slot)
+	for _, r := range have.Regions {
+		if slots, err := patience.Until(ctx, func() ([]volume.Slot, error) { return readBeats(e.Root, r) }); err == nil {
+			beats[r.Name] = slots
+		}
+	}
 	var order stopOrder
 	for _, r := range have.Regions {
-		nodes, err := patience.Until(ctx, func() (int, error) { return countNodes(e.Root, r) })
-		if err != nil {
-			nodes = unknownNodes
-		}
-		order = append(order, rankedRegion{name: r.Name, device: blockdev.ByName(e.Root, r.Device).Number(), nodes: nodes})
+		device := blockdev.ByName(e.Root, r.Device).Number()
+		order = append(order, rankedRegion{name: r.Name, device: device, nodes: countNodes(beats, r.Name)})
 	}
 	slices.SortStableFunc(order, func(a, b rankedRegion) int { return cmp.Compare(a.nodes, b.nodes) })
 	return order, nil
 }
 
-// countNodes returns how many nodes have a heartbeat in a region that they have not stopped.
-func countNodes(root string, r cluster.Region) (int, error) {
+// readBeats returns the heartbeats of a region that their nodes have not stopped.
+func readBeats(root string, r cluster.Region) ([]volume.Slot, error) {
 	device, err := beat.DevicePath(root, r.Device)
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
 	blocks, err := beat.OpenBlocks(device, r.Name)
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
 	defer blocks.Close()
 	slots, err := blocks.Read()
-	return len(slices.DeleteFunc(slots, func(s volume.Slot) bool { return !s.Valid || s.Generation == 0 })), err
+	return slices.DeleteFunc(slots, func(s volume.Slot) bool { return !s.Valid || s.Generation == 0 }), err
+}
+
+// maxLag is how many seconds a node's current heartbeats on two disks can differ, including the time for reading them.
+const maxLag = 15
+
+// countNodes returns how many nodes use a region. beats has the heartbeats of each region that could be read.
+//
+// A crash leaves a heartbeat behind. It does not count if its node has written a later one to another region.
+// Both times are from that node's clock.
+func countNodes(beats map[string][]volume.Slot, region string) int {
+	slots, known := beats[region]
+	if !known {
+		return unknownNodes
+	}
+	latest := make(map[int]uint64) // by the number of the node
+	for _, all := range beats {
+		for _, s := range all {
+			latest[s.Number] = max(latest[s.Number], s.Sequence)
+		}
+	}
+	nodes := 0
+	for _, s := range slots {
+		if s.Sequence+maxLag >= latest[s.Number] {
+			nodes++
+		}
+	}
+	return nodes
 }
 
 // nodesOn returns how many nodes use the volume of a mount.

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/o2cb-go/o2cb/internal/procfs"
+	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 
 // TestStopOrder writes a mount as DEVICE:PATH, in the order in which they were made.
@@ -45,6 +46,20 @@ func TestStopOrder(t *testing.T) {
 		}
 		if got := strings.Join(steps, " "); got != want {
 			t.Errorf("%s: %s, want %s", mounted, got, want)
+		}
+	}
+}
+
+// Node 1 has a wrong clock, and has once crashed with the volume "left".
+func TestCountNodes(t *testing.T) {
+	beats := map[string][]volume.Slot{
+		"shared": {{Number: 0, Sequence: 9000}, {Number: 1, Sequence: 500}},
+		"second": {{Number: 0, Sequence: 9002}, {Number: 1, Sequence: 502}},
+		"left":   {{Number: 0, Sequence: 9001}, {Number: 1, Sequence: 400}},
+	}
+	for region, want := range map[string]int{"shared": 2, "second": 2, "left": 1, "unreadable": unknownNodes} {
+		if got := countNodes(beats, region); got != want {
+			t.Errorf("%s has %d nodes, want %d", region, got, want)
 		}
 	}
 }

@@ -5,6 +5,8 @@ package evict
 import (
 	"context"
 	"errors"
+	"fmt"
+	"strings"
 	"time"
 
 	"github.com/o2cb-go/o2cb/internal/patience"
@@ -27,8 +29,13 @@ func (e *evictor) outwaitSilence(ctx context.Context, step func(context.Context)
 		}
 		tooEarlyToTell := isJoining && time.Since(began) < noticeTime
 		deadline := began.Add(e.deadTime() + 2*noticeTime)
-		if !tooEarlyToTell && len(e.SilentNodes()) == 0 || time.Now().After(deadline) {
+		silent := e.SilentNodes()
+		if !tooEarlyToTell && len(silent) == 0 || time.Now().After(deadline) {
 			return err
+		}
+		if len(silent) > 0 && e.Notify != nil {
+			e.Notify(fmt.Sprintf("a process is blocked in the kernel; waiting up to %v until %s answers or is declared dead",
+				time.Until(deadline).Round(time.Second), strings.Join(silent, ", ")))
 		}
 		for len(e.SilentNodes()) > 0 && time.Now().Before(deadline) {
 			if err := patience.Sleep(ctx, pollInterval); err != nil {

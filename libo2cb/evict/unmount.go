@@ -72,11 +72,19 @@ func (e *evictor) unmount(ctx context.Context, m procfs.Mount) error {
 	}
 	e.act(Eviction{Act: Unmount, Object: m.Target})
 	deadline := time.Now().Add(e.Ladder.Kill)
-	for {
+	for evicted := false; ; {
 		err := e.inNamespace(m, unmount)
 		switch {
 		case !errors.Is(err, unix.EBUSY):
 			return err
+		case !evicted:
+			// A service may have been restarted during an earlier unmount, with a file on this volume.
+			if err := e.users(e.find).evictAll(ctx); err != nil {
+				return err
+			}
+			evicted = true
+			deadline = time.Now().Add(e.Ladder.Kill)
+			continue
 		case time.Now().Before(deadline):
 		case m.Namespace != "":
 			return e.endNamespace(ctx, m)

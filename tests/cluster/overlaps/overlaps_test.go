@@ -15,7 +15,7 @@ import (
 
 var (
 	seed    = flag.Uint64("seed", 0, "the seed of TestRandom; 0 chooses one")
-	draws   = flag.Int("draws", 200, "how many draws TestRandom plays")
+	draws   = flag.Int("draws", 300, "how many draws TestRandom plays")
 	oneDraw = flag.String("draw", "mounted:a | 0 umount:a | 1 mount:a | 2 join", "the draw of TestOneDraw")
 	program = flag.String("program", "", "the absolute path of another o2cb_ctl")
 )
@@ -25,7 +25,7 @@ func TestMain(m *testing.M) {
 }
 
 // sideBySide is how many clusters run at once. They mostly wait.
-const sideBySide = 8
+const sideBySide = 9
 
 type namedDraw struct {
 	name string
@@ -55,6 +55,7 @@ func TestFixed(t *testing.T) {
 		{"join-during-force", "mounted:p mounted:a | 0 force | 11 join"},
 		{"join-during-global-force", "global mounted:a | 0 force | 2 join"},
 		{"force-during-blocked-join", "mounted:a | 0 pause:17 | 0.5 join | 2 force"},
+		{"file-opened-during-force", "mounted:a mounted:b | 0 force | 2 join:a"},
 		{"interrupted-force", "mounted:p mounted:a | 0 force interrupt:2 | 13 join"},
 		{"stop-before-first-heartbeat", "large beating:b | 0 mount:a | 1 stop-heartbeat:b | 9.5 pause:20 | 9 join"},
 		{"stop-after-first-heartbeat", "beating:b | 0 mount:a | 2.5 pause:20 | 2.5 stop-heartbeat:b | 6 join"},

@@ -152,7 +152,11 @@ func (g *game) take(s step) {
 			return
 		}
 		// Like a service, the program is restarted after each end.
-		self.Args = append([]string{"sh", "-c", `while :; do "$@"; sleep 1; done`, "sh"}, self.Args...)
+		script := `while :; do "$@"; sleep 1; done`
+		if s.argument != "" { // it has a file open on that volume
+			script = `while :; do (exec "$@" 3>>/` + s.argument + `/log); sleep 3; done`
+		}
+		self.Args = append([]string{"sh", "-c", script, "sh"}, self.Args...)
 		g.keep(&g.joiners, g.launch(self))
 	case "start-clinit":
 		daemon := g.launch(lab.Command{Args: []string{"clinit", "-d"}})

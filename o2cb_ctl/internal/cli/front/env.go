@@ -117,6 +117,7 @@ func (env *Env) Options(permissive bool) libo2cb.Options {
 		TrustDisks: env.trust,
 		Wait:       env.Timeout.Duration,
 	}
+	options.NotifyOfWait = env.notify
 	options.WarnOfHandOver = func(message string) { env.notify("warning: " + message) }
 	if env.Verbose {
 		log := logrus.New()
