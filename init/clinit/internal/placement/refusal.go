@@ -47,7 +47,7 @@ func (p *Placement) restartRefusal(name string) member.Obstacle {
 	for _, other := range p.table.Policy(name).Conflicts {
 		// Each node knows where the cluster groups are, and whether they are about to leave.
 		concerns := p.groups[other] == nil || p.view.Groups[name].Owned
-		if concerns && p.local(other).Occupies() {
+		if concerns && p.mayOccupy(other) {
 			return member.Obstacle{What: p.Node + " runs the conflicting group " + other, Fix: on + "type clinit stop " + other}
 		}
 	}

@@ -117,6 +117,19 @@ func TestSeeds(t *testing.T) {
 	}
 }
 
+// TestKnownSeeds plays the clusters that have once found a fault.
+func TestKnownSeeds(t *testing.T) {
+	for seed, fault := range map[uint64]string{
+		50059: "a group starts beside a conflicting one that is frozen, and whose record is lost",
+		50108: "no failback after a stop of the daemon that has left its state file",
+		50254: "a group starts beside a conflicting one that is frozen, and whose record is lost",
+	} {
+		if w := play(seed, day/2, nil); w.found != nil {
+			t.Errorf("seed %d, %v: %s: %s; it has once found this: %s", seed, w, w.found.kind, w.found.text, fault)
+		}
+	}
+}
+
 // TestReplay: a seed tells the same story each time.
 func TestReplay(t *testing.T) {
 	var stories [2][]string
