@@ -117,6 +117,8 @@ func (w *world) checkOrder(g int) bool {
 		return true
 	case w.edited(first) || w.failsSomewhere(first) || w.orphan(first):
 		return false
+	case w.runs(first) >= 0 && w.desired[first].Frozen && w.nodes[w.runs(first)].daemon.here(first).Level == "":
+		return false // its record is lost, so no daemon knows that it runs until the thaw restarts it
 	case w.runs(first) >= 0:
 		return true
 	case w.runs(g) >= 0 && !w.desired[g].Frozen && !w.orphan(g) && !w.desired[first].Frozen:
@@ -215,6 +217,17 @@ func (w *world) failsOn(n *node, g int) bool {
 	return a.sick || a.wrong.is || n.has[g].unit.paused || a.unwell != 0 && w.now <= a.unwell+healed
 }
 
+// pinned reports whether a group stays on a node because a frozen one runs with it there.
+func (w *world) pinned(g, at int) bool {
+	for other := range w.groups {
+		s := &w.groups[other]
+		if s.with == g && s.lease.node == at && (w.desired[other].Frozen || w.pinned(other, at)) {
+			return true
+		}
+	}
+	return false
+}
+
 // checkPlacement checks where a group is.
 func (w *world) checkPlacement(g int) {
 	at, able, sent := -1, -1, false
@@ -247,7 +260,8 @@ func (w *world) checkPlacement(g int) {
 		}
 		w.checkFailback(g, at)
 	}
-	if at >= 0 && !orphan && w.nodes[at].daemon != nil && !wish.Frozen && !w.nodes[at].entries[g].missing && (!wanted && wish.Serial != 0 || w.desired[maxGroups+at].Level == yes) {
+	drainedAway := at >= 0 && w.desired[maxGroups+at].Level == yes && !w.pinned(g, at)
+	if at >= 0 && !orphan && w.nodes[at].daemon != nil && !wish.Frozen && !w.nodes[at].entries[g].missing && (!wanted && wish.Serial != 0 || drainedAway) {
 		d := w.nodes[at].daemon.placed(g)
 		w.violate("deaf", "g%d still runs on node%d, which says %s: %s", g, at, d.State, d.Why)
 	}

@@ -123,6 +123,11 @@ func TestKnownSeeds(t *testing.T) {
 		50059: "a group starts beside a conflicting one that is frozen, and whose record is lost",
 		50108: "no failback after a stop of the daemon that has left its state file",
 		50254: "a group starts beside a conflicting one that is frozen, and whose record is lost",
+
+		// These were faults of the invariants.
+		60014: "a frozen colocated group keeps its primary on a drained node",
+		60817: "a wait lasts for the start period after a crash",
+		61336: "a group waits for a frozen one whose record is lost",
 	} {
 		if w := play(seed, day/2, nil); w.found != nil {
 			t.Errorf("seed %d, %v: %s: %s; it has once found this: %s", seed, w, w.found.kind, w.found.text, fault)

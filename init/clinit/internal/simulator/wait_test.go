@@ -4,6 +4,7 @@ package simulator
 
 import (
 	"slices"
+	"testing"
 	"time"
 
 	"github.com/o2cb-go/o2cb/init/clinit/group"
@@ -49,11 +50,50 @@ func (d *daemon) pollWaits() {
 			}
 			return true
 		}
-		if !x.HasTimeout && w.now > w.event+settled && w.quiet() && !w.stopsSlowly() {
+		excused := w.stopsSlowly() || w.mayBeRecovering() || d.missesDependency()
+		if !x.HasTimeout && w.now > w.event+settled && w.quiet() && !excused {
 			w.violate("waits", "the wait for %+v on %s has not ended, and nothing has happened for %v", x.Request, d.n.name, w.now-w.event)
 		}
 		return w.now > x.began+patience || x.HasTimeout && w.now > x.began+clientLimit
 	})
+}
+
+// crashStartPeriod is how long a server may take to answer after a crash, as in cltab(5).
+const crashStartPeriod = 10 * time.Minute
+
+// mayBeRecovering reports whether a server that does not work may still be within its start period, so that a wait goes on.
+func (w *world) mayBeRecovering() bool {
+	for i := range w.nodes {
+		n := &w.nodes[i]
+		for g := range w.groups {
+			unanswered := n.alive(g) && n.ailments[g].wrong.is
+			if unanswered && w.now < n.has[g].since+crashStartPeriod+settled {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// missesDependency reports whether this node's table lacks a group that another one needs, in a world in which the node
+// does not learn that the tables differ.
+func (d *daemon) missesDependency() bool {
+	isMissed := func(s service) bool { return s.first >= 0 && d.n.entries[s.first].missing }
+	return !d.w.comparesTables && slices.ContainsFunc(d.w.groups, isMissed)
+}
+
+// TestWaitWithOtherTable: a wait ends although only the owner's table has the stopped group that the start waits for.
+func TestWaitWithOtherTable(t *testing.T) {
+	w := newWorld(61850)
+	w.play(4*time.Hour + 16*time.Minute) // the wait has begun, and the table of its node is about to lose that group
+	if len(w.nodes[3].daemon.waits) == 0 {
+		t.Fatal("this seed has no such wait any more")
+	}
+	w.comparesTables = true
+	w.play(4*time.Hour + 30*time.Minute)
+	if w.found != nil {
+		t.Errorf("%v: %s: %s", w, w.found.kind, w.found.text)
+	}
 }
 
 // maxViewAge is how old the news may be on which a wait ends.
