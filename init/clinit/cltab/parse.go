@@ -176,9 +176,12 @@ func (p *parser) read(line string) {
 		return
 	}
 	if len(fields) < 5 {
+		fix := "add what is missing, or make it a comment with # in the first column"
+		if strings.HasPrefix(text, ":") {
+			fix = colonsFix
+		}
 		p.report("", cluster.SeverityError, CodeFields,
-			fmt.Sprintf("%d of 5 fields in %s", len(fields), textfile.Quote(text)),
-			"group:tag:levels:mode:command", "add what is missing, or make it a comment with # in the first column")
+			fmt.Sprintf("%d of 5 fields in %s", len(fields), textfile.Quote(text)), "group:tag:levels:mode:command", fix)
 		return
 	}
 	for i, field := range fields {
@@ -218,6 +221,9 @@ func (p *parser) read(line string) {
 	}
 }
 
+// colonsFix is the advice for a line that begins with too few colons.
+const colonsFix = "if it is a setting, begin it with three colons (:::)"
+
 // reportPacemakerLine reports an invalid line if it belongs to a file of Pacemaker.
 func (p *parser) reportPacemakerLine(text string) bool {
 	kind := pacemaker.Recognise(text)
@@ -235,6 +241,8 @@ func (p *parser) reportPacemakerLine(text string) bool {
 func (p *parser) checkLine(l Line, mode string) {
 	for _, f := range []struct{ what, value string }{{"group", l.Group}, {"tag", l.Tag}} {
 		switch {
+		case l.Group == "" && l.Tag == "": // a setting with two colons, whose value has colons too
+			p.report("", cluster.SeverityError, CodeEmpty, "a line without a "+f.what, "group:tag:levels:mode:command", colonsFix)
 		case f.value == "":
 			p.report("", cluster.SeverityError, CodeEmpty, "a line without a "+f.what,
 				"group:tag:levels:mode:command", "name its "+f.what)
