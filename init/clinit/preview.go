@@ -59,6 +59,7 @@ func PreviewTable(c Config, text string) (p Preview, err error) {
 		g.Resume(e.old.Group(g.Name), func() uint64 { saved.Last++; return saved.Last })
 		if group.Serves(g.Lines, g.Level) && !g.Ending && !g.Final {
 			e.previewGroup(g)
+			e.previewChecks(g.Name, g.Level)
 		}
 	}
 	e.previewFollowers()
@@ -143,6 +144,26 @@ func (e *edit) previewGroup(g *group.Group) {
 		}
 	}
 	e.stopping = append(e.stopping, name)
+}
+
+// previewChecks records that a group loses checks. That stops nothing, so a misspelt setting would go unnoticed until
+// the service fails. A check that is only changed may get another tag, so their number decides.
+func (e *edit) previewChecks(name, level string) {
+	old, next := checkTags(e.old.Group(name)), checkTags(e.next.Group(name))
+	if len(next) >= len(old) || !group.Serves(e.next.Group(name), level) {
+		return
+	}
+	lost := slices.DeleteFunc(old, func(tag string) bool { return slices.Contains(next, tag) })
+	e.addEffect(name, "is no longer checked by %s", joinNames(lost))
+}
+
+func checkTags(lines []cltab.Line) (tags []string) {
+	for _, l := range lines {
+		if l.Mode == cltab.Check && l.Agent() == "" && l.GuestAction() == "" {
+			tags = append(tags, l.Tag)
+		}
+	}
+	return tags
 }
 
 // previewFollowers records the groups that stop because they come after a group that stops.

@@ -127,3 +127,21 @@ func TestPreviewCluster(t *testing.T) {
 		return all[1-first].pids("web")["web:a"] != 0 && len(all[0].pids("new"))+len(all[1].pids("new")) == 1
 	})
 }
+
+// TestPreviewOfChecks: a misspelt setting removes a check, and stops nothing. A changed check is no loss.
+func TestPreviewOfChecks(t *testing.T) {
+	t.Parallel()
+	const line = "web:a:run,:respawn:exec sleep 1000\n"
+	r := newRig(t, line+":::check:web=true\n")
+	r.start()
+	r.tell("web", "run", Done)
+	for table, want := range map[string]string{
+		line + ":::chek:web=true\n":       "group web is no longer checked by check:true",
+		line + ":::check:web=test -d /\n": "",
+		"db" + line:                       "group web stops",
+	} {
+		if got := r.preview(table); got != want {
+			t.Errorf("%q: got %q, want %q", table, got, want)
+		}
+	}
+}
