@@ -124,6 +124,8 @@ type Membership struct {
 	Split   []string `json:"split,omitempty"`   // absent nodes whose daemon runs in a separate lock domain
 	Reboot  []string `json:"reboot,omitempty"`  // the nodes to reboot in order to repair that split
 	Unsaved string   `json:"unsaved,omitempty"` // why this node cannot store cluster-wide commands
+
+	NoHeartbeat []string `json:"noHeartbeat,omitempty"` // absent nodes that are known to write no heartbeat
 }
 
 // GroupReport describes one group in a Report.

@@ -85,6 +85,11 @@ func (f *facts) readGroupProblems() {
 		}
 	}
 	f.groupProblems = r.Problems()
+	if r.Cluster != nil && !r.Cluster.Formed {
+		// The verdict has its own rules for a node without a heartbeat, which allow for a boot of all nodes.
+		onlyAbsent := func(p clinit.Problem) bool { return p.Absent != "" && len(p.Groups) == 0 }
+		f.groupProblems = slices.DeleteFunc(f.groupProblems, onlyAbsent)
+	}
 }
 
 // withGroupProblems adds the problems of clinit to those of the kernel. A lost node gives one problem, not two.

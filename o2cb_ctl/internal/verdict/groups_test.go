@@ -67,3 +67,15 @@ func TestWithoutVolume(t *testing.T) {
 		}
 	}
 }
+
+// TestFormingWithoutHeartbeat: clstat counts a node that has not booted yet. That adds nothing to the verdict, on which
+// notifications and alerts depend.
+func TestFormingWithoutHeartbeat(t *testing.T) {
+	f, beta := pair(), []string{"beta"}
+	f.clinit.report = &clinit.Report{Pulse: true, Cluster: &clinit.Membership{Missing: beta, NoHeartbeat: beta}}
+	f.readGroupProblems()
+	health, _ := f.clinit.report.Health()
+	if got := judge(f); health != clinit.Degraded || got.Verdict != Healthy {
+		t.Errorf("clstat says %s, and the verdict is %s: %+v", health, got.Verdict, got.Problems)
+	}
+}

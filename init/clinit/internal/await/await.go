@@ -193,7 +193,7 @@ func (w *Wait) atLevel(g engine.Group) *Result {
 	obstacle := w.p.Obstacle(g)
 	switch {
 	case slices.Contains(w.p.View().Hung, placed.Holder):
-		return refuseHung(placed.Holder)
+		return w.refuseHung(placed.Holder)
 	case !w.persists(fmt.Sprint(placed.Holder, level, state, placed.HolderUnknown, obstacle)) || placed.HolderUnknown:
 	case placed.Holder == "" && !w.p.Serves(g.Name, w.Level) && g.Stray == "":
 		return &Result{State: group.Done}
@@ -220,7 +220,10 @@ func (w *Wait) refuseOwnerless(name string) *Result {
 	return refuse(Impossible, "no node has taken group %s%s; to see why, type on each node: clstat --why %[1]s", name, why)
 }
 
-func refuseHung(node string) *Result {
+func (w *Wait) refuseHung(node string) *Result {
+	if stall := w.p.Stalled(); stall != "" { // the daemon of a node that has just died looks hung too
+		return refuse(Impossible, "clinit on %s does not answer: %s; type clstat in a minute", node, stall)
+	}
 	return refuse(Impossible, "clinit on %s is stopped or hangs: restart it there", node)
 }
 
@@ -356,7 +359,7 @@ func (w *Wait) movedOne(g engine.Group) *Result {
 	migrationFailed := placed.Target == "" && placed.Failure != "" && at == w.Node
 	switch persists := w.persists(fmt.Sprint(g.Name, at, settled, obstacle)); {
 	case slices.Contains(w.p.View().Hung, at):
-		return refuseHung(at)
+		return w.refuseHung(at)
 	case persists && at == "":
 		return w.refuseOwnerless(g.Name)
 	case persists && w.absent(at):

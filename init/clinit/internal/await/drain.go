@@ -21,7 +21,7 @@ func (w *Wait) drained(node string) *Result {
 		return refuse(Impossible, "%s is not drained any more", node)
 	}
 	if slices.Contains(w.p.View().Hung, node) {
-		return refuseHung(node)
+		return w.refuseHung(node)
 	}
 	if !w.p.View().Synced {
 		return nil
@@ -124,7 +124,7 @@ func (w *Wait) evacuated(node string) *Result {
 		case persists && placed.Holder == "":
 			return &Result{State: group.Failed, Why: w.refuseOwnerless(name).Why}
 		case slices.Contains(w.p.View().Hung, placed.Holder):
-			return refuseHung(placed.Holder)
+			return w.refuseHung(placed.Holder)
 		case persists && w.absent(placed.Holder):
 			return refuseAbsent(placed.Holder)
 		case persists && w.p.Obstacle(g) != "" && !slices.ContainsFunc(w.Groups, stillOnNode):

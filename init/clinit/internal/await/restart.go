@@ -20,7 +20,7 @@ func (w *Wait) restarted(g engine.Group) *Result {
 		return &Result{State: group.State(result.State), Node: placed.Holder, Why: result.Why}
 	case !inCluster:
 	case slices.Contains(w.p.View().Hung, placed.Holder):
-		return refuseHung(placed.Holder)
+		return w.refuseHung(placed.Holder)
 	case w.HasTimeout:
 	case w.absent(placed.Holder) && w.persists("absent"):
 		return refuseAbsent(placed.Holder)

@@ -191,6 +191,9 @@ func (m *Member) Move(ctx context.Context, group, to string) (message string, er
 	if err := m.checkNotHung(m.group(group).Holder); err != nil {
 		return "", err
 	}
+	if err := m.checkOwnerHasDaemon(ctx, s, group, to); err != nil {
+		return "", err
+	}
 	if to != "" {
 		// Set the target even if the group is there already: an earlier move may be taking it away.
 		if err := errors.Join(board.Say(ctx, s.domain, targetNote(group), name), s.notify(ctx, group)); err != nil {
@@ -241,20 +244,46 @@ func (m *Member) ReadHolder(ctx context.Context, group string) string {
 // daemonStartTimeout is how long a move waits for a daemon that may have just been started.
 const daemonStartTimeout = 3 * time.Second
 
+// awaitPeer is like findPeer, but waits for a daemon that may have just been started. It accepts this node too.
+func (m *Member) awaitPeer(ctx context.Context, s *session, node string) (p peer, present bool, err error) {
+	if node == m.Node {
+		return peer{name: node}, true, nil
+	}
+	for began := time.Now(); ; time.Sleep(m.PollInterval / 4) {
+		p, present, err = m.findPeer(ctx, s, node)
+		if err != nil || present || time.Since(began) > daemonStartTimeout {
+			return p, present, err
+		}
+	}
+}
+
+// checkOwnerHasDaemon refuses to move a group that a daemon has left running when it ended. The request would be lost,
+// because it is addressed to that daemon's lease, and the next daemon acquires a new one.
+func (m *Member) checkOwnerHasDaemon(ctx context.Context, s *session, group, to string) error {
+	o, err := s.lease(group).Owner(ctx)
+	node := m.names.resolve(string(o.Info))
+	if err != nil || node == m.names.resolve(to) {
+		return nil // no request is needed, or Move gets the same error
+	}
+	if !s.heldByDaemon(ctx, group, o.Token) {
+		return nil // another program answers the request itself
+	}
+	_, present, err := m.awaitPeer(ctx, s, node)
+	if err == nil && !present {
+		return fmt.Errorf("clinit does not run on its node %s; start clinit there, and then repeat this command", node)
+	}
+	return err
+}
+
 // checkTarget refuses a node that would not take a group, because the group would then run nowhere for some time. It
 // returns the name that the daemon of that node uses for itself.
 func (m *Member) checkTarget(ctx context.Context, s *session, node string) (name string, err error) {
-	p, present := peer{name: node}, node == m.Node
-	for began := time.Now(); !present; time.Sleep(m.PollInterval / 4) {
-		if p, present, err = m.findPeer(ctx, s, node); err != nil {
-			return "", err
-		}
-		if present {
-			break
-		}
-		if time.Since(began) > daemonStartTimeout {
-			return "", fmt.Errorf("clinit is not in the cluster on node %s; type there: clform", node)
-		}
+	p, present, err := m.awaitPeer(ctx, s, node)
+	if err != nil {
+		return "", err
+	}
+	if !present {
+		return "", fmt.Errorf("clinit is not in the cluster on node %s; type there: clform", node)
 	}
 	if err := m.checkNotHung(node); err != nil {
 		return "", err
@@ -273,8 +302,11 @@ func (m *Member) checkNotHung(node string) error {
 	return nil
 }
 
+// ErrHung means that the daemon of another node sends no pulses.
+var ErrHung = errors.New("stopped or hangs, or was killed")
+
 func errHung(node string) error {
-	return fmt.Errorf("clinit on node %s is stopped or hangs, or was killed; restart it there, or continue it with kill -CONT", node)
+	return fmt.Errorf("clinit on node %s is %w; restart it there, or continue it with kill -CONT", node, ErrHung)
 }
 
 // ResignOrphans releases the leases that a dead daemon has left on this node. No part of these groups may run here.

@@ -78,3 +78,38 @@ func TestMoveIsRefused(t *testing.T) {
 		t.Errorf("after the refusals: %+v", g)
 	}
 }
+
+// A move is refused if the daemon that holds the lease has left the cluster. Another program still gets the request.
+func TestMoveWithoutDaemon(t *testing.T) {
+	c, a, b := pair(t, 2)
+	b.acquire("g0", running)
+	settle(a, b)
+	c.must(b.ownPresence.Resign(t.Context()))
+	if _, err := a.Move(t.Context(), "g0", "a"); err == nil || !strings.Contains(err.Error(), "clinit does not run on its node b") {
+		t.Errorf("move to another node: %v", err)
+	}
+	if g := a.step().Groups["g0"]; g.Target != "" {
+		t.Errorf("after the refusal: %+v", g)
+	}
+
+	program := &olderDaemon{c, &session{domain: c.domain()}, "b"}
+	program.own(program.lease("g1"))
+	if _, err := a.Move(t.Context(), "g1", "a"); err != nil {
+		t.Errorf("move of a program's group: %v", err)
+	}
+}
+
+// The kernel is asked for the heartbeats only while a node is missing.
+func TestNoHeartbeat(t *testing.T) {
+	c := newCluster(t, "a", "b")
+	a := c.join("a", 1)
+	a.NodesWithoutHeartbeat = func() []string { return []string{"b"} }
+	a.updatePeers(allNodes)
+	if got := a.View().NoHeartbeat; len(got) != 1 {
+		t.Errorf("while b is missing: %q", got)
+	}
+	settle(a, c.join("b", 1))
+	if got := a.View().NoHeartbeat; got != nil {
+		t.Errorf("after b has joined: %q", got)
+	}
+}

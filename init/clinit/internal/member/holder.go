@@ -3,6 +3,7 @@
 package member
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"sync"
@@ -55,7 +56,7 @@ func (pl *poller) findHolder(name string) (node string, token libo2dlm.Token, un
 	switch {
 	case err == nil:
 		pl.names.learn(string(o.Info))
-		if daemon := pl.peers[node]; daemon.pulses && pl.heldByDaemon(name, o.Token) {
+		if daemon := pl.peers[node]; daemon.pulses && pl.heldByDaemon(pl.ctx, name, o.Token) {
 			pl.probed[name] = probe{node: node, lease: o.Token, daemon: daemon.token, poll: pl.polls}
 		}
 		return node, o.Token, false
@@ -70,8 +71,8 @@ func (pl *poller) findHolder(name string) (node string, token libo2dlm.Token, un
 
 // heldByDaemon reports whether the owner with that token is a daemon. Another program can hold the lease too (see
 // package owner). If that program is killed, its record stays and no notification is sent, so only a probe shows it.
-func (pl *poller) heldByDaemon(name string, token libo2dlm.Token) bool {
-	note, err := board.Hear(pl.ctx, pl.domain, detailNote(name))
+func (s *session) heldByDaemon(ctx context.Context, name string, token libo2dlm.Token) bool {
+	note, err := board.Hear(ctx, s.domain, detailNote(name))
 	return err == nil && decodeDetail(note, token, new(Group))
 }
 
@@ -102,6 +103,14 @@ type suspects struct {
 	silent  []string
 	reading string // the node whose pulse is being read
 	due     time.Time
+}
+
+// Suspects returns the nodes that may be dying. They are known some seconds before a stall is.
+func (m *Member) Suspects() []string {
+	if s := m.session(); s != nil {
+		return s.suspects.all()
+	}
+	return nil
 }
 
 // beginRead makes a node suspect from due on, until the next call of beginRead or set.

@@ -135,7 +135,7 @@ func (s *statCall) printTable(out io.Writer, r statReport) error {
 		if g.Wanted != g.Level {
 			level += " → " + g.Wanted
 		}
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s%s\n", g.Name, level, g.State, g.Where(), otherLevel(g))
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", g.Name, level, g.State, g.Where()+otherLevel(g)+pendingStop(g))
 		if s.why {
 			explain(w, g)
 		}
@@ -159,6 +159,14 @@ func otherLevel(g clinit.GroupReport) string {
 	return ""
 }
 
+// pendingStop names a stop that the owner of a cluster group has not begun yet.
+func pendingStop(g clinit.GroupReport) string {
+	if g.Cluster != nil && g.Cluster.Wanted == wordStop && g.Summary() == "running" {
+		return ", stop requested"
+	}
+	return ""
+}
+
 // explain prints the lines of a group, and the reasons for its placement.
 func explain(w io.Writer, g clinit.GroupReport) {
 	for _, l := range g.Lines {
@@ -175,6 +183,9 @@ func explain(w io.Writer, g clinit.GroupReport) {
 	}
 	for _, e := range g.Cluster.Story {
 		fmt.Fprintf(w, "  %s %s\n", e.Time.Format(time.DateTime), e.What)
+	}
+	if f := g.Cluster.Failover; f != nil {
+		fmt.Fprintf(w, "  failover from %s at %s: %s\n", f.From, f.Time.Format(time.DateTime), f.Why)
 	}
 }
 

@@ -41,12 +41,16 @@ func TestStat(t *testing.T) {
 	leaving := clinit.GroupReport{GroupStatus: status("disk", "run", clinit.Halting), Cluster: &clinit.ClusterReport{Node: "node0", State: "leaving", Why: "it was told to move"}}
 	nowhere := clinit.GroupReport{GroupStatus: status("db", "", clinit.Waiting), Waits: "no node runs it", Nowhere: true, Cluster: &clinit.ClusterReport{}}
 	stuck := clinit.GroupReport{GroupStatus: status("mail", "stop", clinit.Stuck), Wanted: "stop", Waits: "the stop line address ended with status 1"}
+	failover := &clinit.Failover{From: "node2", Why: "node2 has died", Time: story[0].Time}
+	toStop := clinit.GroupReport{GroupStatus: status("web", "", clinit.Configured),
+		Cluster: &clinit.ClusterReport{Node: "node1", There: "run DONE", Wanted: "stop", Failover: failover}}
 	for _, c := range []struct {
 		group  clinit.GroupReport
 		status int
 		want   []string
 	}{
 		{elsewhere, 0, []string{"healthy\n", "web    -      CONFIGURED  running on node1\n", "not here: this node is drained", "2030-01-02 03:04:05 node1 has it"}},
+		{toStop, 0, []string{"running on node1, stop requested\n", "failover from node2 at 2030-01-02 03:04:05: node2 has died\n"}},
 		{leaving, 1, []string{"HALTING  stopping on node0\n  leaving: it was told to move\n"}},
 		{nowhere, 2, []string{"down\n", "group db is waiting: no node runs it"}},
 		{stuck, 2, []string{"down\n", "group mail is stuck: the stop line address ended with status 1"}},
