@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/coreos/go-systemd/v22/journal"
@@ -54,6 +55,8 @@ type call struct {
 
 	safe, back, all, keepFrozen bool
 	node                        string
+
+	notifyMu sync.Mutex // serializes notify
 }
 
 // Run is the program clinit. It returns the exit status.

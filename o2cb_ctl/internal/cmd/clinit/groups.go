@@ -20,14 +20,9 @@ type groupIndex struct {
 	report   clinit.Report // empty without a daemon
 }
 
-// readGroups reads only files, so that it works while the daemon hangs. It asks a daemon of which only the socket is known.
+// readGroups reads the table and the report.
 func (c *call) readGroups(ctx context.Context) groupIndex {
-	var x groupIndex
-	if c.config.Socket != "" && c.config.Dir == "" {
-		x.report, _ = c.client().Report(ctx) // the request that follows reports the error
-	} else if report, err := clinit.ReadReport(c.config); err == nil {
-		x.report = report
-	}
+	x := groupIndex{report: c.readReport(ctx)}
 	x.table, _, x.tableErr = cltab.Load(cmp.Or(c.config.Table, x.report.Table, cltab.DefaultPath))
 	if x.tableErr != nil {
 		x.table = new(cltab.Table)

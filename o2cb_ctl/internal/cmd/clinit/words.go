@@ -105,7 +105,7 @@ func (c *call) serviceVerb(ctx context.Context, verb string, operands []string) 
 	case wordStart:
 		return c.start(ctx, group)
 	case wordStop:
-		return c.startOrStop(ctx, group, wordStop)
+		return c.setLevel(ctx, group, wordStop)
 	case wordLogs:
 		return cli.StatusDone, c.logs(ctx, group)
 	}
