@@ -125,7 +125,7 @@ type Membership struct {
 	Reboot  []string `json:"reboot,omitempty"`  // the nodes to reboot in order to repair that split
 	Unsaved string   `json:"unsaved,omitempty"` // why this node cannot store cluster-wide commands
 
-	NoHeartbeat []string `json:"noHeartbeat,omitempty"` // absent nodes that are known to write no heartbeat
+	Unconnected []string `json:"unconnected,omitempty"` // absent nodes to which the kernel has no connection, as when they write no heartbeat
 }
 
 // GroupReport describes one group in a Report.

@@ -72,7 +72,7 @@ func TestWithoutVolume(t *testing.T) {
 // notifications and alerts depend.
 func TestFormingWithoutHeartbeat(t *testing.T) {
 	f, beta := pair(), []string{"beta"}
-	f.clinit.report = &clinit.Report{Pulse: true, Cluster: &clinit.Membership{Missing: beta, NoHeartbeat: beta}}
+	f.clinit.report = &clinit.Report{Pulse: true, Cluster: &clinit.Membership{Missing: beta, Unconnected: beta}}
 	f.readGroupProblems()
 	health, _ := f.clinit.report.Health()
 	if got := judge(f); health != clinit.Degraded || got.Verdict != Healthy {

@@ -87,6 +87,10 @@ func TestForm(t *testing.T) {
 		t.Errorf("a halted node is in the cluster: %s", r.Stdout)
 	}
 	await(t, here, `clstat | grep -q "node node1 is not there"`)
+	// The next daemon says so at once, although it waits for the other nodes again.
+	here.MustShell("kill -9 " + daemonPID)
+	await(t, here, `clstat --json | jq -e '.cluster.formed == false and any(.reasons[]; contains("node node1 is not there"))'`)
+	await(t, here, up)
 	if r := here.Run("clhalt"); r.Status != 1 || !strings.Contains(r.Stderr, "these groups would stop: web") {
 		t.Errorf("halting the last node: %d, %s", r.Status, r.Stderr)
 	}

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/o2cb-go/o2cb/init/clinit/board"
+	"github.com/o2cb-go/o2cb/init/clinit/internal/split"
 )
 
 // A node stores the drain of another one, whose daemon would otherwise warn that it is alone with it.
@@ -99,17 +100,20 @@ func TestMoveWithoutDaemon(t *testing.T) {
 	}
 }
 
-// The kernel is asked for the heartbeats only while a node is missing.
-func TestNoHeartbeat(t *testing.T) {
-	c := newCluster(t, "a", "b")
-	a := c.join("a", 1)
-	a.NodesWithoutHeartbeat = func() []string { return []string{"b"} }
+// connections is a network with connections to these nodes. It has no other function.
+type connections struct {
+	split.Network
+	nodes []string
+}
+
+func (c connections) Connected() []string { return c.nodes }
+
+// A missing node is unconnected unless its kernel is in the cluster.
+func TestUnconnected(t *testing.T) {
+	a := newCluster(t, "a", "starting", "off").join("a", 1)
+	a.Network = connections{nodes: []string{"starting"}}
 	a.updatePeers(allNodes)
-	if got := a.View().NoHeartbeat; len(got) != 1 {
-		t.Errorf("while b is missing: %q", got)
-	}
-	settle(a, c.join("b", 1))
-	if got := a.View().NoHeartbeat; got != nil {
-		t.Errorf("after b has joined: %q", got)
+	if got := a.View().Unconnected; len(got) != 1 || got[0] != "off" {
+		t.Errorf("got %q", got)
 	}
 }

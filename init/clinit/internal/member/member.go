@@ -44,11 +44,7 @@ type Options struct {
 	Dir          string                                          // on a disk, for the copies of desired states
 	RegionsFile  string                                          // records the heartbeat regions in use; "": use none
 	Network      split.Network                                   // nil: a split of the domain is not detected
-
-	// NodesWithoutHeartbeat returns the nodes that are known to write no heartbeat. It may be nil.
-	NodesWithoutHeartbeat func() []string
-
-	Log logrus.FieldLogger
+	Log          logrus.FieldLogger
 
 	// Changed is called when View has changed. It must return at once.
 	Changed func()

@@ -8,13 +8,11 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/o2cb-go/o2cb/internal/debugfs"
 	"github.com/o2cb-go/o2cb/internal/smallfile"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/configfs"
 	"github.com/o2cb-go/o2cb/libo2cb/operation"
-	"github.com/o2cb-go/o2cb/libo2cb/stack"
 )
 
 // KernelCluster returns this node's cluster as registered in the kernel, or nil if there is none.
@@ -35,23 +33,6 @@ func KernelNodes() []string {
 	var names []string
 	if c := KernelCluster(); c != nil {
 		for _, n := range c.Nodes {
-			names = append(names, n.Name)
-		}
-	}
-	return names
-}
-
-// KernelNodesWithoutHeartbeat returns the nodes of that cluster that are alive in none of this node's regions. It finds
-// none without debugfs.
-func KernelNodesWithoutHeartbeat() []string {
-	mount, _ := stack.New("/", nil).DebugFS()
-	live, c := debugfs.Nodes(mount, "o2hb/livenodes"), KernelCluster()
-	if len(live) == 0 || c == nil {
-		return nil
-	}
-	var names []string
-	for _, n := range c.Nodes {
-		if !slices.Contains(live, n.Number) {
 			names = append(names, n.Name)
 		}
 	}

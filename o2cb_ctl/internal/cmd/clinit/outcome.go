@@ -81,7 +81,7 @@ func whyUnresponsive(r clinit.Report, node string) string {
 		return r.Stall
 	case slices.Contains(r.Cluster.Hung, node):
 		return "clinit on " + node + " is stopped or hangs; " + daemonFix(node, "restart")
-	case slices.Contains(r.Cluster.NoHeartbeat, node):
+	case slices.Contains(r.Cluster.Unconnected, node):
 		return "node " + node + " is not there; start " + node + ", and clinit on it"
 	case slices.Contains(r.Cluster.Missing, node):
 		return "clinit does not run on " + node + "; " + daemonFix(node, "start")
