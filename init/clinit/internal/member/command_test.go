@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/o2cb-go/o2cb/init/clinit/board"
+	"github.com/o2cb-go/o2cb/init/clinit/internal/split"
 )
 
 // A node stores the drain of another one, whose daemon would otherwise warn that it is alone with it.
@@ -76,5 +77,43 @@ func TestMoveIsRefused(t *testing.T) {
 	}
 	if g := a.step().Groups["g0"]; g.MoveRequested || g.Target != "" {
 		t.Errorf("after the refusals: %+v", g)
+	}
+}
+
+// A move is refused if the daemon that holds the lease has left the cluster. Another program still gets the request.
+func TestMoveWithoutDaemon(t *testing.T) {
+	c, a, b := pair(t, 2)
+	b.acquire("g0", running)
+	settle(a, b)
+	c.must(b.ownPresence.Resign(t.Context()))
+	if _, err := a.Move(t.Context(), "g0", "a"); err == nil || !strings.Contains(err.Error(), "clinit does not run on its node b") {
+		t.Errorf("move to another node: %v", err)
+	}
+	if g := a.step().Groups["g0"]; g.Target != "" {
+		t.Errorf("after the refusal: %+v", g)
+	}
+
+	program := &olderDaemon{c, &session{domain: c.domain()}, "b"}
+	program.own(program.lease("g1"))
+	if _, err := a.Move(t.Context(), "g1", "a"); err != nil {
+		t.Errorf("move of a program's group: %v", err)
+	}
+}
+
+// connections is a network with connections to these nodes. It has no other function.
+type connections struct {
+	split.Network
+	nodes []string
+}
+
+func (c connections) Connected() []string { return c.nodes }
+
+// A missing node is unconnected unless its kernel is in the cluster.
+func TestUnconnected(t *testing.T) {
+	a := newCluster(t, "a", "starting", "off").join("a", 1)
+	a.Network = connections{nodes: []string{"starting"}}
+	a.updatePeers(allNodes)
+	if got := a.View().Unconnected; len(got) != 1 || got[0] != "off" {
+		t.Errorf("got %q", got)
 	}
 }
