@@ -13,6 +13,7 @@ func TestMissingModuleNamesThePackage(t *testing.T) {
 		"Debian, cloud":   {"6.1.0-58-cloud-amd64", "ID=debian\n", "apt install linux-image-amd64, and reboot"},
 		"Debian":          {"6.1.0-58-amd64", "ID=debian\n", "apt install --reinstall linux-image-6.1.0-58-amd64"},
 		"made of Debian":  {"6.1.0-58-cloud-arm64", "ID=devuan\nID_LIKE=debian\n", "linux-image-arm64"},
+		"Ubuntu 26.04":    {"7.0.0-14-generic", "ID=ubuntu\nID_LIKE=debian\n", "linux-modules-7.0.0-14-generic"},
 		"Ubuntu":          {"6.8.0-31-generic", "NAME=\"Ubuntu\"\nID=ubuntu\nID_LIKE=debian\n", "linux-modules-extra-6.8.0-31-generic"},
 		"Oracle, UEK":     {"5.15.0-100.96.32.el9uek.x86_64", "ID=\"ol\"\nID_LIKE=\"fedora\"\n", "kernel-uek-modules-5.15.0-100.96.32.el9uek.x86_64"},
 		"Oracle, the one": {"5.14.0-427.el9.x86_64", "ID=\"ol\"\nID_LIKE=\"fedora\"\n", "dnf install kernel-uek "},
