@@ -43,6 +43,8 @@ type facts struct {
 
 	clusterBusy bool // a shutdown could not stop the heartbeat
 
+	lostAfter string // for a boot that the log lacks: the time of the clean shutdown before it
+
 	// Watchdog fencing.
 	watchdogActive bool     // the log says that it was active at the end
 	restartedPeers []string // the other nodes, if all of them started again too
@@ -123,6 +125,9 @@ func (v *Verdict) describe() {
 		v.describeWatchdog(name, at)
 	case Reboot:
 		v.Summary = fmt.Sprintf("%s was shut down cleanly%s. Nothing failed", name, at)
+		if v.nextJournalIsUnclean() {
+			v.Summary = fmt.Sprintf("%s was shut down cleanly%s. But the next boot found the journal damaged, so the log may lack a short boot and its end", name, at)
+		}
 		seriousWarning := v.lastWarning != nil && v.lastWarning.severity() > secondary
 		// A warning about the network does not count, because a shutdown stops the network.
 		if v.hasEarlierProblems || (seriousWarning && v.lastWarning.entry.Kind != catalog.Network) {
@@ -243,6 +248,10 @@ func (v *Verdict) describeNoEnd(name, at string) {
 func (v *Verdict) describeSilent(name, at string) {
 	if v.Open && v.Fenced == nil {
 		v.describeNoEnd(name, at)
+		return
+	}
+	if v.lostAfter != "" {
+		v.describeLostBoot(name)
 		return
 	}
 	if v.Uncertainty() > causeWindow {

@@ -14,7 +14,7 @@
 //	describe.go  writes the summary and the fix
 //
 // machine.go adds the records that survive a reset, such as pstore. peers.go revises a verdict with the logs of
-// the other nodes. filter.go reduces a huge log, and history.go builds the timeline for o2cb_ctl history.
+// the other nodes. lostboot.go finds a boot that has left no log. filter.go reduces a huge log, and history.go builds the timeline for o2cb_ctl history.
 //
 // # Adding a cause
 //

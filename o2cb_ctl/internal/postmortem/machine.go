@@ -124,10 +124,12 @@ func addRecord(all []*boot, end time.Time, lines []logline.Line, from string) []
 		sameBoot = end.Add(-uptime).Before(b.last.Clock)
 	}
 	quiet := b != nil && b.isCutOff() && sameBoot
+	// The kernel of the record has started after the shutdown, so it is another one, however soon it has ended.
+	afterShutdown := b != nil && !b.isCutOff() && uptime > 0 && !sameBoot
 	switch {
 	case b != nil && b.last.Clock.Sub(end) > time.Minute:
 		return all // the node continued to run
-	case b == nil || end.Sub(b.last.Clock) > causeWindow && !quiet:
+	case b == nil || afterShutdown || end.Sub(b.last.Clock) > causeWindow && !quiet:
 		b = &boot{first: logline.ClockTime(end), last: logline.ClockTime(end), hasKernelLines: true, fromDaemon: true}
 		all = slices.Insert(all, next, b)
 	case b.last.Clock.After(end):

@@ -42,6 +42,9 @@ func (v *Verdict) EndTime() time.Time { return v.at.Clock }
 // AddPeerLogs adds the observations of other nodes to a verdict. number is the number of the verdict's node,
 // which their messages use. They change the cause only if the node's own log leaves it open.
 func (v *Verdict) AddPeerLogs(logs []NodeLog, number string) {
+	if !v.locateLostBoot(logs, number) {
+		return
+	}
 	v.LocateEnd(logs, number)
 	var s peerEvidence
 	for _, log := range logs {

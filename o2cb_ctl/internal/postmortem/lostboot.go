@@ -1,0 +1,105 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package postmortem
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/postmortem/logline"
+)
+
+// This file finds lost boots. A node that ends within half a minute of its start has written nothing to its log. The
+// last end in the log is then the shutdown before that boot, and would pass for the answer.
+
+// noteUncleanJournal records that journald has found its file still open at the start of the boot.
+func (b *boot) noteUncleanJournal(l logline.Line) {
+	isMessage := strings.HasPrefix(l.Program, "systemd-journal") && strings.HasPrefix(l.Text, "File /var/log/journal/") &&
+		strings.Contains(l.Text, "/system.journal corrupted or uncleanly shut down")
+	if isMessage && l.At.Within(causeWindow, b.first) { // later, it means that journald itself has crashed
+		b.uncleanJournal = &Evidence{Time: l.At.Stamp(), Text: l.Text}
+	}
+}
+
+// closedJournal reports whether journald has closed its file at the end of the boot.
+func (b *boot) closedJournal() bool {
+	return slices.ContainsFunc(b.events, func(e event) bool { return e.kind == cleanShutdown && e.text == logline.JournalStopped })
+}
+
+// isFollowedByLostBoot reports whether a clean shutdown has closed the journal, and the next boot in the log has found
+// it open. Only a boot between the two can have opened it.
+func (v *Verdict) isFollowedByLostBoot() bool {
+	return v.nextJournalIsUnclean() && v.boot.closedJournal()
+}
+
+func (v *Verdict) nextJournalIsUnclean() bool {
+	if v.Cause != Reboot || v.clusterBusy || v.boot == nil || v.boot.next == nil {
+		return false
+	}
+	return v.boot.next.uncleanJournal != nil
+}
+
+// lostBootAfter returns the verdict on a boot between a clean shutdown and the next boot in the log. Its time is that
+// of the shutdown, until the other nodes know a later one.
+func lostBootAfter(shutdown *Verdict) Verdict {
+	b, next := shutdown.boot, shutdown.boot.next
+	v := Verdict{Node: shutdown.Node, Time: shutdown.Time, Cause: Silent}
+	v.boot = &boot{host: b.host, first: b.last, last: b.last, previous: b, next: next}
+	v.at = shutdown.at
+	v.lostAfter = shutdown.Time
+	v.Evidence = []Evidence{{Time: next.first.Stamp(), Text: "the node started again"}}
+	if next.uncleanJournal != nil {
+		v.Evidence = append(v.Evidence, *next.uncleanJournal)
+	}
+	v.describe()
+	return v
+}
+
+// connectionOfLostBoot returns when another node was connected to this one between the end and the next boot in its
+// own log, or zero. died is true if that node then declared it dead.
+func (v *Verdict) connectionOfLostBoot(logs []NodeLog, number string) (connected time.Time, died bool) {
+	if v.boot == nil || !v.boot.hasDatedSuccessor() {
+		return connected, false
+	}
+	for _, log := range logs {
+		seen := false
+		for _, l := range log.lines() {
+			e, _ := classify(l)
+			inGap := l.At.Clock.After(v.at.Clock) && l.At.Clock.Before(v.boot.next.first.Clock)
+			switch {
+			case e.kind == peerConnected && e.node == v.Node && inGap:
+				connected, seen = l.At.Clock, true
+			case e.kind == peerEvicted && e.number == number && seen:
+				died = true
+			}
+		}
+	}
+	return connected, died
+}
+
+// locateLostBoot finds or dates a lost boot by the logs of the other nodes. It returns false if they have not seen the
+// lost boot of this verdict. Their messages are then about the shutdown before it.
+func (v *Verdict) locateLostBoot(logs []NodeLog, number string) bool {
+	connected, died := v.connectionOfLostBoot(logs, number)
+	// A connection alone could be that of the next boot, if the clocks differ.
+	if v.Cause == Reboot && died {
+		*v = lostBootAfter(v)
+	}
+	if v.lostAfter == "" {
+		return true
+	}
+	if connected.IsZero() {
+		return false
+	}
+	v.at = logline.ClockTime(connected)
+	v.Time = v.at.String()
+	return true
+}
+
+func (v *Verdict) describeLostBoot(name string) {
+	v.Summary = fmt.Sprintf("%s started after its clean shutdown at %s, and ended again before it had saved its log: a power cut, a reset, or a kernel panic",
+		name, v.lostAfter)
+	v.Fix = checkPower + " A panic leaves its message on the console. o2cb_ctl doctor names known causes of one, and says how to keep the next message."
+}
