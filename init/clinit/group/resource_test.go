@@ -78,6 +78,28 @@ func TestAddress(t *testing.T) {
 	}
 }
 
+// TestRepairsAreCounted: one reconfiguration of the network is one restart, and a program that keeps removing the
+// addresses uses up the restarts.
+func TestRepairsAreCounted(t *testing.T) {
+	s := newSim(t, withAddress("192.0.2.1/24")+":::address:web=192.0.2.2/24\n")
+	s.ask("run")
+	s.finish()
+	for elapsed := range 25 {
+		if len(s.group.Lasting()) != 2 {
+			t.Fatalf("after %d s it has the addresses %v", elapsed, s.group.Lasting())
+		}
+		for _, r := range s.group.Lasting() {
+			s.group.Found(r.ID, false)
+		}
+		s.group.Repair(s.now)
+		s.finish()
+		if want := elapsed/10 + 1; s.group.Crashes != want {
+			t.Fatalf("after %d s it has %d restarts, want %d", elapsed, s.group.Crashes, want)
+		}
+		s.run(second)
+	}
+}
+
 // TestAddressFailsAtRestart: a local group keeps trying to add its address if a failed check has restarted it.
 func TestAddressFailsAtRestart(t *testing.T) {
 	s := newSim(t, withAddress("192.0.2.1/24"))

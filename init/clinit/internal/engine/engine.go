@@ -52,6 +52,7 @@ type Engine struct {
 	lines         map[string][]cltab.Line // the table's lines by group
 	resourceLines map[string][]cltab.Line // the table's lines by Resource.Name
 	survey        survey
+	nfsVanished   map[string][]string  // see SetNFSVanished
 	evictedAt     map[string]time.Time // when strays were last removed
 	stalled       bool
 	delayedAt     time.Time // when RecordDelay last saw a long delay

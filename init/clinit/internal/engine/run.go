@@ -275,7 +275,9 @@ func (e *Engine) snapshot(g *group.Group) Group {
 		CheckFailedAt: g.Relapsed,
 		Awaits:        g.Awaits(),
 	}
-	s.Trouble, s.Missing, s.Crashes, s.LastStart = g.Trouble(), g.Missing(), g.Crashes, g.Starts()
+	s.Trouble = cmp.Or(g.Trouble(), e.missingNFSAddress(g))
+	s.Missing = cmp.Or(g.Missing(), e.missingNFSAddress(g))
+	s.Crashes, s.LastStart = g.Crashes, g.Starts()
 	s.LastStop, s.Requests = g.LastStop, g.Requests
 	s.Outdated = g.Frozen && g.Last != nil
 	s.Stray, s.Evicting = e.strayNames(g), e.survey.evicting[g.Name]

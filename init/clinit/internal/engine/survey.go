@@ -12,7 +12,7 @@ import (
 )
 
 // Other programs start units and remove addresses, and background processes die. So the engine surveys the machine:
-// at its start, periodically, and before a wait ends.
+// at its start, periodically, after the removal of an address, and before a wait ends.
 
 // surveyInterval is the time between two periodic surveys.
 const surveyInterval = 10 * time.Second
@@ -23,6 +23,7 @@ const stragglerTime = 300 * time.Millisecond
 // survey is the state of the surveys. At most one runs at a time.
 type survey struct {
 	next              time.Time
+	recheck           time.Time // a survey is due then, even if another one begins earlier
 	busy              bool
 	started, finished uint64                // the numbers of the last survey that has started, and of the last that has finished
 	acted             map[string]bool       // groups that have acted since the last survey started, so that its results may be stale
@@ -49,6 +50,9 @@ func (e *Engine) scheduleSurvey(when time.Time) {
 func (e *Engine) beginSurvey(now time.Time) {
 	s := &e.survey
 	s.next, s.acted = now.Add(surveyInterval), make(map[string]bool)
+	if s.recheck.After(now) {
+		e.scheduleSurvey(s.recheck)
+	}
 	s.started++
 	var all []Resource
 	for _, g := range e.groups {

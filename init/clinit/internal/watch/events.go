@@ -5,12 +5,14 @@ package watch
 import (
 	"context"
 	"errors"
+	"net/netip"
 	"os"
 	"path/filepath"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/internal/fstab"
+	"github.com/o2cb-go/o2cb/internal/ifaddr"
 )
 
 // trigger requests a scan. It has a buffer of one.
@@ -24,8 +26,8 @@ func (t trigger) fire() {
 }
 
 // forwardEvents fires volumes when the mount table or fstab may have changed, and links when an interface or an
-// address has. It returns nil when ctx ends.
-func forwardEvents(ctx context.Context, volumes, links trigger) error {
+// address has. Before that, it passes each address that the machine has lost to removed. It returns nil when ctx ends.
+func forwardEvents(ctx context.Context, volumes, links trigger, removed func(netip.Addr)) error {
 	mounts, err := unix.Open("/proc/self/mountinfo", unix.O_RDONLY|unix.O_CLOEXEC, 0)
 	if err != nil {
 		return os.NewSyscallError("open mountinfo", err)
@@ -58,7 +60,7 @@ func forwardEvents(ctx context.Context, volumes, links trigger) error {
 	fds := []unix.PollFd{{Fd: int32(mounts), Events: unix.POLLPRI}, {Fd: int32(files), Events: unix.POLLIN},
 		{Fd: int32(network), Events: unix.POLLIN}, {Fd: int32(canceled.Fd()), Events: unix.POLLIN}}
 	mountEvent, fileEvent, networkEvent := &fds[0].Revents, &fds[1].Revents, &fds[2].Revents
-	discard := make([]byte, 4096) // the scans read the whole state, so lost messages do not matter
+	buffer := make([]byte, 4096) // the scans and the engine's periodic survey make up for lost messages
 	for ctx.Err() == nil {
 		if _, err := unix.Poll(fds, -1); err != nil && !errors.Is(err, unix.EINTR) {
 			return os.NewSyscallError("poll", err)
@@ -67,11 +69,15 @@ func forwardEvents(ctx context.Context, volumes, links trigger) error {
 			volumes.fire()
 		}
 		if *fileEvent != 0 {
-			_, _ = unix.Read(files, discard)
+			_, _ = unix.Read(files, buffer)
 			volumes.fire()
 		}
 		if *networkEvent != 0 {
-			_, _ = unix.Read(network, discard)
+			if n, err := unix.Read(network, buffer); err == nil {
+				for _, a := range ifaddr.Removed(buffer[:n]) {
+					removed(a)
+				}
+			}
 			links.fire()
 		}
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/o2cb-go/o2cb/init/clinit"
 	"github.com/o2cb-go/o2cb/init/hanfs"
 	"github.com/o2cb-go/o2cb/internal/errorlog"
 	"github.com/o2cb-go/o2cb/internal/patience"
@@ -113,6 +114,9 @@ func (c *call) do(words []string) (int, error) {
 	case "stop":
 		err = p.Stop()
 	case "monitor":
+		if group := os.Getenv("CLINIT_GROUP"); group != "" {
+			p.ObeyFreeze(func() (bool, error) { return isFrozen(clinit.Config{}, group) })
+		}
 		err = p.Monitor(context.Background())
 	case "notify":
 		err = p.Notify()
@@ -124,6 +128,18 @@ func (c *call) do(words []string) (int, error) {
 		}
 	}
 	return cli.StatusDone, err
+}
+
+// isFrozen reports whether clinit has frozen a group. It reads files, so a daemon that hangs cannot block the monitor.
+func isFrozen(c clinit.Config, group string) (bool, error) {
+	if slices.Contains(clinit.Kept(c), group) {
+		return true, nil
+	}
+	report, err := clinit.ReadReport(c)
+	if err != nil {
+		return false, fmt.Errorf("cannot tell whether the group %s is frozen: %w", group, err)
+	}
+	return slices.ContainsFunc(report.Groups, func(g clinit.GroupReport) bool { return g.Name == group && g.Frozen }), nil
 }
 
 func newStalls() *cobra.Command {
