@@ -126,8 +126,12 @@ func missingFinding(what, found, expected, fix string) conf.Finding {
 func (g *graph) check(name string, named map[string]bool) conf.Findings {
 	s := g.unit(name)
 	if err := s.exists(); err != nil {
-		return conf.Findings{errorFinding(err.Error(), "a unit that this machine has",
-			"install it, or write its name as systemctl list-unit-files prints it")}
+		fix := "install it, or write its name as systemctl list-unit-files prints it"
+		script := "/etc/init.d/" + strings.TrimSuffix(name, ".service")
+		if _, err := os.Stat(script); err == nil {
+			fix = "write a unit that replaces " + script + ": systemd 260 and later make none from an init script"
+		}
+		return conf.Findings{errorFinding(err.Error(), "a unit that this machine has", fix)}
 	}
 	backing := slices.DeleteFunc(g.backingServices(name), func(unit string) bool { return named[unit] })
 	if err := wrapperError(name, backing); err != nil {

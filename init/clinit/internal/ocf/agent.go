@@ -69,7 +69,9 @@ func (a agent) howToInstall() string {
 			return "type apt install resource-agents"
 		}
 		return "write the name of a file in " + filepath.Dir(a.path())
-	case "systemd", "service", "lsb":
+	case "lsb":
+		return "write respawn:unit:" + a.kind + ".service instead; if the service has only an init script, write that unit first, because systemd 260 and later make none"
+	case "systemd", "service":
 		return "write respawn:unit:" + strings.TrimSuffix(a.kind, ".service") + ".service instead"
 	case "pacemaker":
 		return "use an agent of the package resource-agents: most of Pacemaker's own agents need Pacemaker"
