@@ -14,7 +14,7 @@ import (
 )
 
 // confinement examines SELinux and AppArmor. See fault 22 in docs/kernel-faults.md.
-func (e *examination) confinement(context.Context) []Result {
+func (e *examination) confinement(ctx context.Context) []Result {
 	results := oldListener(e.status)
 	if fault := lsm.ListenerFault(e.status.SocketLabel); fault == lsm.RefusedListener {
 		results = append(results, Result{"kernel", Warning, "socket-label-refused", "", fault.Problem(), fault.Fix()})
@@ -32,6 +32,9 @@ func (e *examination) confinement(context.Context) []Result {
 			results = append(results, Result{"volumes", Warning, "volume-unlabeled", path,
 				path + " has no SELinux label on this node, so a confined service may be denied access", fix})
 		}
+	}
+	if profile := lsm.CheckLsblk(ctx, e.root); profile != nil {
+		results = append(results, Result{Check: "kernel", State: Warning, Code: "apparmor-lsblk", Found: lsm.LsblkProblem, Fix: profile.Fix()})
 	}
 	// This is no warning, because Debian enforces some profiles by default, and their rules cannot be read from the kernel.
 	if count := len(lsm.EnforcedProfiles(e.root)); count > 0 {

@@ -119,6 +119,10 @@ func (c *convergence) converge(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	// grow has dealt with the profiles already. And a play for some of the nodes, which may change nothing, must still pass.
+	if len(added) > 0 || len(c.r.absent) > 0 {
+		p.lsblk = nil
+	}
 	c.reportSettings(slices.DeleteFunc(slices.Clone(c.nodes), func(n *node) bool { return slices.Contains(p.join, n) }))
 	if len(added) == 0 {
 		c.outcome.Diffs = c.differences(p.config)

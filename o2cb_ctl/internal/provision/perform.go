@@ -126,6 +126,9 @@ func (p plan) run(ctx context.Context, s *session, nodes []*node) error {
 	if err := s.prepare(ctx, p.prepare...); err != nil {
 		return err
 	}
+	if err := s.allowLsblk(ctx, p.lsblk); err != nil {
+		return err
+	}
 	// Before the cluster starts: the next call takes the setting of an existing cluster as the administrator's choice.
 	if err := do(ctx, p.fencing.change, machine.StepSetFencing, machine.Fencing{Storage: p.fencing.on}); err != nil {
 		return err

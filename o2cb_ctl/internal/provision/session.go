@@ -47,6 +47,7 @@ type session struct {
 	r     request
 	local bool
 
+	shell     *ssh.Shell                         // nil for [Converge]
 	connect   func(context.Context, *node) error // sets the node's ask
 	remaining []Task
 	result    string // the last line of the output, if the plan cannot know it
@@ -68,6 +69,7 @@ func (s *session) withShell(do func() error) error {
 		return err
 	}
 	defer shell.Close()
+	s.shell = shell
 	s.connect = func(ctx context.Context, n *node) (err error) {
 		var host *ssh.Host
 		if _, other := (&cluster.Cluster{Nodes: []cluster.Node{{Name: n.name}}}).LocalNode(own); other == nil {

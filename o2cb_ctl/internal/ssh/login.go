@@ -19,6 +19,10 @@ type LoginError struct {
 	Host, What, Fix string
 	// NeedsAnswer is true if the login may work when ssh or sudo can ask a question.
 	NeedsAnswer bool
+	// NeedsPassword is true if that question is for the password of sudo.
+	NeedsPassword bool
+	// ThroughSudo is true if ssh has refused root, and the user who has typed sudo may have the keys.
+	ThroughSudo bool
 }
 
 func (e *LoginError) Error() string { return fmt.Sprintf("%s: %s; %s", e.Host, e.What, e.Fix) }
@@ -42,12 +46,18 @@ func (s *Shell) Login(ctx context.Context, name string, address netip.Addr) (*Ho
 	h.byHand = reachable
 	out, wrong, err := h.output(h.ssh(ctx, h.target, started+"; sh -c "+Quote("id -u; "+trySudo)))
 	if out == "" {
-		fix := "try: ssh " + reachable + " true"
-		if os.Getenv("SUDO_USER") != "" {
-			fix = "type the command without sudo, so that ssh uses your keys: it calls sudo itself"
+		refused := strings.Contains(wrong, "Host key verification failed") || strings.Contains(wrong, "Permission denied")
+		failure := &LoginError{
+			Host:        name,
+			What:        "ssh cannot log in: " + lastLine(wrong, err),
+			Fix:         "try: ssh " + reachable + " true",
+			NeedsAnswer: refused && !s.std.CanAsk(),
+			ThroughSudo: refused && os.Getenv("SUDO_USER") != "" && os.Getenv("SUDO_USER") != "root",
 		}
-		asks := strings.Contains(wrong, "Host key verification failed") || strings.Contains(wrong, "Permission denied")
-		return nil, &LoginError{name, "ssh cannot log in: " + lastLine(wrong, err), fix, asks && !s.std.CanAsk()}
+		if failure.ThroughSudo {
+			failure.Fix = "type the command without sudo, so that ssh uses your keys: it calls sudo itself"
+		}
+		return nil, failure
 	}
 	user, sudo, _ := strings.Cut(out, "\n")
 	return h, h.become(ctx, user, sudo)
@@ -116,26 +126,47 @@ func (h *Host) become(ctx context.Context, user, sudo string) error {
 		h.sudo = "sudo -n "
 		return nil
 	case !strings.Contains(sudo, "password is required") && !strings.Contains(sudo, "authentication is required"): // sudo, sudo-rs
-		return &LoginError{h.Name, "this user is not root and cannot use sudo: " + lastLine(sudo, nil),
-			"name another user: --ssh 'ssh -l USER'", false}
-	case h.shell.password == "" && !h.shell.std.CanAsk():
-		return &LoginError{h.Name, "sudo wants a password, and there is no terminal to ask for it",
-			"type the command at a terminal, or log in as root", true}
-	}
-	h.sudo = "sudo -S -p '' "
-	if h.shell.password == "" {
-		password, err := h.shell.std.AskSecret(ctx, "Password of sudo on "+h.Name+": ")
-		if err != nil {
-			return err
+		fix := "name another user: --ssh 'ssh -l USER'"
+		if h.here {
+			fix = "type the command as root"
 		}
-		h.shell.password = password
+		return &LoginError{Host: h.Name, What: "this user is not root and cannot use sudo: " + lastLine(sudo, nil), Fix: fix}
 	}
-	if _, err := h.Run(ctx, nil, "true"); err != nil {
+	return h.findPassword(ctx)
+}
+
+// findPassword finds the password of sudo. It is that of the last machine, or else the one that a person types.
+func (h *Host) findPassword(ctx context.Context) error {
+	h.sudo = "sudo -S -p '' "
+	h.password = h.shell.Password.get()
+	if h.password != "" && h.tryPassword(ctx) == nil {
+		return nil
+	}
+	if !h.shell.std.CanAsk() {
+		return &LoginError{
+			Host:          h.Name,
+			What:          "sudo wants a password, and there is no terminal to ask for it",
+			Fix:           "type the command at a terminal, or log in as root",
+			NeedsAnswer:   true,
+			NeedsPassword: true,
+		}
+	}
+	var err error
+	if h.password, err = h.shell.std.AskSecret(ctx, "Password of sudo on "+h.Name+": "); err != nil {
+		return err
+	}
+	if err := h.tryPassword(ctx); err != nil {
 		fix := "try: ssh -t " + h.byHand + " sudo true"
 		if h.here {
 			fix = "try: sudo true"
 		}
-		return &LoginError{h.Name, "sudo refuses: " + lastLine(err.Error(), nil), fix, false}
+		return &LoginError{Host: h.Name, What: "sudo refuses: " + lastLine(err.Error(), nil), Fix: fix}
 	}
+	h.shell.Password.set(h.password)
 	return nil
+}
+
+func (h *Host) tryPassword(ctx context.Context) error {
+	_, err := h.Run(ctx, nil, "true")
+	return err
 }

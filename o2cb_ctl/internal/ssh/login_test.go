@@ -29,7 +29,7 @@ func TestLoginShells(t *testing.T) {
 			s, folder := dial(t, "1000")
 			replace(t, folder, "ssh", `for last; do :; done; case " $* " in *" -O "*) exit;; esac; HOME=`+folder+` PATH=`+folder+`:$PATH exec `+shell+` -c "$last"`)
 			replace(t, folder, "sudo", `[ "$1" != -n ] || { echo 'sudo-rs: interactive authentication is required'; exit 1; }; shift 3; exec "$@"`)
-			s.password = "secret"
+			s.Password.set("secret")
 			h, err := s.Login(t.Context(), "beta", netip.Addr{})
 			if err != nil {
 				t.Fatal(err)

@@ -71,7 +71,7 @@ exec "$@"
 	if err := os.WriteFile(filepath.Join(folder, "sudo"), []byte(sudo), 0o755); err != nil {
 		t.Fatal(err)
 	}
-	s.password = "secret"
+	s.Password.set("secret")
 	h, err := s.Login(t.Context(), "beta", netip.Addr{})
 	if err != nil {
 		t.Fatal(err)

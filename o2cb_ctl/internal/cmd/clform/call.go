@@ -36,8 +36,10 @@ type call struct {
 	cmd    *cobra.Command
 	ssh    string
 	shell  *ssh.Shell
-	logins map[int]login // by the number of the node
-	own    cluster.Node  // set by others
+	logins map[int]login   // by the number of the node
+	own    cluster.Node    // set by others
+	sudo   *ssh.Host       // this node, for a user who may use sudo
+	noSudo *ssh.LoginError // why a user may not
 	force  bool
 	client clinit.Client
 }
@@ -107,7 +109,7 @@ func needCluster() error {
 	return nil
 }
 
-// others returns the other nodes of the cluster of this machine, and connects to them.
+// others returns the other nodes of the cluster of this machine, and connects to them. It comes after open.
 func (c *call) others(ctx context.Context, config build.Config) ([]cluster.Node, error) {
 	nodes, err := config.Nodes()
 	if err != nil {
@@ -131,22 +133,17 @@ func (c *call) others(ctx context.Context, config build.Config) ([]cluster.Node,
 			rest = append(rest, n)
 		}
 	}
-	return rest, c.connect(ctx, rest)
+	c.connect(ctx, rest)
+	return rest, nil
 }
 
 // connect logs in on the other nodes, one after the other. Commands there need the rights of root.
-func (c *call) connect(ctx context.Context, nodes []cluster.Node) error {
-	shell, err := ssh.Open(c.Streams, c.ssh)
-	if err != nil {
-		return err
-	}
-	shell.Notice = func(host, text string) { fmt.Fprintf(c.Err, "%s: %s\n", host, text) }
-	c.shell, c.logins = shell, map[int]login{}
+func (c *call) connect(ctx context.Context, nodes []cluster.Node) {
+	c.logins = map[int]login{c.own.Number: {host: c.sudo}}
 	for _, n := range nodes {
-		host, err := shell.Login(ctx, n.Name, n.Address)
+		host, err := c.shell.Login(ctx, n.Name, n.Address)
 		c.logins[n.Number] = login{host, err}
 	}
-	return nil
 }
 
 // login is the connection to a node, or why there is none.
@@ -155,7 +152,7 @@ type login struct {
 	err  error
 }
 
-// remote runs one of these programs on another node.
+// remote runs one of these programs on another node, or with sudo on this one.
 func (c *call) remote(ctx context.Context, n cluster.Node, in []byte, command string) ([]byte, error) {
 	to := c.logins[n.Number]
 	if refused, is := errors.AsType[*ssh.LoginError](to.err); is {

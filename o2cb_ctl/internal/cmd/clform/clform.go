@@ -15,7 +15,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/o2cb-go/o2cb/init/clinit"
-	"github.com/o2cb-go/o2cb/init/clinit/build"
 	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
@@ -60,11 +59,7 @@ func (f *form) run(ctx context.Context) (int, error) {
 	if !f.all {
 		return cli.StatusDone, f.here(ctx)
 	}
-	config, err := build.Read("/")
-	if err != nil {
-		return 0, err
-	}
-	nodes, err := f.others(ctx, config)
+	nodes, err := f.connectAll(ctx)
 	if err != nil {
 		return 0, err
 	}
@@ -73,7 +68,13 @@ func (f *form) run(ctx context.Context) (int, error) {
 		command += " --noapps"
 	}
 	own := make(chan error, 1)
-	go func() { own <- f.here(ctx) }()
+	go func() {
+		if f.sudo != nil {
+			own <- f.showWithSudo(ctx, command)
+		} else {
+			own <- f.here(ctx)
+		}
+	}()
 	failed := f.each(nodes, func(_ int, n cluster.Node) error {
 		_, err := f.remote(ctx, n, nil, command)
 		return err

@@ -14,7 +14,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/o2cb-go/o2cb/init/clinit"
-	"github.com/o2cb-go/o2cb/init/clinit/build"
 	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
@@ -24,7 +23,7 @@ import (
 // halter is one call of clhalt.
 type halter struct {
 	*call
-	all bool
+	all, onlyGroups bool
 }
 
 func newHalt(std cli.Streams) *halter {
@@ -42,6 +41,9 @@ func newHalt(std cli.Streams) *halter {
 	}, h.run)
 	h.cmd.Flags().BoolVar(&h.force, "force", false, "continue even if no other node can take this node's groups")
 	h.cmd.Flags().BoolVar(&h.all, "all", false, "stop the whole cluster, over ssh; no group runs until clform")
+	// For a call through sudo:
+	h.cmd.Flags().BoolVar(&h.onlyGroups, "only-groups", false, "")
+	_ = h.cmd.Flags().MarkHidden("only-groups")
 	return h
 }
 
@@ -51,6 +53,9 @@ func Halt(ctx context.Context, args []string, std cli.Streams) int {
 }
 
 func (h *halter) run(ctx context.Context) (int, error) {
+	if h.onlyGroups {
+		return cli.StatusDone, h.haltCluster(ctx)
+	}
 	if h.all {
 		return h.haltAll(ctx)
 	}
@@ -171,38 +176,54 @@ func running(r clinit.Report) []string {
 
 // haltAll stops the groups everywhere, and takes all nodes out of the cluster.
 func (c *call) haltAll(ctx context.Context) (int, error) {
-	config, err := build.Read("/")
+	nodes, err := c.connectAll(ctx)
 	if err != nil {
 		return 0, err
 	}
-	nodes, err := c.others(ctx, config)
-	if err != nil {
+	// Otherwise this node would leave alone, and the same command without sudo would find no daemon here.
+	if err := c.refusedThroughSudo(nodes); err != nil {
 		return 0, err
 	}
-	r, err := c.client.Report(ctx)
+	if c.sudo != nil {
+		err = c.showWithSudo(ctx, fmt.Sprintf("%s --only-groups --force=%t", Clhalt, c.force))
+	} else {
+		err = c.haltCluster(ctx)
+	}
 	if err != nil {
 		return 0, err
-	}
-	if run := running(r); len(run) > 0 && !c.force {
-		return 0, fmt.Errorf("these groups are still running: %s; %w", strings.Join(run, ", "), errForce)
-	}
-	if r.Cluster != nil {
-		if err := c.haltGroups(ctx, r); err != nil {
-			return 0, err
-		}
 	}
 	failed := c.each(nodes, func(_ int, n cluster.Node) error {
 		_, err := c.remote(ctx, n, nil, Clhalt+" --force")
 		return err
 	})
 	c.force = true
-	if err := c.halt(ctx); err != nil {
+	if c.sudo != nil {
+		err = c.showWithSudo(ctx, Clhalt+" --force")
+	} else {
+		err = c.halt(ctx)
+	}
+	if err != nil {
 		return 0, err
 	}
 	if failed > 0 {
 		return cli.StatusRefused, nil
 	}
 	return cli.StatusDone, nil
+}
+
+// haltCluster makes sure that no cluster group runs on any node. Without --force it refuses to stop one.
+func (c *call) haltCluster(ctx context.Context) error {
+	r, err := c.client.Report(ctx)
+	if err != nil {
+		return err
+	}
+	if run := running(r); len(run) > 0 && !c.force {
+		return fmt.Errorf("these groups are still running: %s; %w", strings.Join(run, ", "), errForce)
+	}
+	if r.Cluster == nil {
+		return nil
+	}
+	return c.haltGroups(ctx, r)
 }
 
 // haltGroups stops all groups of the cluster. Frozen groups are thawed for that, and frozen again.

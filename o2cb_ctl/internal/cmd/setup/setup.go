@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/o2cb-go/o2cb/internal/lsm"
 	"github.com/o2cb-go/o2cb/internal/serviceverb"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
@@ -19,7 +20,7 @@ import (
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision/machine"
 )
 
-// Verbs returns the verbs of this package and their hidden helper.
+// Verbs returns the verbs of this package and their hidden helpers.
 func Verbs(env *front.Env) []*cobra.Command {
 	node := newNode(env)
 	verbs := []*cobra.Command{newInit(env), node, newConverge(env), newStep(env)}
@@ -31,7 +32,27 @@ func Verbs(env *front.Env) []*cobra.Command {
 			return env.RefuseRoot()
 		}
 	}
-	return verbs
+	return append(verbs, newInstallWarnings(env))
+}
+
+// newInstallWarnings is for the scripts of the packages. doctor has the same warning, but also reads disks and asks other nodes.
+func newInstallWarnings(env *front.Env) *cobra.Command {
+	return &cobra.Command{
+		Use:    "install-warnings",
+		Short:  "Print what can crash this machine once it is a node (run by the packages)",
+		Hidden: true,
+		Args:   cobra.NoArgs,
+		Run: func(cmd *cobra.Command, _ []string) {
+			if profile := lsm.CheckLsblk(cmd.Context(), env.Root); profile != nil {
+				cli.Printf(env.Std.Err, "o2cb: warning: %s\n", lsm.LsblkProblem)
+				if profile.Repairable() {
+					cli.Printf(env.Std.Err, "o2cb: o2cb_ctl init and node add repair that. If you use neither, %s\n", profile.Fix())
+				} else {
+					cli.Printf(env.Std.Err, "o2cb: to repair that, %s\n", profile.Fix())
+				}
+			}
+		},
+	}
 }
 
 func newStep(env *front.Env) *cobra.Command {

@@ -44,23 +44,27 @@ type Options struct {
 // Inquiry asks the nodes of a cluster for their logs. One goroutine calls its methods. The goroutines that they
 // start only read its fields.
 type Inquiry struct {
-	options Options
-	own     string // the name of this node
-	nodes   []cluster.Node
-	unasked []string
-	gaps    []string // what limits have left out of the logs, each with its node
+	options  Options
+	own      string // the name of this node
+	nodes    []cluster.Node
+	private  bool // this user may not read the configuration
+	password ssh.Password
+	unasked  []string
+	gaps     []string // what limits have left out of the logs, each with its node
 }
 
 // New returns an inquiry of the nodes in the configuration.
 func New(options Options) *Inquiry {
 	q := &Inquiry{options: options}
-	q.readNodes()
+	file, _, err := conf.Load(options.Config)
+	q.private = errors.Is(err, fs.ErrPermission) && options.Root == "/"
+	q.readNodes(file)
 	return q
 }
 
 // readNodes reads which nodes there are, and which one this is. After a reset the configuration may have
 // errors, so only what is needed here counts. Without a configuration this machine is alone.
-func (q *Inquiry) readNodes() {
+func (q *Inquiry) readNodes(file *conf.File) {
 	host, err := os.ReadFile(filepath.Join(q.options.Root, "/proc/sys/kernel/hostname"))
 	if err != nil { // a disk of another machine
 		host, _ = os.ReadFile(filepath.Join(q.options.Root, "/etc/hostname"))
@@ -70,8 +74,7 @@ func (q *Inquiry) readNodes() {
 	if s, _, _, err := settings.LoadMachine(q.options.Root); err == nil && q.options.LocalNode == "" && s.Node != "" {
 		name = s.Node
 	}
-	file, _, err := conf.Load(q.options.Config)
-	if err != nil {
+	if file == nil {
 		return
 	}
 	for _, c := range file.Clusters() {
@@ -80,6 +83,25 @@ func (q *Inquiry) readNodes() {
 			return
 		}
 	}
+}
+
+// readPrivateNodes reads a configuration through sudo if this user may not. It returns what is missing if that fails too.
+func (q *Inquiry) readPrivateNodes(ctx context.Context) (unasked []string) {
+	if !q.private || q.options.NoPeers {
+		return nil
+	}
+	var text []byte
+	host, end, err := q.login(ctx, q.options.Std, q.own)
+	if err == nil {
+		defer end()
+		text, err = host.ReadFile(ctx, q.options.Config)
+	}
+	if err != nil {
+		return []string{fmt.Sprintf("the other nodes: this user may not read %s: %v", q.options.Config, err)}
+	}
+	file, _ := conf.Parse(q.options.Config, text)
+	q.readNodes(file)
+	return nil
 }
 
 // Nodes returns the names of the nodes that [Inquiry.History] and [Inquiry.Collect] ask.
@@ -142,6 +164,7 @@ func (q *Inquiry) login(ctx context.Context, std cli.Streams, name string) (host
 	if err != nil {
 		return nil, nil, err
 	}
+	shell.Password = &q.password
 	if name == q.own {
 		host, err = shell.Here(ctx, name)
 	} else {
@@ -194,7 +217,7 @@ func NewWhyReport(all []postmortem.Verdict, main int) WhyReport {
 
 // Why explains the last end of a node, or of this one if name is empty.
 func (q *Inquiry) Why(ctx context.Context, name string) (WhyReport, error) {
-	q.unasked = []string{}
+	q.unasked = append([]string{}, q.readPrivateNodes(ctx)...)
 	name = cmp.Or(name, q.own)
 	m, err := q.machine(ctx, name)
 	if err != nil && (name == q.own || ctx.Err() != nil) {
@@ -251,7 +274,7 @@ func (q *Inquiry) noteGaps(node string, gaps []string) {
 // machine returns what a node has saved about its last boots.
 func (q *Inquiry) machine(ctx context.Context, name string) (m postmortem.Machine, err error) {
 	if name == q.own {
-		m, err = gather.Machine(ctx, q.options.Root)
+		m, err = q.ownMachine(ctx)
 	} else {
 		err = q.ask(ctx, q.options.Std, name, &m, LogsVerb)
 	}
@@ -260,20 +283,45 @@ func (q *Inquiry) machine(ctx context.Context, name string) (m postmortem.Machin
 	return m, err
 }
 
-// peerLogs asks all nodes but one at the same time. It never prompts for a password.
+// ownMachine is machine for this node. A user may be able to read the journal, but not pstore, so sudo comes first.
+func (q *Inquiry) ownMachine(ctx context.Context) (m postmortem.Machine, err error) {
+	if os.Geteuid() == 0 || q.options.Root != "/" {
+		return gather.Machine(ctx, q.options.Root)
+	}
+	sudoErr := q.ask(ctx, q.options.Std, q.own, &m, LogsVerb)
+	if sudoErr == nil || ctx.Err() != nil {
+		return m, sudoErr
+	}
+	q.unasked = append(q.unasked, sudoErr.Error())
+	return gather.Machine(ctx, q.options.Root)
+}
+
+// ownLog returns an excerpt of this node's log. For a user who may not read the journal it would be empty, so sudo comes first.
+func (q *Inquiry) ownLog(ctx context.Context, query logQuery) (log postmortem.NodeLog, err error) {
+	isUser := os.Geteuid() != 0 && q.options.Root == "/"
+	if isUser && q.ask(ctx, q.withoutTerminal(), q.own, &log, LogsVerb+" "+query.remoteFlag) == nil {
+		return log, nil
+	}
+	return query.local(ctx)
+}
+
+// peerLogs asks all nodes but one at the same time. Only sudo may prompt for a password, and ssh may not.
 func (q *Inquiry) peerLogs(ctx context.Context, except string, query logQuery) []postmortem.NodeLog {
 	logs := make([]postmortem.NodeLog, len(q.nodes))
 	problems := ssh.Each(q.nodes, func(i int, n cluster.Node) (err error) {
 		switch {
 		case n.Name == except, q.options.NoPeers && n.Name != q.own:
 		case n.Name == q.own:
-			logs[i], err = query.local(ctx)
+			logs[i], err = q.ownLog(ctx, query)
 		default:
 			err = q.ask(ctx, q.withoutTerminal(), n.Name, &logs[i], LogsVerb+" "+query.remoteFlag)
 		}
 		return err
 	})
 	for i, err := range problems {
+		if refused, is := errors.AsType[*ssh.LoginError](err); is && refused.NeedsPassword && q.options.Std.CanAsk() {
+			err = q.ask(ctx, q.options.Std, q.nodes[i].Name, &logs[i], LogsVerb+" "+query.remoteFlag)
+		}
 		q.noteGaps(q.nodes[i].Name, logs[i].Gaps)
 		if logs[i].Node = q.nodes[i].Name; err != nil {
 			q.unasked = append(q.unasked, err.Error())
@@ -284,6 +332,7 @@ func (q *Inquiry) peerLogs(ctx context.Context, except string, query logQuery) [
 
 // History returns the events of all nodes from a time on.
 func (q *Inquiry) History(ctx context.Context, from time.Time) (HistoryReport, error) {
+	unknown := q.readPrivateNodes(ctx)
 	nodes, query := q.Nodes(), q.querySince(from)
 	logs := make([]postmortem.NodeLog, len(nodes))
 	unasked, err := q.askEach(ctx, nodes, func(std cli.Streams, i int) error {
@@ -305,7 +354,7 @@ func (q *Inquiry) History(ctx context.Context, from time.Time) (HistoryReport, e
 		return err
 	})
 	report := historyOf(from, logs)
-	report.Unasked = append(report.Unasked, unasked...)
+	report.Unasked = append(report.Unasked, slices.Concat(unknown, unasked)...)
 	return report, err
 }
 

@@ -70,13 +70,14 @@ type Collection struct {
 
 // Collect asks all nodes for the files of a support report. It fails if no node answers.
 func (q *Inquiry) Collect(ctx context.Context) (Collection, error) {
+	unknown := q.readPrivateNodes(ctx)
 	names := q.Nodes()
 	found, gaps := make([][][]byte, len(names)), make([][]string, len(names))
 	unasked, err := q.askEach(ctx, names, func(std cli.Streams, i int) (err error) {
 		found[i], gaps[i], err = q.collect(ctx, std, names[i])
 		return err
 	})
-	return Collection{Incomplete: slices.Concat(gaps...), Unasked: unasked, nodes: names, files: found}, err
+	return Collection{Incomplete: slices.Concat(gaps...), Unasked: append(unasked, unknown...), nodes: names, files: found}, err
 }
 
 // commandTimeout is how many seconds one command may take, because a disk may hang.
