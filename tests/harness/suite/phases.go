@@ -18,7 +18,7 @@ type phase struct {
 }
 
 // needMounts are the packages that an ordinary user and a plain container cannot run.
-var needMounts = []string{"packaging/ansible", "packaging/confined", "packaging/distributions", "services/vms", "outside"}
+var needMounts = []string{"packaging/ansible", "packaging/confined", "packaging/distributions", "packaging/ubuntu", "services/vms", "outside"}
 
 // alone are the packages with time limits that guests would miss on a busy machine.
 // With -rest they run in these phases. The virtual machines run while the test from outside sets up its cluster.

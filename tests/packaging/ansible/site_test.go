@@ -42,11 +42,16 @@ type site struct {
 // newSite boots machines, installs the collection, and writes the inventory and the playbook of the page. The page's
 // nodes that are not in names are left out of the inventory.
 func newSite(t *testing.T, release string, names ...string) *site {
-	c := booted.Machines(t, release+"-systemd-ansible", len(names), rig.FewGenerators+"\n"+`mkdir /srv/repository && mv /root/o2cb_*.deb /srv/repository/o2cb.deb && ln -s /var/cache/apt/archives /srv/repository
+	return newSiteWithRoot(t, release, release+"-systemd-ansible", names)
+}
+
+// newSiteWithRoot is like newSite, but the machines have another root of that release, and more options.
+func newSiteWithRoot(t *testing.T, release, root string, names []string, options ...lab.Option) *site {
+	c := booted.Machines(t, root, len(names), rig.FewGenerators+"\n"+`mkdir /srv/repository && mv /root/o2cb_*.deb /srv/repository/o2cb.deb && ln -s /var/cache/apt/archives /srv/repository
 		rm -rf /etc/apt/sources.list.d/* /var/lib/apt/lists/* /var/cache/apt/*.bin
 		echo 'deb [trusted=yes] file:/srv/repository ./' >/etc/apt/sources.list
 		useradd -m ann && echo 'ann ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/ann && mkdir /home/ann/.ssh`,
-		lab.Names(names...), lab.Disk("data", "384M"))
+		append(options, lab.Names(names...), lab.Disk("data", "384M"))...)
 	s := &site{Cluster: c, t: t, controller: newController(t, release)}
 	key := s.controller.shell(0, "ssh-keygen -q -t ed25519 -N '' -f .ssh/id_ed25519; cat .ssh/id_ed25519.pub")
 	index, config := packageIndex(t, release), ""
