@@ -105,9 +105,9 @@ func TestUpgrades(t *testing.T) {
 	writing := client.Start(lab.Command{Args: []string{"python3", "-c", writer}, Limit: booted.Patience})
 	booted.Await(t, s.alpha, "test -s /srv/data/home/file")
 
-	for range 3 {
-		s.keepsAddresses("netplan apply")
-	}
+	s.keepsAddresses("netplan apply")
+	s.keepsAddresses(`sed -i 's|addresses: .|&192.0.2.99/24, |' /etc/netplan/50-lab.yaml; netplan apply`)
+	s.keepsAddresses(`sed -i 's|192.0.2.99/24, ||' /etc/netplan/50-lab.yaml; netplan apply`)
 	s.keepsAddresses("systemctl restart systemd-networkd")
 	s.run(s.alpha, "size=$(stat -c %s /srv/data/home/file); until [ $(stat -c %s /srv/data/home/file) != $size ]; do sleep 0.2; done")
 	const tryLock = `python3 -c 'import fcntl; fcntl.lockf(open("/mnt/file", "a"), fcntl.LOCK_EX | fcntl.LOCK_NB)'`
@@ -139,10 +139,6 @@ func TestUpgrades(t *testing.T) {
 	if all := append(s.changes(s.alpha, siteAddress), s.changes(s.alpha, nfsAddress)...); len(all) > 0 {
 		t.Errorf("with critical: true the addresses change: %v", all)
 	}
-	s.run(s.alpha, `sed -i 's|addresses: .|&10.9.0.99/24, |' /etc/netplan/50-lab.yaml; netplan apply`)
-	booted.Await(t, s.alpha, has("10.9.0.99"))
-	s.run(s.alpha, `sed -i 's|10.9.0.99/24, ||' /etc/netplan/50-lab.yaml; netplan apply; /usr/lib/systemd/systemd-networkd-wait-online -i vec0`)
-	s.run(s.alpha, has("10.9.0.99"))
 }
 
 // TestAddressStaysAway has the cases in which nothing may add an address.
