@@ -193,6 +193,7 @@ func TestLinkDown(t *testing.T) {
 	s := newSite(t, 2, install)
 	s.init()
 	booted.Together(t, s.Nodes(), "ip link add lan type veth peer name switch && ip link set lan up && ip link set switch up")
+	s.mountForNFS()
 	s.run(s.alpha, `mkdir /srv/data/home
 		o2cb_ctl hanfs sample --address 192.0.2.81/24@lan --export '/srv/data/home 192.0.2.0/24(ro,fsid=0)' >/etc/hanfs/nfs.conf`)
 	s.asAnn(s.alpha, "clinit add site --yes --unit nginx --only alpha --address 192.0.2.80/24@lan", 0)

@@ -77,7 +77,9 @@ func newSite(t *testing.T, count int, prepare string) *site {
 	c := booted.Machines(t, "trixie-systemd-ubuntu", count, defaults+prepare,
 		lab.Names(names...), lab.Disk("data", "256M"), lab.Memory("768M"), lab.AppArmor())
 	booted.Trust(t, c.Nodes())
-	booted.Together(t, c.Nodes(), `cp -a /root/.ssh /home/ann/ && chown -R ann: /home/ann/.ssh && rm /root/.ssh/id_* && sync`)
+	// Without BatchMode, root's ssh would ask for a password that does not exist.
+	booted.Together(t, c.Nodes(), `cp -a /root/.ssh /home/ann/ && chown -R ann: /home/ann/.ssh &&
+		rm /root/.ssh/id_* && echo 'BatchMode yes' >>/root/.ssh/config && sync`)
 	return &site{Cluster: c, t: t, alpha: c.Node(0), beta: c.Node(1)}
 }
 
@@ -86,7 +88,7 @@ const typeAtTerminal = `rm -rf /tmp/status /run/sudo-rs/ts; : >/tmp/shown
 {
 	answered=0
 	until [ -e /tmp/status ]; do
-		if [ "$(grep -c -e 'Password of sudo' -e '^.sudo.*assword' /tmp/shown)" -gt $answered ]; then
+		if [ "$(grep -c -e 'Password of sudo' -e 'authenticate. Password' /tmp/shown)" -gt $answered ]; then
 			sleep 0.5 # the program discards what was typed before it has switched the echo off
 			echo secret
 			answered=$((answered + 1))
@@ -94,7 +96,7 @@ const typeAtTerminal = `rm -rf /tmp/status /run/sudo-rs/ts; : >/tmp/shown
 		sleep 0.1
 	done
 } | {
-	script -qefc 'chown ann $(tty); setpriv --reuid ann --regid ann --init-groups --reset-env sh /tmp/command' /tmp/shown
+	timeout 600 script -qefc 'chown ann $(tty); setpriv --reuid ann --regid ann --init-groups --reset-env sh /tmp/command' /tmp/shown
 	echo $? >/tmp/status
 }
 exit "$(cat /tmp/status)"`
@@ -137,11 +139,17 @@ func (s *site) init(patterns ...string) {
 	s.asAnn(s.alpha, "o2cb_ctl init web alpha beta --yes --disk "+s.Disk(0)+" --erase "+s.Disk(0), 0, patterns...)
 }
 
-// addServices adds the README's web server and the NFS server of docs/hanfs.md. Both run on alpha.
-func (s *site) addServices() {
+// mountForNFS gives the volume the options that docs/hanfs.md asks for.
+func (s *site) mountForNFS() {
 	s.t.Helper()
 	booted.Together(s.t, s.Nodes()[:2], `sed -i -E 's|(/srv/data\s+ocfs2\s+\S+)|\1,sync,commit=1|' /etc/fstab &&
 		systemctl daemon-reload && mount -o remount,sync,commit=1 /srv/data`)
+}
+
+// addServices adds the README's web server and the NFS server of docs/hanfs.md. Both run on alpha.
+func (s *site) addServices() {
+	s.t.Helper()
+	s.mountForNFS()
 	s.run(s.alpha, `mkdir -m 777 /srv/data/home
 		o2cb_ctl hanfs sample --address `+nfsAddress+` --export '/srv/data/home 10.9.0.0/24(rw,fsid=0)' >/etc/hanfs/nfs.conf`)
 	s.asAnn(s.alpha, "clinit add site --yes --unit nginx --prefer alpha --address "+siteAddress+" --check http://"+siteAddress+"/", 0)
