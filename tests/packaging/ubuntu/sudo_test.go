@@ -10,11 +10,12 @@ import (
 	"github.com/o2cb-go/o2cb/tests/harness/rig"
 )
 
-// TestVerbsOfUser types each verb that reaches all nodes, through sudo and without it. Through sudo it must not
+const withoutSudo = "type the command without sudo"
+
+// TestVerbsOfUser types each verb that changes all nodes, through sudo and without it. Through sudo it must not
 // succeed in silence, and without sudo it does all its work. The files are private.
 func TestVerbsOfUser(t *testing.T) {
 	rig.Soak(t)
-	const withoutSudo = "type the command without sudo"
 	s := newSite(t, 3, install)
 	s.init()
 	s.asAnn(s.alpha, "clinit add site --yes --unit nginx --prefer alpha --address "+siteAddress, 0)
@@ -55,13 +56,19 @@ func TestVerbsOfUser(t *testing.T) {
 	s.asAnn(s.alpha, "sudo o2cb_ctl node remove gamma --yes", 1, withoutSudo)
 	s.asAnn(s.alpha, "o2cb_ctl node remove gamma --yes", 0, "gamma is no longer in the cluster web")
 	s.asAnn(s.alpha, "sudo o2cb_ctl node remove beta --dry-run", 0, withoutSudo)
+}
 
+// TestInquiriesOfUser does the same for the verbs that only read.
+func TestInquiriesOfUser(t *testing.T) {
+	rig.Soak(t)
+	s := newSite(t, 2, install)
+	s.init()
+	booted.Together(t, s.Nodes(), "chmod 600 /etc/ocfs2/cluster.conf")
 	booted.Reboot(t, s.beta, "systemd")
-	booted.Await(t, s.alpha, healthy)
 	for _, c := range []struct{ verb, want string }{
 		{"why", `(?s)beta was shut down cleanly.*\(log of alpha\)`},
 		{"history", `(?s) alpha .* beta `},
-		{"report $(mktemp -u)", "written: "},
+		{"report --yes $(mktemp -u)", "written: "},
 	} {
 		s.asAnn(s.beta, "sudo o2cb_ctl "+c.verb, 0, "Not asked:\n.*"+withoutSudo)
 		if out := s.asAnn(s.beta, "o2cb_ctl "+c.verb, 0, c.want); strings.Contains(out, "Not asked") {
