@@ -268,3 +268,27 @@ func TestOrphansOfAJob(t *testing.T) {
 		}
 	}
 }
+
+func TestAfterLockUsers(t *testing.T) {
+	holder, slow := user{pid: 1, locks: []string{"a"}}, user{pid: 2}
+	for name, test := range map[string]struct {
+		found [][]user // by each search
+		want  bool
+	}{
+		"the holder has ended":      {[][]user{{holder, slow}, {slow}}, true},
+		"the holder still runs":     {[][]user{{holder, slow}, {holder}}, false},
+		"it keeps its domain open":  {[][]user{{holder}, {{pid: 1, joined: true}}}, false},
+		"no process has used locks": {[][]user{{slow}, {slow}}, false},
+	} {
+		searches, ended := test.found, false
+		find := afterLockUsers(func(context.Context) ([]user, error) { return searches[0], nil }, func() { ended = true })
+		for ; len(searches) > 0; searches = searches[1:] {
+			if _, err := find(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if ended != test.want {
+			t.Errorf("%s: %t", name, ended)
+		}
+	}
+}
