@@ -198,16 +198,45 @@ func whyPending(r clinit.Report, group, level string) string {
 		request = "the start of group " + group
 	}
 	switch unresponsive := whyUnresponsive(r, g.Node); {
+	case g.Cluster.Frozen && hasReached(g, level):
+		return ""
 	case g.Cluster.Frozen:
 		return fmt.Sprintf("group %s is frozen, so this takes effect after you type: clinit thaw %[1]s", group)
 	case r.Cluster.Halted && level != wordStop:
 		return fmt.Sprintf("the cluster is halted, so group %s starts after you type: clform --all", group)
+	case g.Node == "" && level != wordStop && isAllDrained(r):
+		return request + " is stored, but each node that is present is drained; type: clinit undrain NODE"
 	case unresponsive != "":
 		return request + " is stored, but has no effect yet: " + unresponsive
 	case whyStalled(r) != "":
 		return request + " is stored, but may have to wait: " + whyStalled(r)
 	}
 	return ""
+}
+
+// hasReached reports whether a cluster group has completed its change to a level, on this node or on its owner.
+func hasReached(g clinit.GroupReport, level string) bool {
+	if g.Cluster.There != "" {
+		return g.Cluster.There == level+" "+string(clinit.Done)
+	}
+	return g.Level == level && g.State == clinit.Done
+}
+
+// isAllDrained reports whether each node that is present is drained, or is one of those that are about to be.
+func isAllDrained(r clinit.Report, draining ...string) bool {
+	if r.Cluster == nil || len(r.Cluster.Here) == 0 {
+		return false
+	}
+	drained := slices.Concat(r.Cluster.Drained, draining)
+	return !slices.ContainsFunc(r.Cluster.Here, func(node string) bool { return !slices.Contains(drained, node) })
+}
+
+// describeRestart says what a restart without --wait has done. before is the report before the request.
+func describeRestart(before clinit.Report, group string) string {
+	if g, _ := machine.GroupOf(&before, group); g.Cluster != nil && g.Node == "" {
+		return fmt.Sprintf("no node was running group %s, so nothing has stopped; to see whether it can start, type: clstat --why %[1]s", group)
+	}
+	return "group " + group + " has stopped, and is starting again"
 }
 
 // describeLevel says what a group does after a request for a level. state is the result of --wait, or "".
@@ -258,7 +287,11 @@ const (
 func (c *call) reportMove(ctx context.Context, before clinit.Report, group, to string) {
 	from, destination := ownerOf(before, group), cmp.Or(to, "another node")
 	isGuest := c.isGuest(group)
+	g, known := machine.GroupOf(&before, group)
+	isStopped := known && cmp.Or(requestedLevel(g), wordStop) == wordStop
 	switch unresponsive := whyUnresponsive(before, from); {
+	case from == "" && isStopped:
+		c.notify("group %s is stopped, so nothing has moved; to start it, type: clinit start %[1]s", group)
 	case from == "":
 		c.notify("group %s goes to %s", group, destination)
 	case from == to:

@@ -63,3 +63,32 @@ func TestUnconfirmedMove(t *testing.T) {
 		t.Errorf("got %q", errs.String())
 	}
 }
+
+// TestNoOwner: no command claims to have started, stopped or moved a group that no node can run.
+func TestNoOwner(t *testing.T) {
+	db := clinit.GroupReport{GroupStatus: status("db", "", clinit.Configured), Cluster: &clinit.ClusterReport{Wanted: "run"}}
+	idle := clinit.GroupReport{GroupStatus: status("idle", "", clinit.Configured), Cluster: &clinit.ClusterReport{}}
+	report := clinit.Report{Groups: []clinit.GroupReport{db, idle}, Cluster: &clinit.Membership{Here: []string{"node0"}, Drained: []string{"node0"}}}
+	var errs strings.Builder
+	c := newCall(cli.Streams{Err: &errs})
+	c.config.Table = filepath.Join(t.TempDir(), "cltab")
+	c.reportMove(t.Context(), report, "idle", "node1")
+	for want, got := range map[string]string{
+		"each node that is present is drained": whyPending(report, "db", "run"),
+		"nothing has stopped":                  describeRestart(report, "db"),
+		"nothing has moved":                    errs.String(),
+	} {
+		if !strings.Contains(got, want) {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+func TestFrozenAtItsLevel(t *testing.T) {
+	web := clinit.GroupReport{GroupStatus: status("web", "", clinit.Configured), Node: "node1",
+		Cluster: &clinit.ClusterReport{Node: "node1", There: "run DONE", Wanted: "run", Frozen: true}}
+	report := clinit.Report{Groups: []clinit.GroupReport{web}, Cluster: &clinit.Membership{Here: []string{"node0", "node1"}}}
+	if start, stop := whyPending(report, "web", "run"), whyPending(report, "web", "stop"); start != "" || !strings.Contains(stop, "clinit thaw web") {
+		t.Errorf("the start waits for %q, and the stop for %q", start, stop)
+	}
+}
