@@ -101,5 +101,7 @@ func panickedAfterEviction(t *testing.T, n *lab.Node) bool {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return strings.Contains(string(console), evictionPanic)
+	// A node without a heartbeat also evicts itself, and recovers its own locks. A BUG in user_ast can follow.
+	_, afterOwnRecovery, _ := strings.Cut(string(console), "Node 0 (me) is the Recovery Master for the dead node 0")
+	return strings.Contains(string(console), evictionPanic) || strings.Contains(afterOwnRecovery, "requested ivmode")
 }
