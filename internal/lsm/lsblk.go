@@ -39,6 +39,7 @@ type Lsblk struct {
 	Line          int    // where its definition begins
 	IncludesLocal bool   // it includes LsblkLocalFile
 	AcceptsSend   bool   // the parser accepts SendRule
+	DeniedIn      string `json:",omitempty"` // a file with a rule that denies TCP, which overrides all others
 }
 
 // CheckLsblk returns the profile of lsblk if that can crash the node, or nil. Only root can see it.
@@ -64,12 +65,17 @@ func Parser(root string) string {
 	return path
 }
 
+// sendTraffic matches the end of a rule that covers lock requests.
+const sendTraffic = `network(?:\s*\([^)]*\bsend\b[^)]*\)|\s+send)?(?:\s+inet)?(?:\s+(?:stream|tcp))?\s*,`
+
 var (
 	lsblkHeader = lazy.Regexp(`^\s*profile\s+lsblk\s`)
 	includeLine = lazy.Regexp(`(?m)^\s*#?include\s+(?:if\s+exists\s+)?[<"](?:/etc/apparmor\.d/)?([^>"]+)[>"]`)
 	comment     = lazy.Regexp(`#.*`)
 	// allowsSend matches SendRule, tcpRule and the rules that allow still more.
-	allowsSend = lazy.Regexp(`(?m)(?:^|[,{])\s*(?:audit\s+)?(?:allow\s+)?network(?:\s*\([^)]*\bsend\b[^)]*\)|\s+send)?(?:\s+inet)?(?:\s+(?:stream|tcp))?\s*,`)
+	allowsSend = lazy.Regexp(`(?m)(?:^|[,{])\s*(?:audit\s+)?(?:allow\s+)?` + sendTraffic)
+	// deniesSend matches the same rules after "deny".
+	deniesSend = lazy.Regexp(`(?m)(?:^|[,{])\s*(?:audit\s+)?deny\s+` + sendTraffic)
 )
 
 // findLsblk is CheckLsblk without the question to the parser.
@@ -90,6 +96,12 @@ func findLsblk(root string) *Lsblk {
 			files = append(files, LsblkLocalFile)
 		case "abstractions/base":
 			files = append(files, policyFiles(root, profileDir+"/abstractions/base.d")...)
+		}
+	}
+	for _, file := range files {
+		if deniesSend().MatchString(comment().ReplaceAllString(read(root, file), "")) {
+			l.DeniedIn = file
+			return l
 		}
 	}
 	if slices.ContainsFunc(files, func(file string) bool { return AllowsSend(read(root, file)) }) {
@@ -128,7 +140,7 @@ func policyFiles(root, dir string) (files []string) {
 }
 
 // Repairable reports whether SendRule can go into LsblkLocalFile. Any other repair is the administrator's decision.
-func (l Lsblk) Repairable() bool { return l.IncludesLocal && l.AcceptsSend }
+func (l Lsblk) Repairable() bool { return l.IncludesLocal && l.AcceptsSend && l.DeniedIn == "" }
 
 func (l Lsblk) rule() string {
 	if l.AcceptsSend {
@@ -154,6 +166,9 @@ func (l Lsblk) Command() string {
 func (l Lsblk) Fix() string {
 	if l.File == "" {
 		return "add the rule " + l.rule() + " to that profile, and load it with apparmor_parser -r: see AppArmor in security.md"
+	}
+	if l.DeniedIn != "" {
+		return "remove the rule that denies the network from " + l.DeniedIn + ", and then type as root: " + l.Command()
 	}
 	return "type as root: " + l.Command()
 }

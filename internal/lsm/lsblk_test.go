@@ -21,17 +21,19 @@ func TestFindLsblk(t *testing.T) {
 		files map[string]string
 		warns bool
 	}{
-		"no rule":            {nil, true},
-		"complain mode":      {map[string]string{enforced: "lsblk (complain)\n"}, false},
-		"the narrow rule":    {map[string]string{local: "/sys/** r,\r\n  network ( send )  inet stream , # locks\r\n"}, false},
-		"the wide rule":      {map[string]string{local: tcpRule}, false},
-		"all of the network": {map[string]string{local: "/sys/** r, network,"}, false},
-		"in base.d":          {map[string]string{base: SendRule}, false},
-		"in a backup":        {map[string]string{base + ".dpkg-old": SendRule}, true},
-		"in a comment":       {map[string]string{local: "# first, " + SendRule}, true},
-		"denied":             {map[string]string{local: "deny " + tcpRule}, true},
-		"other traffic":      {map[string]string{local: "network inet6 stream,\nnetwork inet dgram,\nnetwork (receive) inet stream,"}, true},
-		"not included":       {map[string]string{local: SendRule, "etc/apparmor.d/lsblk": "profile lsblk /usr/bin/lsblk {\n}\n"}, true},
+		"no rule":              {nil, true},
+		"complain mode":        {map[string]string{enforced: "lsblk (complain)\n"}, false},
+		"the narrow rule":      {map[string]string{local: "/sys/** r,\r\n  network ( send )  inet stream , # locks\r\n"}, false},
+		"the wide rule":        {map[string]string{local: tcpRule}, false},
+		"all of the network":   {map[string]string{local: "/sys/** r, network,"}, false},
+		"in base.d":            {map[string]string{base: SendRule}, false},
+		"in a backup":          {map[string]string{base + ".dpkg-old": SendRule}, true},
+		"in a comment":         {map[string]string{local: "# first, " + SendRule}, true},
+		"denied":               {map[string]string{local: "deny " + tcpRule}, true},
+		"allowed and denied":   {map[string]string{local: "deny network,\n" + SendRule}, true},
+		"other traffic denied": {map[string]string{local: "deny network inet dgram,\n" + SendRule}, false},
+		"other traffic":        {map[string]string{local: "network inet6 stream,\nnetwork inet dgram,\nnetwork (receive) inet stream,"}, true},
+		"not included":         {map[string]string{local: SendRule, "etc/apparmor.d/lsblk": "profile lsblk /usr/bin/lsblk {\n}\n"}, true},
 	} {
 		root := t.TempDir()
 		fixture.Write(t, root, map[string]string{enforced: "lsblk (enforce)\n", "etc/apparmor.d/lsblk": usualProfile})
