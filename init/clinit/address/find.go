@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -16,6 +17,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/internal/ifaddr"
+	"github.com/o2cb-go/o2cb/libo2cb/configfs"
+	"github.com/o2cb-go/o2cb/libo2cb/operation"
 )
 
 var (
@@ -114,6 +117,9 @@ func locate(text string) (netip.Prefix, *net.Interface, error) {
 	case name != "" && len(links) == 0:
 		return wanted, nil, fmt.Errorf("%s: this machine has no interface %s; to list the interfaces, type: ip link", wanted.Addr(), name)
 	case name != "" && wanted.Bits() > 0:
+		if err := requireOwnAddress("/", wanted); err != nil {
+			return wanted, nil, err
+		}
 		return wanted, &links[0], nil
 	}
 	all, err := networks(wanted.Addr(), links)
@@ -121,6 +127,24 @@ func locate(text string) (netip.Prefix, *net.Interface, error) {
 		return wanted, nil, err
 	}
 	return choose(wanted, links, all, routeTo(wanted.Addr()))
+}
+
+// requireOwnAddress fails while this node lacks its cluster address in a network, as it does for some seconds with DHCP.
+// An address that is added before it would become the source of all new connections, which then break at the next move.
+func requireOwnAddress(root string, wanted netip.Prefix) error {
+	c, err := operation.ReadCluster(configfs.New(filepath.Join(root, "sys/kernel/config")))
+	if err != nil || c == nil {
+		return nil
+	}
+	for _, node := range c.Nodes {
+		if !node.Local || !wanted.Contains(node.Address) {
+			continue
+		}
+		if _, _, err := Find(node.Address.String()); errors.Is(err, ErrNotHere) {
+			return fmt.Errorf("%s: this node lacks its own address %s in that network; check that its link is up", wanted.Addr(), node.Address)
+		}
+	}
+	return nil
 }
 
 // choose returns the best of the networks that contain an address. A network counts without a route too:

@@ -250,7 +250,7 @@ func (e *Engine) SetOrder(name string, o group.Order) {
 // Repair restores the addresses of a group that have vanished.
 func (e *Engine) Repair(name string) {
 	if g := e.group(name); g != nil && g.Repair(e.Now()) {
-		e.Log.Warnf("group %s: the address is added again", name)
+		e.Log.Warnf("group %s: adding the address again", name)
 		e.Changed()
 	}
 }
