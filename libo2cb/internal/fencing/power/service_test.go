@@ -1,0 +1,187 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package power
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/o2cb-go/o2cb/internal/silent"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/watch"
+	"github.com/o2cb-go/o2cb/libo2cb/settings"
+	"github.com/o2cb-go/o2cb/libo2cb/volume"
+)
+
+var errDevice = errors.New("the device is broken")
+
+func (s *site) serve(t *testing.T, set settings.Settings, protected bool) *Service {
+	service := New(t.Context(), watch.New(t.Context(), s.self, s.cluster), silent.Or(nil), func() bool { return protected })
+	service.Follow(t.Context(), &set)
+	return service
+}
+
+// Beta falls silent after second 10, and is suspected in second 14.
+func TestAutomaticFence(t *testing.T) {
+	const slow = 8 * time.Second
+	for name, tt := range map[string]struct {
+		change         func(*site)
+		setting, later string // O2CB_FENCE_AFTER at first, and from second 17 on
+		command        bool
+		off, ended     bool
+	}{
+		"it is dead":                   {off: true, ended: true},
+		"a slow device":                {change: func(s *site) { s.delay = slow }, off: true, ended: true},
+		"the setting is never":         {setting: settings.Never},
+		"a dry run":                    {setting: settings.DryRun},
+		"a longer delay":               {setting: "20"},
+		"a command is fencing it":      {command: true},
+		"it writes heartbeats":         {change: func(s *site) { s.beats.until = never }},
+		"it answers pings":             {change: func(s *site) { s.pings.until = never }},
+		"it sends data":                {change: func(s *site) { s.data.until = never }},
+		"it has dropped pings":         {change: func(s *site) { s.pings.until = 1 }},
+		"it has closed its connection": {change: func(s *site) { s.disconnected = true }},
+		"this node's writes stall too": {change: func(s *site) { s.ownBeats.until = 10 }},
+		"this node's writes stalled":   {change: func(s *site) { s.ownBeats = activity{until: 10, resumes: 20} }},
+		"the file is unusable":         {change: func(s *site) { s.fileErr = errDevice }},
+		"the check has failed":         {change: func(s *site) { s.checkErr = errDevice }},
+		"the device said it was off":   {change: func(s *site) { s.saysOff = true }},
+		"the device fails":             {change: func(s *site) { s.offErr = errDevice }},
+		"a heartbeat during the call":  {change: func(s *site) { s.delay = slow; s.beats.resumes = 17 }},
+		"a ping during the call":       {change: func(s *site) { s.delay = slow; s.pings.resumes = 17 }},
+		"data during the call":         {change: func(s *site) { s.delay = slow; s.data.resumes = 17 }},
+		"a dry run during the call":    {change: func(s *site) { s.delay = slow }, later: settings.DryRun},
+		"a ping during a call that cannot be cancelled": {
+			change: func(s *site) { s.delay = slow; s.cannotCancel = true; s.pings.resumes = 17 },
+			off:    true,
+		},
+	} {
+		onSite(t, name, func(t *testing.T, s *site) {
+			s.diesAfter(10)
+			if tt.change != nil {
+				tt.change(s)
+			}
+			if tt.command {
+				defer announceCommand(s.self, 1)()
+			}
+			service := s.serve(t, settings.Settings{FenceAfter: tt.setting}, true)
+			if tt.later != "" {
+				s.runUntil(17)
+				service.Follow(t.Context(), &settings.Settings{FenceAfter: tt.later})
+			}
+			s.runUntil(25)
+			if offs, _, note := s.result(); (offs > 0) != tt.off || (note.Cause == volume.Silence) != tt.ended {
+				t.Errorf("it was switched off %d times, and the note is %+v", offs, note)
+			}
+		})
+	}
+}
+
+// Beta is only paused, and the device switches another machine off. That must not happen at its next silence.
+func TestWrongPlugIsUsedOnce(t *testing.T) {
+	onSite(t, "paused", func(t *testing.T, s *site) {
+		s.diesAfter(10)
+		s.wrongPlug = true
+		s.beats.resumes, s.pings.resumes, s.data.resumes = 20, 20, 20
+		service := s.serve(t, settings.Settings{}, true)
+		s.runUntil(60) // later than the next check of a failed device
+		s.mu.Lock()
+		s.offSince = 60
+		s.mu.Unlock()
+		s.runUntil(70)
+		if offs, _, _ := s.result(); offs != 1 || service.Reports()[0].State != Failed {
+			t.Errorf("it was switched off %d times, and the report is %+v", offs, service.Reports())
+		}
+	})
+}
+
+func TestDeviceState(t *testing.T) {
+	for name, tt := range map[string]struct {
+		change func(*site)
+		state  string
+	}{
+		"on":              {func(*site) {}, Ready},
+		"off":             {func(s *site) { s.saysOff = true; s.diesAfter(-1) }, Unchecked},
+		"off but running": {func(s *site) { s.saysOff = true }, Failed},
+		"broken":          {func(s *site) { s.checkErr = errDevice }, Failed},
+		"off, later running": {func(s *site) {
+			s.saysOff = true
+			s.diesAfter(-1)
+			s.beats.resumes, s.pings.resumes, s.data.resumes = 10, 10, 10
+		}, Failed},
+	} {
+		onSite(t, name, func(t *testing.T, s *site) {
+			tt.change(s)
+			service := s.serve(t, settings.Settings{}, true)
+			s.runUntil(22)
+			if got := service.Reports(); len(got) != 1 || got[0].State != tt.state {
+				t.Errorf("the report is %+v, want %s", got, tt.state)
+			}
+		})
+	}
+}
+
+// Beta is fenced in second 14, so it may boot in second 44.
+func TestAutomaticRestart(t *testing.T) {
+	for name, tt := range map[string]struct {
+		off, unprotected, command bool
+		lastRestart               time.Duration // before the boot
+		note                      volume.Fence  // that is there before the service acts
+		ons                       int
+	}{
+		"after its own fence":      {ons: 1},
+		"the setting is off":       {off: true},
+		"a disk is not protected":  {unprotected: true},
+		"a command is fencing it":  {command: true},
+		"a restart in this hour":   {lastRestart: 50 * time.Minute},
+		"a restart before that":    {lastRestart: 70 * time.Minute, ons: 1},
+		"another node's fence":     {note: volume.Fence{By: 2, Cause: volume.Silence, Generation: 8}},
+		"an administrator's fence": {note: volume.Fence{Cause: volume.Command, Generation: 8}},
+	} {
+		onSite(t, name, func(t *testing.T, s *site) {
+			s.diesAfter(10)
+			if tt.lastRestart != 0 {
+				if err := writeRecord(s.self, "beta", restartRecord, uint64(s.boot.Add(-tt.lastRestart).Unix())); err != nil {
+					t.Fatal(err)
+				}
+			}
+			s.serve(t, settings.Settings{FenceRestart: !tt.off}, !tt.unprotected)
+			s.runUntil(12)
+			if tt.note.Cause != 0 {
+				block := s.block()
+				block.Generation, block.Fence = 0, tt.note
+				s.mu.Lock()
+				s.ended = block
+				s.mu.Unlock()
+			}
+			s.runUntil(43)
+			if _, ons, _ := s.result(); ons != 0 {
+				t.Error("it was switched on before the dead time had passed")
+			}
+			if tt.command {
+				defer announceCommand(s.self, 1)()
+			}
+			s.runUntil(80)
+			if _, ons, _ := s.result(); ons != tt.ons {
+				t.Errorf("it was switched on %d times, want %d", ons, tt.ons)
+			}
+		})
+	}
+}
+
+// The service finds its note from before its start. If that is old, an administrator may be working on the machine.
+func TestRestartAfterOldFence(t *testing.T) {
+	for age, want := range map[time.Duration]int{time.Minute: 1, time.Hour: 0} {
+		onSite(t, age.String(), func(t *testing.T, s *site) {
+			s.diesAfter(-1)
+			s.ended = s.block()
+			s.ended.Generation = 0
+			s.ended.Fence = volume.Fence{Cause: volume.Silence, Generation: 8, Time: s.boot.Add(-age).Unix()}
+			s.serve(t, settings.Settings{FenceRestart: true}, true)
+			s.runUntil(35)
+			if _, ons, _ := s.result(); ons != want {
+				t.Errorf("it was switched on %d times, want %d", ons, want)
+			}
+		})
+	}
+}

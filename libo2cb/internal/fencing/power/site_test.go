@@ -1,0 +1,204 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package power
+
+import (
+	"context"
+	"net/netip"
+	"os"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/o2cb-go/o2cb/internal/patience"
+	"github.com/o2cb-go/o2cb/libo2cb/cluster"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/imagetest"
+	"github.com/o2cb-go/o2cb/libo2cb/volume"
+)
+
+const (
+	never  = 1 << 20 // a second that no test reaches
+	target = 9       // of the fence device
+)
+
+// activity lasts until the end of one second after the boot. It may resume in a later one.
+type activity struct{ until, resumes int }
+
+// last returns the last active second up to now.
+func (a activity) last(now int) int {
+	if a.resumes != 0 && now >= a.resumes {
+		return now
+	}
+	return min(now, a.until)
+}
+
+// site is the node alpha, on the clock of package synctest. It shares the region R with beta, and has its fence device.
+// The dead time is 30 s.
+type site struct {
+	host.System
+	self    host.Machine
+	cluster *cluster.Cluster
+	boot    time.Time
+
+	ownBeats           activity
+	beats, pings, data activity // of beta
+	disconnected       bool
+
+	// The behaviour of the fence device.
+	fileErr, checkErr, untrusted, offErr error
+	saysOff, wrongPlug, cannotCancel     bool
+	delay                                time.Duration
+
+	mu        sync.Mutex // guards the fields below
+	offSince  int
+	offs, ons int
+	ended     volume.Slot // the last block that alpha has written for beta
+}
+
+// onSite runs a test on a new site, where both nodes work.
+func onSite(t *testing.T, name string, test func(t *testing.T, s *site)) {
+	t.Run(name, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
+			s := &site{boot: time.Now(), ownBeats: activity{until: never}, offSince: never}
+			s.diesAfter(never)
+			s.self = host.Machine{System: s, Root: t.TempDir()}
+			s.cluster = &cluster.Cluster{Name: "web", Timing: cluster.DefaultTiming(), Regions: []cluster.Region{region("R")},
+				Nodes: []cluster.Node{{Name: "alpha", Local: true}, {Name: "beta", Number: 1}}}
+			s.cluster.Timing.DeadThreshold = 16
+			if err := os.MkdirAll(s.self.Path(host.RunDir), 0o755); err != nil {
+				t.Fatal(err)
+			}
+			test(t, s)
+		})
+	})
+}
+
+func (s *site) diesAfter(second int) {
+	s.beats.until = second
+	s.pings.until = second
+	s.data.until = second
+}
+
+func (s *site) second() int { return int(time.Since(s.boot).Seconds()) }
+
+// runUntil lets all goroutines run until some second after the boot.
+func (s *site) runUntil(second int) {
+	time.Sleep(time.Until(s.boot.Add(time.Duration(second) * time.Second)))
+	synctest.Wait()
+}
+
+// last returns the last second of one of beta's activities.
+func (s *site) last(a activity) int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return a.last(min(s.second(), s.offSince))
+}
+
+// result returns how often beta was switched off and on, and the note in its block.
+func (s *site) result() (offs, ons int, note volume.Fence) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.offs, s.ons, s.ended.Fence
+}
+
+// block returns beta's heartbeat block.
+func (s *site) block() volume.Slot {
+	sequence := uint64(100 + s.last(s.beats)/2)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.ended.Sequence == sequence {
+		return s.ended
+	}
+	return volume.Slot{Number: 1, Node: 1, Valid: true, Generation: 8, Sequence: sequence}
+}
+
+func (s *site) Now() time.Time                                   { return time.Unix(0, 0).Add(time.Since(s.boot)) }
+func (s *site) Wall() time.Time                                  { return time.Now() }
+func (s *site) Sleep(ctx context.Context, d time.Duration) error { return patience.Sleep(ctx, d) }
+func (s *site) Mounts() []host.Mount                             { return nil }
+func (s *site) Below(string) ([]host.Disk, error)                { return nil, nil }
+func (s *site) Runs(*cluster.Cluster, string) bool               { return true }
+func (s *site) Volume(string) (host.Volume, error)               { return siteVolume{site: s}, nil }
+
+func (s *site) Cluster() (*cluster.Cluster, error) {
+	if s.cluster == nil {
+		return nil, host.ErrOffline
+	}
+	return s.cluster, nil
+}
+
+// FenceFiles gives both nodes the same device.
+func (s *site) FenceFiles(*cluster.Cluster) map[int]host.FenceFile {
+	f := host.FenceFile{Device: siteDevice{s}, Agent: "fence_test", Target: target, Err: s.fileErr}
+	return map[int]host.FenceFile{0: f, 1: f}
+}
+
+func (s *site) Links(*cluster.Cluster) (map[int]time.Duration, error) {
+	if s.disconnected {
+		return nil, nil
+	}
+	return map[int]time.Duration{1: time.Duration(s.second()-s.last(s.data)) * time.Second}, nil
+}
+
+func (s *site) Ping(to []netip.Addr, _ time.Duration, answered func(netip.Addr)) error {
+	if s.last(s.pings) == s.second() {
+		answered(to[0])
+	}
+	return nil
+}
+
+type siteVolume struct {
+	host.Volume
+	site *site
+}
+
+func (siteVolume) Superblock() *volume.Volume { return &volume.Volume{UUID: "R"} }
+
+func (v siteVolume) Heartbeats(int) ([]volume.Slot, error) {
+	s := v.site
+	own := volume.Slot{Valid: true, Generation: 7, Sequence: uint64(100 + s.ownBeats.last(s.second())/2), DeadTime: time.Minute}
+	return []volume.Slot{own, s.block()}, nil
+}
+
+func (v siteVolume) EditBlock(node int, edit func([]byte) bool) error {
+	if raw := imagetest.Block(v.site.block(), 512); edit(raw) {
+		v.site.mu.Lock()
+		defer v.site.mu.Unlock()
+		v.site.ended = slotOf(raw, node)
+	}
+	return nil
+}
+
+type siteDevice struct{ *site }
+
+func (d siteDevice) Untrusted() error                     { return d.untrusted }
+func (d siteDevice) Check(context.Context) error          { return d.checkErr }
+func (d siteDevice) Status(context.Context) (bool, error) { return !d.saysOff, nil }
+
+func (d siteDevice) Off(ctx context.Context) error {
+	if d.offErr != nil {
+		return d.offErr
+	}
+	if d.cannotCancel {
+		ctx = context.WithoutCancel(ctx)
+	}
+	if err := patience.Sleep(ctx, d.delay); err != nil {
+		return err
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.offs++
+	if !d.wrongPlug {
+		d.offSince = min(d.offSince, d.second())
+	}
+	return nil
+}
+
+func (d siteDevice) On(context.Context) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.ons++
+	return nil
+}
