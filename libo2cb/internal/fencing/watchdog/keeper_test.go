@@ -1,0 +1,245 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package watchdog
+
+import (
+	"context"
+	"hash/crc32"
+	"net/netip"
+	"os"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/o2cb-go/o2cb/internal/patience"
+	"github.com/o2cb-go/o2cb/internal/silent"
+	"github.com/o2cb-go/o2cb/libo2cb/cluster"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/keys"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/watch"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/reservation"
+	"github.com/o2cb-go/o2cb/libo2cb/settings"
+	"github.com/o2cb-go/o2cb/libo2cb/volume"
+)
+
+const never = time.Hour
+
+// pair is node 0 with the real service, and a scripted node 1 that answers each message with a promise.
+// Both write heartbeats to the reserved disk sda. The durations count from the boot.
+type pair struct {
+	fakeSoftdog
+	boot    time.Time
+	cluster *cluster.Cluster
+	set     settings.Settings
+	packets chan []byte
+
+	ownBeatsEnd, readsEnd, regionEnd time.Duration
+	otherBeatsEnd, answersEnd        time.Duration
+	unmounts                         bool // node 0 ends its heartbeat cleanly
+	unreserved, servesDisk           bool
+	servers                          []netip.Addr
+	otherKey, otherGeneration        uint64 // as its messages name them
+
+	mu                       sync.Mutex // guards the fields below
+	promised, reset, fencing bool
+}
+
+func nodeKey(node uint64) uint64 {
+	return 0xcb<<56 | uint64(crc32.ChecksumIEEE([]byte("web"))&0xffff)<<40 | node<<32 | 1
+}
+
+func (p *pair) uptime() time.Duration { return time.Since(p.boot) }
+
+func (p *pair) record(event *bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	*event = true
+}
+
+func (p *pair) Wall() time.Time                                  { return time.Now() }
+func (p *pair) Sleep(ctx context.Context, d time.Duration) error { return patience.Sleep(ctx, d) }
+func (p *pair) Cluster() (*cluster.Cluster, error)               { return p.cluster, nil }
+func (p *pair) Mounts() []host.Mount                             { return nil }
+func (p *pair) Runs(*cluster.Cluster, string) bool               { return p.uptime() <= p.regionEnd }
+func (p *pair) Servers(string) ([]netip.Addr, bool)              { return p.servers, p.servesDisk }
+func (p *pair) Volume(string) (host.Volume, error)               { return pairVolume{pair: p}, nil }
+func (p *pair) Reset(string)                                     { p.record(&p.reset) }
+
+func (p *pair) Below(string) ([]host.Disk, error) {
+	return []host.Disk{{ID: "sda", Name: "sda", Reservations: pairDisk{pair: p}}}, nil
+}
+
+// Links is the first step of a fence. The active connection then ends it.
+func (p *pair) Links(*cluster.Cluster) (map[int]time.Duration, error) {
+	if p.uptime() > 5*time.Second { // earlier calls are from storage fencing
+		p.record(&p.fencing)
+	}
+	return map[int]time.Duration{1: 0}, nil
+}
+
+func (p *pair) Send(_ netip.Addr, packet []byte) error {
+	m, _ := Parse(packet)
+	if m.Timeout != 0 {
+		p.record(&p.promised)
+	}
+	if p.uptime() <= p.answersEnd {
+		p.packets <- Message{
+			From: 1, Sent: Stamp{2, time.Now()}, Heard: m.Sent, Wanted: true, Timeout: timeout,
+			Keys: []uint64{p.otherKey}, Heartbeats: []uint64{digestOf(p.otherGeneration)},
+		}.encode()
+	}
+	return nil
+}
+
+func (p *pair) Receive(ctx context.Context, got func([]byte)) error {
+	for {
+		select {
+		case packet := <-p.packets:
+			got(packet)
+		case <-ctx.Done():
+			return nil
+		}
+	}
+}
+
+type pairDisk struct {
+	host.Reservations
+	pair *pair
+}
+
+func (pairDisk) Paths() []string     { return nil }
+func (pairDisk) Contents() []string  { return []string{"sda"} }
+func (pairDisk) Check() error        { return reservation.ErrUnsupported }
+func (pairDisk) Holds(k uint64) bool { return k == nodeKey(0) }
+
+func (d pairDisk) Read() (reservation.State, error) {
+	return reservation.State{Keys: []uint64{nodeKey(0), nodeKey(1)}, Reserved: !d.pair.unreserved}, nil
+}
+
+type pairVolume struct {
+	host.Volume
+	pair *pair
+}
+
+func (pairVolume) Superblock() *volume.Volume { return &volume.Volume{UUID: "R"} }
+
+func (v pairVolume) Heartbeats(int) ([]volume.Slot, error) {
+	p := v.pair
+	if p.uptime() > p.readsEnd {
+		return nil, unix.EIO
+	}
+	block := func(node int, end time.Duration) volume.Slot {
+		sequence := 100 + uint64(min(p.uptime(), end)/(2*time.Second))
+		return volume.Slot{Number: node, Node: node, Valid: true, Generation: uint64(7 + node), Sequence: sequence, DeadTime: time.Minute}
+	}
+	own := block(0, p.ownBeatsEnd)
+	if p.unmounts && p.uptime() > p.ownBeatsEnd {
+		own.Generation = 0
+	}
+	return []volume.Slot{own, block(1, p.otherBeatsEnd)}, nil
+}
+
+// The faults begin in second 10.
+func TestService(t *testing.T) {
+	const fault = 10 * time.Second
+	type faults []func(*pair)
+	split := func(p *pair) { p.answersEnd = fault }
+	stall := func(p *pair) { p.ownBeatsEnd, p.readsEnd = fault, fault }
+	otherStalls := func(p *pair) { p.otherBeatsEnd = fault }
+	for name, tt := range map[string]struct {
+		faults                   faults
+		promised, reset, fencing bool
+	}{
+		"all works":              {promised: true},
+		"the network splits":     {faults: faults{split}, promised: true},
+		"the disk stalls":        {faults: faults{stall}, promised: true},
+		"this node is cut off":   {faults: faults{split, stall}, promised: true, reset: true},
+		"it has unmounted":       {faults: faults{split, func(p *pair) { p.ownBeatsEnd, p.unmounts = fault, true }}, promised: true},
+		"its region was removed": {faults: faults{split, func(p *pair) { p.regionEnd = fault }}, promised: true},
+
+		"the other node dies":         {faults: faults{split, otherStalls}, promised: true, fencing: true},
+		"the other node only stalls":  {faults: faults{otherStalls}, promised: true},
+		"it used an unknown disk":     {faults: faults{split, otherStalls, func(p *pair) { p.otherKey++ }}, promised: true},
+		"it named another heartbeat":  {faults: faults{split, otherStalls, func(p *pair) { p.otherGeneration++ }}, promised: true},
+		"the other node serves sda":   {faults: faults{split, otherStalls, func(p *pair) { p.servers = []netip.Addr{p.cluster.Nodes[1].Address} }}},
+		"this node serves sda":        {faults: faults{split, otherStalls, func(p *pair) { p.servesDisk = true }}},
+		"the setting is off":          {faults: faults{split, otherStalls, func(p *pair) { p.set.WatchdogFencing = 0 }}},
+		"storage fencing is off":      {faults: faults{func(p *pair) { p.set.StorageFencing = false }}},
+		"a death is only logged":      {faults: faults{func(p *pair) { p.set.IfDeclaredDead = settings.Warn }}},
+		"the disk is not reserved":    {faults: faults{func(p *pair) { p.unreserved = true }}},
+		"softdog cannot be opened":    {faults: faults{func(p *pair) { p.openErr = unix.EBUSY }}},
+		"softdog cannot be started":   {faults: faults{func(p *pair) { p.startErr = unix.EIO }}},
+		"no own heartbeat is visible": {faults: faults{func(p *pair) { p.ownBeatsEnd = 0 }}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				p := newPair()
+				for _, add := range tt.faults {
+					add(p)
+				}
+				s := p.start(t)
+				time.Sleep(2 * fault)
+				synctest.Wait()
+				p.mu.Lock()
+				if p.promised != tt.promised || p.reset != tt.reset || p.fencing != tt.fencing {
+					t.Errorf("promised: %t, reset: %t, fencing: %t", p.promised, p.reset, p.fencing)
+				}
+				p.mu.Unlock()
+				// A node without a heartbeat can always leave.
+				idle := *p.cluster
+				idle.Regions = nil
+				s.Watcher.Follow(&idle)
+				s.Leave()
+				if !p.fires.IsZero() {
+					t.Error("softdog runs after the service has ended")
+				}
+			})
+		})
+	}
+}
+
+func newPair() *pair {
+	return &pair{
+		boot:    time.Now(),
+		set:     settings.Settings{StorageFencing: true, WatchdogFencing: int(timeout.Seconds())},
+		packets: make(chan []byte, 1),
+		cluster: &cluster.Cluster{
+			Name:    "web",
+			Timing:  cluster.DefaultTiming(),
+			Regions: []cluster.Region{{Name: "R", Device: "sda"}},
+			Nodes:   []cluster.Node{{Local: true}, {Number: 1, Address: netip.MustParseAddr("192.0.2.2")}},
+		},
+		ownBeatsEnd: never, readsEnd: never, regionEnd: never, otherBeatsEnd: never, answersEnd: never,
+		otherKey: nodeKey(1), otherGeneration: 8,
+	}
+}
+
+func (p *pair) start(t *testing.T) *Service {
+	m := host.Machine{System: p, Root: t.TempDir()}
+	if err := os.MkdirAll(m.Path(host.RunDir), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	w, log := watch.New(t.Context(), m, p.cluster), silent.Or(nil)
+	disks := keys.New(w, log)
+	disks.Follow(t.Context(), &p.set)
+	s := Start(t.Context(), w, log, disks)
+	s.Follow(&p.set)
+	return s
+}
+
+// The deadline counts from the region whose heartbeat is oldest, because the other node may read only that one.
+func TestOldestHeartbeatCounts(t *testing.T) {
+	v := &watch.View{Regions: map[cluster.Region]*watch.Region{
+		{Name: "A"}: {OwnGeneration: 7, OwnArrived: at(10)},
+		{Name: "B"}: {OwnGeneration: 8, OwnArrived: at(20)},
+		{Name: "C"}: {},
+	}}
+	for range 50 { // the regions have no fixed order
+		if got := ownHeartbeats(v); !got.arrived.Equal(at(10)) || !got.unseen || got.idle {
+			t.Fatalf("%+v", got)
+		}
+	}
+}
