@@ -32,6 +32,7 @@ func TestRefuses(t *testing.T) {
 		"unreadable keys":         {"sda", failDisk, false, false},
 		"unreadable heartbeats":   {"sda", func(m *machine) { m.volumes["sda"].readErr = unix.EIO }, false, true},
 		"no reservations":         {"sda", func(m *machine) { m.sda.readErr = reservation.ErrUnsupported }, false, true},
+		"unknown disks":           {"failing", asIs, false, false},
 		"a loop device":           {"loop0", asIs, false, true},
 		"a running local region":  {"sda", func(m *machine) { m.beat("sdb") }, true, true},
 		"the first global region": {"sda", func(m *machine) { m.cluster.HeartbeatMode = cluster.GlobalHeartbeat }, true, true},
@@ -62,11 +63,15 @@ func TestRevoke(t *testing.T) {
 		change            func(*machine)
 		outdated, removed bool
 	}{
-		"a plain disk":            {change: asIs, removed: true},
-		"an outdated reading":     {change: asIs, outdated: true},
-		"a multipath map":         {change: mapped("mpath-1"), removed: true},
-		"a logical volume":        {change: lvm},
-		"a physical volume":       {change: func(m *machine) { m.addVolume(m.sda, "sda2").openErr = volume.ErrNotOCFS2 }},
+		"a plain disk":        {change: asIs, removed: true},
+		"an outdated reading": {change: asIs, outdated: true},
+		"a multipath map":     {change: mapped("mpath-1"), removed: true},
+		"a logical volume":    {change: lvm},
+		"a physical volume":   {change: func(m *machine) { m.addVolume(m.sda, "sda2").openErr = volume.ErrNotOCFS2 }},
+		"a physical volume, no answer": {
+			change:  func(m *machine) { m.addVolume(m.sda, "sda2").openErr = volume.ErrNotOCFS2; m.answers = false },
+			removed: true,
+		},
 		"LVM, without an answer":  {change: func(m *machine) { lvm(m); m.answers = false }, removed: true},
 		"LVM, with a slot":        {change: func(m *machine) { lvm(m); m.volumes["sda"].slotMap = []int{other} }, removed: true},
 		"LVM, a global heartbeat": {change: func(m *machine) { lvm(m); m.cluster.HeartbeatMode = cluster.GlobalHeartbeat }, removed: true},
@@ -90,4 +95,28 @@ func TestRevoke(t *testing.T) {
 			t.Errorf("it returns %x, %v", removed, err)
 		}
 	})
+}
+
+// A node keeps its key while its activity changes.
+func TestActivity(t *testing.T) {
+	lives := beats{until: never}
+	for name, tt := range map[string]struct {
+		change func(*machine)
+		active bool
+	}{
+		"silent":                        {asIs, false},
+		"a third node writes":           {func(m *machine) { m.volumes["sda"].beats[third] = lives }, false},
+		"on another volume of the disk": {func(m *machine) { m.addVolume(m.sda, "sda2").beats[other] = lives }, true},
+		"in a running region":           {func(m *machine) { m.beat("sdb"); m.volumes["sdb"].beats[other] = lives }, true},
+		"without a key":                 {func(m *machine) { m.sda.Unregister(firstKey(other)); m.volumes["sda"].beats[other] = lives }, false},
+	} {
+		play(t, name, func(t *testing.T, m *machine) {
+			tt.change(m)
+			before := ReadAccess(m.self, m.cluster, "sda").Activity(other)
+			m.runUntil(2)
+			if after := ReadAccess(m.self, m.cluster, "sda").Activity(other); (after != before) != tt.active {
+				t.Errorf("the activity is %q, and then %q", before, after)
+			}
+		})
+	}
 }

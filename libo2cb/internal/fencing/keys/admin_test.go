@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/libo2cb/internal/reservation"
+	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 
 func TestAdministration(t *testing.T) {
@@ -21,6 +22,8 @@ func TestAdministration(t *testing.T) {
 	use := (*machine).useSda
 	otherLives := func(m *machine) { m.volumes["sda"].beats[other] = beats{until: never} }
 	otherCrashed := func(m *machine) { m.volumes["sda"].beats[other] = beats{} }
+	otherIsLate := func(m *machine) { m.volumes["sda"].beats[other] = beats{fresh: true} }
+	otherData := func(m *machine) { m.addVolume(m.sda, "sda2").openErr = volume.ErrNotOCFS2 }
 	otherStopped := func(m *machine) { m.volumes["sda"].beats[other] = stopped }
 	otherHasSlot := func(m *machine) { m.volumes["sda"].slotMap = []int{other} }
 	otherKeyless := func(m *machine) { m.sda.Unregister(firstKey(other)) }
@@ -46,6 +49,7 @@ func TestAdministration(t *testing.T) {
 		"reserve with a live keyless node":   {reserve, steps{unreserve, use, otherKeyless, otherLives}, "[1 2]", "has no key"},
 		"reserve with a keyless slot":        {reserve, steps{unreserve, use, otherKeyless, otherHasSlot}, "[1 2]", "has no key"},
 		"reserve with a dead keyless node":   {reserve, steps{unreserve, use, otherKeyless, otherCrashed}, withoutOther, ""},
+		"reserve with a late keyless node":   {reserve, steps{unreserve, use, otherKeyless, otherIsLate}, "[1 2]", "has no key"},
 		"reserve with unknown users":         {reserve, steps{unreserve, use, unreadable}, "[0 1 2]", "input/output"},
 		"reserve without a key":              {reserve, steps{unreserve}, "[0 2]", "this node has no key"},
 		"reserve with a foreign key":         {reserve, steps{unreserve, use, foreign}, "[0 1 2 x]", "another program"},
@@ -54,6 +58,7 @@ func TestAdministration(t *testing.T) {
 		"reserve offline":                    {reserve, steps{unreserve, offline}, "[0 2]", "no cluster"},
 		"reserve is ignored":                 {reserve, steps{unreserve, use, ignores}, "[0 1 2]", "does not keep"},
 		"clear":                              {clearDisk, steps{use, otherLives}, "[]", ""},
+		"clear beside other data":            {clearDisk, steps{use, otherData}, "[]", ""},
 		"clear only keys":                    {clearDisk, steps{unreserve, otherKeyless, otherLives}, "[]", ""},
 		"clear with a fenced node":           {clearDisk, steps{use, otherKeyless, otherCrashed}, withoutOther, "was fenced"},
 		"clear with a stopped node":          {clearDisk, steps{use, otherKeyless, otherStopped}, "[]", ""},

@@ -4,6 +4,8 @@ package keys
 
 import (
 	"context"
+	"os"
+	"slices"
 	"testing"
 	"time"
 
@@ -41,6 +43,16 @@ func TestRemove(t *testing.T) {
 		"a path has no key":        {change: func(m *machine) { m.sda.paths = []string{"sdx"} }, disk: withoutOther},
 		"the reservation is lost":  {change: unreserve, disk: "[0 1 2]"},
 		"reservations have ended":  {change: func(m *machine) { m.sda.readErr = reservation.ErrUnsupported }, disk: allKeys},
+		"the disk cannot remove keys": {
+			change: func(m *machine) { m.sda.preemptErr = reservation.ErrUnsupported },
+			disk:   allKeys, err: reservation.ErrUnsupported.Error(),
+		},
+		"a damaged record": {
+			change: func(m *machine) {
+				checkError(m.t, os.WriteFile(string(recordOf(m.self, m.sda.disk())), nil, 0o600), "")
+			},
+			disk: allKeys, err: "JSON",
+		},
 		"an unreserved disk fails": {change: func(m *machine) { m.beat("sdb"); m.sdb.readErr = unix.EIO }, disk: withoutOther},
 	} {
 		play(t, name, func(t *testing.T, m *machine) {
@@ -74,7 +86,8 @@ func TestJoin(t *testing.T) {
 			change: func(m *machine) { m.register(m.sda); m.beat("sda"); fenceMe(m) },
 			disk:   withoutMe, err: "removed its key",
 		},
-		"a mount without a key": {change: func(m *machine) { m.mount("sda") }, disk: withoutMe, err: "has no key"},
+		"a heartbeat that never had a key": {change: func(m *machine) { m.beat("sda") }, disk: allKeys},
+		"a mount without a key":            {change: func(m *machine) { m.mount("sda") }, disk: withoutMe, err: "has no key"},
 		"a mount under the key of another machine": {
 			change: func(m *machine) { m.mount("sda"); earlierBoot(m) },
 			disk:   allKeys, err: "has no key",
@@ -169,8 +182,19 @@ func TestAwaitFenced(t *testing.T) {
 		second    int // in which it returns, or up to two seconds later
 		disk, err string
 	}{
-		"silent":                       {change: asIs, second: 12, disk: withoutOther},
-		"connected":                    {change: func(m *machine) { m.linkedUntil = never }, disk: allKeys},
+		"silent":                    {change: asIs, second: 12, disk: withoutOther},
+		"connected":                 {change: func(m *machine) { m.linkedUntil = never }, disk: allKeys},
+		"a connection without data": {change: func(m *machine) { m.linkedUntil = never; m.linkIdle = 5 * time.Second }, second: 12, disk: withoutOther},
+		"connected, and a third node answers pings": {
+			change: func(m *machine) {
+				m.linkedUntil = never
+				m.answers = true
+				m.volumes["sda"].beats[third] = beats{}
+				writes(m, "sda", beats{until: never})
+				hasSlot(m)
+			},
+			disk: allKeys,
+		},
 		"writes heartbeats":            {change: func(m *machine) { writes(m, "sda", beats{until: never}) }, second: 7, disk: allKeys},
 		"writes one more heartbeat":    {change: func(m *machine) { writes(m, "sda", beats{until: 2}) }, second: 14, disk: withoutOther},
 		"has stopped":                  {change: func(m *machine) { writes(m, "sda", stopped) }, disk: allKeys},
@@ -220,4 +244,60 @@ func TestAwaitFencedOnAllMounts(t *testing.T) {
 		checkError(t, AwaitFenced(t.Context(), m.self, "", func(string, string) {}), "")
 		m.sda.expect(t, withoutOther)
 	})
+}
+
+// A late fence of the last boot must not hit this one.
+func TestJoinReplacesOldKey(t *testing.T) {
+	for name, change := range map[string]func(*machine){"reserved": asIs, "unreserved": unreserve} {
+		play(t, name, func(t *testing.T, m *machine) {
+			change(m)
+			_, _ = m.sda.Register(firstKey(me))
+			checkError(t, Join(t.Context(), m.self, "sda"), "")
+			own := RegisteredBelow(m.self, "both")
+			if slices.Contains(m.sda.keys, firstKey(me)) || len(own) != 1 || !slices.Contains(m.sda.keys, own[0]) {
+				t.Errorf("the disk has %x, and this node has recorded %x", m.sda.keys, own)
+			}
+		})
+	}
+}
+
+// Remove skips the disks that are not recorded as reserved, so Join must keep that record right.
+func TestJoinRecordsReservation(t *testing.T) {
+	play(t, "reserved later, then cleared", func(t *testing.T, m *machine) {
+		for _, step := range []struct {
+			change func(*machine)
+			want   []string
+		}{
+			{func(m *machine) { unreserve(m); m.register(m.sda) }, nil},
+			{func(m *machine) { m.sda.reserved = true }, []string{"sda"}},
+			{func(m *machine) { _ = m.sda.Clear(0) }, nil},
+		} {
+			step.change(m)
+			checkError(t, Join(t.Context(), m.self, "sda"), "")
+			if got := Reserved(m.self); !slices.Equal(got, step.want) {
+				t.Errorf("sda is %s, and the reserved disks are %v", m.sda, got)
+			}
+		}
+		if Registered(m.self) {
+			t.Error("this node has not forgotten its key")
+		}
+	})
+}
+
+// Adding a path or renewing a key writes a key to the disk. A node without one must do neither.
+func TestJoinAddsPath(t *testing.T) {
+	for name, hasKey := range map[string]bool{"with a key": true, "without a key": false} {
+		play(t, name, func(t *testing.T, m *machine) {
+			m.register(m.sda)
+			m.sda.paths = []string{"sdx"}
+			if !hasKey {
+				m.sda.otherType = true
+				fenceMe(m)
+			}
+			checkError(t, Join(t.Context(), m.self, "sda"), "")
+			if m.sda.pathAdded != hasKey || m.sda.renewed {
+				t.Errorf("path added: %t, renewed: %t", m.sda.pathAdded, m.sda.renewed)
+			}
+		})
+	}
 }
