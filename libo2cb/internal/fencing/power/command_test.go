@@ -37,27 +37,29 @@ func TestCommands(t *testing.T) {
 		drill  uint64
 		err    string
 	}{
-		"off, a running node":       {run: off, offs: 1, cause: volume.Command, drill: target},
-		"off, it drops pings":       {run: off, change: func(s *site) { s.pings.until = -1 }, offs: 1, cause: volume.Command, drill: target},
-		"off, a dead node":          {run: off, change: dead, offs: 1, cause: volume.Command},
-		"off, an untrusted agent":   {run: off, change: func(s *site) { dead(s); s.untrusted = errDevice }, offs: 1, cause: volume.Command},
-		"off, the wrong plug":       {run: off, change: func(s *site) { s.wrongPlug = true }, offs: 1, err: "another machine"},
-		"off, the device fails":     {run: off, change: func(s *site) { dead(s); s.offErr = errDevice }, err: "broken"},
-		"off, the check fails":      {run: off, change: func(s *site) { s.checkErr = errDevice }, err: "broken"},
-		"off, an unusable file":     {run: off, change: func(s *site) { s.fileErr = errDevice }, err: "broken"},
-		"off, this node":            {run: off, node: "alpha", err: "is this node"},
-		"off, offline":              {run: off, change: func(s *site) { s.cluster = nil }, err: "no cluster"},
-		"confirm a dead node":       {run: confirm, change: dead, cause: volume.Confirmed},
-		"confirm, it writes":        {run: confirm, change: func(s *site) { dead(s); s.beats.resumes = 4 }, err: "writes heartbeats"},
-		"confirm, it answers":       {run: confirm, change: func(s *site) { dead(s); s.pings.resumes = 4 }, err: "answers pings"},
-		"confirm on a stalled disk": {run: confirm, change: func(s *site) { dead(s); s.ownBeats.until = 2 }, err: "proves nothing"},
-		"confirm without a region":  {run: confirm, change: func(s *site) { dead(s); s.cluster.Regions = nil }, err: "runs no heartbeat"},
-		"confirm this node":         {run: confirm, node: "alpha", err: "is this node"},
-		"test":                      {run: test},
-		"test a node that is off":   {run: test, change: func(s *site) { dead(s); s.saysOff = true }},
-		"test the wrong plug":       {run: test, change: func(s *site) { s.saysOff = true }, err: "but it is running"},
-		"test this node's plug":     {run: test, node: "alpha", change: func(s *site) { s.saysOff = true }, err: "but it is running"},
-		"test an untrusted agent":   {run: test, change: func(s *site) { s.untrusted = errDevice }, err: "broken"},
+		"off, a running node":        {run: off, offs: 1, cause: volume.Command, drill: target},
+		"off, it drops pings":        {run: off, change: func(s *site) { s.pings.until = -1 }, offs: 1, cause: volume.Command, drill: target},
+		"off, it only answers pings": {run: off, change: func(s *site) { s.beats.until = -1 }, offs: 1, cause: volume.Command, drill: target},
+		"off, the write fails":       {run: off, change: func(s *site) { s.writeErr = errDevice }, offs: 1, err: "broken"},
+		"off, a dead node":           {run: off, change: dead, offs: 1, cause: volume.Command},
+		"off, an untrusted agent":    {run: off, change: func(s *site) { dead(s); s.untrusted = errDevice }, offs: 1, cause: volume.Command},
+		"off, the wrong plug":        {run: off, change: func(s *site) { s.wrongPlug = true }, offs: 1, err: "another machine"},
+		"off, the device fails":      {run: off, change: func(s *site) { dead(s); s.offErr = errDevice }, err: "broken"},
+		"off, the check fails":       {run: off, change: func(s *site) { s.checkErr = errDevice }, err: "broken"},
+		"off, an unusable file":      {run: off, change: func(s *site) { s.fileErr = errDevice }, err: "broken"},
+		"off, this node":             {run: off, node: "alpha", err: "is this node"},
+		"off, offline":               {run: off, change: func(s *site) { s.cluster = nil }, err: "no cluster"},
+		"confirm a dead node":        {run: confirm, change: dead, cause: volume.Confirmed},
+		"confirm, it writes":         {run: confirm, change: func(s *site) { dead(s); s.beats.resumes = 4 }, err: "writes heartbeats"},
+		"confirm, it answers":        {run: confirm, change: func(s *site) { dead(s); s.pings.resumes = 4 }, err: "answers pings"},
+		"confirm on a stalled disk":  {run: confirm, change: func(s *site) { dead(s); s.ownBeats.until = 2 }, err: "proves nothing"},
+		"confirm without a region":   {run: confirm, change: func(s *site) { dead(s); s.cluster.Regions = nil }, err: "runs no heartbeat"},
+		"confirm this node":          {run: confirm, node: "alpha", err: "is this node"},
+		"test":                       {run: test},
+		"test a node that is off":    {run: test, change: func(s *site) { dead(s); s.saysOff = true }},
+		"test the wrong plug":        {run: test, change: func(s *site) { s.saysOff = true }, err: "but it is running"},
+		"test this node's plug":      {run: test, node: "alpha", change: func(s *site) { s.saysOff = true }, err: "but it is running"},
+		"test an untrusted agent":    {run: test, change: func(s *site) { s.untrusted = errDevice }, err: "broken"},
 	} {
 		onSite(t, name, func(t *testing.T, s *site) {
 			if tt.change != nil {
@@ -71,6 +73,9 @@ func TestCommands(t *testing.T) {
 			}
 			if offs, _, note := s.result(); offs != tt.offs || note.Cause != tt.cause || note.Drill != tt.drill {
 				t.Errorf("it was switched off %d times, and the note is %+v", offs, note)
+			}
+			if got := readRecord(s.self, "beta", drillRecord); got != tt.drill {
+				t.Errorf("the recorded drill is %d, want %d", got, tt.drill)
 			}
 		})
 	}
@@ -186,4 +191,15 @@ func TestSecondNote(t *testing.T) {
 			t.Errorf("%+v: the note is %+v", tt, note)
 		}
 	}
+}
+
+func TestFailedConfirmationProvesNothing(t *testing.T) {
+	onSite(t, "the write fails", func(t *testing.T, s *site) {
+		s.diesAfter(-1)
+		s.writeErr = errDevice
+		defer AnnounceWait(s.self, 1)()
+		if err := s.command(t, "beta").ConfirmOff(t.Context()); !errors.Is(err, errDevice) || ProvenOff(s.self, 1, time.Minute) {
+			t.Errorf("the node counts as off: %v", err)
+		}
+	})
 }

@@ -3,6 +3,7 @@
 package power
 
 import (
+	"context"
 	"errors"
 	"os"
 	"slices"
@@ -35,6 +36,7 @@ type memoryVolume struct {
 	writes  int
 	readErr error
 	forgets bool
+	onWrite func() // may be nil
 }
 
 func (m *memory) Now() time.Time                          { return m.now }
@@ -51,6 +53,9 @@ func (v *memoryVolume) EditBlock(_ int, edit func([]byte) bool) error {
 	if raw := slices.Clone(v.raw); edit(raw) {
 		if v.writes++; !v.forgets {
 			v.raw = raw
+		}
+		if v.onWrite != nil {
+			v.onWrite()
 		}
 	}
 	return nil
@@ -142,5 +147,26 @@ func TestResetReadsAllBlocksAgain(t *testing.T) {
 		if ended, err := p.declare(t.Context(), &cluster.Cluster{}, nil); ended > 0 || !errors.Is(err, errChanged) {
 			t.Fatalf("%d heartbeats were ended: %v", ended, err)
 		}
+	}
+}
+
+func TestHeartbeatAfterNoteFails(t *testing.T) {
+	_, last, declare := provenOff(t)
+	last.onWrite = func() { last.beat(102, 8) }
+	if _, err := declare(); !errors.Is(err, errChanged) {
+		t.Errorf("the error is %v", err)
+	}
+}
+
+// A command that has given up must not write later.
+func TestCancelledProofWritesNothing(t *testing.T) {
+	m, last, _ := provenOff(t)
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	m.onKeys = cancel
+	blocks := map[cluster.Region]liveness.Block{region("S"): {Slot: slotOf(last.raw, 1)}}
+	p := proof{Machine: host.Machine{System: m, Root: t.TempDir()}, node: 1, blocks: blocks}
+	if _, err := p.declare(ctx, &cluster.Cluster{}, nil); !errors.Is(err, context.Canceled) || last.writes > 0 {
+		t.Errorf("%d writes: %v", last.writes, err)
 	}
 }

@@ -3,6 +3,7 @@
 package power
 
 import (
+	"context"
 	"errors"
 	"testing"
 	"time"
@@ -30,27 +31,31 @@ func TestAutomaticFence(t *testing.T) {
 		command        bool
 		off, ended     bool
 	}{
-		"it is dead":                   {off: true, ended: true},
-		"a slow device":                {change: func(s *site) { s.delay = slow }, off: true, ended: true},
-		"the setting is never":         {setting: settings.Never},
-		"a dry run":                    {setting: settings.DryRun},
-		"a longer delay":               {setting: "20"},
-		"a command is fencing it":      {command: true},
-		"it writes heartbeats":         {change: func(s *site) { s.beats.until = never }},
-		"it answers pings":             {change: func(s *site) { s.pings.until = never }},
-		"it sends data":                {change: func(s *site) { s.data.until = never }},
-		"it has dropped pings":         {change: func(s *site) { s.pings.until = 1 }},
-		"it has closed its connection": {change: func(s *site) { s.disconnected = true }},
-		"this node's writes stall too": {change: func(s *site) { s.ownBeats.until = 10 }},
-		"this node's writes stalled":   {change: func(s *site) { s.ownBeats = activity{until: 10, resumes: 20} }},
-		"the file is unusable":         {change: func(s *site) { s.fileErr = errDevice }},
-		"the check has failed":         {change: func(s *site) { s.checkErr = errDevice }},
-		"the device said it was off":   {change: func(s *site) { s.saysOff = true }},
-		"the device fails":             {change: func(s *site) { s.offErr = errDevice }},
-		"a heartbeat during the call":  {change: func(s *site) { s.delay = slow; s.beats.resumes = 17 }},
-		"a ping during the call":       {change: func(s *site) { s.delay = slow; s.pings.resumes = 17 }},
-		"data during the call":         {change: func(s *site) { s.delay = slow; s.data.resumes = 17 }},
-		"a dry run during the call":    {change: func(s *site) { s.delay = slow }, later: settings.DryRun},
+		"it is dead":                     {off: true, ended: true},
+		"a slow device":                  {change: func(s *site) { s.delay = slow }, off: true, ended: true},
+		"the setting is never":           {setting: settings.Never},
+		"a dry run":                      {setting: settings.DryRun},
+		"a longer delay":                 {setting: "20"},
+		"a command is fencing it":        {command: true},
+		"the delay counts for pings too": {setting: "10", change: func(s *site) { s.pings.until = 20 }},
+		"the dead time is over":          {change: func(s *site) { s.cluster.Timing.DeadThreshold = 2 }},
+		"it has the lower number":        {change: func(s *site) { s.cluster.Nodes[0].Number = 2 }, off: true, ended: true},
+		"it may act first on DRBD":       {change: func(s *site) { s.cluster.Nodes[0].Number = 2; s.cluster.Regions[0].Device = "drbd0" }},
+		"it writes heartbeats":           {change: func(s *site) { s.beats.until = never }},
+		"it answers pings":               {change: func(s *site) { s.pings.until = never }},
+		"it sends data":                  {change: func(s *site) { s.data.until = never }},
+		"it has dropped pings":           {change: func(s *site) { s.pings.until = 1 }},
+		"it has closed its connection":   {change: func(s *site) { s.disconnected = true }},
+		"this node's writes stall too":   {change: func(s *site) { s.ownBeats.until = 10 }},
+		"this node's writes stalled":     {change: func(s *site) { s.ownBeats = activity{until: 10, resumes: 20} }},
+		"the file is unusable":           {change: func(s *site) { s.fileErr = errDevice }},
+		"the check has failed":           {change: func(s *site) { s.checkErr = errDevice }},
+		"the device said it was off":     {change: func(s *site) { s.saysOff = true }},
+		"the device fails":               {change: func(s *site) { s.offErr = errDevice }},
+		"a heartbeat during the call":    {change: func(s *site) { s.delay = slow; s.beats.resumes = 17 }},
+		"a ping during the call":         {change: func(s *site) { s.delay = slow; s.pings.resumes = 17 }},
+		"data during the call":           {change: func(s *site) { s.delay = slow; s.data.resumes = 17 }},
+		"a dry run during the call":      {change: func(s *site) { s.delay = slow }, later: settings.DryRun},
 		"a ping during a call that cannot be cancelled": {
 			change: func(s *site) { s.delay = slow; s.cannotCancel = true; s.pings.resumes = 17 },
 			off:    true,
@@ -181,6 +186,65 @@ func TestRestartAfterOldFence(t *testing.T) {
 			s.runUntil(35)
 			if _, ons, _ := s.result(); ons != want {
 				t.Errorf("it was switched on %d times, want %d", ons, want)
+			}
+		})
+	}
+}
+
+// Beta is switched off in second 14. Neither case shows that the device was wrong.
+func TestDeviceStaysTrusted(t *testing.T) {
+	for name, change := range map[string]func(*site){
+		"the node boots again":      func(s *site) { s.reboots = true; s.beats.resumes = 24 },
+		"a heartbeat was in flight": func(s *site) { s.beats.resumes = 16; s.offSince = 16 },
+	} {
+		onSite(t, name, func(t *testing.T, s *site) {
+			s.diesAfter(10)
+			s.wrongPlug = true // so that the script, and not the device, ends the heartbeats
+			change(s)
+			service := s.serve(t, settings.Settings{}, true)
+			s.runUntil(30)
+			if offs, _, _ := s.result(); offs == 0 || service.Reports()[0].State != Ready {
+				t.Errorf("it was switched off %d times, and the report is %+v", offs, service.Reports())
+			}
+		})
+	}
+}
+
+// changingDevice reports that the machine is on only in some seconds.
+type changingDevice struct {
+	siteDevice
+	from, until int
+	err         error // of the other reports
+}
+
+func (d changingDevice) Status(context.Context) (bool, error) {
+	if d.second() < d.from || d.second() > d.until {
+		return false, d.err
+	}
+	return true, nil
+}
+
+// In second 5 the file changes. Only the reports of the new device count.
+func TestTrustFollowsChecks(t *testing.T) {
+	for name, tt := range map[string]struct {
+		device      changingDevice
+		death, offs int
+	}{
+		"it never works":                  {changingDevice{from: never, err: errDevice}, 10, 0},
+		"it works at the second check":    {changingDevice{from: 20, until: never, err: errDevice}, 40, 1},
+		"it fails at the second check":    {changingDevice{until: 20, err: errDevice}, 620, 1},
+		"it is wrong at the second check": {changingDevice{until: 20}, 620, 0},
+	} {
+		onSite(t, name, func(t *testing.T, s *site) {
+			s.diesAfter(tt.death)
+			service := s.serve(t, settings.Settings{}, true)
+			s.runUntil(5)
+			tt.device.site = s
+			s.newDevice = tt.device
+			service.Follow(t.Context(), &settings.Settings{})
+			s.runUntil(tt.death + 8)
+			if offs, _, _ := s.result(); offs != tt.offs {
+				t.Errorf("it was switched off %d times, want %d", offs, tt.offs)
 			}
 		})
 	}

@@ -45,11 +45,15 @@ type site struct {
 	ownBeats           activity
 	beats, pings, data activity // of beta
 	disconnected       bool
+	reboots            bool // its heartbeat resumes with a new generation
+	writeErr           error
 
 	// The behaviour of the fence device.
 	fileErr, checkErr, untrusted, offErr error
 	saysOff, wrongPlug, cannotCancel     bool
 	delay                                time.Duration
+
+	newDevice host.Device // replaces the device, as a changed file does
 
 	mu        sync.Mutex // guards the fields below
 	offSince  int
@@ -111,7 +115,11 @@ func (s *site) block() volume.Slot {
 	if s.ended.Sequence == sequence {
 		return s.ended
 	}
-	return volume.Slot{Number: 1, Node: 1, Valid: true, Generation: 8, Sequence: sequence}
+	block := volume.Slot{Number: 1, Node: 1, Valid: true, Generation: 8, Sequence: sequence}
+	if s.reboots && s.second() >= s.beats.resumes {
+		block.Generation++
+	}
+	return block
 }
 
 func (s *site) Now() time.Time                                   { return time.Unix(0, 0).Add(time.Since(s.boot)) }
@@ -130,9 +138,12 @@ func (s *site) Cluster() (*cluster.Cluster, error) {
 }
 
 // FenceFiles gives both nodes the same device.
-func (s *site) FenceFiles(*cluster.Cluster) map[int]host.FenceFile {
+func (s *site) FenceFiles(c *cluster.Cluster) map[int]host.FenceFile {
 	f := host.FenceFile{Device: siteDevice{s}, Agent: "fence_test", Target: target, Err: s.fileErr}
-	return map[int]host.FenceFile{0: f, 1: f}
+	if s.newDevice != nil {
+		f.Device = s.newDevice
+	}
+	return map[int]host.FenceFile{c.Nodes[0].Number: f, 1: f}
 }
 
 func (s *site) Links(*cluster.Cluster) (map[int]time.Duration, error) {
@@ -159,10 +170,15 @@ func (siteVolume) Superblock() *volume.Volume { return &volume.Volume{UUID: "R"}
 func (v siteVolume) Heartbeats(int) ([]volume.Slot, error) {
 	s := v.site
 	own := volume.Slot{Valid: true, Generation: 7, Sequence: uint64(100 + s.ownBeats.last(s.second())/2), DeadTime: time.Minute}
+	own.Number = s.cluster.Local().Number
+	own.Node = own.Number
 	return []volume.Slot{own, s.block()}, nil
 }
 
 func (v siteVolume) EditBlock(node int, edit func([]byte) bool) error {
+	if v.site.writeErr != nil {
+		return v.site.writeErr
+	}
 	if raw := imagetest.Block(v.site.block(), 512); edit(raw) {
 		v.site.mu.Lock()
 		defer v.site.mu.Unlock()

@@ -241,3 +241,13 @@ func TestEvidence(t *testing.T) {
 		t.Error("judges without having read a region")
 	}
 }
+
+func TestNoSuspicionWithoutOwnPings(t *testing.T) {
+	v, now := watched(true, func(_ string, second uint64) volume.Slot {
+		return volume.Slot{Number: 1, Node: 1, Sequence: min(second, 10), Generation: 9, Valid: true}
+	})
+	v.LastPing = now.Add(-2 * watch.SlowReading)
+	if (&rule{node: 1}).silent(v, now) {
+		t.Error("suspects a node that it has not pinged lately")
+	}
+}

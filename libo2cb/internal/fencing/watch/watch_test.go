@@ -239,3 +239,29 @@ func TestPauseRestartsPings(t *testing.T) {
 		t.Errorf("the pings count from %v, want %v", v.FirstPing, at(10))
 	}
 }
+
+// The other node writes last in second 10.
+func TestOverdue(t *testing.T) {
+	for name, tt := range map[string]struct {
+		now            int
+		unmounts, want bool
+	}{
+		"four missed heartbeats": {now: 18},
+		"five missed heartbeats": {now: 20, want: true},
+		"it has unmounted":       {now: 20, unmounts: true},
+		"the recovery has begun": {now: 36},
+	} {
+		r := new(Region)
+		for second := range tt.now + 1 {
+			last := heartbeat(other, min(second, 10))
+			if tt.unmounts && second >= 10 {
+				last.Generation = 0
+			}
+			r.Read(me, []volume.Slot{heartbeat(me, second), last}, at(second), at(second))
+		}
+		v := View{Cluster: twoNodes(), Regions: map[cluster.Region]*Region{{Name: "A"}: r}}
+		if got := v.Overdue(); slices.Contains(got, other) != tt.want {
+			t.Errorf("%s: the overdue nodes are %v", name, got)
+		}
+	}
+}
