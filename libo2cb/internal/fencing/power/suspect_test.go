@@ -251,3 +251,38 @@ func TestNoSuspicionWithoutOwnPings(t *testing.T) {
 		t.Error("suspects a node that it has not pinged lately")
 	}
 }
+
+// Each value is the age of an event, in seconds. The silence has to last five.
+func TestSilentOnDisks(t *testing.T) {
+	for name, tt := range map[string]struct {
+		change, ownBeat, reading float64
+		stopped, damaged, want   bool
+	}{
+		"silent":                        {change: 10, ownBeat: 1, want: true},
+		"not for long enough":           {change: 4, ownBeat: 1},
+		"the own heartbeat is late":     {change: 10, ownBeat: 4},
+		"the own heartbeat is not new":  {change: 5, ownBeat: 2.75},
+		"the reading is old":            {change: 10, ownBeat: 2, reading: 2},
+		"it has just stopped":           {change: 2, ownBeat: 1, stopped: true, want: true},
+		"it may be starting once again": {change: 10, ownBeat: 1, stopped: true, damaged: true},
+	} {
+		now, v := time.Unix(100, 0), newView(0, "R")
+		r := v.Regions[region("R")]
+		ago := func(seconds float64) time.Time { return now.Add(-time.Duration(seconds * float64(time.Second))) }
+		for sequence := range uint64(2) {
+			r.Observe(0, []volume.Slot{{Valid: true, Generation: 7, Sequence: sequence}}, ago(tt.ownBeat), ago(tt.ownBeat))
+		}
+		r.Observe(0, nil, ago(tt.reading), ago(tt.reading))
+		b := liveness.Block{Slot: volume.Slot{Valid: true, Generation: 9}, Changed: ago(tt.change)}
+		if tt.stopped {
+			b.Generation = 0
+		}
+		if tt.damaged {
+			b.Damaged = now
+		}
+		r.Blocks[1] = b
+		if got := silentOnDisks(v, 1, time.Time{}, now, 5*time.Second); got != tt.want {
+			t.Errorf("%s: silent: %t", name, got)
+		}
+	}
+}

@@ -189,3 +189,40 @@ func TestSoftdogStopsBeforeClose(t *testing.T) {
 		})
 	}
 }
+
+func TestSoftdogIsLeftAlone(t *testing.T) {
+	withSoftdog(t, "after the deadline", func(t *testing.T, d *fakeSoftdog, b *backstop) {
+		deadline := time.Now().Add(timeout)
+		openSoftdog(t, b, true)
+		b.arm(deadline, timeout, []int{2})
+		time.Sleep(timeout)
+		d.startErr = unix.EINVAL // as for a timeout of 0
+		if !b.arm(deadline, timeout, []int{2}) || !d.fires.Equal(deadline) {
+			t.Errorf("softdog is %+v", d)
+		}
+	})
+	withSoftdog(t, "without a promise", func(t *testing.T, d *fakeSoftdog, b *backstop) {
+		Disarm(t.Context(), b.Machine)
+		if !d.fires.IsZero() {
+			t.Error("Disarm has started softdog")
+		}
+	})
+}
+
+// The promise of a killed service ends before the next one has opened softdog, which still runs.
+func TestRecordOutlastsOpening(t *testing.T) {
+	withSoftdog(t, "killed again", func(t *testing.T, d *fakeSoftdog, b *backstop) {
+		openSoftdog(t, b, true)
+		b.arm(time.Now().Add(timeout), timeout, []int{2})
+		synctest.Wait()
+		next := newBackstop(t.Context(), b.Machine)
+		next.inherit()
+		next.prepare(t.Context(), false)
+		next.disarm()
+		synctest.Wait()
+		Disarm(t.Context(), b.Machine)
+		if !d.fires.IsZero() {
+			t.Error("softdog still runs")
+		}
+	})
+}

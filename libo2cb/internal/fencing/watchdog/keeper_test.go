@@ -160,18 +160,21 @@ func TestService(t *testing.T) {
 		"it has unmounted":       {faults: faults{split, func(p *pair) { p.ownBeatsEnd, p.unmounts = fault, true }}, promised: true},
 		"its region was removed": {faults: faults{split, func(p *pair) { p.regionEnd = fault }}, promised: true},
 
-		"the other node dies":         {faults: faults{split, otherStalls}, promised: true, fencing: true},
-		"the other node only stalls":  {faults: faults{otherStalls}, promised: true},
-		"it used an unknown disk":     {faults: faults{split, otherStalls, func(p *pair) { p.otherKey++ }}, promised: true},
-		"it named another heartbeat":  {faults: faults{split, otherStalls, func(p *pair) { p.otherGeneration++ }}, promised: true},
-		"the other node serves sda":   {faults: faults{split, otherStalls, func(p *pair) { p.servers = []netip.Addr{p.cluster.Nodes[1].Address} }}},
-		"this node serves sda":        {faults: faults{split, otherStalls, func(p *pair) { p.servesDisk = true }}},
-		"the setting is off":          {faults: faults{split, otherStalls, func(p *pair) { p.set.WatchdogFencing = 0 }}},
-		"storage fencing is off":      {faults: faults{func(p *pair) { p.set.StorageFencing = false }}},
-		"a death is only logged":      {faults: faults{func(p *pair) { p.set.IfDeclaredDead = settings.Warn }}},
-		"the disk is not reserved":    {faults: faults{func(p *pair) { p.unreserved = true }}},
-		"softdog cannot be opened":    {faults: faults{func(p *pair) { p.openErr = unix.EBUSY }}},
-		"softdog cannot be started":   {faults: faults{func(p *pair) { p.startErr = unix.EIO }}},
+		"the other node dies":        {faults: faults{split, otherStalls}, promised: true, fencing: true},
+		"the other node only stalls": {faults: faults{otherStalls}, promised: true},
+		"it used an unknown disk":    {faults: faults{split, otherStalls, func(p *pair) { p.otherKey++ }}, promised: true},
+		"it named another heartbeat": {faults: faults{split, otherStalls, func(p *pair) { p.otherGeneration++ }}, promised: true},
+		"the other node serves sda":  {faults: faults{split, otherStalls, func(p *pair) { p.servers = []netip.Addr{p.cluster.Nodes[1].Address} }}},
+		"this node serves sda":       {faults: faults{split, otherStalls, func(p *pair) { p.servesDisk = true }}},
+		"the setting is off":         {faults: faults{split, otherStalls, func(p *pair) { p.set.WatchdogFencing = 0 }}},
+		"storage fencing is off":     {faults: faults{func(p *pair) { p.set.StorageFencing = false }}},
+		"a death is only logged":     {faults: faults{func(p *pair) { p.set.IfDeclaredDead = settings.Warn }}},
+		"the disk is not reserved":   {faults: faults{func(p *pair) { p.unreserved = true }}},
+		"softdog cannot be opened":   {faults: faults{func(p *pair) { p.openErr = unix.EBUSY }}},
+		"softdog cannot be started":  {faults: faults{func(p *pair) { p.startErr = unix.EIO }}},
+		"a region was never read": {faults: faults{func(p *pair) {
+			p.cluster.Regions = append(p.cluster.Regions, cluster.Region{Name: "S", Device: "sda"})
+		}}},
 		"no own heartbeat is visible": {faults: faults{func(p *pair) { p.ownBeatsEnd = 0 }}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -188,17 +191,49 @@ func TestService(t *testing.T) {
 					t.Errorf("promised: %t, reset: %t, fencing: %t", p.promised, p.reset, p.fencing)
 				}
 				p.mu.Unlock()
-				// A node without a heartbeat can always leave.
-				idle := *p.cluster
-				idle.Regions = nil
-				s.Watcher.Follow(&idle)
-				s.Leave()
+				p.leave(s)
 				if !p.fires.IsZero() {
 					t.Error("softdog runs after the service has ended")
 				}
 			})
 		})
 	}
+}
+
+func TestPromisesEndOnRequest(t *testing.T) {
+	for name, end := range map[string]func(*pair, *Service){
+		"the service ends": func(_ *pair, s *Service) { go s.Leave() },
+		"a death is only logged": func(p *pair, s *Service) {
+			set := p.set
+			set.IfDeclaredDead = settings.Warn
+			s.Follow(&set)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				p := newPair()
+				s := p.start(t)
+				time.Sleep(10 * time.Second)
+				end(p, s)
+				time.Sleep(2 * time.Second)
+				synctest.Wait()
+				p.mu.Lock()
+				if !p.promised || p.reset || !p.fires.IsZero() {
+					t.Errorf("promised: %t, reset: %t, softdog fires at %v", p.promised, p.reset, p.fires)
+				}
+				p.mu.Unlock()
+				p.leave(s)
+			})
+		})
+	}
+}
+
+// leave ends the service. That always works without a heartbeat.
+func (p *pair) leave(s *Service) {
+	idle := *p.cluster
+	idle.Regions = nil
+	s.Watcher.Follow(&idle)
+	s.Leave()
 }
 
 func newPair() *pair {
@@ -241,5 +276,12 @@ func TestOldestHeartbeatCounts(t *testing.T) {
 		if got := ownHeartbeats(v); !got.arrived.Equal(at(10)) || !got.unseen || got.idle {
 			t.Fatalf("%+v", got)
 		}
+	}
+}
+
+// A new service has not read its regions yet. It must not take that for an unmount, and drop the promises that it has inherited.
+func TestUnreadRegionIsNotIdle(t *testing.T) {
+	if got := ownHeartbeats(&watch.View{Regions: map[cluster.Region]*watch.Region{{Name: "A"}: {}}}); got.idle {
+		t.Errorf("%+v", got)
 	}
 }
