@@ -13,6 +13,7 @@ import (
 	"github.com/o2cb-go/o2cb/internal/fstab"
 	"github.com/o2cb-go/o2cb/internal/latemount"
 	"github.com/o2cb-go/o2cb/internal/libvirt/guestlock"
+	"github.com/o2cb-go/o2cb/internal/startlock"
 	"github.com/o2cb-go/o2cb/internal/trust"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/admission"
@@ -103,6 +104,7 @@ func clusterCodes() []codeRule {
 		is("E_STALE", "plan.ErrStale", plan.ErrStale, "the running cluster has changed since the plan was made"),
 		is("E_NOT_REACHED", "plan.ErrNotReached", plan.ErrNotReached, "after the steps, the running cluster differs from the plan"),
 		is("E_LOCKED", "libo2cb.ErrLocked operation.ErrLocked", libo2cb.ErrLocked, "another process is changing the cluster"),
+		is("E_LOCKED", "startlock.ErrGoingOffline", startlock.ErrGoingOffline, "another process is changing the cluster"),
 		is("E_NOTHING_TO_UNDO", "libo2cb.ErrNothingToUndo", libo2cb.ErrNothingToUndo, "there is no operation to undo"),
 		as[*libo2cb.FailedSinceError]("E_FAILED_SINCE", "the last operation failed and changed nothing; undo --previous undoes the one before"),
 		is("E_NOTE_UNREADABLE", "plan.ErrUnreadable", plan.ErrUnreadable, "the record of an operation cannot be read, so it cannot be undone"),
