@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -132,6 +133,11 @@ func locate(text string) (netip.Prefix, *net.Interface, error) {
 // requireOwnAddress fails while this node lacks its cluster address in a network, as it does for some seconds with DHCP.
 // An address that is added before it would become the source of all new connections, which then break at the next move.
 func requireOwnAddress(root string, wanted netip.Prefix) error {
+	own, _ := os.Readlink(filepath.Join(root, "proc/thread-self/ns/net"))
+	host, _ := os.Readlink(filepath.Join(root, "proc/1/ns/net"))
+	if own != host { // the node's address is never in the namespace of an NFS package
+		return nil
+	}
 	c, err := operation.ReadCluster(configfs.New(filepath.Join(root, "sys/kernel/config")))
 	if err != nil || c == nil {
 		return nil
