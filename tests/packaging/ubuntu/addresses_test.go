@@ -289,3 +289,19 @@ func TestIPaddr2(t *testing.T) {
 	booted.Await(t, s.alpha, has(siteAddress)+" && pid=$(cat /run/nginx.pid) && test $pid != "+before)
 	t.Logf("the group was restarted after %v", time.Since(began).Round(time.Second))
 }
+
+// TestOwnAddressFirst: with DHCP, the node's own address returns some seconds after netplan has removed all of them.
+// A service's address must not come before it, because it would become the source of new connections.
+func TestOwnAddressFirst(t *testing.T) {
+	rig.Soak(t)
+	s := newSite(t, 2, install)
+	s.init()
+	s.asAnn(s.alpha, "clinit add site --yes --unit nginx --prefer alpha --address "+siteAddress+"/24@vec0", 0)
+	before := s.run(s.alpha, "cat /run/nginx.pid")
+	s.run(s.alpha, "ip address flush dev vec0; sleep 3; ip address add "+s.alpha.Addr()+"/24 dev vec0")
+	booted.Await(t, s.alpha, has(siteAddress))
+	s.run(s.alpha, "ip route get "+s.beta.Addr()+" | grep 'src "+s.alpha.Addr()+" '")
+	if after := s.run(s.alpha, "cat /run/nginx.pid"); after != before {
+		t.Errorf("nginx was restarted: %q, and before %q", after, before)
+	}
+}
