@@ -178,7 +178,8 @@ func (d *direction) open(record []byte) (kind byte, content []byte, err error) {
 	if len(inner) > maxContent+1 {
 		return 0, nil, violated(recordOverflow, "a record has %d bytes with its padding", len(inner))
 	}
-	if inner = bytes.TrimRight(inner, "\x00"); len(inner) == 0 {
+	inner = bytes.TrimRight(inner, "\x00")
+	if len(inner) == 0 {
 		return 0, nil, violated(unexpectedMessage, "a record has only padding")
 	}
 	return inner[len(inner)-1], inner[:len(inner)-1], nil

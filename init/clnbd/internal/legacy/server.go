@@ -314,7 +314,8 @@ func kill(all []process, timeout time.Duration) ([]process, error) {
 		}
 	}
 	for deadline := time.Now().Add(timeout); ; time.Sleep(20 * time.Millisecond) {
-		if remaining = slices.DeleteFunc(remaining, exited); len(remaining) == 0 || time.Now().After(deadline) {
+		remaining = slices.DeleteFunc(remaining, exited)
+		if len(remaining) == 0 || time.Now().After(deadline) {
 			return remaining, failed
 		}
 	}

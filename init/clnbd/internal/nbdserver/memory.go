@@ -60,7 +60,8 @@ func getBuffer(n int) []byte {
 		buffers.free[class] = free[:len(free)-1]
 		return free[len(free)-1][:n]
 	}
-	if buffers.total += 1 << class; buffers.total > maxMemory+maxConns*connReserve {
+	buffers.total += 1 << class
+	if buffers.total > maxMemory+maxConns*connReserve {
 		freeBuffers()
 	}
 	if buffers.timer == nil {

@@ -62,7 +62,8 @@ func (s *syncer) run() {
 		s.dropCache()
 	}
 	s.mu.Lock()
-	if s.stale = err != nil; s.stale {
+	s.stale = err != nil
+	if s.stale {
 		s.last = err
 		s.failures.Add(1)
 	}

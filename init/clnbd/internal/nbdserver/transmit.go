@@ -91,7 +91,9 @@ func (c *conn) runInParts(j *job, in io.Reader) error {
 		for done := uint32(0); done < j.length; done += chunk {
 			n := min(j.length-done, chunk)
 			part := &job{request: j.request, data: j.data[:n], more: done+n < j.length}
-			if part.offset, part.length = j.offset+uint64(done), n; !yield(part) {
+			part.offset = j.offset + uint64(done)
+			part.length = n
+			if !yield(part) {
 				return
 			}
 		}
