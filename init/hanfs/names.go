@@ -86,12 +86,14 @@ func resolveHosts(s *settings.Settings, list *exports.List, namespace bool) reso
 		if !host.Restricted {
 			continue
 		}
-		if r.restricted[host.Name] = r.byName[host.Name]; len(r.byName[host.Name]) > 0 {
+		r.restricted[host.Name] = r.byName[host.Name]
+		if len(r.byName[host.Name]) > 0 {
 			continue
 		}
 		r.restricted[host.Name] = state.Dir(s.State).Addresses(host.Name)
 		safe := false
-		if r.addresses[host], safe = list.Substitutes(host, r.restricted[host.Name]); !safe {
+		r.addresses[host], safe = list.Substitutes(host, r.restricted[host.Name])
+		if !safe {
 			r.problems = append(r.problems, fmt.Sprintf("%s cannot be resolved, so it could get the wider access of other clients to %s: "+
 				"write its address in EXPORT, or remove it", host.Name, host.Directory))
 		}

@@ -48,7 +48,8 @@ type Run struct {
 func Start(cmd *exec.Cmd) *Run {
 	r := &Run{cmd: cmd, ended: make(chan struct{})}
 	cmd.Stdout, cmd.Stderr = &r.stdout, &r.stderr
-	if r.err = cmd.Start(); r.err != nil {
+	r.err = cmd.Start()
+	if r.err != nil {
 		close(r.ended)
 		return r
 	}

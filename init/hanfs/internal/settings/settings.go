@@ -167,7 +167,8 @@ func parse(file, name, text string) (*Settings, error) {
 	p := parser{Settings: Settings{File: file, Text: text, Scope: name, Grace: SafeGrace, Interval: 10, Threads: 8}, seen: map[string]int{}}
 	for line := range strings.SplitSeq(text, "\n") {
 		p.line++
-		if line = strings.Trim(line, spaces); line != "" && line[0] != '#' {
+		line = strings.Trim(line, spaces)
+		if line != "" && line[0] != '#' {
 			p.assignment(line)
 		}
 	}
@@ -193,10 +194,12 @@ func (p *parser) assignment(line string) {
 		p.fail("this is not NAME=VALUE")
 		return
 	}
-	if value = strings.TrimLeft(value, spaces); strings.HasPrefix(value, `"`) || strings.HasPrefix(value, "'") {
+	value = strings.TrimLeft(value, spaces)
+	if strings.HasPrefix(value, `"`) || strings.HasPrefix(value, "'") {
 		quote := value[:1]
 		inside, rest, closed := strings.Cut(value[1:], quote)
-		if rest = strings.TrimLeft(rest, spaces); !closed || rest != "" && rest[0] != '#' {
+		rest = strings.TrimLeft(rest, spaces)
+		if !closed || rest != "" && rest[0] != '#' {
 			p.fail("the value of %s does not end with %s", name, quote)
 			return
 		}
@@ -229,15 +232,18 @@ func (p *parser) set(name, value string) bool {
 	case "EXPORT":
 		p.export(value)
 	case "STATE":
-		if p.State = trimSlashes(value); !isPath(p.State) {
+		p.State = trimSlashes(value)
+		if !isPath(p.State) {
 			p.fail("STATE=%s is not a directory: write its absolute path, without spaces", value)
 		}
 	case "SCOPE":
-		if p.Scope = value; !scopePattern().MatchString(value) {
+		p.Scope = value
+		if !scopePattern().MatchString(value) {
 			p.fail("SCOPE=%s is not a valid name: use at most 64 letters, digits, - and .", value)
 		}
 	case "GRACE":
-		if p.Grace = decimal(value); p.Grace < 10 {
+		p.Grace = decimal(value)
+		if p.Grace < 10 {
 			p.fail("GRACE=%s must be a number of at least 10; write GRACE=%d", value, SafeGrace)
 		}
 	case "INTERVAL":
