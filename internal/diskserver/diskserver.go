@@ -155,7 +155,8 @@ func readOnce(name string) string {
 		readings.Store(name, r)
 		go func() {
 			defer close(r.done)
-			if r.text, _ = smallfile.Read(name); r.text == "" {
+			r.text, _ = smallfile.Read(name)
+			if r.text == "" {
 				readings.CompareAndDelete(name, r)
 			}
 		}()

@@ -120,7 +120,8 @@ func (s Sentence) Parse(message string) (values []string) {
 	rest, ok := strings.CutPrefix(strings.TrimSpace(message), start)
 	for more := true; ok && more; {
 		var words, value string
-		if words, pattern, more = strings.Cut(pattern, "%s"); more {
+		words, pattern, more = strings.Cut(pattern, "%s")
+		if more {
 			value, rest, ok = strings.Cut(rest, words)
 		} else {
 			value, ok = strings.CutSuffix(rest, words)

@@ -28,7 +28,8 @@ func EnforcedProfiles(root string) (names []string) {
 
 // enforcedProfile parses a label of AppArmor, which has the form "NAME (MODE)".
 func enforcedProfile(label string) (name string, enforced bool) {
-	if name, enforced = strings.CutSuffix(label, " (enforce)"); enforced {
+	name, enforced = strings.CutSuffix(label, " (enforce)")
+	if enforced {
 		return name, true
 	}
 	return strings.CutSuffix(label, " (kill)")

@@ -306,7 +306,8 @@ func number(text []byte) (n int, ok bool) {
 		if c < '0' || c > '9' {
 			return n, i > 0
 		}
-		if n = n*10 + int(c-'0'); n > math.MaxInt32 {
+		n = n*10 + int(c-'0')
+		if n > math.MaxInt32 {
 			return 0, false
 		}
 	}

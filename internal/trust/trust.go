@@ -291,7 +291,8 @@ func Files(line string) (paths []string) {
 			}
 		}
 		if len(words) > 0 && words[0] == "cd" {
-			if dir = words[len(words)-1]; !filepath.IsAbs(dir) || strings.ContainsAny(dir, "$*?") {
+			dir = words[len(words)-1]
+			if !filepath.IsAbs(dir) || strings.ContainsAny(dir, "$*?") {
 				dir = ""
 			}
 		}

@@ -121,7 +121,8 @@ func (u *Unit) parse(path string) {
 	expand := strings.NewReplacer("%i", instance, "%p", prefix, "%n", u.Name, "%N", stem(u.Name), `"`, "")
 	section, pending := "", ""
 	for line := range strings.Lines(strings.TrimPrefix(string(text), "\ufeff")) {
-		if line = strings.TrimSpace(line); strings.HasPrefix(line, "#") || strings.HasPrefix(line, ";") {
+		line = strings.TrimSpace(line)
+		if strings.HasPrefix(line, "#") || strings.HasPrefix(line, ";") {
 			continue
 		}
 		if start, continues := strings.CutSuffix(line, `\`); continues {

@@ -150,7 +150,8 @@ func (b *Boot) Begin() error {
 	return b.change(func() {
 		named := map[*disk]bool{}
 		for d, r := range b.pairs {
-			if named[r] = true; r.State == plugged {
+			named[r] = true
+			if r.State == plugged {
 				r.State = defined
 			}
 			if r.Removable && sameImage(d, r) {

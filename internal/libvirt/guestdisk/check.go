@@ -214,7 +214,8 @@ func (g *guest) leadsTo(overlay, image string) bool {
 		if dir := filepath.Dir(overlay); dir != filepath.Dir(image) && trust.Check(dir) != nil {
 			return false
 		}
-		if overlay, _ = readHeader(overlay); overlay == image {
+		overlay, _ = readHeader(overlay)
+		if overlay == image {
 			return true
 		}
 	}

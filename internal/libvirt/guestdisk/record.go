@@ -88,7 +88,8 @@ func open(h guestlock.Host, text []byte) (g *guest, err error) {
 // read takes the record of a volume if it is the newest so far, and returns the volumes that it names.
 func (g *guest) read(v guestlock.Volume) []string {
 	if last, found := v.LastStart(g.domain.UUID); found {
-		if g.ran = true; !last.Recorded {
+		g.ran = true
+		if !last.Recorded {
 			g.older = append(g.older, last)
 		}
 	}
@@ -267,7 +268,8 @@ func (g *guest) follow(at Moment) {
 		} else if r.inUse() {
 			r.State = unused
 		}
-		if r.Mirror = ""; g.Tainted { // a forged history would lead to any file, once the record is trusted again
+		r.Mirror = ""
+		if g.Tainted { // a forged history would lead to any file, once the record is trusted again
 			r.Former = nil
 		}
 	}

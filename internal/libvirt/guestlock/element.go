@@ -39,7 +39,8 @@ func ParseElement(text []byte) (*Element, error) {
 		case xml.CharData:
 			parent.Children = append(parent.Children, &Element{Text: string(t)})
 		case xml.EndElement:
-			if open = open[:len(open)-1]; len(open) == 1 {
+			open = open[:len(open)-1]
+			if len(open) == 1 {
 				return parent, nil
 			}
 		}
@@ -97,7 +98,8 @@ func (e *Element) Content() string {
 
 // SetAttr sets an attribute. An empty value removes it.
 func (e *Element) SetAttr(name, value string) {
-	if e.Attrs = slices.DeleteFunc(e.Attrs, func(a [2]string) bool { return a[0] == name }); value != "" {
+	e.Attrs = slices.DeleteFunc(e.Attrs, func(a [2]string) bool { return a[0] == name })
+	if value != "" {
 		e.Attrs = append(e.Attrs, [2]string{name, value})
 	}
 }
