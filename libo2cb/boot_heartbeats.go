@@ -39,7 +39,8 @@ func ReadBootHeartbeats(path string) ([]Target, cluster.Findings, error) {
 	plain, _ := textfile.Decode(text)
 	for i, line := range strings.Split(plain, "\n") {
 		entry, _, _ := strings.Cut(textfile.PlainBlanks(line), "#")
-		if entry = strings.TrimSpace(entry); entry == "" {
+		entry = strings.TrimSpace(entry)
+		if entry == "" {
 			continue
 		}
 		target, err := bootTarget(entry)

@@ -133,7 +133,8 @@ func New(o Options) *Manager {
 	m.log = silent.Or(m.log)
 	m.stack = stack.New(m.root, m.log)
 	m.usage = usage.New(m.root, m.stack)
-	if m.usage.Warn = o.WarnOfHandOver; m.usage.Warn == nil {
+	m.usage.Warn = o.WarnOfHandOver
+	if m.usage.Warn == nil {
 		m.usage.Warn = func(message string) { m.log.Warn(message) }
 	}
 	m.operations = &operation.Runner{

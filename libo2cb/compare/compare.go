@@ -59,7 +59,8 @@ func (q *Inquiry) compareRecord(p *Peer, block, fencing []byte) {
 	default:
 		p.State = Same
 		p.Differences = append(p.Differences, peers.Compare(q.own, theirs)...)
-		if p.Differences = append(p.Differences, q.compareFencing(p.Number, fencing)...); len(p.Differences) > 0 {
+		p.Differences = append(p.Differences, q.compareFencing(p.Number, fencing)...)
+		if len(p.Differences) > 0 {
 			p.State = Differs
 		}
 	}

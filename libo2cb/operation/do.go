@@ -122,7 +122,8 @@ func (r *Runner) planAndRun(ctx context.Context, kernel *configfs.FS, o *Operati
 		return nil, err
 	}
 	if o.Seen != nil && !samePlan(p, o.Seen) {
-		if p = p.Live(); !samePlan(p, o.Seen) {
+		p = p.Live()
+		if !samePlan(p, o.Seen) {
 			return nil, fmt.Errorf("%w; o2cb_ctl plan shows the new one", plan.ErrStale)
 		}
 	}

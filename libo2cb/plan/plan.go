@@ -155,7 +155,8 @@ func Backwards(have *cluster.Cluster, steps []Step) *Plan {
 		if !ok {
 			continue
 		}
-		if back = back.remaining(p.Want); back.Kind == "" {
+		back = back.remaining(p.Want)
+		if back.Kind == "" {
 			continue
 		}
 		if back.Kind == RemoveCluster { // needed to undo this step in turn
@@ -273,7 +274,8 @@ func without(nodes, others []cluster.Node) []cluster.Node {
 	for same < min(len(nodes), len(others)) && nodes[same] == others[same] {
 		same++
 	}
-	if nodes = nodes[same:]; len(nodes) <= 1 || len(others) == 0 {
+	nodes = nodes[same:]
+	if len(nodes) <= 1 || len(others) == 0 {
 		return slices.DeleteFunc(slices.Clone(nodes), func(n cluster.Node) bool { return slices.Contains(others, n) })
 	}
 	held := make(map[cluster.Node]bool, len(others))

@@ -74,15 +74,18 @@ func (a Answers) Changes() []Change {
 		value, answered := "", false
 		switch to := each.to.(type) {
 		case **bool:
-			if answered = *to != nil; answered {
+			answered = *to != nil
+			if answered {
 				value = strconv.FormatBool(**to)
 			}
 		case **string:
-			if answered = *to != nil; answered && (each.variable != BootCluster || **to != NoCluster) {
+			answered = *to != nil
+			if answered && (each.variable != BootCluster || **to != NoCluster) {
 				value = **to
 			}
 		case **int64:
-			if answered = *to != nil; answered && **to != 0 {
+			answered = *to != nil
+			if answered && **to != 0 {
 				value = strconv.FormatInt(**to, 10)
 			}
 		}
@@ -136,7 +139,8 @@ func ReadAnswers(name string, text []byte) (Answers, Findings) {
 		case **bool:
 			*to = r.Switch(root, key)
 		case **string:
-			if *to = r.Text(root, key); *to != nil {
+			*to = r.Text(root, key)
+			if *to != nil {
 				**to = strings.TrimSpace(textfile.PlainBlanks(**to))
 			}
 		case **int64:

@@ -62,8 +62,9 @@ func follow(path string) (string, error) {
 			// The path is not a link, or cannot be read. Opening it reports any error.
 			return path, nil
 		}
-		// Not filepath.Join, which takes "a/.." away even when a is a link.
-		if path = link; !filepath.IsAbs(link) {
+		path = link
+		if !filepath.IsAbs(link) {
+			// Not filepath.Join, which takes "a/.." away even when a is a link.
 			path = dir + "/" + link
 		}
 	}
