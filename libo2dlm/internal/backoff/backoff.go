@@ -86,7 +86,8 @@ func (c *CacheScores) store(name string, s cacheScore) {
 	if c.scores == nil {
 		c.scores = map[string]cacheScore{}
 	}
-	if c.scores[name] = s; len(c.scores) > maxScores {
+	c.scores[name] = s
+	if len(c.scores) > maxScores {
 		clear(c.scores)
 	}
 }
