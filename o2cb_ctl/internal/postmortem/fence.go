@@ -182,7 +182,8 @@ func (b *boot) addOwnFence(v *Verdict) {
 	if e == nil {
 		return
 	}
-	if v.endLocated = e.source == heartbeatBlock; v.endLocated { // the event has the time of the last heartbeat
+	v.endLocated = e.source == heartbeatBlock
+	if v.endLocated { // the event has the time of the last heartbeat
 		v.Evidence = append(v.Evidence, Evidence{e.at.Stamp(), "last heartbeat", heartbeatBlock})
 	}
 	f := *e.fence

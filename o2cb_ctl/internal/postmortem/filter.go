@@ -91,7 +91,8 @@ func (s *logFilter) add(raw []byte) {
 		return
 	}
 	s.unfiltered = append(s.unfiltered, string(raw[:min(len(raw), logline.MaxLength)]))
-	if s.size += min(len(raw), logline.MaxLength) + lineCost; s.size > maxUnfiltered {
+	s.size += min(len(raw), logline.MaxLength) + lineCost
+	if s.size > maxUnfiltered {
 		s.series, s.hosts, s.size = map[seriesKey]*series{}, map[string]*segment{}, 0
 		for _, text := range s.unfiltered {
 			s.filter(text)
@@ -128,7 +129,8 @@ func (s *logFilter) filter(text string) {
 	} else if l.At.Known() {
 		kept.second = l.At.Clock.Unix()
 	}
-	if s.size += all.add(kept, limit); s.size > maxFiltered {
+	s.size += all.add(kept, limit)
+	if s.size > maxFiltered {
 		s.shrink()
 	}
 }

@@ -158,7 +158,8 @@ func (b *boot) peerDeathFinding(i int) *finding {
 	for _, e := range recent {
 		name := nameOf(e.number, b.events)
 		if (e.kind == peerEvicted || e.kind == death.kind) && !slices.Contains(names, name) {
-			if names = append(names, name); len(names) == 1 {
+			names = append(names, name)
+			if len(names) == 1 {
 				at = e.at
 			}
 		}

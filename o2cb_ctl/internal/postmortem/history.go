@@ -49,7 +49,8 @@ func Timeline(logs []NodeLog) []Happening {
 				return sameMessage(h.Text, text) && l.At.Clock.Sub(h.last) < causeWindow
 			}
 			if i := slices.IndexFunc(recent, isRepeat); i >= 0 {
-				if recent[i].last = l.At.Clock; text != shutdownText {
+				recent[i].last = l.At.Clock
+				if text != shutdownText {
 					recent[i].Times = max(recent[i].Times, 1) + 1
 				}
 				continue

@@ -63,7 +63,8 @@ func (b *boot) explainOops(v *Verdict) bool {
 	v.Cause, v.Certain = Oops, false
 	oops, function := b.lastOops()
 	v.function = function
-	if v.bySysrq = latest(b.events, b.last, causeWindow, sysrqCrash) != nil; v.bySysrq {
+	v.bySysrq = latest(b.events, b.last, causeWindow, sysrqCrash) != nil
+	if v.bySysrq {
 		v.Cause, v.reason = Panic, sysrqCrashMessage
 	} else {
 		v.priorProblem = b.problemBeforeOops(oops)

@@ -314,7 +314,8 @@ func (s *peerEvidence) add(l logline.Line, node, number string) bool {
 			s.idleAt, s.lastAlive = l.At.Clock, l.At.Clock.Add(-e.duration)
 		}
 	case e.kind == peerDisconnected && e.node == node:
-		if s.disconnectedAt = l.At.Clock; s.idleAt.IsZero() {
+		s.disconnectedAt = l.At.Clock
+		if s.idleAt.IsZero() {
 			s.lastAlive = s.disconnectedAt.Add(-s.idleTimeout)
 		}
 	case e.kind == quorumKept && s.evictedAt.IsZero() && s.lostConnection():

@@ -188,7 +188,8 @@ func (c *convergence) examine(ctx context.Context) (m *members, added []*node, e
 		return nil, nil, err
 	}
 	var found problems
-	if m, added = c.divide(&found); len(found) == 0 {
+	m, added = c.divide(&found)
+	if len(found) == 0 {
 		c.r.growing = len(added) > 0
 		found = review(c.r, c.nodes)
 		c.checkFiles(&found)
@@ -203,7 +204,8 @@ func (c *convergence) grow(ctx context.Context, m *members, added []*node) error
 	}
 	// addMember replaces the facts of its nodes, so it gets copies.
 	for i, n := range m.all {
-		if m.all[i] = new(*n); n == m.own {
+		m.all[i] = new(*n)
+		if n == m.own {
 			m.own = m.all[i]
 		}
 	}

@@ -220,7 +220,8 @@ func findKeys(d *json.Decoder, parent string, first map[string]int64) error {
 		key := parent
 		if start == json.Delim('{') {
 			token, _ := d.Token()
-			if key, _ = token.(string); first[key] == 0 {
+			key, _ = token.(string)
+			if first[key] == 0 {
 				first[key] = d.InputOffset()
 			}
 			if parent == "" || parent == "desired" || parent == "nodes" { // package json ignores the case of fields

@@ -157,7 +157,8 @@ func (f *form) gather(ctx context.Context) (*clinit.Membership, error) {
 					fmt.Fprintln(f.Err, node, "is there")
 				}
 			}
-			if known = m.Here; len(m.Missing) == 0 || time.Now().After(end) {
+			known = m.Here
+			if len(m.Missing) == 0 || time.Now().After(end) {
 				return m, nil
 			}
 		} else if time.Now().After(end) {

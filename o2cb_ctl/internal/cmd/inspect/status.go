@@ -208,7 +208,8 @@ func checkStatus(ctx context.Context, env *front.Env) error {
 	case err != nil:
 		c.Verdict, text = verdict.NotKnown, err.Error()
 	case len(c.Problems) > 0:
-		if text = c.Problems[0].Found; c.Problems[0].Fix != "" {
+		text = c.Problems[0].Found
+		if c.Problems[0].Fix != "" {
 			text += "; fix: " + c.Problems[0].Fix
 		}
 		if more := len(c.Problems) - 1; more > 0 {

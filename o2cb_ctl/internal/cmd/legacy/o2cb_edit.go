@@ -102,7 +102,8 @@ func (o *o2cb) addNode(ctx context.Context) error {
 	var n cluster.Node
 	var in *cluster.Cluster // the cluster before the edit
 	err = o.edit(ctx, func(f *conf.File) error {
-		if in = f.Cluster(of); in == nil {
+		in = f.Cluster(of)
+		if in == nil {
 			return o.unknownCluster(of)
 		}
 		var err error
@@ -169,7 +170,8 @@ func (t newNode) node(in *cluster.Cluster, name string, address netip.Addr) (clu
 	switch {
 	case n.Number < 0:
 		var free bool
-		if n.Number, free = in.FreeNumber(); !free {
+		n.Number, free = in.FreeNumber()
+		if !free {
 			return n, errors.New("cluster is full - No more nodes can be added to it")
 		}
 	case n.Number > cluster.MaxNodeNumber:

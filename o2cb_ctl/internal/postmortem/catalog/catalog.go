@@ -160,13 +160,15 @@ func splitFunction(message string) (function, text string) {
 	// The command can contain "):" itself, so the function is the first name with a line number.
 	for rest := message; ; {
 		var ok bool
-		if _, rest, ok = strings.Cut(rest, "):"); !ok {
+		_, rest, ok = strings.Cut(rest, "):")
+		if !ok {
 			return "", message
 		}
 		rest = strings.TrimLeft(rest, " ")
 		afterName := strings.TrimLeft(rest, nameCharacters)
 		line, ok := strings.CutPrefix(afterName, ":")
-		if text = strings.TrimLeft(line, "0123456789"); ok && len(text) < len(line) && len(afterName) < len(rest) {
+		text = strings.TrimLeft(line, "0123456789")
+		if ok && len(text) < len(line) && len(afterName) < len(rest) {
 			return rest[:len(rest)-len(afterName)], text
 		}
 	}

@@ -367,7 +367,8 @@ type excerpt struct {
 }
 
 func (e *excerpt) add(entry string) {
-	if e.entries = append(e.entries, entry); len(e.entries) > maxEvents {
+	e.entries = append(e.entries, entry)
+	if len(e.entries) > maxEvents {
 		e.entries = e.entries[1:]
 		e.dropped++
 	}

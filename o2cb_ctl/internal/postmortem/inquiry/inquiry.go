@@ -323,7 +323,8 @@ func (q *Inquiry) peerLogs(ctx context.Context, except string, query logQuery) [
 			err = q.ask(ctx, q.options.Std, q.nodes[i].Name, &logs[i], LogsVerb+" "+query.remoteFlag)
 		}
 		q.noteGaps(q.nodes[i].Name, logs[i].Gaps)
-		if logs[i].Node = q.nodes[i].Name; err != nil {
+		logs[i].Node = q.nodes[i].Name
+		if err != nil {
 			q.unasked = append(q.unasked, err.Error())
 		}
 	}

@@ -51,7 +51,8 @@ func redactJSON(text []byte, byKey bool) []byte {
 		parts := jsonString().FindSubmatch(match)
 		var value string
 		_ = json.Unmarshal(parts[2], &value) // the document is valid
-		if value = postmortem.Redact(value); byKey && parts[1] != nil {
+		value = postmortem.Redact(value)
+		if byKey && parts[1] != nil {
 			value = postmortem.Omitted
 		}
 		quoted, _ := json.Marshal(value) // it cannot fail for a string

@@ -43,7 +43,8 @@ func Parse(text string, isKnown func(Line) bool) Line {
 	text = cutQuote(stripControls(text[:min(len(text), MaxLength)]))
 	p := prefixScanner{Line: Line{At: NoTime, Text: text, Raw: text}, rest: text, isKnown: isKnown}
 	for range maxPrefix {
-		if p.rest = strings.TrimLeft(p.rest, " \t"); p.rest == "" {
+		p.rest = strings.TrimLeft(p.rest, " \t")
+		if p.rest == "" {
 			break
 		}
 		if !p.cutStamp() && !p.cutWord() {
@@ -129,7 +130,8 @@ func (p *prefixScanner) cutWord() bool {
 			l := p.Line
 			l.Host, l.Program, l.Text = p.hostCandidate, strings.TrimSuffix(word, ":"), after
 			known := p.isKnown(l) // only that program writes this message
-			if l.FromDaemon = known && l.Host != ""; known || l.Host != "" {
+			l.FromDaemon = known && l.Host != ""
+			if known || l.Host != "" {
 				p.Line = l
 			}
 		}

@@ -100,7 +100,8 @@ func cutTime(line string) (m Time, rest string, found bool) {
 	}
 	// journalctl -o short-full: Thu 2026-12-24 04:01:35 UTC
 	if startsWithDate(rest) && mayBeWeekday(first) {
-		if m, rest, found = cutDate(rest[:10], rest[11:], rest); found {
+		m, rest, found = cutDate(rest[:10], rest[11:], rest)
+		if found {
 			if zone, after := firstWord(rest); zone == strings.ToUpper(zone) {
 				rest = after
 			}
@@ -163,7 +164,8 @@ func cutBracket(line string) (Time, string, bool) {
 		return m, cutCaller(rest), true
 	}
 	if m, year, found := cutTime(strings.TrimLeft(inside, "[")); found {
-		if year, _ = firstWord(year); len(year) == 4 && IsNumber(year) && m.Clock.Year() == 0 {
+		year, _ = firstWord(year)
+		if len(year) == 4 && IsNumber(year) && m.Clock.Year() == 0 {
 			n, _ := strconv.Atoi(year)
 			m.Clock = m.Clock.AddDate(n, 0, 0)
 		}
@@ -242,7 +244,9 @@ func cutCalendar(line string) (Time, string, bool) {
 				month = monthOf(name)
 			}
 			if half, after := firstWord(rest); half == "AM" || half == "PM" {
-				if clock, rest = clock%(12*time.Hour), after; half == "PM" {
+				clock %= 12 * time.Hour
+				rest = after
+				if half == "PM" {
 					clock += 12 * time.Hour
 				}
 			}
@@ -256,7 +260,9 @@ func cutCalendar(line string) (Time, string, bool) {
 		}
 		unit := strings.TrimLeft(word, "0123456789")
 		if len(unit) == len(word) {
-			if name, names = word, names+1; names > 2 { // the weekday comes first
+			name = word
+			names++
+			if names > 2 { // the weekday comes first
 				break
 			}
 			continue

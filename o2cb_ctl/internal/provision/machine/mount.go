@@ -55,7 +55,8 @@ func (m *Machine) lookAtMountPoint(path string) (MountPoint, error) {
 		}
 	}
 	lines, err := m.fstab()
-	if p.Line = m.lineOf(lines, path); p.Line != nil {
+	p.Line = m.lineOf(lines, path)
+	if p.Line != nil {
 		p.Fstab, p.FstabType = p.Line.Source, p.Line.Type
 	} else if err := textfile.Rehearse(m.path(fstab.Path)); err != nil {
 		p.Error = cmp.Or(p.Error, err.Error())

@@ -22,7 +22,8 @@ func Split(table, group string) (own []string, rest string) {
 		}
 		b.WriteString(kept)
 	}
-	if rest = b.String(); strings.TrimSpace(rest) == "" && len(own) > 0 {
+	rest = b.String()
+	if strings.TrimSpace(rest) == "" && len(own) > 0 {
 		rest = heading
 	}
 	return own, rest
