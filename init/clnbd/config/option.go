@@ -304,7 +304,10 @@ func (p *parser) reportForeign(at word, found, form, fix string) {
 
 // convertNbdtab converts a line of nbdtab(5), DEVICE HOST EXPORT OPTION,OPTION, to a client line.
 func convertNbdtab(words []word) string {
-	export, port, options, tlsOption := words[2].text, "10809", "", ""
+	export := words[2].text
+	port := "10809"
+	options := ""
+	tlsOption := ""
 	if len(words) > 3 {
 		for _, o := range splitCommas(words[3]) {
 			switch name, value, _ := strings.Cut(o.text, "="); name {

@@ -270,7 +270,9 @@ func (n *negotiation) choose(name string) (Export, error) {
 		switch info := data[2:]; binary.BigEndian.Uint16(data) {
 		case infoExport:
 			if len(info) >= 10 {
-				e.Size, e.Flags, hasSize = binary.BigEndian.Uint64(info), Flags(binary.BigEndian.Uint16(info[8:])), true
+				e.Size = binary.BigEndian.Uint64(info)
+				e.Flags = Flags(binary.BigEndian.Uint16(info[8:]))
+				hasSize = true
 			}
 		case infoBlockSize:
 			if len(info) >= 4 {

@@ -217,7 +217,9 @@ func (k *Key) Warning(now time.Time) string {
 	}
 	effect, advice := "machines that depend on it cannot connect", " (if there are none, remove it)"
 	if needed := slices.DeleteFunc(slices.Clone(due), k.mayBeUnused); len(needed) > 0 {
-		due, effect, advice = needed, "no new connection succeeds", ""
+		due = needed
+		effect = "no new connection succeeds"
+		advice = ""
 	}
 	first, verb := firstToExpire(due), "expired"
 	if !now.After(first.NotAfter) {

@@ -78,7 +78,9 @@ func Check(file *config.File) conf.Findings {
 		case errors.Is(statErr, fs.ErrNotExist):
 			f.Found, f.Mend = "no key file "+path, "copy it from another machine, or make the first one with clnbd key "+shellword.Quote(path)
 		case errors.Is(err, fs.ErrPermission):
-			f.Severity, f.Found, f.Mend = cluster.SeverityWarning, "a key file that only root can read, and that was not checked", "type sudo clnbd check"
+			f.Severity = cluster.SeverityWarning
+			f.Found = "a key file that only root can read, and that was not checked"
+			f.Mend = "type sudo clnbd check"
 		case err != nil:
 			f.Found, f.Mend = err.Error(), "correct it, or copy the file from another machine"
 		case server && k.Shared() != nil:

@@ -92,7 +92,9 @@ func parseRequest(b []byte) (request, error) {
 
 // check returns the error with which a request is refused, or 0.
 func (r request) check(size uint64, readOnly bool) uint32 {
-	known, beyondEnd, modifies := uint16(cmdFlagFUA), uint32(errInvalid), true
+	known := uint16(cmdFlagFUA)
+	beyondEnd := uint32(errInvalid)
+	modifies := true
 	switch r.command {
 	case cmdRead, cmdFlush:
 		modifies = false

@@ -27,7 +27,9 @@ type syncer struct {
 }
 
 func (s *syncer) init(call func() error, dropCache func()) {
-	s.call, s.dropCache, s.finished.L = call, dropCache, &s.mu
+	s.call = call
+	s.dropCache = dropCache
+	s.finished.L = &s.mu
 }
 
 // failureCount returns the number of failed calls. Take it before a write, and pass it to sync as the mark.

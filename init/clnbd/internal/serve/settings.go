@@ -20,7 +20,9 @@ import (
 // sameSettings reports whether a server's settings match a line, except for those that can change while it runs.
 func sameSettings(served, line config.Server) bool {
 	normal := func(s config.Server) string {
-		s.Allow, s.Group, s.Listen = nil, "", listenAddresses(s)
+		s.Allow = nil
+		s.Group = ""
+		s.Listen = listenAddresses(s)
 		if s.TLS != "" {
 			s.TLS = "on"
 		}
