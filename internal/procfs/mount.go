@@ -207,7 +207,9 @@ func (f FS) table(v view, types []string, all *Mounts) error {
 		if err != nil {
 			return err
 		}
-		m.PID, m.Namespace, m.Path = v.pid, v.namespace, filepath.Join(v.root, m.Target)
+		m.PID = v.pid
+		m.Namespace = v.namespace
+		m.Path = filepath.Join(v.root, m.Target)
 		all.keep(m)
 		return nil
 	})

@@ -58,7 +58,9 @@ func (c Command) Script(daemon []string) (script string, added []string) {
 func (c Command) Cmd(ctx context.Context, daemon []string) *exec.Cmd {
 	script, added := c.Script(daemon)
 	cmd := exec.CommandContext(ctx, sh, "-c", script)
-	cmd.Dir, cmd.Env, cmd.SysProcAttr = "/", Environment(daemon, added), &syscall.SysProcAttr{Setsid: true}
+	cmd.Dir = "/"
+	cmd.Env = Environment(daemon, added)
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 	cmd.WaitDelay = time.Second // a background process may keep the output open
 	return cmd

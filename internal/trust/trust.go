@@ -109,7 +109,9 @@ var inUserNamespace = sync.OnceValue(func() bool {
 // follow checks each folder and link on the way, and the last file. It ends at a name that is missing
 // or hidden: the caller's own access reports that.
 func (w walk) follow(path string) *Violation {
-	dir, rest, links := "/", strings.Split(path, "/"), 0
+	dir := "/"
+	rest := strings.Split(path, "/")
+	links := 0
 	parent, err := os.Lstat(dir)
 	if err != nil {
 		return nil

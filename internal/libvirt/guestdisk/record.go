@@ -239,7 +239,9 @@ func Follow(h guestlock.Host, live guestlock.Live, at Moment) error {
 			busy = append(busy, backing...)
 		}
 		g.restamp(busy, backing)
-		g.Host, g.Seen, g.Tainted = h.Name(), g.older, false
+		g.Host = h.Name()
+		g.Seen = g.older
+		g.Tainted = false
 	})
 }
 
