@@ -96,7 +96,9 @@ func (m *Manager) reconcile(
 			return m.between(ctx, have, want)
 		},
 	})
-	report.Stack, report.Recovered, report.Completed = done.Stack, done.Recovered, done.Completed
+	report.Stack = done.Stack
+	report.Recovered = done.Recovered
+	report.Completed = done.Completed
 	if done.Plan != nil {
 		report.Steps, report.Online = done.Plan.Steps, isOnline(done.Plan.Want)
 	}

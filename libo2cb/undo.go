@@ -116,7 +116,9 @@ func (m *Manager) Undo(ctx context.Context) (report Report, err error) {
 	}
 	report.Steps = done.Plan.Steps
 	if want := done.Plan.Want; want != nil {
-		report.Cluster, report.LocalNode, report.Online = want.Name, localName(want), isOnline(want)
+		report.Cluster = want.Name
+		report.LocalNode = localName(want)
+		report.Online = isOnline(want)
 	}
 	return report, nil
 }

@@ -74,7 +74,9 @@ func checkStart(what, name, fix, fixDigit string) []Violation {
 		Mend:     fix,
 	}
 	if isDigit(first) {
-		start.Severity, start.Permissible, start.Mend = SeverityWarning, false, fixDigit
+		start.Severity = SeverityWarning
+		start.Permissible = false
+		start.Mend = fixDigit
 	}
 	return []Violation{start}
 }

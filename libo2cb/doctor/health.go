@@ -118,7 +118,9 @@ func regionProblems(c *libo2cb.ClusterStatus) []Result {
 // alive until their dead time is over.
 func connections(s libo2cb.Status) []Result {
 	const check = "network"
-	c, f, silent := s.Cluster, s.Fencing, s.SilentNodes()
+	c := s.Cluster
+	f := s.Fencing
+	silent := s.SilentNodes()
 	var results []Result
 	var connected, unknown []string
 	for _, n := range c.Nodes {

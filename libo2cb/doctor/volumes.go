@@ -89,15 +89,21 @@ func volumeResult(v libo2cb.VolumeStatus) Result {
 			r.Found += " read-only"
 		}
 	case v.Mounting:
-		r.State, r.Found, r.Fix = Warning, r.Found+" is not mounted yet; a mount is in progress", "wait, because after a crash this can take two minutes; dmesg may have the reason"
+		r.State = Warning
+		r.Found += " is not mounted yet; a mount is in progress"
+		r.Fix = "wait, because after a crash this can take two minutes; dmesg may have the reason"
 	case v.State == libo2cb.VolumeNotMounted:
-		r.State, r.Found, r.Fix = Warning, r.Found+" is in fstab, but is not mounted", "mount "+shellword.Quote(v.Target)+"; if that fails, o2cb_ctl doctor looks for the cause"
+		r.State = Warning
+		r.Found += " is in fstab, but is not mounted"
+		r.Fix = "mount " + shellword.Quote(v.Target) + "; if that fails, o2cb_ctl doctor looks for the cause"
 		if v.MountsWhen != "" {
 			r.Found += "; it will be mounted when " + v.MountsWhen
 		}
 		r.Fix = cmp.Or(lateMountFix(v), r.Fix)
 	case v.State == libo2cb.VolumeMountedReadOnly:
-		r.State, r.Found, r.Fix = Warning, r.Found+" is mounted read-only, but fstab asks for a writable volume", "mount -o remount,rw "+shellword.Quote(v.Target)
+		r.State = Warning
+		r.Found += " is mounted read-only, but fstab asks for a writable volume"
+		r.Fix = "mount -o remount,rw " + shellword.Quote(v.Target)
 	case v.State == libo2cb.VolumeReadOnly && v.WriteProtected:
 		r.Found, r.Fix = r.Found+" is read-only, because its disk is write-protected", "make the disk writable, then unmount the volume and mount it again"
 	case v.ReadOnly:

@@ -157,7 +157,9 @@ func collect(ctx context.Context, stream *reexec.Stream) Reply {
 		case a.Message != "":
 			reply.Errors[a.Node] = a.Err()
 		default:
-			reply.Records[a.Node], reply.Fencing[a.Node], reply.Mounts[a.Node] = a.Block, a.Fencing, a.Mounts
+			reply.Records[a.Node] = a.Block
+			reply.Fencing[a.Node] = a.Fencing
+			reply.Mounts[a.Node] = a.Mounts
 		}
 	}
 }

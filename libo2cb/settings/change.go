@@ -38,18 +38,24 @@ func (e *ChangeError) Error() string {
 func (c Change) Check() error {
 	refused := &ChangeError{Variable: c.Variable, Value: c.Value}
 	if !slices.Contains(variables(), c.Variable) {
-		refused.Found, refused.Expected, refused.Mend = "no such variable", "one of "+strings.Join(variables(), ", "), "correct the name"
+		refused.Found = "no such variable"
+		refused.Expected = "one of " + strings.Join(variables(), ", ")
+		refused.Mend = "correct the name"
 		return refused
 	}
 	word, err := quote(c.Value, "")
 	if err != nil {
-		refused.Found, refused.Expected, refused.Mend = fmt.Sprintf("%q: %v", textfile.Excerpt(c.Value), err), "a plain value", "correct the value"
+		refused.Found = fmt.Sprintf("%q: %v", textfile.Excerpt(c.Value), err)
+		refused.Expected = "a plain value"
+		refused.Mend = "correct the value"
 		return refused
 	}
 	_, findings := Parse(c.Variable, []byte(c.Variable+"="+word))
 	for _, f := range findings {
 		if refusesChange(f) {
-			refused.Found, refused.Expected, refused.Mend = f.Found, f.Expected, f.Mend
+			refused.Found = f.Found
+			refused.Expected = f.Expected
+			refused.Mend = f.Mend
 			return refused
 		}
 	}

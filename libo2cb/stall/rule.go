@@ -179,7 +179,9 @@ func (h *history) update(d diskState, s sample) {
 	if !d.Read {
 		return
 	}
-	me, first, step := s.cluster.Local().Number, h.Ended.IsZero(), min(s.at.Sub(h.Ended), maxStep)
+	me := s.cluster.Local().Number
+	first := h.Ended.IsZero()
+	step := min(s.at.Sub(h.Ended), maxStep)
 	h.Observe(me, d.Slots, s.at, s.at)
 	for node, b := range h.Blocks {
 		w := h.writers[node]

@@ -80,7 +80,9 @@ func (o *opened) read() error {
 	if err != nil {
 		return err
 	}
-	o.There, o.info, o.Text = true, info, string(text)
+	o.There = true
+	o.info = info
+	o.Text = string(text)
 	return nil
 }
 
