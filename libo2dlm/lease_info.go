@@ -48,7 +48,9 @@ func (l *Lease) publish(ctx context.Context, o *ownership) error {
 		return ctx.Err()
 	}
 	l.mu.Lock()
-	info, token, first := o.info, o.token, o.token == 0
+	info := o.info
+	token := o.token
+	first := o.token == 0
 	l.mu.Unlock()
 	a, err := l.domain.callAgent(ctx, agent.Request{Op: agent.OpWrite, Name: []byte(l.recordLock()), Info: info, Fence: first, Token: uint64(token), Timeout: recordTimeout})
 	if err != nil {
@@ -252,7 +254,9 @@ func (w *watcher) poll(ctx context.Context) (Owner, error) {
 		return Owner{}, err
 	}
 	if o.Token != w.token || time.Since(w.probed) >= w.lease.poll {
-		w.token, w.gone, w.probed = o.Token, !w.lease.probe(ctx, err == errRecordBlank), time.Now()
+		w.token = o.Token
+		w.gone = !w.lease.probe(ctx, err == errRecordBlank)
+		w.probed = time.Now()
 	}
 	if w.gone {
 		return Owner{}, ErrNoOwner

@@ -49,7 +49,10 @@ func (s *Signal) Reset() {
 	if s.done != nil && !s.fired {
 		close(s.done)
 	}
-	s.fired, s.notified, s.done, s.callback = false, time.Time{}, nil, nil
+	s.fired = false
+	s.notified = time.Time{}
+	s.done = nil
+	s.callback = nil
 }
 
 // NextHolder prepares the signal for another holder of the same grant, and wakes the listeners of the

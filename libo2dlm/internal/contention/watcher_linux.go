@@ -66,7 +66,9 @@ func (w *Watcher) Arm(s *Signal, fd int, singleNode bool) error {
 			w.closeLater()
 			return fmt.Errorf("epoll_ctl: %w", err)
 		}
-		s.fd, s.key, s.wd = fd, key, noWatch
+		s.fd = fd
+		s.key = key
+		s.wd = noWatch
 		w.keys[key], w.lastKey = s, key
 	}
 	if err := w.openInotify(); err != nil {
@@ -129,7 +131,9 @@ func (w *Watcher) open() error {
 		unix.Close(epoll)
 		return fmt.Errorf("epoll: %w", err)
 	}
-	w.epoll, w.inotify, w.lastKey = epoll, lockfd.None, inotifyKey
+	w.epoll = epoll
+	w.inotify = lockfd.None
+	w.lastKey = inotifyKey
 	w.keys, w.files = map[int32]*Signal{}, map[int32]*Signal{}
 	w.file = os.NewFile(uintptr(epoll), "epoll")
 	go w.run(w.file)

@@ -48,7 +48,10 @@ func New(node uint8) *Queues { return &Queues{node: node, threads: map[string]bo
 func (q *Queues) Enter(dir *lockdir.Dir, lock string, wanted func() bool, retain func() (release func())) (leave func() bool) {
 	t := &ticket{dir: dir, names: names(dlmfs.Queue(lock)), node: q.node}
 	waiter := *t
-	entered, done, left, front := make(chan string, 1), make(chan struct{}), make(chan struct{}), make(chan struct{})
+	entered := make(chan string, 1)
+	done := make(chan struct{})
+	left := make(chan struct{})
+	front := make(chan struct{})
 	finish := q.start(t, t.names.tail(), retain, func() { t.run(entered, done, wanted); close(left) })
 	if finish == nil {
 		return Bypassed
