@@ -188,7 +188,9 @@ func ReadSizes(ctx context.Context, volumes []libo2cb.VolumeStatus) {
 		if v := &volumes[i]; v.DiskBytes > 0 {
 			wait.Go(func() {
 				if read, err := ask[*measured](ctx, "read "+v.Source, readVolume, "/", []string{v.Source}); err == nil {
-					v.Bytes, v.UsedBytes, v.ReservedBytes = read.Size(), read.Used, read.Reserved
+					v.Bytes = read.Size()
+					v.UsedBytes = read.Used
+					v.ReservedBytes = read.Reserved
 				}
 			})
 		}

@@ -27,7 +27,9 @@ const (
 // The caller prints its errors.
 func NewRoot(std Streams, cmd *cobra.Command) *cobra.Command {
 	// Set none of cobra's templates: they link text/template, which adds 2.5 MB to the program.
-	cmd.Version, cmd.SilenceErrors, cmd.SilenceUsage = Version(), true, true
+	cmd.Version = Version()
+	cmd.SilenceErrors = true
+	cmd.SilenceUsage = true
 	cmd.SetIn(std.In)
 	cmd.SetOut(std.Out)
 	cmd.SetErr(std.Err)

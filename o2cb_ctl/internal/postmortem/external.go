@@ -50,13 +50,17 @@ const (
 func (e *event) readResetter(l logline.Line) {
 	for i, r := range resetters {
 		if slices.Contains(r.programs, l.Program) && containsAny(l.Text, r.phrases...) {
-			e.kind, e.text, e.resetter = externalReset, strings.TrimSpace(l.Text), &resetters[i]
+			e.kind = externalReset
+			e.text = strings.TrimSpace(l.Text)
+			e.resetter = &resetters[i]
 			return
 		}
 	}
 	switch {
 	case slices.Contains(pacemakerPrograms, l.Program) && strings.Contains(l.Text, " was terminated ("):
-		e.kind, e.text, e.node = pacemakerFenced, strings.TrimSpace(l.Text), wordAfter(l.Text, "Peer ")
+		e.kind = pacemakerFenced
+		e.text = strings.TrimSpace(l.Text)
+		e.node = wordAfter(l.Text, "Peer ")
 	case l.Program == "mount" && strings.HasPrefix(l.Text, "mount.ocfs2: "):
 		e.kind, e.text = mountFailed, l.Text
 	}

@@ -141,10 +141,14 @@ func (e *event) readFence(l logline.Line) {
 			continue
 		}
 		if ofOther != nil {
-			e.kind, e.text, e.node = peerFenced, text, values[0]
+			e.kind = peerFenced
+			e.text = text
+			e.node = values[0]
 			e.fence = &fence.Event{Node: e.node, By: by[0], Time: l.At.Clock, Cause: cause}
 		} else if at, err := time.Parse(time.RFC3339, values[0]); err == nil {
-			e.kind, e.text, e.fence = ownFenceFound, text, &fence.Event{By: by[0], Time: at, Cause: cause}
+			e.kind = ownFenceFound
+			e.text = text
+			e.fence = &fence.Event{By: by[0], Time: at, Cause: cause}
 		}
 	}
 }

@@ -93,7 +93,9 @@ func (s *logFilter) add(raw []byte) {
 	s.unfiltered = append(s.unfiltered, string(raw[:min(len(raw), logline.MaxLength)]))
 	s.size += min(len(raw), logline.MaxLength) + lineCost
 	if s.size > maxUnfiltered {
-		s.series, s.hosts, s.size = map[seriesKey]*series{}, map[string]*segment{}, 0
+		s.series = map[seriesKey]*series{}
+		s.hosts = map[string]*segment{}
+		s.size = 0
 		for _, text := range s.unfiltered {
 			s.filter(text)
 		}
@@ -106,14 +108,18 @@ func (s *logFilter) filter(text string) {
 	l := parseLine(text)
 	senderIsGuessed := !l.FromDaemon && l.Host != "" && l.Program != ""
 	if senderIsGuessed && s.hosts[l.Host] == nil {
-		l.Host, l.Program, l.Text = "", "", l.Raw // as in logline.ParseAll
+		l.Host = ""
+		l.Program = ""
+		l.Text = l.Raw // as in logline.ParseAll
 	}
 	e, relevant := classify(l)
 	key := seriesKey{segment: s.segmentOf(l, e), kind: e.kind, fromDaemon: l.FromDaemon, hasUptime: l.At.Uptime >= 0}
 	limit := maxOtherRepeats
 	switch {
 	case relevant:
-		key.sender, key.textHash, limit = e.device+e.node+e.number, hashLetters(e.text), maxRepeats
+		key.sender = e.device + e.node + e.number
+		key.textHash = hashLetters(e.text)
+		limit = maxRepeats
 	case l.Program == "" || slices.Contains(ownPrograms, l.Program) || strings.HasPrefix(l.Program, "systemd-journal"):
 		key.sender = "own " + l.Program
 	}

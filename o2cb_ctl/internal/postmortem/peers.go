@@ -403,7 +403,9 @@ func (log NodeLog) lastSignOfLife(node, number string, from, until time.Time) ti
 		switch about := s.add(l, node, number); {
 		case l.At.Clock.Before(from):
 		case l.At.Clock.Before(until) && (resumed || reconnected):
-			heartbeat, alive, lastIdle = time.Time{}, time.Time{}, time.Time{} // it has survived that
+			heartbeat = time.Time{}
+			alive = time.Time{}
+			lastIdle = time.Time{} // it has survived that
 		case !about:
 		case s.lastHeartbeat.After(from) && s.lastHeartbeat.Before(until):
 			heartbeat = s.lastHeartbeat

@@ -83,7 +83,9 @@ func nextRound(ctx context.Context, in Input, serve func(context.Context, string
 	if err != nil {
 		return nil, cli.BadUsage(err)
 	}
-	r.serve, c.connect, c.r.token = serve, r.connect, r.rounds[c.nodes[0].name].Seed
+	r.serve = serve
+	c.connect = r.connect
+	c.r.token = r.rounds[c.nodes[0].name].Seed
 	c.ownTable, c.ownPower = c.files.Clinit.Table, len(c.files.Power.Files) > 0
 	c.outcome = &Outcome{Problems: []Problem{}, Steps: []Step{}, Diffs: []string{}}
 	err = c.converge(ctx)

@@ -111,7 +111,9 @@ func meet(ctx context.Context, r request, nodes []*node, found *problems) error 
 
 // run does what is missing.
 func (p plan) run(ctx context.Context, s *session, nodes []*node) error {
-	r, say, first := s.r, s.say, nodes[0]
+	r := s.r
+	say := s.say
+	first := nodes[0]
 	if p.fencing.clear { // first, because compareDisks writes to the disk
 		if err := do(ctx, nodes[:1], machine.StepClearKeys, r.disk); err != nil {
 			return err

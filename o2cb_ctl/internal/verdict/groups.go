@@ -51,7 +51,9 @@ func (f facts) groups(nodes []Node) []Group {
 			Local:     r.Cluster == nil,
 		}
 		if c := r.Cluster; c != nil {
-			g.Node, g.Standby, g.Limited = c.Node, append(g.Standby, c.Standby...), c.Limited
+			g.Node = c.Node
+			g.Standby = append(g.Standby, c.Standby...)
+			g.Limited = c.Limited
 		}
 		inDoubt := slices.ContainsFunc(nodes, func(n Node) bool { return n.Name == g.Node && n.isLost() })
 		if isUnread(r) {

@@ -166,7 +166,9 @@ func (c Cluster) AddTo(report doctor.Report) doctor.Report {
 				report.Results[i].Fix = p.Fix
 			}
 			if p.outage && examined[i].State == doctor.Warning {
-				report.Results[i], report.Warnings, report.Errors = p.Result, report.Warnings-1, report.Errors+1
+				report.Results[i] = p.Result
+				report.Warnings--
+				report.Errors++
 			}
 			continue
 		}

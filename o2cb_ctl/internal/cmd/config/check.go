@@ -106,7 +106,9 @@ func noCluster(name string, f *conf.File, findings conf.Findings) conf.Findings 
 	}
 	text, _ := textfile.Decode(string(f.Bytes()))
 	if kind := pacemaker.Recognise(text); kind != "" {
-		v.Severity, v.Found, v.Mend = cluster.SeverityError, kind, pacemaker.Advice
+		v.Severity = cluster.SeverityError
+		v.Found = kind
+		v.Mend = pacemaker.Advice
 	} else if len(findings) > 0 {
 		return findings
 	}

@@ -56,7 +56,9 @@ Exit status:
 				o.Peers = child.PeerOptionsAt(env.Root)
 			}
 			if env.Root == "/" { // the disks are this machine's
-				o.Reader, o.CheckVolume, o.MeasureVolumes = child.TurnReader, child.CheckVolume, child.ReadSizes
+				o.Reader = child.TurnReader
+				o.CheckVolume = child.CheckVolume
+				o.MeasureVolumes = child.ReadSizes
 				if os.Geteuid() == 0 {
 					o.TestFenceDevice = fence.Test
 				}

@@ -45,9 +45,13 @@ func (o *o2cb) listObjects(context.Context) error {
 	if err != nil {
 		return err
 	}
-	region, node, whole := stanzaRegion, stanzaNode, stanzaCluster
+	region := stanzaRegion
+	node := stanzaNode
+	whole := stanzaCluster
 	if len(options) > 0 {
-		region, node, whole = onelineRegion, onelineNode, onelineCluster
+		region = onelineRegion
+		node = onelineNode
+		whole = onelineCluster
 	}
 	w := bufio.NewWriter(o.Std.Out)
 	if o.verb.Name != "list-nodes" {

@@ -124,7 +124,9 @@ func (s *samples) result(name, what string) benchResult {
 	at := func(percent int) int64 {
 		return s.times[(len(s.times)-1)*percent/100].Nanoseconds() / int64(s.batch)
 	}
-	r.MeanNS, r.MedianNS, r.P99NS = s.total.Nanoseconds()/int64(r.Operations), at(50), at(99)
+	r.MeanNS = s.total.Nanoseconds() / int64(r.Operations)
+	r.MedianNS = at(50)
+	r.P99NS = at(99)
 	return r
 }
 

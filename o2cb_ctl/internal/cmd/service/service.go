@@ -184,7 +184,9 @@ func (s *service) run(name, clusterName string) error {
 		}
 		fmt.Fprintf(s.Std.Err, "o2cb_ctl: warning: %s continues without the settings: %s\n",
 			name, cli.Visible(err.Error()))
-		s.set, s.named, s.cluster = &file.Settings{}, clusterName, clusterName
+		s.set = &file.Settings{}
+		s.named = clusterName
+		s.cluster = clusterName
 	}
 	if s.dryRun && a.preview != nil {
 		return withServiceStatus(a.preview(s, name))

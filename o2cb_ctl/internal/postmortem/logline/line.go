@@ -90,11 +90,16 @@ func (p *prefixScanner) cutStamp() bool {
 			p.At.Uptime = m.Uptime
 		}
 		p.dmesg = m.Uptime >= 0 || rest[0] == '['
-		rest, p.stamped, p.skipped, p.hostCandidate = strings.TrimLeft(after, " \t"), true, 0, ""
+		rest = strings.TrimLeft(after, " \t")
+		p.stamped = true
+		p.skipped = 0
+		p.hostCandidate = ""
 	case len(rest) == len(p.rest):
 		return false
 	}
-	p.rest, p.Text, p.Raw = rest, rest, rest
+	p.rest = rest
+	p.Text = rest
+	p.Raw = rest
 	return true
 }
 
@@ -128,7 +133,9 @@ func (p *prefixScanner) cutWord() bool {
 		// What looks like "node1 sudo: " may also be the kernel's "usb 1-1: ", so the host is not certain.
 		if p.stamped && p.At.Uptime < 0 {
 			l := p.Line
-			l.Host, l.Program, l.Text = p.hostCandidate, strings.TrimSuffix(word, ":"), after
+			l.Host = p.hostCandidate
+			l.Program = strings.TrimSuffix(word, ":")
+			l.Text = after
 			known := p.isKnown(l) // only that program writes this message
 			l.FromDaemon = known && l.Host != ""
 			if known || l.Host != "" {

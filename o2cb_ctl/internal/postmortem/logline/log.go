@@ -52,11 +52,17 @@ func (l *Line) resolveHost(daemons map[string]bool) {
 	daemon, known := daemons[first]
 	switch tag, text := firstWord(rest); {
 	case known && daemon && strings.HasSuffix(tag, ":"):
-		l.Host, l.Program, l.Text = first, strings.TrimSuffix(tag, ":"), text
+		l.Host = first
+		l.Program = strings.TrimSuffix(tag, ":")
+		l.Text = text
 	case known:
-		l.Host, l.Program, l.Text = first, "", rest
+		l.Host = first
+		l.Program = ""
+		l.Text = rest
 	case l.Host != "": // it was a message of the kernel
-		l.Host, l.Program, l.Text = "", "", l.Raw
+		l.Host = ""
+		l.Program = ""
+		l.Text = l.Raw
 	}
 }
 

@@ -235,7 +235,9 @@ func monthOf(word string) time.Month {
 func cutCalendar(line string) (Time, string, bool) {
 	var year, day, names int
 	var month time.Month
-	name, dated, rest := "", false, line
+	name := ""
+	dated := false
+	rest := line
 	for range 6 { // the time of day must be among the first six words
 		var word string
 		word, rest = firstWord(strings.TrimLeft(rest, " \t"))

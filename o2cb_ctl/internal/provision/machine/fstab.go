@@ -97,7 +97,9 @@ func (m *Machine) holder(lines []Line, folder string) (holder *Line, rest string
 	for i, l := range lines {
 		prefix := m.real(l.Target) + "/"
 		if strings.HasPrefix(folder, prefix) && len(prefix) > longest {
-			holder, rest, longest = &lines[i], folder[len(prefix):], len(prefix)
+			holder = &lines[i]
+			rest = folder[len(prefix):]
+			longest = len(prefix)
 		}
 	}
 	return holder, rest

@@ -57,7 +57,9 @@ func (m *Machine) Describe(ctx context.Context, cluster string) (s Shared, err e
 			volumes = append(volumes, l)
 		case mount != nil:
 			mount.Reserved = m.readReservation(mount.Disk).Reserved
-			s.Mounts, volumes, copied = append(s.Mounts, *mount), append(volumes, l), append(copied, l)
+			s.Mounts = append(s.Mounts, *mount)
+			volumes = append(volumes, l)
+			copied = append(copied, l)
 		}
 	}
 	for _, l := range m.binds(lines, volumes) {

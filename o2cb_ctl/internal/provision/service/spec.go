@@ -113,7 +113,10 @@ func withZone(check, address string) string {
 	if !needsZone || link == "" || match == nil {
 		return check
 	}
-	before, scheme, host, after := match[1], match[2], match[3], match[4]
+	before := match[1]
+	scheme := match[2]
+	host := match[3]
+	after := match[4]
 	if checked, _ := netip.ParseAddr(host); checked != a {
 		return check
 	}
@@ -210,7 +213,10 @@ func (w *writer) option(name, value string) error {
 		w.line("volume", "test,", "test", "mountpoint -q "+shellword.Quote(path.Clean(value)))
 	case "agent":
 		parts := agentParts().FindStringSubmatch(value)
-		options, provider, kind, rest := parts[1], cmp.Or(parts[2], "heartbeat:"), parts[3], parts[4]
+		options := parts[1]
+		provider := cmp.Or(parts[2], "heartbeat:")
+		kind := parts[3]
+		rest := parts[4]
 		w.line(strings.ToLower(kind), "", "ocf", options+provider+kind+rest)
 	case "nfs":
 		w.line("check", "test,", "test", "hanfs check "+w.group)
