@@ -87,7 +87,13 @@ func parseRequest(b []byte) (request, error) {
 	if be.Uint32(b) != magicRequest {
 		return request{}, errors.New("a request has a wrong magic number")
 	}
-	return request{be.Uint16(b[4:]), be.Uint16(b[6:]), be.Uint64(b[8:]), be.Uint64(b[16:]), be.Uint32(b[24:])}, nil
+	return request{
+		flags:   be.Uint16(b[4:]),
+		command: be.Uint16(b[6:]),
+		cookie:  be.Uint64(b[8:]),
+		offset:  be.Uint64(b[16:]),
+		length:  be.Uint32(b[24:]),
+	}, nil
 }
 
 // check returns the error with which a request is refused, or 0.
