@@ -29,8 +29,20 @@ type family struct {
 // families returns both. Their sockets are raw: Debian refuses the others even to root.
 func families() [2]family {
 	return [2]family{
-		{"ip4:icmp", "0.0.0.0", 1, ipv4.ICMPTypeEcho, ipv4.ICMPTypeEchoReply},
-		{"ip6:ipv6-icmp", "::", 58, ipv6.ICMPTypeEchoRequest, ipv6.ICMPTypeEchoReply},
+		{
+			network:  "ip4:icmp",
+			any:      "0.0.0.0",
+			protocol: 1,
+			request:  ipv4.ICMPTypeEcho,
+			reply:    ipv4.ICMPTypeEchoReply,
+		},
+		{
+			network:  "ip6:ipv6-icmp",
+			any:      "::",
+			protocol: 58,
+			request:  ipv6.ICMPTypeEchoRequest,
+			reply:    ipv6.ICMPTypeEchoReply,
+		},
 	}
 }
 

@@ -178,8 +178,13 @@ func (w walk) isWritable(place string, mode fs.FileMode) bool {
 var systemFolder = lazy.Regexp(`^/(?:|etc(?:/default|/sysconfig|/hanfs|/ocfs2.*)?|s?bin|run|usr(?:/local)?(?:/s?bin|/lib)?|var(?:/lib(?:/clinit)?)?)$`)
 
 func (w walk) violation(place string, owner int, mode fs.FileMode) *Violation {
-	return &Violation{w.path, place, owner, mode,
-		systemFolder().MatchString(filepath.Join("/", strings.TrimPrefix(place, w.root)))}
+	return &Violation{
+		Path:   w.path,
+		Place:  place,
+		Owner:  owner,
+		Mode:   mode,
+		system: systemFolder().MatchString(filepath.Join("/", strings.TrimPrefix(place, w.root))),
+	}
 }
 
 // isAbove reports whether a place is outside the machine's tree: its root, or a folder above it.
