@@ -36,8 +36,13 @@ func (e *examination) sendBuffers(context.Context) []Result {
 	if causes == nil {
 		return nil
 	}
-	return []Result{{"network", Warning, "send-buffer-small", "",
-		"under load, a full send buffer can crash this node when another one dies: " + strings.Join(causes, ", and "), fix}}
+	return []Result{{
+		Check: "network",
+		State: Warning,
+		Code:  "send-buffer-small",
+		Found: "under load, a full send buffer can crash this node when another one dies: " + strings.Join(causes, ", and "),
+		Fix:   fix,
+	}}
 }
 
 // smallestSendBuffer looks at the node manager's sockets. It returns at most sysctl.SendBuffer.

@@ -17,7 +17,13 @@ import (
 func (e *examination) confinement(ctx context.Context) []Result {
 	results := oldListener(e.status)
 	if fault := lsm.ListenerFault(e.status.SocketLabel); fault == lsm.RefusedListener {
-		results = append(results, Result{"kernel", Warning, "socket-label-refused", "", fault.Problem(), fault.Fix()})
+		results = append(results, Result{
+			Check: "kernel",
+			State: Warning,
+			Code:  "socket-label-refused",
+			Found: fault.Problem(),
+			Fix:   fault.Fix(),
+		})
 	}
 	volumes := lsm.Volumes(e.root)
 	for _, path := range slices.Sorted(maps.Keys(volumes)) {
@@ -29,8 +35,14 @@ func (e *examination) confinement(ctx context.Context) []Result {
 			} else if e.status.SocketLabel != "" { // restorecon is confined too
 				fix = "after the reboot, " + fix
 			}
-			results = append(results, Result{"volumes", Warning, "volume-unlabeled", path,
-				path + " has no SELinux label on this node, so a confined service may be denied access", fix})
+			results = append(results, Result{
+				Check:   "volumes",
+				State:   Warning,
+				Code:    "volume-unlabeled",
+				Subject: path,
+				Found:   path + " has no SELinux label on this node, so a confined service may be denied access",
+				Fix:     fix,
+			})
 		}
 	}
 	if profile := lsm.CheckLsblk(ctx, e.root); profile != nil {
@@ -47,7 +59,13 @@ func (e *examination) confinement(ctx context.Context) []Result {
 // oldListener reports a socket that the next start of the cluster would label.
 func oldListener(s libo2cb.Status) []Result {
 	if fault := lsm.ListenerFault(s.SocketLabel); fault == lsm.OldListener {
-		return []Result{{"kernel", Warning, "socket-label-old", "", fault.Problem(), fault.Fix()}}
+		return []Result{{
+			Check: "kernel",
+			State: Warning,
+			Code:  "socket-label-old",
+			Found: fault.Problem(),
+			Fix:   fault.Fix(),
+		}}
 	}
 	return nil
 }

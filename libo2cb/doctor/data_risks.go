@@ -47,9 +47,14 @@ func (e *examination) bootChecks(context.Context) (results []Result) {
 	text, _ := fstab.Read(e.path("/"))
 	for _, l := range fstab.Checked(text) {
 		if l.Type == "ocfs2" {
-			results = append(results, Result{"volumes", Warning, "fsck-at-boot", l.Target,
-				"each boot runs fsck.ocfs2 on " + l.Source + ", although other nodes may have it mounted",
-				"in /etc/fstab, write 0 into the last field of the line for " + l.Target})
+			results = append(results, Result{
+				Check:   "volumes",
+				State:   Warning,
+				Code:    "fsck-at-boot",
+				Subject: l.Target,
+				Found:   "each boot runs fsck.ocfs2 on " + l.Source + ", although other nodes may have it mounted",
+				Fix:     "in /etc/fstab, write 0 into the last field of the line for " + l.Target,
+			})
 		}
 	}
 	return results
@@ -63,9 +68,14 @@ func unsafeOptions(m procfs.Mount) (results []Result) {
 		{"errors=continue", "this node keeps writing after it has found damage"},
 	} {
 		if slices.Contains(m.Options, o.name) {
-			results = append(results, Result{"volumes", Warning, "unsafe-mount-option", m.Target,
-				fmt.Sprintf("%s is mounted with %s, so %s", m.Target, o.name, o.effect),
-				"remove " + o.name + " from /etc/fstab, then unmount the volume and mount it again"})
+			results = append(results, Result{
+				Check:   "volumes",
+				State:   Warning,
+				Code:    "unsafe-mount-option",
+				Subject: m.Target,
+				Found:   fmt.Sprintf("%s is mounted with %s, so %s", m.Target, o.name, o.effect),
+				Fix:     "remove " + o.name + " from /etc/fstab, then unmount the volume and mount it again",
+			})
 		}
 	}
 	return results
@@ -99,14 +109,22 @@ func (e *examination) unsafeIO(ctx context.Context, mounts *procfs.Mounts, disks
 		writers, readers = appendProcess(writers, p, written), appendProcess(readers, p, read)
 	})
 	if len(writers) > 0 {
-		results = append(results, Result{"volumes", Warning, "direct-writes", "",
-			"a power cut can lose synced writes, because these files are open with O_DIRECT: " + strings.Join(writers, ", "),
-			"turn direct I/O off, and restart the program. MariaDB: innodb_flush_method = fsync and innodb_log_file_buffering = ON. QEMU: cache=writeback"})
+		results = append(results, Result{
+			Check: "volumes",
+			State: Warning,
+			Code:  "direct-writes",
+			Found: "a power cut can lose synced writes, because these files are open with O_DIRECT: " + strings.Join(writers, ", "),
+			Fix:   "turn direct I/O off, and restart the program. MariaDB: innodb_flush_method = fsync and innodb_log_file_buffering = ON. QEMU: cache=writeback",
+		})
 	}
 	if len(readers) > 0 {
-		results = append(results, Result{"volumes", Warning, "cached-disk-reads", "",
-			"the recovery of a dead node can lose synced writes if these readers of a mounted disk use mmap or splice: " + strings.Join(readers, ", "),
-			"stop the program, and read the disk with direct I/O, as dd iflag=direct does"})
+		results = append(results, Result{
+			Check: "volumes",
+			State: Warning,
+			Code:  "cached-disk-reads",
+			Found: "the recovery of a dead node can lose synced writes if these readers of a mounted disk use mmap or splice: " + strings.Join(readers, ", "),
+			Fix:   "stop the program, and read the disk with direct I/O, as dd iflag=direct does",
+		})
 	}
 	return results
 }

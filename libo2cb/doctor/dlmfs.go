@@ -21,6 +21,12 @@ func (e *examination) openDLMFS() []Result {
 		return nil
 	}
 	fix := "if only root and O2CB_LOCK_GROUP take locks, type: chmod o-x " + shellword.Quote(mount)
-	return []Result{{"permissions", Warning, "dlmfs-open", mount,
-		"all users can enter " + mount + ", and so can block its locks", fix}}
+	return []Result{{
+		Check:   "permissions",
+		State:   Warning,
+		Code:    "dlmfs-open",
+		Subject: mount,
+		Found:   "all users can enter " + mount + ", and so can block its locks",
+		Fix:     fix,
+	}}
 }

@@ -170,30 +170,54 @@ func orOK(results []Result, check, found string) []Result {
 func (e *examination) running(context.Context) []Result {
 	const check = "cluster"
 	if e.statusErr != nil {
-		return []Result{{check, Error, "cluster-unreadable", "",
-			"the running cluster cannot be read: " + cause(e.statusErr), ""}}
+		return []Result{{
+			Check: check,
+			State: Error,
+			Code:  "cluster-unreadable",
+			Found: "the running cluster cannot be read: " + cause(e.statusErr),
+		}}
 	}
 	results := interrupted(e.status)
 	c := e.status.Cluster
 	if c == nil || !e.status.Online {
-		return append(results, Result{check, Warning, problemcode.Offline, "",
-			"no cluster is online", startCluster(e.status)})
+		return append(results, Result{
+			Check: check,
+			State: Warning,
+			Code:  problemcode.Offline,
+			Found: "no cluster is online",
+			Fix:   startCluster(e.status),
+		})
 	}
 	if e.preview != nil {
 		for _, region := range e.preview.Broken {
-			results = append(results, Result{check, Warning, "region-without-device", region,
-				"region " + region + " has no device, because its start was cut short", "o2cb_ctl heartbeat stop " + region})
+			results = append(results, Result{
+				Check:   check,
+				State:   Warning,
+				Code:    "region-without-device",
+				Subject: region,
+				Found:   "region " + region + " has no device, because its start was cut short",
+				Fix:     "o2cb_ctl heartbeat stop " + region,
+			})
 		}
 		if n := len(e.preview.Plan.Steps); n > 0 {
-			results = append(results, Result{check, Warning, problemcode.NotApplied, "",
-				fmt.Sprintf("the running cluster differs from the files; steps to change it: %d, first: %s", n, e.preview.Plan.Steps[0]),
-				"o2cb_ctl plan, then o2cb_ctl apply"})
+			results = append(results, Result{
+				Check: check,
+				State: Warning,
+				Code:  problemcode.NotApplied,
+				Found: fmt.Sprintf("the running cluster differs from the files; steps to change it: %d, first: %s", n, e.preview.Plan.Steps[0]),
+				Fix:   "o2cb_ctl plan, then o2cb_ctl apply",
+			})
 		}
 	}
 	for _, u := range c.Unsaved {
-		results = append(results, Result{check, Warning, "setting-unsaved", u.Variable,
-			fmt.Sprintf("%s was set to %s by hand, and is %s after the next start", u.Setting, u.Value, u.Next),
-			"write " + u.Variable + "=" + u.Value + " into the settings file of every node"})
+		results = append(results, Result{
+			Check:   check,
+			State:   Warning,
+			Code:    "setting-unsaved",
+			Subject: u.Variable,
+			Found:   fmt.Sprintf("%s was set to %s by hand, and is %s after the next start", u.Setting, u.Value, u.Next),
+			Fix:     "write " + u.Variable + "=" + u.Value + " into the settings file of every node",
+		})
 	}
 	return orOK(results, check, c.Name+" is online, and matches the configuration files")
 }
@@ -222,9 +246,13 @@ func (e *examination) mounts(context.Context) []Result {
 	if !mounthelper.Unchecked(e.root) {
 		return nil
 	}
-	return []Result{{"mounts", Warning, "mount-helper-foreign", "",
-		mounthelper.Path + " is not the program of o2cb, so a mount does not check whether unknown nodes use the volume",
-		"install the package o2cb again, or type make install in its source; a package made with DESTDIR must replace the helper itself, see docs/install.md"}}
+	return []Result{{
+		Check: "mounts",
+		State: Warning,
+		Code:  "mount-helper-foreign",
+		Found: mounthelper.Path + " is not the program of o2cb, so a mount does not check whether unknown nodes use the volume",
+		Fix:   "install the package o2cb again, or type make install in its source; a package made with DESTDIR must replace the helper itself, see docs/install.md",
+	}}
 }
 
 // nodes checks that the other nodes run the same configuration.
@@ -235,7 +263,12 @@ func (e *examination) nodes(ctx context.Context) []Result {
 	}
 	report, err := e.manager.Peers(ctx, e.Peers)
 	if err != nil {
-		return []Result{{check, Unknown, "peers-unknown", "", cause(err), ""}}
+		return []Result{{
+			Check: check,
+			State: Unknown,
+			Code:  "peers-unknown",
+			Found: cause(err),
+		}}
 	}
 	e.peers = report
 	return peerResults(report)

@@ -28,9 +28,13 @@ func (e *examination) fencing(context.Context) []Result {
 	f := e.status.Fencing
 	results := declaredDead(f)
 	if f.IfDeclaredDead == settings.Warn {
-		results = append(results, Result{fencingCheck, Warning, "no-self-reset", "",
-			"this node keeps running after the cluster has declared it dead, because " + settings.IfDeclaredDead + " is warn",
-			"o2cb_ctl configure --if-declared-dead reset"})
+		results = append(results, Result{
+			Check: fencingCheck,
+			State: Warning,
+			Code:  "no-self-reset",
+			Found: "this node keeps running after the cluster has declared it dead, because " + settings.IfDeclaredDead + " is warn",
+			Fix:   "o2cb_ctl configure --if-declared-dead reset",
+		})
 	}
 	if e.status.Cluster == nil || !e.status.Online {
 		return results
@@ -68,9 +72,14 @@ func (e *examination) withoutStorageFencing(disks []fence.Disk) []Result {
 	}
 	var results []Result
 	for _, d := range disks {
-		r := Result{fencingCheck, Warning, "pause-can-damage", d.Name,
-			fmt.Sprintf("if this virtual machine is paused for more than %d s and then resumed, it can damage the data on %s", e.status.Cluster.Timing.DeadTimeS, d.Name),
-			"on every node, type: o2cb_ctl configure --storage-fencing"}
+		r := Result{
+			Check:   fencingCheck,
+			State:   Warning,
+			Code:    "pause-can-damage",
+			Subject: d.Name,
+			Found:   fmt.Sprintf("if this virtual machine is paused for more than %d s and then resumed, it can damage the data on %s", e.status.Cluster.Timing.DeadTimeS, d.Name),
+			Fix:     "on every node, type: o2cb_ctl configure --storage-fencing",
+		}
 		if d.State == fence.Unsupported {
 			r.Found += "; storage fencing is not possible: " + d.Problem
 			r.Fix = "unmount the volumes and type o2cb_ctl offline before a pause or a snapshot with memory, or use a disk with persistent reservations, such as iSCSI"
@@ -87,28 +96,48 @@ func stoppedService(s libo2cb.Status) []Result {
 	if s.Fencing.Running || usesReservations || len(s.Mounts) == 0 {
 		return nil
 	}
-	return []Result{{fencingCheck, Warning, problemcode.FenceServiceStopped, "",
-		"the service o2cb-fence does not run, so this node fences no node, sends no message, and would not notice that the cluster has declared it dead", startFence}}
+	return []Result{{
+		Check: fencingCheck,
+		State: Warning,
+		Code:  problemcode.FenceServiceStopped,
+		Found: "the service o2cb-fence does not run, so this node fences no node, sends no message, and would not notice that the cluster has declared it dead",
+		Fix:   startFence,
+	}}
 }
 
 func declaredDead(f fence.Report) []Result {
 	if f.DeclaredDead == "" {
 		return nil
 	}
-	return []Result{{fencingCheck, Error, "declared-dead", "", "the cluster has declared this node dead: " + f.DeclaredDead,
-		"poweroff -f -n here, then unmount the volume on all nodes and check it with fsck.ocfs2 -f"}}
+	return []Result{{
+		Check: fencingCheck,
+		State: Error,
+		Code:  "declared-dead",
+		Found: "the cluster has declared this node dead: " + f.DeclaredDead,
+		Fix:   "poweroff -f -n here, then unmount the volume on all nodes and check it with fsck.ocfs2 -f",
+	}}
 }
 
 // storageFencing returns the problems of storage fencing in a cluster that is online. While the setting
 // is off, only a disk that is reserved can have one.
 func storageFencing(f fence.Report) []Result {
 	if f.StorageFencing && !f.Running {
-		return []Result{{fencingCheck, Error, problemcode.FenceServiceStopped, "",
-			"storage fencing is on, but the service o2cb-fence does not run, so this node cannot fence a dead node", startFence}}
+		return []Result{{
+			Check: fencingCheck,
+			State: Error,
+			Code:  problemcode.FenceServiceStopped,
+			Found: "storage fencing is on, but the service o2cb-fence does not run, so this node cannot fence a dead node",
+			Fix:   startFence,
+		}}
 	}
 	if len(f.Disks) > 0 && !f.Running {
-		return []Result{{fencingCheck, Error, problemcode.FenceServiceStopped, "",
-			f.Disks[0].Name + " is reserved, but " + f.Disks[0].Problem, startFence}}
+		return []Result{{
+			Check: fencingCheck,
+			State: Error,
+			Code:  problemcode.FenceServiceStopped,
+			Found: f.Disks[0].Name + " is reserved, but " + f.Disks[0].Problem,
+			Fix:   startFence,
+		}}
 	}
 	var results []Result
 	for _, d := range f.Disks {
@@ -128,7 +157,14 @@ func diskFencing(d fence.Disk, enabled bool) Result {
 		if d.Problem != "" {
 			found += ": " + d.Problem
 		}
-		return Result{fencingCheck, state, "reservation-" + string(d.State), d.Name, found, fix}
+		return Result{
+			Check:   fencingCheck,
+			State:   state,
+			Code:    "reservation-" + string(d.State),
+			Subject: d.Name,
+			Found:   found,
+			Fix:     fix,
+		}
 	}
 	switch {
 	case d.State == fence.Protected && d.Problem != "":
@@ -174,9 +210,14 @@ func fencedNodes(f fence.Report) []Result {
 		if d.LeftOff != "" {
 			how += "; it was left off despite " + settings.FenceRestart + ": " + d.LeftOff
 		}
-		results = append(results, Result{fencingCheck, Warning, problemcode.NodeFenced, e.Node,
-			fmt.Sprintf("%s was fenced at %s: %s", e.Node, e.Time.Local().Format(time.DateTime), how),
-			fix + "; if it is running, start its cluster and mount its volumes"})
+		results = append(results, Result{
+			Check:   fencingCheck,
+			State:   Warning,
+			Code:    problemcode.NodeFenced,
+			Subject: e.Node,
+			Found:   fmt.Sprintf("%s was fenced at %s: %s", e.Node, e.Time.Local().Format(time.DateTime), how),
+			Fix:     fix + "; if it is running, start its cluster and mount its volumes",
+		})
 	}
 	for _, node := range f.Suspects {
 		if isFenced(f, node) {
@@ -193,7 +234,14 @@ func fencedNodes(f fence.Report) []Result {
 		if p := promiseOf(f, node); p.FenceAfter > 0 {
 			fix = fmt.Sprintf("wait %.0f s for watchdog fencing; after that, %s", p.FenceAfter, fix)
 		}
-		results = append(results, Result{fencingCheck, Warning, problemcode.NodeSuspected, node, found, fix})
+		results = append(results, Result{
+			Check:   fencingCheck,
+			State:   Warning,
+			Code:    problemcode.NodeSuspected,
+			Subject: node,
+			Found:   found,
+			Fix:     fix,
+		})
 	}
 	return results
 }
@@ -209,7 +257,12 @@ func (e *examination) erasedByUpgrade(setting, effect string) []Result {
 	if _, err := os.Stat(e.path("var/lib") + "/dpkg/info/ocfs2-tools.postinst"); err != nil || path != e.path("etc/default/o2cb") { // split, because lintian warns about the whole path
 		return nil
 	}
-	return []Result{{fencingCheck, Warning, "erased-by-upgrade", setting,
-		"the next upgrade of ocfs2-tools erases " + setting + " from /etc/default/o2cb; " + effect,
-		"mkdir -p /etc/sysconfig && cp -n /etc/default/o2cb /etc/sysconfig"}}
+	return []Result{{
+		Check:   fencingCheck,
+		State:   Warning,
+		Code:    "erased-by-upgrade",
+		Subject: setting,
+		Found:   "the next upgrade of ocfs2-tools erases " + setting + " from /etc/default/o2cb; " + effect,
+		Fix:     "mkdir -p /etc/sysconfig && cp -n /etc/default/o2cb /etc/sysconfig",
+	}}
 }

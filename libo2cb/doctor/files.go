@@ -22,7 +22,13 @@ func (e *examination) configuration(ctx context.Context) []Result {
 	path := rootpath.Confine(e.root, cmp.Or(e.System.Config, e.path(libo2cb.DefaultConfig)))
 	_, findings, err := conf.Load(path)
 	if err != nil {
-		return []Result{{check, Error, "configuration-unreadable", path, err.Error(), ""}}
+		return []Result{{
+			Check:   check,
+			State:   Error,
+			Code:    "configuration-unreadable",
+			Subject: path,
+			Found:   err.Error(),
+		}}
 	}
 	var results []Result
 	for _, f := range findings {
@@ -37,7 +43,13 @@ func (e *examination) configuration(ctx context.Context) []Result {
 		return results
 	}
 	if err != nil {
-		return append(results, Result{check, Error, "configuration-unusable", path, cause(err), ""})
+		return append(results, Result{
+			Check:   check,
+			State:   Error,
+			Code:    "configuration-unusable",
+			Subject: path,
+			Found:   cause(err),
+		})
 	}
 	e.preview, e.wanted = preview, preview.Plan.Want
 	return append(results, passed(check, fmt.Sprintf("cluster %s has %d nodes, and this machine is %s",
@@ -58,7 +70,14 @@ func findingResult(check string, f cluster.Finding) Result {
 	if f.Severity == cluster.SeverityWarning {
 		state = Warning
 	}
-	return Result{check, state, string(f.Code), f.File, fmt.Sprintf("%s:%d: %s", f.File, f.Line, f.Found), f.Mend}
+	return Result{
+		Check:   check,
+		State:   state,
+		Code:    string(f.Code),
+		Subject: f.File,
+		Found:   fmt.Sprintf("%s:%d: %s", f.File, f.Line, f.Found),
+		Fix:     f.Mend,
+	}
 }
 
 // settings checks that the settings file is valid, and that it starts the cluster at boot.
@@ -70,11 +89,21 @@ func (e *examination) settings(context.Context) []Result {
 	}
 	findings, err := settings.Inspect(e.root, clusters)
 	if err != nil {
-		return []Result{{check, Error, "settings-unreadable", "", err.Error(), ""}}
+		return []Result{{
+			Check: check,
+			State: Error,
+			Code:  "settings-unreadable",
+			Found: err.Error(),
+		}}
 	}
 	why, disabled, err := settings.Disabled(e.root)
 	if err != nil {
-		return []Result{{check, Error, "settings-unreadable", "", err.Error(), ""}}
+		return []Result{{
+			Check: check,
+			State: Error,
+			Code:  "settings-unreadable",
+			Found: err.Error(),
+		}}
 	}
 	var results []Result
 	for _, f := range findings {
@@ -91,8 +120,14 @@ func (e *examination) settings(context.Context) []Result {
 		if e.status.Unconfigured {
 			why.Mend = startCluster(e.status)
 		}
-		results = append(results, Result{check, Warning, string(why.Code), why.File,
-			"the cluster does not start at boot: " + why.Found, why.Mend})
+		results = append(results, Result{
+			Check:   check,
+			State:   Warning,
+			Code:    string(why.Code),
+			Subject: why.File,
+			Found:   "the cluster does not start at boot: " + why.Found,
+			Fix:     why.Mend,
+		})
 	}
 	return orOK(results, check, "the cluster starts at boot")
 }
@@ -100,7 +135,14 @@ func (e *examination) settings(context.Context) []Result {
 // permissions checks whether other users can change the programs and configuration files that root uses.
 func (e *examination) permissions(ctx context.Context) (results []Result) {
 	for _, v := range libo2cb.Untrusted(ctx, e.System) {
-		results = append(results, Result{"permissions", Warning, string(v.Code), v.File, v.Found, v.Mend})
+		results = append(results, Result{
+			Check:   "permissions",
+			State:   Warning,
+			Code:    string(v.Code),
+			Subject: v.File,
+			Found:   v.Found,
+			Fix:     v.Mend,
+		})
 	}
 	return append(results, e.openDLMFS()...)
 }

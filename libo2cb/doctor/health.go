@@ -23,8 +23,13 @@ import (
 func Problems(s libo2cb.Status) []Result {
 	c := s.Cluster
 	if c == nil || !s.Online {
-		return slices.Concat(declaredDead(s.Fencing), []Result{{"cluster", Error, problemcode.Offline, "",
-			"no cluster is online on this node", startCluster(s)}}, awaitedNodes(s), volumeProblems(s), interrupted(s))
+		return slices.Concat(declaredDead(s.Fencing), []Result{{
+			Check: "cluster",
+			State: Error,
+			Code:  problemcode.Offline,
+			Found: "no cluster is online on this node",
+			Fix:   startCluster(s),
+		}}, awaitedNodes(s), volumeProblems(s), interrupted(s))
 	}
 	found := slices.Concat(declaredDead(s.Fencing), interrupted(s), regionProblems(c), awaitedNodes(s),
 		volumeProblems(s), fencedNodes(s.Fencing), failedDevices(s.Fencing), watchdogProblems(s.Fencing))
@@ -48,9 +53,14 @@ func awaitedNodes(s libo2cb.Status) (results []Result) {
 	}
 	for _, n := range s.Cluster.Nodes {
 		if slices.Contains(s.Fencing.Awaited, n.Number) {
-			results = append(results, Result{"heartbeat", Warning, problemcode.NodeAwaited, n.Name,
-				"this node waits for " + n.Name + ", whose heartbeat has stopped without an unmount",
-				"wait for the dead time; if you have seen that it is off, type: o2cb_ctl fence --confirm-off " + shellword.Quote(n.Name)})
+			results = append(results, Result{
+				Check:   "heartbeat",
+				State:   Warning,
+				Code:    problemcode.NodeAwaited,
+				Subject: n.Name,
+				Found:   "this node waits for " + n.Name + ", whose heartbeat has stopped without an unmount",
+				Fix:     "wait for the dead time; if you have seen that it is off, type: o2cb_ctl fence --confirm-off " + shellword.Quote(n.Name),
+			})
 		}
 	}
 	return results
@@ -90,7 +100,13 @@ func interrupted(s libo2cb.Status) []Result {
 	if change.Unreadable != "" {
 		fix = "" // the next change deals with it
 	}
-	return []Result{{"cluster", Warning, "change-interrupted", "", change.String(), fix}}
+	return []Result{{
+		Check: "cluster",
+		State: Warning,
+		Code:  "change-interrupted",
+		Found: change.String(),
+		Fix:   fix,
+	}}
 }
 
 // regionProblems returns the problems of the running heartbeat regions.
@@ -100,15 +116,31 @@ func regionProblems(c *libo2cb.ClusterStatus) []Result {
 	for _, r := range c.Regions {
 		switch {
 		case len(r.OtherSectors) > 0:
-			results = append(results, Result{check, Error, "sector-sizes-differ", r.Device, fmt.Sprintf("%s on %s: %s", r.Name, r.Device, r.Problem),
-				"unmount the volume on all nodes now, give them disks with the same sector size (blockdev --getss), and check the volume with fsck.ocfs2 -f"})
+			results = append(results, Result{
+				Check:   check,
+				State:   Error,
+				Code:    "sector-sizes-differ",
+				Subject: r.Device,
+				Found:   fmt.Sprintf("%s on %s: %s", r.Name, r.Device, r.Problem),
+				Fix:     "unmount the volume on all nodes now, give them disks with the same sector size (blockdev --getss), and check the volume with fsck.ocfs2 -f",
+			})
 		case r.Problem != "":
-			results = append(results, Result{check, Error, "region-problem", r.Device,
-				fmt.Sprintf("%s on %s: %s", r.Name, r.Device, r.Problem), ""})
+			results = append(results, Result{
+				Check:   check,
+				State:   Error,
+				Code:    "region-problem",
+				Subject: r.Device,
+				Found:   fmt.Sprintf("%s on %s: %s", r.Name, r.Device, r.Problem),
+			})
 		case r.AgeMS != nil && *r.AgeMS/1000 > int64(c.Timing.DeadTimeS)/3:
-			results = append(results, Result{check, Error, "own-heartbeat-late", r.Device,
-				fmt.Sprintf("this node has written no heartbeat to %s for %d s; after %d s it resets itself", r.Device, *r.AgeMS/1000, c.Timing.DeadTimeS),
-				"check the disk, and the path to it"})
+			results = append(results, Result{
+				Check:   check,
+				State:   Error,
+				Code:    "own-heartbeat-late",
+				Subject: r.Device,
+				Found:   fmt.Sprintf("this node has written no heartbeat to %s for %d s; after %d s it resets itself", r.Device, *r.AgeMS/1000, c.Timing.DeadTimeS),
+				Fix:     "check the disk, and the path to it",
+			})
 		}
 	}
 	return results
@@ -129,35 +161,74 @@ func connections(s libo2cb.Status) []Result {
 		case slices.ContainsFunc(c.Regions, func(r libo2cb.RegionStatus) bool { return slices.Contains(r.OtherSectors, n.Number) }): // see regionProblems
 		case isFenced(f, n.Name) || slices.Contains(f.Suspects, n.Name): // see fencedNodes
 		case n.Live != nil && !*n.Live:
-			results = append(results, Result{check, Warning, problemcode.NodeDown, n.Name,
-				n.Name + " has no heartbeat: it is down, offline, has nothing mounted, or uses another disk or a copy", silentNodeFix(n.Name)})
+			results = append(results, Result{
+				Check:   check,
+				State:   Warning,
+				Code:    problemcode.NodeDown,
+				Subject: n.Name,
+				Found:   n.Name + " has no heartbeat: it is down, offline, has nothing mounted, or uses another disk or a copy",
+				Fix:     silentNodeFix(n.Name),
+			})
 		case slices.Contains(f.Unrecovered, n.Number):
-			results = append(results, Result{"heartbeat", Error, problemcode.NodeUnrecovered, n.Name,
-				n.Name + " has rebooted, and this node has missed its death; its old locks block volumes and services",
-				"unmount all OCFS2 volumes on " + n.Name + ", or reboot it"})
+			results = append(results, Result{
+				Check:   "heartbeat",
+				State:   Error,
+				Code:    problemcode.NodeUnrecovered,
+				Subject: n.Name,
+				Found:   n.Name + " has rebooted, and this node has missed its death; its old locks block volumes and services",
+				Fix:     "unmount all OCFS2 volumes on " + n.Name + ", or reboot it",
+			})
 		// A connection outlasts a power cut by some seconds, so it does not show that the disk is the cause.
 		case n.Connected != nil && *n.Connected && slices.Contains(f.Overdue, n.Number):
-			results = append(results, Result{"heartbeat", Warning, problemcode.NodeLate, n.Name,
-				fmt.Sprintf("%s has stopped writing heartbeats to a disk; volumes and locks can block for %d s", n.Name, c.Timing.DeadTimeS),
-				silentNodeFix(n.Name)})
+			results = append(results, Result{
+				Check:   "heartbeat",
+				State:   Warning,
+				Code:    problemcode.NodeLate,
+				Subject: n.Name,
+				Found:   fmt.Sprintf("%s has stopped writing heartbeats to a disk; volumes and locks can block for %d s", n.Name, c.Timing.DeadTimeS),
+				Fix:     silentNodeFix(n.Name),
+			})
 		case n.Connected != nil && *n.Connected:
 			connected = append(connected, n.Name)
 		case s.IsLate(n) && (n.Live == nil || slices.Contains(silent, n.Name)):
-			results = append(results, Result{check, Warning, problemcode.NodeLate, n.Name,
-				fmt.Sprintf("%s is late with its heartbeat; after %d s it counts as dead", n.Name, c.Timing.DeadTimeS), silentNodeFix(n.Name)})
+			results = append(results, Result{
+				Check:   check,
+				State:   Warning,
+				Code:    problemcode.NodeLate,
+				Subject: n.Name,
+				Found:   fmt.Sprintf("%s is late with its heartbeat; after %d s it counts as dead", n.Name, c.Timing.DeadTimeS),
+				Fix:     silentNodeFix(n.Name),
+			})
 		case n.Live == nil || n.Connected == nil:
 			unknown = append(unknown, n.Name)
 		case n.Joining:
-			results = append(results, Result{check, Warning, problemcode.NodeJoining, n.Name,
-				n.Name + " is not connected, while a node joins or leaves", "wait some seconds"})
+			results = append(results, Result{
+				Check:   check,
+				State:   Warning,
+				Code:    problemcode.NodeJoining,
+				Subject: n.Name,
+				Found:   n.Name + " is not connected, while a node joins or leaves",
+				Fix:     "wait some seconds",
+			})
 		default:
-			results = append(results, Result{check, Error, problemcode.NodeUnreachable, n.Name,
-				fmt.Sprintf("%s has a heartbeat, but does not answer on the network", n.Name), "check the network between the nodes, and " + firewallFix(n.Port)})
+			results = append(results, Result{
+				Check:   check,
+				State:   Error,
+				Code:    problemcode.NodeUnreachable,
+				Subject: n.Name,
+				Found:   fmt.Sprintf("%s has a heartbeat, but does not answer on the network", n.Name),
+				Fix:     "check the network between the nodes, and " + firewallFix(n.Port),
+			})
 		}
 	}
 	if len(unknown) > 0 {
-		results = append(results, Result{check, Unknown, "connection-unknown", "",
-			"cannot tell whether " + strings.Join(unknown, ", ") + " is connected", "run as root; if you are root, the disk was slow: try again"})
+		results = append(results, Result{
+			Check: check,
+			State: Unknown,
+			Code:  "connection-unknown",
+			Found: "cannot tell whether " + strings.Join(unknown, ", ") + " is connected",
+			Fix:   "run as root; if you are root, the disk was slow: try again",
+		})
 	}
 	if len(connected) > 0 {
 		results = append(results, passed(check, "connected to "+strings.Join(connected, ", ")))
@@ -200,11 +271,23 @@ func peerResults(report libo2cb.PeerReport) []Result {
 			if differences == nil && len(p.Differences) > 0 {
 				continue
 			}
-			results = append(results, Result{check, Warning, code, p.Name,
-				p.Name + " runs a different configuration: " + strings.Join(differences, "; "), fix})
+			results = append(results, Result{
+				Check:   check,
+				State:   Warning,
+				Code:    code,
+				Subject: p.Name,
+				Found:   p.Name + " runs a different configuration: " + strings.Join(differences, "; "),
+				Fix:     fix,
+			})
 		default:
 			results = append(results,
-				Result{check, Unknown, "peer-unknown", p.Name, "the configuration of " + p.Name + ": " + p.Reason, ""})
+				Result{
+					Check:   check,
+					State:   Unknown,
+					Code:    "peer-unknown",
+					Subject: p.Name,
+					Found:   "the configuration of " + p.Name + ": " + p.Reason,
+				})
 		}
 	}
 	if len(same) > 0 {
@@ -216,9 +299,14 @@ func peerResults(report libo2cb.PeerReport) []Result {
 // mountDifference reports a mount point behind which another node has other storage.
 func mountDifference(node string, d peers.Difference) Result {
 	const publish = "; then type o2cb_ctl status on both nodes"
-	r := Result{"volumes", Warning, problemcode.VolumeDiffers, node + ":" + d.Path,
-		fmt.Sprintf("%s is %s on %s, and %s here", d.Path, d.Theirs, node, d.Own),
-		"on the wrong node, unmount " + d.Path + ", correct /etc/fstab with UUID= for the volume, and mount it again" + publish}
+	r := Result{
+		Check:   "volumes",
+		State:   Warning,
+		Code:    problemcode.VolumeDiffers,
+		Subject: node + ":" + d.Path,
+		Found:   fmt.Sprintf("%s is %s on %s, and %s here", d.Path, d.Theirs, node, d.Own),
+		Fix:     "on the wrong node, unmount " + d.Path + ", correct /etc/fstab with UUID= for the volume, and mount it again" + publish,
+	}
 	if d.Setting == mountsource.SettingDisk {
 		r.State, r.Code = Error, problemcode.VolumeCopy
 		r.Fix = "unmount the copy now, connect its node to the shared disk, and reboot that node" + publish

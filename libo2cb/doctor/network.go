@@ -60,8 +60,14 @@ func probeNode(ctx context.Context, check string, from netip.Addr, n cluster.Nod
 		return passed(check, fmt.Sprintf("%s is reachable, but no cluster is online on it, or its firewall refuses TCP port %d",
 			n.Name, n.Port))
 	}
-	return Result{check, Error, problemcode.NodeUnreachable, n.Name,
-		fmt.Sprintf("%s does not answer on %s: %v", n.Name, to, dialCause(err)), "start it, or " + firewallFix(n.Port)}
+	return Result{
+		Check:   check,
+		State:   Error,
+		Code:    problemcode.NodeUnreachable,
+		Subject: n.Name,
+		Found:   fmt.Sprintf("%s does not answer on %s: %v", n.Name, to, dialCause(err)),
+		Fix:     "start it, or " + firewallFix(n.Port),
+	}
 }
 
 // dialCause returns the cause of a failed connection, without the operation and the addresses.

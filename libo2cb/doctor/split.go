@@ -40,7 +40,13 @@ func (e *examination) networkSplit(context.Context) []Result {
 		return []Result{passed(check, byWitness+"; that needs clinit and the same known connections on "+lower.Name)}
 	}
 	if problem, fix := e.CheckWitness(); problem != "" {
-		return []Result{{check, Warning, "witness-inactive", "", byNumber + ", because " + problem, fix}}
+		return []Result{{
+			Check: check,
+			State: Warning,
+			Code:  "witness-inactive",
+			Found: byNumber + ", because " + problem,
+			Fix:   fix,
+		}}
 	}
 	return []Result{passed(check, byWitness)}
 }

@@ -27,9 +27,14 @@ func (e *examination) storage(context.Context) []Result {
 			if l.seconds < c.Timing.DeadTimeS {
 				continue
 			}
-			results = append(results, Result{check, Warning, "disk-timeout-too-long", r.Device,
-				fmt.Sprintf("%s: %s for %d s, and this node resets itself after %d s without a heartbeat", r.Device, l.what, l.seconds, c.Timing.DeadTimeS),
-				fmt.Sprintf("%s; or set O2CB_HEARTBEAT_THRESHOLD=%d and restart the cluster, on all nodes together", l.fix, minDeadThreshold(l.seconds))})
+			results = append(results, Result{
+				Check:   check,
+				State:   Warning,
+				Code:    "disk-timeout-too-long",
+				Subject: r.Device,
+				Found:   fmt.Sprintf("%s: %s for %d s, and this node resets itself after %d s without a heartbeat", r.Device, l.what, l.seconds, c.Timing.DeadTimeS),
+				Fix:     fmt.Sprintf("%s; or set O2CB_HEARTBEAT_THRESHOLD=%d and restart the cluster, on all nodes together", l.fix, minDeadThreshold(l.seconds)),
+			})
 		}
 	}
 	return orOK(results, check, fmt.Sprintf("the cluster tolerates a disk outage of %d s", c.Timing.DeadTimeS))

@@ -51,19 +51,34 @@ func volumeProblems(s libo2cb.Status) []Result {
 // diskRisks returns how the disk of a mounted volume can lose data later, although the volume works now.
 func diskRisks(v libo2cb.VolumeStatus) (results []Result) {
 	if v.DiskBytes < v.Bytes {
-		results = append(results, Result{"volumes", Error, "disk-too-small", v.Target,
-			fmt.Sprintf("%s has %d MiB, but its disk %s has only %d MiB on this node, so files beyond that give I/O errors here", v.Target, v.Bytes>>20, v.Source, v.DiskBytes>>20),
-			"make this node see the whole disk; for SCSI: echo 1 >/sys/block/DISK/device/rescan, then resize what is on top of it, such as multipath or a partition"})
+		results = append(results, Result{
+			Check:   "volumes",
+			State:   Error,
+			Code:    "disk-too-small",
+			Subject: v.Target,
+			Found:   fmt.Sprintf("%s has %d MiB, but its disk %s has only %d MiB on this node, so files beyond that give I/O errors here", v.Target, v.Bytes>>20, v.Source, v.DiskBytes>>20),
+			Fix:     "make this node see the whole disk; for SCSI: echo 1 >/sys/block/DISK/device/rescan, then resize what is on top of it, such as multipath or a partition",
+		})
 	}
 	if isNearlyFull(v) {
-		results = append(results, Result{"volumes", Warning, "volume-full", v.Target,
-			fmt.Sprintf("%s is %.0f %% full: %d MiB are free", v.Target, 100*float64(v.UsedBytes)/float64(v.Bytes), (v.Bytes-v.UsedBytes)>>20),
-			"remove files, or enlarge the disk and type: tunefs.ocfs2 -S " + v.Source})
+		results = append(results, Result{
+			Check:   "volumes",
+			State:   Warning,
+			Code:    "volume-full",
+			Subject: v.Target,
+			Found:   fmt.Sprintf("%s is %.0f %% full: %d MiB are free", v.Target, 100*float64(v.UsedBytes)/float64(v.Bytes), (v.Bytes-v.UsedBytes)>>20),
+			Fix:     "remove files, or enlarge the disk and type: tunefs.ocfs2 -S " + v.Source,
+		})
 	}
 	if v.Unflushed {
-		results = append(results, Result{"volumes", Warning, "volume-unflushed", v.Target,
-			v.Target + " is mounted without barrier=1 and its disk has a write cache, so a power cut can lose synced writes and damage the volume",
-			"mount -o remount,barrier=1 " + shellword.Quote(v.Target)})
+		results = append(results, Result{
+			Check:   "volumes",
+			State:   Warning,
+			Code:    "volume-unflushed",
+			Subject: v.Target,
+			Found:   v.Target + " is mounted without barrier=1 and its disk has a write cache, so a power cut can lose synced writes and damage the volume",
+			Fix:     "mount -o remount,barrier=1 " + shellword.Quote(v.Target),
+		})
 	}
 	return results
 }
@@ -80,8 +95,14 @@ func isNearlyFull(v libo2cb.VolumeStatus) bool {
 }
 
 func volumeResult(v libo2cb.VolumeStatus) Result {
-	r := Result{"volumes", Error, "volume-" + string(v.State), v.Target,
-		v.Target + " (" + v.Source + ")", "check the disk, unmount the volume on all nodes, then fsck.ocfs2 -f " + v.Source}
+	r := Result{
+		Check:   "volumes",
+		State:   Error,
+		Code:    "volume-" + string(v.State),
+		Subject: v.Target,
+		Found:   v.Target + " (" + v.Source + ")",
+		Fix:     "check the disk, unmount the volume on all nodes, then fsck.ocfs2 -f " + v.Source,
+	}
 	switch {
 	case v.State == libo2cb.VolumeOK:
 		r = passed(r.Check, r.Found+" is mounted")
@@ -193,17 +214,28 @@ func (e *examination) mountObstacles(ctx context.Context, v libo2cb.VolumeStatus
 	}
 	var results []Result
 	if mounthelper.Original(e.root) == "" && !mounthelper.Unchecked(e.root) {
-		results = append(results, Result{check, Error, "mount-helper-missing", v.Target,
-			v.Target + " cannot be mounted: the mount.ocfs2 of ocfs2-tools is missing", "install ocfs2-tools"})
+		results = append(results, Result{
+			Check:   check,
+			State:   Error,
+			Code:    "mount-helper-missing",
+			Subject: v.Target,
+			Found:   v.Target + " cannot be mounted: the mount.ocfs2 of ocfs2-tools is missing",
+			Fix:     "install ocfs2-tools",
+		})
 	}
 	found, problems := e.checkDisk(ctx, check, v.Source, v.Target+" cannot be mounted")
 	results = append(results, problems...)
 	isUsable := found != nil && len(problems) == 0 && found.Stack == stack.Label
 	if isUsable && e.wanted != nil && found.MaxSlots < len(e.wanted.Nodes) {
 		nodes := len(e.wanted.Nodes)
-		results = append(results, Result{check, Warning, "too-few-slots", v.Target,
-			fmt.Sprintf("%s has slots for only %d of the %d nodes", v.Target, found.MaxSlots, nodes),
-			fmt.Sprintf("unmount the volume on all nodes, then type: tunefs.ocfs2 -N %d %s", nodes, found.Device)})
+		results = append(results, Result{
+			Check:   check,
+			State:   Warning,
+			Code:    "too-few-slots",
+			Subject: v.Target,
+			Found:   fmt.Sprintf("%s has slots for only %d of the %d nodes", v.Target, found.MaxSlots, nodes),
+			Fix:     fmt.Sprintf("unmount the volume on all nodes, then type: tunefs.ocfs2 -N %d %s", nodes, found.Device),
+		})
 	}
 	return results
 }
@@ -216,8 +248,14 @@ func (e *examination) checkDisk(ctx context.Context, check, source, failure stri
 		err = heartbeat.Fits(v, e.wanted)
 	}
 	if v != nil && errors.Is(err, heartbeat.ErrStack) {
-		return v, []Result{{check, Error, "volume-other-stack", source,
-			fmt.Sprintf("%s: the volume is for the cluster stack %q", failure, v.Stack), pacemaker.ConvertVolume(v.Device)}}
+		return v, []Result{{
+			Check:   check,
+			State:   Error,
+			Code:    "volume-other-stack",
+			Subject: source,
+			Found:   fmt.Sprintf("%s: the volume is for the cluster stack %q", failure, v.Stack),
+			Fix:     pacemaker.ConvertVolume(v.Device),
+		}}
 	}
 	return v, diskFailure(ctx, check, source, failure, err)
 }
@@ -227,13 +265,30 @@ func diskFailure(ctx context.Context, check, what, failure string, err error) []
 	case err == nil:
 		return nil
 	case errors.Is(err, unix.EACCES):
-		return []Result{{check, Unknown, "disk-unchecked", what,
-			what + " is not checked: " + err.Error(), "run as root"}}
+		return []Result{{
+			Check:   check,
+			State:   Unknown,
+			Code:    "disk-unchecked",
+			Subject: what,
+			Found:   what + " is not checked: " + err.Error(),
+			Fix:     "run as root",
+		}}
 	case ctx.Err() != nil:
-		return []Result{{check, Unknown, "disk-unchecked", what,
-			fmt.Sprintf("the checks of %s did not end within %v", what, diskCheckTimeout), ""}}
+		return []Result{{
+			Check:   check,
+			State:   Unknown,
+			Code:    "disk-unchecked",
+			Subject: what,
+			Found:   fmt.Sprintf("the checks of %s did not end within %v", what, diskCheckTimeout),
+		}}
 	}
-	return []Result{{check, Error, "disk-unusable", what, failure + ": " + err.Error(), ""}}
+	return []Result{{
+		Check:   check,
+		State:   Error,
+		Code:    "disk-unusable",
+		Subject: what,
+		Found:   failure + ": " + err.Error(),
+	}}
 }
 
 // stoppedHeartbeats checks whether the configured heartbeats that do not run could start. These are the regions of
@@ -285,9 +340,14 @@ func (e *examination) mountTimeouts(context.Context) (results []Result) {
 	text, _ := fstab.Read(e.root)
 	for _, u := range mountunit.Find(e.root, fstab.Parse(text)) {
 		if timeout, ok := unitfile.ParseTimeout(u.Timeout.Value); ok && timeout < needed {
-			results = append(results, Result{"volumes", Warning, "mount-timeout-short", u.Target,
-				fmt.Sprintf("systemd cancels the mount of %s after %.0f s, but after a crash the mount can take %.0f s", u.Target, timeout.Seconds(), needed.Seconds()),
-				fmt.Sprintf("in %s, write %s=%.0f, and type: systemctl daemon-reload", u.Timeout.File, u.Key, mountunit.Timeout(deadTime).Seconds())})
+			results = append(results, Result{
+				Check:   "volumes",
+				State:   Warning,
+				Code:    "mount-timeout-short",
+				Subject: u.Target,
+				Found:   fmt.Sprintf("systemd cancels the mount of %s after %.0f s, but after a crash the mount can take %.0f s", u.Target, timeout.Seconds(), needed.Seconds()),
+				Fix:     fmt.Sprintf("in %s, write %s=%.0f, and type: systemctl daemon-reload", u.Timeout.File, u.Key, mountunit.Timeout(deadTime).Seconds()),
+			})
 		}
 	}
 	return results

@@ -24,8 +24,13 @@ func (e *examination) watchdog(context.Context) []Result {
 	}
 	results := watchdogProblems(f)
 	if e.status.Online && !f.Running {
-		results = append(results, Result{fencingCheck, Warning, problemcode.FenceServiceStopped, "",
-			"watchdog fencing is on, but the service o2cb-fence does not run, so a failover takes the dead time", startFence})
+		results = append(results, Result{
+			Check: fencingCheck,
+			State: Warning,
+			Code:  problemcode.FenceServiceStopped,
+			Found: "watchdog fencing is on, but the service o2cb-fence does not run, so a failover takes the dead time",
+			Fix:   startFence,
+		})
 	}
 	if near := w.NearReset; near != nil {
 		fix := "remove the cause"
@@ -33,8 +38,13 @@ func (e *examination) watchdog(context.Context) []Result {
 			fix += fmt.Sprintf(", or type on every node: o2cb_ctl configure --watchdog-fencing=%d",
 				min(2*w.Timeout, settings.MaxWatchdog))
 		}
-		results = append(results, Result{fencingCheck, Warning, "watchdog-near-reset", "",
-			fmt.Sprintf("watchdog fencing came within %.1f s of resetting this node at %s: %s", near.Left, near.Time.Local().Format(time.DateTime), near.Cause), fix})
+		results = append(results, Result{
+			Check: fencingCheck,
+			State: Warning,
+			Code:  "watchdog-near-reset",
+			Found: fmt.Sprintf("watchdog fencing came within %.1f s of resetting this node at %s: %s", near.Left, near.Time.Local().Format(time.DateTime), near.Cause),
+			Fix:   fix,
+		})
 	}
 	if len(results) == 0 && f.Running {
 		found := fmt.Sprintf("watchdog fencing is on, with a timeout of %d s", w.Timeout)
@@ -50,9 +60,13 @@ func (e *examination) watchdog(context.Context) []Result {
 		results = append(results, passed(fencingCheck, found))
 	}
 	if e.isVirtual() {
-		results = append(results, Result{fencingCheck, Warning, "watchdog-in-virtual-machine", "",
-			fmt.Sprintf("watchdog fencing resets this virtual machine if it is paused for more than about %d s", w.Timeout-1),
-			"if snapshots, backups or migrations pause it for that long, type on every node: o2cb_ctl configure --watchdog-fencing=false"})
+		results = append(results, Result{
+			Check: fencingCheck,
+			State: Warning,
+			Code:  "watchdog-in-virtual-machine",
+			Found: fmt.Sprintf("watchdog fencing resets this virtual machine if it is paused for more than about %d s", w.Timeout-1),
+			Fix:   "if snapshots, backups or migrations pause it for that long, type on every node: o2cb_ctl configure --watchdog-fencing=false",
+		})
 	}
 	return append(results, e.erasedByUpgrade(settings.WatchdogFencing, "that switches watchdog fencing off")...)
 }
@@ -63,8 +77,14 @@ func watchdogProblems(f fence.Report) (results []Result) {
 	w := cmp.Or(f.Watchdog, &fence.Watchdog{})
 	add := func(node string, p *fence.WatchdogProblem) {
 		if p != nil {
-			results = append(results, Result{fencingCheck, Warning, "watchdog-gap", node,
-				"watchdog fencing does not cover " + cmp.Or(node, "this node") + ": " + p.Found, p.Fix})
+			results = append(results, Result{
+				Check:   fencingCheck,
+				State:   Warning,
+				Code:    "watchdog-gap",
+				Subject: node,
+				Found:   "watchdog fencing does not cover " + cmp.Or(node, "this node") + ": " + p.Found,
+				Fix:     p.Fix,
+			})
 		}
 	}
 	add("", w.Problem)

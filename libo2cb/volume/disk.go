@@ -53,8 +53,20 @@ type head struct {
 }
 
 var (
-	inodeHead  = head{"inode", inodeSignature, inodeCheck, inodeBlock, inodeFSGeneration}
-	extentHead = head{"extent block", extentSignature, extentCheck, extentBlock, extentFSGeneration}
+	inodeHead = head{
+		kind:       "inode",
+		signature:  inodeSignature,
+		check:      inodeCheck,
+		block:      inodeBlock,
+		generation: inodeFSGeneration,
+	}
+	extentHead = head{
+		kind:       "extent block",
+		signature:  extentSignature,
+		check:      extentCheck,
+		block:      extentBlock,
+		generation: extentFSGeneration,
+	}
 )
 
 // readVerified returns block n if it is undamaged, has the header h, and belongs to this volume.
