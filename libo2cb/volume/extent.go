@@ -16,12 +16,20 @@ const maxExtentBlocks = 256
 // extents returns the extents of a file in order. node is block n, and has the root of the extent tree at offset at.
 // The depth must decrease at each level, so a cycle on the disk cannot cause an endless loop.
 func (d *disk) extents(node []byte, at int, n uint64, what string) ([]extent, error) {
-	budget := maxExtentBlocks
-	return d.walk(node, at, n, int(u16(node, at+listDepth)), what, &budget)
+	tree := extentTree{disk: d, what: what, blocksLeft: maxExtentBlocks}
+	return tree.walk(node, at, n, int(u16(node, at+listDepth)))
 }
 
-func (d *disk) walk(node []byte, at int, n uint64, depth int, what string, budget *int) ([]extent, error) {
-	op := "read " + what
+// extentTree reads the extent tree of one file.
+type extentTree struct {
+	*disk
+	what       string // the file, for errors
+	blocksLeft int    // how many more blocks may be read
+}
+
+// walk returns the extents below the list at offset at of node, which is block n. The list must have the given depth.
+func (t *extentTree) walk(node []byte, at int, n uint64, depth int) ([]extent, error) {
+	op := "read " + t.what
 	if got := int(u16(node, at+listDepth)); got != depth {
 		return nil, corrupt(op, n, "extent tree of depth %d where %d was expected", got, depth)
 	}
@@ -33,7 +41,7 @@ func (d *disk) walk(node []byte, at int, n uint64, depth int, what string, budge
 	for i := range used {
 		record := node[at+listRecords+i*recordSize:][:recordSize]
 		if depth > 0 {
-			below, err := d.descend(u64(record, recordBlock), depth-1, what, budget)
+			below, err := t.descend(u64(record, recordBlock), depth-1)
 			if err != nil {
 				return nil, err
 			}
@@ -41,14 +49,14 @@ func (d *disk) walk(node []byte, at int, n uint64, depth int, what string, budge
 			continue
 		}
 		e := extent{
-			offset: uint64(u32(record, recordStart)) << d.clusterLog,
+			offset: uint64(u32(record, recordStart)) << t.clusterLog,
 			block:  u64(record, recordBlock),
-			blocks: uint64(u16(record, recordLeafClusters)) << d.clusterLog,
+			blocks: uint64(u16(record, recordLeafClusters)) << t.clusterLog,
 		}
-		inVolume := e.block > superBlockNumber && e.block < d.blocks && e.blocks <= d.blocks-e.block
+		inVolume := e.block > superBlockNumber && e.block < t.blocks && e.blocks <= t.blocks-e.block
 		if !inVolume || e.blocks == 0 {
 			return nil, corrupt(op, n, "extent of %d blocks at block %d, the volume has %d",
-				e.blocks, e.block, d.blocks)
+				e.blocks, e.block, t.blocks)
 		}
 		found = append(found, e)
 	}
@@ -58,14 +66,14 @@ func (d *disk) walk(node []byte, at int, n uint64, depth int, what string, budge
 // descend reads the extent block n, which is the root of a tree of the given depth.
 //
 // ocfs2_validate_extent_block in fs/ocfs2/alloc.c.
-func (d *disk) descend(n uint64, depth int, what string, budget *int) ([]extent, error) {
-	*budget--
-	if *budget < 0 {
-		return nil, corrupt("read "+what, n, "extent tree of more than %d blocks", maxExtentBlocks)
+func (t *extentTree) descend(n uint64, depth int) ([]extent, error) {
+	t.blocksLeft--
+	if t.blocksLeft < 0 {
+		return nil, corrupt("read "+t.what, n, "extent tree of more than %d blocks", maxExtentBlocks)
 	}
-	block, err := d.readVerified(n, what, extentHead)
+	block, err := t.readVerified(n, t.what, extentHead)
 	if err != nil {
 		return nil, err
 	}
-	return d.walk(block, extentList, n, depth, what, budget)
+	return t.walk(block, extentList, n, depth)
 }
