@@ -102,7 +102,13 @@ func (f facts) withGroupProblems(all []Problem, c Cluster) []Problem {
 	}
 	all = append(all, f.clinit.problems(groupsCheck, effect)...)
 	if err := f.clinit.err; err != nil {
-		all = append(all, ownProblem(groupsCheck, doctor.Unknown, "daemon-unknown", "clinit", "the state of the groups: "+err.Error(), ""))
+		all = append(all, ownProblem(doctor.Result{
+			Check:   groupsCheck,
+			State:   doctor.Unknown,
+			Code:    "daemon-unknown",
+			Subject: "clinit",
+			Found:   "the state of the groups: " + err.Error(),
+		}))
 	}
 	for _, found := range f.groupProblems {
 		p := Problem{Result: doctor.Result{Check: groupsCheck, State: doctor.Warning, Code: found.Code, Subject: found.Subject, Found: found.Text, Fix: found.Fix},

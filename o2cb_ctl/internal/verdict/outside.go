@@ -127,8 +127,12 @@ func (f facts) strandedProblems(groups []Group) []Problem {
 	if names == nil {
 		return nil
 	}
-	p := ownProblem(groupsCheck, doctor.Warning, problemcode.GroupNowhere, "",
-		"no node is known to run "+ShortList(names)+": this one lacks its volume, and sees no other node", "")
+	p := ownProblem(doctor.Result{
+		Check: groupsCheck,
+		State: doctor.Warning,
+		Code:  problemcode.GroupNowhere,
+		Found: "no node is known to run " + ShortList(names) + ": this one lacks its volume, and sees no other node",
+	})
 	p.Groups, p.outage = names, true
 	return []Problem{p}
 }

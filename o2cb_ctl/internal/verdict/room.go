@@ -21,7 +21,13 @@ func (f facts) withFullRun(all []Problem) []Problem {
 			all[i].Fix = "make room in /run, then: " + p.Fix
 		}
 	}
-	full := ownProblem("cluster", doctor.Warning, "run-full", "/run",
-		"/run is full, so this node may be unable to start or take over a service, or to mount a volume", fix)
+	full := ownProblem(doctor.Result{
+		Check:   "cluster",
+		State:   doctor.Warning,
+		Code:    "run-full",
+		Subject: "/run",
+		Found:   "/run is full, so this node may be unable to start or take over a service, or to mount a volume",
+		Fix:     fix,
+	})
 	return append([]Problem{full}, all...)
 }

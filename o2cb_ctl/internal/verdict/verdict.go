@@ -92,8 +92,9 @@ func (p Problem) Word() Word {
 	return InDanger
 }
 
-func ownProblem(check string, state doctor.State, code, subject, found, fix string) Problem {
-	return Problem{Result: doctor.Result{Check: check, State: state, Code: code, Subject: subject, Found: found, Fix: fix}, Own: true}
+// ownProblem returns a problem that concerns only this node.
+func ownProblem(r doctor.Result) Problem {
+	return Problem{Result: r, Own: true}
 }
 
 // judge returns the verdict. It is a pure function of the facts.
@@ -113,15 +114,34 @@ func judge(f facts) Cluster {
 	f.excuseTransitions(c.Problems)
 	c.Problems = f.withFullRun(c.Problems)
 	if f.notifyErr != nil {
-		c.Problems = append(c.Problems, ownProblem(NotifyCheck, doctor.Warning, "notify-failed", "", "this node cannot send messages: "+f.notifyErr.Error(), recipient.Fix))
+		c.Problems = append(c.Problems, ownProblem(doctor.Result{
+			Check: NotifyCheck,
+			State: doctor.Warning,
+			Code:  "notify-failed",
+			Found: "this node cannot send messages: " + f.notifyErr.Error(),
+			Fix:   recipient.Fix,
+		}))
 	}
 	c.Problems = append(c.Problems, f.bootProblems...)
 	for _, v := range f.settings {
-		c.Problems = append(c.Problems, ownProblem(settingsCheck, doctor.Warning, string(v.Code), v.File, fmt.Sprintf("%s:%d: %s", v.File, v.Line, v.Found), v.Mend))
+		c.Problems = append(c.Problems, ownProblem(doctor.Result{
+			Check:   settingsCheck,
+			State:   doctor.Warning,
+			Code:    string(v.Code),
+			Subject: v.File,
+			Found:   fmt.Sprintf("%s:%d: %s", v.File, v.Line, v.Found),
+			Fix:     v.Mend,
+		}))
 	}
 	for _, v := range f.untrusted {
-		c.Problems = append(c.Problems,
-			ownProblem("permissions", doctor.Warning, string(v.Code), v.File, v.Found, v.Mend))
+		c.Problems = append(c.Problems, ownProblem(doctor.Result{
+			Check:   "permissions",
+			State:   doctor.Warning,
+			Code:    string(v.Code),
+			Subject: v.File,
+			Found:   v.Found,
+			Fix:     v.Mend,
+		}))
 	}
 	return c.ranked()
 }
@@ -192,8 +212,14 @@ func (c Cluster) AddTo(report doctor.Report) doctor.Report {
 func (c Cluster) publicImages() (all []Problem) {
 	for _, s := range cmp.Or(c.Clnbd, &clnbd.Report{}).Servers {
 		if s.Public {
-			all = append(all, ownProblem(disksCheck, doctor.Warning, "image-public", s.ID,
-				"other users can read and lock the image "+s.Resource, "chmod 600 "+shellword.Quote(s.Resource)))
+			all = append(all, ownProblem(doctor.Result{
+				Check:   disksCheck,
+				State:   doctor.Warning,
+				Code:    "image-public",
+				Subject: s.ID,
+				Found:   "other users can read and lock the image " + s.Resource,
+				Fix:     "chmod 600 " + shellword.Quote(s.Resource),
+			}))
 		}
 	}
 	return all

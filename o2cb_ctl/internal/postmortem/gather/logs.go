@@ -100,7 +100,9 @@ func readUnnumberedBoots(ctx context.Context, root string, gaps *[]string) strin
 	if text == "" {
 		text = readForward(ctx, root, gaps, until)
 	}
-	text = addTorn(ctx, root, text, time.Time{}, gaps, func(_ string, at time.Time) bool { return at.Before(began) })
+	text = addTorn(ctx, root, text, gaps, tornQuery{
+		wanted: func(_ string, at time.Time) bool { return at.Before(began) },
+	})
 	if text == "" {
 		return ""
 	}
@@ -171,7 +173,10 @@ func readAround(ctx context.Context, root string, at time.Time, gaps *[]string) 
 		text.WriteString(entry)
 		return true
 	})
-	log := addTorn(ctx, root, text.String(), from, gaps, func(_ string, at time.Time) bool { return at.Before(until) })
+	log := addTorn(ctx, root, text.String(), gaps, tornQuery{
+		from:   from,
+		wanted: func(_ string, at time.Time) bool { return at.Before(until) },
+	})
 	if log == "" && begin.After(from) {
 		return readSyslog(root, gaps) // the journal does not reach back that far
 	}
@@ -203,7 +208,10 @@ func Since(ctx context.Context, root string, from time.Time) (postmortem.NodeLog
 		return true
 	})
 	log := kept.nodeLog()
-	log.Journal = addTorn(ctx, root, log.Journal, from, &log.Gaps, func(entry string, _ time.Time) bool { return postmortem.InHistory(entry) })
+	log.Journal = addTorn(ctx, root, log.Journal, &log.Gaps, tornQuery{
+		from:   from,
+		wanted: func(entry string, _ time.Time) bool { return postmortem.InHistory(entry) },
+	})
 	if begin.After(from) {
 		log.Gaps = append(log.Gaps, "its journal begins at "+formatTime(begin))
 	}

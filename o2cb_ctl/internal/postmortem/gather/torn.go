@@ -97,17 +97,23 @@ func readTornBoot(ctx context.Context, root, boot string, gaps *[]string) (entri
 	return readTorn(ctx, files, gaps, match...)
 }
 
-// addTorn adds the wanted messages of torn files from a time on to a log, in the order of time.
-func addTorn(ctx context.Context, root, log string, from time.Time, gaps *[]string, wanted func(entry string, at time.Time) bool) string {
+// tornQuery selects messages of torn files.
+type tornQuery struct {
+	from   time.Time // older messages are left out
+	wanted func(entry string, at time.Time) bool
+}
+
+// addTorn adds the selected messages of torn files to a log, in the order of time.
+func addTorn(ctx context.Context, root, log string, gaps *[]string, q tornQuery) string {
 	now := time.Now()
 	files := slices.DeleteFunc(tornFiles(root), func(path string) bool {
 		info, err := os.Stat(path)
-		return err != nil || info.ModTime().Add(time.Hour).Before(from) // the cut has also lost the last updates of this time
+		return err != nil || info.ModTime().Add(time.Hour).Before(q.from) // the cut has also lost the last updates of this time
 	})
 	entries, _ := readTorn(ctx, files, gaps)
 	entries = slices.DeleteFunc(entries, func(entry string) bool {
 		at := postmortem.LoggedAt(entry, now)
-		return at.Before(from.Truncate(time.Second)) || !wanted(entry, at)
+		return at.Before(q.from.Truncate(time.Second)) || !q.wanted(entry, at)
 	})
 	if len(entries) == 0 {
 		return log
