@@ -65,6 +65,7 @@ Exit status:
 			}
 			return reportReached(env, report, err, permissive, asJSON)
 		},
+		PostRun: env.PublishAndStartFence,
 	}
 	cmd.Flags().BoolVar(&permissive, "permissive", false, "accept errors that the C tools and the kernel tolerate")
 	env.AddTrust(cmd.Flags())
@@ -190,6 +191,7 @@ Exit status:
 			unchanged, changed := outcome(report)
 			return printReport(env.Std.Out, report, unchanged, changed)
 		},
+		PostRun: env.PublishAndStartFence,
 	}
 	cmd.Flags().BoolVar(&o.Previous, "previous", false,
 		"undo the last operation that succeeded, even if a later one failed")

@@ -8,12 +8,10 @@ import (
 	"cmp"
 	"fmt"
 	"io"
-	"slices"
 
 	"github.com/spf13/cobra"
 
 	"github.com/o2cb-go/o2cb/libo2cb/stack"
-	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/child"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli/front"
 )
@@ -64,6 +62,7 @@ Exit status:
 			front.PrintWarnings(env.Std.Err, report.SettingsFindings)
 			return reportReached(env, report, err, permissive, asJSON)
 		},
+		PostRun: env.PublishAndStartFence,
 	}
 	cmd.Flags().BoolVar(&permissive, "permissive", false, "accept errors that the C tools and the kernel tolerate")
 	env.AddTrust(cmd.Flags())
@@ -175,6 +174,7 @@ Exit status:
 			}
 			return err
 		},
+		PostRun: env.Republish,
 	}
 	care.AddDryRun(cmd.Flags())
 	env.AddTimeout(cmd.Flags())
@@ -261,21 +261,4 @@ func printChanges(w io.Writer, actions []stack.Action) (changed bool, err error)
 		}
 	}
 	return changed, nil
-}
-
-// PublishAfter follows a verb that may have changed the cluster. It shows the other nodes the new
-// configuration, and starts the service o2cb-fence. If that fails, the verb has still succeeded.
-func PublishAfter(env *front.Env, cmd *cobra.Command) {
-	if dryRun, err := cmd.Flags().GetBool("dry-run"); err == nil && dryRun {
-		return
-	}
-	if slices.Contains([]string{"o2cb_ctl configure", "o2cb_ctl load"}, cmd.CommandPath()) {
-		child.Republish(cmd.Context(), env.Manager(false))
-	}
-	changing := []string{"o2cb_ctl online", "o2cb_ctl apply", "o2cb_ctl undo",
-		"o2cb_ctl import", "o2cb_ctl heartbeat start", "o2cb_ctl heartbeat stop"}
-	if slices.Contains(changing, cmd.CommandPath()) {
-		_, _ = env.Manager(false).Publish(cmd.Context(), child.PeerOptionsAt(env.Root))
-		child.EnsureFence(cmd.Context(), env.Root, env.Std.Err)
-	}
 }

@@ -102,6 +102,7 @@ Exit status:
 			}
 			return printImport(env.Std.Out, done, options.DryRun)
 		},
+		PostRun: env.PublishAndStartFence,
 	}
 	cmd.Flags().BoolVar(&options.Replace, "replace", false, "also change clusters that the file already has")
 	cmd.Flags().BoolVar(&options.DryRun, "dry-run", false, "print what would change in the file, and change nothing")

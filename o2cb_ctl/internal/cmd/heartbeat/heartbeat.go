@@ -83,6 +83,7 @@ Exit status:
 			}
 			return startHeartbeat(cmd.Context(), env, args[0])
 		},
+		PostRun: env.PublishAndStartFence,
 	}
 	cmd.Flags().BoolVar(&all, "all", false, "start all regions of the configuration file (global heartbeat)")
 	env.AddTrust(cmd.Flags())
@@ -189,6 +190,7 @@ Exit status:
 			}
 			return stopHeartbeat(cmd.Context(), env, args[0])
 		},
+		PostRun: env.PublishAndStartFence,
 	}
 	cmd.Flags().BoolVar(&all, "all", false, "stop all regions that run (global heartbeat)")
 	care.AddDryRun(cmd.Flags())
