@@ -210,7 +210,7 @@ func (m *Manager) local(c *cluster.Cluster) (*cluster.Node, error) {
 		}
 		hostname, err := smallfile.Read(m.path("proc/sys/kernel/hostname")) // proc(5)
 		if err != nil {
-			return nil, fmt.Errorf("read the host name: %w; name this node with --local-node or O2CB_NODE", err)
+			return nil, fmt.Errorf("cannot read the host name: %w; name this node with --local-node or O2CB_NODE", err)
 		}
 		return c.LocalNode(hostname)
 	}

@@ -57,7 +57,7 @@ func diskCases() []textCase {
 		whole("[generic]", `write such a line for each disk, as (.*)`),
 		{client("10809", ""), `add what is missing`, ".9", ".9 10809"},
 		{client("data", "generic"), `use another name`, "generic", "data"},
-		{clientLine + "\n" + client("data", "more"), `use another;`, "nbd0", "nbd1"},
+		{clientLine + "\n" + client("data", "more"), `choose another one`, "nbd0", "nbd1"},
 		{client("nbd0", "sdb"), `write (\S+), or`, "/dev/sdb", "$1"},
 		{client("nbd0", "ndb"), `write (\S+), the`, "/dev/ndb", "$1"},
 		{client("nbd0", "nbd40000"), `use a smaller number`, "40000", "4"},

@@ -59,7 +59,7 @@ func (s *Stack) readRecord() (*priorState, error) {
 	}
 	var b priorState
 	if err := json.Unmarshal([]byte(text), &b); err != nil {
-		return nil, fmt.Errorf("read %s: %w; remove the file to unload as the init script does", path, err)
+		return nil, fmt.Errorf("cannot read %s: %w; remove the file to unload as the init script does", path, err)
 	}
 	boot, err := smallfile.ReadIfThere(s.path(smallfile.BootID))
 	if err != nil || b.BootID != boot {

@@ -42,13 +42,14 @@ const joinDisks = "combine the disks with LVM or mdadm, name the combined device
 var clientOptions = []option{
 	{short: "-N", long: "--export", aliases: "name", hasValue: true, client: func(p *parser, c *Client, value word) {
 		if len(value.text) > 255 {
-			p.errorAt(value, CodeValue, "a name of more than 255 bytes", "the server's name for the disk", "shorten it")
+			p.errorAt(value, CodeValue, "the name is longer than 255 bytes", "the server's name for the disk", "shorten it")
 		}
 		c.Export = value.text
 	}},
 	{short: "-i", long: "--identity", hasValue: true, client: func(p *parser, c *Client, value word) {
 		if !identity.Is(value.text) {
-			p.warnAt(value, CodeIgnored, "the identity "+textfile.Quote(value.text)+", which is not a UUID and is not used", "the UUID of the data, as blkid prints it",
+			p.warnAt(value, CodeIgnored, "clnbd ignores the identity "+textfile.Quote(value.text)+", because it is not a UUID",
+				"the UUID of the data, as blkid prints it",
 				"remove the option and its value: clnbd identifies a disk by its content")
 			return
 		}
@@ -57,7 +58,7 @@ var clientOptions = []option{
 	{short: "-t", long: "--timeout", hasValue: true, client: func(p *parser, c *Client, value word) {
 		n, err := strconv.Atoi(strings.TrimSuffix(value.text, "s"))
 		if least := int(ShortestTimeout / time.Second); err != nil || n < least || n > 3600 {
-			p.errorAt(value, CodeValue, "the timeout "+textfile.Quote(value.text), fmt.Sprintf("seconds, %d to 3600", least),
+			p.errorAt(value, CodeValue, "the timeout "+textfile.Quote(value.text)+" is not valid", fmt.Sprintf("%d to 3600 seconds", least),
 				"write 20, a third of the time after which a node without its disk resets itself")
 			return
 		}
@@ -67,7 +68,8 @@ var clientOptions = []option{
 	{long: "--tls", hasValue: true, client: func(p *parser, c *Client, value word) { c.TLS = p.keyFile(value) }},
 	{short: "-n", aliases: "C connections", hasValue: true, optionalNumber: true, client: func(p *parser, _ *Client, value word) {
 		if value.text != "1" && value.text != "" { // without a value it is nbd-client's -nofork
-			p.warnAt(value, CodeIgnored, textfile.Quote(value.text)+" connections, which are read as 1", "one, because a delayed write on a second connection could overwrite a later write",
+			p.warnAt(value, CodeIgnored, "clnbd uses one connection, not "+textfile.Quote(value.text),
+				"1, because a delayed write on a second connection could overwrite a later write",
 				"remove the option and its value; name the server's other addresses as further routes")
 		}
 	}},
@@ -76,10 +78,11 @@ var clientOptions = []option{
 	{short: "-p", hasValue: true, optionalNumber: true, ignored: "the kernel monitors the connection, and clnbd reconnects"},
 	{short: "-x", hasValue: true, optionalNumber: true, client: func(p *parser, _ *Client, value word) {
 		if value.text == "" {
-			p.errorAt(value, CodeRefused, "the option -x of nbd-client", "a line without it", wantsTLS)
+			p.errorAt(value, CodeRefused, "clnbd does not support the option -x of nbd-client", "a line without it", wantsTLS)
 			return
 		}
-		p.warnAt(value, CodeIgnored, "the option -x of ENBD, which is not used", "none: clnbd retries indefinitely", "remove the option and its value")
+		p.warnAt(value, CodeIgnored, "clnbd ignores the option -x of ENBD, because it retries indefinitely",
+			"a line without it", "remove the option and its value")
 	}},
 	{short: "-s", refused: wantsTLS},
 	{short: "-c", hasValue: true, refused: wantsTLS},
@@ -89,7 +92,7 @@ var clientOptions = []option{
 	{long: "--block-size", aliases: "size B", hasValue: true, origin: nbdClient, ignored: "the server reports this value"},
 	{long: "--dead-timeout", aliases: "T", hasValue: true, origin: nbdClient, ignored: "reads and writes wait as long as the server is unreachable"},
 	{long: "--no-optgo", aliases: "nonetlink preinit g L P", origin: nbdClient, ignored: "clnbd detects the features of the server and the kernel"},
-	{long: "--identifier", hasValue: true, origin: nbdClient, ignored: "clnbd chooses it"},
+	{long: "--identifier", hasValue: true, origin: nbdClient, ignored: "clnbd chooses the identifier"},
 	{long: "--enable-tls", origin: nbdClient, refused: wantsTLS},
 	{long: "--certfile", aliases: "keyfile cacertfile tlshostname priority F K A H y", hasValue: true, origin: nbdClient, refused: wantsTLS},
 	{long: "--unix", aliases: "u", origin: nbdClient, refused: "remove it: use losetup to attach an image on this machine"},
@@ -112,7 +115,8 @@ var serverOptions = []option{
 				if err == nil {
 					fix = fmt.Sprintf("write %s for that machine, or %s for its whole network", prefix.Addr(), prefix.Masked())
 				}
-				p.errorAt(w, CodeAddress, "the client "+textfile.Quote(w.text), "an address, or a network such as 192.0.2.0/24", fix)
+				p.errorAt(w, CodeAddress, "the client address "+textfile.Quote(w.text)+" is not valid",
+					"an address, or a network such as 192.0.2.0/24", fix)
 				continue
 			}
 			s.Allow = append(s.Allow, prefix)
@@ -122,7 +126,7 @@ var serverOptions = []option{
 		for _, w := range splitCommas(value) {
 			address, err := netip.ParseAddr(w.text)
 			if err != nil {
-				p.errorAt(w, CodeAddress, "the address "+textfile.Quote(w.text), "an address of this machine", "correct it")
+				p.errorAt(w, CodeAddress, "the address "+textfile.Quote(w.text)+" is not valid", "an address of this machine", "correct it")
 				continue
 			}
 			s.Listen = append(s.Listen, address)
@@ -133,7 +137,8 @@ var serverOptions = []option{
 	{long: "--tls", hasValue: true, server: func(p *parser, s *Server, value word) { s.TLS = p.keyFile(value) }},
 	{long: "--group", hasValue: true, server: func(p *parser, s *Server, value word) {
 		if value.text == "" || strings.ContainsAny(value.text, ":=,/ \t") {
-			p.errorAt(value, CodeValue, "the group "+textfile.Quote(value.text), "the name of a group of clinit", "write its name as in /etc/cltab")
+			p.errorAt(value, CodeValue, "the group name "+textfile.Quote(value.text)+" is not valid",
+				"the name of a group of clinit", "write its name as in /etc/cltab")
 		}
 		s.Group = value.text
 	}},
@@ -148,7 +153,7 @@ var serverOptions = []option{
 	{short: "-a", refused: earlyAcknowledgement},
 	{short: "-s", hasValue: true, refused: "remove the option and its value; give a new image its size with truncate -s"},
 	{short: "-l", hasValue: true, refused: joinDisks},
-	{long: "--sync", aliases: "flush fua", origin: nbdServer, ignored: "it is always on, unless the line has --cache"},
+	{long: "--sync", aliases: "flush fua", origin: nbdServer, ignored: "the server always syncs its writes, unless the line has --cache"},
 	{long: "--max-connections", aliases: "maxconnections M", hasValue: true, origin: nbdServer, ignored: "a client needs a second connection after a failure of the network"},
 	{long: "--authfile", aliases: "authorize-file", hasValue: true, origin: nbdServer, refused: "write the addresses into the line instead: --allow ADDRESS,ADDRESS"},
 	{long: "--force-tls", aliases: "forcetls force_tls", origin: nbdServer, refused: wantsTLS},
@@ -172,24 +177,26 @@ func (p *parser) options(words []word, known []option, apply func(option, word))
 			}
 			continue
 		case !o.hasValue && attached:
-			p.errorAt(w, CodeValue, "a value for "+o.name(), "none", "remove the = and the value")
+			p.errorAt(w, CodeValue, "the option "+o.name()+" takes no value", "only its name", "remove the = and the value")
 			continue
 		case o.optionalNumber && !attached && !numberFollows:
 			value = word{"", w.column}
 		case o.hasValue && !attached:
 			if i++; i == len(words) {
-				p.errorAt(w, CodeValue, "nothing after "+o.name(), "its value", "write one, or remove the option")
+				p.errorAt(w, CodeValue, "the option "+o.name()+" has no value", "a value after it", "write one, or remove the option")
 				return
 			}
 			value = words[i]
 		}
 		switch {
 		case o.ignored != "":
-			p.warnAt(w, CodeIgnored, "the option "+o.nameAsWritten(w)+" of "+o.program()+", which is not used", "none: "+o.ignored, o.removalAdvice(value))
+			p.warnAt(w, CodeIgnored, "clnbd ignores the option "+o.nameAsWritten(w)+" of "+o.program()+", because "+o.ignored,
+				"a line without it", o.removalAdvice(value))
 		case o.refused != "":
-			p.errorAt(w, CodeRefused, "the option "+o.nameAsWritten(w)+" of "+o.program(), "a line without it", o.refused)
+			p.errorAt(w, CodeRefused, "clnbd does not support the option "+o.nameAsWritten(w)+" of "+o.program(),
+				"a line without it", o.refused)
 		case seen[o.name()]:
-			p.errorAt(w, CodeDuplicate, "the option "+o.name()+" a second time", "each once", "remove one")
+			p.errorAt(w, CodeDuplicate, "the option "+o.name()+" is repeated", "each option once", "remove one")
 		default:
 			apply(*o, value)
 		}
@@ -251,7 +258,8 @@ func findOption(known []option, w word) (o *option, value word, attached bool) {
 // unknownOption reports a word that is not a known option.
 func (p *parser) unknownOption(w word, known []option) {
 	if !strings.HasPrefix(w.text, "-") {
-		p.errorAt(w, CodeOption, textfile.Quote(w.text)+" after the last field", "options", "remove it, or put a path with spaces between quotes")
+		p.errorAt(w, CodeOption, textfile.Quote(w.text)+" follows the last field, but is not an option",
+			"only options here", "remove it, or put a path with spaces between quotes")
 		return
 	}
 	var names, candidates []string
@@ -271,7 +279,7 @@ func (p *parser) unknownOption(w word, known []option) {
 	if o, _, _ := findOption(known, word{text: near}); o != nil && o.ignored == "" {
 		fix = cmp.Or(o.refused, "write "+near)
 	}
-	p.errorAt(w, CodeOption, "the option "+textfile.Quote(w.text), strings.Join(names, ", "), fix)
+	p.errorAt(w, CodeOption, "the option "+textfile.Quote(w.text)+" is unknown", strings.Join(names, ", "), fix)
 }
 
 // unknownKind reports a line that is neither client nor server. For a line from the files of nbd-client or
@@ -283,13 +291,15 @@ func (p *parser) unknownKind(words []word) {
 	isAssignment := strings.Contains(first.text, "=") || (len(words) > 1 && words[1].text == "=")
 	switch {
 	case namesDevice && len(words) >= 3:
-		p.errorAt(first, CodeKind, "a line of nbdtab", clientSyntax, "write "+convertNbdtab(words))
+		p.errorAt(first, CodeKind, "this line has the format of nbdtab", clientSyntax, "write "+convertNbdtab(words))
 	case strings.HasPrefix(first.text, "NBD_") || strings.HasPrefix(first.text, "AUTO_GEN"):
-		p.reportForeign(first, "settings of Debian's nbd-client", clientSyntax, "write such a line for each disk, as client data /dev/nbd0 192.0.2.9 10809 -N EXPORT")
+		p.reportForeign(first, "these settings are for Debian's nbd-client", clientSyntax,
+			"write such a line for each disk, as client data /dev/nbd0 192.0.2.9 10809 -N EXPORT")
 	case strings.HasPrefix(first.text, "[") || isAssignment:
-		p.reportForeign(first, "settings of nbd-server", serverSyntax, "write such a line for each disk, as server data 10809 /srv/data.img --allow 192.0.2.1")
+		p.reportForeign(first, "these settings are for nbd-server", serverSyntax,
+			"write such a line for each disk, as server data 10809 /srv/data.img --allow 192.0.2.1")
 	default:
-		p.errorAt(first, CodeKind, "a line that begins with "+textfile.Quote(first.text), "client or server",
+		p.errorAt(first, CodeKind, "a line cannot begin with "+textfile.Quote(first.text), "client or server",
 			suggest(first.text, []string{"client", "server"}, "begin it with one of them, or make it a comment with #"))
 	}
 }

@@ -105,7 +105,8 @@ func (p *parser) line(text string) {
 			p.file.Servers = append(p.file.Servers, s)
 		}
 	case "module":
-		p.warnAt(kind, CodeModule, "a line for ENBD's kernel module", "client and server lines", "remove it: clnbd uses the kernel's own driver, nbd")
+		p.warnAt(kind, CodeModule, "this line is for ENBD's kernel module", "a client line or a server line",
+			"remove it: clnbd uses the kernel's own driver, nbd")
 	default:
 		p.unknownKind(words)
 	}
@@ -114,7 +115,8 @@ func (p *parser) line(text string) {
 // split splits a line into words, and drops its comment. A word with spaces must be quoted.
 func (p *parser) split(line string) ([]word, bool) {
 	if at := strings.IndexFunc(line, isInvalid); at >= 0 && !hasComment(line[:at]) {
-		p.errorAt(word{column: at + 1}, CodeByte, fmt.Sprintf("the character %q", []rune(line[at:])[0]), "text", "write the line again")
+		p.errorAt(word{column: at + 1}, CodeByte, fmt.Sprintf("the line contains the invalid character %q", []rune(line[at:])[0]),
+			"plain text in UTF-8", "write the line again")
 		return nil, false
 	}
 	line = textfile.StraightQuotes(line) // at most as long
@@ -129,7 +131,7 @@ func (p *parser) split(line string) ([]word, bool) {
 		}
 		w, end := nextWord(line, at)
 		if end < 0 {
-			p.errorAt(word{column: at + 1}, CodeQuote, "a quote that is not closed", `"a path with spaces"`, "add the closing quote")
+			p.errorAt(word{column: at + 1}, CodeQuote, "a quote is not closed", `"a path with spaces"`, "add the closing quote")
 			return nil, false
 		}
 		words = append(words, w)
@@ -192,7 +194,8 @@ func spaceLength(text string) int {
 // checkUnique reports a key that an earlier line has used.
 func (p *parser) checkUnique(at word, what, key string) {
 	if line, twice := p.firstLine[what+" "+key]; twice {
-		p.errorAt(at, CodeDuplicate, fmt.Sprintf("the %s %s a second time", what, key), "each once", fmt.Sprintf("use another; the first is in line %d", line))
+		p.errorAt(at, CodeDuplicate, fmt.Sprintf("the %s %s is already used in line %d", what, key, line),
+			"a different one in each line", "choose another one")
 		return
 	}
 	p.firstLine[what+" "+key] = p.Number
@@ -242,7 +245,7 @@ func (p *parser) server(kind word, words []word) Server {
 	before := len(p.Findings)
 	p.options(rest, serverOptions, func(o option, value word) { o.server(p, &s, value) })
 	if len(s.Allow) == 0 && !p.failedSince(before) {
-		p.errorAt(kind, CodeAllow, "a server without a list of allowed clients", "the addresses of the clients that may use the disk",
+		p.errorAt(kind, CodeAllow, "this server has no list of allowed clients", "the addresses of the clients that may use the disk",
 			"add --allow ADDRESS,ADDRESS")
 	}
 	return s
@@ -264,7 +267,7 @@ func (p *parser) reportMissing(kind word, fields []word, names []string, form st
 	if len(fields) > 0 {
 		at = fields[len(fields)-1]
 	}
-	p.errorAt(at, CodeMissing, "a line without "+strings.Join(names[len(fields):], ", "), form, "add what is missing")
+	p.errorAt(at, CodeMissing, "this line lacks "+strings.Join(names[len(fields):], ", "), form, "add what is missing")
 }
 
 var (
@@ -275,7 +278,8 @@ var (
 // id checks an ID. It becomes part of file names, and is the name of a server's export.
 func (p *parser) id(kind string, w word) string {
 	if !idPattern().MatchString(w.text) || w.text == "generic" {
-		p.errorAt(w, CodeID, "the ID "+textfile.Quote(w.text), "up to 64 letters, digits, dots, hyphens and underscores, and not the word generic", "use another name")
+		p.errorAt(w, CodeID, "the ID "+textfile.Quote(w.text)+" is not valid",
+			"up to 64 letters, digits, dots, hyphens and underscores, and not the word generic", "use another name")
 		return ""
 	}
 	p.checkUnique(w, kind, w.text)
@@ -300,11 +304,13 @@ func (p *parser) device(w word) int {
 		if name := strings.TrimPrefix(w.text, "/dev/"); isENBDDevice(name) {
 			fix = fmt.Sprintf("write /dev/nbd%d, the kernel's name for it", name[2]-'a')
 		}
-		p.errorAt(w, CodeDevice, "the device "+textfile.Quote(w.text), "/dev/nbdN, a whole device of the kernel's nbd driver", fix)
+		p.errorAt(w, CodeDevice, "the device "+textfile.Quote(w.text)+" is not valid",
+			"/dev/nbdN, a whole device of the kernel's nbd driver", fix)
 		return 0
 	}
 	if n > maxDevice {
-		p.warnAt(w, CodeDevice, "the device "+textfile.Quote(w.text)+", which the kernel's driver lacks by default", fmt.Sprintf("/dev/nbd0 to /dev/nbd%d", maxDevice), "use a smaller number")
+		p.warnAt(w, CodeDevice, "by default, the kernel's driver has no device "+textfile.Quote(w.text),
+			fmt.Sprintf("/dev/nbd0 to /dev/nbd%d", maxDevice), "use a smaller number")
 	}
 	p.checkUnique(w, "device", "/dev/nbd"+digits)
 	return n
@@ -322,7 +328,8 @@ func (p *parser) routes(w word) []string {
 	var routes []string
 	for _, route := range splitCommas(w) {
 		if !isHost(route.text) {
-			p.errorAt(route, CodeAddress, "the address "+textfile.Quote(route.text), "an address or a host name, or several of one server separated by commas", "correct it; the port is the next field")
+			p.errorAt(route, CodeAddress, "the address "+textfile.Quote(route.text)+" is not valid",
+				"an address or a host name, or several of one server separated by commas", "correct it; the port is the next field")
 			continue
 		}
 		routes = append(routes, route.text)
@@ -352,7 +359,8 @@ func isHost(text string) bool {
 func (p *parser) port(w word) int {
 	n, err := strconv.Atoi(w.text)
 	if err != nil || n < 1 || n > 65535 {
-		p.errorAt(w, CodePort, "the port "+textfile.Quote(w.text), "a number from 1 to 65535", "write the server's port, which is 10809 by default")
+		p.errorAt(w, CodePort, "the port "+textfile.Quote(w.text)+" is not valid",
+			"a number from 1 to 65535", "write the server's port, which is 10809 by default")
 		return 0
 	}
 	return n
@@ -361,7 +369,8 @@ func (p *parser) port(w word) int {
 // resource checks the path of an exported image or device.
 func (p *parser) resource(w word) string {
 	if !filepath.IsAbs(w.text) || filepath.Clean(w.text) != w.text || w.text == "/" {
-		p.errorAt(w, CodeResource, "the resource "+textfile.Quote(w.text), "the absolute path of one image or block device",
+		p.errorAt(w, CodeResource, "the resource "+textfile.Quote(w.text)+" is not a valid path",
+			"the absolute path of one image or block device",
 			"begin the path with /; to serve several disks as one, combine them with LVM or mdadm")
 		return ""
 	}
@@ -371,7 +380,8 @@ func (p *parser) resource(w word) string {
 // keyFile checks the path of a key file.
 func (p *parser) keyFile(w word) string {
 	if !filepath.IsAbs(w.text) || filepath.Clean(w.text) != w.text || w.text == "/" {
-		p.errorAt(w, CodeValue, "the key file "+textfile.Quote(w.text), "the absolute path of a file that clnbd key has made", "write /etc/clnbd.key")
+		p.errorAt(w, CodeValue, "the key file "+textfile.Quote(w.text)+" is not a valid path",
+			"the absolute path of a file that clnbd key has made", "write /etc/clnbd.key")
 		return ""
 	}
 	return w.text
@@ -382,7 +392,8 @@ func (p *parser) reservationFile(w word, s *Server) string {
 	volatile := slices.ContainsFunc([]string{"/dev/", "/run/", "/var/run/", "/proc/", "/sys/"}, func(dir string) bool { return strings.HasPrefix(w.text, dir) })
 	isFilePath := filepath.IsAbs(w.text) && filepath.Clean(w.text) == w.text && w.text != "/"
 	if !isFilePath || w.text == s.Resource || volatile {
-		p.errorAt(w, CodeValue, "the reservation file "+textfile.Quote(w.text), "the absolute path of a separate file that survives a reboot",
+		p.errorAt(w, CodeValue, textfile.Quote(w.text)+" cannot be the reservation file",
+			"the absolute path of a separate file that survives a reboot",
 			"write a path such as /srv/shared/clnbd/data.reservation")
 		return ""
 	}

@@ -79,7 +79,7 @@ func Check(file *config.File) conf.Findings {
 			f.Found, f.Mend = "no key file "+path, "copy it from another machine, or make the first one with clnbd key "+shellword.Quote(path)
 		case errors.Is(err, fs.ErrPermission):
 			f.Severity = cluster.SeverityWarning
-			f.Found = "a key file that only root can read, and that was not checked"
+			f.Found = "the key file was not checked, because only root can read it"
 			f.Mend = "type sudo clnbd check"
 		case err != nil:
 			f.Found, f.Mend = err.Error(), "correct it, or copy the file from another machine"

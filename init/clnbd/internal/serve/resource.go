@@ -105,7 +105,8 @@ func CheckImages(file *config.File) conf.Findings {
 		found = append(found, rootonly.Findings(s.Pos, config.CodeResource, s.Resource, gate.File("/", s))...)
 		if lockfile.Public(s.Resource) {
 			found = append(found, conf.Finding{Pos: s.Pos, Severity: cluster.SeverityWarning, Code: config.CodeResource,
-				Found: "the image " + s.Resource + ", which other users can read and lock", Expected: "a file for root only", Mend: "type chmod 600 " + shellword.Quote(s.Resource)})
+				Found: "other users can read and lock the image " + s.Resource, Expected: "a file for root only",
+				Mend: "type chmod 600 " + shellword.Quote(s.Resource)})
 		}
 		err := foreignFormat(s.Resource)
 		if err == nil {
