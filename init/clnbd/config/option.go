@@ -58,7 +58,8 @@ var clientOptions = []option{
 	{short: "-t", long: "--timeout", hasValue: true, client: func(p *parser, c *Client, value word) {
 		n, err := strconv.Atoi(strings.TrimSuffix(value.text, "s"))
 		if least := int(ShortestTimeout / time.Second); err != nil || n < least || n > 3600 {
-			p.errorAt(value, CodeValue, "the timeout "+textfile.Quote(value.text)+" is not valid", fmt.Sprintf("%d to 3600 seconds", least),
+			p.errorAt(value, CodeValue, "the timeout "+textfile.Quote(value.text)+" is not valid",
+				fmt.Sprintf("%d to 3600 seconds", least),
 				"write 20, a third of the time after which a node without its disk resets itself")
 			return
 		}
@@ -90,11 +91,14 @@ var clientOptions = []option{
 	{long: "--nofork", origin: nbdClient, ignored: "clnbd has one process for all disks"},
 	{long: "--swap", aliases: "systemd-mark m", origin: nbdClient, ignored: "clnbd always protects itself against a memory shortage"},
 	{long: "--block-size", aliases: "size B", hasValue: true, origin: nbdClient, ignored: "the server reports this value"},
-	{long: "--dead-timeout", aliases: "T", hasValue: true, origin: nbdClient, ignored: "reads and writes wait as long as the server is unreachable"},
-	{long: "--no-optgo", aliases: "nonetlink preinit g L P", origin: nbdClient, ignored: "clnbd detects the features of the server and the kernel"},
+	{long: "--dead-timeout", aliases: "T", hasValue: true, origin: nbdClient,
+		ignored: "reads and writes wait as long as the server is unreachable"},
+	{long: "--no-optgo", aliases: "nonetlink preinit g L P", origin: nbdClient,
+		ignored: "clnbd detects the features of the server and the kernel"},
 	{long: "--identifier", hasValue: true, origin: nbdClient, ignored: "clnbd chooses the identifier"},
 	{long: "--enable-tls", origin: nbdClient, refused: wantsTLS},
-	{long: "--certfile", aliases: "keyfile cacertfile tlshostname priority F K A H y", hasValue: true, origin: nbdClient, refused: wantsTLS},
+	{long: "--certfile", aliases: "keyfile cacertfile tlshostname priority F K A H y",
+		hasValue: true, origin: nbdClient, refused: wantsTLS},
 	{long: "--unix", aliases: "u", origin: nbdClient, refused: "remove it: use losetup to attach an image on this machine"},
 }
 
@@ -126,7 +130,8 @@ var serverOptions = []option{
 		for _, w := range splitCommas(value) {
 			address, err := netip.ParseAddr(w.text)
 			if err != nil {
-				p.errorAt(w, CodeAddress, "the address "+textfile.Quote(w.text)+" is not valid", "an address of this machine", "correct it")
+				p.errorAt(w, CodeAddress, "the address "+textfile.Quote(w.text)+" is not valid",
+					"an address of this machine", "correct it")
 				continue
 			}
 			s.Listen = append(s.Listen, address)
@@ -142,7 +147,9 @@ var serverOptions = []option{
 		}
 		s.Group = value.text
 	}},
-	{long: "--reservation-file", hasValue: true, server: func(p *parser, s *Server, value word) { s.ReservationFile = p.reservationFile(value, s) }},
+	{long: "--reservation-file", hasValue: true, server: func(p *parser, s *Server, value word) {
+		s.ReservationFile = p.reservationFile(value, s)
+	}},
 	{short: "-i", hasValue: true, ignored: "a client identifies the disk by its content"},
 	{short: "-b", hasValue: true, ignored: "clients ask for the blocks that they need"},
 	{short: "-t", hasValue: true, ignored: "the server waits for clients as long as they need"},
@@ -153,12 +160,16 @@ var serverOptions = []option{
 	{short: "-a", refused: earlyAcknowledgement},
 	{short: "-s", hasValue: true, refused: "remove the option and its value; give a new image its size with truncate -s"},
 	{short: "-l", hasValue: true, refused: joinDisks},
-	{long: "--sync", aliases: "flush fua", origin: nbdServer, ignored: "the server always syncs its writes, unless the line has --cache"},
-	{long: "--max-connections", aliases: "maxconnections M", hasValue: true, origin: nbdServer, ignored: "a client needs a second connection after a failure of the network"},
-	{long: "--authfile", aliases: "authorize-file", hasValue: true, origin: nbdServer, refused: "write the addresses into the line instead: --allow ADDRESS,ADDRESS"},
+	{long: "--sync", aliases: "flush fua", origin: nbdServer,
+		ignored: "the server always syncs its writes, unless the line has --cache"},
+	{long: "--max-connections", aliases: "maxconnections M", hasValue: true, origin: nbdServer,
+		ignored: "a client needs a second connection after a failure of the network"},
+	{long: "--authfile", aliases: "authorize-file", hasValue: true, origin: nbdServer,
+		refused: "write the addresses into the line instead: --allow ADDRESS,ADDRESS"},
 	{long: "--force-tls", aliases: "forcetls force_tls", origin: nbdServer, refused: wantsTLS},
 	{long: "--certfile", aliases: "keyfile cacertfile tlsprio", hasValue: true, origin: nbdServer, refused: wantsTLS},
-	{long: "--copy-on-write", aliases: "copyonwrite c", origin: nbdServer, refused: "remove it: each client would see a private copy of the disk; for a read-only disk, use -r"},
+	{long: "--copy-on-write", aliases: "copyonwrite c", origin: nbdServer,
+		refused: "remove it: each client would see a private copy of the disk; for a read-only disk, use -r"},
 	{long: "--multi-file", aliases: "multifile m", origin: nbdServer, refused: joinDisks},
 }
 

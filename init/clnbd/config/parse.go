@@ -389,7 +389,9 @@ func (p *parser) keyFile(w word) string {
 
 // reservationFile checks the path of the file in which a server stores the keys of storage fencing.
 func (p *parser) reservationFile(w word, s *Server) string {
-	volatile := slices.ContainsFunc([]string{"/dev/", "/run/", "/var/run/", "/proc/", "/sys/"}, func(dir string) bool { return strings.HasPrefix(w.text, dir) })
+	volatile := slices.ContainsFunc([]string{"/dev/", "/run/", "/var/run/", "/proc/", "/sys/"}, func(dir string) bool {
+		return strings.HasPrefix(w.text, dir)
+	})
 	isFilePath := filepath.IsAbs(w.text) && filepath.Clean(w.text) == w.text && w.text != "/"
 	if !isFilePath || w.text == s.Resource || volatile {
 		p.errorAt(w, CodeValue, textfile.Quote(w.text)+" cannot be the reservation file",

@@ -159,7 +159,8 @@ func (d *Driver) execute(what string, index int, command uint8, fill func(*netli
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	_, err = d.conn.Execute(genetlink.Message{Header: genetlink.Header{Command: command, Version: d.family.Version}, Data: data}, d.family.ID, flags)
+	_, err = d.conn.Execute(genetlink.Message{Header: genetlink.Header{Command: command, Version: d.family.Version}, Data: data},
+		d.family.ID, flags)
 	if err != nil {
 		return &Error{Op: what, Index: index, Err: err}
 	}

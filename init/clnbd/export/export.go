@@ -201,7 +201,8 @@ func (n *negotiation) startTLS() error {
 	}
 	kind, _, err := n.readReply(optStartTLS)
 	if n.lastReply&repError != 0 || err == nil && kind != repAck {
-		return &Refused{"the server does not offer TLS, which this disk's line requires", "add --tls FILE to the server's line, or turn TLS on there"}
+		return &Refused{"the server does not offer TLS, which this disk's line requires",
+			"add --tls FILE to the server's line, or turn TLS on there"}
 	}
 	return err
 }
@@ -324,9 +325,11 @@ func (e Export) check(pageSize int) error {
 	case e.Size == 0 || e.Size%512 != 0 || e.Size > 1<<62:
 		return &Refused{fmt.Sprintf("the server's disk has %d bytes", e.Size), "change its size to a multiple of 512 bytes"}
 	case e.MinBlock == 0 || e.MinBlock&(e.MinBlock-1) != 0 || e.MinBlock > Page:
-		return &Refused{fmt.Sprintf("the server requires blocks of %d bytes, but the kernel supports only 512 to %d", e.MinBlock, Page), ""}
+		return &Refused{fmt.Sprintf("the server requires blocks of %d bytes, but the kernel supports only 512 to %d",
+			e.MinBlock, Page), ""}
 	case e.MaxBlock != 0 && e.MaxBlock < minRequestLimit:
-		return &Refused{fmt.Sprintf("the server accepts at most %d bytes in a request, but the kernel needs %d", e.MaxBlock, minRequestLimit), ""}
+		return &Refused{fmt.Sprintf("the server accepts at most %d bytes in a request, but the kernel needs %d",
+			e.MaxBlock, minRequestLimit), ""}
 	}
 	return nil
 }

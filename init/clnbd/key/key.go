@@ -215,7 +215,8 @@ func (k *Key) Warning(now time.Time) string {
 	if len(due) == 0 {
 		return ""
 	}
-	effect, advice := "machines that depend on it cannot connect", " (if there are none, remove it)"
+	effect := "machines that depend on it cannot connect"
+	advice := " (if there are none, remove it)"
 	if needed := slices.DeleteFunc(slices.Clone(due), k.mayBeUnused); len(needed) > 0 {
 		due = needed
 		effect = "no new connection succeeds"
@@ -235,7 +236,9 @@ func (k *Key) mayBeUnused(c *x509.Certificate) bool {
 		return false
 	}
 	// A renewed authority keeps its key, so several can have signed.
-	return !k.isSignedBy(c) || slices.ContainsFunc(k.trusted, func(other *x509.Certificate) bool { return other != c && k.isSignedBy(other) })
+	return !k.isSignedBy(c) || slices.ContainsFunc(k.trusted, func(other *x509.Certificate) bool {
+		return other != c && k.isSignedBy(other)
+	})
 }
 
 // isSignedBy reports whether an authority has signed the machine's certificate or an intermediate one.

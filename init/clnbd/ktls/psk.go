@@ -127,7 +127,8 @@ func (s *session) exchangeHellos(o *clientOffer, retry *serverReply) (*serverRep
 
 // authenticate exchanges the Finished messages, which prove that both sides know the shared key.
 func (s *session) authenticate(secret []byte) (send, receive []byte, err error) {
-	ours, theirs := derive(secret, "c hs traffic", s.transcript), derive(secret, "s hs traffic", s.transcript)
+	ours := derive(secret, "c hs traffic", s.transcript)
+	theirs := derive(secret, "s hs traffic", s.transcript)
 	if s.in, err = newDirection(theirs); err != nil {
 		return nil, nil, err
 	}
@@ -155,7 +156,8 @@ func (s *session) authenticate(secret []byte) (send, receive []byte, err error) 
 		return nil, nil, err
 	}
 	main := extract(make([]byte, sha256.Size), derive(secret, "derived", sha256.New()))
-	send, receive = derive(main, "c ap traffic", s.transcript), derive(main, "s ap traffic", s.transcript)
+	send = derive(main, "c ap traffic", s.transcript)
+	receive = derive(main, "s ap traffic", s.transcript)
 	return send, receive, s.send(recordHandshake, message(finished, finishedMAC(ours, s.transcript)))
 }
 

@@ -22,7 +22,8 @@ import (
 // Deprecated: clnbd serves disks itself. Use this only to configure nbd-server.
 func Text(s config.Server, allow string) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "# Written by clnbd, see clnbd.conf(5).\n[generic]\nport = %d\nlistenaddr = %s\nallowlist = true\n", s.Port, listen(s))
+	fmt.Fprintf(&b, "# Written by clnbd, see clnbd.conf(5).\n[generic]\nport = %d\nlistenaddr = %s\nallowlist = true\n",
+		s.Port, listen(s))
 	if s.TLS != "" {
 		// One file has all three. With AES the server would change its keys after 2^24 answers, and the
 		// client's kernel would lose the connection.

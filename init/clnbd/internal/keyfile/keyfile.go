@@ -71,23 +71,32 @@ func Check(file *config.File) conf.Findings {
 		if path == "" {
 			return
 		}
-		f := conf.Finding{Pos: at, Severity: cluster.SeverityError, Code: config.CodeKey, Expected: "the same key file on all machines"}
+		f := conf.Finding{
+			Pos:      at,
+			Severity: cluster.SeverityError,
+			Code:     config.CodeKey,
+			Expected: "the same key file on all machines",
+		}
 		info, statErr := os.Stat(path)
 		k, err := key.Load(path)
 		switch {
 		case errors.Is(statErr, fs.ErrNotExist):
-			f.Found, f.Mend = "no key file "+path, "copy it from another machine, or make the first one with clnbd key "+shellword.Quote(path)
+			f.Found = "no key file " + path
+			f.Mend = "copy it from another machine, or make the first one with clnbd key " + shellword.Quote(path)
 		case errors.Is(err, fs.ErrPermission):
 			f.Severity = cluster.SeverityWarning
 			f.Found = "the key file was not checked, because only root can read it"
 			f.Mend = "type sudo clnbd check"
 		case err != nil:
-			f.Found, f.Mend = err.Error(), "correct it, or copy the file from another machine"
+			f.Found = err.Error()
+			f.Mend = "correct it, or copy the file from another machine"
 		case server && k.Shared() != nil:
-			f.Found, f.Expected = "the shared key "+path, "a key file with certificates, since clnbd's server cannot use shared keys"
+			f.Found = "the shared key " + path
+			f.Expected = "a key file with certificates, since clnbd's server cannot use shared keys"
 			f.Mend = "make a new file with clnbd key FILE, copy it to all machines, and name it after --tls"
 		case statErr != nil:
-			f.Found, f.Mend = statErr.Error(), "correct it, or copy the file from another machine"
+			f.Found = statErr.Error()
+			f.Mend = "correct it, or copy the file from another machine"
 		default:
 			found = append(found, keyWarnings(at, path, info, k)...)
 			return
@@ -107,13 +116,22 @@ func Check(file *config.File) conf.Findings {
 func keyWarnings(at conf.Pos, path string, info fs.FileInfo, k *key.Key) conf.Findings {
 	var found conf.Findings
 	warn := func(what, expected, fix string) {
-		found = append(found, conf.Finding{Pos: at, Severity: cluster.SeverityWarning, Code: config.CodeKey, Found: what, Expected: expected, Mend: fix})
+		found = append(found, conf.Finding{
+			Pos:      at,
+			Severity: cluster.SeverityWarning,
+			Code:     config.CodeKey,
+			Found:    what,
+			Expected: expected,
+			Mend:     fix,
+		})
 	}
 	switch mode := info.Mode().Perm(); {
 	case mode&0o006 != 0: // as scp leaves it
-		warn("the key file "+path+", which every user of this machine can "+permission(mode), "a file for root only", "type chmod 600 "+shellword.Quote(path))
+		warn("the key file "+path+", which every user of this machine can "+permission(mode),
+			"a file for root only", "type chmod 600 "+shellword.Quote(path))
 	case mode&0o060 != 0:
-		warn("the key file "+path+", which the members of its group can "+permission(mode>>3), "a file for root only", "type chmod 600 "+shellword.Quote(path))
+		warn("the key file "+path+", which the members of its group can "+permission(mode>>3),
+			"a file for root only", "type chmod 600 "+shellword.Quote(path))
 	}
 	if info.Mode()&0o022 == 0 { // otherwise the warning above has named the fix
 		found = append(found, rootonly.Findings(at, config.CodeKey, path)...)

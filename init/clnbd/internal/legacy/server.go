@@ -215,7 +215,8 @@ func parseConf(conf string, current config.Server) (config.Server, bool) {
 	unescape := strings.NewReplacer(`\\`, `\`, `\n`, "\n", `\r`, "\r").Replace // GKeyFile of GLib
 	line := current
 	line.Port, _ = strconv.Atoi(settings["port"]) // 0 is refused below
-	line.Resource, line.TLS = unescape(settings["exportname"]), unescape(settings["keyfile"])
+	line.Resource = unescape(settings["exportname"])
+	line.TLS = unescape(settings["keyfile"])
 	line.ReadOnly = settings["readonly"] == "true"
 	if sync, found := settings["sync"]; found { // the first version did not know --cache
 		line.Cache = sync != "true"
@@ -383,7 +384,11 @@ func readTables(thread string) (map[string]socket, error) {
 			return nil, err
 		}
 		for _, c := range all {
-			s := socket{ends: tcp.Ends{Local: c.Local, Remote: c.Remote}, local: c.Local.Addr(), listening: c.State == unix.BPF_TCP_LISTEN}
+			s := socket{
+				ends:      tcp.Ends{Local: c.Local, Remote: c.Remote},
+				local:     c.Local.Addr(),
+				listening: c.State == unix.BPF_TCP_LISTEN,
+			}
 			if name == "net/tcp6" {
 				s.local = netip.AddrFrom16(s.local.As16())
 			}

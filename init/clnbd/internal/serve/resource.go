@@ -32,7 +32,8 @@ func CheckResource(path string, raw bool) error {
 	info, err := os.Stat(path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return fmt.Errorf("%s does not exist; to make an image of 10 GB, type (umask 077 && truncate -s 10G %s)", path, shellword.Quote(path))
+		return fmt.Errorf("%s does not exist; to make an image of 10 GB, type (umask 077 && truncate -s 10G %s)",
+			path, shellword.Quote(path))
 	case err != nil:
 		return err
 	case !info.Mode().IsRegular() && info.Mode().Type() != fs.ModeDevice:
@@ -70,7 +71,8 @@ func foreignFormat(path string) error {
 }
 
 func rawAdvice(path string) string {
-	return fmt.Sprintf("if it is a raw disk to which a client wrote that header, type setfattr -n %s -v raw %s", formatAttribute, shellword.Quote(path))
+	return fmt.Sprintf("if it is a raw disk to which a client wrote that header, type setfattr -n %s -v raw %s",
+		formatAttribute, shellword.Quote(path))
 }
 
 // markedRaw reports whether an image has the mark, and whether its file system can store one.
@@ -112,7 +114,8 @@ func CheckImages(file *config.File) conf.Findings {
 		if err == nil {
 			continue
 		}
-		f := conf.Finding{Pos: s.Pos, Severity: cluster.SeverityError, Code: config.CodeResource, Found: err.Error(), Expected: "a raw image",
+		f := conf.Finding{Pos: s.Pos, Severity: cluster.SeverityError,
+			Code: config.CodeResource, Found: err.Error(), Expected: "a raw image",
 			Mend: "convert it, and name the new file; " + rawAdvice(s.Resource)}
 		if marked, _ := markedRaw(s.Resource); marked {
 			f.Severity = cluster.SeverityWarning

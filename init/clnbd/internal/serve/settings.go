@@ -55,7 +55,8 @@ func excessAccess(served, line config.Server) string {
 	if len(all) == 0 {
 		return ""
 	}
-	return "contrary to its line, this server still " + strings.Join(all, " and ") + "; clients that were added to --allow are refused until it restarts"
+	return "contrary to its line, this server still " + strings.Join(all, " and ") +
+		"; clients that were added to --allow are refused until it restarts"
 }
 
 // covers reports whether a socket on one address also accepts the connections to another.
