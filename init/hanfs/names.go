@@ -94,8 +94,9 @@ func resolveHosts(s *settings.Settings, list *exports.List, namespace bool) reso
 		safe := false
 		r.addresses[host], safe = list.Substitutes(host, r.restricted[host.Name])
 		if !safe {
-			r.problems = append(r.problems, fmt.Sprintf("%s cannot be resolved, so it could get the wider access of other clients to %s: "+
-				"write its address in EXPORT, or remove it", host.Name, host.Directory))
+			r.problems = append(r.problems,
+				fmt.Sprintf("%s cannot be resolved, so it could get the wider access of other clients to %s: "+
+					"write its address in EXPORT, or remove it", host.Name, host.Directory))
 		}
 	}
 	return r
@@ -112,9 +113,11 @@ func (p *Package) recordHosts(s *settings.Settings, r resolved) {
 func (r resolved) omissions(list *exports.List) (unresolved, twins []string) {
 	for _, o := range list.Table(false, nil).Omissions(func(name string) []netip.Addr { return r.byName[name] }) {
 		if o.Twin == "" {
-			unresolved = append(unresolved, "the NFS client "+o.Client+" cannot be resolved: add it to DNS or /etc/hosts, or write its address in EXPORT")
+			unresolved = append(unresolved,
+				"the NFS client "+o.Client+" cannot be resolved: add it to DNS or /etc/hosts, or write its address in EXPORT")
 		} else {
-			twins = append(twins, fmt.Sprintf("%s and %s are one machine, and for %s only the options of %[1]s apply: remove one of the two", o.Twin, o.Client, o.Directory))
+			twins = append(twins, fmt.Sprintf("%s and %s are one machine, and for %s only the options of %[1]s apply: remove one of the two",
+				o.Twin, o.Client, o.Directory))
 		}
 	}
 	return slices.Compact(slices.Sorted(slices.Values(unresolved))), twins

@@ -68,7 +68,8 @@ func (p *Package) startStatd(s *settings.Settings) error {
 	if err := dir.PutAside(s.IPs()); err != nil {
 		return err
 	}
-	if err := program.Do(program.VolumeLimit, "chown", "-R", distribution.Of(p.root).User, dir.Path("statd"), dir.Path("moved")); err != nil {
+	if err := program.Do(program.VolumeLimit, "chown", "-R",
+		distribution.Of(p.root).User, dir.Path("statd"), dir.Path("moved")); err != nil {
 		return err
 	}
 	return p.daemon(statd).Start(exec.Command(distribution.Statd, "-F", "--no-notify", "-P", dir.Path("statd")), limited(func() bool {

@@ -102,7 +102,8 @@ func (p *Package) warnOfTwins() {
 			p.logf("%s: %s and %s both use the client name %s, and cancel each other's locks: set nfs4_unique_id of the module nfs on one of them",
 				p.name, c.Address, strings.Join(others, ", "), c.Name)
 		}
-		known[c.Name], lines = append(others, c.Address), fmt.Appendln(lines, c.Address, c.Name)
+		known[c.Name] = append(others, c.Address)
+		lines = fmt.Appendln(lines, c.Address, c.Name)
 	}
 	if len(lines) > len(before) {
 		_ = smallfile.Write(p.run("names"), lines, 0o644) // the package may have been stopped

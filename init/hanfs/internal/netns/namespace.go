@@ -55,7 +55,13 @@ func (n Namespace) Create(addresses []string) error {
 			return err
 		}
 	}
-	files := map[string]string{"exports": "", "net": "", "state/etab": "", "state/rmtab": "", "addresses": strings.Join(addresses, "\n") + "\n"}
+	files := map[string]string{
+		"exports":     "",
+		"net":         "",
+		"state/etab":  "",
+		"state/rmtab": "",
+		"addresses":   strings.Join(addresses, "\n") + "\n",
+	}
 	for name, text := range files {
 		if err := os.WriteFile(n.Path(name), []byte(text), 0o644); err != nil {
 			return err

@@ -164,7 +164,14 @@ type parser struct {
 }
 
 func parse(file, name, text string) (*Settings, error) {
-	p := parser{Settings: Settings{File: file, Text: text, Scope: name, Grace: SafeGrace, Interval: 10, Threads: 8}, seen: map[string]int{}}
+	p := parser{Settings: Settings{
+		File:     file,
+		Text:     text,
+		Scope:    name,
+		Grace:    SafeGrace,
+		Interval: 10,
+		Threads:  8,
+	}, seen: map[string]int{}}
 	for line := range strings.SplitSeq(text, "\n") {
 		p.line++
 		line = strings.Trim(line, spaces)
