@@ -127,7 +127,8 @@ func findDefinition(root string) (file string, line int) {
 
 // policyFiles returns the files of a folder that the parser reads. It skips hidden files and backups.
 func policyFiles(root, dir string) (files []string) {
-	backups := []string{"~", ".dpkg-new", ".dpkg-old", ".dpkg-dist", ".dpkg-bak", ".dpkg-remove", ".rpmnew", ".rpmsave", ".orig", ".rej"}
+	backups := []string{"~", ".dpkg-new", ".dpkg-old", ".dpkg-dist",
+		".dpkg-bak", ".dpkg-remove", ".rpmnew", ".rpmsave", ".orig", ".rej"}
 	entries, _ := os.ReadDir(filepath.Join(root, dir)) // it need not exist
 	for _, entry := range entries {
 		name := entry.Name()

@@ -51,7 +51,8 @@ func Find(root string, lines []fstab.Line) (units []Unit) {
 		u := Unit{Name: Name(root, l), Target: l.Target}
 		for _, o := range l.OptionList() {
 			if value, found := strings.CutPrefix(o, option+"="); found {
-				u.Timeout, u.Key = unitfile.Setting{Value: value, File: "/etc/fstab"}, option
+				u.Timeout = unitfile.Setting{Value: value, File: "/etc/fstab"}
+				u.Key = option
 			}
 		}
 		if own := unitfile.ReadGenerated(root, u.Name).Last("Mount." + key); own.Value != "" {

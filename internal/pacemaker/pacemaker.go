@@ -15,7 +15,8 @@ import (
 // ConvertVolume says how to change a volume of the stack pcmk or cman to o2cb. tunefs.ocfs2 copies the stack
 // and the name of the running cluster, and "online" also undoes a switch of the kernel's stack.
 func ConvertVolume(device string) string {
-	return "to convert it, unmount it on all nodes, then type on one node: o2cb_ctl online && tunefs.ocfs2 --update-cluster-stack " + shellword.Quote(device)
+	return "to convert it, unmount it on all nodes, then type on one node: o2cb_ctl online && tunefs.ocfs2 --update-cluster-stack " +
+		shellword.Quote(device)
 }
 
 // LockManagerRuns reports whether dlm_controld has set up the kernel of the machine at root. The volumes of the

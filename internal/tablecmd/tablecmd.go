@@ -43,9 +43,11 @@ func Unexport(script string) string { return script[strings.IndexByte(script, '\
 
 // Script returns the argument for /bin/sh -c, and the variables to add to the daemon's environment with Environment.
 func (c Command) Script(daemon []string) (script string, added []string) {
-	script, added = c.Text, append(c.Variables(), "PATH="+completePath(lookup(daemon, "PATH")))
+	script = c.Text
+	added = append(c.Variables(), "PATH="+completePath(lookup(daemon, "PATH")))
 	if !c.Visible {
-		script, added = `eval "unset CLINIT_COMMAND; $CLINIT_COMMAND"`, append(added, "CLINIT_COMMAND="+c.Text)
+		script = `eval "unset CLINIT_COMMAND; $CLINIT_COMMAND"`
+		added = append(added, "CLINIT_COMMAND="+c.Text)
 	}
 	if c.shell() == bash {
 		script = "exec " + bash + " --posix -c " + shellword.Quote(script)

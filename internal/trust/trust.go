@@ -318,7 +318,9 @@ func commandWords(command string) []string {
 		case words[0] != "." && prefix().MatchString(words[0]):
 			words = words[1:]
 		case name == "flock": // its options, and the lock file
-			words = words[min(len(words), 2+slices.IndexFunc(words[1:], func(word string) bool { return !prefix().MatchString(word) })):]
+			words = words[min(len(words), 2+slices.IndexFunc(words[1:], func(word string) bool {
+				return !prefix().MatchString(word)
+			})):]
 		case name == "o2cb_ctl" && slices.Contains(words, "--"):
 			words = words[slices.Index(words, "--")+1:]
 		default:

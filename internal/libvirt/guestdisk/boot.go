@@ -203,12 +203,14 @@ func Accept(h guestlock.Host, definition []byte, targets []string, dryRun bool) 
 		}
 		for _, r := range b.added {
 			if chosen(r) && r.State == plugged {
-				r.State, steps = unused, append(steps, fmt.Sprintf("%s with %s is not attached again", r.Target, r.Image))
+				r.State = unused
+				steps = append(steps, fmt.Sprintf("%s with %s is not attached again", r.Target, r.Image))
 			}
 		}
 		b.restamp(nil, nil)
 		for overlay := range b.overlays(images) {
-			b.Stamps[overlay], steps = stamp(overlay), append(steps, "the overlay "+overlay+" is ignored, and becomes invalid at the next boot")
+			b.Stamps[overlay] = stamp(overlay)
+			steps = append(steps, "the overlay "+overlay+" is ignored, and becomes invalid at the next boot")
 		}
 		if len(targets) == 0 {
 			b.Seen = b.older

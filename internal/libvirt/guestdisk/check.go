@@ -108,8 +108,10 @@ func (b *Boot) checkImages(running bool) {
 			_, err := os.Stat(r.Image)
 			hasVanished := images[r.Image] != "" && errors.Is(err, fs.ErrNotExist)
 			if _, shared, _ := b.host.VolumeOf(r.Image); shared && r.inUse() && hasVanished {
-				b.doubt = &Refusal{Cause: r.Image + " was deleted or renamed while the guest runs", rescue: "do not stop the guest, which still has the data; type on its host: " +
-					fmt.Sprintf("virsh blockcopy %s %s %s --wait --pivot --transient-job", shellword.Quote(b.domain.Name), shellword.Quote(r.Target), shellword.Quote(r.Image+".saved"))}
+				b.doubt = &Refusal{Cause: r.Image + " was deleted or renamed while the guest runs",
+					rescue: "do not stop the guest, which still has the data; type on its host: " +
+						fmt.Sprintf("virsh blockcopy %s %s %s --wait --pivot --transient-job",
+							shellword.Quote(b.domain.Name), shellword.Quote(r.Target), shellword.Quote(r.Image+".saved"))}
 			}
 		}
 		return
@@ -154,7 +156,8 @@ func (b *Boot) checkImage(target string, r *disk) {
 		b.refuse(target, "%s last used %s, which is missing", target, r.Image)
 	} else if name, _ := strings.CutPrefix(r.Image, "/dev/disk/by-"); info.Mode()&os.ModeDevice != 0 &&
 		!slices.Contains([]string{"id", "uuid", "partuuid"}, filepath.Dir(name)) {
-		b.refuse(target, "%s last used %s, and that name can mean another device now; a name in /dev/disk/by-id cannot", target, r.Image)
+		b.refuse(target, "%s last used %s, and that name can mean another device now; a name in /dev/disk/by-id cannot",
+			target, r.Image)
 	} else if _, shared, _ := b.host.VolumeOf(r.Image); !shared && info.Mode().IsRegular() && b.Host != b.host.Name() {
 		b.refuse(target, "%s last used %s on %s, and that file is not on an OCFS2 volume", target, r.Image, b.Host)
 	}
