@@ -65,7 +65,8 @@ type UnknownNodeError struct {
 // Error returns one line that suggests a similar name or lists the known nodes.
 func (e *UnknownNodeError) Error() string {
 	if near := textfile.Nearest(e.Name, e.Known); near != "" {
-		return fmt.Sprintf("cluster %s has no node %q, which is taken as this machine's name; did you mean %s?", e.Cluster, e.Name, near)
+		return fmt.Sprintf("cluster %s has no node %q, which is taken as this machine's name; did you mean %s?",
+			e.Cluster, e.Name, near)
 	}
 	return fmt.Sprintf("cluster %s has no node %q, which is taken as this machine's name; its nodes are %s",
 		e.Cluster, e.Name, strings.Join(e.Known, ", "))

@@ -153,7 +153,9 @@ func (m *Manager) checkRegionUnused(ctx context.Context, have *cluster.Cluster, 
 		}
 	}
 	if len(users.Domains) > 0 {
-		remaining := slices.DeleteFunc(slices.Clone(have.Regions), func(o cluster.Region) bool { return o.Name == r.Name || o.Device == "" })
+		remaining := slices.DeleteFunc(slices.Clone(have.Regions), func(o cluster.Region) bool {
+			return o.Name == r.Name || o.Device == ""
+		})
 		dependents := overlap.Find(ctx, m.root, have.Nodes, r, remaining, overlap.LowerFirst).Dependents(remaining)
 		if len(remaining) == 0 || len(dependents) > 0 {
 			in.Domains = users.Domains

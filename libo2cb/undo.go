@@ -156,7 +156,8 @@ func (m *Manager) findUndoTarget(have *cluster.Cluster, o UndoOptions) (*undoTar
 	case last == nil:
 		return nil, nothingToUndo(journal.LastFiled())
 	case !plan.Equal(have, last.Plan.Want):
-		return nil, fmt.Errorf("%s by process %d cannot be taken back: %w; edit cluster.conf instead, and type: o2cb_ctl plan", last.Operation, last.PID, plan.ErrStale)
+		return nil, fmt.Errorf("%s by process %d cannot be taken back: %w; edit cluster.conf instead, and type: o2cb_ctl plan",
+			last.Operation, last.PID, plan.ErrStale)
 	}
 	if failed := journal.LastFailure(); failed != nil && !o.Previous {
 		return nil, &FailedSinceError{Failed: *failed, Previous: last.Operation}

@@ -118,7 +118,12 @@ func (s *sharedReader) open(device, region string) (blockSource, error) {
 		}()
 	}
 	s.lastID++
-	r := &sharedRegion{reader: s, child: s.child, request: regionRequest{ID: s.lastID, Device: device, Region: region}, answers: make(chan regionAnswer, 1)}
+	r := &sharedRegion{
+		reader:  s,
+		child:   s.child,
+		request: regionRequest{ID: s.lastID, Device: device, Region: region},
+		answers: make(chan regionAnswer, 1),
+	}
 	s.child.regions[s.lastID] = r
 	return r, nil
 }

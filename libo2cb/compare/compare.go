@@ -116,7 +116,8 @@ func (q *Inquiry) liveSlots() map[int]volume.Slot {
 // compareDeadThreshold compares the dead threshold in a peer's heartbeat block with this node's.
 // Old kernels do not write it.
 func (q *Inquiry) compareDeadThreshold(p *Peer, s volume.Slot) {
-	own, theirs := q.own.Timing.Get(cluster.DeadThreshold), strconv.Itoa(int(s.DeadTime/liveness.Interval))
+	own := q.own.Timing.Get(cluster.DeadThreshold)
+	theirs := strconv.Itoa(int(s.DeadTime / liveness.Interval))
 	if s.DeadTime == 0 || own == "" || own == theirs {
 		return
 	}

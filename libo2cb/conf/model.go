@@ -341,7 +341,8 @@ func (r *clusterReader) notANumber(s *stanza, attribute, text string, err error)
 	if errors.Is(err, errOutOfRange) {
 		v.Code = CodeNumberTooLarge
 		v.Found = fmt.Sprintf("%s %q, which is out of range for the C tools", attribute, textfile.Excerpt(text))
-		v.Expected, v.Mend = "a smaller number that is not negative", "correct the number"
+		v.Expected = "a smaller number that is not negative"
+		v.Mend = "correct the number"
 	}
 	r.add(r.valuePos(r.attribute(s, attribute)), v)
 }

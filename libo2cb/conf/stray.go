@@ -140,7 +140,8 @@ func (m *modeller) dropAdopted(r *clusterReader) {
 		return len(members)
 	}
 	nodes, regions := own(r.nodes), own(r.regions)
-	r.cluster.Nodes, r.cluster.Regions = r.cluster.Nodes[:nodes], r.cluster.Regions[:regions]
+	r.cluster.Nodes = r.cluster.Nodes[:nodes]
+	r.cluster.Regions = r.cluster.Regions[:regions]
 	m.soften(slices.Concat(r.nodes[nodes:], r.regions[regions:]), func(f *Finding) { f.Permissible = true })
 }
 

@@ -46,7 +46,13 @@ func (e *examination) confinement(ctx context.Context) []Result {
 		}
 	}
 	if profile := lsm.CheckLsblk(ctx, e.root); profile != nil {
-		results = append(results, Result{Check: "kernel", State: Warning, Code: "apparmor-lsblk", Found: lsm.LsblkProblem, Fix: profile.Fix()})
+		results = append(results, Result{
+			Check: "kernel",
+			State: Warning,
+			Code:  "apparmor-lsblk",
+			Found: lsm.LsblkProblem,
+			Fix:   profile.Fix(),
+		})
 	}
 	// This is no warning, because Debian enforces some profiles by default, and their rules cannot be read from the kernel.
 	if count := len(lsm.EnforcedProfiles(e.root)); count > 0 {

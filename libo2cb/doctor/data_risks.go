@@ -97,7 +97,8 @@ func (e *examination) unsafeIO(ctx context.Context, mounts *procfs.Mounts, disks
 		}
 		var written, read string
 		p.Descriptors(func(d procfs.Descriptor) {
-			direct, readOnly := d.Info.Flags&unix.O_DIRECT != 0, d.Info.Flags&unix.O_ACCMODE == unix.O_RDONLY
+			direct := d.Info.Flags&unix.O_DIRECT != 0
+			readOnly := d.Info.Flags&unix.O_ACCMODE == unix.O_RDONLY
 			readsThroughCache := !direct && readOnly && !d.Info.Place()
 			switch {
 			case direct && !readOnly && mounts.ByID(d.Mount) != nil:
@@ -106,7 +107,8 @@ func (e *examination) unsafeIO(ctx context.Context, mounts *procfs.Mounts, disks
 				read = d.Path
 			}
 		})
-		writers, readers = appendProcess(writers, p, written), appendProcess(readers, p, read)
+		writers = appendProcess(writers, p, written)
+		readers = appendProcess(readers, p, read)
 	})
 	if len(writers) > 0 {
 		results = append(results, Result{
@@ -122,8 +124,9 @@ func (e *examination) unsafeIO(ctx context.Context, mounts *procfs.Mounts, disks
 			Check: "volumes",
 			State: Warning,
 			Code:  "cached-disk-reads",
-			Found: "the recovery of a dead node can lose synced writes if these readers of a mounted disk use mmap or splice: " + strings.Join(readers, ", "),
-			Fix:   "stop the program, and read the disk with direct I/O, as dd iflag=direct does",
+			Found: "the recovery of a dead node can lose synced writes if these readers of a mounted disk use mmap or splice: " +
+				strings.Join(readers, ", "),
+			Fix: "stop the program, and read the disk with direct I/O, as dd iflag=direct does",
 		})
 	}
 	return results

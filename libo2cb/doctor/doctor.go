@@ -115,8 +115,10 @@ func Examine(ctx context.Context, o Options) (Report, error) {
 	}
 	r := Report{Results: []Result{}}
 	for _, check := range []func(context.Context) []Result{ // in the order in which to fix what they find
-		e.configuration, e.settings, e.permissions, e.kernel, e.confinement, e.afterPanic, e.lastWords, e.running, e.mounts, e.heartbeat, e.stoppedHeartbeats, e.storage, e.fencing,
-		e.watchdog, e.fenceDevices, e.network, e.sendBuffers, e.networkSplit, e.nodes, e.volumes, e.bootChecks, e.mountTimeouts, e.dataRisks, e.guests,
+		e.configuration, e.settings, e.permissions, e.kernel, e.confinement, e.afterPanic,
+		e.lastWords, e.running, e.mounts, e.heartbeat, e.stoppedHeartbeats, e.storage, e.fencing,
+		e.watchdog, e.fenceDevices, e.network, e.sendBuffers, e.networkSplit,
+		e.nodes, e.volumes, e.bootChecks, e.mountTimeouts, e.dataRisks, e.guests,
 	} {
 		r.Results = append(r.Results, check(ctx)...)
 	}
@@ -204,8 +206,9 @@ func (e *examination) running(context.Context) []Result {
 				Check: check,
 				State: Warning,
 				Code:  problemcode.NotApplied,
-				Found: fmt.Sprintf("the running cluster differs from the files; steps to change it: %d, first: %s", n, e.preview.Plan.Steps[0]),
-				Fix:   "o2cb_ctl plan, then o2cb_ctl apply",
+				Found: fmt.Sprintf("the running cluster differs from the files; steps to change it: %d, first: %s",
+					n, e.preview.Plan.Steps[0]),
+				Fix: "o2cb_ctl plan, then o2cb_ctl apply",
 			})
 		}
 	}

@@ -68,7 +68,8 @@ func (e *examination) withoutStorageFencing(disks []fence.Disk) []Result {
 		return nil
 	}
 	if !e.isVirtual() {
-		return []Result{passed(fencingCheck, "storage fencing is off; a node that loses the disk resets itself. Do not suspend this machine")}
+		return []Result{passed(fencingCheck,
+			"storage fencing is off; a node that loses the disk resets itself. Do not suspend this machine")}
 	}
 	var results []Result
 	for _, d := range disks {
@@ -77,8 +78,9 @@ func (e *examination) withoutStorageFencing(disks []fence.Disk) []Result {
 			State:   Warning,
 			Code:    "pause-can-damage",
 			Subject: d.Name,
-			Found:   fmt.Sprintf("if this virtual machine is paused for more than %d s and then resumed, it can damage the data on %s", e.status.Cluster.Timing.DeadTimeS, d.Name),
-			Fix:     "on every node, type: o2cb_ctl configure --storage-fencing",
+			Found: fmt.Sprintf("if this virtual machine is paused for more than %d s and then resumed, it can damage the data on %s",
+				e.status.Cluster.Timing.DeadTimeS, d.Name),
+			Fix: "on every node, type: o2cb_ctl configure --storage-fencing",
 		}
 		if d.State == fence.Unsupported {
 			r.Found += "; storage fencing is not possible: " + d.Problem
@@ -150,9 +152,11 @@ func storageFencing(f fence.Report) []Result {
 
 func diskFencing(d fence.Disk, enabled bool) Result {
 	device := "/dev/" + slices.Concat(d.Devices, []string{d.Name})[0] // the name of a multipath map is not in /dev
-	inspect, reserve := "o2cb_ctl fence --disk "+device, "o2cb_ctl fence --reserve "+device
+	inspect := "o2cb_ctl fence --disk " + device
+	reserve := "o2cb_ctl fence --reserve " + device
 	missing := strings.Join(d.Missing, ", ")
-	addKeys := "mount the volume on " + missing + " and type there: o2cb_ctl configure --storage-fencing; for a node that is down, type here: " + reserve
+	addKeys := "mount the volume on " + missing +
+		" and type there: o2cb_ctl configure --storage-fencing; for a node that is down, type here: " + reserve
 	result := func(state State, found, fix string) Result {
 		if d.Problem != "" {
 			found += ": " + d.Problem
@@ -254,7 +258,8 @@ func isFenced(f fence.Report, node string) bool {
 func (e *examination) erasedByUpgrade(setting, effect string) []Result {
 	// The postinst script of Debian's ocfs2-tools rewrites /etc/default/o2cb with the variables that it knows.
 	path, _ := settings.Path(e.root)
-	if _, err := os.Stat(e.path("var/lib") + "/dpkg/info/ocfs2-tools.postinst"); err != nil || path != e.path("etc/default/o2cb") { // split, because lintian warns about the whole path
+	if _, err := os.Stat(e.path("var/lib") + "/dpkg/info/ocfs2-tools.postinst"); err != nil || path != e.path("etc/default/o2cb") {
+		// Split, because lintian warns about the whole path.
 		return nil
 	}
 	return []Result{{

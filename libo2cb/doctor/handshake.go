@@ -21,7 +21,8 @@ func adviseOnHandshake(results []Result, peers libo2cb.PeerReport) {
 	for _, p := range peers.Peers {
 		for _, d := range p.Differences {
 			if setting := cluster.Setting(d.Setting); slices.Contains(handshakeSettings, setting) {
-				fixes[p.Name] = "nodes with different timeouts cannot connect: correct " + settings.Variable(setting) + " on the node where it is wrong, and reboot that node"
+				fixes[p.Name] = "nodes with different timeouts cannot connect: correct " +
+					settings.Variable(setting) + " on the node where it is wrong, and reboot that node"
 			}
 		}
 	}

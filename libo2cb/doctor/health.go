@@ -59,7 +59,8 @@ func awaitedNodes(s libo2cb.Status) (results []Result) {
 				Code:    problemcode.NodeAwaited,
 				Subject: n.Name,
 				Found:   "this node waits for " + n.Name + ", whose heartbeat has stopped without an unmount",
-				Fix:     "wait for the dead time; if you have seen that it is off, type: o2cb_ctl fence --confirm-off " + shellword.Quote(n.Name),
+				Fix: "wait for the dead time; if you have seen that it is off, type: o2cb_ctl fence --confirm-off " +
+					shellword.Quote(n.Name),
 			})
 		}
 	}
@@ -138,8 +139,9 @@ func regionProblems(c *libo2cb.ClusterStatus) []Result {
 				State:   Error,
 				Code:    "own-heartbeat-late",
 				Subject: r.Device,
-				Found:   fmt.Sprintf("this node has written no heartbeat to %s for %d s; after %d s it resets itself", r.Device, *r.AgeMS/1000, c.Timing.DeadTimeS),
-				Fix:     "check the disk, and the path to it",
+				Found: fmt.Sprintf("this node has written no heartbeat to %s for %d s; after %d s it resets itself",
+					r.Device, *r.AgeMS/1000, c.Timing.DeadTimeS),
+				Fix: "check the disk, and the path to it",
 			})
 		}
 	}
@@ -158,7 +160,8 @@ func connections(s libo2cb.Status) []Result {
 	for _, n := range c.Nodes {
 		switch {
 		case n.Local:
-		case slices.ContainsFunc(c.Regions, func(r libo2cb.RegionStatus) bool { return slices.Contains(r.OtherSectors, n.Number) }): // see regionProblems
+		case slices.ContainsFunc(c.Regions, func(r libo2cb.RegionStatus) bool { return slices.Contains(r.OtherSectors, n.Number) }):
+			// See regionProblems.
 		case isFenced(f, n.Name) || slices.Contains(f.Suspects, n.Name): // see fencedNodes
 		case n.Live != nil && !*n.Live:
 			results = append(results, Result{
@@ -185,8 +188,9 @@ func connections(s libo2cb.Status) []Result {
 				State:   Warning,
 				Code:    problemcode.NodeLate,
 				Subject: n.Name,
-				Found:   fmt.Sprintf("%s has stopped writing heartbeats to a disk; volumes and locks can block for %d s", n.Name, c.Timing.DeadTimeS),
-				Fix:     silentNodeFix(n.Name),
+				Found: fmt.Sprintf("%s has stopped writing heartbeats to a disk; volumes and locks can block for %d s",
+					n.Name, c.Timing.DeadTimeS),
+				Fix: silentNodeFix(n.Name),
 			})
 		case n.Connected != nil && *n.Connected:
 			connected = append(connected, n.Name)
@@ -250,7 +254,8 @@ func peerResults(report libo2cb.PeerReport) []Result {
 		case libo2cb.PeerSame:
 			same = append(same, p.Name)
 		case libo2cb.PeerDiffers:
-			code, fix := "peer-differs", "type clbuild on the node whose files are right, then o2cb_ctl apply on each node"
+			code := "peer-differs"
+			fix := "type clbuild on the node whose files are right, then o2cb_ctl apply on each node"
 			var differences []string
 			for _, d := range p.Differences {
 				if d.Path != "" {
@@ -258,14 +263,17 @@ func peerResults(report libo2cb.PeerReport) []Result {
 					continue
 				}
 				differences = append(differences, d.String())
-				if slices.ContainsFunc(new(settings.Settings).Uncopied(), func(c settings.Change) bool { return c.Variable == d.Setting }) {
+				if slices.ContainsFunc(new(settings.Settings).Uncopied(), func(c settings.Change) bool {
+					return c.Variable == d.Setting
+				}) {
 					code = "peer-setting-differs"
 					fix = "write the same " + d.Setting + " into the settings file of every node, then type o2cb_ctl load on each"
 				}
 				// apply keeps a value that was set by hand, unless the settings have one.
 				if setting := cluster.Setting(d.Setting); slices.Contains(cluster.TimingSettings(), setting) {
 					code = "peer-timing-differs"
-					fix = "write the same " + settings.Variable(setting) + " into the settings file of every node, then type o2cb_ctl apply on each"
+					fix = "write the same " + settings.Variable(setting) +
+						" into the settings file of every node, then type o2cb_ctl apply on each"
 				}
 			}
 			if differences == nil && len(p.Differences) > 0 {
@@ -305,7 +313,8 @@ func mountDifference(node string, d peers.Difference) Result {
 		Code:    problemcode.VolumeDiffers,
 		Subject: node + ":" + d.Path,
 		Found:   fmt.Sprintf("%s is %s on %s, and %s here", d.Path, d.Theirs, node, d.Own),
-		Fix:     "on the wrong node, unmount " + d.Path + ", correct /etc/fstab with UUID= for the volume, and mount it again" + publish,
+		Fix: "on the wrong node, unmount " + d.Path +
+			", correct /etc/fstab with UUID= for the volume, and mount it again" + publish,
 	}
 	if d.Setting == mountsource.SettingDisk {
 		r.State, r.Code = Error, problemcode.VolumeCopy

@@ -32,8 +32,10 @@ func (e *examination) storage(context.Context) []Result {
 				State:   Warning,
 				Code:    "disk-timeout-too-long",
 				Subject: r.Device,
-				Found:   fmt.Sprintf("%s: %s for %d s, and this node resets itself after %d s without a heartbeat", r.Device, l.what, l.seconds, c.Timing.DeadTimeS),
-				Fix:     fmt.Sprintf("%s; or set O2CB_HEARTBEAT_THRESHOLD=%d and restart the cluster, on all nodes together", l.fix, minDeadThreshold(l.seconds)),
+				Found: fmt.Sprintf("%s: %s for %d s, and this node resets itself after %d s without a heartbeat",
+					r.Device, l.what, l.seconds, c.Timing.DeadTimeS),
+				Fix: fmt.Sprintf("%s; or set O2CB_HEARTBEAT_THRESHOLD=%d and restart the cluster, on all nodes together",
+					l.fix, minDeadThreshold(l.seconds)),
 			})
 		}
 	}
@@ -69,7 +71,8 @@ func (e *examination) ioTimeouts(device string, safe int) []ioTimeout {
 	disk, name, _ := strings.Cut(string(at), "/block/")
 	if seconds := readNumber(filepath.Join(disk, "timeout")); seconds > 0 {
 		found = append(found, ioTimeout{"the kernel waits for a lost request", seconds,
-			fmt.Sprintf("echo %d >/sys/class/block/%s/device/timeout, and keep that with a udev rule", safe, strings.Split(name, "/")[0])})
+			fmt.Sprintf("echo %d >/sys/class/block/%s/device/timeout, and keep that with a udev rule",
+				safe, strings.Split(name, "/")[0])})
 	}
 	for dir := disk; len(dir) > 1; dir = filepath.Dir(dir) {
 		session := filepath.Base(dir)
@@ -79,7 +82,8 @@ func (e *examination) ioTimeouts(device string, safe int) []ioTimeout {
 		if seconds := readNumber(e.path(filepath.Join("sys/class/iscsi_session", session, "recovery_tmo"))); seconds > 0 {
 			// A change of iscsid.conf reaches neither the session nor a target that was discovered before.
 			found = append(found, ioTimeout{"iSCSI keeps requests while its connection is broken", seconds,
-				fmt.Sprintf("echo %d >/sys/class/iscsi_session/%s/recovery_tmo && iscsiadm -m node -o update -n node.session.timeo.replacement_timeout -v %[1]d", safe, session)})
+				fmt.Sprintf("echo %d >/sys/class/iscsi_session/%s/recovery_tmo && iscsiadm -m node -o update -n node.session.timeo.replacement_timeout -v %[1]d",
+					safe, session)})
 		}
 	}
 	return found

@@ -56,8 +56,9 @@ func diskRisks(v libo2cb.VolumeStatus) (results []Result) {
 			State:   Error,
 			Code:    "disk-too-small",
 			Subject: v.Target,
-			Found:   fmt.Sprintf("%s has %d MiB, but its disk %s has only %d MiB on this node, so files beyond that give I/O errors here", v.Target, v.Bytes>>20, v.Source, v.DiskBytes>>20),
-			Fix:     "make this node see the whole disk; for SCSI: echo 1 >/sys/block/DISK/device/rescan, then resize what is on top of it, such as multipath or a partition",
+			Found: fmt.Sprintf("%s has %d MiB, but its disk %s has only %d MiB on this node, so files beyond that give I/O errors here",
+				v.Target, v.Bytes>>20, v.Source, v.DiskBytes>>20),
+			Fix: "make this node see the whole disk; for SCSI: echo 1 >/sys/block/DISK/device/rescan, then resize what is on top of it, such as multipath or a partition",
 		})
 	}
 	if isNearlyFull(v) {
@@ -66,8 +67,9 @@ func diskRisks(v libo2cb.VolumeStatus) (results []Result) {
 			State:   Warning,
 			Code:    "volume-full",
 			Subject: v.Target,
-			Found:   fmt.Sprintf("%s is %.0f %% full: %d MiB are free", v.Target, 100*float64(v.UsedBytes)/float64(v.Bytes), (v.Bytes-v.UsedBytes)>>20),
-			Fix:     "remove files, or enlarge the disk and type: tunefs.ocfs2 -S " + v.Source,
+			Found: fmt.Sprintf("%s is %.0f %% full: %d MiB are free", v.Target,
+				100*float64(v.UsedBytes)/float64(v.Bytes), (v.Bytes-v.UsedBytes)>>20),
+			Fix: "remove files, or enlarge the disk and type: tunefs.ocfs2 -S " + v.Source,
 		})
 	}
 	if v.Unflushed {
@@ -126,7 +128,8 @@ func volumeResult(v libo2cb.VolumeStatus) Result {
 		r.Found += " is mounted read-only, but fstab asks for a writable volume"
 		r.Fix = "mount -o remount,rw " + shellword.Quote(v.Target)
 	case v.State == libo2cb.VolumeReadOnly && v.WriteProtected:
-		r.Found, r.Fix = r.Found+" is read-only, because its disk is write-protected", "make the disk writable, then unmount the volume and mount it again"
+		r.Found = r.Found + " is read-only, because its disk is write-protected"
+		r.Fix = "make the disk writable, then unmount the volume and mount it again"
 	case v.ReadOnly:
 		r.Found += " is read-only after an error"
 	default:
@@ -181,7 +184,8 @@ func (e *examination) adviseMount(ctx context.Context, v libo2cb.VolumeStatus, r
 	target := shellword.Quote(v.Target)
 	r.Fix = "mount " + target
 	for _, other := range e.status.Volumes {
-		same, mounted := filepath.Clean(other.Target) == filepath.Clean(v.Target), other.State != libo2cb.VolumeNotMounted
+		same := filepath.Clean(other.Target) == filepath.Clean(v.Target)
+		mounted := other.State != libo2cb.VolumeNotMounted
 		if same && mounted {
 			r.Found += "; another volume, " + other.Source + ", is mounted there"
 			r.Fix = "correct fstab, or type: umount " + target + " && " + r.Fix
@@ -307,7 +311,8 @@ func (e *examination) stoppedHeartbeats(ctx context.Context) []Result {
 		}
 	} else {
 		config := cmp.Or(e.System.Config, e.path(libo2cb.DefaultConfig))
-		targets, _, _ = libo2cb.ReadBootHeartbeats(filepath.Join(filepath.Dir(config), libo2cb.BootHeartbeats)) // o2cb_ctl check reports its errors
+		// o2cb_ctl check reports its errors.
+		targets, _, _ = libo2cb.ReadBootHeartbeats(filepath.Join(filepath.Dir(config), libo2cb.BootHeartbeats))
 	}
 	var results []Result
 	for _, t := range targets {
@@ -345,8 +350,10 @@ func (e *examination) mountTimeouts(context.Context) (results []Result) {
 				State:   Warning,
 				Code:    "mount-timeout-short",
 				Subject: u.Target,
-				Found:   fmt.Sprintf("systemd cancels the mount of %s after %.0f s, but after a crash the mount can take %.0f s", u.Target, timeout.Seconds(), needed.Seconds()),
-				Fix:     fmt.Sprintf("in %s, write %s=%.0f, and type: systemctl daemon-reload", u.Timeout.File, u.Key, mountunit.Timeout(deadTime).Seconds()),
+				Found: fmt.Sprintf("systemd cancels the mount of %s after %.0f s, but after a crash the mount can take %.0f s",
+					u.Target, timeout.Seconds(), needed.Seconds()),
+				Fix: fmt.Sprintf("in %s, write %s=%.0f, and type: systemctl daemon-reload",
+					u.Timeout.File, u.Key, mountunit.Timeout(deadTime).Seconds()),
 			})
 		}
 	}

@@ -42,8 +42,9 @@ func (e *examination) watchdog(context.Context) []Result {
 			Check: fencingCheck,
 			State: Warning,
 			Code:  "watchdog-near-reset",
-			Found: fmt.Sprintf("watchdog fencing came within %.1f s of resetting this node at %s: %s", near.Left, near.Time.Local().Format(time.DateTime), near.Cause),
-			Fix:   fix,
+			Found: fmt.Sprintf("watchdog fencing came within %.1f s of resetting this node at %s: %s",
+				near.Left, near.Time.Local().Format(time.DateTime), near.Cause),
+			Fix: fix,
 		})
 	}
 	if len(results) == 0 && f.Running {

@@ -104,7 +104,8 @@ func (t *Text) cluster(c *libo2cb.ClusterStatus) {
 	t.nodes("o2cb_node_live", "Whether the node writes its heartbeat.", c.Nodes, func(n libo2cb.NodeStatus) *bool {
 		return n.Live
 	})
-	t.nodes("o2cb_node_connected", "Whether this node is connected to the node.", c.Nodes, func(n libo2cb.NodeStatus) *bool { return n.Connected })
+	t.nodes("o2cb_node_connected", "Whether this node is connected to the node.",
+		c.Nodes, func(n libo2cb.NodeStatus) *bool { return n.Connected })
 	t.regions(c.Regions)
 }
 
@@ -204,7 +205,8 @@ func (t *Text) fenceDevices(f fence.Report) {
 			}
 		}
 		seconds, _ := strconv.Atoi(f.FenceAfter)
-		t.Gauge("o2cb_fence_after_seconds", "The silence after which this node switches another one off, or 0 if it does not.")(float64(seconds))
+		t.Gauge("o2cb_fence_after_seconds",
+			"The silence after which this node switches another one off, or 0 if it does not.")(float64(seconds))
 		t.Gauge("o2cb_fence_dry_run", "Whether O2CB_FENCE_AFTER is dry-run.")(boolValue(f.FenceAfter == settings.DryRun))
 	}
 	if len(f.Fenced) > 0 {

@@ -182,14 +182,17 @@ func (e *NeedsOfflineError) Error() string {
 		steps[i] = s.String()
 		needs[s.Needs] = true
 	}
-	why, fix := "it needs to be offline", fmt.Sprintf("o2cb_ctl offline %s, then online again", e.Cluster)
+	why := "it needs to be offline"
+	fix := fmt.Sprintf("o2cb_ctl offline %s, then online again", e.Cluster)
 	switch {
 	case slices.ContainsFunc(e.Steps, plan.Step.AllNodes):
-		fix = "nodes that differ in this do not connect, so change it on all nodes together: o2cb_ctl offline " + e.Cluster + " on each, then o2cb_ctl online on each"
+		fix = "nodes that differ in this do not connect, so change it on all nodes together: o2cb_ctl offline " +
+			e.Cluster + " on each, then o2cb_ctl online on each"
 	case len(needs) == 1 && needs[plan.PeerDown]:
 		why, fix = "that node is connected", "take the node offline there first"
 	case len(needs) == 1 && needs[plan.Unmount]:
-		why, fix = "it is in use", "first unmount its volumes, and stop the programs that hold locks"
+		why = "it is in use"
+		fix = "first unmount its volumes, and stop the programs that hold locks"
 	}
 	return fmt.Sprintf("cluster %s cannot be changed now, because %s: %s; %s",
 		e.Cluster, why, strings.Join(steps, "; "), fix)

@@ -145,7 +145,8 @@ func Decode(block []byte) (Record, error) {
 	copy(r.Layout.Nodes[:], block[atNodes:])
 	copy(r.Layout.Regions[:], block[atRegions:])
 	copy(r.File[:], block[atFile:])
-	r.Layout.NodeCount, r.Layout.RegionCount = int(block[atNodeCount]), int(block[atRegionCount])
+	r.Layout.NodeCount = int(block[atNodeCount])
+	r.Layout.RegionCount = int(block[atRegionCount])
 	r.Layout.Name = unix.ByteSliceToString(block[atName:atChecksum])
 	return r, nil
 }

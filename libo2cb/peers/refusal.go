@@ -83,13 +83,15 @@ type patterns struct {
 // compile compiles the patterns on first use, because most commands never need them.
 var compile = sync.OnceValue(func() patterns {
 	return patterns{
-		connected:   regexp.MustCompile(`^o2net: (?:Connected to|Accepted connection from) node \S+ \(num (\d+)\) at `),
-		admitted:    regexp.MustCompile(`^o2dlm: Node (\d+) joins domain `),
-		handshake:   regexp.MustCompile(`^o2net: (node \S+ \(num (\d+)\) at \S+ uses a (network idle timeout|keepalive delay|heartbeat timeout) of (\d+) ms, but we use (\d+) ms locally.*)`),
-		deadCount:   regexp.MustCompile(mlogPrefix + `o2hb_check_slot:\d+ ERROR: (Node (\d+) on device \S+ has a dead count of (\d+) ms, but our count is (\d+) ms.*)`),
+		connected: regexp.MustCompile(`^o2net: (?:Connected to|Accepted connection from) node \S+ \(num (\d+)\) at `),
+		admitted:  regexp.MustCompile(`^o2dlm: Node (\d+) joins domain `),
+		handshake: regexp.MustCompile(`^o2net: (node \S+ \(num (\d+)\) at \S+ uses a (network idle timeout|keepalive delay|heartbeat timeout) of (\d+) ms, but we use (\d+) ms locally.*)`),
+		deadCount: regexp.MustCompile(mlogPrefix +
+			`o2hb_check_slot:\d+ ERROR: (Node (\d+) on device \S+ has a dead count of (\d+) ms, but our count is (\d+) ms.*)`),
 		unreachable: regexp.MustCompile(`^o2net: (No connection established with node (\d+) after .*)`),
-		joiner:      regexp.MustCompile(mlogPrefix + `dlm_match_(?:nodes|regions):\d+ ERROR: Domain \S+: ((?:(Node|Region) .* registered in .*?|Local node \d+ has global heartbeat enabled but )?[jJ]oining node (\d+).*)`),
-		mismatch:    regexp.MustCompile(mlogPrefix + `dlm_send_(?:nodeinfo|regions):\d+ ERROR: (node|Region) mismatch -22, node (\d+)`), // -22 is EINVAL
+		joiner: regexp.MustCompile(mlogPrefix +
+			`dlm_match_(?:nodes|regions):\d+ ERROR: Domain \S+: ((?:(Node|Region) .* registered in .*?|Local node \d+ has global heartbeat enabled but )?[jJ]oining node (\d+).*)`),
+		mismatch: regexp.MustCompile(mlogPrefix + `dlm_send_(?:nodeinfo|regions):\d+ ERROR: (node|Region) mismatch -22, node (\d+)`), // -22 is EINVAL
 	}
 })
 
@@ -104,7 +106,8 @@ func (p patterns) refusal(line string) (Refusal, bool) {
 			r.Setting = string(cluster.KeepaliveDelay)
 		default: // the heartbeat timeout is (threshold - 1) intervals
 			r.Setting = string(cluster.DeadThreshold)
-			r.Own, r.Theirs = strconv.Itoa(number(m[5])/beatMS+1), strconv.Itoa(number(m[4])/beatMS+1)
+			r.Own = strconv.Itoa(number(m[5])/beatMS + 1)
+			r.Theirs = strconv.Itoa(number(m[4])/beatMS + 1)
 		}
 		return r, true
 	}
@@ -136,7 +139,12 @@ func (p patterns) refusal(line string) (Refusal, bool) {
 				Text:      "it did not let this node join: it has a different list of nodes",
 			}, true
 		}
-		return Refusal{Node: number(m[2]), Setting: SettingRegions, Connected: true, Text: "it did not let this node join: it has different heartbeat regions or a different heartbeat mode"}, true
+		return Refusal{
+			Node:      number(m[2]),
+			Setting:   SettingRegions,
+			Connected: true,
+			Text:      "it did not let this node join: it has different heartbeat regions or a different heartbeat mode",
+		}, true
 	}
 	return Refusal{}, false
 }

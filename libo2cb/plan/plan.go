@@ -235,7 +235,8 @@ func (p *Plan) addNodes(from *cluster.Cluster, alive bool) {
 
 // addRegions adds the starts and stops of regions.
 func (p *Plan) addRegions(from *cluster.Cluster, l Label) {
-	running, wanted := cluster.RegionNames(from.Regions), cluster.RegionNames(p.Want.Regions)
+	running := cluster.RegionNames(from.Regions)
+	wanted := cluster.RegionNames(p.Want.Regions)
 	missing := slices.DeleteFunc(slices.Clone(wanted), func(name string) bool { return slices.Contains(running, name) })
 	surplus := slices.DeleteFunc(slices.Clone(running), func(name string) bool { return slices.Contains(wanted, name) })
 	if len(missing) > 0 {

@@ -50,7 +50,8 @@ func (a *Answers) all() []answer {
 		{HeartbeatThreshold, &a.HeartbeatThreshold}, {IdleTimeoutMS, &a.IdleTimeoutMS},
 		{KeepaliveDelayMS, &a.KeepaliveDelayMS}, {ReconnectDelayMS, &a.ReconnectDelayMS},
 		{FenceMethod, &a.FenceMethod}, {Node, &a.Node}, {KnownConnections, &a.KnownConnections},
-		{StorageFencing, &a.StorageFencing}, {IfDeclaredDead, &a.IfDeclaredDead}, {FenceAfter, &a.FenceAfter}, {FenceRestart, &a.FenceRestart},
+		{StorageFencing, &a.StorageFencing}, {IfDeclaredDead, &a.IfDeclaredDead},
+		{FenceAfter, &a.FenceAfter}, {FenceRestart, &a.FenceRestart},
 		{WatchdogFencing, &a.WatchdogFencing}, {Notify, &a.Notify},
 	}
 }

@@ -106,7 +106,8 @@ func (c Change) apply(text string) (after, was string, err error) {
 
 // expandedWord matches one word that may contain shell expansions, and an optional comment.
 // A change replaces such a word as a whole.
-var expandedWord = lazy.Regexp("^(" + `(?:[^ \t"'$\\;&|<>()` + "`]|" + expansionPattern + ")+" + "|" + `"(?:[^"$\\` + "`]|" + expansionPattern + `)*"` + `)(?:[ \t]+#.*|[ \t]*)$`)
+var expandedWord = lazy.Regexp("^(" + `(?:[^ \t"'$\\;&|<>()` + "`]|" + expansionPattern +
+	")+" + "|" + `"(?:[^"$\\` + "`]|" + expansionPattern + `)*"` + `)(?:[ \t]+#.*|[ \t]*)$`)
 
 // expansionPattern matches a command substitution or a variable expansion.
 const expansionPattern = `\$\([^()"'\\` + "`" + `]*\)|` + "`[^`\"'\\\\]*`" + `|\$[A-Za-z0-9_]+|\$\{[^{}"'\\` + "`" + `]*\}`

@@ -255,7 +255,8 @@ func (i *Interview) number() numberQuestion {
 			answer:  &i.answers.IdleTimeoutMS,
 		}
 	case aboutKeepalive:
-		return numberQuestion{name: "network keepalive delay", unit: " in ms", setting: cluster.KeepaliveDelay, current: current.KeepaliveDelay.Milliseconds(),
+		return numberQuestion{name: "network keepalive delay", unit: " in ms",
+			setting: cluster.KeepaliveDelay, current: current.KeepaliveDelay.Milliseconds(),
 			answer: &i.answers.KeepaliveDelayMS, below: idle}
 	}
 	return numberQuestion{

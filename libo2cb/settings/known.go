@@ -52,7 +52,8 @@ func parseKnown(text string) (known []Connection, dryRun bool, wrong []cluster.V
 		}
 		c, fix := parseConnection(word)
 		if fix != "" {
-			wrong = append(wrong, warning(CodeKnownConnection, fmt.Sprintf("%s has %q, which is ignored", KnownConnections, textfile.Excerpt(word)),
+			wrong = append(wrong, warning(CodeKnownConnection,
+				fmt.Sprintf("%s has %q, which is ignored", KnownConnections, textfile.Excerpt(word)),
 				"ADDRESS, tcp:ADDRESS:PORT or "+DryRun, fix))
 			continue
 		}

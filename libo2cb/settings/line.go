@@ -79,7 +79,8 @@ var (
 	assignLine = lazy.Regexp(`^[ \t]*(?:export[ \t]+)?([A-Za-z_][A-Za-z0-9_]*)=(.*)$`)
 
 	// plainValue matches one word without shell expansions or escapes, and an optional comment.
-	plainValue = lazy.Regexp("^(" + `[^ \t"'$\\;&|<>()~` + "`" + `]*` + "|" + `"[^"$\\` + "`" + `]*"` + "|" + `'[^']*'` + `)(?:[ \t]+#.*|[ \t]*)$`)
+	plainValue = lazy.Regexp("^(" + `[^ \t"'$\\;&|<>()~` + "`" + `]*` + "|" +
+		`"[^"$\\` + "`" + `]*"` + "|" + `'[^']*'` + `)(?:[ \t]+#.*|[ \t]*)$`)
 
 	singleQuoted = lazy.Regexp(`'[^']*'`)
 	expansion    = lazy.Regexp(`\$[^ \t"';&|<>]*`)
@@ -181,19 +182,23 @@ func refuse(name, raw string) cluster.Violation {
 	name = textfile.Excerpt(name)
 	expandable := singleQuoted().ReplaceAllString(raw, "")
 	if command := substitution().FindString(expandable); command != "" {
-		return tree.Fault(CodeCommandSubstitution, fmt.Sprintf("%s has %q, which the shell would run", name, textfile.Excerpt(command)),
+		return tree.Fault(CodeCommandSubstitution,
+			fmt.Sprintf("%s has %q, which the shell would run", name, textfile.Excerpt(command)),
 			"a value: the file is read, and never run", "write what the command prints")
 	}
 	if variable := expansion().FindString(expandable); variable != "" {
 		return tree.Fault(CodeExpansion, fmt.Sprintf("%s has %q, which the shell would expand", name, textfile.Excerpt(variable)),
-			"a value: the file is read, and never run", "write what it stands for, or put the value in single quotes if the $ is meant")
+			"a value: the file is read, and never run",
+			"write what it stands for, or put the value in single quotes if the $ is meant")
 	}
 	return shellSyntax(name, raw)
 }
 
 func shellSyntax(name, raw string) cluster.Violation {
-	return tree.Fault(CodeShellSyntax, fmt.Sprintf("%s has %q, which is not a plain value", textfile.Excerpt(name), textfile.Excerpt(raw)),
-		"one assignment on a line, its value a word or a text in one pair of quotes", "write one word, or a text in one pair of quotes")
+	return tree.Fault(CodeShellSyntax,
+		fmt.Sprintf("%s has %q, which is not a plain value", textfile.Excerpt(name), textfile.Excerpt(raw)),
+		"one assignment on a line, its value a word or a text in one pair of quotes",
+		"write one word, or a text in one pair of quotes")
 }
 
 func (r *reader) add(line, column int, v cluster.Violation) {

@@ -45,7 +45,8 @@ func toPlain(name, text string) (string, Findings) {
 	var warnings Findings
 	for _, f := range forms {
 		warnings = append(warnings, warning(CodeForm, f.String()+", understood here",
-			"the plain form: the shell of the C init script does not read this one", textfile.FixForms(name)).At(name, f.Line, f.Column))
+			"the plain form: the shell of the C init script does not read this one", textfile.FixForms(name)).At(name,
+			f.Line, f.Column))
 	}
 	return strings.Join(lines, "\n"), warnings
 }

@@ -185,7 +185,8 @@ func (q *lookup) choose(uuid string) (v *Volume, unusable []error, err error) {
 			continue // an image of the volume that is stored on the volume itself
 		}
 		if q.mirrors(c.device) {
-			a, b := q.answers[c.device.name].volume, q.answers[q.machine.backingDevice(c.device).name].volume
+			a := q.answers[c.device.name].volume
+			b := q.answers[q.machine.backingDevice(c.device).name].volume
 			if a.Area != b.Area {
 				return nil, nil, &Error{Op: "find", Block: NoBlock, Err: ErrAmbiguous,
 					Found: fmt.Sprintf("UUID %s is on %s with sectors of %d bytes and on %s with %d, and nodes see each other only where these are the same; detach the device that the other nodes do not use",
@@ -224,7 +225,8 @@ func ambiguous(uuid string, a, b *Volume) error {
 		a, b = b, a
 	}
 	return &Error{Op: "find", Block: NoBlock, Err: ErrAmbiguous,
-		Found: fmt.Sprintf("UUID %s is on %s and on %s, of which one may be a copy; a second path to the same disk is no copy; detach the copy, or give it a new UUID while no node has it mounted: tunefs.ocfs2 --cloned-volume COPY", uuid, a.Device, b.Device)}
+		Found: fmt.Sprintf("UUID %s is on %s and on %s, of which one may be a copy; a second path to the same disk is no copy; detach the copy, or give it a new UUID while no node has it mounted: tunefs.ocfs2 --cloned-volume COPY",
+			uuid, a.Device, b.Device)}
 }
 
 // notFound returns a one-line error that wraps ErrNotFound and the first three problems.

@@ -19,8 +19,9 @@ func isPublic(key string) bool {
 
 // isCredential reports whether a parameter's name says that it is for logging in.
 func isCredential(key string) bool {
-	return oneOf(key, "community hexadecimal_kg") || slices.ContainsFunc([]string{"pass", "pwd", "secret", "token", "key", "credential"},
-		func(part string) bool { return strings.Contains(key, part) })
+	return oneOf(key, "community hexadecimal_kg") ||
+		slices.ContainsFunc([]string{"pass", "pwd", "secret", "token", "key", "credential"},
+			func(part string) bool { return strings.Contains(key, part) })
 }
 
 // hidden replaces a secret.
