@@ -52,7 +52,14 @@ func (l *Lease) publish(ctx context.Context, o *ownership) error {
 	token := o.token
 	first := o.token == 0
 	l.mu.Unlock()
-	a, err := l.domain.callAgent(ctx, agent.Request{Op: agent.OpWrite, Name: []byte(l.recordLock()), Info: info, Fence: first, Token: uint64(token), Timeout: recordTimeout})
+	a, err := l.domain.callAgent(ctx, agent.Request{
+		Op:      agent.OpWrite,
+		Name:    []byte(l.recordLock()),
+		Info:    info,
+		Fence:   first,
+		Token:   uint64(token),
+		Timeout: recordTimeout,
+	})
 	if err != nil {
 		return err
 	}
@@ -108,7 +115,12 @@ func (l *Lease) Ask(ctx context.Context) error {
 
 // AskOwner is like Ask, but addresses one owner, as returned by Owner. A later owner ignores the request.
 func (l *Lease) AskOwner(ctx context.Context, o Owner) error {
-	_, err := l.domain.callAgent(ctx, agent.Request{Op: agent.OpWrite, Name: []byte(l.askLock()), Info: tokenBytes(o.Token), Timeout: recordTimeout})
+	_, err := l.domain.callAgent(ctx, agent.Request{
+		Op:      agent.OpWrite,
+		Name:    []byte(l.askLock()),
+		Info:    tokenBytes(o.Token),
+		Timeout: recordTimeout,
+	})
 	return l.failed(err)
 }
 

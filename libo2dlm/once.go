@@ -70,5 +70,6 @@ func (d *Domain) checkCount(name string, n, last uint64) error {
 		return nil
 	}
 	return d.failed(opOnce, name, fmt.Errorf("%w: it is %d, and this one is %d; if they are times, a clock is or was wrong: "+
-		"correct it, stop the programs that use this lock, then type on each node: rm '%s'", ErrCountAhead, last, n, filepath.Join(d.mount, d.name, name)))
+		"correct it, stop the programs that use this lock, then type on each node: rm '%s'",
+		ErrCountAhead, last, n, filepath.Join(d.mount, d.name, name)))
 }

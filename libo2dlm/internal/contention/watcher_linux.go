@@ -56,7 +56,8 @@ func (w *Watcher) Arm(s *Signal, fd int, singleNode bool) error {
 	}
 	if w.keys[s.key] != s {
 		key := w.freeKey()
-		err := unix.EpollCtl(w.epoll, unix.EPOLL_CTL_ADD, fd, &unix.EpollEvent{Events: unix.EPOLLIN | unix.EPOLLET&0xffffffff, Fd: key})
+		err := unix.EpollCtl(w.epoll, unix.EPOLL_CTL_ADD, fd,
+			&unix.EpollEvent{Events: unix.EPOLLIN | unix.EPOLLET&0xffffffff, Fd: key})
 		switch {
 		case err == nil || err == unix.EPERM && singleNode: // a plain file has no poll, and needs none
 		case err == unix.EPERM:

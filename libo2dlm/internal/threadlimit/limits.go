@@ -73,7 +73,8 @@ func cgroupLimits(root string) (limits []limit) {
 		for isTop := false; !isTop; isTop, group = group == "/", filepath.Dir(group) {
 			dir := filepath.Join(root, "sys/fs/cgroup", controller, group)
 			if most := readNumber(dir, "pids.max"); most > 0 {
-				limits = append(limits, limit{most, readNumber(dir, "pids.current"), "TasksMax= of its unit, or the pids-limit of its container"})
+				limits = append(limits, limit{most, readNumber(dir, "pids.current"),
+					"TasksMax= of its unit, or the pids-limit of its container"})
 			}
 		}
 	}
