@@ -61,7 +61,8 @@ func Visible(text string) string {
 
 // Plainly says in words for people what package context says to programmers.
 func Plainly(message string) string {
-	return strings.NewReplacer(context.DeadlineExceeded.Error(), "the time is up", context.Canceled.Error(), "interrupted").Replace(message)
+	return strings.NewReplacer(context.DeadlineExceeded.Error(),
+		"the time is up", context.Canceled.Error(), "interrupted").Replace(message)
 }
 
 // Plural returns a number with its noun: 1 node, 2 nodes.

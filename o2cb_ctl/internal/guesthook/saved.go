@@ -68,7 +68,8 @@ func (k *keeper) refuseStaleMemory() error {
 		if strings.HasSuffix(path, "/qemu/save/"+d.Name+".save") {
 			advice = "run: virsh managedsave-remove " + d.Name
 		}
-		return fmt.Errorf("it has run on %s since its memory was saved to %s, so the memory no longer matches its disks: %s", last.Host, path, advice)
+		return fmt.Errorf("it has run on %s since its memory was saved to %s, so the memory no longer matches its disks: %s",
+			last.Host, path, advice)
 	}
 	return nil
 }

@@ -70,7 +70,9 @@ func FindIn(ctx context.Context, system libo2cb.Options, status libo2cb.Status, 
 	stuck, _ := patience.Until(ctx, func() ([]Fault, error) { return m.stuckRequests(ctx, sleepers) })
 	isOther := func(domain string) bool { return only != "" && domain != only }
 	domains := slices.DeleteFunc(m.leaseDomains(ctx, sleepers), isOther)
-	read, _ := patience.Until(ctx, func() ([]Fault, error) { return append(m.foreignReaders(sleepers), m.blockedLeases(domains)...), nil })
+	read, _ := patience.Until(ctx, func() ([]Fault, error) {
+		return append(m.foreignReaders(sleepers), m.blockedLeases(domains)...), nil
+	})
 	abandoned, _ := patience.Until(ctx, func() ([]Fault, error) { return m.abandonedLeases(ctx, domains) })
 	return slices.DeleteFunc(slices.Concat(stuck, abandoned, read), func(f Fault) bool { return isOther(f.Domain) })
 }

@@ -50,7 +50,8 @@ func (m machine) blockedLeases(domains []string) (faults []Fault) {
 	for _, domain := range domains {
 		leases, _ := dlmfs.BlockedLeases(filepath.Join(m.status.Stack.DLMFS, domain)) // the node may have left it
 		for _, lease := range leases {
-			found := fmt.Sprintf("lease %q in domain %q has no owner, but this node cannot take it, because a program has read its file", lease, domain)
+			found := fmt.Sprintf("lease %q in domain %q has no owner, but this node cannot take it, because a program has read its file",
+				lease, domain)
 			fix := fmt.Sprintf("%s. Start its last owner again if that has crashed, and type on each other node: o2cb_ctl locks --pass-on %s",
 				m.excludeAdvice(), shellword.Quote(domain))
 			faults = append(faults, newFault("lease-blocked", domain, found, fix))

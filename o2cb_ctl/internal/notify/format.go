@@ -41,7 +41,8 @@ func formatOf(to *url.URL) format {
 		return slices.ContainsFunc(domains, func(domain string) bool { return strings.HasSuffix(host, "."+domain) })
 	}
 	switch {
-	case in("hooks.slack.com", "hooks.slack-gov.com") && strings.HasPrefix(to.Path, "/services/"): // Slack's workflows can read any field
+	case in("hooks.slack.com", "hooks.slack-gov.com") && strings.HasPrefix(to.Path, "/services/"):
+		// Slack's workflows can read any field.
 		return slack
 	case in("discord.com", "discordapp.com"):
 		if strings.HasSuffix(strings.TrimSuffix(to.Path, "/"), "/slack") {
@@ -71,7 +72,8 @@ func (f format) body(m message) []byte {
 			"allowed_mentions": object{"parse": []string{}},
 		})
 	case discordAsSlack:
-		return encode(object{"text": codeBlock(m.Text, discordLimit, "<!", "< !", "<@", "< @", "@everyone", "@ everyone", "@here", "@ here")})
+		return encode(object{"text": codeBlock(m.Text, discordLimit, "<!",
+			"< !", "<@", "< @", "@everyone", "@ everyone", "@here", "@ here")})
 	case googleChat:
 		return encode(object{"text": codeBlock(m.Text, googleChatLimit, "<users/", "< users/")})
 	case teamsConnector:
@@ -132,7 +134,8 @@ func workflowBody(m message) []byte {
 	}{newCard(m.Text), m}
 	both.Text = codeBlock(m.Text, teamsLimit, "<", "&lt;")
 	for len(encode(both)) > teamsBytes && len(both.Events)+len(both.Problems) > 0 {
-		both.Events, both.Problems = both.Events[:len(both.Events)/2], both.Problems[:len(both.Problems)/2]
+		both.Events = both.Events[:len(both.Events)/2]
+		both.Problems = both.Problems[:len(both.Problems)/2]
 	}
 	return encode(both)
 }

@@ -112,7 +112,8 @@ func (v *Verdict) describe() {
 			v.describeDeclaredDead(name, at, byKernel)
 			break
 		}
-		v.Summary, v.Fix = byKernel+"it had lost the shared disk or the other nodes. The log does not say which", checkDisk+" "+checkNetwork
+		v.Summary = byKernel + "it had lost the shared disk or the other nodes. The log does not say which"
+		v.Fix = checkDisk + " " + checkNetwork
 	case Clinit:
 		v.Summary, v.Fix = fmt.Sprintf("%s was reset by clinit%s: %s", name, at, v.reason), v.clinitFix()
 	case Panic:
@@ -177,7 +178,8 @@ func (v *Verdict) diskText() string {
 	case v.ioErrors:
 		return disk + " had returned errors for " + v.silenceText()
 	case v.maybePaused:
-		return fmt.Sprintf("its last heartbeat on %s was %s old. Either the disk had not answered, or the whole machine was paused", disk, inSeconds(v.silence))
+		return fmt.Sprintf("its last heartbeat on %s was %s old. Either the disk had not answered, or the whole machine was paused",
+			disk, inSeconds(v.silence))
 	}
 	return disk + " had not answered for " + v.silenceText()
 }
@@ -234,7 +236,8 @@ func (v *Verdict) clinitFix() string {
 func (v *Verdict) describeNoEnd(name, at string) {
 	switch {
 	case v.stillRunning:
-		v.Summary = name + " is running: it writes its heartbeat. The other nodes lost contact with it" + at + ", but their logs do not show that it ended"
+		v.Summary = name + " is running: it writes its heartbeat. The other nodes lost contact with it" +
+			at + ", but their logs do not show that it ended"
 		v.Fix = "Check the network between the nodes. To see whether it has rebooted, type uptime on " + name + "."
 	case v.finding != nil:
 		v.Summary, v.Fix = v.finding.summary, v.finding.fix
@@ -284,7 +287,8 @@ func (v *Verdict) describeSilent(name, at string) {
 		entry := v.lastWarning.meaning()
 		v.Summary = fmt.Sprintf("%s ended%s, and its log does not say why. Its last lines report trouble", name, at)
 		if entry.Meaning != "" {
-			v.Summary, v.Fix = v.Summary+". "+capitalize(entry.Meaning), adviceFor(entry)+" "+v.Fix
+			v.Summary = v.Summary + ". " + capitalize(entry.Meaning)
+			v.Fix = adviceFor(entry) + " " + v.Fix
 		}
 	}
 	switch {

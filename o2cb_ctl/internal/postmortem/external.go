@@ -27,17 +27,23 @@ var pacemakerPrograms = []string{"pacemaker-fenced", "pacemaker-controld",
 
 // The kernel's "watchdog did not stop!" is missing here: a clean shutdown prints it too.
 var resetters = []resetter{
-	{[]string{"watchdog-mux"}, []string{"watchdog expired", "exit watchdog-mux with active connections"}, "the watchdog of Proxmox HA", checkCorosync},
-	{[]string{"sbd"}, []string{"Rebooting system", "Received command reset", "Received command off", "Received command crashdump"}, "the watchdog of Pacemaker (sbd)",
+	{[]string{"watchdog-mux"}, []string{"watchdog expired", "exit watchdog-mux with active connections"},
+		"the watchdog of Proxmox HA", checkCorosync},
+	{[]string{"sbd"}, []string{"Rebooting system", "Received command reset", "Received command off", "Received command crashdump"},
+		"the watchdog of Pacemaker (sbd)",
 		"Find out why: journalctl -b -1 -u sbd -u pacemaker -u corosync."},
 	{pacemakerPrograms, []string{"were allegedly just fenced"}, "the fencing of Pacemaker", checkPacemaker},
-	{[]string{""}, []string{"softdog: Initiating system reboot", "SoftDog: Initiating system reboot", "SOFTDOG: Initiating system reboot"},
+	{[]string{""}, []string{"softdog: Initiating system reboot",
+		"SoftDog: Initiating system reboot", "SOFTDOG: Initiating system reboot"},
 		softdog, checkWatchdog},
-	{[]string{"watchdog"}, []string{"shutting down the system because of error"}, "the watchdog daemon", "Its earlier lines name the test that failed. See /etc/watchdog.conf."},
+	{[]string{"watchdog"}, []string{"shutting down the system because of error"},
+		"the watchdog daemon", "Its earlier lines name the test that failed. See /etc/watchdog.conf."},
 	{[]string{"logger", "root", "oracle", "cssd", "ocssd", "cssdagent", "cssdmonitor"},
-		[]string{"Rebooting for cluster integrity", "Oracle CSSD failure", "CRS-1608:", "CRS-1609:", "Rebooting after limit"}, "Oracle Clusterware (CSS)",
+		[]string{"Rebooting for cluster integrity", "Oracle CSSD failure", "CRS-1608:", "CRS-1609:", "Rebooting after limit"},
+		"Oracle Clusterware (CSS)",
 		"Read ocssd.log and the alert log of Clusterware on all nodes."},
-	{[]string{""}, []string{"critical temperature reached", "Critical temperature reached", "HARDWARE PROTECTION shutdown (Temperature too high)"}, "the protection against overheating",
+	{[]string{""}, []string{"critical temperature reached", "Critical temperature reached",
+		"HARDWARE PROTECTION shutdown (Temperature too high)"}, "the protection against overheating",
 		"Check the fans and the cooling: ipmitool sdr, ipmitool sel list."},
 }
 
@@ -84,7 +90,8 @@ func (b *boot) explainExternal(v *Verdict, end logline.Time) bool {
 func (v *Verdict) describeExternal(name, at string) {
 	v.Fix = v.resetter.fix
 	if v.Open && !v.Certain {
-		v.Summary = "The log" + ofNode(v.Node) + " ends" + at + " with the announcement of a reset by " + v.resetter.name + ", not by O2CB"
+		v.Summary = "The log" + ofNode(v.Node) + " ends" + at +
+			" with the announcement of a reset by " + v.resetter.name + ", not by O2CB"
 		return
 	}
 	v.Summary = name + " was ended by " + v.resetter.name + at + ", not by O2CB"

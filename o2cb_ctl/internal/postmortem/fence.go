@@ -267,8 +267,11 @@ func howToStart(cause, node string) string {
 // isAboutFence reports whether a line of o2cb-fence says that it suspects a node, has fenced it, has failed to,
 // or has decided whether to switch it on again.
 func isAboutFence(l logline.Line, node, number string) bool {
-	return slices.ContainsFunc([]logtext.Sentence{logtext.Fenced, logtext.Suspects, logtext.DryRun, logtext.PowerOffFailed, logtext.DeclaringFailed, logtext.StillWrites,
-		logtext.Restarted, logtext.LeftOff, logtext.WatchdogFailed}, func(s logtext.Sentence) bool { return s.About(l.Text, node, number) })
+	return slices.ContainsFunc([]logtext.Sentence{logtext.Fenced, logtext.Suspects,
+		logtext.DryRun, logtext.PowerOffFailed, logtext.DeclaringFailed, logtext.StillWrites,
+		logtext.Restarted, logtext.LeftOff, logtext.WatchdogFailed}, func(s logtext.Sentence) bool {
+		return s.About(l.Text, node, number)
+	})
 }
 
 // fenceOf returns the fence of one of the nodes within a minute of at. The eviction follows a fence closely.

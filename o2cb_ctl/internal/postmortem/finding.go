@@ -27,7 +27,8 @@ func (b *boot) mainFinding() *finding {
 	noEnd := ". The log shows no reset" + ofNode(b.host)
 	if oops, function := b.lastOops(); oops != nil {
 		problem := b.problemBeforeOops(oops)
-		summary := name + " had a kernel fault" + inFunction(function) + atTime(oops.at) + ", and ran on" + priorProblemText(problem) + noEnd
+		summary := name + " had a kernel fault" + inFunction(function) +
+			atTime(oops.at) + ", and ran on" + priorProblemText(problem) + noEnd
 		return &finding{oops.at, summary, "Reboot the node soon. " + oopsFix(problem), true}
 	}
 	remounted := false
@@ -39,7 +40,8 @@ func (b *boot) mainFinding() *finding {
 		case e.kind == volumeDamaged:
 			f := &finding{e.at, name + " found damage on an OCFS2 volume" + atTime(e.at) + noEnd, checkDamage, true}
 			if latest(b.events[:i], e.at, causeWindow, diskError, heartbeatIOError) != nil {
-				f.summary, f.fix = name+" had disk errors, and then found damage on an OCFS2 volume"+atTime(e.at)+noEnd, checkDisk+" "+checkDamage
+				f.summary = name + " had disk errors, and then found damage on an OCFS2 volume" + atTime(e.at) + noEnd
+				f.fix = checkDisk + " " + checkDamage
 			}
 			return f
 		case !remounted && isMountProblem:
@@ -60,7 +62,8 @@ func (b *boot) mainFinding() *finding {
 	}
 	entry := e.meaning()
 	if entry.Meaning == "" {
-		return &finding{e.at, name + " logged errors" + atTime(e.at) + " whose cause is not known" + noEnd, "Read the lines around them, and the logs of the other nodes. On a running node, type o2cb_ctl doctor.", false}
+		return &finding{e.at, name + " logged errors" + atTime(e.at) + " whose cause is not known" + noEnd,
+			"Read the lines around them, and the logs of the other nodes. On a running node, type o2cb_ctl doctor.", false}
 	}
 	return &finding{e.at, name + " logged trouble" + atTime(e.at) + ". " + capitalize(entry.Meaning) + noEnd,
 		adviceFor(entry), false}
@@ -122,7 +125,8 @@ func (e *event) severity() int {
 		return notAProblem
 	case e.kind == diskError, e.kind == heartbeatIOError, entry.Kind == catalog.Config:
 		return rootCause
-	case entry.Kind == catalog.Resource, entry.Kind == catalog.Peer, strings.HasSuffix(e.text, "Applying ECC."): // the correction can fail
+	case entry.Kind == catalog.Resource, entry.Kind == catalog.Peer, strings.HasSuffix(e.text, "Applying ECC."):
+		// The correction can fail.
 		return secondary
 	}
 	return significant
@@ -136,7 +140,8 @@ func (b *boot) mountFinding(i int, noEnd string) *finding {
 	}
 	f.summary += atTime(e.at)
 	if cause := b.worstProblem(e.at, causeWindow); cause != nil && cause.severity() > unexplained {
-		f.summary, f.fix = f.summary+". "+capitalize(cause.meaning().Meaning), adviceFor(cause.meaning())
+		f.summary = f.summary + ". " + capitalize(cause.meaning().Meaning)
+		f.fix = adviceFor(cause.meaning())
 	} else {
 		f.summary += ", for a reason that is not known"
 	}
@@ -288,7 +293,8 @@ func (v *Verdict) describePrecursor() {
 	if entry.Meaning == "" {
 		entry = catalog.Entry{Meaning: "The kernel had a fault.", Fix: updateKernel}
 	}
-	v.Summary += ". " + cmp.Or(v.Node, "This node") + " had trouble of its own before," + atTime(v.precursor.at) + ". " + capitalize(entry.Meaning)
+	v.Summary += ". " + cmp.Or(v.Node, "This node") + " had trouble of its own before," +
+		atTime(v.precursor.at) + ". " + capitalize(entry.Meaning)
 	switch {
 	case strings.Contains(v.Fix, entry.Fix):
 	case v.Cause == Silent: // nothing better is known

@@ -37,7 +37,9 @@ func Timeline(logs []NodeLog) []Happening {
 			}
 			// A fence is logged to syslog and to the kernel's log. Keep only one copy.
 			if (fenceService + ": " + logtext.Fenced).Matches(text) &&
-				slices.ContainsFunc(own, func(h Happening) bool { return h.Text == text && l.At.Clock.Sub(h.last).Abs() < 5*time.Second }) {
+				slices.ContainsFunc(own, func(h Happening) bool {
+					return h.Text == text && l.At.Clock.Sub(h.last).Abs() < 5*time.Second
+				}) {
 				continue
 			}
 			// Two or three warnings often alternate, so a repeat can be any of the last four events.
@@ -80,7 +82,8 @@ func LoggedAt(text string, now time.Time) time.Time {
 }
 
 // driverPrefixes begin the kernel messages that belong in the history although they do not end a node.
-var driverPrefixes = []string{"o2net: ", "o2hb: ", "o2quo: ", "o2dlm: ", "o2cb: ", "ocfs2: ", "OCFS2: ", "ocfs2_dlm: ", "Linux version ",
+var driverPrefixes = []string{"o2net: ", "o2hb: ", "o2quo: ", "o2dlm: ",
+	"o2cb: ", "ocfs2: ", "OCFS2: ", "ocfs2_dlm: ", "Linux version ",
 	"On-disk corruption discovered"}
 
 // functionPrefixes begin the names of the kernel functions that log for OCFS2.
@@ -164,11 +167,14 @@ var rewordings = []struct {
 	text    string
 }{
 	{lazy.Regexp(`^Linux version (\S+).*`), bootText + ", with Linux $1"},
-	{lazy.Regexp(`^root changed the cluster with "o2cb_ctl service start[^"]*": create cluster ([^;]+).*`), "the o2cb service has brought cluster $1 online"},
+	{lazy.Regexp(`^root changed the cluster with "o2cb_ctl service start[^"]*": create cluster ([^;]+).*`),
+		"the o2cb service has brought cluster $1 online"},
 	{lazy.Regexp(`^root changed the cluster with "o2cb_ctl service stop": .*`), "the o2cb service has taken the cluster offline"},
 	{lazy.Regexp(`^(.+) changed the cluster with (".*"): create cluster ([^;]+).*`), "$1 brought cluster $3 online with $2"},
-	{lazy.Regexp(`^(.+) changed the cluster with ("o2cb_ctl (?:service (?:stop|(?:force-)?offline|unload)|offline|unload)\b.*"): .*`), "$1 took the cluster offline with $2"},
-	{lazy.Regexp(`^(.+) changed the cluster with ("o2cb_ctl service (?:restart|force-reload)\b.*"): .*`), "$1 restarted the cluster with $2"},
+	{lazy.Regexp(`^(.+) changed the cluster with ("o2cb_ctl (?:service (?:stop|(?:force-)?offline|unload)|offline|unload)\b.*"): .*`),
+		"$1 took the cluster offline with $2"},
+	{lazy.Regexp(`^(.+) changed the cluster with ("o2cb_ctl service (?:restart|force-reload)\b.*"): .*`),
+		"$1 restarted the cluster with $2"},
 	{lazy.Regexp(`^(clinit: group \S+): run DONE$`), "$1 is running"},
 	{lazy.Regexp(`^(clinit: group \S+): stop DONE$`), "$1" + stoppedText},
 	{lazy.Regexp(`^(clinit: group \S+): (\S+) DONE$`), "$1 has reached level $2"},

@@ -35,9 +35,11 @@ var panicFixes = []struct {
 	{[]string{sysrqCrashMessage}, sysrqCrashFix},
 	{[]string{"hung_task"}, "A process hung, and kernel.hung_task_panic is set. " + checkHung},
 	{[]string{"softlockup", "Hard LOCKUP", "hard LOCKUP", "RCU Stall"}, "A processor was stuck. " + checkLockup},
-	{[]string{"achine check", "Machine Check", "MCE", "hardware error", "NMI", "broadcast exception handler", "SError"}, "The hardware or the hypervisor reported an error. " + checkPower},
+	{[]string{"achine check", "Machine Check", "MCE", "hardware error", "NMI", "broadcast exception handler", "SError"},
+		"The hardware or the hypervisor reported an error. " + checkPower},
 	{[]string{"Software Watchdog Timer expired", "watchdog pretimeout"}, checkWatchdog},
-	{[]string{"Unable to mount root", "No working init", "No init found", "Attempted to kill init"}, "The system could not start, or its init ended. Check the root file system and the initrd."},
+	{[]string{"Unable to mount root", "No working init", "No init found", "Attempted to kill init"},
+		"The system could not start, or its init ended. Check the root file system and the initrd."},
 	{[]string{"Fatal exception", "Oops", "stack-protector", "stack is corrupted", "panic_on_warn"}, updateKernel},
 }
 
@@ -202,8 +204,10 @@ func (v *Verdict) panicFix() string {
 }
 
 func (v *Verdict) describeOops(name, at string) {
-	v.Summary, v.Fix = name+" was probably ended by a kernel fault"+inFunction(v.function)+at+priorProblemText(v.priorProblem), oopsFix(v.priorProblem)
+	v.Summary = name + " was probably ended by a kernel fault" + inFunction(v.function) + at + priorProblemText(v.priorProblem)
+	v.Fix = oopsFix(v.priorProblem)
 	if v.Open {
-		v.Summary = "The log" + ofNode(v.Node) + " ends" + at + ", after a kernel fault" + inFunction(v.function) + priorProblemText(v.priorProblem) + ". The log does not show whether the node ran on"
+		v.Summary = "The log" + ofNode(v.Node) + " ends" + at + ", after a kernel fault" + inFunction(v.function) +
+			priorProblemText(v.priorProblem) + ". The log does not show whether the node ran on"
 	}
 }

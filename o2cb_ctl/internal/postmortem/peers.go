@@ -108,7 +108,8 @@ func (s *peerEvidence) linesAboutEnd(lines []logline.Line, v *Verdict, number st
 	var rejoined time.Time
 	for _, l := range lines {
 		e, _ := classify(l)
-		age, joins := v.at.Clock.Sub(l.At.Clock), e.kind == peerConnected && e.node == v.Node
+		age := v.at.Clock.Sub(l.At.Clock)
+		joins := e.kind == peerConnected && e.node == v.Node
 		rebooted := l.Program == "o2hbmonitor" && logtext.NodeReset.About(l.Text, v.Node, number)
 		// A paused node also writes again, just before its kernel resets it.
 		survived := l.Program == "o2hbmonitor" &&
@@ -117,9 +118,11 @@ func (s *peerEvidence) linesAboutEnd(lines []logline.Line, v *Verdict, number st
 		switch {
 		case survived, (joins || rebooted) && age >= 0:
 			kept = nil
-		case joins && l.At.Clock.After(v.nextBoot(freshHeartbeatAge)): // a node can also connect in the seconds that its own log has lost
+		case joins && l.At.Clock.After(v.nextBoot(freshHeartbeatAge)):
+			// A node can also connect in the seconds that its own log has lost.
 			rejoined = cmp.Or(rejoined, l.At.Clock)
-		case e.kind == peerClosed && l.At.Clock.After(v.nextBoot(maxLogLoss)): // a refused connection, which is not logged as connected
+		case e.kind == peerClosed && l.At.Clock.After(v.nextBoot(maxLogLoss)):
+			// A refused connection, which is not logged as connected.
 		case rejoined.IsZero(), rebooted && l.At.Clock.Sub(rejoined) < s.maxHeartbeatGap: // o2hbmonitor can be slower than o2net
 			kept = append(kept, l)
 		}
@@ -231,13 +234,15 @@ func ExplainFromPeers(node, number string, logs []NodeLog) (v Verdict, found boo
 		for _, l := range log.lines() {
 			e, _ := classify(l)
 			s.rejoined = s.rejoined || e.kind == peerConnected && e.node == node
-			now, endsAgain := s, s.rejoined && (e.kind == peerIdle || e.kind == peerDisconnected)
+			now := s
+			endsAgain := s.rejoined && (e.kind == peerIdle || e.kind == peerDisconnected)
 			// The messages about one end lie within twice causeWindow, as in AddPeerLogs.
 			before := l.At.Clock.Add(-2 * causeWindow)
 			if endsAgain || s.disconnectedAt.Before(before) && s.idleAt.Before(before) {
 				now = peerEvidence{idleTimeout: s.idleTimeout, maxHeartbeatGap: s.maxHeartbeatGap} // s is of an older end
 			}
-			if l.Program != fenceService && now.add(l, node, number) && !logtext.NodeReset.About(l.Text, node, number) { // that end can be hours ago
+			if l.Program != fenceService && now.add(l, node, number) && !logtext.NodeReset.About(l.Text, node, number) {
+				// That end can be hours ago.
 				s = now
 			}
 		}
@@ -289,7 +294,8 @@ type peerEvidence struct {
 func (s *peerEvidence) useTimeouts(log NodeLog) {
 	s.idleTimeout, s.maxHeartbeatGap = defaultIdleTimeout, defaultDeadTime/3
 	if log.IdleMS > 0 && log.DeadMS > 0 {
-		s.idleTimeout, s.maxHeartbeatGap = time.Duration(log.IdleMS)*time.Millisecond, max(5*time.Second, time.Duration(log.DeadMS)*time.Millisecond/3)
+		s.idleTimeout = time.Duration(log.IdleMS) * time.Millisecond
+		s.maxHeartbeatGap = max(5*time.Second, time.Duration(log.DeadMS)*time.Millisecond/3)
 	}
 }
 

@@ -39,7 +39,8 @@ func (s *session) allowLsblk(ctx context.Context, nodes []*node) error {
 		const warning = "Warning: " + lsm.LsblkProblem + ". "
 		switch profile := n.facts.Lsblk; {
 		case failures[i] != "":
-			s.leave(n, warning+"The rule against that was not added: "+failures[i]+". Correct that, and type there:", profile.Command())
+			s.leave(n, warning+"The rule against that was not added: "+failures[i]+". Correct that, and type there:",
+				profile.Command())
 		case profile.File == "", profile.DeniedIn != "":
 			s.leave(n, warning+"To prevent that, "+profile.Fix()+".")
 		case !profile.Repairable():

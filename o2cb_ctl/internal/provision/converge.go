@@ -163,7 +163,8 @@ func (c *convergence) refuseWithAbsent(steps []Step) error {
 		return nil
 	}
 	c.outcome.Steps = steps
-	return c.refuse(problems{{namesOf(c.r.absent), "takes no part, and the cluster needs a change", "run again with all nodes, when they are reachable"}}, nil)
+	return c.refuse(problems{{namesOf(c.r.absent), "takes no part, and the cluster needs a change",
+		"run again with all nodes, when they are reachable"}}, nil)
 }
 
 // examine looks at the nodes, and refuses if something is in the way. It returns the members, and the nodes to add.
@@ -336,7 +337,8 @@ func (c *convergence) checkFiles(found *problems) {
 		for _, note := range n.files.Notes {
 			switch {
 			case !note.Blocks:
-			case strings.HasPrefix(note.Program, c.r.mount+"/"), note.Guest && n.facts.Mount.Device == "": // SetTable checks these after the mount
+			case strings.HasPrefix(note.Program, c.r.mount+"/"), note.Guest && n.facts.Mount.Device == "":
+				// SetTable checks these after the mount.
 			case c.DryRun: // the caller has not installed its programs
 				c.leaveNotes(n, []machine.Note{note})
 			default:
@@ -385,7 +387,8 @@ func (c *convergence) fenceAfter(n *node) string {
 func (c *convergence) setFiles(ctx context.Context) error {
 	power, table, steps := c.fileSteps()
 	if len(power) > 0 && len(c.files.Power.Files) > 0 {
-		c.remaining = append(c.remaining, Task{namesOf(power), fmt.Sprintf("Check that the agents in %s reach their devices:", fencefile.Dir), []string{"o2cb_ctl fence --test"}})
+		c.remaining = append(c.remaining, Task{namesOf(power),
+			fmt.Sprintf("Check that the agents in %s reach their devices:", fencefile.Dir), []string{"o2cb_ctl fence --test"}})
 	}
 	return c.change(ctx, steps, false, "", func() error {
 		err := each(power, func(n *node) error {

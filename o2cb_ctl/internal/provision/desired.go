@@ -57,7 +57,8 @@ type DesiredNode struct {
 
 // read checks the desired cluster. It returns the nodes that take part, and puts the others into the request.
 func (d Desired) read(r *request) (present []*node, err error) {
-	*r = request{disk: d.Disk, erase: d.Disk, onlyEmpty: true, mount: d.Mount, slots: d.Slots, fencing: d.StorageFencing, meetingTime: relayMeetingTime,
+	*r = request{disk: d.Disk, erase: d.Disk, onlyEmpty: true, mount: d.Mount,
+		slots: d.Slots, fencing: d.StorageFencing, meetingTime: relayMeetingTime,
 		toolsLater: d.DryRun, inventory: true}
 	if len(d.Nodes) == 0 || len(d.Nodes) > cluster.MaxNodeNumber {
 		return nil, fmt.Errorf("a cluster has 1 to %d nodes, not %d", cluster.MaxNodeNumber, len(d.Nodes))

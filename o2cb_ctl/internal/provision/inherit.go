@@ -26,7 +26,8 @@ func (s *session) lookAtMounts(ctx context.Context, m *members, n *newcomer, fou
 		skip(skipped.Target, skipped.Reason)
 	}
 	if shared.Heartbeats {
-		s.leave(n.node, fmt.Sprintf("/etc/ocfs2/heartbeats is not copied from %s. Write it with the names that the disks have on %s.", m.own.name, n.name))
+		s.leave(n.node, fmt.Sprintf("/etc/ocfs2/heartbeats is not copied from %s. Write it with the names that the disks have on %s.",
+			m.own.name, n.name))
 	}
 	// Reading a disk takes seconds, so it is done once for each volume.
 	disks := map[string]foundDisk{}
@@ -84,15 +85,18 @@ func (s *session) checkShared(m *members, n *newcomer, mount machine.SharedMount
 	case d.Error != "":
 		return n.node, d.Error, "see its disks: lsblk"
 	case d.Volume == nil || d.Member != "":
-		return n.node, fmt.Sprintf("%s shows the volume on %s, but belongs to another device: it has %s", d.path, target, strings.Join(d.Content, ", ")),
+		return n.node, fmt.Sprintf("%s shows the volume on %s, but belongs to another device: it has %s",
+				d.path, target, strings.Join(d.Content, ", ")),
 			"start the device that is built on it"
 	case mount.Reserved && lockedOut != "":
 		return n.node, lockedOut, remedy
 	case d.Volume.Global: // it has no heartbeats to compare
 	case len(unknownWriters(d.Volume, s.r.cluster, append(slices.Clone(m.all), n.node))) > 0:
-		return n.node, fmt.Sprintf("an unknown node writes heartbeats to the volume on %s", target), "find that machine and switch it off: o2cb_ctl status"
+		return n.node, fmt.Sprintf("an unknown node writes heartbeats to the volume on %s", target),
+			"find that machine and switch it off: o2cb_ctl status"
 	case mount.Line.Automatic(true) && !slices.Contains(d.Volume.Beating, m.own.number):
-		return n.node, fmt.Sprintf("%s has a copy of the volume on %s: it does not show the heartbeat of %s", d.path, target, m.own.name), "connect the shared disk"
+		return n.node, fmt.Sprintf("%s has a copy of the volume on %s: it does not show the heartbeat of %s",
+			d.path, target, m.own.name), "connect the shared disk"
 	}
 	return nil, "", ""
 }
@@ -103,13 +107,16 @@ func (s *session) chooseMount(m *members, n *newcomer, mount machine.SharedMount
 	n.checkMountPoint(request{cluster: s.r.cluster, disk: disk, mount: line.Target, bind: line.IsBind()}, "", found)
 	switch there := n.facts.Mount.Line; {
 	case there == nil && line.NamesDevice() && disk != mount.Disk:
-		found.add(n.name, fmt.Sprintf("the options of %s name a device (%s), and the disk is %s there, not %s", line.Target, line.Options, disk, mount.Disk),
+		found.add(n.name, fmt.Sprintf("the options of %s name a device (%s), and the disk is %s there, not %s",
+			line.Target, line.Options, disk, mount.Disk),
 			"add the line to its /etc/fstab yourself, with the names that it uses")
 	case there == nil:
 	case there.IsBind() && line.IsBind() && strings.TrimRight(there.Source, "/") != line.Source:
-		found.add(n.name, fmt.Sprintf("/etc/fstab mounts %s on %s, and on %s it mounts %s", there.Source, line.Target, m.own.name, line.Source), "remove that line")
+		found.add(n.name, fmt.Sprintf("/etc/fstab mounts %s on %s, and on %s it mounts %s",
+			there.Source, line.Target, m.own.name, line.Source), "remove that line")
 	case there.Options != line.Options:
-		s.leave(n.node, fmt.Sprintf("Its /etc/fstab keeps the options %s for %s. Compare them with the options on %s: %s", there.Options, line.Target, m.own.name, line.Options))
+		s.leave(n.node, fmt.Sprintf("Its /etc/fstab keeps the options %s for %s. Compare them with the options on %s: %s",
+			there.Options, line.Target, m.own.name, line.Options))
 		line.Options = there.Options
 	}
 	return machine.Mounting{Disk: disk, UUID: mount.UUID, Path: line.Target, Like: &line}

@@ -136,7 +136,8 @@ func (p plan) run(ctx context.Context, s *session, nodes []*node) error {
 		return err
 	}
 	if len(p.watchdog) > 0 {
-		if err := do(ctx, p.watchdog, machine.StepSetFencing, machine.Fencing{Storage: p.fencing.on, Watchdog: settings.FormatWatchdog(*r.watchdog)}); err != nil {
+		if err := do(ctx, p.watchdog, machine.StepSetFencing,
+			machine.Fencing{Storage: p.fencing.on, Watchdog: settings.FormatWatchdog(*r.watchdog)}); err != nil {
 			return err
 		}
 	}
@@ -224,7 +225,8 @@ func compareDisks(ctx context.Context, r request, nodes []*node) (err error) {
 	return each(nodes[1:], func(n *node) error {
 		seen, err := call(ctx, n, machine.StepRead, r.disk)
 		if err == nil && seen != text {
-			err = fmt.Errorf("%s on %s is another disk than on %s: it does not show what %s wrote. Nothing was erased. To correct this, %s", r.disk, n.name, first.name, first.name, compare)
+			err = fmt.Errorf("%s on %s is another disk than on %s: it does not show what %s wrote. Nothing was erased. To correct this, %s",
+				r.disk, n.name, first.name, first.name, compare)
 		}
 		return err
 	})
@@ -254,7 +256,8 @@ func compareVolumes(ctx context.Context, r request, nodes []*node) (done func(),
 		}
 		seen, err := call(ctx, n, machine.StepSee, machine.Sight{Disk: r.disk, Number: witness.number})
 		if err == nil && !seen {
-			err = fmt.Errorf("%s on %s is another disk than on %s: it does not show the heartbeat of %s; nothing was mounted there", r.disk, n.name, witness.name, witness.name)
+			err = fmt.Errorf("%s on %s is another disk than on %s: it does not show the heartbeat of %s; nothing was mounted there",
+				r.disk, n.name, witness.name, witness.name)
 		}
 		return err
 	})

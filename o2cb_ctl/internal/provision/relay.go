@@ -72,7 +72,8 @@ func newRelay(own string, nodes []string, last []Round, request []byte) (*relay,
 			r.rounds[name] = &Round{}
 		}
 		if n := r.rounds[name].Number; n < r.own.Number || n > r.own.Number+1 {
-			return nil, fmt.Errorf("previous lacks the result of %s from round %d: start again without previous results", name, r.own.Number)
+			return nil, fmt.Errorf("previous lacks the result of %s from round %d: start again without previous results",
+				name, r.own.Number)
 		}
 	}
 	r.own.Number++

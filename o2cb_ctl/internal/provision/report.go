@@ -68,7 +68,12 @@ func (s *session) refuse(found problems, err error) error {
 		return errProblems
 	}
 	if s.JSON {
-		if err := cli.PrintJSON(s.Std.Out, Report{Cluster: s.r.cluster, Problems: found, Steps: []Step{}, Remaining: []Task{}}); err != nil {
+		if err := cli.PrintJSON(s.Std.Out, Report{
+			Cluster:   s.r.cluster,
+			Problems:  found,
+			Steps:     []Step{},
+			Remaining: []Task{},
+		}); err != nil {
 			return err
 		}
 		return cli.ExitStatus(1)

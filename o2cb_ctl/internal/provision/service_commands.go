@@ -26,7 +26,8 @@ func (a *addition) checkCommands(found *problems) {
 			case kills:
 				found.add(a.own.name, fmt.Sprintf("%s would also kill the %s that runs clinit add", c.Text, arguments[0]), fix)
 			case finds:
-				a.leave(a.own, fmt.Sprintf("%s also finds the %s that runs clinit add. Check the service again afterwards:", c.Text, arguments[0]), "clstat")
+				a.leave(a.own, fmt.Sprintf("%s also finds the %s that runs clinit add. Check the service again afterwards:",
+					c.Text, arguments[0]), "clstat")
 			}
 		}
 	}
@@ -46,6 +47,7 @@ func callers() (all [][]string) {
 		if err != nil || parent == nil {
 			return all
 		}
-		all, pid = append(all, strings.Split(strings.TrimRight(string(text), "\x00"), "\x00")), string(parent[1])
+		all = append(all, strings.Split(strings.TrimRight(string(text), "\x00"), "\x00"))
+		pid = string(parent[1])
 	}
 }

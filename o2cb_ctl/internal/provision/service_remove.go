@@ -27,7 +27,9 @@ func (e *editor) removeService(ctx context.Context) error {
 	if err := e.refuse(e.lookAtRemoval(ctx)); err != nil {
 		return err
 	}
-	return e.change(ctx, e.removalSteps(), false, e.group+" is removed. Its files stay: if they are on a shared volume, never start it on two nodes", func() error { return e.remove(ctx) })
+	return e.change(ctx, e.removalSteps(), false,
+		e.group+" is removed. Its files stay: if they are on a shared volume, never start it on two nodes",
+		func() error { return e.remove(ctx) })
 }
 
 // has reports whether a node's table has the group, and knows whether its daemon has.
@@ -127,7 +129,8 @@ func (e *editor) remove(ctx context.Context) error {
 	})
 	for i, n := range e.all {
 		if units := strings.Join(masked[i], " "); units != "" {
-			e.leave(n, units+" is masked, so that no other unit starts it on every node. Before you use it again, type:", "systemctl unmask "+units)
+			e.leave(n, units+" is masked, so that no other unit starts it on every node. Before you use it again, type:",
+				"systemctl unmask "+units)
 		}
 	}
 	if err == nil {

@@ -111,7 +111,14 @@ func (f facts) withGroupProblems(all []Problem, c Cluster) []Problem {
 		}))
 	}
 	for _, found := range f.groupProblems {
-		p := Problem{Result: doctor.Result{Check: groupsCheck, State: doctor.Warning, Code: found.Code, Subject: found.Subject, Found: found.Text, Fix: found.Fix},
+		p := Problem{Result: doctor.Result{
+			Check:   groupsCheck,
+			State:   doctor.Warning,
+			Code:    found.Code,
+			Subject: found.Subject,
+			Found:   found.Text,
+			Fix:     found.Fix,
+		},
 			Own: found.Own, Node: found.Absent, Groups: found.Groups}
 		p.outage = found.Health == clinit.Down
 		if p.outage && !f.waitsForNodes(found.Groups) {
@@ -127,7 +134,8 @@ func (f facts) withGroupProblems(all []Problem, c Cluster) []Problem {
 			continue
 		}
 		if slices.ContainsFunc(c.Nodes, func(n Node) bool { return n.Name == found.Absent && n.State == up }) {
-			p.Code, p.Found = "peer-daemon-absent", "clinit does not run on "+found.Absent+", or has not joined yet"
+			p.Code = "peer-daemon-absent"
+			p.Found = "clinit does not run on " + found.Absent + ", or has not joined yet"
 			p.Fix = "wait if it is booting; otherwise, on " + found.Absent + ", type: " + f.clinit.startCommand
 			p.Groups = nil
 			p.addGroups(found.Groups, c.Groups)

@@ -242,7 +242,8 @@ func (env *Env) Read(ctx context.Context, args []string) (*conf.File, conf.Findi
 func (env *Env) Text(ctx context.Context, name string) (shown string, text []byte, err error) {
 	open := func() (io.ReadCloser, error) { return os.Open(name) }
 	if name == cli.StandardInput {
-		name, open = "standard input", func() (io.ReadCloser, error) { return io.NopCloser(env.Std.In), nil }
+		name = "standard input"
+		open = func() (io.ReadCloser, error) { return io.NopCloser(env.Std.In), nil }
 	}
 	text, err = ReadUntil(ctx, open)
 	return name, text, err

@@ -164,7 +164,8 @@ func (env *Env) logChanges() {
 	if len(env.changed) == 0 || env.Root != "/" {
 		return
 	}
-	who, command := person(), strings.Join(append([]string{filepath.Base(os.Args[0])}, os.Args[1:]...), " ")
+	who := person()
+	command := strings.Join(append([]string{filepath.Base(os.Args[0])}, os.Args[1:]...), " ")
 	line := env.changed.line(who, command)
 	fields := map[string]string{
 		"SYSLOG_IDENTIFIER": "o2cb_ctl",

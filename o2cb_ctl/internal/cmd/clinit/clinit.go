@@ -192,7 +192,8 @@ This makes nginx survive its node:
 	f.BoolVarP(&c.daemon, "daemon", "d", false, "run the daemon")
 	f.BoolVarP(&c.kill, "kill", "k", false, "stop all groups, then the daemon")
 	f.BoolVarP(&c.verbose, "verbose", "v", false, "print the state of all groups; alone, do nothing else")
-	f.DurationVar(&c.timeout, "wait", 0, "`TIME` return when the group has settled (with move: on another node), the node is empty (with drain), the daemon has ended (with -k), or after this time")
+	f.DurationVar(&c.timeout, "wait", 0,
+		"`TIME` return when the group has settled (with move: on another node), the node is empty (with drain), the daemon has ended (with -k), or after this time")
 	f.Lookup("wait").NoOptDefVal = "0s"
 	f.BoolVar(&c.json, "json", false, "with status, list, check, add and remove: print JSON")
 	f.StringVarP(&c.config.Table, "cltab", "c", "", "`FILE` the table; default: "+cltab.DefaultPath)

@@ -21,7 +21,8 @@ func mayServe(servers []config.Server, id, group string, table *cltab.Table) err
 			continue
 		}
 		if s.Group != group {
-			return fmt.Errorf("only clinit starts the server %s, on one node at a time; to move it, type: clinit move %s NODE", id, s.Group)
+			return fmt.Errorf("only clinit starts the server %s, on one node at a time; to move it, type: clinit move %s NODE",
+				id, s.Group)
 		}
 		return checkGroups([]config.Server{s}, table).Err()
 	}
@@ -38,14 +39,16 @@ func checkGroups(servers []config.Server, table *cltab.Table) conf.Findings {
 		}
 		f := conf.Finding{Pos: s.Pos, Severity: cluster.SeverityError, Code: config.CodeGroup}
 		if !slices.Contains(table.Cluster, s.Group) {
-			f.Found, f.Expected = "a server of the group "+s.Group+", which runs on every node", "a group that runs on one node at a time"
+			f.Found = "a server of the group " + s.Group + ", which runs on every node"
+			f.Expected = "a group that runs on one node at a time"
 			f.Mend = "add to " + cltab.DefaultPath + " on every node: :::cluster:" + s.Group
 			found = append(found, f)
 		}
 		if !slices.ContainsFunc(table.Lines, func(l cltab.Line) bool {
 			return l.Group == s.Group && strings.Contains(l.Command+" ", "serve "+s.ID+" ")
 		}) {
-			f.Found, f.Expected = "a server that its group "+s.Group+" does not start", "a line of the group"
+			f.Found = "a server that its group " + s.Group + " does not start"
+			f.Expected = "a line of the group"
 			tag := s.ID
 			if slices.ContainsFunc(table.Group(s.Group), func(l cltab.Line) bool { return l.Tag == tag }) {
 				tag = "serve-" + tag

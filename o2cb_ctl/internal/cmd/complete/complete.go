@@ -126,7 +126,13 @@ func Add(root *cobra.Command, env *front.Env) {
 	complete(root, "root", directories)
 	complete(root, "local-node", completeValue(env, nodes))
 	for path, flags := range map[string]map[string]cobra.CompletionFunc{
-		"lock":       {"mount": directories, "single-node": directories, "timeout": cobra.NoFileCompletions, "wait": cobra.NoFileCompletions, "conflict-exit-code": cobra.NoFileCompletions},
+		"lock": {
+			"mount":              directories,
+			"single-node":        directories,
+			"timeout":            cobra.NoFileCompletions,
+			"wait":               cobra.NoFileCompletions,
+			"conflict-exit-code": cobra.NoFileCompletions,
+		},
 		"lock-bench": {"mount": directories, "single-node": directories, "time": cobra.NoFileCompletions},
 		"export":     {"format": completeValue(env, words("json", "toml"))},
 		"configure": {

@@ -279,7 +279,8 @@ func operandSource(word, help string, operands []string, flags *pflag.FlagSet) s
 // inTime offers what read returns, or nothing when a file server keeps it waiting.
 func inTime(read func() []cobra.Completion) source {
 	return func(inventory) []cobra.Completion {
-		list, _ := patience.Do(context.Background(), completionTime, context.DeadlineExceeded, func() ([]cobra.Completion, error) { return read(), nil })
+		list, _ := patience.Do(context.Background(), completionTime, context.DeadlineExceeded,
+			func() ([]cobra.Completion, error) { return read(), nil })
 		return list
 	}
 }

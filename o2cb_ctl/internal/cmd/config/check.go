@@ -177,7 +177,8 @@ func printFindings(w io.Writer, name string, f *conf.File, r CheckReport) error 
 	for _, c := range f.Clusters() {
 		nodes += len(c.Nodes)
 	}
-	if err := cli.PrintChecked(w, name, r.Findings, r.Errors, r.Warnings, cli.Plural(len(f.Clusters()), "cluster"), cli.Plural(nodes, "node")); err != nil {
+	if err := cli.PrintChecked(w, name, r.Findings, r.Errors, r.Warnings,
+		cli.Plural(len(f.Clusters()), "cluster"), cli.Plural(nodes, "node")); err != nil {
 		return err
 	}
 	if err := printMachine(w, "this machine", r.Host); err != nil {

@@ -129,7 +129,8 @@ func readDefinition(ctx context.Context, env *front.Env, arg string, permissive 
 	front.PrintWarnings(env.Std.Err, findings)
 	var invalid *cluster.InvalidError
 	if err := refused(); errors.As(err, &invalid) {
-		return nil, failure.BadDefinition(cli.Reworded(fmt.Sprintf("the definition has %s, and nothing was imported", cli.Plural(len(invalid.Findings), "error")), err))
+		return nil, failure.BadDefinition(cli.Reworded(fmt.Sprintf("the definition has %s, and nothing was imported",
+			cli.Plural(len(invalid.Findings), "error")), err))
 	}
 	return d, nil
 }

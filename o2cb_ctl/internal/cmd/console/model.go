@@ -64,7 +64,8 @@ func (m *model) Update(msg tea.Msg) (tea.Model, tea.Cmd) {
 		m.now = state(msg)
 		if all := items(m.now); len(all) > 0 && !slices.Contains(all, m.at) {
 			if m.pending.key != "" && m.pending.needsName() { // the yes must not go to another line
-				m.pending, m.note = action{}, cli.Visible(m.at.name)+" is gone: nothing was changed"
+				m.pending = action{}
+				m.note = cli.Visible(m.at.name) + " is gone: nothing was changed"
 			}
 			m.at = all[0]
 		}

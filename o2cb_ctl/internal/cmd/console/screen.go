@@ -43,7 +43,8 @@ func tables(s state, l later) []table {
 		}
 	}
 	return []table{
-		{nodes, line{"NODE", "ADDRESS", "STATE", "NETWORK"}, members, "no cluster is online on this machine: o2cb_ctl online, or o2cb_ctl init"},
+		{nodes, line{"NODE", "ADDRESS", "STATE", "NETWORK"}, members,
+			"no cluster is online on this machine: o2cb_ctl online, or o2cb_ctl init"},
 		{volumes, line{"VOLUME", "DISK", "SIZE"}, s.volumes, ""},
 		{groups, line{"GROUP", "STATE", "ON", "NOTE"}, s.groups, ""},
 		{locks, line{"LOCK", "HOLDER", "WAITING"}, s.locks, ""},

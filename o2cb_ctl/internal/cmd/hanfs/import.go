@@ -122,11 +122,13 @@ type setting struct {
 var dropped = map[string]string{
 	"VG": onVolume, "LV": onVolume, "FS": onVolume, "FS_NAME": onVolume, "FS_DIRECTORY": onVolume, "FS_TYPE": onVolume,
 	"FS_MOUNT_OPT": onVolume, "FS_UMOUNT_OPT": onVolume, "FS_FSCK_OPT": onVolume, "VGCHANGE": onVolume,
-	"LOCK_MIGRATION": always, "NFS_FLM_HOLDING_DIR": always, "FLM_HOLDING_DIR": always, "PROPAGATE_INTERVAL": always, "NFS_FLM_MONITOR": always, "NFS_FLM_RESTART": always,
+	"LOCK_MIGRATION": always, "NFS_FLM_HOLDING_DIR": always, "FLM_HOLDING_DIR": always,
+	"PROPAGATE_INTERVAL": always, "NFS_FLM_MONITOR": always, "NFS_FLM_RESTART": always,
 	"SUBNET": "hanfs uses the subnet of the network interface", "IP_SUBNET": "hanfs uses the subnet of the network interface",
 	"MAINTENANCE_FLAG": "use clinit freeze, or the file /run/hanfs/PACKAGE/maintenance",
 	"NFS_SERVICE_NAME": monitored, "NFS_SERVICE_CMD": monitored, "MONITOR_DAEMONS_RETRY": monitored, "PORTMAP_RETRY": monitored,
-	"PACKAGE_TYPE": "every cluster group can fail over", "AUTO_RUN": "use the setting boot in /etc/cltab", "PKG_SWITCHING_ENABLED": "use the setting boot in /etc/cltab",
+	"PACKAGE_TYPE": "every cluster group can fail over", "AUTO_RUN": "use the setting boot in /etc/cltab",
+	"PKG_SWITCHING_ENABLED": "use the setting boot in /etc/cltab",
 }
 
 const (

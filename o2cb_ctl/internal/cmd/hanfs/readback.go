@@ -52,7 +52,8 @@ func (s server) readBackTable() error {
 func compareValues(written, read []string) error {
 	sameWords := func(a, b string) bool { return slices.Equal(strings.Fields(a), strings.Fields(b)) }
 	if !slices.EqualFunc(written, read, sameWords) {
-		return fmt.Errorf("the values %q would be read as %q: type them without quotes, comments and special characters", written, read)
+		return fmt.Errorf("the values %q would be read as %q: type them without quotes, comments and special characters",
+			written, read)
 	}
 	return nil
 }

@@ -332,11 +332,13 @@ func previewHeartbeat(ctx context.Context, env *front.Env, args []string, stop, 
 		}
 		return env.PrintDryRun(steps.String(), fmt.Sprintf("%d regions run: nothing to do", len(report.Running)))
 	}
-	preview, steps := would.StartHeartbeat, [2]string{"start heartbeat region %s\n", "add a user to heartbeat region %s\n"}
+	preview := would.StartHeartbeat
+	steps := [2]string{"start heartbeat region %s\n", "add a user to heartbeat region %s\n"}
 	var target string
 	var err error
 	if stop {
-		preview, steps = would.StopHeartbeat, [2]string{"stop heartbeat region %s\n", "remove a user from heartbeat region %s\n"}
+		preview = would.StopHeartbeat
+		steps = [2]string{"stop heartbeat region %s\n", "remove a user from heartbeat region %s\n"}
 		target, err = stopTarget(ctx, env, args[0])
 	} else {
 		var named libo2cb.Target

@@ -88,7 +88,8 @@ func addVerdict(text *metrics.Text, c verdict.Cluster) {
 		return
 	}
 	health, _ := c.Clinit.Health()
-	text.Gauge("o2cb_groups_health", "The health of all groups of clinit: 0 healthy, 1 degraded, 2 down; clstat says why.")(float64(health))
+	text.Gauge("o2cb_groups_health",
+		"The health of all groups of clinit: 0 healthy, 1 degraded, 2 down; clstat says why.")(float64(health))
 	add = text.Gauge("o2cb_group_health", "The health of a group: 0 healthy, 1 degraded, 2 down; with the node that owns it.")
 	for _, g := range c.Clinit.Groups {
 		add(float64(g.Health()), "group", g.Name, "node", g.Node)
@@ -109,7 +110,8 @@ func addCertificates(text *metrics.Text, r *clnbd.Report) {
 			}
 		}
 	}
-	add := text.Gauge("o2cb_clnbd_certificate_expiry_timestamp_seconds", "When the first certificate in the key file of a disk or server expires.")
+	add := text.Gauge("o2cb_clnbd_certificate_expiry_timestamp_seconds",
+		"When the first certificate in the key file of a disk or server expires.")
 	each(func(validUntil time.Time, _ string, labels ...string) { add(float64(validUntil.Unix()), labels...) })
 	add = text.Gauge("o2cb_clnbd_certificate_warning",
 		"1 if a certificate is not valid now, or expires within 30 days and within a quarter of its lifetime.")

@@ -38,7 +38,8 @@ func (c *classic) change(ctx context.Context) error {
 // changeClusters renames clusters, or takes them online or offline. If it does both, the cluster
 // goes online under its new name, and a failure restores the old name.
 func (c *classic) changeClusters(ctx context.Context, objects []object) error {
-	name, online := c.attributes.find(cluster.AttributeName), c.attributes.find(attributeOnline)
+	name := c.attributes.find(cluster.AttributeName)
+	online := c.attributes.find(attributeOnline)
 	var on bool
 	if online != nil {
 		var err error

@@ -273,7 +273,8 @@ func (o *o2cb) unknownCluster(name string) error {
 		return fmt.Errorf("unknown cluster '%s'; did you mean '%s'?", name, near)
 	}
 	if len(known) == 0 {
-		return fmt.Errorf("unknown cluster '%s'; to add it type: o2cb%s add-cluster %s", name, fileFlags(&o.Env, "--config-file"), name)
+		return fmt.Errorf("unknown cluster '%s'; to add it type: o2cb%s add-cluster %s",
+			name, fileFlags(&o.Env, "--config-file"), name)
 	}
 	return fmt.Errorf("unknown cluster '%s'; %s has %s", name, o.file(), strings.Join(known, ", "))
 }

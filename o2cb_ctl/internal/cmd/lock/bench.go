@@ -209,7 +209,9 @@ func (o *benchOptions) measure(ctx context.Context, env *front.Env) (BenchReport
 		{"hold-shared", "lock and release, shared", b.holds(libo2dlm.Shared)},
 		{"mutex-cached", "lock and unlock a cached Mutex", b.mutex(write)},
 		{"mutex-cached-read", "the same for reading", b.mutex(read)},
-		{"hand-over", "hand over to another process here", func(ctx context.Context) (*samples, error) { return b.handOver(ctx, env, o.wanted) }},
+		{"hand-over", "hand over to another process here", func(ctx context.Context) (*samples, error) {
+			return b.handOver(ctx, env, o.wanted)
+		}},
 	} {
 		times, err := m.measure(ctx)
 		if err != nil {

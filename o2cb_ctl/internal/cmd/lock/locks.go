@@ -161,7 +161,8 @@ func printCauses(w io.Writer, report Report) {
 	stopped := func(pid int, cause, resume string) {
 		if cause != "" && !said[pid] {
 			said[pid] = true
-			cli.Printf(w, "process %d is stopped by a %s, and keeps its locks and its place in a queue; to resume it, type: %s\n", pid, cause, resume)
+			cli.Printf(w, "process %d is stopped by a %s, and keeps its locks and its place in a queue; to resume it, type: %s\n",
+				pid, cause, resume)
 		}
 	}
 	waiters := slices.Clone(report.Waiters)

@@ -68,7 +68,8 @@ func passOn(ctx context.Context, out io.Writer, root, domain string) error {
 	for _, name := range slices.DeleteFunc(refused, func(name string) bool { return slices.Contains(leases, name) }) {
 		err := release(ctx, name)
 		if errors.Is(err, context.DeadlineExceeded) {
-			cli.Printf(out, "no answer about lease %s within %v: o2cb_ctl locks shows whether a backup reads it; if a lease stays blocked, type this command again\n", name, refusedTimeout)
+			cli.Printf(out, "no answer about lease %s within %v: o2cb_ctl locks shows whether a backup reads it; if a lease stays blocked, type this command again\n",
+				name, refusedTimeout)
 			break
 		}
 		failures = append(failures, err)

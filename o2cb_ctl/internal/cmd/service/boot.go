@@ -19,7 +19,8 @@ func (s *service) enable() error {
 			return err
 		}
 	}
-	return s.AdviseForImage(s.start(), "write only the file with: o2cb_ctl --root="+shellword.Quote(s.Root)+" configure --no-start --enabled")
+	return s.AdviseForImage(s.start(),
+		"write only the file with: o2cb_ctl --root="+shellword.Quote(s.Root)+" configure --no-start --enabled")
 }
 
 // disable disables the service at boot, and stops it. It changes nothing if the cluster is in use.
@@ -30,7 +31,8 @@ func (s *service) disable() error {
 	if err := s.setEnabled(false); err != nil {
 		return err
 	}
-	return s.AdviseForImage(s.stop(), "write only the file with: o2cb_ctl --root="+shellword.Quote(s.Root)+" configure --no-start --enabled=false")
+	return s.AdviseForImage(s.stop(),
+		"write only the file with: o2cb_ctl --root="+shellword.Quote(s.Root)+" configure --no-start --enabled=false")
 }
 
 // setEnabled writes O2CB_ENABLED to the settings file if its value differs.

@@ -34,7 +34,8 @@ func checkRequiredUnits(l fstab.Line, properties func(unit string) map[string]st
 	device := units.UnitNamePathEscape(l.Device()) + ".device"
 	for name := range strings.FieldsSeq(mount["Requires"] + " " + mount["Requisite"] + " " + mount["BindsTo"]) {
 		if name != device && properties(name)["ActiveState"] != "active" {
-			return fmt.Errorf("%s requires %s, which is not active; to see why: systemctl status %s", l.Target, name, shellword.Quote(name))
+			return fmt.Errorf("%s requires %s, which is not active; to see why: systemctl status %s",
+				l.Target, name, shellword.Quote(name))
 		}
 	}
 	return nil

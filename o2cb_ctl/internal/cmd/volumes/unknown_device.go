@@ -68,7 +68,8 @@ func needsOnlyDevice(mountUnit, device string, properties func(unit string) map[
 
 // unitProperties returns the state and the dependencies of a unit. It returns none after an error.
 func unitProperties(ctx context.Context, name string) map[string]string {
-	out, err := exec.CommandContext(ctx, "systemctl", "show", "--property=LoadState,ActiveState,Requires,Requisite,BindsTo,After", "--", name).Output()
+	out, err := exec.CommandContext(ctx, "systemctl", "show",
+		"--property=LoadState,ActiveState,Requires,Requisite,BindsTo,After", "--", name).Output()
 	if err != nil {
 		return nil
 	}

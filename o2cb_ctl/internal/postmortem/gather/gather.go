@@ -80,7 +80,8 @@ func Around(ctx context.Context, root string, at time.Time) (postmortem.NodeLog,
 	if err != nil || running == nil {
 		return v, nil // the log is enough
 	}
-	v.IdleMS, v.DeadMS = running.IdleTimeout.Milliseconds(), running.DeadTime.Milliseconds()
+	v.IdleMS = running.IdleTimeout.Milliseconds()
+	v.DeadMS = running.DeadTime.Milliseconds()
 	v.Heartbeats = readHeartbeats(ctx, running)
 	return v, nil
 }

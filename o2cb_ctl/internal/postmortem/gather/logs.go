@@ -73,7 +73,8 @@ func readBoots(ctx context.Context, root string, gaps *[]string) (string, error)
 		fmt.Fprintf(&all, "-- Boot %d --\n%s", boot, text)
 		// The last entry of any user shows how long the machine ran. Only its time and host can be trusted.
 		if last == "" {
-			if _, err := journalctl(ctx, root, []string{at, "--lines=1"}, func(entry string) bool { last = entry; return true }); err != nil {
+			if _, err := journalctl(ctx, root, []string{at, "--lines=1"},
+				func(entry string) bool { last = entry; return true }); err != nil {
 				return "", err
 			}
 		}
@@ -150,7 +151,8 @@ func readNewest(ctx context.Context, root string, gaps *[]string, options ...str
 			return true
 		}
 		*gaps = append(*gaps, "the search in one boot ended at "+formatTime(postmortem.LoggedAt(entry, time.Now()))+
-			", because too many messages follow; to read all: "+strings.Join(append([]string{"journalctl"}, options...), " ")+" | o2cb_ctl why --log -")
+			", because too many messages follow; to read all: "+
+			strings.Join(append([]string{"journalctl"}, options...), " ")+" | o2cb_ctl why --log -")
 		return false
 	})
 	slices.Reverse(kept)
@@ -169,10 +171,11 @@ func readAround(ctx context.Context, root string, at time.Time, gaps *[]string) 
 	}
 	var text strings.Builder
 	from, until := at.Add(-3*time.Minute), at.Add(10*time.Minute)
-	_, err = journalctl(ctx, root, journalMatches(fmt.Sprintf("--since=@%d", from.Unix()), fmt.Sprintf("--until=@%d", until.Unix())), func(entry string) bool {
-		text.WriteString(entry)
-		return true
-	})
+	_, err = journalctl(ctx, root,
+		journalMatches(fmt.Sprintf("--since=@%d", from.Unix()), fmt.Sprintf("--until=@%d", until.Unix())), func(entry string) bool {
+			text.WriteString(entry)
+			return true
+		})
 	log := addTorn(ctx, root, text.String(), gaps, tornQuery{
 		from:   from,
 		wanted: func(_ string, at time.Time) bool { return at.Before(until) },

@@ -123,11 +123,15 @@ type logQuery struct {
 }
 
 func (q *Inquiry) queryAround(at time.Time) logQuery {
-	return logQuery{func(ctx context.Context) (postmortem.NodeLog, error) { return gather.Around(ctx, q.options.Root, at) }, fmt.Sprintf("--seen-at %d", at.Unix())}
+	return logQuery{func(ctx context.Context) (postmortem.NodeLog, error) {
+		return gather.Around(ctx, q.options.Root, at)
+	}, fmt.Sprintf("--seen-at %d", at.Unix())}
 }
 
 func (q *Inquiry) querySince(from time.Time) logQuery {
-	return logQuery{func(ctx context.Context) (postmortem.NodeLog, error) { return gather.Since(ctx, q.options.Root, from) }, fmt.Sprintf("--since %d", from.Unix())}
+	return logQuery{func(ctx context.Context) (postmortem.NodeLog, error) {
+		return gather.Since(ctx, q.options.Root, from)
+	}, fmt.Sprintf("--since %d", from.Unix())}
 }
 
 // withoutTerminal returns streams on which ssh and sudo cannot ask a question.

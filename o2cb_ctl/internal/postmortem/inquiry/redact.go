@@ -84,7 +84,8 @@ func redactFailure(text []byte) []byte {
 
 // fenceFilesCommand prints two lines for each fence file: its mode, owner and path, and its text in base64. The
 // encoding keeps a line of a file from passing for anything else.
-const fenceFilesCommand = `[ ! -d ROOT` + fencefile.Dir + ` ] || { cd ROOT` + fencefile.Dir + ` && for file in *; do [ ! -f "$file" ] || {
+const fenceFilesCommand = `[ ! -d ROOT` + fencefile.Dir + ` ] || { cd ROOT` +
+	fencefile.Dir + ` && for file in *; do [ ! -f "$file" ] || {
 stat -L -c 'file %A %U %n' -- "$file" && printf 'text ' && head -c 16384 -- "$file" | base64 -w 0
 echo
 }

@@ -34,7 +34,8 @@ type reportFile struct {
 func reportFiles(node string) []reportFile {
 	week := time.Now().AddDate(0, 0, -7)
 	return []reportFile{
-		{"versions.txt", "versions of this program, the kernel and the distribution", "O2CB --version && uname -a && cat ROOT/etc/os-release", nil},
+		{"versions.txt", "versions of this program, the kernel and the distribution",
+			"O2CB --version && uname -a && cat ROOT/etc/os-release", nil},
 		{"cluster.conf", "the configuration of the cluster", "cat ROOT/etc/ocfs2/cluster.conf", nil},
 		{"settings.txt", "the settings O2CB_…", "grep -H ^O2CB_ ROOT/etc/default/o2cb ROOT/etc/sysconfig/o2cb", redactSettings},
 		{"fence.txt", "the files of the fence devices, without passwords and comments", fenceFilesCommand, redactFenceFiles},

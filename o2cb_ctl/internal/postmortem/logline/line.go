@@ -243,8 +243,10 @@ func stripControls(text string) string {
 // that names no sender.
 var messagePrefixes = []string{
 	"Kernel panic: ",
-	"o2net: ", "o2hb: ", "o2dlm: ", "o2cb: o2dlm ", "ocfs2: ", "OCFS2: ", "*** ocfs2 ", "ocfs2 is very sorry ", "Heartbeat write timeout ",
-	"fencing this node ", PanicPrefix, "BUG: ", "kernel BUG at ", "Oops: ", "RIP: ", "general protection fault", "reboot: ", "sysrq: ", "SysRq : ",
+	"o2net: ", "o2hb: ", "o2dlm: ", "o2cb: o2dlm ", "ocfs2: ", "OCFS2: ",
+	"*** ocfs2 ", "ocfs2 is very sorry ", "Heartbeat write timeout ",
+	"fencing this node ", PanicPrefix, "BUG: ", "kernel BUG at ", "Oops: ",
+	"RIP: ", "general protection fault", "reboot: ", "sysrq: ", "SysRq : ",
 	"Linux version ", "watchdog: ", "NMI watchdog: ", "softdog: ", "Out of memory: ",
 }
 

@@ -94,7 +94,8 @@ func (l Line) isWrapped(raw string, next Line) bool {
 // processor and the kernel's version, and a log may lack any of them.
 var bootMarkers = []string{
 	"-- Boot ", "-- Reboot --", "Linux version ", "Command line: ", "Kernel command line: ", "Booting Linux on physical CPU ",
-	"Initializing cgroup subsys cpuset", "BIOS-provided physical RAM map", "microcode: microcode updated early", "microcode: updated early",
+	"Initializing cgroup subsys cpuset", "BIOS-provided physical RAM map",
+	"microcode: microcode updated early", "microcode: updated early",
 }
 
 // BootMarker returns 0 unless the line marks the start of a boot. Each marker has its own bit, and later

@@ -34,7 +34,8 @@ func (m *Machine) Mark(ctx context.Context, mark Marked) (before []byte, err err
 		return write(fd, block)
 	})
 	if errors.Is(err, unix.EBADE) {
-		err = fmt.Errorf("%w: the disk is reserved, and this machine has no key; see o2cb_ctl fence --disk %s and o2cb_ctl fence --help", err, mark.Disk)
+		err = fmt.Errorf("%w: the disk is reserved, and this machine has no key; see o2cb_ctl fence --disk %s and o2cb_ctl fence --help",
+			err, mark.Disk)
 	}
 	return before, err
 }
@@ -78,7 +79,8 @@ func withBlock(disk string, flags int, do func(fd int, block []byte) error) erro
 		return fmt.Errorf("%s: %w", disk, err)
 	}
 	defer unix.Close(fd)
-	block, err := unix.Mmap(-1, 0, markSize, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_ANON|unix.MAP_PRIVATE) // O_DIRECT needs whole pages
+	// O_DIRECT needs whole pages.
+	block, err := unix.Mmap(-1, 0, markSize, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_ANON|unix.MAP_PRIVATE)
 	if err != nil {
 		return err
 	}

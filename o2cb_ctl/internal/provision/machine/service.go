@@ -84,7 +84,9 @@ func (m *Machine) LookAtService(ctx context.Context, s Service) (f ServiceFacts,
 			continue // the check of the table refuses it
 		}
 		if err := m.shell(ctx, test, cltab.DefaultTestTimeout); err != nil {
-			f.Obstacles = append(f.Obstacles, clinit.Obstacle{What: "the test fails: " + err.Error(), Fix: "prepare the node until that command passes there, in the directory / and without the variables of your login"})
+			f.Obstacles = append(f.Obstacles,
+				clinit.Obstacle{What: "the test fails: " + err.Error(),
+					Fix: "prepare the node until that command passes there, in the directory / and without the variables of your login"})
 		}
 	}
 	if pacemaker.HasRun(m.root) {
@@ -100,8 +102,9 @@ func (m *Machine) LookAtService(ctx context.Context, s Service) (f ServiceFacts,
 			})
 		}
 		if clinit.AgentActive(ctx, l) {
-			f.Obstacles = append(f.Obstacles, clinit.Obstacle{What: "the resource of " + l.Agent() + " is in use, and a second node could start it too",
-				Fix: "stop or unmount it there, and keep it from starting at boot"})
+			f.Obstacles = append(f.Obstacles,
+				clinit.Obstacle{What: "the resource of " + l.Agent() + " is in use, and a second node could start it too",
+					Fix: "stop or unmount it there, and keep it from starting at boot"})
 		}
 	}
 	return f, nil
@@ -115,12 +118,14 @@ func (m *Machine) checkCgroups() *clinit.Obstacle {
 	case err != nil || types == "": // unknown
 	case len(mounts) > 0:
 		if target := mounts[0].Target; errors.Is(unix.Access(m.path(target), unix.W_OK), unix.EROFS) {
-			return &clinit.Obstacle{What: "clinit needs cgroup2, but " + target + " is read-only", Fix: "type there: mount -o remount,rw " + target}
+			return &clinit.Obstacle{What: "clinit needs cgroup2, but " + target + " is read-only",
+				Fix: "type there: mount -o remount,rw " + target}
 		}
 	case !slices.Contains(strings.Fields(types), "cgroup2"):
 		return &clinit.Obstacle{What: "clinit needs cgroup2, which its kernel lacks", Fix: "boot a kernel with CONFIG_CGROUPS"}
 	case m.report() != nil:
-		return &clinit.Obstacle{What: "clinit runs without cgroup2, so it starts no cluster group", Fix: "restart clinit there; if it cannot mount cgroup2, its log says why"}
+		return &clinit.Obstacle{What: "clinit runs without cgroup2, so it starts no cluster group",
+			Fix: "restart clinit there; if it cannot mount cgroup2, its log says why"}
 	}
 	return nil
 }

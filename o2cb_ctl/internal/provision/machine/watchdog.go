@@ -72,7 +72,8 @@ func lacksSoftdog(root string) bool {
 	}
 	release, _ := smallfile.Read(filepath.Join(root, "proc/sys/kernel/osrelease"))
 	for _, list := range []string{"modules.dep", "modules.builtin"} {
-		if text, err := smallfile.Read(filepath.Join(root, "lib/modules", release, list)); err != nil || strings.Contains(text, "/softdog.ko") {
+		if text, err := smallfile.Read(filepath.Join(root, "lib/modules", release, list)); err != nil ||
+			strings.Contains(text, "/softdog.ko") {
 			return false
 		}
 	}

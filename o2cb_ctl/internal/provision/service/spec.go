@@ -155,7 +155,8 @@ func (s Spec) check() error {
 	case s.Has("guest") && (runs || s.Has("stop", "test", "volume")):
 		return errors.New("a guest has no other lines: add them as a second service with --with " + s.Name)
 	case !runs && !s.Has("guest"):
-		return errors.New("what is " + s.Name + " to run? Add --unit, --command, --agent, --guest or --nfs. To change a service, edit /etc/cltab and type clbuild")
+		return errors.New("what is " + s.Name +
+			" to run? Add --unit, --command, --agent, --guest or --nfs. To change a service, edit /etc/cltab and type clbuild")
 	case s.Has("nfs") && s.Has("address"):
 		return errors.New("--nfs takes its address from ADDRESS in /etc/hanfs/" + s.Name + ".conf: omit --address")
 	}
