@@ -39,7 +39,7 @@ func checkGroups(servers []config.Server, table *cltab.Table) conf.Findings {
 		}
 		f := conf.Finding{Pos: s.Pos, Severity: cluster.SeverityError, Code: config.CodeGroup}
 		if !slices.Contains(table.Cluster, s.Group) {
-			f.Found = "a server of the group " + s.Group + ", which runs on every node"
+			f.Found = "this server belongs to the group " + s.Group + ", which runs on every node"
 			f.Expected = "a group that runs on one node at a time"
 			f.Mend = "add to " + cltab.DefaultPath + " on every node: :::cluster:" + s.Group
 			found = append(found, f)
@@ -47,7 +47,7 @@ func checkGroups(servers []config.Server, table *cltab.Table) conf.Findings {
 		if !slices.ContainsFunc(table.Lines, func(l cltab.Line) bool {
 			return l.Group == s.Group && strings.Contains(l.Command+" ", "serve "+s.ID+" ")
 		}) {
-			f.Found = "a server that its group " + s.Group + " does not start"
+			f.Found = "the group " + s.Group + " does not start this server"
 			f.Expected = "a line of the group"
 			tag := s.ID
 			if slices.ContainsFunc(table.Group(s.Group), func(l cltab.Line) bool { return l.Tag == tag }) {
