@@ -7,7 +7,7 @@
 // [Explain] is a pure function from the text of a log to verdicts:
 //
 //	logline      splits the text into lines with a time, a host and a program
-//	event.go     classifies each line as an event; package catalog explains the errors of OCFS2
+//	event.go     classifies each line as an event, with kernel.go and problem.go; package catalog explains the errors of OCFS2
 //	boot.go      groups the events by machine and by boot
 //	explain.go   chooses the cause of each end, with panic.go, buffer.go, fence.go, watchdog.go and external.go
 //	finding.go   says what a log without an end is about
@@ -25,7 +25,7 @@
 //
 //  1. verdict.go: add a [Cause], and name it in the comment of Verdict.Cause, which is the text of the JSON schema.
 //     Renew that with UPDATE_SCHEMA=1 go test ./o2cb_ctl -run TestSchemas.
-//  2. event.go: add an eventKind, recognise its message in readKernel or classify, and add it to quotedKinds in
+//  2. event.go: add an eventKind, recognise its message in classify or readKernel (kernel.go), and add it to quotedKinds in
 //     verdict.go. If a program other than the kernel logs the message, add it to programs in gather/logs.go.
 //  3. explain.go: set the cause in explainEnd, and in explainTruncated for a log that lacks the kernel's last line.
 //     If a shutdown follows the message, test for it before cleanShutdown.
