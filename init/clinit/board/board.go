@@ -51,7 +51,8 @@ func SayIf(
 	}
 	defer h.Release()
 	there, err := h.Value()
-	if err = ignoreLost(err); err != nil || !replaces(string(there)) {
+	err = ignoreLost(err)
+	if err != nil || !replaces(string(there)) {
 		return false, err
 	}
 	return true, h.SetValue([]byte(text))

@@ -155,7 +155,8 @@ func (w *Wishes) Propose(ctx context.Context, group, level string) error {
 	first := false
 	w.mu.Lock()
 	err := w.recordSaveError(group, w.update(ctx, group, true, func(shared Wish, own decide.Copies) (Wish, decide.Copies) {
-		if first = shared.Level == ""; !first {
+		first = shared.Level == ""
+		if !first {
 			return shared, own // all nodes propose at once, and each new serial would be stored by all
 		}
 		return decide.Next(shared, own, w.Node, 0, func(wish *Wish) { wish.Level = cmp.Or(wish.Level, level) })
@@ -316,7 +317,8 @@ func (w *Wishes) accept(ctx context.Context, group string) (block Wish, accepted
 		return Wish{}, false, err
 	}
 	defer func() { err = errors.Join(err, h.Release()) }()
-	if block, err = read(h); err != nil {
+	block, err = read(h)
+	if err != nil {
 		return Wish{}, false, err
 	}
 	own, err := w.load(group)

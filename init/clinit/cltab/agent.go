@@ -160,7 +160,8 @@ func (p *parser) readWords(r *resource, command string) {
 			p.agentError(w.suffix, "a monitor that does not repeat", "a time above 0",
 				"remove the option: clinit monitors every resource, and only the interval of a monitor matters")
 		case strings.HasPrefix(w.text, "-"):
-			if ok = r.option(w.text); !ok {
+			ok = r.option(w.text)
+			if !ok {
 				found := "a wrong option or value"
 				if name, _, _ := strings.Cut(w.text, "="); strings.HasPrefix(name, "--") { // -pSECRET has its value in the word
 					found += " at " + textfile.Quote(name)

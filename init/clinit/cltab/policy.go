@@ -71,7 +71,8 @@ func (p *parser) policy(s setting) error {
 		to.Only = append(to.Only, nodes...)
 	case "with":
 		var leaders []string
-		if leaders, ok = splitNames(value); ok {
+		leaders, ok = splitNames(value)
+		if ok {
 			p.colocate(group, leaders)
 		}
 	case "failback":

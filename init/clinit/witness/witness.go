@@ -136,7 +136,8 @@ func (w *Witness) lastPacket() (last time.Time) {
 func (w *Witness) aliveOnDisk(ctx context.Context) []int {
 	if w.disks == nil {
 		var err error
-		if w.disks, err = openDisks(w.config.cluster.Regions); err != nil {
+		w.disks, err = openDisks(w.config.cluster.Regions)
+		if err != nil {
 			w.failures.Report(w.Log.Warnf, "the witness cannot read from the disk which nodes are alive", err)
 		}
 	}

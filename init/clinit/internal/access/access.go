@@ -16,7 +16,8 @@ func Private(path, base string) bool {
 	if err != nil || !othersMay(path, 0o004) {
 		return true
 	}
-	if base, err = resolve(base); err != nil {
+	base, err = resolve(base)
+	if err != nil {
 		base = "/"
 	}
 	for dir := filepath.Dir(path); dir != "/" && !strings.HasPrefix(base+"/", dir+"/"); dir = filepath.Dir(dir) {

@@ -197,7 +197,8 @@ func (g *guest) create(ctx context.Context) error {
 	}
 	defer f.Close()
 	path := fmt.Sprintf("/proc/%d/fd/%d", os.Getpid(), f.Fd())
-	if _, err = g.virsh(ctx, "create", path); err != nil {
+	_, err = g.virsh(ctx, "create", path)
+	if err != nil {
 		return errors.New(strings.ReplaceAll(err.Error(), path, g.File))
 	}
 	return nil
@@ -347,7 +348,9 @@ func (g *guest) migrate(ctx context.Context, node string) (away string, err erro
 	}
 	if limited.Err() != nil {
 		_, _ = g.call(context.Background(), callLimit, "domjobabort", g.name) // it fails if the job has ended
-		if err = errors.New("it was canceled"); ctx.Err() == nil {
+		if ctx.Err() != nil {
+			err = errors.New("it was canceled")
+		} else {
 			err = fmt.Errorf("it was aborted after %v, see --migrate-timeout in cltab(5)", g.MigrateTimeout)
 		}
 	}

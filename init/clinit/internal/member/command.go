@@ -184,7 +184,8 @@ func (m *Member) Move(ctx context.Context, group, to string) (message string, er
 	k := owner.Keeper{Domain: s.domain, Group: group}
 	name := "" // the name that the target's daemon uses for itself
 	if to != "" {
-		if name, err = m.checkTarget(ctx, s, m.names.resolve(to)); err != nil {
+		name, err = m.checkTarget(ctx, s, m.names.resolve(to))
+		if err != nil {
 			return "", err
 		}
 	}

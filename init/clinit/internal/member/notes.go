@@ -189,7 +189,8 @@ func (pl *poller) writeStatus(group string, s groupStatus) error {
 }
 
 func (pl *poller) readStatus(group string) (s groupStatus, err error) {
-	if s.state, err = board.Hear(pl.ctx, pl.domain, stateNote(group)); err == nil {
+	s.state, err = board.Hear(pl.ctx, pl.domain, stateNote(group))
+	if err == nil {
 		s.detail, err = board.Hear(pl.ctx, pl.domain, detailNote(group))
 	}
 	return s, err
