@@ -116,7 +116,9 @@ func (a *availability) update(r *GroupReport, f groupFacts, now time.Time) {
 	}
 	acquired := f.owned && !a.owned
 	tookOver := acquired && (f.abandoned || a.coldStart)
-	a.crashes, a.owned, a.due = f.crashes, f.owned, time.Time{}
+	a.crashes = f.crashes
+	a.owned = f.owned
+	a.due = time.Time{}
 
 	works := r.Summary() == "running" && !f.unanswered
 	interrupted := f.shouldRun && !works && !r.isMaintained()

@@ -113,7 +113,9 @@ func (t *Table) CheckAddresses(nodes []netip.Addr) conf.Findings {
 			continue
 		}
 		l.Number, own.pos.Line = s.number, s.number
-		group, a, column := own.group, own.addr, max(strings.LastIndex(s.line, own.prefix), 0)+1
+		group := own.group
+		a := own.addr
+		column := max(strings.LastIndex(s.line, own.prefix), 0) + 1
 		other := slices.IndexFunc(earlier, func(m floatingAddress) bool {
 			sameScope := m.link == own.link || !a.IsLinkLocalUnicast()
 			return m.group != group && m.addr == a && sameScope

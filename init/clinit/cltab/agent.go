@@ -137,7 +137,10 @@ func (p *parser) readAgent(l Line) (Line, *resource) {
 			"a name for each resource", fix)
 	}
 	p.instances[r.instance] = [2]string{l.Group, l.Tag}
-	l.Mode, l.Command, l.Timeout, l.Watch = Wait, r.command(AgentStart), unsetTime, r.monitor.Watch
+	l.Mode = Wait
+	l.Command = r.command(AgentStart)
+	l.Timeout = unsetTime
+	l.Watch = r.monitor.Watch
 	return l, r
 }
 

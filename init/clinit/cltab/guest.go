@@ -147,7 +147,9 @@ func (p *parser) addGuest(l Line) {
 		l.guestLine(GuestStart, run, Wait, guestStartTimeout),
 		check,
 		l.guestLine(GuestStop, negationPrefix+run+"test", Wait, l.Guest.StopTimeout+guestMargin))
-	p.groups[l.Group], p.table.checked[l.Group], p.table.Boot[l.Group] = true, true, GuestLevel
+	p.groups[l.Group] = true
+	p.table.checked[l.Group] = true
+	p.table.Boot[l.Group] = GuestLevel
 	_ = p.cluster(setting{value: l.Group}) // the name is printable; a long one becomes a finding
 }
 

@@ -47,7 +47,9 @@ const (
 // the table, which may contain passwords.
 func Brief(f conf.Finding) string {
 	if f.Line == 0 {
-		f.File, f.Line, f.Column = f.Pos.File, f.Pos.Line, f.Pos.Column
+		f.File = f.Pos.File
+		f.Line = f.Pos.Line
+		f.Column = f.Pos.Column
 	}
 	return fmt.Sprintf("%s:%d:%d: %s [%s]; for details type: clinit check",
 		f.File, f.Line, f.Column, f.Severity, f.Code)
@@ -98,7 +100,9 @@ func Parse(name, text string) (*Table, conf.Findings) {
 	}
 	if count := len(table.Lines) + len(table.settings); count > maxLines {
 		// Without its settings, a cluster group would be a local one.
-		table.Lines, table.settings, p.Number = nil, nil, 1
+		table.Lines = nil
+		table.settings = nil
+		p.Number = 1
 		p.Note(1, cluster.SeverityError, conf.CodeFileTooLarge, fmt.Sprintf("a table of %d lines and settings", count),
 			fmt.Sprintf("at most %d", maxLines), "check that this is the right file")
 		return table, p.Sorted()

@@ -48,7 +48,9 @@ func (p *parser) reportUnknownSetting(s setting) {
 			return
 		}
 	}
-	near, severity, fix := textfile.Nearest(s.name, settingNames()), cluster.SeverityWarning, "remove it"
+	near := textfile.Nearest(s.name, settingNames())
+	severity := cluster.SeverityWarning
+	fix := "remove it"
 	if intended := cmp.Or(pacemakerConstraints[s.name], near); intended != "" {
 		fix = "did you mean " + intended + "?"
 	}

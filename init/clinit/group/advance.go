@@ -136,7 +136,9 @@ func (g *Group) stopUnwanted(now time.Time) bool {
 // startLines starts the next line of the level, unless it has to wait for an earlier one. It returns the state of
 // the group.
 func (g *Group) startLines(now time.Time) State {
-	tests, others, failed := 0, 0, false
+	tests := 0
+	others := 0
+	failed := false
 	for _, l := range g.effectiveLines() {
 		if l.Mode == cltab.Off || isCheck(l) || !l.Levels.Has(g.Level) {
 			continue
@@ -238,7 +240,11 @@ func (g *Group) startRun(r *Run, now time.Time) {
 
 // stop begins the stop sequence of a run.
 func (g *Group) stop(r *Run, next Next, now time.Time) {
-	r.Phase, r.Since, r.Next, r.Signals, r.Stays, r.Excused = BeingDone, now, next, 0, false, 0
+	r.enter(BeingDone, now)
+	r.Next = next
+	r.Signals = 0
+	r.Stays = false
+	r.Excused = 0
 	r.Void = r.Void || next == Gone || next == Clear
 	if isCheck(r.Line) {
 		r.Signals = len(stopSignals) - 1 // a check needs no graceful stop, so begin with SIGKILL
@@ -259,12 +265,14 @@ func (g *Group) stopCompleted(r *Run, now time.Time) {
 	switch r.Next {
 	case Again:
 		if isCheck(r.Line) {
-			r.Phase, r.Since = Idle, now
+			r.enter(Idle, now)
 		} else {
 			g.respawn(r, now)
 		}
 	case Late:
-		r.Phase, r.Since, r.Status, r.Left = Finished, now, StatusLate, false
+		r.enter(Finished, now)
+		r.Status = StatusLate
+		r.Left = false
 	default:
 		g.remove(r)
 	}

@@ -34,7 +34,7 @@ func (g *Group) respawn(r *Run, now time.Time) {
 		g.startRun(r, now)
 		return
 	}
-	r.Phase, r.Since = Resting, now
+	r.enter(Resting, now)
 }
 
 // hasRun reports whether something is true of a run that belongs to the level.

@@ -15,6 +15,8 @@ func (g *Group) Restarting(id uint64, crashed bool, now time.Time) {
 		g.Recovers, r.Crashed = g.Recovers || reset, true
 		g.recordCrash("line "+r.Line.Tag+" failed"+r.messageSuffix(), now)
 	}
-	r.Phase, r.Since, r.Repeat, r.Check.Said = Begun, now, true, ""
+	r.enter(Begun, now)
+	r.Repeat = true
+	r.Check.Said = ""
 	g.advance(now)
 }

@@ -91,7 +91,10 @@ func (g *graph) checkTable(table *cltab.Table) conf.Findings {
 			g.err, g.cache = nil, make(map[string]state)
 		}
 		for _, f := range findings {
-			f.Pos, f.File, f.Line, f.Column = l.Pos, l.Pos.File, l.Pos.Line, l.Pos.Column
+			f.Pos = l.Pos
+			f.File = l.Pos.File
+			f.Line = l.Pos.Line
+			f.Column = l.Pos.Column
 			all = append(all, f)
 		}
 	}

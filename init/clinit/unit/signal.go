@@ -132,7 +132,9 @@ func (in *inbox) receive(name string, s state) {
 	case s.active == "activating", s.active == "active":
 		h.stoppedByJob = false
 	}
-	h.active, h.changed, h.hasJob = s.active, s.changed, s.hasJob
+	h.active = s.active
+	h.changed = s.changed
+	h.hasJob = s.hasJob
 	in.units[name] = h
 	in.notify()
 }

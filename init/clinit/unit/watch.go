@@ -150,7 +150,10 @@ func (w *watcher) onUp(ctx context.Context, g *graph, now state) {
 		w.events.Started(w.id, now.pid)
 		w.m.resumeInterrupted(ctx, w.name)
 	}
-	w.started, w.restarting, w.upgrading, w.orderDropped = true, false, false, false
+	w.started = true
+	w.restarting = false
+	w.upgrading = false
+	w.orderDropped = false
 	w.invocation, w.since = now.invocation, now.began
 	w.watchMainPID(now.pid)
 	w.reportStopped(false)

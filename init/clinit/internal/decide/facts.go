@@ -149,7 +149,9 @@ type Memory struct {
 // Clear forgets that the group has failed here.
 func (m Memory) Clear() Memory {
 	m.FailbackDone = m.FailbackDone && len(m.Failures) == 0 // the failures have prevented the failback
-	m.Failures, m.Barred, m.Failed = nil, false, false
+	m.Failures = nil
+	m.Barred = false
+	m.Failed = false
 	if m.Leaving != HasFailed { // else it still explains why the group leaves
 		m.Cause = ""
 	}
@@ -163,7 +165,10 @@ func (m Memory) Clear() Memory {
 
 // Recovered forgets what was tried to cure the group.
 func (m Memory) Recovered() Memory {
-	m.Unrecovered, m.Attempts, m.Restarted, m.StayUntil = false, 0, 0, 0
+	m.Unrecovered = false
+	m.Attempts = 0
+	m.Restarted = 0
+	m.StayUntil = 0
 	m.NoneReady = false
 	return m
 }

@@ -196,7 +196,9 @@ func recordFailure(f *Facts, m Memory, cause string) (Memory, string) {
 	}
 	m.Tries++
 	m.Failures = append(recent, f.Now)
-	m.Cause, m.Leaving, m.Failed = cause, HasFailed, true
+	m.Cause = cause
+	m.Leaving = HasFailed
+	m.Failed = true
 	m.Barred = f.Table.Failures > 0 && len(m.Failures) >= f.Table.Failures
 	return m, cause
 }

@@ -69,7 +69,9 @@ func (v *Move) reset(why Reason, target string) {
 // Accepts returns why this node would not take over a guest, or NoReason. It ignores a freeze: a frozen guest
 // migrates when its host shuts down.
 func Accepts(f Facts, m Memory) Reason {
-	f.Lease.Target, f.Primary, f.Desired.Frozen = f.Node, Primary{}, false
+	f.Lease.Target = f.Node
+	f.Primary = Primary{}
+	f.Desired.Frozen = false
 	return mayRun(&f, &m).Why
 }
 
@@ -253,7 +255,9 @@ func depart(f *Facts, m *Memory) (Decision, bool) {
 	case v.Retry != 0:
 		d, decided := stay(f, m)
 		if d.State == Running && d.Why == NoReason {
-			d.Why, d.Detail, d.Until = NotMigrated, v.Failure, v.Retry
+			d.Why = NotMigrated
+			d.Detail = v.Failure
+			d.Until = v.Retry
 		}
 		return d, decided
 	case len(v.Tried) == 0:
@@ -263,7 +267,9 @@ func depart(f *Facts, m *Memory) (Decision, bool) {
 		}
 		v.Failure = refusals(f, to)
 	}
-	v.Retry, v.Unpublished, v.RequestHandled = f.Now+retryPolls*f.PollInterval, true, f.Lease.MoveRequested
+	v.Retry = f.Now + retryPolls*f.PollInterval
+	v.Unpublished = true
+	v.RequestHandled = f.Lease.MoveRequested
 	return withGuest(f, m)
 }
 
@@ -272,7 +278,9 @@ func stay(f *Facts, m *Memory) (Decision, bool) {
 	pinned := *f
 	pinned.Member.ShuttingDown, pinned.Member.Drained = false, false
 	pinned.Lease.MoveRequested, pinned.Primary.Away = false, false
-	pinned.Table.Excluded, pinned.Table.Roams, pinned.MissingLocal = false, false, ""
+	pinned.Table.Excluded = false
+	pinned.Table.Roams = false
+	pinned.MissingLocal = ""
 	*m, _ = checkLeave(&pinned, *m)
 	if m.Leaving != NoReason {
 		return Decision{}, false

@@ -51,7 +51,9 @@ func (e *Engine) Commit() {
 func (e *Engine) perform(name string, act group.Act) {
 	j := Job{Act: act, ID: idOf(name, &act.Run), Output: e.logFile}
 	if g := e.group(name); g != nil {
-		j.Level, j.Ending, j.Aborted = g.Level, g.Ending, g.Aborted
+		j.Level = g.Level
+		j.Ending = g.Ending
+		j.Aborted = g.Aborted
 	}
 	e.Log.Debugf("%s: %s", j.ID, act.Do)
 	e.survey.acted[name] = e.survey.acted[name] || act.Run.Line.Mode != cltab.Check

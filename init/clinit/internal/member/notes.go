@@ -107,7 +107,9 @@ func decodeDetail(note string, token libo2dlm.Token, g *Group) bool {
 	}
 	flags := note[4]
 	g.Observed = note[5]
-	g.Trouble, g.Unsteady, g.Crashes = note[detailHead:], flags&unsteadyBit != 0, int(flags&^unsteadyBit)
+	g.Trouble = note[detailHead:]
+	g.Unsteady = flags&unsteadyBit != 0
+	g.Crashes = int(flags &^ unsteadyBit)
 	return true
 }
 

@@ -64,7 +64,9 @@ type pulse struct {
 func (p pulse) next(note string, prompt bool) pulse {
 	switch {
 	case note != p.note:
-		p.note, p.missing, p.hung = note, 0, strings.HasSuffix(note, stuckMark)
+		p.note = note
+		p.missing = 0
+		p.hung = strings.HasSuffix(note, stuckMark)
 	case !prompt:
 		p.missing = 0
 	default:

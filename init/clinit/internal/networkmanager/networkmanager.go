@@ -65,7 +65,9 @@ func hasPendingProfile(device string, query func(args ...string) string) bool {
 		if len(settings) < 3 { // the port of a bond or bridge has no IP settings
 			continue
 		}
-		name, ipv4, ipv6 := settings[0], settings[1], settings[2]
+		name := settings[0]
+		ipv4 := settings[1]
+		ipv6 := settings[2]
 		// A profile can also select its device in other ways. Its type is a longer name, such as 802-3-ethernet.
 		matches := name == device || name == "" && strings.HasSuffix(profileType, deviceType)
 		setsAddress := ipv4 != "disabled" || ipv6 == "manual" || ipv6 == "dhcp" // "auto" is only the default

@@ -58,7 +58,9 @@ func Check(ctx context.Context, root, node string, table *cltab.Table) conf.Find
 		if a == nil {
 			continue
 		}
-		c.line, c.agent, c.metadata = l, newAgent(root, l.Agent()), a.metadata
+		c.line = l
+		c.agent = newAgent(root, l.Agent())
+		c.metadata = a.metadata
 		switch {
 		case a.err == nil:
 			c.compare()

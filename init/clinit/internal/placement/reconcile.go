@@ -54,7 +54,9 @@ func (p *Placement) reconcileGroups() {
 		if g.decision.Action == decide.Resign && view.Owned {
 			continue // Commit is still to resign. Memory records it as done, so it would not be decided again
 		}
-		g.decision.Action, g.decision.ClearTarget, g.decision.Until = decide.Nothing, false, 0
+		g.decision.Action = decide.Nothing
+		g.decision.ClearTarget = false
+		g.decision.Until = 0
 		if view.Busy || p.forget(name) {
 			continue // the state of its lease is about to change
 		}

@@ -67,7 +67,9 @@ func (p *Placement) nodeRefusal() member.Obstacle {
 
 // refusal returns why this node would not take a group that is moved to it.
 func (p *Placement) refusal(name string) member.Obstacle {
-	g, here, on := p.groups[name], p.local(name), "on "+p.Node+", "
+	g := p.groups[name]
+	here := p.local(name)
+	on := "on " + p.Node + ", "
 	owned, why := p.view.Groups[name].Owned, on+"type clstat --why "+name
 	switch unable := p.unable(name); {
 	case g == nil:
@@ -159,7 +161,9 @@ func (p *Placement) refusalOn(node, name string) member.Obstacle {
 
 // failbackRefusal returns why this node could not start all that a pending failback of a group would stop.
 func (p *Placement) failbackRefusal(name string) member.Obstacle {
-	view, policy, g := p.view.Groups[name], p.table.Policy(name), p.groups[name]
+	view := p.view.Groups[name]
+	policy := p.table.Policy(name)
+	g := p.groups[name]
 	pending := policy.Failback && !view.Owned && g != nil && !g.Memory.FailbackDone
 	if !pending || !p.works(name) {
 		return member.Obstacle{}

@@ -59,7 +59,9 @@ func forwardEvents(ctx context.Context, volumes, links trigger, removed func(net
 	links.fire()
 	fds := []unix.PollFd{{Fd: int32(mounts), Events: unix.POLLPRI}, {Fd: int32(files), Events: unix.POLLIN},
 		{Fd: int32(network), Events: unix.POLLIN}, {Fd: int32(canceled.Fd()), Events: unix.POLLIN}}
-	mountEvent, fileEvent, networkEvent := &fds[0].Revents, &fds[1].Revents, &fds[2].Revents
+	mountEvent := &fds[0].Revents
+	fileEvent := &fds[1].Revents
+	networkEvent := &fds[2].Revents
 	buffer := make([]byte, 4096) // the scans and the engine's periodic survey make up for lost messages
 	for ctx.Err() == nil {
 		if _, err := unix.Poll(fds, -1); err != nil && !errors.Is(err, unix.EINTR) {
