@@ -86,7 +86,13 @@ func (c Config) nfsPairs(other Config) (all []filePair) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(*c.NFS)) {
 		here, there := (*c.NFS)[name], (*other.NFS)[name]
-		all = append(all, filePair{nfsPath(name), string(here.Text), string(there.Text), here.Access, there.Access})
+		all = append(all, filePair{
+			name:         nfsPath(name),
+			local:        string(here.Text),
+			remote:       string(there.Text),
+			localAccess:  here.Access,
+			remoteAccess: there.Access,
+		})
 	}
 	return all
 }

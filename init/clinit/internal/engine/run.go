@@ -288,9 +288,18 @@ func (e *Engine) snapshot(g *group.Group) Group {
 		if r.Stopped {
 			stopped = r.Line.Unit()
 		}
-		s.Runs = append(s.Runs,
-			Run{r.Line.Tag, string(r.Line.Mode), r.Phase, r.Since, e.pids[r.ID], r.Status,
-				stopped, r.Check.Passed, r.Check.Fails + r.Check.Excused, r.Check.Said})
+		s.Runs = append(s.Runs, Run{
+			Tag:      r.Line.Tag,
+			Mode:     string(r.Line.Mode),
+			Phase:    r.Phase,
+			Since:    r.Since,
+			Pid:      e.pids[r.ID],
+			Status:   r.Status,
+			Stopped:  stopped,
+			Passed:   r.Check.Passed,
+			Failures: r.Check.Fails + r.Check.Excused,
+			Output:   r.Check.Said,
+		})
 	}
 	return s
 }
