@@ -9,7 +9,6 @@ import (
 
 	"github.com/o2cb-go/o2cb/init/clinit/group"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/engine"
-	"github.com/o2cb-go/o2cb/init/clinit/internal/member"
 )
 
 // A group and its follower, which needs it, can be on two nodes. Before the follower starts, and before the group
@@ -51,26 +50,6 @@ func (p *Placement) clearOrder() {
 	}
 }
 
-// remote reports whether a group is a cluster group that this node does not own.
-func (p *Placement) remote(name string) bool {
-	view, is := p.lookup(name)
-	return is && !view.Owned
-}
-
-// ready reports whether others can use a group.
-func (p *Placement) ready(name, level string, state group.State) bool {
-	return p.Serves(name, level) && (state == group.Done || state == group.Passed)
-}
-
-// idle reports whether nothing of a group runs that could need another one.
-func (p *Placement) idle(name, level string, state group.State) bool {
-	notStarted := state == group.Waiting || level == "" || level == group.TestLevel
-	return notStarted || !p.Serves(name, level) && state.Settled()
-}
-
-// Serves reports whether a group offers its service at a level.
-func (p *Placement) Serves(name, level string) bool { return group.Serves(p.Lines(name), level) }
-
 // pendingDependency returns a group that has to run before the named one, and does not. gone means that a dependency
 // has stopped, or is about to.
 func (p *Placement) pendingDependency(
@@ -101,46 +80,6 @@ func (p *Placement) pendingDependency(
 	return pendingDependency, gone
 }
 
-// missingLocal returns a local group that is down on this node, and that a group or one that moves with it needs.
-func (p *Placement) missingLocal(name string) string {
-	if !p.table.Ordered() || !p.ShouldRun(name) {
-		return ""
-	}
-	for _, other := range p.colocationSet(name) {
-		if local := p.localDown(other); local != "" {
-			return local
-		}
-	}
-	return ""
-}
-
-// localDown returns a local group that has to run before another one, and has failed or was stopped. One that only
-// starts, respawns a line, or waits for a cluster group is not down.
-func (p *Placement) localDown(name string) string {
-	return p.searchLocalDown(name, make(map[string]bool))
-}
-
-// searchLocalDown visits each group once, however many paths lead to it.
-func (p *Placement) searchLocalDown(name string, visited map[string]bool) string {
-	for _, first := range p.table.After(name) {
-		if p.groups[first] != nil || visited[first] {
-			continue
-		}
-		visited[first] = true
-		g := p.local(first)
-		failedRecently := !g.CheckFailedAt.IsZero() && p.Now().Sub(g.CheckFailedAt) < p.table.Restarts(first).Within
-		recovers := failedRecently && !p.ready(first, g.Shown, g.State)
-		fails := g.Ill != "" || g.Broken != "" || g.Stuck
-		if fails || recovers || !p.Serves(first, g.Wanted) {
-			return first
-		}
-		if earlier := p.searchLocalDown(first, visited); earlier != "" {
-			return earlier
-		}
-	}
-	return ""
-}
-
 // announceStart delays the start of a group with a remote dependency until the other node can have read that it
 // starts. first is the dependency that the group waits for anyway. It returns the group to wait for.
 func (p *Placement) announceStart(g engine.Group, first string) string {
@@ -162,11 +101,12 @@ func (p *Placement) announceStart(g engine.Group, first string) string {
 	return ""
 }
 
-// published reports whether the other nodes could read the status of an owned group, and what returns true for it.
-func (p *Placement) published(name string, what func(level string, state group.State) bool) bool {
-	status, sure := p.publishedStatus(name)
-	level, state, _ := strings.Cut(status, " ")
-	return sure && what(level, group.State(state))
+// setAnnouncesStart sets whether a group is published as starting, although it still waits.
+func (p *Placement) setAnnouncesStart(name string, is bool) {
+	if g := p.groups[name]; g != nil && g.announcesStart != is {
+		g.announcesStart = is
+		p.Changed()
+	}
 }
 
 // pendingFollower returns a group that has to stop before the named one, and has not. A daemon that shuts down waits
@@ -219,34 +159,11 @@ func (p *Placement) willStop(g engine.Group) bool {
 	return !holderMissing && !p.frozen(g.Name) && !p.Outcome(g).Blocked()
 }
 
-// statusKnown reports whether the status of a group is known. A remote owner may not have published it yet.
-func (p *Placement) statusKnown(name string) bool {
-	view, is := p.lookup(name)
-	if !is || view.Owned {
-		return true
-	}
-	holderKnown := view.Known && !view.HolderUnknown
-	return holderKnown && (view.Holder == "" || view.Status != "")
-}
-
-// Status returns the level and state of a group. For a cluster group, these are the ones on its owner.
-func (p *Placement) Status(g engine.Group) (level string, state group.State) {
-	if p.inHandover(g) {
-		return p.view.Groups[g.Name].Desired.Level, group.Starting
-	}
-	if p.remote(g.Name) {
-		level, word, _ := strings.Cut(p.view.Groups[g.Name].Status, " ")
-		return level, group.State(word)
-	}
-	return g.Shown, g.State
-}
-
-// setAnnouncesStart sets whether a group is published as starting, although it still waits.
-func (p *Placement) setAnnouncesStart(name string, is bool) {
-	if g := p.groups[name]; g != nil && g.announcesStart != is {
-		g.announcesStart = is
-		p.Changed()
-	}
+// published reports whether the other nodes could read the status of an owned group, and what returns true for it.
+func (p *Placement) published(name string, what func(level string, state group.State) bool) bool {
+	status, sure := p.publishedStatus(name)
+	level, state, _ := strings.Cut(status, " ")
+	return sure && what(level, group.State(state))
 }
 
 // publishedStatus returns the published status of an owned group. sure means that the other nodes could read it
@@ -258,12 +175,4 @@ func (p *Placement) publishedStatus(name string) (status string, sure bool) {
 	}
 	turn, published := p.view.Published[name]
 	return g.status, published && turn == g.revision
-}
-
-// lookup returns the view of a group, and whether it is a cluster group.
-func (p *Placement) lookup(name string) (g member.Group, is bool) {
-	if p.groups[name] == nil {
-		return member.Group{}, false
-	}
-	return p.view.Groups[name], true
 }

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 	"github.com/o2cb-go/o2cb/init/clinit/group"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/member"
 )
@@ -87,20 +86,6 @@ func (p *Placement) MayMove(name, node string) error {
 	return refusal
 }
 
-// whyMoveWaits returns why it is not known yet whether a node would start a group, or "". It marks the refusal.
-func (p *Placement) whyMoveWaits(name, to string, refusal *UnreadyError) string {
-	o := member.Obstacle{Fix: "try again in a minute"}
-	switch report := p.view.Reports[to]; {
-	case to != p.Node && report == nil:
-		o.What, refusal.Unreported = to+" has not reported its state yet", true
-	case p.isUnchecked(to):
-		o.What, refusal.Unsure = to+" has not checked yet whether it can run the group", true
-	default:
-		return ""
-	}
-	return cannotMove(name, to, o)
-}
-
 // whyNoMove returns why a group must not move to a present node, or "". protected means that the move would stop a
 // working service.
 func (p *Placement) whyNoMove(name, to string, protected bool) string {
@@ -130,6 +115,20 @@ func (p *Placement) whyNoMove(name, to string, protected bool) string {
 	return ""
 }
 
+// whyMoveWaits returns why it is not known yet whether a node would start a group, or "". It marks the refusal.
+func (p *Placement) whyMoveWaits(name, to string, refusal *UnreadyError) string {
+	o := member.Obstacle{Fix: "try again in a minute"}
+	switch report := p.view.Reports[to]; {
+	case to != p.Node && report == nil:
+		o.What, refusal.Unreported = to+" has not reported its state yet", true
+	case p.isUnchecked(to):
+		o.What, refusal.Unsure = to+" has not checked yet whether it can run the group", true
+	default:
+		return ""
+	}
+	return cannotMove(name, to, o)
+}
+
 func cannotMove(name, to string, o member.Obstacle) string {
 	return fmt.Sprintf("group %s cannot move to %s: %s; %s", name, to, o.What, o.Fix)
 }
@@ -142,14 +141,6 @@ func splitRefusal(name string) string {
 func (p *Placement) isMoving(name string) bool {
 	view := p.view.Groups[p.root(name)]
 	return view.Target != "" && view.Target != view.Holder
-}
-
-// Drained returns the drained nodes.
-func (p *Placement) Drained() []string {
-	if p.view.Drained {
-		return append([]string{p.Node}, p.view.OthersDrained...)
-	}
-	return p.view.OthersDrained
 }
 
 // MayDrain refuses to drain a node while one of its groups is frozen or has nowhere to go. It also refuses if the
@@ -226,60 +217,6 @@ func (p *Placement) withFollowers(list []string, name string) []string {
 	return list
 }
 
-// WhyUnknown returns why this node does not know the state of the cluster, or "".
-func (p *Placement) WhyUnknown() string {
-	v := &p.view
-	current := v.Synced && !v.Stale && v.All != nil
-	isUnknown := func(name string) bool { return !v.Groups[name].Known || v.Groups[name].HolderUnknown }
-	if !current || slices.ContainsFunc(p.names(), isUnknown) {
-		return "this node does not know the state of the cluster; to see why: o2cb_ctl status"
-	}
-	return ""
-}
-
-// LacksReport returns a present node whose report has not arrived, or "". Its daemon has just started, or is an old
-// version that publishes none.
-func (p *Placement) LacksReport() string {
-	for _, node := range p.view.Present {
-		if node != p.Node && p.view.Reports[node] == nil {
-			return node
-		}
-	}
-	return ""
-}
-
-// WhyUnsure returns why this node does not know whether a node would take groups, or "".
-func (p *Placement) WhyUnsure(node string) string {
-	switch {
-	case !slices.Contains(p.view.Present, node):
-		return "node " + node + " is not there"
-	case p.hasOtherTable(node):
-		return node + " has a different table; fix: on the node with the right one, type clbuild"
-	case p.isUnchecked(node):
-		return node + " has not checked yet whether it can run the groups"
-	}
-	return ""
-}
-
-func (p *Placement) isUnchecked(node string) bool {
-	report := p.view.Reports[node]
-	return node == p.Node && p.checks.Pending || report != nil && report.Unchecked
-}
-
-// whyNoRoom returns why planned work avoids a node with a full /run, or "" if it has room.
-func (p *Placement) whyNoRoom(node string) string {
-	if !p.hasFullRun(node) {
-		return ""
-	}
-	return "/run is full on " + node + ", so the group may fail there; fix: on " + node + ", make room in /run"
-}
-
-func (p *Placement) hasOtherTable(node string) bool {
-	return slices.ContainsFunc(p.view.Nodes, func(n member.Node) bool {
-		return n.Name == node && slices.Contains(n.Differs, cltab.DefaultPath)
-	})
-}
-
 // WhyUnready returns why a group should not move back to a node, or "".
 func (p *Placement) WhyUnready(name, node string) string {
 	ready, blocked := p.standby(name, p.Drained())
@@ -293,34 +230,4 @@ func (p *Placement) WhyUnready(name, node string) string {
 		return node + " cannot take group " + name + "; to see why, type there: clstat --why " + name
 	}
 	return p.whyNoRoom(node)
-}
-
-// Home is the node that a group has left because of a drain. The group's next node remembers it, because the drained
-// one is about to reboot.
-type Home struct {
-	Node      string
-	Undrained bool `json:",omitempty"` // that drain is over, so the next one makes this record obsolete
-}
-
-// trackHome keeps the Home of a group while it stays on this node. It must run before observe, to see the group
-// arrive.
-func (p *Placement) trackHome(name string) {
-	g, view := p.groups[name], p.view.Groups[name]
-	home, drained := g.Home, p.view.OthersDrained
-	handedOver := view.Owned && !g.Owned && !view.Abandoned
-	switch {
-	case handedOver && slices.Contains(drained, g.lastOwner) && p.root(name) == name:
-		home = Home{Node: g.lastOwner}
-	case !g.Owned:
-		home = Home{}
-	case !p.view.Synced:
-	case home.Node != "" && !slices.Contains(drained, home.Node):
-		home.Undrained = true
-	case home.Undrained:
-		home = Home{}
-	}
-	if home != g.Home {
-		g.Home = home
-		p.Changed()
-	}
 }

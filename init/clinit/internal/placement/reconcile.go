@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/init/clinit/internal/decide"
-	"github.com/o2cb-go/o2cb/init/clinit/internal/engine"
 	"github.com/o2cb-go/o2cb/internal/logtext"
 )
 
@@ -185,111 +184,4 @@ func (p *Placement) NextReconcile(longest time.Duration) time.Duration {
 		}
 	}
 	return longest
-}
-
-// repair evicts strays, and repairs or restarts groups on this node. It covers both local and cluster groups.
-func (p *Placement) repair() {
-	p.statusPending, p.evicting = false, false
-	for _, g := range p.Engine.Groups() {
-		cluster := p.groups[g.Name]
-		if cluster != nil {
-			p.trackBackoff(cluster)
-			p.statusPending = p.acknowledge(g.Name) || p.statusPending || !p.steady(g)
-			p.evicting = p.evicting || p.mayEvict(g)
-			if cluster.outcome != p.outcomeToPublish(g) {
-				p.Changed()
-			}
-		}
-		switch {
-		case cluster != nil && p.mayEvict(g):
-			if p.Engine.Evict(g.Name) {
-				p.addEvent(cluster, "%s was active on this node without the group, and is removed", g.Stray)
-				p.Log.Errorf("group %s does not run on this node, but %s was active here, so clinit stops or removes it", g.Name, g.Stray)
-				p.Changed()
-			}
-		case p.shuttingDown || g.Ending:
-		case cluster == nil && g.Frozen:
-		case cluster == nil:
-			p.Engine.Repair(g.Name)
-			p.restartLocal(g)
-		case p.knownThawed(g.Name) && p.view.Groups[g.Name].Owned:
-			p.repairAddresses(g.Name)
-		}
-	}
-}
-
-// mayEvict reports whether a group has a stray that is to be removed. An administrator may have started it while
-// the group is frozen. Outside the cluster that is not known.
-func (p *Placement) mayEvict(g engine.Group) bool {
-	return g.Stray != "" && p.knownThawed(g.Name)
-}
-
-// restartLocal restarts a local group whose checks fail. For a cluster group, package decide has the rule, because
-// that can also move to another node.
-func (p *Placement) restartLocal(g engine.Group) {
-	if g.Ill != "" && p.stall == "" && p.mayRestartLocal(g) {
-		p.Log.Warnf("group %s is restarted: %s", g.Name, g.Ill)
-		p.Engine.Restart(g.Name, g.Wanted)
-	}
-}
-
-// mayRestartLocal reports whether the limits allow another restart of a local group now.
-func (p *Placement) mayRestartLocal(g engine.Group) bool {
-	allowed := p.table.Restarts(g.Name)
-	neverPassed := slices.ContainsFunc(g.Runs, func(r engine.Run) bool { return r.Failures > 0 && !r.Passed })
-	restartedInVain := neverPassed && p.Now().Sub(g.CheckFailedAt) < allowed.Within
-	if restartedInVain && !g.ServerEnded && !p.table.SetsRestarts(g.Name) {
-		return false
-	}
-	times, _ := p.Engine.RecentRestarts(g.Name, allowed.Within)
-	return times < allowed.Count
-}
-
-// frozen reports whether a group is frozen. A local group is frozen together with its node.
-func (p *Placement) frozen(name string) bool {
-	if view, _ := p.lookup(name); view.Known {
-		return view.Desired.Frozen
-	}
-	return p.local(name).Frozen
-}
-
-// knownThawed reports whether a cluster group is known not to be frozen.
-func (p *Placement) knownThawed(name string) bool {
-	view := p.view.Groups[name]
-	return p.view.Synced && view.Known && !view.Desired.Frozen
-}
-
-// syncFrozen tells the engine which of its running groups are frozen. The engine records that, for the time until the
-// next daemon has read the desired states.
-func (p *Placement) syncFrozen() {
-	for _, g := range p.Engine.Groups() {
-		frozen, known := p.view.Frozen, p.view.Synced || len(p.groups) == 0
-		if view, is := p.lookup(g.Name); is {
-			frozen, known = view.Desired.Frozen, view.Known
-		}
-		if !known {
-			frozen = g.Frozen
-		}
-		p.Engine.Freeze(g.Name, g.Occupies() && frozen)
-	}
-}
-
-// PendingFreeze returns a node that has not yet acknowledged the freeze of these groups and nodes, or "". An older
-// daemon never does, because it publishes no report. A node without a daemon counts only if it holds one of the
-// groups, and is checked last.
-func (p *Placement) PendingFreeze(names, nodes []string) (node string, absent bool) {
-	for _, node := range slices.Concat(p.view.Present, p.view.Missing()) {
-		b, absent := p.view.Reports[node], !slices.Contains(p.view.Present, node)
-		acknowledged := b != nil && b.Frozen
-		late := slices.Contains(nodes, node) && !absent && !acknowledged
-		for _, name := range names {
-			if !late && p.view.Groups[name].Holder == node {
-				late = absent || b == nil || p.Outcome(p.local(name)).Stale
-			}
-		}
-		if late && node != p.Node {
-			return node, absent
-		}
-	}
-	return "", false
 }

@@ -20,16 +20,6 @@ const (
 	codeStopping = "daemon-stopping"
 )
 
-// works reports whether a cluster group offers its service, or may do so because its owner has not reported yet.
-func (p *Placement) works(name string) bool {
-	if !p.ShouldRun(name) || p.view.Groups[name].Holder == "" {
-		return false
-	}
-	g := p.local(name)
-	level, state := p.Status(g)
-	return !p.statusKnown(name) || p.ready(name, level, state) && p.Outcome(g).Trouble == ""
-}
-
 // restartRefusal returns why this node would not start a group, although it holds the lease.
 func (p *Placement) restartRefusal(name string) member.Obstacle {
 	on := "on " + p.Node + ", "
