@@ -16,10 +16,13 @@ import (
 	"github.com/o2cb-go/o2cb/internal/control"
 )
 
+// A daemon starts from the state file of the last one (see state.go), because the groups of that daemon may still
+// run. It adopts those groups, and does not start them a second time.
+
 // lockName is the file that a daemon locks while it runs.
 const lockName = "lock"
 
-// lockDir makes this the only daemon in its directory.
+// lockDir makes this the only daemon in its directory. Two daemons would both run the groups of the state file.
 func (d *daemon) lockDir() error {
 	lock, err := control.Claim(d.Dir, lockName)
 	if errors.Is(err, unix.EWOULDBLOCK) {
@@ -42,80 +45,60 @@ func (d *daemon) initialize(ctx context.Context) error {
 	if saved == nil {
 		saved = new(state)
 	}
-	if err := d.loadFirstTable(saved); err != nil {
-		return err
+
+	// Only a group with a level can have processes.
+	resumes := saved.HasLevels()
+	if resumes {
+		d.useSavedTable(saved.Table)
+	} else {
+		// There is nothing to adopt, and nothing that an interrupted halt still has to stop.
+		saved.Groups = nil
+		saved.Halting = false
+		if err := d.useTableFile(); err != nil {
+			return err
+		}
 	}
 	d.Config = d.withTable(d.table.Table)
-	d.halting, d.keepsFrozen = saved.Halting, saved.Keeps
-	save := func(group, kind, text string) string { return saveOutput(d.Config, group, kind, text) }
-	hostOptions := engine.HostOptions{
-		Dir:        d.runsDir(),
-		Program:    d.Program,
-		Sessions:   d.Sessions,
-		Log:        d.Log,
-		Private:    d.private,
-		RecordLost: saved.Lost,
-	}
-	host, err := engine.OpenHost(hostOptions, saved.Record)
-	if err != nil {
+	d.halting = saved.phase() == phaseHalting
+	d.keepsFrozen = saved.Keeps
+
+	if err := d.setUpEngine(saved); err != nil {
 		return err
 	}
-	options := engine.Options{
-		Log:        d.Log,
-		Now:        time.Now,
-		Private:    d.private,
-		SaveOutput: save,
-		Post:       d.post,
-		Changed:    d.markDirty,
-		Overload:   d.overload,
-	}
-	d.engine = engine.New(options, host, saved.Record, d.table.Table)
 	d.setUpCluster(saved)
 	for _, g := range d.engine.Groups() {
 		d.hook.last[g.Name] = GroupStatus{g.Name, g.Shown, g.State} // the last daemon has already run the hook for it
 	}
 	d.applyTable(d.lastRead.Load())
-	if len(saved.Groups) > 0 {
-		d.checkChangedAgents(func(do func()) bool { do(); return true }) // the loop has not begun
+	if resumes {
+		// The file may have been edited since the last daemon read it. The loop has not begun, so functions for it
+		// are called directly.
+		callNow := func(do func()) bool {
+			do()
+			return true
+		}
+		d.checkChangedAgents(callNow)
 		d.reread()
 	}
-	if (len(saved.Groups) == 0 || saved.Ended) && ctx.Err() == nil {
+
+	// End calls Run with a context that is already canceled. That daemon must start no group.
+	startsAsAtBoot := !resumes || saved.phase() == phaseEnded
+	if startsAsAtBoot && ctx.Err() == nil {
 		d.boot()
 	}
 	return nil
 }
 
-// boot brings the local groups to their levels at boot.
-func (d *daemon) boot() {
-	var local []string
-	for name := range d.table.Boot {
-		g, known := d.engine.Group(name)
-		_, inCluster := d.placement.Group(name)
-		isLocal := known && !inCluster
-		if isLocal && g.Wanted == "" && d.table.Unclear(name) == "" {
-			local = append(local, name)
-		}
-	}
-	foreign := d.member.FindClashes(d.ctx, local, len(d.table.Cluster) > 0)
-	for _, name := range local {
-		if slices.Contains(foreign, name) {
-			d.Log.Error(d.placement.ClashError(name))
-			continue
-		}
-		d.engine.RequestLevel(name, d.table.Boot[name])
-	}
+// useSavedTable makes the last daemon's table the one in use. The running groups were started by that table, which
+// may be older than the file.
+func (d *daemon) useSavedTable(text string) {
+	table, _ := cltab.Parse(d.Table, text)
+	d.table = tableState{Table: table, text: text}
+	d.lastRead.Store(d.inspectTable(text, nil))
 }
 
-// loadFirstTable sets the table in use. If groups may be running, that is the last daemon's table, which may be
-// older than the file.
-func (d *daemon) loadFirstTable(saved *state) error {
-	if saved.HasLevels() {
-		table, _ := cltab.Parse(d.Table, saved.Table)
-		d.table = tableState{Table: table, text: saved.Table}
-		d.lastRead.Store(d.inspectTable(saved.Table, nil))
-		return nil
-	}
-	saved.Groups, saved.Halting = nil, false
+// useTableFile reads the table from its file, and makes it the one in use.
+func (d *daemon) useTableFile() error {
 	f := d.readTable()
 	if f.err != nil {
 		return f.err
@@ -127,4 +110,56 @@ func (d *daemon) loadFirstTable(saved *state) error {
 	}
 	d.table = tableState{Table: table, text: f.text, lastText: f.text, errs: blockingErrors(findings)}
 	return nil
+}
+
+// setUpEngine creates the engine, which adopts the processes that the saved state names.
+func (d *daemon) setUpEngine(saved *state) error {
+	hostOptions := engine.HostOptions{
+		Dir:        d.runsDir(),
+		Program:    d.Program,
+		Sessions:   d.Sessions,
+		Log:        d.Log,
+		Private:    d.private,
+		RecordLost: saved.phase() == phaseLost,
+	}
+	host, err := engine.OpenHost(hostOptions, saved.Record)
+	if err != nil {
+		return err
+	}
+	options := engine.Options{
+		Log:        d.Log,
+		Now:        time.Now,
+		Private:    d.private,
+		SaveOutput: func(group, kind, text string) string { return saveOutput(d.Config, group, kind, text) },
+		Post:       d.post,
+		Changed:    d.markDirty,
+		Overload:   d.overload,
+	}
+	d.engine = engine.New(options, host, saved.Record, d.table.Table)
+	return nil
+}
+
+// boot brings the local groups to their levels at boot. A local group is one that each node runs for itself. The
+// placement starts the cluster groups.
+func (d *daemon) boot() {
+	var local []string
+	for name := range d.table.Boot {
+		g, known := d.engine.Group(name)
+		_, inCluster := d.placement.Group(name)
+		isLocal := known && !inCluster
+		adopted := g.Wanted != "" // it keeps the level that it had under the last daemon
+		// A group whose setting cluster is misspelt looks like a local one, and would start on every node.
+		if isLocal && !adopted && d.table.Unclear(name) == "" {
+			local = append(local, name)
+		}
+	}
+	clashes := d.member.FindClashes(d.ctx, local, len(d.table.Cluster) > 0)
+	for _, name := range local {
+		// Another node has a cluster group of this name. A start here could run that service twice.
+		if slices.Contains(clashes, name) {
+			d.Log.Error(d.placement.ClashError(name))
+			continue
+		}
+		d.engine.RequestLevel(name, d.table.Boot[name])
+	}
 }
