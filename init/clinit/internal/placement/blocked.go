@@ -11,43 +11,53 @@ import (
 	"github.com/o2cb-go/o2cb/internal/logtext"
 )
 
+// With the setting after, a follower waits for its dependency to start, and a dependency waits for its followers to
+// stop (see order.go). This file finds the waits that will not end by themselves. A command with --wait then fails and
+// names the cause, where it would otherwise hang.
+
 // Blocked reports whether the trouble is another group that this one waits for.
 func (o Outcome) Blocked() bool { return logtext.BlockedBy.About(o.Trouble) }
 
-// blocked returns a message if a group waits for another one that will not change without an administrator, or "".
-func (p *Placement) blocked(g engine.Group) string {
+// whyBlocked returns a message if a group on this node waits for another one that will not change without an
+// administrator, or "".
+func (p *Placement) whyBlocked(g engine.Group) string {
 	if g.Awaits == "" {
 		return ""
 	}
-	if _, state := p.Status(p.local(g.Awaits)); state == group.Stuck {
+	awaited := p.engineGroup(g.Awaits)
+	_, state := p.Status(awaited)
+	if state == group.Stuck {
 		return logtext.BlockedBy.With(g.Awaits + ", which is STUCK")
 	}
-	if p.frozen(g.Awaits) && g.State != group.Waiting {
+	if g.State == group.Waiting {
+		return "" // it waits to start; the remaining cases concern a stop that waits for a follower
+	}
+	if p.frozen(g.Awaits) {
 		return logtext.BlockedBy.With(g.Awaits + ", which is frozen")
 	}
-	view := p.view.Groups[g.Awaits]
-	if p.remote(g.Awaits) && g.State != group.Waiting && slices.Contains(p.view.Missing(), view.Holder) {
-		return logtext.BlockedBy.With(g.Awaits + " on " + view.Holder + ", where clinit does not run")
+	holder := p.view.Groups[g.Awaits].Holder
+	if p.isRemote(g.Awaits) && slices.Contains(p.view.Missing(), holder) {
+		return logtext.BlockedBy.With(g.Awaits + " on " + holder + ", where clinit does not run")
 	}
-	if other := p.local(g.Awaits); g.State != group.Waiting { // followers form no cycle
-		if _, state := p.Status(other); state == group.Stopping || state == group.Halting {
-			if o := p.Outcome(other); o.Blocked() {
-				return o.Trouble
-			}
+	// The follower's own stop may be blocked. Outcome calls this function for it, which ends because followers form no
+	// cycle.
+	if state == group.Stopping || state == group.Halting {
+		if o := p.Outcome(awaited); o.Blocked() {
+			return o.Trouble
 		}
 	}
 	return ""
 }
 
-// Obstacle returns why the order of the groups will not let this one start or stop; "": it does not prevent that.
+// Obstacle returns why the order of the groups will not let this one start or stop, or "" if it does not prevent that.
 func (p *Placement) Obstacle(g engine.Group) string {
-	if first := p.missingDependency(g); first != "" {
+	if dependency := p.missingDependency(g); dependency != "" {
 		return fmt.Sprintf("group %s waits for group %s, which does not run; clstat --why %[2]s says why",
-			g.Name, first)
+			g.Name, dependency)
 	}
-	if last := p.blockingFollower(g); last != "" {
+	if follower := p.blockingFollower(g); follower != "" {
 		return fmt.Sprintf("group %s waits for group %s, which does not stop on %s; compare %s on both nodes",
-			g.Name, last, p.view.Groups[last].Holder, p.Table)
+			g.Name, follower, p.view.Groups[follower].Holder, p.Table)
 	}
 	if name := p.waitsByOtherTable(g); name != "" {
 		return fmt.Sprintf("group %s waits on %s for a group that it does not need by this node's table; compare %s on both nodes",
@@ -56,57 +66,64 @@ func (p *Placement) Obstacle(g engine.Group) string {
 	return ""
 }
 
-// missingDependency returns a group that a WAITING one needs, and that neither runs nor is about to; "": none.
+// missingDependency returns a group that a WAITING one needs, and that neither runs nor is about to, or "".
 func (p *Placement) missingDependency(g engine.Group) string {
 	if _, state := p.Status(g); state != group.Waiting {
 		return ""
 	}
 	for _, name := range p.table.After(g.Name) {
-		first := p.local(name)
-		switch level, state := p.Status(first); {
+		dependency := p.engineGroup(name)
+		level, state := p.Status(dependency)
+		starting := state == group.Starting || state == group.Checking
+		switch {
 		case state == group.Waiting:
-			if missing := p.missingDependency(first); missing != "" {
+			if missing := p.missingDependency(dependency); missing != "" {
 				return missing
 			}
-		case state != group.Starting && state != group.Checking && !p.ready(name, level, state):
+		case !starting && !p.usable(name, level, state):
 			return name
 		}
 	}
 	return ""
 }
 
-// blockingFollower returns a remote group that a STOPPING one waits for, and that is not about to stop, or "". That
-// happens if the other node's table has a different order.
+// blockingFollower returns a group on another node that a STOPPING one waits for, and that is not about to stop, or "".
+// That happens if the other node's table has a different order.
 func (p *Placement) blockingFollower(g engine.Group) string {
-	if _, state := p.Status(g); state != group.Stopping || !p.remote(g.Name) && g.Awaits == "" {
+	if _, state := p.Status(g); state != group.Stopping {
+		return ""
+	}
+	// Only for a group on this node is it known whether the stop waits at all.
+	if !p.isRemote(g.Name) && g.Awaits == "" {
 		return ""
 	}
 	for _, name := range p.table.Followers(g.Name) {
-		next := p.local(name)
-		if last := p.blockingFollower(next); last != "" {
-			return last
+		follower := p.engineGroup(name)
+		if indirect := p.blockingFollower(follower); indirect != "" {
+			return indirect
 		}
+		level, state := p.Status(follower)
 		onOtherNode := p.view.Groups[name].Holder != p.view.Groups[g.Name].Holder
-		if level, state := p.Status(next); p.ready(name, level, state) && !p.frozen(name) && onOtherNode {
+		if onOtherNode && p.usable(name, level, state) && !p.frozen(name) {
 			return name
 		}
 	}
 	return ""
 }
 
-// waitsByOtherTable returns a WAITING group, or one that it needs, whose owner has a different table, and whose wait
-// this node's table does not explain; "": none. This node could never tell when that wait ends.
+// waitsByOtherTable returns a WAITING group whose wait this node's table does not explain, and whose owner has a
+// different table, or "". That is g or a group that it needs. This node could never tell when such a wait ends.
 func (p *Placement) waitsByOtherTable(g engine.Group) string {
 	if _, state := p.Status(g); state != group.Waiting {
 		return ""
 	}
 	for _, name := range p.table.After(g.Name) {
-		first := p.local(name)
-		if level, state := p.Status(first); !p.ready(name, level, state) {
-			return p.waitsByOtherTable(first)
+		dependency := p.engineGroup(name)
+		if level, state := p.Status(dependency); !p.usable(name, level, state) {
+			return p.waitsByOtherTable(dependency)
 		}
 	}
-	if p.remote(g.Name) && p.hasOtherTable(p.view.Groups[g.Name].Holder) {
+	if p.isRemote(g.Name) && p.hasOtherTable(p.view.Groups[g.Name].Holder) {
 		return g.Name
 	}
 	return ""

@@ -4,27 +4,33 @@ package placement
 
 import "strings"
 
-// formPolls is for how many polls a node waits for the others after it has joined. Until then it leaves a group to a
-// preferred node that is still missing.
+// After a node has joined the cluster, it waits for the other nodes for a while. Meanwhile it leaves a free group to a
+// preferred node that is still missing. Otherwise the first node to boot would take the groups of all others. The
+// cluster is "formed" for this node when that wait is over.
+//
+// Placement.formedFor has the time of the join for which the wait is over, so each new join begins a new wait.
+
+// formPolls is for how many polls of the cluster a node waits for the others after it has joined.
 const formPolls = 60
 
 // Form ends this node's wait for the other nodes.
 func (p *Placement) Form() {
-	p.formed = p.view.Joined
+	p.formedFor = p.view.Joined
 	p.Changed()
 }
 
 // Formed reports whether this node waits for no other one.
-func (p *Placement) Formed() bool { return p.formed == p.view.Joined }
+func (p *Placement) Formed() bool { return p.formedFor == p.view.Joined }
 
-// formIfReady calls Form once all nodes are present, formPolls have passed, or the domain is split.
+// formIfReady calls Form once all nodes are present, formPolls have passed, or the lock domain is split.
 func (p *Placement) formIfReady() {
 	v := &p.view
-	if v.Joined.IsZero() || v.All == nil || p.formed == v.Joined {
+	knowsNodes := !v.Joined.IsZero() && v.All != nil
+	if !knowsNodes || p.Formed() {
 		return
 	}
 	missing := v.Missing()
-	mayStillJoin := len(missing) > 0 && len(v.Split) == 0
+	mayStillJoin := len(missing) > 0 && len(v.Split) == 0 // the kernel never merges a split lock domain
 	if mayStillJoin && p.Now().Sub(v.Joined) < formPolls*p.PollInterval {
 		return
 	}

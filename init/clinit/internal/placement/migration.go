@@ -13,29 +13,33 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/internal/member"
 )
 
-const (
-	// maxMigrations is how many guests leave a node at a time. More would share the network, and all would time out.
-	maxMigrations = 2
-	// guestPolls is how soon the daemon notices that the libvirt hook was enabled, or that a guest was started by hand.
-	guestPolls = 3
+// A libvirt guest migrates only to a node that has offered to take it. Each daemon publishes an "offer" for each guest:
+// it either accepts the guest, or says why it does not. So a guest never migrates to a host with an older daemon, or
+// without the libvirt hook, where nothing would keep it from being booted a second time.
+//
+// This file makes this node's offers, and ranks those of the others. guest.go describes the steps of a migration.
 
-	noHook = "the libvirt hook is not enabled; to enable it, type: o2cb_ctl libvirt enable"
-)
+// maxMigrations is how many guests leave a node at a time. More would share the network, and all would time out.
+const maxMigrations = 2
 
-// guest collects the facts about the libvirt guest of a group.
-func (p *Placement) guest(name string) decide.Guest {
+// guestFacts collects what decide.Decide has to know about the libvirt guest of a group.
+func (p *Placement) guestFacts(name string) decide.Guest {
 	if !p.IsGuest(name) {
 		return decide.Guest{}
 	}
 	view := p.view.Groups[name]
 	g := decide.Guest{Is: true, Here: p.Engine.HasGuest(name), Unprotected: !p.Engine.ProtectsGuests()}
 	if !view.Owned {
-		return g
+		return g // only the owner migrates a guest
 	}
-	g.Offers, g.Host = p.ranked(name, view.OfferList()), p.nodeOf(p.local(name).Away)
+	g.Offers = p.rankOffers(name, view.OfferList())
+
+	// The guest may already run on another node. Either its check has found it there, or that node says so.
+	g.Host = p.nodeOf(p.engineGroup(name).Away)
 	if g.Host == "" && view.Desired.Level == cltab.GuestLevel {
 		g.Host = p.otherHost(name)
 	}
+
 	migrations := 0
 	for other := range p.index.guests {
 		if p.Engine.MigrationTarget(other) != "" {
@@ -43,54 +47,68 @@ func (p *Placement) guest(name string) decide.Guest {
 		}
 	}
 	g.Queued = migrations >= maxMigrations
+
+	// With the setting with, the guest migrates to the node on which its primary is or will be.
 	if primary := p.table.Policy(name).With; p.groups[primary] != nil {
-		l := p.view.Groups[primary]
-		g.PrimaryNode = cmp.Or(p.groups[primary].Memory.Move.Host, l.Target)
-		if g.PrimaryNode == "" && l.Holder != p.Node {
-			g.PrimaryNode = l.Holder
+		primaryView := p.view.Groups[primary]
+		g.PrimaryNode = cmp.Or(p.groups[primary].Memory.Move.Host, primaryView.Target)
+		if g.PrimaryNode == "" && primaryView.Holder != p.Node {
+			g.PrimaryNode = primaryView.Holder
 		}
 	}
 	return g
 }
 
-// nodeOf returns the node with a host name, or else the name.
+// nodeOf returns the node that a host name means. The two may differ in their domain and in case. If no node matches,
+// it returns the host name.
 func (p *Placement) nodeOf(host string) string {
-	short := func(name string) string { name, _, _ = strings.Cut(name, "."); return name }
-	sameShortName := func(node string) bool { return strings.EqualFold(short(node), short(host)) }
-	if at := slices.IndexFunc(p.view.All, sameShortName); at >= 0 && !slices.Contains(p.view.All, host) {
-		return p.view.All[at]
+	if slices.Contains(p.view.All, host) {
+		return host
+	}
+	shortHost, _, _ := strings.Cut(host, ".")
+	for _, node := range p.view.All {
+		shortNode, _, _ := strings.Cut(node, ".")
+		if strings.EqualFold(shortNode, shortHost) {
+			return node
+		}
 	}
 	return host
 }
 
-// destination returns the node on which a group is, or to which it is moving.
-func (p *Placement) destination(name string) string {
+// futureNode returns the node to which a group is moving, or else the node on which it is.
+func (p *Placement) futureNode(name string) string {
 	view := p.view.Groups[name]
 	return cmp.Or(p.Engine.MigrationTarget(name), view.Target, view.Holder)
 }
 
-// ranked sorts offers: preferred nodes first, then those with the fewest guests. It adds the refusals that a node cannot
-// know or tell.
-func (p *Placement) ranked(name string, offers []decide.Offer) []decide.Offer {
-	policy, guests := p.table.Policy(name), make(map[string]int)
-	for other := range p.index.guests {
-		if other != name {
-			guests[p.destination(other)]++
-		}
-	}
+// rankOffers sorts the offers for a guest in place: preferred nodes first, then those with the fewest guests. It adds
+// the refusals that a node cannot know or publish itself.
+func (p *Placement) rankOffers(name string, offers []decide.Offer) []decide.Offer {
+	policy := p.table.Policy(name)
 	for i, o := range offers {
 		if slices.Contains(p.view.Hung, o.Node) {
 			offers[i].Refusal = "its clinit is stopped or hangs"
 		}
+		// The node does not know yet that a conflicting guest is on its way. A migration that has begun is left alone.
+		if o.Refusal != "" || p.Engine.MigrationTarget(name) != "" {
+			continue
+		}
 		for _, conflict := range policy.Conflicts {
-			if o.Refusal == "" && p.Engine.MigrationTarget(conflict) == o.Node && p.Engine.MigrationTarget(name) == "" {
+			if p.Engine.MigrationTarget(conflict) == o.Node {
 				offers[i].Refusal = "group " + conflict + " is moving there"
 			}
 		}
 	}
-	rank := (&decide.Policy{Prefer: policy.Prefer}).Rank
+
+	guests := make(map[string]int) // by node
+	for other := range p.index.guests {
+		if other != name {
+			guests[p.futureNode(other)]++
+		}
+	}
+	preference := decide.Policy{Prefer: policy.Prefer}
 	slices.SortStableFunc(offers, func(a, b decide.Offer) int {
-		return cmp.Or(rank(a.Node)-rank(b.Node), guests[a.Node]-guests[b.Node])
+		return cmp.Or(preference.Rank(a.Node)-preference.Rank(b.Node), guests[a.Node]-guests[b.Node])
 	})
 	return offers
 }
@@ -103,14 +121,15 @@ func (p *Placement) Destination(name, node string, offers []decide.Offer) (strin
 		return node, nil
 	}
 	var refusals []string
-	for _, o := range p.ranked(name, offers) {
-		switch {
-		case o.Node == holder || node != "" && o.Node != node:
-		case o.Refusal == "":
-			return o.Node, nil
-		default:
-			refusals = append(refusals, o.String())
+	for _, o := range p.rankOffers(name, offers) {
+		requested := node == "" || o.Node == node
+		if !requested || o.Node == holder {
+			continue
 		}
+		if o.Refusal == "" {
+			return o.Node, nil
+		}
+		refusals = append(refusals, o.String())
 	}
 	if len(refusals) == 0 {
 		return "", errors.New(decide.NoOffer(cmp.Or(node, "every other node")))
@@ -125,8 +144,8 @@ func (p *Placement) Migrates(name string) bool {
 	return p.IsGuest(name) && started && !view.Desired.Frozen
 }
 
-// offer returns this node's offer for a guest, or "" while its readiness is not known. The text has to fit into a
-// note.
+// offer returns this node's offer for a guest, or "" while its readiness is not known. The offer also says whether the
+// guest runs here.
 func (p *Placement) offer(f decide.Facts, m decide.Memory) string {
 	if !f.Guest.Is {
 		return ""
@@ -138,6 +157,8 @@ func (p *Placement) offer(f decide.Facts, m decide.Memory) string {
 	return text
 }
 
+// readiness returns member.Accept, why this node would not take a guest, or "" if that is not known yet. The texts are
+// short, because an offer has to fit into the value of a lock.
 func readiness(f decide.Facts, m decide.Memory) string {
 	switch why := decide.Accepts(f, m); why {
 	case decide.NoReason:
@@ -163,8 +184,8 @@ func readiness(f decide.Facts, m decide.Memory) string {
 	}
 }
 
-// announceGuest publishes where a guest has migrated, or why it has not.
-func (p *Placement) announceGuest(name string, g *clusterGroup) {
+// announceMigration publishes where a guest has migrated, or why it has not.
+func (p *Placement) announceMigration(name string, g *clusterGroup) {
 	move := &g.Memory.Move
 	move.Unpublished = false
 	if g.decision.Action == decide.SetTarget {

@@ -14,7 +14,13 @@ import (
 	"github.com/o2cb-go/o2cb/internal/problemcode"
 )
 
-// Checks is what this node has found out about its own machine.
+// An obstacle is why a node could not take a cluster group over: a missing volume or program, a dead link, an earlier
+// failure. Each node finds its own obstacles, and publishes them in its report. So clstat shows them before a failover
+// depends on that node, and a node without an obstacle gets a free group first.
+//
+// The zero member.Obstacle means that there is none. Callers test its field What.
+
+// Checks is the result of the standby checks, with which a child process examines this machine periodically.
 type Checks struct {
 	Pending   bool                       // there is no result yet
 	Obstacles map[string]member.Obstacle // by group; that of "" concerns all groups
@@ -32,7 +38,8 @@ func (p *Placement) SetChecks(c Checks) {
 	}
 	for _, name := range p.names() {
 		g := p.groups[name]
-		// No line of a user can have this tag.
+		// The cause names the line that has failed. VolumesTag is the tag of the generated line that tests the volumes,
+		// and no line of a user can have it.
 		lackedVolume := g.Memory.Failed && strings.Contains(g.Memory.Cause, cltab.VolumesTag)
 		if lackedVolume && !c.Pending && p.machineObstacle(name).What == "" {
 			g.Memory = g.Memory.Clear()
@@ -54,85 +61,102 @@ func (p *Placement) Differs(other *member.Report) (names []string) {
 	return names
 }
 
-// obstacle returns why this node could not take a group over, as far as only this node can know it.
-func (p *Placement) obstacle(name string) member.Obstacle {
-	g, on := p.groups[name], "on "+p.Node+", "
-	switch unable := p.unable(name); {
-	case g == nil:
+// ownObstacle returns why this node could not take a group over. It leaves out what the other nodes know themselves,
+// such as a drain.
+func (p *Placement) ownObstacle(name string) member.Obstacle {
+	g := p.groups[name]
+	if g == nil {
 		return member.Obstacle{}
+	}
+	on := "on " + p.Node + ", "
+	unable := p.whyUnable(name)
+	switch {
 	case unable != "":
 		return member.Obstacle{Code: codeUnable, What: on + unable, Fix: on + "type clstat --why " + name}
 	case p.view.Hazard != "":
-		return member.Obstacle{Code: codeUnable, What: on + p.view.Hazard, Fix: "reboot " + p.Node, Certain: !p.view.Groups[name].Owned}
+		// The start of a group could crash this node. A group that already runs here stays.
+		return member.Obstacle{
+			Code:    codeUnable,
+			What:    on + p.view.Hazard,
+			Fix:     "reboot " + p.Node,
+			Certain: !p.view.Groups[name].Owned,
+		}
 	case g.Memory.Barred || g.Memory.Failed:
+		// If the machine lacks something, that tells the administrator more than the failure does.
 		o := p.machineObstacle(name)
 		if o.What == "" {
-			o = p.failure(name)
+			o = p.failureObstacle(name)
 		}
 		o.Evicted = true
 		return o
 	case p.table.Policy(name).Roams && p.network.CutOff():
-		return member.Obstacle{Code: "node-isolated",
-			What: "no known connection answers " + p.Node, Fix: "check the network of " + p.Node, Evicted: true}
+		return member.Obstacle{
+			Code:    "node-isolated",
+			What:    "no known connection answers " + p.Node,
+			Fix:     "check the network of " + p.Node,
+			Evicted: true,
+		}
 	case p.shuttingDown:
 		return member.Obstacle{Code: codeStopping, What: "clinit is stopping on " + p.Node, Fix: on + "type clform"}
 	}
 	return p.machineObstacle(name)
 }
 
-// machineObstacle returns what the machine lacks for a group. Unless the group tests its own mount points, it needs the volumes
-// that its last owner mounts at boot: they may be missing from this node's fstab.
+// machineObstacle returns the first thing that this machine lacks for a group.
 func (p *Placement) machineObstacle(name string) member.Obstacle {
 	if local := p.localDown(name); local != "" {
-		fix := "clstat --why " + local
-		if level := p.table.Boot[local]; p.Serves(local, level) && !p.Serves(local, p.local(local).Wanted) {
-			fix = "clinit start " + local
-		}
-		return member.Obstacle{
-			Code:    "local-group-down",
-			Subject: local,
-			What:    "group " + local + " is down on " + p.Node,
-			Fix:     "on " + p.Node + ", type " + fix,
-			Evicted: true,
-			Certain: true,
-		}
+		return p.localDownObstacle(local)
 	}
-	if f := p.fault(name); f.Kind != 0 {
+	if f := p.fault(name); isFault(f) {
 		return p.faultObstacle(name, f)
 	}
-	differs := p.mountObstacle(name)
-	if differs.Code == problemcode.VolumeDiffers { // it explains missing files
-		return differs
+	// The wrong volume comes before the checks, because it explains the files that they miss.
+	mount := p.mountObstacle(name)
+	if mount.Code == problemcode.VolumeDiffers {
+		return mount
 	}
-	if o := cmp.Or(p.checks.Obstacles[name], p.checks.Obstacles[""]); o.What != "" || p.groups[name] == nil {
-		return o
+	checked := cmp.Or(p.checks.Obstacles[name], p.checks.Obstacles[""])
+	if checked.What != "" || p.groups[name] == nil {
+		return checked
 	}
-	b := p.view.Reports[p.groups[name].lastOwner]
-	if b != nil && p.checks.Volumes != nil && cltab.NeedsAllVolumes(p.Lines(name)) {
-		for _, v := range b.Volumes {
-			samePath := func(own member.Volume) bool { return own.Path == v.Path }
-			if v.Fstab && !slices.ContainsFunc(p.checks.Volumes, samePath) {
-				return member.Unmounted(v.Path, p.Node)
-			}
-		}
+	if path, missing := p.missingVolume(name); missing {
+		return member.Unmounted(path, p.Node)
 	}
-	return differs
+	return mount
 }
 
-// unready reports whether the machine lacks something for a group, or for one that moves with it.
-func (p *Placement) unready(name string) bool {
+// missingVolume returns a volume that the last owner of a cluster group mounts at boot, and that this node has not
+// mounted. The checks do not find it if it is missing from this node's fstab. A group that tests its own mount points
+// needs no other volumes.
+func (p *Placement) missingVolume(name string) (path string, missing bool) {
+	report := p.view.Reports[p.groups[name].lastOwner]
+	if report == nil || p.checks.Volumes == nil || !cltab.NeedsAllVolumes(p.Lines(name)) {
+		return "", false
+	}
+	for _, v := range report.Volumes {
+		samePath := func(own member.Volume) bool { return own.Path == v.Path }
+		if v.Fstab && !slices.ContainsFunc(p.checks.Volumes, samePath) {
+			return v.Path, true
+		}
+	}
+	return "", false
+}
+
+// lacksSomething reports whether this machine lacks something for a group, or for one that moves with it.
+func (p *Placement) lacksSomething(name string) bool {
 	hasObstacle := func(other string) bool { return p.machineObstacle(other).What != "" }
 	return slices.ContainsFunc(p.colocationSet(name), hasObstacle)
 }
 
-// obstacleOn returns the obstacle that a node reports for a group, or for one that moves with it.
+// obstacleOn returns the obstacle that a node has for a group, or for one that moves with it. Another node has none
+// until its report has arrived.
 func (p *Placement) obstacleOn(node, name string) member.Obstacle {
 	for _, other := range p.colocationSet(name) {
 		var o member.Obstacle
 		if node == p.Node {
-			o = p.obstacle(other)
-		} else if b := p.view.Reports[node]; b != nil {
-			o = cmp.Or(b.Obstacles[other], b.Obstacles[""])
+			o = p.ownObstacle(other)
+		} else if report := p.view.Reports[node]; report != nil {
+			o = cmp.Or(report.Obstacles[other], report.Obstacles[""])
 		}
 		if o.What != "" {
 			return o
@@ -141,8 +165,25 @@ func (p *Placement) obstacleOn(node, name string) member.Obstacle {
 	return member.Obstacle{}
 }
 
-// failure is the obstacle of a group that has failed on this node.
-func (p *Placement) failure(name string) member.Obstacle {
+// localDownObstacle is the obstacle of a group that needs a local group which is down on this node.
+func (p *Placement) localDownObstacle(local string) member.Obstacle {
+	fix := "clstat --why " + local
+	startsAtBoot := p.Serves(local, p.table.Boot[local])
+	if startsAtBoot && !p.Serves(local, p.engineGroup(local).Wanted) { // it was stopped, and has not failed
+		fix = "clinit start " + local
+	}
+	return member.Obstacle{
+		Code:    "local-group-down",
+		Subject: local,
+		What:    "group " + local + " is down on " + p.Node,
+		Fix:     "on " + p.Node + ", type " + fix,
+		Evicted: true,
+		Certain: true,
+	}
+}
+
+// failureObstacle is the obstacle of a group that has failed on this node.
+func (p *Placement) failureObstacle(name string) member.Obstacle {
 	return member.Obstacle{
 		Code:    problemcode.GroupFailedThere,
 		Subject: name,

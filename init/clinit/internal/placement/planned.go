@@ -13,15 +13,20 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/internal/member"
 )
 
-// Planned work, a move or a drain, must not leave a group without a node.
+// Planned work is a move of a group, or a drain, which moves all groups off a node. Both stop a group before any node
+// has decided to start it. This file refuses them if that would leave a working service without a node.
+//
+// A node can report two kinds of trouble with a group. With an obstacle (see obstacle.go), the node may still try to
+// start the group, unless the obstacle is Certain. With a refusal (see refusal.go), it would not try.
 
-// UnreadyError is a refusal because of the state of other nodes. This node learns that state a poll or two late.
+// UnreadyError is a refusal because of the state of other nodes. This node learns that state a poll or two late, so
+// the flags tell the caller whether another attempt may succeed.
 type UnreadyError struct {
 	Reasons []string
 	Unsure  bool // that state is not known yet
 	Absent  bool // a node is missing, whose daemon may be about to join
 
-	Unreported bool // a node that has published no report is not known to refuse. An old version never publishes one
+	Unreported bool // a node has published no report, and so is not known to refuse. An old version never publishes one
 }
 
 func (e *UnreadyError) Error() string { return strings.Join(e.Reasons, "\n") }
@@ -29,6 +34,71 @@ func (e *UnreadyError) Error() string { return strings.Join(e.Reasons, "\n") }
 // MayMove refuses a move that the table forbids, or that would stop a working group which the other node would not
 // start. An empty node is any other one.
 func (p *Placement) MayMove(name, node string) error {
+	if err := p.checkMovable(name, node); err != nil {
+		return err
+	}
+	view := p.view.Groups[name]
+	if !view.Known { // the daemon has just joined
+		return &UnreadyError{Reasons: []string{ErrNotSynced.Error()}, Unsure: true}
+	}
+	anyNode := node == ""
+	alreadyThere := !anyNode && node == view.Holder
+	if !p.ShouldRun(name) || alreadyThere {
+		return nil
+	}
+
+	// A group that does not work has nothing to lose. A guest keeps running if its live migration fails.
+	stopsService := p.works(name) && !p.Migrates(name)
+	if stopsService && len(p.view.Split) > 0 {
+		return errors.New(splitRefusal(name))
+	}
+
+	// One possible destination is enough. Otherwise the refusal has the reason of each.
+	policy := p.table.Policy(name)
+	refusal := new(UnreadyError)
+	for _, to := range p.view.All {
+		isDestination := to == node || (anyNode && policy.Allows(to))
+		if !isDestination || to == view.Holder {
+			continue
+		}
+		present := slices.Contains(p.view.Present, to)
+		drained := slices.Contains(p.Drained(), to)
+		var why string
+		switch {
+		case !stopsService && !anyNode && !present:
+			return nil // the member refuses a named node that is absent
+		case !stopsService && anyNode && (!present || drained):
+			continue
+		case !present:
+			why = cannotMove(name, to, absentObstacle(to))
+			refusal.Absent = true
+		case anyNode && drained: // the member refuses a named node that is drained
+			why = cannotMove(name, to, drainedObstacle(to))
+		case stopsService && slices.Contains(p.view.Hung, to):
+			why = cannotMove(name, to, member.Obstacle{What: "clinit on " + to + " is stopped or hangs", Fix: "restart it there"})
+		default:
+			why = p.whyNoMove(name, to)
+			if why == "" && stopsService {
+				why = p.whyNoStop(name, to)
+			}
+			if why == "" && stopsService {
+				why = p.whyMoveWaits(name, to, refusal)
+			}
+		}
+		if why == "" {
+			return nil
+		}
+		refusal.Reasons = append(refusal.Reasons, why)
+	}
+	if refusal.Reasons == nil {
+		return nil
+	}
+	return refusal
+}
+
+// checkMovable returns an error if the table or a freeze forbids a move, whatever the state of the other nodes is. An
+// empty node is any other one.
+func (p *Placement) checkMovable(name, node string) error {
 	policy := p.table.Policy(name)
 	if policy.With != "" {
 		return fmt.Errorf("group %s runs with group %s; to move both: clinit move %[2]s", name, p.root(name))
@@ -42,87 +112,55 @@ func (p *Placement) MayMove(name, node string) error {
 	if other := p.Pinned(name); other != "" {
 		return fmt.Errorf("group %s runs with group %s, and is frozen; to unfreeze it, type: clinit thaw %[1]s", other, name)
 	}
-	if !p.view.Groups[name].Known { // the daemon has just joined
-		return &UnreadyError{Reasons: []string{ErrNotSynced.Error()}, Unsure: true}
-	}
-	holder, protected := p.view.Groups[name].Holder, p.works(name) && !p.Migrates(name)
-	if !p.ShouldRun(name) || node != "" && node == holder {
-		return nil
-	}
-	if protected && len(p.view.Split) > 0 {
-		return errors.New(splitRefusal(name))
-	}
-	refusal := new(UnreadyError)
-	for _, to := range p.view.All {
-		if to == holder || to != node && (node != "" || !policy.Allows(to)) {
-			continue
-		}
-		why, present := "", slices.Contains(p.view.Present, to)
-		switch {
-		case node != "" && !protected && !present: // the member refuses it
-			return nil
-		case node == "" && !protected && (!present || slices.Contains(p.Drained(), to)):
-			continue
-		case !present:
-			why, refusal.Absent = cannotMove(name, to, absentObstacle(to)), true
-		case node == "" && slices.Contains(p.Drained(), to): // the member refuses a named one
-			why = cannotMove(name, to, drainedObstacle(to))
-		case protected && slices.Contains(p.view.Hung, to):
-			why = cannotMove(name, to, member.Obstacle{What: "clinit on " + to + " is stopped or hangs", Fix: "restart it there"})
-		default:
-			why = p.whyNoMove(name, to, protected)
-		}
-		if why == "" && protected {
-			why = p.whyMoveWaits(name, to, refusal)
-		}
-		if why == "" {
-			return nil
-		}
-		refusal.Reasons = append(refusal.Reasons, why)
-	}
-	if refusal.Reasons == nil {
-		return nil
-	}
-	return refusal
+	return nil
 }
 
-// whyNoMove returns why a group must not move to a present node, or "". protected means that the move would stop a
-// working service.
-func (p *Placement) whyNoMove(name, to string, protected bool) string {
+// whyNoMove returns why a group must not move to a present node, or "". These reasons apply to every move.
+func (p *Placement) whyNoMove(name, to string) string {
 	if conflict := p.conflictOn(to, name); conflict != "" && !p.isMoving(conflict) {
 		return fmt.Sprintf("group %s conflicts with group %s on %s; move or stop that one first", name, conflict, to)
 	}
-	o := p.obstacleOn(to, name)
-	_, state := p.Status(p.local(name))
+	obstacle := p.obstacleOn(to, name)
+	_, state := p.Status(p.engineGroup(name))
 	starting := state == group.Starting || state == group.Checking
-	if o.Certain && (p.works(name) || starting) {
-		return cannotMove(name, to, o)
-	}
-	if !protected {
-		return ""
-	}
-	if refusal := p.refusalOn(to, name); refusal.What != "" {
-		return cannotMove(name, to, refusal)
-	}
-	// A daemon of 0.4.0 or earlier never says what its table allows, and a newer one says it a few polls late.
-	if report := p.view.Reports[to]; p.hasOtherTable(to) && (report == nil || report.Allowed == nil) {
-		return cannotMove(name, to, member.Obstacle{What: to + " has a different table", Fix: tableFix})
-	}
-	// A node that is not ready may try, as long as the group can return after a failure.
-	if back := p.refusalOn(p.view.Groups[name].Holder, name); o.What != "" && back.What != "" {
-		return cannotMove(name, to, o) + ". If it failed there, it could not return: " + back.What
+	if obstacle.Certain && (p.works(name) || starting) {
+		return cannotMove(name, to, obstacle)
 	}
 	return ""
 }
 
-// whyMoveWaits returns why it is not known yet whether a node would start a group, or "". It marks the refusal.
+// whyNoStop returns why a working service must not be stopped for a move to a present node, or "".
+func (p *Placement) whyNoStop(name, to string) string {
+	if refusal := p.refusalOn(to, name); refusal.What != "" {
+		return cannotMove(name, to, refusal)
+	}
+	// A different table may not let the node run the group. A daemon of 0.4.0 or earlier never says what its table
+	// allows, and a newer one says it a few polls late.
+	report := p.view.Reports[to]
+	saysWhatItAllows := report != nil && report.Allowed != nil
+	if p.hasOtherTable(to) && !saysWhatItAllows {
+		return cannotMove(name, to, member.Obstacle{What: to + " has a different table", Fix: tableFix})
+	}
+	// A node with an obstacle may try, as long as the group can return to its owner after a failure.
+	obstacle := p.obstacleOn(to, name)
+	wayBack := p.refusalOn(p.view.Groups[name].Holder, name)
+	if obstacle.What != "" && wayBack.What != "" {
+		return cannotMove(name, to, obstacle) + ". If it failed there, it could not return: " + wayBack.What
+	}
+	return ""
+}
+
+// whyMoveWaits returns why it is not known yet whether a node would start a group, or "". It sets the flag for that
+// reason in refusal. Without this, a daemon that has just started would pass for one without obstacles.
 func (p *Placement) whyMoveWaits(name, to string, refusal *UnreadyError) string {
 	o := member.Obstacle{Fix: "try again in a minute"}
-	switch report := p.view.Reports[to]; {
-	case to != p.Node && report == nil:
-		o.What, refusal.Unreported = to+" has not reported its state yet", true
+	switch {
+	case to != p.Node && p.view.Reports[to] == nil:
+		o.What = to + " has not reported its state yet"
+		refusal.Unreported = true
 	case p.isUnchecked(to):
-		o.What, refusal.Unsure = to+" has not checked yet whether it can run the group", true
+		o.What = to + " has not checked yet whether it can run the group"
+		refusal.Unsure = true
 	default:
 		return ""
 	}
@@ -150,50 +188,28 @@ func (p *Placement) MayDrain(node string, drained []string) (moving []string, er
 	if why := p.WhyUnknown(); why != "" {
 		return nil, &UnreadyError{Reasons: []string{why}, Unsure: true}
 	}
-	refusal, again := new(UnreadyError), slices.Contains(drained, node)
-	drained = slices.DeleteFunc(slices.Clone(drained), func(other string) bool { return other == node })
+	repeated := slices.Contains(drained, node)
+	othersDrained := slices.DeleteFunc(slices.Clone(drained), func(other string) bool { return other == node })
+	refusal := new(UnreadyError)
 	for _, name := range p.names() {
-		view, _ := p.Group(name)
-		if again && view.Home == node {
-			moving = p.withFollowers(moving, name) // it may not have started yet
+		// A repeated drain also waits for the groups that the first one has moved. They may not have started yet.
+		if g, _ := p.Group(name); repeated && g.Home == node {
+			moving = p.withFollowers(moving, name)
 		}
-		holder := view.Holder
-		if !p.ShouldRun(name) {
+		if !p.dependsOnNode(name, node, othersDrained) {
 			continue
-		}
-		staysOnHolder := holder != "" && !slices.Contains(drained, holder) && !p.isMoving(name)
-		if holder != node && (p.frozen(name) || staysOnHolder) {
-			continue
-		}
-		if before, _ := p.standby(name, drained); holder != node && !slices.Contains(before, node) {
-			continue // it does not count on this node
 		}
 		moving = p.withFollowers(moving, name)
-		ready, blocked := p.standby(name, append(slices.Clone(drained), node))
-		var reasons []string
-		for _, hung := range p.view.Hung {
-			reasons = append(reasons, "clinit on "+hung+" is stopped or hangs; fix: restart it there")
+		nowhere, unsure := p.whyNowhereToGo(name, node, othersDrained)
+		if unsure {
+			refusal.Unsure = true
 		}
-		for _, b := range blocked {
-			if b.Node != node {
-				reasons = append(reasons, b.What+"; fix: "+b.Fix)
-			}
+		switch {
+		case p.frozen(name):
+			refusal.Reasons = append(refusal.Reasons, "group "+name+" is frozen, and stays on "+node+"; fix: clinit thaw "+name)
+		case nowhere != "":
+			refusal.Reasons = append(refusal.Reasons, "group "+name+" has nowhere to go: "+nowhere)
 		}
-		if slices.ContainsFunc(ready, func(other string) bool {
-			why := p.WhyUnsure(other)
-			refusal.Unsure = refusal.Unsure || why != "" && !p.hasOtherTable(other)
-			why = cmp.Or(why, withFix(p.refusalOn(other, name)), p.whyNoRoom(other))
-			reasons = append(reasons, why)
-			return why == ""
-		}) && !p.frozen(name) {
-			continue
-		}
-		why := "has nowhere to go: " +
-			cmp.Or(strings.Join(reasons, ". "), "no other node can run it; to stop it: clinit stop "+name)
-		if p.frozen(name) {
-			why = "is frozen, and stays on " + node + "; fix: clinit thaw " + name
-		}
-		refusal.Reasons = append(refusal.Reasons, "group "+name+" "+why)
 	}
 	if refusal.Reasons != nil {
 		return moving, refusal
@@ -201,7 +217,56 @@ func (p *Placement) MayDrain(node string, drained []string) (moving []string, er
 	return moving, nil
 }
 
-// withFollowers adds a group to a list, and the running cluster groups that stop while it moves.
+// dependsOnNode reports whether the drain of a node concerns a group. That is so if the node has the group, or if the
+// group is looking for a new owner and the node is a candidate.
+func (p *Placement) dependsOnNode(name, node string, othersDrained []string) bool {
+	if !p.ShouldRun(name) {
+		return false
+	}
+	holder := p.view.Groups[name].Holder
+	if holder == node {
+		return true
+	}
+	staysOnHolder := holder != "" && !slices.Contains(othersDrained, holder) && !p.isMoving(name)
+	if staysOnHolder || p.frozen(name) {
+		return false
+	}
+	ready, _ := p.candidates(name, othersDrained)
+	return slices.Contains(ready, node)
+}
+
+// whyNowhereToGo returns why no node is certain to take a group after the drain of a node, or "" if one is. unsure
+// says that the state of a candidate is not known yet.
+func (p *Placement) whyNowhereToGo(name, node string, othersDrained []string) (why string, unsure bool) {
+	ready, blocked := p.candidates(name, append(slices.Clone(othersDrained), node))
+	var reasons []string
+	for _, hung := range p.view.Hung {
+		reasons = append(reasons, "clinit on "+hung+" is stopped or hangs; fix: restart it there")
+	}
+	for _, b := range blocked {
+		if b.Node != node {
+			reasons = append(reasons, b.What+"; fix: "+b.Fix)
+		}
+	}
+	for _, other := range ready {
+		doubt := p.WhyUnsure(other)
+		if doubt != "" && !p.hasOtherTable(other) { // a different table does not go away by itself
+			unsure = true
+		}
+		reason := cmp.Or(doubt, withFix(p.refusalOn(other, name)), p.whyNoRoom(other))
+		if reason == "" {
+			return "", unsure
+		}
+		reasons = append(reasons, reason)
+	}
+	if len(reasons) == 0 {
+		return "no other node can run it; to stop it: clinit stop " + name, unsure
+	}
+	return strings.Join(reasons, ". "), unsure
+}
+
+// withFollowers adds a group to a list, and the running cluster groups that stop while it moves (the setting after).
+// It looks through local groups, but does not list them.
 func (p *Placement) withFollowers(list []string, name string) []string {
 	if slices.Contains(list, name) {
 		return list
@@ -209,19 +274,23 @@ func (p *Placement) withFollowers(list []string, name string) []string {
 	if p.groups[name] != nil {
 		list = append(list, name)
 	}
-	for _, next := range p.table.Followers(name) {
-		if level, state := p.Status(p.local(next)); p.groups[next] == nil || p.ready(next, level, state) {
-			list = p.withFollowers(list, next)
+	for _, follower := range p.table.Followers(name) {
+		isLocal := p.groups[follower] == nil
+		level, state := p.Status(p.engineGroup(follower))
+		if isLocal || p.usable(follower, level, state) {
+			list = p.withFollowers(list, follower)
 		}
 	}
 	return list
 }
 
-// WhyUnready returns why a group should not move back to a node, or "".
+// WhyUnready returns why a group should not move back to a node after its drain, or "".
 func (p *Placement) WhyUnready(name, node string) string {
-	ready, blocked := p.standby(name, p.Drained())
-	if at := slices.IndexFunc(blocked, func(b Blocked) bool { return b.Node == node }); at >= 0 {
-		return blocked[at].What + "; fix: " + blocked[at].Fix
+	ready, blocked := p.candidates(name, p.Drained())
+	for _, b := range blocked {
+		if b.Node == node {
+			return b.What + "; fix: " + b.Fix
+		}
 	}
 	if why := withFix(p.refusalOn(node, name)); why != "" {
 		return why

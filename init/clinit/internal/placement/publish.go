@@ -11,6 +11,10 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/internal/member"
 )
 
+// The other nodes know only what this node publishes: the status of each group that it owns, and a report about
+// itself. From these they learn when a group that they need runs, whether this node could take a group over, and when a
+// command with --wait is done. This file collects both, and the member writes them to the cluster.
+
 // SetTroubles sets the problems of this node's groups, for the next Publish.
 func (p *Placement) SetTroubles(troubles map[string]member.Trouble) { p.troubles = troubles }
 
@@ -18,7 +22,7 @@ func (p *Placement) SetTroubles(troubles map[string]member.Trouble) { p.troubles
 func (p *Placement) Publish() {
 	plan := member.Plan{
 		Groups:      make(map[string]member.GroupPlan),
-		Table:       p.text,
+		Table:       p.tableText,
 		Connections: len(p.network.Known),
 		Ordered:     p.table.Ordered(),
 	}
@@ -28,47 +32,76 @@ func (p *Placement) Publish() {
 		}
 	}
 	for _, name := range p.names() {
+		p.updateStatus(name)
 		g := p.groups[name]
-		status, outcome := "", Outcome{}
-		if local, known := p.Engine.Group(name); known && p.view.Groups[name].Owned {
-			level, state := p.Status(local)
-			status, outcome = level+" "+string(state), p.Outcome(local)
-			if g.announcesStart {
-				status = local.Wanted + " " + string(group.Starting)
-			}
-		}
-		if status != g.status {
-			p.revisions++
-			g.status, g.revision = status, p.revisions
-		}
-		g.outcome = outcome
 		plan.Groups[name] = member.GroupPlan{
 			Boot:     p.table.Boot[name],
-			Status:   status,
+			Status:   g.status,
 			Revision: g.revision,
-			Trouble:  outcome.Trouble,
-			Steady:   outcome.Steady,
-			Crashes:  outcome.Crashes,
-			Observed: max(g.observed, notObserved),
+			Trouble:  g.outcome.Trouble,
+			Steady:   g.outcome.Steady,
+			Crashes:  g.outcome.Crashes,
+			Observed: max(g.ack.mark, notObserved),
 			Guest:    p.IsGuest(name),
 			Offer:    g.offer,
 		}
 	}
+	// The member makes sure that no other node runs a cluster group with the name of one of these local groups.
 	for _, g := range p.Engine.Groups() {
 		if p.groups[g.Name] == nil && g.Level != "" {
 			plan.Local = append(plan.Local, g.Name)
 		}
 	}
-	if b := p.report(); !reflect.DeepEqual(b, p.lastReport) {
-		p.lastReport = b
+	// An unchanged report keeps its pointer, so that the member does not write it again.
+	if report := p.report(); !reflect.DeepEqual(report, p.lastReport) {
+		p.lastReport = report
 	}
 	plan.Report = p.lastReport
 	p.Member.SetPlan(plan)
 }
 
-// report returns what the other nodes need for clstat.
+// updateStatus sets the status and the outcome that are published for a cluster group. Both are empty unless this node
+// owns the group.
+func (p *Placement) updateStatus(name string) {
+	g := p.groups[name]
+	var status string
+	var outcome Outcome
+	if here, known := p.Engine.Group(name); known && p.view.Groups[name].Owned {
+		status = statusText(p.Status(here))
+		outcome = p.Outcome(here)
+		if g.announcesStart { // see order.go
+			status = statusText(here.Wanted, group.Starting)
+		}
+	}
+	// By the revision, order.go can tell whether the other nodes could already read this status.
+	if status != g.status {
+		p.lastRevision++
+		g.status = status
+		g.revision = p.lastRevision
+	}
+	g.outcome = outcome
+}
+
+// trackPublished notices the changes in what is published about a cluster group that come without an event, because
+// time has passed. here is the group's state in the engine.
+func (p *Placement) trackPublished(g *clusterGroup, here engine.Group) {
+	p.trackBackoff(g)
+	surveyPending := p.acknowledge(here.Name)
+	if surveyPending || !p.steady(here) {
+		p.statusPending = true
+	}
+	var outcome Outcome
+	if !p.isRemote(here.Name) {
+		outcome = p.Outcome(here)
+	}
+	if outcome != g.outcome {
+		p.Changed()
+	}
+}
+
+// report returns what the other nodes need to know about this one.
 func (p *Placement) report() *member.Report {
-	b := &member.Report{
+	report := &member.Report{
 		Obstacles: make(map[string]member.Obstacle),
 		Troubles:  p.troubles,
 		Failovers: make(map[string]member.Failover),
@@ -81,27 +114,29 @@ func (p *Placement) report() *member.Report {
 		RunIsFull: p.view.RunIsFull,
 		Links:     p.machine.LinkFaults != nil,
 	}
-	p.reportRestarts(b)
-	p.reportRefusals(b)
+	p.reportRestarts(report)
+	p.reportRefusals(report)
 	for name, g := range p.groups {
 		if g.Home.Node != "" {
-			b.Homes[name] = g.Home.Node
+			report.Homes[name] = g.Home.Node
 		}
-		if o := p.obstacle(name); o.What != "" && p.table.Policy(name).Allows(p.Node) {
-			b.Obstacles[name] = o
+		if o := p.ownObstacle(name); o.What != "" && p.table.Policy(name).Allows(p.Node) {
+			report.Obstacles[name] = o
 		}
 		if g.failover.From != "" {
-			b.Failovers[name] = g.failover
+			report.Failovers[name] = g.failover
 		}
 	}
-	return b
+	return report
 }
 
-func (p *Placement) outcomeToPublish(g engine.Group) Outcome {
-	if p.remote(g.Name) {
-		return Outcome{}
-	}
-	return p.Outcome(g)
+// acknowledgement is how far the owner of a group has answered the last command for it. Each command gives the group's
+// desired state a new serial. The owner then has the engine survey the machine, and afterwards publishes a mark of
+// that serial. Without the mark, a --wait on another node could answer from a status that is older than its command.
+type acknowledgement struct {
+	serial uint64 // of the last desired state
+	survey uint64 // the survey that was requested after it; 0: none
+	mark   byte   // the observedMark of the last desired state whose survey has finished
 }
 
 // notObserved is published until this node has surveyed its machine. An older daemon publishes 0.
@@ -111,22 +146,23 @@ const notObserved = 1
 // is a prime that leaves room for the two reserved values.
 func observedMark(w decide.DesiredState) byte { return byte(w.Serial%251) + notObserved + 1 }
 
-// acknowledge surveys the machine after each command for an owned group, and then publishes that it has. A --wait on
-// another node then gets the same result as one here. It reports whether the survey is still pending.
+// acknowledge advances the acknowledgement of a group. It reports whether the survey is still pending.
 func (p *Placement) acknowledge(name string) (pending bool) {
-	g, view := p.groups[name], p.view.Groups[name]
+	ack, view := &p.groups[name].ack, p.view.Groups[name]
 	if !view.Owned || !view.Known {
-		g.observed, g.survey = notObserved, 0
+		ack.mark = notObserved
+		ack.survey = 0
 		return false
 	}
-	if g.survey == 0 || g.serial != view.Desired.Serial {
-		g.serial, g.survey = view.Desired.Serial, p.Engine.Survey()
+	if ack.survey == 0 || ack.serial != view.Desired.Serial {
+		ack.serial = view.Desired.Serial
+		ack.survey = p.Engine.Survey()
 	}
-	if !p.Engine.Surveyed(g.survey) {
+	if !p.Engine.Surveyed(ack.survey) {
 		return true
 	}
-	if g.observed != observedMark(view.Desired) {
-		g.observed = observedMark(view.Desired)
+	if mark := observedMark(view.Desired); ack.mark != mark {
+		ack.mark = mark
 		p.Changed()
 	}
 	return false

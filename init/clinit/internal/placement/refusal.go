@@ -11,69 +11,81 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/internal/watch"
 )
 
-// A restart or a move stops a group before any node has decided to start it. So each node publishes in advance which
-// groups it would refuse to start. Unlike an obstacle, a refusal is not shown by clstat, and affects no failover.
+// A restart, a move or a failback stops a group before any node has decided to start it. If no node then did, the
+// command would have taken a working service down. So each node publishes in advance which groups it would refuse to
+// start, and those commands look at the refusals first.
+//
+// A refusal has the type member.Obstacle, whose zero value means that there is none. But unlike an obstacle (see
+// obstacle.go), a refusal is not shown by clstat, and affects no failover.
 
-// The codes of the obstacles by which a daemon of 0.4.0 or earlier shows a refusal.
+// A daemon of 0.4.0 or earlier publishes no refusals. Its obstacles with these codes count as refusals.
 const (
 	codeUnable   = "node-unable"
 	codeStopping = "daemon-stopping"
 )
 
-// restartRefusal returns why this node would not start a group, although it holds the lease.
+// nodeRefusal returns why this node would start no group at all.
+func (p *Placement) nodeRefusal() member.Obstacle {
+	on := "on " + p.Node + ", "
+	switch {
+	case p.shuttingDown:
+		return member.Obstacle{What: "clinit is stopping on " + p.Node, Fix: on + "type clform"}
+	case p.view.Hazard != "": // the start of a group could crash this node
+		return member.Obstacle{What: on + p.view.Hazard, Fix: "reboot " + p.Node}
+	}
+	return member.Obstacle{}
+}
+
+// groupRefusal returns why this node would not take a group that is moved to it.
+func (p *Placement) groupRefusal(name string) member.Obstacle {
+	g := p.groups[name]
+	if g == nil {
+		return member.Obstacle{}
+	}
+	here := p.engineGroup(name)
+	owned := p.view.Groups[name].Owned
+	unable := p.whyUnable(name)
+	on := "on " + p.Node + ", "
+	askWhy := on + "type clstat --why " + name
+	switch {
+	case unable != "":
+		return member.Obstacle{What: on + unable, Fix: askWhy}
+	case g.Memory.Barred || g.inBackoff:
+		return p.failureObstacle(name)
+	case !owned && here.Stuck:
+		return member.Obstacle{What: "group " + name + " has left processes on " + p.Node + " that cannot be stopped", Fix: askWhy}
+	case !owned && here.Stray != "":
+		return member.Obstacle{What: here.Stray + " is active on " + p.Node + " without its group", Fix: on + "stop or remove it"}
+	}
+	return p.restartRefusal(name)
+}
+
+// restartRefusal returns why this node would not start a group, even if it held the lease.
 func (p *Placement) restartRefusal(name string) member.Obstacle {
 	on := "on " + p.Node + ", "
 	if p.view.Hazard != "" {
 		return member.Obstacle{What: on + p.view.Hazard, Fix: "reboot " + p.Node}
 	}
+	// The libvirt hook is what keeps a guest from running twice.
 	if p.IsGuest(name) && !p.Engine.ProtectsGuests() {
 		return member.Obstacle{What: on + "the libvirt hook is not enabled", Fix: on + "type o2cb_ctl libvirt enable"}
 	}
+	// Below a mount that covers its volume, the group would write to the wrong disk.
 	for _, f := range p.machine.VolumeFaults[name] {
 		if f.Kind == watch.Covered {
 			return p.faultObstacle(name, f)
 		}
 	}
 	for _, other := range p.table.Policy(name).Conflicts {
-		// Each node knows where the cluster groups are, and whether they are about to leave.
-		concerns := p.groups[other] == nil || p.view.Groups[name].Owned
-		if concerns && p.mayOccupy(other) {
+		// For a move, a conflicting cluster group needs no refusal. Each node knows where that is, and whether it is
+		// about to leave.
+		isLocal := p.groups[other] == nil
+		matters := isLocal || p.view.Groups[name].Owned
+		if matters && p.mayOccupy(other) {
 			return member.Obstacle{What: p.Node + " runs the conflicting group " + other, Fix: on + "type clinit stop " + other}
 		}
 	}
 	return member.Obstacle{}
-}
-
-// nodeRefusal returns why this node would start no group at all.
-func (p *Placement) nodeRefusal() member.Obstacle {
-	switch on := "on " + p.Node + ", "; {
-	case p.shuttingDown:
-		return member.Obstacle{What: "clinit is stopping on " + p.Node, Fix: on + "type clform"}
-	case p.view.Hazard != "":
-		return member.Obstacle{What: on + p.view.Hazard, Fix: "reboot " + p.Node}
-	}
-	return member.Obstacle{}
-}
-
-// refusal returns why this node would not take a group that is moved to it.
-func (p *Placement) refusal(name string) member.Obstacle {
-	g := p.groups[name]
-	here := p.local(name)
-	on := "on " + p.Node + ", "
-	owned, why := p.view.Groups[name].Owned, on+"type clstat --why "+name
-	switch unable := p.unable(name); {
-	case g == nil:
-		return member.Obstacle{}
-	case unable != "":
-		return member.Obstacle{What: on + unable, Fix: why}
-	case g.Memory.Barred || g.inBackoff:
-		return p.failure(name)
-	case !owned && here.Stuck:
-		return member.Obstacle{What: "group " + name + " has left processes on " + p.Node + " that cannot be stopped", Fix: why}
-	case !owned && here.Stray != "":
-		return member.Obstacle{What: here.Stray + " is active on " + p.Node + " without its group", Fix: on + "stop or remove it"}
-	}
-	return p.restartRefusal(name)
 }
 
 // backoffLeft returns for how long this node would still delay the start of a group that has failed here.
@@ -86,8 +98,9 @@ func (p *Placement) backoffLeft(g *clusterGroup) time.Duration {
 
 // trackBackoff has the report published again when a backoff begins or ends.
 func (p *Placement) trackBackoff(g *clusterGroup) {
-	if is := p.backoffLeft(g) > 0; is != g.inBackoff {
-		g.inBackoff = is
+	inBackoff := p.backoffLeft(g) > 0
+	if inBackoff != g.inBackoff {
+		g.inBackoff = inBackoff
 		p.Changed()
 	}
 }
@@ -97,67 +110,93 @@ func (p *Placement) tableAllows(name string) bool {
 	return p.index.cluster[name] && len(p.Lines(name)) > 0 && p.table.Policy(name).Allows(p.Node)
 }
 
-// reportRefusals completes this node's report.
+// reportRefusals adds the refusals to this node's report.
 func (p *Placement) reportRefusals(report *member.Report) {
 	if slices.ContainsFunc(p.view.Present, p.hasOtherTable) {
-		report.Allowed = slices.DeleteFunc(append([]string{}, p.names()...), func(name string) bool { return !p.tableAllows(name) })
-		report.Colocated = make(map[string][]string)
-		for name := range p.groups {
-			working := slices.DeleteFunc(p.colocationSet(name)[1:], func(other string) bool { return !p.works(other) })
-			if p.view.Groups[name].Owned && p.root(name) == name && len(working) > 0 {
-				report.Colocated[name] = working
-			}
-		}
-	}
-	if o := p.nodeRefusal(); o.What != "" {
-		report.Refusals = map[string]member.Obstacle{"": o}
-		return
+		p.reportTable(report)
 	}
 	report.Refusals = make(map[string]member.Obstacle)
+	if o := p.nodeRefusal(); o.What != "" {
+		report.Refusals[""] = o // it concerns all groups
+		return
+	}
 	for name := range p.groups {
-		if o := p.refusal(name); o.What != "" {
+		if o := p.groupRefusal(name); o.What != "" {
 			report.Refusals[name] = o
 		}
 	}
 }
 
-// refusalOn returns why a node would not start a working group, or a working one that moves with it.
+// reportTable adds to this node's report what a node with a different table cannot know: the groups that this node may
+// run, and the working groups that would move together with those that it owns.
+func (p *Placement) reportTable(report *member.Report) {
+	report.Allowed = []string{} // nil would mean that the tables are equal
+	for _, name := range p.names() {
+		if p.tableAllows(name) {
+			report.Allowed = append(report.Allowed, name)
+		}
+	}
+	report.Colocated = make(map[string][]string)
+	for name := range p.groups {
+		if !p.view.Groups[name].Owned || p.root(name) != name {
+			continue
+		}
+		for _, other := range p.colocationSet(name) {
+			if other != name && p.works(other) {
+				report.Colocated[name] = append(report.Colocated[name], other)
+			}
+		}
+	}
+}
+
+// refusalOn returns why a node would not start a working group, or a working one that moves with it. A group that does
+// not work has nothing to lose, and so is not protected.
 func (p *Placement) refusalOn(node, name string) member.Obstacle {
 	for _, other := range p.colocationSet(name) {
 		if !p.works(other) {
 			continue
 		}
-		var o member.Obstacle
-		switch report := p.view.Reports[node]; {
-		case !p.table.Policy(other).Allows(node):
-			o.What, o.Fix = "the setting \"only\" of group "+other+" does not name "+node, "add it in "+p.Table+", and type clbuild"
-		case node == p.Node:
-			o = cmp.Or(p.nodeRefusal(), p.refusal(other))
-		case report == nil:
-		case report.Allowed != nil && !slices.Contains(report.Allowed, other):
-			o = tableObstacle(node, other)
-		default:
-			o = cmp.Or(report.Refusals[""], report.Refusals[other])
-			if old := report.Obstacles[other]; old.Code == codeUnable || old.Code == codeStopping {
-				o = cmp.Or(o, old)
-			}
-		}
-		if o.What != "" {
+		if o := p.singleRefusalOn(node, other); o.What != "" {
 			return o
 		}
 	}
 	return member.Obstacle{}
 }
 
-// failbackRefusal returns why this node could not start all that a pending failback of a group would stop.
+// singleRefusalOn returns why a node would not start one group.
+func (p *Placement) singleRefusalOn(node, name string) member.Obstacle {
+	if !p.table.Policy(name).Allows(node) {
+		return member.Obstacle{
+			What: "the setting \"only\" of group " + name + " does not name " + node,
+			Fix:  "add it in " + p.Table + ", and type clbuild",
+		}
+	}
+	if node == p.Node {
+		return cmp.Or(p.nodeRefusal(), p.groupRefusal(name))
+	}
+	report := p.view.Reports[node]
+	if report == nil {
+		return member.Obstacle{}
+	}
+	if report.Allowed != nil && !slices.Contains(report.Allowed, name) {
+		return tableObstacle(node, name)
+	}
+	refusal := cmp.Or(report.Refusals[""], report.Refusals[name])
+	if obstacle := report.Obstacles[name]; obstacle.Code == codeUnable || obstacle.Code == codeStopping {
+		return cmp.Or(refusal, obstacle) // the node may run 0.4.0 or earlier
+	}
+	return refusal
+}
+
+// failbackRefusal returns why this node could not start all that a pending failback of a group would stop. In a
+// failback, a preferred node that has rejoined asks the owner for the group.
 func (p *Placement) failbackRefusal(name string) member.Obstacle {
-	view := p.view.Groups[name]
-	policy := p.table.Policy(name)
-	g := p.groups[name]
-	pending := policy.Failback && !view.Owned && g != nil && !g.Memory.FailbackDone
+	g, view := p.groups[name], p.view.Groups[name]
+	pending := p.table.Policy(name).Failback && !view.Owned && g != nil && !g.Memory.FailbackDone
 	if !pending || !p.works(name) {
 		return member.Obstacle{}
 	}
+	// By the owner's table, groups may move along that this node's table lacks.
 	if report := p.view.Reports[view.Holder]; report != nil {
 		for _, other := range report.Colocated[name] {
 			if !p.tableAllows(other) {

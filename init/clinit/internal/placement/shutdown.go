@@ -5,37 +5,55 @@ package placement
 import (
 	"maps"
 	"slices"
+
+	"github.com/o2cb-go/o2cb/init/clinit/internal/engine"
 )
 
-// Shutdown stops all groups, because the daemon exits. With keep, the frozen groups keep running, and so do those
-// that they need. An owned guest may still migrate, so it is left to package decide. kept are the groups that were
-// chosen by a previous daemon, which was killed during its shutdown.
-func (p *Placement) Shutdown(keep bool, kept ...string) {
-	p.shuttingDown, p.kept = true, make(map[string]bool)
+// Before the daemon exits, it stops its groups and then releases their leases, so that other nodes can start them.
+// It calls Shutdown, and continues its passes until Stopped is true and Busy is false. Shutdown spares two kinds of
+// groups:
+//
+//   - A kept group outlives the daemon, together with its lease. It is frozen for maintenance, or related to a frozen
+//     group.
+//   - A libvirt guest that this node owns may still migrate to another node. Package decide migrates or stops it.
+
+// Shutdown stops all groups, because the daemon exits. With keepFrozen, the frozen groups keep running, and so do
+// those that they need. kept are the groups that were chosen by a previous daemon, which was killed during its shutdown.
+func (p *Placement) Shutdown(keepFrozen bool, kept ...string) {
+	p.shuttingDown = true
+	p.kept = make(map[string]bool)
 	for _, name := range kept {
 		p.kept[name] = true
 	}
 	for _, g := range p.Engine.Groups() {
-		if keep && g.Frozen {
+		if keepFrozen && g.Frozen {
 			p.keep(g.Name)
 		}
 	}
-	p.Engine.HaltAll(func(name string) bool { return p.kept[name] || p.IsGuest(name) && p.view.Groups[name].Owned })
+	isSpared := func(name string) bool {
+		mayMigrate := p.IsGuest(name) && p.view.Groups[name].Owned
+		return p.kept[name] || mayMigrate
+	}
+	p.Engine.HaltAll(isSpared)
 }
 
-// keep spares a group that runs here, the groups that it needs, and those that could not run anywhere else.
+// keep spares a group that runs here. It also spares the groups that this one needs, and the colocated groups, which
+// could not run anywhere else.
 func (p *Placement) keep(name string) {
-	g := p.local(name)
-	stopping := g.Ending && !g.Held // a stop that waits for a frozen group has not begun
-	if p.kept[name] || !g.Occupies() || stopping {
+	g := p.engineGroup(name)
+	if p.kept[name] || !g.Occupies() || isStopping(g) {
 		return
 	}
 	p.kept[name] = true
-	related := slices.Concat(p.table.After(name), p.index.colocated[name], []string{p.table.Policy(name).With})
-	for _, other := range related {
+	dependencies := p.table.After(name)
+	primary := p.table.Policy(name).With
+	for _, other := range slices.Concat(dependencies, p.index.colocated[name], []string{primary}) {
 		p.keep(other)
 	}
 }
+
+// isStopping reports whether the final stop of a group has begun. A stop that waits for another group has not.
+func isStopping(g engine.Group) bool { return g.Ending && !g.Held }
 
 // Kept returns the groups that outlive this daemon. Before Shutdown, these are the frozen ones.
 func (p *Placement) Kept() []string {
@@ -50,14 +68,17 @@ func (p *Placement) Stopped() bool {
 	return p.Engine.AllStopped(func(name string) bool { return p.kept[name] })
 }
 
-// haltSpared stops a guest that Shutdown has spared, if this node no longer holds its lease. It also removes a group
-// that stops from kept, so that the shutdown waits for it.
-func (p *Placement) haltSpared(name string) {
-	if g := p.local(name); g.Ending && !g.Held || g.Gone() {
+// reviewSpared ends the exception that Shutdown has made for a group, once the reason for it is gone.
+func (p *Placement) reviewSpared(name string) {
+	// A kept group can still be stopped for another reason. The shutdown must then wait for that stop.
+	if g := p.engineGroup(name); isStopping(g) || g.Gone() {
 		delete(p.kept, name)
 	}
-	spared := p.shuttingDown && p.IsGuest(name)
-	if !spared || p.view.Groups[name].Owned || p.kept[name] {
+
+	// A guest was spared so that it could migrate. Without the lease this node no longer migrates it, and the shutdown
+	// could wait for its group for ever.
+	sparedGuest := p.shuttingDown && p.IsGuest(name) && !p.kept[name]
+	if !sparedGuest || p.view.Groups[name].Owned {
 		return
 	}
 	if g, known := p.Engine.Group(name); known && !g.Ending && !g.Over {
@@ -66,31 +87,39 @@ func (p *Placement) haltSpared(name string) {
 }
 
 // Busy reports whether a call about a lease is in progress, or the lease of a stopped group is still to be released.
+// A daemon that exited now would leave that lease on this node, and no other node could start the group.
 func (p *Placement) Busy() bool {
-	known := p.Member.View().Groups
+	views := p.Member.View().Groups
 	for name := range p.groups {
-		if view := known[name]; view.Busy || view.Owned && p.ended(name) {
+		view := views[name]
+		if view.Busy {
+			return true
+		}
+		if view.Owned && p.hasEnded(name) {
 			return true
 		}
 	}
 	return false
 }
 
-// Orphans returns the stopped groups whose lease a previous daemon has left on this node.
+// Orphans returns the stopped groups whose lease a previous daemon has left on this node, and this daemon has not
+// acquired. The caller releases these leases.
 func (p *Placement) Orphans() []string {
 	var names []string
-	known := p.Member.View().Groups
+	views := p.Member.View().Groups
 	for name, g := range p.groups {
-		if g.Owned && !known[name].Owned && p.ended(name) {
+		leftByPreviousDaemon := g.Owned && !views[name].Owned
+		// The lease of a group that has not ended must stay, or another node would start a second copy.
+		if leftByPreviousDaemon && p.hasEnded(name) {
 			names = append(names, name)
 		}
 	}
 	return names
 }
 
-// ended reports whether nothing of a group is left on this node, and nothing will be.
-func (p *Placement) ended(name string) bool {
+// hasEnded reports whether a group has left nothing on this node that could clash with its start on another one.
+func (p *Placement) hasEnded(name string) bool {
 	g, known := p.Engine.Group(name)
-	stuckBeforeStart := g.Stuck && !g.Used
+	stuckBeforeStart := g.Stuck && !g.Used // only its test lines and stop lines have run
 	return !known || g.Over || stuckBeforeStart
 }

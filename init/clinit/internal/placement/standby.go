@@ -8,6 +8,11 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/internal/member"
 )
 
+// A standby of a cluster group is a node that could take the group over now. This file finds the standbys from what
+// all nodes publish, so every node gives the same answer. clstat shows it, so that an administrator learns of a missing
+// standby before a failover does. The decisions use it too: a group with a dead link, for example, leaves its node only
+// if it has a standby.
+
 // Blocked is a node that may run a group, but could not take it over now.
 type Blocked struct {
 	member.Obstacle
@@ -15,83 +20,99 @@ type Blocked struct {
 	Absent bool // its daemon is not in the cluster
 }
 
-// Standby returns the nodes that could take a group over, and those that should but could not. Every node gives the
-// same answer. Both lists are empty for a group that is not to run.
+// Standby returns the nodes that could take a group over, and those that should but could not. Both lists are empty
+// for a group that is not to run, is frozen, or may run on only one node.
 func (p *Placement) Standby(name string) (ready []string, blocked []Blocked) {
 	if !p.ShouldRun(name) || p.frozen(name) || p.SingleNode(name) {
 		return nil, nil
 	}
-	return p.standby(name, p.Drained())
+	return p.candidates(name, p.Drained())
 }
 
-// standby is Standby for any group, and with these nodes drained.
-func (p *Placement) standby(name string, drained []string) (ready []string, blocked []Blocked) {
+// candidates is like Standby, but answers for any group, and assumes that these nodes are drained.
+func (p *Placement) candidates(name string, drained []string) (ready []string, blocked []Blocked) {
 	v := &p.view
 	var conflicts []Blocked
 	for _, node := range v.All {
-		switch o := p.obstacleOn(node, name); {
-		case node == v.Groups[name].Holder || !p.allows(name, node):
+		if node == v.Groups[name].Holder || !p.allows(name, node) {
+			continue
+		}
+		obstacle := p.obstacleOn(node, name)
+		switch {
 		case len(v.Split) > 0:
-			blocked = append(blocked, Blocked{member.Obstacle{Code: "domain-split",
-				What: "the lock domain is split", Fix: "type clstat, and follow its advice"}, node, false})
+			// No node starts a group, because it may already run in the other part of the lock domain.
+			split := member.Obstacle{
+				Code: "domain-split",
+				What: "the lock domain is split",
+				Fix:  "type clstat, and follow its advice",
+			}
+			blocked = append(blocked, Blocked{Obstacle: split, Node: node})
 		case !slices.Contains(v.Present, node):
-			blocked = append(blocked, Blocked{absentObstacle(node), node, true})
-		case slices.Contains(v.Hung, node): // it has its own entry in the report
+			blocked = append(blocked, Blocked{Obstacle: absentObstacle(node), Node: node, Absent: true})
+		case slices.Contains(v.Hung, node):
+			// It is in neither list. clstat reports a hung daemon once, and not for each group.
 		case slices.Contains(drained, node):
-			blocked = append(blocked, Blocked{drainedObstacle(node), node, false})
-		case o.What != "":
-			blocked = append(blocked, Blocked{o, node, false})
+			blocked = append(blocked, Blocked{Obstacle: drainedObstacle(node), Node: node})
+		case obstacle.What != "":
+			blocked = append(blocked, Blocked{Obstacle: obstacle, Node: node})
 		default:
-			if conflict := p.conflictOn(node, name); conflict == "" {
-				ready = append(ready, node)
+			if other := p.conflictOn(node, name); other != "" {
+				conflicts = append(conflicts, Blocked{Obstacle: conflictObstacle(node, other), Node: node})
 			} else {
-				conflicts = append(conflicts, Blocked{member.Obstacle{
-					Code:    "group-conflict",
-					Subject: conflict,
-					What:    node + " has the conflicting group " + conflict,
-					Fix:     "add a node, or remove the setting conflicts",
-				}, node, false})
+				ready = append(ready, node)
 			}
 		}
 	}
 	if node := p.unknownNode(name); node != "" {
-		blocked = append(blocked, Blocked{member.Obstacle{
+		unknown := member.Obstacle{
 			Code: "unknown-node",
 			What: `the setting "only" names ` + node + ", which is not a node of the cluster",
 			Fix:  "correct the name in " + p.Table + " on all nodes",
-		}, node, false})
+		}
+		blocked = append(blocked, Blocked{Obstacle: unknown, Node: node})
 	}
-	if len(ready) == 0 && len(blocked) == 0 { // otherwise a conflict is what the table asks for
+	// The table asks for conflicts, so they are a problem only if they leave the group no other node.
+	if len(ready) == 0 && len(blocked) == 0 {
 		blocked = conflicts
 	}
 	return ready, blocked
 }
 
+func conflictObstacle(node, other string) member.Obstacle {
+	return member.Obstacle{
+		Code:    "group-conflict",
+		Subject: other,
+		What:    node + " has the conflicting group " + other,
+		Fix:     "add a node, or remove the setting conflicts",
+	}
+}
+
 // HasCandidate reports whether some node could take a group that has no owner.
 func (p *Placement) HasCandidate(name string) bool {
-	ready, _ := p.standby(name, p.Drained())
+	ready, _ := p.candidates(name, p.Drained())
 	return len(ready) > 0 && !p.frozen(name)
 }
 
-// betterNode reports whether another node could take a group over.
-func (p *Placement) betterNode(name string) bool {
+// hasStandby reports whether a group has a standby.
+func (p *Placement) hasStandby(name string) bool {
 	ready, _ := p.Standby(name)
 	return len(ready) > 0
 }
 
-// otherReady reports whether another node is a standby for a group.
-func (p *Placement) otherReady(name string) bool {
+// hasOtherStandby reports whether a group has a standby other than this node.
+func (p *Placement) hasOtherStandby(name string) bool {
 	ready, _ := p.Standby(name)
 	return slices.ContainsFunc(ready, func(node string) bool { return node != p.Node })
 }
 
-// standbyHasRoom reports whether a node with room in /run could take a group over.
+// standbyHasRoom reports whether a group has a standby with room in /run.
 func (p *Placement) standbyHasRoom(name string) bool {
 	ready, _ := p.Standby(name)
 	return slices.ContainsFunc(ready, func(node string) bool { return !p.hasFullRun(node) })
 }
 
-// conflictOn returns a group on a node that must not run together with this one.
+// conflictOn returns a group on a node that must not run together with the named one, or with one that moves with it.
+// It returns "" if there is none.
 func (p *Placement) conflictOn(node, name string) string {
 	for _, other := range p.colocationSet(name) {
 		for _, conflict := range p.table.Policy(other).Conflicts {
@@ -103,16 +124,24 @@ func (p *Placement) conflictOn(node, name string) string {
 	return ""
 }
 
+// allows reports whether the setting only lets a node run a group, and all groups that move with it.
 func (p *Placement) allows(name, node string) bool {
-	excludesNode := func(other string) bool { return !p.table.Policy(other).Allows(node) }
-	return !slices.ContainsFunc(p.colocationSet(name), excludesNode)
+	for _, other := range p.colocationSet(name) {
+		if !p.table.Policy(other).Allows(node) {
+			return false
+		}
+	}
+	return true
 }
 
-// unknownNode returns a name in the setting only that no node has. It may be a misspelt standby.
+// unknownNode returns a name in the setting only that no node has, or "". It may be a misspelt standby.
 func (p *Placement) unknownNode(name string) string {
+	if p.view.All == nil {
+		return "" // the nodes are not known yet
+	}
 	for _, other := range p.colocationSet(name) {
 		for _, node := range p.table.Policy(other).Only {
-			if p.view.All != nil && !hasNode(p.view.All, node) {
+			if !hasNode(p.view.All, node) {
 				return node
 			}
 		}
@@ -122,6 +151,15 @@ func (p *Placement) unknownNode(name string) string {
 
 // SingleNode reports whether only one node of the cluster may run a group.
 func (p *Placement) SingleNode(name string) bool {
-	excluded := func(node string) bool { return !p.allows(name, node) }
-	return p.unknownNode(name) == "" && len(slices.DeleteFunc(slices.Clone(p.view.All), excluded)) == 1
+	// With a misspelt name, the table was meant to give the group a standby. Its lack has to be reported.
+	if p.unknownNode(name) != "" {
+		return false
+	}
+	allowed := 0
+	for _, node := range p.view.All {
+		if p.allows(name, node) {
+			allowed++
+		}
+	}
+	return allowed == 1
 }
