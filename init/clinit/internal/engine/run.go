@@ -51,7 +51,9 @@ func (e *Engine) Commit() {
 func (e *Engine) perform(name string, act group.Act) {
 	j := Job{Act: act, ID: idOf(name, &act.Run), Output: e.logFile}
 	if g := e.group(name); g != nil {
-		j.Level, j.Ending, j.Aborted = g.Level, g.Ending, g.Aborted
+		j.Level = g.Level
+		j.Ending = g.Ending
+		j.Aborted = g.Aborted
 	}
 	e.Log.Debugf("%s: %s", j.ID, act.Do)
 	e.survey.acted[name] = e.survey.acted[name] || act.Run.Line.Mode != cltab.Check
@@ -286,9 +288,18 @@ func (e *Engine) snapshot(g *group.Group) Group {
 		if r.Stopped {
 			stopped = r.Line.Unit()
 		}
-		s.Runs = append(s.Runs,
-			Run{r.Line.Tag, string(r.Line.Mode), r.Phase, r.Since, e.pids[r.ID], r.Status,
-				stopped, r.Check.Passed, r.Check.Fails + r.Check.Excused, r.Check.Said})
+		s.Runs = append(s.Runs, Run{
+			Tag:      r.Line.Tag,
+			Mode:     string(r.Line.Mode),
+			Phase:    r.Phase,
+			Since:    r.Since,
+			Pid:      e.pids[r.ID],
+			Status:   r.Status,
+			Stopped:  stopped,
+			Passed:   r.Check.Passed,
+			Failures: r.Check.Fails + r.Check.Excused,
+			Output:   r.Check.Said,
+		})
 	}
 	return s
 }

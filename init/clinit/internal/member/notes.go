@@ -107,7 +107,9 @@ func decodeDetail(note string, token libo2dlm.Token, g *Group) bool {
 	}
 	flags := note[4]
 	g.Observed = note[5]
-	g.Trouble, g.Unsteady, g.Crashes = note[detailHead:], flags&unsteadyBit != 0, int(flags&^unsteadyBit)
+	g.Trouble = note[detailHead:]
+	g.Unsteady = flags&unsteadyBit != 0
+	g.Crashes = int(flags &^ unsteadyBit)
 	return true
 }
 
@@ -189,7 +191,8 @@ func (pl *poller) writeStatus(group string, s groupStatus) error {
 }
 
 func (pl *poller) readStatus(group string) (s groupStatus, err error) {
-	if s.state, err = board.Hear(pl.ctx, pl.domain, stateNote(group)); err == nil {
+	s.state, err = board.Hear(pl.ctx, pl.domain, stateNote(group))
+	if err == nil {
 		s.detail, err = board.Hear(pl.ctx, pl.domain, detailNote(group))
 	}
 	return s, err
