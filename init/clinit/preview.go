@@ -116,7 +116,8 @@ func (e *edit) previewGroup(g *group.Group) {
 		}
 		return
 	}
-	wasCluster, isCluster := slices.Contains(e.old.Cluster, name), slices.Contains(e.next.Cluster, name)
+	wasCluster := slices.Contains(e.old.Cluster, name)
+	isCluster := slices.Contains(e.next.Cluster, name)
 	missing := slices.IndexFunc(e.next.After(name), func(first string) bool {
 		return e.running[first] == "" && !slices.Contains(e.old.After(name), first)
 	})

@@ -116,7 +116,8 @@ func locate(text string) (netip.Prefix, *net.Interface, error) {
 	case err != nil:
 		return wanted, nil, err
 	case name != "" && len(links) == 0:
-		return wanted, nil, fmt.Errorf("%s: this machine has no interface %s; to list the interfaces, type: ip link", wanted.Addr(), name)
+		return wanted, nil, fmt.Errorf("%s: this machine has no interface %s; to list the interfaces, type: ip link",
+			wanted.Addr(), name)
 	case name != "" && wanted.Bits() > 0:
 		if err := requireOwnAddress("/", wanted); err != nil {
 			return wanted, nil, err
@@ -147,7 +148,8 @@ func requireOwnAddress(root string, wanted netip.Prefix) error {
 			continue
 		}
 		if _, _, err := Find(node.Address.String()); errors.Is(err, ErrNotHere) {
-			return fmt.Errorf("%s: this node lacks its own address %s in that network; check that its link is up", wanted.Addr(), node.Address)
+			return fmt.Errorf("%s: this node lacks its own address %s in that network; check that its link is up",
+				wanted.Addr(), node.Address)
 		}
 	}
 	return nil

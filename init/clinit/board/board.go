@@ -115,7 +115,8 @@ func (c Card) encode() string {
 
 func decodeCard(text string) (c Card, ok bool) {
 	var seconds string
-	if _, err := fmt.Sscanf(text, "%s %s %s %s %d/%d %s", &c.Table, &c.Cluster, &c.Settings, &c.Boot, &c.Answer, &c.Known, &seconds); err != nil {
+	if _, err := fmt.Sscanf(text, "%s %s %s %s %d/%d %s", &c.Table, &c.Cluster,
+		&c.Settings, &c.Boot, &c.Answer, &c.Known, &seconds); err != nil {
 		return Card{}, false
 	}
 	unix, err := strconv.ParseInt(seconds, 36, 64)

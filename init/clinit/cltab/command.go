@@ -128,14 +128,17 @@ var managerCommands = sync.OnceValue(func() []escape {
 		{regexp.MustCompile(`/etc/(?:rc\.d/)?init\.d/\S+\s+(?:re)?start\b`), "an init script", unitFix},
 		{regexp.MustCompile(commandStart + `pg_ctlcluster\s(?:.*\s)?(?:re)?start\s`), "pg_ctlcluster",
 			"write respawn:unit:postgresql@VERSION-NAME.service as the mode and the command"},
-		{regexp.MustCompile(commandStart + containerEngines + `\s+(?:container\s+)?run\s(?:.*\s)?(?:-\w*d\w*|--detach)\s`), "docker run -d", "write the command without -d, in a respawn line; or " + fix + "docker stop NAME"},
+		{regexp.MustCompile(commandStart + containerEngines + `\s+(?:container\s+)?run\s(?:.*\s)?(?:-\w*d\w*|--detach)\s`),
+			"docker run -d", "write the command without -d, in a respawn line; or " + fix + "docker stop NAME"},
 		{regexp.MustCompile(commandStart + compose + `\s(?:.*\s)?up\s(?:.*\s)?(?:-\w*d\w*|--detach|--wait)\s`),
 			"docker compose up -d", fix + "docker compose -f FILE down"},
 		{regexp.MustCompile(commandStart + compose + `\s(?:.*\s)?(?:re)?start\s`),
 			"docker compose start", fix + "docker compose -f FILE stop"},
 		{regexp.MustCompile(commandStart + containerEngines + `\s+(?:container\s+)?(?:re)?start\s`),
 			"docker start", fix + "docker stop NAME"},
-		{regexp.MustCompile(commandStart + `(?:lxc-start|(?:lxc|incus|virsh|machinectl|supervisorctl|sv|pct|qm)\s+(?:\S+\s+)*?(?:re)?start)\s`), "a command of another manager", fix + "COMMAND"},
+		{regexp.MustCompile(commandStart +
+			`(?:lxc-start|(?:lxc|incus|virsh|machinectl|supervisorctl|sv|pct|qm)\s+(?:\S+\s+)*?(?:re)?start)\s`),
+			"a command of another manager", fix + "COMMAND"},
 	}
 })
 

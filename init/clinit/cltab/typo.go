@@ -56,7 +56,8 @@ func (p *parser) reportUnknownSetting(s setting) {
 	}
 	if group, _, _ := cutAssignment(s.value); restrictsPlacement(near) && slices.Contains(p.table.Cluster, group) {
 		severity = cluster.SeverityError
-	} else if word := cmp.Or(pacemakerConstraints[s.name], nearestSetting(s, []string{"only", "with"})); word != "" && p.reportIgnoredRule(s, word) {
+	} else if word := cmp.Or(pacemakerConstraints[s.name], nearestSetting(s, []string{"only", "with"})); word != "" &&
+		p.reportIgnoredRule(s, word) {
 		return
 	}
 	if (near == "" || near == "guest") && resemblesGuest(s) {

@@ -350,7 +350,8 @@ func readXML(name, text string) (*Result, error) {
 		}
 		switch t := token.(type) {
 		case xml.StartElement:
-			path, known = append(path, t.Name.Local), known || linuxhaName().MatchString(t.Name.Local)
+			path = append(path, t.Name.Local)
+			known = known || linuxhaName().MatchString(t.Name.Local)
 			for _, a := range t.Attr {
 				r.skip(name+" /"+strings.Join(path, "/")+"/@"+a.Name.Local, a.Value, "not known here")
 			}

@@ -174,7 +174,8 @@ func (g *graph) unwatched(l cltab.Line, named map[string]bool) (findings conf.Fi
 			continue
 		}
 		hasLine := func(unit string) bool { return named[unit] && hasType(unit, "service") }
-		servesOthers := len(g.backingServices(s.name)) > 0 || slices.ContainsFunc(s.units("ConsistsOf", "BoundBy", "RequiredBy"), hasLine)
+		servesOthers := len(g.backingServices(s.name)) > 0 ||
+			slices.ContainsFunc(s.units("ConsistsOf", "BoundBy", "RequiredBy"), hasLine)
 		if s.kind == "oneshot" && (l.Mode != cltab.Respawn || servesOthers) {
 			continue // it only prepares something
 		}

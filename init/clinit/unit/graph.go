@@ -161,7 +161,8 @@ func (g *graph) stopOrder(name string) []state {
 		visited[unit] = true
 		for _, other := range units {
 			// Timers, sockets and targets come first, because they could start a service again.
-			later, earlier := hasType(unit, "service", "mount"), !hasType(other, "service", "mount")
+			later := hasType(unit, "service", "mount")
+			earlier := !hasType(other, "service", "mount")
 			if later && (earlier || g.unit(other).after(unit)) {
 				visit(other)
 			}

@@ -176,7 +176,8 @@ func (w *watcher) onStopped(ctx context.Context, now state) {
 	wasUpgrading := w.upgrading
 	w.upgrading = (wasUpgrading || !w.stopped) && dpkgRuns()
 	if !w.stopped {
-		w.m.log.Warnf("%s does not run: it has failed to start, or another program has stopped it. To start it: systemctl start %s", now.name, now.name)
+		w.m.log.Warnf("%s does not run: it has failed to start, or another program has stopped it. To start it: systemctl start %s",
+			now.name, now.name)
 	}
 	w.reportStopped(true)
 	switch {

@@ -79,7 +79,8 @@ func (w *Wait) hasLeft(g engine.Group, node string) (gone bool, why *Result) {
 	case placed.Failure != "" && placed.Failure != w.oldFailures[g.Name]:
 		return false, refuseNotMigrated(g.Name, placed)
 	case w.p.Pinned(g.Name) != "":
-		return false, refuse(Impossible, "group %s stays on %s with group %s, which is frozen; to unfreeze it, type: clinit thaw %[3]s",
+		return false, refuse(Impossible,
+			"group %s stays on %s with group %s, which is frozen; to unfreeze it, type: clinit thaw %[3]s",
 			g.Name, node, w.p.Pinned(g.Name))
 	case placed.Desired.Frozen:
 		return false, refuse(Impossible, "group %s is frozen and stays on %s; to unfreeze it, type: clinit thaw %[1]s", g.Name, node)

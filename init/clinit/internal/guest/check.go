@@ -61,7 +61,8 @@ func load(locks guestlock.Host, name string, g cltab.Guest) (*guestdisk.Boot, mi
 		text = []byte(g.Proposed)
 	case errors.Is(err, fs.ErrNotExist) && g.Copied():
 		return nil, mistakes{&mistake{file + " does not exist", expected,
-			"correct the path, or get it with clbuild from the node that has it, or type: mkdir -p " + shellword.Quote(filepath.Dir(file)) + " && " + write}}
+			"correct the path, or get it with clbuild from the node that has it, or type: mkdir -p " +
+				shellword.Quote(filepath.Dir(file)) + " && " + write}}
 	case errors.Is(err, fs.ErrNotExist):
 		return nil, mistakes{&mistake{file + " does not exist", expected,
 			"mount its volume, correct the path, or type: " + write}}
@@ -115,7 +116,8 @@ func snapshots(root, name string) *mistake {
 	}
 	snapshot := strings.TrimSuffix(entries[0].Name(), ".xml")
 	return &mistake{"the snapshot " + snapshot + " keeps " + name + " from migrating", "no snapshot in libvirt's list",
-		"to remove it from libvirt's list and keep all data, type on its host: virsh snapshot-delete --metadata " + shellword.Quote(name) + " " + shellword.Quote(snapshot)}
+		"to remove it from libvirt's list and keep all data, type on its host: virsh snapshot-delete --metadata " +
+			shellword.Quote(name) + " " + shellword.Quote(snapshot)}
 }
 
 // unshared reports a guest that the hook ignores. Nothing would tell where such a guest runs, or keep it from running twice.
@@ -322,7 +324,8 @@ func missing(root, file string, text []byte, d guestlock.Domain) (all []lack) {
 				number(address, "domain"), number(address, "bus"), number(address, "slot"), number(address, "function"))
 			need("the PCI device "+name, "install the device"+change, "sys/bus/pci/devices/"+name)
 		case kind == "usb" && source.First("vendor") != nil:
-			vendor, product := number(source.First("vendor"), "id"), number(source.First("product"), "id")
+			vendor := number(source.First("vendor"), "id")
+			product := number(source.First("product"), "id")
 			if !hasUSB(root, vendor, product) {
 				need(fmt.Sprintf("the USB device %04x:%04x", vendor, product),
 					"connect it, or add startupPolicy='optional' to its <source> in "+file)

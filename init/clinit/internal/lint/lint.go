@@ -185,7 +185,8 @@ func loneLevels(lines []cltab.Line, boot string) (findings conf.Findings) {
 		boot = ""
 	}
 	usual := cmp.Or(boot, cltab.ServiceLevel)
-	known, seen := []string{usual, cltab.ServiceLevel, group.StopLevel, group.TestLevel}, make(map[string]bool)
+	known := []string{usual, cltab.ServiceLevel, group.StopLevel, group.TestLevel}
+	seen := make(map[string]bool)
 	for _, l := range lines {
 		for _, level := range wordLevels(l.Levels) {
 			if seen[level] && !slices.Contains(known, level) {
@@ -216,7 +217,8 @@ func loneLevels(lines []cltab.Line, boot string) (findings conf.Findings) {
 				findings = append(findings, warning(l, code,
 					fmt.Sprintf("the level %s, which no other line of group %s has", textfile.Quote(level), l.Group),
 					"a level of the group",
-					fmt.Sprintf("write %s instead; if the level is right, confirm it with the line %s:level-%s:%[3]s,:off:", intended, l.Group, level)))
+					fmt.Sprintf("write %s instead; if the level is right, confirm it with the line %s:level-%s:%[3]s,:off:",
+						intended, l.Group, level)))
 			}
 		}
 	}

@@ -73,7 +73,8 @@ func (m *Member) useRegions(ctx context.Context) {
 	m.regions.shared = live.shared(c, m.regions.shared)
 	private := live.private(c, m.regions.Used, m.regions.shared)
 	if err := m.regions.use(ctx, c, slices.Concat(private, inTransition(c, m.regions.Used))); err != nil && ctx.Err() == nil {
-		m.failures.Report(m.Log.Warnf, "cannot keep the heartbeat running for clinit, so unmounting the last volume may stop the cluster groups on this node", err)
+		m.failures.Report(m.Log.Warnf,
+			"cannot keep the heartbeat running for clinit, so unmounting the last volume may stop the cluster groups on this node", err)
 	}
 	for _, name := range private {
 		if err := m.regions.releaseOne(ctx, name); err != nil && ctx.Err() == nil {
@@ -239,7 +240,8 @@ func (m *Member) join(ctx context.Context) (*libo2dlm.Domain, error) {
 	}
 	if (m.regions.Lost || len(m.regions.Used) == 0) && m.Vacate(m.regions.Lost) {
 		if _, err := usage.New("/", stack.New("/", m.Log)).Leave(ctx, []string{owner.DomainName}); err != nil {
-			return nil, fmt.Errorf("the heartbeat has stopped while the lock domain %s was open, and this node cannot leave the domain: reboot the node (%w)", owner.DomainName, err)
+			return nil, fmt.Errorf("the heartbeat has stopped while the lock domain %s was open, and this node cannot leave the domain: reboot the node (%w)",
+				owner.DomainName, err)
 		}
 		if err := m.regions.save(nil, false); err != nil {
 			return nil, err

@@ -131,7 +131,8 @@ func (pl *poller) publishStatus(groups map[string]GroupPlan) {
 		if token == 0 {
 			continue // the lease is gone, or the others cannot read its owner yet
 		}
-		prev, now := pl.published[name], groupStatus{p.Status, encodeDetail(token, p), p.Revision}
+		prev := pl.published[name]
+		now := groupStatus{p.Status, encodeDetail(token, p), p.Revision}
 		if prev.state != now.state || prev.detail != now.detail {
 			changed = append(changed, name)
 			if err := pl.writeStatus(name, now); err != nil {

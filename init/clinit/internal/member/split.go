@@ -90,7 +90,8 @@ func (m *Member) checkSplit(ctx context.Context, detector *split.Detector) {
 	if len(separate) == 0 {
 		m.Log.Info("the lock domain is no longer split")
 	} else if !slices.Equal(separate, prev.Split) {
-		m.Log.Errorf("the lock domain is split: this node shares no locks with %s, and starts no group; for the repair, type: clstat", strings.Join(separate, ", "))
+		m.Log.Errorf("the lock domain is split: this node shares no locks with %s, and starts no group; for the repair, type: clstat",
+			strings.Join(separate, ", "))
 	}
 	reboot := separate
 	if detector.Yields(m.side()) {

@@ -70,7 +70,8 @@ func (a agent) howToInstall() string {
 		}
 		return "write the name of a file in " + filepath.Dir(a.path())
 	case "lsb":
-		return "write respawn:unit:" + a.kind + ".service instead; if the service has only an init script, write that unit first, because systemd 260 and later make none"
+		return "write respawn:unit:" + a.kind +
+			".service instead; if the service has only an init script, write that unit first, because systemd 260 and later make none"
 	case "systemd", "service":
 		return "write respawn:unit:" + strings.TrimSuffix(a.kind, ".service") + ".service instead"
 	case "pacemaker":

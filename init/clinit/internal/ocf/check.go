@@ -201,7 +201,8 @@ func (c *checker) checkParameter(p parameter) []string {
 	fix, near := "remove it; see "+c.manual(), textfile.Nearest(p.name, names)
 	if near != "" {
 		fix = "did you mean " + near + "?"
-	} else if option := strings.ReplaceAll(p.name, "_", "-"); slices.Contains([]string{"interval", "timeout", "start-timeout", "stop-timeout"}, option) {
+	} else if option := strings.ReplaceAll(p.name, "_",
+		"-"); slices.Contains([]string{"interval", "timeout", "start-timeout", "stop-timeout"}, option) {
 		fix = "write it as the option --" + option
 	}
 	c.report(cluster.SeverityError, "the unknown parameter "+textfile.Quote(p.name),
@@ -240,7 +241,8 @@ func (d declaredParameter) expectedType(value string) string {
 	var kind string
 	switch d.Content.Type {
 	case "integer":
-		kind, fits = "a whole number", func(v string) bool { _, err := strconv.ParseInt(v, 10, 64); return err == nil }
+		kind = "a whole number"
+		fits = func(v string) bool { _, err := strconv.ParseInt(v, 10, 64); return err == nil }
 	case "boolean":
 		kind, fits = "true or false", func(v string) bool {
 			// Filesystem declares force_unmount as a boolean, and describes the third value "safe".

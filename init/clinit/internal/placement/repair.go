@@ -33,7 +33,8 @@ func (p *Placement) repair() {
 			p.evicting = true
 			if p.Engine.Evict(g.Name) {
 				p.addEvent(cluster, "%s was active on this node without the group, and is removed", g.Stray)
-				p.Log.Errorf("group %s does not run on this node, but %s was active here, so clinit stops or removes it", g.Name, g.Stray)
+				p.Log.Errorf("group %s does not run on this node, but %s was active here, so clinit stops or removes it",
+					g.Name, g.Stray)
 				p.Changed()
 			}
 		case p.shuttingDown || g.Ending:

@@ -112,10 +112,12 @@ func findWriter(nodes []cluster.Node, threshold int, before, after []volume.Slot
 		}
 		for _, s := range after {
 			if theirs := int(s.DeadTime / beatInterval); s.Number == n.Number && theirs != 0 && theirs != threshold {
-				return fmt.Errorf("node %s cannot connect, because O2CB_HEARTBEAT_THRESHOLD is %d there and %d here: correct the wrong value, and reboot its node", n.Name, theirs, threshold)
+				return fmt.Errorf("node %s cannot connect, because O2CB_HEARTBEAT_THRESHOLD is %d there and %d here: correct the wrong value, and reboot its node",
+					n.Name, theirs, threshold)
 			}
 		}
-		return fmt.Errorf("node %s writes heartbeats and is not connected: compare the timeouts with o2cb_ctl doctor, then check the network and TCP port %d", n.Name, n.Port)
+		return fmt.Errorf("node %s writes heartbeats and is not connected: compare the timeouts with o2cb_ctl doctor, then check the network and TCP port %d",
+			n.Name, n.Port)
 	}
 	return nil
 }
