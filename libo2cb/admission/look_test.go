@@ -29,6 +29,8 @@ func TestLook(t *testing.T) {
 		"it runs on this device":        {volume.Place{Device: "dm-0", Related: []string{"dm-0", "sda"}}, two, running("sda"), nil, ""},
 		"a name with a slash":           {volume.Place{Device: "cciss!c0d0", Related: []string{"cciss!c0d0"}}, two, running("cciss/c0d0"), nil, ""},
 		"it runs on a copy":             {volume.Place{Device: "sdc", Related: []string{"sdc"}}, two, running("sda"), ErrOtherDevice, "runs on sda"},
+		"an image file has no name":     {place: volume.Place{}, nodes: two, regions: running("loop0")},
+		"a half-made region":            {place: volume.Place{Device: "sda", ReadOnly: "sda"}, nodes: two, regions: running(""), want: ErrReadOnly},
 	} {
 		tt.place.Volume = &volume.Volume{UUID: uuid, Device: "/dev/" + tt.place.Device}
 		err := Look(&tt.place, &cluster.Cluster{Name: "web", Nodes: tt.nodes, Regions: tt.regions})
