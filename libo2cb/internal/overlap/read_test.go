@@ -5,10 +5,14 @@ package overlap
 import (
 	"context"
 	"encoding/binary"
+	"errors"
+	"io/fs"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/o2cb-go/o2cb/internal/fixture"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/hbrecord"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/imagetest"
@@ -66,5 +70,41 @@ func TestSourceOfSnapshot(t *testing.T) {
 		if q := newQuery(root, twoNodes, cluster.Region{Name: c.region}, nil, AnyShared); err != nil || q.Source != c.want || q.Own != 2 {
 			t.Errorf("%+v: %+v, %v", c, q, err)
 		}
+	}
+}
+
+// A disk that cannot be read must not look like one that no node uses.
+func TestUnreadableDisk(t *testing.T) {
+	q := query{Root: t.TempDir()}
+	region := cluster.Region{Name: "A", Device: "sda"}
+	if _, err := q.read(region); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("an unknown device: %v", err)
+	}
+	if _, err := q.readDevice(q.Root+"/missing", region); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("a missing file: %v", err)
+	}
+	if _, err := q.readDevice(fixture.FileIn(t, q.Root, "zeros", string(make([]byte, 1<<16))), region); err == nil {
+		t.Error("a disk without a volume was read")
+	}
+	if isOriginal(strings.NewReader(""), &volume.Volume{}) {
+		t.Error("an unreadable volume counts as an original")
+	}
+}
+
+// A record of an expired heartbeat counts only in the stopping region, and only if the kernel's list is missing.
+func TestKernelOutranksTheRecord(t *testing.T) {
+	region := cluster.Region{Name: "00000000000000000000000000000103"}
+	block := volume.Slot{Number: 1, Node: 1, Sequence: 100, Generation: 7, DeadTime: time.Minute, Valid: true}
+	path := imagetest.Write(t, region.Name)
+	imagetest.Beat(t, path, block)
+	root := fixture.Lay(t, fixture.Online(), nil)
+	fixture.Must(t, hbrecord.Ended(root).Save(region.Name, hbrecord.Record{Block: block, Silent: time.Minute}))
+	if r, err := (query{Root: root}).readDevice(path, region); err != nil || len(r.expired) > 0 {
+		t.Errorf("a remaining region: %+v, %v", r, err)
+	}
+	fixture.FileIn(t, root, "sys/kernel/debug/o2hb/"+region.Name+"/livenodes", "1 2 \n")
+	r, err := query{Root: root, Stopping: region}.readDevice(path, region)
+	if err != nil || len(r.expired) > 0 || !slices.Equal(r.liveNodes, []int{1, 2}) {
+		t.Errorf("with debugfs: %+v, %v", r, err)
 	}
 }
