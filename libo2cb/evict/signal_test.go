@@ -66,6 +66,23 @@ func TestSignalAll(t *testing.T) {
 	}
 }
 
+// The process ID is reused between the last search and the signal.
+func TestSignalAllComparesTheStartTime(t *testing.T) {
+	reused, cmd := sleeper(t)
+	reused.start = "another"
+	find := func(context.Context) ([]user, error) { return []user{reused}, nil }
+	if err := signalAll(t.Context(), []user{reused}, find, unix.SIGKILL, func(user) {}); err != nil {
+		t.Fatal(err)
+	}
+	if err := cmd.Process.Signal(unix.SIGTERM); err != nil {
+		t.Fatal(err)
+	}
+	cmd.Wait()
+	if status := cmd.ProcessState.Sys().(interface{ Signal() unix.Signal }); status.Signal() != unix.SIGTERM {
+		t.Errorf("a bystander was ended by %v", status.Signal())
+	}
+}
+
 func TestKnock(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "lock")
 	if err := os.WriteFile(file, nil, 0o600); err != nil {
