@@ -28,9 +28,11 @@ func (e *StuckError) Error() string {
 	var why []string
 	for _, p := range e.Processes {
 		if p.Thread != 0 {
-			why = append(why, fmt.Sprintf("%s waits in the kernel for a lock that another node holds, where no signal reaches it (release the lock there)", p))
+			why = append(why, fmt.Sprintf(
+				"%s waits in the kernel for a lock that another node holds, where no signal reaches it (release the lock there)", p))
 		} else {
-			why = append(why, fmt.Sprintf("%s was killed but has not exited: it waits for a system call to finish, often a read or write of a disk", p))
+			why = append(why, fmt.Sprintf(
+				"%s was killed but has not exited: it waits for a system call to finish, often a read or write of a disk", p))
 		}
 	}
 	return strings.Join(why, "; ")
@@ -42,6 +44,7 @@ type EvictError struct {
 	Left *usage.InUseError // nil if nothing is left, or if that is not known
 }
 
+// Error returns one line with the failure, and with what is left.
 func (e *EvictError) Error() string {
 	if e.Left == nil {
 		return e.Err.Error()
@@ -49,4 +52,5 @@ func (e *EvictError) Error() string {
 	return fmt.Sprintf("%v; %v", e.Err, e.Left)
 }
 
+// Unwrap returns the failure.
 func (e *EvictError) Unwrap() error { return e.Err }

@@ -76,10 +76,10 @@ func (p *play) touch(_ context.Context, files []string) {
 	}
 }
 
-func (p *play) users() *users {
-	return &users{ladder: Ladder{Ask: 5 * time.Second, Terminate: 10 * time.Second, Kill: 5 * time.Second},
-		find: p.find, send: p.send, touch: p.touch, check: func([]user) error { return nil },
-		act: func(e Eviction) { p.acts = append(p.acts, fmt.Sprint(e.Act, " ", e.PID)) }}
+func (p *play) escalation() *escalation {
+	return &escalation{ladder: Ladder{Ask: 5 * time.Second, Terminate: 10 * time.Second, Kill: 5 * time.Second},
+		find: p.find, signal: p.send, touch: p.touch, check: func([]user) error { return nil },
+		announce: func(e Eviction) { p.acts = append(p.acts, fmt.Sprint(e.Act, " ", e.PID)) }}
 }
 
 func person(pid int, use string, ends map[unix.Signal]time.Duration) *actor {
@@ -138,9 +138,9 @@ func TestLadder(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				p := &play{actors: c.actors}
 				begin := time.Now()
-				err := p.users().evictAll(t.Context())
+				err := p.escalation().run(t.Context())
 				if c.says == "" && err != nil {
-					t.Errorf("evictAll() = %v", err)
+					t.Errorf("run() = %v", err)
 				} else if c.says != "" {
 					says(t, err, c.says)
 				}
@@ -161,10 +161,10 @@ func TestLadderBeforeAWaiter(t *testing.T) {
 		waiter := person(7, "asked for a lock", immortal)
 		waiter.waits = []usage.Waiter{{PID: 7, Command: "prog", Thread: 7, Sleeps: "3"}}
 		p := &play{actors: []*actor{waiter, person(8, "file", polite)}}
-		err := p.users().evictAll(t.Context())
+		err := p.escalation().run(t.Context())
 		var e *StuckError
 		if !errors.As(err, &e) || len(e.Processes) != 1 || len(p.acts) != 0 {
-			t.Errorf("evictAll() = %v after %q", err, p.acts)
+			t.Errorf("run() = %v after %q", err, p.acts)
 		}
 		says(t, err, "process 7 (prog) waits in the kernel")
 	})
@@ -175,14 +175,14 @@ func TestLadderBeforeABusyWaiter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		waiter := person(7, "asked for a lock", polite)
 		p := &play{actors: []*actor{waiter}}
-		c := p.users()
+		c := p.escalation()
 		c.find = func(ctx context.Context) ([]user, error) {
 			waiter.waits = []usage.Waiter{{PID: 7, Thread: 7, Sleeps: time.Now().String()}}
 			time.Sleep(time.Millisecond)
 			return p.find(ctx)
 		}
-		if err := c.evictAll(t.Context()); err != nil || !slices.Equal(p.acts, []string{"terminate 7"}) {
-			t.Errorf("evictAll() = %v after %q", err, p.acts)
+		if err := c.run(t.Context()); err != nil || !slices.Equal(p.acts, []string{"terminate 7"}) {
+			t.Errorf("run() = %v after %q", err, p.acts)
 		}
 	})
 }
@@ -193,8 +193,8 @@ func TestLadderInterrupted(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 		defer cancel()
 		p := &play{actors: []*actor{person(7, "file", immortal)}}
-		if err := p.users().evictAll(ctx); !errors.Is(err, context.DeadlineExceeded) || !slices.Equal(p.acts, []string{"terminate 7"}) {
-			t.Errorf("evictAll() = %v after %q", err, p.acts)
+		if err := p.escalation().run(ctx); !errors.Is(err, context.DeadlineExceeded) || !slices.Equal(p.acts, []string{"terminate 7"}) {
+			t.Errorf("run() = %v after %q", err, p.acts)
 		}
 	})
 }
@@ -203,7 +203,7 @@ func TestLadderInterrupted(t *testing.T) {
 func TestLadderWhileOneLeaves(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := &play{actors: []*actor{lockHolder(7, false, polite)}}
-		c := p.users()
+		c := p.escalation()
 		looks := 0
 		c.find = func(ctx context.Context) ([]user, error) {
 			if looks++; looks > 1 && looks < 5 {
@@ -211,8 +211,8 @@ func TestLadderWhileOneLeaves(t *testing.T) {
 			}
 			return p.find(ctx)
 		}
-		if err := c.evictAll(t.Context()); err != nil || !slices.Equal(p.acts, []string{"ask 7", "terminate 7"}) {
-			t.Errorf("evictAll() = %v after %q", err, p.acts)
+		if err := c.run(t.Context()); err != nil || !slices.Equal(p.acts, []string{"ask 7", "terminate 7"}) {
+			t.Errorf("run() = %v after %q", err, p.acts)
 		}
 	})
 }
@@ -223,14 +223,14 @@ func TestLatecomerIsSpared(t *testing.T) {
 		first := person(10, "file", polite)
 		first.heir = person(11, "file", polite)
 		p := &play{actors: []*actor{first}}
-		c := p.users()
+		c := p.escalation()
 		c.check = func(some []user) error {
-			return refuseUntouchable(some, map[int]string{11: "an ancestor of this process"}, nil)
+			return refuseObstacles(some, map[int]string{11: "an ancestor of this process"}, nil)
 		}
-		err := c.evictAll(t.Context())
+		err := c.run(t.Context())
 		var e *ObstacleError
 		if !errors.As(err, &e) || slices.Contains(p.acts, "terminate 11") || !slices.Contains(p.acts, "terminate 10") {
-			t.Errorf("evictAll() = %v after %q", err, p.acts)
+			t.Errorf("run() = %v after %q", err, p.acts)
 		}
 	})
 }
@@ -262,7 +262,7 @@ func TestOrphansOfAJob(t *testing.T) {
 		{"when the socket is empty", nil, 0, nil},
 	} {
 		var got []int
-		err := j.orphans(t.Context(), system(step.carried), step.supervisors, func(pid int, _ string) { got = append(got, pid) })
+		err := j.findOrphans(t.Context(), system(step.carried), step.supervisors, func(pid int, _ string) { got = append(got, pid) })
 		if err != nil || !slices.Equal(got, step.want) {
 			t.Errorf("%s: found %v, %v; want %v", step.name, got, err, step.want)
 		}

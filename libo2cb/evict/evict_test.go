@@ -47,7 +47,7 @@ func TestEvictFinds(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	got, err := e.find(t.Context())
+	got, err := e.findUsers(t.Context())
 	volume := root + "/mnt/volume"
 	want := []user{
 		{pid: 12, start: "1200", command: "writer", uses: []string{"lock other of domain dom", "lock res of domain dom"}, locks: []string{root + "/dlm/dom/other", root + "/dlm/dom/res"}},
@@ -73,7 +73,7 @@ func TestSupervisorEndsDuringTheSearch(t *testing.T) {
 	if err := os.RemoveAll(filepath.Join(root, "proc/12/stat")); err != nil {
 		t.Fatal(err)
 	}
-	got, err := e.find(t.Context())
+	got, err := e.findUsers(t.Context())
 	want := user{pid: 40, start: "4000", command: "sleep", uses: []string{"inherited lock res of domain dom"}}
 	if err != nil || !slices.ContainsFunc(got, func(s user) bool { return reflect.DeepEqual(s, want) }) {
 		t.Errorf("find() =\n%+v, %v, which lacks\n%+v", got, err, want)

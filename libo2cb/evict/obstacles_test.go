@@ -10,7 +10,7 @@ import (
 	"github.com/o2cb-go/o2cb/internal/fixture"
 )
 
-func TestUntouchable(t *testing.T) {
+func TestProtectedProcesses(t *testing.T) {
 	stat := func(parent, session string) string {
 		return "1 (x) S " + parent + " 1 " + session + " 0 -1 0 0 0 0 0 0 0 0 0 20 0 1 0 4711 1 1\n"
 	}
@@ -18,10 +18,10 @@ func TestUntouchable(t *testing.T) {
 	files["proc/1/stat"] = stat("0", "1")
 	files["proc/50/stat"] = stat("1", "50")
 	files["proc/60/stat"] = stat("50", "40")
-	got, err := on(fixture.Lay(t, files, nil)).untouchable(60)
+	got, err := on(fixture.Lay(t, files, nil)).protectedProcesses(60)
 	want := map[int]string{1: "the init process", 40: "the leader of this command's session", 50: "which this command runs under", 60: "this command"}
 	if err != nil || !reflect.DeepEqual(got, want) {
-		t.Errorf("untouchable() = %v, %v, want %v", got, err, want)
+		t.Errorf("protectedProcesses() = %v, %v, want %v", got, err, want)
 	}
 }
 
@@ -31,15 +31,15 @@ func TestEvictLeavesItsParents(t *testing.T) {
 	line := " 1 1 1 0 -1 0 0 0 0 0 0 0 0 0 20 0 1 0 4711 1 1\n"
 	fixture.Write(t, root, map[string]string{"proc/1/stat": "1 (x) S 0" + line, "proc/12/stat": "12 (x) S 1" + line})
 	e := on(root)
-	all, err := e.untouchable(12)
+	all, err := e.protectedProcesses(12)
 	if err != nil {
 		t.Fatal(err)
 	}
-	found, err := e.find(t.Context())
+	found, err := e.findUsers(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
-	err = refuseUntouchable(found, all, nil)
+	err = refuseObstacles(found, all, nil)
 	says(t, err, "process 12 (writer), this command, has lock other of domain dom, lock res of domain dom")
 	if strings.Contains(err.Error(), "process 13") {
 		t.Errorf("the error names a stranger: %v", err)

@@ -36,7 +36,7 @@ func TestStopOrder(t *testing.T) {
 		var steps []string
 		for len(mounts) > 0 {
 			next := nextToUnmount(order.leastShared(mounts))
-			for _, region := range order.before(next, mounts) {
+			for _, region := range order.regionsBefore(next, mounts) {
 				if !slices.Contains(steps, region) {
 					steps = append(steps, region)
 				}

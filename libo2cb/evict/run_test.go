@@ -364,7 +364,7 @@ func TestSharedRegionsStopLast(t *testing.T) {
 				return
 			}
 			fixture.Must(t, err)
-			m.expect(e.stopLocal(t.Context(), order), acts, "")
+			m.expect(e.stopLocalRegions(t.Context(), order), acts, "")
 		})
 	}
 }

@@ -1,5 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
+// This file keeps Run from giving up because of a silent node: one that does not answer, and has not been declared dead
+// yet. A request for a lock or a join can wait in the kernel for such a node, where no signal reaches the process. That
+// wait ends by itself when the node answers again, or soon after the dead time.
+
 package evict
 
 import (
@@ -16,23 +20,32 @@ import (
 // noticeTime is more than a node needs, with the default keepalive delay, to count as silent after it has stopped answering.
 const noticeTime = 6 * time.Second
 
-// outwaitSilence repeats a step that fails because a process waits in the kernel, as long as a silent node may be the cause.
-// Such a wait ends when that node answers again, or soon after the dead time.
-func (e *evictor) outwaitSilence(ctx context.Context, step func(context.Context) error) error {
+// retryWhileNodeSilent runs a step. It repeats the step while it fails because a process waits in the kernel, and a silent
+// node may be the cause. It returns the last error of the step.
+func (e *evictor) retryWhileNodeSilent(ctx context.Context, step func(context.Context) error) error {
 	began := time.Now()
 	for {
 		err := step(ctx)
-		_, isStuck := errors.AsType[*StuckError](err)
-		isJoining := errors.Is(err, usage.ErrDomainsChange)
-		if !isStuck && !isJoining || e.SilentNodes == nil {
+		_, requestIsBlocked := errors.AsType[*StuckError](err)
+		joinIsBlocked := errors.Is(err, usage.ErrDomainsChange) // or a leave, or the removal of a lock
+		if !requestIsBlocked && !joinIsBlocked {
+			return err // a success, or a failure that no wait can cure
+		}
+		if e.SilentNodes == nil {
 			return err
 		}
-		tooEarlyToTell := isJoining && time.Since(began) < noticeTime
+
+		// A blocked join is noticed after a second, when the node that blocks it may not count as silent yet.
+		tooEarlyToTell := joinIsBlocked && time.Since(began) < noticeTime
 		deadline := began.Add(e.deadTime() + 2*noticeTime)
 		silent := e.SilentNodes()
-		if !tooEarlyToTell && len(silent) == 0 || time.Now().After(deadline) {
-			return err
+		if len(silent) == 0 && !tooEarlyToTell {
+			return err // the process waits for something else, such as a lock that a live node holds
 		}
+		if time.Now().After(deadline) {
+			return err // a silent node should have been declared dead by now
+		}
+
 		if len(silent) > 0 && e.Notify != nil {
 			e.Notify(fmt.Sprintf("a process is blocked in the kernel; waiting up to %v until %s answers or is declared dead",
 				time.Until(deadline).Round(time.Second), strings.Join(silent, ", ")))
@@ -42,6 +55,8 @@ func (e *evictor) outwaitSilence(ctx context.Context, step func(context.Context)
 				return err
 			}
 		}
+
+		// Pause before each retry, also if no node was silent.
 		if err := patience.Sleep(ctx, pollInterval); err != nil {
 			return err
 		}

@@ -18,7 +18,7 @@ type defaultCluster struct{ Cluster }
 
 func (defaultCluster) Running() (*cluster.Cluster, error) { return &cluster.Cluster{Name: "web"}, nil }
 
-func TestOutwaitSilence(t *testing.T) {
+func TestRetryWhileNodeSilent(t *testing.T) {
 	const never = time.Hour
 	for name, test := range map[string]struct {
 		err             error
@@ -42,7 +42,7 @@ func TestOutwaitSilence(t *testing.T) {
 				}
 				return nil
 			}
-			err := e.outwaitSilence(t.Context(), func(context.Context) error {
+			err := e.retryWhileNodeSilent(t.Context(), func(context.Context) error {
 				if time.Since(began) < test.blocked {
 					return test.err
 				}
