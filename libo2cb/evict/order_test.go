@@ -3,11 +3,14 @@
 package evict
 
 import (
+	"errors"
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/o2cb-go/o2cb/internal/procfs"
+	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 
@@ -60,6 +63,55 @@ func TestCountNodes(t *testing.T) {
 	for region, want := range map[string]int{"shared": 2, "second": 2, "left": 1, "unreadable": unknownNodes} {
 		if got := countNodes(beats, region); got != want {
 			t.Errorf("%s has %d nodes, want %d", region, got, want)
+		}
+	}
+}
+
+func TestRankRegions(t *testing.T) {
+	running := func(node int) volume.Slot {
+		return volume.Slot{Number: node, Sequence: 100, Generation: 7, Valid: true}
+	}
+	disks := map[string][]volume.Slot{
+		"shared":    {running(0), running(1)},
+		"unmounted": {running(0), {Number: 1, Sequence: 100, Valid: true}},
+		"damaged":   {running(0), {Number: 1, Sequence: 100, Generation: 7}},
+	}
+	regions := []cluster.Region{{Name: "failed"}, {Name: "shared"}, {Name: "unmounted"}, {Name: "damaged"}, {Name: "hung"}}
+	synctest.Test(t, func(t *testing.T) {
+		order := on(t.TempDir()).rankRegions(t.Context(), regions, func(r cluster.Region) ([]volume.Slot, error) {
+			if r.Name == "hung" {
+				<-t.Context().Done()
+			}
+			if r.Name == "failed" {
+				return nil, errors.New("I/O error")
+			}
+			return disks[r.Name], nil
+		})
+		var names []string
+		for _, r := range order {
+			names = append(names, r.name)
+		}
+		if got, want := strings.Join(names, " "), "unmounted damaged shared failed hung"; got != want {
+			t.Errorf("the order is %q, want %q", got, want)
+		}
+	})
+}
+
+// Only the regions of a local heartbeat have an order, and only if there are several.
+func TestReadStopOrder(t *testing.T) {
+	for _, test := range []struct {
+		mode    cluster.HeartbeatMode
+		regions []string
+		ranked  int
+	}{
+		{cluster.LocalHeartbeat, []string{"A", "B"}, 2},
+		{cluster.LocalHeartbeat, []string{"A"}, 0},
+		{cluster.GlobalHeartbeat, []string{"A", "B"}, 0},
+	} {
+		m := newMachine(t, test.regions...)
+		m.cluster.HeartbeatMode = test.mode
+		if order, err := m.evictor().readStopOrder(t.Context()); err != nil || len(order) != test.ranked {
+			t.Errorf("%+v: %v, %v", test, order, err)
 		}
 	}
 }
