@@ -7,6 +7,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"io/fs"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -106,5 +107,15 @@ func TestKernelOutranksTheRecord(t *testing.T) {
 	r, err := query{Root: root, Stopping: region}.readDevice(path, region)
 	if err != nil || len(r.expired) > 0 || !slices.Equal(r.liveNodes, []int{1, 2}) {
 		t.Errorf("with debugfs: %+v, %v", r, err)
+	}
+}
+
+// The image ends before its slot map. In the zeros that extend it, node 0 has each slot.
+func TestMountedNodes(t *testing.T) {
+	region := cluster.Region{Name: "00000000000000000000000000000103"}
+	path := imagetest.Write(t, region.Name)
+	fixture.Must(t, os.Truncate(path, 64<<20))
+	if r, err := (query{Root: t.TempDir()}).readDevice(path, region); err != nil || !slices.Contains(r.mounted, 0) {
+		t.Errorf("%+v, %v", r, err)
 	}
 }
