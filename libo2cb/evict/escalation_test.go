@@ -187,6 +187,29 @@ func TestLadderBeforeABusyWaiter(t *testing.T) {
 	})
 }
 
+// A request that is granted within the grace period does not make the eviction fail.
+func TestLadderAwaitsAWaiter(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		waiter := person(7, "asked for a lock", immortal)
+		waiter.waits = []usage.Waiter{{PID: 7, Thread: 7, Sleeps: "3"}}
+		waiter.until = time.Now().Add(2 * time.Second)
+		p := &play{actors: []*actor{waiter}}
+		if err := p.escalation().run(t.Context()); err != nil || len(p.acts) != 0 {
+			t.Errorf("run() = %v after %q", err, p.acts)
+		}
+	})
+}
+
+// The error names the cause if a process has begun to wait for a lock after the first search.
+func TestLadderWithALateWaiter(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		waiter := person(7, "file", immortal)
+		s := (&play{actors: []*actor{waiter}}).escalation()
+		s.announce = func(Eviction) { waiter.waits = []usage.Waiter{{PID: 7, Command: "prog", Thread: 7}} }
+		says(t, s.run(t.Context()), "process 7 (prog) waits in the kernel")
+	})
+}
+
 // If the context ends, the wait ends, and no further act follows.
 func TestLadderInterrupted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -278,6 +301,7 @@ func TestAfterLockUsers(t *testing.T) {
 		"the holder has ended":      {[][]user{{holder, slow}, {slow}}, true},
 		"the holder still runs":     {[][]user{{holder, slow}, {holder}}, false},
 		"it keeps its domain open":  {[][]user{{holder}, {{pid: 1, joined: true}}}, false},
+		"it waits in the kernel":    {[][]user{{holder}, {{pid: 3, waits: []usage.Waiter{{PID: 3}}}}}, false},
 		"no process has used locks": {[][]user{{slow}, {slow}}, false},
 	} {
 		searches, ended := test.found, false

@@ -115,3 +115,12 @@ func TestReadStopOrder(t *testing.T) {
 		}
 	}
 }
+
+// A shared volume in another namespace is not inside the private one, although its path is.
+func TestInnerMountOfAnotherNamespace(t *testing.T) {
+	order := stopOrder{{name: "P", device: "private", nodes: 1}, {name: "A", device: "a", nodes: 3}}
+	mounts := []procfs.Mount{{Device: "private", Target: "/p"}, {Device: "a", Target: "/p/a", Namespace: "mnt:[2]"}}
+	if next := nextToUnmount(order.leastShared(mounts)); next.Target != "/p" {
+		t.Errorf("%s goes first", next.Target)
+	}
+}

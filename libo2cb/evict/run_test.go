@@ -5,6 +5,7 @@ package evict
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"slices"
 	"strconv"
@@ -143,6 +144,10 @@ func TestRun(t *testing.T) {
 				m.writeStat(os.Getpid(), "S", m.startInContainer("shell", "b"))
 			},
 			says: "(shell), which this command runs under, has its own copy of the mount of /dev/b",
+		},
+		"the parent of this command has ended": {
+			prepare: func(m *machine) { m.writeStat(os.Getpid(), "S", firstID) },
+			acts:    "stop A, then",
 		},
 		"the ancestors cannot be read": {
 			prepare: func(m *machine) {
@@ -387,4 +392,50 @@ func TestPreview(t *testing.T) {
 		_, err = Preview(t.Context(), m.options())
 		says(t, err, "--force cannot stop")
 	})
+}
+
+func TestRunWithoutCallbacks(t *testing.T) {
+	m := newMachine(t, "A")
+	o := m.options()
+	o.Observe = nil
+	o.Then = nil
+	if done, err := Run(t.Context(), o); err != nil || len(done) != 1 {
+		t.Errorf("Run() = %v, %v", done, err)
+	}
+}
+
+// A holder is killed, and its child has inherited sockets that carry files. The child is ended only if one of them is
+// known to carry the lock.
+func TestRunEndsOnlyTheJobOfALock(t *testing.T) {
+	const job = "/memfd:" + dlmfs.Job + "sh (deleted)"
+	for name, test := range map[string]struct {
+		command, lock string
+		sockets       int
+		endsChild     bool
+	}{
+		"a supervisor":                  {command: "o2cb_ctl", lock: "res", sockets: 1, endsChild: true},
+		"another program":               {command: "prog", lock: "res", sockets: 1},
+		"a supervisor that waits":       {command: "o2cb_ctl", lock: dlmfs.Gate("res"), sockets: 1},
+		"a supervisor with two sockets": {command: "o2cb_ctl", lock: "res", sockets: 2},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			m := newMachine(t, "A")
+			m.join("dom")
+			holder := m.start(test.command)
+			m.open(holder, 3, "ROOT/dlm/dom/"+test.lock, dlmfsID)
+			m.open(holder, 4, job, 1)
+			child := m.start("child")
+			m.writeStat(child, "S", holder)
+			for fd := lowestJobSocket; fd < lowestJobSocket+test.sockets; fd++ {
+				for _, pid := range []int{holder, child} {
+					m.open(pid, fd, fmt.Sprintf("socket:[%d]", fd), 1)
+					m.write(procFile(pid, fmt.Sprint("fdinfo/", fd)), "mnt_id:\t1\nscm_fds: 2\n")
+				}
+			}
+			_, err := Run(t.Context(), m.options())
+			if err != nil || slices.Contains(m.acts, "terminate child") != test.endsChild {
+				t.Errorf("%s: %v after %q", name, err, m.acts)
+			}
+		})
+	}
 }

@@ -42,6 +42,8 @@ func TestRetryWhileNodeSilent(t *testing.T) {
 				}
 				return nil
 			}
+			notified := false
+			e.Notify = func(string) { notified = true }
 			err := e.retryWhileNodeSilent(t.Context(), func(context.Context) error {
 				if time.Since(began) < test.blocked {
 					return test.err
@@ -50,6 +52,9 @@ func TestRetryWhileNodeSilent(t *testing.T) {
 			})
 			if seconds := int(time.Since(began).Seconds()); (err == nil) != test.succeeds || seconds != test.seconds {
 				t.Errorf("%s: %v after %d s", name, err, seconds)
+			}
+			if waited := test.silent > 0 && test.seconds > 0; notified != waited {
+				t.Errorf("%s: notified is %t", name, notified)
 			}
 		})
 	}

@@ -3,6 +3,7 @@
 package evict
 
 import (
+	"fmt"
 	"os"
 	"testing"
 	"testing/synctest"
@@ -103,4 +104,33 @@ func TestMountTableFailsAfterUnmount(t *testing.T) {
 		return false
 	}
 	m.expect(m.evictor().unmountAll(t.Context(), nil), "unmount a", "the mount was removed or replaced")
+}
+
+// The processes of a namespace are ended only if its copy of a volume cannot be unmounted.
+func TestCannotUnmount(t *testing.T) {
+	for _, covered := range []bool{false, true} {
+		m := newMachine(t, "A")
+		service := m.startInContainer("service", "a")
+		fixture.Must(t, os.Remove(m.root+"/"+procFile(service, "ns/user")))
+		fixture.Link(t, m.root, map[string]string{procFile(service, "ns/user"): "user:[1]"})
+		if covered {
+			fixture.Append(t, m.root, procFile(service, "mountinfo"), fmt.Sprintf("2 %d 0:40 / /sub rw - tmpfs none rw\n", m.lastID))
+		}
+		if targets, err := m.evictor().processesToEnd(t.Context()); err != nil || (len(targets) > 0) != covered {
+			t.Errorf("covered is %t: %+v, %v", covered, targets, err)
+		}
+	}
+}
+
+// The mount is gone, and a new one in another namespace has got its ID.
+func TestMountedAgain(t *testing.T) {
+	m := newMachine(t, "A")
+	m.mount("a")
+	line := m.mounts[0]
+	m.react = func(string) bool {
+		m.react = nil
+		m.write(procFile(m.startInContainer("guest", "a"), "mountinfo"), line)
+		return true
+	}
+	m.expect(m.evictor().unmountAll(t.Context(), nil), "unmount a", "it is mounted again")
 }
