@@ -133,7 +133,7 @@ func enterNamespace(dir, name string) error {
 func chdirToParent(m procfs.Mount) error {
 	mountPoint, err := unix.Open(m.Target, unix.O_PATH|unix.O_NOFOLLOW|unix.O_CLOEXEC, 0)
 	if err != nil {
-		return &os.PathError{Op: "open", Path: m.Target, Err: errors.Join(errMountChanged, err)}
+		return &os.PathError{Op: "open", Path: m.Target, Err: fmt.Errorf("%w: %w", errMountChanged, err)}
 	}
 	defer unix.Close(mountPoint) // an open descriptor would keep the mount busy
 

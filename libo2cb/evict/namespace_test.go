@@ -36,6 +36,9 @@ func TestActsOnlyOnWhatWasSeen(t *testing.T) {
 		if acted != tt.acts || tt.acts != (err == nil) || !tt.acts && !errors.Is(err, errMountChanged) {
 			t.Errorf("%s: acted %v, %v", name, acted, err)
 		}
+		if !tt.acts {
+			says(t, err, "the mount was removed or replaced") // in one line
+		}
 	}
 }
 
