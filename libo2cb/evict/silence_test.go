@@ -18,7 +18,7 @@ type defaultCluster struct{ Cluster }
 
 func (defaultCluster) Running() (*cluster.Cluster, error) { return &cluster.Cluster{Name: "web"}, nil }
 
-func TestOutwaitSilence(t *testing.T) {
+func TestRetryWhileNodeSilent(t *testing.T) {
 	const never = time.Hour
 	for name, test := range map[string]struct {
 		err             error
@@ -42,7 +42,9 @@ func TestOutwaitSilence(t *testing.T) {
 				}
 				return nil
 			}
-			err := e.outwaitSilence(t.Context(), func(context.Context) error {
+			notified := false
+			e.Notify = func(string) { notified = true }
+			err := e.retryWhileNodeSilent(t.Context(), func(context.Context) error {
 				if time.Since(began) < test.blocked {
 					return test.err
 				}
@@ -50,6 +52,9 @@ func TestOutwaitSilence(t *testing.T) {
 			})
 			if seconds := int(time.Since(began).Seconds()); (err == nil) != test.succeeds || seconds != test.seconds {
 				t.Errorf("%s: %v after %d s", name, err, seconds)
+			}
+			if waited := test.silent > 0 && test.seconds > 0; notified != waited {
+				t.Errorf("%s: notified is %t", name, notified)
 			}
 		})
 	}
