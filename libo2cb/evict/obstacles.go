@@ -126,7 +126,10 @@ func (e *evictor) checkProc() error {
 // checkFrozen fails if clinit(8) has exited and left frozen groups of services running. Only their own stop commands can
 // stop them completely. If this node left the cluster, another node could start a group that still runs here.
 func (e *evictor) checkFrozen(ctx context.Context) error {
-	domains, _ := e.Users.Domains(ctx) // checkObstacles has just read them, and would have reported an error
+	domains, err := e.Users.Domains(ctx)
+	if err != nil {
+		return err // an unreadable domain may have frozen groups
+	}
 	var frozen []usage.Domain
 	for _, d := range domains {
 		if d.Frozen != nil {

@@ -12,8 +12,8 @@ import (
 )
 
 // Preview lists what [Run] would do now, without doing it. Run may do less, because a later action
-// applies only to what the earlier ones leave. Preview does not list SIGKILL. It returns the errors
-// that Run returns before its first action.
+// applies only to what the earlier ones leave. Preview does not list SIGKILL. Like Run, it fails if the
+// cluster has a use that cannot be ended. It does not look for frozen groups of clinit(8), which Run refuses too.
 func Preview(ctx context.Context, o Options) ([]Eviction, error) {
 	e := &evictor{Options: o, proc: procfs.New(o.Root)}
 	if err := e.retryWhileNodeSilent(ctx, e.checkObstacles); err != nil {

@@ -439,3 +439,29 @@ func TestRunEndsOnlyTheJobOfALock(t *testing.T) {
 		})
 	}
 }
+
+// Frozen groups stop Run, whichever one reading of the domains fails.
+func TestRunNeverOverlooksFrozenGroups(t *testing.T) {
+	for failing := 1; failing <= 10; failing++ {
+		synctest.Test(t, func(t *testing.T) {
+			m := newMachine(t, "A")
+			m.mount("a")
+			m.join("clinit")
+			m.write("run/clinit/state", `{"Kept": ["db"]}`)
+			readings := 0
+			m.fault = func(call string) error {
+				if call != "DLMFS" {
+					return nil
+				}
+				readings++
+				if readings == failing {
+					return errors.New("dlmfs cannot be read")
+				}
+				return nil
+			}
+			if done, err := Run(t.Context(), m.options()); err == nil || len(done) > 0 {
+				t.Errorf("with a failure of reading %d, Run did %v and returned %v", failing, done, err)
+			}
+		})
+	}
+}

@@ -108,7 +108,8 @@ func (r *Region) BeatsSince(t time.Time) int {
 }
 
 // WallTime returns the time of a heartbeat by the writer's wall clock. That clock can be wrong and can step, so no
-// rule that protects data may depend on it.
+// rule that protects data may depend on it. The exception is usedLast in package overlap, which compares the last
+// heartbeats of one silent node on two disks.
 func WallTime(s volume.Slot) time.Time {
 	const last = 1 << 37 // JSON cannot express a year after 9999
 	return time.Unix(int64(min(s.Sequence, last)), 0)
