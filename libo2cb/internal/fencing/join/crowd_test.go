@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/liveness"
 )
@@ -137,6 +139,80 @@ func TestOneMessageForManyNodes(t *testing.T) {
 			err := m.start(t.Context(), pass, func(bool) error { return nil })
 			if err != nil || len(m.told) != 1 || !strings.HasPrefix(m.told[0], want) {
 				t.Errorf("the error is %v, and the messages are %q", err, m.told)
+			}
+		})
+	}
+}
+
+// A start is repeated only if other nodes have aborted it.
+func TestExplainAbort(t *testing.T) {
+	for name, tt := range map[string]struct {
+		started    []int
+		unreadable bool // at the first reading
+		want       bool
+	}{
+		"two nodes have started":       {started: []int{2, 3}, want: true},
+		"one node has started":         {started: []int{2}},
+		"this node does not count":     {started: []int{me, 2}},
+		"the first reading has failed": {started: []int{2, 3}, unreadable: true},
+	} {
+		play(t, name, func(t *testing.T, m *machine) {
+			if tt.unreadable {
+				m.sda.err = unix.EIO
+			}
+			before := ReadMembers(m.watch.Cluster, m.sda)
+			m.sda.err = nil
+			for _, node := range tt.started {
+				m.sda.blocks[node] = running(node)
+			}
+			if got := ReadMembers(m.watch.Cluster, m.sda).ExplainAbort(before); got != tt.want {
+				t.Errorf("got %t", got)
+			}
+		})
+	}
+}
+
+func TestMayRetry(t *testing.T) {
+	for _, tt := range []struct {
+		nodes, attempts int
+		elapsed         time.Duration
+		want            bool
+	}{
+		{5, 2, time.Hour, true},
+		{5, 3, time.Minute, false},
+		{6, 9, time.Minute, true},
+		{6, 3, 4 * time.Minute, false},
+	} {
+		c := &cluster.Cluster{Nodes: make([]cluster.Node, tt.nodes)}
+		if got := MayRetry(c, tt.attempts, tt.elapsed); got != tt.want {
+			t.Errorf("%+v: got %t", tt, got)
+		}
+		if waitsForRetries := RetryTime(c) > retryLimit; waitsForRetries != (tt.nodes > 5) {
+			t.Errorf("with %d nodes, another process waits %v", tt.nodes, RetryTime(c))
+		}
+	}
+}
+
+func TestAwaitCalm(t *testing.T) {
+	for name, tt := range map[string]struct {
+		starts  []float64
+		timeout time.Duration
+		second  int
+	}{
+		"no node starts":        {timeout: time.Hour, second: 8},
+		"one node starts":       {starts: []float64{5}, timeout: time.Hour, second: 13},
+		"nodes keep starting":   {starts: []float64{7, 14, 21, 28, 35}, timeout: time.Hour, second: 40},
+		"the wait is cancelled": {timeout: 3 * time.Second, second: 3},
+	} {
+		play(t, name, func(t *testing.T, m *machine) {
+			for i, second := range tt.starts {
+				m.sda.joins(2+i, second, second)
+			}
+			ctx, cancel := context.WithTimeout(t.Context(), tt.timeout)
+			defer cancel()
+			err := AwaitCalm(ctx, m.watch.Machine, m.watch.Cluster, m.sda)
+			if !errors.Is(err, ctx.Err()) || m.second() != tt.second {
+				t.Errorf("the wait ends in second %d, want %d; the error is %v", m.second(), tt.second, err)
 			}
 		})
 	}

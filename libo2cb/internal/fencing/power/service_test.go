@@ -5,9 +5,11 @@ package power
 import (
 	"context"
 	"errors"
+	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/o2cb-go/o2cb/internal/fixture"
 	"github.com/o2cb-go/o2cb/internal/silent"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/watch"
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
@@ -248,4 +250,97 @@ func TestTrustFollowsChecks(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Beta falls silent after second 10. Node 2 has ended its heartbeat in another region, which this node also has.
+func TestFenceInAnotherRegion(t *testing.T) {
+	for name, tt := range map[string]struct {
+		second  int // of node 2's note
+		cause   volume.Cause
+		setting string
+		offs    int
+		by      int // the author of the note that this node writes
+	}{
+		"the note is copied":              {second: 11, cause: volume.Command, offs: 1, by: 2},
+		"the note ends the delay":         {second: 11, cause: volume.Silence, setting: "20", offs: 1, by: 2},
+		"a watchdog's note is not copied": {second: 11, cause: volume.Watchdog, offs: 1},
+		"an outdated note is not copied":  {second: 2, cause: volume.Command, offs: 1},
+		"an outdated note ends no delay":  {second: 2, cause: volume.Silence, setting: "20"},
+	} {
+		onSite(t, name, func(t *testing.T, s *site) {
+			s.diesAfter(10)
+			s.addRegion(tt.second, volume.Fence{By: 2, Cause: tt.cause, Generation: 5})
+			s.serve(t, settings.Settings{FenceAfter: tt.setting}, true)
+			s.runUntil(18)
+			if offs, _, note := s.result(); offs != tt.offs || note.By != tt.by || (note.Cause != 0) != (offs > 0) {
+				t.Errorf("it was switched off %d times, and the note is %+v", offs, note)
+			}
+		})
+	}
+}
+
+// Beta has the lower number. On DRBD it may be alive on its own copy of the disk, and gets to act first.
+func TestVolumeAboveDRBD(t *testing.T) {
+	for below, want := range map[string]int{"drbd0": 0, "sda": 1} {
+		onSite(t, below, func(t *testing.T, s *site) {
+			s.diesAfter(10)
+			s.cluster.Nodes[0].Number = 2
+			fixture.Write(t, s.self.Root, map[string]string{"sys/class/block/R/slaves/" + below + "/dev": ""})
+			s.serve(t, settings.Settings{}, true)
+			s.runUntil(20)
+			if offs, _, _ := s.result(); offs != want {
+				t.Errorf("it was switched off %d times, want %d", offs, want)
+			}
+		})
+	}
+}
+
+// Beta may boot from second 44 on, but its disks are protected only later. After ten minutes an administrator may be working on it.
+func TestRestartIsRetriedForTenMinutes(t *testing.T) {
+	for name, tt := range map[string]struct {
+		protectedFrom, ons int
+		wallStep           time.Duration
+	}{
+		"soon":                       {protectedFrom: 50, ons: 1},
+		"the wall clock has stepped": {protectedFrom: 50, wallStep: time.Hour, ons: 1},
+		"too late":                   {protectedFrom: 650},
+	} {
+		onSite(t, name, func(t *testing.T, s *site) {
+			s.diesAfter(10)
+			s.wallStep = tt.wallStep
+			var protected atomic.Bool
+			service := New(t.Context(), watch.New(t.Context(), s.self, s.cluster), silent.Or(nil), protected.Load)
+			service.Follow(t.Context(), &settings.Settings{FenceRestart: true})
+			s.runUntil(tt.protectedFrom)
+			if service.Reports()[0].LeftOff == "" {
+				t.Error("the report does not say why the node is off")
+			}
+			protected.Store(true)
+			s.runUntil(tt.protectedFrom + 35)
+			if _, ons, _ := s.result(); ons != tt.ons || (service.Reports()[0].LeftOff == "") != (ons > 0) {
+				t.Errorf("it was switched on %d times, and the report is %+v", ons, service.Reports())
+			}
+		})
+	}
+}
+
+// The device has switched another machine off. A later note must not make it switch that machine on.
+func TestWrongPlugIsNotSwitchedOn(t *testing.T) {
+	onSite(t, "a second note", func(t *testing.T, s *site) {
+		s.diesAfter(10)
+		s.wrongPlug = true
+		s.beats.resumes, s.pings.resumes, s.data.resumes = 20, 20, 20
+		service := s.serve(t, settings.Settings{FenceRestart: true}, true)
+		s.runUntil(30)
+		block := s.block()
+		block.Generation = 0
+		block.Fence = volume.Fence{Cause: volume.Silence, Generation: 8, Time: time.Now().Unix()}
+		s.mu.Lock()
+		s.offSince, s.ended = 30, block
+		s.mu.Unlock()
+		s.runUntil(65)
+		if _, ons, _ := s.result(); ons != 0 || service.Reports()[0].LeftOff == "" {
+			t.Errorf("it was switched on %d times, and the report is %+v", ons, service.Reports())
+		}
+	})
 }

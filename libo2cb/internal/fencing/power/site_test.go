@@ -47,6 +47,10 @@ type site struct {
 	disconnected       bool
 	reboots            bool // its heartbeat resumes with a new generation
 	writeErr           error
+	wallStep           time.Duration // how far the wall clock is ahead from second 20 on
+
+	// blockInS returns beta's block in a second region, S. See addRegion.
+	blockInS func() volume.Slot
 
 	// The behaviour of the fence device.
 	fileErr, checkErr, untrusted, offErr error
@@ -123,12 +127,24 @@ func (s *site) block() volume.Slot {
 }
 
 func (s *site) Now() time.Time                                   { return time.Unix(0, 0).Add(time.Since(s.boot)) }
-func (s *site) Wall() time.Time                                  { return time.Now() }
 func (s *site) Sleep(ctx context.Context, d time.Duration) error { return patience.Sleep(ctx, d) }
 func (s *site) Mounts() []host.Mount                             { return nil }
 func (s *site) Below(string) ([]host.Disk, error)                { return nil, nil }
 func (s *site) Runs(*cluster.Cluster, string) bool               { return true }
-func (s *site) Volume(string) (host.Volume, error)               { return siteVolume{site: s}, nil }
+
+func (s *site) Wall() time.Time {
+	if s.second() >= 20 {
+		return time.Now().Add(s.wallStep)
+	}
+	return time.Now()
+}
+
+func (s *site) Volume(device string) (host.Volume, error) {
+	if device == "S" {
+		return volumeS{siteVolume{site: s}}, nil
+	}
+	return siteVolume{site: s}, nil
+}
 
 func (s *site) Cluster() (*cluster.Cluster, error) {
 	if s.cluster == nil {
@@ -185,6 +201,31 @@ func (v siteVolume) EditBlock(node int, edit func([]byte) bool) error {
 		v.site.ended = slotOf(raw, node)
 	}
 	return nil
+}
+
+// addRegion adds the region S, in which another node ends beta's heartbeat with a note in some second.
+func (s *site) addRegion(second int, note volume.Fence) {
+	s.cluster.Regions = append(s.cluster.Regions, region("S"))
+	s.blockInS = func() volume.Slot {
+		block := volume.Slot{Number: 1, Node: 1, Valid: true, Generation: note.Generation, Sequence: 100}
+		if s.second() >= second {
+			block.Generation = 0
+			block.Fence = note
+		}
+		return block
+	}
+}
+
+// volumeS has the region S. It ignores writes.
+type volumeS struct{ siteVolume }
+
+func (volumeS) Superblock() *volume.Volume             { return &volume.Volume{UUID: "S"} }
+func (volumeS) EditBlock(int, func([]byte) bool) error { return nil }
+
+func (v volumeS) Heartbeats(nodes int) ([]volume.Slot, error) {
+	blocks, err := v.siteVolume.Heartbeats(nodes)
+	blocks[1] = v.site.blockInS()
+	return blocks, err
 }
 
 type siteDevice struct{ *site }

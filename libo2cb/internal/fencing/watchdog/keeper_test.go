@@ -4,6 +4,7 @@ package watchdog
 
 import (
 	"context"
+	"fmt"
 	"hash/crc32"
 	"net/netip"
 	"os"
@@ -41,10 +42,15 @@ type pair struct {
 	unmounts                         bool // node 0 ends its heartbeat cleanly
 	unreserved, servesDisk           bool
 	servers                          []netip.Addr
-	otherKey, otherGeneration        uint64 // as its messages name them
+	otherKey, otherGeneration        uint64        // as its messages name them
+	otherBeatsResume                 time.Duration // 0 for never
+	fenceTakes                       time.Duration
+	moreDisks                        int // besides sda
 
 	mu                       sync.Mutex // guards the fields below
 	promised, reset, fencing bool
+	fences                   int
+	lastSent                 time.Duration
 }
 
 func nodeKey(node uint64) uint64 {
@@ -69,18 +75,30 @@ func (p *pair) Volume(string) (host.Volume, error)               { return pairVo
 func (p *pair) Reset(string)                                     { p.record(&p.reset) }
 
 func (p *pair) Below(string) ([]host.Disk, error) {
-	return []host.Disk{{ID: "sda", Name: "sda", Reservations: pairDisk{pair: p}}}, nil
+	disks := []host.Disk{{ID: "sda", Name: "sda", Reservations: pairDisk{pair: p}}}
+	for i := range p.moreDisks {
+		name := fmt.Sprint("disk", i)
+		disks = append(disks, host.Disk{ID: name, Name: name, Reservations: pairDisk{pair: p}})
+	}
+	return disks, nil
 }
 
 // Links is the first step of a fence. The active connection then ends it.
 func (p *pair) Links(*cluster.Cluster) (map[int]time.Duration, error) {
 	if p.uptime() > 5*time.Second { // earlier calls are from storage fencing
-		p.record(&p.fencing)
+		p.mu.Lock()
+		p.fencing = true
+		p.fences++
+		p.mu.Unlock()
+		time.Sleep(p.fenceTakes)
 	}
 	return map[int]time.Duration{1: 0}, nil
 }
 
 func (p *pair) Send(_ netip.Addr, packet []byte) error {
+	p.mu.Lock()
+	p.lastSent = p.uptime()
+	p.mu.Unlock()
 	m, _ := Parse(packet)
 	if m.Timeout != 0 {
 		p.record(&p.promised)
@@ -139,6 +157,9 @@ func (v pairVolume) Heartbeats(int) ([]volume.Slot, error) {
 	if p.unmounts && p.uptime() > p.ownBeatsEnd {
 		own.Generation = 0
 	}
+	if p.otherBeatsResume != 0 && p.uptime() >= p.otherBeatsResume {
+		return []volume.Slot{own, block(1, never)}, nil
+	}
 	return []volume.Slot{own, block(1, p.otherBeatsEnd)}, nil
 }
 
@@ -161,6 +182,7 @@ func TestService(t *testing.T) {
 		"its region was removed": {faults: faults{split, func(p *pair) { p.regionEnd = fault }}, promised: true},
 
 		"the other node dies":        {faults: faults{split, otherStalls}, promised: true, fencing: true},
+		"it dies, and reads fail":    {faults: faults{split, otherStalls, func(p *pair) { p.readsEnd = fault + 5*time.Second }}, promised: true},
 		"the other node only stalls": {faults: faults{otherStalls}, promised: true},
 		"it used an unknown disk":    {faults: faults{split, otherStalls, func(p *pair) { p.otherKey++ }}, promised: true},
 		"it named another heartbeat": {faults: faults{split, otherStalls, func(p *pair) { p.otherGeneration++ }}, promised: true},
@@ -224,6 +246,50 @@ func TestPromisesEndOnRequest(t *testing.T) {
 				p.mu.Unlock()
 				p.leave(s)
 			})
+		})
+	}
+}
+
+// A message could postpone the other node's reset while the fence still relies on it. The fence runs from second 17 to 23.
+func TestNoMessageDuringFence(t *testing.T) {
+	for name, resume := range map[string]time.Duration{"it stays silent": 0, "it writes again": 19 * time.Second} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				p := newPair()
+				p.answersEnd, p.otherBeatsEnd = 10*time.Second, 10*time.Second
+				p.otherBeatsResume, p.fenceTakes = resume, 6*time.Second
+				s := p.start(t)
+				time.Sleep(22 * time.Second)
+				p.mu.Lock()
+				if p.fences != 1 || p.lastSent > 17*time.Second {
+					t.Errorf("%d fences have begun, and the last message was sent at %v", p.fences, p.lastSent)
+				}
+				p.mu.Unlock()
+				time.Sleep(10 * time.Second)
+				p.mu.Lock()
+				if resumed := p.lastSent > 22*time.Second; resumed != (resume != 0) {
+					t.Errorf("after the fence, the last message was sent at %v", p.lastSent)
+				}
+				p.mu.Unlock()
+				p.leave(s)
+			})
+		})
+	}
+}
+
+// A message has room for a limited number of keys. The other node could not exclude this one from the other disks.
+func TestTooManyDisks(t *testing.T) {
+	for disks, want := range map[int]bool{maxKeys: true, maxKeys + 1: false} {
+		synctest.Test(t, func(t *testing.T) {
+			p := newPair()
+			p.moreDisks = disks - 1
+			s := p.start(t)
+			time.Sleep(4 * time.Second)
+			problem := s.Report().Problem
+			p.leave(s)
+			if p.promised != want || (problem == nil) != want {
+				t.Errorf("with %d disks, promised: %t, problem: %+v", disks, p.promised, problem)
+			}
 		})
 	}
 }
