@@ -9,62 +9,23 @@ import (
 
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/watch"
-	"github.com/o2cb-go/o2cb/libo2cb/volume"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/liveness"
 )
 
-// watchReturn stops trusting a device if the node that it has switched off continues one of its heartbeats.
-// After a boot the node has other generations.
-func (s *Service) watchReturn(ctx context.Context, p *peer, off proof) {
-	for range s.Every(ctx, watch.QuickPause) {
-		var continued, back bool
-		s.Look(func(v *watch.View) {
-			back = v.LastBeat(p.number).After(off.at.Add(settleTime))
-			for id, b := range v.Blocks(p.number) {
-				before := off.blocks[id]
-				if b.Generation != 0 && b.Generation == before.Generation && b.Sequence != before.Sequence {
-					continued = true
-				}
-			}
-		})
-		if back && continued {
-			err := errSaysOff(p.FenceFile, p.name)
-			s.change(p, func(state *peerState) { state.trusted, state.falseOff, state.err = false, true, err })
-			s.unusable(p, err)
-		}
-		if back {
-			return
-		}
-	}
-}
+// This file decides whether the service trusts a fence device. The type trust lists the states.
+//
+// It protects against a fence file with a wrong address or plug. Such a device switches another machine off and reports
+// success, and the node would be declared dead while it runs. So the reports of a device are compared with the
+// node's heartbeats.
 
-func errSaysOff(f host.FenceFile, node string) error {
-	return fmt.Errorf("%s reports that %s is off, but it is running; correct the plug or the address in %s",
-		f.Agent, node, f.Path)
-}
-
-// watchDevice checks the fence device of a node until ctx ends. The check runs here, because a command
-// that an administrator types has neither this service's environment nor its limits.
-func (s *Service) watchDevice(ctx context.Context, p *peer) {
-	var last deviceCheck
-	var restarts restartAttempts
-	for range s.Every(ctx, watch.CalmPause) {
-		drilled := s.drilled(p)
-		fencedNow := watch.Ask(s.Watcher, func(v *watch.View) bool { _, found := v.LastFence(p.number); return found })
-		state, set := s.change(p, func(state *peerState) {
-			state.drilled = drilled
-			if !fencedNow {
-				state.leftOff = ""
-			}
-		})
-		fenced := watch.Ask(s.Watcher, func(v *watch.View) time.Time { return s.ownFence(v, p.number) })
-		if set.FenceRestart && !fenced.IsZero() && !last.at.IsZero() {
-			s.tryRestart(ctx, p, state, fenced, &restarts)
-		}
-		if s.checkIsDue(p, state, last) {
-			last = s.updateTrust(ctx, p, state)
-		}
-	}
-}
+const (
+	// deviceCheckInterval is the time between two checks of a device that works.
+	deviceCheckInterval = 10 * time.Minute
+	// deviceRetryInterval is the time until the next check, or the next power-on, after a failure.
+	deviceRetryInterval = 30 * time.Second
+	// settleTime is how long after a power-off a heartbeat that was in flight can still appear on the disk.
+	settleTime = 2 * liveness.Interval
+)
 
 // deviceCheck is the last check of a fence device.
 type deviceCheck struct {
@@ -72,60 +33,91 @@ type deviceCheck struct {
 	off bool      // the device reported that the machine is off, and no heartbeat contradicted it
 }
 
+// watchDevice checks the fence device of a node until ctx ends. If the settings ask for it, it also switches the node
+// on again after an automatic fence.
+//
+// The service runs its own checks, because a command that an administrator types has neither the service's
+// environment nor its limits.
+func (s *Service) watchDevice(ctx context.Context, p *peer) {
+	var last deviceCheck
+	var restarts restartAttempts
+	for range s.Every(ctx, watch.CalmPause) {
+		drilled := s.drilled(p)
+		_, isFenced := s.lastFence(p)
+		s.updateState(p, func(state *peerState) {
+			state.drilled = drilled
+			if !isFenced {
+				state.leftOff = ""
+			}
+		})
+		state := s.stateOf(p)
+		set := s.currentSettings()
+
+		fencedAt := watch.Ask(s.Watcher, func(v *watch.View) time.Time { return s.restartableFence(v, p.number) })
+		wasChecked := !last.at.IsZero()
+		if set.FenceRestart && !fencedAt.IsZero() && wasChecked {
+			s.tryRestart(ctx, p, state, fencedAt, &restarts)
+		}
+		if s.checkIsDue(p, state, last) {
+			last = s.updateTrust(ctx, p, state)
+		}
+	}
+}
+
 // checkIsDue reports whether the last check is too old, or the machine has been switched on since.
 func (s *Service) checkIsDue(p *peer, state peerState, last deviceCheck) bool {
-	if state.falseOff {
+	if state.trust == wrongMachine {
+		// A check could report that the other machine is on, which proves nothing.
 		return false
 	}
-	pause := deviceCheckInterval
+	interval := deviceCheckInterval
 	if state.err != nil {
-		pause = deviceRetryInterval
+		interval = deviceRetryInterval
 	}
-	if last.at.IsZero() || s.Since(last.at) >= pause {
+	if last.at.IsZero() || s.Since(last.at) >= interval {
 		return true
 	}
 	return last.off && s.wroteAfter(p, last.at)
-}
-
-// wroteAfter reports whether a node has written a heartbeat that cannot have been in flight when it was reported off.
-func (s *Service) wroteAfter(p *peer, off time.Time) bool {
-	return watch.Ask(s.Watcher, func(v *watch.View) bool { return v.LastBeat(p.number).After(off.Add(settleTime)) })
 }
 
 // updateTrust checks a device, compares its report with the node's heartbeats, and stores the result in the peer.
 func (s *Service) updateTrust(ctx context.Context, p *peer, before peerState) deviceCheck {
 	on, err := s.checkDevice(ctx, p)
 	check := deviceCheck{at: s.Now(), off: err == nil && !on}
-	wrong := check.off && s.Sleep(ctx, settleTime+After) == nil && s.wroteAfter(p, check.at)
-	if wrong {
+
+	// If the device reports that the machine is off, wait until a running node would have written a heartbeat.
+	contradicted := false
+	if check.off && s.Sleep(ctx, settleTime+After) == nil {
+		contradicted = s.wroteAfter(p, check.at)
+	}
+	if contradicted {
 		check.off = false
 		err = errSaysOff(p.FenceFile, p.name)
 	}
 	if err != nil && ctx.Err() == nil && fmt.Sprint(before.err) != err.Error() {
-		s.unusable(p, err)
+		s.logUnusable(p, err)
 	}
-	s.change(p, func(state *peerState) {
-		if state.falseOff {
+
+	s.updateState(p, func(state *peerState) {
+		if state.trust == wrongMachine {
+			// watchReturn has found that out during the check, and the check must not undo it.
 			return
 		}
 		state.err = err
-		// Other errors keep the trust: a device that fails now and then is still worth trying when its node dies.
-		if wrong {
-			state.trusted = false
-		} else if on && err == nil {
-			state.trusted = true
+		switch {
+		case contradicted:
+			// The device would confirm a power-off at once, although the node runs.
+			state.trust = unverified
+		case on && err == nil:
+			state.trust = trusted
+		default:
+			// The trust stays as it is. A device that fails now and then is still worth trying when its node dies.
 		}
 	})
 	return check
 }
 
-// drilled reports whether the device has passed its drill. The note of a fence tells the nodes that did not run the command.
-func (s *Service) drilled(p *peer) bool {
-	noted := watch.Ask(s.Watcher, func(v *watch.View) volume.Fence { b, _ := v.LastFence(p.number); return b.Fence })
-	return readRecord(s.Machine, p.name, drillRecord) == p.Target ||
-		noted.Drill == p.Target && writeRecord(s.Machine, p.name, drillRecord, p.Target) == nil
-}
-
+// checkDevice validates a device's file and agent, and then asks whether the machine is on.
 func (s *Service) checkDevice(ctx context.Context, p *peer) (on bool, err error) {
 	select {
 	case s.checks <- struct{}{}:
@@ -137,7 +129,70 @@ func (s *Service) checkDevice(ctx context.Context, p *peer) (on bool, err error)
 		return false, err
 	}
 	if err := p.Untrusted(); err != nil {
+		// Other users can change the agent. That is only a warning, because a node that cannot be fenced blocks
+		// the cluster.
 		s.log.Warnf("the fence device of %s is used, but %v", p.name, err)
 	}
 	return p.Status(ctx)
+}
+
+// watchReturn waits until a node that its device has switched off writes heartbeats again. After a boot they have new
+// generations. If the node continues an old heartbeat instead, it was never off.
+func (s *Service) watchReturn(ctx context.Context, p *peer, off proof) {
+	for range s.Every(ctx, watch.QuickPause) {
+		var back, continued bool
+		s.Look(func(v *watch.View) {
+			back = v.LastBeat(p.number).After(off.at.Add(settleTime))
+			for region, now := range v.Blocks(p.number) {
+				before := off.blocks[region]
+				sameHeartbeat := now.Generation != 0 && now.Generation == before.Generation
+				if sameHeartbeat && now.Sequence != before.Sequence {
+					continued = true
+				}
+			}
+		})
+		if !back {
+			continue
+		}
+		if continued {
+			// Without this, the node's next pause would switch the wrong machine off again.
+			err := errSaysOff(p.FenceFile, p.name)
+			s.updateState(p, func(state *peerState) {
+				state.trust = wrongMachine
+				state.err = err
+			})
+			s.logUnusable(p, err)
+		}
+		return
+	}
+}
+
+// drilled reports whether the device has passed its drill, in which an administrator switches the running node off.
+// If the command ran on another node, this one learns of the drill from the node's heartbeat block, and records it.
+func (s *Service) drilled(p *peer) bool {
+	block, _ := s.lastFence(p)
+	if readRecord(s.Machine, p.name, drillRecord) == p.Target {
+		return true
+	}
+	if block.Fence.Drill != p.Target {
+		// There was no drill, or it was with another address or plug.
+		return false
+	}
+	return writeRecord(s.Machine, p.name, drillRecord, p.Target) == nil
+}
+
+// lastFence returns the result of [watch.View.LastFence] for a peer.
+func (s *Service) lastFence(p *peer) (block liveness.Block, found bool) {
+	s.Look(func(v *watch.View) { block, found = v.LastFence(p.number) })
+	return block, found
+}
+
+// wroteAfter reports whether a node has written a heartbeat that cannot have been in flight when it was reported off.
+func (s *Service) wroteAfter(p *peer, off time.Time) bool {
+	return s.lastBeat(p).After(off.Add(settleTime))
+}
+
+func errSaysOff(f host.FenceFile, node string) error {
+	return fmt.Errorf("%s reports that %s is off, but it is running; correct the plug or the address in %s",
+		f.Agent, node, f.Path)
 }

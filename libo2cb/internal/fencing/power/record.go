@@ -14,16 +14,18 @@ import (
 // is the node's name and one of these suffixes.
 const (
 	recordDir     = "var/lib/clinit/fence"
-	drillRecord   = ".drill"   // FenceFile.Target at the last successful drill
+	drillRecord   = ".drill"   // FenceFile.Target when a command last switched the running node off
 	restartRecord = ".restart" // the Unix time of the last fence that was followed by an automatic power-on
 )
 
+// readRecord returns the number in a record, or 0 if there is none.
 func readRecord(m host.Machine, node, kind string) uint64 {
 	text, _ := smallfile.Read(m.Path(recordDir, node+kind))
 	value, _ := strconv.ParseUint(text, 10, 64)
 	return value
 }
 
+// writeRecord replaces a record.
 func writeRecord(m host.Machine, node, kind string, value uint64) error {
 	if err := smallfile.MakeDirectories(m.Path(recordDir)); err != nil {
 		return err
