@@ -9,32 +9,36 @@ import (
 	"time"
 )
 
+// This file has the format of the messages of watchdog fencing. With a message, a node can promise to reset itself when
+// a timeout has passed without a confirmation from the receiver, and without a heartbeat on its disks.
+
 // Message is what a node tells another one, in an ICMP echo request.
 type Message struct {
-	From    int
-	Sent    Stamp
-	Heard   Stamp         // confirms the receiver's last message
-	Wanted  bool          // the sender could fence the receiver. Otherwise it relies on no earlier promise
+	From    int           // the sender's node number
+	Sent    Stamp         // by the sender's clock
+	Heard   Stamp         // repeats Sent of the last message from the receiver, and so confirms it
+	Wanted  bool          // the sender asks for a promise. If false, it relies on no earlier one either
 	Timeout time.Duration // of the sender's promise; 0 for none
 
-	// Keys has the sender's key on each of its disks. Heartbeats has digests of the generations of its heartbeats.
+	// Keys has the sender's reservation key on each of its disks. Heartbeats has digests of the generations of its heartbeats.
 	// The generations themselves stay off the network, because they authenticate the notice of a fence.
 	Keys, Heartbeats []uint64
 }
 
 // Stamp is a reading of some machine's monotonic clock.
 type Stamp struct {
-	Boot uint64 // is random, so only a machine that receives the messages can answer them
+	Boot uint64 // identifies the boot. It is random, so only a machine that receives the messages can answer them
 	Time time.Time
 }
 
-// A packet has mark, a header, the keys and the heartbeats. Other versions read it, so it may only grow at its end.
+// A packet has the text in mark, a header, the keys and the heartbeats. Other versions read it, so it may only grow at its end.
 const (
 	mark = "o2cb-watchdog\x01"
 	// These fit into one Ethernet frame.
 	maxKeys, maxHeartbeats = 128, 32
 )
 
+// header is the part of a packet that has a fixed size. Keys and Heartbeats are the lengths of the two lists.
 type header struct {
 	From                  uint8
 	Wanted                bool
@@ -65,32 +69,42 @@ func (m Message) encode() []byte {
 	return packet
 }
 
-// Parse decodes the data of an echo request.
+// Parse decodes the data of an echo request. ok is false unless it is a complete message.
 func Parse(packet []byte) (m Message, ok bool) {
-	var h header
 	packet, ok = bytes.CutPrefix(packet, []byte(mark))
+	if !ok {
+		return Message{}, false
+	}
+	var h header
 	size, err := binary.Decode(packet, binary.BigEndian, &h)
-	if !ok || err != nil || h.SentBoot == 0 {
-		return m, false
+	if err != nil {
+		return Message{}, false
+	}
+	if h.SentBoot == 0 {
+		// No boot has this ID. The receiver uses it for a node from which it has had no message.
+		return Message{}, false
 	}
 	numbers := make([]uint64, int(h.Keys)+int(h.Heartbeats))
 	_, err = binary.Decode(packet[size:], binary.BigEndian, numbers)
-	return Message{
+	m = Message{
 		From:       int(h.From),
-		Sent:       Stamp{h.SentBoot, time.Unix(0, h.SentNanos)},
-		Heard:      Stamp{h.HeardBoot, time.Unix(0, h.HeardNanos)},
+		Sent:       Stamp{Boot: h.SentBoot, Time: time.Unix(0, h.SentNanos)},
+		Heard:      Stamp{Boot: h.HeardBoot, Time: time.Unix(0, h.HeardNanos)},
 		Wanted:     h.Wanted,
 		Timeout:    time.Duration(h.Seconds) * time.Second,
 		Keys:       numbers[:h.Keys],
 		Heartbeats: numbers[h.Keys:],
-	}, err == nil
+	}
+	return m, err == nil
 }
 
+// digest returns a hash that is never 0.
 func digest(data []byte) uint64 {
 	sum := sha256.Sum256(data)
-	return binary.BigEndian.Uint64(sum[:]) | 1 // never 0
+	return binary.BigEndian.Uint64(sum[:]) | 1
 }
 
+// digestOf returns the value that identifies a heartbeat in a message.
 func digestOf(generation uint64) uint64 {
 	return digest(binary.BigEndian.AppendUint64(nil, generation))
 }

@@ -1,21 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package watchdog is watchdog fencing: it proves that a silent node has reset itself.
-//
-// Four times a second, each node promises each other one: "I reset myself when my timeout has passed since both the
-// last message that you have confirmed, and my last heartbeat". The other node waits a little longer, from when it has
-// received that message and read that heartbeat. Those times are later, so the clocks need only similar speeds.
-//
-// A promise binds only a node that loses its disks and the network within a few seconds. It ends in three ways:
-//
-//   - The other node confirms a later message without a promise. That happens when the disks stall.
-//   - A heartbeat reaches the disks well after the last message. That happens when the network splits.
-//   - The other node says that it wants no promise.
-//
-// The proof fails for a machine whose clock has stood still. So a fence also removes the node's keys from all its disks.
-//
-// This file has the rule, which touches neither disk, network nor clock. The [Service] applies it, and softdog keeps the
-// promises if the service hangs (backstop.go).
 package watchdog
 
 import (
@@ -27,182 +11,284 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/watch"
 )
 
-// Other versions rely on grace and lapse.
+// This file has the bookkeeping of promises. It touches neither disk, network nor clock.
+//
+// With a promise, one node tells another: "I reset myself when my timeout has passed since both the last message that
+// you have confirmed, and my last heartbeat". The other node later declares it dead for that reason alone. So the
+// two sides must never disagree in the dangerous direction:
+//
+//   - The node that has promised stays bound for as long as the other one may rely on it (binds, deadline).
+//   - The node that relies on a promise stops doing so earlier, and waits for longer (holds, beginFence).
+//
+// Otherwise a running node could be declared dead, and two nodes could hold the same lock.
+
+// Nodes with other versions rely on these two values.
 const (
 	// grace is how long after its deadline softdog may reset a node.
 	grace = time.Second
-	// lapse is how long after a promise a heartbeat must be to end it.
+	// lapse is how long after a promise a heartbeat must be to end that promise.
 	lapse = 2 * time.Second
+)
 
-	// A node makes no promise while the last confirmation or its last heartbeat is older than this.
+// These limits keep a node from making a promise that an ordinary fault would turn into a reset.
+const (
+	// lateAnswer is how old the last confirmed message may be.
 	lateAnswer = 1500 * time.Millisecond
-	lateBeat   = 3500 * time.Millisecond
+	// lateBeat is how old the last heartbeat may be.
+	lateBeat = 3500 * time.Millisecond
 	// slowDiskBackoff is how long a node makes no promise after a heartbeat that came close to its timeout. On a
 	// disk that stays this slow, the death of another node would reset it.
 	slowDiskBackoff = 5 * time.Second
 )
 
-// slower allows for clocks whose speeds differ by a tenth.
-func slower(d time.Duration) time.Duration { return d + d/10 }
+// withDrift extends a duration to allow for clocks whose speeds differ by a tenth.
+func withDrift(d time.Duration) time.Duration { return d + d/10 }
 
 // promises has the promises between this node and the others. Its times are by this machine's monotonic clock. It
 // is not safe for concurrent use.
 type promises struct {
-	boot    uint64
-	started time.Time     // answers to the messages of an earlier process do not count
-	timeout time.Duration // of the promises that this node has made
-	beat    time.Time     // on each disk, a heartbeat of this node has arrived after this
-	slow    time.Time     // when beat was last too old
-	peers   map[int]*peer
+	boot     uint64        // identifies this boot of this node
+	started  time.Time     // when this process began
+	timeout  time.Duration // of the promises that this node has made
+	ownBeat  time.Time     // on each disk, a heartbeat of this node has arrived after this
+	diskSlow time.Time     // when ownBeat was last too old; zero if it never was
+	peers    map[int]*peer // by the node's number
 }
 
+// peer has the two promises between this node and another one.
 type peer struct {
-	last  Stamp // of its last message, by its clock
-	heard time.Time
+	lastStamp  Stamp     // of the peer's last message, by the peer's clock
+	receivedAt time.Time // when that message arrived
 
-	// Its promise to this node.
-	timeout   time.Duration // 0 for none
-	made      time.Time     // the node was alive after this, and has made the promise then
-	declined  time.Time     // when this node last told it that it wants no promise
-	condemned time.Time     // when the fence began; zero without one
+	// The peer's promise to this node has three states:
+	//
+	//	none     timeout is 0. A message with a promise leads to made.
+	//	made     timeout is set. Each message renews or ends the promise. If it runs out, beginFence leads to fencing.
+	//	fencing  fenceBegan is set, and no messages are exchanged. resumeMessages leads to none.
+	timeout    time.Duration
+	made       time.Time // the peer has made the promise after this
+	declined   time.Time // when this node last told the peer that it wants no promise
+	fenceBegan time.Time
 
-	// This node's promise to it.
-	wants      bool
-	promised   time.Time // when the last one was sent; zero for none
-	latestMade time.Time // the latest possible value of the field made on that node
-	confirmed  time.Time // when the last message that it has received was sent
+	// This node's promise to the peer. binds derives its state from these fields.
+	wantsPromise bool      // the peer has asked for one in its last message
+	promised     time.Time // when the last promise was sent; zero for none
+	latestMade   time.Time // for that promise, the peer's field made is not later than this
+	confirmed    time.Time // when the last message that the peer has confirmed was sent
 }
 
-func (t *promises) peer(node int) *peer {
-	if t.peers[node] == nil {
-		t.peers[node] = &peer{}
+// peer returns the entry of a node, and creates it if necessary.
+func (ps *promises) peer(node int) *peer {
+	if ps.peers[node] == nil {
+		ps.peers[node] = &peer{}
 	}
-	return t.peers[node]
+	return ps.peers[node]
 }
 
-// inherit assumes that an earlier process has promised some nodes a reset at a deadline.
-func (t *promises) inherit(nodes []int, timeout time.Duration, deadline time.Time) {
-	t.timeout, t.beat = timeout, deadline.Add(-timeout)
+// inherit takes over the promises of a killed process, which has promised some nodes a reset at a deadline.
+func (ps *promises) inherit(nodes []int, timeout time.Duration, deadline time.Time) {
+	ps.timeout = timeout
+	ps.ownBeat = deadline.Add(-timeout) // so that the method deadline returns the old one
 	for _, node := range nodes {
-		t.peer(node).promised, t.peer(node).latestMade = t.started, t.started
+		// The times of the last promise are lost. Assuming the latest possible ones binds this node the longest.
+		p := ps.peer(node)
+		p.promised = ps.started
+		p.latestMade = ps.started
 	}
 }
 
-// beatAfter notes that a heartbeat of this node has reached each of its disks after some time.
-func (t *promises) beatAfter(arrived, now time.Time) {
-	t.beat = watch.Latest(t.beat, arrived)
-	if now.Sub(t.beat) > max(t.timeout-lateAnswer, lateBeat) {
-		t.slow = now
+// noteOwnBeat records that a heartbeat of this node has reached each of its disks after the time arrived.
+func (ps *promises) noteOwnBeat(arrived, now time.Time) {
+	ps.ownBeat = watch.Latest(ps.ownBeat, arrived)
+	if now.Sub(ps.ownBeat) > max(ps.timeout-lateAnswer, lateBeat) {
+		ps.diskSlow = now
 	}
 }
 
 // release ends this node's promises. It is for a node without a heartbeat, which holds no lock and no volume.
-func (t *promises) release() {
-	for _, p := range t.peers {
+func (ps *promises) release() {
+	for _, p := range ps.peers {
 		p.promised = time.Time{}
 	}
 }
 
-// hear processes a message, and reports whether it is the sender's latest.
-func (t *promises) hear(m Message, now time.Time) bool {
-	p := t.peer(m.From)
-	switch {
-	case !p.condemned.IsZero():
+// receive processes a message from another node. It returns false if it has ignored the message.
+func (ps *promises) receive(m Message, now time.Time) bool {
+	p := ps.peer(m.From)
+	if p.isBeingFenced() {
+		// The fence relies on the promise as it was when the fence began.
 		return false
-	case m.Sent.Boot == p.last.Boot && !m.Sent.Time.After(p.last.Time):
-		return false
-	case m.Sent.Boot != p.last.Boot && p.last.Boot != 0 && t.binds(p):
-		return false // only the boot that has the promise can confirm or end it
 	}
-	p.last, p.heard = m.Sent, now
-	p.timeout, p.wants = 0, false
-	answersThisProcess := m.Heard.Boot == t.boot && m.Heard.Time.After(t.started) && !m.Heard.Time.After(now)
+	sameBoot := m.Sent.Boot == p.lastStamp.Boot
+	if sameBoot && !m.Sent.Time.After(p.lastStamp.Time) {
+		// The message is a duplicate, or has been overtaken. It could revive a promise that has ended, or end
+		// one on which the peer relies again.
+		return false
+	}
+	if !sameBoot && p.lastStamp.Boot != 0 && ps.binds(p) {
+		// Only the boot that has received this node's promise can confirm or end it. The message may be a late
+		// one from an earlier boot.
+		return false
+	}
+
+	// Each message replaces what the last one has said.
+	p.lastStamp = m.Sent
+	p.receivedAt = now
+	p.timeout = 0
+	p.wantsPromise = false
+
+	// The rest counts only if the peer has sent it in answer to this process. Otherwise this node cannot tell how
+	// old the message is.
+	answered := m.Heard.Time
+	answersThisProcess := m.Heard.Boot == ps.boot && answered.After(ps.started) && !answered.After(now)
 	if !answersThisProcess {
 		return true
 	}
-	p.wants, p.confirmed = m.Wanted, watch.Latest(p.confirmed, m.Heard.Time)
+	p.confirmed = watch.Latest(p.confirmed, answered)
+	p.wantsPromise = m.Wanted
 	if !m.Wanted {
+		// The peer relies on no earlier promise.
 		p.promised = time.Time{}
 	}
-	if m.Heard.Time.After(p.declined) {
-		p.timeout, p.made = m.Timeout, m.Heard.Time
+	// If this node has declined since the message that is being answered, the peer drops its promise as soon as it
+	// learns that. Relying on such a promise could fence a node that does not reset.
+	if answered.After(p.declined) {
+		p.timeout = m.Timeout
+		p.made = answered
 	}
 	return true
 }
 
-// say returns the next message for a node, unless that node is being fenced. offer is the timeout that this node
-// can promise, or 0. Before the message leaves, softdog must be set to the deadline.
-func (t *promises) say(node int, offer time.Duration, wanted bool, now time.Time) (m Message, ok bool) {
-	p := t.peer(node)
-	if !p.condemned.IsZero() {
-		return m, false
+// nextMessage returns the next message for a node. ok is false if that node must not get one.
+//
+// offer is the timeout that this node can promise, or 0. wanted says whether this node asks for a promise in return.
+// Before the message leaves, the caller must set softdog to the deadline.
+func (ps *promises) nextMessage(node int, offer time.Duration, wanted bool, now time.Time) (m Message, ok bool) {
+	p := ps.peer(node)
+	if p.isBeingFenced() {
+		// The message would confirm one of the peer's, and so postpone the reset on which the fence relies.
+		return Message{}, false
 	}
-	if deadline, _ := t.deadline(); deadline.IsZero() {
-		t.timeout = offer // another timeout has to wait until the old promises have ended
+	// All promises of this node have the same timeout. It changes only when none binds, because a longer one would
+	// postpone a reset on which a peer relies.
+	if deadline, _ := ps.deadline(); deadline.IsZero() {
+		ps.timeout = offer
 	}
 	if !wanted {
-		p.declined, p.timeout = now, 0
+		// This message releases the peer from its promise, so this node must not rely on it any more.
+		p.declined = now
+		p.timeout = 0
 	}
-	m = Message{Sent: Stamp{t.boot, now}, Heard: p.last, Wanted: wanted}
-	agreed := offer != 0 && offer == t.timeout && p.wants
+	m = Message{Sent: Stamp{Boot: ps.boot, Time: now}, Heard: p.lastStamp, Wanted: wanted}
+
+	// A promise is renewed only while both the network and the disks work. If one of them fails, the promise ends
+	// through the other one, and this node is not reset.
+	agreed := offer != 0 && offer == ps.timeout && p.wantsPromise
 	networkOnTime := now.Sub(p.confirmed) < lateAnswer
-	disksOnTime := now.Sub(t.beat) < lateBeat && (t.slow.IsZero() || now.Sub(t.slow) > slowDiskBackoff)
-	if agreed && networkOnTime && disksOnTime {
-		m.Timeout, p.promised, p.latestMade = offer, now, p.heard
+	disksOnTime := now.Sub(ps.ownBeat) < lateBeat
+	disksWereSlow := !ps.diskSlow.IsZero() && now.Sub(ps.diskSlow) <= slowDiskBackoff
+	if agreed && networkOnTime && disksOnTime && !disksWereSlow {
+		m.Timeout = offer
+		p.promised = now
+		p.latestMade = p.receivedAt
 	}
 	return m, true
 }
 
-// binds reports whether a node may rely on a promise of this one.
-func (t *promises) binds(p *peer) bool {
-	return !p.promised.IsZero() && !p.confirmed.After(p.promised) && !t.beat.After(p.latestMade.Add(slower(lapse)))
+// binds reports whether a peer may still rely on a promise of this node.
+func (ps *promises) binds(p *peer) bool {
+	if p.promised.IsZero() {
+		return false
+	}
+	if p.confirmed.After(p.promised) {
+		// The peer has received a later message, which had no promise.
+		return false
+	}
+	if ps.ownBeat.After(p.latestMade.Add(withDrift(lapse))) {
+		// The peer reads that heartbeat before it fences this node, and then gives the promise up: see holds.
+		return false
+	}
+	return true
 }
 
-// promisedNodes returns the nodes that may rely on a promise.
-func (t *promises) promisedNodes() []int {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(t.peers)), func(node int) bool { return !t.binds(t.peers[node]) })
+// promisedNodes returns the nodes that may rely on a promise of this one.
+func (ps *promises) promisedNodes() []int {
+	var nodes []int
+	for _, node := range slices.Sorted(maps.Keys(ps.peers)) {
+		if ps.binds(ps.peers[node]) {
+			nodes = append(nodes, node)
+		}
+	}
+	return nodes
 }
 
-// deadline returns when this node has to reset itself, and the node to which it has promised that. It is zero if
+// deadline returns when this node has to reset itself, and the node to which it has promised that. The time is zero if
 // no promise binds.
-func (t *promises) deadline() (deadline time.Time, node int) {
-	for number, p := range t.peers {
-		until := watch.Latest(p.confirmed, t.beat).Add(t.timeout)
-		if t.binds(p) && (deadline.IsZero() || until.Before(deadline)) {
-			deadline, node = until, number
+func (ps *promises) deadline() (deadline time.Time, node int) {
+	for number, p := range ps.peers {
+		if !ps.binds(p) {
+			continue
+		}
+		// The earliest deadline counts, because each peer can fence this node by itself.
+		due := watch.Latest(p.confirmed, ps.ownBeat).Add(ps.timeout)
+		if deadline.IsZero() || due.Before(deadline) {
+			deadline, node = due, number
 		}
 	}
 	return deadline, node
 }
 
-// wait is how long after its last sign of life the node is certain to have reset itself.
-func (p *peer) wait() time.Duration { return slower(p.timeout + grace) }
+// The methods below are about the peer's promise to this node. Their parameter beat is when the peer's last heartbeat
+// was first read.
 
-// expires is when the proof ends, because the node may have booted again.
+// isBeingFenced reports whether this node has begun to fence the peer.
+func (p *peer) isBeingFenced() bool { return !p.fenceBegan.IsZero() }
+
+// resetWait is how long after its last sign of life the peer is certain to have reset itself.
+func (p *peer) resetWait() time.Duration { return withDrift(p.timeout + grace) }
+
+// expires is when the promise stops proving anything, because the peer may have booted again.
 func (p *peer) expires() time.Time { return p.made.Add(keys.WatchdogLimit(p.timeout)) }
 
-// holds reports whether the node's last message had a promise that has not ended. beat is when its last heartbeat was first read.
+// holds reports whether this node may rely on a promise of the peer.
 func (p *peer) holds(beat, now time.Time) bool {
-	return p.timeout != 0 && !beat.After(p.made.Add(lapse)) && now.Before(p.expires())
-}
-
-// beginFence marks the node as being fenced if its promised reset is overdue, and reports whether it is. The
-// node has then reset itself, unless it is paused or has written a heartbeat after the one that was read at
-// beat. From then on it gets no message, because that could postpone its reset. delay is an additional wait.
-func (p *peer) beginFence(beat time.Time, delay time.Duration, now time.Time) bool {
-	if !p.holds(beat, now) || now.Before(watch.Latest(p.heard, beat).Add(p.wait()+delay)) {
+	if p.timeout == 0 {
+		// The peer's last message had no promise.
 		return false
 	}
-	if p.condemned.IsZero() {
-		p.condemned = now
+	if beat.After(p.made.Add(lapse)) {
+		// The peer has written a heartbeat well after the promise, which may have released it: see binds.
+		return false
+	}
+	// The peer's next boot waits only for a limited time before it uses a disk. A later fence could end its new heartbeat.
+	return now.Before(p.expires())
+}
+
+// beginFence reports whether the peer's promised reset is overdue, and if so marks it as being fenced. delay is an
+// additional wait.
+//
+// After true, the peer has reset itself, unless it is paused or has written a heartbeat that this node has not read yet.
+// The fence must rule those cases out.
+func (p *peer) beginFence(beat time.Time, delay time.Duration, now time.Time) bool {
+	if !p.holds(beat, now) {
+		return false
+	}
+	lastSignOfLife := watch.Latest(p.receivedAt, beat)
+	if now.Before(lastSignOfLife.Add(p.resetWait() + delay)) {
+		// The peer may still be running.
+		return false
+	}
+	if !p.isBeingFenced() {
+		p.fenceBegan = now
 	}
 	return true
 }
 
-// resumeMessages resumes the messages to a node that has written a heartbeat since its fence began. Do not call
-// it while a fence is running.
+// resumeMessages resumes the messages to a peer that has written a heartbeat since its fence began. It has then booted
+// again, or was only paused. Do not call it while an attempt to fence the peer is running.
 func (p *peer) resumeMessages(beat time.Time) {
-	if !p.condemned.IsZero() && beat.After(p.condemned) {
-		p.condemned, p.timeout = time.Time{}, 0
+	if p.isBeingFenced() && beat.After(p.fenceBegan) {
+		p.fenceBegan = time.Time{}
+		p.timeout = 0
 	}
 }

@@ -82,7 +82,7 @@ func (w *world) run(d time.Duration) {
 			if m := w.machines[p.to]; p.due > w.now || m.hangs > w.now {
 				later = append(later, p)
 			} else {
-				m.hear(p.Message, m.clock(w.now))
+				m.receive(p.Message, m.clock(w.now))
 			}
 		}
 		w.packets = later
@@ -107,7 +107,7 @@ func (w *world) round(i int, m *machine, now time.Time) {
 		for j, other := range w.machines {
 			if m.seen[j] != other.beats {
 				if m.seen[j], m.changed[j] = other.beats, now; j == i {
-					m.beat = m.lastRead
+					m.ownBeat = m.lastRead
 				}
 			}
 		}
@@ -129,7 +129,7 @@ func (w *world) round(i int, m *machine, now time.Time) {
 			delete(w.attempts, [2]int{i, j})
 			w.fenced[j] = !m.noDisk && a.beats == other.beats
 		}
-		if message, ok := m.say(j, timeout, !m.declines, now); ok && !w.cut[[2]int{i, j}] {
+		if message, ok := m.nextMessage(j, timeout, !m.declines, now); ok && !w.cut[[2]int{i, j}] {
 			message.From = i
 			w.packets = append(w.packets, packet{j, w.now + w.upTo(w.delay), message})
 		}
@@ -189,27 +189,27 @@ func TestStaleMessages(t *testing.T) {
 	from := func(boot uint64, sent, heard int64, wanted bool) Message {
 		return Message{From: 2, Sent: Stamp{boot, at(sent)}, Heard: Stamp{1, at(heard)}, Wanted: wanted, Timeout: timeout}
 	}
-	own := &promises{boot: 1, started: at(500), beat: at(900), peers: map[int]*peer{}}
+	own := &promises{boot: 1, started: at(500), ownBeat: at(900), peers: map[int]*peer{}}
 	p := own.peer(2)
-	if own.hear(from(2, 10, 400, true), at(600)); p.holds(at(0), at(600)) {
+	if own.receive(from(2, 10, 400, true), at(600)); p.holds(at(0), at(600)) {
 		t.Error("a promise to the last process counts")
 	}
-	own.hear(from(2, 20, 1000, true), at(1100))
-	own.say(2, timeout, true, at(1200))
-	own.hear(from(3, 30, 1200, false), at(1300))
-	own.hear(from(2, 15, 1200, false), at(1300))
+	own.receive(from(2, 20, 1000, true), at(1100))
+	own.nextMessage(2, timeout, true, at(1200))
+	own.receive(from(3, 30, 1200, false), at(1300))
+	own.receive(from(2, 15, 1200, false), at(1300))
 	if deadline, _ := own.deadline(); !deadline.Equal(at(6000)) {
 		t.Errorf("the deadline is %v", deadline)
 	}
-	own.say(2, timeout, false, at(1400))
-	if own.hear(from(2, 40, 1200, true), at(1500)); p.holds(at(0), at(1500)) {
+	own.nextMessage(2, timeout, false, at(1400))
+	if own.receive(from(2, 40, 1200, true), at(1500)); p.holds(at(0), at(1500)) {
 		t.Error("a promise counts that this node has declined")
 	}
-	own.hear(from(2, 50, 1600, true), at(1700))
+	own.receive(from(2, 50, 1600, true), at(1700))
 	if p.beginFence(at(0), 0, at(8200)) || !p.beginFence(at(0), 0, at(8300)) || p.beginFence(at(0), 0, at(18100)) {
 		t.Error("the proof does not last from 6.6 s after the message to 16.5 s after the promise")
 	}
-	if _, said := own.say(2, timeout, true, at(9000)); said || own.hear(from(2, 60, 1600, true), at(9000)) {
+	if _, said := own.nextMessage(2, timeout, true, at(9000)); said || own.receive(from(2, 60, 1600, true), at(9000)) {
 		t.Error("it talks to a node that it fences")
 	}
 }

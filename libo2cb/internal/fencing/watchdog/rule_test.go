@@ -18,8 +18,8 @@ func answer(sent, heard float64) Message {
 // ready returns a node whose heartbeat and last message have arrived in second 100.
 func ready() *promises {
 	own := &promises{boot: 1, started: at(1), timeout: timeout, peers: map[int]*peer{}}
-	own.beatAfter(at(100), at(100))
-	own.hear(answer(100, 100), at(100))
+	own.noteOwnBeat(at(100), at(100))
+	own.receive(answer(100, 100), at(100))
 	return own
 }
 
@@ -29,14 +29,14 @@ func TestWhenToPromise(t *testing.T) {
 		return func(own *promises) {
 			m := answer(101, 100.5)
 			change(&m)
-			own.hear(m, at(101))
+			own.receive(m, at(101))
 		}
 	}
 	slowBeat := func(second float64) func(*promises) {
 		return func(own *promises) {
-			own.beat = time.Time{}
-			own.beatAfter(at(second-4), at(second))
-			own.beatAfter(at(100), at(100))
+			own.ownBeat = time.Time{}
+			own.noteOwnBeat(at(second-4), at(second))
+			own.noteOwnBeat(at(100), at(100))
 		}
 	}
 	for name, tt := range map[string]struct {
@@ -46,18 +46,18 @@ func TestWhenToPromise(t *testing.T) {
 	}{
 		"all is on time":            {func(*promises) {}, 101, timeout},
 		"the answer is late":        {func(*promises) {}, 102, 0},
-		"the heartbeat is late":     {func(own *promises) { own.hear(answer(104, 104), at(104)) }, 104, 0},
+		"the heartbeat is late":     {func(own *promises) { own.receive(answer(104, 104), at(104)) }, 104, 0},
 		"the disk was just slow":    {slowBeat(98), 101, 0},
 		"the disk was slow earlier": {slowBeat(90), 101, timeout},
 		"no promise is wanted":      {hears(func(m *Message) { m.Wanted = false }), 101, 0},
 		"an answer to another boot": {hears(func(m *Message) { m.Heard.Boot = 3 }), 101, 0},
 		"an answer from the future": {hears(func(m *Message) { m.Heard.Time = at(200) }), 101, 0},
 		"the other node has booted": {hears(func(m *Message) { m.Sent = Stamp{3, at(5)} }), 101.75, timeout},
-		"another timeout binds":     {func(own *promises) { own.say(2, 2*timeout, true, at(100.5)) }, 101, 0},
+		"another timeout binds":     {func(own *promises) { own.nextMessage(2, 2*timeout, true, at(100.5)) }, 101, 0},
 	} {
 		own := ready()
 		tt.change(own)
-		if m, _ := own.say(2, timeout, true, at(tt.now)); m.Timeout != tt.want {
+		if m, _ := own.nextMessage(2, timeout, true, at(tt.now)); m.Timeout != tt.want {
 			t.Errorf("%s: it promises %v, want %v", name, m.Timeout, tt.want)
 		}
 	}
@@ -72,21 +72,21 @@ func TestWhenPromiseEnds(t *testing.T) {
 		deadline time.Time
 	}{
 		"nothing happens":              {func(*promises) {}, at(105)},
-		"the promise is confirmed":     {func(own *promises) { own.hear(answer(101, 100.5), at(101)) }, at(105.5)},
-		"a later message is confirmed": {func(own *promises) { own.hear(answer(101, 100.75), at(101)) }, time.Time{}},
-		"a heartbeat soon after":       {func(own *promises) { own.beatAfter(at(102), at(102)) }, at(107)},
-		"a heartbeat well after":       {func(own *promises) { own.beatAfter(at(103), at(103)) }, time.Time{}},
-		"it is no longer wanted":       {func(own *promises) { own.hear(declines, at(101)) }, time.Time{}},
+		"the promise is confirmed":     {func(own *promises) { own.receive(answer(101, 100.5), at(101)) }, at(105.5)},
+		"a later message is confirmed": {func(own *promises) { own.receive(answer(101, 100.75), at(101)) }, time.Time{}},
+		"a heartbeat soon after":       {func(own *promises) { own.noteOwnBeat(at(102), at(102)) }, at(107)},
+		"a heartbeat well after":       {func(own *promises) { own.noteOwnBeat(at(103), at(103)) }, time.Time{}},
+		"it is no longer wanted":       {func(own *promises) { own.receive(declines, at(101)) }, time.Time{}},
 		"all heartbeats have stopped":  {(*promises).release, time.Time{}},
 		"a third node answers later": {func(own *promises) {
 			m := answer(101, 101)
 			m.From = 3
-			own.hear(m, at(101))
-			own.say(3, timeout, true, at(101))
+			own.receive(m, at(101))
+			own.nextMessage(3, timeout, true, at(101))
 		}, at(105)},
 	} {
 		own := ready()
-		own.say(2, timeout, true, at(100.5))
+		own.nextMessage(2, timeout, true, at(100.5))
 		tt.change(own)
 		for range 50 { // the nodes have no fixed order
 			if got, _ := own.deadline(); !got.Equal(tt.deadline) {
@@ -101,13 +101,13 @@ func TestMessagesResume(t *testing.T) {
 	for beat, want := range map[float64]bool{100: false, 109: true} {
 		own, m := ready(), answer(101, 100.5)
 		m.Timeout = timeout
-		own.hear(m, at(101))
+		own.receive(m, at(101))
 		p := own.peer(2)
 		if !p.beginFence(at(100), 0, at(108)) {
 			t.Fatal("the fence does not begin")
 		}
 		p.resumeMessages(at(beat))
-		if _, said := own.say(2, timeout, true, at(110)); said != want {
+		if _, said := own.nextMessage(2, timeout, true, at(110)); said != want {
 			t.Errorf("after a heartbeat in second %v, a message is sent: %t", beat, said)
 		}
 	}

@@ -54,7 +54,7 @@ func (d *fakeSoftdog) Stop() error {
 	return d.stopErr
 }
 
-func withSoftdog(t *testing.T, name string, test func(*testing.T, *fakeSoftdog, *backstop)) {
+func withSoftdog(t *testing.T, name string, test func(*testing.T, *fakeSoftdog, *softdog)) {
 	t.Run(name, func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			d := new(fakeSoftdog)
@@ -62,13 +62,13 @@ func withSoftdog(t *testing.T, name string, test func(*testing.T, *fakeSoftdog, 
 			if err := os.MkdirAll(m.Path(host.RunDir), 0o755); err != nil {
 				t.Fatal(err)
 			}
-			test(t, d, newBackstop(t.Context(), m))
+			test(t, d, newSoftdog(t.Context(), m))
 		})
 	})
 }
 
 // openSoftdog does what the first two rounds do.
-func openSoftdog(t *testing.T, b *backstop, wanted bool) (usable bool) {
+func openSoftdog(t *testing.T, b *softdog, wanted bool) (usable bool) {
 	b.prepare(t.Context(), wanted)
 	synctest.Wait()
 	return b.prepare(t.Context(), wanted)
@@ -87,7 +87,7 @@ func TestArm(t *testing.T) {
 		"softdog cannot be started":  {softdog: fakeSoftdog{startErr: unix.EIO}, usable: true},
 		"the record cannot be saved": {noFolder: true, usable: true},
 	} {
-		withSoftdog(t, name, func(t *testing.T, d *fakeSoftdog, b *backstop) {
+		withSoftdog(t, name, func(t *testing.T, d *fakeSoftdog, b *softdog) {
 			*d = tt.softdog
 			if tt.noFolder {
 				if err := os.Remove(b.Path(host.RunDir)); err != nil {
@@ -110,31 +110,31 @@ func TestArm(t *testing.T) {
 
 func TestNextServiceInheritsPromises(t *testing.T) {
 	for name, tt := range map[string]struct {
-		then    func(*testing.T, *backstop, time.Time)
+		then    func(*testing.T, *softdog, time.Time)
 		found   bool
 		nodes   int
 		timeout time.Duration
 	}{
-		"one promise":   {func(*testing.T, *backstop, time.Time) {}, true, 1, timeout},
-		"a second node": {func(_ *testing.T, b *backstop, at time.Time) { b.arm(at, timeout, []int{2, 3}) }, true, 2, timeout},
-		"a new timeout": {func(_ *testing.T, b *backstop, at time.Time) { b.arm(at, 2*timeout, []int{2}) }, true, 1, 2 * timeout},
-		"it has ended":  {then: func(_ *testing.T, b *backstop, _ time.Time) { b.disarm() }},
-		"it was made again": {func(_ *testing.T, b *backstop, at time.Time) {
+		"one promise":   {func(*testing.T, *softdog, time.Time) {}, true, 1, timeout},
+		"a second node": {func(_ *testing.T, b *softdog, at time.Time) { b.arm(at, timeout, []int{2, 3}) }, true, 2, timeout},
+		"a new timeout": {func(_ *testing.T, b *softdog, at time.Time) { b.arm(at, 2*timeout, []int{2}) }, true, 1, 2 * timeout},
+		"it has ended":  {then: func(_ *testing.T, b *softdog, _ time.Time) { b.disarm() }},
+		"it was made again": {func(_ *testing.T, b *softdog, at time.Time) {
 			b.disarm()
 			b.arm(at, timeout, []int{2})
 		}, true, 1, timeout},
-		"another boot": {then: func(t *testing.T, b *backstop, _ time.Time) {
+		"another boot": {then: func(t *testing.T, b *softdog, _ time.Time) {
 			fixture.Write(t, b.Root, map[string]string{"proc/sys/kernel/random/boot_id": "new"})
 		}},
 	} {
-		withSoftdog(t, name, func(t *testing.T, _ *fakeSoftdog, b *backstop) {
+		withSoftdog(t, name, func(t *testing.T, _ *fakeSoftdog, b *softdog) {
 			deadline := time.Now().Add(timeout)
 			openSoftdog(t, b, true)
 			b.arm(deadline, timeout, []int{2})
 			time.Sleep(time.Second)
 			tt.then(t, b, deadline)
 			synctest.Wait()
-			next := newBackstop(t.Context(), b.Machine)
+			next := newSoftdog(t.Context(), b.Machine)
 			got, found := next.inherit()
 			if found != tt.found {
 				t.Fatalf("found: %t", found)
@@ -151,32 +151,32 @@ func TestNextServiceInheritsPromises(t *testing.T) {
 
 // A softdog that is closed while it runs resets the machine.
 func TestSoftdogStopsBeforeClose(t *testing.T) {
-	withSoftdog(t, "the service ends", func(t *testing.T, d *fakeSoftdog, b *backstop) {
+	withSoftdog(t, "the service ends", func(t *testing.T, d *fakeSoftdog, b *softdog) {
 		b.prepare(t.Context(), true)
 		synctest.Wait()
-		if b.closed() {
+		if b.mayExit() {
 			t.Error("the service may end while it opens softdog")
 		}
 		b.prepare(t.Context(), false)
-		if !d.open || b.closed() {
+		if !d.open || b.mayExit() {
 			t.Error("softdog was closed while it runs")
 		}
 		b.disarm()
 		b.prepare(t.Context(), false)
-		if d.open || !d.fires.IsZero() || !b.closed() {
+		if d.open || !d.fires.IsZero() || !b.mayExit() {
 			t.Errorf("softdog is %+v", d)
 		}
 	})
-	withSoftdog(t, "it cannot be stopped", func(t *testing.T, d *fakeSoftdog, b *backstop) {
+	withSoftdog(t, "it cannot be stopped", func(t *testing.T, d *fakeSoftdog, b *softdog) {
 		d.stopErr = unix.EBUSY
 		openSoftdog(t, b, true)
 		b.disarm()
-		if b.prepare(t.Context(), true) || !d.open || !b.closed() {
+		if b.prepare(t.Context(), true) || !d.open || !b.mayExit() {
 			t.Errorf("softdog is %+v", d)
 		}
 	})
 	for name, promised := range map[string]bool{"a killed service has promised": true, "another program runs softdog": false} {
-		withSoftdog(t, name, func(t *testing.T, d *fakeSoftdog, b *backstop) {
+		withSoftdog(t, name, func(t *testing.T, d *fakeSoftdog, b *softdog) {
 			openSoftdog(t, b, true)
 			if promised {
 				b.arm(time.Now().Add(timeout), timeout, []int{2})
@@ -191,7 +191,7 @@ func TestSoftdogStopsBeforeClose(t *testing.T) {
 }
 
 func TestSoftdogIsLeftAlone(t *testing.T) {
-	withSoftdog(t, "after the deadline", func(t *testing.T, d *fakeSoftdog, b *backstop) {
+	withSoftdog(t, "after the deadline", func(t *testing.T, d *fakeSoftdog, b *softdog) {
 		deadline := time.Now().Add(timeout)
 		openSoftdog(t, b, true)
 		b.arm(deadline, timeout, []int{2})
@@ -201,7 +201,7 @@ func TestSoftdogIsLeftAlone(t *testing.T) {
 			t.Errorf("softdog is %+v", d)
 		}
 	})
-	withSoftdog(t, "without a promise", func(t *testing.T, d *fakeSoftdog, b *backstop) {
+	withSoftdog(t, "without a promise", func(t *testing.T, d *fakeSoftdog, b *softdog) {
 		Disarm(t.Context(), b.Machine)
 		if !d.fires.IsZero() {
 			t.Error("Disarm has started softdog")
@@ -211,11 +211,11 @@ func TestSoftdogIsLeftAlone(t *testing.T) {
 
 // The promise of a killed service ends before the next one has opened softdog, which still runs.
 func TestRecordOutlastsOpening(t *testing.T) {
-	withSoftdog(t, "killed again", func(t *testing.T, d *fakeSoftdog, b *backstop) {
+	withSoftdog(t, "killed again", func(t *testing.T, d *fakeSoftdog, b *softdog) {
 		openSoftdog(t, b, true)
 		b.arm(time.Now().Add(timeout), timeout, []int{2})
 		synctest.Wait()
-		next := newBackstop(t.Context(), b.Machine)
+		next := newSoftdog(t.Context(), b.Machine)
 		next.inherit()
 		next.prepare(t.Context(), false)
 		next.disarm()
