@@ -8,7 +8,9 @@ import (
 	"time"
 )
 
-// These limits are only for status. No rule of fencing uses them.
+// This file summarises the heartbeats for o2cb_ctl status, which needs their history to tell a boot or a power cut from
+// a firewall. No rule of fencing uses it.
+
 const (
 	lateBeats   = 3                // a dead node has missed this many heartbeats before its connection counts as silent
 	connectTime = 20 * time.Second // from a node's first heartbeat to its connection, on a busy machine
@@ -19,16 +21,21 @@ const (
 func (v *View) Heartbeats(now time.Time) (beating, late map[string][]int) {
 	beating, late = map[string][]int{}, map[string][]int{}
 	for id, r := range v.Running {
-		if r.BeatsSince(time.Time{}) < lateBeats || now.Sub(r.OwnBeat()) > 2*LateBeat {
+		watchedLongEnough := r.BeatsSince(time.Time{}) >= lateBeats
+		ownBeatIsRecent := now.Sub(r.OwnBeat()) <= 2*LateBeat
+		if !watchedLongEnough || !ownBeatIsRecent {
 			continue
 		}
 		for _, node := range slices.Sorted(maps.Keys(r.Blocks)) {
 			b := r.Blocks[node]
-			switch missed := r.BeatsSince(b.Changed); {
-			case !b.Beating():
+			if !b.Beating() {
+				continue
+			}
+			missed := r.BeatsSince(b.Changed)
+			switch {
 			case missed < lateBeats:
 				beating[id.Name] = append(beating[id.Name], node)
-			case missed <= v.Threshold()+2:
+			case !v.recoveryHasBegun(missed):
 				late[id.Name] = append(late[id.Name], node)
 			}
 		}
@@ -40,7 +47,7 @@ func (v *View) Heartbeats(now time.Time) (beating, late map[string][]int) {
 func (v *View) Established() (nodes []int) {
 	for _, r := range v.Running {
 		for node, b := range r.Blocks {
-			isAlive := b.Beating() && r.BeatsSince(b.Changed) <= v.Threshold()+2
+			isAlive := b.Beating() && !v.recoveryHasBegun(r.BeatsSince(b.Changed))
 			if isAlive && r.Ended.Sub(b.Started) >= connectTime {
 				nodes = append(nodes, node)
 			}

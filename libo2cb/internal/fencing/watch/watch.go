@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package watch reads the heartbeats of a machine's volumes and pings the other nodes. All parts of fencing decide
-// from its [View].
 package watch
 
 import (
@@ -17,181 +15,21 @@ import (
 	"github.com/o2cb-go/o2cb/internal/silent"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
-	"github.com/o2cb-go/o2cb/libo2cb/internal/liveness"
-	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
+
+// This file has the goroutines that read the disks and ping the nodes, and so keep the View up to date.
+//
+// Only a successful reading of the right volume reaches the view. After a failure, the view shows no new heartbeat of
+// this node either. The rules of fencing then wait, and do not take the other nodes for dead.
 
 const (
-	// The time between two readings of a region. QuickPause applies during pings, after Hurry, and while a node is late.
-	CalmPause  = time.Second
+	// CalmPause is the usual time between two readings of a region.
+	CalmPause = time.Second
+	// QuickPause is that time while a fence may be near. It is also the time between two pings.
 	QuickPause = 250 * time.Millisecond
-
-	// ReplyTime is how late the answer to a ping may come. The rounds overlap, so that a slow network is not taken for silence.
+	// ReplyTime is how late the answer to a ping may come.
 	ReplyTime = 2 * time.Second
-
-	// This node has trouble if two readings or two of its heartbeats are further apart than this.
-	SlowReading = time.Second
-	LateBeat    = 3 * time.Second
 )
-
-// View is what this node has seen of the others.
-type View struct {
-	Cluster *cluster.Cluster
-	Me      int
-	// Regions are the running regions of this node, and the other volumes that a caller of [Watcher.Include] needs.
-	// Those have no Name.
-	Regions  map[cluster.Region]*Region
-	Answered map[int]time.Time // the last answer to a ping
-	// Pings were sent without a gap from FirstPing to LastPing. PingErr is the result of the last round.
-	FirstPing, LastPing time.Time
-	PingErr             error
-}
-
-// Region is the state of one heartbeat area.
-type Region struct {
-	liveness.Region
-	// Recovered is when this node's last trouble with the disk ended. Other nodes may recover later, so they are not
-	// suspected until NotBefore. That is Recovered plus the duration of the trouble, which counts for at most a
-	// minute.
-	Recovered, NotBefore time.Time
-	OwnGeneration        uint64    // the last that this node was seen to write here
-	OwnArrived           time.Time // the last heartbeat of that generation has reached the disk after this
-	Gone                 bool      // the kernel has removed the region
-}
-
-// Read records a successful reading.
-func (r *Region) Read(me int, blocks []volume.Slot, began, ended time.Time) {
-	lastRead, lastBeat := r.Ended, r.OwnBeat()
-	r.Observe(me, blocks, began, ended)
-	r.Gone = false
-	if own := r.Blocks[me]; own.Beating() {
-		r.OwnGeneration, r.OwnArrived = own.Generation, own.Prior
-	}
-	var trouble time.Duration
-	if gap := ended.Sub(lastRead); !lastRead.IsZero() && gap > SlowReading {
-		trouble = gap
-	}
-	if gap := r.OwnBeat().Sub(lastBeat); !lastBeat.IsZero() && gap > LateBeat {
-		trouble = max(trouble, gap-liveness.Interval)
-	}
-	if trouble > 0 {
-		r.Recovered, r.NotBefore = ended, Latest(r.NotBefore, ended.Add(min(trouble, time.Minute)))
-	}
-}
-
-// Running iterates over the regions in which this node writes heartbeats.
-func (v *View) Running(yield func(cluster.Region, *Region) bool) {
-	for id, r := range v.Regions {
-		if id.Name != "" && !yield(id, r) {
-			return
-		}
-	}
-}
-
-// Blocks returns a node's block in each running region that has one.
-func (v *View) Blocks(node int) map[cluster.Region]liveness.Block {
-	blocks := map[cluster.Region]liveness.Block{}
-	for id, r := range v.Running {
-		if b, found := r.Blocks[node]; found {
-			blocks[id] = b
-		}
-	}
-	return blocks
-}
-
-// LastBeat returns when a node was last seen to write to a running region, or the zero time. A heartbeat that has ended
-// since does not count.
-func (v *View) LastBeat(node int) (last time.Time) {
-	for _, r := range v.Running {
-		if b := r.Blocks[node]; b.Beating() {
-			last = Latest(last, b.Changed, b.Damaged)
-		}
-	}
-	return last
-}
-
-// LastFence returns the block with a node's latest fence, unless the node has written a heartbeat since. A note stays in a
-// region that the node has not used again. If the watch began later, the node's own clock says which block is newer.
-func (v *View) LastFence(node int) (noted liveness.Block, found bool) {
-	newer := func(a, b liveness.Block, margin time.Duration) bool {
-		if a.Seen || b.Seen {
-			return a.Seen && (!b.Seen || a.Changed.After(b.Changed.Add(margin)))
-		}
-		return liveness.WallTime(a.Slot).After(liveness.WallTime(b.Slot).Add(margin))
-	}
-	blocks := v.Blocks(node)
-	for _, b := range blocks {
-		if b.Fenced() && (!found || newer(b, noted, 0)) {
-			noted, found = b, true
-		}
-	}
-	for _, b := range blocks {
-		writtenSince := b.Valid && !b.Fenced() && newer(b, noted, 2*liveness.Interval)
-		if writtenSince {
-			return noted, false
-		}
-	}
-	return noted, found
-}
-
-// Threshold is the number of heartbeats that a node has to miss before the kernel declares it dead.
-func (v *View) Threshold() int { return v.Cluster.Timing.DeadThreshold }
-
-// Overdue returns the nodes that have missed five heartbeats in a region, until the kernel's recovery is certain
-// to have begun. Locks and volumes can block during that time.
-func (v *View) Overdue() []int { return v.missing(5) }
-
-func (v *View) missing(beats int) (nodes []int) {
-	for _, r := range v.Running {
-		for node, b := range r.Blocks {
-			if missed := r.BeatsSince(b.Changed); b.Beating() && missed >= beats && missed <= v.Threshold()+2 {
-				nodes = append(nodes, node)
-			}
-		}
-	}
-	slices.Sort(nodes)
-	return slices.Compact(nodes)
-}
-
-// Unrecovered returns the nodes whose death the kernel has missed. Each has started a new heartbeat in one region before
-// its old one expired in another. See fault 17 in docs/kernel-faults.md.
-func (v *View) Unrecovered() (nodes []int) {
-	for _, abandoned := range v.Running {
-		for node, old := range abandoned.Blocks {
-			if !old.Beating() || abandoned.BeatsSince(old.Changed) <= v.Threshold()+2 {
-				continue
-			}
-			for _, r := range v.Running {
-				b := r.Blocks[node]
-				gap := b.Started.Sub(old.Changed)
-				alive := b.Beating() && r.BeatsSince(b.Changed) < 5
-				startedBeforeExpiry := gap > liveness.Interval && gap < v.Cluster.Timing.DeadTime()-liveness.Interval
-				if alive && startedBeforeExpiry {
-					nodes = append(nodes, node)
-				}
-			}
-		}
-	}
-	slices.Sort(nodes)
-	return slices.Compact(nodes)
-}
-
-// Pinged notes that a ping was sent to each other node.
-func (v *View) Pinged(now time.Time) {
-	if now.Sub(v.LastPing) > SlowReading {
-		v.FirstPing = now
-	}
-	v.LastPing = now
-}
-
-// LinkIsActive reports whether an o2net connection with this silence still receives data. An idle one has keepalive messages.
-func LinkIsActive(c *cluster.Cluster, silence time.Duration) bool {
-	timerSlack := max(500*time.Millisecond, c.Timing.KeepaliveDelay/8)
-	return silence < c.Timing.KeepaliveDelay+timerSlack
-}
-
-// Latest returns the latest of some times.
-func Latest(times ...time.Time) time.Time { return slices.MaxFunc(times, time.Time.Compare) }
 
 // Watcher keeps a View up to date. Each volume has its own goroutine, because its disk may hang.
 type Watcher struct {
@@ -210,8 +48,8 @@ type Watcher struct {
 	readers  host.Workers[cluster.Region]
 	included map[string][]string // devices, by the caller of Include
 	highest  int                 // the highest node number that the cluster has had
-	pings    int                 // running calls of Ping
-	hurry    bool
+	pings    int                 // the number of running calls of Ping
+	hurry    bool                // see Hurry
 }
 
 // New watches the regions of a cluster until ctx ends.
@@ -221,8 +59,14 @@ func New(ctx context.Context, m host.Machine, c *cluster.Cluster) *Watcher {
 
 // NewLogging is like New, and logs why a region cannot be read.
 func NewLogging(ctx context.Context, m host.Machine, c *cluster.Cluster, log host.Log) *Watcher {
-	w := &Watcher{Machine: m, ctx: ctx, log: log, readers: host.Workers[cluster.Region]{}, included: map[string][]string{},
-		view: View{Regions: map[cluster.Region]*Region{}, Answered: map[int]time.Time{}}}
+	w := &Watcher{
+		Machine:  m,
+		ctx:      ctx,
+		log:      log,
+		view:     View{Regions: map[cluster.Region]*Region{}, Answered: map[int]time.Time{}},
+		readers:  host.Workers[cluster.Region]{},
+		included: map[string][]string{},
+	}
 	w.Follow(c)
 	return w
 }
@@ -235,87 +79,98 @@ func (w *Watcher) Look(do func(*View)) {
 }
 
 // Ask is like [Watcher.Look], with a result.
-func Ask[T any](w *Watcher, question func(*View) T) (answer T) {
-	w.Look(func(v *View) { answer = question(v) })
-	return answer
+func Ask[T any](w *Watcher, question func(*View) T) T {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return question(&w.view)
 }
 
 // Online returns the cluster of the last call of Follow.
 func (w *Watcher) Online() *cluster.Cluster {
-	return Ask(w, func(v *View) *cluster.Cluster { return v.Cluster })
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.view.Cluster
 }
 
-// Follow takes a new reading of the cluster.
+// Follow applies a new reading of the cluster, whose nodes or regions may have changed.
 func (w *Watcher) Follow(c *cluster.Cluster) {
-	w.Look(func(v *View) {
-		v.Cluster, v.Me = c, c.Local().Number
-		w.highest = max(w.highest, slices.Max(host.Numbers(c)))
-		w.match()
-	})
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.view.Cluster = c
+	w.view.Me = c.Local().Number
+	w.highest = max(w.highest, slices.Max(host.Numbers(c)))
+	w.updateReaders()
 }
 
 // Include also watches some devices on which this node may run no heartbeat. They replace the caller's earlier ones.
 func (w *Watcher) Include(caller string, devices []string) {
-	w.Look(func(*View) {
-		if !slices.Equal(w.included[caller], devices) {
-			w.included[caller] = devices
-			w.match()
-		}
-	})
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if slices.Equal(w.included[caller], devices) {
+		return
+	}
+	w.included[caller] = devices
+	w.updateReaders()
 }
 
-func (w *Watcher) match() {
-	all := host.Regions(w.view.Cluster)
-	for _, device := range slices.Concat(slices.Collect(maps.Values(w.included))...) {
-		if !slices.ContainsFunc(all, func(r cluster.Region) bool { return r.Device == device }) {
-			all = append(all, cluster.Region{Device: device})
+// Hurry sets whether the regions are read at every QuickPause even if no node is late.
+func (w *Watcher) Hurry(hurry bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.hurry = hurry
+}
+
+// updateReaders starts and cancels goroutines until each region and each included device has one. The caller holds mu.
+func (w *Watcher) updateReaders() {
+	wanted := host.Regions(w.view.Cluster)
+	for _, devices := range w.included {
+		for _, device := range devices {
+			isWatched := slices.ContainsFunc(wanted, func(r cluster.Region) bool { return r.Device == device })
+			if !isWatched {
+				wanted = append(wanted, cluster.Region{Device: device})
+			}
 		}
 	}
-	for _, gone := range w.readers.Match(w.ctx, all, w.read) {
-		delete(w.view.Regions, gone)
+	cancelled := w.readers.Match(w.ctx, wanted, w.read)
+	for _, id := range cancelled {
+		delete(w.view.Regions, id)
 	}
-	for _, id := range all {
+	for _, id := range wanted {
 		if w.view.Regions[id] == nil {
 			w.view.Regions[id] = &Region{}
 		}
 	}
 }
 
-// read reads a volume's blocks until ctx ends. After an error no heartbeat of this node is counted, so all rules wait.
+// read reads the heartbeat blocks of a volume until ctx ends. id has no Name for an included device.
 func (w *Watcher) read(ctx context.Context, id cluster.Region) {
-	var source host.Volume
 	failures := errorlog.Filter{Tolerate: 5} // the device may just have been removed
 	report := func(err error) {
 		failures.Report(w.log.Warnf, "cannot read the heartbeats on "+id.Device+", which fencing needs", err)
 	}
-	change := func(do func(*View)) {
-		w.Look(func(v *View) {
-			if ctx.Err() == nil {
-				do(v)
-			}
-		})
-	}
-	for pause := time.Duration(0); w.Sleep(ctx, pause) == nil; pause = Ask(w, w.pause) {
-		if id.Name != "" && !w.Runs(w.Online(), id.Name) { // the device may be about to be removed
-			change(func(v *View) { v.Regions[id] = &Region{Gone: true} })
+
+	var source host.Volume // nil until the volume is opened, and after an error
+	for pause := time.Duration(0); w.Sleep(ctx, pause) == nil; pause = w.nextPause() {
+		if id.Name != "" && !w.Runs(w.Online(), id.Name) {
+			// The kernel has stopped the region, and its device may be about to be removed.
+			w.updateView(ctx, func(v *View) { v.Regions[id] = &Region{Gone: true} })
 			source = nil
 			continue
 		}
 		if source == nil {
-			found, err := w.Volume(id.Device)
-			if err == nil && id.Name != "" && found.Superblock().UUID != id.Name {
-				err = errors.New("the device no longer has the volume " + id.Name)
-			}
+			opened, err := w.open(id)
 			if err != nil {
 				report(err)
 				continue
 			}
-			source = found
+			source = opened
 		}
+
 		began := w.Now()
-		blocks, err := source.Heartbeats(Ask(w, func(*View) int { return w.highest + 1 }))
-		if ended := w.Now(); err == nil {
-			change(func(v *View) { v.Regions[id].Read(v.Me, blocks, began, ended) })
+		blocks, err := source.Heartbeats(w.blockCount())
+		ended := w.Now()
+		if err == nil {
+			w.updateView(ctx, func(v *View) { v.Regions[id].Read(v.Me, blocks, began, ended) })
 		} else {
 			source = nil
 		}
@@ -323,35 +178,78 @@ func (w *Watcher) read(ctx context.Context, id cluster.Region) {
 	}
 }
 
-// pause is short while a fence may be near, so that this node is ahead of its kernel.
-func (w *Watcher) pause(v *View) time.Duration {
-	if w.pings > 0 || w.hurry || len(v.missing(2)) > 0 {
+// open opens the volume of a region or of an included device.
+func (w *Watcher) open(id cluster.Region) (host.Volume, error) {
+	v, err := w.Volume(id.Device)
+	if err != nil {
+		return nil, err
+	}
+	if id.Name != "" && v.Superblock().UUID != id.Name {
+		// The heartbeats on another volume say nothing about who is alive in this region.
+		return nil, errors.New("the device no longer has the volume " + id.Name)
+	}
+	return v, nil
+}
+
+// updateView applies the result of a reader, unless that reader was cancelled. Its disk may have hung for long, and its
+// region may have left the view or got another reader since.
+func (w *Watcher) updateView(readerCtx context.Context, change func(*View)) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if readerCtx.Err() == nil {
+		change(&w.view)
+	}
+}
+
+// blockCount returns how many blocks a reading covers.
+func (w *Watcher) blockCount() int {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.highest + 1
+}
+
+// nextPause returns the time until the next reading. It is short while a fence may be near, so that this node is
+// ahead of its kernel.
+func (w *Watcher) nextPause() time.Duration {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.pings > 0 || w.hurry || len(w.view.missing(2)) > 0 {
 		return QuickPause
 	}
 	return CalmPause
 }
 
-// Hurry sets whether the regions are read at every QuickPause even if no node is late.
-func (w *Watcher) Hurry(hurry bool) { w.Look(func(*View) { w.hurry = hurry }) }
-
 // Ping pings the other nodes until ctx ends.
 func (w *Watcher) Ping(ctx context.Context) {
-	w.Look(func(*View) { w.pings++ })
-	defer w.Look(func(*View) { w.pings-- })
+	w.addPings(1)
+	defer w.addPings(-1)
 	for range w.Every(ctx, QuickPause) {
-		numbers, now := map[netip.Addr]int{}, w.Now()
+		now := w.Now()
+		numbers := map[netip.Addr]int{}
 		for _, n := range w.Online().Nodes {
 			if !n.Local {
 				numbers[n.Address] = n.Number
 			}
 		}
 		w.Look(func(v *View) { v.Pinged(now) })
-		go func() {
-			err := w.Machine.Ping(slices.Collect(maps.Keys(numbers)), ReplyTime, func(a netip.Addr) {
-				now := w.Now()
-				w.Look(func(v *View) { v.Answered[numbers[a]] = now })
-			})
-			w.Look(func(v *View) { v.PingErr = err })
-		}()
+		// The rounds overlap, so that a slow network is not taken for silence.
+		go w.pingOnce(numbers)
 	}
+}
+
+// addPings changes the number of running calls of Ping.
+func (w *Watcher) addPings(delta int) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.pings += delta
+}
+
+// pingOnce sends one ping to each address, and records the answers under the given node numbers.
+func (w *Watcher) pingOnce(numbers map[netip.Addr]int) {
+	addresses := slices.Collect(maps.Keys(numbers))
+	err := w.Machine.Ping(addresses, ReplyTime, func(from netip.Addr) {
+		now := w.Now()
+		w.Look(func(v *View) { v.Answered[numbers[from]] = now })
+	})
+	w.Look(func(v *View) { v.PingErr = err })
 }

@@ -67,6 +67,7 @@ func (l *loop) checkPeer(in roundInput, n cluster.Node, now time.Time) (wanted b
 
 	switch {
 	case !in.enabled:
+		// The setting is off, or the service is about to end.
 	case l.nodeServesDisk:
 		// The death of the node that serves the disk would reset all nodes that have promised.
 	case !beats.named:
