@@ -32,7 +32,7 @@ func TestUnnoticed(t *testing.T) {
 		"not mounted, after the verdict": {own, writes, onlyPeer, onlyPeer, true, false, false},
 	} {
 		now := Traces{own: tt.own, peers: []volume.Slot{tt.peer}, mounted: tt.mounted}
-		if got := now.unnoticed(Traces{own: own, peers: []volume.Slot{peer}, mounted: tt.before}, tt.watched, tt.early); got != tt.want {
+		if got := now.unnoticed(Traces{own: own, peers: []volume.Slot{peer}, mounted: tt.before}, waitPhase{watched: tt.watched, early: tt.early}); got != tt.want {
 			t.Errorf("%s: %v", name, got)
 		}
 	}

@@ -14,11 +14,17 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 
+// This file refuses a heartbeat if a live node has another threshold, which is the number of heartbeats that a node may miss.
+//
+// The two nodes could never connect, so neither could mount or join a lock domain. The node with the lower value would
+// also take over the other's locks during a short pause.
+
 // checkThresholds fails if a live node has another threshold. It also logs that, because no user reads the error in a boot.
 func (w *PeerWatch) checkThresholds() error {
 	for _, node := range host.Numbers(w.Cluster) {
 		p := w.peers[node]
 		if p == nil || p.writes == 0 || w.isDead(p) {
+			// A block that is not being written may have the threshold of an earlier configuration.
 			continue
 		}
 		if err := compareThreshold(w.Cluster, p.Block); err != nil {
@@ -32,8 +38,10 @@ func (w *PeerWatch) checkThresholds() error {
 // ProbeThresholds fails if a start on the volume would, because a live node has another threshold. It writes nothing.
 // It waits only if a block has another threshold, and then at most for [liveness.QuietTime].
 func ProbeThresholds(ctx context.Context, m host.Machine, c *cluster.Cluster, v host.Volume) error {
+	me := c.Local().Number
+	nodes := host.Numbers(c)
+	began := m.Now()
 	var region liveness.Region
-	me, nodes, began := c.Local().Number, host.Numbers(c), m.Now()
 	for range m.Every(ctx, watch.QuickPause) {
 		blocks, err := v.Heartbeats(slices.Max(nodes) + 1)
 		if err != nil {
@@ -43,13 +51,17 @@ func ProbeThresholds(ctx context.Context, m host.Machine, c *cluster.Cluster, v 
 		undecided := false
 		for _, node := range nodes {
 			b := region.Blocks[node]
+			if node == me || b.Generation == 0 {
+				continue
+			}
 			mismatch := compareThreshold(c, b.Slot)
-			if mismatch == nil || node == me || b.Generation == 0 {
+			if mismatch == nil {
 				continue
 			}
 			if b.Beating() {
 				return mismatch
 			}
+			// The block has not changed yet. Its node may be dead, or its next heartbeat may be due.
 			undecided = true
 		}
 		if !undecided || m.Since(began) >= liveness.QuietTime {
@@ -59,12 +71,18 @@ func ProbeThresholds(ctx context.Context, m host.Machine, c *cluster.Cluster, v 
 	return ctx.Err()
 }
 
-// compareThreshold fails if the writer of a block has another threshold. The two nodes could never connect, so neither could
-// mount or join a lock domain. The node with the lower value would also take over the other's locks during a short pause.
+// compareThreshold fails if the writer of a block has another threshold than this node.
 func compareThreshold(c *cluster.Cluster, block volume.Slot) error {
-	ours, theirs := c.Timing.DeadThreshold, int(block.DeadTime/liveness.Interval)
-	written := uint32(int64(ours) * liveness.Interval.Milliseconds()) // a huge value overflows in the block too
-	if theirs == 0 || uint32(block.DeadTime.Milliseconds()) == written {
+	ours := c.Timing.DeadThreshold
+	theirs := int(block.DeadTime / liveness.Interval)
+	if theirs == 0 {
+		// The block does not name a threshold. The kernel accepts that too.
+		return nil
+	}
+	// The block has the dead time in milliseconds, in 32 bits. A huge threshold overflows there, so the comparison
+	// uses the value that this node would write.
+	ourMillis := uint32(int64(ours) * liveness.Interval.Milliseconds())
+	if uint32(block.DeadTime.Milliseconds()) == ourMillis {
 		return nil
 	}
 	return fmt.Errorf("O2CB_HEARTBEAT_THRESHOLD is %d on %s and %d here, so the nodes cannot connect; "+
