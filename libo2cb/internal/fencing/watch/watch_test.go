@@ -4,6 +4,7 @@ package watch
 
 import (
 	"context"
+	"net/netip"
 	"os"
 	"slices"
 	"testing"
@@ -262,6 +263,88 @@ func TestOverdue(t *testing.T) {
 		v := View{Cluster: twoNodes(), Regions: map[cluster.Region]*Region{{Name: "A"}: r}}
 		if got := v.Overdue(); slices.Contains(got, other) != tt.want {
 			t.Errorf("%s: the overdue nodes are %v", name, got)
+		}
+	}
+}
+
+// An included volume has no heartbeat of this node, so it must not count as a running region.
+func TestInclude(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := New(t.Context(), runDir(t, &machine{boot: time.Now(), uuid: "A"}), twoNodes(cluster.Region{Name: "A", Device: "sda"}))
+		for _, devices := range [][]string{{"sda", "sdb"}, {"sda"}} {
+			w.Include("test", devices)
+			time.Sleep(3 * time.Second)
+			w.Look(func(v *View) {
+				if len(v.Regions) != len(devices) || len(v.Blocks(other)) != 1 {
+					t.Errorf("with %v, the regions are %v, and the blocks %v", devices, v.Regions, v.Blocks(other))
+				}
+				for id, r := range v.Regions {
+					if !r.Blocks[other].Beating() {
+						t.Errorf("%v shows no heartbeat", id)
+					}
+				}
+			})
+		}
+	})
+}
+
+func (m *machine) Ping(to []netip.Addr, _ time.Duration, answered func(netip.Addr)) error {
+	for _, address := range to {
+		answered(address)
+	}
+	return nil
+}
+
+// The rules of a fence need a recent reading. The other node writes last in second 10.
+func TestPauseBetweenReadings(t *testing.T) {
+	for name, tt := range map[string]struct {
+		second             time.Duration
+		pings, hurry, fast bool
+	}{
+		"all is calm":    {second: 5},
+		"during pings":   {second: 5, pings: true, fast: true},
+		"after Hurry":    {second: 5, hurry: true, fast: true},
+		"a node is late": {second: 16, fast: true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			c := twoNodes(cluster.Region{Name: "A", Device: "sda"})
+			c.Nodes[other].Address = netip.MustParseAddr("192.0.2.2")
+			w := New(t.Context(), runDir(t, &machine{boot: time.Now(), uuid: "A"}), c)
+			w.Hurry(tt.hurry)
+			if tt.pings {
+				go w.Ping(t.Context())
+			}
+			time.Sleep(tt.second*time.Second + 900*time.Millisecond)
+			w.Look(func(v *View) {
+				age := time.Since(v.Regions[c.Regions[0]].Ended)
+				if (age <= QuickPause) != tt.fast {
+					t.Errorf("%s: the last reading is %v old", name, age)
+				}
+				if !v.Answered[me].IsZero() || v.Answered[other].IsZero() == tt.pings {
+					t.Errorf("%s: the answers are %v", name, v.Answered)
+				}
+			})
+		})
+	}
+}
+
+// The first content of a block can be years old, and a heartbeat that has ended is not overdue.
+func TestOnlyRunningHeartbeatsCount(t *testing.T) {
+	for name, tt := range map[string]struct {
+		sequence, generation uint64 // in the second reading
+		counts               bool
+	}{
+		"it has changed":   {sequence: 1002, generation: 7, counts: true},
+		"it is unchanged":  {sequence: 1000, generation: 7},
+		"it has unmounted": {sequence: 1002},
+	} {
+		r, block := new(Region), heartbeat(me, 0)
+		r.Read(me, []volume.Slot{block}, at(0), at(0))
+		block.Sequence, block.Generation = tt.sequence, tt.generation
+		r.Read(me, []volume.Slot{block}, at(1), at(1))
+		v := View{Regions: map[cluster.Region]*Region{{Name: "A"}: r}}
+		if v.LastBeat(me).IsZero() == tt.counts || (r.OwnGeneration != 0) != tt.counts {
+			t.Errorf("%s: the last heartbeat is %v, of generation %d", name, v.LastBeat(me), r.OwnGeneration)
 		}
 	}
 }

@@ -50,6 +50,7 @@ type pair struct {
 	mu                       sync.Mutex // guards the fields below
 	promised, reset, fencing bool
 	fences                   int
+	log                      []string
 	lastSent                 time.Duration
 }
 
@@ -323,10 +324,10 @@ func (p *pair) start(t *testing.T) *Service {
 	if err := os.MkdirAll(m.Path(host.RunDir), 0o755); err != nil {
 		t.Fatal(err)
 	}
-	w, log := watch.New(t.Context(), m, p.cluster), silent.Or(nil)
-	disks := keys.New(w, log)
+	w := watch.New(t.Context(), m, p.cluster)
+	disks := keys.New(w, silent.Or(nil))
 	disks.Follow(t.Context(), &p.set)
-	s := Start(t.Context(), w, log, disks)
+	s := Start(t.Context(), w, p, disks)
 	s.Follow(&p.set)
 	return s
 }
