@@ -14,7 +14,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/watch"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/liveness"
+	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 
 // grow adds nodes to the cluster, and leaves the volume without heartbeats.
@@ -61,6 +63,16 @@ func TestWindow(t *testing.T) {
 			for node := 2; node < 32; node++ {
 				m.sda.joins(node, float64(node-1), 60)
 			}
+		}, 8},
+		"dead nodes are missing": {6, func(m *machine) {
+			for _, node := range []int{2, 3} {
+				m.sda.blocks[node] = running(node)
+				watch.Tally{Block: running(node), Silent: limit}.Save(m.watch.Machine)
+			}
+		}, 8},
+		"an unmount opens no window": {8, func(m *machine) {
+			m.sda.joins(2, 0.5, 2.5)
+			m.at(4, func() { m.sda.edit(2, func(b *volume.Slot) { b.Generation = 0 }) })
 		}, 8},
 		"a node falls silent":       {8, func(m *machine) { m.sda.joins(2, 0.5, 2.5) }, 16},
 		"a node starts and crashes": {8, func(m *machine) { m.sda.joins(2, 1, 1) }, 15},

@@ -57,6 +57,7 @@ type machine struct {
 	linkIdle time.Duration
 	keys     []uint64 // the disk is reserved if it has any
 	notices  int
+	notice   []byte // the last one
 	told     []string
 }
 
@@ -117,8 +118,11 @@ func (m *machine) Sleep(ctx context.Context, d time.Duration) error { return pat
 func (m *machine) Cluster() (*cluster.Cluster, error)               { return m.watch.Cluster, nil }
 func (m *machine) Mounts() []host.Mount                             { return nil }
 
-func (m *machine) Send(netip.Addr, []byte) error {
-	m.do(func() { m.notices++ })
+func (m *machine) Send(_ netip.Addr, notice []byte) error {
+	m.do(func() {
+		m.notices++
+		m.notice = notice
+	})
 	return nil
 }
 

@@ -37,29 +37,32 @@ func TestCommands(t *testing.T) {
 		drill  uint64
 		err    string
 	}{
-		"off, a running node":        {run: off, offs: 1, cause: volume.Command, drill: target},
-		"off, it drops pings":        {run: off, change: func(s *site) { s.pings.until = -1 }, offs: 1, cause: volume.Command, drill: target},
-		"off, it only answers pings": {run: off, change: func(s *site) { s.beats.until = -1 }, offs: 1, cause: volume.Command, drill: target},
-		"off, the write fails":       {run: off, change: func(s *site) { s.writeErr = errDevice }, offs: 1, err: "broken"},
-		"off, a dead node":           {run: off, change: dead, offs: 1, cause: volume.Command},
-		"off, an untrusted agent":    {run: off, change: func(s *site) { dead(s); s.untrusted = errDevice }, offs: 1, cause: volume.Command},
-		"off, the wrong plug":        {run: off, change: func(s *site) { s.wrongPlug = true }, offs: 1, err: "another machine"},
-		"off, the device fails":      {run: off, change: func(s *site) { dead(s); s.offErr = errDevice }, err: "broken"},
-		"off, the check fails":       {run: off, change: func(s *site) { s.checkErr = errDevice }, err: "broken"},
-		"off, an unusable file":      {run: off, change: func(s *site) { s.fileErr = errDevice }, err: "broken"},
-		"off, this node":             {run: off, node: "alpha", err: "is this node"},
-		"off, offline":               {run: off, change: func(s *site) { s.cluster = nil }, err: "no cluster"},
-		"confirm a dead node":        {run: confirm, change: dead, cause: volume.Confirmed},
-		"confirm, it writes":         {run: confirm, change: func(s *site) { dead(s); s.beats.resumes = 4 }, err: "writes heartbeats"},
-		"confirm, it answers":        {run: confirm, change: func(s *site) { dead(s); s.pings.resumes = 4 }, err: "answers pings"},
-		"confirm on a stalled disk":  {run: confirm, change: func(s *site) { dead(s); s.ownBeats.until = 2 }, err: "proves nothing"},
-		"confirm without a region":   {run: confirm, change: func(s *site) { dead(s); s.cluster.Regions = nil }, err: "runs no heartbeat"},
-		"confirm this node":          {run: confirm, node: "alpha", err: "is this node"},
-		"test":                       {run: test},
-		"test a node that is off":    {run: test, change: func(s *site) { dead(s); s.saysOff = true }},
-		"test the wrong plug":        {run: test, change: func(s *site) { s.saysOff = true }, err: "but it is running"},
-		"test this node's plug":      {run: test, node: "alpha", change: func(s *site) { s.saysOff = true }, err: "but it is running"},
-		"test an untrusted agent":    {run: test, change: func(s *site) { s.untrusted = errDevice }, err: "broken"},
+		"off, a running node":                {run: off, offs: 1, cause: volume.Command, drill: target},
+		"off, it drops pings":                {run: off, change: func(s *site) { s.pings.until = -1 }, offs: 1, cause: volume.Command, drill: target},
+		"off, it only answers pings":         {run: off, change: func(s *site) { s.beats.until = -1 }, offs: 1, cause: volume.Command, drill: target},
+		"off, the write fails":               {run: off, change: func(s *site) { s.writeErr = errDevice }, offs: 1, err: "broken"},
+		"off, a dead node":                   {run: off, change: dead, offs: 1, cause: volume.Command},
+		"off, an untrusted agent":            {run: off, change: func(s *site) { dead(s); s.untrusted = errDevice }, offs: 1, cause: volume.Command},
+		"off, the wrong plug":                {run: off, change: func(s *site) { s.wrongPlug = true }, offs: 1, err: "another machine"},
+		"off, the device fails":              {run: off, change: func(s *site) { dead(s); s.offErr = errDevice }, err: "broken"},
+		"off, the check fails":               {run: off, change: func(s *site) { s.checkErr = errDevice }, err: "broken"},
+		"off, an unusable file":              {run: off, change: func(s *site) { s.fileErr = errDevice }, err: "broken"},
+		"off, no file":                       {run: off, change: func(s *site) { s.noFile = true }, err: "has no fence device"},
+		"off, only its connection is active": {run: off, change: func(s *site) { dead(s); s.data.until = never }, offs: 1, cause: volume.Command},
+		"test offline":                       {run: test, change: func(s *site) { s.cluster = nil; s.saysOff = true }},
+		"off, this node":                     {run: off, node: "alpha", err: "is this node"},
+		"off, offline":                       {run: off, change: func(s *site) { s.cluster = nil }, err: "no cluster"},
+		"confirm a dead node":                {run: confirm, change: dead, cause: volume.Confirmed},
+		"confirm, it writes":                 {run: confirm, change: func(s *site) { dead(s); s.beats.resumes = 4 }, err: "writes heartbeats"},
+		"confirm, it answers":                {run: confirm, change: func(s *site) { dead(s); s.pings.resumes = 4 }, err: "answers pings"},
+		"confirm on a stalled disk":          {run: confirm, change: func(s *site) { dead(s); s.ownBeats.until = 2 }, err: "proves nothing"},
+		"confirm without a region":           {run: confirm, change: func(s *site) { dead(s); s.cluster.Regions = nil }, err: "runs no heartbeat"},
+		"confirm this node":                  {run: confirm, node: "alpha", err: "is this node"},
+		"test":                               {run: test},
+		"test a node that is off":            {run: test, change: func(s *site) { dead(s); s.saysOff = true }},
+		"test the wrong plug":                {run: test, change: func(s *site) { s.saysOff = true }, err: "but it is running"},
+		"test this node's plug":              {run: test, node: "alpha", change: func(s *site) { s.saysOff = true }, err: "but it is running"},
+		"test an untrusted agent":            {run: test, change: func(s *site) { s.untrusted = errDevice }, err: "broken"},
 	} {
 		onSite(t, name, func(t *testing.T, s *site) {
 			if tt.change != nil {
@@ -136,17 +139,20 @@ func TestOnAwaitsDeadTime(t *testing.T) {
 
 func TestResetSparesRunningNode(t *testing.T) {
 	for name, tt := range map[string]struct {
-		dataUntil int
-		expires   int64
-		err       error
+		dataUntil    int
+		disconnected bool
+		expires      int64
+		err          error
 	}{
 		"silent":           {dataUntil: -1, expires: 11},
+		"no connection":    {dataUntil: -1, disconnected: true, expires: 11},
 		"it sends data":    {dataUntil: never, expires: 11, err: errSentData},
 		"an expired proof": {dataUntil: -1, expires: 9, err: errExpired},
 	} {
 		onSite(t, name, func(t *testing.T, s *site) {
 			s.diesAfter(-1)
 			s.data.until = tt.dataUntil
+			s.disconnected = tt.disconnected
 			s.runUntil(10)
 			r := Reset{Node: 1, Expires: time.Unix(tt.expires, 0), Blocks: map[cluster.Region]liveness.Block{region("R"): {Slot: s.block()}}}
 			err := r.Declare(t.Context(), s.self, s.cluster, nil)
@@ -200,6 +206,31 @@ func TestFailedConfirmationProvesNothing(t *testing.T) {
 		defer AnnounceWait(s.self, 1)()
 		if err := s.command(t, "beta").ConfirmOff(t.Context()); !errors.Is(err, errDevice) || ProvenOff(s.self, 1, time.Minute) {
 			t.Errorf("the node counts as off: %v", err)
+		}
+	})
+}
+
+// Without a cluster, only the settings know the dead time. The default would be too short.
+func TestOnOfflineAwaitsConfiguredDeadTime(t *testing.T) {
+	onSite(t, "a threshold of 61", func(t *testing.T, s *site) {
+		s.cluster, s.saysOff = nil, true
+		fixture.Write(t, s.self.Root, map[string]string{"etc/default/o2cb": "O2CB_HEARTBEAT_THRESHOLD=61\n"})
+		var told []string
+		c, err := Find(s.self, "beta", func(message string) { told = append(told, message) })
+		fixture.Must(t, err)
+		_, err = c.On(t.Context(), func() (time.Time, bool) { return time.Time{}, false })
+		if err != nil || s.second() != 120 || len(told) != 1 {
+			t.Errorf("the wait ends in second %d with the messages %q: %v", s.second(), told, err)
+		}
+	})
+}
+
+func TestEndedWaitIsNotListed(t *testing.T) {
+	onSite(t, "two waits", func(t *testing.T, s *site) {
+		AnnounceWait(s.self, 1)()
+		defer AnnounceWait(s.self, 2)()
+		if got := Awaited(s.self); len(got) != 1 || got[0] != 2 {
+			t.Errorf("the awaited nodes are %v", got)
 		}
 	})
 }

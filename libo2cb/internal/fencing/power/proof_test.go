@@ -170,3 +170,23 @@ func TestCancelledProofWritesNothing(t *testing.T) {
 		t.Errorf("%d writes: %v", last.writes, err)
 	}
 }
+
+// A block that is damaged says nothing about its node, even if it has not changed since the proof.
+func TestDamagedBlockIsNotEnded(t *testing.T) {
+	for name, block := range map[string]volume.Slot{
+		"a wrong checksum":             {Node: 1, Sequence: 101, Generation: 8},
+		"an end with a wrong checksum": {Node: 1, Sequence: 101},
+		"another writer":               {Node: 2, Sequence: 101, Generation: 8, Valid: true},
+	} {
+		m, last, _ := provenOff(t)
+		last.raw = imagetest.Block(block, 4096)
+		if !block.Valid {
+			last.raw[200]++
+		}
+		blocks := map[cluster.Region]liveness.Block{region("S"): {Slot: slotOf(last.raw, 1)}}
+		p := proof{Machine: host.Machine{System: m, Root: t.TempDir()}, node: 1, blocks: blocks}
+		if _, err := p.declare(t.Context(), &cluster.Cluster{}, nil); err == nil || last.writes > 0 {
+			t.Errorf("%s: %d writes: %v", name, last.writes, err)
+		}
+	}
+}

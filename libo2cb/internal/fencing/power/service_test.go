@@ -58,6 +58,11 @@ func TestAutomaticFence(t *testing.T) {
 		"a ping during the call":         {change: func(s *site) { s.delay = slow; s.pings.resumes = 17 }},
 		"data during the call":           {change: func(s *site) { s.delay = slow; s.data.resumes = 17 }},
 		"a dry run during the call":      {change: func(s *site) { s.delay = slow }, later: settings.DryRun},
+		"a dry run during a call that cannot be cancelled": {
+			change: func(s *site) { s.delay = slow; s.cannotCancel = true },
+			later:  settings.DryRun,
+			off:    true, ended: true,
+		},
 		"a ping during a call that cannot be cancelled": {
 			change: func(s *site) { s.delay = slow; s.cannotCancel = true; s.pings.resumes = 17 },
 			off:    true,
@@ -193,10 +198,15 @@ func TestRestartAfterOldFence(t *testing.T) {
 	}
 }
 
-// Beta is switched off in second 14. Neither case shows that the device was wrong.
+// Beta is switched off in second 14. No case shows that the device was wrong.
 func TestDeviceStaysTrusted(t *testing.T) {
 	for name, change := range map[string]func(*site){
-		"the node boots again":      func(s *site) { s.reboots = true; s.beats.resumes = 24 },
+		"the node boots again": func(s *site) { s.reboots = true; s.beats.resumes = 24 },
+		"it boots, and leaves an old heartbeat": func(s *site) {
+			s.reboots = true
+			s.beats.resumes = 24
+			s.addRegion(never, volume.Fence{Generation: 5})
+		},
 		"a heartbeat was in flight": func(s *site) { s.beats.resumes = 16; s.offSince = 16 },
 	} {
 		onSite(t, name, func(t *testing.T, s *site) {
@@ -341,6 +351,53 @@ func TestWrongPlugIsNotSwitchedOn(t *testing.T) {
 		s.runUntil(65)
 		if _, ons, _ := s.result(); ons != 0 || service.Reports()[0].LeftOff == "" {
 			t.Errorf("it was switched on %d times, and the report is %+v", ons, service.Reports())
+		}
+	})
+}
+
+// Beta may boot from second 44 on. A failed power-on is repeated after 30 s, and does not count as a restart in this hour.
+func TestNumberOfPowerOns(t *testing.T) {
+	for name, tt := range map[string]struct {
+		change func(*site)
+		ons    int
+	}{
+		"the node boots":          {func(s *site) { s.wrongPlug, s.reboots, s.beats.resumes = true, true, 50 }, 1},
+		"the first attempt fails": {func(s *site) { s.failingOns = 1 }, 2},
+		"all attempts fail":       {func(s *site) { s.failingOns = never }, 2},
+	} {
+		onSite(t, name, func(t *testing.T, s *site) {
+			s.diesAfter(10)
+			tt.change(s)
+			s.serve(t, settings.Settings{FenceRestart: true}, true)
+			s.runUntil(85)
+			if _, ons, _ := s.result(); ons != tt.ons {
+				t.Errorf("it was switched on %d times, want %d", ons, tt.ons)
+			}
+		})
+	}
+}
+
+// slowDevice needs 20 s for each report after the first.
+type slowDevice struct{ siteDevice }
+
+func (d slowDevice) Status(ctx context.Context) (bool, error) {
+	if d.second() == 0 {
+		return true, nil
+	}
+	return true, d.Sleep(ctx, 20*time.Second)
+}
+
+// The device switches another machine off while its second check runs, from second 600 to 620.
+func TestRunningCheckRestoresNoTrust(t *testing.T) {
+	onSite(t, "paused", func(t *testing.T, s *site) {
+		s.diesAfter(598)
+		s.wrongPlug = true
+		s.beats.resumes, s.pings.resumes, s.data.resumes = 608, 608, 608
+		s.newDevice = slowDevice{siteDevice{s}}
+		service := s.serve(t, settings.Settings{}, true)
+		s.runUntil(625)
+		if got := service.Reports()[0]; got.State != Failed {
+			t.Errorf("the report is %+v", got)
 		}
 	})
 }

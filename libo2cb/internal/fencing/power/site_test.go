@@ -56,6 +56,8 @@ type site struct {
 	fileErr, checkErr, untrusted, offErr error
 	saysOff, wrongPlug, cannotCancel     bool
 	delay                                time.Duration
+	noFile                               bool
+	failingOns                           int // how many calls of On fail
 
 	newDevice host.Device // replaces the device, as a changed file does
 
@@ -155,6 +157,9 @@ func (s *site) Cluster() (*cluster.Cluster, error) {
 
 // FenceFiles gives both nodes the same device.
 func (s *site) FenceFiles(c *cluster.Cluster) map[int]host.FenceFile {
+	if s.noFile {
+		return nil
+	}
 	f := host.FenceFile{Device: siteDevice{s}, Agent: "fence_test", Target: target, Err: s.fileErr}
 	if s.newDevice != nil {
 		f.Device = s.newDevice
@@ -257,5 +262,8 @@ func (d siteDevice) On(context.Context) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.ons++
+	if d.ons <= d.failingOns {
+		return errDevice
+	}
 	return nil
 }

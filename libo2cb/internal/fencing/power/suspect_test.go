@@ -257,6 +257,7 @@ func TestSilentOnDisks(t *testing.T) {
 	for name, tt := range map[string]struct {
 		change, ownBeat, reading float64
 		stopped, damaged, want   bool
+		invalid, unwritten       bool
 	}{
 		"silent":                        {change: 10, ownBeat: 1, want: true},
 		"not for long enough":           {change: 4, ownBeat: 1},
@@ -264,6 +265,8 @@ func TestSilentOnDisks(t *testing.T) {
 		"the own heartbeat is not new":  {change: 5, ownBeat: 2.75},
 		"the reading is old":            {change: 10, ownBeat: 2, reading: 2},
 		"it has just stopped":           {change: 2, ownBeat: 1, stopped: true, want: true},
+		"it has never written here":     {change: 2, ownBeat: 1, unwritten: true, want: true},
+		"its block was never valid":     {change: 2, ownBeat: 1, stopped: true, invalid: true},
 		"it may be starting once again": {change: 10, ownBeat: 1, stopped: true, damaged: true},
 	} {
 		now, v := time.Unix(100, 0), newView(0, "R")
@@ -280,9 +283,36 @@ func TestSilentOnDisks(t *testing.T) {
 		if tt.damaged {
 			b.Damaged = now
 		}
+		b.Valid = !tt.invalid
 		r.Blocks[1] = b
+		if tt.unwritten {
+			delete(r.Blocks, 1)
+			r.Recovered = now
+		}
 		if got := silentOnDisks(v, 1, time.Time{}, now, 5*time.Second); got != tt.want {
 			t.Errorf("%s: silent: %t", name, got)
+		}
+	}
+}
+
+// Node 2 suspects node 1. Only a node that still answers can act first, and on DRBD the suspect itself.
+func TestHeadStart(t *testing.T) {
+	now := time.Unix(100, 0)
+	long := now.Add(-time.Minute)
+	for name, tt := range map[string]struct {
+		answered   map[int]time.Time
+		replicated bool
+		want       time.Duration
+	}{
+		"node 0 answers":      {answered: map[int]time.Time{0: now, 1: long}, want: rankDelay},
+		"node 0 is dead too":  {answered: map[int]time.Time{0: long, 1: long}},
+		"only higher numbers": {answered: map[int]time.Time{1: now, 3: now}},
+		"on DRBD":             {answered: map[int]time.Time{0: now, 1: long}, replicated: true, want: rankDelay + replicaDelay},
+	} {
+		v := newView(2)
+		v.Answered = tt.answered
+		if got := (&rule{node: 1, replicated: tt.replicated}).delay(v, now); got != tt.want {
+			t.Errorf("%s: it waits %v, want %v", name, got, tt.want)
 		}
 	}
 }

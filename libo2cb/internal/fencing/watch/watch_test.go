@@ -16,6 +16,7 @@ import (
 	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/hbrecord"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/liveness"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
@@ -156,7 +157,7 @@ type machineVolume struct {
 
 func (m *machine) Now() time.Time                                   { return time.Now() }
 func (m *machine) Sleep(ctx context.Context, d time.Duration) error { return patience.Sleep(ctx, d) }
-func (m *machine) Runs(*cluster.Cluster, string) bool               { return !m.removed }
+func (m *machine) Runs(_ *cluster.Cluster, region string) bool      { return region != "" && !m.removed }
 func (m *machine) Volume(string) (host.Volume, error)               { return machineVolume{m: m}, nil }
 func (v machineVolume) Superblock() *volume.Volume                  { return &volume.Volume{UUID: v.m.uuid} }
 
@@ -226,6 +227,9 @@ func TestTallyAppliesToOneBlock(t *testing.T) {
 		tt.saved.Remember(m, c, "A")
 		if got := LoadTally(m, "A", tt.current); got.Expired(c) != tt.expired || got.Remembered(m, c) != tt.remembered {
 			t.Errorf("%s: expired: %t, remembered: %t", name, got.Expired(c), got.Remembered(m, c))
+		}
+		if recorded := hbrecord.Ended(m.Root).Has(tt.current, 0); recorded != tt.remembered {
+			t.Errorf("%s: recorded for later boots: %t", name, recorded)
 		}
 	}
 }

@@ -4,10 +4,12 @@ package watchdog
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"hash/crc32"
 	"net/netip"
 	"os"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -15,6 +17,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/o2cb-go/o2cb/internal/fixture"
 	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/internal/silent"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
@@ -44,6 +47,9 @@ type pair struct {
 	servers                          []netip.Addr
 	otherKey, otherGeneration        uint64        // as its messages name them
 	otherBeatsResume                 time.Duration // 0 for never
+	answersResume                    time.Duration // 0 for never
+	openTakes                        time.Duration
+	inherits                         bool // a killed service has promised node 1 a reset
 	fenceTakes                       time.Duration
 	moreDisks                        int // besides sda
 
@@ -75,6 +81,11 @@ func (p *pair) Servers(string) ([]netip.Addr, bool)              { return p.serv
 func (p *pair) Volume(string) (host.Volume, error)               { return pairVolume{pair: p}, nil }
 func (p *pair) Reset(string)                                     { p.record(&p.reset) }
 
+func (p *pair) OpenWatchdog(ctx context.Context) (host.Watchdog, error) {
+	time.Sleep(p.openTakes)
+	return p.fakeSoftdog.OpenWatchdog(ctx)
+}
+
 func (p *pair) Below(string) ([]host.Disk, error) {
 	disks := []host.Disk{{ID: "sda", Name: "sda", Reservations: pairDisk{pair: p}}}
 	for i := range p.moreDisks {
@@ -104,7 +115,7 @@ func (p *pair) Send(_ netip.Addr, packet []byte) error {
 	if m.Timeout != 0 {
 		p.record(&p.promised)
 	}
-	if p.uptime() <= p.answersEnd {
+	if p.uptime() <= p.answersEnd || p.answersResume != 0 && p.uptime() >= p.answersResume {
 		p.packets <- Message{
 			From: 1, Sent: Stamp{2, time.Now()}, Heard: m.Sent, Wanted: true, Timeout: timeout,
 			Keys: []uint64{p.otherKey}, Heartbeats: []uint64{digestOf(p.otherGeneration)},
@@ -171,6 +182,11 @@ func TestService(t *testing.T) {
 	split := func(p *pair) { p.answersEnd = fault }
 	stall := func(p *pair) { p.ownBeatsEnd, p.readsEnd = fault, fault }
 	otherStalls := func(p *pair) { p.otherBeatsEnd = fault }
+	// arrives delivers a packet after the split. It has an unknown key, which would prevent the fence.
+	arrives := func(from Stamp, cut int) func(*pair) {
+		packet := Message{From: 1, Sent: from, Keys: []uint64{5}}.encode()
+		return func(p *pair) { time.AfterFunc(fault+time.Second, func() { p.packets <- packet[:len(packet)-cut] }) }
+	}
 	for name, tt := range map[string]struct {
 		faults                   faults
 		promised, reset, fencing bool
@@ -182,19 +198,22 @@ func TestService(t *testing.T) {
 		"it has unmounted":       {faults: faults{split, func(p *pair) { p.ownBeatsEnd, p.unmounts = fault, true }}, promised: true},
 		"its region was removed": {faults: faults{split, func(p *pair) { p.regionEnd = fault }}, promised: true},
 
-		"the other node dies":        {faults: faults{split, otherStalls}, promised: true, fencing: true},
-		"it dies, and reads fail":    {faults: faults{split, otherStalls, func(p *pair) { p.readsEnd = fault + 5*time.Second }}, promised: true},
-		"the other node only stalls": {faults: faults{otherStalls}, promised: true},
-		"it used an unknown disk":    {faults: faults{split, otherStalls, func(p *pair) { p.otherKey++ }}, promised: true},
-		"it named another heartbeat": {faults: faults{split, otherStalls, func(p *pair) { p.otherGeneration++ }}, promised: true},
-		"the other node serves sda":  {faults: faults{split, otherStalls, func(p *pair) { p.servers = []netip.Addr{p.cluster.Nodes[1].Address} }}},
-		"this node serves sda":       {faults: faults{split, otherStalls, func(p *pair) { p.servesDisk = true }}},
-		"the setting is off":         {faults: faults{split, otherStalls, func(p *pair) { p.set.WatchdogFencing = 0 }}},
-		"storage fencing is off":     {faults: faults{func(p *pair) { p.set.StorageFencing = false }}},
-		"a death is only logged":     {faults: faults{func(p *pair) { p.set.IfDeclaredDead = settings.Warn }}},
-		"the disk is not reserved":   {faults: faults{func(p *pair) { p.unreserved = true }}},
-		"softdog cannot be opened":   {faults: faults{func(p *pair) { p.openErr = unix.EBUSY }}},
-		"softdog cannot be started":  {faults: faults{func(p *pair) { p.startErr = unix.EIO }}},
+		"the other node dies":           {faults: faults{split, otherStalls}, promised: true, fencing: true},
+		"it dies, and reads fail":       {faults: faults{split, otherStalls, func(p *pair) { p.readsEnd = fault + 5*time.Second }}, promised: true},
+		"a late message arrives":        {faults: faults{split, otherStalls, arrives(Stamp{2, time.Unix(0, 0)}, 0)}, promised: true, fencing: true},
+		"a truncated message arrives":   {faults: faults{split, otherStalls, arrives(Stamp{2, time.Unix(1<<32, 0)}, 1)}, promised: true, fencing: true},
+		"a killed service has promised": {faults: faults{func(p *pair) { p.inherits, p.answersEnd, p.readsEnd = true, -1, -1 }}, reset: true},
+		"the other node only stalls":    {faults: faults{otherStalls}, promised: true},
+		"it used an unknown disk":       {faults: faults{split, otherStalls, func(p *pair) { p.otherKey++ }}, promised: true},
+		"it named another heartbeat":    {faults: faults{split, otherStalls, func(p *pair) { p.otherGeneration++ }}, promised: true},
+		"the other node serves sda":     {faults: faults{split, otherStalls, func(p *pair) { p.servers = []netip.Addr{p.cluster.Nodes[1].Address} }}},
+		"this node serves sda":          {faults: faults{split, otherStalls, func(p *pair) { p.servesDisk = true }}},
+		"the setting is off":            {faults: faults{split, otherStalls, func(p *pair) { p.set.WatchdogFencing = 0 }}},
+		"storage fencing is off":        {faults: faults{func(p *pair) { p.set.StorageFencing = false }}},
+		"a death is only logged":        {faults: faults{func(p *pair) { p.set.IfDeclaredDead = settings.Warn }}},
+		"the disk is not reserved":      {faults: faults{func(p *pair) { p.unreserved = true }}},
+		"softdog cannot be opened":      {faults: faults{func(p *pair) { p.openErr = unix.EBUSY }}},
+		"softdog cannot be started":     {faults: faults{func(p *pair) { p.startErr = unix.EIO }}},
 		"a region was never read": {faults: faults{func(p *pair) {
 			p.cluster.Regions = append(p.cluster.Regions, cluster.Region{Name: "S", Device: "sda"})
 		}}},
@@ -295,6 +314,60 @@ func TestTooManyDisks(t *testing.T) {
 	}
 }
 
+// The disk stalls when the service is asked to stop, and the first messages are lost. Only a later one can end the promise.
+func TestMessagesContinueWhileBound(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newPair()
+		p.ownBeatsEnd, p.answersEnd, p.answersResume = 10*time.Second, 10*time.Second, 12*time.Second
+		s := p.start(t)
+		time.Sleep(10*time.Second + tick)
+		go s.Leave()
+		time.Sleep(10 * time.Second)
+		p.leave(s)
+		if !p.promised || p.reset {
+			t.Errorf("promised: %t, reset: %t", p.promised, p.reset)
+		}
+	})
+}
+
+func TestSettingTakesEffectLater(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newPair()
+		on := p.set
+		p.set.WatchdogFencing = 0
+		s := p.start(t)
+		time.Sleep(5 * time.Second)
+		synctest.Wait()
+		report := s.Report()
+		p.mu.Lock()
+		if p.lastSent != 0 || report.Problem != nil {
+			t.Errorf("while it is off, a message is sent at %v, and the report is %+v", p.lastSent, report)
+		}
+		p.mu.Unlock()
+		s.Follow(&on)
+		time.Sleep(5 * time.Second)
+		p.leave(s)
+		if !p.promised {
+			t.Error("no promise was made")
+		}
+	})
+}
+
+// Opening softdog starts it. If the service ended before that, the machine would reset a minute later.
+func TestLeaveAwaitsOpening(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newPair()
+		p.openTakes = 5 * time.Second
+		s := p.start(t)
+		time.Sleep(2 * time.Second)
+		p.leave(s)
+		time.Sleep(p.openTakes)
+		if p.open || !p.fires.IsZero() {
+			t.Errorf("softdog is open: %t, and fires at %v", p.open, p.fires)
+		}
+	})
+}
+
 // leave ends the service. That always works without a heartbeat.
 func (p *pair) leave(s *Service) {
 	idle := *p.cluster
@@ -324,6 +397,12 @@ func (p *pair) start(t *testing.T) *Service {
 	if err := os.MkdirAll(m.Path(host.RunDir), 0o755); err != nil {
 		t.Fatal(err)
 	}
+	if p.inherits {
+		text, err := json.Marshal(record{Boot: digest(nil), Timeout: timeout, Nodes: []int{1}})
+		fixture.Must(t, err)
+		fixture.File(t, m.Path(armedFile), string(text))
+		fixture.Must(t, os.Chtimes(m.Path(armedFile), p.boot, p.boot.Add(timeout)))
+	}
 	w := watch.New(t.Context(), m, p.cluster)
 	disks := keys.New(w, silent.Or(nil))
 	disks.Follow(t.Context(), &p.set)
@@ -351,4 +430,20 @@ func TestUnreadRegionIsNotIdle(t *testing.T) {
 	if got := ownHeartbeats(&watch.View{Regions: map[cluster.Region]*watch.Region{{Name: "A"}: {}}}); got.idle {
 		t.Errorf("%+v", got)
 	}
+}
+
+// A block that never changes may be a snapshot's copy. The other node's real heartbeats would then go unseen.
+func TestFrozenBlockAllowsNoFence(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newPair()
+		p.answersEnd, p.otherBeatsEnd = 10*time.Second, 0
+		s := p.start(t)
+		time.Sleep(20 * time.Second)
+		p.leave(s)
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		if log := strings.Join(p.log, "\n"); strings.Contains(log, "must have reset itself") {
+			t.Errorf("a fence has begun: %s", log)
+		}
+	})
 }

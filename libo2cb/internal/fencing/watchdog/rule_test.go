@@ -112,3 +112,13 @@ func TestMessagesResume(t *testing.T) {
 		}
 	}
 }
+
+// A new process does not know the other node's boot. If it ignored that node's messages, a stalled disk would reset it.
+func TestInheritedPromiseCanEnd(t *testing.T) {
+	own := &promises{boot: 1, started: at(100), peers: map[int]*peer{}}
+	own.inherit([]int{2, 3}, timeout, at(104))
+	own.receive(answer(101, 100.5), at(101))
+	if got := own.promisedNodes(); len(got) != 1 || got[0] != 3 {
+		t.Errorf("the nodes %v rely on a promise, want only 3", got)
+	}
+}
