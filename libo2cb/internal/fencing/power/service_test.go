@@ -5,9 +5,11 @@ package power
 import (
 	"context"
 	"errors"
+	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/o2cb-go/o2cb/internal/fixture"
 	"github.com/o2cb-go/o2cb/internal/silent"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/watch"
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
@@ -56,6 +58,11 @@ func TestAutomaticFence(t *testing.T) {
 		"a ping during the call":         {change: func(s *site) { s.delay = slow; s.pings.resumes = 17 }},
 		"data during the call":           {change: func(s *site) { s.delay = slow; s.data.resumes = 17 }},
 		"a dry run during the call":      {change: func(s *site) { s.delay = slow }, later: settings.DryRun},
+		"a dry run during a call that cannot be cancelled": {
+			change: func(s *site) { s.delay = slow; s.cannotCancel = true },
+			later:  settings.DryRun,
+			off:    true, ended: true,
+		},
 		"a ping during a call that cannot be cancelled": {
 			change: func(s *site) { s.delay = slow; s.cannotCancel = true; s.pings.resumes = 17 },
 			off:    true,
@@ -191,10 +198,15 @@ func TestRestartAfterOldFence(t *testing.T) {
 	}
 }
 
-// Beta is switched off in second 14. Neither case shows that the device was wrong.
+// Beta is switched off in second 14. No case shows that the device was wrong.
 func TestDeviceStaysTrusted(t *testing.T) {
 	for name, change := range map[string]func(*site){
-		"the node boots again":      func(s *site) { s.reboots = true; s.beats.resumes = 24 },
+		"the node boots again": func(s *site) { s.reboots = true; s.beats.resumes = 24 },
+		"it boots, and leaves an old heartbeat": func(s *site) {
+			s.reboots = true
+			s.beats.resumes = 24
+			s.addRegion(never, volume.Fence{Generation: 5})
+		},
 		"a heartbeat was in flight": func(s *site) { s.beats.resumes = 16; s.offSince = 16 },
 	} {
 		onSite(t, name, func(t *testing.T, s *site) {
@@ -248,4 +260,144 @@ func TestTrustFollowsChecks(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Beta falls silent after second 10. Node 2 has ended its heartbeat in another region, which this node also has.
+func TestFenceInAnotherRegion(t *testing.T) {
+	for name, tt := range map[string]struct {
+		second  int // of node 2's note
+		cause   volume.Cause
+		setting string
+		offs    int
+		by      int // the author of the note that this node writes
+	}{
+		"the note is copied":              {second: 11, cause: volume.Command, offs: 1, by: 2},
+		"the note ends the delay":         {second: 11, cause: volume.Silence, setting: "20", offs: 1, by: 2},
+		"a watchdog's note is not copied": {second: 11, cause: volume.Watchdog, offs: 1},
+		"an outdated note is not copied":  {second: 2, cause: volume.Command, offs: 1},
+		"an outdated note ends no delay":  {second: 2, cause: volume.Silence, setting: "20"},
+	} {
+		onSite(t, name, func(t *testing.T, s *site) {
+			s.diesAfter(10)
+			s.addRegion(tt.second, volume.Fence{By: 2, Cause: tt.cause, Generation: 5})
+			s.serve(t, settings.Settings{FenceAfter: tt.setting}, true)
+			s.runUntil(18)
+			if offs, _, note := s.result(); offs != tt.offs || note.By != tt.by || (note.Cause != 0) != (offs > 0) {
+				t.Errorf("it was switched off %d times, and the note is %+v", offs, note)
+			}
+		})
+	}
+}
+
+// Beta has the lower number. On DRBD it may be alive on its own copy of the disk, and gets to act first.
+func TestVolumeAboveDRBD(t *testing.T) {
+	for below, want := range map[string]int{"drbd0": 0, "sda": 1} {
+		onSite(t, below, func(t *testing.T, s *site) {
+			s.diesAfter(10)
+			s.cluster.Nodes[0].Number = 2
+			fixture.Write(t, s.self.Root, map[string]string{"sys/class/block/R/slaves/" + below + "/dev": ""})
+			s.serve(t, settings.Settings{}, true)
+			s.runUntil(20)
+			if offs, _, _ := s.result(); offs != want {
+				t.Errorf("it was switched off %d times, want %d", offs, want)
+			}
+		})
+	}
+}
+
+// Beta may boot from second 44 on, but its disks are protected only later. After ten minutes an administrator may be working on it.
+func TestRestartIsRetriedForTenMinutes(t *testing.T) {
+	for name, tt := range map[string]struct {
+		protectedFrom, ons int
+		wallStep           time.Duration
+	}{
+		"soon":                       {protectedFrom: 50, ons: 1},
+		"the wall clock has stepped": {protectedFrom: 50, wallStep: time.Hour, ons: 1},
+		"too late":                   {protectedFrom: 650},
+	} {
+		onSite(t, name, func(t *testing.T, s *site) {
+			s.diesAfter(10)
+			s.wallStep = tt.wallStep
+			var protected atomic.Bool
+			service := New(t.Context(), watch.New(t.Context(), s.self, s.cluster), silent.Or(nil), protected.Load)
+			service.Follow(t.Context(), &settings.Settings{FenceRestart: true})
+			s.runUntil(tt.protectedFrom)
+			if service.Reports()[0].LeftOff == "" {
+				t.Error("the report does not say why the node is off")
+			}
+			protected.Store(true)
+			s.runUntil(tt.protectedFrom + 35)
+			if _, ons, _ := s.result(); ons != tt.ons || (service.Reports()[0].LeftOff == "") != (ons > 0) {
+				t.Errorf("it was switched on %d times, and the report is %+v", ons, service.Reports())
+			}
+		})
+	}
+}
+
+// The device has switched another machine off. A later note must not make it switch that machine on.
+func TestWrongPlugIsNotSwitchedOn(t *testing.T) {
+	onSite(t, "a second note", func(t *testing.T, s *site) {
+		s.diesAfter(10)
+		s.wrongPlug = true
+		s.beats.resumes, s.pings.resumes, s.data.resumes = 20, 20, 20
+		service := s.serve(t, settings.Settings{FenceRestart: true}, true)
+		s.runUntil(30)
+		block := s.block()
+		block.Generation = 0
+		block.Fence = volume.Fence{Cause: volume.Silence, Generation: 8, Time: time.Now().Unix()}
+		s.mu.Lock()
+		s.offSince, s.ended = 30, block
+		s.mu.Unlock()
+		s.runUntil(65)
+		if _, ons, _ := s.result(); ons != 0 || service.Reports()[0].LeftOff == "" {
+			t.Errorf("it was switched on %d times, and the report is %+v", ons, service.Reports())
+		}
+	})
+}
+
+// Beta may boot from second 44 on. A failed power-on is repeated after 30 s, and does not count as a restart in this hour.
+func TestNumberOfPowerOns(t *testing.T) {
+	for name, tt := range map[string]struct {
+		change func(*site)
+		ons    int
+	}{
+		"the node boots":          {func(s *site) { s.wrongPlug, s.reboots, s.beats.resumes = true, true, 50 }, 1},
+		"the first attempt fails": {func(s *site) { s.failingOns = 1 }, 2},
+		"all attempts fail":       {func(s *site) { s.failingOns = never }, 2},
+	} {
+		onSite(t, name, func(t *testing.T, s *site) {
+			s.diesAfter(10)
+			tt.change(s)
+			s.serve(t, settings.Settings{FenceRestart: true}, true)
+			s.runUntil(85)
+			if _, ons, _ := s.result(); ons != tt.ons {
+				t.Errorf("it was switched on %d times, want %d", ons, tt.ons)
+			}
+		})
+	}
+}
+
+// slowDevice needs 20 s for each report after the first.
+type slowDevice struct{ siteDevice }
+
+func (d slowDevice) Status(ctx context.Context) (bool, error) {
+	if d.second() == 0 {
+		return true, nil
+	}
+	return true, d.Sleep(ctx, 20*time.Second)
+}
+
+// The device switches another machine off while its second check runs, from second 600 to 620.
+func TestRunningCheckRestoresNoTrust(t *testing.T) {
+	onSite(t, "paused", func(t *testing.T, s *site) {
+		s.diesAfter(598)
+		s.wrongPlug = true
+		s.beats.resumes, s.pings.resumes, s.data.resumes = 608, 608, 608
+		s.newDevice = slowDevice{siteDevice{s}}
+		service := s.serve(t, settings.Settings{}, true)
+		s.runUntil(625)
+		if got := service.Reports()[0]; got.State != Failed {
+			t.Errorf("the report is %+v", got)
+		}
+	})
 }
