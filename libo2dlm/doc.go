@@ -80,5 +80,31 @@
 //
 // The [guide] covers failures, sharing locks with C programs, and when not to use this package.
 //
+// # Terms
+//
+// The documentation uses these words:
+//
+//   - A resource is one named lock. A hold is one caller's possession of it.
+//   - A try is a call that does not wait for a holder, such as TryLock. Its grace is the short time
+//     for which it does wait, because the lock may be only cached.
+//   - A lock is cached if a node or a process keeps it although no caller holds it.
+//   - The master of a lock is the node that keeps the DLM's record of its holders and waiters.
+//   - The dead time is how long a node may miss its heartbeats before the others declare it dead.
+//
+// The source code also uses these:
+//
+//   - A waiter is a call in this process's queue for a resource. A request asks the kernel for the
+//     lock, on behalf of the first waiter. A grant is the result of a successful request.
+//   - The flock is a flock(2) on the lock's file. It excludes the other processes of this node,
+//     which the DLM treats as one holder.
+//   - A claim is a byte-range lock in the claim file of a domain. It keeps two processes of one node
+//     from asking the kernel for a lock at once. Marks do the same for processes that have different
+//     claim files, as in containers. See package internal/claim.
+//   - The gate is a second DLM lock. It keeps two nodes from requesting Exclusive at once. See [Gate].
+//   - A wait thread runs a request that may block. It has its own descriptor table, so a killed
+//     process releases its other locks. See package internal/waitthread.
+//   - A plain directory is a domain with JoinOptions.SingleNode. It has no DLM, no claims and no wait
+//     threads, so the fields Claims and Threads of its lockdir.Dir are nil.
+//
 // [guide]: https://github.com/o2cb-go/o2cb/blob/main/docs/locks.md
 package libo2dlm

@@ -40,16 +40,19 @@ func (d *Domain) Lost() <-chan struct{} {
 	return d.lost
 }
 
+// monitorHeartbeat polls the heartbeat, and closes lost when it has stopped or the domain is closed.
 func (d *Domain) monitorHeartbeat(lost chan struct{}) {
 	defer close(lost)
 	poll := time.NewTicker(heartbeatPoll)
 	defer poll.Stop()
-	for ran := false; !d.isClosed(); {
+	for seenRunning := false; !d.isClosed(); {
 		state := d.heartbeat()
-		if state == dlmfs.HeartbeatStopped || state == dlmfs.NoCluster && ran {
+		// NoCluster is also what a container without configfs sees. So it means a loss only if the heartbeat
+		// was seen running before.
+		if state == dlmfs.HeartbeatStopped || state == dlmfs.NoCluster && seenRunning {
 			return
 		}
-		ran = ran || state == dlmfs.HeartbeatRunning
+		seenRunning = seenRunning || state == dlmfs.HeartbeatRunning
 		select {
 		case <-poll.C:
 		case <-d.closing:
@@ -57,6 +60,7 @@ func (d *Domain) monitorHeartbeat(lost chan struct{}) {
 	}
 }
 
+// needsHeartbeat reports whether the domain's locks depend on the heartbeat of o2cb.
 func (d *Domain) needsHeartbeat() bool { return !d.singleNode && !d.userStack }
 
 func (d *Domain) heartbeat() dlmfs.HeartbeatState {

@@ -17,6 +17,10 @@ import (
 	"github.com/o2cb-go/o2cb/libo2dlm/internal/valueblock"
 )
 
+// This file implements the owner's record, and the calls by which other processes read it or ask the owner to
+// resign. The record is the value of Lease.recordLock, and the owner's fencing token is that lock's token. A
+// record can outlive its owner, so readers also probe Lease.guardLock, which the owner holds.
+
 // ErrNoOwner is returned by Lease.Owner when the lease has no owner, and by methods for the owner
 // when this process is not the owner.
 var ErrNoOwner = errors.New("the lease has no owner")
@@ -35,12 +39,12 @@ type Owner struct {
 // recordTimeout bounds the wait for the lease's other locks.
 const recordTimeout = 10 * time.Second
 
-// publish writes the owner's record. The first call gets the token. Calls are serialized, so an
-// older record never replaces a newer one, and none is written after Resign.
+// publish writes the owner's record. The first successful call also issues the owner's fencing token. Calls are
+// serialized, so an older record never replaces a newer one, and none is written after Resign.
 func (l *Lease) publish(ctx context.Context, o *ownership) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	defer context.AfterFunc(o.ctx, cancel)()
+	defer context.AfterFunc(o.ctx, cancel)() // Resign cancels this call
 	select {
 	case o.writing <- struct{}{}:
 		defer func() { <-o.writing }()
@@ -52,7 +56,7 @@ func (l *Lease) publish(ctx context.Context, o *ownership) error {
 	token := o.token
 	first := o.token == 0
 	l.mu.Unlock()
-	a, err := l.domain.callAgent(ctx, agent.Request{
+	resp, err := l.domain.callAgent(ctx, agent.Request{
 		Op:      agent.OpWrite,
 		Name:    []byte(l.recordLock()),
 		Info:    info,
@@ -66,16 +70,16 @@ func (l *Lease) publish(ctx context.Context, o *ownership) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if first {
-		o.token = Token(a.Token)
+		o.token = Token(resp.Token)
 	}
 	return nil
 }
 
 // takeGuard takes the lock that other nodes probe to learn whether the owner's node is alive.
 func (l *Lease) takeGuard(ctx context.Context, o *ownership) error {
-	a, err := l.domain.callAgent(ctx, agent.Request{Op: agent.OpGuard, Name: []byte(l.guardLock()), Timeout: recordTimeout})
+	resp, err := l.domain.callAgent(ctx, agent.Request{Op: agent.OpGuard, Name: []byte(l.guardLock()), Timeout: recordTimeout})
 	if err == nil {
-		o.guard = append([]int{}, a.FDs...)
+		o.guard = append([]int{}, resp.FDs...) // never nil, because nil means that the guard is not held
 	}
 	return err
 }
@@ -101,6 +105,7 @@ func (l *Lease) Proclaim(ctx context.Context, info []byte) error {
 	return l.failed(err)
 }
 
+// tokenBytes returns the value of askLock that asks the owner with the token t to resign.
 func tokenBytes(t Token) []byte { return binary.LittleEndian.AppendUint64(nil, uint64(t)) }
 
 // Ask asks the owner to resign. The owner's Asked is closed at its next poll, and it decides what
@@ -168,7 +173,7 @@ var errRecordBlank = fmt.Errorf("%w", ErrOwnerUnknown)
 
 // readRecord returns the owner's record. If it has not changed, the node's cached lock answers.
 func (l *Lease) readRecord(ctx context.Context) (Owner, error) {
-	a, err := l.domain.callAgent(ctx, agent.Request{Op: agent.OpRead, Name: []byte(l.recordLock()), Timeout: tryLimit})
+	resp, err := l.domain.callAgent(ctx, agent.Request{Op: agent.OpRead, Name: []byte(l.recordLock()), Timeout: tryLimit})
 	switch {
 	case ctx.Err() != nil:
 		return Owner{}, ctx.Err()
@@ -176,24 +181,24 @@ func (l *Lease) readRecord(ctx context.Context) (Owner, error) {
 		return Owner{}, ErrOwnerUnknown // a stopped process holds the record's lock
 	case err != nil:
 		return Owner{}, err
-	case a.Info == nil && Token(a.Token) != 0:
-		return Owner{}, ErrNoOwner
-	case a.Info == nil:
+	case resp.Info == nil && Token(resp.Token) != 0:
+		return Owner{}, ErrNoOwner // Resign clears the value, and leaves the token
+	case resp.Info == nil:
 		return Owner{}, errRecordBlank
 	}
-	return Owner{a.Info, Token(a.Token)}, nil
+	return Owner{resp.Info, Token(resp.Token)}, nil
 }
 
-// probe reports whether the lease may have an owner. If it has one but the record is blank, probe
-// tells the owner.
+// probe reports whether the lease may have an owner. blank says that the caller has found the record blank. If
+// there is an owner, probe then asks it to publish the record again.
 func (l *Lease) probe(ctx context.Context, blank bool) bool {
 	ctx, cancel := context.WithTimeout(ctx, tryLimit)
 	defer cancel()
-	a, err := l.domain.callAgent(ctx, agent.Request{Op: agent.OpProbe, Name: []byte(l.guardLock()), Info: []byte(l.name)})
-	if err == nil && a.Owned && blank {
+	resp, err := l.domain.callAgent(ctx, agent.Request{Op: agent.OpProbe, Name: []byte(l.guardLock()), Info: []byte(l.name)})
+	if err == nil && resp.Owned && blank {
 		l.reportLoss(ctx)
 	}
-	return err != nil || a.Owned // without an answer a node is dying, and the owner is unknown
+	return err != nil || resp.Owned // without an answer a node is dying, and the owner is unknown
 }
 
 // reportLoss asks the owner to publish its record again. The owner cannot notice the loss, because
@@ -202,18 +207,18 @@ func (l *Lease) probe(ctx context.Context, blank bool) bool {
 // The report is a new token in askLock. The value stays, since it may be a request to resign.
 // If the report fails, the next reader repeats it.
 func (l *Lease) reportLoss(ctx context.Context) {
-	a, err := l.domain.callAgent(ctx, agent.Request{Op: agent.OpGuard, Name: []byte(l.askLock()), Timeout: tryLimit})
+	resp, err := l.domain.callAgent(ctx, agent.Request{Op: agent.OpGuard, Name: []byte(l.askLock()), Timeout: tryLimit})
 	if err != nil {
 		return
 	}
-	defer reexec.Close(a.FDs)
-	block, err := dlmfs.ReadBlock(a.FDs[0])
+	defer reexec.Close(resp.FDs)
+	block, err := dlmfs.ReadBlock(resp.FDs[0])
 	if err != nil {
 		return
 	}
 	if f, err := valueblock.Parse(block); err == nil || errors.Is(err, valueblock.ErrBlank) {
 		f.Token = uint64(Token(f.Token).restartAt(time.Now()))
-		_ = dlmfs.WriteBlock(a.FDs[0], f.Bytes())
+		_ = dlmfs.WriteBlock(resp.FDs[0], f.Bytes())
 	}
 }
 
@@ -255,11 +260,13 @@ func (l *Lease) Watch(ctx context.Context) iter.Seq2[Owner, error] {
 // watcher remembers whether the owner of the last record is gone. A record can outlive its owner's node.
 type watcher struct {
 	lease  *Lease
-	token  Token
-	gone   bool
-	probed time.Time
+	token  Token     // of the record that was probed last
+	gone   bool      // that probe has found no owner
+	probed time.Time // when it was made
 }
 
+// poll reads the record, and returns ErrNoOwner if its owner is gone. A probe costs a message, so poll makes
+// one only for a new owner, and otherwise once per LeaseOptions.Poll.
 func (w *watcher) poll(ctx context.Context) (Owner, error) {
 	o, err := w.lease.readRecord(ctx)
 	if err != nil && !errors.Is(err, ErrOwnerUnknown) {

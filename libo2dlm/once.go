@@ -38,10 +38,10 @@ func (d *Domain) Once(ctx context.Context, name string, n uint64) (first bool, e
 	defer func() { err = errors.Join(err, h.Release()) }()
 	value, err := h.Value()
 	switch {
-	case errors.Is(err, ErrValueLost):
+	case errors.Is(err, ErrValueLost): // there is no last count, so this caller is the first
 	case err != nil:
 		return false, err
-	case len(value) != 8:
+	case len(value) != 8: // the count is a little-endian uint64
 		return false, d.failed(opValue, name, fmt.Errorf("%w: %d bytes are no count", ErrForeignValue, len(value)))
 	default:
 		if last := binary.LittleEndian.Uint64(value); n <= last {
@@ -56,8 +56,11 @@ const minTimeCount = 1_000_000
 
 // countAhead reports whether last, which is not below n, was made by a wrong clock.
 func countAhead(n, last uint64, now time.Time) bool {
+	// The unit of the counts is unknown, so try each one.
 	for _, unit := range []time.Duration{time.Second, time.Millisecond, time.Microsecond, time.Nanosecond} {
 		count := func(t time.Time) uint64 { return uint64(max(0, t.UnixNano()) / int64(unit)) }
+		// n is a plausible time if it lies between a year ago and an hour from now. last is then wrong if it
+		// lies beyond that hour.
 		if soon := count(now.Add(time.Hour)); n >= max(minTimeCount, count(now.AddDate(-1, 0, 0))) && n <= soon && last > soon {
 			return true
 		}
@@ -65,6 +68,7 @@ func countAhead(n, last uint64, now time.Time) bool {
 	return n >= minTimeCount && last-n > n/1000
 }
 
+// checkCount returns ErrCountAhead, with the steps to recover, if last was made by a wrong clock.
 func (d *Domain) checkCount(name string, n, last uint64) error {
 	if !countAhead(n, last, time.Now()) {
 		return nil

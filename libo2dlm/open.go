@@ -17,6 +17,10 @@ import (
 	"github.com/o2cb-go/o2cb/libo2dlm/internal/lockfd"
 )
 
+// This file has the two steps that acquire a lock: open requests it from the other nodes, and exclude takes the
+// flock against the other processes of this node. It also has the whole request for a plain directory
+// (requestPlain). The requests on dlmfs are in request.go and blocking.go.
+
 // Gate returns the name of the lock that serializes exclusive requests for a resource. A requester
 // holds the gate exclusively until its request is granted. Without it, two nodes that request
 // different levels of one resource at the same moment can deadlock in the kernel (measured on
@@ -46,6 +50,7 @@ const (
 // Both levels pass the gate, so that readers cannot starve a writer.
 func (r *resource) requestPlain(q request) (granted, error) {
 	if q.caller != nil {
+		// This is the goroutine of a call to Lock. It makes only an attempt that cannot block.
 		fd, err := r.acquirePlain(q, dontWait)
 		if !errors.Is(err, ErrBusy) {
 			return granted{fd: fd}, err
@@ -66,10 +71,12 @@ func (r *resource) requestPlain(q request) (granted, error) {
 	if q.queueing != dontWait || !errors.Is(err, ErrBusy) {
 		return granted{fd: fd}, err
 	}
+	// A try was refused, but the lock may be only cached. Try again until the caller's deadline, or until the
+	// grace ends.
 	how := grace
 	if !q.ownDeadline {
 		if limit := r.graceFor(q, errors.Is(err, errAtGate)); limit < 0 {
-			how = dontWait // a cache may have released it since
+			how = dontWait // no grace, but a cache may have released the lock by now
 		} else {
 			defer r.startGrace(q, limit, err)()
 		}
@@ -100,15 +107,15 @@ var errAtGate = errors.New("gate")
 
 // passGate locks the gate in a plain directory, until the descriptor is closed. A try for the
 // shared level shares the gate, so that such tries do not refuse each other.
-func (r *resource) passGate(dir *lockdir.Dir, level Level, q queueing) (int, error) {
-	fd, err := r.open(dir, &r.gate, Exclusive, q)
+func (r *resource) passGate(dir *lockdir.Dir, level Level, how queueing) (int, error) {
+	fd, err := r.open(dir, &r.gate, Exclusive, how)
 	if err != nil {
 		return lockfd.None, fmt.Errorf("%w: %w", errAtGate, err)
 	}
-	if q != dontWait {
+	if how != dontWait {
 		level = Exclusive
 	}
-	if err := r.exclude(dir, &r.gate, fd, level, q); err != nil {
+	if err := r.exclude(dir, &r.gate, fd, level, how); err != nil {
 		unix.Close(fd)
 		if err == lockfd.ErrNoWaiter {
 			return lockfd.None, err
@@ -123,20 +130,21 @@ func (r *resource) setPlainGate(gate int) {
 	r.domain.mu.Lock()
 	defer r.domain.mu.Unlock()
 	r.plainGate = gate
+	// The last waiter may have left before the gate was recorded.
 	r.cancelWait()
 }
 
 // acquire opens the lock's file and takes its flock. It starts again if the file was removed in between.
-func (r *resource) acquire(dir *lockdir.Dir, level Level, q queueing) (int, error) {
+func (r *resource) acquire(dir *lockdir.Dir, level Level, how queueing) (int, error) {
 	for {
-		if q == wait && !r.hasWaiter() { // after Close, a test may be removing the directory
+		if how == wait && !r.hasWaiter() { // after Close, a test may be removing the directory
 			return lockfd.None, lockfd.ErrNoWaiter
 		}
-		fd, err := r.open(dir, &r.file, level, q)
+		fd, err := r.open(dir, &r.file, level, how)
 		if err != nil {
 			return lockfd.None, err
 		}
-		err = r.exclude(dir, &r.file, fd, level, q)
+		err = r.exclude(dir, &r.file, fd, level, how)
 		if err == nil && r.domain.singleNode {
 			err = lockdir.CheckLinked(fd, dir.Shared)
 		}
@@ -152,29 +160,32 @@ func (r *resource) acquire(dir *lockdir.Dir, level Level, q queueing) (int, erro
 
 // open opens a lock or its gate. On dlmfs that requests it from the other nodes, and the wait is
 // uninterruptible.
-func (r *resource) open(dir *lockdir.Dir, name *lockfd.Name, level Level, q queueing) (int, error) {
-	flags, err := r.domain.openFlags(q)
+func (r *resource) open(dir *lockdir.Dir, name *lockfd.Name, level Level, how queueing) (int, error) {
+	flags, err := r.domain.openFlags(how)
 	if err != nil {
 		return lockfd.None, err
 	}
-	if q == grace && !r.hasWaiter() {
+	if how == grace && !r.hasWaiter() {
 		return lockfd.None, lockfd.ErrNoWaiter
 	}
 	for pause := lockfd.MinRetry; ; pause = min(2*pause, lockfd.MaxRetry) {
 		fd, created, err := dlmfs.Take(dir.FD, &name[0], level.mode().Access()|flags)
 		if created && err == unix.ETXTBSY && name == &r.file {
-			dir.SetNew(r.name, true)
+			dir.SetNew(r.name, true) // the file exists now, but the DLM has never granted it to this node
 		}
+		// ENOENT means that the domain's directory was removed, and the caller joins the domain again.
+		// EAGAIN means that another process of this node is opening or removing the lock.
+		// ETXTBSY is the DLM's refusal of a nonblocking request.
 		switch {
 		case err == nil || err == unix.ENOENT:
 			return fd, err
-		case err == unix.EAGAIN && q != dontWait && !r.hasWaiter():
+		case err == unix.EAGAIN && how != dontWait && !r.hasWaiter():
 			return lockfd.None, lockfd.ErrNoWaiter
-		case err == unix.EAGAIN && q != dontWait:
+		case err == unix.EAGAIN && how != dontWait:
 			time.Sleep(pause)
-		case err == unix.ETXTBSY && q == dontWait:
+		case err == unix.ETXTBSY && how == dontWait:
 			return lockfd.None, errRefused
-		case err == unix.EAGAIN && q == dontWait:
+		case err == unix.EAGAIN && how == dontWait:
 			return lockfd.None, fmt.Errorf("%w: another process of this node is opening or removing it (%w)", ErrBusy, err)
 		case err == unix.EMFILE || err == unix.ENFILE:
 			return lockfd.None, fmt.Errorf("open: %w; each lock that is held or requested is an open file or two, see ulimit -n", err)
@@ -186,15 +197,17 @@ func (r *resource) open(dir *lockdir.Dir, name *lockfd.Name, level Level, q queu
 
 // exclude takes the flock on fd, the open lock called name. The flock excludes the other processes
 // of this node, which dlmfs treats as one holder.
-func (r *resource) exclude(dir *lockdir.Dir, name *lockfd.Name, fd int, level Level, q queueing) error {
-	if q == wait && !r.hasWaiter() {
+func (r *resource) exclude(dir *lockdir.Dir, name *lockfd.Name, fd int, level Level, how queueing) error {
+	if how == wait && !r.hasWaiter() {
 		return lockfd.ErrNoWaiter
 	}
 	err := lockfd.Flock(fd, level.mode(), unix.LOCK_NB)
 	if err != unix.EWOULDBLOCK {
 		return err
 	}
-	switch q {
+	// Another process of this node has the flock. Notify it during a wait, because it may only have cached the
+	// lock.
+	switch how {
 	case wait:
 		stop := contention.KeepNotifying(dir.FD, name)
 		defer stop()
@@ -224,9 +237,9 @@ var errRefused = fmt.Errorf("%w: another node holds or caches it (%w)", ErrBusy,
 var errMustQueue = fmt.Errorf("%w: it was not granted in time", ErrBusy)
 
 // openFlags returns the flags of open(2) for a kind of request, or errMustQueue.
-func (d *Domain) openFlags(q queueing) (int, error) {
+func (d *Domain) openFlags(how queueing) (int, error) {
 	switch {
-	case q != dontWait:
+	case how != dontWait:
 		return 0, nil
 	case d.userStack:
 		return 0, errMustQueue

@@ -35,11 +35,11 @@ type Permit struct {
 }
 
 const (
-	// semaphorePoll is how often a waiter requests the turnstile, or with it the permits.
+	// semaphorePoll is how often a waiter requests the turnstile or, once it owns that, the permits.
 	semaphorePoll = 100 * time.Millisecond
 
-	// firstRetry is the first pause of a waiter without the turnstile. While permits are free, its
-	// owner keeps the turnstile only for a moment.
+	// firstRetry is the first pause of a waiter without the turnstile. It is short, because the turnstile's
+	// owner keeps it only for a moment while permits are free.
 	firstRetry = time.Millisecond
 
 	// bypassAfter is how often a waiter without the turnstile requests the permits anyway. The
@@ -75,34 +75,36 @@ func (s *Semaphore) Acquire(ctx context.Context) (*Permit, error) {
 	return p, s.failed(err)
 }
 
+// acquire polls for the turnstile, and then for a permit. A waiter that does not get the turnstile requests the
+// permits anyway from time to time: see bypassAfter.
 func (s *Semaphore) acquire(ctx context.Context) (p *Permit, err error) {
 	if err := s.check(); err != nil {
 		return nil, err
 	}
-	next := false // this call owns the turnstile
+	ownsTurnstile := false
 	defer func() {
-		if next {
+		if ownsTurnstile {
 			_ = s.turnstile.Resign(ctx) // it is released even if that fails
 		}
 	}()
-	patience := bypassAfter
+	bypassInterval := bypassAfter
 	if deadline, ok := ctx.Deadline(); ok {
-		patience = min(patience, time.Until(deadline)/2)
+		bypassInterval = min(bypassInterval, time.Until(deadline)/2)
 	}
-	bypass := time.Now().Add(patience)
+	bypassAt := time.Now().Add(bypassInterval)
 	for pause := firstRetry; ; pause = min(2*pause, semaphorePoll) {
-		if !next {
-			if next, err = tryLease(ctx, s.turnstile); err != nil {
+		if !ownsTurnstile {
+			if ownsTurnstile, err = tryLease(ctx, s.turnstile); err != nil {
 				return nil, err
 			}
 		}
-		if next || time.Now().After(bypass) {
+		if ownsTurnstile || time.Now().After(bypassAt) {
 			if p, err = s.try(ctx); p != nil || err != nil {
 				return p, err
 			}
-			bypass = time.Now().Add(patience)
+			bypassAt = time.Now().Add(bypassInterval)
 		}
-		if next { // each permit costs a message, so a large semaphore is polled less often
+		if ownsTurnstile { // each permit costs a message, so a large semaphore is polled less often
 			pause = min(semaphorePoll*time.Duration(1+len(s.permits)/8), time.Second)
 		}
 		if err := sleep(ctx, pause); err != nil {
@@ -135,7 +137,8 @@ func (s *Semaphore) check() error {
 	return checkResource(s.name)
 }
 
-// try requests each permit once. It starts at a random one, so that callers rarely collide.
+// try requests each permit once, and returns nil and no error if all are taken. It starts at a random one, so
+// that callers rarely collide.
 func (s *Semaphore) try(ctx context.Context) (*Permit, error) {
 	first := rand.IntN(len(s.permits))
 	for i := range s.permits {

@@ -15,6 +15,13 @@ import (
 	"github.com/o2cb-go/o2cb/libo2dlm/internal/lockfd"
 )
 
+// This file requests a lease from the DLM, and detects leases that are blocked by a reader.
+//
+// A program that reads a lease's file, such as a backup, makes its node cache the lock at the shared level. The
+// DLM then refuses the nonblocking requests of candidates on other nodes, although the lease has no owner. An
+// inspection tells such a blocked lease from an owned one. A lease that stays blocked gets a tag, which
+// o2cb_ctl reports.
+
 const (
 	// inspectInterval limits the calls of inspect for a lease. Each costs a message, and can refuse another candidate.
 	inspectInterval = 2 * time.Second
@@ -31,9 +38,12 @@ const (
 func (s *Server) request(dir *lockdir.Dir, name *lockfd.Name) (int, error) {
 	lease := unix.ByteSliceToString(name[:])
 	fd, created, err := dlmfs.Take(dir.FD, &name[0], lockfd.Exclusive.Access()|unix.O_NONBLOCK)
-	if created { // an agent that is killed while it removes the lease leaves the tag
+	// A tag beside a new file is stale. An agent leaves one behind if it is killed while it removes the lease.
+	if created {
 		setTag(dir, lease, false)
 	}
+	// ETXTBSY is the DLM's refusal. MarkRefused lets o2cb_ctl tell the file of a refused lease from that of a
+	// lock.
 	isDue := err == unix.ETXTBSY && s.inspections.isDue(lease)
 	if isDue || created && err == unix.ETXTBSY {
 		dlmfs.MarkRefused(dir.FD, lease)
@@ -48,11 +58,16 @@ func (s *Server) request(dir *lockdir.Dir, name *lockfd.Name) (int, error) {
 	return fd, err
 }
 
-// inspect finds out whether a refused lease has an owner. If the shared level is granted it has none, and inspect
-// repeats the request. Another refusal means that the lease is blocked: a program has read it on another node, which
-// still caches that level. This node now caches it too, and gives it up by removing the file.
+// inspect finds out why a lease was refused, by requesting it at the shared level. There are three outcomes:
 //
-// That removal cannot hang, because a reader sends no request while its node has the shared level. See package model.
+//   - That is refused too, so the lease has an owner. inspect returns ETXTBSY.
+//   - It is granted, and so is a new exclusive request. inspect returns the lease.
+//   - It is granted, but the exclusive request is refused again. The lease is blocked: a program has read it on
+//     another node, which still caches the shared level. This node now caches that level too, and gives it up
+//     by removing the file.
+//
+// That removal cannot hang, because a reader sends no request while its node has the shared level. See package
+// model.
 func (s *Server) inspect(dir *lockdir.Dir, name *lockfd.Name) (fd int, blocked bool, err error) {
 	const flags = unix.O_NONBLOCK | unix.O_CLOEXEC | unix.O_NOFOLLOW
 	if fd, err = dlmfs.Open(dir.FD, &name[0], lockfd.Shared.Access()|flags); err != nil {
@@ -74,9 +89,10 @@ func (s *Server) inspect(dir *lockdir.Dir, name *lockfd.Name) (fd int, blocked b
 type inspections struct {
 	mu     sync.Mutex // guards the fields; no system call is made under it
 	leases map[string]inspection
-	pruned time.Time
+	pruned time.Time // when old entries were last deleted from leases
 }
 
+// inspection is the last inspection of one lease.
 type inspection struct {
 	at      time.Time
 	blocked int // how many in a row have found the lease blocked
@@ -90,6 +106,7 @@ func (all *inspections) isDue(lease string) bool {
 	if time.Since(last.at) < inspectInterval {
 		return false
 	}
+	// Forget the leases that are not blocked, and have not been inspected since the last pruning.
 	if time.Since(all.pruned) > dlmfs.BlockedTagLifetime {
 		maps.DeleteFunc(all.leases, func(_ string, i inspection) bool { return i.blocked == 0 && i.at.Before(all.pruned) })
 		all.pruned = time.Now()
@@ -114,6 +131,8 @@ func (all *inspections) record(dir *lockdir.Dir, lease string, blocked bool) {
 		all.leases[lease] = after
 	}
 	all.mu.Unlock()
+	// Remove the tag if there may be one. If the lease is still blocked, create it again, which renews its
+	// time.
 	if max(before.blocked, after.blocked) >= blockedInspections {
 		_ = unix.Unlinkat(dir.FD, dlmfs.BlockedTag(lease), 0)
 	}

@@ -37,11 +37,12 @@ type CacheScores struct {
 	now    func() time.Time // time.Now when nil
 }
 
+// cacheScore is the history of one lock. A gap is the time from a release to the next request.
 type cacheScore struct {
 	released  time.Time // start of the gap that is being measured, or zero
 	quick     int       // short gaps in a row
 	skip      int       // releases until the next measurement
-	doublings int
+	doublings int       // grows with contention; Reset derives skip from it
 }
 
 // Released notes that a lock was closed. The first release of a name starts no measurement.
@@ -71,8 +72,8 @@ func (c *CacheScores) Requested(name string) {
 // ShouldCache reports whether the lock was lately requested again right after its release.
 func (c *CacheScores) ShouldCache(name string) bool { return c.scores[name].quick >= quickGaps }
 
-// Reset starts over for a lock that leaves the cache or was refused by it. If the lock has a waiter, twice as
-// many uses pass before it can be cached again; otherwise half as many.
+// Reset starts over for a lock that leaves the cache or was refused by it. If the lock has a waiter, about
+// twice as many uses as last time must pass before it can be cached again. Otherwise about half as many must.
 func (c *CacheScores) Reset(name string, contended bool) {
 	doublings := max(c.scores[name].doublings-1, 0)
 	if contended {
@@ -106,6 +107,7 @@ type TryScores [64]TryScore
 
 // Of returns the score of a lock.
 func (s *TryScores) Of(name *lockfd.Name) *TryScore {
+	// An offset is always even, so half of the scores would stay unused without the division.
 	return &s[uint64(lockfd.OffsetOf(name))/2%uint64(len(s))]
 }
 
@@ -114,7 +116,7 @@ func (s *TryScores) Of(name *lockfd.Name) *TryScore {
 type TryScore struct{ state atomic.Uint32 }
 
 const (
-	skipBits    = 8
+	skipBits    = 8 // the number of low bits
 	maxRefusals = 4 // after that many, 15 requests skip the attempt
 )
 
@@ -137,5 +139,6 @@ func (s *TryScore) Record(refused bool) {
 		return
 	}
 	refusals := min(s.state.Load()>>skipBits+1, maxRefusals)
+	// After n refusals in a row, the next 2^n-1 requests skip the attempt.
 	s.state.Store(refusals<<skipBits | (1<<refusals - 1))
 }

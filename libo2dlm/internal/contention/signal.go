@@ -31,14 +31,14 @@ type Signal struct {
 	fired    bool
 	notified time.Time     // when another process last asked
 	done     chan struct{} // closed when it fires; nil until the first Listen
-	callback func()
+	callback func()        // set by OnFire; nil once it has been started
 
-	armed atomic.Bool
+	armed atomic.Bool // Watcher.Arm has succeeded; read without Watcher.Mu
 
 	// Its place in the watcher, guarded by Watcher.Mu.
-	fd  int
-	key int32
-	wd  int32
+	fd  int   // the lock's descriptor
+	key int32 // identifies the signal in epoll events
+	wd  int32 // inotify's watch descriptor, or noWatch
 }
 
 // Reset prepares the signal for a new grant. It wakes the listeners of the old one, because nothing
@@ -153,7 +153,7 @@ const (
 // Notify touches the named lock in the directory. It ignores errors, because a waiter repeats it. It uses
 // the name, because the lock's descriptor may be in the table of a dedicated thread.
 func Notify(dir int, name *lockfd.Name) {
-	// No times mean now (utimensat(2)).
+	// A null pointer for the times sets them to the current time (utimensat(2)).
 	_, _, _ = unix.Syscall6(linux.SYS_UTIMENSAT, uintptr(dir), uintptr(unsafe.Pointer(name)), 0, unix.AT_SYMLINK_NOFOLLOW, 0, 0)
 }
 
@@ -166,6 +166,7 @@ func KeepNotifying(dir int, name *lockfd.Name) (stop func()) {
 	return k.stop
 }
 
+// notifier is the state of one KeepNotifying.
 type notifier struct {
 	mu      sync.Mutex // guards all fields; dir and name are not used once stopped is set
 	dir     int

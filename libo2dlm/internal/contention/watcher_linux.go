@@ -25,14 +25,14 @@ const idleTime = 200 * time.Millisecond
 type Watcher struct {
 	// Mu guards all fields. A signal is in keys while it is armed, and file is open while keys has an entry.
 	Mu      sync.Mutex
-	file    *os.File // the epoll instance, for Go's poller; nil while the watcher is idle
-	epoll   int
+	file    *os.File          // the epoll instance, for Go's poller; nil while the watcher is idle
+	epoll   int               // the descriptor of file
 	inotify int               // lockfd.None until it could be created
-	lastKey int32             // given to a signal
+	lastKey int32             // the key that was last given to a signal
 	keys    map[int32]*Signal // by epoll_event.data
 	files   map[int32]*Signal // by inotify's watch descriptor
-	idle    *time.Timer
-	closing bool
+	idle    *time.Timer       // calls closeIfIdle; nil before its first use
+	closing bool              // Close was called
 }
 
 // errNoPoll says that dlmfs lacks the capability "bast", as before Linux 2.6.36.
@@ -54,6 +54,8 @@ func (w *Watcher) Arm(s *Signal, fd int, singleNode bool) error {
 	if err := w.open(); err != nil {
 		return err
 	}
+	// Other nodes: dlmfs makes fd readable when one of them wants the lock. An earlier call may have done this
+	// part, and then failed at inotify.
 	if w.keys[s.key] != s {
 		key := w.freeKey()
 		err := unix.EpollCtl(w.epoll, unix.EPOLL_CTL_ADD, fd,
@@ -72,6 +74,7 @@ func (w *Watcher) Arm(s *Signal, fd int, singleNode bool) error {
 		s.wd = noWatch
 		w.keys[key], w.lastKey = s, key
 	}
+	// Other processes of this node: they open or touch the lock's file.
 	if err := w.openInotify(); err != nil {
 		return err
 	}
@@ -172,7 +175,7 @@ func (w *Watcher) Close() {
 // closeLater frees the descriptors if no signal is armed within idleTime. The caller holds Mu.
 func (w *Watcher) closeLater() {
 	switch {
-	case len(w.keys) > 0:
+	case len(w.keys) > 0: // the watcher is still in use
 	case w.idle == nil:
 		w.idle = time.AfterFunc(idleTime, w.closeIfIdle)
 	default:
@@ -180,6 +183,7 @@ func (w *Watcher) closeLater() {
 	}
 }
 
+// closeIfIdle frees the descriptors if no signal is armed, which also ends the goroutine.
 func (w *Watcher) closeIfIdle() {
 	w.Mu.Lock()
 	file, inotify := w.file, w.inotify
@@ -201,6 +205,7 @@ func (w *Watcher) run(file *os.File) {
 	if err != nil {
 		return // closed already
 	}
+	// Read calls the function whenever the epoll instance is readable, until the function returns true.
 	_ = raw.Read(func(uintptr) bool { return !w.drain(file) })
 }
 
@@ -209,7 +214,7 @@ func (w *Watcher) drain(file *os.File) bool {
 	var events [64]unix.EpollEvent
 	for {
 		w.Mu.Lock()
-		if w.file != file {
+		if w.file != file { // closeIfIdle has closed this instance
 			w.Mu.Unlock()
 			return false
 		}
@@ -245,13 +250,14 @@ func (w *Watcher) readNotifications() {
 		for p := buf[:n]; len(p) >= unix.SizeofInotifyEvent; {
 			wd := int32(binary.NativeEndian.Uint32(p))
 			mask := binary.NativeEndian.Uint32(p[4:])
-			name := int(binary.NativeEndian.Uint32(p[12:]))
-			p = p[min(len(p), unix.SizeofInotifyEvent+name):]
+			nameLen := int(binary.NativeEndian.Uint32(p[12:]))
+			p = p[min(len(p), unix.SizeofInotifyEvent+nameLen):]
 			w.notified(wd, mask)
 		}
 	}
 }
 
+// notified fires the signal for one event of inotify. The caller holds Mu.
 func (w *Watcher) notified(wd int32, mask uint32) {
 	switch {
 	case mask&unix.IN_Q_OVERFLOW != 0:

@@ -2,7 +2,9 @@
 
 // Package fairqueue makes the nodes that wait for a lock take turns. It implements JoinOptions.Fair.
 //
-// The mutex of [Queues] guards its counters. Everything else belongs to one ticket.
+// A ticket is one request's place in the queue of a lock. A request that bypasses the queue asks for the
+// lock without waiting for its turn. The mutex of [Queues] guards its set of threads. Everything else
+// belongs to one ticket.
 //
 // # Why
 //

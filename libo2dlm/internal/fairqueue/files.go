@@ -25,6 +25,8 @@ func (n names) tail() string            { return string(n) }
 func (n names) guard(node uint8) string { return fmt.Sprintf("%s%02x", n, node) }
 func (n names) slot(s slot) string      { return fmt.Sprintf("%s%02x%d", n, s.node, s.index) }
 
+// isGuard reports whether a helper lock of this queue is a guard. The three kinds differ in the length of their
+// names.
 func (n names) isGuard(name string) bool { return len(name) == len(n.guard(0)) }
 
 // The bytes of the guard. Remove locks both.
@@ -33,8 +35,10 @@ const (
 	waiterByte = 1 // read-locked by each thread that waits for a slot
 )
 
-// HasFiles reports whether this node has helper locks of the lock, without reading the whole directory. A nil
-// Queues does not know the guard's name. It misses the guard of a ticket that was cancelled before it opened the tail.
+// HasFiles reports whether this node has helper locks of the lock, without reading the whole directory.
+//
+// q may be nil. The node's number, and so the guard's name, is then unknown, and HasFiles looks only for the
+// tail. So it misses the guard of a ticket that was cancelled before it opened the tail.
 func (q *Queues) HasFiles(dir *lockdir.Dir, lock string) bool {
 	n := names(dlmfs.Queue(lock))
 	return exists(dir, n.tail()) || q != nil && exists(dir, n.guard(q.node))
@@ -57,6 +61,7 @@ func Remove(dir *lockdir.Dir, lock string) error {
 	if at < 0 {
 		return unlink(dir, files...)
 	}
+	// The guard keeps new tickets out while the other files are removed, so it is removed last.
 	guard := files[at]
 	if err := unlinkGuarded(dir, guard, slices.Delete(files, at, at+1)); err != nil {
 		return err
@@ -64,7 +69,8 @@ func Remove(dir *lockdir.Dir, lock string) error {
 	return unlink(dir, guard)
 }
 
-// unlinkGuarded keeps tickets out while it unlinks: an unlink would wait behind a ticket's request.
+// unlinkGuarded removes files while it has both bytes of the guard locked. That keeps tickets out: an unlink
+// would wait behind a ticket's request.
 func unlinkGuarded(dir *lockdir.Dir, guard string, files []string) error {
 	var name lockfd.Name
 	name.Set(guard)
@@ -127,17 +133,19 @@ type tail [dlmfs.BlockSize]byte
 // push appends a ticket of the node. It returns the ticket's slot and the slot that it has to wait for. That is
 // nil if the queue was empty, or if the latest ticket was this node's own, which has left.
 func (t *tail) push(node uint8) (own slot, predecessor *slot) {
+	// A wrong checksum means that the block is new or was lost. That counts as an empty queue.
 	if binary.LittleEndian.Uint32(t[checksumOffset:]) != t.checksum() {
 		*t = tail{}
 	} else if latest := t.lastSlot(t[nodeOffset]); latest.node != node {
 		predecessor = &latest
 	}
 	t[nodeOffset] = node
-	t[slotsOffset+node/8] ^= 1 << (node % 8)
+	t[slotsOffset+node/8] ^= 1 << (node % 8) // switch to the node's other slot
 	binary.LittleEndian.PutUint32(t[checksumOffset:], t.checksum())
 	return t.lastSlot(node), predecessor
 }
 
+// lastSlot returns the slot of the node's latest ticket.
 func (t *tail) lastSlot(node uint8) slot {
 	return slot{node, t[slotsOffset+node/8] >> (node % 8) & 1}
 }

@@ -46,12 +46,13 @@ func New(node uint8) *Queues { return &Queues{node: node, threads: map[string]bo
 // A ticket's threads can outlive its request. Enter calls retain for each, and the function that retain
 // returns when the thread no longer needs dir, possibly much later and on another goroutine.
 func (q *Queues) Enter(dir *lockdir.Dir, lock string, wanted func() bool, retain func() (release func())) (leave func() bool) {
+	// t keeps the place in the queue, and waiter waits for the predecessor. Each has its own thread.
 	t := &ticket{dir: dir, names: names(dlmfs.Queue(lock)), node: q.node}
 	waiter := *t
-	entered := make(chan string, 1)
-	done := make(chan struct{})
-	left := make(chan struct{})
-	front := make(chan struct{})
+	entered := make(chan string, 1) // receives the slot to wait for, or "" if there is none
+	done := make(chan struct{})     // closed by leave, to make the ticket leave
+	left := make(chan struct{})     // closed when the ticket has left the queue
+	front := make(chan struct{})    // closed when the wait for the predecessor has ended
 	finish := q.start(t, t.names.tail(), retain, func() { t.run(entered, done, wanted); close(left) })
 	if finish == nil {
 		return Bypassed
@@ -65,6 +66,8 @@ func (q *Queues) Enter(dir *lockdir.Dir, lock string, wanted func() bool, retain
 	select {
 	case predecessor = <-entered:
 	case <-time.After(timeout):
+		// The ticket may be waiting for a dead node. Bypass the queue, and let the ticket leave in the
+		// background.
 		t.thread.Wait.Cancel()
 		go leave()
 		return Bypassed
@@ -72,6 +75,7 @@ func (q *Queues) Enter(dir *lockdir.Dir, lock string, wanted func() bool, retain
 	if predecessor == "" {
 		return leave
 	}
+	// Wait for the predecessor. If no thread is available for that, the request proceeds at once.
 	if finish := q.start(&waiter, predecessor, retain, func() { waiter.await(predecessor); close(front) }); finish != nil {
 		go finish()
 		select {
@@ -82,8 +86,8 @@ func (q *Queues) Enter(dir *lockdir.Dir, lock string, wanted func() bool, retain
 	return leave
 }
 
-// start gives t a thread that requests the named helper lock, and runs call on it. finish waits for call and frees
-// the thread. It is nil if admit has refused the thread.
+// start runs call on a new thread for t. name is the helper lock that call will wait for. The result, finish,
+// waits for call to return and frees the thread. It is nil if admit has refused the thread.
 func (q *Queues) start(t *ticket, name string, retain func() func(), call func()) (finish func()) {
 	if !q.admit(name) {
 		return nil
@@ -106,7 +110,9 @@ func (q *Queues) start(t *ticket, name string, retain func() func(), call func()
 // Bypassed is the leave function of a request without a ticket.
 func Bypassed() bool { return false }
 
-// admit counts a new thread. It refuses one that would only wait behind a thread that is still in the kernel.
+// admit counts a new thread that will wait for the named helper lock, and reports whether the thread may start.
+// It refuses at a limit of threads. It also refuses if an earlier thread for that name has not finished,
+// because the new one would only wait behind it.
 func (q *Queues) admit(name string) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -151,8 +157,8 @@ type ticket struct {
 	followed bool // another ticket waited for the slot when this one left
 }
 
-// run enters the queue, sends the name of the slot to wait for, and keeps the place. It runs on the
-// ticket's thread, as do the methods below.
+// run enters the queue, and sends the name of the slot to wait for to entered. It keeps the place until done is
+// closed or wanted returns false. It runs on the ticket's thread, as do the methods below.
 func (t *ticket) run(entered chan<- string, done <-chan struct{}, wanted func() bool) {
 	predecessor, err := t.enqueue()
 	entered <- predecessor
@@ -193,9 +199,9 @@ func (t *ticket) enqueue() (predecessor string, err error) {
 		// The nonblocking open finds the slot's master. That may need a dead node, so it comes
 		// before the tail names this ticket: a successor would wait without a timeout.
 		switch slot, err := t.open(t.names.slot(*latest), unix.O_NONBLOCK); err {
-		case nil:
+		case nil: // the slot is free, so the predecessor has already left
 			_ = lockfd.Close(slot)
-		case unix.ETXTBSY:
+		case unix.ETXTBSY: // the predecessor still holds its slot
 			predecessor = t.names.slot(*latest)
 		default:
 			return "", err
@@ -215,6 +221,7 @@ func (t *ticket) await(predecessor string) {
 		return
 	}
 	defer lockfd.Close(guard)
+	// This byte keeps Remove from unlinking the slot during the wait.
 	if lockfd.SetRange(guard, lockfd.Range(unix.F_RDLCK, 0, waiterByte, 1)) != nil {
 		return
 	}

@@ -81,6 +81,7 @@ func Flock(fd int, mode Mode, flags int) error {
 	if flags&unix.LOCK_NB == 0 {
 		return dlmfs.Retry(func() error { return unix.Flock(fd, how) })
 	}
+	// This call cannot block, so it bypasses Go's scheduler.
 	if _, _, errno := unix.RawSyscall(unix.SYS_FLOCK, uintptr(fd), uintptr(how|unix.LOCK_NB), 0); errno != 0 {
 		return errno
 	}
@@ -96,7 +97,7 @@ func Flock(fd int, mode Mode, flags int) error {
 // window remains between the end of the fork and the end of the child's exec. In it,
 // TryLock may find the lock busy.
 func Close(fd int) error {
-	if !syscall.ForkLock.TryRLock() {
+	if !syscall.ForkLock.TryRLock() { // a fork is in progress
 		unix.Flock(fd, unix.LOCK_UN) // fails only with EBADF, which the close reports too
 		return dlmfs.Close(fd)
 	}

@@ -18,15 +18,20 @@ import (
 
 // limit is a limit of threads that applies to this process.
 type limit struct {
-	max, used int
-	setting   string // what raises it
+	max, used int    // the limit, and the threads that count against it now
+	setting   string // how to raise it; follows the word "raise" in an error
 }
 
-// allows returns how many calls fit, if the process now has so many calls and threads.
+// allows returns how many blocking calls fit below the limit. calls and threads are the process's current
+// numbers.
 //
-// A call can need a second thread to create its file, so new calls get only half of the free threads at a time.
-// The Go runtime keeps the threads of past calls and reuses them. They count as used, so half of the process's
-// share is allowed even if no thread is free.
+// The process's share is the free threads plus its own, and the result never exceeds that. Within the share,
+// the larger of two numbers applies:
+//
+//   - The current calls plus half of the free threads. Only half, because a call can need a second thread to
+//     create its file.
+//   - Half of the share, even if no thread is free. The Go runtime keeps the threads of past calls and reuses
+//     them, but they count as used.
 func (l limit) allows(calls, threads int) int {
 	reserve := l.max/8 + min(runtime.GOMAXPROCS(0), l.max/8) // for the rest of the program
 	free := l.max - reserve - l.used
@@ -44,7 +49,8 @@ func runtimeLimit() int {
 	return most
 }
 
-// readLimits returns the number of this process's threads, and the limits that it can read.
+// readLimits returns the number of this process's threads, and the limits that it can read. It returns 0 and
+// nil if /proc is not readable.
 func readLimits() (threads int, limits []limit) {
 	status, _ := smallfile.Read("/proc/self/status")
 	_, rest, _ := strings.Cut(status, "\nThreads:\t")
@@ -65,11 +71,14 @@ func readLimits() (threads int, limits []limit) {
 func cgroupLimits(root string) (limits []limit) {
 	groups, _ := smallfile.Read(filepath.Join(root, "proc/self/cgroup")) // a kernel may have none
 	for line := range strings.SplitSeq(groups, "\n") {
+		// A line is ID:CONTROLLER:PATH. The controller is empty for cgroup v2, and "pids" for the limit of
+		// cgroup v1.
 		_, line, _ = strings.Cut(line, ":")
 		controller, group, _ := strings.Cut(line, ":")
 		if controller != "" && controller != "pids" || !filepath.IsAbs(group) {
 			continue
 		}
+		// Walk from the process's cgroup up to and including "/".
 		for isTop := false; !isTop; isTop, group = group == "/", filepath.Dir(group) {
 			dir := filepath.Join(root, "sys/fs/cgroup", controller, group)
 			if most := readNumber(dir, "pids.max"); most > 0 {
@@ -81,7 +90,8 @@ func cgroupLimits(root string) (limits []limit) {
 	return limits
 }
 
-// readNumber returns 0 for a missing file, and for "max".
+// readNumber returns the number in a file of a cgroup. It returns 0 for a missing file, and for "max", which
+// means no limit.
 func readNumber(dir, name string) int {
 	text, _ := smallfile.Read(filepath.Join(dir, name))
 	n, _ := strconv.Atoi(text)

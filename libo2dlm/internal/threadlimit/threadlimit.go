@@ -3,6 +3,9 @@
 // Package threadlimit keeps the calls that can block in the kernel below the process's limit of threads.
 // Each such call occupies a thread while a node is dead, and a Go program crashes if it cannot start another.
 //
+// A call that is refused may be part of a burst: many calls at once, which end soon. It is then worth
+// retrying. If no call has ended for a second, the calls are blocked in the kernel, and the refusal is final.
+//
 // The count is global, because all domains of a process share the limit.
 package threadlimit
 
@@ -32,16 +35,16 @@ var Process = Budget{read: readLimits}
 
 // Budget counts calls. It is safe for concurrent use.
 type Budget struct {
-	read  func() (threads int, limits []limit)
-	calls atomic.Int64
-	ended atomic.Bool // a call has ended since IsBurst looked
+	read  func() (threads int, limits []limit) // readLimits, except in tests
+	calls atomic.Int64                         // the calls that are counted now
+	ended atomic.Bool                          // a call has ended since IsBurst looked
 
 	mu       sync.Mutex // guards the fields below; no other mutex is locked under it
-	measured time.Time
-	tightest limit     // zero if no limit is known
-	allowed  int       // the calls that fit below tightest
-	full     bool      // the last measurement has refused its call
-	progress time.Time // when IsBurst last saw that a call had ended
+	measured time.Time  // when the limits were last read
+	tightest limit      // the limit that allows the fewest calls; zero if none is known
+	allowed  int        // the calls that fit below tightest
+	full     bool       // the call that caused the last measurement was refused
+	progress time.Time  // when IsBurst last saw that a call had ended
 }
 
 // Acquire counts a call until Release, or fails with lockfd.ErrTooManyWaiters.
@@ -84,6 +87,7 @@ func (b *Budget) Await() error {
 	}
 }
 
+// acquire counts a call if it fits. mayRead says whether the limits may be read again.
 func (b *Budget) acquire(mayRead bool) error {
 	calls := int(b.calls.Add(1))
 	if calls <= unchecked {
@@ -91,8 +95,11 @@ func (b *Budget) acquire(mayRead bool) error {
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	// Measure again if the last result is old, or before the first refusal: a measurement gives out only half
+	// of the free threads, so the next one may allow more. The age can be negative, because testing/synctest
+	// has another clock.
 	mayGrow := b.exceeds(calls) && !b.full
-	if mayRead && (mayGrow || time.Since(b.measured).Abs() > maxAge) { // testing/synctest has another clock
+	if mayRead && (mayGrow || time.Since(b.measured).Abs() > maxAge) {
 		b.measure(calls)
 	}
 	if !b.exceeds(calls) {
@@ -103,6 +110,7 @@ func (b *Budget) acquire(mayRead bool) error {
 		lockfd.ErrTooManyWaiters, calls-1, b.tightest.max, b.tightest.setting)
 }
 
+// exceeds reports whether that many calls are more than the last measurement allows. The caller holds mu.
 func (b *Budget) exceeds(calls int) bool { return b.tightest.max != 0 && calls > b.allowed }
 
 // measure reads the limits. If that fails, as without a free descriptor, the last result stays.
