@@ -47,18 +47,21 @@ func (p *Package) VanishedAddresses() []string {
 // true or an error.
 func (p *Package) ObeyFreeze(frozen func() (bool, error)) { p.frozen = frozen }
 
-// errGone marks the failure that a restorer may cure.
+// errGone marks the fault of a missing address, which is the only one that a restorer can repair.
 var errGone = errors.New("is gone")
 
 const (
-	// Repairs count as they do for a group of clinit with checks.
+	// The monitor gives up if an address needs more than maxRepairs repairs within repairWindow. clinit counts
+	// the repairs of its own groups in the same way.
 	repairPeriod = 10 * time.Second // all repairs within this time count as one
 	maxRepairs   = 5
 	repairWindow = 10 * time.Minute
 
 	// obstacleLimit is how long an address may wait for its link. DHCP needs some seconds after "netplan apply".
 	obstacleLimit = 30 * time.Second
-	retryPause    = 250 * time.Millisecond
+
+	// retryPause is the time until the monitor's next check, after it has found an address missing.
+	retryPause = 250 * time.Millisecond
 )
 
 // restorer adds the addresses of a served package again when another program has removed them. systemd-networkd does
@@ -68,9 +71,9 @@ type restorer struct {
 	obstacle func() error // returns why the network is not ready for the addresses
 	take     func() error // adds them
 
-	repairs      []time.Time // those that count
+	repairs      []time.Time // the times of the counted repairs within repairWindow
 	blockedSince time.Time   // zero unless the last attempt has met an obstacle
-	logged       string      // why it waits
+	logged       string      // the last reason for waiting that was logged, so that it is not repeated
 }
 
 // newRestorer returns a restorer for this run of the package. stopped is the result of watchForStop.
@@ -82,8 +85,12 @@ func (p *Package) newRestorer(s *settings.Settings, stopped func() bool) *restor
 	}
 }
 
-// restore handles the result of a check. If an address is gone, it adds it or waits for the chance, and returns nil.
-// Otherwise it returns the fault that remains.
+// restore takes the result of a health check, and returns the fault that remains. Any result other than a
+// missing address is returned unchanged.
+//
+// It returns nil if it has added the address again, or if it is waiting: for clinit to thaw the package's
+// frozen group, or for the link. It returns an error after too many repairs, after waiting for obstacleLimit,
+// or if the address cannot be added.
 func (r *restorer) restore(fault error, now time.Time) error {
 	if !errors.Is(fault, errGone) {
 		r.blockedSince, r.logged = time.Time{}, ""
@@ -96,10 +103,11 @@ func (r *restorer) restore(fault error, now time.Time) error {
 		return nil
 	}
 	r.repairs = slices.DeleteFunc(r.repairs, func(at time.Time) bool { return now.Sub(at) > repairWindow })
-	counts := len(r.repairs) == 0 || now.Sub(r.repairs[len(r.repairs)-1]) >= repairPeriod
-	if counts && len(r.repairs) >= maxRepairs {
+	isNewRepair := len(r.repairs) == 0 || now.Sub(r.repairs[len(r.repairs)-1]) >= repairPeriod
+	if isNewRepair && len(r.repairs) >= maxRepairs {
 		return fmt.Errorf("%w again, after %d repairs: find the program that keeps removing it", fault, len(r.repairs))
 	}
+	// An error of isFrozen counts as an obstacle too.
 	if err == nil {
 		err = r.obstacle()
 	}
@@ -115,7 +123,7 @@ func (r *restorer) restore(fault error, now time.Time) error {
 		return fmt.Errorf("%w, and cannot be added again: %w", fault, err)
 	}
 	r.blockedSince, r.logged = time.Time{}, ""
-	if counts {
+	if isNewRepair {
 		r.repairs = append(r.repairs, now)
 	}
 	r.logf("%s: %v, and is added again", r.name, fault)
@@ -136,7 +144,8 @@ func (r *restorer) logWait(fault error, why string) {
 	r.logged = why
 }
 
-// checkLinks returns an error if a lost address has no working link. The check for a duplicate would find nothing there.
+// checkLinks returns an error if one of the addresses has no working link. Without a link, the probe for
+// another machine with that address would find nothing, even if there is one.
 func checkLinks(s *settings.Settings) error {
 	links, err := iflink.Read()
 	if err != nil {
@@ -154,8 +163,9 @@ func checkLinks(s *settings.Settings) error {
 	return nil
 }
 
-// retakeAddresses adds the missing addresses with the checks of a start. The lock keeps a stop from removing the
-// addresses before that, which would leave one on this node while another node starts the package.
+// retakeAddresses adds the missing addresses, with the same checks as a start. It holds the package's lock.
+// Without that, it could add an address just after a stop has removed it, and the address would stay on this
+// node while another node starts the package.
 func (p *Package) retakeAddresses(s *settings.Settings, stopped func() bool) error {
 	held, err := lock(p.lockFile(), 0)
 	if err != nil {
@@ -181,7 +191,7 @@ func (p *Package) watchAddresses(ctx context.Context, s *settings.Settings) <-ch
 		if slices.Contains(own, a) {
 			select {
 			case lost <- struct{}{}:
-			default:
+			default: // a loss is already signalled
 			}
 		}
 	})

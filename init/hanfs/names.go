@@ -16,8 +16,15 @@ import (
 	"github.com/o2cb-go/o2cb/init/hanfs/internal/state"
 )
 
-// getent asks the C library, as nfs-utils does. Go's own resolver does not know every source in
-// nsswitch.conf(5). A key that is not found adds nothing to the result.
+// This file resolves the clients that EXPORT lines give by host name.
+//
+// exportfs skips a name that it cannot resolve. Usually that host then only loses its access. But a restricted
+// host has less access than a network, wildcard or netgroup of the same directory, and could get that wider
+// access instead. So a restricted host is also exported by its addresses. They are recorded in STATE, for a
+// start during which DNS is down.
+
+// getent returns the output of getent(1), which asks the C library as nfs-utils does. Go's own resolver does
+// not know every source in nsswitch.conf(5). A key that is not found adds nothing to the result.
 func getent(database string, keys ...string) string {
 	found, _ := program.Output(time.Minute, "getent", append([]string{database, "--"}, keys...)...)
 	return found
@@ -36,8 +43,8 @@ func addressesOf(name string) []netip.Addr {
 	return slices.Compact(all)
 }
 
-// onceEach returns a resolver that asks for each name once. While DNS is down, each lookup waits for a timeout.
-func onceEach() exports.Resolver {
+// cachingResolver returns a resolver that asks for each name once. While DNS is down, each lookup waits for a timeout.
+func cachingResolver() exports.Resolver {
 	known := map[string][]netip.Addr{}
 	return func(name string) []netip.Addr {
 		if _, asked := known[name]; !asked {
@@ -49,17 +56,19 @@ func onceEach() exports.Resolver {
 
 // resolved has the addresses of the clients that are given by name.
 type resolved struct {
-	byName     map[string][]netip.Addr
-	restricted map[string][]netip.Addr       // the last known ones of the hosts with less access
-	addresses  map[exports.Host][]netip.Addr // of the hosts that are exported by address too
-	problems   []string                      // such a host could get more access than it should
+	byName     map[string][]netip.Addr       // the result of each lookup; empty if the name cannot be resolved
+	restricted map[string][]netip.Addr       // the last known addresses of the restricted hosts
+	addresses  map[exports.Host][]netip.Addr // the addresses that get their own lines in the table of exports
+	problems   []string                      // one for each restricted host that could get more access than it should
 }
 
-// resolveHosts resolves all hosts. Those that have less access than other clients are exported by address
-// too, and in a namespace all are. A new namespace has no address from which to ask DNS, and it never
-// reaches a resolver on the node's loopback interface.
+// resolveHosts resolves all clients that are given by name.
 //
-// A host with less access keeps the addresses that the last server has recorded, as it would if that one still ran.
+// Restricted hosts are exported by address too. If one cannot be resolved, it keeps the addresses that the
+// previous server has recorded, as it would if that server still ran.
+//
+// With namespace, all hosts are exported by address too. A new namespace has no address from which to ask DNS,
+// and it never reaches a resolver on the node's loopback interface.
 func resolveHosts(s *settings.Settings, list *exports.List, namespace bool) resolved {
 	r := resolved{byName: map[string][]netip.Addr{}, restricted: map[string][]netip.Addr{}, addresses: map[exports.Host][]netip.Addr{}}
 	hosts := list.Hosts()
@@ -67,7 +76,7 @@ func resolveHosts(s *settings.Settings, list *exports.List, namespace bool) reso
 	for _, host := range hosts {
 		names = append(names, host.Name)
 	}
-	// Side by side, because each lookup waits for a timeout while DNS is down.
+	// Run up to 32 lookups at once, because each one waits for a timeout while DNS is down.
 	for batch := range slices.Chunk(slices.Compact(slices.Sorted(slices.Values(names))), 32) {
 		found := make([][]netip.Addr, len(batch))
 		var lookups sync.WaitGroup
@@ -90,6 +99,7 @@ func resolveHosts(s *settings.Settings, list *exports.List, namespace bool) reso
 		if len(r.byName[host.Name]) > 0 {
 			continue
 		}
+		// This restricted host cannot be resolved. Use its recorded addresses, if that is safe.
 		r.restricted[host.Name] = state.Dir(s.State).Addresses(host.Name)
 		safe := false
 		r.addresses[host], safe = list.Substitutes(host, r.restricted[host.Name])
@@ -102,14 +112,15 @@ func resolveHosts(s *settings.Settings, list *exports.List, namespace bool) reso
 	return r
 }
 
-// recordHosts keeps the addresses of the hosts that have less access, for a start at which DNS is down.
+// recordHosts records the addresses of the restricted hosts in STATE. A failure is only a warning.
 func (p *Package) recordHosts(s *settings.Settings, r resolved) {
 	if err := state.Dir(s.State).RecordAddresses(r.restricted); err != nil {
 		p.logf("%s: the package cannot move while DNS is down: %v", p.name, err)
 	}
 }
 
-// omissions describes the clients that exportfs will leave out. The other clients keep the package.
+// omissions returns warnings about the clients that exportfs will leave out: names that cannot be resolved, and
+// twins, which are two clients of one directory that are the same machine. The other clients keep their access.
 func (r resolved) omissions(list *exports.List) (unresolved, twins []string) {
 	for _, o := range list.Table(false, nil).Omissions(func(name string) []netip.Addr { return r.byName[name] }) {
 		if o.Twin == "" {
@@ -123,8 +134,9 @@ func (r resolved) omissions(list *exports.List) (unresolved, twins []string) {
 	return slices.Compact(slices.Sorted(slices.Values(unresolved))), twins
 }
 
-// hostsLines converts the output of "getent ahosts" to the format of hosts(5). Only the first line
-// of each host has its name.
+// hostsLines converts the output of "getent ahosts" to the format of hosts(5). That output has a line "ADDRESS
+// TYPE [NAME]" for each address and socket type, and only the first line of a host has the name. Taking the
+// lines of the type STREAM gives each address once.
 func hostsLines(ahosts string) string {
 	var lines strings.Builder
 	name := ""

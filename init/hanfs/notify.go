@@ -18,6 +18,11 @@ import (
 	"github.com/o2cb-go/o2cb/init/hanfs/internal/state"
 )
 
+// This file tells NFSv3 clients of a move. Unlike NFSv4 clients, they reclaim their locks only after a notice
+// from the server. rpc.statd records the clients that hold locks in STATE. At the next start these records move
+// to a list for each address, and sm-notify(8) sends the notices from there. A client is pending until it has
+// answered.
+
 // Notify announces the package's addresses to the neighbours again. It also asks the NFSv3 clients
 // that have not answered yet to reclaim their locks.
 func (p *Package) Notify() error {
@@ -40,27 +45,29 @@ func (p *Package) Notify() error {
 	if err != nil || !s.NFSv3 {
 		return err
 	}
-	// Without a pending client the grace period continues: those that have answered may still be claiming locks.
+	// If no client is pending, do not end the grace period: those that have answered may still be reclaiming
+	// their locks.
 	return p.sendNotices(s, p.namesForNotices(s), func() error { return nil })
 }
 
 func rpcbindAnswers() bool { return program.Do(5*time.Second, "rpcinfo", "-p") == nil }
 
-// limited returns a readiness test that stops asking after a minute. A daemon that never answers would
-// otherwise cost a timeout at each of the many attempts.
-func limited(answers func() bool) func(daemon.Daemon) bool {
+// readyWhen returns a readiness test for Daemon.Start. It calls answers once the daemon has opened a socket, and
+// stops calling it after a minute. A daemon that never answers would otherwise cost a timeout at each of the
+// many attempts.
+func readyWhen(answers func() bool) func(daemon.Daemon) bool {
 	deadline := time.Now().Add(time.Minute)
 	return func(d daemon.Daemon) bool { return time.Now().Before(deadline) && d.HasOpen("socket:") && answers() }
 }
 
-// startStatd starts the daemon that records which NFSv3 clients hold locks. The clients of the
-// previous server are put aside until the addresses are here.
+// startStatd starts the daemon that records which NFSv3 clients hold locks. It first moves the records of the
+// previous server aside. Those clients are notified later, when this node has the addresses.
 func (p *Package) startStatd(s *settings.Settings) error {
 	if !s.NFSv3 {
 		return nil
 	}
 	if s.Namespace {
-		if err := p.daemon(rpcbind).Start(exec.Command(rpcbind, "-f"), limited(rpcbindAnswers)); err != nil {
+		if err := p.daemon(rpcbind).Start(exec.Command(rpcbind, "-f"), readyWhen(rpcbindAnswers)); err != nil {
 			return err
 		}
 	}
@@ -72,7 +79,8 @@ func (p *Package) startStatd(s *settings.Settings) error {
 		distribution.Of(p.root).User, dir.Path("statd"), dir.Path("moved")); err != nil {
 		return err
 	}
-	return p.daemon(statd).Start(exec.Command(distribution.Statd, "-F", "--no-notify", "-P", dir.Path("statd")), limited(func() bool {
+	return p.daemon(statd).Start(exec.Command(distribution.Statd, "-F", "--no-notify", "-P", dir.Path("statd")), readyWhen(func() bool {
+		// 100024 is the RPC program number of rpc.statd, and 1 is its version.
 		return program.Do(5*time.Second, "rpcinfo", "-T", "tcp", "127.0.0.1", "100024", "1") == nil
 	}))
 }
@@ -103,8 +111,11 @@ func (p *Package) notifyAtStart(s *settings.Settings, names string) error {
 	return p.sendNotices(s, names, nfsd.EndV3Grace)
 }
 
-// sendNotices starts sm-notify(8) for each address that has pending clients, or calls ifNone. With an
-// empty list sm-notify would end the grace period for all addresses.
+// sendNotices starts sm-notify(8) for each address that has pending clients. If no address has any, it calls
+// ifNone instead. names is the result of namesForNotices.
+//
+// It skips an address without pending clients, because sm-notify with an empty list would end the grace period
+// for all addresses.
 func (p *Package) sendNotices(s *settings.Settings, names string, ifNone func() error) error {
 	dir := state.Dir(s.State)
 	if err := dir.CheckLinks(); err != nil {
@@ -129,7 +140,7 @@ func (p *Package) sendNotices(s *settings.Settings, names string, ifNone func() 
 			return err
 		}
 		for _, ip := range ips {
-			// It continues in the background.
+			// sm-notify returns, and continues in the background.
 			if err := program.Do(program.VolumeLimit, distribution.Notifier, "-f", "-P", dir.List(ip), "-v", ip); err != nil {
 				return explain(err, "%s: NFSv3 clients were not told to reclaim their locks", p.name)
 			}
@@ -142,7 +153,8 @@ func (p *Package) sendNotices(s *settings.Settings, names string, ifNone func() 
 	return send()
 }
 
-// endNotices ends the notices that are still being sent. They last for a quarter of an hour.
+// endNotices ends the sm-notify processes of this package. They would otherwise keep trying for a quarter of an
+// hour.
 func endNotices(dir state.Dir) { daemon.Terminate("sm-notify", dir.Path("moved")) }
 
 // keepV3Clients saves the list of NFSv3 clients before the server stops.

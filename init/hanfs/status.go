@@ -38,6 +38,7 @@ func (p *Package) Status() bool {
 	return works
 }
 
+// workingExports returns the active exports, or the fault if the package does not work.
 func (p *Package) workingExports() (table exports.Table, err error) {
 	s, err := p.activeSettings()
 	if err != nil {
@@ -76,15 +77,18 @@ func (p *Package) Clients() error {
 	return err
 }
 
+// v4Clients returns the NFSv4 clients of the package. Outside a namespace it reads /proc/fs/nfsd, because a
+// package that the first release has started has no mount of its own.
 func (p *Package) v4Clients() []nfsd.Client {
 	if n := p.namespace(); n.Exists() {
 		return n.Server().Clients()
 	}
-	return nfsd.Server{Control: p.path(nfsd.Proc)}.Clients() // the first release has no second mount
+	return nfsd.Server{Control: p.path(nfsd.Proc)}.Clients()
 }
 
-// warnOfTwins logs when two machines have one name. The server takes them for one client, and each ends
-// the other's locks.
+// warnOfTwins warns if two machines use the same NFSv4 client name. The server treats them as one client, so
+// each cancels the other's locks. The file "names" has the pairs of address and name seen so far, so each pair
+// is reported only once.
 func (p *Package) warnOfTwins() {
 	before, _ := os.ReadFile(p.run("names")) // missing at first
 	known := map[string][]string{}

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package daemon starts, watches and ends the daemons of a package. A file with the name of a
-// daemon holds its process ID.
+// Package daemon starts, watches and ends the daemons of a package, which is one NFS server of hanfs. A file
+// with the name of a daemon holds its process ID. A foreign process is one that has the name of a daemon, but
+// another ID.
 package daemon
 
 import (
@@ -23,15 +24,15 @@ import (
 )
 
 const (
-	startLimit = time.Minute
-	termLimit  = 3 * time.Second
-	killLimit  = time.Minute
+	startLimit = time.Minute     // how long a daemon may take to become ready
+	termLimit  = 3 * time.Second // how long to wait after SIGTERM
+	killLimit  = time.Minute     // how long to wait after SIGKILL
 )
 
 // Daemon is a daemon of a package. It need not be running.
 type Daemon struct {
-	Name string // of its process
-	Dir  string // of the file with its process ID
+	Name string // the name of its process
+	Dir  string // the directory of the file with its process ID
 }
 
 func (d Daemon) file() string { return filepath.Join(d.Dir, d.Name) }
@@ -52,22 +53,23 @@ func (d Daemon) state() string { return stateOf(d.pid(), d.Name) }
 // Exists reports whether the daemon has not ended. One that SIGSTOP has halted exists.
 func (d Daemon) Exists() bool { return d.state() != "" }
 
-// Runs reports whether the daemon exists and is not halted.
+// Runs reports whether the daemon exists, and is not halted by a signal (state T) or a debugger (state t).
 func (d Daemon) Runs() bool { return !slices.Contains([]string{"", "T", "t"}, d.state()) }
 
 // Start starts the daemon, and returns when ready reports that it works.
 func (d Daemon) Start(cmd *exec.Cmd, ready func(Daemon) bool) error {
-	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr // a pipe would end with this process
+	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr // not pipes, which would close when this process exits
 	if err := cmd.Start(); err != nil {
 		return err
 	}
 	if err := smallfile.Write(d.file(), fmt.Appendln(nil, cmd.Process.Pid), 0o644); err != nil {
 		return errors.Join(err, cmd.Process.Kill())
 	}
-	// The name of the process does not count here: a wrapper script has another one.
+	// Detect an early exit with Wait, not with d.Exists. That compares the name of the process, and a wrapper
+	// script has another name.
 	ended := make(chan *os.ProcessState, 1)
 	go func() {
-		_ = cmd.Wait() // the state says more
+		_ = cmd.Wait() // ProcessState has the details
 		ended <- cmd.ProcessState
 	}()
 	if !program.Poll(startLimit, func() bool { return len(ended) > 0 || ready(d) }) {
@@ -79,7 +81,8 @@ func (d Daemon) Start(cmd *exec.Cmd, ready func(Daemon) bool) error {
 	return nil
 }
 
-// Stop ends the daemon. It also ends a halted one, which may still hold the lock of the package.
+// Stop ends the daemon. It also ends a halted one, which may still hold the lock that keeps other nodes from
+// serving the package.
 func (d Daemon) Stop() error {
 	if err := end(d.pid(), d.Name); err != nil {
 		return err
@@ -101,7 +104,7 @@ func (d Daemon) HasOpen(text string) bool {
 func (d Daemon) HasNetlink() bool {
 	found := false
 	_ = procfs.Lines(process(d.pid())+"/net/netlink", func(line []byte) bool { // an ended process has none
-		const protocol, inode = 1, 9
+		const protocol, inode = 1, 9 // columns of /proc/net/netlink
 		f := strings.Fields(string(line))
 		found = len(f) > inode && f[protocol] == strconv.Itoa(unix.NETLINK_GENERIC) && d.HasOpen("socket:["+f[inode]+"]")
 		return !found
@@ -114,7 +117,7 @@ func process(pid int) string { return "/proc/" + strconv.Itoa(pid) }
 // stateOf returns the state of a process, or "" if it has ended or has another name.
 func stateOf(pid int, name string) string {
 	stat, err := procfs.ReadStat(process(pid))
-	ended := err != nil || stat.State == "Z" || stat.State == "X"
+	ended := err != nil || stat.State == "Z" || stat.State == "X" // Z is a zombie, and X is dead
 	if ended || procfs.Command(process(pid)) != name {
 		return ""
 	}
@@ -123,6 +126,7 @@ func stateOf(pid int, name string) string {
 
 // end ends a process with SIGTERM, and then with SIGKILL.
 func end(pid int, name string) error {
+	// Each poll sends the signal again. SIGCONT lets a halted process receive it.
 	endedBy := func(signal unix.Signal) func() bool {
 		return func() bool {
 			if stateOf(pid, name) == "" {

@@ -22,8 +22,8 @@ const (
 
 // Names differ between the distributions.
 type Names struct {
-	Package string // has the server
-	User    string // runs rpc.statd
+	Package string // the package that contains the NFS server
+	User    string // the user that runs rpc.statd
 }
 
 // Of returns the names of the system below a root directory. An unknown system gets Debian's.

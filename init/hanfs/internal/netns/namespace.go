@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package netns gives a package a network namespace. The kernel has an NFS server for each one, with
-// its own clients, locks and grace period. So a node can serve several packages, and each starts and
-// stops without the others.
+// Package netns gives a package, which is one NFS server of hanfs, its own network namespace. The kernel has an
+// NFS server for each namespace, with its own clients, locks and grace period. So a node can serve several
+// packages, and each starts and stops without the others.
 //
-// Namespaces belong to threads. A function that this package calls runs on a dedicated thread, and
-// the programs that it starts inherit the namespaces. Goroutines that it starts run outside them.
+// Namespaces belong to threads. A function that this package calls runs on a dedicated thread, and the programs
+// that it starts inherit the namespaces. Goroutines that it starts run outside them.
 package netns
 
 import (
@@ -24,7 +24,15 @@ import (
 	"github.com/o2cb-go/o2cb/internal/thread"
 )
 
-// Namespace is the directory that has the files and mounts of a namespace. It is in /run/hanfs.
+// Namespace is the directory that has the files and mounts of a namespace. It is in /run/hanfs, and contains:
+//
+//	net                  a bind mount that keeps the network namespace alive
+//	nfsd, pipes          the mounts of its NFS server
+//	addresses, routes    what Create has recorded
+//	exports, exports.d   mounted over those in /etc by Enter
+//	state                mounted over /var/lib/nfs by Enter
+//	run                  mounted over /run by Enter
+//	hosts                mounted over /etc/hosts by EnterWithHosts
 type Namespace string
 
 // Path returns the path of a file of the namespace.
@@ -47,8 +55,8 @@ func (n Namespace) Addresses() ([]string, error) {
 	return strings.Fields(string(text)), err
 }
 
-// Create makes the namespace, with an interface for each one in the addresses. They have the form
-// ADDRESS/LENGTH@INTERFACE.
+// Create makes the namespace, with a copy of each interface that the addresses name. They have the form
+// ADDRESS/LENGTH@INTERFACE. Create records the addresses, but does not add them.
 func (n Namespace) Create(addresses []string) error {
 	for _, dir := range []string{"state", "exports.d", "run/hanfs"} {
 		if err := os.MkdirAll(n.Path(dir), 0o755); err != nil {
@@ -82,8 +90,8 @@ func (n Namespace) Create(addresses []string) error {
 	return n.inNetwork(n.Server().Mount)
 }
 
-// Enter calls do in the namespace, with a /run and a list of exports of its own. rpcbind(8) has its
-// socket in /run, and all servers of a machine would share one list.
+// Enter calls do in the namespace, with its own /run and its own list of exports. Without these, all servers of
+// a machine would share one list, and the socket of rpcbind(8) in /run.
 func (n Namespace) Enter(do func() error) error {
 	return n.inNetwork(func() error {
 		if err := unix.Unshare(unix.CLONE_NEWNS); err != nil {
@@ -100,6 +108,7 @@ func (n Namespace) Enter(do func() error) error {
 			{n.Path("state"), "/var/lib/nfs", 0},
 			{n.Path("exports.d"), "/etc/exports.d", 0},
 			{n.Path("exports"), "/etc/exports", 0},
+			// This comes before the new /run, so that /run/hanfs stays visible in it.
 			{"/run/hanfs", n.Path("run/hanfs"), unix.MS_REC},
 			{n.Path("run"), "/run", unix.MS_REC},
 		} {
@@ -134,7 +143,8 @@ func (n Namespace) Remove() error {
 		return nil
 	}
 	for _, name := range []string{"nfsd", "pipes", "net"} {
-		// Detached, because a monitor can still use the mount for a moment.
+		// Unmount lazily, because a monitor can still use the mount for a moment. EINVAL and ENOENT mean that
+		// nothing is mounted there.
 		err := unix.Unmount(n.Path(name), unix.MNT_DETACH)
 		if err != nil && !errors.Is(err, unix.EINVAL) && !errors.Is(err, unix.ENOENT) {
 			return fmt.Errorf("unmount %s: %w", n.Path(name), err)
@@ -176,13 +186,15 @@ func (n Namespace) addLinks(addresses []string) error {
 			continue
 		}
 		links = append(links, link)
-		// ipvlan shares the hardware address of the node's interface. A virtual machine often may have only one.
+		// ipvlan shares the hardware address of the node's interface. That matters because a virtual machine is
+		// often allowed only one.
 		if err := ip("link", "add", "link", link, "name", link, "netns", n.Path("net"), "type", "ipvlan", "mode", "l2"); err != nil {
 			return err
 		}
 		for _, family := range []string{"-4", "-6"} {
 			table, _ := program.Output(time.Minute, "ip", family, "route", "show", "dev", link) // IPv6 may be off
 			for line := range strings.Lines(table) {
+				// Keep only the routes through a gateway: "DESTINATION via GATEWAY ...".
 				if f := strings.Fields(line); len(f) > 2 && f[1] == "via" {
 					routes += fmt.Sprintln(family, "route replace", f[0], "via", f[2], "dev", link)
 				}

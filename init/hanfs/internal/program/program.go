@@ -44,7 +44,7 @@ type Run struct {
 	err            error
 }
 
-// Start starts a command and collects its output. Wait returns a failure to start.
+// Start starts a command and collects its output. If the command cannot be started, Wait returns that error.
 func Start(cmd *exec.Cmd) *Run {
 	r := &Run{cmd: cmd, ended: make(chan struct{})}
 	cmd.Stdout, cmd.Stderr = &r.stdout, &r.stderr
@@ -78,8 +78,8 @@ func (r *Run) Wait(limit time.Duration) (stdout, stderr string, err error) {
 	return "", "", fmt.Errorf("%s: %w after %v", name, ErrTimeout, limit)
 }
 
-// Finish is Wait, but kills the program at the limit. It does not wait for the end of a killed
-// program, because the kernel may hold it.
+// Finish is like Wait, but kills the program at the limit. It does not wait for a killed program to exit,
+// because that program may be in an uninterruptible sleep.
 func (r *Run) Finish(limit time.Duration) (stdout, stderr string, err error) {
 	if stdout, stderr, err = r.Wait(limit); errors.Is(err, ErrTimeout) && r.cmd.Process != nil {
 		_ = r.cmd.Process.Kill() // it may have ended just now

@@ -20,29 +20,32 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
 
-// Settings describe a package.
+// Settings describe a package, which is one NFS server of hanfs.
 type Settings struct {
 	File string // for messages
 	Text string // the file as plain UTF-8
 
 	Addresses []string // ADDRESS[/LENGTH][@INTERFACE]
 	Exports   []Export
-	State     string
-	Scope     string
-	Grace     int // seconds
-	Interval  int // seconds
-	Threads   int
-	NFSv3     bool
-	Namespace bool
+	State     string // the directory on the shared volume that has the lock and the lists of clients
+	Scope     string // the name by which clients know the server
+	Grace     int    // how long clients can reclaim their locks after a start, in seconds
+	Interval  int    // the time between two checks of the monitor, in seconds
+	Threads   int    // the number of the server's threads
+	NFSv3     bool   // serve NFSv3 as well as NFSv4
+	Namespace bool   // serve in a network namespace of its own
 }
 
 // SafeGrace is the default of GRACE, and the least that is safe, in seconds. After an outage, the NFSv3 lock
 // manager of Linux waits up to this long between two attempts to connect (nlm_bind_host in fs/lockd/host.c).
 const SafeGrace = 60
 
-// Lease returns the lease time of NFSv4 clients, in seconds. Linux derives its timeouts from it: it gives up a dead
-// connection after one lease, and waits up to half a lease before the next one (nfs4_set_lease_period). So a
-// lease that is as long as the grace period can bring a client back too late, whatever their length.
+// Lease returns the lease time of NFSv4 clients, in seconds. It is a third of the grace period, but at least 20
+// s or the whole period if that is shorter.
+//
+// A Linux client derives its timeouts from the lease time. It gives up a dead connection after one lease, and
+// waits up to half a lease before it connects again (nfs4_set_lease_period). So with a lease as long as the
+// grace period, a client could return too late, however long both are.
 func (s *Settings) Lease() int {
 	const least = 20 // a shorter one gains nothing, because Linux keeps a dead connection for at least 18 s
 	return max(s.Grace/3, min(s.Grace, least))
@@ -87,7 +90,8 @@ func Parse(file, name, saved string) (*Settings, error) {
 	if err == nil {
 		return s, nil
 	}
-	// Only now, because the name of a directory can contain unusual spaces and quotes.
+	// Try again with typographic quotes and spaces replaced. That is only a fallback, because the name of a
+	// directory can contain such characters.
 	if s, again := parse(file, name, textfile.Retyped(text, new(textfile.Forms))); again == nil {
 		return s, nil
 	}
@@ -153,7 +157,10 @@ var (
 	separator     = lazy.Regexp(`[ \t]+`)
 	clientPattern = lazy.Regexp(`^[^()]+(\([^()]*\))?$`)
 	scopePattern  = lazy.Regexp(`^[-A-Za-z0-9_.]{1,64}$`)
-	addressParts  = lazy.Regexp(`^(?:(\d{1,3})\.(\d{1,3})\.(\d{1,3})\.(\d{1,3})|[0-9a-fA-F:.]*:[0-9a-fA-F:.]*)(?:/(\d+))?(?:@[^@ \t]+)?$`)
+
+	// addressParts captures the four numbers of an IPv4 address in groups 1 to 4, and the prefix length in
+	// group 5. For IPv6, groups 1 to 4 are empty.
+	addressParts = lazy.Regexp(`^(?:(\d{1,3})\.(\d{1,3})\.(\d{1,3})\.(\d{1,3})|[0-9a-fA-F:.]*:[0-9a-fA-F:.]*)(?:/(\d+))?(?:@[^@ \t]+)?$`)
 )
 
 type parser struct {
@@ -194,8 +201,10 @@ func (p *parser) fail(format string, args ...any) {
 	p.problems = append(p.problems, fmt.Errorf("%s:%d: %s", p.File, p.line, fmt.Sprintf(format, args...)))
 }
 
+// assignment parses one line of the form NAME=VALUE. The value may be in quotes, and a comment may follow it.
 func (p *parser) assignment(line string) {
 	name, value, found := strings.Cut(line, "=")
+	// Names ignore case. Remove a shell's keyword, as in "export GRACE=60".
 	name = shellExport().ReplaceAllString(strings.TrimRight(strings.ToUpper(name), spaces), "")
 	if !found || !settingName().MatchString(name) {
 		p.fail("this is not NAME=VALUE")
@@ -267,6 +276,7 @@ func (p *parser) set(name, value string) bool {
 	return true
 }
 
+// export parses the value of EXPORT: a directory and its clients. It stores only a line without errors.
 func (p *parser) export(value string) {
 	// As in exports(5), a comment can follow the clients.
 	value = strings.TrimRight(comment().ReplaceAllString(value, ""), spaces)
@@ -302,7 +312,7 @@ func (p *parser) yes(name, value string) bool {
 	switch strings.ToLower(value) {
 	case "yes", "true", "on", "1":
 		return true
-	case "no", "false", "off", "0":
+	case "no", "false", "off", "0": // valid; the result is false
 	default:
 		p.fail("%s=%s is neither yes nor no", name, value)
 	}
@@ -318,6 +328,8 @@ func decimal(text string) int {
 	return int(n)
 }
 
+// isAddress reports whether text has the form ADDRESS[/LENGTH][@INTERFACE]. For an IPv6 address it checks only
+// the characters.
 func isAddress(text string) bool {
 	m := addressParts().FindStringSubmatch(text)
 	if m == nil {

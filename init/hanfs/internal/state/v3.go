@@ -12,9 +12,14 @@ import (
 	"strings"
 )
 
-// List returns the directory from which sm-notify(8) tells the clients of an address about a move.
-// Each address needs its own. sm-notify removes a client after the first answer, and a client claims
-// only the locks that it has from the address in the notice.
+// This file keeps the records of NFSv3 clients. A record is a file named after a client that holds locks.
+// rpc.statd writes it to statd/sm. At the next start, PutAside moves it to the list of each of the package's
+// addresses. From there sm-notify(8) sends the client a notice, which makes it reclaim its locks. Both programs
+// keep records in two subdirectories, sm and sm.bak.
+
+// List returns the directory from which sm-notify(8) tells the clients of an address about a move. Each address
+// needs its own list: a client reclaims only the locks that it has from the address in the notice, and
+// sm-notify removes a client's record after its first answer.
 func (d Dir) List(ip string) string { return d.Path("moved/at-" + ip) }
 
 // lists returns all directories like List, also for addresses that the package had earlier.
@@ -23,7 +28,8 @@ func (d Dir) lists() []string {
 	return slices.DeleteFunc(all, func(path string) bool { return !strings.HasPrefix(filepath.Base(path), "at-") })
 }
 
-// files returns the paths in directories, which need not exist.
+// files returns the paths of the entries in the directories, except hidden ones. A missing directory counts as
+// empty.
 func files(dirs ...string) ([]string, error) {
 	var paths []string
 	for _, dir := range dirs {
@@ -40,6 +46,7 @@ func files(dirs ...string) ([]string, error) {
 	return paths, nil
 }
 
+// names returns the base names of the paths, sorted and without duplicates. It overwrites paths.
 func names(paths []string) []string {
 	for i, path := range paths {
 		paths[i] = filepath.Base(path)
@@ -95,6 +102,7 @@ func (d Dir) PutAside(ips []string) error {
 			return err
 		}
 	}
+	// Remove the originals only after all copies exist, so that an error loses no client.
 	for _, record := range records {
 		if err := os.Remove(record); err != nil {
 			return err
@@ -129,10 +137,12 @@ func copyAll(paths []string, dir string) error {
 	return nil
 }
 
-// AdvanceCounters prepares one call of sm-notify for each of the addresses. A client ignores a notice
-// whose number it has seen, and sm-notify sends the number in its list plus 2. The first release counts
-// in moved/state instead. So the lists continue from the highest of all counters, and moved/state gets
-// the number that is about to be sent.
+// AdvanceCounters prepares one call of sm-notify for each of the addresses.
+//
+// Each notice has a number, and a client ignores a number that it has seen before. sm-notify sends the number
+// in the file "state" of its list, plus 2. The first release has a single counter in moved/state instead. To
+// repeat no number after a move between versions, all lists continue from the highest of these counters, and
+// moved/state gets the number that is about to be sent.
 func (d Dir) AdvanceCounters(ips []string) error {
 	highest := uint32(1)
 	for _, dir := range append(d.lists(), d.Path("moved")) {
@@ -141,7 +151,7 @@ func (d Dir) AdvanceCounters(ips []string) error {
 			return err
 		}
 		if len(content) == 4 {
-			highest = max(highest, binary.NativeEndian.Uint32(content)|1) // an odd number means "up"
+			highest = max(highest, binary.NativeEndian.Uint32(content)|1) // in this protocol an odd number means that the server is up
 		}
 	}
 	for _, ip := range ips {
