@@ -70,23 +70,11 @@ type resolved struct {
 // With namespace, all hosts are exported by address too. A new namespace has no address from which to ask DNS,
 // and it never reaches a resolver on the node's loopback interface.
 func resolveHosts(s *settings.Settings, list *exports.List, namespace bool) resolved {
-	r := resolved{byName: map[string][]netip.Addr{}, restricted: map[string][]netip.Addr{}, addresses: map[exports.Host][]netip.Addr{}}
 	hosts := list.Hosts()
-	var names []string
-	for _, host := range hosts {
-		names = append(names, host.Name)
-	}
-	// Run up to 32 lookups at once, because each one waits for a timeout while DNS is down.
-	for batch := range slices.Chunk(slices.Compact(slices.Sorted(slices.Values(names))), 32) {
-		found := make([][]netip.Addr, len(batch))
-		var lookups sync.WaitGroup
-		for i, name := range batch {
-			lookups.Go(func() { found[i] = addressesOf(name) })
-		}
-		lookups.Wait()
-		for i, name := range batch {
-			r.byName[name] = found[i]
-		}
+	r := resolved{
+		byName:     lookUpAll(hosts),
+		restricted: map[string][]netip.Addr{},
+		addresses:  map[exports.Host][]netip.Addr{},
 	}
 	for _, host := range hosts {
 		if host.Restricted || namespace {
@@ -110,6 +98,28 @@ func resolveHosts(s *settings.Settings, list *exports.List, namespace bool) reso
 		}
 	}
 	return r
+}
+
+// lookUpAll returns the addresses of the hosts, by name. It looks up each name once.
+func lookUpAll(hosts []exports.Host) map[string][]netip.Addr {
+	byName := map[string][]netip.Addr{}
+	var names []string
+	for _, host := range hosts {
+		names = append(names, host.Name)
+	}
+	// Run up to 32 lookups at once, because each one waits for a timeout while DNS is down.
+	for batch := range slices.Chunk(slices.Compact(slices.Sorted(slices.Values(names))), 32) {
+		found := make([][]netip.Addr, len(batch))
+		var lookups sync.WaitGroup
+		for i, name := range batch {
+			lookups.Go(func() { found[i] = addressesOf(name) })
+		}
+		lookups.Wait()
+		for i, name := range batch {
+			byName[name] = found[i]
+		}
+	}
+	return byName
 }
 
 // recordHosts records the addresses of the restricted hosts in STATE. A failure is only a warning.
