@@ -17,10 +17,11 @@ func CheckGuests(table *cltab.Table) conf.Findings {
 	return append(guest.Check("/", node, table), guest.Losses("/", node, table)...)
 }
 
+// startsGuest reports whether a line is the generated line that starts a guest.
 func startsGuest(l cltab.Line) bool { return l.GuestAction() == cltab.GuestStart }
 
-// droppedGuests returns an error for each running guest that a new table lacks. A misspelt name, or an old copy of the
-// file, would otherwise shut it down.
+// droppedGuests returns an error for each running guest that a new table lacks. A misspelt name, or an old copy of
+// the file, would otherwise shut the guest down. runs reports whether the guest of a group is running.
 func droppedGuests(old, next *cltab.Table, runs func(name string) bool) (errs conf.Findings) {
 	for _, l := range old.Lines {
 		if startsGuest(l) && !slices.ContainsFunc(next.Group(l.Group), startsGuest) && runs(l.Group) {

@@ -13,6 +13,9 @@ import (
 	"github.com/o2cb-go/o2cb/internal/tablecmd"
 )
 
+// The hook is a command from the table (the setting "hook") that runs whenever the level or state of a group changes.
+// It runs in a dedicated goroutine, so that a slow hook cannot block the loop.
+
 // Limits of the hook.
 const (
 	hookTimeout      = 30 * time.Second // for one run
@@ -23,15 +26,15 @@ const (
 // hookEvent is a change of a group, for which the hook runs once.
 type hookEvent struct {
 	command string
-	private bool // the table is private
+	private bool // the table is private, so the output goes to a file instead of the log
 	group   GroupStatus
 }
 
 // hook runs the table's hook command for each change of a group. The daemon's loop owns last and sends to queue. The
 // goroutine of start receives from queue.
 type hook struct {
-	last  map[string]GroupStatus
-	queue chan hookEvent // closed when the loop has ended
+	last  map[string]GroupStatus // by group: its status in the last report
+	queue chan hookEvent         // closed when the loop has ended
 }
 
 func newHook() hook { return hook{make(map[string]GroupStatus), make(chan hookEvent, hookQueueSize)} }
@@ -45,6 +48,7 @@ func (h *hook) enqueueChanges(r Report, command string, private bool, log logrus
 		}
 		_, known := h.last[g.Name]
 		h.last[g.Name], reached = g.GroupStatus, reached || g.State.Settled()
+		// Skip the event if the table has no hook, or if a new group has merely appeared.
 		if command == "" || !known && g.State == Configured {
 			continue
 		}

@@ -15,6 +15,10 @@ import (
 	"github.com/o2cb-go/o2cb/internal/problemcode"
 )
 
+// A group that should run and does not is interrupted. The interruption is planned if a command has caused it, such
+// as a start, a restart or a move. It is an outage if a failure has caused it, or if planned work takes too long. An
+// outage lasts until the group works again, no longer has to run, or is given another level.
+
 const (
 	handoverLimit = 30 * time.Second // how long a group may have no owner during planned work
 	plannedLimit  = 5 * time.Minute  // how long a planned start, restart or move of a cluster group may take
@@ -24,38 +28,39 @@ const (
 // outages tells outages from planned work. A group that starts looks the same in both, so the daemon remembers how
 // each interruption began. Only reports depend on it. It belongs to the loop.
 type outages struct {
-	started time.Time // the first report
+	started time.Time // the time of this daemon's first report
 	groups  map[string]*availability
 }
 
 // availability is the recent past of one group.
 type availability struct {
-	coldStart bool // it should have run when this daemon started, and has not been seen to run
-	outage    bool // it has been down, and has not run since
-	owned     bool
-	crashes   int
-	recovered bool
-	level     string
+	coldStart bool   // the group should have run when this daemon started, and has not been seen to run
+	outage    bool   // the current interruption is an outage
+	owned     bool   // groupFacts.owned in the last report
+	crashes   int    // groupFacts.crashes in the last report
+	recovered bool   // the group has worked for recoveryTime since its last crash
+	level     string // groupFacts.level in the last report
 
-	// Since when it works, does not work, and has no owner. Each is zero while that is not so.
+	// Since when the group has worked after a restart, has been interrupted, and has had no owner. Each is zero while
+	// its condition does not hold.
 	working, interrupted, unowned time.Time
 
-	lastWorked time.Time // the last report in which it worked at this level
+	lastWorked time.Time // the time of the last report in which the group worked at this level
 	due        time.Time // when one of the limits ends; zero if none applies
 }
 
 // groupFacts is what availability needs besides the group's report.
 type groupFacts struct {
-	level        string // the requested one
+	level        string // the requested level
 	shouldRun    bool
 	unanswered   bool // see isUnanswered; a stall does not excuse that
-	hasCandidate bool // some node could take it
-	owned        bool // this daemon has acquired it, and not inherited it from the last one
-	abandoned    bool // its previous owner has died
-	crashes      int
+	hasCandidate bool // the group has no owner, but some node could take it
+	owned        bool // this daemon has acquired the group, and not inherited it from the last daemon
+	abandoned    bool // the previous owner has died
+	crashes      int  // the number of restarts after a failure on this node
 }
 
-// trackOutage completes the report of a group.
+// trackOutage updates the history of a group, and sets Outage, Planned and Recovered in its report.
 func (d *daemon) trackOutage(r *GroupReport, g engine.Group, now time.Time) {
 	lines := d.placement.Lines(g.Name)
 	placed, inCluster := d.placement.Group(g.Name)
@@ -79,6 +84,7 @@ func (d *daemon) trackOutage(r *GroupReport, g engine.Group, now time.Time) {
 	}
 	if inCluster {
 		if !placed.Known || r.WaitsCode == problemcode.NotJoined {
+			// Without the cluster's state, this node cannot tell whether the group runs.
 			a.due = time.Time{}
 			return
 		}
@@ -90,8 +96,8 @@ func (d *daemon) trackOutage(r *GroupReport, g engine.Group, now time.Time) {
 	a.update(r, f, now)
 }
 
-// isUnanswered reports whether a check that used to pass has failed as often as its line allows, or has waited
-// in vain for longer than a client would.
+// isUnanswered reports whether a check that used to pass has failed as often as its line allows, or has timed out
+// after longer than a client would wait.
 func isUnanswered(lines []cltab.Line, runs []engine.Run) bool {
 	for _, r := range runs {
 		atLimit := func(l cltab.Line) bool {
@@ -107,10 +113,11 @@ func isUnanswered(lines []cltab.Line, runs []engine.Run) bool {
 
 // update sets Outage, Planned and Recovered in a report.
 func (a *availability) update(r *GroupReport, f groupFacts, now time.Time) {
+	// Compare the facts with those of the last report.
 	if f.crashes > a.crashes {
 		a.recovered, a.working = false, time.Time{}
 	}
-	if f.level != a.level { // a command begins new work
+	if f.level != a.level { // a command has set another level, so planned work begins
 		a.level, a.outage = f.level, false
 		a.interrupted, a.lastWorked = time.Time{}, time.Time{}
 	}
@@ -120,6 +127,7 @@ func (a *availability) update(r *GroupReport, f groupFacts, now time.Time) {
 	a.owned = f.owned
 	a.due = time.Time{}
 
+	// Update the three timers.
 	works := r.Summary() == "running" && !f.unanswered
 	interrupted := f.shouldRun && !works && !r.isMaintained()
 	if a.hasLasted(&a.working, works && r.Restarts > 0, recoveryTime, now) {
@@ -135,6 +143,9 @@ func (a *availability) update(r *GroupReport, f groupFacts, now time.Time) {
 		a.coldStart, a.outage = false, false
 		return
 	}
+
+	// The group is interrupted. Decide whether a failure is the cause. A group without an owner is normally being
+	// handed over, which is planned as long as some node can take it in time.
 	failed := r.isBroken() || f.unanswered || tookOver || a.recoversInPlace(r)
 	if r.Nowhere {
 		failed = a.coldStart || !f.hasCandidate || ownerOverdue
@@ -151,7 +162,8 @@ func (a *availability) recoversInPlace(r *GroupReport) bool {
 	return r.State == Checking && slices.ContainsFunc(r.Lines, isServer) && !slices.ContainsFunc(r.Lines, isNew)
 }
 
-// hasLasted records since when a condition holds, and reports whether it has held for limit.
+// hasLasted records in since when a condition began to hold, and reports whether it has held for limit. If the limit
+// is still ahead, it also updates a.due.
 func (a *availability) hasLasted(since *time.Time, holds bool, limit time.Duration, now time.Time) bool {
 	if !holds {
 		*since = time.Time{}

@@ -16,6 +16,9 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
 )
 
+// A preview predicts what an edit of the table would do, before the edit is applied. It loads the groups from the
+// daemon's state file, and applies the new lines to these copies. Their actions are never carried out.
+
 // Preview is what a daemon would do with another table.
 type Preview struct {
 	Running bool          // a daemon runs; otherwise only Units and Left are set
@@ -38,12 +41,16 @@ func PreviewTable(c Config, text string) (p Preview, err error) {
 	e := edit{node: cmp.Or(c.node, member.NodeName()), running: make(map[string]string)}
 	e.old, _ = cltab.Parse(c.Table, saved.Table)
 	e.next, _ = cltab.Parse(c.Table, text)
+
+	// Find the units that only the new table has.
 	for _, l := range e.next.Lines {
 		same := func(old cltab.Line) bool { return old.Unit() == l.Unit() }
 		if l.Unit() != "" && !slices.ContainsFunc(e.old.Lines, same) && !slices.Contains(p.Units, l.Unit()) {
 			p.Units = append(p.Units, l.Unit())
 		}
 	}
+
+	// Without a report, no daemon runs. Any saved group that is active has then been left running.
 	report, err := ReadReport(c)
 	for _, g := range saved.Groups {
 		if err != nil && g.Level != "" && g.Level != group.StopLevel {
@@ -54,6 +61,8 @@ func PreviewTable(c Config, text string) (p Preview, err error) {
 	if !p.Running || text == saved.Table || text == "" {
 		return p, nil
 	}
+
+	// Apply the edit to each group that offers its service on this node.
 	e.readReport(report)
 	for _, g := range saved.Groups {
 		g.Resume(e.old.Group(g.Name), func() uint64 { saved.Last++; return saved.Last })
@@ -74,7 +83,7 @@ type edit struct {
 	node      string
 	old, next *cltab.Table
 	running   map[string]string // the node of each group that offers its service
-	stopping  []string          // the groups whose followers have to stop
+	stopping  []string          // the groups that stop, so that those which start after them have to stop too
 	effects   []string
 }
 
@@ -84,7 +93,7 @@ func (e *edit) addEffect(name, format string, args ...any) {
 
 // readReport finds the groups that run, and the cluster groups that get their first level from the new table.
 func (e *edit) readReport(r Report) {
-	var wanted []string
+	var wanted []string // cluster groups that already have a level, so a new level at boot does not start them
 	for _, g := range r.Groups {
 		level, node := g.Level, e.node
 		if c := g.Cluster; c != nil && c.There != "" {
@@ -111,20 +120,22 @@ func (e *edit) previewGroup(g *group.Group) {
 	name, policy := g.Name, e.next.Policy(g.Name)
 	stops, starts := g.Preview(e.next.Group(name), time.Now())
 	if g.Frozen {
-		if g.Last != nil {
+		if g.Last != nil { // Preview has set it, because the lines differ
 			e.addEffect(name, "is frozen, and follows its new lines at the thaw")
 		}
 		return
 	}
 	wasCluster := slices.Contains(e.old.Cluster, name)
 	isCluster := slices.Contains(e.next.Cluster, name)
+	// missing is the index of a new dependency (the setting "after") that does not run, or -1.
 	missing := slices.IndexFunc(e.next.After(name), func(first string) bool {
 		return e.running[first] == "" && !slices.Contains(e.old.After(name), first)
 	})
-	leader := e.running[policy.With]
+	leader := e.running[policy.With] // the node of the group that this one has to run with, or ""
 	leaderElsewhere := leader != "" && leader != e.node
 	becomesLocal := wasCluster && !isCluster && e.next.Unclear(name) == ""
 	halting := g.Ending || g.Final
+	// The first case that applies is the effect. Except in the default case, the whole group stops.
 	switch {
 	case becomesLocal && group.Serves(e.next.Group(name), e.next.Boot[name]):
 		e.addEffect(name, "stops and becomes a local group, which every node starts at its next boot")
@@ -158,6 +169,7 @@ func (e *edit) previewChecks(name, level string) {
 	e.addEffect(name, "is no longer checked by %s", joinNames(lost))
 }
 
+// checkTags returns the tags of the lines that come from the setting "check".
 func checkTags(lines []cltab.Line) (tags []string) {
 	for _, l := range lines {
 		if l.Mode == cltab.Check && l.Agent() == "" && l.GuestAction() == "" {
@@ -169,6 +181,7 @@ func checkTags(lines []cltab.Line) (tags []string) {
 
 // previewFollowers records the groups that stop because they come after a group that stops.
 func (e *edit) previewFollowers() {
+	// The list grows during the loop, so indirect dependencies are found too.
 	for i := 0; i < len(e.stopping); i++ {
 		for _, name := range e.next.Followers(e.stopping[i]) {
 			if e.running[name] != "" && !slices.Contains(e.stopping, name) {
@@ -179,7 +192,8 @@ func (e *edit) previewFollowers() {
 	}
 }
 
-// describeLines names lines by their tags, because their commands can have passwords.
+// describeLines says which lines stop, start or restart. It names them by their tags, because their commands can have
+// passwords. A line that is in both lists is named once, as a restart.
 func describeLines(stops, starts []cltab.Line) string {
 	var all []string
 	for i, l := range slices.Concat(stops, starts) {

@@ -57,14 +57,14 @@ type answer struct {
 
 // Codes of refusals.
 const (
-	codeRequest    = "request"
-	codeUnknown    = "unknown-group"
-	codeHalting    = "halting"
-	codeSuperseded = "superseded"
-	codeCluster    = "cluster"
-	codeStuck      = "stuck"
-	codeMigration  = "migration"
-	codeStranded   = "stranded"
+	codeRequest    = "request"       // the request is malformed, unknown or invalid
+	codeUnknown    = "unknown-group" // the table has no such group
+	codeHalting    = "halting"       // the daemon is stopping all groups, or is exiting
+	codeSuperseded = "superseded"    // another level was requested during a wait
+	codeCluster    = "cluster"       // a command for the cluster is impossible, or has failed
+	codeStuck      = "stuck"         // a group could not leave its node
+	codeMigration  = "migration"     // a guest has not migrated
+	codeStranded   = "stranded"      // a drain would leave a group without a node; Message has one reason per line
 )
 
 func refuse(code string, err error) answer {

@@ -13,11 +13,14 @@ import (
 	"github.com/o2cb-go/o2cb/internal/spare"
 )
 
-// reserve is what the daemon knows of the room that it keeps for its files, in case Dir fills up.
+// The daemon has to start and stop groups even when /run is full. So it allocates space in advance: spare files that
+// become the pid files and status files of runs, and room for the state file and the report to grow.
+
+// reserve records the last renewal of the spare space.
 type reserve struct {
 	renewedAt  time.Time
-	lines      int // of the table, at that time
-	reportSize int // of the last report
+	lines      int // the number of lines in the table at renewedAt, at most maxLines
+	reportSize int // the size of the last report in bytes
 }
 
 func (c Config) runsDir() string { return filepath.Join(c.Dir, "runs") }

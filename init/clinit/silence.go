@@ -19,6 +19,7 @@ type silence struct {
 	reading bool       // a goroutine reads the kernel's state, which can block
 }
 
+// nodes returns the silent nodes of the last reading. The caller must not modify the result.
 func (s *silence) nodes() []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -39,6 +40,7 @@ func (s *silence) poll(stalled bool) (changed bool) {
 	return changed
 }
 
+// read asks the kernel for the silent nodes. After an error, the last result stays.
 func (s *silence) read() {
 	status, err := libo2cb.New(libo2cb.Options{SkipLocks: true}).Status(context.Background())
 	s.mu.Lock()
@@ -49,6 +51,7 @@ func (s *silence) read() {
 	}
 }
 
+// set replaces the silent nodes. The caller holds mu.
 func (s *silence) set(nodes []string) {
 	s.changed = s.changed || !slices.Equal(nodes, s.silent)
 	s.silent = nodes

@@ -20,6 +20,10 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
 )
 
+// A daemon publishes its state in two files. The status file has one line for each group, in the format of
+// Cluster::Init. The report file has all details as JSON. This file defines their contents and reads them. report.go
+// writes them.
+
 // State is the state of a group. Its method Settled reports whether the state is stable.
 type State = group.State
 
@@ -53,7 +57,7 @@ type GroupStatus struct {
 // statusClass is the first field of each line. Programs for Cluster::Init expect it.
 const statusClass = "Cluster::Init::Group"
 
-// noLevel stands for no level: a line always has four fields.
+// noLevel replaces an empty level in the status file, because each line must have four fields.
 const noLevel = "-"
 
 // ReadStatus reads a status file, which may belong to another machine. A missing file means that no
@@ -142,10 +146,10 @@ type GroupReport struct {
 	WaitsCode   string `json:"waitsCode,omitempty"`
 	TroubleCode string `json:"troubleCode,omitempty"`
 
-	Idle      bool `json:"idle,omitempty"`      // none of its lines has its level, so all of it is stopped
-	Outage    bool `json:"outage,omitempty"`    // it should run and does not answer, and planned work does not explain that
-	Planned   bool `json:"planned,omitempty"`   // it is between two nodes or levels because of a command, and not overdue
-	Recovered bool `json:"recovered,omitempty"` // it has worked for a minute since its last restart
+	Idle      bool `json:"idle,omitempty"`      // no line has the group's level, so the whole group is stopped
+	Outage    bool `json:"outage,omitempty"`    // the group should run and does not answer, and planned work does not explain that
+	Planned   bool `json:"planned,omitempty"`   // the group is between two nodes or levels because of a command, and is not overdue
+	Recovered bool `json:"recovered,omitempty"` // the group has worked for a minute since its last restart
 
 	Restarts int    `json:"restarts,omitempty"` // the number of recent restarts after a failure
 	Cause    string `json:"cause,omitempty"`    // the cause of the last restart
@@ -175,7 +179,7 @@ type LineReport struct {
 // ClusterReport describes a cluster group as one node sees it.
 type ClusterReport struct {
 	Node    string  `json:"node"`    // the group's owner; empty if it has none
-	There   string  `json:"there"`   // the level and state, if it runs on another node
+	There   string  `json:"there"`   // the level and state on another node, such as "run DONE"; empty if none is known
 	Wanted  string  `json:"wanted"`  // the level requested for the whole cluster
 	Frozen  bool    `json:"frozen"`  // no node starts, stops or moves the group
 	NotHere string  `json:"notHere"` // why this node must not run the group; empty if it may
@@ -190,11 +194,11 @@ type ClusterReport struct {
 	Obstacles []Obstacle `json:"obstacles,omitempty"` // why other nodes could not take it over
 	Failover  *Failover  `json:"failover,omitempty"`  // set if the group moved to its owner without a command
 
-	Problems []string `json:"problems,omitempty"` // what its owner on another node reports
-	Codes    []string `json:"codes,omitempty"`    // of each of Problems; an older owner reports none
-	Subjects []string `json:"subjects,omitempty"` // likewise
-	Silent   bool     `json:"silent,omitempty"`   // its owner writes no heartbeat, and does not answer on the network
-	Down     bool     `json:"down,omitempty"`     // these keep it from working, or its owner tries it again after a failure
+	Problems []string `json:"problems,omitempty"` // the problems that an owner on another node reports
+	Codes    []string `json:"codes,omitempty"`    // the code of each entry of Problems; an older owner reports none
+	Subjects []string `json:"subjects,omitempty"` // the subject of each entry, likewise
+	Silent   bool     `json:"silent,omitempty"`   // the owner writes no heartbeat, and does not answer on the network
+	Down     bool     `json:"down,omitempty"`     // Problems keep the group from working, or the owner retries it after a failure
 }
 
 // Failover describes a move that no command has asked for.
@@ -211,7 +215,7 @@ type Obstacle struct {
 	What    string `json:"what"`
 	Fix     string `json:"fix"`
 	Absent  bool   `json:"absent,omitempty"` // the node's daemon is not in the cluster
-	Left    bool   `json:"left,omitempty"`   // the group has left the node because of it
+	Left    bool   `json:"left,omitempty"`   // the group has left the node because of this obstacle
 }
 
 // WithoutNode returns the obstacle for a list that names the node itself. Only the texts differ.
@@ -233,7 +237,7 @@ func (c Config) StoredHalt() bool {
 // savedReport is the content of the report file.
 type savedReport struct {
 	Report
-	PIDNamespace string `json:"pid_namespace"`
+	PIDNamespace string `json:"pid_namespace"` // the namespace in which Pid is valid
 }
 
 // ReadReport reads the report file of the daemon that c describes, without contacting the daemon.
@@ -248,11 +252,13 @@ func ReadReport(c Config) (Report, error) {
 	if err == nil {
 		err = json.Unmarshal(text, &r)
 	}
+	// The modification time shows whether the daemon could not replace the report, or has stopped renewing it.
 	if info, statErr := os.Stat(c.reportPath()); statErr == nil && info.ModTime().Equal(staleTime) {
 		r.Full = c.Dir
 	} else if statErr == nil && r.Pulse && time.Since(info.ModTime()) > livenessTimeout {
 		r.Silent = time.Since(info.ModTime())
 	}
+	// A killed daemon leaves its report behind.
 	if err == nil && procfs.DaemonExited(r.Pid, r.PIDNamespace, filepath.Join(c.Dir, lockName)) {
 		err = ErrNoDaemon
 	}

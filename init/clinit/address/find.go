@@ -22,6 +22,9 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/operation"
 )
 
+// The table may give an address without its prefix length or its interface. This file completes it from the addresses
+// and routes of this machine. A link is a network interface.
+
 var (
 	// ErrSyntax is returned for a text that does not have the form ADDRESS[/LENGTH][@INTERFACE].
 	ErrSyntax = errors.New("not an IP address")
@@ -131,8 +134,9 @@ func locate(text string) (netip.Prefix, *net.Interface, error) {
 	return choose(wanted, links, all, routeTo(wanted.Addr()))
 }
 
-// requireOwnAddress fails while this node lacks its cluster address in a network, as it does for some seconds with DHCP.
-// An address that is added before it would become the source of all new connections, which then break at the next move.
+// requireOwnAddress fails if this node's cluster address belongs to the wanted network, but is not configured at the
+// moment. With DHCP that is the case for some seconds. A floating address that is added first would become the source
+// of all new connections, and these would break at the next move.
 func requireOwnAddress(root string, wanted netip.Prefix) error {
 	own, _ := os.Readlink(filepath.Join(root, "proc/thread-self/ns/net"))
 	host, _ := os.Readlink(filepath.Join(root, "proc/1/ns/net"))
@@ -155,12 +159,15 @@ func requireOwnAddress(root string, wanted netip.Prefix) error {
 	return nil
 }
 
-// choose returns the best of the networks that contain an address. A network counts without a route too:
-// with policy routing, the main table may not have one.
+// choose completes the wanted address with the prefix length and the interface of the best network that contains it.
+// links are the candidate interfaces, all are their networks that contain the address, and r is the kernel's route to
+// it. A prefix length of 0 in wanted means that none was given.
+//
+// A network counts even without a route, because with policy routing the main table may not have one.
 func choose(wanted netip.Prefix, links []net.Interface, all []network, r route) (netip.Prefix, *net.Interface, error) {
 	a := wanted.Addr()
 	if at := slices.IndexFunc(all, func(n network) bool { return n.prefix.Addr() == a }); at >= 0 {
-		return all[at].prefix, all[at].link, nil
+		return all[at].prefix, all[at].link, nil // this machine already has the address
 	}
 	routed := func(n network) bool { return n.link.Index == r.link && !r.gateway && r.bits > 0 }
 	for _, link := range links {
@@ -182,7 +189,8 @@ func choose(wanted netip.Prefix, links []net.Interface, all []network, r route) 
 	}
 	if len(all) > 0 {
 		best := slices.MaxFunc(all, func(x, y network) int { return rank(x) - rank(y) })
-		// If the network is named, a route to the previous owner does not matter.
+		// A more specific route through a gateway means that the address is not on this link. But it may be a route
+		// to the previous owner, so ignore it if there is only one candidate interface or the prefix length matches.
 		named := len(links) == 1 || wanted.Bits() == best.prefix.Bits()
 		if named || !r.gateway || r.bits <= best.prefix.Bits() {
 			return netip.PrefixFrom(a, cmp.Or(wanted.Bits(), best.prefix.Bits())), best.link, nil
@@ -219,7 +227,7 @@ func routeTo(a netip.Addr) (r route) {
 	destination, _ := netlink.MarshalAttributes(query) // it has a valid length
 	header := netlink.Header{Type: unix.RTM_GETROUTE, Flags: netlink.Request}
 	answer, err := conn.Execute(netlink.Message{Header: header, Data: append(request, destination...)})
-	const lengthAt, typeAt = 1, 7
+	const lengthAt, typeAt = 1, 7 // the offsets of rtm_dst_len and rtm_type in struct rtmsg
 	answered := err == nil && len(answer) > 0 && len(answer[0].Data) >= unix.SizeofRtMsg
 	if !answered || answer[0].Data[typeAt] != unix.RTN_UNICAST {
 		return r

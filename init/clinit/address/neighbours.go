@@ -20,6 +20,9 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/operation"
 )
 
+// This file talks to the other machines on a link: with ARP for IPv4, and with neighbour discovery for IPv6. It asks
+// whether an address is in use, and announces that an address has moved to this machine.
+
 // Operations of ARP, RFC 826.
 const (
 	arpRequest = 1
@@ -31,14 +34,14 @@ func arpPacket(operation uint16, hardware net.HardwareAddr, sender, target netip
 	p := []byte{0, 1, 8, 0, 6, 4} // Ethernet, IPv4, and the lengths of their addresses
 	p = binary.BigEndian.AppendUint16(p, operation)
 	p = append(append(p, hardware...), sender.AsSlice()...)
-	return append(append(p, make([]byte, 6)...), target.AsSlice()...)
+	return append(append(p, make([]byte, 6)...), target.AsSlice()...) // the target's hardware address is zero
 }
 
 const arpPacketSize = 28
 
 // openARP opens an ARP socket on an interface, and returns it with the broadcast address.
 func openARP(link *net.Interface) (int, *unix.SockaddrLinklayer, error) {
-	protocol := binary.NativeEndian.Uint16(binary.BigEndian.AppendUint16(nil, unix.ETH_P_ARP))
+	protocol := binary.NativeEndian.Uint16(binary.BigEndian.AppendUint16(nil, unix.ETH_P_ARP)) // in network byte order
 	fd, err := unix.Socket(unix.AF_PACKET, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC, int(protocol))
 	if err != nil {
 		return -1, nil, err
@@ -70,6 +73,7 @@ func Free(a netip.Addr, link *net.Interface) error {
 	}
 	defer unix.Close(fd)
 	const probes, wait = 3, 200 * time.Millisecond
+	// The sender 0.0.0.0 makes this a probe, which changes no neighbour's cache.
 	probe := arpPacket(arpRequest, link.HardwareAddr, netip.IPv4Unspecified(), a)
 	buffer := make([]byte, 2*arpPacketSize)
 	for range probes {
@@ -106,6 +110,7 @@ func Free(a netip.Addr, link *net.Interface) error {
 // lost.
 func notifyNeighbours(a netip.Addr, link *net.Interface) error { return sendAnnouncements(a, link, 5) }
 
+// sendAnnouncements sends the given number of announcements: gratuitous ARP for IPv4, or advertisements for IPv6.
 func sendAnnouncements(a netip.Addr, link *net.Interface, times int) error {
 	if lacksARP(link) {
 		return nil
@@ -134,9 +139,11 @@ func advertise(a netip.Addr, link *net.Interface, times int) error {
 		return err
 	}
 	defer unix.Close(fd)
+	// The ICMPv6 type of an advertisement, its flag Override, the hop limit that receivers require, and the type of
+	// the option with the hardware address.
 	const kind, override, hops, linkAddress = 136, 0x20, 255, 2
 	message := append([]byte{kind, 0, 0, 0, override, 0, 0, 0}, a.AsSlice()...) // the kernel adds the checksum
-	message = append(append(message, linkAddress, 1), link.HardwareAddr...)
+	message = append(append(message, linkAddress, 1), link.HardwareAddr...)     // 1: the option's length in units of 8 bytes
 	err = errors.Join(unix.SetsockoptInt(fd, unix.IPPROTO_IPV6, unix.IPV6_MULTICAST_HOPS, hops),
 		unix.Bind(fd, &unix.SockaddrInet6{Addr: a.As16(), ZoneId: uint32(link.Index)}))
 	all := &unix.SockaddrInet6{Addr: netip.IPv6LinkLocalAllNodes().As16(), ZoneId: uint32(link.Index)}

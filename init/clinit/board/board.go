@@ -6,6 +6,9 @@
 //   - A [Card] is a note with a node's status and configuration checksums. [Show] writes it and [Seek] reads it.
 //   - A [Wish] is the desired state of a group. [Wishes] replicates it to the disk of every node.
 //
+// A value block is a few bytes that the kernel's lock manager keeps with each lock. The holder of an exclusive lock can
+// write it, and the holder of a shared lock can read it.
+//
 // This package exists for clinit itself. Other programs should use the packages clinit and cltab.
 package board
 
@@ -107,6 +110,7 @@ func (c Card) Same(other Card) bool {
 	return c == other
 }
 
+// encode returns the note for a card. A note is short, so the counts are limited to 99 and the time is in base 36.
 func (c Card) encode() string {
 	return fmt.Sprintf("%s %s %s %s %d/%d %s",
 		c.Table, c.Cluster, c.Settings, c.Boot,

@@ -20,6 +20,13 @@ import (
 	"github.com/o2cb-go/o2cb/libo2dlm"
 )
 
+// Each wish exists in two places. The shared wish is in the value block of a lock, and is lost when the nodes that
+// have it leave. Each node also keeps copies on its disk, from which it restores a lost wish. decide.Merge has the
+// rules for reconciling the two.
+//
+// A wish with a higher Serial is newer. The first other node that stores a wish acknowledges it by setting Second to
+// its own number plus 1. So Second == 0 means that only one disk has the wish.
+
 // MaxLevel is the maximum length in bytes of the level in a Wish.
 const MaxLevel = 24
 
@@ -32,6 +39,8 @@ const headSize = 9
 // frozenMark follows the level of a group that is frozen.
 const frozenMark = "\x00"
 
+// encode returns the value block for a wish: 8 bytes of Serial, 1 byte of Second, the level, and frozenMark if the
+// group is frozen.
 func encode(w Wish) []byte {
 	block := append(binary.BigEndian.AppendUint64(nil, w.Serial), w.Second)
 	block = append(block, w.Level...)
@@ -117,6 +126,8 @@ func (w *Wishes) load(group string) (decide.Copies, error) {
 }
 
 // Knows reports whether this node has ever seen a wish for a group. It reads only the local disk.
+//
+// A file that cannot be read counts as a wish.
 func (w *Wishes) Knows(group string) bool {
 	c, err := w.load(group)
 	return err != nil || c != decide.Copies{}
@@ -152,12 +163,14 @@ func (w *Wishes) Set(ctx context.Context, group, level string) error {
 // Propose sets the desired level of a group that has none yet, and returns at once. A wish that a
 // user has set on any node takes precedence, however late that node joins.
 func (w *Wishes) Propose(ctx context.Context, group, level string) error {
-	first := false
+	first := false // the group had no level, so this node's proposal is the first
 	w.mu.Lock()
 	err := w.recordSaveError(group, w.update(ctx, group, true, func(shared Wish, own decide.Copies) (Wish, decide.Copies) {
 		first = shared.Level == ""
 		if !first {
-			return shared, own // all nodes propose at once, and each new serial would be stored by all
+			// Change nothing. All nodes propose at the same time, and each new serial would make every node write its
+			// disk.
+			return shared, own
 		}
 		return decide.Next(shared, own, w.Node, 0, func(wish *Wish) { wish.Level = cmp.Or(wish.Level, level) })
 	}))
@@ -243,8 +256,11 @@ func (w *Wishes) recordSaveError(group string, err error) error {
 	return nil
 }
 
-// update replaces a wish and its copies under an exclusive lock. It writes the disk first. If that fails, it returns
-// an unsavedError, and publishes the wish only if force is set. The caller holds mu.
+// update replaces a wish and its copies under an exclusive lock. The function to gets the shared wish and this node's
+// copies, and returns their new values. The caller holds mu.
+//
+// update writes the disk first. If that fails, it returns an unsavedError, and publishes the wish only if force is
+// set. Without force, a node therefore never acknowledges a wish that it has not stored.
 func (w *Wishes) update(
 	ctx context.Context, group string, force bool, to func(Wish, decide.Copies) (Wish, decide.Copies),
 ) error {
@@ -289,6 +305,9 @@ func (w *Wishes) Look(ctx context.Context, group string) (Wish, error) {
 	return wish, err
 }
 
+// merge reconciles the shared wish with this node's copies, and returns the wish that applies. restored reports that
+// a copy has replaced the shared wish. It tries the shared lock first, and takes the exclusive lock only if the
+// shared wish has to change.
 func (w *Wishes) merge(ctx context.Context, group string) (_ Wish, restored bool, _ error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -327,7 +346,7 @@ func (w *Wishes) accept(ctx context.Context, group string) (block Wish, accepted
 	}
 	next, mine := decide.Merge(block, own, w.Node)
 	if next != block {
-		return block, false, nil
+		return block, false, nil // the shared wish has to change, which needs the exclusive lock
 	}
 	var unsaved error
 	if mine != own {

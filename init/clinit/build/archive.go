@@ -22,6 +22,9 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
 )
 
+// Before Write replaces a configuration, it saves the old files in a tar archive, from which Undo restores them. The
+// names in an archive are paths without their leading slash, which is what [1:] removes in this file.
+
 // ArchiveFolder is the directory of replaced configurations. Each is a tar file named after its time.
 const ArchiveFolder = "/var/lib/clinit/replaced"
 
@@ -49,7 +52,7 @@ func configFiles(root, nextTable string) ([]string, error) {
 			}
 		}
 	}
-	// Write has already read the directory if it is going to change it.
+	// An error is ignored here. If Write is going to change the fence files, it has already read them successfully.
 	if folder, unreadable := fencefile.Read(root); unreadable == nil {
 		for _, name := range slices.Sorted(maps.Keys(folder.Files)) {
 			names = append(names, fencefile.Dir[1:]+"/"+name)
@@ -66,7 +69,9 @@ func saveArchive(root, nextTable string) (string, error) {
 		return "", err
 	}
 	folder := rootpath.Join(root, ArchiveFolder)
-	if err := smallfile.MakeDirectories(filepath.Dir(folder)); err != nil { // the parent has public files
+
+	// Create the parent separately, because it has public files.
+	if err := smallfile.MakeDirectories(filepath.Dir(folder)); err != nil {
 		return "", err
 	}
 	if err := os.MkdirAll(folder, 0o700); err != nil {
@@ -95,7 +100,7 @@ func saveArchive(root, nextTable string) (string, error) {
 	if err != nil {
 		return "", errors.Join(err, os.Remove(path))
 	}
-	for _, path := range old[:max(0, len(old)+1-maxArchives)] {
+	for _, path := range old[:max(0, len(old)+1-maxArchives)] { // +1 counts the new archive
 		err = errors.Join(err, os.Remove(path))
 	}
 	return path, err
@@ -148,6 +153,7 @@ func Undo(ctx context.Context, root string) (string, error) {
 	if err != nil {
 		return "", err
 	}
+	// Restore each file in the way that its kind needs. Never write a path that is not a configuration file.
 	for name, f := range texts {
 		if node, isFence := strings.CutPrefix("/"+name, fencefile.Dir+"/"); isFence {
 			err = errors.Join(err, fencefile.Write(root, node, []byte(f.text)))
@@ -184,7 +190,8 @@ func Added(root, archive string) ([]string, error) {
 	return added, err
 }
 
-// archivedFile is a file in an archive. It is never known to be public: older versions archive every file with mode 0644.
+// archivedFile is a file in an archive. Its access is Private or unknown, but never Public, because older versions
+// archive every file with mode 0644.
 type archivedFile struct {
 	text   string
 	access Access
@@ -211,7 +218,7 @@ func unpack(path string) (map[string]archivedFile, error) {
 			return nil, err
 		}
 		file := archivedFile{text: string(text)}
-		if header.Mode&0o004 == 0 {
+		if header.Mode&0o004 == 0 { // other users cannot read it
 			file.access = Private
 		}
 		texts[header.Name] = file

@@ -23,6 +23,10 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
 
+// This file copies the definitions of guests between nodes. The table names their paths, and root writes them. So
+// each definition is checked before it is written: it must be the XML of the named guest, and must not replace any
+// other file.
+
 // ReadDefinitions sets c.Guests to the definitions that c.Table names, from the machine below root.
 func (c *Config) ReadDefinitions(root string) error {
 	c.Guests = &map[string][]byte{}
@@ -39,9 +43,9 @@ func (c *Config) ReadDefinitions(root string) error {
 	return nil
 }
 
-// readDefinition returns the text at a path, which may be missing. copied is true only if the path resolves to a
-// small regular file in a directory that clbuild copies. A link can lead elsewhere, such as to a volume or into
-// libvirt's directory.
+// readDefinition returns the text of the file at a path, or "" if it is missing. copied reports whether clbuild
+// copies that file: the path must resolve to a small regular file, or a missing one, for which cltab.Guest.Copied
+// holds. A symbolic link can lead elsewhere, such as to a volume or into libvirt's directory.
 func readDefinition(root, path string) (text string, copied bool, err error) {
 	base, _ := filepath.EvalSymlinks(root) // if it fails, no path is in /etc
 	target, err := resolve(rootpath.Join(root, path))
@@ -72,7 +76,8 @@ func (c Config) Definitions() map[string][]byte {
 	return *c.Guests
 }
 
-// changedDefinitions returns the table of c, with only those definitions that differ in other.
+// changedDefinitions returns a Config with the table of c, and with those of its definitions that differ in other. It
+// has no definitions if other.Guests is nil.
 func (c Config) changedDefinitions(other Config) Config {
 	changed := maps.Clone(c.Definitions())
 	maps.DeleteFunc(changed, func(path string, text []byte) bool {
@@ -131,10 +136,11 @@ func checkDefinition(root, path, name string, text []byte) (all []cluster.Violat
 	return all
 }
 
-// definitionDifferences shows no lines, because a secret can be anywhere in a definition: in a password, a cookie, or
-// an argument for QEMU.
+// definitionDifferences returns the definitions that differ on another node. It shows none of their lines, because a
+// secret can be anywhere in a definition: in a password, a cookie, or an argument for QEMU.
 func (c Config) definitionDifferences(other Config, node string) (all []Difference) {
 	for _, path := range slices.Sorted(maps.Keys(c.changedDefinitions(other).Definitions())) {
+		// The path for ssh is quoted twice, because a second shell parses it on the other node.
 		all = append(all, Difference{path,
 			fmt.Sprintf("%s:%s may contain passwords; to see the lines that differ: ssh %[1]s cat %[3]s | diff - %[4]s\n",
 				node, path, shellword.Quote(shellword.Quote(path)), shellword.Quote(path))})

@@ -15,6 +15,9 @@ import (
 	"github.com/o2cb-go/o2cb/internal/rootpath"
 )
 
+// An NFS package is an NFS service that hanfs runs. Each has one file, /etc/hanfs/NAME.conf. This file reads,
+// compares and writes these files.
+
 const nfsDir = "/etc/hanfs"
 
 // nfsFiles is the type of Config.NFS.

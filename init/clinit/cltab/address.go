@@ -14,6 +14,9 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
 
+// The setting "address" gives a group a floating IP address, which moves with the group. The parser turns it into two
+// generated lines that add and remove the address.
+
 // builtinPrefix marks a command that is a built-in program. It cannot appear in a file, because Parse rejects NUL
 // bytes.
 const builtinPrefix = "\x00"
@@ -39,6 +42,8 @@ const (
 // Address returns the address that the line adds, with the prefix length and the interface that the table names, if any.
 // Both are empty for other lines.
 func (l Line) Address() (prefix, link string) {
+	// The words are the program, the action, the address and the interface. The appended "" stands in for a missing
+	// interface.
 	if words := append(l.Own(), ""); len(words) >= 4 && words[0] == AddressProgram && words[1] == AddressAdd {
 		return words[2], words[3]
 	}
@@ -66,7 +71,8 @@ func parseAddress(value string) (m floatingAddress, ok bool) {
 		m.addr, m.prefix = a, a.String()
 	}
 	m.link = link
-	if !named { // no route tells the interface of a link-local address
+	// Without an interface, each node finds one from its routes. That does not work for a link-local address.
+	if !named {
 		return m, ok && m.addr.IsGlobalUnicast()
 	}
 	validLink := link != "" && printable(link) && !strings.Contains(link, "/")
@@ -117,6 +123,7 @@ func (t *Table) CheckAddresses(nodes []netip.Addr) conf.Findings {
 		a := own.addr
 		column := max(strings.LastIndex(s.line, own.prefix), 0) + 1
 		other := slices.IndexFunc(earlier, func(m floatingAddress) bool {
+			// A link-local address may be used again on another interface.
 			sameScope := m.link == own.link || !a.IsLinkLocalUnicast()
 			return m.group != group && m.addr == a && sameScope
 		})
@@ -157,6 +164,7 @@ func (p *parser) addAddresses() {
 			}
 		}
 		removal := line("no-address", AddressRemove, Levels(negationPrefix+list), Wait)
+		// Insert at the higher index first, so that the lower one stays valid.
 		p.table.Lines = slices.Insert(p.table.Lines, last+1, removal)
 		p.table.Lines = slices.Insert(p.table.Lines, first, line("address", AddressAdd, Levels(list), Test))
 	}

@@ -19,6 +19,10 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
 
+// This file parses the lines of mode ocf, which name an OCF resource agent with its parameters. A resource is one use
+// of an agent. Each such line becomes three: one that starts the resource, a check that monitors it, and one that
+// stops it.
+
 // ocfMode is the mode of a line that names an OCF resource agent. No Line has it: Parse expands such a line into a
 // start, a monitor and a stop. An older clinit rejects the unknown mode.
 const ocfMode = "ocf"
@@ -64,7 +68,7 @@ func (l Line) Agent() string {
 	if !strings.HasPrefix(l.Command, builtinPrefix+AgentProgram+" ") {
 		return ""
 	}
-	if own := l.Own(); len(own) > 2 {
+	if own := l.Own(); len(own) > 2 { // the program, the action, the agent, and more
 		return own[2]
 	}
 	return ""
@@ -91,13 +95,13 @@ func (t *Table) Named(l Line) bool {
 // resource holds the parsed line of a resource agent.
 type resource struct {
 	source      string // the line as the file has it
-	agent       string
-	instance    string
-	named       bool // by the option --name
+	agent       string // PROVIDER:AGENT
+	instance    string // the name under which the agent knows the resource; by default GROUP.TAG
+	named       bool   // the option --name has set instance
 	parameters  map[string]string
-	monitor     Line           // its Timeout and Watch
-	depth       string         // of the monitor
-	start, stop *time.Duration // nil: the setting timeout applies, or the default
+	monitor     Line           // holds only the Timeout and the Watch of the monitor
+	depth       string         // the option --depth, for the monitor; empty if not set
+	start, stop *time.Duration // the timeouts from the options; nil if the setting "timeout" or the default applies
 }
 
 // isAgentLine reports whether a line names a resource agent. The agent may also follow an ordinary mode, as in
@@ -139,7 +143,7 @@ func (p *parser) readAgent(l Line) (Line, *resource) {
 	p.instances[r.instance] = [2]string{l.Group, l.Tag}
 	l.Mode = Wait
 	l.Command = r.command(AgentStart)
-	l.Timeout = unsetTime
+	l.Timeout = unsetTime // addAgents chooses it, after the settings are applied
 	l.Watch = r.monitor.Watch
 	return l, r
 }
@@ -174,7 +178,7 @@ func (p *parser) readWords(r *resource, command string) {
 			}
 		case r.agent == "":
 			ok = p.readAgentName(r, w)
-		case w.text != "params": // as in crm(8)
+		case w.text != "params": // crm(8) writes this word before the parameters; skip it
 			ok = p.readParameter(r, w)
 		}
 		if !ok {
@@ -208,6 +212,8 @@ func (p *parser) readAgentName(r *resource, w word) bool {
 	return false
 }
 
+// readParameter reads NAME=VALUE, and reports whether it is valid. It recognises Pacemaker's words op and meta, to
+// give specific advice.
 func (p *parser) readParameter(r *resource, w word) bool {
 	name, value, both := strings.Cut(w.text, "=")
 	_, twice := r.parameters[name]
@@ -251,6 +257,7 @@ func (p *parser) checkValue(name, value string, w word) {
 			"a backslash or a quote that clinit would remove from the parameter "+textfile.Quote(name), "the value itself",
 			"put the value in single quotes, exactly as the agent needs it")
 	case w.raw != w.text:
+		// The word has quotes or escapes, so the value is intended.
 	case shellVariable().MatchString(value):
 		warn("a variable", "write its value: nothing is expanded")
 	case strings.HasSuffix(value, ","):
@@ -302,7 +309,7 @@ func (p *parser) addAgents() {
 	if len(p.table.resources) == 0 {
 		return
 	}
-	last := make(map[string]int)
+	last := make(map[string]int) // by group: the index of its last line
 	for i, l := range p.table.Lines {
 		last[l.Group] = i
 	}
@@ -383,7 +390,7 @@ func splitWords(text string) ([]word, *wordError) {
 // firstWord returns the word with which a text begins, and the rest of the text.
 func firstWord(text string) (first, rest string, bad *wordError) {
 	var b strings.Builder
-	var quote rune // the one that is open
+	var quote rune // the quote that is open; 0 outside quotes
 	for rest = text; rest != ""; {
 		r, size := utf8.DecodeRuneInString(rest)
 		switch {
@@ -399,6 +406,8 @@ func firstWord(text string) (first, rest string, bad *wordError) {
 		case quote != 0 && r == quote:
 			quote = 0
 		case r == '\\' && (quote == 0 || quote == '"' && len(rest) > 1 && strings.Contains("\"\\$`", rest[1:2])):
+			// A backslash escapes any character outside quotes. In double quotes it escapes only " \ $ and the
+			// backquote.
 			b.WriteByte(rest[1])
 			size++
 		default:

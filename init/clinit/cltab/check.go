@@ -19,6 +19,10 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 )
 
+// This file parses the setting "check", which makes clinit test a group periodically: by an HTTP request, a TCP
+// connection or a shell command. A failing check restarts its group, so the parser rejects or corrects texts that
+// could only fail.
+
 // Check is the mode of a line that periodically checks whether its group works. It cannot appear in
 // a file: Parse generates such lines from the setting "check". An older daemon only warns about an
 // unknown setting.
@@ -56,7 +60,7 @@ func (p *parser) check(s setting) error {
 		return errors.New(checkForm)
 	}
 	l := Line{Group: group, Mode: Check, Timeout: DefaultTimeout, StopWait: DefaultStopWait,
-		Watch: Watch{DefaultInterval, DefaultRetries, unsetTime}, Pos: p.pos("")}
+		Watch: Watch{DefaultInterval, DefaultRetries, unsetTime}, Pos: p.pos("")} // see defaultStartPeriods
 	for strings.HasPrefix(value, "-") {
 		option := strings.Fields(value)[0]
 		if !l.option(option) {
@@ -154,11 +158,11 @@ func misspeltCheck(word string) bool {
 	first, _ := utf8.DecodeRuneInString(word)
 	name, _, _ := strings.Cut(word, "/")
 	switch {
-	case unicode.Is(unicode.Pd, first):
+	case unicode.Is(unicode.Pd, first): // any kind of dash
 		return true
 	case name == ":" || strings.ContainsAny(name, `="'$(`): // shell syntax
 		return false
-	case unicode.IsDigit(first) && strings.Trim(name, "0123456789.") == "":
+	case unicode.IsDigit(first) && strings.Trim(name, "0123456789.") == "": // a port or an IPv4 address
 		return true
 	}
 	urlWithoutColon := name != "" && strings.HasPrefix(word, name+"//")
@@ -205,9 +209,12 @@ func (p *parser) runLevels(group string) (levels []string, first, last int) {
 // from a Dockerfile. They are never errors, because a table that has one has to keep running.
 
 var (
+	// quotedText matches a text in plain or typographic quotes.
 	quotedText = lazy.Regexp(`^["'“„‘]([^"'“”‘’]+)["'”“’]$`)
-	hostFirst  = lazy.Regexp(`^(?:(?i:localhost)|[\w-]+(?:\.[\w-]+)+/\S*)$`)
-	plainWord  = lazy.Regexp(`^[\w./:@%+,-]+$`)
+	// hostFirst matches "localhost", or a URL without its scheme, such as example.com/health.
+	hostFirst = lazy.Regexp(`^(?:(?i:localhost)|[\w-]+(?:\.[\w-]+)+/\S*)$`)
+	// plainWord matches a word that needs no quotes in the shell.
+	plainWord = lazy.Regexp(`^[\w./:@%+,-]+$`)
 )
 
 // correctCheck corrects a check whose intent is certain, and returns any other text unchanged. If the text can
@@ -224,6 +231,8 @@ func correctCheck(text string) (corrected, fix string) {
 		corrected = dockerCommand(text)
 		fix = "write only the options and the command, such as curl -f http://127.0.0.1/"
 	case quoted != nil && !strings.ContainsAny(quoted[1][:1], "/.$") && strings.ContainsAny(quoted[1], ": "):
+		// The shell would take the whole quoted text for the name of a program. That can be right only for a path or
+		// a variable.
 		if kind, _, _ := parseCheck(quoted[1]); kind == CheckHTTP || kind == CheckTCP {
 			corrected = quoted[1]
 		}
@@ -233,6 +242,7 @@ func correctCheck(text string) (corrected, fix string) {
 	case len(words) == 1 && hostFirst().MatchString(first):
 		fix = "write http://HOST/PATH or tcp:HOST:PORT, or the whole path of a command"
 	}
+	// corrected is still empty, and so invalid, if no case above has found a correction.
 	if _, _, ok := parseCheck(corrected); ok {
 		return corrected, ""
 	}

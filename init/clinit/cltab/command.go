@@ -13,6 +13,13 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
 
+// This file examines the shell commands of lines. It does not parse the shell's syntax, but matches common forms with
+// regular expressions.
+//
+// clinit stops a line by signalling the processes in its cgroup. A command escapes if it starts processes outside
+// that cgroup, as "systemctl start" does. Such a service would keep running after its group has moved, so the parser
+// warns about it.
+
 // unitName matches the name of a unit. See systemd.unit(5).
 var unitName = lazy.Regexp(`^[-a-zA-Z0-9:_.\\]+(@[-a-zA-Z0-9:_.\\]*)?\.[a-z]+$`)
 
@@ -41,6 +48,7 @@ var mountTest = lazy.Regexp(`^\s*(?:/\S*/)?mountpoint\s+(?:-q\s+)?` +
 func (l Line) MountPoint() string {
 	if l.Mode == Test && l.Levels.Has("test") {
 		if match := mountTest().FindStringSubmatch(l.Command); match != nil {
+			// Only one submatch is set: the plain path, the one in single quotes, or the one in double quotes.
 			return filepath.Clean(match[1] + strings.ReplaceAll(match[2], `'\''`, "'") + match[3])
 		}
 	}
@@ -62,7 +70,7 @@ func unitClass(class string) bool { return class == "systemd" || class == "servi
 // escape describes a command that starts processes in another cgroup, where stopping the line does not reach them.
 type escape struct {
 	pattern *regexp.Regexp
-	what    string
+	what    string // names the command in the warning
 	fix     string
 }
 
@@ -105,7 +113,7 @@ func (p *parser) checkCommand(l Line) {
 		return
 	}
 	for _, e := range escapes() {
-		if e.pattern.MatchString(l.Command + " ") {
+		if e.pattern.MatchString(l.Command + " ") { // the patterns expect a blank after the last word
 			p.reportEscape(l, e)
 			return
 		}
@@ -144,7 +152,7 @@ var managerCommands = sync.OnceValue(func() []escape {
 
 // checkContainers warns about each of managerCommands in a group that has no line for the level stop.
 func (p *parser) checkContainers() {
-	stops := make(map[string]bool)
+	stops := make(map[string]bool) // by group: it has a line for the level stop
 	for _, l := range p.table.Lines {
 		stops[l.Group] = stops[l.Group] || l.Mode != Off && l.Levels.Has("stop")
 	}

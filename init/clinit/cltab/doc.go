@@ -9,6 +9,17 @@
 //
 // Parse reports all errors at once, each with its position and a fix. Every table that
 // Cluster::Init accepted keeps its meaning. See cltab(5) for the grammar.
+//
+// # Words
+//
+//   - A line has five fields, and describes one command or systemd unit. Its tag names it within its group. It runs
+//     while the group is at one of its levels, in the way that its mode says.
+//   - A setting is a line of the form :::name:value.
+//   - A cluster group runs on one node of the cluster at a time. A local group runs on each node for itself.
+//   - A generated line is one that Parse adds, for example for the settings "address" and "check". It often runs a
+//     built-in program, which is part of clinit's binary.
+//   - An agent is an OCF resource agent, as Pacemaker uses them. A guest is a libvirt virtual machine.
+//   - A finding is an error or a warning, with its position, what was found, what was expected, and a fix.
 package cltab
 
 // To add a setting:

@@ -16,6 +16,9 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
 
+// The setting "guest" makes a libvirt virtual machine a cluster group. The parser generates all lines of that group:
+// a test, a start, a check and a stop.
+
 // GuestProgram is the built-in program that controls a libvirt guest. Its arguments are the action
 // and the name of the guest. No action is also a verb of o2cb_ctl, which an older binary would run.
 const (
@@ -89,6 +92,7 @@ func (l Line) Migration(node string) Line {
 	return l
 }
 
+// guestLine returns the line for one action of the guest of l.
 func (l Line) guestLine(action string, levels Levels, mode Mode, timeout time.Duration) Line {
 	return Line{
 		Group:    l.Group,
@@ -138,15 +142,17 @@ func validGuestName(name string) bool {
 	return printable(name) && !hasSeparator && name[0] != '-'
 }
 
+// addGuest generates the lines of a guest, and declares its group a cluster group that starts at boot. l has only the
+// group, the position and the guest.
 func (p *parser) addGuest(l Line) {
 	const run = GuestLevel + ","
-	check := l.guestLine(GuestCheck, run, Check, time.Minute) // a busy host must not reboot its guests
+	check := l.guestLine(GuestCheck, run, Check, time.Minute) // a long timeout, so that a busy host does not reboot its guests
 	check.Watch = Watch{Interval: 5 * time.Second, Retries: 2}
 	p.table.Lines = append(p.table.Lines,
 		l.guestLine(GuestTest, "test,", Test, DefaultTestTimeout),
 		l.guestLine(GuestStart, run, Wait, guestStartTimeout),
 		check,
-		l.guestLine(GuestStop, negationPrefix+run+"test", Wait, l.Guest.StopTimeout+guestMargin))
+		l.guestLine(GuestStop, negationPrefix+run+"test", Wait, l.Guest.StopTimeout+guestMargin)) // at all levels except run and test
 	p.groups[l.Group] = true
 	p.table.checked[l.Group] = true
 	p.table.Boot[l.Group] = GuestLevel

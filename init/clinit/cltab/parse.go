@@ -13,6 +13,9 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
 
+// Parse works in three steps. It reads all lines and collects the settings. It then applies the settings, which may
+// name any line of the file. Finally it inserts the generated lines.
+
 // MaxSize is the maximum size of a table in bytes.
 const MaxSize = 1 << 20
 
@@ -107,11 +110,16 @@ func Parse(name, text string) (*Table, conf.Findings) {
 			fmt.Sprintf("at most %d", maxLines), "check that this is the right file")
 		return table, p.Sorted()
 	}
+
+	// Guests come first, because the other settings may name their groups.
 	p.addGuests()
 	p.applySettings()
 	p.defaultLevels()
 	p.checkBoot()
 	p.checkContainers()
+
+	// Insert the remaining generated lines. Their order in a group follows from the order of these calls: the test of
+	// the volumes comes first, then the addresses, and then the lines of the file.
 	p.addAgents()
 	p.addChecks()
 	p.addAddresses()
@@ -126,19 +134,20 @@ type parser struct {
 	table       *Table
 	lineNumbers map[[2]string]int // by group and tag; includes lines with errors
 	lineIndex   map[[2]string]int // index in table.Lines by group and tag, until generated lines are inserted
-	groups      map[string]bool
-	rejected    map[string]bool // GROUP and GROUP/TAG of each line with errors
-	addresses   []floatingAddress
-	checks      []Line
+	groups      map[string]bool   // the groups that have a valid line
+	rejected    map[string]bool   // GROUP and GROUP/TAG of each line with errors
+	addresses   []floatingAddress // collected for addAddresses
+	checks      []Line            // collected for addChecks
 	checkTags   map[[2]string]int // by group and tag: the highest number that was appended to the tag, or 1
 
 	instances     map[string][2]string // group and tag by OCF instance name
 	services      map[string]conf.Pos  // position of each group's setting "service"
-	missingGroups []missingGroup
-	pacemakerLine conf.Findings // the first line that belongs to a file of Pacemaker
+	missingGroups []missingGroup       // collected during one pass of applySettings
+	pacemakerLine conf.Findings        // the first line that belongs to a file of Pacemaker
 }
 
-// report adds a finding at the column where the text at occurs in the current line.
+// report adds a finding for the current line. Its column is where the text at first occurs in that line, or 1 if at
+// is empty or does not occur.
 func (p *parser) report(at string, severity cluster.Severity, code cluster.Code, found, expected, fix string) {
 	p.Note(p.pos(at).Column, severity, code, found, expected, fix)
 }
@@ -175,6 +184,8 @@ func (p *parser) read(line string) {
 		p.readSetting(text[len(":::"):])
 		return
 	}
+
+	// Split the line into its fields. The last one, the command, may contain colons.
 	fields := strings.SplitN(p.line, ":", 5)
 	if (len(fields) < 5 || !printable(strings.Trim(fields[0], blanks))) && p.reportPacemakerLine(text) {
 		return
@@ -206,6 +217,8 @@ func (p *parser) read(line string) {
 	if l.Mode == Test {
 		l.Timeout = DefaultTestTimeout
 	}
+
+	// Check the line, and add it to the table only if that finds no error.
 	before := len(p.Findings)
 	var r *resource
 	if isAgentLine(l) {
@@ -241,7 +254,7 @@ func (p *parser) reportPacemakerLine(text string) bool {
 	return true
 }
 
-// checkLine reports what is wrong with a line.
+// checkLine reports what is wrong with a line. mode is its mode as the file spells it.
 func (p *parser) checkLine(l Line, mode string) {
 	for _, f := range []struct{ what, value string }{{"group", l.Group}, {"tag", l.Tag}} {
 		switch {

@@ -14,17 +14,20 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
 
+// This file parses the settings that say where a cluster group runs (see policyForms), and the setting "after", which
+// orders groups. In ":::with:A=B", group B is the leader: A runs on the node that B has chosen.
+
 // Policy determines the node on which a cluster group runs.
 type Policy struct {
-	Prefer    []string // the preferred nodes, best first
-	Failback  bool     // the group moves back when a preferred node returns
-	Failures  int      // a node must be cleared after this many failures within Within; 0 means no limit
-	Within    time.Duration
-	Conflicts []string // groups that never run on the same node
-	Reset     bool     // a node that cannot stop the group resets itself
-	Roams     bool     // the group moves off an isolated node (all known connections down) to one that is not
-	With      string   // the group runs only on the node of this other group; empty means any node
-	Only      []string // the allowed nodes, also restricted by groups that run with this one; nil means all
+	Prefer    []string      // the preferred nodes, best first
+	Failback  bool          // the group moves back when a preferred node returns
+	Failures  int           // a node must be cleared after this many failures within Within; 0 means no limit
+	Within    time.Duration // the period in which Failures are counted
+	Conflicts []string      // groups that never run on the same node
+	Reset     bool          // a node that cannot stop the group resets itself
+	Roams     bool          // the group moves off an isolated node (all known connections down) to one that is not
+	With      string        // the group runs only on the node of this other group; empty means any node
+	Only      []string      // the allowed nodes, also restricted by groups that run with this one; nil means all
 }
 
 // Allows reports whether the setting "only" allows a node to run the group. It ignores case.
@@ -49,6 +52,8 @@ func (p *parser) policy(s setting) error {
 	if !ok {
 		return errors.New(policyForms[s.name])
 	}
+	// If a misspelt group name made clinit ignore "only" or "with", the intended group could start on a wrong node.
+	// So this gets more than the usual warning if a cluster group seems to be meant.
 	if restrictsPlacement(s.name) && !p.groups[group] && !p.rejected[group] {
 		if near := textfile.Nearest(group, p.table.Cluster); near != "" {
 			p.report(group, cluster.SeverityError, CodeSettingFor, "the unknown group "+textfile.Quote(group),
@@ -76,6 +81,7 @@ func (p *parser) policy(s setting) error {
 			p.colocate(group, leaders)
 		}
 	case "failback":
+		// The words come in pairs, so an odd index means yes.
 		at := slices.Index([]string{"no", "yes", "false", "true", "off", "on", "0", "1", "n", "y"},
 			strings.ToLower(value))
 		to.Failback, ok = at%2 == 1, at >= 0
@@ -112,7 +118,7 @@ var policyForms = map[string]string{
 	"onisolated": "GROUP=move",
 }
 
-// policyOf returns the modifiable policy of a group. It warns unless that is a cluster group.
+// policyOf returns the modifiable policy of a group. It warns if the group is not a cluster group.
 func (p *parser) policyOf(group string) *Policy {
 	switch {
 	case !p.groups[group]:
@@ -217,11 +223,13 @@ func (p *parser) propagateOnly() {
 		}
 		p.line, p.Number = s.line, s.number
 		policy, chain := t.Policy(group), t.colocationChain(group)
+		// Two groups whose chains end in the same leader always share a node, so they cannot conflict.
 		for _, other := range policy.Conflicts {
 			if rest := t.colocationChain(other); rest[len(rest)-1] == chain[len(chain)-1] {
 				p.reportContradiction(group, other, "conflicts")
 			}
 		}
+		// A leader may use only the nodes that this group may use too.
 		for _, leader := range chain[1:] {
 			if policy.Only == nil {
 				break

@@ -10,6 +10,9 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
 )
 
+// The setting "service" is a short form for the usual cluster group. It declares the group a cluster group, starts it
+// at boot, gives its lines the level "run" if they have none, and makes it test the OCFS2 volumes before it starts.
+
 // ServiceLevel is the level at which a group of the setting "service" runs, unless the table names another one.
 const ServiceLevel = "run"
 
@@ -41,7 +44,7 @@ func (t *Table) Syntax() int {
 	return 0
 }
 
-// service applies the setting service. It runs before the setting boot, which overrides it.
+// service applies the setting "service". It runs before the setting "boot", which overrides its level.
 func (p *parser) service(s setting) error {
 	for name := range strings.SplitSeq(s.value, ",") {
 		name = strings.Trim(name, blanks)
@@ -57,8 +60,8 @@ func (p *parser) service(s setting) error {
 func (p *parser) defaultLevels() {
 	for i := range p.table.Lines {
 		switch l := &p.table.Lines[i]; {
-		case len(l.Levels.Names()) > 0:
-		case p.services[l.Group] != conf.Pos{}:
+		case len(l.Levels.Names()) > 0: // the line has a level
+		case p.services[l.Group] != conf.Pos{}: // its group is a service
 			l.Levels = ServiceLevel + ","
 		case p.table.unclear[l.Group] == "": // otherwise the misspelt setting is the cause
 			p.Number = l.Pos.Line
@@ -81,7 +84,7 @@ func (p *parser) defaultLevels() {
 	}
 }
 
-// local applies the setting local.
+// local applies the setting "local", which declares that groups are meant to run on every node.
 func (p *parser) local(s setting) error {
 	for name := range strings.SplitSeq(s.value, ",") {
 		name = strings.Trim(name, blanks)
@@ -98,8 +101,9 @@ func (p *parser) local(s setting) error {
 	return nil
 }
 
-// addVolumes inserts the test of the volumes before the lines of each service. The test also runs at the service's
-// own levels, because a start that has waited for another group does not repeat the level test.
+// addVolumes inserts the test of the volumes before the lines of each service, and fills Table.Services. The test
+// runs at the level "test", and also at the service's own levels. That is needed because a group that has waited for
+// another group starts without passing through the level "test" again.
 func (p *parser) addVolumes() {
 	for _, name := range p.table.Cluster {
 		pos, is := p.services[name]

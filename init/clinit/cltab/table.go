@@ -28,8 +28,9 @@ const (
 
 var modes = []string{string(Wait), string(Once), string(Respawn), string(Off), string(Test), ocfMode}
 
-// Levels is the levels column as written in the table. "12" means the levels 1, 2 and 12. A column
-// that contains a comma is a list of names.
+// Levels is the levels column as written in the table. A column that contains a comma is a list of names, so "run,"
+// is only the level run. A column without a comma means its whole text and each of its characters: "12" means the
+// levels 1, 2 and 12.
 type Levels string
 
 // negationPrefix inverts a Levels value: it then has all levels that it does not name. It cannot appear in a file.
@@ -82,7 +83,7 @@ type Line struct {
 	Tag     string // names the line within its group
 	Levels  Levels
 	Mode    Mode
-	Command string // for /bin/sh, or unit:NAME
+	Command string // for /bin/sh, or unit:NAME, or a built-in program (see Own)
 	Pos     conf.Pos
 
 	Timeout  time.Duration // when a wait, test or check line is stopped; 0 means no limit
@@ -144,11 +145,11 @@ type Table struct {
 
 	slowChecks conf.Findings // see CheckStartPeriods
 
-	policies map[string]*Policy
-	restarts map[string]Restarts
-	checked  map[string]bool // the groups that have checks
-	after    map[string][]string
-	unclear  map[string]string // groups that must not start, and why
+	policies map[string]*Policy  // by group
+	restarts map[string]Restarts // by group, from the setting "restarts"
+	checked  map[string]bool     // the groups that have checks
+	after    map[string][]string // by group: the groups that have to run before it
+	unclear  map[string]string   // groups that must not start, and why
 
 	resources map[[2]string]*resource // by group and tag
 

@@ -14,6 +14,15 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
 
+// An unknown setting is normally only a warning, so that an older daemon can use a newer table. But ignoring a
+// misspelt setting can be dangerous. This file guesses what was meant, and treats the dangerous cases more strictly:
+//
+//   - A misspelt "cluster" or "service" would let a group run on every node. That group is unclear, and does not
+//     start.
+//   - A misspelt "only" or "with" would let a group start on a wrong node, and is an error.
+//
+// A finding that is Permissible is an error with which the daemon still uses the table.
+
 // clusterSettings are the settings that keep a group from running on two nodes. A typo in one of them must not let
 // the group run on every node, so its groups do not start until the line is corrected. The rest of the table stays
 // in use.
@@ -54,6 +63,8 @@ func (p *parser) reportUnknownSetting(s setting) {
 	if intended := cmp.Or(pacemakerConstraints[s.name], near); intended != "" {
 		fix = "did you mean " + intended + "?"
 	}
+	// A near miss of "only" or "with" for a cluster group makes the table invalid. A more distant resemblance to a
+	// placement rule is a permissible error.
 	if group, _, _ := cutAssignment(s.value); restrictsPlacement(near) && slices.Contains(p.table.Cluster, group) {
 		severity = cluster.SeverityError
 	} else if word := cmp.Or(pacemakerConstraints[s.name], nearestSetting(s, []string{"only", "with"})); word != "" &&
@@ -97,6 +108,7 @@ func nearestSetting(s setting, words []string) string {
 		name, _, _ = strings.Cut(s.value, ":")
 		name = letters(name)
 	}
+	// A name with the same first five letters counts, whatever follows.
 	for _, word := range words {
 		if strings.HasPrefix(name, word[:min(5, len(word))]) {
 			return word
@@ -162,7 +174,8 @@ func (p *parser) nearestGroups(name string) []string {
 	if len(intended) == 0 {
 		var all []string
 		for _, group := range p.table.Groups() {
-			// web1 and web2 are two groups, and no misspelling.
+			// Names that differ only in digits or punctuation, such as web1 and web2, are different groups and not a
+			// typo.
 			if !slices.Contains(p.table.Cluster, group) && (letters(group) != letters(name) || strings.EqualFold(group, name)) {
 				all = append(all, group)
 			}
@@ -174,15 +187,15 @@ func (p *parser) nearestGroups(name string) []string {
 	return intended
 }
 
-// reportUnclear reports a typo, and keeps the affected groups from starting. The suggested line is the setting
-// word with all the groups of whole.
+// reportUnclear reports a typo, and keeps groups from starting. found and intended describe the typo and its
+// correction. The fix suggests a line with the setting word and all the groups in whole.
 func (p *parser) reportUnclear(word, found, intended string, groups, whole []string) {
 	line := ":::" + word + ":" + strings.Join(whole, ",")
 	p.report("", cluster.SeverityError, CodeUnclear, found, intended,
 		"write "+line+"; until then group "+strings.Join(groups, ",")+" does not start")
 	p.Findings[len(p.Findings)-1].Permissible = true
 	for _, group := range groups {
-		// Every user can read this.
+		// Every user can read this text in the report, so it must not quote the faulty line.
 		p.table.unclear[group] = fmt.Sprintf("%s:%d has a misspelt word: write %s", p.Name, p.Number, line)
 		if word == "service" && p.table.Boot[group] == "" && p.table.Unclear(group) != "" {
 			p.table.Boot[group] = ServiceLevel // so the status shows that it should run
@@ -251,7 +264,7 @@ func (p *parser) checkBoot() {
 		if !setsBootLevel || level == "stop" {
 			continue
 		}
-		var levels []string
+		var levels []string // the levels to suggest; nil if a line has the level at boot
 		for _, l := range p.table.Group(group) {
 			if l.Levels.Has(level) {
 				levels = nil

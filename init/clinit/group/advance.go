@@ -9,19 +9,24 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 )
 
+// Every event ends with a call of advance. It compares the runs with the lines of the level, and queues the actions
+// that are possible now. This file also has the rules for groups that wait for each other (Order).
+
 // advance moves the group as far towards its level as it can without waiting. It stops the runs that do not belong
 // to the level, starts the level's lines in order, stops the processes that finished lines of other levels have
 // left, and sets the state.
 func (g *Group) advance(now time.Time) {
-	if g.Level == "" && !g.Final {
+	if g.Level == "" && !g.Final { // no level has been requested
 		return
 	}
 	was, shown := g.State, g.Shown
 	switch {
 	case g.updateHeld():
+		// The group waits for another group. updateHeld has set the state.
 	case g.stopUnwanted(now):
 		g.State = Stopping
 	case g.Final:
+		// The halt has stopped all runs.
 		g.Shown, g.State = g.Level, Done
 	default:
 		g.Shown = g.Level
@@ -29,21 +34,26 @@ func (g *Group) advance(now time.Time) {
 		if !g.State.Settled() {
 			break
 		}
+		// All lines of the level have started, or one has failed. What follows depends on why the group is at this
+		// level.
 		if g.Level == StopLevel {
 			g.LastStop, g.Retrying = g.stopFailure(), false
 		}
 		if g.stopLeftovers(now) {
 			g.State = Starting
-		} else if g.Back != "" && g.resourceRemains() { // the old resource must not run beside the new one
+		} else if g.Back != "" && g.resourceRemains() {
+			// Cancel the restart, because the old resource must not run beside the new one. A strict group halts.
 			g.Back, g.Ending = "", g.Strict
 			g.advance(now)
 			return
 		} else if g.Back != "" {
+			// The stop of a restart is complete.
 			level := g.Back
 			g.Back = ""
 			g.enterLevel(level, now)
 			return
 		} else if g.Ending {
+			// The stop lines of a halt have run. Stop all remaining runs.
 			g.Final, g.Failed = true, g.strictStopFailure()
 			g.advance(now)
 			return
@@ -54,14 +64,17 @@ func (g *Group) advance(now time.Time) {
 		}
 	}
 	if g.State == Done && g.hasRun(func(r *Run) bool { return r.Crashed }) {
-		g.State = Starting // RestartSec or a recovery can take minutes
+		g.State = Starting // systemd restarts a unit; RestartSec or a recovery can take minutes
 	}
 	if g.State == Done && (was != Done || shown != g.Shown) {
 		g.settledAt = now
 		g.Interrupted = false
 	}
+
+	// These states override the progress at the level. The first case that applies wins.
 	switch {
 	case g.Over():
+		// The halt has succeeded, so the state must not become HALTING again.
 	case g.Failed != "", slices.ContainsFunc(g.Runs, (*Run).stuck):
 		g.State = Stuck
 	case g.Ending:
@@ -114,6 +127,8 @@ func (g *Group) stopUnwanted(now time.Time) bool {
 			g.remove(r)
 			continue
 		case Finished:
+			// Only the last step of a halt stops leftovers here. Otherwise stopLeftovers does, after the new level
+			// has started.
 			if !g.Final {
 				continue
 			}
@@ -123,11 +138,13 @@ func (g *Group) stopUnwanted(now time.Time) bool {
 			}
 			g.stop(r, Gone, now)
 		case BeingDone:
+			// The run is already being stopped. It must not start again afterwards.
 			r.Void = true
 			if r.Next != Clear {
 				r.Next = Gone
 			}
 		}
+		// A stop with Next == Clear holds up only the last step of a halt.
 		busy = busy || r.Next == Gone || g.Final
 	}
 	return busy
@@ -136,9 +153,9 @@ func (g *Group) stopUnwanted(now time.Time) bool {
 // startLines starts the next line of the level, unless it has to wait for an earlier one. It returns the state of
 // the group.
 func (g *Group) startLines(now time.Time) State {
-	tests := 0
-	others := 0
-	failed := false
+	tests := 0      // the test lines that have finished
+	others := 0     // the other lines that have started or finished
+	failed := false // a test line has failed
 	for _, l := range g.effectiveLines() {
 		if l.Mode == cltab.Off || isCheck(l) || !l.Levels.Has(g.Level) {
 			continue
@@ -161,6 +178,7 @@ func (g *Group) startLines(now time.Time) State {
 		}
 		switch {
 		case r.Phase == Begun && !r.Up, blocksNext(l) && r.Phase != Finished:
+			// The next line waits for the first start of this one, and for the end of a wait or test line.
 			if l.Mode == cltab.Test {
 				return Checking
 			}
@@ -186,15 +204,16 @@ func (g *Group) startLines(now time.Time) State {
 // mustSucceed reports whether the failure of a line ends the start of the group.
 func (g *Group) mustSucceed(l cltab.Line) bool { return g.serves() && (g.Strict || l.Agent() != "") }
 
-// runsOf returns the current run of a line, and a run of an earlier level or table that has not ended yet.
+// runsOf returns the current run of a line, and a run of an earlier level or table that has not ended yet. Each is
+// nil if there is none.
 func (g *Group) runsOf(l cltab.Line) (current, old *Run) {
 	for _, r := range g.Runs {
 		switch {
-		case r.Line.Tag != l.Tag:
+		case r.Line.Tag != l.Tag: // a run of another line
 		case g.wants(r):
 			current = r
 		case r.Phase == Finished && !r.Left:
-			// It has left no process.
+			// The run is from an earlier level or table, but has no process that could overlap with a new run.
 		default:
 			old = r
 		}
@@ -218,9 +237,11 @@ func (g *Group) stopLeftovers(now time.Time) bool {
 	return slices.ContainsFunc(g.Runs, func(r *Run) bool { return r.Phase == BeingDone && r.Next == Clear })
 }
 
-// startRun starts a run with a new ID.
+// startRun starts a run with a new ID. r is either a new run, or the previous run of the line, which is overwritten.
 func (g *Group) startRun(r *Run, now time.Time) {
-	if r.Status != 0 { // a line that ends with success is a job beside the service, not the service
+	// After a crash, the checks give the service time to recover. A line that exits with 0 is taken for a job that
+	// runs beside the service, so its restart does not affect the checks.
+	if r.Status != 0 {
 		g.Recovers = g.resetStartPeriod(now) || g.Recovers
 	}
 	crashed := r.Status != 0 && r.Line.Unit() != ""
@@ -238,7 +259,7 @@ func (g *Group) startRun(r *Run, now time.Time) {
 	g.acts = append(g.acts, Act{Start, *r})
 }
 
-// stop begins the stop sequence of a run.
+// stop begins the stop sequence of a run. next says what happens when its last process has exited.
 func (g *Group) stop(r *Run, next Next, now time.Time) {
 	r.enter(BeingDone, now)
 	r.Next = next
@@ -252,7 +273,8 @@ func (g *Group) stop(r *Run, next Next, now time.Time) {
 	g.sendNextSignal(r)
 }
 
-// sendNextSignal takes the next step of the stop sequence.
+// sendNextSignal takes the next step of the stop sequence. The step after SIGKILL sends nothing, and marks the run as
+// stuck.
 func (g *Group) sendNextSignal(r *Run) {
 	if r.Signals < len(stopSignals) {
 		g.acts = append(g.acts, Act{stopSignals[r.Signals], *r})
@@ -273,7 +295,7 @@ func (g *Group) stopCompleted(r *Run, now time.Time) {
 		r.enter(Finished, now)
 		r.Status = StatusLate
 		r.Left = false
-	default:
+	default: // Gone or Clear
 		g.remove(r)
 	}
 }
@@ -287,7 +309,7 @@ type Order struct {
 	First    string `json:",omitempty"` // a group that must run before this one starts, and is not running; may be empty
 	Gone     bool   `json:",omitempty"` // First has stopped, so this group must stop too
 	Follower string `json:",omitempty"` // a group that must stop before this one, and has not stopped; may be empty
-	Runs     bool   `json:",omitempty"` // its guest runs although the group has not started, so a stop waits for Follower
+	Runs     bool   `json:",omitempty"` // the guest runs although its group has not started, so a stop waits for Follower
 }
 
 // Arrange records the state of the groups that this one depends on, and acts on it.
@@ -298,6 +320,7 @@ func (g *Group) Arrange(o Order, now time.Time) {
 	stops := g.mustStopFor(o)
 	g.Order = o
 	if stops {
+		// Restart the group. The start is then held until First runs again.
 		g.Back, g.Interrupted = g.Level, true
 		g.enterLevel(StopLevel, now)
 		return
@@ -308,6 +331,7 @@ func (g *Group) Arrange(o Order, now time.Time) {
 // Heeds reports whether Arrange would have an effect.
 func (g *Group) Heeds(o Order) bool { return o != g.Order || g.mustStopFor(o) }
 
+// mustStopFor reports whether the group has to stop because a group that it needs has stopped.
 func (g *Group) mustStopFor(o Order) bool {
 	if g.Held || g.halting() {
 		return false
@@ -339,7 +363,8 @@ func (g *Group) Awaits() string {
 	return g.Order.Follower
 }
 
-// updateHeld reports whether the group must wait for another group. If so, it also sets the state.
+// updateHeld clears Held if the group no longer has to wait for another group. It reports whether the group is still
+// held, and then also sets the state.
 func (g *Group) updateHeld() bool {
 	g.Held = g.Awaits() != ""
 	if !g.Held {

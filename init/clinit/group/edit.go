@@ -11,12 +11,14 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 )
 
+// This file applies an edit of the table to a group that may be running. See also Group.Reread.
+
 // Follow gives the group its lines in a new table. Without lines, the group ends. A frozen group keeps its
 // lines, so the caller repeats the call after the thaw.
 func (g *Group) Follow(lines []cltab.Line, now time.Time) {
 	switch {
 	case g.Frozen && !slices.EqualFunc(g.Lines, lines, equivalent):
-		g.Last = g.Lines
+		g.Last = g.Lines // for the next daemon, which finds only the new lines in the table
 	case len(lines) > 0:
 		g.Reread(lines, now)
 	case g.Strict:
@@ -32,6 +34,7 @@ func equivalent(a, b cltab.Line) bool { return a.Same(b) && a.Levels == b.Levels
 // Preview calls Follow, and returns the lines that stop and start because of it, apart from checks. It is meant
 // for a copy of the group, whose actions are not carried out.
 func (g *Group) Preview(lines []cltab.Line, now time.Time) (stops, starts []cltab.Line) {
+	// Only a run that has a process or an address can be stopped by the edit.
 	present := slices.DeleteFunc(slices.Clone(g.Runs), func(r *Run) bool {
 		leftNothing := r.Phase == Finished && !r.Left && !addsAddress(r.Line)
 		return !g.wants(r) || isCheck(r.Line) || leftNothing
@@ -54,6 +57,7 @@ func (g *Group) Preview(lines []cltab.Line, now time.Time) (stops, starts []clta
 	return stops, starts
 }
 
+// testsVolumes reports whether a line is the generated test that all OCFS2 volumes are mounted.
 func testsVolumes(l cltab.Line) bool { return l.Tag == cltab.VolumesTag }
 
 // Addresses and the resources of agents are not processes: only a cleanup line, which the table generates, removes
@@ -73,7 +77,7 @@ func (g *Group) saveCleanups(next []cltab.Line) (restart bool) {
 			continue
 		}
 		if r, _ := g.runsOf(l); r != nil && r.Phase == Finished && r.Status == 0 {
-			continue
+			continue // the cleanup has already succeeded
 		}
 		lacks := !slices.ContainsFunc(next, l.Same)
 		if l.Agent() != "" {
@@ -93,6 +97,7 @@ func (g *Group) saveCleanups(next []cltab.Line) (restart bool) {
 // undoTagSeparator separates the tag of a line in Undo from a number that makes it unique.
 const undoTagSeparator = ":old-"
 
+// addUndo adds a line to Undo under a new tag, because the new table may have another line with the old tag.
 func (g *Group) addUndo(l cltab.Line) {
 	l.Tag += undoTagSeparator + strconv.FormatUint(g.nextID(), 10)
 	g.Undo = append(g.Undo, l)
@@ -108,9 +113,15 @@ func (g *Group) resourceRemains() bool {
 	return g.strictStopFailure() != "" && slices.ContainsFunc(g.Runs, agentFailed)
 }
 
-// effectiveLines returns the lines of the table and of Undo, in the order in which they run. Old addresses are
-// removed first, at any level. Old agents stop before the first cleanup line. At a level that starts something, the
-// agents of other levels stop first.
+// effectiveLines returns the lines of the table and of Undo, in the order in which they run:
+//
+//   - the removals of old addresses from Undo, which run at any level;
+//   - at a level that serves, the stops of the agents that belong to other levels;
+//   - the lines of the table up to the first cleanup line;
+//   - the stops of old agents from Undo, which run only at StopLevel;
+//   - the remaining lines of the table.
+//
+// If neither of the first two kinds nor an old agent exists, the line of a guest's migration may follow.
 func (g *Group) effectiveLines() []cltab.Line {
 	stopsAgent := func(l cltab.Line) bool { return l.Agent() != "" && isCleanup(l) }
 	others, first := g.Lines, []cltab.Line(nil)
@@ -124,7 +135,7 @@ func (g *Group) effectiveLines() []cltab.Line {
 	var addresses, agents []cltab.Line
 	for _, l := range g.Undo {
 		if l.Agent() != "" {
-			l.Levels = StopLevel + ","
+			l.Levels = StopLevel + "," // the comma makes it a list with one name; see cltab.Levels
 			agents = append(agents, l)
 		} else {
 			l.Levels = cltab.Levels(g.Level + ",")

@@ -11,6 +11,10 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/internal/guest"
 )
 
+// The group of a guest has generated lines that test, start, check and stop the virtual machine. A live migration
+// runs as one more line, which exists only while the migration is in progress. The last message of each such line
+// (Check.Said) tells whether it has found the guest on another host.
+
 // Migration describes the last live migration of a group's guest from this machine.
 type Migration struct {
 	ID      uint64 // different for each migration; 0 means there was none
@@ -41,7 +45,7 @@ func (g *Group) CancelMigration(why string, now time.Time) {
 	g.advance(now)
 }
 
-// migrating also covers a canceled migration whose process has not ended.
+// migrating reports whether a migration is in progress, or was canceled and still has a process.
 func (g *Group) migrating() bool { return g.Migration.Busy || g.guestActionRuns(cltab.GuestMigrate) }
 
 // guestActionRuns reports whether the line for an action of the guest is running.
@@ -70,7 +74,7 @@ func (g *Group) guestEnded(r *Run) {
 	g.Away = guest.Host(r.Check.Said)
 	if action == cltab.GuestMigrate {
 		g.Migration.Busy, r.Void = false, true
-		if g.Away == "" {
+		if g.Away == "" { // the guest is not on another host, so the migration has failed
 			g.Migration.Failure = cmp.Or(r.Check.Said, "its process was killed")
 		}
 	}

@@ -7,6 +7,10 @@ import (
 	"time"
 )
 
+// This file computes the timers of runs. Two conditions make healthy processes slow: a stall of the cluster, and an
+// overload of this node. The time and the failures that they explain are excused: they do not count towards a timeout
+// or towards the failure limit of a check.
+
 // Limits of the stop sequence.
 const (
 	termAfter          = 5 * time.Second  // from SIGINT to SIGTERM, as in Cluster::Init
@@ -32,13 +36,16 @@ func (g *Group) Stall(stalls bool, now time.Time) {
 	for _, r := range g.Runs {
 		switch {
 		case !isCheck(r.Line) || r.Void:
+			// At the end of a stall, excuse the part of it that the run has spent in its current phase.
 			if !stalls {
 				r.Excused += min(now.Sub(g.stalledSince), now.Sub(r.Since))
 			}
 		case stalls && !r.failing() && now.Sub(r.Check.Last) < stallDetectionTime:
+			// The stall began before it was reported. Excuse as many failures as fit into that time.
 			recent := min(r.Check.Fails, int(stallDetectionTime/r.Line.Watch.Interval)+1)
 			r.Check.Excused, r.Check.Fails = r.Check.Excused+recent, r.Check.Fails-recent
 		case !stalls && !r.Check.Passed:
+			// The start period begins anew.
 			r.Check.First = now
 		}
 	}
@@ -50,8 +57,9 @@ func (g *Group) Stall(stalls bool, now time.Time) {
 
 func (g *Group) isStalled() bool { return !g.stalledSince.IsZero() }
 
-// inconclusive reports whether an overload can explain the failure of a check: it was killed, perhaps for lack of memory,
-// or it was slow and may have reached a timeout of its own. A quick failure is an answer, and so is an agent's "not running".
+// inconclusive reports whether an overload can explain the failure of a check. That is so if the check was killed,
+// perhaps for lack of memory, or if it was slow and may have reached a timeout of its own. A quick failure is
+// conclusive, and so is an agent's answer "not running".
 func (r *Run) inconclusive(now time.Time) bool {
 	// The shell reports SIGKILL as 128+9.
 	const killed, slow = 128 + 9, 2 * time.Second
@@ -63,7 +71,8 @@ func (r *Run) inconclusive(now time.Time) bool {
 // failures of checks do not count, for at most four minutes.
 func (g *Group) SetOverloaded(overloaded func() bool) { g.overloaded = overloaded }
 
-// overloadExcuses reports whether the node is overloaded, and the run has not used up maxExtension.
+// overloadExcuses reports whether the node is overloaded, and the run has not used up maxExtension. The first time
+// that it returns true, it records the beginning of that extension in the run.
 func (g *Group) overloadExcuses(r *Run, now time.Time) bool {
 	since := cmp.Or(r.Check.Overload, now)
 	if g.overloaded == nil || now.Sub(since).Abs() >= maxExtension || !g.overloaded() {
@@ -73,9 +82,10 @@ func (g *Group) overloadExcuses(r *Run, now time.Time) bool {
 	return true
 }
 
-// extend adds a second to the timeout of a run that has reached it, if an overload excuses the run.
+// extend adds a second to the timeout of a run that has reached it, if an overload excuses the run. It reports
+// whether the timeout is now in the future.
 func (g *Group) extend(r *Run, now time.Time) bool {
-	beingKilled := r.Phase == BeingDone && r.Signals > 1 && !r.checkHangs()
+	beingKilled := r.Phase == BeingDone && r.Signals > 1 && !r.checkHangs() // SIGTERM has been sent
 	limited := r.Phase == Running || beingKilled
 	if !limited || !g.overloadExcuses(r, now) {
 		return false
@@ -98,10 +108,12 @@ func (g *Group) due(r *Run) time.Time {
 	case r.Phase == Running && blocksNext(r.Line):
 		return g.deadline(r, g.timeout(r))
 	case r.Phase != BeingDone || r.Signals > len(stopSignals):
-		return time.Time{}
+		return time.Time{} // no timer applies, or the run is already stuck
 	case r.Line.UnitTime && r.Signals < len(stopSignals):
 		return time.Time{} // package unit enforces the timeouts, and then reports Stays
 	}
+
+	// The run is in its stop sequence. All limits count from the beginning of the stop.
 	term := termAfter
 	if r.Line.Unit() != "" {
 		term = 0 // systemd has already sent SIGTERM
@@ -110,7 +122,7 @@ func (g *Group) due(r *Run) time.Time {
 	case 1:
 		return r.Since.Add(term)
 	case 2:
-		return g.deadline(r, max(term+r.Line.StopWait, 1))
+		return g.deadline(r, max(term+r.Line.StopWait, 1)) // at least 1 ns, because 0 means no limit
 	}
 	return g.deadline(r, term+r.Line.StopWait+stuckAfter)
 }
@@ -118,6 +130,7 @@ func (g *Group) due(r *Run) time.Time {
 // deadline returns when a run will have spent limit in its phase, not counting stalls. It returns the zero time if
 // limit is 0, or while a stall suspends the timeout.
 func (g *Group) deadline(r *Run, limit time.Duration) time.Time {
+	// A stall suspends the timeout of a start or a test indefinitely, but that of a stop only for maxExtension.
 	stops := r.Phase == BeingDone || !g.serves() && g.Level != TestLevel
 	switch {
 	case limit == 0, g.isStalled() && !stops:

@@ -11,6 +11,7 @@ func (g *Group) Restarting(id uint64, crashed bool, now time.Time) {
 	if r == nil || r.Phase != Begun && r.Phase != Running {
 		return
 	}
+	// The checks get a new start period after any restart. Only a crash also counts as a failure.
 	if reset := g.resetStartPeriod(now); crashed {
 		g.Recovers, r.Crashed = g.Recovers || reset, true
 		g.recordCrash("line "+r.Line.Tag+" failed"+r.messageSuffix(), now)

@@ -128,9 +128,9 @@ func readHactl(name, text string) *Result {
 	return r
 }
 
-// setting is a line of a Serviceguard package.
+// setting is a line of a Serviceguard package. A package is Serviceguard's equivalent of a group.
 type setting struct {
-	where, name, value, line string
+	where, name, value, line string // where is file:line; name is in lower case, and empty if the line was not understood
 }
 
 var packageLine = lazy.Regexp(`^\s*([A-Za-z][A-Za-z0-9_/]*)(?:\[[0-9]+\])?\s+(\S.*)$`)
@@ -176,7 +176,7 @@ func unquote(value string) string {
 // service is a service of a Serviceguard package.
 type service struct{ name, command, haltTimeout string }
 
-// separators would split a name in the table.
+// A name with one of the separators would be split in the table. hasSeparator is the advice for such a name.
 const (
 	separators   = ":,=/ \t"
 	hasSeparator = "write the name without spaces and without : , = /"
@@ -184,6 +184,7 @@ const (
 
 // convertPackage converts the settings of one package.
 func (r *Result) convertPackage(all []setting) {
+	// First collect the settings, because the name and the kind of the package may come last.
 	group, nodes := "", []string(nil)
 	var addresses []setting
 	var services []service
@@ -225,6 +226,9 @@ func (r *Result) convertPackage(all []setting) {
 			r.skip(s.where, s.line, skipReason(s.name))
 		}
 	}
+
+	// Then write the lines of the table. The level at boot can be converted only if the group gets lines from this
+	// file.
 	if autoRun != nil && (isNFS || len(services) == 0) {
 		r.skip(autoRun.where, autoRun.line, "write :::boot:GROUP=LEVEL into /etc/cltab")
 		autoRun = nil
@@ -232,12 +236,13 @@ func (r *Result) convertPackage(all []setting) {
 	if group == "" {
 		return
 	}
-	if !isNFS { // hanfs watches what it serves itself
+	// An NFS package needs no lines for its services and addresses, because hanfs runs and watches them.
+	if !isNFS {
 		r.NFS = nil
 		r.convertServices(group, services, addresses)
 	}
 	r.Table = append(r.Table, ":::cluster:"+group)
-	if len(nodes) > 0 && nodes[0] != "*" {
+	if len(nodes) > 0 && nodes[0] != "*" { // * means any node
 		r.Table = append(r.Table, ":::prefer:"+group+"="+strings.Join(nodes, ","))
 	}
 	if autoRun != nil && strings.EqualFold(autoRun.value, "yes") {
@@ -335,8 +340,8 @@ func readXML(name, text string) (*Result, error) {
 	decoder := xml.NewDecoder(strings.NewReader(text))
 	// Old files declare various encodings, but the converted values are ASCII.
 	decoder.CharsetReader = func(_ string, in io.Reader) (io.Reader, error) { return in, nil }
-	var path []string
-	known := linuxhaName().MatchString(name)
+	var path []string                        // the elements that are open, outermost first
+	known := linuxhaName().MatchString(name) // the file belongs to Linuxha.net
 	for {
 		token, err := decoder.Token()
 		if errors.Is(err, io.EOF) {

@@ -9,6 +9,9 @@
 //		return clinit.Run(ctx, config) // returns when nothing runs any more
 //	})
 //
+// The lease of a process that dies stays with its node, because the group may still be running there. Only another
+// process on that node can take it over, unless the whole node dies.
+//
 // This package exists for clinit itself. Other programs should use the packages clinit and cltab.
 package owner
 
@@ -48,7 +51,7 @@ const DefaultPause = 5 * time.Second
 // Never is the result of Turn on a node where part of the group is, or may be, still running.
 const Never time.Duration = math.MinInt64
 
-// ownerCheckPolls is after how many polls a node checks the owner of a group that it does not want.
+// ownerCheckPolls is the number of polls between two checks of the owner, on a node that does not want the group.
 const ownerCheckPolls = 10
 
 // Keeper competes for the lease of one group on behalf of this node, as a candidate in a leader election does.
@@ -88,6 +91,7 @@ func (k *Keeper) Keep(ctx context.Context, run func(context.Context) error) erro
 	lease := k.lease()
 	for {
 		err := k.campaign(ctx, lease)
+		// If the lease was acquired just as ctx ended, runOwned still has to release it.
 		if ctx.Err() != nil && !lease.Owned() {
 			return nil
 		}
@@ -115,7 +119,7 @@ func (k *Keeper) campaign(ctx context.Context, lease *libo2dlm.Lease) error {
 			if owned || err != nil && !errors.Is(err, libo2dlm.ErrTooManyWaiters) {
 				return err
 			}
-			state = campaignState{}
+			state = campaignState{} // the attempt has failed, so the delay of Turn begins anew
 		}
 		if patience.Sleep(ctx, k.jitteredPoll()) != nil {
 			return ctx.Err()
@@ -131,8 +135,8 @@ func (k *Keeper) jitteredPoll() time.Duration {
 
 // campaignState is what a campaign has observed so far.
 type campaignState struct {
-	free     time.Time // since when the lease is free
-	unwanted int       // polls in a row at which this node did not want it
+	free     time.Time // since when the lease has been free; zero if it is not known to be free
+	unwanted int       // the number of polls at which this node did not want the group
 }
 
 // due reports whether this node may try to acquire the lease now.
@@ -150,6 +154,8 @@ func (k *Keeper) due(ctx context.Context, state *campaignState) bool {
 			return false
 		}
 	}
+	// If the lease names this node as its owner, a process has died here while holding it. No other node can take the
+	// lease, so this one does, even if it does not want the group.
 	o, err := k.lease().Owner(ctx)
 	switch {
 	case turn < 0:
@@ -161,7 +167,7 @@ func (k *Keeper) due(ctx context.Context, state *campaignState) bool {
 		return time.Since(state.free) >= turn
 	case err == nil:
 		state.free = time.Time{}
-		return string(o.Info) == k.Node // a process died on this node while holding it
+		return string(o.Info) == k.Node
 	}
 	return true // the unknown owner may be this node, and only an attempt can tell
 }
@@ -169,7 +175,7 @@ func (k *Keeper) due(ctx context.Context, state *campaignState) bool {
 // runOwned runs the group once, and then releases its lease.
 func (k *Keeper) runOwned(ctx context.Context, lease *libo2dlm.Lease, run func(context.Context) error) error {
 	if lease.Left() == libo2dlm.LeftElsewhere {
-		return ErrElsewhere
+		return ErrElsewhere // a start here could run the group twice
 	}
 	runCtx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -183,6 +189,7 @@ func (k *Keeper) runOwned(ctx context.Context, lease *libo2dlm.Lease, run func(c
 		}
 	}()
 	if err := run(runCtx); err != nil {
+		// Do not resign. Another node would start the group while a part of it may still run here.
 		return fmt.Errorf("it stays with this node: %w", err)
 	}
 	lost := errors.Is(context.Cause(runCtx), ErrLost)

@@ -19,6 +19,9 @@ import (
 	"github.com/o2cb-go/o2cb/internal/smallfile"
 )
 
+// A pid file names the main process of a run. It has the PID, the start time and the PID namespace in its first line,
+// and the boot ID in its second. Together these prevent a signal to an unrelated process that has the same PID.
+
 // mainProcess identifies the first process of a run: the command, or the helper that waits for it. It includes the
 // start time, because a PID can be reused.
 type mainProcess struct {
@@ -50,7 +53,8 @@ func identify(pid int) (mainProcess, error) {
 	return m, err
 }
 
-// statProcess is like identify, but also returns a zombie.
+// statProcess is like identify, but also returns a zombie: a process that has exited and was not reaped yet. For a
+// zombie, ended is true and err is nil.
 func statProcess(pid int) (m mainProcess, ended bool, err error) {
 	stat, err := retry(func() (procfs.Stat, error) { return procfs.ReadStat(fmt.Sprintf("/proc/%d", pid)) })
 	if err != nil {
@@ -90,7 +94,7 @@ func readMain(path string) (mainProcess, error) {
 	return m, err
 }
 
-// alive reports whether it still runs.
+// alive reports whether the process still runs, and is not another one with the same PID.
 func (m mainProcess) alive() bool {
 	now, err := identify(m.pid)
 	return err == nil && now == m

@@ -9,6 +9,10 @@
 // A command that is restarted whenever it exits is created directly in its cgroup. Other commands
 // are started by a helper that enters the cgroup first, and so are all commands if the kernel lacks
 // that feature. The helper is the program that imports this package, started again.
+//
+// A run is one execution of a line. Its scope is the cgroup or session that contains its processes, and its main
+// process is the first of them. Each run has a pid file that names its main process. A run that is waited for also
+// gets a status file with its exit status. With these files, the next daemon can adopt the run.
 package process
 
 import (
@@ -86,6 +90,7 @@ func sanitize(name string, maxLength int) string {
 	return string(b[:min(len(b), maxLength)])
 }
 
+// file returns the path of a run's file. kind is "pid" or "status".
 func (p *Place) file(id ID, kind string) string {
 	return filepath.Join(p.dir, id.String()+"."+kind)
 }
@@ -104,14 +109,14 @@ type Command struct {
 	ID      ID
 	Text    string   // for /bin/sh
 	Own     []string // replaces Text: the name and arguments of a program built into the helper
-	Hold    bool     // keep the exit status in a file, so that it outlives the daemon
+	Hold    bool     // the helper keeps the exit status in the status file, so that it outlives the daemon
 	Again   bool     // the command is restarted whenever it exits
 	Listen  bool     // send the output to the Listener instead of Output
 	Explain bool     // after a failure, read the last message back from Output for the Listener
 	Output  Output
 	Env     []string // added to the daemon's environment
 
-	sink *os.File // in place of Output
+	sink *os.File // set by Start: the pipe or log file that replaces Output; nil if there is none
 }
 
 // StatusUnknown is the exit status of an adopted process that recorded none.
@@ -139,6 +144,7 @@ func (p *Place) Start(c Command, events Events) {
 	p.mu.Lock()
 	p.starting[c.ID] = pending
 	p.mu.Unlock()
+	// Create the cgroup before Start returns. A later Signal can then prevent the start by removing it.
 	var err error
 	if p.Cgroup != "" {
 		err = os.MkdirAll(p.cgroup(c.ID), 0o755) // systemd removes an empty parent
@@ -147,12 +153,16 @@ func (p *Place) Start(c Command, events Events) {
 		var process *os.Process
 		var tail *outputTail
 		var log *os.File
+
+		// Choose where the output goes.
 		if err == nil && c.Listen {
 			tail, c.sink, err = captureOutput()
 		} else if c.Explain && c.Output.Log != "" {
 			log, _ = c.Output.open(c.name()) // launch tries again, and reports the error
 			c.sink = log
 		}
+
+		// Launch the command. Repeat a failed launch only if its cgroup had vanished and could be recreated.
 		for again := err == nil; again; again = err != nil && p.recreateCgroup(c.ID, pending) {
 			process, err = retry(func() (*os.Process, error) { return p.launch(c) })
 		}
@@ -163,6 +173,8 @@ func (p *Place) Start(c Command, events Events) {
 				reportOutput = func() { l.Said(c.ID, tail.lastLine()) }
 			}
 		}
+
+		// The start is over, with or without success.
 		p.mu.Lock()
 		delete(p.starting, c.ID)
 		canceled := pending.canceled
@@ -171,13 +183,16 @@ func (p *Place) Start(c Command, events Events) {
 		if err != nil {
 			reportOutput()
 			_ = log.Close() // an error for nil
-			// A stop removes the cgroup if it is still empty, and the kernel then refuses the start with ENOENT.
+			// The failure of a canceled start is expected, and is not reported: the stop has removed the empty
+			// cgroup, and the kernel then refuses the start with ENOENT.
 			if !canceled {
 				events.Failed(c.ID, err)
 				events.Ended(c.ID, statusNotStarted, !p.scope(c.ID).remove())
 			}
 			return
 		}
+
+		// The command runs. Wait for its main process.
 		events.Started(c.ID, process.Pid)
 		main, err := identify(process.Pid)
 		if err == nil {
@@ -208,6 +223,7 @@ func (p *Place) recreateCgroup(id ID, pending *pendingStart) bool {
 
 // reportEnd reports that the main process has exited, and closes its log, which may be nil.
 func (p *Place) reportEnd(c Command, log *os.File, status int, events Events) {
+	// If the main process was a helper that waited for the command, the status file has the command's exit status.
 	if text, err := os.ReadFile(p.file(c.ID, "status")); err == nil {
 		if kept, err := strconv.Atoi(string(text)); err == nil {
 			status = kept
@@ -229,11 +245,14 @@ func (p *Place) Resume(c Command, events Events) {
 	go func() {
 		id := c.ID
 		main, err := readMain(p.file(id, "pid"))
+		// A command that was spawned without the helper can run before its pid file is written (see canSpawn).
 		if errors.Is(err, os.ErrNotExist) && c.Again {
 			main, err = p.findMain(id)
 		}
+		// Without a pid file the command has not started, but its helper may be about to start it. Create the file
+		// with a placeholder. That helper then finds the file and exits, so the command cannot run twice.
 		if errors.Is(err, os.ErrNotExist) && createExclusive(p.file(id, "pid"), "0 0\n") == nil {
-			// A helper that is still starting finds the file and exits.
+			// Remove what the failed start has left.
 			for s := p.scope(id); !s.remove(); time.Sleep(pollInterval) {
 				s.kill()
 			}
@@ -241,6 +260,7 @@ func (p *Place) Resume(c Command, events Events) {
 			return
 		}
 		if err != nil {
+			// The helper may have created the file first.
 			main, err = readMain(p.file(id, "pid"))
 		}
 		if err == nil && main.alive() {
@@ -288,13 +308,14 @@ func (p *Place) Signal(id ID, signal unix.Signal, mainOnly bool, events Events) 
 			<-pending.done // unlike a cgroup, a session cannot be removed to prevent the start
 		}
 		p.send(id, signal, mainOnly)
-		if !known {
+		if !known { // only the goroutine of the first Signal waits
 			p.awaitEmpty(id, s)
 			events.Emptied(id)
 		}
 	}()
 }
 
+// send sends one signal to all processes of a run, or only to its main process.
 func (p *Place) send(id ID, signal unix.Signal, mainOnly bool) {
 	if mainOnly {
 		if main, err := readMain(p.file(id, "pid")); err == nil && main.alive() {

@@ -21,6 +21,9 @@ import (
 	"github.com/o2cb-go/o2cb/internal/procfs"
 )
 
+// This file has the two kinds of scope, chooses the parent cgroup of all runs, and stops the processes in scopes that
+// belong to no known run.
+
 // pollInterval is the time between two checks of whether processes have exited.
 const pollInterval = 10 * time.Millisecond
 
@@ -78,9 +81,11 @@ func (c cgroup) empty() bool {
 // exitTimeout limits one wait for processes that are already exiting. That usually takes a millisecond.
 const exitTimeout = time.Second
 
-// remove does not rely on the EBUSY of rmdir(2). On Linux 7, cgroup.procs and rmdir ignore a process that has
-// begun to exit, although it may still write its cached data and has its files open. Only cgroup.events counts it.
-// It also counts a process for a moment after it was reaped.
+// remove removes the cgroup once its last process is gone. It waits briefly for processes that are already exiting.
+//
+// It does not rely on the EBUSY of rmdir(2). On Linux 7, cgroup.procs and rmdir ignore a process that has begun to
+// exit, although that process may still write its cached data and has its files open. Only cgroup.events counts it.
+// That file also counts a process for a moment after it was reaped.
 func (c cgroup) remove() bool {
 	for began := time.Now(); !c.empty(); time.Sleep(pollInterval / 10) {
 		if len(c.procs()) > 0 || time.Since(began) > exitTimeout {
@@ -115,6 +120,8 @@ type session mainProcess
 // valid reports whether the process group can still belong to the run. The kernel does not reuse its ID until the
 // group is empty.
 func (s session) valid() bool {
+	// The group can outlive its leader, so an error is fine. A PID of 0 or 1 must never be used: kill(2) would signal
+	// the daemon's own group, or all processes.
 	now, err := identify(s.pid)
 	return s.pid > 1 && (err != nil || now == mainProcess(s))
 }
@@ -130,7 +137,7 @@ func (s session) kill() { s.signal(unix.SIGKILL) }
 func (s session) remove() bool { return s.empty() }
 
 func (s session) empty() bool {
-	return !s.valid() || errors.Is(unix.Kill(-s.pid, 0), unix.ESRCH)
+	return !s.valid() || errors.Is(unix.Kill(-s.pid, 0), unix.ESRCH) // signal 0 only tests for processes
 }
 
 // If cgroup2 is not mounted yet, this package mounts it on defaultMount, or on fallbackMount if cgroup v1 is there.
@@ -198,7 +205,7 @@ func enter(cgroup string) error {
 	if err := os.MkdirAll(cgroup, 0o755); err != nil {
 		return err
 	}
-	return os.WriteFile(filepath.Join(cgroup, "cgroup.procs"), []byte("0"), 0)
+	return os.WriteFile(filepath.Join(cgroup, "cgroup.procs"), []byte("0"), 0) // 0 means the calling process
 }
 
 // cgroup2Mount returns the mount point of cgroup2, and mounts it if necessary.
@@ -246,6 +253,8 @@ func ownCgroup(file string) (string, error) {
 
 func (p *Place) cgroup(id ID) string { return filepath.Join(p.Cgroup, id.String()) }
 
+// scope returns the cgroup or session of a run. Without a readable pid file, the session is the zero value, which is
+// always empty.
 func (p *Place) scope(id ID) scope {
 	if p.Cgroup != "" {
 		return cgroup(p.cgroup(id))
@@ -257,10 +266,12 @@ func (p *Place) scope(id ID) scope {
 	return session(main)
 }
 
-// Sweep stops the processes in cgroups or sessions that belong to no known run, because their record was lost.
-// It waits up to limit for them to exit, and returns the names of these runs.
+// Sweep stops the processes in cgroups or sessions that belong to no known run, because their record was lost. It
+// sends SIGTERM, and SIGKILL after half of limit. It waits up to limit for them to exit, and returns the names of
+// these runs.
 func (p *Place) Sweep(known []ID, limit time.Duration) []string {
 	scopes := p.allScopes()
+	// Skip the known runs, and remove the scopes that are already empty.
 	maps.DeleteFunc(scopes, func(name string, s scope) bool { return isKnown(name, known) || s.remove() })
 	names := slices.Sorted(maps.Keys(scopes))
 	for _, s := range scopes {

@@ -17,6 +17,9 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
 )
 
+// This file checks the units of a table against systemd, for "clinit check". In all functions, named is the set of
+// the units that have a line in the table.
+
 // Behind returns the units that run the processes for a unit that has none of its own. For example,
 // Debian's postgresql.service runs /bin/true, and the server is postgresql@15-main.service.
 func (m *Manager) Behind(ctx context.Context, name string) ([]string, error) {
@@ -25,14 +28,15 @@ func (m *Manager) Behind(ctx context.Context, name string) ([]string, error) {
 	return backing, cmp.Or(g.err, g.unit(name).exists())
 }
 
-// backingServices implements Behind.
+// backingServices implements Behind. Only a oneshot service that stays active can be such a wrapper. A service does
+// not count as backing it if the table has lines for both.
 func (g *graph) backingServices(name string) []string {
 	s := g.unit(name)
 	if s.kind != "oneshot" || !s.remainAfterExit {
 		return nil
 	}
 	return slices.DeleteFunc(s.units("ConsistsOf", "BoundBy", "RequiredBy", "Triggers"), func(unit string) bool {
-		return !hasType(unit, "service") || s.guarded() && g.unit(unit).guarded() // the table has both
+		return !hasType(unit, "service") || s.guarded() && g.unit(unit).guarded()
 	})
 }
 
@@ -88,7 +92,7 @@ func (g *graph) checkTable(table *cltab.Table) conf.Findings {
 		if g.err != nil {
 			findings = conf.Findings{errorFinding(fmt.Sprintf("no answer about %s: %v", l.Unit(), g.err),
 				"an answer from systemd", "see systemctl status "+l.Unit())}
-			g.err, g.cache = nil, make(map[string]state)
+			g.err, g.cache = nil, make(map[string]state) // start afresh for the next line
 		}
 		for _, f := range findings {
 			f.Pos = l.Pos
@@ -177,7 +181,7 @@ func (g *graph) unwatched(l cltab.Line, named map[string]bool) (findings conf.Fi
 		servesOthers := len(g.backingServices(s.name)) > 0 ||
 			slices.ContainsFunc(s.units("ConsistsOf", "BoundBy", "RequiredBy"), hasLine)
 		if s.kind == "oneshot" && (l.Mode != cltab.Respawn || servesOthers) {
-			continue // it only prepares something
+			continue // a oneshot service that only prepares something has no daemon to watch
 		}
 		findings = append(findings, warning(s.name+" can stay active after its daemon has died, so clinit would not notice a crash",
 			"a check, or a unit whose main process systemd watches",
@@ -186,9 +190,10 @@ func (g *graph) unwatched(l cltab.Line, named map[string]bool) (findings conf.Fi
 	return findings
 }
 
-// cycle finds a unit that starts after clinit. Generate orders it before clinit too, and systemd breaks
-// such a cycle by dropping any of its jobs.
+// cycle reports whether a unit starts after clinit, directly or through other units. Generate also orders the unit
+// before clinit, and systemd breaks such a cycle by dropping any of its jobs.
 func (g *graph) cycle(name string) (conf.Finding, bool) {
+	// Search After= breadth first. paths has the chain by which each unit was reached.
 	first := g.unit(name).name
 	paths := map[string][]string{first: {name}}
 	for queue := []string{first}; len(queue) > 0; queue = queue[1:] {

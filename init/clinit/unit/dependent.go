@@ -20,13 +20,13 @@ func (g *graph) dependents(name string) []string {
 				continue
 			}
 			s := g.unit(unit)
-			wasRunning := s.running() || failed.ended != 0 && s.ended >= failed.ended
+			wasRunning := s.running() || failed.ended != 0 && s.ended >= failed.ended // it runs, or has stopped since the failure
 			if wasRunning && !s.endsByItself() && !s.system {
 				all = append(all, unit)
 			}
 		}
 	}
-	return all[1:]
+	return all[1:] // without the failed unit itself
 }
 
 // noteInterrupted remembers the dependents of a failed unit.
@@ -39,14 +39,15 @@ func (m *Manager) noteInterrupted(g *graph, name string) {
 	m.interrupted[name] = slices.Compact(units)
 }
 
-// resumeInterrupted starts the units that noteInterrupted has found. The condition of a unit of the table still applies.
+// resumeInterrupted starts the units that noteInterrupted has found. A unit that has a line in the table is started
+// only if its condition file exists.
 func (m *Manager) resumeInterrupted(ctx context.Context, name string) {
 	m.mu.Lock()
 	units := m.interrupted[name]
 	delete(m.interrupted, name)
 	m.mu.Unlock()
 	for _, unit := range units {
-		// A start that the condition skips would still start the units that it wants.
+		// Do not leave that test to systemd. It would skip the unit, but still start the units that it wants.
 		if s, err := m.fetchState(ctx, unit); err == nil && (s.allowed || !s.guarded()) {
 			m.startOthers(ctx, unit)
 		}

@@ -12,6 +12,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// Systemd does not always complete a stop: a unit can refuse it, its job can wait for other jobs, and its processes
+// can hang. The group cannot move before the unit has stopped, so clinit escalates. It requests the stop, then frees
+// the job from its order, then sends the unit's KillSignal, and finally SIGKILL. A unit that outlives all steps is
+// stuck.
+
 // Limits of a stop.
 const (
 	defaultStopTimeout = 5 * time.Minute  // of a unit without a finite TimeoutStopSec
@@ -39,16 +44,16 @@ type action struct {
 // escalation decides the next steps in stopping a unit and the units that stop with it. It does no I/O, and
 // belongs to the goroutine of its run. Its times are on the monotonic clock, and 0 means never.
 type escalation struct {
-	limit time.Duration // of units without a finite timeout
+	limit time.Duration // the timeout for units that have no finite TimeoutStopSec
 	units map[string]*progress
 }
 
 // progress records the steps taken to stop one unit.
 type progress struct {
-	requests                                 int
-	requested, expedited, terminated, killed time.Duration
-	waiting                                  time.Duration // since when its job waits for none of these units
-	lingering                                time.Duration // since when it is inactive and has processes
+	requests                                 int           // the number of stop requests so far
+	requested, expedited, terminated, killed time.Duration // when each step was last taken; 0 if never
+	waiting                                  time.Duration // since when its job has waited only for units outside this stop
+	lingering                                time.Duration // since when it has been inactive and has still had processes
 }
 
 // newEscalation begins the stop of a line's unit.
@@ -67,7 +72,7 @@ func (e *escalation) next(units []state, jobs map[string]bool, now time.Duration
 	busy, expedited := e.busy(units, now), false
 	stuck = true
 	for i, s := range units {
-		p, early := e.units[s.name], !e.mayStop(units, i, now)
+		p, early := e.units[s.name], !e.mayStop(units, i, now) // early: another of the units has to stop first
 		awaitsTurn := s.active == "active" && !jobs[s.name] && early
 		// One job is expedited at a time, for the reason that unblock gives.
 		if awaitsTurn || jobs[s.name] && expedited {
@@ -141,7 +146,10 @@ func (p *progress) exhausted(now time.Duration) bool {
 	return last != 0 && now-last > stuckAfter
 }
 
-// next returns the step that is due for a unit. busy says that its job has to wait for another of the units.
+// next returns the step that is due for a unit, and false if none is due. It records that step as taken.
+//
+// job says that the unit has a stop job, and busy that this job has to wait for another of the units. limit is the
+// unit's stop timeout. The order of the cases is the order of the escalation.
 func (p *progress) next(s state, job, busy bool, limit, now time.Duration) (step, bool) {
 	if s.running() || s.hasJob {
 		p.lingering = 0
@@ -155,12 +163,15 @@ func (p *progress) next(s state, job, busy bool, limit, now time.Duration) (step
 			// Systemd enforces this timeout, but a service can keep asking for more time.
 			limit += defaultStopTimeout
 		}
-		if now-s.changed > limit && p.killed <= s.changed { // ExecStopPost= can hang too
+		// Kill once for each state that the unit enters, because ExecStopPost= can hang too.
+		if now-s.changed > limit && p.killed <= s.changed {
 			p.killed = now
 			return kill, true
 		}
 	case p.killed != 0:
+		// No step is left.
 	case job && p.expedited == 0:
+		// The job is queued. Time in which it waits for another of the units does not count.
 		if busy || p.waiting == 0 {
 			p.waiting = now
 		}
@@ -169,11 +180,14 @@ func (p *progress) next(s state, job, busy bool, limit, now time.Duration) (step
 			return expedite, true
 		}
 	case job && now-p.expedited <= stuckAfter:
+		// Give the expedited job time to begin.
 	case !job && p.requests > 0 && now-p.requested < retryInterval:
+		// It is too early to repeat the request.
 	case !job && p.requests < maxStopRequests:
 		p.requests, p.requested = p.requests+1, now
 		return request, true
 	case p.terminated == 0 && s.cgroup != "":
+		// Systemd has not acted on the requests. A unit without a cgroup has no processes to signal.
 		p.terminated = now
 		return terminate, true
 	case now-p.terminated > limit || s.cgroup == "":

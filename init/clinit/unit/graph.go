@@ -7,6 +7,13 @@ import (
 	"slices"
 )
 
+// This file follows the dependencies between units. It finds the members of a unit, the order in which they stop, and
+// whether they work. Stopping too little would leave a part of a group running after it has moved. Stopping too much
+// would take a shared service away from the rest of the system.
+//
+// Strings such as "ConsistsOf" are systemd's names of dependencies. ConsistsOf is the reverse of PartOf=, and BoundBy
+// the reverse of BindsTo=.
+
 // graph is a cached snapshot of systemd's units, for use by one goroutine. It fetches each unit once, on demand,
 // so the states of two units can be from different moments. Once err is set, all results are invalid.
 type graph struct {
@@ -20,6 +27,7 @@ func (m *Manager) graph(ctx context.Context) *graph {
 	return &graph{fetch: fetch, cache: make(map[string]state)}
 }
 
+// unit returns the state of a unit. After an error it returns the zero state, and g.err is set.
 func (g *graph) unit(name string) state {
 	s, seen := g.cache[name]
 	if !seen && g.err == nil {
@@ -42,7 +50,7 @@ func (s state) after(other string) bool { return slices.Contains(s.related["Afte
 //
 // The result depends only on what systemd knows, so a new daemon finds the same units.
 func (g *graph) members(name string) []string {
-	shared := make(map[string]bool)
+	shared := make(map[string]bool) // units that the rest of the system needs, and that are therefore no members
 	for {
 		members, pulled := g.reach(name, shared)
 		// A shared unit needs what it pulls in, so each one that is found can reveal more.
@@ -58,7 +66,7 @@ func (g *graph) members(name string) []string {
 // because a target pulls them in.
 func (g *graph) reach(name string, shared map[string]bool) (members, pulled []string) {
 	members = []string{g.unit(name).name}
-	declared := map[string]bool{members[0]: true}
+	declared := map[string]bool{members[0]: true} // members that belong to the unit whether or not others need them
 	add := func(unit string) {
 		if !slices.Contains(members, unit) {
 			members = append(members, unit)
@@ -70,7 +78,8 @@ func (g *graph) reach(name string, shared map[string]bool) (members, pulled []st
 			// A mount stops only with a unit that it names itself.
 			canStop := stoppable(unit) || hasType(unit, "mount") && slices.Contains(s.units("ConsistsOf"), unit)
 			if canStop && !shared[unit] {
-				// A timer of a target can start a service that the rest of the system needs too.
+				// A unit that is only triggered by a member, and not by the first unit, may be shared. For example, a
+				// timer of a target can start a service that the rest of the system needs too.
 				declared[unit] = declared[unit] || i == 0 || slices.Contains(s.units("ConsistsOf", "BoundBy"), unit)
 				add(unit)
 			}
@@ -151,6 +160,8 @@ func (g *graph) stopOrder(name string) []state {
 			units = append(units, unit)
 		}
 	}
+
+	// Sort depth first: visit appends a unit after all units that have to stop before it.
 	var ordered []state
 	visited := make(map[string]bool)
 	var visit func(unit string)
@@ -193,11 +204,12 @@ func (g *graph) services(name string) []state {
 	return slices.DeleteFunc(services, func(s state) bool { return !slices.Contains(pulled, s.name) })
 }
 
-// health returns the state of a unit. An active target has no processes that could fail, so for it the
-// result is that of a service that has failed or was stopped, if there is one.
+// health returns the state of a unit. An active target has no processes that could fail. For such a target, the
+// result is the state of one of its services that has failed or was stopped, if there is one.
 //
-// A target may want a service that is optional. So a failure counts only for one that was seen running, which
-// health notes in ran. Any other failed service is reported like a stopped one, and restarts nothing.
+// A target may want a service that is optional. So a failure counts only for a service that was seen running. health
+// records these services in ran, which the caller keeps between calls. Any other failed service is reported like a
+// stopped one, and restarts nothing.
 func (g *graph) health(name string, ran map[string]bool) state {
 	unit := g.unit(name)
 	if unit.active != "active" {
@@ -210,6 +222,7 @@ func (g *graph) health(name string, ran map[string]bool) state {
 		case s.active == "active":
 			ran[s.name] = s.kind != "oneshot"
 		case s.hasJob || s.missing:
+			// The service is about to change or is not installed, so its state proves nothing.
 		case s.active == "failed" && ran[s.name]:
 			return s
 		case s.active == "failed":

@@ -10,6 +10,10 @@ import (
 	"github.com/coreos/go-systemd/v22/dbus"
 )
 
+// Systemd sends a D-Bus signal whenever a unit changes. Each run has an inbox for the signals about its units. A
+// signal wakes the run, which then polls the current state. The inbox also remembers events that are over before that
+// poll, such as a crash that systemd has already repaired.
+
 // listen passes systemd's signals to the runs until the connection ends, as it does at "systemctl daemon-reexec".
 // A direct connection receives all signals without a subscription.
 func (m *Manager) listen(conn *dbus.Conn) {
@@ -27,9 +31,9 @@ func (m *Manager) listen(conn *dbus.Conn) {
 				}
 				s := stateOf(properties)
 				m.eachInbox(func(in *inbox) { in.receive(update.UnitName, s) })
-			case <-overflow:
+			case <-overflow: // signals were lost, so every run has to poll
 				m.eachInbox((*inbox).notify)
-			case <-tick.C:
+			case <-tick.C: // only to notice that the connection has ended
 			}
 		}
 		conn.Close()
@@ -61,7 +65,7 @@ func (m *Manager) followedGraph(ctx context.Context, r *run) *graph {
 
 // inbox collects the signals about the units that one run follows.
 type inbox struct {
-	changed chan struct{}
+	changed chan struct{} // wakes the run; see notify
 
 	mu    sync.Mutex // guards units
 	units map[string]history
@@ -69,6 +73,7 @@ type inbox struct {
 
 // history holds facts about a unit that pass too quickly for a poll.
 type history struct {
+	// The state in the last signal. active is empty before the first one.
 	active  string
 	changed time.Duration
 	hasJob  bool
@@ -97,7 +102,8 @@ func (in *inbox) stoppedByJob(name string) bool {
 	return in.units[name].stoppedByJob
 }
 
-// lags reports whether the signal for a polled state has not arrived. Signals have a connection of their own.
+// lags reports whether a poll has seen a state whose signal has not arrived yet. That is possible because signals use
+// a separate connection.
 func (in *inbox) lags(s state) bool {
 	in.mu.Lock()
 	defer in.mu.Unlock()
@@ -128,6 +134,7 @@ func (in *inbox) receive(name string, s state) {
 	}
 	switch wasUp := h.active == "active" || h.active == ""; { // an adopted unit has sent no signal yet
 	case s.active == "deactivating" && wasUp:
+		// A unit that deactivates without a job has ended by itself.
 		h.stoppedByJob = s.hasJob
 	case s.active == "activating", s.active == "active":
 		h.stoppedByJob = false

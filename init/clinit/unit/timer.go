@@ -26,6 +26,7 @@ var setsPersistent = lazy.Regexp(`(?m)^\s*Persistent\s*=`)
 
 // skipsMissedRuns reports whether a timer has timerDropIn, and no later drop-in overrides it.
 func (s state) skipsMissedRuns() bool {
+	// The last drop-in that sets Persistent= wins.
 	for _, path := range slices.Backward(s.related["DropInPaths"]) {
 		text, err := os.ReadFile(path)
 		isOurs := filepath.Base(path) == dropInName

@@ -8,7 +8,11 @@ import (
 	"github.com/o2cb-go/o2cb/internal/unitfile"
 )
 
-// schedulers returns the timers and paths of a service that is a job: it runs only when they start it.
+// Some services run only when a timer, a path or a socket starts them. Such a service is inactive most of the time,
+// and that is no failure. Its line works as long as the unit that starts it is active.
+
+// schedulers returns the timers and paths of a scheduled service, which runs only when they start it. That is a
+// service that never stays active, or that cannot be enabled on its own. For any other unit it returns nil.
 func (s state) schedulers() []string {
 	otherType := func(unit string) bool { return !hasType(unit, "timer", "path") }
 	triggers := slices.DeleteFunc(s.units("TriggeredBy"), otherType)
@@ -18,8 +22,11 @@ func (s state) schedulers() []string {
 	return nil
 }
 
-// lineState returns the state that decides whether the line of a unit works. For a job it is that of its timer or
-// path, and for a service that has ended that of a socket which starts it again. See health for ran.
+// lineState returns the state that decides whether the line of a unit works:
+//
+//   - For a scheduled service, it is the state of its first scheduler that is not up, or else of its first scheduler.
+//   - For a service that has ended, it is the state of an active socket that starts it again, if there is one.
+//   - Otherwise it is the result of health, which also explains ran.
 func (g *graph) lineState(name string, ran map[string]bool) state {
 	s := g.unit(name)
 	if schedulers := s.schedulers(); len(schedulers) > 0 {

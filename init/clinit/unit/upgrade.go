@@ -13,12 +13,15 @@ import (
 	"github.com/o2cb-go/o2cb/internal/unitfile"
 )
 
+// The upgrade of a Debian package stops its unit, and starts it again only if the unit is enabled. The units of the
+// table are usually disabled. So this file makes a unit look enabled while clinit runs it on this node.
+
 // enabledDir returns the directory of the links that markEnabled makes for a line's unit. It belongs to a unit
 // that does not exist, so the links start nothing.
 func enabledDir(name string) string { return "/run/systemd/system/clinit-runs-" + name + ".wants" }
 
-// markEnabled makes "systemctl is-enabled" print enabled-runtime for a running unit and its triggers. A Debian
-// package that has stopped a unit starts it again only if it is enabled. On all other nodes it stays disabled.
+// markEnabled makes "systemctl is-enabled" print enabled-runtime for a running unit and its triggers. On all other
+// nodes the unit stays disabled.
 func (m *Manager) markEnabled(g *graph, r *run) {
 	s := g.unit(r.name)
 	units := append(s.units("TriggeredBy"), unitfile.Read("/", s.name).Companions()...)
@@ -27,7 +30,7 @@ func (m *Manager) markEnabled(g *graph, r *run) {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if r.stopping {
+	if r.stopping { // Stop has already removed the links, and would not remove new ones
 		return
 	}
 	for _, unit := range units {
@@ -48,7 +51,7 @@ func link(target, path string) error {
 	return nil
 }
 
-// dpkgRuns reports whether apt or dpkg is changing packages.
+// dpkgRuns reports whether apt or dpkg is changing packages. It only tests their lock, and does not take it.
 func dpkgRuns() bool {
 	file, err := os.Open("/var/lib/dpkg/lock-frontend")
 	if err != nil {

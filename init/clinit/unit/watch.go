@@ -11,18 +11,23 @@ import (
 	"github.com/o2cb-go/o2cb/internal/errorlog"
 )
 
-// Systemd restarts a crashed unit by its own settings only between these limits. Otherwise the run ends and the
-// caller's backoff applies: a faster loop would use up the group's restarts at once, and a slower one never.
+// This file watches a unit after its start, and turns its states into the events of a run. It has to tell three
+// things apart: a failure, which ends the run; a crash that systemd repairs by a restart; and a stop by an
+// administrator or a package, after which clinit leaves the unit stopped.
+
+// Systemd may restart a crashed unit by its own settings only between these limits. Otherwise the run ends, and the
+// caller's backoff applies. A faster loop would use up the group's restarts at once, and a slower one would never
+// reach that limit.
 const (
 	minCrashInterval = time.Second
 	maxRestartDelay  = time.Minute
 )
 
-// maxSignalDelay is how long a failed unit waits for the signals that tell a crash from a stop.
+// maxSignalDelay is how long the watcher of a failed unit waits for the signals that tell a crash from a stop.
 const maxSignalDelay = 2 * time.Second
 
-// slowStart is the time after which a start without a crash is reported. The group's checks then wait for it, so a
-// worker that exits every few seconds must not count.
+// slowStart is how long a unit has to be activating before a restart without a crash is reported. The group's checks
+// then wait for the unit, so a worker that exits and restarts every few seconds must not be reported.
 const slowStart = 5 * time.Second
 
 // restartObserver is an optional interface of a process.Events value. Restarting reports that systemd or a package
@@ -41,9 +46,9 @@ type watcher struct {
 	started    bool          // Started was reported at least once
 	restarting bool          // Started has to be reported again
 	stopped    bool          // another program has stopped the unit, and that was reported
-	upgrading  bool          // it was stopped while dpkg was running
-	invocation string        // the last one that was reported as started
-	since      time.Duration // when that began
+	upgrading  bool          // the unit was stopped while dpkg was running
+	invocation string        // the last invocation that was reported as started
+	since      time.Duration // when that invocation began, on the monotonic clock
 	crashed    string        // the last invocation whose crash was reported
 	crashedAt  time.Time
 }
@@ -65,10 +70,12 @@ func (m *Manager) watch(ctx context.Context, r *run) (left bool, err error) {
 		now := g.lineState(r.name, w.ran)
 		crash := w.newCrash(now)
 		pause := slowPoll
+		// The first case that applies wins, so failures and crashes are seen even if the unit is up again.
 		switch err := errors.Join(g.err, now.exists()); {
 		case err != nil:
 			failures.Report(m.log.Warnf, "cannot read the state of "+r.name, err)
 		case now.active == "failed" && r.inbox.lags(now) && monotonic()-now.changed < maxSignalDelay:
+			// Wait for the signals, which show whether another program has asked the unit to stop.
 		case w.hasFailed(now):
 			w.reportFailure(g, now)
 			return !m.gone(ctx, r.name), nil
@@ -89,12 +96,14 @@ func (m *Manager) watch(ctx context.Context, r *run) (left bool, err error) {
 		case now.active == "activating":
 			w.onActivating(ctx, now)
 		case now.running() || now.hasJob:
+			// The unit is changing its state. Wait for the result.
 		case w.started:
 			w.onStopped(ctx, now)
 		case g.unit(r.name).up():
 			w.onUp(ctx, g, g.unit(r.name)) // a target, one of whose services is stopped
 			continue
 		case time.Since(w.began) > slowPoll:
+			// The unit is inactive, has no job, and has never been up.
 			return !m.gone(ctx, r.name), errors.New(now.name + " did not start; systemctl status says why")
 		}
 		r.sleep(pause)
@@ -125,6 +134,8 @@ func (w *watcher) newCrash(now state) string {
 	return invocation
 }
 
+// reportFailure logs a failure or a crash, passes its description to a Listener, and remembers the dependent units
+// that it has stopped.
 func (w *watcher) reportFailure(g *graph, now state) {
 	w.m.noteInterrupted(g, w.name)
 	if now.active != "failed" {
@@ -139,6 +150,7 @@ func (w *watcher) reportFailure(g *graph, now state) {
 	}
 }
 
+// onUp handles a unit that is active. It reports the first start, and the end of each restart.
 func (w *watcher) onUp(ctx context.Context, g *graph, now state) {
 	if !w.started {
 		w.m.markEnabled(g, w.run)
@@ -159,6 +171,7 @@ func (w *watcher) onUp(ctx context.Context, g *graph, now state) {
 	w.reportStopped(false)
 }
 
+// onActivating handles a unit that is starting, or that waits for systemd to restart it.
 func (w *watcher) onActivating(ctx context.Context, now state) {
 	if !now.awaitsRestart() && monotonic()-now.changed > slowStart {
 		w.reportRestarting(false)
@@ -174,6 +187,7 @@ func (w *watcher) onActivating(ctx context.Context, now state) {
 // restarting, so that a failing check does not start a program that is half installed.
 func (w *watcher) onStopped(ctx context.Context, now state) {
 	wasUpgrading := w.upgrading
+	// A stop is attributed to an upgrade only if dpkg has been running ever since the stop was first seen.
 	w.upgrading = (wasUpgrading || !w.stopped) && dpkgRuns()
 	if !w.stopped {
 		w.m.log.Warnf("%s does not run: it has failed to start, or another program has stopped it. To start it: systemctl start %s",

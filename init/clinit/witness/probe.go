@@ -19,15 +19,17 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
 )
 
+// This file finds the addresses to probe, and probes them.
+
 // probeConfig is what a witness probes, from the settings and the cluster.
 type probeConfig struct {
-	loaded     time.Time
+	loaded     time.Time             // when reload made this configuration
 	configured []settings.Connection // the known connections in the settings
 	known      []knownTarget         // those that resolve to an address outside the cluster
-	dryRun     bool
-	cluster    *cluster.Cluster // nil: there is none
-	self       int
-	peers      []target
+	dryRun     bool                  // a verdict is only logged
+	cluster    *cluster.Cluster      // nil: there is none
+	self       int                   // the number of this node
+	peers      []target              // the other nodes
 }
 
 // knownTarget is a known connection with its address.
@@ -60,6 +62,7 @@ func (w *Witness) reload(ctx context.Context, now time.Time) {
 	if v.cluster != nil {
 		timing = Timing{v.cluster.Timing.IdleTimeout, v.cluster.Timing.KeepaliveDelay}
 	}
+	// A judge's record of past answers is valid only for the same node, timeouts and known connections.
 	sameJudge := w.judge != nil && w.judge.Self == v.self && w.judge.Timing == timing
 	if !sameJudge || !slices.Equal(v.configured, prev.configured) {
 		w.judge = &Judge{Self: v.self, Timing: timing}
@@ -95,7 +98,7 @@ func (cfg *probeConfig) resolveTargets(ctx context.Context, prev *probeConfig, w
 		}
 		if err == nil {
 			cfg.known = append(cfg.known, k)
-		} else if !slices.Equal(cfg.configured, prev.configured) {
+		} else if !slices.Equal(cfg.configured, prev.configured) { // warn once, not at each reload
 			warn("known connection %s is left out: %v", c, err)
 		}
 	}

@@ -2,18 +2,21 @@
 
 // Package witness is a tiebreaker: it helps the right node to survive a network partition between two nodes.
 //
+// After such a partition, the kernel keeps the node with the lower number, even if it is that node's network that
+// failed. The witness finds out whose network has failed by probing the known connections, which are addresses
+// outside the cluster. If the node that the kernel would keep gets no replies at all, it resets itself early enough
+// for the other node to continue. The node that the kernel would not keep does nothing.
+//
+// A round probes all known connections and all other nodes once. The network is silent while none of them answers. A
+// verdict is the decision after a round whether this node resets itself.
+//
+// Silence counts only if the other node was reachable before, by ping or on the kernel's own connection. A node never
+// resets itself while that connection carries data.
+//
+// [Judge] implements the rules, without access to the network or a clock. [Witness] probes the network once a second,
+// and reads the disks only while the network is silent.
+//
 // This package exists for clinit itself. Other programs should use the packages clinit and cltab.
-//
-// The kernel then keeps the node with the lower number, even if it is that node's network that
-// failed. Addresses outside the cluster, the known connections, distinguish the two cases. If the
-// node that the kernel would keep gets no replies at all, it resets itself early enough for the
-// other node to continue. The node that the kernel would not keep does nothing.
-//
-// Silence counts only if the other node was reachable before, by ping or on the kernel's own
-// connection. A node never resets itself while that connection carries data.
-//
-// [Judge] implements the rules, without access to the network or a clock. [Witness] probes the
-// network once a second, and reads the disks only while the network is silent.
 package witness
 
 import (
@@ -55,8 +58,8 @@ type Witness struct {
 
 	config     *probeConfig
 	judge      *Judge
-	disks      disks
-	last       Report
+	disks      disks  // nil unless the network is silent
+	last       Report // the last one that was passed to Tell
 	lastLogged string // the reason of the last verdict that was logged
 
 	failures errorlog.Filter
@@ -71,7 +74,7 @@ const (
 
 // Run watches the network until ctx ends.
 func (w *Witness) Run(ctx context.Context) {
-	defer func() { w.disks.close() }() // they are opened later
+	defer func() { w.disks.close() }() // a closure, because w.disks is set later
 	w.logPastResets()
 	for {
 		began := time.Now()
@@ -84,6 +87,7 @@ func (w *Witness) Run(ctx context.Context) {
 
 // round probes all targets once. It returns the time from its start to the next round.
 func (w *Witness) round(ctx context.Context, now time.Time) time.Duration {
+	// Reload only while the network answers. A reload can replace the judge, which would forget the silence.
 	if w.config == nil || now.Sub(w.config.loaded) >= reloadInterval && w.judge.Silent().IsZero() {
 		w.reload(ctx, now)
 	}
@@ -92,6 +96,7 @@ func (w *Witness) round(ctx context.Context, now time.Time) time.Duration {
 		return reloadInterval
 	}
 	r := Round{Began: now}
+	// Read the disks while the probes wait for their answers.
 	results := make(chan map[target]bool)
 	go func() { results <- probe(w.config.targets()) }()
 	if !w.judge.Silent().IsZero() {
@@ -146,7 +151,7 @@ func (w *Witness) aliveOnDisk(ctx context.Context) []int {
 	return w.disks.alive(ctx)
 }
 
-// publish calls Tell if the report has changed.
+// publish sets Since for each known connection, and calls Tell if the report has changed.
 func (w *Witness) publish(r Report, now time.Time) {
 	for i := range r.Known {
 		r.Known[i].Since = now
@@ -226,7 +231,7 @@ type Report struct {
 type Heard struct {
 	Name    string    `json:"name"` // as written in the settings
 	Answers bool      `json:"answers"`
-	Since   time.Time `json:"since"`
+	Since   time.Time `json:"since"` // when Answers last changed
 }
 
 // CutOff reports whether there are known connections, and none answers.
