@@ -177,13 +177,14 @@ func choose(wanted netip.Prefix, links []net.Interface, all []network, r route) 
 		}
 	}
 	// The requested prefix length counts most, then the kernel's route, then the longest prefix (at most 128).
+	const requestedBonus, routedBonus = 2000, 1000
 	rank := func(n network) int {
 		rank := n.prefix.Bits()
 		if routed(n) {
-			rank += 1000
+			rank += routedBonus
 		}
 		if n.prefix.Bits() == wanted.Bits() {
-			rank += 2000
+			rank += requestedBonus
 		}
 		return rank
 	}

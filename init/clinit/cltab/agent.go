@@ -405,9 +405,7 @@ func firstWord(text string) (first, rest string, bad *wordError) {
 			quote = r
 		case quote != 0 && r == quote:
 			quote = 0
-		case r == '\\' && (quote == 0 || quote == '"' && len(rest) > 1 && strings.Contains("\"\\$`", rest[1:2])):
-			// A backslash escapes any character outside quotes. In double quotes it escapes only " \ $ and the
-			// backquote.
+		case r == '\\' && escapesNext(rest, quote):
 			b.WriteByte(rest[1])
 			size++
 		default:
@@ -419,4 +417,13 @@ func firstWord(text string) (first, rest string, bad *wordError) {
 		return "", "", &wordError{text, "a quote that is not closed", "add the closing " + string(quote)}
 	}
 	return b.String(), "", nil
+}
+
+// escapesNext reports whether the backslash with which rest begins escapes the next byte. As in the shell, it escapes
+// any byte outside quotes, only a few in double quotes, and none in single quotes. quote is the open quote, or 0.
+func escapesNext(rest string, quote rune) bool {
+	if quote == 0 {
+		return true
+	}
+	return quote == '"' && len(rest) > 1 && strings.Contains("\"\\$`", rest[1:2])
 }

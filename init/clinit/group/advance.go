@@ -31,36 +31,10 @@ func (g *Group) advance(now time.Time) {
 	default:
 		g.Shown = g.Level
 		g.State = g.startLines(now)
-		if !g.State.Settled() {
-			break
-		}
-		// All lines of the level have started, or one has failed. What follows depends on why the group is at this
-		// level.
-		if g.Level == StopLevel {
-			g.LastStop, g.Retrying = g.stopFailure(), false
-		}
-		if g.stopLeftovers(now) {
-			g.State = Starting
-		} else if g.Back != "" && g.resourceRemains() {
-			// Cancel the restart, because the old resource must not run beside the new one. A strict group halts.
-			g.Back, g.Ending = "", g.Strict
-			g.advance(now)
-			return
-		} else if g.Back != "" {
-			// The stop of a restart is complete.
-			level := g.Back
-			g.Back = ""
-			g.enterLevel(level, now)
-			return
-		} else if g.Ending {
-			// The stop lines of a halt have run. Stop all remaining runs.
-			g.Final, g.Failed = true, g.strictStopFailure()
-			g.advance(now)
-			return
-		} else if g.Level == StopLevel && g.strictStopFailure() != "" {
-			g.State = Failed
-		} else if g.State == Done {
-			g.State = g.startChecks(now)
+		if g.State.Settled() {
+			if advanced := g.finishLevel(now); advanced {
+				return
+			}
 		}
 	}
 	if g.State == Done && g.hasRun(func(r *Run) bool { return r.Crashed }) {
@@ -82,6 +56,47 @@ func (g *Group) advance(now time.Time) {
 	case g.Retrying:
 		g.State = Failed
 	}
+}
+
+// finishLevel takes the next step after all lines of the level have started, or one of them has failed. That step
+// depends on why the group is at this level. finishLevel reports whether it has begun another change and called advance
+// for it, which has then set the state.
+func (g *Group) finishLevel(now time.Time) (advanced bool) {
+	if g.Level == StopLevel {
+		g.LastStop = g.stopFailure()
+		g.Retrying = false
+	}
+	if mustWait := g.stopLeftovers(now); mustWait {
+		g.State = Starting
+		return false
+	}
+
+	restarting := g.Back != ""
+	switch {
+	case restarting && g.resourceRemains():
+		// Cancel the restart, because the old resource must not run beside the new one. A strict group halts.
+		g.Back = ""
+		g.Ending = g.Strict
+		g.advance(now)
+		return true
+	case restarting:
+		// The stop of a restart is complete.
+		level := g.Back
+		g.Back = ""
+		g.enterLevel(level, now)
+		return true
+	case g.Ending:
+		// The stop lines of a halt have run. Stop all remaining runs.
+		g.Failed = g.strictStopFailure() // first, because no run belongs to the level once Final is set
+		g.Final = true
+		g.advance(now)
+		return true
+	case g.Level == StopLevel && g.strictStopFailure() != "":
+		g.State = Failed
+	case g.State == Done:
+		g.State = g.startChecks(now)
+	}
+	return false
 }
 
 // strictStopFailure is like stopFailure, but returns "" for a group that is not strict.
