@@ -72,7 +72,7 @@ cd /root
 // TestPages types the pages into nodes without a cluster. A page that continues another one is
 // typed after it, into the same nodes.
 func TestPages(t *testing.T) {
-	t.Run("guide, migrate", func(t *testing.T) { typePages(t, 2, "docs/guide.md", "docs/migrate.md", "docs/troubleshooting.md") })
+	t.Run("guide, replace", func(t *testing.T) { typePages(t, 2, "docs/guide.md", "docs/troubleshooting.md", "docs/replace.md") })
 	t.Run("guide, operate", func(t *testing.T) { typePages(t, 3, "docs/guide.md", "docs/operate.md") })
 }
 
@@ -128,9 +128,7 @@ func blocks(t *testing.T, page string) []Block {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// This chapter needs a cluster of Pacemaker: TestFromPacemaker in packaging/distributions types it.
-	typed, _, _ := strings.Cut(string(text), "\n## From Pacemaker\n")
-	blocks, err := Blocks(typed)
+	blocks, err := Blocks(string(text))
 	if err != nil || len(blocks) == 0 {
 		t.Fatalf("%s: %d blocks, %v", page, len(blocks), err)
 	}

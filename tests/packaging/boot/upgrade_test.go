@@ -60,6 +60,7 @@ func TestLiveUpgrade(t *testing.T) {
 		ours(t, n, true)
 	})
 	t.Run("fence service", func(t *testing.T) { checkFenceScript(t, c.Node(0)) })
+	t.Run("the manual", func(t *testing.T) { typeReplacePage(t, c, c.Node(1)) })
 	t.Run("unmount and mount", func(t *testing.T) {
 		// A third node would see the same: the helper of the one program ends what that of the other began.
 		n := c.Node(1)

@@ -43,7 +43,7 @@ func typeGuide(t *testing.T, root string) {
 			t.Fatalf("%s:%d: status %d\n%s\n%s%s", page, b.Line, r.Status, b.Text, r.Stdout, r.Stderr)
 		}
 	}
-	for _, b := range chapters(t, "docs/install.md", "## Limits") {
+	for _, b := range booted.Read(t, "docs/install.md", nil).Blocks {
 		if name == "sysvinit" || !strings.Contains(b.Text, "update-rc.d") {
 			typed("docs/install.md", b)
 		}
