@@ -40,7 +40,7 @@ func TestReplace(t *testing.T) {
 		}
 		typeBlocks(0, reboot)
 		n.MustRun("pgrep", "--exact", "o2cb-fence")
-		doctor := rig.Doctor{TB: t, Node: n}
+		doctor := rig.Doctor{TB: t, Node: n, Command: "o2cb_ctl doctor --json"}
 		for _, warning := range warnings {
 			n.MustShell(doctor.Advice(warning, "(.+)"))
 		}
@@ -72,11 +72,10 @@ const readsGreeting = "grep -x hello /srv/data/greeting"
 // startWithCTools builds a cluster that starts at boot, with nothing but ocfs2-tools.
 func startWithCTools(t *testing.T, c *lab.Cluster) {
 	t.Helper()
-	booted.Together(t, c.Nodes(), "DEBIAN_FRONTEND=noninteractive apt-get -qq install ocfs2-tools")
 	rig.Configure(c)
 	rig.Format(c)
 	booted.Together(t, c.Nodes(), `set -e
-		sed -i 's/^O2CB_ENABLED=.*/O2CB_ENABLED=true/; s/^O2CB_BOOTCLUSTER=.*/O2CB_BOOTCLUSTER=`+rig.Name+`/' /etc/default/o2cb
+		printf 'O2CB_ENABLED=true\nO2CB_STACK=o2cb\nO2CB_BOOTCLUSTER=`+rig.Name+`\n' >/etc/default/o2cb
 		systemctl restart o2cb
 		mkdir -p /srv/data
 		echo '`+c.Disk(0)+` /srv/data ocfs2 _netdev 0 0' >>/etc/fstab
