@@ -114,3 +114,38 @@ func TestLaunchBesideOtherStarts(t *testing.T) {
 		}
 	})
 }
+
+func TestTrustOverridesLocation(t *testing.T) {
+	playSite(t, "the mark of another program", func(t *testing.T, s *site) {
+		if _, err := s.dev.WriteAt([]byte("LUKS\xba\xbe"), 0); err != nil {
+			t.Fatal(err)
+		}
+		s.Trust = true
+		if _, err := s.keeper.Start(t.Context(), s.Request); err != nil {
+			t.Error(err)
+		}
+	})
+	playSite(t, "a cached loop device", func(t *testing.T, s *site) {
+		s.Trust, s.place.Cached = true, "loop0"
+		if err := s.start(t.Context()); err != nil {
+			t.Error(err)
+		}
+	})
+	playSite(t, "but not the superblock", func(t *testing.T, s *site) {
+		s.Trust = true
+		s.loseDisk()
+		if _, err := s.keeper.Start(t.Context(), s.Request); err == nil || s.kernel.starts != 0 {
+			t.Errorf("%d starts and the error %v", s.kernel.starts, err)
+		}
+	})
+}
+
+func TestCheckRefusesOtherVolume(t *testing.T) {
+	playSite(t, "another UUID", func(t *testing.T, s *site) {
+		s.UUID = "00112233445566778899AABBCCDDEEFF"
+		err := s.keeper.Check(t.Context(), s.Request)
+		if e, is := errors.AsType[*Error](err); !is || e.Op != "check" || !errors.Is(err, ErrOtherVolume) {
+			t.Errorf("the error is %v", err)
+		}
+	})
+}

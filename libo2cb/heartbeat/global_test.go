@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -263,5 +264,73 @@ func TestStopAllPinned(t *testing.T) {
 	kernel.held = 1
 	if _, err := keeper.StopAll(t.Context(), "web", names(requests)[1:2]); !errors.Is(err, unix.EBUSY) || len(kernel.stops) != 4 {
 		t.Errorf("with three regions: %v, asked %d times", err, len(kernel.stops))
+	}
+}
+
+// Another process finishes its start at some moment of Settle. Its region must not be removed as half started.
+func TestSettleKeepsRegionThatHasJustStarted(t *testing.T) {
+	for finishAt := 1; finishAt <= 4; finishAt++ {
+		kernel, reads := newGlobalKernel(), 0
+		kernel.forgiving = true
+		kernel.cluster.Regions = []cluster.Region{{Name: newGlobalVolumes(t, 1)[0].UUID}}
+		kernel.onRead = func() {
+			reads++
+			if reads == finishAt {
+				kernel.cluster.Regions[0].Device = "sda"
+			}
+		}
+		if err := New(kernel, nil).Settle(t.Context(), "web"); err != nil || kernel.regions() != 1 {
+			t.Errorf("finished at reading %d: %d regions and the error %v", finishAt, kernel.regions(), err)
+		}
+	}
+}
+
+func TestStartAllReplacesHalfStartedRegion(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		kernel, requests := newGlobalKernel(), newGlobalVolumes(t, 1)
+		kernel.forgiving = true
+		kernel.cluster.Regions = []cluster.Region{{Name: requests[0].UUID}}
+		results, err := bootKeeper(t, kernel).StartAll(t.Context(), "web", requests, nil)
+		if err != nil || !results[0].Started || !isRunning(&kernel.cluster, requests[0].UUID) {
+			t.Errorf("%+v, %v", results, err)
+		}
+	})
+}
+
+// playGlobal runs a test on the clock of package synctest, with n running regions in global mode.
+func playGlobal(t *testing.T, n int, test func(t *testing.T, k *Keeper, kernel *fakeKernel)) {
+	synctest.Test(t, func(t *testing.T) {
+		kernel := newGlobalKernel()
+		k := bootKeeper(t, kernel)
+		if _, err := k.StartAll(t.Context(), "web", newGlobalVolumes(t, n), nil); err != nil {
+			t.Fatal(err)
+		}
+		test(t, k, kernel)
+	})
+}
+
+func TestStopAllCancelled(t *testing.T) {
+	playGlobal(t, 2, func(t *testing.T, k *Keeper, kernel *fakeKernel) {
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		k.kernel = onRemove{kernel, cancel}
+		if stopped, err := k.StopAll(ctx, "web", nil); !errors.Is(err, context.Canceled) || len(stopped) != 1 || kernel.regions() != 1 {
+			t.Errorf("stopped %v, %v", stopped, err)
+		}
+	})
+}
+
+func TestStopAllGivesUpOnPinnedRegion(t *testing.T) {
+	for timeout, want := range map[time.Duration]time.Duration{time.Hour: quorumTime, 2050 * time.Millisecond: 2 * time.Second} {
+		playGlobal(t, 4, func(t *testing.T, k *Keeper, kernel *fakeKernel) {
+			ctx, cancel := context.WithTimeout(t.Context(), timeout)
+			defer cancel()
+			kernel.busy = true
+			began := time.Now()
+			_, err := k.StopAll(ctx, "web", nil)
+			if took := time.Since(began).Truncate(time.Second); !errors.Is(err, unix.EBUSY) || took != want {
+				t.Errorf("%v after %v, want EBUSY after %v", err, took, want)
+			}
+		})
 	}
 }

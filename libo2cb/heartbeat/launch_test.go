@@ -11,9 +11,14 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/o2cb-go/o2cb/libo2cb/admission"
+	"github.com/o2cb-go/o2cb/libo2cb/cluster"
+	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 
 // meeting returns a function that returns when it has been called n times.
@@ -156,4 +161,49 @@ func TestStartAllConcurrent(t *testing.T) {
 		t.Errorf("%d starts, overlap %t", kernel.starts, kernel.overlap)
 	}
 	wantAll(t, requests, 1)
+}
+
+func TestStartAllBeginsNothingAfterFailure(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		kernel, requests := newGlobalKernel(), newGlobalVolumes(t, 2)
+		kernel.hidden = true
+		kernel.startErr, kernel.failing = unix.EPERM, requests[0].UUID
+		var last []Progress
+		_, err := bootKeeper(t, kernel).StartAll(t.Context(), "web", requests, func(p []Progress) { last = p })
+		if !errors.Is(err, unix.EPERM) || kernel.starts != 1 || last[0].Phase != Failed || last[1].Phase != Waiting {
+			t.Errorf("%d starts, the error %v and the progress %+v", kernel.starts, err, last)
+		}
+	})
+}
+
+// One region is refused while the other waits for a silent node. The caller gets the refusal, and does not wait.
+func TestStartAllReportsFirstRefusal(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		kernel, requests := newGlobalKernel(), newGlobalVolumes(t, 2)
+		runPeer(t, requests[0].Device, 0, time.Hour)
+		keepWriting(t, requests[1].Device, volume.Slot{Number: 7, Node: 7, Generation: 9, Sequence: 100})
+		began := time.Now()
+		_, err := bootKeeper(t, kernel).StartAll(t.Context(), "web", requests, nil)
+		if took := time.Since(began); !errors.Is(err, admission.ErrOtherNodes) || took > 10*time.Second {
+			t.Errorf("%v after %v", err, took)
+		}
+	})
+}
+
+// The heartbeats with this node's number come from a region that another process has started during the checks.
+func TestStartAllBesideOwnHeartbeat(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		kernel, requests := newGlobalKernel(), newGlobalVolumes(t, 1)
+		keepWriting(t, requests[0].Device, volume.Slot{Number: 1, Node: 1, Generation: 9, Sequence: 100})
+		afterSeconds(1, func() {
+			kernel.mu.Lock()
+			defer kernel.mu.Unlock()
+			kernel.cluster.Regions = []cluster.Region{{Name: requests[0].UUID, Device: "disk"}}
+		})
+		var last []Progress
+		results, err := bootKeeper(t, kernel).StartAll(t.Context(), "web", requests, func(p []Progress) { last = p })
+		if err != nil || results[0].Started || last[0].Phase != Ran || kernel.starts != 0 {
+			t.Errorf("%+v, %v, progress %+v", results, err, last)
+		}
+	})
 }

@@ -190,3 +190,54 @@ func TestLockOutlastsWaitForSilentNode(t *testing.T) {
 		t.Errorf("a second mount gives up after %v, but the first one may take %v", got, healthyStart)
 	}
 }
+
+// A set that any user may change is not believed. Its replacement counts the earlier user of the running region.
+func TestForeignSetIsReplaced(t *testing.T) {
+	for name, warns := range map[string]bool{"with Warn": true, "without Warn": false} {
+		playSite(t, name, func(t *testing.T, s *site) {
+			s.kernel.cluster.Regions = []cluster.Region{{Name: s.UUID, Device: "disk"}}
+			if _, _, errno := unix.Syscall(unix.SYS_SEMGET, uintptr(setKey(s.UUID)), semTotal, unix.IPC_CREAT|0o666); errno != 0 {
+				t.Fatal(errno)
+			}
+			wantReferences(t, s.UUID, -1)
+			var warnings []error
+			if warns {
+				s.keeper.Warn = func(err error) { warnings = append(warnings, err) }
+			}
+			for range 2 {
+				if _, err := s.keeper.Start(t.Context(), s.Request); err != nil {
+					t.Fatal(err)
+				}
+			}
+			wantReferences(t, s.UUID, 3)
+			if warns && (len(warnings) != 1 || !errors.As(warnings[0], new(*ForeignError))) {
+				t.Errorf("the warnings are %v", warnings)
+			}
+		})
+	}
+}
+
+// The key 0 is IPC_PRIVATE. Each caller would get its own set, and the mutex would exclude no other process.
+func TestPrivateKeyIsRefused(t *testing.T) {
+	s, err := lockSet(t.Context(), "", baseWait)
+	if err == nil {
+		_ = s.remove()
+	}
+	if !errors.Is(err, unix.EINVAL) {
+		t.Errorf("error %v, want EINVAL", err)
+	}
+	wantReferences(t, "", -1)
+}
+
+func TestLockTimesOut(t *testing.T) {
+	region := regiontest.New(t)
+	if _, err := lockSet(t.Context(), region, baseWait); err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	_, err := lockSet(ctx, region, 0)
+	if busy, is := errors.AsType[*BusyError](err); !is || busy.PID != os.Getpid() {
+		t.Errorf("error %v, want a BusyError that names this process", err)
+	}
+}

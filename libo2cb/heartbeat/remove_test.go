@@ -246,3 +246,120 @@ func TestRemovalHandsMarkToStart(t *testing.T) {
 		t.Errorf("the stop ends with %v, or a program can join during the start", err)
 	}
 }
+
+// refusingKernel answers each removal with an error.
+type refusingKernel struct {
+	Kernel
+	refusal error
+	asked   int
+}
+
+func (k *refusingKernel) RemoveRegion(string, string) error {
+	k.asked++
+	return k.refusal
+}
+
+// Only EBUSY after a real unmount is temporary.
+func TestOtherRefusalsAreNotRepeated(t *testing.T) {
+	for name, tt := range map[string]struct {
+		refusal                    error
+		byHand, mounted, cancelled bool
+	}{
+		"a stop by hand":        {refusal: unix.EBUSY, byHand: true},
+		"the volume is mounted": {refusal: unix.EBUSY, mounted: true},
+		"another error":         {refusal: unix.EPERM},
+		"a cancelled unmount":   {refusal: unix.EBUSY, cancelled: true},
+	} {
+		n := newLockingNode(t)
+		n.used = false
+		if tt.mounted {
+			n.mount()
+			n.must(n.stopByHand())
+		}
+		synctest.Test(t, func(t *testing.T) {
+			ctx, cancel := context.WithCancel(t.Context())
+			defer cancel()
+			kernel := &refusingKernel{Kernel: n.fake, refusal: tt.refusal}
+			n.kernel = onRemove{kernel, func() {
+				if tt.cancelled {
+					cancel()
+				}
+			}}
+			var err error
+			if tt.byHand {
+				_, err = n.Stop(ctx, "web", n.region, Persistent)
+			} else {
+				_, err = n.StopAfterUnmount(ctx, "web", n.region)
+			}
+			if !errors.Is(err, tt.refusal) || kernel.asked != 1 {
+				t.Errorf("%s: %v after %d removals", name, err, kernel.asked)
+			}
+		})
+		wantReferences(t, n.region, 1)
+	}
+}
+
+func TestRegionVanishesDuringStop(t *testing.T) {
+	n := newLockingNode(t)
+	n.used = false
+	n.kernel = &refusingKernel{Kernel: n.fake, refusal: unix.ENOENT}
+	n.must(n.stopByHand())
+	wantReferences(t, n.region, -1)
+}
+
+// A start that does not take over the mark would let programs join while its region is the only one.
+func TestUnresponsiveStartKeepsRegion(t *testing.T) {
+	n := newLockingNode(t)
+	n.used = false
+	n.must(os.MkdirAll(filepath.Join(n.root, "run/o2cb/starting"), 0o755)) // a folder, so that the start sees no mark
+	synctest.Test(t, func(t *testing.T) {
+		defer startlock.FollowStops(n.root)()
+		if stopped, err := n.Stop(t.Context(), "web", n.region, Persistent); stopped || err == nil || n.fake.regions() != 2 {
+			t.Errorf("stopped: %t, %v, %d regions", stopped, err, n.fake.regions())
+		}
+	})
+}
+
+func TestRefusalWaitsOnlyForTransition(t *testing.T) {
+	for name, tt := range map[string]struct {
+		transition, retry bool
+		timeout, want     time.Duration
+	}{
+		"no region in transition": {timeout: time.Hour},
+		"a region in transition":  {transition: true, timeout: time.Hour, want: settleTime},
+		"a cancelled stop":        {transition: true, timeout: 2100 * time.Millisecond, want: 2 * time.Second},
+		"a retry":                 {transition: true, retry: true, timeout: time.Hour},
+	} {
+		n := newKeptRegion(t)
+		if tt.transition {
+			_, err := lockSet(t.Context(), n.second, baseWait)
+			n.must(err)
+		}
+		synctest.Test(t, func(t *testing.T) {
+			ctx, cancel := context.WithTimeout(t.Context(), tt.timeout)
+			defer cancel()
+			began := time.Now()
+			if tt.retry {
+				n.retryOnce(ctx, "web", n.region)
+			} else if _, err := n.Stop(ctx, "web", n.region, Persistent); !errors.Is(err, unix.EBUSY) {
+				t.Errorf("%s: %v", name, err)
+			}
+			if took := time.Since(began).Truncate(time.Second); took != tt.want || n.fake.regions() != 2 {
+				t.Errorf("%s: %d regions after %v", name, n.fake.regions(), took)
+			}
+		})
+	}
+}
+
+// Without a lock domain, it does not matter what the other node stops meanwhile.
+func TestComparisonWithoutDomainDoesNotExpire(t *testing.T) {
+	n := newLockingNode(t)
+	n.joined = false
+	n.found = alternatives(n.second)
+	n.fake.onRead = func() { time.Sleep(overlap.MaxAge + time.Second) }
+	synctest.Test(t, func(t *testing.T) {
+		if stopped, err := n.Stop(t.Context(), "web", n.region, Persistent); !stopped || len(n.rules) != 1 {
+			t.Errorf("%v after %d comparisons", err, len(n.rules))
+		}
+	})
+}

@@ -396,3 +396,44 @@ func TestNoStartDuringForce(t *testing.T) {
 		}
 	})
 }
+
+func TestStopAwaitsEndOfMount(t *testing.T) {
+	for name, tt := range map[string]struct {
+		timeout time.Duration
+		want    error
+		regions int
+	}{
+		"the mount ends":        {time.Hour, nil, 0},
+		"the stop is cancelled": {time.Second, context.DeadlineExceeded, 1},
+	} {
+		playSite(t, name, func(t *testing.T, s *site) {
+			if err := s.start(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			_, release, err := startlock.Claim(t.Context(), s.keeper.root, s.UUID)
+			if err != nil {
+				t.Fatal(err)
+			}
+			afterSeconds(5, release)
+			ctx, cancel := context.WithTimeout(t.Context(), tt.timeout)
+			defer cancel()
+			if _, err := s.keeper.Stop(ctx, s.Cluster, s.UUID, Persistent); !errors.Is(err, tt.want) || s.kernel.regions() != tt.regions {
+				t.Errorf("%d regions and the error %v", s.kernel.regions(), err)
+			}
+			time.Sleep(time.Minute) // until the mount has ended
+		})
+	}
+}
+
+func TestForceCancelsWaitingStart(t *testing.T) {
+	playSite(t, "a silent node", func(t *testing.T, s *site) {
+		s.write(0, 7)
+		allow := make(chan func(), 1)
+		afterSeconds(10, func() { allow <- startlock.Forbid(s.keeper.root) })
+		_, err := s.keeper.Start(t.Context(), s.Request)
+		(<-allow)()
+		if !errors.Is(err, startlock.ErrGoingOffline) || s.kernel.starts != 0 {
+			t.Errorf("%d starts and the error %v", s.kernel.starts, err)
+		}
+	})
+}
