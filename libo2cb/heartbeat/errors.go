@@ -4,6 +4,9 @@ package heartbeat
 
 import (
 	"errors"
+	"fmt"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/libo2cb/beat"
 )
@@ -50,3 +53,47 @@ var (
 
 // Error is the type of the errors that a Keeper returns.
 type Error = beat.Error
+
+// startError returns the error of a failed start. It adds advice for two errnos whose own text does not show the cause.
+func startError(r Request, region string, err error) error {
+	e := &Error{Op: "start", Cluster: r.Cluster, Region: region, Device: r.Device, Err: err}
+	if errors.Is(err, unix.EBADE) {
+		e.Mend = "the disk is reserved, and refuses this node's writes; to see its keys: o2cb_ctl fence --disk " + r.Device
+	}
+	if errors.Is(err, unix.EBUSY) {
+		// See bdev_may_open in block/bdev.c, since Linux 6.8.
+		e.Mend = "if the volume is mounted, the kernel may let no other program write to it; boot with bdev_allow_write_mounted=1"
+	}
+	return e
+}
+
+// stopError returns the error of a failed stop.
+func stopError(clusterName, region string, err error) error {
+	return &Error{Op: "stop", Cluster: clusterName, Region: region, Err: err}
+}
+
+// withCleanup appends the error of a cleanup to err, on the same line. Only an *Error can carry it, so any other
+// err is returned unchanged.
+func withCleanup(err, cleanup error) error {
+	if cleanup == nil {
+		return err
+	}
+	var e *Error
+	if !errors.As(err, &e) {
+		return err
+	}
+	joined := *e
+	joined.Err = fmt.Errorf("%w; then, while cleaning up: %w", e.Err, cleanup)
+	return &joined
+}
+
+// withReason puts the reason for a cancellation before the error of a start.
+func withReason(err, reason error) error {
+	e, ok := errors.AsType[*Error](err)
+	if !ok {
+		return err
+	}
+	explained := *e
+	explained.Err = fmt.Errorf("%w: %w", reason, e.Err)
+	return &explained
+}

@@ -100,7 +100,7 @@ func TestFailedCountStopsOnlyNewRegion(t *testing.T) {
 
 func TestLaunchBesideOtherStarts(t *testing.T) {
 	playSite(t, "a region of another process is not undone", func(t *testing.T, s *site) {
-		l := &launch{keeper: s.keeper, cluster: s.Cluster, runs: []*run{{candidate: s.candidate, result: &Result{}}}}
+		l := &launch{keeper: s.keeper, clusterName: s.Cluster, regions: []*launchRegion{{candidate: s.candidate, result: &Result{}}}}
 		if err := errors.Join(s.start(t.Context()), l.undo(t.Context())); err != nil || s.kernel.regions() != 1 {
 			t.Errorf("%d regions and the error %v", s.kernel.regions(), err)
 		}
@@ -108,7 +108,7 @@ func TestLaunchBesideOtherStarts(t *testing.T) {
 	playSite(t, "the first region has no thread yet", func(t *testing.T, s *site) {
 		s.kernel.hidden = true
 		select {
-		case <-(&launch{keeper: s.keeper}).threadStarted(t.Context(), &run{candidate: s.candidate}):
+		case <-(&launch{keeper: s.keeper}).threadStarted(t.Context(), &launchRegion{candidate: s.candidate}):
 			t.Error("the other regions may start")
 		case <-time.After(time.Second):
 		}

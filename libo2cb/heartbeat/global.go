@@ -2,17 +2,19 @@
 
 package heartbeat
 
+// This file starts and stops the regions of a global heartbeat, which belong to the cluster and serve all volumes.
+// All nodes must run the same regions, so StartAll starts all or none. StopAll does not stop the last region while a
+// program holds cluster locks, because the other nodes would then regard this node as dead and take them over.
+
 import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/internal/patience"
-	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 )
 
 // StartAll starts the regions of a cluster in global mode. It starts them in parallel, in about the
@@ -32,8 +34,10 @@ import (
 // The kernel gives a node's first region twice as long to detect other nodes (o2hb_region_dev_store in
 // fs/ocfs2/cluster/heartbeat.c). To make the first region unambiguous, the others start only once its thread is
 // running.
-func (k *Keeper) StartAll(ctx context.Context, clusterName string, requests []Request, progress func([]Progress)) ([]Result, error) {
-	k = k.Guarded(nil, nil)
+func (k *Keeper) StartAll(
+	ctx context.Context, clusterName string, requests []Request, progress func([]Progress),
+) ([]Result, error) {
+	k = k.Guarded(nil, nil) // The caller is responsible for both locks.
 	names := make([]string, len(requests))
 	for i, r := range requests {
 		names[i] = r.UUID
@@ -50,10 +54,12 @@ func (k *Keeper) StartAll(ctx context.Context, clusterName string, requests []Re
 	if progress == nil {
 		progress = func([]Progress) {}
 	}
+	// Check all disks first, so that the refusal of one leaves the kernel unchanged.
 	if err := l.admitAll(ctx, c, progress); err != nil {
 		return nil, err
 	}
 	if err := l.run(ctx, progress); err != nil {
+		// This node must not be left with only some of the regions.
 		return nil, withCleanup(err, l.undo(ctx))
 	}
 	return l.results(), nil
@@ -72,7 +78,7 @@ func (k *Keeper) StartAll(ctx context.Context, clusterName string, requests []Re
 // more than 3 regions a refusal is retried for 10 seconds. Each stop takes up to 2 seconds, and ctx
 // is checked between stops. Errors are of type *Error.
 func (k *Keeper) StopAll(ctx context.Context, clusterName string, regions []string) (stopped []string, err error) {
-	k = k.Guarded(nil, nil)
+	k = k.Guarded(nil, nil) // The caller is responsible for both locks.
 	c, err := k.readSettled(ctx, "stop", clusterName, regions)
 	if err != nil {
 		return nil, err
@@ -82,6 +88,8 @@ func (k *Keeper) StopAll(ctx context.Context, clusterName string, regions []stri
 		return nil, nil
 	}
 	if len(runningRegions(c)) == len(selected) {
+		// No region would remain, so this node must leave its lock domains. Do that before the first stop, so that a
+		// refusal leaves all regions running.
 		if err := k.vacate(ctx); err != nil {
 			return nil, stopError(clusterName, selected[0], err)
 		}
@@ -90,19 +98,19 @@ func (k *Keeper) StopAll(ctx context.Context, clusterName string, regions []stri
 		if err := ctx.Err(); err != nil {
 			return stopped, stopError(clusterName, region, err)
 		}
-		gone, err := k.stopPinned(ctx, clusterName, region)
+		regionStopped, err := k.stopWhenUnpinned(ctx, clusterName, region)
 		if err != nil {
 			return stopped, err
 		}
-		if gone {
+		if regionStopped {
 			stopped = append(stopped, region)
 		}
 	}
 	return stopped, nil
 }
 
-// While the cluster is in use, the kernel pins all regions unless more than pinCutOff of them are steady on all nodes.
-// See O2HB_PIN_CUT_OFF in fs/ocfs2/cluster/heartbeat.c.
+// While the cluster is in use, the kernel pins all regions, which means that it refuses to stop them. It unpins them
+// only if more than pinCutOff regions run on all nodes. See O2HB_PIN_CUT_OFF in fs/ocfs2/cluster/heartbeat.c.
 const pinCutOff = 3
 
 const (
@@ -112,25 +120,35 @@ const (
 	quorumPoll = 100 * time.Millisecond
 )
 
-// stopPinned is like stop, but retries while the kernel may be about to count a new region and unpin this one.
-func (k *Keeper) stopPinned(ctx context.Context, clusterName, region string) (stopped bool, err error) {
+// stopWhenUnpinned stops a global region. It repeats a refused stop while the kernel may be about to count a new region,
+// and so to unpin this one.
+func (k *Keeper) stopWhenUnpinned(ctx context.Context, clusterName, region string) (bool, error) {
 	deadline := time.Now().Add(quorumTime)
 	for {
-		stopped, err = k.stop(ctx, clusterName, region, Persistent)
-		if !errors.Is(err, unix.EBUSY) {
-			return stopped, err
+		stopped, stopErr := k.stopGlobalRegion(ctx, clusterName, region)
+		if !errors.Is(stopErr, unix.EBUSY) {
+			return stopped, stopErr
 		}
-		running, readErr := k.kernel.Cluster(clusterName)
-		if readErr != nil {
-			return false, err
+		c, err := k.kernel.Cluster(clusterName)
+		if err != nil {
+			return false, stopErr
 		}
-		if n := len(runningRegions(running)); n <= pinCutOff || time.Now().After(deadline) {
-			return false, explainPinned(err, n)
+		running := len(runningRegions(c))
+		staysPinned := running <= pinCutOff
+		if staysPinned || time.Now().After(deadline) {
+			return false, explainPinned(stopErr, running)
 		}
 		if patience.Sleep(ctx, quorumPoll) != nil {
-			return false, err
+			return false, stopErr
 		}
 	}
+}
+
+// stopGlobalRegion drops the cluster's reference to a region. If that was the last one, it stops the region.
+func (k *Keeper) stopGlobalRegion(ctx context.Context, clusterName, region string) (stopped bool, err error) {
+	return k.withMutex(ctx, clusterName, region, func(s *semaphoreSet) (bool, error) {
+		return k.stopExplicitly(ctx, s, clusterName, region, Persistent)
+	})
 }
 
 // explainPinned adds the reason to the kernel's refusal to stop a pinned region.
@@ -140,100 +158,8 @@ func explainPinned(err error, running int) error {
 		return err
 	}
 	explained := *e
-	explained.Found = fmt.Sprintf("%d regions run, and with %d or fewer the kernel lets none of them stop while the cluster is in use", running, pinCutOff)
+	explained.Found = fmt.Sprintf(
+		"%d regions run, and with %d or fewer the kernel lets none of them stop while the cluster is in use",
+		running, pinCutOff)
 	return &explained
-}
-
-// Settle waits until no process is starting or stopping a region of a cluster in global mode. If a
-// region is left half started, it returns an *Error that wraps ErrHalfStarted.
-func (k *Keeper) Settle(ctx context.Context, clusterName string) error {
-	_, err := k.readSettled(ctx, "start", clusterName, nil)
-	return err
-}
-
-// readSettled waits until no process is starting or stopping the named regions, and then reads the cluster, which must
-// be in global mode. nil selects all regions. It discards those that were left half started.
-func (k *Keeper) readSettled(ctx context.Context, op, clusterName string, regions []string) (*cluster.Cluster, error) {
-	c, err := k.globalCluster(op, clusterName)
-	if err != nil {
-		return nil, err
-	}
-	for _, region := range selectRegions(c, regions) {
-		if err := k.await(ctx, clusterName, region); err != nil {
-			return nil, &Error{Op: op, Cluster: clusterName, Region: region, Err: err}
-		}
-	}
-	if c, err = k.globalCluster(op, clusterName); err != nil {
-		return nil, err
-	}
-	broken := slices.DeleteFunc(selectRegions(c, regions), func(region string) bool { return isRunning(c, region) })
-	for _, region := range broken {
-		if err := k.discardIdle(ctx, op, clusterName, region); err != nil {
-			return nil, err
-		}
-	}
-	if len(broken) > 0 {
-		return k.globalCluster(op, clusterName)
-	}
-	return c, nil
-}
-
-// discardIdle takes the mutex of a region, and discards the region unless it is running.
-func (k *Keeper) discardIdle(ctx context.Context, op, clusterName, region string) error {
-	s, err := k.lock(ctx, clusterName, region)
-	if err != nil {
-		return &Error{Op: op, Cluster: clusterName, Region: region, Err: err}
-	}
-	c, err := k.kernel.Cluster(clusterName)
-	if err == nil && !isRunning(c, region) {
-		err = k.discard(op, clusterName, region)
-	}
-	return errors.Join(err, k.release(s, clusterName, region))
-}
-
-// globalCluster reads a cluster, which must be in global mode.
-func (k *Keeper) globalCluster(op, clusterName string) (*cluster.Cluster, error) {
-	c, err := k.kernel.Cluster(clusterName)
-	if err != nil {
-		return nil, &Error{Op: op, Cluster: clusterName, Err: err}
-	}
-	if c.Mode() != cluster.GlobalHeartbeat {
-		return nil, &Error{Op: op, Cluster: clusterName, Err: ErrLocal,
-			Mend: fmt.Sprintf("to make it global, type o2cb heartbeat-mode %s global, then take the cluster offline and online again", clusterName)}
-	}
-	return c, nil
-}
-
-// await waits until no process is starting or stopping a region. It leaves no new semaphore set behind.
-func (k *Keeper) await(ctx context.Context, clusterName, region string) error {
-	if _, counted, err := countReferences(region); err != nil || !counted {
-		return err
-	}
-	s, err := k.lock(ctx, clusterName, region)
-	if err != nil {
-		return err
-	}
-	return k.release(s, clusterName, region)
-}
-
-// selectRegions returns those regions of c that are in names, or all if names is nil.
-func selectRegions(c *cluster.Cluster, names []string) []string {
-	var found []string
-	for _, r := range c.Regions {
-		if names == nil || slices.Contains(names, r.Name) {
-			found = append(found, r.Name)
-		}
-	}
-	return found
-}
-
-// runningRegions returns the names of the regions of c that have a heartbeat.
-func runningRegions(c *cluster.Cluster) []string {
-	var names []string
-	for _, r := range c.Regions {
-		if r.Device != "" {
-			names = append(names, r.Name)
-		}
-	}
-	return names
 }

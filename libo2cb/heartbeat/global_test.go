@@ -168,7 +168,7 @@ func TestHalfStartedOfSeveral(t *testing.T) {
 		}
 		cancel()
 	}
-	if err := s.remove(); err != nil {
+	if err := s.destroy(); err != nil {
 		t.Fatal(err)
 	}
 	if kernel.starts != 0 || len(kernel.stops) != 0 {
@@ -237,7 +237,7 @@ func TestStopAllShared(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := errors.Join(s.take(Persistent), s.unlock()); err != nil {
+	if err := errors.Join(s.addReference(Persistent), s.unlock()); err != nil {
 		t.Fatal(err)
 	}
 	if stopped, err := keeper.StopAll(t.Context(), "web", nil); err != nil || len(stopped) != 0 || kernel.regions() != 1 {

@@ -2,6 +2,16 @@
 
 package heartbeat
 
+// This file starts the regions of a global heartbeat in parallel, for StartAll. A launch has these steps:
+//
+//  1. newLaunch opens the devices and checks their volumes.
+//  2. admitAll rules out other users of each disk. If one disk is refused, no heartbeat is written to any.
+//  3. run starts the first region, and then the others.
+//  4. After a failure, undo stops the regions that this launch has started, and no others.
+//
+// Each region begins in the phase Waiting, or in Ran if it is already running. From Waiting it goes to Starting.
+// From there it goes to Started, to Failed, or to Ran if another process was faster.
+
 import (
 	"context"
 	"errors"
@@ -17,67 +27,45 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 
-// Phase is a stage in the start of one of several regions.
-type Phase string
-
-// The phases, in their order.
-const (
-	Waiting  Phase = "waiting"  // for the first region, or for another process
-	Starting Phase = "starting" // in the kernel
-	Started  Phase = "started"
-	Ran      Phase = "ran" // it was already running
-	Failed   Phase = "failed"
-)
-
-// Progress describes the start of one of several regions.
-type Progress struct {
-	Region   string
-	Device   string // path, as in the request
-	Phase    Phase
-	Elapsed  time.Duration // since its start began
-	Expected time.Duration // how long the kernel is expected to take
-}
-
-// pidPoll is the polling interval while waiting for the kernel to create a region or its thread.
-const pidPoll = 10 * time.Millisecond
-
 // launch is the start of several regions.
 type launch struct {
-	keeper   *Keeper
-	cluster  string
-	runs     []*run
-	group    join.Group
-	pending  int // how many are under way
-	outcomes chan outcome
+	keeper      *Keeper
+	clusterName string
+	regions     []*launchRegion // in the order of the requests
+	group       join.Group      // shares what the waits on the different disks learn about the other nodes
+	pending     int             // how many regions are in the phase Starting
+	outcomes    chan outcome    // gets one value for each region that leaves that phase
 }
 
-// run is the start of one region in a launch. Only the goroutine of StartAll uses its phase.
-type run struct {
-	candidate // dev is nil if the region was already running
-	phase     Phase
-	result    *Result // nil until it has started, or was found running
-	begun     time.Time
-	took      time.Duration
-	expected  time.Duration
+// launchRegion is one region of a launch.
+type launchRegion struct {
+	candidate // Its dev is nil if the region was already running.
+
+	// Only the goroutine of StartAll uses these fields.
+	phase    Phase
+	result   *Result // nil until its start has succeeded
+	began    time.Time
+	took     time.Duration
+	expected time.Duration
 }
 
-// outcome is how a run ended.
+// outcome says how the start of one region has ended.
 type outcome struct {
-	run    *run
+	region *launchRegion
 	result *Result // nil on failure
 	err    error
 }
 
-// newLaunch opens and checks the devices of all regions that do not run.
+// newLaunch opens and checks the devices of all regions that do not run. The caller must close the result.
 func newLaunch(k *Keeper, c *cluster.Cluster, requests []Request) (*launch, error) {
-	l := &launch{keeper: k, cluster: c.Name, outcomes: make(chan outcome, len(requests))}
+	l := &launch{keeper: k, clusterName: c.Name, outcomes: make(chan outcome, len(requests))}
 	for _, request := range requests {
-		r, err := k.newRun(c, request)
+		r, err := k.newLaunchRegion(c, request)
 		if err != nil {
 			l.close()
 			return nil, err
 		}
-		l.runs = append(l.runs, r)
+		l.regions = append(l.regions, r)
 	}
 	if total := len(c.Regions) + len(l.waiting()); total > cluster.MaxRegions {
 		l.close()
@@ -91,28 +79,49 @@ func newLaunch(k *Keeper, c *cluster.Cluster, requests []Request) (*launch, erro
 	return l, nil
 }
 
-// newRun opens and checks the device of a region, unless that runs already.
-func (k *Keeper) newRun(c *cluster.Cluster, request Request) (*run, error) {
-	request.Cluster, request.Lifetime, request.Progress = c.Name, Persistent, nil
+// newLaunchRegion opens and checks the device of a region, unless that region runs already.
+func (k *Keeper) newLaunchRegion(c *cluster.Cluster, request Request) (*launchRegion, error) {
+	request.Cluster = c.Name
+	request.Lifetime = Persistent
+	request.Progress = nil
 	if running := c.Region(request.UUID); running != nil {
-		return &run{candidate: candidate{Request: request, volume: &volume.Volume{UUID: running.Name}}, phase: Ran}, nil
+		// Its device is not opened, so the launch succeeds even if that disk has failed.
+		cand := candidate{Request: request, volume: &volume.Volume{UUID: running.Name}}
+		return &launchRegion{candidate: cand, phase: Ran}, nil
 	}
-	dev, v, place, err := k.open(&request, c, os.O_RDWR)
+	cand, err := k.openCandidate(request, c, os.O_RDWR)
 	if err != nil {
 		return nil, err
 	}
-	if err := checkPlace(request, v, place, c); err != nil {
-		dev.Close()
+	if err := cand.checkPlace(c); err != nil {
+		cand.dev.Close()
 		return nil, err
 	}
-	return &run{
-		candidate: candidate{Request: request, volume: v, place: place, dev: dev},
-		phase:     Waiting,
-		expected:  expected(c),
-	}, nil
+	return &launchRegion{candidate: cand, phase: Waiting, expected: expectedStartTime(c)}, nil
 }
 
-// admitAll admits this node to all waiting regions in parallel.
+// close closes the devices.
+func (l *launch) close() {
+	for _, r := range l.regions {
+		if r.dev != nil {
+			r.dev.Close()
+		}
+	}
+}
+
+// waiting returns the regions whose start has not begun.
+func (l *launch) waiting() []*launchRegion {
+	var waiting []*launchRegion
+	for _, r := range l.regions {
+		if r.phase == Waiting {
+			waiting = append(waiting, r)
+		}
+	}
+	return waiting
+}
+
+// admitAll runs the checks and waits before the first heartbeat, for all waiting regions in parallel.
+// It returns the first failure.
 func (l *launch) admitAll(ctx context.Context, c *cluster.Cluster, progress func([]Progress)) error {
 	waiting := l.waiting()
 	ctx, cancel := context.WithCancel(ctx)
@@ -121,8 +130,10 @@ func (l *launch) admitAll(ctx context.Context, c *cluster.Cluster, progress func
 	for _, r := range waiting {
 		go func() { results <- l.admitOne(ctx, r, c) }()
 	}
+
 	tick := time.NewTicker(progressPeriod)
 	defer tick.Stop()
+	// Wait for all goroutines even after a failure, because the caller closes their devices.
 	var failure error
 	for left := len(waiting); left > 0; {
 		select {
@@ -139,12 +150,14 @@ func (l *launch) admitAll(ctx context.Context, c *cluster.Cluster, progress func
 	return failure
 }
 
-// admitOne admits this node to one region. This node's own heartbeats are allowed
-// if another process has started the region meanwhile.
-func (l *launch) admitOne(ctx context.Context, r *run, c *cluster.Cluster) error {
+// admitOne runs the checks and waits before the first heartbeat, for one region.
+func (l *launch) admitOne(ctx context.Context, r *launchRegion, c *cluster.Cluster) error {
 	err := r.admit(ctx, l.keeper, c, &l.group)
 	if errors.Is(err, admission.ErrNumberTaken) {
-		if now, readErr := l.keeper.kernel.Cluster(l.cluster); readErr == nil && now.Region(r.volume.UUID) != nil {
+		// The region's mutex is not held yet. If another process has started the region meanwhile, the heartbeats with
+		// this node's number are this node's own. In any other case they are another machine's, and the refusal stands.
+		now, readErr := l.keeper.kernel.Cluster(l.clusterName)
+		if readErr == nil && now.Region(r.volume.UUID) != nil {
 			err = nil
 		}
 	}
@@ -152,120 +165,120 @@ func (l *launch) admitOne(ctx context.Context, r *run, c *cluster.Cluster) error
 	return err
 }
 
-func (l *launch) close() {
-	for _, r := range l.runs {
-		if r.dev != nil {
-			r.dev.Close()
-		}
-	}
-}
-
-// waiting returns the runs that have not begun.
-func (l *launch) waiting() []*run {
-	return slices.DeleteFunc(slices.Clone(l.runs), func(r *run) bool { return r.phase != Waiting })
-}
-
-// run starts the regions and waits until the kernel is done with every one of
-// them. It returns the first failure.
+// run starts the regions and waits until the kernel is done with every one of them. It returns the first failure.
 func (l *launch) run(ctx context.Context, progress func([]Progress)) (failure error) {
-	work, cancel := context.WithCancel(ctx)
+	startCtx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	var others <-chan struct{}
+
+	// The kernel gives a node's first region twice as long to detect the other nodes. The other regions wait until its
+	// thread runs, so that it is clear which one is the first.
+	var firstThreadRuns <-chan struct{}
 	if waiting := l.waiting(); len(waiting) > 0 {
-		l.begin(work, waiting[0])
-		others = l.threadStarted(work, waiting[0])
+		l.begin(startCtx, waiting[0])
+		firstThreadRuns = l.threadStarted(startCtx, waiting[0])
 	}
+
 	tick := time.NewTicker(progressPeriod)
 	defer tick.Stop()
 	progress(l.progress())
+	// The loop goes on after a failure. The kernel cannot be interrupted, and undo must know each region that has started.
 	for l.pending > 0 {
 		select {
 		case o := <-l.outcomes:
-			if err := l.settle(o); err != nil && failure == nil {
-				failure = err
+			l.record(o)
+			if o.err != nil && failure == nil {
+				failure = o.err
 				cancel()
 			}
 			if failure == nil {
-				l.begin(work, l.waiting()...) // the first start can finish before its thread is seen
+				// The first start can finish before its thread is seen.
+				l.begin(startCtx, l.waiting()...)
 			}
-		case <-others:
-			others = nil
+		case <-firstThreadRuns:
+			firstThreadRuns = nil // A closed channel would be selected again.
 			if failure == nil {
-				l.begin(work, l.waiting()...)
+				l.begin(startCtx, l.waiting()...)
 			}
 		case <-tick.C:
 		}
 		progress(l.progress())
 	}
+
 	if failure == nil && ctx.Err() != nil {
-		failure = &Error{Op: "start", Cluster: l.cluster, Err: ctx.Err()}
+		// All starts have succeeded, but the caller has cancelled them. This error makes StartAll undo them.
+		failure = &Error{Op: "start", Cluster: l.clusterName, Err: ctx.Err()}
 	}
 	return failure
 }
 
-// begin starts regions, each on a goroutine of its own.
-func (l *launch) begin(ctx context.Context, runs ...*run) {
-	for _, r := range runs {
-		r.phase, r.begun = Starting, time.Now()
+// begin starts regions, each on its own goroutine.
+func (l *launch) begin(ctx context.Context, regions ...*launchRegion) {
+	for _, r := range regions {
+		r.phase = Starting
+		r.began = time.Now()
 		l.pending++
 		go func() {
 			result, err := l.start(ctx, r)
-			l.outcomes <- outcome{r, result, err}
+			l.outcomes <- outcome{region: r, result: result, err: err}
 		}()
 	}
 }
 
 // start starts one region. ctx cancels only the waits before the kernel begins, and further attempts.
-func (l *launch) start(ctx context.Context, r *run) (*Result, error) {
-	set, err := l.keeper.lock(ctx, l.cluster, r.volume.UUID)
+func (l *launch) start(ctx context.Context, r *launchRegion) (*Result, error) {
+	s, err := l.keeper.lock(ctx, l.clusterName, r.volume.UUID)
 	if err != nil {
-		return nil, startError(r.Request, r.volume.UUID, err)
+		return nil, r.startError(err)
 	}
-	region := r.candidate
-	region.callerUndoes = true
-	return l.keeper.startAndUnlock(ctx, set, region)
+	cand := r.candidate
+	cand.callerUndoes = true
+	return l.keeper.startAndUnlock(ctx, s, cand)
 }
 
-// settle records the outcome of a run.
-func (l *launch) settle(o outcome) error {
+// record moves a region from the phase Starting to its final phase.
+func (l *launch) record(o outcome) {
 	l.pending--
-	o.run.result = o.result
-	o.run.took = time.Since(o.run.begun)
+	r := o.region
+	r.result = o.result
+	r.took = time.Since(r.began)
 	switch {
 	case o.err != nil:
-		o.run.phase = Failed
+		r.phase = Failed
 	case o.result.Started:
-		o.run.phase = Started
-	default: // another process has started it first
-		o.run.phase = Ran
+		r.phase = Started
+	default:
+		r.phase = Ran // Another process has started it first.
 	}
-	return o.err
 }
 
 // threadStarted returns a channel that is closed when the kernel's thread for a region runs. It stays open if the
 // start fails, or if the kernel does not report the thread.
-func (l *launch) threadStarted(ctx context.Context, r *run) <-chan struct{} {
+func (l *launch) threadStarted(ctx context.Context, r *launchRegion) <-chan struct{} {
 	running := make(chan struct{})
 	go func() {
 		for ctx.Err() == nil {
-			if pid, err := l.keeper.kernel.RegionPID(l.cluster, r.volume.UUID); err == nil && pid != 0 {
+			pid, err := l.keeper.kernel.RegionPID(l.clusterName, r.volume.UUID)
+			if err == nil && pid != 0 {
 				close(running)
 				return
 			}
-			_ = patience.Sleep(ctx, pidPoll)
+			_ = patience.Sleep(ctx, kernelPoll)
 		}
 	}()
 	return running
 }
 
-// undo stops the regions that were started, the latest first, and returns the
-// first failure.
+// undo stops the regions that this launch has started, in reverse order, and returns the first failure. It ignores the
+// end of ctx, which may be the reason for the undo.
 func (l *launch) undo(ctx context.Context) (failure error) {
-	for _, r := range slices.Backward(l.runs) {
-		if r.result == nil || !r.result.Started {
+	ctx = context.WithoutCancel(ctx)
+	for _, r := range slices.Backward(l.regions) {
+		startedHere := r.result != nil && r.result.Started
+		if !startedHere {
+			// If this region runs, another process has started it, and mounts may depend on it.
 			continue
 		}
-		_, err := l.keeper.stop(context.WithoutCancel(ctx), l.cluster, r.volume.UUID, Persistent)
+		_, err := l.keeper.stopGlobalRegion(ctx, l.clusterName, r.volume.UUID)
 		if err != nil && failure == nil {
 			failure = err
 		}
@@ -273,9 +286,10 @@ func (l *launch) undo(ctx context.Context) (failure error) {
 	return failure
 }
 
+// progress returns the progress of each region.
 func (l *launch) progress() []Progress {
-	all := make([]Progress, len(l.runs))
-	for i, r := range l.runs {
+	all := make([]Progress, len(l.regions))
+	for i, r := range l.regions {
 		all[i] = Progress{
 			Region:   r.volume.UUID,
 			Device:   r.Device,
@@ -284,15 +298,16 @@ func (l *launch) progress() []Progress {
 			Expected: r.expected,
 		}
 		if r.phase == Starting {
-			all[i].Elapsed = time.Since(r.begun)
+			all[i].Elapsed = time.Since(r.began)
 		}
 	}
 	return all
 }
 
+// results returns the result of each region. One that was already running has only its UUID.
 func (l *launch) results() []Result {
-	all := make([]Result, len(l.runs))
-	for i, r := range l.runs {
+	all := make([]Result, len(l.regions))
+	for i, r := range l.regions {
 		all[i] = Result{Volume: r.volume}
 		if r.result != nil {
 			all[i] = *r.result

@@ -2,6 +2,12 @@
 
 package heartbeat
 
+// This file shortens a boot with several volumes after another node has died.
+//
+// A start must watch the heartbeat of a silent node for the whole dead time, about a minute by default, before it may
+// regard that node as dead. mount -a would wait that long for each volume in turn. So the first start that waits also
+// has the other volumes watched, and their starts continue that count. This only saves time, and writes to no volume.
+
 import (
 	"context"
 	"errors"
@@ -15,19 +21,28 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 
+// lookAheadJob is the name of the child process that watches the other volumes.
 const lookAheadJob = "o2cb_ctl watch-volumes"
 
-// watchOtherVolumes lets the dead time pass on the machine's other volumes while the start on v waits. Otherwise
-// mount -a would wait once for each. An unrelated disk can hang, so a child process reads them. It ends after the dead time.
+// watchOtherVolumes starts a child process that watches all volumes except v, and ends after the dead time. It is a
+// separate process because an unrelated disk can hang.
 func (k *Keeper) watchOtherVolumes(c *cluster.Cluster, v *volume.Volume) {
-	if k.root != "/" || c.Mode() == cluster.GlobalHeartbeat || reexec.MoreRights() {
-		return
+	if k.root != "/" {
+		return // The child would read the real machine.
+	}
+	if c.Mode() == cluster.GlobalHeartbeat {
+		return // Global regions start together, so they wait only once.
+	}
+	if reexec.MoreRights() {
+		return // A program with more rights than its user, such as a setuid one, starts no such child.
 	}
 	child := reexec.Command(lookAheadJob, v.UUID)
 	child.Dir = "/"
-	if stream, err := reexec.StartStream(child, nil); err == nil { // a failure only costs time
-		stream.Abandon()
+	stream, err := reexec.StartStream(child, nil)
+	if err != nil {
+		return // The other starts then wait by themselves.
 	}
+	stream.Abandon()
 }
 
 func init() {
@@ -39,7 +54,8 @@ func init() {
 	})
 }
 
-// lookAhead watches all volumes of the cluster on which this node runs no heartbeat, except for one.
+// lookAhead is the work of the child. It watches all volumes of the cluster on which this node runs no heartbeat,
+// apart from the one whose UUID is except.
 func lookAhead(ctx context.Context, m host.Machine, except string) error {
 	lock, err := lockfile.Open(m.Path(host.RunDir, "lookahead.lock"))
 	if err != nil {
@@ -47,7 +63,7 @@ func lookAhead(ctx context.Context, m host.Machine, except string) error {
 	}
 	defer lock.Close()
 	if lockfile.LockSole(lock) != nil {
-		return nil // the child of another start does the work
+		return nil // The child of another start does the work.
 	}
 	c, err := m.Cluster()
 	if err != nil {
@@ -57,13 +73,18 @@ func lookAhead(ctx context.Context, m host.Machine, except string) error {
 	if err != nil {
 		return err
 	}
-	var all sync.WaitGroup
+	var watches sync.WaitGroup
 	for _, v := range survey.Volumes {
-		if v.UUID != except && !isRunning(c, v.UUID) && Fits(v, c) == nil {
-			// Errors are reported when the heartbeat on that volume starts.
-			all.Go(func() { _ = newWatch(m, c, v, new(join.Group), func(string) {}).Prepare(ctx) })
+		mayStartLater := v.UUID != except && !isRunning(c, v.UUID) && Fits(v, c) == nil
+		if !mayStartLater {
+			continue
 		}
+		watches.Go(func() {
+			// Messages and errors are dropped. The start on that volume reports its own.
+			watch := newPeerWatch(m, c, v, new(join.Group), func(string) {})
+			_ = watch.Prepare(ctx)
+		})
 	}
-	all.Wait()
+	watches.Wait()
 	return nil
 }

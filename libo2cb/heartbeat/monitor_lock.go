@@ -2,6 +2,9 @@
 
 package heartbeat
 
+// This file makes sure that only one heartbeat monitor runs on a machine. The monitor, o2hbmonitor, warns of late
+// heartbeats. The lock is the System V semaphore that the C program of that name uses, so the two exclude each other.
+
 import (
 	"context"
 	"errors"
@@ -39,6 +42,7 @@ func AwaitMonitor(ctx context.Context) (unlock func() error, err error) {
 	return awaitMonitor(ctx, monitorKey)
 }
 
+// awaitMonitor is AwaitMonitor for the semaphore with the given key.
 func awaitMonitor(ctx context.Context, key int32) (unlock func() error, err error) {
 	for ctx.Err() == nil {
 		unlock, err = lockMonitor(key, time.Second)
@@ -56,15 +60,18 @@ func lockMonitor(key int32, limit time.Duration) (unlock func() error, err error
 		if err != nil {
 			return nil, fmt.Errorf("heartbeat: lock out other monitors: semget %#x: %w", key, err)
 		}
+		// Wait until the semaphore is 0, and raise it to 1, in one atomic operation.
 		err = semaphore.Do(id, limit,
 			semaphore.Change{Number: 0, By: 0, Flags: semaphore.Undo},
 			semaphore.Change{Number: 0, By: 1, Flags: semaphore.Undo})
 		switch {
 		case err == nil:
-			return sync.OnceValue(func() error { return (&set{id: id}).remove() }), nil
+			s := &semaphoreSet{id: id}
+			return sync.OnceValue(s.destroy), nil
 		case errors.Is(err, unix.EAGAIN):
 			return nil, fmt.Errorf("heartbeat: %w", ErrMonitorRuns)
-		case semaphore.Gone(err): // the other one has just ended
+		case semaphore.Gone(err):
+			// The other monitor has just exited and removed the semaphore. The next round creates a new one.
 		default:
 			return nil, fmt.Errorf("heartbeat: lock out other monitors: semop %#x: %w", key, err)
 		}
@@ -75,6 +82,7 @@ func lockMonitor(key int32, limit time.Duration) (unlock func() error, err error
 // if there is none. It also finds the C program. It does not create the semaphore.
 func MonitorPID() (int, error) { return monitorPID(monitorKey) }
 
+// monitorPID is MonitorPID for the semaphore with the given key.
 func monitorPID(key int32) (int, error) {
 	id, err := semaphore.Find(key)
 	if errors.Is(err, unix.ENOENT) {
@@ -83,15 +91,11 @@ func monitorPID(key int32) (int, error) {
 	if err != nil {
 		return 0, fmt.Errorf("heartbeat: look for a monitor: semget %#x: %w", key, err)
 	}
-	value := 0
-	trusted, err := semaphore.Trusted(id)
-	if err == nil && trusted {
-		value, err = semaphore.Value(id, 0)
+	running, err := isMonitorLocked(id)
+	if semaphore.Gone(err) {
+		return 0, nil // The monitor has just exited.
 	}
-	if err != nil || value == 0 {
-		if semaphore.Gone(err) {
-			err = nil // it has just ended
-		}
+	if err != nil || !running {
 		return 0, err
 	}
 	pid, err := semaphore.PID(id, 0)
@@ -99,6 +103,20 @@ func monitorPID(key int32) (int, error) {
 		return 0, fmt.Errorf("heartbeat: look for a monitor: semctl %#x: %w", key, err)
 	}
 	return pid, nil
+}
+
+// isMonitorLocked reports whether a monitor holds the semaphore id.
+func isMonitorLocked(id int) (bool, error) {
+	trusted, err := semaphore.Trusted(id)
+	if err != nil {
+		return false, err
+	}
+	if !trusted {
+		// Any user can create a semaphore with this key, and could then pose as the monitor.
+		return false, nil
+	}
+	value, err := semaphore.Value(id, 0)
+	return value != 0, err
 }
 
 // IsMonitor reports whether a process is named o2hbmonitor. Use it to check the result of

@@ -2,8 +2,13 @@
 
 package heartbeat
 
+// This file counts the users of a heartbeat region, so that only the last one stops it. Each user holds a reference.
+// The count is a System V semaphore. A second semaphore in the same set is the mutex that lets only one process
+// start or stop the region at a time.
+//
+// The C programs of ocfs2-tools use the same set, so its key and its layout must not change.
+
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -29,21 +34,21 @@ const (
 	ProcessBound
 )
 
-// undo returns the flag of semop(2) that reverts a change when the process exits, or 0.
-func (l Lifetime) undo() int16 {
+// undoFlag returns the flag of semop(2) that reverts a change when the process exits, or 0.
+func (l Lifetime) undoFlag() int16 {
 	if l == ProcessBound {
 		return semaphore.Undo
 	}
 	return 0
 }
 
-// Layout of a region's semaphore set: o2cb_mutex_down, __o2cb_get_ref and
-// o2cb_get_semid in libo2cb/o2cb_abi.c of ocfs2-tools 1.8. C creates the set
-// with mode 0, which only CAP_IPC_OWNER can use.
+// These constants are the layout of a region's semaphore set. See o2cb_mutex_down, __o2cb_get_ref and
+// o2cb_get_semid in libo2cb/o2cb_abi.c of ocfs2-tools 1.8. The C programs create the set with mode 0,
+// which only a process with CAP_IPC_OWNER can use.
 const (
 	semMutex = 0 // 1 while a process starts or stops the region
-	semCount = 1 // references
-	semTotal = 2
+	semCount = 1 // the number of references
+	semTotal = 2 // the number of semaphores in the set
 )
 
 // semTimeout limits one wait for a semaphore, so that the context is checked regularly.
@@ -68,70 +73,83 @@ func (e *BusyError) Error() string {
 // ForeignError reports that the semaphores of a region, or of the monitor, belong to an unauthorized user.
 type ForeignError = semaphore.ForeignError
 
-// set is the semaphore set of one region, with its mutex held.
-type set struct {
+// semaphoreSet is the semaphore set of one region. The count may be changed only while the mutex is held.
+type semaphoreSet struct {
 	id int
-	// foreign is set if this set has replaced one of another user. The references that C programs had counted
-	// in that set are lost.
+	// foreign is not nil if this set has replaced one that an unauthorized user could change. The references that C
+	// programs had counted in that set are lost.
 	foreign *ForeignError
 }
 
-// setKey is the key under which all programs find the set of a region.
+// setKey returns the key under which all programs find the set of a region.
 func setKey(region string) int32 { return kept.SetKey(region) }
 
-// lockTimeout returns the longest wait for the mutex of a region.
+// lockTimeout returns the longest wait for the mutex of a region. It outlasts a healthy start in another process,
+// which may wait for a silent node and make several attempts.
 func (k *Keeper) lockTimeout(clusterName string) time.Duration {
 	c, err := k.kernel.Cluster(clusterName)
 	if err != nil {
-		c = &cluster.Cluster{Name: clusterName}
+		c = &cluster.Cluster{Name: clusterName} // The limits of a small cluster apply.
 	}
 	return baseWait + join.RetryTime(c) + k.withTiming(c).Timing.DeadTime()
 }
 
-// lock is like lockSet, but warns if the set was replaced.
-func (k *Keeper) lock(ctx context.Context, clusterName, region string) (*set, error) {
+// lock takes the mutex of a region. It is like lockSet, but warns if the set was replaced.
+func (k *Keeper) lock(ctx context.Context, clusterName, region string) (*semaphoreSet, error) {
 	s, err := lockSet(ctx, region, k.lockTimeout(clusterName))
-	if err == nil && s.foreign != nil && k.Warn != nil {
+	if err != nil {
+		return nil, err
+	}
+	if s.foreign != nil && k.Warn != nil {
 		k.Warn(fmt.Errorf("heartbeat region %s: %w; they were replaced", region, s.foreign))
 	}
-	return s, err
+	return s, nil
 }
 
-// lockSet finds or makes the set of a region and takes its mutex. A set that another
-// user can change is replaced. If this process dies, the kernel releases the mutex.
-func lockSet(ctx context.Context, region string, timeout time.Duration) (*set, error) {
-	key := setKey(region)
+// lockSet finds or creates the set with the given name, and takes its mutex. If this process dies, the kernel releases
+// the mutex. The name is that of a region, or of another lock that needs only the mutex.
+func lockSet(ctx context.Context, name string, timeout time.Duration) (*semaphoreSet, error) {
+	key := setKey(name)
 	if key == 0 {
-		// IPC_PRIVATE: each semget would make another set.
+		// This key is IPC_PRIVATE. Each process would get its own set, and the mutex would exclude no other.
 		return nil, unix.EINVAL
 	}
 	var replaced *ForeignError
-	for deadline := time.Now().Add(timeout); ; {
+	deadline := time.Now().Add(timeout)
+	for {
+		// Any user can create a set with this key first, and could then falsify the count. Own replaces such a set.
+		// It also fails when ctx has ended.
 		id, foreign, err := semaphore.Own(ctx, key, semTotal)
 		if err != nil {
 			return nil, err
 		}
-		replaced = cmp.Or(foreign, replaced)
+		if foreign != nil {
+			replaced = foreign
+		}
+
+		// Wait until the mutex is 0, and raise it to 1, in one atomic operation.
 		err = semaphore.Do(id, semTimeout,
 			semaphore.Change{Number: semMutex, By: 0, Flags: semaphore.Undo},
 			semaphore.Change{Number: semMutex, By: 1, Flags: semaphore.Undo})
 		switch {
 		case err == nil:
-			return &set{id, replaced}, nil
-		case errors.Is(err, unix.EAGAIN): // held by another process
+			return &semaphoreSet{id: id, foreign: replaced}, nil
+		case errors.Is(err, unix.EAGAIN):
+			// Another process holds the mutex.
 			if time.Now().After(deadline) {
 				pid, _ := semaphore.PID(id, semMutex)
 				return nil, &BusyError{PID: pid, Command: procfs.Command(procfs.New("/").Process(pid))}
 			}
 		case semaphore.Gone(err):
+			// The holder has destroyed the set. The next round creates a new one.
 		default:
 			return nil, err
 		}
 	}
 }
 
-// unlock releases the mutex. It is no error if the set has been removed.
-func (s *set) unlock() error {
+// unlock releases the mutex. It is no error if the set has been destroyed.
+func (s *semaphoreSet) unlock() error {
 	err := semaphore.Do(s.id, semTimeout, semaphore.Change{Number: semMutex, By: -1, Flags: semaphore.Undo})
 	if semaphore.Gone(err) {
 		return nil
@@ -139,52 +157,79 @@ func (s *set) unlock() error {
 	return err
 }
 
-// count returns the number of references.
-func (s *set) count() (int, error) { return semaphore.Value(s.id, semCount) }
-
-// take adds a reference.
-func (s *set) take(l Lifetime) error {
-	return semaphore.Do(s.id, semTimeout, semaphore.Change{Number: semCount, By: 1, Flags: l.undo()})
+// destroy removes the set with its mutex and its references. A process that waits for the mutex then creates a new set.
+func (s *semaphoreSet) destroy() error {
+	err := semaphore.Remove(s.id)
+	if semaphore.Gone(err) {
+		return nil
+	}
+	return err
 }
 
-// restore counts the user who had started a running region before its set was replaced.
-func (s *set) restore() error {
+// unlockOrDestroy releases the mutex of a region. It destroys the set instead if that was created only for the mutex.
+func (k *Keeper) unlockOrDestroy(s *semaphoreSet, clusterName, region string) error {
+	references, err := s.references()
+	if err != nil || references != 0 {
+		// Destroying the set would lose the references of other users.
+		return s.unlock()
+	}
+	c, err := k.kernel.Cluster(clusterName)
+	if err != nil || isRunning(c, region) {
+		return s.unlock()
+	}
+	return s.destroy()
+}
+
+// references returns the number of references.
+func (s *semaphoreSet) references() (int, error) {
+	return semaphore.Value(s.id, semCount)
+}
+
+// addReference counts one more user.
+func (s *semaphoreSet) addReference(l Lifetime) error {
+	return semaphore.Do(s.id, semTimeout, semaphore.Change{Number: semCount, By: 1, Flags: l.undoFlag()})
+}
+
+// dropReference counts one user less. l must be the lifetime with which the reference was added.
+func (s *semaphoreSet) dropReference(l Lifetime) error {
+	return semaphore.Do(s.id, semTimeout, semaphore.Change{Number: semCount, By: -1, Flags: l.undoFlag()})
+}
+
+// restoreLostReference counts the user that had started a running region, if its reference was lost with a replaced set.
+// Without this, the next stop would end the heartbeat on which that user relies.
+func (s *semaphoreSet) restoreLostReference() error {
 	if s.foreign == nil {
 		return nil
 	}
-	return s.take(Persistent)
+	return s.addReference(Persistent)
 }
 
-// drop removes a reference. l must be the lifetime with which it was taken.
-func (s *set) drop(l Lifetime) error {
-	return semaphore.Do(s.id, semTimeout, semaphore.Change{Number: semCount, By: -1, Flags: l.undo()})
-}
-
-// remove destroys the set, mutex and references included. A process that waits for the
-// mutex looks for the set again.
-func (s *set) remove() error {
-	if err := semaphore.Remove(s.id); err != nil && !semaphore.Gone(err) {
-		return err
-	}
-	return nil
-}
-
-// countReferences returns the number of references of a region; ok is false
-// when it has no set that can be trusted. It never makes one.
-func countReferences(region string) (n int, ok bool, err error) {
+// countReferences returns the number of references of a region. counted is false if the region has no set, or one that
+// an unauthorized user can change. It never creates a set.
+func countReferences(region string) (n int, counted bool, err error) {
 	key := setKey(region)
 	if key == 0 {
-		return 0, false, nil
+		return 0, false, nil // This key is IPC_PRIVATE, which names no existing set.
 	}
 	id, err := semaphore.Find(key)
-	if err == nil {
-		ok, err = semaphore.Trusted(id)
+	if err != nil {
+		return 0, false, ignoreMissingSet(err)
 	}
-	if err == nil && ok {
-		n, err = semaphore.Value(id, semCount)
+	trusted, err := semaphore.Trusted(id)
+	if err != nil || !trusted {
+		return 0, false, ignoreMissingSet(err)
 	}
+	n, err = semaphore.Value(id, semCount)
+	if err != nil {
+		return 0, false, ignoreMissingSet(err)
+	}
+	return n, true, nil
+}
+
+// ignoreMissingSet returns nil if err says that a set does not exist, or was destroyed a moment ago. Otherwise it returns err.
+func ignoreMissingSet(err error) error {
 	if errors.Is(err, unix.ENOENT) || semaphore.Gone(err) {
-		return 0, false, nil
+		return nil
 	}
-	return n, ok && err == nil, err
+	return err
 }

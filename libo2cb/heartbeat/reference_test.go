@@ -36,7 +36,7 @@ func TestMain(m *testing.M) {
 func hold(region string) int {
 	s, err := lockSet(context.Background(), region, baseWait)
 	if err == nil {
-		err = errors.Join(s.take(ProcessBound), s.take(Persistent))
+		err = errors.Join(s.addReference(ProcessBound), s.addReference(Persistent))
 	}
 	fmt.Println("holding", err)
 	_, _ = io.Copy(io.Discard, os.Stdin)
@@ -94,7 +94,7 @@ func TestLockRemovedSet(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	locked := make(chan *set)
+	locked := make(chan *semaphoreSet)
 	go func() {
 		second, err := lockSet(t.Context(), region, baseWait)
 		if err != nil {
@@ -103,17 +103,17 @@ func TestLockRemovedSet(t *testing.T) {
 		locked <- second
 	}()
 	waitForWaiter(t, first)
-	if err := first.remove(); err != nil {
+	if err := first.destroy(); err != nil {
 		t.Fatal(err)
 	}
 	second := <-locked
 	if second == nil || second.id == first.id {
 		t.Fatalf("locked %+v after %+v was removed", second, first)
 	}
-	if err := errors.Join(first.remove(), first.unlock()); err != nil {
+	if err := errors.Join(first.destroy(), first.unlock()); err != nil {
 		t.Errorf("a set that is gone: %v", err)
 	}
-	if _, err := first.count(); !semaphore.Gone(err) {
+	if _, err := first.references(); !semaphore.Gone(err) {
 		t.Errorf("count of a set that is gone: error %v", err)
 	}
 	if err := second.unlock(); err != nil {
@@ -123,7 +123,7 @@ func TestLockRemovedSet(t *testing.T) {
 
 // waitForWaiter returns when a process sleeps until the mutex of s is zero.
 // GETZCNT, include/uapi/linux/sem.h.
-func waitForWaiter(t *testing.T, s *set) {
+func waitForWaiter(t *testing.T, s *semaphoreSet) {
 	t.Helper()
 	const waitingForZero = 15
 	for {
@@ -221,7 +221,7 @@ func TestForeignSetIsReplaced(t *testing.T) {
 func TestPrivateKeyIsRefused(t *testing.T) {
 	s, err := lockSet(t.Context(), "", baseWait)
 	if err == nil {
-		_ = s.remove()
+		_ = s.destroy()
 	}
 	if !errors.Is(err, unix.EINVAL) {
 		t.Errorf("error %v, want EINVAL", err)

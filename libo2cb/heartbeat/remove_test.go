@@ -120,7 +120,7 @@ func TestAlternativeInTransition(t *testing.T) {
 		if _, err := n.Stop(t.Context(), "web", n.region, Persistent); !errors.Is(err, unix.EBUSY) {
 			t.Fatalf("beside a region in transition: %v", err)
 		}
-		time.AfterFunc(FirstRegionTime, func() { _ = second.take(Persistent) })
+		time.AfterFunc(FirstRegionTime, func() { _ = second.addReference(Persistent) })
 		if _, err := n.Stop(t.Context(), "web", n.region, Persistent); err != nil {
 			t.Errorf("after its start: %v", err)
 		}
@@ -147,21 +147,22 @@ func TestHalfStartedIsNoAlternative(t *testing.T) {
 }
 
 func TestRuleOfComparison(t *testing.T) {
-	for why, want := range map[occasion][2]overlap.Rule{ // without a domain, and with one
-		requested:   {overlap.AnyShared, overlap.LowerFirst},
-		unmounted:   {overlap.AnyShared, overlap.OnlyMounted},
-		retried:     {overlap.LowerFirst, overlap.LowerFirst},
-		failedStart: {overlap.AnyShared, overlap.AnyShared},
+	for why, want := range map[stopTrigger][2]overlap.Rule{ // without a domain, and with one
+		explicitStop:    {overlap.AnyShared, overlap.LowerFirst},
+		afterUnmount:    {overlap.AnyShared, overlap.OnlyMounted},
+		backgroundRetry: {overlap.LowerFirst, overlap.LowerFirst},
+		failedStart:     {overlap.AnyShared, overlap.AnyShared},
 	} {
 		n := newLockingNode(t)
-		r := removal{Keeper: n.Keeper, region: n.region, occasion: why}
+		req := stopRequest{region: n.region, trigger: why}
+		var comparison diskComparison
 		for _, n.joined = range []bool{false, true} {
-			r.compare(t.Context(), decision{cluster: &n.fake.cluster})
+			comparison.update(t.Context(), n.Keeper, req, decision{cluster: &n.fake.cluster})
 		}
 		n.Domains = nil
-		r.compare(t.Context(), decision{cluster: &n.fake.cluster})
+		comparison.update(t.Context(), n.Keeper, req, decision{cluster: &n.fake.cluster})
 		if [2]overlap.Rule(n.rules) != want || n.rules[2] != want[1] {
-			t.Errorf("occasion %d: rules %v", why, n.rules)
+			t.Errorf("trigger %d: rules %v", why, n.rules)
 		}
 	}
 }

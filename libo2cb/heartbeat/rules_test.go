@@ -42,7 +42,8 @@ func playSite(t *testing.T, name string, test func(t *testing.T, s *site)) {
 			s.keeper, s.Cluster = bootKeeper(t, s.kernel), "web"
 			s.Device, s.UUID = newVolume(t)
 			var err error
-			if s.dev, s.volume, s.place, err = s.keeper.open(&s.Request, &s.kernel.cluster, os.O_RDWR); err != nil {
+			s.candidate, err = s.keeper.openCandidate(s.Request, &s.kernel.cluster, os.O_RDWR)
+			if err != nil {
 				t.Fatal(err)
 			}
 			defer s.dev.Close()

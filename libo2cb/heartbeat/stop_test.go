@@ -55,7 +55,7 @@ func TestStopWithoutReferences(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := errors.Join(s.drop(Persistent), s.unlock()); err != nil {
+	if err := errors.Join(s.dropReference(Persistent), s.unlock()); err != nil {
 		t.Fatal(err)
 	}
 	wantReferences(t, region, 0)
@@ -113,7 +113,7 @@ func dieBeforeStop(t *testing.T, kernel *fakeKernel, region string) {
 		if err != nil {
 			t.Error(err)
 		}
-		if err := (&set{id: id}).drop(Persistent); err != nil {
+		if err := (&semaphoreSet{id: id}).dropReference(Persistent); err != nil {
 			t.Error(err)
 		}
 	}
