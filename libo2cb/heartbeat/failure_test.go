@@ -5,12 +5,14 @@ package heartbeat
 import (
 	"context"
 	"errors"
+	"strings"
 	"testing"
 	"time"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/internal/semaphore"
+	"github.com/o2cb-go/o2cb/internal/startlock"
 	"github.com/o2cb-go/o2cb/libo2cb/admission"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
@@ -146,6 +148,60 @@ func TestCheckRefusesOtherVolume(t *testing.T) {
 		err := s.keeper.Check(t.Context(), s.Request)
 		if e, is := errors.AsType[*Error](err); !is || e.Op != "check" || !errors.Is(err, ErrOtherVolume) {
 			t.Errorf("the error is %v", err)
+		}
+	})
+}
+
+func TestLocalNodeVanishesAfterAdmission(t *testing.T) {
+	playSite(t, "admitted by StartAll", func(t *testing.T, s *site) {
+		s.admitted = true
+		s.kernel.cluster.Nodes[1].Local = false
+		if err := s.start(t.Context()); !errors.Is(err, ErrNoLocalNode) || s.kernel.starts != 0 {
+			t.Errorf("%d starts and the error %v", s.kernel.starts, err)
+		}
+	})
+}
+
+func TestReservedDiskGetsAdvice(t *testing.T) {
+	playSite(t, "no key", func(t *testing.T, s *site) {
+		s.registerKey = func(context.Context, string) error { return unix.EBADE }
+		if err := s.start(t.Context()); err == nil || !strings.Contains(err.Error(), "o2cb_ctl fence --disk") {
+			t.Errorf("the error is %v", err)
+		}
+	})
+}
+
+func TestCancelledStartBlamesNoOtherCause(t *testing.T) {
+	playSite(t, "during an abort", func(t *testing.T, s *site) {
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		s.keeper.kernel = abortingKernel(t, s.Device, func(volume.Slot) { cancel() })
+		s.keeper.Notify = func(message string) { t.Errorf("the start announces %q", message) }
+		if _, err := s.keeper.Start(ctx, s.Request); !errors.Is(err, unix.EIO) {
+			t.Errorf("the error is %v", err)
+		}
+	})
+	playSite(t, "in the kernel", func(t *testing.T, s *site) {
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		s.kernel.onStart = cancel
+		if _, err := s.keeper.Start(ctx, s.Request); !errors.Is(err, context.Canceled) || errors.Is(err, startlock.ErrGoingOffline) {
+			t.Errorf("the error is %v", err)
+		}
+	})
+}
+
+func TestProgressCountsFromBeginning(t *testing.T) {
+	playSite(t, "a wait, then the kernel", func(t *testing.T, s *site) {
+		runPeer(t, s.Device, 0, 0)
+		s.kernel.onStart = func() { time.Sleep(3 * time.Second) }
+		s.Progress = func(elapsed, _ time.Duration) {
+			if want := time.Since(s.began); elapsed != want {
+				t.Errorf("progress says %v after %v", elapsed, want)
+			}
+		}
+		if err := s.start(t.Context()); err != nil {
+			t.Error(err)
 		}
 	})
 }

@@ -334,3 +334,10 @@ func TestStopAllGivesUpOnPinnedRegion(t *testing.T) {
 		})
 	}
 }
+
+func TestStopAllWithoutRegionsLeavesDomains(t *testing.T) {
+	keeper := New(newGlobalKernel(), func(context.Context) error { return errors.New("locks are held") })
+	if stopped, err := keeper.StopAll(t.Context(), "web", nil); err != nil || len(stopped) != 0 {
+		t.Errorf("stopped %v, %v", stopped, err)
+	}
+}

@@ -207,3 +207,21 @@ func TestStartAllBesideOwnHeartbeat(t *testing.T) {
 		}
 	})
 }
+
+// The caller gets the error that came first, in the start and in its undo.
+func TestStartAllReportsFirstFailure(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		kernel, requests := newGlobalKernel(), newGlobalVolumes(t, 2)
+		kernel.startErr = unix.EPERM
+		kernel.onStart = func() { time.Sleep(3 * time.Second) }
+		var longest time.Duration
+		_, err := bootKeeper(t, kernel).StartAll(t.Context(), "web", requests, func(p []Progress) {
+			if p[0].Phase == Starting {
+				longest = p[0].Elapsed
+			}
+		})
+		if e, is := errors.AsType[*Error](err); !is || e.Region != requests[0].UUID || longest < 2*time.Second {
+			t.Errorf("the error is %v, and the progress has reached %v", err, longest)
+		}
+	})
+}

@@ -6,9 +6,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"testing"
 	"time"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/internal/semaphore"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/regiontest"
@@ -84,5 +87,30 @@ func TestAwaitMonitor(t *testing.T) {
 	}
 	if err := <-got; err != nil {
 		t.Errorf("after the end of the other: %v", err)
+	}
+}
+
+func TestMonitorPID(t *testing.T) {
+	want := func(when string, key int32, want int) {
+		t.Helper()
+		if pid, err := monitorPID(key); pid != want || err != nil {
+			t.Errorf("%s: %d, %v, want %d", when, pid, err, want)
+		}
+	}
+	for mode, running := range map[uintptr]int{0o600: os.Getpid(), 0o666: 0} { // any user could have raised the second one
+		key := setKey(regiontest.New(t))
+		want("without a semaphore", key, 0)
+		id, _, errno := unix.Syscall(unix.SYS_SEMGET, uintptr(key), 1, unix.IPC_CREAT|mode)
+		if errno != 0 {
+			t.Fatal(errno)
+		}
+		if err := semaphore.Do(int(id), semTimeout, semaphore.Change{By: 1}); err != nil {
+			t.Fatal(err)
+		}
+		want("while it runs", key, running)
+		if err := semaphore.Do(int(id), semTimeout, semaphore.Change{By: -1}); err != nil {
+			t.Fatal(err)
+		}
+		want("after its exit", key, 0)
 	}
 }

@@ -26,6 +26,7 @@ func TestFindCrashes(t *testing.T) {
 		"one volume":                {first + "/nowhere / ext4 defaults 0 1\n", "a", ""},
 		"one volume in two folders": {first + "$a /c ocfs2 _netdev 0 0\n/a/d /d ocfs2 bind 0 0\n", "a", ""},
 		"a volume for backups":      {first + "/nowhere /b ocfs2 noauto 0 0\n", "a", ""},
+		"one late disk":             {"/nowhere /b ocfs2 _netdev 0 0\n", "a", ""},
 	} {
 		kernel := newFakeKernel()
 		k, devices, names := New(kernel, nil), map[string]string{}, map[string]string{}

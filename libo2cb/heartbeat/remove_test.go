@@ -364,3 +364,41 @@ func TestComparisonWithoutDomainDoesNotExpire(t *testing.T) {
 		}
 	})
 }
+
+// A region that is removed by hand during the stop cannot be compared with the others.
+func TestRegionVanishesBeforeComparison(t *testing.T) {
+	n := newLockingNode(t)
+	n.used = false
+	n.fake.onRead = func() {
+		if isLocked(decisionLock) && isLocked(n.region) {
+			_ = n.fake.RemoveRegion("web", n.region)
+		}
+	}
+	if err := n.stopByHand(); err != nil && !errors.Is(err, ErrNotRunning) || len(n.rules) != 0 {
+		t.Errorf("%v after %d comparisons", err, len(n.rules))
+	}
+	wantReferences(t, n.region, -1)
+}
+
+func TestStopWithoutLockDomainsReadsNoDisk(t *testing.T) {
+	n := newLockingNode(t)
+	if stopped, err := New(n.fake, nil).Stop(t.Context(), "web", n.region, Persistent); !stopped || err != nil {
+		t.Errorf("%t, %v", stopped, err)
+	}
+}
+
+// Other regions keep starting, as in a boot. A comparison that is repeated for that reason has not expired.
+func TestChangingRegionsAreComparedAgain(t *testing.T) {
+	n := newLockingNode(t)
+	n.found = alternatives(n.second)
+	n.onCompare = func() {
+		if len(n.rules) <= maxExpired+1 {
+			n.fake.cluster.Regions = append(n.fake.cluster.Regions, cluster.Region{Name: regiontest.New(t), Device: "sdc"})
+		}
+	}
+	synctest.Test(t, func(t *testing.T) {
+		if stopped, err := n.Stop(t.Context(), "web", n.region, Persistent); !stopped || n.vacated != 0 {
+			t.Errorf("%v; vacated: %d", err, n.vacated)
+		}
+	})
+}

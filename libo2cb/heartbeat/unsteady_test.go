@@ -215,3 +215,15 @@ func TestCancelledStartClearsOwnBlock(t *testing.T) {
 		}
 	})
 }
+
+// The user must learn both facts: the number is taken, and the region is still in the kernel.
+func TestTakenNumberAndHalfStartedRegion(t *testing.T) {
+	playSite(t, "both", func(t *testing.T, s *site) {
+		s.kernel.startErr = errors.Join(unix.EIO, configfs.ErrHalfStarted)
+		s.kernel.onStart = func() { keepWriting(t, s.Device, s.write(1, 9)) }
+		err := s.start(t.Context())
+		if !errors.Is(err, admission.ErrNumberTaken) || !strings.Contains(err.Error(), configfs.ErrHalfStarted.Error()) {
+			t.Errorf("the error is %v", err)
+		}
+	})
+}
