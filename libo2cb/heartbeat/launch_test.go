@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -208,14 +209,28 @@ func TestStartAllBesideOwnHeartbeat(t *testing.T) {
 	})
 }
 
-// The caller gets the error that came first, in the start and in its undo.
+// delayingKernel takes longer for the start of one region.
+type delayingKernel struct {
+	Kernel
+	region string
+}
+
+func (k delayingKernel) StartRegion(clusterName, name string, a cluster.Area, dev *os.File) error {
+	if name == k.region {
+		time.Sleep(time.Second)
+	}
+	return k.Kernel.StartRegion(clusterName, name, a, dev)
+}
+
 func TestStartAllReportsFirstFailure(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		kernel, requests := newGlobalKernel(), newGlobalVolumes(t, 2)
 		kernel.startErr = unix.EPERM
 		kernel.onStart = func() { time.Sleep(3 * time.Second) }
+		k := bootKeeper(t, kernel)
+		k.kernel = delayingKernel{kernel, requests[1].UUID}
 		var longest time.Duration
-		_, err := bootKeeper(t, kernel).StartAll(t.Context(), "web", requests, func(p []Progress) {
+		_, err := k.StartAll(t.Context(), "web", requests, func(p []Progress) {
 			if p[0].Phase == Starting {
 				longest = p[0].Elapsed
 			}
