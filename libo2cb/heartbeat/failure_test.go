@@ -5,12 +5,14 @@ package heartbeat
 import (
 	"context"
 	"errors"
+	"strings"
 	"testing"
 	"time"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/internal/semaphore"
+	"github.com/o2cb-go/o2cb/internal/startlock"
 	"github.com/o2cb-go/o2cb/libo2cb/admission"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
@@ -100,7 +102,7 @@ func TestFailedCountStopsOnlyNewRegion(t *testing.T) {
 
 func TestLaunchBesideOtherStarts(t *testing.T) {
 	playSite(t, "a region of another process is not undone", func(t *testing.T, s *site) {
-		l := &launch{keeper: s.keeper, cluster: s.Cluster, runs: []*run{{candidate: s.candidate, result: &Result{}}}}
+		l := &launch{keeper: s.keeper, clusterName: s.Cluster, regions: []*launchRegion{{candidate: s.candidate, result: &Result{}}}}
 		if err := errors.Join(s.start(t.Context()), l.undo(t.Context())); err != nil || s.kernel.regions() != 1 {
 			t.Errorf("%d regions and the error %v", s.kernel.regions(), err)
 		}
@@ -108,9 +110,98 @@ func TestLaunchBesideOtherStarts(t *testing.T) {
 	playSite(t, "the first region has no thread yet", func(t *testing.T, s *site) {
 		s.kernel.hidden = true
 		select {
-		case <-(&launch{keeper: s.keeper}).threadStarted(t.Context(), &run{candidate: s.candidate}):
+		case <-(&launch{keeper: s.keeper}).threadStarted(t.Context(), &launchRegion{candidate: s.candidate}):
 			t.Error("the other regions may start")
 		case <-time.After(time.Second):
+		}
+	})
+}
+
+func TestTrustOverridesLocation(t *testing.T) {
+	playSite(t, "the mark of another program", func(t *testing.T, s *site) {
+		if _, err := s.dev.WriteAt([]byte("LUKS\xba\xbe"), 0); err != nil {
+			t.Fatal(err)
+		}
+		s.Trust = true
+		if _, err := s.keeper.Start(t.Context(), s.Request); err != nil {
+			t.Error(err)
+		}
+	})
+	playSite(t, "a cached loop device", func(t *testing.T, s *site) {
+		s.Trust, s.place.Cached = true, "loop0"
+		if err := s.start(t.Context()); err != nil {
+			t.Error(err)
+		}
+	})
+	playSite(t, "but not the superblock", func(t *testing.T, s *site) {
+		s.Trust = true
+		s.loseDisk()
+		if _, err := s.keeper.Start(t.Context(), s.Request); err == nil || s.kernel.starts != 0 {
+			t.Errorf("%d starts and the error %v", s.kernel.starts, err)
+		}
+	})
+}
+
+func TestCheckRefusesOtherVolume(t *testing.T) {
+	playSite(t, "another UUID", func(t *testing.T, s *site) {
+		s.UUID = "00112233445566778899AABBCCDDEEFF"
+		err := s.keeper.Check(t.Context(), s.Request)
+		if e, is := errors.AsType[*Error](err); !is || e.Op != "check" || !errors.Is(err, ErrOtherVolume) {
+			t.Errorf("the error is %v", err)
+		}
+	})
+}
+
+func TestLocalNodeVanishesAfterAdmission(t *testing.T) {
+	playSite(t, "admitted by StartAll", func(t *testing.T, s *site) {
+		s.admitted = true
+		s.kernel.cluster.Nodes[1].Local = false
+		if err := s.start(t.Context()); !errors.Is(err, ErrNoLocalNode) || s.kernel.starts != 0 {
+			t.Errorf("%d starts and the error %v", s.kernel.starts, err)
+		}
+	})
+}
+
+func TestReservedDiskGetsAdvice(t *testing.T) {
+	playSite(t, "no key", func(t *testing.T, s *site) {
+		s.registerKey = func(context.Context, string) error { return unix.EBADE }
+		if err := s.start(t.Context()); err == nil || !strings.Contains(err.Error(), "o2cb_ctl fence --disk") {
+			t.Errorf("the error is %v", err)
+		}
+	})
+}
+
+func TestCancelledStartBlamesNoOtherCause(t *testing.T) {
+	playSite(t, "during an abort", func(t *testing.T, s *site) {
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		s.keeper.kernel = abortingKernel(t, s.Device, func(volume.Slot) { cancel() })
+		s.keeper.Notify = func(message string) { t.Errorf("the start announces %q", message) }
+		if _, err := s.keeper.Start(ctx, s.Request); !errors.Is(err, unix.EIO) {
+			t.Errorf("the error is %v", err)
+		}
+	})
+	playSite(t, "in the kernel", func(t *testing.T, s *site) {
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		s.kernel.onStart = cancel
+		if _, err := s.keeper.Start(ctx, s.Request); !errors.Is(err, context.Canceled) || errors.Is(err, startlock.ErrGoingOffline) {
+			t.Errorf("the error is %v", err)
+		}
+	})
+}
+
+func TestProgressCountsFromBeginning(t *testing.T) {
+	playSite(t, "a wait, then the kernel", func(t *testing.T, s *site) {
+		runPeer(t, s.Device, 0, 0)
+		s.kernel.onStart = func() { time.Sleep(3 * time.Second) }
+		s.Progress = func(elapsed, _ time.Duration) {
+			if want := time.Since(s.began); elapsed != want {
+				t.Errorf("progress says %v after %v", elapsed, want)
+			}
+		}
+		if err := s.start(t.Context()); err != nil {
+			t.Error(err)
 		}
 	})
 }

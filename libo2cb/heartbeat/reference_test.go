@@ -36,7 +36,7 @@ func TestMain(m *testing.M) {
 func hold(region string) int {
 	s, err := lockSet(context.Background(), region, baseWait)
 	if err == nil {
-		err = errors.Join(s.take(ProcessBound), s.take(Persistent))
+		err = errors.Join(s.addReference(ProcessBound), s.addReference(Persistent))
 	}
 	fmt.Println("holding", err)
 	_, _ = io.Copy(io.Discard, os.Stdin)
@@ -94,7 +94,7 @@ func TestLockRemovedSet(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	locked := make(chan *set)
+	locked := make(chan *semaphoreSet)
 	go func() {
 		second, err := lockSet(t.Context(), region, baseWait)
 		if err != nil {
@@ -103,17 +103,17 @@ func TestLockRemovedSet(t *testing.T) {
 		locked <- second
 	}()
 	waitForWaiter(t, first)
-	if err := first.remove(); err != nil {
+	if err := first.destroy(); err != nil {
 		t.Fatal(err)
 	}
 	second := <-locked
 	if second == nil || second.id == first.id {
 		t.Fatalf("locked %+v after %+v was removed", second, first)
 	}
-	if err := errors.Join(first.remove(), first.unlock()); err != nil {
+	if err := errors.Join(first.destroy(), first.unlock()); err != nil {
 		t.Errorf("a set that is gone: %v", err)
 	}
-	if _, err := first.count(); !semaphore.Gone(err) {
+	if _, err := first.references(); !semaphore.Gone(err) {
 		t.Errorf("count of a set that is gone: error %v", err)
 	}
 	if err := second.unlock(); err != nil {
@@ -123,7 +123,7 @@ func TestLockRemovedSet(t *testing.T) {
 
 // waitForWaiter returns when a process sleeps until the mutex of s is zero.
 // GETZCNT, include/uapi/linux/sem.h.
-func waitForWaiter(t *testing.T, s *set) {
+func waitForWaiter(t *testing.T, s *semaphoreSet) {
 	t.Helper()
 	const waitingForZero = 15
 	for {
@@ -188,5 +188,56 @@ func TestLockOutlastsWaitForSilentNode(t *testing.T) {
 	const healthyStart = 242*time.Second + FirstRegionTime
 	if got := New(slowKernel{newFakeKernel()}, nil).lockTimeout("web"); got <= healthyStart {
 		t.Errorf("a second mount gives up after %v, but the first one may take %v", got, healthyStart)
+	}
+}
+
+// A set that any user may change is not believed. Its replacement counts the earlier user of the running region.
+func TestForeignSetIsReplaced(t *testing.T) {
+	for name, warns := range map[string]bool{"with Warn": true, "without Warn": false} {
+		playSite(t, name, func(t *testing.T, s *site) {
+			s.kernel.cluster.Regions = []cluster.Region{{Name: s.UUID, Device: "disk"}}
+			if _, _, errno := unix.Syscall(unix.SYS_SEMGET, uintptr(setKey(s.UUID)), semTotal, unix.IPC_CREAT|0o666); errno != 0 {
+				t.Fatal(errno)
+			}
+			wantReferences(t, s.UUID, -1)
+			var warnings []error
+			if warns {
+				s.keeper.Warn = func(err error) { warnings = append(warnings, err) }
+			}
+			for range 2 {
+				if _, err := s.keeper.Start(t.Context(), s.Request); err != nil {
+					t.Fatal(err)
+				}
+			}
+			wantReferences(t, s.UUID, 3)
+			if warns && (len(warnings) != 1 || !errors.As(warnings[0], new(*ForeignError))) {
+				t.Errorf("the warnings are %v", warnings)
+			}
+		})
+	}
+}
+
+// The key 0 is IPC_PRIVATE. Each caller would get its own set, and the mutex would exclude no other process.
+func TestPrivateKeyIsRefused(t *testing.T) {
+	s, err := lockSet(t.Context(), "", baseWait)
+	if err == nil {
+		_ = s.destroy()
+	}
+	if !errors.Is(err, unix.EINVAL) {
+		t.Errorf("error %v, want EINVAL", err)
+	}
+	wantReferences(t, "", -1)
+}
+
+func TestLockTimesOut(t *testing.T) {
+	region := regiontest.New(t)
+	if _, err := lockSet(t.Context(), region, baseWait); err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	_, err := lockSet(ctx, region, 0)
+	if busy, is := errors.AsType[*BusyError](err); !is || busy.PID != os.Getpid() {
+		t.Errorf("error %v, want a BusyError that names this process", err)
 	}
 }
