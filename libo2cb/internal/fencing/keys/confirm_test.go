@@ -14,6 +14,7 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/watch"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/reservation"
+	"github.com/o2cb-go/o2cb/libo2cb/settings"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 
@@ -146,6 +147,10 @@ func TestJoinRenewsKey(t *testing.T) {
 			change:  func(m *machine, _ *fakeVolume) { m.sda.keys = append(m.sda.keys, firstKey(me)+1) },
 			renewed: true,
 		},
+		"this node loses its key meanwhile": {change: func(m *machine, _ *fakeVolume) {
+			m.sda.keys = append(m.sda.keys, firstKey(me)+1)
+			m.sda.afterPreempt = func(d *fakeDisk) { d.keys = []uint64{foreignKey} }
+		}},
 	} {
 		play(t, name, func(t *testing.T, m *machine) {
 			v := m.volumes["sda"]
@@ -199,8 +204,12 @@ func TestAwaitFenced(t *testing.T) {
 		"writes one more heartbeat":    {change: func(m *machine) { writes(m, "sda", beats{until: 2}) }, second: 14, disk: withoutOther},
 		"has stopped":                  {change: func(m *machine) { writes(m, "sda", stopped) }, disk: allKeys},
 		"has stopped, but left a slot": {change: func(m *machine) { writes(m, "sda", stopped); hasSlot(m) }, second: 12, disk: withoutOther},
-		"answers pings":                {change: func(m *machine) { m.answers = true }, disk: allKeys},
-		"answers pings, with a slot":   {change: func(m *machine) { m.answers = true; hasSlot(m) }, second: 12, disk: withoutOther},
+		"stops later, and leaves a slot": {
+			change: func(m *machine) { writes(m, "sda", beats{until: 4, stops: true}); hasSlot(m) },
+			second: 16, disk: withoutOther,
+		},
+		"answers pings":              {change: func(m *machine) { m.answers = true }, disk: allKeys},
+		"answers pings, with a slot": {change: func(m *machine) { m.answers = true; hasSlot(m) }, second: 12, disk: withoutOther},
 		"writes only to another disk": {
 			change: func(m *machine) { m.beat("sdb"); writes(m, "sdb", beats{until: never}) },
 			second: 7, disk: allKeys,
@@ -300,4 +309,18 @@ func TestJoinAddsPath(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The administrator may have cleared the disk on purpose. It must then wait for the keys of all nodes again.
+func TestJoinForgetsReservationOfUnusedDisk(t *testing.T) {
+	play(t, "cleared", func(t *testing.T, m *machine) {
+		m.configure("O2CB_STORAGE_FENCING=true")
+		m.register(m.sda)
+		_ = m.sda.Clear(0)
+		checkError(t, Join(t.Context(), m.self, "sda"), "")
+		m.beat("sda")
+		m.serve(settings.Settings{})
+		m.runUntil(15)
+		m.sda.expect(t, "[1]")
+	})
 }
