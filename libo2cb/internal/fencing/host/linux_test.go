@@ -4,6 +4,7 @@ package host
 
 import (
 	"errors"
+	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -77,5 +78,73 @@ func TestDiskVolume(t *testing.T) {
 	blocks, failed := v.Heartbeats(2)
 	if errors.Join(err, failed) != nil || len(blocks) != 2 || blocks[0].Generation != 5 || blocks[1].Fence.Generation != 7 {
 		t.Errorf("%+v: %v, %v", blocks, err, failed)
+	}
+}
+
+func TestOnline(t *testing.T) {
+	const web = "sys/kernel/config/cluster/web/"
+	for name, change := range map[string]func(files map[string]string){
+		"no local node": func(files map[string]string) { files[web+"node/a/local"] = "0\n" },
+		"the module is not loaded": func(files map[string]string) {
+			maps.DeleteFunc(files, func(name, _ string) bool { return strings.HasPrefix(name, web) })
+		},
+		"no cluster": func(files map[string]string) {
+			maps.DeleteFunc(files, func(name, _ string) bool { return strings.HasPrefix(name, web) })
+			files["sys/kernel/config/cluster/.keep"] = ""
+		},
+	} {
+		files := fixture.Online()
+		change(files)
+		if c, _, err := Online(fixture.Lay(t, files, nil)); c != nil || !errors.Is(err, ErrOffline) {
+			t.Errorf("%s: %+v, %v", name, c, err)
+		}
+	}
+}
+
+// The service guards a new region or node only after it has noticed the change.
+func TestChanged(t *testing.T) {
+	for name, change := range map[string]string{
+		"a region is removed":    "heartbeat/R1",
+		"a node is removed":      "node/b",
+		"the cluster is removed": "",
+	} {
+		m := Linux(fixture.Lay(t, fixture.Online(), nil))
+		c, err := m.Cluster()
+		fixture.Must(t, err)
+		fixture.Must(t, os.RemoveAll(m.Path("sys/kernel/config/cluster/web", change)))
+		if !m.Changed(c) {
+			t.Errorf("%s: no change is noticed", name)
+		}
+	}
+}
+
+// A mount that lasts without its slot resets the node. So an unmount must never look like that.
+func TestLasts(t *testing.T) {
+	for name, tt := range map[string]struct {
+		release, number string // the mount table has the device 98:0
+		otherInode      bool
+		lasts           bool
+	}{
+		"mounted":                          {release: "6.1.0", number: "98:0", lasts: true},
+		"mounted in another namespace":     {release: "6.1.0", number: "8:1", lasts: true},
+		"mounted again":                    {release: "6.1.0", number: "98:0", otherInode: true},
+		"an old kernel, mounted":           {release: "4.16.0", number: "98:0", lasts: true},
+		"an old kernel, mounted again":     {release: "4.16.0", number: "98:0", otherInode: true},
+		"an old kernel, at an unmount":     {release: "4.16.0", number: "8:1"},
+		"an unknown kernel, at an unmount": {number: "8:1"},
+	} {
+		files := fixture.Online()
+		files["proc/sys/kernel/osrelease"] = tt.release + "\n"
+		files["proc/version"] = "Linux\n"
+		files["sys/class/block/sda1/dev"] = tt.number + "\n"
+		files[mountsDir+"/sda1/filecheck"] = ""
+		m := Linux(fixture.Lay(t, files, nil))
+		mount := m.Mounts()[0]
+		if tt.otherInode {
+			mount.Inode++
+		}
+		if got := m.Lasts(mount); got != tt.lasts {
+			t.Errorf("%s: Lasts returns %t", name, got)
+		}
 	}
 }

@@ -3,8 +3,10 @@
 package host
 
 import (
+	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/o2cb-go/o2cb/internal/fixture"
 )
@@ -63,4 +65,14 @@ func TestFindSoftdog(t *testing.T) {
 			t.Errorf("%s: it finds %q, want %q", name, got, tt.want)
 		}
 	}
+}
+
+// A plain file refuses each ioctl. A node must make no promise with a watchdog that has not started.
+func TestSoftdogRefuses(t *testing.T) {
+	f, err := os.Create(filepath.Join(t.TempDir(), "watchdog"))
+	fixture.Must(t, err)
+	device := softdog{f}
+	defer device.Close()
+	fixture.Says(t, device.Start(5*time.Second), "set "+f.Name())
+	fixture.Says(t, device.Stop(), "cannot be stopped")
 }
