@@ -84,7 +84,7 @@ func (v scriptedVolume) Slots(node int) (nodes []int, slot int, generation uint3
 func TestWatchMount(t *testing.T) {
 	for readings, want := range map[string]bool{
 		"sss": false, "s--": true, "see--": true, "sgg": true, "ggg": false, "sgs": false,
-		"s-s": false, "s-e": false, "su": false, "s-u": false, "------": false,
+		"s-s": false, "ssgs": false, "ss-s": false, "s-e": false, "su": false, "s-u": false, "------": false,
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
