@@ -109,8 +109,12 @@ func TestJoin(t *testing.T) {
 		"a path has no key":           {change: func(m *machine) { m.sda.paths = []string{"sdx"} }, disk: allKeys},
 		"another type of reservation": {change: func(m *machine) { m.sda.otherType = true }, disk: withoutMe},
 		"another cluster's disk":      {change: func(m *machine) { m.sda.keys = []uint64{foreignKey} }, disk: "reserved [x]"},
-		"the setting is off":          {change: unreserve, disk: "[0 2]"},
-		"an old key without setting":  {change: func(m *machine) { unreserve(m); earlierBoot(m) }, disk: "[0 1 2]"},
+		"unreadable settings": {
+			change: func(m *machine) { checkError(m.t, os.MkdirAll(m.self.Path("etc/sysconfig/o2cb"), 0o755), "") },
+			disk:   allKeys,
+		},
+		"the setting is off":         {change: unreserve, disk: "[0 2]"},
+		"an old key without setting": {change: func(m *machine) { unreserve(m); earlierBoot(m) }, disk: "[0 1 2]"},
 
 		"the last node reserves":   {change: unreserved(asIs), disk: allKeys},
 		"a node has no key yet":    {change: unreserved(func(m *machine) { m.sda.Unregister(firstKey(third)) }), disk: "[0 1]"},
@@ -218,6 +222,19 @@ func TestAwaitFenced(t *testing.T) {
 			change: func(m *machine) { m.beat("sdb"); writes(m, "sdb", beats{until: never}); hasSlot(m) },
 			second: 21, disk: allKeys,
 		},
+		"stalls only on this disk, with a slot": {
+			change: func(m *machine) {
+				m.beat("sdb")
+				writes(m, "sda", beats{until: 2})
+				writes(m, "sdb", beats{until: never})
+				hasSlot(m)
+			},
+			second: 23, disk: allKeys,
+		},
+		"a slot, but no global heartbeat": {
+			change: func(m *machine) { global(m); delete(m.volumes["sda"].beats, other); hasSlot(m) },
+			second: 12, disk: withoutOther,
+		},
 		"a global heartbeat":                 {change: global, second: 12, disk: withoutOther},
 		"a global heartbeat has awaited it":  {change: func(m *machine) { global(m); tally(m) }, second: 6, disk: withoutOther},
 		"a local heartbeat has awaited it":   {change: tally, second: 12, disk: withoutOther},
@@ -322,5 +339,14 @@ func TestJoinForgetsReservationOfUnusedDisk(t *testing.T) {
 		m.serve(settings.Settings{})
 		m.runUntil(15)
 		m.sda.expect(t, "[1]")
+	})
+}
+
+func TestUnconnected(t *testing.T) {
+	play(t, "one of two nodes is connected", func(t *testing.T, m *machine) {
+		m.linkedUntil = never
+		if got := Unconnected(m.self, m.cluster); !slices.Equal(got, []int{third}) {
+			t.Errorf("the unconnected nodes are %v", got)
+		}
 	})
 }
